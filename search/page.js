@@ -48,7 +48,7 @@ const words = {
   again: ['Try again', '다시 시도'],
   nothing: ['No listings match your search.', '검색 결과가 없어요.'],
   unfiltered: ['Clear filters', '필터 초기화'],
-  lookEverywhere: ['Search all neighborhoods', '모든 동네에서 검색'],
+  searchEverywhere: ['Search all neighborhoods', '모든 동네에서 검색'],
   without: ['missing: {0}', '{0} 미포함'],
   moreBySeller: ['{0} more from this seller', '이 판매자의 물건 {0}개 더'],
   posted: ['posted', '등록일'],
@@ -79,7 +79,7 @@ const words = {
     'No neighborhoods yet. Load the sample listings, or add regions with PUT /regions.',
     '아직 등록된 동네가 없어요. 샘플 물건을 불러오거나 PUT /regions로 등록해 주세요.',
   ],
-  inForce: ['Active plan', '현재 배치'],
+  activePlan: ['Active plan', '현재 배치'],
   back: ['Roll back to the previous plan', '이전 배치로 되돌리기'],
   plan: ['Plan {0}', '배치안 {0}'],
   activate: ['Activate', '적용하기'],
@@ -180,27 +180,27 @@ function priceRanges() {
   ];
 }
 
-let asked = {}; // as in the URL: q, place (a region's id), km, category (a list), price, sort
+let criteria = {}; // as in the URL: q, place (a region's id), km, category (a list), price, sort
 let regions = new Map(); // id → region
 let running = new AbortController(); // of the current search
 let next = ''; // the cursor of the next page
 
 function readAddress() {
   const address = new URLSearchParams(location.search);
-  asked = {
+  criteria = {
     ...Object.fromEntries(
       ['q', 'place', 'km', 'price', 'sort'].map((name) => [name, address.get(name) ?? '']),
     ),
     category: address.getAll('category'),
   };
-  $('query').value = asked.q;
+  $('query').value = criteria.q;
 }
 
-// ask changes the search and the URL. Typing does not add entries to the browser's history.
-function ask(change, typing = false) {
+// changeSearch changes the search and the URL. Typing does not add entries to the browser's history.
+function changeSearch(change, typing = false) {
   clearTimeout(typed);
-  Object.assign(asked, { q: $('query').value.trim() }, change);
-  const pairs = Object.entries(asked).flatMap(([name, value]) =>
+  Object.assign(criteria, { q: $('query').value.trim() }, change);
+  const pairs = Object.entries(criteria).flatMap(([name, value]) =>
     [value]
       .flat()
       .filter(Boolean)
@@ -219,7 +219,7 @@ const quote = (text) => '"' + text.replace(/[\\"]/g, '\\$&') + '"';
 // parameters returns the query parameters of the current search, except for those in without.
 function parameters(without = []) {
   const { q, place, km, category, price, sort } = {
-    ...asked,
+    ...criteria,
     ...Object.fromEntries(without.map((name) => [name, ''])),
   };
   const region = regions.get(place),
@@ -246,18 +246,18 @@ function parameters(without = []) {
 async function search() {
   running.abort();
   const { signal } = (running = new AbortController());
-  showQuestion();
+  showForm();
   $('parts').ariaBusy = 'true';
   try {
-    if (asked.price && !currency) setCurrency(await get('search?limit=1', signal));
-    const question = parameters();
-    question.set('limit', pageSize);
-    question.set('highlight', true);
+    if (criteria.price && !currency) setCurrency(await get('search?limit=1', signal));
+    const params = parameters();
+    params.set('limit', pageSize);
+    params.set('highlight', true);
     const others = parameters(['category']); // so that the others can be chosen, too
     others.set('limit', 1);
     const [found, all] = await Promise.all([
-      get('search?' + question, signal),
-      asked.category.length ? get('search?' + others, signal) : null,
+      get('search?' + params, signal),
+      criteria.category.length ? get('search?' + others, signal) : null,
     ]);
     setCurrency(found);
     $('error').textContent = '';
@@ -265,7 +265,7 @@ async function search() {
     $('results').replaceChildren();
     showFilters((all ?? found).facets?.category ?? []);
     showPage(found);
-    showNothing(found);
+    showNoResults(found);
   } catch (error) {
     if (signal.aborted) return;
     $('error').textContent = error.message;
@@ -274,16 +274,16 @@ async function search() {
   if (!signal.aborted) $('parts').ariaBusy = 'false';
 }
 
-// showQuestion updates the form, except for the query field, where a syllable may be unfinished.
-function showQuestion() {
-  const region = regions.get(asked.place);
-  const place = region ? nameOf(region) : asked.place;
+// showForm updates the form, except for the query field, where a syllable may be unfinished.
+function showForm() {
+  const region = regions.get(criteria.place);
+  const place = region ? nameOf(region) : criteria.place;
   if ($('place').value !== place) $('place').value = place;
-  $('km').value = asked.km;
+  $('km').value = criteria.km;
   $('km').hidden = !region;
-  $('sort').querySelector('[value=nearest]').disabled = !region || !asked.km;
-  $('sort').value = asked.sort;
-  document.title = asked.q ? `${asked.q} · 동네 search` : '동네 search';
+  $('sort').querySelector('[value=nearest]').disabled = !region || !criteria.km;
+  $('sort').value = criteria.sort;
+  document.title = criteria.q ? `${criteria.q} · 동네 search` : '동네 search';
 }
 
 function showFilters(categories) {
@@ -300,10 +300,10 @@ function showFilters(categories) {
     );
   $('filters').querySelector('summary').textContent = [
     t('filters'),
-    asked.category.length + Boolean(asked.price) || '',
+    criteria.category.length + Boolean(criteria.price) || '',
   ].join(' ');
   const known = categories.map(({ value }) => value),
-    chosen = asked.category;
+    chosen = criteria.category;
   $('categories').replaceChildren(
     ...[
       ...categories,
@@ -315,7 +315,7 @@ function showFilters(categories) {
           value,
           chosen.includes(value),
           () =>
-            ask({
+            changeSearch({
               category: chosen.includes(value)
                 ? chosen.filter((c) => c !== value)
                 : [...chosen, value],
@@ -326,7 +326,9 @@ function showFilters(categories) {
   );
   $('prices').replaceChildren(
     ...priceRanges().map(([range, text]) =>
-      choice(text, asked.price === range, () => ask({ price: asked.price === range ? '' : range })),
+      choice(text, criteria.price === range, () =>
+        changeSearch({ price: criteria.price === range ? '' : range }),
+      ),
     ),
   );
 }
@@ -354,10 +356,10 @@ async function loadMore(event) {
     last = $('results').lastElementChild;
   event.target.disabled = true;
   try {
-    const question = parameters();
+    const params = parameters();
     for (const [name, value] of Object.entries({ limit: pageSize, highlight: true, cursor: next }))
-      question.set(name, value);
-    showPage(await get('search?' + question, signal));
+      params.set(name, value);
+    showPage(await get('search?' + params, signal));
     last.nextElementSibling?.querySelector('summary').focus({ preventScroll: true });
   } catch (error) {
     if (!signal.aborted)
@@ -365,17 +367,17 @@ async function loadMore(event) {
   }
 }
 
-// showNothing offers ways to broaden a search that has no results.
-function showNothing({ items, coverage }) {
-  const filtered = asked.category.length > 0 || asked.price;
+// showNoResults offers ways to broaden a search that has no results.
+function showNoResults({ items, coverage }) {
+  const filtered = criteria.category.length > 0 || criteria.price;
   const nothing = items.length === 0 && coverage.complete;
-  $('empty').hidden = !nothing || Boolean(asked.q || asked.place || filtered);
+  $('empty').hidden = !nothing || Boolean(criteria.q || criteria.place || filtered);
   $('parts').hidden = !$('empty').hidden;
   if (!nothing || !$('empty').hidden) return;
   $('end').replaceChildren(
     make('p', {}, t('nothing')),
-    filtered ? button(t('unfiltered'), () => ask({ category: [], price: '' })) : '',
-    asked.place ? button(t('lookEverywhere'), () => ask({ place: '', km: '' })) : '',
+    filtered ? button(t('unfiltered'), () => changeSearch({ category: [], price: '' })) : '',
+    criteria.place ? button(t('searchEverywhere'), () => changeSearch({ place: '', km: '' })) : '',
   );
 }
 
@@ -432,12 +434,12 @@ function rowOf({ document: d, highlights = {}, km, lacks, more_by_seller: more }
     ),
   );
   details.ontoggle = () => {
-    if (details.open && !details.querySelector('.whole')) details.append(wholeOf(d));
+    if (details.open && !details.querySelector('.whole')) details.append(detailsOf(d));
   };
   return make('li', {}, details);
 }
 
-function wholeOf(d) {
+function detailsOf(d) {
   const more = Object.entries({
     ...d.fields,
     [t('posted')]: new Date(d.created_at).toLocaleString(locale, {
@@ -469,7 +471,7 @@ let choice = -1; // of the suggestions
 $('query').oninput = () => {
   clearTimeout(typed);
   typed = setTimeout(() => {
-    ask({}, true);
+    changeSearch({}, true);
     suggest();
   }, pause);
 };
@@ -512,7 +514,7 @@ async function suggest() {
 function accept(word) {
   $('query').value = $('query').value.replace(/[\p{L}\p{M}\p{N}]*$/u, () => word);
   $('query').focus();
-  ask({});
+  changeSearch({});
   suggest();
 }
 
@@ -535,7 +537,7 @@ $('query').onkeydown = (event) => {
 
 $('ask').onsubmit = (event) => {
   event.preventDefault();
-  ask({});
+  changeSearch({});
 };
 
 $('place').onchange = () => {
@@ -546,14 +548,14 @@ $('place').onchange = () => {
       all.find((r) => nameOf(r).includes(text)))
     : null;
   if (region === undefined) $('error').textContent = t('noPlace', text);
-  else if ((region?.id ?? '') !== asked.place)
-    ask({ place: region?.id ?? '', km: region ? asked.km || '6' : '' });
+  else if ((region?.id ?? '') !== criteria.place)
+    changeSearch({ place: region?.id ?? '', km: region ? criteria.km || '6' : '' });
 };
 $('place').oninput = () => {
   if ([...regions.values()].some((r) => nameOf(r) === $('place').value)) $('place').onchange();
 }; // it was chosen from the list
-$('km').onchange = () => ask({ km: $('km').value });
-$('sort').onchange = () => ask({ sort: $('sort').value });
+$('km').onchange = () => changeSearch({ km: $('km').value });
+$('sort').onchange = () => changeSearch({ sort: $('sort').value });
 
 // ---- The demo set --------------------------------------------------------------------------------------------------
 
@@ -568,9 +570,9 @@ $('demo').onclick = () =>
   attempt(async () => {
     $('demo').disabled = true;
     try {
-      const answer = await call('POST', 'demo', undefined, new AbortController().signal);
+      const response = await call('POST', 'demo', undefined, new AbortController().signal);
       $('progress').hidden = false;
-      const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
+      const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
       for (let text = ''; ;) {
         const { done, value } = await reader.read();
         if (done) break;
@@ -613,7 +615,7 @@ $('plan-form').onsubmit = (event) => {
 };
 
 let waiting = 0; // the timer that polls shards that are being prepared
-const plansMax = 3; // that are shown
+const maxPlans = 3; // that are shown
 const figures = {
   [t('shards')]: (p) => count.format(p.k),
   [t('largest')]: (p) => p.measures.max_over_mean.toFixed(2),
@@ -631,11 +633,11 @@ async function showShards(now) {
   const others = plans.items
     .filter((p) => JSON.stringify(p.shards) !== regionsOf)
     .reverse()
-    .slice(0, plansMax);
+    .slice(0, maxPlans);
   const live = await get('shards/plans/live?' + new URLSearchParams(others[0]?.weights ?? {}));
   $('maps').replaceChildren(
     mapOf(
-      t('inForce'),
+      t('activePlan'),
       live,
       shards.table.version,
       shards.table.version > 1 && button(t('back'), () => change('shards/rollback')),
@@ -766,8 +768,8 @@ attempt(async () => {
   wide.onchange();
   showShares();
   readAddress();
-  const who = await get('whoami'); // first, because it redirects a user who must log in
-  $('home').hidden = who.open || location.pathname === '/';
+  const caller = await get('whoami'); // first, because it redirects a user who must log in
+  $('home').hidden = caller.open || location.pathname === '/';
   await loadRegions();
   showPart();
   search();

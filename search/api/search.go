@@ -21,12 +21,12 @@ import (
 )
 
 const (
-	itemsUsual, itemsMax             = 20, 100 // in one response
-	suggestionsUsual, suggestionsMax = 8, 50
-	regionsMax                       = 1000 // in one search
-	facetsMax                        = 8
-	kmMax                            = 20_100   // half of the Earth's circumference
-	excerptBytes, excerptBefore      = 400, 100 // bytes in an excerpt, and before its first match
+	defaultItems, maxItems             = 20, 100 // in one response
+	defaultSuggestions, maxSuggestions = 8, 50
+	maxSearchRegions                   = 1000 // in one search
+	maxFacets                          = 8
+	maxKm                              = 20_100   // half of the Earth's circumference
+	excerptBytes, excerptBefore        = 400, 100 // bytes in an excerpt, and before its first match
 )
 
 var (
@@ -38,30 +38,30 @@ var (
 // search holds the parameters of GET /search, or the body of POST /search. An empty value is the
 // same as a missing one.
 type search struct {
-	Q               string   `json:"q"`
-	Match           string   `json:"match"`
-	Filter          string   `json:"filter"`
-	Region          texts    `json:"region"`
-	Lon             *float64 `json:"lon"`
-	Lat             *float64 `json:"lat"`
-	Km              *float64 `json:"km"`
-	All             bool     `json:"all"`
-	Facet           texts    `json:"facet"`
-	Sort            string   `json:"sort"`
-	Limit           int      `json:"limit"`
-	Cursor          string   `json:"cursor"`
-	Count           bool     `json:"count"`
-	Highlight       bool     `json:"highlight"`
-	Explain         bool     `json:"explain"`
-	RequireComplete bool     `json:"require_complete"`
-	MinPosition     string   `json:"min_position"`
+	Q               string     `json:"q"`
+	Match           string     `json:"match"`
+	Filter          string     `json:"filter"`
+	Region          stringList `json:"region"`
+	Lon             *float64   `json:"lon"`
+	Lat             *float64   `json:"lat"`
+	Km              *float64   `json:"km"`
+	All             bool       `json:"all"`
+	Facet           stringList `json:"facet"`
+	Sort            string     `json:"sort"`
+	Limit           int        `json:"limit"`
+	Cursor          string     `json:"cursor"`
+	Count           bool       `json:"count"`
+	Highlight       bool       `json:"highlight"`
+	Explain         bool       `json:"explain"`
+	RequireComplete bool       `json:"require_complete"`
+	MinPosition     string     `json:"min_position"`
 }
 
-// texts is a list of strings. In JSON, it is an array or one comma-separated string.
-type texts []string
+// stringList is a list of strings. In JSON, it is an array or one comma-separated string.
+type stringList []string
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *texts) UnmarshalJSON(data []byte) error {
+func (t *stringList) UnmarshalJSON(data []byte) error {
 	if data[0] == '[' {
 		return json.Unmarshal(data, (*[]string)(t))
 	}
@@ -71,7 +71,7 @@ func (t *texts) UnmarshalJSON(data []byte) error {
 	return err
 }
 
-func split(list ...string) (parts texts) {
+func split(list ...string) (parts stringList) {
 	for _, one := range list {
 		for part := range strings.SplitSeq(one, ",") {
 			if part != "" {
@@ -82,7 +82,7 @@ func split(list ...string) (parts texts) {
 	return parts
 }
 
-func searchOf(r *http.Request) (s search, err error) {
+func parseSearch(r *http.Request) (s search, err error) {
 	if r.Method == http.MethodPost {
 		if r.URL.RawQuery != "" {
 			return s, serve.Problem(http.StatusBadRequest, "query-invalid",
@@ -90,15 +90,15 @@ func searchOf(r *http.Request) (s search, err error) {
 		}
 		return s, serve.Decode(r, &s)
 	}
-	texts := map[string]*string{"q": &s.Q, "match": &s.Match, "filter": &s.Filter, "sort": &s.Sort, "cursor": &s.Cursor, "min_position": &s.MinPosition}
+	strs := map[string]*string{"q": &s.Q, "match": &s.Match, "filter": &s.Filter, "sort": &s.Sort, "cursor": &s.Cursor, "min_position": &s.MinPosition}
 	flags := map[string]*bool{"all": &s.All, "count": &s.Count, "highlight": &s.Highlight, "explain": &s.Explain, "require_complete": &s.RequireComplete}
 	numbers := map[string]**float64{"lon": &s.Lon, "lat": &s.Lat, "km": &s.Km}
-	known := slices.Concat(slices.Sorted(maps.Keys(texts)), slices.Sorted(maps.Keys(flags)), slices.Sorted(maps.Keys(numbers)), []string{"limit"})
+	known := slices.Concat(slices.Sorted(maps.Keys(strs)), slices.Sorted(maps.Keys(flags)), slices.Sorted(maps.Keys(numbers)), []string{"limit"})
 	values, err := serve.Parameters(r, known, "region", "facet")
 	if err != nil {
 		return s, err
 	}
-	for name, at := range texts {
+	for name, at := range strs {
 		*at = values.Get(name)
 	}
 	for name, at := range flags {
@@ -117,12 +117,12 @@ func searchOf(r *http.Request) (s search, err error) {
 		*at = &n
 	}
 	s.Region, s.Facet = split(values["region"]...), split(values["facet"]...)
-	s.Limit, err = serve.Limit(r, itemsUsual, itemsMax)
+	s.Limit, err = serve.Limit(r, defaultItems, maxItems)
 	return s, err
 }
 
-// question validates the request and converts it to the engine's form.
-func (s *search) question() (q node.Search, err error) {
+// toQuery validates the request and converts it to the engine's form.
+func (s *search) toQuery() (q node.Search, err error) {
 	order, knownOrder := sorts[s.Sort]
 	mode, knownMode := modes[s.Match]
 	near, err := s.near()
@@ -137,25 +137,25 @@ func (s *search) question() (q node.Search, err error) {
 		return q, serve.Invalid("sort", "nearest requires lon, lat and km")
 	case s.All && (near != nil || len(s.Region) > 0):
 		return q, serve.Invalid("all", "cannot be combined with region, lon, lat or km")
-	case len(s.Region) > regionsMax:
-		return q, serve.Invalid("region", "%d regions exceed the limit of %d", len(s.Region), regionsMax)
-	case len(s.Facet) > facetsMax:
-		return q, serve.Invalid("facet", "%d facets exceed the limit of %d", len(s.Facet), facetsMax)
-	case slices.ContainsFunc(s.Facet, uncounted):
+	case len(s.Region) > maxSearchRegions:
+		return q, serve.Invalid("region", "%d regions exceed the limit of %d", len(s.Region), maxSearchRegions)
+	case len(s.Facet) > maxFacets:
+		return q, serve.Invalid("facet", "%d facets exceed the limit of %d", len(s.Facet), maxFacets)
+	case slices.ContainsFunc(s.Facet, isInvalidFacet):
 		return q, serve.Invalid("facet", "must be category, region or fields.<name>, got %.100q",
-			s.Facet[slices.IndexFunc(s.Facet, uncounted)])
-	case s.Limit < 0 || s.Limit > itemsMax:
-		return q, serve.Invalid("limit", "%d is not between 1 and %d", s.Limit, itemsMax)
+			s.Facet[slices.IndexFunc(s.Facet, isInvalidFacet)])
+	case s.Limit < 0 || s.Limit > maxItems:
+		return q, serve.Invalid("limit", "%d is not between 1 and %d", s.Limit, maxItems)
 	case s.Limit == 0:
-		s.Limit = itemsUsual
+		s.Limit = defaultItems
 	}
 	facets := slices.Compact(slices.Sorted(slices.Values(s.Facet))) // a duplicate would be counted twice
 	return node.Search{Q: s.Q, Match: mode, Filter: s.Filter, Regions: s.Region, Near: near, Facets: facets, Sort: order, Limit: s.Limit,
 		Cursor: s.Cursor, Count: s.Count, Highlight: s.Highlight, Explain: s.Explain, RequireComplete: s.RequireComplete, MinPosition: s.MinPosition}, nil
 }
 
-// uncounted reports whether an attribute cannot be used as a facet.
-func uncounted(attribute string) bool {
+// isInvalidFacet reports whether an attribute cannot be used as a facet.
+func isInvalidFacet(attribute string) bool {
 	name, isField := strings.CutPrefix(attribute, "fields.")
 	return attribute != "category" && attribute != "region" && (!isField || name == "")
 }
@@ -166,8 +166,8 @@ func (s *search) near() (*segment.Near, error) {
 		return nil, nil
 	case s.Lon == nil || s.Lat == nil || s.Km == nil:
 		return nil, serve.Invalid("lon, lat and km", "set all three or none")
-	case !(*s.Km > 0 && *s.Km <= kmMax):
-		return nil, serve.Invalid("km", "must be greater than 0 and at most %d, got %v", kmMax, *s.Km)
+	case !(*s.Km > 0 && *s.Km <= maxKm):
+		return nil, serve.Invalid("km", "must be greater than 0 and at most %d, got %v", maxKm, *s.Km)
 	}
 	if err := checkPlace(*s.Lon, *s.Lat); err != nil {
 		return nil, serve.Problem(http.StatusBadRequest, "query-invalid", "%v", err)
@@ -187,8 +187,8 @@ type item struct {
 	MoreBySeller int64 `json:"more_by_seller,omitempty"`
 }
 
-// found is the response to a search.
-type found struct {
+// searchResponse is the response to a search.
+type searchResponse struct {
 	Items     []item                     `json:"items"`
 	Next      string                     `json:"next,omitempty"`
 	Total     *int64                     `json:"total,omitempty"`
@@ -222,11 +222,11 @@ func checkFilterValues(filter string) error {
 }
 
 func (h *handlers) search(w http.ResponseWriter, r *http.Request) error {
-	asked, err := searchOf(r)
+	request, err := parseSearch(r)
 	if err != nil {
 		return err
 	}
-	q, err := asked.question()
+	q, err := request.toQuery()
 	if err != nil {
 		return err
 	}
@@ -234,7 +234,7 @@ func (h *handlers) search(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	q.IgnorePrice = h.currency != "" && h.currency != "KRW"
-	answer, err := h.engine.Search(r.Context(), q)
+	result, err := h.engine.Search(r.Context(), q)
 	if fault, ok := errors.AsType[*query.Error](err); ok {
 		if _, err := query.ParseFilter(q.Filter, time.Local); err != nil {
 			return serve.Invalid("filter", "%v", fault)
@@ -244,20 +244,20 @@ func (h *handlers) search(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	shown := found{Items: make([]item, len(answer.Items)), Next: answer.Next, Facets: answer.Facets, Corrected: answer.Corrected, Places: answer.Places, Coverage: answer.Coverage}
+	response := searchResponse{Items: make([]item, len(result.Items)), Next: result.Next, Facets: result.Facets, Corrected: result.Corrected, Places: result.Places, Coverage: result.Coverage}
 	if strings.Contains(q.Filter, "created_at") {
-		shown.TimeZone = zoneOf(h.now())
+		response.TimeZone = zoneOf(h.now())
 	}
 	if h.currency != "" {
-		shown.Currency = &Currency{h.currency, h.currency.Decimals()}
+		response.Currency = &Currency{h.currency, h.currency.Decimals()}
 	}
-	if answer.Total >= 0 {
-		shown.Total = &answer.Total
+	if result.Total >= 0 {
+		response.Total = &result.Total
 	}
-	for i := range answer.Items {
-		shown.Items[i] = itemOf(&answer.Items[i])
+	for i := range result.Items {
+		response.Items[i] = newItem(&result.Items[i])
 	}
-	return serve.JSON(w, http.StatusOK, shown)
+	return serve.JSON(w, http.StatusOK, response)
 }
 
 // zoneOf returns the name of the server's time zone, or its offset from UTC.
@@ -268,8 +268,8 @@ func zoneOf(now time.Time) string {
 	return now.Format("-07:00")
 }
 
-func itemOf(i *node.Item) item {
-	shown := item{
+func newItem(i *node.Item) item {
+	response := item{
 		Document:     DocumentOf(&i.Document),
 		Score:        i.Score,
 		Explanation:  i.Explanation,
@@ -277,26 +277,26 @@ func itemOf(i *node.Item) item {
 		MoreBySeller: i.MoreBySeller,
 	}
 	if i.Km >= 0 {
-		shown.Km = &i.Km
+		response.Km = &i.Km
 	}
 	title, body := i.Highlights["title"], i.Highlights["body"]
 	if len(title)+len(body) == 0 {
-		return shown
+		return response
 	}
-	shown.Highlights = map[string][]string{}
+	response.Highlights = map[string][]string{}
 	if len(title) > 0 {
-		shown.Highlights["title"] = marked(i.Document.Title, title, 0, len(i.Document.Title))
+		response.Highlights["title"] = splitHighlights(i.Document.Title, title, 0, len(i.Document.Title))
 	}
 	if len(body) > 0 {
 		from := max(body[0].Start-excerptBefore, 0)
-		shown.Highlights["body"] = marked(i.Document.Body, body, from, min(from+excerptBytes, len(i.Document.Body)))
+		response.Highlights["body"] = splitHighlights(i.Document.Body, body, from, min(from+excerptBytes, len(i.Document.Body)))
 	}
-	return shown
+	return response
 }
 
-// marked splits whole[from:to] into fragments that alternate between unmatched and matched text.
+// splitHighlights splits whole[from:to] into fragments that alternate between unmatched and matched text.
 // It moves the bounds to character boundaries, and marks omitted text with an ellipsis.
-func marked(whole string, spans []query.Span, from, to int) (pieces []string) {
+func splitHighlights(whole string, spans []query.Span, from, to int) (pieces []string) {
 	if from > 0 {
 		from += strings.IndexByte(whole[from:spans[0].Start], ' ') + 1 // start at a word, if possible
 	}
@@ -328,7 +328,7 @@ func (h *handlers) suggest(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	limit, err := serve.Limit(r, suggestionsUsual, suggestionsMax)
+	limit, err := serve.Limit(r, defaultSuggestions, maxSuggestions)
 	if err != nil {
 		return err
 	}

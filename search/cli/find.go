@@ -19,8 +19,8 @@ import (
 
 const maxPageSize = 100 // results in one response
 
-// found is the response to a search.
-type found struct {
+// searchResponse is the response to a search.
+type searchResponse struct {
 	Items     []json.RawMessage
 	Next      string
 	Total     int64
@@ -144,7 +144,7 @@ func printResults(ctx context.Context, c *terminal.Command, q *searchRequest, li
 		if err != nil {
 			return terminal.Failed, err
 		}
-		var f found
+		var f searchResponse
 		if err := c.Ask(ctx, http.MethodPost, "/search", body, http.Header{"Content-Type": {"application/json"}}, &f); err != nil {
 			return terminal.Failed, err
 		}
@@ -155,7 +155,7 @@ func printResults(ctx context.Context, c *terminal.Command, q *searchRequest, li
 			fmt.Fprintln(c.Stderr, "search: no exact matches; showing results for similar words")
 		}
 		for _, one := range f.Items {
-			if err := show(c, one, asJSON, names, f.Currency); err != nil {
+			if err := printResult(c, one, asJSON, names, f.Currency); err != nil {
 				return terminal.Failed, err
 			}
 		}
@@ -193,8 +193,8 @@ func formatPrice(price int64, currency *api.Currency) string {
 	return text + " " + terminal.Harmless(string(currency.Code), "")
 }
 
-// show prints a result as JSON, or as a line with its score, price, title and region.
-func show(c *terminal.Command, raw json.RawMessage, asJSON bool, names map[string]string,
+// printResult prints a result as JSON, or as a line with its score, price, title and region.
+func printResult(c *terminal.Command, raw json.RawMessage, asJSON bool, names map[string]string,
 	currency *api.Currency) error {
 	if asJSON {
 		_, err := fmt.Fprintf(c.Stdout, "%s\n", raw)

@@ -42,7 +42,7 @@ func (p *tab) commit(text string) {
 // searched waits until the page shows what answers its form.
 func (p *tab) searched() {
 	p.t.Helper()
-	p.until("what was found", "asked.q === $('query').value.trim() && $('parts').ariaBusy === 'false' && $('error').textContent === ''")
+	p.until("what was found", "criteria.q === $('query').value.trim() && $('parts').ariaBusy === 'false' && $('error').textContent === ''")
 }
 
 // titlesJS are the titles of the listings in view, from the top.
