@@ -42,13 +42,13 @@ var Streams = []string{"POST /datasets"}
 type handlers struct {
 	archive *archive.Archive
 	page    serve.Handler
-	tiles   tileCache
+	tiles   *tileCache
 	last    comparison
 }
 
 // Routes returns the route table. The handler page serves the map.
 func Routes(a *archive.Archive, page serve.Handler) map[string]serve.Handler {
-	h := &handlers{archive: a, page: page}
+	h := &handlers{archive: a, page: page, tiles: newTileCache()}
 	writes := func(handle serve.Handler) serve.Handler { return serve.Scoped(Write, handle) }
 	changes := func(handle serve.Handler) serve.Handler { return writes(rejectQuery(handle)) }
 	routes := map[string]serve.Handler{

@@ -3,21 +3,60 @@ package api
 import (
 	"bytes"
 	"compress/gzip"
+	"context"
 	"io"
+	"runtime"
 	"sync"
 )
 
 const (
 	maxTileCacheBytes = 64 << 20
 	tileOverheadBytes = 200 // the memory for an entry, in addition to the tile
+
+	// maxEncoders limits how many tiles are encoded concurrently. A tile with 35,000 regions needs
+	// about 50 MB while it is encoded.
+	maxEncoders = 4
 )
 
-// tileCache holds tiles with gzip compression, which nearly every client accepts. The zero value is
-// an empty cache.
+// tileCache holds tiles with gzip compression, which nearly every client accepts.
 type tileCache struct {
+	encoders chan struct{} // has an element for each tile that is being encoded
+
 	mu    sync.RWMutex
 	tiles map[tileKey][]byte // guarded by mu
 	bytes int                // guarded by mu
+}
+
+func newTileCache() *tileCache {
+	return &tileCache{
+		encoders: make(chan struct{}, min(maxEncoders, runtime.GOMAXPROCS(0))),
+		tiles:    map[tileKey][]byte{},
+	}
+}
+
+// load returns a compressed tile, and calls encode if it is not cached. It fails if ctx is done
+// while it waits for other tiles to be encoded.
+func (c *tileCache) load(ctx context.Context, k tileKey,
+	encode func(tileKey) ([]byte, error)) ([]byte, error) {
+	if compressed, ok := c.get(k); ok {
+		return compressed, nil
+	}
+	select {
+	case c.encoders <- struct{}{}:
+		defer func() { <-c.encoders }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if compressed, ok := c.get(k); ok { // another request has encoded it in the meantime
+		return compressed, nil
+	}
+	encoded, err := encode(k)
+	if err != nil {
+		return nil, err
+	}
+	compressed := compress(encoded)
+	c.put(k, compressed)
+	return compressed, nil
 }
 
 func (c *tileCache) get(k tileKey) ([]byte, bool) {
@@ -31,9 +70,6 @@ func (c *tileCache) get(k tileKey) ([]byte, bool) {
 func (c *tileCache) put(k tileKey, compressed []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.tiles == nil {
-		c.tiles = map[tileKey][]byte{}
-	}
 	if _, ok := c.tiles[k]; ok {
 		return
 	}

@@ -1,9 +1,42 @@
 package api
 
-import "testing"
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+)
+
+// Many requests for one uncached tile use only a few encoders, and the others reuse the result.
+func TestEncodersAreLimited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cache, release := newTileCache(), make(chan struct{})
+		var calls, served atomic.Int32
+		encode := func(tileKey) ([]byte, error) {
+			calls.Add(1)
+			<-release
+			return []byte("tile"), nil
+		}
+		const requests = 20
+		for range requests {
+			go func() {
+				tile, err := cache.load(t.Context(), tileKey{}, encode)
+				if err == nil && len(tile) > 0 {
+					served.Add(1)
+				}
+			}()
+		}
+		synctest.Wait()
+		close(release)
+		synctest.Wait()
+		if calls.Load() > maxEncoders || served.Load() != requests {
+			t.Errorf("encoded %d tiles and served %d; want at most %d, and %d",
+				calls.Load(), served.Load(), maxEncoders, requests)
+		}
+	})
+}
 
 func TestTilesAreBounded(t *testing.T) {
-	var cache tileCache
+	cache := newTileCache()
 	const size = 1 << 20
 	for x := range 3 * maxTileCacheBytes / size {
 		k := tileKey{version: "v", layer: allLayers, z: 10, x: x}

@@ -42,14 +42,9 @@ func (h *handlers) tile(w http.ResponseWriter, r *http.Request) error {
 	if notModified(w, r, `W/"`+k.version+`"`, cacheControl) {
 		return nil
 	}
-	compressed, ok := h.tiles.get(k)
-	if !ok {
-		encoded, err := h.encodeTile(k)
-		if err != nil {
-			return err
-		}
-		compressed = compress(encoded)
-		h.tiles.put(k, compressed)
+	compressed, err := h.tiles.load(r.Context(), k, h.encodeTile)
+	if err != nil {
+		return err
 	}
 	if acceptsGzip(r) {
 		w.Header().Set("Content-Encoding", "gzip")
