@@ -82,7 +82,7 @@ func isRedundant(a, b, c plane.Point) bool {
 	return a == c || onVerticalEdge || onHorizontalEdge
 }
 
-// drawArc returns the points of an arc on the tile. Of consecutive points that are all outside of
+// drawArc returns the points of an arc on the tile. If consecutive points are all outside of
 // the same side of the tile, it projects only the first and the last.
 func (s *sheet) drawArc(number int32) []plane.Point {
 	if points, ok := s.arcs[number]; ok {

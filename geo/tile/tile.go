@@ -48,8 +48,8 @@ type feature struct {
 //
 // Rounding can make borders touch or cross, and clipping can divide a region into parts that are
 // connected only along the edge of the buffer. The rings are therefore arranged into faces, as when
-// a dataset is built, and the polygons are traced from those faces. Doing this for the entire layer
-// at once repairs a border in the same way for the regions on both of its sides.
+// a dataset is built, and the polygons are traced from those faces. Arranging the entire layer
+// together repairs a border in the same way for the regions on both of its sides.
 func drawLayer(c *region.Coverage, layer int, sheets []*sheet) ([]feature, error) {
 	box := plane.Nowhere
 	for _, s := range sheets {
