@@ -108,7 +108,10 @@ func (m *matcher) mayKeepID(old, n int32) bool {
 	}
 	value, derived := source.CutDerivedID(id)
 	oldValue, _ := source.CutDerivedID(fileID(m.before.regions()[old]))
-	if !m.explicit && oldValue == value {
+	// Earlier releases appended -2, -3 and so on to a duplicate value.
+	wasDuplicate := strings.HasPrefix(oldID, value+"-") &&
+		m.before.coverage.Layers()[m.before.layer].Find(value) != region.None
+	if !m.explicit && (oldValue == value || wasDuplicate) {
 		return true
 	}
 	usedInFile := m.after.coverage.Layers()[m.after.layer].Find(oldID) != region.None

@@ -124,12 +124,15 @@ func groupParts(subjects []subject, merge bool) (regions [][]*subject) {
 }
 
 // deriveIDs assigns a derived ID to each region that has no ID, or that shares its ID with another
-// region. No region retains a shared ID, because the file does not specify its owner.
+// region. A region retains a shared ID only if it is far larger than all others with that ID, as
+// Australia is compared with its Ashmore and Cartier Islands in Natural Earth.
 func (r *reader) deriveIDs(regions [][]*subject) {
-	uses, taken := map[string]int{}, map[string]bool{}
+	const minOwnedShare = 0.9 // of the area of all regions with the ID
+	uses, areas, taken := map[string]int{}, map[string]float64{}, map[string]bool{}
 	for _, parts := range regions {
 		id := parts[0].places[0].ID
 		uses[id]++
+		areas[id] += parts[0].largestRing().size
 		taken[id] = true
 	}
 	for _, parts := range regions {
@@ -140,10 +143,10 @@ func (r *reader) deriveIDs(regions [][]*subject) {
 			place.ID = DeriveID(namelessBase, center, taken)
 			place.Name = place.ID
 			r.about(s, "no-id", "the region has no ID or name; its ID is derived from its location")
-		case uses[id] > 1:
+		case uses[id] > 1 && s.largestRing().size <= minOwnedShare*areas[id]:
 			place.ID = DeriveID(id, center, taken)
 			r.about(s, "duplicate-id", fmt.Sprintf(
-				"%d regions have the ID %q; each one's location is appended to it", uses[id], id))
+				"%d regions have the ID %q; this one's location is appended to it", uses[id], id))
 		}
 	}
 }
