@@ -52,7 +52,10 @@ func (n *Node) runInterpreted(ctx context.Context, base *question) (searched, er
 	if err != nil {
 		return searched{}, err
 	}
-	result.Page.question.reading = chosen.Reading
+	// A request to a slow replica may still be reading the original.
+	q := *result.Page.question
+	q.reading = chosen.Reading
+	result.Page.question = &q
 	result.Page.findings.Total, result.Page.findings.Facets = result.Total, result.Facets
 	return result.Page, nil
 }
