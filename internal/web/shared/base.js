@@ -91,6 +91,22 @@ function translateMarkup(t) {
 
 const commonText = translator({
   status: ['The request failed with status {0}.', '요청에 실패했어요. (상태 코드 {0})'],
+  offline: [
+    'Could not connect. Check your connection and try again.',
+    '연결할 수 없어요. 인터넷 연결을 확인하고 다시 시도해 주세요.',
+  ],
+  timeout: ['This is taking too long. Try again.', '응답이 늦어지고 있어요. 다시 시도해 주세요.'],
+  unavailable: [
+    'This is temporarily unavailable. Try again in a moment.',
+    '지금은 이용할 수 없어요. 잠시 후 다시 시도해 주세요.',
+  ],
+  401: ['Log in to continue.', '로그인이 필요해요.'],
+  403: ['You do not have permission to do this.', '권한이 없어요.'],
+  404: ['This does not exist, or was deleted.', '찾을 수 없어요. 삭제되었을 수 있어요.'],
+  413: ['This is too large to send.', '용량이 너무 커서 보낼 수 없어요.'],
+  429: ['Too many requests. Try again later.', '요청이 너무 많아요. 잠시 후 다시 시도해 주세요.'],
+  rejected: ['The request was rejected. ({0})', '요청을 처리할 수 없어요. ({0})'],
+  failed: ['Something went wrong. Try again.', '문제가 생겼어요. 다시 시도해 주세요.'],
 });
 
 // sendRequest returns the response to a request, whatever its status. It takes the options of
@@ -106,6 +122,7 @@ function sendRequest(method, path, { json, timeout = 30_000, headers = {}, ...op
 }
 
 // problemOf returns the Error for a failed response, with the problem's status, code and retryable.
+// Its property problem has all the fields.
 async function problemOf(response) {
   const problem = await response.json().catch(() => ({}));
   const detail = problem.detail || problem.error_description || problem.title;
@@ -113,7 +130,28 @@ async function problemOf(response) {
     status: response.status,
     code: problem.code || problem.error,
     retryable: problem.retryable,
+    problem,
   });
+}
+
+// errorText returns a message in the user's language for an error of problemOf or fetch. The table
+// has the page's own texts, as 'problem-code': [English, Korean]. An Error that the page created
+// without a status or code keeps its message.
+function errorText(error, table = {}) {
+  const { name, status, code, message } = error;
+  if (Object.hasOwn(table, code)) return translator(table)(code);
+  if (name === 'TimeoutError' || name === 'AbortError') return commonText('timeout');
+  if (!status && !code) {
+    if (name === 'Error') return message;
+    // Browsers word the TypeError of a failed fetch differently.
+    return commonText(/fetch|network|load failed/i.test(message) ? 'offline' : 'failed');
+  }
+  if (status >= 500 || /-away$/.test(code)) return commonText('unavailable');
+  if (status === 401 || status === 429) return commonText(status);
+  if (!ko && message) return message; // the server's explanation is in English
+  if (status === 410) return commonText(404);
+  if ([403, 404, 413].includes(status)) return commonText(status);
+  return commonText('rejected', code || status);
 }
 
 // requireOK returns a successful response and throws the problem of any other. On status 401 the
