@@ -1,0 +1,209 @@
+// Package feed lets a service follow the events of another service, such as auth's
+// GET /people/events or pay's GET /events. It misses no event when either service restarts.
+//
+// A feed is a stream of Server-Sent Events:
+//
+//   - An event without a name has JSON data. Its ID is the position after it.
+//   - A message with only an ID advances the position.
+//   - The header Last-Event-ID resumes the stream after a position. Without it, the stream starts
+//     at the current position, and sends that first.
+//   - The event "reset" means that the position is too old or unknown, so that events were missed.
+//     The stream continues from the next ID.
+//   - The server sends something, if only a comment, at least every 15 seconds.
+//
+// The service that follows stores the position with its own data. If it stores an event's effect
+// and the event's [Step] in one entry of its log, each event takes effect exactly once and in order,
+// even if several processes follow the feed or a backup is restored.
+//
+// Start reading at [Follower]. docs/your-service.md has an example.
+package feed
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"strings"
+	"time"
+
+	"dongne/internal/servicetoken"
+	"dongne/internal/wait"
+)
+
+const (
+	// saveInterval is how often the position is stored while all events are ignored.
+	saveInterval = time.Minute
+	// warnAfter is how long a feed may fail without a warning. A restart takes less.
+	warnAfter = 20 * time.Second
+	// rejectedDelay is the time between attempts while a setting or a permission is wrong.
+	rejectedDelay = time.Minute
+	// resyncPrefix marks a stored position at which Resync has not finished yet.
+	resyncPrefix = "resync:"
+)
+
+var (
+	// ErrIgnored is the result of Follower.Handle for an event that does not concern the service.
+	ErrIgnored = errors.New("feed: the event was ignored")
+	// ErrMoved is the error of a Step that another process has already taken.
+	ErrMoved = errors.New("feed: another process has moved the position")
+)
+
+// A Step moves the stored position. Services store it in their logs as JSON.
+type Step struct {
+	From string `json:"from"`
+	To   string `json:"to"`
+}
+
+// Apply sets *position to s.To. It returns ErrMoved instead if *position is not s.From, and the
+// caller must then discard the change that the step came with.
+func (s Step) Apply(position *string) error {
+	if *position != s.From {
+		return ErrMoved
+	}
+	*position = s.To
+	return nil
+}
+
+// A Follower follows one feed. All fields are required. It calls its functions one at a time. If one
+// of them fails, it waits and continues from the stored position, so no event is skipped.
+type Follower struct {
+	// URL is the address of the feed.
+	URL string
+	// Client authenticates the requests (see package servicetoken). It must have no Timeout.
+	Client *http.Client
+	// Log receives a warning if the feed cannot be followed.
+	Log *slog.Logger
+
+	// Position returns the stored position, which is "" at first. It must include the steps that
+	// other processes have stored.
+	Position func(ctx context.Context) (string, error)
+	// Save stores a step that has no other effect. It returns the error of Step.Apply.
+	Save func(ctx context.Context, step Step) error
+	// Handle stores the effect of an event together with its step, and returns the error of
+	// Step.Apply. To store nothing, it returns ErrIgnored.
+	Handle func(ctx context.Context, data []byte, step Step) error
+	// Resync compares the service's data with the current state of the other service. It runs at
+	// the first start, and after events were missed. It stores guard with each change that it makes.
+	// That step does not move the position, but fails if another process has finished first.
+	Resync func(ctx context.Context, guard Step) error
+}
+
+// Run follows the feed until ctx is done.
+func (f Follower) Run(ctx context.Context) {
+	backoff := wait.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
+	var trouble outage
+	for ctx.Err() == nil {
+		err := f.follow(ctx, func() { trouble.end(f) })
+		if ctx.Err() != nil {
+			return
+		}
+		delay := backoff.Delay(trouble.failures)
+		if err != nil && !errors.Is(err, ErrMoved) {
+			rejected := errors.Is(err, errRejected) || errors.Is(err, servicetoken.ErrRejected)
+			trouble.add(f, err, rejected)
+			if rejected {
+				delay = rejectedDelay
+			}
+		}
+		wait.Sleep(ctx, delay)
+	}
+}
+
+// follow reads one stream, from the stored position until it closes. It calls progress whenever it
+// has dealt with a message.
+func (f Follower) follow(ctx context.Context, progress func()) error {
+	stored, err := f.resume(ctx)
+	if err != nil {
+		return err
+	}
+	events, err := openStream(ctx, f.Client, f.URL, stored)
+	if err != nil {
+		return err
+	}
+	defer events.close()
+
+	missed := stored == ""
+	position, savedAt := stored, time.Now()
+	for {
+		event, err := events.Next()
+		if err != nil {
+			return errors.Join(f.save(ctx, Step{stored, position}), err)
+		}
+		missed = missed || event.Name == "reset"
+		switch {
+		case event.Name == "bye": // the server is shutting down, or the token has expired
+			progress()
+			return f.save(ctx, Step{stored, position})
+		case event.ID == "":
+			continue
+		case missed:
+			// The position is stored before Resync runs, so the next stream has every event that
+			// Resync may be too early to see.
+			return f.Save(ctx, Step{stored, resyncPrefix + event.ID})
+		}
+
+		position = event.ID
+		step := Step{stored, position}
+		err = ErrIgnored
+		if event.Name == "" && event.Data != "" {
+			err = f.Handle(ctx, []byte(event.Data), step)
+		}
+		if errors.Is(err, ErrIgnored) && time.Since(savedAt) >= saveInterval {
+			err = f.save(ctx, step)
+		}
+		if err == nil {
+			stored, savedAt = position, time.Now()
+		} else if !errors.Is(err, ErrIgnored) {
+			return err
+		}
+		if position != events.start { // some servers first repeat the position, which proves nothing
+			progress()
+		}
+	}
+}
+
+// resume returns the position to continue from. If a resynchronization is pending, it runs it first.
+func (f Follower) resume(ctx context.Context) (string, error) {
+	stored, err := f.Position(ctx)
+	position, pending := strings.CutPrefix(stored, resyncPrefix)
+	if err != nil || !pending {
+		return stored, err
+	}
+	if err := f.Resync(ctx, Step{stored, stored}); err != nil {
+		return "", err
+	}
+	return position, f.Save(ctx, Step{stored, position})
+}
+
+// save stores a step, unless it would change nothing.
+func (f Follower) save(ctx context.Context, step Step) error {
+	if step.From == step.To || ctx.Err() != nil {
+		return nil
+	}
+	return f.Save(ctx, step)
+}
+
+// An outage is a series of failed attempts. It is logged once.
+type outage struct {
+	failures int
+	since    time.Time
+	logged   bool
+}
+
+func (o *outage) add(f Follower, err error, urgent bool) {
+	if o.failures == 0 {
+		o.since = time.Now()
+	}
+	o.failures++
+	if !o.logged && (urgent || time.Since(o.since) >= warnAfter) {
+		f.Log.Warn("cannot follow a feed; still retrying", "feed", f.URL, "error", err)
+		o.logged = true
+	}
+}
+
+func (o *outage) end(f Follower) {
+	if o.logged {
+		f.Log.Info("following the feed again", "feed", f.URL)
+	}
+	*o = outage{}
+}

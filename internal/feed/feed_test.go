@@ -1,0 +1,262 @@
+package feed
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/testnet"
+)
+
+// A world is a service with a feed, and the stored data of a service that follows it. Events that
+// start with "-" do not concern the follower.
+type world struct {
+	t        *testing.T
+	follower Follower
+
+	mu       sync.Mutex
+	events   []string
+	oldest   int // positions before it get a reset
+	status   int // if set, the response to every request
+	frozen   bool
+	requests int
+	log      bytes.Buffer
+
+	position string
+	applied  []string
+	writes   int
+	fail     error // returned by Handle and Resync
+}
+
+func inWorld(t *testing.T, test func(*world)) {
+	synctest.Test(t, func(t *testing.T) {
+		var network testnet.Network
+		w := &world{t: t}
+		listener := network.Listen()
+		server := &http.Server{Handler: w}
+		go server.Serve(listener)
+		defer server.Close()
+		w.follower = Follower{
+			URL:    "http://" + listener.Addr().String(),
+			Client: &http.Client{Transport: &http.Transport{DialContext: network.Dial}},
+			Log:    slog.New(slog.NewTextHandler(w, nil)),
+			Position: func(context.Context) (position string, err error) {
+				w.do(func() { position = w.position })
+				return position, nil
+			},
+			Save: func(_ context.Context, step Step) error { return w.store(step, "") },
+			Handle: func(_ context.Context, data []byte, step Step) error {
+				if data[0] == '-' {
+					return ErrIgnored
+				}
+				return w.store(step, string(data))
+			},
+			Resync: func(_ context.Context, guard Step) error { return w.store(guard, "resync") },
+		}
+		test(w)
+	})
+}
+
+func (w *world) do(f func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	f()
+}
+
+func (w *world) Write(p []byte) (n int, err error) {
+	w.do(func() { n, err = w.log.Write(p) })
+	return n, err
+}
+
+func (w *world) store(step Step, effect string) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if effect != "" && w.fail != nil {
+		return w.fail
+	}
+	w.writes++
+	if err := step.Apply(&w.position); err != nil {
+		return err
+	}
+	if effect != "" {
+		w.applied = append(w.applied, effect)
+	}
+	return nil
+}
+
+func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.requests++
+	if w.status != 0 {
+		out.WriteHeader(w.status)
+		return
+	}
+	sent, err := strconv.Atoi(r.Header.Get("Last-Event-ID"))
+	if err == nil && sent < w.oldest {
+		fmt.Fprint(out, "event: reset\ndata: {}\n\n")
+	}
+	if err != nil || sent < w.oldest {
+		sent = len(w.events)
+	}
+	fmt.Fprintf(out, "id: %d\n\n", sent)
+	broken := false
+	for r.Context().Err() == nil && w.status == 0 {
+		broken = broken || w.frozen
+		for ; !broken && sent < len(w.events); sent++ {
+			fmt.Fprintf(out, "id: %d\ndata: %s\n\n", sent+1, w.events[sent])
+		}
+		if !broken {
+			fmt.Fprint(out, ": alive\n\n")
+			out.(http.Flusher).Flush()
+		}
+		w.mu.Unlock()
+		time.Sleep(250 * time.Millisecond)
+		w.mu.Lock()
+	}
+}
+
+// start starts a process of the follower, and lets it connect.
+func (w *world) start() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { w.follower.Run(ctx) })
+	stop = func() {
+		cancel()
+		running.Wait()
+		time.Sleep(time.Second) // for the server's handler
+	}
+	w.t.Cleanup(stop)
+	time.Sleep(time.Second)
+	return stop
+}
+
+func (w *world) publish(events ...string) {
+	w.do(func() { w.events = append(w.events, events...) })
+	time.Sleep(3 * time.Second)
+}
+
+func (w *world) want(applied ...string) {
+	w.t.Helper()
+	w.do(func() {
+		if diff := cmp.Diff(applied, w.applied); diff != "" {
+			w.t.Errorf("applied (-want +got):\n%s", diff)
+		}
+	})
+}
+
+func (w *world) wantWarnings(n int) {
+	w.t.Helper()
+	w.do(func() {
+		if got := strings.Count(w.log.String(), "WARN"); got != n {
+			w.t.Errorf("%d warnings, want %d:\n%s", got, n, &w.log)
+		}
+	})
+}
+
+func TestResumesAfterRestart(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.publish("before the first start")
+		stop := w.start()
+		w.publish("a", "-b")
+		stop()
+		w.publish("c")
+		w.start()
+		w.want("resync", "a", "c")
+	})
+}
+
+func TestSeveralProcessesApplyEachEventOnce(t *testing.T) {
+	inWorld(t, func(w *world) {
+		stop := w.start()
+		w.start()
+		w.start()
+		w.publish("a", "b", "-c", "d")
+		stop()
+		w.publish("e", "f")
+		w.want("resync", "a", "b", "d", "e", "f")
+		w.wantWarnings(0)
+	})
+}
+
+func TestResyncIsRepeatedUntilItFinishes(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.start()()
+		w.publish("forgotten")
+		w.do(func() { w.oldest, w.fail = 1, errors.New("disk full") })
+		w.start()()
+		w.publish("during the resync")
+		w.do(func() { w.fail = nil })
+		w.start()
+		w.want("resync", "resync", "during the resync")
+	})
+}
+
+func TestFailedEventIsRetriedAndLoggedOnce(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.start()
+		w.do(func() { w.fail = errors.New("disk full") })
+		w.publish("a", "b")
+		w.wantWarnings(0)
+		time.Sleep(5 * time.Minute)
+		w.wantWarnings(1)
+		w.do(func() { w.fail = nil })
+		w.publish()
+		w.want("resync", "a", "b")
+	})
+}
+
+func TestIgnoredEventsAreStoredRarely(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.start()
+		w.do(func() { w.writes = 0 })
+		for range 50 {
+			w.publish("-x")
+		}
+		w.do(func() {
+			if w.writes != 2 || w.position == "0" {
+				t.Errorf("%d writes in 150 s up to position %s, want 2", w.writes, w.position)
+			}
+		})
+	})
+}
+
+func TestReconnectsAfterSilence(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.start()
+		w.do(func() { w.frozen = true })
+		w.publish("a")
+		w.do(func() { w.frozen = false })
+		w.want("resync")
+		time.Sleep(silenceTimeout)
+		w.want("resync", "a")
+	})
+}
+
+func TestRejectedRequestIsLoggedAndRetriedSlowly(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.status = http.StatusForbidden
+		w.start()
+		w.wantWarnings(1)
+		time.Sleep(2 * rejectedDelay)
+		w.do(func() {
+			if w.requests != 3 {
+				t.Errorf("%d requests, want 3", w.requests)
+			}
+			w.status = 0
+		})
+		time.Sleep(rejectedDelay)
+		w.want("resync")
+	})
+}
