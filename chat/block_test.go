@@ -53,3 +53,29 @@ func block(t *testing.T, c *cluster) {
 	presence(anas, "bo", true)
 	presence(bos, "ana", true)
 }
+
+// With a shared store, a node reports a block that another node has just acknowledged, or fails.
+func TestBlockCheckIsCurrent(t *testing.T) {
+	simulate(t, func(t *testing.T, c *cluster) {
+		c.share(4).start("n1", "n2")
+		c.link("n1", "n2", false) // n2 gets no hints
+		ana, market := c.as("ana", "n1"), c.as("market", "n2")
+		ana.Put("/blocks/bo", nil).Want(204)
+		market.Get("/users/ana/blocks/bo").Want(200).WantText(`{"blocked":true}`)
+		market.Get("/users/bo/blocks/ana").Want(200).WantText(`{"blocked":false}`)
+		ana.Delete("/blocks/bo").Want(204)
+		market.Get("/users/ana/blocks/bo").Want(200).WantText(`{"blocked":false}`)
+		c.nodes["n2"].way.cut.Store(true)
+		market.Get("/users/ana/blocks/bo").WantProblem(503, "store-unreachable")
+		c.nodes["n2"].way.cut.Store(false)
+	})
+}
+
+func TestBlockCheckNeedsScope(t *testing.T) {
+	c := withAuth(t).start("n1")
+	c.as("ana", "n1").Put("/blocks/bo", nil).Want(204)
+	c.as("bo", "n1").Get("/users/ana/blocks/bo").WantProblem(403, "scope-missing")
+	market := c.nodes["n1"].client.Bearer(c.auth.Token("market", "chat:system"))
+	market.Get("/users/ana/blocks/bo").Want(200).WantText(`{"blocked":true}`)
+	market.Get("/users/ana/blocks/b%20o").WantProblem(400, "request-invalid")
+}

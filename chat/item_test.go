@@ -70,3 +70,21 @@ func TestOnlyServicesTellForTheSystem(t *testing.T) {
 	}
 	minji.wantTexts(id, "paid")
 }
+
+func TestLinks(t *testing.T) {
+	simulate(t, func(t *testing.T, c *cluster) {
+		ana := c.start("n1").as("ana", "n1")
+		messages := "/rooms/" + ana.create("direct", "bo") + "/messages"
+		for link, status := range map[string]int{
+			"/photos/photos/a/320": 201, "https://example.test/a": 201,
+			"photos/a": 400, "//example.test/a": 400, `/\example.test/a`: 400, "/\t/example.test/a": 400,
+			"///example.test/a": 400, "javascript:alert(1)": 400,
+		} {
+			item := map[string]string{"id": link, "image": link}
+			ana.Post("/rooms", map[string]any{"kind": "direct", "members": []string{"bo"}, "item": item}).
+				Want(status)
+			attachment := map[string]any{"url": link, "type": "image/jpeg", "size": 1}
+			ana.Post(messages, map[string]any{"attachments": []any{attachment}}).Want(status)
+		}
+	})
+}

@@ -130,6 +130,11 @@ paths:
           description: If true, lists only hidden rooms. By default, hidden rooms are excluded.
           schema:
             type: boolean
+        - name: item
+          in: query
+          description: Lists only rooms about one of these items. Separate up to 100 item IDs with commas.
+          schema:
+            type: string
       responses:
         "200":
           description: A page of rooms.
@@ -215,6 +220,33 @@ paths:
             application/json:
               schema:
                 $ref: "#/components/schemas/Room"
+        default:
+          $ref: "#/components/responses/ProblemAnswer"
+  /unread:
+    get:
+      operationId: countUnread
+      tags: [Rooms]
+      summary: Count unread messages
+      description: |
+        Returns the numbers for a badge in your navigation. Muted and hidden rooms do not count, and neither does a
+        group or channel that is still a chat request. Counting stops at 1,000 messages, and `rooms` is then a lower
+        bound. A new read position counts once it is written, which the stream announces with a `read` event.
+      responses:
+        "200":
+          description: The totals.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [messages, rooms]
+                properties:
+                  messages:
+                    type: integer
+                    maximum: 1000
+                  rooms:
+                    type: integer
+                    description: The number of rooms with unread messages.
         default:
           $ref: "#/components/responses/ProblemAnswer"
   /channels:
@@ -812,6 +844,38 @@ paths:
           headers:
             Idempotency-Replayed:
               $ref: "#/components/headers/IdempotencyReplayed"
+        default:
+          $ref: "#/components/responses/ProblemAnswer"
+  /users/{user}/blocks/{other}:
+    parameters:
+      - $ref: "#/components/parameters/UserParameter"
+      - name: other
+        in: path
+        required: true
+        schema:
+          $ref: "#/components/schemas/User"
+    get:
+      operationId: getBlock
+      tags: [Moderation]
+      summary: Check whether a user blocks another
+      description: |
+        Requires the scope `chat:system`. Another service can use this to respect blocks, for example before a purchase.
+
+        With one node or a shared store, the result reflects every block and unblock that was acknowledged before the
+        request. A node that cannot reach the store responds with 503. With several nodes and `STORE=file`, the result
+        reflects only the changes that have reached this node.
+      responses:
+        "200":
+          description: Whether `user` blocks `other`.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [blocked]
+                properties:
+                  blocked:
+                    type: boolean
         default:
           $ref: "#/components/responses/ProblemAnswer"
   /blocks:
@@ -1413,15 +1477,20 @@ components:
     Time:
       type: string
       format: date-time
+    Link:
+      type: string
+      description: |
+        An absolute `http` or `https` URL, or a path that starts with one slash, such as `/photos/photos/ID/320`.
+        Resolve a path against the origin at which you reach chat.
+      format: uri-reference
+      maxLength: 2048
     Attachment:
       type: object
       additionalProperties: false
       required: [url, type, size]
       properties:
         url:
-          type: string
-          format: uri
-          maxLength: 2048
+          $ref: "#/components/schemas/Link"
         type:
           type: string
           description: The media type, such as `image/jpeg`.
@@ -1455,9 +1524,7 @@ components:
           type: string
           description: At most 256 bytes.
         image:
-          type: string
-          format: uri
-          maxLength: 2048
+          $ref: "#/components/schemas/Link"
     Settings:
       type: object
       additionalProperties: false

@@ -28,7 +28,7 @@ var StreamRoutes = []string{"GET /stream"}
 
 // DebugLogRoutes lists the routes that are called so often that successful requests are logged only
 // at the debug level.
-var DebugLogRoutes = []string{"POST /gossip"}
+var DebugLogRoutes = []string{"POST /gossip", "GET /unread"}
 
 type handlers struct {
 	node     *node.Node
@@ -53,6 +53,7 @@ func Routes(n *node.Node, tickets *Tickets, notifier *notify.Notifier) map[strin
 		"DELETE /rooms/{room}/members/{user}": h.writeHandler(room.Left, nil),
 
 		"GET /channels": h.listChannels,
+		"GET /unread":   h.countUnread,
 
 		"POST /rooms/{room}/messages":             h.postMessage,
 		"GET /rooms/{room}/messages":              h.listMessages,
@@ -72,6 +73,8 @@ func Routes(n *node.Node, tickets *Tickets, notifier *notify.Notifier) map[strin
 		"GET /blocks":           h.listBlocks,
 		"PUT /blocks/{user}":    h.writeHandler(room.Blocked, nil),
 		"DELETE /blocks/{user}": h.writeHandler(room.Unblocked, nil),
+
+		"GET /users/{user}/blocks/{other}": serve.Scoped(systemScope, h.getBlock),
 
 		"GET /stream":          h.openStream,
 		"POST /stream/tickets": h.issueTicket,

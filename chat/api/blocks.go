@@ -1,8 +1,10 @@
 package api
 
 import (
+	"cmp"
 	"net/http"
 
+	"dongne/chat/room"
 	"dongne/internal/serve"
 )
 
@@ -17,4 +19,17 @@ func (h handlers) listBlocks(w http.ResponseWriter, r *http.Request) error {
 		next = names[len(names)-1]
 	}
 	return serve.List(w, names, next)
+}
+
+// getBlock reports to another service whether one user blocks another.
+func (h handlers) getBlock(w http.ResponseWriter, r *http.Request) error {
+	user, other := r.PathValue("user"), r.PathValue("other")
+	if err := cmp.Or(room.CheckUser("user", user), room.CheckUser("other", other)); err != nil {
+		return err
+	}
+	blocked, err := h.node.IsBlocking(r.Context(), user, other)
+	if err != nil {
+		return err
+	}
+	return serve.JSON(w, http.StatusOK, map[string]bool{"blocked": blocked})
 }

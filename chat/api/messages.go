@@ -8,7 +8,8 @@ import (
 	"dongne/internal/serve"
 )
 
-// systemScope allows a service to send system messages, which have a type, to any room.
+// systemScope allows a service to send system messages, which have a type, to any room, and to
+// check whether one user blocks another.
 const systemScope = "chat:system"
 
 // messageRequest is the body of a new message, together with the request for checking scopes.

@@ -3,10 +3,15 @@ package api
 import (
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 
 	"dongne/chat/room"
 	"dongne/internal/serve"
 )
+
+// maxFilterItems limits the item IDs in one request for a list of rooms.
+const maxFilterItems = 100
 
 func (h handlers) createRoom(w http.ResponseWriter, r *http.Request) error {
 	return h.writeRoom(w, r, room.Created, &room.CreateBody{})
@@ -37,7 +42,7 @@ func (h handlers) writeRoom(
 }
 
 func (h handlers) listRooms(w http.ResponseWriter, r *http.Request) error {
-	q, err := parseListRequest(r, "limit", "cursor", "request", "archived", "hidden")
+	q, err := parseListRequest(r, "limit", "cursor", "request", "archived", "hidden", "item")
 	if err != nil {
 		return err
 	}
@@ -50,6 +55,18 @@ func (h handlers) listRooms(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return serve.List(w, rooms, next)
+}
+
+func (h handlers) countUnread(w http.ResponseWriter, r *http.Request) error {
+	user, err := serve.User(r)
+	if err != nil {
+		return err
+	}
+	total, err := h.node.Unread(user)
+	if err != nil {
+		return err
+	}
+	return serve.JSON(w, http.StatusOK, total)
 }
 
 func (h handlers) listChannels(w http.ResponseWriter, r *http.Request) error {
@@ -78,7 +95,25 @@ func parseFilter(query url.Values) (room.Filter, error) {
 	if err != nil {
 		return room.Filter{}, err
 	}
-	return room.Filter{Request: request, Archived: archived, Hidden: hidden}, nil
+	items, err := parseItems(query)
+	if err != nil {
+		return room.Filter{}, err
+	}
+	return room.Filter{Request: request, Archived: archived, Hidden: hidden, Items: items}, nil
+}
+
+// parseItems parses the comma-separated item IDs of a filter. It returns nil if there is no filter.
+func parseItems(query url.Values) ([]string, error) {
+	if !query.Has("item") {
+		return nil, nil
+	}
+	text := query.Get("item")
+	items := strings.Split(text, ",")
+	if len(items) > maxFilterItems || slices.Contains(items, "") {
+		return nil, serve.Invalid("item", "must be 1 to %d item IDs separated by commas, not %.80q",
+			maxFilterItems, text)
+	}
+	return items, nil
 }
 
 // parseOptionalBool parses a query parameter that is true or false. It returns nil if the parameter

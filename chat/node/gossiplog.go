@@ -132,6 +132,8 @@ func (g *gossipLog) write(ctx context.Context, req *request) (room.Result, error
 	return res.Result, res.err
 }
 
+func (g *gossipLog) refresh(context.Context, *room.Event) error { return nil }
+
 func (g *gossipLog) shardCount() int { return 0 }
 
 func (g *gossipLog) mayLag(o gossip.Origin) bool {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -52,6 +53,15 @@ func (n *Node) Rooms(
 		}
 	}
 	return rooms, next, nil
+}
+
+// Unread counts a user's unread messages.
+func (n *Node) Unread(user string) (total room.Unread, err error) {
+	err = n.view(func() error {
+		total = n.state.Unread(user)
+		return nil
+	})
+	return total, err
 }
 
 // Channels returns a page of the channels that a user can join or has joined and whose name
@@ -107,6 +117,19 @@ func (n *Node) Blocks(user, after string, limit int) (names []string, more bool)
 	n.mu.RLock()
 	defer n.mu.RUnlock()
 	return n.state.Blocks(user, after, limit)
+}
+
+// IsBlocking reports whether user blocks other. With a shared store, the result reflects every
+// write that any node acknowledged before the call, and IsBlocking fails with ErrStoreUnavailable
+// if it cannot be sure of that.
+func (n *Node) IsBlocking(ctx context.Context, user, other string) (bool, error) {
+	err := n.log.refresh(ctx, &room.Event{Kind: room.Blocked, By: user, Target: other})
+	if err != nil {
+		return false, err
+	}
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	return n.state.IsBlocking(user, other), nil
 }
 
 // setLastMessage sets r.Last to the message in an encoded event, unless the room has no messages.

@@ -113,6 +113,9 @@ type eventLog interface {
 	start(ctx context.Context)
 	// write returns once the request's event is durable and applied, or the request is rejected.
 	write(ctx context.Context, req *request) (room.Result, error)
+	// refresh waits until the node has every acknowledged event of the log that would store e. A
+	// gossip log cannot know that, and returns immediately.
+	refresh(ctx context.Context, e *room.Event) error
 	// shardCount returns the number of shared logs, or 0 for a gossip log.
 	shardCount() int
 	// seenVector returns the version vector of this node's entries. It is stored in events whose

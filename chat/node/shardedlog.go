@@ -155,6 +155,17 @@ func (s *shardedLog) write(ctx context.Context, req *request) (room.Result, erro
 	return room.Result{}, fmt.Errorf("%w: %w", ErrStoreUnavailable, err)
 }
 
+func (s *shardedLog) refresh(ctx context.Context, e *room.Event) error {
+	sh := s.shards[e.Shard("", 0, len(s.shards))]
+	readCtx, cancel := context.WithTimeout(ctx, cmp.Or(s.node.config.StoreTimeout, writeTimeout))
+	defer cancel()
+	err := sh.live.Fresh(readCtx)
+	if err == nil || ctx.Err() != nil || isLogError(err) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", ErrStoreUnavailable, err)
+}
+
 // isLogError reports whether an error is caused by the request or by the state of the log, rather
 // than by an unreachable store.
 func isLogError(err error) bool {

@@ -11,14 +11,14 @@ import (
 // The other members see them as usual. Neither of the two users sees the other's presence, typing
 // or read position.
 
-// isBlocking reports whether the named user blocks other. Blocking oneself has no effect.
-func (s *State) isBlocking(name, other string) bool {
+// IsBlocking reports whether the named user blocks other. Blocking oneself has no effect.
+func (s *State) IsBlocking(name, other string) bool {
 	u := s.users[name]
 	return u != nil && name != other && u.blocks[other].on
 }
 
 // BlockBetween reports whether either of two users blocks the other.
-func (s *State) BlockBetween(a, b string) bool { return s.isBlocking(a, b) || s.isBlocking(b, a) }
+func (s *State) BlockBetween(a, b string) bool { return s.IsBlocking(a, b) || s.IsBlocking(b, a) }
 
 // Blocks returns up to limit users that the named user blocks, sorted by name and starting after
 // the given name. It reports whether there are more.

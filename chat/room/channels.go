@@ -50,5 +50,5 @@ func (s *State) Channels(
 // isOpenTo reports whether a channel is offered to a user who is not a member. A channel that
 // everyone has left is not, because the next user to join would own it and its history.
 func (s *State) isOpenTo(r *room, user string) bool {
-	return r.memberCount > 0 && r.memberCount < MaxMembers && !s.isBlocking(s.owner(r), user)
+	return r.memberCount > 0 && r.memberCount < MaxMembers && !s.IsBlocking(s.owner(r), user)
 }

@@ -8,7 +8,7 @@ import "cmp"
 type Item struct {
 	ID    string `json:"id"`
 	Title string `json:"title,omitempty"`
-	Image string `json:"image,omitempty"` // URL of a picture
+	Image string `json:"image,omitempty"` // URL or path of a picture
 }
 
 // check returns ErrInvalid if the item has no ID or has an invalid field.
@@ -24,8 +24,8 @@ func (i *Item) check() error {
 	if i.ID == "" {
 		return missingField("item.id")
 	}
-	if i.Image != "" && !isHTTPURL(i.Image) {
-		return invalidf("item.image must be an absolute http or https URL, not %.80q", i.Image)
+	if i.Image != "" && !isLink(i.Image) {
+		return invalidf("item.image must be %s, not %.80q", linkRule, i.Image)
 	}
 	return nil
 }

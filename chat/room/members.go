@@ -43,7 +43,7 @@ func (s *State) checkJoined(e *Event) (unchanged bool, err error) {
 		return false, ErrRoomUnknown
 	case r.kind == Channel && e.Target == e.By:
 		// Any user can join a channel, unless its owner blocks them.
-		if s.isBlocking(s.owner(r), e.By) {
+		if s.IsBlocking(s.owner(r), e.By) {
 			return false, ErrBlocked
 		}
 	case !s.isMember(r, e.By):
@@ -56,7 +56,7 @@ func (s *State) checkJoined(e *Event) (unchanged bool, err error) {
 	if s.isMember(r, e.Target) {
 		return true, nil
 	}
-	if s.isBlocking(e.Target, e.By) {
+	if s.IsBlocking(e.Target, e.By) {
 		return false, ErrBlocked
 	}
 	if r.memberCount >= MaxMembers {

@@ -229,10 +229,20 @@ func isInvisible(r rune) bool {
 		unicode.White_Space, unicode.Cc, unicode.Cf, unicode.Other_Default_Ignorable_Code_Point)
 }
 
-// isHTTPURL reports whether text is an absolute http or https URL.
-func isHTTPURL(text string) bool {
+// linkRule describes the values that isLink accepts.
+const linkRule = "an absolute http or https URL, or a path that starts with one slash"
+
+// isLink reports whether text is an absolute http or https URL, or a path on the client's origin.
+func isLink(text string) bool {
 	u, err := url.Parse(text)
-	return err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http")
+	if err != nil {
+		return false
+	}
+	if path, ok := strings.CutPrefix(text, "/"); ok {
+		// For a browser, both //host and /\host name another host.
+		return !strings.HasPrefix(path, "/") && !strings.HasPrefix(path, `\`)
+	}
+	return u.Host != "" && (u.Scheme == "https" || u.Scheme == "http")
 }
 
 // checkAttachment validates an attachment. The error starts with the name of the invalid field.
@@ -240,8 +250,8 @@ func checkAttachment(a Attachment) error {
 	switch {
 	case len(a.URL) > MaxURLBytes:
 		return fmt.Errorf("url has %d bytes, but the limit is %d", len(a.URL), MaxURLBytes)
-	case !isHTTPURL(a.URL):
-		return fmt.Errorf("url must be an absolute http or https URL, not %.80q", a.URL)
+	case !isLink(a.URL):
+		return fmt.Errorf("url must be %s, not %.80q", linkRule, a.URL)
 	case len(a.Type) > maxMediaTypeBytes || !strings.Contains(a.Type, "/"):
 		return fmt.Errorf("type must be a media type of at most %d bytes, such as image/jpeg, not %.80q",
 			maxMediaTypeBytes, a.Type)

@@ -17,14 +17,18 @@ func (s *State) MembersToNotify(roomID, messageID ID) []string {
 	var names []string
 	for number, member := range r.membership.all() {
 		u := s.usersByNumber[number]
-		// A chat request in a direct room does notify: a seller wants to hear from a new buyer.
-		quiet := r.settings.get(number).Muted || (r.kind != Direct && r.isRequestFor(u))
-		if member.on && !quiet && s.isUnread(r, u, m) && s.canSee(u, r, m) {
+		if member.on && !r.isQuietFor(u) && s.isUnread(r, u, m) && s.canSee(u, r, m) {
 			names = append(names, s.userNames[number])
 		}
 	}
 	slices.Sort(names)
 	return names
+}
+
+// isQuietFor reports whether the user has muted the room, or has yet to accept a group or channel.
+// A chat request in a direct room is not quiet, because a seller wants to hear from a new buyer.
+func (r *room) isQuietFor(u *user) bool {
+	return r.settings.get(u.number).Muted || (r.kind != Direct && r.isRequestFor(u))
 }
 
 // Recipients returns the current version of a message, and the subset of names who may still be
@@ -47,7 +51,7 @@ func (s *State) Recipients(
 	}
 	for _, name := range names {
 		// History still shows a message that is older than a block, so canSee is not enough.
-		if s.isMember(r, name) && s.canSee(s.users[name], r, m) && !s.isBlocking(name, ref.Author) {
+		if s.isMember(r, name) && s.canSee(s.users[name], r, m) && !s.IsBlocking(name, ref.Author) {
 			recipients = append(recipients, name)
 		}
 	}

@@ -104,7 +104,7 @@ func (s *State) checkCreated(e *Event) (unchanged bool, err error) {
 	}
 	e.Requests = s.nonContacts(e.By, e.Members)
 	for _, name := range e.Members {
-		if s.isBlocking(name, e.By) {
+		if s.IsBlocking(name, e.By) {
 			return false, fmt.Errorf("%w: %q", ErrBlocked, name)
 		}
 		if err := s.checkRoomLimits(name, e.By, slices.Contains(e.Requests, name)); err != nil {

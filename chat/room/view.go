@@ -48,11 +48,18 @@ type MessageRef struct {
 
 // A Filter selects rooms. A nil Request or Archived matches every room. A nil Hidden matches only
 // the rooms that are not hidden.
-type Filter struct{ Request, Archived, Hidden *bool }
+type Filter struct {
+	Request, Archived, Hidden *bool
+
+	Items []string // if not empty, only rooms about one of these item IDs match
+}
 
 // isListed reports whether a room appears in the user's list of rooms under the given filter.
 func (s *State) isListed(filter Filter, r *room, u *user, activity ID) bool {
 	if r.isBlockedRequest(u) {
+		return false
+	}
+	if len(filter.Items) > 0 && (r.item == nil || !slices.Contains(filter.Items, r.item.ID)) {
 		return false
 	}
 	if filter.Request != nil && *filter.Request != r.isRequestFor(u) {
@@ -96,6 +103,37 @@ func (s *State) Rooms(
 		rooms = append(rooms, s.describeRoom(m.room, u))
 	}
 	return rooms, len(matches) > limit
+}
+
+// Unread is a user's total of unread messages, and the number of rooms that have any.
+type Unread struct {
+	Messages int `json:"messages"`
+	Rooms    int `json:"rooms"`
+}
+
+// Unread counts a user's unread messages in the listed rooms that are not quiet. It stops at
+// MaxUnread messages.
+func (s *State) Unread(name string) Unread {
+	var total Unread
+	u := s.users[name]
+	if u == nil {
+		return total
+	}
+	for _, r := range u.rooms {
+		if r.kind == "" || r.isQuietFor(u) {
+			continue
+		}
+		count := s.countUnread(r, u)
+		if count == 0 || !s.isListed(Filter{}, r, u, s.activity(r, u)) {
+			continue
+		}
+		total.Rooms++
+		total.Messages = min(total.Messages+count, MaxUnread)
+		if total.Messages == MaxUnread {
+			break
+		}
+	}
+	return total
 }
 
 // compareActivity orders two rooms by descending activity, and then by descending ID.

@@ -1,0 +1,65 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"dongne/internal/serve/servetest"
+)
+
+func TestUnreadTotal(t *testing.T) {
+	onEachLog(t, func(t *testing.T, c *cluster) {
+		c.start("n1")
+		ana, bo, chae := c.as("ana", "n1"), c.as("bo", "n1"), c.as("chae", "n1")
+		want := func(messages, rooms int) {
+			t.Helper()
+			ana.Get("/unread").Want(200).WantText(fmt.Sprintf(`{"messages":%d,"rooms":%d}`, messages, rooms))
+		}
+		want(0, 0)
+		direct, group := bo.create("direct", "ana"), chae.create("group", "ana")
+		first := bo.post(direct, "one")
+		bo.post(direct, "two")
+		chae.post(group, "three")
+		want(2, 1) // the group is still a chat request
+		ana.Post("/rooms/"+group+"/accept", nil).Want(204)
+		want(3, 2)
+		for _, settings := range []string{`{"muted":true}`, `{"hidden":true}`} {
+			ana.Put("/rooms/"+group+"/settings", settings).Want(204)
+			want(2, 1)
+		}
+		ana.read(first)
+		time.Sleep(time.Second) // read positions are written in batches
+		want(1, 1)
+		chae.post(group, "this shows the hidden room again")
+		want(3, 2)
+		for range 1000 {
+			bo.post(direct, "more")
+		}
+		ana.Get("/unread").Want(200).WantText(`"messages":1000,`)
+	})
+}
+
+func TestRoomsByItem(t *testing.T) {
+	simulate(t, func(t *testing.T, c *cluster) {
+		ana := c.start("n1").as("ana", "n1")
+		ana.create("direct", "bo")
+		for _, item := range []string{"bike", "chair", "lamp"} {
+			ana.Post("/rooms", `{"kind":"direct","members":["bo"],"item":{"id":"`+item+`"}}`).Want(201)
+		}
+		for query, want := range map[string]string{"bike": "bike", "bike,lamp": "lamp bike", "sofa": ""} {
+			page := servetest.Decode[struct{ Items []roomJSON }](ana.Get("/rooms?item=" + query).Want(200))
+			var items []string
+			for _, r := range page.Items {
+				items = append(items, r.Item.ID)
+			}
+			if got := strings.Join(items, " "); got != want {
+				t.Errorf("item=%s lists %q, want %q", query, got, want)
+			}
+		}
+		for _, query := range []string{"", "bike,", strings.Repeat("a,", 100) + "a"} {
+			ana.Get("/rooms?item=" + query).Want(400)
+		}
+	})
+}
