@@ -12,6 +12,7 @@ import (
 
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testsize"
+	"dongne/pay/api"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -50,7 +51,7 @@ func (g *guarded) fund(owner as, id string, amount int) {
 
 // TestStrictRoutes: whatever changes something is refused while it is not known which tokens were revoked.
 func TestStrictRoutes(t *testing.T) {
-	s := service(nil)
+	s := service(nil, api.Options{})
 	var changes []string
 	for pattern := range maps.Keys(s.Routes) {
 		if !strings.HasPrefix(pattern, "GET ") {

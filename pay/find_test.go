@@ -179,3 +179,27 @@ func TestBalances(t *testing.T) {
 		}
 	}
 }
+
+func TestTransfersByID(t *testing.T) {
+	p := startGuarded(t, "SHARDS", "4")
+	ana, bo := p.as("ana"), p.as("bo")
+	p.fund(ana, "ana", 1000)
+	p.fund(bo, "bo", 1000)
+	paid := ana.transfer(move("ana", "bo", 1)).ID
+	held := bo.transfer(move("bo", "ana", 2, "hold", true)).ID
+	private := bo.transfer(keep("bo", "eve", 3)).ID
+	ana.Post("/transfers/"+held+"/void", object{}).Want(201)
+
+	ids := strings.Join([]string{held, private, "nonsense", paid, held}, ",")
+	var got []string
+	for _, transfer := range get[pageOf[transferJSON]](ana, "/transfers?ids="+ids).Items {
+		got = append(got, transfer.ID, transfer.Status)
+	}
+	if diff := cmp.Diff([]string{held, "voided", paid, "posted"}, got); diff != "" {
+		t.Errorf("transfers mismatch (-want +got):\n%s", diff)
+	}
+	ana.Get("/transfers?ids=" + strings.Repeat("x,", 99) + "x").Want(200)
+	for _, query := range []string{"", paid + ",", paid + "&limit=1", strings.Repeat("x,", 100) + "x"} {
+		ana.Get("/transfers?ids="+query).WantProblem(400, "query-invalid")
+	}
+}

@@ -50,6 +50,8 @@ var vars = slices.Concat(serve.Common("pay", 8085), store.Vars, []serve.Var{
 			"cannot be changed after the first start"},
 	{Name: "WEBHOOKS_PRIVATE", Default: "false",
 		Help: "allow webhooks to use private addresses and plain HTTP"},
+	{Name: "PLAY_MONEY", Default: "false",
+		Help: "let every user add money to their own account; for development only"},
 })
 
 const about = `pay: accounts, transfers, holds and refunds on a double-entry ledger
@@ -70,7 +72,9 @@ func main() {
 // run opens the ledger and serves the API until ctx is done. It starts over if the history files are
 // damaged.
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
-	config, err := configure(serve.NewSettings(getenv), stdout)
+	env := serve.NewSettings(getenv)
+	options := apiOptions(env)
+	config, err := configure(env, stdout)
 	if err != nil {
 		return err
 	}
@@ -79,7 +83,7 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 		if err != nil {
 			return err
 		}
-		err = serve.Run(ctx, getenv, stdout, service(n))
+		err = serve.Run(ctx, getenv, stdout, service(n, options))
 		return errors.Join(err, n.Close())
 	})
 }
@@ -99,9 +103,14 @@ func configure(env *serve.Settings, stdout io.Writer) (node.Config, error) {
 	return config, env.Err()
 }
 
+// apiOptions reads the settings of the API. An invalid one is recorded in env.
+func apiOptions(env *serve.Settings) api.Options {
+	return api.Options{PlayMoney: env.Bool("PLAY_MONEY")}
+}
+
 // service describes pay to the server framework.
-func service(n *node.Node) serve.Service {
-	routes := api.Routes(n, serve.Page(page))
+func service(n *node.Node, options api.Options) serve.Service {
+	routes := api.Routes(n, serve.Page(page), options)
 	return serve.Service{
 		Name:                    "pay",
 		OpenAPI:                 openapi,

@@ -18,13 +18,14 @@ import (
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testcheck"
 	"dongne/internal/testwait"
+	"dongne/pay/api"
 	"dongne/pay/node"
 )
 
 func TestMain(m *testing.M) { servetest.Main(m, main) }
 
 func TestContract(t *testing.T) {
-	servetest.Routes(t, openapi, service(nil).Routes)
+	servetest.Routes(t, openapi, service(nil, api.Options{}).Routes)
 }
 
 var must = testcheck.NoError
@@ -86,13 +87,15 @@ func getenv(env map[string]string) func(string) string {
 func (p *pay) open() {
 	p.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	config, err := configure(serve.NewSettings(getenv(p.env)), io.Discard)
+	env := serve.NewSettings(getenv(p.env))
+	options := apiOptions(env)
+	config, err := configure(env, io.Discard)
 	must(p.t, err)
 	config.Rand, config.Now, config.Timeout = rand.New(rand.NewPCG(1, 2)), p.now, testwait.Timeout
 	config.Logger = slog.New(slog.NewTextHandler(p.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	n, err := node.Open(ctx, config)
 	must(p.t, err)
-	handler, err := serve.New(ctx, getenv(p.env), io.Discard, service(n))
+	handler, err := serve.New(ctx, getenv(p.env), io.Discard, service(n, options))
 	must(p.t, err)
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -455,6 +455,13 @@ paths:
       parameters:
         - $ref: "#/components/parameters/Limit"
         - $ref: "#/components/parameters/Cursor"
+        - name: ids
+          in: query
+          description: |
+            Return these transfers, in this order. The value is up to 100 IDs, separated by commas. A transfer that does
+            not exist or that you may not see is left out. You cannot combine this parameter with any other.
+          schema:
+            type: string
         - name: account
           in: query
           description: |
@@ -887,6 +894,60 @@ paths:
             An error. 404 `account-unknown` means that the user has no such account yet. You can still send them a
             claimable transfer by setting `recipient`.
           $ref: "#/components/responses/ProblemAnswer"
+  /play-money:
+    get:
+      operationId: getPlayMoney
+      tags: [Transfers]
+      summary: Check whether play money is available
+      responses:
+        "200":
+          description: Whether `POST /play-money` is turned on.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [enabled]
+                properties:
+                  enabled:
+                    type: boolean
+        default:
+          $ref: "#/components/responses/ProblemAnswer"
+    post:
+      operationId: addPlayMoney
+      tags: [Transfers]
+      summary: Add play money
+      description: |
+        Transfers up to 1,000,000 minor units from the asset account `play-money:CURRENCY` to your account
+        `acct_USER:CURRENCY`. Both accounts are opened if necessary.
+
+        This route is for development. Unless `PLAY_MONEY` is true, it returns 403 `play-money-off`. It returns 409
+        `account-exists` if a user owns an account with the ID of the paying account.
+
+        Final rejections:
+
+        - 409 `account-closed`, `limit-exceeded` or `balance-overflow`
+      parameters:
+        - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Wait"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [amount]
+              properties:
+                amount:
+                  $ref: "#/components/schemas/MoneyAsked"
+            example:
+              amount: { amount: "50000", currency: KRW }
+      responses:
+        "201":
+          $ref: "#/components/responses/TransferAnswer"
+        default:
+          $ref: "#/components/responses/WriteProblemAnswer"
   /events:
     get:
       operationId: events
@@ -1869,6 +1930,7 @@ components:
         - not-pending
         - outcome-unknown
         - overloaded
+        - play-money-off
         - precondition-failed
         - query-invalid
         - refund-legs-needed

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
 )
 
@@ -46,6 +47,9 @@ func (d *Development) environment(b *Backend, port, authURL, geoURL string) []st
 	if b == d.Geo {
 		setDefault("DEMO", "true")
 	}
+	if b.Name == "pay" && d.allowsPlayMoney() {
+		setDefault("PLAY_MONEY", "true")
+	}
 	if d.LogsURL != nil {
 		set("LOGS_URL", d.LogsURL.String())
 		set("LOGS_KEY", d.LogsKey)
@@ -54,6 +58,22 @@ func (d *Development) environment(b *Backend, port, authURL, geoURL string) []st
 		set("INGEST_KEYS", joinList(d.LogsKey, value(d.Environ, "INGEST_KEYS")))
 	}
 	return env
+}
+
+// allowsPlayMoney reports whether this is certainly a developer's machine: the gateway has built the
+// services from a checkout, uses the sample users, and has no setting that suggests remote clients.
+// Sample users alone prove nothing, because an installed package creates them too.
+func (d *Development) allowsPlayMoney() bool {
+	builtDir, err := filepath.Abs(filepath.Join(d.Dir, builtFolder))
+	if err != nil || d.binDir != builtDir || len(d.logins) == 0 {
+		return false
+	}
+	for _, name := range []string{"ISSUER", "TRUSTED_PROXIES", "TLS_CERT"} {
+		if value(d.Environ, name) != "" {
+			return false
+		}
+	}
+	return serve.IsLoopback(cmp.Or(value(d.Environ, "HOST"), "127.0.0.1"))
 }
 
 // joinList joins two comma-separated lists, either of which may be empty.

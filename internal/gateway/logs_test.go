@@ -76,6 +76,32 @@ func TestEnvironment(t *testing.T) {
 	}
 }
 
+func TestPlayMoneyOnlyInDevelopment(t *testing.T) {
+	dir := t.TempDir()
+	built, sampleUsers := filepath.Join(dir, builtFolder), []Login{{Login: "admin"}}
+	for _, c := range []struct {
+		environ, binDir string
+		logins          []Login
+		want            string
+	}{
+		{"", built, sampleUsers, "true"},
+		{"PLAY_MONEY=false", built, sampleUsers, "false"},
+		{"", "/usr/lib/dongne", sampleUsers, ""},
+		{"PLAY_MONEY=true", "/usr/lib/dongne", nil, "true"},
+		{"SEED=[]", built, nil, ""},
+		{"HOST=0.0.0.0", built, sampleUsers, ""},
+		{"ISSUER=https://dongne.example/auth", built, sampleUsers, ""},
+		{"TRUSTED_PROXIES=127.0.0.1", built, sampleUsers, ""},
+		{"TLS_CERT=cert.pem", built, sampleUsers, ""},
+	} {
+		d := &Development{self: listeningGateway(), Dir: dir, Environ: strings.Fields(c.environ),
+			binDir: c.binDir, logins: c.logins}
+		if got := value(d.environment(backend("pay", ""), "1", "", ""), "PLAY_MONEY"); got != c.want {
+			t.Errorf("with %q and %s, PLAY_MONEY is %q, want %q", c.environ, c.binDir, got, c.want)
+		}
+	}
+}
+
 // A service with a scope of its own gets a client, which auth knows beside those of CLIENTS, in both forms of that.
 func TestClients(t *testing.T) {
 	auth, market := backend("auth", ""), backend("market", "info:\n  x-scope: search:write chat:system\n")

@@ -40,11 +40,19 @@ const (
 // noScope marks a route that any authenticated caller may use.
 const noScope = ""
 
-type handlers struct{ node *node.Node }
+// Options holds the optional features of the API.
+type Options struct {
+	PlayMoney bool // whether users can create money with POST /play-money
+}
+
+type handlers struct {
+	node *node.Node
+	Options
+}
 
 // Routes returns all of pay's handlers by route pattern. The page handler serves the web client.
-func Routes(n *node.Node, page serve.Handler) map[string]serve.Handler {
-	h := handlers{n}
+func Routes(n *node.Node, page serve.Handler, options Options) map[string]serve.Handler {
+	h := handlers{n, options}
 	routes := map[string]serve.Handler{
 		"GET /{$}": page,
 
@@ -64,8 +72,11 @@ func Routes(n *node.Node, page serve.Handler) map[string]serve.Handler {
 			"limit", "cursor", "from", "to", "order", "format"),
 
 		"GET /transfers": readHandler(noScope, h.listTransfers,
-			"limit", "cursor", "account", "counterparty", "status", "reference", "from", "to"),
+			"limit", "cursor", "account", "counterparty", "status", "reference", "from", "to", "ids"),
 		"GET /transfers/{transfer}": readHandler(noScope, h.getTransfer),
+
+		"GET /play-money":  readHandler(noScope, h.getPlayMoney),
+		"POST /play-money": writeHandler(noScope, h.addPlayMoney),
 
 		"GET /balances":     readHandler(ScopeRead, h.getTrialBalance, "at"),
 		"GET /users/{user}": readHandler(noScope, h.getPayee),
@@ -106,20 +117,25 @@ func submit[B Body](h handlers) serve.Handler {
 		if err != nil {
 			return err
 		}
-		setReplayedHeader(w, response.Replayed)
-		_, opensAccount := req.Action.(*ledger.OpenAccount)
-		switch {
-		case response.Rejection != 0:
-			return rejectionProblem(response.Rejection, response.Detail)
-		case response.Transfer != nil:
-			return serve.JSON(w, http.StatusCreated, response.Transfer)
-		case opensAccount:
-			return serve.JSON(w, http.StatusCreated, response.Account)
-		}
-		w.Header().Set("ETag", accountETag(response.Account))
-		return serve.JSON(w, http.StatusOK, response.Account)
+		return writeResponse(w, &req, response)
 	}
 	return writeHandler(noScope, handle)
+}
+
+// writeResponse writes the transfer or account that a request produced, or returns its rejection.
+func writeResponse(w http.ResponseWriter, req *ledger.Request, response node.Response) error {
+	setReplayedHeader(w, response.Replayed)
+	_, opensAccount := req.Action.(*ledger.OpenAccount)
+	switch {
+	case response.Rejection != 0:
+		return rejectionProblem(response.Rejection, response.Detail)
+	case response.Transfer != nil:
+		return serve.JSON(w, http.StatusCreated, response.Transfer)
+	case opensAccount:
+		return serve.JSON(w, http.StatusCreated, response.Account)
+	}
+	w.Header().Set("ETag", accountETag(response.Account))
+	return serve.JSON(w, http.StatusOK, response.Account)
 }
 
 // mayReadAll reports whether the caller may read every user's data.

@@ -1,7 +1,10 @@
 package api
 
 import (
+	"errors"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"dongne/internal/serve"
@@ -19,6 +22,9 @@ func (h handlers) getTransfer(w http.ResponseWriter, r *http.Request, caller ser
 
 func (h handlers) listTransfers(w http.ResponseWriter, r *http.Request, caller serve.Identity) error {
 	params := newQueryParser(r)
+	if params.Has("ids") {
+		return h.listTransfersByID(w, r, caller)
+	}
 	limit := params.limit()
 	filter := ledger.Filter{
 		From:         node.Nanoseconds(params.time("from", time.UTC)),
@@ -38,4 +44,37 @@ func (h handlers) listTransfers(w http.ResponseWriter, r *http.Request, caller s
 		return err
 	}
 	return serve.List(w, transfers, next)
+}
+
+// maxIDs limits the ids parameter of GET /transfers.
+const maxIDs = 100
+
+// listTransfersByID responds with the transfers in the ids parameter, in that order and each once.
+// It leaves out transfers that do not exist or that the caller may not see.
+func (h handlers) listTransfersByID(
+	w http.ResponseWriter, r *http.Request, caller serve.Identity,
+) error {
+	params := r.URL.Query()
+	if len(params) > 1 {
+		return serve.Invalid("ids", "cannot be combined with other parameters")
+	}
+	ids := strings.Split(params.Get("ids"), ",")
+	if len(ids) > maxIDs || slices.Contains(ids, "") {
+		return serve.Invalid("ids", "must be 1 to %d transfer IDs, separated by commas", maxIDs)
+	}
+	var transfers []ledger.Transfer
+	for i, id := range ids {
+		if slices.Contains(ids[:i], id) {
+			continue
+		}
+		transfer, err := h.view(caller).Transfer(r.Context(), id)
+		if errors.Is(err, node.ErrTransferUnknown) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		transfers = append(transfers, transfer)
+	}
+	return serve.List(w, transfers, "")
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"dongne/internal/sharedlog"
@@ -75,6 +76,23 @@ func (n *Node) Do(ctx context.Context, req ledger.Request, maxWait time.Duration
 		return Response{}, err
 	}
 	return n.complete(ctx, home, &req, result)
+}
+
+// EnsureAccount opens an account on behalf of a user, unless its ID exists, and returns the account
+// with that ID. An existing account may have other settings and another owner. The user may be "".
+func (n *Node) EnsureAccount(
+	ctx context.Context, user string, open *ledger.OpenAccount,
+) (ledger.Account, error) {
+	account, err := n.Account(ctx, open.Account)
+	if !errors.Is(err, ErrAccountUnknown) {
+		return account, err
+	}
+	// If this is rejected, a concurrent request has opened the account.
+	_, err = n.Do(ctx, ledger.Request{By: user, Privileged: true, Action: open}, 0)
+	if err != nil {
+		return ledger.Account{}, err
+	}
+	return n.Account(ctx, open.Account)
 }
 
 // replay returns the stored response for the request's idempotency key, without reading the log.

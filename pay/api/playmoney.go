@@ -1,0 +1,88 @@
+package api
+
+import (
+	"context"
+	"net/http"
+
+	"dongne/internal/serve"
+	"dongne/pay/ledger"
+)
+
+// maxPlayMoney is the largest amount that one request can add, in minor units.
+const maxPlayMoney = 1_000_000
+
+// playMoneyAccount returns the ID of the asset account that pays all play money in a currency.
+func playMoneyAccount(c ledger.Currency) string { return "play-money:" + c.String() }
+
+// getPlayMoney reports whether users can add play money.
+func (h handlers) getPlayMoney(w http.ResponseWriter, _ *http.Request, _ serve.Identity) error {
+	return serve.JSON(w, http.StatusOK, map[string]bool{"enabled": h.PlayMoney})
+}
+
+// addPlayMoney transfers play money to the caller's account, which it opens if necessary.
+func (h handlers) addPlayMoney(
+	w http.ResponseWriter, r *http.Request, caller serve.Identity, key string,
+) error {
+	if !h.PlayMoney {
+		return serve.Problem(http.StatusForbidden, "play-money-off",
+			"play money is available only in development, with PLAY_MONEY=true")
+	}
+	var body struct {
+		Amount *money `json:"amount"`
+	}
+	if err := serve.Decode(r, &body); err != nil {
+		return err
+	}
+	if err := body.Amount.checkPositive("amount"); err != nil {
+		return err
+	}
+	if body.Amount.Amount > maxPlayMoney {
+		return invalidField("amount.amount", "must be at most %d", maxPlayMoney)
+	}
+	maxWait, err := parseWait(r)
+	if err != nil {
+		return err
+	}
+
+	amount, cur := int64(body.Amount.Amount), body.Amount.Currency.Currency
+	if err := h.openPlayMoneyAccounts(r.Context(), caller.User, cur); err != nil {
+		return err
+	}
+	req := ledger.Request{
+		Key:        ledger.NewKey(caller.User, key),
+		By:         caller.User,
+		Privileged: true, // the caller does not own the paying account
+		Action: &ledger.Move{Currency: cur, Legs: []ledger.Leg{
+			{Account: playMoneyAccount(cur), Amount: -amount},
+			{Account: ledger.UserAccount(caller.User, cur), Amount: amount},
+		}},
+	}
+	response, err := h.node.Do(r.Context(), req, maxWait)
+	if err != nil {
+		return err
+	}
+	return writeResponse(w, &req, response)
+}
+
+// openPlayMoneyAccounts opens the paying account and the user's account, unless they exist. It fails
+// if a user has opened an account with the paying account's ID, so that nobody pays with real money.
+func (h handlers) openPlayMoneyAccounts(ctx context.Context, user string, cur ledger.Currency) error {
+	source, err := h.node.EnsureAccount(ctx, "", &ledger.OpenAccount{
+		Account:  playMoneyAccount(cur),
+		Currency: cur,
+		Settings: ledger.Settings{Asset: true},
+	})
+	if err != nil {
+		return err
+	}
+	if source.Owner != "" {
+		return serve.Problem(http.StatusConflict, ledger.AccountExists.String(),
+			"play money needs the account ID %q, but a user has taken it", source.ID)
+	}
+	_, err = h.node.EnsureAccount(ctx, user, &ledger.OpenAccount{
+		Account:  ledger.UserAccount(user, cur),
+		User:     user,
+		Currency: cur,
+	})
+	return err
+}

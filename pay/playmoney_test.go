@@ -1,0 +1,52 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"dongne/internal/serve/servetest"
+	"dongne/pay/node"
+)
+
+func TestPlayMoneyIsOffByDefault(t *testing.T) {
+	admin := startGuarded(t).as("admin", "pay:write")
+	if get[map[string]bool](admin, "/play-money")["enabled"] {
+		t.Error("play money is enabled")
+	}
+	admin.Post("/play-money", object{"amount": won(1)}).WantProblem(403, "play-money-off")
+}
+
+func TestPlayMoney(t *testing.T) {
+	for _, shards := range []string{"1", "4"} {
+		p := startGuarded(t, "PLAY_MONEY", "true", "SHARDS", shards)
+		ana, bo := p.as("ana"), p.as("bo")
+		if !get[map[string]bool](ana, "/play-money")["enabled"] {
+			t.Error("play money is not enabled")
+		}
+		add := func(amount int) *servetest.Reply {
+			return ana.Post("/play-money", object{"amount": won(amount)}, "Idempotency-Key", "once")
+		}
+		add(0).WantProblem(400, "request-invalid")
+		add(1_000_001).WantProblem(400, "request-invalid")
+		first, retry := add(1_000_000).Want(201), add(1_000_000).Want(201)
+		if retry.Body != first.Body || !replayed(retry) {
+			t.Errorf("the retry returned %v, want %v", retry, first)
+		}
+		add(5).WantProblem(422, "idempotency-key-reused")
+		ana.wantBalances("acct_ana:KRW", "1000000 0 1000000")
+
+		bo.Post("/accounts", object{"user": "bo", "currency": "KRW"}).Want(201)
+		bo.Post("/play-money", object{"amount": won(7)}).Want(201)
+		p.as("audit", "pay:read").wantBalances("play-money:KRW", "1000007 0 1000007")
+		ana.Post("/transfers", move("play-money:KRW", "acct_ana:KRW", 1)).WantProblem(403, "forbidden")
+
+		bo.Post("/accounts", object{"id": "play-money:USD", "currency": "USD"}).Want(201)
+		ana.Post("/play-money", object{"amount": object{"amount": 1, "currency": "USD"}}).
+			WantProblem(409, "account-exists")
+
+		p.stop()
+		if out := output(t, node.Verify, p.env); !strings.HasSuffix(out, "valid\n") {
+			t.Errorf("verify wrote %s", out)
+		}
+	}
+}
