@@ -14,8 +14,8 @@ import (
 	"dongne/internal/token"
 )
 
-// Auth is a fake auth service for tests. It signs tokens, and serves its public key and its
-// revocations over HTTP. Set AUTH_URL of the service under test to URL.
+// Auth is a fake auth service for tests. It signs tokens, and serves its public key, its
+// revocations and the statuses of users over HTTP. Set AUTH_URL of the service under test to URL.
 type Auth struct {
 	URL string
 
@@ -23,10 +23,11 @@ type Auth struct {
 	key  *token.Private
 	gone chan struct{} // closed at the end
 
-	mu      sync.Mutex
-	tokens  int           // signed so far; guarded by mu
-	revoked []string      // ids of sessions, in order; guarded by mu
-	more    chan struct{} // closed with the next of them; guarded by mu
+	mu       sync.Mutex
+	tokens   int            // signed so far; guarded by mu
+	revoked  []string       // ids of sessions, in order; guarded by mu
+	statuses []statusChange // in order; guarded by mu
+	more     chan struct{}  // closed with the next revocation or status; guarded by mu
 }
 
 // NewAuth starts an Auth, which stops when the test ends.
@@ -47,6 +48,9 @@ func NewAuth(t testing.TB) *Auth {
 	})
 	mux.HandleFunc("GET /.well-known/jwks.json", func(w http.ResponseWriter, _ *http.Request) { w.Write(keys) })
 	mux.HandleFunc("GET /revocations", a.feed)
+	mux.HandleFunc("POST /oauth2/token", a.issueToken)
+	mux.HandleFunc("GET /people", a.listPeople)
+	mux.HandleFunc("GET /people/events", a.streamPeople)
 	mux.HandleFunc("GET /ready", func(http.ResponseWriter, *http.Request) {})
 	server := httptest.NewUnstartedServer(mux)
 	a.URL = "http://" + server.Listener.Addr().String() // before the handlers can read it
