@@ -86,3 +86,17 @@ func (k *Keyed) Take(key string, now time.Time) bool {
 	}
 	return true
 }
+
+// Charge counts more events for a key that Take has just allowed, even beyond the burst. Use it if
+// the cost of a request is known only afterwards.
+func (k *Keyed) Charge(key string, events int) {
+	if bucket, ok := k.buckets[key]; ok {
+		bucket.full = bucket.full.Add(time.Duration(events) * k.Rate.Interval)
+		k.buckets[key] = bucket
+	}
+}
+
+// Wait returns the time until Take allows an event for key, or zero if it allows one now.
+func (k *Keyed) Wait(key string, now time.Time) time.Duration {
+	return k.Rate.Wait(int64(k.buckets[key].full.Sub(now)), 0)
+}

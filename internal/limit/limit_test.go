@@ -53,3 +53,15 @@ func TestKeyedForgetsOnlyFullBuckets(t *testing.T) {
 		t.Errorf("%d keys are stored, want at most %d", len(k.buckets), minSweepKeys)
 	}
 }
+
+func TestKeyedChargeExceedsBurst(t *testing.T) {
+	k := Keyed{Rate: Rate{Interval: time.Second, Burst: 3}}
+	k.Take("ana", epoch)
+	k.Charge("ana", 9)
+	if ana, bo := k.Wait("ana", epoch), k.Wait("bo", epoch); ana != 8*time.Second || bo != 0 {
+		t.Errorf("ana waits %v and bo %v, want 8s and 0s", ana, bo)
+	}
+	if k.Take("ana", epoch.Add(7*time.Second)) || !k.Take("ana", epoch.Add(8*time.Second)) {
+		t.Error("Take does not agree with Wait")
+	}
+}
