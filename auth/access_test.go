@@ -30,6 +30,7 @@ const (
 	administer
 	resetPasswords
 	readDepartures
+	lookUpPeople
 	introspect
 )
 
@@ -61,7 +62,8 @@ var routePrivileges = map[privilege][]string{
 		"POST /keys/rotate", "GET /events", "GET /migrate", "POST /migrate", "PUT /migrate/routes/{route}",
 		"GET /health/process"},
 	resetPasswords: {"POST /users/{user}/reset-code"},
-	readDepartures: {"GET /departures"},
+	readDepartures: {"GET /departures", "GET /people/events"},
+	lookUpPeople:   {"GET /people"},
 	introspect:     {"POST /oauth2/introspect"},
 }
 
@@ -120,27 +122,27 @@ func testCredentials() []testCredential {
 		return func(a *auth) string { return a.upstreamToken(subject(a)) }
 	}
 	operate := func(more ...privilege) []privilege {
-		return append(more, administer, resetPasswords, readDepartures, introspect)
+		return append(more, administer, resetPasswords, readDepartures, lookUpPeople, introspect)
 	}
 	return []testCredential{
 		{"none", func(*auth) string { return "" }, []privilege{loginOrNobody}},
 		{"login", login, operate(loginOrNobody, loginOnly, logOut, identifyUser)},
-		{"narrowed login", narrowed, []privilege{logOut, identifyUser}},
-		{"app with openid", app("board", "openid"), []privilege{logOut, identifyUser}},
+		{"narrowed login", narrowed, []privilege{logOut, identifyUser, lookUpPeople}},
+		{"app with openid", app("board", "openid"), []privilege{logOut, identifyUser, lookUpPeople}},
 		{"app with all scopes", app("board", allScopes), operate(logOut, identifyUser)},
 		{"third-party app", app("shop", "openid "+allScopes), []privilege{identifyUser}},
-		{"key without scope", key("", false), []privilege{identifyUser}},
+		{"key without scope", key("", false), []privilege{identifyUser, lookUpPeople}},
 		{"key with all scopes", key(allScopes, false), operate(identifyUser)},
 		{"limited key for pay", key("pay:write", true), nil},
 		{"limited key with admin", key("admin", true), []privilege{administer, resetPasswords, readDepartures}},
 		{"service with all scopes", service(allScopes), operate()},
-		{"service with auth:reset", service("auth:reset"), []privilege{resetPasswords}},
-		{"service with auth:departures", service("auth:departures"), []privilege{readDepartures}},
-		{"upstream of a login", upstream(login), []privilege{identifyUser}},
-		{"upstream of an app", upstream(app("board", allScopes)), []privilege{identifyUser}},
-		{"upstream of a key", upstream(key(allScopes, false)), []privilege{identifyUser}},
+		{"service with auth:reset", service("auth:reset"), []privilege{resetPasswords, lookUpPeople}},
+		{"service with auth:departures", service("auth:departures"), []privilege{readDepartures, lookUpPeople}},
+		{"upstream of a login", upstream(login), []privilege{identifyUser, lookUpPeople}},
+		{"upstream of an app", upstream(app("board", allScopes)), []privilege{identifyUser, lookUpPeople}},
+		{"upstream of a key", upstream(key(allScopes, false)), []privilege{identifyUser, lookUpPeople}},
 		{"upstream of a limited key", upstream(key(allScopes, true)), nil},
-		{"upstream of a service", upstream(service(allScopes)), nil},
+		{"upstream of a service", upstream(service(allScopes)), []privilege{lookUpPeople}},
 	}
 }
 
@@ -153,6 +155,9 @@ func probe(c servetest.Client, pattern string, headers ...string) reply {
 	path = regexp.MustCompile(`\{.*\}`).ReplaceAllString(strings.TrimSuffix(path, "{$}"), "unknown")
 	if strings.HasPrefix(path, "/oauth2/") {
 		return c.Do(method, path, form(), headers...)
+	}
+	if pattern == "GET /people/events" { // a valid request would never end
+		return c.Do(method, path+"?invalid", nil, headers...)
 	}
 	if pattern == "POST /migrate" { // an empty body would succeed, although openapi.yaml requires one
 		return c.Do(method, path, "invalid", headers...)

@@ -183,6 +183,8 @@ func service(n *node.Node, config node.Config, proxies api.Proxies) serve.Servic
 		"PATCH /account":             h.ChangeProfile,
 		"DELETE /account":            h.DeleteAccount,
 		"GET /departures":            h.Departures,
+		"GET /people":                h.People,
+		"GET /people/events":         h.PeopleEvents,
 
 		"POST /invitations":                h.Invite,
 		"GET /invitations":                 h.Invitations,

@@ -16,7 +16,8 @@ info:
 
     **Credentials.** Only a user's own login session can change their account or create credentials for it. An app's
     token, an API key or a service token can administer other users if it has the scope `admin`. An upstream token (one
-    with an `act` claim) is accepted only at `/userinfo`. docs/auth-credentials.md has the complete table.
+    with an `act` claim) is accepted only at `/userinfo` and `/people`. docs/auth-credentials.md has the complete
+    table.
 
     **Refresh tokens** are opaque, and each refresh replaces the token with a successor. A session expires 30 days after
     its last refresh, and at most 180 days after the login. If you lose a response, send the same refresh token again,
@@ -100,6 +101,8 @@ tags:
     description: |
       Manage your display name, password and linked identities, review the apps that you authorized, or delete your
       account.
+  - name: People
+    description: Look up the public name of another user, or find a user by login.
   - name: Sessions
     description: List and revoke your sessions, or store one in browser cookies.
   - name: Two-factor authentication
@@ -949,7 +952,8 @@ paths:
       summary: Delete your account
       description: |
         Deletes the account immediately and permanently, and revokes all its sessions. Send `password`, unless you
-        logged in during the last 15 minutes. The deletion is published to other services at `GET /departures`.
+        logged in during the last 15 minutes. The deletion is published to other services at `GET /people/events`
+        and `GET /departures`.
 
         Errors: 401 `credentials-wrong`; 403 `log-in-again`; 429 `throttled`.
       requestBody:
@@ -965,6 +969,106 @@ paths:
       responses:
         "204":
           description: The account was deleted.
+        default:
+          $ref: "#/components/responses/ProblemAnswer"
+  /people:
+    get:
+      operationId: people
+      tags: [People]
+      summary: Look up public profiles by ID or login
+      description: |
+        Returns the public profiles of users. Set either `ids` or `login`. Unknown IDs and logins are left out, and
+        there is no way to list or search users. Accepts a login session, a first-party app's token, an unlimited API
+        key or a service token, and an upstream token for any of these. An upstream token's scopes do not count here.
+
+        A login is public unless it contains `@` or a phone number, or starts with `u_`. A name is public unless it is
+        blank, or contains an e-mail address or a phone number. If an earlier release made a phone number a user's ID,
+        only that user and callers with the scope `auth:departures` or `admin` find the user.
+
+        Each user can look up 600 unknown IDs or logins in a burst, and then one per second. A request, and each user
+        that it finds, count one hundredth as much. Service tokens and callers with one of those scopes have no limit.
+
+        Errors: 400 `query-invalid`; 403 `not-a-session`; 429 `throttled`.
+      parameters:
+        - name: ids
+          in: query
+          description: Up to 100 user IDs, separated by commas.
+          example: minji,junho
+          schema:
+            type: string
+        - name: login
+          in: query
+          description: A public login, without a leading `@`. Case is ignored.
+          schema:
+            type: string
+      responses:
+        "200":
+          description: The users that were found, each once, in the order of `ids`.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [items]
+                properties:
+                  items:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: false
+                      required: [id, gone]
+                      properties:
+                        id:
+                          type: string
+                        name:
+                          type: string
+                          description: |
+                            The public name, or else the public login. It is absent if the user has neither, or is gone.
+                            Names are not unique.
+                        login:
+                          type: string
+                          description: The login. It is absent if it is not public, or if the user is gone.
+                        gone:
+                          type: boolean
+                          description: True if the account is disabled or deleted.
+                        status:
+                          type: string
+                          enum: [active, disabled, deleted]
+                          description: Present only for callers with the scope `auth:departures` or `admin`.
+        default:
+          $ref: "#/components/responses/ProblemAnswer"
+  /people/events:
+    get:
+      operationId: peopleEvents
+      tags: [Service feeds]
+      x-internal: true
+      summary: Stream changes of account status
+      description: |
+        Streams an event whenever a user is disabled, enabled again or deleted. Requires the scope `auth:departures` or
+        `admin`. A sign-up has no event.
+
+        | message | meaning |
+        | --- | --- |
+        | an event without a name | The data is `{"user":"ID","status":"disabled"}`, or has the status `active` or `deleted`. |
+        | only an ID | The current position. It starts a stream that has no `Last-Event-ID`, and is sent every five seconds. |
+        | `reset` | Events may have been missed. Store this event's ID, then check your users with `GET /people`. |
+        | `bye` | The server is shutting down, or the token has expired. Reconnect. |
+
+        IDs are opaque. They are valid at every auth process and after a restart, for the latest 100,000 entries of the
+        audit log. An older ID, or one that was issued after a backup that has since been restored, causes a `reset`.
+      parameters:
+        - name: Last-Event-ID
+          in: header
+          description: The position to resume from. Without it, the stream starts at the current position.
+          schema:
+            type: string
+      responses:
+        "200":
+          description: The stream.
+          content:
+            text/event-stream:
+              schema:
+                type: string
         default:
           $ref: "#/components/responses/ProblemAnswer"
   /departures:

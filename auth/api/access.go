@@ -60,6 +60,9 @@ var (
 	userInfo    = rule{allow: loginSession | appToken | thirdPartyToken | apiKey | upstreamToken}
 	admin       = rule{allow: operators, scopes: []string{adminScope}}
 	adminOfUser = rule{allow: operators, scopes: []string{adminScope}, changesUser: true}
+	departures  = rule{allow: operators, scopes: departureScopes}
+
+	departureScopes = []string{DeparturesScope, adminScope}
 )
 
 // access has a row for every route.
@@ -142,7 +145,9 @@ var access = map[string]rule{
 	"PUT /users/{user}/email":          adminOfUser,
 
 	"POST /users/{user}/reset-code": {allow: operators, scopes: []string{ResetScope, adminScope}, changesUser: true},
-	"GET /departures":               {allow: operators, scopes: []string{DeparturesScope, adminScope}},
+	"GET /departures":               departures,
+	"GET /people/events":            departures,
+	"GET /people":                   {allow: loginSession | appToken | apiKey | serviceToken | upstreamToken},
 	"POST /oauth2/introspect":       {allow: operators | noCredential, scopes: []string{IntrospectScope}, oauth: true},
 }
 

@@ -8,11 +8,12 @@ import (
 
 	"dongne/auth/node"
 	"dongne/auth/realm"
+	"dongne/internal/people"
 	"dongne/internal/serve"
 )
 
-// DeparturesScope lets a service list the deleted users, so that it can delete their data too.
-const DeparturesScope = "auth:departures"
+// DeparturesScope lets a service learn which users are deleted or disabled.
+const DeparturesScope = people.Scope
 
 // Profile is the body of PATCH /account. An absent field is not changed.
 type Profile struct {
@@ -116,10 +117,9 @@ func (h Handlers) Departures(w http.ResponseWriter, r *http.Request) error {
 
 // followDepartures streams the deleted users. It polls once a second, because they are not urgent.
 func (h Handlers) followDepartures(w http.ResponseWriter, r *http.Request, after uint64) error {
-	if err := serve.Stream(r); err != nil {
+	if err := startStream(w, r); err != nil {
 		return err
 	}
-	serve.SetEventStream(w.Header())
 	for {
 		news := h.departures(after)
 		if news.Reset {

@@ -89,10 +89,9 @@ func following(r *http.Request) (after uint64, stream bool, err error) {
 
 // followRevocations streams revocations until the client disconnects or the service shuts down.
 func (h Handlers) followRevocations(w http.ResponseWriter, r *http.Request, after uint64) error {
-	if err := serve.Stream(r); err != nil {
+	if err := startStream(w, r); err != nil {
 		return err
 	}
-	serve.SetEventStream(w.Header())
 	for {
 		news := h.Node.News(after)
 		if err := writeRevocations(w, news); err != nil {
@@ -103,6 +102,15 @@ func (h Handlers) followRevocations(w http.ResponseWriter, r *http.Request, afte
 			return nil
 		}
 	}
+}
+
+// startStream turns the response into an event stream. It fails if too many streams are open.
+func startStream(w http.ResponseWriter, r *http.Request) error {
+	if err := serve.Stream(r); err != nil {
+		return err
+	}
+	serve.SetEventStream(w.Header())
+	return nil
 }
 
 // awaitNews waits for one of two channels. It returns false if the stream must end instead.
@@ -118,22 +126,31 @@ func awaitNews(r *http.Request, alive, more <-chan struct{}) bool {
 	return true
 }
 
-// writeRevocations writes news in parts, so that the write timeout applies to each part.
 func writeRevocations(w http.ResponseWriter, news node.News) error {
 	if news.Reset {
 		// Without an id, so that a client that is cut off before the last item gets a reset again.
 		writeEvent(w, "", "reset", feedPosition{news.Seq})
 	}
-	for part := range slices.Chunk(news.Items, feedWritesMax) {
-		for _, x := range part {
-			writeEvent(w, fmt.Sprint(x.Seq), "revocation", revocationOf(x))
-		}
-		if err := flush(w); err != nil {
-			return err
-		}
+	err := writeInParts(w, news.Items, func(x realm.Revocation) {
+		writeEvent(w, fmt.Sprint(x.Seq), "revocation", revocationOf(x))
+	})
+	if err != nil || !news.Complete {
+		return err
 	}
-	if news.Complete {
-		writeEvent(w, fmt.Sprint(news.Seq), "alive", feedPosition{news.Seq})
+	writeEvent(w, fmt.Sprint(news.Seq), "alive", feedPosition{news.Seq})
+	return flush(w)
+}
+
+// writeInParts calls write for each item, and flushes the stream. It also flushes in between, so
+// that the write timeout applies to each part.
+func writeInParts[T any](w http.ResponseWriter, items []T, write func(T)) error {
+	for i, item := range items {
+		if i%feedWritesMax == 0 {
+			if err := flush(w); err != nil {
+				return err
+			}
+		}
+		write(item)
 	}
 	return flush(w)
 }

@@ -18,17 +18,28 @@ type feed struct {
 	alive  chan struct{} // closed at the next; guarded by mu
 	more   chan struct{} // closed at the next revocation; guarded by mu
 	seq    uint64        // of the newest revocation; guarded by mu
+
+	audited      chan struct{}       // closed at the next audit event; guarded by mu
+	auditedUntil realm.AuditPosition // guarded by mu
 }
 
-// announceRevocations wakes the feed's followers if a slot added revocations, or if a snapshot was
+func newFeed() feed {
+	return feed{alive: make(chan struct{}), more: make(chan struct{}), audited: make(chan struct{})}
+}
+
+// announce wakes the followers if a slot added revocations or audit events, or if a snapshot was
 // restored (b is nil). It runs on the log's goroutine, so it reads the state without the lock.
-func (n *Node) announceRevocations(b *sharedlog.Batch) {
+func (n *Node) announce(b *sharedlog.Batch) {
 	_, seq, _ := n.state.Revocations(math.MaxUint64)
 	n.feed.mu.Lock()
 	defer n.feed.mu.Unlock()
 	if b == nil || seq != n.feed.seq {
 		close(n.feed.more)
 		n.feed.seq, n.feed.more = seq, make(chan struct{})
+	}
+	if position := n.state.AuditPosition(); position != n.feed.auditedUntil {
+		close(n.feed.audited)
+		n.feed.auditedUntil, n.feed.audited = position, make(chan struct{})
 	}
 }
 
@@ -64,5 +75,26 @@ func (n *Node) News(after uint64) (news News) {
 	news.Alive, news.More = n.feed.alive, n.feed.more // before the read, so that nothing is missed
 	n.feed.mu.Unlock()
 	n.Read(func(s *realm.State) { news.Items, news.Seq, news.Reset = s.Revocations(after) })
+	return news
+}
+
+// StatusNews has the changes of account status after a position in the audit trail.
+type StatusNews struct {
+	Events   []realm.Event       // see realm.State.StatusEvents
+	Position realm.AuditPosition // the end of the audit trail
+	Reset    bool                // the position was unknown, so changes may have been missed
+	More     <-chan struct{}     // closes when there may be more
+	Alive    <-chan struct{}     // as in News
+}
+
+// StatusNews returns the changes of account status after a position.
+func (n *Node) StatusNews(after realm.AuditPosition) (news StatusNews) {
+	n.feed.mu.Lock()
+	news.Alive, news.More = n.feed.alive, n.feed.audited // before the read, so that nothing is missed
+	n.feed.mu.Unlock()
+	n.Read(func(s *realm.State) {
+		events, known := s.StatusEvents(after)
+		news.Events, news.Position, news.Reset = events, s.AuditPosition(), !known
+	})
 	return news
 }

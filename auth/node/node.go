@@ -32,6 +32,7 @@ import (
 	"dongne/auth/provider"
 	"dongne/auth/realm"
 	"dongne/auth/throttle"
+	"dongne/internal/limit"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
@@ -120,6 +121,7 @@ type Node struct {
 
 	logouts  *logoutSender
 	feed     feed
+	lookups  lookupLimit
 	refusals refusals
 	shadow   shadowCounts
 }
@@ -150,8 +152,9 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 		throttle: throttle.New(),
 		codes:    throttle.NewWith(codeLimits),
 		signers:  map[string]signer{},
-		feed:     feed{alive: make(chan struct{}), more: make(chan struct{})},
+		feed:     newFeed(),
 	}
+	n.lookups.users.Rate = limit.Rate{Interval: lookupInterval, Burst: lookupBurst}
 	n.logouts = newLogoutSender(n)
 	for _, c := range config.Clients {
 		c.App.ID = c.ID
@@ -181,7 +184,7 @@ func (n *Node) open(ctx context.Context) error {
 		Now:           n.config.Now,
 		BatchBytesMax: live.LargeBatchBytes,
 		Logger:        n.config.Logger,
-		OnChange:      n.announceRevocations,
+		OnChange:      n.announce,
 	})
 	if err != nil {
 		return fmt.Errorf("auth: read the log: %w", err)

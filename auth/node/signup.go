@@ -42,8 +42,7 @@ func (n *Node) maySignUp(invitation string) error {
 func (n *Node) userID(login string) string {
 	_, taken := n.clients[login]
 	n.Read(func(s *realm.State) { taken = taken || s.Retired(login) })
-	isAddress := strings.ContainsAny(login, "@+")
-	if taken || isAddress || strings.HasPrefix(login, "u_") || realm.ValidUser(login) != nil {
+	if taken || !realm.IsPublicLogin(login) || realm.ValidUser(login) != nil {
 		return n.newUserID()
 	}
 	return login
@@ -55,7 +54,7 @@ func (n *Node) newUserID() string {
 	binary.BigEndian.PutUint64(id[:], uint64(n.config.Now().UnixMilli())<<16)
 	n.random(id[6:])
 	encoding := base32.HexEncoding.WithPadding(base32.NoPadding)
-	return "u_" + strings.ToLower(encoding.EncodeToString(id[:]))
+	return realm.GeneratedIDPrefix + strings.ToLower(encoding.EncodeToString(id[:]))
 }
 
 // LoginMethods describes the methods that the login page offers.

@@ -13,8 +13,8 @@ const upstreamActor = "dongne/upstream"
 
 // UpstreamToken exchanges an access token or an API key for a token that may be passed to a
 // third-party upstream (RFC 8693). The new token identifies the same user, but auth accepts it only
-// at /userinfo. It has the subject token's sid, jti and exp, so it expires and is revoked with it.
-// An empty scope keeps the subject token's scope. Nothing is written to the log.
+// at /userinfo and /people. It has the subject token's sid, jti and exp, so it expires and is revoked
+// with it. An empty scope keeps the subject token's scope. Nothing is written to the log.
 //
 // The error wraps ErrGrant if the subject token is invalid or is itself an upstream token, and
 // ErrScope if scope is wider than its scope. Any other error means that it could not be checked.

@@ -1,0 +1,140 @@
+package api
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"dongne/auth/node"
+	"dongne/auth/realm"
+	"dongne/internal/people"
+	"dongne/internal/serve"
+	"dongne/internal/sse"
+)
+
+// proofsPerHeartbeat is how often an idle stream repeats its position. The node proves once a second
+// that it is up to date, so a node that has lost its store falls silent, and clients reconnect.
+const proofsPerHeartbeat = 5
+
+// People is GET /people. It returns public profiles by ID or by login.
+func (h Handlers) People(w http.ResponseWriter, r *http.Request) error {
+	query, err := serve.Parameters(r, []string{"ids", "login"})
+	if err != nil {
+		return err
+	}
+	lookup, err := parseLookup(query)
+	if err != nil {
+		return err
+	}
+	c := callerOf(r)
+	lookup.Caller = c.user
+	lookup.WithStatus = c.kind&upstreamToken == 0 && slices.ContainsFunc(departureScopes, c.claims.Has)
+	lookup.Unlimited = lookup.WithStatus || c.kind == serviceToken
+	found, err := h.Node.People(r.Context(), lookup)
+	if err != nil {
+		return err
+	}
+	return serve.List(w, found, "")
+}
+
+// parseLookup returns the login, or the distinct IDs in their order.
+func parseLookup(query url.Values) (node.Lookup, error) {
+	switch {
+	case query.Has("ids") == query.Has("login"):
+		return node.Lookup{}, serve.Invalid("ids", "set either ids or login")
+	case query.Get("login") != "":
+		return node.Lookup{Login: query.Get("login")}, nil
+	case query.Has("login"):
+		return node.Lookup{}, serve.Invalid("login", "must not be empty")
+	}
+	list := query.Get("ids")
+	if count := strings.Count(list, ",") + 1; count > people.MaxIDs {
+		return node.Lookup{}, serve.Invalid("ids", "has %d IDs; send at most %d", count, people.MaxIDs)
+	}
+	var ids []string
+	for id := range strings.SplitSeq(list, ",") {
+		if id == "" {
+			return node.Lookup{}, serve.Invalid("ids", "must not contain an empty ID")
+		}
+		if !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	return node.Lookup{IDs: ids}, nil
+}
+
+// PeopleEvents is GET /people/events. It streams changes of account status, in the format that
+// package feed describes. The events come from the audit trail.
+func (h Handlers) PeopleEvents(w http.ResponseWriter, r *http.Request) error {
+	if _, err := serve.Parameters(r, nil); err != nil {
+		return err
+	}
+	// The client's position may come from another process, and be ahead of this one.
+	var position realm.AuditPosition
+	err := h.Node.ReadFresh(r.Context(), func(s *realm.State) { position = s.AuditPosition() })
+	if err != nil {
+		return err
+	}
+	if err := startStream(w, r); err != nil {
+		return err
+	}
+	last := r.Header.Get("Last-Event-ID")
+	if last == "" {
+		w.Write(sse.AppendID(nil, formatPosition(position)))
+	} else if resumed, ok := parsePosition(last); ok {
+		position = resumed
+	} else {
+		writeEvent(w, formatPosition(position), "reset", struct{}{})
+	}
+	return h.followStatuses(w, r, position)
+}
+
+// followStatuses writes the changes after a position until the stream must end.
+func (h Handlers) followStatuses(w http.ResponseWriter, r *http.Request, position realm.AuditPosition) error {
+	for proofs := 0; ; {
+		news := h.Node.StatusNews(position)
+		if err := writeStatuses(w, news); err != nil {
+			return err
+		}
+		position = news.Position
+		select {
+		case <-news.More:
+		case <-news.Alive:
+			proofs++
+			if proofs%proofsPerHeartbeat == 0 {
+				w.Write(sse.AppendID(nil, formatPosition(position)))
+			}
+		case <-r.Context().Done():
+			return nil
+		case <-serve.Draining(r.Context()):
+			writeEvent(w, "", "bye", struct{}{})
+			return flush(w)
+		}
+	}
+}
+
+// statusAfter maps the kind of an audit event to the status that it leaves the account in.
+var statusAfter = map[string]string{
+	realm.EventEnabled:     people.Active,
+	realm.EventDisabled:    people.Disabled,
+	realm.EventUserRemoved: people.Deleted,
+}
+
+func writeStatuses(w http.ResponseWriter, news node.StatusNews) error {
+	if news.Reset {
+		writeEvent(w, formatPosition(news.Position), "reset", struct{}{})
+	}
+	return writeInParts(w, news.Events, func(e realm.Event) {
+		writeEvent(w, formatPosition(e.Position()), "", people.Event{User: e.User, Status: statusAfter[e.Kind]})
+	})
+}
+
+func formatPosition(p realm.AuditPosition) string { return fmt.Sprintf("%d-%d", p.Seq, p.At) }
+
+// parsePosition returns the position that formatPosition wrote, or false for any other text.
+func parsePosition(text string) (p realm.AuditPosition, ok bool) {
+	_, err := fmt.Sscanf(text, "%d-%d", &p.Seq, &p.At)
+	return p, err == nil && formatPosition(p) == text
+}

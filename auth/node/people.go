@@ -1,0 +1,101 @@
+package node
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"dongne/auth/realm"
+	"dongne/internal/limit"
+	"dongne/internal/people"
+)
+
+// A user's lookups are limited by their cost. A request costs 1, and so does each user that it
+// finds. An unknown ID or login costs much more, because guessing is the only way to list users.
+// That allows 600 wrong guesses in a burst, and then one per second.
+const (
+	lookupInterval    = 10 * time.Millisecond
+	unknownLookupCost = 100
+	lookupBurst       = 600 * unknownLookupCost
+)
+
+type lookupLimit struct {
+	mu    sync.Mutex
+	users limit.Keyed // guarded by mu
+}
+
+// A Lookup is a query for public profiles. It has either IDs or a login.
+type Lookup struct {
+	IDs   []string
+	Login string
+
+	Caller     string
+	Unlimited  bool // the caller has no rate limit
+	WithStatus bool // the caller may see the status of every account
+}
+
+// People returns the public profiles that a lookup finds. It fails with *Throttled if the caller has
+// exceeded the rate limit.
+func (n *Node) People(ctx context.Context, q Lookup) ([]people.Person, error) {
+	if err := n.Fresh(ctx); err != nil {
+		return nil, err
+	}
+	if q.Unlimited {
+		return n.findPeople(q), nil
+	}
+	// The lock is held until the cost is known, so that concurrent requests cannot exceed the limit.
+	n.lookups.mu.Lock()
+	defer n.lookups.mu.Unlock()
+	now := n.config.Now()
+	if !n.lookups.users.Take(q.Caller, now) {
+		return nil, &Throttled{Wait: n.lookups.users.Wait(q.Caller, now)}
+	}
+	found := n.findPeople(q)
+	unknown := max(len(q.IDs), 1) - len(found)
+	n.lookups.users.Charge(q.Caller, len(found)+unknown*unknownLookupCost)
+	return found, nil
+}
+
+func (n *Node) findPeople(q Lookup) []people.Person {
+	ids := q.IDs
+	if login, err := normalLogin(q.Login); err == nil && realm.IsPublicLogin(login) {
+		n.Read(func(s *realm.State) {
+			if user, exists := s.UserByLogin(login); exists {
+				ids = []string{user.ID}
+			}
+		})
+	}
+	var found []people.Person
+	for _, id := range ids {
+		// Earlier releases used a login such as 01012345678 as the ID. Finding such an ID would
+		// reveal who has that number, and finding it by login would reveal the number.
+		if !q.WithStatus && id != q.Caller && realm.HasPhoneNumber(id) {
+			continue
+		}
+		person, known := n.publicProfile(id)
+		if !q.WithStatus {
+			person.Status = ""
+		}
+		if known {
+			found = append(found, person)
+		}
+	}
+	return found
+}
+
+// publicProfile returns the profile of a user, or false if no user has ever had the ID.
+func (n *Node) publicProfile(id string) (people.Person, bool) {
+	var user realm.User
+	var exists, deleted bool
+	n.Read(func(s *realm.State) {
+		user, exists = s.User(id)
+		deleted = !exists && s.Retired(id)
+	})
+	switch {
+	case !exists:
+		return people.Person{ID: id, Gone: true, Status: people.Deleted}, deleted
+	case user.Disabled:
+		return people.Person{ID: id, Gone: true, Status: people.Disabled}, true
+	}
+	return people.Person{ID: id, Name: user.PublicName(), Login: user.PublicLogin(), Status: people.Active}, true
+}

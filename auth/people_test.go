@@ -1,0 +1,215 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"dongne/auth/realm"
+	"dongne/internal/people"
+	"dongne/internal/serve/servetest"
+	"dongne/internal/sse"
+)
+
+// startWithShop starts a service with the client shop, which may follow the status of accounts.
+func startWithShop(t *testing.T) (a *auth, shop servetest.Client) {
+	a = start(t, "CLIENTS", "shop:"+secret+":auth:departures introspect")
+	return a, a.Bearer(a.serviceToken("shop", people.Scope))
+}
+
+func wantPeople(c servetest.Client, query string, want ...people.Person) {
+	c.T.Helper()
+	got := decode[pageOf[people.Person]](c.Get("/people?" + query)).Items
+	if diff := cmp.Diff(append([]people.Person{}, want...), got); diff != "" {
+		c.T.Errorf("%s (-want +got):\n%s", query, diff)
+	}
+}
+
+func TestPublicProfiles(t *testing.T) {
+	a, shop := startWithShop(t)
+	a.signUp("minji").Want(202)
+	a.signUp("junho").Want(202)
+	bo, root := a.as("bo"), a.as("root")
+	a.as("ana").Patch("/account", object{"login": "ana.kim"}).Want(200)
+	root.Put("/users/minji/disabled", nil).Want(204)
+	root.Delete("/users/junho").Want(204)
+
+	ana := people.Person{ID: "ana", Name: "Ana", Login: "ana.kim"}
+	wantPeople(bo, "ids=bo,unknown,ana,bo,shop,ana.kim", people.Person{ID: "bo", Name: "bo", Login: "bo"}, ana)
+	wantPeople(bo, "login=Ana.Kim", ana)
+	wantPeople(bo, "login=ana")
+	wantPeople(bo, "login=bo@example.com")
+	wantPeople(bo, "ids=minji,junho",
+		people.Person{ID: "minji", Gone: true}, people.Person{ID: "junho", Gone: true})
+	wantPeople(a.Bearer(a.upstreamToken(a.logIn("root").Access)), "ids=ana", ana)
+
+	ana.Status = people.Active
+	wantPeople(shop, "ids=ana,minji,junho", ana,
+		people.Person{ID: "minji", Gone: true, Status: people.Disabled},
+		people.Person{ID: "junho", Gone: true, Status: people.Deleted})
+
+	tooMany := "ids=a" + strings.Repeat(",a", people.MaxIDs)
+	for _, query := range []string{"", "ids=", "login=", "ids=a,,b", "ids=a&login=a", "q=a", tooMany} {
+		bo.Get("/people?"+query).WantProblem(400, "query-invalid")
+	}
+}
+
+func TestPeopleClient(t *testing.T) {
+	a := start(t)
+	a.signUp("sujin@example.com").Want(202)
+	sujin := a.as("sujin@example.com")
+	id := decode[object](sujin.Patch("/account", object{"login": "sujin"}))["sub"].(string)
+	a.as("root").Delete("/users/ana").Want(204)
+
+	client := people.NewClient(must(url.Parse(a.URL)), a.HTTP)
+	authorization := "Bearer " + a.logIn("bo").Access
+	for reference, want := range map[string]string{"sujin": id, "@Sujin": id, id: id, "ana": "ana",
+		"@ana": "", "@" + id: "", "nobody": "", "bo,root": "", "@": "", "수진": ""} {
+		got, err := client.Resolve(t.Context(), authorization, reference)
+		if got.ID != want || errors.Is(err, people.ErrUnknown) != (want == "") {
+			t.Errorf("Resolve(%q) = %q, %v; want %q", reference, got.ID, err, want)
+		}
+	}
+}
+
+// TestAddressesStayPrivate: an address that serves as a login is not an ID, a name or a lookup key.
+func TestAddressesStayPrivate(t *testing.T) {
+	for _, login := range []string{"sujin@example.com", "010-1234-5678", "01012345678", "+821012345678"} {
+		a, shop := startWithShop(t)
+		a.Post("/signup", object{"login": login, "name": login, "password": passes}).Want(202)
+		id := a.logIn(login).User
+		if !strings.HasPrefix(id, realm.GeneratedIDPrefix) {
+			t.Errorf("the login %s has the ID %s", login, id)
+		}
+		wantPeople(a.as("bo"), "ids="+id, people.Person{ID: id})
+		wantPeople(shop, "ids="+url.QueryEscape(login))
+		wantPeople(shop, "login="+url.QueryEscape(login))
+	}
+}
+
+// TestPhoneNumberAsID: earlier releases made such a login the user's ID.
+func TestPhoneNumberAsID(t *testing.T) {
+	const id = "01012345678"
+	a, shop := startWithShop(t)
+	must(a.node.Do(t.Context(), &realm.SignUp{User: id, Login: "sujin", Password: a.node.User("bo").Password}))
+
+	wantPeople(a.as("bo"), "ids="+id)
+	wantPeople(a.as("bo"), "login=sujin")
+	wantPeople(a.as("sujin"), "ids="+id, people.Person{ID: id, Name: "sujin", Login: "sujin"})
+	a.as("root").Delete("/users/sujin").Want(204)
+	wantPeople(a.as("bo"), "ids="+id)
+	wantPeople(shop, "ids="+id, people.Person{ID: id, Gone: true, Status: people.Deleted})
+}
+
+func TestGuessingIsThrottled(t *testing.T) {
+	a, shop := startWithShop(t)
+	guesses := "/people?ids=guess0"
+	for i := 1; i < people.MaxIDs; i++ {
+		guesses += fmt.Sprint(",guess", i)
+	}
+	bo := a.as("bo")
+	for range 6 {
+		bo.Get(guesses).Want(200)
+	}
+	// An existing user must not be distinguishable now, and a new session must not help.
+	a.as("bo").Get("/people?login=ana").WantProblem(429, "throttled")
+	a.advance(time.Second)
+	bo.Get(guesses).Want(200)
+	bo.Get(guesses).WantProblem(429, "throttled").WantHeader("Retry-After", "100")
+
+	ana, otherService := a.as("ana"), a.Bearer(a.serviceToken("shop", "introspect"))
+	for range 250 { // 750 users, if those that are found cost as much as guesses
+		ana.Get("/people?ids=ana,bo,root").Want(200)
+	}
+	for range 10 {
+		shop.Get(guesses).Want(200)
+		otherService.Get(guesses).Want(200)
+	}
+}
+
+// nextEvent returns the next message that is more than a position.
+func nextEvent(stream *servetest.Stream) sse.Event {
+	for {
+		if e := stream.Next(); e.Data != "" {
+			return e
+		}
+	}
+}
+
+// wantStatus reads the next event, and returns its position.
+func wantStatus(t *testing.T, stream *servetest.Stream, user, status string) string {
+	t.Helper()
+	got := nextEvent(stream)
+	if got.Name != "" || got.ID == "" || got.Data != fmt.Sprintf(`{"user":%q,"status":%q}`, user, status) {
+		t.Fatalf("got %+v, want that %s is %s", got, user, status)
+	}
+	return got.ID
+}
+
+func TestPeopleEvents(t *testing.T) {
+	a, shop := startWithShop(t)
+	root := a.as("root")
+	root.Put("/users/bo/disabled", nil).Want(204) // before the stream starts
+
+	stream := shop.Stream("/people/events")
+	first := stream.Next()
+	if first.ID == "" || first != (sse.Event{ID: first.ID}) {
+		t.Fatalf("the stream starts with %+v, want only a position", first)
+	}
+	root.Delete("/users/bo/disabled").Want(204)
+	enabled := wantStatus(t, stream, "bo", people.Active)
+	a.logIn("ana")
+	root.Put("/users/ana/disabled", nil).Want(204)
+	root.Delete("/users/ana").Want(204)
+	wantStatus(t, stream, "ana", people.Disabled)
+	wantStatus(t, stream, "ana", people.Deleted)
+
+	a.restart() // from a snapshot
+	stream = shop.Stream("/people/events", "Last-Event-ID", enabled)
+	wantStatus(t, stream, "ana", people.Disabled)
+	wantStatus(t, stream, "ana", people.Deleted)
+
+	token := a.serviceToken("shop", people.Scope)
+	stream = a.Bearer(token).Stream("/people/events")
+	a.revoke(token).Want(200)
+	if last := nextEvent(stream); last.Name != "bye" {
+		t.Errorf("after the token was revoked, the stream has %+v", last)
+	}
+}
+
+func TestPeopleEventsAfterRestore(t *testing.T) {
+	a, shop := startWithShop(t)
+	root := a.as("root")
+	backup := t.TempDir()
+	a.stop()
+	if err := os.CopyFS(backup, os.DirFS(a.env["DATA_DIR"])); err != nil {
+		t.Fatal(err)
+	}
+	a.open()
+	stream := shop.Stream("/people/events")
+	root.Put("/users/ana/disabled", nil).Want(204)
+	lost := wantStatus(t, stream, "ana", people.Disabled)
+
+	a.env["DATA_DIR"] = backup
+	a.advance(time.Second)
+	a.restart()
+	wantReset := func(position string) *servetest.Stream {
+		t.Helper()
+		stream := shop.Stream("/people/events", "Last-Event-ID", position)
+		if got := stream.Next(); got.Name != "reset" || got.ID == "" {
+			t.Errorf("after %q, the stream starts with %+v", position, got)
+		}
+		return stream
+	}
+	wantReset("not a position")
+	stream = wantReset(lost)
+	root.Put("/users/bo/disabled", nil).Want(204) // this event reuses the sequence number
+	wantStatus(t, stream, "bo", people.Disabled)
+	wantReset(lost)
+}

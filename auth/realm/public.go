@@ -1,0 +1,60 @@
+package realm
+
+// This file decides what users can see of each other. It affects only reads, never the state.
+
+import (
+	"regexp"
+	"strings"
+	"unicode"
+)
+
+// GeneratedIDPrefix starts the ID of every user whose login cannot serve as their ID.
+const GeneratedIDPrefix = "u_"
+
+var (
+	// onlyPhone matches a text without letters that has at least phoneDigitsMin digits.
+	onlyPhone = regexp.MustCompile(`^[^\pL\d]*(\d[^\pL\d]*){7,}$`)
+	// innerPhone matches a trunk prefix or a plus sign that is followed by at least nine
+	// digits. The prefix tells it from the date in minji19900101, and from a timestamp.
+	innerPhone = regexp.MustCompile(`((^|\D)0|\+)[1-9]([^\pL\d]{0,3}\d){8}`)
+	innerEmail = regexp.MustCompile(`\S@[^\s.]+\.\S`)
+)
+
+// HasPhoneNumber reports whether a name, a login or an ID looks like a phone number, or contains one.
+func HasPhoneNumber(text string) bool {
+	text = plain(text)
+	return onlyPhone.MatchString(text) || innerPhone.MatchString(text)
+}
+
+// IsPublicLogin reports whether other users may see a login, and find its user by it. E-mail
+// addresses, phone numbers and generated IDs are not public.
+func IsPublicLogin(login string) bool {
+	isGenerated := strings.HasPrefix(login, GeneratedIDPrefix)
+	return !isGenerated && !strings.Contains(login, "@") && !HasPhoneNumber(login)
+}
+
+// PublicLogin returns the user's login, or "" if it is not public.
+func (u *User) PublicLogin() string {
+	if !IsPublicLogin(u.Login) {
+		return ""
+	}
+	return u.Login
+}
+
+// PublicName returns the name that other users see. If the user's name is blank or contains an
+// address, as some providers send it, PublicName returns PublicLogin.
+func (u *User) PublicName() string {
+	hasAddress := innerEmail.MatchString(plain(u.Name)) || HasPhoneNumber(u.Name)
+	if hasAddress || !strings.ContainsFunc(u.Name, isVisible) {
+		return u.PublicLogin()
+	}
+	return strings.TrimSpace(u.Name)
+}
+
+// isVisible reports whether a character shows something by itself. The Hangul fillers are letters,
+// but are ignorable, and the blank Braille pattern is a symbol.
+func isVisible(r rune) bool {
+	const blankBraille = '\u2800'
+	isBlank := r == blankBraille || unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r)
+	return !isBlank && unicode.In(r, unicode.L, unicode.N, unicode.P, unicode.S)
+}

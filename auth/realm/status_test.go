@@ -1,0 +1,24 @@
+package realm
+
+import "testing"
+
+// TestStatusEventsAtTheLimit: a position works until its event is dropped from the audit trail.
+func TestStatusEventsAtTheLimit(t *testing.T) {
+	s := New()
+	s.limits.events = 3
+	positions := []AuditPosition{s.AuditPosition()}
+	for _, kind := range []string{EventDisabled, EventLogIn, EventEnabled, EventLogIn, EventUserRemoved} {
+		s.now++
+		s.event(Event{Kind: kind, User: "ana"})
+		positions = append(positions, s.AuditPosition())
+	}
+	for i, want := range []struct {
+		events int
+		ok     bool
+	}{{0, false}, {0, false}, {0, false}, {1, true}, {1, true}, {0, true}} {
+		events, ok := s.StatusEvents(positions[i])
+		if len(events) != want.events || ok != want.ok {
+			t.Errorf("after event %d: %d events, %v; want %+v", i, len(events), ok, want)
+		}
+	}
+}
