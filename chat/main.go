@@ -71,7 +71,7 @@ var vars = slices.Concat(serve.Common("chat", 8082), store.Vars, []serve.Var{
 		Help: "how long messages stay visible, by room kind, such as direct=2y,group=90d; " +
 			"must be the same on all nodes; if unset, messages never expire"},
 	{Name: "NOTIFY_AFTER", Default: "15s",
-		Help: "how long a message stays unseen before offline recipients are notified"},
+		Help: "how long a message stays unread before its recipients are notified"},
 	{Name: "PUSH_CONTACT", Default: "mailto:webmaster@localhost",
 		Help: "your contact address for push services, as a mailto: or https: URL; " +
 			"some services reject the default"},

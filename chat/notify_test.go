@@ -14,8 +14,8 @@ import (
 	"dongne/internal/webpush/webpushtest"
 )
 
-// TestNotify: who is away is told of a message by his browser, and the operator by a webhook, whichever node is asked and takes the message. Of
-// who follows a stream nobody hears.
+// An offline user's browser and the operator's webhook are notified of a message, whichever node
+// handles the requests. The webhook event leaves out users who are online.
 func TestNotify(t *testing.T) { onEachLog(t, notifies) }
 
 func notifies(t *testing.T, c *cluster) {
@@ -76,6 +76,38 @@ func notifies(t *testing.T, c *cluster) {
 		WantProblem(409, "event-not-failing")
 	admin.Delete(path).Want(204)
 	admin.Delete(path).WantProblem(404, "webhook-unknown")
+}
+
+// Only reading a message prevents its push. An open stream on any node does not.
+func TestPushWithOpenStream(t *testing.T) {
+	onEachLog(t, func(t *testing.T, c *cluster) {
+		browser, pushes := webpushtest.NewBrowser(1), make(chan string, 10)
+		receive := func(w http.ResponseWriter, r *http.Request) {
+			p, err := browser.Read(r, time.Now())
+			if err != nil {
+				t.Error(err)
+			}
+			pushes <- p.Text
+		}
+		service := testhttp.ServeOn(t, &c.network, http.HandlerFunc(receive))
+		c.env["NOTIFY_AFTER"] = "15s"
+		c.start("a", "b")
+		minji, junho := c.as("minji", "a"), c.as("junho", "b")
+		junho.Post("/push/subscriptions", browser.Subscription(service.URL)).Want(201)
+		junho.stream("")
+		id := minji.create("direct", "junho")
+		read := minji.post(id, "read in time")
+		minji.post(id, "I am at your door")
+		time.Sleep(time.Second)
+		junho.read(read)
+		time.Sleep(time.Minute)
+		if len(pushes) != 1 {
+			t.Fatalf("%d pushes, want 1", len(pushes))
+		}
+		if got := <-pushes; !strings.Contains(got, "I am at your door") {
+			t.Errorf("pushed %s, want the unread message", got)
+		}
+	})
 }
 
 func TestWhoMaySubscribe(t *testing.T) {

@@ -668,6 +668,9 @@ paths:
       description: |
         Sends a `typing` event to the other members of a direct room, or of a group with at most 50 members. The event
         is not stored.
+
+        Repeat the request every 2 seconds while the user types. No event reports that they have stopped, so a client
+        shows the indicator until 4 seconds after the last `typing` event, or until that user's message arrives.
       responses:
         "204":
           description: The typing indicator is accepted.
@@ -957,7 +960,7 @@ paths:
           receive or accept a chat request, and when you change your settings.
         - `typing`: `{"room","user"}`, and `presence`: `{"user","online"}`. These are sent in direct rooms and in groups
           of at most 50 members. They have no ID and are never stored. `typing` is limited to about one event per second
-          from each user.
+          from each user. Show it for 4 seconds after the last one, or until that user's message arrives.
         - `reset`: `{"reason"}`. You missed too many events, too many messages were deleted, or this node has not
           received events that you saw on another node. Fetch the rooms and their history again. The stream continues
           from the current position.
@@ -1104,9 +1107,12 @@ paths:
       tags: [Push notifications]
       summary: Subscribe a browser to Web Push
       description: |
-        Registers a browser for notifications about messages that you have not seen. The body is the browser's
-        PushSubscription. Each push is a JSON object with `room`, `message`, `from`, `text` and `at`. `text` is the
-        first 200 characters of the current text, or a paper clip for a message with only attachments.
+        Registers a browser for notifications about messages that are still unread after `NOTIFY_AFTER`, whether or not
+        you have an open stream. To prevent a push, mark the message as read when the user sees it.
+
+        The body is the browser's PushSubscription. Each push is a JSON object with `room`, `message`, `from` (a user
+        ID), `text` and `at`. `text` is the first 200 characters of the current text, or a paper clip for a message with
+        only attachments.
 
         The subscription is valid as long as the login session or API key of the request, so send it again after each
         login. If chat cannot check the session, `room`, `message` and `from` are empty and `text` is "New message". A

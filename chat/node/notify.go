@@ -105,7 +105,7 @@ func (n *Node) Wait(ctx context.Context, after string) error {
 	return ctx.Err()
 }
 
-// Unseen implements [notify.Chat]. It returns the offline users to notify of a message.
+// Unseen implements [notify.Chat]. It returns the users to notify of a message.
 func (n *Node) Unseen(m notify.Message) (users []string, err error) {
 	roomID, messageID, err := parseIDs(m.Room, m.ID)
 	if err != nil {
@@ -116,12 +116,30 @@ func (n *Node) Unseen(m notify.Message) (users []string, err error) {
 		if err == nil && ref.ID != messageID {
 			return nil // m is a discarded duplicate, and users are notified of the original
 		}
-		users = slices.DeleteFunc(n.state.MembersToNotify(roomID, messageID), func(user string) bool {
-			return len(n.streams[user]) > 0 || n.presence.isOnline(user)
-		})
+		users = n.state.MembersToNotify(roomID, messageID)
 		return nil
 	})
 	return users, err
+}
+
+// IsUnseen implements [notify.Chat].
+func (n *Node) IsUnseen(m notify.Message, user string) (unseen bool, err error) {
+	roomID, messageID, err := parseIDs(m.Room, m.ID)
+	if err != nil {
+		return false, err
+	}
+	err = n.view(func() error {
+		unseen = n.state.ShouldNotify(roomID, messageID, user)
+		return nil
+	})
+	return unseen, err
+}
+
+// IsOnline implements [notify.Chat].
+func (n *Node) IsOnline(user string) bool {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	return len(n.streams[user]) > 0 || n.presence.isOnline(user)
 }
 
 // Current implements [notify.Chat]. It returns a message's current text and remaining recipients.

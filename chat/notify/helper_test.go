@@ -101,6 +101,13 @@ func (t *talk) Unseen(m Message) ([]string, error) {
 	return slices.Clone(t.unseen[m.ID]), nil
 }
 
+func (t *talk) IsUnseen(m Message, user string) (bool, error) {
+	users, err := t.Unseen(m)
+	return slices.Contains(users, user), err
+}
+
+func (t *talk) IsOnline(string) bool { return false }
+
 func (t *talk) Current(m Message, users []string) (string, []string, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -1,5 +1,6 @@
-// Package notify notifies offline users of messages that they have not seen. It sends Web Push
-// messages to their browsers. It also emits the webhook event dongne.chat.message.unseen, which an
+// Package notify notifies users of messages that they have not read. It sends Web Push messages to
+// their browsers, whether or not they are online, because an open stream may be a forgotten tab. For
+// users who are offline, it also emits the webhook event dongne.chat.message.unseen, which an
 // operator can use to send app notifications, e-mail or SMS.
 //
 // A [Notifier] reads messages through the [Chat] interface, in which a "place" is a position in
@@ -8,9 +9,10 @@
 // # Guarantees
 //
 // When a message is Config.After old, the notifier queries Chat for the users who have not seen it,
-// and records them in its log as a decision. There is one decision per message, even if several
-// processes share the log: each decision names the place that it continues from, and only the first
-// one from that place takes effect. The process that wrote it sends the pushes.
+// and writes a decision to its log, which lists those of them who are offline. There is one decision
+// per message, even if several processes share the log: each decision names the place that it
+// continues from, and only the first one from that place takes effect. The process that wrote it
+// sends the pushes.
 //
 // A push is lost if its process is killed while sending it. A webhook event is delivered at least
 // once, and has the same ID as its message. No decision is recorded for a message that is already
@@ -60,9 +62,14 @@ type Chat interface {
 	End() string
 	// Wait returns when there may be messages after a place, or ctx ends.
 	Wait(ctx context.Context, after string) error
-	// Unseen returns who is to be told of a message now, sorted: the members of its room who may see it, but not its author, nor who has
-	// read it, has a stream on any node, has muted the room, or blocks the author. Of a message that was deleted that is nobody.
+	// Unseen returns the sorted members of a message's room who should be notified of it now. It
+	// leaves out the author, and users who have read it, muted the room or cannot see it. A deleted
+	// message has none.
 	Unseen(m Message) ([]string, error)
+	// IsUnseen reports whether a user should still be notified of a message, by the rules of Unseen.
+	IsUnseen(m Message, user string) (bool, error)
+	// IsOnline reports whether a user has an open stream on any node.
+	IsOnline(user string) bool
 	// Current returns the text to show for a message now, and the subset of users who may still be
 	// notified of it. There are none if it was deleted or has expired. It fails if the message is
 	// unknown and this process has not reached m.Place yet.

@@ -211,6 +211,20 @@ func TestPushServices(t *testing.T) {
 	})
 }
 
+func TestNoRetryAfterReading(t *testing.T) {
+	simulate(t, func(t *testing.T, c *cluster) {
+		c.subscribe(c.open("n1"), "junho", 1)
+		c.internet.answer = func(_ string, w http.ResponseWriter) { w.WriteHeader(503) }
+		id := c.talk.say("junho")
+		after(After + time.Second)
+		c.talk.see(id)
+		after(time.Hour)
+		if pushes, _ := c.internet.heard(); len(pushes) != 1 {
+			t.Errorf("%d attempts, want 1", len(pushes))
+		}
+	})
+}
+
 // After a time without any process, people are told of what is not old; where chat has lost the place, of what comes.
 func TestLate(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {

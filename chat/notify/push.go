@@ -23,7 +23,8 @@ const (
 // pushWaits are the pauses after failed tries.
 var pushWaits = []time.Duration{5 * time.Second, time.Minute, 10 * time.Minute}
 
-// errCanceled means that a push must not be sent: its message, subscription or session is gone.
+// errCanceled means that a push must not be sent: its message has been read, or its message,
+// subscription or session is gone.
 var errCanceled = errors.New("notify: push canceled")
 
 // A push is the notification of one message for one browser. It holds no text and no session,
@@ -43,16 +44,16 @@ type payload struct {
 	At      time.Time `json:"at"`
 }
 
-// pushEvent starts a push to each browser of the event's users. place is after the event's message.
-func (n *Notifier) pushEvent(e *event, place string) {
-	for _, user := range e.Users {
+// startPushes starts a push to each browser of the users.
+func (n *Notifier) startPushes(m Message, users []string) {
+	for _, user := range users {
 		for _, b := range n.browsers(user) {
 			if n.pending.Add(1) > pushesMax {
 				n.pending.Add(-1)
 				n.dropped.Add(1)
 				continue
 			}
-			p := push{message: e.message(place), user: user, subscription: subscriptionID(b.Subscription)}
+			p := push{message: m, user: user, subscription: subscriptionID(b.Subscription)}
 			n.active.Go(func() {
 				defer n.pending.Add(-1)
 				n.deliver(p)
@@ -114,7 +115,11 @@ func (n *Notifier) attempt(p push) (webpush.Outcome, error) {
 	if err != nil {
 		return webpush.Outcome{}, fmt.Errorf("read message: %w", err)
 	}
-	if len(recipients) == 0 {
+	unseen, err := n.config.Chat.IsUnseen(m, p.user)
+	if err != nil {
+		return webpush.Outcome{}, fmt.Errorf("check the read position: %w", err)
+	}
+	if len(recipients) == 0 || !unseen {
 		return webpush.Outcome{}, errCanceled
 	}
 	// The room is private too: the ID of a direct room is a hash of its members.

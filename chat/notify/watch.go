@@ -3,7 +3,6 @@ package notify
 import (
 	"cmp"
 	"errors"
-	"slices"
 	"time"
 
 	"dongne/internal/wait"
@@ -76,15 +75,15 @@ func (w *watcher) step() error {
 		wait.Sleep(w.ctx, left)
 		return nil // somebody may have decided meanwhile
 	}
-	events, looked, err := w.decide(now.Add(-hold))
+	d, err := w.decide(now.Add(-hold))
 	if err != nil {
 		w.read = "" // the next step reads the messages again
 		return err
 	}
-	if len(events) == 0 && now.Sub(w.decided) < interval {
+	if len(d.events) == 0 && len(d.pushes) == 0 && now.Sub(w.decided) < interval {
 		return nil
 	}
-	return w.tell(events, looked)
+	return w.tell(d)
 }
 
 // pass goes on behind messages that nobody is to be told of: to read them all would cost a tenth of what it costs to send them. It stays behind by one
@@ -92,7 +91,7 @@ func (w *watcher) step() error {
 func (w *watcher) pass(record bool) error {
 	w.queue, w.read, w.end = nil, cmp.Or(w.end, w.read), w.config.Chat.End()
 	if record && w.read != w.base {
-		return w.tell(nil, w.read)
+		return w.tell(decision{place: w.read})
 	}
 	wait.Sleep(w.ctx, pollInterval)
 	return nil
@@ -106,7 +105,7 @@ func (w *watcher) fill() error {
 			w.config.Logger.Warn("cannot resume notifications from the saved position; skipping to new messages",
 				"error", err)
 			w.read = ""
-			return w.tell(nil, w.config.Chat.End())
+			return w.tell(decision{place: w.config.Chat.End()})
 		}
 		if err != nil {
 			return err
@@ -124,45 +123,82 @@ func (w *watcher) fill() error {
 	return nil
 }
 
-// decide takes the messages that are due out of the queue, and returns whom to tell of them, and the place behind them.
-func (w *watcher) decide(now time.Time) (events []event, looked string, err error) {
-	everybody := len(w.hooks.List()) > 0
-	for bytes := 0; len(w.queue) > 0 && !w.queue[0].due.After(now) && bytes < decisionBytes; w.queue = w.queue[1:] {
+// A decision says whom to notify of some consecutive messages.
+type decision struct {
+	place  string     // after the last of the messages
+	events []event    // for webhooks; stored in the log
+	pushes []audience // for browsers; not stored, because only this process sends them
+	bytes  int        // the approximate size of events and pushes
+}
+
+// An audience is the users who get a push for a message.
+type audience struct {
+	message Message
+	users   []string
+}
+
+// decide removes the messages that are due from the queue, and decides whom to notify of them.
+func (w *watcher) decide(now time.Time) (decision, error) {
+	hasWebhooks := len(w.hooks.List()) > 0
+	var d decision
+	for len(w.queue) > 0 && !w.queue[0].due.After(now) && d.bytes < decisionBytes {
 		m := w.queue[0].Message
-		looked = m.Place
+		w.queue = w.queue[1:]
+		d.place = m.Place
 		if now.Sub(m.At) > lateMax {
 			continue
 		}
-		users, err := w.config.Chat.Unseen(m)
-		if err != nil {
-			return nil, "", err
-		}
-		if !everybody {
-			users = slices.DeleteFunc(users, func(user string) bool { return len(w.browsers(user)) == 0 })
-		}
-		if len(users) == 0 {
-			continue
-		}
-		e := event{ID: m.ID, Room: m.Room, From: m.From, At: m.At.UnixMilli(), Users: users}
-		if w.config.StoreText() {
-			text, _, err := w.config.Chat.Current(m, users)
-			if err != nil {
-				return nil, "", err
-			}
-			e.Text = beginning(text)
-		}
-		events = append(events, e)
-		bytes += eventBytes + len(e.From) + len(e.Text)
-		for _, user := range users {
-			bytes += len(user) + len(`"",`)
+		if err := w.addMessage(&d, m, hasWebhooks); err != nil {
+			return decision{}, err
 		}
 	}
-	return events, looked, nil
+	return d, nil
 }
 
-// tell writes a decision down. If it counts, browsers are told at once; webhooks hear of it from the log.
-func (w *watcher) tell(events []event, looked string) error {
-	err := w.ask(w.ctx, command{Kind: "tell", By: w.config.Name, From: w.base, To: looked, Events: events})
+// addMessage adds the pushes and the webhook event for one message to a decision.
+func (w *watcher) addMessage(d *decision, m Message, hasWebhooks bool) error {
+	users, err := w.config.Chat.Unseen(m)
+	if err != nil {
+		return err
+	}
+	var subscribed, offline []string
+	for _, user := range users {
+		hasBrowser := len(w.browsers(user)) > 0
+		if !hasBrowser && !hasWebhooks {
+			continue
+		}
+		d.bytes += len(user) + len(`"",`)
+		if hasBrowser {
+			subscribed = append(subscribed, user)
+		}
+		if !w.config.Chat.IsOnline(user) {
+			offline = append(offline, user)
+		}
+	}
+	if len(subscribed) > 0 {
+		d.pushes = append(d.pushes, audience{m, subscribed})
+	}
+	if len(offline) == 0 {
+		return nil
+	}
+	e := event{ID: m.ID, Room: m.Room, From: m.From, At: m.At.UnixMilli(), Users: offline}
+	if w.config.StoreText() {
+		text, _, err := w.config.Chat.Current(m, offline)
+		if err != nil {
+			return err
+		}
+		e.Text = beginning(text)
+	}
+	d.events = append(d.events, e)
+	d.bytes += eventBytes + len(e.From) + len(e.Text)
+	return nil
+}
+
+// tell writes a decision to the log, from which webhooks read it. Unless another process has decided
+// first, it then starts the pushes.
+func (w *watcher) tell(d decision) error {
+	c := command{Kind: "tell", By: w.config.Name, From: w.base, To: d.place, Events: d.events}
+	err := w.ask(w.ctx, c)
 	if errors.Is(err, errMoved) {
 		return nil // the next step goes on from there
 	}
@@ -170,9 +206,9 @@ func (w *watcher) tell(events []event, looked string) error {
 		w.read = "" // read again what was taken out of the queue
 		return err
 	}
-	w.base, w.decided = looked, w.config.Now()
-	for i := range events {
-		w.pushEvent(&events[i], looked)
+	w.base, w.decided = d.place, w.config.Now()
+	for _, a := range d.pushes {
+		w.startPushes(a.message, a.users)
 	}
 	return nil
 }

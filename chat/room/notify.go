@@ -16,13 +16,26 @@ func (s *State) MembersToNotify(roomID, messageID ID) []string {
 	}
 	var names []string
 	for number, member := range r.membership.all() {
-		u := s.usersByNumber[number]
-		if member.on && !r.isQuietFor(u) && s.isUnread(r, u, m) && s.canSee(u, r, m) {
+		if member.on && s.shouldNotify(r, s.usersByNumber[number], m) {
 			names = append(names, s.userNames[number])
 		}
 	}
 	slices.Sort(names)
 	return names
+}
+
+// ShouldNotify reports whether MembersToNotify would include the named user.
+func (s *State) ShouldNotify(roomID, messageID ID, name string) bool {
+	r := s.rooms[roomID]
+	if r == nil || !s.isMember(r, name) {
+		return false
+	}
+	m, found := s.lookup(r, messageID)
+	return found && !s.isDeleted(r, m) && s.shouldNotify(r, s.users[name], m)
+}
+
+func (s *State) shouldNotify(r *room, u *user, m messageInfo) bool {
+	return !r.isQuietFor(u) && s.isUnread(r, u, m) && s.canSee(u, r, m)
 }
 
 // isQuietFor reports whether the user has muted the room, or has yet to accept a group or channel.
