@@ -4,7 +4,8 @@
 // HEIC and larger photos.
 //
 // Start reading at handlers.go. Package album stores the photos and caches their sizes, and package
-// engine converts them to JPEG. purge.go notifies a CDN of deleted photos.
+// engine converts them to JPEG. deletions.go deletes the photos of deleted users, and purge.go
+// notifies a CDN of deleted photos.
 //
 // Run go run ./examples/photos -h to list the settings.
 package main
@@ -24,6 +25,7 @@ import (
 	"dongne/examples/photos/engine"
 	"dongne/internal/bucket"
 	"dongne/internal/serve"
+	"dongne/internal/servicetoken"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/web"
 )
@@ -39,7 +41,7 @@ var page = web.Page(pageFiles)
 //go:embed photos.js
 var script []byte
 
-var vars = slices.Concat(serve.Common("photos", 8093), store.Vars, []serve.Var{
+var vars = slices.Concat(serve.Common("photos", 8093), store.Vars, servicetoken.Vars, []serve.Var{
 	{Name: "STORAGE", Default: "dir",
 		Help: "where to store photos: dir (under DATA_DIR), or " +
 			"s3://bucket[/prefix]?endpoint=http://host:port&region=…"},
@@ -73,6 +75,7 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 	if err != nil {
 		return err
 	}
+	go followDeletions(ctx, a, c, serve.NewSettings(getenv).Logger(stdout))
 	err = serve.Run(ctx, getenv, stdout, service(a, c.purger))
 	return errors.Join(err, a.Close())
 }
@@ -81,6 +84,7 @@ type config struct {
 	decodeBytes, cacheBytes int64
 	engine                  *engine.Engine
 	purger                  purger
+	credentials             servicetoken.Credentials
 }
 
 // readConfig validates the settings. The error names every invalid one.
@@ -90,6 +94,7 @@ func readConfig(getenv func(string) string) (config, error) {
 		decodeBytes: int64(env.Int("DECODE_MB", 64, 1<<20)) << 20,
 		cacheBytes:  int64(env.Int("CACHE_MB", 1, 1<<30)) << 20,
 		purger:      readPurger(env),
+		credentials: servicetoken.Read(env, "photos"),
 	}
 	var err error
 	c.engine, err = engine.Open(engineName(getenv), c.decodeBytes) // only searches PATH

@@ -3,6 +3,7 @@ info:
   title: dongne photos
   summary: An example service that stores photos and serves them in several widths
   version: "1"
+  x-scope: auth:departures
   x-body-bytes-max: 33554432
 servers:
   - url: http://127.0.0.1:8093

@@ -24,6 +24,7 @@ import (
 
 	"dongne/examples/photos/engine"
 	"dongne/internal/bucket"
+	"dongne/internal/feed"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/journal"
 )
@@ -73,12 +74,15 @@ func ParseID(text string) (ID, error) {
 	return id, nil
 }
 
-// A change is an entry of the journal: an upload or a deletion.
+// A change is an entry of the journal: an upload, a deletion, or a step in auth's feed. A step has
+// no Photo, so a release that does not know steps rejects it without any effect.
 type change struct {
 	Photo    string `json:"photo"`
 	By       string `json:"by"`
 	Delete   bool   `json:"delete,omitempty"`
 	Operator bool   `json:"operator,omitempty"` // whether By may delete other users' photos
+
+	Step *feed.Step `json:"step,omitempty"`
 }
 
 // A photo is the state of one photo, derived from the journal.
@@ -96,7 +100,9 @@ type Album struct {
 	uploads chan struct{}  // a semaphore for the uploads in progress
 	running sync.WaitGroup // counts the resize jobs
 
-	photos map[ID]photo // read it only inside log.Read
+	// Read these only inside log.Read.
+	photos   map[ID]photo
+	position string // in auth's feed
 
 	mu   sync.Mutex
 	jobs map[string]*resizeJob // the jobs in progress, by cache name; guarded by mu
@@ -135,8 +141,11 @@ func (a *Album) Close() error {
 }
 
 // apply applies one entry of the journal, or returns why it is rejected. Only apply changes
-// a.photos.
+// a.photos and a.position.
 func (a *Album) apply(_ time.Time, c change) error {
+	if c.Step != nil {
+		return c.Step.Apply(&a.position)
+	}
 	id, err := ParseID(c.Photo)
 	if err != nil {
 		return err
