@@ -3,6 +3,7 @@
 package system
 
 import (
+	"fmt"
 	"go/format"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testcheck"
+	"dongne/internal/testwait"
 )
 
 // The fixtures are the service that new generated in 69627d4, and data that it wrote there.
@@ -37,14 +39,15 @@ var (
 )
 
 // TestGuide follows docs/your-service.md. It makes each edit, and runs the service's tests wherever
-// the page does. The final service must then read the data that the first one wrote.
+// the page does. The final service must then read the data that the first one wrote,
+// and delete the reviews of deleted users.
 func TestGuide(t *testing.T) {
 	root, tool := newWorkspace(t)
 	data := "DATA_DIR=" + t.TempDir()
-	startService := func() *servetest.Process {
+	startService := func(env ...string) *servetest.Process {
 		binary := filepath.Join(t.TempDir(), "reviews")
 		tool.MustRun(t, "build", "-o", binary, "./reviews")
-		p := newProcess(t, binary, data)
+		p := newProcess(t, binary, append(env, data)...)
 		p.Start(t)
 		return p
 	}
@@ -79,9 +82,17 @@ func TestGuide(t *testing.T) {
 		t.Error("the page does not end with passing tests")
 	}
 
-	p = startService()
-	p.Client(t).Get("/items/1").Want(200).WantText(`"author":"minji"`, "in the snapshot")
-	p.Client(t).Get("/items/2").Want(200).WantText(`"author":"junho"`, "in the log")
+	auth := servetest.NewAuth(t)
+	p = startService("AUTH_URL="+auth.URL, "CLIENT_ID=reviews", "CLIENT_SECRET=secret")
+	c := p.Client(t)
+	c.Get("/items/1").Want(200).WantText(`"author":"minji"`, "in the snapshot")
+	c.Get("/items/2").Want(200).WantText(`"author":"junho"`, "in the log")
+	for i, user := range []string{"minji", "junho"} { // the second one arrives after the resync
+		auth.SetStatus(user, "deleted")
+		testwait.Eventually(t, "the deletion of a review by "+user, func() bool {
+			return c.Get(fmt.Sprint("/items/", i+1)).Status == 404
+		})
+	}
 	p.End(t)
 }
 
