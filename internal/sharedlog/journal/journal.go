@@ -180,6 +180,13 @@ func (j *Journal[C, R]) Fresh(ctx context.Context) error {
 	return nil
 }
 
+// AllowsFormat reports whether the service may write entries of a format (see store.NewestFormat).
+// A handler can return the error as it is.
+func (j *Journal[C, R]) AllowsFormat(ctx context.Context, format int) (bool, error) {
+	allowed, err := j.store.AllowsFormat(ctx, format)
+	return allowed, toProblem(err)
+}
+
 // blocked returns why the machine does not apply changes at the moment, or nil.
 func (j *Journal[C, R]) blocked() error {
 	var err error

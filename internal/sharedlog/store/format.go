@@ -28,7 +28,7 @@ const ConfirmCommand = "confirm-upgrade"
 // docs/upgrade.md lists what each format adds, and CONTRIBUTING.md explains how to add one.
 func NewestFormat(service string) int {
 	switch service {
-	case "auth", "chat", "pay":
+	case "auth", "chat", "market", "pay":
 		return 2
 	}
 	return 1
@@ -84,11 +84,11 @@ func (s *Store) openFormat(ctx context.Context) error {
 	// log, so a process that finds that log also finds the format.
 	inUse := false
 	if s.Shared() && NewestFormat(s.service) > 1 {
-		first, err := s.readSlot(ctx, s.prefix, builtIn[s.service].firstLog, 1)
+		var err error
+		inUse, err = s.hasFirstSlot(ctx)
 		if err != nil {
 			return err
 		}
-		inUse = first != nil
 	}
 	if err := s.readFormat(ctx); err != nil || !s.unconfirmed() {
 		return err
@@ -105,6 +105,21 @@ func (s *Store) openFormat(ctx context.Context) error {
 		return nil
 	}
 	return err
+}
+
+// hasFirstSlot reports whether the service has written to a shared store.
+func (s *Store) hasFirstSlot(ctx context.Context) (bool, error) {
+	if IsBuiltIn(s.service) {
+		first, err := s.readSlot(ctx, s.prefix, builtIn[s.service].firstLog, 1)
+		return first != nil, err
+	}
+	for _, name := range s.journalNames() {
+		found, err := s.hasLog(ctx, s.prefix, name)
+		if err != nil || found {
+			return found, err
+		}
+	}
+	return false, nil
 }
 
 // errNewerFormat means that the store has a format that this program does not know.
