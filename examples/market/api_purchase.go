@@ -1,53 +1,22 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
-	"time"
+	"slices"
 
 	"dongne/internal/serve"
 )
 
-const (
-	// holdDuration is how long pay holds a buyer's money before it refunds it automatically.
-	holdDuration = 7 * 24 * time.Hour
-	// reservationTimeout is how long a listing stays reserved for a buyer whose payment has not
-	// appeared in pay. A payment request normally takes seconds.
-	reservationTimeout = 10 * time.Minute
-)
+// utcOffset is Korea's. Pay uses it for the dates in statements, and to reset daily limits.
+const utcOffset = "+09:00"
 
-// opByTransferStatus maps the status of a transfer in pay to the operation that records it.
-var opByTransferStatus = map[string]string{
-	"held":     opHold,
-	"captured": opCapture,
-	"voided":   opRelease,
-	"expired":  opRelease,
-}
-
-// finalRejections matches the problem codes which mean that pay holds no money for a request, and
-// never will under the same idempotency key.
-var finalRejections = regexp.MustCompile(
-	`insufficient-funds|account-unknown|account-closed|limit-exceeded|balance-overflow|hold-expired`)
-
-// A transfer has the fields of a transfer in pay that the market reads.
-type transfer struct {
-	ID, Status string
-	Escrow     bool
-	ExpiresAt  time.Time `json:"expires_at"`
-	Amount     struct{ Amount string }
-	Legs       []struct{ Account string } // the payer, then the payee
-}
-
-// paysFor reports whether t has all the terms that buyListing requests for the listing's purchase.
-// A matching reference is not enough, because the buyer can create a transfer of one won with it.
-func (t transfer) paysFor(l *Listing) bool {
-	return t.Escrow &&
-		t.ExpiresAt.Equal(l.Purchase.At.Add(holdDuration)) &&
-		len(t.Legs) == 2 &&
-		t.Legs[0].Account == accountID(l.Purchase.Buyer) &&
-		t.Legs[1].Account == accountID(l.Seller) &&
-		t.Amount.Amount == fmt.Sprint(l.Price)
+// finalRejections are the problem codes which mean that pay holds no money for a request, and never
+// will under the same idempotency key.
+var finalRejections = []string{
+	"insufficient-funds", "account-unknown", "account-closed", "limit-exceeded", "balance-overflow",
+	"hold-expired",
 }
 
 // accountID returns the ID of a user's account in pay.
@@ -56,13 +25,13 @@ func accountID(user string) string { return "acct_" + user + ":" + currency }
 // openAccount opens the user's account in pay. Pay rejects the request if the user has already
 // opened the account outside the market.
 func (m *market) openAccount(r *http.Request, user string) error {
-	body := map[string]string{"user": user, "currency": currency}
-	return m.services.post(r, "/pay/accounts", "market-wallet", body, nil)
+	body := map[string]string{"user": user, "currency": currency, "utc_offset": utcOffset}
+	return m.asCaller(r).post(r.Context(), "/pay/accounts", "market-wallet", body, nil)
 }
 
 // buyListing reserves a listing for the user, has pay hold their money, and records the transfer.
 // If a process is killed between these steps, a retry continues the same purchase. If there is no
-// retry, reconcilePurchase finds out whether the user has paid.
+// retry, follow_pay.go finds out whether the user has paid.
 func (m *market) buyListing(r *http.Request, user string) (any, error) {
 	var body struct {
 		Price int64 `json:"price"`
@@ -70,35 +39,60 @@ func (m *market) buyListing(r *http.Request, user string) (any, error) {
 	if err := serve.Decode(r, &body); err != nil {
 		return nil, err
 	}
-	// This call comes first, so that nothing is reserved while pay is down.
-	if err := m.openAccount(r, user); err != nil && rejectionCode(err) == "" {
-		return nil, err
+	l := m.listing(r.PathValue("id"))
+	if l == nil {
+		return nil, errListingUnknown
 	}
-	reserve := change{Do: opReserve, ID: r.PathValue("id"), By: user, Price: body.Price}
-	l, err := m.propose(r.Context(), reserve)
+	if !l.isBuying(user) {
+		if err := m.preparePurchase(r, l, user, body.Price); err != nil {
+			return nil, err
+		}
+	}
+	l, err := m.propose(r.Context(), change{Do: opBuy, ID: l.ID, By: user, Price: body.Price})
 	if err != nil {
 		return nil, err
 	}
-	if l.Purchase.Transfer != "" {
+	if l.Purchase.Status != pending {
 		return l, nil // a retry after the payment was recorded
 	}
+	return m.holdMoney(r, l)
+}
 
-	began := l.Purchase.At
-	key := fmt.Sprintf("market-%s-%d", l.ID, began.UnixNano())
+// preparePurchase takes the steps that must succeed before a listing is reserved, so that nothing
+// is reserved while pay or chat is down.
+func (m *market) preparePurchase(r *http.Request, l *Listing, buyer string, price int64) error {
+	// apply checks this again. Checking now avoids opening a room for a request that must fail.
+	if err := l.checkPurchase(buyer, price); err != nil {
+		return err
+	}
+	if err := m.openAccount(r, buyer); err != nil && rejectionCode(err) == "" {
+		return err
+	}
+	return m.connect(r, l, buyer, l.Seller)
+}
+
+// holdMoney has pay hold the money for a pending purchase, and records the outcome if it is known.
+func (m *market) holdMoney(r *http.Request, l *Listing) (*Listing, error) {
+	p := l.Purchase
+	key := fmt.Sprintf("market-%s-%d", l.ID, p.At.UnixNano())
 	request := map[string]any{
-		"from": accountID(user), "to_user": l.Seller, "memo": l.Title, "reference": l.ID,
-		"amount": map[string]any{"amount": l.Price, "currency": currency},
-		"escrow": true, "expires_at": began.Add(holdDuration),
+		"from": accountID(p.Buyer), "to_user": l.Seller, "memo": l.Title, "reference": l.ID,
+		"amount": map[string]any{"amount": p.Price, "currency": currency},
+		"escrow": true, "expires_at": p.ExpiresAt,
 	}
 	var hold transfer
-	if err := m.services.post(r, "/pay/transfers", key, request, &hold); err != nil {
-		if finalRejections.MatchString(rejectionCode(err)) {
+	if err := m.asCaller(r).post(r.Context(), "/pay/transfers", key, request, &hold); err != nil {
+		if slices.Contains(finalRejections, rejectionCode(err)) {
 			// If this write fails, pay rejects a retry too, and the retry releases the listing.
-			_, _ = m.propose(r.Context(), change{Do: opRelease, ID: l.ID, Began: began})
+			_, _ = m.propose(r.Context(), change{Do: opRelease, ID: l.ID, Began: p.At})
 		}
 		return nil, err
 	}
-	return m.propose(r.Context(), change{Do: opHold, ID: l.ID, Began: began, Transfer: hold.ID})
+	l, err := m.propose(r.Context(), change{Do: opHold, ID: l.ID, Began: p.At, Transfer: hold.ID})
+	if err == nil && l.Purchase.Transfer != hold.ID {
+		return nil, errPurchaseOver // it timed out, and the item is no longer available
+	}
+	return l, err
 }
 
 // confirmReceipt lets the buyer confirm that they have the item, which pays the seller.
@@ -107,10 +101,15 @@ func (m *market) confirmReceipt(r *http.Request, user string) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !l.hasTransfer() || user != l.Purchase.Buyer {
+	if l.Purchase.Transfer == "" || user != l.Purchase.Buyer {
 		return nil, conflict("not-paid", "only a buyer who has paid can confirm receipt")
 	}
-	return m.finishPurchase(r, l, "capture", opCapture)
+	return m.finishPurchase(r, l, user, "capture", opCapture)
+}
+
+// requestCancel lets the buyer ask the seller to refund the held money.
+func (m *market) requestCancel(r *http.Request, user string) (any, error) {
+	return m.propose(r.Context(), change{Do: opRequestCancel, ID: r.PathValue("id"), By: user})
 }
 
 // refundPurchase lets the seller return the held money, which puts the listing on sale again.
@@ -119,59 +118,24 @@ func (m *market) refundPurchase(r *http.Request, user string) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !l.hasTransfer() || user != l.Seller {
+	if l.Purchase.Transfer == "" || user != l.Seller {
 		return nil, conflict("not-paid", "only the seller of a paid listing can refund it")
 	}
-	return m.finishPurchase(r, l, "void", opRelease)
+	return m.finishPurchase(r, l, user, "void", opRelease)
 }
-
-// hasTransfer reports whether the listing has a purchase whose transfer pay has confirmed.
-func (l *Listing) hasTransfer() bool { return l.Purchase != nil && l.Purchase.Transfer != "" }
 
 // finishPurchase ends a purchase in two steps. It sends action ("capture" or "void") to pay, and
 // then records the matching change, op, in the listing.
-func (m *market) finishPurchase(r *http.Request, l *Listing, action, op string) (any, error) {
+func (m *market) finishPurchase(r *http.Request, l *Listing, user, action, op string) (any, error) {
 	p := l.Purchase
 	path := "/pay/transfers/" + p.Transfer + "/" + action
 	key := "market-" + action + "-" + p.Transfer
-	if err := m.services.post(r, path, key, struct{}{}, nil); err != nil {
+	if err := m.asCaller(r).post(r.Context(), path, key, struct{}{}, nil); err != nil {
 		return nil, err
 	}
-	return m.propose(r.Context(), change{Do: op, ID: l.ID, Began: p.At, Transfer: p.Transfer})
-}
-
-// reconcilePurchase updates a purchase to match its transfer in pay, and returns the listing. The
-// two can differ because a process was killed between two steps, or because the hold has expired.
-// If pay is down, it returns the listing unchanged.
-func (m *market) reconcilePurchase(r *http.Request, l *Listing) (any, error) {
-	// Pay returns one transfer if we have its ID, and otherwise a page of candidates.
-	var found struct {
-		transfer
-		Items []transfer
-		Next  string
+	l, err := m.propose(r.Context(), change{Do: op, ID: l.ID, Began: p.At, Transfer: p.Transfer})
+	if errors.Is(err, errPurchaseOver) { // pay's event was faster
+		return m.findListing(r.PathValue("id"), user)
 	}
-	path := "/pay/transfers/" + l.Purchase.Transfer
-	if l.Purchase.Transfer == "" {
-		path = "/pay/transfers?reference=" + l.ID
-	}
-	if err := m.services.get(r, path, &found); err != nil {
-		return l, nil
-	}
-
-	c := change{ID: l.ID, Began: l.Purchase.At}
-	for _, t := range append(found.Items, found.transfer) {
-		if t.paysFor(l) {
-			c.Do = opByTransferStatus[t.Status]
-			c.Transfer = t.ID
-			break
-		}
-	}
-	unpaid := c.Transfer == "" && found.Next == ""
-	if unpaid && time.Since(l.Purchase.At) > reservationTimeout {
-		c.Do = opRelease
-	}
-	if c.Do == "" || c.Do == opHold && c.Transfer == l.Purchase.Transfer {
-		return l, nil // there is nothing new to record
-	}
-	return m.propose(r.Context(), c)
+	return l, err
 }

@@ -71,6 +71,8 @@ func (s *stubs) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		io.WriteString(w, `{"regions":[{"id":"a","name":"역삼동"}]}`)
 	case path[1] == "pay":
 		io.WriteString(w, `{"id":"tr_1"}`)
+	case path[2] == "users":
+		io.WriteString(w, `{"blocked":false}`)
 	case path[2] == "search":
 		fmt.Fprintf(w, `{"items":[{"document":{"id":%q}}]}`, s.found)
 	case path[2] == "documents":
@@ -96,7 +98,7 @@ func (s *stubs) awaitNotices(t *testing.T, buyer, listing string, want ...string
 		t.Errorf("%s gets the notices %s, want %s", buyer, summarize(got), want)
 	}
 	for _, n := range got {
-		if strings.Contains(n.Text, "Paid") != (n.Type == paid) {
+		if strings.Contains(n.Text, "Paid") != (n.Type == "paid") {
 			t.Errorf("a notice of type %s has the text %q", n.Type, n.Text)
 		}
 	}
@@ -119,7 +121,7 @@ func TestOperator(t *testing.T) {
 			t.Errorf("%s deletes it: %v, want %q", c.by, refused, c.code)
 		}
 	}
-	if seen := s.listings["l"].viewFor("minji"); seen != nil || len(s.outbox["search"]) != 2 {
+	if seen := s.listings["l"].viewFor("minji"); seen.Status != deleted || len(s.outbox["search"]) != 2 {
 		t.Errorf("its seller sees %v, and search gets %d messages", seen, len(s.outbox["search"]))
 	}
 }
@@ -158,7 +160,7 @@ func TestListing(t *testing.T) {
 	junho.Post(path+"/purchase", `{"price":80000}`).WantText(`"status":"reserved"`, `"buyer":"junho"`)
 	sora.Post(path+"/purchase", `{"price":80000}`).WantProblem(409, "not-on-sale")
 	minji.Put(path, bicycle).WantProblem(409, "bought")
-	if seen := servetest.Decode[Listing](sora.Get(path)); seen.Status != reserved || seen.Purchase != nil {
+	if seen := servetest.Decode[Listing](sora.Get(path)); seen.Status != reserved || seen.Purchase.Buyer != "" {
 		t.Errorf("others see %+v", seen)
 	}
 	minji.Delete(path + "/purchase").WantText(`"status":"on_sale"`)

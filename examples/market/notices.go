@@ -1,115 +1,172 @@
 package main
 
 import (
-	"crypto/sha256"
-	"encoding/binary"
-	"fmt"
+	"strconv"
+	"strings"
 )
-
-// paid is the stage of a reserved listing for which pay holds a buyer's money (see Listing.stage).
-const paid = "paid"
-
-// A room is a chat room in which the seller and one prospective buyer talk about a listing.
-type room struct {
-	id    string
-	buyer string // empty in journal entries that were written before buyers were recorded
-}
 
 // A notice is a system message that reports a change of a listing in one of its rooms.
 type notice struct {
 	Type string     `json:"type"`
-	Text string     `json:"text"`
+	Text string     `json:"text"` // in both languages, for clients that ignore Data.Text
 	Data noticeData `json:"data"`
 }
 
 type noticeData struct {
-	Buyer   string `json:"buyer,omitempty"` // only in the room of the buyer who paid
-	Listing string `json:"listing"`
-	Price   int64  `json:"price"`
+	Buyer   string      `json:"buyer,omitempty"` // only in the room of the buyer that it is about
+	Listing string      `json:"listing"`
+	Price   int64       `json:"price"`
+	Text    translation `json:"text"`
 }
 
-// These tables map a listing's new stage to a notice. A seller hands over the item when a room
-// reports a payment, so only the payer's room may report one.
+type translation struct {
+	English string `json:"en"`
+	Korean  string `json:"ko"`
+}
+
+// A template is the type and the text of a notice. The text may contain the placeholder {price}.
+type template struct{ typ, english, korean string }
+
+// These notices can appear in any room.
 var (
-	// generalNotices report a change that involves no payment.
-	generalNotices = map[string]notice{
-		onSale:   {Type: onSale, Text: "다시 판매 중 · On sale again"},
-		reserved: {Type: reserved, Text: "예약됨 · Reserved"},
-		sold:     {Type: sold, Text: "판매 완료 · Sold"},
-	}
-	// payerNotices report a payment in the room of the buyer who made it.
-	payerNotices = map[string]notice{
-		onSale: {Type: onSale, Text: "환불됨, 다시 판매 중 · Payment refunded, on sale again"},
-		paid:   {Type: paid, Text: "안전결제 완료, 예약됨 · Paid safely, reserved"},
-		sold:   {Type: sold, Text: "판매 완료 · Sold"},
-	}
-	// bystanderNotices report a payment in all other rooms.
-	bystanderNotices = map[string]notice{
-		onSale: generalNotices[onSale],
-		paid:   {Type: "reserved-for-other", Text: "다른 구매자에게 예약됨 · Reserved for another buyer"},
-		sold:   {Type: "sold-to-other", Text: "다른 구매자에게 판매됨 · Sold to another buyer"},
-	}
+	priceChanged     = template{"price-changed", "New price: ₩{price}", "가격 변경: {price}원"}
+	onSaleAgain      = template{"on_sale", "On sale again", "다시 판매 중"}
+	markedReserved   = template{"reserved", "Reserved", "예약됨"}
+	markedSold       = template{"sold", "Sold", "판매 완료"}
+	reservedForOther = template{"reserved-for-other", "Reserved for another buyer", "다른 구매자에게 예약됨"}
+	soldToOther      = template{"sold-to-other", "Sold to another buyer", "다른 구매자에게 판매됨"}
+	removedBySeller  = template{"removed", "The seller deleted this listing", "판매자가 글을 삭제했어요"}
+	removedByStaff   = template{"removed", "An operator removed this listing", "운영자가 글을 내렸어요"}
+	sellerGone       = template{"seller-gone",
+		"The seller's account is no longer active", "판매자가 탈퇴했거나 이용이 정지됐어요"}
 )
 
-// noticeFor returns the notice that a room gets when a listing changes, or false if it gets none.
+// These notices are about one buyer, and appear only in that buyer's room. A seller hands over the
+// item when a room reports a payment, so no other room may report it.
+var (
+	reservedForYou = template{"reserved-for-you",
+		"Reserved for this buyer at ₩{price}", "이 구매자에게 {price}원에 예약됨"}
+	paid            = template{"paid", "Paid safely, reserved", "안전결제 완료, 예약됨"}
+	cancelRequested = template{"cancel-requested",
+		"The buyer asks to cancel the purchase", "구매자가 결제 취소를 요청했어요"}
+	refundedOnSale = template{"on_sale", "Payment refunded, on sale again", "환불됨, 다시 판매 중"}
+	moneyReturned  = template{"refunded", "₩{price} was refunded", "{price}원이 환불됐어요"}
+	buyerGone      = template{"buyer-gone",
+		"The buyer's account is no longer active", "구매자가 탈퇴했거나 이용이 정지됐어요"}
+	latePayment = template{"late-payment",
+		"A payment of ₩{price} arrived too late to buy this item. The seller can return it in " +
+			"their wallet. Otherwise it is refunded within a week.",
+		"{price}원 결제가 너무 늦게 도착해 구매되지 않았어요. 판매자가 지갑에서 돌려줄 수 있고, " +
+			"그대로 두면 일주일 안에 환불돼요."}
+)
+
+// fill returns the notice for a listing. buyer is empty unless the notice is about that buyer.
+func (t template) fill(l *Listing, buyer string, price int64) notice {
+	amount := groupDigits(price)
+	text := translation{
+		English: strings.ReplaceAll(t.english, "{price}", amount),
+		Korean:  strings.ReplaceAll(t.korean, "{price}", amount),
+	}
+	data := noticeData{Buyer: buyer, Listing: l.ID, Price: price, Text: text}
+	return notice{Type: t.typ, Text: text.Korean + " · " + text.English, Data: data}
+}
+
+// groupDigits formats 45000 as "45,000".
+func groupDigits(n int64) string {
+	digits := strconv.FormatInt(n, 10)
+	for i := len(digits) - 3; i > 0; i -= 3 {
+		digits = digits[:i] + "," + digits[i:]
+	}
+	return digits
+}
+
+// notifyBuyer queues a notice for the room of one buyer.
+func (s *state) notifyBuyer(l *Listing, buyer string, t template, price int64) {
+	for _, r := range l.rooms {
+		if r.belongsTo(buyer, l) {
+			s.notify(r, t.fill(l, buyer, price))
+		}
+	}
+}
+
+// noticesFor returns the notices that a room gets when a listing changes.
 //
 // The journal records delivered messages by their sequence numbers. So a later version may change
-// the content of a notice, but not whether an existing journal entry produces one.
-func noticeFor(r room, before, after *Listing) (notice, bool) {
-	data := noticeData{Listing: after.ID, Price: after.Price}
-	if after.stage() == before.stage() {
-		text := fmt.Sprintf("가격 변경 · New price: ₩%d", after.Price)
-		priceChanged := after.Price != before.Price
-		return notice{Type: "price-changed", Text: text, Data: data}, priceChanged
+// the content of a notice, but not how many an existing journal entry produces.
+func noticesFor(r room, before, after *Listing) []notice {
+	var notices []notice
+	if after.Price != before.Price {
+		notices = append(notices, priceChanged.fill(after, "", after.Price))
 	}
-	purchase := after.Purchase
-	if purchase == nil {
-		purchase = before.Purchase // it was refunded, or it expired
+	if payment := paymentNotices(r, before, after); len(payment) > 0 {
+		return append(notices, payment...)
 	}
-	var notices map[string]notice
+	if before.Status == sold && after.DeletedBy == bySeller {
+		return notices // the seller is only tidying up
+	}
+	was, is := statusNotice(r, before), statusNotice(r, after)
+	newTerms := is.Data.Buyer != "" && is.Data.Price != was.Data.Price
+	if is.Type != "" && (is.Type != was.Type || newTerms) {
+		notices = append(notices, is)
+	}
+	return notices
+}
+
+// paymentNotices returns the notices about the progress of a purchase, if r is the buyer's room.
+func paymentNotices(r room, before, after *Listing) []notice {
+	was, is := before.Purchase, after.Purchase
+	if was.Status == held && is.Buyer == "" && r.belongsTo(was.Buyer, after) {
+		if after.searchable() {
+			return []notice{refundedOnSale.fill(after, was.Buyer, after.Price)}
+		}
+		return []notice{moneyReturned.fill(after, was.Buyer, was.Price)}
+	}
+	if !r.belongsTo(is.Buyer, after) {
+		return nil
+	}
+
+	var notices []notice
+	if is.Status != was.Status && is.Status == held {
+		notices = append(notices, paid.fill(after, is.Buyer, is.Price))
+	}
+	if is.Status != was.Status && is.Status == captured {
+		notices = append(notices, markedSold.fill(after, is.Buyer, is.Price))
+	}
+	if is.Refunded > was.Refunded {
+		notices = append(notices, moneyReturned.fill(after, is.Buyer, is.Refunded-was.Refunded))
+	}
+	if !is.CancelRequestedAt.Equal(was.CancelRequestedAt) {
+		notices = append(notices, cancelRequested.fill(after, is.Buyer, is.Price))
+	}
+	return notices
+}
+
+// statusNotice returns the notice that describes a listing's current status to a room. Its type is
+// empty if the listing is hidden.
+func statusNotice(r room, l *Listing) notice {
+	purchase, reservation := l.Purchase, l.Reservation
+	general := func(t template) notice { return t.fill(l, "", l.Price) }
 	switch {
-	case purchase == nil:
-		notices = generalNotices
-	case r.belongsTo(purchase.Buyer, after):
-		notices = payerNotices
-		data.Buyer = purchase.Buyer
-	default:
-		notices = bystanderNotices
+	case l.Status == hidden:
+		return notice{}
+	case l.Status == sold && (purchase.Buyer == "" || r.belongsTo(purchase.Buyer, l)):
+		return general(markedSold)
+	case l.Status == sold:
+		return general(soldToOther)
+	case l.DeletedBy == byOperator:
+		return general(removedByStaff)
+	case l.SellerGone:
+		return general(sellerGone)
+	case l.Status == deleted:
+		return general(removedBySeller)
+	case purchase.Status == held && r.belongsTo(purchase.Buyer, l):
+		return paid.fill(l, purchase.Buyer, purchase.Price)
+	case r.belongsTo(reservation.Buyer, l):
+		return reservedForYou.fill(l, reservation.Buyer, reservation.Price)
+	case purchase.Status == held || reservation.Buyer != "":
+		return general(reservedForOther)
+	case l.Status == reserved && purchase.Status != pending: // a pending payment may still fail
+		return general(markedReserved)
 	}
-	n, ok := notices[after.stage()]
-	n.Data = data
-	return n, ok
-}
-
-// stage returns the listing's status, or paid while a buyer's money is held for it.
-func (l *Listing) stage() string {
-	switch {
-	case l.Status != reserved || l.Purchase == nil:
-		return l.Status
-	case l.Purchase.Transfer == "":
-		return onSale // the payment may still fail
-	}
-	return paid
-}
-
-// belongsTo reports whether r is the room in which buyer talks to the listing's seller.
-func (r room) belongsTo(buyer string, l *Listing) bool {
-	if r.buyer != "" {
-		return r.buyer == buyer
-	}
-	return r.id == itemRoomID(buyer, l.Seller, l.ID)
-}
-
-// itemRoomID returns the ID that chat assigns to the room of two users about an item (see package
-// chat/room). It is needed only for rooms whose buyer is not in the journal. Those rooms already
-// exist, so their IDs cannot change.
-func itemRoomID(a, b, item string) string {
-	const alphabet = "0123456789abcdefghjkmnpqrstvwxyz"
-	sum := sha256.Sum256([]byte(min(a, b) + "\x00" + max(a, b) + "\x00" + item))
-	id := binary.BigEndian.Uint64(sum[:]) | 1<<63
-	var text []byte
-	for shift := 60; shift >= 0; shift -= 5 {
-		text = append(text, alphabet[id>>shift&31])
-	}
-	return string(text)
+	return general(onSaleAgain)
 }

@@ -24,9 +24,9 @@ func TestNotices(t *testing.T) {
 		changes          []change
 		payer, bystander string
 	}{
-		{"handed over", []change{reserve, step(paid), step("received")},
+		{"handed over", []change{reserve, step("paid"), step("received")},
 			"paid(junho) sold(junho)", "reserved-for-other sold-to-other"},
-		{"refunded or expired", []change{reserve, step(paid), step("free")},
+		{"refunded or expired", []change{reserve, step("paid"), step("free")},
 			"paid(junho) on_sale(junho)", "reserved-for-other on_sale"},
 		{"captured before the market saw the payment", []change{reserve, step("received")},
 			"sold(junho)", "sold-to-other"},

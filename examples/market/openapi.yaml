@@ -3,7 +3,7 @@ info:
   title: dongne market
   summary: An example marketplace with listings, search, chat and escrow payments
   x-needs: chat geo pay search
-  x-scope: search:write chat:system
+  x-scope: search:write chat:system auth:departures pay:read
   x-home: true
   version: "1"
   description: |
@@ -16,6 +16,9 @@ info:
     **An item is never sold twice.** It is reserved for the first buyer who starts to pay. The pay service holds the
     money until the buyer confirms receipt, which pays the seller, or until the seller refunds it. If a purchase is
     interrupted, send the same request again to complete it.
+
+    While a seller's account is disabled, other users get 404 `listing-unknown` for the seller's listings. When the
+    account is deleted, so are the listings.
 servers:
   - url: http://127.0.0.1:8088
 security:
@@ -47,10 +50,14 @@ paths:
       tags: [Listings]
       summary: List or search listings
       description: |
-        With `mine`, `bought` or `seller`, the market returns up to 100 listings from its own state, most recently
-        created or bumped first, and ignores the other parameters. Otherwise it passes the query to the search service
-        and returns listings that are on sale or reserved.
+        With `ids`, the response has one item for each ID, in the same order. A listing that does not exist, or that the
+        caller may not see, is a stub with only `id` and the status `deleted`.
+
+        With `mine`, `bought` or `seller`, the market returns listings from its own state, most recently created or
+        bumped first, and uses only `limit` and `cursor` of the other parameters. Otherwise it passes the query to the
+        search service and returns listings that are on sale or reserved.
       parameters:
+        - { name: ids, in: query, description: "Up to 100 listing IDs, separated by commas. It cannot be combined with other parameters.", schema: { type: string } }
         - { name: mine, in: query, description: "If present, return the caller's listings, including hidden and sold ones.", schema: { type: string } }
         - { name: bought, in: query, description: "If present, return the listings that the caller is buying or has bought.", schema: { type: string } }
         - { name: seller, in: query, description: "Return this user's listings, including sold ones.", schema: { type: string } }
@@ -60,6 +67,7 @@ paths:
         - { name: lat, in: query, description: The latitude of the center of the search area., schema: { type: number } }
         - { name: km, in: query, description: "The radius of the search area, in kilometers.", schema: { type: number } }
         - { name: sort, in: query, description: The order of the search results., schema: { type: string, enum: [relevance, newest, cheapest, dearest, nearest] } }
+        - { name: limit, in: query, description: "The size of a page. The default is 100, or 20 for a search.", schema: { type: integer, minimum: 1, maximum: 100 } }
         - { name: cursor, in: query, description: The `next` value of the previous page., schema: { type: string } }
       responses:
         "200":
@@ -71,8 +79,13 @@ paths:
                 additionalProperties: false
                 required: [items]
                 properties:
-                  items: { type: array, items: { $ref: "#/components/schemas/Listing" } }
-                  next: { type: string, description: The cursor for the next page of search results. Absent on the last page. }
+                  items:
+                    type: array
+                    items:
+                      oneOf:
+                        - { $ref: "#/components/schemas/Listing" }
+                        - { $ref: "#/components/schemas/Stub" }
+                  next: { type: string, description: The cursor for the next page. Absent on the last page. }
                   corrected: { type: boolean, description: "True if no listing matched `q` exactly, so the results match similar words." }
         default: { $ref: "#/components/responses/Problem" }
     post:
@@ -82,7 +95,9 @@ paths:
       parameters:
         - name: Idempotency-Key
           in: header
-          description: A retry with the same key returns the existing listing instead of creating another one.
+          description: |
+            A retry with the same key returns the existing listing instead of creating another one. The same key with
+            other details fails with 422 `idempotency-key-reused`.
           schema: { type: string, minLength: 1, maxLength: 255 }
       requestBody: { $ref: "#/components/requestBodies/Offer" }
       responses:
@@ -105,6 +120,11 @@ paths:
       description: |
         Replaces the listing's details and status. Only the seller can update a listing (403 `not-yours`), and only
         while no buyer is paying or has paid for it (409 `bought`).
+
+        If the status changes to `reserved` and exactly one user has a room about the listing, it is reserved for that
+        user. A reservation lasts until the status changes again. It follows a new price, unless it has its own.
+      parameters:
+        - { $ref: "#/components/parameters/IfMatch" }
       requestBody: { $ref: "#/components/requestBodies/Offer" }
       responses:
         "200": { $ref: "#/components/responses/Listing" }
@@ -114,8 +134,13 @@ paths:
       tags: [Listings]
       summary: Delete a listing
       description: |
-        The seller can delete a listing unless a buyer is paying or has paid for it. A token with the `admin` scope can
-        delete any listing.
+        The seller can delete a listing unless its purchase is `pending` or `held` (409 `bought`). A token with the
+        `admin` scope can delete any listing.
+
+        A deleted listing that has a purchase stays visible to the buyer, and also to the seller if an operator deleted
+        it. They can still confirm receipt or refund the money. The listing's photos are not deleted.
+      parameters:
+        - { $ref: "#/components/parameters/IfMatch" }
       responses:
         "200": { $ref: "#/components/responses/Listing" }
         default: { $ref: "#/components/responses/Problem" }
@@ -140,12 +165,15 @@ paths:
       tags: [Purchases]
       summary: Open a chat room with the seller
       description: |
-        The market posts a system message to the room when the listing's status or price changes. The message's type is
-        `on_sale`, `reserved`, `sold` or `price-changed`.
+        The market posts a system message to the room when the listing changes. Its `data` has `listing`, `price`, and
+        `text` with the message in `en` and `ko`.
 
-        A payment is reported only in the room of the buyer who paid. There the types are `paid`, `sold` and `on_sale`
-        (refunded), and `data.buyer` identifies the buyer. The other rooms get `reserved-for-other`, `sold-to-other`
-        and `on_sale`.
+        Any room can get the types `on_sale`, `reserved`, `sold`, `price-changed`, `reserved-for-other`,
+        `sold-to-other`, `removed` and `seller-gone`.
+
+        A message about one buyer appears only in their room, and identifies them in `data.buyer`. Its type is
+        `reserved-for-you`, `paid`, `cancel-requested`, `sold`, `on_sale` (refunded, and on sale again), `refunded`,
+        `late-payment` or `buyer-gone`.
       responses:
         "200":
           description: The ID of the new or existing room in the chat service.
@@ -158,6 +186,71 @@ paths:
                 properties:
                   id: { type: string }
         default: { $ref: "#/components/responses/Problem" }
+  /listings/{id}/rooms:
+    parameters:
+      - { $ref: "#/components/parameters/ID" }
+    get:
+      operationId: listRooms
+      tags: [Purchases]
+      summary: List the users who have asked about a listing
+      description: Only the seller can do this (403 `not-yours`). Users who are disabled or deleted are left out.
+      responses:
+        "200":
+          description: The listing's chat rooms, oldest first.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [items]
+                properties:
+                  items:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: false
+                      required: [id, buyer]
+                      properties:
+                        id: { type: string, description: The ID of the room in the chat service. }
+                        buyer: { type: string }
+        default: { $ref: "#/components/responses/Problem" }
+  /listings/{id}/reservation:
+    parameters:
+      - { $ref: "#/components/parameters/ID" }
+      - { $ref: "#/components/parameters/IfMatch" }
+    put:
+      operationId: reserveListing
+      tags: [Purchases]
+      summary: Reserve a listing for one buyer
+      description: |
+        Only this buyer can then pay, and only at the reservation's price. Other users see the status `reserved` and the
+        public price. The request replaces an earlier reservation, and opens a room with the buyer if there is none.
+
+        It fails with 403 `not-yours` or `blocked`, 404 `user-unknown`, or 409 `bought`, `not-on-sale`, `user-gone` or
+        `your-own`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [buyer]
+              properties:
+                buyer: { type: string, description: "A user ID, or `@` and a login." }
+                price: { type: [integer, "null"], minimum: 0, maximum: 1000000000, description: "The agreed price in won. The default is the listing's price." }
+            example: { buyer: "@junho", price: 80000 }
+      responses:
+        "200": { $ref: "#/components/responses/Listing" }
+        default: { $ref: "#/components/responses/Problem" }
+    delete:
+      operationId: cancelReservation
+      tags: [Purchases]
+      summary: Cancel a reservation
+      description: Puts a reserved listing on sale again. Only the seller can do this, and only until the buyer pays.
+      responses:
+        "200": { $ref: "#/components/responses/Listing" }
+        default: { $ref: "#/components/responses/Problem" }
   /listings/{id}/purchase:
     parameters:
       - { $ref: "#/components/parameters/ID" }
@@ -167,10 +260,10 @@ paths:
       summary: Buy an item through escrow
       description: |
         Reserves the listing for the caller, and puts the price in escrow in the pay service. After a 503, send the same
-        request again. The buyer is charged only once.
+        request again. The buyer is charged only once. If the buyer has no room with the seller, the market opens one.
 
-        The request fails with 409 `not-on-sale`, `price-changed`, `your-own` or `free-of-charge`, or with an error
-        from pay.
+        The request fails with 403 `blocked` if the buyer or the seller has blocked the other, with 409 `not-on-sale`,
+        `price-changed`, `your-own` or `free-of-charge`, or with an error from chat or pay.
       requestBody:
         required: true
         content:
@@ -180,7 +273,7 @@ paths:
               additionalProperties: false
               required: [price]
               properties:
-                price: { type: integer, description: "The price that the buyer saw, in won. It must match the current price." }
+                price: { type: integer, description: "The price that the buyer saw, in won. It must match the current price, or that of the buyer's reservation." }
       responses:
         "200": { $ref: "#/components/responses/Listing" }
         default: { $ref: "#/components/responses/Problem" }
@@ -189,6 +282,19 @@ paths:
       tags: [Purchases]
       summary: Refund the buyer
       description: Returns the held money to the buyer and puts the listing on sale again. Only the seller can do this.
+      responses:
+        "200": { $ref: "#/components/responses/Listing" }
+        default: { $ref: "#/components/responses/Problem" }
+  /listings/{id}/purchase/cancel-request:
+    parameters:
+      - { $ref: "#/components/parameters/ID" }
+    post:
+      operationId: requestCancel
+      tags: [Purchases]
+      summary: Ask the seller to cancel a purchase
+      description: |
+        Sets `purchase.cancel_requested_at` and notifies the seller, who agrees by refunding the buyer. Only the buyer can
+        do this, and only while the money is held (409 `not-paid`).
       responses:
         "200": { $ref: "#/components/responses/Listing" }
         default: { $ref: "#/components/responses/Problem" }
@@ -209,6 +315,13 @@ components:
     user: { type: apiKey, in: header, name: X-User, description: "The caller's user ID. It is trusted only in development mode, when `AUTH_URL` is unset." }
   parameters:
     ID: { name: id, in: path, required: true, schema: { type: string } }
+    IfMatch:
+      name: If-Match
+      in: header
+      description: |
+        The listing's `version` in quotes, such as `"3"`. If the listing has changed since, the request fails with 412
+        `listing-changed`.
+      schema: { type: string }
   requestBodies:
     Offer:
       required: true
@@ -225,6 +338,8 @@ components:
   responses:
     Listing:
       description: The listing in its current state.
+      headers:
+        ETag: { description: "The listing's `version` in quotes.", schema: { type: string } }
       content:
         application/json:
           schema: { $ref: "#/components/schemas/Listing" }
@@ -242,8 +357,8 @@ components:
       additionalProperties: false
       required: [title, category]
       properties:
-        title: { type: string, minLength: 1, maxLength: 60 }
-        text: { type: string, maxLength: 4000 }
+        title: { type: string, minLength: 1, maxLength: 60, description: One line with at least one visible character. }
+        text: { type: string, maxLength: 4000, description: It may contain tabs and line breaks. CR LF is stored as LF. }
         price: { type: integer, minimum: 0, maximum: 1000000000, description: "The price in won, or 0 for a free item." }
         category: { type: string, pattern: "^[a-z]{1,16}$" }
         photos:
@@ -257,7 +372,7 @@ components:
     Listing:
       type: object
       additionalProperties: false
-      required: [id, seller, title, text, price, category, photos, lon, lat, status, created_at, lifted_at]
+      required: [id, seller, title, text, price, category, photos, lon, lat, status, created_at, lifted_at, version]
       properties:
         id: { type: string }
         seller: { type: string }
@@ -269,18 +384,48 @@ components:
         lon: { type: number }
         lat: { type: number }
         region: { type: string, description: The name of the neighborhood. Absent if geo was unavailable when the listing was saved. }
-        status: { type: string, enum: [on_sale, reserved, sold, hidden, deleted], description: "`deleted` appears only in the response to a deletion." }
+        status: { type: string, enum: [on_sale, reserved, sold, hidden, deleted], description: "`deleted` appears in the response to a deletion, and for the two parties of a purchase." }
         created_at: { type: string, format: date-time }
         lifted_at: { type: string, format: date-time, description: When the listing was created or last bumped. }
+        version: { type: integer, description: It increases with every change. Send it in `If-Match`. }
+        deleted_by: { type: string, enum: [seller, operator], description: Who deleted the listing. }
+        seller_gone: { type: boolean, description: "True if the seller's account is disabled or deleted. Only the listing's buyer still sees it then." }
+        reservation:
+          type: object
+          description: The only buyer who can pay, and their price. Only the seller and that buyer can see it.
+          additionalProperties: false
+          required: [buyer, price]
+          properties:
+            buyer: { type: string }
+            price: { type: integer }
         purchase:
           type: object
           description: The escrow payment. Only the seller and the buyer can see it.
           additionalProperties: false
-          required: [buyer, at]
+          required: [buyer, at, status, price, expires_at]
           properties:
             buyer: { type: string }
             transfer: { type: string, description: The ID of the transfer in pay. Absent until pay has confirmed the payment. }
             at: { type: string, format: date-time }
+            status:
+              type: string
+              enum: [pending, held, captured, refunded]
+              description: |
+                A purchase is `pending` until pay confirms that the money is `held`, and `captured` once the seller was
+                paid. It is `refunded` if the buyer got all of the money back after the sale, or after the listing was
+                deleted. Any other refund removes the purchase.
+            price: { type: integer, description: The amount in won that the buyer pays. }
+            refunded: { type: integer, description: The amount that the buyer got back. }
+            expires_at: { type: string, format: date-time, description: When the money returns to the buyer if it is still held. }
+            cancel_requested_at: { type: string, format: date-time, description: When the buyer asked to cancel. }
+    Stub:
+      type: object
+      description: Stands for a listing in `ids` that does not exist, or that the caller may not see.
+      additionalProperties: false
+      required: [id, status]
+      properties:
+        id: { type: string }
+        status: { type: string, enum: [deleted] }
     Problem:
       type: object
       required: [type, title, status, code, trace_id, retryable]

@@ -33,20 +33,20 @@ func (s *state) acknowledge(service string, seq uint64) {
 }
 
 // deliverOutbox sends a service its messages, one at a time, until ctx is done.
-func (m *market) deliverOutbox(ctx context.Context, service, scope string, log *slog.Logger) {
+func (m *market) deliverOutbox(ctx context.Context, service string, to client) {
 	for {
 		next, err := m.awaitMessage(ctx, service)
 		if err != nil {
 			return
 		}
-		err = retry(ctx, log, func() error { return m.services.asService(ctx, scope, next.call) })
+		err = retry(ctx, m.logger, func() error { return to.send(ctx, next.call, nil) })
 		if rejectionCode(err) != "" {
 			// A retry would be rejected too, and would block all later messages.
-			log.Warn("dropped an outbox message that was rejected", "to", next.path, "error", err)
+			m.logger.Warn("dropped an outbox message that was rejected", "to", next.path, "error", err)
 		} else if err != nil {
 			return
 		}
-		retry(ctx, log, func() error {
+		retry(ctx, m.logger, func() error {
 			_, err := m.propose(ctx, change{Do: opAck, To: service, Seq: next.seq})
 			return err
 		})

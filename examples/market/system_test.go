@@ -259,7 +259,7 @@ func TestOtherPayment(t *testing.T) {
 		service.ServeHTTP(w, r)
 	}))
 	town.As("junho").Post(path+"/purchase", `{"price":9000}`).WantProblem(503, "pay-away")
-	purchase := func() *Purchase { return servetest.Decode[Listing](town.As("minji").Get(path)).Purchase }
+	purchase := func() Purchase { return servetest.Decode[Listing](town.As("minji").Get(path)).Purchase }
 	began := purchase().At
 	until := began.Add(holdDuration).Format(time.RFC3339Nano)
 	right := `{"from":"acct_junho:KRW","to_user":"minji","amount":{"amount":9000,"currency":"KRW"},` +

@@ -1,0 +1,85 @@
+package main
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+
+	"dongne/internal/people"
+	"dongne/internal/serve"
+)
+
+// reserveListing reserves one of the user's listings for a buyer, optionally at a special price.
+func (m *market) reserveListing(r *http.Request, user string) (any, error) {
+	var body struct {
+		Buyer string `json:"buyer"`
+		Price *int64 `json:"price"`
+	}
+	if err := serve.Decode(r, &body); err != nil {
+		return nil, err
+	}
+	c, err := sellerChange(r, opReserve, user)
+	if err != nil {
+		return nil, err
+	}
+	l, err := m.findListing(c.ID, user)
+	if err != nil {
+		return nil, err
+	}
+	c.Price = l.Price
+	if body.Price != nil {
+		c.Price = *body.Price
+	}
+	if err := validatePrice(c.Price); err != nil {
+		return nil, err
+	}
+	// apply checks this again. Checking now avoids opening a room for a request that must fail.
+	if err := l.checkSellerChange(&c); err != nil {
+		return nil, err
+	}
+
+	c.Buyer, err = m.resolveBuyer(r, l, body.Buyer)
+	if err != nil {
+		return nil, err
+	}
+	if c.Buyer == user {
+		return nil, errYourOwn
+	}
+	if err := m.connect(r, l, c.Buyer, c.Buyer); err != nil {
+		return nil, err
+	}
+	return m.propose(r.Context(), c)
+}
+
+// cancelReservation puts one of the user's reserved listings on sale again.
+func (m *market) cancelReservation(r *http.Request, user string) (any, error) {
+	c, err := sellerChange(r, opUnreserve, user)
+	if err != nil {
+		return nil, err
+	}
+	return m.propose(r.Context(), c)
+}
+
+// resolveBuyer returns the ID of the user that reference names, which is an ID or "@login".
+func (m *market) resolveBuyer(r *http.Request, l *Listing, reference string) (string, error) {
+	if reference == "" {
+		return "", invalidOffer("buyer: must be a user ID or @login")
+	}
+	if l.hasRoomFor(reference) {
+		return reference, nil
+	}
+	person, err := m.people.Resolve(r.Context(), r.Header.Get("Authorization"), reference)
+	unsupported := errors.Is(err, people.ErrUnsupported)
+	switch {
+	case unsupported && !strings.HasPrefix(reference, "@"):
+		return reference, nil // without auth, an ID cannot be checked
+	case unsupported || errors.Is(err, people.ErrUnknown):
+		return "", serve.Problem(http.StatusNotFound, "user-unknown",
+			"cannot find the user %.80q", reference)
+	case err != nil:
+		return "", unavailable("auth", err)
+	case person.Gone:
+		return "", errUserGone
+	}
+	return person.ID, nil
+}

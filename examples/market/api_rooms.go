@@ -1,0 +1,101 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+
+	"dongne/internal/serve"
+	"dongne/internal/servicetoken"
+)
+
+// originalPhoto matches the path of an uploaded photo, to which a width can be appended.
+var originalPhoto = regexp.MustCompile(`^/photos/photos/[^/]+$`)
+
+// contactSeller opens the chat room of the user and the seller.
+func (m *market) contactSeller(r *http.Request, user string) (any, error) {
+	l, err := m.findListing(r.PathValue("id"), user)
+	if err != nil {
+		return nil, err
+	}
+	id, err := m.openRoom(r, l, user, l.Seller)
+	return map[string]string{"id": id}, err
+}
+
+// listRooms shows a seller who has asked about a listing.
+func (m *market) listRooms(r *http.Request, user string) (any, error) {
+	l, err := m.findListing(r.PathValue("id"), user)
+	if err != nil {
+		return nil, err
+	}
+	if l.Seller != user {
+		return nil, errNotYours
+	}
+	var rooms []room
+	m.log.Read(func() { rooms = m.state.activeRooms(l) })
+	return map[string]any{"items": rooms}, nil
+}
+
+// openRoom opens the room of a buyer and the seller, and records it so that it gets notices. One of
+// them is r's caller, and other is the other one. Chat returns the room if it already exists.
+func (m *market) openRoom(r *http.Request, l *Listing, buyer, other string) (string, error) {
+	item := map[string]string{"id": l.ID, "title": l.Title}
+	if len(l.Photos) > 0 && originalPhoto.MatchString(l.Photos[0]) {
+		item["image"] = l.Photos[0] + "/320"
+	}
+	body := map[string]any{
+		"kind": "direct", "members": []string{other}, "item": item,
+		"data": map[string]string{"url": "/market/#l/" + l.ID},
+	}
+	var opened struct{ ID string }
+	err := m.asCaller(r).post(r.Context(), "/chat/rooms", "", body, &opened)
+	if rejectionCode(err) == "request-invalid" && item["image"] != "" {
+		delete(item, "image") // chat's previous release accepts only absolute URLs
+		err = m.asCaller(r).post(r.Context(), "/chat/rooms", "", body, &opened)
+	}
+	if err != nil || slices.Contains(l.rooms, room{ID: opened.ID, Buyer: buyer}) {
+		return opened.ID, err
+	}
+	_, err = m.propose(r.Context(), change{Do: opAddRoom, ID: l.ID, By: buyer, Room: opened.ID})
+	return opened.ID, err
+}
+
+// connect makes sure that a buyer and the seller can hear of each other's steps: neither blocks the
+// other, and they have a room. Its arguments are those of openRoom.
+func (m *market) connect(r *http.Request, l *Listing, buyer, other string) error {
+	if err := m.checkNotBlocked(r.Context(), l.Seller, buyer); err != nil {
+		return err
+	}
+	if err := m.checkNotBlocked(r.Context(), buyer, l.Seller); err != nil {
+		return err
+	}
+	if l.hasRoomFor(buyer) {
+		return nil
+	}
+	_, err := m.openRoom(r, l, buyer, other)
+	return err
+}
+
+func (l *Listing) hasRoomFor(buyer string) bool {
+	return slices.ContainsFunc(l.rooms, func(r room) bool { return r.Buyer == buyer })
+}
+
+// checkNotBlocked fails if user blocks other, or if chat is down. A block is a permission, so the
+// market asks chat every time instead of keeping a copy that could be out of date.
+func (m *market) checkNotBlocked(ctx context.Context, user, other string) error {
+	var block struct{ Blocked bool }
+	path := "/chat/users/" + url.PathEscape(user) + "/blocks/" + url.PathEscape(other)
+	err := m.chat.get(ctx, path, &block)
+	switch {
+	case errors.Is(err, errNoAccess) || errors.Is(err, servicetoken.ErrRejected):
+		return nil // chat is not upgraded yet, or the market has no client in auth
+	case err != nil:
+		return err
+	case block.Blocked:
+		return serve.Problem(http.StatusForbidden, "blocked", "one of you has blocked the other")
+	}
+	return nil
+}

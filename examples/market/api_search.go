@@ -1,0 +1,153 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"dongne/internal/serve"
+)
+
+// maxListItems is the number of listings that one response may have.
+const maxListItems = 100
+
+// A listResponse is the response to GET /listings.
+type listResponse struct {
+	Items     []any  `json:"items"` // *Listing or stub
+	Next      string `json:"next,omitempty"`
+	Corrected bool   `json:"corrected,omitempty"` // only similar words were found
+}
+
+// A stub stands for a requested listing that the user cannot see.
+type stub struct {
+	ID     string `json:"id"`
+	Status string `json:"status"`
+}
+
+// listListings returns listings by ID, seller or buyer from the market's state. It passes any other
+// query to the search service.
+func (m *market) listListings(r *http.Request, user string) (any, error) {
+	query, err := serve.Parameters(r, []string{
+		"ids", "mine", "bought", "seller", "q", "category", "lon", "lat", "km", "sort", "limit", "cursor",
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case query.Has("ids"):
+		return m.listByIDs(user, query)
+	case query.Has("mine") || query.Has("bought") || query.Get("seller") != "":
+		return m.listByUser(r, user, query)
+	}
+	return m.searchListings(r, user, query)
+}
+
+// listByIDs returns one item for each requested ID, in the same order.
+func (m *market) listByIDs(user string, query url.Values) (any, error) {
+	ids := strings.Split(query.Get("ids"), ",")
+	switch {
+	case len(query) > 1:
+		return nil, serve.Invalid("ids", "cannot be combined with other parameters")
+	case len(ids) > maxListItems || slices.Contains(ids, ""):
+		return nil, serve.Invalid("ids", "must be 1 to %d IDs, separated by commas", maxListItems)
+	}
+	var response listResponse
+	for _, id := range ids {
+		if l := m.listing(id).viewFor(user); l != nil {
+			response.Items = append(response.Items, l)
+		} else {
+			response.Items = append(response.Items, stub{ID: id, Status: deleted})
+		}
+	}
+	return response, nil
+}
+
+// listByUser returns a page of the user's own listings or purchases, or of a seller's listings.
+func (m *market) listByUser(r *http.Request, user string, query url.Values) (any, error) {
+	limit, err := serve.Limit(r, maxListItems, maxListItems)
+	if err != nil {
+		return nil, err
+	}
+	after, err := parseCursor(query.Get("cursor"))
+	if err != nil {
+		return nil, err
+	}
+	mine, bought, seller := query.Has("mine"), query.Has("bought"), query.Get("seller")
+	found := m.selectListings(func(l *Listing) bool {
+		matches := mine && l.Seller == user || bought && l.Purchase.Buyer == user ||
+			l.Seller == seller && l.Status != deleted && !l.SellerGone
+		return matches && l.visibleTo(user) && (after == nil || after.compare(cursorOf(l)) < 0)
+	})
+	slices.SortFunc(found, func(a, b *Listing) int { return cursorOf(a).compare(cursorOf(b)) })
+
+	response := listResponse{Items: []any{}}
+	if len(found) > limit {
+		found = found[:limit]
+		response.Next = cursorOf(found[limit-1]).String()
+	}
+	for _, l := range found {
+		response.Items = append(response.Items, l.viewFor(user))
+	}
+	return response, nil
+}
+
+// A cursor is a listing's position in a list, which has the most recently bumped listing first.
+type cursor struct {
+	bumpedNanos int64
+	id          string
+}
+
+func cursorOf(l *Listing) cursor { return cursor{l.BumpedAt.UnixNano(), l.ID} }
+
+func (c cursor) compare(other cursor) int {
+	return cmp.Or(cmp.Compare(other.bumpedNanos, c.bumpedNanos), cmp.Compare(c.id, other.id))
+}
+
+func (c cursor) String() string { return fmt.Sprintf("%d-%s", c.bumpedNanos, c.id) }
+
+// parseCursor is the inverse of cursor.String. It returns nil for "".
+func parseCursor(text string) (*cursor, error) {
+	if text == "" {
+		return nil, nil
+	}
+	digits, id, _ := strings.Cut(text, "-")
+	nanos, err := strconv.ParseInt(digits, 10, 64)
+	if err != nil || id == "" {
+		return nil, serve.Problem(http.StatusBadRequest, "cursor-invalid",
+			"cursor: must be the next value of the previous page, got %.60q", text)
+	}
+	return &cursor{nanos, id}, nil
+}
+
+// searchListings queries the search service and returns the current state of each result. The
+// index may lag behind, so it drops listings that are no longer searchable.
+func (m *market) searchListings(r *http.Request, user string, query url.Values) (any, error) {
+	filter := "fields.from:market"
+	if category := query.Get("category"); category != "" {
+		if !categoryPattern.MatchString(category) {
+			return nil, serve.Invalid("category", "must be 1 to 16 letters a-z, got %.40q", category)
+		}
+		filter += " category:" + category
+	}
+	query.Del("category")
+	query.Set("filter", filter)
+
+	var found struct {
+		Items     []struct{ Document struct{ ID string } }
+		Next      string
+		Corrected bool
+	}
+	if err := m.asCaller(r).get(r.Context(), "/search/search?"+query.Encode(), &found); err != nil {
+		return nil, err
+	}
+	response := listResponse{Items: []any{}, Next: found.Next, Corrected: found.Corrected}
+	for _, item := range found.Items {
+		if l := m.listing(item.Document.ID); l.searchable() {
+			response.Items = append(response.Items, l.viewFor(user))
+		}
+	}
+	return response, nil
+}

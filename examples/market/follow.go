@@ -1,0 +1,27 @@
+package main
+
+import (
+	"context"
+	"net/http"
+
+	"dongne/internal/feed"
+)
+
+// newFollower returns a follower of a service's feed that keeps its position in the journal. The
+// caller must set Handle and Resync.
+func (m *market) newFollower(service, url string, httpClient *http.Client) feed.Follower {
+	return feed.Follower{
+		URL:    url,
+		Client: httpClient,
+		Log:    m.logger,
+		Position: func(ctx context.Context) (position string, err error) {
+			err = m.log.Fresh(ctx)
+			m.log.Read(func() { position = m.state.positions[service] })
+			return position, err
+		},
+		Save: func(ctx context.Context, step feed.Step) error {
+			_, err := m.propose(ctx, change{Do: opAdvance, Feed: service, Step: step})
+			return err
+		},
+	}
+}

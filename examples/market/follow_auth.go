@@ -1,0 +1,58 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"dongne/internal/feed"
+	"dongne/internal/people"
+)
+
+// followAuth records which users are disabled or deleted, until ctx is done.
+func (m *market) followAuth(ctx context.Context, authURL *url.URL, httpClient *http.Client) {
+	follower := m.newFollower("auth", authURL.JoinPath("people/events").String(), httpClient)
+	follower.Handle = func(ctx context.Context, data []byte, step feed.Step) error {
+		var event people.Event
+		if err := json.Unmarshal(data, &event); err != nil {
+			return fmt.Errorf("decode an event of auth: %w", err)
+		}
+		return m.recordUserStatus(ctx, event.User, event.Status, step)
+	}
+	follower.Resync = func(ctx context.Context, guard feed.Step) error {
+		return m.resyncUsers(ctx, people.NewClient(authURL, httpClient), guard)
+	}
+	follower.Run(ctx)
+}
+
+// resyncUsers records the current status of all users that the market has data about.
+func (m *market) resyncUsers(ctx context.Context, auth *people.Client, guard feed.Step) error {
+	var ids []string
+	m.log.Read(func() { ids = m.state.users() })
+	users, err := auth.ByIDs(ctx, "", ids)
+	if err != nil {
+		return err
+	}
+	for _, user := range users {
+		err := m.recordUserStatus(ctx, user.ID, user.Status, guard)
+		if err != nil && !errors.Is(err, feed.ErrIgnored) {
+			return err
+		}
+	}
+	return nil
+}
+
+// recordUserStatus stores the status of a user's account, unless the market already has it.
+func (m *market) recordUserStatus(ctx context.Context, user, status string, step feed.Step) error {
+	var known string
+	m.log.Read(func() { known = m.state.userStatus(user) })
+	if status == known {
+		return feed.ErrIgnored
+	}
+	c := change{Do: opSetUser, By: user, Status: status, Feed: "auth", Step: step}
+	_, err := m.propose(ctx, c)
+	return err
+}

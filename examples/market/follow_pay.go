@@ -1,0 +1,176 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"dongne/internal/feed"
+	"dongne/internal/wait"
+)
+
+const (
+	// paymentTimeout is how long a listing stays reserved for a buyer whose payment has not
+	// appeared in pay. A payment request normally takes seconds.
+	paymentTimeout = 10 * time.Minute
+	// sweepInterval is the time between two searches for purchases that have timed out.
+	sweepInterval = 30 * time.Second
+)
+
+// followPay keeps the purchases up to date with their transfers, until ctx is done. A transfer can
+// change without the market: a hold expires, or an operator voids, captures or refunds it.
+func (m *market) followPay(ctx context.Context) {
+	follower := m.newFollower("pay", m.pay.gateway.String()+"/pay/events", m.pay.http)
+	follower.Handle = m.handlePayEvent
+	follower.Resync = m.resyncPurchases
+	follower.Run(ctx)
+}
+
+// handlePayEvent updates the purchase that an event is about. An event has only one step, such as a
+// partial refund, so the market fetches the transfer to get its status and totals.
+func (m *market) handlePayEvent(ctx context.Context, data []byte, step feed.Step) error {
+	var event struct {
+		Type string
+		Data transfer
+	}
+	err := json.Unmarshal(data, &event)
+	if !strings.HasPrefix(event.Type, "dongne.pay.transfer.") {
+		return feed.ErrIgnored
+	}
+	if err != nil {
+		return fmt.Errorf("decode an event of pay: %w", err)
+	}
+	if event.Data.Parent == "" && !event.Data.Escrow {
+		return feed.ErrIgnored
+	}
+	if err := m.log.Fresh(ctx); err != nil { // another process may have started the purchase
+		return err
+	}
+	l := m.listingPaidBy(event.Data)
+	if l == nil {
+		return feed.ErrIgnored
+	}
+
+	t, err := fetchTransfer(ctx, m.pay, cmp.Or(event.Data.Parent, event.Data.ID))
+	if err != nil {
+		return err
+	}
+	c, ok := l.changeFor(t)
+	if !ok {
+		return feed.ErrIgnored
+	}
+	c.Feed, c.Step = "pay", step
+	return m.recordPayment(ctx, c)
+}
+
+// listingPaidBy returns the listing that t or its original transfer pays for, or nil.
+func (m *market) listingPaidBy(t transfer) *Listing {
+	if t.Parent != "" {
+		var id string
+		m.log.Read(func() { id = m.state.byTransfer[t.Parent] })
+		return m.listing(id)
+	}
+	l := m.listing(t.Reference)
+	if l == nil {
+		return nil
+	}
+	if _, ok := l.purchaseOf(t); !ok {
+		return nil
+	}
+	return l
+}
+
+// resyncPurchases compares every purchase that can still change with pay.
+func (m *market) resyncPurchases(ctx context.Context, guard feed.Step) error {
+	canChange := func(l *Listing) bool {
+		return l.Purchase.inProgress() || l.Purchase.Status == captured || len(l.timedOut) > 0
+	}
+	for _, l := range m.selectListings(canChange) {
+		changes, err := comparePurchase(ctx, m.pay, l, time.Now())
+		if err != nil {
+			return err
+		}
+		for _, c := range changes {
+			c.Feed, c.Step = "pay", guard
+			if err := m.recordPayment(ctx, c); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// watchPendingPurchases calls releaseUnpaid periodically, until ctx is done. If a request for a hold
+// never reaches pay, there is no event that would end the purchase.
+func (m *market) watchPendingPurchases(ctx context.Context) {
+	for ctx.Err() == nil {
+		if m.checkPayAccess(ctx) {
+			if err := m.releaseUnpaid(ctx, time.Now()); err != nil && ctx.Err() == nil {
+				m.logger.Warn("cannot check the pending purchases; will try again", "error", err)
+			}
+		}
+		wait.Sleep(ctx, sweepInterval)
+	}
+}
+
+// releaseUnpaid releases the purchases that have timed out, unless pay has their money after all.
+func (m *market) releaseUnpaid(ctx context.Context, now time.Time) error {
+	if err := m.log.Fresh(ctx); err != nil {
+		return err
+	}
+	for _, l := range m.selectListings(func(l *Listing) bool { return l.Purchase.overdue(now) }) {
+		if err := m.reconcilePurchase(ctx, m.pay, l, now); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// overdue reports whether the purchase has been pending for longer than paymentTimeout.
+func (p Purchase) overdue(now time.Time) bool {
+	return p.Status == pending && now.Sub(p.At) > paymentTimeout
+}
+
+// reconcilePurchase brings one listing up to date with pay.
+func (m *market) reconcilePurchase(ctx context.Context, pay client, l *Listing, now time.Time) error {
+	changes, err := comparePurchase(ctx, pay, l, now)
+	for _, c := range changes {
+		err = errors.Join(err, m.recordPayment(ctx, c))
+	}
+	return err
+}
+
+// comparePurchase returns the changes that bring a listing up to date with pay.
+func comparePurchase(ctx context.Context, pay client, l *Listing, now time.Time) ([]change, error) {
+	transfers, err := fetchTransfers(ctx, pay, l)
+	if err != nil {
+		return nil, err
+	}
+	var changes []change
+	unpaid := true
+	for _, t := range transfers {
+		if c, ok := l.changeFor(t); ok {
+			changes = append(changes, c)
+			unpaid = unpaid && !c.Began.Equal(l.Purchase.At)
+		}
+	}
+	if unpaid && l.Purchase.overdue(now) {
+		release := change{Do: opRelease, ID: l.ID, Began: l.Purchase.At, TimedOut: true}
+		changes = append([]change{release}, changes...) // an earlier purchase may then resume
+	}
+	return changes, nil
+}
+
+// recordPayment proposes a change that reports a transfer's state. It is not an error if a handler
+// or another process has ended the purchase first.
+func (m *market) recordPayment(ctx context.Context, c change) error {
+	_, err := m.propose(ctx, c)
+	if errors.Is(err, errPurchaseOver) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,132 @@
+package main
+
+import "time"
+
+// The statuses of a listing.
+const (
+	onSale   = "on_sale"
+	reserved = "reserved"
+	sold     = "sold"
+	hidden   = "hidden"  // visible only to the seller
+	deleted  = "deleted" // visible only to the two parties of its purchase
+)
+
+// The statuses of a purchase.
+const (
+	pending  = "pending"  // pay has not confirmed the payment yet
+	held     = "held"     // pay holds the buyer's money
+	captured = "captured" // pay has paid the seller
+	refunded = "refunded" // the buyer has all of the money again
+)
+
+// The values of Listing.DeletedBy.
+const (
+	bySeller   = "seller"
+	byOperator = "operator"
+)
+
+// A Listing is an item for sale. Listings are immutable: a change replaces the listing with a
+// modified copy, so handlers can use one without holding a lock.
+type Listing struct {
+	ID     string `json:"id"`
+	Seller string `json:"seller"`
+	Offer
+	Region      string      `json:"region,omitempty"` // the neighborhood; empty if geo was down
+	CreatedAt   time.Time   `json:"created_at"`
+	BumpedAt    time.Time   `json:"lifted_at"`
+	Version     int         `json:"version"`
+	Reservation Reservation `json:"reservation,omitzero"`
+	Purchase    Purchase    `json:"purchase,omitzero"`
+	DeletedBy   string      `json:"deleted_by,omitempty"`
+	SellerGone  bool        `json:"seller_gone,omitempty"` // the account is disabled or deleted
+
+	regionID   string
+	firstOffer *Offer     // recognizes a retry of the request that created the listing
+	rooms      []room     // the chat rooms about this listing
+	timedOut   []Purchase // purchases that were given up, although their payment may yet arrive
+}
+
+// A region is a neighborhood, as the geo service returns it.
+type region struct{ ID, Name string }
+
+// A room is a chat room in which the seller and one prospective buyer talk about a listing.
+type room struct {
+	ID    string `json:"id"`
+	Buyer string `json:"buyer"` // empty if the previous release recorded the room
+}
+
+// A Reservation is the seller's promise to sell to one buyer, at a price that they agreed on.
+type Reservation struct {
+	Buyer string `json:"buyer"`
+	Price int64  `json:"price"`
+}
+
+// A Purchase is a buyer's escrow payment for a listing. It blocks all other buyers, even before
+// pay has confirmed that it holds the money. The zero value means that there is no purchase.
+type Purchase struct {
+	Buyer string `json:"buyer"`
+	// Transfer is the ID of the transfer in pay. It is empty while the purchase is pending.
+	Transfer string `json:"transfer,omitempty"`
+	// At is when the buyer started to pay. It identifies the purchase within the listing.
+	At                time.Time `json:"at"`
+	Status            string    `json:"status"`
+	Price             int64     `json:"price"`
+	Refunded          int64     `json:"refunded,omitempty"` // the amount that the buyer got back
+	ExpiresAt         time.Time `json:"expires_at"`         // when pay returns money that it still holds
+	CancelRequestedAt time.Time `json:"cancel_requested_at,omitzero"`
+}
+
+// inProgress reports whether the buyer is paying, or pay holds their money.
+func (p Purchase) inProgress() bool { return p.Status == pending || p.Status == held }
+
+// searchable reports whether the listing belongs in search results. l may be nil.
+func (l *Listing) searchable() bool {
+	return l != nil && !l.SellerGone && (l.Status == onSale || l.Status == reserved)
+}
+
+// visibleTo reports whether user may see the listing.
+func (l *Listing) visibleTo(user string) bool {
+	switch {
+	case user == l.Purchase.Buyer:
+		return true
+	case user != l.Seller:
+		return l.Status != deleted && l.Status != hidden && !l.SellerGone
+	case l.DeletedBy == byOperator:
+		return l.Purchase.Buyer != ""
+	}
+	return l.Status != deleted || l.Purchase.inProgress()
+}
+
+// viewFor returns a copy of the listing with only the fields that user may see. It returns nil if l
+// is nil or user may not see the listing at all.
+func (l *Listing) viewFor(user string) *Listing {
+	if l == nil || !l.visibleTo(user) {
+		return nil
+	}
+	view := *l
+	if user != l.Seller && user != l.Purchase.Buyer {
+		view.Purchase = Purchase{}
+	}
+	if user != l.Seller && user != l.Reservation.Buyer {
+		view.Reservation = Reservation{}
+	}
+	return &view
+}
+
+// searchDocument returns the document that the search service indexes for the listing, or nil if
+// the listing is not searchable.
+func (l *Listing) searchDocument() map[string]any {
+	if !l.searchable() {
+		return nil
+	}
+	document := map[string]any{
+		"title": l.Title, "body": l.Text, "category": l.Category, "price": l.Price,
+		"lon": l.Lon, "lat": l.Lat, "created_at": l.BumpedAt.Format(time.RFC3339Nano),
+		"fields": map[string]string{"seller": l.Seller, "from": "market"},
+	}
+	if l.regionID != "" { // otherwise search looks up the region when geo is available again
+		document["region"] = l.regionID
+		document["region_derived"] = true
+	}
+	return document
+}

@@ -1,0 +1,147 @@
+package main
+
+import (
+	"slices"
+	"time"
+)
+
+// holdDuration is how long pay holds a buyer's money before it refunds it automatically.
+const holdDuration = 7 * 24 * time.Hour
+
+var (
+	errNotOnSale    = conflict("not-on-sale", "the listing is not on sale")
+	errYourOwn      = conflict("your-own", "you cannot be the buyer of your own listing")
+	errPurchaseOver = conflict("not-reserved", "the purchase was already completed or canceled")
+)
+
+// startPurchase reserves the listing for a buyer who is about to pay. The journal applies changes
+// one at a time, so only one buyer succeeds, and an item is never sold twice.
+func (l *Listing) startPurchase(at time.Time, c *change) error {
+	if l.isBuying(c.By) {
+		return nil // a retry
+	}
+	if err := l.checkPurchase(c.By, c.Price); err != nil {
+		return err
+	}
+	l.Status = reserved
+	l.Purchase = Purchase{
+		Buyer: c.By, At: at, Status: pending, Price: c.Price, ExpiresAt: at.Add(holdDuration),
+	}
+	return nil
+}
+
+// isBuying reports whether user has a purchase of the listing that was not refunded.
+func (l *Listing) isBuying(user string) bool {
+	return l.Purchase.Buyer == user && l.Purchase.Status != refunded
+}
+
+// checkPurchase returns the reason why buyer cannot buy the listing at a price, or nil.
+func (l *Listing) checkPurchase(buyer string, price int64) error {
+	available, asked := l.Status == onSale, l.Price
+	if l.Reservation.Buyer == buyer {
+		available, asked = l.Purchase.Buyer == "", l.Reservation.Price
+	}
+	switch {
+	case l.SellerGone || l.Status == deleted:
+		return errListingUnknown
+	case !available:
+		return errNotOnSale
+	case l.Seller == buyer:
+		return errYourOwn
+	case asked == 0:
+		return conflict("free-of-charge", "the item is free, so there is nothing to pay")
+	case asked != price:
+		return conflict("price-changed", "the price is now %d won, not %d", asked, price)
+	}
+	return nil
+}
+
+// requestCancel records that the buyer wants their money back. Only the seller can return it,
+// because the buyer may already have the item.
+func (l *Listing) requestCancel(at time.Time, user string) error {
+	if l.Purchase.Buyer != user || l.Purchase.Status != held {
+		return conflict("not-paid", "only a buyer whose money is held can ask to cancel")
+	}
+	if l.Purchase.CancelRequestedAt.IsZero() {
+		l.Purchase.CancelRequestedAt = at
+	}
+	return nil
+}
+
+// applyPayment updates a purchase to match its transfer in pay. A handler and pay's feed may both
+// report a step, in either order, so a purchase only moves forward. It returns errPurchaseOver if
+// the change refers to a purchase that has ended.
+func (s *state) applyPayment(l *Listing, c *change) error {
+	late := slices.IndexFunc(l.timedOut, func(p Purchase) bool { return p.At.Equal(c.Began) })
+	if late >= 0 && c.Transfer != "" {
+		resumed := s.resumePurchase(l, late, c)
+		if !resumed {
+			return nil
+		}
+	}
+
+	p := &l.Purchase
+	switch {
+	case p.Buyer == "" || !p.At.Equal(c.Began) || p.Transfer != "" && p.Transfer != c.Transfer:
+		return errPurchaseOver
+	case c.Do == opCapture:
+		l.capture(c)
+	case c.Do == opHold && p.Status == pending:
+		p.Status, p.Transfer = held, c.Transfer
+	case c.Do == opRelease && p.inProgress():
+		l.release(c)
+	case c.Do == opRelease:
+		return errPurchaseOver
+	}
+	return nil
+}
+
+// resumePurchase handles the transfer of a purchase that has timed out, and reports whether that
+// purchase is the listing's purchase again. If the buyer can no longer have the item, their room
+// gets a notice instead. The market has no permission to move money, so the seller must return it.
+func (s *state) resumePurchase(l *Listing, index int, c *change) bool {
+	p := l.timedOut[index]
+	l.timedOut = slices.Delete(slices.Clone(l.timedOut), index, index+1)
+	switch {
+	case c.Do == opRelease: // the buyer already has the money again
+		return false
+	case l.checkPurchase(p.Buyer, p.Price) != nil:
+		s.notifyBuyer(l, p.Buyer, latePayment, p.Price)
+		return false
+	}
+	l.Status = reserved
+	l.Purchase = p
+	return true
+}
+
+// capture records that the seller was paid, and how much of the price the buyer got back.
+func (l *Listing) capture(c *change) {
+	p := &l.Purchase
+	p.Status, p.Transfer = captured, c.Transfer
+	p.Refunded = max(p.Refunded, c.Refunded)
+	if p.Refunded >= p.Price {
+		p.Status = refunded
+	}
+	l.Reservation = Reservation{}
+	if l.Status != deleted {
+		l.Status = sold
+	}
+}
+
+// release ends a purchase that has not paid the seller. A refund also cancels the reservation, but
+// a buyer whose payment failed can try again.
+func (l *Listing) release(c *change) {
+	p := l.Purchase
+	l.Purchase = Purchase{}
+	if c.TimedOut {
+		expired := func(earlier Purchase) bool { return earlier.ExpiresAt.Before(p.At) }
+		l.timedOut = append(slices.DeleteFunc(slices.Clone(l.timedOut), expired), p)
+	}
+	switch {
+	case l.Status == deleted && p.Status == held: // both parties can still see how it ended
+		p.Status, p.Refunded = refunded, p.Price
+		l.Purchase = p
+	case p.Status == held || l.Reservation.Buyer == "":
+		l.cancelReservation()
+	}
+}

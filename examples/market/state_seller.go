@@ -1,0 +1,139 @@
+package main
+
+import (
+	"net/http"
+	"reflect"
+	"slices"
+	"time"
+
+	"dongne/internal/people"
+	"dongne/internal/serve"
+)
+
+// bumpInterval is the minimum time between two bumps of a listing.
+const bumpInterval = 24 * time.Hour
+
+var (
+	errNotYours = serve.Problem(http.StatusForbidden, "not-yours", "only the seller can do this")
+	errUserGone = conflict("user-gone", "the user's account is disabled or deleted")
+)
+
+// create adds a listing. If the ID exists, the request is a retry and must have the same offer.
+func (s *state) create(at time.Time, c *change) (*Listing, error) {
+	existing := s.listings[c.ID]
+	switch {
+	case s.gone[c.By] == people.Deleted: // the request was in progress during the deletion
+		return nil, errUserGone
+	case existing == nil:
+	case !reflect.DeepEqual(existing.firstOffer, c.Offer):
+		return nil, serve.Problem(http.StatusUnprocessableEntity, "idempotency-key-reused",
+			"this Idempotency-Key has already created listing %s with other details", c.ID)
+	case existing.Status == deleted:
+		return nil, errListingUnknown
+	default:
+		return existing, nil
+	}
+	l := &Listing{
+		ID: c.ID, Seller: c.By, Offer: *c.Offer, firstOffer: c.Offer, CreatedAt: at, BumpedAt: at,
+		Region: c.Region.Name, regionID: c.Region.ID, SellerGone: s.gone[c.By] != "",
+	}
+	s.put(nil, l, c)
+	return l, nil
+}
+
+// applySellerChange edits, bumps, deletes or reserves a listing.
+func (s *state) applySellerChange(l *Listing, at time.Time, c *change) error {
+	if err := l.checkSellerChange(c); err != nil {
+		return err
+	}
+	switch c.Do {
+	case opEdit:
+		l.edit(c, s.onlyBuyer(l, c))
+	case opBump:
+		return l.bump(at)
+	case opDelete:
+		l.delete(c.By)
+	case opReserve:
+		if s.gone[c.Buyer] != "" {
+			return errUserGone
+		}
+		l.Status = reserved
+		l.Reservation = Reservation{Buyer: c.Buyer, Price: c.Price}
+	case opUnreserve:
+		l.cancelReservation()
+	}
+	return nil
+}
+
+// checkSellerChange returns the reason why a user cannot make a seller's change, or nil.
+func (l *Listing) checkSellerChange(c *change) error {
+	locked := l.Purchase.inProgress() || l.Purchase.Status == captured && !c.mayDeleteSold()
+	switch {
+	case l.Seller != c.By && !c.Operator:
+		return errNotYours
+	case locked && !c.Operator:
+		return conflict("bought",
+			"the listing cannot be changed because a buyer is paying or has paid for it")
+	case c.Version != 0 && c.Version != l.Version:
+		return serve.Problem(http.StatusPreconditionFailed, "listing-changed",
+			"the listing now has version %d, not %d; get it again", l.Version, c.Version)
+	case c.Do == opReserve && !l.searchable():
+		return errNotOnSale
+	}
+	return nil
+}
+
+// onlyBuyer returns the buyer who has asked about a listing, or "" unless there is exactly one.
+func (s *state) onlyBuyer(l *Listing, c *change) string {
+	rooms := s.activeRooms(l)
+	unknownBuyer := slices.ContainsFunc(l.rooms, func(r room) bool { return r.Buyer == "" })
+	if len(rooms) != 1 || unknownBuyer || c.isOld() {
+		return ""
+	}
+	return rooms[0].Buyer
+}
+
+// edit replaces the offer. If the listing becomes reserved, it is reserved for onlyBuyer, if there
+// is one. A reservation lasts as long as that status.
+func (l *Listing) edit(c *change, onlyBuyer string) {
+	switch {
+	case c.Offer.Status != reserved:
+		l.Reservation = Reservation{}
+	case l.Status != reserved && onlyBuyer != "":
+		l.Reservation = Reservation{Buyer: onlyBuyer, Price: c.Offer.Price}
+	case l.Reservation.Buyer != "" && l.Reservation.Price == l.Price: // no special price was agreed
+		l.Reservation.Price = c.Offer.Price
+	}
+	if c.Offer.Status != sold {
+		l.Purchase = Purchase{} // a refunded sale no longer matters
+	}
+	l.Offer = *c.Offer
+	l.Region, l.regionID = c.Region.Name, c.Region.ID
+}
+
+func (l *Listing) bump(at time.Time) error {
+	if next := l.BumpedAt.Add(bumpInterval); at.Before(next) {
+		return conflict("lifted-already",
+			"a listing can be bumped only once a day; try again at %s", next.Format(time.RFC3339))
+	}
+	l.BumpedAt = at
+	return nil
+}
+
+// delete deletes the listing. Its purchase remains, so that the parties can still complete it.
+func (l *Listing) delete(by string) {
+	l.Status = deleted
+	l.Reservation = Reservation{}
+	l.DeletedBy = byOperator
+	if by == l.Seller {
+		l.DeletedBy = bySeller
+	}
+}
+
+// cancelReservation removes the reservation, and puts the listing on sale unless it is being bought.
+func (l *Listing) cancelReservation() {
+	l.Reservation = Reservation{}
+	if l.Status == reserved && !l.Purchase.inProgress() {
+		l.Status = onSale
+	}
+}

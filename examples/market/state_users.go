@@ -1,0 +1,81 @@
+package main
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"dongne/internal/people"
+)
+
+// userStatus returns the status of a user's account, as far as the market knows.
+func (s *state) userStatus(user string) string { return cmp.Or(s.gone[user], people.Active) }
+
+// setUserStatus records the new status of a user's account, and updates the listings that the user
+// sells or is buying.
+func (s *state) setUserStatus(c *change) {
+	user, wasGone := c.By, s.gone[c.By] != ""
+	if c.Status == people.Active {
+		delete(s.gone, user)
+	} else {
+		s.gone[user] = c.Status
+	}
+
+	for _, before := range s.listingsInvolving(user) {
+		after := *before
+		switch {
+		case user == after.Seller:
+			after.setSellerStatus(c.Status)
+		case c.Status != people.Active && !wasGone:
+			// Money that is held stays held, because the buyer may already have the item.
+			s.notifyBuyer(&after, user, buyerGone, after.Price)
+			after.cancelReservation()
+		}
+		s.put(before, &after, c)
+	}
+}
+
+// setSellerStatus hides the listing while its seller is disabled, and deletes it with its seller.
+func (l *Listing) setSellerStatus(status string) {
+	l.SellerGone = status != people.Active
+	if status == people.Deleted && l.Status != deleted {
+		l.delete(l.Seller)
+	}
+}
+
+// listingsInvolving returns the listings that user sells, has a reservation for, or is paying for.
+// They are sorted, because the order of their messages must be the same at every replay.
+func (s *state) listingsInvolving(user string) []*Listing {
+	var found []*Listing
+	for _, l := range s.listings {
+		isPaying := l.Purchase.Buyer == user && l.Purchase.inProgress()
+		if l.Seller == user || l.Reservation.Buyer == user || isPaying {
+			found = append(found, l)
+		}
+	}
+	slices.SortFunc(found, func(a, b *Listing) int { return cmp.Compare(a.ID, b.ID) })
+	return found
+}
+
+// users returns the IDs of all users whose status matters to the market. It may repeat an ID.
+func (s *state) users() []string {
+	users := slices.Collect(maps.Keys(s.gone))
+	for _, l := range s.listings {
+		users = append(users, l.Seller, l.Reservation.Buyer, l.Purchase.Buyer)
+		for _, r := range l.rooms {
+			users = append(users, r.Buyer)
+		}
+	}
+	return slices.DeleteFunc(users, func(user string) bool { return user == "" })
+}
+
+// activeRooms returns the rooms of a listing whose buyers are known and not gone.
+func (s *state) activeRooms(l *Listing) []room {
+	rooms := []room{}
+	for _, r := range l.rooms {
+		if r.Buyer != "" && s.gone[r.Buyer] == "" {
+			rooms = append(rooms, r)
+		}
+	}
+	return rooms
+}

@@ -1,0 +1,108 @@
+package main
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"time"
+)
+
+// maxTransferPages limits how many pages of 100 transfers the market reads for one listing. Any
+// user can create transfers with a listing's reference.
+const maxTransferPages = 20
+
+// A transfer has the fields of a transfer in pay that the market reads.
+type transfer struct {
+	ID, Status, Reference string
+	Parent                string // the original transfer, if this is its capture, void or refund
+	Escrow                bool
+	ExpiresAt             time.Time                  `json:"expires_at"`
+	Legs                  []struct{ Account string } // the payer, then the payee
+	Amount                money
+	Voided, Refunded      money // returned to the payer before and after the capture
+}
+
+type money struct {
+	Amount int64 `json:"amount,string"`
+}
+
+// paysFor reports whether t has all the terms that holdMoney requests for a purchase. A matching
+// reference is not enough, because the buyer can create a transfer of one won with it.
+func (t transfer) paysFor(l *Listing, p Purchase) bool {
+	return t.Escrow &&
+		t.Reference == l.ID &&
+		(p.Transfer == "" || p.Transfer == t.ID) &&
+		t.ExpiresAt.Equal(p.ExpiresAt) &&
+		len(t.Legs) == 2 &&
+		t.Legs[0].Account == accountID(p.Buyer) &&
+		t.Legs[1].Account == accountID(l.Seller) &&
+		t.Amount.Amount == p.Price
+}
+
+// purchaseOf returns the listing's purchase that t pays for, which may have timed out.
+func (l *Listing) purchaseOf(t transfer) (Purchase, bool) {
+	for _, p := range slices.Concat([]Purchase{l.Purchase}, l.timedOut) {
+		if t.paysFor(l, p) {
+			return p, true
+		}
+	}
+	return Purchase{}, false
+}
+
+// changeFor returns the change that brings the listing up to date with the current state of a
+// transfer. It returns false if the listing is up to date, or t does not pay for it.
+func (l *Listing) changeFor(t transfer) (change, bool) {
+	p, ok := l.purchaseOf(t)
+	c := change{ID: l.ID, Began: p.At, Transfer: t.ID}
+	switch t.Status {
+	case "held":
+		c.Do = opHold
+		return c, ok && p.Status == pending
+	case "voided", "expired":
+		c.Do = opRelease
+		return c, ok && p.inProgress()
+	case "captured":
+		c.Do = opCapture
+		c.Refunded = t.Voided.Amount + t.Refunded.Amount
+		return c, ok && (p.inProgress() || c.Refunded > p.Refunded)
+	}
+	return c, false
+}
+
+// fetchTransfer returns the current state of a transfer, or the zero value if pay does not have it.
+func fetchTransfer(ctx context.Context, pay client, id string) (transfer, error) {
+	var t transfer
+	err := pay.get(ctx, "/pay/transfers/"+url.PathEscape(id), &t)
+	if rejectionCode(err) == "transfer-unknown" { // pay was restored from an older backup
+		return transfer{}, nil
+	}
+	return t, err
+}
+
+// fetchTransfers returns the current state of the transfers that may pay for a listing.
+func fetchTransfers(ctx context.Context, pay client, l *Listing) ([]transfer, error) {
+	var found []transfer
+	if l.Purchase.Transfer != "" {
+		t, err := fetchTransfer(ctx, pay, l.Purchase.Transfer)
+		if err != nil || len(l.timedOut) == 0 {
+			return []transfer{t}, err
+		}
+		found = append(found, t)
+	}
+	query := url.Values{"reference": {l.ID}, "limit": {"100"}}
+	for range maxTransferPages {
+		var page struct {
+			Items []transfer
+			Next  string
+		}
+		if err := pay.get(ctx, "/pay/transfers?"+query.Encode(), &page); err != nil {
+			return nil, err
+		}
+		found = append(found, page.Items...)
+		if page.Next == "" {
+			break
+		}
+		query.Set("cursor", page.Next)
+	}
+	return found, nil
+}

@@ -1,0 +1,130 @@
+package main
+
+// This file keeps the data and the installations of release 69627d4 working.
+//
+// The journal is replayed at every start, and messages are acknowledged by their sequence numbers.
+// So an entry of that release must keep the effect that it had, and produce as many messages. Newer
+// entries have a Format, and only they get the newer rules.
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"dongne/internal/servicetoken"
+	"dongne/internal/wait"
+)
+
+const (
+	currentFormat = 2 // see store.NewestFormat
+
+	// confirmationPollInterval is how often a shared store is checked for the confirmed upgrade.
+	confirmationPollInterval = 5 * time.Second
+)
+
+// oldOps are the operations that the previous release knows.
+var oldOps = []string{
+	opCreate, opEdit, opBump, opDelete, opAddRoom, opBuy, opHold, opCapture, opRelease, opAck,
+}
+
+// isOld reports whether the rules of the previous release apply to a change.
+func (c *change) isOld() bool { return c.Format < currentFormat }
+
+// appliesToDeleted reports whether the change continues a purchase, which outlives its listing.
+func (c *change) appliesToDeleted() bool {
+	ops := []string{opHold, opCapture, opRelease, opRequestCancel, opAddRoom}
+	return !c.isOld() && slices.Contains(ops, c.Do)
+}
+
+// mayDeleteSold reports whether the change deletes a listing even if it was bought.
+func (c *change) mayDeleteSold() bool { return !c.isOld() && c.Do == opDelete }
+
+// filterNotices removes the notices that the previous release did not send for an old change: those
+// for a deletion, and a new price that comes with a new status.
+func (c *change) filterNotices(notices []notice, before, after *Listing) []notice {
+	if !c.isOld() || before.Status == after.Status {
+		return notices
+	}
+	return slices.DeleteFunc(notices, func(n notice) bool {
+		return after.Status == deleted || n.Type == priceChanged.typ
+	})
+}
+
+// inStoredFormat returns a change in the form that every process of the market can read. Processes
+// of the previous release may share the store until the operator confirms the upgrade.
+func (m *market) inStoredFormat(ctx context.Context, c change) (change, error) {
+	confirmed, err := m.log.AllowsFormat(ctx, currentFormat)
+	switch {
+	case err != nil:
+		return c, err
+	case confirmed:
+		c.Format = currentFormat
+		return c, nil
+	case !slices.Contains(oldOps, c.Do):
+		return c, conflict("upgrade-unconfirmed", "this feature is off until an operator runs "+
+			"confirm-upgrade, because an older version of the market may still be running")
+	}
+	// An old entry cannot have a version, so it is checked before the write instead of with it.
+	if l := m.listing(c.ID); l != nil && c.Version != 0 {
+		err = l.checkSellerChange(&c)
+	}
+	c.Version, c.Refunded, c.TimedOut = 0, 0, false
+	return c, err
+}
+
+// afterUpgrade calls start once the store allows the current format, unless ctx is done first.
+func (m *market) afterUpgrade(ctx context.Context, start func()) {
+	for ctx.Err() == nil {
+		confirmed, _ := m.log.AllowsFormat(ctx, currentFormat) // the journal reports a store that is down
+		m.repairOnView.Store(!confirmed)
+		if confirmed {
+			start()
+			return
+		}
+		wait.Sleep(ctx, confirmationPollInterval)
+	}
+}
+
+// checkPayAccess reports whether the market can read all transfers now. A client that was registered
+// for the previous release lacks that scope, so it turns on repairOnView.
+func (m *market) checkPayAccess(ctx context.Context) bool {
+	err := m.pay.get(ctx, "/pay/events?limit=1", nil)
+	m.repairOnView.Store(errors.Is(err, servicetoken.ErrRejected))
+	return err == nil
+}
+
+// repairPurchase replaces pay's feed while the market cannot follow it. If the user is a party to a
+// purchase of the listing in r's path, it reads the transfer with their token.
+func (m *market) repairPurchase(r *http.Request, user string) {
+	l := m.listing(r.PathValue("id")).viewFor(user)
+	if l != nil && l.Purchase.inProgress() {
+		// If pay is down, the user sees the listing as it is.
+		_ = m.reconcilePurchase(r.Context(), m.asCaller(r), l, time.Now())
+	}
+}
+
+// belongsTo reports whether r is the room in which buyer talks to the listing's seller.
+func (r room) belongsTo(buyer string, l *Listing) bool {
+	if r.Buyer != "" {
+		return r.Buyer == buyer
+	}
+	return r.ID == itemRoomID(buyer, l.Seller, l.ID)
+}
+
+// itemRoomID returns the ID that chat assigns to the room of two users about an item (see package
+// chat/room). It is needed only for rooms whose buyer is not in the journal. Those rooms already
+// exist, so their IDs cannot change.
+func itemRoomID(a, b, item string) string {
+	const alphabet = "0123456789abcdefghjkmnpqrstvwxyz"
+	sum := sha256.Sum256([]byte(min(a, b) + "\x00" + max(a, b) + "\x00" + item))
+	id := binary.BigEndian.Uint64(sum[:]) | 1<<63
+	var text []byte
+	for shift := 60; shift >= 0; shift -= 5 {
+		text = append(text, alphabet[id>>shift&31])
+	}
+	return string(text)
+}
