@@ -22,6 +22,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"os/signal"
 	"slices"
@@ -29,7 +30,9 @@ import (
 
 	"dongne/internal/backup"
 	"dongne/internal/history/checkpoint"
+	"dongne/internal/people"
 	"dongne/internal/serve"
+	"dongne/internal/servicetoken"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/web"
 	"dongne/pay/api"
@@ -44,7 +47,7 @@ var pageFiles embed.FS
 
 var page = web.Page(pageFiles)
 
-var vars = slices.Concat(serve.Common("pay", 8085), store.Vars, []serve.Var{
+var vars = slices.Concat(serve.Common("pay", 8085), store.Vars, servicetoken.Vars, []serve.Var{
 	{Name: "SHARDS", Default: "1",
 		Help: "number of logs that accounts are distributed across, from 1 to 64; " +
 			"cannot be changed after the first start"},
@@ -96,6 +99,7 @@ func configure(env *serve.Settings, stdout io.Writer) (node.Config, error) {
 		Dir:             env.String("DATA_DIR"),
 		Shards:          env.Int("SHARDS", 1, node.MaxShards),
 		WebhooksPrivate: env.Bool("WEBHOOKS_PRIVATE"),
+		Credentials:     servicetoken.Read(env, "pay"),
 		Now:             serve.Now,
 		Rand:            rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 		Logger:          env.Logger(stdout),
@@ -105,7 +109,11 @@ func configure(env *serve.Settings, stdout io.Writer) (node.Config, error) {
 
 // apiOptions reads the settings of the API. An invalid one is recorded in env.
 func apiOptions(env *serve.Settings) api.Options {
-	return api.Options{PlayMoney: env.Bool("PLAY_MONEY")}
+	options := api.Options{PlayMoney: env.Bool("PLAY_MONEY")}
+	if authURL := people.AuthURL(env); authURL != nil {
+		options.People = people.NewClient(authURL, &http.Client{Transport: serve.Transport(nil)})
+	}
+	return options
 }
 
 // service describes pay to the server framework.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/people"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testcheck"
@@ -37,6 +39,7 @@ type pay struct {
 	now    func() time.Time
 	client servetest.Client
 	stop   func()
+	people *people.Client // if set, it replaces the client for AUTH_URL
 
 	mu      sync.RWMutex // held for reading during each request
 	handler http.Handler
@@ -89,6 +92,7 @@ func (p *pay) open() {
 	ctx, cancel := context.WithCancel(context.Background())
 	env := serve.NewSettings(getenv(p.env))
 	options := apiOptions(env)
+	options.People = cmp.Or(p.people, options.People)
 	config, err := configure(env, io.Discard)
 	must(p.t, err)
 	config.Rand, config.Now, config.Timeout = rand.New(rand.NewPCG(1, 2)), p.now, testwait.Timeout

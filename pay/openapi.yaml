@@ -3,6 +3,7 @@ info:
   title: dongne pay
   summary: Accounts, transfers, holds and refunds on a double-entry ledger
   version: "1"
+  x-scope: auth:departures
   license:
     name: MIT
     identifier: MIT
@@ -529,6 +530,9 @@ paths:
         - `from`, `amount` and `recipient` create a claimable transfer. The money leaves the paying account and waits
           until the recipient claims it. Use this to pay a user who has no account yet.
 
+        `to_user` and `recipient` accept a user ID or a login such as `@junho`. A retry gets the first result, even if
+        the login has changed hands since then.
+
         Final rejections:
 
         - 400 `currency-mismatch` or `legs-invalid`, if the error depends on the accounts and not only on the request
@@ -556,13 +560,16 @@ paths:
                 to:
                   $ref: "#/components/schemas/AccountAsked"
                 to_user:
-                  $ref: "#/components/schemas/ToUser"
+                  description: |
+                    The user to pay, as an alternative to `to`. If they have no account in this currency, the response
+                    is 404 `account-unknown`, and you can use `recipient` instead.
+                  $ref: "#/components/schemas/UserOrLogin"
                 amount:
                   $ref: "#/components/schemas/MoneyAsked"
                 legs:
                   $ref: "#/components/schemas/LegsAsked"
                 recipient:
-                  $ref: "#/components/schemas/User"
+                  $ref: "#/components/schemas/UserOrLogin"
                 hold:
                   $ref: "#/components/schemas/Hold"
                 escrow:
@@ -591,7 +598,7 @@ paths:
       description: |
         Creates up to 1,000 transfers, holds or claimable transfers. Each item has its own idempotency key and its own
         result, as if you had sent it to `POST /transfers`. Items in the same shard are written to the log together. If
-        any item is malformed, the entire batch is rejected.
+        any item is malformed, the entire batch is rejected. An item names users only by ID, and not by login.
 
         Use `linked` to form a chain of items that succeed or fail together. If one item in a chain is rejected, the
         rest get the final rejection 409 `linked-failed`. All accounts in a chain must be in the same shard, or the
@@ -854,6 +861,7 @@ paths:
       - name: user
         in: path
         required: true
+        description: A user ID, or a login such as `@junho`, as in the field `to_user` of a transfer.
         schema:
           type: string
         example: junho
@@ -863,7 +871,9 @@ paths:
       summary: Check whether a user can be paid
       responses:
         "200":
-          description: The user's open accounts that can receive payments through `to_user`.
+          description: |
+            The user's ID and name, and their open accounts that can receive payments through `to_user`. For an
+            `@login`, the list is empty if the user has no such account.
           content:
             application/json:
               schema:
@@ -876,10 +886,9 @@ paths:
                   name:
                     type: string
                     description: |
-                      The name to display. It is the same as `user`, because auth does not reveal users' names.
+                      The user's public name, or their ID if they have none or auth is unavailable.
                   accounts:
                     type: array
-                    minItems: 1
                     items:
                       type: object
                       additionalProperties: false
@@ -892,7 +901,8 @@ paths:
         default:
           description: |
             An error. 404 `account-unknown` means that the user has no such account yet. You can still send them a
-            claimable transfer by setting `recipient`.
+            claimable transfer by setting `recipient`. A login can also fail with 404 `user-unknown`, 429
+            `too-many-lookups` or 503 `auth-unreachable`.
           $ref: "#/components/responses/ProblemAnswer"
   /play-money:
     get:
@@ -1405,6 +1415,20 @@ components:
         A user ID of 1 to 64 characters from A-Z, a-z, 0-9, `.`, `_` and `-`. In a request, an empty string is the same
         as omitting the field.
       pattern: "^[A-Za-z0-9._-]{0,64}$"
+    UserOrLogin:
+      type: string
+      description: |
+        A user ID, or `@` followed by a login. A value without `@` is treated as a login only if auth confirms that it
+        is one, and neither auth nor pay knows that ID. Without dongne's auth there are no logins, so `@junho` means the
+        ID `junho`. An empty string is the same as omitting the field.
+
+        A login can fail with these errors, which do not use up an idempotency key:
+
+        - 404 `user-unknown`: No user has this public login, or the user is disabled or deleted.
+        - 409 `upgrade-unconfirmed`: The operator has not confirmed an upgrade yet.
+        - 429 `too-many-lookups`
+        - 503 `auth-unreachable`
+      pattern: "^([A-Za-z0-9._-]{0,64}|@[A-Za-z0-9._+-]{1,64})$"
     AccountKind:
       type: string
       description: |
@@ -1555,6 +1579,7 @@ components:
           type: boolean
         closed:
           type: boolean
+          description: A closed account is empty, unless pay has closed it because its user was deleted.
         limits:
           $ref: "#/components/schemas/Limits"
         utc_offset:
@@ -1600,6 +1625,7 @@ components:
           type: boolean
         closed:
           type: boolean
+          description: A closed account is empty, unless pay has closed it because its user was deleted.
         limits:
           $ref: "#/components/schemas/Limits"
         utc_offset:
@@ -1881,6 +1907,7 @@ components:
         - amount-exceeds
         - answer-lost
         - auth-away
+        - auth-unreachable
         - authorization-invalid
         - balance-overflow
         - body-incomplete
@@ -1941,11 +1968,14 @@ components:
         - store-unreachable
         - token-invalid
         - too-large
+        - too-many-lookups
         - too-many-streams
         - transfer-unknown
         - unauthenticated
+        - upgrade-unconfirmed
         - uri-too-long
         - user-invalid
+        - user-unknown
         - webhook-unknown
     Problem:
       description: An error response in the format of RFC 9457.

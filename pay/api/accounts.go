@@ -4,7 +4,6 @@ import (
 	"net/http"
 
 	"dongne/internal/serve"
-	"dongne/pay/ledger"
 )
 
 // listAccounts responds with a page of accounts. Listing another owner's accounts requires
@@ -39,26 +38,4 @@ func (h handlers) getAccount(w http.ResponseWriter, r *http.Request, caller serv
 		return nil
 	}
 	return serve.JSON(w, http.StatusOK, account)
-}
-
-// payee is the public information about a user that a caller needs in order to pay them.
-type payee struct {
-	User     string                   `json:"user"`
-	Name     string                   `json:"name"` // the user ID, as auth keeps names private
-	Accounts []ledger.UserAccountView `json:"accounts"`
-}
-
-// getPayee responds with the accounts in which a user can be paid. Any caller may look these up.
-func (h handlers) getPayee(w http.ResponseWriter, r *http.Request, _ serve.Identity) error {
-	user := r.PathValue("user")
-	accounts, err := h.node.UserAccounts(r.Context(), user)
-	if err != nil {
-		return err
-	}
-	if len(accounts) == 0 {
-		return serve.Problem(http.StatusNotFound, ledger.AccountUnknown.String(),
-			"user %q has no account yet; set recipient to send a transfer that they can claim later",
-			user)
-	}
-	return serve.JSON(w, http.StatusOK, payee{User: user, Name: user, Accounts: accounts})
 }

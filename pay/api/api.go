@@ -20,6 +20,7 @@ import (
 	"slices"
 	"strings"
 
+	"dongne/internal/people"
 	"dongne/internal/serve"
 	"dongne/pay/ledger"
 	"dongne/pay/node"
@@ -42,7 +43,8 @@ const noScope = ""
 
 // Options holds the optional features of the API.
 type Options struct {
-	PlayMoney bool // whether users can create money with POST /play-money
+	PlayMoney bool           // whether users can create money with POST /play-money
+	People    *people.Client // looks up names and logins; nil if users have only IDs
 }
 
 type handlers struct {
@@ -104,7 +106,8 @@ func isReadPattern(pattern string) bool { return strings.HasPrefix(pattern, http
 // and responds with the resulting transfer or account.
 func submit[B Body](h handlers) serve.Handler {
 	handle := func(w http.ResponseWriter, r *http.Request, caller serve.Identity, key string) error {
-		req, err := parseRequest[B](r, caller, key)
+		var body B
+		req, err := parseRequest(r, caller, key, &body)
 		if err != nil {
 			return err
 		}
@@ -112,6 +115,11 @@ func submit[B Body](h handlers) serve.Handler {
 		textErr := checkControlCharacters(r.Context(), h.node, &req, "")
 		if err := cmp.Or(waitErr, textErr); err != nil {
 			return err
+		}
+		if transfer, ok := any(&body).(*TransferBody); ok {
+			if err := h.resolveReceiver(r, &req, *transfer); err != nil {
+				return err
+			}
 		}
 		response, err := h.node.Do(r.Context(), req, maxWait)
 		if err != nil {

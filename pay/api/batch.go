@@ -93,6 +93,10 @@ func (b *BatchBody) requests(
 		if err != nil {
 			return nil, nil, err
 		}
+		if user := *item.receivingUser(); isLogin(user) {
+			return nil, nil, invalidField(strings.TrimSuffix(prefix, "."),
+				"a batch needs user IDs, but %q is a login; look it up with GET /users/%s", user, user)
+		}
 		keys[i] = cmp.Or(item.Key, batchKey+"/"+strconv.Itoa(i))
 		requests[i] = ledger.Request{
 			Key:        ledger.NewKey(caller.User, keys[i]),

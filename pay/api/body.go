@@ -134,6 +134,14 @@ func (b TransferBody) Action(target Target, prefix string) (ledger.Action, error
 
 func (b *TransferBody) isHold() bool { return b.Hold || b.Escrow }
 
+// receivingUser returns the field that names the receiver as a user. It is empty if there is none.
+func (b *TransferBody) receivingUser() *string {
+	if b.Recipient != "" {
+		return &b.Recipient
+	}
+	return &b.ToUser
+}
+
 // parseExpiry validates expires_at and returns it in Unix nanoseconds, or 0 if it is absent.
 func (b *TransferBody) parseExpiry(prefix string) (int64, error) {
 	switch {
@@ -208,7 +216,7 @@ func (b *TransferBody) receivingAccount(prefix string) (string, error) {
 		if b.To != "" || b.Recipient != "" {
 			return "", invalidField(prefix+"to_user", "cannot be combined with to or recipient")
 		}
-		if err := checkUserID(prefix+"to_user", b.ToUser); err != nil {
+		if err := checkUserReference(prefix+"to_user", b.ToUser); err != nil {
 			return "", err
 		}
 		return ledger.UserAccount(b.ToUser, b.Amount.Currency.Currency), nil
@@ -216,7 +224,7 @@ func (b *TransferBody) receivingAccount(prefix string) (string, error) {
 		if b.To != "" || b.isHold() {
 			return "", invalidField(prefix+"recipient", "cannot be combined with to, hold or escrow")
 		}
-		return "", checkUserID(prefix+"recipient", b.Recipient)
+		return "", checkUserReference(prefix+"recipient", b.Recipient)
 	}
 	return b.To, checkAccountID(prefix+"to", b.To)
 }

@@ -49,6 +49,18 @@ func checkUserID(path, id string) error {
 	return nil
 }
 
+// loginPattern matches @ followed by a login that auth may consider public.
+var loginPattern = regexp.MustCompile(`^@[A-Za-z0-9._+-]{1,64}$`)
+
+// checkUserReference checks that a field is a user ID, or @ followed by a login.
+func checkUserReference(path, reference string) error {
+	if !userIDPattern.MatchString(reference) && !loginPattern.MatchString(reference) {
+		return invalidField(path,
+			"must be a user ID or an @login of 1 to 64 letters, digits, '.', '_' or '-'")
+	}
+	return nil
+}
+
 // checkAccountID checks that a reference to an account is present and not too long. It does not
 // check the syntax, because the ledger rejects a malformed ID as an unknown account.
 func checkAccountID(path, id string) error {

@@ -13,20 +13,19 @@ import (
 	"dongne/pay/node"
 )
 
-// parseRequest builds a ledger request from the path, the If-Match header and a body of type B. The
-// key is the idempotency key, or "" if there is none. The error is a problem for the client.
+// parseRequest builds a ledger request from the path, the If-Match header and the body, which it
+// decodes. The key is the idempotency key, or "" if there is none. The error is a problem for the client.
 func parseRequest[B Body](
-	r *http.Request, caller serve.Identity, key string,
+	r *http.Request, caller serve.Identity, key string, body *B,
 ) (ledger.Request, error) {
 	target, err := parseTarget(r)
 	if err != nil {
 		return ledger.Request{}, err
 	}
-	var body B
-	if err := serve.Decode(r, &body); err != nil {
+	if err := serve.Decode(r, body); err != nil {
 		return ledger.Request{}, err
 	}
-	action, err := body.Action(target, "")
+	action, err := (*body).Action(target, "")
 	if err != nil {
 		return ledger.Request{}, err
 	}

@@ -32,6 +32,7 @@ const (
 	flagAsset = 1 << iota
 	flagOverdraft
 	flagClosed
+	flagRetired // set only in an account, and not part of Settings; see Retire
 )
 
 // flags packs the boolean settings into one byte.
@@ -184,7 +185,11 @@ func (ch *ChangeAccount) apply(s *State, q *Request) Result {
 	settings := ch.mergeInto(a.settings())
 	a = s.touchAccount(n)
 	s.setUTCOffset(a, settings.Offset)
+	staysRetired := a.isRetired() && settings.Closed
 	a.flags = settings.flags()
+	if staysRetired {
+		a.flags |= flagRetired
+	}
 	a.perTransfer = settings.PerTransfer
 	a.perDay = settings.PerDay
 	r := record{kind: recChanged, currency: a.currency, account: n}

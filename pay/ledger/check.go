@@ -14,7 +14,7 @@ import (
 //     balance.
 //   - An account's held and incoming amounts match its open payments and cross-shard transfers.
 //   - An available balance is negative only if the account allows overdraft.
-//   - A closed account is empty.
+//   - A closed account is empty, unless it is retired.
 //   - A payment's captured, voided, remaining and in-transit amounts sum to its original amount.
 //   - Refunds exceed neither the captured amount nor any account's share of it.
 //   - No idempotency key is missing, or refers to a record that does not exist.
@@ -164,7 +164,7 @@ func (s *State) checkBalances() error {
 		case a.available() < 0 && !a.allowsOverdraft():
 			return fmt.Errorf("ledger: account %q has %d available, but does not allow overdraft",
 				a.id, a.available())
-		case a.isClosed() && !a.isEmpty():
+		case a.isClosed() && !a.isRetired() && !a.isEmpty():
 			return fmt.Errorf("ledger: account %q is closed but not empty", a.id)
 		}
 	}

@@ -84,7 +84,8 @@ func variants() map[string]Request {
 func TestEncoding(t *testing.T) {
 	requests := slices.Collect(maps.Values(variants()))
 	requests = append(requests, Request{Action: &Move{}}, Request{Privileged: true,
-		Action: &Move{}}, Request{By: "b", Action: &Move{}}, Request{Linked: true, Action: &Move{}})
+		Action: &Move{}}, Request{By: "b", Action: &Move{}}, Request{Linked: true, Action: &Move{}},
+		Request{By: "b", Original: Fingerprint{1, 2}, Action: &Move{Memo: "m"}})
 	got, err := Decode(Encode(requests))
 	if diff := cmp.Diff(requests, got); err != nil || diff != "" {
 		t.Errorf("Decode(Encode(…)): %v, mismatch (-want +got):\n%s", err, diff)

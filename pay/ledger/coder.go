@@ -37,6 +37,8 @@ const (
 	// isLong marks a string that exceeds the byte limit of older versions. An older process stops at
 	// this unknown bit. Without it, that process would reject a request that newer processes accept.
 	isLong
+
+	hasOriginal
 )
 
 // coder inspects, encodes or decodes a value one field at a time. Each stored type lists its fields

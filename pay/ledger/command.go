@@ -21,8 +21,8 @@ func Encode(requests []Request) []byte {
 }
 
 // Append appends the encoded request to b. The encoding consists of the field bits (a uvarint), Key
-// (16 bytes), By, the action's kind (one byte) and the action's fields. A field is omitted if its bit
-// is not set. Numbers are varints, and a string is prefixed with its length.
+// (16 bytes), By, Original (8 bytes), the action's kind (one byte) and the action's fields. A field is
+// omitted if its bit is not set. Numbers are varints, and a string is prefixed with its length.
 func (q *Request) Append(b []byte) []byte {
 	c := coder{mode: writing, n: fieldsOffset}
 	visit(q.Action, &c)
@@ -30,12 +30,16 @@ func (q *Request) Append(b []byte) []byte {
 	c.mark(hasBy, q.By != "")
 	c.mark(isPrivileged, q.Privileged)
 	c.mark(isLinked, q.Linked)
+	c.mark(hasOriginal, q.hasOriginal())
 	b = binary.AppendUvarint(b, c.bits)
 	if q.hasKey() {
 		b = append(b, q.Key[:]...)
 	}
 	if q.By != "" {
 		b = wire.AppendString(b, q.By)
+	}
+	if q.hasOriginal() {
+		b = append(b, q.Original[:]...)
 	}
 	return append(b, c.output()[kindOffset:]...)
 }
@@ -71,6 +75,9 @@ func (r *reader) request() Request {
 	if bits&hasBy != 0 {
 		q.By = r.string()
 	}
+	if bits&hasOriginal != 0 {
+		copy(q.Original[:], r.next(len(q.Original)))
+	}
 	q.Privileged = bits&isPrivileged != 0
 	q.Linked = bits&isLinked != 0
 	kind := r.byte()
@@ -81,7 +88,7 @@ func (r *reader) request() Request {
 	q.Action = newAction[kind]()
 	c := coder{mode: reading, bits: bits, reader: r}
 	visit(q.Action, &c)
-	supported := c.visited | hasKey | hasBy | isPrivileged | isLinked | isLong
+	supported := c.visited | hasKey | hasBy | isPrivileged | isLinked | isLong | hasOriginal
 	if bits&^supported != 0 {
 		r.bad = true
 	}
@@ -94,9 +101,12 @@ func (r *reader) request() Request {
 // that is valid today.
 type Fingerprint [8]byte
 
-// Fingerprint returns the request's fingerprint. For a [UseKey], [TooLate] or [Reject], it returns
-// the fingerprint of the original request.
+// Fingerprint returns the request's fingerprint. For a [UseKey], [TooLate] or [Reject], and if
+// q.Original is set, it returns the fingerprint of the original request.
 func (q *Request) Fingerprint() Fingerprint {
+	if q.hasOriginal() {
+		return q.Original
+	}
 	action := q.Action
 	switch a := action.(type) {
 	case *UseKey:

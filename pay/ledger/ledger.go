@@ -60,6 +60,8 @@
 //	claims       the system account that contains claimable funds
 //	incoming     funds that may still reach an account; they block closing it and count
 //	             toward its maximum balance
+//	wallet       the account that is paid by naming its user; see [UserAccount]
+//	retired      closed because its user was deleted, possibly with money left; see [Retire]
 //	home         the shard that decides a request
 //	settling     the status of a cross-shard transfer until its home commits or aborts it
 //	transit      the system account that contains funds moving between shards

@@ -15,7 +15,7 @@ import (
 // The live state is encoded with package wire. A number is a varint, and [x] is a count and that
 // many x. Equal states have the same encoding.
 //
-//	shard, number of shards, slot, log time, number of idempotency keys
+//	shard, number of shards, slot, log time, number of idempotency keys, feed position
 //	[user], [account]                    in index order
 //	[record, payment]                    sorted by record
 //	[record, settlement]                 sorted by record
@@ -26,6 +26,7 @@ import (
 func (s *State) Capture() (encode func() []byte) {
 	header := appendVarints(nil, int64(s.shard), int64(s.shards),
 		int64(s.position.Slot), s.position.Time, int64(s.keyCount))
+	header = wire.AppendString(header, s.feedPosition)
 	users := s.users[1:] // only appended to
 	accounts := make([]account, 0, len(s.accounts))
 	for _, a := range s.accounts[1:] {
@@ -82,6 +83,7 @@ func Load(shard, shards int, h *history.Store, live []byte) (*State, error) {
 	}
 	s.position = sharedlog.Position{Slot: uint64(r.Varint()), Time: r.Varint()}
 	s.keyCount = int(r.Varint())
+	s.feedPosition = r.Text()
 	for range r.Count(1) {
 		s.internUser(r.Text())
 	}

@@ -53,7 +53,7 @@ func TestCaptureIsACopy(t *testing.T) {
 // TestFormat fails if the stored form of a state changes. Change Format then, so that existing
 // checkpoints are rebuilt. The hash also changes with the requests that rich generates.
 func TestFormat(t *testing.T) {
-	const want = "pay-1 a042f97889be8b9f786434b97856a886a0a5fe090e6e63ba4f3d9fa223115225"
+	const want = "pay-2 57981baa4296977bc6ee5b4721d214bf86ce78a79e83241fc4048893621e22f4"
 	if got := fmt.Sprintf("%s %x", Format, rich(t).Hash()); got != want {
 		t.Errorf("format and hash are %q, want %q", got, want)
 	}

@@ -297,7 +297,7 @@ func (s *State) resolveLegs(c Currency, legs []Leg) ([]localLeg, Result) {
 		switch {
 		case n == 0:
 			return nil, rejectLeg(AccountUnknown, i)
-		case s.accounts[n].isClosed():
+		case !s.accounts[n].admits(leg.Amount):
 			return nil, rejectLeg(AccountClosed, i)
 		case s.accounts[n].currency != c:
 			return nil, rejectLeg(CurrencyMismatch, i)

@@ -7,9 +7,15 @@ type Request struct {
 	Privileged bool   // the caller may act on accounts that they do not own
 	Linked     bool   // this request and the next one succeed or fail together
 	Action     Action
+
+	// Original, unless it is zero, is the fingerprint of the request as the client sent it, before a
+	// login in it was replaced with a user ID. It identifies a retry, whoever has the login by then.
+	Original Fingerprint
 }
 
 func (q *Request) hasKey() bool { return q.Key != Key{} }
+
+func (q *Request) hasOriginal() bool { return q.Original != Fingerprint{} }
 
 // Action is the operation that a request performs. Each action's type, encoding and behavior are
 // defined together:
@@ -19,6 +25,7 @@ func (q *Request) hasKey() bool { return q.Key != Key{} }
 //	payments.go    Capture, Void, Expire, Claim, Refund
 //	shards.go      Prepare, Decide, Finish
 //	rejections.go  UseKey, TooLate, Reject
+//	retire.go      Retire, AdvanceFeed
 type Action interface {
 	// visitFields passes each field to c, in the order of the field bits. See [coder].
 	visitFields(c *coder)
@@ -47,6 +54,8 @@ const (
 	kindFinish
 	kindTooLate
 	kindReject
+	kindRetire
+	kindAdvanceFeed
 	numKinds
 )
 
@@ -68,6 +77,8 @@ var newAction = [numKinds]func() Action{
 	kindFinish:        func() Action { return &Finish{} },
 	kindTooLate:       func() Action { return &TooLate{} },
 	kindReject:        func() Action { return &Reject{} },
+	kindRetire:        func() Action { return &Retire{} },
+	kindAdvanceFeed:   func() Action { return &AdvanceFeed{} },
 }
 
 // visit sets c.kind and calls the action's visitFields method. It switches on the concrete type
@@ -122,6 +133,12 @@ func visit(action Action, c *coder) {
 		action.visitFields(c)
 	case *Reject:
 		c.kind = kindReject
+		action.visitFields(c)
+	case *Retire:
+		c.kind = kindRetire
+		action.visitFields(c)
+	case *AdvanceFeed:
+		c.kind = kindAdvanceFeed
 		action.visitFields(c)
 	}
 }

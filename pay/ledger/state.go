@@ -25,6 +25,7 @@ type State struct {
 	settling     map[uint32]*settlement // this shard's undecided cross-shard transfers, by record
 	pendingParts map[ID]uint32          // the recPrepared record of each unfinished part
 	keyCount     int
+	feedPosition string // see AdvanceFeed
 
 	// These are derived from the live state.
 	accountByID     map[string]uint32
@@ -70,8 +71,13 @@ func (a *account) settings() Settings {
 func (a *account) isAsset() bool         { return a.flags&flagAsset != 0 }
 func (a *account) allowsOverdraft() bool { return a.flags&flagOverdraft != 0 }
 func (a *account) isClosed() bool        { return a.flags&flagClosed != 0 }
+func (a *account) isRetired() bool       { return a.flags&flagRetired != 0 }
 func (a *account) isSystem() bool        { return a.openRecord == 0 }
 func (a *account) isEmpty() bool         { return a.posted == 0 && a.held == 0 && a.incoming == 0 }
+
+// admits reports whether the account may have a new leg of this amount. A closed account may not,
+// except that a retired one can pay.
+func (a *account) admits(amount int64) bool { return !a.isClosed() || a.isRetired() && amount < 0 }
 
 // natural converts an amount from "credits minus debits" to the account's natural sign, in which a
 // positive amount increases the balance. It negates the amount for an asset account.

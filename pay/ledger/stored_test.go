@@ -60,6 +60,16 @@ var storedForms = [...][3]string{
 	{"8f8848", "0e808080808020038080808008", "7ccced20613bfc9b"},
 	{"8f8004", "0f0100000000000000", "0100000000000000"},
 	{"8f8024", "100100000000000000140f", "0100000000000000"},
+	{"1f", "110d4163636f756e74ebb0a5eab092", "e9d13823f0b894ea"},
+	{"8f60", "120a46726f6debb0a5eab09208546febb0a5eab092", "ef0ea6feb986fd3b"},
+}
+
+func TestStoredOriginal(t *testing.T) {
+	q := Request{By: "a", Original: Fingerprint{1, 7: 8}, Action: &Move{Memo: "m"}}
+	const want = "82a08010" + "0161" + "0100000000000008" + "03" + "016d"
+	if got := hex.EncodeToString(q.Append(nil)); got != want {
+		t.Errorf("the request is stored as %s, want %s", got, want)
+	}
 }
 
 // TestStoredForms: logs are read and written as ever, whatever becomes of the types.

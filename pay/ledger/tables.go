@@ -9,7 +9,7 @@ import (
 
 // Format identifies the encoding of the history, which this file defines, and of the live state.
 // Change it whenever one of them changes, so that older checkpoints are rebuilt from the log.
-const Format = "pay-1"
+const Format = "pay-2"
 
 // tables is the part of a shard's state that grows without limit. Integers are little endian.
 type tables struct {

@@ -122,6 +122,14 @@ func (n *Node) KeyUsed(ctx context.Context, req *ledger.Request) (bool, error) {
 	return used, err
 }
 
+// AllowsLogins reports whether a request may have a ledger.Request.Original. Older versions cannot
+// read that field, so it waits for an upgrade to be confirmed.
+func (n *Node) AllowsLogins(ctx context.Context) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, n.config.Timeout)
+	defer cancel()
+	return n.store.AllowsFormat(ctx, 2)
+}
+
 // lockKey marks an idempotency key as in flight until the caller calls unlock. If the key is
 // already in flight, lockKey waits up to maxWait and then returns ErrInFlight.
 func (n *Node) lockKey(
@@ -183,6 +191,7 @@ func newResponse(s *ledger.State, req *ledger.Request, result ledger.Result) Res
 	case *ledger.ChangeAccount:
 		account, _ := s.Account(action.Account)
 		response.Account = &account
+	case *ledger.Retire: // its caller needs no result
 	default:
 		if result.Record != 0 {
 			transfer := s.TransferAsCreated(result.Record)

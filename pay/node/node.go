@@ -20,6 +20,7 @@
 //	read.go         reads accounts and single transfers
 //	transfers.go    lists transfers
 //	closing.go      keeps an account open while a hold in another shard can pay it
+//	deletions.go    closes the wallets of deleted users
 //	statement.go    reads statements and the trial balance
 //	events.go       reads events and validates their cursors
 //	maintenance.go  expires holds
@@ -45,6 +46,7 @@ import (
 	"dongne/internal/history/checkpoint"
 	"dongne/internal/outbox"
 	"dongne/internal/serve"
+	"dongne/internal/servicetoken"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
@@ -65,6 +67,9 @@ type Config struct {
 	// WebhooksPrivate allows webhook URLs that use plain HTTP or point to a loopback or private
 	// address.
 	WebhooksPrivate bool
+
+	// Credentials let the node follow auth's feed, to close the wallets of deleted users.
+	Credentials servicetoken.Credentials
 
 	Now    func() time.Time
 	Rand   *rand.Rand // owned by the node; do not use it after calling Open
@@ -204,6 +209,7 @@ func (n *Node) start(ctx context.Context) error {
 	n.loops.Go(func() { wait.Every(background, expiryInterval, n.expire) })
 	n.loops.Go(func() { wait.Every(background, recoveryInterval, n.recoverTransfers) })
 	n.loops.Go(func() { n.store.Watch(background, n.config.Logger) })
+	n.loops.Go(func() { n.followDeletions(background) })
 	return nil
 }
 

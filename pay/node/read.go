@@ -88,16 +88,27 @@ func (n *Node) Accounts(
 // UserAccounts returns the open accounts that can be paid by specifying only the user's ID. A user
 // has at most one such account per currency.
 func (n *Node) UserAccounts(ctx context.Context, user string) ([]ledger.UserAccountView, error) {
-	var accounts []ledger.UserAccountView
+	return collect(ctx, n, func(s *ledger.State) []ledger.UserAccountView { return s.UserAccounts(user) })
+}
+
+// HasAccount reports whether this process has seen an account. It does not read the store, so it
+// may miss an account that another process has just opened.
+func (n *Node) HasAccount(id string) bool {
+	var exists bool
+	err := n.accountShard(id).read(func(s *ledger.State) { _, exists = s.Owner(id) })
+	return err == nil && exists
+}
+
+// collect calls list with the current state of each shard, and concatenates the results.
+func collect[T any](ctx context.Context, n *Node, list func(*ledger.State) []T) ([]T, error) {
+	var all []T
 	for _, sh := range n.shards {
-		err := sh.readFresh(ctx, func(s *ledger.State) {
-			accounts = append(accounts, s.UserAccounts(user)...)
-		})
+		err := sh.readFresh(ctx, func(s *ledger.State) { all = append(all, list(s)...) })
 		if err != nil {
 			return nil, err
 		}
 	}
-	return accounts, nil
+	return all, nil
 }
 
 // parseNumbers parses exactly count decimal numbers that are separated by dots.

@@ -20,8 +20,8 @@ var storedFormats = []struct {
 }{
 	{"auth", 2, "auth/realm", "requestTypes", "43 elements"},
 	{"auth", 2, "auth/realm", "sections", "12 elements"},
-	{"pay", 2, "pay/ledger", "kindOpenAccount", "17 constants"},
-	{"pay", 2, "pay/ledger", "hasBy", "25 constants"},
+	{"pay", 2, "pay/ledger", "kindOpenAccount", "19 constants"},
+	{"pay", 2, "pay/ledger", "hasBy", "26 constants"},
 	{"pay", 2, "internal/outbox", "command",
 		"kind user key id url types secret cursor event epoch reports holder ttl take attempts"},
 	{"pay", 2, "internal/outbox", "endpoint",

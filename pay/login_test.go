@@ -1,0 +1,174 @@
+package main
+
+import (
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"sync"
+	"testing"
+
+	"dongne/internal/people"
+	"dongne/internal/serve"
+	"dongne/internal/serve/servetest"
+)
+
+// directory is auth's GET /people.
+type directory struct {
+	mu      sync.Mutex
+	users   map[string]people.Person // by ID
+	status  int                      // if it is not 0, every lookup fails with it
+	lookups int
+}
+
+func (d *directory) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.lookups++
+	if d.status != 0 {
+		w.WriteHeader(d.status)
+		return
+	}
+	var found []people.Person
+	for person := range maps.Values(d.users) {
+		if person.ID == r.FormValue("ids") || person.Login != "" && person.Login == r.FormValue("login") {
+			found = append(found, person)
+		}
+	}
+	serve.List(w, found, "")
+}
+
+func (d *directory) set(status int, users ...people.Person) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.status = status
+	for _, person := range users {
+		d.users[person.ID] = person
+	}
+}
+
+func (d *directory) count() int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.lookups
+}
+
+// startWithLogins starts a service in which ana has 1000 won, and u_1 and u_2 have empty wallets.
+// The login of u_1 is sujin.
+func startWithLogins(t *testing.T, shards string) (p *guarded, ana as, d *directory) {
+	d = &directory{users: map[string]people.Person{}}
+	d.set(0, people.Person{ID: "u_1", Login: "sujin", Name: "수진"}, people.Person{ID: "u_2"})
+	server := httptest.NewServer(d)
+	t.Cleanup(server.Close)
+	address, err := url.Parse(server.URL)
+	must(t, err)
+
+	p = startGuarded(t, "SHARDS", shards)
+	p.people = people.NewClient(address, server.Client())
+	p.restart(p.now)
+	p.client.AwaitReady()
+	ana = p.as("ana")
+	p.fund(ana, "ana", 1000)
+	for _, user := range []string{"u_1", "u_2"} {
+		p.as(user).Post("/accounts", object{"user": user, "currency": "KRW"}).Want(201)
+	}
+	return p, ana, d
+}
+
+func toUser(user string, amount int) object {
+	return object{"from": "ana", "to_user": user, "amount": won(amount)}
+}
+
+func TestPayLogin(t *testing.T) {
+	p, ana, d := startWithLogins(t, "1")
+	ana.transfer(toUser("u_1", 1))
+	if d.count() != 0 {
+		t.Error("a payment to a known account called auth")
+	}
+	ana.transfer(toUser("@sujin", 2))
+	ana.transfer(toUser("sujin", 4))
+	p.as("u_1").wantBalances("acct_u_1:KRW", "7 0 7")
+	for _, reference := range []string{"@sujin", "sujin", "u_1"} {
+		if got := ana.transfer(keep("ana", reference, 1)).Recipient; got != "u_1" {
+			t.Errorf("a claimable transfer to %s is for %s, want u_1", reference, got)
+		}
+		ana.Get("/users/" + reference).Want(200).WantText(`"user":"u_1","name":"수진"`)
+	}
+	ana.Post("/transfers", move("ana", "acct_sujin:KRW", 1)).WantProblem(404, "account-unknown")
+	ana.Post("/transfers", keep("ana", "@nobody", 1)).WantProblem(404, "user-unknown")
+	ana.Post("/transfers:batch", object{"items": []object{keep("ana", "@sujin", 1)}}).
+		WantProblem(400, "request-invalid")
+
+	d.set(0, people.Person{ID: "u_3", Login: "hana", Name: "하나"})
+	ana.Get("/users/@hana").Want(200).WantText(`"name":"하나","accounts":[]`)
+	ana.Get("/users/hana").WantProblem(404, "account-unknown")
+
+	d.set(0, people.Person{ID: "u_1", Login: "sujin", Gone: true})
+	ana.Post("/transfers", toUser("@sujin", 1)).WantProblem(404, "user-unknown")
+	ana.Post("/transfers", toUser("sujin", 1)).WantProblem(404, "user-unknown")
+
+	d.set(429)
+	ana.Post("/transfers", keep("ana", "@hana", 1)).WantProblem(429, "too-many-lookups")
+	d.set(500)
+	ana.Post("/transfers", keep("ana", "@hana", 1)).WantProblem(503, "auth-unreachable")
+	ana.Post("/transfers", toUser("sujin", 1)).WantProblem(404, "account-unknown")
+	ana.Get("/users/u_2").Want(200).WantText(`"name":"u_2"`)
+}
+
+// An ID takes precedence over an equal login, whether auth or only pay knows it.
+func TestLoginThatEqualsAnID(t *testing.T) {
+	p, ana, d := startWithLogins(t, "1")
+	p.as("shop").Post("/accounts", object{"id": "till", "currency": "USD"}).Want(201)
+	d.set(0, people.Person{ID: "dan", Gone: true},
+		people.Person{ID: "u_1", Login: "dan"}, people.Person{ID: "u_2", Login: "shop"})
+	for _, name := range []string{"dan", "shop"} {
+		ana.Post("/transfers", toUser(name, 100)).WantProblem(404, "account-unknown")
+		ana.Get("/users/"+name).WantProblem(404, "account-unknown")
+		ana.transfer(toUser("@"+name, 1))
+	}
+	p.as("audit", "pay:read").wantBalances("acct_u_1:KRW", "1 0 1", "acct_u_2:KRW", "1 0 1")
+}
+
+func TestRetryAfterLoginChangesHands(t *testing.T) {
+	for _, shards := range []string{"1", "4"} {
+		p, ana, d := startWithLogins(t, shards)
+		requests := map[string]object{
+			"login":    toUser("@sujin", 1),
+			"bare":     toUser("sujin", 2),
+			"claim":    keep("ana", "@sujin", 4),
+			"escrow":   {"from": "ana", "to_user": "@sujin", "amount": won(8), "escrow": true},
+			"rejected": toUser("@sujin", 5000),
+		}
+		first := map[string]*servetest.Reply{}
+		for key, body := range requests {
+			first[key] = ana.Post("/transfers", body, "Idempotency-Key", key)
+		}
+		first["rejected"].WantProblem(409, "insufficient-funds")
+		retryAll := func() {
+			t.Helper()
+			for key, body := range requests {
+				got := ana.Post("/transfers", body, "Idempotency-Key", key).Want(first[key].Status)
+				if !replayed(got) || got.Status == 201 && got.Body != first[key].Body {
+					t.Errorf("the retry returned %v, want %v", got, first[key])
+				}
+			}
+		}
+		d.set(0, people.Person{ID: "u_1", Login: "other"}, people.Person{ID: "u_2", Login: "sujin"})
+		retryAll()
+		ana.Post("/transfers", toUser("@other", 1), "Idempotency-Key", "login").
+			WantProblem(422, "idempotency-key-reused")
+
+		d.set(500)
+		p.restart(p.now)
+		p.client.AwaitReady()
+		retryAll()
+		p.as("audit", "pay:read").wantBalances("acct_u_1:KRW", "3 0 3", "acct_u_2:KRW", "0 0 0")
+	}
+}
+
+func TestLoginIsTheIDWithoutAuth(t *testing.T) {
+	_, ana := startFunded(t)
+	if got := ana.transfer(keep("ana", "@hana", 1)).Recipient; got != "hana" {
+		t.Errorf("the recipient is %s, want hana", got)
+	}
+}
