@@ -2,14 +2,12 @@ package main
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
 
 	"dongne/internal/serve"
-	"dongne/internal/servicetoken"
 )
 
 // originalPhoto matches the path of an uploaded photo, to which a width can be appended.
@@ -90,7 +88,7 @@ func (m *market) checkNotBlocked(ctx context.Context, user, other string) error 
 	path := "/chat/users/" + url.PathEscape(user) + "/blocks/" + url.PathEscape(other)
 	err := m.chat.get(ctx, path, &block)
 	switch {
-	case errors.Is(err, errNoAccess) || errors.Is(err, servicetoken.ErrRejected):
+	case lacksAccess(err):
 		return nil // chat is not upgraded yet, or the market has no client in auth
 	case err != nil:
 		return err

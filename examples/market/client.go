@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"dongne/internal/serve"
+	"dongne/internal/servicetoken"
 )
 
 const (
@@ -54,6 +55,12 @@ func rejectionCode(err error) string {
 		return ""
 	}
 	return problem.Code()
+}
+
+// lacksAccess reports whether a call failed because the market's token, a scope or the route is
+// missing, and not because a service is down.
+func lacksAccess(err error) bool {
+	return errors.Is(err, errNoAccess) || errors.Is(err, servicetoken.ErrRejected)
 }
 
 func (c client) get(ctx context.Context, path string, result any) error {

@@ -16,7 +16,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"dongne/internal/opensearch/opensearchtest"
 	"dongne/internal/serve/servetest"
@@ -24,13 +23,11 @@ import (
 )
 
 // A town is the real chat, geo, pay and search behind one address, and a market that can be killed.
-// The embedded client is for the market.
 type town struct {
-	servetest.Client
+	process
 	t       *testing.T
 	gateway string
 	dir     string // of the market
-	stop    func()
 	dead    atomic.Bool
 
 	// intercept, if set, gets every request to another service, and may pass it on.
@@ -73,7 +70,7 @@ func startTown(t *testing.T, env ...string) *town {
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
 	town.gateway = server.URL
-	town.Client, town.stop = start(t, town.dir, town.gateway)
+	town.process = start(t, town.dir, town.gateway, nil)
 
 	town.mustPost("admin", "/geo/datasets?activate=true", neighbourhood)
 	town.mustPost("admin", "/pay/accounts", `{"id":"cash","currency":"KRW","kind":"asset"}`)
@@ -112,15 +109,15 @@ func (town *town) await(c servetest.Client, path, text string) {
 
 // offer lists minji's bicycle with one change, and returns its ID.
 func (town *town) offer(old, new string) string {
-	offer := strings.Replace(bicycle, old, new, 1)
-	return servetest.Decode[Listing](town.As("minji").Post("/listings", offer).Want(200)).ID
+	id, _ := create(town.As("minji"), strings.Replace(bicycle, old, new, 1))
+	return id
 }
 
 // revive starts the market again if it was killed.
 func (town *town) revive() {
 	if town.dead.Swap(false) {
 		town.stop() // returns when it is dead
-		town.Client, town.stop = start(town.t, town.dir, town.gateway)
+		town.process = start(town.t, town.dir, town.gateway, nil)
 	}
 }
 
@@ -185,7 +182,8 @@ func TestKilled(t *testing.T) {
 	town := newTown(t)
 	for _, at := range []string{
 		"GET /geo/lookup$", "POST /pay/accounts$", "PUT /search/", "POST /chat/rooms$",
-		"POST /pay/transfers$", "POST /chat/rooms/.*/messages$", "/capture$", "DELETE /search/",
+		"GET /chat/users/", "POST /pay/transfers$", "POST /chat/rooms/.*/messages$", "/capture$",
+		"DELETE /search/",
 	} {
 		for _, applied := range []bool{false, true} {
 			killed := town.killAt(at, applied)
@@ -227,56 +225,5 @@ func (town *town) sell() {
 	transfers := servetest.Decode[struct{ Items []transfer }](junho.Get("/pay/transfers?reference=" + id)).Items
 	if len(transfers) != 1 || transfers[0].Status != "captured" {
 		town.t.Errorf("pay has the transfers %+v", transfers)
-	}
-}
-
-// The buyer has paid, the market was killed before it learned that, and the buyer never retries.
-// The next time that the seller looks at the listing, it is paid.
-func TestUnfinished(t *testing.T) {
-	town := newTown(t)
-	path := "/listings/" + town.offer("", "")
-	town.killAt("POST /pay/transfers$", true)
-	if reply, _ := town.As("junho").Try("POST", path+"/purchase", `{"price":90000}`); reply.Status == 200 {
-		t.Errorf("although it was killed: %v", reply)
-	}
-	town.revive()
-	town.As("sora").Post(path+"/purchase", `{"price":90000}`).WantProblem(409, "not-on-sale")
-	town.As("minji").Get(path).WantText(`"transfer":"`)
-}
-
-// While it is unknown whether a buyer has paid, they make their own payment with the listing's
-// reference. It counts only if it is exactly what the market would have requested.
-func TestOtherPayment(t *testing.T) {
-	town := newTown(t)
-	town.mustPost("sora", "/pay/accounts", `{"user":"sora","currency":"KRW"}`)
-	id := town.offer("90000", "9000")
-	path := "/listings/" + id
-	town.intercept.Store(new(func(w http.ResponseWriter, r *http.Request, service http.Handler) {
-		if strings.HasPrefix(r.Header.Get("Idempotency-Key"), "market-"+id) { // the payment is lost
-			w.WriteHeader(http.StatusBadGateway)
-			return
-		}
-		service.ServeHTTP(w, r)
-	}))
-	town.As("junho").Post(path+"/purchase", `{"price":9000}`).WantProblem(503, "pay-away")
-	purchase := func() Purchase { return servetest.Decode[Listing](town.As("minji").Get(path)).Purchase }
-	began := purchase().At
-	until := began.Add(holdDuration).Format(time.RFC3339Nano)
-	right := `{"from":"acct_junho:KRW","to_user":"minji","amount":{"amount":9000,"currency":"KRW"},` +
-		`"escrow":true,"reference":"` + id + `","expires_at":"` + until + `"}`
-	for _, c := range []struct {
-		old, new string
-		paid     bool
-	}{
-		{"9000,", "1,", false},
-		{"minji", "sora", false},
-		{"escrow", "hold", false},
-		{until, began.Add(time.Hour).Format(time.RFC3339Nano), false},
-		{"", "", true},
-	} {
-		town.mustPost("junho", "/pay/transfers", strings.Replace(right, c.old, c.new, 1))
-		if p := purchase(); (p.Transfer != "") != c.paid {
-			t.Fatalf("after a payment with %q instead of %q, the seller sees %+v", c.new, c.old, p)
-		}
 	}
 }

@@ -10,12 +10,10 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
 	"net/http"
 	"slices"
 	"time"
 
-	"dongne/internal/servicetoken"
 	"dongne/internal/wait"
 )
 
@@ -93,7 +91,7 @@ func (m *market) afterUpgrade(ctx context.Context, start func()) {
 // for the previous release lacks that scope, so it turns on repairOnView.
 func (m *market) checkPayAccess(ctx context.Context) bool {
 	err := m.pay.get(ctx, "/pay/events?limit=1", nil)
-	m.repairOnView.Store(errors.Is(err, servicetoken.ErrRejected))
+	m.repairOnView.Store(lacksAccess(err))
 	return err == nil
 }
 

@@ -1,0 +1,253 @@
+package main
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testwait"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// startWithStubs starts a market in development mode, and returns the clients of three users.
+func startWithStubs(t *testing.T) (others *stubs, minji, junho, sora servetest.Client) {
+	others = newStubs(t)
+	p := start(t, t.TempDir(), others.URL, nil)
+	return others, p.As("minji"), p.As("junho"), p.As("sora")
+}
+
+// A bicycle is offered, found, discussed, paid, refunded, paid again, handed over and deleted.
+func TestListing(t *testing.T) {
+	others, minji, junho, sora := startWithStubs(t)
+	minji.Get("/").WantText("<title>")
+	id, path := create(minji, bicycle)
+	junho.Get(path).WantText(`"lon":127.053,"lat":37.05,"status":"on_sale","region":"역삼동"`)
+	others.awaitIndexed(t, id, true)
+	junho.Get("/listings?q=a").WantText(id)
+
+	junho.Get("/listings/none").WantProblem(404, "listing-unknown")
+	junho.Get("/listings?category=a%20b").WantProblem(400, "query-invalid")
+	junho.Delete(path).WantProblem(403, "not-yours")
+	minji.Post(path+"/lift", nil).WantProblem(409, "lifted-already")
+	minji.Post(path+"/purchase", `{"price":90000}`).WantProblem(409, "your-own")
+	junho.Post(path+"/purchase", `{"price":80000}`).WantProblem(409, "price-changed")
+	junho.Post(path+"/received", nil).WantProblem(409, "not-paid")
+	junho.Post(path+"/purchase/cancel-request", nil).WantProblem(409, "not-paid")
+	minji.Delete(path+"/purchase").WantProblem(409, "not-paid")
+	minji.Get(path + "/rooms").WantBody(`{"items":[]}`)
+
+	sora.Post(path+"/room", nil).Want(200)
+	minji.Put(path, bicycleAt(80000, onSale)).Want(200)
+	junho.Post(path+"/purchase", `{"price":80000}`).WantText(`"status":"reserved"`, `"status":"held"`)
+	sora.Post(path+"/purchase", `{"price":80000}`).WantProblem(409, "not-on-sale")
+	minji.Put(path, bicycle).WantProblem(409, "bought")
+	minji.Delete(path).WantProblem(409, "bought")
+	if seen := sora.Get(path).WantText(`"status":"reserved"`); strings.Contains(seen.Body, "junho") {
+		t.Errorf("another user sees %s", seen.Body)
+	}
+	sora.Post(path+"/purchase/cancel-request", nil).WantProblem(409, "not-paid")
+	requested := junho.Post(path+"/purchase/cancel-request", nil).WantText(`"cancel_requested_at"`)
+	junho.Post(path+"/purchase/cancel-request", nil).WantBody(requested.Body)
+	minji.Delete(path + "/purchase").WantText(`"status":"on_sale"`)
+
+	junho.Post(path+"/purchase", `{"price":80000}`).Want(200)
+	minji.Post(path+"/received", nil).WantProblem(409, "not-paid")
+	junho.Delete(path+"/purchase").WantProblem(409, "not-paid")
+	for range 2 {
+		junho.Post(path+"/received", nil).WantText(`"status":"sold"`, `"status":"captured"`)
+	}
+	junho.Get("/listings?q=a").WantBody(`{"items":[]}`) // although search still returns it
+	others.awaitNotices(t, "junho", id,
+		"paid(junho) cancel-requested(junho) on_sale(junho) paid(junho) sold(junho)")
+	others.awaitNotices(t, "sora", id,
+		"price-changed reserved-for-other on_sale reserved-for-other sold-to-other")
+
+	minji.Put(path, bicycle).WantProblem(409, "bought")
+	minji.Delete(path).Want(200)
+	minji.Get("/listings?mine").WantBody(`{"items":[]}`)
+	sora.Get(path).WantProblem(404, "listing-unknown")
+	junho.Get("/listings?bought").WantText(`"status":"deleted"`, `"deleted_by":"seller"`)
+}
+
+func TestOfferValidation(t *testing.T) {
+	_, minji, _, _ := startWithStubs(t)
+	minji.Post("/listings", bicycleWith("접이식 ", `a\t`, "출퇴근에 썼어요", `Size\t27\r\ntwo\rthree`)).
+		WantText(`"title":"a 자전거","text":"Size\t27\ntwo\nthree"`)
+	for detail, offer := range map[string]string{
+		"title: must have 1 to 60":       bicycleWith("접이식 자전거", " "),
+		"title: must contain a visible":  bicycleWith("접이식 자전거", `\u3164\u200b`),
+		"title: must not contain":        bicycleWith("접이식 ", `a\n`),
+		"text: must not contain control": bicycleWith("출퇴근에", `a\u0007`),
+		"price: must be from 0":          bicycleWith("90000", "-1"),
+		"photos: must be paths":          bicycleWith("drawn:bike/205", "https://elsewhere.example/a.jpg"),
+	} {
+		minji.Post("/listings", offer).WantProblem(400, "offer-invalid").WantText(detail)
+	}
+}
+
+func TestIdempotencyKey(t *testing.T) {
+	_, minji, _, _ := startWithStubs(t)
+	post := func(offer string) *servetest.Reply {
+		return minji.Post("/listings", offer, "Idempotency-Key", "k")
+	}
+	created := post(bicycle).Want(200)
+	post(bicycle).WantBody(created.Body)
+
+	cheaper := bicycleAt(5000, onSale)
+	edited := minji.Put("/listings/"+servetest.Decode[Listing](created).ID, cheaper).Want(200)
+	post(bicycle).WantBody(edited.Body)
+	post(cheaper).WantProblem(422, "idempotency-key-reused")
+}
+
+func TestIfMatch(t *testing.T) {
+	_, minji, junho, _ := startWithStubs(t)
+	_, path := create(minji, bicycle)
+	junho.Post(path+"/room", nil).Want(200) // does not change the version
+	stale := minji.Get(path).Header.Get("ETag")
+	current := minji.Put(path, bicycleAt(9000, onSale), "If-Match", stale).Want(200).Header.Get("ETag")
+
+	minji.Put(path, bicycleAt(5000, hidden), "If-Match", stale).WantProblem(412, "listing-changed")
+	minji.Delete(path, "If-Match", stale).WantProblem(412, "listing-changed")
+	minji.Put(path+"/reservation", `{"buyer":"junho"}`, "If-Match", stale).
+		WantProblem(412, "listing-changed")
+	minji.Delete(path+"/reservation", "If-Match", stale).WantProblem(412, "listing-changed")
+	for _, invalid := range []string{`2`, `"0"`, `"1", "2"`} {
+		minji.Delete(path, "If-Match", invalid).WantProblem(400, "if-match-invalid")
+	}
+	minji.Get(path).WantText(`"price":9000`, `"version":2`)
+	minji.Put(path, bicycleAt(9000, onSale), "If-Match", "*").Want(200)
+	minji.Delete(path, "If-Match", "W/"+current).Want(200)
+}
+
+func TestReservation(t *testing.T) {
+	others, minji, junho, sora := startWithStubs(t)
+	id, path := create(minji, bicycleWith("drawn:bike/205", "/photos/photos/abc"))
+	sora.Post(path+"/room", nil).Want(200)
+	others.locked(func() {
+		if !strings.Contains(others.lastRoom, `"image":"/photos/photos/abc/320"`) {
+			t.Errorf("the room has no image: %s", others.lastRoom)
+		}
+	})
+	reservation := path + "/reservation"
+	junho.Put(reservation, `{"buyer":"junho"}`).WantProblem(403, "not-yours")
+	junho.Get(path+"/rooms").WantProblem(403, "not-yours")
+	minji.Put(reservation, `{"buyer":"minji"}`).WantProblem(409, "your-own")
+	minji.Put(reservation, `{"buyer":"@junho"}`).WantProblem(404, "user-unknown") // there is no auth
+	minji.Put(reservation, `{"buyer":"junho","price":-1}`).WantProblem(400, "offer-invalid")
+	minji.Put(reservation, `{}`).WantProblem(400, "offer-invalid")
+
+	minji.Put(reservation, `{"buyer":"sora"}`).WantText(`"reservation":{"buyer":"sora","price":90000}`)
+	minji.Delete(reservation).WantText(`"status":"on_sale"`)
+	minji.Put(reservation, `{"buyer":"junho","price":70000}`).Want(200)
+	minji.Get(path+"/rooms").WantText(`"buyer":"sora"`, `"buyer":"junho"`)
+	junho.Get(path).WantText(`"price":90000`, `"reservation":{"buyer":"junho","price":70000}`)
+	for _, list := range []string{"?ids=" + id, "?seller=minji", "/" + id} {
+		seen := sora.Get("/listings" + list).WantText(`"status":"reserved"`)
+		if strings.Contains(seen.Body, "junho") {
+			t.Errorf("another user sees %s", seen.Body)
+		}
+	}
+
+	sora.Post(path+"/purchase", `{"price":70000}`).WantProblem(409, "not-on-sale")
+	junho.Post(path+"/purchase", `{"price":90000}`).WantProblem(409, "price-changed")
+	junho.Post(path+"/purchase", `{"price":70000}`).WantText(`"status":"held","price":70000`)
+	minji.Delete(reservation).WantProblem(409, "bought")
+	others.awaitNotices(t, "junho", id, "reserved-for-you(junho) paid(junho)")
+	others.awaitNotices(t, "sora", id, "reserved-for-you(sora) on_sale reserved-for-other")
+}
+
+// A client that does not know reservations must not lock out the one buyer who has asked.
+func TestReservedByEdit(t *testing.T) {
+	others, minji, junho, sora := startWithStubs(t)
+	id, path := create(minji, bicycle)
+	junho.Post(path+"/room", nil).Want(200)
+	minji.Put(path, bicycleAt(4000, reserved)).Want(200)
+	minji.Put(path, bicycleAt(3000, reserved)).Want(200)
+	junho.Post(path+"/purchase", `{"price":3000}`).Want(200)
+	others.awaitNotices(t, "junho", id,
+		"price-changed reserved-for-you(junho) price-changed reserved-for-you(junho) paid(junho)")
+
+	_, path = create(minji, bicycle)
+	junho.Post(path+"/room", nil).Want(200)
+	sora.Post(path+"/room", nil).Want(200)
+	minji.Put(path, bicycleAt(4000, reserved)).Want(200)
+	junho.Post(path+"/purchase", `{"price":4000}`).WantProblem(409, "not-on-sale")
+}
+
+func TestBlocked(t *testing.T) {
+	others, minji, junho, _ := startWithStubs(t)
+	_, path := create(minji, bicycle)
+	for _, block := range []string{"minji/blocks/junho", "junho/blocks/minji"} {
+		others.locked(func() { others.blocks = map[string]bool{block: true} })
+		junho.Post(path+"/purchase", `{"price":90000}`).WantProblem(403, "blocked")
+		minji.Put(path+"/reservation", `{"buyer":"junho"}`).WantProblem(403, "blocked")
+	}
+	minji.Get(path).WantText(`"version":1`)
+}
+
+func TestLists(t *testing.T) {
+	_, minji, junho, _ := startWithStubs(t)
+	var ids []string
+	for _, status := range []string{onSale, hidden, sold, onSale, reserved} {
+		id, _ := create(minji, bicycleAt(1, status))
+		ids = slices.Insert(ids, 0, id)
+	}
+	type page struct {
+		Items []stub
+		Next  string
+	}
+	readAll := func(c servetest.Client, query string) (found []string) {
+		for cursor := ""; ; {
+			p := servetest.Decode[page](c.Get("/listings?limit=2&" + query + "&cursor=" + cursor).Want(200))
+			for _, item := range p.Items {
+				found = append(found, item.ID)
+			}
+			if cursor = p.Next; cursor == "" {
+				return found
+			}
+		}
+	}
+	got := [][]string{readAll(minji, "mine"), readAll(junho, "seller=minji"), readAll(junho, "bought")}
+	if diff := cmp.Diff([][]string{ids, {ids[0], ids[1], ids[2], ids[4]}, nil}, got); diff != "" {
+		t.Errorf("mine, seller and bought (-want +got):\n%s", diff)
+	}
+
+	batch := servetest.Decode[page](junho.Get("/listings?ids=none," + ids[3] + "," + ids[2])).Items
+	if diff := cmp.Diff([]stub{{"none", deleted}, {ids[3], deleted}, {ids[2], sold}}, batch); diff != "" {
+		t.Errorf("by ID (-want +got):\n%s", diff)
+	}
+	junho.Get("/listings?ids=" + ids[3]).WantBody(`{"items":[{"id":"` + ids[3] + `","status":"deleted"}]}`)
+	for _, query := range []string{"ids=", "ids=a&mine", "ids=a" + strings.Repeat(",a", 100), "mine&limit=0"} {
+		junho.Get("/listings?"+query).WantProblem(400, "query-invalid")
+	}
+	junho.Get("/listings?mine&cursor=x").WantProblem(400, "cursor-invalid")
+}
+
+// Sellers can list items while the other services are down, or misconfigured. Messages to those
+// services are retried, and not dropped.
+func TestOthersFail(t *testing.T) {
+	for code, status := range map[string]int{"": 502, "scope-missing": 403, "not-found": 404} {
+		documents := make(chan string, 100)
+		others := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodPut {
+				documents <- r.URL.Path
+			}
+			http.Error(w, `{"code":"`+code+`"}`, status)
+		}))
+		defer others.Close()
+		p := start(t, t.TempDir(), others.URL, nil)
+		minji, junho := p.As("minji"), p.As("junho")
+		_, path := create(minji, bicycle)
+		minji.Get("/listings?seller=minji").WantText("자전거")
+		minji.Get("/listings?q=a").WantProblem(503, "search-away")
+		junho.Post(path+"/purchase", `{"price":90000}`).WantProblem(503, "pay-away")
+		junho.Post(path+"/room", nil).WantProblem(503, "chat-away")
+		testwait.Receive(t, "the document", documents)
+		testwait.Receive(t, "its retry", documents)
+		p.stop()
+	}
+}

@@ -1,0 +1,126 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"dongne/internal/people"
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testwait"
+)
+
+// A guardedMarket is a market whose users have tokens.
+type guardedMarket struct {
+	process
+	auth   *servetest.Auth
+	others *stubs
+}
+
+// startWithAuth starts a market on dir. Before that, auth learns the users' statuses.
+func startWithAuth(t *testing.T, dir string, statuses map[string]string) guardedMarket {
+	auth, others := servetest.NewAuth(t), newStubs(t)
+	for user, status := range statuses {
+		auth.SetStatus(user, status)
+	}
+	settings := map[string]string{"AUTH_URL": auth.URL, "CLIENT_ID": "market", "CLIENT_SECRET": "secret"}
+	p := start(t, dir, others.URL, settings)
+	p.AwaitReady()
+	return guardedMarket{p, auth, others}
+}
+
+func (g guardedMarket) logIn(user string, scopes ...string) servetest.Client {
+	token := g.auth.Token(user, scopes...)
+	g.others.locked(func() { g.others.users["Bearer "+token] = user })
+	return g.Bearer(token)
+}
+
+// awaitText waits until the response to a GET contains text.
+func awaitText(t *testing.T, c servetest.Client, path, text string) {
+	t.Helper()
+	testwait.Eventually(t, path+" has "+text, func() bool {
+		return strings.Contains(c.Get(path).Body, text)
+	})
+}
+
+func TestSellerGone(t *testing.T) {
+	g := startWithAuth(t, t.TempDir(), nil)
+	minji, junho, sora := g.logIn("minji"), g.logIn("junho"), g.logIn("sora")
+	_, bought := create(minji, bicycle)
+	junho.Post(bought+"/purchase", `{"price":90000}`).Want(200)
+	id, path := create(minji, bicycle)
+	sora.Post(path+"/room", nil).Want(200)
+	before := sora.Get("/listings?seller=minji").Body
+
+	wantGone := func() {
+		t.Helper()
+		awaitText(t, sora, path, "listing-unknown")
+		g.others.awaitIndexed(t, id, false)
+		sora.Get("/listings?q=a").WantBody(`{"items":[]}`)
+		sora.Get("/listings?seller=minji").WantBody(`{"items":[]}`)
+		sora.Post(path+"/purchase", `{"price":90000}`).WantProblem(404, "listing-unknown")
+		sora.Post(path+"/room", nil).WantProblem(404, "listing-unknown")
+		junho.Get("/listings?bought").WantText(`"seller_gone":true`, `"status":"held"`)
+	}
+	g.auth.SetStatus("minji", people.Disabled)
+	wantGone()
+	minji.Put(path+"/reservation", `{"buyer":"sora"}`).WantProblem(409, "not-on-sale")
+
+	g.auth.SetStatus("minji", people.Active)
+	awaitText(t, sora, "/listings?seller=minji", before)
+	g.others.awaitIndexed(t, id, true)
+
+	g.auth.SetStatus("minji", people.Deleted)
+	wantGone()
+	junho.Get(bought).WantText(`"status":"deleted"`)
+	minji.Post("/listings", bicycle).WantProblem(409, "user-gone")
+	g.others.awaitNotices(t, "sora", id, "seller-gone on_sale seller-gone")
+}
+
+func TestBuyerGone(t *testing.T) {
+	g := startWithAuth(t, t.TempDir(), map[string]string{"junho": people.Active})
+	minji, sora := g.logIn("minji"), g.logIn("sora")
+	id, path := create(minji, bicycle)
+	minji.Put(path+"/reservation", `{"buyer":"junho"}`).Want(200)
+
+	g.auth.SetStatus("junho", people.Disabled)
+	awaitText(t, sora, path, `"status":"on_sale"`)
+	g.others.awaitNotices(t, "junho", id, "reserved-for-you(junho) buyer-gone(junho) on_sale")
+	minji.Get(path + "/rooms").WantBody(`{"items":[]}`)
+	minji.Put(path+"/reservation", `{"buyer":"junho"}`).WantProblem(409, "user-gone")
+	sora.Post(path+"/purchase", `{"price":90000}`).Want(200)
+}
+
+// The seller of a listing in the previous release's journal was disabled before the upgrade.
+func TestGoneBeforeUpgrade(t *testing.T) {
+	dir := servetest.Stored(t, "testdata/69627d4.tar.gz")
+	g := startWithAuth(t, dir, map[string]string{"minji": people.Disabled})
+	g.others.awaitIndexed(t, storedChair, false)
+	g.logIn("sora").Get("/listings/"+storedChair).WantProblem(404, "listing-unknown")
+}
+
+// An operator removes a listing while its money is held. The parties can still finish the purchase.
+func TestOperatorRemoves(t *testing.T) {
+	g := startWithAuth(t, t.TempDir(), nil)
+	minji, junho, sora := g.logIn("minji"), g.logIn("junho"), g.logIn("sora")
+	buyAndRemove := func() (id, path string) {
+		id, path = create(minji, bicycle)
+		sora.Post(path+"/room", nil).Want(200)
+		junho.Post(path+"/purchase", `{"price":90000}`).Want(200)
+		g.logIn("admin", "admin").Delete(path).WantText(`"deleted_by":"operator"`)
+		g.others.awaitIndexed(t, id, false)
+		sora.Get(path).WantProblem(404, "listing-unknown")
+		minji.Put(path, bicycle).WantProblem(404, "listing-unknown")
+		minji.Get("/listings?mine").WantText(id)
+		junho.Get("/listings?bought").WantText(id)
+		return id, path
+	}
+
+	id, path := buyAndRemove()
+	junho.Post(path+"/received", nil).WantText(`"status":"deleted"`, `"status":"captured"`)
+	g.others.awaitNotices(t, "junho", id, "paid(junho) removed sold(junho)")
+
+	id, path = buyAndRemove()
+	minji.Delete(path+"/purchase").WantText(`"status":"deleted"`, `"status":"refunded"`)
+	g.others.awaitNotices(t, "junho", id, "paid(junho) removed refunded(junho)")
+	g.others.awaitNotices(t, "sora", id, "reserved-for-other removed")
+}

@@ -1,0 +1,147 @@
+package main
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dongne/internal/feed"
+	"dongne/internal/people"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+var began = time.Unix(1_800_000_000, 0)
+
+// These are changes of minji's chair, which costs 9,000 won.
+var (
+	buy      = change{Do: opBuy, By: "junho", Price: 9000}
+	hold     = change{Do: opHold, Began: began, Transfer: "tr_1"}
+	capture  = change{Do: opCapture, Began: began, Transfer: "tr_1"}
+	void     = change{Do: opRelease, Began: began, Transfer: "tr_1"}
+	fail     = change{Do: opRelease, Began: began}
+	timeOut  = change{Do: opRelease, Began: began, TimedOut: true}
+	promise  = change{Do: opReserve, By: "minji", Buyer: "junho", Price: 9000}
+	discard  = change{Do: opDelete, By: "minji"}
+	takeDown = change{Do: opDelete, By: "admin", Operator: true}
+)
+
+func edit(status string, price int64) change {
+	offer := &Offer{Status: status, Price: price}
+	return change{Do: opEdit, By: "minji", Offer: offer, Region: &region{}}
+}
+
+func refund(total int64) change {
+	return change{Do: opCapture, Began: began, Transfer: "tr_1", Refunded: total}
+}
+
+func setUser(user, status string) change { return change{Do: opSetUser, By: user, Status: status} }
+
+// A history is a series of changes, and its outcome.
+type history struct {
+	name        string
+	changes     []change
+	junho, sora string // the notices in their rooms
+	status      string // of the listing, followed by that of its purchase
+}
+
+// check applies the changes in a format to a chair that junho and sora have asked about.
+func (h history) check(t *testing.T, format int) {
+	s := newState()
+	create := edit(onSale, 9000)
+	create.Do = opCreate
+	setup := []change{create, {Do: opAddRoom, By: "sora", Room: "s"}, {Do: opAddRoom, By: "junho", Room: "j"}}
+	for _, c := range slices.Concat(setup, h.changes) {
+		c.ID, c.Format = "chair", format
+		s.apply(began, c)
+	}
+	rooms := map[string][]notice{}
+	for _, m := range s.outbox["chat"] {
+		rooms[m.path] = append(rooms[m.path], m.body.(notice))
+	}
+	l := s.listings["chair"]
+	got := []string{
+		summarize(rooms["/chat/rooms/j/messages"]),
+		summarize(rooms["/chat/rooms/s/messages"]),
+		strings.TrimSpace(l.Status + " " + l.Purchase.Status),
+	}
+	if diff := cmp.Diff([]string{h.junho, h.sora, h.status}, got); diff != "" {
+		t.Errorf("%s, in format %d (-want +got):\n%s", h.name, format, diff)
+	}
+}
+
+// commonHistories have the same outcome as in the previous release.
+var commonHistories = []history{
+	{"handed over", []change{buy, hold, capture},
+		"paid(junho) sold(junho)", "reserved-for-other sold-to-other", "sold captured"},
+	{"voided or expired", []change{buy, hold, void},
+		"paid(junho) on_sale(junho)", "reserved-for-other on_sale", "on_sale"},
+	{"reported twice and out of order", []change{buy, capture, hold, capture, void},
+		"sold(junho)", "sold-to-other", "sold captured"},
+	{"a hold reported after its void", []change{buy, void, hold}, "", "", "on_sale"},
+	{"payment failed", []change{buy, fail}, "", "", "on_sale"},
+	{"a stale timeout", []change{buy, hold, timeOut},
+		"paid(junho)", "reserved-for-other", "reserved held"},
+	{"no payment", []change{edit(onSale, 1), edit(reserved, 1), edit(sold, 1), edit(hidden, 1)},
+		"price-changed reserved sold", "price-changed reserved sold", "hidden"},
+}
+
+func TestHistories(t *testing.T) {
+	for _, h := range slices.Concat(commonHistories, []history{
+		{"a new price and status", []change{edit(sold, 1)},
+			"price-changed sold", "price-changed sold", "sold"},
+		{"deleted", []change{discard}, "removed", "removed", "deleted"},
+		{"deleted after the sale", []change{buy, capture, discard},
+			"sold(junho)", "sold-to-other", "deleted captured"},
+		{"removed while paying", []change{buy, takeDown, hold},
+			"removed paid(junho)", "removed", "deleted held"},
+		{"refunded in parts", []change{buy, capture, refund(4000), capture, refund(9000), refund(4000)},
+			"sold(junho) refunded(junho) refunded(junho)", "sold-to-other", "sold refunded"},
+		{"offered again after a refund", []change{buy, capture, refund(9000), edit(onSale, 9000)},
+			"sold(junho) refunded(junho) on_sale", "sold-to-other on_sale", "on_sale"},
+		{"a failed payment keeps the reservation", []change{promise, buy, fail},
+			"reserved-for-you(junho)", "reserved-for-other", "reserved"},
+		{"a refund ends the reservation", []change{promise, buy, hold, void},
+			"reserved-for-you(junho) paid(junho) on_sale(junho)", "reserved-for-other on_sale", "on_sale"},
+		{"a late hold", []change{buy, timeOut, hold},
+			"paid(junho)", "reserved-for-other", "reserved held"},
+		{"a late hold at an old price", []change{buy, timeOut, edit(onSale, 1), hold, hold},
+			"price-changed late-payment(junho)", "price-changed", "on_sale"},
+		{"a late hold that was voided", []change{buy, timeOut, void, hold}, "", "", "on_sale"},
+		{"the buyer leaves after paying", []change{buy, hold, setUser("junho", people.Deleted)},
+			"paid(junho) buyer-gone(junho)", "reserved-for-other", "reserved held"},
+		{"the seller leaves, and pay voids", []change{buy, hold, setUser("minji", people.Deleted), void},
+			"paid(junho) seller-gone refunded(junho)", "reserved-for-other seller-gone", "deleted refunded"},
+	}) {
+		h.check(t, currentFormat)
+	}
+}
+
+func TestNoticeText(t *testing.T) {
+	got := reservedForYou.fill(&Listing{ID: "chair"}, "junho", 1_234_000)
+	text := translation{"Reserved for this buyer at ₩1,234,000", "이 구매자에게 1,234,000원에 예약됨"}
+	data := noticeData{Buyer: "junho", Listing: "chair", Price: 1_234_000, Text: text}
+	want := notice{Type: "reserved-for-you", Text: text.Korean + " · " + text.English, Data: data}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("-want +got:\n%s", diff)
+	}
+}
+
+// A slow process reports an event after another process has applied that event and the next one.
+func TestEventAppliesOnce(t *testing.T) {
+	s := newState()
+	apply := func(status, from, to string) error {
+		c := setUser("minji", status)
+		c.Feed, c.Step = "auth", feed.Step{From: from, To: to}
+		return s.apply(began, c).err
+	}
+	if err := errors.Join(apply(people.Disabled, "", "1"), apply(people.Active, "1", "2")); err != nil {
+		t.Fatal(err)
+	}
+	err := apply(people.Disabled, "", "1")
+	if status := s.userStatus("minji"); !errors.Is(err, feed.ErrMoved) || status != people.Active {
+		t.Errorf("the repeated event returned %v, and the user is %s", err, status)
+	}
+}

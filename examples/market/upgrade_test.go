@@ -1,0 +1,41 @@
+package main
+
+import (
+	"slices"
+	"testing"
+
+	"dongne/internal/people"
+	"dongne/internal/serve/servetest"
+)
+
+// storedChair is the ID of minji's listing in testdata/69627d4.tar.gz.
+const storedChair = "ffc397c6fc84f0f6"
+
+// Entries of the previous release get none of the newer rules and notices.
+func TestOldHistories(t *testing.T) {
+	for _, h := range slices.Concat(commonHistories, []history{
+		{"a new price and status", []change{edit(sold, 1)}, "sold", "sold", "sold"},
+		{"deleted", []change{discard}, "", "", "deleted"},
+		{"deleted after the sale", []change{buy, capture, discard},
+			"sold(junho)", "sold-to-other", "sold captured"},
+		{"removed while paying", []change{buy, takeDown, hold}, "", "", "deleted pending"},
+		{"reserved with one buyer", []change{setUser("sora", people.Deleted), edit(reserved, 9000), buy},
+			"reserved", "reserved", "reserved"},
+	}) {
+		h.check(t, 0)
+	}
+}
+
+// TestStoredRooms opens a journal of 69627d4, which did not record the buyer of a room. In it, junho
+// and sora asked about minji's chair, and a new price was reported to both. Then chat went down,
+// junho paid, and minji refunded the payment. Only the notices of the last two steps are
+// still to be sent.
+func TestStoredRooms(t *testing.T) {
+	others := newStubs(t)
+	junho := start(t, servetest.Stored(t, "testdata/69627d4.tar.gz"), others.URL, nil).As("junho")
+	path := "/listings/" + storedChair
+	junho.Post(path+"/purchase", `{"price":8000}`).Want(200) // must not add the room again
+	junho.Post(path+"/received", nil).Want(200)
+	others.awaitNotices(t, "junho", storedChair, "paid(junho) on_sale(junho) paid(junho) sold(junho)")
+	others.awaitNotices(t, "sora", storedChair, "reserved-for-other on_sale reserved-for-other sold-to-other")
+}
