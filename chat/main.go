@@ -31,7 +31,9 @@ import (
 	"dongne/internal/chatlayout"
 	"dongne/internal/history/checkpoint"
 	"dongne/internal/peer"
+	"dongne/internal/people"
 	"dongne/internal/serve"
+	"dongne/internal/servicetoken"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/web"
 	"dongne/internal/webpush"
@@ -52,7 +54,7 @@ var client []byte
 //go:embed worker.js
 var worker []byte
 
-var vars = slices.Concat(serve.Common("chat", 8082), store.Vars, []serve.Var{
+var vars = slices.Concat(serve.Common("chat", 8082), store.Vars, servicetoken.Vars, []serve.Var{
 	{Name: "SHARDS", Default: "4",
 		Help: "number of logs in a shared store, 1 to 16; cannot be changed after the first start"},
 	{Name: "NODE_ID", Default: "n1",
@@ -110,10 +112,11 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 	})
 }
 
-// A config holds the settings of the node and the notifier.
+// A config holds the settings of the node, the notifier and the API.
 type config struct {
-	node   node.Config
-	notify notify.Config
+	node      node.Config
+	notify    notify.Config
+	directory api.Directory
 }
 
 // readConfig reads the settings from the environment. It fails if any of them is invalid.
@@ -144,6 +147,11 @@ func readConfig(getenv func(string) string, stdout io.Writer) (config, error) {
 			After:        serve.Parse(env, "NOTIFY_AFTER", time.ParseDuration),
 			AllowPrivate: env.Bool("WEBHOOKS_PRIVATE"),
 			Sessions:     env.Sessions(),
+			Credentials:  servicetoken.Read(env, "chat"),
+		},
+		directory: api.Directory{
+			People:      people.NewClient(people.AuthURL(env), &http.Client{Transport: serve.Transport(nil)}),
+			Development: env.String("AUTH_URL") == "",
 		},
 	}
 	return c, env.Err()
@@ -151,9 +159,10 @@ func readConfig(getenv func(string) string, stdout io.Writer) (config, error) {
 
 // A chat holds the components of a running process.
 type chat struct {
-	node     *node.Node
-	tickets  *api.Tickets
-	notifier *notify.Notifier // nil if another node sends the notifications
+	node      *node.Node
+	tickets   *api.Tickets
+	directory api.Directory
+	notifier  *notify.Notifier // nil if another node sends the notifications
 }
 
 // open opens the node, and also the notifier unless another node sends the notifications.
@@ -162,7 +171,11 @@ func open(ctx context.Context, config config) (*chat, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &chat{node: n, tickets: api.NewTickets(config.node.Secret, config.node.Now)}
+	c := &chat{
+		node:      n,
+		tickets:   api.NewTickets(config.node.Secret, config.node.Now),
+		directory: config.directory,
+	}
 	if n.NotifierURL() != "" {
 		return c, nil
 	}
@@ -175,7 +188,7 @@ func open(ctx context.Context, config config) (*chat, error) {
 
 // service describes chat to the server framework.
 func (c *chat) service() serve.Service {
-	routes := api.Routes(c.node, c.tickets, c.notifier)
+	routes := api.Routes(c.node, c.tickets, c.directory, c.notifier)
 	routes["GET /{$}"] = page
 	routes["GET /client.js"] = serve.Script(client)
 	routes["GET /worker.js"] = serve.Script(worker)

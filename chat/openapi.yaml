@@ -3,6 +3,7 @@ info:
   title: dongne chat
   summary: Rooms, message history and one live event stream per user
   version: "1"
+  x-scope: auth:departures
   license:
     name: MIT
     identifier: MIT
@@ -166,7 +167,8 @@ paths:
         - Any user can join a `channel`, unless its owner blocks them. Only the owner can send messages, rename the
           channel, and add or remove other members.
 
-        Adding a user who blocks you fails with 403 `blocked`.
+        Adding a user who blocks you fails with 403 `blocked`. Adding a deleted or disabled user fails with 409
+        `user-gone`.
 
         **Chat requests.** Two users are contacts if they share a direct room or a group that both have accepted. If you
         add a non-contact, the room is a chat request for them and has `request: true`. Clients can list such rooms
@@ -196,7 +198,7 @@ paths:
                   type: array
                   maxItems: 2000
                   items:
-                    $ref: "#/components/schemas/User"
+                    $ref: "#/components/schemas/UserReference"
                 item:
                   $ref: "#/components/schemas/Item"
                 data:
@@ -383,7 +385,7 @@ paths:
       summary: Add a member or join a channel
       description: |
         To join a channel, send your own user ID. You cannot add a user who blocks you, even if they were a member
-        before.
+        before. Adding a deleted or disabled user fails with 409 `user-gone`.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
       requestBody:
@@ -396,7 +398,7 @@ paths:
               required: [user]
               properties:
                 user:
-                  $ref: "#/components/schemas/User"
+                  $ref: "#/components/schemas/UserReference"
             example:
               user: junho
       responses:
@@ -913,7 +915,11 @@ paths:
           $ref: "#/components/responses/ProblemAnswer"
   /blocks/{user}:
     parameters:
-      - $ref: "#/components/parameters/UserParameter"
+      - name: user
+        in: path
+        required: true
+        schema:
+          $ref: "#/components/schemas/UserReference"
     put:
       operationId: block
       tags: [Moderation]
@@ -1477,6 +1483,17 @@ components:
     User:
       type: string
       pattern: "^[A-Za-z0-9._-]{1,64}$"
+    UserReference:
+      type: string
+      description: |
+        A user ID, or a public login with `@` in front. Responses and events contain only IDs. One request can have at
+        most 20 logins. A login fails with 404 `user-unknown`, 429 `too-many-lookups` or 503 `auth-away`, or with 400
+        if the identity provider cannot look up users.
+
+        A value without `@` is also tried as a login if neither chat nor auth has a user with that ID. If that lookup
+        finds nothing or fails, the value is used as an ID.
+      pattern: "^([A-Za-z0-9._-]{1,64}|@[A-Za-z0-9._+-]{1,64})$"
+      examples: [junho, "@sujin"]
     Kind:
       type: string
       enum: [direct, group, channel]
@@ -1699,12 +1716,15 @@ components:
         - subscription-unknown
         - token-invalid
         - too-large
+        - too-many-lookups
         - too-many-messages
         - too-many-strangers
         - too-many-streams
         - unauthenticated
         - uri-too-long
+        - user-gone
         - user-invalid
+        - user-unknown
         - webhook-unknown
     Webhook:
       type: object

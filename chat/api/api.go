@@ -31,15 +31,18 @@ var StreamRoutes = []string{"GET /stream"}
 var DebugLogRoutes = []string{"POST /gossip", "GET /unread"}
 
 type handlers struct {
-	node     *node.Node
-	tickets  *Tickets
-	notifier *notify.Notifier
+	node      *node.Node
+	tickets   *Tickets
+	directory Directory
+	notifier  *notify.Notifier
 }
 
 // Routes returns the handlers of the API by pattern. notifier is nil if another node sends the
 // notifications.
-func Routes(n *node.Node, tickets *Tickets, notifier *notify.Notifier) map[string]serve.Handler {
-	h := handlers{n, tickets, notifier}
+func Routes(
+	n *node.Node, tickets *Tickets, directory Directory, notifier *notify.Notifier,
+) map[string]serve.Handler {
+	h := handlers{n, tickets, directory, notifier}
 	silence := h.writeHandler(room.Silenced, newSilenceBody)
 	liftSilence := h.writeHandler(room.Silenced, nil)
 	routes := map[string]serve.Handler{
@@ -118,7 +121,12 @@ func (h handlers) write(
 	if err := fillEvent(&event, r, body); err != nil {
 		return room.Event{}, room.Result{}, err
 	}
-	result, err := h.node.Write(r.Context(), event, key)
+	var result room.Result
+	if kind.HasReferences() {
+		result, err = h.writeResolved(r, event, key)
+	} else {
+		result, err = h.node.Write(r.Context(), event, key)
+	}
 	if result.Replayed {
 		w.Header().Set("Idempotency-Replayed", "true")
 	}
@@ -135,7 +143,11 @@ func fillEvent(event *room.Event, r *http.Request, body room.Body) error {
 	event.Message = messageID
 	event.Target = r.PathValue("user")
 	if event.Target != "" {
-		if err := room.CheckUser("user", event.Target); err != nil {
+		check := room.CheckUser
+		if event.Kind.HasReferences() {
+			check = room.CheckReference
+		}
+		if err := check("user", event.Target); err != nil {
 			return err
 		}
 	}

@@ -23,6 +23,7 @@ var ErrorMappings = []serve.ErrorMapping{
 	serve.MapError(room.ErrForbidden, http.StatusForbidden, "not-allowed"),
 	serve.MapError(room.ErrBlocked, http.StatusForbidden, "blocked"),
 	serve.MapError(room.ErrSilenced, http.StatusForbidden, "silenced"),
+	serve.MapError(room.ErrUserGone, http.StatusConflict, "user-gone"),
 	serve.MapError(room.ErrFull, http.StatusConflict, "limit-reached"),
 	serve.MapError(room.ErrKeyReused, http.StatusUnprocessableEntity, "idempotency-key-reused"),
 	serve.MapError(node.ErrInvalidQuery, http.StatusBadRequest, "query-invalid"),

@@ -119,6 +119,13 @@ func (n *Node) Blocks(user, after string, limit int) (names []string, more bool)
 	return n.state.Blocks(user, after, limit)
 }
 
+// HasUser reports whether any event on this node has named the user.
+func (n *Node) HasUser(name string) bool {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	return n.state.HasUser(name)
+}
+
 // IsBlocking reports whether user blocks other. With a shared store, the result reflects every
 // write that any node acknowledged before the call, and IsBlocking fails with ErrStoreUnavailable
 // if it cannot be sure of that.

@@ -56,6 +56,16 @@ func (n *Node) Write(ctx context.Context, e room.Event, key string) (room.Result
 	return n.log.write(ctx, &request{event: e, key: key})
 }
 
+// EarlierResult looks up an event's idempotency key without writing. It may miss a request that
+// another node has just accepted, which Write then finds.
+func (n *Node) EarlierResult(e *room.Event) (result room.Result, used bool, err error) {
+	err = n.view(func() error {
+		result, used, err = n.state.EarlierResult(e, n.config.Now().UnixMilli())
+		return err
+	})
+	return result, used, err
+}
+
 // chargeRateLimit counts an event against its author's rate limit. It returns ErrRateLimited if the
 // limit is exhausted.
 func (n *Node) chargeRateLimit(e *room.Event) error {

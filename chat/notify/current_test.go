@@ -252,7 +252,7 @@ func TestRejectionIsExplained(t *testing.T) {
 func TestStoredTextAfterFailedRead(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		config := c.config("n1")
-		config.StoreText = func() bool { return true }
+		config.OldFormat = func() bool { return true }
 		n, err := Open(t.Context(), config)
 		testcheck.NoError(t, err)
 		defer n.Close()

@@ -18,16 +18,17 @@
 // once, and has the same ID as its message. No decision is recorded for a message that is already
 // an hour old.
 //
-// A decision contains no text, except during a rolling upgrade (see Config.StoreText). Every attempt
+// A decision contains no text, except during a rolling upgrade (see Config.OldFormat). Every attempt
 // to send a push or a webhook reads the message's current state, and every push attempt first checks
 // that the session that subscribed is still active.
 //
 // # The log
 //
 // Each entry is a command as JSON. A snapshot is the registry as JSON, which contains the browsers
-// and their sessions, the key that they subscribed with, the latest decisions, and the place up to
-// which chat has been read. The browsers' addresses and the key are secrets, so protect the log
-// accordingly. The webhooks have their own log (see package outbox).
+// and their sessions, the key that they subscribed with, the latest decisions, the place up to which
+// chat has been read, and the position in auth's feed of deleted users (see deletions.go). The
+// browsers' addresses and the key are secrets, so protect the log accordingly. The webhooks have
+// their own log (see package outbox).
 package notify
 
 import (
@@ -45,6 +46,7 @@ import (
 
 	"dongne/internal/metrics"
 	"dongne/internal/outbox"
+	"dongne/internal/servicetoken"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/token"
 	"dongne/internal/verify"
@@ -114,15 +116,18 @@ type Config struct {
 	Now          func() time.Time
 	Logger       *slog.Logger      // nil: nothing is logged
 	Transport    http.RoundTripper // nil: one that AllowPrivate guards
-	// StoreText reports whether decisions must include the beginning of the message, because a
-	// process that reads only format 1 may send their webhooks. nil means false.
-	StoreText func() bool
+	// Credentials let the notifier follow auth's feed of deleted users. They may be empty.
+	Credentials servicetoken.Credentials
+	// OldFormat reports whether a process that reads only format 1 may share the log. Decisions then
+	// include the beginning of the message, because that process may send their webhooks. nil means
+	// false.
+	OldFormat func() bool
 }
 
 func (c Config) withDefaults() Config {
 	c.After = cmp.Or(c.After, After)
-	if c.StoreText == nil {
-		c.StoreText = func() bool { return false }
+	if c.OldFormat == nil {
+		c.OldFormat = func() bool { return false }
 	}
 	if c.Now == nil {
 		c.Now = time.Now
@@ -158,7 +163,7 @@ type Notifier struct {
 func Open(ctx context.Context, config Config) (*Notifier, error) {
 	config = config.withDefaults()
 	n := &Notifier{config: config, slots: make(chan struct{}, pushesAtOnce)}
-	n.registry.storeText = config.StoreText
+	n.registry.oldFormat = config.OldFormat
 	var err error
 	n.log, err = live.Start(ctx, config.Log, &n.registry,
 		live.Options{Name: "notify", Now: config.Now, Logger: config.Logger})
@@ -178,6 +183,7 @@ func Open(ctx context.Context, config Config) (*Notifier, error) {
 		return nil, errors.Join(fmt.Errorf("notify: open webhooks: %w", err), n.Close())
 	}
 	n.active.Go(n.watch)
+	n.active.Go(n.followDeletions)
 	n.log.PollEvery(pollInterval)
 	n.log.KeepSnapshots(live.Snapshots{Slots: snapshotSlots, Trim: true})
 	return n, nil

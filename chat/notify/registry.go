@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 
+	"dongne/internal/feed"
 	"dongne/internal/sharedlog"
 	"dongne/internal/webpush"
 )
@@ -27,6 +28,7 @@ const (
 //	unsubscribe  user, id
 //	gone         id
 //	tell         by, from, to, events
+//	follow       from, to (since format 2)
 //
 // The request logout (id, session) is written as gone, which older versions also read.
 type command struct {
@@ -49,7 +51,7 @@ type event struct {
 	From  string   `json:"from"`
 	At    int64    `json:"at"` // Unix milliseconds
 	Users []string `json:"users"`
-	// Text is the beginning of the message. It is only for older processes; see Config.StoreText.
+	// Text is the beginning of the message. It is only for older processes; see Config.OldFormat.
 	Text string `json:"text,omitempty"`
 }
 
@@ -75,7 +77,7 @@ type registry struct {
 	Browsers map[string][]browser `json:"browsers,omitempty"`
 
 	users     map[string]string // who has a browser, by its id
-	storeText func() bool       // see Config.StoreText; nil means false
+	oldFormat func() bool       // see Config.OldFormat; nil means false
 }
 
 // progress is the registry without the browsers. A copy stays valid when the registry changes.
@@ -86,6 +88,8 @@ type progress struct {
 	Told       uint64  `json:"told,omitempty"`       // decisions ever
 	Events     []event `json:"events,omitempty"`     // the latest of them; replaced, never changed in place
 	Recipients int     `json:"recipients,omitempty"` // in Events
+
+	FeedPosition string `json:"feed_position,omitempty"` // in auth's GET /people/events
 }
 
 // subscriptionID names a browser without telling its address, which is a secret.
@@ -154,11 +158,11 @@ func (r *registry) Snapshot() ([]byte, bool) {
 	return state, err == nil
 }
 
-func (r *registry) storesText() bool { return r.storeText != nil && r.storeText() }
+func (r *registry) storesText() bool { return r.oldFormat != nil && r.oldFormat() }
 
 // Restore reads what Snapshot returned.
 func (r *registry) Restore(state []byte) error {
-	restored := registry{storeText: r.storeText}
+	restored := registry{oldFormat: r.oldFormat}
 	if err := json.Unmarshal(state, &restored); err != nil {
 		return err
 	}
@@ -199,6 +203,11 @@ func (r *registry) judge(c command) (change func(), err error) {
 			return nil, errMoved
 		}
 		return func() { r.tell(c) }, nil
+	case "follow":
+		if c.From != r.FeedPosition {
+			return nil, feed.ErrMoved
+		}
+		return func() { r.FeedPosition = c.To }, nil
 	}
 	return nil, errBadEntry
 }

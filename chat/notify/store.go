@@ -20,7 +20,7 @@ func OpenIn(ctx context.Context, s *store.Store, config Config) (*Notifier, erro
 		return nil, errors.Join(fmt.Errorf("notify: open webhook log: %w", err), log.Close())
 	}
 	config.Log, config.Webhooks = log, webhooks
-	config.StoreText = func() bool { return s.Format() < 2 }
+	config.OldFormat = func() bool { return s.Format() < 2 }
 	n, err := Open(ctx, config)
 	if err != nil {
 		return nil, errors.Join(err, log.Close(), webhooks.Close())

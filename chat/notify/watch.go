@@ -182,7 +182,7 @@ func (w *watcher) addMessage(d *decision, m Message, hasWebhooks bool) error {
 		return nil
 	}
 	e := event{ID: m.ID, Room: m.Room, From: m.From, At: m.At.UnixMilli(), Users: offline}
-	if w.config.StoreText() {
+	if w.config.OldFormat() {
 		text, _, err := w.config.Chat.Current(m, offline)
 		if err != nil {
 			return err

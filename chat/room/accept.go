@@ -35,6 +35,7 @@ var (
 	ErrForbidden      = errors.New("not allowed")
 	ErrBlocked        = errors.New("blocked by the other user")
 	ErrSilenced       = errors.New("silenced")
+	ErrUserGone       = errors.New("the user's account is deleted or disabled")
 	ErrFull           = errors.New("limit reached")
 	ErrKeyReused      = errors.New("the idempotency key was already used for a different request")
 )
@@ -58,15 +59,10 @@ type Result struct {
 // If done is false, Accept has completed e, and the caller must append it to the log. If done is
 // true, there is nothing to write: the request is a retry, has no effect, or is rejected with err.
 func (s *State) Accept(e *Event, key string, id ID) (result Result, done bool, err error) {
-	if key != "" {
-		e.KeyHash = hashKey(e.By, key)
-		e.RequestHash = hashRequest(e)
-		if earlier, ok := s.lookupKey(e.KeyHash, e.RequestHash, id.UnixMilli()); ok {
-			if earlier.requestHash != e.RequestHash {
-				return Result{}, true, ErrKeyReused
-			}
-			return Result{ID: earlier.resultID, Replayed: true}, true, nil
-		}
+	e.SetKey(key)
+	result, done, err = s.EarlierResult(e, id.UnixMilli())
+	if done {
+		return result, true, err
 	}
 	e.ID = id
 	unchanged, err := e.Kind.rules().check(s, e)

@@ -63,6 +63,10 @@ type Event struct {
 	// is empty with a shared store, where the order of the log shows which events came before.
 	Seen string `json:"se,omitempty"`
 
+	// Gone lists the named users whose accounts are deleted or disabled. The caller sets it before
+	// Accept, which does not add them to a room.
+	Gone []string `json:"-"`
+
 	// HadRecord reports whether Seen covers a record of the local log. The caller sets it before
 	// Apply. If it is nil, all records count as covered.
 	HadRecord func(record uint32) bool `json:"-"`

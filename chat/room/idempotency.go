@@ -23,6 +23,31 @@ func decodeKeyEntry(value []byte) keyEntry {
 	return keyEntry{requestHash: binary.LittleEndian.Uint64(value), resultID: decodeID(value[8:])}
 }
 
+// SetKey computes the event's hashes from its idempotency key and its current fields. It does nothing
+// if key is empty or the event already has them.
+func (e *Event) SetKey(key string) {
+	if key != "" && e.KeyHash == 0 {
+		e.KeyHash = hashKey(e.By, key)
+		e.RequestHash = hashRequest(e)
+	}
+}
+
+// EarlierResult reports whether the event's idempotency key has been used. If so, it returns the
+// first result, or ErrKeyReused if that request was different.
+func (s *State) EarlierResult(e *Event, nowMillis int64) (result Result, used bool, err error) {
+	if e.KeyHash == 0 {
+		return Result{}, false, nil
+	}
+	earlier, used := s.lookupKey(e.KeyHash, e.RequestHash, nowMillis)
+	if !used {
+		return Result{}, false, nil
+	}
+	if earlier.requestHash != e.RequestHash {
+		return Result{}, true, ErrKeyReused
+	}
+	return Result{ID: earlier.resultID, Replayed: true}, true, nil
+}
+
 // lookupKey returns an entry for the key from within KeyRetention of now. It prefers the earliest
 // entry with the same request hash, because the two sides of a network partition may have accepted
 // the same request twice, or different requests with one key.

@@ -17,7 +17,7 @@ type MemberBody struct {
 // Fill implements Body.
 func (b MemberBody) Fill(e *Event) error {
 	e.Target = b.User
-	return CheckUser("user", b.User)
+	return CheckReference("user", b.User)
 }
 
 const (
@@ -55,6 +55,9 @@ func (s *State) checkJoined(e *Event) (unchanged bool, err error) {
 	}
 	if s.isMember(r, e.Target) {
 		return true, nil
+	}
+	if err := e.checkNotGone(e.Target); err != nil {
+		return false, err
 	}
 	if s.IsBlocking(e.Target, e.By) {
 		return false, ErrBlocked

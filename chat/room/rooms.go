@@ -52,7 +52,7 @@ func (b CreateBody) Fill(e *Event) error {
 	e.Members = []string{e.By}
 	added := map[string]bool{e.By: true}
 	for i, name := range b.Members {
-		if err := CheckUser(fmt.Sprintf("members[%d]", i), name); err != nil {
+		if err := CheckReference(fmt.Sprintf("members[%d]", i), name); err != nil {
 			return err
 		}
 		if !added[name] {
@@ -104,6 +104,9 @@ func (s *State) checkCreated(e *Event) (unchanged bool, err error) {
 	}
 	e.Requests = s.nonContacts(e.By, e.Members)
 	for _, name := range e.Members {
+		if err := e.checkNotGone(name); err != nil {
+			return false, err
+		}
 		if s.IsBlocking(name, e.By) {
 			return false, fmt.Errorf("%w: %q", ErrBlocked, name)
 		}

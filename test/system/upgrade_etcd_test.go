@@ -337,8 +337,11 @@ func upgradeChat(r *rollout) {
 		}
 		return strings.Contains(received, "from old") && strings.Contains(received, "from new")
 	})
+	const withLoginAndPath = `{"kind":"direct","members":["@junho"],"item":{"id":"a","image":"/a.jpg"}}`
+	r.new.Client(t).As("minji").Post("/rooms", withLoginAndPath).Want(201)
 	r.rollBack(func(c servetest.Client) {
 		c.As("junho").Get(messages).Want(200).WantText("from old", "from new")
+		c.As("junho").Get("/rooms").Want(200).WantText(`"image":"/a.jpg"`)
 	})
 	r.confirm()
 	r.wantExitAt("shard-0", (&room.Event{Kind: 200, ID: 1}).Encode())

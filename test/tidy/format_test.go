@@ -31,6 +31,7 @@ var storedFormats = []struct {
 		"k i u r rk n mm t m x re a rd ky kb at sa ty d it rq ac st sh dy er se"},
 	{"chat", 2, "chat/notify", "command",
 		"kind user id session subscription key by from to events"},
+	{"chat", 2, "chat/notify", "progress", "key place by told events recipients feed_position"},
 	{"chat", 2, "chat/notify", "event", "id room from at users text"},
 	{"search", 1, "search/node", "documentCommand", "4 constants"},
 	{"search", 1, "search/node", "change",

@@ -1,0 +1,151 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"dongne/chat/api"
+	"dongne/internal/people"
+	"dongne/internal/serve"
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testhttp"
+)
+
+// fakePeople is auth's GET /people.
+type fakePeople struct {
+	mu       sync.Mutex
+	users    []people.Person
+	status   int
+	requests int
+}
+
+func (p *fakePeople) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.requests++
+	items := []people.Person{}
+	for _, u := range p.users {
+		hasID := slices.Contains(strings.Split(r.FormValue("ids"), ","), u.ID)
+		if hasID || u.Login != "" && u.Login == r.FormValue("login") {
+			items = append(items, u)
+		}
+	}
+	serve.JSON(w, p.status, map[string]any{"items": items})
+}
+
+// set replaces the users and the status of responses, and returns the number of requests so far.
+func (p *fakePeople) set(status int, users ...people.Person) (requests int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.status, p.users = status, users
+	return p.requests
+}
+
+var sujin = people.Person{ID: "u_1", Login: "sujin"}
+
+// withPeople starts a node that looks up users in a directory, which has sujin.
+func withPeople(t *testing.T, c *cluster) (ana as, directory *fakePeople) {
+	directory = new(fakePeople)
+	directory.set(200, sujin)
+	auth := testhttp.ServeOn(t, &c.network, directory)
+	c.adjust = func(config *config) {
+		address, _ := url.Parse(auth.URL)
+		config.directory = api.Directory{People: people.NewClient(address, auth.HTTP)}
+	}
+	return c.start("n1").as("ana", "n1"), directory
+}
+
+func groupWith(members ...string) map[string]any {
+	return map[string]any{"kind": "group", "members": members}
+}
+
+func TestLogins(t *testing.T) {
+	onEachLog(t, func(t *testing.T, c *cluster) {
+		ana, directory := withPeople(t, c)
+		direct := ana.create("direct", "@sujin")
+		for _, name := range []string{"u_1", "sujin"} {
+			ana.Post("/rooms", `{"kind":"direct","members":["`+name+`"]}`).Want(200).WantText(direct)
+		}
+		ana.Post("/rooms", groupWith("@sujin", "sujin", "u_1", "desk")).
+			Want(201).WantText(`"members":["ana","desk","u_1"]`)
+		group := "/rooms/" + ana.create("group")
+		ana.Post(group+"/members", `{"user":"@sujin"}`).Want(204)
+		ana.Get(group).WantText(`"members":["ana","u_1"]`)
+		ana.Delete(group + "/members/@sujin").Want(400)
+		ana.Put("/blocks/@sujin", nil).Want(204)
+		ana.Get("/blocks").WantText(`["u_1"]`)
+		ana.Delete("/blocks/sujin").Want(204)
+		ana.Get("/blocks").WantText(`[]`)
+
+		// A user who takes a known ID as their login does not receive that ID's rooms.
+		before := directory.set(200, people.Person{ID: "u_2", Login: "desk"})
+		ana.post(direct, "sending does not call auth")
+		if directory.set(200, people.Person{ID: "u_2", Login: "desk"}) != before {
+			t.Error("sending a message called auth")
+		}
+		ana.Post("/rooms", groupWith("desk")).Want(201).WantText(`["ana","desk"]`)
+	})
+}
+
+func TestLoginFailures(t *testing.T) {
+	simulate(t, func(t *testing.T, c *cluster) {
+		ana, directory := withPeople(t, c)
+		ana.Post("/rooms", groupWith("@nobody")).WantProblem(404, "user-unknown")
+		ana.Post("/rooms", groupWith("@")).WantProblem(400, "request-invalid")
+		ana.Post("/rooms", groupWith("@@sujin")).WantProblem(400, "request-invalid")
+		var many []string
+		for i := range 21 {
+			many = append(many, fmt.Sprint("@user", i))
+		}
+		ana.Post("/rooms", groupWith(many...)).Want(400)
+		for _, test := range []struct {
+			auth, status int
+			code         string
+		}{{404, 400, "request-invalid"}, {429, 429, "too-many-lookups"}, {503, 503, "auth-away"}} {
+			directory.set(test.auth, sujin)
+			ana.Post("/rooms", groupWith("@sujin")).WantProblem(test.status, test.code)
+			ana.Post("/rooms", groupWith("u_1")).Want(201)
+		}
+	})
+}
+
+func TestGoneUser(t *testing.T) {
+	simulate(t, func(t *testing.T, c *cluster) {
+		ana, directory := withPeople(t, c)
+		direct, group := ana.create("direct", "u_1"), ana.create("group")
+		directory.set(200, people.Person{ID: "u_1", Gone: true})
+		ana.Post("/rooms", `{"kind":"direct","members":["u_1"]}`).Want(200).WantText(direct)
+		ana.Post("/rooms", `{"kind":"direct","members":["u_1"],"item":{"id":"bike"}}`).
+			WantProblem(409, "user-gone")
+		ana.Post("/rooms/"+group+"/members", `{"user":"u_1"}`).WantProblem(409, "user-gone")
+		ana.Put("/blocks/u_1", nil).Want(204)
+	})
+}
+
+func TestRetryWithLogin(t *testing.T) {
+	onEachLog(t, func(t *testing.T, c *cluster) {
+		ana, directory := withPeople(t, c)
+		create := func(member string) *servetest.Reply {
+			return ana.Post("/rooms", groupWith(member), "Idempotency-Key", "k")
+		}
+		id := servetest.Decode[roomJSON](create("@sujin").Want(201)).ID
+		directory.set(200, people.Person{ID: "u_2", Login: "sujin"})
+		create("@sujin").Want(201).WantText(id, `["ana","u_1"]`)
+		directory.set(503)
+		c.restart("n1", removeHistory)
+		create("@sujin").Want(201).WantText(id)
+		create("@minji").WantProblem(422, "idempotency-key-reused")
+	})
+}
+
+func TestLoginInDevelopmentMode(t *testing.T) {
+	simulate(t, func(t *testing.T, c *cluster) {
+		c.start("n1").as("ana", "n1").Post("/rooms", groupWith("@bo", "@ana")).
+			Want(201).WantText(`"members":["ana","bo"]`)
+	})
+}

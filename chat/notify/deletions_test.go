@@ -1,0 +1,90 @@
+package notify
+
+import (
+	"net/http"
+	"net/url"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"dongne/internal/people"
+	"dongne/internal/serve/servetest"
+	"dongne/internal/servicetoken"
+	"dongne/internal/testcheck"
+	"dongne/internal/testwait"
+)
+
+func TestDeletedUsers(t *testing.T) {
+	c, auth := newCluster(t), servetest.NewAuth(t)
+	authURL, err := url.Parse(auth.URL)
+	testcheck.NoError(t, err)
+	open := func() *Notifier {
+		config := c.config("n1")
+		config.Sessions = nil // so that subscriptions need no session
+		config.Credentials = servicetoken.Credentials{AuthURL: authURL, ID: "chat", Secret: "secret"}
+		n, err := Open(t.Context(), config)
+		testcheck.NoError(t, err)
+		t.Cleanup(func() { n.Close() })
+		return n
+	}
+	wantRemoved := func(n *Notifier, user string) {
+		t.Helper()
+		testwait.Eventually(t, "the removal of "+user, func() bool { return len(n.browsers(user)) == 0 })
+	}
+	n := c.open("n1") // without credentials
+	for i, user := range []string{"early", "live", "live", "meanwhile", "disabled"} {
+		c.subscribeIn(n, user, "s", i)
+	}
+	testcheck.NoError(t, n.Close())
+	auth.SetStatus("early", people.Deleted)
+	auth.SetStatus("disabled", people.Disabled)
+
+	n = open()
+	wantRemoved(n, "early")
+	c.subscribeIn(n, "live", "", 5)
+	auth.SetStatus("live", people.Deleted)
+	wantRemoved(n, "live")
+	testwait.Eventually(t, "the position", func() bool { return n.progress().FeedPosition == "3" })
+	_, err = n.log.Snapshot(t.Context())
+	testcheck.NoError(t, err)
+	testcheck.NoError(t, n.Close())
+
+	n = c.open("n1")
+	if got := n.progress().FeedPosition; got != "3" {
+		t.Errorf("after a restart, the position is %q, want 3", got)
+	}
+	testcheck.NoError(t, n.Close())
+	auth.SetStatus("meanwhile", people.Deleted)
+	n = open()
+	wantRemoved(n, "meanwhile")
+	if len(n.browsers("disabled")) != 1 {
+		t.Error("the subscription of a disabled user was removed")
+	}
+}
+
+// An older process would stop at an entry with the feed's position.
+func TestFeedWaitsForConfirmedUpgrade(t *testing.T) {
+	simulate(t, func(t *testing.T, c *cluster) {
+		var confirmed atomic.Bool
+		var requests atomic.Int32
+		config := c.config("n1")
+		config.OldFormat = func() bool { return !confirmed.Load() }
+		config.Credentials = servicetoken.Credentials{
+			AuthURL:   &url.URL{Scheme: "http", Host: "auth.example"},
+			ID:        "chat",
+			Transport: roundTripper(func(http.ResponseWriter, *http.Request) { requests.Add(1) }),
+		}
+		n, err := Open(t.Context(), config)
+		testcheck.NoError(t, err)
+		defer n.Close()
+		after(time.Minute)
+		if requests.Load() > 0 {
+			t.Error("the feed is followed before the upgrade is confirmed")
+		}
+		confirmed.Store(true)
+		after(time.Minute)
+		if requests.Load() == 0 {
+			t.Error("the feed is not followed after the upgrade is confirmed")
+		}
+	})
+}

@@ -1,0 +1,70 @@
+package room
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// A request that creates a room, adds a member or changes a block names users by reference: an ID,
+// or a login with "@" in front. The caller must replace the logins before it calls State.Accept.
+
+// CheckReference returns ErrInvalid if text is not a valid reference. The error mentions field.
+func CheckReference(field, text string) error {
+	login, isLogin := strings.CutPrefix(text, "@")
+	if !isLogin {
+		return CheckUser(field, text)
+	}
+	if login == "" || len(login) > maxUserBytes || strings.Trim(login, userAlphabet+"+") != "" {
+		return invalidf("%s must be a user ID, or a login such as @sujin, not %.80q", field, text)
+	}
+	return nil
+}
+
+// HasReferences reports whether a request of this kind names users by reference.
+func (k Kind) HasReferences() bool {
+	return k == Created || k == Joined || k == Blocked || k == Unblocked
+}
+
+// References returns a copy of the references in an event whose kind has them.
+func (e *Event) References() []string {
+	if e.Kind == Created {
+		return slices.Clone(e.Members)
+	}
+	return []string{e.Target}
+}
+
+// ReplaceReferences replaces each reference that is a key of ids with its value, and drops repeated
+// members. It returns ErrInvalid unless the event then names only valid IDs.
+func (e *Event) ReplaceReferences(ids map[string]string) error {
+	if e.Kind != Created {
+		e.Target = cmp.Or(ids[e.Target], e.Target)
+		return CheckUser("user", e.Target)
+	}
+	var members []string
+	added := make(map[string]bool)
+	for _, reference := range e.Members {
+		id := cmp.Or(ids[reference], reference)
+		if err := CheckUser("a member's ID", id); err != nil {
+			return err
+		}
+		if !added[id] {
+			added[id] = true
+			members = append(members, id)
+		}
+	}
+	e.Members = members
+	return nil
+}
+
+// checkNotGone returns ErrUserGone if a user whom the event adds to a room is in e.Gone.
+func (e *Event) checkNotGone(name string) error {
+	if slices.Contains(e.Gone, name) {
+		return fmt.Errorf("%w: %q", ErrUserGone, name)
+	}
+	return nil
+}
+
+// HasUser reports whether any applied event has named the user.
+func (s *State) HasUser(name string) bool { return s.users[name] != nil }
