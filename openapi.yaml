@@ -34,7 +34,8 @@ paths:
       summary: Get the status page
       description: |
         The page lists the services and their state, and links to the login page. If a service provides a home page,
-        logged-in users other than administrators are redirected to it. They can open the status page at `/?services`.
+        logged-in users other than administrators are redirected to it, and a browser without a session is
+        redirected to the login page. Anyone can open the status page at `/?services`.
         A request with the query parameter `next` is redirected to the login page.
       responses:
         "200":

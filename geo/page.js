@@ -19,7 +19,7 @@ const words = {
   parts: ['Views', '화면'],
   places: ['Places', '장소'],
   data: ['Data', '데이터'],
-  startPage: ['Home', '홈'],
+  pageTitle: ['Map', '지도'],
   query: ['Place name', '장소 이름'],
   day: ['Date', '기준일'],
   thatDay: ['Show the map as of this date', '이 날짜 기준으로 지도 보기'],
@@ -1605,7 +1605,6 @@ new ResizeObserver(() => {
 attempt(async () => {
   readTheme();
   readAddress();
-  const who = await get('whoami'); // first, as nobody may look before: then he is on his way to log in
-  $('home').hidden = who.open || location.pathname === '/';
+  await get('whoami'); // first, because it redirects a user who must log in
   await show(!location.hash);
 });

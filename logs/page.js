@@ -2,7 +2,7 @@
 
 // What the page says in English and Korean. Levels and fields are as the lines have them.
 const words = {
-  startPage: ['Home', '홈'],
+  pageTitle: ['Logs', '로그'],
   query: ['Search query', '검색어'],
   queryHint: [
     'Search logs, for example level:error "connection refused"',
@@ -382,7 +382,7 @@ async function search() {
   running.abort();
   const { signal } = (running = new AbortController());
   $('query').value = asked.q;
-  document.title = asked.q ? `${asked.q} · 동네 logs` : '동네 logs';
+  siteHeader.setTitle(asked.q ? `${asked.q} · 동네 logs` : '동네 logs');
   showRange();
   hideSuggestions();
   values.clear();
@@ -1251,7 +1251,6 @@ async function start() {
   showRange();
   try {
     const who = JSON.parse(await get('whoami', {}, running.signal)); // first, as nobody may read without it: then he is on his way to log in
-    $('home').hidden = who.open || location.pathname === '/';
     if (who.open || ['logs:read', 'logs:write'].every((scope) => who.scope.includes(scope))) {
       showFiring().catch(() => {}); // it is there again when the service is
       setInterval(() => showFiring().catch(() => {}), firingEvery);

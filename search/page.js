@@ -11,7 +11,7 @@ const words = {
   listingsPart: ['Listings', '물건'],
   shards: ['Shards', '샤드'],
   parts: ['Sections', '메뉴'],
-  startPage: ['Home', '홈'],
+  pageTitle: ['Search', '검색'],
   query: ['Search listings', '검색어'],
   place: ['Neighborhood', '동네'],
   everywhere: ['All neighborhoods', '모든 동네'],
@@ -283,7 +283,7 @@ function showForm() {
   $('km').hidden = !region;
   $('sort').querySelector('[value=nearest]').disabled = !region || !criteria.km;
   $('sort').value = criteria.sort;
-  document.title = criteria.q ? `${criteria.q} · 동네 search` : '동네 search';
+  siteHeader.setTitle(criteria.q ? `${criteria.q} · 동네 search` : '동네 search');
 }
 
 function showFilters(categories) {
@@ -768,8 +768,7 @@ attempt(async () => {
   wide.onchange();
   showShares();
   readAddress();
-  const caller = await get('whoami'); // first, because it redirects a user who must log in
-  $('home').hidden = caller.open || location.pathname === '/';
+  await get('whoami'); // first, because it redirects a user who must log in
   await loadRegions();
   showPart();
   search();

@@ -2,11 +2,19 @@
 
 const korean = {
   'Your name': '이름',
+  Photos: '사진',
   Photo: '사진',
   Upload: '업로드',
   'Uploading…': '업로드 중…',
   'Uploaded. The photo ID is {0}.': '업로드했어요. 사진 ID: {0}',
   'Uploaded photo, {0} pixels wide': '업로드한 사진(너비 {0}픽셀)',
+};
+const problems = {
+  'photo-too-large': ['This photo has too many pixels.', '사진의 해상도가 너무 높아요.'],
+  'photo-unreadable': [
+    'This file is damaged, or is not a supported image.',
+    '손상되었거나 지원하지 않는 사진 파일이에요.',
+  ],
 };
 const t = translator(korean);
 translateMarkup(t);
@@ -24,7 +32,7 @@ $('send').addEventListener('submit', async (event) => {
       ...[160, 320, 640, 1200].map((width) => show(`${url}/${width}`, width)),
     );
   } catch (error) {
-    $('state').textContent = error.message;
+    $('state').textContent = errorText(error, problems);
   }
 });
 
@@ -41,7 +49,7 @@ function show(url, width) {
   return figure;
 }
 
-// Without the gateway anybody says a name; behind it the session says it.
+// In development mode there is no login, so the form asks for a name.
 fetch('whoami')
   .then((answer) => answer.json())
   .then((who) => {

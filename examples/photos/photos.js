@@ -3,7 +3,7 @@
 const SIDE_MAX = 2048; // pixels; the service does not store larger photos
 
 // upload uploads a photo and returns { id, url }. Use url as the src of an img, or append a width,
-// as in url + '/320'. On failure it throws an Error whose message can be shown to the user.
+// as in url + '/320'. On failure it throws an Error with the problem's status and code.
 // user is the uploader's name, and is needed only in development mode.
 export async function upload(file, user) {
   const headers = user ? { 'X-User': user } : {};
@@ -13,8 +13,10 @@ export async function upload(file, user) {
     body: await smaller(file),
   });
   const body = await answer.json().catch(() => ({}));
-  if (!answer.ok)
-    throw new Error(body.detail ?? body.title ?? `The upload failed (status ${answer.status}).`);
+  if (!answer.ok) {
+    const message = body.detail ?? body.title ?? `The upload failed (status ${answer.status}).`;
+    throw Object.assign(new Error(message), { status: answer.status, code: body.code });
+  }
   return { id: body.id, url: new URL(`photos/${body.id}`, import.meta.url).pathname };
 }
 

@@ -6,7 +6,9 @@
 package apidocs
 
 import (
+	"bytes"
 	"embed"
+	"html"
 
 	"dongne/internal/web"
 )
@@ -14,7 +16,8 @@ import (
 //go:embed *.html *.css *.js
 var files embed.FS
 
-// Page returns the page as one HTML document.
-func Page() []byte {
-	return web.Page(files)
+// Page returns the page as one HTML document. Its header shows the name of the service.
+func Page(service string) []byte {
+	named := `data-service="` + html.EscapeString(service) + `"`
+	return bytes.Replace(web.Page(files), []byte(`data-service=""`), []byte(named), 1)
 }

@@ -135,7 +135,7 @@ function renderOperation(operation) {
 function showMain() {
   running.abort();
   const operation = findCurrent();
-  document.title = `${operation?.summary ?? 'API reference'} · ${$('brand').textContent}`;
+  siteHeader.setTitle(`${operation?.summary ?? 'API reference'} · ${$('brand').textContent}`);
   $('main').replaceChildren(operation ? renderOperation(operation) : renderOverview());
 }
 

@@ -33,7 +33,7 @@ func newPages(rt *Router, otherProvider bool) *pages {
 	}
 	p := &pages{
 		router:   rt,
-		start:    serve.PageWith(text, "form-action 'self'"),
+		start:    serve.Page(text),
 		hasLogin: rt.Sessions.Verify != nil && !otherProvider,
 	}
 	for _, proxy := range rt.proxies {
@@ -45,8 +45,9 @@ func newPages(rt *Router, otherProvider bool) *pages {
 	return p
 }
 
-// serveStart handles GET /. If a service provides a home page, it redirects logged-in users there.
-// Operators, anonymous callers and URLs with a query, such as /?services, get the start page.
+// serveStart handles GET /. If a service provides a home page, it redirects logged-in users there,
+// and a visitor's browser to the login page. Operators, other anonymous clients and URLs with a
+// query, such as /?services, get the start page.
 func (p *pages) serveStart(w http.ResponseWriter, r *http.Request) error {
 	// Pages that were written for earlier releases link to /?next=URL for a login.
 	if p.hasLogin && r.URL.Query().Has("next") {
@@ -60,12 +61,16 @@ func (p *pages) serveStart(w http.ResponseWriter, r *http.Request) error {
 	if err != nil || r.URL.RawQuery != "" {
 		return p.start(w, r)
 	}
+	w.Header().Set("Cache-Control", "no-store")
 	caller, err := serve.Caller(r)
-	if err != nil || caller.May(AdminScope) {
+	switch {
+	case err == nil && !caller.May(AdminScope):
+		http.Redirect(w, r, p.home, http.StatusFound)
+	case err != nil && p.hasLogin && serve.Navigates(r.Header):
+		http.Redirect(w, r, homePath(r)+loginPageName, http.StatusFound)
+	default:
 		return p.start(w, r)
 	}
-	w.Header().Set("Cache-Control", "no-store")
-	http.Redirect(w, r, p.home, http.StatusFound)
 	return nil
 }
 

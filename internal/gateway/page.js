@@ -4,10 +4,10 @@ const rows = new Map(); // the elements of each route, by name
 
 // Texts from the servers, such as a service's summary or why it is down, are not translated.
 const korean = {
-  'These services are the back end of a neighborhood marketplace.':
-    '동네 장터의 백엔드를 구성하는 서비스예요.',
+  Services: '서비스 목록',
+  'This page is for developers and operators. It shows the state of each service.':
+    '개발자와 운영자를 위한 화면이에요. 각 서비스의 상태를 볼 수 있어요.',
   'Log in': '로그인',
-  'Log out': '로그아웃',
   'Log in with your identity provider, and send its access token with your API requests.':
     '외부 인증 서비스에서 로그인한 뒤, 발급받은 액세스 토큰을 API 요청에 담아 보내 주세요.',
   "Authentication is off. Open a service's page and enter any username.":
@@ -88,10 +88,7 @@ async function loadUser() {
   const me = response?.ok ? await response.json() : null;
   const otherProvider = 'otherProvider' in document.body.dataset;
   operator = me?.scope?.includes('admin') ?? false;
-  $('user').textContent = me?.user ?? '';
   $('open').hidden = !me?.open;
-  $('who').hidden = !me || me.open;
-  $('leave').hidden = !me || me.open;
   $('log-in-link').hidden = Boolean(me) || otherProvider;
   $('other-provider').hidden = Boolean(me) || !otherProvider;
 }

@@ -11,14 +11,17 @@ import (
 )
 
 // A user who has logged in is sent to a service's home page, unless they are an operator or request
-// the list of services.
+// the list of services. A visitor's browser is sent to the login page.
 func TestHomePage(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := open(t, setup{targets: targets{"market": text(t, "what neighbours sell")},
 			specs: texts{"market": strings.Replace(chatSpec, "info:\n", "info:\n  x-home: true\n", 1)}})
 		g.as("junho").Get("/").WantHeader("Location", "/market/")
 		g.Get("/", "Cookie", accessCookie+"="+t.auth.mint("junho", time.Hour)).WantHeader("Location", "/market/")
+		browser := g.With("Sec-Fetch-Mode", "navigate")
+		browser.Get("/").WantHeader("Location", "/login")
 		for _, reply := range []*servetest.Reply{
+			browser.Get("/?services"),
 			g.Get("/"), g.operator().Get("/"), g.Get("/", "Cookie", g.logIn()), g.as("junho").Get("/?services"),
 		} {
 			reply.Want(200).WantText(`id="log-in-link"`)

@@ -7,10 +7,9 @@ import (
 	"dongne/internal/apidocs"
 )
 
-// docsPage builds the page on the first request, so that it does not delay startup.
-var docsPage = sync.OnceValue(func() Handler { return Page(apidocs.Page()) })
-
-// handleDocs responds with the API reference.
-func handleDocs(w http.ResponseWriter, r *http.Request) error {
-	return docsPage()(w, r)
+// docsHandler returns a handler for a service's API reference. It builds the page on the first
+// request, so that it does not delay startup.
+func docsHandler(service string) Handler {
+	page := sync.OnceValue(func() Handler { return Page(apidocs.Page(service)) })
+	return func(w http.ResponseWriter, r *http.Request) error { return page()(w, r) }
 }

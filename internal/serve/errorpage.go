@@ -5,6 +5,7 @@ import (
 	"embed"
 	"html"
 	"net/http"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -33,8 +34,8 @@ func Navigates(h http.Header) bool {
 //go:embed errorpage.html errorpage.css
 var errorPageFiles embed.FS
 
-// errorPage returns the template of the error page and its Content-Security-Policy. The page has no
-// controls, so it may be shown in a frame.
+// errorPage returns the template of the error page and its Content-Security-Policy. The page can
+// change nothing, so it may be shown in a frame.
 var errorPage = sync.OnceValues(func() (template, policy string) {
 	page := web.Assemble(errorPageFiles, "errorpage.html")
 	policy = "default-src 'none'; base-uri 'none'; form-action 'none'; style-src " +
@@ -42,12 +43,37 @@ var errorPage = sync.OnceValues(func() (template, policy string) {
 	return string(page), policy
 })
 
+var prefersKorean = regexp.MustCompile(`(?i)^ko\b`)
+
+func koreanTitle(status int) string {
+	switch {
+	case status == http.StatusUnauthorized:
+		return "로그인이 필요해요"
+	case status == http.StatusForbidden:
+		return "권한이 없어요"
+	case status == http.StatusNotFound || status == http.StatusGone:
+		return "페이지를 찾을 수 없어요"
+	case status == http.StatusTooManyRequests:
+		return "요청이 너무 많아요"
+	case status >= 500:
+		return "지금은 이용할 수 없어요"
+	}
+	return "요청을 처리할 수 없어요"
+}
+
 // renderPage returns the problem as an HTML page, and the Content-Security-Policy for that page.
-func (p problemJSON) renderPage() (page []byte, policy string) {
+// The title and the link are in Korean if that is the first language in acceptLanguage.
+func (p problemJSON) renderPage(acceptLanguage string) (page []byte, policy string) {
 	template, policy := errorPage()
+	lang, title, home := "en", p.Title, "Go to the home page"
+	if prefersKorean.MatchString(acceptLanguage) {
+		lang, title, home = "ko", koreanTitle(p.Status), "홈으로 가기"
+	}
 	filled := strings.NewReplacer(
 		"{{status}}", strconv.Itoa(p.Status),
-		"{{title}}", html.EscapeString(p.Title),
+		"{{title}}", html.EscapeString(title),
+		"{{lang}}", lang,
+		"{{home}}", home,
 		"{{detail}}", html.EscapeString(cmp.Or(p.Detail, "The request could not be completed.")),
 		"{{code}}", html.EscapeString(p.Code),
 		"{{trace}}", html.EscapeString(p.TraceID),

@@ -46,10 +46,15 @@ func TestErrorPage(t *testing.T) {
 		WantHeader("Retry-After", "1").
 		WantHeader("Vary", vary).
 		WantText("<title>429 Too Many Requests</title>").
-		WantText("<p>wait, &lt;script&gt;{{code}}&lt;/script&gt;</p>").
+		WantText(">wait, &lt;script&gt;{{code}}&lt;/script&gt;</p>").
+		WantText(`<a href="/">Go to the home page</a>`).
 		WantText("<dd>too-fast</dd>").
 		WantText("<dd>" + sampleTrace + "</dd>")
 	want := "default-src 'none'; base-uri 'none'; form-action 'none'; style-src " +
 		strings.Join(inlineHashes([]byte(page.Body), "style"), " ")
 	page.WantHeader("Content-Security-Policy", want)
+
+	c.Get("/a", "Accept", "text/html", "Accept-Language", "ko-KR,en;q=0.8").
+		WantText(`<html lang="ko">`, "<title>429 요청이 너무 많아요</title>", `<a href="/">홈으로 가기</a>`)
+	c.Get("/a", "Accept", "text/html", "Accept-Language", "kok,ko;q=0.8").WantText(`<html lang="en">`)
 }

@@ -162,7 +162,7 @@ func (e *Error) write(w http.ResponseWriter, r *http.Request, traceID string) {
 	var body []byte
 	if Navigates(r.Header) {
 		var policy string
-		body, policy = problem.renderPage()
+		body, policy = problem.renderPage(r.Header.Get("Accept-Language"))
 		h.Set("Content-Type", "text/html; charset=utf-8")
 		h.Set("Content-Security-Policy", policy)
 	} else {

@@ -330,6 +330,7 @@ func (s *Server) addRoutes() (err error) {
 
 // addBuiltinRoutes registers the BuiltinRoutes that the service does not replace.
 func (s *Server) addBuiltinRoutes() {
+	handleDocs := docsHandler(s.service.Name)
 	handlers := map[string]Handler{
 		"GET /docs":          handleDocs,
 		"GET /docs/{$}":      handleDocs,

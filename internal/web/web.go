@@ -2,11 +2,18 @@
 // files that all pages share. A page links to those under shared/:
 //
 //	<link rel="stylesheet" href="shared/base.css">     colors, fonts and the reset
-//	<link rel="stylesheet" href="shared/service.css">  text, controls and the header
-//	<script src="shared/base.js"></script>             helpers for elements, languages and requests
+//	<link rel="stylesheet" href="shared/service.css">  text, controls and a page's title
+//	<link rel="stylesheet" href="shared/panel.css">    panels and forms
+//	<link rel="stylesheet" href="shared/header.css">   the header, and its tab bar on a phone
+//	<script src="shared/base.js"></script>             elements, languages, requests and error texts
+//	<script src="shared/header.js"></script>           the header: tabs, unread count and menu
+//	<script src="shared/people.js"></script>           the names of users
+//	<script src="shared/auth.js"></script>             auth's API, for the login and account pages
 //
-// The login page and auth's account page also share auth.js and panel.css. The gateway's start page
-// uses panel.css too.
+// Link them in this order, before the page's own files. Each file's first comment says how to use
+// it. Every page except the login and error pages starts with the header:
+//
+//	<header id="site" data-service="NAME"></header>
 //
 // A page is sent as one document, so it needs no routes for its parts, and serve.Page can allow
 // exactly its scripts and styles by their hashes.

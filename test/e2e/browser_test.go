@@ -129,9 +129,10 @@ func (p *tab) note(event any) {
 }
 
 // untroubled fails the test for all that the console showed as an error since the last call, but what contains one of these
-// texts.
+// texts. The header's requests for the unread count are ignored: they fail whenever chat is down.
 func (p *tab) untroubled(but ...string) {
 	p.t.Helper()
+	but = append(but, "/chat/unread: ")
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, failure := range p.failures {

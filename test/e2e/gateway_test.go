@@ -61,7 +61,7 @@ func (w *whole) visit(t *testing.T, browser context.Context, login, path string)
 	p := newTab(t, browser, login, w.base+path)
 	p.logIn(login, w.passwords[login])
 	p.until("the page that was wanted", "location.pathname === "+quoted(path)+" && !new URLSearchParams(location.search).has('next') && "+
-		"(location.pathname !== '/' || !$('who').hidden)")
+		"(location.pathname !== '/' || $('site-logout'))")
 	p.untroubled(signedOut)
 	return p
 }
@@ -126,7 +126,7 @@ func TestGateway(t *testing.T) {
 
 // neighboursWrite has two users log in, write to each other in chat, and open pay.
 func neighboursWrite(t *testing.T, browser context.Context, w *whole) {
-	p := newTab(t, browser, "stranger", w.base)
+	p := newTab(t, browser, "stranger", w.base+"/?services")
 	p.until("the services", routeJS("chat")+".className === 'up' && "+routeJS("pay")+".className === 'up'")
 	p.logIn("minji", "not her password")
 	p.untilError("Incorrect username or password.")
@@ -157,12 +157,11 @@ func neighboursWrite(t *testing.T, browser context.Context, w *whole) {
 	junho.untroubled()
 
 	minji.do(chromedp.Navigate(w.base + "/?services"))
-	minji.until("her name", "$('user').textContent === 'minji'")
+	minji.until("the services", routeJS("chat"))
 	if eval[int](minji, "document.querySelectorAll('.operate:not([hidden])').length") != 0 {
 		t.Error("a user who is not an operator sees the controls")
 	}
-	minji.do(chromedp.Click(chromedp.CSS("form[action=logout] button")))
-	minji.until("the login link", "!$('log-in-link').hidden && $('who').hidden")
+	minji.logOut()
 	if got := minji.fetched("/chat/rooms"); !strings.HasPrefix(got, "401 ") {
 		t.Errorf("after the logout: %s", got)
 	}
@@ -268,7 +267,7 @@ func switchMeetsChat(t *testing.T, browser context.Context, w *whole) {
 // gatewayLooks checks the start page for overflow and contrast: light and dark, wide and narrow, for
 // an operator and for a visitor.
 func gatewayLooks(t *testing.T, browser context.Context, w *whole) {
-	stranger, admin := newTab(t, browser, "stranger", w.base), w.visit(t, browser, "admin", "/")
+	stranger, admin := newTab(t, browser, "stranger", w.base+"/?services"), w.visit(t, browser, "admin", "/")
 	admin.until("what runs where",
 		"!$('processes').hidden && [...$('inventory').tBodies].filter((p) => p.textContent.includes(', PID ')).length >= 7") // and the examples
 	if eval[bool](stranger, "!$('processes').hidden || $('inventory').tBodies.length > 0") {
@@ -298,7 +297,7 @@ func gatewayLooks(t *testing.T, browser context.Context, w *whole) {
 	admin.do(chromedp.Reload())
 	admin.untilRoute("chat", "배포 시작됨 (admin)")
 	admin.until("what runs where", "!$('processes').hidden")
-	if english := eval[[]string](admin, `[...document.querySelectorAll('button, nav a, .state, thead th, summary, dialog p, #processes-title')]
+	if english := eval[[]string](admin, `[...document.querySelectorAll('button, nav a, h1, .state, thead th, summary, dialog p, #processes-title')]
 		.map((node) => node.textContent).filter((text) => /[a-z]/i.test(text.replace('API', '')))`); len(english) > 0 {
 		t.Errorf("not in Korean: %q", english)
 	}

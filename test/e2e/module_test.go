@@ -39,7 +39,7 @@ func TestTaken(t *testing.T) {
 		t.Errorf("/status speaks of auth, which is not there:\n%s", text)
 	}
 	page := newTab(t, newBrowser(t), "stranger", g.URL())
-	page.until("no log-in, and nobody", "!$('open').hidden && $('log-in-link').hidden && $('who').hidden")
+	page.until("no log-in, and nobody", "!$('open').hidden && $('log-in-link').hidden && !$('site-logout')")
 	g.End(t)
 }
 

@@ -67,9 +67,7 @@ func TestPushFollowsLogin(t *testing.T) {
 	switchUser := func(login string) {
 		t.Helper()
 		p.do(chromedp.Navigate(w.base + "/?services"))
-		p.until("the logout button", "!$('leave').hidden")
-		p.do(chromedp.Click(chromedp.CSS("#leave button")))
-		p.until("the login link", "!$('log-in-link').hidden")
+		p.logOut()
 		p.do(chromedp.Navigate(w.base + "/?next=/market/"))
 		p.logIn(login, w.passwords[login])
 		p.until("the market", "location.pathname === '/market/'")

@@ -38,6 +38,7 @@ const siteHeader = (() => {
 
   const root = $('site');
   const service = root.dataset.service ?? '';
+  const base = location.pathname.replace(/\/docs\/?$/, '/'); // the path of this page's service
 
   let developmentUser = '';
   let title = document.title;
@@ -55,7 +56,8 @@ const siteHeader = (() => {
     return svg;
   }
 
-  const brand = make('a', { id: 'site-brand', href: './' }, '동네');
+  const link = (href, word) => make('a', { href }, t(word));
+  const brand = make('a', { id: 'site-brand', href: base }, '동네');
   const controls = make('div', { id: 'site-controls' }, [...root.children]);
   const tabs = make('nav', { id: 'tabs', ariaLabel: t('tabs'), hidden: true });
   const badge = make('span', { id: 'site-unread', role: 'img', hidden: true });
@@ -75,7 +77,10 @@ const siteHeader = (() => {
       .map((name) =>
         make(
           'a',
-          { href: services.get(name), 'aria-current': name === service && 'page' },
+          {
+            href: services.get(name),
+            'aria-current': services.get(name) === location.pathname && 'page',
+          },
           icon(tabIcons[name]),
           t(name),
           name === 'chat' && badge,
@@ -86,22 +91,16 @@ const siteHeader = (() => {
     brand.href = services.get('market') ?? '/';
   }
 
-  function fillMenu({ services, caller }) {
-    const link = (href, word) => make('a', { href }, t(word));
-    if (services.size === 0) {
-      brand.append(' ', make('small', {}, service));
-      menu.append(link('docs', 'reference'));
-      return;
-    }
+  function fillMenu(services, caller) {
     menu.append(link('/gateway/?services', 'services'));
-    menu.append(link(services.has(service) ? 'docs' : '/gateway/docs', 'reference'));
+    menu.append(link((services.get(service) ?? '/gateway/') + 'docs', 'reference'));
     if (!caller) {
       const here = location.pathname + location.search + location.hash;
       menu.append(link(withQuery('/login', { next: here }), 'logIn'));
     } else if (!caller.open) {
       menu.append(make('button', { id: 'site-logout', onclick: logOut }, t('logOut')));
       menu.append(make('p', { id: 'site-error', role: 'alert' }));
-      menu.addEventListener('toggle', () => showUserName(services, caller.user));
+      menuButton.onclick = () => showUserName(services, caller.user);
     }
   }
 
@@ -116,7 +115,7 @@ const siteHeader = (() => {
       // The pages' Content-Security-Policy does not let a form post.
       const response = await sendRequest('POST', '/logout', { redirect: 'manual' });
       if (response.type !== 'opaqueredirect') throw await problemOf(response);
-      location.assign('/login');
+      location.assign('/');
     } catch (error) {
       $('site-error').textContent = errorText(error);
     }
@@ -157,20 +156,24 @@ const siteHeader = (() => {
     return response?.ok ? response.json().catch(() => null) : null;
   }
 
-  // loadServices returns the paths of the gateway's services by name. A service that is restarting
-  // is included, so that its tab does not disappear.
+  // loadServices returns the paths of the gateway's services by name, or null without a gateway.
+  // A service that is restarting is included, so that its tab does not disappear.
   async function loadServices() {
-    const runsAlone = location.pathname === '/' && service !== 'gateway';
-    const status = runsAlone ? null : await optional('/status');
-    const routes = (status?.items ?? []).filter((route) => route.path && !route.host);
-    return new Map(routes.map((route) => [route.name, route.path]));
+    if (base === '/' && service !== 'gateway') return null;
+    const routes = (await optional('/gateway/status'))?.items?.filter((route) => !route.host);
+    return routes ? new Map(routes.map((route) => [route.name, route.path])) : null;
   }
 
   async function start() {
     const services = await loadServices();
-    if (services.size > 0) showTabs(services);
-    const caller = services.size > 0 ? await optional('/whoami') : null;
-    fillMenu({ services, caller });
+    if (!services) {
+      brand.append(' ', make('small', {}, service));
+      menu.append(link(base + 'docs', 'reference'));
+      return new Map();
+    }
+    showTabs(services);
+    const caller = await optional('/whoami');
+    fillMenu(services, caller);
     if (caller && services.has('chat')) pollUnread(services.get('chat') + 'unread', caller);
     return services;
   }

@@ -1,4 +1,4 @@
-// The helpers $, make, button, sendRequest, requireOK and withQuery are in internal/web/shared.
+// The header, and helpers such as $, make, sendRequest and errorText, are in internal/web/shared.
 // URLs are relative, so that the page also works behind the gateway.
 'use strict';
 
@@ -26,7 +26,7 @@ async function perform(action) {
   try {
     await action();
   } catch (error) {
-    $('error').textContent = error.message;
+    $('error').textContent = errorText(error);
   }
   document.body.ariaBusy = null;
 }
