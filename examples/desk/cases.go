@@ -76,6 +76,11 @@ type Step struct {
 	Note string `json:"note,omitempty"`
 }
 
+// idempotencyKey returns the key for the request to another service that the step causes.
+func (s Step) idempotencyKey() string {
+	return fmt.Sprintf("desk-%d-%x", s.Number, s.At.UnixNano())
+}
+
 // A change is an entry of the journal. It is only a request: apply decides whether it takes effect.
 type change struct {
 	Step

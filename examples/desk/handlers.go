@@ -265,7 +265,7 @@ func (d *desk) runAction(r *http.Request, user string, c *Case, k kind) (any, er
 		return map[string]any{"last": last}, nil
 	}
 
-	key := fmt.Sprintf("desk-%d-%x", last.Number, last.At.UnixNano())
+	key := last.idempotencyKey()
 	response, callErr := d.callService(r.WithContext(ctx), method, path, string(action.Body), key)
 	if problemStatus(callErr) == http.StatusServiceUnavailable {
 		return nil, callErr // the outcome is unknown, so the action stays pending
@@ -310,7 +310,36 @@ func (d *desk) addStep(r *http.Request, user string, c *Case, k kind) (any, erro
 		}
 		step.Note = roomID
 	}
-	return d.propose(r.Context(), change{Step: step})
+	c, err := d.propose(r.Context(), change{Step: step})
+	if err != nil {
+		return nil, err
+	}
+	response := struct {
+		*Case
+		Notified *bool `json:"notified,omitempty"`
+	}{Case: c}
+	if step.Do == stepDecide && !strings.HasPrefix(c.By, "@") && c.By != user {
+		err := d.sendDecision(r, c, k)
+		if err != nil {
+			serve.Logger(r.Context()).Warn("cannot send a decision", "case", c.ID, "error", err)
+		}
+		response.Notified = new(err == nil)
+	}
+	return response, nil
+}
+
+// sendDecision sends a case's decision to the reporter, as a chat message from r's caller.
+func (d *desk) sendDecision(r *http.Request, c *Case, k kind) error {
+	r = r.WithContext(context.WithoutCancel(r.Context())) // the operator may close the page
+	roomID, err := d.openRoom(r, c, k)
+	if err != nil {
+		return err
+	}
+	body, _ := json.Marshal(map[string]string{"text": c.Decision}) // strings always encode
+	path := "/chat/rooms/" + escapeURL(roomID) + "/messages"
+	key := c.Trail[len(c.Trail)-1].idempotencyKey()
+	_, err = d.callService(r, http.MethodPost, path, string(body), key)
+	return err
 }
 
 // openRoom returns the ID of the chat room in which r's caller and the reporter discuss a case.

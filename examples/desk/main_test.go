@@ -125,6 +125,15 @@ func reported(t *testing.T) (s running, o *others, settings map[string]string) {
 
 const fraud = `{"kind":"fraud","values":{"reason":"not_sent","listing":"l1","payment":"tr_1"}}`
 
+// A decision is recorded even if chat is down, and the operator learns that it was not sent.
+func TestDecisionWithoutChat(t *testing.T) {
+	s, o, _ := reported(t)
+	o.Close()
+	s.As("admin").Post("/cases/1/steps", `{"do":"decide","note":"Refunded."}`).
+		Want(200).WantText(`"state":"decided"`, `"notified":false`)
+	s.As("minji").Get("/cases?mine").WantText(`"decision":"Refunded."`)
+}
+
 // TestCase: a report is kept with what it is about, an operator takes, answers and decides it, and all that stands in the trail.
 func TestCase(t *testing.T) {
 	s, o, settings := reported(t)
@@ -147,8 +156,12 @@ func TestCase(t *testing.T) {
 	}
 	hana.Post(steps, `{"do":"decide"}`).Want(400)
 	hana.Post(steps, `{"do":"forget"}`).Want(400)
-	hana.Post(steps, `{"do":"decide","note":"Refunded."}`).Want(200)
+	hana.Post(steps, `{"do":"decide","note":"Refunded."}`).WantText(`"notified":true`)
 	admin.Post(steps, `{"do":"decide","note":"No."}`).Want(409)
+	const sent = `POST /chat/rooms/r9/messages {"text":%q}`
+	if o.count(fmt.Sprintf(sent, "Refunded.")) != 1 || o.count(fmt.Sprintf(sent, "No.")) != 0 {
+		t.Errorf("want only the recorded decision in chat, got %v", o.done)
+	}
 
 	s.desk.log.Close()
 	s = start(t, settings)

@@ -157,8 +157,9 @@ paths:
           case, set `note` to their user ID. Otherwise the request fails with 409 `taken`.
         - `answer` opens a chat room with the reporter, and stores its ID in the case's `room`. Send the messages
           through the chat service.
-        - `decide` closes the case. `note` is required, and is the decision that the reporter sees. If the case is
-          already decided, the request fails with 409 `decided`.
+        - `decide` closes the case. `note` is required, and is the decision that the reporter sees. The desk also sends
+          it to the reporter as a chat message from the caller. If that fails, the case is still closed and `notified`
+          is `false`. If the case is already decided, the request fails with 409 `decided`.
       requestBody:
         required: true
         content:
@@ -318,6 +319,11 @@ components:
           description: Each reported resource as the reporter saw it at the time of the report, by field name.
           additionalProperties: { description: The JSON response of the service that owns the resource. }
         trail: { type: array, items: { $ref: "#/components/schemas/Step" } }
+        notified:
+          type: boolean
+          description: |
+            Whether the decision was sent to the reporter in chat. Only the response to `decide` has this field, and not
+            if the reporter is anonymous or is the caller.
     Step:
       type: object
       additionalProperties: false

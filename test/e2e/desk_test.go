@@ -39,7 +39,10 @@ func TestDesk(t *testing.T) {
 	minji.save("mine")
 
 	admin := visit("admin")
+	eval[bool](minji, `fetch('/auth/account', { method: 'PATCH', headers: { 'Content-Type': 'application/json' },
+		body: '{"name":"김민지"}' }).then((response) => response.ok)`)
 	admin.pressText("Queue")
+	admin.until("the reporter's name", "document.querySelector('td:nth-child(3)').textContent === '김민지'")
 	admin.until("the question", "document.querySelector('td:nth-child(2)').textContent === 'Where is <b>my</b> listing?'")
 	admin.pressText("1")
 	admin.pressText("Assign to me")
@@ -51,8 +54,9 @@ func TestDesk(t *testing.T) {
 	admin.pressText("Close the case")
 	admin.until("the case decided", "document.querySelector('.state.decided')")
 	admin.save("case")
+	minji.until("the answer and the decision as unread messages", "$('site-unread').textContent === '2'")
 	admin.pressText("Today")
-	admin.until("the numbers", "[...document.querySelectorAll('tbody th + td, tbody th ~ td')].map((td) => td.textContent).join(' ') === '1 1 1 0 1'")
+	admin.until("the numbers", "[...document.querySelectorAll('section:first-of-type td + td')].map((td) => td.textContent).join(' ') === '1 1 1 0 1'")
 	admin.untroubled()
 
 	minji.do(chromedp.Reload())
@@ -64,13 +68,19 @@ func TestDesk(t *testing.T) {
 	takeAway(w, minji, admin)
 }
 
+// uploadPhotoJS uploads a blank picture, and resolves to its path.
+const uploadPhotoJS = `new Promise((resolve) => make('canvas').toBlob(resolve))
+	.then((body) => fetch('/photos/photos', { method: 'POST', body }))
+	.then((response) => response.json()).then(({ id }) => '/photos/photos/' + id)`
+
 // takeAway: a neighbour reports what somebody may not sell, an operator takes it away, and nobody finds it any more.
 func takeAway(w *whole, neighbour, operator *tab) {
 	testwait.Eventually(operator.t, "geo has built its country", func() bool {
 		return strings.Contains(operator.fetched("/geo/regions?limit=1"), `"lon"`)
 	})
-	listing := eval[string](operator, `fetch('/geo/regions?limit=1').then((answer) => answer.json()).then(({ items: [{ lon, lat }] }) => fetch('/market/listings', {
-		method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify({ title: '가짜 시계', price: 5000, category: 'other', lon, lat }) }))
+	listing := eval[string](operator, `fetch('/geo/regions?limit=1').then((answer) => answer.json()).then(async ({ items: [{ lon, lat }] }) => fetch('/market/listings', {
+		method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify({ title: '가짜 시계', price: 5000, category: 'other', lon, lat,
+		photos: [await `+uploadPhotoJS+`] }) }))
 		.then((answer) => answer.json()).then((listing) => listing.id)`)
 	neighbour.do(chromedp.Navigate(w.base + "/desk/?about=listing:" + listing))
 	neighbour.until("the kinds of cases", "document.querySelector('input[value=prohibited]')")
@@ -81,6 +91,8 @@ func takeAway(w *whole, neighbour, operator *tab) {
 	operator.pressText("Queue")
 	operator.until("the report", "document.querySelector('main').textContent.includes('가짜 시계')")
 	operator.pressText("2")
+	operator.until("the photo", "document.querySelector('.photo img').naturalWidth > 0")
+	operator.save("photo")
 	operator.pressText("Assign to me")
 	operator.until("the case taken", "document.querySelector('.state.taken')")
 	eval[bool](operator, "window.confirm = () => true, true")

@@ -1,0 +1,63 @@
+// Shows the screen that the URL's fragment names.
+'use strict';
+
+// A screen is a function that returns its elements.
+const screens = new Map([
+  ['mine', ownCasesScreen],
+  ['queue', () => queueScreen(false)],
+  ['decided', () => queueScreen(true)],
+  ['case', caseScreen],
+  ['day', dayScreen],
+]);
+
+function showViews(current) {
+  const names = [''];
+  if (currentUser()) names.push('mine');
+  if (kinds.some((kind) => kind.operator)) names.push('queue', 'day');
+  const link = (name) =>
+    make(
+      'a',
+      { href: '#' + name, 'aria-current': name === current && 'page' },
+      t(name || 'report'),
+    );
+  $('views').replaceChildren(...names.map(link));
+}
+
+async function showScreen() {
+  const { hash } = location;
+  const [name, id] = hash.slice(1).split('/');
+  let content;
+  try {
+    kinds = await getItems('kinds');
+    content = await (screens.get(name) ?? reportScreen)(id);
+  } catch (error) {
+    content = [make('p', { className: 'error' }, errorText(error, problems))];
+  }
+  if (hash !== location.hash) return; // the user has moved on
+  showViews(name);
+  $('main').replaceChildren(...content.flat().filter(Boolean));
+  siteHeader.setTitle(`${$('main').querySelector('h1')?.firstChild.data ?? t('desk')} · 동네`);
+}
+
+// In development mode there is no login, so the page asks for a name.
+function switchUser() {
+  siteHeader.setUser(currentUser());
+  showScreen();
+}
+
+async function start() {
+  fillMarkup(t);
+  caller = await get('whoami').catch(() => caller); // some kinds of cases need no login
+  $('name').hidden = !caller.open;
+  $('user').onchange = switchUser;
+  if (caller.open) siteHeader.setUser(currentUser());
+  addEventListener('popstate', async () => {
+    $('said').replaceChildren();
+    await showScreen();
+    $('main').focus({ preventScroll: true });
+    scrollTo(0, 0);
+  });
+  showScreen();
+}
+
+start();

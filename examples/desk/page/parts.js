@@ -1,0 +1,170 @@
+// Requests, formats and elements that the screens for reporters and operators share.
+'use strict';
+
+let caller = { user: '', open: false }; // the response of whoami
+let kinds = [];
+
+// currentUser returns the user's ID, or '' if they are not logged in.
+const currentUser = () => (caller.open ? $('user').value : caller.user);
+
+// ---- Requests ----
+
+// request returns the JSON of a successful response, and throws the problem of any other.
+async function request(method, path, json, headers = {}) {
+  if (caller.open && currentUser()) headers['X-User'] = currentUser();
+  const response = await sendRequest(method, path, { json, headers });
+  if (!response.ok) throw await problemOf(response);
+  return response.json().catch(() => null);
+}
+
+const get = (path) => request('GET', path);
+const getItems = async (path) => (await get(path)).items;
+
+// notify shows a message above the screen, in place of the previous one.
+function notify(className, ...content) {
+  $('said').replaceChildren(make('div', { className }, ...content));
+  $('said').scrollIntoView({ block: 'nearest' });
+}
+
+// handler returns an event handler for a button or form. It disables the button while the action
+// runs, and shows the action's error.
+const handler = (action) => async (event) => {
+  event.preventDefault();
+  const pressed = event.submitter ?? event.currentTarget;
+  pressed.disabled = true;
+  $('said').replaceChildren();
+  try {
+    await action();
+  } catch (error) {
+    notify('error', errorText(error, problems));
+  }
+  pressed.disabled = false;
+};
+
+// ---- Formats ----
+
+const language = ko ? 'ko' : 'en';
+const titleOf = (thing) => thing.title[language];
+const formatTime = (at) =>
+  new Date(at).toLocaleString(language, { dateStyle: 'medium', timeStyle: 'short' });
+
+// formatMoney formats an amount in minor units with the decimals that ISO 4217 gives its currency.
+function formatMoney({ amount, currency }) {
+  let digits = 2;
+  if ('BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX VND VUV XAF XOF XPF'.includes(currency))
+    digits = 0;
+  if ('BHD IQD JOD KWD LYD OMR TND'.includes(currency)) digits = 3;
+  const format = new Intl.NumberFormat(language, { minimumFractionDigits: digits });
+  return `${format.format(`${amount}e-${digits}`)} ${currency}`; // a string is formatted exactly
+}
+
+// ---- Users ----
+
+// userFields are the fields in other services' JSON that hold a user's ID.
+const userFields = ['seller', 'buyer', 'owner', 'from', 'by'];
+const namesToLoad = [];
+
+// userName returns an element that shows a user's name once it is loaded. Names are not unique, so
+// the ID is in the tooltip.
+function userName(id) {
+  if (id.startsWith('@')) return t('anonymous', id.slice(1));
+  const node = make('span', { title: id }, displayName(id));
+  namesToLoad.push(id);
+  queueMicrotask(async () => {
+    await loadPeople([id, ...namesToLoad.splice(0)]); // the first call loads the whole screen's names
+    node.textContent = displayName(id);
+  });
+  return node;
+}
+
+// ---- Cases ----
+
+// kindOf returns a case's kind, or a stand-in if the kind's file was removed.
+const kindOf = (c) =>
+  kinds.find((kind) => kind.name === c.kind) ?? { title: { en: c.kind, ko: c.kind }, fields: [] };
+const caseTitle = (c) => `${titleOf(kindOf(c))} #${c.id}`;
+const caseLink = (id, text = id) => make('a', { href: '#case/' + id }, text);
+const stateBadge = (c) => make('span', { className: 'state ' + c.state }, t(c.state));
+
+const findField = (kind, name) => kind.fields.find((field) => field.name === name);
+const isResource = (field) => !['line', 'text', 'choice'].includes(field.type);
+
+// columnTitle returns the label of a placeholder such as reason or listing.seller.
+function columnTitle(kind, path) {
+  const field = findField(kind, path);
+  if (!field) return labelOf(path.split('.').at(-1));
+  return isResource(field) ? labelOf(field.type) : titleOf(field);
+}
+
+// columnValue returns a placeholder's value as a choice's title, a user's name or text.
+function columnValue(kind, path, value) {
+  const field = findField(kind, path);
+  const isUser = field ? field.type === 'person' : userFields.includes(path.split('.').at(-1));
+  if (value && (isUser || path === 'reporter')) return userName(value);
+  const choice = field?.choices?.find((choice) => choice.value === value);
+  return choice ? titleOf(choice) : value;
+}
+
+const definitions = (pairs) =>
+  make(
+    'dl',
+    {},
+    pairs.flatMap(([term, value]) => [make('dt', {}, term), make('dd', {}, value)]),
+  );
+
+// caseDetails lists the submitted form and the decision. It describes a reported resource by the
+// columns that come from its copy, such as listing.title, and leaves out its ID.
+function caseDetails(c) {
+  const kind = kindOf(c);
+  const copied = (c.columns ?? [])
+    .map((value, i) => [kind.columns[i], value])
+    .filter(([path]) => path.includes('.'));
+  const entered = kind.fields
+    .filter((field) => !isResource(field) || field.type === 'person')
+    .map((field) => [field.name, c.values[field.name]]);
+  const pairs = [...copied, ...entered]
+    .filter(([, value]) => value)
+    .map(([path, value]) => [columnTitle(kind, path), columnValue(kind, path, value)]);
+  if (c.decision) pairs.push([t('outcome'), make('strong', {}, c.decision)]);
+  return definitions(pairs);
+}
+
+// ---- Conversations ----
+
+const conversationPollMs = 5000;
+
+// conversation shows the latest messages of a case's chat room, with a form to reply.
+function conversation(roomID) {
+  const room = '../chat/rooms/' + roomID;
+  const list = make('ol', { ariaLive: 'polite' });
+  const input = make('input', { ariaLabel: t('message'), required: true, maxLength: 2000 });
+  const shown = new Set();
+
+  async function load() {
+    const fresh = (await getItems(room + '/messages')).filter(({ id }) => !shown.has(id));
+    if (fresh.length === 0) return;
+    for (const message of fresh) {
+      shown.add(message.id);
+      const sender = make('strong', {}, userName(message.from));
+      const time = make('span', { className: 'hint' }, formatTime(message.at));
+      list.append(make('li', {}, sender, ' ', time, make('br'), message.text));
+    }
+    list.scrollTop = list.scrollHeight;
+    await request('PUT', room + '/read', { message: fresh.at(-1).id });
+  }
+
+  async function send() {
+    const headers = { 'Idempotency-Key': Date.now() + '-' + Math.random() };
+    await request('POST', room + '/messages', { text: input.value }, headers);
+    input.value = '';
+    await load();
+  }
+
+  const timer = setInterval(() => {
+    if (!list.isConnected) clearInterval(timer);
+    else if (!document.hidden) load().catch(() => {}); // the next poll tries again
+  }, conversationPollMs);
+  load().catch((error) => notify('error', errorText(error)));
+  const form = make('form', { onsubmit: handler(send) }, input, make('button', {}, t('send')));
+  return make('div', { className: 'talk' }, list, form);
+}

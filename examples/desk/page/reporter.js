@@ -1,0 +1,193 @@
+// The screens for reporters: the form, which is built from a kind, and the list of their cases.
+'use strict';
+
+// ---- Resources ----
+
+const describeListing = (listing) => listing.title;
+const describePayment = ({ amount, memo, created_at }) =>
+  [formatMoney(amount), memo, formatTime(created_at)].filter(Boolean).join(' · ');
+
+async function describeMessage(message) {
+  await loadPeople([message.from]);
+  return `${displayName(message.from)}: ${(message.text ?? '').slice(0, 60)}`;
+}
+
+// resources has two functions for each type of resource that can be reported. recent returns the
+// user's recent ones as [ID, description], and describe returns the description for an ID.
+const resources = {
+  payment: {
+    async recent() {
+      const payments = await getItems('../pay/transfers?limit=30');
+      return payments.map((payment) => [payment.id, describePayment(payment)]);
+    },
+    describe: (id) => get('../pay/transfers/' + encodeURIComponent(id)).then(describePayment),
+  },
+  listing: {
+    async recent() {
+      const listings = await getItems('../market/listings?bought');
+      return listings.map((listing) => [listing.id, describeListing(listing)]);
+    },
+    describe: (id) =>
+      get('../market/listings/' + encodeURIComponent(id))
+        .catch(() => get('../search/documents/' + encodeURIComponent(id)))
+        .then(describeListing),
+  },
+  person: {
+    async recent() {
+      const members = new Set(
+        (await getItems('../chat/rooms')).flatMap((room) => room.members ?? []),
+      );
+      members.delete(currentUser());
+      await loadPeople(members);
+      return [...members].map((id) => [id, displayName(id)]);
+    },
+    describe: (id) => loadPeople([id]).then(() => displayName(id)),
+  },
+  message: {
+    async recent() {
+      const rooms = await getItems('../chat/rooms?limit=10');
+      const pages = await Promise.all(
+        rooms.map((room) => getItems(`../chat/rooms/${room.id}/messages?limit=20`)),
+      );
+      const messages = pages
+        .flatMap((page) => page.toReversed())
+        .filter((m) => m.from !== currentUser() && m.text && !m.type);
+      await loadPeople(messages.map((m) => m.from));
+      return Promise.all(
+        messages.map(async (m) => [`${m.room}/${m.id}`, await describeMessage(m)]),
+      );
+    },
+    describe(id) {
+      const [room, message] = id.split('/').map(encodeURIComponent);
+      return get(`../chat/rooms/${room}/messages/${message}`).then(describeMessage);
+    },
+  },
+};
+
+// ---- The form ----
+
+function radio(name, value, text, onchange) {
+  const input = make('input', { type: 'radio', name, value, required: true, onchange });
+  return make('label', { className: 'choice' }, input, text);
+}
+
+// renderField returns a fieldset that calls setValue with each new value. fixedID is the resource
+// that the page's URL names, or ''.
+function renderField(field, fixedID, setValue) {
+  const oninput = (event) => setValue(event.target.value.trim());
+  const optional = !field.required && make('small', { className: 'hint' }, ' ', t('optional'));
+  const title = [titleOf(field), optional];
+  if (field.type === 'choice') {
+    const choices = field.choices.map((c) => radio(field.name, c.value, titleOf(c), oninput));
+    return make('fieldset', {}, make('legend', {}, title), choices);
+  }
+
+  const common = { name: field.name, required: field.required, oninput };
+  const tag = field.type === 'text' ? 'textarea' : 'input';
+  const input = make(tag, { ...common, maxLength: 2000, value: fixedID, readOnly: fixedID !== '' });
+
+  // If the resource's service is down, the input stays as it is and takes an ID.
+  async function describeResources() {
+    if (fixedID) {
+      input.value = await resources[field.type].describe(fixedID);
+      return;
+    }
+    const recent = await resources[field.type].recent();
+    if (recent.length === 0 || input.value) return;
+    const options = [['', t('choose')], ...recent].map(([value, text]) => new Option(text, value));
+    input.replaceWith(make('select', common, options));
+  }
+  if (isResource(field)) describeResources().catch(() => {});
+  return make(
+    'fieldset',
+    {},
+    make('label', { className: 'field' }, make('span', {}, title), input),
+  );
+}
+
+// renderFields returns the fields of a kind, and a function that returns the values to submit.
+function renderFields(kind, about) {
+  const values = {};
+  const applies = (field) =>
+    Object.entries(field.when ?? {}).every(([name, wanted]) => wanted.includes(values[name] ?? ''));
+  const fieldsets = kind.fields.map((field) => {
+    values[field.name] = field.type === about.type ? about.id : '';
+    return renderField(field, values[field.name], (value) => {
+      values[field.name] = value;
+      showApplying();
+    });
+  });
+  function showApplying() {
+    kind.fields.forEach((field, i) => {
+      fieldsets[i].hidden = !applies(field);
+      fieldsets[i].disabled = !applies(field); // the browser does not validate a disabled field
+    });
+  }
+  showApplying();
+  const filled = () => kind.fields.filter((field) => applies(field) && values[field.name]);
+  const readValues = () => Object.fromEntries(filled().map(({ name }) => [name, values[name]]));
+  return { fieldsets, readValues };
+}
+
+async function submitReport(kind, values) {
+  const { id } = await request('POST', 'cases', { kind: kind.name, values });
+  if (currentUser()) {
+    history.pushState(null, '', location.pathname + '#mine');
+    await showScreen();
+  } else {
+    $('main').replaceChildren();
+  }
+  notify('card narrow', t(currentUser() ? 'thanks' : 'thanksAnonymous', id));
+}
+
+// reportScreen shows the form. With ?about=TYPE:ID, it offers only the kinds for that resource.
+function reportScreen() {
+  const parameter = new URLSearchParams(location.search).get('about') ?? '';
+  const [, type, id] = /^(\w+):(.+)$/.exec(parameter) ?? [];
+  const offered = kinds
+    .filter((kind) => currentUser() || kind.anonymous)
+    .filter((kind) => !type || kind.fields.some((field) => field.type === type));
+
+  const fields = make('div');
+  const form = make('form', { className: 'card narrow' });
+  function chooseKind(kind) {
+    const { fieldsets, readValues } = renderFields(kind, { type, id });
+    fields.replaceChildren(...fieldsets, make('button', { className: 'main-button' }, t('send')));
+    form.onsubmit = handler(() => submitReport(kind, readValues()));
+  }
+  const choices = offered.map((k) => radio('which kind', k.name, titleOf(k), () => chooseKind(k)));
+  form.append(make('fieldset', {}, make('legend', {}, t('about')), choices), fields);
+  if (offered.length === 1) {
+    form.querySelector('input').checked = true;
+    chooseKind(offered[0]);
+  }
+
+  const href = withQuery('../login', { next: location.pathname + location.search });
+  return [
+    make('h1', {}, t('report')),
+    !currentUser() && make('p', {}, make('a', { href }, t('login'))),
+    offered.length > 0 && form,
+  ];
+}
+
+// ---- The reporter's cases ----
+
+function renderOwnCase(c) {
+  const summary = make('summary', {}, t('talk'));
+  return make(
+    'section',
+    { className: 'narrow' },
+    make('h2', {}, caseTitle(c), ' ', stateBadge(c)),
+    make('p', { className: 'hint' }, formatTime(c.at)),
+    caseDetails(c),
+    c.room && make('details', { open: c.state !== 'decided' }, summary, conversation(c.room)),
+  );
+}
+
+async function ownCasesScreen() {
+  const cases = await getItems('cases?mine');
+  return [
+    make('h1', {}, t('mine')),
+    cases.length > 0 ? cases.map(renderOwnCase) : make('p', {}, t('none')),
+  ];
+}
