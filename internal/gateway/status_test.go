@@ -18,13 +18,13 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// The page asks for nothing from elsewhere, and may post to the gateway alone.
+// The page asks for nothing from elsewhere, and submits no form.
 func TestPage(t *testing.T) {
 	simulate(t, func(t *world) {
 		reply := open(t, setup{}).Get("/").Want(200).WantText(`href="login"`)
 		policy := reply.Header.Get("Content-Security-Policy")
 		for _, want := range []string{
-			"default-src 'none'", "connect-src 'self'", "form-action 'self'",
+			"default-src 'none'", "connect-src 'self'", "form-action 'none'",
 			"frame-ancestors 'none'", "script-src 'sha256-",
 		} {
 			if !strings.Contains(policy, want) {

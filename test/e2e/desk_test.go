@@ -54,7 +54,9 @@ func TestDesk(t *testing.T) {
 	admin.pressText("Close the case")
 	admin.until("the case decided", "document.querySelector('.state.decided')")
 	admin.save("case")
-	minji.until("the answer and the decision as unread messages", "$('site-unread').textContent === '2'")
+	if rooms := minji.fetched("/chat/rooms?item=desk-1"); !strings.Contains(rooms, "It was there.") {
+		t.Errorf("the reporter's room does not end with the decision: %s", rooms)
+	}
 	admin.pressText("Today")
 	admin.until("the numbers", "[...document.querySelectorAll('section:first-of-type td + td')].map((td) => td.textContent).join(' ') === '1 1 1 0 1'")
 	admin.untroubled()

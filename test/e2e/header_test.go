@@ -1,6 +1,12 @@
 package e2e
 
-import "github.com/chromedp/chromedp"
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
 
 // logOut logs out through the header's menu, and waits for the login page.
 func (p *tab) logOut() {
@@ -8,4 +14,88 @@ func (p *tab) logOut() {
 	p.until("the menu", "$('site-logout')")
 	p.do(chromedp.Click(chromedp.CSS("#site-more")), chromedp.Click(chromedp.CSS("#site-logout")))
 	p.until("the login form", atLoginForm)
+}
+
+// reachableTabsJS lists the paths of the tabs that are on the screen and not covered.
+const reachableTabsJS = `[...document.querySelectorAll('#tabs a')].filter((a) => {
+	const { x, y, width, height } = a.getBoundingClientRect();
+	return a.contains(document.elementFromPoint(x + width / 2, y + height / 2));
+}).map((a) => a.pathname).join(' ')`
+
+// Every page has the same header, which leads back to the market and counts unread messages.
+func TestHeader(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	w := startWhole(t)
+
+	// A visitor goes from the gateway's URL to the login page, and then to the market.
+	p := newTab(t, browser, "minji", w.base)
+	p.until("the login form", atLoginForm)
+	p.logIn("minji", w.passwords["minji"])
+	p.until("the market", "location.pathname === '/market/' && $('site-logout')")
+
+	const tabs = "/market/ /chat/ /pay/ /desk/ /auth/"
+	paths := append(strings.Fields(tabs),
+		"/photos/", "/geo/", "/search/", "/logs/", "/pay/docs", "/docs", "/?services")
+	for _, path := range paths {
+		p.do(chromedp.Navigate(w.base + path))
+		p.until("the header of "+path, "$('site-logout') && $('site-brand').pathname === '/market/'")
+		for _, width := range []int64{1280, 390} {
+			p.do(chromedp.EmulateViewport(width, 800))
+			where := fmt.Sprintf("%s at %d px", path, width)
+			p.until("the tabs of "+where,
+				fmt.Sprintf("innerWidth === %d && %s === %q", width, reachableTabsJS, tabs))
+			if extra := eval[int](p, "document.documentElement.scrollWidth - innerWidth"); extra > 0 {
+				t.Errorf("%s is %d px too wide", where, extra)
+			}
+			p.save(fmt.Sprint(strings.NewReplacer("/", "", "?", "").Replace(path), "-", width))
+		}
+	}
+
+	p.do(chromedp.Navigate(w.base + "/no/such/page"))
+	p.do(chromedp.Click(chromedp.CSS("main a")))
+	p.until("the market after an error page", "location.pathname === '/market/' && $('site-logout')")
+
+	junho := w.visit(t, browser, "junho", "/photos/")
+	sent := eval[bool](junho, `sendRequest('POST', '/chat/rooms', { json: { kind: 'direct', members: ['minji'] } })
+		.then((response) => response.json())
+		.then(({ id }) => sendRequest('POST', '/chat/rooms/' + id + '/messages', {
+			json: { text: 'Hello' }, headers: { 'Idempotency-Key': 'hello' } }))
+		.then((response) => response.ok)`)
+	if !sent {
+		t.Fatal("junho's message was rejected")
+	}
+	count := eval[string](p, "fetch('/chat/unread').then((r) => r.json()).then((r) => String(r.messages))")
+	p.until("the unread count", fmt.Sprintf("$('site-unread').checkVisibility() && "+
+		"$('site-unread').textContent === %q && document.title.startsWith('(%[1]s) ')", count))
+
+	p.logOut()
+	if got := p.fetched("/chat/unread"); !strings.HasPrefix(got, "401 ") {
+		t.Errorf("after the logout: %s", got)
+	}
+
+	checkErrorTexts(t, junho)
+}
+
+// checkErrorTexts checks that errorText never shows the server's English in a Korean page.
+func checkErrorTexts(t *testing.T, p *tab) {
+	p.speak("ko-KR")
+	p.do(chromedp.Reload())
+	const problem = "Object.assign(new Error('in English'), { status: %d, code: %q })"
+	for expression, want := range map[string]string{
+		fmt.Sprintf(problem, 409, "own"):           "내 문구",
+		fmt.Sprintf(problem, 409, "other"):         "요청을 처리할 수 없어요. (other)",
+		fmt.Sprintf(problem, 404, "not-found"):     "찾을 수 없어요.",
+		fmt.Sprintf(problem, 429, "too-fast"):      "요청이 너무 많아요.",
+		fmt.Sprintf(problem, 503, "pay-away"):      "지금은 이용할 수 없어요.",
+		"new TypeError('Failed to fetch')":         "연결할 수 없어요.",
+		"new TypeError('x is not a function')":     "문제가 생겼어요.",
+		"new DOMException('late', 'TimeoutError')": "응답이 늦어지고 있어요.",
+		"new Error('이미 번역한 문구')":                   "이미 번역한 문구",
+	} {
+		got := eval[string](p, "errorText("+expression+", { own: ['My text', '내 문구'] })")
+		if !strings.HasPrefix(got, want) {
+			t.Errorf("errorText(%s) = %q, want %q", expression, got, want)
+		}
+	}
 }

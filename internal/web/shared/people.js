@@ -25,11 +25,11 @@ const { loadPeople, personOf, displayName } = (() => {
   }
 
   return {
-    // loadPeople fetches the users that it has not fetched yet. It never fails, because a page is
-    // still useful without names.
-    async loadPeople(ids) {
+    // loadPeople fetches the users that it has not fetched yet, or all of them if fresh is true.
+    // It never fails, because a page is still useful without names.
+    async loadPeople(ids, { fresh = false } = {}) {
       const wanted = [...new Set(ids)].filter(Boolean);
-      const missing = wanted.filter((id) => !lookups.has(id));
+      const missing = wanted.filter((id) => fresh || !lookups.has(id));
       for (let i = 0; i < missing.length; i += maxBatch) {
         const batch = missing.slice(i, i + maxBatch);
         const lookup = lookUp(batch);
