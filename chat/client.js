@@ -13,7 +13,8 @@
  *   edited_at?: string, deleted?: boolean, type?: string, data?: any,
  *   attachments?: {url: string, type: string, size: number}[]}} Message
  * @typedef {{key: string, text: string, reply_to?: string, state: 'sending' | 'failed',
- *   error?: string}} Pending A message that the server has not acknowledged yet.
+ *   error?: string, refusal?: Refusal}} Pending A message that the server has not acknowledged
+ *   yet. After a failure, `refusal` is the error and `error` is its message.
  * @typedef {Error & {status: number, code?: string, retryable: boolean, wait: number}} Refusal
  *   The error of a failed request. `status` is 0 if there was no response. `wait` is the server's
  *   Retry-After in milliseconds, or 0.
@@ -527,7 +528,7 @@ export class Room {
         break;
       } catch (error) {
         if (!error.retryable || attempt === sendTries)
-          Object.assign(item, { state: 'failed', error: error.message });
+          Object.assign(item, { state: 'failed', error: error.message, refusal: error });
         else await sleep(Math.max(error.wait, 400 * 2 ** attempt * (0.5 + Math.random())));
       }
     }

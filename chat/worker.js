@@ -1,26 +1,71 @@
-// The service worker of chat's page. Browsers start it when somebody writes while the page is closed.
+// The service worker of chat's page. It shows push notifications, and opens their rooms.
+
+const lookupTimeoutMs = 3_000;
+
+const language = /^ko\b/i.test(self.navigator.language) ? 'ko' : 'en';
+const texts = {
+  en: { chat: 'Chat', newMessage: 'You have a new message.' },
+  ko: { chat: '채팅', newMessage: '새 메시지가 도착했어요.' },
+}[language];
 
 self.addEventListener('push', (event) => {
-  const { room, from, text } = event.data.json();
-  // A push has no sender or room if chat cannot check that the user is still logged in.
-  const title = from || 'Chat';
-  event.waitUntil(
-    self.registration.showNotification(title, { body: text, tag: room, data: { room } }),
-  ); // one for each room
+  event.waitUntil(notify(event.data.json()));
 });
 
 self.addEventListener('notificationclick', (event) => {
   event.notification.close();
-  event.waitUntil(show(event.notification.data.room));
+  event.waitUntil(openRoom(event.notification.data.room));
 });
 
-// show opens a room in the page, if that is open by now, or else in a new one.
-async function show(room) {
+// notify shows a notification, which replaces any earlier one for the same room.
+async function notify(push) {
+  const { title, body } = await describe(push);
+  const options = { body, tag: push.room, data: { room: push.room } };
+  await self.registration.showNotification(title, options);
+}
+
+// describe returns the title and the body of a notification.
+async function describe({ room, message, from, text }) {
+  // A push has no sender or room if chat cannot check that the user is still logged in.
+  if (!room) return { title: texts.chat, body: texts.newMessage };
+  const [sent, details, name] = await Promise.all([
+    lookUp(`rooms/${room}/messages/${message}`),
+    lookUp(`rooms/${room}`),
+    lookUpName(from),
+  ]);
+  // A system message has no sender to show, and can have translations in data.text.
+  const sender = sent?.type ? '' : name;
+  const translation = sent?.type && sent.data?.text?.[language];
+  const subject = details?.item?.title ?? details?.name;
+  return {
+    title: [sender, subject].filter(Boolean).join(' · ') || texts.chat,
+    body: typeof translation === 'string' && translation ? translation : text,
+  };
+}
+
+// lookUpName returns a user's name. Without one, it returns the ID, unless auth generated that.
+async function lookUpName(user) {
+  const people = await lookUp('../auth/people?' + new URLSearchParams({ ids: user }));
+  return people?.items[0]?.name ?? (user.startsWith('u_') ? '' : user);
+}
+
+// lookUp gets a resource with the session cookie. It returns undefined if that fails.
+async function lookUp(path) {
+  try {
+    const url = new URL(path, self.registration.scope);
+    const response = await self.fetch(url, { signal: AbortSignal.timeout(lookupTimeoutMs) });
+    return response.ok ? await response.json() : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+// openRoom shows a room in a tab that has chat's page open, or else in a new one.
+async function openRoom(room) {
   const page = self.registration.scope;
-  const open = (await self.clients.matchAll({ type: 'window', includeUncontrolled: true })).find(
-    (client) => client.url.startsWith(page),
-  );
-  if (!open) return self.clients.openWindow(`${page}#${new URLSearchParams({ room })}`);
-  open.postMessage({ room });
-  return open.focus();
+  const tabs = await self.clients.matchAll({ type: 'window', includeUncontrolled: true });
+  const tab = tabs.find((client) => client.url.startsWith(page));
+  if (!tab) return self.clients.openWindow(`${page}#${new URLSearchParams({ room })}`);
+  tab.postMessage({ room });
+  return tab.focus();
 }

@@ -1,37 +1,46 @@
+// Blocking and reporting users.
 'use strict';
 
-// Whom the user blocks. The stream does not tell of it, so that it is fetched again when it is shown.
-const blocked = new Set();
-let blockChanges = 0; // counts what was done here, which an answer may not know of yet
+const blocked = new Set(); // the stream has no event for blocks, so dialogs fetch them when opened
+let blockChanges = 0; // counts this tab's changes, so that an older response is dropped
 
 async function loadBlocked() {
-  const before = blockChanges,
-    names = [];
+  const changesBefore = blockChanges;
+  const users = [];
   try {
-    for (let next = ''; next !== undefined;) {
-      const page = await request(
-        'GET',
-        'blocks?limit=200' + (next && '&cursor=' + encodeURIComponent(next)),
-      );
-      names.push(...page.items);
-      next = page.next;
-    }
+    let cursor;
+    do {
+      const page = await request('GET', withQuery('blocks', { limit: 200, cursor }));
+      users.push(...page.items);
+      cursor = page.next;
+    } while (cursor);
   } catch {
-    return; // the next look at it tries again
+    return; // the next dialog tries again
   }
-  if (before !== blockChanges) return;
+  if (changesBefore !== blockChanges) return;
   blocked.clear();
-  names.forEach((name) => blocked.add(name));
+  for (const user of users) blocked.add(user);
   render();
 }
 
-// block blocks a user, or no longer. Messages, counts and requests are others then.
-async function block(user, on) {
-  await request(on ? 'PUT' : 'DELETE', pathOf('blocks', user));
+// setBlocked blocks or unblocks a user. That changes which messages and requests are visible, so
+// everything is fetched again.
+async function setBlocked(user, isBlocked) {
+  if (user === me) throw new Error(t('You cannot block yourself.'));
+  await request(isBlocked ? 'PUT' : 'DELETE', pathOf('blocks', user));
   blockChanges++;
-  on ? blocked.add(user) : blocked.delete(user);
-  if (on && room()?.request) go('');
-  for (const r of rooms.values()) if (r.members.includes(user)) r.forget();
+  if (isBlocked) blocked.add(user);
+  else blocked.delete(user);
+  if (isBlocked && currentRoom()?.request && requesterOf(currentRoom()) === user) goToRoom('');
+  for (const room of rooms.values()) {
+    if (room.members.includes(user)) room.forget();
+  }
   render();
-  startAnew();
+  reloadAll();
 }
+
+// reportLink returns the URL of the help desk's form about a subject, or '' if there is no desk.
+const reportLink = (about) =>
+  services.has('desk') ? withQuery(services.get('desk'), { about }) : '';
+
+const messageReportLink = (message) => reportLink(`message:${message.room}/${message.id}`);

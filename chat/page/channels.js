@@ -1,3 +1,4 @@
+// The dialog for finding and joining channels.
 'use strict';
 
 let channelLoads = 0; // counts the loads, so that a response for an older filter is dropped
@@ -11,50 +12,48 @@ async function loadChannels(cursor = '') {
     $('channel-list').replaceChildren();
     $('more-channels').hidden = true;
   }
-  complain($('channels'));
+  setDialogError($('channels'));
   $('channels-status').textContent = t('Searching…');
   try {
     const page = await request('GET', 'channels?' + new URLSearchParams({ name, cursor }));
     if (load !== channelLoads) return;
     if (page.items.length === 0 && page.next) return loadChannels(page.next);
-    $('channel-list').append(...page.items.map(channelItem));
+    $('channel-list').append(...page.items.map(makeChannelRow));
     $('channels-status').textContent = $('channel-list').firstChild ? '' : t('No channels found.');
     $('more-channels').hidden = !page.next;
     $('more-channels').onclick = () => loadChannels(page.next);
   } catch (error) {
     if (load !== channelLoads) return;
     $('channels-status').textContent = '';
-    complain($('channels'), error);
+    setDialogError($('channels'), error);
   }
 }
 
-function channelItem(channel) {
+function makeChannelRow(channel) {
   const name = channel.name?.trim() || t('Unnamed channel');
-  const count = channel.member_count;
   return make(
     'li',
     {},
-    avatar('#', { many: true }),
+    makeAvatar('#', { square: true }),
     make(
       'span',
       {},
       make('span', { className: 'room-name', textContent: name }),
-      make('small', { textContent: t(count === 1 ? '{0} member' : '{0} members', count) }),
+      make('small', { textContent: formatMemberCount(channel.member_count) }),
     ),
     make('button', {
-      className: 'line-button',
       textContent: t(channel.joined ? 'Open' : 'Join'),
       ariaLabel: t(channel.joined ? 'Open {0}' : 'Join {0}', name),
-      onclick: () => trying($('channels'), () => enterChannel(channel)),
+      onclick: () => runInDialog($('channels'), () => enterChannel(channel)),
     }),
   );
 }
 
 // enterChannel joins a channel if the user is not a member yet, and opens it.
 async function enterChannel({ id, joined }) {
-  if (!joined) await request('POST', pathOf('rooms', id, 'members'), { user: me });
+  if (!joined) await joinRoom(id);
   $('channels').close();
-  go(id);
+  goToRoom(id);
 }
 
 $('browse-channels').onclick = () => {
@@ -64,5 +63,5 @@ $('browse-channels').onclick = () => {
 };
 $('channel-filter').oninput = () => {
   clearTimeout(channelTimer);
-  channelTimer = setTimeout(loadChannels, findDelay);
+  channelTimer = setTimeout(loadChannels, searchDelayMs);
 };

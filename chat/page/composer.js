@@ -1,102 +1,125 @@
+// The box for writing a message, a reply or an edit.
 'use strict';
 
-function startPurpose(next) {
-  purpose = next;
-  const m = next?.edit ?? next?.reply;
-  $('purpose').hidden = !m;
-  $('purpose').firstElementChild.textContent = !m
-    ? ''
-    : next.edit
-      ? t('Editing: {0}', m.text)
-      : t('Reply to {0}: {1}', m.from, m.text);
-  if (next?.edit) setText(m.text);
-  if (m) $('text').focus();
-}
+const maxTextBytes = 8 << 10; // room.MaxTextBytes
+const typingIntervalMs = 2_000;
 
-function endPurpose() {
-  if (purpose?.edit) setText('');
-  startPurpose(null);
-}
+const drafts = new Map(); // by room ID
+let replyingTo; // a message
+let editing; // a message
+let typingSentAt = 0;
 
-function setText(text) {
-  $('text').value = text;
-  $('text').style.height = '';
-  if (text) $('text').style.height = `${$('text').scrollHeight}px`;
-}
-
-function submit() {
-  const text = $('text').value.trim(),
-    r = room();
-  if (!r || text === '') return;
-  if (purpose?.edit) {
-    if (text !== purpose.edit.text) change('PATCH', purpose.edit, { text });
-  } else {
-    r.send(text, purpose?.reply?.id);
-    newFrom = undefined;
-    renderNow();
-    toEnd();
+// postingBarrierOf returns why the user cannot post in a room, or '' if they can.
+function postingBarrierOf(room) {
+  if (room.kind === 'channel' && room.owner !== me) {
+    return t('Only {0} can post in this channel.', nameOf(room.owner));
   }
-  startPurpose(null);
-  setText('');
-  drafts.delete(r.id);
-  typingSent = 0;
+  const partner = partnerOf(room);
+  if (!partner) return '';
+  if (isGone(partner)) return t('This person is no longer available, so you cannot message them.');
+  if (blocked.has(partner)) return t('You blocked {0}.', nameOf(partner));
+  return '';
 }
 
-$('composer').onsubmit = (e) => {
-  e.preventDefault();
-  submit();
+function renderComposer(room) {
+  const barrier = postingBarrierOf(room);
+  $('composer').hidden = Boolean(barrier);
+  $('barrier').hidden = !barrier;
+  setText($('barrier-text'), barrier);
+  $('unblock').hidden = !blocked.has(partnerOf(room));
+
+  let context = '';
+  if (editing) context = t('Editing: {0}', editing.text);
+  else if (replyingTo) context = t('Replying to {0}', summaryWithSender(replyingTo));
+  $('context').hidden = !context || Boolean(barrier);
+  setText($('context').firstElementChild, context);
+}
+
+function setComposerText(text) {
+  const box = $('text');
+  if (box.value !== text) box.value = text;
+  const wasAtEnd = isAtEnd();
+  box.style.height = '';
+  if (text && box.scrollHeight) box.style.height = `${box.scrollHeight}px`;
+  if (wasAtEnd) scrollToEnd();
+}
+
+// resetComposer ends a reply or an edit, and shows the open room's draft.
+function resetComposer() {
+  replyingTo = undefined;
+  editing = undefined;
+  setComposerText(drafts.get(currentRoomId) ?? '');
+  render();
+}
+
+function startReply(message) {
+  resetComposer();
+  replyingTo = message;
+  $('text').focus();
+}
+
+function startEdit(message) {
+  resetComposer();
+  editing = message;
+  setComposerText(message.text);
+  $('text').focus();
+}
+
+function submitComposer() {
+  const text = $('text').value.trim();
+  const room = currentRoom();
+  if (!room || !text) return;
+  if (new Blob([text]).size > maxTextBytes) {
+    return showError(new Error(t('This message is too long. Split it into shorter ones.')));
+  }
+  if (editing) {
+    if (text !== editing.text) changeMessage('PATCH', editing, { text });
+    return resetComposer();
+  }
+  room.send(text, replyingTo?.id);
+  drafts.delete(room.id);
+  unreadAfter = undefined;
+  typingSentAt = 0;
+  resetComposer();
+  renderNow();
+  scrollToEnd();
+}
+
+function sendTyping() {
+  if (Date.now() - typingSentAt < typingIntervalMs) return;
+  typingSentAt = Date.now();
+  request('POST', pathOf('rooms', currentRoomId, 'typing')).catch(() => {}); // only a hint
+}
+
+$('composer').onsubmit = (event) => {
+  event.preventDefault();
+  submitComposer();
 };
+
 $('text').oninput = () => {
-  setText($('text').value);
-  if (purpose?.edit) return;
-  drafts.set(current, $('text').value);
-  if ($('text').value.trim()) tellTyping();
+  const text = $('text').value;
+  setComposerText(text);
+  if (editing) return;
+  drafts.set(currentRoomId, text);
+  if (text.trim()) sendTyping();
 };
-$('text').onkeydown = (e) => {
-  if (e.isComposing || e.keyCode === 229) return; // Enter belongs to the input method while it puts a syllable together
-  if (e.key === 'Enter' && !e.shiftKey && !matchMedia('(pointer: coarse)').matches) {
-    e.preventDefault();
-    submit();
-  } else if (e.key === 'Escape' && purpose) {
-    endPurpose();
-  } else if (e.key === 'ArrowUp' && $('text').value === '' && room()) {
-    const mine = room().messages.findLast((m) => m.from === me && !m.deleted);
-    if (mine) {
-      e.preventDefault();
-      startPurpose({ edit: mine });
-    }
+
+$('text').onkeydown = (event) => {
+  // While an input method composes a syllable, the keys belong to it.
+  if (event.isComposing || event.keyCode === 229) return;
+  if (event.key === 'Enter' && !event.shiftKey && !matchMedia('(pointer: coarse)').matches) {
+    event.preventDefault();
+    submitComposer();
+  } else if (event.key === 'Escape') {
+    resetComposer();
+  } else if (event.key === 'ArrowUp' && $('text').value === '') {
+    const isEditable = (message) => message.from === me && !message.deleted;
+    const lastOwn = currentRoom().messages.findLast(isEditable);
+    if (!lastOwn) return;
+    event.preventDefault();
+    startEdit(lastOwn);
   }
 };
-$('purpose-end').onclick = endPurpose;
-$('log').onscroll = () => {
-  if (atEnd()) {
-    $('jump').hidden = true;
-    markRead();
-  }
-  if ($('log').scrollTop < 150 && room()?.floor && !room().loadError && !target) loadOlder(room());
-};
-$('log').onkeydown = (e) => {
-  // the arrows go through the messages; Tab then reaches what can be done with one
-  if ((e.key !== 'ArrowUp' && e.key !== 'ArrowDown') || e.target.closest('button')) return;
-  const all = [...$('messages').querySelectorAll('.message')];
-  const at = all.indexOf(document.activeElement);
-  const next = all[at < 0 ? all.length - 1 : at + (e.key === 'ArrowUp' ? -1 : 1)];
-  if (next) {
-    e.preventDefault();
-    next.focus();
-  }
-};
-$('older').onclick = () => room() && loadOlder(room());
-$('jump').onclick = toEnd;
-$('back').onclick = () => {
-  location.hash = hashOf('');
-};
-$('more-rooms').onclick = () => loadRooms(roomsNext).catch(showError);
-$('leave-session').onclick = () => {
-  sessionStorage.removeItem('user');
-  if (signedIn) return location.assign('../'); // logging out is the gateway's
-  location.hash = '';
-  location.reload();
-};
-$('join').onclick = () =>
-  request('POST', pathOf('rooms', current, 'members'), { user: me }).then(openRoom, showError);
+
+$('context-cancel').onclick = resetComposer;
+$('unblock').onclick = () => setBlocked(partnerOf(currentRoom()), false).catch(showError);

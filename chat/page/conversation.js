@@ -1,137 +1,96 @@
+// The parts of the open room around its messages: the header, the item and the chat request.
 'use strict';
 
-function renderConversation() {
-  const r = room();
-  $('app').toggleAttribute('data-room', current !== '');
-  for (const part of [document.querySelector('#conversation > header'), $('log'), $('foot')])
-    part.hidden = !r;
-  $('welcome').hidden = Boolean(r);
-  if (!r) {
-    $('messages').replaceChildren();
-    $('welcome-text').textContent = currentError
-      ? t(currentError)
-      : current
-        ? t('Loading…')
-        : t('Select a room, or start a new chat with a neighbor.');
-    $('join').hidden = currentError !== 'You are not in this room.';
-    return;
-  }
-  const partner = partnerIn(r);
-  $('title').textContent = titleOf(r);
-  const presence =
-    partner === undefined ? aboutMembers(r) : chat.online.has(partner) ? t('Online') : t('Offline');
-  $('about').textContent = r.item?.title ? `${r.item.title} · ${presence}` : presence;
-  const image = imageOf(r);
-  arrange(
-    $('picture'),
-    image
-      ? [{ key: image, state: '', build: () => avatar(r.item.title ?? '', { many: true, image }) }]
-      : [],
+// renderConversation takes the result of measureScroll from before the page changed.
+function renderConversation(scroll) {
+  const room = currentRoom();
+  document.body.classList.toggle('immersive', currentRoomId !== '');
+  $('welcome').hidden = Boolean(room);
+  for (const id of ['room-header', 'log', 'foot']) $(id).hidden = !room;
+  $('item').hidden = !room?.item;
+  if (!room) return renderWelcome();
+  setText($('title'), titleOf(room));
+  setText($('about'), presenceOf(room));
+  setText($('typing'), typingTextOf(room));
+  if (room.item) renderItem(room);
+  renderRequest(room);
+  renderComposer(room);
+  renderLog(room, scroll);
+}
+
+function renderWelcome() {
+  clearLog();
+  let text = t('Select a chat, or start a new one.');
+  if (currentRoomError) text = describeError(currentRoomError);
+  else if (currentRoomId) text = t('Loading…');
+  setText($('welcome-text'), text);
+  $('join').hidden = currentRoomError?.code !== 'not-a-member';
+  setLink($('welcome-back'), currentRoomId && hashOf(''));
+}
+
+function presenceOf(room) {
+  const partner = partnerOf(room);
+  if (partner && isGone(partner)) return '';
+  // Presence is shared only after a request is accepted.
+  if (partner && room.request) return t('Chat request');
+  if (partner) return chat.online.has(partner) ? t('Online') : t('Offline');
+  const online = room.members.filter((user) => user !== me && chat.online.has(user)).length;
+  return joinParts(
+    room.kind === 'channel' && t('Channel'),
+    formatMemberCount(room.members.length),
+    online > 0 && t('{0} online', online),
   );
-  $('request').hidden = !r.request;
-  if (r.request)
-    $('request').firstElementChild.textContent = t(
-      '{0} wants to chat. They cannot see that you have read their messages until you accept.',
-      strangerIn(r),
-    );
-  $('typing').textContent = r.typing.size
-    ? t(r.typing.size > 1 ? '{0} are typing' : '{0} is typing', [...r.typing.keys()].join(', '))
-    : '';
-  const mayWrite = r.kind !== 'channel' || r.owner === me;
-  $('composer').hidden = !mayWrite;
-  $('listen').hidden = mayWrite;
-  $('listen').textContent = t('Only {0} can post in this channel.', r.owner);
-  $('older').hidden = r.floor === '';
-  $('older').textContent = r.loading
-    ? t('Loading…')
-    : r.loadError
-      ? t('{0} Try again', t(r.loadError))
-      : t('Earlier messages');
-  renderMessages(r);
 }
 
-const strangerIn = (r) => partnerIn(r) ?? r.owner;
-const membersOf = (r) => t(r.members.length === 1 ? '{0} member' : '{0} members', r.members.length);
-
-function aboutMembers(r) {
-  const here = r.members.filter((m) => m !== me && chat.online.has(m)).length;
-  return [r.kind === 'channel' && t('Channel'), membersOf(r), here > 0 && t('{0} online', here)]
-    .filter(Boolean)
-    .join(' · ');
+function typingTextOf(room) {
+  if (room.typing.size === 0) return '';
+  const names = namesOf(room.typing.keys());
+  return t(room.typing.size > 1 ? '{0} are typing' : '{0} is typing', names);
 }
 
-const atEnd = () => $('log').scrollHeight - $('log').scrollTop - $('log').clientHeight < 40;
-const toEnd = () => {
-  $('log').scrollTop = $('log').scrollHeight;
-};
-
-// renderMessages keeps the end in view if it was, and otherwise what was in view where it was.
-let arrangedRoom = '';
-function renderMessages(r) {
-  const log = $('log'),
-    same = arrangedRoom === r.id;
-  const stay = !target && (!same || atEnd());
-  const list = r.messages;
-  if (stay && list.length > shownMax) {
-    for (const m of list.splice(0, list.length - shownMax / 2)) r.known.delete(m.id);
-    r.floor = list[0].id;
-    $('older').hidden = false;
-  }
-  const top = log.getBoundingClientRect().top;
-  const messageNodes = () => [...$('messages').querySelectorAll('[data-id]')];
-  const anchor = stay
-    ? undefined
-    : messageNodes().find((node) => node.getBoundingClientRect().bottom > top);
-  const before = anchor?.getBoundingClientRect().top;
-  const newest = same && list.at(-1)?.id > ($('messages').dataset.last ?? '');
-  arrange($('messages'), itemsOf(r, list));
-  $('messages').dataset.last = list.at(-1)?.id ?? '';
-  arrangedRoom = r.id;
-  const after = messageNodes().find((node) => node.dataset.id === anchor?.dataset.id); // it may have been built anew
-  if (stay) toEnd();
-  else if (after) log.scrollTop += after.getBoundingClientRect().top - before;
-  if (stay) $('jump').hidden = true;
-  else if (newest) $('jump').hidden = false;
+function renderItem(room) {
+  const view = {
+    title: room.item.title || t('Item'),
+    image: itemImageOf(room),
+    link: itemLinkOf(room),
+  };
+  updateChildren($('item'), [{ key: room.id, view, build: makeItemBar }]);
 }
 
-// itemsOf are the lines of a room: days, the line above what is new, messages, and what is still to be sent.
-function itemsOf(r, list) {
-  const items = [];
-  let previous,
-    lined = newFrom === undefined;
-  const seenBy = seenAt(r, list);
-  for (const m of list) {
-    if (!previous || dayOf(previous.at) !== dayOf(m.at)) {
-      items.push({
-        key: 'day ' + dayOf(m.at),
-        state: '',
-        build: () => make('li', { className: 'day', textContent: day.format(new Date(m.at)) }),
-      });
-      previous = undefined;
-    }
-    if (!lined && m.from !== me && m.id > newFrom) {
-      lined = true;
-      previous = undefined;
-      items.push({
-        key: 'new',
-        state: '',
-        build: () => make('li', { className: 'new', textContent: t('New') }),
-      });
-    }
-    items.push(messageItem(r, m, previous, seenBy.get(m.id)));
-    previous = m;
-  }
-  for (const item of r.pending) items.push(pendingItem(r, item));
-  return items;
+function makeItemBar({ title, image, link }) {
+  return make(
+    link ? 'a' : 'div',
+    { href: link || undefined },
+    makeAvatar(title, { square: true, image }),
+    make('strong', {}, title),
+    link && make('span', { className: 'view' }, t('View item')),
+  );
 }
 
-// seenAt tells at which own message others have arrived: id → names.
-function seenAt(r, list) {
-  const seen = new Map();
-  for (const [user, read] of r.reads) {
-    const last = list.findLast((m) => m.from === me && !m.deleted && m.id <= read);
-    if (last && last === list.findLast((m) => m.from === me))
-      seen.set(last.id, [...(seen.get(last.id) ?? []), user]);
-  }
-  return seen;
+function renderRequest(room) {
+  $('request').hidden = !room.request;
+  if (!room.request) return;
+  const name = nameOf(requesterOf(room));
+  let text = t('{0} wants to chat.', name);
+  if (!partnerOf(room)) text = t('{0} invited you to this room.', name);
+  else if (room.item) text = t('{0} is asking about this item.', name);
+  setText($('request-text'), text);
 }
+
+async function acceptRequest() {
+  const room = currentRoom();
+  $('text').focus();
+  await request('POST', pathOf('rooms', room.id, 'accept'));
+  recordEvent(room.id);
+  room.request = false;
+  render();
+  markRead();
+}
+
+const joinRoom = (id) => request('POST', pathOf('rooms', id, 'members'), { user: me });
+const blockRequester = () => setBlocked(requesterOf(currentRoom()), true).catch(showError);
+
+$('accept').onclick = () => acceptRequest().catch(showError);
+$('accept').after(makeConfirmButton(t('Block'), blockRequester));
+$('back').onclick = () => goToRoom('');
+$('join').onclick = () => joinRoom(currentRoomId).then(openRoom, showError);

@@ -1,112 +1,100 @@
+// Opens a room, loads its history, and marks it as read.
 'use strict';
 
+const historyPageSize = 100;
+const maxPagesToTarget = 25; // of 200 messages each
+const readDelayMs = 300;
+
+let unreadAfter; // the read position when the room was opened, if there were unread messages
+let targetMessageId = ''; // a search result to scroll to
+let readTimer = 0;
+
+// openRoom loads and shows the room in the URL.
 async function openRoom() {
-  currentError = '';
-  newFrom = undefined;
+  const id = currentRoomId;
+  currentRoomError = undefined;
+  unreadAfter = undefined;
   render();
-  if (!current) return;
-  const id = current;
-  if (!room()) {
+  if (!id) return;
+  if (!rooms.has(id)) {
     try {
-      merge(await request('GET', pathOf('rooms', id)));
+      mergeRoom(await request('GET', pathOf('rooms', id)));
     } catch (error) {
-      if (id === current)
-        currentError = error.status === 403 ? 'You are not in this room.' : error.message;
+      if (id === currentRoomId) currentRoomError = error;
       return render();
     }
   }
-  const r = rooms.get(id);
-  if (id !== current) return;
-  if (r.unread) newFrom = r.read ?? '';
-  if (r.floor === undefined) {
-    await loadOlder(r);
-    if (r.floor !== undefined) refresh(id); // the list does not say how far the others have read
+  if (id !== currentRoomId) return;
+  const room = currentRoom();
+  refreshPartner(room);
+  if (room.unread) unreadAfter = room.read ?? '';
+  if (room.floor === undefined) {
+    await loadOlder(room);
+    if (room.floor !== undefined) refreshRoom(id); // the list lacks the members' read positions
   }
-  if (id !== current) return;
-  if (target) return showTarget(r);
-  const line = $('messages').querySelector('.new');
-  if (line) line.scrollIntoView({ block: 'center' });
-  else toEnd();
+  if (id !== currentRoomId) return;
+  if (targetMessageId) return scrollToTarget(room);
+  renderNow();
+  const divider = $('messages').querySelector('.new');
+  if (divider) divider.scrollIntoView({ block: 'center' });
+  else scrollToEnd();
   if (matchMedia('(hover: hover)').matches) $('text').focus();
   markRead();
 }
 
-// showTarget goes back in a room's history to the message that was found.
-async function showTarget(r) {
-  const id = target;
-  for (
-    let pages = 0;
-    id === target && r.floor > id && !r.loadError && pages < targetPagesMax;
-    pages++
-  )
-    await loadOlder(r, 200);
-  if (id !== target) return; // its reader went elsewhere meanwhile
-  const node = [...$('messages').querySelectorAll('.message')].find((m) => m.dataset.id >= id);
-  target = '';
-  history.replaceState(null, '', hashOf(current)); // so that the same link leads there again
+// scrollToTarget loads history back to the target message, and focuses it.
+async function scrollToTarget(room) {
+  const id = targetMessageId;
+  for (let page = 0; page < maxPagesToTarget && room.floor > id && !room.loadError; page++) {
+    await loadOlder(room, 200);
+    if (id !== targetMessageId) return; // the user went elsewhere
+  }
+  renderNow();
+  const node = messageNodes().find((message) => message.dataset.id >= id);
+  targetMessageId = '';
+  history.replaceState(null, '', hashOf(currentRoomId)); // so that the same link works again
   node?.scrollIntoView({ block: 'center' });
   node?.focus();
 }
 
-async function loadOlder(r, count = pageSize) {
-  if (r.loading || r.floor === '') return;
+async function loadOlder(room, limit = historyPageSize) {
+  if (room.loading || room.floor === '') return;
   try {
-    await r.older(count);
-    r.loadError = '';
+    await room.older(limit);
+    room.loadError = undefined;
   } catch (error) {
-    r.loadError = error.message;
+    room.loadError = error;
   }
   renderNow();
 }
 
-async function change(method, message, body) {
+// markRead moves the read position after a moment, if the user is looking at the end of the room.
+function markRead() {
+  readTimer ||= setTimeout(() => {
+    readTimer = 0;
+    // A message that is read is not pushed, so a tab in the background must not read it.
+    const isWatching = !document.hidden && document.hasFocus() && isAtEnd();
+    const room = currentRoom();
+    // Reading a chat request would accept it.
+    if (isWatching && room && !room.request) sendReadPosition(room);
+  }, readDelayMs);
+}
+
+async function sendReadPosition(room) {
+  const last = room.messages.at(-1);
+  const previous = room.read;
+  if (!last || last.id <= (previous ?? '')) return;
+  room.read = last.id;
+  if (last.id >= (room.last?.id ?? '')) room.unread = 0;
+  render();
   try {
-    const changed = await request(
-      method,
-      pathOf('rooms', message.room, 'messages', message.id),
-      body,
-    );
-    const r = rooms.get(message.room);
-    r?.learn(changed ?? { ...message, deleted: true });
-    render();
+    await request('PUT', pathOf('rooms', room.id, 'read'), { message: last.id });
   } catch (error) {
-    showError(error);
+    if (!error.retryable || room.read !== last.id) return;
+    room.read = previous;
+    markRead();
   }
 }
 
-// markRead moves the position once the room's end has been in view for a moment.
-// It does not do so for a stranger's request, as that would accept it.
-let readTimer = 0;
-function markRead() {
-  readTimer ||= setTimeout(async () => {
-    readTimer = 0;
-    const r = room(),
-      last = r?.messages.at(-1);
-    if (
-      !last ||
-      r.request ||
-      document.visibilityState !== 'visible' ||
-      !atEnd() ||
-      last.id <= (r.read ?? '')
-    )
-      return;
-    const before = r.read;
-    r.read = last.id;
-    if (last.id >= (r.last?.id ?? '')) r.unread = 0; // a late answer may know of no message yet
-    render();
-    try {
-      await request('PUT', pathOf('rooms', r.id, 'read'), { message: last.id });
-    } catch (error) {
-      if (!error.retryable || r.read !== last.id) return;
-      r.read = before;
-      markRead(); // there may be no other occasion
-    }
-  }, readDelay);
-}
-
-let typingSent = 0;
-function tellTyping() {
-  if (!current || Date.now() - typingSent < typingEvery) return;
-  typingSent = Date.now();
-  request('POST', pathOf('rooms', current, 'typing')).catch(() => {}); // not worth a word
-}
+document.addEventListener('visibilitychange', markRead);
+addEventListener('focus', markRead);

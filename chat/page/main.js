@@ -1,77 +1,103 @@
+// Identifies the user, starts the page, and follows the URL: #room=ID&message=ID. In development
+// mode, the URL also has user=NAME.
 'use strict';
 
-const hashOf = (id, message) =>
-  '#' + new URLSearchParams({ user: me, ...(id && { room: id }), ...(message && { message }) });
+const whoamiRetryMs = 2_000;
 
-function navigate() {
-  const wanted = new URLSearchParams(location.hash.slice(1));
-  const user = signedIn || wanted.get('user') || sessionStorage.getItem('user') || '';
-  if (me && user !== me) return location.reload(); // another user is another page
-  const next = wanted.get('room') ?? '';
-  target = wanted.get('message') ?? '';
-  if (next !== current) {
-    current = next;
+const hashParameter = (name) => new URLSearchParams(location.hash.slice(1)).get(name) ?? '';
+
+function hashOf(room, message) {
+  const parameters = { user: !hasSession && me, room, message };
+  return '#' + new URLSearchParams(Object.entries(parameters).filter(([, value]) => value));
+}
+
+// goToRoom opens a room, or the list if the ID is empty.
+function goToRoom(id) {
+  location.hash = hashOf(id);
+  followHash();
+}
+
+function followHash() {
+  const user = hashParameter('user');
+  if (!hasSession && user && user !== me) return location.reload();
+  if (!me) return;
+  const id = hashParameter('room');
+  const isAnotherRoom = id !== currentRoomId;
+  currentRoomId = id;
+  targetMessageId = hashParameter('message');
+  if (isAnotherRoom) {
     $('room-info').close();
-    startPurpose(null);
-    setText(drafts.get(current) ?? '');
     $('jump').hidden = true;
-    if (loaded) openRoom();
-  } else if (wanted.get('message') && loaded) {
-    openRoom();
+    resetComposer();
   }
-  if (!me && user) begin(user);
+  if (loaded && (isAnotherRoom || targetMessageId)) openRoom();
 }
-
-function begin(user) {
-  me = user;
-  sessionStorage.setItem('user', user);
-  $('sign-in').hidden = true;
-  $('app').hidden = false;
-  $('me').textContent = me;
-  if (location.hash !== hashOf(current)) history.replaceState(null, '', hashOf(current));
-  follow();
-  render();
-}
-
-$('sign-in').querySelector('form').onsubmit = (e) => {
-  e.preventDefault();
-  begin($('name').value);
-};
-addEventListener('hashchange', navigate);
-addEventListener('online', () => chat?.wake());
-addEventListener('pagehide', () => chat?.stop()); // the browser may keep a page that one left, but nobody is there
-addEventListener('pageshow', (e) => {
-  if (e.persisted) chat?.start();
-});
-document.addEventListener('visibilitychange', () => {
-  if (document.visibilityState === 'visible') markRead();
-});
 
 // logIn opens the gateway's login page, which returns to this page.
 function logIn() {
   location.assign('../login?next=' + encodeURIComponent(location.pathname) + location.hash);
 }
 
-// Behind a gateway its session says who it is, and without one it asks to log in; in development mode anybody says a name.
-async function start() {
-  ({ Chat, newKey } = await import('./client.js'));
-  const answer = await fetch('whoami', {
-    cache: 'no-store',
-    signal: AbortSignal.timeout(15_000),
-  }).catch(() => null);
-  const who = answer?.ok ? await answer.json().catch(() => null) : null;
-  if (answer?.status === 401) {
-    if (location.pathname !== '/') return logIn();
-    $('name-hint').textContent = t(
-      'Login is required. Open chat through the gateway and log in there.',
-    );
+// fetchCaller returns the response of GET whoami, or null if the user must log in. It keeps trying
+// while chat is unreachable.
+async function fetchCaller() {
+  while (true) {
+    try {
+      const response = await sendRequest('GET', 'whoami');
+      if (response.status === 401) return null;
+      if (!response.ok) throw await problemOf(response);
+      return await response.json();
+    } catch (error) {
+      showError(error);
+      await sleep(whoamiRetryMs);
+    }
   }
-  if (who && !who.open) {
-    signedIn = who.user;
-    $('leave-session').title = $('leave-session').ariaLabel = t('Go to the home page to log out');
-  }
+}
+
+// askForName resolves to the name that the user enters in development mode.
+function askForName() {
   $('sign-in').hidden = false;
-  navigate();
+  return new Promise((resolve) => {
+    $('name-form').onsubmit = (event) => {
+      event.preventDefault();
+      $('sign-in').hidden = true;
+      resolve($('name').value);
+    };
+  });
+}
+
+async function chooseDevelopmentUser() {
+  const user = hashParameter('user') || sessionStorage.getItem('user') || (await askForName());
+  sessionStorage.setItem('user', user);
+  siteHeader.setUser(user, () => {
+    sessionStorage.removeItem('user');
+    location.hash = '';
+    location.reload();
+  });
+  return user;
+}
+
+async function start() {
+  addEventListener('hashchange', followHash);
+  const client = await import('./client.js');
+  const caller = await fetchCaller();
+  services = await siteHeader.services;
+  if (!caller) {
+    if (location.pathname !== '/') return logIn();
+    $('sign-in').hidden = false;
+    $('name-form').replaceWith(t('Open chat through the gateway, and log in there.'));
+    return;
+  }
+  hasSession = !caller.open;
+  me = hasSession ? caller.user : await chooseDevelopmentUser();
+  newKey = client.newKey;
+  chat = new client.Chat({ user: me });
+  $('app').hidden = false;
+  followHash();
+  history.replaceState(null, '', hashOf(currentRoomId));
+  startStream();
+  chat.renewPush().catch(showError);
+  render();
 }
 
 start();

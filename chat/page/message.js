@@ -1,184 +1,161 @@
+// Builds the elements of messages.
 'use strict';
 
-const closeMax = 5 * 60_000; // ms; messages closer than that stand together
+const maxGroupGapMs = 5 * 60_000; // a sender's messages this close together share one heading
 
-function messageItem(r, m, previous, seenBy) {
-  const joined = previous?.from === m.from && new Date(m.at) - new Date(previous.at) < closeMax;
-  const quoted = m.reply_to && (r.known.get(m.reply_to) ?? {});
-  const state = JSON.stringify([m, joined, quoted?.text, quoted?.deleted, seenBy]);
-  return { key: m.id, state, build: () => messageNode(r, m, joined, quoted, seenBy) };
+// messageItems returns the items of updateChildren for a room's messages, followed by unsent ones.
+function messageItems(room, messages) {
+  const isUnread = (message) => message.from !== me && message.id > unreadAfter;
+  const firstUnread = unreadAfter !== undefined && messages.find(isUnread);
+  const lastOwn = messages.findLast((message) => message.from === me);
+  const canPost = !postingBarrierOf(room);
+  const items = messages.map((message, i) => {
+    const previous = messages[i - 1];
+    const startsDay = !previous || !isSameDay(previous.at, message.at);
+    const startsUnread = message === firstUnread;
+    const view = {
+      message,
+      startsDay,
+      startsUnread,
+      isGrouped: !startsDay && !startsUnread && continuesGroup(previous, message),
+      author: message.type ? '' : nameOf(message.from),
+      quote: quoteOf(room, message),
+      seen: message === lastOwn && seenTextOf(room, message),
+      canPost,
+      canModerate: room.owner === me && room.kind !== 'direct',
+    };
+    return { key: message.id, view, build: makeMessageRow };
+  });
+  return [...items, ...room.pending.map((pending) => pendingItem(room, pending))];
 }
 
-function messageNode(r, m, joined, quoted, seenBy) {
-  if (m.type && !m.deleted) return noteNode(m);
-  const mine = m.from === me;
+function continuesGroup(previous, message) {
+  const gapMs = new Date(message.at) - new Date(previous.at);
+  return !previous.type && previous.from === message.from && gapMs < maxGroupGapMs;
+}
+
+function quoteOf(room, message) {
+  if (!message.reply_to || message.deleted) return '';
+  const quoted = room.known.get(message.reply_to);
+  return quoted ? summaryWithSender(quoted) : t('Earlier message');
+}
+
+function seenTextOf(room, message) {
+  const readers = [...room.reads.keys()].filter((user) => room.reads.get(user) >= message.id);
+  if (readers.length === 0 || message.deleted) return '';
+  return partnerOf(room) ? t('Seen') : t('Seen by {0}', namesOf(readers));
+}
+
+function makeMessageRow(view) {
+  const { message } = view;
+  const node = message.type ? makeNotice(message) : makeMessage(view);
+  node.dataset.id = message.id;
+  node.tabIndex = -1;
+  return make(
+    'li',
+    {},
+    view.startsDay && make('p', { className: 'day' }, formatDay(message.at)),
+    view.startsUnread && make('p', { className: 'new' }, t('New')),
+    node,
+  );
+}
+
+const makeTime = (message) => make('time', { dateTime: message.at }, formatTime(message.at));
+
+const makeText = (message) =>
+  make('div', { className: 'text' }, message.deleted ? t('Deleted message') : textOf(message));
+
+// makeNotice builds a system message. The page does not need to know its type.
+function makeNotice(message) {
+  const time = make('div', { className: 'meta' }, makeTime(message));
+  return make('div', { className: 'message note' }, make('div', {}, makeText(message), time));
+}
+
+function makeMessage(view) {
+  const { message, author, quote, seen } = view;
+  const { deleted } = message;
+  const mine = message.from === me;
   const bubble = make(
     'div',
     { className: 'bubble' },
-    quoted && !m.deleted && quoteNode(quoted),
-    (m.text || m.deleted) &&
-      make('div', {
-        className: 'text',
-        textContent: m.deleted ? t('This message was deleted.') : m.text,
-      }),
-    ...(m.deleted ? [] : (m.attachments ?? [])).map(attachmentNode),
+    quote && make('span', { className: 'quote' }, quote),
+    (message.text || deleted) && makeText(message),
+    !deleted && message.attachments?.map(makeAttachment),
   );
-  const meta = make(
+  const edited = message.edited_at && !deleted && make('span', {}, t('edited'));
+  const meta = make('div', { className: 'meta' }, edited, makeTime(message));
+  const body = make(
     'div',
-    { className: 'meta' },
-    m.edited_at && !m.deleted && make('span', { textContent: t('edited') }),
-    make('time', { textContent: clock.format(new Date(m.at)), dateTime: m.at }),
+    {},
+    make('p', { className: mine ? 'hidden-text' : 'author' }, author),
+    make('div', { className: 'row' }, bubble, meta),
+    seen && make('p', { className: 'seen' }, seen),
+    !deleted && makeActions(view),
   );
-  const node = make(
-    'li',
-    {
-      className: `message${mine ? ' mine' : ''}${joined ? ' joined' : ''}${m.deleted ? ' gone' : ''}`,
-      tabIndex: -1,
-    },
-    avatar(m.from, { small: true }),
-    make(
-      'div',
-      {},
-      make('p', { className: mine ? 'hidden-text' : 'author', textContent: m.from }),
-      make('div', { className: 'row' }, bubble, meta),
-      seenBy &&
-        make('p', {
-          className: 'seen',
-          textContent: partnerIn(r) ? t('Seen') : t('Seen by {0}', seenBy.join(', ')),
-        }),
-      !m.deleted && actionsNode(r, m, mine),
-    ),
-  );
-  node.dataset.id = m.id;
-  return node;
+  const className = classes({ message: true, mine, grouped: view.isGrouped, deleted });
+  return make('div', { className }, makeAvatar(author, { small: true }), body);
 }
 
-// noteNode is a message of the system, whose type this page need not know.
-function noteNode(m) {
-  const node = make(
-    'li',
-    { className: 'message note', tabIndex: -1 },
-    make(
-      'div',
-      {},
-      make('p', { className: 'text', textContent: m.text }),
-      make('time', {
-        className: 'meta',
-        textContent: clock.format(new Date(m.at)),
-        dateTime: m.at,
-      }),
-    ),
-  );
-  node.dataset.id = m.id;
-  return node;
+// makeAttachment shows a picture from this site, and only links to anything else.
+function makeAttachment({ url: text, type }) {
+  const url = parseWebURL(text);
+  if (!url) return make('span', { className: 'attachment' }, `📎 ${text} (${type})`);
+  const content =
+    isSameOrigin(url) && type.startsWith('image/')
+      ? make('img', { alt: t('Photo'), loading: 'lazy', src: url.href })
+      : `📎 ${url.host} (${type})`;
+  const link = { href: url.href, target: '_blank', rel: 'noopener noreferrer' };
+  return make('a', { className: 'attachment', ...link }, content);
 }
 
-const quoteNode = (quoted) =>
-  make('span', {
-    className: 'quote',
-    textContent: quoted.deleted
-      ? t('Deleted message')
-      : quoted.text
-        ? `${quoted.from}: ${quoted.text}`
-        : t('Earlier message'),
+function makeActions({ message, canPost, canModerate }) {
+  const mine = message.from === me;
+  const report = !mine && messageReportLink(message);
+  const actions = [
+    canPost && button(t('Reply'), () => startReply(message)),
+    canPost && mine && button(t('Edit'), () => startEdit(message)),
+    (mine || canModerate) && makeConfirmButton(t('Delete'), () => changeMessage('DELETE', message)),
+    report && make('a', { href: report }, t('Report')),
+  ].filter(Boolean);
+  return actions.length > 0 && make('div', { className: 'actions' }, actions);
+}
+
+// changeMessage edits or deletes a message.
+async function changeMessage(method, message, body) {
+  const path = pathOf('rooms', message.room, 'messages', message.id);
+  try {
+    const changed = await request(method, path, body);
+    rooms.get(message.room)?.learn(changed ?? { ...message, deleted: true });
+    render();
+  } catch (error) {
+    showError(error);
+  }
+}
+
+function pendingItem(room, pending) {
+  const failure = pending.state === 'failed' ? describeError(pending.refusal) : '';
+  const build = () => make('li', {}, makePending(room, pending, failure));
+  return { key: 'pending ' + pending.key, view: { failure }, build };
+}
+
+function makePending(room, pending, failure) {
+  const retry = button(t('Try again'), () => {
+    room.deliver(pending);
+    render();
   });
-
-function attachmentNode({ url, type }) {
-  const to = URL.canParse(url) ? new URL(url) : null;
-  const text = `📎 ${to?.host ?? url} (${type})`;
-  if (!to || !/^https?:$/.test(to.protocol))
-    return make('span', { className: 'attachment', textContent: text });
-  return make('a', {
-    className: 'attachment',
-    textContent: text,
-    href: to.href,
-    target: '_blank',
-    rel: 'noopener noreferrer',
+  const discard = button(t('Discard'), () => {
+    room.discard(pending);
+    render();
   });
-}
-
-function actionsNode(r, m, mine) {
-  const mayWrite = r.kind !== 'channel' || r.owner === me;
-  const bar = make(
+  const bubble = make('div', { className: 'bubble' }, makeText(pending));
+  const meta = make('div', { className: 'meta' }, !failure && t('sending…'));
+  const reason = t('Not sent. {0}', failure);
+  const body = make(
     'div',
-    { className: 'actions' },
-    mayWrite &&
-      make('button', { textContent: t('Reply'), onclick: () => startPurpose({ reply: m }) }),
-    mine &&
-      make('button', {
-        className: 'edit',
-        textContent: t('Edit'),
-        onclick: () => startPurpose({ edit: m }),
-      }),
-    (mine || (r.owner === me && r.kind !== 'direct')) &&
-      sureButton(t('Delete'), () => change('DELETE', m)),
+    {},
+    make('div', { className: 'row' }, bubble, meta),
+    failure && make('p', { className: 'failure', role: 'alert' }, reason, retry, discard),
   );
-  return bar.children.length > 0 && bar;
-}
-
-// sureButton does its work at the second press.
-function sureButton(label, action) {
-  const button = make('button', { className: 'wrong-button', textContent: label });
-  button.onblur = () => {
-    button.textContent = label;
-    delete button.dataset.sure;
-  };
-  button.onclick = () => {
-    if (button.dataset.sure) return action();
-    button.dataset.sure = 'yes';
-    button.textContent = t('{0}? Confirm', label);
-    button.focus(); // Safari does not by itself
-  };
-  return button;
-}
-
-function pendingItem(r, item) {
-  return {
-    key: 'pending ' + item.key,
-    state: item.state + item.error,
-    build: () => {
-      const failed = item.state === 'failed';
-      return make(
-        'li',
-        { className: `message mine ${failed ? 'failed' : 'waiting'}`, tabIndex: -1 },
-        make(
-          'div',
-          {},
-          make(
-            'div',
-            { className: 'row' },
-            make(
-              'div',
-              { className: 'bubble' },
-              make('div', { className: 'text', textContent: item.text }),
-            ),
-            make('div', { className: 'meta', textContent: failed ? '' : t('sending…') }),
-          ),
-          failed &&
-            make(
-              'p',
-              {
-                className: 'failure',
-                role: 'alert',
-                textContent: t('Not sent: {0}', t(item.error)),
-              },
-              make('button', {
-                textContent: t('Try again'),
-                onclick: () => {
-                  r.deliver(item);
-                  render();
-                },
-              }),
-              make('button', {
-                textContent: t('Discard'),
-                onclick: () => {
-                  r.discard(item);
-                  render();
-                },
-              }),
-            ),
-        ),
-      );
-    },
-  };
+  const className = `message mine ${failure ? 'failed' : 'waiting'}`;
+  return make('div', { className, tabIndex: -1 }, body);
 }

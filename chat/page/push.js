@@ -1,21 +1,51 @@
+// Turns Web Push on and off. worker.js shows the notifications.
 'use strict';
 
-const canPush = 'serviceWorker' in navigator && 'PushManager' in window; // browsers have neither on a page that came by http from another machine
+// Browsers offer these only on HTTPS and on localhost.
+const canPush = 'serviceWorker' in navigator && 'PushManager' in window && 'Notification' in window;
 
-async function subscribe() {
-  // First of all, as some browsers ask their user only right after he has pressed something.
-  if ((await Notification.requestPermission()) !== 'granted')
-    throw new Error(
-      'Notifications are blocked. Allow them for this site in your browser settings.',
-    );
-  await chat.enablePush();
+const pushDeclinedKey = () => 'push declined ' + me; // in localStorage
+
+// renderPushOffer offers notifications to a user who has a room, until they accept or decline.
+function renderPushOffer() {
+  const isPossible = canPush && Notification.permission !== 'denied';
+  const hasDecided = chat.pushId || localStorage.getItem(pushDeclinedKey());
+  $('push-offer').hidden = !isPossible || Boolean(hasDecided) || rooms.size === 0;
 }
 
-$('push').onchange = async () => {
-  $('push').disabled = true;
-  await trying($('settings'), $('push').checked ? subscribe : () => chat.disablePush());
-  $('push').disabled = false;
-  $('push').checked = Boolean(chat.pushId);
-  $('push').focus();
+function declinePush() {
+  localStorage.setItem(pushDeclinedKey(), 'yes');
+  render();
+}
+
+async function enablePush() {
+  // This must be first: some browsers show the prompt only directly after a click.
+  const permission = await Notification.requestPermission();
+  if (permission !== 'granted') {
+    throw new Error(
+      t('Notifications are blocked. Allow them for this site in your browser settings.'),
+    );
+  }
+  try {
+    await chat.enablePush();
+  } catch (error) {
+    if (!(error instanceof DOMException)) throw error;
+    throw new Error(t('Notifications are not available in this browser.'));
+  }
+}
+
+async function disablePush() {
+  await chat.disablePush();
+  declinePush();
+}
+
+$('push-accept').onclick = async () => {
+  $('push-accept').disabled = true;
+  await enablePush().catch(showError);
+  $('push-accept').disabled = false;
+  render();
 };
-if (canPush) navigator.serviceWorker.addEventListener('message', ({ data }) => go(data.room)); // its notification was pressed
+$('push-decline').onclick = declinePush;
+
+// The worker sends this message when the user selects a notification.
+navigator.serviceWorker?.addEventListener('message', ({ data }) => goToRoom(data.room));

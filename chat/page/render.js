@@ -1,78 +1,65 @@
+// Updates the document from the state.
 'use strict';
 
-// arrange makes parent's children those of items, in order: [{key, state, build}]. A child whose state is unchanged stays
-// as it is, and focus stays where it was.
-function arrange(parent, items) {
-  const old = new Map(Array.from(parent.children, (node) => [node.dataset.key, node]));
-  const focused = document.activeElement;
-  let at = parent.firstElementChild;
-  for (const { key, state, build } of items) {
-    let node = old.get(key);
-    old.delete(key);
-    if (node?.arrangedState !== state) {
-      const fresh = build();
-      fresh.dataset.key = key;
-      fresh.arrangedState = state;
-      if (node) {
-        const hadFocus = node.contains(document.activeElement);
-        if (node === at) at = fresh;
-        node.replaceWith(fresh);
-        if (hadFocus) (fresh.querySelector('a') ?? fresh).focus();
-      }
-      node = fresh;
-    }
-    if (node === at) at = at.nextElementSibling;
-    else parent.insertBefore(node, at);
-  }
-  for (const node of old.values()) node.remove();
-  if (focused !== document.activeElement && focused?.isConnected && parent.contains(focused))
-    focused.focus();
-}
+let renderQueued = false;
+let countedAtEvent = -1; // the eventCount when the server was last asked for the unread count
+let countingUnread = false;
 
-function avatar(name, { many = false, small = false, here = false, image = '' } = {}) {
-  const node = make('span', {
-    className: `avatar${many ? ' many' : ''}${small ? ' small' : ''}${here ? ' here' : ''}`,
-    textContent: [...name][0] ?? '·',
-  });
-  node.ariaHidden = 'true';
-  let hue = 7;
-  for (const c of name) hue = (hue * 31 + c.codePointAt(0)) % 360;
-  node.style.setProperty('--hue', hue);
-  if (image) node.append(make('img', { referrerPolicy: 'no-referrer', alt: '', src: image })); // over the letter, which stays if it cannot be had
-  return node;
-}
-
-// imageOf is the picture of what a room is about. One that a stranger chose is not fetched: its server would learn of the reader.
-// The page's policy allows https, and http of its own origin.
-const imageOf = ({ request: asks, item: { image = '' } = {} }) =>
-  !asks && (image.startsWith('https:') || image.startsWith(location.origin + '/')) ? image : '';
-
-const clock = new Intl.DateTimeFormat(navigator.language, { hour: 'numeric', minute: '2-digit' });
-const day = new Intl.DateTimeFormat(navigator.language, {
-  weekday: 'long',
-  month: 'long',
-  day: 'numeric',
-});
-const shortDay = new Intl.DateTimeFormat(navigator.language, { month: 'short', day: 'numeric' });
-const dayOf = (at) => new Date(at).toDateString(); // with its year, and far quicker than day.format
-
-let renderAsked = false;
+// render updates the document once, after the running code has finished its changes.
 function render() {
-  if (renderAsked) return;
-  renderAsked = true;
+  if (renderQueued) return;
+  renderQueued = true;
   queueMicrotask(renderNow);
 }
 
 function renderNow() {
-  renderAsked = false;
-  const unread = [...rooms.values()].reduce((sum, r) => sum + (r.settings.muted ? 0 : r.unread), 0);
-  document.title = `${unread ? `(${unread}) ` : ''}${room() ? titleOf(room()) + ' · ' : ''}${t('동네 chat')}`;
-  $('connection').hidden = chat.connection === 'live';
-  $('connection').textContent =
-    chat.connection === 'connecting' ? t('Connecting…') : t('Connection lost. Reconnecting…');
-  $('connection').dataset.state = chat.connection;
-  renderRooms();
-  renderConversation();
-  if ($('room-info').open) renderInfo();
+  renderQueued = false;
+  if (!chat) return;
+  const scroll = measureScroll();
+  const room = currentRoom();
+  siteHeader.setTitle(joinParts(room && titleOf(room), t('동네 chat')));
+  renderUnread();
+  renderConnection();
+  renderPushOffer();
+  renderRoomList();
+  renderSearchResults();
+  renderConversation(scroll);
+  if ($('room-info').open) renderRoomInfo();
   if ($('settings').open) renderSettings();
+}
+
+function renderConnection() {
+  const state = chat.connection;
+  $('connection').hidden = state === 'live';
+  $('connection').dataset.state = state;
+  const text = state === 'connecting' ? t('Connecting…') : t('Connection lost. Reconnecting…');
+  setText($('connection'), text);
+}
+
+// countUnread counts as GET /unread does: without muted rooms and invitations to groups.
+function countUnread(list) {
+  const counts = (room) => !room.settings.muted && (!room.request || room.kind === 'direct');
+  return list.filter(counts).reduce((sum, room) => sum + room.unread, 0);
+}
+
+// renderUnread sets the header's badge, and that of the back button for when the header is hidden.
+function renderUnread() {
+  if (!loaded) return;
+  const listed = [...rooms.values()];
+  if (roomsCursor === undefined) siteHeader.setUnread(countUnread(listed));
+  else fetchUnread();
+  const elsewhere = countUnread(listed.filter((room) => room.id !== currentRoomId));
+  $('back-unread').hidden = elsewhere === 0;
+  setText($('back-unread'), formatBadge(elsewhere));
+}
+
+// fetchUnread asks the server for the count, which includes the rooms that are not loaded.
+async function fetchUnread() {
+  if (countingUnread || countedAtEvent === eventCount) return;
+  countingUnread = true;
+  countedAtEvent = eventCount;
+  const unread = await request('GET', 'unread').catch(() => null); // the next event tries again
+  countingUnread = false;
+  if (unread) siteHeader.setUnread(unread.messages);
+  renderUnread();
 }

@@ -1,86 +1,82 @@
+// The list of rooms: chat requests first, then the user's rooms, then archived ones.
 'use strict';
 
-function renderRooms() {
-  const list = [...rooms.values()].sort((a, b) => (activityOf(a) < activityOf(b) ? 1 : -1));
-  const requests = list.filter((r) => r.request),
-    archived = list.filter((r) => !r.request && r.settings.archived);
-  arrange($('requests').querySelector('ul'), requests.map(roomItem));
-  arrange($('rooms'), list.filter((r) => !r.request && !r.settings.archived).map(roomItem));
-  arrange($('archived').querySelector('ul'), archived.map(roomItem));
+const maxPreviewLength = 200;
+
+function renderRoomList() {
+  const all = [...rooms.values()].sort((a, b) => (activityOf(a) < activityOf(b) ? 1 : -1));
+  const requests = all.filter((room) => room.request);
+  const active = all.filter((room) => !room.request && !room.settings.archived);
+  const archived = all.filter((room) => !room.request && room.settings.archived);
+  updateChildren($('requests').querySelector('ul'), requests.map(roomItem));
+  updateChildren($('rooms'), active.map(roomItem));
+  updateChildren($('archived').querySelector('ul'), archived.map(roomItem));
   $('requests').hidden = requests.length === 0;
+  setText($('requests-title'), t('Chat requests · {0}', requests.length));
   $('archived').hidden = archived.length === 0;
-  $('archived').firstElementChild.textContent = t('Archived · {0}', archived.length);
-  $('no-rooms').hidden = !loaded || list.length > 0;
-  $('more-rooms').hidden = roomsNext === undefined;
+  setText($('archived').firstElementChild, t('Archived · {0}', archived.length));
+  $('no-rooms').hidden = !loaded || all.length > 0;
+  $('more-rooms').hidden = roomsCursor === undefined;
 }
 
-function roomItem(r) {
-  const title = titleOf(r),
-    partner = partnerIn(r),
-    here = partner !== undefined && chat.online.has(partner),
-    muted = r.settings.muted;
-  const preview = previewOf(r),
-    time = timeOf(activityOf(r)),
-    isCurrent = r.id === current,
-    image = imageOf(r),
-    about = r.item?.title;
+function roomItem(room) {
+  const view = {
+    ...roomSummary(room),
+    href: hashOf(room.id),
+    at: activityOf(room),
+    time: formatRecent(activityOf(room)),
+    preview: previewOf(room),
+    online: chat.online.has(partnerOf(room)),
+    muted: room.settings.muted,
+    unread: room.unread,
+    isCurrent: room.id === currentRoomId,
+  };
+  return { key: room.id, view, build: makeRoomRow };
+}
+
+// roomSummary returns the fields of a row that identify its room.
+function roomSummary(room) {
+  const title = titleOf(room);
   return {
-    key: r.id,
-    state: JSON.stringify([
-      title,
-      here,
-      preview,
-      time,
-      isCurrent,
-      r.unread,
-      r.kind,
-      muted,
-      image,
-      about,
-    ]),
-    build: () => {
-      const link = make(
-        'a',
-        { href: hashOf(r.id), className: `${r.unread ? 'unread' : ''}${muted ? ' muted' : ''}` },
-        avatar(r.kind === 'channel' ? '#' : title, { many: !partner || image, here, image }),
-        make(
-          'span',
-          { className: 'room-name', textContent: title },
-          about && make('span', { className: 'item', textContent: ' · ' + about }),
-          here && make('span', { className: 'hidden-text', textContent: t(', online') }),
-          muted && make('span', { className: 'item', textContent: ' · ' + t('muted') }),
-        ),
-        make('time', { textContent: time, dateTime: activityOf(r) }),
-        make('span', { className: 'preview', textContent: preview }),
-        r.unread > 0 &&
-          make('span', {
-            className: 'badge',
-            textContent: r.unread > 99 ? '99+' : r.unread,
-            ariaLabel: t('{0} unread', r.unread),
-          }),
-      );
-      if (isCurrent) link.ariaCurrent = 'true';
-      return make('li', {}, link);
-    },
+    title,
+    avatar: room.kind === 'channel' ? '#' : title,
+    isDirect: room.kind === 'direct',
+    item: room.item?.title,
+    image: itemImageOf(room),
   };
 }
 
-function previewOf(r) {
-  if (r.typing.size)
-    return (partnerIn(r) ? '' : [...r.typing.keys()].join(', ') + ' ') + t('typing…');
-  const last = r.last;
-  if (!last) return r.kind === 'channel' ? t('New channel') : t('Say hello');
-  const text = (last.deleted ? t('Deleted message') : last.text || t('Attachment')).slice(0, 120);
-  return last.from === me
-    ? t('You: {0}', text)
-    : partnerIn(r) || last.type
-      ? text
-      : `${last.from}: ${text}`;
+function previewOf(room) {
+  if (room.typing.size > 0) return partnerOf(room) ? t('typing…') : typingTextOf(room);
+  if (!room.last) return t('No messages yet');
+  const isFromPartner = room.last.from === partnerOf(room);
+  const preview = isFromPartner ? summaryOf(room.last) : summaryWithSender(room.last);
+  return preview.slice(0, maxPreviewLength);
 }
 
-function timeOf(at) {
-  const then = new Date(at);
-  return then.toDateString() === new Date().toDateString()
-    ? clock.format(then)
-    : shortDay.format(then);
+// makeRoomRow builds a row of the list of rooms or of the search results.
+function makeRoomRow(view) {
+  const { unread, muted, online, image } = view;
+  const heading = make(
+    'span',
+    { className: 'room-heading' },
+    make('strong', { className: 'room-name' }, view.title),
+    online && make('span', { className: 'hidden-text' }, t('Online')),
+    view.item && make('span', { className: 'item' }, view.item),
+    muted && make('span', { className: 'tag' }, t('muted')),
+  );
+  const badge = { className: 'badge', role: 'img', ariaLabel: t('{0} unread', unread) };
+  const link = make(
+    'a',
+    { href: view.href, className: classes({ unread, muted }) },
+    makeAvatar(view.avatar, { square: !view.isDirect || image, online, image }),
+    heading,
+    make('time', { dateTime: view.at }, view.time),
+    make('span', { className: 'preview' }, view.preview),
+    unread > 0 && make('span', badge, formatBadge(unread)),
+  );
+  if (view.isCurrent) link.ariaCurrent = 'true';
+  return make('li', {}, link);
 }
+
+$('more-rooms').onclick = () => loadRooms(roomsCursor).catch(showError);

@@ -1,80 +1,101 @@
+// Fetches rooms, and keeps them consistent with the events that arrive meanwhile.
 'use strict';
 
-function merge(fetched) {
-  const r = chat.room(fetched.id);
-  const reads = r.reads ?? new Map();
-  for (const [user, to] of Object.entries(fetched.reads ?? {}))
-    if (to > (reads.get(user) ?? '')) reads.set(user, to);
-  r.typing ??= new Map();
-  const read = r.read > (fetched.read ?? '') ? r.read : fetched.read;
-  Object.assign(r, { name: undefined, last: undefined, request: false, settings: {} }, fetched, {
-    read,
-    reads,
-  });
-  if (r.last && read >= r.last.id) r.unread = 0; // our position may be on its way to the server still
-  rooms.set(r.id, r);
+let roomsCursor; // for the next page of rooms; undefined if all are loaded
+
+// A response can be older than an event that arrived first. To detect that, events are numbered.
+let eventCount = 0;
+const lastEventOf = new Map(); // by room ID
+
+const refreshing = new Set(); // IDs of the rooms that are being fetched
+const staleRooms = new Set(); // IDs of the rooms to fetch when the stream reconnects
+
+// recordEvent notes that a room has changed, and returns the room if it is listed.
+function recordEvent(id) {
+  eventCount++;
+  lastEventOf.set(id, eventCount);
+  return rooms.get(id);
 }
 
-// loadRooms fetches the list from a cursor on, or anew. A room that an event was about meanwhile is fetched again by itself.
+// mergeRoom stores a room from the API. Read positions never move back.
+function mergeRoom(fetched) {
+  const room = chat.room(fetched.id);
+  const reads = room.reads ?? new Map();
+  for (const [user, message] of Object.entries(fetched.reads ?? {})) {
+    if (message > (reads.get(user) ?? '')) reads.set(user, message);
+  }
+  const read = room.read > (fetched.read ?? '') ? room.read : fetched.read;
+  const defaults = { name: undefined, last: undefined, data: {}, request: false, settings: {} };
+  Object.assign(room, defaults, fetched, { read, reads });
+  room.typing ??= new Map();
+  if (room.last && read >= room.last.id) room.unread = 0; // the server may not know this yet
+  rooms.set(room.id, room);
+}
+
+// loadRooms adds the page at a cursor to the list. Without a cursor, it replaces the list.
 async function loadRooms(cursor) {
-  const since = events;
-  const list = await request(
-    'GET',
-    'rooms?limit=100' + (cursor ? '&cursor=' + encodeURIComponent(cursor) : ''),
-  );
-  if (!cursor) forget(new Set(list.items.map((r) => r.id)));
-  list.items.forEach(merge);
-  roomsNext = list.next;
+  const eventsBefore = eventCount;
+  const page = await request('GET', withQuery('rooms', { limit: 100, cursor }));
+  if (!cursor) {
+    const listed = new Set(page.items.map((room) => room.id));
+    for (const [id, room] of rooms) {
+      if (!listed.has(id) && room.pending.length === 0) rooms.delete(id);
+    }
+  }
+  page.items.forEach(mergeRoom);
+  roomsCursor = page.next;
   loaded = true;
-  for (const [id, at] of touched) if (at > since) refresh(id);
+  for (const [id, event] of lastEventOf) {
+    if (event > eventsBefore) refreshRoom(id);
+  }
   render();
 }
 
-// forget drops what the server no longer lists, but for what is still to be sent.
-function forget(listed) {
-  for (const [id, r] of rooms) if (!listed.has(id) && !r.pending.length) rooms.delete(id);
-}
-
-const refreshing = new Set();
-const stale = new Set(); // rooms whose fetch failed; the next connection of the stream tries again
-
-// refresh fetches a room until no event overtook the answer.
-async function refresh(id) {
-  if (refreshing.has(id)) return; // it will see that the room was touched again
+// refreshRoom fetches one room, and handles any failure.
+async function refreshRoom(id) {
+  if (refreshing.has(id)) return; // the running call sees the new event
   refreshing.add(id);
-  let added = false;
   try {
-    for (let since = -1; since < (touched.get(id) ?? 0);) {
-      since = events;
-      const fetched = await request('GET', pathOf('rooms', id));
-      if (since < touched.get(id) && rooms.has(id)) fetched.request &&= rooms.get(id).request; // it may have been accepted meanwhile
-      added ||= !rooms.has(id);
-      merge(fetched);
-      // The setting stays after the next message, so only the list knows if the room is still hidden.
-      if (added && fetched.settings?.hidden && id !== current) await loadRooms();
-    }
+    await fetchUntilCurrent(id);
   } catch (error) {
     if (error.status === 403 || error.status === 404) rooms.delete(id);
-    else if (error.retryable) stale.add(id);
+    else if (error.retryable) staleRooms.add(id);
     else showError(error);
   }
   refreshing.delete(id);
-  if (id === current && room() && room().floor === undefined) openRoom(); // it was not to be had before
+  if (id === currentRoomId && rooms.has(id) && currentRoom().floor === undefined) openRoom();
   render();
   markRead();
 }
 
-// catchUp fetches what could not be fetched while the server was away.
-function catchUp() {
-  for (const id of stale) refresh(id);
-  stale.clear();
-  if (loaded && current && !room()) openRoom();
-  if (room()?.loadError) loadOlder(room());
+// fetchUntilCurrent fetches a room until no event about it arrives during the request.
+async function fetchUntilCurrent(id) {
+  let added = false;
+  let eventsBefore;
+  do {
+    eventsBefore = eventCount;
+    const fetched = await request('GET', pathOf('rooms', id));
+    if (lastEventOf.get(id) > eventsBefore && rooms.has(id)) {
+      fetched.request &&= rooms.get(id).request; // the user may have accepted it meanwhile
+    }
+    added ||= !rooms.has(id);
+    mergeRoom(fetched);
+    // The setting stays after the next message, so only the list knows if the room is still hidden.
+    if (added && fetched.settings?.hidden && id !== currentRoomId) await loadRooms();
+  } while (lastEventOf.get(id) > eventsBefore);
+}
+
+// retryFailedLoads fetches what could not be fetched while the server was unreachable.
+function retryFailedLoads() {
+  for (const id of staleRooms) refreshRoom(id);
+  staleRooms.clear();
+  if (loaded && currentRoomId && !currentRoom()) openRoom();
+  if (currentRoom()?.loadError) loadOlder(currentRoom());
   markRead();
 }
 
-// startAnew fetches everything: at the start, and when the stream has a gap.
-async function startAnew() {
+// reloadAll fetches everything. It runs at the start, and after a gap in the stream.
+async function reloadAll() {
   loadBlocked();
   while (true) {
     try {
@@ -87,25 +108,22 @@ async function startAnew() {
   }
 }
 
-// go opens a room, or with '' the list.
-function go(id) {
-  location.hash = hashOf(id);
-  navigate();
+// partnerOf returns the other user of a direct room, and undefined for other kinds of room.
+function partnerOf(room) {
+  if (room.kind !== 'direct') return undefined;
+  return room.members.find((user) => user !== me) ?? me;
 }
 
-// configure mutes or archives a room, or no longer, on all devices of the user.
-async function configure(r, settings) {
-  await request('PUT', pathOf('rooms', r.id, 'settings'), {
-    ...r.settings,
-    hidden: false,
-    ...settings,
-  });
-}
+// requesterOf returns the user who sent a chat request.
+const requesterOf = (room) => partnerOf(room) ?? room.owner;
 
-const titleOf = (r) =>
-  r.name?.trim() ||
-  r.members.filter((m) => m !== me).join(', ') ||
-  (r.kind === 'direct' ? me : t('Only you'));
-const partnerIn = (r) =>
-  r.kind === 'direct' ? (r.members.find((m) => m !== me) ?? me) : undefined;
-const activityOf = (r) => r.last?.at ?? r.created_at;
+const activityOf = (room) => room.last?.at ?? room.created_at;
+
+const maxNamesInTitle = 10;
+
+function titleOf(room) {
+  if (room.name?.trim()) return room.name.trim();
+  if (room.kind === 'direct') return nameOf(partnerOf(room));
+  const others = room.members.filter((user) => user !== me);
+  return namesOf(others.slice(0, maxNamesInTitle)) || t('Only you');
+}

@@ -1,82 +1,78 @@
+// Searches the messages of all rooms.
 'use strict';
 
-let found = []; // messages, the newest first
-let foundNext; // cursor; undefined at the end
-let findTimer = 0,
-  findings = 0; // counts what was looked for: an answer to older words is dropped
+const searchDelayMs = 250; // after the last keystroke
+const resultsPerLoad = 30;
 
-function find() {
-  clearTimeout(findTimer);
-  findings++;
-  found = [];
-  foundNext = '';
+let search; // { words, messages, cursor, loading, error }, or undefined if the box is empty
+let searchTimer = 0;
+
+function startSearch() {
+  clearTimeout(searchTimer);
   const words = $('words').value.trim();
-  $('lists').hidden = words !== '';
-  $('found').hidden = words === '';
-  renderFound();
-  if (words) findMore(words);
+  search = words ? { words, messages: [] } : undefined;
+  if (search) loadResults(search);
+  render();
 }
 
-// findMore goes on until there is something to show: one answer looks through a part of the history alone.
-async function findMore(words) {
-  const turn = findings,
-    enough = found.length + foundMin;
+// loadResults continues a search until it has enough to show, because one request scans only a part
+// of the history. It stops when another search starts.
+async function loadResults(running) {
+  const wanted = running.messages.length + resultsPerLoad;
+  running.loading = true;
+  running.error = undefined;
   try {
-    while (foundNext !== undefined && found.length < enough) {
-      $('found-count').textContent = t('Searching…');
-      const page = await request(
-        'GET',
-        'messages?' + new URLSearchParams({ q: words, ...(foundNext && { cursor: foundNext }) }),
-      );
-      if (turn !== findings) return;
-      found.push(...page.items);
-      foundNext = page.next;
-      renderFound();
-    }
+    do {
+      render();
+      const query = { q: running.words, cursor: running.cursor };
+      const page = await request('GET', withQuery('messages', query));
+      running.messages.push(...page.items);
+      running.cursor = page.next;
+    } while (running === search && running.cursor && running.messages.length < wanted);
   } catch (error) {
-    if (turn === findings) $('found-count').textContent = t(error.message);
+    running.error = error;
   }
+  running.loading = false;
+  render();
 }
 
-function renderFound() {
-  const count = found.length;
-  $('found-count').textContent = count
-    ? t(count === 1 ? '{0} message' : '{0} messages', foundNext === undefined ? count : count + '+')
-    : t('No messages found.');
-  $('more-found').hidden = !foundNext || !count;
-  arrange(
-    $('found').querySelector('ul'),
-    found.map((m) => ({
-      key: m.id,
-      state: '',
-      build: () => {
-        const r = rooms.get(m.room);
-        return make(
-          'li',
-          {},
-          make(
-            'a',
-            { href: hashOf(m.room, m.id) },
-            avatar(m.from),
-            make('span', { className: 'room-name', textContent: r ? titleOf(r) : m.from }),
-            make('time', { textContent: timeOf(m.at), dateTime: m.at }),
-            make('span', {
-              className: 'preview',
-              textContent: m.from === me ? t('You: {0}', m.text) : m.text,
-            }),
-          ),
-        );
-      },
-    })),
-  );
+function renderSearchResults() {
+  $('lists').hidden = Boolean(search);
+  $('found').hidden = !search;
+  if (!search) return;
+  setText($('found-count'), searchStatus());
+  $('more-found').hidden = !search.cursor || search.loading;
+  updateChildren($('found').querySelector('ul'), search.messages.map(resultItem));
+}
+
+function searchStatus() {
+  const count = search.messages.length;
+  if (search.error) return describeError(search.error);
+  if (search.loading) return t('Searching…');
+  if (count === 0) return t('No messages found.');
+  return t(count === 1 ? '{0} message' : '{0} messages', search.cursor ? count + '+' : count);
+}
+
+function resultItem(message) {
+  const room = rooms.get(message.room);
+  const sender = message.type ? t('Notice') : nameOf(message.from);
+  const showsSender = room && message.from !== partnerOf(room);
+  const view = {
+    ...(room ? roomSummary(room) : { title: sender, avatar: sender, isDirect: true }),
+    href: hashOf(message.room, message.id),
+    at: message.at,
+    time: formatRecent(message.at),
+    preview: showsSender ? summaryWithSender(message) : summaryOf(message),
+  };
+  return { key: message.id, view, build: makeRoomRow };
 }
 
 $('words').oninput = () => {
-  clearTimeout(findTimer);
-  findTimer = setTimeout(find, $('words').value ? findDelay : 0);
+  clearTimeout(searchTimer);
+  searchTimer = setTimeout(startSearch, $('words').value ? searchDelayMs : 0);
 };
-$('search').onsubmit = (e) => {
-  e.preventDefault();
-  find();
+$('search').onsubmit = (event) => {
+  event.preventDefault();
+  startSearch();
 };
-$('more-found').onclick = () => findMore($('words').value.trim());
+$('more-found').onclick = () => loadResults(search);

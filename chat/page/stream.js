@@ -1,112 +1,131 @@
+// Applies the events of the stream to the rooms. client.js has already stored the messages, or does
+// so right after a handler returns.
 'use strict';
 
-// follow has the page told of all that concerns the user.
-function follow() {
-  chat = new Chat({ user: me });
-  for (const type of Object.keys(handlers))
-    chat.addEventListener(type, (e) => handlers[type](e.detail));
-  chat.addEventListener('change', render);
-  chat.start();
-  chat.renewPush().catch(showError);
-}
+const typingShownMs = 4_000;
 
-const touch = (id) => {
-  touched.set(id, ++events);
-  return rooms.get(id);
-};
-
-// What each event of the chat changes.
-const handlers = {
+const eventHandlers = {
   connection(state) {
-    if (state === 'live') catchUp();
-    else if (!loaded) startAnew(); // what there is may be had without a stream
+    if (state === 'live') retryFailedLoads();
+    else if (!loaded) reloadAll(); // the rooms may be available without the stream
   },
+
+  reset() {
+    reloadAll();
+  },
+
   signedout() {
-    if (signedIn) logIn();
+    if (hasSession) logIn();
   },
-  refused(message) {
-    showError({ message });
+
+  refused() {
+    showError(new Error(t('Cannot receive new messages. Try reloading the page.')));
   },
-  message(m) {
-    const r = touch(m.room);
-    if (!r) return refresh(m.room);
-    stopTyping(r, m.from);
-    const newest = !r.last || m.id > r.last.id;
-    if (!r.learn(m) || m.from === me) return;
-    if (newest) r.unread++;
-    else refresh(m.room); // late: only the server knows whether it counts as read
-    if (m.room === current) $('announcer').textContent = m.type ? m.text : `${m.from}: ${m.text}`;
+
+  message(message) {
+    const room = recordEvent(message.room);
+    if (!room) return refreshRoom(message.room);
+    stopTyping(room, message.from);
+    const isNewest = !room.last || message.id > room.last.id;
+    const isUnknown = room.learn(message);
+    if (!isUnknown || message.from === me) return;
+    if (isNewest) room.unread++;
+    else refreshRoom(room.id); // only the server knows whether a late message is unread
+    if (room.id !== currentRoomId) return;
+    $('announcer').textContent = summaryWithSender(message);
+    if (message.type) refreshPartner(room);
     markRead();
   },
-  edited(m) {
-    touch(m.room);
+
+  edited(message) {
+    recordEvent(message.room);
   },
-  deleted({ room: id, id: gone, stays }) {
-    const r = touch(id);
-    const known = r?.known.get(gone);
-    if (r && (stays || r.unread || (r.last?.id === gone && !known))) refresh(id); // it may have been an unread one
+
+  deleted({ room: id, id: messageId, stays }) {
+    const room = recordEvent(id);
+    if (!room) return;
+    const changesPreview = room.last?.id === messageId && !room.known.has(messageId);
+    if (stays || room.unread || changesPreview) refreshRoom(id);
   },
+
   read({ room: id, user, message }) {
-    const r = touch(id);
-    if (!r) return;
+    const room = recordEvent(id);
+    if (!room) return;
     if (user !== me) {
-      if (message > (r.reads.get(user) ?? '')) r.reads.set(user, message);
-    } else if (message >= (r.last?.id ?? '')) {
-      Object.assign(r, { read: message, unread: 0 });
-    } else if (message > (r.read ?? '')) {
-      refresh(id); // read elsewhere
+      if (message > (room.reads.get(user) ?? '')) room.reads.set(user, message);
+    } else if (message >= (room.last?.id ?? '')) {
+      room.read = message;
+      room.unread = 0;
+    } else if (message > (room.read ?? '')) {
+      refreshRoom(id); // partly read on another device
     }
   },
+
   member({ room: id, user, joined }) {
-    const r = touch(id);
-    if (user === me && !joined) {
-      rooms.delete(id);
-      if (id === current) currentError = 'You are no longer in this room.';
+    const room = recordEvent(id);
+    if (user === me && joined) {
+      refreshRoom(id);
     } else if (user === me) {
-      refresh(id);
-    } else if (r) {
-      // to fetch the room for everybody who comes would cost the square of its members
-      r.members = joined
-        ? [...new Set([...r.members, user])].sort()
-        : r.members.filter((m) => m !== user);
+      rooms.delete(id);
+      if (id === currentRoomId) currentRoomError = new Error(t('You are no longer in this room.'));
+    } else if (room) {
+      // If every member fetched the room for every change, the load would be quadratic.
+      const others = room.members.filter((member) => member !== user);
+      room.members = joined ? [...others, user].sort() : others;
     }
   },
-  room({ room: id, name }) {
-    const r = touch(id);
-    if (r) r.name = name;
-    else refresh(id);
+
+  room({ room: id, name, data, owner }) {
+    const room = recordEvent(id);
+    if (!room) return refreshRoom(id);
+    room.name = name;
+    room.owner = owner;
+    room.data = data ?? {};
   },
-  settings({ room: id, request: asks = false, ...settings }) {
-    const r = touch(id); // a refresh that is under way must see the new settings
+
+  async settings({ room: id, request: isRequest = false, ...settings }) {
+    const room = recordEvent(id);
     if (settings.hidden) {
-      // or it was, and a message came since: the list knows
-      return loadRooms().then(() => {
-        if (id === current && !rooms.has(id)) go('');
-      }, showError);
+      // A later message shows the room again, and only the list knows whether there was one.
+      await loadRooms().catch(showError);
+      if (id === currentRoomId && !rooms.has(id)) goToRoom('');
+      return;
     }
-    if (!r) return refresh(id);
-    Object.assign(r, { request: asks, settings });
+    if (!room) return refreshRoom(id);
+    room.request = isRequest;
+    room.settings = settings;
     markRead();
   },
+
   typing({ room: id, user }) {
-    const r = rooms.get(id);
-    if (!r || user === me) return;
-    clearTimeout(r.typing.get(user));
-    r.typing.set(
-      user,
-      setTimeout(() => {
-        stopTyping(r, user);
-        render();
-      }, typingShown),
-    );
+    const room = rooms.get(id);
+    if (!room || user === me) return;
+    clearTimeout(room.typing.get(user));
+    const timer = setTimeout(() => {
+      stopTyping(room, user);
+      render();
+    }, typingShownMs);
+    room.typing.set(user, timer);
     chat.online.add(user);
   },
-  reset() {
-    startAnew();
-  },
 };
 
-function stopTyping(r, user) {
-  clearTimeout(r.typing.get(user));
-  r.typing.delete(user);
+function stopTyping(room, user) {
+  clearTimeout(room.typing.get(user));
+  room.typing.delete(user);
+}
+
+function startStream() {
+  for (const type of Object.keys(eventHandlers)) {
+    chat.addEventListener(type, (event) => eventHandlers[type](event.detail));
+  }
+  chat.addEventListener('change', render);
+  chat.start();
+
+  addEventListener('online', () => chat.wake());
+  // A page in the back/forward cache must not keep the user online.
+  addEventListener('pagehide', () => chat.stop());
+  addEventListener('pageshow', (event) => {
+    if (event.persisted) chat.start();
+  });
 }

@@ -294,9 +294,9 @@ func (p *tab) open(title string) {
 	p.t.Helper()
 	p.until("room "+title+" in the list", roomJS(title))
 	eval[bool](p, roomJS(title)+".click(), true")
-	p.until("room "+title+" open", "$('title').textContent === "+quoted(title)+" && !$('log').hidden && room().floor !== undefined")
-	eval[bool](p, "room().request && $('accept').click(), true")
-	p.until("room "+title+" accepted", "!room().request && $('request').hidden")
+	p.until("room "+title+" open", "$('title').textContent === "+quoted(title)+" && !$('log').hidden && currentRoom().floor !== undefined")
+	eval[bool](p, "currentRoom().request && $('accept').click(), true")
+	p.until("room "+title+" accepted", "!currentRoom().request && $('request').hidden")
 }
 
 // roomJS finds a room's link in the list.
@@ -319,7 +319,7 @@ func (p *tab) create(kind, name, members string) {
 		p.do(chromedp.SendKeys(chromedp.CSS("#room-name"), name))
 	}
 	p.do(chromedp.SendKeys(chromedp.CSS("#room-members"), members), enter)
-	p.until("the new room open", "!$('new-room').open && !$('log').hidden && room().floor === ''")
+	p.until("the new room open", "!$('new-room').open && !$('log').hidden && currentRoom().floor === ''")
 }
 
 // act presses a button of a message, as often as it takes, once it is there: what was just sent has none yet.

@@ -33,10 +33,10 @@ func TestSignIn(t *testing.T) {
 	p := newTab(t, browser, "minji", c.url("n1"))
 	p.save("light")
 	p.do(chromedp.SendKeys(chromedp.CSS("#name"), "minji"), enter)
-	p.until("the room list", "loaded && $('me').textContent === 'minji' && $('connection').hidden")
+	p.until("the room list", "loaded && $('site-user').textContent === 'minji' && $('connection').hidden")
 	p.do(chromedp.Reload())
 	p.until("the same user after a reload", "loaded && me === 'minji'")
-	p.do(chromedp.Click(chromedp.CSS("#leave-session")))
+	p.do(chromedp.Click(chromedp.CSS("#site-more")), chromedp.Click(chromedp.CSS("#site-switch")))
 	p.until("nobody", "!$('sign-in').hidden && me === ''")
 }
 
@@ -81,9 +81,9 @@ func TestPresence(t *testing.T) {
 	t.Parallel()
 	c, minji, junho := pair(t)
 	minji.do(chromedp.Reload())
-	minji.until("presence", "$('about').textContent === 'Online' && document.querySelector('#rooms .avatar.here')")
+	minji.until("presence", "$('about').textContent === 'Online' && document.querySelector('#rooms .avatar.online')")
 	junho.do(chromedp.Navigate("about:blank"))
-	minji.until("absence", "$('about').textContent === 'Offline' && !document.querySelector('#rooms .avatar.here')")
+	minji.until("absence", "$('about').textContent === 'Offline' && !document.querySelector('#rooms .avatar.online')")
 	junho.do(chromedp.Navigate(as(c.url("n2"), "junho", "")))
 	minji.until("presence again", "$('about').textContent === 'Online'")
 }
@@ -96,22 +96,22 @@ func TestChange(t *testing.T) {
 	minji.say("never mind")
 	minji.untilTexts("at six", "never mind")
 	minji.act("at six", "Edit")
-	eval[bool](minji, "setText(''), true")
+	eval[bool](minji, "setComposerText(''), true")
 	minji.say("at seven")
 	junho.untilTexts("at seven", "never mind")
 	junho.until("marked as edited", "document.querySelector('#messages .meta span').textContent === 'edited'")
 
 	minji.act("never mind", "Delete")
-	deleted := []string{"at seven", "This message was deleted."}
+	deleted := []string{"at seven", "Deleted message"}
 	minji.untilTexts(deleted...)
 	junho.untilTexts(deleted...)
 
 	junho.act("at seven", "Reply")
 	junho.say("좋아요")
-	minji.until("the quote", "document.querySelector('#messages .quote').textContent === 'minji: at seven'")
+	minji.until("the quote", "document.querySelector('#messages .quote').textContent === 'You: at seven'")
 	minji.do(chromedp.Reload())
 	minji.untilTexts(append(deleted, "좋아요")...)
-	if eval[int](minji, "document.querySelectorAll('#messages .gone').length") != 1 {
+	if eval[int](minji, "document.querySelectorAll('#messages .deleted').length") != 1 {
 		t.Error("the deleted message does not look deleted after a reload")
 	}
 }
@@ -167,7 +167,7 @@ func TestRestart(t *testing.T) {
 
 			c.start("n2")
 			const gaveUp = "document.querySelector('.failure')" // if the start took long
-			junho.until("the message sent, or given up", "!room().pending.length || "+gaveUp)
+			junho.until("the message sent, or given up", "!currentRoom().pending.length || "+gaveUp)
 			if eval[bool](junho, "Boolean("+gaveUp+")") {
 				junho.act("from here", "Try again")
 			}
@@ -190,7 +190,7 @@ func TestLostDisk(t *testing.T) {
 	junho.untilTexts("one")
 	junho.say("two")
 	minji.untilTexts("one", "two")
-	eval[bool](junho, "globalThis.resets = 0, handlers.reset = ((whole) => () => { resets++; whole(); })(handlers.reset), true")
+	eval[bool](junho, "globalThis.resets = 0, eventHandlers.reset = ((whole) => () => { resets++; whole(); })(eventHandlers.reset), true")
 	n := c.nodes["n2"]
 	n.front.lead("")
 	n.Kill()
@@ -263,10 +263,10 @@ func TestRefused(t *testing.T) {
 	eval[bool](minji, "$('info').click(), $('block').click(), true")
 	minji.until("blocked", "$('block').textContent === 'Unblock junho'")
 	junho.do(chromedp.Navigate("about:blank"))
-	junho.do(chromedp.Navigate(as(c.url("n1"), "junho", eval[string](minji, "current")))) // where the block is known already
-	junho.until("the room", "room()?.floor === ''")
+	junho.do(chromedp.Navigate(as(c.url("n1"), "junho", eval[string](minji, "currentRoomId")))) // where the block is known already
+	junho.until("the room", "currentRoom()?.floor === ''")
 	junho.say("hello?")
-	junho.until("the reason", "document.querySelector('.failure')?.textContent.includes('blocked by the other user')")
+	junho.until("the reason", "document.querySelector('.failure')?.textContent.includes('one of you has blocked the other')")
 	junho.save("refused")
 	eval[bool](minji, "$('block').click(), true")
 	minji.until("not blocked", "$('block').textContent === 'Block junho'")
@@ -287,22 +287,22 @@ func TestRooms(t *testing.T) {
 	minji.until("the new name", "$('title').textContent === 'Poetry 시 모임'")
 	eval[bool](junho, "$('add-name').value = 'haneul', $('add-member').requestSubmit(), true")
 	minji.until("the new member", "$('about').textContent.startsWith('4 members')")
-	eval[bool](junho, "$('add-name').value = 'not a name!', $('add-member').requestSubmit(), true")
+	eval[bool](junho, "$('add-name').value = 'no-name!', $('add-member').requestSubmit(), true")
 	junho.until("the API's complaint",
 		"document.querySelector('#room-info .error').textContent.includes('user must be 1 to 64 characters')")
 	eval[bool](junho, "$('leave').click(), $('leave').click(), true")
-	junho.until("the room gone", "!("+roomJS("Poetry 시 모임")+") && current === ''")
+	junho.until("the room gone", "!("+roomJS("Poetry 시 모임")+") && currentRoomId === ''")
 	minji.until("one member less", "$('about').textContent.startsWith('3 members')")
 
 	minji.create("channel", "동네 notices", "")
 	minji.say("The market is open on Saturday")
-	room := eval[string](minji, "current")
+	room := eval[string](minji, "currentRoomId")
 	junho.do(chromedp.Navigate(as(c.url("n2"), "junho", room)))
 	junho.until("the invitation", "!$('join').hidden")
 	junho.do(chromedp.Click(chromedp.CSS("#join")))
 	junho.untilTexts("The market is open on Saturday")
 	junho.until("no composer",
-		"$('composer').hidden && $('listen').textContent === 'Only minji can post in this channel.'")
+		"$('composer').hidden && $('barrier-text').textContent === 'Only minji can post in this channel.'")
 }
 
 // TestBrowseChannels: a user finds a channel of another node by its name, and joins it.
@@ -339,9 +339,10 @@ func TestBrowseChannels(t *testing.T) {
 func TestHistory(t *testing.T) {
 	t.Parallel()
 	_, minji, junho := pair(t)
-	const count = 3 * 50
+	const pageSize = 100
+	const count = 2*pageSize + 10
 	eval[bool](minji, fmt.Sprintf(`(async () => {
-		for (let i = 0; i < %d; i++) await request('POST', pathOf('rooms', current, 'messages'), { text: 'message ' + i }, newKey());
+		for (let i = 0; i < %d; i++) await request('POST', pathOf('rooms', currentRoomId, 'messages'), { text: 'message ' + i }, newKey());
 		return true;
 	})()`, count))
 	all := make([]string, count)
@@ -351,26 +352,26 @@ func TestHistory(t *testing.T) {
 	junho.untilTexts(all...)
 	minji.until("the whole read", "document.querySelector('#messages .seen')")
 	junho.do(chromedp.Reload())
-	junho.untilTexts(all[count-50:]...)
-	junho.until("the end in view", "atEnd()")
+	junho.untilTexts(all[count-pageSize:]...)
+	junho.until("the end in view", "isAtEnd()")
 
 	eval[bool](junho, "$('log').scrollTop = 100, true")
 	place := fmt.Sprintf(`Math.round([...document.querySelectorAll('#messages .message')].find(
-		(m) => m.querySelector('.text').textContent === 'message %d').getBoundingClientRect().top)`, count-50)
+		(m) => m.querySelector('.text').textContent === 'message %d').getBoundingClientRect().top)`, count-pageSize)
 	before := eval[int](junho, place)
-	junho.until("the piece before", "document.querySelectorAll('#messages .message').length >= 100")
+	junho.until("the piece before", "document.querySelectorAll('#messages .message').length >= 200")
 	if after := eval[int](junho, place); after != before {
 		t.Errorf("the first message was at %d px, and is at %d px once older ones came", before, after)
 	}
 	eval[bool](junho, "$('log').scrollTop = 0, true")
-	junho.until("the whole", "room().floor === ''")
+	junho.until("the whole", "currentRoom().floor === ''")
 	if diff := cmp.Diff(all, junho.texts()); diff != "" {
 		t.Errorf("messages mismatch (-want +got):\n%s", diff)
 	}
 	minji.say("and one more")
 	junho.until("word of the message out of view", "!$('jump').hidden")
 	junho.do(chromedp.Click(chromedp.CSS("#jump")))
-	junho.until("the end in view", "atEnd() && $('jump').hidden")
+	junho.until("the end in view", "isAtEnd() && $('jump').hidden")
 }
 
 // TestNarrow: on a telephone there is one thing at a time, and nothing sticks out.
@@ -452,7 +453,7 @@ func TestLooks(t *testing.T) {
 	minji.act("see you", "Delete")
 	junho.act("여섯 시 좋아요 👍", "Edit")
 	junho.say(" 그때 봐요!")
-	minji.until("the edit and the deletion", "document.querySelector('#messages .gone') && document.querySelector('#messages .meta span')")
+	minji.until("the edit and the deletion", "document.querySelector('#messages .deleted') && document.querySelector('#messages .meta span')")
 	minji.untilBadge("sora", "1")
 	minji.notice("$('typing').textContent !== ''")
 	junho.do(chromedp.SendKeys(chromedp.CSS("#text"), "ㅎ"))
@@ -492,11 +493,11 @@ func TestStranger(t *testing.T) {
 	junho.until("the request", "document.querySelectorAll('#requests a').length === 1 && !document.querySelector('#rooms a')")
 	junho.do(chromedp.Click(chromedp.CSS("#requests a")))
 	junho.untilTexts("안녕하세요")
-	junho.until("what to do with it", "!$('request').hidden && atEnd()")
+	junho.until("what to do with it", "!$('request').hidden && isAtEnd()")
 	junho.looks()
 	eval[bool](junho, "markRead(), true")
 	junho.until("the moment over after which other rooms are read", "readTimer === 0")
-	if eval[bool](junho, "Boolean(room().read) || !room().request") {
+	if eval[bool](junho, "Boolean(currentRoom().read) || !currentRoom().request") {
 		t.Error("the page told how far a request was read")
 	}
 	junho.do(chromedp.Click(chromedp.CSS("#accept")))
@@ -520,7 +521,7 @@ func TestStranger(t *testing.T) {
 	sora.do(chromedp.Click(chromedp.CSS("#requests a")))
 	sora.until("what to do with it", "!$('request').hidden")
 	eval[bool](sora, "$('accept').nextSibling.click(), $('accept').nextSibling.click(), true")
-	sora.until("the request gone", "current === '' && blocked.has('minji') && rooms.size === 0")
+	sora.until("the request gone", "currentRoomId === '' && blocked.has('minji') && rooms.size === 0")
 }
 
 // TestItem: a room about an item shows it, and what the system says is nobody's words.
@@ -528,17 +529,18 @@ func TestItem(t *testing.T) {
 	t.Parallel()
 	_, minji, junho := pair(t)
 	room := eval[string](minji, `request('POST', 'rooms', { kind: 'direct', members: ['junho'],
-		item: { id: 'bicycle-17', title: '빨간 자전거', image: new URL('bicycle.png', location).href } }, newKey()).then((r) => r.id)`)
+		item: { id: 'bicycle-17', title: '빨간 자전거', image: location.origin + '/bicycle.png' } }, newKey()).then((r) => r.id)`)
 	for _, p := range []*tab{minji, junho} {
 		p.until("the room in the list", "rooms.has("+quoted(room)+")")
-		eval[bool](p, "go("+quoted(room)+"), true")
-		p.until("the item", "$('about').textContent.startsWith('빨간 자전거 · ') && document.querySelector('#rooms .item').textContent === ' · 빨간 자전거'")
+		eval[bool](p, "goToRoom("+quoted(room)+"), true")
+		p.until("the item", "$('item').querySelector('strong').textContent === '빨간 자전거' && "+
+			"document.querySelector('#rooms .item').textContent === '빨간 자전거'")
 	}
-	minji.until("its picture", "$('picture').querySelector('img').src.endsWith('/bicycle.png')")
-	junho.until("no picture that the page's policy forbids", "!document.querySelector('img')") // his page has another origin
+	minji.until("its picture", "performance.getEntriesByName(location.origin + '/bicycle.png').length > 0")
+	junho.until("no picture that the page's policy forbids", "itemImageOf(currentRoom()) === ''") // his page has another origin
 	minji.say("아직 있나요?")
 	junho.untilTexts("아직 있나요?")
-	eval[bool](minji, `fetch('rooms/'+current+'/messages', { method: 'POST', headers: { 'X-User': 'pay', 'Content-Type': 'application/json' },
+	eval[bool](minji, `fetch('rooms/'+currentRoomId+'/messages', { method: 'POST', headers: { 'X-User': 'pay', 'Content-Type': 'application/json' },
 		body: JSON.stringify({ type: 'reserved', text: '빨간 자전거가 예약되었어요', data: {} }) }).then((answer) => answer.ok)`)
 	junho.untilTexts("아직 있나요?", "빨간 자전거가 예약되었어요")
 	junho.say("내일 봐요")
@@ -546,8 +548,6 @@ func TestItem(t *testing.T) {
 	if note := eval[string](minji, "document.querySelector('.note').innerText"); strings.Contains(note, "pay") || strings.Contains(note, "Reply") {
 		t.Errorf("a message of the system looks like somebody's: %q", note)
 	}
-	const drawn = "data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 9 9'%3E%3Cpath fill='%23c33' d='M0 0h9v9H0z'/%3E%3C/svg%3E"
-	eval[bool](minji, "document.querySelectorAll('.avatar img').forEach((image) => { image.src = "+quoted(drawn)+"; }), true")
 	minji.looks()
 }
 
@@ -570,10 +570,10 @@ func TestOwnSettings(t *testing.T) {
 	for i, press := range []string{"$('hide').click()", "$('leave').click(), $('leave').click()"} {
 		eval[bool](minji, "$('room-info').open || $('info').click(), "+press+", true")
 		for _, p := range []*tab{minji, other} {
-			p.until("the room gone after "+press, "rooms.size === 0 && current === '' && !$('room-info').open")
+			p.until("the room gone after "+press, "rooms.size === 0 && currentRoomId === '' && !$('room-info').open")
 		}
 		if i == 0 { // a late event about the hidden room must not bring it back
-			if eval[bool](other, "Promise.all([...touched.keys()].map(refresh)).then(() => rooms.size > 0)") {
+			if eval[bool](other, "Promise.all([...lastEventOf.keys()].map(refreshRoom)).then(() => rooms.size > 0)") {
 				t.Error("a refresh listed the hidden room")
 			}
 		}
@@ -619,56 +619,22 @@ func TestWebPush(t *testing.T) {
 	minji.until("no subscription", "!chat.pushId && !$('push').checked && !$('push').disabled && !globalThis.subscribed")
 }
 
-// TestWorker gives the service worker's script the events that a browser would, and looks at what it does with them.
-func TestWorker(t *testing.T) {
-	t.Parallel()
-	browser := newBrowser(t)
-	c := startCluster(t)
-	p := newTab(t, browser, "minji", c.url("n1"))
-	script := eval[string](p, "fetch('worker.js').then((answer) => answer.text())")
-	p.do(chromedp.Navigate("about:blank"))
-	got := eval[[]string](p, `(async () => {
-		const did = [], listeners = {}, open = [];
-		const note = (...what) => { did.push(JSON.stringify(what)); };
-		const self = {
-			addEventListener: (type, listener) => { listeners[type] = listener; },
-			registration: { scope: 'http://chat.example/chat/', showNotification: async (...what) => note('show', ...what) },
-			clients: { matchAll: async () => open, openWindow: async (url) => note('open', url) },
-		};
-		`+script+`
-		const send = (type, event) => new Promise((done) => listeners[type]({ ...event, waitUntil: (promise) => done(promise) }));
-		await send('push', { data: { json: () => ({ room: 'r1', message: 'm1', from: 'junho', text: '네', at: '' }) } });
-		const notification = { data: { room: 'r1' }, close: () => note('close') };
-		await send('notificationclick', { notification });
-		for (const url of ['http://chat.example/', 'http://chat.example/chat/#user=minji']) {
-			open.push({ url, postMessage: (message) => note('tell', url, message), focus: async () => note('focus', url) });
-		}
-		await send('notificationclick', { notification });
-		return did;
-	})()`)
-	want := []string{`["show","junho",{"body":"네","tag":"r1","data":{"room":"r1"}}]`, `["close"]`, `["open","http://chat.example/chat/#room=r1"]`,
-		`["close"]`, `["tell","http://chat.example/chat/#user=minji",{"room":"r1"}]`, `["focus","http://chat.example/chat/#user=minji"]`}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("what the worker did mismatch (-want +got):\n%s", diff)
-	}
-}
-
 // TestFind: messages are found by their words in all rooms, and shown at their place, however far back.
 func TestFind(t *testing.T) {
 	t.Parallel()
 	_, minji, junho := pair(t)
 	minji.say("전기자전거를 팔아요")
 	eval[bool](minji, `(async () => {
-		for (let i = 0; i < 120; i++) await request('POST', pathOf('rooms', current, 'messages'), { text: 'message ' + i }, newKey());
+		for (let i = 0; i < 120; i++) await request('POST', pathOf('rooms', currentRoomId, 'messages'), { text: 'message ' + i }, newKey());
 		return true;
 	})()`)
 	junho.do(chromedp.Reload())
-	junho.until("the end of the room", "room()?.messages.at(-1)?.text === 'message 119'")
+	junho.until("the end of the room", "currentRoom()?.messages.at(-1)?.text === 'message 119'")
 	junho.do(chromedp.SendKeys(chromedp.CSS("#words"), "ㅈㅈㄱ"))
 	junho.until("what was found", "document.querySelector('#found .preview')?.textContent === '전기자전거를 팔아요' && $('found-count').textContent === '1 message'")
 	junho.save("found")
 	junho.do(chromedp.Click(chromedp.CSS("#found a")))
-	junho.until("the message in focus", "document.activeElement.querySelector('.text')?.textContent === '전기자전거를 팔아요' && !atEnd()")
+	junho.until("the message in focus", "document.activeElement.querySelector('.text')?.textContent === '전기자전거를 팔아요' && !isAtEnd()")
 	junho.save("target")
 	eval[bool](junho, "$('words').value = 'nobody said this', $('search').requestSubmit(), true")
 	junho.until("nothing", "$('found-count').textContent === 'No messages found.'")
@@ -705,12 +671,12 @@ func TestKorean(t *testing.T) {
 	junho.looks()
 	const missing = `(async () => {
 		const page = new DOMParser().parseFromString(await (await fetch('./')).text(), 'text/html');
-		const script = await (await fetch('page.js')).text();
-		page.querySelectorAll('script, #link').forEach((node) => node.remove());
+		const script = Array.from(page.scripts, (node) => node.text).filter((text) => !/const t = translator\(\{/.test(text)).join();
+		page.querySelectorAll('script, #name').forEach((node) => node.remove());
 		const said = Array.from(script.matchAll(/\bt\(\s*(?:[^'()]*\? )?'([^']+)'(?:\s+: '([^']+)')?/g), (m) => m.slice(1)).flat();
 		const texts = page.createTreeWalker(page.body, NodeFilter.SHOW_TEXT);
 		while (texts.nextNode()) said.push(texts.currentNode.data.trim());
-		for (const name of ['aria-label', 'title']) page.querySelectorAll('[' + name + ']').forEach((node) => said.push(node.getAttribute(name)));
+		for (const name of ['aria-label', 'title', 'placeholder']) page.querySelectorAll('[' + name + ']').forEach((node) => said.push(node.getAttribute(name)));
 		return said.filter((text) => /[a-z]/i.test(text ?? '') && !Object.hasOwn(korean, text));
 	})()`
 	if texts := eval[[]string](junho, missing); len(texts) > 0 {
@@ -781,12 +747,12 @@ func TestAcceptedMeanwhile(t *testing.T) {
 		return true;
 	})()`)
 	eval[bool](junho, roomJS("minji")+".click(), true")
-	junho.until("an answer that says it is a request", "held.length === 1 && room().request")
+	junho.until("an answer that says it is a request", "held.length === 1 && currentRoom().request")
 	eval[bool](junho, "$('accept').click(), true")
-	junho.until("accepted", "!room().request")
+	junho.until("accepted", "!currentRoom().request")
 	eval[bool](junho, "held[0](), true")
 	junho.until("the next answer", "held.length === 2")
-	if eval[bool](junho, "room().request") {
+	if eval[bool](junho, "currentRoom().request") {
 		t.Error("it is a request again")
 	}
 	eval[bool](junho, "held[1](), held = null, true")

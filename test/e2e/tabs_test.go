@@ -36,7 +36,7 @@ func TestTabs(t *testing.T) {
 		p.until("presence", "$('about').textContent === 'Online'")
 		want := fmt.Sprint("from tab ", i)
 		p.say(want)
-		junho.until(want, "room().messages.at(-1)?.text === "+quoted(want))
+		junho.until(want, "currentRoom().messages.at(-1)?.text === "+quoted(want))
 	}
 	want := []string{"from tab 0", "from tab 1", "from tab 2", "from tab 3", "from tab 4", "from tab 5", "from tab 6"}
 	for _, p := range tabs {

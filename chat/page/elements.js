@@ -1,0 +1,105 @@
+// Elements and DOM helpers that several parts of the page use.
+'use strict';
+
+// classes returns the names whose value is truthy, as a className.
+const classes = (flags) =>
+  Object.keys(flags)
+    .filter((name) => flags[name])
+    .join(' ');
+
+// setText changes an element's text only if it differs, so that a selection survives and a screen
+// reader does not repeat it.
+function setText(node, text) {
+  if (node.textContent !== text) node.textContent = text;
+}
+
+// setLink points a link at a URL, or hides it if the URL is empty.
+function setLink(link, url) {
+  link.hidden = !url;
+  if (url) link.href = url;
+}
+
+// updateChildren makes the children of parent match items, which are { key, view, build }. A child
+// is rebuilt with build(view) only if its view has changed. The focus stays where it was.
+function updateChildren(parent, items) {
+  const unused = new Map(Array.from(parent.children, (node) => [node.dataset.key, node]));
+  const focused = document.activeElement;
+  let position = parent.firstElementChild;
+  for (const { key, view, build } of items) {
+    const viewJSON = JSON.stringify(view);
+    let node = unused.get(key);
+    unused.delete(key);
+    if (node?.viewJSON !== viewJSON) {
+      const fresh = build(view);
+      fresh.dataset.key = key;
+      fresh.viewJSON = viewJSON;
+      if (node === position) position = fresh;
+      if (node) replaceKeepingFocus(node, fresh);
+      node = fresh;
+    }
+    if (node === position) position = position.nextElementSibling;
+    else parent.insertBefore(node, position);
+  }
+  for (const node of unused.values()) node.remove();
+  if (focused !== document.activeElement && parent.contains(focused)) {
+    focused.focus({ preventScroll: true }); // moving an element drops the focus
+  }
+}
+
+function replaceKeepingFocus(node, fresh) {
+  const hadFocus = node.contains(document.activeElement);
+  node.replaceWith(fresh);
+  if (hadFocus) fresh.querySelector('[tabindex], a, button')?.focus({ preventScroll: true });
+}
+
+// makeAvatar shows the first letter of a name, on a color that depends on the name. An image covers
+// the letter if it loads.
+function makeAvatar(name, { square, small, online, image } = {}) {
+  const className = classes({ avatar: true, square, small, online });
+  const avatar = make('span', { className, ariaHidden: 'true' }, [...name][0] ?? '·');
+  let hue = 7;
+  for (const character of name) hue = (hue * 31 + character.codePointAt(0)) % 360;
+  avatar.style.setProperty('--hue', hue);
+  if (image) {
+    const onerror = (event) => event.target.remove();
+    avatar.append(make('img', { referrerPolicy: 'no-referrer', alt: '', onerror, src: image }));
+  }
+  return avatar;
+}
+
+const formatBadge = (count) => (count > 99 ? '99+' : String(count));
+
+// makeConfirmButton returns a button that runs its action when it is pressed a second time.
+function makeConfirmButton(label, action) {
+  const node = make('button', { className: 'wrong-button' }, label);
+  node.onblur = () => {
+    node.textContent = label;
+    delete node.dataset.sure;
+  };
+  node.onclick = () => {
+    if (node.dataset.sure) return action();
+    node.dataset.sure = 'yes';
+    node.textContent = t('{0}? Confirm', label);
+    node.focus(); // Safari does not focus a button that is clicked
+  };
+  return node;
+}
+
+// makePersonRow returns a list item with a user's name, a note and an optional control.
+function makePersonRow({ name, login, note, online }, control) {
+  const details = joinParts(login && '@' + login, note);
+  const label = make('span', {}, name, make('small', {}, details));
+  return make('li', {}, makeAvatar(name, { small: true, online }), label, control);
+}
+
+for (const dialog of document.querySelectorAll('dialog')) {
+  dialog.onclick = (event) => {
+    const isBackdrop = event.target === dialog && !isInside(event, dialog);
+    if (isBackdrop || event.target.closest('[data-close]')) dialog.close();
+  };
+}
+
+function isInside({ clientX, clientY }, node) {
+  const { left, right, top, bottom } = node.getBoundingClientRect();
+  return clientX >= left && clientX <= right && clientY >= top && clientY <= bottom;
+}

@@ -1,0 +1,45 @@
+// Turns times, counts and messages into text.
+'use strict';
+
+// The page is in English for any language but Korean, and so are its dates.
+const dateLocale = /^(en|ko)\b/i.test(locale) ? locale : 'en';
+const timeFormat = new Intl.DateTimeFormat(dateLocale, { hour: 'numeric', minute: '2-digit' });
+
+const formatTime = (at) => timeFormat.format(new Date(at));
+const isSameDay = (a, b) => new Date(a).toDateString() === new Date(b).toDateString();
+
+// dateFormatter returns a function that formats a date, with the year unless it is this year.
+function dateFormatter(options) {
+  const thisYear = new Intl.DateTimeFormat(dateLocale, options);
+  const otherYear = new Intl.DateTimeFormat(dateLocale, { ...options, year: 'numeric' });
+  return (at) => {
+    const date = new Date(at);
+    const format = date.getFullYear() === new Date().getFullYear() ? thisYear : otherYear;
+    return format.format(date);
+  };
+}
+
+const formatDay = dateFormatter({ weekday: 'long', month: 'long', day: 'numeric' });
+const formatShortDay = dateFormatter({ month: 'short', day: 'numeric' });
+const formatRecent = (at) => (isSameDay(at, Date.now()) ? formatTime(at) : formatShortDay(at));
+
+const formatMemberCount = (count) => t(count === 1 ? '{0} member' : '{0} members', count);
+const joinParts = (...parts) => parts.filter(Boolean).join(' · ');
+
+// textOf returns a message's text. A system message can have translations in data.text.
+function textOf(message) {
+  const translation = message.type && message.data?.text?.[ko ? 'ko' : 'en'];
+  return typeof translation === 'string' && translation ? translation : message.text;
+}
+
+// summaryOf returns what stands for a message in a list or a quote.
+function summaryOf(message) {
+  if (message.deleted) return t('Deleted message');
+  return textOf(message) || t('Attachment');
+}
+
+function summaryWithSender(message) {
+  if (message.type) return summaryOf(message);
+  if (message.from === me) return t('You: {0}', summaryOf(message));
+  return `${nameOf(message.from)}: ${summaryOf(message)}`;
+}

@@ -1,0 +1,30 @@
+// The picture and the link of the item that a room is about. A member supplies both, so neither is
+// trusted.
+'use strict';
+
+// parseWebURL resolves a URL or a path. It returns undefined unless the result is HTTP or HTTPS.
+function parseWebURL(text) {
+  if (typeof text !== 'string' || !text || !URL.canParse(text, location.href)) return undefined;
+  const url = new URL(text, location.href);
+  return ['http:', 'https:'].includes(url.protocol) ? url : undefined;
+}
+
+const isSameOrigin = (url) => url?.origin === location.origin;
+
+// itemImageOf returns the URL of the item's picture, or ''. A chat request shows no picture from
+// another site, because fetching it would tell that site that the request was seen.
+function itemImageOf(room) {
+  const url = parseWebURL(room.item?.image);
+  const allowed = isSameOrigin(url) || (url?.protocol === 'https:' && !room.request);
+  return allowed ? url.href : '';
+}
+
+// itemLinkOf returns the URL of the item's page on this site, or ''.
+function itemLinkOf(room) {
+  if (!room.item) return '';
+  const url = parseWebURL(room.data.url);
+  if (url) return isSameOrigin(url) ? url.href : '';
+  // The market's older rooms have only the ID of the listing, which is 16 hex digits.
+  const isListing = services.has('market') && /^[0-9a-f]{16}$/.test(room.item.id);
+  return isListing ? `${services.get('market')}#l/${room.item.id}` : '';
+}

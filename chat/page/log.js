@@ -1,0 +1,95 @@
+// The scrolling list of messages. It follows new messages only while the user is at its end.
+'use strict';
+
+const maxShownMessages = 400; // while at the end; older ones are fetched again on the way up
+const endTolerancePx = 40;
+const loadOlderAtPx = 150;
+
+let shownRoomId = '';
+let newestShownId = '';
+
+const scrollRange = () => $('log').scrollHeight - $('log').clientHeight;
+const isAtEnd = () => scrollRange() - $('log').scrollTop < endTolerancePx;
+const messageNodes = () => [...$('messages').querySelectorAll('[data-id]')];
+const offsetInLog = (node) =>
+  node.getBoundingClientRect().top - $('log').getBoundingClientRect().top;
+
+function scrollToEnd() {
+  $('log').scrollTop = $('log').scrollHeight;
+}
+
+// measureScroll records the scroll position. Away from the end, that is the offset of the first
+// visible message.
+function measureScroll() {
+  if (isAtEnd() && !targetMessageId) return { atEnd: true, range: scrollRange() };
+  const anchor = messageNodes().find((node) => offsetInLog(node) + node.offsetHeight > 0);
+  return { anchorId: anchor?.dataset.id, offset: anchor && offsetInLog(anchor) };
+}
+
+function clearLog() {
+  $('messages').replaceChildren();
+  shownRoomId = '';
+}
+
+function renderLog(room, scroll) {
+  const isSameRoom = shownRoomId === room.id;
+  const followsEnd = !targetMessageId && (!isSameRoom || scroll.atEnd);
+  if (followsEnd) dropOldMessages(room);
+  const messages = room.messages;
+  renderOlderButton(room);
+  updateChildren($('messages'), messageItems(room, messages));
+
+  const newestId = messages.at(-1)?.id ?? '';
+  if (followsEnd) {
+    if (!isSameRoom || scrollRange() !== scroll.range) scrollToEnd();
+    $('jump').hidden = true;
+  } else {
+    const anchor = messageNodes().find((node) => node.dataset.id === scroll.anchorId);
+    const shift = anchor ? offsetInLog(anchor) - scroll.offset : 0;
+    if (shift !== 0) $('log').scrollTop += shift; // any assignment would stop a touch scroll
+    if (isSameRoom && newestId > newestShownId) $('jump').hidden = false;
+  }
+  shownRoomId = room.id;
+  newestShownId = newestId;
+}
+
+function dropOldMessages(room) {
+  const messages = room.messages;
+  if (messages.length <= maxShownMessages) return;
+  const firstKept = messages.length - maxShownMessages / 2;
+  for (const message of messages.slice(0, firstKept)) room.known.delete(message.id);
+  room.floor = messages[firstKept].id;
+}
+
+function renderOlderButton(room) {
+  let text = t('Earlier messages');
+  if (room.loading) text = t('Loading…');
+  else if (room.loadError) text = t('Could not load messages. Try again');
+  setText($('older'), text);
+  $('older').hidden = room.floor === '';
+}
+
+$('log').onscroll = () => {
+  if (isAtEnd()) {
+    $('jump').hidden = true;
+    markRead();
+  }
+  const room = currentRoom();
+  const canLoadOlder = room?.floor && !room.loadError && !targetMessageId;
+  if (canLoadOlder && $('log').scrollTop < loadOlderAtPx) loadOlder(room);
+};
+
+// The arrow keys move between messages, and Tab reaches the actions of the focused one.
+$('log').onkeydown = (event) => {
+  const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
+  if (!step || event.target.closest('button')) return;
+  const messages = [...$('messages').querySelectorAll('.message')];
+  const index = messages.indexOf(document.activeElement);
+  const next = index < 0 ? messages.at(-1) : messages[index + step];
+  if (!next) return;
+  event.preventDefault();
+  next.focus();
+};
+
+$('older').onclick = () => loadOlder(currentRoom());
+$('jump').onclick = scrollToEnd;
