@@ -87,14 +87,14 @@ tags:
   - name: Webhooks
     description: Register URLs that receive signed events, and inspect or retry deliveries.
   - name: Web page
-    description: The built-in page with accounts, a transfer form and live events.
+    description: The built-in wallet page.
 paths:
   /:
     get:
       operationId: page
       tags: [Web page]
       summary: Get the web page
-      description: The page shows accounts, a transfer form, statements and live events.
+      description: The page is the user's wallet, with tools for operators and developers.
       security: []
       responses:
         "200":

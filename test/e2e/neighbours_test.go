@@ -24,14 +24,15 @@ func TestNeighbours(t *testing.T) {
 		p := w.visit(t, browser, login, "/pay/")
 		p.speak(language)
 		p.do(chromedp.EmulateViewport(390, 800), chromedp.Reload())
-		p.until("no accounts yet", "loaded && accounts.size === 0 && $('open-part').open && $('connection').className === 'live'")
-		p.do(chromedp.Focus(chromedp.CSS("#open-id")), enter) // which is empty: others pay by name
+		p.until("no accounts yet", "loaded && accounts.size === 0 && $('connection').className === 'live'")
+		p.do(chromedp.Click(chromedp.CSS("#open-wallet")))
 		p.untilSum("acct_"+login+":KRW", "₩0")
 		return p
 	}
 	minji, junho := phone("minji", "en-US"), phone("junho", "ko-KR")
 	bank.openAccount("bank", "asset")
 	bank.send("bank", "@minji", "100000", "for a start")
+	bank.confirmPayment("Send ₩100,000 to @minji?")
 	minji.untilSum("acct_minji:KRW", "₩100,000")
 
 	// The marketplace opens the room about the thing for her; chat's page has no button for that.
@@ -55,14 +56,16 @@ func TestNeighbours(t *testing.T) {
 
 	goTo(minji, "/pay/")
 	minji.until("her account chosen", "$('from').value === 'acct_minji:KRW'")
+	minji.do(chromedp.Click(chromedp.CSS("#options summary")))
 	minji.do(chromedp.SendKeys(chromedp.CSS("#to"), "@junho"), chromedp.SendKeys(chromedp.CSS("#amount"), "80,000"), chromedp.SendKeys(chromedp.CSS("#memo"), "자전거"),
 		chromedp.SendKeys(chromedp.CSS("#reference"), "item-7"), chromedp.Click(chromedp.CSS("#escrow")))
-	minji.until("who gets it, before it is sent", "$('receiver').textContent === 'You are paying junho (KRW).'")
+	minji.until("who gets it, before it is sent", "$('receiver').textContent === 'You are paying @junho.'")
 	minji.do(chromedp.Click(chromedp.CSS("#send")))
-	minji.until("held", "$('transfer-said').textContent === '₩80,000 is on hold for @junho.' && $('spend').firstChild.textContent === '₩20,000'")
+	minji.confirmPayment("Put ₩80,000 on hold for @junho?")
+	minji.until("held", "$('transfer-said').textContent === '₩80,000 is on hold for @junho.' && $('balance').textContent === '₩20,000'")
 	minji.save("held")
 	goTo(junho, "/pay/")
-	junho.until("what is held for him", "$('waiting').querySelector('.what').textContent === '보류 ₩80,000 · 보낸 사람 @minji · 받는 사람 @junho'")
+	junho.until("what is held for him", "$('waiting').querySelector('.what').textContent === '보류 ₩80,000 · 보낸 사람 minji · 받는 사람 junho'")
 	junho.until("that he can give it back, and no more", "[...$('waiting').querySelectorAll('button')].map((b) => b.textContent).join() === '돌려주기'")
 	junho.save("held")
 
@@ -74,9 +77,9 @@ func TestNeighbours(t *testing.T) {
 	minji.untilTexts("80,000원에 살 수 있을까요?", "네, 좋아요.", "자전거 여기 있어요.")
 	goTo(minji, "/pay/")
 	minji.pressIn("#waiting", "Confirm receipt")
-	minji.untilLine(1, "Captured to @junho", "-₩80,000", "자전거 · item-7")
+	minji.untilLine(1, "Payment to junho", "-₩80,000", "자전거 · item-7")
 	goTo(junho, "/pay/")
-	junho.untilLine(1, "지급 · 보낸 사람 @minji", "+₩80,000", "자전거 · item-7")
+	junho.untilLine(1, "결제 · 보낸 사람 minji", "+₩80,000", "자전거 · item-7")
 	for _, p := range []*tab{minji, junho} {
 		p.until("nothing open, and nothing wider than the telephone", "$('waiting-part').hidden && document.documentElement.scrollWidth <= 390")
 		eval[bool](p, "$('past-part').scrollIntoView(), true")

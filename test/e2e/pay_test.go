@@ -8,6 +8,7 @@ import (
 
 	"dongne/internal/serve/servetest"
 
+	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 )
 
@@ -21,7 +22,7 @@ func startPay(t *testing.T, env ...string) *servetest.Process {
 func (p *tab) openAccount(id, kind string) {
 	p.t.Helper()
 	p.until("the accounts", "loaded")
-	eval[bool](p, "$('open-part').open = true")
+	eval[bool](p, "$('tools').open = $('open-part').open = true")
 	eval[string](p, fmt.Sprintf("$('open-kind').value = %s", quoted(kind)))
 	p.do(chromedp.SendKeys(chromedp.CSS("#open-id"), id), enter)
 	p.until("the account "+id, accountJS(id))
@@ -35,9 +36,17 @@ func accountJS(id string) string {
 // send fills in the form with the keyboard.
 func (p *tab) send(from, to, amount, memo string) {
 	p.t.Helper()
-	eval[bool](p, "for (const id of ['from', 'to', 'amount', 'memo']) $(id).value = ''; true")
+	eval[bool](p, "for (const id of ['from', 'to', 'amount', 'memo']) $(id).value = ''; $('options').open = true")
 	p.do(chromedp.SendKeys(chromedp.CSS("#from"), from), chromedp.SendKeys(chromedp.CSS("#to"), to),
 		chromedp.SendKeys(chromedp.CSS("#amount"), amount), chromedp.SendKeys(chromedp.CSS("#memo"), memo), enter)
+}
+
+// confirmPayment waits for the question about a payment to a person, and agrees.
+func (p *tab) confirmPayment(question string) {
+	p.t.Helper()
+	p.until(question, "$('confirm').open && $('confirm-title').textContent === "+quoted(question))
+	p.save("confirm")
+	p.do(chromedp.Click(chromedp.CSS("#confirm-yes")))
 }
 
 // untilSum waits for the balance that an account is shown with.
@@ -72,7 +81,7 @@ func TestPay(t *testing.T) {
 	minji.send("minji", "junho", "38001", "")
 	minji.until("the refusal", `$('transfer-error').textContent.includes('available')`)
 	minji.send("minji", "nobody", "1", "")
-	minji.until("the refusal", `$('transfer-error').textContent === 'account "nobody" does not exist'`)
+	minji.until("the refusal", `$('transfer-error').textContent === 'This account does not exist.'`)
 	minji.send("minji", "junho", "1.5", "")
 	minji.until("no won of half", `$('transfer-error').textContent === 'Enter the KRW amount without decimals.'`)
 	minji.save("refused")
@@ -92,10 +101,12 @@ func TestPay(t *testing.T) {
 	// A person is paid by name, once he has an account for that.
 	minji.do(chromedp.Click(chromedp.CSS("#hold")))
 	minji.send("minji", "@junho", "1000", "")
-	minji.until("the advice", `$('transfer-error').textContent.includes('recipient') && $('receiver').textContent.startsWith('@junho has no account')`)
-	junho.do(chromedp.Focus(chromedp.CSS("#open-id")), enter) // which is empty
+	minji.until("the advice", `$('confirm').open && $('confirm-hint').textContent.includes('no wallet')`)
+	minji.pressIn("#confirm", "Cancel")
+	junho.pressIn("#wallet", "Open my wallet")
 	junho.untilSum("acct_junho:KRW", "₩0")
 	minji.send("minji", "@junho", "1000", "")
+	minji.confirmPayment("Send ₩1,000 to @junho?")
 	junho.untilSum("acct_junho:KRW", "₩1,000")
 
 	// An escrow is released by who pays it, and both find it by what it is for.
@@ -138,9 +149,9 @@ func TestPayPast(t *testing.T) {
 
 	// Money for somebody who has no account waits for her.
 	minji.send("minji", "@hana", "3000", "생일 축하해")
-	minji.pressIn("#transfer", "Send it for @hana to claim later")
+	minji.confirmPayment("Send ₩3,000 to @hana?")
 	minji.until("kept", "$('transfer-said').textContent === '₩3,000 is waiting for @hana to claim it.'")
-	minji.until("what is left", "$('spend').textContent === '₩6,000available in minji'")
+	minji.until("what is left", "$('balance').textContent === '₩6,000' && $('balance-label').textContent === 'Available in minji'")
 	hana := newTab(t, browser, "hana", as(base, "hana", ""))
 	hana.until("the claim", "!$('waiting-part').hidden && $('waiting').children.length === 1")
 	hana.save("claim")
@@ -260,6 +271,59 @@ func payBehindGateway(t *testing.T, browser context.Context, w *whole) {
 	minji.until("the refusal", "$('transfer-error').textContent !== ''")
 	minji.save("refused")
 	bank.untilSum("minji", "₩50,000")
+}
+
+// TestWallet: an ordinary user adds play money and pays a neighbor, and sees names and local times.
+func TestWallet(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	w := startWhole(t, "pay", "PLAY_MONEY=true")
+	minji, junho := w.visit(t, browser, "minji", "/pay/"), w.visit(t, browser, "junho", "/pay/")
+	junho.speak("ko-KR")
+	call(junho, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Pacific/Chatham"})
+	junho.do(chromedp.EmulateViewport(390, 1500), chromedp.Reload())
+	junho.until("an empty wallet", "$('balance').textContent === '₩0' && !$('tools').open")
+	junho.save("empty")
+	junho.pressIn("#wallet", "연습용 머니 ₩50,000 충전")
+	junho.untilLine(1, "연습용 머니", "+₩50,000", "")
+	minji.pressIn("#wallet", "Add ₩50,000 of play money")
+	minji.until("the balance", "$('balance').textContent === '₩50,000'")
+
+	junho.do(chromedp.SendKeys(chromedp.CSS("#to"), "@nobody"), chromedp.SendKeys(chromedp.CSS("#amount"), "1"), enter)
+	junho.until("the error", "$('transfer-error').textContent === '이 아이디를 쓰는 이웃이 없어요.'")
+
+	// The first response is lost, so the page sends the payment again.
+	eval[bool](minji, `{
+		const real = fetch;
+		globalThis.fetch = async (path, options) => {
+			const response = await real(path, options);
+			if (options?.method !== 'POST') return response;
+			globalThis.fetch = real;
+			throw new TypeError('Failed to fetch');
+		};
+	} true`)
+	minji.do(chromedp.SendKeys(chromedp.CSS("#to"), "@junho"), chromedp.SendKeys(chromedp.CSS("#amount"), "12,000"))
+	minji.until("the name", "$('receiver').textContent === 'You are paying 준호 (@junho).'")
+	minji.do(enter)
+	minji.confirmPayment("Send ₩12,000 to 준호 (@junho)?")
+	minji.until("the result", "$('transfer-said').textContent === 'Sent ₩12,000 to 준호 (@junho).'")
+	minji.untilLine(1, "Transfer to 준호", "-₩12,000", "")
+	minji.untilLine(2, "Play money", "+₩50,000", "")
+	junho.untilLine(1, "송금 · 보낸 사람 민지", "+₩12,000", "")
+	junho.until("the local time", `[$('past').querySelector('time')].every(({ dateTime, textContent }) =>
+		textContent.includes(new Date(dateTime).toLocaleTimeString('ko-KR', { timeStyle: 'short' })))`)
+
+	minji.do(chromedp.Click(chromedp.CSS("#escrow")), chromedp.SendKeys(chromedp.CSS("#amount"), "5000"), enter)
+	minji.confirmPayment("Put ₩5,000 on hold for 준호 (@junho)?")
+	minji.until("the hold", "$('balance').textContent === '₩33,000' && !$('waiting-part').hidden")
+	junho.until("the hold", "!$('waiting-part').hidden && document.documentElement.scrollWidth <= 390")
+	minji.save("wallet")
+	junho.save("wallet")
+	junho.pressIn("#waiting", "돌려주기")
+	minji.until("the money back", "$('balance').textContent === '₩38,000' && $('waiting-part').hidden")
+	minji.untroubled()
+	junho.untroubled("404")
+	w.End(t)
 }
 
 // TestPayLooks: the page in light and dark, wide and narrow; nothing is wider than the window.

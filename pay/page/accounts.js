@@ -1,0 +1,159 @@
+// Loads and lists the accounts that the user may see, and opens new ones.
+'use strict';
+
+const maxAccounts = 500;
+const maxSingleFetches = 20; // more stale accounts than this are fetched as a list
+
+const accounts = new Map(); // by ID
+let loaded = false;
+let staleAccounts = new Set();
+
+async function loadAccounts() {
+  // The user's own accounts come first, because an operator's list may be cut off.
+  for (const owner of seesAll ? [me, ''] : ['']) {
+    let cursor = '';
+    do {
+      const page = await request('GET', withQuery('accounts', { limit: 500, owner, cursor }));
+      await storeAccounts(page.items);
+      cursor = page.next;
+    } while (cursor && accounts.size < maxAccounts);
+  }
+  loaded = true;
+  renderAccounts();
+  loadPending();
+  loadStatement();
+}
+
+// storeAccounts remembers accounts, unless a newer version is known.
+async function storeAccounts(list) {
+  await loadPeople(list.map((account) => account.owner));
+  for (const account of list) {
+    const known = accounts.get(account.id);
+    const wanted = known
+      ? known.version <= account.version
+      : account.owner === me || accounts.size < maxAccounts;
+    if (wanted && !isSystemAccount(account.id)) accounts.set(account.id, account);
+  }
+}
+
+// refreshAccounts fetches accounts again soon, together with others that change at the same time.
+function refreshAccounts(ids) {
+  const wasEmpty = staleAccounts.size === 0;
+  for (const id of ids) {
+    if (!isSystemAccount(id)) staleAccounts.add(id);
+  }
+  if (wasEmpty && staleAccounts.size > 0) setTimeout(fetchStaleAccounts, 60);
+}
+
+async function fetchStaleAccounts() {
+  const ids = [...staleAccounts];
+  staleAccounts = new Set();
+  const fetchIfVisible = (id) =>
+    request('GET', 'accounts/' + encodeURIComponent(id)).catch((error) => {
+      if (!isRejection(error)) throw error;
+    });
+  try {
+    if (ids.length > maxSingleFetches) return await loadAccounts();
+    const fetched = await Promise.all(ids.map(fetchIfVisible));
+    await storeAccounts(fetched.filter(Boolean));
+    renderAccounts();
+    if (ids.includes($('past-account').value)) loadStatement();
+  } catch {
+    setTimeout(() => refreshAccounts(ids), reconnectDelayMs);
+  }
+}
+
+// canSpend reports whether an account holds the user's own money.
+const canSpend = (account) =>
+  account?.owner === me && account.kind === 'liability' && !account.closed;
+
+// chooseAccount makes an account the one that pays, and whose balance and statement are shown.
+function chooseAccount(account) {
+  $('from').value = account.id;
+  $('currency').value = account.currency;
+  $('transfer').dispatchEvent(new Event('input')); // it is a different transfer now
+  renderAccounts();
+  $('past-account').value = account.id;
+  loadStatement();
+}
+
+let choseDefault = false;
+
+function renderAccounts() {
+  const rank = (account) => (account.owner === me) + (walletOwner(account.id) === me);
+  const list = [...accounts.values()].sort((a, b) => rank(b) - rank(a) || a.id.localeCompare(b.id));
+  const own = list.find(canSpend);
+  if (own && !choseDefault && !$('from').value) {
+    choseDefault = true;
+    return chooseAccount(own);
+  }
+
+  const focused = document.activeElement?.closest('#accounts button')?.dataset.id;
+  $('accounts').replaceChildren(...list.map(accountNode));
+  [...$('accounts').querySelectorAll('button')].find((b) => b.dataset.id === focused)?.focus();
+  $('account-ids').replaceChildren(...list.map(({ id }) => make('option', { value: id })));
+  $('no-accounts').hidden = !loaded || list.length > 0;
+  $('accounts-hint').textContent = accountsHint(list);
+
+  const label = ({ id, currency }) => (walletOwner(id) ? `${accountName(id)} · ${currency}` : id);
+  setOptions(
+    $('past-account'),
+    list.map((account) => [account.id, label(account)]),
+  );
+  $('past-account-part').hidden = list.length < 2;
+  $('past-part').hidden = list.length === 0;
+  $('no-past').hidden = !loaded || list.length > 0;
+  renderWallet();
+}
+
+function accountsHint(list) {
+  if (list.length >= maxAccounts) return t('firstOnes', maxAccounts);
+  return list.some((account) => account.owner !== me) ? t('yoursFirst') : '';
+}
+
+function accountNode(account) {
+  const facts = [
+    account.kind === 'asset' && t('bankShort'),
+    account.owner === me ? t('yours') : account.owner && displayName(account.owner),
+    account.closed && t('closed'),
+  ];
+  const mayPay = movesAll || account.owner === me;
+  const choose = () => {
+    chooseAccount(account);
+    $('to').focus();
+  };
+  const node = make(
+    'button',
+    {
+      type: 'button',
+      disabled: !mayPay,
+      title: t(mayPay ? 'payFrom' : 'notYours'),
+      ariaPressed: String($('from').value === account.id),
+      'data-id': account.id,
+      onclick: choose,
+    },
+    make('span', { className: 'account-id' }, account.id),
+    make('span', { className: 'sum' }, formatMoney(account.available)),
+    make('small', {}, facts.filter(Boolean).join(' · ')),
+    make('small', {}, heldText(account)),
+  );
+  return make('li', {}, node);
+}
+
+const heldText = ({ held }) => (held.amount === '0' ? '' : t('held', formatMoney(held)));
+
+$('open').onsubmit = writeAction(
+  { form: $('open'), button: $('open-submit'), errorNode: $('open-error') },
+  async (key) => {
+    const body = { currency: $('open-currency').value, kind: $('open-kind').value };
+    const id = $('open-id').value.trim();
+    if (id) {
+      body.id = id;
+    } else if (body.kind === 'liability') {
+      body.user = me;
+    }
+    const account = await post('accounts', body, key);
+    $('open').reset();
+    refreshAccounts([account.id]);
+  },
+);

@@ -1,0 +1,68 @@
+// Calls pay's API, and makes sure that a repeated write takes effect only once.
+'use strict';
+
+const requestTimeoutMs = 15_000;
+const maxAttempts = 4;
+
+let me = ''; // the user's ID
+let seesAll = true; // in development mode, every user has all permissions
+let movesAll = true;
+
+// newKey returns an idempotency key. It avoids crypto.randomUUID, which needs HTTPS.
+function newKey() {
+  const bytes = crypto.getRandomValues(new Uint8Array(16));
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
+}
+
+// request returns the body of a successful response, and throws the problem of any other.
+async function request(method, path, json, key) {
+  const headers = { 'X-User': me };
+  if (key) headers['Idempotency-Key'] = key;
+  const response = await sendRequest(method, path, { json, headers, timeout: requestTimeoutMs });
+  if (!response.ok) throw await problemOf(response);
+  const isCSV = response.headers.get('Content-Type')?.startsWith('text/csv');
+  return isCSV ? response.blob() : response.json();
+}
+
+// isRejection reports whether an error proves that a write has not taken effect and never will. Only
+// then may the next attempt use a new key.
+function isRejection({ status, retryable }) {
+  return status < 500 && !retryable && ![401, 408, 429].includes(status);
+}
+
+// post sends a write, and retries it with the same key while its outcome is unknown.
+async function post(path, body, key) {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await request('POST', path + '?wait=10s', body, key);
+    } catch (error) {
+      if (error.status < 500 && !error.retryable) throw error;
+      if (attempt === maxAttempts) throw new Error(t('noAnswer'));
+      await sleep(400 * 2 ** attempt);
+    }
+  }
+}
+
+// writeAction returns an event handler that calls write(key) while a button is disabled, and shows
+// an error in an element. The key stays the same until the write succeeds or is rejected, or until
+// the user edits the form, if there is one.
+function writeAction({ button, errorNode, form }, write) {
+  let key = newKey();
+  form?.addEventListener('input', () => {
+    key = newKey();
+    errorNode.textContent = '';
+  });
+  return async (event) => {
+    event.preventDefault();
+    button.disabled = true;
+    errorNode.textContent = '';
+    try {
+      await write(key);
+      key = newKey();
+    } catch (error) {
+      errorNode.textContent = explain(error);
+      if (isRejection(error)) key = newKey();
+    }
+    button.disabled = false;
+  };
+}

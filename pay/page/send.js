@@ -1,0 +1,90 @@
+// The form that sends money. It shows a person's name and asks for confirmation first.
+'use strict';
+
+// The transfer that the user has confirmed, with its key. A retry sends exactly the same request.
+let confirmed = null;
+
+const typedReceiver = () => $('to').value.trim();
+
+// findPayee returns the user who has a login, with a label such as "수진 (@sujin)".
+async function findPayee(login) {
+  const payee = await request('GET', 'users/' + encodeURIComponent(login));
+  const hasName = payee.name !== payee.user && payee.name !== login.slice(1);
+  return { ...payee, label: hasName ? `${payee.name} (${login})` : login };
+}
+
+async function describeReceiver(to) {
+  if (!to || to === '@' || accounts.has(to)) return '';
+  if (!to.startsWith('@')) return t('isAccountID');
+  return findPayee(to).then((payee) => t('goesTo', payee.label), explain);
+}
+
+// readTransfer returns the form as the body of a transfer without a receiver.
+function readTransfer() {
+  const body = {
+    from: $('from').value.trim(),
+    amount: readAmount($('amount'), $('currency').value),
+    memo: $('memo').value,
+    reference: $('reference').value.trim(),
+    escrow: $('escrow').checked,
+    hold: $('hold').checked || $('escrow').checked,
+  };
+  if (!body.from) throw new Error(t('noWallet'));
+  return body;
+}
+
+// confirmTransfer returns the body to send and the receiver's label, or null if the user cancels.
+async function confirmTransfer() {
+  const body = readTransfer();
+  const to = typedReceiver();
+  if (to === body.from) throw new Error(t('toYourself'));
+  if (!to.startsWith('@')) return { body: { ...body, to }, label: to };
+
+  const { user, label, accounts: wallets } = await findPayee(to);
+  const wallet = wallets.find(({ currency }) => currency === body.amount.currency);
+  if (wallet?.id === body.from) throw new Error(t('toYourself'));
+  if (!wallet && body.hold) throw new Error(t('cannotHold', label));
+  const question = body.hold ? 'confirmHold' : 'confirmSend';
+  $('confirm-title').textContent = t(question, formatMoney(body.amount), label);
+  $('confirm-hint').textContent = wallet ? '' : t('claimLater');
+  if (!(await confirmWith($('confirm'), $('confirm-yes'), $('confirm-no')))) return null;
+  // Send the ID, so that the money reaches the person who was shown even if the login changes hands.
+  return { body: { ...body, [wallet ? 'to_user' : 'recipient']: user }, label };
+}
+
+$('transfer').onsubmit = writeAction(
+  { form: $('transfer'), button: $('send'), errorNode: $('transfer-error') },
+  async (key) => {
+    $('transfer-said').textContent = '';
+    if (confirmed?.key !== key) {
+      const transfer = await confirmTransfer();
+      if (!transfer) return;
+      confirmed = { ...transfer, key };
+    }
+    const { body, label } = confirmed;
+    const transfer = await post('transfers', body, key);
+    for (const id of ['amount', 'memo', 'reference']) $(id).value = '';
+    const result = { claimable: 'keptFor', hold: 'heldFor', transfer: 'sent' }[transfer.kind];
+    $('transfer-said').textContent = t(result, formatMoney(transfer.amount), label);
+  },
+);
+
+$('transfer').oninput = () => {
+  $('transfer-said').textContent = '';
+};
+// The browser can report an invalid field only if it is visible.
+$('options').addEventListener('invalid', () => ($('options').open = true), true);
+
+$('to').oninput = () => {
+  $('receiver').textContent = '';
+};
+$('to').onchange = async () => {
+  const to = typedReceiver();
+  const text = await describeReceiver(to);
+  if (typedReceiver() === to) $('receiver').textContent = text;
+};
+
+$('from').oninput = renderAccounts;
+$('from').onchange = () => {
+  $('currency').value = accounts.get($('from').value)?.currency ?? $('currency').value;
+};

@@ -1,0 +1,110 @@
+// Follows GET /events to keep the page current, and shows the events as live activity.
+'use strict';
+
+const maxEvents = 200;
+const maxSilenceMs = 45_000; // a live stream sends something every 15 seconds
+const maxReconnectDelayMs = 30_000;
+
+let streamPosition = '';
+let reconnectDelayMs = 1000; // the server sets this
+
+// followEvents reads the stream and reconnects. It returns only if the session has ended.
+async function followEvents() {
+  let failures = 0;
+  showConnection(false);
+  for (;;) {
+    try {
+      await readStream(() => (failures = 0));
+    } catch (error) {
+      if (error.status === 401 && sessionUser) return logIn();
+    }
+    showConnection(false);
+    $('offline').hidden = failures === 0; // a stream also closes when its token expires
+    const delay = Math.min(reconnectDelayMs * 2 ** failures, maxReconnectDelayMs);
+    failures++;
+    await sleep(delay * (0.5 + Math.random()));
+  }
+}
+
+// readStream reads one stream until it closes. It loads the page's data after the stream has opened,
+// so that no change is missed, and then calls onLoaded.
+async function readStream(onLoaded) {
+  const connection = new AbortController();
+  const abortWhenSilent = () => setTimeout(() => connection.abort(), maxSilenceMs);
+  let timer = abortWhenSilent();
+  try {
+    const headers = { 'X-User': me, Accept: 'text/event-stream' };
+    if (streamPosition) headers['Last-Event-ID'] = streamPosition;
+    const response = await sendRequest('GET', 'events', { headers, signal: connection.signal });
+    if (!response.ok) throw await problemOf(response);
+    await loadPlayMoney();
+    await loadAccounts();
+    showConnection(true);
+    onLoaded();
+
+    const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+    let incomplete = '';
+    for (;;) {
+      const { done, value } = await reader.read();
+      if (done) return;
+      clearTimeout(timer);
+      timer = abortWhenSilent();
+      const messages = (incomplete + value).split('\n\n');
+      incomplete = messages.pop();
+      for (const message of messages) await handleMessage(message);
+    }
+  } finally {
+    clearTimeout(timer);
+    connection.abort();
+  }
+}
+
+async function handleMessage(message) {
+  const fields = {}; // pay sends each field on one line
+  for (const line of message.split('\n')) {
+    const colon = line.indexOf(': ');
+    if (colon > 0) fields[line.slice(0, colon)] = line.slice(colon + 2);
+  }
+  streamPosition = fields.id ?? streamPosition;
+  reconnectDelayMs = Number(fields.retry) || reconnectDelayMs;
+  if (fields.event === 'reset') {
+    // The ledger was restored from a backup, so versions and entry numbers may have gone back.
+    accounts.clear();
+    statement.source = '';
+    await loadAccounts();
+  } else if (fields.data && !fields.event) {
+    await handleEvent(JSON.parse(fields.data));
+  }
+}
+
+async function handleEvent({ type: fullType, subject, time, data }) {
+  const type = fullType.replace('dongne.pay.', '');
+  if (!data.legs) {
+    refreshAccounts([subject]);
+    const name = [make('b', {}, t(type)), ' ', make('b', {}, data.id), ` (${data.currency})`];
+    showEvent(make('li', {}, make('p', { className: 'what' }, name), timeNode(time, clockFormat)));
+    return;
+  }
+
+  // The end of a hold has no legs, so the hold itself has to name the accounts.
+  const needsParent = data.legs.length === 0 && data.parent;
+  const changed = accountsOf(needsParent ? await request('GET', 'transfers/' + data.parent) : data);
+  refreshAccounts(changed.filter((id) => seesAll || accounts.has(id)));
+  if (type.startsWith('portion.')) return; // the transfer's home shard has its own event
+  if (data.parent || type === 'transfer.held' || type === 'transfer.claimable') loadPending();
+  if (data.parent) removeActions(data.parent);
+  await loadNames([data]);
+  showEvent(transferNode(data, type, timeNode(time, clockFormat)));
+}
+
+function showEvent(node) {
+  $('no-events').hidden = true;
+  $('feed').prepend(node);
+  $('feed').children[maxEvents]?.remove();
+}
+
+function showConnection(isLive) {
+  $('connection').textContent = t(isLive ? 'live' : 'cut');
+  $('connection').className = isLive ? 'live' : '';
+  if (isLive) $('offline').hidden = true;
+}

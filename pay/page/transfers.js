@@ -1,0 +1,123 @@
+// Shows transfers with their actions: the pending payments, and the search by reference.
+'use strict';
+
+const maxPending = 100;
+
+const isDebit = (leg) => leg.amount.amount.startsWith('-');
+const payersOf = ({ legs }) => legs.filter(isDebit).map((leg) => leg.account);
+const receiversOf = ({ legs }) => legs.filter((leg) => !isDebit(leg)).map((leg) => leg.account);
+
+// transferNode returns the list item for a transfer. The type is an event type such as transfer.held.
+function transferNode(transfer, type, time) {
+  const isPending = type === 'transfer.held' || type === 'transfer.claimable';
+  const { recipient, expires_at: expiry } = transfer;
+  const summary = make(
+    'p',
+    { className: 'what' },
+    make('b', {}, t(type)),
+    ' ' + formatMoney((isPending && transfer.remaining) || transfer.amount),
+    phrase('paidBy', accountNames(payersOf(transfer))),
+    phrase('paidTo', recipient ? displayName(recipient) : accountNames(receiversOf(transfer))),
+  );
+  return make(
+    'li',
+    { 'data-id': transfer.id },
+    summary,
+    time,
+    memoNode(transfer),
+    isPending && make('p', { className: 'memo' }, t('until', dateFormat.format(new Date(expiry)))),
+    isPending && actionsNode(transfer),
+  );
+}
+
+const currentTransferNode = (transfer) =>
+  transferNode(transfer, 'transfer.' + transfer.status, timeNode(transfer.created_at, dateFormat));
+
+// actionsNode returns the buttons that the user may use on a pending transfer, if there are any.
+function actionsNode(transfer) {
+  const errorNode = make('span', { className: 'hint', role: 'status' });
+  const action = (label, write) => {
+    const node = button(t(label));
+    node.onclick = writeAction({ button: node, errorNode }, async (key) => {
+      await write(key);
+      removeActions(transfer.id);
+    });
+    return node;
+  };
+  const send = (verb) => (key) => post(`transfers/${transfer.id}/${verb}`, {}, key);
+  const actsFor = (ids) => movesAll || ids.some((id) => accounts.get(id)?.owner === me);
+  const pays = actsFor(payersOf(transfer));
+  const receives = actsFor(receiversOf(transfer));
+
+  const buttons = [];
+  if (transfer.kind === 'claimable') {
+    if (transfer.recipient === me) buttons.push(action('claim', (key) => claim(transfer, key)));
+    if (pays) buttons.push(action('takeBack', send('void')));
+  } else if (transfer.escrow) {
+    if (pays) buttons.push(action('confirm', send('capture')));
+    if (receives) buttons.push(action('giveBack', send('void')));
+  } else if (receives) {
+    buttons.push(action('capture', send('capture')), action('void', send('void')));
+  }
+  return buttons.length > 0 && make('div', { className: 'todo' }, buttons, errorNode);
+}
+
+// removeActions removes the buttons of a transfer from every list.
+function removeActions(id) {
+  for (const node of document.querySelectorAll('.events li')) {
+    if (node.dataset.id === id) node.querySelector('.todo')?.remove();
+  }
+}
+
+// claim pays a claimable transfer into one of the user's accounts, or into a new wallet.
+async function claim(transfer, key) {
+  const { currency } = transfer.amount;
+  const fits = (account) => canSpend(account) && account.currency === currency;
+  const account =
+    [accounts.get($('from').value), ...accounts.values()].find(fits) ??
+    (await post('accounts', { user: me, currency }, key + '-account'));
+  await post(`transfers/${transfer.id}/claim`, { account: account.id }, key);
+  refreshAccounts([account.id]);
+}
+
+const loadPending = serialized($('waiting-said'), async () => {
+  const found = [];
+  let hasMore = false;
+  for (const status of ['claimable', 'held']) {
+    let cursor = '';
+    do {
+      const page = await request(
+        'GET',
+        withQuery('transfers', { status, limit: maxPending, cursor }),
+      );
+      found.push(...page.items);
+      cursor = page.next;
+    } while (cursor && found.length < maxPending);
+    hasMore ||= Boolean(cursor);
+  }
+  await loadNames(found);
+  const keyOf = (transfer) => `${transfer.id} ${transfer.remaining?.amount}`;
+  showList($('waiting'), found, keyOf, currentTransferNode);
+  $('waiting-said').textContent = hasMore ? t('newest', found.length) : '';
+  $('waiting-part').hidden = found.length === 0;
+});
+
+$('find').onsubmit = async (event) => {
+  event.preventDefault();
+  const reference = $('find-reference').value.trim();
+  $('found').hidden = !reference;
+  $('find-said').textContent = '';
+  if (!reference) return;
+  try {
+    const { items, next } = await request('GET', withQuery('transfers', { reference }));
+    await loadNames(items);
+    $('found').replaceChildren(...items.map(currentTransferNode));
+    if (next) {
+      $('find-said').textContent = t('newest', items.length);
+    } else if (items.length === 0) {
+      $('find-said').textContent = t('none');
+    }
+  } catch (error) {
+    $('find-said').textContent = explain(error);
+  }
+};
