@@ -110,7 +110,7 @@ func TestPayLogin(t *testing.T) {
 	d.set(429)
 	ana.Post("/transfers", keep("ana", "@hana", 1)).WantProblem(429, "too-many-lookups")
 	d.set(500)
-	ana.Post("/transfers", keep("ana", "@hana", 1)).WantProblem(503, "auth-unreachable")
+	ana.Post("/transfers", keep("ana", "@hana", 1)).WantProblem(503, "auth-away")
 	ana.Post("/transfers", toUser("sujin", 1)).WantProblem(404, "account-unknown")
 	ana.Get("/users/u_2").Want(200).WantText(`"name":"u_2"`)
 }

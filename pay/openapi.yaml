@@ -902,7 +902,7 @@ paths:
           description: |
             An error. 404 `account-unknown` means that the user has no such account yet. You can still send them a
             claimable transfer by setting `recipient`. A login can also fail with 404 `user-unknown`, 429
-            `too-many-lookups` or 503 `auth-unreachable`.
+            `too-many-lookups` or 503 `auth-away`.
           $ref: "#/components/responses/ProblemAnswer"
   /play-money:
     get:
@@ -1427,7 +1427,7 @@ components:
         - 404 `user-unknown`: No user has this public login, or the user is disabled or deleted.
         - 409 `upgrade-unconfirmed`: The operator has not confirmed an upgrade yet.
         - 429 `too-many-lookups`
-        - 503 `auth-unreachable`
+        - 503 `auth-away`
       pattern: "^([A-Za-z0-9._-]{0,64}|@[A-Za-z0-9._+-]{1,64})$"
     AccountKind:
       type: string
@@ -1907,7 +1907,6 @@ components:
         - amount-exceeds
         - answer-lost
         - auth-away
-        - auth-unreachable
         - authorization-invalid
         - balance-overflow
         - body-incomplete

@@ -81,7 +81,7 @@ func (h handlers) findPerson(r *http.Request, reference string) (people.Person, 
 		problem := serve.Problem(http.StatusTooManyRequests, "too-many-lookups", "%v", err)
 		return people.Person{}, problem.RetryAfter(retryAfter)
 	case err != nil:
-		problem := serve.Problem(http.StatusServiceUnavailable, "auth-unreachable",
+		problem := serve.Problem(http.StatusServiceUnavailable, "auth-away",
 			"cannot look up the login %q; try again later, or use the user's ID", reference)
 		return people.Person{}, problem.RetryAfter(retryAfter).Because(err)
 	}
