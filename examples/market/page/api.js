@@ -1,0 +1,45 @@
+// Requests to the market and to the other services.
+'use strict';
+
+// user is the caller's ID. In development mode there is no login, and X-User names the caller.
+const viewer = { user: '', developmentMode: false };
+
+// api returns the JSON response to a request. It throws an Error with the problem's status and
+// code, or without them if there was no response.
+async function api(method, path, json, headers = {}) {
+  if (viewer.developmentMode) headers = { ...headers, 'X-User': viewer.user };
+  const response = await sendRequest(method, path, { json, headers });
+  await requireOK(response);
+  return response.json();
+}
+
+// isRejection reports whether a failed request certainly had no effect.
+const isRejection = (error) => error.status >= 400 && error.status < 500;
+
+const newIdempotencyKey = () => crypto.getRandomValues(new Uint32Array(4)).join('-');
+
+const listingPath = (id) => `listings/${encodeURIComponent(id)}`;
+const getListing = (id) => api('GET', listingPath(id));
+
+// changeListing sends a request that fails with listing-changed if the listing has a newer version.
+function changeListing(listing, method, subpath, json) {
+  const headers = { 'If-Match': `"${listing.version}"` };
+  return api(method, listingPath(listing.id) + subpath, json, headers);
+}
+
+// editListing changes some fields of a listing's offer. PUT replaces the offer, so it sends all.
+function editListing(listing, changes) {
+  const { title, text, price, category, photos, lon, lat, status } = listing;
+  const offer = { title, text, price, category, photos, lon, lat, status, ...changes };
+  return changeListing(listing, 'PUT', '', offer);
+}
+
+// getBalance returns the won that the user can spend. A new user has no account yet.
+async function getBalance() {
+  const { items } = await api('GET', '/pay/accounts');
+  const account = items.find(({ id }) => id === `acct_${viewer.user}:KRW`);
+  return Number(account?.available.amount ?? 0);
+}
+
+// hasService reports whether the gateway has a service. Optional features depend on it.
+const hasService = async (name) => (await siteHeader.services).has(name);

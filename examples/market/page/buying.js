@@ -1,0 +1,118 @@
+// What a buyer sees and does on a listing: chat, pay, confirm receipt, and ask to cancel.
+'use strict';
+
+const MAX_PLAY_MONEY = 1_000_000; // pay's limit for one request
+
+async function buyerPanel(listing) {
+  const [panel, hasDesk] = await Promise.all([
+    listing.purchase ? purchasePanel(listing) : offerPanel(listing),
+    hasService('desk'),
+  ]);
+  if (listing.status !== 'deleted' && !personOf(listing.seller).gone) {
+    const isNextStep = !listing.purchase && !listing.reservation;
+    const chat = actionButton('chat', () => openChat(listing), isNextStep ? 'main-button' : '');
+    panel.actions.unshift(chat);
+  }
+  if (hasDesk) panel.actions.push(linkButton('report', `/desk/?about=listing:${listing.id}`));
+  return panel;
+}
+
+// offerPanel is for a listing that the user has not paid for.
+async function offerPanel(listing) {
+  const { status, reservation } = listing;
+  const price = agreedPrice(listing);
+  const notes = [];
+  if (reservation) notes.push(t('heldForYou', displayName(listing.seller), formatPrice(price)));
+  else if (status === 'reserved') notes.push(t('heldForOther'));
+  if (price === 0 || !(status === 'on_sale' || reservation)) return { notes, actions: [] };
+
+  const balance = await getBalance().catch(() => null);
+  if (balance === null) notes.push(t('payDown'));
+  else if (balance < price) notes.push(describeShortfall(balance, price));
+  else notes.push(t('balance', formatWon(balance)));
+  const pay = listingButton('pay', () => buy(listing), reservation ? 'main-button' : '');
+  return { notes, actions: [pay] };
+}
+
+// purchasePanel is for the user's own purchase.
+function purchasePanel(listing) {
+  const { purchase } = listing;
+  const price = formatWon(purchase.price);
+  if (!purchase.transfer) {
+    const retry = listingButton('pay', () => sendPayment(listing), 'main-button');
+    return { notes: [t('paymentUnconfirmed')], actions: [retry] };
+  }
+  if (!isMoneyHeld(listing)) return { notes: [t('youBought', price)], actions: [] };
+
+  const asked = Boolean(purchase.cancel_requested_at);
+  return {
+    notes: [
+      t('youPaid', price, formatTime(purchase.expires_at)),
+      asked && t('youAskedToCancel', displayName(listing.seller)),
+    ],
+    actions: [
+      listingButton('confirmReceipt', () => confirmReceipt(listing), 'main-button'),
+      !asked && listingButton('askToCancel', () => askToCancel(listing)),
+    ],
+  };
+}
+
+const describeShortfall = (balance, price) =>
+  t('shortfall', formatWon(balance), formatWon(price - balance));
+
+async function openChat(listing) {
+  const room = await api('POST', `${listingPath(listing.id)}/room`);
+  location.assign(roomAddress(room.id));
+}
+
+async function buy(listing) {
+  const price = agreedPrice(listing);
+  if (!(await ensureBalance(price))) return;
+  const explanation = t('payText', displayName(listing.seller));
+  if (await askUser(t('payTitle', formatWon(price)), [explanation], t('pay'))) {
+    await sendPayment(listing);
+  }
+}
+
+// ensureBalance resolves to whether the user can pay a price. If money is missing, it offers play
+// money where pay allows that, and otherwise the way to the wallet.
+async function ensureBalance(price) {
+  const balance = await getBalance();
+  if (balance >= price) return true;
+  const shortfall = describeShortfall(balance, price);
+  const { enabled } = await api('GET', '/pay/play-money').catch(() => ({ enabled: false }));
+  if (!enabled) {
+    if (await askUser(t('tooLittle'), [shortfall], t('openWallet'))) location.assign('/pay/');
+    return false;
+  }
+  const missing = Math.min(price - balance, MAX_PLAY_MONEY);
+  const add = t('addPlayMoney', formatWon(missing));
+  if (!(await askUser(t('tooLittle'), [shortfall, t('playMoneyText')], add))) return false;
+  const amount = { amount: missing, currency: 'KRW' };
+  await api('POST', '/pay/play-money', { amount }, { 'Idempotency-Key': newIdempotencyKey() });
+  return ensureBalance(price);
+}
+
+// sendPayment pays the price that the user saw. The market rejects it if the price has changed.
+async function sendPayment(listing) {
+  try {
+    await api('POST', `${listingPath(listing.id)}/purchase`, { price: agreedPrice(listing) });
+  } catch (error) {
+    if (error.code !== 'price-changed') throw error;
+    toast(t('priceIsNow', formatPrice(agreedPrice(await getListing(listing.id)))));
+  }
+}
+
+async function confirmReceipt({ id, seller, purchase }) {
+  const explanation = t('receiptText', displayName(seller), formatWon(purchase.price));
+  if (await askUser(t('receiptTitle'), [explanation], t('confirmReceipt'))) {
+    await api('POST', `${listingPath(id)}/received`);
+  }
+}
+
+async function askToCancel({ id, seller, purchase }) {
+  const explanation = t('cancelText', displayName(seller), formatTime(purchase.expires_at));
+  if (await askUser(t('cancelTitle'), [explanation], t('sendRequest'))) {
+    await api('POST', `${listingPath(id)}/purchase/cancel-request`);
+  }
+}

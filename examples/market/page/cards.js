@@ -1,0 +1,70 @@
+// A grid of listings with a "Show more" button.
+'use strict';
+
+const MAX_RESTORED_PAGES = 25;
+
+// statusBadge returns the badge of a listing that is not simply for sale.
+function statusBadge({ status, purchase, reservation }) {
+  if (status === 'on_sale') return null;
+  let key = status;
+  if (status === 'reserved' && purchase?.transfer) {
+    key = purchase.cancel_requested_at ? 'cancelRequested' : 'paid';
+  } else if (status === 'reserved' && reservation?.buyer === viewer.user) {
+    key = 'reservedForYou';
+  }
+  return make('span', { className: 'status' }, t(key));
+}
+
+// agreedPrice returns the price that applies to the user. Only the buyer and the seller receive a
+// listing's purchase and reservation.
+const agreedPrice = (listing) => (listing.purchase ?? listing.reservation ?? listing).price;
+
+function listingCard(listing) {
+  const facts = joinFacts(listing.region, formatAge(listing.lifted_at));
+  const link = make(
+    'a',
+    { href: `#l/${listing.id}`, 'data-key': listing.id },
+    picture(listing.photos[0], 320),
+    statusBadge(listing),
+    make('strong', {}, listing.title),
+    make('span', { className: 'price' }, formatPrice(agreedPrice(listing))),
+    make('span', { className: 'soft small' }, facts),
+  );
+  return make('li', {}, link);
+}
+
+// listingCards returns the elements that show GET /listings with the given parameters. The number
+// of loaded pages is in the URL, so the same cards return after a reload or the back button.
+async function listingCards(parameters, emptyText) {
+  const { path, query } = currentRoute();
+  const list = make('ul', { className: 'cards' });
+  const seen = new Set(); // a listing that is bumped between two requests can be on both pages
+  let pages = 0;
+  let last;
+
+  const loadPage = async () => {
+    last = await api('GET', withQuery('listings', { ...parameters, cursor: last?.next }));
+    pages++;
+    for (const listing of last.items.filter(({ id }) => !seen.has(id))) {
+      seen.add(listing.id);
+      list.append(listingCard(listing));
+    }
+  };
+  const more = actionButton('more', async () => {
+    const firstNew = seen.size;
+    await loadPage();
+    if (!list.isConnected || router.loading) return;
+    history.replaceState(history.state, '', withQuery(`#${path}`, { ...query, pages }));
+    list.children[firstNew]?.firstChild.focus({ preventScroll: true });
+    more.hidden = !last.next;
+  });
+
+  const wantedPages = Math.min(Number(query.pages) || 1, MAX_RESTORED_PAGES);
+  do {
+    await loadPage();
+  } while (last.next && pages < wantedPages);
+
+  if (seen.size === 0 && !last.next) return [make('p', { className: 'soft' }, emptyText)];
+  more.hidden = !last.next;
+  return [last.corrected && make('p', { className: 'soft' }, t('similar')), list, more];
+}

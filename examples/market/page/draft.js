@@ -1,0 +1,110 @@
+// Drafts of the form, and how they are saved. A draft is stored in the tab, so it survives a
+// reload. It has these fields:
+//
+//   values    what is in the form: title, text, price, category, photos and point
+//   base      for an edit, the version of the listing that the values started from
+//   key       for a new listing, its idempotency key
+//   attempts  the offers that were sent with that key and may have been stored
+'use strict';
+
+const draftName = (id) => `market-draft:${viewer.user}:${id}`;
+const loadDraft = (id) => JSON.parse(sessionStorage.getItem(draftName(id)));
+const storeDraft = (draft) => sessionStorage.setItem(draftName(draft.id), JSON.stringify(draft));
+const deleteDraft = (draft) => sessionStorage.removeItem(draftName(draft.id));
+
+const isEqual = (a, b) => JSON.stringify(a) === JSON.stringify(b);
+
+// newDraft returns a draft that edits a listing, or one for a new listing if there is none.
+function newDraft(listing) {
+  if (listing) return { id: listing.id, base: listing, values: valuesOf(listing) };
+  const values = { title: '', text: '', price: '', category: 'other', photos: [], point: place };
+  return { id: '', attempts: [], values };
+}
+
+function valuesOf(listing) {
+  const { title, text, price, category, photos } = listing;
+  const point = placeOf(listing);
+  return { title, text, price: String(price), category, photos: [...photos], point };
+}
+
+function offerOf({ title, text, price, category, photos, point }) {
+  return {
+    title: title.trim(),
+    text: text.trim(),
+    price: parsePrice(price),
+    category,
+    photos: [...photos],
+    lon: roundDegrees(point.lon),
+    lat: roundDegrees(point.lat),
+  };
+}
+
+// rebaseDraft moves an edit onto the latest version of its listing. Fields that the user has not
+// changed get their latest values. It returns the names of the fields that both sides changed.
+function rebaseDraft(draft, latest) {
+  const before = valuesOf(draft.base);
+  const conflicts = [];
+  for (const [name, theirs] of Object.entries(valuesOf(latest))) {
+    const ours = draft.values[name];
+    if (isEqual(ours, before[name])) draft.values[name] = theirs;
+    else if (!isEqual(theirs, before[name]) && !isEqual(theirs, ours)) conflicts.push(name);
+  }
+  draft.base = latest;
+  return conflicts;
+}
+
+// saveEdit saves a draft of an existing listing, and returns the listing. It returns null if another
+// tab has changed one of the same fields, so that the user can decide.
+async function saveEdit(draft) {
+  try {
+    return await editListing(draft.base, offerOf(draft.values));
+  } catch (error) {
+    if (error.code !== 'listing-changed') throw error;
+  }
+  const latest = await getListing(draft.id);
+  // The stored draft is not rebased here. The form does that, and then shows the conflicts.
+  const merged = structuredClone(draft);
+  if (rebaseDraft(merged, latest).length > 0) return null;
+  return editListing(latest, offerOf(merged.values));
+}
+
+// saveNew creates the listing of a draft, and returns it. If a response was lost, an earlier attempt
+// may have created the listing with other values. All attempts use one key, so there is never a
+// second listing, and saveNew corrects the first.
+async function saveNew(draft) {
+  const offer = offerOf(draft.values);
+  const earlier = draft.attempts;
+  draft.key ??= newIdempotencyKey();
+  draft.attempts = [offer, ...earlier.filter((attempt) => !isEqual(attempt, offer))];
+  storeDraft(draft);
+
+  let listing;
+  try {
+    listing = await sendAttempts(draft);
+  } catch (error) {
+    if (isRejection(error)) draft.attempts = earlier;
+    storeDraft(draft);
+    throw error;
+  }
+  if (!listing) {
+    // The key belongs to a listing that was deleted since, or that a copy of this tab created.
+    Object.assign(draft, { key: undefined, attempts: [] });
+    return saveNew(draft);
+  }
+  const upToDate = earlier.length === 0 || isEqual(offerOf(valuesOf(listing)), offer);
+  return upToDate ? listing : editListing(listing, offer);
+}
+
+// sendAttempts returns the listing that has the draft's key, or null if there is none to return. The
+// market accepts a used key only with its original body, so this tries each, starting with the newest.
+async function sendAttempts({ key, attempts }) {
+  for (const [i, offer] of attempts.entries()) {
+    try {
+      return await api('POST', 'listings', offer, { 'Idempotency-Key': key });
+    } catch (error) {
+      const isOtherBody = error.status === 422 || (i > 0 && error.status === 400);
+      if (!isOtherBody && error.code !== 'listing-unknown') throw error;
+    }
+  }
+  return null;
+}

@@ -1,0 +1,92 @@
+// The screen of one listing: #l/ID. buying.js and selling.js provide its notes and actions.
+'use strict';
+
+const REFRESH_MS = 10_000;
+
+async function listingScreen({ id, signal }) {
+  let listing;
+  try {
+    listing = await getListing(id);
+  } catch (error) {
+    if (error.code !== 'listing-unknown') throw error;
+    return [heading(t('listingGone')), note(t('listingGoneWhy')), linkButton('browse', '#')];
+  }
+  const buyer = (listing.purchase ?? listing.reservation)?.buyer;
+  await loadPeople([listing.seller, buyer].filter(Boolean));
+  const panel = listing.seller === viewer.user ? sellerPanel : buyerPanel;
+  const { notes, actions } = await panel(listing);
+  watchListing(listing, signal);
+
+  const about = make(
+    'div',
+    { className: 'about' },
+    statusBadge(listing),
+    heading(listing.title),
+    priceLine(listing),
+    factsLine(listing),
+    listing.text && make('p', { className: 'text' }, listing.text),
+    listing.status === 'deleted' && note(t('removed')),
+    personOf(listing.seller).gone && note(t('sellerGone')),
+    personOf(buyer).gone && note(t('buyerGone')),
+    notes.filter(Boolean).map(note),
+    make('div', { className: 'actions' }, actions),
+  );
+  return [make('article', { className: 'listing' }, gallery(listing), about)];
+}
+
+function priceLine(listing) {
+  const price = agreedPrice(listing);
+  const listed = price !== listing.price && t('listedAt', formatPrice(listing.price));
+  return make(
+    'p',
+    {},
+    make('span', { className: 'price' }, formatPrice(price)),
+    listed && make('span', { className: 'soft' }, ` ${listed}`),
+  );
+}
+
+function factsLine({ seller, region, category, lifted_at: bumpedAt }) {
+  const href = `#seller/${encodeURIComponent(seller)}`;
+  return make(
+    'p',
+    { className: 'soft' },
+    make('a', { href, 'data-key': 'seller' }, displayName(seller)),
+    ` · ${joinFacts(region, categoryName(category), formatAge(bumpedAt))}`,
+  );
+}
+
+// watchListing redraws the screen when the listing changes. It checks every few seconds and when
+// the user returns to the tab, but not while they answer a dialog about what they saw.
+function watchListing(shown, signal) {
+  if (signal.aborted) return;
+  const check = async () => {
+    if (document.hidden) return;
+    const changed = await getListing(shown.id).then(
+      (latest) => JSON.stringify(latest) !== JSON.stringify(shown),
+      (error) => error.code === 'listing-unknown',
+    );
+    if (changed && !signal.aborted && !$('sure').open) redraw();
+  };
+  const timer = setInterval(check, REFRESH_MS);
+  signal.addEventListener('abort', () => clearInterval(timer));
+  document.addEventListener('visibilitychange', check, { signal });
+}
+
+// thenRedraw runs an action on a listing and then shows the listing's current state. It does so
+// after a failure too, because the usual cause is that the listing has changed.
+async function thenRedraw(action) {
+  const { hash } = location;
+  try {
+    await action();
+  } finally {
+    if (location.hash === hash) await redraw();
+  }
+}
+
+const listingButton = (key, action, className) =>
+  actionButton(key, () => thenRedraw(action), className);
+
+// isMoneyHeld reports whether pay still holds the money of a listing's purchase.
+const isMoneyHeld = ({ purchase }) => Boolean(purchase.transfer && purchase.expires_at);
+
+const roomAddress = (room) => `/chat/#room=${encodeURIComponent(room)}`;

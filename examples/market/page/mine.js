@@ -1,0 +1,28 @@
+// The screens with one user's listings: #mine, #bought and #seller/ID.
+'use strict';
+
+// myItems returns the user's listings or purchases. list is a parameter of GET /listings, and also
+// the screen's name.
+async function myItems(list, emptyText) {
+  const tab = (name) => {
+    const link = linkButton(name, `#${name}`);
+    link.ariaCurrent = name === list ? 'page' : null;
+    return link;
+  };
+  return [
+    heading(t('myItems')),
+    make('nav', { className: 'chips', ariaLabel: t('myItems') }, tab('mine'), tab('bought')),
+    ...(await listingCards({ [list]: true }, emptyText)),
+  ];
+}
+
+const mineScreen = () => myItems('mine', t('nothingListed'));
+const boughtScreen = () => myItems('bought', t('nothingBought'));
+
+async function sellerScreen({ id }) {
+  const [cards] = await Promise.all([
+    listingCards({ seller: id }, t('noListings')),
+    loadPeople([id]),
+  ]);
+  return [heading(t('listingsBy', displayName(id))), ...cards];
+}

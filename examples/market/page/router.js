@@ -1,0 +1,97 @@
+// Shows the screen that the URL names, such as #l/ID or #?q=bike&pages=2. The URL holds what a link
+// should share, and the history entry holds the scroll position and the focus.
+//
+// A screen is an async function that takes { id, query, signal } and returns its elements. The
+// signal aborts when the screen is replaced. An element with data-key keeps the focus when its
+// screen is drawn again.
+'use strict';
+
+const FIRST_RETRY_MS = 1000;
+const MAX_RETRY_MS = 15_000;
+const SAVE_SCROLL_MS = 200; // browsers limit how often a page may call replaceState
+
+const router = {
+  screens: {},
+  prepare: null, // runs before each screen until it succeeds
+  controller: new AbortController(),
+  loading: false,
+  shownPath: undefined, // the fragment of the visible screen, without its query
+};
+
+function currentRoute() {
+  const [, path, search] = /^#?([^?]*)\??(.*)$/s.exec(location.hash);
+  const [name, id = ''] = path.split('/');
+  return { path, name, id, query: Object.fromEntries(new URLSearchParams(search)) };
+}
+
+function startRouter(screens, prepare) {
+  Object.assign(router, { screens, prepare });
+  history.scrollRestoration = 'manual';
+  let timer;
+  addEventListener('scroll', () => {
+    clearTimeout(timer);
+    timer = setTimeout(savePosition, SAVE_SCROLL_MS);
+  });
+  addEventListener('click', savePosition, { capture: true });
+  addEventListener('beforeunload', savePosition);
+  addEventListener('hashchange', () => showScreen(history.state ?? { scroll: 0 }));
+  return showScreen(history.state ?? { scroll: 0 });
+}
+
+// navigate shows another screen, in a new history entry or in place of the current one.
+function navigate(hash, { replace = false } = {}) {
+  savePosition();
+  if (replace || hash === (location.hash || '#')) history.replaceState(null, '', hash);
+  else history.pushState(null, '', hash);
+  return showScreen({ scroll: 0 });
+}
+
+// redraw loads the current screen again, and leaves the scroll position as it is.
+const redraw = () => showScreen({});
+
+const focusedKey = () => document.activeElement?.dataset.key;
+
+function savePosition() {
+  if (!router.loading) history.replaceState({ scroll: scrollY, focus: focusedKey() }, '');
+}
+
+// showScreen loads the current route's screen and moves to position. If a service is down, it shows
+// the error and keeps trying.
+async function showScreen(position, retryMs = FIRST_RETRY_MS) {
+  router.controller.abort();
+  router.controller = new AbortController();
+  router.loading = true;
+  const { signal } = router.controller;
+  const { path, name, id, query } = currentRoute();
+  const screen = router.screens[Object.hasOwn(router.screens, name) ? name : ''];
+
+  let content;
+  try {
+    await router.prepare?.();
+    router.prepare = null;
+    content = await screen({ id: decodeURIComponent(id), query, signal });
+  } catch (error) {
+    const retry = () => showScreen(position, Math.min(2 * retryMs, MAX_RETRY_MS));
+    content = [heading(t('cannotLoad')), note(describeError(error)), actionButton('retry', retry)];
+    if (!isRejection(error)) sleep(retryMs).then(() => signal.aborted || retry());
+  }
+  if (signal.aborted) return;
+
+  const focus = position.focus ?? (path === router.shownPath ? focusedKey() : undefined);
+  const hadFocus = $('main').contains(document.activeElement);
+  const isNewScreen = router.shownPath !== undefined && router.shownPath !== path;
+  $('main').replaceChildren(...content.filter(Boolean));
+  siteHeader.setTitle(joinFacts($('main').querySelector('h1')?.textContent, '동네'));
+  if (hadFocus || isNewScreen) moveFocus(focus);
+  if (position.scroll !== undefined) scrollTo(0, position.scroll);
+  router.shownPath = path;
+  router.loading = false;
+}
+
+// moveFocus focuses the element with a key, or else the heading, so that screen readers announce
+// the screen. It never interrupts a user who is typing a search.
+function moveFocus(key) {
+  if ($('search').contains(document.activeElement)) return;
+  const keyed = key && $('main').querySelector(`[data-key="${CSS.escape(key)}"]`);
+  (keyed || $('main').querySelector('h1'))?.focus({ preventScroll: true });
+}

@@ -1,0 +1,128 @@
+// What a seller sees and does on their listing: edit, reserve, bump, delete and refund.
+'use strict';
+
+const BUMP_INTERVAL_MS = 24 * 60 * 60 * 1000;
+
+async function sellerPanel(listing) {
+  const { items: rooms } = await api('GET', `${listingPath(listing.id)}/rooms`);
+  await loadPeople(rooms.map(({ buyer }) => buyer));
+  const panel = listing.purchase ? salePanel(listing) : managePanel(listing, rooms);
+  const partner = (listing.purchase ?? listing.reservation)?.buyer;
+  const room = rooms.find(({ buyer }) => buyer === partner);
+  if (room) panel.actions.unshift(linkButton('chat', roomAddress(room.id)));
+  return panel;
+}
+
+// salePanel is for a listing that a buyer is paying for or has paid for.
+function salePanel(listing) {
+  const { purchase } = listing;
+  const buyer = displayName(purchase.buyer);
+  const price = formatWon(purchase.price);
+  if (!purchase.transfer) return { notes: [t('buyerIsPaying', buyer)], actions: [] };
+  if (!isMoneyHeld(listing)) {
+    const actions = listing.status === 'deleted' ? [] : [deleteButton(listing)];
+    return { notes: [t('youSold', buyer, price)], actions };
+  }
+  const asked = Boolean(purchase.cancel_requested_at);
+  const canHandOver = listing.status !== 'deleted' && !personOf(purchase.buyer).gone;
+  const waiting = canHandOver ? 'buyerPaid' : 'moneyHeld';
+  return {
+    notes: [
+      t(asked ? 'buyerAskedToCancel' : waiting, buyer, price),
+      t('holdExpires', formatTime(purchase.expires_at)),
+    ],
+    actions: [listingButton('refund', () => refund(listing), asked ? 'main-button' : '')],
+  };
+}
+
+// managePanel is for a listing without a purchase.
+function managePanel(listing, rooms) {
+  const { reservation, status } = listing;
+  const buyers = rooms.map(({ buyer }) => buyer).filter((buyer) => !personOf(buyer).gone);
+  const canReserve = buyers.length > 0 && (status === 'on_sale' || status === 'reserved');
+  const reserveKey = reservation ? 'changeReservation' : 'reserve';
+  const notes = [];
+  if (reservation) {
+    notes.push(t('youReserved', displayName(reservation.buyer), formatPrice(reservation.price)));
+  } else if (canReserve) {
+    notes.push(t('askedBy', buyers.map((buyer) => displayName(buyer)).join(', ')));
+  }
+  const actions = [
+    canReserve && listingButton(reserveKey, () => reserve(listing, buyers)),
+    linkButton('edit', `#edit/${listing.id}`),
+    listingButton('bump', () => bump(listing)),
+    deleteButton(listing),
+    field('status', statusDropdown(listing, buyers)),
+  ];
+  return { notes, actions };
+}
+
+function statusDropdown(listing, buyers) {
+  const setStatus = (status) => {
+    if (status === 'reserved' && buyers.length > 0) return reserve(listing, buyers);
+    return changeLatest(listing, (latest) => editListing(latest, { status }));
+  };
+  const onchange = ({ target }) =>
+    whileBusy(target, () => thenRedraw(() => setStatus(target.value)));
+  const options = ['on_sale', 'reserved', 'sold', 'hidden'].map((status) => [status, t(status)]);
+  return dropdown({ 'data-key': 'status', onchange }, options, listing.status);
+}
+
+// changeLatest calls change with a listing. If another tab has changed the listing, it calls change
+// again with the latest version. It asks first if that would undo a sale or a reservation that the
+// user has not seen.
+async function changeLatest(listing, change) {
+  try {
+    return await change(listing);
+  } catch (error) {
+    if (error.code !== 'listing-changed') throw error;
+  }
+  const latest = await getListing(listing.id);
+  const dealOf = ({ status, reservation }) => JSON.stringify([status, reservation]);
+  if (!latest.purchase && dealOf(latest) !== dealOf(listing)) {
+    await redraw();
+    const explanation = t('statusChangedText', t(latest.status));
+    if (!(await askUser(t('changedTitle'), [explanation], t('continue')))) return null;
+  }
+  return change(latest);
+}
+
+// reserve lets the seller choose one of the buyers who asked, and the price for that buyer.
+async function reserve(listing, buyers) {
+  const options = buyers.map((buyer) => [buyer, displayName(buyer)]);
+  const buyer = dropdown({ name: 'buyer' }, options, listing.reservation?.buyer);
+  const price = priceInput(agreedPrice(listing));
+  const content = [field('buyer', buyer), field('agreedPrice', price), t('reserveText')];
+  if (!(await askUser(t('reserve'), content, t('reserveConfirm')))) return;
+  const reservation = { buyer: buyer.value, price: parsePrice(price.value) };
+  await changeLatest(listing, (latest) =>
+    changeListing(latest, 'PUT', '/reservation', reservation),
+  );
+}
+
+async function bump({ id }) {
+  try {
+    await api('POST', `${listingPath(id)}/lift`);
+    toast(t('bumped'));
+  } catch (error) {
+    if (error.code !== 'lifted-already') throw error;
+    const { lifted_at: bumpedAt } = await getListing(id);
+    toast(t('bumpLater', formatTime(Date.parse(bumpedAt) + BUMP_INTERVAL_MS)));
+  }
+}
+
+function deleteButton(listing) {
+  return listingButton('delete', async () => {
+    if (!(await askUser(t('deleteTitle'), [t('deleteText')], t('delete')))) return;
+    if (!(await changeLatest(listing, (latest) => changeListing(latest, 'DELETE', '')))) return;
+    toast(t('deletedToast'));
+    await navigate('#mine', { replace: true });
+  });
+}
+
+async function refund({ id, purchase }) {
+  const explanation = t('refundText', displayName(purchase.buyer), formatWon(purchase.price));
+  if (await askUser(t('refundTitle'), [explanation], t('refund'))) {
+    await api('DELETE', `${listingPath(id)}/purchase`);
+  }
+}

@@ -1,0 +1,106 @@
+// Formats, messages, buttons and dialogs that several screens use.
+'use strict';
+
+const TOAST_MS = 8000;
+
+const formatWon = (amount) => '₩' + amount.toLocaleString(locale);
+const formatPrice = (price) => (price === 0 ? t('free') : formatWon(price));
+
+function formatTime(time) {
+  const style = { month: 'long', day: 'numeric', hour: 'numeric', minute: '2-digit' };
+  return new Date(time).toLocaleString(document.documentElement.lang, style);
+}
+
+function formatAge(time) {
+  const format = new Intl.RelativeTimeFormat(document.documentElement.lang, { numeric: 'auto' });
+  const minutes = Math.floor((Date.now() - new Date(time)) / 60_000);
+  if (minutes < 1) return t('justNow');
+  if (minutes < 60) return format.format(-minutes, 'minute');
+  if (minutes < 24 * 60) return format.format(-Math.floor(minutes / 60), 'hour');
+  return format.format(-Math.floor(minutes / (24 * 60)), 'day');
+}
+
+const joinFacts = (...facts) => facts.filter(Boolean).join(' · ');
+
+const heading = (text) => make('h1', { tabIndex: -1 }, text);
+const note = (text) => make('p', { className: 'note' }, text);
+const field = (key, control) => make('label', {}, t(key), control);
+const linkButton = (key, href) => make('a', { className: 'button', href, 'data-key': key }, t(key));
+
+// dropdown returns a select element. options are pairs of a value and its text.
+function dropdown(properties, options, chosen) {
+  const option = ([value, text]) => make('option', { value, selected: value === chosen }, text);
+  return make('select', properties, options.map(option));
+}
+
+// priceInput returns a field for a whole number of won, with or without commas.
+function priceInput(value) {
+  return make('input', {
+    name: 'price',
+    value,
+    required: true,
+    inputMode: 'numeric',
+    autocomplete: 'off',
+    pattern: '[0-9]{1,9}|[0-9]{1,3}(,[0-9]{3}){1,2}|1,?000,?000,?000',
+    title: t('priceFormat'),
+  });
+}
+
+const parsePrice = (text) => Number(text.replaceAll(',', ''));
+
+let toastTimer;
+
+// toast shows a message for a few seconds.
+function toast(text) {
+  $('said').textContent = text;
+  clearTimeout(toastTimer);
+  toastTimer = setTimeout(() => $('said').replaceChildren(), TOAST_MS);
+}
+
+// whileBusy runs a control's action and shows its error, unless the control is busy already. It
+// sets aria-disabled because a disabled control would lose the focus.
+async function whileBusy(control, action) {
+  if (control.ariaDisabled) return;
+  control.ariaDisabled = 'true';
+  try {
+    await action();
+  } catch (error) {
+    toast(describeError(error));
+  } finally {
+    control.ariaDisabled = null;
+  }
+}
+
+// actionButton returns a button that runs an asynchronous action.
+function actionButton(key, action, className) {
+  const control = button(t(key), () => whileBusy(control, action), className);
+  control.dataset.key = key;
+  return control;
+}
+
+// askUser shows a dialog and resolves to whether the user agreed. content is a list of texts and
+// form fields, which must be valid before the user can agree.
+function askUser(title, content, agreeText) {
+  const dialog = $('sure');
+  const paragraph = (part) => (typeof part === 'string' ? make('p', {}, part) : part);
+  const cancel = button(t('cancel'));
+  const form = make(
+    'form',
+    { method: 'dialog' },
+    make('h2', { id: 'sure-title' }, title),
+    content.map(paragraph),
+    make('button', { className: 'main-button' }, agreeText),
+    cancel,
+  );
+  dialog.replaceChildren(form);
+  dialog.showModal();
+  return new Promise((resolve) => {
+    const choose = (agreed, event) => {
+      event.preventDefault();
+      dialog.close();
+      resolve(agreed);
+    };
+    form.onsubmit = (event) => choose(true, event);
+    cancel.onclick = dialog.oncancel = (event) => choose(false, event);
+  });
+}
