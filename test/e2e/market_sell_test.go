@@ -1,0 +1,161 @@
+package e2e
+
+import (
+	"fmt"
+
+	"github.com/chromedp/chromedp"
+)
+
+const bicycle = "파란 자전거"
+
+// pointJS is the form's location in thousandths of a degree: latitude and longitude.
+const pointJS = `document.querySelector('details + p').textContent.match(/\d+\.\d+/g)` +
+	`.map((n) => Math.round(n * 1000))`
+
+// addPhotosJS chooses two photos, and returns whether the form waits for their upload.
+const addPhotosJS = `(async () => {
+	const canvas = make('canvas', { width: 640, height: 480 });
+	const files = new DataTransfer();
+	for (const side of [200, 300]) {
+		Object.assign(canvas.getContext('2d'), { fillStyle: 'teal' }).fillRect(100, 100, side, side);
+		const photo = await new Promise((resolve) => canvas.toBlob(resolve, 'image/jpeg'));
+		files.items.add(new File([photo], 'bicycle.jpg', { type: 'image/jpeg' }));
+	}
+	const input = document.querySelector('.file input:not([capture])');
+	input.files = files.files;
+	input.dispatchEvent(new Event('change'));
+	return document.querySelector('form.sheet .main-button').disabled;
+})()`
+
+// openMap opens the form's map, and returns the marker's location.
+func (p *tab) openMap() [2]int {
+	p.t.Helper()
+	p.until("the form", offerFormJS)
+	eval[bool](p, "document.querySelector('summary').click(), true")
+	p.until("the map", "document.querySelector('#map .chosen')")
+	eval[bool](p, "$('map').scrollIntoView({ block: 'center' }), true")
+	return eval[[2]int](p, pointJS)
+}
+
+// shownListing waits for the screen of the listing with a title, and returns its ID.
+func (p *tab) shownListing(title string) string {
+	p.t.Helper()
+	p.untilShown(".listing h1", title)
+	return eval[string](p, "currentRoute().id")
+}
+
+// postListing fills in the form, reloads it halfway, and returns the ID of the new listing.
+func (m *marketTest) postListing() string {
+	p := m.seller
+	eval[bool](p, "choosePlace(null), true")
+	p.choose("Sell")
+	p.setField("[name=price]", "12,50")
+	if eval[bool](p, offerFormJS+".elements.price.checkValidity()") {
+		m.t.Error("12,50 is accepted as a price")
+	}
+	p.setField("[name=title]", bicycle)
+	p.setField("[name=price]", "7,000")
+	p.setField("[name=text]", "A blue bicycle")
+	photos := 0
+	if eval[bool](p, "hasService('photos')") { // photos is an example too, and may have been removed
+		photos = 2
+		if !eval[bool](p, addPhotosJS) {
+			m.t.Error("the listing can be posted while its photos are uploading")
+		}
+	}
+	hasPhotos := fmt.Sprintf("document.querySelectorAll('#thumbs img').length === %d", photos)
+	p.until("the photos", hasPhotos)
+	p.do(chromedp.Reload())
+	p.until("the draft", hasPhotos+" && "+offerFormJS+".elements.price.value === '7,000'")
+
+	p.choose("Post listing") // asks for a neighborhood first
+	p.until("neighborhoods", "$('places').children.length === 6")
+	p.checkLooks(m.axe, "place")
+	p.setField("#where-name", "새빛동")
+	p.until("one neighborhood", "$('places').children.length < 6")
+	p.choose("새빛동")
+	p.openMap()
+	p.checkLooks(m.axe, "sell")
+	p.choose("Post listing")
+	id := p.shownListing(bicycle)
+	p.wantStored(id, "[l.price, l.text, l.photos.length]", fmt.Sprint("7000,A blue bicycle,", photos))
+	if photos > 0 {
+		eval[bool](p, "document.querySelector('.thumbnails').lastChild.click(), true")
+		p.until("the second photo", "document.querySelector('.photos').scrollLeft > 0")
+	}
+	p.checkLooks(m.axe, "own")
+	return id
+}
+
+// moveListing changes a listing's location with a tap and an arrow key.
+func (m *marketTest) moveListing(id string) {
+	p := m.seller
+	p.choose("Edit")
+	first := p.openMap()
+	tap := eval[[2]float64](p, `(({ x, y, width, height }) => [x + width * 0.6, y + height * 0.4])(
+		$('map').getBoundingClientRect())`)
+	p.do(chromedp.MouseClickXY(tap[0], tap[1]))
+	northEast := fmt.Sprintf("%[1]s[0] > %d && %[1]s[1] > %[3]d", pointJS, first[0], first[1])
+	p.until("a point to the northeast", northEast)
+	tapped := eval[[2]int](p, pointJS)
+	eval[bool](p, "$('map').focus(), true")
+	p.key("ArrowLeft")
+	west := fmt.Sprintf("%d,%d", tapped[0], tapped[1]-1)
+	p.until("a point one step to the west", "String("+pointJS+") === "+quoted(west))
+	p.choose("Save")
+	p.shownListing(bicycle)
+	p.wantStored(id, "[l.lat, l.lon].map((n) => Math.round(n * 1000))", west)
+}
+
+// checkLostResponse checks that a form which is corrected after a lost response creates one
+// listing, with the correction.
+func (m *marketTest) checkLostResponse() {
+	p := m.seller
+	p.choose("Sell")
+	p.setField("[name=title]", "Lamp of the lost response")
+	p.setField("[name=price]", "5000")
+	eval[bool](p, `globalThis.realFetch = fetch, fetch = async (path, options) => {
+		const response = await realFetch(path, options);
+		if (options.method === 'POST') throw new TypeError('Failed to fetch');
+		return response;
+	}, true`)
+	p.choose("Post listing")
+	p.untilShown("#said", "Could not connect")
+	p.do(chromedp.Reload())
+	p.untilShown(".note", "may be posted already")
+	p.setField("[name=price]", "50000")
+	p.choose("Post listing")
+	p.shownListing("Lamp of the lost response")
+	prices := eval[string](p, `api('GET', 'listings?mine').then(({ items }) =>
+		String(items.filter((l) => l.title.includes('lost response')).map((l) => l.price)))`)
+	if prices != "50000" {
+		m.t.Errorf("the lamp is listed at %s, want once at 50000", prices)
+	}
+}
+
+// checkStaleTab checks that changes from an outdated screen keep both sides' work.
+func (m *marketTest) checkStaleTab() {
+	p := m.seller
+	id := eval[string](p, "currentRoute().id")
+	p.editElsewhere(id, "{ price: 9000 }")
+	p.setField(".about select", "hidden")
+	p.untilShown(".status", "Hidden")
+	p.wantStored(id, "[l.price, l.status]", "9000,hidden")
+
+	p.choose("Edit")
+	p.setField("[name=title]", "Desk lamp")
+	p.editElsewhere(id, "{ price: 8000, status: 'on_sale' }")
+	p.choose("Save")
+	p.shownListing("Desk lamp")
+	p.wantStored(id, "[l.price, l.status]", "8000,on_sale")
+
+	p.choose("Edit")
+	p.setField("[name=price]", "6000")
+	p.editElsewhere(id, "{ price: 7000 }")
+	p.choose("Save")
+	p.untilShown(".note[role=alert]", "₩7,000")
+	p.wantStored(id, "l.price", "7000")
+	p.choose("Save")
+	p.untilShown(".about .price", "₩6,000")
+	p.untroubled("status of 412", "status of 422")
+}
