@@ -94,7 +94,7 @@ func (m *marketTest) cancelAndBuyAgain(id string) {
 	buyer.until("the purchase", cardJS(bicycle))
 	buyer.checkLooks(m.axe, "bought")
 	eval[bool](buyer, cardJS(bicycle)+".click(), true")
-	buyer.untilShown(".note", "This listing was removed")
+	buyer.untilShown(".note", "The seller has deleted this listing")
 	buyer.untilShown(".note", "You bought this item for ₩3,500")
 	buyer.untroubled("status of 409")
 }

@@ -8,7 +8,7 @@ async function buyerPanel(listing) {
     listing.purchase ? purchasePanel(listing) : offerPanel(listing),
     hasService('desk'),
   ]);
-  if (listing.status !== 'deleted' && !personOf(listing.seller).gone) {
+  if (listing.status !== 'deleted' && !listing.seller_gone) {
     const isNextStep = !listing.purchase && !listing.reservation;
     const chat = actionButton('chat', () => openChat(listing), isNextStep ? 'main-button' : '');
     panel.actions.unshift(chat);
@@ -38,11 +38,12 @@ async function offerPanel(listing) {
 function purchasePanel(listing) {
   const { purchase } = listing;
   const price = formatWon(purchase.price);
-  if (!purchase.transfer) {
+  if (purchase.status === 'pending') {
     const retry = listingButton('pay', () => sendPayment(listing), 'main-button');
     return { notes: [t('paymentUnconfirmed')], actions: [retry] };
   }
-  if (!isMoneyHeld(listing)) return { notes: [t('youBought', price)], actions: [] };
+  if (purchase.status === 'captured') return { notes: [t('youBought', price)], actions: [] };
+  if (purchase.status === 'refunded') return { notes: [], actions: [] };
 
   const asked = Boolean(purchase.cancel_requested_at);
   return {

@@ -1,13 +1,16 @@
 // A grid of listings with a "Show more" button.
 'use strict';
 
+const PAGE_SIZE = 20;
 const MAX_RESTORED_PAGES = 25;
 
 // statusBadge returns the badge of a listing that is not simply for sale.
 function statusBadge({ status, purchase, reservation }) {
   if (status === 'on_sale') return null;
   let key = status;
-  if (status === 'reserved' && purchase?.transfer) {
+  if (purchase?.status === 'refunded') {
+    key = 'refunded';
+  } else if (status === 'reserved' && purchase?.status === 'held') {
     key = purchase.cancel_requested_at ? 'cancelRequested' : 'paid';
   } else if (status === 'reserved' && reservation?.buyer === viewer.user) {
     key = 'reservedForYou';
@@ -43,7 +46,8 @@ async function listingCards(parameters, emptyText) {
   let last;
 
   const loadPage = async () => {
-    last = await api('GET', withQuery('listings', { ...parameters, cursor: last?.next }));
+    const address = withQuery('listings', { ...parameters, limit: PAGE_SIZE, cursor: last?.next });
+    last = await api('GET', address);
     pages++;
     for (const listing of last.items.filter(({ id }) => !seen.has(id))) {
       seen.add(listing.id);

@@ -102,7 +102,8 @@ async function sendAttempts({ key, attempts }) {
     try {
       return await api('POST', 'listings', offer, { 'Idempotency-Key': key });
     } catch (error) {
-      const isOtherBody = error.status === 422 || (i > 0 && error.status === 400);
+      const isOtherBody =
+        error.code === 'idempotency-key-reused' || (i > 0 && error.status === 400);
       if (!isOtherBody && error.code !== 'listing-unknown') throw error;
     }
   }

@@ -6,7 +6,8 @@ const cameraIcon = 'M4 8h4l2-3h4l2 3h4v11H4zM12 16a3 3 0 1 0 0-6 3 3 0 0 0 0 6z'
 
 async function formScreen({ id, signal }) {
   const [listing, upload] = await Promise.all([id && getListing(id), loadUploader()]);
-  if (listing && listing.seller !== viewer.user) return listingScreen({ id, signal });
+  if (listing && (listing.seller !== viewer.user || !isEditable(listing)))
+    return listingScreen({ id, signal });
   const stored = loadDraft(id);
   const draft = stored ?? newDraft(listing);
   const conflicts = listing ? rebaseDraft(draft, listing) : [];

@@ -25,13 +25,20 @@ async function listingScreen({ id, signal }) {
     priceLine(listing),
     factsLine(listing),
     listing.text && make('p', { className: 'text' }, listing.text),
-    listing.status === 'deleted' && note(t('removed')),
-    personOf(listing.seller).gone && note(t('sellerGone')),
-    personOf(buyer).gone && note(t('buyerGone')),
-    notes.filter(Boolean).map(note),
+    [...endingNotes(listing), ...notes].filter(Boolean).map(note),
     make('div', { className: 'actions' }, actions),
   );
   return [make('article', { className: 'listing' }, gallery(listing), about)];
+}
+
+// endingNotes explains a listing that was removed or refunded, or whose seller or buyer is gone.
+function endingNotes({ deleted_by: deletedBy, seller_gone: sellerGone, purchase }) {
+  return [
+    deletedBy && t(deletedBy === 'operator' ? 'removedByOperator' : 'removedBySeller'),
+    sellerGone && t('sellerGone'),
+    purchase && personOf(purchase.buyer).gone && t('buyerGone'),
+    purchase?.refunded && t('wasRefunded', formatWon(purchase.refunded)),
+  ];
 }
 
 function priceLine(listing) {
@@ -85,8 +92,5 @@ async function thenRedraw(action) {
 
 const listingButton = (key, action, className) =>
   actionButton(key, () => thenRedraw(action), className);
-
-// isMoneyHeld reports whether pay still holds the money of a listing's purchase.
-const isMoneyHeld = ({ purchase }) => Boolean(purchase.transfer && purchase.expires_at);
 
 const roomAddress = (room) => `/chat/#room=${encodeURIComponent(room)}`;

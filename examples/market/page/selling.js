@@ -3,10 +3,13 @@
 
 const BUMP_INTERVAL_MS = 24 * 60 * 60 * 1000;
 
+const isEditable = ({ status, purchase }) =>
+  status !== 'deleted' && (!purchase || purchase.status === 'refunded');
+
 async function sellerPanel(listing) {
   const { items: rooms } = await api('GET', `${listingPath(listing.id)}/rooms`);
   await loadPeople(rooms.map(({ buyer }) => buyer));
-  const panel = listing.purchase ? salePanel(listing) : managePanel(listing, rooms);
+  const panel = isEditable(listing) ? managePanel(listing, rooms) : salePanel(listing);
   const partner = (listing.purchase ?? listing.reservation)?.buyer;
   const room = rooms.find(({ buyer }) => buyer === partner);
   if (room) panel.actions.unshift(linkButton('chat', roomAddress(room.id)));
@@ -18,10 +21,12 @@ function salePanel(listing) {
   const { purchase } = listing;
   const buyer = displayName(purchase.buyer);
   const price = formatWon(purchase.price);
-  if (!purchase.transfer) return { notes: [t('buyerIsPaying', buyer)], actions: [] };
-  if (!isMoneyHeld(listing)) {
-    const actions = listing.status === 'deleted' ? [] : [deleteButton(listing)];
-    return { notes: [t('youSold', buyer, price)], actions };
+  if (purchase.status === 'pending') return { notes: [t('buyerIsPaying', buyer)], actions: [] };
+  if (purchase.status !== 'held') {
+    return {
+      notes: [purchase.status === 'captured' && t('youSold', buyer, price)],
+      actions: [listing.status !== 'deleted' && deleteButton(listing)],
+    };
   }
   const asked = Boolean(purchase.cancel_requested_at);
   const canHandOver = listing.status !== 'deleted' && !personOf(purchase.buyer).gone;
@@ -35,10 +40,10 @@ function salePanel(listing) {
   };
 }
 
-// managePanel is for a listing without a purchase.
+// managePanel is for a listing that the seller can change.
 function managePanel(listing, rooms) {
   const { reservation, status } = listing;
-  const buyers = rooms.map(({ buyer }) => buyer).filter((buyer) => !personOf(buyer).gone);
+  const buyers = rooms.map(({ buyer }) => buyer);
   const canReserve = buyers.length > 0 && (status === 'on_sale' || status === 'reserved');
   const reserveKey = reservation ? 'changeReservation' : 'reserve';
   const notes = [];
@@ -79,7 +84,7 @@ async function changeLatest(listing, change) {
   }
   const latest = await getListing(listing.id);
   const dealOf = ({ status, reservation }) => JSON.stringify([status, reservation]);
-  if (!latest.purchase && dealOf(latest) !== dealOf(listing)) {
+  if (isEditable(latest) && dealOf(latest) !== dealOf(listing)) {
     await redraw();
     const explanation = t('statusChangedText', t(latest.status));
     if (!(await askUser(t('changedTitle'), [explanation], t('continue')))) return null;

@@ -91,6 +91,7 @@ const t = translator({
   sold: ['Sold', '판매 완료'],
   hidden: ['Hidden', '숨김'],
   deleted: ['Removed', '삭제됨'],
+  refunded: ['Refunded', '환불됨'],
   paid: ['Paid', '결제 완료'],
   cancelRequested: ['Cancellation requested', '취소 요청됨'],
   reservedForYou: ['Reserved for you', '나에게 예약됨'],
@@ -104,10 +105,12 @@ const t = translator({
     '삭제되거나 숨겨졌거나, 판매자가 더 이상 활동하지 않아요.',
   ],
   browse: ['Browse other listings', '다른 물건 둘러보기'],
-  removed: [
-    'This listing was removed. Only the buyer and the seller can still see it.',
-    '삭제된 게시글이에요. 구매자와 판매자만 볼 수 있어요.',
+  removedBySeller: ['The seller has deleted this listing.', '판매자가 삭제한 게시글이에요.'],
+  removedByOperator: [
+    'Our support team has removed this listing. Only the buyer and the seller can see it.',
+    '운영팀이 삭제한 게시글이에요. 구매자와 판매자만 볼 수 있어요.',
   ],
+  wasRefunded: ['{0} was refunded to the buyer.', '구매자에게 {0}이 환불됐어요.'],
   sellerGone: ['The seller’s account is no longer active.', '판매자가 더 이상 활동하지 않아요.'],
   buyerGone: ['The buyer’s account is no longer active.', '구매자가 더 이상 활동하지 않아요.'],
 
