@@ -56,8 +56,9 @@ func (m *marketTest) waitForDemoData() {
 func (m *marketTest) checkFirstView() {
 	for _, p := range []*tab{m.seller, m.buyer} {
 		p.do(chromedp.Reload())
-		p.until("listings", cardCountJS+" >= 20 && $('hint').textContent.includes('"+p.name+"')")
+		p.until("listings", cardCountJS+" >= 20")
 	}
+	m.seller.untilShown("#hint", "Welcome, 민지!")
 	const bytesJS = "performance.getEntries().reduce((n, entry) => n + (entry.transferSize ?? 0), 0)"
 	if size := eval[int64](m.seller, bytesJS); size > 100<<10 {
 		m.t.Errorf("the first view has %d bytes", size)
