@@ -33,7 +33,7 @@ func TestDocs(t *testing.T) {
 
 func docsBehindGateway(t *testing.T, browser context.Context, axe string) {
 	w := startWhole(t)
-	p := newTab(t, browser, "minji", w.base+"/")
+	p := newTab(t, browser, "minji", w.base+"/?services")
 	p.do(chromedp.Click(chromedp.CSS("#docs")))
 	p.until("the overview", "$('overview') && !$('nav').querySelector('a[href$=gossip]')")
 	p.checkLooks(axe, "overview")
