@@ -1,0 +1,15 @@
+module dongne/examples/graphql
+
+go 1.26.0
+
+replace dongne => ../..
+
+require (
+	dongne v0.0.0-00010101000000-000000000000
+	github.com/Khan/genqlient v0.8.1
+	github.com/google/go-cmp v0.7.0
+	github.com/graph-gophers/graphql-go v1.11.2
+	github.com/vektah/gqlparser/v2 v2.5.67
+)
+
+require github.com/google/uuid v1.6.0 // indirect

@@ -1,0 +1,69 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"sync/atomic"
+
+	gqlerrors "github.com/graph-gophers/graphql-go/errors"
+	"github.com/graph-gophers/graphql-go/trace/noop"
+
+	"dongne/internal/serve"
+)
+
+// These limits are checked before a query runs.
+const (
+	maxBodyBytes  = 32 << 10
+	maxDepth      = 15   // the depth of the introspection query of graphql-js
+	maxSelections = 1000 // after fragments are expanded
+	maxNameBytes  = 100
+)
+
+// These limits are enforced while a query runs, so they count what it really does, whichever
+// aliases, fragments and lists cause the work.
+const (
+	maxCost             = 10_000 // each field of each object in the result costs 1
+	textCost            = 10     // but the text of a listing or message, which can be long, costs this
+	maxUpstreamRequests = 20
+)
+
+var longName = regexp.MustCompile(fmt.Sprintf(`\w{%d}`, maxNameBytes+1))
+
+// checkNames rejects very long aliases, which the response would repeat for every item of a list.
+func checkNames(query string) error {
+	if name := longName.FindString(query); name != "" {
+		return serve.Invalid("query", "has a word of more than %d characters (%.20s…); "+
+			"shorten it, or pass it in a variable", maxNameBytes, name)
+	}
+	return nil
+}
+
+// A budget cancels a query that spends more than its limit.
+type budget struct {
+	spent  atomic.Int64
+	limit  int64
+	unit   string
+	cancel context.CancelCauseFunc
+}
+
+func (b *budget) spend(amount int64) {
+	if b.spent.Add(amount) > b.limit {
+		b.cancel(&queryError{Code: "query-too-costly", Detail: fmt.Sprintf(
+			"the query needs more than %d %s; request fewer fields or smaller pages", b.limit, b.unit)})
+	}
+}
+
+// A costTracer charges for each field before the library resolves it, including introspection.
+type costTracer struct{ noop.Tracer }
+
+func (costTracer) TraceField(
+	ctx context.Context, _, _, field string, _ bool, _ map[string]any,
+) (context.Context, func(*gqlerrors.QueryError)) {
+	cost := int64(1)
+	if field == "text" {
+		cost = textCost
+	}
+	callerFrom(ctx).cost.spend(cost)
+	return ctx, func(*gqlerrors.QueryError) {}
+}

@@ -1,0 +1,211 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"dongne/internal/serve"
+	"dongne/internal/serve/servetest"
+)
+
+// newHandler returns the service. It counts its upstream requests in requests.
+func newHandler(t *testing.T, gatewayURL, authURL string, requests *atomic.Int64) http.Handler {
+	t.Helper()
+	settings := map[string]string{"GATEWAY_URL": gatewayURL, "AUTH_URL": authURL}
+	getenv := serve.Env(vars, func(name string) string { return settings[name] })
+	a, err := open(getenv)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.client.Transport = countingTransport{a.client.Transport, requests}
+	a.client.Timeout = 0 // the machine may be busy
+	handler, err := serve.New(t.Context(), getenv, io.Discard, a.service())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return handler
+}
+
+type countingTransport struct {
+	next     http.RoundTripper
+	requests *atomic.Int64
+}
+
+func (c countingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Context().Err() == nil {
+		c.requests.Add(1)
+	}
+	return c.next.RoundTrip(r)
+}
+
+// start returns minji's client for a service whose gateway is fake. system_test.go uses the real one.
+func start(t *testing.T, gateway http.HandlerFunc) (servetest.Client, *atomic.Int64) {
+	t.Helper()
+	server := httptest.NewServer(gateway)
+	t.Cleanup(server.Close)
+	auth := servetest.NewAuth(t)
+	requests := new(atomic.Int64)
+	c := servetest.Serve(t, newHandler(t, server.URL, auth.URL, requests))
+	c.AwaitReady()
+	c.Post("/", `{"query":"{__typename}"}`).Want(401)
+	return c.Bearer(auth.Token("minji")).With("Accept", responseType), requests
+}
+
+// endless is a gateway whose lists are always full, and which knows every ID.
+func endless(w http.ResponseWriter, r *http.Request) {
+	var ids []string
+	if r.FormValue("ids") != "" {
+		ids = strings.Split(r.FormValue("ids"), ",")
+	}
+	var limit int
+	fmt.Sscan(r.FormValue("limit"), &limit)
+	for i := range limit {
+		ids = append(ids, fmt.Sprint(i))
+	}
+	if len(ids) > maxBatchIDs {
+		http.Error(w, "too many IDs", http.StatusBadRequest)
+		return
+	}
+	var items []any
+	for _, id := range ids {
+		items = append(items, map[string]any{
+			"id": id, "name": "name of " + id, "seller": "seller" + id, "item": map[string]any{"id": id},
+			"members": []string{"minji", "a" + id, "b" + id, "c" + id, "d" + id},
+		})
+	}
+	json.NewEncoder(w).Encode(map[string]any{"items": items})
+}
+
+func query(c servetest.Client, text string) *servetest.Reply {
+	c.T.Helper()
+	return c.Post("/", map[string]any{"query": text})
+}
+
+// aliases repeats a field under n names.
+func aliases(n int, field string) (text string) {
+	for i := range n {
+		text += fmt.Sprintf("a%d: %s ", i, field)
+	}
+	return text
+}
+
+func TestBatches(t *testing.T) {
+	c, requests := start(t, endless)
+	for text, want := range map[string]int64{
+		`{me {rooms {items {others {id}}}}}`:                        1,
+		`{me {rooms {items {others {name gone} listing {price}}}}}`: 3,
+		`{me {rooms {items {listing {seller {name}}}}}}`:            3,
+		`{me {rooms(first: 50) {items {others {name}}}}}`:           3, // 151 people
+		`{listings(first: 50) {items {seller {name}}}}`:             2,
+		`{a: person(id: "x") {name} b: person(id: "x") {gone}}`:     1,
+		`{listing(id: "a,b") {id} person(id: "") {id}}`:             0,
+	} {
+		requests.Store(0)
+		reply := query(c, text).Want(200)
+		if got := requests.Load(); got != want || strings.Contains(reply.Body, "errors") {
+			t.Errorf("%s sent %d requests, want %d and no errors: %.300s", text, got, want, reply.Body)
+		}
+	}
+}
+
+func TestRejectedQueries(t *testing.T) {
+	c, requests := start(t, endless)
+	doubling := "{...F0} fragment F30 on Query {__typename}"
+	for i := range 30 {
+		doubling += fmt.Sprintf(" fragment F%d on Query {...F%d ...F%[2]d}", i, i+1)
+	}
+	deep := strings.Repeat("listings {items {seller {", 5) + "id" + strings.Repeat("}}}", 5)
+	for _, test := range []struct{ name, query, want string }{
+		{"syntax", `{me {`, "syntax error"},
+		{"unknown field", `{me {money}}`, `Cannot query field \"money\"`},
+		{"mutation", `mutation {buy}`, "mutation"},
+		{"subscription", `subscription {me}`, "subscriptions are not supported"},
+		{"two operations", `query A {__typename} query B {__typename}`, "no operation name"},
+		{"missing variable", `query($id: ID!) {room(id: $id) {id}}`, `\"id\"`},
+		{"depth", "{" + deep + "}", "exceeds max depth 15"},
+		{"fragments", doubling, "limit"},
+		{"selections", "{" + aliases(maxSelections+1, "__typename") + "}", "too many selections"},
+		{"aliases in a list", "{listings(first: 50) {items {" + aliases(200, "id") + "}}}", "cost points"},
+		{"long texts", "{listings(first: 50) {items {" + aliases(20, "text") + "}}}", "cost points"},
+		{"introspection", "{__schema {types {" + aliases(100, "fields {type {kind}}") + "}}}", "cost points"},
+		{"aliased requests", "{" + aliases(21, "listings {next}") + "}", "20 upstream requests"},
+		{"a request per item", `{me {rooms {items {messages {next}}}}}`, "20 upstream requests"},
+	} {
+		requests.Store(0)
+		reply := query(c, test.query)
+		if reply.Status != 400 || !strings.Contains(reply.Body, test.want) ||
+			strings.Contains(reply.Body, `"data"`) {
+			t.Errorf("%s: got %d %.300s, want 400, %q and no data",
+				test.name, reply.Status, reply.Body, test.want)
+		}
+		if got := requests.Load(); got > maxUpstreamRequests {
+			t.Errorf("%s: sent %d upstream requests", test.name, got)
+		}
+	}
+	query(c, "{"+aliases(maxUpstreamRequests, "listings {next}")+"}").Want(200)
+}
+
+func TestArguments(t *testing.T) {
+	c, _ := start(t, endless)
+	for text, want := range map[string]string{
+		`{listings(first: 51) {next}}`:            "the page size is 51, want 1 to 50",
+		`{listings(first: 0) {next}}`:             "the page size is 0, want 1 to 50",
+		`{room(id: "../blocks") {id}}`:            "is not a valid room ID",
+		`{listing(id: "1") {photos(width: 100)}}`: "width is 100, want one of [160 320",
+	} {
+		query(c, text).Want(200).WantText(want, `"code":"argument-invalid"`)
+	}
+	query(c, `query($n: Int) {listings(first: $n) {items {id}}}`).WantText(`{"id":"19"}]`)
+}
+
+func TestHTTP(t *testing.T) {
+	c, _ := start(t, endless)
+	const text = `query A {me {unread}} query B($id: ID!) {person(id: $id) {name}}`
+	const want = `{"data":{"person":{"name":"name of x"}}}`
+	parameters := url.Values{"query": {text}, "operationName": {"B"}, "variables": {`{"id":"x"}`}}
+	c.Get("/?"+parameters.Encode()).Want(200).WantText(want).WantHeader("Cache-Control", "no-store")
+	body := map[string]any{
+		"query": text, "operationName": "B", "variables": map[string]any{"id": "x"}, "future": 1,
+	}
+	c.Post("/", body).Want(200).WantText(want).WantHeader("Content-Type", responseType+"; charset=utf-8")
+	c.Post("/", `{"query":"{"}`, "Accept", "application/json").Want(200).WantText("syntax error").
+		WantHeader("Content-Type", "application/json; charset=utf-8")
+
+	c.Get("/").WantProblem(400, "query-invalid")
+	c.Get("/?query={me}&variables=[1]").WantProblem(400, "query-invalid")
+	c.Post("/", `{"query":7}`).WantProblem(400, "query-invalid").WantText("query: must be a string")
+	c.Post("/", `{"query":`).WantProblem(400, "json-syntax")
+	c.Post("/", `{me}`, "Content-Type", "text/plain").WantProblem(415, "content-type")
+	query(c, strings.Repeat(" ", maxBodyBytes)).WantProblem(413, "body-too-large")
+	query(c, "{"+strings.Repeat("a", maxNameBytes+1)+": __typename}").WantProblem(400, "query-invalid")
+}
+
+func TestFailureWithoutProblem(t *testing.T) {
+	for name, fail := range map[string]http.HandlerFunc{
+		"connection": func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+		"status":     func(w http.ResponseWriter, r *http.Request) { http.Error(w, "<html>", 502) },
+		"body":       func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "<html>") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, requests := start(t, func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Path == "/auth/people" {
+					fail(w, r)
+				} else {
+					endless(w, r)
+				}
+			})
+			query(c, `{listings {items {seller {id name}}}}`).Want(200).
+				WantText(`{"id":"seller19","name":null}`, `"code":"auth-away"`, `"retryable":true`)
+			if got := requests.Load(); got != 2 {
+				t.Errorf("sent %d requests, want 2", got)
+			}
+		})
+	}
+}

@@ -1,0 +1,272 @@
+//go:build system
+
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"image"
+	"image/png"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	genqlient "github.com/Khan/genqlient/graphql"
+	"github.com/google/go-cmp/cmp"
+	"github.com/vektah/gqlparser/v2/gqlerror"
+
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testwait"
+)
+
+const (
+	password = "a yellow bicycle by the river"
+	sellers  = 20
+)
+
+// A town is the real gateway with the real services, and this service on the route of routes.json.
+// Each seller has one listing, about which minji has sent a message.
+type town struct {
+	t        *testing.T
+	gateway  servetest.Client
+	requests atomic.Int64
+	tokens   map[string]string // by user
+	listings []string          // by seller
+	photo    string
+}
+
+func startTown(t *testing.T) *town {
+	server := httptest.NewUnstartedServer(nil)
+	t.Cleanup(server.Close)
+	routes, err := os.ReadFile("routes.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	routes = bytes.Replace(routes, []byte("127.0.0.1:8095"), []byte(server.Listener.Addr().String()), 1)
+	routesFile := filepath.Join(t.TempDir(), "routes.json")
+	if err := os.WriteFile(routesFile, routes, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	seed := fmt.Sprintf(`[{"login":"admin","password":%q,"groups":["admin"]},
+		{"login":"minji","password":%[1]q,"name":"민지"}`, password)
+	for i := range sellers {
+		seed += fmt.Sprintf(`,{"login":"seller%d","password":%q,"name":"Seller %[1]d"}`, i, password)
+	}
+	programs := servetest.Programs(t, "dongne", "dongne/auth", "dongne/chat", "dongne/geo",
+		"dongne/pay", "dongne/search", "dongne/examples/market", "dongne/examples/photos")
+	gateway := &servetest.Process{
+		Binary: filepath.Join(programs, "dongne"), Args: []string{"market", "photos"}, Dir: "../..",
+		Env: []string{"PATH=", "HOST=127.0.0.1", "ADMIN_ADDR=off", "DATA_DIR=" + t.TempDir(),
+			"ROUTES=" + routesFile, "SEED=" + seed + "]", "SENDS_PER_SECOND=1000", "PLAY_MONEY=true"},
+	}
+	gateway.Start(t)
+	town := &town{t: t, gateway: gateway.Client(t), tokens: map[string]string{}}
+	for _, name := range []string{"auth", "chat", "geo", "pay", "search", "market", "photos"} {
+		servetest.AwaitReady(t, gateway.URL()+"/"+name)
+	}
+	server.Config.Handler = newHandler(t, gateway.URL(), gateway.URL()+"/auth", &town.requests)
+	server.Start()
+	servetest.AwaitReady(t, server.URL)
+	town.addListings()
+	town.await("minji", "/graphql/ready", "")
+	return town
+}
+
+func (town *town) addListings() {
+	var picture bytes.Buffer
+	png.Encode(&picture, image.NewGray(image.Rect(0, 0, 8, 8)))
+	minji := town.as("minji")
+	town.photo = "/photos/photos/" + idOf(minji.Post("/photos/photos", picture.String()).Want(201))
+	for i := range sellers {
+		offer := map[string]any{"title": fmt.Sprint("Chair ", i), "price": 1000 + i,
+			"category": "furniture", "lon": 127.568, "lat": 36.675, "photos": []string{town.photo}}
+		id := idOf(town.as(fmt.Sprint("seller", i)).Post("/market/listings", offer).Want(200))
+		town.listings = append(town.listings, id)
+		room := idOf(minji.Post("/market/listings/"+id+"/room", nil).Want(200))
+		minji.Post("/chat/rooms/"+room+"/messages", `{"text":"Still there?"}`).Want(201)
+	}
+}
+
+func idOf(reply *servetest.Reply) string { return servetest.Decode[struct{ ID string }](reply).ID }
+
+// as returns a user's REST client.
+func (town *town) as(user string) servetest.Client {
+	if town.tokens[user] == "" {
+		reply := town.gateway.Post("/auth/login", map[string]any{"login": user, "password": password})
+		town.tokens[user] = servetest.Decode[map[string]any](reply.Want(200))["access_token"].(string)
+	}
+	return town.gateway.Bearer(town.tokens[user])
+}
+
+// await waits until a GET succeeds with a response that contains text.
+func (town *town) await(user, path, text string) {
+	testwait.Eventually(town.t, path+" has "+text, func() bool {
+		reply := town.as(user).Get(path)
+		return reply.Status == 200 && strings.Contains(reply.Body, text)
+	})
+}
+
+type bearer string
+
+func (token bearer) Do(r *http.Request) (*http.Response, error) {
+	r.Header.Set("Authorization", "Bearer "+string(token))
+	return http.DefaultClient.Do(r)
+}
+
+// query sends a query with genqlient's client. The variables are pairs of name and value.
+func (town *town) query(user, text string, data any, variables ...string) error {
+	town.as(user)
+	values := map[string]string{}
+	for i := 0; i < len(variables); i += 2 {
+		values[variables[i]] = variables[i+1]
+	}
+	client := genqlient.NewClient(town.gateway.URL+"/graphql/", bearer(town.tokens[user]))
+	request := &genqlient.Request{Query: text, Variables: values}
+	return client.MakeRequest(town.t.Context(), request, &genqlient.Response{Data: data})
+}
+
+// want fails the test unless a query has no errors and returns exactly the JSON in want.
+func (town *town) want(user, text, want string, variables ...string) {
+	town.t.Helper()
+	var got json.RawMessage
+	if err := town.query(user, text, &got, variables...); err != nil || string(got) != want {
+		town.t.Errorf("%s as %s:\n got %s, %v\nwant %s", text, user, got, err, want)
+	}
+}
+
+// TestBehindGateway is one test because starting the services takes most of its time.
+func TestBehindGateway(t *testing.T) {
+	town := startTown(t)
+	town.checkMyChats()
+	town.checkPagination()
+	town.checkPurchase()
+	town.checkPermissions()
+	town.checkOutages()
+}
+
+const myChats = `{ me { person { name } unread rooms { items {
+	others { name } last { text from { name } } listing { price photos seller { name } }
+} } } }`
+
+func (town *town) checkMyChats() {
+	var rooms []string
+	for i := sellers - 1; i >= 0; i-- {
+		rooms = append(rooms, fmt.Sprintf(`{"others":[{"name":"Seller %d"}],`+
+			`"last":{"text":"Still there?","from":{"name":"민지"}},`+
+			`"listing":{"price":%d,"photos":["%s/320"],"seller":{"name":"Seller %[1]d"}}}`,
+			i, 1000+i, town.photo))
+	}
+	want := `{"me":{"person":{"name":"민지"},"unread":0,"rooms":{"items":[` +
+		strings.Join(rooms, ",") + `]}}}`
+	for range 10 {
+		town.requests.Store(0)
+		town.want("minji", myChats, want)
+		if got := town.requests.Load(); got > 5 {
+			town.t.Errorf("my chats took %d upstream requests, want at most 5", got)
+		}
+	}
+	town.as("minji").Get(town.photo + "/320").Want(200)
+}
+
+func (town *town) checkPagination() {
+	testwait.Eventually(town.t, "search has all listings", func() bool {
+		reply := town.as("minji").Get("/market/listings?q=chair")
+		return strings.Count(reply.Body, `"title":"Chair`) == sellers
+	})
+	for _, list := range []string{
+		`list: listings(q: "chair", near: {lon: 127.568, lat: 36.675, km: 1}, first: 15, after: $after)
+			{ items { id } next }`,
+		`me { list: rooms(first: 15, after: $after) { items { id } next } }`,
+	} {
+		type ids = page[struct{ ID string }]
+		var sizes []int
+		var variables []string
+		for range 3 {
+			var data struct {
+				List *ids
+				Me   struct{ List *ids }
+			}
+			if err := town.query("minji", "query($after: String) {"+list+"}", &data, variables...); err != nil {
+				town.t.Fatal(err)
+			}
+			got := data.List
+			if got == nil {
+				got = data.Me.List
+			}
+			sizes = append(sizes, len(got.Items))
+			if got.Next == nil {
+				break
+			}
+			variables = []string{"after", *got.Next}
+		}
+		if diff := cmp.Diff([]int{15, 5}, sizes); diff != "" {
+			town.t.Errorf("page sizes of %s (-want +got):\n%s", list, diff)
+		}
+	}
+}
+
+func (town *town) checkPurchase() {
+	town.want("seller0", `{ me { unread selling { items { rooms { items {
+		unread messages(last: 1) { items { text type } } } } } } } }`,
+		`{"me":{"unread":1,"selling":{"items":[{"rooms":{"items":[`+
+			`{"unread":1,"messages":{"items":[{"text":"Still there?","type":null}]}}]}}]}}}`)
+	town.want("minji", `{ me { available } }`, `{"me":{"available":"0"}}`)
+	minji := town.as("minji")
+	minji.Post("/pay/play-money", `{"amount":{"amount":5000,"currency":"KRW"}}`, "Idempotency-Key", "k").
+		Want(201)
+	minji.Post("/market/listings/"+town.listings[0]+"/purchase", `{"price":1000}`).Want(200)
+	town.want("minji", `{ me { available bought { items { status purchase { price buyer { id } } } } } }`,
+		`{"me":{"available":"4000","bought":{"items":[`+
+			`{"status":"reserved","purchase":{"price":1000,"buyer":{"id":"minji"}}}]}}}`)
+}
+
+func (town *town) checkPermissions() {
+	town.want("seller1", `{ person(id: "seller0") { gone listings { items { title purchase { price } } } }
+		nobody: person(id: "nobody") { id } listing(id: "none") { id } }`,
+		`{"person":{"gone":false,"listings":{"items":[{"title":"Chair 0","purchase":null}]}},`+
+			`"nobody":null,"listing":null}`)
+
+	const roomQuery = `query($id: ID!) { room(id: $id) { listing { title } } }`
+	room := idOf(town.as("minji").Post("/market/listings/"+town.listings[2]+"/room", nil))
+	town.want("minji", roomQuery, `{"room":{"listing":{"title":"Chair 2"}}}`, "id", room)
+	var data json.RawMessage
+	err := town.query("seller1", roomQuery, &data, "id", room)
+	town.wantError(err, "chat", "room-unknown")
+	town.as("seller2").Delete("/market/listings/" + town.listings[2]).Want(200)
+	town.want("minji", roomQuery, `{"room":{"listing":null}}`, "id", room)
+
+	town.gateway.Post("/graphql/", `{"query":"{__typename}"}`).Want(401)
+}
+
+func (town *town) checkOutages() {
+	const text = `query($id: ID!) { me { available } room(id: $id) { unread listing { price } } }`
+	room := idOf(town.as("minji").Post("/market/listings/"+town.listings[5]+"/room", nil))
+	for service, want := range map[string]string{
+		"pay":    `{"me":{"available":null},"room":{"unread":0,"listing":{"price":1005}}}`,
+		"market": `{"me":{"available":"4000"},"room":{"unread":0,"listing":null}}`,
+		"chat":   `{"me":{"available":"4000"},"room":null}`,
+	} {
+		town.as("admin").Put("/admin/routes/"+service+"/switch", `{"mode":"off"}`).Want(200)
+		var got json.RawMessage
+		err := town.query("minji", text, &got, "id", room)
+		town.wantError(err, service, "switched-off")
+		if string(got) != want {
+			town.t.Errorf("without %s:\n got %s\nwant %s", service, got, want)
+		}
+		town.as("admin").Put("/admin/routes/"+service+"/switch", `{"mode":"on"}`).Want(200)
+	}
+}
+
+func (town *town) wantError(err error, service, code string) {
+	town.t.Helper()
+	list, _ := errors.AsType[gqlerror.List](err)
+	if len(list) != 1 || list[0].Extensions["service"] != service || list[0].Extensions["code"] != code {
+		town.t.Errorf("got the errors %v, want %s from %s", err, code, service)
+	}
+}
