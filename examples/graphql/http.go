@@ -110,7 +110,7 @@ func writeResponse(w http.ResponseWriter, r *http.Request, response *graphql.Res
 	return json.NewEncoder(w).Encode(response)
 }
 
-// A queryError is an entry in the errors of a response. Its JSON fields are those of a problem.
+// A queryError is an entry in the errors of a response. A service's problem decodes into it.
 type queryError struct {
 	Code      string
 	Detail    string

@@ -28,13 +28,14 @@ const (
 	maxUpstreamRequests = 20
 )
 
-var longName = regexp.MustCompile(fmt.Sprintf(`\w{%d}`, maxNameBytes+1))
+// longName does not match a cursor in a string, where a quote or a hyphen follows each word.
+var longName = regexp.MustCompile(fmt.Sprintf(`\w{%d,}[^\w"-]`, maxNameBytes+1))
 
 // checkNames rejects very long aliases, which the response would repeat for every item of a list.
 func checkNames(query string) error {
 	if name := longName.FindString(query); name != "" {
-		return serve.Invalid("query", "has a word of more than %d characters (%.20s…); "+
-			"shorten it, or pass it in a variable", maxNameBytes, name)
+		return serve.Invalid("query", "the name %.20s… has more than %d characters; shorten it",
+			name, maxNameBytes)
 	}
 	return nil
 }

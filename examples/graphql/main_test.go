@@ -162,6 +162,7 @@ func TestArguments(t *testing.T) {
 	} {
 		query(c, text).Want(200).WantText(want, `"code":"argument-invalid"`)
 	}
+	query(c, `{listings(after: "`+strings.Repeat("a", 2*maxNameBytes)+`") {next}}`).Want(200)
 	query(c, `query($n: Int) {listings(first: $n) {items {id}}}`).WantText(`{"id":"19"}]`)
 }
 

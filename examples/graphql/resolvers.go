@@ -11,7 +11,6 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/graph-gophers/graphql-go"
 )
@@ -159,6 +158,7 @@ type listing struct {
 
 type purchase struct {
 	Buyer     person
+	Status    string
 	Price     int32
 	ExpiresAt *string `json:"expires_at"`
 }
@@ -182,6 +182,9 @@ func loadListing(ctx context.Context, id string) (*listing, error) {
 	return l, nil
 }
 
+// originalPhoto matches the path of a photo without a width.
+var originalPhoto = regexp.MustCompile(`^/photos/photos/[^/]+$`)
+
 func (l listing) Photos(args struct{ Width *int32 }) (*[]string, error) {
 	width := valueOr(args.Width, defaultPhotoWidth)
 	widths := []int32{160, 320, 480, 640, 800, 1200, 1600}
@@ -190,7 +193,7 @@ func (l listing) Photos(args struct{ Width *int32 }) (*[]string, error) {
 	}
 	var paths []string
 	for _, path := range l.PhotoPaths {
-		if strings.HasPrefix(path, "/photos/") {
+		if originalPhoto.MatchString(path) {
 			path = fmt.Sprintf("%s/%d", path, width)
 		}
 		paths = append(paths, path)

@@ -11,6 +11,7 @@ import (
 	"image/png"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -221,9 +222,10 @@ func (town *town) checkPurchase() {
 	minji.Post("/pay/play-money", `{"amount":{"amount":5000,"currency":"KRW"}}`, "Idempotency-Key", "k").
 		Want(201)
 	minji.Post("/market/listings/"+town.listings[0]+"/purchase", `{"price":1000}`).Want(200)
-	town.want("minji", `{ me { available bought { items { status purchase { price buyer { id } } } } } }`,
+	town.want("minji", `{ me { available bought { items {
+		status purchase { status price buyer { id } } } } } }`,
 		`{"me":{"available":"4000","bought":{"items":[`+
-			`{"status":"reserved","purchase":{"price":1000,"buyer":{"id":"minji"}}}]}}}`)
+			`{"status":"reserved","purchase":{"status":"held","price":1000,"buyer":{"id":"minji"}}}]}}}`)
 }
 
 func (town *town) checkPermissions() {
@@ -237,11 +239,22 @@ func (town *town) checkPermissions() {
 	town.want("minji", roomQuery, `{"room":{"listing":{"title":"Chair 2"}}}`, "id", room)
 	var data json.RawMessage
 	err := town.query("seller1", roomQuery, &data, "id", room)
-	town.wantError(err, "chat", "room-unknown")
+	town.wantError(err, "chat", "not-a-member")
 	town.as("seller2").Delete("/market/listings/" + town.listings[2]).Want(200)
 	town.want("minji", roomQuery, `{"room":{"listing":null}}`, "id", room)
 
-	town.gateway.Post("/graphql/", `{"query":"{__typename}"}`).Want(401)
+	const whoami = `{"query":"{ me { person { name } } }"}`
+	town.gateway.Post("/graphql/", whoami).Want(401)
+	form := url.Values{"login": {"minji"}, "password": {password}}.Encode()
+	login := town.gateway.Post("/gateway/login", form,
+		"Content-Type", "application/x-www-form-urlencoded").Want(303)
+	var cookies []string
+	for _, line := range login.Header["Set-Cookie"] {
+		cookie, _, _ := strings.Cut(line, ";")
+		cookies = append(cookies, cookie)
+	}
+	browser := town.gateway.With("Cookie", strings.Join(cookies, "; "), "Origin", town.gateway.URL)
+	browser.Post("/graphql/", whoami).Want(200).WantText(`{"name":"민지"}`)
 }
 
 func (town *town) checkOutages() {
