@@ -193,7 +193,8 @@ func (town *town) checkPagination() {
 				List *ids
 				Me   struct{ List *ids }
 			}
-			if err := town.query("minji", "query($after: String) {"+list+"}", &data, variables...); err != nil {
+			text := "query($after: String) {" + list + "}"
+			if err := town.query("minji", text, &data, variables...); err != nil {
 				town.t.Fatal(err)
 			}
 			got := data.List
