@@ -191,7 +191,7 @@ func TestHTTP(t *testing.T) {
 func TestFailureWithoutProblem(t *testing.T) {
 	for name, fail := range map[string]http.HandlerFunc{
 		"connection": func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
-		"status":     func(w http.ResponseWriter, r *http.Request) { http.Error(w, "<html>", 502) },
+		"status":     func(w http.ResponseWriter, r *http.Request) { w.WriteHeader(http.StatusBadGateway) },
 		"body":       func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "<html>") },
 	} {
 		t.Run(name, func(t *testing.T) {
