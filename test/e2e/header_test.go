@@ -56,7 +56,7 @@ func TestHeader(t *testing.T) {
 	p.do(chromedp.Click(chromedp.CSS("main a")))
 	p.until("the market after an error page", "location.pathname === '/market/' && $('site-logout')")
 
-	junho := w.visit(t, browser, "junho", "/photos/")
+	junho := w.visit(t, browser, "junho", "/pay/")
 	sent := eval[bool](junho, `sendRequest('POST', '/chat/rooms', { json: { kind: 'direct', members: ['minji'] } })
 		.then((response) => response.json())
 		.then(({ id }) => sendRequest('POST', '/chat/rooms/' + id + '/messages', {
