@@ -20,7 +20,8 @@ func (m *marketTest) checkHistory() {
 	p.until("the listing", "document.querySelector('.listing') && scrollY === 0")
 	const restored = cardCountJS + " === 40 && scrollY === Number(sessionStorage.scrolled) && scrollY > 0"
 	eval[bool](p, "history.back(), true")
-	p.until("the list as it was", restored+" && document.activeElement === document.querySelectorAll('.cards a')[35]")
+	p.until("the list as it was", restored)
+	p.until("the focus on the card", "document.activeElement === document.querySelectorAll('.cards a')[35]")
 	p.do(chromedp.Reload())
 	p.until("the list after a reload", restored)
 

@@ -9,7 +9,7 @@ const problemTexts = {
     '게시글이 방금 바뀌었어요. 다시 시도해 주세요.',
   ],
   'offer-invalid': [
-    'Check the title and the description. The title needs visible text, and neither may contain control characters.',
+    'The title needs visible text. Remove any control characters from it and the description.',
     '제목과 설명을 확인해 주세요. 제목에는 보이는 글자가 있어야 하고, 제어 문자는 쓸 수 없어요.',
   ],
   'place-unknown': [

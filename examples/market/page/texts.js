@@ -136,7 +136,7 @@ const t = translator({
   pay: ['Pay safely', '안전결제'],
   payTitle: ['Pay {0}?', '{0}을 안전결제할까요?'],
   payText: [
-    'We hold your money, and pay {0} when you select “Confirm receipt”. If you do not confirm within a week, you get it back.',
+    'We hold your money and pay {0} when you confirm receipt. Otherwise it returns in a week.',
     '결제 금액은 안전하게 보관했다가 “구매 확정”을 누르면 {0} 님에게 전달해요. 일주일 안에 확정하지 않으면 자동으로 환불돼요.',
   ],
   priceIsNow: [
