@@ -34,7 +34,8 @@ async function listingScreen({ id, signal }) {
 // endingNotes explains a listing that was removed or refunded, or whose seller or buyer is gone.
 function endingNotes({ deleted_by: deletedBy, seller_gone: sellerGone, purchase }) {
   return [
-    deletedBy && t(deletedBy === 'operator' ? 'removedByOperator' : 'removedBySeller'),
+    deletedBy === 'operator' && t('removedByOperator'),
+    deletedBy === 'seller' && !sellerGone && t('removedBySeller'),
     sellerGone && t('sellerGone'),
     purchase && personOf(purchase.buyer).gone && t('buyerGone'),
     purchase?.refunded && t('wasRefunded', formatWon(purchase.refunded)),

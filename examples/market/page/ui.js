@@ -62,6 +62,7 @@ function toast(text) {
 async function whileBusy(control, action) {
   if (control.ariaDisabled) return;
   control.ariaDisabled = 'true';
+  toast(''); // the last message is about an earlier action
   try {
     await action();
   } catch (error) {
