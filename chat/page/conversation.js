@@ -31,7 +31,6 @@ function renderWelcome() {
 function presenceOf(room) {
   const partner = partnerOf(room);
   if (partner && isGone(partner)) return '';
-  // Presence is shared only after a request is accepted.
   if (partner && room.request) return t('Chat request');
   if (partner) return chat.online.has(partner) ? t('Online') : t('Offline');
   const online = room.members.filter((user) => user !== me && chat.online.has(user)).length;

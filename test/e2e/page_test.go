@@ -617,6 +617,15 @@ func TestWebPush(t *testing.T) {
 	eval[string](minji, "request('DELETE', pathOf('push', 'subscriptions', chat.pushId)).then(String)") // as when a push service no longer knows it
 	eval[bool](minji, "$('push').click(), true")
 	minji.until("no subscription", "!chat.pushId && !$('push').checked && !$('push').disabled && !globalThis.subscribed")
+
+	// A user who has a room and has not decided yet is offered notifications.
+	eval[bool](minji, `$('settings').close(), localStorage.clear(),
+		Object.defineProperty(Notification, 'permission', { value: 'default' }), true`)
+	minji.create("group", "notes", "")
+	minji.until("the offer", "!$('push-offer').hidden")
+	minji.looks()
+	minji.do(chromedp.Click(chromedp.CSS("#push-accept")))
+	minji.until("the offer accepted", "chat.pushId && $('push-offer').hidden")
 }
 
 // TestFind: messages are found by their words in all rooms, and shown at their place, however far back.

@@ -1,0 +1,189 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+
+	"dongne/internal/serve/servetest"
+
+	"github.com/chromedp/chromedp"
+	"github.com/google/go-cmp/cmp"
+)
+
+// These tests cover what chat's page needs as the chat of a marketplace.
+
+// TestChatWithBuyer follows a seller from the first message of a buyer, whose ID is generated,
+// until the buyer deletes their account.
+func TestChatWithBuyer(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	env, codes := receiveCodes(t)
+	seed := fmt.Sprintf(`SEED=[{"login":"minji","password":%q}]`, passes) // without the demo's rooms
+	w := startWhole(t, append(env, "chat", "desk", seed)...)
+	w.passwords["minji"] = passes
+	gateway := servetest.NewClient(t, w.base)
+	type object = map[string]any
+	sent := gateway.Post("/auth/login/code", object{"to": "010-0000-0000"})
+	proof := object{"challenge": servetest.Decode[object](sent)["challenge"], "code": <-codes}
+	session := servetest.Decode[object](gateway.Post("/auth/login/by-code", proof))
+	buyer, buyerID := gateway.Bearer(session["access_token"].(string)), session["user"].(string)
+	buyer.Patch("/auth/account", object{"login": "sujin", "name": "수진"}).Want(http.StatusOK)
+
+	seller := w.visit(t, browser, "minji", "/chat/")
+	seller.speak("ko-KR")
+	seller.do(chromedp.EmulateViewport(390, 800), chromedp.Reload())
+	seller.until("the list", "loaded && ko")
+	created := buyer.Post("/chat/rooms", object{
+		"kind": "direct", "members": []string{"minji"},
+		"item": object{"id": "1", "title": "빨간 자전거"}, "data": object{"url": "/market/#l/1"},
+	})
+	room := servetest.Decode[object](created)["id"].(string)
+	buyer.Post("/chat/rooms/"+room+"/messages", object{"text": "아직 있나요?"}).Want(http.StatusCreated)
+	seller.untilBadge("수진", "1")
+	seller.until("a request, counted in the header",
+		"$('requests').innerText.includes('빨간 자전거') && $('site-unread').textContent === '1'")
+	seller.save("list")
+
+	seller.do(chromedp.Click(chromedp.CSS("#requests a")))
+	seller.untilTexts("아직 있나요?")
+	seller.until("the link to the item",
+		"$('item').firstChild.href === "+quoted(w.base+"/market/#l/1"))
+	seller.save("request")
+	seller.say("네, 있어요")
+	seller.until("the reply accepts the request", "$('request').hidden && $('site-unread').hidden")
+	seller.do(chromedp.Click(chromedp.CSS("#info")))
+	const about = "new URL($(%q).href).searchParams.get('about')"
+	seller.until("links to the help desk",
+		fmt.Sprintf(about, "report-person")+" === "+quoted("person:"+buyerID)+" && "+
+			fmt.Sprintf(about, "report-message")+".startsWith("+quoted("message:"+room+"/")+")")
+	seller.until("no ID", "!document.body.textContent.includes("+quoted(buyerID)+")")
+	seller.save("options")
+
+	eval[bool](seller, "$('room-info').close(), goToRoom(''), $('new-room-button').click(), true")
+	seller.do(chromedp.SendKeys(chromedp.CSS("#room-members"), "sujn"), enter)
+	seller.until("the unknown username",
+		"$('new-room').querySelector('.error').textContent === '@sujn 아이디를 쓰는 사용자가 없어요.'")
+	seller.do(chromedp.SetValue(chromedp.CSS("#room-members"), "@sujin"), enter)
+	seller.until("a room with the buyer", "partnerOf(currentRoom()) === "+quoted(buyerID))
+
+	eval[bool](seller, "$('settings-button').click(), true")
+	seller.do(chromedp.SendKeys(chromedp.CSS("#block-name"), "sujin"), enter)
+	seller.until("the block",
+		"$('blocked').textContent.includes('수진') && blocked.has("+quoted(buyerID)+")")
+	eval[bool](seller, "$('settings').close(), $('unblock').click(), true")
+	seller.until("the composer", "!$('composer').hidden")
+
+	buyer.Delete("/auth/account").Want(http.StatusNoContent)
+	seller.do(chromedp.Reload())
+	seller.until("that the buyer is gone",
+		"$('title').textContent === '떠난 이웃' && $('composer').hidden && !$('barrier').hidden")
+	seller.save("gone")
+	w.End(t)
+}
+
+// TestChatOnPhone checks reading, scrolling and the layout of the list at 390 px.
+func TestChatOnPhone(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	base := "http://" + start(t, "chat", "SENDS_PER_SECOND=10000").Addr
+	chat := servetest.NewClient(t, base)
+	type object = map[string]any
+	created := chat.As("minji").Post("/rooms", object{
+		"kind": "direct", "members": []string{"junho"},
+		"item": object{"id": "1", "title": "A red city bicycle with six gears and a basket"},
+		"data": object{"url": "https://elsewhere.example/"},
+	})
+	id := servetest.Decode[object](created)["id"].(string)
+	room, junho := "/rooms/"+id, chat.As("junho")
+	for i := range 30 {
+		junho.Post(room+"/messages", object{"text": fmt.Sprint("line ", i)}).Want(http.StatusCreated)
+	}
+	p := newTab(t, browser, "minji", as(base+"/", "minji", id))
+	p.do(chromedp.EmulateViewport(390, 800))
+	p.until("the room, with no link to another site", "$('item').firstChild.tagName === 'DIV'")
+
+	p.until("the messages", "messageNodes().length === 30")
+	eval[bool](p, "$('log').scrollTop = 200, true")
+	p.notice("$('typing').textContent !== ''")
+	junho.Post(room+"/typing", nil).Want(http.StatusNoContent)
+	p.until("typing", "noticed")
+	if top := eval[float64](p, "$('log').scrollTop"); top != 200 {
+		t.Errorf("scrolled to %v px while junho typed, want 200", top)
+	}
+	eval[bool](p, "scrollToEnd(), true")
+	p.until("everything read", "currentRoom().unread === 0")
+
+	const long = "The price has changed. It is now 45,000 won, and that includes the basket."
+	eval[bool](p, "document.hasFocus = () => false, true")
+	notice := object{"type": "price", "text": "?", "data": object{"text": object{"en": long}}}
+	chat.As("market").Post(room+"/messages", notice).Want(http.StatusCreated)
+	p.until("the notice in English", textsJS+".at(-1) === "+quoted(long)+" && readTimer === 0")
+	if unread := eval[int](p, "currentRoom().unread"); unread != 1 {
+		t.Errorf("%d unread messages in a window without the focus, want 1", unread)
+	}
+	eval[bool](p, "document.hasFocus = () => true, dispatchEvent(new Event('focus'))")
+	p.until("the notice read", "!document.title.startsWith('(')")
+
+	p.do(chromedp.Click(chromedp.CSS("#back")))
+	p.until("a row of two lines", `document.documentElement.scrollWidth <= 390 &&
+		$('rooms').querySelector('a').offsetHeight < 80 &&
+		$('rooms').querySelector('strong').offsetWidth > 30`)
+	p.save("list")
+}
+
+// TestWorker runs the service worker's script in a stand-in for its scope, in Korean.
+func TestWorker(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	chat := servetest.NewClient(t, "http://"+start(t, "chat").Addr)
+	script := string(chat.Get("/worker.js").Want(http.StatusOK).Body)
+	got := eval[[]string](newTab(t, browser, "minji", "about:blank"), `(async () => {
+		const actions = [], listeners = {}, openTabs = [];
+		const record = async (...words) => { actions.push(words.join('|')); };
+		const resources = {
+			'/auth/people?ids=u_1': { items: [{ id: 'u_1', name: '수진' }] },
+			'/chat/rooms/r1': { item: { title: '자전거' } },
+			'/chat/rooms/r1/messages/m2': { type: 'sold', data: { text: { ko: '거래 완료' } } },
+		};
+		const self = {
+			navigator: { language: 'ko-KR' },
+			addEventListener: (type, listener) => { listeners[type] = listener; },
+			fetch: async (url) => Response.json(resources[url.pathname + url.search]),
+			registration: {
+				scope: 'http://chat.example/chat/',
+				showNotification: (title, { body, tag, data }) => record(title, body, tag, data.room),
+			},
+			clients: { matchAll: async () => openTabs, openWindow: (url) => record('open', url) },
+		};
+		`+script+`
+		const send = (type, event) => new Promise((waitUntil) => listeners[type]({ ...event, waitUntil }));
+		for (const push of [
+			{ room: 'r1', message: 'm1', from: 'u_1', text: '네' },
+			{ room: 'r1', message: 'm2', from: 'market', text: 'Sold' },
+			{ room: 'r2', message: 'm3', from: 'junho', text: 'lookups fail' },
+			{ room: 'r2', message: 'm4', from: 'u_2', text: 'lookups fail' },
+			{ room: '', message: '', from: '', text: 'New message' },
+		]) await send('push', { data: { json: () => push } });
+		const notification = { data: { room: 'r1' }, close: () => record('close') };
+		await send('notificationclick', { notification });
+		for (const url of ['http://chat.example/', 'http://chat.example/chat/#']) {
+			const postMessage = ({ room }) => record('post', url, room);
+			openTabs.push({ url, postMessage, focus: () => record('focus', url) });
+		}
+		await send('notificationclick', { notification });
+		return actions;
+	})()`)
+	want := []string{
+		"수진 · 자전거|네|r1|r1",
+		"자전거|거래 완료|r1|r1",
+		"junho|lookups fail|r2|r2",
+		"채팅|lookups fail|r2|r2",
+		"채팅|새 메시지가 도착했어요.||",
+		"close", "open|http://chat.example/chat/#room=r1",
+		"close", "post|http://chat.example/chat/#|r1", "focus|http://chat.example/chat/#",
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("the worker's actions mismatch (-want +got):\n%s", diff)
+	}
+}
