@@ -85,7 +85,8 @@ async function sendReadPosition(room) {
   const previous = room.read;
   if (!last || last.id <= (previous ?? '')) return;
   room.read = last.id;
-  if (last.id >= (room.last?.id ?? '')) room.unread = 0;
+  // A reply that is still being sent is already room.last, but is not in room.messages yet.
+  if (last.id >= (room.last?.id ?? '') || room.last.from === me) room.unread = 0;
   render();
   try {
     await request('PUT', pathOf('rooms', room.id, 'read'), { message: last.id });

@@ -111,7 +111,7 @@ func TestChatOnPhone(t *testing.T) {
 	if top := eval[float64](p, "$('log').scrollTop"); top != 200 {
 		t.Errorf("scrolled to %v px while junho typed, want 200", top)
 	}
-	eval[bool](p, "scrollToEnd(), true")
+	eval[bool](p, "stopTyping(currentRoom(), 'junho'), scrollToEnd(), true")
 	p.until("everything read", "currentRoom().unread === 0")
 
 	const long = "The price has changed. It is now 45,000 won, and that includes the basket."
@@ -127,6 +127,7 @@ func TestChatOnPhone(t *testing.T) {
 
 	p.do(chromedp.Click(chromedp.CSS("#back")))
 	p.until("a row of two lines", `document.documentElement.scrollWidth <= 390 &&
+		$('rooms').querySelector('.preview').textContent.endsWith('the basket.') &&
 		$('rooms').querySelector('a').offsetHeight < 80 &&
 		$('rooms').querySelector('strong').offsetWidth > 30`)
 	p.save("list")
