@@ -61,6 +61,9 @@ func (m *market) buyListing(r *http.Request, user string) (any, error) {
 // preparePurchase takes the steps that must succeed before a listing is reserved, so that nothing
 // is reserved while pay or chat is down.
 func (m *market) preparePurchase(r *http.Request, l *Listing, buyer string, price int64) error {
+	if err := m.checkBlocks(r.Context(), l.Seller, buyer); err != nil {
+		return err
+	}
 	// apply checks this again. Checking now avoids opening a room for a request that must fail.
 	if err := l.checkPurchase(buyer, price); err != nil {
 		return err
@@ -68,7 +71,7 @@ func (m *market) preparePurchase(r *http.Request, l *Listing, buyer string, pric
 	if err := m.openAccount(r, buyer); err != nil && rejectionCode(err) == "" {
 		return err
 	}
-	return m.connect(r, l, buyer, l.Seller)
+	return m.ensureRoom(r, l, buyer, l.Seller) // so that the seller hears of the payment
 }
 
 // holdMoney has pay hold the money for a pending purchase, and records the outcome if it is known.

@@ -45,7 +45,10 @@ func (m *market) reserveListing(r *http.Request, user string) (any, error) {
 	if c.Buyer == user {
 		return nil, errYourOwn
 	}
-	if err := m.connect(r, l, c.Buyer, c.Buyer); err != nil {
+	if err := m.checkBlocks(r.Context(), user, c.Buyer); err != nil {
+		return nil, err
+	}
+	if err := m.ensureRoom(r, l, c.Buyer, c.Buyer); err != nil {
 		return nil, err
 	}
 	return m.propose(r.Context(), c)
@@ -76,6 +79,8 @@ func (m *market) resolveBuyer(r *http.Request, l *Listing, reference string) (st
 	case unsupported || errors.Is(err, people.ErrUnknown):
 		return "", serve.Problem(http.StatusNotFound, "user-unknown",
 			"cannot find the user %.80q", reference)
+	case errors.Is(err, people.ErrThrottled):
+		return "", serve.Problem(http.StatusTooManyRequests, "too-many-lookups", "%v", err).Retryable()
 	case err != nil:
 		return "", unavailable("auth", err)
 	case person.Gone:

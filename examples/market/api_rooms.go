@@ -61,15 +61,8 @@ func (m *market) openRoom(r *http.Request, l *Listing, buyer, other string) (str
 	return opened.ID, err
 }
 
-// connect makes sure that a buyer and the seller can hear of each other's steps: neither blocks the
-// other, and they have a room. Its arguments are those of openRoom.
-func (m *market) connect(r *http.Request, l *Listing, buyer, other string) error {
-	if err := m.checkNotBlocked(r.Context(), l.Seller, buyer); err != nil {
-		return err
-	}
-	if err := m.checkNotBlocked(r.Context(), buyer, l.Seller); err != nil {
-		return err
-	}
+// ensureRoom is openRoom, unless the listing already has a room for the buyer.
+func (m *market) ensureRoom(r *http.Request, l *Listing, buyer, other string) error {
 	if l.hasRoomFor(buyer) {
 		return nil
 	}
@@ -81,19 +74,21 @@ func (l *Listing) hasRoomFor(buyer string) bool {
 	return slices.ContainsFunc(l.rooms, func(r room) bool { return r.Buyer == buyer })
 }
 
-// checkNotBlocked fails if user blocks other, or if chat is down. A block is a permission, so the
-// market asks chat every time instead of keeping a copy that could be out of date.
-func (m *market) checkNotBlocked(ctx context.Context, user, other string) error {
-	var block struct{ Blocked bool }
-	path := "/chat/users/" + url.PathEscape(user) + "/blocks/" + url.PathEscape(other)
-	err := m.chat.get(ctx, path, &block)
-	switch {
-	case lacksAccess(err):
-		return nil // chat is not upgraded yet, or the market has no client in auth
-	case err != nil:
-		return err
-	case block.Blocked:
-		return serve.Problem(http.StatusForbidden, "blocked", "one of you has blocked the other")
+// checkBlocks fails if either user blocks the other, or if chat is down. A block is a permission, so
+// the market asks chat every time instead of keeping a copy that could be out of date.
+func (m *market) checkBlocks(ctx context.Context, a, b string) error {
+	a, b = url.PathEscape(a), url.PathEscape(b)
+	for _, path := range []string{a + "/blocks/" + b, b + "/blocks/" + a} {
+		var block struct{ Blocked bool }
+		err := m.chat.get(ctx, "/chat/users/"+path, &block)
+		switch {
+		case lacksAccess(err):
+			return nil // chat is not upgraded yet, or the market has no client in auth
+		case err != nil:
+			return err
+		case block.Blocked:
+			return serve.Problem(http.StatusForbidden, "blocked", "one of you has blocked the other")
+		}
 	}
 	return nil
 }

@@ -186,7 +186,8 @@ func TestBlocked(t *testing.T) {
 		junho.Post(path+"/purchase", `{"price":90000}`).WantProblem(403, "blocked")
 		minji.Put(path+"/reservation", `{"buyer":"junho"}`).WantProblem(403, "blocked")
 	}
-	minji.Get(path).WantText(`"version":1`)
+	minji.Put(path, bicycleAt(90000, hidden), "If-Match", `"1"`).Want(200)
+	junho.Post(path+"/purchase", `{"price":90000}`).WantProblem(403, "blocked")
 }
 
 func TestLists(t *testing.T) {
@@ -244,7 +245,8 @@ func TestOthersFail(t *testing.T) {
 		_, path := create(minji, bicycle)
 		minji.Get("/listings?seller=minji").WantText("자전거")
 		minji.Get("/listings?q=a").WantProblem(503, "search-away")
-		junho.Post(path+"/purchase", `{"price":90000}`).WantProblem(503, "pay-away")
+		junho.Post(path+"/purchase", `{"price":90000}`).Want(503)
+		junho.Get(path).WantText(`"status":"on_sale"`)
 		junho.Post(path+"/room", nil).WantProblem(503, "chat-away")
 		testwait.Receive(t, "the document", documents)
 		testwait.Receive(t, "its retry", documents)

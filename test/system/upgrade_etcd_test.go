@@ -41,12 +41,15 @@ func TestRollingUpgrade(t *testing.T) {
 	where := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
 	for service, test := range map[string]func(*rollout){
 		"auth": upgradeAuth, "chat": upgradeChat, "pay": upgradePay, "search": upgradeSearch,
-		"reviews": upgradeReviews,
+		"reviews": upgradeReviews, "market": upgradeMarket,
 	} {
 		t.Run(service, func(t *testing.T) {
 			source := "dongne/" + service
-			if service == "reviews" {
+			switch service {
+			case "reviews":
 				source = reviewsSource
+			case "market":
+				source = "dongne/examples/market"
 			}
 			test(&rollout{t: t, service: service, store: where,
 				oldBinary: filepath.Join(previous, service), newBinary: servetest.Program(t, source)})
@@ -63,11 +66,12 @@ func buildPreviousRelease(t *testing.T) string {
 	source, binaries := t.TempDir(), t.TempDir()
 	archive := filepath.Join(t.TempDir(), "source.tar")
 	(&servetest.Process{Binary: "git"}).MustRun(t, "archive", "--output", archive, previousRelease,
-		"go.mod", "go.sum", "internal", "auth", "chat", "pay", "search")
+		"go.mod", "go.sum", "internal", "auth", "chat", "pay", "search", "examples/market")
 	(&servetest.Process{Binary: "tar"}).MustRun(t, "-xf", archive, "-C", source)
 	testcheck.NoError(t, os.CopyFS(filepath.Join(source, "reviews"), os.DirFS(reviewsSource)))
 	(&servetest.Process{Binary: "go", Dir: source}).MustRun(t, "build", "-trimpath", "-buildvcs=false",
-		"-ldflags=-s -w", "-o", binaries+"/", "./auth", "./chat", "./pay", "./search", "./reviews")
+		"-ldflags=-s -w", "-o", binaries+"/", "./auth", "./chat", "./pay", "./search", "./reviews",
+		"./examples/market")
 	return binaries
 }
 
@@ -363,6 +367,42 @@ func upgradeSearch(r *rollout) {
 	})
 	r.old.End(r.t)
 	r.wantExitAt("log", []byte("?"))
+}
+
+func upgradeMarket(r *rollout) {
+	t := r.t
+	// One response serves for geo's regions, chat's rooms and pay's transfers.
+	others := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		io.WriteString(w, `{"id":"x","regions":[{"id":"a"}]}`)
+	}))
+	t.Cleanup(others.Close)
+	const offer = `{"title":"chair","category":"home","price":9000}`
+	r.old = r.start(r.oldBinary, "GATEWAY_URL="+others.URL)
+	unsold := "/listings/" + idOf(r.old.Client(t).As("minji").Post("/listings", offer).Want(200))
+	r.new = r.start(r.newBinary, "GATEWAY_URL="+others.URL)
+
+	minji, junho := r.new.Client(t).As("minji"), r.new.Client(t).As("junho")
+	sold := "/listings/" + idOf(minji.Post("/listings", offer).Want(200))
+	junho.Post(sold+"/purchase", `{"price":9000}`).Want(200)
+	junho.Post(sold+"/purchase/cancel-request", nil).WantProblem(409, "upgrade-unconfirmed")
+	junho.Post(sold+"/received", nil).Want(200)
+	minji.Delete(sold).WantProblem(409, "bought")
+	minji.Put(unsold+"/reservation", `{"buyer":"junho"}`).WantProblem(409, "upgrade-unconfirmed")
+	minji.Delete(unsold, "If-Match", `"2"`).WantProblem(412, "listing-changed")
+	minji.Put(unsold, strings.Replace(offer, "9000", "8000", 1), "If-Match", `"1"`).Want(200)
+	r.rollBack(func(c servetest.Client) {
+		c.As("minji").Get(sold).WantText(`"status":"sold"`)
+		c.As("minji").Get(unsold).WantText(`"price":8000`, `"status":"on_sale"`)
+	})
+
+	r.old.End(t)
+	s, err := store.Open(r.store, "", r.service)
+	testcheck.NoError(t, err)
+	_, err = s.ConfirmFormat(t.Context()) // as the gateway's confirm-upgrade does
+	testcheck.NoError(t, err)
+	minji = r.new.Client(t).As("minji")
+	minji.Put(unsold+"/reservation", `{"buyer":"junho"}`).Want(200)
+	minji.Delete(sold).Want(200)
 }
 
 func upgradeReviews(r *rollout) {
