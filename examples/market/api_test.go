@@ -222,7 +222,8 @@ func TestLists(t *testing.T) {
 		t.Errorf("by ID (-want +got):\n%s", diff)
 	}
 	junho.Get("/listings?ids=" + ids[3]).WantBody(`{"items":[{"id":"` + ids[3] + `","status":"deleted"}]}`)
-	for _, query := range []string{"ids=", "ids=a&mine", "ids=a" + strings.Repeat(",a", 100), "mine&limit=0"} {
+	tooMany := "ids=a" + strings.Repeat(",a", maxListItems)
+	for _, query := range []string{"ids=", "ids=a&mine", tooMany, "mine&limit=0"} {
 		junho.Get("/listings?"+query).WantProblem(400, "query-invalid")
 	}
 	junho.Get("/listings?mine&cursor=x").WantProblem(400, "cursor-invalid")

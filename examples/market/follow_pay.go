@@ -105,7 +105,7 @@ func (m *market) resyncPurchases(ctx context.Context, guard feed.Step) error {
 }
 
 // watchPendingPurchases calls releaseUnpaid periodically, until ctx is done. If a request for a hold
-// never reaches pay, there is no event that would end the purchase.
+// never reaches pay, no event ends the purchase.
 func (m *market) watchPendingPurchases(ctx context.Context) {
 	for ctx.Err() == nil {
 		if m.checkPayAccess(ctx) {

@@ -273,7 +273,7 @@ paths:
               additionalProperties: false
               required: [price]
               properties:
-                price: { type: integer, description: "The price that the buyer saw, in won. It must match the current price, or that of the buyer's reservation." }
+                price: { type: integer, description: "The price that the buyer saw, in won. It must match the current price, or the price in the buyer's reservation." }
       responses:
         "200": { $ref: "#/components/responses/Listing" }
         default: { $ref: "#/components/responses/Problem" }
@@ -388,7 +388,7 @@ components:
         created_at: { type: string, format: date-time }
         lifted_at: { type: string, format: date-time, description: When the listing was created or last bumped. }
         version: { type: integer, description: It increases with every change. Send it in `If-Match`. }
-        deleted_by: { type: string, enum: [seller, operator], description: Who deleted the listing. }
+        deleted_by: { type: string, enum: [seller, operator], description: Whether the seller or an operator deleted the listing. }
         seller_gone: { type: boolean, description: "True if the seller's account is disabled or deleted. Only the listing's buyer still sees it then." }
         reservation:
           type: object
