@@ -34,7 +34,7 @@ import (
 //go:embed openapi.yaml
 var openapi []byte
 
-//go:embed page.html page.css *.js
+//go:embed page.html page.css page.js page
 var pageFiles embed.FS
 
 var page = web.Page(pageFiles)

@@ -74,7 +74,7 @@ func (h Handlers) authorize(w http.ResponseWriter, r *http.Request, query, answe
 		if req.hasPrompt("none") {
 			return reject(newOAuthError("consent_required", "the user has not given consent"))
 		}
-		return showConsentPage(w, r, req, user.Login, scope, query)
+		return showConsentPage(w, r, req, h.ownName(user), scope, query)
 	}
 	if answer != "" && answer != "yes" {
 		return reject(newOAuthError("access_denied", "the user denied the request"))

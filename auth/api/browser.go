@@ -40,7 +40,7 @@ func NewHandlers(n *node.Node, config node.Config) Handlers {
 
 // LoginPage is GET /login.
 func (h Handlers) LoginPage(w http.ResponseWriter, r *http.Request) error {
-	return login.Serve(w, "", h.Browser.Next(r))
+	return login.Serve(w, login.Links{Account: "./", Next: h.Browser.Next(r)})
 }
 
 // applySession turns a request's session cookies into a bearer token. Behind a gateway, it has

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -137,4 +138,15 @@ func formatPosition(p realm.AuditPosition) string { return fmt.Sprintf("%d-%d", 
 func parsePosition(text string) (p realm.AuditPosition, ok bool) {
 	_, err := fmt.Sscanf(text, "%d-%d", &p.Seq, &p.At)
 	return p, err == nil && formatPosition(p) == text
+}
+
+// ownName returns what a page calls a user who is logged in. It may be private. That is their login,
+// unless auth generated it and the user has a name or an address.
+func (h Handlers) ownName(user realm.User) string {
+	if !strings.HasPrefix(user.Login, realm.GeneratedIDPrefix) {
+		return user.Login
+	}
+	var contact realm.Contact
+	h.Node.Read(func(s *realm.State) { contact = s.Contact(user.ID) })
+	return cmp.Or(user.Name, contact.Email, contact.Phone, user.Login)
 }

@@ -132,3 +132,23 @@ func TestSharedFeed(t *testing.T) {
 		return errors.Is(err, verify.ErrRevoked)
 	})
 }
+
+// TestStatusNewsIsShared: a position from one process is valid at the others, and a change at one
+// process wakes the followers of another.
+func TestStatusNewsIsShared(t *testing.T) {
+	n := three(t, nil)
+	n[0].logIn(ana)
+	position := n[0].StatusNews(realm.AuditPosition{}).Position
+	if err := n[1].Fresh(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	before := n[1].StatusNews(position)
+	if _, err := n[2].Do(t.Context(), &realm.SetDisabled{User: ana, Disabled: true}); err != nil {
+		t.Fatal(err)
+	}
+	<-before.More
+	after := n[1].StatusNews(position)
+	if before.Reset || len(before.Events) != 0 || len(after.Events) != 1 || after.Events[0].User != ana {
+		t.Errorf("before the change: %+v; after it: %+v", before, after)
+	}
+}

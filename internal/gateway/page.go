@@ -84,8 +84,11 @@ func (p *pages) serveLogin(w http.ResponseWriter, r *http.Request) error {
 	sessions := p.router.Sessions
 	site := sessions.Site(r)
 	next := sessions.Next(r)
-	if _, isDefault := p.router.hostFor(r.Host); isDefault || !sessions.UsesLoginURL(site) {
-		return login.Serve(w, loginAPIPrefix, next)
+	if _, isDefault := p.router.hostFor(r.Host); isDefault {
+		return login.Serve(w, login.Links{API: loginAPIPrefix, Account: "/auth/", Next: next})
+	}
+	if !sessions.UsesLoginURL(site) {
+		return login.Serve(w, login.Links{API: loginAPIPrefix, Next: next})
 	}
 	if next == "" || strings.HasPrefix(next, "/") {
 		next = site.Origin() + next

@@ -5,7 +5,7 @@ const korean = {
   'Log in': '로그인',
   'One login for the whole neighborhood.': '로그인 한 번으로 동네의 모든 서비스를 이용하세요.',
   Continue: '계속하기',
-  'Continue to {0}': '{0}(으)로 이동',
+  'Continue to {0}': '{0} 열기',
   'Log out': '로그아웃',
   'Send me a code': '코드 받기',
   'New here? This also creates your account.': '처음이신가요? 인증하면 바로 가입돼요.',
@@ -31,7 +31,16 @@ const korean = {
   Password: '비밀번호',
   'Sign up': '가입하기',
   'Reset password': '비밀번호 재설정',
-  'You are logged in as {0}.': '{0} 계정으로 로그인되어 있어요.',
+  'You are logged in as {0}.': '{0} 님으로 로그인되어 있어요.',
+  loggedIn: ['You are logged in.', '로그인되어 있어요.'],
+  'What should we call you?': '어떻게 불러 드릴까요?',
+  'Other people will see this name. You can change it on your account page.':
+    '다른 사람에게 보이는 이름이에요. ‘내 계정’에서 언제든 바꿀 수 있어요.',
+  'Not now': '나중에 하기',
+  nameNotPublic: [
+    'Enter a name that does not contain a phone number or an e-mail address.',
+    '전화번호나 이메일 주소가 들어가지 않은 이름을 입력해 주세요.',
+  ],
   cookiesLost: [
     'Your login was correct, but the browser did not keep the session. Allow cookies for this site. If they are allowed, ask the operator to check ISSUER, COOKIE_DOMAIN and TRUSTED_PROXIES.',
     '로그인 정보는 맞지만 브라우저가 세션을 저장하지 않았어요. 이 사이트의 쿠키를 허용해 주세요. 이미 허용했다면 운영자에게 ISSUER, COOKIE_DOMAIN, TRUSTED_PROXIES 설정 확인을 요청해 주세요.',
@@ -48,13 +57,13 @@ const korean = {
     'If your account has a verified address, we have sent a code to it.',
     '인증된 연락처가 있다면 코드를 보내 드렸어요.',
   ],
-  'Code sent to {0}': '{0}(으)로 보낸 코드',
+  'Code sent to {0}': '{0}에 보낸 코드',
   passwordHint: [
     'Use at least {0} characters. A few unrelated words work well.',
     '{0}자 이상 입력해 주세요. 서로 관련 없는 단어를 조합하면 좋아요.',
   ],
   'You have been invited. Create your account.': '초대를 받으셨어요. 계정을 만들어 주세요.',
-  'Log in to continue to {0}.': '로그인하면 {0}(으)로 이동해요.',
+  'Log in to continue to {0}.': '로그인하면 {0} 페이지로 이동해요.',
   loop: [
     'The login worked, but the app did not receive the session. Ask the operator to check ISSUER, COOKIE_DOMAIN and TRUSTED_PROXIES.',
     '로그인은 되었지만 앱에 세션이 전달되지 않았어요. 운영자에게 ISSUER, COOKIE_DOMAIN, TRUSTED_PROXIES 설정 확인을 요청해 주세요.',

@@ -26,14 +26,23 @@ var (
 	writePage = serve.PageWriter(page, "form-action 'none'")
 )
 
-// Serve writes the login page. The page calls auth's login endpoints under apiPrefix, which is "" if
-// they are next to the page. The endpoints whoami and logout must always be next to the page.
-//
-// The page opens next after the login, so the caller must have validated it. If next is "", the page
-// opens auth's account page, or the root of the host if there is an apiPrefix.
-func Serve(w http.ResponseWriter, apiPrefix, next string) error {
-	body := fmt.Appendf(nil, `<body data-api-prefix="%s" data-next="%s">`,
-		html.EscapeString(apiPrefix), html.EscapeString(next))
+// Links tells the login page where to send requests and the browser. The endpoints whoami and logout
+// must always be next to the page.
+type Links struct {
+	// API is the prefix of auth's login endpoints, or "" if they are next to the page.
+	API string
+	// Account is the prefix of auth's other endpoints, or "" if this host does not serve them. The
+	// page needs them to show the user's name, and to ask for one.
+	Account string
+	// Next is opened after the login, so the caller must have validated it. If it is "", the page
+	// opens auth's account page, or the root of the host if API is set.
+	Next string
+}
+
+// Serve writes the login page.
+func Serve(w http.ResponseWriter, links Links) error {
+	body := fmt.Appendf(nil, `<body data-api-prefix="%s" data-account-prefix="%s" data-next="%s">`,
+		html.EscapeString(links.API), html.EscapeString(links.Account), html.EscapeString(links.Next))
 	w.Header().Set("Cache-Control", "no-store")
 	return writePage(w, bytes.Replace(page, []byte("<body>"), body, 1))
 }

@@ -13,6 +13,7 @@ const query = new URLSearchParams(location.search);
 
 // The server has validated next. The query parameter of that name may point to any site.
 const next = providerResult?.state?.next ?? document.body.dataset.next;
+const accountPrefix = document.body.dataset.accountPrefix;
 let invitation = providerResult?.state?.invitation ?? '';
 // proof has the challenge and the code for POST login/by-code. A result without a state was meant
 // for the account page.
@@ -23,9 +24,9 @@ const post = (path, json) => request('POST', apiPrefix + path, json);
 
 // ---- Modes ----
 
-// setMode switches to login, signup, reset, verify (a sent code or a provider's result) or session
-// (the user is logged in). An element lists the modes that show it in data-modes, so any other mode
-// shows only messages.
+// setMode switches to login, signup, reset, verify (a sent code or a provider's result), name (the
+// user has no public name yet) or session (the user is logged in). An element lists the modes that
+// show it in data-modes, so any other mode shows only messages.
 function setMode(newMode) {
   mode = newMode;
   for (const element of document.querySelectorAll('[data-modes]')) {
@@ -61,9 +62,18 @@ async function fetchUser() {
   }
 }
 
-function showSession(user) {
+// fetchPerson returns a user's public profile, or null if it is not available on this host or now.
+async function fetchPerson(id) {
+  if (!accountPrefix) return null;
+  const url = withQuery(accountPrefix + 'people', { ids: id });
+  const found = await request('GET', url).catch(() => null);
+  return found?.items?.[0] ?? null;
+}
+
+function showSession(user, person) {
+  const name = person?.name ?? (isGeneratedID(user) ? '' : user);
   setMode('session');
-  $('session-user').textContent = t('You are logged in as {0}.', user);
+  $('session-user').textContent = t(name ? 'You are logged in as {0}.' : 'loggedIn', name);
 }
 
 // startSession exchanges the tokens of a login for cookies, and opens the next page.
@@ -71,7 +81,26 @@ async function startSession(tokens) {
   await post('session', { refresh_token: tokens.refresh_token });
   const user = await fetchUser();
   if (!user) throw new Error(t('cookiesLost'));
-  showSession(user); // the page stays visible if next is a download
+  // Any other ID is a username, which serves as the name. A login for an app is not interrupted.
+  const person = isGeneratedID(user) ? await fetchPerson(user) : null;
+  if (person && !person.name && !query.has('app')) return askForName(user);
+  finishLogin(user, person);
+}
+
+function askForName(user) {
+  setMode('name');
+  $('new-name').focus();
+  onClick('skip-name', 'page', () => finishLogin(user));
+  onSubmit('choose-name', 'page', async () => {
+    await request('PATCH', accountPrefix + 'account', { name: $('new-name').value.trim() });
+    const person = await fetchPerson(user);
+    if (person && !person.name) throw new Error(t('nameNotPublic'));
+    finishLogin(user, person);
+  });
+}
+
+function finishLogin(user, person) {
+  showSession(user, person); // the page stays visible if next is a download
   openNext();
 }
 
@@ -203,7 +232,7 @@ async function waitForAuth() {
       return { user: await fetchUser(), providers: await loadMethods() };
     } catch (error) {
       $('sign-in').hidden = false;
-      $('page-error').textContent = error.message;
+      $('page-error').textContent = describeError(error);
       await sleep(retryDelayMs);
     }
   }
@@ -253,7 +282,7 @@ async function start() {
 
   if (link.has('reset')) setMode('reset');
   else if (invitation) setMode('signup');
-  else if (user && !query.has('app')) showSession(user);
+  else if (user && !query.has('app')) showSession(user, await fetchPerson(user));
   else setMode('login'); // an app may require a new login, with prompt=login or max_age
   showField('code', /^second-factor/.test(query.get('refused')));
   $('page-error').textContent = explainArrival(user);

@@ -193,8 +193,9 @@ func inviteGuest(t *testing.T, browser context.Context, root *tab, base string) 
 	guest.press("log-in-button")
 	guest.until("the account", "$('profile-login').value === 'guest'")
 
-	guest.press("delete-account")
-	guest.until("the confirmation", "$('sure').open")
+	guest.fill("deletion-password", "nine loud magpies sing")
+	guest.until("the confirmation", "$('sure').open && !$('sure-warnings').checkVisibility() && "+
+		"$('sure-text').textContent.startsWith('You will be logged out')") // there are no other services
 	guest.save("confirmation")
 	guest.press("sure-yes")
 	guest.until("the login page", atLoginForm)

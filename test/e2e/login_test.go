@@ -103,8 +103,11 @@ func TestLogInWithoutPassword(t *testing.T) {
 	minji.untilError("The code is incorrect")
 	minji.save("code")
 	minji.fill("sent-code", <-codes)
+	minji.until("the name field", "$('new-name').checkVisibility()")
+	minji.press("skip-name")
 	minji.until("the account", hasMethods(1)+
-		" && $('me').textContent === '+821012345678' && !$('old-password').checkVisibility()")
+		" && $('me').textContent === '+821012345678' && !$('old-password').checkVisibility()"+
+		" && $('public-profile').textContent.includes('no name') && $('profile-login').value === ''")
 	minji.screens("account")
 	minji.fill("address", "minji@example.com")
 	minji.until("the code field", "!$('verify').hidden")

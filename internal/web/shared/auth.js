@@ -5,7 +5,7 @@
 const authTimeoutMs = 60_000;
 const apiPrefix = document.body.dataset.apiPrefix ?? '';
 
-// problemTexts has the messages for problem codes. Other problems show auth's own text.
+// problemTexts has the messages for problem codes. errorText handles the others.
 const problemTexts = {
   'auth-away': [
     'The login service is unavailable. Try again in a moment.',
@@ -38,6 +38,64 @@ const problemTexts = {
     'The provider did not confirm your login. Try again.',
     '소셜 로그인을 완료하지 못했어요. 다시 시도해 주세요.',
   ],
+  'login-code-unknown': [
+    'This login has expired. Start it again.',
+    '로그인 시간이 지났어요. 처음부터 다시 시도해 주세요.',
+  ],
+  'log-in-again': [
+    'For your security, log out and log in again before you do this.',
+    '보안을 위해 로그아웃한 뒤 다시 로그인해 주세요.',
+  ],
+  'sign-up-closed': [
+    'Sign-up is closed. Ask an administrator for an invitation.',
+    '지금은 가입할 수 없어요. 관리자에게 초대를 요청해 주세요.',
+  ],
+  'invitation-unknown': [
+    'This invitation is invalid, has expired or has already been used.',
+    '올바르지 않거나 만료되었거나 이미 사용한 초대예요.',
+  ],
+  'reset-code-wrong': [
+    'The reset code is incorrect, has expired or has already been used.',
+    '재설정 코드가 올바르지 않거나 만료되었거나 이미 사용되었어요.',
+  ],
+  'login-taken': ['This username is not available.', '사용할 수 없는 아이디예요.'],
+  'login-invalid': [
+    'A username has up to 64 Latin letters, digits and . _ + @ -',
+    '아이디는 영문, 숫자, . _ + @ - 만 써서 64자 이내로 입력해 주세요.',
+  ],
+  'name-invalid': [
+    'This name is too long, or has characters that are not allowed.',
+    '이름이 너무 길거나 사용할 수 없는 문자가 들어 있어요.',
+  ],
+  'email-invalid': ['Enter a valid e-mail address.', '올바른 이메일 주소를 입력해 주세요.'],
+  'address-elsewhere': [
+    'Another account uses this address. Log in to that account and add this login method, or create a new account.',
+    '이 연락처를 쓰는 계정이 이미 있어요. 그 계정으로 로그인해 로그인 방법을 추가하거나, 새 계정을 만들어 주세요.',
+  ],
+  'identity-taken': [
+    'Another account uses this login method. Remove it from that account first.',
+    '다른 계정에서 쓰고 있는 로그인 방법이에요. 그 계정에서 먼저 삭제해 주세요.',
+  ],
+  'identity-last': [
+    'This is your only login method. Set a password or add another method first.',
+    '마지막 로그인 방법은 삭제할 수 없어요. 비밀번호를 설정하거나 다른 방법을 먼저 추가해 주세요.',
+  ],
+  'password-common': [
+    'This password is too common. Choose another one.',
+    '너무 흔한 비밀번호예요. 다른 비밀번호를 입력해 주세요.',
+  ],
+  'password-has-login': [
+    'Your password must not contain your username.',
+    '비밀번호에 아이디를 넣을 수 없어요.',
+  ],
+};
+// For these problems, auth's English text has more details, such as the minimum length.
+const koreanProblemTexts = {
+  'password-short': '비밀번호가 너무 짧아요. 더 긴 비밀번호를 사용해 주세요.',
+  'password-long': '비밀번호가 너무 길어요.',
+  'address-invalid': '전화번호나 이메일 주소를 다시 확인해 주세요.',
+  'groups-invalid': '그룹 이름이 올바르지 않거나 그룹이 너무 많아요.',
+  'client-invalid': '클라이언트 설정이 올바르지 않아요. ID와 URI를 확인해 주세요.',
 };
 const authText = translator({
   ...problemTexts,
@@ -48,20 +106,27 @@ const authText = translator({
   'Phone number': '전화번호',
   'E-mail address': '이메일 주소',
   'Phone number or e-mail address': '전화번호 또는 이메일 주소',
-  'Continue with {0}': '{0}(으)로 계속하기',
+  'Continue with {0}': '{0} 계정으로 계속하기',
 });
 
-// request returns the JSON of a successful response. Otherwise it throws an Error with a message
-// for the user, and the problem's status and code.
+// isGeneratedID reports whether auth generated an ID or a username. Pages never show such a name.
+const isGeneratedID = (id) => id.startsWith('u_');
+
+// request returns the JSON of a successful response. Otherwise it throws an Error with the
+// problem's status and code.
 async function request(method, url, json) {
   const options = { json, timeout: authTimeoutMs };
   const response = await sendRequest(method, url, options).catch(() => null);
   if (!response) throw new Error(authText('auth-away'));
   if (response.ok) return response.json().catch(() => ({}));
-  const error = await problemOf(response);
-  if (Object.hasOwn(problemTexts, error.code)) error.message = authText(error.code);
-  else if (error.status > 500) error.message = `${authText('auth-away')} (${error.message})`;
-  throw error;
+  throw await problemOf(response);
+}
+
+// describeError returns the message for an error in the user's language.
+function describeError(error) {
+  if (Object.hasOwn(problemTexts, error.code)) return authText(error.code);
+  if (error.status > 500) return authText('auth-away');
+  return errorText(error, ko ? koreanProblemTexts : {});
 }
 
 // ---- Forms ----
@@ -83,7 +148,7 @@ async function runAction(section, control, action) {
     const text = await action();
     if (typeof text === 'string') status.textContent = text;
   } catch (error) {
-    $(section + '-error').textContent = error.message;
+    $(section + '-error').textContent = describeError(error);
   } finally {
     if (control) control.disabled = false;
   }

@@ -2,15 +2,26 @@
 'use strict';
 
 const korean = {
-  Home: '홈',
+  Account: '내 계정',
   'Log out': '로그아웃',
   'Active sessions': '로그인된 기기',
   'Log out everywhere': '모든 기기에서 로그아웃',
   Profile: '프로필',
   Name: '이름',
   Username: '아이디',
+  'Other people can use it to message or pay you. A phone number or an e-mail address stays private.':
+    '다른 사람이 이 아이디로 채팅하거나 송금할 수 있어요. 전화번호나 이메일 주소는 공개되지 않아요.',
+  'Other people see you as {0}.': '다른 사람에게는 {0} 님으로 보여요.',
+  noPublicName: [
+    'Other people see no name for you. Enter one without a phone number or an e-mail address.',
+    '다른 사람에게 보이는 이름이 없어요. 전화번호나 이메일 주소가 들어가지 않은 이름을 입력해 주세요.',
+  ],
   'E-mail': '이메일',
   'Password (to change your username or e-mail)': '비밀번호(아이디나 이메일 변경 시 필요)',
+  enterPassword: [
+    'Enter your password to make this change.',
+    '변경하려면 비밀번호를 입력해 주세요.',
+  ],
   Save: '저장',
   'Delete my account': '계정 삭제',
   'Login methods': '로그인 방법',
@@ -102,6 +113,31 @@ const korean = {
   deleteAccountWarning: [
     'You will be logged out everywhere. This cannot be undone.',
     '모든 기기에서 로그아웃되며, 되돌릴 수 없어요.',
+  ],
+  'You will see what is deleted before you confirm.':
+    '삭제하기 전에 어떤 내용이 사라지는지 알려 드려요.',
+  'deleted.market': ['Your listings are removed.', '올린 판매글이 삭제돼요.'],
+  'deleted.photos': ['Your photos are removed.', '올린 사진이 삭제돼요.'],
+  'deleted.pay': ['Your wallet is closed.', '지갑이 해지돼요.'],
+  'deleted.chat': [
+    'Messages that you sent stay in their chats, without your name.',
+    '보낸 메시지는 이름 없이 채팅방에 남아요.',
+  ],
+  'money.available': [
+    'You still have {0}. You will lose access to it, so spend or send it first.',
+    '잔액이 {0} 남아 있어요. 계정을 삭제하면 쓸 수 없으니 먼저 사용하거나 송금해 주세요.',
+  ],
+  'money.held': [
+    '{0} of your money is held for payments that are not finished. You will not be able to get it back.',
+    '아직 끝나지 않은 결제에 묶인 돈이 {0} 있어요. 계정을 삭제하면 돌려받을 수 없어요.',
+  ],
+  'money.incoming': [
+    '{0} is waiting to be paid to you. You will not receive it.',
+    '받을 돈이 {0} 있어요. 계정을 삭제하면 받을 수 없어요.',
+  ],
+  'money.unknown': [
+    'Your wallet could not be checked. It may still have money, which you would lose. Try again later.',
+    '지갑을 확인하지 못했어요. 남은 돈이 있다면 쓸 수 없게 되니, 잠시 후 다시 시도해 주세요.',
   ],
   'Delete your account?': '내 계정을 삭제할까요?',
   Remove: '삭제',

@@ -1,4 +1,4 @@
-// The sections of the account page for administrators. They use the helpers in page.js.
+// The sections of the account page for administrators.
 'use strict';
 
 const wordsOf = (id) => $(id).value.split(/\s+/).filter(Boolean);
@@ -114,7 +114,7 @@ onClick('disable', 'users', async () => {
 
 onClick('delete-user', 'users', async () => {
   const confirmed = await confirmDelete(
-    t('Delete the account of {0}?', selected.preferred_username),
+    t('Delete the account of {0}?', selected.name || selected.preferred_username),
     t('deleteUserWarning'),
   );
   if (!confirmed) return;

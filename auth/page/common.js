@@ -1,0 +1,40 @@
+// Helpers for all sections of the account page.
+'use strict';
+
+const t = translator(korean);
+
+// api is like request, but reloads the page if the session has ended, which opens the login page.
+async function api(method, path, json) {
+  try {
+    return await request(method, path, json);
+  } catch (error) {
+    if (['token-invalid', 'unauthenticated'].includes(error.code)) location.reload();
+    throw error;
+  }
+}
+
+const dateFormat = new Intl.DateTimeFormat(locale, { dateStyle: 'medium', timeStyle: 'short' });
+const formatDate = (text) => dateFormat.format(new Date(text));
+const joinDetails = (...details) => details.filter(Boolean).join(' · ');
+
+function listItem(title, details, control) {
+  return make(
+    'li',
+    {},
+    make('div', {}, title, make('small', {}, joinDetails(...details))),
+    control,
+  );
+}
+
+// itemButton returns a list item's button. Screen readers also announce the item's name.
+function itemButton(text, name, section, action) {
+  return Object.assign(actionButton(text, section, action), { ariaLabel: `${text}: ${name}` });
+}
+
+// confirmDelete resolves to whether the user confirms. Warnings are highlighted above the text.
+function confirmDelete(title, text, warnings = []) {
+  $('sure-title').textContent = title;
+  $('sure-text').textContent = text;
+  $('sure-warnings').replaceChildren(...warnings.map((warning) => make('li', {}, warning)));
+  return confirmWith($('sure'), $('sure-yes'), $('sure-no'));
+}

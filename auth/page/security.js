@@ -1,0 +1,192 @@
+// The sections about access to the account: sessions, keys, login methods and connected apps.
+'use strict';
+
+// ---- Sessions and API keys ----
+
+function renderSession(session) {
+  const device = (session.user_agent || t('Unknown device')).slice(0, 120);
+  const details = session.api_key
+    ? [
+        session.limited ? t('Limited API key') : t('Unlimited API key: can act as you'),
+        session.scope,
+        session.address,
+        t('expires {0}', formatDate(session.expires_at)),
+      ]
+    : [session.address, t('last used {0}', formatDate(session.used_at))];
+  if (session.current) {
+    return listItem(device, details, make('span', { className: 'here' }, t('this device')));
+  }
+  const revoke = itemButton(
+    t('Revoke'),
+    joinDetails(device, session.address),
+    'sessions',
+    async () => {
+      await api('DELETE', 'sessions/' + encodeURIComponent(session.id));
+      await loadSessions();
+    },
+  );
+  return listItem(device, details, revoke);
+}
+
+async function loadSessions() {
+  const { items } = await api('GET', 'sessions');
+  $('sessions').replaceChildren(...items.reverse().map(renderSession));
+}
+
+onClick('log-out', 'page', async () => {
+  await api('POST', 'logout');
+  location.reload();
+});
+
+onClick('log-out-everywhere', 'sessions', async () => {
+  await api('DELETE', 'sessions');
+  location.reload();
+});
+
+function showKeyScopes(groups) {
+  const scopes = groups.map((value) =>
+    make('label', { className: 'check' }, make('input', { type: 'checkbox', value }), ' ' + value),
+  );
+  $('key-scope').replaceChildren($('key-scope').querySelector('legend'), ...scopes);
+  $('key-scope').hidden = scopes.length === 0;
+}
+
+onSubmit('key', 'key', async () => {
+  const scope = [...$('key-scope').querySelectorAll('input:checked')].map((box) => box.value);
+  const limited = !$('key-unlimited').checked;
+  if (limited && scope.length === 0) throw new Error(t('Select at least one scope, or Unlimited.'));
+  const days = Number($('key-days').value);
+  const { key } = await api('POST', 'api-keys', {
+    name: $('key-name').value,
+    days,
+    scope,
+    limited,
+  });
+  $('key-text').textContent = key;
+  $('key-created').hidden = false;
+  $('key').reset();
+  await loadSessions();
+});
+
+// ---- Password ----
+
+onSubmit('change', 'change', async () => {
+  const body = { password: $('old-password').value, new_password: $('new-password').value };
+  await api('POST', 'password', body);
+  $('change').reset();
+  await Promise.all([loadSessions(), loadProfile()]);
+  return t('Saved.');
+});
+
+// ---- Login methods ----
+
+let providers = [];
+let challenge = ''; // belongs to the code that was sent last
+
+function renderIdentity(identity) {
+  const isAddress = ['mailto', 'tel'].includes(identity.kind);
+  const provider = providers.find(({ id }) => id === identity.kind);
+  const name = isAddress ? identity.value : (provider?.name ?? identity.kind);
+  const remove = itemButton(t('Remove'), name, 'methods', async () => {
+    await api('DELETE', 'identities/' + identity.id);
+    await Promise.all([loadIdentities(), loadProfile()]);
+  });
+  return listItem(name, [t('since {0}', formatDate(identity.since))], remove);
+}
+
+async function loadIdentities() {
+  const { items } = await api('GET', 'identities');
+  $('methods').replaceChildren(...items.map(renderIdentity));
+}
+
+async function addIdentity(proof) {
+  await api('POST', 'identities', proof);
+  await Promise.all([loadIdentities(), loadProfile()]);
+  return t('Login method added.');
+}
+
+// loadMethods fills the section, and adds the provider that the browser has just returned from.
+async function loadMethods() {
+  const result = takeProviderResult();
+  const methods = await api('GET', 'login/ways');
+  providers = methods.providers;
+  showMethods(methods, 'methods', goToProvider);
+  await loadIdentities();
+  if (result?.error) throw new Error(result.error);
+  if (result) return addIdentity(result.proof);
+}
+
+onSubmit('send-code', 'methods', async () => {
+  const sent = await api('POST', 'login/code', { to: $('address').value });
+  challenge = sent.challenge;
+  $('verify').hidden = false;
+  $('sent-code').focus();
+});
+
+onSubmit('verify', 'methods', async () => {
+  const status = await addIdentity({ challenge, code: $('sent-code').value });
+  $('send-code').reset();
+  $('verify').reset();
+  $('verify').hidden = true;
+  return status;
+});
+
+// ---- Two-factor authentication ----
+
+function showFactorState(info) {
+  $('factor-state').textContent = info.second_factor
+    ? t('on · {0} recovery codes left', info.recovery_codes_left)
+    : t('off');
+  $('enroll-button').textContent = t(info.second_factor ? 'Set up again' : 'Set up');
+  $('unenroll').hidden = !info.second_factor;
+}
+
+onSubmit('enroll', 'factor', async () => {
+  const password = $('enroll-password').value;
+  const { secret, uri } = await api('POST', 'second-factor', { password });
+  $('secret').textContent = secret.replace(/(.{4})(?=.)/g, '$1 ');
+  $('uri').href = uri;
+  $('enroll').reset();
+  $('recovery').hidden = true;
+  $('confirm').hidden = false;
+  $('confirm-code').focus();
+});
+
+onSubmit('confirm', 'factor', async () => {
+  const result = await api('POST', 'second-factor/confirm', { code: $('confirm-code').value });
+  $('confirm').reset();
+  $('confirm').hidden = true;
+  $('secret').textContent = '';
+  $('uri').removeAttribute('href');
+  $('codes').replaceChildren(...result.recovery_codes.map((code) => make('li', {}, code)));
+  $('recovery').hidden = false;
+  await loadProfile();
+  return t('factorEnabled');
+});
+
+onClick('unenroll', 'factor', async () => {
+  if (!$('enroll').reportValidity()) return;
+  await api('DELETE', 'second-factor', { password: $('enroll-password').value });
+  $('enroll').reset();
+  $('recovery').hidden = true;
+  $('confirm').hidden = true;
+  await loadProfile();
+  return t('Two-factor authentication is off.');
+});
+
+// ---- Connected apps ----
+
+function renderConsent(app) {
+  const name = app.client_name || app.client_id;
+  const revoke = itemButton(t('Revoke access'), name, 'consents', async () => {
+    await api('DELETE', 'consents/' + encodeURIComponent(app.client_id));
+    await Promise.all([loadConsents(), loadSessions()]);
+  });
+  return listItem(name, [app.scope.replace(/\bopenid\b ?/, '')], revoke);
+}
+
+async function loadConsents() {
+  const { items } = await api('GET', 'consents');
+  $('consents').replaceChildren(...items.map(renderConsent));
+  $('consents-part').hidden = items.length === 0;
+}
