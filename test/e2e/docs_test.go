@@ -34,6 +34,7 @@ func TestDocs(t *testing.T) {
 func docsBehindGateway(t *testing.T, browser context.Context, axe string) {
 	w := startWhole(t)
 	p := newTab(t, browser, "minji", w.base+"/?services")
+	p.until("the services, which move the link down", routeJS("chat"))
 	p.do(chromedp.Click(chromedp.CSS("#docs")))
 	p.until("the overview", "$('overview') && !$('nav').querySelector('a[href$=gossip]')")
 	p.checkLooks(axe, "overview")

@@ -57,6 +57,7 @@ func TestHeader(t *testing.T) {
 	p.until("the market after an error page", "location.pathname === '/market/' && $('site-logout')")
 
 	junho := w.visit(t, browser, "junho", "/pay/")
+	junho.until("the header", "$('site-logout')")
 	sent := eval[bool](junho, `sendRequest('POST', '/chat/rooms', { json: { kind: 'direct', members: ['minji'] } })
 		.then((response) => response.json())
 		.then(({ id }) => sendRequest('POST', '/chat/rooms/' + id + '/messages', {
@@ -81,6 +82,7 @@ func TestHeader(t *testing.T) {
 func checkErrorTexts(t *testing.T, p *tab) {
 	p.speak("ko-KR")
 	p.do(chromedp.Reload())
+	p.until("the Korean page", "ko")
 	const problem = "Object.assign(new Error('in English'), { status: %d, code: %q })"
 	for expression, want := range map[string]string{
 		fmt.Sprintf(problem, 409, "own"):           "내 문구",
