@@ -116,11 +116,11 @@ const korean = {
   ],
   'You will see what is deleted before you confirm.':
     '삭제하기 전에 어떤 내용이 사라지는지 알려 드려요.',
-  'deleted.market': ['Your listings are removed.', '올린 판매글이 삭제돼요.'],
-  'deleted.photos': ['Your photos are removed.', '올린 사진이 삭제돼요.'],
-  'deleted.pay': ['Your wallet is closed.', '지갑이 해지돼요.'],
+  'deleted.market': ['Your listings will be removed.', '올린 판매글이 삭제돼요.'],
+  'deleted.photos': ['Your photos will be removed.', '올린 사진이 삭제돼요.'],
+  'deleted.pay': ['Your wallet will be closed.', '지갑이 해지돼요.'],
   'deleted.chat': [
-    'Messages that you sent stay in their chats, without your name.',
+    'Messages that you sent will stay in their chats, without your name.',
     '보낸 메시지는 이름 없이 채팅방에 남아요.',
   ],
   'money.available': [

@@ -68,7 +68,7 @@ func TestAccountBehindGateway(t *testing.T) {
 	junho.postToPay("transfers", "{ from: 'acct_junho:KRW', to_user: '@sujin', escrow: true, "+won(4000)+"}")
 	junho.postToPay("transfers", "{ from: 'acct_junho:KRW', recipient: '@sujin', "+won(500)+"}")
 	sujin.untilDeletionWarnings("You still have ₩97,000", "₩2,000 of your money", "₩4,500 is waiting")
-	sujin.until("the effects", "$('sure-text').textContent.startsWith('Your wallet is closed. You will')")
+	sujin.until("the effects", "$('sure-text').textContent.startsWith('Your wallet will be closed. You will')")
 	sujin.screens("deletion")
 
 	sujin.speak("ko-KR")
