@@ -90,7 +90,7 @@ func (o *servicesOptions) flagSet(nemesis *string) *flag.FlagSet {
 		set.StringVar(&o.Workload, name, "chat", "`NAME` of the service to test: chat, pay or market")
 	}
 	set.IntVar(&o.NodeCount, "node-count", 3,
-		"run `N` processes of the service; market always runs one of each of its five services")
+		"run `N` processes of the service; market always runs one of each of its six services")
 	set.IntVar(&o.Shards, "shards", 1, "spread pay's accounts over `N` shards, at most 16")
 	set.IntVar(&o.Concurrency, "concurrency", 0, "run `N` clients that write (default twice the node count)")
 	set.IntVar(&o.Readers, "readers", 0,
@@ -108,7 +108,7 @@ func (o *servicesOptions) flagSet(nemesis *string) *flag.FlagSet {
 		"minimum timeout of a write in `SECONDS`, at most 2; after a timeout the writer tries another node")
 	set.Uint64Var(&o.Seed, "seed", 0, "`SEED` for the operations and the faults (default the current time)")
 	set.StringVar(&o.Binary, "bin", "",
-		"`PATH` of the service's binary, or for market a directory with all five binaries\n"+
+		"`PATH` of the service's binary, or for market a directory with all six binaries\n"+
 			"(default: build them from the repository in the current directory)")
 	set.Var(&storeFlag{options: o}, "store",
 		"`NAME` of the service's store: file, postgres, etcd or dynamodb (default etcd for pay, otherwise file);\n"+

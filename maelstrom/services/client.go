@@ -27,6 +27,7 @@ type client struct {
 	nodes []string          // names
 	url   map[string]string // by name
 	http  *http.Client
+	login *login // nil if the services trust X-User
 
 	replays atomic.Int64 // answers that were those of an earlier request with the same key
 }
@@ -65,10 +66,13 @@ func (c *client) request(ctx context.Context, node, method, path string, body an
 	if err != nil {
 		return nil, err
 	}
-	r.Header.Set("X-User", c.user)
 	if body != nil {
 		r.Header.Set("Content-Type", "application/json")
 	}
+	if c.login != nil {
+		return r, c.authorize(r)
+	}
+	r.Header.Set("X-User", c.user)
 	return r, nil
 }
 
@@ -93,6 +97,9 @@ func (c *client) exchange(ctx context.Context, node, method, path string, header
 		return answer{}, short(err)
 	}
 	defer response.Body.Close()
+	if response.StatusCode == http.StatusUnauthorized && c.login != nil {
+		c.login.token = "" // the session ended when the user was disabled
+	}
 	a := answer{status: response.StatusCode, replayed: response.Header.Get("Idempotency-Replayed") == "true"}
 	a.body, err = io.ReadAll(io.LimitReader(response.Body, answerMax))
 	return a, err

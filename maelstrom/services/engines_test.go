@@ -208,7 +208,7 @@ func TestPostgresFaults(t *testing.T) {
 }
 
 // TestTrade checks the guarantees of the example market and the services it calls under faults. It
-// needs five programs, and a project derived from this one may lack some of them.
+// needs six programs, and a project derived from this one may lack some of them.
 func TestTrade(t *testing.T) {
 	t.Parallel()
 	mustPass(t, Options{Workload: "market", Binary: servetest.Programs(t, packagesOf(tradePrograms)...),

@@ -16,8 +16,8 @@
 //   - pay: clients transfer, hold, capture, void, refund and claim money, singly and in batches,
 //     between a few accounts and across shards. They retry each request with its key until they get
 //     a final response. Package books has the checks.
-//   - market: traders create listings and compete to buy them. At the end, market, pay and search
-//     must agree about each listing.
+//   - market: traders create listings and compete to buy them, while an operator disables, enables
+//     and deletes sellers. At the end, auth, market, pay and search must agree about each listing.
 package services
 
 import (
@@ -171,7 +171,8 @@ func perform(ctx context.Context, o Options) (*run, error) {
 			o.Binary, packages = folder+string(filepath.Separator), packagesOf(programs)
 		}
 		o.Log("Building %s.", o.Workload)
-		if out, err := exec.CommandContext(ctx, "go", append([]string{"build", "-tags=wrongclock", "-o", o.Binary}, packages...)...).CombinedOutput(); err != nil {
+		args := append([]string{"build", "-tags=wrongclock,cheaphash", "-o", o.Binary}, packages...)
+		if out, err := exec.CommandContext(ctx, "go", args...).CombinedOutput(); err != nil {
 			return nil, fmt.Errorf("cannot build %s; run this command in a clone of the repository, "+
 				"or pass a built service with --bin: %w\n%s", strings.Join(packages, " "), err, out)
 		}

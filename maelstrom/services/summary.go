@@ -117,12 +117,20 @@ func (p *payments) summarize() Summary {
 
 func (t *trade) summarize() Summary {
 	return Summary{
-		Operations: []string{fmt.Sprintf("%s created %s and sold %d.", books.Count(t.Concurrency, "trader"),
-			books.Count(len(t.listings), "listing"), t.countSold())},
+		Operations: []string{
+			fmt.Sprintf("%s created %s and sold %d.", books.Count(t.Concurrency+leaverCount, "seller"),
+				books.Count(len(t.listings), "listing"), t.count((*tradeView).isSold)),
+			fmt.Sprintf("An operator disabled, enabled or deleted a seller %s, which left %s without one.",
+				books.Count(t.statusChanges, "time"),
+				books.Count(t.count((*tradeView).hasGoneSeller), "listing")),
+		},
 		Checks: []string{
 			"Each acknowledged listing exists exactly once.",
 			"No listing was paid for twice, and market and pay agree about every payment.",
 			"Search finds every listing that is for sale, and never found one after it was sold.",
+			"No listing of a disabled or deleted seller can be found or bought.",
+			"The listings of sellers who were enabled again are back.",
+			"Pay holds no money for a deleted seller.",
 		},
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"testing"
 )
 
-// TestCheckTrade: what must not be is found.
 func TestCheckTrade(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
@@ -20,9 +19,16 @@ func TestCheckTrade(t *testing.T) {
 		{"the buyer ana in market, but pay has no payment", func(v *tradeView) { v.holds[0].Status = "voided" }},
 		{"search does not find it", func(v *tradeView) { v.Status, v.holds[0].Status = "reserved", "held" }},
 		{"search still finds it", func(v *tradeView) { v.found = true }},
-		{"exists 2 times", func(v *tradeView) { v.copies = 2 }},
+		{"appears 2 times", func(v *tradeView) { v.copies = 2 }},
+		{"appears 0 times", func(v *tradeView) { v.copies = 0 }},
+		{"", func(v *tradeView) { v.seller, v.holds[0].Status = "disabled", "held" }},
+		{"still visible in market", func(v *tradeView) { v.seller, v.visible = "disabled", true }},
+		{"still in search", func(v *tradeView) { v.seller, v.found = "deleted", true }},
+		{"could be bought", func(v *tradeView) { v.seller, v.bought = "disabled", true }},
+		{"still holds the money", func(v *tradeView) { v.seller, v.holds[0].Status = "deleted", "held" }},
 	} {
-		v := &tradeView{Title: "lamp", Status: "sold", copies: 1, holds: []hold{{"tr_1", "ana", "captured"}}}
+		v := &tradeView{Title: "lamp", Status: "sold", seller: "active", copies: 1}
+		v.holds = []hold{{"tr_1", "ana", "captured"}}
 		v.Purchase = &struct{ Buyer, Transfer string }{"ana", "tr_1"}
 		test.spoil(v)
 		if wrong := strings.Join(checkTrade([]*tradeView{v}), "\n"); !strings.Contains(wrong, test.wrong) || test.wrong == "" && wrong != "" {

@@ -1,0 +1,243 @@
+package services
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"dongne/internal/people"
+	"dongne/internal/wait"
+	"dongne/maelstrom/edn"
+	"dongne/maelstrom/services/books"
+)
+
+// A tradeView is what the services report about one listing at the end.
+type tradeView struct {
+	// The listing in the market. Only Title is set if the seller is gone.
+	Title, Status string
+	Purchase      *struct{ Buyer, Transfer string }
+
+	seller  string // the seller's status in auth
+	visible bool   // the seller is gone, but other users can get the listing
+	bought  bool   // the seller is gone, but the market accepted a purchase
+	copies  int    // the number of listings with this title
+	found   bool   // search has it
+	holds   []hold
+}
+
+// A hold is a transfer in pay that refers to a listing.
+type hold struct{ ID, By, Status string }
+
+// settle finishes the open requests, and waits until the services agree.
+func (t *trade) settle(ctx context.Context) time.Duration {
+	began := t.record.now()
+	ctx, cancel := context.WithTimeout(ctx, t.Recovery)
+	defer cancel()
+	t.operator.finish(ctx)
+	together(t.traders, func(w *trader) { w.finish(ctx) })
+	for {
+		t.look(ctx)
+		agreed := len(t.failed) == 0 && len(checkTrade(t.observed)) == 0
+		if agreed || wait.Sleep(ctx, lookEvery) != nil {
+			return t.record.now() - began
+		}
+	}
+}
+
+// observe keeps the last observation of settle, unless its timeout interrupted that.
+func (t *trade) observe(ctx context.Context) {
+	if len(t.failed) > 0 {
+		t.look(ctx)
+	}
+}
+
+// look fetches the state of every acknowledged listing from auth, market, pay and search.
+func (t *trade) look(ctx context.Context) {
+	t.observed, t.failed = nil, nil
+	statuses := t.leaverStatuses(ctx)
+	if len(t.failed) > 0 {
+		return
+	}
+	copies := t.countTitles(ctx)
+	for _, l := range t.listings {
+		v := &tradeView{Title: l.title, seller: people.Active, copies: copies[l.title]}
+		if status, isLeaver := statuses[l.seller.user]; isLeaver {
+			v.seller = status
+		}
+		if v.seller != people.Active {
+			t.lookAsVisitor(ctx, l, v)
+		} else if !t.fetch(ctx, l.seller, "market", "/listings/"+l.id, v) {
+			t.failed.Add("listing %s was acknowledged, but market did not return it at the end", l.title)
+			continue
+		}
+		var transfers struct{ Items []hold }
+		t.fetch(ctx, t.operator.client, "pay", "/transfers?reference="+l.id, &transfers)
+		v.holds = transfers.Items
+		v.found = t.fetch(ctx, t.operator.client, "search", "/documents/"+l.id, nil)
+		t.observed = append(t.observed, v)
+	}
+}
+
+// fetch gets a resource, and reports whether it exists. It records any other error as a failure.
+func (t *trade) fetch(ctx context.Context, c *client, node, path string, response any) bool {
+	err := c.get(ctx, node, path, response)
+	if status, ok := err.(statusError); ok && status.status == http.StatusNotFound {
+		return false
+	}
+	if err != nil {
+		t.failed.Add("GET %s on %s failed at the end: %v", path, node, err)
+	}
+	return err == nil
+}
+
+// leaverStatuses returns the status of each leaver in auth. The operator's responses cannot tell,
+// because a request that timed out may have taken effect after the next one.
+func (t *trade) leaverStatuses(ctx context.Context) map[string]string {
+	var ids []string
+	for _, c := range t.leavers {
+		ids = append(ids, c.user)
+	}
+	var found struct{ Items []people.Person }
+	t.fetch(ctx, t.operator.client, "auth", "/people?ids="+strings.Join(ids, ","), &found)
+	statuses := map[string]string{}
+	for _, person := range found.Items {
+		statuses[person.ID] = person.Status
+	}
+	if len(statuses) != len(ids) {
+		t.failed.Add("auth returned %d of the %d sellers at the end", len(statuses), len(ids))
+	}
+	return statuses
+}
+
+// countTitles returns how many listings have each title.
+func (t *trade) countTitles(ctx context.Context) map[string]int {
+	copies := map[string]int{}
+	for _, seller := range t.clients() {
+		query := url.Values{"seller": {seller.user}}
+		for {
+			var page struct {
+				Items []struct{ Title string }
+				Next  string
+			}
+			t.fetch(ctx, t.visitor, "market", "/listings?"+query.Encode(), &page)
+			for _, l := range page.Items {
+				copies[l.Title]++
+			}
+			if page.Next == "" {
+				break
+			}
+			query.Set("cursor", page.Next)
+		}
+	}
+	return copies
+}
+
+// lookAsVisitor tries to get and to buy a listing whose seller is gone.
+func (t *trade) lookAsVisitor(ctx context.Context, l *offered, v *tradeView) {
+	path := "/listings/" + l.id
+	v.visible = t.fetch(ctx, t.visitor, "market", path, nil) || v.copies > 0
+	if v.visible {
+		return // the market may still be catching up, and a purchase would change the listing
+	}
+	body := map[string]int{"price": tradePrice}
+	err := t.visitor.do(ctx, "market", http.MethodPost, path+"/purchase", "", body, nil)
+	v.bought = err == nil
+	if err != nil && !isFinalRejection(err) {
+		t.failed.Add("POST %s/purchase on market failed at the end: %v", path, err)
+	}
+}
+
+// checkTrade returns the ways in which the services disagree about the listings.
+func checkTrade(all []*tradeView) []string {
+	var wrong []string
+	for _, v := range all {
+		complain := func(format string, args ...any) {
+			wrong = append(wrong, "listing "+v.Title+" "+fmt.Sprintf(format, args...))
+		}
+		payments := slices.DeleteFunc(slices.Clone(v.holds), func(h hold) bool {
+			return h.Status != "held" && h.Status != "captured"
+		})
+		if len(payments) > 1 {
+			complain("was paid for %d times", len(payments))
+		}
+		if v.seller == people.Active {
+			v.checkActive(payments, complain)
+		} else {
+			v.checkGone(payments, complain)
+		}
+	}
+	return books.Some(wrong)
+}
+
+// checkActive checks a listing whose seller is active, or was enabled again.
+func (v *tradeView) checkActive(payments []hold, complain func(string, ...any)) {
+	for _, h := range payments {
+		if v.Purchase == nil || v.Purchase.Transfer != h.ID || v.Purchase.Buyer != h.By {
+			complain("was paid for by %s with transfer %s, but market has no record of that purchase",
+				h.By, h.ID)
+		} else if (h.Status == "captured") != (v.Status == "sold") {
+			complain("has the status %q in market, but its payment is %q in pay", v.Status, h.Status)
+		}
+	}
+	if v.Purchase != nil && len(payments) == 0 {
+		complain("has the status %q and the buyer %s in market, but pay has no payment for it",
+			v.Status, v.Purchase.Buyer)
+	}
+	if v.copies != 1 {
+		complain("appears %d times in its seller's listings", v.copies)
+	}
+	forSale := v.Status == "on_sale" || v.Status == "reserved"
+	if v.found && !forSale {
+		complain("has the status %q in market, but search still finds it", v.Status)
+	}
+	if !v.found && forSale {
+		complain("has the status %q in market, but search does not find it", v.Status)
+	}
+}
+
+// checkGone checks a listing whose seller is disabled or deleted.
+func (v *tradeView) checkGone(payments []hold, complain func(string, ...any)) {
+	if v.visible {
+		complain("is still visible in market, although its seller is %s", v.seller)
+	}
+	if v.found {
+		complain("is still in search, although its seller is %s", v.seller)
+	}
+	if v.bought {
+		complain("could be bought, although its seller is %s", v.seller)
+	}
+	for _, h := range payments {
+		if h.Status == "held" && v.seller == people.Deleted {
+			complain("has a deleted seller, but pay still holds the money of %s", h.By)
+		}
+	}
+}
+
+// count returns the number of observed listings that match.
+func (t *trade) count(matches func(*tradeView) bool) int {
+	n := 0
+	for _, v := range t.observed {
+		if matches(v) {
+			n++
+		}
+	}
+	return n
+}
+
+func (v *tradeView) isSold() bool        { return v.Status == "sold" }
+func (v *tradeView) hasGoneSeller() bool { return v.seller != people.Active }
+
+func (t *trade) judge(recovery time.Duration) judgement {
+	wrong := slices.Concat(books.Some(t.seen), books.Some(t.failed), checkTrade(t.observed))
+	return judgement{acknowledged: len(t.listings), wrong: wrong, fields: edn.Of(
+		"offered", len(t.listings),
+		"sold", t.count((*tradeView).isSold),
+		"status-changes", t.statusChanges,
+		"of-gone-sellers", t.count((*tradeView).hasGoneSeller),
+		"recovery-ms", milliseconds(recovery),
+	)}
+}

@@ -1,0 +1,230 @@
+package services
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"dongne/internal/wait"
+	"dongne/maelstrom/history"
+)
+
+const (
+	offersPer10 = 3 // of ten operations; one is a search, and the rest are purchases
+	newestCount = 4 // listings for which the buyers compete
+	leaverOneIn = 8 // purchases that go to a leaver's listing
+	// deletedLeavers is the number of leavers that the operator deletes. The rest are disabled and
+	// enabled repeatedly.
+	deletedLeavers = 2
+	// statusChangesPerRun is the approximate number of changes that the operator makes.
+	statusChangesPerRun = 20
+)
+
+// A trader sends one request at a time, and repeats it until the response is final.
+type trader struct {
+	user
+	trade  *trade
+	offers int
+	open   *tradeRequest // the request that has no final response yet, or nil
+}
+
+// A tradeRequest is a request that is safe to repeat.
+type tradeRequest struct {
+	operation, value        string // for the history
+	node, method, path, key string
+	body, response          any
+	succeeded               func() // optional; it may open the next request
+}
+
+// run creates, finds and buys listings until ctx is done.
+func (w *trader) run(ctx context.Context) {
+	for wait.Sleep(ctx, between(w.rand, 0, 2*w.gap)) == nil {
+		l := w.draw()
+		switch operation := w.rand.IntN(10); {
+		case operation < offersPer10 || l == nil:
+			w.offer()
+		case operation == offersPer10:
+			w.search(ctx)
+		default:
+			w.buy(l)
+		}
+		w.finish(ctx)
+	}
+}
+
+// operate disables, enables and deletes leavers until ctx is done.
+func (w *trader) operate(ctx context.Context) {
+	t := w.trade
+	gap := t.TimeLimit / statusChangesPerRun
+	disabled := map[int]bool{}
+	for wait.Sleep(ctx, between(w.rand, 0, 2*gap)) == nil {
+		i := w.rand.IntN(leaverCount)
+		name := t.leavers[i].user
+		request := &tradeRequest{value: name, node: "auth", succeeded: func() { t.statusChanges++ }}
+		request.path = "/users/" + name + "/disabled"
+		switch {
+		case i < deletedLeavers:
+			request.operation, request.method = "delete", http.MethodDelete
+			request.path = "/users/" + name
+		case disabled[i]:
+			request.operation, request.method = "enable", http.MethodDelete
+		default:
+			request.operation, request.method = "disable", http.MethodPut
+		}
+		disabled[i] = !disabled[i]
+		w.open = request
+		w.finish(ctx)
+	}
+}
+
+// finish sends the open request, and those that follow from it, until each has a final response.
+func (w *trader) finish(ctx context.Context) {
+	for w.open != nil {
+		r := w.open
+		end, _ := w.begin(r.operation, r.value)
+		err := w.client.do(ctx, r.node, r.method, r.path, r.key, r.body, r.response)
+		switch {
+		case err == nil:
+			end(history.OK, r.node, r.value, nil)
+			w.open = nil
+			if r.succeeded != nil {
+				r.succeeded()
+			}
+		case isFinalRejection(err):
+			end(history.Fail, r.node, r.value, err)
+			w.open = nil
+		default:
+			end(history.Info, r.node, r.value, err)
+			if wait.Sleep(ctx, againMin) != nil {
+				return
+			}
+		}
+	}
+}
+
+// isFinalRejection reports whether err is a response that a retry would get too.
+func isFinalRejection(err error) bool {
+	response, ok := err.(statusError)
+	return ok && response.status < http.StatusInternalServerError &&
+		response.status != http.StatusUnauthorized && response.status != http.StatusTooManyRequests
+}
+
+// draw returns a listing to buy, or nil. That is usually one of the newest that may be on sale.
+func (w *trader) draw() *offered {
+	const leaverListings = leaverCount * listingsPerLeaver
+	t := w.trade
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if w.rand.IntN(leaverOneIn) == 0 {
+		return t.listings[w.rand.IntN(leaverListings/2)] // the other half stays on sale
+	}
+	var newest []*offered
+	for i := len(t.listings) - 1; i >= leaverListings && len(newest) < newestCount; i-- {
+		if l := t.listings[i]; !l.sold && l.seller != w.client {
+			newest = append(newest, l)
+		}
+	}
+	if len(newest) == 0 {
+		return nil
+	}
+	return newest[w.rand.IntN(len(newest))]
+}
+
+// offer opens a request that creates a listing.
+func (w *trader) offer() {
+	w.offers++
+	title := fmt.Sprintf("%s-%d", w.client.user, w.offers)
+	var created struct{ ID string }
+	w.open = &tradeRequest{
+		operation: "offer", value: title,
+		node: "market", method: http.MethodPost, path: "/listings", key: title,
+		body: newOffer(title), response: &created,
+		succeeded: func() {
+			w.trade.mu.Lock()
+			defer w.trade.mu.Unlock()
+			l := &offered{id: created.ID, title: title, seller: w.client}
+			w.trade.listings = append(w.trade.listings, l)
+		},
+	}
+}
+
+// buy opens a request that pays for a listing. Three of four buyers then confirm receipt.
+func (w *trader) buy(l *offered) {
+	w.open = &tradeRequest{
+		operation: "buy", value: l.title,
+		node: "market", method: http.MethodPost, path: "/listings/" + l.id + "/purchase",
+		body: map[string]int{"price": tradePrice},
+		succeeded: func() {
+			if w.rand.IntN(4) > 0 {
+				w.confirmReceipt(l)
+			}
+		},
+	}
+}
+
+func (w *trader) confirmReceipt(l *offered) {
+	w.open = &tradeRequest{
+		operation: "receive", value: l.title,
+		node: "market", method: http.MethodPost, path: "/listings/" + l.id + "/received",
+		succeeded: func() {
+			w.trade.mu.Lock()
+			defer w.trade.mu.Unlock()
+			l.sold = true
+		},
+	}
+}
+
+// search requests the newest listings, which must not include any that was sold before.
+func (w *trader) search(ctx context.Context) {
+	t := w.trade
+	sold := map[string]bool{}
+	t.mu.Lock()
+	for _, l := range t.listings {
+		sold[l.id] = l.sold
+	}
+	t.mu.Unlock()
+
+	var found struct{ Items []struct{ ID, Title string } }
+	end, _ := w.begin("search", nil)
+	if err := w.client.get(ctx, "market", "/listings?sort=newest", &found); err != nil {
+		end(history.Fail, "market", nil, err)
+		return
+	}
+	end(history.OK, "market", len(found.Items), nil)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, l := range found.Items {
+		if sold[l.ID] {
+			t.seen = append(t.seen, "a search returned listing "+l.Title+" after it was sold")
+		}
+	}
+}
+
+// A login is a client's session in auth.
+type login struct {
+	password string
+	token    string // "" if the client must log in
+	renewAt  time.Time
+}
+
+// authorize adds the user's access token to a request, and logs in first if necessary.
+func (c *client) authorize(r *http.Request) error {
+	l := c.login
+	if l.token == "" || time.Now().After(l.renewAt) {
+		var grant struct {
+			AccessToken string `json:"access_token"`
+			ExpiresIn   int    `json:"expires_in"`
+		}
+		anonymous := &client{url: c.url, http: c.http}
+		body := map[string]string{"login": c.user, "password": l.password}
+		err := anonymous.do(r.Context(), "auth", http.MethodPost, "/login", "", body, &grant)
+		if err != nil {
+			return fmt.Errorf("log in as %s: %v", c.user, err) // not a response to r
+		}
+		l.token = grant.AccessToken
+		l.renewAt = time.Now().Add(time.Duration(grant.ExpiresIn) * time.Second / 2)
+	}
+	r.Header.Set("Authorization", "Bearer "+l.token)
+	return nil
+}
