@@ -54,6 +54,9 @@ func (s *Server) handleSpecYAML(w http.ResponseWriter, r *http.Request) error {
 
 // handleSpecJSON serves the same document as handleSpecYAML, in JSON.
 func (s *Server) handleSpecJSON(w http.ResponseWriter, r *http.Request) error {
+	if len(s.service.OpenAPI) == 0 {
+		return Problem(http.StatusNotFound, "not-found", "this service has no OpenAPI spec")
+	}
 	spec, err := s.spec()
 	if err != nil {
 		return Problem(http.StatusInternalServerError, "spec-invalid",

@@ -50,7 +50,7 @@ func TestInvalidSpec(t *testing.T) {
 
 func TestServiceOverridesOptionalRoute(t *testing.T) {
 	for pattern, want := range map[string]int{
-		"GET /openapi.json": 200, "/openapi.json": 200, "POST /openapi.json": 500, "GET /{name}": 500,
+		"GET /openapi.json": 200, "/openapi.json": 200, "POST /openapi.json": 404, "GET /{name}": 404,
 	} {
 		handler(t, Service{Routes: routes{pattern: ok}}).Get("/openapi.json").Want(want)
 	}
