@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -67,7 +69,8 @@ type offered struct {
 func newTrade(r *run) load {
 	t := &trade{run: r, secret: rand.Text() + rand.Text()}
 	t.gateway = httptest.NewServer(&httputil.ReverseProxy{
-		Rewrite: t.route,
+		Rewrite:  t.route,
+		ErrorLog: log.New(io.Discard, "", 0), // faults cut the market's stream of pay's events
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) {
 			w.WriteHeader(http.StatusBadGateway)
 		},
