@@ -14,7 +14,7 @@ const siteHeader = (() => {
     desk: ['Help', '고객센터'],
     auth: ['Account', '내 계정'],
     tabs: ['Main', '주 메뉴'],
-    menu: ['More', '더 보기'],
+    menu: ['Menu', '메뉴'],
     unread: ['{0} unread', '안 읽은 메시지 {0}개'],
     services: ['Services', '서비스 목록'],
     reference: ['API reference', 'API 문서'],
