@@ -74,7 +74,7 @@ func TestChatWithBuyer(t *testing.T) {
 	eval[bool](seller, "$('settings').close(), $('unblock').click(), true")
 	seller.until("the composer", "!$('composer').hidden")
 
-	buyer.Delete("/auth/account").Want(http.StatusNoContent)
+	buyer.Do(http.MethodDelete, "/auth/account", object{}).Want(http.StatusNoContent)
 	seller.do(chromedp.Reload())
 	seller.until("that the buyer is gone",
 		"$('title').textContent === '떠난 이웃' && $('composer').hidden && !$('barrier').hidden")
