@@ -83,7 +83,8 @@ async function startSession(tokens) {
   if (!user) throw new Error(t('cookiesLost'));
   // Any other ID is a username, which serves as the name. A login for an app is not interrupted.
   const person = isGeneratedID(user) ? await fetchPerson(user) : null;
-  if (person && !person.name && !query.has('app')) return askForName(user);
+  const isForApp = query.has('app') || new URL(next || '/', location.href).host !== location.host;
+  if (person && !person.name && !isForApp) return askForName(user);
   finishLogin(user, person);
 }
 

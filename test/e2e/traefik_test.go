@@ -65,8 +65,8 @@ func TestTraefikExample(t *testing.T) {
 
 	p.do(chromedp.Navigate("https://id.example.com/auth/"))
 	p.until("the account page", "!$('app').hidden")
-	p.press("log-out")
-	p.until("the login page", "location.pathname === '/auth/login' && $('providers').innerText")
+	p.logOut()
+	p.until("the login page", "location.pathname === '/login' && $('providers').innerText")
 	p.do(chromedp.Navigate(target))
 	p.until("the login page after the logout", "location.host === 'id.example.com'")
 }
