@@ -44,6 +44,10 @@ func (m *market) handlePayEvent(ctx context.Context, data []byte, step feed.Step
 	if err != nil {
 		return fmt.Errorf("decode an event of pay: %w", err)
 	}
+	// Pay counts a refund between shards while it can still fail. Another event has the outcome.
+	if event.Data.Status == "settling" {
+		return feed.ErrIgnored
+	}
 	if event.Data.Parent == "" && !event.Data.Escrow {
 		return feed.ErrIgnored
 	}
