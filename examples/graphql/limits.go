@@ -17,7 +17,7 @@ const (
 	maxBodyBytes  = 32 << 10
 	maxDepth      = 15   // the depth of the introspection query of graphql-js
 	maxSelections = 1000 // after fragments are expanded
-	maxNameBytes  = 100
+	maxNameRunes  = 100
 )
 
 // These limits are enforced while a query runs, so they count what it really does, whichever
@@ -28,14 +28,15 @@ const (
 	maxUpstreamRequests = 20
 )
 
-// longName does not match a cursor in a string, where a quote or a hyphen follows each word.
-var longName = regexp.MustCompile(fmt.Sprintf(`\w{%d,}[^\w"-]`, maxNameBytes+1))
+// longName does not match a cursor in a string, where a quote or a hyphen follows each word. It
+// matches all Unicode letters and digits, because the library's lexer accepts them in names.
+var longName = regexp.MustCompile(fmt.Sprintf(`[\pL\pN_]{%d,}[^\pL\pN_"-]`, maxNameRunes+1))
 
 // checkNames rejects very long aliases, which the response would repeat for every item of a list.
 func checkNames(query string) error {
 	if name := longName.FindString(query); name != "" {
 		return serve.Invalid("query", "the name %.20s… has more than %d characters; shorten it",
-			name, maxNameBytes)
+			name, maxNameRunes)
 	}
 	return nil
 }

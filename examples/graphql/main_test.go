@@ -162,7 +162,7 @@ func TestArguments(t *testing.T) {
 	} {
 		query(c, text).Want(200).WantText(want, `"code":"argument-invalid"`)
 	}
-	query(c, `{listings(after: "`+strings.Repeat("a", 2*maxNameBytes)+`") {next}}`).Want(200)
+	query(c, `{listings(after: "`+strings.Repeat("a", 2*maxNameRunes)+`") {next}}`).Want(200)
 	query(c, `query($n: Int) {listings(first: $n) {items {id}}}`).WantText(`{"id":"19"}]`)
 }
 
@@ -185,7 +185,10 @@ func TestHTTP(t *testing.T) {
 	c.Post("/", `{"query":`).WantProblem(400, "json-syntax")
 	c.Post("/", `{me}`, "Content-Type", "text/plain").WantProblem(415, "content-type")
 	query(c, strings.Repeat(" ", maxBodyBytes)).WantProblem(413, "body-too-large")
-	query(c, "{"+strings.Repeat("a", maxNameBytes+1)+": __typename}").WantProblem(400, "query-invalid")
+	for _, letter := range []string{"a", "가"} {
+		alias := strings.Repeat(letter, maxNameRunes+1)
+		query(c, "{"+alias+": __typename}").WantProblem(400, "query-invalid")
+	}
 }
 
 func TestFailureWithoutProblem(t *testing.T) {
