@@ -107,6 +107,14 @@ func TestPhoneNumberAsID(t *testing.T) {
 	wantPeople(shop, "ids="+id, people.Person{ID: id, Gone: true, Status: people.Deleted})
 }
 
+// TestGeneratedIDWithDigits: a random ID may happen to look as if it contained a phone number.
+func TestGeneratedIDWithDigits(t *testing.T) {
+	const id = "u_06hb1bsdb0123456789g"
+	a := start(t)
+	must(a.node.Do(t.Context(), &realm.SignUp{User: id, Login: "sujin", Password: a.node.User("bo").Password}))
+	wantPeople(a.as("bo"), "ids="+id, people.Person{ID: id, Name: "sujin", Login: "sujin"})
+}
+
 func TestGuessingIsThrottled(t *testing.T) {
 	a, shop := startWithShop(t)
 	guesses := "/people?ids=guess0"

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"time"
 
@@ -67,9 +68,7 @@ func (n *Node) findPeople(q Lookup) []people.Person {
 	}
 	var found []people.Person
 	for _, id := range ids {
-		// Earlier releases used a login such as 01012345678 as the ID. Finding such an ID would
-		// reveal who has that number, and finding it by login would reveal the number.
-		if !q.WithStatus && id != q.Caller && realm.HasPhoneNumber(id) {
+		if !q.WithStatus && id != q.Caller && isPrivateID(id) {
 			continue
 		}
 		person, known := n.publicProfile(id)
@@ -81,6 +80,13 @@ func (n *Node) findPeople(q Lookup) []people.Person {
 		}
 	}
 	return found
+}
+
+// isPrivateID reports whether an ID contains a phone number. Earlier releases used a login such as
+// 01012345678 as the ID. Finding such an ID would reveal who has that number, and finding it by login
+// would reveal the number. The digits in a generated ID are not a phone number.
+func isPrivateID(id string) bool {
+	return !strings.HasPrefix(id, realm.GeneratedIDPrefix) && realm.HasPhoneNumber(id)
 }
 
 // publicProfile returns the profile of a user, or false if no user has ever had the ID.
