@@ -65,8 +65,10 @@ func TestTraefikExample(t *testing.T) {
 
 	p.do(chromedp.Navigate("https://id.example.com/auth/"))
 	p.until("the account page", "!$('app').hidden")
-	p.logOut()
-	p.until("the login page", "location.pathname === '/login' && $('providers').innerText")
+	p.until("the menu", "$('site-logout')")
+	p.press("site-more")
+	p.press("site-logout")
+	p.until("the start page", "$('log-in-link').checkVisibility()")
 	p.do(chromedp.Navigate(target))
 	p.until("the login page after the logout", "location.host === 'id.example.com'")
 }
