@@ -120,7 +120,7 @@ tags:
   - name: Web page
     description: The built-in page for users and administrators.
   - name: Service feeds
-    description: Other services call these routes to learn about revoked tokens and deleted users.
+    description: Other services call these routes to learn about revoked tokens, and disabled or deleted users.
   - name: Proxy hooks
     description: Envoy, nginx, Traefik and Caddy call these routes to authorize a request before they forward it.
 paths:
@@ -985,8 +985,9 @@ paths:
         blank, or contains an e-mail address or a phone number. If an earlier release made a phone number a user's ID,
         only that user and callers with the scope `auth:departures` or `admin` find the user.
 
-        Each user can look up 600 unknown IDs or logins in a burst, and then one per second. A request, and each user
-        that it finds, count one hundredth as much. Service tokens and callers with one of those scopes have no limit.
+        Each user can look up 600 unknown IDs or logins in a burst, and then one per second. Each request and each
+        user that is found also count, as 1/100 of an unknown ID. Service tokens and callers with one of those scopes
+        have no limit.
 
         Errors: 400 `query-invalid`; 403 `not-a-session`; 429 `throttled`.
       parameters:

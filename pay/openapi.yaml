@@ -1418,9 +1418,9 @@ components:
     UserOrLogin:
       type: string
       description: |
-        A user ID, or `@` followed by a login. A value without `@` is treated as a login only if auth confirms that it
-        is one, and neither auth nor pay knows that ID. Without dongne's auth there are no logins, so `@junho` means the
-        ID `junho`. An empty string is the same as omitting the field.
+        A user ID, or `@` followed by a login. A value without `@` is also tried as a login if neither pay nor auth has
+        a user with that ID. If that lookup finds nothing or fails, the value is used as an ID. Without dongne's auth
+        there are no logins, so `@junho` means the ID `junho`. An empty string is the same as omitting the field.
 
         A login can fail with these errors, which do not use up an idempotency key:
 

@@ -122,7 +122,8 @@ paths:
         while no buyer is paying or has paid for it (409 `bought`).
 
         If the status changes to `reserved` and exactly one user has a room about the listing, it is reserved for that
-        user. A reservation lasts until the status changes again. It follows a new price, unless it has its own.
+        user. A reservation lasts until the status changes again. Unless it has an agreed price, its price changes with
+        the listing's price.
       parameters:
         - { $ref: "#/components/parameters/IfMatch" }
       requestBody: { $ref: "#/components/requestBodies/Offer" }
@@ -420,7 +421,7 @@ components:
             cancel_requested_at: { type: string, format: date-time, description: When the buyer asked to cancel. }
     Stub:
       type: object
-      description: Stands for a listing in `ids` that does not exist, or that the caller may not see.
+      description: A placeholder for a listing in `ids` that does not exist, or that the caller may not see.
       additionalProperties: false
       required: [id, status]
       properties:

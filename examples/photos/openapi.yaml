@@ -99,7 +99,7 @@ paths:
       description: |
         The uploader can delete a photo, and so can an operator, whose token has the scope `photos:delete` or `admin`.
         If several users uploaded the same file, the photo stays until all of them, or an operator, have deleted it.
-        Deletion is permanent.
+        Deletion is permanent. Deleting an account in auth has this effect on all of that user's photos.
 
         A 502 `purge-failed` means that the photo was deleted but not purged from the CDN. Send the request again.
       parameters:
