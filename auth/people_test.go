@@ -41,7 +41,8 @@ func TestPublicProfiles(t *testing.T) {
 	root.Delete("/users/junho").Want(204)
 
 	ana := people.Person{ID: "ana", Name: "Ana", Login: "ana.kim"}
-	wantPeople(bo, "ids=bo,unknown,ana,bo,shop,ana.kim", people.Person{ID: "bo", Name: "bo", Login: "bo"}, ana)
+	wantPeople(bo, "ids=bo,unknown,ana,bo,shop,ana.kim",
+		people.Person{ID: "bo", Name: "bo", Login: "bo"}, ana)
 	wantPeople(bo, "login=Ana.Kim", ana)
 	wantPeople(bo, "login=ana")
 	wantPeople(bo, "login=bo@example.com")

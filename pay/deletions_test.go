@@ -60,7 +60,9 @@ func TestDeletedUser(t *testing.T) {
 		p.auth.SetStatus("marker", "deleted")
 		p.open()
 		p.client.AwaitReady()
-		testwait.Eventually(t, "the last wallet is closed", func() bool { return isClosed("acct_marker:KRW") })
+		testwait.Eventually(t, "the last wallet is closed", func() bool {
+			return isClosed("acct_marker:KRW")
+		})
 		for _, id := range []string{wallet, "fees", "acct_disabled:KRW", "acct_unknown:KRW"} {
 			if isClosed(id) {
 				t.Errorf("%s is closed", id)

@@ -128,7 +128,8 @@ func writeStatuses(w http.ResponseWriter, news node.StatusNews) error {
 		writeEvent(w, formatPosition(news.Position), "reset", struct{}{})
 	}
 	return writeInParts(w, news.Events, func(e realm.Event) {
-		writeEvent(w, formatPosition(e.Position()), "", people.Event{User: e.User, Status: statusAfter[e.Kind]})
+		event := people.Event{User: e.User, Status: statusAfter[e.Kind]}
+		writeEvent(w, formatPosition(e.Position()), "", event)
 	})
 }
 

@@ -103,5 +103,10 @@ func (n *Node) publicProfile(id string) (people.Person, bool) {
 	case user.Disabled:
 		return people.Person{ID: id, Gone: true, Status: people.Disabled}, true
 	}
-	return people.Person{ID: id, Name: user.PublicName(), Login: user.PublicLogin(), Status: people.Active}, true
+	return people.Person{
+		ID:     id,
+		Name:   user.PublicName(),
+		Login:  user.PublicLogin(),
+		Status: people.Active,
+	}, true
 }

@@ -89,7 +89,7 @@ func (h handlers) resolve(r *http.Request, references []string) (map[string]peop
 	for _, person := range found {
 		users[person.ID] = person
 	}
-	// A name that chat already has, such as a service's, never becomes somebody's login.
+	// A name that chat already has, such as a service's, is never treated as a login.
 	unknown := slices.DeleteFunc(bare, func(name string) bool {
 		return users[name].ID != "" || h.node.HasUser(name)
 	})

@@ -9,7 +9,7 @@
 // # Guarantees
 //
 // When a message is Config.After old, the notifier queries Chat for the users who have not seen it,
-// and writes a decision to its log, which lists those of them who are offline. There is one decision
+// and writes a decision to its log, which lists only the offline users. There is one decision
 // per message, even if several processes share the log: each decision names the place that it
 // continues from, and only the first one from that place takes effect. The process that wrote it
 // sends the pushes.

@@ -32,7 +32,7 @@ type trade struct {
 	visitor  *client   // a user with money who has not bought anything
 
 	mu       sync.Mutex
-	listings []*offered // guarded by mu; the acknowledged ones, starting with those of the leavers
+	listings []*offered // guarded by mu; the acknowledged ones, the leavers' listings first
 	seen     []string   // guarded by mu; listings that a search returned after they were sold
 
 	statusChanges int // that auth has acknowledged

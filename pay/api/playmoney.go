@@ -65,7 +65,7 @@ func (h handlers) addPlayMoney(
 }
 
 // openPlayMoneyAccounts opens the paying account and the user's account, unless they exist. It fails
-// if a user has opened an account with the paying account's ID, so that nobody pays with real money.
+// if a user has opened an account with the paying account's ID, because it may hold real money.
 func (h handlers) openPlayMoneyAccounts(ctx context.Context, user string, cur ledger.Currency) error {
 	source, err := h.node.EnsureAccount(ctx, "", &ledger.OpenAccount{
 		Account:  playMoneyAccount(cur),

@@ -30,7 +30,8 @@ func (p *tab) untilDeletionWarnings(texts ...string) {
 	p.press("delete-account")
 	condition := fmt.Sprintf("$('sure').open && $('sure-warnings').children.length === %d", len(texts))
 	for i, text := range texts {
-		condition += fmt.Sprintf(" && $('sure-warnings').children[%d].textContent.includes(%s)", i, quoted(text))
+		condition += fmt.Sprintf(" && $('sure-warnings').children[%d].textContent.includes(%s)",
+			i, quoted(text))
 	}
 	p.until("the warnings", condition)
 }
@@ -64,11 +65,13 @@ func TestAccountBehindGateway(t *testing.T) {
 	junho := w.visit(t, browser, "junho", "/auth/")
 	junho.postToPay("play-money", "{"+won(50_000)+"}")
 	sujin.postToPay("play-money", "{"+won(99_000)+"}")
-	sujin.postToPay("transfers", "{ from: `acct_${userID}:KRW`, to_user: 'junho', escrow: true, "+won(2000)+"}")
+	sujin.postToPay("transfers",
+		"{ from: `acct_${userID}:KRW`, to_user: 'junho', escrow: true, "+won(2000)+"}")
 	junho.postToPay("transfers", "{ from: 'acct_junho:KRW', to_user: '@sujin', escrow: true, "+won(4000)+"}")
 	junho.postToPay("transfers", "{ from: 'acct_junho:KRW', recipient: '@sujin', "+won(500)+"}")
 	sujin.untilDeletionWarnings("You still have ₩97,000", "₩2,000 of your money", "₩4,500 is waiting")
-	sujin.until("the effects", "$('sure-text').textContent.startsWith('Your wallet will be closed. You will')")
+	sujin.until("the effects",
+		"$('sure-text').textContent.startsWith('Your wallet will be closed. You will')")
 	sujin.screens("deletion")
 
 	sujin.speak("ko-KR")

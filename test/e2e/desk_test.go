@@ -39,7 +39,8 @@ func TestDesk(t *testing.T) {
 	minji.save("mine")
 
 	admin := visit("admin")
-	eval[bool](minji, `fetch('/auth/account', { method: 'PATCH', headers: { 'Content-Type': 'application/json' },
+	eval[bool](minji, `fetch('/auth/account', { method: 'PATCH',
+		headers: { 'Content-Type': 'application/json' },
 		body: '{"name":"김민지"}' }).then((response) => response.ok)`)
 	admin.pressText("Queue")
 	admin.until("the reporter's name", "document.querySelector('td:nth-child(3)').textContent === '김민지'")
@@ -80,8 +81,10 @@ func takeAway(w *whole, neighbour, operator *tab) {
 	testwait.Eventually(operator.t, "geo has built its country", func() bool {
 		return strings.Contains(operator.fetched("/geo/regions?limit=1"), `"lon"`)
 	})
-	listing := eval[string](operator, `fetch('/geo/regions?limit=1').then((answer) => answer.json()).then(async ({ items: [{ lon, lat }] }) => fetch('/market/listings', {
-		method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify({ title: '가짜 시계', price: 5000, category: 'other', lon, lat,
+	listing := eval[string](operator, `fetch('/geo/regions?limit=1').then((answer) => answer.json())
+		.then(async ({ items: [{ lon, lat }] }) => fetch('/market/listings', {
+		method: 'POST', headers: { 'Content-Type': 'application/json' },
+		body: JSON.stringify({ title: '가짜 시계', price: 5000, category: 'other', lon, lat,
 		photos: [await `+uploadPhotoJS+`] }) }))
 		.then((answer) => answer.json()).then((listing) => listing.id)`)
 	neighbour.do(chromedp.Navigate(w.base + "/desk/?about=listing:" + listing))

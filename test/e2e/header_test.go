@@ -58,7 +58,8 @@ func TestHeader(t *testing.T) {
 
 	junho := w.visit(t, browser, "junho", "/pay/")
 	junho.until("the header", "$('site-logout')")
-	sent := eval[bool](junho, `sendRequest('POST', '/chat/rooms', { json: { kind: 'direct', members: ['minji'] } })
+	sent := eval[bool](junho, `sendRequest('POST', '/chat/rooms',
+		{ json: { kind: 'direct', members: ['minji'] } })
 		.then((response) => response.json())
 		.then(({ id }) => sendRequest('POST', '/chat/rooms/' + id + '/messages', {
 			json: { text: 'Hello' }, headers: { 'Idempotency-Key': 'hello' } }))

@@ -36,7 +36,8 @@ func accountJS(id string) string {
 // send fills in the form with the keyboard.
 func (p *tab) send(from, to, amount, memo string) {
 	p.t.Helper()
-	eval[bool](p, "for (const id of ['from', 'to', 'amount', 'memo']) $(id).value = ''; $('options').open = true")
+	eval[bool](p,
+		"for (const id of ['from', 'to', 'amount', 'memo']) $(id).value = ''; $('options').open = true")
 	p.do(chromedp.SendKeys(chromedp.CSS("#from"), from), chromedp.SendKeys(chromedp.CSS("#to"), to),
 		chromedp.SendKeys(chromedp.CSS("#amount"), amount), chromedp.SendKeys(chromedp.CSS("#memo"), memo), enter)
 }
@@ -280,7 +281,8 @@ func TestWallet(t *testing.T) {
 	w := startWhole(t, "pay", "PLAY_MONEY=true")
 	minji, junho := w.visit(t, browser, "minji", "/pay/"), w.visit(t, browser, "junho", "/pay/")
 	junho.speak("ko-KR")
-	call(junho, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Pacific/Chatham"})
+	call(junho, emulation.SetTimezoneOverride,
+		emulation.SetTimezoneOverrideParams{TimezoneID: "Pacific/Chatham"})
 	junho.do(chromedp.EmulateViewport(390, 1500), chromedp.Reload())
 	junho.until("an empty wallet", "$('balance').textContent === '₩0' && !$('tools').open")
 	junho.save("empty")
@@ -289,7 +291,8 @@ func TestWallet(t *testing.T) {
 	minji.pressIn("#wallet", "Add ₩50,000 of play money")
 	minji.until("the balance", "$('balance').textContent === '₩50,000'")
 
-	junho.do(chromedp.SendKeys(chromedp.CSS("#to"), "@nobody"), chromedp.SendKeys(chromedp.CSS("#amount"), "1"), enter)
+	junho.do(chromedp.SendKeys(chromedp.CSS("#to"), "@nobody"),
+		chromedp.SendKeys(chromedp.CSS("#amount"), "1"), enter)
 	junho.until("the error", "$('transfer-error').textContent === '이 아이디를 쓰는 이웃이 없어요.'")
 
 	// The first response is lost, so the page sends the payment again.
@@ -302,7 +305,8 @@ func TestWallet(t *testing.T) {
 			throw new TypeError('Failed to fetch');
 		};
 	} true`)
-	minji.do(chromedp.SendKeys(chromedp.CSS("#to"), "@junho"), chromedp.SendKeys(chromedp.CSS("#amount"), "12,000"))
+	minji.do(chromedp.SendKeys(chromedp.CSS("#to"), "@junho"),
+		chromedp.SendKeys(chromedp.CSS("#amount"), "12,000"))
 	minji.until("the name", "$('receiver').textContent === 'You are paying 준호 (@junho).'")
 	minji.do(enter)
 	minji.confirmPayment("Send ₩12,000 to 준호 (@junho)?")
@@ -313,7 +317,8 @@ func TestWallet(t *testing.T) {
 	junho.until("the local time", `[$('past').querySelector('time')].every(({ dateTime, textContent }) =>
 		textContent.includes(new Date(dateTime).toLocaleTimeString('ko-KR', { timeStyle: 'short' })))`)
 
-	minji.do(chromedp.Click(chromedp.CSS("#escrow")), chromedp.SendKeys(chromedp.CSS("#amount"), "5000"), enter)
+	minji.do(chromedp.Click(chromedp.CSS("#escrow")),
+		chromedp.SendKeys(chromedp.CSS("#amount"), "5000"), enter)
 	minji.confirmPayment("Put ₩5,000 on hold for 준호 (@junho)?")
 	minji.until("the hold", "$('balance').textContent === '₩33,000' && !$('waiting-part').hidden")
 	junho.until("the hold", "!$('waiting-part').hidden && document.documentElement.scrollWidth <= 390")
