@@ -44,13 +44,13 @@ func TestSpreadsheetText(t *testing.T) {
 }
 
 func TestPageUsesSameDecimals(t *testing.T) {
-	script, err := os.ReadFile("../page/money.js")
+	script, err := os.ReadFile("../../internal/web/shared/money.js")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, list := range []string{iso4217.ZeroDecimalCodes, iso4217.ThreeDecimalCodes} {
 		if !strings.Contains(string(script), "'"+list+"'") {
-			t.Errorf("page/money.js does not contain the list %s", list)
+			t.Errorf("money.js does not contain the list %s", list)
 		}
 	}
 }

@@ -1,34 +1,5 @@
-// Converts between the API's amounts, which are strings of minor units, and decimal numbers.
+// Reads the amounts that users type. Load it after shared/money.js.
 'use strict';
-
-const noDecimals = 'BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX VND VUV XAF XOF XPF';
-const threeDecimals = 'BHD IQD JOD KWD LYD OMR TND';
-
-// decimalsOf returns the number of decimal places that ISO 4217 gives a currency.
-function decimalsOf(currency) {
-  if (noDecimals.includes(currency)) return 0;
-  return threeDecimals.includes(currency) ? 3 : 2;
-}
-
-// toDecimal returns an amount as a number with a decimal point, such as "12.50".
-function toDecimal({ amount, currency }) {
-  const decimals = decimalsOf(currency);
-  if (decimals === 0) return amount;
-  const sign = amount.startsWith('-') ? '-' : '';
-  const digits = amount.replace('-', '').padStart(decimals + 1, '0');
-  return `${sign}${digits.slice(0, -decimals)}.${digits.slice(-decimals)}`;
-}
-
-function formatMoney(money, signDisplay = 'auto') {
-  const decimals = decimalsOf(money.currency);
-  return new Intl.NumberFormat(locale, {
-    style: 'currency',
-    currency: money.currency,
-    minimumFractionDigits: decimals,
-    maximumFractionDigits: decimals,
-    signDisplay,
-  }).format(toDecimal(money));
-}
 
 // These match 1250.5, 1,250.50 and 1 250.50, or 1250,5, 1.250,50 and 1 250,50.
 const withPoint = /^(\d+|[1-9]\d{0,2}(?:,\d{3})+|[1-9]\d{0,2}(?:\s\d{3})+)(?:\.(\d+))?$/;
