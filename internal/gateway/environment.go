@@ -85,7 +85,15 @@ func joinList(a, b string) string {
 }
 
 // clientID returns the OAuth client ID of a service that needs tokens of its own.
-func clientID(b *Backend) string { return "dongne-" + b.Name }
+func clientID(b *Backend) string {
+	switch b.Name {
+	case "chat", "pay", "photos":
+		// These had no client in 69627d4, so a user may have signed up as dongne-pay. Auth does not
+		// start if a client has a user's ID, but logins are always in lower case.
+		return "Dongne-" + b.Name
+	}
+	return "dongne-" + b.Name
+}
 
 // withClients adds the clients of the supervised services to a value of auth's CLIENTS, which is
 // either a JSON array or a comma-separated list.

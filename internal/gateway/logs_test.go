@@ -124,6 +124,14 @@ func TestClients(t *testing.T) {
 	}
 }
 
+func TestNewClientCannotHaveTheIDOfAUser(t *testing.T) {
+	for _, name := range []string{"chat", "pay", "photos"} {
+		if id := clientID(backend(name, "")); id == strings.ToLower(id) {
+			t.Errorf("a user of an earlier release can have the ID %s", id)
+		}
+	}
+}
+
 // A service inherits the operator's client if the gateway does not start auth.
 func TestClientOfExternalAuth(t *testing.T) {
 	market := backend("market", "info:\n  x-scope: search:write\n")
