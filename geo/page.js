@@ -110,7 +110,7 @@ const words = {
     '{1} 이후 전체 면적의 {0}가 다른 지역으로 바뀌었어요.',
   ],
   shareOf: ['{0} of {1}', '{1}의 {0}'],
-  shareTo: ['{0} to {1}', '{1}(으)로 {0}'],
+  shareTo: ['{0} to {1}', '{1}에 {0} 편입'],
   changed: ['{0} changed, {1} of the land', '{0}곳 변경, 전체 면적의 {1}'],
 };
 const t = translator(words);

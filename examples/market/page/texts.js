@@ -130,9 +130,9 @@ const t = translator({
   openWallet: ['Open my wallet', '내 지갑 열기'],
   playMoneyText: [
     'This is a demo, so you can add play money and continue.',
-    '체험용 서비스라서 가상 머니를 충전하고 계속할 수 있어요.',
+    '체험용 서비스라서 연습용 머니를 충전하고 계속할 수 있어요.',
   ],
-  addPlayMoney: ['Add {0} in play money', '가상 머니 {0} 충전하기'],
+  addPlayMoney: ['Add {0} in play money', '연습용 머니 {0} 충전하기'],
   pay: ['Pay safely', '안전결제'],
   payTitle: ['Pay {0}?', '{0}을 안전결제할까요?'],
   payText: [
