@@ -13,7 +13,6 @@ import (
 	"strings"
 	"sync"
 
-	"dongne/internal/people"
 	"dongne/internal/wait"
 	"dongne/maelstrom/raw"
 	"dongne/maelstrom/services/books"
@@ -43,11 +42,19 @@ type trade struct {
 // tradePrograms are the processes of the workload.
 var tradePrograms = []string{"auth", "chat", "geo", "market", "pay", "search"}
 
+// These values are part of auth's API. Package people has them too, but it would link the server
+// framework into the harness.
+const (
+	authScope   = "auth:departures"
+	userActive  = "active"
+	userDeleted = "deleted"
+)
+
 // tradeScopes are the scopes of the services that need tokens of their own.
 var tradeScopes = map[string]string{
-	"chat":   people.Scope,
-	"pay":    people.Scope,
-	"market": people.Scope + " search:write chat:system pay:read",
+	"chat":   authScope,
+	"pay":    authScope,
+	"market": authScope + " search:write chat:system pay:read",
 }
 
 const (
@@ -142,7 +149,7 @@ func (t *trade) authEnv() []string {
 	for _, c := range t.clients() {
 		groups := []string{}
 		if c == t.operator.client {
-			groups = []string{"admin", "geo:write", "pay:write", people.Scope}
+			groups = []string{"admin", "geo:write", "pay:write", authScope}
 		}
 		users = append(users, map[string]any{"login": c.user, "password": t.secret, "groups": groups})
 	}

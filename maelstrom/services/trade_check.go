@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/people"
 	"dongne/internal/wait"
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/services/books"
@@ -64,11 +63,11 @@ func (t *trade) look(ctx context.Context) {
 	}
 	copies := t.countTitles(ctx)
 	for _, l := range t.listings {
-		v := &tradeView{Title: l.title, seller: people.Active, copies: copies[l.title]}
+		v := &tradeView{Title: l.title, seller: userActive, copies: copies[l.title]}
 		if status, isLeaver := statuses[l.seller.user]; isLeaver {
 			v.seller = status
 		}
-		if v.seller != people.Active {
+		if v.seller != userActive {
 			t.lookAsVisitor(ctx, l, v)
 		} else if !t.fetch(ctx, l.seller, "market", "/listings/"+l.id, v) {
 			t.failed.Add("listing %s was acknowledged, but market did not return it at the end", l.title)
@@ -101,7 +100,7 @@ func (t *trade) leaverStatuses(ctx context.Context) map[string]string {
 	for _, c := range t.leavers {
 		ids = append(ids, c.user)
 	}
-	var found struct{ Items []people.Person }
+	var found struct{ Items []struct{ ID, Status string } }
 	t.fetch(ctx, t.operator.client, "auth", "/people?ids="+strings.Join(ids, ","), &found)
 	statuses := map[string]string{}
 	for _, person := range found.Items {
@@ -164,7 +163,7 @@ func checkTrade(all []*tradeView) []string {
 		if len(payments) > 1 {
 			complain("was paid for %d times", len(payments))
 		}
-		if v.seller == people.Active {
+		if v.seller == userActive {
 			v.checkActive(payments, complain)
 		} else {
 			v.checkGone(payments, complain)
@@ -211,7 +210,7 @@ func (v *tradeView) checkGone(payments []hold, complain func(string, ...any)) {
 		complain("could be bought, although its seller is %s", v.seller)
 	}
 	for _, h := range payments {
-		if h.Status == "held" && v.seller == people.Deleted {
+		if h.Status == "held" && v.seller == userDeleted {
 			complain("has a deleted seller, but pay still holds the money of %s", h.By)
 		}
 	}
@@ -229,7 +228,7 @@ func (t *trade) count(matches func(*tradeView) bool) int {
 }
 
 func (v *tradeView) isSold() bool        { return v.Status == "sold" }
-func (v *tradeView) hasGoneSeller() bool { return v.seller != people.Active }
+func (v *tradeView) hasGoneSeller() bool { return v.seller != userActive }
 
 func (t *trade) judge(recovery time.Duration) judgement {
 	wrong := slices.Concat(books.Some(t.seen), books.Some(t.failed), checkTrade(t.observed))
