@@ -13,6 +13,7 @@ import (
 	"context"
 	"io"
 	"io/fs"
+	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -27,14 +28,21 @@ import (
 // root is the repository's root directory.
 const root = "../.."
 
-// shared is the browser that all tests use.
+// shared is the browser and the temporary directory that all tests use.
 var shared struct {
 	sync.Mutex
+	dir        string
 	browser    context.Context // nil before the first test that needs it
 	endBrowser func()
 }
 
 func TestMain(m *testing.M) {
+	dir, err := os.MkdirTemp("", "dongne-e2e-")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	shared.dir = dir
 	shared.endBrowser = func() {}
 	defer func() { shared.endBrowser() }()
 	m.Run()

@@ -215,7 +215,8 @@ func TestGoTestPage(t *testing.T) {
 	}
 	dir := t.TempDir()
 	// All dependencies come from the module cache, so the test needs no network.
-	env := []string{"GOFLAGS=-mod=mod", "GOPROXY=off", "GOSUMDB=off", "GOWORK=off", "TMPDIR=" + t.TempDir()}
+	env := []string{"GOFLAGS=-mod=mod -trimpath", "GOPROXY=off", "GOSUMDB=off", "GOWORK=off",
+		"TMPDIR=" + t.TempDir()}
 	save := func(name, text string) {
 		t.Helper()
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {

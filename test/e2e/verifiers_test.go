@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
@@ -73,19 +72,6 @@ func jose(t *testing.T, dir, issuer, audience string) foreigner {
 		}
 		return answer.Claims.Sub, answer.Kid, nil
 	}
-}
-
-// installNode installs what the programs in a folder need, as its package-lock.json pins it, in a copy, which it returns.
-func installNode(t *testing.T, folder string) string {
-	t.Helper()
-	need(t, "node", "nodejs")
-	need(t, "npm", "npm")
-	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS(folder)); err != nil {
-		t.Fatal(err)
-	}
-	in(t, dir, nil, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline", "--omit=optional")
-	return dir
 }
 
 // TestForeignVerifiers: before, while and after a key is replaced, each foreign verifier takes every token, the older ones
