@@ -21,8 +21,16 @@ import (
 )
 
 // jvmOptions make a node small and quick to start. Tests are too short to benefit from the
-// optimizing compiler.
-const jvmOptions = "-Xms512m\n-Xmx512m\n-XX:TieredStopAtLevel=1\n"
+// optimizing compiler or a concurrent garbage collector.
+const jvmOptions = `-Xms512m
+-Xmx512m
+-XX:-AlwaysPreTouch
+-XX:+UseSerialGC
+-XX:TieredStopAtLevel=1
+-XX:ReservedCodeCacheSize=128m
+-XX:+UnlockDiagnosticVMOptions
+-XX:-BytecodeVerificationRemote
+`
 
 var settings = []string{
 	"discovery.type=single-node",
@@ -95,8 +103,8 @@ func (s *Server) start(ctx context.Context, prefix string) error {
 	return daemon.Poll(ctx, func() (bool, error) { return s.ready(ctx), s.process.Err() })
 }
 
-// copyConfig copies the default configuration, and replaces the JVM options that set the heap size
-// or write logs into the installation.
+// copyConfig copies the default configuration, and replaces the JVM options that set the heap size,
+// select the garbage collector, or write logs into the installation.
 func copyConfig(dir, defaultDir string) error {
 	if err := os.CopyFS(dir, os.DirFS(defaultDir)); err != nil {
 		return err
@@ -108,7 +116,8 @@ func copyConfig(dir, defaultDir string) error {
 	}
 	options := jvmOptions
 	for line := range strings.Lines(string(defaults)) {
-		if !strings.Contains(line, "Xlog") && !strings.HasPrefix(line, "-Xm") {
+		replaced := strings.HasPrefix(line, "-Xm") || strings.Contains(line, "G1")
+		if !replaced && !strings.Contains(line, "Xlog") {
 			options += line
 		}
 	}
