@@ -22,7 +22,7 @@ import (
 // of generated searches. It ignores the order of the hits, because the engines' scores differ.
 func testDifferential(t *testing.T, index *testIndex) {
 	const listings = 1900 // in a larger index, the word counts can be approximate after a write
-	searches := testsize.Number(t, "DONGNE_SEARCHES", 300)
+	searches := testsize.Number(t, "DONGNE_SEARCHES", testsize.Fewer(1600))
 	seed := testsize.Seed(t)
 	regions := demo.Regions(seed, 30)
 	nextListing := demo.Listings(seed, regions)

@@ -50,7 +50,10 @@ func TestSamplesMatchPlainEvaluation(t *testing.T) {
 		testcheck.NoError(t, err)
 		r := &request{server: &server{engine: lines}, http: httptest.NewRequest("GET", "/", nil)}
 
-		const queries = 600
+		queries := 600
+		if testsize.Racing {
+			queries = 60
+		}
 		var shortened int
 		for range queries {
 			text := g.aggregation(pick(g, records...))

@@ -17,6 +17,7 @@ import (
 	"dongne/internal/sharedlog/filelog"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
+	"dongne/internal/testsize"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -408,7 +409,7 @@ func TestSourceIsOfOneInstant(t *testing.T) {
 		defer writer.Wait()
 		writer.Go(func() {
 			defer close(done)
-			for slot := uint64(2); slot <= 100; slot++ {
+			for slot := uint64(2); slot <= uint64(testsize.Fewer(400)); slot++ {
 				for _, log := range []store.Log{first, second} {
 					enginetest.Create(t, log, slot, []byte("x"))
 				}
