@@ -770,6 +770,11 @@ components:
           description: Recent request counts, error counts and p90 latencies of the `primary` and the `candidate`.
           type: object
           additionalProperties: { type: object }
+        verdict:
+          description: |
+            In the phase `canary`, the guard's opinion of the candidate. It is `pending` until both sides have had enough
+            requests, and always `pass` if the guard is off. After `fail`, the gateway rolls back within a second.
+          enum: [pending, pass, fail]
     Problem:
       description: An error response in the format of RFC 9457.
       type: object

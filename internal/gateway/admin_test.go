@@ -299,6 +299,36 @@ func TestCanaryRollsBack(t *testing.T) {
 	}
 }
 
+func TestVerdict(t *testing.T) {
+	simulate(t, func(t *world) {
+		g := openChat(t, text(t, "primary"))
+		wantVerdict := func(when string, want control.Verdict) {
+			t.Helper()
+			i := slices.IndexFunc(g.status(), func(s RouteStatus) bool { return s.Name == "chat" })
+			if got := g.status()[i].Verdict; got != want {
+				t.Errorf("%s, the verdict is %q, want %q", when, got, want)
+			}
+		}
+		callAll := func() {
+			for _, caller := range g.callers(200) {
+				caller.Get("/chat/")
+			}
+		}
+		wantVerdict("without a release", "")
+		g.release("chat", text(t, "good"), 50)
+		wantVerdict("without requests", control.Pending)
+		callAll()
+		wantVerdict("with a good candidate", control.Pass)
+
+		g.operate("POST", "chat/canary", `{"do":"rollback"}`)
+		g.release("chat", failing(t, 500), 50)
+		callAll()
+		wantVerdict("with a failing candidate", control.Fail)
+		g.operate("POST", "chat/canary", `{"do":"canary","weight":50,"guard":{"off":true,"samples_min":999}}`)
+		wantVerdict("with the guard off", control.Pass)
+	})
+}
+
 // A primary that is not up fails its callers, and a release hears of it: else a candidate that fails as few looks worse.
 func TestCanaryOfWhatIsAway(t *testing.T) {
 	simulate(t, func(t *world) {

@@ -40,8 +40,9 @@ type RouteStatus struct {
 	Breakers  map[string]string         `json:"breakers,omitempty"` // by upstream, if it has ever opened
 	Shadow    map[string]uint64         `json:"shadow,omitempty"`   // comparisons by outcome
 	Examples  []shadow.Example          `json:"examples,omitempty"`
-	Stamps    map[string]string         `json:"stamps,omitempty"` // the current values for If-Match
-	Sides     map[string]control.Counts `json:"sides,omitempty"`  // a canary release's recent results
+	Stamps    map[string]string         `json:"stamps,omitempty"`  // the current values for If-Match
+	Sides     map[string]control.Counts `json:"sides,omitempty"`   // a canary release's recent results
+	Verdict   control.Verdict           `json:"verdict,omitempty"` // the guard's opinion of Sides
 }
 
 // Status handles GET /status, which returns a RouteStatus for each route. With Accept:
@@ -109,6 +110,7 @@ func (a *Admin) status(ctx context.Context, operator bool) []RouteStatus {
 			if primary, candidate, ok := a.control.Outcomes(proxy.Name); ok {
 				s.Sides = map[string]control.Counts{"primary": primary, "candidate": candidate}
 			}
+			s.Verdict = a.control.Verdict(proxy.Name)
 		}
 		all[i] = s
 	}

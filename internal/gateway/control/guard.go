@@ -55,11 +55,35 @@ func (g Guard) withDefaults() Guard {
 	return g
 }
 
-// judge returns why the candidate is to be rolled back; "": it is not.
+// A Verdict is the guard's opinion of a candidate, based on the recent requests.
+type Verdict string
+
+// The verdicts.
+const (
+	Pending Verdict = "pending" // one side has had too few requests
+	Pass    Verdict = "pass"    // the candidate is not worse than the primary, or the guard is off
+	Fail    Verdict = "fail"    // the gateway is about to roll back
+)
+
+func (g Guard) verdict(primary, candidate *sample) Verdict {
+	switch {
+	case !g.Off && !g.hasEnoughSamples(primary, candidate):
+		return Pending
+	case g.judge(primary, candidate) != "":
+		return Fail
+	}
+	return Pass
+}
+
+func (g Guard) hasEnoughSamples(primary, candidate *sample) bool {
+	return min(primary.requests(), candidate.requests()) >= uint64(g.withDefaults().SamplesMin)
+}
+
+// judge returns the reason to roll the candidate back, or "" if there is none.
 func (g Guard) judge(primary, candidate *sample) string {
 	g = g.withDefaults()
 	p, c := primary.requests(), candidate.requests()
-	if g.Off || min(p, c) < uint64(g.SamplesMin) {
+	if g.Off || !g.hasEnoughSamples(primary, candidate) {
 		return ""
 	}
 	np, nc := float64(p), float64(c)

@@ -227,6 +227,16 @@ func (n *Node) Outcomes(route string) (primary, candidate Counts, ok bool) {
 	return w[primarySide].counts(), w[candidateSide].counts(), true
 }
 
+// Verdict returns this gateway's opinion of a route's candidate, or "" outside the phase Releasing.
+func (n *Node) Verdict(route string) Verdict {
+	r := n.Table().Route(route)
+	if r.outcomes == nil {
+		return ""
+	}
+	w := r.window(n.cluster.Now())
+	return r.Canary.Guard.verdict(&w[primarySide], &w[candidateSide])
+}
+
 // judge rolls back candidates that are worse than their primaries.
 func (n *Node) judge(ctx context.Context) {
 	now := n.cluster.Now()
