@@ -61,7 +61,8 @@ var vars = slices.Concat(serve.Common("chat", 8082), store.Vars, servicetoken.Va
 		Help: "unique name of this node; never change it or reuse it for another node"},
 	{Name: "PEERS",
 		Help: "names and URLs of the other nodes, such as n2=http://127.0.0.1:9082,n3=...; " +
-			"with a shared store, only needed for lower latency, presence and typing"},
+			"with a shared store, only needed for lower latency, presence and typing, " +
+			"and may include this node"},
 	{Name: "PEER_SECRET", Secret: true,
 		Help: "secret of at least 16 bytes that is the same on all nodes; required with PEERS, " +
 			"and for nodes to accept each other's stream tickets"},
@@ -123,7 +124,8 @@ type config struct {
 func readConfig(getenv func(string) string, stdout io.Writer) (config, error) {
 	env := serve.NewSettings(getenv)
 	name := env.String("NODE_ID")
-	peers, err := peer.Parse(env.String("PEERS"), name)
+	where := store.Read(env)
+	peers, err := parsePeers(env.String("PEERS"), name, where)
 	env.Check("PEERS", err)
 	env.Check("PUSH_CONTACT", webpush.CheckContact(env.String("PUSH_CONTACT")))
 	c := config{
@@ -132,7 +134,7 @@ func readConfig(getenv func(string) string, stdout io.Writer) (config, error) {
 			Peers:           peers,
 			Secret:          []byte(env.String("PEER_SECRET")),
 			Dir:             env.String("DATA_DIR"),
-			Store:           store.Read(env),
+			Store:           where,
 			Shards:          env.Int("SHARDS", 1, node.MaxShards),
 			SendsPerSecond:  env.Int("SENDS_PER_SECOND", 1, 1_000_000),
 			StrangersPerDay: env.Int("STRANGERS_PER_DAY", 0, 1_000_000),
@@ -155,6 +157,18 @@ func readConfig(getenv func(string) string, stdout io.Writer) (config, error) {
 		},
 	}
 	return c, env.Err()
+}
+
+// parsePeers returns the URLs of the other nodes. With a shared store, the list may include this
+// node, because the pods of a StatefulSet all get the same list. With gossip, that remains an error,
+// because two nodes with one name would generate the same IDs.
+func parsePeers(list, self, where string) (map[string]string, error) {
+	if !store.IsShared(where) {
+		return peer.Parse(list, self)
+	}
+	peers, err := peer.ParseAll(list)
+	delete(peers, self)
+	return peers, err
 }
 
 // A chat holds the components of a running process.

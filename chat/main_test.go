@@ -42,6 +42,14 @@ func TestSettings(t *testing.T) {
 	}
 }
 
+func TestGossipRejectsItselfAsAPeer(t *testing.T) {
+	values := map[string]string{"PEERS": "n1=http://a,n2=http://b", "PEER_SECRET": secret}
+	_, err := readConfig(environment(values), io.Discard)
+	if err == nil || !strings.Contains(err.Error(), "own NODE_ID") {
+		t.Errorf("the error is %v", err)
+	}
+}
+
 func environment(values map[string]string) func(string) string {
 	return serve.Env(vars, func(name string) string { return values[name] })
 }

@@ -61,8 +61,19 @@ type Cluster struct {
 	Client  *http.Client
 }
 
-// Parse reads "n2=http://127.0.0.1:9082,n3=…", the other nodes' names and URLs. Its errors name the variable PEERS.
+// Parse is like ParseAll for a list of the other nodes. It fails if the list contains self, which
+// usually means that two nodes have the same NODE_ID.
 func Parse(list, self string) (map[string]string, error) {
+	urls, err := ParseAll(list)
+	if _, ok := urls[self]; ok {
+		return nil, fmt.Errorf("PEERS: %q is this node's own NODE_ID; list only the other nodes", self)
+	}
+	return urls, err
+}
+
+// ParseAll returns the URLs in a list such as "n2=http://127.0.0.1:9082,n3=…", by name. Its errors
+// name the variable PEERS.
+func ParseAll(list string) (map[string]string, error) {
 	urls := make(map[string]string)
 	for item := range strings.SplitSeq(list, ",") {
 		if item = strings.TrimSpace(item); item == "" {
@@ -72,10 +83,6 @@ func Parse(list, self string) (map[string]string, error) {
 		u, err := url.Parse(at)
 		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 			return nil, fmt.Errorf("PEERS: %q must have the form name=http://host:port", item)
-		}
-		if name == self {
-			return nil, fmt.Errorf("PEERS: %q: %q is this node's own NODE_ID; list only the other nodes",
-				item, name)
 		}
 		if _, twice := urls[name]; twice {
 			return nil, fmt.Errorf("PEERS: %q: the name %q is listed twice", item, name)

@@ -57,6 +57,12 @@ func Read(env *serve.Settings) string {
 	return where
 }
 
+// IsShared reports whether the text of STORE selects a store that several processes can use.
+func IsShared(store string) bool {
+	k, err := kindOf(store)
+	return err == nil && k != fileKind
+}
+
 // credentials matches the parts of a store's URL that errors and logs must not show. They extend as
 // far as possible, because a password that was not escaped may contain any character.
 var (
