@@ -57,8 +57,8 @@ func Read(env *serve.Settings, service string) Credentials {
 	}
 }
 
-// Configured reports whether there is an auth service and a client ID for it.
-func (c Credentials) Configured() bool { return c.AuthURL != nil && c.ID != "" }
+// Configured reports whether there is an auth service, and a client ID and secret for it.
+func (c Credentials) Configured() bool { return c.AuthURL != nil && c.ID != "" && c.Secret != "" }
 
 // Client returns an HTTP client that adds a token with the given scopes to each request, and reuses
 // the token until shortly before it expires. The client has no timeout and follows no redirects.
