@@ -33,5 +33,7 @@ spec:
               valueFrom: {secretKeyRef: {name: dongne, key: AUTH_KEY}}
             - name: PEPPERS
               valueFrom: {secretKeyRef: {name: dongne, key: PEPPERS, optional: true}}
+            - name: CLIENTS
+              valueFrom: {secretKeyRef: {name: dongne, key: CLIENTS, optional: true}}
             - name: SEED
               valueFrom: {secretKeyRef: {name: dongne, key: SEED, optional: true}}

@@ -28,3 +28,6 @@ spec:
           env:
             - name: LOGS_KEY
               valueFrom: {secretKeyRef: {name: dongne, key: LOGS_KEY}}
+            - {name: CLIENT_ID, value: pay}
+            - name: CLIENT_SECRET
+              valueFrom: {secretKeyRef: {name: dongne, key: PAY_SECRET, optional: true}}

@@ -2,6 +2,7 @@
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:
+  - chat.yaml
   - search.yaml
   - disruption.yaml
 replicas:
@@ -9,6 +10,10 @@ replicas:
   - {name: chat, count: 3}
   - {name: pay, count: 2}
 patches:
+  # A Service sends new connections to a pod for a moment after its deletion, so delay the SIGTERM.
+  - target: {kind: StatefulSet, name: auth|chat|pay|search|search-2}
+    patch: |
+      - {op: add, path: /spec/template/spec/containers/0/lifecycle, value: {preStop: {sleep: {seconds: 5}}}}
   - patch: |
       apiVersion: apps/v1
       kind: StatefulSet
@@ -21,6 +26,10 @@ patches:
                 env:
                   - name: NODE_ID
                     valueFrom: {fieldRef: {fieldPath: metadata.name}}
+                  - name: PEERS
+                    value: chat-0=http://chat-0:8082,chat-1=http://chat-1:8082,chat-2=http://chat-2:8082
+                  - name: PEER_SECRET
+                    valueFrom: {secretKeyRef: {name: dongne, key: PEER_SECRET}}
   - patch: |
       apiVersion: apps/v1
       kind: StatefulSet
