@@ -69,7 +69,9 @@ var allFiles = sync.OnceValue(func() (files []file) {
 })
 
 // nestedModules are the directories that have their own go.mod.
-var nestedModules = []string{"bench", "examples/graphql", "test/collector", "test/e2e"}
+var nestedModules = []string{
+	"bench", "deploy/operator", "examples/graphql", "test/collector", "test/e2e", "test/kubernetes",
+}
 
 // goFiles returns the tests, or the other Go files, of the main module.
 func goFiles(tests bool) (files []file) {

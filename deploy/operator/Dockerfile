@@ -1,0 +1,11 @@
+# Build it in the repository root: docker build -t dongne-operator deploy/operator
+FROM --platform=$BUILDPLATFORM golang:1.26 AS build
+ARG TARGETARCH
+WORKDIR /src
+COPY . .
+RUN CGO_ENABLED=0 GOARCH=$TARGETARCH go build -trimpath -o /operator ./cmd
+
+FROM scratch
+COPY --from=build /operator /operator
+USER 65532:65532
+CMD ["/operator"]

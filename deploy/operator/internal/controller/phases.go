@@ -1,0 +1,226 @@
+package controller
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"dongne/deploy/operator/api/v1alpha1"
+	"dongne/deploy/operator/internal/gateway"
+)
+
+// advance does the next piece of work of the release's phase, and may change the phase. It returns
+// nil if it made progress. Otherwise, the error is a failure or describes what it is waiting for.
+func (r *ReleaseReconciler) advance(ctx context.Context, release *v1alpha1.Release) error {
+	if !release.DeletionTimestamp.IsZero() && !isEnding(release) {
+		return fail("Deleted", "the Release was deleted")
+	}
+	route, err := r.Gateway.Route(ctx, release.Spec.Service)
+	if err != nil {
+		return err
+	}
+	isStaged := route.Canary.Holder == r.Gateway.User && route.Canary.Candidate == candidateURL(release)
+	release.Status.Weight = 0
+	if isStaged {
+		release.Status.Weight = int32(route.Canary.Weight)
+	}
+
+	switch phase := release.Status.Phase; {
+	case phase == v1alpha1.Pending:
+		return r.checkService(ctx, release, route)
+	case phase == v1alpha1.Locking && !isStaged:
+		return r.lockRoute(ctx, release, route)
+	case phase == v1alpha1.Locking:
+		release.Status.Phase = v1alpha1.Starting
+		return nil
+	case isEnding(release):
+		return r.cleanUp(ctx, release, route, isStaged)
+	case !isStaged:
+		reason := cmp.Or(route.Canary.RolledBack, "it no longer has this release")
+		return fail("RolledBack", "the gateway rolled back: %s", reason)
+	case phase == v1alpha1.Starting:
+		return r.startCandidate(ctx, release)
+	case phase == v1alpha1.Canary:
+		return r.runStep(ctx, release, route)
+	default:
+		return r.promote(ctx, release, route)
+	}
+}
+
+// checkService fails unless two versions of the service can run side by side.
+func (r *ReleaseReconciler) checkService(ctx context.Context, release *v1alpha1.Release,
+	route gateway.Route) error {
+	name := release.Spec.Service
+	if route.Name == "" {
+		return fail("UnknownService", "the gateway has no route %q", name)
+	}
+	_, err := r.getStatefulSet(ctx, release)
+	if apierrors.IsNotFound(err) {
+		return fail("UnknownService", "there is no StatefulSet %q", name)
+	}
+	if err != nil {
+		return err
+	}
+	// The pod template cannot tell: geo may be given STORE and ignore it, and its value may be secret.
+	process, err := r.Gateway.Process(ctx, name, "")
+	if err != nil {
+		return err
+	}
+	if !slices.Contains(process.Settings, gateway.Setting{Name: "STORE"}) {
+		return fail("LocalData", "%s stores its data in local files, which two versions cannot share; "+
+			"use a shared STORE, or change the image of the StatefulSet", name)
+	}
+	if name == "search" {
+		return fail("FixedNodes", "search assigns its shards to fixed nodes, so a candidate cannot "+
+			"join; change the image of its StatefulSets")
+	}
+	release.Status.Phase = v1alpha1.Locking
+	return nil
+}
+
+// lockRoute locks the route, and then stages the candidate, which sends it no traffic yet. Once it
+// is staged, the candidate's URL shows which Release has the lock.
+func (r *ReleaseReconciler) lockRoute(ctx context.Context, release *v1alpha1.Release,
+	route gateway.Route) error {
+	switch {
+	case r.hasUnusedLock(route):
+		stage := gateway.Step{Do: "stage", Candidate: candidateURL(release), Guard: release.Spec.Guard}
+		return r.Gateway.Apply(ctx, route, stage)
+	case route.Canary.Phase != "idle":
+		return fail("RouteLocked", "%q is already releasing %s; create the Release again afterwards",
+			route.Canary.Holder, route.Name)
+	case route.Canary.Primary != "":
+		return fail("RouteReplaced", "an earlier release sends the users to %s instead of the "+
+			"StatefulSet; reset the route in the gateway", route.Canary.Primary)
+	default:
+		return r.Gateway.Apply(ctx, route, gateway.Step{Do: "lock"})
+	}
+}
+
+// hasUnusedLock reports whether the operator holds the route's lock and has staged nothing.
+// Any Release may use or release such a lock.
+func (r *ReleaseReconciler) hasUnusedLock(route gateway.Route) bool {
+	return route.Canary.Phase == "locked" && route.Canary.Holder == r.Gateway.User
+}
+
+// startCandidate creates the candidate, and waits until it can serve requests.
+func (r *ReleaseReconciler) startCandidate(ctx context.Context, release *v1alpha1.Release) error {
+	deployment, err := r.getCandidate(ctx, release)
+	if apierrors.IsNotFound(err) {
+		return r.createCandidate(ctx, release)
+	}
+	if err != nil {
+		return err
+	}
+	if deployment.Status.AvailableReplicas < *deployment.Spec.Replicas {
+		return fmt.Errorf("waiting for the pods of the Deployment %s", deployment.Name)
+	}
+	// A Service lags behind its pods, and a refused connection would count against the candidate.
+	if _, err := r.Gateway.Process(ctx, release.Spec.Service, candidateURL(release)); err != nil {
+		return err
+	}
+	release.Status.Phase = v1alpha1.Canary
+	return nil
+}
+
+// runStep sets the weight of the current step, and then waits for its pause and for the verdict.
+func (r *ReleaseReconciler) runStep(ctx context.Context, release *v1alpha1.Release,
+	route gateway.Route) error {
+	if err := r.checkCandidate(ctx, release); err != nil {
+		return err
+	}
+	status := &release.Status
+	if int(status.CompletedSteps) == len(release.Spec.Steps) {
+		set, err := r.getStatefulSet(ctx, release)
+		if err != nil {
+			return err
+		}
+		status.PreviousImage = set.Spec.Template.Spec.Containers[0].Image
+		status.Phase = v1alpha1.Promoting
+		return nil
+	}
+	step := release.Spec.Steps[status.CompletedSteps]
+	switch {
+	case status.Weight != step.Weight:
+		return r.Gateway.Apply(ctx, route, gateway.Step{Do: "canary", Weight: step.Weight})
+	case time.Since(status.LastProgressTime.Time) < pause(release):
+		return fmt.Errorf("pausing for %v", pause(release))
+	case route.Verdict != "pass":
+		return errors.New("waiting for enough requests for the gateway's verdict")
+	}
+	status.CompletedSteps++
+	return nil
+}
+
+// pause returns the pause of the current step, or 0 if the release is not in a step.
+func pause(release *v1alpha1.Release) time.Duration {
+	i := int(release.Status.CompletedSteps)
+	if release.Status.Phase != v1alpha1.Canary || i == len(release.Spec.Steps) {
+		return 0
+	}
+	return time.Duration(release.Spec.Steps[i].PauseSeconds) * time.Second
+}
+
+// promote sends all users to the candidate, and then updates the StatefulSet, which is now idle.
+func (r *ReleaseReconciler) promote(ctx context.Context, release *v1alpha1.Release,
+	route gateway.Route) error {
+	if err := r.checkCandidate(ctx, release); err != nil {
+		return err
+	}
+	if route.Canary.Phase != "all" {
+		return r.Gateway.Apply(ctx, route, gateway.Step{Do: "all"})
+	}
+	set, err := r.getStatefulSet(ctx, release)
+	if err != nil {
+		return err
+	}
+	if err := r.setImage(ctx, set, release.Spec.Image); err != nil {
+		return err
+	}
+	if !isRolledOut(set) {
+		return fmt.Errorf("waiting for the rollout of the StatefulSet %s", set.Name)
+	}
+	if _, err := r.Gateway.Process(ctx, release.Spec.Service, ""); err != nil {
+		return err
+	}
+	release.Status.Phase = v1alpha1.Finishing
+	return nil
+}
+
+// cleanUp returns the users to the StatefulSet and releases the lock. It deletes the candidate only
+// when the gateway can no longer send requests to it.
+func (r *ReleaseReconciler) cleanUp(ctx context.Context, release *v1alpha1.Release,
+	route gateway.Route, isStaged bool) error {
+	url, canary := candidateURL(release), route.Canary
+	succeeded := release.Status.Phase == v1alpha1.Finishing
+	switch {
+	case isStaged && succeeded:
+		return r.Gateway.Apply(ctx, route, gateway.Step{Do: "unlock"})
+	case isStaged || r.hasUnusedLock(route):
+		reason := "the Release " + release.Name + " did not succeed"
+		return r.Gateway.Apply(ctx, route, gateway.Step{Do: "rollback", Reason: reason})
+	case canary.Phase == "idle" && canary.Primary == url: // unlock made the candidate the primary
+		return r.Gateway.Apply(ctx, route, gateway.Step{Do: "reset"})
+	case slices.Contains([]string{canary.Candidate, canary.Primary, canary.Previous}, url):
+		return fmt.Errorf("another release of %s still refers to %s; end it, and reset the route",
+			route.Name, url)
+	}
+
+	if err := r.deleteCandidate(ctx, release); err != nil {
+		return err
+	}
+	if succeeded {
+		release.Status.Phase = v1alpha1.Succeeded
+		return nil
+	}
+	if err := r.restoreImage(ctx, release); err != nil {
+		return err
+	}
+	release.Status.Phase = v1alpha1.Failed
+	return nil
+}

@@ -1,0 +1,184 @@
+// Package controller reconciles Releases. Start reading at [ReleaseReconciler.Reconcile], and
+// continue with phases.go.
+//
+// The gateway owns the release: its lock excludes other releases, it splits the traffic, and it
+// judges the candidate. The controller only runs the candidate and requests the next step.
+//
+// The controller keeps nothing in memory. Each call reads the Release and the gateway's route, and
+// makes the next change that is missing. A phase is stored in the status before its work starts,
+// and that work is safe to repeat, so the process can be killed at any point.
+package controller
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
+
+	"dongne/deploy/operator/api/v1alpha1"
+	"dongne/deploy/operator/internal/gateway"
+)
+
+// finalizer keeps a deleted Release until its changes are undone.
+const finalizer = "dongne.example/release"
+
+const (
+	pollInterval = time.Second           // the gateway cannot be watched like a Kubernetes object
+	nextInterval = 50 * time.Millisecond // after a call that made progress
+)
+
+// ReleaseReconciler runs releases.
+type ReleaseReconciler struct {
+	client.Client // must not read from a cache, because a stale phase would repeat undone work
+	Gateway       *gateway.Client
+}
+
+// A failure is an error that ends a release. Any other error is retried until the timeout.
+type failure struct{ reason, message string }
+
+func (f *failure) Error() string { return f.message }
+
+func fail(reason, format string, args ...any) error {
+	return &failure{reason, fmt.Sprintf(format, args...)}
+}
+
+// +kubebuilder:rbac:namespace=dongne,groups=dongne.example,resources=releases,verbs=get;list;watch;patch
+// +kubebuilder:rbac:namespace=dongne,groups=dongne.example,resources=releases/status,verbs=update
+// +kubebuilder:rbac:namespace=dongne,groups=apps,resources=statefulsets,verbs=get;patch
+// +kubebuilder:rbac:namespace=dongne,groups=apps,resources=deployments,verbs=get;create;delete
+// +kubebuilder:rbac:namespace=dongne,groups="",resources=services,verbs=get;create;delete
+
+// SetupWithManager registers the reconciler. Its own status updates do not trigger it.
+func (r *ReleaseReconciler) SetupWithManager(manager ctrl.Manager) error {
+	return ctrl.NewControllerManagedBy(manager).
+		For(&v1alpha1.Release{}).
+		WithEventFilter(predicate.GenerationChangedPredicate{}). // a deletion changes it too
+		Complete(r)
+}
+
+// Reconcile advances a release, and records the result in its status.
+func (r *ReleaseReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+	release := &v1alpha1.Release{}
+	if err := r.Get(ctx, req.NamespacedName, release); err != nil {
+		return ctrl.Result{}, client.IgnoreNotFound(err)
+	}
+	if err := r.syncFinalizer(ctx, release); err != nil {
+		return ctrl.Result{}, client.IgnoreNotFound(err)
+	}
+	if isFinished(release) {
+		return ctrl.Result{}, nil
+	}
+
+	before := release.Status.DeepCopy()
+	release.Status.Phase = cmp.Or(release.Status.Phase, v1alpha1.Pending)
+	release.Status.LastProgressTime = cmp.Or(before.LastProgressTime, new(metav1.NowMicro()))
+	problem := r.advance(ctx, release)
+	record(release, problem)
+	if !equality.Semantic.DeepEqual(before, &release.Status) {
+		ctrl.LoggerFrom(ctx).Info("status changed", "phase", release.Status.Phase, "err", problem)
+		if err := r.Status().Update(ctx, release); err != nil {
+			return ctrl.Result{}, client.IgnoreNotFound(err)
+		}
+	}
+	if release.Status.Phase == before.Phase && problem != nil {
+		return ctrl.Result{RequeueAfter: pollInterval}, nil
+	}
+	return ctrl.Result{RequeueAfter: nextInterval}, nil
+}
+
+// syncFinalizer sets the finalizer for as long as the release may have something to undo.
+func (r *ReleaseReconciler) syncFinalizer(ctx context.Context, release *v1alpha1.Release) error {
+	patch := client.MergeFromWithOptions(release.DeepCopy(), client.MergeFromWithOptimisticLock{})
+	changed := false
+	switch {
+	case isFinished(release):
+		changed = controllerutil.RemoveFinalizer(release, finalizer)
+	case release.Status.Phase == v1alpha1.Locking && release.DeletionTimestamp.IsZero():
+		changed = controllerutil.AddFinalizer(release, finalizer)
+	}
+	if !changed {
+		return nil
+	}
+	return r.Patch(ctx, release, patch)
+}
+
+// record updates the status with the result of advance.
+func record(release *v1alpha1.Release, problem error) {
+	status := &release.Status
+	message := ""
+	if problem == nil {
+		status.LastProgressTime = new(metav1.NowMicro())
+	} else {
+		message = problem.Error()
+	}
+
+	if failed := asFailure(release, problem); failed != nil && !isEnding(release) {
+		setCondition(release, v1alpha1.Ready, metav1.ConditionFalse, failed.reason, failed.message)
+		if status.Phase == v1alpha1.Pending {
+			status.Phase = v1alpha1.Failed // there is nothing to undo
+		} else {
+			status.Phase = v1alpha1.RollingBack
+		}
+	}
+	switch status.Phase {
+	case v1alpha1.RollingBack, v1alpha1.Failed: // Ready keeps the cause
+	case v1alpha1.Succeeded:
+		message = release.Spec.Service + " runs " + release.Spec.Image
+		setCondition(release, v1alpha1.Ready, metav1.ConditionTrue, "Promoted", message)
+	default:
+		setCondition(release, v1alpha1.Ready, metav1.ConditionUnknown, "InProgress", "")
+	}
+
+	if isFinished(release) {
+		ready := meta.FindStatusCondition(status.Conditions, v1alpha1.Ready)
+		setCondition(release, v1alpha1.Progressing, metav1.ConditionFalse, ready.Reason, ready.Message)
+	} else {
+		setCondition(release, v1alpha1.Progressing, metav1.ConditionTrue, string(status.Phase), message)
+	}
+}
+
+// asFailure returns the failure that problem amounts to, or nil if the release can continue.
+func asFailure(release *v1alpha1.Release, problem error) *failure {
+	if failed, ok := errors.AsType[*failure](problem); ok {
+		return failed
+	}
+	if errors.Is(problem, gateway.ErrInvalid) {
+		return &failure{"InvalidSpec", problem.Error()}
+	}
+	timeout := time.Duration(release.Spec.TimeoutSeconds) * time.Second
+	if time.Since(release.Status.LastProgressTime.Time) > pause(release)+timeout {
+		return &failure{"TimedOut", fmt.Sprintf("no progress for %v: %v", timeout, problem)}
+	}
+	return nil
+}
+
+func setCondition(release *v1alpha1.Release, kind string, status metav1.ConditionStatus,
+	reason, message string) {
+	meta.SetStatusCondition(&release.Status.Conditions, metav1.Condition{
+		Type:               kind,
+		Status:             status,
+		Reason:             reason,
+		Message:            fmt.Sprintf("%.1000s", message),
+		ObservedGeneration: release.Generation,
+	})
+}
+
+// isFinished reports whether the release is in a final phase.
+func isFinished(release *v1alpha1.Release) bool {
+	return release.Status.Phase == v1alpha1.Succeeded || release.Status.Phase == v1alpha1.Failed
+}
+
+// isEnding reports whether only the cleanup is left, which is retried without a timeout.
+func isEnding(release *v1alpha1.Release) bool {
+	phase := release.Status.Phase
+	return phase == v1alpha1.Finishing || phase == v1alpha1.RollingBack
+}

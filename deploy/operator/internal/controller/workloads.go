@@ -1,0 +1,133 @@
+package controller
+
+import (
+	"context"
+	"maps"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"dongne/deploy/operator/api/v1alpha1"
+)
+
+// candidateName names the candidate's Deployment and Service. It is different for every Release.
+func candidateName(release *v1alpha1.Release) string {
+	return release.Spec.Service + "-" + string(release.UID)[:8]
+}
+
+func candidateURL(release *v1alpha1.Release) string { return "http://" + candidateName(release) }
+
+// candidateMeta has no owner reference, unlike in most operators. With one, a deletion with
+// --cascade=foreground would stop the pods while the gateway still sends users to them.
+func candidateMeta(release *v1alpha1.Release) metav1.ObjectMeta {
+	return metav1.ObjectMeta{
+		Namespace:   release.Namespace,
+		Name:        candidateName(release),
+		Annotations: map[string]string{"dongne.example/release": release.Name},
+	}
+}
+
+// createCandidate creates a copy of the service with the new image.
+func (r *ReleaseReconciler) createCandidate(ctx context.Context, release *v1alpha1.Release) error {
+	set, err := r.getStatefulSet(ctx, release)
+	if err != nil {
+		return err
+	}
+	primary := &corev1.Service{}
+	if err := r.Get(ctx, client.ObjectKeyFromObject(set), primary); err != nil {
+		return err
+	}
+	selector := map[string]string{"app.kubernetes.io/name": candidateName(release)}
+
+	template := set.Spec.Template
+	template.Spec.Containers[0].Image = release.Spec.Image
+	for label := range primary.Spec.Selector { // the primary's Service must not select the candidate
+		delete(template.Labels, label)
+	}
+	maps.Copy(template.Labels, selector)
+	for _, claim := range set.Spec.VolumeClaimTemplates { // with a shared store, these are caches
+		source := corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}
+		volume := corev1.Volume{Name: claim.Name, VolumeSource: source}
+		template.Spec.Volumes = append(template.Spec.Volumes, volume)
+	}
+
+	service := &corev1.Service{ObjectMeta: candidateMeta(release)}
+	service.Spec.Selector = selector
+	for _, port := range primary.Spec.Ports {
+		if port.Name == "http" {
+			service.Spec.Ports = []corev1.ServicePort{{Name: "http", Port: 80, TargetPort: port.TargetPort}}
+		}
+	}
+	if err := r.Create(ctx, service); client.IgnoreAlreadyExists(err) != nil {
+		return err
+	}
+	deployment := &appsv1.Deployment{ObjectMeta: candidateMeta(release)}
+	deployment.Spec.Replicas = set.Spec.Replicas // it serves all users during the promotion
+	deployment.Spec.Selector = &metav1.LabelSelector{MatchLabels: selector}
+	deployment.Spec.Template = template
+	return r.Create(ctx, deployment)
+}
+
+func (r *ReleaseReconciler) getCandidate(ctx context.Context,
+	release *v1alpha1.Release) (*appsv1.Deployment, error) {
+	deployment := &appsv1.Deployment{ObjectMeta: candidateMeta(release)}
+	err := r.Get(ctx, client.ObjectKeyFromObject(deployment), deployment)
+	return deployment, err
+}
+
+// checkCandidate returns a failure if the candidate has been deleted or has no ready pod.
+func (r *ReleaseReconciler) checkCandidate(ctx context.Context, release *v1alpha1.Release) error {
+	deployment, err := r.getCandidate(ctx, release)
+	if apierrors.IsNotFound(err) || err == nil && deployment.Status.AvailableReplicas == 0 {
+		return fail("CandidateDown", "the Deployment %s has no ready pod", deployment.Name)
+	}
+	return err
+}
+
+func (r *ReleaseReconciler) deleteCandidate(ctx context.Context, release *v1alpha1.Release) error {
+	err := r.Delete(ctx, &appsv1.Deployment{ObjectMeta: candidateMeta(release)})
+	if client.IgnoreNotFound(err) != nil {
+		return err
+	}
+	return client.IgnoreNotFound(r.Delete(ctx, &corev1.Service{ObjectMeta: candidateMeta(release)}))
+}
+
+func (r *ReleaseReconciler) getStatefulSet(ctx context.Context,
+	release *v1alpha1.Release) (*appsv1.StatefulSet, error) {
+	set := &appsv1.StatefulSet{}
+	err := r.Get(ctx, client.ObjectKey{Namespace: release.Namespace, Name: release.Spec.Service}, set)
+	return set, err
+}
+
+// setImage changes the image of a StatefulSet if it differs, and updates set.
+func (r *ReleaseReconciler) setImage(ctx context.Context, set *appsv1.StatefulSet, image string) error {
+	if set.Spec.Template.Spec.Containers[0].Image == image {
+		return nil
+	}
+	patch := client.StrategicMergeFrom(set.DeepCopy())
+	set.Spec.Template.Spec.Containers[0].Image = image
+	return r.Patch(ctx, set, patch)
+}
+
+// restoreImage undoes an unfinished promotion, unless the image has been changed again since.
+func (r *ReleaseReconciler) restoreImage(ctx context.Context, release *v1alpha1.Release) error {
+	if release.Status.PreviousImage == "" {
+		return nil
+	}
+	set, err := r.getStatefulSet(ctx, release)
+	if err != nil || set.Spec.Template.Spec.Containers[0].Image != release.Spec.Image {
+		return client.IgnoreNotFound(err)
+	}
+	return r.setImage(ctx, set, release.Status.PreviousImage)
+}
+
+// isRolledOut reports whether all pods of a StatefulSet have its current template and are ready.
+func isRolledOut(set *appsv1.StatefulSet) bool {
+	return set.Status.ObservedGeneration == set.Generation &&
+		set.Status.CurrentRevision == set.Status.UpdateRevision &&
+		set.Status.UpdatedReplicas == *set.Spec.Replicas &&
+		set.Status.AvailableReplicas == *set.Spec.Replicas
+}
