@@ -1,8 +1,7 @@
 //go:build installed
 
 // These tests build the release files, and then install and use them as an operator would. They
-// run for about a minute, and need root, dpkg, systemd, kustomize and kubectl-validate. ci.sh runs
-// them.
+// run for about a minute, and need root, dpkg and systemd. ci.sh runs them.
 
 package main
 
@@ -24,10 +23,7 @@ import (
 	"dongne/internal/testwait"
 )
 
-const (
-	nobody     = 65534
-	kubernetes = "1.30" // the newest whose schemas kubectl-validate has in itself
-)
+const nobody = 65534
 
 // command runs one, fails with the test, and returns what it says.
 func command(t *testing.T, name string, args ...string) string {
@@ -73,7 +69,6 @@ func TestInstalled(t *testing.T) {
 	t.Run("package", func(t *testing.T) { goodPackage(t, pkg, installed) })
 	t.Run("units", func(t *testing.T) { goodUnits(t, installed) })
 	t.Run("settings", func(t *testing.T) { goodSettings(t, filepath.Join(installed, programsFolder)) })
-	t.Run("manifests", func(t *testing.T) { goodManifests(t, filepath.Join(installed, programsFolder)) })
 	t.Run("from the package", func(t *testing.T) { lives(t, installed, "/usr/bin/dongne") })
 	t.Run("from the archive", func(t *testing.T) { lives(t, unpacked, "/dongne") })
 }
@@ -142,41 +137,6 @@ func goodSettings(t *testing.T, programs string) {
 	for name, value := range shown {
 		if values := known[name]; value != "" && !slices.Contains(values, value) || values == nil {
 			t.Errorf("%s=%s, but the programs say %q", name, value, values)
-		}
-	}
-}
-
-// goodManifests checks that the manifests are valid, that each program knows the variables that it
-// is given, and that only the services that need the database's password get it.
-func goodManifests(t *testing.T, programs string) {
-	replicated := []string{"auth", "chat", "pay", "search"}
-	for _, overlay := range []string{"base", "postgres", "etcd"} {
-		manifests := command(t, "kustomize", "build", "kubernetes/"+overlay)
-		path := filepath.Join(t.TempDir(), overlay+".yaml")
-		testcheck.NoError(t, os.WriteFile(path, []byte(manifests), 0o600))
-		// Without these variables, it would query a cluster first.
-		command(t, "env", "KUBECONFIG="+os.DevNull, "KUBERNETES_SERVICE_HOST=",
-			"kubectl-validate", "--version", kubernetes, path)
-		workloads := 0
-		for _, manifest := range strings.Split(manifests, "\n---\n") {
-			program := regexp.MustCompile(`- args:\n +- (\w+)\n`).FindStringSubmatch(manifest)
-			if program == nil {
-				continue
-			}
-			workloads++
-			wantSecret := overlay == "postgres" && slices.Contains(replicated, program[1])
-			if got := strings.Contains(manifest, "key: STORE\n"); got != wantSecret {
-				t.Errorf("%s: %s gets STORE from the Secret: %t, want %t", overlay, program[1], got, wantSecret)
-			}
-			known := variables(t, filepath.Join(programs, program[1]))
-			for _, name := range regexp.MustCompile(`- name: ([A-Z_]+)\n`).FindAllStringSubmatch(manifest, -1) {
-				if _, ok := known[name[1]]; !ok {
-					t.Errorf("%s: %s does not know %s", overlay, program[1], name[1])
-				}
-			}
-		}
-		if workloads < 7 {
-			t.Errorf("%s has %d workloads", overlay, workloads)
 		}
 	}
 }

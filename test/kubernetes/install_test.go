@@ -1,0 +1,61 @@
+package kubernetes
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"dongne/internal/postgres"
+	"dongne/internal/postgres/postgrestest"
+	"dongne/internal/testcert"
+	"dongne/internal/testcheck"
+)
+
+// example returns the first code block of a page in docs/ that contains a text.
+func (c *cluster) example(page, text string) string {
+	c.Helper()
+	content, err := os.ReadFile(repository + "/docs/" + page)
+	testcheck.NoError(c, err)
+	for i, block := range strings.Split(string(content), "```") {
+		if i%2 == 1 && strings.Contains(block, text) {
+			_, code, _ := strings.Cut(block, "\n") // the first line names the language
+			return code
+		}
+	}
+	c.Fatalf("docs/%s has no example with %q", page, text)
+	return ""
+}
+
+// kustomization returns the kustomization.yaml from the docs, for an overlay.
+func (c *cluster) kustomization(overlay string) string {
+	example := c.example("operate-containers.md", "resources:")
+	return strings.Replace(example, "kubernetes/base", "kubernetes/"+overlay, 1)
+}
+
+// createSecret creates the namespace and the Secret as the docs do.
+func (c *cluster) createSecret() {
+	shell(c.T, c.example("operate-containers.md", "create secret"))
+}
+
+// startPostgres starts a database with TLS, and adds it to the Secret as the docs do.
+func (c *cluster) startPostgres() {
+	certificates := testcert.New(c)
+	tls := &postgres.TLS{Cert: certificates.ServerCert, Key: certificates.ServerKey}
+	server := postgrestest.StartWith(c, postgres.Config{Dir: stateDir, TLS: tls})
+	c.expose("postgres", 5432, server.Addr())
+	// The certificate is for 127.0.0.1, so verify-full would reject it.
+	store := fmt.Sprintf("postgres://dongne:%s@postgres/dongne?sslmode=verify-ca"+
+		"&sslrootcert=/etc/dongne/postgres-ca.pem", server.Password)
+	shell(c.T, fmt.Sprintf("cd %s; cp %s ca.crt; STORE='%s'\n%s", stateDir, certificates.CA, store,
+		c.example("operate-containers.md", "patch secret")))
+}
+
+// rootPassword returns the administrator's password from the Secret.
+func (c *cluster) rootPassword() string {
+	var seed []struct{ Password string }
+	testcheck.NoError(c, json.Unmarshal(get[corev1.Secret](c, "dongne").Data["SEED"], &seed))
+	return seed[0].Password
+}

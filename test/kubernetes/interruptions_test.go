@@ -1,0 +1,222 @@
+package kubernetes
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"dongne/deploy/operator/api/v1alpha1"
+	"dongne/internal/testcheck"
+	"dongne/internal/testwait"
+)
+
+// interruptible sends the operator's requests through a saboteur. To save time, it turns off leader
+// election, which would wait for the lease of every killed process, and runs fewer replicas.
+const interruptible = `
+patches:
+  - patch: |
+      apiVersion: apps/v1
+      kind: Deployment
+      metadata: {name: operator, namespace: dongne}
+      spec:
+        template:
+          spec:
+            containers:
+              - name: operator
+                args: [/operator]
+                env: [{name: ADMIN_URL, value: "http://saboteur:8079"}]
+  - target: {kind: StatefulSet, name: pay}
+    patch: |
+      - {op: remove, path: /spec/template/spec/containers/0/lifecycle}
+replicas: [{name: auth, count: 1}, {name: chat, count: 1}, {name: pay, count: 1}]
+`
+
+// TestInterruptions interrupts releases of pay in every way. It sends no traffic, so a release stays
+// in its first step unless its guard is off.
+func TestInterruptions(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		c.installOperator(interruptible)
+		root := c.logInAsRoot()
+		saboteur := c.startSaboteur()
+		// interrupt runs a test, and verifies that it leaves nothing behind.
+		interrupt := func(name string, test func(c *cluster)) {
+			c.run(name, func(c *cluster) {
+				test(c)
+				c.wantNoRelease(root, "pay", oldImage)
+			})
+		}
+
+		interrupt("two releases at once", func(c *cluster) {
+			one, other := newRelease("one", "pay", newImage), newRelease("other", "pay", newImage)
+			c.create(one)
+			c.create(other)
+			testwait.Eventually(c, "one of the releases fails", func() bool {
+				one, other = other, one
+				return isFinished(get[v1alpha1.Release](c, other.Name).Status)
+			})
+			c.wantResult(other.Name, "RouteLocked", `"operator"`)
+			c.awaitMessage(one.Name, "waiting for enough requests")
+			c.kubectl("delete", "release", one.Name, other.Name)
+		})
+		interrupt("the image does not exist", func(c *cluster) {
+			release := newRelease("missing", "pay", "registry.example/dongne:typo")
+			release.Spec.TimeoutSeconds = 1
+			c.create(release)
+			c.wantResult("missing", "TimedOut", "no progress for 1s")
+		})
+		interrupt("deleted while the candidate starts", func(c *cluster) {
+			c.create(newRelease("starting", "pay", "registry.example/dongne:typo"))
+			c.awaitMessage("starting", "waiting for the pods")
+			c.kubectl("delete", "release", "starting")
+		})
+		interrupt("the candidate is deleted", func(c *cluster) {
+			c.create(newRelease("lost", "pay", newImage))
+			c.awaitMessage("lost", "waiting for enough requests")
+			c.kubectl("delete", "deployment", c.candidateName(root))
+			c.wantResult("lost", "CandidateDown", "no ready pod")
+		})
+		interrupt("deleted while the operator is down", func(c *cluster) {
+			release := newRelease("unattended", "pay", newImage)
+			c.create(release)
+			c.awaitMessage("unattended", "waiting for enough requests")
+			c.kubectl("scale", "deployment", "operator", "--replicas=0")
+			testwait.Eventually(c, "the operator has stopped", func() bool { return c.operatorPod() == "" })
+			c.kubectl("delete", "release", "unattended", "--cascade=foreground", "--wait=false")
+			testwait.Eventually(c, "the garbage collector is done", func() bool {
+				return !slices.Contains(get[v1alpha1.Release](c, "unattended").Finalizers, "foregroundDeletion")
+			})
+			if ready := get[appsv1.Deployment](c, c.candidateName(root)).Status.ReadyReplicas; ready != 1 {
+				c.Errorf("the candidate has traffic and %d ready pods", ready)
+			}
+			c.kubectl("scale", "deployment", "operator", "--replicas=1")
+			c.awaitDeletion(release)
+		})
+		interrupt("deleted during the promotion", func(c *cluster) {
+			c.startStalledPromotion("deleted")
+			c.kubectl("delete", "release", "deleted")
+		})
+		interrupt("rolled back by hand during the promotion", func(c *cluster) {
+			c.startStalledPromotion("unwanted")
+			c.step(root, "pay", `{"do":"rollback","reason":"the totals look wrong"}`)
+			c.wantResult("unwanted", "RolledBack", "the totals look wrong")
+		})
+
+		c.run("killed before and after every step", func(c *cluster) {
+			c.setUpdateStrategy(appsv1.RollingUpdateStatefulSetStrategyType)
+			saboteur.arm()
+			c.create(unguardedRelease("killed"))
+			c.wantResult("killed", "Promoted", newImage)
+			c.wantNoRelease(root, "pay", newImage)
+			saboteur.wantSteps(c, "lock stage canary30 canary60 all unlock reset")
+			if image := get[corev1.Pod](c, "pay-0").Spec.Containers[0].Image; image != newImage {
+				c.Errorf("pay runs %s", image)
+			}
+		})
+		c.run("killed before and after the rollback", func(c *cluster) {
+			saboteur.arm()
+			c.create(newRelease("undone", "pay", oldImage))
+			c.awaitMessage("undone", "waiting for enough requests")
+			c.kubectl("delete", "release", "undone")
+			c.wantNoRelease(root, "pay", newImage)
+			saboteur.wantSteps(c, "lock stage canary30 rollback")
+		})
+	})
+}
+
+func unguardedRelease(name string) *v1alpha1.Release {
+	release := newRelease(name, "pay", newImage)
+	release.Spec.Guard.Raw = []byte(`{"off":true}`)
+	return release
+}
+
+// candidateName returns the name of the candidate that pay's route has.
+func (c *cluster) candidateName(root user) string {
+	return strings.TrimPrefix(c.route(root, "pay").Canary.Candidate, "http://")
+}
+
+// startStalledPromotion starts a release that changes pay's image, and then waits forever.
+func (c *cluster) startStalledPromotion(name string) {
+	c.setUpdateStrategy(appsv1.OnDeleteStatefulSetStrategyType)
+	c.create(unguardedRelease(name))
+	c.awaitMessage(name, "waiting for the rollout")
+	if image := get[appsv1.StatefulSet](c, "pay").Spec.Template.Spec.Containers[0].Image; image != newImage {
+		c.Fatalf("during the promotion, pay has the image %s", image)
+	}
+}
+
+func (c *cluster) setUpdateStrategy(strategy appsv1.StatefulSetUpdateStrategyType) {
+	patch := fmt.Sprintf(`{"spec":{"updateStrategy":{"type":%q,"rollingUpdate":null}}}`, strategy)
+	c.kubectl("patch", "statefulset", "pay", "-p", patch)
+}
+
+// A saboteur is a proxy for the gateway's admin API. Once it is armed, it kills the operator twice
+// for every step: first before the gateway gets the request, and then before the operator gets the
+// response.
+type saboteur struct {
+	cluster *cluster
+	gateway http.Handler
+
+	mu        sync.Mutex
+	armed     bool
+	attempted map[string]bool
+	applied   []string
+}
+
+func (c *cluster) startSaboteur() *saboteur {
+	target, err := url.Parse(c.service("gateway-admin").URL)
+	testcheck.NoError(c, err)
+	s := &saboteur{cluster: c, gateway: httputil.NewSingleHostReverseProxy(target)}
+	go http.Serve(c.listen("saboteur", 8079), s)
+	c.awaitProxy()
+	return s
+}
+
+func (s *saboteur) arm() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.armed, s.attempted, s.applied = true, map[string]bool{}, nil
+}
+
+// wantSteps verifies that the gateway has received exactly these steps, once each.
+func (s *saboteur) wantSteps(c *cluster, want string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if got := strings.Join(s.applied, " "); got != want {
+		c.Errorf("the steps were %q, want %q", got, want)
+	}
+}
+
+func (s *saboteur) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.armed || r.Method != http.MethodPost {
+		s.gateway.ServeHTTP(w, r)
+		return
+	}
+	defer s.cluster.kubelet.container(s.cluster.operatorPod()).kill()
+	body, _ := io.ReadAll(r.Body) // an incomplete step shows in wantSteps
+	var step struct {
+		Do     string
+		Weight json.Number
+	}
+	json.Unmarshal(body, &step)
+	name := step.Do + step.Weight.String()
+	if s.attempted[name] {
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		s.gateway.ServeHTTP(httptest.NewRecorder(), r)
+		s.applied = append(s.applied, name)
+	}
+	s.attempted[name] = true
+}

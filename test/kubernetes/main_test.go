@@ -1,0 +1,116 @@
+// Package kubernetes runs the manifests in deploy/kubernetes and the operator in deploy/operator on
+// a one-node cluster that needs no container runtime. docs/operate-containers.md says what that
+// covers. The tests need root, and the programs that .ci/run installs.
+//
+// The API server, the controller manager, kube-proxy and kubectl are real (cluster_test.go). The
+// tests replace the kubelet (kubelet_test.go, container_test.go) and the DNS server
+// (network_test.go). Each test runs in its own network, mount and PID namespaces, so its addresses
+// exist nowhere else, it has no route to other hosts, and it leaves nothing behind.
+package kubernetes
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"dongne/internal/testwait"
+)
+
+// imagesVariable holds the directory of the images. It is set only inside the namespaces.
+const imagesVariable = "DONGNE_TEST_IMAGES"
+
+const (
+	repository = "../.."
+	programDir = "/usr/lib/dongne" // as in deploy/Dockerfile
+
+	oldImage    = "registry.example/dongne:1.2.3"
+	newImage    = "registry.example/dongne:1.3.0"
+	brokenImage = "registry.example/dongne:1.3.1"
+)
+
+// imageDirs maps the name of an image to the directory with its files.
+var imageDirs = map[string]string{
+	oldImage:    "dongne",
+	newImage:    "dongne",
+	brokenImage: "broken",
+
+	"registry.example/dongne-operator:1.2.3": "operator",
+}
+
+// images is the directory that contains imageDirs.
+var images = os.Getenv(imagesVariable)
+
+func TestMain(m *testing.M) {
+	if images != "" {
+		os.Exit(m.Run())
+	}
+	var err error
+	images, err = os.MkdirTemp("", "images")
+	if err == nil {
+		err = buildImages()
+	}
+	code := 1
+	if err == nil {
+		code = m.Run()
+	} else {
+		fmt.Println(err)
+	}
+	os.RemoveAll(images)
+	os.Exit(code)
+}
+
+// buildImages builds static programs, and puts them where the Dockerfiles do.
+func buildImages() error {
+	services := []string{"./auth", "./chat", "./geo", "./logs", "./pay", "./search"}
+	for _, build := range []struct {
+		dir, output string
+		packages    []string
+	}{
+		{repository, "dongne" + programDir + "/", services},
+		{repository, "dongne" + programDir + "/dongne", []string{"."}},
+		{repository + "/deploy/operator", "operator/operator", []string{"./cmd"}},
+		{".", "broken" + programDir + "/chat", []string{"./testdata/broken"}},
+	} {
+		cmd := exec.Command("go", "-C", build.dir, "build", "-tags=cheaphash", "-ldflags=-s -w",
+			"-o", images+"/"+build.output)
+		cmd.Args = append(cmd.Args, build.packages...)
+		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+		if output, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("%v: %w\n%s", cmd, err, output)
+		}
+	}
+	return nil
+}
+
+// withCluster runs the current test again in new namespaces, where it calls test with a new cluster.
+func withCluster(t *testing.T, test func(c *cluster)) {
+	if os.Getenv(imagesVariable) != "" {
+		test(startCluster(t))
+		return
+	}
+	t.Parallel()
+	self, err := filepath.Abs(os.Args[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.Command("unshare", "--net", "--mount", "--pid", "--mount-proc", "--kill-child",
+		self, "-test.v", "-test.run=^"+t.Name()+"$", "-test.timeout="+(5*testwait.Timeout).String())
+	cmd.Env = append(os.Environ(), imagesVariable+"="+images)
+	output, err := cmd.CombinedOutput()
+	t.Logf("%s", output)
+	if err != nil {
+		t.Errorf("%v: %v", cmd, err)
+	}
+}
+
+// shell runs a script, and returns its output. It stops the test if a command fails.
+func shell(t *testing.T, script string) string {
+	t.Helper()
+	output, err := exec.Command("bash", "-euo", "pipefail", "-c", script).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s\n%v: %s", script, err, output)
+	}
+	return string(output)
+}

@@ -1,0 +1,223 @@
+package kubernetes
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"dongne/internal/etcd"
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
+	"dongne/internal/testwait"
+)
+
+// TestBase starts with the keys that the previous release's Secret had, and adds the others later.
+func TestBase(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		c.createSecret()
+		complete := get[corev1.Secret](c, "dongne")
+		c.kubectl("patch", "secret", "dongne", "-p",
+			`{"data":{"CLIENTS":null,"CHAT_SECRET":null,"PAY_SECRET":null}}`)
+		c.apply(c.kustomization("base"))
+		c.awaitRollout()
+		c.checkVariables(false)
+		m := c.useServices()
+
+		c.run("the etcd overlay is valid", func(c *cluster) {
+			c.apply(c.kustomization("etcd"), "--dry-run=server", "--server-side", "--force-conflicts")
+		})
+		c.run("data survives a restart with the complete Secret", func(c *cluster) {
+			complete.ResourceVersion = ""
+			testcheck.NoError(c, c.api.Update(c.Context(), complete))
+			c.kubectl("rollout", "restart", "statefulset")
+			c.awaitRollout()
+			m.checkData(c)
+			m.deleteUser(c)
+		})
+	})
+}
+
+func TestPostgres(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		c.createSecret()
+		c.startPostgres()
+		c.apply(c.kustomization("postgres"))
+		c.awaitRollout()
+		c.checkVariables(true)
+		c.useReplicas()
+	})
+}
+
+// TestEtcd applies the manifests of the previous release first, so it fails if an immutable field
+// has changed. Both use the current programs.
+func TestEtcd(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		c.createSecret()
+		store, err := etcd.Start(c.Context(), etcd.Config{Dir: c.TempDir()})
+		testcheck.NoError(c, err)
+		c.Cleanup(func() { store.Close() })
+		c.expose("etcd", 2379, store.Endpoints()[0])
+
+		shell(c.T, fmt.Sprintf("git -C %s archive 69627d4 deploy/kubernetes | tar -xC %s",
+			repository, stateDir))
+		released := strings.Replace(c.kustomization("etcd"), "dongne/deploy", "../deploy", 1)
+		c.apply(released)
+		c.awaitRollout()
+		c.apply(c.kustomization("etcd"))
+		c.awaitRollout()
+		c.checkVariables(false)
+		c.useReplicas()
+	})
+}
+
+// checkVariables verifies that each program has the variables that its pod sets, and that only the
+// services that use the database get its password.
+func (c *cluster) checkVariables(hasDatabase bool) {
+	for _, pod := range c.pods() {
+		spec := pod.Spec.Containers[0]
+		program := spec.Args[0]
+		help, err := c.kubelet.container(pod.Name).command(program, "-h").CombinedOutput()
+		testcheck.NoError(c, err)
+		hasPassword := false
+		for _, variable := range spec.Env {
+			if !regexp.MustCompile(`(?m)^  ` + variable.Name + ` `).Match(help) {
+				c.Errorf("%s has no setting %s", program, variable.Name)
+			}
+			hasPassword = hasPassword || variable.Name == "STORE"
+		}
+		want := hasDatabase && slices.Contains([]string{"auth", "chat", "pay", "search"}, program)
+		if hasPassword != want {
+			c.Errorf("%s gets STORE from the Secret: %t, want %t", pod.Name, hasPassword, want)
+		}
+	}
+}
+
+// A market is the users of useServices, and the direct room in which they talk.
+type market struct {
+	root, minji, junho user
+	room               string
+}
+
+// useServices uses every service through the gateway.
+func (c *cluster) useServices() market {
+	m := market{root: c.logInAsRoot(), minji: c.signUp("minji"), junho: c.signUp("junho")}
+	root, minji, junho := m.root.at(c.gateway()), m.minji.at(c.gateway()), m.junho.at(c.gateway())
+
+	m.room = "/rooms/" + idOf(minji.Post("/chat/rooms", `{"kind":"direct","members":["@junho"]}`).Want(201))
+	minji.Post("/chat"+m.room+"/messages", `{"text":"is it still there?"}`).Want(201)
+	junho.Post("/chat"+m.room+"/messages", `{"text":"네"}`).Want(201)
+
+	pay := func(as servetest.Client, path, body string) {
+		as.Post("/pay/"+path, body, "Idempotency-Key", path).Want(201)
+	}
+	pay(root, "accounts", `{"id":"cash","currency":"KRW","kind":"asset"}`)
+	pay(minji, "accounts", `{"user":"minji","currency":"KRW"}`)
+	pay(junho, "accounts", `{"user":"junho","currency":"KRW"}`)
+	pay(root, "transfers", `{"from":"cash","to_user":"minji","amount":{"amount":9000,"currency":"KRW"}}`)
+	pay(minji, "transfers",
+		`{"from":"acct_minji:KRW","to_user":"@junho","amount":{"amount":7531,"currency":"KRW"}}`)
+
+	root.Put("/search/documents/a1", `{"title":"red bicycle","region":"seocho"}`).Want(200)
+	root.Get("/geo/datasets").Want(200)
+	m.checkData(c)
+
+	for _, service := range []string{"gateway", "auth", "chat", "geo", "pay", "search"} {
+		awaitText(root, "/logs/search?q=service:"+service+"+listening", `"listening"`)
+	}
+	backup, err := c.kubelet.container("pay-0").command("pay", "backup", "-").Output()
+	if err != nil || len(bytes.TrimSpace(backup)) == 0 {
+		c.Errorf("pay backup wrote %d bytes: %v", len(backup), err)
+	}
+	return m
+}
+
+// checkData verifies the results of useServices.
+func (m market) checkData(c *cluster) {
+	junho := m.junho.at(c.gateway())
+	junho.Get("/chat"+m.room+"/messages").Want(200).WantText("is it still there?", "네")
+	junho.Get("/pay/accounts/acct_junho:KRW").Want(200).WantText(`"7531"`)
+	awaitText(junho, "/search/search?q=bicycle", "red bicycle")
+}
+
+// deleteUser verifies that chat and pay have clients with which they learn of a deletion.
+func (m market) deleteUser(c *cluster) {
+	root := m.root.at(c.gateway())
+	root.Delete("/auth/users/junho").Want(204)
+	awaitText(root, "/pay/accounts/acct_junho:KRW", `"closed":true`)
+
+	// The deletion has no visible effect in chat, so try its credentials instead.
+	form := url.Values{"grant_type": {"client_credentials"}, "scope": {"auth:departures"}}
+	for _, variable := range c.kubelet.container("chat-0").env {
+		if name, value, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "CLIENT_") {
+			form.Set(strings.ToLower(name), value)
+		}
+	}
+	c.service("auth").Post("/oauth2/token", form).Want(200)
+}
+
+// awaitText waits until a successful response contains a text.
+func awaitText(as servetest.Client, path, text string) {
+	as.T.Helper()
+	testwait.Eventually(as.T, path+" contains "+text, func() bool {
+		return strings.Contains(as.Get(path).Want(200).Body, text)
+	})
+}
+
+// useReplicas is the test of an overlay with several replicas.
+func (c *cluster) useReplicas() {
+	m := c.useServices()
+	c.run("chat across replicas", func(c *cluster) {
+		for i := range 3 {
+			m.chatAcross(c, fmt.Sprint("chat-", i), fmt.Sprint("chat-", (i+1)%3))
+		}
+	})
+	c.run("every search node has complete results", func(c *cluster) {
+		for _, pod := range []string{"search-0", "search-2-0"} {
+			c.pod(pod).Bearer(c.token(m.minji)).Get("/search?q=bicycle&require_complete=true").
+				Want(200).WantText("red bicycle")
+		}
+	})
+	c.run("a rolling restart fails no request", func(c *cluster) {
+		load := c.startLoad([]user{m.minji, m.junho})
+		c.kubectl("rollout", "restart", "statefulset", "auth", "chat", "pay", "search", "search-2")
+		c.awaitRollout()
+		load.finishWithoutFailures()
+		m.checkData(c)
+	})
+	m.deleteUser(c)
+}
+
+// chatAcross lets minji type and write on one pod, while junho listens on another with a ticket
+// from the first.
+func (m market) chatAcross(c *cluster, from, to string) {
+	minji, junho := c.pod(from).Bearer(c.token(m.minji)), c.pod(from).Bearer(c.token(m.junho))
+	ticket := servetest.Decode[struct{ Ticket string }](junho.Post("/stream/tickets", nil)).Ticket
+	stream := c.pod(to).Stream("/stream?ticket=" + ticket)
+	defer stream.Close()
+	if first := stream.Next(); first.Name == "ticket" {
+		c.Fatalf("%s rejected a ticket from %s", to, from)
+	}
+	testwait.Eventually(c, "a typing event from "+from+" reaches "+to, func() bool {
+		minji.Post(m.room+"/typing", nil).Want(204) // it is sent only once, and may be dropped
+		select {
+		case event := <-stream.Events:
+			return event.Name == "typing"
+		default:
+			return false
+		}
+	})
+	id := idOf(minji.Post(m.room+"/messages", map[string]string{"text": "from " + from}).Want(201))
+	for {
+		var message struct{ ID string }
+		if json.Unmarshal([]byte(stream.Next().Data), &message) == nil && message.ID == id {
+			return
+		}
+	}
+}

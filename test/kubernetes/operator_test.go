@@ -1,0 +1,122 @@
+package kubernetes
+
+import (
+	"strings"
+	"testing"
+
+	"dongne/deploy/operator/api/v1alpha1"
+)
+
+// TestOperator runs the operator as it is shipped, with its own service account.
+func TestOperator(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		c.installOperator("")
+		root, users := c.logInAsRoot(), c.logInMany()
+
+		c.run("invalid specs", testInvalidSpecs)
+		c.run("rejected releases", func(c *cluster) { testRejections(c, root) })
+		c.run("broken candidate", func(c *cluster) {
+			load := c.startLoad(users)
+			c.create(newRelease("broken", "chat", brokenImage))
+			c.wantResult("broken", "RolledBack", "of the candidate's")
+			c.wantNoRelease(root, "chat", oldImage)
+			failures := load.finish()
+			for _, failure := range failures {
+				if !strings.HasPrefix(failure, "500 broken") {
+					c.Fatalf("a request failed that the candidate did not get: %s", failure)
+				}
+			}
+			if len(failures) == 0 {
+				c.Error("the candidate got no request")
+			}
+		})
+		c.run("good candidate", func(c *cluster) {
+			c.create(newRelease("good", "chat", newImage))
+			c.awaitMessage("good", "waiting for enough requests") // no traffic, so no promotion
+			load := c.startLoad(users)
+			c.create(newRelease("second", "chat", brokenImage))
+			c.wantResult("second", "RouteLocked", "already releasing chat")
+			c.wantResult("good", "Promoted", newImage)
+			c.wantNoRelease(root, "chat", newImage)
+			c.kubectl("wait", "--for=condition=Ready", "--timeout=0", "release/good")
+			c.kubectl("wait", "--for=condition=Ready=false", "--timeout=0", "release/broken")
+			c.awaitRollout()
+			load.finishWithoutFailures()
+			c.wantRow("good chat " + newImage + " Succeeded 0 Promoted")
+		})
+		c.run("permissions", func(c *cluster) {
+			if output := c.kubelet.container(c.operatorPod()).sandbox.output(); strings.Contains(output, "forbidden") {
+				c.Errorf("the operator lacks a permission:\n%s", output)
+			}
+			for _, action := range []string{"get secrets", "delete statefulsets", "get services -n default"} {
+				args := strings.Fields("auth can-i --as=system:serviceaccount:dongne:operator " + action)
+				if answer, _ := c.tryKubectl(args...); answer != "no\n" {
+					c.Errorf("can the operator %s? %s", action, answer)
+				}
+			}
+		})
+	})
+}
+
+// wantRow verifies that kubectl get releases has a row with these columns.
+func (c *cluster) wantRow(columns string) {
+	table := c.kubectl("get", "releases")
+	if !strings.Contains(strings.Join(strings.Fields(table), " "), columns) {
+		c.Errorf("no row starts with %q:\n%s", columns, table)
+	}
+}
+
+func testInvalidSpecs(c *cluster) {
+	c.kubectl("apply", "--dry-run=server", "-f", repository+"/deploy/operator/config/samples")
+	for want, spoil := range map[string]func(*v1alpha1.ReleaseSpec){
+		"spec.service":                   func(s *v1alpha1.ReleaseSpec) { s.Service = "../chat" },
+		"spec.image":                     func(s *v1alpha1.ReleaseSpec) { s.Image = "" },
+		"spec.steps: Required":           func(s *v1alpha1.ReleaseSpec) { s.Steps = nil },
+		"less than or equal to 99":       func(s *v1alpha1.ReleaseSpec) { s.Steps[1].Weight = 100 },
+		"weights must not decrease":      func(s *v1alpha1.ReleaseSpec) { s.Steps[1].Weight = 5 },
+		"pauseSeconds in body should be": func(s *v1alpha1.ReleaseSpec) { s.Steps[0].PauseSeconds = -1 },
+	} {
+		release := newRelease("invalid", "chat", newImage)
+		spoil(&release.Spec)
+		if err := c.api.Create(c.Context(), release); err == nil || !strings.Contains(err.Error(), want) {
+			c.Errorf("the error is %v, want %q", err, want)
+		}
+	}
+}
+
+func testRejections(c *cluster, root user) {
+	for _, test := range []struct{ service, reason, text string }{
+		{"geo", "LocalData", "geo stores its data in local files"},
+		{"logs", "LocalData", "logs stores its data in local files"},
+		{"search", "FixedNodes", "search assigns its shards"},
+		{"chats", "UnknownService", `no route "chats"`},
+	} {
+		c.create(newRelease(test.service, test.service, newImage))
+		c.wantResult(test.service, test.reason, test.text)
+	}
+	output, _ := c.tryKubectl("patch", "release", "geo", "--type=merge", "-p", `{"spec":{"service":"pay"}}`)
+	if !strings.Contains(output, "a Release cannot be changed") {
+		c.Errorf("kubectl patch: %s", output)
+	}
+
+	misspelled := newRelease("misspelled", "pay", newImage)
+	misspelled.Spec.Guard.Raw = []byte(`{"samples":5}`)
+	c.create(misspelled)
+	c.wantResult("misspelled", "InvalidSpec", "samples")
+	c.wantNoRelease(root, "pay", oldImage)
+
+	// The operator must leave a person's release alone, and also its result.
+	c.step(root, "pay", `{"do":"lock"}`)
+	c.create(newRelease("locked", "pay", newImage))
+	c.wantResult("locked", "RouteLocked", `"root"`)
+	c.step(root, "pay", `{"do":"stage","candidate":"http://pay:8085"}`)
+	c.step(root, "pay", `{"do":"canary","weight":1}`)
+	c.step(root, "pay", `{"do":"all"}`)
+	c.step(root, "pay", `{"do":"unlock"}`)
+	c.create(newRelease("replaced", "pay", newImage))
+	c.wantResult("replaced", "RouteReplaced", "http://pay:8085")
+	if primary := c.route(root, "pay").Canary.Primary; primary != "http://pay:8085" {
+		c.Errorf("the primary is now %q", primary)
+	}
+	c.step(root, "pay", `{"do":"reset"}`)
+}

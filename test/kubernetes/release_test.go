@@ -1,0 +1,157 @@
+package kubernetes
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"dongne/deploy/operator/api/v1alpha1"
+	"dongne/internal/gateway"
+	"dongne/internal/gateway/control"
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
+	"dongne/internal/testwait"
+)
+
+// lenientGuard needs few requests, and ignores latency, which varies widely on a busy machine.
+const lenientGuard = `{"samples_min":20,"latency_more_ms":100000}`
+
+// installOperator installs the overlay operator as the docs do, with additions to the kustomization.
+func (c *cluster) installOperator(additions string) {
+	c.createSecret()
+	c.seedUsers()
+	c.startPostgres()
+	shell(c.T, c.example("operate-releases.md", "OPERATOR_SECRET"))
+	c.apply(c.example("operate-releases.md", "resources:") + additions)
+	c.awaitRollout()
+}
+
+// newRelease returns a Release with two short steps.
+func newRelease(name, service, image string) *v1alpha1.Release {
+	release := &v1alpha1.Release{Spec: v1alpha1.ReleaseSpec{
+		Service: service,
+		Image:   image,
+		Steps:   []v1alpha1.Step{{Weight: 30, PauseSeconds: 1}, {Weight: 60, PauseSeconds: 1}},
+		Guard:   &runtime.RawExtension{Raw: []byte(lenientGuard)},
+	}}
+	release.Namespace, release.Name = namespace, name
+	return release
+}
+
+func (c *cluster) create(release *v1alpha1.Release) {
+	c.Helper()
+	testcheck.NoError(c, c.api.Create(c.Context(), release))
+}
+
+// awaitStatus waits until a release's status satisfies a condition. It stops the test if the release
+// finishes first.
+func (c *cluster) awaitStatus(name, what string, isReached func(v1alpha1.ReleaseStatus) bool) {
+	c.Helper()
+	testwait.Eventually(c, "the release "+name+" "+what, func() bool {
+		status := get[v1alpha1.Release](c, name).Status
+		if !isReached(status) && isFinished(status) {
+			c.Fatalf("the release %s finished before it %s: %+v", name, what, status)
+		}
+		return isReached(status)
+	})
+}
+
+func isFinished(status v1alpha1.ReleaseStatus) bool {
+	return meta.IsStatusConditionFalse(status.Conditions, v1alpha1.Progressing)
+}
+
+// awaitMessage waits until a release reports that it is waiting for something.
+func (c *cluster) awaitMessage(name, text string) {
+	c.Helper()
+	c.awaitStatus(name, "reports "+text, func(status v1alpha1.ReleaseStatus) bool {
+		progressing := meta.FindStatusCondition(status.Conditions, v1alpha1.Progressing)
+		return progressing != nil && strings.Contains(progressing.Message, text)
+	})
+}
+
+// wantResult waits until a release has finished, and checks the reason and the message.
+func (c *cluster) wantResult(name, reason, text string) {
+	c.Helper()
+	c.awaitStatus(name, "has finished", isFinished)
+	status := get[v1alpha1.Release](c, name).Status
+	ready := meta.FindStatusCondition(status.Conditions, v1alpha1.Ready)
+	isReady := ready.Status == "True"
+	if ready.Reason != reason || !strings.Contains(ready.Message, text) || isReady != (reason == "Promoted") {
+		c.Errorf("the release %s ended with %+v, want the reason %s and %q", name, ready, reason, text)
+	}
+}
+
+func (c *cluster) awaitDeletion(release *v1alpha1.Release) {
+	c.Helper()
+	testwait.Eventually(c, "the release "+release.Name+" is gone", func() bool {
+		key := client.ObjectKeyFromObject(release)
+		return apierrors.IsNotFound(c.api.Get(c.Context(), key, &v1alpha1.Release{}))
+	})
+}
+
+// route returns the state of a route in the gateway.
+func (c *cluster) route(root user, name string) gateway.RouteStatus {
+	reply := root.at(c.service("gateway-admin")).Get("/admin/routes").Want(200)
+	routes := servetest.Decode[struct{ Items []gateway.RouteStatus }](reply).Items
+	return routes[slices.IndexFunc(routes, func(r gateway.RouteStatus) bool { return r.Name == name })]
+}
+
+// step performs a step of a release by hand.
+func (c *cluster) step(root user, route, body string) {
+	c.Helper()
+	root.at(c.service("gateway-admin")).Post("/admin/routes/"+route+"/canary", body).Want(200)
+}
+
+// wantNoRelease verifies that the route is unlocked and leads to the StatefulSet, that the
+// StatefulSet has the image, and that there is no candidate.
+func (c *cluster) wantNoRelease(root user, service, image string) {
+	c.Helper()
+	canary := *c.route(root, service).Canary
+	canary.RolledBack = ""
+	if canary != (control.Canary{Phase: control.Idle}) {
+		c.Errorf("the route of %s has the release %+v", service, canary)
+	}
+	if got := get[appsv1.StatefulSet](c, service).Spec.Template.Spec.Containers[0].Image; got != image {
+		c.Errorf("%s has the image %s, want %s", service, got, image)
+	}
+	if left := c.candidates(); len(left) > 0 {
+		c.Errorf("candidates remain: %v", left)
+	}
+}
+
+// candidates returns the Deployments and Services that the operator has created.
+func (c *cluster) candidates() (names []string) {
+	add := func(object client.Object) {
+		if object.GetAnnotations()["dongne.example/release"] != "" {
+			names = append(names, fmt.Sprintf("%T %s", object, object.GetName()))
+		}
+	}
+	var deployments appsv1.DeploymentList
+	testcheck.NoError(c, c.api.List(c.Context(), &deployments))
+	for _, deployment := range deployments.Items {
+		add(&deployment)
+	}
+	var services corev1.ServiceList
+	testcheck.NoError(c, c.api.List(c.Context(), &services))
+	for _, service := range services.Items {
+		add(&service)
+	}
+	return names
+}
+
+// operatorPod returns the name of the operator's pod, or "" if there is none.
+func (c *cluster) operatorPod() string {
+	for _, pod := range c.pods() {
+		if pod.Labels["app.kubernetes.io/name"] == "operator" {
+			return pod.Name
+		}
+	}
+	return ""
+}

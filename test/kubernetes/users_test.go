@@ -1,0 +1,148 @@
+package kubernetes
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
+	"dongne/internal/testwait"
+	"dongne/internal/wait"
+)
+
+const (
+	password = "sunny day in seoul"
+
+	loadUsers    = 40 // enough that a canary step practically always has users on both sides
+	loadInterval = 20 * time.Millisecond
+	maxLoad      = 50_000 // requests
+)
+
+// A user has an API key, because a token could expire during a slow test.
+type user struct {
+	name, password, key string
+	room                string // the path of a channel that the user owns
+}
+
+func (u user) at(server servetest.Client) servetest.Client { return server.Bearer(u.key) }
+
+// token logs a user in, and returns the access token.
+func (c *cluster) token(u user) string {
+	c.Helper()
+	login := c.gateway().Post("/auth/login", map[string]string{"login": u.name, "password": u.password})
+	return servetest.Decode[map[string]any](login.Want(200))["access_token"].(string)
+}
+
+func (c *cluster) logIn(name, password string, scopes ...string) user {
+	c.Helper()
+	u := user{name: name, password: password}
+	request := map[string]any{"name": "test", "scope": append([]string{}, scopes...)}
+	key := c.gateway().Bearer(c.token(u)).Post("/auth/api-keys", request).Want(201)
+	u.key = servetest.Decode[struct{ Key string }](key).Key
+	return u
+}
+
+func (c *cluster) logInAsRoot() user {
+	return c.logIn("root", c.rootPassword(), "admin", "logs:read", "pay:write", "search:write")
+}
+
+func (c *cluster) signUp(name string) user {
+	c.Helper()
+	c.gateway().Post("/auth/signup", map[string]string{"login": name, "password": password}).Want(202)
+	return c.logInWithChannel(name)
+}
+
+func (c *cluster) logInWithChannel(name string) user {
+	c.Helper()
+	u := c.logIn(name, password)
+	channel := u.at(c.gateway()).Post("/chat/rooms", map[string]string{"kind": "channel", "name": name})
+	u.room = "/chat/rooms/" + idOf(channel.Want(201))
+	return u
+}
+
+// seedUsers adds the users of logInMany to the Secret, because sign-ups are rate limited.
+func (c *cluster) seedUsers() {
+	secret := get[corev1.Secret](c, "dongne")
+	seed := bytes.TrimSuffix(secret.Data["SEED"], []byte("]"))
+	for i := range loadUsers {
+		seed = fmt.Appendf(seed, `,{"login":"user%d","password":%q}`, i, password)
+	}
+	secret.Data["SEED"] = append(seed, ']')
+	testcheck.NoError(c, c.api.Update(c.Context(), secret))
+}
+
+func (c *cluster) logInMany() (users []user) {
+	for i := range loadUsers {
+		users = append(users, c.logInWithChannel(fmt.Sprint("user", i)))
+	}
+	return users
+}
+
+func idOf(reply *servetest.Reply) string {
+	reply.T.Helper()
+	return servetest.Decode[struct{ ID string }](reply).ID
+}
+
+// A load sends chat messages through the gateway, one user after the other.
+type load struct {
+	cluster  *cluster
+	stop     func()
+	sent     map[user][]string // the IDs of the acknowledged messages
+	failures []string
+}
+
+func (c *cluster) startLoad(users []user) *load {
+	ctx, cancel := context.WithTimeout(c.Context(), 4*testwait.Timeout)
+	var running sync.WaitGroup
+	l := &load{cluster: c, sent: map[user][]string{}}
+	l.stop = func() {
+		cancel()
+		running.Wait()
+	}
+	c.Cleanup(l.stop)
+	gateway := c.gateway()
+	running.Go(func() {
+		for i := 0; i < maxLoad && wait.Sleep(ctx, loadInterval) == nil; i++ {
+			u := users[i%len(users)]
+			key := fmt.Sprint(c.Name(), i)
+			reply, err := u.at(gateway).Try("POST", u.room+"/messages", `{"text":"hello"}`,
+				"Idempotency-Key", key)
+			if err != nil || reply.Status != 201 {
+				l.failures = append(l.failures, fmt.Sprint(reply.Status, " ", reply.Body, err))
+				continue
+			}
+			l.sent[u] = append(l.sent[u], idOf(reply))
+		}
+	})
+	return l
+}
+
+// finish stops the load, verifies that the acknowledged messages are stored, and returns the
+// requests that failed.
+func (l *load) finish() (failures []string) {
+	l.stop()
+	total := 0
+	for u, ids := range l.sent {
+		ids = ids[max(0, len(ids)-100):]
+		history := u.at(l.cluster.gateway()).Get(u.room + "/messages?limit=100").Want(200)
+		history.WantText(ids...)
+		total += len(l.sent[u])
+	}
+	if total == 0 {
+		l.cluster.Error("the load sent no message")
+	}
+	l.cluster.Logf("load: %d requests succeeded and %d failed", total, len(l.failures))
+	return l.failures
+}
+
+// finishWithoutFailures is finish for a change that users must not notice.
+func (l *load) finishWithoutFailures() {
+	if failures := l.finish(); len(failures) > 0 {
+		l.cluster.Errorf("%d requests failed; the first: %s", len(failures), failures[0])
+	}
+}
