@@ -773,7 +773,8 @@ components:
         verdict:
           description: |
             In the phase `canary`, the guard's opinion of the candidate. It is `pending` until both sides have had enough
-            requests, and always `pass` if the guard is off. After `fail`, the gateway rolls back within a second.
+            requests at the current weight, and always `pass` if the guard is off.
+            After `fail`, the gateway rolls back within a second.
           enum: [pending, pass, fail]
     Problem:
       description: An error response in the format of RFC 9457.

@@ -319,6 +319,12 @@ func TestVerdict(t *testing.T) {
 		wantVerdict("without requests", control.Pending)
 		callAll()
 		wantVerdict("with a good candidate", control.Pass)
+		g.operate("POST", "chat/canary", `{"do":"canary","weight":60}`)
+		g.operate("PUT", "chat/switch", `{"mode":"on"}`)
+		wantVerdict("at a new weight", control.Pending)
+		callAll()
+		g.operate("PUT", "chat/switch", `{"mode":"on"}`)
+		wantVerdict("after more requests", control.Pass)
 
 		g.operate("POST", "chat/canary", `{"do":"rollback"}`)
 		g.release("chat", failing(t, 500), 50)

@@ -60,30 +60,28 @@ type Verdict string
 
 // The verdicts.
 const (
-	Pending Verdict = "pending" // one side has had too few requests
+	Pending Verdict = "pending" // one side has had too few requests at the current weight
 	Pass    Verdict = "pass"    // the candidate is not worse than the primary, or the guard is off
 	Fail    Verdict = "fail"    // the gateway is about to roll back
 )
 
-func (g Guard) verdict(primary, candidate *sample) Verdict {
+// verdict judges the recent requests. fresh is the number of requests that the less busy side has
+// had at the current weight.
+func (g Guard) verdict(primary, candidate *sample, fresh uint64) Verdict {
 	switch {
-	case !g.Off && !g.hasEnoughSamples(primary, candidate):
-		return Pending
 	case g.judge(primary, candidate) != "":
 		return Fail
+	case !g.Off && fresh < uint64(g.withDefaults().SamplesMin):
+		return Pending
 	}
 	return Pass
-}
-
-func (g Guard) hasEnoughSamples(primary, candidate *sample) bool {
-	return min(primary.requests(), candidate.requests()) >= uint64(g.withDefaults().SamplesMin)
 }
 
 // judge returns the reason to roll the candidate back, or "" if there is none.
 func (g Guard) judge(primary, candidate *sample) string {
 	g = g.withDefaults()
 	p, c := primary.requests(), candidate.requests()
-	if g.Off || !g.hasEnoughSamples(primary, candidate) {
+	if g.Off || min(p, c) < uint64(g.SamplesMin) {
 		return ""
 	}
 	np, nc := float64(p), float64(c)

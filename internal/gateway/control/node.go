@@ -233,8 +233,10 @@ func (n *Node) Verdict(route string) Verdict {
 	if r.outcomes == nil {
 		return ""
 	}
+	now := r.outcomes.requests() // before the window, so that the window includes these requests
+	fresh := min(now[primarySide]-r.earlier[primarySide], now[candidateSide]-r.earlier[candidateSide])
 	w := r.window(n.cluster.Now())
-	return r.Canary.Guard.verdict(&w[primarySide], &w[candidateSide])
+	return r.Canary.Guard.verdict(&w[primarySide], &w[candidateSide], fresh)
 }
 
 // judge rolls back candidates that are worse than their primaries.

@@ -68,6 +68,12 @@ func (o *outcomes) total() (t [sides]sample) {
 	return t
 }
 
+// requests returns the number of requests that each side has had.
+func (o *outcomes) requests() [sides]uint64 {
+	total := o.total()
+	return [sides]uint64{total[primarySide].requests(), total[candidateSide].requests()}
+}
+
 // window returns what both sides did of late. A window with too few answers to judge by goes on until it has enough.
 func (o *outcomes) window(now time.Time, samplesMin uint64) [sides]sample {
 	total := o.total()

@@ -37,7 +37,8 @@ type Route struct {
 	over, primary, candidate, legacy, new *url.URL
 	toCandidate, toNew                    share
 	body                                  []byte
-	outcomes                              *outcomes // while the release is at canary
+	outcomes                              *outcomes     // while the release is at canary
+	earlier                               [sides]uint64 // the requests in outcomes from before the current weight
 }
 
 // Primary is the upstream that the last release has left; nil: the one that the route is configured with.
@@ -192,7 +193,10 @@ func (r *Route) prepareRelease(before *Route, now time.Time) {
 	}
 	r.outcomes = newOutcomes(r.Canary.Release, now)
 	if before != nil && before.outcomes != nil && before.outcomes.release == r.Canary.Release {
-		r.outcomes = before.outcomes // the weight has changed, nothing else
+		r.outcomes, r.earlier = before.outcomes, before.earlier // it is the same candidate
+		if r.Canary.Weight != before.Canary.Weight {
+			r.earlier = r.outcomes.requests()
+		}
 	}
 }
 
