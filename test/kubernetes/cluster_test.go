@@ -93,6 +93,7 @@ func startAPIServer(t *testing.T) {
 		"--service-account-issuer=https://kubernetes.default.svc",
 		"--service-account-key-file=accounts.key", "--service-account-signing-key-file=accounts.key",
 		"--token-auth-file=tokens.csv", "--authorization-mode=RBAC",
+		"--watch-cache=false", // with Debian's etcd 3.4, some requests wait for it until they time out
 	}}
 	server.Launch(t)
 	server.AwaitLine(t, "Serving securely")

@@ -243,6 +243,8 @@ func (s *sandbox) createVolume(ctx context.Context, volume corev1.Volume) (strin
 	switch {
 	case volume.EmptyDir != nil:
 		permissions = "chmod 777 ."
+	case volume.PersistentVolumeClaim != nil && s.pod.Spec.Containers[0].Image == stuckImage:
+		err = errors.New("this image does not start with a volume claim")
 	case volume.PersistentVolumeClaim != nil:
 		dir = filepath.Join(stateDir, "claims", volume.PersistentVolumeClaim.ClaimName)
 		if group := s.pod.Spec.SecurityContext.FSGroup; group != nil {

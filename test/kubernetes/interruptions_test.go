@@ -3,7 +3,6 @@ package kubernetes
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -60,6 +59,7 @@ func TestInterruptions(t *testing.T) {
 
 		interrupt("two releases at once", func(c *cluster) {
 			one, other := newRelease("one", "pay", newImage), newRelease("other", "pay", newImage)
+			one.Spec.Guard, other.Spec.Guard = nil, nil
 			c.create(one)
 			c.create(other)
 			testwait.Eventually(c, "one of the releases fails", func() bool {
@@ -72,9 +72,9 @@ func TestInterruptions(t *testing.T) {
 		})
 		interrupt("the image does not exist", func(c *cluster) {
 			release := newRelease("missing", "pay", "registry.example/dongne:typo")
-			release.Spec.TimeoutSeconds = 1
+			release.Spec.TimeoutSeconds = 5
 			c.create(release)
-			c.wantResult("missing", "TimedOut", "no progress for 1s")
+			c.wantResult("missing", "TimedOut", "no progress for 5s: waiting for the pods")
 		})
 		interrupt("deleted while the candidate starts", func(c *cluster) {
 			c.create(newRelease("starting", "pay", "registry.example/dongne:typo"))
@@ -82,8 +82,10 @@ func TestInterruptions(t *testing.T) {
 			c.kubectl("delete", "release", "starting")
 		})
 		interrupt("the candidate is deleted", func(c *cluster) {
-			c.create(newRelease("lost", "pay", newImage))
-			c.awaitMessage("lost", "waiting for enough requests")
+			release := unguardedRelease("lost", newImage)
+			release.Spec.Steps[1].PauseSeconds = 3600
+			c.create(release)
+			c.awaitMessage("lost", "pausing for 1h")
 			c.kubectl("delete", "deployment", c.candidateName(root))
 			c.wantResult("lost", "CandidateDown", "no ready pod")
 		})
@@ -104,19 +106,26 @@ func TestInterruptions(t *testing.T) {
 			c.awaitDeletion(release)
 		})
 		interrupt("deleted during the promotion", func(c *cluster) {
-			c.startStalledPromotion("deleted")
-			c.kubectl("delete", "release", "deleted")
+			release := unguardedRelease("deleted", stuckImage)
+			c.startStuckPromotion(release)
+			c.kubectl("delete", "release", "deleted", "--wait=false")
+			c.awaitMessage("deleted", "delete its pod that is stuck")
+			root.at(c.gateway()).Get("/pay/accounts").Want(200) // the candidate still serves
+			c.kubectl("delete", "pod", "pay-0")
+			c.awaitDeletion(release)
+			c.awaitRollout()
 		})
 		interrupt("rolled back by hand during the promotion", func(c *cluster) {
-			c.startStalledPromotion("unwanted")
+			c.startStuckPromotion(unguardedRelease("unwanted", stuckImage))
 			c.step(root, "pay", `{"do":"rollback","reason":"the totals look wrong"}`)
 			c.wantResult("unwanted", "RolledBack", "the totals look wrong")
+			c.kubectl("delete", "pod", "pay-0")
+			c.awaitRollout()
 		})
 
 		c.run("killed before and after every step", func(c *cluster) {
-			c.setUpdateStrategy(appsv1.RollingUpdateStatefulSetStrategyType)
 			saboteur.arm()
-			c.create(unguardedRelease("killed"))
+			c.create(unguardedRelease("killed", newImage))
 			c.wantResult("killed", "Promoted", newImage)
 			c.wantNoRelease(root, "pay", newImage)
 			saboteur.wantSteps(c, "lock stage canary30 canary60 all unlock reset")
@@ -135,8 +144,8 @@ func TestInterruptions(t *testing.T) {
 	})
 }
 
-func unguardedRelease(name string) *v1alpha1.Release {
-	release := newRelease(name, "pay", newImage)
+func unguardedRelease(name, image string) *v1alpha1.Release {
+	release := newRelease(name, "pay", image)
 	release.Spec.Guard.Raw = []byte(`{"off":true}`)
 	return release
 }
@@ -146,19 +155,14 @@ func (c *cluster) candidateName(root user) string {
 	return strings.TrimPrefix(c.route(root, "pay").Canary.Candidate, "http://")
 }
 
-// startStalledPromotion starts a release that changes pay's image, and then waits forever.
-func (c *cluster) startStalledPromotion(name string) {
-	c.setUpdateStrategy(appsv1.OnDeleteStatefulSetStrategyType)
-	c.create(unguardedRelease(name))
-	c.awaitMessage(name, "waiting for the rollout")
-	if image := get[appsv1.StatefulSet](c, "pay").Spec.Template.Spec.Containers[0].Image; image != newImage {
-		c.Fatalf("during the promotion, pay has the image %s", image)
-	}
-}
-
-func (c *cluster) setUpdateStrategy(strategy appsv1.StatefulSetUpdateStrategyType) {
-	patch := fmt.Sprintf(`{"spec":{"updateStrategy":{"type":%q,"rollingUpdate":null}}}`, strategy)
-	c.kubectl("patch", "statefulset", "pay", "-p", patch)
+// startStuckPromotion creates a release of stuckImage, and waits until it has taken pay's pod down.
+func (c *cluster) startStuckPromotion(release *v1alpha1.Release) {
+	c.create(release)
+	c.awaitMessage(release.Name, "waiting for the rollout")
+	testwait.Eventually(c, "pay's pod is stuck", func() bool {
+		status := get[appsv1.StatefulSet](c, "pay").Status
+		return status.UpdatedReplicas == 1 && status.ReadyReplicas == 0
+	})
 }
 
 // A saboteur is a proxy for the gateway's admin API. Once it is armed, it kills the operator twice
@@ -189,7 +193,7 @@ func (s *saboteur) arm() {
 	s.armed, s.attempted, s.applied = true, map[string]bool{}, nil
 }
 
-// wantSteps verifies that the gateway has received exactly these steps, once each.
+// wantSteps verifies that the gateway has applied exactly these steps, once each.
 func (s *saboteur) wantSteps(c *cluster, want string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -215,8 +219,11 @@ func (s *saboteur) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	name := step.Do + step.Weight.String()
 	if s.attempted[name] {
 		r.Body = io.NopCloser(bytes.NewReader(body))
-		s.gateway.ServeHTTP(httptest.NewRecorder(), r)
-		s.applied = append(s.applied, name)
+		response := httptest.NewRecorder()
+		s.gateway.ServeHTTP(response, r)
+		if response.Code == http.StatusOK {
+			s.applied = append(s.applied, name)
+		}
 	}
 	s.attempted[name] = true
 }

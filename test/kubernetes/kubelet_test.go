@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -120,7 +121,8 @@ func (w *worker) sync(ctx context.Context) {
 		w.liveness = newProber(spec.LivenessProbe)
 		w.readiness = newProber(spec.ReadinessProbe)
 	case w.running.hasExited():
-		if !w.running.killed.Load() {
+		// On a stalled machine, the operator exits because it cannot renew its lease.
+		if !w.running.killed.Load() && !strings.Contains(w.lastOutput(), "leader election lost") {
 			w.cluster.Errorf("the container of %s exited: %v", w.pod.Name, w.running.cmd.ProcessState)
 		}
 		w.running = nil

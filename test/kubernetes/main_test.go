@@ -27,7 +27,8 @@ const (
 
 	oldImage    = "registry.example/dongne:1.2.3"
 	newImage    = "registry.example/dongne:1.3.0"
-	brokenImage = "registry.example/dongne:1.3.1"
+	brokenImage = "registry.example/dongne:1.3.1" // passes its probes, and fails all requests
+	stuckImage  = "registry.example/dongne:1.3.2" // does not start with an existing data directory
 )
 
 // imageDirs maps the name of an image to the directory with its files.
@@ -35,6 +36,7 @@ var imageDirs = map[string]string{
 	oldImage:    "dongne",
 	newImage:    "dongne",
 	brokenImage: "broken",
+	stuckImage:  "dongne",
 
 	"registry.example/dongne-operator:1.2.3": "operator",
 }

@@ -60,7 +60,7 @@ func TestPostgres(t *testing.T) {
 func TestEtcd(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		c.createSecret()
-		store, err := etcd.Start(c.Context(), etcd.Config{Dir: c.TempDir()})
+		store, err := etcd.Start(c.Context(), etcd.Config{Dir: stateDir + "/store"})
 		testcheck.NoError(c, err)
 		c.Cleanup(func() { store.Close() })
 		c.expose("etcd", 2379, store.Endpoints()[0])
@@ -73,7 +73,20 @@ func TestEtcd(t *testing.T) {
 		c.apply(c.kustomization("etcd"))
 		c.awaitRollout()
 		c.checkVariables(false)
-		c.useReplicas()
+		m := c.useReplicas()
+
+		c.run("with the operator", func(c *cluster) {
+			shell(c.T, c.example("operate-releases.md", "OPERATOR_SECRET"))
+			kustomization := c.example("operate-releases.md", "resources:")
+			kustomization = strings.Replace(kustomization, "kubernetes/operator", "kubernetes/etcd", 1)
+			c.apply(kustomization + "components: [dongne/deploy/operator/config]")
+			c.awaitRollout()
+			c.create(newRelease("geo", "geo", newImage)) // this overlay gives STORE to geo too
+			c.wantResult("geo", "LocalData", "local files")
+			c.create(unguardedRelease("pay", newImage))
+			c.wantResult("pay", "Promoted", newImage)
+			c.wantNoRelease(m.root, "pay", newImage)
+		})
 	})
 }
 
@@ -171,7 +184,7 @@ func awaitText(as servetest.Client, path, text string) {
 }
 
 // useReplicas is the test of an overlay with several replicas.
-func (c *cluster) useReplicas() {
+func (c *cluster) useReplicas() market {
 	m := c.useServices()
 	c.run("chat across replicas", func(c *cluster) {
 		for i := range 3 {
@@ -192,6 +205,7 @@ func (c *cluster) useReplicas() {
 		m.checkData(c)
 	})
 	m.deleteUser(c)
+	return m
 }
 
 // chatAcross lets minji type and write on one pod, while junho listens on another with a ticket

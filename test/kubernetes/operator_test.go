@@ -33,9 +33,9 @@ func TestOperator(t *testing.T) {
 		c.run("good candidate", func(c *cluster) {
 			c.create(newRelease("good", "chat", newImage))
 			c.awaitMessage("good", "waiting for enough requests") // no traffic, so no promotion
-			load := c.startLoad(users)
 			c.create(newRelease("second", "chat", brokenImage))
 			c.wantResult("second", "RouteLocked", "already releasing chat")
+			load := c.startLoad(users)
 			c.wantResult("good", "Promoted", newImage)
 			c.wantNoRelease(root, "chat", newImage)
 			c.kubectl("wait", "--for=condition=Ready", "--timeout=0", "release/good")
@@ -45,7 +45,8 @@ func TestOperator(t *testing.T) {
 			c.wantRow("good chat " + newImage + " Succeeded 0 Promoted")
 		})
 		c.run("permissions", func(c *cluster) {
-			if output := c.kubelet.container(c.operatorPod()).sandbox.output(); strings.Contains(output, "forbidden") {
+			output := c.kubelet.container(c.operatorPod()).sandbox.output()
+			if strings.Contains(output, "forbidden") {
 				c.Errorf("the operator lacks a permission:\n%s", output)
 			}
 			for _, action := range []string{"get secrets", "delete statefulsets", "get services -n default"} {
@@ -67,7 +68,9 @@ func (c *cluster) wantRow(columns string) {
 }
 
 func testInvalidSpecs(c *cluster) {
-	c.kubectl("apply", "--dry-run=server", "-f", repository+"/deploy/operator/config/samples")
+	sample := repository + "/deploy/operator/config/samples/release.yaml"
+	c.kubectl("create", "--dry-run=server", "-f", sample)
+	shell(c.T, "diff "+sample+" - <<END\n"+c.example("operate-releases.md", "kind: Release")+"END")
 	for want, spoil := range map[string]func(*v1alpha1.ReleaseSpec){
 		"spec.service":                   func(s *v1alpha1.ReleaseSpec) { s.Service = "../chat" },
 		"spec.image":                     func(s *v1alpha1.ReleaseSpec) { s.Image = "" },

@@ -24,11 +24,13 @@ import (
 const lenientGuard = `{"samples_min":20,"latency_more_ms":100000}`
 
 // installOperator installs the overlay operator as the docs do, with additions to the kustomization.
+// To save time, it does not install the overlay postgres first, so there is no auth to restart.
 func (c *cluster) installOperator(additions string) {
 	c.createSecret()
 	c.seedUsers()
 	c.startPostgres()
-	shell(c.T, c.example("operate-releases.md", "OPERATOR_SECRET"))
+	register, _, _ := strings.Cut(c.example("operate-releases.md", "OPERATOR_SECRET"), "END\nkubectl")
+	shell(c.T, register+"END")
 	c.apply(c.example("operate-releases.md", "resources:") + additions)
 	c.awaitRollout()
 }

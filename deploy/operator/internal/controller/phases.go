@@ -14,42 +14,66 @@ import (
 	"dongne/deploy/operator/internal/gateway"
 )
 
+var errNoVerdict = errors.New("waiting for enough requests for the gateway's verdict")
+
 // advance does the next piece of work of the release's phase, and may change the phase. It returns
 // nil if it made progress. Otherwise, the error is a failure or describes what it is waiting for.
 func (r *ReleaseReconciler) advance(ctx context.Context, release *v1alpha1.Release) error {
-	if !release.DeletionTimestamp.IsZero() && !isEnding(release) {
+	if !release.DeletionTimestamp.IsZero() && !isCleaningUp(release) {
 		return fail("Deleted", "the Release was deleted")
+	}
+	if release.Status.Phase == v1alpha1.RollingBack {
+		// This comes first, because a broken auth would keep the operator out of the gateway.
+		if err := r.restoreImage(ctx, release); err != nil {
+			return err
+		}
 	}
 	route, err := r.Gateway.Route(ctx, release.Spec.Service)
 	if err != nil {
 		return err
 	}
-	isStaged := route.Canary.Holder == r.Gateway.User && route.Canary.Candidate == candidateURL(release)
-	release.Status.Weight = 0
-	if isStaged {
-		release.Status.Weight = int32(route.Canary.Weight)
+	var weight int32
+	if r.ownsRoute(release, route) {
+		weight = int32(route.Canary.Weight)
+	}
+	if weight != release.Status.Weight {
+		release.Status.Weight = weight
+		return nil // this starts the pause
 	}
 
-	switch phase := release.Status.Phase; {
-	case phase == v1alpha1.Pending:
+	switch release.Status.Phase {
+	case v1alpha1.Pending:
 		return r.checkService(ctx, release, route)
-	case phase == v1alpha1.Locking && !isStaged:
+	case v1alpha1.Locking:
 		return r.lockRoute(ctx, release, route)
-	case phase == v1alpha1.Locking:
-		release.Status.Phase = v1alpha1.Starting
-		return nil
-	case isEnding(release):
-		return r.cleanUp(ctx, release, route, isStaged)
-	case !isStaged:
+	case v1alpha1.Finishing, v1alpha1.RollingBack:
+		return r.cleanUp(ctx, release, route)
+	}
+	if !r.ownsRoute(release, route) {
 		reason := cmp.Or(route.Canary.RolledBack, "it no longer has this release")
 		return fail("RolledBack", "the gateway rolled back: %s", reason)
-	case phase == v1alpha1.Starting:
+	}
+	switch release.Status.Phase {
+	case v1alpha1.Starting:
 		return r.startCandidate(ctx, release)
-	case phase == v1alpha1.Canary:
+	case v1alpha1.Canary:
 		return r.runStep(ctx, release, route)
-	default:
+	case v1alpha1.Promoting:
 		return r.promote(ctx, release, route)
 	}
+	return fail("UnknownPhase", "unknown phase %q", release.Status.Phase)
+}
+
+// ownsRoute reports whether the route is locked for this Release. All Releases use the same account,
+// so only the candidate's URL tells them apart.
+func (r *ReleaseReconciler) ownsRoute(release *v1alpha1.Release, route gateway.Route) bool {
+	return route.Canary.Holder == r.Gateway.User && route.Canary.Candidate == candidateURL(release)
+}
+
+// hasUnusedLock reports whether the operator has locked the route and staged no candidate yet.
+// Any Release may use or release such a lock.
+func (r *ReleaseReconciler) hasUnusedLock(route gateway.Route) bool {
+	return route.Canary.Holder == r.Gateway.User && route.Canary.Phase == "locked"
 }
 
 // checkService fails unless two versions of the service can run side by side.
@@ -67,7 +91,7 @@ func (r *ReleaseReconciler) checkService(ctx context.Context, release *v1alpha1.
 		return err
 	}
 	// The pod template cannot tell: geo may be given STORE and ignore it, and its value may be secret.
-	process, err := r.Gateway.Process(ctx, name, "")
+	process, err := r.Gateway.Inspect(ctx, name, "")
 	if err != nil {
 		return err
 	}
@@ -83,13 +107,15 @@ func (r *ReleaseReconciler) checkService(ctx context.Context, release *v1alpha1.
 	return nil
 }
 
-// lockRoute locks the route, and then stages the candidate, which sends it no traffic yet. Once it
-// is staged, the candidate's URL shows which Release has the lock.
+// lockRoute locks the route, and then stages the candidate, which sends it no traffic yet.
 func (r *ReleaseReconciler) lockRoute(ctx context.Context, release *v1alpha1.Release,
 	route gateway.Route) error {
 	switch {
+	case r.ownsRoute(release, route):
+		release.Status.Phase = v1alpha1.Starting
+		return nil
 	case r.hasUnusedLock(route):
-		stage := gateway.Step{Do: "stage", Candidate: candidateURL(release), Guard: release.Spec.Guard}
+		stage := gateway.Change{Do: "stage", Candidate: candidateURL(release), Guard: release.Spec.Guard}
 		return r.Gateway.Apply(ctx, route, stage)
 	case route.Canary.Phase != "idle":
 		return fail("RouteLocked", "%q is already releasing %s; create the Release again afterwards",
@@ -98,14 +124,8 @@ func (r *ReleaseReconciler) lockRoute(ctx context.Context, release *v1alpha1.Rel
 		return fail("RouteReplaced", "an earlier release sends the users to %s instead of the "+
 			"StatefulSet; reset the route in the gateway", route.Canary.Primary)
 	default:
-		return r.Gateway.Apply(ctx, route, gateway.Step{Do: "lock"})
+		return r.Gateway.Apply(ctx, route, gateway.Change{Do: "lock"})
 	}
-}
-
-// hasUnusedLock reports whether the operator holds the route's lock and has staged nothing.
-// Any Release may use or release such a lock.
-func (r *ReleaseReconciler) hasUnusedLock(route gateway.Route) bool {
-	return route.Canary.Phase == "locked" && route.Canary.Holder == r.Gateway.User
 }
 
 // startCandidate creates the candidate, and waits until it can serve requests.
@@ -121,7 +141,7 @@ func (r *ReleaseReconciler) startCandidate(ctx context.Context, release *v1alpha
 		return fmt.Errorf("waiting for the pods of the Deployment %s", deployment.Name)
 	}
 	// A Service lags behind its pods, and a refused connection would count against the candidate.
-	if _, err := r.Gateway.Process(ctx, release.Spec.Service, candidateURL(release)); err != nil {
+	if _, err := r.Gateway.Inspect(ctx, release.Spec.Service, candidateURL(release)); err != nil {
 		return err
 	}
 	release.Status.Phase = v1alpha1.Canary
@@ -147,11 +167,11 @@ func (r *ReleaseReconciler) runStep(ctx context.Context, release *v1alpha1.Relea
 	step := release.Spec.Steps[status.CompletedSteps]
 	switch {
 	case status.Weight != step.Weight:
-		return r.Gateway.Apply(ctx, route, gateway.Step{Do: "canary", Weight: step.Weight})
+		return r.Gateway.Apply(ctx, route, gateway.Change{Do: "canary", Weight: step.Weight})
 	case time.Since(status.LastProgressTime.Time) < pause(release):
 		return fmt.Errorf("pausing for %v", pause(release))
 	case route.Verdict != "pass":
-		return errors.New("waiting for enough requests for the gateway's verdict")
+		return errNoVerdict
 	}
 	status.CompletedSteps++
 	return nil
@@ -166,14 +186,17 @@ func pause(release *v1alpha1.Release) time.Duration {
 	return time.Duration(release.Spec.Steps[i].PauseSeconds) * time.Second
 }
 
-// promote sends all users to the candidate, and then updates the StatefulSet, which is now idle.
+// promote sends all users to the candidate, and then updates the StatefulSet.
 func (r *ReleaseReconciler) promote(ctx context.Context, release *v1alpha1.Release,
 	route gateway.Route) error {
 	if err := r.checkCandidate(ctx, release); err != nil {
 		return err
 	}
 	if route.Canary.Phase != "all" {
-		return r.Gateway.Apply(ctx, route, gateway.Step{Do: "all"})
+		if route.Verdict != "pass" { // it may have changed since the last step
+			return errNoVerdict
+		}
+		return r.Gateway.Apply(ctx, route, gateway.Change{Do: "all"})
 	}
 	set, err := r.getStatefulSet(ctx, release)
 	if err != nil {
@@ -185,7 +208,7 @@ func (r *ReleaseReconciler) promote(ctx context.Context, release *v1alpha1.Relea
 	if !isRolledOut(set) {
 		return fmt.Errorf("waiting for the rollout of the StatefulSet %s", set.Name)
 	}
-	if _, err := r.Gateway.Process(ctx, release.Spec.Service, ""); err != nil {
+	if _, err := r.Gateway.Inspect(ctx, release.Spec.Service, ""); err != nil {
 		return err
 	}
 	release.Status.Phase = v1alpha1.Finishing
@@ -195,17 +218,21 @@ func (r *ReleaseReconciler) promote(ctx context.Context, release *v1alpha1.Relea
 // cleanUp returns the users to the StatefulSet and releases the lock. It deletes the candidate only
 // when the gateway can no longer send requests to it.
 func (r *ReleaseReconciler) cleanUp(ctx context.Context, release *v1alpha1.Release,
-	route gateway.Route, isStaged bool) error {
+	route gateway.Route) error {
 	url, canary := candidateURL(release), route.Canary
+	ownsRoute := r.ownsRoute(release, route)
 	succeeded := release.Status.Phase == v1alpha1.Finishing
 	switch {
-	case isStaged && succeeded:
-		return r.Gateway.Apply(ctx, route, gateway.Step{Do: "unlock"})
-	case isStaged || r.hasUnusedLock(route):
+	case ownsRoute && succeeded:
+		return r.Gateway.Apply(ctx, route, gateway.Change{Do: "unlock"})
+	case ownsRoute && canary.Phase == "all" && r.isOnlyCandidateUp(ctx, release):
+		return fmt.Errorf("waiting for a ready pod of the StatefulSet %s; delete its pod that is "+
+			"stuck with the new image", route.Name)
+	case ownsRoute || r.hasUnusedLock(route):
 		reason := "the Release " + release.Name + " did not succeed"
-		return r.Gateway.Apply(ctx, route, gateway.Step{Do: "rollback", Reason: reason})
+		return r.Gateway.Apply(ctx, route, gateway.Change{Do: "rollback", Reason: reason})
 	case canary.Phase == "idle" && canary.Primary == url: // unlock made the candidate the primary
-		return r.Gateway.Apply(ctx, route, gateway.Step{Do: "reset"})
+		return r.Gateway.Apply(ctx, route, gateway.Change{Do: "reset"})
 	case slices.Contains([]string{canary.Candidate, canary.Primary, canary.Previous}, url):
 		return fmt.Errorf("another release of %s still refers to %s; end it, and reset the route",
 			route.Name, url)
@@ -214,13 +241,9 @@ func (r *ReleaseReconciler) cleanUp(ctx context.Context, release *v1alpha1.Relea
 	if err := r.deleteCandidate(ctx, release); err != nil {
 		return err
 	}
+	release.Status.Phase = v1alpha1.Failed
 	if succeeded {
 		release.Status.Phase = v1alpha1.Succeeded
-		return nil
 	}
-	if err := r.restoreImage(ctx, release); err != nil {
-		return err
-	}
-	release.Status.Phase = v1alpha1.Failed
 	return nil
 }

@@ -4,6 +4,15 @@
 // The gateway owns the release: its lock excludes other releases, it splits the traffic, and it
 // judges the candidate. The controller only runs the candidate and requests the next step.
 //
+//	phase        gateway        Kubernetes
+//	Pending
+//	Locking      lock, stage
+//	Starting                    create the candidate
+//	Canary       canary, ...
+//	Promoting    all            update the StatefulSet
+//	Finishing    unlock, reset  delete the candidate                           → Succeeded
+//	RollingBack  rollback       restore the StatefulSet, delete the candidate  → Failed
+//
 // The controller keeps nothing in memory. Each call reads the Release and the gateway's route, and
 // makes the next change that is missing. A phase is stored in the status before its work starts,
 // and that work is safe to repeat, so the process can be killed at any point.
@@ -65,7 +74,8 @@ func (r *ReleaseReconciler) SetupWithManager(manager ctrl.Manager) error {
 		Complete(r)
 }
 
-// Reconcile advances a release, and records the result in its status.
+// Reconcile advances a release, and records the result in its status. It does not return the errors
+// of advance, because controller-runtime would back off for minutes while users are on a candidate.
 func (r *ReleaseReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	release := &v1alpha1.Release{}
 	if err := r.Get(ctx, req.NamespacedName, release); err != nil {
@@ -82,7 +92,7 @@ func (r *ReleaseReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ct
 	release.Status.Phase = cmp.Or(release.Status.Phase, v1alpha1.Pending)
 	release.Status.LastProgressTime = cmp.Or(before.LastProgressTime, new(metav1.NowMicro()))
 	problem := r.advance(ctx, release)
-	record(release, problem)
+	recordResult(release, problem)
 	if !equality.Semantic.DeepEqual(before, &release.Status) {
 		ctrl.LoggerFrom(ctx).Info("status changed", "phase", release.Status.Phase, "err", problem)
 		if err := r.Status().Update(ctx, release); err != nil {
@@ -111,8 +121,8 @@ func (r *ReleaseReconciler) syncFinalizer(ctx context.Context, release *v1alpha1
 	return r.Patch(ctx, release, patch)
 }
 
-// record updates the status with the result of advance.
-func record(release *v1alpha1.Release, problem error) {
+// recordResult updates the status with the result of advance.
+func recordResult(release *v1alpha1.Release, problem error) {
 	status := &release.Status
 	message := ""
 	if problem == nil {
@@ -121,7 +131,7 @@ func record(release *v1alpha1.Release, problem error) {
 		message = problem.Error()
 	}
 
-	if failed := asFailure(release, problem); failed != nil && !isEnding(release) {
+	if failed := asFailure(release, problem); failed != nil && !isCleaningUp(release) {
 		setCondition(release, v1alpha1.Ready, metav1.ConditionFalse, failed.reason, failed.message)
 		if status.Phase == v1alpha1.Pending {
 			status.Phase = v1alpha1.Failed // there is nothing to undo
@@ -177,8 +187,8 @@ func isFinished(release *v1alpha1.Release) bool {
 	return release.Status.Phase == v1alpha1.Succeeded || release.Status.Phase == v1alpha1.Failed
 }
 
-// isEnding reports whether only the cleanup is left, which is retried without a timeout.
-func isEnding(release *v1alpha1.Release) bool {
+// isCleaningUp reports whether only the cleanup is left, which is retried without a timeout.
+func isCleaningUp(release *v1alpha1.Release) bool {
 	phase := release.Status.Phase
 	return phase == v1alpha1.Finishing || phase == v1alpha1.RollingBack
 }

@@ -87,6 +87,14 @@ func (r *ReleaseReconciler) checkCandidate(ctx context.Context, release *v1alpha
 	return err
 }
 
+// isOnlyCandidateUp reports whether a rollback would take the service down. A StatefulSet does not
+// replace a pod that never became ready, even if its template is restored. See "Forced rollback" in
+// https://kubernetes.io/docs/concepts/workloads/controllers/statefulset/.
+func (r *ReleaseReconciler) isOnlyCandidateUp(ctx context.Context, release *v1alpha1.Release) bool {
+	set, err := r.getStatefulSet(ctx, release)
+	return err == nil && set.Status.AvailableReplicas == 0 && r.checkCandidate(ctx, release) == nil
+}
+
 func (r *ReleaseReconciler) deleteCandidate(ctx context.Context, release *v1alpha1.Release) error {
 	err := r.Delete(ctx, &appsv1.Deployment{ObjectMeta: candidateMeta(release)})
 	if client.IgnoreNotFound(err) != nil {

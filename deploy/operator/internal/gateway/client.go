@@ -41,8 +41,8 @@ type Route struct {
 	Stamps  struct{ Canary string }
 }
 
-// A Step changes a route's release.
-type Step struct {
+// A Change is a request to move a route's release to another phase or weight.
+type Change struct {
 	Do        string `json:"do"`
 	Candidate string `json:"candidate,omitempty"`
 	Guard     any    `json:"guard,omitempty"`
@@ -75,9 +75,9 @@ func (c *Client) Route(ctx context.Context, name string) (Route, error) {
 	return Route{}, nil
 }
 
-// Apply performs a step. It fails if the release has changed since route was read.
-func (c *Client) Apply(ctx context.Context, route Route, step Step) error {
-	body, err := json.Marshal(step)
+// Apply requests a change. It fails if the release has changed since route was read.
+func (c *Client) Apply(ctx context.Context, route Route, change Change) error {
+	body, err := json.Marshal(change)
 	if err != nil {
 		return err
 	}
@@ -85,9 +85,9 @@ func (c *Client) Apply(ctx context.Context, route Route, step Step) error {
 	return c.call(ctx, http.MethodPost, path, body, `"`+route.Stamps.Canary+`"`, new(any))
 }
 
-// Process returns the process of a service at an address, or at its configured address if that is
+// Inspect returns the process of a service at an address, or at its configured address if that is
 // empty. It fails if the gateway cannot reach the process.
-func (c *Client) Process(ctx context.Context, service, address string) (Process, error) {
+func (c *Client) Inspect(ctx context.Context, service, address string) (Process, error) {
 	var list struct{ Items []Process }
 	if err := c.call(ctx, http.MethodGet, "/admin/inventory", nil, "", &list); err != nil {
 		return Process{}, err
