@@ -1,7 +1,7 @@
 //go:build installed
 
 // These tests build the release files, and then install and use them as an operator would. They
-// run for about a minute, and need root, dpkg and systemd. ci.sh runs them.
+// run for about a minute, and need root, dpkg and systemd. They test the last commit.
 
 package main
 

@@ -20,8 +20,8 @@ var gatewayDirs = []string{".", "deploy", gateway.StandaloneExample}
 
 // checkoutOnly are the files in copied packages that work only with all services present.
 var checkoutOnly = []string{
-	"deploy/Dockerfile", "deploy/Dockerfile.dockerignore", "deploy/ci.sh", "deploy/kubernetes",
-	"deploy/operator", "deploy/installed_test.go", "internal/project/take_system_test.go",
+	"deploy/Dockerfile", "deploy/Dockerfile.dockerignore", "deploy/kubernetes", "deploy/operator",
+	"deploy/installed_test.go", "internal/project/take_system_test.go",
 }
 
 // selectFiles returns the files of the services, of the gateway, and of all packages that they or
