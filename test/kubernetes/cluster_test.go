@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/go-logr/logr"
 	appsv1 "k8s.io/api/apps/v1"
@@ -28,8 +29,9 @@ import (
 )
 
 const (
-	namespace = "dongne"
-	stateDir  = "/run/cluster" // in a tmpfs that only this test sees
+	namespace    = "dongne"
+	stateDir     = "/run/cluster" // in a tmpfs that only this test sees
+	pollInterval = 200 * time.Millisecond
 )
 
 // A cluster is a Kubernetes control plane with one node.
@@ -50,9 +52,9 @@ func startCluster(t *testing.T) *cluster {
 	t.Setenv("KUBECONFIG", stateDir+"/kubeconfig")
 	t.Setenv("KUBECACHEDIR", stateDir+"/kubectl")
 	setUpNodeNetwork(t)
-	startAPIServer(t)
 
 	c := &cluster{T: t}
+	c.startAPIServer()
 	c.connect()
 	c.startKubelet()
 	c.serveDNS()
@@ -74,7 +76,8 @@ func startCluster(t *testing.T) *cluster {
 }
 
 // startAPIServer starts the API server on its own etcd, and writes the administrator's kubeconfig.
-func startAPIServer(t *testing.T) {
+func (c *cluster) startAPIServer() {
+	t := c.T
 	store, err := etcd.Start(t.Context(), etcd.Config{Dir: stateDir})
 	testcheck.NoError(t, err)
 	t.Cleanup(func() { store.Close() })
@@ -97,7 +100,7 @@ func startAPIServer(t *testing.T) {
 	}}
 	server.Launch(t)
 	server.AwaitLine(t, "Serving securely")
-	testwait.Eventually(t, "the API server is ready", func() bool {
+	c.await("the API server is ready", func() bool {
 		return exec.Command("kubectl", "get", "--raw=/readyz").Run() == nil
 	})
 }
@@ -133,6 +136,18 @@ func (c *cluster) run(name string, test func(c *cluster)) {
 	if !passed {
 		c.FailNow()
 	}
+}
+
+// await is testwait.Eventually with a longer interval, because conditions here are expensive.
+func (c *cluster) await(what string, condition func() bool) {
+	c.Helper()
+	testwait.Eventually(c, what, func() bool {
+		if condition() {
+			return true
+		}
+		time.Sleep(pollInterval)
+		return false
+	})
 }
 
 // kubectl runs kubectl in dongne's namespace, and returns its output. It stops the test on failure.
@@ -191,7 +206,7 @@ func (c *cluster) apply(kustomization string, flags ...string) {
 // all services.
 func (c *cluster) awaitRollout() {
 	c.Helper()
-	testwait.Eventually(c, "all StatefulSets are rolled out", func() bool {
+	c.await("all StatefulSets are rolled out", func() bool {
 		var sets appsv1.StatefulSetList
 		testcheck.NoError(c, c.api.List(c.Context(), &sets))
 		for _, set := range sets.Items {
@@ -204,7 +219,7 @@ func (c *cluster) awaitRollout() {
 		return true
 	})
 	c.awaitProxy()
-	testwait.Eventually(c, "the gateway reaches all services", func() bool {
+	c.await("the gateway reaches all services", func() bool {
 		reply, _ := c.gateway().Try("GET", "/ready", nil)
 		return reply.Status == 200
 	})
@@ -212,7 +227,7 @@ func (c *cluster) awaitRollout() {
 
 // awaitProxy waits until kube-proxy routes to all ready endpoints of the services.
 func (c *cluster) awaitProxy() {
-	testwait.Eventually(c, "kube-proxy has all endpoints", func() bool {
+	c.await("kube-proxy has all endpoints", func() bool {
 		var slices discoveryv1.EndpointSliceList
 		testcheck.NoError(c, c.api.List(c.Context(), &slices))
 		rules := proxyRules()

@@ -18,7 +18,6 @@ import (
 
 	"dongne/deploy/operator/api/v1alpha1"
 	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
 )
 
 // interruptible sends the operator's requests through a saboteur. To save time, it turns off leader
@@ -62,7 +61,7 @@ func TestInterruptions(t *testing.T) {
 			one.Spec.Guard, other.Spec.Guard = nil, nil
 			c.create(one)
 			c.create(other)
-			testwait.Eventually(c, "one of the releases fails", func() bool {
+			c.await("one of the releases fails", func() bool {
 				one, other = other, one
 				return isFinished(get[v1alpha1.Release](c, other.Name).Status)
 			})
@@ -94,10 +93,11 @@ func TestInterruptions(t *testing.T) {
 			c.create(release)
 			c.awaitMessage("unattended", "waiting for enough requests")
 			c.kubectl("scale", "deployment", "operator", "--replicas=0")
-			testwait.Eventually(c, "the operator has stopped", func() bool { return c.operatorPod() == "" })
+			c.await("the operator has stopped", func() bool { return c.operatorPod() == "" })
 			c.kubectl("delete", "release", "unattended", "--cascade=foreground", "--wait=false")
-			testwait.Eventually(c, "the garbage collector is done", func() bool {
-				return !slices.Contains(get[v1alpha1.Release](c, "unattended").Finalizers, "foregroundDeletion")
+			c.await("the garbage collector is done", func() bool {
+				finalizers := get[v1alpha1.Release](c, "unattended").Finalizers
+				return !slices.Contains(finalizers, "foregroundDeletion")
 			})
 			if ready := get[appsv1.Deployment](c, c.candidateName(root)).Status.ReadyReplicas; ready != 1 {
 				c.Errorf("the candidate has traffic and %d ready pods", ready)
@@ -159,7 +159,7 @@ func (c *cluster) candidateName(root user) string {
 func (c *cluster) startStuckPromotion(release *v1alpha1.Release) {
 	c.create(release)
 	c.awaitMessage(release.Name, "waiting for the rollout")
-	testwait.Eventually(c, "pay's pod is stuck", func() bool {
+	c.await("pay's pod is stuck", func() bool {
 		status := get[appsv1.StatefulSet](c, "pay").Status
 		return status.UpdatedReplicas == 1 && status.ReadyReplicas == 0
 	})

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	syncInterval = 50 * time.Millisecond
+	syncInterval = 100 * time.Millisecond
 	restartDelay = 200 * time.Millisecond // a real kubelet backs off for up to five minutes
 )
 
@@ -145,21 +145,30 @@ func (w *worker) terminate(ctx context.Context) {
 	if w.running == nil {
 		return
 	}
-	deadline := time.Now().Add(time.Duration(*w.pod.Spec.TerminationGracePeriodSeconds) * time.Second)
+	grace := time.Duration(*w.pod.Spec.TerminationGracePeriodSeconds) * time.Second
 	if lifecycle := w.pod.Spec.Containers[0].Lifecycle; lifecycle != nil {
-		wait.Sleep(ctx, time.Duration(lifecycle.PreStop.Sleep.Seconds)*time.Second)
-		// The hook is there for kube-proxy, which may need longer on a busy test machine.
-		service := w.pod.Spec.Containers[0].Args[0]
-		for time.Now().Before(deadline) && hasEndpoint(proxyRules(), service, w.ip) {
-			wait.Sleep(ctx, restartDelay)
-		}
+		hook := time.Duration(lifecycle.PreStop.Sleep.Seconds) * time.Second
+		wait.Sleep(ctx, hook)
+		grace -= hook
+		w.awaitNoTraffic(ctx)
 	}
 	w.running.signal(syscall.SIGTERM)
 	select {
 	case <-w.running.exited:
 	case <-ctx.Done():
-	case <-time.After(time.Until(deadline)):
+	case <-time.After(grace):
 		w.cluster.Errorf("%s did not exit within its grace period:\n%s", w.pod.Name, w.lastOutput())
+	}
+}
+
+// awaitNoTraffic extends the preStop hook if kube-proxy is late, as it can be on a busy machine.
+// It gives up after a while, because kube-proxy keeps a Service's last pod until it has stopped.
+func (w *worker) awaitNoTraffic(ctx context.Context) {
+	service := w.pod.Spec.Containers[0].Args[0]
+	for range 100 {
+		if !hasEndpoint(proxyRules(), service, w.ip) || wait.Sleep(ctx, pollInterval) != nil {
+			return
+		}
 	}
 }
 

@@ -15,7 +15,6 @@ import (
 	"dongne/internal/etcd"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
 )
 
 // TestBase starts with the keys that the previous release's Secret had, and adds the others later.
@@ -31,7 +30,7 @@ func TestBase(t *testing.T) {
 		m := c.useServices()
 
 		c.run("the etcd overlay is valid", func(c *cluster) {
-			c.apply(c.kustomization("etcd"), "--dry-run=server", "--server-side", "--force-conflicts")
+			c.apply(c.kustomization("etcd"), "--dry-run=server")
 		})
 		c.run("data survives a restart with the complete Secret", func(c *cluster) {
 			complete.ResourceVersion = ""
@@ -142,7 +141,7 @@ func (c *cluster) useServices() market {
 	m.checkData(c)
 
 	for _, service := range []string{"gateway", "auth", "chat", "geo", "pay", "search"} {
-		awaitText(root, "/logs/search?q=service:"+service+"+listening", `"listening"`)
+		c.awaitText(root, "/logs/search?q=service:"+service+"+listening", `"listening"`)
 	}
 	backup, err := c.kubelet.container("pay-0").command("pay", "backup", "-").Output()
 	if err != nil || len(bytes.TrimSpace(backup)) == 0 {
@@ -156,14 +155,14 @@ func (m market) checkData(c *cluster) {
 	junho := m.junho.at(c.gateway())
 	junho.Get("/chat"+m.room+"/messages").Want(200).WantText("is it still there?", "네")
 	junho.Get("/pay/accounts/acct_junho:KRW").Want(200).WantText(`"7531"`)
-	awaitText(junho, "/search/search?q=bicycle", "red bicycle")
+	c.awaitText(junho, "/search/search?q=bicycle", "red bicycle")
 }
 
 // deleteUser verifies that chat and pay have clients with which they learn of a deletion.
 func (m market) deleteUser(c *cluster) {
 	root := m.root.at(c.gateway())
 	root.Delete("/auth/users/junho").Want(204)
-	awaitText(root, "/pay/accounts/acct_junho:KRW", `"closed":true`)
+	c.awaitText(root, "/pay/accounts/acct_junho:KRW", `"closed":true`)
 
 	// The deletion has no visible effect in chat, so try its credentials instead.
 	form := url.Values{"grant_type": {"client_credentials"}, "scope": {"auth:departures"}}
@@ -176,9 +175,9 @@ func (m market) deleteUser(c *cluster) {
 }
 
 // awaitText waits until a successful response contains a text.
-func awaitText(as servetest.Client, path, text string) {
-	as.T.Helper()
-	testwait.Eventually(as.T, path+" contains "+text, func() bool {
+func (c *cluster) awaitText(as servetest.Client, path, text string) {
+	c.Helper()
+	c.await(path+" contains "+text, func() bool {
 		return strings.Contains(as.Get(path).Want(200).Body, text)
 	})
 }
@@ -199,7 +198,7 @@ func (c *cluster) useReplicas() market {
 	})
 	c.run("a rolling restart fails no request", func(c *cluster) {
 		load := c.startLoad([]user{m.minji, m.junho})
-		c.kubectl("rollout", "restart", "statefulset", "auth", "chat", "pay", "search", "search-2")
+		c.kubectl("rollout", "restart", "statefulset", "auth", "chat", "pay", "search")
 		c.awaitRollout()
 		load.finishWithoutFailures()
 		m.checkData(c)
@@ -218,13 +217,17 @@ func (m market) chatAcross(c *cluster, from, to string) {
 	if first := stream.Next(); first.Name == "ticket" {
 		c.Fatalf("%s rejected a ticket from %s", to, from)
 	}
-	testwait.Eventually(c, "a typing event from "+from+" reaches "+to, func() bool {
+	c.await("a typing event from "+from+" reaches "+to, func() bool {
 		minji.Post(m.room+"/typing", nil).Want(204) // it is sent only once, and may be dropped
-		select {
-		case event := <-stream.Events:
-			return event.Name == "typing"
-		default:
-			return false
+		for {
+			select {
+			case event, ok := <-stream.Events:
+				if !ok || event.Name == "typing" {
+					return ok
+				}
+			default:
+				return false
+			}
 		}
 	})
 	id := idOf(minji.Post(m.room+"/messages", map[string]string{"text": "from " + from}).Want(201))

@@ -17,7 +17,6 @@ import (
 	"dongne/internal/gateway/control"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
 )
 
 // lenientGuard needs few requests, and ignores latency, which varies widely on a busy machine.
@@ -56,7 +55,7 @@ func (c *cluster) create(release *v1alpha1.Release) {
 // finishes first.
 func (c *cluster) awaitStatus(name, what string, isReached func(v1alpha1.ReleaseStatus) bool) {
 	c.Helper()
-	testwait.Eventually(c, "the release "+name+" "+what, func() bool {
+	c.await("the release "+name+" "+what, func() bool {
 		status := get[v1alpha1.Release](c, name).Status
 		if !isReached(status) && isFinished(status) {
 			c.Fatalf("the release %s finished before it %s: %+v", name, what, status)
@@ -92,7 +91,7 @@ func (c *cluster) wantResult(name, reason, text string) {
 
 func (c *cluster) awaitDeletion(release *v1alpha1.Release) {
 	c.Helper()
-	testwait.Eventually(c, "the release "+release.Name+" is gone", func() bool {
+	c.await("the release "+release.Name+" is gone", func() bool {
 		key := client.ObjectKeyFromObject(release)
 		return apierrors.IsNotFound(c.api.Get(c.Context(), key, &v1alpha1.Release{}))
 	})

@@ -37,8 +37,9 @@ type Route struct {
 	over, primary, candidate, legacy, new *url.URL
 	toCandidate, toNew                    share
 	body                                  []byte
-	outcomes                              *outcomes     // while the release is at canary
-	earlier                               [sides]uint64 // the requests in outcomes from before the current weight
+	outcomes                              *outcomes // while the release is at canary
+
+	earlier [sides]uint64 // the requests in outcomes from before the current weight
 }
 
 // Primary is the upstream that the last release has left; nil: the one that the route is configured with.
