@@ -22,15 +22,10 @@ func (r *ReleaseReconciler) advance(ctx context.Context, release *v1alpha1.Relea
 	if !release.DeletionTimestamp.IsZero() && !isCleaningUp(release) {
 		return fail("Deleted", "the Release was deleted")
 	}
-	if release.Status.Phase == v1alpha1.RollingBack {
-		// This comes first, because a broken auth would keep the operator out of the gateway.
-		if err := r.restoreImage(ctx, release); err != nil {
-			return err
-		}
-	}
 	route, err := r.Gateway.Route(ctx, release.Spec.Service)
 	if err != nil {
-		return err
+		// A stuck promotion of auth can keep the operator out of the gateway until it is undone.
+		return errors.Join(err, r.restoreImage(ctx, release))
 	}
 	var weight int32
 	if r.ownsRoute(release, route) {
@@ -219,6 +214,7 @@ func (r *ReleaseReconciler) promote(ctx context.Context, release *v1alpha1.Relea
 // when the gateway can no longer send requests to it.
 func (r *ReleaseReconciler) cleanUp(ctx context.Context, release *v1alpha1.Release,
 	route gateway.Route) error {
+	restoreErr := r.restoreImage(ctx, release) // a failure must not keep the route locked
 	url, canary := candidateURL(release), route.Canary
 	ownsRoute := r.ownsRoute(release, route)
 	succeeded := release.Status.Phase == v1alpha1.Finishing
@@ -229,8 +225,11 @@ func (r *ReleaseReconciler) cleanUp(ctx context.Context, release *v1alpha1.Relea
 		return fmt.Errorf("waiting for a ready pod of the StatefulSet %s; delete its pod that is "+
 			"stuck with the new image", route.Name)
 	case ownsRoute || r.hasUnusedLock(route):
+		// This does not return, or it could keep releasing the locks that another Release takes.
 		reason := "the Release " + release.Name + " did not succeed"
-		return r.Gateway.Apply(ctx, route, gateway.Change{Do: "rollback", Reason: reason})
+		if err := r.Gateway.Apply(ctx, route, gateway.Change{Do: "rollback", Reason: reason}); err != nil {
+			return err
+		}
 	case canary.Phase == "idle" && canary.Primary == url: // unlock made the candidate the primary
 		return r.Gateway.Apply(ctx, route, gateway.Change{Do: "reset"})
 	case slices.Contains([]string{canary.Candidate, canary.Primary, canary.Previous}, url):
@@ -238,9 +237,10 @@ func (r *ReleaseReconciler) cleanUp(ctx context.Context, release *v1alpha1.Relea
 			route.Name, url)
 	}
 
-	if err := r.deleteCandidate(ctx, release); err != nil {
+	if err := errors.Join(restoreErr, r.deleteCandidate(ctx, release)); err != nil {
 		return err
 	}
+	release.Status.Weight = 0
 	release.Status.Phase = v1alpha1.Failed
 	if succeeded {
 		release.Status.Phase = v1alpha1.Succeeded

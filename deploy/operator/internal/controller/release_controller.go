@@ -108,11 +108,12 @@ func (r *ReleaseReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ct
 // syncFinalizer sets the finalizer for as long as the release may have something to undo.
 func (r *ReleaseReconciler) syncFinalizer(ctx context.Context, release *v1alpha1.Release) error {
 	patch := client.MergeFromWithOptions(release.DeepCopy(), client.MergeFromWithOptimisticLock{})
+	hasStarted := release.Status.Phase != "" && release.Status.Phase != v1alpha1.Pending
 	changed := false
 	switch {
 	case isFinished(release):
 		changed = controllerutil.RemoveFinalizer(release, finalizer)
-	case release.Status.Phase == v1alpha1.Locking && release.DeletionTimestamp.IsZero():
+	case hasStarted && release.DeletionTimestamp.IsZero():
 		changed = controllerutil.AddFinalizer(release, finalizer)
 	}
 	if !changed {

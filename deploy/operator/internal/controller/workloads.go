@@ -120,9 +120,10 @@ func (r *ReleaseReconciler) setImage(ctx context.Context, set *appsv1.StatefulSe
 	return r.Patch(ctx, set, patch)
 }
 
-// restoreImage undoes an unfinished promotion, unless the image has been changed again since.
+// restoreImage undoes the promotion of a release that is rolling back. It does nothing in other
+// phases, or if the image has been changed again since.
 func (r *ReleaseReconciler) restoreImage(ctx context.Context, release *v1alpha1.Release) error {
-	if release.Status.PreviousImage == "" {
+	if release.Status.Phase != v1alpha1.RollingBack || release.Status.PreviousImage == "" {
 		return nil
 	}
 	set, err := r.getStatefulSet(ctx, release)
