@@ -80,6 +80,7 @@ func TestUserDeletedBeforeTheFirstStart(t *testing.T) {
 	operator.Post("/accounts", object{"user": "dan", "currency": "KRW"}).Want(201)
 	p.auth.SetStatus("dan", "deleted")
 	p.env["CLIENT_ID"] = "pay"
+	p.env["CLIENT_SECRET"] = "secret"
 	p.restart(p.now)
 	p.client.AwaitReady()
 	testwait.Eventually(t, "the wallet is closed", func() bool {

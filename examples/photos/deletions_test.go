@@ -24,7 +24,7 @@ func TestPhotosOfDeletedUsers(t *testing.T) {
 
 	// follow runs the follower until the position is at an event, and calls publish once it has one.
 	follow := func(position string, publish func()) {
-		getenv := environment(dir, "AUTH_URL="+auth.URL, "CLIENT_ID=photos")
+		getenv := environment(dir, "AUTH_URL="+auth.URL, "CLIENT_ID=photos", "CLIENT_SECRET=secret")
 		config, err := readConfig(getenv)
 		testcheck.NoError(t, err)
 		a, err := openAlbum(t.Context(), getenv, config)
