@@ -70,8 +70,9 @@ func TestFeedWaitsForConfirmedUpgrade(t *testing.T) {
 		config := c.config("n1")
 		config.OldFormat = func() bool { return !confirmed.Load() }
 		config.Credentials = servicetoken.Credentials{
-			AuthURL: &url.URL{Scheme: "http", Host: "auth.example"},
-			ID:      "chat", Secret: "secret",
+			AuthURL:   &url.URL{Scheme: "http", Host: "auth.example"},
+			ID:        "chat",
+			Secret:    "secret",
 			Transport: roundTripper(func(http.ResponseWriter, *http.Request) { requests.Add(1) }),
 		}
 		n, err := Open(t.Context(), config)
