@@ -330,7 +330,8 @@ func TestVerdict(t *testing.T) {
 		g.release("chat", failing(t, 500), 50)
 		callAll()
 		wantVerdict("with a failing candidate", control.Fail)
-		g.operate("POST", "chat/canary", `{"do":"canary","weight":50,"guard":{"off":true,"samples_min":999}}`)
+		g.operate("POST", "chat/canary",
+			`{"do":"canary","weight":50,"guard":{"off":true,"samples_min":999}}`)
 		wantVerdict("with the guard off", control.Pass)
 	})
 }

@@ -211,11 +211,12 @@ func (s *sandbox) mountRoot(ctx context.Context) error {
 	if !ok {
 		return fmt.Errorf("there is no image %s", spec.Image)
 	}
+	volumes := s.pod.Spec.Volumes
 	mountPoints := "etc proc dev"
 	mounts := "mount --bind /proc root/proc\nmount --rbind /dev root/dev"
 	for _, mount := range spec.VolumeMounts {
-		i := slices.IndexFunc(s.pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == mount.Name })
-		dir, err := s.createVolume(ctx, s.pod.Spec.Volumes[i])
+		i := slices.IndexFunc(volumes, func(v corev1.Volume) bool { return v.Name == mount.Name })
+		dir, err := s.createVolume(ctx, volumes[i])
 		if err != nil {
 			return err
 		}

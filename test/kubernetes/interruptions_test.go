@@ -78,7 +78,8 @@ func TestInterruptions(t *testing.T) {
 		interrupt("deleted while the candidate starts", func(c *cluster) {
 			c.create(newRelease("starting", "pay", "registry.example/dongne:typo"))
 			c.awaitMessage("starting", "waiting for the pods")
-			c.kubectl("patch", "release", "starting", "--type=merge", "-p", `{"metadata":{"finalizers":null}}`)
+			c.kubectl("patch", "release", "starting", "--type=merge",
+				"-p", `{"metadata":{"finalizers":null}}`)
 			c.await("the finalizer is back, as it must be after kubectl replace", func() bool {
 				return len(get[v1alpha1.Release](c, "starting").Finalizers) > 0
 			})

@@ -97,7 +97,8 @@ func testRejections(c *cluster, root user) {
 		c.create(newRelease(test.service, test.service, newImage))
 		c.wantResult(test.service, test.reason, test.text)
 	}
-	output, _ := c.tryKubectl("patch", "release", "geo", "--type=merge", "-p", `{"spec":{"service":"pay"}}`)
+	output, _ := c.tryKubectl("patch", "release", "geo", "--type=merge",
+		"-p", `{"spec":{"service":"pay"}}`)
 	if !strings.Contains(output, "a Release cannot be changed") {
 		c.Errorf("kubectl patch: %s", output)
 	}

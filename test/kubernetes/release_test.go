@@ -83,8 +83,8 @@ func (c *cluster) wantResult(name, reason, text string) {
 	c.awaitStatus(name, "has finished", isFinished)
 	status := get[v1alpha1.Release](c, name).Status
 	ready := meta.FindStatusCondition(status.Conditions, v1alpha1.Ready)
-	isReady := ready.Status == "True"
-	if ready.Reason != reason || !strings.Contains(ready.Message, text) || isReady != (reason == "Promoted") {
+	hasRightStatus := (ready.Status == "True") == (reason == "Promoted")
+	if !hasRightStatus || ready.Reason != reason || !strings.Contains(ready.Message, text) {
 		c.Errorf("the release %s ended with %+v, want the reason %s and %q", name, ready, reason, text)
 	}
 }
