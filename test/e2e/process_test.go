@@ -95,7 +95,8 @@ func startGateway(t *testing.T, words ...string) *servetest.Process {
 		}
 	}
 	binary := filepath.Join(servetest.Programs(t, packages...), "dongne")
-	return startIn(t, root, binary, append(words, "PATH=")...)
+	// With its default timeouts, search returns 503 on a busy machine.
+	return startIn(t, root, binary, append(words, "PATH=", "PATIENCE=10")...)
 }
 
 // startIn runs a program in a directory, and waits until it listens. Words with "=" are environment
