@@ -10,11 +10,15 @@ func (m *marketTest) checkHistory() {
 	p.do(chromedp.EmulateViewport(390, 844))
 	p.choose("Show more")
 	p.until("the second page", cardCountJS+" === 40")
+	// The timer that saves the position can fire between a navigation and its hashchange event.
+	// The calls of savePosition make that happen every time.
 	eval[bool](p, `((card) => {
 		card.scrollIntoView({ block: 'center' });
 		card.focus();
 		sessionStorage.scrolled = scrollY;
 		card.click();
+		savePosition();
+		addEventListener('popstate', savePosition, { once: true });
 		return true;
 	})(document.querySelectorAll('.cards a')[35])`)
 	p.until("the listing", "document.querySelector('.listing') && scrollY === 0")

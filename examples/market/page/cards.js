@@ -57,8 +57,8 @@ async function listingCards(parameters, emptyText) {
   const more = actionButton('more', async () => {
     const firstNew = seen.size;
     await loadPage();
-    if (!list.isConnected || router.loading) return;
-    history.replaceState(history.state, '', withQuery(`#${path}`, { ...query, pages }));
+    if (!list.isConnected || !showsCurrentEntry()) return;
+    replaceHash(withQuery(`#${path}`, { ...query, pages }));
     list.children[firstNew]?.firstChild.focus({ preventScroll: true });
     more.hidden = !last.next;
   });

@@ -15,7 +15,8 @@ const router = {
   prepare: null, // runs before each screen until it succeeds
   controller: new AbortController(),
   loading: false,
-  shownPath: undefined, // the fragment of the visible screen, without its query
+  shownHash: undefined, // the fragment of the visible screen
+  shownPath: undefined, // the same without its query
 };
 
 function currentRoute() {
@@ -51,8 +52,19 @@ const redraw = () => showScreen({});
 
 const focusedKey = () => document.activeElement?.dataset.key;
 
+// showsCurrentEntry reports whether the current history entry belongs to the visible screen. A link
+// or the back button changes the entry first, and hashchange fires in a later task (HTML Standard,
+// "update document for history step application"). Timers and responses can run in between.
+const showsCurrentEntry = () => !router.loading && location.hash === router.shownHash;
+
 function savePosition() {
-  if (!router.loading) history.replaceState({ scroll: scrollY, focus: focusedKey() }, '');
+  if (showsCurrentEntry()) history.replaceState({ scroll: scrollY, focus: focusedKey() }, '');
+}
+
+// replaceHash changes the URL of the visible screen without loading the screen again.
+function replaceHash(hash) {
+  history.replaceState(history.state, '', hash);
+  router.shownHash = location.hash;
 }
 
 // showScreen loads the current route's screen and moves to position. If a service is down, it shows
@@ -62,6 +74,7 @@ async function showScreen(position, retryMs = FIRST_RETRY_MS) {
   router.controller = new AbortController();
   router.loading = true;
   const { signal } = router.controller;
+  const { hash } = location;
   const { path, name, id, query } = currentRoute();
   const screen = router.screens[Object.hasOwn(router.screens, name) ? name : ''];
 
@@ -84,6 +97,7 @@ async function showScreen(position, retryMs = FIRST_RETRY_MS) {
   siteHeader.setTitle(joinFacts($('main').querySelector('h1')?.textContent, '동네'));
   if (hadFocus || isNewScreen) moveFocus(focus);
   if (position.scroll !== undefined) scrollTo(0, position.scroll);
+  router.shownHash = hash;
   router.shownPath = path;
   router.loading = false;
 }
