@@ -52,7 +52,9 @@ async function scrollToTarget(room) {
   renderNow();
   const node = messageNodes().find((message) => message.dataset.id >= id);
   targetMessageId = '';
-  history.replaceState(null, '', hashOf(currentRoomId)); // so that the same link works again
+  // Remove the message from the URL, so that the same link works again. The user may already have
+  // followed another link, because the URL changes before hashchange fires.
+  if (hashParameter('message') === id) history.replaceState(null, '', hashOf(currentRoomId));
   node?.scrollIntoView({ block: 'center' });
   node?.focus();
 }

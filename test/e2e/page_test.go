@@ -649,6 +649,14 @@ func TestFind(t *testing.T) {
 	junho.until("nothing", "$('found-count').textContent === 'No messages found.'")
 	eval[bool](junho, "$('words').value = '', $('search').requestSubmit(), true")
 	junho.until("the rooms again", "!$('lists').hidden && $('found').hidden")
+
+	// The target message arrives after the user has left the room, but before the hashchange event.
+	room := eval[string](junho, `targetMessageId = currentRoom().messages.at(-1).id,
+		location.hash = hashOf(''),
+		scrollToTarget(currentRoom()).then(() => hashParameter('room'))`)
+	if room != "" {
+		t.Errorf("the URL names room %s, which the user has left", room)
+	}
 }
 
 // looks saves the page in light and dark, wide and on a telephone, and reports texts that do not stand out.
