@@ -88,8 +88,9 @@ func (p *Process) Launch(t testing.TB) {
 	p.run = r
 	t.Cleanup(func() {
 		r.kill()
-		if t.Failed() {
-			t.Logf("%v: %v\n%s%s", r.cmd, r.cmd.ProcessState, tail(&r.stdout), tail(&r.stderr))
+		output := tail(&r.stdout) + tail(&r.stderr)
+		if t.Failed() && (output != "" || r.cmd.ProcessState.ExitCode() != 0) {
+			t.Logf("%v: %v\n%s", r.cmd, r.cmd.ProcessState, output)
 		}
 	})
 }
