@@ -68,8 +68,16 @@ func (n *Node) openCheckpoint(ctx context.Context, layout string, logs []live.En
 		p.number = i
 		p.ids.Observe(p.latest)
 	}
-	n.config.Logger.Info("history opened", "dir", dir.Path(), "entries", n.journal.len())
+	n.config.Logger.Info("history opened", "dir", dir.Path(), "entries", n.entryCount())
 	return nil
+}
+
+// entryCount returns the length of the journal. It takes n.mu, because a checkpoint that is saved in
+// the background moves records from memory to files.
+func (n *Node) entryCount() int {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	return n.journal.len()
 }
 
 // removeOldSnapshot deletes the snapshot of an earlier version, including an unfinished one.

@@ -221,11 +221,15 @@ func converse(t *testing.T, n *Node, luck *rand.Rand, requests int) {
 func shows(t *testing.T, n *Node) string {
 	t.Helper()
 	var b strings.Builder
+	n.mu.RLock()
 	fmt.Fprintln(&b, n.position.text, n.journal.have)
+	for _, user := range people {
+		fmt.Fprintln(&b, user, n.state.PresencePeers(user, 10))
+	}
+	n.mu.RUnlock()
 	for _, user := range people {
 		rooms, _, err := n.Rooms(user, room.Filter{}, "", 1000)
 		testcheck.NoError(t, err)
-		fmt.Fprintln(&b, user, n.state.PresencePeers(user, 10))
 		found, _, err := n.Search(t.Context(), user, "text", "", 1000)
 		testcheck.NoError(t, err)
 		fmt.Fprintln(&b, found)
@@ -252,7 +256,7 @@ func TestCheckpointsEqualMemory(t *testing.T) {
 			beforeCrash := copyDir(t, historyDir(r.dir))
 			n = r.open()
 			converse(t, n, random, 10+random.IntN(30))
-			want, entries := shows(t, n), n.journal.len()
+			want, entries := shows(t, n), n.entryCount()
 			testcheck.NoError(t, n.Close())
 
 			killed := round%2 == 1
@@ -449,8 +453,8 @@ func TestDamageWhileApplying(t *testing.T) {
 		n.Close()
 		n = r.open()
 		defer n.Close()
-		if _, _, err := n.History(id, "ana", "", "", 10); err != nil || n.journal.len() != 7 {
-			t.Errorf("after the rebuild: %d entries, %v; want 7", n.journal.len(), err)
+		if _, _, err := n.History(id, "ana", "", "", 10); err != nil || n.entryCount() != 7 {
+			t.Errorf("after the rebuild: %d entries, %v; want 7", n.entryCount(), err)
 		}
 	})
 }
@@ -461,8 +465,8 @@ func TestNoGossipFromDamagedHistory(t *testing.T) {
 	n := r.open()
 	defer n.Close()
 	g, origin := n.log.(*gossipLog), n.journal.origins[0].origin
-	if got := g.Entries(origin, 0, 1<<20); len(got) != n.journal.len() {
-		t.Fatalf("got %d entries, want %d", len(got), n.journal.len())
+	if got := g.Entries(origin, 0, 1<<20); len(got) != n.entryCount() {
+		t.Fatalf("got %d entries, want %d", len(got), n.entryCount())
 	}
 	overwrite(t, filepath.Join(historyDir(r.dir), "commands"))
 	if got := g.Entries(origin, 0, 1<<20); len(got) != 0 {
@@ -478,7 +482,7 @@ func TestOldSnapshotIsDeleted(t *testing.T) {
 	}
 	n := open(t, dir)
 	defer n.Close()
-	if exists(path) || n.journal.len() == 0 {
-		t.Errorf("the snapshot exists: %v, and the node has %d entries", exists(path), n.journal.len())
+	if exists(path) || n.entryCount() == 0 {
+		t.Errorf("the snapshot exists: %v, and the node has %d entries", exists(path), n.entryCount())
 	}
 }

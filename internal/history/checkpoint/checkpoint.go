@@ -125,6 +125,8 @@ type Dir struct {
 // Open loads the newest checkpoint from the directory, or else from the shared store, and starts to
 // save new ones in the background. It fails if the directory has a checkpoint whose slots are not in
 // the logs; see live.CheckSnapshot. On a full disk, the history stays in memory until it can be saved.
+//
+// A save can start before Open returns, so hold Config.Lock to use the history, even during startup.
 func Open(ctx context.Context, config Config) (*Dir, error) {
 	config.Logger = cmp.Or(config.Logger, slog.Default())
 	config.SaveBytes = cmp.Or(config.SaveBytes, SaveBytes)
