@@ -13,7 +13,7 @@ import (
 	"dongne/auth/mail"
 	"dongne/auth/realm"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // A mailbox is a service with the messages that it sends.

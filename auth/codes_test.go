@@ -12,7 +12,7 @@ import (
 
 	"dongne/auth/mail"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 	"dongne/internal/webhook"
 	"dongne/internal/webhook/webhooktest"
 )

@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 	"dongne/internal/token"
 	"dongne/internal/verify"
 )

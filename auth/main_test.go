@@ -24,7 +24,7 @@ import (
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sse"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 func TestMain(m *testing.M) { servetest.Main(m, main) }

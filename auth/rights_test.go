@@ -9,7 +9,7 @@ import (
 
 	"dongne/auth/api"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 func setGroups(c servetest.Client, user string, groups ...string) {

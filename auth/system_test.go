@@ -9,11 +9,11 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog/etcdlog"
+	"dongne/internal/testserver/etcd/etcdtest"
 	"dongne/internal/testsize"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // startProcess starts the program with the user ana.

@@ -8,8 +8,8 @@ import (
 
 	"dongne/chat/room"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 )
 
 type channelJSON struct {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dongne/chat/node"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // TestDeleteAll: all messages of a user are deleted at once, for everybody, on all nodes, and after a start; what it sends then stays.

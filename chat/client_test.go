@@ -11,7 +11,7 @@ import (
 	"dongne/chat/room"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sse"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // as is a user's client of one node.

@@ -20,9 +20,9 @@ import (
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/testcheck"
-	"dongne/internal/testhttp"
-	"dongne/internal/testnet"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testhttp"
+	"dongne/internal/testutil/testnet"
 )
 
 const secret = "a secret of the test's own"

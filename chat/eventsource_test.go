@@ -7,7 +7,7 @@ import (
 
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sse"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 type ticketJSON struct {

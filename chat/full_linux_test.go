@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // TestFullDisk: on a disk without space a message is refused with 507 and nothing of it stays; with space again, writing

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/etcd/etcdtest"
+	"dongne/internal/testserver/etcd/etcdtest"
 )
 
 // The rate includes the logs for notifications and webhooks.

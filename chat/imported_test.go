@@ -7,10 +7,10 @@ import (
 	"os"
 	"testing"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/store"
-	"dongne/internal/testcheck"
+	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/internal/testutil/testcheck"
 )
 
 // A storedImport is the content of a shared store with two shards, to which data was moved from

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // TestLateIsUnread: what was sent on the other side of a cut, before the message up to which somebody has read, is unread when it comes, on

@@ -13,7 +13,7 @@ import (
 	"dongne/internal/people"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testhttp"
+	"dongne/internal/testutil/testhttp"
 )
 
 // fakePeople is auth's GET /people.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/postgres/postgrestest"
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testserver/postgres/postgrestest"
 )
 
 // TestMoveCommand takes chat from files to PostgreSQL and back, with move and with a backup.

@@ -16,13 +16,13 @@ import (
 	"time"
 
 	"dongne/internal/chatlayout"
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog/store"
-	"dongne/internal/testcheck"
-	"dongne/internal/testhttp"
+	"dongne/internal/testserver/etcd/etcdtest"
 	"dongne/internal/testsize"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testhttp"
+	"dongne/internal/testutil/testwait"
 	"dongne/internal/webpush/webpushtest"
 
 	"github.com/google/go-cmp/cmp"

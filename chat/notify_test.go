@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testhttp"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testhttp"
+	"dongne/internal/testutil/testwait"
 	"dongne/internal/token"
 	"dongne/internal/webpush/webpushtest"
 )

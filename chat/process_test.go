@@ -20,11 +20,11 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sse"
+	"dongne/internal/testserver/etcd/etcdtest"
 	"dongne/internal/testsize"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // relay is a proxy whose address stays the same when its target restarts. It can be cut.

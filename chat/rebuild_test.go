@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // A process whose history files are truncated while it runs closes its streams, rebuilds the files

@@ -16,7 +16,7 @@ import (
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/testsize"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // way is a node's way to the shared logs.

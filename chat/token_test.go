@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 	"dongne/internal/token"
 )
 

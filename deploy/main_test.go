@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"dongne/geo/archive"
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 )
 
 // An upload that breaks off leaves nothing behind, whether its length was announced or not.

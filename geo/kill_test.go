@@ -15,7 +15,7 @@ import (
 	"dongne/geo/demo"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testsize"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // publisher sends one country again and again, in which region r0001 has another name each time, until its geo is killed.

@@ -18,8 +18,8 @@ import (
 	"dongne/geo/worker"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 )
 
 func TestMain(m *testing.M) { servetest.Main(m, main) }

@@ -16,8 +16,8 @@ import (
 	"dongne/geo/archive"
 	"dongne/geo/dataset"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 )
 
 const (

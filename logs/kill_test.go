@@ -13,7 +13,7 @@ import (
 
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testsize"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // linesMax bounds a batch, and with it what hundreds of kills leave to be merged each time and counted in the end.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/logs/cli"
 )
 

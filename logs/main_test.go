@@ -13,7 +13,7 @@ import (
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sse"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/logs/alert"
 	"dongne/logs/ship"
 	"dongne/logs/topic"

@@ -16,7 +16,7 @@ import (
 	"unicode"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // pastedLines returns files of lines: those of the folder PUBLIC_LINES, such as logpai/loghub's, or else some that look like them.

@@ -19,7 +19,7 @@ import (
 	"dongne/internal/bucket/s3test"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testsize"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 	"dongne/internal/wait"
 )
 

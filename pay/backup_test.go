@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"dongne/internal/testsize"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // TestBackup backs up a ledger of four shards while some 1,000 writes a second go on, again and again. Restored, the books of each are exact, and

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 	"dongne/pay/node"
 )
 

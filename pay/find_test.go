@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -16,7 +16,7 @@ import (
 
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testsize"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 	"dongne/pay/ledger"
 
 	"github.com/google/go-cmp/cmp"

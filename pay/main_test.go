@@ -18,8 +18,8 @@ import (
 	"dongne/internal/people"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 	"dongne/pay/api"
 	"dongne/pay/node"
 )

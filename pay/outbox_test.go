@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 	"dongne/pay/ledger"
 	"dongne/pay/node"
 

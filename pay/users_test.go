@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/etcd"
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testserver/etcd"
+	"dongne/internal/testserver/etcd/etcdtest"
 )
 
 // TestEtcdWithUsers: pay runs on an etcd with users and TLS, and tells nobody its password.

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testserver/etcd/etcdtest"
 	"dongne/internal/testsize"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 	"dongne/search/demo"
 	"dongne/search/searchtest"
 )

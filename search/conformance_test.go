@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/search/api"
 	"dongne/search/node"
 	"dongne/search/segment"

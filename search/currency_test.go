@@ -11,7 +11,7 @@ import (
 	"dongne/internal/currency"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/search/cli"
 )
 

@@ -7,12 +7,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
-	"dongne/internal/testhttp"
-	"dongne/internal/testnet"
+	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testhttp"
+	"dongne/internal/testutil/testnet"
 	"dongne/search/node"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testsize"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 	"dongne/search/demo"
 	"dongne/search/node"
 	"dongne/search/searchtest"

@@ -9,7 +9,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/search/geo"
 	"dongne/search/node"
 	"dongne/search/shard"

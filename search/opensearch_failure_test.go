@@ -7,10 +7,10 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/opensearch"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testserver/opensearch"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 	"dongne/search/elastic"
 )
 

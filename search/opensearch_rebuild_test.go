@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/search/elastic"
 )
 

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/opensearch/opensearchtest"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testserver/opensearch/opensearchtest"
+	"dongne/internal/testutil/testcheck"
 	"dongne/search/elastic"
 )
 

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"strings"
 
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 	"dongne/search/api"
 	"dongne/search/elastic"
 	"dongne/search/node"

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"dongne/auth/realm"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 	"dongne/internal/webhook"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/etcd/etcdtest"
+	"dongne/internal/testserver/etcd/etcdtest"
 )
 
 func TestIdleRate(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 
 	"dongne/auth/password"
 	"dongne/auth/realm"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 	"dongne/internal/token"
 )
 

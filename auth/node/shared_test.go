@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"dongne/auth/realm"
-	"dongne/internal/etcd/etcdtest"
+	"dongne/internal/testserver/etcd/etcdtest"
 	"dongne/internal/testsize"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 	"dongne/internal/verify"
 )
 

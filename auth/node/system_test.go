@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/etcd/etcdtest"
-	"dongne/internal/testwait"
+	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/internal/testutil/testwait"
 	"dongne/internal/verify"
 )
 

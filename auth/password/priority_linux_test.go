@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // loweredThreads returns how many threads have a lower priority than the main one, which is no worker's. Under nice -n 19

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // gated is a hasher whose derivations begin and end when the test says so.

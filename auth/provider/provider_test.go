@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"dongne/auth/provider/providertest"
-	"dongne/internal/testhttp"
+	"dongne/internal/testutil/testhttp"
 	"dongne/internal/token"
 )
 

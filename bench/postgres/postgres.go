@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"dongne/bench/proc"
-	"dongne/internal/postgres"
+	"dongne/internal/testserver/postgres"
 )
 
 // settings make every commit durable, and keep checkpoints out of a measurement.

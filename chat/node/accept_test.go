@@ -11,7 +11,7 @@ import (
 	"dongne/internal/history"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/live"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // TestRetryInFlight: a retry that shares a slot with the first try waits for the next one, where it is told what that made.

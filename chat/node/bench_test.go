@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"dongne/chat/room"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // BenchmarkPost sends 100-byte messages, each acknowledged after its fsync, by 1, 16 and 64 callers.

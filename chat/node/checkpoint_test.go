@@ -24,7 +24,7 @@ import (
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/live"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

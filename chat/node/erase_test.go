@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"dongne/chat/room"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

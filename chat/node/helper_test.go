@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"dongne/chat/room"
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 )
 
 var now = time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)

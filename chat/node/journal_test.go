@@ -9,7 +9,7 @@ import (
 	"dongne/chat/room"
 	"dongne/internal/gossip"
 	"dongne/internal/history"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 
 	"pgregory.net/rapid"
 )

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/history/checkpoint"
 	"dongne/internal/sharedlog"
-	"dongne/internal/testwait"
+	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/internal/testutil/testwait"
 
 	"github.com/google/go-cmp/cmp"
 )

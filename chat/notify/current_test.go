@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/internal/webpush"
 
 	"github.com/google/go-cmp/cmp"

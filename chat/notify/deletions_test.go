@@ -10,8 +10,8 @@ import (
 	"dongne/internal/people"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/servicetoken"
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 )
 
 func TestDeletedUsers(t *testing.T) {

@@ -20,7 +20,7 @@ import (
 
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/store"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/internal/verify"
 	"dongne/internal/webpush/webpushtest"
 )

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 	"dongne/internal/webpush"
 
 	"github.com/google/go-cmp/cmp"

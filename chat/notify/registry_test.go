@@ -11,7 +11,7 @@ import (
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/live"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/internal/webpush"
 
 	"github.com/google/go-cmp/cmp"

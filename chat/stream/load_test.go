@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // TestOrderUnderLoad: publishers, subscriptions and readers at the same time, on real sockets of

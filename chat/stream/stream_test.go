@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"dongne/internal/sse"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 
 	gocmp "github.com/google/go-cmp/cmp"
 )

@@ -23,7 +23,7 @@ import (
 	"github.com/vektah/gqlparser/v2/gqlerror"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 const (

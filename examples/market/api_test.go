@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -6,7 +6,7 @@ import (
 
 	"dongne/internal/people"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // A guardedMarket is a market whose users have tokens.

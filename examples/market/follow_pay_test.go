@@ -13,8 +13,8 @@ import (
 
 	"dongne/internal/feed"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 )
 
 // buy has junho pay 9,000 won for a new listing, and returns the listing's ID and the transfer's path.

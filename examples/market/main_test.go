@@ -16,7 +16,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 const bicycle = `{"title":"접이식 자전거","text":"출퇴근에 썼어요","price":90000,"category":"sports",` +

@@ -17,9 +17,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dongne/internal/opensearch/opensearchtest"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testserver/opensearch/opensearchtest"
+	"dongne/internal/testutil/testwait"
 )
 
 // A town is the real chat, geo, pay and search behind one address, and a market that can be killed.

@@ -11,7 +11,7 @@ import (
 
 	"dongne/internal/feed"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // A refund between two of pay's shards fails later if the seller has spent the money.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 func hide(c servetest.Client, path, user string) *servetest.Reply {

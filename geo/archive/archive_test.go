@@ -19,7 +19,7 @@ import (
 	"dongne/geo/dataset"
 	"dongne/geo/plane"
 	"dongne/geo/region"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // strips builds a data set of a text: a line has the id, the name and the width of a region, and the regions lie side by side, from west to east

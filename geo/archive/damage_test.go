@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"dongne/geo/dataset"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // flip changes a bit of a file in its middle, and returns what the file was.

@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 
 	"dongne/geo/dataset"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // fill takes all the room that a disk has left, and returns what gives it back.

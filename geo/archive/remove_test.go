@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // TestRemove: what holds can only be withdrawn, what does not can be deleted, and a restart changes nothing of that.

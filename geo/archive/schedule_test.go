@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 func TestParseSchedule(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 	"dongne/geo/build"
 	"dongne/geo/source"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 func TestUnsupportedInput(t *testing.T) {

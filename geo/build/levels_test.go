@@ -16,7 +16,7 @@ import (
 	"dongne/geo/plane"
 	"dongne/geo/region"
 	"dongne/geo/source"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // dongs are four towns in a row; the first two are in gu 11, the others in gu 12.

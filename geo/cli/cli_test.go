@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"dongne/internal/terminal"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // run runs a command in a folder.

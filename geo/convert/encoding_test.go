@@ -7,7 +7,7 @@ import (
 
 	"dongne/geo/convert"
 	"dongne/internal/charset"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 func TestShapefileEncodings(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"dongne/geo/plane"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // line is a feature as others read it.

@@ -15,8 +15,8 @@ import (
 	"dongne/geo/outline"
 	"dongne/geo/plane"
 	"dongne/geo/region"
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 )
 
 // width is that of a square of a drawing, about 11 m.

@@ -6,8 +6,8 @@ import (
 
 	"dongne/geo/plane"
 	"dongne/geo/source"
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 )
 
 // On a small grid, where many edges begin and end above each other, a building is in the face to its right, or above it.

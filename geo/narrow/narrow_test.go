@@ -17,8 +17,8 @@ import (
 	"dongne/geo/plane"
 	"dongne/geo/region"
 	"dongne/geo/source"
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 )
 
 // town is a square of land, about a kilometre wide.

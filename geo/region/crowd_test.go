@@ -10,7 +10,7 @@ import (
 
 	"dongne/geo/plane"
 	"dongne/geo/region"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // TestCrowded: a file of a megabyte whose regions all meet in one point would need gigabytes.

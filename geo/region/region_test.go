@@ -10,8 +10,8 @@ import (
 
 	"dongne/geo/plane"
 	"dongne/geo/region"
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 )
 
 // quilt is a field of crooked patches, each of which belongs to a region, or to none.

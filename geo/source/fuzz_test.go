@@ -14,7 +14,7 @@ import (
 
 	"dongne/geo/plane"
 	"dongne/geo/source"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // sound says what of Data breaks its promises.

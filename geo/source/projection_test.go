@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"dongne/geo/source"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // TestPROJ: places are within a centimetre of those of PROJ 9.1 (gdaltransform -s_srs OGC:CRS84).

@@ -14,8 +14,8 @@ import (
 
 	"dongne/geo/plane"
 	"dongne/geo/source"
-	"dongne/internal/testcheck"
 	_ "dongne/internal/testsize" // fixes the seed of rapid
+	"dongne/internal/testutil/testcheck"
 )
 
 // positions returns points as a JSON array.

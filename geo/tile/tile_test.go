@@ -13,8 +13,8 @@ import (
 	"dongne/geo/plane"
 	"dongne/geo/region"
 	"dongne/geo/tile"
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

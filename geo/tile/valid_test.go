@@ -7,7 +7,7 @@ import (
 
 	"dongne/geo/plane"
 	"dongne/geo/region"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // side returns a positive or negative number for the side of the line ab that c is on, or 0.

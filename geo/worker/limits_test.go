@@ -8,7 +8,7 @@ import (
 	"dongne/geo/archive"
 	"dongne/geo/dataset"
 	"dongne/internal/memory"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 func TestDivideMemory(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // issuer gives keys as STS and as an agent of containers do, each time others, to who shows the token of the day.

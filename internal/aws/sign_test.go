@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dongne/internal/aws"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // The examples that AWS publishes with their signatures:

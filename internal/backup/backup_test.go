@@ -13,7 +13,7 @@ import (
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/terminal"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -17,11 +17,11 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/terminal"
+	"dongne/internal/testserver/etcd/etcdtest"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -10,7 +10,7 @@ import (
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -17,8 +17,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"dongne/internal/testnet"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testnet"
+	"dongne/internal/testutil/testwait"
 )
 
 // front is a real server behind a Listener. Its handler answers refusals, and everything else with the request's

@@ -19,7 +19,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // engines are proxies whose reading of requests ours must not differ from. Each is started on the socket SELF in

@@ -22,7 +22,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dongne/internal/disk"
-	"dongne/internal/testnet"
+	"dongne/internal/testutil/testnet"
 )
 
 // pair returns a certificate for localhost with this serial number, and its key, in PEM.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testnet"
+	"dongne/internal/testutil/testnet"
 )
 
 // A world is a service with a feed, and the stored data of a service that follows it. Events that

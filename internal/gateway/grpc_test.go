@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 func plainHTTP2() *http.Protocols {

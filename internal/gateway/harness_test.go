@@ -22,9 +22,9 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testhttp"
-	"dongne/internal/testnet"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testhttp"
+	"dongne/internal/testutil/testnet"
+	"dongne/internal/testutil/testwait"
 )
 
 // A world is a test with its own network in memory, and an auth on it.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"dongne/internal/testsize"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // A service that hangs in the middle of its answer holds up nobody but those who asked, and they can go.

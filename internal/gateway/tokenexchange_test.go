@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // recording is an upstream that reports the Authorization and Cookie headers of each request.

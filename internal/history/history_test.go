@@ -11,8 +11,8 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/testcheck"
 	_ "dongne/internal/testsize" // fixes rapid's seed
+	"dongne/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 	"dongne/internal/webhook"
 )
 

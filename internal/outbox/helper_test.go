@@ -16,8 +16,8 @@ import (
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 )
 
 // outbox is an Outbox in memory. A cursor is how many events lie before it.

@@ -17,8 +17,8 @@ import (
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 	"dongne/internal/webhook/webhooktest"
 
 	"github.com/google/go-cmp/cmp"

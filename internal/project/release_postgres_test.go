@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/postgres/postgrestest"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testserver/postgres/postgrestest"
+	"dongne/internal/testutil/testcheck"
 )
 
 // buildGenerated builds a service as if new had written it into the checkout. edits has pairs of old

@@ -70,8 +70,8 @@ func checkSmallestCopy(t *testing.T, dir, report string) {
 		count("-name '*_test.go'")+" lines of tests")
 	shell(t, dir, "ls notes/data/css/a.css internal/nfc/nfc.go")
 	for _, name := range strings.Fields(`main.go deploy notes/.env notes/ignored internal/gateway
-		internal/gossip internal/aws internal/etcd internal/dynamodb internal/sharedlog/etcdlog
-		internal/sharedlog/dynamolog internal/sharedlog/pglog internal/pgwire internal/postgres`) {
+		internal/gossip internal/aws internal/testserver/etcd internal/testserver/dynamodb internal/sharedlog/etcdlog
+		internal/sharedlog/dynamolog internal/sharedlog/pglog internal/sharedlog/pgwire internal/testserver/postgres`) {
 		if !isMissing(filepath.Join(dir, name)) {
 			t.Errorf("the copy has %s", name)
 		}

@@ -112,7 +112,7 @@ func TestTakeSelectsFiles(t *testing.T) {
 		"shop/shop":               "",
 		"shop/data/journal/1.log": "",
 		"shop/state/store.json":   "",
-		"shop/a_test.go":          goSource("func helper() {}", "internal/etcd/etcdtest"),
+		"shop/a_test.go":          goSource("func helper() {}", "internal/testserver/etcd/etcdtest"),
 		"shop/b_test.go":          goSource("func (s shop) second() { helper() }"),
 		"shop/c_test.go":          goSource("func third(s shop) { s.second() }", "internal/unused"),
 		"shop/slow_etcd_test.go":  goSource(""),

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testhttp"
+	"dongne/internal/testutil/testhttp"
 
 	"github.com/google/go-cmp/cmp"
 )

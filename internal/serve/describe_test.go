@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testhttp"
+	"dongne/internal/testutil/testhttp"
 	"dongne/internal/token"
 
 	"github.com/google/go-cmp/cmp"

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testhttp"
+	"dongne/internal/testutil/testhttp"
 	"dongne/internal/wait"
 
 	"github.com/google/go-cmp/cmp"

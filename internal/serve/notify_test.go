@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // A service manager hears that the service listens, and that it ends; what the service starts knows nothing of it.

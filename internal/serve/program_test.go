@@ -17,7 +17,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 func TestMain(m *testing.M) { servetest.Main(m, main) }

@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testhttp"
+	"dongne/internal/testutil/testhttp"
 )
 
 // wantRunning checks that Run has not returned, after all goroutines are blocked.

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/testhttp"
-	"dongne/internal/testnet"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testhttp"
+	"dongne/internal/testutil/testnet"
+	"dongne/internal/testutil/testwait"
 )
 
 // logs collects what is written to it. It is safe for concurrent use.

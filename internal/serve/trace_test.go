@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testhttp"
 	_ "dongne/internal/testsize"
+	"dongne/internal/testutil/testhttp"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

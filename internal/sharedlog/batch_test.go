@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"dongne/internal/sharedlog"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

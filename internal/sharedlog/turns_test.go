@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog"
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"dongne/internal/testsize"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 	"dongne/internal/token"
 
 	"github.com/google/go-cmp/cmp"

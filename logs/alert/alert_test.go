@@ -22,7 +22,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/internal/webhook"
 	"dongne/internal/webhook/webhooktest"
 	"dongne/logs/api"

@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dongne/internal/bucket"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 func opened(t testing.TB, b bucket.Bucket, o Options) *Catalog {

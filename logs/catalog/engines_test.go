@@ -12,7 +12,7 @@ import (
 
 	"dongne/internal/bucket"
 	"dongne/internal/bucket/s3test"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // Two writers, a merger and a collector on a real S3 server while one request in twenty fails.

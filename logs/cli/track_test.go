@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"dongne/internal/terminal"
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 )
 
 // rotator writes numbered lines to a.log, and rotates it in the ways that logrotate does.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"dongne/internal/terminal"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // TestCopyTruncateHole rotates the file of a program that keeps its offset.

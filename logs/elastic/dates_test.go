@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // TestDates follows Elasticsearch's documentation of range queries and date math.

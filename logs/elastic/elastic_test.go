@@ -15,7 +15,7 @@ import (
 	storage "dongne/internal/bucket"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/logs/ship"
 	"dongne/logs/store"
 )

@@ -12,10 +12,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/opensearch/opensearchtest"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testserver/opensearch/opensearchtest"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 )
 
 var update = flag.Bool("update", false, "record OpenSearch's results in "+recordedFile)

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/logs/api"
 	"dongne/logs/store"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // rows reads a text as a table, and returns what its records say, "" if it is none.

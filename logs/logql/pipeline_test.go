@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // The expected values in this package follow https://grafana.com/docs/loki/latest/query/, or the

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 	"dongne/logs/format"
 	"dongne/logs/line"
 	"dongne/logs/logql"

@@ -16,7 +16,7 @@ import (
 	"dongne/internal/bucket"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/logs/ship"
 	"dongne/logs/store"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/logs/logql"
 )
 

@@ -3,7 +3,7 @@ package query
 import (
 	"testing"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/logs/line"
 )
 

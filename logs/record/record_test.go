@@ -11,8 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"dongne/internal/testcheck"
 	_ "dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 	"dongne/logs/format"
 	"dongne/logs/line"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 func messageOf(t *testing.T, lines []string) string {

@@ -13,7 +13,7 @@ import (
 	"testing/iotest"
 	"testing/synctest"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 func TestFrame(t *testing.T) {

@@ -23,7 +23,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/logs/format"
 	"dongne/logs/line"
 	"dongne/logs/record"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/logs/line"
 	"dongne/logs/record"
 )

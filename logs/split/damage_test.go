@@ -9,8 +9,8 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 	"dongne/logs/query"
 )
 

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 )
 
 // ledger knows which lines were acknowledged.

@@ -15,8 +15,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 	"dongne/logs/line"
 	"dongne/logs/query"
 	"dongne/logs/split"

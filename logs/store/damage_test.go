@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // A byte of one split is wrong: searches and aggregations name it, or need nothing that it spoils; the others answer, and are merged without it.

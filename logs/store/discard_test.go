@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/logs/line"
 	"dongne/logs/query"
 	"dongne/logs/split"

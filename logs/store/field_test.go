@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // TestHasField: a field is one that a line of the time in question has, in memory or in a split, and in a line that is kept as a whole.

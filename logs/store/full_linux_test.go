@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"dongne/internal/bucket"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // smallDisk mounts a small disk for the test, with a file on it that takes a part of its room.

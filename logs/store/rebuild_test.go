@@ -9,7 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 func TestLostManifest(t *testing.T) { synctest.Test(t, lostManifest) }

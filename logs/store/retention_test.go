@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // Retention is tested in a time that stands still, in which a store does nothing by itself.

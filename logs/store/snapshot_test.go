@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // The snapshot of the journal has no lines, so the store opens without it.

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // One topic is damaged: the others are served, and it is named instead of made anew.

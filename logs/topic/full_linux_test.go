@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // TestFullDisk: without space a send is refused with 507, and nothing of it stays; reading goes on; with space again, so does sending.

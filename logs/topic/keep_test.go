@@ -14,8 +14,8 @@ import (
 	"dongne/internal/queue"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog"
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 )
 
 func diskBytes(t *testing.T, dir string) (total int64) {

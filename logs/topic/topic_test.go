@@ -17,7 +17,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // rig is a queue behind HTTP.

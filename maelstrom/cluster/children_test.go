@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // A node that ends leaves no process behind that it had started.

@@ -18,7 +18,7 @@ import (
 
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sim"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/maelstrom/services/books"
 	"dongne/maelstrom/services/relay"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
-	"dongne/internal/postgres"
+	"dongne/internal/testserver/postgres"
 )
 
 // postgresServer adapts a PostgreSQL server to the interface servers.

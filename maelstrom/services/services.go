@@ -31,9 +31,9 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/dynamodb"
-	"dongne/internal/etcd"
-	"dongne/internal/postgres"
+	"dongne/internal/testserver/dynamodb"
+	"dongne/internal/testserver/etcd"
+	"dongne/internal/testserver/postgres"
 	"dongne/internal/wait"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/edn"

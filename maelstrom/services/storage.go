@@ -16,10 +16,10 @@ import (
 	"syscall"
 	"time"
 
-	"dongne/internal/etcd"
-	"dongne/internal/postgres"
 	"dongne/internal/sim"
 	"dongne/internal/subprocess"
+	"dongne/internal/testserver/etcd"
+	"dongne/internal/testserver/postgres"
 	"dongne/internal/wait"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/services/relay"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
-	"dongne/internal/dynamodb"
+	"dongne/internal/testserver/dynamodb"
 )
 
 const tableName = "dongne"

@@ -9,7 +9,7 @@ import (
 
 	"dongne/internal/history"
 	"dongne/internal/sharedlog"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // TestLoadRejects passes Load a live state that is truncated, too long or from another shard.

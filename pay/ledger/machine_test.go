@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"dongne/internal/sharedlog"
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"dongne/internal/sharedlog"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -5,7 +5,7 @@ import (
 
 	"dongne/internal/history"
 	"dongne/internal/sharedlog"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 func TestAdvanceFeed(t *testing.T) {

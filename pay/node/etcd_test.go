@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog"
-	"dongne/internal/testwait"
+	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/internal/testutil/testwait"
 	"dongne/pay/ledger"
 
 	"github.com/google/go-cmp/cmp"

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/sharedlog"
-	"dongne/internal/testwait"
+	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/internal/testutil/testwait"
 )
 
 // TestEtcdGone: without a majority, writes end in bounded time with an unknown outcome, fresh reads with an error, and

@@ -13,13 +13,13 @@ import (
 	"testing"
 
 	"dongne/internal/backup"
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/history"
 	"dongne/internal/history/checkpoint"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/testwait"
+	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/internal/testutil/testwait"
 	"dongne/pay/ledger"
 	"dongne/pay/node"
 

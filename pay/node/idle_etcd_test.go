@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/etcd/etcdtest"
+	"dongne/internal/testserver/etcd/etcdtest"
 )
 
 // An idle process reads its store rarely, but has another process's event within half a second.

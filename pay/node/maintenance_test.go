@@ -17,7 +17,7 @@ import (
 
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 	"dongne/pay/ledger"
 	"dongne/pay/node"
 )

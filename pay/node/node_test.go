@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 	"dongne/pay/ledger"
 	"dongne/pay/node"
 

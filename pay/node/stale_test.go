@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/sharedlog"
-	"dongne/internal/testcheck"
+	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/internal/testutil/testcheck"
 	"dongne/pay/ledger"
 )
 

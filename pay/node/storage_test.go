@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/pay/ledger"
 )
 

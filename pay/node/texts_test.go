@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 	"dongne/pay/ledger"
 )
 

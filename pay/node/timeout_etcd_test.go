@@ -11,7 +11,7 @@ import (
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/pay/ledger"
 )
 

@@ -14,7 +14,7 @@ import (
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/internal/text"
 	"dongne/search/convert"
 	"dongne/search/node"

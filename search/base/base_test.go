@@ -10,7 +10,7 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // logOf returns so many slots with some writes each, and what reads them.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"dongne/internal/terminal"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 func TestLoadEncodings(t *testing.T) {

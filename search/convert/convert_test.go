@@ -12,7 +12,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/table"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/search/convert"
 )
 

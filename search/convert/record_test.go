@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"dongne/internal/currency"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/search/convert"
 )
 

@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/internal/text"
 	"dongne/search/interpret"
 	"dongne/search/node"

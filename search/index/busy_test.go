@@ -7,8 +7,8 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 	"dongne/search/segment"
 )
 

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 	"dongne/search/segment"
 )
 

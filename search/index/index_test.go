@@ -9,8 +9,8 @@ import (
 
 	diff "github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 	"dongne/search/query"
 	"dongne/search/segment"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/internal/text"
 	"dongne/search/interpret"
 	"dongne/search/query"

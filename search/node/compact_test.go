@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/search/base"
 	"dongne/search/node"
 	"dongne/search/segment"

@@ -11,7 +11,7 @@ import (
 
 	"dongne/internal/backup"
 	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/search/node"
 )
 

@@ -27,10 +27,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/etcd/etcdtest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testserver/etcd/etcdtest"
 	"dongne/internal/testsize"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 	"dongne/search/node"
 )
 

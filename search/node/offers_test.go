@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/internal/text"
 	"dongne/search/node"
 	"dongne/search/segment"

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/search/node"
 	"dongne/search/segment"
 )

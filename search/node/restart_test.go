@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 	"dongne/internal/wait"
 	"dongne/search/node"
 )

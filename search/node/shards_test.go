@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 	"dongne/search/node"
 	"dongne/search/segment"
 	"dongne/search/shard"

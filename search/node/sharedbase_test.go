@@ -8,7 +8,7 @@ import (
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/store"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/search/node"
 )
 

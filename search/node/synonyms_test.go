@@ -3,7 +3,7 @@ package node_test
 import (
 	"testing"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/internal/text"
 	"dongne/search/node"
 )

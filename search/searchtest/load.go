@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 	"dongne/internal/wait"
 	"dongne/search/demo"
 	"dongne/search/segment"

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // Process is a built search whose URL stays the same when it is started again.

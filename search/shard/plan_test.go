@@ -12,8 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
-	"dongne/internal/testcheck"
 	_ "dongne/internal/testsize" // fixes the seed of rapid
+	"dongne/internal/testutil/testcheck"
 	"dongne/search/shard"
 )
 

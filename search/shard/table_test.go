@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/search/shard"
 )
 

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

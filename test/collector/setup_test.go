@@ -17,8 +17,8 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 
 	"github.com/chromedp/chromedp"
 )

@@ -19,7 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // A grpcApp implements a part of the service from gRPC's interoperability tests.

@@ -16,7 +16,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 	"dongne/logs/line"
 	"dongne/logs/ship"
 	"dongne/logs/store"

@@ -1,7 +1,7 @@
 package e2e
 
 import (
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 
 	"github.com/chromedp/chromedp"
 )

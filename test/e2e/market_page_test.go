@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 
 	"github.com/chromedp/chromedp"
 )

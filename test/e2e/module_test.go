@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // TestTaken: what take copies is a module that works, and a new service has its place in it. This and the others that compile whole modules run alone: they

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 
 	_ "github.com/ogen-go/ogen/conv" // the generated client imports these
 	_ "github.com/ogen-go/ogen/ogenerrors"

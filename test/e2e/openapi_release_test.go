@@ -11,7 +11,7 @@ import (
 
 	"dongne/internal/openapi"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/internal/yaml"
 )
 

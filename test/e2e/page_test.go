@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 
 	"github.com/zitadel/oidc/v3/example/server/exampleop"
 	"github.com/zitadel/oidc/v3/example/server/storage"

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 )
 
 // This file runs nginx, Caddy and Traefik with the configurations in docs/auth-proxies.md.

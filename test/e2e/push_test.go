@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 	"dongne/internal/webpush/webpushtest"
 
 	"github.com/chromedp/cdproto/page"

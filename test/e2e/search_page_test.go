@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"

@@ -17,8 +17,8 @@ import (
 
 	"dongne/auth/provider/providertest"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 )
 
 // TestTraefikExample follows the example in docs/auth-proxies.md in a browser. It changes only the

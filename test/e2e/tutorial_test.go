@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -22,10 +22,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"dongne/deploy/operator/api/v1alpha1"
-	"dongne/internal/etcd"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testserver/etcd"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 )
 
 const (

@@ -8,10 +8,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"dongne/internal/postgres"
-	"dongne/internal/postgres/postgrestest"
-	"dongne/internal/testcert"
-	"dongne/internal/testcheck"
+	"dongne/internal/testserver/postgres"
+	"dongne/internal/testserver/postgres/postgrestest"
+	"dongne/internal/testutil/testcert"
+	"dongne/internal/testutil/testcheck"
 )
 
 // example returns the first code block of a page in docs/ that contains a text.

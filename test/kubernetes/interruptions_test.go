@@ -20,7 +20,7 @@ import (
 	kstatus "sigs.k8s.io/cli-utils/pkg/kstatus/status"
 
 	"dongne/deploy/operator/api/v1alpha1"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // interruptible sends the operator's requests through a saboteur. To save time, it turns off leader

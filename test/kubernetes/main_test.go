@@ -15,7 +15,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // imagesVariable holds the directory of the images. It is set only inside the namespaces.

@@ -12,9 +12,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"dongne/internal/etcd"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testserver/etcd"
+	"dongne/internal/testutil/testcheck"
 )
 
 // TestBase starts with the keys that the previous release's Secret had, and adds the others later.

@@ -19,7 +19,7 @@ import (
 	"dongne/internal/gateway"
 	"dongne/internal/gateway/control"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // lenientGuard needs few requests, and ignores latency, which varies widely on a busy machine.

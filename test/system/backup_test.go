@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testserver/etcd/etcdtest"
 )
 
 // backUpAndRestore backs up the data of a running gateway, and restores it into a new directory.

@@ -17,10 +17,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/postgres"
-	"dongne/internal/postgres/postgrestest"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testserver/postgres"
+	"dongne/internal/testserver/postgres/postgrestest"
+	"dongne/internal/testutil/testcheck"
 	"dongne/maelstrom/services/relay"
 )
 

@@ -18,12 +18,12 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/dynamodb/dynamodbtest"
-	"dongne/internal/etcd/etcdtest"
-	"dongne/internal/postgres/postgrestest"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testserver/dynamodb/dynamodbtest"
+	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/internal/testserver/postgres/postgrestest"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 )
 
 const movedPayment = `{"from":"bank","to":"shop","amount":{"amount":"5000","currency":"KRW"}}`

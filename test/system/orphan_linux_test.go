@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // prSetChildSubreaper is PR_SET_CHILD_SUBREAPER of prctl(2): orphans below this process become its

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // urlSetting matches the name and help of a setting that takes a URL.

@@ -16,7 +16,7 @@ import (
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sse"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 const bankAccount = `{"id":"bank","currency":"KRW","kind":"asset"}`

@@ -18,8 +18,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testserver/etcd/etcdtest"
 	"dongne/internal/yaml"
 )
 

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/postgres/postgrestest"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testserver/postgres/postgrestest"
+	"dongne/internal/testutil/testwait"
 )
 
 // TestReadsWithoutSynchronousStandby blocks a write in every shard of two pay processes.

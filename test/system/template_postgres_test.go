@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dongne/internal/postgres/postgrestest"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testserver/postgres/postgrestest"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 )
 
 // TestGeneratedServiceOnPostgres follows "Several processes" in docs/your-service.md.

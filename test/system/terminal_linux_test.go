@@ -15,7 +15,7 @@ import (
 	"unsafe"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // openTerminal returns both ends of a pseudo-terminal; see pts(4).

@@ -18,12 +18,12 @@ import (
 	"testing"
 
 	"dongne/chat/room"
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/store"
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 )
 
 // previousRelease is the commit whose processes must keep running next to the current ones.

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/postgres/postgrestest"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testwait"
+	"dongne/internal/testserver/postgres/postgrestest"
+	"dongne/internal/testutil/testwait"
 )
 
 // TestRollingUpgradeOnPostgres replaces two competing pay processes of the first release with

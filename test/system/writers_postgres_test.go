@@ -13,10 +13,10 @@ import (
 	"testing"
 
 	"dongne/chat/room"
-	"dongne/internal/postgres/postgrestest"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/testserver/postgres/postgrestest"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 )
 
 // A replica is a process behind a relay that adds its own address to each response.

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"dongne/internal/openapi"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 	"dongne/internal/yaml"
 )
 

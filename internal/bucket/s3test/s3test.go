@@ -22,7 +22,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/daemon"
+	"dongne/internal/testserver/daemon"
 )
 
 const (

@@ -17,8 +17,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testhttp"
-	"dongne/internal/testnet"
+	"dongne/internal/testutil/testhttp"
+	"dongne/internal/testutil/testnet"
 )
 
 // A fixture is a pool, a client that uses it, and a network in memory.

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"dongne/internal/disk"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // TestStartOnFullDisk is the first start of a release with history files, on a disk without space.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"dongne/internal/subprocess"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 const (

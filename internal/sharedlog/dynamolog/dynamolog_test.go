@@ -15,13 +15,13 @@ import (
 	"time"
 
 	"dongne/internal/aws"
-	"dongne/internal/dynamodb/dynamodbtest"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/dynamolog"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/live"
-	"dongne/internal/testcheck"
+	"dongne/internal/testserver/dynamodb/dynamodbtest"
+	"dongne/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

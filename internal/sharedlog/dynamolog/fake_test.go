@@ -11,8 +11,8 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/dynamodb/dynamodbtest"
 	"dongne/internal/sharedlog/dynamolog"
+	"dongne/internal/testserver/dynamodb/dynamodbtest"
 )
 
 // fake is a network with a DynamoDB in memory. hostile, if set, decides how each request is mistreated.

@@ -15,9 +15,9 @@ import (
 	"testing/synctest"
 
 	"dongne/internal/aws"
-	"dongne/internal/dynamodb/dynamodbtest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/dynamolog"
+	"dongne/internal/testserver/dynamodb/dynamodbtest"
 )
 
 // responder is a transport that calls a function for each request.

@@ -19,9 +19,9 @@ import (
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -9,7 +9,7 @@ import (
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 const gapTestSlots = 120

@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dongne/internal/etcd"
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/live"
+	"dongne/internal/testserver/etcd"
+	"dongne/internal/testserver/etcd/etcdtest"
 )
 
 // BenchmarkAppend measures appends of 256 bytes through a log over one etcd server with its data on the disk of the

@@ -14,14 +14,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/etcdlog"
 	"dongne/internal/sharedlog/live"
-	"dongne/internal/testcheck"
+	"dongne/internal/testserver/etcd/etcdtest"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/etcd/etcdtest"
+	"dongne/internal/testserver/etcd/etcdtest"
 )
 
 // fake is an etcd in memory. hostile, if set, decides how each request is mistreated.

@@ -11,14 +11,14 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/etcd"
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/etcdlog"
 	"dongne/internal/sharedlog/live"
+	"dongne/internal/testserver/etcd"
+	"dongne/internal/testserver/etcd/etcdtest"
 	"dongne/internal/testsize"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 const some = 30 // acknowledgements between two faults

@@ -16,7 +16,7 @@ import (
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/testsize"
-	"dongne/internal/testwait"
+	"dongne/internal/testutil/testwait"
 )
 
 // Three logs over two gateways that mistreat every third request, in all ways at random: nothing acknowledged is lost,

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/etcdlog"
+	"dongne/internal/testserver/etcd/etcdtest"
 )
 
 func cluster(t *testing.T) *etcdlog.Cluster {

@@ -5,10 +5,10 @@ package etcdlog_test
 import (
 	"testing"
 
-	"dongne/internal/etcd"
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/etcdlog"
+	"dongne/internal/testserver/etcd"
+	"dongne/internal/testserver/etcd/etcdtest"
 )
 
 func TestUsersOnEtcd(t *testing.T) {

@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/etcdlog"
+	"dongne/internal/testserver/etcd/etcdtest"
 )
 
 // userPassword has what must not be taken for anything else on its way.

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"dongne/internal/sharedlog"
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 )
 
 // life is a log over a directory that loses what it may, and what must be true of it.

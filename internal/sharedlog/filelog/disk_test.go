@@ -14,8 +14,8 @@ import (
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 )
 
 func open(t *testing.T, dir string, options filelog.Options) (*filelog.Log, filelog.Report) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"dongne/internal/sharedlog"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 func TestLazy(t *testing.T) {

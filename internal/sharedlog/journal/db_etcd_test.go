@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/journal"
 	"dongne/internal/sharedlog/store"
+	"dongne/internal/testserver/etcd/etcdtest"
 )
 
 // newEtcd returns a function that creates the environment of one more process on a new etcd.

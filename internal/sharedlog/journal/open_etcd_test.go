@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/sharedlog/journal"
+	"dongne/internal/testserver/etcd/etcdtest"
 )
 
 // TestOnePrefix: services that are given one prefix in an etcd do not read each other's changes.

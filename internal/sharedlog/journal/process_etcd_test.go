@@ -17,11 +17,11 @@ import (
 	"time"
 
 	"dongne/internal/backup"
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog/journal"
 	"dongne/internal/sharedlog/store"
+	"dongne/internal/testserver/etcd/etcdtest"
 )
 
 // The test binary is also a service. POST /notes/boom panics. With EXIT_ON_BOOM, the process exits

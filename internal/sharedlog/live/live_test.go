@@ -16,7 +16,7 @@ import (
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/filelog"
 	"dongne/internal/sharedlog/live"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

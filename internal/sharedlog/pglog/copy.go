@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/pgwire"
 	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/pgwire"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/pgwire"
 	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/pgwire"
 )
 
 const (

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/postgres"
-	"dongne/internal/postgres/postgrestest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/pglog"
-	"dongne/internal/testwait"
+	"dongne/internal/testserver/postgres"
+	"dongne/internal/testserver/postgres/postgrestest"
+	"dongne/internal/testutil/testwait"
 )
 
 func testRejections(t *testing.T, server *postgres.Server) {

@@ -11,10 +11,10 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/internal/postgres"
-	"dongne/internal/postgres/postgrestest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
+	"dongne/internal/testserver/postgres"
+	"dongne/internal/testserver/postgres/postgrestest"
 )
 
 func TestFullDisk(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"dongne/internal/pgwire"
 	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/pgwire"
 )
 
 const (

@@ -56,9 +56,9 @@ import (
 	"strings"
 	"sync"
 
-	"dongne/internal/pgwire"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
+	"dongne/internal/sharedlog/pgwire"
 )
 
 const (

@@ -13,15 +13,15 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/pgwire"
-	"dongne/internal/postgres"
-	"dongne/internal/postgres/postgrestest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/pglog"
-	"dongne/internal/testcheck"
-	"dongne/internal/testwait"
+	"dongne/internal/sharedlog/pgwire"
+	"dongne/internal/testserver/postgres"
+	"dongne/internal/testserver/postgres/postgrestest"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -16,8 +16,8 @@ import (
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/snapshots"
-	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 )
 
 // objects are those of a test.

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/dynamodb/dynamodbtest"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/store"
+	"dongne/internal/testserver/dynamodb/dynamodbtest"
 )
 
 var dynamodbEngine = engine{

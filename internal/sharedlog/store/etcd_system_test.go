@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testserver/etcd/etcdtest"
 )
 
 // Nobody listens: the setting is not taken for set. Somebody listens and is silent: the caller decides how long.

@@ -17,12 +17,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/etcdlog"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
+	"dongne/internal/testserver/etcd/etcdtest"
 )
 
 var etcdEngine = engine{

@@ -9,7 +9,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 func wantFormat(t *testing.T, s *store.Store, want int) {

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/etcd"
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/sharedlog"
+	"dongne/internal/testserver/etcd"
+	"dongne/internal/testserver/etcd/etcdtest"
 )
 
 // A real one says before it refuses a write what it has, also to who is no user of it.

@@ -14,7 +14,7 @@ import (
 	"dongne/internal/disk"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 // memoryBackend is a shared store with one log, which supports only Create, Get and Close.

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/pgwire"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/pglog"
+	"dongne/internal/sharedlog/pgwire"
 	"dongne/internal/sharedlog/snapshots"
 )
 

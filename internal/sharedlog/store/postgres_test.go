@@ -8,7 +8,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
-	"dongne/internal/testcert"
+	"dongne/internal/testutil/testcert"
 )
 
 func TestPostgresURL(t *testing.T) {

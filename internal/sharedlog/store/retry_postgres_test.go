@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"testing"
 
-	"dongne/internal/postgres/postgrestest"
 	"dongne/internal/sharedlog/store"
+	"dongne/internal/testserver/postgres/postgrestest"
 )
 
 // TestStartSurvivesStatementTimeout lets one read of dongne_objects time out, each of them in turn.

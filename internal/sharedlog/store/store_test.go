@@ -12,7 +12,7 @@ import (
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
-	"dongne/internal/testcheck"
+	"dongne/internal/testutil/testcheck"
 )
 
 func open(t *testing.T, text, dir string) *store.Store {

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/etcd"
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
+	"dongne/internal/testserver/etcd"
+	"dongne/internal/testserver/etcd/etcdtest"
 )
 
 // Etcd with users and TLS, as its variables say: everything works, certificates may be renewed meanwhile, and who is refused ends at once.

@@ -14,8 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
-	"dongne/internal/testcheck"
 	_ "dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 	"dongne/logs/logql"
 )
 

@@ -1,0 +1,194 @@
+package pgwire
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/base64"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dongne/internal/testutil/testcert"
+	"dongne/internal/testutil/testcheck"
+)
+
+func message(kind byte, body string) string { return string(appendMessage(nil, kind, []byte(body))) }
+
+func authRequest(code byte, data string) string {
+	return message('R', "\x00\x00\x00"+string(code)+data)
+}
+
+var (
+	completed = message('C', "SELECT 1\x00")
+	ready     = message('Z', "I")
+	failed    = message('E', "SERROR\x00C53100\x00Mdisk full\x00Dsecret row\x00\x00")
+	warning   = message('N', "SWARNING\x00C01000\x00Mcanceling wait\x00\x00")
+)
+
+// scripted returns a connection whose server ignores all requests and sends a script. The server
+// then closes the connection, unless the script is empty.
+func scripted(t *testing.T, script string) *conn {
+	requests, server := net.Pipe()
+	t.Cleanup(func() { requests.Close() })
+	go io.Copy(io.Discard, server)
+	c := newConn("db", requests)
+	c.timeout = time.Hour
+	if script != "" {
+		c.reader.Reset(strings.NewReader(script))
+	}
+	return c
+}
+
+func TestExchange(t *testing.T) {
+	row := func(body string) string { return message('D', body) + completed + ready }
+	for name, test := range map[string]struct {
+		script, want string
+		inDoubt      bool
+	}{
+		"committed":           {warning + message('S', "a\x00b\x00") + row("\x00\x01\xff\xff\xff\xff"), "", false},
+		"rolled back":         {failed + ready, "disk full (SQLSTATE 53100)", false},
+		"commit rolled back":  {completed + failed + ready, "disk full", false},
+		"fatal error":         {completed + failed, "disk full", true},
+		"commit not reported": {completed, "connection lost", true},
+		"commit warning":      {completed + warning + ready, "canceling wait", true},
+		"cut message":         {completed[:7], "connection lost", true},
+		"missing result":      {ready, "invalid response", true},
+		"extra result":        {completed + completed + ready, "invalid response", true},
+		"open transaction":    {completed + message('Z', "T"), "invalid response", true},
+		"unknown message":     {message('G', ""), "invalid response", true},
+		"short length":        {"D\x00\x00\x00\x03", "invalid response", true},
+		"negative length":     {"D\xff\xff\xff\xff", "invalid response", true},
+		"HTTP":                {"HTTP/1.1 400 Bad Request", "invalid response", true},
+		"endless notices":     {strings.Repeat(message('N', strings.Repeat("x", 1<<20)), 32), "invalid response", true},
+		"empty row":           {row(""), "invalid response", true},
+		"missing column":      {row("\x00\x02\x00\x00\x00\x00"), "invalid response", true},
+		"long column":         {row("\x00\x01\x00\x00\x00\x02x"), "invalid response", true},
+		"negative column":     {row("\x00\x01\xff\xff\xff\xfe"), "invalid response", true},
+	} {
+		c := scripted(t, test.script)
+		_, err := c.exchange(t.Context(), []Statement{SQL("SELECT $1", "x")})
+		text := ""
+		if err != nil {
+			text = err.Error()
+		}
+		if !strings.Contains(text, test.want) || (err == nil) != (test.want == "") || strings.Contains(text, "secret") {
+			t.Errorf("%s: %v, want %q", name, err, test.want)
+		}
+		if errors.Is(err, ErrInDoubt) != test.inDoubt || c.broken != test.inDoubt {
+			t.Errorf("%s: %v, broken: %v; want in doubt: %v", name, err, c.broken, test.inDoubt)
+		}
+	}
+}
+
+func TestSilentServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for limit, want := range map[time.Duration]error{
+			time.Second: context.DeadlineExceeded,
+			time.Minute: os.ErrDeadlineExceeded,
+		} {
+			ctx, cancel := context.WithTimeout(t.Context(), limit)
+			_, err := scripted(t, "").exchange(ctx, preamble)
+			cancel()
+			if !errors.Is(err, want) || !errors.Is(err, ErrInDoubt) {
+				t.Errorf("with a limit of %v: %v, want %v", limit, err, want)
+			}
+		}
+	})
+}
+
+// A pooler can connect an open connection to a standby.
+func TestServerBecomesStandby(t *testing.T) {
+	inRecovery := message('D', "\x00\x01\x00\x00\x00\x01\x01")
+	p := NewPool(&Config{})
+	p.release(scripted(t, completed+inRecovery+completed+completed+ready))
+	if _, err := p.Run(t.Context(), SQL("SELECT")); !errors.Is(err, errStandby) || len(p.idle) > 0 {
+		t.Errorf("got %v and %d idle connections, want %v and none", err, len(p.idle), errStandby)
+	}
+}
+
+func TestLogInRejects(t *testing.T) {
+	offer, ok := authRequest(authSASL, scram+"\x00\x00"), authRequest(authOK, "")
+	for name, test := range map[string]struct{ parameters, script, want string }{
+		"no authentication":    {"", ready, "invalid response"},
+		"short request":        {"", message('R', "\x00"), "invalid response"},
+		"SCRAM skipped":        {"", offer + ok + ready, "did not follow SCRAM"},
+		"SCRAM abandoned":      {"", offer + authRequest(authMD5, "salt"), "did not follow SCRAM"},
+		"SCRAM not started":    {"", authRequest(authSASLFinal, "v="), "did not follow SCRAM"},
+		"another nonce":        {"", offer + authRequest(authSASLContinue, "r=x,s=AA==,i=1"), "invalid response"},
+		"another mechanism":    {"", authRequest(authSASL, "OAUTHBEARER\x00\x00"), "does not offer"},
+		"Kerberos":             {"", authRequest(7, ""), "method 7 is not supported"},
+		"clear text":           {"", authRequest(authCleartext, ""), "in clear text"},
+		"no password":          {"password=", offer, "the URL has none"},
+		"no binding":           {"channel_binding=require", offer, "channel_binding is require"},
+		"no binding for trust": {"channel_binding=require", ok + ready, "channel_binding is require"},
+		"no binding for MD5":   {"channel_binding=require", authRequest(authMD5, "salt"), "channel_binding is require"},
+	} {
+		config, err := ParseURL("postgres://me:hush@db?"+test.parameters, nil)
+		if err == nil {
+			err = scripted(t, test.script).logIn(&authenticator{config: config})
+		}
+		if err == nil || !strings.Contains(err.Error(), test.want) {
+			t.Errorf("%s: %v, want %q", name, err, test.want)
+		}
+	}
+}
+
+func TestNegativeSerialNumberIsRejection(t *testing.T) {
+	files := testcert.New(t)
+	pair, err := tls.LoadX509KeyPair(files.ServerCert, files.ServerKey)
+	testcheck.NoError(t, err)
+	const versionAndSerial = "\xa0\x03\x02\x01\x02\x02\x01" // the serial number's only byte follows
+	der := pair.Certificate[0]
+	der[bytes.Index(der, []byte(versionAndSerial))+len(versionAndSerial)] |= 0x80
+
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	testcheck.NoError(t, err)
+	defer listener.Close()
+	go func() {
+		socket, err := listener.Accept()
+		if err != nil {
+			return
+		}
+		defer socket.Close()
+		io.ReadFull(socket, make([]byte, len(sslRequest)))
+		io.WriteString(socket, "S")
+		tls.Server(socket, &tls.Config{Certificates: []tls.Certificate{pair}}).Handshake()
+	}()
+
+	url := "postgres://me@" + listener.Addr().String() + "?connect_timeout=600"
+	config, err := ParseURL(url, map[string]string{"HOME": t.TempDir()})
+	testcheck.NoError(t, err)
+	_, err = NewPool(config).Run(t.Context())
+	if !errors.Is(err, ErrRejected) || !strings.Contains(err.Error(), "negative serial number") {
+		t.Errorf("Run: %v, want a rejection because of the serial number", err)
+	}
+}
+
+func TestSCRAMChecksServer(t *testing.T) {
+	wrongSignature := "v=" + base64.StdEncoding.EncodeToString(make([]byte, 32))
+	for rest, want := range map[string]string{
+		"s=AA==,i=2":                    "signature is wrong",
+		"s=AA==,i=0":                    "invalid response",
+		"s=?,i=2":                       "invalid response",
+		"s=AA==,i=1000001":              "the limit is 1000000",
+		"s=AA==,i=99999999999999999999": "the limit is 1000000",
+	} {
+		a := &authenticator{config: &Config{password: "hush"}}
+		_, err := a.respond(authSASL, []byte(scram))
+		if err == nil {
+			_, err = a.respond(authSASLContinue, []byte("r="+a.nonce+"x,"+rest))
+		}
+		if err == nil {
+			_, err = a.respond(authSASLFinal, []byte(wrongSignature))
+		}
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", rest, err, want)
+		}
+	}
+}

@@ -1,0 +1,36 @@
+//go:build system
+
+package etcdtest
+
+import (
+	"context"
+	"testing"
+
+	"dongne/internal/testserver/etcd"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
+)
+
+// Start starts a cluster of 1 or 3 servers that ends with the test: real ones, as tests are built with -tags system.
+func Start(t testing.TB, nodes int) *etcd.Cluster {
+	t.Helper()
+	return StartWith(t, etcd.Config{Nodes: nodes})
+}
+
+// StartWith starts real servers. Dir is a temporary one of the test when empty.
+func StartWith(t testing.TB, config etcd.Config) *etcd.Cluster {
+	t.Helper()
+	if config.Dir == "" {
+		config.Dir = t.TempDir()
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
+	defer cancel()
+	cluster, err := etcd.Start(ctx, config)
+	testcheck.NoError(t, err)
+	t.Cleanup(func() {
+		if err := cluster.Close(); err != nil {
+			t.Fatal(err)
+		}
+	})
+	return cluster
+}

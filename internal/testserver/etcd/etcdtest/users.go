@@ -1,0 +1,77 @@
+package etcdtest
+
+import (
+	"crypto/tls"
+	"net/http"
+	"testing"
+
+	"dongne/internal/testserver/daemon"
+	"dongne/internal/testserver/etcd"
+	"dongne/internal/testutil/testcheck"
+)
+
+const rootPassword = "root's own"
+
+type object = map[string]any
+
+// Root administers the users of a cluster.
+type Root struct {
+	t      testing.TB
+	client *http.Client
+	url    string
+	token  string // empty until authentication is on
+}
+
+// A User may read and write all keys that begin with Prefix.
+type User struct{ Name, Password, Prefix string }
+
+// Protect gives a cluster users, and turns authentication on. secure is nil without TLS.
+func Protect(t testing.TB, cluster *etcd.Cluster, secure *tls.Config, users ...User) *Root {
+	t.Helper()
+	r := &Root{t: t, client: &http.Client{Transport: &http.Transport{TLSClientConfig: secure}}, url: "http://" + cluster.Endpoints()[0]}
+	t.Cleanup(r.client.CloseIdleConnections)
+	if secure != nil {
+		r.url = "https://" + cluster.Endpoints()[0]
+	}
+	r.do("/v3/auth/role/add", object{"name": "root"})
+	r.do("/v3/auth/user/add", object{"name": "root", "password": rootPassword})
+	r.do("/v3/auth/user/grant", object{"user": "root", "role": "root"})
+	for _, u := range users {
+		end := []byte(u.Prefix)
+		end[len(end)-1]++
+		r.do("/v3/auth/role/add", object{"name": u.Name})
+		r.do("/v3/auth/role/grant", object{"name": u.Name,
+			"perm": object{"permType": "READWRITE", "key": []byte(u.Prefix), "range_end": end}})
+		r.do("/v3/auth/user/add", object{"name": u.Name, "password": u.Password})
+		r.do("/v3/auth/user/grant", object{"user": u.Name, "role": u.Name})
+	}
+	r.do("/v3/auth/enable", object{})
+	r.logIn()
+	return r
+}
+
+// logIn gets a new token.
+func (r *Root) logIn() {
+	r.t.Helper()
+	r.token = ""
+	r.token = r.do("/v3/auth/authenticate", object{"name": "root", "password": rootPassword})
+}
+
+// SetPassword changes a user's password, also to what it is: his tokens end.
+func (r *Root) SetPassword(user, password string) {
+	r.t.Helper()
+	r.do("/v3/auth/user/changepw", object{"name": user, "password": password})
+	r.logIn() // after a change of users every token is old
+}
+
+// do sends a request that must succeed. It returns the token in the response, if there is one.
+func (r *Root) do(path string, request object) string {
+	r.t.Helper()
+	header := http.Header{}
+	if r.token != "" {
+		header.Set("Authorization", r.token)
+	}
+	var response struct{ Token string }
+	testcheck.NoError(r.t, daemon.Post(r.t.Context(), r.client, r.url+path, header, request, &response))
+	return response.Token
+}

@@ -1,0 +1,69 @@
+package etcd
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+
+	"dongne/internal/testserver/daemon"
+)
+
+// node is one server of a cluster.
+type node struct {
+	daemon.Process
+	name, dir          string
+	scheme             string          // of the client link
+	listen, advertised map[Link]string // "host:port"
+	client             *http.Client
+}
+
+func (n *node) arguments(members string, config Config) []string {
+	args := []string{
+		"--name", n.name,
+		"--data-dir", n.dir,
+		"--listen-client-urls", n.scheme + "://" + n.listen[Client],
+		"--advertise-client-urls", n.scheme + "://" + n.advertised[Client],
+		"--listen-peer-urls", "http://" + n.listen[Peer],
+		"--initial-advertise-peer-urls", "http://" + n.advertised[Peer],
+		"--initial-cluster", members,
+		"--initial-cluster-state", "new",
+		"--heartbeat-interval", strconv.Itoa(heartbeatMillis),
+		"--election-timeout", strconv.Itoa(electionMillis),
+		"--logger", "zap",
+		"--log-level", "warn",
+	}
+	if config.QuotaBytes > 0 {
+		args = append(args, "--quota-backend-bytes", strconv.FormatInt(config.QuotaBytes, 10))
+	}
+	if config.TLS != nil {
+		args = append(args, "--cert-file", config.TLS.Cert, "--key-file", config.TLS.Key)
+	}
+	if config.TLS != nil && config.TLS.ClientCA != "" {
+		args = append(args, "--client-cert-auth", "--trusted-ca-file", config.TLS.ClientCA)
+	}
+	return args
+}
+
+// status is what a server says of itself.
+type status struct {
+	Header struct {
+		Member uint64 `json:"member_id,string"`
+	} `json:"header"`
+	Leader uint64 `json:"leader,string"`
+	Term   uint64 `json:"raftTerm,string"`
+}
+
+func (s status) leads() bool { return s.Leader != 0 && s.Leader == s.Header.Member }
+
+// status returns the zero status if the server does not respond in time.
+func (n *node) status(ctx context.Context) (s status) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	n.call(ctx, "/v3/maintenance/status", struct{}{}, &s)
+	return s
+}
+
+// call sends a request to the server's JSON gateway, not through a relay.
+func (n *node) call(ctx context.Context, path string, request, response any) error {
+	return daemon.Post(ctx, n.client, n.scheme+"://"+n.listen[Client]+path, nil, request, response)
+}

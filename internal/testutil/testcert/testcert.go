@@ -1,0 +1,91 @@
+// Package testcert generates TLS certificates for the servers and clients that tests start.
+package testcert
+
+import (
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"math/big"
+	"net"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"dongne/internal/testutil/testcheck"
+)
+
+// Certificates holds the paths of PEM files: a certificate authority, and the certificates that it
+// signed for a server at 127.0.0.1 and for a client.
+type Certificates struct {
+	CA                    string
+	ServerCert, ServerKey string
+	ClientCert, ClientKey string
+}
+
+// New generates certificates in a temporary directory of the test.
+func New(t testing.TB) Certificates {
+	t.Helper()
+	dir := t.TempDir()
+	file := func(name, kind string, der []byte) string {
+		path := filepath.Join(dir, name)
+		testcheck.NoError(t, os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600))
+		return path
+	}
+	serial := int64(0)
+	sign := func(template, by *x509.Certificate, with crypto.Signer) (*ecdsa.PrivateKey, []byte) {
+		key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+		testcheck.NoError(t, err)
+		if with == nil {
+			with = key
+		}
+		serial++
+		template.SerialNumber = big.NewInt(serial)
+		template.NotBefore = time.Now().Add(-time.Hour)
+		template.NotAfter = time.Now().Add(time.Hour)
+		der, err := x509.CreateCertificate(rand.Reader, template, by, key.Public(), with)
+		testcheck.NoError(t, err)
+		return key, der
+	}
+	ca := &x509.Certificate{
+		Subject:               pkix.Name{CommonName: "test authority"},
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		KeyUsage:              x509.KeyUsageCertSign,
+	}
+	authority, der := sign(ca, ca, nil)
+	c := Certificates{CA: file("ca.pem", "CERTIFICATE", der)}
+	pair := func(name string, subject pkix.Name) (string, string) {
+		// etcd's gateway is a client of its own server, with the server's certificate.
+		template := &x509.Certificate{
+			Subject:     subject,
+			IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+			KeyUsage:    x509.KeyUsageDigitalSignature,
+			ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+		}
+		key, der := sign(template, ca, authority)
+		private, err := x509.MarshalECPrivateKey(key)
+		testcheck.NoError(t, err)
+		return file(name+".pem", "CERTIFICATE", der), file(name+"-key.pem", "EC PRIVATE KEY", private)
+	}
+	c.ServerCert, c.ServerKey = pair("server", pkix.Name{CommonName: "server"})
+	c.ClientCert, c.ClientKey = pair("client", pkix.Name{}) // etcd with users rejects a common name
+	return c
+}
+
+// Client returns a configuration that trusts the authority and presents the client certificate.
+func (c Certificates) Client(t testing.TB) *tls.Config {
+	t.Helper()
+	pair, err := tls.LoadX509KeyPair(c.ClientCert, c.ClientKey)
+	testcheck.NoError(t, err)
+	ca, err := os.ReadFile(c.CA)
+	testcheck.NoError(t, err)
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(ca)
+	return &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{pair}}
+}
