@@ -22,7 +22,6 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"time"
 
 	"dongne/chat/api"
 	"dongne/chat/node"
@@ -36,6 +35,7 @@ import (
 	"dongne/internal/serve"
 	"dongne/internal/servicetoken"
 	"dongne/internal/sharedlog/store"
+	"dongne/internal/units"
 	"dongne/internal/web"
 	"dongne/internal/webpush"
 )
@@ -147,7 +147,7 @@ func readConfig(getenv func(string) string, stdout io.Writer) (config, error) {
 		},
 		notify: notify.Config{
 			Contact:      env.String("PUSH_CONTACT"),
-			After:        serve.Parse(env, "NOTIFY_AFTER", time.ParseDuration),
+			After:        serve.Parse(env, "NOTIFY_AFTER", units.ParseDuration),
 			AllowPrivate: env.Bool("WEBHOOKS_PRIVATE"),
 			Sessions:     env.Sessions(),
 			Credentials:  servicetoken.Read(env, "chat"),

@@ -1,13 +1,13 @@
 package room
 
 import (
-	"errors"
 	"fmt"
 	"iter"
 	"math"
-	"strconv"
 	"strings"
 	"time"
+
+	"dongne/internal/units"
 )
 
 // Retention is how long messages stay visible in each kind of room. Messages in a kind without an
@@ -16,8 +16,7 @@ import (
 type Retention map[RoomKind]time.Duration
 
 const (
-	year         = 365 * day
-	maxRetention = 200 * year
+	maxRetention = 200 * 365 * day
 	minRetention = day // catches "2m", which means two minutes but was probably meant as months
 )
 
@@ -37,35 +36,16 @@ func ParseRetention(list string) (Retention, error) {
 		if _, ok := retention[kind]; ok {
 			return nil, fmt.Errorf("%q: %s is listed twice", item, kind)
 		}
-		age, err := parseAge(value)
+		age, err := units.ParseDuration(value)
 		if err != nil {
 			return nil, fmt.Errorf("%q: %w", item, err)
+		}
+		if age < minRetention || age > maxRetention {
+			return nil, fmt.Errorf("%q: the duration must be between 1d and 200y", item)
 		}
 		retention[kind] = age
 	}
 	return retention, nil
-}
-
-// parseAge parses a number of years ("2y") or days ("90d"), or a Go duration ("36h").
-func parseAge(value string) (time.Duration, error) {
-	for suffix, unit := range map[string]time.Duration{"y": year, "d": day} {
-		if digits, ok := strings.CutSuffix(value, suffix); ok {
-			n, err := strconv.ParseUint(digits, 10, 32)
-			if err != nil || n == 0 || n > uint64(maxRetention/unit) {
-				return 0, fmt.Errorf("the duration must be a whole number from 1%s to %d%s",
-					suffix, maxRetention/unit, suffix)
-			}
-			return time.Duration(n) * unit, nil
-		}
-	}
-	age, err := time.ParseDuration(value)
-	if err != nil {
-		return 0, err
-	}
-	if age < minRetention || age > maxRetention {
-		return 0, errors.New("the duration must be between 1d and 200y")
-	}
-	return age, nil
 }
 
 // ApplyRetention hides the messages that have expired at the given time.

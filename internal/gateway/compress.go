@@ -5,9 +5,10 @@ import (
 	"mime"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
+
+	"dongne/internal/serve"
 )
 
 const (
@@ -54,7 +55,7 @@ func (req *proxyRequest) negotiateGzip(response *http.Response) bool {
 		return false
 	}
 	varyOnEncoding(h)
-	if !acceptsGzip(req.r.Header["Accept-Encoding"]) {
+	if !serve.AcceptsGzip(req.r) {
 		return false
 	}
 	h["Content-Encoding"] = []string{"gzip"}
@@ -119,28 +120,4 @@ func restoreTags(h http.Header) {
 			}
 		}
 	}
-}
-
-// acceptsGzip reports whether the values of Accept-Encoding allow gzip (RFC 9110, section 12.5.3).
-func acceptsGzip(values []string) bool {
-	acceptsAny := false
-	for _, value := range values {
-		for item := range strings.SplitSeq(value, ",") {
-			coding, weight, hasWeight := strings.Cut(item, ";")
-			accepted := true
-			if hasWeight {
-				_, number, _ := strings.Cut(weight, "=")
-				q, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
-				accepted = err == nil && q > 0
-			}
-			coding = strings.TrimSpace(coding)
-			switch {
-			case strings.EqualFold(coding, "gzip"), strings.EqualFold(coding, "x-gzip"):
-				return accepted
-			case coding == "*":
-				acceptsAny = accepted
-			}
-		}
-	}
-	return acceptsAny
 }

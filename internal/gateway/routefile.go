@@ -15,6 +15,7 @@ import (
 
 	"dongne/internal/identity"
 	"dongne/internal/serve"
+	"dongne/internal/units"
 )
 
 // The format of the ROUTES file. A field that a route omits is taken from "defaults", and a field
@@ -62,9 +63,9 @@ type (
 // A duration is a time.Duration that is written as a string in JSON.
 type duration time.Duration
 
-// UnmarshalText parses a duration in Go's notation, such as "1.5s".
+// UnmarshalText parses a duration such as "1.5s" or "1d".
 func (d *duration) UnmarshalText(text []byte) error {
-	parsed, err := time.ParseDuration(string(text))
+	parsed, err := units.ParseDuration(string(text))
 	*d = duration(parsed)
 	return err
 }

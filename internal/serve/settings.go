@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"dongne/internal/units"
 )
 
 // Settings reads typed values from the environment and collects the errors, so that a program can
@@ -111,11 +113,13 @@ func (s *Settings) Int(name string, min, max int) int {
 	return n
 }
 
-// Duration returns the value of a variable, which must be a duration from min to max, such as 1.5s.
+// Duration returns the value of a variable, which must be a duration from min to max, such as 1.5s
+// or 30d.
 func (s *Settings) Duration(name string, min, max time.Duration) time.Duration {
-	d, err := time.ParseDuration(s.getenv(name))
+	d, err := units.ParseDuration(s.getenv(name))
 	if err != nil || d < min || d > max {
-		s.Reject(name, "want a duration from %v to %v, such as %v", min, max, min)
+		s.Reject(name, "want a duration from %s to %s, with a unit such as s, h or d",
+			units.FormatDuration(min), units.FormatDuration(max))
 		return 0
 	}
 	return d

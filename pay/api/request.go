@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"dongne/internal/serve"
+	"dongne/internal/units"
 	"dongne/pay/ledger"
 	"dongne/pay/node"
 )
@@ -183,7 +184,7 @@ func parseWait(r *http.Request) (time.Duration, error) {
 	if text == "" {
 		return 0, nil
 	}
-	wait, err := time.ParseDuration(text)
+	wait, err := units.ParseDuration(text)
 	if err != nil || wait < 0 || wait > maxWaitParameter {
 		return 0, serve.Invalid("wait", "%q is not a duration of at most %v, such as 10s",
 			text, maxWaitParameter)
