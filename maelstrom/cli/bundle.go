@@ -142,7 +142,7 @@ func lostOf(events []history.Event) (lost []string) {
 }
 
 // strikeInWords says what a fault does.
-func strikeInWords(f *interpreter.Strike, nodes []string) string {
+func strikeInWords(f *interpreter.ScriptedFault, nodes []string) string {
 	text := f.Kind + ": " + report.Describe(f.Kind, f.Value, nodes)
 	switch percent := 100 * f.Probability; f.Kind {
 	case "loss", "duplicate":

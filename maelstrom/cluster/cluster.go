@@ -112,7 +112,7 @@ func Run(ctx context.Context, config Config) (*history.Run, error) {
 	}
 	c.StuckAfter = cmp.Or(c.StuckAfter, stuckAfter)
 	if c.Interpreter.FirstClient = len(c.Nodes); !c.Compat { // upstream asks once
-		c.Interpreter.Again = c.again
+		c.Interpreter.ShouldRetry = c.again
 	}
 	p := interpreter.New(c.Interpreter)
 	if err == nil {

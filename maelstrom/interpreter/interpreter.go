@@ -26,28 +26,28 @@ import (
 
 // Config is what an Interpreter starts from.
 type Config struct {
-	Workload    workload.Workload
-	Nodes       []string
-	Concurrency int           // workers; worker i talks to node i modulo their number
-	Rate        float64       // operations per second over all workers; 0: none
-	TimeLimit   time.Duration // of the main phase
-	Timeout     time.Duration // of a request
-	Recovery    time.Duration // from the healing of everything to the last operations
-	Kinds       []string      // of faults; empty: no nemesis
-	Interval    time.Duration // mean time between two operations of the nemesis
-	FirstClient int           // the number of the first client that is opened
-	Rand        *rand.Rand    // draws operations
-	Faults      *rand.Rand    // draws faults
-	Compat      bool          // draw also partitions that cut nothing
-	Script      *Script       // what is done in the main phase, instead of what is drawn; nil: none
-	Strikes     []Strike      // the faults, instead of random ones; operations are still random
+	Workload       workload.Workload
+	Nodes          []string
+	Concurrency    int             // workers; worker i talks to node i modulo their number
+	Rate           float64         // operations per second over all workers; 0: none
+	TimeLimit      time.Duration   // of the main phase
+	Timeout        time.Duration   // of a request
+	Recovery       time.Duration   // from the healing of everything to the last operations
+	Kinds          []string        // of faults; empty: no nemesis
+	Interval       time.Duration   // mean time between two operations of the nemesis
+	FirstClient    int             // the number of the first client that is opened
+	Rand           *rand.Rand      // draws operations
+	Faults         *rand.Rand      // draws faults
+	Compat         bool            // draw also partitions that cut nothing
+	Script         *Script         // what is done in the main phase, instead of what is drawn; nil: none
+	ScriptedFaults []ScriptedFault // the faults, instead of random ones; operations are still random
 	// Clients start no operations for IdleFor, from IdleAt into the main phase.
 	IdleAt, IdleFor time.Duration
 	// FinalWrites adds writes on every node, and a second recovery, before the final operations.
 	FinalWrites bool
-	// Again says whether a node that let a worker's last request time out is to be asked once more; nil: never. So one sees whether
+	// ShouldRetry says whether a node that let a worker's last request time out is to be asked once more; nil: never. So one sees whether
 	// it is late or has stopped.
-	Again func(node string) bool
+	ShouldRetry func(node string) bool
 }
 
 // An Action is something to be done by the driver; exactly one member is set.
@@ -62,35 +62,35 @@ type Action struct {
 type phase uint8
 
 const (
-	setup    phase = iota // clients prepare the nodes
-	main                  // operations and faults
-	drain                 // of the main phase: what is outstanding ends
-	healing               // the nemesis ends all faults
-	recovery              // nothing but time
-	writing               // Config.FinalWrites
-	final                 // last operations
-	done
+	phaseSetup       phase = iota // clients prepare the nodes
+	phaseMain                     // operations and faults
+	phaseDrain                    // of the main phase: what is outstanding ends
+	phaseHealing                  // the nemesis ends all faults
+	phaseRecovery                 // nothing but time
+	phaseFinalWrites              // Config.FinalWrites
+	phaseFinal                    // last operations
+	phaseDone
 )
 
 // An Interpreter is one run. It is not safe for concurrent use.
 type Interpreter struct {
 	Config
-	phase   phase
-	origin  time.Duration // when the main phase began
-	next    time.Duration // of the next operation
-	wake    time.Duration // end of the recovery, or at the latest of the last phase
-	patient time.Duration // until then Again is asked
-	nemesis *nemesis
-	last    *rand.Rand // draws the last operations
-	ahead   []Deed     // of the script, still to be done
-	struck  []Strike
-	ending  bool    // Interrupt was called
-	acting  bool    // a fault is being carried out: as in Jepsen one at a time
-	waiting []Fault // others
-	workers []*worker
-	clients int
-	ops     []history.Op
-	actions []Action
+	phase           phase
+	mainStart       time.Duration // when the main phase began
+	nextOpAt        time.Duration // of the next operation
+	phaseEnd        time.Duration // end of the recovery, or at the latest of the last phase
+	retryUntil      time.Duration // until then Again is asked
+	nemesis         *nemesis
+	finalRand       *rand.Rand   // draws the last operations
+	remainingOps    []ScriptedOp // of the script, still to be done
+	injectedFaults  []ScriptedFault
+	interrupted     bool    // Interrupt was called
+	faultInProgress bool    // a fault is being carried out: as in Jepsen one at a time
+	queuedFaults    []Fault // others
+	workers         []*worker
+	nextClient      int
+	ops             []history.Op
+	actions         []Action
 
 	invoked   int
 	completed [history.Info + 1]int // by history.Type
@@ -100,39 +100,41 @@ type Interpreter struct {
 
 // worker is a thread of operations, with its client.
 type worker struct {
-	number  int
-	process int
-	node    string
-	client  string // "" while it has none
-	msgID   int64
-	missed  []int64 // requests of the client that were not answered in time
-	busy    bool
-	doing   workload.Invocation
-	expects workload.Shape // of the reply
-	final   bool
-	due     time.Duration // the reply's
-	again   time.Duration // when Workload.Finish is called again
-	over    bool          // it has nothing left to do
-	writes  finalWrites
+	number       int
+	process      int
+	node         string
+	client       string // "" while it has none
+	msgID        int64
+	timedOutIDs  []int64 // requests of the client that were not answered in time
+	busy         bool
+	invocation   workload.Invocation
+	replyShape   workload.Shape // of the reply
+	final        bool
+	deadline     time.Duration // the reply's
+	nextFinishAt time.Duration // when Workload.Finish is called again
+	finished     bool          // it has nothing left to do
+	writes       finalWrites
 }
 
-func (w *worker) who() workload.Worker { return workload.Worker{Number: w.number, Process: w.process} }
+func (w *worker) identity() workload.Worker {
+	return workload.Worker{Number: w.number, Process: w.process}
+}
 
-// op returns a history entry for the worker's current operation.
-func (w *worker) op(t history.Type, value json.RawMessage) history.Op {
-	return history.Op{Type: t, Process: w.process, F: w.doing.F, Value: value, Final: w.final, Node: w.node}
+// newOp returns a history entry for the worker's current operation.
+func (w *worker) newOp(t history.Type, value json.RawMessage) history.Op {
+	return history.Op{Type: t, Process: w.process, F: w.invocation.F, Value: value, Final: w.final, Node: w.node}
 }
 
 // New returns a run that has not begun.
 func New(c Config) *Interpreter {
-	p := &Interpreter{Config: c, clients: c.FirstClient, last: rand.New(rand.NewPCG(c.Rand.Uint64(), c.Rand.Uint64()))}
+	p := &Interpreter{Config: c, nextClient: c.FirstClient, finalRand: rand.New(rand.NewPCG(c.Rand.Uint64(), c.Rand.Uint64()))}
 	p.nemesis = newNemesis(c.Kinds, c.Nodes, c.Interval, c.Faults, c.Compat)
-	if c.Strikes != nil {
-		p.nemesis.follow(c.Strikes)
+	if c.ScriptedFaults != nil {
+		p.nemesis.useScript(c.ScriptedFaults)
 	}
 	if c.Script != nil {
-		p.nemesis.follow(c.Script.Faults)
-		p.ahead = slices.Clone(c.Script.Ops)
+		p.nemesis.useScript(c.Script.Faults)
+		p.remainingOps = slices.Clone(c.Script.Ops)
 	}
 	for i := range c.Concurrency {
 		p.workers = append(p.workers, &worker{number: i, process: i, node: c.Nodes[i%len(c.Nodes)]})
@@ -149,32 +151,32 @@ func (p *Interpreter) Start(now time.Duration) {
 		for _, node := range p.Nodes {
 			w := &worker{number: -1, node: node}
 			p.workers = append(p.workers, w)
-			p.request(now, w, workload.Exchange{Request: p.Workload.Setup})
-			w.due = now + setupTimeout
+			p.sendRequest(now, w, workload.Exchange{Request: p.Workload.Setup})
+			w.deadline = now + setupTimeout
 		}
 	}
-	p.settle(now)
+	p.advance(now)
 }
 
 // Done says that the run is over.
-func (p *Interpreter) Done() bool { return p.phase == done }
+func (p *Interpreter) Done() bool { return p.phase == phaseDone }
 
 // Interrupt ends the run as soon as what is outstanding is answered, or has timed out. There are no last operations. It returns false if
 // there was no operation yet.
 func (p *Interpreter) Interrupt() bool {
-	if p.phase == setup {
+	if p.phase == phaseSetup {
 		return false
 	}
-	if p.phase != done {
-		p.phase, p.patient, p.ending = drain, 0, true
+	if p.phase != phaseDone {
+		p.phase, p.retryUntil, p.interrupted = phaseDrain, 0, true
 	}
 	return true
 }
 
 // A SetupError is a node that did not take what Setup sent.
-type SetupError struct{ Node, What string }
+type SetupError struct{ Node, Reason string }
 
-func (e *SetupError) Error() string { return e.Node + " " + e.What }
+func (e *SetupError) Error() string { return e.Node + " " + e.Reason }
 
 // Err is why the run could not begin: a *SetupError.
 func (p *Interpreter) Err() error { return p.err }
@@ -182,125 +184,125 @@ func (p *Interpreter) Err() error { return p.err }
 // Step returns what is to be done now.
 func (p *Interpreter) Step(now time.Duration) []Action {
 	for _, w := range p.workers {
-		if w.busy && w.due <= now {
-			p.timeout(now, w)
+		if w.busy && w.deadline <= now {
+			p.handleTimeout(now, w)
 		}
 	}
-	p.settle(now)
+	p.advance(now)
 	actions := p.actions
 	p.actions = nil
 	return actions
 }
 
-// settle does what the phase wants, and moves on to the next when it is over.
-func (p *Interpreter) settle(now time.Duration) {
+// advance does what the phase wants, and moves on to the next when it is over.
+func (p *Interpreter) advance(now time.Duration) {
 	switch {
-	case p.phase == setup && !p.anyBusy():
+	case p.phase == phaseSetup && !p.anyBusy():
 		p.workers = p.workers[:p.Concurrency]
-		p.origin, p.next, p.phase = now, now, main
-		for _, k := range p.nemesis.kinds {
-			k.at += now
+		p.mainStart, p.nextOpAt, p.phase = now, now, phaseMain
+		for _, plan := range p.nemesis.plans {
+			plan.nextAt += now
 		}
-	case p.phase == main && now >= p.origin+p.TimeLimit:
-		p.phase, p.patient = drain, now+patience
-	case p.phase == drain && !p.anyBusy() && !p.acting:
-		if p.Workload.Final.F == "" || p.ending {
-			p.finish()
+	case p.phase == phaseMain && now >= p.mainStart+p.TimeLimit:
+		p.phase, p.retryUntil = phaseDrain, now+finalRetryPeriod
+	case p.phase == phaseDrain && !p.anyBusy() && !p.faultInProgress:
+		if p.Workload.Final.F == "" || p.interrupted {
+			p.finishRun()
 			return
 		}
-		p.phase = healing
-		for _, f := range p.nemesis.last() {
-			p.strike(now, f)
+		p.phase = phaseHealing
+		for _, f := range p.nemesis.stopAllFaults() {
+			p.injectFault(now, f)
 		}
-	case p.phase == healing && !p.acting:
-		p.note("Waiting for recovery...")
-		p.wake, p.phase = now+p.Recovery, recovery
-	case p.phase == recovery && now >= p.wake && p.FinalWrites:
+	case p.phase == phaseHealing && !p.faultInProgress:
+		p.announce("Waiting for recovery...")
+		p.phaseEnd, p.phase = now+p.Recovery, phaseRecovery
+	case p.phase == phaseRecovery && now >= p.phaseEnd && p.FinalWrites:
 		p.FinalWrites = false
-		p.phase = writing
-	case p.phase == writing:
+		p.phase = phaseFinalWrites
+	case p.phase == phaseFinalWrites:
 		if p.sendFinalWrites(now) {
 			return
 		}
-		p.wake, p.phase = now+p.Recovery, recovery
-	case p.phase == recovery && now >= p.wake:
-		p.phase, p.wake, p.patient = final, now+finalMax, now+patience
+		p.phaseEnd, p.phase = now+p.Recovery, phaseRecovery
+	case p.phase == phaseRecovery && now >= p.phaseEnd:
+		p.phase, p.phaseEnd, p.retryUntil = phaseFinal, now+maxFinalDuration, now+finalRetryPeriod
 		for _, w := range p.workers {
-			w.over = p.Script != nil && !slices.Contains(p.Script.Last, w.number)
-			if !w.over && p.Workload.Finish == nil {
-				w.over = true
+			w.finished = p.Script != nil && !slices.Contains(p.Script.Last, w.number)
+			if !w.finished && p.Workload.Finish == nil {
+				w.finished = true
 				p.invoke(now, w, p.Workload.Final, true)
 			}
 		}
 	default:
 		switch p.phase {
-		case main:
-			p.operate(now)
-		case final:
-			p.end(now)
+		case phaseMain:
+			p.runMainPhase(now)
+		case phaseFinal:
+			p.runFinalPhase(now)
 		}
 		return
 	}
-	p.settle(now)
+	p.advance(now)
 }
 
-// finalMax is how long the last phase takes at the most, but for its last replies.
-const finalMax = 10 * time.Second
+// maxFinalDuration is how long the last phase takes at the most, but for its last replies.
+const maxFinalDuration = 10 * time.Second
 
-// patience is for how long last requests that time out are made again, if Config.Again wants it.
-const patience = 20 * time.Second
+// finalRetryPeriod is for how long last requests that time out are made again, if Config.Again wants it.
+const finalRetryPeriod = 20 * time.Second
 
-// end lets the workers do what they still have to, and ends the run when they are done.
-func (p *Interpreter) end(now time.Duration) {
-	left := p.anyBusy()
+// runFinalPhase lets the workers do what they still have to, and ends the run when they are done.
+func (p *Interpreter) runFinalPhase(now time.Duration) {
+	workRemains := p.anyBusy()
 	for _, w := range p.workers {
-		w.over = w.over || now >= p.wake
-		for !w.busy && !w.over && w.again <= now {
-			inv, pause, more := p.Workload.Finish(p.last, w.who())
+		w.finished = w.finished || now >= p.phaseEnd
+		for !w.busy && !w.finished && w.nextFinishAt <= now {
+			inv, pause, more := p.Workload.Finish(p.finalRand, w.identity())
 			switch {
 			case !more:
-				w.over = true
+				w.finished = true
 			case inv.F == "":
-				w.again = now + pause
+				w.nextFinishAt = now + pause
 			default:
 				p.invoke(now, w, inv, true)
 			}
 		}
-		left = left || w.busy || !w.over
+		workRemains = workRemains || w.busy || !w.finished
 	}
-	if !left {
-		p.finish()
+	if !workRemains {
+		p.finishRun()
 	}
 }
 
-func (p *Interpreter) finish() {
-	p.phase = done
+func (p *Interpreter) finishRun() {
+	p.phase = phaseDone
 	for _, w := range p.workers {
 		p.closeClient(w)
 	}
 }
 
-// operate invokes the operations, and strikes the blows, that are due in the main phase.
-func (p *Interpreter) operate(now time.Duration) {
-	for k := p.nemesis.due(); k != nil && k.at <= now && !p.acting; k = p.nemesis.due() {
-		p.strike(now, p.nemesis.next(k))
+// runMainPhase invokes the operations, and strikes the blows, that are due in the main phase.
+func (p *Interpreter) runMainPhase(now time.Duration) {
+	for plan := p.nemesis.earliestPlan(); plan != nil && plan.nextAt <= now && !p.faultInProgress; plan = p.nemesis.earliestPlan() {
+		p.injectFault(now, p.nemesis.nextFault(plan))
 	}
 	if p.Script != nil {
-		p.follow(now)
+		p.invokeScriptedOps(now)
 		return
 	}
-	if idleFrom := p.origin + p.IdleAt; now >= idleFrom {
-		p.next = max(p.next, idleFrom+p.IdleFor)
+	if idleFrom := p.mainStart + p.IdleAt; now >= idleFrom {
+		p.nextOpAt = max(p.nextOpAt, idleFrom+p.IdleFor)
 	}
-	for p.Rate > 0 && p.next <= now {
-		free := p.free()
+	for p.Rate > 0 && p.nextOpAt <= now {
+		free := p.freeWorkers()
 		if len(free) == 0 {
-			p.next = now // as soon as somebody is free
+			p.nextOpAt = now // as soon as somebody is free
 			return
 		}
 		w := free[p.Rand.IntN(len(free))]
-		p.invoke(now, w, p.Workload.Next(p.Rand, w.who()), false)
-		p.next += time.Duration(p.Rand.Float64() * 2 / p.Rate * float64(time.Second))
+		p.invoke(now, w, p.Workload.Next(p.Rand, w.identity()), false)
+		p.nextOpAt += time.Duration(p.Rand.Float64() * 2 / p.Rate * float64(time.Second))
 	}
 }
 
@@ -309,33 +311,33 @@ func (p *Interpreter) Wake() time.Duration {
 	wake := network.Never
 	for _, w := range p.workers {
 		if w.busy {
-			wake = min(wake, w.due)
+			wake = min(wake, w.deadline)
 		}
 	}
 	switch p.phase {
-	case main:
-		wake = min(wake, p.origin+p.TimeLimit)
+	case phaseMain:
+		wake = min(wake, p.mainStart+p.TimeLimit)
 		if p.Script != nil {
-			wake = min(wake, p.deedAt())
+			wake = min(wake, p.nextScriptedOpAt())
 		} else if p.Rate > 0 && p.anyFree() {
-			wake = min(wake, p.next)
+			wake = min(wake, p.nextOpAt)
 		}
-		if k := p.nemesis.due(); k != nil && !p.acting {
-			wake = min(wake, k.at)
+		if plan := p.nemesis.earliestPlan(); plan != nil && !p.faultInProgress {
+			wake = min(wake, plan.nextAt)
 		}
-	case recovery:
-		wake = min(wake, p.wake)
-	case final:
+	case phaseRecovery:
+		wake = min(wake, p.phaseEnd)
+	case phaseFinal:
 		for _, w := range p.workers {
-			if !w.busy && !w.over {
-				wake = min(wake, w.again, p.wake)
+			if !w.busy && !w.finished {
+				wake = min(wake, w.nextFinishAt, p.phaseEnd)
 			}
 		}
 	}
 	return wake
 }
 
-func (p *Interpreter) free() []*worker {
+func (p *Interpreter) freeWorkers() []*worker {
 	var free []*worker
 	for _, w := range p.workers {
 		if !w.busy {
@@ -353,51 +355,51 @@ func (p *Interpreter) anyFree() bool {
 	return slices.ContainsFunc(p.workers, func(w *worker) bool { return !w.busy })
 }
 
-func (p *Interpreter) note(line string) { p.actions = append(p.actions, Action{Note: line}) }
+func (p *Interpreter) announce(line string) { p.actions = append(p.actions, Action{Note: line}) }
 
 // invoke lets a worker begin an operation.
-func (p *Interpreter) invoke(now time.Duration, w *worker, inv workload.Invocation, last bool) {
-	w.doing, w.final = inv, last
-	p.record(now, w.op(history.Invoke, inv.Value))
+func (p *Interpreter) invoke(now time.Duration, w *worker, inv workload.Invocation, final bool) {
+	w.invocation, w.final = inv, final
+	p.record(now, w.newOp(history.Invoke, inv.Value))
 	if p.Workload.Talk == nil {
-		p.request(now, w, p.Workload.Request(inv))
-	} else if err := p.talk(now, w, nil); err != nil {
+		p.sendRequest(now, w, p.Workload.Request(inv))
+	} else if err := p.continueOp(now, w, nil); err != nil {
 		panic("interpreter: " + err.Error()) // nothing was said yet
 	}
 }
 
-// talk continues an operation of a workload with Talk. The error says what is wrong with what the client has heard.
-func (p *Interpreter) talk(now time.Duration, w *worker, heard json.RawMessage) error {
-	next, value, err := p.Workload.Talk(w.who(), w.doing, heard)
-	op := w.op(history.OK, value)
+// continueOp continues an operation of a workload with Talk. The error says what is wrong with what the client has heard.
+func (p *Interpreter) continueOp(now time.Duration, w *worker, reply json.RawMessage) error {
+	next, value, err := p.Workload.Talk(w.identity(), w.invocation, reply)
+	op := w.newOp(history.OK, value)
 	switch {
 	case err != nil:
 		return err
 	case next != nil:
-		p.request(now, w, *next)
+		p.sendRequest(now, w, *next)
 		return nil
 	case value == nil:
-		op = w.op(history.Info, w.doing.Value)
+		op = w.newOp(history.Info, w.invocation.Value)
 	}
 	p.complete(now, w, op)
 	return nil
 }
 
-// request sends the worker's next message, from a new client if it has none.
-func (p *Interpreter) request(now time.Duration, w *worker, x workload.Exchange) {
+// sendRequest sends the worker's next message, from a new client if it has none.
+func (p *Interpreter) sendRequest(now time.Duration, w *worker, exchange workload.Exchange) {
 	if w.client == "" {
-		w.client, w.msgID, w.missed = fmt.Sprintf("c%d", p.clients), 0, nil
-		p.clients++
+		w.client, w.msgID, w.timedOutIDs = fmt.Sprintf("c%d", p.nextClient), 0, nil
+		p.nextClient++
 		p.actions = append(p.actions, Action{Open: w.client})
 	}
 	w.msgID++
-	w.busy, w.due, w.expects = true, now+p.Timeout, x.Reply
+	w.busy, w.deadline, w.replyShape = true, now+p.Timeout, exchange.Reply
 	p.actions = append(p.actions,
-		Action{Send: &network.Message{Src: w.client, Dest: w.node, Body: withID(x.Request, w.msgID)}})
+		Action{Send: &network.Message{Src: w.client, Dest: w.node, Body: encodeWithMsgID(exchange.Request, w.msgID)}})
 }
 
-// withID encodes a body with its msg_id.
-func withID(body any, id int64) json.RawMessage {
+// encodeWithMsgID encodes a body with its msg_id.
+func encodeWithMsgID(body any, id int64) json.RawMessage {
 	b := raw.Append(nil, body)
 	return append(strconv.AppendInt(append(b[:len(b)-1], `,"msg_id":`...), id, 10), '}')
 }
@@ -419,58 +421,58 @@ func (p *Interpreter) Receive(now time.Duration, m network.Message) {
 		if !w.busy || head.InReplyTo == nil || *head.InReplyTo != w.msgID {
 			switch {
 			case err != nil || head.InReplyTo == nil:
-				p.badReply(now, w, fmt.Sprintf("a reply has no valid \"in_reply_to\": %.200s", m.Body), m.Body)
+				p.reportBadReply(now, w, fmt.Sprintf("a reply has no valid \"in_reply_to\": %.200s", m.Body), m.Body)
 			case *head.InReplyTo < 1 || *head.InReplyTo > w.msgID:
-				p.badReply(now, w,
+				p.reportBadReply(now, w,
 					fmt.Sprintf("a reply refers to a request that was never sent: \"in_reply_to\" is %s, "+
 						"but the client's latest \"msg_id\" is %d", members["in_reply_to"], w.msgID), m.Body)
-			case slices.Contains(w.missed, *head.InReplyTo):
-				w.missed = slices.DeleteFunc(w.missed, func(id int64) bool { return id == *head.InReplyTo })
+			case slices.Contains(w.timedOutIDs, *head.InReplyTo):
+				w.timedOutIDs = slices.DeleteFunc(w.timedOutIDs, func(id int64) bool { return id == *head.InReplyTo })
 				p.findings = append(p.findings, history.Finding{Time: now, Node: w.node, Kind: history.LateReply, Line: fmt.Sprintf("%.1000s", m.Body),
 					Text: fmt.Sprintf("%s replied to client %s after the request had timed out.", w.node, w.client)})
 			}
 			return
 		}
-		p.reply(now, w, head, m.Body, members, err)
+		p.handleReply(now, w, head, m.Body, members, err)
 	}
 }
 
-func (p *Interpreter) reply(now time.Duration, w *worker, head network.Head, body json.RawMessage, members map[string]json.RawMessage, err error) {
+func (p *Interpreter) handleReply(now time.Duration, w *worker, head network.Head, body json.RawMessage, members map[string]json.RawMessage, err error) {
 	w.busy = false
 	if w.number < 0 {
-		p.setupReply(w, head, body)
+		p.handleSetupReply(w, head, body)
 		return
 	}
 	if err == nil && head.Type == "error" {
-		p.refusal(now, w, members)
+		p.handleErrorReply(now, w, members)
 		return
 	}
-	op := w.op(history.OK, nil)
+	op := w.newOp(history.OK, nil)
 	if err == nil {
-		op.Value, err = w.expects.Read(w.doing, head, body, members)
+		op.Value, err = w.replyShape.Read(w.invocation, head, body, members)
 	}
 	if err == nil && p.Workload.Talk != nil {
-		if err = p.talk(now, w, op.Value); err == nil {
+		if err = p.continueOp(now, w, op.Value); err == nil {
 			return
 		}
 	}
 	if err != nil {
-		op.Type, op.Value, op.Exception = history.Info, w.doing.Value, err.Error()
+		op.Type, op.Value, op.Exception = history.Info, w.invocation.Value, err.Error()
 		op.Error.Text = "indeterminate: " + err.Error()
-		p.badReply(now, w, err.Error(), body)
+		p.reportBadReply(now, w, err.Error(), body)
 	}
 	p.complete(now, w, op)
 }
 
-func (p *Interpreter) badReply(now time.Duration, w *worker, text string, body json.RawMessage) {
+func (p *Interpreter) reportBadReply(now time.Duration, w *worker, text string, body json.RawMessage) {
 	p.findings = append(p.findings, history.Finding{Time: now, Node: w.node, Kind: history.BadReply, Text: text, Line: fmt.Sprintf("%.1000s", body)})
 }
 
-func (p *Interpreter) setupReply(w *worker, head network.Head, body json.RawMessage) {
+func (p *Interpreter) handleSetupReply(w *worker, head network.Head, body json.RawMessage) {
 	p.closeClient(w)
 	if want := p.setupType() + "_ok"; head.Type != want {
 		p.err = &SetupError{w.node, fmt.Sprintf("replied with %.200s instead of %s", body, want)}
-		p.finish()
+		p.finishRun()
 	}
 }
 
@@ -479,13 +481,13 @@ func (p *Interpreter) setupType() string {
 	return head.Type
 }
 
-// refusal takes an error body.
-func (p *Interpreter) refusal(now time.Duration, w *worker, members map[string]json.RawMessage) {
+// handleErrorReply takes an error body.
+func (p *Interpreter) handleErrorReply(now time.Duration, w *worker, members map[string]json.RawMessage) {
 	code, ok := raw.Integer(members["code"])
 	if !ok && string(members["code"]) != "null" {
-		op := w.op(history.Info, w.doing.Value)
+		op := w.newOp(history.Info, w.invocation.Value)
 		op.Exception = "an error without an integer code"
-		p.badReply(now, w, "an error reply needs an integer \"code\" (see maelstrom doc errors)", members["code"])
+		p.reportBadReply(now, w, "an error reply needs an integer \"code\" (see maelstrom doc errors)", members["code"])
 		p.complete(now, w, op)
 		return
 	}
@@ -494,40 +496,40 @@ func (p *Interpreter) refusal(now time.Duration, w *worker, members map[string]j
 	if _, named := history.ErrorCode(reason.Name); named {
 		code = 0
 	}
-	p.unsure(now, w, reason, code)
+	p.completeWithError(now, w, reason, code)
 }
 
-// timeout ends an operation that was not answered in time.
-func (p *Interpreter) timeout(now time.Duration, w *worker) {
-	w.busy, w.missed = false, append(w.missed, w.msgID)
+// handleTimeout ends an operation that was not answered in time.
+func (p *Interpreter) handleTimeout(now time.Duration, w *worker) {
+	w.busy, w.timedOutIDs = false, append(w.timedOutIDs, w.msgID)
 	if w.number < 0 {
 		p.err = &SetupError{w.node, fmt.Sprintf(
 			"did not reply to %[1]q within %[2]v. A node must reply with %[1]s_ok even if it ignores the message",
 			p.setupType(), setupTimeout)}
-		p.finish()
+		p.finishRun()
 		return
 	}
-	p.unsure(now, w, history.Error{Name: history.TimedOut}, 0)
-	p.askAgain(now, w)
+	p.completeWithError(now, w, history.Error{Name: history.TimedOut}, 0)
+	p.maybeRetry(now, w)
 }
 
-// askAgain lets a worker ask once more if that was its last request, and the workload itself does not go on.
-func (p *Interpreter) askAgain(now time.Duration, w *worker) {
-	last := p.Workload.Final
-	recovers := last.F != ""
-	ends := p.phase == drain && !recovers || p.phase == final && p.Workload.Finish == nil
-	if !ends || now >= p.patient || p.Again == nil || !p.Again(w.node) {
+// maybeRetry lets a worker ask once more if that was its last request, and the workload itself does not go on.
+func (p *Interpreter) maybeRetry(now time.Duration, w *worker) {
+	inv := p.Workload.Final
+	hasFinalOp := inv.F != ""
+	wasLastRequest := p.phase == phaseDrain && !hasFinalOp || p.phase == phaseFinal && p.Workload.Finish == nil
+	if !wasLastRequest || now >= p.retryUntil || p.ShouldRetry == nil || !p.ShouldRetry(w.node) {
 		return
 	}
-	if !recovers {
-		last = p.Workload.Next(p.Rand, w.who())
+	if !hasFinalOp {
+		inv = p.Workload.Next(p.Rand, w.identity())
 	}
-	p.invoke(now, w, last, recovers)
+	p.invoke(now, w, inv, hasFinalOp)
 }
 
-// unsure completes an operation that did not end well: as failed, if it did not happen or did not change anything.
-func (p *Interpreter) unsure(now time.Duration, w *worker, reason history.Error, customCode int64) {
-	op := w.op(history.Info, w.doing.Value)
+// completeWithError completes an operation that did not end well: as failed, if it did not happen or did not change anything.
+func (p *Interpreter) completeWithError(now time.Duration, w *worker, reason history.Error, customCode int64) {
+	op := w.newOp(history.Info, w.invocation.Value)
 	op.Error, op.CustomCode = reason, customCode
 	switch {
 	case p.Workload.IgnoresErrors:
@@ -540,7 +542,7 @@ func (p *Interpreter) unsure(now time.Duration, w *worker, reason history.Error,
 
 func (p *Interpreter) complete(now time.Duration, w *worker, op history.Op) {
 	p.record(now, op)
-	if p.phase == writing {
+	if p.phase == phaseFinalWrites {
 		w.writes.record(op)
 	}
 	if op.Type != history.Info {
@@ -552,31 +554,31 @@ func (p *Interpreter) complete(now time.Duration, w *worker, op history.Op) {
 	}
 }
 
-// strike records the nemesis' invocation and lets the driver carry it out.
-func (p *Interpreter) strike(now time.Duration, f Fault) {
-	if p.acting {
-		p.waiting = append(p.waiting, f)
+// injectFault records the nemesis' invocation and lets the driver carry it out.
+func (p *Interpreter) injectFault(now time.Duration, f Fault) {
+	if p.faultInProgress {
+		p.queuedFaults = append(p.queuedFaults, f)
 		return
 	}
-	p.acting = true
-	p.noteStrike(now-p.origin, f)
+	p.faultInProgress = true
+	p.recordFault(now-p.mainStart, f)
 	p.record(now, history.Op{Type: history.Info, Process: history.Nemesis, F: f.F})
 	p.actions = append(p.actions, Action{Fault: &f})
 }
 
 // FaultDone says that a fault was carried out.
 func (p *Interpreter) FaultDone(now time.Duration, f *Fault) {
-	p.acting = false
+	p.faultInProgress = false
 	p.record(now, history.Op{Type: history.Info, Process: history.Nemesis, F: f.F, Value: f.Value})
-	if len(p.waiting) > 0 {
-		next := p.waiting[0]
-		p.waiting = p.waiting[1:]
-		p.strike(now, next)
+	if len(p.queuedFaults) > 0 {
+		next := p.queuedFaults[0]
+		p.queuedFaults = p.queuedFaults[1:]
+		p.injectFault(now, next)
 	}
 }
 
 func (p *Interpreter) record(now time.Duration, op history.Op) {
-	op.Index, op.Time, op.Value = len(p.ops), now-p.origin, raw.Compact(op.Value)
+	op.Index, op.Time, op.Value = len(p.ops), now-p.mainStart, raw.Compact(op.Value)
 	p.ops = append(p.ops, op)
 	switch {
 	case op.Process == history.Nemesis:
@@ -597,7 +599,7 @@ type Progress struct {
 
 // Progress returns how far the run is.
 func (p *Interpreter) Progress(now time.Duration) Progress {
-	return Progress{Elapsed: max(0, now-p.origin), Invoked: p.invoked, OK: p.completed[history.OK],
+	return Progress{Elapsed: max(0, now-p.mainStart), Invoked: p.invoked, OK: p.completed[history.OK],
 		Failed: p.completed[history.Fail], Unsure: p.completed[history.Info],
 		Phase: [...]string{"setup", "running", "draining", "healing", "recovering", "final writes",
 			"final reads", "done"}[p.phase]}
@@ -610,12 +612,12 @@ func (p *Interpreter) History() []history.Op { return p.ops }
 // findings, whose times Result changes to count from the start of the main phase.
 func (p *Interpreter) Result(end time.Duration, journal history.Journal, findings []history.Finding) *history.Run {
 	r := &history.Run{Nodes: p.Nodes, Ops: p.ops, Journal: journal, Findings: slices.Concat(p.findings, findings),
-		Elapsed: end - p.origin, Interrupted: p.ending}
+		Elapsed: end - p.mainStart, Interrupted: p.interrupted}
 	for i := range r.Journal.Events {
-		r.Journal.Events[i].Time -= p.origin
+		r.Journal.Events[i].Time -= p.mainStart
 	}
 	for i := range r.Findings {
-		r.Findings[i].Time = max(0, r.Findings[i].Time-p.origin) // setup precedes the origin
+		r.Findings[i].Time = max(0, r.Findings[i].Time-p.mainStart) // setup precedes the origin
 	}
 	return r
 }

@@ -28,112 +28,112 @@ type Fault struct {
 // A nemesis plans faults: of each kind one begins and ends in turn, at gaps that are uniform in [0, 2·interval). The
 // first begins at once. With a script it does what that says. It is pure.
 type nemesis struct {
-	names    []string // of all kinds
-	kinds    []*kindPlan
-	nodes    []string
-	interval time.Duration
-	rand     *rand.Rand
-	compat   bool
+	kindNames []string // of all kinds
+	plans     []*faultPlan
+	nodes     []string
+	interval  time.Duration
+	rng       *rand.Rand
+	compat    bool
 }
 
-// kindPlan is what comes next of a kind, or of a single fault of the script.
-type kindPlan struct {
-	name        string
-	on          bool
-	at          time.Duration
+// faultPlan is what comes next of a kind, or of a single fault of the script.
+type faultPlan struct {
+	kind        string
+	active      bool
+	nextAt      time.Duration
 	probability float64 // of all its faults in a run, so that some runs have a little of it and some a lot
-	delayMax    time.Duration
-	script      *Strike
+	maxDelay    time.Duration
+	scripted    *ScriptedFault
 }
 
 // The worst that a fault does.
 const (
-	probabilityMin, probabilityMax = 0.05, 0.55
-	delayMax                       = 500 * time.Millisecond // of messages
-	diskDelayMax                   = 200 * time.Millisecond
-	clockAheadMax                  = 10 * time.Second
+	minProbability, maxProbability = 0.05, 0.55
+	maxMessageDelay                = 500 * time.Millisecond // of messages
+	maxDiskDelay                   = 200 * time.Millisecond
+	maxClockJump                   = 10 * time.Second
 )
 
-func (k *kindPlan) delay(r *rand.Rand) time.Duration {
-	return time.Millisecond + time.Duration(r.Int64N(int64(k.delayMax))).Truncate(time.Millisecond)
+func (plan *faultPlan) randomDelay(rng *rand.Rand) time.Duration {
+	return time.Millisecond + time.Duration(rng.Int64N(int64(plan.maxDelay))).Truncate(time.Millisecond)
 }
 
-func newNemesis(kinds, nodes []string, interval time.Duration, r *rand.Rand, compat bool) *nemesis {
-	n := &nemesis{names: kinds, nodes: nodes, interval: interval, rand: r, compat: compat}
+func newNemesis(kinds, nodes []string, interval time.Duration, rng *rand.Rand, compat bool) *nemesis {
+	n := &nemesis{kindNames: kinds, nodes: nodes, interval: interval, rng: rng, compat: compat}
 	for _, name := range kinds {
-		k := &kindPlan{name: name, probability: probabilityMin + (probabilityMax-probabilityMin)*r.Float64(), delayMax: delayMax}
+		plan := &faultPlan{kind: name, probability: minProbability + (maxProbability-minProbability)*rng.Float64(), maxDelay: maxMessageDelay}
 		switch name {
 		case "slow-disk":
-			k.delayMax = diskDelayMax
+			plan.maxDelay = maxDiskDelay
 		case "clock":
-			k.delayMax = clockAheadMax
+			plan.maxDelay = maxClockJump
 		}
-		n.kinds = append(n.kinds, k)
+		n.plans = append(n.plans, plan)
 	}
 	return n
 }
 
-// follow makes the nemesis do what the strikes say, and nothing else.
-func (n *nemesis) follow(strikes []Strike) {
-	n.kinds = nil
-	for i := range strikes {
-		n.kinds = append(n.kinds, &kindPlan{name: strikes[i].Kind, at: strikes[i].At, script: &strikes[i]})
+// useScript makes the nemesis do what the strikes say, and nothing else.
+func (n *nemesis) useScript(faults []ScriptedFault) {
+	n.plans = nil
+	for i := range faults {
+		n.plans = append(n.plans, &faultPlan{kind: faults[i].Kind, nextAt: faults[i].At, scripted: &faults[i]})
 	}
 }
 
-// due returns the kind whose turn comes next; nil if there is none.
-func (n *nemesis) due() *kindPlan {
-	if len(n.kinds) == 0 {
+// earliestPlan returns the kind whose turn comes next; nil if there is none.
+func (n *nemesis) earliestPlan() *faultPlan {
+	if len(n.plans) == 0 {
 		return nil
 	}
-	return slices.MinFunc(n.kinds, func(a, b *kindPlan) int { return int(a.at - b.at) })
+	return slices.MinFunc(n.plans, func(a, b *faultPlan) int { return int(a.nextAt - b.nextAt) })
 }
 
-// next returns the fault of the kind whose turn it is, and plans the one after it.
-func (n *nemesis) next(k *kindPlan) Fault {
-	k.on = !k.on
-	if s := k.script; s != nil {
-		if k.on && s.For > 0 {
-			k.at += s.For
+// nextFault returns the fault of the kind whose turn it is, and plans the one after it.
+func (n *nemesis) nextFault(plan *faultPlan) Fault {
+	plan.active = !plan.active
+	if s := plan.scripted; s != nil {
+		if plan.active && s.For > 0 {
+			plan.nextAt += s.For
 			return s.Fault
 		}
-		k.at = network.Never
-		if k.on {
+		plan.nextAt = network.Never
+		if plan.active {
 			return s.Fault
 		}
-		return n.end(k.name)
+		return n.stopFault(plan.kind)
 	}
-	k.at += time.Duration(n.rand.Int64N(max(1, 2*int64(n.interval))))
-	if k.on {
-		return n.begin(k)
+	plan.nextAt += time.Duration(n.rng.Int64N(max(1, 2*int64(n.interval))))
+	if plan.active {
+		return n.startFault(plan)
 	}
-	return n.end(k.name)
+	return n.stopFault(plan.kind)
 }
 
-// last returns what ends everything that may still be going on.
-func (n *nemesis) last() []Fault {
-	var all []Fault
-	for _, name := range n.names {
-		all = append(all, n.end(name))
+// stopAllFaults returns what ends everything that may still be going on.
+func (n *nemesis) stopAllFaults() []Fault {
+	var faults []Fault
+	for _, name := range n.kindNames {
+		faults = append(faults, n.stopFault(name))
 	}
-	return all
+	return faults
 }
 
-func (n *nemesis) begin(k *kindPlan) Fault {
-	f := Fault{Kind: k.name, Begin: true, F: "start-" + k.name}
-	switch k.name {
+func (n *nemesis) startFault(plan *faultPlan) Fault {
+	f := Fault{Kind: plan.kind, Begin: true, F: "start-" + plan.kind}
+	switch plan.kind {
 	case "partition":
-		f.Cut = n.cut()
+		f.Cut = n.randomPartition()
 	case "store-partition":
-		f.Cut = n.cutStore()
+		f.Cut = n.randomStorePartition()
 	case "one-way":
-		f.Cut = sim.CutOneWay(n.rand, n.nodes)
+		f.Cut = sim.CutOneWay(n.rng, n.nodes)
 	case "kill", "pause":
-		f.F, f.Nodes = k.name, n.targets()
+		f.F, f.Nodes = plan.kind, n.randomTargets()
 	case "clock":
-		f.Nodes, f.Delay = n.targets(), k.delay(n.rand)
+		f.Nodes, f.Delay = n.randomTargets(), plan.randomDelay(n.rng)
 	default:
-		f.Probability, f.Delay = k.probability, k.delay(n.rand)
+		f.Probability, f.Delay = plan.probability, plan.randomDelay(n.rng)
 	}
 	f.Describe()
 	return f
@@ -149,53 +149,55 @@ func (f *Fault) Describe() {
 				cut[node] = slices.Sorted(slices.Values(from))
 			}
 		}
-		f.Value = value("isolated", cut)
+		f.Value = historyValue("isolated", cut)
 	case f.Kind == "kill":
-		f.Value = value("killed", f.Nodes)
+		f.Value = historyValue("killed", f.Nodes)
 	case f.Kind == "pause":
-		f.Value = value("paused", f.Nodes)
+		f.Value = historyValue("paused", f.Nodes)
 	case f.Nodes != nil:
-		f.Value = value("started", f.Nodes)
+		f.Value = historyValue("started", f.Nodes)
 	default:
-		f.Value = value("started", f.Kind)
+		f.Value = historyValue("started", f.Kind)
 	}
 }
 
-func (n *nemesis) end(kind string) Fault {
+func (n *nemesis) stopFault(kind string) Fault {
 	f := Fault{Kind: kind, F: "stop-" + kind}
 	switch kind {
 	case "partition":
 		f.Value = json.RawMessage(`"network-healed"`)
 	case "kill":
-		f.F, f.Value = "start", value("started", n.nodes)
+		f.F, f.Value = "start", historyValue("started", n.nodes)
 	case "pause":
-		f.F, f.Value = "resume", value("resumed", n.nodes)
+		f.F, f.Value = "resume", historyValue("resumed", n.nodes)
 	default:
-		f.Value = value("stopped", kind)
+		f.Value = historyValue("stopped", kind)
 	}
 	return f
 }
 
-func value(word string, what any) json.RawMessage { return raw.Marshal([]any{word, what}) }
+func historyValue(label string, details any) json.RawMessage {
+	return raw.Marshal([]any{label, details})
+}
 
-// cut draws one of Jepsen's four partitions. Upstream also draws those that cut nothing in so small a cluster.
-func (n *nemesis) cut() sim.Cut {
+// randomPartition draws one of Jepsen's four partitions. Upstream also draws those that cut nothing in so small a cluster.
+func (n *nemesis) randomPartition() sim.Cut {
 	for {
-		c := sim.Partitions[n.rand.IntN(4)](n.rand, n.nodes)
-		if n.compat || len(n.nodes) < 2 || !empty(c) {
+		c := sim.Partitions[n.rng.IntN(4)](n.rng, n.nodes)
+		if n.compat || len(n.nodes) < 2 || !cutsNothing(c) {
 			return c
 		}
 	}
 }
 
-// cutStore separates some nodes from all services. Each of these nodes loses its requests, the
+// randomStorePartition separates some nodes from all services. Each of these nodes loses its requests, the
 // replies to them, or both. A node that gets no reply cannot tell which, so it does not know whether
 // its write was applied.
-func (n *nemesis) cutStore() sim.Cut {
+func (n *nemesis) randomStorePartition() sim.Cut {
 	const requestsOnly, repliesOnly, choices = 0, 1, 3
 	c := sim.Cut{}
-	for _, node := range n.targets() {
-		lost := n.rand.IntN(choices)
+	for _, node := range n.randomTargets() {
+		lost := n.rng.IntN(choices)
 		for _, service := range network.ServiceNames() {
 			if lost != repliesOnly {
 				c[service] = append(c[service], node)
@@ -208,7 +210,7 @@ func (n *nemesis) cutStore() sim.Cut {
 	return c
 }
 
-func empty(c sim.Cut) bool {
+func cutsNothing(c sim.Cut) bool {
 	for _, from := range c {
 		if len(from) > 0 {
 			return false
@@ -217,12 +219,12 @@ func empty(c sim.Cut) bool {
 	return true
 }
 
-// targets draws whom a kill or a pause hits: as Jepsen's db package, a random set, one, a third, a minority, a majority,
+// randomTargets draws whom a kill or a pause hits: as Jepsen's db package, a random set, one, a third, a minority, a majority,
 // or all, but never nobody.
-func (n *nemesis) targets() []string {
-	s := slices.Clone(n.nodes)
-	n.rand.Shuffle(len(s), func(i, j int) { s[i], s[j] = s[j], s[i] })
-	count := len(s)
-	size := []int{1 + n.rand.IntN(count), 1, (count - 1) / 3, (count - 1) / 2, count/2 + 1, count}[n.rand.IntN(6)]
-	return slices.Sorted(slices.Values(s[:max(1, size)]))
+func (n *nemesis) randomTargets() []string {
+	shuffled := slices.Clone(n.nodes)
+	n.rng.Shuffle(len(shuffled), func(i, j int) { shuffled[i], shuffled[j] = shuffled[j], shuffled[i] })
+	count := len(shuffled)
+	size := []int{1 + n.rng.IntN(count), 1, (count - 1) / 3, (count - 1) / 2, count/2 + 1, count}[n.rng.IntN(6)]
+	return slices.Sorted(slices.Values(shuffled[:max(1, size)]))
 }

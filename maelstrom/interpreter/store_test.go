@@ -8,13 +8,13 @@ import (
 )
 
 // A store partition drops requests, replies or both, and never a message between nodes.
-func TestStorePartition(t *testing.T) {
+func TestStorePartitionCutsOnlyServices(t *testing.T) {
 	nodes := []string{"n0", "n1", "n2"}
 	n := newNemesis(nil, nodes, time.Second, rand.New(rand.NewPCG(1, 1)), false)
 	type losses struct{ requests, replies bool }
 	seen := map[losses]bool{}
 	for range 50 {
-		cut := n.begin(&kindPlan{name: "store-partition"}).Cut
+		cut := n.startFault(&faultPlan{kind: "store-partition"}).Cut
 		if len(cut) == 0 {
 			t.Fatal("the partition cuts nothing")
 		}

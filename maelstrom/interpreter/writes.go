@@ -41,9 +41,9 @@ func (p *Interpreter) sendFinalWrites(now time.Duration) bool {
 		if w.busy || w.writes.isDone() {
 			continue
 		}
-		next := p.Workload.Next(p.Rand, w.who())
+		next := p.Workload.Next(p.Rand, w.identity())
 		for next.F == "read" {
-			next = p.Workload.Next(p.Rand, w.who())
+			next = p.Workload.Next(p.Rand, w.identity())
 		}
 		p.invoke(now, w, next, false)
 	}

@@ -63,8 +63,8 @@ func (r *reduction) try(change func(*simulate.Schedule)) bool {
 	script.Faults, script.Ops = slices.Clone(script.Faults), slices.Clone(script.Ops)
 	s.Script = &script
 	change(&s)
-	slices.SortStableFunc(script.Faults, func(a, b interpreter.Strike) int { return cmp.Compare(a.At, b.At) })
-	slices.SortStableFunc(script.Ops, func(a, b interpreter.Deed) int { return cmp.Compare(a.At, b.At) })
+	slices.SortStableFunc(script.Faults, func(a, b interpreter.ScriptedFault) int { return cmp.Compare(a.At, b.At) })
+	slices.SortStableFunc(script.Ops, func(a, b interpreter.ScriptedOp) int { return cmp.Compare(a.At, b.At) })
 	s.Kinds = nil
 	for _, f := range script.Faults {
 		if !slices.Contains(s.Kinds, f.Kind) {
@@ -81,7 +81,7 @@ func (r *reduction) try(change func(*simulate.Schedule)) bool {
 
 func (r *reduction) faults() {
 	r.oneKind()
-	fewest(r.best.Script.Faults, func(some []interpreter.Strike) bool {
+	fewest(r.best.Script.Faults, func(some []interpreter.ScriptedFault) bool {
 		return r.try(func(s *simulate.Schedule) { s.Script.Faults = some })
 	})
 	for i := range r.best.Script.Faults {
@@ -105,7 +105,7 @@ func (r *reduction) faults() {
 func (r *reduction) oneKind() {
 	for _, kind := range r.best.Kinds {
 		if len(r.best.Kinds) > 1 && r.try(func(s *simulate.Schedule) {
-			s.Script.Faults = slices.DeleteFunc(s.Script.Faults, func(f interpreter.Strike) bool { return f.Kind != kind })
+			s.Script.Faults = slices.DeleteFunc(s.Script.Faults, func(f interpreter.ScriptedFault) bool { return f.Kind != kind })
 		}) {
 			return
 		}
@@ -160,7 +160,7 @@ func (r *reduction) isolate(i int) {
 // join lets a fault go on until the end of the next of its kind, which is then not needed.
 func (r *reduction) join(i int) bool {
 	faults := r.best.Script.Faults
-	next := i + 1 + slices.IndexFunc(faults[i+1:], func(f interpreter.Strike) bool { return f.Kind == faults[i].Kind })
+	next := i + 1 + slices.IndexFunc(faults[i+1:], func(f interpreter.ScriptedFault) bool { return f.Kind == faults[i].Kind })
 	if next == i || faults[next].For == 0 {
 		return false
 	}
@@ -171,7 +171,7 @@ func (r *reduction) join(i int) bool {
 }
 
 func (r *reduction) ops() {
-	fewest(r.best.Script.Ops, func(some []interpreter.Deed) bool {
+	fewest(r.best.Script.Ops, func(some []interpreter.ScriptedOp) bool {
 		return r.try(func(s *simulate.Schedule) { s.Script.Ops = some })
 	})
 	fewest(r.best.Script.Last, func(some []int) bool {

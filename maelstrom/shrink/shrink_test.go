@@ -170,7 +170,7 @@ func TestClass(t *testing.T) {
 
 func TestParse(t *testing.T) {
 	s := schedule(t, "echo", 7, "kill")
-	s.Script = &interpreter.Script{Ops: []interpreter.Deed{{At: 5, Worker: 1, F: "echo", Value: []byte(`{"a":["<` + "`" + `>"]}`)}}, Last: []int{}}
+	s.Script = &interpreter.Script{Ops: []interpreter.ScriptedOp{{At: 5, Worker: 1, F: "echo", Value: []byte(`{"a":["<` + "`" + `>"]}`)}}, Last: []int{}}
 	text, err := Format(s)
 	if err != nil {
 		t.Fatal(err)

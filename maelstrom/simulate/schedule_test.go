@@ -72,7 +72,7 @@ func TestScheduleErrors(t *testing.T) {
 		"worker 10, but the ": func(s *Schedule) { s.Script.Ops[0].Worker = 10 },
 	} {
 		s := schedule("broadcast", 1)
-		s.Script = &interpreter.Script{Ops: []interpreter.Deed{{F: "read"}}}
+		s.Script = &interpreter.Script{Ops: []interpreter.ScriptedOp{{F: "read"}}}
 		change(&s)
 		spec, err := s.Spec()
 		if err == nil {

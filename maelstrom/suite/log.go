@@ -28,8 +28,8 @@ func logCheck() Check {
 }
 
 // payStrikes returns the faults of the real runs of pay's log and ledger.
-func payStrikes() []interpreter.Strike {
-	return []interpreter.Strike{
+func payStrikes() []interpreter.ScriptedFault {
+	return []interpreter.ScriptedFault{
 		cutAt(1, "partition", bothWays([]string{"n2"}, []string{"n0", "n1"})),
 		cutAt(6, "store-partition", sim.Cut{"n0": {store}}), // writes are applied, but replies are lost
 		cutAt(11, "store-partition", bothWays([]string{"n0", "n1"}, []string{store})),

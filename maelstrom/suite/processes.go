@@ -75,7 +75,7 @@ func (r *Result) runOnce(ctx context.Context, program string, attempt int, log f
 	if err != nil {
 		return judgedRun{}, err
 	}
-	clients.Strikes = r.strikes
+	clients.ScriptedFaults = r.strikes
 	run, err := cluster.Run(ctx, cluster.Config{
 		Program:     program,
 		Args:        append([]string{"node", r.workload}, r.args...),

@@ -31,9 +31,9 @@ type Check struct {
 	nodes    int
 	args     []string // of each node
 	rules    check.Options
-	kinds    []string             // of faults
-	strikes  []interpreter.Strike // the faults of the real run
-	source   string               // the file to read first
+	kinds    []string                    // of faults
+	strikes  []interpreter.ScriptedFault // the faults of the real run
+	source   string                      // the file to read first
 	note     string
 	verified func(*history.Run) []string // describes a valid run
 	// vary changes the parts of a simulated run that are specific to this check, such as the
@@ -45,10 +45,10 @@ type Check struct {
 func All() []Check { return []Check{gossipCheck(), logCheck(), ledgerCheck()} }
 
 // cutAt returns a partition that starts at the given second and lasts for four seconds.
-func cutAt(second time.Duration, kind string, cut sim.Cut) interpreter.Strike {
+func cutAt(second time.Duration, kind string, cut sim.Cut) interpreter.ScriptedFault {
 	fault := interpreter.Fault{F: "start-" + kind, Kind: kind, Begin: true, Cut: cut}
 	fault.Describe()
-	return interpreter.Strike{At: second * time.Second, For: 4 * time.Second, Fault: fault}
+	return interpreter.ScriptedFault{At: second * time.Second, For: 4 * time.Second, Fault: fault}
 }
 
 // bothWays returns the cut that drops all messages between two groups.

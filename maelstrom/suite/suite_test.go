@@ -52,7 +52,7 @@ func TestNodesDoNotStart(t *testing.T) {
 }
 
 // runWith returns a run with the given faults and with messages that never arrived.
-func runWith(strikes []interpreter.Strike, lost ...history.Event) *history.Run {
+func runWith(strikes []interpreter.ScriptedFault, lost ...history.Event) *history.Run {
 	run := &history.Run{Workload: "broadcast"}
 	nemesis := func(at time.Duration, f string, value []byte) {
 		op := history.Op{Time: at, Type: history.Info, Process: history.Nemesis, F: f, Value: value}

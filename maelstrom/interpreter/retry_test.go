@@ -1,0 +1,38 @@
+package interpreter
+
+import (
+	"math"
+	"testing"
+	"time"
+
+	"dongne/maelstrom/history"
+	"dongne/maelstrom/network"
+)
+
+// Who lets a last request time out is asked again as long as that is wanted, but not for ever.
+func TestLastRequestIsRetried(t *testing.T) {
+	for _, name := range []string{"broadcast", "unique-ids"} { // with last reads, and without
+		c := newConfig(t, name)
+		c.TimeLimit = time.Second
+		maxRequests := int(finalRetryPeriod/c.Timeout) + 1
+		for retries, want := range map[int]int{0: 1, 2: 3, math.MaxInt: maxRequests} {
+			c.ShouldRetry = func(string) bool { retries--; return retries >= 0 }
+			w := runToEnd(t, c, func(m network.Message, head network.Head) string {
+				if m.Dest == "n1" && head.Type != "topology" {
+					return ""
+				}
+				return respondOK(m, head)
+			})
+			ops := w.interp.History()
+			requests := 0
+			for _, op := range ops {
+				if op.Type == history.Invoke && op.Node == "n1" && (op.Final || name == "unique-ids") {
+					requests++
+				}
+			}
+			if requests != want && (want != maxRequests || requests < maxRequests-1 || requests > maxRequests) {
+				t.Errorf("%s: n1 was asked %d times at the end, want %d", name, requests, want)
+			}
+		}
+	}
+}
