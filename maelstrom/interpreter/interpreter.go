@@ -24,69 +24,70 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// Config is what an Interpreter starts from.
+// Config holds the settings of an Interpreter.
 type Config struct {
 	Workload       workload.Workload
 	Nodes          []string
-	Concurrency    int             // workers; worker i talks to node i modulo their number
-	Rate           float64         // operations per second over all workers; 0: none
-	TimeLimit      time.Duration   // of the main phase
-	Timeout        time.Duration   // of a request
-	Recovery       time.Duration   // from the healing of everything to the last operations
-	Kinds          []string        // of faults; empty: no nemesis
+	Concurrency    int             // number of workers; worker i sends to node i modulo len(Nodes)
+	Rate           float64         // operations per second across all workers; may be 0
+	TimeLimit      time.Duration   // duration of the main phase
+	Timeout        time.Duration   // how long a client waits for a reply
+	Recovery       time.Duration   // time between the end of all faults and the final operations
+	Kinds          []string        // kinds of faults; if empty, there is no nemesis
 	Interval       time.Duration   // mean time between two operations of the nemesis
-	FirstClient    int             // the number of the first client that is opened
-	Rand           *rand.Rand      // draws operations
-	Faults         *rand.Rand      // draws faults
-	Compat         bool            // draw also partitions that cut nothing
-	Script         *Script         // what is done in the main phase, instead of what is drawn; nil: none
-	ScriptedFaults []ScriptedFault // the faults, instead of random ones; operations are still random
+	FirstClient    int             // the number in the name of the first client, such as 3 for c3
+	Rand           *rand.Rand      // source of the random operations
+	Faults         *rand.Rand      // source of the random faults
+	Compat         bool            // allow partitions that cut no link, as upstream does
+	Script         *Script         // if not nil, replaces the random operations and faults
+	ScriptedFaults []ScriptedFault // if not nil, replaces only the random faults
 	// Clients start no operations for IdleFor, from IdleAt into the main phase.
 	IdleAt, IdleFor time.Duration
 	// FinalWrites adds writes on every node, and a second recovery, before the final operations.
 	FinalWrites bool
-	// ShouldRetry says whether a node that let a worker's last request time out is to be asked once more; nil: never. So one sees whether
-	// it is late or has stopped.
+	// ShouldRetry reports whether to send a node another request after a worker's last request has
+	// timed out. Retries distinguish a slow node from a stuck one. If it is nil, there are no
+	// retries.
 	ShouldRetry func(node string) bool
 }
 
-// An Action is something to be done by the driver; exactly one member is set.
+// An Action is an instruction for the driver. Exactly one field is set.
 type Action struct {
-	Open, Close string // a client's endpoint
+	Open, Close string // the name of a client to add to or remove from the network
 	Send        *network.Message
-	Fault       *Fault // carry it out, and say so with FaultDone; others may come before
-	Note        string // a line for people: a new phase
+	Fault       *Fault // inject it, and then call FaultDone; other actions may be returned meanwhile
+	Note        string // a line for the user that announces a new phase
 }
 
-// phase is where a run stands.
+// A phase is a stage of a run.
 type phase uint8
 
 const (
-	phaseSetup       phase = iota // clients prepare the nodes
-	phaseMain                     // operations and faults
-	phaseDrain                    // of the main phase: what is outstanding ends
+	phaseSetup       phase = iota // clients send the workload's setup request to each node
+	phaseMain                     // workers run operations while the nemesis injects faults
+	phaseDrain                    // pending operations of the main phase complete
 	phaseHealing                  // the nemesis ends all faults
-	phaseRecovery                 // nothing but time
-	phaseFinalWrites              // Config.FinalWrites
-	phaseFinal                    // last operations
+	phaseRecovery                 // the nodes get time to recover
+	phaseFinalWrites              // see Config.FinalWrites
+	phaseFinal                    // workers run their final operations
 	phaseDone
 )
 
-// An Interpreter is one run. It is not safe for concurrent use.
+// An Interpreter directs one run. It is not safe for concurrent use.
 type Interpreter struct {
 	Config
 	phase           phase
-	mainStart       time.Duration // when the main phase began
-	nextOpAt        time.Duration // of the next operation
-	phaseEnd        time.Duration // end of the recovery, or at the latest of the last phase
-	retryUntil      time.Duration // until then Again is asked
+	mainStart       time.Duration // start of the main phase; times in the history count from here
+	nextOpAt        time.Duration
+	phaseEnd        time.Duration // end of the recovery phase, or deadline of the final phase
+	retryUntil      time.Duration // ShouldRetry is consulted only before this time
 	nemesis         *nemesis
-	finalRand       *rand.Rand   // draws the last operations
-	remainingOps    []ScriptedOp // of the script, still to be done
+	finalRand       *rand.Rand   // source of the random final operations
+	remainingOps    []ScriptedOp // operations of the script that have not been invoked yet
 	injectedFaults  []ScriptedFault
 	interrupted     bool    // Interrupt was called
-	faultInProgress bool    // a fault is being carried out: as in Jepsen one at a time
-	queuedFaults    []Fault // others
+	faultInProgress bool    // the driver is injecting a fault; as in Jepsen, only one at a time
+	queuedFaults    []Fault // faults that wait for the one in progress
 	workers         []*worker
 	nextClient      int
 	ops             []history.Op
@@ -98,21 +99,22 @@ type Interpreter struct {
 	findings  []history.Finding
 }
 
-// worker is a thread of operations, with its client.
+// A worker runs one operation at a time against one node. Temporary workers with the number -1 send
+// the setup requests.
 type worker struct {
 	number       int
 	process      int
 	node         string
-	client       string // "" while it has none
+	client       string // the current client's name, or "" if there is none
 	msgID        int64
-	timedOutIDs  []int64 // requests of the client that were not answered in time
+	timedOutIDs  []int64 // msg_ids of the client's requests that timed out
 	busy         bool
 	invocation   workload.Invocation
-	replyShape   workload.Shape // of the reply
+	replyShape   workload.Shape
 	final        bool
-	deadline     time.Duration // the reply's
-	nextFinishAt time.Duration // when Workload.Finish is called again
-	finished     bool          // it has nothing left to do
+	deadline     time.Duration // when the pending request times out
+	nextFinishAt time.Duration // when to call Workload.Finish again
+	finished     bool          // the worker has no more final operations
 	writes       finalWrites
 }
 
@@ -125,7 +127,7 @@ func (w *worker) newOp(t history.Type, value json.RawMessage) history.Op {
 	return history.Op{Type: t, Process: w.process, F: w.invocation.F, Value: value, Final: w.final, Node: w.node}
 }
 
-// New returns a run that has not begun.
+// New returns an interpreter for a run that has not started yet.
 func New(c Config) *Interpreter {
 	p := &Interpreter{Config: c, nextClient: c.FirstClient, finalRand: rand.New(rand.NewPCG(c.Rand.Uint64(), c.Rand.Uint64()))}
 	p.nemesis = newNemesis(c.Kinds, c.Nodes, c.Interval, c.Faults, c.Compat)
@@ -142,10 +144,10 @@ func New(c Config) *Interpreter {
 	return p
 }
 
-// setupTimeout is long, as without an answer there is no run.
+// setupTimeout is long, because the run cannot start without the replies.
 const setupTimeout = 15 * time.Second
 
-// Start begins with the preparation of the nodes.
+// Start starts the run by sending the workload's setup request, if it has one, to every node.
 func (p *Interpreter) Start(now time.Duration) {
 	if p.Workload.Setup != nil {
 		for _, node := range p.Nodes {
@@ -158,11 +160,11 @@ func (p *Interpreter) Start(now time.Duration) {
 	p.advance(now)
 }
 
-// Done says that the run is over.
+// Done reports whether the run is over.
 func (p *Interpreter) Done() bool { return p.phase == phaseDone }
 
-// Interrupt ends the run as soon as what is outstanding is answered, or has timed out. There are no last operations. It returns false if
-// there was no operation yet.
+// Interrupt ends the run as soon as all pending operations have completed or timed out, and skips
+// the final operations. It returns false and does nothing if the run is still in its setup phase.
 func (p *Interpreter) Interrupt() bool {
 	if p.phase == phaseSetup {
 		return false
@@ -173,15 +175,16 @@ func (p *Interpreter) Interrupt() bool {
 	return true
 }
 
-// A SetupError is a node that did not take what Setup sent.
+// A SetupError reports that a node rejected the setup request or did not reply to it.
 type SetupError struct{ Node, Reason string }
 
 func (e *SetupError) Error() string { return e.Node + " " + e.Reason }
 
-// Err is why the run could not begin: a *SetupError.
+// Err returns a *SetupError if the setup failed, and nil otherwise.
 func (p *Interpreter) Err() error { return p.err }
 
-// Step returns what is to be done now.
+// Step times out overdue requests, advances the run, and returns the actions that the driver must
+// perform now.
 func (p *Interpreter) Step(now time.Duration) []Action {
 	for _, w := range p.workers {
 		if w.busy && w.deadline <= now {
@@ -194,7 +197,8 @@ func (p *Interpreter) Step(now time.Duration) []Action {
 	return actions
 }
 
-// advance does what the phase wants, and moves on to the next when it is over.
+// advance moves past every phase that is complete, and then does the work that is due in the
+// current phase.
 func (p *Interpreter) advance(now time.Duration) {
 	switch {
 	case p.phase == phaseSetup && !p.anyBusy():
@@ -246,13 +250,15 @@ func (p *Interpreter) advance(now time.Duration) {
 	p.advance(now)
 }
 
-// maxFinalDuration is how long the last phase takes at the most, but for its last replies.
+// maxFinalDuration limits how long the final phase starts new operations. Their replies may arrive
+// later.
 const maxFinalDuration = 10 * time.Second
 
-// finalRetryPeriod is for how long last requests that time out are made again, if Config.Again wants it.
+// finalRetryPeriod limits how long last requests that time out are retried. See Config.ShouldRetry.
 const finalRetryPeriod = 20 * time.Second
 
-// runFinalPhase lets the workers do what they still have to, and ends the run when they are done.
+// runFinalPhase invokes the operations that Workload.Finish generates, and ends the run when all
+// workers have finished.
 func (p *Interpreter) runFinalPhase(now time.Duration) {
 	workRemains := p.anyBusy()
 	for _, w := range p.workers {
@@ -282,7 +288,7 @@ func (p *Interpreter) finishRun() {
 	}
 }
 
-// runMainPhase invokes the operations, and strikes the blows, that are due in the main phase.
+// runMainPhase injects the faults and invokes the operations that are due.
 func (p *Interpreter) runMainPhase(now time.Duration) {
 	for plan := p.nemesis.earliestPlan(); plan != nil && plan.nextAt <= now && !p.faultInProgress; plan = p.nemesis.earliestPlan() {
 		p.injectFault(now, p.nemesis.nextFault(plan))
@@ -297,16 +303,17 @@ func (p *Interpreter) runMainPhase(now time.Duration) {
 	for p.Rate > 0 && p.nextOpAt <= now {
 		free := p.freeWorkers()
 		if len(free) == 0 {
-			p.nextOpAt = now // as soon as somebody is free
+			p.nextOpAt = now // invoke it as soon as a worker is free
 			return
 		}
 		w := free[p.Rand.IntN(len(free))]
 		p.invoke(now, w, p.Workload.Next(p.Rand, w.identity()), false)
+		// The gaps are uniform in [0, 2/Rate) seconds, so their mean is 1/Rate.
 		p.nextOpAt += time.Duration(p.Rand.Float64() * 2 / p.Rate * float64(time.Second))
 	}
 }
 
-// Wake returns when Step must be called at the latest.
+// Wake returns the latest time at which Step must be called.
 func (p *Interpreter) Wake() time.Duration {
 	wake := network.Never
 	for _, w := range p.workers {
@@ -357,18 +364,20 @@ func (p *Interpreter) anyFree() bool {
 
 func (p *Interpreter) announce(line string) { p.actions = append(p.actions, Action{Note: line}) }
 
-// invoke lets a worker begin an operation.
+// invoke records an invocation and sends its first request.
 func (p *Interpreter) invoke(now time.Duration, w *worker, inv workload.Invocation, final bool) {
 	w.invocation, w.final = inv, final
 	p.record(now, w.newOp(history.Invoke, inv.Value))
 	if p.Workload.Talk == nil {
 		p.sendRequest(now, w, p.Workload.Request(inv))
 	} else if err := p.continueOp(now, w, nil); err != nil {
-		panic("interpreter: " + err.Error()) // nothing was said yet
+		panic("interpreter: " + err.Error()) // Talk can only reject a reply, and there is none yet
 	}
 }
 
-// continueOp continues an operation of a workload with Talk. The error says what is wrong with what the client has heard.
+// continueOp passes a reply, or nil at the start, to Workload.Talk, which implements operations
+// with several requests. It then sends the next request or completes the operation. It returns an
+// error if the reply is invalid.
 func (p *Interpreter) continueOp(now time.Duration, w *worker, reply json.RawMessage) error {
 	next, value, err := p.Workload.Talk(w.identity(), w.invocation, reply)
 	op := w.newOp(history.OK, value)
@@ -385,7 +394,7 @@ func (p *Interpreter) continueOp(now time.Duration, w *worker, reply json.RawMes
 	return nil
 }
 
-// sendRequest sends the worker's next message, from a new client if it has none.
+// sendRequest sends a worker's next request. It opens a new client first if the worker has none.
 func (p *Interpreter) sendRequest(now time.Duration, w *worker, exchange workload.Exchange) {
 	if w.client == "" {
 		w.client, w.msgID, w.timedOutIDs = fmt.Sprintf("c%d", p.nextClient), 0, nil
@@ -398,7 +407,7 @@ func (p *Interpreter) sendRequest(now time.Duration, w *worker, exchange workloa
 		Action{Send: &network.Message{Src: w.client, Dest: w.node, Body: encodeWithMsgID(exchange.Request, w.msgID)}})
 }
 
-// encodeWithMsgID encodes a body with its msg_id.
+// encodeWithMsgID encodes body as a JSON object, and adds a msg_id field.
 func encodeWithMsgID(body any, id int64) json.RawMessage {
 	b := raw.Append(nil, body)
 	return append(strconv.AppendInt(append(b[:len(b)-1], `,"msg_id":`...), id, 10), '}')
@@ -411,7 +420,8 @@ func (p *Interpreter) closeClient(w *worker) {
 	}
 }
 
-// Receive takes what a client was sent. The reply to anything but its outstanding request is discarded.
+// Receive handles a message to a client. Only the reply to the client's pending request can
+// complete an operation. A late reply, or one with an invalid in_reply_to, becomes a finding.
 func (p *Interpreter) Receive(now time.Duration, m network.Message) {
 	for _, w := range p.workers {
 		if w.client != m.Dest {
@@ -437,6 +447,7 @@ func (p *Interpreter) Receive(now time.Duration, m network.Message) {
 	}
 }
 
+// handleReply handles the reply to a worker's pending request. err is the error from parsing it.
 func (p *Interpreter) handleReply(now time.Duration, w *worker, head network.Head, body json.RawMessage, members map[string]json.RawMessage, err error) {
 	w.busy = false
 	if w.number < 0 {
@@ -481,7 +492,7 @@ func (p *Interpreter) setupType() string {
 	return head.Type
 }
 
-// handleErrorReply takes an error body.
+// handleErrorReply completes an operation whose reply has the type "error".
 func (p *Interpreter) handleErrorReply(now time.Duration, w *worker, members map[string]json.RawMessage) {
 	code, ok := raw.Integer(members["code"])
 	if !ok && string(members["code"]) != "null" {
@@ -491,15 +502,16 @@ func (p *Interpreter) handleErrorReply(now time.Duration, w *worker, members map
 		p.complete(now, w, op)
 		return
 	}
-	text, _ := raw.Text(members["text"]) // it is optional
+	text, _ := raw.Text(members["text"]) // the text is optional
 	reason := history.Error{Name: history.ErrorName(int(code)), Text: text}
+	// Only a code that the protocol does not define is recorded as a custom code.
 	if _, named := history.ErrorCode(reason.Name); named {
 		code = 0
 	}
 	p.completeWithError(now, w, reason, code)
 }
 
-// handleTimeout ends an operation that was not answered in time.
+// handleTimeout completes an operation whose reply did not arrive in time.
 func (p *Interpreter) handleTimeout(now time.Duration, w *worker) {
 	w.busy, w.timedOutIDs = false, append(w.timedOutIDs, w.msgID)
 	if w.number < 0 {
@@ -513,7 +525,8 @@ func (p *Interpreter) handleTimeout(now time.Duration, w *worker) {
 	p.maybeRetry(now, w)
 }
 
-// maybeRetry lets a worker ask once more if that was its last request, and the workload itself does not go on.
+// maybeRetry invokes another operation if the request that timed out was the worker's last one and
+// Config.ShouldRetry agrees. It does not retry in a final phase that Workload.Finish controls.
 func (p *Interpreter) maybeRetry(now time.Duration, w *worker) {
 	inv := p.Workload.Final
 	hasFinalOp := inv.F != ""
@@ -527,7 +540,8 @@ func (p *Interpreter) maybeRetry(now time.Duration, w *worker) {
 	p.invoke(now, w, inv, hasFinalOp)
 }
 
-// completeWithError completes an operation that did not end well: as failed, if it did not happen or did not change anything.
+// completeWithError completes an operation that got an error reply or timed out. The completion is
+// Fail if the operation certainly had no effect, and Info (indeterminate) otherwise.
 func (p *Interpreter) completeWithError(now time.Duration, w *worker, reason history.Error, customCode int64) {
 	op := w.newOp(history.Info, w.invocation.Value)
 	op.Error, op.CustomCode = reason, customCode
@@ -540,6 +554,8 @@ func (p *Interpreter) completeWithError(now time.Duration, w *worker, reason his
 	p.complete(now, w, op)
 }
 
+// complete records a completion. As in Jepsen, a worker becomes a new logical process after an
+// indeterminate operation, because that operation may still take effect.
 func (p *Interpreter) complete(now time.Duration, w *worker, op history.Op) {
 	p.record(now, op)
 	if p.phase == phaseFinalWrites {
@@ -554,7 +570,8 @@ func (p *Interpreter) complete(now time.Duration, w *worker, op history.Op) {
 	}
 }
 
-// injectFault records the nemesis' invocation and lets the driver carry it out.
+// injectFault records an invocation of the nemesis, and tells the driver to inject the fault. It
+// queues the fault if another one is in progress.
 func (p *Interpreter) injectFault(now time.Duration, f Fault) {
 	if p.faultInProgress {
 		p.queuedFaults = append(p.queuedFaults, f)
@@ -566,7 +583,7 @@ func (p *Interpreter) injectFault(now time.Duration, f Fault) {
 	p.actions = append(p.actions, Action{Fault: &f})
 }
 
-// FaultDone says that a fault was carried out.
+// FaultDone records that the driver has injected a fault, and starts the next queued one.
 func (p *Interpreter) FaultDone(now time.Duration, f *Fault) {
 	p.faultInProgress = false
 	p.record(now, history.Op{Type: history.Info, Process: history.Nemesis, F: f.F, Value: f.Value})
@@ -577,6 +594,7 @@ func (p *Interpreter) FaultDone(now time.Duration, f *Fault) {
 	}
 }
 
+// record appends an operation to the history, and counts it.
 func (p *Interpreter) record(now time.Duration, op history.Op) {
 	op.Index, op.Time, op.Value = len(p.ops), now-p.mainStart, raw.Compact(op.Value)
 	p.ops = append(p.ops, op)
@@ -589,15 +607,15 @@ func (p *Interpreter) record(now time.Duration, op history.Op) {
 	}
 }
 
-// Progress says how far a run is.
+// Progress holds the operation counts and the phase of a run.
 type Progress struct {
-	Elapsed            time.Duration // of the main phase
+	Elapsed            time.Duration // since the start of the main phase
 	Invoked            int
 	OK, Failed, Unsure int
 	Phase              string
 }
 
-// Progress returns how far the run is.
+// Progress returns the current progress of the run.
 func (p *Interpreter) Progress(now time.Duration) Progress {
 	return Progress{Elapsed: max(0, now-p.mainStart), Invoked: p.invoked, OK: p.completed[history.OK],
 		Failed: p.completed[history.Fail], Unsure: p.completed[history.Info],
@@ -617,7 +635,8 @@ func (p *Interpreter) Result(end time.Duration, journal history.Journal, finding
 		r.Journal.Events[i].Time -= p.mainStart
 	}
 	for i := range r.Findings {
-		r.Findings[i].Time = max(0, r.Findings[i].Time-p.mainStart) // setup precedes the origin
+		// Findings from the setup phase get the time 0.
+		r.Findings[i].Time = max(0, r.Findings[i].Time-p.mainStart)
 	}
 	return r
 }

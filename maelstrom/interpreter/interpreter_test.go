@@ -16,16 +16,16 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// testDriver drives an interpreter in virtual time: every request is answered after a while, as answer says.
+// A testDriver drives an interpreter in virtual time. It replies to each request after replyDelay.
 type testDriver struct {
 	t             *testing.T
 	interp        *Interpreter
 	now           time.Duration
-	events        []event // by time
+	events        []event // sorted by time
 	faults        []string
 	notes         []string
 	openClients   map[string]bool
-	faultDuration time.Duration // how long a fault takes
+	faultDuration time.Duration // how long it takes to inject a fault
 }
 
 type event struct {
@@ -35,7 +35,8 @@ type event struct {
 
 const replyDelay = 10 * time.Millisecond
 
-// runToEnd carries a run to its end. answer returns the reply's body without in_reply_to, "" for none.
+// runToEnd drives a run until it is done. respond returns the body of a reply without in_reply_to,
+// or "" for no reply.
 func runToEnd(t *testing.T, c Config, respond func(m network.Message, head network.Head) string) *testDriver {
 	t.Helper()
 	w := &testDriver{t: t, interp: New(withSeeds(c)), openClients: map[string]bool{}}
@@ -140,7 +141,8 @@ func newConfig(t *testing.T, name string) Config {
 		Recovery: 10 * time.Second, Interval: 4 * time.Second}
 }
 
-// An interrupted run ends with what is outstanding, in every phase but the first, and asks for nothing more.
+// In every phase after setup, an interrupted run completes its pending operations and invokes no
+// new ones.
 func TestInterruptCompletesPendingOperations(t *testing.T) {
 	for _, at := range []time.Duration{time.Second, 22 * time.Second, 30*time.Second + 15*time.Millisecond} { // main, recovery, last reads
 		c := newConfig(t, "broadcast")
@@ -212,7 +214,7 @@ func TestPhasesFollowSchedule(t *testing.T) {
 		if i%2 == 1 {
 			want = "stop-partition"
 		}
-		if !strings.HasSuffix(f, want) && i < len(w.faults)-1 { // the last ends whatever there is
+		if !strings.HasSuffix(f, want) && i < len(w.faults)-1 { // the healing phase always adds a stop
 			t.Errorf("faults %q do not alternate", w.faults)
 		}
 	}
@@ -224,7 +226,7 @@ func TestPhasesFollowSchedule(t *testing.T) {
 	}
 }
 
-// Without a final phase the run ends with the last reply, whatever is still broken.
+// Without a final phase, the run ends with the last reply, even if a fault is still in effect.
 func TestRunWithoutFinalPhaseEndsAtTimeLimit(t *testing.T) {
 	c := newConfig(t, "echo")
 	c.Kinds = []string{"partition"}
@@ -243,7 +245,8 @@ func TestRateZeroInvokesNothing(t *testing.T) {
 	}
 }
 
-// What becomes of an operation: by what was answered to it, whether it is idempotent, and whether the client goes on.
+// An operation's completion depends on its reply and on whether it is idempotent. A process is
+// never reused after an indeterminate completion.
 func TestCompletionsOfErrorsAndTimeouts(t *testing.T) {
 	errorReply := func(code int) string {
 		return fmt.Sprintf(`{"type":"error","code":%d,"text":"because","more":1}`, code)
@@ -340,13 +343,14 @@ func TestCompletionHasValueOfReply(t *testing.T) {
 	}
 }
 
-// A reply to an older request, to one that was never made, or to none, completes nothing; all but the first are findings.
+// A reply does not complete an operation if it refers to an older request, to a request that was
+// never sent, or to no request. All but the first case are findings.
 func TestStrayRepliesCompleteNothing(t *testing.T) {
 	p := New(Config{Workload: newConfig(t, "echo").Workload, Nodes: []string{"n0"}, Concurrency: 1, Rate: 1, TimeLimit: time.Second,
 		Timeout: time.Second, Rand: rand.New(rand.NewPCG(1, 1)), Faults: rand.New(rand.NewPCG(1, 1))})
 	p.Start(0)
 	p.Step(0)
-	p.workers[0].msgID = 5 // it has asked before
+	p.workers[0].msgID = 5 // as if the client had sent earlier requests
 	for _, body := range []string{`{"type":"echo_ok","echo":1,"in_reply_to":4}`, `{"type":"echo_ok","echo":1,"in_reply_to":7}`, `{"type":"echo_ok","echo":1}`,
 		`{"type":"echo_ok","echo":1,"in_reply_to":"1"}`, `{"type":"echo_ok","echo":1,"in_reply_to":9223372036854775808}`} {
 		p.Receive(1, network.Message{Src: "n0", Dest: "c0", Body: json.RawMessage(body)})
@@ -363,7 +367,7 @@ func TestStrayRepliesCompleteNothing(t *testing.T) {
 	}
 }
 
-// A client that is kept hears the reply that it no longer waits for, and says so once.
+// A client that is reused after a timeout receives the late reply, which becomes one finding.
 func TestLateReplyIsReportedOnce(t *testing.T) {
 	c := newConfig(t, "unique-ids")
 	c.Timeout = replyDelay / 2
@@ -392,7 +396,7 @@ func TestErrReportsFailedSetup(t *testing.T) {
 	}
 }
 
-// The nemesis does one thing at a time, and nothing is left broken in the end.
+// The nemesis runs one operation at a time, and every fault has ended by the end of the run.
 func TestFaultsAreInjectedOneAtATimeAndHealed(t *testing.T) {
 	cfg := newConfig(t, "broadcast")
 	cfg.Kinds, cfg.Interval = []string{"partition", "kill", "pause", "loss"}, time.Second
@@ -445,7 +449,8 @@ func TestOnlyCompatPicksEmptyPartitions(t *testing.T) {
 	}
 }
 
-// A final phase that is never content ends after 10 s, also while somebody waits for an answer.
+// A final phase whose generator never finishes stops after maxFinalDuration, even if requests are
+// pending.
 func TestFinalPhaseIsBounded(t *testing.T) {
 	c := newConfig(t, "kafka")
 	polls := 0

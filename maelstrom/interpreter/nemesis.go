@@ -11,24 +11,29 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// A Fault is what the nemesis wants done: one thing begins, or all of its kind end.
+// A Fault is an operation of the nemesis. It either starts one fault, or ends all faults of its
+// kind.
 type Fault struct {
 	F     string // "start-partition", "stop-partition", "kill", "start", "pause", "resume", or start- and stop- of another kind
 	Kind  string // "partition", "kill", "pause", …
 	Begin bool
-	Cut   sim.Cut         `json:",omitempty"` // partition, store-partition, one-way: receiver → senders that it does not hear
-	Nodes []string        `json:",omitempty"` // kill, pause, clock: whom it hits
-	Value json.RawMessage // what the history says when it is done
+	// For partitions: maps each receiver to the senders that cannot reach it.
+	Cut   sim.Cut         `json:",omitempty"`
+	Nodes []string        `json:",omitempty"` // for kill, pause and clock: the affected nodes
+	Value json.RawMessage // the value of the completion in the history
 
-	// How bad the others are: how likely it is that a message is hit, and how late it is, a disk how slow, a clock how far ahead.
+	// These set the severity of the other kinds. Probability is the chance that a message is
+	// affected. Delay is the extra latency of a message or a disk write, or how far a clock jumps
+	// ahead.
 	Probability float64       `json:",omitempty"`
 	Delay       time.Duration `json:",omitempty"`
 }
 
-// A nemesis plans faults: of each kind one begins and ends in turn, at gaps that are uniform in [0, 2·interval). The
-// first begins at once. With a script it does what that says. It is pure.
+// A nemesis schedules faults. For each kind, it alternately starts and ends a fault, with gaps that
+// are uniform in [0, 2·interval). The first fault of each kind starts immediately. If it has a
+// script, it follows that instead.
 type nemesis struct {
-	kindNames []string // of all kinds
+	kindNames []string
 	plans     []*faultPlan
 	nodes     []string
 	interval  time.Duration
@@ -36,20 +41,20 @@ type nemesis struct {
 	compat    bool
 }
 
-// faultPlan is what comes next of a kind, or of a single fault of the script.
+// A faultPlan schedules the next start or end for one kind of fault, or for one scripted fault.
 type faultPlan struct {
 	kind        string
 	active      bool
 	nextAt      time.Duration
-	probability float64 // of all its faults in a run, so that some runs have a little of it and some a lot
+	probability float64 // chosen once per run, so that some runs have mild faults and others severe ones
 	maxDelay    time.Duration
 	scripted    *ScriptedFault
 }
 
-// The worst that a fault does.
+// These constants limit the severity of faults.
 const (
 	minProbability, maxProbability = 0.05, 0.55
-	maxMessageDelay                = 500 * time.Millisecond // of messages
+	maxMessageDelay                = 500 * time.Millisecond
 	maxDiskDelay                   = 200 * time.Millisecond
 	maxClockJump                   = 10 * time.Second
 )
@@ -73,7 +78,7 @@ func newNemesis(kinds, nodes []string, interval time.Duration, rng *rand.Rand, c
 	return n
 }
 
-// useScript makes the nemesis do what the strikes say, and nothing else.
+// useScript replaces the random faults with the given ones.
 func (n *nemesis) useScript(faults []ScriptedFault) {
 	n.plans = nil
 	for i := range faults {
@@ -81,7 +86,7 @@ func (n *nemesis) useScript(faults []ScriptedFault) {
 	}
 }
 
-// earliestPlan returns the kind whose turn comes next; nil if there is none.
+// earliestPlan returns the plan that is due next, or nil if there is none.
 func (n *nemesis) earliestPlan() *faultPlan {
 	if len(n.plans) == 0 {
 		return nil
@@ -89,7 +94,8 @@ func (n *nemesis) earliestPlan() *faultPlan {
 	return slices.MinFunc(n.plans, func(a, b *faultPlan) int { return int(a.nextAt - b.nextAt) })
 }
 
-// nextFault returns the fault of the kind whose turn it is, and plans the one after it.
+// nextFault returns the fault that starts or ends now under a plan, and schedules the plan's next
+// change.
 func (n *nemesis) nextFault(plan *faultPlan) Fault {
 	plan.active = !plan.active
 	if s := plan.scripted; s != nil {
@@ -110,7 +116,7 @@ func (n *nemesis) nextFault(plan *faultPlan) Fault {
 	return n.stopFault(plan.kind)
 }
 
-// stopAllFaults returns what ends everything that may still be going on.
+// stopAllFaults returns the operations that end every kind of fault.
 func (n *nemesis) stopAllFaults() []Fault {
 	var faults []Fault
 	for _, name := range n.kindNames {
@@ -119,6 +125,7 @@ func (n *nemesis) stopAllFaults() []Fault {
 	return faults
 }
 
+// startFault returns an operation that starts a random fault of the plan's kind.
 func (n *nemesis) startFault(plan *faultPlan) Fault {
 	f := Fault{Kind: plan.kind, Begin: true, F: "start-" + plan.kind}
 	switch plan.kind {
@@ -139,11 +146,12 @@ func (n *nemesis) startFault(plan *faultPlan) Fault {
 	return f
 }
 
-// Describe sets what the history says of a fault that begins, by whom it hits.
+// Describe sets the Value of a starting fault, which tells the history's reader which nodes are
+// affected.
 func (f *Fault) Describe() {
 	switch {
 	case f.Cut != nil:
-		cut := map[string][]string{} // of those that are cut off from anybody
+		cut := map[string][]string{} // omits the nodes that every sender can reach
 		for node, from := range f.Cut {
 			if len(from) > 0 {
 				cut[node] = slices.Sorted(slices.Values(from))
@@ -161,6 +169,7 @@ func (f *Fault) Describe() {
 	}
 }
 
+// stopFault returns the operation that ends all faults of a kind.
 func (n *nemesis) stopFault(kind string) Fault {
 	f := Fault{Kind: kind, F: "stop-" + kind}
 	switch kind {
@@ -180,7 +189,8 @@ func historyValue(label string, details any) json.RawMessage {
 	return raw.Marshal([]any{label, details})
 }
 
-// randomPartition draws one of Jepsen's four partitions. Upstream also draws those that cut nothing in so small a cluster.
+// randomPartition picks one of Jepsen's four kinds of partition. In a small cluster, some kinds cut
+// no link. It picks again in that case, except in compat mode, which matches upstream.
 func (n *nemesis) randomPartition() sim.Cut {
 	for {
 		c := sim.Partitions[n.rng.IntN(4)](n.rng, n.nodes)
@@ -219,8 +229,9 @@ func cutsNothing(c sim.Cut) bool {
 	return true
 }
 
-// randomTargets draws whom a kill or a pause hits: as Jepsen's db package, a random set, one, a third, a minority, a majority,
-// or all, but never nobody.
+// randomTargets picks the nodes that a fault affects. Like Jepsen's db package, it picks a random
+// number of nodes, one, less than a third, a minority, a majority or all. It always picks at least
+// one.
 func (n *nemesis) randomTargets() []string {
 	shuffled := slices.Clone(n.nodes)
 	n.rng.Shuffle(len(shuffled), func(i, j int) { shuffled[i], shuffled[j] = shuffled[j], shuffled[i] })

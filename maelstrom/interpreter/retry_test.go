@@ -9,9 +9,10 @@ import (
 	"dongne/maelstrom/network"
 )
 
-// Who lets a last request time out is asked again as long as that is wanted, but not for ever.
+// A node that lets a last request time out gets more requests while ShouldRetry returns true, but
+// only for finalRetryPeriod.
 func TestLastRequestIsRetried(t *testing.T) {
-	for _, name := range []string{"broadcast", "unique-ids"} { // with last reads, and without
+	for _, name := range []string{"broadcast", "unique-ids"} { // with and without final reads
 		c := newConfig(t, name)
 		c.TimeLimit = time.Second
 		maxRequests := int(finalRetryPeriod/c.Timeout) + 1

@@ -10,22 +10,25 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// A Script is what is done in a run, as data. A run without one draws what it does, and can say it as a Script afterwards.
-// Times count from the begin of the main phase.
+// A Script lists the faults and operations of a run. A run without a script picks them at random,
+// and [Interpreter.Performed] returns them as a Script afterward. Times count from the start of the
+// main phase.
 type Script struct {
-	Faults []ScriptedFault // by time
-	Ops    []ScriptedOp    // by time
-	Last   []int           // workers that have operations in the last phase
+	Faults []ScriptedFault // sorted by time
+	Ops    []ScriptedOp    // sorted by time
+	Last   []int           // the workers that run operations in the final phase
 }
 
-// A ScriptedFault is a fault and its end. If For is 0 it goes on until everything is healed.
+// A ScriptedFault is a fault with its start time and duration. If For is 0, the fault lasts until
+// the healing phase.
 type ScriptedFault struct {
 	At  time.Duration
 	For time.Duration `json:",omitempty"`
 	Fault
 }
 
-// A ScriptedOp is an operation of a worker. It waits while the worker has another.
+// A ScriptedOp is an operation for a given worker. If that worker is busy at the time, the
+// operation waits.
 type ScriptedOp struct {
 	At     time.Duration
 	Worker int
@@ -33,7 +36,7 @@ type ScriptedOp struct {
 	Value  json.RawMessage `json:",omitempty"`
 }
 
-// invokeScriptedOps invokes the operations of the script whose time has come.
+// invokeScriptedOps invokes the script's operations that are due and whose workers are free.
 func (p *Interpreter) invokeScriptedOps(now time.Duration) {
 	for i := 0; i < len(p.remainingOps) && p.mainStart+p.remainingOps[i].At <= now; {
 		op := p.remainingOps[i]
@@ -46,7 +49,8 @@ func (p *Interpreter) invokeScriptedOps(now time.Duration) {
 	}
 }
 
-// nextScriptedOpAt returns when the next operation of the script can be invoked.
+// nextScriptedOpAt returns the time of the script's next operation whose worker is free, or
+// network.Never.
 func (p *Interpreter) nextScriptedOpAt() time.Duration {
 	for _, op := range p.remainingOps {
 		if !p.workers[op.Worker].busy {
@@ -56,7 +60,7 @@ func (p *Interpreter) nextScriptedOpAt() time.Duration {
 	return network.Never
 }
 
-// recordFault remembers what the nemesis did in the main phase.
+// recordFault remembers the start or end of a fault in the main phase, for Performed.
 func (p *Interpreter) recordFault(at time.Duration, f Fault) {
 	if p.phase != phaseMain {
 		return
@@ -72,7 +76,7 @@ func (p *Interpreter) recordFault(at time.Duration, f Fault) {
 	}
 }
 
-// Performed returns as a script what was done.
+// Performed returns the faults and operations of the run as a script.
 func (p *Interpreter) Performed() *Script {
 	s := &Script{Faults: p.injectedFaults, Ops: []ScriptedOp{}, Last: []int{}}
 	for _, op := range p.ops {

@@ -16,7 +16,7 @@ const (
 	maxWriteAttempts = 30
 )
 
-// finalWrites counts a worker's writes in the writing phase.
+// finalWrites counts a worker's writes in phaseFinalWrites.
 type finalWrites struct {
 	attempted, succeeded int
 	timedOut             bool
