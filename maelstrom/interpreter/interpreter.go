@@ -170,7 +170,9 @@ func (p *Interpreter) Interrupt() bool {
 		return false
 	}
 	if p.phase != phaseDone {
-		p.phase, p.retryUntil, p.interrupted = phaseDrain, 0, true
+		p.phase = phaseDrain
+		p.retryUntil = 0
+		p.interrupted = true
 	}
 	return true
 }
@@ -202,13 +204,15 @@ func (p *Interpreter) Step(now time.Duration) []Action {
 func (p *Interpreter) advance(now time.Duration) {
 	switch {
 	case p.phase == phaseSetup && !p.anyBusy():
-		p.workers = p.workers[:p.Concurrency]
-		p.mainStart, p.nextOpAt, p.phase = now, now, phaseMain
+		p.workers = p.workers[:p.Concurrency] // drop the setup workers
+		p.phase = phaseMain
+		p.mainStart, p.nextOpAt = now, now
 		for _, plan := range p.nemesis.plans {
 			plan.nextAt += now
 		}
 	case p.phase == phaseMain && now >= p.mainStart+p.TimeLimit:
-		p.phase, p.retryUntil = phaseDrain, now+finalRetryPeriod
+		p.phase = phaseDrain
+		p.retryUntil = now + finalRetryPeriod
 	case p.phase == phaseDrain && !p.anyBusy() && !p.faultInProgress:
 		if p.Workload.Final.F == "" || p.interrupted {
 			p.finishRun()
@@ -220,7 +224,8 @@ func (p *Interpreter) advance(now time.Duration) {
 		}
 	case p.phase == phaseHealing && !p.faultInProgress:
 		p.announce("Waiting for recovery...")
-		p.phaseEnd, p.phase = now+p.Recovery, phaseRecovery
+		p.phase = phaseRecovery
+		p.phaseEnd = now + p.Recovery
 	case p.phase == phaseRecovery && now >= p.phaseEnd && p.FinalWrites:
 		p.FinalWrites = false
 		p.phase = phaseFinalWrites
@@ -228,9 +233,12 @@ func (p *Interpreter) advance(now time.Duration) {
 		if p.sendFinalWrites(now) {
 			return
 		}
-		p.phaseEnd, p.phase = now+p.Recovery, phaseRecovery
+		p.phase = phaseRecovery
+		p.phaseEnd = now + p.Recovery
 	case p.phase == phaseRecovery && now >= p.phaseEnd:
-		p.phase, p.phaseEnd, p.retryUntil = phaseFinal, now+maxFinalDuration, now+finalRetryPeriod
+		p.phase = phaseFinal
+		p.phaseEnd = now + maxFinalDuration
+		p.retryUntil = now + finalRetryPeriod
 		for _, w := range p.workers {
 			w.finished = p.Script != nil && !slices.Contains(p.Script.Last, w.number)
 			if !w.finished && p.Workload.Finish == nil {
@@ -397,12 +405,15 @@ func (p *Interpreter) continueOp(now time.Duration, w *worker, reply json.RawMes
 // sendRequest sends a worker's next request. It opens a new client first if the worker has none.
 func (p *Interpreter) sendRequest(now time.Duration, w *worker, exchange workload.Exchange) {
 	if w.client == "" {
-		w.client, w.msgID, w.timedOutIDs = fmt.Sprintf("c%d", p.nextClient), 0, nil
+		w.client = fmt.Sprintf("c%d", p.nextClient)
+		w.msgID, w.timedOutIDs = 0, nil
 		p.nextClient++
 		p.actions = append(p.actions, Action{Open: w.client})
 	}
 	w.msgID++
-	w.busy, w.deadline, w.replyShape = true, now+p.Timeout, exchange.Reply
+	w.busy = true
+	w.deadline = now + p.Timeout
+	w.replyShape = exchange.Reply
 	p.actions = append(p.actions,
 		Action{Send: &network.Message{Src: w.client, Dest: w.node, Body: encodeWithMsgID(exchange.Request, w.msgID)}})
 }
@@ -410,7 +421,8 @@ func (p *Interpreter) sendRequest(now time.Duration, w *worker, exchange workloa
 // encodeWithMsgID encodes body as a JSON object, and adds a msg_id field.
 func encodeWithMsgID(body any, id int64) json.RawMessage {
 	b := raw.Append(nil, body)
-	return append(strconv.AppendInt(append(b[:len(b)-1], `,"msg_id":`...), id, 10), '}')
+	b = append(b[:len(b)-1], `,"msg_id":`...) // overwrites the closing brace
+	return append(strconv.AppendInt(b, id, 10), '}')
 }
 
 func (p *Interpreter) closeClient(w *worker) {
@@ -463,7 +475,8 @@ func (p *Interpreter) handleReply(now time.Duration, w *worker, head network.Hea
 		op.Value, err = w.replyShape.Read(w.invocation, head, body, members)
 	}
 	if err == nil && p.Workload.Talk != nil {
-		if err = p.continueOp(now, w, op.Value); err == nil {
+		err = p.continueOp(now, w, op.Value)
+		if err == nil {
 			return
 		}
 	}
@@ -513,7 +526,8 @@ func (p *Interpreter) handleErrorReply(now time.Duration, w *worker, members map
 
 // handleTimeout completes an operation whose reply did not arrive in time.
 func (p *Interpreter) handleTimeout(now time.Duration, w *worker) {
-	w.busy, w.timedOutIDs = false, append(w.timedOutIDs, w.msgID)
+	w.busy = false
+	w.timedOutIDs = append(w.timedOutIDs, w.msgID)
 	if w.number < 0 {
 		p.err = &SetupError{w.node, fmt.Sprintf(
 			"did not reply to %[1]q within %[2]v. A node must reply with %[1]s_ok even if it ignores the message",
@@ -596,7 +610,9 @@ func (p *Interpreter) FaultDone(now time.Duration, f *Fault) {
 
 // record appends an operation to the history, and counts it.
 func (p *Interpreter) record(now time.Duration, op history.Op) {
-	op.Index, op.Time, op.Value = len(p.ops), now-p.mainStart, raw.Compact(op.Value)
+	op.Index = len(p.ops)
+	op.Time = now - p.mainStart
+	op.Value = raw.Compact(op.Value)
 	p.ops = append(p.ops, op)
 	switch {
 	case op.Process == history.Nemesis:

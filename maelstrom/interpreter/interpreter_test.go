@@ -104,12 +104,12 @@ func (w *testDriver) performAction(a Action, respond func(network.Message, netwo
 		w.schedule(w.now+w.faultDuration, func() { w.interp.FaultDone(w.now, a.Fault) })
 	case a.Send != nil:
 		if !w.openClients[a.Send.Src] {
-			w.t.Errorf("%s sends and is not open", a.Send.Src)
+			w.t.Errorf("client %s sent a request, but it is not open", a.Send.Src)
 		}
 		m := *a.Send
 		head, _, err := network.ParseBody(m.Body)
 		if err != nil || head.MsgID == nil {
-			w.t.Fatalf("request %s: %v", m.Body, err)
+			w.t.Fatalf("ParseBody(%s) = %v, want a request with a msg_id", m.Body, err)
 		}
 		if body := respond(m, head); body != "" {
 			reply := fmt.Appendf([]byte(strings.TrimSuffix(body, "}")), `,"in_reply_to":%d}`, *head.MsgID)
@@ -150,22 +150,22 @@ func TestInterruptCompletesPendingOperations(t *testing.T) {
 		w := &testDriver{t: t, interp: New(withSeeds(c)), openClients: map[string]bool{}}
 		w.schedule(at, func() {
 			if !w.interp.Interrupt() {
-				t.Errorf("at %v: nothing to be judged", at)
+				t.Errorf("Interrupt() at %v = false, want true", at)
 			}
 		})
 		w.drive(respondOK)
 		ops, origin := w.interp.History(), w.interp.mainStart
 		if last := ops[len(ops)-1]; !w.interp.interrupted || last.Type == history.Invoke || last.Time+origin > at+replyDelay {
-			t.Errorf("interrupted at %v, its last entry is %+v", at, last)
+			t.Errorf("after Interrupt() at %v, the history ends with %+v, want a prompt completion", at, last)
 		}
 		for i, done := range history.Completions(ops) {
 			if done < 0 {
-				t.Errorf("interrupted at %v, %+v has no end", at, ops[i])
+				t.Errorf("after Interrupt() at %v, %+v has no completion", at, ops[i])
 			}
 		}
 	}
 	if p := New(withSeeds(newConfig(t, "broadcast"))); p.Interrupt() {
-		t.Error("before it begins there is something to be judged")
+		t.Error("Interrupt() before the start = true, want false")
 	}
 }
 
@@ -176,7 +176,7 @@ func TestPhasesFollowSchedule(t *testing.T) {
 	w := runToEnd(t, c, respondOK)
 	ops, findings, origin := w.interp.History(), w.interp.findings, w.interp.mainStart
 	if len(findings) > 0 || origin != replyDelay {
-		t.Errorf("findings %v, origin %v", findings, origin)
+		t.Errorf("got findings %v and a main phase from %v, want no findings and a start after replyDelay", findings, origin)
 	}
 	if ops[0].Time != 0 || ops[0].F != "start-partition" || ops[0].Process != history.Nemesis {
 		t.Errorf("the history begins with %+v, want the first fault at 0", ops[0])
@@ -201,10 +201,10 @@ func TestPhasesFollowSchedule(t *testing.T) {
 		}
 	}
 	if mainOps < 170 || mainOps > 230 {
-		t.Errorf("%d operations in 20 s at 10 a second", mainOps)
+		t.Errorf("got %d operations in 20 s at 10 per second, want 170 to 230", mainOps)
 	}
 	if lastMain >= c.TimeLimit || healed < c.TimeLimit || firstFinal != healed+c.Recovery {
-		t.Errorf("last operation at %v, healed at %v, final reads at %v", lastMain, healed, firstFinal)
+		t.Errorf("last operation at %v, healed at %v, final reads at %v; want healing after the time limit, and final reads after the recovery", lastMain, healed, firstFinal)
 	}
 	if diff := cmp.Diff(map[string]int{"n0": 1, "n1": 1, "n2": 1}, reads); diff != "" {
 		t.Errorf("final reads mismatch (-want +got):\n%s", diff)
@@ -219,10 +219,10 @@ func TestPhasesFollowSchedule(t *testing.T) {
 		}
 	}
 	if last := w.faults[len(w.faults)-1]; !strings.HasSuffix(last, "stop-partition") || len(w.faults) < 3 {
-		t.Errorf("faults %q, want some, and an end at last", w.faults)
+		t.Errorf("faults = %q, want at least 3, ending with stop-partition", w.faults)
 	}
 	if len(w.notes) != 1 || !strings.HasSuffix(w.notes[0], "Waiting for recovery...") {
-		t.Errorf("notes %q", w.notes)
+		t.Errorf("notes = %q, want only the one about recovery", w.notes)
 	}
 }
 
@@ -232,7 +232,7 @@ func TestRunWithoutFinalPhaseEndsAtTimeLimit(t *testing.T) {
 	c.Kinds = []string{"partition"}
 	w := runToEnd(t, c, respondOK)
 	if w.now > c.TimeLimit+2*replyDelay {
-		t.Errorf("the run ends at %v, its limit is %v", w.now, c.TimeLimit)
+		t.Errorf("the run ended at %v, want just after its time limit of %v", w.now, c.TimeLimit)
 	}
 }
 
@@ -241,7 +241,7 @@ func TestRateZeroInvokesNothing(t *testing.T) {
 	c.Rate = 0
 	w := runToEnd(t, c, respondOK)
 	if ops := w.interp.History(); len(ops) > 0 || w.now != c.TimeLimit {
-		t.Errorf("%d operations until %v", len(ops), w.now)
+		t.Errorf("got %d operations and an end at %v, want none and an end at the time limit", len(ops), w.now)
 	}
 }
 
@@ -263,23 +263,23 @@ func TestCompletionsOfErrorsAndTimeouts(t *testing.T) {
 		{"definite error", "broadcast", "broadcast", errorReply(11), history.Fail, history.Error{Name: "temporarily-unavailable", Text: "because"}, "", ""},
 		{"indefinite error", "broadcast", "broadcast", errorReply(13), history.Info, history.Error{Name: "crash", Text: "because"}, "", ""},
 		{"indefinite error of a read", "broadcast", "read", errorReply(0), history.Fail, history.Error{Name: "timeout", Text: "because"}, "", ""},
-		{"code of one's own", "broadcast", "broadcast", errorReply(1001), history.Info, history.Error{Name: "unknown", Text: "because"}, "", ""},
-		{"large code of one's own", "broadcast", "broadcast", `{"type":"error","code":9223372036854775808}`, history.Info, history.Error{Name: "unknown"}, "", ""},
+		{"custom code", "broadcast", "broadcast", errorReply(1001), history.Info, history.Error{Name: "unknown", Text: "because"}, "", ""},
+		{"custom code beyond int64", "broadcast", "broadcast", `{"type":"error","code":9223372036854775808}`, history.Info, history.Error{Name: "unknown"}, "", ""},
 		{"no code", "broadcast", "broadcast", `{"type":"error","text":"x"}`, history.Info, history.Error{}, "without an integer code", `integer "code"`},
-		{"other type", "broadcast", "read", `{"type":"raed_ok","messages":[]}`, history.Info,
+		{"wrong type", "broadcast", "read", `{"type":"raed_ok","messages":[]}`, history.Info,
 			history.Error{Text: `indeterminate: the reply to read has type "raed_ok", but it must have type "read_ok"`}, "raed_ok", "raed_ok"},
-		{"no member", "broadcast", "read", `{"type":"read_ok"}`, history.Info,
+		{"missing field", "broadcast", "read", `{"type":"read_ok"}`, history.Info,
 			history.Error{Text: `indeterminate: read_ok is missing the field "messages"`},
 			"is missing", "is missing"},
-		{"no array", "broadcast", "read", `{"type":"read_ok","messages":{}}`, history.Info,
+		{"field is not an array", "broadcast", "read", `{"type":"read_ok","messages":{}}`, history.Info,
 			history.Error{Text: `indeterminate: the field "messages" of read_ok must be an array, not {}`},
 			"array", "array"},
-		{"extra member", "broadcast", "broadcast", `{"type":"broadcast_ok","ok":true}`, history.Info,
+		{"extra field", "broadcast", "broadcast", `{"type":"broadcast_ok","ok":true}`, history.Info,
 			history.Error{Text: `indeterminate: broadcast_ok has an unexpected field "ok"; remove it from the reply`}, `"ok"`, `"ok"`},
 		{"timeout of a counter's read", "g-counter", "read", "", history.Info, history.Error{Name: "net-timeout"}, "net-timeout", ""},
 		{"definite error of a counter", "pn-counter", "read", errorReply(11), history.Info, history.Error{Name: "temporarily-unavailable", Text: "because"},
 			"temporarily-unavailable: because", ""},
-		{"no integer", "pn-counter", "read", `{"type":"read_ok","value":1.5}`, history.Info,
+		{"field is not an integer", "pn-counter", "read", `{"type":"read_ok","value":1.5}`, history.Info,
 			history.Error{Text: `indeterminate: the field "value" of read_ok must be an integer, not 1.5`},
 			"integer", "integer"},
 	} {
@@ -310,15 +310,15 @@ func TestCompletionsOfErrorsAndTimeouts(t *testing.T) {
 					}
 				}
 				if string(op.Value) != string(ops[partner[i]].Value) {
-					t.Fatalf("value %s, was invoked with %s", op.Value, ops[partner[i]].Value)
+					t.Fatalf("the completion has the value %s, want the invocation's %s", op.Value, ops[partner[i]].Value)
 				}
 				if op.Type == history.Info && processes[op.Process] {
-					t.Fatalf("process %d goes on after an unknown outcome", op.Process)
+					t.Fatalf("process %d was reused after an indeterminate completion", op.Process)
 				}
 				processes[op.Process] = true
 			}
 			if seen == 0 {
-				t.Fatal("never completed")
+				t.Fatal("the history has no completion of the operation under test")
 			}
 			if found := len(findings) > 0 && strings.Contains(findings[0].Text, c.finding) && findings[0].Kind == history.BadReply; found != (c.finding != "") {
 				t.Errorf("findings %+v, want one with %q", findings, c.finding)
@@ -334,7 +334,7 @@ func TestCompletionHasValueOfReply(t *testing.T) {
 	})
 	ops := w.interp.History()
 	if string(ops[1].Value) != `["a 1",2]` {
-		t.Errorf("generate is completed with %s", ops[1].Value)
+		t.Errorf("generate completed with %s, want the ID as compact JSON", ops[1].Value)
 	}
 	w = runToEnd(t, newConfig(t, "echo"), respondOK)
 	ops = w.interp.History()
@@ -376,11 +376,11 @@ func TestLateReplyIsReportedOnce(t *testing.T) {
 	late := len(findings)
 	for _, f := range findings {
 		if f.Kind != history.LateReply || !strings.HasPrefix(f.Text, f.Node+" replied to client c") {
-			t.Errorf("finding %+v", f)
+			t.Errorf("finding = %+v, want a late reply", f)
 		}
 	}
 	if timedOut := len(ops) / 2; late < timedOut-c.Concurrency || late > timedOut || late == 0 {
-		t.Errorf("%d requests timed out, and %d replies were late", timedOut, late)
+		t.Errorf("%d requests timed out, but %d replies were reported as late; want about the same number", timedOut, late)
 	}
 }
 
@@ -411,8 +411,9 @@ func TestFaultsAreInjectedOneAtATimeAndHealed(t *testing.T) {
 			if op.Process != history.Nemesis {
 				continue
 			}
-			if busy = !busy; busy != (op.Value == nil) {
-				t.Fatalf("seed %d: nemesis op %+v while another is going on", seed, op)
+			busy = !busy // an invocation has no value, and its completion has one
+			if busy != (op.Value == nil) {
+				t.Fatalf("seed %d: got the nemesis operation %+v while another is in progress", seed, op)
 			}
 		}
 		unfinished := map[string]bool{}
@@ -420,7 +421,7 @@ func TestFaultsAreInjectedOneAtATimeAndHealed(t *testing.T) {
 			unfinished[f.Name] = f.Unfinished
 		}
 		if diff := cmp.Diff(map[string]bool{"partition": false, "kill": false, "pause": false, "loss": false}, unfinished); diff != "" {
-			t.Fatalf("seed %d: what is left broken mismatch (-want +got):\n%s", seed, diff)
+			t.Fatalf("seed %d: unfinished faults mismatch (-want +got):\n%s", seed, diff)
 		}
 	}
 }
@@ -432,20 +433,20 @@ func TestOnlyCompatPicksEmptyPartitions(t *testing.T) {
 	empties := 0
 	for range 400 {
 		if f := standard.startFault(&faultPlan{kind: "partition"}); string(f.Value) == `["isolated",{}]` {
-			t.Fatal("our partition cuts nothing")
+			t.Fatal("startFault() without compat returned a partition that cuts nothing")
 		}
 		if f := compat.startFault(&faultPlan{kind: "partition"}); string(f.Value) == `["isolated",{}]` {
 			empties++
 		}
 		if f := standard.startFault(&faultPlan{kind: "kill"}); len(f.Nodes) == 0 || !slices.IsSorted(f.Nodes) {
-			t.Fatalf("a kill hits %v", f.Nodes)
+			t.Fatalf("startFault() returned a kill of %v, want a sorted, non-empty list", f.Nodes)
 		}
 	}
 	if empties < 60 || empties > 140 {
 		t.Errorf("%d of upstream's 400 partitions of three nodes cut nothing, want a quarter", empties)
 	}
 	if f := newNemesis(nil, nodes[:1], 1, r, false).startFault(&faultPlan{kind: "partition"}); string(f.Value) != `["isolated",{}]` {
-		t.Errorf("a partition of one node says %s", f.Value)
+		t.Errorf("the partition of a single node has the value %s, want an empty cut", f.Value)
 	}
 }
 
@@ -461,7 +462,8 @@ func TestFinalPhaseIsBounded(t *testing.T) {
 		case "list_committed_offsets":
 			return `{"type":"list_committed_offsets_ok","offsets":{}}`
 		}
-		if polls++; polls%50 == 0 {
+		polls++
+		if polls%50 == 0 {
 			return ""
 		}
 		return `{"type":"poll_ok","msgs":{}}`
@@ -472,6 +474,6 @@ func TestFinalPhaseIsBounded(t *testing.T) {
 	ops, findings := w.interp.History(), w.interp.findings
 	last := ops[len(ops)-1]
 	if len(findings) > 0 || !last.Final || last.F != "poll" {
-		t.Errorf("findings %v, last %+v", findings, last)
+		t.Errorf("got findings %v and the last operation %+v, want no findings and a final poll", findings, last)
 	}
 }

@@ -236,6 +236,7 @@ func (n *nemesis) randomTargets() []string {
 	shuffled := slices.Clone(n.nodes)
 	n.rng.Shuffle(len(shuffled), func(i, j int) { shuffled[i], shuffled[j] = shuffled[j], shuffled[i] })
 	count := len(shuffled)
-	size := []int{1 + n.rng.IntN(count), 1, (count - 1) / 3, (count - 1) / 2, count/2 + 1, count}[n.rng.IntN(6)]
+	sizes := []int{1 + n.rng.IntN(count), 1, (count - 1) / 3, (count - 1) / 2, count/2 + 1, count}
+	size := sizes[n.rng.IntN(len(sizes))]
 	return slices.Sorted(slices.Values(shuffled[:max(1, size)]))
 }

@@ -31,8 +31,9 @@ func TestLastRequestIsRetried(t *testing.T) {
 					requests++
 				}
 			}
-			if requests != want && (want != maxRequests || requests < maxRequests-1 || requests > maxRequests) {
-				t.Errorf("%s: n1 was asked %d times at the end, want %d", name, requests, want)
+			// The number of requests that fit into finalRetryPeriod may be one less than the maximum.
+			if requests != want && (want != maxRequests || requests != maxRequests-1) {
+				t.Errorf("%s: n1 got %d requests at the end, want %d", name, requests, want)
 			}
 		}
 	}
