@@ -13,7 +13,7 @@ import (
 )
 
 // A node that ends leaves no process behind that it had started.
-func TestChildren(t *testing.T) {
+func TestChildrenOfExitedNodeAreKilled(t *testing.T) {
 	fifo := filepath.Join(t.TempDir(), "fifo")
 	if err := syscall.Mkfifo(fifo, 0o600); err != nil {
 		t.Fatal(err)
@@ -32,5 +32,5 @@ func TestChildren(t *testing.T) {
 	if err := testwait.Receive(t, "the end of the child", ended); err != nil {
 		t.Error(err)
 	}
-	<-p.ended
+	<-p.exited
 }

@@ -23,9 +23,9 @@ import (
 )
 
 const (
-	findingsMax   = 10 // of one kind, of one node
-	progressEvery = 200 * time.Millisecond
-	batchBytes    = 256 << 10 // written to a node at once
+	maxFindings      = 10 // of one kind, of one node
+	progressInterval = 200 * time.Millisecond
+	maxBatchBytes    = 256 << 10 // written to a node at once
 )
 
 // Config is what a run needs.
@@ -59,24 +59,24 @@ type Status struct {
 // cluster is one run.
 type cluster struct {
 	Config
-	begun time.Time
-	dir   string // of the nodes' own data
-	inbox chan network.Message
-	stop  chan struct{}
-	over  chan struct{} // closed when no node is left
-	pumps sync.WaitGroup
-	blows sync.WaitGroup // nodes that are being started, faults that are being carried out
-	hint  sync.Once      // why a node may not answer init
+	startTime  time.Time
+	dir        string // of the nodes' own data
+	inbox      chan network.Message
+	stop       chan struct{}
+	allExited  chan struct{} // closed when no node is left
+	pumps      sync.WaitGroup
+	background sync.WaitGroup // nodes that are being started, faults that are being carried out
+	hintOnce   sync.Once      // why a node may not answer init
 
-	mu       sync.Mutex
-	nodes    map[string]*node                // never changes after the start; the nodes do
-	broken   map[string]bool                 // kinds of faults that go on; guarded by mu
-	cuts     map[string]sim.Cut              // the current partition of each kind; guarded by mu
-	left     int                             // processes that ended by themselves; guarded by mu
-	services map[string]*pump                // never changes
-	callers  map[string]chan network.Message // clients of call; guarded by mu
-	asked    map[string]*node                // whom each client asks; guarded by mu
-	findings map[findingKey]*findings        // guarded by mu
+	mu           sync.Mutex
+	nodes        map[string]*node                // never changes after the start; the nodes do
+	activeFaults map[string]bool                 // kinds of faults that go on; guarded by mu
+	cuts         map[string]sim.Cut              // the current partition of each kind; guarded by mu
+	exitCount    int                             // processes that ended by themselves; guarded by mu
+	services     map[string]*pump                // never changes
+	initClients  map[string]chan network.Message // clients of call; guarded by mu
+	clientNodes  map[string]*node                // whom each client asks; guarded by mu
+	findings     map[findingKey]*findingGroup    // guarded by mu
 }
 
 type findingKey struct {
@@ -84,12 +84,12 @@ type findingKey struct {
 	kind history.Kind
 }
 
-type findings struct {
+type findingGroup struct {
 	first []history.Finding
 	more  int
 }
 
-func (c *cluster) now() time.Duration { return time.Since(c.begun) }
+func (c *cluster) now() time.Duration { return time.Since(c.startTime) }
 
 // errInterrupted is a run that was interrupted before there was anything to be judged.
 var errInterrupted = errors.New("interrupted before the first operation")
@@ -102,28 +102,28 @@ func Run(ctx context.Context, config Config) (*history.Run, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	c := &cluster{Config: config, begun: time.Now(), dir: dir, inbox: make(chan network.Message, 1024),
-		stop: make(chan struct{}), over: make(chan struct{}), nodes: map[string]*node{}, broken: map[string]bool{}, services: map[string]*pump{},
-		callers: map[string]chan network.Message{}, asked: map[string]*node{}, findings: map[findingKey]*findings{},
+	c := &cluster{Config: config, startTime: time.Now(), dir: dir, inbox: make(chan network.Message, 1024),
+		stop: make(chan struct{}), allExited: make(chan struct{}), nodes: map[string]*node{}, activeFaults: map[string]bool{}, services: map[string]*pump{},
+		initClients: map[string]chan network.Message{}, clientNodes: map[string]*node{}, findings: map[findingKey]*findingGroup{},
 		cuts: map[string]sim.Cut{}}
 	err = c.open()
 	if err == nil {
-		err = c.begin(ctx)
+		err = c.startNodes(ctx)
 	}
-	c.StuckAfter = cmp.Or(c.StuckAfter, stuckAfter)
+	c.StuckAfter = cmp.Or(c.StuckAfter, defaultStuckAfter)
 	if c.Interpreter.FirstClient = len(c.Nodes); !c.Compat { // upstream asks once
-		c.Interpreter.ShouldRetry = c.again
+		c.Interpreter.ShouldRetry = c.shouldRetry
 	}
-	p := interpreter.New(c.Interpreter)
+	interp := interpreter.New(c.Interpreter)
 	if err == nil {
-		err = c.conduct(ctx, p)
+		err = c.runInterpreter(ctx, interp)
 	}
 	elapsed := c.now()
 	if err == nil {
-		c.accuse(p.History())
+		c.reportSilentNodes(interp.History())
 	}
 	err = errors.Join(err, c.close(ctx))
-	return c.result(p, elapsed), err
+	return c.result(interp, elapsed), err
 }
 
 // open makes the endpoints, the files and the pumps.
@@ -153,10 +153,10 @@ func (c *cluster) open() error {
 	return nil
 }
 
-// begin starts all nodes, unless somebody loses patience.
-func (c *cluster) begin(ctx context.Context) error {
+// startNodes starts all nodes, unless somebody loses patience.
+func (c *cluster) startNodes(ctx context.Context) error {
 	started := make(chan error, 1)
-	c.blows.Go(func() { started <- c.startAll(c.Nodes) })
+	c.background.Go(func() { started <- c.startAll(c.Nodes) })
 	select {
 	case err := <-started:
 		return err
@@ -167,11 +167,11 @@ func (c *cluster) begin(ctx context.Context) error {
 	}
 }
 
-// close ends everything, and waits for it. Nodes have partingTime from the end of their input, or what ctx leaves of it: many write their
+// close ends everything, and waits for it. Nodes have shutdownGrace from the end of their input, or what ctx leaves of it: many write their
 // last lines then, or what they have measured.
 func (c *cluster) close(ctx context.Context) error {
 	close(c.stop)
-	c.blows.Wait() // a node may be starting
+	c.background.Wait() // a node may be starting
 	c.mu.Lock()
 	var running []*process
 	for _, n := range c.nodes {
@@ -180,28 +180,28 @@ func (c *cluster) close(ctx context.Context) error {
 		}
 	}
 	c.mu.Unlock()
-	parting, cancel := context.WithTimeout(ctx, partingTime)
+	graceCtx, cancel := context.WithTimeout(ctx, shutdownGrace)
 	defer cancel()
 	for _, p := range running {
-		p.part()
+		p.requestExit()
 	}
-	var all error
+	var errs error
 	for _, p := range running {
 		select {
-		case <-p.ended:
-		case <-parting.Done():
-			all = errors.Join(all, p.kill())
+		case <-p.exited:
+		case <-graceCtx.Done():
+			errs = errors.Join(errs, p.kill())
 		}
 	}
 	c.pumps.Wait()
 	for _, n := range c.nodes {
-		all = errors.Join(all, n.log.Close())
+		errs = errors.Join(errs, n.log.Close())
 	}
-	return all
+	return errs
 }
 
 // result puts together what was recorded.
-func (c *cluster) result(p *interpreter.Interpreter, elapsed time.Duration) *history.Run {
+func (c *cluster) result(interp *interpreter.Interpreter, elapsed time.Duration) *history.Run {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var found []history.Finding
@@ -209,8 +209,8 @@ func (c *cluster) result(p *interpreter.Interpreter, elapsed time.Duration) *his
 		found = append(found, f.first...)
 		found[len(found)-1].More = f.more
 	}
-	r := p.Result(elapsed, c.Network.Journal(), found)
-	r.Started, r.Lag = c.begun.Add(elapsed-r.Elapsed), c.Network.Late()
+	r := interp.Result(elapsed, c.Network.Journal(), found)
+	r.Started, r.Lag = c.startTime.Add(elapsed-r.Elapsed), c.Network.Late()
 	r.Lag.Timeout = c.Interpreter.Timeout
 	slices.SortFunc(r.Findings, func(a, b history.Finding) int {
 		return cmp.Or(cmp.Compare(a.Time, b.Time), strings.Compare(a.Node, b.Node))
@@ -218,51 +218,51 @@ func (c *cluster) result(p *interpreter.Interpreter, elapsed time.Duration) *his
 	return r
 }
 
-// conduct drives the interpreter until it is done.
-func (c *cluster) conduct(ctx context.Context, p *interpreter.Interpreter) error {
-	p.Start(c.now())
-	faults, interrupt := make(chan *interpreter.Fault, 1), c.Interrupt
+// runInterpreter drives the interpreter until it is done.
+func (c *cluster) runInterpreter(ctx context.Context, interp *interpreter.Interpreter) error {
+	interp.Start(c.now())
+	faultDone, interrupt := make(chan *interpreter.Fault, 1), c.Interrupt
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	status, reportAt := Status{}, c.now()
 	for {
-		for _, a := range p.Step(c.now()) {
-			c.act(a, faults)
+		for _, a := range interp.Step(c.now()) {
+			c.performAction(a, faultDone)
 			if a.Fault == nil {
 				continue
 			}
-			if c.Fault(p.Progress(c.now()).Elapsed, a.Fault); a.Fault.Begin {
+			if c.Fault(interp.Progress(c.now()).Elapsed, a.Fault); a.Fault.Begin {
 				status.Faults++
 			}
 		}
-		if p.Done() {
-			return c.explain(p.Err())
+		if interp.Done() {
+			return c.annotateSetupError(interp.Err())
 		}
-		wake := p.Wake()
+		wake := interp.Wake()
 		if c.Progress != nil {
 			if c.now() >= reportAt {
-				c.report(status, p)
-				reportAt = c.now() + progressEvery
+				c.reportProgress(status, interp)
+				reportAt = c.now() + progressInterval
 			}
 			wake = min(wake, reportAt)
 		}
 		timer.Reset(wake - c.now())
 		select {
 		case m := <-c.inbox:
-			c.receive(m, p)
-		case f := <-faults:
-			p.FaultDone(c.now(), f)
+			c.drainInbox(m, interp)
+		case f := <-faultDone:
+			interp.FaultDone(c.now(), f)
 		case <-timer.C:
 			c.mu.Lock()
 			c.Network.Overslept(c.now() - wake)
 			c.mu.Unlock()
 		case <-interrupt:
-			if interrupt = nil; !p.Interrupt() {
+			if interrupt = nil; !interp.Interrupt() {
 				return errInterrupted
 			}
 			c.Log("Interrupted: waiting for outstanding replies. Press Ctrl-C again to stop immediately.")
-		case <-c.over:
-			if c.Log("All nodes have exited, so the run stops."); p.Progress(c.now()).Invoked == 0 {
+		case <-c.allExited:
+			if c.Log("All nodes have exited, so the run stops."); interp.Progress(c.now()).Invoked == 0 {
 				return errors.New("all nodes exited before the first operation")
 			}
 			return nil
@@ -272,10 +272,10 @@ func (c *cluster) conduct(ctx context.Context, p *interpreter.Interpreter) error
 	}
 }
 
-// receive takes what has come for clients.
-func (c *cluster) receive(m network.Message, p *interpreter.Interpreter) {
+// drainInbox takes what has come for clients.
+func (c *cluster) drainInbox(m network.Message, interp *interpreter.Interpreter) {
 	for {
-		p.Receive(c.now(), m)
+		interp.Receive(c.now(), m)
 		select {
 		case m = <-c.inbox:
 		default:
@@ -284,17 +284,17 @@ func (c *cluster) receive(m network.Message, p *interpreter.Interpreter) {
 	}
 }
 
-// report tells how far the run is.
-func (c *cluster) report(status Status, p *interpreter.Interpreter) {
+// reportProgress tells how far the run is.
+func (c *cluster) reportProgress(status Status, interp *interpreter.Interpreter) {
 	c.mu.Lock()
 	status.Dropped, status.Lag = c.Network.Journal().Dropped, c.Network.Lag()
 	c.mu.Unlock()
-	status.Progress = p.Progress(c.now())
+	status.Progress = interp.Progress(c.now())
 	c.Progress(status)
 }
 
-// act carries out one action; a fault says on done when it is there.
-func (c *cluster) act(a interpreter.Action, done chan<- *interpreter.Fault) {
+// performAction carries out one action; a fault says on done when it is there.
+func (c *cluster) performAction(a interpreter.Action, done chan<- *interpreter.Fault) {
 	switch {
 	case a.Note != "":
 		c.Log(a.Note)
@@ -307,32 +307,32 @@ func (c *cluster) act(a interpreter.Action, done chan<- *interpreter.Fault) {
 		c.Network.Close(a.Close)
 		c.mu.Unlock()
 	case a.Send != nil:
-		c.asks(a.Send)
+		c.recordRequest(a.Send)
 		if err := c.send(*a.Send); err != nil {
 			panic("cluster: " + err.Error()) // a client's request to a node
 		}
 	case a.Fault != nil:
-		c.blows.Go(func() {
-			c.strike(a.Fault)
+		c.background.Go(func() {
+			c.applyFault(a.Fault)
 			done <- a.Fault
 		})
 	}
 }
 
-func (c *cluster) find(f history.Finding) {
+func (c *cluster) addFinding(f history.Finding) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	f.Time = cmp.Or(f.Time, c.now())
 	key := findingKey{f.Node, f.Kind}
 	if c.findings[key] == nil {
-		c.findings[key] = &findings{}
+		c.findings[key] = &findingGroup{}
 	}
-	of := c.findings[key]
-	if len(of.first) == findingsMax {
-		of.more++
+	group := c.findings[key]
+	if len(group.first) == maxFindings {
+		group.more++
 		return
 	}
-	if of.first = append(of.first, f); len(of.first) > 1 {
+	if group.first = append(group.first, f); len(group.first) > 1 {
 		return
 	}
 	if f.Kind.Legal() {

@@ -18,79 +18,79 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// config is an echo run of two nodes that does 40 operations, or fewer where the machine is busy.
-func config(t testing.TB, program, mode string) (Config, *lines) {
+// echoConfig is an echo run of two nodes that does 40 operations, or fewer where the machine is busy.
+func echoConfig(t testing.TB, program, mode string) (Config, *lineLog) {
 	t.Helper()
 	load, err := workload.New("echo", workload.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	log := &lines{}
+	log := &lineLog{}
 	nodes := []string{"n0", "n1"}
-	r := func(n uint64) *rand.Rand { return rand.New(rand.NewPCG(1, n)) }
+	rng := func(n uint64) *rand.Rand { return rand.New(rand.NewPCG(1, n)) }
 	return Config{Program: program, Args: []string{mode}, Nodes: nodes, Dir: t.TempDir(), Log: log.add, Fault: func(time.Duration, *interpreter.Fault) {},
-		Network: network.New(0, network.Constant, r(1)), Services: network.Services(r(2), false),
+		Network: network.New(0, network.Constant, rng(1)), Services: network.Services(rng(2), false),
 		Interpreter: interpreter.Config{Workload: load, Nodes: nodes, Concurrency: 2, Rate: 100, TimeLimit: 400 * time.Millisecond,
-			Timeout: time.Minute, Interval: 100 * time.Millisecond, Rand: r(3), Faults: r(4)}}, log
+			Timeout: time.Minute, Interval: 100 * time.Millisecond, Rand: rng(3), Faults: rng(4)}}, log
 }
 
-type lines struct {
+type lineLog struct {
 	mu  sync.Mutex
 	all []string
 }
 
-func (l *lines) add(line string) {
+func (l *lineLog) add(line string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.all = append(l.all, line)
 }
 
 // Nothing follows init until the node has said something, or had the time to: it may wait for what others tell it.
-func TestListen(t *testing.T) {
-	c, _ := config(t, "", "")
+func TestDeliveryWaitsForFirstOutput(t *testing.T) {
+	config, _ := echoConfig(t, "", "")
 	n := &node{name: "n0", pump: &pump{name: "n0", wake: make(chan struct{}, 1)}, proc: &process{}}
-	r := &cluster{Config: c, begun: time.Now(), nodes: map[string]*node{"n0": n}}
-	c.Network.Start("n0")
-	c.Network.Open("n1")
-	if err := r.send(network.Message{Src: "n1", Dest: "n0", Body: json.RawMessage(`{}`)}); err != nil {
+	c := &cluster{Config: config, startTime: time.Now(), nodes: map[string]*node{"n0": n}}
+	config.Network.Start("n0")
+	config.Network.Open("n1")
+	if err := c.send(network.Message{Src: "n1", Dest: "n0", Body: json.RawMessage(`{}`)}); err != nil {
 		t.Fatal(err)
 	}
-	if early, _ := r.take(n.pump, nil); len(early) > 0 {
+	if early, _ := c.takeDue(n.pump, nil); len(early) > 0 {
 		t.Errorf("before it said anything it was sent %s", early)
 	}
-	r.listen(n)
-	if batch, _ := r.take(n.pump, nil); len(batch) == 0 {
+	c.enableDelivery(n)
+	if batch, _ := c.takeDue(n.pump, nil); len(batch) == 0 {
 		t.Error("it was not sent what others had sent it")
 	}
 	synctest.Test(t, func(t *testing.T) {
-		c.Network.Start("n0")
-		n.pump.wake, r.stop = make(chan struct{}, 1), make(chan struct{})
+		config.Network.Start("n0")
+		n.pump.wake, c.stop = make(chan struct{}, 1), make(chan struct{})
 		replies := make(chan network.Message, 1)
 		go func() {
 			<-n.pump.wake
 			replies <- network.Message{Body: json.RawMessage(`{"type":"init_ok","in_reply_to":1}`)}
 		}()
-		if err := r.awaitInit(n, &process{ended: make(chan struct{})}, replies); err != nil {
+		if err := c.awaitInit(n, &process{exited: make(chan struct{})}, replies); err != nil {
 			t.Error(err)
 		}
-		if err := r.send(network.Message{Src: "n1", Dest: "n0", Body: json.RawMessage(`{}`)}); err != nil {
+		if err := c.send(network.Message{Src: "n1", Dest: "n0", Body: json.RawMessage(`{}`)}); err != nil {
 			t.Fatal(err)
 		}
-		if batch, _ := r.take(n.pump, nil); len(batch) == 0 {
+		if batch, _ := c.takeDue(n.pump, nil); len(batch) == 0 {
 			t.Error("a node that waits for others without a word is sent nothing")
 		}
-		p := &process{ended: make(chan struct{})}
-		if _, err := p.half.Write([]byte("{}\n" + `{"src":"n0"}`)); err != nil {
+		p := &process{exited: make(chan struct{})}
+		if _, err := p.partial.Write([]byte("{}\n" + `{"src":"n0"}`)); err != nil {
 			t.Fatal(err)
 		}
-		if err := r.awaitInit(n, p, replies); err == nil || !strings.Contains(err.Error(), "message without a trailing newline") {
+		if err := c.awaitInit(n, p, replies); err == nil || !strings.Contains(err.Error(), "message without a trailing newline") {
 			t.Errorf("an answer without a line feed: %v", err)
 		}
 	})
 }
 
-// script writes a file that can be executed, if the system finds out by what.
-func script(t *testing.T, text string) (path string) {
+// writeScript writes a file that can be executed, if the system finds out by what.
+func writeScript(t *testing.T, text string) (path string) {
 	t.Helper()
 	path = filepath.Join(t.TempDir(), "script")
 	if err := os.WriteFile(path, []byte(text), 0o755); err != nil {
@@ -99,7 +99,7 @@ func script(t *testing.T, text string) (path string) {
 	return path
 }
 
-func TestProgram(t *testing.T) {
+func TestProgramResolvesLinksAndRejectsNonExecutables(t *testing.T) {
 	dir := t.TempDir()
 	script := filepath.Join(dir, "script")
 	if err := os.WriteFile(script, []byte("x"), 0o644); err != nil {
@@ -123,12 +123,12 @@ func TestProgram(t *testing.T) {
 	}
 }
 
-func TestLines(t *testing.T) {
+func TestReadLinesAndTail(t *testing.T) {
 	long := strings.Repeat("x", 200<<10)
 	var got []string
-	readLines(strings.NewReader("a\r\n\n"+long+"\nlast"), func(line []byte, whole bool) {
-		if got = append(got, string(line)); whole != (len(got) < 4) {
-			t.Errorf("line %d: whole %v", len(got), whole)
+	readLines(strings.NewReader("a\r\n\n"+long+"\nlast"), func(line []byte, complete bool) {
+		if got = append(got, string(line)); complete != (len(got) < 4) {
+			t.Errorf("line %d: whole %v", len(got), complete)
 		}
 	})
 	if len(got) != 4 || got[0] != "a" || got[1] != "" || got[2] != long || got[3] != "last" {
@@ -138,14 +138,14 @@ func TestLines(t *testing.T) {
 	for i := range 100 {
 		kept.add(fmt.Appendf(nil, "line %d", i))
 	}
-	if all := kept.lines(); len(all) != tailLines || all[0] != "line 68" || all[31] != "line 99" {
+	if all := kept.lines(); len(all) != maxTailLines || all[0] != "line 68" || all[31] != "line 99" {
 		t.Errorf("the tail is %q", all)
 	}
 }
 
 // Each line that breaks the protocol is a finding, and the node is still heard afterwards. With Compat
 // it is not, because upstream stops reading it.
-func TestFindings(t *testing.T) {
+func TestProtocolViolationsAreFindings(t *testing.T) {
 	for line, want := range map[string]history.Kind{
 		`got an echo`:                         history.BadLine,
 		`{"src":"n7","dest":"c2","body":{}}`:  history.BadAddress,
@@ -153,25 +153,25 @@ func TestFindings(t *testing.T) {
 		`{"src":"n0","dest":"c1","body":{}}`:  history.LateReply,
 	} {
 		for _, compat := range []bool{false, true} {
-			config, log := config(t, "", "")
+			config, log := echoConfig(t, "", "")
 			config.Compat = compat
 			n := &node{name: "n0"}
-			c := &cluster{Config: config, inbox: make(chan network.Message, 1), findings: map[findingKey]*findings{}}
+			c := &cluster{Config: config, inbox: make(chan network.Message, 1), findings: map[findingKey]*findingGroup{}}
 			c.Network.Open("n0")
 			for _, a := range []interpreter.Action{{Open: "c1"}, {Close: "c1"}, {Open: "c2"}} {
-				c.act(a, nil)
+				c.performAction(a, nil)
 			}
-			for range findingsMax + 2 {
-				c.line(n, []byte(line))
+			for range maxFindings + 2 {
+				c.handleLine(n, []byte(line))
 			}
-			c.line(n, []byte(`{"src":"n0","dest":"c2","body":{}}`))
+			c.handleLine(n, []byte(`{"src":"n0","dest":"c2","body":{}}`))
 
-			kept, more, heard := findingsMax, 2, 1
+			wantKept, wantMore, wantReplies := maxFindings, 2, 1
 			if compat {
-				kept, more, heard = 1, 0, 0
+				wantKept, wantMore, wantReplies = 1, 0, 0
 			}
 			f := c.findings[findingKey{"n0", want}]
-			if f == nil || len(f.first) != kept || f.more != more || len(c.inbox) != heard || len(log.all) != 1 {
+			if f == nil || len(f.first) != wantKept || f.more != wantMore || len(c.inbox) != wantReplies || len(log.all) != 1 {
 				t.Errorf("%s, compat %v: findings %+v, %d replies, log %q", line, compat, f, len(c.inbox), log.all)
 			}
 		}

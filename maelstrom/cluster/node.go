@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	initTimeout = 30 * time.Second // a JVM on a busy machine takes long to start
-	initHint    = 5 * time.Second  // then the learner is told what the reason may be
-	startsMax   = 16               // at once: a hundred interpreters that start together keep each other from answering in time
+	initTimeout         = 30 * time.Second // a JVM on a busy machine takes long to start
+	initHintDelay       = 5 * time.Second  // then the learner is told what the reason may be
+	maxConcurrentStarts = 16               // at once: a hundred interpreters that start together keep each other from answering in time
 )
 
 // flushHint is for the mistake that everybody makes once: what a program prints into a pipe waits in a buffer.
@@ -31,12 +31,12 @@ const flushHint = "Does it flush its output after each message? (Python: print(â
 
 // node is one node through all its lives. What it holds is guarded by cluster.mu.
 type node struct {
-	name  string
-	pump  *pump
-	proc  *process // nil while it is down
-	muted bool
-	log   *os.File
-	owes  debt
+	name       string
+	pump       *pump
+	proc       *process // nil while it is down
+	muted      bool
+	log        *os.File
+	unanswered unanswered
 }
 
 // startAll starts the nodes, many at once, and waits until each has answered init, or one does not.
@@ -50,41 +50,41 @@ func (c *cluster) startAll(names []string) error {
 	var starting sync.WaitGroup
 	var failed atomic.Bool
 	errs := make([]error, len(names))
-	turns := make(chan bool, startsMax)
+	semaphore := make(chan bool, maxConcurrentStarts)
 	for i, name := range names {
 		starting.Go(func() {
-			turns <- true
+			semaphore <- true
 			n := c.nodes[name]
-			awake := sync.OnceFunc(func() { // it need not wait for those that start after it
-				c.listen(n)
-				<-turns
+			release := sync.OnceFunc(func() { // it need not wait for those that start after it
+				c.enableDelivery(n)
+				<-semaphore
 			})
-			defer awake()
+			defer release()
 			if failed.Load() {
 				return
 			}
-			if errs[i] = c.start(n, awake); errs[i] != nil {
+			if errs[i] = c.startNode(n, release); errs[i] != nil {
 				errs[i] = fmt.Errorf("%s failed to start: %w", name, errs[i])
 				failed.Store(true)
 			}
 		})
 	}
 	starting.Wait()
-	return summary(errs)
+	return summarizeErrors(errs)
 }
 
-// listen lets a node hear others: when it has said something, or not even that within initHint. Until then there is but init on its
+// enableDelivery lets a node hear others: when it has said something, or not even that within initHintDelay. Until then there is but init on its
 // stdin. The official Go library handles each message in a goroutine of its own (Node.Run), and of two that come together at times
 // the second before init, without knowing its name.
-func (c *cluster) listen(n *node) {
+func (c *cluster) enableDelivery(n *node) {
 	c.mu.Lock()
 	c.Network.Listen(n.name)
 	c.mu.Unlock()
 	wait.Wake(n.pump.wake)
 }
 
-// summary returns the first error, and how many more there were: one program mostly fails for one reason.
-func summary(errs []error) error {
+// summarizeErrors returns the first error, and how many more there were: one program mostly fails for one reason.
+func summarizeErrors(errs []error) error {
 	errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
 	switch len(errs) {
 	case 0:
@@ -95,9 +95,9 @@ func summary(errs []error) error {
 	return fmt.Errorf("%w\n(%d nodes failed to start)", errs[0], len(errs))
 }
 
-// start starts a node and waits until it has answered init. It calls awake when the node says something.
-func (c *cluster) start(n *node, awake func()) error {
-	env, err := c.env(n)
+// startNode starts a node and waits until it has answered init. It calls awake when the node says something.
+func (c *cluster) startNode(n *node, onOutput func()) error {
+	env, err := c.nodeEnv(n)
 	if err != nil {
 		return err
 	}
@@ -105,17 +105,17 @@ func (c *cluster) start(n *node, awake func()) error {
 	replies := make(chan network.Message, 16)
 	c.mu.Lock()
 	c.Network.Open(client)
-	c.callers[client] = replies
+	c.initClients[client] = replies
 	c.mu.Unlock()
 	defer func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.Network.Close(client)
-		delete(c.callers, client)
+		delete(c.initClients, client)
 	}()
 	p, err := spawn(c.Program, c.Args, env, n.log, func(line []byte) {
-		awake()
-		c.line(n, line)
+		onOutput()
+		c.handleLine(n, line)
 	}, func(line []byte) {
 		if c.Stderr != nil {
 			c.Stderr(n.name + ": " + string(line))
@@ -128,8 +128,8 @@ func (c *cluster) start(n *node, awake func()) error {
 		return err
 	}
 	c.sendInit(n, p, client)
-	go c.watch(n, p)
-	if err := c.awaitInit(n, p, replies); err != nil && p.shell {
+	go c.watchExit(n, p)
+	if err := c.awaitInit(n, p, replies); err != nil && p.viaShell {
 		return fmt.Errorf("%w\nThe file was run by /bin/sh, "+
 			"because it has no first line such as #!/usr/bin/env python3", err)
 	} else if err != nil {
@@ -147,108 +147,108 @@ func (c *cluster) sendInit(n *node, p *process, client string) {
 	c.mu.Lock()
 	defer c.mu.Unlock() // nothing else is written meanwhile, and no answer is lost for want of a process
 	m := c.Network.Carry(c.now(), network.Init(client, n.name, c.Nodes))
-	for _, tell := range []func(*network.Message){c.Sent, c.Taken} {
-		if tell != nil {
-			tell(&m)
+	for _, callback := range []func(*network.Message){c.Sent, c.Taken} {
+		if callback != nil {
+			callback(&m)
 		}
 	}
 	n.proc = p
 	p.stdin.Write(m.AppendLine(nil)) // it fits into the pipe, and fails when the process has ended, which is seen next
 }
 
-// env is the node's environment: ours, and where nodes are killed a folder of its own that outlives that. Where they are
+// nodeEnv is the node's environment: ours, and where nodes are killed a folder of its own that outlives that. Where they are
 // not, a disk would cost time and prove nothing.
-func (c *cluster) env(n *node) ([]string, error) {
+func (c *cluster) nodeEnv(n *node) ([]string, error) {
 	if !slices.Contains(c.Interpreter.Kinds, "kill") {
 		return os.Environ(), nil
 	}
-	folder := filepath.Join(c.dir, n.name)
-	return append(os.Environ(), "MAELSTROM_NODE_DIR="+folder), os.MkdirAll(folder, 0o755)
+	dir := filepath.Join(c.dir, n.name)
+	return append(os.Environ(), "MAELSTROM_NODE_DIR="+dir), os.MkdirAll(dir, 0o755)
 }
 
 // awaitInit waits for init_ok.
 func (c *cluster) awaitInit(n *node, p *process, replies <-chan network.Message) error {
-	slow, late := time.After(initHint), time.After(initTimeout)
+	hintTimer, timeout := time.After(initHintDelay), time.After(initTimeout)
 	for {
 		select {
 		case m := <-replies:
 			if answered, err := network.InitAnswer(m.Body); answered || err != nil {
 				return err
 			}
-		case <-p.ended:
+		case <-p.exited:
 			reason := fmt.Sprintf("the process exited (%v) before it replied to init", p.cmd.ProcessState)
-			return errors.New(strings.Join(append([]string{reason}, p.tails()...), "\n"))
+			return errors.New(strings.Join(append([]string{reason}, p.lastOutput()...), "\n"))
 		case <-c.stop:
 			return errors.New("the run is over")
-		case <-slow:
-			if unended := network.Unended("the node", p.half.get()); unended != nil {
-				return fmt.Errorf("no reply to init: %s\n%s", unended.Text, unended.Line)
+		case <-hintTimer:
+			if unterminated := network.Unended("the node", p.partial.bytes()); unterminated != nil {
+				return fmt.Errorf("no reply to init: %s\n%s", unterminated.Text, unterminated.Line)
 			}
-			c.listen(n) // it may wait for what another tells it
-			c.hint.Do(func() {
+			c.enableDelivery(n) // it may wait for what another tells it
+			c.hintOnce.Do(func() {
 				c.Log(fmt.Sprintf("%s has not replied to init yet. "+
 					"The harness waits up to %v, in case the machine is busy. %s",
 					n.name, initTimeout, flushHint))
 			})
-		case <-late:
-			return fmt.Errorf("no reply to init within %v%s", initTimeout, p.whyMute(replies))
+		case <-timeout:
+			return fmt.Errorf("no reply to init within %v%s", initTimeout, p.diagnoseMissingInit(replies))
 		}
 	}
 }
 
-// whyMute ends a process that did not answer init, and says what may be the reason. At the end of its input a program writes
+// diagnoseMissingInit ends a process that did not answer init, and says what may be the reason. At the end of its input a program writes
 // what it still has in its buffers.
-func (p *process) whyMute(replies <-chan network.Message) string {
-	p.part()
+func (p *process) diagnoseMissingInit(replies <-chan network.Message) string {
+	p.requestExit()
 	select {
-	case <-p.ended:
-	case <-time.After(endTime):
+	case <-p.exited:
+	case <-time.After(exitTimeout):
 	}
 	p.kill()
-	said := p.tails()
-	switch unended := network.Unended("the node", p.half.get()); {
-	case unended != nil:
-		return ": " + unended.Text + "\n" + unended.Line
+	output := p.lastOutput()
+	switch unterminated := network.Unended("the node", p.partial.bytes()); {
+	case unterminated != nil:
+		return ": " + unterminated.Text + "\n" + unterminated.Line
 	case len(replies) > 0:
 		return ": the reply arrived only after the node's stdin was closed. " + flushHint
-	case len(said) > 0:
-		return ". The node printed:\n" + strings.Join(said, "\n")
+	case len(output) > 0:
+		return ". The node printed:\n" + strings.Join(output, "\n")
 	}
 	return ", and no other output. Does the node read stdin line by line and flush stdout? " +
 		"A very busy machine can also cause this."
 }
 
-// watch notes when a node ends by itself.
-func (c *cluster) watch(n *node, p *process) {
-	<-p.ended
+// watchExit notes when a node ends by itself.
+func (c *cluster) watchExit(n *node, p *process) {
+	<-p.exited
 	c.mu.Lock()
 	if n.proc == p {
-		c.stopped(n)
+		c.markStopped(n)
 	}
 	c.mu.Unlock()
 	if !p.killed.Load() {
-		defer c.leave()
-		c.find(history.Finding{Node: n.name, Kind: history.Exited, Tail: p.tails(),
+		defer c.countExit()
+		c.addFinding(history.Finding{Node: n.name, Kind: history.Exited, Tail: p.lastOutput(),
 			Exit: p.cmd.ProcessState.String(),
 			Text: fmt.Sprintf("%s exited unexpectedly: %v. A node must keep running until the harness stops it.",
 				n.name, p.cmd.ProcessState)})
 	}
 }
 
-// leave ends the run if that was the last node, and none will be started again.
-func (c *cluster) leave() {
+// countExit ends the run if that was the last node, and none will be started again.
+func (c *cluster) countExit() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.left++
-	if c.left == len(c.nodes) && !slices.Contains(c.Interpreter.Kinds, "kill") {
-		close(c.over)
+	c.exitCount++
+	if c.exitCount == len(c.nodes) && !slices.Contains(c.Interpreter.Kinds, "kill") {
+		close(c.allExited)
 	}
 }
 
-// strike carries out a fault.
-func (c *cluster) strike(f *interpreter.Fault) {
-	c.excuse(f.Kind, true)
-	defer c.excuse(f.Kind, f.Begin)
+// applyFault carries out a fault.
+func (c *cluster) applyFault(f *interpreter.Fault) {
+	c.setFaultActive(f.Kind, true)
+	defer c.setFaultActive(f.Kind, f.Begin)
 	switch f.F {
 	case "start-partition", "stop-partition", "start-store-partition", "stop-store-partition":
 		c.mu.Lock()
@@ -256,7 +256,7 @@ func (c *cluster) strike(f *interpreter.Fault) {
 		c.Network.Block(c.cuts["partition"], c.cuts["store-partition"])
 		c.mu.Unlock()
 	case "kill":
-		for _, p := range c.down(f.Nodes) {
+		for _, p := range c.detachProcesses(f.Nodes) {
 			if err := p.kill(); err != nil {
 				c.Log(err.Error())
 			}
@@ -271,37 +271,37 @@ func (c *cluster) strike(f *interpreter.Fault) {
 		}
 		c.mu.Unlock()
 		if err := c.startAll(down); err != nil {
-			c.find(history.Finding{Kind: history.NotAnswering, Node: strings.Join(down, ","), Text: "after a kill: " + err.Error()})
+			c.addFinding(history.Finding{Kind: history.NotAnswering, Node: strings.Join(down, ","), Text: "after a kill: " + err.Error()})
 		}
 	case "pause":
-		c.signal(f.Nodes, subprocess.Stop)
+		c.signalNodes(f.Nodes, subprocess.Stop)
 	case "resume":
-		c.signal(c.Nodes, subprocess.Continue)
+		c.signalNodes(c.Nodes, subprocess.Continue)
 	}
 }
 
-// down takes the processes away from nodes that are to be killed: nothing is written to them any more.
-func (c *cluster) down(names []string) []*process {
+// detachProcesses takes the processes away from nodes that are to be killed: nothing is written to them any more.
+func (c *cluster) detachProcesses(names []string) []*process {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var all []*process
+	var detached []*process
 	for _, name := range names {
 		if n := c.nodes[name]; n.proc != nil {
 			n.proc.killed.Store(true)
-			all = append(all, n.proc)
-			c.stopped(n)
+			detached = append(detached, n.proc)
+			c.markStopped(n)
 		}
 	}
-	return all
+	return detached
 }
 
-// stopped notes that a node has no process any more. The caller holds c.mu.
-func (c *cluster) stopped(n *node) {
+// markStopped notes that a node has no process any more. The caller holds c.mu.
+func (c *cluster) markStopped(n *node) {
 	n.proc = nil
 	c.Network.Stop(n.name)
 }
 
-func (c *cluster) signal(names []string, s syscall.Signal) {
+func (c *cluster) signalNodes(names []string, s syscall.Signal) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, name := range names {

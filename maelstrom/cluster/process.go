@@ -23,47 +23,47 @@ import (
 )
 
 const (
-	tailLines    = 32       // of a node's stdout, for the finding when it exits
-	tailLineMax  = 400      // bytes of each
-	lineBytesMax = 64 << 20 // of a message
-	pipeBytesMax = 1 << 20  // in a pipe; Linux has 64 KiB
-	endTime      = 5 * time.Second
-	drainTime    = time.Second // for the output of a process that has ended
-	partingTime  = time.Second // for a process to end by itself when the run is over
+	maxTailLines     = 32       // of a node's stdout, for the finding when it exits
+	maxTailLineBytes = 400      // bytes of each
+	maxLineBytes     = 64 << 20 // of a message
+	maxPipeBytes     = 1 << 20  // in a pipe; Linux has 64 KiB
+	exitTimeout      = 5 * time.Second
+	drainTimeout     = time.Second // for the output of a process that has ended
+	shutdownGrace    = time.Second // for a process to end by itself when the run is over
 )
 
 // A process is one life of a node.
 type process struct {
-	cmd    *exec.Cmd
-	group  subprocess.Group
-	stdin  *os.File
-	ended  chan struct{} // closed when the process is gone and its output was read
-	killed atomic.Bool   // by us
-	stacks atomic.Bool   // it was asked for them: what it prints goes into its log
-	shell  bool          // /bin/sh runs it, see spawn
-	out    tail
-	errs   nodelog.Tail
-	half   halfLine
+	cmd        *exec.Cmd
+	group      subprocess.Group
+	stdin      *os.File
+	exited     chan struct{} // closed when the process is gone and its output was read
+	killed     atomic.Bool   // by us
+	dumping    atomic.Bool   // it was asked for them: what it prints goes into its log
+	viaShell   bool          // /bin/sh runs it, see spawn
+	stdoutTail tail
+	stderrTail nodelog.Tail
+	partial    partialLine
 }
 
 // spawn starts the program. Whoever reads its lines gets each without its end, valid until it returns.
-func spawn(path string, args, env []string, log io.Writer, outLine, errLine func(line []byte)) (*process, error) {
-	p := &process{ended: make(chan struct{})}
-	var ours, theirs [3]*os.File
-	for i := range ours {
+func spawn(path string, args, env []string, log io.Writer, onStdout, onStderr func(line []byte)) (*process, error) {
+	p := &process{exited: make(chan struct{})}
+	var parentEnds, childEnds [3]*os.File
+	for i := range parentEnds {
 		r, w, err := os.Pipe()
 		if err != nil {
 			return nil, err
 		}
-		if ours[i], theirs[i] = r, w; i == 0 {
-			ours[i], theirs[i] = w, r
+		if parentEnds[i], childEnds[i] = r, w; i == 0 {
+			parentEnds[i], childEnds[i] = w, r
 		}
 	}
-	p.stdin = ours[0]
+	p.stdin = parentEnds[0]
 	start := func(path string, args ...string) (err error) {
 		p.cmd = exec.Command(path, args...)
 		p.cmd.Env, p.cmd.Dir = env, os.TempDir()
-		p.cmd.Stdin, p.cmd.Stdout, p.cmd.Stderr = theirs[0], theirs[1], theirs[2]
+		p.cmd.Stdin, p.cmd.Stdout, p.cmd.Stderr = childEnds[0], childEnds[1], childEnds[2]
 		p.group, err = subprocess.Start(p.cmd)
 		return err
 	}
@@ -74,93 +74,93 @@ func spawn(path string, args, env []string, log io.Writer, outLine, errLine func
 		if errors.Is(err, syscall.ENOEXEC) && isText(path) {
 			// A script whose first line names no interpreter is the shell's: so execvp(3) has it, and the JVM, on which Maelstrom runs
 			// (execve_with_shell_fallback in OpenJDK's childproc.c).
-			p.shell = true
+			p.viaShell = true
 			err = start("/bin/sh", append([]string{path}, args...)...)
 		}
-		for _, f := range theirs {
+		for _, f := range childEnds {
 			f.Close()
 		}
 		started <- err
 		if err == nil {
-			p.wait(ours[1], ours[2], log, outLine, errLine)
+			p.readUntilExit(parentEnds[1], parentEnds[2], log, onStdout, onStderr)
 		}
-		for _, f := range ours {
+		for _, f := range parentEnds {
 			f.Close()
 		}
 	}()
 	return p, <-started
 }
 
-func (p *process) wait(stdout, stderr *os.File, log io.Writer, outLine, errLine func([]byte)) {
+func (p *process) readUntilExit(stdout, stderr *os.File, log io.Writer, onStdout, onStderr func([]byte)) {
 	var reading sync.WaitGroup
 	reading.Go(func() {
-		readLines(io.TeeReader(&lastWords{File: stdout}, &p.half), func(line []byte, whole bool) {
-			if p.stacks.Load() {
+		readLines(io.TeeReader(&drainingReader{File: stdout}, &p.partial), func(line []byte, complete bool) {
+			if p.dumping.Load() {
 				if !bytes.HasPrefix(line, []byte("{")) { // it may still talk to others
 					log.Write(append(line, '\n'))
 				}
 				return
 			}
-			if whole || !p.killed.Load() { // a kill may cut a line short
-				p.out.add(line)
-				outLine(line)
+			if complete || !p.killed.Load() { // a kill may cut a line short
+				p.stdoutTail.add(line)
+				onStdout(line)
 			}
 		})
 	})
 	reading.Go(func() {
-		readLines(&lastWords{File: stderr}, func(line []byte, _ bool) {
-			p.errs.Add(line)
+		readLines(&drainingReader{File: stderr}, func(line []byte, _ bool) {
+			p.stderrTail.Add(line)
 			log.Write(append(line, '\n')) // a log that cannot be written must not end the node
-			errLine(line)
+			onStderr(line)
 		})
 	})
-	listen := func(most time.Duration) {
+	drain := func(timeout time.Duration) {
 		for _, f := range []*os.File{stdout, stderr} { // a child of the node that left its group may hold them open
-			f.SetReadDeadline(time.Now().Add(most))
+			f.SetReadDeadline(time.Now().Add(timeout))
 		}
 		reading.Wait()
 	}
-	if p.cmd.Wait(); p.stacks.Load() {
-		listen(endTime) // a shell ends at once, and the node that it started still prints
+	if p.cmd.Wait(); p.dumping.Load() {
+		drain(exitTimeout) // a shell ends at once, and the node that it started still prints
 	}
 	p.group.Signal(syscall.SIGKILL) // what it has started and left behind
-	listen(drainTime)
-	close(p.ended)
+	drain(drainTimeout)
+	close(p.exited)
 }
 
-// lastWords reads from a process. Behind the deadline, which is set when that has ended, it still returns what was in the pipe: whoever
+// drainingReader reads from a process. Behind the deadline, which is set when that has ended, it still returns what was in the pipe: whoever
 // reads may have been held up.
-type lastWords struct {
+type drainingReader struct {
 	*os.File
-	late int // bytes
+	lateBytes int // bytes
 }
 
-func (r *lastWords) Read(b []byte) (int, error) {
+func (r *drainingReader) Read(b []byte) (int, error) {
 	n, err := r.File.Read(b)
-	if !errors.Is(err, os.ErrDeadlineExceeded) || r.late >= pipeBytesMax {
+	if !errors.Is(err, os.ErrDeadlineExceeded) || r.lateBytes >= maxPipeBytes {
 		return n, err
 	}
 	pipe, err := r.SyscallConn()
 	if err != nil {
 		return 0, err
 	}
-	if failed := pipe.Control(func(fd uintptr) { n, err = readPipe(fd, b) }); failed != nil || err != nil || n == 0 {
+	if controlErr := pipe.Control(func(fd uintptr) { n, err = readPipe(fd, b) }); controlErr != nil || err != nil || n == 0 {
 		return 0, io.EOF
 	}
-	r.late += n
+	r.lateBytes += n
 	return n, nil
 }
 
-// readLines calls f with each line, cut at lineBytesMax, until the end. The last one may lack its end.
-func readLines(r io.Reader, f func(line []byte, whole bool)) {
+// readLines calls f with each line, cut at maxLineBytes, until the end. The last one may lack its end.
+func readLines(r io.Reader, f func(line []byte, complete bool)) {
 	in := bufio.NewReaderSize(r, 64<<10)
-	var long []byte
+	var longLine []byte
 	for {
 		part, err := in.ReadSlice('\n')
 		line := part
-		if err == bufio.ErrBufferFull || len(long) > 0 {
-			long = append(long, part[:min(len(part), lineBytesMax-len(long))]...)
-			line = long
+		if err == bufio.ErrBufferFull || len(longLine) > 0 {
+			longLine = append(longLine, part[:min(len(part), maxLineBytes-len(longLine))]...)
+			line = longLine
 		}
 		if err == bufio.ErrBufferFull {
 			continue
@@ -168,15 +168,15 @@ func readLines(r io.Reader, f func(line []byte, whole bool)) {
 		if line = bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r")); err == nil || len(line) > 0 {
 			f(line, err == nil)
 		}
-		long = long[:0]
+		longLine = longLine[:0]
 		if err != nil {
 			return
 		}
 	}
 }
 
-// part lets the process end by itself, at the end of its input.
-func (p *process) part() {
+// requestExit lets the process end by itself, at the end of its input.
+func (p *process) requestExit() {
 	p.killed.Store(true)
 	p.group.Signal(subprocess.Continue) // it may be paused
 	p.stdin.Close()
@@ -187,23 +187,23 @@ func (p *process) kill() error {
 	p.killed.Store(true)
 	p.group.Signal(syscall.SIGKILL)
 	select {
-	case <-p.ended:
+	case <-p.exited:
 		return nil
-	case <-time.After(endTime):
-		return fmt.Errorf("process %d did not exit within %v after SIGKILL", p.cmd.Process.Pid, endTime)
+	case <-time.After(exitTimeout):
+		return fmt.Errorf("process %d did not exit within %v after SIGKILL", p.cmd.Process.Pid, exitTimeout)
 	}
 }
 
-// tails returns the last lines of both outputs.
-func (p *process) tails() []string {
-	return slices.Concat(prefixed("stdout: ", p.out.lines()), p.errs.Lines())
+// lastOutput returns the last lines of both outputs.
+func (p *process) lastOutput() []string {
+	return slices.Concat(addPrefix("stdout: ", p.stdoutTail.lines()), p.stderrTail.Lines())
 }
 
-func prefixed(prefix string, lines []string) (all []string) {
+func addPrefix(prefix string, lines []string) (prefixed []string) {
 	for _, line := range lines {
-		all = append(all, prefix+line)
+		prefixed = append(prefixed, prefix+line)
 	}
-	return all
+	return prefixed
 }
 
 // tail keeps the last lines.
@@ -213,11 +213,11 @@ type tail struct {
 }
 
 func (t *tail) add(line []byte) {
-	text := strings.ToValidUTF8(string(line[:min(len(line), tailLineMax)]), "\uFFFD")
+	text := strings.ToValidUTF8(string(line[:min(len(line), maxTailLineBytes)]), "\uFFFD")
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.last = append(t.last, text)
-	if len(t.last) > tailLines {
+	if len(t.last) > maxTailLines {
 		t.last = slices.Delete(t.last, 0, 1)
 	}
 }
@@ -228,26 +228,26 @@ func (t *tail) lines() []string {
 	return slices.Clone(t.last)
 }
 
-// A halfLine is what was printed since the last line feed, or its beginning.
-type halfLine struct {
+// A partialLine is what was printed since the last line feed, or its beginning.
+type partialLine struct {
 	mu   sync.Mutex
 	text []byte // guarded by mu
 }
 
-const halfLineMax = 64 << 10 // bytes
+const maxPartialLineBytes = 64 << 10 // bytes
 
-func (h *halfLine) Write(b []byte) (int, error) {
+func (h *partialLine) Write(b []byte) (int, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	rest := b
 	if end := bytes.LastIndexByte(b, '\n'); end >= 0 {
 		h.text, rest = h.text[:0], b[end+1:]
 	}
-	h.text = append(h.text, rest[:min(len(rest), halfLineMax-len(h.text))]...)
+	h.text = append(h.text, rest[:min(len(rest), maxPartialLineBytes-len(h.text))]...)
 	return len(b), nil
 }
 
-func (h *halfLine) get() []byte {
+func (h *partialLine) bytes() []byte {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return bytes.Clone(h.text)

@@ -10,7 +10,7 @@ import (
 )
 
 // What was in the pipe is read though the deadline is over, and a child that holds it open keeps nobody.
-func TestLastWords(t *testing.T) {
+func TestDrainingReaderReadsPastDeadline(t *testing.T) {
 	r, w, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -22,7 +22,7 @@ func TestLastWords(t *testing.T) {
 	}
 	r.SetReadDeadline(time.Now().Add(-time.Second))
 	var got []string
-	readLines(&lastWords{File: r}, func(line []byte, _ bool) { got = append(got, string(line)) })
+	readLines(&drainingReader{File: r}, func(line []byte, _ bool) { got = append(got, string(line)) })
 	if strings.Join(got, " ") != "one two" {
 		t.Errorf("lines %q", got)
 	}

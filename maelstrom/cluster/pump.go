@@ -25,8 +25,8 @@ func (c *cluster) startPump(p *pump) {
 		var batch []byte
 		for {
 			var due time.Duration
-			if batch, due = c.take(p, batch[:0]); len(batch) > 0 {
-				c.feed(p.node, batch)
+			if batch, due = c.takeDue(p, batch[:0]); len(batch) > 0 {
+				c.writeToNode(p.node, batch)
 				continue
 			}
 			timer.Reset(due - c.now())
@@ -40,11 +40,11 @@ func (c *cluster) startPump(p *pump) {
 	})
 }
 
-// take returns the lines that are due for an endpoint, or when the next will be.
-func (c *cluster) take(p *pump, batch []byte) ([]byte, time.Duration) {
+// takeDue returns the lines that are due for an endpoint, or when the next will be.
+func (c *cluster) takeDue(p *pump, batch []byte) ([]byte, time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for len(batch) < batchBytes {
+	for len(batch) < maxBatchBytes {
 		m, ok := c.Network.Take(c.now(), p.name)
 		if !ok {
 			break
@@ -68,8 +68,8 @@ func (c *cluster) take(p *pump, batch []byte) ([]byte, time.Duration) {
 	return batch, c.Network.Due(c.now(), p.name)
 }
 
-// feed writes lines to a node. One that is gone does not get them.
-func (c *cluster) feed(n *node, batch []byte) {
+// writeToNode writes lines to a node. One that is gone does not get them.
+func (c *cluster) writeToNode(n *node, batch []byte) {
 	c.mu.Lock()
 	p := n.proc
 	c.mu.Unlock()
@@ -102,21 +102,21 @@ func (c *cluster) send(m network.Message) error {
 	if c.Taken != nil {
 		c.Taken(&m)
 	}
-	c.told(m.Dest)
-	to, direct := c.callers[m.Dest]
+	c.recordClientReply(m.Dest)
+	replies, isInitClient := c.initClients[m.Dest]
 	c.mu.Unlock()
-	if !direct {
-		to = c.inbox
+	if !isInitClient {
+		replies = c.inbox
 	}
 	select {
-	case to <- m:
+	case replies <- m:
 	case <-c.stop:
 	}
 	return nil
 }
 
-// line takes one line that a node printed.
-func (c *cluster) line(n *node, line []byte) {
+// handleLine takes one line that a node printed.
+func (c *cluster) handleLine(n *node, line []byte) {
 	select {
 	case <-c.stop: // what is said in parting is nobody's business
 		return
@@ -130,11 +130,11 @@ func (c *cluster) line(n *node, line []byte) {
 	}
 	line = bytes.Clone(line) // the message lives on
 	m, finding := network.Inspect(n.name, line, c.Compat, c)
-	sent := finding == nil || m.By != ""
-	if !sent || history.IsClient(m.Dest) {
-		c.spoke(n, m.Dest)
+	sendable := finding == nil || m.By != ""
+	if !sendable || history.IsClient(m.Dest) {
+		c.recordNodeOutput(n, m.Dest)
 	}
-	if sent && c.send(m) != nil {
+	if sendable && c.send(m) != nil {
 		_, finding = network.Inspect(n.name, line, c.Compat, c) // a client that went in between
 	}
 	if finding == nil {
@@ -145,7 +145,7 @@ func (c *cluster) line(n *node, line []byte) {
 		n.muted = true
 		c.mu.Unlock()
 	}
-	c.find(*finding)
+	c.addFinding(*finding)
 }
 
 // Presence implements network.Directory.

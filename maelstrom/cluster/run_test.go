@@ -23,20 +23,20 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// nodeVariable is set for whatever a test starts: there the program of the tests is the node of testdata.
-const nodeVariable = "MAELSTROM_TEST_NODE"
+// nodeEnvVar is set for whatever a test starts: there the program of the tests is the node of testdata.
+const nodeEnvVar = "MAELSTROM_TEST_NODE"
 
 func TestMain(m *testing.M) {
-	if os.Getenv(nodeVariable) != "" {
+	if os.Getenv(nodeEnvVar) != "" {
 		testnode.Main()
 		return
 	}
-	os.Setenv(nodeVariable, "yes")
+	os.Setenv(nodeEnvVar, "yes")
 	os.Exit(m.Run())
 }
 
-// program returns the path of the node of testdata.
-func program(t testing.TB) string {
+// nodeProgram returns the path of the node of testdata.
+func nodeProgram(t testing.TB) string {
 	t.Helper()
 	path, err := os.Executable()
 	if err != nil {
@@ -45,7 +45,7 @@ func program(t testing.TB) string {
 	return path
 }
 
-func count(ops []history.Op, want history.Type) (n int) {
+func countOps(ops []history.Op, want history.Type) (n int) {
 	for _, op := range ops {
 		if op.Type == want && op.Process != history.Nemesis {
 			n++
@@ -54,9 +54,9 @@ func count(ops []history.Op, want history.Type) (n int) {
 	return n
 }
 
-func TestRun(t *testing.T) {
-	c, _ := config(t, program(t), "echo")
-	var sent, taken, stderr lines
+func TestRunRecordsOperationsMessagesAndLogs(t *testing.T) {
+	c, _ := echoConfig(t, nodeProgram(t), "echo")
+	var sent, taken, stderr lineLog
 	c.Sent = func(m *network.Message) { sent.add(string(m.Body)) }
 	c.Taken = func(m *network.Message) { taken.add(string(m.Body)) }
 	c.Stderr = stderr.add
@@ -66,11 +66,11 @@ func TestRun(t *testing.T) {
 	if err != nil || len(r.Findings) > 0 {
 		t.Fatalf("Run: %v, findings %+v", err, r.Findings)
 	}
-	asked := count(r.Ops, history.Invoke)
-	if asked == 0 || count(r.Ops, history.OK) != asked {
-		t.Errorf("%d operations, %d ok", asked, count(r.Ops, history.OK))
+	invoked := countOps(r.Ops, history.Invoke)
+	if invoked == 0 || countOps(r.Ops, history.OK) != invoked {
+		t.Errorf("%d operations, %d ok", invoked, countOps(r.Ops, history.OK))
 	}
-	want := history.Count{Sent: 4 + 2*asked, Received: 4 + 2*asked} // two inits and their replies
+	want := history.Count{Sent: 4 + 2*invoked, Received: 4 + 2*invoked} // two inits and their replies
 	if r.Journal.All != want || r.Journal.Clients != want ||
 		len(sent.all) != want.Sent || len(taken.all) != want.Received {
 		t.Errorf("journal %+v, told of %d sent and %d received; want %+v",
@@ -89,8 +89,8 @@ func TestRun(t *testing.T) {
 }
 
 // A node that exits is found, with its last lines, and the run ends when no node is left.
-func TestExits(t *testing.T) {
-	c, log := config(t, program(t), "quits")
+func TestNodeExitIsReported(t *testing.T) {
+	c, log := echoConfig(t, nodeProgram(t), "quits")
 	c.Interpreter.TimeLimit = time.Hour
 	r, err := Run(t.Context(), c)
 	if err != nil || len(r.Findings) != len(c.Nodes) {
@@ -107,36 +107,36 @@ func TestExits(t *testing.T) {
 }
 
 // A node may ask services and other nodes before it answers init, also one of those that start last.
-func TestAsksBeforeInitOK(t *testing.T) {
-	c, _ := config(t, program(t), "asks")
+func TestNodeMaySendRequestsBeforeInitOK(t *testing.T) {
+	c, _ := echoConfig(t, nodeProgram(t), "asks")
 	c.Nodes = nil
-	for i := range startsMax + 2 {
+	for i := range maxConcurrentStarts + 2 {
 		c.Nodes = append(c.Nodes, fmt.Sprintf("n%d", i))
 	}
 	c.Interpreter.Nodes = c.Nodes
 	r, err := Run(t.Context(), c)
-	if err != nil || len(r.Findings) > 0 || count(r.Ops, history.OK) == 0 {
-		t.Errorf("Run: %v, findings %+v, %d operations ok", err, r.Findings, count(r.Ops, history.OK))
+	if err != nil || len(r.Findings) > 0 || countOps(r.Ops, history.OK) == 0 {
+		t.Errorf("Run: %v, findings %+v, %d operations ok", err, r.Findings, countOps(r.Ops, history.OK))
 	}
 }
 
 // A script that names no interpreter is the shell's.
-func TestScript(t *testing.T) {
-	c, _ := config(t, script(t, "exec "+program(t)+" $1"), "echo")
+func TestScriptWithoutShebangRunsInShell(t *testing.T) {
+	c, _ := echoConfig(t, writeScript(t, "exec "+nodeProgram(t)+" $1"), "echo")
 	r, err := Run(t.Context(), c)
-	if err != nil || len(r.Findings) > 0 || count(r.Ops, history.OK) == 0 {
-		t.Errorf("Run: %v, findings %+v, %d operations ok", err, r.Findings, count(r.Ops, history.OK))
+	if err != nil || len(r.Findings) > 0 || countOps(r.Ops, history.OK) == 0 {
+		t.Errorf("Run: %v, findings %+v, %d operations ok", err, r.Findings, countOps(r.Ops, history.OK))
 	}
 }
 
-func TestDoesNotStart(t *testing.T) {
-	program := program(t)
+func TestRunFailsIfNodeDoesNotStart(t *testing.T) {
+	program := nodeProgram(t)
 	for mode, want := range map[string][]string{
 		"dies": {"failed to start: the process exited (exit status 1) before it replied to init",
 			"no configuration"},
 		"refuses": {`replied to init with {"code":10`},
 	} {
-		c, _ := config(t, program, mode)
+		c, _ := echoConfig(t, program, mode)
 		r, err := Run(t.Context(), c)
 		for _, w := range want {
 			if err == nil || !strings.Contains(err.Error(), w) {
@@ -147,25 +147,25 @@ func TestDoesNotStart(t *testing.T) {
 			t.Errorf("%s: nothing of the run is returned", mode)
 		}
 	}
-	c, _ := config(t, script(t, "print('no interpreter is named')"), "echo")
+	c, _ := echoConfig(t, writeScript(t, "print('no interpreter is named')"), "echo")
 	if _, err := Run(t.Context(), c); err == nil ||
 		!strings.Contains(err.Error(), "was run by /bin/sh, because it has no first line") {
 		t.Errorf("a script for another interpreter than the shell: %v", err)
 	}
-	c, _ = config(t, script(t, "\x7fELF\x02\x01\x01\x00"), "echo")
+	c, _ = echoConfig(t, writeScript(t, "\x7fELF\x02\x01\x01\x00"), "echo")
 	if _, err := Run(t.Context(), c); !errors.Is(err, syscall.ENOEXEC) {
 		t.Errorf("a program for another machine: %v", err)
 	}
-	c, _ = config(t, filepath.Join(t.TempDir(), "nowhere"), "echo")
+	c, _ = echoConfig(t, filepath.Join(t.TempDir(), "nowhere"), "echo")
 	if _, err := Run(t.Context(), c); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("a program that does not exist: %v", err)
 	}
 }
 
 func TestInterrupted(t *testing.T) {
-	program := program(t)
-	interrupted := func(mode string, when func(*network.Message) bool) (*history.Run, error) {
-		c, _ := config(t, program, mode)
+	program := nodeProgram(t)
+	runInterrupted := func(mode string, when func(*network.Message) bool) (*history.Run, error) {
+		c, _ := echoConfig(t, program, mode)
 		c.Interpreter.TimeLimit = time.Hour
 		interrupt := make(chan struct{})
 		once := sync.OnceFunc(func() { close(interrupt) })
@@ -177,17 +177,17 @@ func TestInterrupted(t *testing.T) {
 		}
 		return Run(t.Context(), c)
 	}
-	r, err := interrupted("echo", func(m *network.Message) bool { return m.ID == 20 })
-	if err != nil || !r.Interrupted || count(r.Ops, history.OK) == 0 ||
-		count(r.Ops, history.OK) != count(r.Ops, history.Invoke) {
+	r, err := runInterrupted("echo", func(m *network.Message) bool { return m.ID == 20 })
+	if err != nil || !r.Interrupted || countOps(r.Ops, history.OK) == 0 ||
+		countOps(r.Ops, history.OK) != countOps(r.Ops, history.Invoke) {
 		t.Errorf("Run = %v, interrupted %v, %d of %d operations ok; want all that were begun",
-			err, r.Interrupted, count(r.Ops, history.OK), count(r.Ops, history.Invoke))
+			err, r.Interrupted, countOps(r.Ops, history.OK), countOps(r.Ops, history.Invoke))
 	}
-	if _, err := interrupted("silent", func(*network.Message) bool { return true }); !errors.Is(err, errInterrupted) {
+	if _, err := runInterrupted("silent", func(*network.Message) bool { return true }); !errors.Is(err, errInterrupted) {
 		t.Errorf("while nodes start: Run = %v", err)
 	}
 
-	c, _ := config(t, program, "deaf") // it keeps its client waiting for a minute
+	c, _ := echoConfig(t, program, "deaf") // it keeps its client waiting for a minute
 	ctx, cancel := context.WithCancel(t.Context())
 	c.Taken = func(m *network.Message) {
 		if strings.Contains(string(m.Body), `"echo"`) {
@@ -200,53 +200,53 @@ func TestInterrupted(t *testing.T) {
 }
 
 // A killed node finds again what it wrote, is told init anew, and serves; a paused one goes on.
-func TestKillAndPause(t *testing.T) {
-	c, _ := config(t, program(t), "remember")
-	askAround(&c)
+func TestNodesRecoverFromKillAndPause(t *testing.T) {
+	c, _ := echoConfig(t, nodeProgram(t), "remember")
+	addSetupAndFinalRequests(&c)
 	c.Interpreter.Kinds = []string{"kill", "pause"}
 	c.Interpreter.TimeLimit, c.Interpreter.Timeout = time.Second, time.Second
 	r, err := Run(t.Context(), c)
 	if err != nil || len(r.Findings) > 0 && r.Findings[0].Kind != history.LateReply {
 		t.Fatalf("Run: %v, findings %+v", err, r.Findings)
 	}
-	last, kills, ends := map[string]int{"n0": 1, "n1": 1}, 0, map[string]bool{} // each was asked once before
+	lastCount, kills, repliedAtEnd := map[string]int{"n0": 1, "n1": 1}, 0, map[string]bool{} // each was asked once before
 	for _, op := range r.Ops {
 		switch {
 		case op.F == "kill" && op.Value != nil:
 			kills++
 		case op.Type == history.OK:
-			ends[op.Node] = ends[op.Node] || op.Final
+			repliedAtEnd[op.Node] = repliedAtEnd[op.Node] || op.Final
 			var body struct{ Echo string }
 			if err := json.Unmarshal(op.Value, &body); err != nil {
 				t.Fatal(err)
 			}
 			var n int
 			fmt.Sscan(body.Echo, &n)
-			if n <= last[op.Node] {
-				t.Errorf("%s counts %d after %d: its folder was lost", op.Node, n, last[op.Node])
+			if n <= lastCount[op.Node] {
+				t.Errorf("%s counts %d after %d: its folder was lost", op.Node, n, lastCount[op.Node])
 			}
-			last[op.Node] = n
+			lastCount[op.Node] = n
 		}
 	}
-	if kills == 0 || !ends["n0"] || !ends["n1"] {
-		t.Errorf("%d kills; who answered after them: %v", kills, ends)
+	if kills == 0 || !repliedAtEnd["n0"] || !repliedAtEnd["n1"] {
+		t.Errorf("%d kills; who answered after them: %v", kills, repliedAtEnd)
 	}
 }
 
-// askAround makes a run also ask each node once before all faults, and once after them.
-func askAround(c *Config) {
+// addSetupAndFinalRequests makes a run also ask each node once before all faults, and once after them.
+func addSetupAndFinalRequests(c *Config) {
 	c.Interpreter.Workload.Setup = map[string]string{"type": "echo", "echo": "before"}
 	c.Interpreter.Workload.Final = workload.Invocation{F: "echo", Value: []byte(`"after"`)}
 }
 
 // Why nobody hears a node's answers is named: when it starts, and later, without waiting until it counts as stuck.
-func TestUnheard(t *testing.T) {
-	program := program(t)
+func TestUndeliveredRepliesAreExplained(t *testing.T) {
+	program := nodeProgram(t)
 	for mode, want := range map[string]history.Finding{
 		"endless": {Kind: history.BadLine, Text: "printed a message without a trailing newline"},
 		"itself":  {Kind: history.BadAddress, Text: "sent a reply to itself"},
 	} {
-		c, _ := config(t, program, mode)
+		c, _ := echoConfig(t, program, mode)
 		c.Interpreter.Timeout, c.StuckAfter = 100*time.Millisecond, time.Hour
 		r, err := Run(t.Context(), c)
 		if err != nil || len(r.Findings) == 0 {
@@ -270,20 +270,20 @@ func TestUnheard(t *testing.T) {
 	if _, err := p.stdin.Write(m.AppendLine(nil)); err != nil {
 		t.Fatal(err)
 	}
-	if why := p.whyMute(replies); !strings.Contains(why, "the reply arrived only after the node's stdin was closed") {
+	if why := p.diagnoseMissingInit(replies); !strings.Contains(why, "the reply arrived only after the node's stdin was closed") {
 		t.Errorf("a node that flushes nothing: %s", why)
 	}
 }
 
 // BenchmarkMessages is the process network at its limit: nodes that send back what they get, as fast as they can.
 func BenchmarkMessages(b *testing.B) {
-	program := program(b)
+	program := nodeProgram(b)
 	for _, nodes := range []int{2, 5} {
 		b.Run(fmt.Sprintf("%dnodes", nodes), func(b *testing.B) {
 			var messages int
 			var elapsed time.Duration
 			for b.Loop() {
-				c, _ := config(b, program, "relay")
+				c, _ := echoConfig(b, program, "relay")
 				c.Nodes = nil
 				for i := range nodes {
 					c.Nodes = append(c.Nodes, fmt.Sprintf("n%d", i))
@@ -302,17 +302,17 @@ func BenchmarkMessages(b *testing.B) {
 }
 
 // A node that runs and answers nothing more is found, and says what it was doing.
-func TestStuck(t *testing.T) {
-	program := program(t)
+func TestStuckNodeIsReportedWithStacks(t *testing.T) {
+	program := nodeProgram(t)
 	for mode, want := range map[string]string{
 		"deaf":  "replied to init and then stopped responding",
 		"hangs": "stopped responding, although its process is still running",
 	} {
-		c, _ := config(t, program, mode)
+		c, _ := echoConfig(t, program, mode)
 		c.Nodes = c.Nodes[:1] // of two, a busy machine may ask but one
 		c.Interpreter.Nodes, c.Interpreter.Timeout, c.StuckAfter = c.Nodes, 100*time.Millisecond, 300*time.Millisecond
 		if mode == "hangs" {
-			askAround(&c) // it answers once
+			addSetupAndFinalRequests(&c) // it answers once
 		}
 		r, err := Run(t.Context(), c)
 		if err != nil || len(r.Findings) != len(c.Nodes) {
@@ -330,7 +330,7 @@ func TestStuck(t *testing.T) {
 		}
 	}
 
-	c, _ := config(t, program, "deaf") // upstream asks nobody again
+	c, _ := echoConfig(t, program, "deaf") // upstream asks nobody again
 	c.Compat, c.Interpreter.Timeout, c.StuckAfter = true, 100*time.Millisecond, time.Hour
 	r, err := Run(t.Context(), c)
 	if err != nil {
@@ -344,11 +344,11 @@ func TestStuck(t *testing.T) {
 }
 
 // What a program prints of its threads is kept, whether it ends by the signal or not, and whoever started it.
-func TestDump(t *testing.T) {
+func TestDumpStacksCapturesOutput(t *testing.T) {
 	const wait = "echo ready >&2; while :; do sleep 0.01; "
-	for name, of := range map[string]struct {
+	for name, tc := range map[string]struct {
 		script, want string
-		most         time.Duration
+		timeout      time.Duration
 	}{
 		"goes on talking":    {"trap 'echo here >&2' QUIT; " + wait + "echo '{}'; done", "here", time.Minute},
 		"goes on logging":    {"trap '' QUIT; " + wait + "echo more >&2; done", "", 0},
@@ -362,7 +362,7 @@ func TestDump(t *testing.T) {
 			}
 			defer log.Close()
 			ready := make(chan bool, 1)
-			p, err := spawn("/bin/sh", []string{"-c", of.script}, os.Environ(), log, func([]byte) {}, func(line []byte) {
+			p, err := spawn("/bin/sh", []string{"-c", tc.script}, os.Environ(), log, func([]byte) {}, func(line []byte) {
 				if string(line) == "ready" {
 					ready <- true
 				}
@@ -372,8 +372,8 @@ func TestDump(t *testing.T) {
 			}
 			defer p.kill()
 			<-ready
-			if got := p.dump(log, of.most); !strings.Contains(got, of.want) || strings.Contains(got, "{") {
-				t.Errorf("dump = %.300q, want %q and no message", got, of.want)
+			if got := p.dumpStacks(log, tc.timeout); !strings.Contains(got, tc.want) || strings.Contains(got, "{") {
+				t.Errorf("dump = %.300q, want %q and no message", got, tc.want)
 			}
 		})
 	}

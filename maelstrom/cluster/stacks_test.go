@@ -6,7 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestPlaces(t *testing.T) {
+func TestSummarizeStacks(t *testing.T) {
 	const goDump = `SIGQUIT: quit
 PC=0x4855c1 m=0 sigcode=0
 
@@ -81,7 +81,7 @@ Heap
 		"1\n2\n3\n4\n5\n6\n7\n  File \"node.py\", line 8 in send\n  File \"node.py\", line 17\n": {"2", "3", "4", "5", "6", "7",
 			"  File \"node.py\", line 8 in send", "  File \"node.py\", line 17"},
 	} {
-		if diff := cmp.Diff(want, places(dump)); diff != "" {
+		if diff := cmp.Diff(want, summarizeStacks(dump)); diff != "" {
 			t.Errorf("places mismatch (-want +got):\n%s", diff)
 		}
 	}
