@@ -12,7 +12,6 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// A node that ends leaves no process behind that it had started.
 func TestChildrenOfExitedNodeAreKilled(t *testing.T) {
 	fifo := filepath.Join(t.TempDir(), "fifo")
 	if err := syscall.Mkfifo(fifo, 0o600); err != nil {
@@ -26,7 +25,7 @@ func TestChildrenOfExitedNodeAreKilled(t *testing.T) {
 	}
 	ended := make(chan error, 1)
 	go func() {
-		_, err := os.ReadFile(fifo) // until nobody holds its other end
+		_, err := os.ReadFile(fifo) // returns when no process has the FIFO open for writing
 		ended <- err
 	}()
 	if err := testwait.Receive(t, "the end of the child", ended); err != nil {

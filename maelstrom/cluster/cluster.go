@@ -23,60 +23,62 @@ import (
 )
 
 const (
-	maxFindings      = 10 // of one kind, of one node
+	maxFindings      = 10 // per node and kind; further findings are only counted
 	progressInterval = 200 * time.Millisecond
-	maxBatchBytes    = 256 << 10 // written to a node at once
+	maxBatchBytes    = 256 << 10 // the approximate limit of one write to a node's stdin
 )
 
-// Config is what a run needs.
+// Config holds the settings of a run.
 type Config struct {
 	Program     string   // path of the node program
-	Args        []string // of every node
+	Args        []string // command-line arguments of every node
 	Nodes       []string
-	Services    map[string]network.Service // endpoints beside the nodes
+	Services    map[string]network.Service // built-in services such as lin-kv, by endpoint name
 	Network     *network.Network
 	Interpreter interpreter.Config
-	Dir         string          // node-logs/ is written below
+	Dir         string          // the directory in which node-logs/ is created
 	Compat      bool            // mute a node after a bad line, as upstream does
-	Interrupt   <-chan struct{} // when it is closed the run ends early, with the answers to what is outstanding; nil: never
-	StuckAfter  time.Duration   // a node is stuck that clients ask in vain for so long; 0: 10 s
+	Interrupt   <-chan struct{} // closing it ends the run once pending requests complete; may be nil
+	// How long requests must go unanswered for a node to count as stuck; 0 means 10 s.
+	StuckAfter time.Duration
 
-	Log         func(line string)                            // a new phase, a finding
-	Fault       func(at time.Duration, f *interpreter.Fault) // one is carried out
-	Progress    func(Status)                                 // nil: not wanted
-	Stderr      func(line string)                            // nil: only into the files
-	Sent, Taken func(*network.Message)                       // nil: not wanted
+	Log         func(line string)                            // called for each new phase and finding
+	Fault       func(at time.Duration, f *interpreter.Fault) // called when a fault starts or ends
+	Progress    func(Status)                                 // called periodically; may be nil
+	Stderr      func(line string)                            // called for each line of a node's stderr; may be nil
+	Sent, Taken func(*network.Message)                       // called when a message is sent and delivered; may be nil
 }
 
-// A Status is how far a run is.
+// A Status describes the progress of a run.
 type Status struct {
 	interpreter.Progress
-	Faults  int           // begun so far
-	Dropped int           // messages
-	Lag     time.Duration // by which a message was delivered late, at worst, since the last status
+	Faults  int           // number of faults started so far
+	Dropped int           // number of messages dropped so far
+	Lag     time.Duration // the longest delivery delay that the harness caused since the last status
 }
 
-// cluster is one run.
+// A cluster holds the state of one run.
 type cluster struct {
 	Config
 	startTime  time.Time
-	dir        string // of the nodes' own data
+	dir        string // the parent of the nodes' data directories
 	inbox      chan network.Message
 	stop       chan struct{}
-	allExited  chan struct{} // closed when no node is left
+	allExited  chan struct{} // closed when all nodes have exited for good
 	pumps      sync.WaitGroup
-	background sync.WaitGroup // nodes that are being started, faults that are being carried out
-	hintOnce   sync.Once      // why a node may not answer init
+	background sync.WaitGroup // goroutines that start nodes or inject faults
+	hintOnce   sync.Once      // logs the hint about a missing init reply only once
 
 	mu           sync.Mutex
-	nodes        map[string]*node                // never changes after the start; the nodes do
-	activeFaults map[string]bool                 // kinds of faults that go on; guarded by mu
-	cuts         map[string]sim.Cut              // the current partition of each kind; guarded by mu
-	exitCount    int                             // processes that ended by themselves; guarded by mu
-	services     map[string]*pump                // never changes
-	initClients  map[string]chan network.Message // clients of call; guarded by mu
-	clientNodes  map[string]*node                // whom each client asks; guarded by mu
-	findings     map[findingKey]*findingGroup    // guarded by mu
+	nodes        map[string]*node   // the map is constant after open, but the nodes are guarded by mu
+	activeFaults map[string]bool    // the kinds of faults that are in effect; guarded by mu
+	cuts         map[string]sim.Cut // the current partition of each kind; guarded by mu
+	exitCount    int                // processes that exited on their own; guarded by mu
+	services     map[string]*pump   // constant after open
+	// Reply channels of the clients that send init; guarded by mu.
+	initClients map[string]chan network.Message
+	clientNodes map[string]*node             // the node that each client sends to; guarded by mu
+	findings    map[findingKey]*findingGroup // guarded by mu
 }
 
 type findingKey struct {
@@ -84,6 +86,7 @@ type findingKey struct {
 	kind history.Kind
 }
 
+// A findingGroup holds the first maxFindings findings of one node and kind, and counts the rest.
 type findingGroup struct {
 	first []history.Finding
 	more  int
@@ -91,11 +94,12 @@ type findingGroup struct {
 
 func (c *cluster) now() time.Duration { return time.Since(c.startTime) }
 
-// errInterrupted is a run that was interrupted before there was anything to be judged.
+// errInterrupted reports an interrupt that came before there was any history to check.
 var errInterrupted = errors.New("interrupted before the first operation")
 
-// Run carries out a run; when ctx ends it ends at once. The error says why there is none to be judged, as when a node does not start.
-// What was recorded until then is returned too, if there is anything.
+// Run runs a test and returns its record. It stops immediately if ctx is canceled. It returns an
+// error if the run cannot be checked, for example because a node fails to start. In that case, it
+// also returns the partial record, if there is one.
 func Run(ctx context.Context, config Config) (*history.Run, error) {
 	dir, err := os.MkdirTemp("", "maelstrom-")
 	if err != nil {
@@ -126,7 +130,7 @@ func Run(ctx context.Context, config Config) (*history.Run, error) {
 	return c.result(interp, elapsed), err
 }
 
-// open makes the endpoints, the files and the pumps.
+// open creates the log files and the services' endpoints, and starts the pumps.
 func (c *cluster) open() error {
 	if err := os.MkdirAll(filepath.Join(c.Dir, "node-logs"), 0o755); err != nil {
 		return err
@@ -153,7 +157,7 @@ func (c *cluster) open() error {
 	return nil
 }
 
-// startNodes starts all nodes, unless somebody loses patience.
+// startNodes starts all nodes. It returns early if the run is interrupted or ctx is canceled.
 func (c *cluster) startNodes(ctx context.Context) error {
 	started := make(chan error, 1)
 	c.background.Go(func() { started <- c.startAll(c.Nodes) })
@@ -167,8 +171,9 @@ func (c *cluster) startNodes(ctx context.Context) error {
 	}
 }
 
-// close ends everything, and waits for it. Nodes have shutdownGrace from the end of their input, or what ctx leaves of it: many write their
-// last lines then, or what they have measured.
+// close stops all nodes and goroutines, and waits for them. It closes each node's stdin and gives
+// it shutdownGrace to exit, or less if ctx is done, because many nodes print final output or
+// statistics at that point.
 func (c *cluster) close(ctx context.Context) error {
 	close(c.stop)
 	c.background.Wait() // a node may be starting
@@ -200,7 +205,7 @@ func (c *cluster) close(ctx context.Context) error {
 	return errs
 }
 
-// result puts together what was recorded.
+// result assembles the record of the run.
 func (c *cluster) result(interp *interpreter.Interpreter, elapsed time.Duration) *history.Run {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -218,7 +223,7 @@ func (c *cluster) result(interp *interpreter.Interpreter, elapsed time.Duration)
 	return r
 }
 
-// runInterpreter drives the interpreter until it is done.
+// runInterpreter drives the interpreter until the run is done, is canceled, or has no nodes left.
 func (c *cluster) runInterpreter(ctx context.Context, interp *interpreter.Interpreter) error {
 	interp.Start(c.now())
 	faultDone, interrupt := make(chan *interpreter.Fault, 1), c.Interrupt
@@ -272,7 +277,7 @@ func (c *cluster) runInterpreter(ctx context.Context, interp *interpreter.Interp
 	}
 }
 
-// drainInbox takes what has come for clients.
+// drainInbox passes m, and all other replies that are waiting in the inbox, to the interpreter.
 func (c *cluster) drainInbox(m network.Message, interp *interpreter.Interpreter) {
 	for {
 		interp.Receive(c.now(), m)
@@ -284,7 +289,7 @@ func (c *cluster) drainInbox(m network.Message, interp *interpreter.Interpreter)
 	}
 }
 
-// reportProgress tells how far the run is.
+// reportProgress completes the status and passes it to the Progress callback.
 func (c *cluster) reportProgress(status Status, interp *interpreter.Interpreter) {
 	c.mu.Lock()
 	status.Dropped, status.Lag = c.Network.Journal().Dropped, c.Network.Lag()
@@ -293,7 +298,8 @@ func (c *cluster) reportProgress(status Status, interp *interpreter.Interpreter)
 	c.Progress(status)
 }
 
-// performAction carries out one action; a fault says on done when it is there.
+// performAction performs one action of the interpreter. It injects a fault in the background, and
+// sends the fault to done afterward.
 func (c *cluster) performAction(a interpreter.Action, done chan<- *interpreter.Fault) {
 	switch {
 	case a.Note != "":
@@ -309,7 +315,7 @@ func (c *cluster) performAction(a interpreter.Action, done chan<- *interpreter.F
 	case a.Send != nil:
 		c.recordRequest(a.Send)
 		if err := c.send(*a.Send); err != nil {
-			panic("cluster: " + err.Error()) // a client's request to a node
+			panic("cluster: " + err.Error()) // a client and its node are always in the network
 		}
 	case a.Fault != nil:
 		c.background.Go(func() {
@@ -319,6 +325,7 @@ func (c *cluster) performAction(a interpreter.Action, done chan<- *interpreter.F
 	}
 }
 
+// addFinding records a finding. It logs only the first finding of each node and kind.
 func (c *cluster) addFinding(f history.Finding) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -18,7 +18,7 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// echoConfig is an echo run of two nodes that does 40 operations, or fewer where the machine is busy.
+// echoConfig configures an echo run with two nodes and 40 operations, or fewer on a busy machine.
 func echoConfig(t testing.TB, program, mode string) (Config, *lineLog) {
 	t.Helper()
 	load, err := workload.New("echo", workload.Options{})
@@ -45,7 +45,8 @@ func (l *lineLog) add(line string) {
 	l.all = append(l.all, line)
 }
 
-// Nothing follows init until the node has said something, or had the time to: it may wait for what others tell it.
+// A node gets no message after init until it has printed something, or initHintDelay has passed.
+// The delay covers a node that waits for other nodes first.
 func TestDeliveryWaitsForFirstOutput(t *testing.T) {
 	config, _ := echoConfig(t, "", "")
 	n := &node{name: "n0", pump: &pump{name: "n0", wake: make(chan struct{}, 1)}, proc: &process{}}
@@ -89,7 +90,7 @@ func TestDeliveryWaitsForFirstOutput(t *testing.T) {
 	})
 }
 
-// writeScript writes a file that can be executed, if the system finds out by what.
+// writeScript writes an executable file with the given content, and returns its path.
 func writeScript(t *testing.T, text string) (path string) {
 	t.Helper()
 	path = filepath.Join(t.TempDir(), "script")
@@ -143,8 +144,8 @@ func TestReadLinesAndTail(t *testing.T) {
 	}
 }
 
-// Each line that breaks the protocol is a finding, and the node is still heard afterwards. With Compat
-// it is not, because upstream stops reading it.
+// Each line that violates the protocol is a finding, and the node's later messages are still
+// delivered. With Compat they are not, because upstream stops reading the node's output.
 func TestProtocolViolationsAreFindings(t *testing.T) {
 	for line, want := range map[string]history.Kind{
 		`got an echo`:                         history.BadLine,

@@ -20,16 +20,18 @@ import (
 )
 
 const (
-	initTimeout         = 30 * time.Second // a JVM on a busy machine takes long to start
-	initHintDelay       = 5 * time.Second  // then the learner is told what the reason may be
-	maxConcurrentStarts = 16               // at once: a hundred interpreters that start together keep each other from answering in time
+	initTimeout   = 30 * time.Second // a JVM on a busy machine starts slowly
+	initHintDelay = 5 * time.Second  // after this time without a reply to init, a hint is logged
+	// A hundred Python or Ruby processes that start together would miss the timeout.
+	maxConcurrentStarts = 16
 )
 
-// flushHint is for the mistake that everybody makes once: what a program prints into a pipe waits in a buffer.
+// flushHint describes the most common beginner's mistake, which is that output to a pipe stays in a
+// buffer.
 const flushHint = "Does it flush its output after each message? (Python: print(…, flush=True); Ruby: $stdout.sync = true; C: fflush(stdout); " +
 	"Java: System.out.flush())"
 
-// node is one node through all its lives. What it holds is guarded by cluster.mu.
+// A node is one node across all its restarts. Its fields are guarded by cluster.mu.
 type node struct {
 	name       string
 	pump       *pump
@@ -39,10 +41,11 @@ type node struct {
 	unanswered unanswered
 }
 
-// startAll starts the nodes, many at once, and waits until each has answered init, or one does not.
+// startAll starts the nodes concurrently, and waits until each has replied to init. After a node
+// has failed, it starts no further ones.
 func (c *cluster) startAll(names []string) error {
 	c.mu.Lock()
-	for _, name := range names { // all before any: whoever is quick may send to the others
+	for _, name := range names { // open all endpoints first, because a fast node may send to the others
 		c.Network.Start(name)
 		c.nodes[name].muted = false
 	}
@@ -55,7 +58,8 @@ func (c *cluster) startAll(names []string) error {
 		starting.Go(func() {
 			semaphore <- true
 			n := c.nodes[name]
-			release := sync.OnceFunc(func() { // it need not wait for those that start after it
+			// Runs on the node's first output, so it does not wait for later nodes.
+			release := sync.OnceFunc(func() {
 				c.enableDelivery(n)
 				<-semaphore
 			})
@@ -73,9 +77,10 @@ func (c *cluster) startAll(names []string) error {
 	return summarizeErrors(errs)
 }
 
-// enableDelivery lets a node hear others: when it has said something, or not even that within initHintDelay. Until then there is but init on its
-// stdin. The official Go library handles each message in a goroutine of its own (Node.Run), and of two that come together at times
-// the second before init, without knowing its name.
+// enableDelivery lets a starting node receive messages from services and other nodes. It is called
+// on the node's first output, or after initHintDelay. Until then, init is the only message on the
+// node's stdin. The official Go library handles each message in its own goroutine (Node.Run), so it
+// could otherwise handle a second message before init, when it does not know its name yet.
 func (c *cluster) enableDelivery(n *node) {
 	c.mu.Lock()
 	c.Network.Listen(n.name)
@@ -83,7 +88,8 @@ func (c *cluster) enableDelivery(n *node) {
 	wait.Wake(n.pump.wake)
 }
 
-// summarizeErrors returns the first error, and how many more there were: one program mostly fails for one reason.
+// summarizeErrors returns the first non-nil error, with the number of failures. All nodes run the
+// same program, so they usually fail for the same reason.
 func summarizeErrors(errs []error) error {
 	errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
 	switch len(errs) {
@@ -95,7 +101,8 @@ func summarizeErrors(errs []error) error {
 	return fmt.Errorf("%w\n(%d nodes failed to start)", errs[0], len(errs))
 }
 
-// startNode starts a node and waits until it has answered init. It calls awake when the node says something.
+// startNode starts a node's process and waits for its reply to init. It calls onOutput for each
+// line on the node's stdout.
 func (c *cluster) startNode(n *node, onOutput func()) error {
 	env, err := c.nodeEnv(n)
 	if err != nil {
@@ -142,10 +149,11 @@ func (c *cluster) startNode(n *node, onOutput func()) error {
 	return nil
 }
 
-// sendInit writes init to a node. What others send it comes after that.
+// sendInit writes init to a node's stdin, ahead of all other messages, and makes p the node's
+// process.
 func (c *cluster) sendInit(n *node, p *process, client string) {
 	c.mu.Lock()
-	defer c.mu.Unlock() // nothing else is written meanwhile, and no answer is lost for want of a process
+	defer c.mu.Unlock() // the lock keeps other writes out, and delays the reply until n.proc is set
 	m := c.Network.Carry(c.now(), network.Init(client, n.name, c.Nodes))
 	for _, callback := range []func(*network.Message){c.Sent, c.Taken} {
 		if callback != nil {
@@ -153,11 +161,14 @@ func (c *cluster) sendInit(n *node, p *process, client string) {
 		}
 	}
 	n.proc = p
-	p.stdin.Write(m.AppendLine(nil)) // it fits into the pipe, and fails when the process has ended, which is seen next
+	// The line fits into the pipe, so Write does not block. It fails only if the process has
+	// exited, which awaitInit detects.
+	p.stdin.Write(m.AppendLine(nil))
 }
 
-// nodeEnv is the node's environment: ours, and where nodes are killed a folder of its own that outlives that. Where they are
-// not, a disk would cost time and prove nothing.
+// nodeEnv returns the environment of a node, which is the harness's own. If the run kills nodes, it
+// also creates a data directory that survives restarts, and passes it in MAELSTROM_NODE_DIR.
+// Without kills, disk writes would cost time and test nothing.
 func (c *cluster) nodeEnv(n *node) ([]string, error) {
 	if !slices.Contains(c.Interpreter.Kinds, "kill") {
 		return os.Environ(), nil
@@ -166,7 +177,8 @@ func (c *cluster) nodeEnv(n *node) ([]string, error) {
 	return append(os.Environ(), "MAELSTROM_NODE_DIR="+dir), os.MkdirAll(dir, 0o755)
 }
 
-// awaitInit waits for init_ok.
+// awaitInit waits for init_ok. It fails if the reply is wrong or late, the process exits, or the
+// run stops.
 func (c *cluster) awaitInit(n *node, p *process, replies <-chan network.Message) error {
 	hintTimer, timeout := time.After(initHintDelay), time.After(initTimeout)
 	for {
@@ -184,7 +196,7 @@ func (c *cluster) awaitInit(n *node, p *process, replies <-chan network.Message)
 			if unterminated := network.Unended("the node", p.partial.bytes()); unterminated != nil {
 				return fmt.Errorf("no reply to init: %s\n%s", unterminated.Text, unterminated.Line)
 			}
-			c.enableDelivery(n) // it may wait for what another tells it
+			c.enableDelivery(n) // the node may be waiting for a message from another node
 			c.hintOnce.Do(func() {
 				c.Log(fmt.Sprintf("%s has not replied to init yet. "+
 					"The harness waits up to %v, in case the machine is busy. %s",
@@ -196,8 +208,8 @@ func (c *cluster) awaitInit(n *node, p *process, replies <-chan network.Message)
 	}
 }
 
-// diagnoseMissingInit ends a process that did not answer init, and says what may be the reason. At the end of its input a program writes
-// what it still has in its buffers.
+// diagnoseMissingInit stops a process that did not reply to init, and returns the likely reason as
+// the end of an error message. It closes stdin first, because a program then flushes its buffers.
 func (p *process) diagnoseMissingInit(replies <-chan network.Message) string {
 	p.requestExit()
 	select {
@@ -218,7 +230,7 @@ func (p *process) diagnoseMissingInit(replies <-chan network.Message) string {
 		"A very busy machine can also cause this."
 }
 
-// watchExit notes when a node ends by itself.
+// watchExit waits for a process to exit, and records a finding unless the harness stopped it.
 func (c *cluster) watchExit(n *node, p *process) {
 	<-p.exited
 	c.mu.Lock()
@@ -235,7 +247,8 @@ func (c *cluster) watchExit(n *node, p *process) {
 	}
 }
 
-// countExit ends the run if that was the last node, and none will be started again.
+// countExit counts a node that exited on its own. It ends the run if that was the last node and the
+// nemesis never restarts nodes.
 func (c *cluster) countExit() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -245,7 +258,8 @@ func (c *cluster) countExit() {
 	}
 }
 
-// applyFault carries out a fault.
+// applyFault starts or ends a fault. Requests that go unanswered in the meantime do not count
+// against a node.
 func (c *cluster) applyFault(f *interpreter.Fault) {
 	c.setFaultActive(f.Kind, true)
 	defer c.setFaultActive(f.Kind, f.Begin)
@@ -280,7 +294,8 @@ func (c *cluster) applyFault(f *interpreter.Fault) {
 	}
 }
 
-// detachProcesses takes the processes away from nodes that are to be killed: nothing is written to them any more.
+// detachProcesses marks the given nodes as stopped, so that nothing more is written to them. It
+// returns their processes for the caller to kill.
 func (c *cluster) detachProcesses(names []string) []*process {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -295,7 +310,7 @@ func (c *cluster) detachProcesses(names []string) []*process {
 	return detached
 }
 
-// markStopped notes that a node has no process any more. The caller holds c.mu.
+// markStopped records that a node no longer has a process. The caller must hold c.mu.
 func (c *cluster) markStopped(n *node) {
 	n.proc = nil
 	c.Network.Stop(n.name)

@@ -23,30 +23,31 @@ import (
 )
 
 const (
-	maxTailLines     = 32       // of a node's stdout, for the finding when it exits
-	maxTailLineBytes = 400      // bytes of each
-	maxLineBytes     = 64 << 20 // of a message
-	maxPipeBytes     = 1 << 20  // in a pipe; Linux has 64 KiB
+	maxTailLines     = 32       // lines of a node's stdout that are kept for findings
+	maxTailLineBytes = 400      // longer lines are truncated in the tail
+	maxLineBytes     = 64 << 20 // longer messages are truncated
+	maxPipeBytes     = 1 << 20  // an upper bound on the capacity of a pipe; Linux has 64 KiB
 	exitTimeout      = 5 * time.Second
-	drainTimeout     = time.Second // for the output of a process that has ended
-	shutdownGrace    = time.Second // for a process to end by itself when the run is over
+	drainTimeout     = time.Second // how long to read the output of a process after it has exited
+	shutdownGrace    = time.Second // how long a process gets to exit on its own after the run
 )
 
-// A process is one life of a node.
+// A process is one incarnation of a node, from its start until it exits or is killed.
 type process struct {
 	cmd        *exec.Cmd
 	group      subprocess.Group
 	stdin      *os.File
-	exited     chan struct{} // closed when the process is gone and its output was read
-	killed     atomic.Bool   // by us
-	dumping    atomic.Bool   // it was asked for them: what it prints goes into its log
-	viaShell   bool          // /bin/sh runs it, see spawn
+	exited     chan struct{} // closed when the process has exited and its output has been read
+	killed     atomic.Bool   // the harness stopped it, so its exit is expected
+	dumping    atomic.Bool   // it was sent SIGQUIT, so its stdout goes to its log
+	viaShell   bool          // it is run by /bin/sh; see spawn
 	stdoutTail tail
 	stderrTail nodelog.Tail
 	partial    partialLine
 }
 
-// spawn starts the program. Whoever reads its lines gets each without its end, valid until it returns.
+// spawn starts a program. It calls onStdout and onStderr with each line of output, without the
+// newline. The line is valid only during the call. Lines on stderr are also written to log.
 func spawn(path string, args, env []string, log io.Writer, onStdout, onStderr func(line []byte)) (*process, error) {
 	p := &process{exited: make(chan struct{})}
 	var parentEnds, childEnds [3]*os.File
@@ -69,11 +70,11 @@ func spawn(path string, args, env []string, log io.Writer, onStdout, onStderr fu
 	}
 	started := make(chan error)
 	go func() {
-		runtime.LockOSThread() // Linux ends the child with the thread that started it
+		runtime.LockOSThread() // Linux kills the child when the thread that started it exits
 		err := start(path, args...)
 		if errors.Is(err, syscall.ENOEXEC) && isText(path) {
-			// A script whose first line names no interpreter is the shell's: so execvp(3) has it, and the JVM, on which Maelstrom runs
-			// (execve_with_shell_fallback in OpenJDK's childproc.c).
+			// A script without a #! line is run by the shell. That matches execvp(3) and the JVM,
+			// on which upstream runs (execve_with_shell_fallback in OpenJDK's childproc.c).
 			p.viaShell = true
 			err = start("/bin/sh", append([]string{path}, args...)...)
 		}
@@ -91,12 +92,15 @@ func spawn(path string, args, env []string, log io.Writer, onStdout, onStderr fu
 	return p, <-started
 }
 
+// readUntilExit reads the output of the process until it exits, kills any children that it left
+// behind, and closes p.exited.
 func (p *process) readUntilExit(stdout, stderr *os.File, log io.Writer, onStdout, onStderr func([]byte)) {
 	var reading sync.WaitGroup
 	reading.Go(func() {
 		readLines(io.TeeReader(&drainingReader{File: stdout}, &p.partial), func(line []byte, complete bool) {
 			if p.dumping.Load() {
-				if !bytes.HasPrefix(line, []byte("{")) { // it may still talk to others
+				// Skip messages, which the node may still be sending.
+				if !bytes.HasPrefix(line, []byte("{")) {
 					log.Write(append(line, '\n'))
 				}
 				return
@@ -110,12 +114,13 @@ func (p *process) readUntilExit(stdout, stderr *os.File, log io.Writer, onStdout
 	reading.Go(func() {
 		readLines(&drainingReader{File: stderr}, func(line []byte, _ bool) {
 			p.stderrTail.Add(line)
-			log.Write(append(line, '\n')) // a log that cannot be written must not end the node
+			log.Write(append(line, '\n')) // a log that cannot be written must not stop the node
 			onStderr(line)
 		})
 	})
 	drain := func(timeout time.Duration) {
-		for _, f := range []*os.File{stdout, stderr} { // a child of the node that left its group may hold them open
+		// A child that left the process group may keep the pipes open.
+		for _, f := range []*os.File{stdout, stderr} {
 			f.SetReadDeadline(time.Now().Add(timeout))
 		}
 		reading.Wait()
@@ -123,16 +128,17 @@ func (p *process) readUntilExit(stdout, stderr *os.File, log io.Writer, onStdout
 	if p.cmd.Wait(); p.dumping.Load() {
 		drain(exitTimeout) // a shell ends at once, and the node that it started still prints
 	}
-	p.group.Signal(syscall.SIGKILL) // what it has started and left behind
+	p.group.Signal(syscall.SIGKILL) // kill any children that it left behind
 	drain(drainTimeout)
 	close(p.exited)
 }
 
-// drainingReader reads from a process. Behind the deadline, which is set when that has ended, it still returns what was in the pipe: whoever
-// reads may have been held up.
+// A drainingReader reads a pipe from a process. After the read deadline, which is set when the
+// process exits, it still returns the data that is already in the pipe, because the reading
+// goroutine may have been delayed.
 type drainingReader struct {
 	*os.File
-	lateBytes int // bytes
+	lateBytes int // bytes read after the deadline
 }
 
 func (r *drainingReader) Read(b []byte) (int, error) {
@@ -151,7 +157,8 @@ func (r *drainingReader) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// readLines calls f with each line, cut at maxLineBytes, until the end. The last one may lack its end.
+// readLines calls f with each line of r, without its line ending and truncated to maxLineBytes.
+// complete is false for a last line that has no newline.
 func readLines(r io.Reader, f func(line []byte, complete bool)) {
 	in := bufio.NewReaderSize(r, 64<<10)
 	var longLine []byte
@@ -175,14 +182,14 @@ func readLines(r io.Reader, f func(line []byte, complete bool)) {
 	}
 }
 
-// requestExit lets the process end by itself, at the end of its input.
+// requestExit closes stdin, so that the process can exit on its own.
 func (p *process) requestExit() {
 	p.killed.Store(true)
 	p.group.Signal(subprocess.Continue) // it may be paused
 	p.stdin.Close()
 }
 
-// kill ends the process, and waits for it.
+// kill kills the process and waits for it to exit. It fails after exitTimeout.
 func (p *process) kill() error {
 	p.killed.Store(true)
 	p.group.Signal(syscall.SIGKILL)
@@ -194,7 +201,7 @@ func (p *process) kill() error {
 	}
 }
 
-// lastOutput returns the last lines of both outputs.
+// lastOutput returns the last lines of stdout and stderr.
 func (p *process) lastOutput() []string {
 	return slices.Concat(addPrefix("stdout: ", p.stdoutTail.lines()), p.stderrTail.Lines())
 }
@@ -206,7 +213,7 @@ func addPrefix(prefix string, lines []string) (prefixed []string) {
 	return prefixed
 }
 
-// tail keeps the last lines.
+// A tail keeps the last maxTailLines lines of a stream.
 type tail struct {
 	mu   sync.Mutex
 	last []string // guarded by mu
@@ -228,13 +235,14 @@ func (t *tail) lines() []string {
 	return slices.Clone(t.last)
 }
 
-// A partialLine is what was printed since the last line feed, or its beginning.
+// A partialLine is a writer that keeps the output since the last newline, up to
+// maxPartialLineBytes.
 type partialLine struct {
 	mu   sync.Mutex
 	text []byte // guarded by mu
 }
 
-const maxPartialLineBytes = 64 << 10 // bytes
+const maxPartialLineBytes = 64 << 10
 
 func (h *partialLine) Write(b []byte) (int, error) {
 	h.mu.Lock()
@@ -253,7 +261,8 @@ func (h *partialLine) bytes() []byte {
 	return bytes.Clone(h.text)
 }
 
-// Program returns the canonical path of a program, as upstream resolves --bin.
+// Program returns the canonical path of a program, as upstream resolves --bin. It fails with advice
+// for the user if the file cannot be executed.
 func Program(name string) (string, error) {
 	path, err := filepath.Abs(name)
 	if err == nil {
@@ -283,7 +292,7 @@ func Program(name string) (string, error) {
 	return path, checkScript(path)
 }
 
-// checkExtension finds what Windows does not run.
+// checkExtension returns an error unless Windows can execute a file with that extension.
 func checkExtension(path string) error {
 	if slices.Contains([]string{".exe", ".com", ".bat", ".cmd"}, strings.ToLower(filepath.Ext(path))) {
 		return nil
@@ -292,7 +301,8 @@ func checkExtension(path string) error {
 		`--bin C:\Python\python.exe -- C:\node.py`, path)
 }
 
-// isText says whether a file can be a script: programs of all systems have a zero byte among their first.
+// isText reports whether a file could be a script. Executables of all systems have a zero byte near
+// the start.
 func isText(path string) bool {
 	head, err := readHead(path)
 	return err == nil && bytes.IndexByte(head, 0) < 0
@@ -309,11 +319,12 @@ func readHead(path string) ([]byte, error) {
 	return head[:n], nil
 }
 
-// checkScript finds what editors on Windows do to a script, and what the system's error would not say.
+// checkScript detects a byte order mark or CRLF in a script's first line. Windows editors add them,
+// and the operating system's error would not explain the problem.
 func checkScript(path string) error {
 	head, err := readHead(path)
 	if err != nil {
-		return nil // it may be executable all the same
+		return nil // an unreadable file may still be executable
 	}
 	first, _, _ := bytes.Cut(head, []byte("\n"))
 	switch {

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// What was in the pipe is read though the deadline is over, and a child that holds it open keeps nobody.
+// Data that is already in the pipe is read after the deadline, and the read ends even though a
+// child still has the pipe open.
 func TestDrainingReaderReadsPastDeadline(t *testing.T) {
 	r, w, err := os.Pipe()
 	if err != nil {
@@ -28,7 +29,7 @@ func TestDrainingReaderReadsPastDeadline(t *testing.T) {
 	}
 }
 
-// Windows runs no scripts.
+// Windows cannot execute scripts directly.
 func TestCheckExtension(t *testing.T) {
 	if err := checkExtension(`node.EXE`); err != nil {
 		t.Error(err)

@@ -10,11 +10,11 @@ import (
 	"dongne/maelstrom/network"
 )
 
-// A pump takes an endpoint's messages from the network when their time has come.
+// A pump is a goroutine that delivers an endpoint's messages when they are due.
 type pump struct {
 	name    string
-	wake    chan struct{} // a message was sent to the endpoint, or it came up
-	node    *node         // the endpoint is one of these two
+	wake    chan struct{} // signaled when a message is sent to the endpoint, or it becomes ready
+	node    *node         // exactly one of node and service is set
 	service network.Service
 }
 
@@ -40,7 +40,9 @@ func (c *cluster) startPump(p *pump) {
 	})
 }
 
-// takeDue returns the lines that are due for an endpoint, or when the next will be.
+// takeDue appends the messages that are due for a node to batch, one per line. If there are none,
+// it returns the time at which the next one is due. For a service, it handles the messages
+// immediately instead.
 func (c *cluster) takeDue(p *pump, batch []byte) ([]byte, time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -62,23 +64,24 @@ func (c *cluster) takeDue(p *pump, batch []byte) ([]byte, time.Duration) {
 		}
 		batch = m.AppendLine(batch)
 	}
-	if len(batch) > 0 { // whoever is slow to take it must not make the next look late
+	if len(batch) > 0 { // skip Due, or a slow write of this batch would make the next message look late
 		return batch, 0
 	}
 	return batch, c.Network.Due(c.now(), p.name)
 }
 
-// writeToNode writes lines to a node. One that is gone does not get them.
+// writeToNode writes lines to a node's stdin. It discards them if the node is down.
 func (c *cluster) writeToNode(n *node, batch []byte) {
 	c.mu.Lock()
 	p := n.proc
 	c.mu.Unlock()
 	if p != nil {
-		p.stdin.Write(batch) // fails when the process ends, which is noted elsewhere
+		p.stdin.Write(batch) // fails if the process has exited, which watchExit reports
 	}
 }
 
-// send hands a message to the network; one for a client is there at once.
+// send passes a message to the network. A message to a client is delivered immediately. It fails if
+// the sender or the receiver is not in the network.
 func (c *cluster) send(m network.Message) error {
 	c.mu.Lock()
 	m, err := c.Network.Send(c.now(), m)
@@ -115,10 +118,10 @@ func (c *cluster) send(m network.Message) error {
 	return nil
 }
 
-// handleLine takes one line that a node printed.
+// handleLine sends the message on one line of a node's stdout, and records any protocol violation.
 func (c *cluster) handleLine(n *node, line []byte) {
 	select {
-	case <-c.stop: // what is said in parting is nobody's business
+	case <-c.stop: // ignore output after the end of the run
 		return
 	default:
 	}
@@ -128,7 +131,7 @@ func (c *cluster) handleLine(n *node, line []byte) {
 	if muted {
 		return
 	}
-	line = bytes.Clone(line) // the message lives on
+	line = bytes.Clone(line) // the message outlives the read buffer
 	m, finding := network.Inspect(n.name, line, c.Compat, c)
 	sendable := finding == nil || m.By != ""
 	if !sendable || history.IsClient(m.Dest) {
@@ -140,7 +143,7 @@ func (c *cluster) handleLine(n *node, line []byte) {
 	if finding == nil {
 		return
 	}
-	if c.Compat { // upstream reads nothing of the node any more
+	if c.Compat { // upstream stops reading a node's output after a violation
 		c.mu.Lock()
 		n.muted = true
 		c.mu.Unlock()

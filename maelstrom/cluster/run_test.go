@@ -23,7 +23,7 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// nodeEnvVar is set for whatever a test starts: there the program of the tests is the node of testdata.
+// nodeEnvVar is set for child processes. It makes the test binary act as the node in testdata.
 const nodeEnvVar = "MAELSTROM_TEST_NODE"
 
 func TestMain(m *testing.M) {
@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// nodeProgram returns the path of the node of testdata.
+// nodeProgram returns the path of a program that acts as the node in testdata.
 func nodeProgram(t testing.TB) string {
 	t.Helper()
 	path, err := os.Executable()
@@ -88,7 +88,7 @@ func TestRunRecordsOperationsMessagesAndLogs(t *testing.T) {
 	}
 }
 
-// A node that exits is found, with its last lines, and the run ends when no node is left.
+// A node that exits gets a finding with its last output, and the run ends when no node is left.
 func TestNodeExitIsReported(t *testing.T) {
 	c, log := echoConfig(t, nodeProgram(t), "quits")
 	c.Interpreter.TimeLimit = time.Hour
@@ -106,7 +106,8 @@ func TestNodeExitIsReported(t *testing.T) {
 	}
 }
 
-// A node may ask services and other nodes before it answers init, also one of those that start last.
+// A node may send requests to services and other nodes before it replies to init, even to a node
+// that is among the last to start.
 func TestNodeMaySendRequestsBeforeInitOK(t *testing.T) {
 	c, _ := echoConfig(t, nodeProgram(t), "asks")
 	c.Nodes = nil
@@ -120,7 +121,6 @@ func TestNodeMaySendRequestsBeforeInitOK(t *testing.T) {
 	}
 }
 
-// A script that names no interpreter is the shell's.
 func TestScriptWithoutShebangRunsInShell(t *testing.T) {
 	c, _ := echoConfig(t, writeScript(t, "exec "+nodeProgram(t)+" $1"), "echo")
 	r, err := Run(t.Context(), c)
@@ -187,7 +187,7 @@ func TestInterrupted(t *testing.T) {
 		t.Errorf("while nodes start: Run = %v", err)
 	}
 
-	c, _ := echoConfig(t, program, "deaf") // it keeps its client waiting for a minute
+	c, _ := echoConfig(t, program, "deaf") // its clients would wait a minute for their timeout
 	ctx, cancel := context.WithCancel(t.Context())
 	c.Taken = func(m *network.Message) {
 		if strings.Contains(string(m.Body), `"echo"`) {
@@ -199,7 +199,8 @@ func TestInterrupted(t *testing.T) {
 	}
 }
 
-// A killed node finds again what it wrote, is told init anew, and serves; a paused one goes on.
+// A killed node keeps its data directory, gets a new init, and serves requests again. A paused node
+// continues.
 func TestNodesRecoverFromKillAndPause(t *testing.T) {
 	c, _ := echoConfig(t, nodeProgram(t), "remember")
 	addSetupAndFinalRequests(&c)
@@ -233,13 +234,15 @@ func TestNodesRecoverFromKillAndPause(t *testing.T) {
 	}
 }
 
-// addSetupAndFinalRequests makes a run also ask each node once before all faults, and once after them.
+// addSetupAndFinalRequests makes a run send each node one request before all faults, and one after
+// them.
 func addSetupAndFinalRequests(c *Config) {
 	c.Interpreter.Workload.Setup = map[string]string{"type": "echo", "echo": "before"}
 	c.Interpreter.Workload.Final = workload.Invocation{F: "echo", Value: []byte(`"after"`)}
 }
 
-// Why nobody hears a node's answers is named: when it starts, and later, without waiting until it counts as stuck.
+// The harness explains why a node's replies do not arrive, both at init and later. It does not wait
+// until the node counts as stuck.
 func TestUndeliveredRepliesAreExplained(t *testing.T) {
 	program := nodeProgram(t)
 	for mode, want := range map[string]history.Finding{
@@ -275,7 +278,8 @@ func TestUndeliveredRepliesAreExplained(t *testing.T) {
 	}
 }
 
-// BenchmarkMessages is the process network at its limit: nodes that send back what they get, as fast as they can.
+// BenchmarkMessages measures the peak message rate between processes, with nodes that send every
+// message straight back.
 func BenchmarkMessages(b *testing.B) {
 	program := nodeProgram(b)
 	for _, nodes := range []int{2, 5} {
@@ -301,7 +305,7 @@ func BenchmarkMessages(b *testing.B) {
 	}
 }
 
-// A node that runs and answers nothing more is found, and says what it was doing.
+// A node that is running but has stopped replying gets a finding, and its stacks are in its log.
 func TestStuckNodeIsReportedWithStacks(t *testing.T) {
 	program := nodeProgram(t)
 	for mode, want := range map[string]string{
@@ -309,10 +313,10 @@ func TestStuckNodeIsReportedWithStacks(t *testing.T) {
 		"hangs": "stopped responding, although its process is still running",
 	} {
 		c, _ := echoConfig(t, program, mode)
-		c.Nodes = c.Nodes[:1] // of two, a busy machine may ask but one
+		c.Nodes = c.Nodes[:1] // on a busy machine, a second node might get no request
 		c.Interpreter.Nodes, c.Interpreter.Timeout, c.StuckAfter = c.Nodes, 100*time.Millisecond, 300*time.Millisecond
 		if mode == "hangs" {
-			addSetupAndFinalRequests(&c) // it answers once
+			addSetupAndFinalRequests(&c) // the node replies only to the setup request
 		}
 		r, err := Run(t.Context(), c)
 		if err != nil || len(r.Findings) != len(c.Nodes) {
@@ -330,7 +334,7 @@ func TestStuckNodeIsReportedWithStacks(t *testing.T) {
 		}
 	}
 
-	c, _ := echoConfig(t, program, "deaf") // upstream asks nobody again
+	c, _ := echoConfig(t, program, "deaf") // with Compat, a request that times out is not repeated
 	c.Compat, c.Interpreter.Timeout, c.StuckAfter = true, 100*time.Millisecond, time.Hour
 	r, err := Run(t.Context(), c)
 	if err != nil {
@@ -343,7 +347,8 @@ func TestStuckNodeIsReportedWithStacks(t *testing.T) {
 	}
 }
 
-// What a program prints of its threads is kept, whether it ends by the signal or not, and whoever started it.
+// A program's output after SIGQUIT is captured, whether or not the signal terminates it, and even
+// if a shell started it.
 func TestDumpStacksCapturesOutput(t *testing.T) {
 	const wait = "echo ready >&2; while :; do sleep 0.01; "
 	for name, tc := range map[string]struct {

@@ -16,14 +16,16 @@ import (
 const (
 	maxDumpBytes    = 4 << 20
 	maxSummaryLines = 8
-	dumpTimeout     = 2 * exitTimeout // from the signal to the last line that is waited for
-	dumpIdleTime    = time.Second     // without a line: it was the last
+	dumpTimeout     = 2 * exitTimeout // the longest wait for output after SIGQUIT
+	dumpIdleTime    = time.Second     // a dump is complete after this long without new output
 )
 
-// dumpStacks lets a program write what its threads are doing, as those of Go and Java do on a SIGQUIT, and returns what its log has
-// since. Most programs end by it, but a JVM goes on, and may print other things for ever: most is how long it is listened to.
+// dumpStacks sends SIGQUIT, on which Go and Java programs print their stacks, and returns the
+// output that follows in the log. Most programs then exit. A JVM keeps running and may keep
+// printing, so dumpStacks stops waiting after timeout.
 func (p *process) dumpStacks(log *os.File, timeout time.Duration) string {
-	logSize := func() int64 { offset, _ := log.Seek(0, io.SeekCurrent); return offset } // it is written through the same file
+	// Writes use the same file offset.
+	logSize := func() int64 { offset, _ := log.Seek(0, io.SeekCurrent); return offset }
 	startSize := logSize()
 	p.killed.Store(true)
 	p.dumping.Store(true)
@@ -47,14 +49,17 @@ func (p *process) dumpStacks(log *os.File, timeout time.Duration) string {
 
 var (
 	threadHeader = regexp.MustCompile(`^(?:goroutine \d+ .*\[([^\],]+)|   java\.lang\.Thread\.State: (.+)|(?:Current t|T)hread 0x\w+ .*:$)`)
-	javaFrame    = regexp.MustCompile(`^\tat (\S+)\((\w+\.\w+:\d+)\)$`) // the JDK's have a module before the file
-	pythonFrame  = regexp.MustCompile(`^  File "(.+)", line (\d+) in (\S+)$`)
-	goMainFrame  = regexp.MustCompile(`^(main\.\S+)\(.*\)$`)
-	goLocation   = regexp.MustCompile(`^\t(\S+:\d+)`)
+	// Skips the JDK's frames, which name a module before the file.
+	javaFrame   = regexp.MustCompile(`^\tat (\S+)\((\w+\.\w+:\d+)\)$`)
+	pythonFrame = regexp.MustCompile(`^  File "(.+)", line (\d+) in (\S+)$`)
+	goMainFrame = regexp.MustCompile(`^(main\.\S+)\(.*\)$`)
+	goLocation  = regexp.MustCompile(`^\t(\S+:\d+)`)
 )
 
-// summarizeStacks says in a few lines where the threads of a dump wait: the threads of which a JVM knows that they wait for each other; else
-// those that are in the program's own code (in Go: package main), those at the same place together; else the last lines.
+// summarizeStacks returns a few lines that show where the threads of a dump are waiting. If a JVM
+// has found a deadlock, they are the stacks of its threads. Otherwise, they list the threads that
+// are in the program's own code (package main in Go), grouped by location. If the dump has no
+// stacks, they are its last lines.
 func summarizeStacks(dump string) []string {
 	lines := strings.Split(strings.TrimSpace(dump), "\n")
 	if _, locks, found := strings.Cut(dump, "Java stack information for the threads listed above:"); found {
@@ -80,18 +85,19 @@ func summarizeStacks(dump string) []string {
 	return locations[:min(len(locations), maxSummaryLines)]
 }
 
-// describeThread returns what a thread waits for, and its calls in the program's own code, the innermost first; "" if there are none.
+// describeThread returns a thread's state and its calls in the program's own code, innermost first.
+// It returns "" if there are no such calls.
 func describeThread(stack []string) string {
 	var state string
 	var calls []string
 	for i, line := range stack {
 		if m := threadHeader.FindStringSubmatch(line); m != nil {
-			state = cmp.Or(m[1], m[2], "thread") // Python does not say
+			state = cmp.Or(m[1], m[2], "thread") // Python prints no state
 		} else if m := javaFrame.FindStringSubmatch(line); m != nil {
 			calls = append(calls, m[1]+" "+m[2])
 		} else if m := pythonFrame.FindStringSubmatch(line); m != nil && !strings.Contains(m[1], "/lib/python") {
 			calls = append(calls, m[3]+" "+path.Base(m[1])+":"+m[2])
-		} else if m := goMainFrame.FindStringSubmatch(line); m != nil && i+1 < len(stack) && !strings.Contains(line, ".gowrap") { // a go statement
+		} else if m := goMainFrame.FindStringSubmatch(line); m != nil && i+1 < len(stack) && !strings.Contains(line, ".gowrap") { // gowrap is the compiler's wrapper for a go statement
 			if location := goLocation.FindStringSubmatch(stack[i+1]); location != nil {
 				calls = append(calls, m[1]+" "+path.Base(location[1]))
 			}

@@ -15,18 +15,20 @@ import (
 	"dongne/maelstrom/nodelog"
 )
 
-// defaultStuckAfter is what Config.StuckAfter is if it is 0: a busy machine holds nobody up for so long.
+// defaultStuckAfter is the default of Config.StuckAfter. Even a busy machine does not delay a node
+// for this long.
 const defaultStuckAfter = 10 * time.Second
 
-// A unanswered is what clients have asked a node since it last said anything to one of them, another answered one of them, or a fault excused it.
+// unanswered tracks the client requests that a node has received since its last reply. It is also
+// reset when another node replies to one of these clients, and when a fault starts or ends.
 type unanswered struct {
-	hasReplied      bool // something was answered since init
+	hasReplied      bool // a client has received a reply since init
 	count           int
-	firstAt, lastAt time.Duration // of the first and the last request
+	firstAt, lastAt time.Duration // the times of the first and the last request
 	first           *network.Message
 }
 
-// recordRequest notes a client's request.
+// recordRequest counts a client's request as unanswered.
 func (c *cluster) recordRequest(m *network.Message) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -39,7 +41,8 @@ func (c *cluster) recordRequest(m *network.Message) {
 	pending.count++
 }
 
-// recordNodeOutput notes that a node said something to a client, right or wrong.
+// recordNodeOutput resets a node's unanswered requests, because it has sent something to a client,
+// whether valid or not.
 func (c *cluster) recordNodeOutput(n *node, client string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -47,14 +50,16 @@ func (c *cluster) recordNodeOutput(n *node, client string) {
 	n.unanswered = unanswered{hasReplied: !isInitReply}
 }
 
-// recordClientReply notes that a client was told something. That may come from another than it asked, as from Raft's leader. The caller holds c.mu.
+// recordClientReply resets the unanswered requests of the node that a client sends to. The reply
+// may have come from another node, such as a Raft leader. The caller must hold c.mu.
 func (c *cluster) recordClientReply(client string) {
 	if n := c.clientNodes[client]; n != nil {
 		n.unanswered = unanswered{hasReplied: true}
 	}
 }
 
-// setFaultActive forgives all nodes what they were asked before a fault began or ended.
+// setFaultActive records whether a kind of fault is in effect. It also resets all nodes' unanswered
+// requests, which the fault may explain.
 func (c *cluster) setFaultActive(kind string, active bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -66,7 +71,8 @@ func (c *cluster) setFaultActive(kind string, active bool) {
 	}
 }
 
-// unansweredBy returns a node's debt and its process; nil if it has none that could answer, or an excuse.
+// unansweredBy returns a node's unanswered requests and its process. The process is nil if there
+// are no such requests, if the node is down or muted, or if a fault is in effect.
 func (c *cluster) unansweredBy(name string) (unanswered, *process) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -77,13 +83,15 @@ func (c *cluster) unansweredBy(name string) (unanswered, *process) {
 	return n.unanswered, n.proc
 }
 
-// shouldRetry is the interpreter's Again: a node is asked until it answers or it is known why it does not.
+// shouldRetry implements interpreter.Config.ShouldRetry. A node gets further requests until it
+// replies, counts as stuck, or turns out to send replies that cannot be delivered.
 func (c *cluster) shouldRetry(name string) bool {
 	pending, p := c.unansweredBy(name)
 	return p != nil && pending.lastAt-pending.firstAt < c.StuckAfter && findUndeliveredReply(name, pending, p) == nil
 }
 
-// findUndeliveredReply returns why nobody hears what a node answers; nil if it may just be slow, or stuck.
+// findUndeliveredReply returns a finding if a node's reply lacks a newline or is addressed to the
+// node itself. It returns nil if the node may just be slow or stuck.
 func findUndeliveredReply(name string, pending unanswered, p *process) *history.Finding {
 	unterminated, output := network.Unended(name, p.partial.bytes()), p.stdoutTail.lines()
 	if unterminated != nil || pending.hasReplied || len(output) == 0 {
@@ -102,8 +110,9 @@ func findUndeliveredReply(name string, pending unanswered, p *process) *history.
 			"a reply's \"dest\" must be the \"src\" of the request."}
 }
 
-// reportSilentNodes finds the nodes that answer nobody at the end of a run: those that nobody hears, and those that are stuck, which it lets say
-// what they are doing.
+// reportSilentNodes records a finding for each node that is not replying to clients at the end of a
+// run, because its replies cannot be delivered or because it is stuck. It dumps the stacks of stuck
+// nodes.
 func (c *cluster) reportSilentNodes(ops []history.Op) {
 	var dumps sync.WaitGroup
 	for _, name := range c.Nodes {
@@ -121,7 +130,9 @@ func (c *cluster) reportSilentNodes(ops []history.Op) {
 	dumps.Wait()
 }
 
-// unhandledTypes returns what a node was last asked for in vain, if it has never answered that, but others; else "".
+// unhandledTypes returns the operation types that have timed out on a node since its last reply,
+// which suggests a missing handler. It returns "" if the node has ever replied to one of these
+// types, or has never replied at all.
 func unhandledTypes(ops []history.Op, node string) string {
 	answered, timedOut := map[string]bool{}, []string(nil)
 	for _, op := range ops {
@@ -143,7 +154,8 @@ func unhandledTypes(ops []history.Op, node string) string {
 // maxStdoutLines is how many lines of its stdout a finding about a stuck node shows.
 const maxStdoutLines = 4
 
-// diagnoseStuck returns the finding about a stuck node. It sends SIGQUIT, which ends most programs.
+// diagnoseStuck returns the finding about a stuck node. It sends SIGQUIT, which terminates most
+// programs.
 func diagnoseStuck(name string, pending unanswered, unhandled string, p *process, log *os.File) history.Finding {
 	f := history.Finding{Time: pending.firstAt, Node: name, Kind: history.Stuck,
 		Line: fmt.Sprintf("first request without a reply: %.400s", pending.first.Body)}
@@ -159,8 +171,9 @@ func diagnoseStuck(name string, pending unanswered, unhandled string, p *process
 	return f
 }
 
-// explainStuck describes a stuck node. dump is its output after SIGQUIT. If it had logged an
-// exception (raised), the text points to that and suggests no other cause.
+// explainStuck describes a stuck node. unhandled is the result of unhandledTypes, and dump is the
+// node's output after SIGQUIT. If the node logged an exception, the text points to that and
+// suggests no other cause.
 func explainStuck(name string, pending unanswered, unhandled, dump string, loggedException bool) string {
 	summary := fmt.Sprintf("%d requests over %.0f s got no reply", pending.count, (pending.lastAt - pending.firstAt).Seconds())
 	text := fmt.Sprintf("%s stopped responding, although its process is still running: %s.", name, summary)
@@ -184,7 +197,8 @@ func explainStuck(name string, pending unanswered, unhandled, dump string, logge
 		"faulthandler.register(signal.SIGQUIT). For other languages, attach gdb -p PID during the run."
 }
 
-// annotateSetupError adds to the error what the node printed that did not take what it was sent.
+// annotateSetupError appends the node's last output to a *interpreter.SetupError. It returns other
+// errors unchanged.
 func (c *cluster) annotateSetupError(err error) error {
 	setup, ok := errors.AsType[*interpreter.SetupError](err)
 	if !ok {
@@ -195,7 +209,7 @@ func (c *cluster) annotateSetupError(err error) error {
 	p, hasReplied := n.proc, n.unanswered.hasReplied
 	c.mu.Unlock()
 	if p == nil {
-		return err // it has ended, and that is a finding
+		return err // the node has exited, which is already a finding
 	}
 	details := "\n" + strings.Join(p.lastOutput(), "\n")
 	if !hasReplied {

@@ -12,7 +12,7 @@ import (
 	"dongne/maelstrom/network"
 )
 
-// Only a node that is asked for long in vain, after all faults, is stuck.
+// A node is stuck only if its requests go unanswered for StuckAfter while no fault is in effect.
 func TestRetryAndStuckDetection(t *testing.T) {
 	const limit = time.Hour
 	type step func(c *cluster, n *node)
@@ -53,7 +53,8 @@ func TestRetryAndStuckDetection(t *testing.T) {
 	}
 }
 
-// A node that lacks the handler of a request has not stopped.
+// A node that only lacks the handler for one request type is distinguished from one that has
+// stopped.
 func TestUnhandledTypes(t *testing.T) {
 	done := func(f string) history.Op { return history.Op{Type: history.OK, Node: "n0", F: f} }
 	late := func(f string) history.Op {

@@ -1,4 +1,5 @@
-// Package node is a node for the tests of package cluster, right or wrong as its argument says.
+// Package node is the node program for the tests of package cluster. Its first argument selects a
+// mode, and most modes misbehave in one way.
 package node
 
 import (
@@ -27,9 +28,9 @@ var (
 	host  string // the client that sent init
 )
 
-const inFlight = 200 // of each relay's messages to each other node
+const inFlight = 200 // messages that a node in mode "relay" keeps in flight to each peer
 
-// Main is the program.
+// Main runs the node until stdin is closed.
 func Main() {
 	mode = os.Args[1]
 	in := bufio.NewReaderSize(os.Stdin, 1<<20)
@@ -63,7 +64,8 @@ func send(src, dest string, body map[string]any) {
 	}
 }
 
-// bounce sends a line of the harness back to where it came from, without reading what it says.
+// bounce sends a message back to its sender. It does not parse the JSON, so that the harness is the
+// bottleneck.
 func bounce(line []byte) {
 	from := line[bytes.Index(line, []byte(`"src":"`))+7:]
 	from = from[:bytes.IndexByte(from, '"')]
@@ -87,7 +89,7 @@ func take(line []byte) {
 	if m.Src == me {
 		return
 	}
-	switch m.Body["in_reply_to"] { // of mode "asks"
+	switch m.Body["in_reply_to"] { // mode "asks": seq-kv replies first, and then the last peer
 	case 1.0:
 		send(me, peers[len(peers)-1], map[string]any{"type": "ping", "msg_id": 2})
 		return
@@ -127,7 +129,7 @@ func start(m message, body map[string]any) {
 	switch mode {
 	case "silent":
 		return
-	case "asks": // a service, and then the last of the others, before it answers
+	case "asks": // send requests to a service and to the last peer before init_ok
 		send(me, "seq-kv", map[string]any{"type": "write", "key": me, "value": 0, "msg_id": 1})
 		return
 	case "dies":
