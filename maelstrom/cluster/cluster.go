@@ -115,7 +115,8 @@ func Run(ctx context.Context, config Config) (*history.Run, error) {
 		err = c.startNodes(ctx)
 	}
 	c.StuckAfter = cmp.Or(c.StuckAfter, defaultStuckAfter)
-	if c.Interpreter.FirstClient = len(c.Nodes); !c.Compat { // upstream asks once
+	c.Interpreter.FirstClient = len(c.Nodes)
+	if !c.Compat { // upstream never repeats a request
 		c.Interpreter.ShouldRetry = c.shouldRetry
 	}
 	interp := interpreter.New(c.Interpreter)
@@ -226,17 +227,20 @@ func (c *cluster) result(interp *interpreter.Interpreter, elapsed time.Duration)
 // runInterpreter drives the interpreter until the run is done, is canceled, or has no nodes left.
 func (c *cluster) runInterpreter(ctx context.Context, interp *interpreter.Interpreter) error {
 	interp.Start(c.now())
-	faultDone, interrupt := make(chan *interpreter.Fault, 1), c.Interrupt
+	faultDone := make(chan *interpreter.Fault, 1)
+	interrupt := c.Interrupt
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	status, reportAt := Status{}, c.now()
+	var status Status
+	reportAt := c.now()
 	for {
 		for _, a := range interp.Step(c.now()) {
 			c.performAction(a, faultDone)
 			if a.Fault == nil {
 				continue
 			}
-			if c.Fault(interp.Progress(c.now()).Elapsed, a.Fault); a.Fault.Begin {
+			c.Fault(interp.Progress(c.now()).Elapsed, a.Fault)
+			if a.Fault.Begin {
 				status.Faults++
 			}
 		}
@@ -262,12 +266,14 @@ func (c *cluster) runInterpreter(ctx context.Context, interp *interpreter.Interp
 			c.Network.Overslept(c.now() - wake)
 			c.mu.Unlock()
 		case <-interrupt:
-			if interrupt = nil; !interp.Interrupt() {
+			interrupt = nil // a closed channel would be selected forever
+			if !interp.Interrupt() {
 				return errInterrupted
 			}
 			c.Log("Interrupted: waiting for outstanding replies. Press Ctrl-C again to stop immediately.")
 		case <-c.allExited:
-			if c.Log("All nodes have exited, so the run stops."); interp.Progress(c.now()).Invoked == 0 {
+			c.Log("All nodes have exited, so the run stops.")
+			if interp.Progress(c.now()).Invoked == 0 {
 				return errors.New("all nodes exited before the first operation")
 			}
 			return nil
@@ -339,7 +345,8 @@ func (c *cluster) addFinding(f history.Finding) {
 		group.more++
 		return
 	}
-	if group.first = append(group.first, f); len(group.first) > 1 {
+	group.first = append(group.first, f)
+	if len(group.first) > 1 {
 		return
 	}
 	if f.Kind.Legal() {

@@ -57,11 +57,11 @@ func TestDeliveryWaitsForFirstOutput(t *testing.T) {
 		t.Fatal(err)
 	}
 	if early, _ := c.takeDue(n.pump, nil); len(early) > 0 {
-		t.Errorf("before it said anything it was sent %s", early)
+		t.Errorf("before the node's first output, takeDue() = %s, want nothing", early)
 	}
 	c.enableDelivery(n)
 	if batch, _ := c.takeDue(n.pump, nil); len(batch) == 0 {
-		t.Error("it was not sent what others had sent it")
+		t.Error("after enableDelivery, takeDue() returned nothing, want n1's message")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		config.Network.Start("n0")
@@ -78,14 +78,14 @@ func TestDeliveryWaitsForFirstOutput(t *testing.T) {
 			t.Fatal(err)
 		}
 		if batch, _ := c.takeDue(n.pump, nil); len(batch) == 0 {
-			t.Error("a node that waits for others without a word is sent nothing")
+			t.Error("after initHintDelay without output, takeDue() returned nothing, want n1's message")
 		}
 		p := &process{exited: make(chan struct{})}
 		if _, err := p.partial.Write([]byte("{}\n" + `{"src":"n0"}`)); err != nil {
 			t.Fatal(err)
 		}
 		if err := c.awaitInit(n, p, replies); err == nil || !strings.Contains(err.Error(), "message without a trailing newline") {
-			t.Errorf("an answer without a line feed: %v", err)
+			t.Errorf("awaitInit() of a reply without a newline = %v, want an error about the newline", err)
 		}
 	})
 }
@@ -128,19 +128,20 @@ func TestReadLinesAndTail(t *testing.T) {
 	long := strings.Repeat("x", 200<<10)
 	var got []string
 	readLines(strings.NewReader("a\r\n\n"+long+"\nlast"), func(line []byte, complete bool) {
-		if got = append(got, string(line)); complete != (len(got) < 4) {
-			t.Errorf("line %d: whole %v", len(got), complete)
+		got = append(got, string(line))
+		if want := len(got) < 4; complete != want {
+			t.Errorf("line %d: complete = %v, want %v", len(got), complete, want)
 		}
 	})
 	if len(got) != 4 || got[0] != "a" || got[1] != "" || got[2] != long || got[3] != "last" {
-		t.Errorf("%d lines, %.10q", len(got), got)
+		t.Errorf("readLines() gave %d lines, %.10q; want a, an empty line, the long line and last", len(got), got)
 	}
 	var kept tail
 	for i := range 100 {
 		kept.add(fmt.Appendf(nil, "line %d", i))
 	}
 	if all := kept.lines(); len(all) != maxTailLines || all[0] != "line 68" || all[31] != "line 99" {
-		t.Errorf("the tail is %q", all)
+		t.Errorf("tail.lines() = %q, want lines 68 to 99", all)
 	}
 }
 
@@ -173,7 +174,7 @@ func TestProtocolViolationsAreFindings(t *testing.T) {
 			}
 			f := c.findings[findingKey{"n0", want}]
 			if f == nil || len(f.first) != wantKept || f.more != wantMore || len(c.inbox) != wantReplies || len(log.all) != 1 {
-				t.Errorf("%s, compat %v: findings %+v, %d replies, log %q", line, compat, f, len(c.inbox), log.all)
+				t.Errorf("%s, compat %v: got findings %+v, %d replies, log %q; want %d findings and %d more, %d replies, 1 log line", line, compat, f, len(c.inbox), log.all, wantKept, wantMore, wantReplies)
 			}
 		}
 	}

@@ -67,7 +67,8 @@ func (c *cluster) startAll(names []string) error {
 			if failed.Load() {
 				return
 			}
-			if errs[i] = c.startNode(n, release); errs[i] != nil {
+			errs[i] = c.startNode(n, release)
+			if errs[i] != nil {
 				errs[i] = fmt.Errorf("%s failed to start: %w", name, errs[i])
 				failed.Store(true)
 			}

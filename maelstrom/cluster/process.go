@@ -56,7 +56,8 @@ func spawn(path string, args, env []string, log io.Writer, onStdout, onStderr fu
 		if err != nil {
 			return nil, err
 		}
-		if parentEnds[i], childEnds[i] = r, w; i == 0 {
+		parentEnds[i], childEnds[i] = r, w
+		if i == 0 { // the child reads stdin, but writes stdout and stderr
 			parentEnds[i], childEnds[i] = w, r
 		}
 	}
@@ -125,8 +126,9 @@ func (p *process) readUntilExit(stdout, stderr *os.File, log io.Writer, onStdout
 		}
 		reading.Wait()
 	}
-	if p.cmd.Wait(); p.dumping.Load() {
-		drain(exitTimeout) // a shell ends at once, and the node that it started still prints
+	p.cmd.Wait()
+	if p.dumping.Load() {
+		drain(exitTimeout) // a wrapper shell exits immediately, while the node is still printing
 	}
 	p.group.Signal(syscall.SIGKILL) // kill any children that it left behind
 	drain(drainTimeout)
@@ -150,7 +152,9 @@ func (r *drainingReader) Read(b []byte) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if controlErr := pipe.Control(func(fd uintptr) { n, err = readPipe(fd, b) }); controlErr != nil || err != nil || n == 0 {
+	// Read the file descriptor directly, which ignores the deadline.
+	controlErr := pipe.Control(func(fd uintptr) { n, err = readPipe(fd, b) })
+	if controlErr != nil || err != nil || n == 0 {
 		return 0, io.EOF
 	}
 	r.lateBytes += n
@@ -172,7 +176,9 @@ func readLines(r io.Reader, f func(line []byte, complete bool)) {
 		if err == bufio.ErrBufferFull {
 			continue
 		}
-		if line = bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r")); err == nil || len(line) > 0 {
+		line = bytes.TrimSuffix(line, []byte("\n"))
+		line = bytes.TrimSuffix(line, []byte("\r"))
+		if err == nil || len(line) > 0 {
 			f(line, err == nil)
 		}
 		longLine = longLine[:0]

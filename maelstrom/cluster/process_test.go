@@ -25,7 +25,7 @@ func TestDrainingReaderReadsPastDeadline(t *testing.T) {
 	var got []string
 	readLines(&drainingReader{File: r}, func(line []byte, _ bool) { got = append(got, string(line)) })
 	if strings.Join(got, " ") != "one two" {
-		t.Errorf("lines %q", got)
+		t.Errorf("readLines() gave %q, want one and two", got)
 	}
 }
 
@@ -35,6 +35,6 @@ func TestCheckExtension(t *testing.T) {
 		t.Error(err)
 	}
 	if err := checkExtension(`node.py`); err == nil || !strings.Contains(err.Error(), "paths of the interpreter") {
-		t.Errorf("of a script: %v", err)
+		t.Errorf("checkExtension(node.py) = %v, want advice to pass the interpreter", err)
 	}
 }

@@ -25,7 +25,8 @@ func (c *cluster) startPump(p *pump) {
 		var batch []byte
 		for {
 			var due time.Duration
-			if batch, due = c.takeDue(p, batch[:0]); len(batch) > 0 {
+			batch, due = c.takeDue(p, batch[:0])
+			if len(batch) > 0 {
 				c.writeToNode(p.node, batch)
 				continue
 			}
@@ -137,8 +138,10 @@ func (c *cluster) handleLine(n *node, line []byte) {
 	if !sendable || history.IsClient(m.Dest) {
 		c.recordNodeOutput(n, m.Dest)
 	}
-	if sendable && c.send(m) != nil {
-		_, finding = network.Inspect(n.name, line, c.Compat, c) // a client that went in between
+	if sendable {
+		if err := c.send(m); err != nil { // the client was closed in the meantime
+			_, finding = network.Inspect(n.name, line, c.Compat, c)
+		}
 	}
 	if finding == nil {
 		return

@@ -64,21 +64,21 @@ func TestRunRecordsOperationsMessagesAndLogs(t *testing.T) {
 	c.Progress = func(s Status) { statuses++ }
 	r, err := Run(t.Context(), c)
 	if err != nil || len(r.Findings) > 0 {
-		t.Fatalf("Run: %v, findings %+v", err, r.Findings)
+		t.Fatalf("Run() = %v with findings %+v, want no error and no findings", err, r.Findings)
 	}
 	invoked := countOps(r.Ops, history.Invoke)
 	if invoked == 0 || countOps(r.Ops, history.OK) != invoked {
-		t.Errorf("%d operations, %d ok", invoked, countOps(r.Ops, history.OK))
+		t.Errorf("got %d invocations and %d ok completions, want the same positive number", invoked, countOps(r.Ops, history.OK))
 	}
 	want := history.Count{Sent: 4 + 2*invoked, Received: 4 + 2*invoked} // two inits and their replies
 	if r.Journal.All != want || r.Journal.Clients != want ||
 		len(sent.all) != want.Sent || len(taken.all) != want.Received {
-		t.Errorf("journal %+v, told of %d sent and %d received; want %+v",
+		t.Errorf("the journal counts %+v, and the callbacks saw %d sent and %d received; want %+v",
 			r.Journal.All, len(sent.all), len(taken.all), want)
 	}
 	if r.Elapsed < c.Interpreter.TimeLimit || statuses == 0 ||
 		len(stderr.all) != 4 || !strings.HasPrefix(stderr.all[0], "n") {
-		t.Errorf("elapsed %v, %d statuses, stderr %q", r.Elapsed, statuses, stderr.all)
+		t.Errorf("got elapsed %v, %d statuses, stderr %q; want the time limit, some statuses, 4 lines with node names", r.Elapsed, statuses, stderr.all)
 	}
 	for _, name := range c.Nodes {
 		log, err := os.ReadFile(filepath.Join(c.Dir, "node-logs", name+".log"))
@@ -94,15 +94,15 @@ func TestNodeExitIsReported(t *testing.T) {
 	c.Interpreter.TimeLimit = time.Hour
 	r, err := Run(t.Context(), c)
 	if err != nil || len(r.Findings) != len(c.Nodes) {
-		t.Fatalf("Run: %v, findings %+v", err, r.Findings)
+		t.Fatalf("Run() = %v with findings %+v, want no error and one finding per node", err, r.Findings)
 	}
 	f := r.Findings[0]
 	if f.Kind != history.Exited || !strings.Contains(f.Text, "exited unexpectedly: exit status 3") ||
 		!slices.Contains(f.Tail, "stderr: giving up") {
-		t.Errorf("finding %+v", f)
+		t.Errorf("finding = %+v, want exit status 3 and the node's stderr", f)
 	}
 	if !slices.Contains(log.all, "! "+f.Text) {
-		t.Errorf("the log is %q", log.all)
+		t.Errorf("log = %q, want it to contain the finding", log.all)
 	}
 }
 
@@ -117,7 +117,7 @@ func TestNodeMaySendRequestsBeforeInitOK(t *testing.T) {
 	c.Interpreter.Nodes = c.Nodes
 	r, err := Run(t.Context(), c)
 	if err != nil || len(r.Findings) > 0 || countOps(r.Ops, history.OK) == 0 {
-		t.Errorf("Run: %v, findings %+v, %d operations ok", err, r.Findings, countOps(r.Ops, history.OK))
+		t.Errorf("Run() = %v with findings %+v and %d ok operations, want a clean run", err, r.Findings, countOps(r.Ops, history.OK))
 	}
 }
 
@@ -125,7 +125,7 @@ func TestScriptWithoutShebangRunsInShell(t *testing.T) {
 	c, _ := echoConfig(t, writeScript(t, "exec "+nodeProgram(t)+" $1"), "echo")
 	r, err := Run(t.Context(), c)
 	if err != nil || len(r.Findings) > 0 || countOps(r.Ops, history.OK) == 0 {
-		t.Errorf("Run: %v, findings %+v, %d operations ok", err, r.Findings, countOps(r.Ops, history.OK))
+		t.Errorf("Run() = %v with findings %+v and %d ok operations, want a clean run", err, r.Findings, countOps(r.Ops, history.OK))
 	}
 }
 
@@ -144,21 +144,21 @@ func TestRunFailsIfNodeDoesNotStart(t *testing.T) {
 			}
 		}
 		if r == nil {
-			t.Errorf("%s: nothing of the run is returned", mode)
+			t.Errorf("%s: Run() returned no record, want a partial one", mode)
 		}
 	}
 	c, _ := echoConfig(t, writeScript(t, "print('no interpreter is named')"), "echo")
 	if _, err := Run(t.Context(), c); err == nil ||
 		!strings.Contains(err.Error(), "was run by /bin/sh, because it has no first line") {
-		t.Errorf("a script for another interpreter than the shell: %v", err)
+		t.Errorf("Run() of a Python script without #! = %v, want a hint about /bin/sh", err)
 	}
 	c, _ = echoConfig(t, writeScript(t, "\x7fELF\x02\x01\x01\x00"), "echo")
 	if _, err := Run(t.Context(), c); !errors.Is(err, syscall.ENOEXEC) {
-		t.Errorf("a program for another machine: %v", err)
+		t.Errorf("Run() of a binary for another machine = %v, want ENOEXEC", err)
 	}
 	c, _ = echoConfig(t, filepath.Join(t.TempDir(), "nowhere"), "echo")
 	if _, err := Run(t.Context(), c); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("a program that does not exist: %v", err)
+		t.Errorf("Run() of a missing program = %v, want ErrNotExist", err)
 	}
 }
 
@@ -180,11 +180,11 @@ func TestInterrupted(t *testing.T) {
 	r, err := runInterrupted("echo", func(m *network.Message) bool { return m.ID == 20 })
 	if err != nil || !r.Interrupted || countOps(r.Ops, history.OK) == 0 ||
 		countOps(r.Ops, history.OK) != countOps(r.Ops, history.Invoke) {
-		t.Errorf("Run = %v, interrupted %v, %d of %d operations ok; want all that were begun",
+		t.Errorf("Run() = %v, interrupted %v, %d of %d operations ok; want all invocations to complete",
 			err, r.Interrupted, countOps(r.Ops, history.OK), countOps(r.Ops, history.Invoke))
 	}
 	if _, err := runInterrupted("silent", func(*network.Message) bool { return true }); !errors.Is(err, errInterrupted) {
-		t.Errorf("while nodes start: Run = %v", err)
+		t.Errorf("Run() interrupted during startup = %v, want errInterrupted", err)
 	}
 
 	c, _ := echoConfig(t, program, "deaf") // its clients would wait a minute for their timeout
@@ -195,7 +195,7 @@ func TestInterrupted(t *testing.T) {
 		}
 	}
 	if _, err := Run(ctx, c); !errors.Is(err, context.Canceled) {
-		t.Errorf("at once: Run = %v", err)
+		t.Errorf("Run() with a canceled context = %v, want context.Canceled", err)
 	}
 }
 
@@ -208,9 +208,11 @@ func TestNodesRecoverFromKillAndPause(t *testing.T) {
 	c.Interpreter.TimeLimit, c.Interpreter.Timeout = time.Second, time.Second
 	r, err := Run(t.Context(), c)
 	if err != nil || len(r.Findings) > 0 && r.Findings[0].Kind != history.LateReply {
-		t.Fatalf("Run: %v, findings %+v", err, r.Findings)
+		t.Fatalf("Run() = %v with findings %+v, want no error and only late replies", err, r.Findings)
 	}
-	lastCount, kills, repliedAtEnd := map[string]int{"n0": 1, "n1": 1}, 0, map[string]bool{} // each was asked once before
+	lastCount := map[string]int{"n0": 1, "n1": 1} // the setup request counts too
+	repliedAtEnd := map[string]bool{}
+	kills := 0
 	for _, op := range r.Ops {
 		switch {
 		case op.F == "kill" && op.Value != nil:
@@ -224,13 +226,13 @@ func TestNodesRecoverFromKillAndPause(t *testing.T) {
 			var n int
 			fmt.Sscan(body.Echo, &n)
 			if n <= lastCount[op.Node] {
-				t.Errorf("%s counts %d after %d: its folder was lost", op.Node, n, lastCount[op.Node])
+				t.Errorf("%s returned the count %d after %d, want it to grow because its directory survives", op.Node, n, lastCount[op.Node])
 			}
 			lastCount[op.Node] = n
 		}
 	}
 	if kills == 0 || !repliedAtEnd["n0"] || !repliedAtEnd["n1"] {
-		t.Errorf("%d kills; who answered after them: %v", kills, repliedAtEnd)
+		t.Errorf("got %d kills and final replies from %v, want some kills and replies from n0 and n1", kills, repliedAtEnd)
 	}
 }
 
@@ -253,12 +255,12 @@ func TestUndeliveredRepliesAreExplained(t *testing.T) {
 		c.Interpreter.Timeout, c.StuckAfter = 100*time.Millisecond, time.Hour
 		r, err := Run(t.Context(), c)
 		if err != nil || len(r.Findings) == 0 {
-			t.Fatalf("%s: Run: %v, findings %+v", mode, err, r.Findings)
+			t.Fatalf("%s: Run() = %v with findings %+v, want no error and some findings", mode, err, r.Findings)
 		}
 		for _, f := range r.Findings {
 			if f.Kind != want.Kind || !strings.Contains(f.Text, want.Text) ||
 				!strings.Contains(f.Line, `"type":"echo_ok"`) {
-				t.Errorf("%s: finding %+v", mode, f)
+				t.Errorf("%s: finding = %+v, want %+v with the echo_ok line", mode, f, want)
 			}
 		}
 	}
@@ -274,7 +276,7 @@ func TestUndeliveredRepliesAreExplained(t *testing.T) {
 		t.Fatal(err)
 	}
 	if why := p.diagnoseMissingInit(replies); !strings.Contains(why, "the reply arrived only after the node's stdin was closed") {
-		t.Errorf("a node that flushes nothing: %s", why)
+		t.Errorf("diagnoseMissingInit() of a node that never flushes = %q, want a hint about flushing", why)
 	}
 }
 
@@ -295,7 +297,7 @@ func BenchmarkMessages(b *testing.B) {
 				c.Interpreter.Nodes, c.Interpreter.Rate, c.Interpreter.TimeLimit = c.Nodes, 0, 2*time.Second
 				r, err := Run(b.Context(), c)
 				if err != nil || len(r.Findings) > 0 {
-					b.Fatal(err, r.Findings)
+					b.Fatalf("Run() = %v with findings %+v, want a clean run", err, r.Findings)
 				}
 				messages += r.Journal.All.Received
 				elapsed += r.Elapsed
@@ -320,7 +322,7 @@ func TestStuckNodeIsReportedWithStacks(t *testing.T) {
 		}
 		r, err := Run(t.Context(), c)
 		if err != nil || len(r.Findings) != len(c.Nodes) {
-			t.Fatalf("%s: Run: %v, findings %+v, want one a node", mode, err, r.Findings)
+			t.Fatalf("%s: Run() = %v with findings %+v, want one finding per node", mode, err, r.Findings)
 		}
 		for _, f := range r.Findings {
 			if f.Kind != history.Stuck || !strings.Contains(f.Text, want) ||
@@ -342,7 +344,7 @@ func TestStuckNodeIsReportedWithStacks(t *testing.T) {
 	}
 	for _, op := range r.Ops {
 		if op.Type == history.Invoke && op.Time >= c.Interpreter.TimeLimit {
-			t.Fatalf("as upstream: an operation began at %v, after the last", op.Time)
+			t.Fatalf("with Compat, an operation started at %v, want none after the time limit", op.Time)
 		}
 	}
 }
@@ -355,8 +357,8 @@ func TestDumpStacksCapturesOutput(t *testing.T) {
 		script, want string
 		timeout      time.Duration
 	}{
-		"goes on talking":    {"trap 'echo here >&2' QUIT; " + wait + "echo '{}'; done", "here", time.Minute},
-		"goes on logging":    {"trap '' QUIT; " + wait + "echo more >&2; done", "", 0},
+		"keeps sending":      {"trap 'echo here >&2' QUIT; " + wait + "echo '{}'; done", "here", time.Minute},
+		"keeps logging":      {"trap '' QUIT; " + wait + "echo more >&2; done", "", 0},
 		"started by a shell": {`sh -c "trap 'sleep 0.2; echo here >&2; exit' QUIT; ` + wait + `done"; exit`, "here", time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -378,7 +380,7 @@ func TestDumpStacksCapturesOutput(t *testing.T) {
 			defer p.kill()
 			<-ready
 			if got := p.dumpStacks(log, tc.timeout); !strings.Contains(got, tc.want) || strings.Contains(got, "{") {
-				t.Errorf("dump = %.300q, want %q and no message", got, tc.want)
+				t.Errorf("dumpStacks() = %.300q, want %q and no message", got, tc.want)
 			}
 		})
 	}

@@ -38,7 +38,8 @@ func (p *process) dumpStacks(log *os.File, timeout time.Duration) string {
 		case <-time.After(dumpIdleTime):
 		}
 		size := logSize()
-		if exited || size == lastSize && size > startSize || waited >= timeout {
+		idle := size == lastSize && size > startSize
+		if exited || idle || waited >= timeout {
 			text := make([]byte, min(size-startSize, maxDumpBytes))
 			n, _ := log.ReadAt(text, startSize)
 			return string(text[:n])
@@ -74,7 +75,8 @@ func summarizeStacks(dump string) []string {
 	count := map[string]int{}
 	for _, stack := range strings.Split(dump, "\n\n") {
 		if location := describeThread(strings.Split(stack, "\n")); location != "" {
-			if count[location]++; count[location] == 1 {
+			count[location]++
+			if count[location] == 1 {
 				locations = append(locations, location)
 			}
 		}

@@ -82,7 +82,7 @@ Heap
 			"  File \"node.py\", line 8 in send", "  File \"node.py\", line 17"},
 	} {
 		if diff := cmp.Diff(want, summarizeStacks(dump)); diff != "" {
-			t.Errorf("places mismatch (-want +got):\n%s", diff)
+			t.Errorf("summarizeStacks() mismatch (-want +got):\n%s", diff)
 		}
 	}
 }

@@ -35,7 +35,8 @@ func (c *cluster) recordRequest(m *network.Message) {
 	n := c.nodes[m.Dest]
 	c.clientNodes[m.Src] = n
 	pending := &n.unanswered
-	if pending.lastAt = c.now(); pending.count == 0 {
+	pending.lastAt = c.now()
+	if pending.count == 0 {
 		pending.firstAt, pending.first = pending.lastAt, m
 	}
 	pending.count++
@@ -63,7 +64,8 @@ func (c *cluster) recordClientReply(client string) {
 func (c *cluster) setFaultActive(kind string, active bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if delete(c.activeFaults, kind); active {
+	delete(c.activeFaults, kind)
+	if active {
 		c.activeFaults[kind] = true
 	}
 	for _, n := range c.nodes {

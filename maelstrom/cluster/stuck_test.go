@@ -27,17 +27,17 @@ func TestRetryAndStuckDetection(t *testing.T) {
 		steps        []step
 		retry, stuck bool
 	}{
-		"never asked":              {},
-		"asked once":               {steps: []step{request, wait}, retry: true},
-		"asked in vain":            {steps: []step{request, wait, request}, stuck: true},
-		"answered at last":         {steps: []step{request, wait, request, reply}},
-		"another answers":          {steps: []step{request, wait, request, otherNodeReplies}},
-		"answered in between":      {steps: []step{request, wait, reply, request}, retry: true},
-		"during a fault":           {steps: []step{fault(true), request, wait, request}},
-		"a fault in between":       {steps: []step{request, wait, fault(true), fault(false), request}, retry: true},
-		"in vain after a fault":    {steps: []step{fault(true), fault(false), request, wait, request}, stuck: true},
-		"its process is gone":      {steps: []step{request, wait, request, func(_ *cluster, n *node) { n.proc = nil }}},
-		"muted, as upstream would": {steps: []step{request, wait, request, func(_ *cluster, n *node) { n.muted = true }}},
+		"no request":             {},
+		"one request":            {steps: []step{request, wait}, retry: true},
+		"no reply for too long":  {steps: []step{request, wait, request}, stuck: true},
+		"late reply":             {steps: []step{request, wait, request, reply}},
+		"another node replies":   {steps: []step{request, wait, request, otherNodeReplies}},
+		"reply in between":       {steps: []step{request, wait, reply, request}, retry: true},
+		"during a fault":         {steps: []step{fault(true), request, wait, request}},
+		"a fault in between":     {steps: []step{request, wait, fault(true), fault(false), request}, retry: true},
+		"no reply after a fault": {steps: []step{fault(true), fault(false), request, wait, request}, stuck: true},
+		"process has exited":     {steps: []step{request, wait, request, func(_ *cluster, n *node) { n.proc = nil }}},
+		"muted in compat mode":   {steps: []step{request, wait, request, func(_ *cluster, n *node) { n.muted = true }}},
 	} {
 		n := &node{name: "n0", proc: &process{}}
 		c := &cluster{Config: Config{StuckAfter: limit}, startTime: time.Now(), nodes: map[string]*node{"n0": n}, activeFaults: map[string]bool{},
@@ -48,7 +48,7 @@ func TestRetryAndStuckDetection(t *testing.T) {
 		retry := c.shouldRetry("n0")
 		_, proc := c.unansweredBy("n0")
 		if stuck := proc != nil && !retry; retry != tc.retry || stuck != tc.stuck {
-			t.Errorf("%s: again %v, stuck %v; want %v, %v", name, retry, stuck, tc.retry, tc.stuck)
+			t.Errorf("%s: retry = %v, stuck = %v; want %v, %v", name, retry, stuck, tc.retry, tc.stuck)
 		}
 	}
 }
@@ -66,7 +66,7 @@ func TestUnhandledTypes(t *testing.T) {
 	} {
 		for _, ops := range histories {
 			if got := unhandledTypes(ops, "n0"); got != want {
-				t.Errorf("neverDone(%+v) = %q, want %q", ops, got, want)
+				t.Errorf("unhandledTypes(%+v) = %q, want %q", ops, got, want)
 			}
 		}
 	}

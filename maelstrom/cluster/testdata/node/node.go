@@ -59,7 +59,8 @@ func send(src, dest string, body map[string]any) {
 	if err != nil {
 		panic(err)
 	}
-	if out.Write(b); mode != "endless" || body["type"] == "init_ok" {
+	out.Write(b)
+	if mode != "endless" || body["type"] == "init_ok" {
 		out.WriteByte('\n')
 	}
 }
