@@ -14,7 +14,7 @@ import (
 )
 
 // The built-in programs keep their promises with other arguments and on other networks too.
-func TestProfiles(t *testing.T) {
+func TestProgramsPassWithOtherArguments(t *testing.T) {
 	t.Parallel()
 	faults := []string{"partition", "kill", "loss"}
 	for _, c := range []struct {
@@ -28,7 +28,7 @@ func TestProfiles(t *testing.T) {
 		{"txn-list-append", "--store lin-kv", 5}, {"txn-list-append", "--delay 0s", 5},
 	} {
 		for _, seed := range testsize.Seeds(t, 1, 10) {
-			s := scheduleOf(c.workload, c.nodes, seed, faults...)
+			s := scheduleWithNodes(c.workload, c.nodes, seed, faults...)
 			s.Args = strings.Fields(c.args)
 			if c.workload == "broadcast" { // all nodes agree within 5 s of the last fault
 				s.Latency, s.Spread, s.Recovery = 100*time.Millisecond, network.Constant, 5*time.Second
@@ -41,7 +41,7 @@ func TestProfiles(t *testing.T) {
 }
 
 // The built-in programs are correct without faults, and under each kind alone.
-func TestEachFault(t *testing.T) {
+func TestProgramsPassUnderEachFault(t *testing.T) {
 	t.Parallel()
 	checkPrograms(t, testsize.Seeds(t, 1, 100))
 	for _, kind := range Kinds() {
@@ -55,24 +55,24 @@ func TestCountersAreFresh(t *testing.T) {
 	t.Parallel()
 	fresh := check.Options{Fresh: true}
 	for _, c := range []struct {
-		workload, args string
-		rules          check.Options
-		right, compat  bool
+		workload, args    string
+		rules             check.Options
+		wantFresh, compat bool
 	}{
 		{"g-counter", "--staleness 0s", fresh, true, false},
 		{"g-counter", "--staleness 0s", fresh, true, true},
 		{"pn-counter", "--staleness 0s --store lin-kv", fresh, true, false},
-		{"pn-counter", "--store=lin-kv", promised, true, false},
-		{"pn-counter", "", promised, true, true},
+		{"pn-counter", "--store=lin-kv", counterFreshness, true, false},
+		{"pn-counter", "", counterFreshness, true, true},
 		{"g-counter", "", fresh, false, false},
-		{"g-counter", "--staleness 9s", promised, false, false},
+		{"g-counter", "--staleness 9s", counterFreshness, false, false},
 	} {
 		stale := slices.ContainsFunc([]uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10}, func(seed uint64) bool {
 			s := schedule(c.workload, seed, "partition", "kill", "pause", "loss", "stall")
 			s.Args, s.Rules, s.Compat = strings.Fields(c.args), c.rules, c.compat
 			return play(t, s).Ours == check.False
 		})
-		if stale == c.right {
+		if stale == c.wantFresh {
 			t.Errorf("%+v: stale reads: %v", c, stale)
 		}
 	}

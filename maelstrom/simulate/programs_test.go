@@ -44,27 +44,27 @@ func finalValues(ops []history.Op) (all []string) {
 
 // A counter needs about one message between nodes and store for each request.
 func TestCounterCost(t *testing.T) {
-	for name, most := range map[string]float64{"g-counter": 1.1, "pn-counter": 1.5} {
-		s := scheduleOf(name, 3, 1)
+	for name, maxPerOp := range map[string]float64{"g-counter": 1.1, "pn-counter": 1.5} {
+		s := scheduleWithNodes(name, 3, 1)
 		s.Rate, s.Latency, s.Spread = 100, time.Millisecond, network.Constant
 		outcome := play(t, s)
-		perOp := float64(outcome.Journal.Servers.Sent) / float64(count(outcome.Ops, history.OK))
-		if perOp > most || perOp < 0.2 || outcome.Ours != check.True {
-			t.Errorf("%s: %.2f messages per request, want at most %v; %q", name, perOp, most, outcome.Reasons)
+		perOp := float64(outcome.Journal.Servers.Sent) / float64(countOps(outcome.Ops, history.OK))
+		if perOp > maxPerOp || perOp < 0.2 || outcome.Ours != check.True {
+			t.Errorf("%s: %.2f messages per request, want at most %v; %q", name, perOp, maxPerOp, outcome.Reasons)
 		}
 	}
 }
 
 // The available profile replies as soon as its disk has written, even during a partition. It is
 // read-committed, and all nodes agree after the last fault.
-func TestAvailable(t *testing.T) {
+func TestAvailableProfileIsReadCommittedAndConverges(t *testing.T) {
 	spec, _ := node.Find("txn-rw-register")
 	for _, seed := range testsize.Seeds(t, 1, 10) {
 		s := schedule("txn-rw-register", seed, "partition", "kill", "loss")
 		s.Args, s.Rules.Models = []string{"--profile", "available"}, []string{"read-committed"}
 		s.Options.Keys, s.Options.WritesMax, s.Timeout = 3, 1000, 2*s.Disk+1
-		run := playChanged(t, s, spec, func(w *world) {
-			w.players.Workload.Final = workload.Invocation{F: "txn", Value: []byte(`[["r",0,null],["r",1,null],["r",2,null]]`)}
+		run := playModified(t, s, spec, func(w *world) {
+			w.interpConfig.Workload.Final = workload.Invocation{F: "txn", Value: []byte(`[["r",0,null],["r",1,null],["r",2,null]]`)}
 		})
 		finals := map[string]bool{}
 		for _, op := range run.Ops {

@@ -101,24 +101,24 @@ func (s *Schedule) Judge(run *history.Run) check.Results {
 // Interpreter returns the part of clients and nemesis, for other drivers too.
 func (s *Schedule) Interpreter() (interpreter.Config, error) {
 	load, err := workload.New(s.Workload, s.Options)
-	faults := cmp.Or(s.FaultSeed, s.Seed)
+	faultSeed := cmp.Or(s.FaultSeed, s.Seed)
 	return interpreter.Config{Workload: load, Nodes: s.Nodes, Concurrency: s.Concurrency, Rate: s.Rate, TimeLimit: s.TimeLimit,
 		Timeout: s.Timeout, Recovery: s.Recovery, Kinds: s.Kinds, Interval: s.Interval, Compat: s.Compat, Script: s.Script,
 		IdleAt: s.IdleAt, IdleFor: s.IdleFor, FinalWrites: s.FinalWrites,
-		Rand: sim.Stream(s.Seed, "clients"), Faults: sim.Stream(faults, "nemesis")}, err
+		Rand: sim.Stream(s.Seed, "clients"), Faults: sim.Stream(faultSeed, "nemesis")}, err
 }
 
-// check finds what would not run: a schedule may come from a file.
-func (s *Schedule) check() error {
+// validate finds what would not run: a schedule may come from a file.
+func (s *Schedule) validate() error {
 	if len(s.Nodes) == 0 || s.Concurrency < 1 {
 		return errors.New("at least one node and one worker are required")
 	}
 	if s.Script == nil {
 		return nil
 	}
-	for _, d := range s.Script.Ops {
-		if d.Worker < 0 || d.Worker >= s.Concurrency {
-			return fmt.Errorf("an operation belongs to worker %d, but the concurrency is %d", d.Worker, s.Concurrency)
+	for _, op := range s.Script.Ops {
+		if op.Worker < 0 || op.Worker >= s.Concurrency {
+			return fmt.Errorf("an operation belongs to worker %d, but the concurrency is %d", op.Worker, s.Concurrency)
 		}
 	}
 	return nil
@@ -134,11 +134,11 @@ func (s *Schedule) latency() sim.Latency {
 	for _, l := range s.Late {
 		late[l.Message] = l.Latency
 	}
-	return func(r *rand.Rand, m sim.Message) time.Duration {
-		if d, is := late[m]; is {
+	return func(rng *rand.Rand, m sim.Message) time.Duration {
+		if d, ok := late[m]; ok {
 			return d
 		}
-		return draw(r, m)
+		return draw(rng, m)
 	}
 }
 
@@ -148,17 +148,17 @@ func (s Schedule) Swarm() Schedule {
 	if len(s.Kinds) == 0 {
 		return s
 	}
-	r := sim.Stream(s.Seed, "swarm")
-	var some []string
+	rng := sim.Stream(s.Seed, "swarm")
+	var subset []string
 	for _, kind := range s.Kinds {
-		if r.IntN(2) == 0 {
-			some = append(some, kind)
+		if rng.IntN(2) == 0 {
+			subset = append(subset, kind)
 		}
 	}
-	if some == nil {
-		some = []string{s.Kinds[r.IntN(len(s.Kinds))]}
+	if subset == nil {
+		subset = []string{s.Kinds[rng.IntN(len(s.Kinds))]}
 	}
-	s.Kinds = some
-	s.Interval = time.Duration(float64(s.Interval) * math.Exp2(3*r.Float64()-1.5))
+	s.Kinds = subset
+	s.Interval = time.Duration(float64(s.Interval) * math.Exp2(3*rng.Float64()-1.5))
 	return s
 }

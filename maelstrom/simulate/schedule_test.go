@@ -19,10 +19,10 @@ import (
 // schedule is a run of five nodes, 10 ms apart and with two clients each, that does about 200
 // operations in 10 s.
 func schedule(name string, seed uint64, kinds ...string) Schedule {
-	return scheduleOf(name, 5, seed, kinds...)
+	return scheduleWithNodes(name, 5, seed, kinds...)
 }
 
-func scheduleOf(name string, count int, seed uint64, kinds ...string) Schedule {
+func scheduleWithNodes(name string, count int, seed uint64, kinds ...string) Schedule {
 	var nodes []string
 	for i := range count {
 		nodes = append(nodes, fmt.Sprint("n", i))
@@ -46,11 +46,11 @@ func play(t testing.TB, s Schedule) Outcome {
 
 func playWith(t testing.TB, s Schedule, spec node.Spec) Outcome {
 	t.Helper()
-	return playChanged(t, s, spec, func(*world) {})
+	return playModified(t, s, spec, func(*world) {})
 }
 
-// playChanged changes the world of a schedule before it runs.
-func playChanged(t testing.TB, s Schedule, spec node.Spec, change func(*world)) Outcome {
+// playModified changes the world of a schedule before it runs.
+func playModified(t testing.TB, s Schedule, spec node.Spec, change func(*world)) Outcome {
 	t.Helper()
 	w, err := newWorld(&s, spec)
 	if err != nil {
@@ -64,7 +64,7 @@ func playChanged(t testing.TB, s Schedule, spec node.Spec, change func(*world)) 
 	return outcome
 }
 
-func TestScheduleErrors(t *testing.T) {
+func TestInvalidScheduleIsRejected(t *testing.T) {
 	for want, change := range map[string]func(*Schedule){
 		"no built-in node":    func(s *Schedule) { s.Workload = "chess" },
 		"not a mutant of":     func(s *Schedule) { s.Mutant = "echo-other" },
@@ -85,18 +85,18 @@ func TestScheduleErrors(t *testing.T) {
 }
 
 // A swarm leaves out some kinds and never all, and each kind is there about half of the times.
-func TestSwarm(t *testing.T) {
+func TestSwarmPicksSubsetOfFaults(t *testing.T) {
 	count := map[string]int{}
 	for seed := range uint64(1000) {
 		s := schedule("echo", seed, Kinds()...)
-		some := s.Swarm()
-		if len(some.Kinds) == 0 || some.Interval < s.Interval/3 || some.Interval > s.Interval*3 {
-			t.Fatalf("seed %d: %v every %v", seed, some.Kinds, some.Interval)
+		swarm := s.Swarm()
+		if len(swarm.Kinds) == 0 || swarm.Interval < s.Interval/3 || swarm.Interval > s.Interval*3 {
+			t.Fatalf("seed %d: %v every %v", seed, swarm.Kinds, swarm.Interval)
 		}
-		for _, kind := range some.Kinds {
+		for _, kind := range swarm.Kinds {
 			count[kind]++
 		}
-		if diff := cmp.Diff(some, s.Swarm()); diff != "" {
+		if diff := cmp.Diff(swarm, s.Swarm()); diff != "" {
 			t.Fatalf("seed %d draws twice differently:\n%s", seed, diff)
 		}
 	}
@@ -111,19 +111,19 @@ func TestSwarm(t *testing.T) {
 }
 
 // A clock that is ahead and too fast shows what it should, and says when it will show something.
-func TestClock(t *testing.T) {
-	c := clock{since: 10, shown: 100, haste: 2}
-	if got := []time.Duration{c.at(10), c.at(13), c.when(100), c.when(105), c.when(106)}; !slices.Equal(got, []time.Duration{100, 106, 10, 13, 13}) {
+func TestClockConvertsToAndFromVirtualTime(t *testing.T) {
+	c := clock{baseTime: 10, baseReading: 100, speed: 2}
+	if got := []time.Duration{c.readingAt(10), c.readingAt(13), c.timeOf(100), c.timeOf(105), c.timeOf(106)}; !slices.Equal(got, []time.Duration{100, 106, 10, 13, 13}) {
 		t.Errorf("the clock says %d", got)
 	}
 	var zero clock
-	if zero.at(7) != 7 || zero.when(7) != 7 {
+	if zero.readingAt(7) != 7 || zero.timeOf(7) != 7 {
 		t.Error("a clock that nothing happened to is not the world's")
 	}
 }
 
 // The clock of nodes is heard: ids that are made of the time are not what they are without the fault, and no less unique.
-func TestClockFault(t *testing.T) {
+func TestClockFaultReachesPrograms(t *testing.T) {
 	s := schedule("unique-ids", 1, "clock")
 	s.Mutant = "ids-clock"
 	outcome := play(t, s)

@@ -16,27 +16,27 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// promised is what counters promise beyond what everybody has to: no read lacks what was acknowledged a second before.
-var promised = check.Options{Fresh: true, Staleness: time.Second}
+// counterFreshness is what counters promise beyond what everybody has to: no read lacks what was acknowledged a second before.
+var counterFreshness = check.Options{Fresh: true, Staleness: time.Second}
 
 // Two runs of a seed are the same, and so is a run of what it did, given as a script.
-func TestDeterministic(t *testing.T) {
+func TestSameSeedOrScriptGivesSameRun(t *testing.T) {
 	for _, name := range workload.Names() {
 		s := schedule(name, testsize.Seed(t), Kinds()...)
 		s.TimeLimit = 5 * time.Second
-		drawn := play(t, s)
-		if again := play(t, s); !reflect.DeepEqual(drawn, again) { // cmp.Diff is slow with thousands of messages
-			t.Errorf("%s: two runs of a seed differ:\n%s", name, cmp.Diff(drawn, again))
+		first := play(t, s)
+		if again := play(t, s); !reflect.DeepEqual(first, again) { // cmp.Diff is slow with thousands of messages
+			t.Errorf("%s: two runs of a seed differ:\n%s", name, cmp.Diff(first, again))
 		}
-		s.Script = drawn.Script
-		if scripted := play(t, s); drawn.Hash != scripted.Hash {
-			t.Errorf("%s: the run of the script differs:\n%s", name, cmp.Diff(drawn.Ops, scripted.Ops))
+		s.Script = first.Script
+		if scripted := play(t, s); first.Hash != scripted.Hash {
+			t.Errorf("%s: the run of the script differs:\n%s", name, cmp.Diff(first.Ops, scripted.Ops))
 		}
 	}
 }
 
 // The built-in programs are correct under all faults together.
-func TestSeeds(t *testing.T) {
+func TestProgramsPassUnderAllFaults(t *testing.T) {
 	checkPrograms(t, testsize.Seeds(t, 1, 100), Kinds()...)
 }
 
@@ -44,7 +44,7 @@ func checkPrograms(t *testing.T, seeds []uint64, kinds ...string) {
 	for _, name := range workload.Names() {
 		for _, seed := range seeds {
 			s := schedule(name, seed, kinds...)
-			s.Rules = promised
+			s.Rules = counterFreshness
 			if o := play(t, s); o.Ours == check.False || o.Ours == check.Unknown && o.Vacuous == "" {
 				t.Errorf("%s, seed %d, faults %q: %q", name, seed, kinds, o.Reasons)
 			}
@@ -52,8 +52,8 @@ func checkPrograms(t *testing.T, seeds []uint64, kinds ...string) {
 	}
 }
 
-// wrapped returns a workload's program with something around it.
-func wrapped(name string, wrap func(node.Program, node.Start) node.Program) node.Spec {
+// wrapProgram returns a workload's program with something around it.
+func wrapProgram(name string, wrap func(node.Program, node.Start) node.Program) node.Spec {
 	spec, _ := node.Find(name)
 	return node.Spec{New: func(s node.Start) (node.Program, error) {
 		p, err := spec.New(s)
@@ -63,47 +63,47 @@ func wrapped(name string, wrap func(node.Program, node.Start) node.Program) node
 
 // The faults happen: each kind leaves its mark on a run.
 func TestFaultsTakeEffect(t *testing.T) {
-	calm := play(t, schedule("broadcast", 4))
-	if calm.Journal.Dropped != 0 || calm.Journal.Servers.Sent != calm.Journal.Servers.Received {
-		t.Errorf("without faults: %+v, %d dropped", calm.Journal.Servers, calm.Journal.Dropped)
+	baseline := play(t, schedule("broadcast", 4))
+	if baseline.Journal.Dropped != 0 || baseline.Journal.Servers.Sent != baseline.Journal.Servers.Received {
+		t.Errorf("without faults: %+v, %d dropped", baseline.Journal.Servers, baseline.Journal.Dropped)
 	}
 	for _, kind := range Kinds() {
-		name, calm := "broadcast", calm
+		name, baseline := "broadcast", baseline
 		if kind == "stall" || kind == "lost-reply" || kind == "store-partition" { // it takes a program that asks a service
 			name = "g-counter"
-			calm = play(t, schedule(name, 4))
+			baseline = play(t, schedule(name, 4))
 		}
 		run := play(t, schedule(name, 4, kind))
 		if len(run.Faults()) == 0 {
 			t.Errorf("%s: no fault", kind)
 		}
-		lost, more, late := run.Journal.Dropped, run.Journal.Servers.Received-run.Journal.Servers.Sent, longest(run.Journal.Events)
+		dropped, duplicates, delay := run.Journal.Dropped, run.Journal.Servers.Received-run.Journal.Servers.Sent, maxMessageDelay(run.Journal.Events)
 		switch kind {
 		case "partition", "one-way", "loss", "lost-reply", "store-partition":
-			if lost == 0 {
+			if dropped == 0 {
 				t.Errorf("%s dropped nothing", kind)
 			}
 		case "duplicate":
-			if more <= 0 {
+			if duplicates <= 0 {
 				t.Errorf("%d sent, %d received, though some are doubled", run.Journal.Servers.Sent, run.Journal.Servers.Received)
 			}
 		case "kill":
-			if failed := count(run.Ops, history.Fail) + count(run.Ops, history.Info); failed == 0 {
+			if failed := countOps(run.Ops, history.Fail) + countOps(run.Ops, history.Info); failed == 0 {
 				t.Errorf("%s: every operation is ok", kind)
 			}
 		case "slow", "reorder":
-			if calm := longest(calm.Journal.Events); late < 2*calm {
-				t.Errorf("%s: the slowest message took %v, without it %v", kind, late, calm)
+			if baseline := maxMessageDelay(baseline.Journal.Events); delay < 2*baseline {
+				t.Errorf("%s: the slowest message took %v, without it %v", kind, delay, baseline)
 			}
 		case "pause", "slow-disk", "stall":
-			if a, b := slowest(calm.Ops), slowest(run.Ops); b < a+5*time.Millisecond {
+			if a, b := maxOpLatency(baseline.Ops), maxOpLatency(run.Ops); b < a+5*time.Millisecond {
 				t.Errorf("%s: the slowest operation took %v, without it %v", kind, b, a)
 			}
 		}
 	}
 }
 
-func count(ops []history.Op, want history.Type) (n int) {
+func countOps(ops []history.Op, want history.Type) (n int) {
 	for _, op := range ops {
 		if op.Process != history.Nemesis && op.Type == want {
 			n++
@@ -112,8 +112,8 @@ func count(ops []history.Op, want history.Type) (n int) {
 	return n
 }
 
-// longest is how long a message was under way, at worst.
-func longest(events []history.Event) (worst time.Duration) {
+// maxMessageDelay is how long a message was under way, at worst.
+func maxMessageDelay(events []history.Event) (worst time.Duration) {
 	sent := map[int64]time.Duration{}
 	for _, e := range events {
 		if e.Received {
@@ -124,8 +124,8 @@ func longest(events []history.Event) (worst time.Duration) {
 	return worst
 }
 
-// slowest is how long a client waited, at worst.
-func slowest(ops []history.Op) (worst time.Duration) {
+// maxOpLatency is how long a client waited, at worst.
+func maxOpLatency(ops []history.Op) (worst time.Duration) {
 	for i, other := range history.Completions(ops) {
 		if other > i && ops[i].Process != history.Nemesis {
 			worst = max(worst, ops[other].Time-ops[i].Time)
@@ -149,8 +149,8 @@ func BenchmarkSeeds(b *testing.B) {
 }
 
 // A node may talk to services and to all other nodes from its first moment on.
-func TestTalksAtOnce(t *testing.T) {
-	spec := wrapped("echo", func(p node.Program, s node.Start) node.Program {
+func TestNodeMaySendImmediatelyAfterStart(t *testing.T) {
+	spec := wrapProgram("echo", func(p node.Program, s node.Start) node.Program {
 		return &greeter{p, append([]string{"seq-kv"}, s.Nodes...)}
 	})
 	if run := playWith(t, schedule("echo", 1), spec); len(run.Findings) > 0 || run.Journal.Servers.Received < 5*6 {
@@ -167,54 +167,54 @@ type greeter struct {
 func (g *greeter) Ready(now time.Duration) node.Output {
 	out := g.Program.Ready(now)
 	for _, to := range g.to {
-		out.Send = append(out.Send, node.Message{To: to, Body: members{"type": "hello"}})
+		out.Send = append(out.Send, node.Message{To: to, Body: jsonObject{"type": "hello"}})
 	}
 	g.to = nil
 	return out
 }
 
 // Any integer is a msg_id, of an answer too.
-func TestLargeNumbers(t *testing.T) {
+func TestReplyMayHaveHugeMsgID(t *testing.T) {
 	for _, name := range workload.Names() {
 		s := schedule(name, 1)
 		s.TimeLimit = 2 * time.Second
-		run := playWith(t, s, wrapped(name, func(p node.Program, _ node.Start) node.Program { return &numberer{p} }))
+		run := playWith(t, s, wrapProgram(name, func(p node.Program, _ node.Start) node.Program { return &hugeIDReplier{p} }))
 		if len(run.Findings) > 0 || run.Ours != check.True {
 			t.Errorf("%s: %v, %q, findings %+v", name, run.Ours, run.Reasons, run.Findings)
 		}
 	}
 }
 
-// numberer is a program whose answers to clients have a msg_id that int64 does not hold.
-type numberer struct{ node.Program }
+// hugeIDReplier is a program whose answers to clients have a msg_id that int64 does not hold.
+type hugeIDReplier struct{ node.Program }
 
-func (n *numberer) Ready(now time.Duration) node.Output {
+func (n *hugeIDReplier) Ready(now time.Duration) node.Output {
 	out := n.Program.Ready(now)
 	for _, m := range out.Send {
 		if history.IsClient(m.To) {
-			m.Body.(members)["msg_id"] = uint64(1 << 63)
+			m.Body.(jsonObject)["msg_id"] = uint64(1 << 63)
 		}
 	}
 	return out
 }
 
 // A node may hand a client's request on in its name, to another node or to a service, which answers the client itself.
-func TestHandsOn(t *testing.T) {
+func TestNodeMayForwardClientRequests(t *testing.T) {
 	for to, name := range map[string]string{"n0": "echo", "lin-kv": "lin-kv"} {
-		run := playWith(t, schedule(name, 1), wrapped(name, func(p node.Program, s node.Start) node.Program {
+		run := playWith(t, schedule(name, 1), wrapProgram(name, func(p node.Program, s node.Start) node.Program {
 			return &proxy{Program: p, self: s.ID, to: to}
 		}))
-		handed := 0
+		forwarded := 0
 		for _, f := range run.Findings {
 			if f.Kind == history.HandedOn {
-				handed++
+				forwarded++
 			}
 		}
-		if run.Ours != check.True || handed == 0 || handed != len(run.Findings) ||
-			run.Journal.Servers.Received < handed {
+		if run.Ours != check.True || forwarded == 0 || forwarded != len(run.Findings) ||
+			run.Journal.Servers.Received < forwarded {
 			t.Errorf("to %s: %v, %q, %d of %d findings are of requests handed on, %+v between nodes and services",
 				to, run.Ours, run.Reasons,
-				handed, len(run.Findings), run.Journal.Servers)
+				forwarded, len(run.Findings), run.Journal.Servers)
 		}
 	}
 }
@@ -240,4 +240,4 @@ func (p *proxy) Ready(now time.Duration) node.Output {
 	return out
 }
 
-type members = map[string]any
+type jsonObject = map[string]any

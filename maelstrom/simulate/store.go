@@ -18,27 +18,27 @@ var badReplies = map[string]string{
 
 // intercept returns the message to deliver, which is m or a faulty store's reply to it.
 func (w *world) intercept(m network.Message) network.Message {
-	f := w.badStore
+	f := w.storeFault
 	if f == nil {
 		return m
 	}
 	format := badReplies[f.Kind+" "+string(raw.Get(m.Body, "type"))]
-	if format == "" || w.luck.Float64() >= f.Probability {
+	if format == "" || w.replyRand.Float64() >= f.Probability {
 		return m
 	}
 	if f.Kind == "damage" {
 		w.hosts[m.Src].damaged = true
-		w.carry(m)
+		w.transmit(m)
 	}
 	body := fmt.Appendf(nil, format, raw.Get(m.Body, "msg_id"))
 	reply := network.Message{Src: m.Dest, Dest: m.Src, Body: body}
-	w.number(&reply)
+	w.recordSent(&reply)
 	return reply
 }
 
 // repairStore ends the store's fault. Like an operator, it restarts the nodes that saw damage.
 func (w *world) repairStore() {
-	w.badStore = nil
+	w.storeFault = nil
 	for _, name := range w.Nodes {
 		if h := w.hosts[name]; h.damaged {
 			h.damaged = false

@@ -1,0 +1,94 @@
+//go:build system
+
+package simulate
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dongne/maelstrom/check"
+	"dongne/maelstrom/network"
+	"dongne/maelstrom/node"
+)
+
+// Counters as many write them who learn on seq-kv. Both are right as far as seq-kv lets them; what their last reads show may be old,
+// and nothing else may be said of them.
+func TestBeginnerCountersFailOnlyByStaleReads(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		spec        node.Spec
+		alwaysValid bool // always
+	}{
+		{"a key for each node, read again and again", keyPerNodeCounter(8), true},
+		{"a key for all, where a read is a cas that changes nothing, on lin-kv", casLoopCounter("lin-kv"), true},
+		{"the same on seq-kv", casLoopCounter("seq-kv"), false},
+	} {
+		failures := 0
+		for seed := uint64(1); seed <= 3; seed++ {
+			s := schedule("g-counter", seed)
+			// Messages stay in order, as between processes on one machine.
+			s.Latency, s.Spread = 5*time.Millisecond, network.Constant
+			results := playWith(t, s, c.spec)
+			if results.Ours != check.True {
+				failures++
+			}
+			if slices.ContainsFunc(results.Reasons, func(reason string) bool { return !strings.Contains(reason, "final read at ") }) {
+				t.Errorf("%s, seed %d: %q", c.name, seed, results.Reasons)
+			}
+		}
+		if (failures == 0) != c.alwaysValid {
+			t.Errorf("%s: %d of 3 runs are wrong", c.name, failures)
+		}
+	}
+}
+
+// keyPerNodeCounter is a counter whose nodes each keep a sum of their own, and add up all, read so many times.
+func keyPerNodeCounter(rounds int) node.Spec {
+	return node.Spec{Name: "own keys", New: func(s node.Start) (node.Program, error) {
+		ownSum := 0.0
+		return serviceClientSpec("seq-kv", func(request, response jsonObject) (query, reply jsonObject) {
+			switch {
+			case request["type"] == "add" && response == nil:
+				ownSum += request["delta"].(float64)
+				return jsonObject{"type": "write", "key": s.ID, "value": ownSum}, nil
+			case request["type"] == "add":
+				return nil, jsonObject{"type": "add_ok"}
+			}
+			reads, _ := request["asked"].(int) // it is ours, and remembers how far we are
+			sum, _ := request["sum"].(float64)
+			if value, ok := response["value"].(float64); ok {
+				sum += value
+			}
+			if reads == rounds*len(s.Nodes) {
+				return nil, jsonObject{"type": "read_ok", "value": sum}
+			}
+			if reads%len(s.Nodes) == 0 {
+				sum = 0 // once more from the first
+			}
+			request["asked"], request["sum"] = reads+1, sum
+			return jsonObject{"type": "read", "key": s.Nodes[reads%len(s.Nodes)]}, nil
+		}).New(s)
+	}}
+}
+
+// casLoopCounter is a counter that reads the sum, and then sets it by cas, also to itself, until that succeeds.
+func casLoopCounter(store string) node.Spec {
+	return serviceClientSpec(store, func(request, response jsonObject) (query, reply jsonObject) {
+		delta, _ := request["delta"].(float64)
+		switch {
+		case response == nil || response["type"] == "error" && request["read"] != nil:
+			delete(request, "read")
+			return jsonObject{"type": "read", "key": "sum"}, nil
+		case response["type"] == "cas_ok":
+			if request["type"] == "add" {
+				return nil, jsonObject{"type": "add_ok"}
+			}
+			return nil, jsonObject{"type": "read_ok", "value": request["read"]}
+		}
+		value, _ := response["value"].(float64) // there is none yet
+		request["read"] = value
+		return jsonObject{"type": "cas", "key": "sum", "from": value, "to": value + delta, "create_if_not_exists": true}, nil
+	})
+}

@@ -1,0 +1,75 @@
+//go:build system
+
+package simulate
+
+import (
+	"encoding/json"
+	"time"
+
+	"dongne/maelstrom/node"
+	"dongne/maelstrom/raw"
+)
+
+// serviceClientSpec is a program that answers each request when a service has told it enough. next returns what is asked next, or the answer;
+// heard is what the service said last, nil at the beginning.
+func serviceClientSpec(service string, next func(request, response jsonObject) (query, reply jsonObject)) node.Spec {
+	return node.Spec{Name: "asker", New: func(node.Start) (node.Program, error) {
+		return &serviceClient{service: service, next: next, waiting: map[any]client{}}, nil
+	}}
+}
+
+type serviceClient struct {
+	node.Outbox
+	service string
+	next    func(request, response jsonObject) (query, reply jsonObject)
+	waiting map[any]client // by msg_id of the question
+	lastID  float64        // msg_id, as JSON has it
+}
+
+type client struct {
+	name    string
+	request jsonObject
+}
+
+func (a *serviceClient) Receive(_ time.Duration, src string, body json.RawMessage) {
+	response := raw.Unmarshal[jsonObject](body)
+	c := client{src, response}
+	if src == a.service {
+		c = a.waiting[response["in_reply_to"]]
+	} else {
+		response = nil
+	}
+	query, reply := a.next(c.request, response)
+	if reply != nil {
+		reply["in_reply_to"] = c.request["msg_id"]
+		a.Send(c.name, reply)
+		return
+	}
+	a.lastID++
+	query["msg_id"], a.waiting[a.lastID] = a.lastID, c
+	a.Send(a.service, query)
+}
+
+// echoViaStore writes what it is to echo into a store, reads it until it is there, and answers with that.
+func echoViaStore(store string) node.Spec {
+	return serviceClientSpec(store, func(request, response jsonObject) (query, reply jsonObject) {
+		echo := request["echo"]
+		switch {
+		case response == nil:
+			return jsonObject{"type": "write", "key": echo, "value": echo}, nil
+		case response["type"] == "read_ok":
+			return nil, jsonObject{"type": "echo_ok", "echo": response["value"]}
+		}
+		return jsonObject{"type": "read", "key": echo}, nil
+	})
+}
+
+// idsFromTSO takes the timestamps of lin-tso for unique ids.
+func idsFromTSO() node.Spec {
+	return serviceClientSpec("lin-tso", func(_, response jsonObject) (query, reply jsonObject) {
+		if response == nil {
+			return jsonObject{"type": "ts"}, nil
+		}
+		return nil, jsonObject{"type": "generate_ok", "id": response["ts"]}
+	})
+}
