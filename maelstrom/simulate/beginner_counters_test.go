@@ -13,13 +13,13 @@ import (
 	"dongne/maelstrom/node"
 )
 
-// Counters as many write them who learn on seq-kv. Both are right as far as seq-kv lets them; what their last reads show may be old,
-// and nothing else may be said of them.
+// These are two counters that beginners often write. Both are correct apart from seq-kv's stale
+// reads, so a stale final read is the only failure that the checker may report.
 func TestBeginnerCountersFailOnlyByStaleReads(t *testing.T) {
 	for _, c := range []struct {
 		name        string
 		spec        node.Spec
-		alwaysValid bool // always
+		alwaysValid bool
 	}{
 		{"a key for each node, read again and again", keyPerNodeCounter(8), true},
 		{"a key for all, where a read is a cas that changes nothing, on lin-kv", casLoopCounter("lin-kv"), true},
@@ -44,7 +44,8 @@ func TestBeginnerCountersFailOnlyByStaleReads(t *testing.T) {
 	}
 }
 
-// keyPerNodeCounter is a counter whose nodes each keep a sum of their own, and add up all, read so many times.
+// keyPerNodeCounter returns a counter in which each node stores its own sum in a separate key. A
+// read fetches all keys the given number of times, and adds up the last round.
 func keyPerNodeCounter(rounds int) node.Spec {
 	return node.Spec{Name: "own keys", New: func(s node.Start) (node.Program, error) {
 		ownSum := 0.0
@@ -56,7 +57,7 @@ func keyPerNodeCounter(rounds int) node.Spec {
 			case request["type"] == "add":
 				return nil, jsonObject{"type": "add_ok"}
 			}
-			reads, _ := request["asked"].(int) // it is ours, and remembers how far we are
+			reads, _ := request["asked"].(int) // the request map also stores the read's progress
 			sum, _ := request["sum"].(float64)
 			if value, ok := response["value"].(float64); ok {
 				sum += value
@@ -65,7 +66,7 @@ func keyPerNodeCounter(rounds int) node.Spec {
 				return nil, jsonObject{"type": "read_ok", "value": sum}
 			}
 			if reads%len(s.Nodes) == 0 {
-				sum = 0 // once more from the first
+				sum = 0 // start the next round
 			}
 			request["asked"], request["sum"] = reads+1, sum
 			return jsonObject{"type": "read", "key": s.Nodes[reads%len(s.Nodes)]}, nil
@@ -73,7 +74,8 @@ func keyPerNodeCounter(rounds int) node.Spec {
 	}}
 }
 
-// casLoopCounter is a counter that reads the sum, and then sets it by cas, also to itself, until that succeeds.
+// casLoopCounter returns a counter that reads the sum and updates it with cas, until that succeeds.
+// A read does the same with a delta of 0.
 func casLoopCounter(store string) node.Spec {
 	return serviceClientSpec(store, func(request, response jsonObject) (query, reply jsonObject) {
 		delta, _ := request["delta"].(float64)
@@ -87,7 +89,7 @@ func casLoopCounter(store string) node.Spec {
 			}
 			return nil, jsonObject{"type": "read_ok", "value": request["read"]}
 		}
-		value, _ := response["value"].(float64) // there is none yet
+		value, _ := response["value"].(float64) // 0 if the key does not exist yet
 		request["read"] = value
 		return jsonObject{"type": "cas", "key": "sum", "from": value, "to": value + delta, "create_if_not_exists": true}, nil
 	})

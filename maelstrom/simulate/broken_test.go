@@ -17,8 +17,8 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// The harness has mutants too: where its network or a service breaks its promise, programs that rely on it are wrong, and so it
-// shows. Where nothing is broken they are right.
+// These are mutants of the harness itself. If the network or a service violates its guarantee, a
+// program that relies on it fails. The same program passes if nothing is broken.
 func TestBrokenNetworkOrServiceIsDetected(t *testing.T) {
 	find := func(name string) mutant.Mutant {
 		m, ok := mutant.Find(name)
@@ -30,8 +30,8 @@ func TestBrokenNetworkOrServiceIsDetected(t *testing.T) {
 	for _, c := range []struct {
 		broken, workload string
 		spec             node.Spec
-		rule             string // by which it is noticed
-		part             string // a service, or the network
+		rule             string // the checker rule that must detect it
+		part             string // the name of a service, or "network"
 		mutate           func(network.Service) network.Service
 	}{
 		{"loses messages without a fault", "broadcast", find("broadcast-once").Spec, "missing-final", "network", nil},
@@ -63,7 +63,7 @@ func TestBrokenNetworkOrServiceIsDetected(t *testing.T) {
 	}
 }
 
-// withMessageLoss lets one message in fifty be on its way for ever.
+// withMessageLoss delays one message in fifty beyond the end of the run.
 func withMessageLoss(latency sim.Latency) sim.Latency {
 	return func(rng *rand.Rand, m sim.Message) time.Duration {
 		if rng.IntN(50) == 0 {
@@ -73,13 +73,13 @@ func withMessageLoss(latency sim.Latency) sim.Latency {
 	}
 }
 
-// callService asks a service as a client would.
+// callService sends a request to a service, and returns its reply.
 func callService(s network.Service, src string, query jsonObject) json.RawMessage {
 	reply, _ := s.Handle(src, raw.Marshal(query))
 	return reply
 }
 
-// An interceptor answers requests of one type instead of the service.
+// An interceptor handles requests of one type in place of a service.
 type interceptor struct {
 	network.Service
 	kind   string
@@ -95,7 +95,8 @@ func (i interceptor) Handle(src string, body json.RawMessage) (json.RawMessage, 
 	return i.Service.Handle(src, body)
 }
 
-// withNonAtomicCAS lets a cas compare, and sets when the next one has compared too.
+// withNonAtomicCAS makes a cas only compare, and delays its write until the next cas has compared
+// too.
 func withNonAtomicCAS(service network.Service) network.Service {
 	var delayedWrite jsonObject
 	return interceptor{service, "cas", func(src string, q jsonObject) json.RawMessage {
@@ -113,7 +114,7 @@ func withNonAtomicCAS(service network.Service) network.Service {
 	}}
 }
 
-// withForgottenClients takes every reader for somebody new.
+// withForgottenClients treats every read as coming from a new client.
 func withForgottenClients(service network.Service) network.Service {
 	count := 0
 	return interceptor{service, "read", func(_ string, q jsonObject) json.RawMessage {
@@ -122,6 +123,7 @@ func withForgottenClients(service network.Service) network.Service {
 	}}
 }
 
+// withDroppedWrites acknowledges every tenth write without applying it.
 func withDroppedWrites(service network.Service) network.Service {
 	count := 0
 	return interceptor{service, "write", func(src string, q jsonObject) json.RawMessage {
@@ -132,6 +134,7 @@ func withDroppedWrites(service network.Service) network.Service {
 	}}
 }
 
+// withRepeatedTimestamps returns the previous timestamp again for every tenth request.
 func withRepeatedTimestamps(service network.Service) network.Service {
 	var last json.RawMessage
 	count := 0

@@ -13,7 +13,7 @@ import (
 	"dongne/maelstrom/network"
 )
 
-// The built-in programs keep their promises with other arguments and on other networks too.
+// The built-in programs are also correct with other arguments, cluster sizes and latencies.
 func TestProgramsPassWithOtherArguments(t *testing.T) {
 	t.Parallel()
 	faults := []string{"partition", "kill", "loss"}

@@ -11,7 +11,7 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// A host is the machine of one node: its process, its disk, and whether it runs.
+// A host is the simulated machine of one node, with its process, clock and disk.
 type host struct {
 	*world
 	name        string
@@ -21,35 +21,37 @@ type host struct {
 	clock       clock
 	paused      bool
 	damaged     bool // a store has sent it a damaged value
-	// deferred is what happened to a paused process.
+	// deferred holds the events that occurred while the process was paused.
 	deferred []func()
 
-	records      [][]byte // on disk
-	writeQueue   [][]byte // to be written
-	writingCount int      // so many of queue are on their way
+	records      [][]byte // the records on disk
+	writeQueue   [][]byte // the records that are not on disk yet
+	writingCount int      // how many records of writeQueue are being written
 	diskDelay    time.Duration
-	wakeAt       time.Duration // of the world
+	wakeAt       time.Duration // the scheduled wake-up in virtual time, or -1
 }
 
-// A clock is what a process takes for the time: a monotonic clock, which never goes back, but may be ahead and too fast.
+// A clock is the monotonic clock of a process. It never goes back, but it may be ahead of virtual
+// time and run too fast.
 type clock struct {
-	baseTime, baseReading time.Duration // what it showed at the world's time since
-	speed                 time.Duration // how many times too fast it runs; 0: as 1
+	baseTime, baseReading time.Duration // the clock showed baseReading at the virtual time baseTime
+	speed                 time.Duration // the rate relative to virtual time; 0 means 1
 }
 
-const faultyClockSpeed = 2 // while a clock is wrong
+const faultyClockSpeed = 2 // the speed of a clock during a clock fault
 
+// readingAt returns the time that the clock shows at a virtual time.
 func (c clock) readingAt(virtual time.Duration) time.Duration {
 	return c.baseReading + (virtual-c.baseTime)*max(1, c.speed)
 }
 
-// timeOf returns the first time of the world at which the clock shows that.
+// timeOf returns the earliest virtual time at which the clock shows at least the given reading.
 func (c clock) timeOf(reading time.Duration) time.Duration {
 	speed := max(1, c.speed)
 	return c.baseTime + (reading-c.baseReading+speed-1)/speed
 }
 
-// setClock puts the clock ahead, and says how fast it runs from now on.
+// setClock moves the clock forward by jump, and sets its speed.
 func (h *host) setClock(jump, speed time.Duration) {
 	now := h.sim.Now()
 	h.clock = clock{now, h.clock.readingAt(now) + jump, speed}
@@ -57,7 +59,7 @@ func (h *host) setClock(jump, speed time.Duration) {
 	h.whenRunning(h.runProgram)
 }
 
-// now returns what the process takes for the time.
+// now returns the time on the process's clock.
 func (h *host) now() time.Duration { return h.clock.readingAt(h.sim.Now()) }
 
 func (h *host) start() {
@@ -80,7 +82,8 @@ func (h *host) startIfDown() {
 	}
 }
 
-// kill leaves on the disk what was written, and of what was being written a beginning.
+// kill stops the process. The disk keeps all completed writes, and a random prefix of the write in
+// progress.
 func (h *host) kill() {
 	if h.program == nil {
 		return
@@ -118,7 +121,8 @@ func (h *host) resume() {
 	}
 }
 
-// whenRunning lets do happen now, after the pause, or never if the process is killed before.
+// whenRunning calls do immediately if the process is running, or after it resumes if it is paused.
+// It drops the call if the process is down, or is killed before it resumes.
 func (h *host) whenRunning(do func()) {
 	switch incarnation := h.incarnation; {
 	case h.program == nil:
@@ -133,10 +137,12 @@ func (h *host) whenRunning(do func()) {
 	}
 }
 
+// receivePacket handles a message from another node or a service.
 func (h *host) receivePacket(from string, data []byte) {
 	h.whenRunning(func() { h.deliver(h.recordArrival(from, h.name, data)) })
 }
 
+// receiveRequest handles a message from a client.
 func (h *host) receiveRequest(m network.Message) {
 	network.Note(&h.journal, h.sim.Now(), &m, true)
 	h.deliver(m)
@@ -151,7 +157,8 @@ func (h *host) deliver(m network.Message) {
 // progress. A correct cluster stays far below it.
 const maxCallsPerSlice = 10_000
 
-// runProgram performs the program's output, and schedules its next wake-up.
+// runProgram performs the program's output until there is none left, and schedules its next
+// wake-up.
 func (h *host) runProgram() {
 	for h.program != nil {
 		h.readyCalls++
@@ -210,6 +217,7 @@ func (h *host) performOutput(out node.Output) {
 	h.startWrite()
 }
 
+// sendOrReport sends a message, or records a finding if its receiver is not in the network.
 func (h *host) sendOrReport(m network.Message) {
 	if h.Presence(m.Dest) == network.Present {
 		h.send(m)
@@ -224,7 +232,7 @@ func (w *world) addFinding(f *history.Finding) {
 	w.findings = append(w.findings, *f)
 }
 
-// startWrite writes everything that waits, as one.
+// startWrite starts to write all queued records as one batch, unless a write is in progress.
 func (h *host) startWrite() {
 	if h.writingCount > 0 || len(h.writeQueue) == 0 {
 		return
@@ -238,6 +246,8 @@ func (h *host) startWrite() {
 	})
 }
 
+// finishWrite completes the write in progress. If the disk is full and the program can handle that,
+// the write fails instead.
 func (h *host) finishWrite() {
 	if writer, ok := h.program.(node.DiskWriter); ok && h.disksFull {
 		h.writeQueue, h.writingCount = nil, 0

@@ -42,7 +42,8 @@ func TestMutantsAreCaught(t *testing.T) {
 // alsoWithoutFault are mutants whose fault only makes their bug more likely to show.
 var alsoWithoutFault = []string{"broadcast-deaf-at-first", "bank-debit-first", "register-available"}
 
-// Each mutant has a name of its own, and one that names a fault passes without it.
+// Each mutant has a unique name and a description. A mutant that names a fault passes without that
+// fault.
 func TestMutantsAreDescribed(t *testing.T) {
 	names := workload.Names()
 	for _, m := range mutant.All() {

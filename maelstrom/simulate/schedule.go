@@ -18,45 +18,46 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// A Schedule is all that a run and its verdict follow from, as data that JSON keeps. What it does not say the seed draws.
+// A Schedule holds everything that determines a run and its verdict, and can be stored as JSON. All
+// choices that it leaves open are derived from the seed.
 type Schedule struct {
 	Workload string
-	Mutant   string   `json:",omitempty"` // runs instead of the workload's program
-	Args     []string `json:",omitempty"` // of every node
+	Mutant   string   `json:",omitempty"` // the mutant to run instead of the workload's program
+	Args     []string `json:",omitempty"` // command-line arguments of every node
 	Nodes    []string
 	Options  workload.Options
 	Rules    check.Options
-	Compat   bool `json:",omitempty"` // services and partitions as upstream's
+	Compat   bool `json:",omitempty"` // services and partitions behave like upstream's
 
 	Seed        uint64
-	FaultSeed   uint64 `json:",omitempty"` // draws the faults; 0: Seed does
+	FaultSeed   uint64 `json:",omitempty"` // the seed of the faults; 0 means Seed
 	Concurrency int
 	Rate        float64 // operations per second
 	TimeLimit   time.Duration
-	Timeout     time.Duration // of a request
+	Timeout     time.Duration // how long a client waits for a reply
 	Recovery    time.Duration
-	Kinds       []string // of faults
+	Kinds       []string // kinds of faults
 	Interval    time.Duration
 	Latency     time.Duration
 	Spread      network.Distribution
-	Disk        time.Duration // of a write
+	Disk        time.Duration // duration of a disk write
 	Restored    string        `json:",omitempty"` // the node that restarts from old backups
 
 	// These are the fields of interpreter.Config.
 	IdleAt, IdleFor time.Duration `json:",omitempty"`
 	FinalWrites     bool          `json:",omitempty"`
 
-	Script *interpreter.Script `json:",omitempty"` // nil: operations and faults are drawn
-	Late   []Late              `json:",omitempty"` // messages that do not take what they would
+	Script *interpreter.Script `json:",omitempty"` // if nil, operations and faults are random
+	Late   []Late              `json:",omitempty"` // messages with a fixed latency
 }
 
-// A Late is a message between nodes that takes a latency of its own.
+// A Late overrides the latency of one message between nodes.
 type Late struct {
 	sim.Message
 	Latency time.Duration
 }
 
-// Spec returns the program that all nodes run.
+// Spec returns the program that all nodes run. It fails if the workload or the mutant is unknown.
 func (s *Schedule) Spec() (node.Spec, error) {
 	if s.Mutant == "" {
 		if spec, ok := node.Find(s.Workload); ok {
@@ -71,15 +72,16 @@ func (s *Schedule) Spec() (node.Spec, error) {
 	return m.Spec, nil
 }
 
-// An Outcome is a run and what the checkers say of it.
+// An Outcome is a run together with the checkers' results.
 type Outcome struct {
 	*history.Run
 	check.Results
-	Script *interpreter.Script // what clients and nemesis did
-	Hash   uint64              // of all that happened
+	Script *interpreter.Script // the operations and faults of the run
+	Hash   uint64              // hash of all simulated events
 }
 
-// Play carries out the run with that program on every node, and judges it.
+// Play simulates the schedule with the given program on every node, and checks the history. It
+// fails if the schedule is invalid, a node does not start, or a node violates Rules.Progress.
 func (s *Schedule) Play(spec node.Spec) (Outcome, error) {
 	w, err := newWorld(s, spec)
 	if err != nil {
@@ -88,7 +90,8 @@ func (s *Schedule) Play(spec node.Spec) (Outcome, error) {
 	return w.run()
 }
 
-// Judge checks a run of the schedule, also one that another driver carried out.
+// Judge checks a run against the schedule's rules. The run may come from another driver, such as
+// package cluster.
 func (s *Schedule) Judge(run *history.Run) check.Results {
 	rules := s.Rules
 	rules.NemesisAsked = len(s.Kinds) > 0
@@ -98,7 +101,8 @@ func (s *Schedule) Judge(run *history.Run) check.Results {
 	return check.Check(run, rules)
 }
 
-// Interpreter returns the part of clients and nemesis, for other drivers too.
+// Interpreter returns the configuration of the clients and the nemesis, which other drivers use
+// too. It fails if the workload or its options are invalid.
 func (s *Schedule) Interpreter() (interpreter.Config, error) {
 	load, err := workload.New(s.Workload, s.Options)
 	faultSeed := cmp.Or(s.FaultSeed, s.Seed)
@@ -108,7 +112,7 @@ func (s *Schedule) Interpreter() (interpreter.Config, error) {
 		Rand: sim.Stream(s.Seed, "clients"), Faults: sim.Stream(faultSeed, "nemesis")}, err
 }
 
-// validate finds what would not run: a schedule may come from a file.
+// validate returns an error if the schedule cannot run. Schedules may come from a file.
 func (s *Schedule) validate() error {
 	if len(s.Nodes) == 0 || s.Concurrency < 1 {
 		return errors.New("at least one node and one worker are required")
@@ -124,6 +128,7 @@ func (s *Schedule) validate() error {
 	return nil
 }
 
+// latency returns the function that chooses each message's latency.
 func (s *Schedule) latency() sim.Latency {
 	draw := map[network.Distribution]func(time.Duration) sim.Latency{
 		network.Constant: sim.Constant, network.Uniform: sim.Uniform, network.Exponential: sim.Exponential}[s.Spread](s.Latency)
@@ -142,8 +147,9 @@ func (s *Schedule) latency() sim.Latency {
 	}
 }
 
-// Swarm leaves out some kinds of faults, and draws how often those that stay come, both by the seed: where every fault is always
-// there, some hide what others would show (Groce and others, Swarm Testing, 2012).
+// Swarm returns the schedule with a random subset of its fault kinds and a random interval, both
+// derived from the seed. If every run had all faults, some would hide the bugs that others expose
+// (Groce et al., "Swarm Testing", 2012).
 func (s Schedule) Swarm() Schedule {
 	if len(s.Kinds) == 0 {
 		return s
@@ -159,6 +165,7 @@ func (s Schedule) Swarm() Schedule {
 		subset = []string{s.Kinds[rng.IntN(len(s.Kinds))]}
 	}
 	s.Kinds = subset
+	// Scale the interval by a factor from about 1/3 to 3, uniformly on a log scale.
 	s.Interval = time.Duration(float64(s.Interval) * math.Exp2(3*rng.Float64()-1.5))
 	return s
 }

@@ -16,8 +16,8 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// schedule is a run of five nodes, 10 ms apart and with two clients each, that does about 200
-// operations in 10 s.
+// schedule returns a run with five nodes, a mean latency of 10 ms and two clients per node. It has
+// about 200 operations in 10 s.
 func schedule(name string, seed uint64, kinds ...string) Schedule {
 	return scheduleWithNodes(name, 5, seed, kinds...)
 }
@@ -49,7 +49,7 @@ func playWith(t testing.TB, s Schedule, spec node.Spec) Outcome {
 	return playModified(t, s, spec, func(*world) {})
 }
 
-// playModified changes the world of a schedule before it runs.
+// playModified calls change on the schedule's world, and then runs it.
 func playModified(t testing.TB, s Schedule, spec node.Spec, change func(*world)) Outcome {
 	t.Helper()
 	w, err := newWorld(&s, spec)
@@ -84,7 +84,7 @@ func TestInvalidScheduleIsRejected(t *testing.T) {
 	}
 }
 
-// A swarm leaves out some kinds and never all, and each kind is there about half of the times.
+// Swarm always keeps at least one kind of fault, and keeps each kind for about half of the seeds.
 func TestSwarmPicksSubsetOfFaults(t *testing.T) {
 	count := map[string]int{}
 	for seed := range uint64(1000) {
@@ -110,7 +110,6 @@ func TestSwarmPicksSubsetOfFaults(t *testing.T) {
 	}
 }
 
-// A clock that is ahead and too fast shows what it should, and says when it will show something.
 func TestClockConvertsToAndFromVirtualTime(t *testing.T) {
 	c := clock{baseTime: 10, baseReading: 100, speed: 2}
 	if got := []time.Duration{c.readingAt(10), c.readingAt(13), c.timeOf(100), c.timeOf(105), c.timeOf(106)}; !slices.Equal(got, []time.Duration{100, 106, 10, 13, 13}) {
@@ -122,7 +121,8 @@ func TestClockConvertsToAndFromVirtualTime(t *testing.T) {
 	}
 }
 
-// The clock of nodes is heard: ids that are made of the time are not what they are without the fault, and no less unique.
+// The mutant's IDs are its clock in hundredths of a second. An ID with four digits before 9 s of
+// virtual time therefore shows that its clock was ahead.
 func TestClockFaultReachesPrograms(t *testing.T) {
 	s := schedule("unique-ids", 1, "clock")
 	s.Mutant = "ids-clock"

@@ -10,8 +10,9 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// serviceClientSpec is a program that answers each request when a service has told it enough. next returns what is asked next, or the answer;
-// heard is what the service said last, nil at the beginning.
+// serviceClientSpec returns a program that handles each client request with a series of queries to
+// a service. next gets the client's request and the service's latest response, which is nil at
+// first. It returns either the next query or the reply to the client.
 func serviceClientSpec(service string, next func(request, response jsonObject) (query, reply jsonObject)) node.Spec {
 	return node.Spec{Name: "asker", New: func(node.Start) (node.Program, error) {
 		return &serviceClient{service: service, next: next, waiting: map[any]client{}}, nil
@@ -22,8 +23,8 @@ type serviceClient struct {
 	node.Outbox
 	service string
 	next    func(request, response jsonObject) (query, reply jsonObject)
-	waiting map[any]client // by msg_id of the question
-	lastID  float64        // msg_id, as JSON has it
+	waiting map[any]client // by the msg_id of the query
+	lastID  float64        // a float64, because in_reply_to is decoded as one
 }
 
 type client struct {
@@ -50,7 +51,8 @@ func (a *serviceClient) Receive(_ time.Duration, src string, body json.RawMessag
 	a.Send(a.service, query)
 }
 
-// echoViaStore writes what it is to echo into a store, reads it until it is there, and answers with that.
+// echoViaStore returns an echo program that writes the text to a store, reads until the value
+// appears, and replies with it.
 func echoViaStore(store string) node.Spec {
 	return serviceClientSpec(store, func(request, response jsonObject) (query, reply jsonObject) {
 		echo := request["echo"]
@@ -64,7 +66,7 @@ func echoViaStore(store string) node.Spec {
 	})
 }
 
-// idsFromTSO takes the timestamps of lin-tso for unique ids.
+// idsFromTSO returns a program that uses lin-tso's timestamps as unique IDs.
 func idsFromTSO() node.Spec {
 	return serviceClientSpec("lin-tso", func(_, response jsonObject) (query, reply jsonObject) {
 		if response == nil {

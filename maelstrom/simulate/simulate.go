@@ -20,13 +20,13 @@ import (
 	"dongne/maelstrom/node"
 )
 
-// Kinds are the faults that a simulation knows.
+// Kinds returns the kinds of faults that the simulator supports.
 func Kinds() []string {
 	return []string{"partition", "one-way", "kill", "pause", "loss", "duplicate", "reorder", "slow", "slow-disk",
 		"clock", "stall", "lost-reply", "store-partition"}
 }
 
-// A world is one run.
+// A world holds the state of one simulated run.
 type world struct {
 	*Schedule
 	spec         node.Spec
@@ -39,25 +39,25 @@ type world struct {
 	interp *interpreter.Interpreter
 	hosts  map[string]*host
 	network.Clients
-	forwardedFor    map[int64]string // the id of a request that a node hands on → its client
+	forwardedFor    map[int64]string // the original client of each forwarded request, by message ID
 	journal         history.Journal
-	nextID          int64                 // id of the next message
-	networkFaults   map[string]*sim.Fault // going on, by kind
-	replyRand       *rand.Rand            // of the services' replies
-	stalled         bool                  // the services answer when that is over
-	stalledRequests []func()              // what they were asked meanwhile
-	replyLoss       float64               // the probability that the reply of a service is lost: what was asked has happened
-	storeFault      *interpreter.Fault    // see intercept
+	nextID          int64                 // ID of the next message
+	networkFaults   map[string]*sim.Fault // the network faults in effect, by kind
+	replyRand       *rand.Rand            // decides which replies of the services are lost or damaged
+	stalled         bool                  // the services hold all requests until the stall ends
+	stalledRequests []func()
+	replyLoss       float64            // the probability that a service applies a request but its reply is lost
+	storeFault      *interpreter.Fault // see intercept
 	findings        []history.Finding
 	wakeAt          time.Duration
 	endedAt         time.Duration
 	err             error
 
 	disksFull  bool
-	readyCalls int // of Ready, in the current slice
+	readyCalls int // calls of Ready in the current time slice
 }
 
-// timeSlice is how far a run goes before it is asked whether it is over, in virtual time.
+// timeSlice is how much virtual time passes between two checks for the end of the run.
 const timeSlice = 50 * time.Millisecond
 
 // newWorld prepares the run of a schedule with a program on every node. It fails if the schedule is
@@ -72,7 +72,8 @@ func newWorld(s *Schedule, spec node.Spec) (*world, error) {
 		Clients: network.Clients{}, forwardedFor: map[int64]string{}, networkFaults: map[string]*sim.Fault{}, wakeAt: -1}, err
 }
 
-// run carries out the run and judges it. It fails if the nodes do not start.
+// run simulates the run and checks its history. It fails if the nodes do not start, or violate
+// Rules.Progress.
 func (w *world) run() (Outcome, error) {
 	w.net, w.replyRand = sim.NewNetwork(w.sim, w.latency), w.sim.Rand("replies")
 	for _, name := range w.Nodes {
@@ -83,7 +84,7 @@ func (w *world) run() (Outcome, error) {
 	for name, s := range w.services {
 		w.net.Listen(name, func(from string, data []byte) { w.serve(s, w.recordArrival(from, name, data)) })
 	}
-	for _, name := range w.Nodes { // only now: a node may send as soon as it starts
+	for _, name := range w.Nodes { // start the nodes last, because they may send immediately
 		w.hosts[name].start()
 	}
 	w.interp = interpreter.New(w.interpConfig)
@@ -120,7 +121,7 @@ func (w *world) audit() error {
 	return nil
 }
 
-// step does what the interpreter wants now, and plans when it is asked again.
+// step performs the interpreter's actions that are due, and schedules its own next call.
 func (w *world) step() {
 	now := w.sim.Now()
 	for actions := w.interp.Step(now); len(actions) > 0; actions = w.interp.Step(now) {
@@ -166,20 +167,21 @@ func (w *world) performAction(a interpreter.Action) {
 	}
 }
 
-// recordSent gives a message its id, and notes that it was sent.
+// recordSent assigns an ID to a message, and adds it to the journal as sent.
 func (w *world) recordSent(m *network.Message) {
 	m.ID = w.nextID
 	w.nextID++
 	network.Note(&w.journal, w.sim.Now(), m, false)
 }
 
-// send takes the message of a node or a service.
+// send sends a node's message, unless a faulty store intercepts it.
 func (w *world) send(m network.Message) {
 	w.recordSent(&m)
 	w.transmit(w.intercept(m))
 }
 
-// transmit gives a message to the network, its id before its body. One for a client is there at once.
+// transmit passes a message to the simulated network, encoded as an 8-byte ID followed by the body.
+// A message to a client bypasses the network and arrives without latency.
 func (w *world) transmit(m network.Message) {
 	if !history.IsClient(m.Dest) {
 		from := m.Src
@@ -200,7 +202,8 @@ func (w *world) transmit(m network.Message) {
 	})
 }
 
-// recordArrival reads what the network brought, and notes it.
+// recordArrival decodes a message that transmit has encoded, and adds it to the journal as
+// received.
 func (w *world) recordArrival(from, to string, data []byte) network.Message {
 	m := network.Message{ID: int64(binary.BigEndian.Uint64(data)), Src: from, Dest: to, Body: data[8:]}
 	if client, ok := w.forwardedFor[m.ID]; ok {
@@ -237,7 +240,7 @@ func (w *world) Presence(name string) network.Presence {
 	return w.Clients.Presence(name)
 }
 
-// applyFault carries out a fault.
+// applyFault starts or ends a fault.
 func (w *world) applyFault(f *interpreter.Fault) {
 	switch f.F {
 	case "kill":
@@ -294,7 +297,7 @@ func (w *world) applyFault(f *interpreter.Fault) {
 	}
 }
 
-// applyNetworkFault begins or ends a fault of the network. Of each kind one is going on at most.
+// applyNetworkFault starts or ends a fault of the network. At most one of each kind is in effect.
 func (w *world) applyNetworkFault(f *interpreter.Fault) {
 	if old := w.networkFaults[f.Kind]; old != nil {
 		w.net.End(old)

@@ -16,10 +16,11 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// counterFreshness is what counters promise beyond what everybody has to: no read lacks what was acknowledged a second before.
+// counterFreshness is the extra guarantee of the built-in counters. A read includes every add that
+// was acknowledged at least a second earlier.
 var counterFreshness = check.Options{Fresh: true, Staleness: time.Second}
 
-// Two runs of a seed are the same, and so is a run of what it did, given as a script.
+// Two runs with the same seed are identical, and so is a replay of the recorded script.
 func TestSameSeedOrScriptGivesSameRun(t *testing.T) {
 	for _, name := range workload.Names() {
 		s := schedule(name, testsize.Seed(t), Kinds()...)
@@ -35,7 +36,6 @@ func TestSameSeedOrScriptGivesSameRun(t *testing.T) {
 	}
 }
 
-// The built-in programs are correct under all faults together.
 func TestProgramsPassUnderAllFaults(t *testing.T) {
 	checkPrograms(t, testsize.Seeds(t, 1, 100), Kinds()...)
 }
@@ -52,7 +52,7 @@ func checkPrograms(t *testing.T, seeds []uint64, kinds ...string) {
 	}
 }
 
-// wrapProgram returns a workload's program with something around it.
+// wrapProgram returns a workload's built-in program, wrapped by the given function.
 func wrapProgram(name string, wrap func(node.Program, node.Start) node.Program) node.Spec {
 	spec, _ := node.Find(name)
 	return node.Spec{New: func(s node.Start) (node.Program, error) {
@@ -61,7 +61,7 @@ func wrapProgram(name string, wrap func(node.Program, node.Start) node.Program) 
 	}}
 }
 
-// The faults happen: each kind leaves its mark on a run.
+// Each kind of fault has a measurable effect on a run.
 func TestFaultsTakeEffect(t *testing.T) {
 	baseline := play(t, schedule("broadcast", 4))
 	if baseline.Journal.Dropped != 0 || baseline.Journal.Servers.Sent != baseline.Journal.Servers.Received {
@@ -69,7 +69,8 @@ func TestFaultsTakeEffect(t *testing.T) {
 	}
 	for _, kind := range Kinds() {
 		name, baseline := "broadcast", baseline
-		if kind == "stall" || kind == "lost-reply" || kind == "store-partition" { // it takes a program that asks a service
+		// These faults need a program that uses a service.
+		if kind == "stall" || kind == "lost-reply" || kind == "store-partition" {
 			name = "g-counter"
 			baseline = play(t, schedule(name, 4))
 		}
@@ -112,7 +113,7 @@ func countOps(ops []history.Op, want history.Type) (n int) {
 	return n
 }
 
-// maxMessageDelay is how long a message was under way, at worst.
+// maxMessageDelay returns the longest time that a message was in transit.
 func maxMessageDelay(events []history.Event) (worst time.Duration) {
 	sent := map[int64]time.Duration{}
 	for _, e := range events {
@@ -124,7 +125,7 @@ func maxMessageDelay(events []history.Event) (worst time.Duration) {
 	return worst
 }
 
-// maxOpLatency is how long a client waited, at worst.
+// maxOpLatency returns the longest time from an invocation to its completion.
 func maxOpLatency(ops []history.Op) (worst time.Duration) {
 	for i, other := range history.Completions(ops) {
 		if other > i && ops[i].Process != history.Nemesis {
@@ -134,7 +135,8 @@ func maxOpLatency(ops []history.Op) (worst time.Duration) {
 	return worst
 }
 
-// BenchmarkSeeds reports simulated seconds a second, on one core, with journal and checker, each seed with faults of its own.
+// BenchmarkSeeds reports the simulated seconds per real second on one core, including the journal
+// and the checker. Each seed has a different subset of the faults.
 func BenchmarkSeeds(b *testing.B) {
 	for _, spec := range node.Programs() {
 		b.Run(spec.Name, func(b *testing.B) {
@@ -148,7 +150,7 @@ func BenchmarkSeeds(b *testing.B) {
 	}
 }
 
-// A node may talk to services and to all other nodes from its first moment on.
+// A node may send to services and to all other nodes as soon as it starts.
 func TestNodeMaySendImmediatelyAfterStart(t *testing.T) {
 	spec := wrapProgram("echo", func(p node.Program, s node.Start) node.Program {
 		return &greeter{p, append([]string{"seq-kv"}, s.Nodes...)}
@@ -158,7 +160,7 @@ func TestNodeMaySendImmediatelyAfterStart(t *testing.T) {
 	}
 }
 
-// greeter is a program that first says hello.
+// A greeter is a program that sends hello messages when it starts.
 type greeter struct {
 	node.Program
 	to []string
@@ -173,7 +175,6 @@ func (g *greeter) Ready(now time.Duration) node.Output {
 	return out
 }
 
-// Any integer is a msg_id, of an answer too.
 func TestReplyMayHaveHugeMsgID(t *testing.T) {
 	for _, name := range workload.Names() {
 		s := schedule(name, 1)
@@ -185,7 +186,7 @@ func TestReplyMayHaveHugeMsgID(t *testing.T) {
 	}
 }
 
-// hugeIDReplier is a program whose answers to clients have a msg_id that int64 does not hold.
+// A hugeIDReplier is a program whose replies to clients have a msg_id beyond the range of int64.
 type hugeIDReplier struct{ node.Program }
 
 func (n *hugeIDReplier) Ready(now time.Duration) node.Output {
@@ -198,7 +199,8 @@ func (n *hugeIDReplier) Ready(now time.Duration) node.Output {
 	return out
 }
 
-// A node may hand a client's request on in its name, to another node or to a service, which answers the client itself.
+// A node may forward a request with the client as its sender, to another node or to a service. The
+// receiver then replies to the client directly.
 func TestNodeMayForwardClientRequests(t *testing.T) {
 	for to, name := range map[string]string{"n0": "echo", "lin-kv": "lin-kv"} {
 		run := playWith(t, schedule(name, 1), wrapProgram(name, func(p node.Program, s node.Start) node.Program {
@@ -219,7 +221,8 @@ func TestNodeMayForwardClientRequests(t *testing.T) {
 	}
 }
 
-// proxy is a program that hands on what clients ask, but for one node.
+// A proxy is a program that forwards client requests to the endpoint named to, unless it is that
+// endpoint itself.
 type proxy struct {
 	node.Program
 	self, to string
