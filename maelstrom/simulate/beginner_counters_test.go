@@ -21,8 +21,8 @@ func TestBeginnerCountersFailOnlyByStaleReads(t *testing.T) {
 		spec        node.Spec
 		alwaysValid bool
 	}{
-		{"a key for each node, read again and again", keyPerNodeCounter(8), true},
-		{"a key for all, where a read is a cas that changes nothing, on lin-kv", casLoopCounter("lin-kv"), true},
+		{"one key per node, read repeatedly", keyPerNodeCounter(8), true},
+		{"one shared key, read with a no-op cas, on lin-kv", casLoopCounter("lin-kv"), true},
 		{"the same on seq-kv", casLoopCounter("seq-kv"), false},
 	} {
 		failures := 0
@@ -35,11 +35,11 @@ func TestBeginnerCountersFailOnlyByStaleReads(t *testing.T) {
 				failures++
 			}
 			if slices.ContainsFunc(results.Reasons, func(reason string) bool { return !strings.Contains(reason, "final read at ") }) {
-				t.Errorf("%s, seed %d: %q", c.name, seed, results.Reasons)
+				t.Errorf("%s, seed %d: got the reasons %q, want only stale final reads", c.name, seed, results.Reasons)
 			}
 		}
 		if (failures == 0) != c.alwaysValid {
-			t.Errorf("%s: %d of 3 runs are wrong", c.name, failures)
+			t.Errorf("%s: %d of 3 runs failed, want failures: %v", c.name, failures, !c.alwaysValid)
 		}
 	}
 }

@@ -35,18 +35,18 @@ func TestBrokenNetworkOrServiceIsDetected(t *testing.T) {
 		mutate           func(network.Service) network.Service
 	}{
 		{"loses messages without a fault", "broadcast", find("broadcast-once").Spec, "missing-final", "network", nil},
-		{"compares, and sets later", "lin-kv", find("linkv-seq-kv").Twin, "not-linearizable", "lin-kv", withNonAtomicCAS},
-		{"compares, and sets later", "g-counter", find("counter-retries").Twin, "wrong-sum", "seq-kv", withNonAtomicCAS},
-		{"shows a client less than it has written", "g-counter", find("counter-stale").Twin, "wrong-sum", "seq-kv", withForgottenClients},
-		{"acknowledges what it does not store", "echo", echoViaStore("lww-kv"), "unanswered", "lww-kv", withDroppedWrites},
-		{"goes back", "unique-ids", idsFromTSO(), "duplicate", "lin-tso", withRepeatedTimestamps},
+		{"cas is not atomic", "lin-kv", find("linkv-seq-kv").Twin, "not-linearizable", "lin-kv", withNonAtomicCAS},
+		{"cas is not atomic", "g-counter", find("counter-retries").Twin, "wrong-sum", "seq-kv", withNonAtomicCAS},
+		{"hides a client's own writes", "g-counter", find("counter-stale").Twin, "wrong-sum", "seq-kv", withForgottenClients},
+		{"acknowledges writes that it drops", "echo", echoViaStore("lww-kv"), "unanswered", "lww-kv", withDroppedWrites},
+		{"repeats timestamps", "unique-ids", idsFromTSO(), "duplicate", "lin-tso", withRepeatedTimestamps},
 	} {
 		t.Run(c.part+" "+c.broken, func(t *testing.T) {
 			detected := false
 			for seed := uint64(1); seed <= 3 && !detected; seed++ {
 				s := schedule(c.workload, seed)
 				if baseline := playWith(t, s, c.spec); baseline.Ours != check.True {
-					t.Fatalf("seed %d, with nothing broken: %q", seed, baseline.Reasons)
+					t.Fatalf("seed %d: the run with nothing broken failed with %q, want it to pass", seed, baseline.Reasons)
 				}
 				detected = playModified(t, s, c.spec, func(w *world) {
 					if c.mutate == nil {
@@ -57,7 +57,7 @@ func TestBrokenNetworkOrServiceIsDetected(t *testing.T) {
 				}).Breaks(c.rule)
 			}
 			if !detected {
-				t.Errorf("nobody notices")
+				t.Errorf("no seed broke the rule %q, want at least one", c.rule)
 			}
 		})
 	}
@@ -127,7 +127,8 @@ func withForgottenClients(service network.Service) network.Service {
 func withDroppedWrites(service network.Service) network.Service {
 	count := 0
 	return interceptor{service, "write", func(src string, q jsonObject) json.RawMessage {
-		if count++; count%10 == 0 {
+		count++
+		if count%10 == 0 {
 			return json.RawMessage(`{"type":"write_ok"}`)
 		}
 		return callService(service, src, q)
@@ -139,7 +140,8 @@ func withRepeatedTimestamps(service network.Service) network.Service {
 	var last json.RawMessage
 	count := 0
 	return interceptor{service, "ts", func(src string, q jsonObject) json.RawMessage {
-		if count++; count%10 != 0 {
+		count++
+		if count%10 != 0 {
 			last = callService(service, src, q)
 		}
 		return last

@@ -34,7 +34,7 @@ func TestProgramsPassWithOtherArguments(t *testing.T) {
 				s.Latency, s.Spread, s.Recovery = 100*time.Millisecond, network.Constant, 5*time.Second
 			}
 			if outcome := play(t, s); outcome.Ours != check.True {
-				t.Errorf("%+v, seed %d: %q", c, seed, outcome.Reasons)
+				t.Errorf("%+v, seed %d: the run failed with %q, want it to pass", c, seed, outcome.Reasons)
 			}
 		}
 	}
@@ -73,7 +73,7 @@ func TestCountersAreFresh(t *testing.T) {
 			return play(t, s).Ours == check.False
 		})
 		if stale == c.wantFresh {
-			t.Errorf("%+v: stale reads: %v", c, stale)
+			t.Errorf("%+v: found stale reads: %v, want %v", c, stale, !c.wantFresh)
 		}
 	}
 }

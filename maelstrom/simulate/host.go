@@ -64,7 +64,9 @@ func (h *host) now() time.Duration { return h.clock.readingAt(h.sim.Now()) }
 
 func (h *host) start() {
 	h.incarnation++
-	h.diskDelay, h.wakeAt, h.paused = h.Disk, -1, false
+	h.diskDelay = h.Disk
+	h.wakeAt = -1
+	h.paused = false
 	program, err := h.spec.New(node.Start{ID: h.name, Nodes: h.Nodes, Args: h.Args,
 		Incarnation: h.incarnation * 1000, Disk: h.records,
 		Durable: true, Rand: h.sim.Rand(fmt.Sprint(h.name, " ", h.incarnation))})
@@ -91,7 +93,9 @@ func (h *host) kill() {
 	if h.writingCount > 0 {
 		h.records = append(h.records, h.writeQueue[:h.diskRand.IntN(h.writingCount+1)]...)
 	}
-	h.program, h.writeQueue, h.writingCount, h.deferred = nil, nil, 0, nil
+	h.program = nil
+	h.writeQueue, h.writingCount = nil, 0
+	h.deferred = nil
 	if h.name == h.Restored {
 		h.restoreBackup()
 	}
@@ -182,8 +186,9 @@ func (h *host) runProgram() {
 		return
 	}
 	now := h.sim.Now()
-	if wake = max(h.clock.timeOf(wake), now+time.Microsecond); h.wakeAt > now && h.wakeAt <= wake {
-		return
+	wake = max(h.clock.timeOf(wake), now+time.Microsecond)
+	if h.wakeAt > now && h.wakeAt <= wake {
+		return // an earlier wake-up is already scheduled
 	}
 	h.wakeAt = wake
 	incarnation := h.incarnation
@@ -208,7 +213,8 @@ func (h *host) performOutput(out node.Output) {
 			h.send(m)
 		}
 	}
-	if h.writeQueue = append(h.writeQueue, out.Write...); out.Exit {
+	h.writeQueue = append(h.writeQueue, out.Write...)
+	if out.Exit {
 		h.kill()
 		h.addFinding(&history.Finding{Node: h.name, Kind: history.Exited, Text: fmt.Sprintf(
 			"%s exited unexpectedly. A node must keep running until the harness stops it.", h.name)})

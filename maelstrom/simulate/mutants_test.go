@@ -23,13 +23,13 @@ func TestMutantsAreCaught(t *testing.T) {
 			for seed := uint64(1); seed <= 40; seed++ {
 				s := schedule(m.Workload, seed, strings.Fields(m.Nemesis)...)
 				if twin := playWith(t, s, m.Twin); twin.Ours == check.False || twin.Breaks(m.Rule) {
-					t.Fatalf("seed %d: its twin is wrong: %q", seed, twin.Reasons)
+					t.Fatalf("seed %d: the correct twin failed with %q, want it to pass", seed, twin.Reasons)
 				}
 				if playWith(t, s, m.Spec).Breaks(m.Rule) {
 					return
 				}
 			}
-			t.Errorf("no seed found by rule %q that it %s", m.Rule, m.Wrong)
+			t.Errorf("no seed broke the rule %q, although the mutant %s", m.Rule, m.Wrong)
 		})
 	}
 	for _, rule := range check.Rules() {
@@ -48,7 +48,7 @@ func TestMutantsAreDescribed(t *testing.T) {
 	names := workload.Names()
 	for _, m := range mutant.All() {
 		if slices.Contains(names, m.Name) || m.Wrong == "" {
-			t.Errorf("mutant %+v", m)
+			t.Errorf("mutant %+v has a duplicate name or no description", m)
 		}
 		names = append(names, m.Name)
 		if m.Nemesis == "" || slices.Contains(alsoWithoutFault, m.Name) {
@@ -57,7 +57,7 @@ func TestMutantsAreDescribed(t *testing.T) {
 		s := schedule(m.Workload, 1)
 		s.Spread = network.Constant
 		if outcome := playWith(t, s, m.Spec); outcome.Ours != check.True {
-			t.Errorf("%s is wrong without %s: %q", m.Name, m.Nemesis, outcome.Reasons)
+			t.Errorf("%s failed without the fault %s, want it to pass: %q", m.Name, m.Nemesis, outcome.Reasons)
 		}
 	}
 }

@@ -25,7 +25,7 @@ func TestBroadcastWithoutDisk(t *testing.T) {
 	for _, seed := range testsize.Seeds(t, 1, 10) {
 		finals := finalValues(playWith(t, schedule("broadcast", seed, "kill"), diskless).Ops)
 		if len(slices.Compact(finals)) != 1 {
-			t.Errorf("seed %d: final reads %q", seed, finals)
+			t.Errorf("seed %d: final reads = %q, want them all equal", seed, finals)
 		}
 	}
 }
@@ -73,7 +73,7 @@ func TestAvailableProfileIsReadCommittedAndConverges(t *testing.T) {
 			}
 		}
 		if run.Ours != check.True || len(finals) != 1 || len(run.Findings) > 0 { // a late reply is a finding
-			t.Errorf("seed %d: %q, final reads %v, findings %+v", seed, run.Reasons, finals, run.Findings)
+			t.Errorf("seed %d: got reasons %q, final reads %v, findings %+v; want a valid run with equal final reads and no findings", seed, run.Reasons, finals, run.Findings)
 		}
 	}
 }

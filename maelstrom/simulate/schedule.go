@@ -130,8 +130,12 @@ func (s *Schedule) validate() error {
 
 // latency returns the function that chooses each message's latency.
 func (s *Schedule) latency() sim.Latency {
-	draw := map[network.Distribution]func(time.Duration) sim.Latency{
-		network.Constant: sim.Constant, network.Uniform: sim.Uniform, network.Exponential: sim.Exponential}[s.Spread](s.Latency)
+	distributions := map[network.Distribution]func(time.Duration) sim.Latency{
+		network.Constant:    sim.Constant,
+		network.Uniform:     sim.Uniform,
+		network.Exponential: sim.Exponential,
+	}
+	draw := distributions[s.Spread](s.Latency)
 	if len(s.Late) == 0 {
 		return draw
 	}

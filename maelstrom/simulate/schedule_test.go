@@ -79,7 +79,7 @@ func TestInvalidScheduleIsRejected(t *testing.T) {
 			_, err = s.Play(spec)
 		}
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("error %v, want %q", err, want)
+			t.Errorf("Spec() or Play() returned %v, want an error with %q", err, want)
 		}
 	}
 }
@@ -91,33 +91,34 @@ func TestSwarmPicksSubsetOfFaults(t *testing.T) {
 		s := schedule("echo", seed, Kinds()...)
 		swarm := s.Swarm()
 		if len(swarm.Kinds) == 0 || swarm.Interval < s.Interval/3 || swarm.Interval > s.Interval*3 {
-			t.Fatalf("seed %d: %v every %v", seed, swarm.Kinds, swarm.Interval)
+			t.Fatalf("seed %d: Swarm() has the kinds %v and the interval %v, want some kinds and an interval within a factor of 3", seed, swarm.Kinds, swarm.Interval)
 		}
 		for _, kind := range swarm.Kinds {
 			count[kind]++
 		}
 		if diff := cmp.Diff(swarm, s.Swarm()); diff != "" {
-			t.Fatalf("seed %d draws twice differently:\n%s", seed, diff)
+			t.Fatalf("seed %d: two calls of Swarm() differ (-first +second):\n%s", seed, diff)
 		}
 	}
 	for _, kind := range Kinds() {
 		if count[kind] < 420 || count[kind] > 580 {
-			t.Errorf("%s is in %d of 1000 seeds", kind, count[kind])
+			t.Errorf("Swarm() kept %s for %d of 1000 seeds, want about half", kind, count[kind])
 		}
 	}
 	if s := schedule("echo", 1).Swarm(); s.Kinds != nil {
-		t.Errorf("a swarm of no faults has %v", s.Kinds)
+		t.Errorf("Swarm() of a schedule without faults has the kinds %v, want none", s.Kinds)
 	}
 }
 
 func TestClockConvertsToAndFromVirtualTime(t *testing.T) {
 	c := clock{baseTime: 10, baseReading: 100, speed: 2}
-	if got := []time.Duration{c.readingAt(10), c.readingAt(13), c.timeOf(100), c.timeOf(105), c.timeOf(106)}; !slices.Equal(got, []time.Duration{100, 106, 10, 13, 13}) {
-		t.Errorf("the clock says %d", got)
+	got := []time.Duration{c.readingAt(10), c.readingAt(13), c.timeOf(100), c.timeOf(105), c.timeOf(106)}
+	if want := []time.Duration{100, 106, 10, 13, 13}; !slices.Equal(got, want) {
+		t.Errorf("readingAt(10, 13) and timeOf(100, 105, 106) = %d, want %d", got, want)
 	}
 	var zero clock
 	if zero.readingAt(7) != 7 || zero.timeOf(7) != 7 {
-		t.Error("a clock that nothing happened to is not the world's")
+		t.Error("the zero clock differs from virtual time, want them equal")
 	}
 }
 
@@ -134,6 +135,6 @@ func TestClockFaultReachesPrograms(t *testing.T) {
 		}
 	}
 	if ahead == 0 || outcome.Ours == check.Unknown {
-		t.Errorf("%d ids are ahead of their time; %v", ahead, outcome.Reasons)
+		t.Errorf("%d IDs are ahead of virtual time, with the reasons %v; want some, and a definite verdict", ahead, outcome.Reasons)
 	}
 }

@@ -47,7 +47,8 @@ func (a *serviceClient) Receive(_ time.Duration, src string, body json.RawMessag
 		return
 	}
 	a.lastID++
-	query["msg_id"], a.waiting[a.lastID] = a.lastID, c
+	query["msg_id"] = a.lastID
+	a.waiting[a.lastID] = c
 	a.Send(a.service, query)
 }
 

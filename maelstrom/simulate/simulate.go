@@ -75,7 +75,8 @@ func newWorld(s *Schedule, spec node.Spec) (*world, error) {
 // run simulates the run and checks its history. It fails if the nodes do not start, or violate
 // Rules.Progress.
 func (w *world) run() (Outcome, error) {
-	w.net, w.replyRand = sim.NewNetwork(w.sim, w.latency), w.sim.Rand("replies")
+	w.net = sim.NewNetwork(w.sim, w.latency)
+	w.replyRand = w.sim.Rand("replies")
 	for _, name := range w.Nodes {
 		h := &host{world: w, name: name, diskRand: w.sim.Rand("disk " + name)}
 		w.hosts[name] = h
@@ -186,7 +187,8 @@ func (w *world) transmit(m network.Message) {
 	if !history.IsClient(m.Dest) {
 		from := m.Src
 		if m.By != "" {
-			from, w.forwardedFor[m.ID] = m.By, m.Src
+			from = m.By
+			w.forwardedFor[m.ID] = m.Src
 		}
 		data := binary.BigEndian.AppendUint64(make([]byte, 0, 8+len(m.Body)), uint64(m.ID))
 		w.net.Send(from, m.Dest, append(data, m.Body...))
@@ -261,7 +263,8 @@ func (w *world) applyFault(f *interpreter.Fault) {
 		}
 	case "start-slow-disk", "stop-slow-disk":
 		for _, h := range w.hosts {
-			if h.diskDelay = w.Disk; f.Begin {
+			h.diskDelay = w.Disk
+			if f.Begin {
 				h.diskDelay = f.Delay
 			}
 		}

@@ -46,7 +46,7 @@ func checkPrograms(t *testing.T, seeds []uint64, kinds ...string) {
 			s := schedule(name, seed, kinds...)
 			s.Rules = counterFreshness
 			if o := play(t, s); o.Ours == check.False || o.Ours == check.Unknown && o.Vacuous == "" {
-				t.Errorf("%s, seed %d, faults %q: %q", name, seed, kinds, o.Reasons)
+				t.Errorf("%s, seed %d, faults %q: the run failed with %q, want it to pass", name, seed, kinds, o.Reasons)
 			}
 		}
 	}
@@ -65,7 +65,7 @@ func wrapProgram(name string, wrap func(node.Program, node.Start) node.Program) 
 func TestFaultsTakeEffect(t *testing.T) {
 	baseline := play(t, schedule("broadcast", 4))
 	if baseline.Journal.Dropped != 0 || baseline.Journal.Servers.Sent != baseline.Journal.Servers.Received {
-		t.Errorf("without faults: %+v, %d dropped", baseline.Journal.Servers, baseline.Journal.Dropped)
+		t.Errorf("without faults, the journal has %+v and %d dropped, want every message delivered", baseline.Journal.Servers, baseline.Journal.Dropped)
 	}
 	for _, kind := range Kinds() {
 		name, baseline := "broadcast", baseline
@@ -76,9 +76,11 @@ func TestFaultsTakeEffect(t *testing.T) {
 		}
 		run := play(t, schedule(name, 4, kind))
 		if len(run.Faults()) == 0 {
-			t.Errorf("%s: no fault", kind)
+			t.Errorf("%s: the run has no fault, want at least one", kind)
 		}
-		dropped, duplicates, delay := run.Journal.Dropped, run.Journal.Servers.Received-run.Journal.Servers.Sent, maxMessageDelay(run.Journal.Events)
+		dropped := run.Journal.Dropped
+		duplicates := run.Journal.Servers.Received - run.Journal.Servers.Sent
+		delay := maxMessageDelay(run.Journal.Events)
 		switch kind {
 		case "partition", "one-way", "loss", "lost-reply", "store-partition":
 			if dropped == 0 {
@@ -86,19 +88,19 @@ func TestFaultsTakeEffect(t *testing.T) {
 			}
 		case "duplicate":
 			if duplicates <= 0 {
-				t.Errorf("%d sent, %d received, though some are doubled", run.Journal.Servers.Sent, run.Journal.Servers.Received)
+				t.Errorf("duplicate: %d sent and %d received, want more received than sent", run.Journal.Servers.Sent, run.Journal.Servers.Received)
 			}
 		case "kill":
 			if failed := countOps(run.Ops, history.Fail) + countOps(run.Ops, history.Info); failed == 0 {
-				t.Errorf("%s: every operation is ok", kind)
+				t.Errorf("%s: every operation succeeded, want some failures", kind)
 			}
 		case "slow", "reorder":
 			if baseline := maxMessageDelay(baseline.Journal.Events); delay < 2*baseline {
-				t.Errorf("%s: the slowest message took %v, without it %v", kind, delay, baseline)
+				t.Errorf("%s: the slowest message took %v, want at least twice the %v without the fault", kind, delay, baseline)
 			}
 		case "pause", "slow-disk", "stall":
 			if a, b := maxOpLatency(baseline.Ops), maxOpLatency(run.Ops); b < a+5*time.Millisecond {
-				t.Errorf("%s: the slowest operation took %v, without it %v", kind, b, a)
+				t.Errorf("%s: the slowest operation took %v, want at least 5ms more than the %v without the fault", kind, b, a)
 			}
 		}
 	}
@@ -156,7 +158,7 @@ func TestNodeMaySendImmediatelyAfterStart(t *testing.T) {
 		return &greeter{p, append([]string{"seq-kv"}, s.Nodes...)}
 	})
 	if run := playWith(t, schedule("echo", 1), spec); len(run.Findings) > 0 || run.Journal.Servers.Received < 5*6 {
-		t.Errorf("findings %+v, %+v between nodes and services", run.Findings, run.Journal.Servers)
+		t.Errorf("got findings %+v and server messages %+v, want no findings and at least 30 received", run.Findings, run.Journal.Servers)
 	}
 }
 
@@ -181,7 +183,7 @@ func TestReplyMayHaveHugeMsgID(t *testing.T) {
 		s.TimeLimit = 2 * time.Second
 		run := playWith(t, s, wrapProgram(name, func(p node.Program, _ node.Start) node.Program { return &hugeIDReplier{p} }))
 		if len(run.Findings) > 0 || run.Ours != check.True {
-			t.Errorf("%s: %v, %q, findings %+v", name, run.Ours, run.Reasons, run.Findings)
+			t.Errorf("%s: got the verdict %v, reasons %q and findings %+v; want a valid run without findings", name, run.Ours, run.Reasons, run.Findings)
 		}
 	}
 }
@@ -214,7 +216,7 @@ func TestNodeMayForwardClientRequests(t *testing.T) {
 		}
 		if run.Ours != check.True || forwarded == 0 || forwarded != len(run.Findings) ||
 			run.Journal.Servers.Received < forwarded {
-			t.Errorf("to %s: %v, %q, %d of %d findings are of requests handed on, %+v between nodes and services",
+			t.Errorf("forwarding to %s: got the verdict %v, reasons %q, %d of %d findings about forwarding, and server messages %+v; want a valid run with only such findings",
 				to, run.Ours, run.Reasons,
 				forwarded, len(run.Findings), run.Journal.Servers)
 		}
