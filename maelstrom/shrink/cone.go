@@ -14,54 +14,54 @@ func Cone(s simulate.Schedule, events []history.Event) ([]history.Event, error) 
 	if err != nil {
 		return nil, err
 	}
-	preparation := 0
+	setupRequests := 0
 	if load.Setup != nil {
-		preparation = len(s.Nodes)
+		setupRequests = len(s.Nodes)
 	}
-	return cone(events, preparation), nil
+	return causalCone(events, setupRequests), nil
 }
 
-// cone takes the first requests of clients for no operations, but for the preparation of the nodes.
-func cone(events []history.Event, preparation int) []history.Event {
-	after, received := consequences(events, preparation)
-	cause := map[string]bool{} // an endpoint, from here back in time: what it does leads to an answer
-	needed := map[int64]bool{} // a message: its arrival does
+// causalCone takes the first requests of clients for no operations, but for the preparation of the nodes.
+func causalCone(events []history.Event, setupRequests int) []history.Event {
+	fromOperation, received := traceForward(events, setupRequests)
+	leadsToReply := map[string]bool{}  // an endpoint, from here back in time: what it does leads to an answer
+	arrivalMatters := map[int64]bool{} // a message: its arrival does
 	keep := make([]bool, len(events))
 	for i := len(events) - 1; i >= 0; i-- {
 		e := &events[i]
 		if e.Received {
-			keep[i] = cause[e.Dest] || history.IsClient(e.Dest)
-			needed[e.ID] = keep[i]
-		} else if keep[i] = needed[e.ID] || !received[e.ID] && cause[e.Dest]; keep[i] {
-			cause[e.Src] = true
+			keep[i] = leadsToReply[e.Dest] || history.IsClient(e.Dest)
+			arrivalMatters[e.ID] = keep[i]
+		} else if keep[i] = arrivalMatters[e.ID] || !received[e.ID] && leadsToReply[e.Dest]; keep[i] {
+			leadsToReply[e.Src] = true
 		}
 	}
 	var cone []history.Event
 	for i, e := range events {
-		if keep[i] && after[i] {
+		if keep[i] && fromOperation[i] {
 			cone = append(cone, e)
 		}
 	}
 	return cone
 }
 
-// consequences says which events follow from an operation, and which messages came.
-func consequences(events []history.Event, preparation int) (after []bool, received map[int64]bool) {
-	after, received = make([]bool, len(events)), map[int64]bool{}
+// traceForward says which events follow from an operation, and which messages came.
+func traceForward(events []history.Event, setupRequests int) (fromOperation []bool, received map[int64]bool) {
+	fromOperation, received = make([]bool, len(events)), map[int64]bool{}
 	reached := map[string]bool{} // an endpoint, from here on
 	carries := map[int64]bool{}  // a message
 	for i, e := range events {
 		if e.Received {
 			received[e.ID] = true
 			reached[e.Dest] = reached[e.Dest] || carries[e.ID]
-			after[i] = reached[e.Dest]
+			fromOperation[i] = reached[e.Dest]
 			continue
 		}
 		if history.IsClient(e.Src) {
-			reached[e.Src] = preparation <= 0
-			preparation--
+			reached[e.Src] = setupRequests <= 0
+			setupRequests--
 		}
-		after[i], carries[e.ID] = reached[e.Src], reached[e.Src]
+		fromOperation[i], carries[e.ID] = reached[e.Src], reached[e.Src]
 	}
-	return after, received
+	return fromOperation, received
 }

@@ -13,12 +13,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// events reads "c1>n0 1" as the sending of message 1, and "c1>n0 1!" as its arrival.
-func events(lines ...string) (all []history.Event) {
+// parseEvents reads "c1>n0 1" as the sending of message 1, and "c1>n0 1!" as its arrival.
+func parseEvents(lines ...string) (all []history.Event) {
 	for i, line := range lines {
 		e := history.Event{Time: time.Duration(i)}
-		way, number, _ := strings.Cut(line, " ")
-		e.Src, e.Dest, _ = strings.Cut(way, ">")
+		link, number, _ := strings.Cut(line, " ")
+		e.Src, e.Dest, _ = strings.Cut(link, ">")
 		number, e.Received = strings.CutSuffix(number, "!")
 		fmt.Sscan(number, &e.ID)
 		all = append(all, e)
@@ -26,7 +26,7 @@ func events(lines ...string) (all []history.Event) {
 	return all
 }
 
-func TestCone(t *testing.T) {
+func TestConeKeepsOnlyCausesOfReplies(t *testing.T) {
 	lines := []string{
 		"c0>n0 0", "c0>n0 0!", "n0>c0 1", "n0>c0 1!", // the preparation
 		"n2>n1 2", "n2>n1 2!", // follows from no request
@@ -45,7 +45,7 @@ func TestCone(t *testing.T) {
 		}
 	}
 	var got []string
-	for _, e := range cone(events(lines...), 1) {
+	for _, e := range causalCone(parseEvents(lines...), 1) {
 		line := fmt.Sprintf("%s>%s %d", e.Src, e.Dest, e.ID)
 		if e.Received {
 			line += "!"
@@ -57,7 +57,7 @@ func TestCone(t *testing.T) {
 	}
 }
 
-func TestGoTest(t *testing.T) {
+func TestGoTestIsValidSource(t *testing.T) {
 	for _, schedule := range []string{`{"Seed": 1}`, "{\"Seed\": \"`\"}"} {
 		source := GoTest([]byte(schedule), []string{"one", "two"})
 		if _, err := parser.ParseFile(token.NewFileSet(), "found_test.go", source, parser.AllErrors); err != nil {

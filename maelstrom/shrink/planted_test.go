@@ -12,12 +12,12 @@ import (
 // planted is an echo program that answers wrongly once all that it needs has happened to its process.
 type planted struct {
 	node.Start
-	needs    []string
-	happened map[string]bool // "kill": before; "duplicate": of a message; "clock": it is ahead; "overtaking": of a message by a later one
-	heard    map[string]int  // sender → its last beat
-	count    int
-	next     time.Duration
-	out      node.Output
+	needs      []string
+	observed   map[string]bool // "kill": before; "duplicate": of a message; "clock": it is ahead; "overtaking": of a message by a later one
+	lastBeat   map[string]int  // sender → its last beat
+	count      int
+	nextBeatAt time.Duration
+	out        node.Output
 }
 
 // beat is what the nodes tell each other all the time.
@@ -28,13 +28,13 @@ type beat struct {
 }
 
 const (
-	beatEvery = 100 * time.Millisecond
-	aheadMin  = 2 * time.Second
+	beatInterval = 100 * time.Millisecond
+	minClockLead = 2 * time.Second
 )
 
 func plantedSpec(needs ...string) node.Spec {
 	return node.Spec{Name: "planted", New: func(s node.Start) (node.Program, error) {
-		p := &planted{Start: s, needs: needs, happened: map[string]bool{"kill": len(s.Disk) > 0}, heard: map[string]int{}, count: int(s.Incarnation)}
+		p := &planted{Start: s, needs: needs, observed: map[string]bool{"kill": len(s.Disk) > 0}, lastBeat: map[string]int{}, count: int(s.Incarnation)}
 		p.out.Write = [][]byte{{1}}
 		return p, nil
 	}}
@@ -47,13 +47,13 @@ func (p *planted) Receive(now time.Duration, src string, body json.RawMessage) {
 		MsgID int `json:"msg_id"`
 	}](body)
 	if m.Type == "beat" {
-		for kind, is := range map[string]bool{"duplicate": m.Number == p.heard[src], "overtaking": m.Number < p.heard[src], "clock": now-m.At > aheadMin} {
-			p.happened[kind] = p.happened[kind] || is
+		for kind, holds := range map[string]bool{"duplicate": m.Number == p.lastBeat[src], "overtaking": m.Number < p.lastBeat[src], "clock": now-m.At > minClockLead} {
+			p.observed[kind] = p.observed[kind] || holds
 		}
-		p.heard[src] = max(p.heard[src], m.Number)
+		p.lastBeat[src] = max(p.lastBeat[src], m.Number)
 		return
 	}
-	if !slices.ContainsFunc(p.needs, func(kind string) bool { return !p.happened[kind] }) {
+	if !slices.ContainsFunc(p.needs, func(kind string) bool { return !p.observed[kind] }) {
 		m.Echo = json.RawMessage(`"nonsense"`)
 	}
 	p.out.Send = append(p.out.Send, node.Message{To: src, Body: map[string]any{"type": "echo_ok", "in_reply_to": m.MsgID, "echo": m.Echo}})
@@ -62,8 +62,8 @@ func (p *planted) Receive(now time.Duration, src string, body json.RawMessage) {
 func (p *planted) Persisted(time.Duration, int) {}
 
 func (p *planted) Ready(now time.Duration) node.Output {
-	if now >= p.next {
-		p.next = now + beatEvery
+	if now >= p.nextBeatAt {
+		p.nextBeatAt = now + beatInterval
 		p.count++
 		for _, to := range p.Nodes {
 			if to != p.ID {
@@ -76,4 +76,4 @@ func (p *planted) Ready(now time.Duration) node.Output {
 	return out
 }
 
-func (p *planted) Wake() time.Duration { return p.next }
+func (p *planted) Wake() time.Duration { return p.nextBeatAt }

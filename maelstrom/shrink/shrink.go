@@ -29,36 +29,36 @@ func Fails(spec node.Spec, class Class) Trial {
 		if err != nil || outcome.Ours != check.False {
 			return outcome, false
 		}
-		return outcome, slices.ContainsFunc(outcome.Reasons, func(reason string) bool { return class.has(reason, s.Nodes) })
+		return outcome, slices.ContainsFunc(outcome.Reasons, func(reason string) bool { return class.matches(reason, s.Nodes) })
 	}
 }
 
-// A reduction is a schedule on its way down.
-type reduction struct {
-	trial   Trial
-	best    simulate.Schedule
-	outcome simulate.Outcome // of best
-	steps   int              // trials that failed as they should
+// A shrinker is a schedule on its way down.
+type shrinker struct {
+	trial        Trial
+	best         simulate.Schedule
+	outcome      simulate.Outcome // of best
+	improvements int              // trials that failed as they should
 }
 
 // Smallest returns the smallest schedule that it finds, and its outcome: without a Run if not even s fails, which must have a script.
 func Smallest(s simulate.Schedule, trial Trial) (simulate.Schedule, simulate.Outcome) {
-	r := &reduction{trial: trial, best: s}
+	r := &shrinker{trial: trial, best: s}
 	if !r.try(func(*simulate.Schedule) {}) {
 		return s, r.outcome
 	}
-	for before := -1; before < r.steps; {
-		before = r.steps
-		r.faults()
-		r.ops()
-		r.times()
-		r.latencies()
+	for before := -1; before < r.improvements; {
+		before = r.improvements
+		r.shrinkFaults()
+		r.shrinkOps()
+		r.simplifyTimes()
+		r.simplifyLatencies()
 	}
 	return r.best, r.outcome
 }
 
 // try keeps what change makes of a copy of the best if that still fails.
-func (r *reduction) try(change func(*simulate.Schedule)) bool {
+func (r *shrinker) try(change func(*simulate.Schedule)) bool {
 	s, script := r.best, *r.best.Script
 	script.Faults, script.Ops = slices.Clone(script.Faults), slices.Clone(script.Ops)
 	s.Script = &script
@@ -74,35 +74,35 @@ func (r *reduction) try(change func(*simulate.Schedule)) bool {
 	outcome, fails := r.trial(s)
 	if fails {
 		r.best, r.outcome = s, outcome
-		r.steps++
+		r.improvements++
 	}
 	return fails
 }
 
-func (r *reduction) faults() {
-	r.oneKind()
-	fewest(r.best.Script.Faults, func(some []interpreter.ScriptedFault) bool {
-		return r.try(func(s *simulate.Schedule) { s.Script.Faults = some })
+func (r *shrinker) shrinkFaults() {
+	r.keepOneFaultKind()
+	minimize(r.best.Script.Faults, func(subset []interpreter.ScriptedFault) bool {
+		return r.try(func(s *simulate.Schedule) { s.Script.Faults = subset })
 	})
 	for i := range r.best.Script.Faults {
-		r.certain(i)
+		r.replaceLossWithCut(i)
 	}
 	for i := 0; i < len(r.best.Script.Faults); i++ {
-		for r.join(i) {
+		for r.mergeWithNext(i) {
 		}
 	}
 	for i, f := range r.best.Script.Faults {
-		fewest(f.Nodes, func(some []string) bool {
-			return len(some) > 0 && r.hit(i, func(f *interpreter.Fault) { f.Nodes = some })
+		minimize(f.Nodes, func(subset []string) bool {
+			return len(subset) > 0 && r.tryChangeFault(i, func(f *interpreter.Fault) { f.Nodes = subset })
 		})
 		if len(f.Cut) > 0 && f.Kind != "store-partition" {
-			r.isolate(i)
+			r.simplifyCut(i)
 		}
 	}
 }
 
-// oneKind leaves out all faults but those of one kind, if that will do.
-func (r *reduction) oneKind() {
+// keepOneFaultKind leaves out all faults but those of one kind, if that will do.
+func (r *shrinker) keepOneFaultKind() {
 	for _, kind := range r.best.Kinds {
 		if len(r.best.Kinds) > 1 && r.try(func(s *simulate.Schedule) {
 			s.Script.Faults = slices.DeleteFunc(s.Script.Faults, func(f interpreter.ScriptedFault) bool { return f.Kind != kind })
@@ -112,8 +112,8 @@ func (r *reduction) oneKind() {
 	}
 }
 
-// certain cuts the links on which a loss has dropped something: then it is no longer luck which message is lost, and others can go.
-func (r *reduction) certain(i int) {
+// replaceLossWithCut cuts the links on which a loss has dropped something: then it is no longer luck which message is lost, and others can go.
+func (r *shrinker) replaceLossWithCut(i int) {
 	f := r.best.Script.Faults[i]
 	if f.Kind != "loss" {
 		return
@@ -124,13 +124,13 @@ func (r *reduction) certain(i int) {
 			cut[e.Dest] = append(cut[e.Dest], e.Src)
 		}
 	}
-	r.hit(i, func(f *interpreter.Fault) {
+	r.tryChangeFault(i, func(f *interpreter.Fault) {
 		f.Kind, f.F, f.Cut, f.Probability, f.Delay = "one-way", "start-one-way", cut, 0, 0
 	})
 }
 
-// hit lets a fault hit others.
-func (r *reduction) hit(i int, change func(*interpreter.Fault)) bool {
+// tryChangeFault lets a fault hit others.
+func (r *shrinker) tryChangeFault(i int, change func(*interpreter.Fault)) bool {
 	return r.try(func(s *simulate.Schedule) {
 		f := &s.Script.Faults[i].Fault
 		change(f)
@@ -138,27 +138,27 @@ func (r *reduction) hit(i int, change func(*interpreter.Fault)) bool {
 	})
 }
 
-// isolate makes of a cut one that everybody understands: a single node is on its own.
-func (r *reduction) isolate(i int) {
-	for _, alone := range r.best.Nodes {
+// simplifyCut makes of a cut one that everybody understands: a single node is on its own.
+func (r *shrinker) simplifyCut(i int) {
+	for _, isolated := range r.best.Nodes {
 		cut := sim.Cut{}
 		for _, node := range r.best.Nodes {
-			if node != alone {
-				cut[node] = []string{alone}
-				cut[alone] = append(cut[alone], node)
+			if node != isolated {
+				cut[node] = []string{isolated}
+				cut[isolated] = append(cut[isolated], node)
 			}
 		}
 		same := func(a, b []string) bool {
 			return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 		}
-		if maps.EqualFunc(cut, r.best.Script.Faults[i].Cut, same) || r.hit(i, func(f *interpreter.Fault) { f.Cut = cut }) {
+		if maps.EqualFunc(cut, r.best.Script.Faults[i].Cut, same) || r.tryChangeFault(i, func(f *interpreter.Fault) { f.Cut = cut }) {
 			return
 		}
 	}
 }
 
-// join lets a fault go on until the end of the next of its kind, which is then not needed.
-func (r *reduction) join(i int) bool {
+// mergeWithNext lets a fault go on until the end of the next of its kind, which is then not needed.
+func (r *shrinker) mergeWithNext(i int) bool {
 	faults := r.best.Script.Faults
 	next := i + 1 + slices.IndexFunc(faults[i+1:], func(f interpreter.ScriptedFault) bool { return f.Kind == faults[i].Kind })
 	if next == i || faults[next].For == 0 {
@@ -170,100 +170,100 @@ func (r *reduction) join(i int) bool {
 	})
 }
 
-func (r *reduction) ops() {
-	fewest(r.best.Script.Ops, func(some []interpreter.ScriptedOp) bool {
-		return r.try(func(s *simulate.Schedule) { s.Script.Ops = some })
+func (r *shrinker) shrinkOps() {
+	minimize(r.best.Script.Ops, func(subset []interpreter.ScriptedOp) bool {
+		return r.try(func(s *simulate.Schedule) { s.Script.Ops = subset })
 	})
-	fewest(r.best.Script.Last, func(some []int) bool {
-		return r.try(func(s *simulate.Schedule) { s.Script.Last = some })
+	minimize(r.best.Script.Last, func(subset []int) bool {
+		return r.try(func(s *simulate.Schedule) { s.Script.Last = subset })
 	})
 }
 
-// fewest leaves out items, many at once at first, as long as the rest fails. In the end no single one can go.
-func fewest[T any](all []T, fails func([]T) bool) {
-	for size := len(all); size > 0; {
-		left := len(all)
-		for at := 0; at < len(all); {
-			rest := slices.Concat(all[:at], all[min(at+size, len(all)):])
+// minimize leaves out items, many at once at first, as long as the rest fails. In the end no single one can go.
+func minimize[T any](items []T, fails func([]T) bool) {
+	for size := len(items); size > 0; {
+		countBefore := len(items)
+		for start := 0; start < len(items); {
+			rest := slices.Concat(items[:start], items[min(start+size, len(items)):])
 			if fails(rest) {
-				all = rest
+				items = rest
 			} else {
-				at += size
+				start += size
 			}
 		}
-		if size > 1 || len(all) == left {
+		if size > 1 || len(items) == countBefore {
 			size /= 2
 		}
 	}
 }
 
-// grains are the units to which times are rounded, if they can be.
-var grains = []time.Duration{time.Second, 100 * time.Millisecond, 10 * time.Millisecond, time.Millisecond}
+// roundingUnits are the units to which times are rounded, if they can be.
+var roundingUnits = []time.Duration{time.Second, 100 * time.Millisecond, 10 * time.Millisecond, time.Millisecond}
 
-// spans are what faults take, if they can: the shortest first.
-var spans = []time.Duration{100 * time.Millisecond, 200 * time.Millisecond, 500 * time.Millisecond, time.Second, 2 * time.Second,
+// faultDurations are what faults take, if they can: the shortest first.
+var faultDurations = []time.Duration{100 * time.Millisecond, 200 * time.Millisecond, 500 * time.Millisecond, time.Second, 2 * time.Second,
 	3 * time.Second, 4 * time.Second, 5 * time.Second, 7 * time.Second, 10 * time.Second}
 
-const timeLeft = time.Second // after the last operation, for its answer
+const replyMargin = time.Second // after the last operation, for its answer
 
-// times lets the run begin with the first thing that happens, end after the last, gives faults plain lengths, and rounds.
-func (r *reduction) times() {
-	if first := r.first(); first > 0 {
-		r.try(func(s *simulate.Schedule) { shift(s, -first) })
+// simplifyTimes lets the run begin with the first thing that happens, end after the last, gives faults plain lengths, and rounds.
+func (r *shrinker) simplifyTimes() {
+	if first := r.firstEventTime(); first > 0 {
+		r.try(func(s *simulate.Schedule) { shiftTimes(s, -first) })
 	}
 	for i := range r.best.Script.Faults {
-		for _, span := range spans {
+		for _, duration := range faultDurations {
 			old := r.best.Script.Faults[i].For
-			if span == old || old > 0 && span > 2*old || r.try(func(s *simulate.Schedule) { s.Script.Faults[i].For = span }) {
+			if duration == old || old > 0 && duration > 2*old || r.try(func(s *simulate.Schedule) { s.Script.Faults[i].For = duration }) {
 				break
 			}
 		}
 	}
-	if end := (r.end() + timeLeft).Truncate(time.Second) + time.Second; end < r.best.TimeLimit {
+	if end := (r.lastEventTime() + replyMargin).Truncate(time.Second) + time.Second; end < r.best.TimeLimit {
 		r.try(func(s *simulate.Schedule) { s.TimeLimit = end })
 	}
-	for i := range len(times(&r.best)) {
-		for _, grain := range grains {
-			old := *times(&r.best)[i]
-			rounded := old.Round(grain)
-			if rounded == old || rounded > 0 && r.try(func(s *simulate.Schedule) { *times(s)[i] = rounded }) {
+	for i := range len(startTimes(&r.best)) {
+		for _, unit := range roundingUnits {
+			old := *startTimes(&r.best)[i]
+			rounded := old.Round(unit)
+			if rounded == old || rounded > 0 && r.try(func(s *simulate.Schedule) { *startTimes(s)[i] = rounded }) {
 				break
 			}
 		}
 	}
 }
 
-// times returns the times at which something begins, faults first.
-func times(s *simulate.Schedule) (all []*time.Duration) {
+// startTimes returns the times at which something begins, faults first.
+func startTimes(s *simulate.Schedule) (times []*time.Duration) {
 	for i := range s.Script.Faults {
-		all = append(all, &s.Script.Faults[i].At)
+		times = append(times, &s.Script.Faults[i].At)
 	}
 	for i := range s.Script.Ops {
-		all = append(all, &s.Script.Ops[i].At)
+		times = append(times, &s.Script.Ops[i].At)
 	}
-	return all
+	return times
 }
 
-func (r *reduction) first() time.Duration {
+func (r *shrinker) firstEventTime() time.Duration {
 	first := r.best.TimeLimit
-	for _, at := range times(&r.best) {
+	for _, at := range startTimes(&r.best) {
 		first = min(first, *at)
 	}
 	return first
 }
 
-func (r *reduction) end() (last time.Duration) {
+func (r *shrinker) lastEventTime() (last time.Duration) {
 	for _, f := range r.best.Script.Faults {
 		last = max(last, f.At+f.For)
 	}
-	for _, d := range r.best.Script.Ops {
-		last = max(last, d.At)
+	for _, op := range r.best.Script.Ops {
+		last = max(last, op.At)
 	}
 	return last
 }
 
-func shift(s *simulate.Schedule, by time.Duration) {
-	for _, at := range times(s) {
+func shiftTimes(s *simulate.Schedule, by time.Duration) {
+	for _, at := range startTimes(s) {
 		*at += by
 	}
 	s.TimeLimit += by

@@ -29,8 +29,8 @@ func schedule(t testing.TB, name string, seed uint64, kinds ...string) simulate.
 		Interval: time.Second, Latency: 10 * time.Millisecond, Spread: network.Exponential, Disk: 500 * time.Microsecond}
 }
 
-// find returns the first seed's schedule that fails with one of those words, as a script, and the reason's class.
-func find(t testing.TB, s simulate.Schedule, spec node.Spec, words ...string) (simulate.Schedule, Class) {
+// findFailure returns the first seed's schedule that fails with one of those words, as a script, and the reason's class.
+func findFailure(t testing.TB, s simulate.Schedule, spec node.Spec, words ...string) (simulate.Schedule, Class) {
 	t.Helper()
 	for s.Seed = 1; s.Seed <= 60; s.Seed++ {
 		outcome, err := s.Play(spec)
@@ -54,32 +54,32 @@ func find(t testing.TB, s simulate.Schedule, spec node.Spec, words ...string) (s
 // checkMinimal fails if the schedule still fails without one of its faults or operations.
 func checkMinimal(t *testing.T, s simulate.Schedule, trial Trial) {
 	t.Helper()
-	without := func(what string, change func(*interpreter.Script)) {
+	checkWithout := func(item string, change func(*interpreter.Script)) {
 		c, script := s, *s.Script
 		script.Faults, script.Ops = slices.Clone(script.Faults), slices.Clone(script.Ops)
 		change(&script)
 		c.Script = &script
 		if _, fails := trial(c); fails {
-			t.Errorf("it fails without %s too", what)
+			t.Errorf("it fails without %s too", item)
 		}
 	}
 	if _, fails := trial(s); !fails {
 		t.Error("it does not fail")
 	}
 	for i, f := range s.Script.Faults {
-		without(fmt.Sprintf("fault %d, %s", i, f.F), func(c *interpreter.Script) { c.Faults = slices.Delete(c.Faults, i, i+1) })
+		checkWithout(fmt.Sprintf("fault %d, %s", i, f.F), func(c *interpreter.Script) { c.Faults = slices.Delete(c.Faults, i, i+1) })
 	}
 	for i, d := range s.Script.Ops {
-		without(fmt.Sprintf("operation %d, %s", i, d.F), func(c *interpreter.Script) { c.Ops = slices.Delete(c.Ops, i, i+1) })
+		checkWithout(fmt.Sprintf("operation %d, %s", i, d.F), func(c *interpreter.Script) { c.Ops = slices.Delete(c.Ops, i, i+1) })
 	}
 }
 
 // A bug that takes none, one, two or three faults comes back as so many, with one operation.
-func TestPlanted(t *testing.T) {
+func TestSmallestKeepsOnlyRequiredFaults(t *testing.T) {
 	kinds := []string{"kill", "duplicate", "clock", "slow", "loss", "partition"}
 	for needs := range 4 {
 		spec := plantedSpec(kinds[:needs]...)
-		s, class := find(t, schedule(t, "echo", 1, kinds...), spec, "nonsense")
+		s, class := findFailure(t, schedule(t, "echo", 1, kinds...), spec, "nonsense")
 		smallest, outcome := Smallest(s, Fails(spec, class))
 		var found []string
 		for _, f := range smallest.Script.Faults {
@@ -98,11 +98,11 @@ func TestPlanted(t *testing.T) {
 }
 
 // A bug that takes one message to be late comes back as that message.
-func TestTiming(t *testing.T) {
+func TestSmallestIsolatesOneLateMessage(t *testing.T) {
 	spec := plantedSpec("overtaking")
 	s := schedule(t, "echo", 1, "kill")
 	s.Latency = 50 * time.Millisecond
-	s, class := find(t, s, spec, "nonsense")
+	s, class := findFailure(t, s, spec, "nonsense")
 	smallest, _ := Smallest(s, Fails(spec, class))
 	if len(smallest.Late) != 1 || smallest.Spread != network.Constant || len(smallest.Script.Faults) > 0 || len(smallest.Script.Ops) != 1 {
 		t.Errorf("%d messages are late, others %s; %d faults, %d operations", len(smallest.Late), smallest.Spread, len(smallest.Script.Faults), len(smallest.Script.Ops))
@@ -110,9 +110,9 @@ func TestTiming(t *testing.T) {
 	checkMinimal(t, smallest, Fails(spec, class))
 }
 
-func TestFewest(t *testing.T) {
-	for want, all := range map[string]int{"[3]": 4, "[3 17]": 40, "[0 3 17 39]": 40, "[]": 5} {
-		items := make([]int, all)
+func TestMinimize(t *testing.T) {
+	for want, size := range map[string]int{"[3]": 4, "[3 17]": 40, "[0 3 17 39]": 40, "[]": 5} {
+		items := make([]int, size)
 		for i := range items {
 			items[i] = i
 		}
@@ -123,14 +123,14 @@ func TestFewest(t *testing.T) {
 			needed = append(needed, n)
 		}
 		best, tries := items, 0
-		fewest(items, func(some []int) bool {
+		minimize(items, func(subset []int) bool {
 			tries++
 			for _, n := range needed {
-				if !slices.Contains(some, n) {
+				if !slices.Contains(subset, n) {
 					return false
 				}
 			}
-			best = some
+			best = subset
 			return true
 		})
 		if got := fmt.Sprint(best); got != want || tries > 60 {
@@ -139,7 +139,7 @@ func TestFewest(t *testing.T) {
 	}
 }
 
-func TestClass(t *testing.T) {
+func TestClassOfAndMatches(t *testing.T) {
 	nodes := []string{"n0", "n1"}
 	for _, c := range []struct {
 		want    Class
@@ -162,13 +162,13 @@ func TestClass(t *testing.T) {
 	}
 	skew := "G2-item (write skew): T1 read key 1 as []; T2 read key 2 as []"
 	for key, want := range map[string]bool{"key 1": true, "key 2": true, "key 3": false, "": true} {
-		if got := (Class{"G2-item", key}).has(skew, nodes); got != want {
+		if got := (Class{"G2-item", key}).matches(skew, nodes); got != want {
 			t.Errorf("%q has %q: %v", key, skew, got)
 		}
 	}
 }
 
-func TestParse(t *testing.T) {
+func TestFormatAndParseRoundTrip(t *testing.T) {
 	s := schedule(t, "echo", 7, "kill")
 	s.Script = &interpreter.Script{Ops: []interpreter.ScriptedOp{{At: 5, Worker: 1, F: "echo", Value: []byte(`{"a":["<` + "`" + `>"]}`)}}, Last: []int{}}
 	text, err := Format(s)
