@@ -6,9 +6,9 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// Cone returns those events of a run that a client's operation led to and that led to what a client was answered, or would have
-// if a message had not been lost: what happened before, afterwards or beside them explains nothing. "Led to" is Lamport's
-// happened-before.
+// Cone returns the events that explain a run. These are the events that were caused by a client's
+// operation and also led to a reply to a client, or would have if a message had not been lost.
+// Causality is Lamport's happened-before relation. It fails if the schedule's workload is invalid.
 func Cone(s simulate.Schedule, events []history.Event) ([]history.Event, error) {
 	load, err := workload.New(s.Workload, s.Options)
 	if err != nil {
@@ -21,12 +21,14 @@ func Cone(s simulate.Schedule, events []history.Event) ([]history.Event, error) 
 	return causalCone(events, setupRequests), nil
 }
 
-// causalCone takes the first requests of clients for no operations, but for the preparation of the nodes.
+// causalCone implements Cone. The first setupRequests requests from clients prepare the nodes, so
+// they do not count as operations.
 func causalCone(events []history.Event, setupRequests int) []history.Event {
 	fromOperation, received := traceForward(events, setupRequests)
-	leadsToReply := map[string]bool{}  // an endpoint, from here back in time: what it does leads to an answer
-	arrivalMatters := map[int64]bool{} // a message: its arrival does
+	leadsToReply := map[string]bool{}  // by endpoint: its earlier events lead to a reply
+	arrivalMatters := map[int64]bool{} // by message ID: its arrival leads to a reply
 	keep := make([]bool, len(events))
+	// Walk backward in time, from the replies to their causes.
 	for i := len(events) - 1; i >= 0; i-- {
 		e := &events[i]
 		if e.Received {
@@ -45,11 +47,12 @@ func causalCone(events []history.Event, setupRequests int) []history.Event {
 	return cone
 }
 
-// traceForward says which events follow from an operation, and which messages came.
+// traceForward returns, for each event, whether an operation caused it. It also returns the IDs of
+// the messages that arrived.
 func traceForward(events []history.Event, setupRequests int) (fromOperation []bool, received map[int64]bool) {
 	fromOperation, received = make([]bool, len(events)), map[int64]bool{}
-	reached := map[string]bool{} // an endpoint, from here on
-	carries := map[int64]bool{}  // a message
+	reached := map[string]bool{} // by endpoint: an operation has influenced it
+	carries := map[int64]bool{}  // by message ID: an operation had influenced its sender
 	for i, e := range events {
 		if e.Received {
 			received[e.ID] = true

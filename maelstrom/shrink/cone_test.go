@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// parseEvents reads "c1>n0 1" as the sending of message 1, and "c1>n0 1!" as its arrival.
+// parseEvents parses "c1>n0 1" as the sending of message 1, and "c1>n0 1!" as its arrival.
 func parseEvents(lines ...string) (all []history.Event) {
 	for i, line := range lines {
 		e := history.Event{Time: time.Duration(i)}
@@ -28,15 +28,15 @@ func parseEvents(lines ...string) (all []history.Event) {
 
 func TestConeKeepsOnlyCausesOfReplies(t *testing.T) {
 	lines := []string{
-		"c0>n0 0", "c0>n0 0!", "n0>c0 1", "n0>c0 1!", // the preparation
-		"n2>n1 2", "n2>n1 2!", // follows from no request
+		"c0>n0 0", "c0>n0 0!", "n0>c0 1", "n0>c0 1!", // setup
+		"n2>n1 2", "n2>n1 2!", // not caused by a request
 		"c1>n0 3", "c1>n0 3!",
 		"n0>n1 4",             // lost
-		"n0>n2 5", "n0>n2 5!", // leads to no answer
+		"n0>n2 5", "n0>n2 5!", // leads to no reply
 		"n0>n1 6", "n0>c1 7", "n0>c1 7!", "n0>n1 6!",
 		"c2>n1 8", "c2>n1 8!", "n1>c2 9", "n1>c2 9!",
-		"n1>n2 11",              // lost, and would have led to no answer
-		"n1>n0 10", "n1>n0 10!", // after the last answer
+		"n1>n2 11",              // lost, and would not have led to a reply
+		"n1>n0 10", "n1>n0 10!", // after the last reply
 	}
 	var want []string
 	for _, line := range lines[6:] {

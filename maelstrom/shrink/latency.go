@@ -7,7 +7,8 @@ import (
 	"dongne/maelstrom/simulate"
 )
 
-// simplifyLatencies makes all equal, but for those messages that must be early or late.
+// simplifyLatencies makes all latencies constant, except for the messages that must be early or
+// late for the run to fail.
 func (r *shrinker) simplifyLatencies() {
 	if r.best.Spread != network.Constant && !r.try(func(s *simulate.Schedule) { s.Spread = network.Constant }) {
 		late := observedLatencies(r.outcome.Journal.Events)
@@ -18,7 +19,7 @@ func (r *shrinker) simplifyLatencies() {
 	minimize(r.best.Late, func(subset []simulate.Late) bool { return r.try(func(s *simulate.Schedule) { s.Late = subset }) })
 }
 
-// observedLatencies returns how long each message between nodes took that came.
+// observedLatencies returns the latency of each message between nodes or services that arrived.
 func observedLatencies(events []history.Event) (latencies []simulate.Late) {
 	type link struct{ from, to string }
 	count := map[link]uint64{}

@@ -15,26 +15,29 @@ import (
 	"dongne/maelstrom/simulate"
 )
 
-// defaultMutants are the mutants that are reduced in every test run: one or two a workload, and those that need more than one message.
+// defaultMutants are shrunk in every test run. They include one or two for each workload, and those
+// whose failure needs more than one message.
 var defaultMutants = []string{"ids-restart", "broadcast-four-tries", "broadcast-hasty", "counter-retries", "counter-read-then-write", "g-set-once",
 	"bank-debit-first", "kafka-crosses", "linkv-seq-kv", "append-no-ids", "register-lost-updates"}
 
 const (
-	seedsPerFailure = 300 // of DONGNE_SEEDS for a failure: with its checks one takes 0.2 s, for each of 80 mutants
-	maxSeeds        = 100 // seeds, for one that fails
-	maxMedianFaults = 3   // in the median
-	maxMedianOps    = 10  // "
+	// DONGNE_SEEDS is divided by this, because a failure takes 0.2 s for each of 80 mutants.
+	seedsPerFailure = 300
+	maxSeeds        = 100 // how many seeds are searched for failures
+	maxMedianFaults = 3
+	maxMedianOps    = 10
 )
 
-// A shrinkStats is what is left of a failure.
+// A shrinkStats has the size of a shrunk failure, and the cost of shrinking it.
 type shrinkStats struct {
 	faults, ops, trials int
 	elapsed             time.Duration
 }
 
-// What is left of a mutant's failure is small, shows the mutant still and nothing of its twin, and survives its file. With
-// DONGNE_SEEDS it is every mutant, first under the fault that brings it out and then under all, and more failures if it is over 300; -v
-// prints the figures.
+// A mutant's shrunk failure is small, still fails with the mutant, passes with its correct twin,
+// and can be replayed from its file. With DONGNE_SEEDS, the test covers every mutant, first under
+// the fault that exposes it and then under all faults. Each 300 seeds add another failure per
+// mutant. Use -v to print the statistics.
 func TestMutants(t *testing.T) {
 	count, allMutants := max(1, testsize.Number(t, "DONGNE_SEEDS", 1)/seedsPerFailure), os.Getenv("DONGNE_SEEDS") != ""
 	var withOwnFault, withAllFaults []shrinkStats
@@ -44,7 +47,7 @@ func TestMutants(t *testing.T) {
 		}
 		t.Run(m.Name, func(t *testing.T) {
 			withOwnFault = append(withOwnFault, shrinkFailures(t, m, count, strings.Fields(m.Nemesis))...)
-			if allMutants && m.Workload != "echo" { // whose requests no fault may lose
+			if allMutants && m.Workload != "echo" { // the echo workload allows no lost requests
 				withAllFaults = append(withAllFaults, shrinkFailures(t, m, count, simulate.Kinds())...)
 			}
 		})
@@ -53,7 +56,7 @@ func TestMutants(t *testing.T) {
 	checkMedians(t, "all kinds of faults", withAllFaults)
 }
 
-// shrinkFailures reduces the first failures of a mutant.
+// shrinkFailures shrinks the first count failures of a mutant.
 func shrinkFailures(t *testing.T, m mutant.Mutant, count int, kinds []string) (stats []shrinkStats) {
 	for seed := uint64(1); seed <= maxSeeds && len(stats) < count; seed++ {
 		s := schedule(t, m.Workload, seed, kinds...)
@@ -70,7 +73,7 @@ func shrinkFailures(t *testing.T, m mutant.Mutant, count int, kinds []string) (s
 	return stats
 }
 
-// shrinkAndCheck reduces a failure, and checks what is left.
+// shrinkAndCheck shrinks one failure, and checks the result.
 func shrinkAndCheck(t *testing.T, m mutant.Mutant, s simulate.Schedule, reason string) shrinkStats {
 	var r shrinkStats
 	start, fails := time.Now(), Fails(m.Spec, ClassOf(reason, s.Nodes))
@@ -86,7 +89,8 @@ func shrinkAndCheck(t *testing.T, m mutant.Mutant, s simulate.Schedule, reason s
 	t.Logf("seed %2d: %2d faults and %3d operations become %d and %2d in %3d runs: %s", s.Seed, len(s.Script.Faults), len(s.Script.Ops),
 		r.faults, r.ops, r.trials, outcome.Reasons[0])
 	checkMinimal(t, smallest, fails)
-	if twin, err := smallest.Play(m.Twin); err != nil || twin.Ours == check.False && len(s.Kinds) < 2 { // some are right under that fault alone
+	// Some twins are correct only under their mutant's fault.
+	if twin, err := smallest.Play(m.Twin); err != nil || twin.Ours == check.False && len(s.Kinds) < 2 {
 		t.Errorf("seed %d: its twin fails too: %v, %q", s.Seed, err, twin.Reasons)
 	}
 	text, err := Format(smallest)

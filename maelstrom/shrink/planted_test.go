@@ -9,21 +9,24 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// planted is an echo program that answers wrongly once all that it needs has happened to its process.
+// planted is an echo program with a planted bug. It replies incorrectly once its process has
+// observed every condition in needs.
 type planted struct {
 	node.Start
-	needs      []string
-	observed   map[string]bool // "kill": before; "duplicate": of a message; "clock": it is ahead; "overtaking": of a message by a later one
-	lastBeat   map[string]int  // sender → its last beat
+	needs []string
+	// The conditions are "kill" (it was restarted), "duplicate" (a message arrived twice), "clock"
+	// (its clock is ahead) and "overtaking" (messages arrived out of order).
+	observed   map[string]bool
+	lastBeat   map[string]int // the highest heartbeat number from each sender
 	count      int
 	nextBeatAt time.Duration
 	out        node.Output
 }
 
-// beat is what the nodes tell each other all the time.
+// A beat is a heartbeat that each node sends to the others.
 type beat struct {
 	Type   string        `json:"type"`
-	Number int           `json:"number"` // grows
+	Number int           `json:"number"` // increases with each heartbeat
 	At     time.Duration `json:"at"`
 }
 

@@ -5,16 +5,19 @@ import (
 	"strings"
 )
 
-// A Class is what stays the same of a reason while a run gets smaller.
+// A Class is the part of a checker's failure reason that must stay the same while a run is shrunk.
+// It keeps the shrinker from drifting to a different bug.
 type Class struct {
-	Words string // without nodes, times, values and examples
-	Key   string // "key 3", "account 1"; "" if it names none: what happened to one is not what happened to another
+	Words string // the wording, without nodes, times, values and examples
+	Key   string // such as "key 3" or "account 1", or "" if the reason names none
 }
 
-// keyPrefixes are words before a name that is a Class's Key.
+// keyPrefixes are the words that introduce a Class's Key. Failures of different keys count as
+// different failures.
 var keyPrefixes = []string{"key", "account"}
 
-// fillerWords are words that come and go with what they stand beside.
+// fillerWords are ignored, because they depend on the values around them, as in "at 3 s" or "and 7
+// more".
 var fillerWords = []string{"", "s", "at", "and", "more", "…"}
 
 // ClassOf returns the class of a reason.
@@ -23,7 +26,8 @@ func ClassOf(reason string, nodes []string) Class {
 	if keys := namedKeys(reason); len(keys) > 0 {
 		c.Key = keys[0]
 	}
-	for clause := range strings.SplitSeq(reason, ": ") { // the first that says something: others are examples
+	// Use the first clause with any fixed words; later ones are examples.
+	for clause := range strings.SplitSeq(reason, ": ") {
 		if c.Words = fixedWords(clause, nodes); c.Words != "" {
 			break
 		}
@@ -31,11 +35,13 @@ func ClassOf(reason string, nodes []string) Class {
 	return c
 }
 
-// matches says whether a reason is of the class.
+// matches reports whether a reason belongs to the class.
 func (c Class) matches(reason string, nodes []string) bool {
 	return ClassOf(reason, nodes).Words == c.Words && (c.Key == "" || slices.Contains(namedKeys(reason), c.Key))
 }
 
+// fixedWords returns a clause without the parts that vary between runs, which are numbers, node
+// names, filler words and text in parentheses.
 func fixedWords(clause string, nodes []string) string {
 	var words []string
 	depth := 0
@@ -52,7 +58,7 @@ func fixedWords(clause string, nodes []string) string {
 	return strings.Join(words, " ")
 }
 
-// namedKeys returns the keys and accounts that a reason names, in its order.
+// namedKeys returns the keys and accounts that a reason mentions, in order.
 func namedKeys(reason string) (keys []string) {
 	words := strings.Fields(reason)
 	for i, word := range words {

@@ -11,20 +11,20 @@ import (
 	"dongne/maelstrom/simulate"
 )
 
-// Format returns a schedule as JSON for people.
+// Format encodes a schedule as indented JSON.
 func Format(s simulate.Schedule) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false) // values stay what they are
+	e.SetEscapeHTML(false) // keep the operations' raw values unchanged
 	e.SetIndent("", "  ")
 	err := e.Encode(s)
 	return b.Bytes(), err
 }
 
-// Parse reads a schedule that Format wrote.
+// Parse decodes a schedule that Format has encoded. It fails on unknown fields.
 func Parse(text []byte) (s simulate.Schedule, err error) {
 	var b bytes.Buffer
-	err = json.Compact(&b, text) // values were indented too
+	err = json.Compact(&b, text) // undo the indentation inside raw values
 	if err == nil {
 		d := json.NewDecoder(&b)
 		d.DisallowUnknownFields()
@@ -36,7 +36,8 @@ func Parse(text []byte) (s simulate.Schedule, err error) {
 	return s, nil
 }
 
-// Replay plays a schedule with the built-in program that it names, and returns why that is wrong; nothing if it is not.
+// Replay simulates an encoded schedule with the built-in program or mutant that it names. It
+// returns the checkers' reasons if the run is invalid, and nil otherwise.
 func Replay(schedule string) ([]string, error) {
 	s, err := Parse([]byte(schedule))
 	if err != nil {
@@ -53,7 +54,8 @@ func Replay(schedule string) ([]string, error) {
 	return outcome.Reasons, nil
 }
 
-// GoTest returns the source of a test that fails as long as the schedule does. The story says in lines what happens.
+// GoTest returns the source of a Go test that fails as long as the schedule does. The lines of
+// story describe the run, and become the test's comment.
 func GoTest(schedule []byte, story []string) []byte {
 	literal := "`" + string(schedule) + "`"
 	if strings.Contains(string(schedule), "`") {

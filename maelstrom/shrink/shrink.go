@@ -19,10 +19,10 @@ import (
 	"dongne/maelstrom/simulate"
 )
 
-// A Trial plays a schedule, and says whether it fails as it should.
+// A Trial simulates a schedule, and reports whether it reproduces the failure.
 type Trial func(simulate.Schedule) (simulate.Outcome, bool)
 
-// Fails returns the trial of a program: it must fail for a reason of that class.
+// Fails returns a Trial that runs the given program, and requires a failure of the given class.
 func Fails(spec node.Spec, class Class) Trial {
 	return func(s simulate.Schedule) (simulate.Outcome, bool) {
 		outcome, err := s.Play(spec)
@@ -33,20 +33,22 @@ func Fails(spec node.Spec, class Class) Trial {
 	}
 }
 
-// A shrinker is a schedule on its way down.
+// A shrinker holds the smallest failing schedule found so far.
 type shrinker struct {
 	trial        Trial
 	best         simulate.Schedule
-	outcome      simulate.Outcome // of best
-	improvements int              // trials that failed as they should
+	outcome      simulate.Outcome // the outcome of best
+	improvements int              // number of trials that reproduced the failure
 }
 
-// Smallest returns the smallest schedule that it finds, and its outcome: without a Run if not even s fails, which must have a script.
+// Smallest shrinks s, which must have a Script, and returns the smallest failing schedule that it
+// finds, with its outcome. If s itself does not fail, it returns s and an outcome whose Run is nil.
 func Smallest(s simulate.Schedule, trial Trial) (simulate.Schedule, simulate.Outcome) {
 	r := &shrinker{trial: trial, best: s}
 	if !r.try(func(*simulate.Schedule) {}) {
 		return s, r.outcome
 	}
+	// Repeat until a whole round finds no improvement.
 	for before := -1; before < r.improvements; {
 		before = r.improvements
 		r.shrinkFaults()
@@ -57,7 +59,8 @@ func Smallest(s simulate.Schedule, trial Trial) (simulate.Schedule, simulate.Out
 	return r.best, r.outcome
 }
 
-// try keeps what change makes of a copy of the best if that still fails.
+// try applies change to a copy of the best schedule. If the copy still fails, it becomes the best
+// schedule, and try returns true.
 func (r *shrinker) try(change func(*simulate.Schedule)) bool {
 	s, script := r.best, *r.best.Script
 	script.Faults, script.Ops = slices.Clone(script.Faults), slices.Clone(script.Ops)
@@ -79,6 +82,7 @@ func (r *shrinker) try(change func(*simulate.Schedule)) bool {
 	return fails
 }
 
+// shrinkFaults removes and merges faults, and makes the remaining ones affect fewer nodes.
 func (r *shrinker) shrinkFaults() {
 	r.keepOneFaultKind()
 	minimize(r.best.Script.Faults, func(subset []interpreter.ScriptedFault) bool {
@@ -101,7 +105,7 @@ func (r *shrinker) shrinkFaults() {
 	}
 }
 
-// keepOneFaultKind leaves out all faults but those of one kind, if that will do.
+// keepOneFaultKind removes all kinds of faults but one, if the run still fails that way.
 func (r *shrinker) keepOneFaultKind() {
 	for _, kind := range r.best.Kinds {
 		if len(r.best.Kinds) > 1 && r.try(func(s *simulate.Schedule) {
@@ -112,7 +116,9 @@ func (r *shrinker) keepOneFaultKind() {
 	}
 }
 
-// replaceLossWithCut cuts the links on which a loss has dropped something: then it is no longer luck which message is lost, and others can go.
+// replaceLossWithCut tries to replace fault i, if it is random message loss, with a one-way cut of
+// the links on which messages were lost. The failure then no longer depends on chance, so other
+// operations can be removed.
 func (r *shrinker) replaceLossWithCut(i int) {
 	f := r.best.Script.Faults[i]
 	if f.Kind != "loss" {
@@ -129,7 +135,7 @@ func (r *shrinker) replaceLossWithCut(i int) {
 	})
 }
 
-// tryChangeFault lets a fault hit others.
+// tryChangeFault is like try, but changes only fault i.
 func (r *shrinker) tryChangeFault(i int, change func(*interpreter.Fault)) bool {
 	return r.try(func(s *simulate.Schedule) {
 		f := &s.Script.Faults[i].Fault
@@ -138,7 +144,8 @@ func (r *shrinker) tryChangeFault(i int, change func(*interpreter.Fault)) bool {
 	})
 }
 
-// simplifyCut makes of a cut one that everybody understands: a single node is on its own.
+// simplifyCut tries to replace the cut of fault i with the simplest kind, which isolates a single
+// node.
 func (r *shrinker) simplifyCut(i int) {
 	for _, isolated := range r.best.Nodes {
 		cut := sim.Cut{}
@@ -157,10 +164,12 @@ func (r *shrinker) simplifyCut(i int) {
 	}
 }
 
-// mergeWithNext lets a fault go on until the end of the next of its kind, which is then not needed.
+// mergeWithNext tries to extend fault i to the end of the next fault of the same kind, and to
+// remove that one. It reports whether the run still fails.
 func (r *shrinker) mergeWithNext(i int) bool {
 	faults := r.best.Script.Faults
 	next := i + 1 + slices.IndexFunc(faults[i+1:], func(f interpreter.ScriptedFault) bool { return f.Kind == faults[i].Kind })
+	// next equals i if IndexFunc has found no such fault.
 	if next == i || faults[next].For == 0 {
 		return false
 	}
@@ -179,7 +188,9 @@ func (r *shrinker) shrinkOps() {
 	})
 }
 
-// minimize leaves out items, many at once at first, as long as the rest fails. In the end no single one can go.
+// minimize removes chunks of items as long as fails returns true for the rest. It starts with one
+// large chunk and halves the size, until no single item can be removed. The result is the last
+// subset for which fails returned true.
 func minimize[T any](items []T, fails func([]T) bool) {
 	for size := len(items); size > 0; {
 		countBefore := len(items)
@@ -191,22 +202,24 @@ func minimize[T any](items []T, fails func([]T) bool) {
 				start += size
 			}
 		}
+		// Stay at size 1 for as long as a pass removes something.
 		if size > 1 || len(items) == countBefore {
 			size /= 2
 		}
 	}
 }
 
-// roundingUnits are the units to which times are rounded, if they can be.
+// roundingUnits are the units to which start times are rounded, coarsest first.
 var roundingUnits = []time.Duration{time.Second, 100 * time.Millisecond, 10 * time.Millisecond, time.Millisecond}
 
-// faultDurations are what faults take, if they can: the shortest first.
+// faultDurations are the round durations that are tried for each fault, shortest first.
 var faultDurations = []time.Duration{100 * time.Millisecond, 200 * time.Millisecond, 500 * time.Millisecond, time.Second, 2 * time.Second,
 	3 * time.Second, 4 * time.Second, 5 * time.Second, 7 * time.Second, 10 * time.Second}
 
-const replyMargin = time.Second // after the last operation, for its answer
+const replyMargin = time.Second // time for the reply to the last operation
 
-// simplifyTimes lets the run begin with the first thing that happens, end after the last, gives faults plain lengths, and rounds.
+// simplifyTimes removes idle time from the start and the end of the run, and rounds the durations
+// of faults and all start times.
 func (r *shrinker) simplifyTimes() {
 	if first := r.firstEventTime(); first > 0 {
 		r.try(func(s *simulate.Schedule) { shiftTimes(s, -first) })
@@ -233,7 +246,8 @@ func (r *shrinker) simplifyTimes() {
 	}
 }
 
-// startTimes returns the times at which something begins, faults first.
+// startTimes returns pointers to the start times of all faults, followed by those of all
+// operations.
 func startTimes(s *simulate.Schedule) (times []*time.Duration) {
 	for i := range s.Script.Faults {
 		times = append(times, &s.Script.Faults[i].At)

@@ -29,7 +29,8 @@ func schedule(t testing.TB, name string, seed uint64, kinds ...string) simulate.
 		Interval: time.Second, Latency: 10 * time.Millisecond, Spread: network.Exponential, Disk: 500 * time.Microsecond}
 }
 
-// findFailure returns the first seed's schedule that fails with one of those words, as a script, and the reason's class.
+// findFailure searches for a seed that fails with a reason that contains one of the words. It
+// returns that run as a scripted schedule, and the class of the reason.
 func findFailure(t testing.TB, s simulate.Schedule, spec node.Spec, words ...string) (simulate.Schedule, Class) {
 	t.Helper()
 	for s.Seed = 1; s.Seed <= 60; s.Seed++ {
@@ -51,7 +52,8 @@ func findFailure(t testing.TB, s simulate.Schedule, spec node.Spec, words ...str
 	return s, Class{}
 }
 
-// checkMinimal fails if the schedule still fails without one of its faults or operations.
+// checkMinimal verifies that the schedule fails, and that it passes without any one of its faults
+// or operations.
 func checkMinimal(t *testing.T, s simulate.Schedule, trial Trial) {
 	t.Helper()
 	checkWithout := func(item string, change func(*interpreter.Script)) {
@@ -74,7 +76,7 @@ func checkMinimal(t *testing.T, s simulate.Schedule, trial Trial) {
 	}
 }
 
-// A bug that takes none, one, two or three faults comes back as so many, with one operation.
+// A bug that needs zero to three faults shrinks to exactly those faults and one operation.
 func TestSmallestKeepsOnlyRequiredFaults(t *testing.T) {
 	kinds := []string{"kill", "duplicate", "clock", "slow", "loss", "partition"}
 	for needs := range 4 {
@@ -97,7 +99,7 @@ func TestSmallestKeepsOnlyRequiredFaults(t *testing.T) {
 	}
 }
 
-// A bug that takes one message to be late comes back as that message.
+// A bug that needs one late message shrinks to that message.
 func TestSmallestIsolatesOneLateMessage(t *testing.T) {
 	spec := plantedSpec("overtaking")
 	s := schedule(t, "echo", 1, "kill")
