@@ -34,7 +34,11 @@ func causalCone(events []history.Event, setupRequests int) []history.Event {
 		if e.Received {
 			keep[i] = leadsToReply[e.Dest] || history.IsClient(e.Dest)
 			arrivalMatters[e.ID] = keep[i]
-		} else if keep[i] = arrivalMatters[e.ID] || !received[e.ID] && leadsToReply[e.Dest]; keep[i] {
+			continue
+		}
+		wouldHaveMattered := !received[e.ID] && leadsToReply[e.Dest]
+		keep[i] = arrivalMatters[e.ID] || wouldHaveMattered
+		if keep[i] {
 			leadsToReply[e.Src] = true
 		}
 	}

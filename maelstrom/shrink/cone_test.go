@@ -53,7 +53,7 @@ func TestConeKeepsOnlyCausesOfReplies(t *testing.T) {
 		got = append(got, line)
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("cone mismatch (-want +got):\n%s", diff)
+		t.Errorf("causalCone() mismatch (-want +got):\n%s", diff)
 	}
 }
 
@@ -61,10 +61,10 @@ func TestGoTestIsValidSource(t *testing.T) {
 	for _, schedule := range []string{`{"Seed": 1}`, "{\"Seed\": \"`\"}"} {
 		source := GoTest([]byte(schedule), []string{"one", "two"})
 		if _, err := parser.ParseFile(token.NewFileSet(), "found_test.go", source, parser.AllErrors); err != nil {
-			t.Errorf("%v in\n%s", err, source)
+			t.Errorf("GoTest() returned invalid Go source: %v\n%s", err, source)
 		}
 		if !strings.Contains(string(source), "//\tone\n//\ttwo\n") {
-			t.Errorf("the story is not in\n%s", source)
+			t.Errorf("GoTest() lacks the story as a comment:\n%s", source)
 		}
 	}
 }

@@ -10,13 +10,19 @@ import (
 // simplifyLatencies makes all latencies constant, except for the messages that must be early or
 // late for the run to fail.
 func (r *shrinker) simplifyLatencies() {
-	if r.best.Spread != network.Constant && !r.try(func(s *simulate.Schedule) { s.Spread = network.Constant }) {
-		late := observedLatencies(r.outcome.Journal.Events)
-		if !r.try(func(s *simulate.Schedule) { s.Spread, s.Late = network.Constant, late }) {
+	if r.best.Spread != network.Constant {
+		stillFails := r.try(func(s *simulate.Schedule) { s.Spread = network.Constant })
+		if !stillFails { // pin each message to the latency that it had
+			late := observedLatencies(r.outcome.Journal.Events)
+			stillFails = r.try(func(s *simulate.Schedule) { s.Spread, s.Late = network.Constant, late })
+		}
+		if !stillFails {
 			return
 		}
 	}
-	minimize(r.best.Late, func(subset []simulate.Late) bool { return r.try(func(s *simulate.Schedule) { s.Late = subset }) })
+	minimize(r.best.Late, func(subset []simulate.Late) bool {
+		return r.try(func(s *simulate.Schedule) { s.Late = subset })
+	})
 }
 
 // observedLatencies returns the latency of each message between nodes or services that arrived.
@@ -32,8 +38,10 @@ func observedLatencies(events []history.Event) (latencies []simulate.Late) {
 			l.Latency = e.Time - l.Latency
 			latencies = append(latencies, l)
 		default:
-			sent[e.ID] = simulate.Late{Message: sim.Message{From: e.Src, To: e.Dest, Number: count[link{e.Src, e.Dest}]}, Latency: e.Time}
-			count[link{e.Src, e.Dest}]++
+			key := link{e.Src, e.Dest}
+			message := sim.Message{From: e.Src, To: e.Dest, Number: count[key]}
+			sent[e.ID] = simulate.Late{Message: message, Latency: e.Time} // the send time, until it arrives
+			count[key]++
 		}
 	}
 	return latencies

@@ -76,14 +76,17 @@ func shrinkFailures(t *testing.T, m mutant.Mutant, count int, kinds []string) (s
 // shrinkAndCheck shrinks one failure, and checks the result.
 func shrinkAndCheck(t *testing.T, m mutant.Mutant, s simulate.Schedule, reason string) shrinkStats {
 	var r shrinkStats
-	start, fails := time.Now(), Fails(m.Spec, ClassOf(reason, s.Nodes))
+	start := time.Now()
+	fails := Fails(m.Spec, ClassOf(reason, s.Nodes))
 	smallest, outcome := Smallest(s, func(c simulate.Schedule) (simulate.Outcome, bool) {
 		r.trials++
 		return fails(c)
 	})
-	r.elapsed, r.faults, r.ops = time.Since(start), len(smallest.Script.Faults), len(smallest.Script.Ops)+len(smallest.Script.Last)
+	r.elapsed = time.Since(start)
+	r.faults = len(smallest.Script.Faults)
+	r.ops = len(smallest.Script.Ops) + len(smallest.Script.Last)
 	if outcome.Ours != check.False {
-		t.Errorf("seed %d: it does not fail as a schedule: %s", s.Seed, reason)
+		t.Errorf("seed %d: the replayed script passes, want the failure: %s", s.Seed, reason)
 		return r
 	}
 	t.Logf("seed %2d: %2d faults and %3d operations become %d and %2d in %3d runs: %s", s.Seed, len(s.Script.Faults), len(s.Script.Ops),
@@ -91,14 +94,14 @@ func shrinkAndCheck(t *testing.T, m mutant.Mutant, s simulate.Schedule, reason s
 	checkMinimal(t, smallest, fails)
 	// Some twins are correct only under their mutant's fault.
 	if twin, err := smallest.Play(m.Twin); err != nil || twin.Ours == check.False && len(s.Kinds) < 2 {
-		t.Errorf("seed %d: its twin fails too: %v, %q", s.Seed, err, twin.Reasons)
+		t.Errorf("seed %d: Play() of the correct twin = %v, %q; want it to pass", s.Seed, err, twin.Reasons)
 	}
 	text, err := Format(smallest)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if reasons, err := Replay(string(text)); err != nil || !slices.Equal(reasons, outcome.Reasons) {
-		t.Errorf("seed %d: from its file it says %q, %v; want %q", s.Seed, reasons, err, outcome.Reasons)
+		t.Errorf("seed %d: Replay() = %q, %v; want %q", s.Seed, reasons, err, outcome.Reasons)
 	}
 	return r
 }
@@ -121,6 +124,6 @@ func checkMedians(t *testing.T, label string, stats []shrinkStats) {
 	t.Logf("%s, %d failures: median (and most) %d (%d) faults, %d (%d) operations, %d (%d) runs, %d (%d) ms", label, len(stats),
 		faults[middle], faults[last], ops[middle], ops[last], runs[middle], runs[last], millis[middle], millis[last])
 	if faults[middle] > maxMedianFaults || ops[middle] > maxMedianOps {
-		t.Errorf("%s: in the median %d faults and %d operations are left", label, faults[middle], ops[middle])
+		t.Errorf("%s: the median is %d faults and %d operations, want at most %d and %d", label, faults[middle], ops[middle], maxMedianFaults, maxMedianOps)
 	}
 }

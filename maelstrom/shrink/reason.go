@@ -28,7 +28,8 @@ func ClassOf(reason string, nodes []string) Class {
 	}
 	// Use the first clause with any fixed words; later ones are examples.
 	for clause := range strings.SplitSeq(reason, ": ") {
-		if c.Words = fixedWords(clause, nodes); c.Words != "" {
+		c.Words = fixedWords(clause, nodes)
+		if c.Words != "" {
 			break
 		}
 	}
@@ -49,9 +50,9 @@ func fixedWords(clause string, nodes []string) string {
 		inParentheses := depth > 0 || word[0] == '('
 		depth += strings.Count(word, "(") - strings.Count(word, ")")
 		word = trimPunctuation(word)
-		varies := strings.ContainsAny(word, "0123456789") && !strings.HasPrefix(word, "G") || // as in G1a, an anomaly
-			slices.Contains(nodes, strings.TrimSuffix(word, "'s")) || slices.Contains(fillerWords, word)
-		if !inParentheses && !varies {
+		isNumeric := strings.ContainsAny(word, "0123456789") && !strings.HasPrefix(word, "G") // G1a is an anomaly
+		isNode := slices.Contains(nodes, strings.TrimSuffix(word, "'s"))
+		if !inParentheses && !isNumeric && !isNode && !slices.Contains(fillerWords, word) {
 			words = append(words, word)
 		}
 	}

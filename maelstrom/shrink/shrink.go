@@ -92,7 +92,7 @@ func (r *shrinker) shrinkFaults() {
 		r.replaceLossWithCut(i)
 	}
 	for i := 0; i < len(r.best.Script.Faults); i++ {
-		for r.mergeWithNext(i) {
+		for r.mergeWithNext(i) { // repeat until no further fault can be merged
 		}
 	}
 	for i, f := range r.best.Script.Faults {
@@ -107,10 +107,15 @@ func (r *shrinker) shrinkFaults() {
 
 // keepOneFaultKind removes all kinds of faults but one, if the run still fails that way.
 func (r *shrinker) keepOneFaultKind() {
+	if len(r.best.Kinds) <= 1 {
+		return
+	}
 	for _, kind := range r.best.Kinds {
-		if len(r.best.Kinds) > 1 && r.try(func(s *simulate.Schedule) {
-			s.Script.Faults = slices.DeleteFunc(s.Script.Faults, func(f interpreter.ScriptedFault) bool { return f.Kind != kind })
-		}) {
+		isOtherKind := func(f interpreter.ScriptedFault) bool { return f.Kind != kind }
+		stillFails := r.try(func(s *simulate.Schedule) {
+			s.Script.Faults = slices.DeleteFunc(s.Script.Faults, isOtherKind)
+		})
+		if stillFails {
 			return
 		}
 	}
@@ -126,12 +131,15 @@ func (r *shrinker) replaceLossWithCut(i int) {
 	}
 	cut := sim.Cut{}
 	for _, e := range r.outcome.Journal.Lost() {
-		if e.Time >= f.At && (f.For == 0 || e.Time < f.At+f.For) && !slices.Contains(cut[e.Dest], e.Src) {
+		duringFault := e.Time >= f.At && (f.For == 0 || e.Time < f.At+f.For)
+		if duringFault && !slices.Contains(cut[e.Dest], e.Src) {
 			cut[e.Dest] = append(cut[e.Dest], e.Src)
 		}
 	}
 	r.tryChangeFault(i, func(f *interpreter.Fault) {
-		f.Kind, f.F, f.Cut, f.Probability, f.Delay = "one-way", "start-one-way", cut, 0, 0
+		f.Kind, f.F = "one-way", "start-one-way"
+		f.Cut = cut
+		f.Probability, f.Delay = 0, 0
 	})
 }
 
@@ -158,7 +166,10 @@ func (r *shrinker) simplifyCut(i int) {
 		same := func(a, b []string) bool {
 			return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 		}
-		if maps.EqualFunc(cut, r.best.Script.Faults[i].Cut, same) || r.tryChangeFault(i, func(f *interpreter.Fault) { f.Cut = cut }) {
+		if maps.EqualFunc(cut, r.best.Script.Faults[i].Cut, same) {
+			return // it is already that simple
+		}
+		if r.tryChangeFault(i, func(f *interpreter.Fault) { f.Cut = cut }) {
 			return
 		}
 	}
@@ -227,7 +238,10 @@ func (r *shrinker) simplifyTimes() {
 	for i := range r.best.Script.Faults {
 		for _, duration := range faultDurations {
 			old := r.best.Script.Faults[i].For
-			if duration == old || old > 0 && duration > 2*old || r.try(func(s *simulate.Schedule) { s.Script.Faults[i].For = duration }) {
+			if duration == old || old > 0 && duration > 2*old {
+				break
+			}
+			if r.try(func(s *simulate.Schedule) { s.Script.Faults[i].For = duration }) {
 				break
 			}
 		}

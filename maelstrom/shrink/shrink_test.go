@@ -48,7 +48,7 @@ func findFailure(t testing.TB, s simulate.Schedule, spec node.Spec, words ...str
 			}
 		}
 	}
-	t.Fatalf("no seed says %q", words)
+	t.Fatalf("no seed up to 60 failed with one of %q", words)
 	return s, Class{}
 }
 
@@ -62,11 +62,11 @@ func checkMinimal(t *testing.T, s simulate.Schedule, trial Trial) {
 		change(&script)
 		c.Script = &script
 		if _, fails := trial(c); fails {
-			t.Errorf("it fails without %s too", item)
+			t.Errorf("the schedule also fails without %s, want it to be minimal", item)
 		}
 	}
 	if _, fails := trial(s); !fails {
-		t.Error("it does not fail")
+		t.Error("the shrunk schedule passes, want it to fail")
 	}
 	for i, f := range s.Script.Faults {
 		checkWithout(fmt.Sprintf("fault %d, %s", i, f.F), func(c *interpreter.Script) { c.Faults = slices.Delete(c.Faults, i, i+1) })
@@ -87,13 +87,13 @@ func TestSmallestKeepsOnlyRequiredFaults(t *testing.T) {
 		for _, f := range smallest.Script.Faults {
 			found = append(found, f.Kind)
 			if len(f.Nodes) > 1 {
-				t.Errorf("needs %d: the %s hits %v, one would do", needs, f.Kind, f.Nodes)
+				t.Errorf("%d required faults: the %s affects %v, want one node", needs, f.Kind, f.Nodes)
 			}
 		}
 		slices.Sort(found)
 		want := slices.Sorted(slices.Values(kinds[:needs]))
 		if !slices.Equal(found, want) || len(smallest.Script.Ops) != 1 || outcome.Ours != check.False {
-			t.Errorf("needs %d: %d faults, %v, and %d operations, want %v and 1", needs, len(s.Script.Faults), found, len(smallest.Script.Ops), want)
+			t.Errorf("%d required faults: Smallest() reduced %d faults to %v with %d operations, want %v and 1", needs, len(s.Script.Faults), found, len(smallest.Script.Ops), want)
 		}
 		checkMinimal(t, smallest, Fails(spec, class))
 	}
@@ -107,7 +107,7 @@ func TestSmallestIsolatesOneLateMessage(t *testing.T) {
 	s, class := findFailure(t, s, spec, "nonsense")
 	smallest, _ := Smallest(s, Fails(spec, class))
 	if len(smallest.Late) != 1 || smallest.Spread != network.Constant || len(smallest.Script.Faults) > 0 || len(smallest.Script.Ops) != 1 {
-		t.Errorf("%d messages are late, others %s; %d faults, %d operations", len(smallest.Late), smallest.Spread, len(smallest.Script.Faults), len(smallest.Script.Ops))
+		t.Errorf("Smallest() has %d late messages, %s latency, %d faults and %d operations; want 1, constant, 0 and 1", len(smallest.Late), smallest.Spread, len(smallest.Script.Faults), len(smallest.Script.Ops))
 	}
 	checkMinimal(t, smallest, Fails(spec, class))
 }
@@ -136,7 +136,7 @@ func TestMinimize(t *testing.T) {
 			return true
 		})
 		if got := fmt.Sprint(best); got != want || tries > 60 {
-			t.Errorf("%d tries leave %s, want %s", tries, got, want)
+			t.Errorf("after %d tries, minimize() left %s; want %s within 60 tries", tries, got, want)
 		}
 	}
 }
@@ -165,7 +165,7 @@ func TestClassOfAndMatches(t *testing.T) {
 	skew := "G2-item (write skew): T1 read key 1 as []; T2 read key 2 as []"
 	for key, want := range map[string]bool{"key 1": true, "key 2": true, "key 3": false, "": true} {
 		if got := (Class{"G2-item", key}).matches(skew, nodes); got != want {
-			t.Errorf("%q has %q: %v", key, skew, got)
+			t.Errorf("the class with key %q: matches(%q) = %v, want %v", key, skew, got, want)
 		}
 	}
 }
@@ -179,11 +179,11 @@ func TestFormatAndParseRoundTrip(t *testing.T) {
 	}
 	again, err := Parse(text)
 	if diff := cmp.Diff(s, again); err != nil || diff != "" {
-		t.Errorf("Parse(Format(s)): %v\n%s", err, diff)
+		t.Errorf("Parse(Format(s)) returned %v, mismatch (-want +got):\n%s", err, diff)
 	}
 	for _, bad := range []string{"", "{", `{"Colour":1}`} {
 		if _, err := Parse([]byte(bad)); err == nil {
-			t.Errorf("Parse(%q) finds nothing wrong", bad)
+			t.Errorf("Parse(%q) succeeded, want an error", bad)
 		}
 	}
 }
