@@ -263,7 +263,7 @@ func (c *cluster) runInterpreter(ctx context.Context, interp *interpreter.Interp
 			interp.FaultDone(c.now(), f)
 		case <-timer.C:
 			c.mu.Lock()
-			c.Network.Overslept(c.now() - wake)
+			c.Network.RecordLag(c.now() - wake)
 			c.mu.Unlock()
 		case <-interrupt:
 			interrupt = nil // a closed channel would be selected forever

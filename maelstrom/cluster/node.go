@@ -155,7 +155,7 @@ func (c *cluster) startNode(n *node, onOutput func()) error {
 func (c *cluster) sendInit(n *node, p *process, client string) {
 	c.mu.Lock()
 	defer c.mu.Unlock() // the lock keeps other writes out, and delays the reply until n.proc is set
-	m := c.Network.Carry(c.now(), network.Init(client, n.name, c.Nodes))
+	m := c.Network.SendDirect(c.now(), network.Init(client, n.name, c.Nodes))
 	for _, callback := range []func(*network.Message){c.Sent, c.Taken} {
 		if callback != nil {
 			callback(&m)
@@ -185,7 +185,7 @@ func (c *cluster) awaitInit(n *node, p *process, replies <-chan network.Message)
 	for {
 		select {
 		case m := <-replies:
-			if answered, err := network.InitAnswer(m.Body); answered || err != nil {
+			if answered, err := network.CheckInitReply(m.Body); answered || err != nil {
 				return err
 			}
 		case <-p.exited:
@@ -194,7 +194,7 @@ func (c *cluster) awaitInit(n *node, p *process, replies <-chan network.Message)
 		case <-c.stop:
 			return errors.New("the run is over")
 		case <-hintTimer:
-			if unterminated := network.Unended("the node", p.partial.bytes()); unterminated != nil {
+			if unterminated := network.CheckUnterminated("the node", p.partial.bytes()); unterminated != nil {
 				return fmt.Errorf("no reply to init: %s\n%s", unterminated.Text, unterminated.Line)
 			}
 			c.enableDelivery(n) // the node may be waiting for a message from another node
@@ -219,7 +219,7 @@ func (p *process) diagnoseMissingInit(replies <-chan network.Message) string {
 	}
 	p.kill()
 	output := p.lastOutput()
-	switch unterminated := network.Unended("the node", p.partial.bytes()); {
+	switch unterminated := network.CheckUnterminated("the node", p.partial.bytes()); {
 	case unterminated != nil:
 		return ": " + unterminated.Text + "\n" + unterminated.Line
 	case len(replies) > 0:

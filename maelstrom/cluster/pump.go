@@ -161,9 +161,9 @@ func (c *cluster) Presence(name string) network.Presence {
 	return c.Network.Presence(name)
 }
 
-// Asked implements network.Directory.
-func (c *cluster) Asked(client string, request json.RawMessage) bool {
+// HasRequested implements network.Directory.
+func (c *cluster) HasRequested(client string, request json.RawMessage) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.Network.Asked(client, request)
+	return c.Network.HasRequested(client, request)
 }

@@ -95,7 +95,7 @@ func (c *cluster) shouldRetry(name string) bool {
 // findUndeliveredReply returns a finding if a node's reply lacks a newline or is addressed to the
 // node itself. It returns nil if the node may just be slow or stuck.
 func findUndeliveredReply(name string, pending unanswered, p *process) *history.Finding {
-	unterminated, output := network.Unended(name, p.partial.bytes()), p.stdoutTail.lines()
+	unterminated, output := network.CheckUnterminated(name, p.partial.bytes()), p.stdoutTail.lines()
 	if unterminated != nil || pending.hasReplied || len(output) == 0 {
 		return unterminated
 	}

@@ -40,7 +40,7 @@ func (w *world) start() {
 		}))
 		w.net.Start(h.name)
 		w.net.Open(h.asker)
-		m := w.net.Carry(w.now(), network.Init(h.asker, h.name, w.players.Nodes))
+		m := w.net.SendDirect(w.now(), network.Init(h.asker, h.name, w.players.Nodes))
 		p.hear(m.AppendLine(nil))
 	}
 }
@@ -59,7 +59,7 @@ func (w *world) unready() error {
 			return fmt.Errorf("%s failed to start: %s", h.name, h.wrong)
 		default:
 			why := ""
-			if unended := network.Unended("the node", h.life.unended()); unended != nil {
+			if unended := network.CheckUnterminated("the node", h.life.unended()); unended != nil {
 				why = ": " + unended.Text
 			}
 			return fmt.Errorf("%s failed to start: no reply to init within %v%s", h.name, initTimeout, why)
@@ -69,7 +69,7 @@ func (w *world) unready() error {
 }
 
 func (w *world) initAnswered(h *host, m network.Message) {
-	switch answered, err := network.InitAnswer(m.Body); {
+	switch answered, err := network.CheckInitReply(m.Body); {
 	case err != nil:
 		h.wrong = err.Error()
 	case answered:

@@ -86,7 +86,7 @@ func (w *world) end() {
 	w.elapsed = w.now()
 	for _, h := range w.hosts {
 		if h.life != nil {
-			if unended := network.Unended(h.name, h.life.unended()); unended != nil {
+			if unended := network.CheckUnterminated(h.name, h.life.unended()); unended != nil {
 				w.find(*unended)
 			}
 			h.life.kill()

@@ -12,12 +12,12 @@ import (
 type Clients map[string]*client
 
 type client struct {
-	open  bool
-	asked []json.RawMessage // its last requests, askedMax at most
+	open     bool
+	original []json.RawMessage // its last requests, maxRememberedRequests at most
 }
 
-// askedMax is how many requests of a client are remembered. It waits for one at a time: what is older nobody still has in hand.
-const askedMax = 64
+// maxRememberedRequests is how many requests of a client are remembered. It waits for one at a time: what is older nobody still has in hand.
+const maxRememberedRequests = 64
 
 // Open says that a client is there.
 func (c Clients) Open(name string) {
@@ -32,32 +32,32 @@ func (c Clients) Close(name string) { c[name].open = false }
 
 // Presence says whether a client is there.
 func (c Clients) Presence(name string) Presence {
-	switch who := c[name]; {
-	case who == nil:
+	switch entry := c[name]; {
+	case entry == nil:
 		return Absent
-	case who.open:
+	case entry.open:
 		return Present
 	}
 	return Gone
 }
 
-// Ask notes a client's request.
-func (c Clients) Ask(m *Message) {
-	who := c[m.Src]
-	if len(who.asked) == askedMax {
-		who.asked = slices.Delete(who.asked, 0, 1)
+// RecordRequest notes a client's request.
+func (c Clients) RecordRequest(m *Message) {
+	entry := c[m.Src]
+	if len(entry.original) == maxRememberedRequests {
+		entry.original = slices.Delete(entry.original, 0, 1)
 	}
-	who.asked = append(who.asked, m.Body)
+	entry.original = append(entry.original, m.Body)
 }
 
-// Asked says whether a client has made that request. Who hands it on may have written it anew.
-func (c Clients) Asked(name string, request json.RawMessage) bool {
-	who := c[name]
-	if who == nil {
+// HasRequested says whether a client has made that request. Who hands it on may have written it anew.
+func (c Clients) HasRequested(name string, request json.RawMessage) bool {
+	entry := c[name]
+	if entry == nil {
 		return false
 	}
-	said := edn.Canonical(request)
-	return slices.ContainsFunc(who.asked, func(asked json.RawMessage) bool {
-		return bytes.Equal(asked, request) || edn.Canonical(asked) == said
+	canonical := edn.Canonical(request)
+	return slices.ContainsFunc(entry.original, func(asked json.RawMessage) bool {
+		return bytes.Equal(asked, request) || edn.Canonical(asked) == canonical
 	})
 }

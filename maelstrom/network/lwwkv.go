@@ -13,55 +13,55 @@ import (
 // Upstream works out what a merge would give and then runs the request on the replicas as they were, so that they never
 // come together. With apart we do the same.
 type lwwKV struct {
-	rand     *rand.Rand
-	apart    bool
-	replicas [2]replica
-	differ   []string // all keys that may differ between replicas that merge, so that a merge looks at few
+	rng        *rand.Rand
+	neverMerge bool
+	replicas   [2]replica
+	dirtyKeys  []string // all keys that may differ between replicas that merge, so that a merge looks at few
 }
 
 type replica struct {
 	clock  int
-	values map[string]stamped // by key
+	values map[string]stampedValue // by key
 }
 
-type stamped struct {
+type stampedValue struct {
 	ts    int
 	value string
 }
 
-func newLWWKV(r *rand.Rand, apart bool) *lwwKV {
-	return &lwwKV{rand: r, apart: apart, replicas: [2]replica{{values: map[string]stamped{}}, {values: map[string]stamped{}}}}
+func newLWWKV(rng *rand.Rand, neverMerge bool) *lwwKV {
+	return &lwwKV{rng: rng, neverMerge: neverMerge, replicas: [2]replica{{values: map[string]stampedValue{}}, {values: map[string]stampedValue{}}}}
 }
 
-func (s *lwwKV) run(_ string, q request) json.RawMessage {
-	if from, to := s.pick(), s.pick(); from != to {
+func (s *lwwKV) execute(_ string, q request) json.RawMessage {
+	if from, to := s.randomReplica(), s.randomReplica(); from != to {
 		s.merge(from, to)
 	}
 	q.create = false
-	on := s.pick()
-	next, stored, reply := q.on(on.values[q.key].value)
+	chosen := s.randomReplica()
+	next, stored, reply := q.apply(chosen.values[q.key].value)
 	if stored {
-		on.values[q.key] = stamped{on.clock, next}
-		on.clock++
-		if !s.apart { // else a merge finds nothing to take over
-			s.differ = append(s.differ, q.key)
+		chosen.values[q.key] = stampedValue{chosen.clock, next}
+		chosen.clock++
+		if !s.neverMerge { // else a merge finds nothing to take over
+			s.dirtyKeys = append(s.dirtyKeys, q.key)
 		}
 	}
 	return reply
 }
 
-func (s *lwwKV) pick() *replica { return &s.replicas[s.rand.IntN(len(s.replicas))] }
+func (s *lwwKV) randomReplica() *replica { return &s.replicas[s.rng.IntN(len(s.replicas))] }
 
 // merge brings what from has into to. Of two values with the same timestamp from's stays.
 func (s *lwwKV) merge(from, to *replica) {
 	to.clock = max(to.clock, from.clock)
-	s.differ = slices.DeleteFunc(s.differ, func(key string) bool {
-		theirs, ok := from.values[key]
-		ours, both := to.values[key]
-		if !ok || both && ours.ts > theirs.ts {
+	s.dirtyKeys = slices.DeleteFunc(s.dirtyKeys, func(key string) bool {
+		source, inSource := from.values[key]
+		target, inTarget := to.values[key]
+		if !inSource || inTarget && target.ts > source.ts {
 			return false
 		}
-		to.values[key] = theirs
+		to.values[key] = source
 		return true
 	})
 }

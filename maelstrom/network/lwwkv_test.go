@@ -12,25 +12,25 @@ import (
 
 // A client that writes and then reads misses its write if another replica answers, 1/2, that did not just take it over,
 // 3/4; with upstream's replicas, which stay apart, in every second case. Specification 5.4 measured 486 of 1000 there.
-func TestReadYourWrites(t *testing.T) {
+func TestLWWKVMissesOwnWritesAtExpectedRate(t *testing.T) {
 	const trials, tolerance = 2000, 80
-	for apart, want := range map[bool]int{false: trials * 3 / 8, true: trials / 2} {
-		missed, r := 0, seeded(1)
+	for neverMerge, want := range map[bool]int{false: trials * 3 / 8, true: trials / 2} {
+		missed, rng := 0, newRand(1)
 		for range trials {
-			service := store(newLWWKV(r, apart).run)
+			service := asService(newLWWKV(rng, neverMerge).execute)
 			handle(service, "n1", write(`"x"`, `1`))
-			if handle(service, "n1", read(`"x"`)) == missing {
+			if handle(service, "n1", read(`"x"`)) == keyMissing {
 				missed++
 			}
 		}
 		if missed < want-tolerance || missed > want+tolerance {
-			t.Errorf("apart %v: %d of %d writes are missed, want %d±%d", apart, missed, trials, want, tolerance)
+			t.Errorf("apart %v: %d of %d writes are missed, want %d±%d", neverMerge, missed, trials, want, tolerance)
 		}
 	}
 }
 
-// merged is the rule itself, over whole maps: the greater timestamp, else from's.
-func merged(from, to map[string]stamped) map[string]stamped {
+// naiveMerge is the rule itself, over whole maps: the greater timestamp, else from's.
+func naiveMerge(from, to map[string]stampedValue) map[string]stampedValue {
 	after := maps.Clone(to)
 	for key, theirs := range from {
 		if ours, ok := to[key]; !ok || theirs.ts >= ours.ts {
@@ -41,16 +41,16 @@ func merged(from, to map[string]stamped) map[string]stamped {
 }
 
 // A merge looks at the keys that differ only, and must come to what the rule says; at the end everything is merged.
-func TestMerge(t *testing.T) {
+func TestMergeMatchesNaiveMerge(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s := newLWWKV(seeded(rapid.Uint64().Draw(t, "seed")), false)
-		service := store(s.run)
-		both := func() {
+		s := newLWWKV(newRand(rapid.Uint64().Draw(t, "seed")), false)
+		service := asService(s.execute)
+		mergeBothWays := func() {
 			for i := range s.replicas {
 				from, to := &s.replicas[i], &s.replicas[1-i]
-				want, clock := merged(from.values, to.values), max(from.clock, to.clock)
+				want, clock := naiveMerge(from.values, to.values), max(from.clock, to.clock)
 				s.merge(from, to)
-				if diff := cmp.Diff(want, to.values, cmp.AllowUnexported(stamped{})); diff != "" || to.clock != clock {
+				if diff := cmp.Diff(want, to.values, cmp.AllowUnexported(stampedValue{})); diff != "" || to.clock != clock {
 					t.Fatalf("merge: clock %d, want %d, values mismatch (-want +got):\n%s", to.clock, clock, diff)
 				}
 			}
@@ -58,44 +58,44 @@ func TestMerge(t *testing.T) {
 		for i, o := range genOperations.Draw(t, "operations") {
 			handle(service, o.src, o.body())
 			if i%5 == 4 {
-				both()
+				mergeBothWays()
 			}
 		}
-		both()
-		if a, b := s.replicas[0], s.replicas[1]; !maps.Equal(a.values, b.values) || len(s.differ) != 0 {
-			t.Errorf("after merges both ways: %v and %v, of which %q differ", a, b, s.differ)
+		mergeBothWays()
+		if a, b := s.replicas[0], s.replicas[1]; !maps.Equal(a.values, b.values) || len(s.dirtyKeys) != 0 {
+			t.Errorf("after merges both ways: %v and %v, of which %q differ", a, b, s.dirtyKeys)
 		}
 	})
 }
 
 // Reads alone bring the replicas together; upstream's never.
-func TestReadsConverge(t *testing.T) {
-	for _, apart := range []bool{false, true} {
-		s := newLWWKV(seeded(1), apart)
-		service, missed := store(s.run), 0
+func TestReadsMakeReplicasConverge(t *testing.T) {
+	for _, neverMerge := range []bool{false, true} {
+		s := newLWWKV(newRand(1), neverMerge)
+		service, missed := asService(s.execute), 0
 		handle(service, "n1", write(`"x"`, `1`))
 		for i := range 200 {
-			if got := handle(service, "n1", read(`"x"`)); i >= 100 && got == missing {
+			if got := handle(service, "n1", read(`"x"`)); i >= 100 && got == keyMissing {
 				missed++
 			}
 		}
-		if (missed > 0) != apart || len(s.differ) != 0 {
-			t.Errorf("apart %v: %d of the last 100 reads miss the write, and %q may differ", apart, missed, s.differ)
+		if (missed > 0) != neverMerge || len(s.dirtyKeys) != 0 {
+			t.Errorf("apart %v: %d of the last 100 reads miss the write, and %q may differ", neverMerge, missed, s.dirtyKeys)
 		}
 	}
 }
 
 func TestLastWriteWins(t *testing.T) {
-	s := newLWWKV(seeded(1), false)
+	s := newLWWKV(newRand(1), false)
 	a, b := &s.replicas[0], &s.replicas[1]
-	put := func(on *replica, ts int, value string) {
-		on.values["x"] = stamped{ts, value}
-		s.differ = append(s.differ, "x")
+	put := func(target *replica, ts int, value string) {
+		target.values["x"] = stampedValue{ts, value}
+		s.dirtyKeys = append(s.dirtyKeys, "x")
 	}
-	for i, c := range []struct{ from, to, want stamped }{
-		{stamped{1, "from"}, stamped{2, "to"}, stamped{2, "to"}},
-		{stamped{2, "from"}, stamped{1, "to"}, stamped{2, "from"}},
-		{stamped{1, "from"}, stamped{1, "to"}, stamped{1, "from"}},
+	for i, c := range []struct{ from, to, want stampedValue }{
+		{stampedValue{1, "from"}, stampedValue{2, "to"}, stampedValue{2, "to"}},
+		{stampedValue{2, "from"}, stampedValue{1, "to"}, stampedValue{2, "from"}},
+		{stampedValue{1, "from"}, stampedValue{1, "to"}, stampedValue{1, "from"}},
 	} {
 		put(a, c.from.ts, c.from.value)
 		put(b, c.to.ts, c.to.value)
@@ -110,15 +110,15 @@ func TestLastWriteWins(t *testing.T) {
 // more each time; nothing else moves it, and create_if_not_exists does nothing.
 func TestLWWKVIsAMapOnceMerged(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s, state, stored := newLWWKV(seeded(rapid.Uint64().Draw(t, "seed")), false), model{}, 0
+		s, state, stored := newLWWKV(newRand(rapid.Uint64().Draw(t, "seed")), false), model{}, 0
 		a, b := &s.replicas[0], &s.replicas[1]
 		for _, o := range genOperations.Draw(t, "operations") {
 			s.merge(a, b)
 			s.merge(b, a)
-			got := handle(store(s.run), o.src, o.body())
+			got := handle(asService(s.execute), o.src, o.body())
 			o.create = false
 			var want string
-			state, want = o.on(state)
+			state, want = o.apply(state)
 			if want == writeOK || want == casOK {
 				stored++
 			}

@@ -23,7 +23,9 @@ type Message struct {
 // sender is who put the message on its way.
 func (m *Message) sender() string { return cmp.Or(m.By, m.Src) }
 
-func (m *Message) withClient() bool { return history.IsClient(m.sender()) || history.IsClient(m.Dest) }
+func (m *Message) involvesClient() bool {
+	return history.IsClient(m.sender()) || history.IsClient(m.Dest)
+}
 
 // AppendLine appends the line that the receiver reads, line feed included. Names need no escapes, see ValidName.
 func (m *Message) AppendLine(b []byte) []byte {
@@ -65,7 +67,7 @@ func ParseLine(line []byte) (Message, error) {
 			return m, fmt.Errorf("byte %d: %q appears twice in the message", member.At, name)
 		}
 		seen[name] = true
-		if err := m.take(name, member.Value); err != nil {
+		if err := m.setField(name, member.Value); err != nil {
 			return m, fmt.Errorf("byte %d: %w", member.At, err)
 		}
 	}
@@ -77,8 +79,8 @@ func ParseLine(line []byte) (Message, error) {
 	return m, nil
 }
 
-// take takes a member of the message's object.
-func (m *Message) take(name string, value json.RawMessage) error {
+// setField takes a member of the message's object.
+func (m *Message) setField(name string, value json.RawMessage) error {
 	var ok bool
 	switch name {
 	case "src":
@@ -105,16 +107,16 @@ func (m *Message) take(name string, value json.RawMessage) error {
 }
 
 func syntaxError(line []byte) error {
-	var any any
-	err := json.Unmarshal(line, &any)
+	var value any
+	err := json.Unmarshal(line, &value)
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return fmt.Errorf("byte %d: invalid JSON: %w%s", syntax.Offset, err, hint(line, int(syntax.Offset)-1))
+		return fmt.Errorf("byte %d: invalid JSON: %w%s", syntax.Offset, err, syntaxHint(line, int(syntax.Offset)-1))
 	}
 	return fmt.Errorf("invalid JSON: %w", err)
 }
 
-// hint says what beginners do that ends with a syntax error at that byte; "" if it is none of it.
-func hint(line []byte, at int) string {
+// syntaxHint says what beginners do that ends with a syntax error at that byte; "" if it is none of it.
+func syntaxHint(line []byte, offset int) string {
 	switch {
 	case len(bytes.TrimSpace(line)) == 0:
 		return " (an empty line)"
@@ -122,11 +124,11 @@ func hint(line []byte, at int) string {
 		return " (a byte order mark: write UTF-8 without one)"
 	case string(bytes.TrimSpace(line)) == "{":
 		return " (a message must be on one line: print it without indentation)"
-	case !bytes.HasPrefix(line, []byte("{")) || at >= len(line):
+	case !bytes.HasPrefix(line, []byte("{")) || offset >= len(line):
 		return ""
-	case line[at] == '\'':
+	case line[offset] == '\'':
 		return " (JSON needs double quotes: in Python, print json.dumps(message))"
-	case line[at] == '{' && json.Valid(line[:at]):
+	case line[offset] == '{' && json.Valid(line[:offset]):
 		return " (two messages on one line: end each with a newline)"
 	}
 	return ""
@@ -143,7 +145,7 @@ type Head struct {
 // ParseHead returns what is common to all bodies.
 func ParseHead(body json.RawMessage) (head Head, err error) {
 	for m := range raw.Members(body) {
-		if err = head.Take(m); err != nil {
+		if err = head.SetMember(m); err != nil {
 			break
 		}
 	}
@@ -155,13 +157,13 @@ func ParseBody(body json.RawMessage) (head Head, members map[string]json.RawMess
 	members = map[string]json.RawMessage{}
 	for m := range raw.Members(body) {
 		members[string(m.Name)] = m.Value
-		err = cmp.Or(err, head.Take(m))
+		err = cmp.Or(err, head.SetMember(m))
 	}
 	return head, members, err
 }
 
-// Take takes a member of the body, if it belongs to the head.
-func (h *Head) Take(m raw.Member) error {
+// SetMember takes a member of the body, if it belongs to the head.
+func (h *Head) SetMember(m raw.Member) error {
 	ok, want := string(m.Value) == "null", "an integer"
 	switch string(m.Name) {
 	case "type":
@@ -170,11 +172,11 @@ func (h *Head) Take(m raw.Member) error {
 		}
 	case "msg_id":
 		if !ok {
-			h.MsgID, ok = integer(m.Value)
+			h.MsgID, ok = parseInteger(m.Value)
 		}
 	case "in_reply_to":
 		if !ok {
-			h.InReplyTo, ok = integer(m.Value)
+			h.InReplyTo, ok = parseInteger(m.Value)
 		}
 	default:
 		ok = true
@@ -185,7 +187,7 @@ func (h *Head) Take(m raw.Member) error {
 	return nil
 }
 
-func integer(value json.RawMessage) (*int64, bool) {
+func parseInteger(value json.RawMessage) (*int64, bool) {
 	n, ok := raw.Integer(value)
 	return &n, ok
 }

@@ -101,16 +101,16 @@ func TestValidName(t *testing.T) {
 }
 
 func TestInspect(t *testing.T) {
-	who := New(0, Constant, nil)
+	net := New(0, Constant, nil)
 	for _, name := range []string{"n1", "n2", "c0", "c1"} {
-		who.Open(name)
+		net.Open(name)
 	}
 	for _, client := range []string{"c0", "c1"} {
-		if _, err := who.Send(0, Message{Src: client, Dest: "n1", Body: json.RawMessage(`{"type":"read","key":"x","msg_id":3}`)}); err != nil {
+		if _, err := net.Send(0, Message{Src: client, Dest: "n1", Body: json.RawMessage(`{"type":"read","key":"x","msg_id":3}`)}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	who.Close("c0")
+	net.Close("c0")
 	for _, c := range []struct {
 		line, text string
 		kind       history.Kind
@@ -136,7 +136,7 @@ func TestInspect(t *testing.T) {
 			kind: history.BadAddress, text: `"src" is "c1"`},
 		{line: `starting up`, kind: history.BadLine, text: "write logs to stderr"},
 	} {
-		m, f := Inspect("n1", []byte(c.line), c.compat, who)
+		m, f := Inspect("n1", []byte(c.line), c.compat, net)
 		switch {
 		case (m.By == "n1") != (c.kind == history.HandedOn):
 			t.Errorf("Inspect(%s) returns a message of %q by %q", c.line, m.Src, m.By)

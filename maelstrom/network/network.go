@@ -36,40 +36,40 @@ const (
 )
 
 // Draw returns one latency, in whole milliseconds.
-func (d Distribution) Draw(mean time.Duration, r *rand.Rand) time.Duration {
+func (d Distribution) Draw(mean time.Duration, rng *rand.Rand) time.Duration {
 	switch d {
 	case Uniform:
-		return time.Duration(r.Int64N(max(1, 2*mean.Milliseconds()))) * time.Millisecond
+		return time.Duration(rng.Int64N(max(1, 2*mean.Milliseconds()))) * time.Millisecond
 	case Exponential:
-		return time.Duration(r.ExpFloat64()*float64(mean.Milliseconds())) * time.Millisecond
+		return time.Duration(rng.ExpFloat64()*float64(mean.Milliseconds())) * time.Millisecond
 	}
 	return mean.Truncate(time.Millisecond)
 }
 
 // A Network is safe for one goroutine at a time.
 type Network struct {
-	mean    time.Duration
-	spread  Distribution
-	rand    *rand.Rand
-	next    int64
-	ends    map[string]*endpoint
-	clients Clients
-	blocked map[string]map[string]bool // receiver → senders it does not hear
-	journal history.Journal
-	lag     time.Duration // since Lag was asked
-	late    history.Lag
+	meanLatency  time.Duration
+	distribution Distribution
+	rng          *rand.Rand
+	nextID       int64
+	endpoints    map[string]*endpoint
+	clients      Clients
+	blocked      map[string]map[string]bool // receiver → senders it does not hear
+	journal      history.Journal
+	recentLag    time.Duration // since Lag was asked
+	lagStats     history.Lag
 }
 
 type endpoint struct {
 	queue   queue
-	current *queued       // being waited for
-	ready   time.Duration // when current can be taken: not before the wait for it began
+	current *queuedMessage // being waited for
+	readyAt time.Duration  // when current can be taken: not before the wait for it began
 
-	hears hearing
-	asked []queued // by clients that a node does not hear yet
+	state        initState
+	heldRequests []queuedMessage // by clients that a node does not hear yet
 }
 
-type queued struct {
+type queuedMessage struct {
 	Message
 	due time.Duration
 }
@@ -78,112 +78,114 @@ type queued struct {
 const timerLag = 2 * time.Millisecond
 
 // New returns a network without endpoints.
-func New(mean time.Duration, spread Distribution, r *rand.Rand) *Network {
-	return &Network{mean: mean, spread: spread, rand: r, ends: map[string]*endpoint{}, clients: Clients{}, late: history.Lag{Allowed: max(mean/10, timerLag)}}
+func New(mean time.Duration, spread Distribution, rng *rand.Rand) *Network {
+	return &Network{meanLatency: mean, distribution: spread, rng: rng, endpoints: map[string]*endpoint{}, clients: Clients{}, lagStats: history.Lag{Allowed: max(mean/10, timerLag)}}
 }
 
 // Open gives the endpoint a queue, empty even if it had one before.
 func (n *Network) Open(name string) {
-	if n.ends[name] = (&endpoint{}); history.IsClient(name) {
+	if n.endpoints[name] = (&endpoint{}); history.IsClient(name) {
 		n.clients.Open(name)
 	}
 }
 
 // Close forgets the endpoint.
 func (n *Network) Close(name string) {
-	if delete(n.ends, name); history.IsClient(name) {
+	if delete(n.endpoints, name); history.IsClient(name) {
 		n.clients.Close(name)
 	}
 }
 
 // Presence implements Directory.
 func (n *Network) Presence(name string) Presence {
-	if n.ends[name] != nil {
+	if n.endpoints[name] != nil {
 		return Present
 	}
 	return n.clients.Presence(name)
 }
 
-// Asked implements Directory.
-func (n *Network) Asked(client string, request json.RawMessage) bool {
-	return n.clients.Asked(client, request)
+// HasRequested implements Directory.
+func (n *Network) HasRequested(client string, request json.RawMessage) bool {
+	return n.clients.HasRequested(client, request)
 }
 
-func absent(name string) error { return fmt.Errorf("there is no %q in the network", name) }
+func unknownEndpointError(name string) error {
+	return fmt.Errorf("there is no %q in the network", name)
+}
 
 // Send numbers the message, returns it, and puts it on its way; Take gives it to its receiver. It fails if
 // the sender or the receiver is not in the network.
 func (n *Network) Send(now time.Duration, m Message) (Message, error) {
-	to := n.ends[m.Dest]
-	if to == nil {
-		return m, absent(m.Dest)
+	receiver := n.endpoints[m.Dest]
+	if receiver == nil {
+		return m, unknownEndpointError(m.Dest)
 	}
-	if n.ends[m.sender()] == nil {
-		return m, absent(m.sender())
+	if n.endpoints[m.sender()] == nil {
+		return m, unknownEndpointError(m.sender())
 	}
-	m.ID = n.next
-	n.next++
+	m.ID = n.nextID
+	n.nextID++
 	due := now
-	if !m.withClient() {
-		due += n.spread.Draw(n.mean, n.rand)
+	if !m.involvesClient() {
+		due += n.distribution.Draw(n.meanLatency, n.rng)
 	}
-	Note(&n.journal, now, &m, false)
-	asks := history.IsClient(m.Src) && !history.IsClient(m.Dest)
-	if asks && m.By == "" {
-		n.clients.Ask(&m)
+	Record(&n.journal, now, &m, false)
+	isRequest := history.IsClient(m.Src) && !history.IsClient(m.Dest)
+	if isRequest && m.By == "" {
+		n.clients.RecordRequest(&m)
 	}
-	if asks && to.hears != everybody {
-		to.asked = append(to.asked, queued{m, due})
+	if isRequest && receiver.state != stateReady {
+		receiver.heldRequests = append(receiver.heldRequests, queuedMessage{m, due})
 	} else {
-		heap.Push(&to.queue, queued{m, due})
+		heap.Push(&receiver.queue, queuedMessage{m, due})
 	}
 	return m, nil
 }
 
-// Carry numbers a message that its driver takes to its receiver itself, past the queue, and returns it.
-func (n *Network) Carry(now time.Duration, m Message) Message {
-	m.ID = n.next
-	n.next++
-	Note(&n.journal, now, &m, false)
-	Note(&n.journal, now, &m, true)
+// SendDirect numbers a message that its driver takes to its receiver itself, past the queue, and returns it.
+func (n *Network) SendDirect(now time.Duration, m Message) Message {
+	m.ID = n.nextID
+	n.nextID++
+	Record(&n.journal, now, &m, false)
+	Record(&n.journal, now, &m, true)
 	return m
 }
 
 // Take returns the next message for the endpoint whose time has come, if there is one.
 func (n *Network) Take(now time.Duration, name string) (Message, bool) {
-	e := n.ends[name]
-	if e == nil || e.hears >= nobody {
+	e := n.endpoints[name]
+	if e == nil || e.state >= stateStarting {
 		return Message{}, false
 	}
-	if n.pick(now, name, e); e.current == nil || e.current.due > now {
+	if n.selectNext(now, name, e); e.current == nil || e.current.due > now {
 		return Message{}, false
 	}
 	m := e.current.Message
-	lag := now - e.ready
-	if n.Overslept(lag); !m.withClient() && lag > n.late.Allowed {
-		n.late.Messages++
+	lag := now - e.readyAt
+	if n.RecordLag(lag); !m.involvesClient() && lag > n.lagStats.Allowed {
+		n.lagStats.Messages++
 	}
 	e.current = nil
-	Note(&n.journal, now, &m, true)
+	Record(&n.journal, now, &m, true)
 	return m, true
 }
 
-// pick chooses what the endpoint waits for, and drops what is blocked.
-func (n *Network) pick(now time.Duration, name string, e *endpoint) {
+// selectNext chooses what the endpoint waits for, and drops what is blocked.
+func (n *Network) selectNext(now time.Duration, name string, e *endpoint) {
 	for e.current == nil && len(e.queue) > 0 {
-		m := heap.Pop(&e.queue).(queued)
+		m := heap.Pop(&e.queue).(queuedMessage)
 		if n.blocked[name][m.sender()] {
 			n.journal.Dropped++
 			continue
 		}
-		e.current, e.ready = &m, max(now, m.due)
+		e.current, e.readyAt = &m, max(now, m.due)
 	}
 }
 
 // Due returns when Take must be called for the endpoint; Never if nothing is on its way.
 func (n *Network) Due(now time.Duration, name string) time.Duration {
-	if e := n.ends[name]; e != nil && e.hears < nobody {
-		if n.pick(now, name, e); e.current != nil {
+	if e := n.endpoints[name]; e != nil && e.state < stateStarting {
+		if n.selectNext(now, name, e); e.current != nil {
 			return e.current.due
 		}
 	}
@@ -206,31 +208,31 @@ func (n *Network) Block(cuts ...map[string][]string) {
 	}
 }
 
-// Overslept says that the network's driver woke up too late for something that is no message, and by how much.
-func (n *Network) Overslept(lag time.Duration) {
-	n.lag, n.late.Worst = max(n.lag, lag), max(n.late.Worst, lag)
+// RecordLag says that the network's driver woke up too late for something that is no message, and by how much.
+func (n *Network) RecordLag(lag time.Duration) {
+	n.recentLag, n.lagStats.Worst = max(n.recentLag, lag), max(n.lagStats.Worst, lag)
 }
 
 // Lag returns by how much anything was late, at worst, since the last call: a message that was taken later than it could be, or Overslept.
 func (n *Network) Lag() time.Duration {
-	lag := n.lag
-	n.lag = 0
+	lag := n.recentLag
+	n.recentLag = 0
 	return lag
 }
 
 // Late returns how late all was, but for Timeout.
-func (n *Network) Late() history.Lag { return n.late }
+func (n *Network) Late() history.Lag { return n.lagStats }
 
 // Journal returns what was noted so far.
 func (n *Network) Journal() history.Journal { return n.journal }
 
-// Note enters one end of a message's way into a journal.
-func Note(j *history.Journal, now time.Duration, m *Message, received bool) {
-	part := &j.Servers
-	if m.withClient() {
-		part = &j.Clients
+// Record enters one end of a message's way into a journal.
+func Record(j *history.Journal, now time.Duration, m *Message, received bool) {
+	counts := &j.Servers
+	if m.involvesClient() {
+		counts = &j.Clients
 	}
-	for _, c := range []*history.Count{&j.All, part} {
+	for _, c := range []*history.Count{&j.All, counts} {
 		if received {
 			c.Received++
 		} else {
@@ -241,7 +243,7 @@ func Note(j *history.Journal, now time.Duration, m *Message, received bool) {
 		j.Truncated = true
 		return
 	}
-	if part == &j.Clients && isInit(m.Body) {
+	if counts == &j.Clients && isInit(m.Body) {
 		return
 	}
 	j.Bodies += len(m.Body)
@@ -258,18 +260,18 @@ func isInit(body []byte) bool {
 }
 
 // queue is a container/heap: by deadline, then by id, so that messages that are due together keep their order.
-type queue []queued
+type queue []queuedMessage
 
 func (q queue) Len() int { return len(q) }
 func (q queue) Less(i, j int) bool {
 	return q[i].due < q[j].due || q[i].due == q[j].due && q[i].ID < q[j].ID
 }
 func (q queue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
-func (q *queue) Push(x any)   { *q = append(*q, x.(queued)) }
+func (q *queue) Push(x any)   { *q = append(*q, x.(queuedMessage)) }
 func (q *queue) Pop() any {
 	old := *q
 	last := old[len(old)-1]
-	old[len(old)-1] = queued{}
+	old[len(old)-1] = queuedMessage{}
 	*q = old[:len(old)-1]
 	return last
 }

@@ -32,8 +32,8 @@ func send(t *testing.T, n *Network, now time.Duration, src, dest, text string) {
 	}
 }
 
-// received returns the types of all that an endpoint is given at a time.
-func received(n *Network, now time.Duration, name string) (all []string) {
+// takeAll returns the types of all that an endpoint is given at a time.
+func takeAll(n *Network, now time.Duration, name string) (all []string) {
 	for m, ok := n.Take(now, name); ok; m, ok = n.Take(now, name) {
 		head, _, _ := ParseBody(m.Body)
 		all = append(all, head.Type)
@@ -41,7 +41,7 @@ func received(n *Network, now time.Duration, name string) (all []string) {
 	return all
 }
 
-func TestLatency(t *testing.T) {
+func TestLatencyAndLag(t *testing.T) {
 	n := newNetwork(100*ms, Constant)
 	send(t, n, 0, "n1", "n2", "a")
 	send(t, n, 10*ms, "n1", "n2", "b")
@@ -50,20 +50,20 @@ func TestLatency(t *testing.T) {
 	if got := n.Due(0, "n2"); got != 100*ms {
 		t.Errorf("Due(n2) = %v", got)
 	}
-	if got := received(n, 99*ms, "n2"); got != nil {
+	if got := takeAll(n, 99*ms, "n2"); got != nil {
 		t.Errorf("at 99 ms n2 has %q", got)
 	}
-	if got := received(n, 105*ms, "n2"); !slices.Equal(got, []string{"a"}) {
+	if got := takeAll(n, 105*ms, "n2"); !slices.Equal(got, []string{"a"}) {
 		t.Errorf("at 105 ms n2 has %q", got)
 	}
 	if got := n.Lag(); got != 5*ms || n.Lag() != 0 {
 		t.Errorf("lag %v, want 5 ms, and 0 when asked again", got)
 	}
-	received(n, 110*ms, "n2")
+	takeAll(n, 110*ms, "n2")
 	send(t, n, 200*ms, "n1", "n2", "c")
 	n.Due(200*ms, "n2")
-	received(n, 315*ms, "n2")
-	n.Overslept(12 * ms)
+	takeAll(n, 315*ms, "n2")
+	n.RecordLag(12 * ms)
 	if got, want := n.Late(), (history.Lag{Worst: 15 * ms, Messages: 1, Allowed: 10 * ms}); got != want {
 		t.Errorf("Late() = %+v, want %+v", got, want)
 	}
@@ -79,17 +79,17 @@ func TestLatency(t *testing.T) {
 }
 
 // A receiver that waits for one message does not look at others, even if they are due before.
-func TestHeadOfLine(t *testing.T) {
+func TestHeadOfLineBlocking(t *testing.T) {
 	n := newNetwork(100*ms, Constant)
 	send(t, n, 0, "n1", "n2", "slow")
 	if got := n.Due(0, "n2"); got != 100*ms { // from now on it waits
 		t.Fatalf("Due = %v", got)
 	}
 	send(t, n, 10*ms, "c1", "n2", "client")
-	if got := received(n, 99*ms, "n2"); got != nil {
+	if got := takeAll(n, 99*ms, "n2"); got != nil {
 		t.Errorf("at 99 ms n2 has %q", got)
 	}
-	if got := received(n, 100*ms, "n2"); !slices.Equal(got, []string{"slow", "client"}) {
+	if got := takeAll(n, 100*ms, "n2"); !slices.Equal(got, []string{"slow", "client"}) {
 		t.Errorf("at 100 ms n2 has %q", got)
 	}
 	if lag := n.Lag(); lag != 0 { // the client's message could not be taken before
@@ -98,7 +98,7 @@ func TestHeadOfLine(t *testing.T) {
 }
 
 // Whether a message is cut off is decided when its receiver begins to wait for it.
-func TestPartition(t *testing.T) {
+func TestPartitionAppliesWhenWaitStarts(t *testing.T) {
 	n := newNetwork(100*ms, Constant)
 	cut := map[string][]string{"n2": {"n1"}}
 	send(t, n, 0, "n1", "n2", "waited for")
@@ -107,15 +107,15 @@ func TestPartition(t *testing.T) {
 	n.Block(cut)
 	send(t, n, 2*ms, "n2", "n1", "the other way")
 	send(t, n, 2*ms, "n3", "n2", "from another")
-	if got := received(n, 200*ms, "n2"); !slices.Equal(got, []string{"waited for", "from another"}) {
+	if got := takeAll(n, 200*ms, "n2"); !slices.Equal(got, []string{"waited for", "from another"}) {
 		t.Errorf("n2 has %q", got)
 	}
-	if got := received(n, 200*ms, "n1"); !slices.Equal(got, []string{"the other way"}) {
+	if got := takeAll(n, 200*ms, "n1"); !slices.Equal(got, []string{"the other way"}) {
 		t.Errorf("n1 has %q", got)
 	}
 	send(t, n, 300*ms, "n1", "n2", "not looked at before it heals")
 	n.Block(nil)
-	if got := received(n, 400*ms, "n2"); !slices.Equal(got, []string{"not looked at before it heals"}) {
+	if got := takeAll(n, 400*ms, "n2"); !slices.Equal(got, []string{"not looked at before it heals"}) {
 		t.Errorf("n2 has %q", got)
 	}
 	if got := n.Journal().Dropped; got != 1 {
@@ -123,7 +123,7 @@ func TestPartition(t *testing.T) {
 	}
 }
 
-func TestAddresses(t *testing.T) {
+func TestOpenAndCloseEndpoints(t *testing.T) {
 	n := newNetwork(0, Constant)
 	for _, m := range []Message{{Src: "n1", Dest: "n9"}, {Src: "n9", Dest: "n1"}} {
 		if _, err := n.Send(0, m); fmt.Sprint(err) != `there is no "n9" in the network` {
@@ -132,7 +132,7 @@ func TestAddresses(t *testing.T) {
 	}
 	send(t, n, 0, "n1", "n2", "x")
 	n.Open("n2")
-	if got := received(n, ms, "n2"); got != nil {
+	if got := takeAll(n, ms, "n2"); got != nil {
 		t.Errorf("an endpoint that was opened again still has %q", got)
 	}
 	n.Close("n2")
@@ -141,13 +141,13 @@ func TestAddresses(t *testing.T) {
 	}
 }
 
-func TestJournal(t *testing.T) {
+func TestJournalCountsAndTruncates(t *testing.T) {
 	n := newNetwork(0, Constant)
 	send(t, n, 1, "c1", "n1", "init")
 	send(t, n, 2, "c1", "n1", "echo")
 	send(t, n, 3, "n1", "n2", "gossip")
-	received(n, 4, "n1")
-	if m := n.Carry(5, Message{Src: "n1", Dest: "n3", Body: json.RawMessage(`{"type": "init_ok"}`)}); m.ID != 3 {
+	takeAll(n, 4, "n1")
+	if m := n.SendDirect(5, Message{Src: "n1", Dest: "n3", Body: json.RawMessage(`{"type": "init_ok"}`)}); m.ID != 3 {
 		t.Errorf("a message that is carried has id %d", m.ID)
 	}
 	j := n.Journal()
@@ -171,15 +171,15 @@ func TestJournal(t *testing.T) {
 	}
 }
 
-func TestDistributions(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 2))
+func TestDrawHasExpectedMeanAndRange(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
 	for _, c := range []struct {
 		spread    Distribution
 		low, high time.Duration
 	}{{Constant, 50 * ms, 50 * ms}, {Uniform, 0, 99 * ms}, {Exponential, 0, 2 * time.Second}} {
 		var sum, lowest, highest time.Duration = 0, time.Hour, 0
 		for range 20_000 {
-			d := c.spread.Draw(50*ms, r)
+			d := c.spread.Draw(50*ms, rng)
 			if d%ms != 0 {
 				t.Fatalf("%s drew %v, want whole milliseconds", c.spread, d)
 			}
@@ -188,7 +188,7 @@ func TestDistributions(t *testing.T) {
 		if mean := sum / 20_000; mean < 48*ms || mean > 52*ms || lowest < c.low || highest > c.high {
 			t.Errorf("%s: mean %v of 50 ms, from %v to %v, want %v to %v", c.spread, mean, lowest, highest, c.low, c.high)
 		}
-		if d := c.spread.Draw(0, r); d != 0 {
+		if d := c.spread.Draw(0, rng); d != 0 {
 			t.Errorf("%s with mean 0 drew %v", c.spread, d)
 		}
 	}
@@ -211,50 +211,50 @@ func BenchmarkNetwork(b *testing.B) {
 }
 
 // A node that starts hears nothing but init, then services and other nodes, and clients when it has answered.
-func TestStart(t *testing.T) {
+func TestStartingNodeReceivesInStages(t *testing.T) {
 	n := newNetwork(0, Constant)
 	n.Start("n1")
-	took := func() (from []string) {
+	takeSenders := func() (from []string) {
 		for m, ok := n.Take(1, "n1"); ok; m, ok = n.Take(1, "n1") {
 			from = append(from, m.Src)
 		}
 		return from
 	}
-	tell := func() {
+	sendAll := func() {
 		t.Helper()
 		for _, src := range []string{"c1", "n2", "c1", "seq-kv"} {
 			send(t, n, 1, src, "n1", "x")
 		}
 	}
-	tell()
+	sendAll()
 	for _, c := range []struct {
-		state string
-		enter func(name string)
-		hears []string
-		ready bool
+		state       string
+		enter       func(name string)
+		wantSenders []string
+		ready       bool
 	}{
 		{"sent init", func(string) {}, nil, false},
 		{"listening", n.Listen, []string{"n2", "seq-kv"}, false},
 		{"started", n.Started, []string{"c1", "c1"}, true},
-		{"ended", func(name string) { n.Stop(name); n.Listen(name); tell() }, nil, false},
+		{"ended", func(name string) { n.Stop(name); n.Listen(name); sendAll() }, nil, false},
 		{"sent init again", n.Start, nil, false},
 		{"listening again", n.Listen, nil, false}, // what came before is lost
 	} {
 		c.enter("n1")
-		if diff := cmp.Diff(c.hears, took()); diff != "" || n.Ready("n1") != c.ready || (n.Due(1, "n1") != Never) {
+		if diff := cmp.Diff(c.wantSenders, takeSenders()); diff != "" || n.Ready("n1") != c.ready || (n.Due(1, "n1") != Never) {
 			t.Errorf("%s: ready %v, due %v; mismatch (-want +got):\n%s", c.state, n.Ready("n1"), n.Due(1, "n1"), diff)
 		}
 	}
 }
 
-func TestInit(t *testing.T) {
+func TestInitMessageAndReply(t *testing.T) {
 	m := Init("c1", "n1", []string{"n1", "n2"})
 	if want := `{"msg_id":1,"node_id":"n1","node_ids":["n1","n2"],"type":"init"}`; string(m.Body) != want || m.Src != "c1" || m.Dest != "n1" {
 		t.Errorf("Init = %+v, %s", m, m.Body)
 	}
 	for body, want := range map[string]struct {
-		answered bool
-		words    string
+		isReply   bool
+		errorText string
 	}{
 		`{"type":"init_ok","in_reply_to":1}`:                              {true, ""},
 		`{"type":"init_ok","in_reply_to":1,"msg_id":1e3}`:                 {true, `"msg_id" must be an integer`},
@@ -263,23 +263,23 @@ func TestInit(t *testing.T) {
 		`{"type":"gossip","msg_id":99999999999999999999}`:                 {false, ""},
 		`{"type":"init_ok","in_reply_to":1,"msg_id":9223372036854775808}`: {true, ""},
 	} {
-		answered, err := InitAnswer(json.RawMessage(body))
-		if answered != want.answered || (err == nil) != (want.words == "") || err != nil && !strings.Contains(err.Error(), want.words) {
-			t.Errorf("InitAnswer(%s) = %v, %v; want %+v", body, answered, err, want)
+		isReply, err := CheckInitReply(json.RawMessage(body))
+		if isReply != want.isReply || (err == nil) != (want.errorText == "") || err != nil && !strings.Contains(err.Error(), want.errorText) {
+			t.Errorf("InitAnswer(%s) = %v, %v; want %+v", body, isReply, err, want)
 		}
 	}
 }
 
 // A request that a node hands on in its client's name goes the way of the node's own messages.
-func TestHandedOn(t *testing.T) {
+func TestForwardedRequestCountsAsNodeMessage(t *testing.T) {
 	n := newNetwork(100*ms, Constant)
 	m := Message{Src: "c1", Dest: "n2", Body: json.RawMessage(`{"type":"x"}`), By: "n1"}
-	hand := func() {
+	forward := func() {
 		if _, err := n.Send(0, m); err != nil {
 			t.Fatal(err)
 		}
 	}
-	hand()
+	forward()
 	if due := n.Due(0, "n2"); due != 100*ms {
 		t.Errorf("it is due at %v", due)
 	}
@@ -287,8 +287,8 @@ func TestHandedOn(t *testing.T) {
 		t.Errorf("n2 is told %+v", got)
 	}
 	n.Block(map[string][]string{"n2": {"n1"}})
-	hand()
-	if got := received(n, 200*ms, "n2"); got != nil {
+	forward()
+	if got := takeAll(n, 200*ms, "n2"); got != nil {
 		t.Errorf("past a partition came %v", got)
 	}
 	if j := n.Journal(); j.Servers != (history.Count{Sent: 2, Received: 1}) {

@@ -22,6 +22,6 @@ func inReplyTo(request, reply json.RawMessage) json.RawMessage {
 	if id == nil || string(id) == "null" {
 		return reply
 	}
-	answer := append(make([]byte, 0, len(reply)+len(`,"in_reply_to":`)+len(id)), reply[:len(reply)-1]...)
-	return append(append(append(answer, `,"in_reply_to":`...), id...), '}')
+	body := append(make([]byte, 0, len(reply)+len(`,"in_reply_to":`)+len(id)), reply[:len(reply)-1]...)
+	return append(append(append(body, `,"in_reply_to":`...), id...), '}')
 }

@@ -31,12 +31,12 @@ type Service interface {
 // Services returns new services by endpoint name. With compat they behave like upstream's: an
 // unknown type gets no response, a missing member is null, a seq-kv client may go back in time (see
 // seqKV), and lww-kv's replicas never converge (see lwwKV).
-func Services(r *rand.Rand, compat bool) map[string]Service {
+func Services(rng *rand.Rand, compat bool) map[string]Service {
 	return map[string]Service{
-		"lin-kv":  &server{"lin-kv", compat, storeRequests, linKV{}.run},
-		"seq-kv":  &server{"seq-kv", compat, storeRequests, newSeqKV(r, compat).run},
-		"lww-kv":  &server{"lww-kv", compat, storeRequests, newLWWKV(r, compat).run},
-		"lin-tso": &server{"lin-tso", compat, tsoRequests, new(linTSO).run},
+		"lin-kv":  &server{"lin-kv", compat, storeRequests, linKV{}.execute},
+		"seq-kv":  &server{"seq-kv", compat, storeRequests, newSeqKV(rng, compat).execute},
+		"lww-kv":  &server{"lww-kv", compat, storeRequests, newLWWKV(rng, compat).execute},
+		"lin-tso": &server{"lin-tso", compat, tsoRequests, new(linTSO).execute},
 	}
 }
 
@@ -51,10 +51,10 @@ var (
 
 // A server reads requests for what is behind it.
 type server struct {
-	name   string
-	compat bool
-	takes  map[string][]string
-	run    func(src string, q request) json.RawMessage
+	name     string
+	compat   bool
+	required map[string][]string
+	execute  func(src string, q request) json.RawMessage
 }
 
 // A request to a store. Keys and values are canonical.
@@ -66,39 +66,39 @@ type request struct {
 
 // Codes of errors, as Maelstrom numbers them.
 const (
-	notSupported       = 10
-	malformedRequest   = 12
-	keyDoesNotExist    = 20
-	preconditionFailed = 22
+	codeNotSupported       = 10
+	codeMalformedRequest   = 12
+	codeKeyDoesNotExist    = 20
+	codePreconditionFailed = 22
 )
 
-func (e *server) Handle(src string, body json.RawMessage) (json.RawMessage, bool) {
-	q, refusal := e.parse(body)
-	if refusal != nil {
-		return refusal, !e.compat
+func (s *server) Handle(src string, body json.RawMessage) (json.RawMessage, bool) {
+	q, errorReply := s.parse(body)
+	if errorReply != nil {
+		return errorReply, !s.compat
 	}
-	return e.run(src, q), true
+	return s.execute(src, q), true
 }
 
 // parse returns a request, or else the error to answer.
-func (e *server) parse(body json.RawMessage) (q request, refusal json.RawMessage) {
+func (s *server) parse(body json.RawMessage) (q request, errorReply json.RawMessage) {
 	members := map[string]json.RawMessage{}
 	for m := range raw.Members(body) {
 		members[string(m.Name)] = m.Value
 	}
-	var isText bool
-	if q.kind, isText = raw.Text(members["type"]); !isText {
-		return q, failure(malformedRequest, `the body needs a "type" that is a string`)
+	var isString bool
+	if q.kind, isString = raw.Text(members["type"]); !isString {
+		return q, errorBody(codeMalformedRequest, `the body needs a "type" that is a string`)
 	}
-	needs, known := e.takes[q.kind]
+	required, known := s.required[q.kind]
 	if !known {
-		return q, failure(notSupported, "%s does not support requests of type %q", e.name, q.kind)
+		return q, errorBody(codeNotSupported, "%s does not support requests of type %q", s.name, q.kind)
 	}
 	q.create = truthy(members["create_if_not_exists"])
-	for _, name := range needs {
-		optional := e.compat || name == "from" && q.create // whoever creates has nothing to compare with
+	for _, name := range required {
+		optional := s.compat || name == "from" && q.create // whoever creates has nothing to compare with
 		if members[name] == nil && !optional {
-			return q, failure(malformedRequest, "a %s request needs the field %q", q.kind, name)
+			return q, errorBody(codeMalformedRequest, "a %s request needs the field %q", q.kind, name)
 		}
 	}
 	q.key = edn.Canonical(members["key"])
@@ -116,31 +116,31 @@ func truthy(value json.RawMessage) bool {
 	return value != nil && string(value) != "null" && string(value) != "false"
 }
 
-// on runs the request on the value under its key, "" if there is none. It returns whether it stored a value, and which.
-func (q request) on(current string) (next string, stored bool, reply json.RawMessage) {
+// apply runs the request on the value under its key, "" if there is none. It returns whether it stored a value, and which.
+func (q request) apply(current string) (next string, stored bool, reply json.RawMessage) {
 	switch {
 	case q.kind == "write":
 		return q.value, true, json.RawMessage(`{"type":"write_ok"}`)
 	case q.kind == "cas" && (current == q.from || current == "" && q.create):
 		return q.to, true, json.RawMessage(`{"type":"cas_ok"}`)
 	case current == "":
-		return "", false, failure(keyDoesNotExist, "key does not exist")
+		return "", false, errorBody(codeKeyDoesNotExist, "key does not exist")
 	case q.kind == "cas":
-		return current, false, failure(preconditionFailed, "current value %s is not %s",
+		return current, false, errorBody(codePreconditionFailed, "current value %s is not %s",
 			edn.Append(nil, edn.Raw(current)), edn.Append(nil, edn.Raw(q.from)))
 	}
 	return current, false, json.RawMessage(`{"type":"read_ok","value":` + current + `}`)
 }
 
-func failure(code int, format string, args ...any) json.RawMessage {
+func errorBody(code int, format string, args ...any) json.RawMessage {
 	return fmt.Appendf(nil, `{"type":"error","code":%d,"text":%s}`, code, raw.Marshal(fmt.Sprintf(format, args...)))
 }
 
 // A linKV is one atomic copy: canonical keys and values.
 type linKV map[string]string
 
-func (s linKV) run(_ string, q request) json.RawMessage {
-	next, stored, reply := q.on(s[q.key])
+func (s linKV) execute(_ string, q request) json.RawMessage {
+	next, stored, reply := q.apply(s[q.key])
 	if stored {
 		s[q.key] = next
 	}
@@ -150,7 +150,7 @@ func (s linKV) run(_ string, q request) json.RawMessage {
 // A linTSO is the next timestamp.
 type linTSO int64
 
-func (s *linTSO) run(string, request) json.RawMessage {
+func (s *linTSO) execute(string, request) json.RawMessage {
 	ts := *s
 	*s++
 	return fmt.Appendf(nil, `{"type":"ts_ok","ts":%d}`, ts)

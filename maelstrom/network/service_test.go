@@ -16,16 +16,16 @@ import (
 )
 
 const (
-	missing = `{"type":"error","code":20,"text":"key does not exist"}`
-	writeOK = `{"type":"write_ok"}`
-	casOK   = `{"type":"cas_ok"}`
+	keyMissing = `{"type":"error","code":20,"text":"key does not exist"}`
+	writeOK    = `{"type":"write_ok"}`
+	casOK      = `{"type":"cas_ok"}`
 )
 
-func readOK(value string) string   { return `{"type":"read_ok","value":` + value + `}` }
-func isNot(text string) string     { return failed(22, "current value "+text) }
-func malformed(text string) string { return failed(12, text) }
+func readOK(value string) string     { return `{"type":"read_ok","value":` + value + `}` }
+func casMismatch(text string) string { return errorJSON(22, "current value "+text) }
+func malformed(text string) string   { return errorJSON(12, text) }
 
-func failed(code int, text string) string {
+func errorJSON(code int, text string) string {
 	return fmt.Sprintf(`{"type":"error","code":%d,"text":%q}`, code, text)
 }
 
@@ -43,7 +43,7 @@ func create(key, from, to string) string {
 	return strings.TrimSuffix(cas(key, from, to), "}") + `,"create_if_not_exists":true}`
 }
 
-func seeded(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0)) }
+func newRand(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0)) }
 
 // handle returns the reply, "" if there is none.
 func handle(s Service, src, body string) string {
@@ -54,50 +54,50 @@ func handle(s Service, src, body string) string {
 	return string(reply)
 }
 
-// store puts a store behind an endpoint.
-func store(run func(string, request) json.RawMessage) Service {
-	return &server{"store", false, storeRequests, run}
+// asService puts a store behind an endpoint.
+func asService(execute func(string, request) json.RawMessage) Service {
+	return &server{"store", false, storeRequests, execute}
 }
 
-func TestStores(t *testing.T) {
-	services := Services(seeded(1), false)
+func TestStoresHandleReadWriteAndCAS(t *testing.T) {
+	services := Services(newRand(1), false)
 	// One client that always begins with a write sees no difference.
 	for _, c := range []struct{ request, want string }{
-		{read(`"x"`), missing},
-		{cas(`"x"`, `1`, `2`), missing},
-		{cas(`"x"`, `null`, `2`), missing},
+		{read(`"x"`), keyMissing},
+		{cas(`"x"`, `1`, `2`), keyMissing},
+		{cas(`"x"`, `null`, `2`), keyMissing},
 		{write(`"x"`, `1`), writeOK},
 		{read(`"x"`), readOK(`1`)},
-		{cas(`"x"`, `2`, `3`), isNot(`1 is not 2`)},
-		{cas(`"x"`, `1.0`, `3`), isNot(`1 is not 1.0`)},
-		{cas(`"x"`, `"1"`, `3`), isNot(`1 is not "1"`)},
-		{create(`"x"`, `2`, `3`), isNot(`1 is not 2`)},
+		{cas(`"x"`, `2`, `3`), casMismatch(`1 is not 2`)},
+		{cas(`"x"`, `1.0`, `3`), casMismatch(`1 is not 1.0`)},
+		{cas(`"x"`, `"1"`, `3`), casMismatch(`1 is not "1"`)},
+		{create(`"x"`, `2`, `3`), casMismatch(`1 is not 2`)},
 		{cas(`"x"`, `1`, `3`), casOK},
 		{read(`"x"`), readOK(`3`)},
 
 		{create(`"y"`, `7`, `{"b":[1,null],"a":true}`), casOK},
 		{read(`"y"`), readOK(`{"a":true,"b":[1,null]}`)},
-		{cas(`"y"`, `null`, `0`), isNot(`{"a" true "b" [1 nil]} is not nil`)},
+		{cas(`"y"`, `null`, `0`), casMismatch(`{"a" true "b" [1 nil]} is not nil`)},
 		{cas(`"y"`, ` { "a" : true , "b" : [ 1 , null ] } `, `0`), casOK},
 
 		{`{"type":"cas","key":"z","to":1,"create_if_not_exists":true}`, casOK},
 		{read(`"z"`), readOK(`1`)},
-		{`{"type":"cas","key":"none","from":0,"to":1,"create_if_not_exists":false}`, missing},
-		{`{"type":"cas","key":"none","from":0,"to":1,"create_if_not_exists":null}`, missing},
+		{`{"type":"cas","key":"none","from":0,"to":1,"create_if_not_exists":false}`, keyMissing},
+		{`{"type":"cas","key":"none","from":0,"to":1,"create_if_not_exists":null}`, keyMissing},
 
 		{write(`"null"`, `null`), writeOK},
 		{read(`"null"`), readOK(`null`)},
-		{create(`"null"`, `0`, `1`), isNot(`nil is not 0`)},
+		{create(`"null"`, `0`, `1`), casMismatch(`nil is not 0`)},
 		{cas(`"null"`, `null`, `1`), casOK},
-		{read(`null`), missing},
+		{read(`null`), keyMissing},
 
 		{write(`{"b":1,"a":[1e2]}`, `0`), writeOK},
 		{read(`{"a":[100.0],"b":1}`), readOK(`0`)},
-		{read(`{"a":[100],"b":1}`), missing},
+		{read(`{"a":[100],"b":1}`), keyMissing},
 		{write(`1`, `"one"`), writeOK},
 		{read(`1`), readOK(`"one"`)},
-		{read(`1.0`), missing},
-		{read(`"1"`), missing},
+		{read(`1.0`), keyMissing},
+		{read(`"1"`), keyMissing},
 	} {
 		for _, name := range []string{"lin-kv", "seq-kv"} {
 			if got := handle(services[name], "n1", c.request); got != c.want {
@@ -107,8 +107,8 @@ func TestStores(t *testing.T) {
 	}
 }
 
-func TestTimestamps(t *testing.T) {
-	tso := Services(seeded(1), false)["lin-tso"]
+func TestTimestampsIncrease(t *testing.T) {
+	tso := Services(newRand(1), false)["lin-tso"]
 	for i := range 3 {
 		want := fmt.Sprintf(`{"type":"ts_ok","ts":%d}`, i)
 		if got := handle(tso, fmt.Sprint("n", i), `{"type":"ts","msg_id":7}`); got != want {
@@ -117,9 +117,9 @@ func TestTimestamps(t *testing.T) {
 	}
 }
 
-func TestRefusals(t *testing.T) {
+func TestInvalidRequestsAreRejected(t *testing.T) {
 	unsupported := func(name, kind string) string {
-		return failed(10, fmt.Sprintf("%s does not support requests of type %q", name, kind))
+		return errorJSON(10, fmt.Sprintf("%s does not support requests of type %q", name, kind))
 	}
 	for _, c := range []struct{ name, request, want, compat string }{
 		{"lin-kv", `{"type":"ts"}`, unsupported("lin-kv", "ts"), ""},
@@ -129,24 +129,24 @@ func TestRefusals(t *testing.T) {
 		{"lin-kv", `{"key":1}`, malformed("the body needs a \"type\" that is a string"), ""},
 		{"lin-kv", `{"type":1}`, malformed("the body needs a \"type\" that is a string"), ""},
 		{"lin-kv", `null`, malformed("the body needs a \"type\" that is a string"), ""},
-		{"lin-kv", `{"type":"read","Key":1}`, malformed(`a read request needs the field "key"`), missing},
+		{"lin-kv", `{"type":"read","Key":1}`, malformed(`a read request needs the field "key"`), keyMissing},
 		{"lin-kv", `{"type":"write","value":1}`, malformed(`a write request needs the field "key"`), writeOK},
 		{"seq-kv", `{"type":"write","key":1}`, malformed(`a write request needs the field "value"`), writeOK},
-		{"lww-kv", `{"type":"cas","key":1,"to":1}`, malformed(`a cas request needs the field "from"`), missing},
-		{"lin-kv", `{"type":"cas","key":1,"from":1}`, malformed(`a cas request needs the field "to"`), missing},
+		{"lww-kv", `{"type":"cas","key":1,"to":1}`, malformed(`a cas request needs the field "from"`), keyMissing},
+		{"lin-kv", `{"type":"cas","key":1,"from":1}`, malformed(`a cas request needs the field "to"`), keyMissing},
 		{"lin-kv", `{"type":"cas","key":1,"create_if_not_exists":true}`,
 			malformed(`a cas request needs the field "to"`), casOK},
 	} {
-		if got := handle(Services(seeded(1), false)[c.name], "n1", c.request); got != c.want {
+		if got := handle(Services(newRand(1), false)[c.name], "n1", c.request); got != c.want {
 			t.Errorf("%s: Handle(%s) = %s, want %s", c.name, c.request, got, c.want)
 		}
-		if got := handle(Services(seeded(1), true)[c.name], "n1", c.request); got != c.compat {
+		if got := handle(Services(newRand(1), true)[c.name], "n1", c.request); got != c.compat {
 			t.Errorf("%s: Handle(%s) with compat = %s, want %s", c.name, c.request, got, c.compat)
 		}
 	}
 }
 
-func TestReply(t *testing.T) {
+func TestInReplyTo(t *testing.T) {
 	for _, c := range []struct{ request, want string }{
 		{`{"type":"ts","msg_id":7}`, `{"type":"ts_ok","ts":0,"in_reply_to":7}`},
 		{`{"type":"ts","msg_id":0}`, `{"type":"ts_ok","ts":0,"in_reply_to":0}`},
@@ -242,8 +242,8 @@ func (o operation) body() string {
 		o.kind, last(o.key), last(o.value), last(o.from), last(o.to), o.create)
 }
 
-// on returns what follows from the operation: the state and the reply.
-func (o operation) on(before model) (after model, reply string) {
+// apply returns what follows from the operation: the state and the reply.
+func (o operation) apply(before model) (after model, reply string) {
 	current, ok := before[o.key]
 	after = maps.Clone(before)
 	switch {
@@ -254,20 +254,20 @@ func (o operation) on(before model) (after model, reply string) {
 		after[o.key] = o.to
 		return after, casOK
 	case !ok:
-		return after, missing
+		return after, keyMissing
 	case o.kind == "read":
 		return after, readOK(spellings[current][0])
 	}
 	clojure := strings.NewReplacer("null", "nil")
-	return after, isNot(clojure.Replace(spellings[current][0] + " is not " + spellings[o.from][0]))
+	return after, casMismatch(clojure.Replace(spellings[current][0] + " is not " + spellings[o.from][0]))
 }
 
 func TestLinKVIsAMap(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		lin, state := Services(seeded(1), false)["lin-kv"], model{}
+		lin, state := Services(newRand(1), false)["lin-kv"], model{}
 		for _, o := range genOperations.Draw(t, "operations") {
 			var want string
-			state, want = o.on(state)
+			state, want = o.apply(state)
 			if got := handle(lin, o.src, o.body()); got != want {
 				t.Fatalf("Handle(%s) = %s, want %s", o.body(), got, want)
 			}
@@ -276,14 +276,14 @@ func TestLinKVIsAMap(t *testing.T) {
 }
 
 func TestServicesShareNothing(t *testing.T) {
-	services := Services(seeded(1), false)
+	services := Services(newRand(1), false)
 	if diff := cmp.Diff([]string{"lin-kv", "lin-tso", "lww-kv", "seq-kv"}, slices.Sorted(maps.Keys(services))); diff != "" {
 		t.Errorf("Services' names mismatch (-want +got):\n%s", diff)
 	}
 	handle(services["lin-kv"], "n1", write(`1`, `1`))
-	for _, s := range []Service{services["seq-kv"], services["lww-kv"], Services(seeded(1), false)["lin-kv"]} {
-		if got := handle(s, "n1", read(`1`)); got != missing {
-			t.Errorf("a read after a write elsewhere = %s, want %s", got, missing)
+	for _, s := range []Service{services["seq-kv"], services["lww-kv"], Services(newRand(1), false)["lin-kv"]} {
+		if got := handle(s, "n1", read(`1`)); got != keyMissing {
+			t.Errorf("a read after a write elsewhere = %s, want %s", got, keyMissing)
 		}
 	}
 }
@@ -296,7 +296,7 @@ func FuzzHandle(f *testing.F) {
 	f.Add(create(`"\u0000"`, `-0.0`, strings.Repeat(`[`, 100)+strings.Repeat(`]`, 100)))
 	f.Fuzz(func(t *testing.T, body string) {
 		for _, compat := range []bool{false, true} {
-			for name, s := range Services(seeded(1), compat) {
+			for name, s := range Services(newRand(1), compat) {
 				for range 3 {
 					if reply, ok := s.Handle("n1", json.RawMessage(body)); ok && !json.Valid(reply) || !ok && !compat {
 						t.Errorf("%s: Handle(%s) = %s, %v", name, body, reply, ok)
@@ -326,7 +326,7 @@ func BenchmarkHandle(b *testing.B) {
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			name, _, _ := strings.Cut(c.name, "/")
-			s := Services(seeded(1), false)[name]
+			s := Services(newRand(1), false)[name]
 			var requests []json.RawMessage
 			for i := range keys {
 				requests = append(requests, json.RawMessage(c.request(i)))

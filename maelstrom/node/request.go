@@ -71,7 +71,7 @@ func (r *Request) setMember(m raw.Member) error {
 	case "topology":
 		return json.Unmarshal(m.Value, &r.Topology)
 	}
-	return r.Head.Take(m)
+	return r.Head.SetMember(m)
 }
 
 // decode unmarshals the whole body into v, with raw values in compact form. It returns the error to

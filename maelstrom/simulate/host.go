@@ -148,7 +148,7 @@ func (h *host) receivePacket(from string, data []byte) {
 
 // receiveRequest handles a message from a client.
 func (h *host) receiveRequest(m network.Message) {
-	network.Note(&h.journal, h.sim.Now(), &m, true)
+	network.Record(&h.journal, h.sim.Now(), &m, true)
 	h.deliver(m)
 }
 

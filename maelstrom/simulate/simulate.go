@@ -155,7 +155,7 @@ func (w *world) performAction(a interpreter.Action) {
 		w.Clients.Close(a.Close)
 	case a.Send != nil:
 		h, m := w.hosts[a.Send.Dest], *a.Send
-		w.Ask(&m)
+		w.RecordRequest(&m)
 		w.recordSent(&m)
 		w.sim.Note("ask", m.Src, m.Dest, m.Body)
 		w.sim.At(w.sim.Now(), func() {
@@ -172,7 +172,7 @@ func (w *world) performAction(a interpreter.Action) {
 func (w *world) recordSent(m *network.Message) {
 	m.ID = w.nextID
 	w.nextID++
-	network.Note(&w.journal, w.sim.Now(), m, false)
+	network.Record(&w.journal, w.sim.Now(), m, false)
 }
 
 // send sends a node's message, unless a faulty store intercepts it.
@@ -196,7 +196,7 @@ func (w *world) transmit(m network.Message) {
 	}
 	w.sim.At(w.sim.Now(), func() {
 		if w.Clients.Presence(m.Dest) == network.Present {
-			network.Note(&w.journal, w.sim.Now(), &m, true)
+			network.Record(&w.journal, w.sim.Now(), &m, true)
 			w.sim.Note("answer", m.Src, m.Dest, m.Body)
 			w.interp.Receive(w.sim.Now(), m)
 			w.step()
@@ -211,7 +211,7 @@ func (w *world) recordArrival(from, to string, data []byte) network.Message {
 	if client, ok := w.forwardedFor[m.ID]; ok {
 		m.Src, m.By = client, from
 	}
-	network.Note(&w.journal, w.sim.Now(), &m, true)
+	network.Record(&w.journal, w.sim.Now(), &m, true)
 	return m
 }
 
