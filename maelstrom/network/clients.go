@@ -8,18 +8,19 @@ import (
 	"dongne/maelstrom/edn"
 )
 
-// Clients are those that are or were in a network, by name.
+// Clients tracks all open and closed clients of a network, by name.
 type Clients map[string]*client
 
 type client struct {
 	open     bool
-	original []json.RawMessage // its last requests, maxRememberedRequests at most
+	original []json.RawMessage // the client's latest requests, oldest first
 }
 
-// maxRememberedRequests is how many requests of a client are remembered. It waits for one at a time: what is older nobody still has in hand.
+// maxRememberedRequests limits the requests that are remembered for each client. A client waits for
+// one request at a time, so no node should still be holding an older one.
 const maxRememberedRequests = 64
 
-// Open says that a client is there.
+// Open adds a client, or reopens it.
 func (c Clients) Open(name string) {
 	if c[name] == nil {
 		c[name] = &client{}
@@ -27,10 +28,10 @@ func (c Clients) Open(name string) {
 	c[name].open = true
 }
 
-// Close says that a client is gone.
+// Close marks a client as gone. The client must have been opened.
 func (c Clients) Close(name string) { c[name].open = false }
 
-// Presence says whether a client is there.
+// Presence returns whether a client is open, closed or unknown.
 func (c Clients) Presence(name string) Presence {
 	switch entry := c[name]; {
 	case entry == nil:
@@ -41,7 +42,7 @@ func (c Clients) Presence(name string) Presence {
 	return Gone
 }
 
-// RecordRequest notes a client's request.
+// RecordRequest remembers a request from a client, for HasRequested.
 func (c Clients) RecordRequest(m *Message) {
 	entry := c[m.Src]
 	if len(entry.original) == maxRememberedRequests {
@@ -50,7 +51,8 @@ func (c Clients) RecordRequest(m *Message) {
 	entry.original = append(entry.original, m.Body)
 }
 
-// HasRequested says whether a client has made that request. Who hands it on may have written it anew.
+// HasRequested reports whether a client has recently sent this request. It compares the JSON
+// values, because a node that forwards a request may encode it differently.
 func (c Clients) HasRequested(name string, request json.RawMessage) bool {
 	entry := c[name]
 	if entry == nil {

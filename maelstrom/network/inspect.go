@@ -8,26 +8,29 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// Presence says whether somebody is in the network.
+// A Presence is the state of a name in the network.
 type Presence uint8
 
-// Gone is a client that was there and gave up.
+// A name is Absent if it is unknown, Present if it is an open endpoint, and Gone if it is a client
+// that has been closed.
 const (
 	Absent Presence = iota
 	Present
 	Gone
 )
 
-// A Directory knows who is in a network.
+// A Directory looks up the endpoints of a network and the requests of its clients.
 type Directory interface {
 	Presence(name string) Presence
-	HasRequested(client string, request json.RawMessage) bool // whether it has made that request, see Clients
+	HasRequested(client string, request json.RawMessage) bool // see [Clients.HasRequested]
 }
 
-const maxShownBytes = 500 // bytes of an offending line
+const maxShownBytes = 500 // a finding shows at most this much of the offending line
 
-// Inspect reads a line that a node printed. If it is none that can be sent, the finding says why; it may also be a note on one that can,
-// see Message.By. With compat a node may speak for others, as upstream lets it.
+// Inspect parses and validates a line that a node printed. If the line cannot be sent, it returns a
+// finding with the reason. If the node has forwarded a client's request, it sets Message.By and
+// returns a finding that is only a note, and the message can be sent. With compat, a node may use
+// any endpoint as the sender, as upstream allows.
 func Inspect(node string, line []byte, compat bool, directory Directory) (Message, *history.Finding) {
 	finding := func(kind history.Kind, format string, args ...any) *history.Finding {
 		shown := string(bytes.ToValidUTF8(line[:min(len(line), maxShownBytes)], []byte("\uFFFD")))
@@ -59,8 +62,8 @@ func Inspect(node string, line []byte, compat bool, directory Directory) (Messag
 	return m, nil
 }
 
-// CheckUnterminated says what is wrong with text that a node has printed and that no line feed follows, though clients wait for what it says;
-// nil if no message stands there.
+// CheckUnterminated inspects a node's output after its last newline. It returns a finding if that
+// text starts with a complete JSON object, and nil otherwise.
 func CheckUnterminated(node string, text []byte) *history.Finding {
 	var first json.RawMessage
 	if json.NewDecoder(bytes.NewReader(text)).Decode(&first) != nil || first[0] != '{' {

@@ -6,17 +6,19 @@ import (
 	"slices"
 )
 
-// An lwwKV has two replicas that come together by chance: before every request one takes over what is newer in the other,
-// or in itself, by Lamport clock, and then one of them answers. A write may be lost to an older one that has a greater
-// timestamp. There is no create_if_not_exists.
+// An lwwKV is a last-write-wins store with two replicas that converge by chance. Before each
+// request, it picks two replicas at random, and merges one into the other if they differ. A third
+// random pick selects the replica that handles the request. Timestamps come from a Lamport clock,
+// so a write can be lost to an earlier write with a higher timestamp. It ignores
+// create_if_not_exists.
 //
-// Upstream works out what a merge would give and then runs the request on the replicas as they were, so that they never
-// come together. With apart we do the same.
+// Upstream computes the merge but then discards the result, so its replicas never converge.
+// neverMerge imitates that.
 type lwwKV struct {
 	rng        *rand.Rand
 	neverMerge bool
 	replicas   [2]replica
-	dirtyKeys  []string // all keys that may differ between replicas that merge, so that a merge looks at few
+	dirtyKeys  []string // keys that may differ between the replicas; a merge checks only these
 }
 
 type replica struct {
@@ -43,7 +45,7 @@ func (s *lwwKV) execute(_ string, q request) json.RawMessage {
 	if stored {
 		chosen.values[q.key] = stampedValue{chosen.clock, next}
 		chosen.clock++
-		if !s.neverMerge { // else a merge finds nothing to take over
+		if !s.neverMerge { // without dirty keys, a merge copies nothing
 			s.dirtyKeys = append(s.dirtyKeys, q.key)
 		}
 	}
@@ -52,7 +54,7 @@ func (s *lwwKV) execute(_ string, q request) json.RawMessage {
 
 func (s *lwwKV) randomReplica() *replica { return &s.replicas[s.rng.IntN(len(s.replicas))] }
 
-// merge brings what from has into to. Of two values with the same timestamp from's stays.
+// merge copies the newer values of from into to. If the timestamps are equal, from's value wins.
 func (s *lwwKV) merge(from, to *replica) {
 	to.clock = max(to.clock, from.clock)
 	s.dirtyKeys = slices.DeleteFunc(s.dirtyKeys, func(key string) bool {

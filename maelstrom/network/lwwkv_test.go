@@ -10,8 +10,9 @@ import (
 	_ "dongne/internal/testsize" // fixes the seed of rapid
 )
 
-// A client that writes and then reads misses its write if another replica answers, 1/2, that did not just take it over,
-// 3/4; with upstream's replicas, which stay apart, in every second case. Specification 5.4 measured 486 of 1000 there.
+// A client's read misses its own write if the other replica handles the read (probability 1/2) and
+// has not just merged the write (3/4). If the replicas never merge, as upstream's, half of the
+// reads miss. A measurement of upstream gave 486 of 1,000.
 func TestLWWKVMissesOwnWritesAtExpectedRate(t *testing.T) {
 	const trials, tolerance = 2000, 80
 	for neverMerge, want := range map[bool]int{false: trials * 3 / 8, true: trials / 2} {
@@ -29,7 +30,7 @@ func TestLWWKVMissesOwnWritesAtExpectedRate(t *testing.T) {
 	}
 }
 
-// naiveMerge is the rule itself, over whole maps: the greater timestamp, else from's.
+// naiveMerge merges entire maps. The higher timestamp wins, and from wins a tie.
 func naiveMerge(from, to map[string]stampedValue) map[string]stampedValue {
 	after := maps.Clone(to)
 	for key, theirs := range from {
@@ -40,7 +41,8 @@ func naiveMerge(from, to map[string]stampedValue) map[string]stampedValue {
 	return after
 }
 
-// A merge looks at the keys that differ only, and must come to what the rule says; at the end everything is merged.
+// merge checks only the dirty keys, but must agree with naiveMerge. Merging in both directions
+// makes the replicas equal.
 func TestMergeMatchesNaiveMerge(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := newLWWKV(newRand(rapid.Uint64().Draw(t, "seed")), false)
@@ -68,7 +70,7 @@ func TestMergeMatchesNaiveMerge(t *testing.T) {
 	})
 }
 
-// Reads alone bring the replicas together; upstream's never.
+// Reads are enough to make the replicas converge, unless neverMerge is set.
 func TestReadsMakeReplicasConverge(t *testing.T) {
 	for _, neverMerge := range []bool{false, true} {
 		s := newLWWKV(newRand(1), neverMerge)
@@ -106,8 +108,8 @@ func TestLastWriteWins(t *testing.T) {
 	}
 }
 
-// With replicas that are merged before every request the store is a map. Every value that it stores takes the clock, one
-// more each time; nothing else moves it, and create_if_not_exists does nothing.
+// If the replicas are merged before every request, the store behaves like a map that ignores
+// create_if_not_exists. The clock counts the stored values.
 func TestLWWKVIsAMapOnceMerged(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, state, stored := newLWWKV(newRand(rapid.Uint64().Draw(t, "seed")), false), model{}, 0

@@ -12,22 +12,23 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// A Message is what goes from one endpoint to another.
+// A Message is sent from one endpoint to another.
 type Message struct {
-	ID        int64 // given by the network: 0, 1, 2, …
+	ID        int64 // assigned by the network: 0, 1, 2, …
 	Src, Dest string
 	Body      json.RawMessage // a JSON object
-	By        string          // the node that hands on a request of Src, a client; "": it comes from Src itself
+	By        string          // the node that forwarded a request of the client Src, or "" if Src sent it
 }
 
-// sender is who put the message on its way.
+// sender returns the endpoint that actually sent the message.
 func (m *Message) sender() string { return cmp.Or(m.By, m.Src) }
 
 func (m *Message) involvesClient() bool {
 	return history.IsClient(m.sender()) || history.IsClient(m.Dest)
 }
 
-// AppendLine appends the line that the receiver reads, line feed included. Names need no escapes, see ValidName.
+// AppendLine appends the message as a line of JSON, including the newline. It does not escape the
+// names, which ValidName restricts.
 func (m *Message) AppendLine(b []byte) []byte {
 	b = strconv.AppendInt(append(b, `{"id":`...), m.ID, 10)
 	b = append(append(b, `,"src":"`...), m.Src...)
@@ -36,7 +37,8 @@ func (m *Message) AppendLine(b []byte) []byte {
 	return append(b, "}\n"...)
 }
 
-// ValidName says whether an endpoint can have the name: letters, digits, and what hosts are named with.
+// ValidName returns an error unless name is a valid endpoint name, which consists of letters,
+// digits and the punctuation of host addresses.
 func ValidName(name string) error {
 	for i := range len(name) {
 		c := name[i]
@@ -50,8 +52,9 @@ func ValidName(name string) error {
 	return nil
 }
 
-// ParseLine reads a line that a node printed: an object with src, dest, body, perhaps id, and nothing else. Its error says
-// what is wrong and at which byte. The body is a part of the line.
+// ParseLine parses a line that a node printed. The line must be an object with src, dest, body, an
+// optional id, and no other fields. An error describes the problem and its byte offset. The
+// returned Body is a slice of line.
 func ParseLine(line []byte) (Message, error) {
 	if !json.Valid(line) {
 		return Message{}, syntaxError(line)
@@ -79,7 +82,7 @@ func ParseLine(line []byte) (Message, error) {
 	return m, nil
 }
 
-// setField takes a member of the message's object.
+// setField validates and stores one top-level field of a message.
 func (m *Message) setField(name string, value json.RawMessage) error {
 	var ok bool
 	switch name {
@@ -115,7 +118,8 @@ func syntaxError(line []byte) error {
 	return fmt.Errorf("invalid JSON: %w", err)
 }
 
-// syntaxHint says what beginners do that ends with a syntax error at that byte; "" if it is none of it.
+// syntaxHint names the common mistake that explains a syntax error at the given offset. It returns
+// "" if none does.
 func syntaxHint(line []byte, offset int) string {
 	switch {
 	case len(bytes.TrimSpace(line)) == 0:
@@ -134,15 +138,16 @@ func syntaxHint(line []byte, offset int) string {
 	return ""
 }
 
-// A Head is what every body has. Nodes number as they like: of an integer that int64 does not hold there is the nearest that it
-// does, which is none of those that the harness gives.
+// A Head holds the fields that are common to all message bodies. Nodes may use any integer as an
+// ID. One outside the range of int64 is clamped, so it never matches an ID that the harness has
+// assigned.
 type Head struct {
 	Type      string
 	MsgID     *int64
 	InReplyTo *int64
 }
 
-// ParseHead returns what is common to all bodies.
+// ParseHead returns the common fields of a body. It fails if one of them has the wrong type.
 func ParseHead(body json.RawMessage) (head Head, err error) {
 	for m := range raw.Members(body) {
 		if err = head.SetMember(m); err != nil {
@@ -152,7 +157,7 @@ func ParseHead(body json.RawMessage) (head Head, err error) {
 	return head, err
 }
 
-// ParseBody returns the body's members by name too.
+// ParseBody is like ParseHead, but also returns all members of the body by name.
 func ParseBody(body json.RawMessage) (head Head, members map[string]json.RawMessage, err error) {
 	members = map[string]json.RawMessage{}
 	for m := range raw.Members(body) {
@@ -162,7 +167,8 @@ func ParseBody(body json.RawMessage) (head Head, members map[string]json.RawMess
 	return head, members, err
 }
 
-// SetMember takes a member of the body, if it belongs to the head.
+// SetMember stores a member of a body if it is one of the common fields, and ignores it otherwise.
+// A null value counts as absent. It fails if the value has the wrong type.
 func (h *Head) SetMember(m raw.Member) error {
 	ok, want := string(m.Value) == "null", "an integer"
 	switch string(m.Name) {

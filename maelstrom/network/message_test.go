@@ -49,7 +49,7 @@ func TestParseLine(t *testing.T) {
 	}
 }
 
-// Whatever parses says the same to encoding/json.
+// Every line that ParseLine accepts has the same meaning for encoding/json.
 func FuzzParseLine(f *testing.F) {
 	f.Add(`{"src":"n1","dest":"c2","body":{"type":"x","a":["\"}",{"b":null}]},"id":3}`)
 	f.Add(`{"src":"\u00e9\\","dest":"","body":{}}`)
@@ -126,7 +126,8 @@ func TestInspect(t *testing.T) {
 		{line: `{"src":"n1","dest":"c0","body":{}}`, kind: history.LateReply, text: "was no longer waiting"},
 		{line: `{"src":"c1","dest":"n2","body":{"type":"read","key":"x","msg_id":3}}`,
 			kind: history.HandedOn, text: "n1 forwarded requests"},
-		{line: `{"id":7,"src":"c0","dest":"n2","body":{"msg_id": 3, "key": "x", "type": "read"}}`, kind: history.HandedOn}, // written anew, and late
+		// re-encoded, and after the client was closed.
+		{line: `{"id":7,"src":"c0","dest":"n2","body":{"msg_id": 3, "key": "x", "type": "read"}}`, kind: history.HandedOn},
 		{line: `{"src":"c1","dest":"n2","body":{"type":"read","key":"x","msg_id":3}}`, compat: true},
 		{line: `{"src":"c1","dest":"n2","body":{"type":"read","key":"y","msg_id":3}}`,
 			kind: history.BadAddress, text: `"src" is "c1"`},

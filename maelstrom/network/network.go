@@ -22,20 +22,21 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// Never is a time that does not come.
+// Never is a time later than any other. It means that nothing is scheduled.
 const Never = time.Duration(math.MaxInt64)
 
-// A Distribution says how latencies spread around their mean.
+// A Distribution describes how latencies vary around their mean.
 type Distribution string
 
-// The distributions: always the mean; an integer in [0, 2·mean); exponential.
+// A Constant latency is always the mean, a Uniform one is in [0, 2·mean), and an Exponential one
+// has no upper limit.
 const (
 	Constant    Distribution = "constant"
 	Uniform     Distribution = "uniform"
 	Exponential Distribution = "exponential"
 )
 
-// Draw returns one latency, in whole milliseconds.
+// Draw returns a random latency, in whole milliseconds.
 func (d Distribution) Draw(mean time.Duration, rng *rand.Rand) time.Duration {
 	switch d {
 	case Uniform:
@@ -46,7 +47,7 @@ func (d Distribution) Draw(mean time.Duration, rng *rand.Rand) time.Duration {
 	return mean.Truncate(time.Millisecond)
 }
 
-// A Network is safe for one goroutine at a time.
+// A Network holds the messages in transit between endpoints. It is not safe for concurrent use.
 type Network struct {
 	meanLatency  time.Duration
 	distribution Distribution
@@ -54,19 +55,20 @@ type Network struct {
 	nextID       int64
 	endpoints    map[string]*endpoint
 	clients      Clients
-	blocked      map[string]map[string]bool // receiver → senders it does not hear
+	blocked      map[string]map[string]bool // for each receiver, the senders whose messages are dropped
 	journal      history.Journal
-	recentLag    time.Duration // since Lag was asked
+	recentLag    time.Duration // the worst lag since the last call of Lag
 	lagStats     history.Lag
 }
 
+// An endpoint is the receiving side of a node, client or service.
 type endpoint struct {
 	queue   queue
-	current *queuedMessage // being waited for
-	readyAt time.Duration  // when current can be taken: not before the wait for it began
+	current *queuedMessage // the message that the endpoint is waiting for, if any
+	readyAt time.Duration  // the later of current's due time and the start of the wait
 
 	state        initState
-	heldRequests []queuedMessage // by clients that a node does not hear yet
+	heldRequests []queuedMessage // client requests that wait until the node has replied to init
 }
 
 type queuedMessage struct {
@@ -74,7 +76,8 @@ type queuedMessage struct {
 	due time.Duration
 }
 
-// timerLag is what messages may be late on any machine: Go rounds a wait to milliseconds (netpoll in runtime/netpoll_epoll.go).
+// timerLag is the lateness that is normal on any machine, because Go rounds timers to milliseconds
+// (netpoll in runtime/netpoll_epoll.go).
 const timerLag = 2 * time.Millisecond
 
 // New returns a network without endpoints.
@@ -82,14 +85,14 @@ func New(mean time.Duration, spread Distribution, rng *rand.Rand) *Network {
 	return &Network{meanLatency: mean, distribution: spread, rng: rng, endpoints: map[string]*endpoint{}, clients: Clients{}, lagStats: history.Lag{Allowed: max(mean/10, timerLag)}}
 }
 
-// Open gives the endpoint a queue, empty even if it had one before.
+// Open adds an endpoint. If it already exists, its queued messages are discarded.
 func (n *Network) Open(name string) {
 	if n.endpoints[name] = (&endpoint{}); history.IsClient(name) {
 		n.clients.Open(name)
 	}
 }
 
-// Close forgets the endpoint.
+// Close removes an endpoint.
 func (n *Network) Close(name string) {
 	if delete(n.endpoints, name); history.IsClient(name) {
 		n.clients.Close(name)
@@ -113,8 +116,8 @@ func unknownEndpointError(name string) error {
 	return fmt.Errorf("there is no %q in the network", name)
 }
 
-// Send numbers the message, returns it, and puts it on its way; Take gives it to its receiver. It fails if
-// the sender or the receiver is not in the network.
+// Send assigns an ID to a message, queues it for Take, and returns it. Messages to and from clients
+// have no latency. It fails if the sender or the receiver is not in the network.
 func (n *Network) Send(now time.Duration, m Message) (Message, error) {
 	receiver := n.endpoints[m.Dest]
 	if receiver == nil {
@@ -142,7 +145,8 @@ func (n *Network) Send(now time.Duration, m Message) (Message, error) {
 	return m, nil
 }
 
-// SendDirect numbers a message that its driver takes to its receiver itself, past the queue, and returns it.
+// SendDirect assigns an ID to a message that the driver delivers itself, bypassing the queue. It
+// records the message as sent and received, and returns it.
 func (n *Network) SendDirect(now time.Duration, m Message) Message {
 	m.ID = n.nextID
 	n.nextID++
@@ -151,7 +155,7 @@ func (n *Network) SendDirect(now time.Duration, m Message) Message {
 	return m
 }
 
-// Take returns the next message for the endpoint whose time has come, if there is one.
+// Take removes and returns an endpoint's next message. It returns false if no message is due.
 func (n *Network) Take(now time.Duration, name string) (Message, bool) {
 	e := n.endpoints[name]
 	if e == nil || e.state >= stateStarting {
@@ -170,7 +174,8 @@ func (n *Network) Take(now time.Duration, name string) (Message, bool) {
 	return m, true
 }
 
-// selectNext chooses what the endpoint waits for, and drops what is blocked.
+// selectNext chooses the message that an endpoint waits for, unless it already has one. It drops
+// the messages that a partition blocks.
 func (n *Network) selectNext(now time.Duration, name string, e *endpoint) {
 	for e.current == nil && len(e.queue) > 0 {
 		m := heap.Pop(&e.queue).(queuedMessage)
@@ -182,7 +187,8 @@ func (n *Network) selectNext(now time.Duration, name string, e *endpoint) {
 	}
 }
 
-// Due returns when Take must be called for the endpoint; Never if nothing is on its way.
+// Due returns when an endpoint's next message is due, or Never if it has none. It starts the
+// endpoint's wait for that message.
 func (n *Network) Due(now time.Duration, name string) time.Duration {
 	if e := n.endpoints[name]; e != nil && e.state < stateStarting {
 		if n.selectNext(now, name, e); e.current != nil {
@@ -208,25 +214,27 @@ func (n *Network) Block(cuts ...map[string][]string) {
 	}
 }
 
-// RecordLag says that the network's driver woke up too late for something that is no message, and by how much.
+// RecordLag records that the driver was late by lag, for example because a timer fired late.
 func (n *Network) RecordLag(lag time.Duration) {
 	n.recentLag, n.lagStats.Worst = max(n.recentLag, lag), max(n.lagStats.Worst, lag)
 }
 
-// Lag returns by how much anything was late, at worst, since the last call: a message that was taken later than it could be, or Overslept.
+// Lag returns the worst lag since its last call. That includes the values passed to RecordLag, and
+// messages that were taken later than they could have been.
 func (n *Network) Lag() time.Duration {
 	lag := n.recentLag
 	n.recentLag = 0
 	return lag
 }
 
-// Late returns how late all was, but for Timeout.
+// Late returns the lag statistics of the entire run. It does not set their Timeout.
 func (n *Network) Late() history.Lag { return n.lagStats }
 
-// Journal returns what was noted so far.
+// Journal returns the record of all messages so far.
 func (n *Network) Journal() history.Journal { return n.journal }
 
-// Record enters one end of a message's way into a journal.
+// Record adds the sending or the receipt of a message to a journal. It always counts the message.
+// It stores an event too, unless the journal is full or the message is init or init_ok.
 func Record(j *history.Journal, now time.Duration, m *Message, received bool) {
 	counts := &j.Servers
 	if m.involvesClient() {
@@ -250,16 +258,17 @@ func Record(j *history.Journal, now time.Duration, m *Message, received bool) {
 	j.Events = append(j.Events, history.Event{Time: now, ID: m.ID, Received: received, Src: m.Src, Dest: m.Dest, Body: raw.Compact(m.Body)})
 }
 
-// isInit says whether a message between client and node is part of a node's start.
+// isInit reports whether a body has the type init or init_ok.
 func isInit(body []byte) bool {
 	if !bytes.Contains(body, []byte("init")) && bytes.IndexByte(body, '\\') < 0 {
-		return false // most messages need not be parsed
+		return false // avoids parsing most messages; a backslash could hide "init" in an escape
 	}
 	head, _ := ParseHead(body)
 	return head.Type == "init" || head.Type == "init_ok"
 }
 
-// queue is a container/heap: by deadline, then by id, so that messages that are due together keep their order.
+// A queue is a container/heap of messages, ordered by due time. Messages that are due at the same
+// time are ordered by ID, which is the order in which they were sent.
 type queue []queuedMessage
 
 func (q queue) Len() int { return len(q) }

@@ -32,7 +32,7 @@ func send(t *testing.T, n *Network, now time.Duration, src, dest, text string) {
 	}
 }
 
-// takeAll returns the types of all that an endpoint is given at a time.
+// takeAll takes all messages that are due for an endpoint, and returns their types.
 func takeAll(n *Network, now time.Duration, name string) (all []string) {
 	for m, ok := n.Take(now, name); ok; m, ok = n.Take(now, name) {
 		head, _, _ := ParseBody(m.Body)
@@ -78,11 +78,11 @@ func TestLatencyAndLag(t *testing.T) {
 	}
 }
 
-// A receiver that waits for one message does not look at others, even if they are due before.
+// While a receiver waits for one message, later messages wait too, even if they are due earlier.
 func TestHeadOfLineBlocking(t *testing.T) {
 	n := newNetwork(100*ms, Constant)
 	send(t, n, 0, "n1", "n2", "slow")
-	if got := n.Due(0, "n2"); got != 100*ms { // from now on it waits
+	if got := n.Due(0, "n2"); got != 100*ms { // this call starts the wait
 		t.Fatalf("Due = %v", got)
 	}
 	send(t, n, 10*ms, "c1", "n2", "client")
@@ -92,12 +92,12 @@ func TestHeadOfLineBlocking(t *testing.T) {
 	if got := takeAll(n, 100*ms, "n2"); !slices.Equal(got, []string{"slow", "client"}) {
 		t.Errorf("at 100 ms n2 has %q", got)
 	}
-	if lag := n.Lag(); lag != 0 { // the client's message could not be taken before
+	if lag := n.Lag(); lag != 0 { // the client's message could not have been taken earlier
 		t.Errorf("lag %v", lag)
 	}
 }
 
-// Whether a message is cut off is decided when its receiver begins to wait for it.
+// The network checks for a partition when the receiver starts to wait for a message.
 func TestPartitionAppliesWhenWaitStarts(t *testing.T) {
 	n := newNetwork(100*ms, Constant)
 	cut := map[string][]string{"n2": {"n1"}}
@@ -163,7 +163,8 @@ func TestJournalCountsAndTruncates(t *testing.T) {
 	if diff := cmp.Diff(want, j); diff != "" {
 		t.Errorf("Journal() mismatch (-want +got):\n%s", diff)
 	}
-	for _, body := range []string{strings.Repeat("x", history.BodiesMax), "x"} { // nothing follows what is left out
+	// Once truncated, the journal omits small messages too.
+	for _, body := range []string{strings.Repeat("x", history.BodiesMax), "x"} {
 		send(t, n, 5, "n1", "n2", body)
 	}
 	if j := n.Journal(); !j.Truncated || len(j.Events) != len(want.Events) || j.All.Sent != want.All.Sent+2 {
@@ -194,7 +195,7 @@ func TestDrawHasExpectedMeanAndRange(t *testing.T) {
 	}
 }
 
-// BenchmarkNetwork is the core alone: a message sent, looked for, and taken.
+// BenchmarkNetwork measures parsing, sending and taking one message, without any I/O.
 func BenchmarkNetwork(b *testing.B) {
 	n := New(0, Constant, rand.New(rand.NewPCG(1, 1)))
 	n.Open("n1")
@@ -210,7 +211,8 @@ func BenchmarkNetwork(b *testing.B) {
 	}
 }
 
-// A node that starts hears nothing but init, then services and other nodes, and clients when it has answered.
+// A starting node first receives only init, then messages from services and nodes, and client
+// requests only after its init_ok.
 func TestStartingNodeReceivesInStages(t *testing.T) {
 	n := newNetwork(0, Constant)
 	n.Start("n1")
@@ -238,7 +240,7 @@ func TestStartingNodeReceivesInStages(t *testing.T) {
 		{"started", n.Started, []string{"c1", "c1"}, true},
 		{"ended", func(name string) { n.Stop(name); n.Listen(name); sendAll() }, nil, false},
 		{"sent init again", n.Start, nil, false},
-		{"listening again", n.Listen, nil, false}, // what came before is lost
+		{"listening again", n.Listen, nil, false}, // messages to the previous process are lost
 	} {
 		c.enter("n1")
 		if diff := cmp.Diff(c.wantSenders, takeSenders()); diff != "" || n.Ready("n1") != c.ready || (n.Due(1, "n1") != Never) {
@@ -270,7 +272,8 @@ func TestInitMessageAndReply(t *testing.T) {
 	}
 }
 
-// A request that a node hands on in its client's name goes the way of the node's own messages.
+// A request that a node forwards with the client as its sender is subject to the same latency and
+// partitions as the node's own messages.
 func TestForwardedRequestCountsAsNodeMessage(t *testing.T) {
 	n := newNetwork(100*ms, Constant)
 	m := Message{Src: "c1", Dest: "n2", Body: json.RawMessage(`{"type":"x"}`), By: "n1"}

@@ -6,22 +6,26 @@ import (
 	"slices"
 )
 
-const maxStates = 32 // that a seqKV remembers
+const maxStates = 32 // how many past states a seqKV remembers
 
-// A seqKV runs requests that change nothing on any remembered state that is not older than the last that the client saw,
-// and all others on the newest. Each client so sees a growing prefix of one order of writes, perhaps a short one.
+// A seqKV is a sequentially consistent store. A request that changes nothing runs on a random
+// remembered state that is at least as new as the last one its client saw. All other requests run
+// on the newest state. Each client therefore sees a growing, but possibly stale, prefix of the same
+// sequence of writes.
 //
-// Upstream keeps the states in a ring and wraps around it: it takes what is too old for the ring from a newer state and
-// writes down the old index, so that the client's next read may go back. With wraps we do the same.
+// Upstream keeps the states in a ring buffer. If it picks an index that is too old for the buffer,
+// the index wraps around to a newer state, but the old index is recorded for the client. The
+// client's next read can then go back in time. wraps imitates that.
 type seqKV struct {
-	rng      *rand.Rand
-	wraps    bool
-	newest   int                  // index of the newest state; the first, 0, is empty
-	clients  map[string]int       // index of the state that a client saw last
-	versions map[string][]version // by key, ascending; those that no remembered state needs are dropped at the next write
+	rng     *rand.Rand
+	wraps   bool
+	newest  int            // index of the newest state; state 0 is empty
+	clients map[string]int // for each client, the index of the last state that it saw
+	// By key, oldest first; a write drops those that no remembered state needs.
+	versions map[string][]version
 }
 
-// A version is the value of a key from one state on.
+// A version is the value of a key, starting at the state with the index since.
 type version struct {
 	since int
 	value string
@@ -44,7 +48,8 @@ func (s *seqKV) execute(src string, q request) json.RawMessage {
 	return reply
 }
 
-// pickState chooses the state for a client that saw one before, and the index under which the client will have seen it.
+// pickState picks a state for a client that last saw the index seen. It returns the index to record
+// for the client, and the state to read. They differ only if s.wraps is set.
 func (s *seqKV) pickState(seen int) (index, state int) {
 	index = seen + s.rng.IntN(s.newest-seen+1)
 	if s.wraps {
@@ -56,7 +61,7 @@ func (s *seqKV) pickState(seen int) (index, state int) {
 
 func (s *seqKV) oldest() int { return s.newest - maxStates + 1 }
 
-// valueAt returns the value of a key in a state, "" for none.
+// valueAt returns the value of a key in a state, or "" if the key does not exist there.
 func (s *seqKV) valueAt(state int, key string) string {
 	for _, v := range slices.Backward(s.versions[key]) {
 		if v.since <= state {
@@ -66,7 +71,8 @@ func (s *seqKV) valueAt(state int, key string) string {
 	return ""
 }
 
-// addState makes a new state, in which the key has the value, "" for none. It may equal the state before.
+// addState adds a state in which key has the given value, where "" means no value. The new state
+// may equal the previous one.
 func (s *seqKV) addState(key, value string) {
 	s.newest++
 	versions := append(s.versions[key], version{s.newest, value})

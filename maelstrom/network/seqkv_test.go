@@ -10,8 +10,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// checkSequential runs the operations and looks for one order of them in which every reply is right and every client's
-// operations stay in order: that of the states, as the store numbers them.
+// checkSequential runs the operations, and returns an error unless the store's sequence of states
+// explains them. Every reply must match the model in its state, and no client may go back to an
+// older state.
 func checkSequential(s *seqKV, operations []operation) error {
 	states := []model{{}}
 	for i, o := range operations {
@@ -49,7 +50,7 @@ func TestSeqKVIsSequential(t *testing.T) {
 	})
 }
 
-// The mutant is upstream's.
+// Upstream's wraparound serves as the mutant that checkSequential must catch.
 func TestCheckSequentialCatchesWraparound(t *testing.T) {
 	var operations []operation
 	for i := range 300 {
@@ -64,7 +65,7 @@ func TestCheckSequentialCatchesWraparound(t *testing.T) {
 	}
 }
 
-// storeAfterWrites has had so many writes by n0 to the key x: 1, 2, 3, …
+// storeAfterWrites returns a store in which n0 has written 1, 2, …, writes to the key x.
 func storeAfterWrites(rng *rand.Rand, wraps bool, writes int) *seqKV {
 	s := newSeqKV(rng, wraps)
 	for i := range writes {
@@ -73,7 +74,7 @@ func storeAfterWrites(rng *rand.Rand, wraps bool, writes int) *seqKV {
 	return s
 }
 
-// readX is what n1 reads: 0 if there is nothing yet.
+// readX returns the value of x that n1 reads, or 0 if the key does not exist.
 func readX(t *testing.T, s *seqKV) int {
 	reply := string(s.execute("n1", request{kind: "read", key: `"x"`}))
 	if reply == keyMissing {
@@ -86,9 +87,9 @@ func readX(t *testing.T, s *seqKV) int {
 	return v
 }
 
-// Upstream's figures are of 1000 trials each, by running it: specification 5.3.
+// The expected counts were measured on upstream, with 1,000 trials each.
 func TestReadsGoBackAsOftenAsUpstream(t *testing.T) {
-	const trials, reads, tolerance = 1000, 20, 60 // 60: a little less than 4 times the deviation of the difference
+	const trials, reads, tolerance = 1000, 20, 60 // 60 is almost 4 standard deviations of the difference
 	rng := newRand(1)
 	for _, c := range []struct {
 		writes, upstream int
@@ -117,8 +118,9 @@ func TestReadsGoBackAsOftenAsUpstream(t *testing.T) {
 	}
 }
 
-// With n writes ahead a read lands on any of n+1 states alike, so that a client catches up in 1 + 1/1 + 1/2 + … + 1/n
-// reads on average: 3.93 for 10, 5.03 for 31.
+// If a client is n writes behind, its read picks one of n+1 states uniformly. On average, it
+// therefore catches up in 1 + 1/1 + 1/2 + … + 1/n reads, which is 3.93 for n = 10 and 5.03 for n =
+// 31.
 func TestReadsToCatchUp(t *testing.T) {
 	const trials = 2000
 	rng := newRand(1)
@@ -143,7 +145,8 @@ func TestReadsToCatchUp(t *testing.T) {
 	}
 }
 
-// A client that is too old for the remembered states goes on from the oldest of them, and one that writes is up to date.
+// A client whose last state is no longer remembered continues from the oldest remembered one. A
+// write brings it up to date.
 func TestLaggingClientSkipsForgottenStates(t *testing.T) {
 	const writes = 100
 	oldest := writes
@@ -160,7 +163,8 @@ func TestLaggingClientSkipsForgottenStates(t *testing.T) {
 	}
 }
 
-// What changes nothing may be answered from an old state: so can a cas fail, and a write be lost in its equal.
+// A request that changes nothing may run on an old state. A cas can therefore fail spuriously, and
+// a write of an unchanged value adds no state.
 func TestRequestsWithoutEffectMayUseOldState(t *testing.T) {
 	stale := func(request, want string) {
 		t.Helper()

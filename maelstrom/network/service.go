@@ -9,22 +9,25 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// These are the services that Maelstrom puts on the network beside the nodes: three key-value stores, of which
-// lin-kv is linearizable, seq-kv sequentially consistent and lww-kv eventually consistent, and lin-tso, which counts.
+// This file has the services that Maelstrom adds to the network. Three are key-value stores: lin-kv
+// is linearizable, seq-kv is sequentially consistent, and lww-kv is eventually consistent. The
+// fourth, lin-tso, returns increasing timestamps.
 //
-// The stores take these requests; keys and values are any JSON, null included, and are equal if they mean the same:
-// members of objects have no order, 1.0 is 1.00 and is not 1.
+// The stores accept the requests below. Keys and values can be any JSON, including null, and are
+// compared by value. The order of an object's members does not matter, and 1.0 equals 1.00 but not
+// 1.
 //
-//	{"type":"read","key":k}                                                  read_ok with a value, error 20
-//	{"type":"write","key":k,"value":v}                                       write_ok
-//	{"type":"cas","key":k,"from":v,"to":w,"create_if_not_exists":true}       cas_ok, error 20, error 22
+//	{"type":"read","key":k}                                             read_ok with a value, error 20
+//	{"type":"write","key":k,"value":v}                                  write_ok
+//	{"type":"cas","key":k,"from":v,"to":w,"create_if_not_exists":true}  cas_ok, error 20, error 22
 //
-// The services are pure: time, network and luck are their caller's. Nothing is ever deleted, as a run is short.
+// The services are pure state machines, so the caller provides the network and the randomness. They
+// never delete a key, because runs are short.
 
-// A Service answers requests; it is pure and not safe for concurrent use.
+// A Service handles requests. It does no I/O, and is not safe for concurrent use.
 type Service interface {
-	// Handle takes a request's body from src and returns the reply's body, without in_reply_to (the caller adds it); ok is
-	// false where upstream does not answer (unknown type).
+	// Handle returns the body of the reply to a request from src. The caller adds in_reply_to. ok
+	// is false if there is no reply, as when upstream gets an unknown type.
 	Handle(src string, body json.RawMessage) (reply json.RawMessage, ok bool)
 }
 
@@ -43,13 +46,13 @@ func Services(rng *rand.Rand, compat bool) map[string]Service {
 // ServiceNames returns the endpoint names of the services.
 func ServiceNames() []string { return []string{"lin-kv", "seq-kv", "lww-kv", "lin-tso"} }
 
-// The members that a request must have, by type.
+// These maps list the required members of each request type.
 var (
 	storeRequests = map[string][]string{"read": {"key"}, "write": {"key", "value"}, "cas": {"key", "from", "to"}}
 	tsoRequests   = map[string][]string{"ts": nil}
 )
 
-// A server reads requests for what is behind it.
+// A server parses and validates requests, and passes them to a service's implementation.
 type server struct {
 	name     string
 	compat   bool
@@ -57,14 +60,14 @@ type server struct {
 	execute  func(src string, q request) json.RawMessage
 }
 
-// A request to a store. Keys and values are canonical.
+// A request is a parsed request to a store. Its keys and values are canonical JSON.
 type request struct {
 	kind                 string
 	key, value, from, to string
-	create               bool // cas: a missing key is set
+	create               bool // a cas creates the key if it does not exist
 }
 
-// Codes of errors, as Maelstrom numbers them.
+// These are Maelstrom's error codes.
 const (
 	codeNotSupported       = 10
 	codeMalformedRequest   = 12
@@ -80,7 +83,7 @@ func (s *server) Handle(src string, body json.RawMessage) (json.RawMessage, bool
 	return s.execute(src, q), true
 }
 
-// parse returns a request, or else the error to answer.
+// parse parses a request. If the request is invalid, it returns the error reply instead.
 func (s *server) parse(body json.RawMessage) (q request, errorReply json.RawMessage) {
 	members := map[string]json.RawMessage{}
 	for m := range raw.Members(body) {
@@ -96,7 +99,7 @@ func (s *server) parse(body json.RawMessage) (q request, errorReply json.RawMess
 	}
 	q.create = truthy(members["create_if_not_exists"])
 	for _, name := range required {
-		optional := s.compat || name == "from" && q.create // whoever creates has nothing to compare with
+		optional := s.compat || name == "from" && q.create // a new key has no value to compare
 		if members[name] == nil && !optional {
 			return q, errorBody(codeMalformedRequest, "a %s request needs the field %q", q.kind, name)
 		}
@@ -111,12 +114,13 @@ func (s *server) parse(body json.RawMessage) (q request, errorReply json.RawMess
 	return q, nil
 }
 
-// truthy is Clojure's notion of true.
+// truthy reports whether a value counts as true in Clojure, where only nil and false do not.
 func truthy(value json.RawMessage) bool {
 	return value != nil && string(value) != "null" && string(value) != "false"
 }
 
-// apply runs the request on the value under its key, "" if there is none. It returns whether it stored a value, and which.
+// apply runs the request against the current value of its key, which is "" if the key does not
+// exist. It returns the key's next value, whether the request wrote it, and the reply.
 func (q request) apply(current string) (next string, stored bool, reply json.RawMessage) {
 	switch {
 	case q.kind == "write":
@@ -136,7 +140,7 @@ func errorBody(code int, format string, args ...any) json.RawMessage {
 	return fmt.Appendf(nil, `{"type":"error","code":%d,"text":%s}`, code, raw.Marshal(fmt.Sprintf(format, args...)))
 }
 
-// A linKV is one atomic copy: canonical keys and values.
+// A linKV is a linearizable store. It has a single copy of the data, in canonical JSON.
 type linKV map[string]string
 
 func (s linKV) execute(_ string, q request) json.RawMessage {
@@ -147,7 +151,7 @@ func (s linKV) execute(_ string, q request) json.RawMessage {
 	return reply
 }
 
-// A linTSO is the next timestamp.
+// A linTSO is a timestamp oracle. Its value is the next timestamp.
 type linTSO int64
 
 func (s *linTSO) execute(string, request) json.RawMessage {

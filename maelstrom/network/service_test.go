@@ -45,7 +45,7 @@ func create(key, from, to string) string {
 
 func newRand(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0)) }
 
-// handle returns the reply, "" if there is none.
+// handle returns a service's reply, or "" if there is none.
 func handle(s Service, src, body string) string {
 	reply, ok := s.Handle(src, json.RawMessage(body))
 	if !ok {
@@ -54,14 +54,14 @@ func handle(s Service, src, body string) string {
 	return string(reply)
 }
 
-// asService puts a store behind an endpoint.
+// asService wraps a store's implementation in a Service.
 func asService(execute func(string, request) json.RawMessage) Service {
 	return &server{"store", false, storeRequests, execute}
 }
 
 func TestStoresHandleReadWriteAndCAS(t *testing.T) {
 	services := Services(newRand(1), false)
-	// One client that always begins with a write sees no difference.
+	// A single client that wrote last cannot tell seq-kv from lin-kv.
 	for _, c := range []struct{ request, want string }{
 		{read(`"x"`), keyMissing},
 		{cas(`"x"`, `1`, `2`), keyMissing},
@@ -162,7 +162,8 @@ func TestInReplyTo(t *testing.T) {
 	}
 }
 
-// spellings are of one JSON value a row, the canonical one first.
+// Each row of spellings has different encodings of the same JSON value, starting with the canonical
+// one.
 var spellings = [][]string{
 	{`null`},
 	{`0`, `-0`},
@@ -209,14 +210,14 @@ func TestCanonical(t *testing.T) {
 	})
 }
 
-// An operation is a request whose key and values are rows of spellings.
+// An operation is a request whose key and values are row indexes of spellings.
 type operation struct {
 	src, kind            string
 	key, value, from, to int
 	create               bool
 }
 
-// A model is a plain map between rows of spellings.
+// A model is the reference store. Its keys and values are row indexes of spellings.
 type model map[int]int
 
 var genOperation = rapid.Custom(func(t *rapid.T) operation {
@@ -229,20 +230,21 @@ var genOperation = rapid.Custom(func(t *rapid.T) operation {
 	}
 })
 
-// genOperations goes beyond what seq-kv remembers; a plain SliceOf would be of five.
+// genOperations generates sequences that can be longer than seq-kv's memory. A plain SliceOf would
+// average five elements.
 var genOperations = rapid.Custom(func(t *rapid.T) []operation {
 	count := rapid.SampledFrom([]int{1, 5, 20, 100, 300}).Draw(t, "count")
 	return rapid.SliceOfN(genOperation, count, count).Draw(t, "operations")
 })
 
-// body takes the last spelling of everything: replies have the first.
+// body encodes the operation with the last spelling of each value, while replies use the first.
 func (o operation) body() string {
 	last := func(row int) string { return spellings[row][len(spellings[row])-1] }
 	return fmt.Sprintf(`{"type":%q,"key":%s,"value":%s,"from":%s,"to":%s,"create_if_not_exists":%t}`,
 		o.kind, last(o.key), last(o.value), last(o.from), last(o.to), o.create)
 }
 
-// apply returns what follows from the operation: the state and the reply.
+// apply runs the operation on a model, and returns the new state and the expected reply.
 func (o operation) apply(before model) (after model, reply string) {
 	current, ok := before[o.key]
 	after = maps.Clone(before)
@@ -288,7 +290,7 @@ func TestServicesShareNothing(t *testing.T) {
 	}
 }
 
-// Whatever a node sends, the answer is JSON, and the same store answers the next request.
+// For any input, the reply is valid JSON, and the service still handles the next request.
 func FuzzHandle(f *testing.F) {
 	f.Add(`{}`)
 	f.Add(`{"type":"\ud800"}`)

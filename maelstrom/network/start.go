@@ -8,31 +8,36 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// initState says from whom an endpoint is given messages. The others' wait.
+// An initState determines which messages an endpoint receives. Other messages wait in its queue.
+// Endpoints in stateStarting and later constants receive nothing.
 //
-// A node's grows while it starts: first it is sent init, and nothing else. Once it listens it hears services and other nodes, which it
-// may ask before it answers: so it can under Jepsen's Maelstrom, which starts the services first (src/maelstrom/db.clj), and the official
-// Go library answers init only when the node's own handler of it has returned. When it has answered it hears clients too.
+// A starting node first receives only init. Once it is listening, it also receives messages from
+// services and other nodes, so it can send requests before it replies to init. Upstream allows
+// that, because it starts the services first (src/maelstrom/db.clj), and the official Go library
+// sends init_ok only after the node's own init handler has returned. After init_ok, the node also
+// receives client requests.
 type initState uint8
 
 const (
-	stateReady        initState = iota // a client, a service, a node that has answered init
-	stateInitializing                  // services and nodes
-	stateStarting                      // a node that has just been sent init
-	stateStopped                       // a node that has ended
+	stateReady        initState = iota // a client, a service, or a node that has replied to init
+	stateInitializing                  // a node that receives only from services and other nodes
+	stateStarting                      // a node that has only been sent init
+	stateStopped                       // a node that has exited or was killed
 )
 
-// Start gives a node that will be sent init a queue, empty even if it had one before.
+// Start adds the endpoint of a node that is about to be sent init. Messages that were queued for
+// its previous process are discarded.
 func (n *Network) Start(name string) { n.endpoints[name] = &endpoint{state: stateStarting} }
 
-// Listen says that a node has read init, and is ready for more.
+// Listen records that a node has read init, and may receive messages from services and nodes.
 func (n *Network) Listen(name string) {
 	if e := n.endpoints[name]; e.state == stateStarting {
 		e.state = stateInitializing
 	}
 }
 
-// Started says that a node has answered init.
+// Started records that a node has replied to init, and releases the client requests that were held
+// for it.
 func (n *Network) Started(name string) {
 	e := n.endpoints[name]
 	for _, m := range e.heldRequests {
@@ -41,20 +46,22 @@ func (n *Network) Started(name string) {
 	e.state, e.heldRequests = stateReady, nil
 }
 
-// Stop says that a node has ended. What it is sent waits in vain: Start begins anew.
+// Stop records that a node's process has exited. Messages to it are queued but never delivered,
+// because Start discards them.
 func (n *Network) Stop(name string) { n.endpoints[name].state = stateStopped }
 
-// Ready says whether a node has answered init, and has not ended since.
+// Ready reports whether a node has replied to init and is still running.
 func (n *Network) Ready(name string) bool { return n.endpoints[name].state == stateReady }
 
 const initID = 1 // the msg_id of init
 
-// Init returns what a node is told first, by a client of its own.
+// Init returns the init message for a node. Each node gets it from a separate client.
 func Init(client, node string, nodes []string) Message {
 	return Message{Src: client, Dest: node, Body: raw.Append(nil, map[string]any{"type": "init", "msg_id": initID, "node_id": node, "node_ids": nodes})}
 }
 
-// CheckInitReply reads what that client is told: whether it is the answer to init, and if that is none which lets the node begin, why.
+// CheckInitReply inspects a message to the client that sent init. It reports whether the message is
+// the reply to init, and returns an error if that reply is not a valid init_ok.
 func CheckInitReply(body json.RawMessage) (isReply bool, err error) {
 	head, _, err := ParseBody(body)
 	refersToInit := head.InReplyTo != nil && *head.InReplyTo == initID
