@@ -25,7 +25,7 @@ func TestLWWKVMissesOwnWritesAtExpectedRate(t *testing.T) {
 			}
 		}
 		if missed < want-tolerance || missed > want+tolerance {
-			t.Errorf("apart %v: %d of %d writes are missed, want %d±%d", neverMerge, missed, trials, want, tolerance)
+			t.Errorf("neverMerge %v: reads missed %d of %d writes, want %d±%d", neverMerge, missed, trials, want, tolerance)
 		}
 	}
 }
@@ -65,7 +65,7 @@ func TestMergeMatchesNaiveMerge(t *testing.T) {
 		}
 		mergeBothWays()
 		if a, b := s.replicas[0], s.replicas[1]; !maps.Equal(a.values, b.values) || len(s.dirtyKeys) != 0 {
-			t.Errorf("after merges both ways: %v and %v, of which %q differ", a, b, s.dirtyKeys)
+			t.Errorf("after merging both ways, the replicas are %v and %v with dirty keys %q; want equal replicas and no dirty keys", a, b, s.dirtyKeys)
 		}
 	})
 }
@@ -82,7 +82,7 @@ func TestReadsMakeReplicasConverge(t *testing.T) {
 			}
 		}
 		if (missed > 0) != neverMerge || len(s.dirtyKeys) != 0 {
-			t.Errorf("apart %v: %d of the last 100 reads miss the write, and %q may differ", neverMerge, missed, s.dirtyKeys)
+			t.Errorf("neverMerge %v: %d of the last 100 reads missed the write, and the dirty keys are %q; want misses only with neverMerge, and no dirty keys", neverMerge, missed, s.dirtyKeys)
 		}
 	}
 }
@@ -103,7 +103,7 @@ func TestLastWriteWins(t *testing.T) {
 		put(b, c.to.ts, c.to.value)
 		s.merge(a, b)
 		if got := b.values["x"]; got != c.want || a.values["x"] != c.from {
-			t.Errorf("case %d: %v into %v = %v, want %v; from is %v", i, c.from, c.to, got, c.want, a.values["x"])
+			t.Errorf("case %d: merging %v into %v gave %v, want %v; the source is now %v", i, c.from, c.to, got, c.want, a.values["x"])
 		}
 	}
 }

@@ -42,7 +42,8 @@ func (m *Message) AppendLine(b []byte) []byte {
 func ValidName(name string) error {
 	for i := range len(name) {
 		c := name[i]
-		if !('a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '-' || c == '_' || c == '.' || c == ':') {
+		isAlphanumeric := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9'
+		if !isAlphanumeric && c != '-' && c != '_' && c != '.' && c != ':' {
 			return fmt.Errorf("node name %q may contain only letters, digits, '-', '_', '.' and ':' (byte %d)", name, i)
 		}
 	}
@@ -91,7 +92,8 @@ func (m *Message) setField(name string, value json.RawMessage) error {
 	case "dest":
 		m.Dest, ok = raw.Text(value)
 	case "body":
-		if m.Body = value; value[0] != '{' {
+		m.Body = value
+		if value[0] != '{' {
 			return fmt.Errorf("\"body\" must be an object, not %.40s", value)
 		}
 		return nil
@@ -170,10 +172,12 @@ func ParseBody(body json.RawMessage) (head Head, members map[string]json.RawMess
 // SetMember stores a member of a body if it is one of the common fields, and ignores it otherwise.
 // A null value counts as absent. It fails if the value has the wrong type.
 func (h *Head) SetMember(m raw.Member) error {
-	ok, want := string(m.Value) == "null", "an integer"
+	ok := string(m.Value) == "null"
+	want := "an integer"
 	switch string(m.Name) {
 	case "type":
-		if want = "a string"; !ok {
+		want = "a string"
+		if !ok {
 			h.Type, ok = raw.Text(m.Value)
 		}
 	case "msg_id":

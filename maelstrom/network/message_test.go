@@ -63,7 +63,7 @@ func FuzzParseLine(f *testing.F) {
 			Body      json.RawMessage
 		}
 		if err := json.Unmarshal([]byte(line), &want); err != nil || want.Src != m.Src || want.Dest != m.Dest || string(want.Body) != string(m.Body) {
-			t.Errorf("ParseLine(%q) = %+v, encoding/json says %+v, %v", line, m, want, err)
+			t.Errorf("ParseLine(%q) = %+v, but encoding/json returns %+v, %v", line, m, want, err)
 		}
 	})
 }
@@ -78,7 +78,7 @@ func TestAppendLine(t *testing.T) {
 func TestParseBody(t *testing.T) {
 	head, members, err := ParseBody(json.RawMessage(`{"type":"read_ok","msg_id":0,"in_reply_to":4,"messages":[1]}`))
 	if err != nil || head.Type != "read_ok" || head.MsgID == nil || *head.MsgID != 0 || *head.InReplyTo != 4 || string(members["messages"]) != "[1]" {
-		t.Errorf("ParseBody = %+v, %s, %v", head, members, err)
+		t.Errorf("ParseBody() = %+v, %s, %v; want read_ok with msg_id 0, in_reply_to 4 and messages [1]", head, members, err)
 	}
 	for body, want := range map[string]string{
 		`{"type":1}`:               `"type" must be a string, not 1`,
@@ -95,7 +95,7 @@ func TestParseBody(t *testing.T) {
 func TestValidName(t *testing.T) {
 	for name, valid := range map[string]bool{"n1": true, "10.0.0.1:80": true, "lin-kv": true, "a_b": true, "": false, "n 1": false, `n"`: false, "né": false} {
 		if err := ValidName(name); (err == nil) != valid {
-			t.Errorf("ValidName(%q) = %v", name, err)
+			t.Errorf("ValidName(%q) = %v, want valid: %v", name, err, valid)
 		}
 	}
 }
@@ -140,11 +140,11 @@ func TestInspect(t *testing.T) {
 		m, f := Inspect("n1", []byte(c.line), c.compat, net)
 		switch {
 		case (m.By == "n1") != (c.kind == history.HandedOn):
-			t.Errorf("Inspect(%s) returns a message of %q by %q", c.line, m.Src, m.By)
+			t.Errorf("Inspect(%s) returned Src %q and By %q, want By only for a forwarded request", c.line, m.Src, m.By)
 		case c.kind == "" && f != nil:
-			t.Errorf("Inspect(%s) finds %q", c.line, f.Text)
+			t.Errorf("Inspect(%s) returned the finding %q, want none", c.line, f.Text)
 		case c.kind != "" && (f == nil || f.Kind != c.kind || f.Node != "n1" || f.Line != c.line || !strings.Contains(f.Text, c.text)):
-			t.Errorf("Inspect(%s) finds %+v, want %s with %q", c.line, f, c.kind, c.text)
+			t.Errorf("Inspect(%s) returned the finding %+v, want %s with %q", c.line, f, c.kind, c.text)
 		}
 	}
 }

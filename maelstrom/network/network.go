@@ -87,14 +87,16 @@ func New(mean time.Duration, spread Distribution, rng *rand.Rand) *Network {
 
 // Open adds an endpoint. If it already exists, its queued messages are discarded.
 func (n *Network) Open(name string) {
-	if n.endpoints[name] = (&endpoint{}); history.IsClient(name) {
+	n.endpoints[name] = &endpoint{}
+	if history.IsClient(name) {
 		n.clients.Open(name)
 	}
 }
 
 // Close removes an endpoint.
 func (n *Network) Close(name string) {
-	if delete(n.endpoints, name); history.IsClient(name) {
+	delete(n.endpoints, name)
+	if history.IsClient(name) {
 		n.clients.Close(name)
 	}
 }
@@ -161,12 +163,14 @@ func (n *Network) Take(now time.Duration, name string) (Message, bool) {
 	if e == nil || e.state >= stateStarting {
 		return Message{}, false
 	}
-	if n.selectNext(now, name, e); e.current == nil || e.current.due > now {
+	n.selectNext(now, name, e)
+	if e.current == nil || e.current.due > now {
 		return Message{}, false
 	}
 	m := e.current.Message
 	lag := now - e.readyAt
-	if n.RecordLag(lag); !m.involvesClient() && lag > n.lagStats.Allowed {
+	n.RecordLag(lag)
+	if !m.involvesClient() && lag > n.lagStats.Allowed {
 		n.lagStats.Messages++
 	}
 	e.current = nil
@@ -191,7 +195,8 @@ func (n *Network) selectNext(now time.Duration, name string, e *endpoint) {
 // endpoint's wait for that message.
 func (n *Network) Due(now time.Duration, name string) time.Duration {
 	if e := n.endpoints[name]; e != nil && e.state < stateStarting {
-		if n.selectNext(now, name, e); e.current != nil {
+		n.selectNext(now, name, e)
+		if e.current != nil {
 			return e.current.due
 		}
 	}
@@ -216,7 +221,8 @@ func (n *Network) Block(cuts ...map[string][]string) {
 
 // RecordLag records that the driver was late by lag, for example because a timer fired late.
 func (n *Network) RecordLag(lag time.Duration) {
-	n.recentLag, n.lagStats.Worst = max(n.recentLag, lag), max(n.lagStats.Worst, lag)
+	n.recentLag = max(n.recentLag, lag)
+	n.lagStats.Worst = max(n.lagStats.Worst, lag)
 }
 
 // Lag returns the worst lag since its last call. That includes the values passed to RecordLag, and

@@ -48,16 +48,16 @@ func TestLatencyAndLag(t *testing.T) {
 	send(t, n, 10*ms, "c1", "n3", "client")
 	send(t, n, 10*ms, "n1", "seq-kv", "service")
 	if got := n.Due(0, "n2"); got != 100*ms {
-		t.Errorf("Due(n2) = %v", got)
+		t.Errorf("Due(n2) = %v, want 100ms", got)
 	}
 	if got := takeAll(n, 99*ms, "n2"); got != nil {
-		t.Errorf("at 99 ms n2 has %q", got)
+		t.Errorf("at 99 ms, n2 received %q, want nothing", got)
 	}
 	if got := takeAll(n, 105*ms, "n2"); !slices.Equal(got, []string{"a"}) {
-		t.Errorf("at 105 ms n2 has %q", got)
+		t.Errorf("at 105 ms, n2 received %q, want a", got)
 	}
 	if got := n.Lag(); got != 5*ms || n.Lag() != 0 {
-		t.Errorf("lag %v, want 5 ms, and 0 when asked again", got)
+		t.Errorf("Lag() = %v, want 5ms, and 0 on the next call", got)
 	}
 	takeAll(n, 110*ms, "n2")
 	send(t, n, 200*ms, "n1", "n2", "c")
@@ -68,13 +68,13 @@ func TestLatencyAndLag(t *testing.T) {
 		t.Errorf("Late() = %+v, want %+v", got, want)
 	}
 	if got := n.Due(10*ms, "n3"); got != 10*ms {
-		t.Errorf("a client's message is due at %v, want at once", got)
+		t.Errorf("a client's message is due at %v, want 10ms, without latency", got)
 	}
 	if got := n.Due(10*ms, "seq-kv"); got != 110*ms {
 		t.Errorf("a service's message is due at %v, want 110 ms", got)
 	}
 	if got := n.Due(10*ms, "n1"); got != Never {
-		t.Errorf("Due of an empty queue = %v", got)
+		t.Errorf("Due() of an empty queue = %v, want Never", got)
 	}
 }
 
@@ -83,17 +83,17 @@ func TestHeadOfLineBlocking(t *testing.T) {
 	n := newNetwork(100*ms, Constant)
 	send(t, n, 0, "n1", "n2", "slow")
 	if got := n.Due(0, "n2"); got != 100*ms { // this call starts the wait
-		t.Fatalf("Due = %v", got)
+		t.Fatalf("Due(n2) = %v, want 100ms", got)
 	}
 	send(t, n, 10*ms, "c1", "n2", "client")
 	if got := takeAll(n, 99*ms, "n2"); got != nil {
-		t.Errorf("at 99 ms n2 has %q", got)
+		t.Errorf("at 99 ms, n2 received %q, want nothing", got)
 	}
 	if got := takeAll(n, 100*ms, "n2"); !slices.Equal(got, []string{"slow", "client"}) {
-		t.Errorf("at 100 ms n2 has %q", got)
+		t.Errorf("at 100 ms, n2 received %q, want slow and client", got)
 	}
 	if lag := n.Lag(); lag != 0 { // the client's message could not have been taken earlier
-		t.Errorf("lag %v", lag)
+		t.Errorf("Lag() = %v, want 0", lag)
 	}
 }
 
@@ -108,15 +108,15 @@ func TestPartitionAppliesWhenWaitStarts(t *testing.T) {
 	send(t, n, 2*ms, "n2", "n1", "the other way")
 	send(t, n, 2*ms, "n3", "n2", "from another")
 	if got := takeAll(n, 200*ms, "n2"); !slices.Equal(got, []string{"waited for", "from another"}) {
-		t.Errorf("n2 has %q", got)
+		t.Errorf("n2 received %q, want the message that it was waiting for and the one from n3", got)
 	}
 	if got := takeAll(n, 200*ms, "n1"); !slices.Equal(got, []string{"the other way"}) {
-		t.Errorf("n1 has %q", got)
+		t.Errorf("n1 received %q, want the message in the direction that is not cut", got)
 	}
-	send(t, n, 300*ms, "n1", "n2", "not looked at before it heals")
+	send(t, n, 300*ms, "still queued when the partition heals", "n2", "not looked at before it heals")
 	n.Block(nil)
-	if got := takeAll(n, 400*ms, "n2"); !slices.Equal(got, []string{"not looked at before it heals"}) {
-		t.Errorf("n2 has %q", got)
+	if got := takeAll(n, 400*ms, "n2"); !slices.Equal(got, []string{"still queued when the partition heals"}) {
+		t.Errorf("n2 received %q, want the message that was still queued", got)
 	}
 	if got := n.Journal().Dropped; got != 1 {
 		t.Errorf("%d dropped, want 1", got)
@@ -127,17 +127,17 @@ func TestOpenAndCloseEndpoints(t *testing.T) {
 	n := newNetwork(0, Constant)
 	for _, m := range []Message{{Src: "n1", Dest: "n9"}, {Src: "n9", Dest: "n1"}} {
 		if _, err := n.Send(0, m); fmt.Sprint(err) != `there is no "n9" in the network` {
-			t.Errorf("Send(%v) = %v", m, err)
+			t.Errorf("Send(%v) = %v, want an error about n9", m, err)
 		}
 	}
 	send(t, n, 0, "n1", "n2", "x")
 	n.Open("n2")
 	if got := takeAll(n, ms, "n2"); got != nil {
-		t.Errorf("an endpoint that was opened again still has %q", got)
+		t.Errorf("a reopened endpoint received %q, want nothing", got)
 	}
 	n.Close("n2")
 	if n.Presence("n2") != Absent || n.Presence("n1") != Present {
-		t.Error("Presence is wrong")
+		t.Errorf("Presence(n2), Presence(n1) = %v, %v; want Absent, Present", n.Presence("n2"), n.Presence("n1"))
 	}
 }
 
@@ -148,7 +148,7 @@ func TestJournalCountsAndTruncates(t *testing.T) {
 	send(t, n, 3, "n1", "n2", "gossip")
 	takeAll(n, 4, "n1")
 	if m := n.SendDirect(5, Message{Src: "n1", Dest: "n3", Body: json.RawMessage(`{"type": "init_ok"}`)}); m.ID != 3 {
-		t.Errorf("a message that is carried has id %d", m.ID)
+		t.Errorf("SendDirect() assigned the ID %d, want 3", m.ID)
 	}
 	j := n.Journal()
 	want := history.Journal{All: history.Count{Sent: 4, Received: 3}, Clients: history.Count{Sent: 2, Received: 2}, Servers: history.Count{Sent: 2, Received: 1},
@@ -168,7 +168,7 @@ func TestJournalCountsAndTruncates(t *testing.T) {
 		send(t, n, 5, "n1", "n2", body)
 	}
 	if j := n.Journal(); !j.Truncated || len(j.Events) != len(want.Events) || j.All.Sent != want.All.Sent+2 {
-		t.Errorf("after too much: truncated %v, %d events, %d sent", j.Truncated, len(j.Events), j.All.Sent)
+		t.Errorf("after an oversized body: truncated %v, %d events, %d sent; want true, 5 and 6", j.Truncated, len(j.Events), j.All.Sent)
 	}
 }
 
@@ -187,10 +187,10 @@ func TestDrawHasExpectedMeanAndRange(t *testing.T) {
 			sum, lowest, highest = sum+d, min(lowest, d), max(highest, d)
 		}
 		if mean := sum / 20_000; mean < 48*ms || mean > 52*ms || lowest < c.low || highest > c.high {
-			t.Errorf("%s: mean %v of 50 ms, from %v to %v, want %v to %v", c.spread, mean, lowest, highest, c.low, c.high)
+			t.Errorf("%s: Draw(50ms) has the mean %v and ranges from %v to %v, want about 50ms and a range within %v to %v", c.spread, mean, lowest, highest, c.low, c.high)
 		}
 		if d := c.spread.Draw(0, rng); d != 0 {
-			t.Errorf("%s with mean 0 drew %v", c.spread, d)
+			t.Errorf("%s: Draw(0) = %v, want 0", c.spread, d)
 		}
 	}
 }
@@ -238,13 +238,13 @@ func TestStartingNodeReceivesInStages(t *testing.T) {
 		{"sent init", func(string) {}, nil, false},
 		{"listening", n.Listen, []string{"n2", "seq-kv"}, false},
 		{"started", n.Started, []string{"c1", "c1"}, true},
-		{"ended", func(name string) { n.Stop(name); n.Listen(name); sendAll() }, nil, false},
+		{"stopped", func(name string) { n.Stop(name); n.Listen(name); sendAll() }, nil, false},
 		{"sent init again", n.Start, nil, false},
 		{"listening again", n.Listen, nil, false}, // messages to the previous process are lost
 	} {
 		c.enter("n1")
 		if diff := cmp.Diff(c.wantSenders, takeSenders()); diff != "" || n.Ready("n1") != c.ready || (n.Due(1, "n1") != Never) {
-			t.Errorf("%s: ready %v, due %v; mismatch (-want +got):\n%s", c.state, n.Ready("n1"), n.Due(1, "n1"), diff)
+			t.Errorf("%s: Ready() = %v, Due() = %v; senders mismatch (-want +got):\n%s", c.state, n.Ready("n1"), n.Due(1, "n1"), diff)
 		}
 	}
 }
@@ -252,7 +252,7 @@ func TestStartingNodeReceivesInStages(t *testing.T) {
 func TestInitMessageAndReply(t *testing.T) {
 	m := Init("c1", "n1", []string{"n1", "n2"})
 	if want := `{"msg_id":1,"node_id":"n1","node_ids":["n1","n2"],"type":"init"}`; string(m.Body) != want || m.Src != "c1" || m.Dest != "n1" {
-		t.Errorf("Init = %+v, %s", m, m.Body)
+		t.Errorf("Init() = %s from %s to %s, want %s from c1 to n1", m.Body, m.Src, m.Dest, want)
 	}
 	for body, want := range map[string]struct {
 		isReply   bool
@@ -267,7 +267,7 @@ func TestInitMessageAndReply(t *testing.T) {
 	} {
 		isReply, err := CheckInitReply(json.RawMessage(body))
 		if isReply != want.isReply || (err == nil) != (want.errorText == "") || err != nil && !strings.Contains(err.Error(), want.errorText) {
-			t.Errorf("InitAnswer(%s) = %v, %v; want %+v", body, isReply, err, want)
+			t.Errorf("CheckInitReply(%s) = %v, %v; want %+v", body, isReply, err, want)
 		}
 	}
 }
@@ -284,17 +284,17 @@ func TestForwardedRequestCountsAsNodeMessage(t *testing.T) {
 	}
 	forward()
 	if due := n.Due(0, "n2"); due != 100*ms {
-		t.Errorf("it is due at %v", due)
+		t.Errorf("Due(n2) = %v, want 100ms", due)
 	}
 	if got, ok := n.Take(100*ms, "n2"); !ok || got.Src != "c1" {
-		t.Errorf("n2 is told %+v", got)
+		t.Errorf("Take(n2) = %+v, want a message from c1", got)
 	}
 	n.Block(map[string][]string{"n2": {"n1"}})
 	forward()
 	if got := takeAll(n, 200*ms, "n2"); got != nil {
-		t.Errorf("past a partition came %v", got)
+		t.Errorf("during a partition, n2 received %v, want nothing", got)
 	}
 	if j := n.Journal(); j.Servers != (history.Count{Sent: 2, Received: 1}) {
-		t.Errorf("between servers: %+v", j.Servers)
+		t.Errorf("Journal().Servers = %+v, want 2 sent and 1 received", j.Servers)
 	}
 }

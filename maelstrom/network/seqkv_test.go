@@ -24,7 +24,7 @@ func checkSequential(s *seqKV, operations []operation) error {
 		}
 		changes := s.newest > newest
 		if changes && index != s.newest {
-			return fmt.Errorf("operation %d makes state %d, and %s is at %d", i, s.newest, o.src, index)
+			return fmt.Errorf("operation %d created state %d, but %s is at state %d", i, s.newest, o.src, index)
 		}
 		from := min(index, newest)
 		after, want := o.apply(states[from])
@@ -58,10 +58,10 @@ func TestCheckSequentialCatchesWraparound(t *testing.T) {
 			operation{src: fmt.Sprint("late", i), kind: "read", key: 3})
 	}
 	if err := checkSequential(newSeqKV(newRand(1), false), operations); err != nil {
-		t.Errorf("without the wrap: %v", err)
+		t.Errorf("checkSequential() without wraparound = %v, want nil", err)
 	}
 	if err := checkSequential(newSeqKV(newRand(1), true), operations); err == nil {
-		t.Error("with the wrap: every reply is explained")
+		t.Error("checkSequential() with wraparound = nil, want an error")
 	}
 }
 
@@ -82,7 +82,7 @@ func readX(t *testing.T, s *seqKV) int {
 	}
 	v, err := strconv.Atoi(strings.TrimSuffix(strings.TrimPrefix(reply, `{"type":"read_ok","value":`), "}"))
 	if err != nil {
-		t.Fatalf("a read is answered %s: %v", reply, err)
+		t.Fatalf("a read returned %s, want an integer: %v", reply, err)
 	}
 	return v
 }
@@ -135,7 +135,7 @@ func TestReadsToCatchUp(t *testing.T) {
 			for caughtUp := false; !caughtUp; reads++ {
 				caughtUp = readX(t, s) == n
 				if caughtUp != (s.clients["n1"] == s.newest) {
-					t.Fatalf("value and index disagree: %v, state %d of %d", caughtUp, s.clients["n1"], s.newest)
+					t.Fatalf("read the newest value: %v, but the client is at state %d of %d", caughtUp, s.clients["n1"], s.newest)
 				}
 			}
 		}
@@ -174,7 +174,7 @@ func TestRequestsWithoutEffectMayUseOldState(t *testing.T) {
 				return
 			}
 		}
-		t.Errorf("Handle(%s) is never %s without a new state", request, want)
+		t.Errorf("Handle(%s) never returned %s without adding a state", request, want)
 	}
 	stale(read(`"x"`), keyMissing)
 	stale(cas(`"x"`, `1`, `2`), keyMissing)

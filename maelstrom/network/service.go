@@ -90,7 +90,8 @@ func (s *server) parse(body json.RawMessage) (q request, errorReply json.RawMess
 		members[string(m.Name)] = m.Value
 	}
 	var isString bool
-	if q.kind, isString = raw.Text(members["type"]); !isString {
+	q.kind, isString = raw.Text(members["type"])
+	if !isString {
 		return q, errorBody(codeMalformedRequest, `the body needs a "type" that is a string`)
 	}
 	required, known := s.required[q.kind]

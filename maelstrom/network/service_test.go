@@ -201,7 +201,7 @@ func TestCanonical(t *testing.T) {
 		}
 		text := edn.Canonical(raw)
 		if again := edn.Canonical([]byte(" " + text)); again != text {
-			t.Errorf("edn.Canonical(%s) = %s, and that of it %s", raw, text, again)
+			t.Errorf("edn.Canonical(%s) = %s, but a second pass changes it to %s", raw, text, again)
 		}
 		var want, got any
 		if json.Unmarshal(raw, &want) != nil || json.Unmarshal([]byte(text), &got) != nil || !cmp.Equal(want, got) {
@@ -301,7 +301,7 @@ func FuzzHandle(f *testing.F) {
 			for name, s := range Services(newRand(1), compat) {
 				for range 3 {
 					if reply, ok := s.Handle("n1", json.RawMessage(body)); ok && !json.Valid(reply) || !ok && !compat {
-						t.Errorf("%s: Handle(%s) = %s, %v", name, body, reply, ok)
+						t.Errorf("%s: Handle(%s) = %s, %v; want a valid JSON reply", name, body, reply, ok)
 					}
 				}
 			}
@@ -337,7 +337,7 @@ func BenchmarkHandle(b *testing.B) {
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
 				if _, ok := s.Handle("n1", requests[i%keys]); !ok {
-					b.Fatal("no answer")
+					b.Fatal("Handle() returned no reply")
 				}
 			}
 		})
