@@ -16,22 +16,22 @@ import (
 	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
 )
 
-// body has the fields of all broadcast requests, and of the messages between the nodes.
-type body struct {
+// broadcastBody has the fields of all broadcast requests, and of the messages between the nodes.
+type broadcastBody struct {
 	Type     string              `json:"type"`
 	Message  int                 `json:"message"`
 	Messages []int               `json:"messages"`
 	Topology map[string][]string `json:"topology"`
 }
 
-func parse(m maelstrom.Message) (b body, err error) {
+func parseBody(m maelstrom.Message) (b broadcastBody, err error) {
 	err = json.Unmarshal(m.Body, &b)
 	return b, err
 }
 
-// gossip returns a broadcast node. If retry is true, the node resends unacknowledged values to its
+// gossipNode returns a broadcast node. If retry is true, the node resends unacknowledged values to its
 // neighbors every 500 ms. Otherwise, it sends each value only once.
-func gossip(retry bool) func(*maelstrom.Node) {
+func gossipNode(retry bool) func(*maelstrom.Node) {
 	return func(n *maelstrom.Node) {
 		var mu sync.Mutex
 		seen := map[int]bool{}
@@ -67,7 +67,7 @@ func gossip(retry bool) func(*maelstrom.Node) {
 			return nil
 		}
 		n.Handle("topology", func(m maelstrom.Message) error {
-			b, err := parse(m)
+			b, err := parseBody(m)
 			if err != nil {
 				return err
 			}
@@ -79,7 +79,7 @@ func gossip(retry bool) func(*maelstrom.Node) {
 			return n.Reply(m, map[string]any{"type": "topology_ok"})
 		})
 		n.Handle("broadcast", func(m maelstrom.Message) error {
-			b, err := parse(m)
+			b, err := parseBody(m)
 			if err != nil {
 				return err
 			}
@@ -89,7 +89,7 @@ func gossip(retry bool) func(*maelstrom.Node) {
 			return n.Reply(m, map[string]any{"type": "broadcast_ok"})
 		})
 		n.Handle("gossip", func(m maelstrom.Message) error {
-			b, err := parse(m)
+			b, err := parseBody(m)
 			if err != nil {
 				return err
 			}
@@ -120,12 +120,12 @@ func gossip(retry bool) func(*maelstrom.Node) {
 }
 
 func TestBroadcast(t *testing.T) {
-	maelstromtest.Run(t, maelstromtest.Broadcast, gossip(true), maelstromtest.Faults("partition"))
+	maelstromtest.Run(t, maelstromtest.Broadcast, gossipNode(true), maelstromtest.Faults("partition"))
 }
 
 // Gossip Glomers challenge 3d limits messages and latency, with 25 nodes that are 100 ms apart.
 func TestBroadcastEfficiency(t *testing.T) {
-	got := maelstromtest.Run(t, maelstromtest.Broadcast, gossip(true), maelstromtest.Nodes(25), maelstromtest.Rate(100),
+	got := maelstromtest.Run(t, maelstromtest.Broadcast, gossipNode(true), maelstromtest.Nodes(25), maelstromtest.Rate(100),
 		maelstromtest.Latency(100*time.Millisecond), maelstromtest.Topology("tree4"), maelstromtest.TimeLimit(3*time.Second))
 	if got.MessagesPerOperation >= 30 {
 		t.Errorf("%.1f messages per operation, want less than 30", got.MessagesPerOperation)
@@ -137,7 +137,7 @@ func TestBroadcastEfficiency(t *testing.T) {
 
 // A node that sends each value once loses the values that a partition drops.
 func TestNaiveBroadcastIsCaught(t *testing.T) {
-	_, err := maelstromtest.Check(t, maelstromtest.Broadcast, gossip(false),
+	_, err := maelstromtest.Check(t, maelstromtest.Broadcast, gossipNode(false),
 		maelstromtest.Faults("partition"),
 		maelstromtest.TimeLimit(10*time.Second),
 		maelstromtest.Store(t.TempDir()))
@@ -148,8 +148,8 @@ func TestNaiveBroadcastIsCaught(t *testing.T) {
 	}
 }
 
-// counter is a node that stores its sum in lin-kv.
-func counter(n *maelstrom.Node) {
+// counterNode is a node that stores its sum in lin-kv.
+func counterNode(n *maelstrom.Node) {
 	kv := maelstrom.NewLinKV(n)
 	read := func(ctx context.Context) (int, error) {
 		sum, err := kv.ReadInt(ctx, "sum")
@@ -190,17 +190,17 @@ func counter(n *maelstrom.Node) {
 }
 
 // Each seed gives a different run.
-func TestCounter(t *testing.T) {
+func TestCounterPassesUnderFaults(t *testing.T) {
 	for seed := range uint64(5) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
-			maelstromtest.Run(t, maelstromtest.GCounter, counter, maelstromtest.Seed(seed), maelstromtest.Faults("partition", "kill", "pause"))
+			maelstromtest.Run(t, maelstromtest.GCounter, counterNode, maelstromtest.Seed(seed), maelstromtest.Faults("partition", "kill", "pause"))
 		})
 	}
 }
 
-// proxy is a node that forwards every request to lin-kv.
-func proxy(n *maelstrom.Node) {
+// proxyNode is a node that forwards every request to lin-kv.
+func proxyNode(n *maelstrom.Node) {
 	for _, kind := range []string{"read", "write", "cas"} {
 		n.Handle(kind, func(m maelstrom.Message) error {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
@@ -214,13 +214,13 @@ func proxy(n *maelstrom.Node) {
 	}
 }
 
-func TestLinearizable(t *testing.T) {
-	maelstromtest.Run(t, maelstromtest.LinKV, proxy, maelstromtest.Rate(100), maelstromtest.TimeLimit(10*time.Second),
+func TestProxyToLinKVIsLinearizable(t *testing.T) {
+	maelstromtest.Run(t, maelstromtest.LinKV, proxyNode, maelstromtest.Rate(100), maelstromtest.TimeLimit(10*time.Second),
 		maelstromtest.Faults("partition", "kill"))
 }
 
-// unreplicated runs transactions on its local data, which is correct only for a single node.
-func unreplicated(n *maelstrom.Node) {
+// unreplicatedNode runs transactions on its local data, which is correct only for a single node.
+func unreplicatedNode(n *maelstrom.Node) {
 	var mu sync.Mutex
 	values := map[string]any{}
 	n.Handle("txn", func(m maelstrom.Message) error {
@@ -241,9 +241,9 @@ func unreplicated(n *maelstrom.Node) {
 	})
 }
 
-func TestTransactions(t *testing.T) {
-	maelstromtest.Run(t, maelstromtest.TxnRWRegister, unreplicated, maelstromtest.Nodes(1), maelstromtest.Clients(2))
-	_, err := maelstromtest.Check(t, maelstromtest.TxnRWRegister, unreplicated,
+func TestUnreplicatedTransactionsPassOnlyOnOneNode(t *testing.T) {
+	maelstromtest.Run(t, maelstromtest.TxnRWRegister, unreplicatedNode, maelstromtest.Nodes(1), maelstromtest.Clients(2))
+	_, err := maelstromtest.Check(t, maelstromtest.TxnRWRegister, unreplicatedNode,
 		maelstromtest.Nodes(2), maelstromtest.TimeLimit(10*time.Second),
 		maelstromtest.Store(t.TempDir()))
 	if err == nil || !strings.Contains(err.Error(), "the run is invalid") {

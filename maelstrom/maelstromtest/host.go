@@ -17,50 +17,50 @@ const (
 
 // A host is a node across all its restarts.
 type host struct {
-	name  string
-	asker string   // the client that sends init
-	life  *process // nil while it is down
-	wrong string   // why it failed to start or exited, if it did
-	log   *nodeLog
+	name       string
+	initClient string   // the client that sends init
+	proc       *process // nil while it is down
+	failure    string   // why it failed to start or exited, if it did
+	log        *nodeLog
 }
 
-// start starts the nodes that are down, and sends them init.
-func (w *world) start() {
-	w.initBy = w.now() + initTimeout
+// startNodes starts the nodes that are down, and sends them init.
+func (w *world) startNodes() {
+	w.initDeadline = w.now() + initTimeout
 	for _, h := range w.hosts {
-		if h.life != nil {
+		if h.proc != nil {
 			continue
 		}
-		p := newProcess(h.log, w.woke)
-		h.life, h.wrong = p, ""
-		delay := time.Duration(w.luck.Int64N(int64(startSpread)))
-		w.forget = append(w.forget, p.launch(func() {
+		p := newProcess(h.log, w.activity)
+		h.proc, h.failure = p, ""
+		delay := time.Duration(w.rng.Int64N(int64(startSpread)))
+		w.unregister = append(w.unregister, p.launch(func() {
 			time.Sleep(delay)
 			p.run(w.program)
 		}))
 		w.net.Start(h.name)
-		w.net.Open(h.asker)
-		m := w.net.SendDirect(w.now(), network.Init(h.asker, h.name, w.players.Nodes))
-		p.hear(m.AppendLine(nil))
+		w.net.Open(h.initClient)
+		m := w.net.SendDirect(w.now(), network.Init(h.initClient, h.name, w.interpConfig.Nodes))
+		p.writeStdin(m.AppendLine(nil))
 	}
 }
 
-// rising reports whether the harness is still waiting for a node's reply to init.
-func (w *world) rising() bool {
-	return w.now() < w.initBy && slices.ContainsFunc(w.hosts, func(h *host) bool { return h.life != nil && !w.net.Ready(h.name) })
+// awaitingInit reports whether the harness is still waiting for a node's reply to init.
+func (w *world) awaitingInit() bool {
+	return w.now() < w.initDeadline && slices.ContainsFunc(w.hosts, func(h *host) bool { return h.proc != nil && !w.net.Ready(h.name) })
 }
 
-// unready returns an error for the first node that has not replied to init successfully.
-func (w *world) unready() error {
+// checkAllStarted returns an error for the first node that has not replied to init successfully.
+func (w *world) checkAllStarted() error {
 	for _, h := range w.hosts {
 		switch {
 		case w.net.Ready(h.name):
-		case h.wrong != "":
-			return fmt.Errorf("%s failed to start: %s", h.name, h.wrong)
+		case h.failure != "":
+			return fmt.Errorf("%s failed to start: %s", h.name, h.failure)
 		default:
 			why := ""
-			if unended := network.CheckUnterminated("the node", h.life.unended()); unended != nil {
-				why = ": " + unended.Text
+			if unterminated := network.CheckUnterminated("the node", h.proc.unterminated()); unterminated != nil {
+				why = ": " + unterminated.Text
 			}
 			return fmt.Errorf("%s failed to start: no reply to init within %v%s", h.name, initTimeout, why)
 		}
@@ -68,51 +68,51 @@ func (w *world) unready() error {
 	return nil
 }
 
-func (w *world) initAnswered(h *host, m network.Message) {
-	switch answered, err := network.CheckInitReply(m.Body); {
+func (w *world) handleInitReply(h *host, m network.Message) {
+	switch isReply, err := network.CheckInitReply(m.Body); {
 	case err != nil:
-		h.wrong = err.Error()
-	case answered:
+		h.failure = err.Error()
+	case isReply:
 		w.net.Started(h.name)
-		w.net.Close(h.asker)
+		w.net.Close(h.initClient)
 	}
 }
 
-func (w *world) exited(h *host, err error) {
-	w.stopped(h)
-	h.wrong = "its function returned"
+func (w *world) handleExit(h *host, err error) {
+	w.markStopped(h)
+	h.failure = "its function returned"
 	if err != nil {
-		h.wrong = "Run returned: " + err.Error()
+		h.failure = "Run returned: " + err.Error()
 	}
-	w.find(history.Finding{Node: h.name, Kind: history.Exited, Exit: h.wrong, Tail: h.log.tail(),
+	w.addFinding(history.Finding{Node: h.name, Kind: history.Exited, Exit: h.failure, Tail: h.log.tail(),
 		Text: fmt.Sprintf("%s exited unexpectedly: %s. A node must keep running until the harness stops it.",
-			h.name, h.wrong)})
+			h.name, h.failure)})
 }
 
-func (w *world) stopped(h *host) {
-	h.life = nil
+func (w *world) markStopped(h *host) {
+	h.proc = nil
 	w.net.Stop(h.name)
 }
 
-// strike injects or ends a fault. A restart completes later, when the nodes have replied to init.
-func (w *world) strike(f *interpreter.Fault) {
+// applyFault injects or ends a fault. A restart completes later, when the nodes have replied to init.
+func (w *world) applyFault(f *interpreter.Fault) {
 	switch f.F {
 	case "start-partition", "stop-partition":
 		w.net.Block(f.Cut)
 	case "start":
-		w.start()
-		w.starting = f
+		w.startNodes()
+		w.pendingRestart = f
 	}
 	for _, h := range w.hosts {
-		hit := h.life != nil && slices.Contains(f.Nodes, h.name)
+		targeted := h.proc != nil && slices.Contains(f.Nodes, h.name)
 		switch {
-		case f.F == "kill" && hit:
-			h.life.kill()
-			w.stopped(h)
-		case f.F == "pause" && hit:
-			h.life.pause(true)
-		case f.F == "resume" && h.life != nil:
-			h.life.pause(false)
+		case f.F == "kill" && targeted:
+			h.proc.kill()
+			w.markStopped(h)
+		case f.F == "pause" && targeted:
+			h.proc.setPaused(true)
+		case f.F == "resume" && h.proc != nil:
+			h.proc.setPaused(false)
 		}
 	}
 }

@@ -20,8 +20,8 @@ import (
 // A goroutine inherits the label from the goroutine that started it.
 
 const (
-	label       = "maelstromtest"
-	logBytesMax = 16 << 20 // per node; lines beyond the limit are dropped
+	pprofLabel  = "maelstromtest"
+	maxLogBytes = 16 << 20 // per node; lines beyond the limit are dropped
 )
 
 // A nodeLog holds a node's log output across all its restarts.
@@ -34,7 +34,7 @@ type nodeLog struct {
 func (l *nodeLog) add(line []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.text)+len(line) <= logBytesMax {
+	if len(l.text)+len(line) <= maxLogBytes {
 		l.text = append(l.text, line...)
 	}
 }
@@ -55,18 +55,18 @@ func (l *nodeLog) tail() []string {
 }
 
 var (
-	loggers sync.Map // maps the label's value to a *process
-	lives   atomic.Int64
+	processesByLabel sync.Map // maps the label's value to a *process
+	lastProcessID    atomic.Int64
 )
 
 // launch runs main in a new goroutine. Until forget is called, the log output of that goroutine and
 // its descendants goes to the process's log.
-func (p *process) launch(main func()) (forget func()) {
+func (p *process) launch(main func()) (unregister func()) {
 	interceptLog()
-	id := strconv.FormatInt(lives.Add(1), 10)
-	loggers.Store(id, p)
-	go pprof.Do(context.Background(), pprof.Labels(label, id), func(context.Context) { main() })
-	return func() { loggers.Delete(id) }
+	id := strconv.FormatInt(lastProcessID.Add(1), 10)
+	processesByLabel.Store(id, p)
+	go pprof.Do(context.Background(), pprof.Labels(pprofLabel, id), func(context.Context) { main() })
+	return func() { processesByLabel.Delete(id) }
 }
 
 // interceptLog installs a router as the output of the standard logger. It is never removed, because
@@ -74,19 +74,19 @@ func (p *process) launch(main func()) (forget func()) {
 // includes them in Go 1.26 if GODEBUG has tracebacklabels=1.
 var interceptLog = sync.OnceFunc(func() {
 	os.Setenv("GODEBUG", strings.TrimPrefix(os.Getenv("GODEBUG")+",tracebacklabels=1", ","))
-	log.SetOutput(router{log.Writer()})
+	log.SetOutput(logRouter{log.Writer()})
 })
 
-type router struct{ next io.Writer }
+type logRouter struct{ next io.Writer }
 
 // Write sends a line to the log of the node that wrote it, and to the original output. It drops the
 // lines that the library logs for every message and every start. They would flood the output, and
 // the report already shows the messages.
-func (r router) Write(line []byte) (int, error) {
+func (r logRouter) Write(line []byte) (int, error) {
 	if nodelog.IsRoutine(line) {
 		return len(line), nil
 	}
-	p := writer()
+	p := currentProcess()
 	if p == nil {
 		return r.next.Write(line)
 	}
@@ -100,16 +100,16 @@ func (r router) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// writer returns the process that the calling goroutine belongs to, or nil if there is none.
-func writer() *process {
+// currentProcess returns the process that the calling goroutine belongs to, or nil if there is none.
+func currentProcess() *process {
 	buffer := make([]byte, 256)
 	header, _, _ := bytes.Cut(buffer[:runtime.Stack(buffer, false)], []byte("\n"))
-	_, after, found := strings.Cut(string(header), strconv.Quote(label)+`: "`)
+	_, after, found := strings.Cut(string(header), strconv.Quote(pprofLabel)+`: "`)
 	if !found {
 		return nil
 	}
 	id, _, _ := strings.Cut(after, `"`)
-	owner, _ := loggers.Load(id)
+	owner, _ := processesByLabel.Load(id)
 	p, _ := owner.(*process)
 	return p
 }

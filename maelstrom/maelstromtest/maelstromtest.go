@@ -140,7 +140,7 @@ func Check(t *testing.T, load Workload, node func(*maelstrom.Node), options ...O
 	if err != nil {
 		return Figures{}, fmt.Errorf("maelstromtest: %w", err)
 	}
-	if err := inBubble(t, w); err != nil {
+	if err := runInBubble(t, w); err != nil {
 		return Figures{}, fmt.Errorf("%s, seed %d: %w", load, c.seed, err)
 	}
 	run := w.result()
@@ -151,18 +151,18 @@ func Check(t *testing.T, load Workload, node func(*maelstrom.Node), options ...O
 		t.Logf("%s, seed %d: valid, but not every request succeeded\n%s", load, c.seed, strings.Join(lines, "\n"))
 	}
 	if results.Valid == check.True && c.store == "" {
-		return figures(results), nil
+		return extractFigures(results), nil
 	}
-	why := explain.Causes(run, results)
-	dir, err := w.write(run, results, report.Options{Replay: replay(t.Name()), Why: why})
+	causes := explain.Causes(run, results)
+	dir, err := w.writeReport(run, results, report.Options{Replay: replayCommand(t.Name()), Why: causes})
 	if err != nil {
 		return Figures{}, fmt.Errorf("maelstromtest: %w", err)
 	}
-	return figures(results), w.failure(run, results, why, dir)
+	return extractFigures(results), w.verdictError(run, results, causes, dir)
 }
 
-// replay returns the command line that runs the test again.
-func replay(test string) string {
+// replayCommand returns the command line that runs the test again.
+func replayCommand(test string) string {
 	parts := strings.Split(test, "/")
 	for i, p := range parts {
 		parts[i] = "^" + regexp.QuoteMeta(p) + "$"
@@ -170,8 +170,8 @@ func replay(test string) string {
 	return "go test -run '" + strings.Join(parts, "/") + "'"
 }
 
-// write writes the report, and returns its directory.
-func (w *world) write(run *history.Run, results check.Results, o report.Options) (string, error) {
+// writeReport writes the report, and returns its directory.
+func (w *world) writeReport(run *history.Run, results check.Results, o report.Options) (string, error) {
 	store := w.store
 	if store == "" {
 		store = filepath.Join(os.TempDir(), "maelstrom")
@@ -198,8 +198,8 @@ func failedRequests(run *history.Run) (lines []string) {
 	return lines
 }
 
-// failure returns an error that describes the run whose report is in dir, or nil if it is valid.
-func (w *world) failure(run *history.Run, results check.Results, why []explain.Cause, dir string) error {
+// verdictError returns an error that describes the run whose report is in dir, or nil if it is valid.
+func (w *world) verdictError(run *history.Run, results check.Results, causes []explain.Cause, dir string) error {
 	verdict := "the run is invalid"
 	switch results.Valid {
 	case check.True:
@@ -208,7 +208,7 @@ func (w *world) failure(run *history.Run, results check.Results, why []explain.C
 		verdict = "the verdict is unknown"
 	}
 	lines := []string{fmt.Sprintf("%s, seed %d: %s", w.workload, w.seed, verdict)}
-	for _, c := range why {
+	for _, c := range causes {
 		lines = append(lines, "  Why: "+strings.TrimSpace(c.Text+" "+c.More), "       To do: "+c.Advice)
 	}
 	for _, reason := range results.Reasons {
@@ -223,7 +223,7 @@ func (w *world) failure(run *history.Run, results check.Results, why []explain.C
 	return errors.New(strings.Join(lines, "\n"))
 }
 
-func figures(results check.Results) Figures {
+func extractFigures(results check.Results) Figures {
 	perOp, _ := results.Fields.In("net", "servers").Get("msgs-per-op").(float64)
 	stable := results.Fields.In("workload", "stable-latencies")
 	return Figures{

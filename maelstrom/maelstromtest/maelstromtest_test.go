@@ -32,20 +32,20 @@ func echo(n *maelstrom.Node) {
 	})
 }
 
-// chatter is an echo node that also sends its request count to the other nodes on a timer, and
+// chattyEcho is an echo node that also sends its request count to the other nodes on a timer, and
 // counts in lin-kv.
-func chatter(n *maelstrom.Node) {
-	asked := make(chan int, 1)
-	asked <- 0
+func chattyEcho(n *maelstrom.Node) {
+	requests := make(chan int, 1)
+	requests <- 0
 	n.Handle("echo", func(m maelstrom.Message) error {
-		asked <- 1 + <-asked
-		return n.Reply(m, map[string]any{"type": "echo_ok", "echo": json.RawMessage(member(m, "echo"))})
+		requests <- 1 + <-requests
+		return n.Reply(m, map[string]any{"type": "echo_ok", "echo": json.RawMessage(bodyField(m, "echo"))})
 	})
 	n.Handle("count", func(maelstrom.Message) error { return nil })
 	go func() {
 		for range time.Tick(70 * time.Millisecond) {
-			count := <-asked
-			asked <- count
+			count := <-requests
+			requests <- count
 			for _, to := range n.NodeIDs() {
 				if to != n.ID() {
 					n.Send(to, map[string]any{"type": "count", "count": count})
@@ -56,13 +56,13 @@ func chatter(n *maelstrom.Node) {
 	}()
 }
 
-func member(m maelstrom.Message, name string) json.RawMessage {
+func bodyField(m maelstrom.Message, name string) json.RawMessage {
 	var all map[string]json.RawMessage
 	json.Unmarshal(m.Body, &all)
 	return all[name]
 }
 
-func play(t *testing.T, load Workload, node func(*maelstrom.Node), options ...Option) (*history.Run, error) {
+func recordRun(t *testing.T, load Workload, node func(*maelstrom.Node), options ...Option) (*history.Run, error) {
 	t.Helper()
 	c, err := configure(load, options)
 	if err != nil {
@@ -72,7 +72,7 @@ func play(t *testing.T, load Workload, node func(*maelstrom.Node), options ...Op
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := inBubble(t, w); err != nil {
+	if err := runInBubble(t, w); err != nil {
 		return nil, err
 	}
 	return w.result(), nil
@@ -85,7 +85,7 @@ func TestSameSeedSameHistory(t *testing.T) {
 		return
 	}
 	run := func(seed uint64) *history.Run {
-		r, err := play(t, Echo, chatter, Seed(seed), TimeLimit(5*time.Second), Faults("partition", "pause", "kill"))
+		r, err := recordRun(t, Echo, chattyEcho, Seed(seed), TimeLimit(5*time.Second), Faults("partition", "pause", "kill"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -105,7 +105,7 @@ func TestSameSeedSameHistory(t *testing.T) {
 	}
 }
 
-func TestNodesThatDoNotStart(t *testing.T) {
+func TestCheckFailsIfNodeDoesNotStart(t *testing.T) {
 	for name, c := range map[string]struct {
 		node func(*maelstrom.Node)
 		want string
@@ -147,7 +147,7 @@ func TestFailureShowsErrorsAndLog(t *testing.T) {
 }
 
 // A node exits if it has no handler for a request. Its log is in the report.
-func TestNodeThatEnds(t *testing.T) {
+func TestNodeExitIsReportedWithLog(t *testing.T) {
 	store := t.TempDir()
 	_, err := Check(t, Echo, func(n *maelstrom.Node) {
 		n.Handle("init", func(maelstrom.Message) error {
@@ -170,40 +170,40 @@ func TestNodeThatEnds(t *testing.T) {
 }
 
 // A stopped node does not have to reply.
-func TestStoppedNodes(t *testing.T) {
+func TestKilledOrPausedNodeNeedNotReply(t *testing.T) {
 	for seed := range uint64(5) {
 		Run(t, Echo, echo, Faults("kill", "pause"), FaultInterval(time.Second), Seed(seed))
 	}
 }
 
 // Any integer is a valid msg_id.
-func TestLargeNumber(t *testing.T) {
+func TestReplyMayHaveHugeMsgID(t *testing.T) {
 	Run(t, Echo, func(n *maelstrom.Node) {
 		n.Handle("echo", func(m maelstrom.Message) error {
-			return n.Reply(m, map[string]any{"type": "echo_ok", "echo": member(m, "echo"), "msg_id": json.Number("9223372036854775808")})
+			return n.Reply(m, map[string]any{"type": "echo_ok", "echo": bodyField(m, "echo"), "msg_id": json.Number("9223372036854775808")})
 		})
 	}, TimeLimit(time.Second))
 }
 
-func TestNothingTested(t *testing.T) {
+func TestRunWithoutOperationsIsUnknown(t *testing.T) {
 	_, err := Check(t, Echo, echo, Rate(0), Store(t.TempDir()))
 	if err == nil || !strings.Contains(err.Error(), "the verdict is unknown\n  - the run tested nothing") {
 		t.Errorf("Check without operations = %v", err)
 	}
 }
 
-func TestCulprits(t *testing.T) {
+func TestBlockingStacks(t *testing.T) {
 	stack := func(id int, state string) string {
 		return fmt.Sprintf("goroutine %d [%s]:\nmain.f()\n\tf.go:%d", id, state, id)
 	}
 	all := []string{stack(1, "running"), stack(2, "chan receive (durable), synctest bubble 3"), stack(3, "chan receive, synctest bubble 3"),
 		stack(4, "synctest.Wait (durable), synctest bubble 3"), stack(5, "sync.Mutex.Lock, 2 minutes, synctest bubble 3"), stack(6, "IO wait")}
-	if diff := cmp.Diff([]string{all[2], all[4]}, culprits(strings.Join(all, "\n\n"))); diff != "" {
+	if diff := cmp.Diff([]string{all[2], all[4]}, blockingStacks(strings.Join(all, "\n\n"))); diff != "" {
 		t.Errorf("culprits mismatch (-want +got):\n%s", diff)
 	}
 }
 
-func TestBadOptions(t *testing.T) {
+func TestInvalidOptionsAreRejected(t *testing.T) {
 	for want, options := range map[string][]Option{
 		"Nodes(0)":                {Nodes(0)},
 		`Faults("flood")`:         {Faults("partition", "flood")},
@@ -231,14 +231,14 @@ func TestEveryWorkloadHasItsConstant(t *testing.T) {
 	}
 }
 
-func TestReplay(t *testing.T) {
-	if got, want := replay("TestCounter/seed_3"), "go test -run '^TestCounter$/^seed_3$'"; got != want {
+func TestReplayCommand(t *testing.T) {
+	if got, want := replayCommand("TestCounter/seed_3"), "go test -run '^TestCounter$/^seed_3$'"; got != want {
 		t.Errorf("replay = %s, want %s", got, want)
 	}
 }
 
 // Messages that arrive while a node is starting are delivered afterwards, and time still advances.
-func TestToldWhileStarting(t *testing.T) {
+func TestMessageToStartingNodeDoesNotStallRun(t *testing.T) {
 	slow := func(n *maelstrom.Node) {
 		echo(n)
 		n.Handle("hello", func(maelstrom.Message) error { return nil })
@@ -250,7 +250,7 @@ func TestToldWhileStarting(t *testing.T) {
 			return nil
 		})
 	}
-	_, err := play(t, Echo, slow, Nodes(2), TimeLimit(time.Second))
+	_, err := recordRun(t, Echo, slow, Nodes(2), TimeLimit(time.Second))
 	if err != nil {
 		t.Error(err)
 	}
@@ -258,8 +258,8 @@ func TestToldWhileStarting(t *testing.T) {
 
 // At every start, a node may send requests to services and other nodes before it replies to init.
 // Clients wait for that reply.
-func TestAsksBeforeInitOK(t *testing.T) {
-	asks := func(n *maelstrom.Node) {
+func TestNodeMaySendRequestsBeforeInitOK(t *testing.T) {
+	node := func(n *maelstrom.Node) {
 		var ready atomic.Bool
 		n.Handle("hello", func(m maelstrom.Message) error { return n.Reply(m, map[string]any{"type": "hello_ok"}) })
 		n.Handle("init", func(maelstrom.Message) error {
@@ -278,10 +278,10 @@ func TestAsksBeforeInitOK(t *testing.T) {
 			if !ready.Load() {
 				t.Errorf("%s was asked before it answered init", n.ID())
 			}
-			return n.Reply(m, map[string]any{"type": "echo_ok", "echo": member(m, "echo")})
+			return n.Reply(m, map[string]any{"type": "echo_ok", "echo": bodyField(m, "echo")})
 		})
 	}
-	run, err := play(t, Echo, asks, Rate(100), Latency(10*time.Millisecond), Faults("kill"), FaultInterval(time.Second))
+	run, err := recordRun(t, Echo, node, Rate(100), Latency(10*time.Millisecond), Faults("kill"), FaultInterval(time.Second))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,12 +16,12 @@ import (
 )
 
 const (
-	nodesMax = 1000
-	patience = 30 * time.Second // how long to wait, in real time, for virtual time to advance
+	maxNodes     = 1000
+	stallTimeout = 30 * time.Second // how long to wait, in real time, for virtual time to advance
 )
 
-// kinds lists the supported faults.
-var kinds = []string{"partition", "kill", "pause"}
+// faultKinds lists the supported faults.
+var faultKinds = []string{"partition", "kill", "pause"}
 
 // config holds the settings of a run.
 type config struct {
@@ -39,7 +39,7 @@ type config struct {
 	models              []string      // consistency models; strict-serializable if empty
 	seed                uint64
 	store               string
-	patience            time.Duration
+	stallTimeout        time.Duration
 }
 
 // An Option configures a run. By default, a run has 5 nodes, one client per node, and no faults.
@@ -103,7 +103,7 @@ func Store(dir string) Option { return func(c *config) { c.store = dir } }
 func configure(load Workload, options []Option) (config, error) {
 	c := config{workload: string(load), nodes: 5, rate: 20, timeLimit: 20 * time.Second, recovery: 10 * time.Second,
 		latency: 10 * time.Millisecond, spread: network.Exponential, interval: 2 * time.Second, topology: "grid", staleness: -1,
-		seed: 1, patience: patience}
+		seed: 1, stallTimeout: stallTimeout}
 	for _, set := range options {
 		set(&c)
 	}
@@ -113,29 +113,29 @@ func configure(load Workload, options []Option) (config, error) {
 			c.concurrency = 2 * c.nodes // half of the clients only read
 		}
 	}
-	var wrong []error
-	demand := func(well bool, format string, args ...any) {
-		if !well {
-			wrong = append(wrong, fmt.Errorf(format, args...))
+	var errs []error
+	require := func(ok bool, format string, args ...any) {
+		if !ok {
+			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
-	demand(c.nodes >= 1 && c.nodes <= nodesMax, "Nodes(%d): must be between 1 and %d", c.nodes, nodesMax)
-	demand(c.concurrency >= 1, "Clients(%d): must be at least 1", c.concurrency)
-	demand(c.rate >= 0, "Rate(%v): must not be negative", c.rate)
-	demand(c.timeLimit > 0, "TimeLimit(%v): must be greater than 0", c.timeLimit)
-	demand(c.latency >= time.Millisecond,
+	require(c.nodes >= 1 && c.nodes <= maxNodes, "Nodes(%d): must be between 1 and %d", c.nodes, maxNodes)
+	require(c.concurrency >= 1, "Clients(%d): must be at least 1", c.concurrency)
+	require(c.rate >= 0, "Rate(%v): must not be negative", c.rate)
+	require(c.timeLimit > 0, "TimeLimit(%v): must be greater than 0", c.timeLimit)
+	require(c.latency >= time.Millisecond,
 		"Latency(%v): must be at least 1ms, or nodes could exchange messages forever while no time passes", c.latency)
-	demand(c.interval > 0, "FaultInterval(%v): must be greater than 0", c.interval)
-	demand(c.recovery >= 0, "Recovery(%v): must not be negative", c.recovery)
-	demand(c.availability >= 0 && c.availability <= 1, "Availability(%v): must be between 0 and 1", c.availability)
+	require(c.interval > 0, "FaultInterval(%v): must be greater than 0", c.interval)
+	require(c.recovery >= 0, "Recovery(%v): must not be negative", c.recovery)
+	require(c.availability >= 0 && c.availability <= 1, "Availability(%v): must be between 0 and 1", c.availability)
 	for _, kind := range c.faults {
-		demand(slices.Contains(kinds, kind), "Faults(%q): must be one of %s", kind, strings.Join(kinds, ", "))
+		require(slices.Contains(faultKinds, kind), "Faults(%q): must be one of %s", kind, strings.Join(faultKinds, ", "))
 	}
 	_, err := elle.Forbidden(c.models...)
-	return c, errors.Join(append(wrong, err)...)
+	return c, errors.Join(append(errs, err)...)
 }
 
-func (c *config) names() []string {
+func (c *config) nodeNames() []string {
 	var all []string
 	for i := range c.nodes {
 		all = append(all, fmt.Sprintf("n%d", i))
@@ -143,10 +143,10 @@ func (c *config) names() []string {
 	return all
 }
 
-// interpreter returns the configuration of the interpreter, which schedules operations and faults.
+// interpreterConfig returns the configuration of the interpreter, which schedules operations and faults.
 // It fails if the workload or the topology is invalid.
-func (c *config) interpreter() (interpreter.Config, error) {
-	nodes := c.names()
+func (c *config) interpreterConfig() (interpreter.Config, error) {
+	nodes := c.nodeNames()
 	topology, err := workload.Topology(c.topology, nodes)
 	if err != nil {
 		return interpreter.Config{}, err

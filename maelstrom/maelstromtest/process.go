@@ -17,23 +17,23 @@ import (
 //
 // Read blocks on a sync.Cond, which lets virtual time advance. Reading a real stdin would not.
 type process struct {
-	log  *nodeLog
-	woke chan<- struct{} // signaled when the node writes, exits or first reads
+	log      *nodeLog
+	activity chan<- struct{} // signaled when the node writes, exits or first reads
 
-	mu     sync.Mutex
-	heard  *sync.Cond // signaled when in or a flag changes; uses mu
-	in     []byte
-	out    []byte
-	read   bool // the node has started to read Stdin
-	paused bool
-	killed bool
-	ended  bool // the node exited by itself
-	err    error
+	mu      sync.Mutex
+	changed *sync.Cond // signaled when in or a flag changes; uses mu
+	in      []byte
+	out     []byte
+	hasRead bool // the node has started to read Stdin
+	paused  bool
+	killed  bool
+	exited  bool // the node exited by itself
+	err     error
 }
 
-func newProcess(log *nodeLog, woke chan<- struct{}) *process {
-	p := &process{log: log, woke: woke}
-	p.heard = sync.NewCond(&p.mu)
+func newProcess(log *nodeLog, activity chan<- struct{}) *process {
+	p := &process{log: log, activity: activity}
+	p.changed = sync.NewCond(&p.mu)
 	return p
 }
 
@@ -43,10 +43,10 @@ func (p *process) run(node func(*maelstrom.Node)) {
 	n.Stdin, n.Stdout = p, p
 	node(n)
 	p.mu.Lock()
-	read := p.read
+	hasRead := p.hasRead
 	p.mu.Unlock()
 	var err error
-	if !read {
+	if !hasRead {
 		err = n.Run()
 	}
 	if errors.Is(err, bufio.ErrTooLong) {
@@ -54,8 +54,8 @@ func (p *process) run(node func(*maelstrom.Node)) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.ended, p.err = true, err
-	wait.Wake(p.woke)
+	p.exited, p.err = true, err
+	wait.Wake(p.activity)
 }
 
 // Read implements the node's stdin. If the process is killed, Read terminates the calling
@@ -63,12 +63,12 @@ func (p *process) run(node func(*maelstrom.Node)) {
 func (p *process) Read(b []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.read {
-		p.read = true
-		wait.Wake(p.woke)
+	if !p.hasRead {
+		p.hasRead = true
+		wait.Wake(p.activity)
 	}
 	for !p.killed && (len(p.in) == 0 || p.paused) {
-		p.heard.Wait()
+		p.changed.Wait()
 	}
 	if p.killed {
 		runtime.Goexit()
@@ -85,28 +85,28 @@ func (p *process) Write(b []byte) (int, error) {
 	defer p.mu.Unlock()
 	if !p.killed {
 		p.out = append(p.out, b...)
-		wait.Wake(p.woke)
+		wait.Wake(p.activity)
 	}
 	return len(b), nil
 }
 
-func (p *process) reads() bool {
+func (p *process) isReading() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.read
+	return p.hasRead
 }
 
-// hear appends a line to the node's stdin.
-func (p *process) hear(line []byte) {
+// writeStdin appends a line to the node's stdin.
+func (p *process) writeStdin(line []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.in = append(p.in, line...)
-	p.heard.Broadcast()
+	p.changed.Broadcast()
 }
 
-// said removes and returns the complete lines that the node has written. It also reports whether
+// takeLines removes and returns the complete lines that the node has written. It also reports whether
 // the node has exited, and with which error. It returns nothing while the node is paused.
-func (p *process) said() (lines [][]byte, ended bool, err error) {
+func (p *process) takeLines() (lines [][]byte, exited bool, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.paused {
@@ -116,21 +116,21 @@ func (p *process) said() (lines [][]byte, ended bool, err error) {
 		lines = bytes.Split(p.out[:end], []byte("\n"))
 		p.out = bytes.Clone(p.out[end+1:]) // the returned lines still use the old buffer
 	}
-	return lines, p.ended, p.err
+	return lines, p.exited, p.err
 }
 
-// unended returns the output after the last newline.
-func (p *process) unended() []byte {
+// unterminated returns the output after the last newline.
+func (p *process) unterminated() []byte {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return bytes.Clone(p.out)
 }
 
-func (p *process) pause(on bool) {
+func (p *process) setPaused(paused bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.paused = on
-	p.heard.Broadcast()
+	p.paused = paused
+	p.changed.Broadcast()
 }
 
 func (p *process) kill() {
@@ -138,7 +138,7 @@ func (p *process) kill() {
 	defer p.mu.Unlock()
 	p.killed = true
 	p.in, p.out = nil, nil
-	p.heard.Broadcast()
+	p.changed.Broadcast()
 }
 
 func (p *process) isKilled() bool {

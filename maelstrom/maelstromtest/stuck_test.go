@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-func TestStuck(t *testing.T) {
+func TestBlockedVirtualTimeIsReported(t *testing.T) {
 	never := make(chan int) // created outside the bubble
-	_, err := Check(t, Echo, func(*maelstrom.Node) { <-never }, func(c *config) { c.patience = 200 * time.Millisecond })
+	_, err := Check(t, Echo, func(*maelstrom.Node) { <-never }, func(c *config) { c.stallTimeout = 200 * time.Millisecond })
 	if err == nil || !strings.Contains(err.Error(), "virtual time did not advance for 200ms") {
 		t.Errorf("Check of a node that waits for something outside = %v", err)
 	}

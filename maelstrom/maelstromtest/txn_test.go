@@ -16,22 +16,22 @@ import (
 
 // A database runs transactions on registers or lists, and sleeps before each step.
 type database struct {
-	isolates bool // runs one transaction at a time instead of interleaving them
-	refuses  bool // rejects every third transaction with a conflict
-	short    bool // replies with only the first step
+	isolates  bool // runs one transaction at a time instead of interleaving them
+	rejects   bool // rejects every third transaction with a conflict
+	truncates bool // replies with only the first step
 }
 
 func (d database) node(n *maelstrom.Node) {
 	var mu sync.Mutex // guards the variables below, and is never held while sleeping
 	r, values, count := rand.New(rand.NewPCG(1, 1)), map[string]any{}, 0
-	turn := make(chan bool, 1)
-	refused := func() bool {
+	lock := make(chan bool, 1)
+	shouldReject := func() bool {
 		mu.Lock()
 		defer mu.Unlock()
 		count++
-		return d.refuses && count%3 == 0
+		return d.rejects && count%3 == 0
 	}
-	do := func(step *[3]any) time.Duration {
+	runStep := func(step *[3]any) time.Duration {
 		mu.Lock()
 		defer mu.Unlock()
 		switch key := fmt.Sprint(step[1]); step[0] {
@@ -50,17 +50,17 @@ func (d database) node(n *maelstrom.Node) {
 		if err := json.Unmarshal(m.Body, &request); err != nil {
 			return err
 		}
-		if refused() {
+		if shouldReject() {
 			return maelstrom.NewRPCError(maelstrom.TxnConflict, "somebody else was faster")
 		}
 		if d.isolates {
-			turn <- true
-			defer func() { <-turn }()
+			lock <- true
+			defer func() { <-lock }()
 		}
 		for i := range request.Txn {
-			time.Sleep(do(&request.Txn[i]))
+			time.Sleep(runStep(&request.Txn[i]))
 		}
-		if d.short {
+		if d.truncates {
 			request.Txn = request.Txn[:1]
 		}
 		return n.Reply(m, map[string]any{"type": "txn_ok", "txn": request.Txn})
@@ -68,15 +68,15 @@ func (d database) node(n *maelstrom.Node) {
 }
 
 // Each consistency model allows some shortcuts that beginners take, and forbids the rest.
-func TestDatabases(t *testing.T) {
+func TestConsistencyModelsCatchFlawedDatabases(t *testing.T) {
 	for _, c := range []struct {
 		database
 		model, want string // want is the expected failure, or empty if the run is valid
 	}{
 		{database{isolates: true}, "strict-serializable", ""},
-		{database{isolates: true, refuses: true}, "strict-serializable", ""},
+		{database{isolates: true, rejects: true}, "strict-serializable", ""},
 		{database{}, "read-uncommitted", "G0 (dirty write): T1"},
-		{database{isolates: true, short: true}, "read-uncommitted", "does not match the transaction: the request had "},
+		{database{isolates: true, truncates: true}, "read-uncommitted", "does not match the transaction: the request had "},
 	} {
 		for _, load := range []maelstromtest.Workload{maelstromtest.TxnListAppend, maelstromtest.TxnRWRegister} {
 			_, err := maelstromtest.Check(t, load, c.node, maelstromtest.Nodes(1), maelstromtest.Clients(5), maelstromtest.Rate(400),

@@ -18,103 +18,103 @@ import (
 	"dongne/maelstrom/network"
 )
 
-// gathering is how long messages are held under the race detector, to be delivered together.
-const gathering = 10 * time.Millisecond
+// raceBatchInterval is how long messages are held under the race detector, to be delivered together.
+const raceBatchInterval = 10 * time.Millisecond
 
 // A world is one run. A single goroutine drives it in a loop: it waits until all other goroutines
 // are blocked, collects the nodes' output, delivers the messages that are due, and sleeps until the
 // next event.
 type world struct {
 	config
-	players  interpreter.Config
-	program  func(*maelstrom.Node)
-	net      *network.Network
-	services map[string]network.Service
-	hosts    []*host
-	luck     *rand.Rand
+	interpConfig interpreter.Config
+	program      func(*maelstrom.Node)
+	net          *network.Network
+	services     map[string]network.Service
+	hosts        []*host
+	rng          *rand.Rand
 
-	begun    time.Time // in virtual time
-	play     *interpreter.Interpreter
-	woke     chan struct{}      // signaled when a node writes or exits
-	starting *interpreter.Fault // a restart that is waiting for replies to init
-	initBy   time.Duration
-	findings []history.Finding
-	forget   []func()
-	elapsed  time.Duration
-	progress atomic.Int64 // the virtual time, which inBubble watches
+	startTime      time.Time // in virtual time
+	interp         *interpreter.Interpreter
+	activity       chan struct{}      // signaled when a node writes or exits
+	pendingRestart *interpreter.Fault // a restart that is waiting for replies to init
+	initDeadline   time.Duration
+	findings       []history.Finding
+	unregister     []func()
+	elapsed        time.Duration
+	progress       atomic.Int64 // the virtual time, which runInBubble watches
 }
 
 func newWorld(c config, program func(*maelstrom.Node)) (*world, error) {
-	players, err := c.interpreter()
+	interpConfig, err := c.interpreterConfig()
 	if err != nil {
 		return nil, err
 	}
-	w := &world{config: c, players: players, program: program,
+	w := &world{config: c, interpConfig: interpConfig, program: program,
 		services: network.Services(sim.Stream(c.seed, "services"), false),
-		net:      network.New(c.latency, c.spread, sim.Stream(c.seed, "network")), luck: sim.Stream(c.seed, "starts")}
-	for i, name := range players.Nodes {
-		w.hosts = append(w.hosts, &host{name: name, asker: fmt.Sprintf("c%d", i), log: &nodeLog{node: name}})
+		net:      network.New(c.latency, c.spread, sim.Stream(c.seed, "network")), rng: sim.Stream(c.seed, "starts")}
+	for i, name := range interpConfig.Nodes {
+		w.hosts = append(w.hosts, &host{name: name, initClient: fmt.Sprintf("c%d", i), log: &nodeLog{node: name}})
 	}
 	return w, nil
 }
 
-func (w *world) now() time.Duration { return time.Since(w.begun) }
+func (w *world) now() time.Duration { return time.Since(w.startTime) }
 
 // run is the main goroutine of the bubble. It returns an error if the run could not be completed.
 func (w *world) run() error {
-	w.begun, w.woke = time.Now(), make(chan struct{}, 1)
-	defer w.end()
+	w.startTime, w.activity = time.Now(), make(chan struct{}, 1)
+	defer w.shutDown()
 	for name := range w.services {
 		w.net.Open(name)
 	}
-	for w.start(); w.rising(); w.settle() {
-		w.rest(w.initBy)
+	for w.startNodes(); w.awaitingInit(); w.runUntilIdle() {
+		w.sleepUntil(w.initDeadline)
 	}
-	if err := w.unready(); err != nil {
+	if err := w.checkAllStarted(); err != nil {
 		return err
 	}
-	w.play = interpreter.New(w.players)
-	w.play.Start(w.now())
-	for w.step(); !w.play.Done(); w.step() {
-		w.rest(w.play.Wake())
-		w.settle()
+	w.interp = interpreter.New(w.interpConfig)
+	w.interp.Start(w.now())
+	for w.step(); !w.interp.Done(); w.step() {
+		w.sleepUntil(w.interp.Wake())
+		w.runUntilIdle()
 	}
-	return w.play.Err()
+	return w.interp.Err()
 }
 
-func (w *world) end() {
+func (w *world) shutDown() {
 	w.elapsed = w.now()
 	for _, h := range w.hosts {
-		if h.life != nil {
-			if unended := network.CheckUnterminated(h.name, h.life.unended()); unended != nil {
-				w.find(*unended)
+		if h.proc != nil {
+			if unterminated := network.CheckUnterminated(h.name, h.proc.unterminated()); unterminated != nil {
+				w.addFinding(*unterminated)
 			}
-			h.life.kill()
+			h.proc.kill()
 		}
 	}
 	synctest.Wait() // let the nodes' deferred calls finish
-	for _, forget := range w.forget {
-		forget()
+	for _, unregister := range w.unregister {
+		unregister()
 	}
 }
 
 // step performs the interpreter's actions that are due.
 func (w *world) step() {
-	if f := w.starting; f != nil && !w.rising() {
-		if err := w.unready(); err != nil {
-			w.find(history.Finding{Kind: history.NotAnswering, Text: "after a kill: " + err.Error()})
+	if f := w.pendingRestart; f != nil && !w.awaitingInit() {
+		if err := w.checkAllStarted(); err != nil {
+			w.addFinding(history.Finding{Kind: history.NotAnswering, Text: "after a kill: " + err.Error()})
 		}
-		w.starting = nil
-		w.play.FaultDone(w.now(), f)
+		w.pendingRestart = nil
+		w.interp.FaultDone(w.now(), f)
 	}
-	for actions := w.play.Step(w.now()); len(actions) > 0; actions = w.play.Step(w.now()) {
+	for actions := w.interp.Step(w.now()); len(actions) > 0; actions = w.interp.Step(w.now()) {
 		for _, a := range actions {
-			w.act(a)
+			w.performAction(a)
 		}
 	}
 }
 
-func (w *world) act(a interpreter.Action) {
+func (w *world) performAction(a interpreter.Action) {
 	switch {
 	case a.Open != "":
 		w.net.Open(a.Open)
@@ -123,18 +123,18 @@ func (w *world) act(a interpreter.Action) {
 	case a.Send != nil:
 		w.send(*a.Send)
 	case a.Fault != nil:
-		if w.strike(a.Fault); w.starting == nil {
-			w.play.FaultDone(w.now(), a.Fault)
+		if w.applyFault(a.Fault); w.pendingRestart == nil {
+			w.interp.FaultDone(w.now(), a.Fault)
 		}
 	}
 }
 
-// settle runs the nodes and services until they have no more work at the current instant.
-func (w *world) settle() {
+// runUntilIdle runs the nodes and services until they have no more work at the current instant.
+func (w *world) runUntilIdle() {
 	for busy := true; busy; {
 		synctest.Wait()
 		select {
-		case <-w.woke: // collect handles the cause of this wake-up
+		case <-w.activity: // collect handles the cause of this wake-up
 		default:
 		}
 		busy = w.collect()
@@ -143,14 +143,14 @@ func (w *world) settle() {
 	w.progress.Store(int64(w.now()))
 }
 
-// rest sleeps until the given time, or until a message is due or a node writes.
-func (w *world) rest(until time.Duration) {
+// sleepUntil sleeps until the given time, or until a message is due or a node writes.
+func (w *world) sleepUntil(until time.Duration) {
 	now := w.now()
-	if w.starting != nil {
-		until = min(until, w.initBy)
+	if w.pendingRestart != nil {
+		until = min(until, w.initDeadline)
 	}
 	for _, h := range w.hosts {
-		until = min(until, gathered(max(now, w.net.Due(now, h.name))))
+		until = min(until, deliveryTime(max(now, w.net.Due(now, h.name))))
 	}
 	for name := range w.services {
 		until = min(until, w.net.Due(now, name))
@@ -162,68 +162,68 @@ func (w *world) rest(until time.Duration) {
 	defer timer.Stop()
 	select {
 	case <-timer.C:
-	case <-w.woke:
+	case <-w.activity:
 	}
 }
 
-// gathered returns the delivery time of a message that is due at the given time.
-func gathered(due time.Duration) time.Duration {
+// deliveryTime returns the delivery time of a message that is due at the given time.
+func deliveryTime(due time.Duration) time.Duration {
 	if raceDetector && due < network.Never {
-		return (due + gathering - 1).Truncate(gathering)
+		return (due + raceBatchInterval - 1).Truncate(raceBatchInterval)
 	}
 	return due
 }
 
 // deliver delivers the messages that are due, and reports whether there were any. Each node gets at
 // most one message, or all of its messages under the race detector.
-func (w *world) deliver() (did bool) {
+func (w *world) deliver() (delivered bool) {
 	now := w.now()
 	for _, name := range slices.Sorted(maps.Keys(w.services)) {
 		for m, ok := w.net.Take(now, name); ok; m, ok = w.net.Take(now, name) {
-			did = true
+			delivered = true
 			if reply, ok := network.Serve(w.services[name], m); ok {
 				w.send(reply)
 			}
 		}
 	}
 	for _, h := range w.hosts {
-		for more := gathered(now) == now; more; more = more && raceDetector {
+		for more := deliveryTime(now) == now; more; more = more && raceDetector {
 			var m network.Message
 			if m, more = w.net.Take(now, h.name); more {
-				did = true
-				h.life.hear(m.AppendLine(nil))
+				delivered = true
+				h.proc.writeStdin(m.AppendLine(nil))
 			}
 		}
 	}
-	return did
+	return delivered
 }
 
 // collect sends the lines that the nodes have written, in node order. It reports whether there were
 // any.
-func (w *world) collect() (did bool) {
+func (w *world) collect() (collected bool) {
 	for _, h := range w.hosts {
-		if h.life == nil {
+		if h.proc == nil {
 			continue
 		}
-		if h.life.reads() { // init is already on its stdin, so other messages may follow
+		if h.proc.isReading() { // init is already on its stdin, so other messages may follow
 			w.net.Listen(h.name)
 		}
-		lines, ended, err := h.life.said()
+		lines, exited, err := h.proc.takeLines()
 		for _, line := range lines {
-			did = true
+			collected = true
 			m, finding := network.Inspect(h.name, line, false, w.net)
 			if finding != nil {
-				w.find(*finding)
+				w.addFinding(*finding)
 			}
 			if finding == nil || m.By != "" {
 				w.send(m)
 			}
 		}
-		if ended {
-			w.exited(h, err)
+		if exited {
+			w.handleExit(h, err)
 		}
 	}
-	return did
+	return collected
 }
 
 // send passes a message to the network. A message to a client is delivered immediately.
@@ -234,22 +234,22 @@ func (w *world) send(m network.Message) {
 	}
 	m, _ = w.net.Take(w.now(), m.Dest)
 	for _, h := range w.hosts {
-		if h.asker == m.Dest {
-			w.initAnswered(h, m)
+		if h.initClient == m.Dest {
+			w.handleInitReply(h, m)
 			return
 		}
 	}
-	w.play.Receive(w.now(), m)
+	w.interp.Receive(w.now(), m)
 }
 
-func (w *world) find(f history.Finding) {
+func (w *world) addFinding(f history.Finding) {
 	f.Time = w.now()
 	w.findings = append(w.findings, f)
 }
 
 // result returns the record of the run.
 func (w *world) result() *history.Run {
-	r := w.play.Result(w.elapsed, w.net.Journal(), w.findings)
+	r := w.interp.Result(w.elapsed, w.net.Journal(), w.findings)
 	r.Workload, r.Simulated, r.Settings = w.workload, true, w.settings()
 	slices.SortStableFunc(r.Findings, func(a, b history.Finding) int { return cmp.Compare(a.Time, b.Time) })
 	return r
