@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// runInBubble runs the world in virtual time. It returns an error if the run could not be completed.
+// runInBubble runs the world in a synctest bubble, which has virtual time. It returns an error if
+// the run could not be completed, or if virtual time stops advancing.
 func runInBubble(t *testing.T, w *world) error {
 	t.Helper()
 	done := make(chan struct{})
@@ -28,7 +29,7 @@ func runInBubble(t *testing.T, w *world) error {
 		}()
 		synctest.Test(t, func(*testing.T) { result <- w.run() })
 	}()
-	const maxIdleChecks = 10 // how many checks in a row must find no progress
+	const maxIdleChecks = 10 // give up after this many checks in a row find no progress
 	for idleChecks, lastProgress := 0, int64(0); idleChecks < maxIdleChecks; {
 		select {
 		case <-done:
@@ -62,7 +63,8 @@ const maxBlockingStacks = 3
 // bubbleHeader matches the stack header of a goroutine in a bubble, and captures its state.
 var bubbleHeader = regexp.MustCompile(`^goroutine \d+ \[([^\]]*), synctest bubble \d+`)
 
-// blockingStacks returns the stacks of goroutines that are in a bubble and are not durably blocked.
+// blockingStacks returns the stacks of the goroutines that keep virtual time from advancing. Those
+// are in a bubble, and are not durably blocked.
 func blockingStacks(stacks string) (found []string) {
 	for stack := range strings.SplitSeq(stacks, "\n\n") {
 		state := bubbleHeader.FindStringSubmatch(stack)

@@ -18,7 +18,7 @@ const (
 // A host is a node across all its restarts.
 type host struct {
 	name       string
-	initClient string   // the client that sends init
+	initClient string
 	proc       *process // nil while it is down
 	failure    string   // why it failed to start or exited, if it did
 	log        *nodeLog

@@ -59,8 +59,8 @@ var (
 	lastProcessID    atomic.Int64
 )
 
-// launch runs main in a new goroutine. Until forget is called, the log output of that goroutine and
-// its descendants goes to the process's log.
+// launch runs main in a new goroutine. Until unregister is called, the log output of that goroutine
+// and its descendants goes to the process's log.
 func (p *process) launch(main func()) (unregister func()) {
 	interceptLog()
 	id := strconv.FormatInt(lastProcessID.Add(1), 10)
@@ -69,9 +69,9 @@ func (p *process) launch(main func()) (unregister func()) {
 	return func() { processesByLabel.Delete(id) }
 }
 
-// interceptLog installs a router as the output of the standard logger. It is never removed, because
-// tests may run in parallel. The router reads a goroutine's labels from its stack trace, which
-// includes them in Go 1.26 if GODEBUG has tracebacklabels=1.
+// interceptLog installs a logRouter as the output of the standard logger. It is never removed,
+// because tests may run in parallel. The router reads a goroutine's labels from its stack trace,
+// which includes them in Go 1.26 if GODEBUG has tracebacklabels=1.
 var interceptLog = sync.OnceFunc(func() {
 	os.Setenv("GODEBUG", strings.TrimPrefix(os.Getenv("GODEBUG")+",tracebacklabels=1", ","))
 	log.SetOutput(logRouter{log.Writer()})

@@ -32,8 +32,8 @@ func echo(n *maelstrom.Node) {
 	})
 }
 
-// chattyEcho is an echo node that also sends its request count to the other nodes on a timer, and
-// counts in lin-kv.
+// chattyEcho is an echo node that periodically sends its request count to the other nodes, and
+// writes it to lin-kv.
 func chattyEcho(n *maelstrom.Node) {
 	requests := make(chan int, 1)
 	requests <- 0
@@ -62,6 +62,7 @@ func bodyField(m maelstrom.Message, name string) json.RawMessage {
 	return all[name]
 }
 
+// recordRun runs a node like Check, but returns the record of the run without checking it.
 func recordRun(t *testing.T, load Workload, node func(*maelstrom.Node), options ...Option) (*history.Run, error) {
 	t.Helper()
 	c, err := configure(load, options)
@@ -93,7 +94,7 @@ func TestSameSeedSameHistory(t *testing.T) {
 	}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
 	first := run(7)
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))          // the first run used the default
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))          // the first run used two threads
 	if second := run(7); !reflect.DeepEqual(first, second) { // cmp.Diff takes seconds
 		t.Errorf("seed 7 again: mismatch (-first +second):\n%s", cmp.Diff(first, second))
 	}
@@ -169,14 +170,12 @@ func TestNodeExitIsReportedWithLog(t *testing.T) {
 	}
 }
 
-// A stopped node does not have to reply.
 func TestKilledOrPausedNodeNeedNotReply(t *testing.T) {
 	for seed := range uint64(5) {
 		Run(t, Echo, echo, Faults("kill", "pause"), FaultInterval(time.Second), Seed(seed))
 	}
 }
 
-// Any integer is a valid msg_id.
 func TestReplyMayHaveHugeMsgID(t *testing.T) {
 	Run(t, Echo, func(n *maelstrom.Node) {
 		n.Handle("echo", func(m maelstrom.Message) error {

@@ -17,15 +17,15 @@ import (
 	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
 )
 
-// A rawNode is a node that implements the protocol itself, without the library. Each test overrides
-// the behavior that it is about.
+// A rawNode is a node that implements the protocol itself, without the library. Each test case
+// overrides the behavior that it checks.
 type rawNode struct {
 	out        io.Writer
 	id         string
 	nodes      []string
 	onInit     func(n *rawNode, m message) // if nil, the node replies immediately
 	handle     func(n *rawNode, m message)
-	lineEnding string // the line terminator; a newline if empty
+	lineEnding string // if not empty, the node omits the newline after each message
 	pending    []message
 }
 
@@ -113,7 +113,7 @@ func requestBeforeReply(target func(n *rawNode) string, id any, request map[stri
 	}
 }
 
-// The harness accepts everything that the protocol allows.
+// The harness accepts everything that the protocol allows, and explains each violation.
 func TestProtocolVariantsAndViolations(t *testing.T) {
 	store := func(*rawNode) string { return "seq-kv" }
 	write := map[string]any{"type": "write", "key": "k", "value": 1}

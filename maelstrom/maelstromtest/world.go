@@ -82,6 +82,7 @@ func (w *world) run() error {
 	return w.interp.Err()
 }
 
+// shutDown kills all nodes, and records a finding for any message that still lacks its newline.
 func (w *world) shutDown() {
 	w.elapsed = w.now()
 	for _, h := range w.hosts {
@@ -166,7 +167,8 @@ func (w *world) sleepUntil(until time.Duration) {
 	}
 }
 
-// deliveryTime returns the delivery time of a message that is due at the given time.
+// deliveryTime returns when a message that is due at the given time is delivered. Under the race
+// detector, that is the next multiple of raceBatchInterval.
 func deliveryTime(due time.Duration) time.Duration {
 	if raceDetector && due < network.Never {
 		return (due + raceBatchInterval - 1).Truncate(raceBatchInterval)
