@@ -68,7 +68,11 @@ var bubbleHeader = regexp.MustCompile(`^goroutine \d+ \[([^\]]*), synctest bubbl
 func blockingStacks(stacks string) (found []string) {
 	for stack := range strings.SplitSeq(stacks, "\n\n") {
 		state := bubbleHeader.FindStringSubmatch(stack)
-		if state != nil && !strings.Contains(state[1], "(durable)") && !strings.HasPrefix(state[1], "synctest.") && len(found) < maxBlockingStacks {
+		if state == nil {
+			continue
+		}
+		isDurable := strings.Contains(state[1], "(durable)") || strings.HasPrefix(state[1], "synctest.")
+		if !isDurable && len(found) < maxBlockingStacks {
 			found = append(found, strings.TrimSpace(stack))
 		}
 	}

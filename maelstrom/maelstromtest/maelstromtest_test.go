@@ -99,10 +99,10 @@ func TestSameSeedSameHistory(t *testing.T) {
 		t.Errorf("seed 7 again: mismatch (-first +second):\n%s", cmp.Diff(first, second))
 	}
 	if reflect.DeepEqual(first.Ops, run(8).Ops) {
-		t.Error("seeds 7 and 8 have the same history")
+		t.Error("seeds 7 and 8 gave the same history, want different ones")
 	}
 	if first.Journal.Dropped == 0 {
-		t.Error("the partitions dropped nothing")
+		t.Error("the partitions dropped nothing, want some dropped messages")
 	}
 }
 
@@ -111,8 +111,8 @@ func TestCheckFailsIfNodeDoesNotStart(t *testing.T) {
 		node func(*maelstrom.Node)
 		want string
 	}{
-		"never answers": {func(*maelstrom.Node) { select {} }, "n0 failed to start: no reply to init within 10s"},
-		"refuses": {func(n *maelstrom.Node) {
+		"never replies": {func(*maelstrom.Node) { select {} }, "n0 failed to start: no reply to init within 10s"},
+		"rejects init": {func(n *maelstrom.Node) {
 			n.Handle("init", func(maelstrom.Message) error {
 				return maelstrom.NewRPCError(maelstrom.TemporarilyUnavailable, "not today")
 			})
@@ -157,10 +157,10 @@ func TestNodeExitIsReportedWithLog(t *testing.T) {
 		})
 	}, Store(store))
 	if err == nil || !strings.Contains(err.Error(), "exited unexpectedly: Run returned: No handler for") {
-		t.Errorf("Check of a node without handlers = %v", err)
+		t.Errorf("Check() of a node without handlers = %v, want an unexpected exit", err)
 	}
 	if err != nil && !strings.Contains(err.Error(), store) {
-		t.Errorf("%v: no path of a report below %s", err, store)
+		t.Errorf("Check() = %v, want the path of a report under %s", err, store)
 	}
 	for _, node := range []string{"n0", "n4"} {
 		text, err := os.ReadFile(filepath.Join(store, "latest", "node-logs", node+".log"))
@@ -187,7 +187,7 @@ func TestReplyMayHaveHugeMsgID(t *testing.T) {
 func TestRunWithoutOperationsIsUnknown(t *testing.T) {
 	_, err := Check(t, Echo, echo, Rate(0), Store(t.TempDir()))
 	if err == nil || !strings.Contains(err.Error(), "the verdict is unknown\n  - the run tested nothing") {
-		t.Errorf("Check without operations = %v", err)
+		t.Errorf("Check() without operations = %v, want an unknown verdict", err)
 	}
 }
 
@@ -198,7 +198,7 @@ func TestBlockingStacks(t *testing.T) {
 	all := []string{stack(1, "running"), stack(2, "chan receive (durable), synctest bubble 3"), stack(3, "chan receive, synctest bubble 3"),
 		stack(4, "synctest.Wait (durable), synctest bubble 3"), stack(5, "sync.Mutex.Lock, 2 minutes, synctest bubble 3"), stack(6, "IO wait")}
 	if diff := cmp.Diff([]string{all[2], all[4]}, blockingStacks(strings.Join(all, "\n\n"))); diff != "" {
-		t.Errorf("culprits mismatch (-want +got):\n%s", diff)
+		t.Errorf("blockingStacks() mismatch (-want +got):\n%s", diff)
 	}
 }
 
@@ -214,11 +214,11 @@ func TestInvalidOptionsAreRejected(t *testing.T) {
 		"TimeLimit(-1s)":          {Rate(-1), TimeLimit(-time.Second)},
 	} {
 		if _, err := Check(t, Echo, echo, options...); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("Check with an option that is wrong = %v, want %q", err, want)
+			t.Errorf("Check() with an invalid option = %v, want %q", err, want)
 		}
 	}
 	if _, err := Check(t, "tetris", echo); err == nil || !strings.Contains(err.Error(), `unknown workload "tetris"`) {
-		t.Errorf("Check of an unknown workload = %v", err)
+		t.Errorf("Check() of an unknown workload = %v, want an error that names it", err)
 	}
 }
 
@@ -226,13 +226,13 @@ func TestEveryWorkloadHasItsConstant(t *testing.T) {
 	all := []string{string(Bank), string(Broadcast), string(Echo), string(GCounter), string(GSet), string(Kafka), string(LinKV), string(PNCounter),
 		string(TxnListAppend), string(TxnRWRegister), string(UniqueIDs)}
 	if diff := cmp.Diff(workload.Names(), all); diff != "" {
-		t.Errorf("workloads mismatch (-there are +constants):\n%s", diff)
+		t.Errorf("workloads mismatch (-workload.Names +constants):\n%s", diff)
 	}
 }
 
 func TestReplayCommand(t *testing.T) {
 	if got, want := replayCommand("TestCounter/seed_3"), "go test -run '^TestCounter$/^seed_3$'"; got != want {
-		t.Errorf("replay = %s, want %s", got, want)
+		t.Errorf("replayCommand() = %s, want %s", got, want)
 	}
 }
 
@@ -275,7 +275,7 @@ func TestNodeMaySendRequestsBeforeInitOK(t *testing.T) {
 		})
 		n.Handle("echo", func(m maelstrom.Message) error {
 			if !ready.Load() {
-				t.Errorf("%s was asked before it answered init", n.ID())
+				t.Errorf("%s received a client request before it replied to init", n.ID())
 			}
 			return n.Reply(m, map[string]any{"type": "echo_ok", "echo": bodyField(m, "echo")})
 		})

@@ -104,7 +104,7 @@ func requestBeforeReply(target func(n *rawNode) string, id any, request map[stri
 			request["msg_id"] = id
 			n.send(target(n), request)
 		case fmt.Sprint(m.Body["in_reply_to"]) != fmt.Sprint(id):
-			panic(fmt.Sprintf("asked with msg_id %v, and answered %v", id, m.Body))
+			panic(fmt.Sprintf("sent msg_id %v, but the reply is %v", id, m.Body))
 		default:
 			first := n.pending[0]
 			n.pending = n.pending[1:]
@@ -127,7 +127,7 @@ func TestProtocolVariantsAndViolations(t *testing.T) {
 		wantFailure string // the expected failure, or empty if the run is valid
 		wantNote    string
 	}{
-		"asks a store before it answers init": {rawNode: rawNode{
+		"uses a store before init_ok": {rawNode: rawNode{
 			onInit: func(n *rawNode, m message) {
 				n.pending = []message{m}
 				n.send("seq-kv", map[string]any{"type": "write", "key": n.id, "value": 0, "msg_id": 1})
@@ -139,22 +139,22 @@ func TestProtocolVariantsAndViolations(t *testing.T) {
 					n.echo(m, nil)
 				}
 			}}},
-		"numbers its answers as it likes":      {rawNode: rawNode{handle: echo(map[string]any{"msg_id": huge})}},
-		"numbers its answers below zero":       {rawNode: rawNode{handle: echo(map[string]any{"msg_id": json.Number("-9223372036854775809")})}},
-		"asks another with a huge number":      {rawNode: rawNode{handle: requestBeforeReply((*rawNode).previousNode, huge, ping)}},
-		"asks another with a word":             {rawNode: rawNode{handle: requestBeforeReply((*rawNode).previousNode, "3f0c6f0e", ping)}},
-		"asks a store with a huge number":      {rawNode: rawNode{handle: requestBeforeReply(store, huge, write)}},
-		"asks a store with a word":             {rawNode: rawNode{handle: requestBeforeReply(store, "3f0c6f0e", write)}},
-		"writes the message's own number back": {rawNode: rawNode{handle: echoWithExtraField("id", 7)}},
-		"writes that it has no number":         {rawNode: rawNode{handle: echoWithExtraField("id", nil)}},
-		"lets another answer": {rawNode: rawNode{handle: func(n *rawNode, m message) {
+		"reply has a huge msg_id":                {rawNode: rawNode{handle: echo(map[string]any{"msg_id": huge})}},
+		"reply has a huge negative msg_id":       {rawNode: rawNode{handle: echo(map[string]any{"msg_id": json.Number("-9223372036854775809")})}},
+		"request to a node has a huge msg_id":    {rawNode: rawNode{handle: requestBeforeReply((*rawNode).previousNode, huge, ping)}},
+		"request to a node has a string msg_id":  {rawNode: rawNode{handle: requestBeforeReply((*rawNode).previousNode, "3f0c6f0e", ping)}},
+		"request to a store has a huge msg_id":   {rawNode: rawNode{handle: requestBeforeReply(store, huge, write)}},
+		"request to a store has a string msg_id": {rawNode: rawNode{handle: requestBeforeReply(store, "3f0c6f0e", write)}},
+		"message has an id":                      {rawNode: rawNode{handle: echoWithExtraField("id", 7)}},
+		"message has a null id":                  {rawNode: rawNode{handle: echoWithExtraField("id", nil)}},
+		"another node replies": {rawNode: rawNode{handle: func(n *rawNode, m message) {
 			if m.Body["type"] == "forward" {
 				n.send(m.Body["client"].(string), map[string]any{"type": "echo_ok", "echo": m.Body["echo"], "in_reply_to": m.Body["id"]})
 			} else {
 				n.send(n.previousNode(), map[string]any{"type": "forward", "client": m.Src, "echo": m.Body["echo"], "id": m.Body["msg_id"]})
 			}
 		}}},
-		"hands requests on": {wantNote: " forwarded requests", rawNode: rawNode{handle: func(n *rawNode, m message) {
+		"forwards requests": {wantNote: " forwarded requests", rawNode: rawNode{handle: func(n *rawNode, m message) {
 			if n.id == "n0" {
 				n.echo(m, nil)
 			} else {
@@ -163,7 +163,7 @@ func TestProtocolVariantsAndViolations(t *testing.T) {
 			}
 		}}},
 
-		"hands on other requests": {wantFailure: ` sent a message with the wrong sender: "src" is "c`,
+		"forwards altered requests": {wantFailure: ` sent a message with the wrong sender: "src" is "c`,
 			rawNode: rawNode{handle: func(n *rawNode, m message) {
 				if n.id != "n0" {
 					m.Dest, m.Body["echo"] = "n0", "something else"
@@ -171,17 +171,17 @@ func TestProtocolVariantsAndViolations(t *testing.T) {
 				}
 				n.echo(m, nil)
 			}}},
-		"says more beside the body": {wantFailure: `unexpected field "debug"`,
+		"extra field next to the body": {wantFailure: `unexpected field "debug"`,
 			rawNode: rawNode{handle: echoWithExtraField("debug", 1)}},
-		"does not say what it answers":    {wantFailure: `a reply has no valid "in_reply_to"`, rawNode: rawNode{handle: func(n *rawNode, m message) { n.send(m.Src, map[string]any{"type": "echo_ok"}) }}},
-		"answers with the number as text": {wantFailure: `a reply has no valid "in_reply_to"`, rawNode: rawNode{handle: func(n *rawNode, m message) { m.Body["msg_id"] = fmt.Sprint(m.Body["msg_id"]); n.echo(m, nil) }}},
-		"answers itself":                  {wantFailure: "did not echo a request", rawNode: rawNode{handle: func(n *rawNode, m message) { m.Src = n.id; n.echo(m, nil) }}},
-		"answers with the request's type": {wantFailure: `"echo"`, rawNode: rawNode{handle: echo(map[string]any{"type": "echo"})}},
-		"prints no line feed after init":  {wantFailure: "n0 printed a message without a trailing newline", rawNode: rawNode{handle: func(n *rawNode, m message) { n.lineEnding = "none"; n.echo(m, nil) }}},
-		"prints no line feed":             {wantFailure: "failed to start: no reply to init within 10s: the node printed a message without a trailing newline", rawNode: rawNode{lineEnding: "none"}},
+		"reply lacks in_reply_to":      {wantFailure: `a reply has no valid "in_reply_to"`, rawNode: rawNode{handle: func(n *rawNode, m message) { n.send(m.Src, map[string]any{"type": "echo_ok"}) }}},
+		"in_reply_to is a string":      {wantFailure: `a reply has no valid "in_reply_to"`, rawNode: rawNode{handle: func(n *rawNode, m message) { m.Body["msg_id"] = fmt.Sprint(m.Body["msg_id"]); n.echo(m, nil) }}},
+		"replies to itself":            {wantFailure: "did not echo a request", rawNode: rawNode{handle: func(n *rawNode, m message) { m.Src = n.id; n.echo(m, nil) }}},
+		"reply has the request's type": {wantFailure: `"echo"`, rawNode: rawNode{handle: echo(map[string]any{"type": "echo"})}},
+		"no newline after init":        {wantFailure: "n0 printed a message without a trailing newline", rawNode: rawNode{handle: func(n *rawNode, m message) { n.lineEnding = "none"; n.echo(m, nil) }}},
+		"no newline at all":            {wantFailure: "failed to start: no reply to init within 10s: the node printed a message without a trailing newline", rawNode: rawNode{lineEnding: "none"}},
 		"prints nothing": {wantFailure: "failed to start: no reply to init within 10s",
 			rawNode: rawNode{onInit: func(*rawNode, message) {}}},
-		"does not say that it answers init": {wantFailure: `"in_reply_to" must be 1`, rawNode: rawNode{onInit: func(n *rawNode, m message) { n.send(m.Src, map[string]any{"type": "init_ok"}) }}},
+		"init_ok lacks in_reply_to": {wantFailure: `"in_reply_to" must be 1`, rawNode: rawNode{onInit: func(n *rawNode, m message) { n.send(m.Src, map[string]any{"type": "init_ok"}) }}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run, err := recordRun(t, Echo, c.run, Nodes(3), TimeLimit(time.Second))
@@ -192,7 +192,7 @@ func TestProtocolVariantsAndViolations(t *testing.T) {
 				reasons = strings.Join(results.Reasons, "\n")
 			}
 			if valid := err == nil && results.Valid == check.True; valid != (c.wantFailure == "") || !strings.Contains(reasons, c.wantFailure) {
-				t.Errorf("verdict %v, %s; want %q", results.Valid, reasons, c.wantFailure)
+				t.Errorf("got the verdict %v with the reasons %q, want the failure %q", results.Valid, reasons, c.wantFailure)
 			}
 			if notes := fmt.Sprint(results.Fields.Get("strict")); !strings.Contains(notes, c.wantNote) || c.wantFailure == "" && c.wantNote == "" && len(run.Findings) > 0 {
 				t.Errorf("notes %s, want %q", notes, c.wantNote)
@@ -220,7 +220,7 @@ func TestRestartedIDCounterIsCaught(t *testing.T) {
 	}
 	Run(t, UniqueIDs, count)
 	if _, err := Check(t, UniqueIDs, count, Faults("kill"), Store(t.TempDir())); err == nil || !strings.Contains(err.Error(), "an ID is not unique") {
-		t.Errorf("with kills: %v", err)
+		t.Errorf("Check() with kills = %v, want a duplicate ID", err)
 	}
 }
 
@@ -258,5 +258,5 @@ func TestStaleReadByCASIsCaught(t *testing.T) {
 			return
 		}
 	}
-	t.Error("every last read had the newest sum")
+	t.Error("Check() passed for all seeds, want a stale final read")
 }

@@ -23,7 +23,9 @@ type database struct {
 
 func (d database) node(n *maelstrom.Node) {
 	var mu sync.Mutex // guards the variables below, and is never held while sleeping
-	r, values, count := rand.New(rand.NewPCG(1, 1)), map[string]any{}, 0
+	r := rand.New(rand.NewPCG(1, 1))
+	values := map[string]any{}
+	count := 0
 	lock := make(chan bool, 1)
 	shouldReject := func() bool {
 		mu.Lock()
@@ -51,7 +53,7 @@ func (d database) node(n *maelstrom.Node) {
 			return err
 		}
 		if shouldReject() {
-			return maelstrom.NewRPCError(maelstrom.TxnConflict, "somebody else was faster")
+			return maelstrom.NewRPCError(maelstrom.TxnConflict, "conflict with another transaction")
 		}
 		if d.isolates {
 			lock <- true
@@ -82,7 +84,7 @@ func TestConsistencyModelsCatchFlawedDatabases(t *testing.T) {
 			_, err := maelstromtest.Check(t, load, c.node, maelstromtest.Nodes(1), maelstromtest.Clients(5), maelstromtest.Rate(400),
 				maelstromtest.TimeLimit(time.Second), maelstromtest.Consistency(c.model), maelstromtest.Store(t.TempDir()))
 			if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
-				t.Errorf("%+v, %s: %v, want %q", c.database, load, err, c.want)
+				t.Errorf("Check() of %+v with %s = %v, want %q", c.database, load, err, c.want)
 			}
 		}
 	}

@@ -67,17 +67,21 @@ func (w *world) run() error {
 	for name := range w.services {
 		w.net.Open(name)
 	}
-	for w.startNodes(); w.awaitingInit(); w.runUntilIdle() {
+	w.startNodes()
+	for w.awaitingInit() {
 		w.sleepUntil(w.initDeadline)
+		w.runUntilIdle()
 	}
 	if err := w.checkAllStarted(); err != nil {
 		return err
 	}
 	w.interp = interpreter.New(w.interpConfig)
 	w.interp.Start(w.now())
-	for w.step(); !w.interp.Done(); w.step() {
+	w.step()
+	for !w.interp.Done() {
 		w.sleepUntil(w.interp.Wake())
 		w.runUntilIdle()
+		w.step()
 	}
 	return w.interp.Err()
 }
@@ -124,7 +128,8 @@ func (w *world) performAction(a interpreter.Action) {
 	case a.Send != nil:
 		w.send(*a.Send)
 	case a.Fault != nil:
-		if w.applyFault(a.Fault); w.pendingRestart == nil {
+		w.applyFault(a.Fault)
+		if w.pendingRestart == nil {
 			w.interp.FaultDone(w.now(), a.Fault)
 		}
 	}
@@ -188,12 +193,15 @@ func (w *world) deliver() (delivered bool) {
 			}
 		}
 	}
+	if deliveryTime(now) != now {
+		return delivered // the nodes' messages are held until the next batch
+	}
 	for _, h := range w.hosts {
-		for more := deliveryTime(now) == now; more; more = more && raceDetector {
-			var m network.Message
-			if m, more = w.net.Take(now, h.name); more {
-				delivered = true
-				h.proc.writeStdin(m.AppendLine(nil))
+		for m, ok := w.net.Take(now, h.name); ok; m, ok = w.net.Take(now, h.name) {
+			delivered = true
+			h.proc.writeStdin(m.AppendLine(nil))
+			if !raceDetector {
+				break
 			}
 		}
 	}
