@@ -11,12 +11,12 @@ import (
 )
 
 func broadcastMutants() []Mutant {
-	mutant := func(name, wrong, nemesis, rule string, spec node.Spec) Mutant {
-		return Mutant{name, "broadcast", wrong, nemesis, rule, spec, correct("broadcast")}
+	mutant := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
+		return Mutant{name, "broadcast", description, nemesis, rule, spec, correct("broadcast")}
 	}
-	naive := func(name, wrong, nemesis string, o naiveOptions) Mutant {
-		return Mutant{name, "broadcast", wrong, nemesis, "missing-final",
-			naiveSpec(o), naiveSpec(naiveOptions{tries: triesEnough})}
+	naive := func(name, description, nemesis string, o naiveOptions) Mutant {
+		return Mutant{name, "broadcast", description, nemesis, "missing-final",
+			naiveSpec(o), naiveSpec(naiveOptions{tries: unlimitedTries})}
 	}
 	return []Mutant{
 		mutant("broadcast-hasty", "acknowledges a value one second before it stores it", "kill", "lost",
@@ -24,7 +24,7 @@ func broadcastMutants() []Mutant {
 		mutant("broadcast-early", "returns a value in reads one second before it stores it",
 			"kill", "lost",
 			wrap(correct("broadcast"), func(p node.Program, _ node.Start) node.Program {
-				return &hasty{Program: p, shows: true}
+				return &delayedApply{Program: p, showsInReads: true}
 			})),
 		mutant("broadcast-forgetful", "leaves 7 out of its reads once it has more than 20 values",
 			"", "lost",
@@ -42,41 +42,41 @@ func broadcastMutants() []Mutant {
 			})),
 		naive("broadcast-island", "never sends values to other nodes", "", naiveOptions{}),
 		naive("broadcast-no-forward", "does not forward the values that it gets from other nodes",
-			"", naiveOptions{tries: triesEnough, noForward: true}),
+			"", naiveOptions{tries: unlimitedTries, noForward: true}),
 		naive("broadcast-skips", "does not send a client's value while it is sending an earlier one",
-			"", naiveOptions{tries: triesEnough, skips: true}),
+			"", naiveOptions{tries: unlimitedTries, skips: true}),
 		naive("broadcast-once", "sends each value to its neighbors once and never retries",
 			"partition", naiveOptions{tries: 1}),
 		naive("broadcast-four-tries", "gives up after four attempts to send a value to a neighbor",
 			"partition", naiveOptions{tries: 4}),
 		naive("broadcast-deaf-at-first",
 			"acknowledges but discards the first value after a second of silence from a node",
-			"partition", naiveOptions{tries: triesEnough, deaf: true}),
+			"partition", naiveOptions{tries: unlimitedTries, dropsAfterSilence: true}),
 		mutant("broadcast-no-repair", "never runs anti-entropy", "partition", "missing-final",
 			withMachine("broadcast", node.StartBroadcast, withoutRepair)),
 		mutant("broadcast-only-when-busy", "gossips only while clients are sending it values",
 			"partition", "missing-final",
-			wrap(correct("broadcast"), func(p node.Program, _ node.Start) node.Program { return &lazy{Program: p} })),
+			wrap(correct("broadcast"), func(p node.Program, _ node.Start) node.Program { return &gossipWhenBusy{Program: p} })),
 	}
 }
 
-// outlaws break the protocol rather than their workload's promise.
-func outlaws() []Mutant {
-	const patience = 20 // replies until they do
-	mutant := func(name, wrong, rule string, offend func(s node.Start, out *node.Output)) Mutant {
+// protocolMutants break the protocol rather than their workload's promise.
+func protocolMutants() []Mutant {
+	const repliesBeforeViolation = 20 // replies until they do
+	mutant := func(name, description, rule string, violate func(s node.Start, out *node.Output)) Mutant {
 		spec := wrap(correct("broadcast"), func(p node.Program, s node.Start) node.Program {
 			count := 0
-			return altered{p, func(out *node.Output) {
+			return outputFilter{p, func(out *node.Output) {
 				before := count
 				for range replies(*out) {
 					count++
 				}
-				if before < patience && count >= patience {
-					offend(s, out)
+				if before < repliesBeforeViolation && count >= repliesBeforeViolation {
+					violate(s, out)
 				}
 			}}
 		})
-		return Mutant{name, "broadcast", wrong, "", rule, spec, correct("broadcast")}
+		return Mutant{name, "broadcast", description, "", rule, spec, correct("broadcast")}
 	}
 	return []Mutant{
 		mutant("broadcast-babbler", "prints a line that is not JSON",
@@ -112,24 +112,24 @@ func withoutRepair(node.Start) gossip.Profile {
 	return profile
 }
 
-// lazy lets a program gossip for a moment after each value that a client brings, and at no other time.
-type lazy struct {
+// gossipWhenBusy lets a program gossip for a moment after each value that a client brings, and at no other time.
+type gossipWhenBusy struct {
 	node.Program
 	until time.Duration
 }
 
-const lazyMoment = 300 * time.Millisecond
+const gossipWindow = 300 * time.Millisecond
 
 // Receive implements Program.
-func (p *lazy) Receive(now time.Duration, src string, data json.RawMessage) {
+func (p *gossipWhenBusy) Receive(now time.Duration, src string, data json.RawMessage) {
 	if r, errBody := node.ParseRequest(src, data); errBody == nil && r.Type == "broadcast" {
-		p.until = now + lazyMoment
+		p.until = now + gossipWindow
 	}
 	p.Program.Receive(now, src, data)
 }
 
 // Ready implements Program.
-func (p *lazy) Ready(now time.Duration) node.Output {
+func (p *gossipWhenBusy) Ready(now time.Duration) node.Output {
 	out := p.Program.Ready(now)
 	if now >= p.until {
 		out.Send = slices.DeleteFunc(out.Send, func(m node.Message) bool {

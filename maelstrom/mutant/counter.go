@@ -11,13 +11,13 @@ import (
 )
 
 func counterMutants() []Mutant {
-	cas := func(name, workload, wrong, nemesis string, m mistakes) Mutant {
-		return Mutant{name, workload, wrong, nemesis, "wrong-sum", casCounterSpec(m), casCounterSpec(mistakes{})}
+	cas := func(name, workload, description, nemesis string, m casMistakes) Mutant {
+		return Mutant{name, workload, description, nemesis, "wrong-sum", casCounterSpec(m), casCounterSpec(casMistakes{})}
 	}
-	log := func(name, wrong, nemesis, rule string, spec node.Spec) Mutant {
-		return Mutant{name, "g-counter", wrong, nemesis, rule, spec, correct("g-counter")}
+	onLog := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
+		return Mutant{name, "g-counter", description, nemesis, rule, spec, correct("g-counter")}
 	}
-	seventh := func(change func(sum int64) int64) node.Spec {
+	everySeventhRead := func(change func(sum int64) int64) node.Spec {
 		return onReply(correct("g-counter"), "read_ok", func(count int, reply node.Body) bool {
 			if count%7 == 0 {
 				reply["value"] = change(reply["value"].(int64))
@@ -25,46 +25,46 @@ func counterMutants() []Mutant {
 			return true
 		})
 	}
-	deltas := func(name, wrong, nemesis string, m deltaMistakes) Mutant {
-		return Mutant{name, "g-counter", wrong, nemesis, "wrong-sum",
+	deltas := func(name, description, nemesis string, m deltaMistakes) Mutant {
+		return Mutant{name, "g-counter", description, nemesis, "wrong-sum",
 			deltaCounterSpec(m), deltaCounterSpec(deltaMistakes{})}
 	}
 	return []Mutant{
 		cas("counter-naive", "g-counter", "uses seq-kv like a variable: reads, adds and writes", "",
-			mistakes{writes: true, stale: true}),
+			casMistakes{noCompare: true, stale: true}),
 		cas("counter-cached", "g-counter", "replies to reads with the last sum that it saw", "",
-			mistakes{cached: true}),
+			casMistakes{cached: true}),
 		deltas("counter-island", "never sends adds to other nodes", "", deltaMistakes{silent: true}),
 		deltas("counter-once", "sends each add to the other nodes once and never retries",
 			"partition", deltaMistakes{once: true}),
 		deltas("counter-resends", "applies an add again when another node resends it",
 			"loss", deltaMistakes{repeats: true}),
-		log("counter-in-memory", "keeps its sum only in memory", "kill", "wrong-sum",
+		onLog("counter-in-memory", "keeps its sum only in memory", "kill", "wrong-sum",
 			deltaCounterSpec(deltaMistakes{})),
 		{"counter-partial", "g-counter", "leaves the nodes that do not reply out of the sum",
 			"partition", "backwards", pollingCounterSpec(true), pollingCounterSpec(false)},
-		log("counter-rejects-late", "applies every seventh add but replies with an error", "",
-			"wrong-sum", abortedLate(correct("g-counter"), "add_ok", node.CodeAbort)),
+		onLog("counter-rejects-late", "applies every seventh add but replies with an error", "",
+			"wrong-sum", withFalseErrors(correct("g-counter"), "add_ok", node.CodeAbort)),
 		cas("counter-read-then-write", "g-counter", "updates the sum with a read and a write instead of cas",
-			"", mistakes{writes: true}),
+			"", casMistakes{noCompare: true}),
 		cas("counter-retries", "g-counter", "repeats an add when its cas times out",
-			"lost-reply", mistakes{retries: true}),
+			"lost-reply", casMistakes{retries: true}),
 		cas("counter-stale", "g-counter", "reads from seq-kv without writing first, so its reads can be stale",
-			"", mistakes{stale: true}),
+			"", casMistakes{stale: true}),
 		cas("counter-narrow", "g-counter", "stores the sum in 6 bits, so it overflows",
-			"", mistakes{narrow: true}),
+			"", casMistakes{narrow: true}),
 		cas("counter-only-up", "pn-counter", "acknowledges negative deltas but does not apply them",
-			"", mistakes{grows: true}),
-		log("counter-hasty", "acknowledges an add one second before it applies it", "kill", "wrong-sum",
+			"", casMistakes{ignoresNegative: true}),
+		onLog("counter-hasty", "acknowledges an add one second before it applies it", "kill", "wrong-sum",
 			wrap(correct("g-counter"), acknowledgeEarly)),
-		log("counter-no-ids", "applies an add twice if two nodes propose it", "loss", "wrong-sum",
+		onLog("counter-no-ids", "applies an add twice if two nodes propose it", "loss", "wrong-sum",
 			withMachine("g-counter", node.StartCounter, func(node.Start) node.CounterMachine {
-				return &recounting{Counter: node.Counter{GrowsOnly: true}}
+				return &nonDeduplicatingCounter{Counter: node.Counter{GrowsOnly: true}}
 			})),
-		log("counter-back", "returns half the sum in every seventh read", "", "backwards",
-			seventh(func(sum int64) int64 { return sum / 2 })),
-		log("counter-generous", "returns the sum plus 1,000 in every seventh read", "", "impossible",
-			seventh(func(sum int64) int64 { return sum + 1000 })),
+		onLog("counter-back", "returns half the sum in every seventh read", "", "backwards",
+			everySeventhRead(func(sum int64) int64 { return sum / 2 })),
+		onLog("counter-generous", "returns the sum plus 1,000 in every seventh read", "", "impossible",
+			everySeventhRead(func(sum int64) int64 { return sum + 1000 })),
 	}
 }
 
@@ -76,23 +76,23 @@ func counterMutants() []Mutant {
 // grow-only set instead of a sum.
 type casCounter struct {
 	node.Outbox
-	mistakes
-	id    string
-	isSet bool
-	last  json.RawMessage // the value that it last read or wrote
-	ids   *node.IDs
-	tasks []*casTask // one after the other
-	asked int64      // msg_id of the request that the first one waits for
-	due   time.Duration
+	casMistakes
+	id        string
+	isSet     bool
+	last      json.RawMessage // the value that it last read or wrote
+	ids       *node.IDs
+	tasks     []*casTask // one after the other
+	pendingID int64      // msg_id of the request that the first one waits for
+	deadline  time.Duration
 }
 
-type mistakes struct {
-	writes  bool // sets the sum without comparing
-	retries bool // retries an add whose cas got no response
-	stale   bool // reads what seq-kv happens to show
-	grows   bool // acknowledges negative adds without a change
-	cached  bool // replies to reads with the last value that it saw
-	narrow  bool // keeps narrowBits bits of the sum
+type casMistakes struct {
+	noCompare       bool // sets the sum without comparing
+	retries         bool // retries an add whose cas got no response
+	stale           bool // reads what seq-kv happens to show
+	ignoresNegative bool // acknowledges negative adds without a change
+	cached          bool // replies to reads with the last value that it saw
+	narrow          bool // keeps narrowBits bits of the sum
 }
 
 // narrowBits is few, as a run of the workload does not add up to more than 32 bits.
@@ -112,18 +112,18 @@ type casTask struct {
 type casStep uint8
 
 const (
-	stepMark casStep = iota // of a read: write something new
-	stepShow                // and then read
-	stepRead                // of an add: read
-	stepSet                 // and then set
+	stepWriteBarrier  casStep = iota // of a read: write something new
+	stepReadForReply                 // and then read
+	stepReadForUpdate                // of an add: read
+	stepUpdate                       // and then set
 )
 
-func casCounterSpec(m mistakes) node.Spec { return casSpec(m, false) }
-func casSetSpec(m mistakes) node.Spec     { return casSpec(m, true) }
+func casCounterSpec(m casMistakes) node.Spec { return casSpec(m, false) }
+func casSetSpec(m casMistakes) node.Spec     { return casSpec(m, true) }
 
-func casSpec(m mistakes, isSet bool) node.Spec {
+func casSpec(m casMistakes, isSet bool) node.Spec {
 	return node.Spec{Requests: []string{"add", "read"}, New: func(s node.Start) (node.Program, error) {
-		p := &casCounter{mistakes: m, isSet: isSet, id: s.ID, ids: node.NewIDs(s.Incarnation)}
+		p := &casCounter{casMistakes: m, isSet: isSet, id: s.ID, ids: node.NewIDs(s.Incarnation)}
 		p.last = p.empty()
 		return p, nil
 	}}
@@ -142,7 +142,7 @@ func (p *casCounter) updated(t *casTask) json.RawMessage {
 	if p.isSet {
 		return raw.Marshal(append(raw.Unmarshal[[]json.RawMessage](t.value), t.r.Element))
 	}
-	sum := numberOf(t.value) + t.delta
+	sum := parseInt(t.value) + t.delta
 	if p.narrow {
 		sum = sum << (64 - narrowBits) >> (64 - narrowBits)
 	}
@@ -158,100 +158,100 @@ func (p *casCounter) handle(now time.Duration, r node.Request) node.Body {
 	t := &casTask{r: r}
 	switch {
 	case r.InReplyTo != nil:
-		if len(p.tasks) > 0 && *r.InReplyTo == p.asked {
-			p.next(now, r)
+		if len(p.tasks) > 0 && *r.InReplyTo == p.pendingID {
+			p.handleStoreReply(now, r)
 		}
 		return nil
 	case r.Type == "read" && p.cached:
 		return node.Body{"type": "read_ok", "value": p.last}
 	case r.Type == "read" && p.stale:
-		t.step = stepShow
+		t.step = stepReadForReply
 	case r.Type == "read":
-		t.step = stepMark
+		t.step = stepWriteBarrier
 	case r.Type == "add" && p.isSet:
-		t.step = stepRead
+		t.step = stepReadForUpdate
 	case r.Type == "add":
 		delta, errBody := node.ParseDelta(r)
 		if errBody != nil {
 			return errBody
 		}
-		if p.grows && delta < 0 {
+		if p.ignoresNegative && delta < 0 {
 			return node.Body{"type": "add_ok"}
 		}
-		t.step, t.delta = stepRead, delta
+		t.step, t.delta = stepReadForUpdate, delta
 	default:
 		return r.Unsupported()
 	}
 	p.tasks = append(p.tasks, t)
 	if len(p.tasks) == 1 {
-		p.ask(now)
+		p.sendToStore(now)
 	}
 	return nil
 }
 
-// ask asks the store for what the first task needs.
-func (p *casCounter) ask(now time.Duration) {
+// sendToStore asks the store for what the first task needs.
+func (p *casCounter) sendToStore(now time.Duration) {
 	if len(p.tasks) == 0 {
 		return
 	}
 	t := p.tasks[0]
-	p.asked, p.due = p.ids.Next(), now+casTimeout
-	b := node.Body{"type": "read", "key": "sum", "msg_id": p.asked}
+	p.pendingID, p.deadline = p.ids.Next(), now+casTimeout
+	b := node.Body{"type": "read", "key": "sum", "msg_id": p.pendingID}
 	if p.isSet {
 		b["key"] = "set"
 	}
 	switch {
-	case t.step == stepMark:
-		b["type"], b["key"], b["value"] = "write", "mark/"+p.id, p.asked
-	case t.step == stepSet && p.writes:
+	case t.step == stepWriteBarrier:
+		b["type"], b["key"], b["value"] = "write", "mark/"+p.id, p.pendingID
+	case t.step == stepUpdate && p.noCompare:
 		b["type"], b["value"] = "write", p.updated(t)
-	case t.step == stepSet:
+	case t.step == stepUpdate:
 		b["type"], b["from"], b["to"], b["create_if_not_exists"] = "cas", t.value, p.updated(t), true
 	}
 	p.Send("seq-kv", b)
 }
 
-// next continues the current task with the store's response.
-func (p *casCounter) next(now time.Duration, answer node.Request) {
+// handleStoreReply continues the current task with the store's response.
+func (p *casCounter) handleStoreReply(now time.Duration, reply node.Request) {
 	t := p.tasks[0]
-	if t.step == stepShow || t.step == stepRead {
+	if t.step == stepReadForReply || t.step == stepReadForUpdate {
 		t.value = p.empty()
-		if answer.Value != nil {
-			t.value = slices.Clone(answer.Value)
+		if reply.Value != nil {
+			t.value = slices.Clone(reply.Value)
 		}
 		p.last = t.value
 	}
 	switch {
-	case t.step == stepShow:
-		p.end(node.Body{"type": "read_ok", "value": t.value})
-	case t.step == stepSet && answer.Type != "error":
+	case t.step == stepReadForReply:
+		p.finishTask(node.Body{"type": "read_ok", "value": t.value})
+	case t.step == stepUpdate && reply.Type != "error":
 		p.last = p.updated(t)
-		p.end(node.Body{"type": "add_ok"})
-	case t.step == stepSet: // another node changed the sum first
-		t.step = stepRead
+		p.finishTask(node.Body{"type": "add_ok"})
+	case t.step == stepUpdate: // another node changed the sum first
+		t.step = stepReadForUpdate
 	default:
 		t.step++
 	}
-	p.ask(now)
+	p.sendToStore(now)
 }
 
-// end ends the first task.
-func (p *casCounter) end(answer node.Body) {
-	p.Reply(p.tasks[0].r, answer)
+// finishTask ends the first task.
+func (p *casCounter) finishTask(reply node.Body) {
+	p.Reply(p.tasks[0].r, reply)
 	p.tasks = p.tasks[1:]
 }
 
 // Ready implements Program.
 func (p *casCounter) Ready(now time.Duration) node.Output {
-	if len(p.tasks) > 0 && now >= p.due {
+	if len(p.tasks) > 0 && now >= p.deadline {
 		switch t := p.tasks[0]; {
-		case t.step != stepSet:
+		case t.step != stepUpdate:
 		case p.retries:
-			t.step = stepRead
+			t.step = stepReadForUpdate
 		default:
-			p.end(nil)
+			p.finishTask(nil)
 		}
-		p.ask(now)
+		p.sendToStore(now)
 	}
 	return p.Outbox.Ready(now)
 }
@@ -261,17 +261,17 @@ func (p *casCounter) Wake() time.Duration {
 	if len(p.tasks) == 0 {
 		return -1
 	}
-	return p.due
+	return p.deadline
 }
 
-// recounting is a counter that gives every add a new id, so it applies a repeated add twice.
-type recounting struct {
+// nonDeduplicatingCounter is a counter that gives every add a new id, so it applies a repeated add twice.
+type nonDeduplicatingCounter struct {
 	node.Counter
 	adds int64
 }
 
 // Apply implements sharedlog.StateMachine.
-func (m *recounting) Apply(b *sharedlog.Batch) []node.CounterResult {
+func (m *nonDeduplicatingCounter) Apply(b *sharedlog.Batch) []node.CounterResult {
 	renamed := &sharedlog.Batch{Slot: b.Slot}
 	for _, command := range b.Commands {
 		m.adds++

@@ -45,7 +45,7 @@ func deltaCounterSpec(m deltaMistakes) node.Spec {
 	start := func(s node.Start) (node.Program, error) {
 		p := &deltaCounter{deltaMistakes: m, ids: node.NewIDs(s.Incarnation), applied: map[deltaID]bool{}}
 		if !m.silent {
-			p.peers = others(s)
+			p.peers = peersOf(s)
 		}
 		return p, nil
 	}
@@ -59,7 +59,7 @@ func (p *deltaCounter) Receive(now time.Duration, src string, data json.RawMessa
 }
 
 func (p *deltaCounter) handle(now time.Duration, r node.Request) node.Body {
-	id := deltaID{r.Src, numberOf(r.Message)}
+	id := deltaID{r.Src, parseInt(r.Message)}
 	switch r.Type {
 	case "read":
 		return node.Body{"type": "read_ok", "value": p.sum}
@@ -75,7 +75,7 @@ func (p *deltaCounter) handle(now time.Duration, r node.Request) node.Body {
 		return node.Body{"type": "add_ok"}
 	case "increment":
 		if p.repeats || !p.applied[id] {
-			p.sum += numberOf(r.Delta)
+			p.sum += parseInt(r.Delta)
 		}
 		p.applied[id] = true
 		p.Send(r.Src, node.Body{"type": "incremented", "message": id.number})
@@ -134,7 +134,7 @@ type poll struct {
 
 func pollingCounterSpec(forgets bool) node.Spec {
 	start := func(s node.Start) (node.Program, error) {
-		return &pollingCounter{forgets: forgets, peers: others(s), ids: node.NewIDs(s.Incarnation),
+		return &pollingCounter{forgets: forgets, peers: peersOf(s), ids: node.NewIDs(s.Incarnation),
 			highest: map[string]int64{}}, nil
 	}
 	requests := []string{"add", "read", "get_total", "total"}
@@ -163,13 +163,13 @@ func (p *pollingCounter) handle(now time.Duration, r node.Request) node.Body {
 		}
 		return nil
 	case "get_total":
-		p.Send(r.Src, node.Body{"type": "total", "message": numberOf(r.Message), "value": p.own})
+		p.Send(r.Src, node.Body{"type": "total", "message": parseInt(r.Message), "value": p.own})
 		return nil
 	case "total":
-		p.highest[r.Src] = max(p.highest[r.Src], numberOf(r.Value))
+		p.highest[r.Src] = max(p.highest[r.Src], parseInt(r.Value))
 		for _, q := range p.polls {
-			if q.id == numberOf(r.Message) {
-				q.totals[r.Src] = numberOf(r.Value)
+			if q.id == parseInt(r.Message) {
+				q.totals[r.Src] = parseInt(r.Value)
 			}
 		}
 		return nil

@@ -7,8 +7,8 @@ import (
 )
 
 func echoMutants() []Mutant {
-	mutant := func(name, wrong, rule string, change func(count int, reply node.Body) bool) Mutant {
-		return Mutant{name, "echo", wrong, "", rule, onReply(correct("echo"), "echo_ok", change), correct("echo")}
+	mutant := func(name, description, rule string, change func(count int, reply node.Body) bool) Mutant {
+		return Mutant{name, "echo", description, "", rule, onReply(correct("echo"), "echo_ok", change), correct("echo")}
 	}
 	return []Mutant{
 		mutant("echo-other", "replies with a different text",
@@ -37,9 +37,9 @@ func echoMutants() []Mutant {
 }
 
 func uniqueMutants() []Mutant {
-	mutant := func(name, wrong, nemesis string, handler func(node.Start) node.Handler) Mutant {
+	mutant := func(name, description, nemesis string, handler func(node.Start) node.Handler) Mutant {
 		spec := withMachine("unique-ids", node.StartResponder, handler)
-		return Mutant{name, "unique-ids", wrong, nemesis, "duplicate", spec, correct("unique-ids")}
+		return Mutant{name, "unique-ids", description, nemesis, "duplicate", spec, correct("unique-ids")}
 	}
 	clock := func(now time.Duration, r node.Request) node.Body {
 		if r.Type != "generate" {

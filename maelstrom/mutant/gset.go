@@ -9,29 +9,29 @@ import (
 )
 
 func gSetMutants() []Mutant {
-	mutant := func(name, wrong, nemesis, rule string, spec node.Spec) Mutant {
-		return Mutant{name, "g-set", wrong, nemesis, rule, spec, correct("g-set")}
+	mutant := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
+		return Mutant{name, "g-set", description, nemesis, rule, spec, correct("g-set")}
 	}
-	joined := func(name, wrong, nemesis, rule string, m joiningMistakes) Mutant {
-		return Mutant{name, "g-set", wrong, nemesis, rule, joiningSpec(m), joiningSpec(joiningMistakes{})}
+	merging := func(name, description, nemesis, rule string, m mergingMistakes) Mutant {
+		return Mutant{name, "g-set", description, nemesis, rule, mergingSetSpec(m), mergingSetSpec(mergingMistakes{})}
 	}
-	stored := func(name, wrong string, m mistakes) Mutant {
-		return Mutant{name, "g-set", wrong, "", "lost", casSetSpec(m), casSetSpec(mistakes{})}
+	stored := func(name, description string, m casMistakes) Mutant {
+		return Mutant{name, "g-set", description, "", "lost", casSetSpec(m), casSetSpec(casMistakes{})}
 	}
 	return []Mutant{
 		stored("g-set-read-then-write", "updates a set in seq-kv with a read and a write instead of cas",
-			mistakes{writes: true}),
-		stored("g-set-stale", "reads a set from seq-kv without writing first", mistakes{stale: true}),
-		stored("g-set-cached", "replies to reads with the last set that it saw", mistakes{cached: true}),
-		joined("g-set-replaces", "replaces its set with another node's instead of merging them",
-			"", "lost", joiningMistakes{replaces: true}),
-		joined("g-set-once", "sends each element to the other nodes once and never retries",
-			"partition", "missing-final", joiningMistakes{once: true}),
+			casMistakes{noCompare: true}),
+		stored("g-set-stale", "reads a set from seq-kv without writing first", casMistakes{stale: true}),
+		stored("g-set-cached", "replies to reads with the last set that it saw", casMistakes{cached: true}),
+		merging("g-set-replaces", "replaces its set with another node's instead of merging them",
+			"", "lost", mergingMistakes{replaces: true}),
+		merging("g-set-once", "sends each element to the other nodes once and never retries",
+			"partition", "missing-final", mergingMistakes{once: true}),
 		mutant("g-set-hasty", "acknowledges an element one second before it stores it", "kill", "lost",
 			wrap(correct("g-set"), acknowledgeEarly)),
 		mutant("g-set-refuses-late", "applies every seventh add but replies with an error",
 			"", "refused",
-			abortedLate(correct("g-set"), "add_ok", node.CodeUnavailable)),
+			withFalseErrors(correct("g-set"), "add_ok", node.CodeUnavailable)),
 		mutant("g-set-twice", "returns its first element twice", "", "duplicate",
 			onReply(correct("g-set"), "read_ok", func(_ int, reply node.Body) bool {
 				reply["value"] = repeatFirst(reply["value"].([]json.RawMessage))
@@ -40,42 +40,42 @@ func gSetMutants() []Mutant {
 	}
 }
 
-// joining is a set as one learns it: each node tells the others all that it has, again and again, and adds what it is told. It
+// mergingSet is a set as one learns it: each node tells the others all that it has, again and again, and adds what it is told. It
 // has no disk.
-type joining struct {
+type mergingSet struct {
 	node.Outbox
-	joiningMistakes
-	others   []string
-	elements []json.RawMessage
-	told     int // of elements; of those that are told once
-	tells    time.Duration
+	mergingMistakes
+	peers      []string
+	elements   []json.RawMessage
+	sentCount  int // of elements; of those that are told once
+	nextSendAt time.Duration
 }
 
-type joiningMistakes struct {
+type mergingMistakes struct {
 	replaces bool // what it has by what it is told
 	once     bool // tells each element
 }
 
-const joiningPause = 500 * time.Millisecond // between two times that it tells
+const sendInterval = 500 * time.Millisecond // between two times that it tells
 
-func joiningSpec(m joiningMistakes) node.Spec {
+func mergingSetSpec(m mergingMistakes) node.Spec {
 	return node.Spec{
 		Requests: []string{"add", "read", "join"},
 		New: func(s node.Start) (node.Program, error) {
-			return &joining{joiningMistakes: m, others: others(s), elements: []json.RawMessage{}}, nil
+			return &mergingSet{mergingMistakes: m, peers: peersOf(s), elements: []json.RawMessage{}}, nil
 		},
 	}
 }
 
 // Receive implements Program.
-func (p *joining) Receive(now time.Duration, src string, data json.RawMessage) {
+func (p *mergingSet) Receive(now time.Duration, src string, data json.RawMessage) {
 	p.Handle(now, src, data, p.handle)
 }
 
-func (p *joining) handle(_ time.Duration, r node.Request) node.Body {
+func (p *mergingSet) handle(_ time.Duration, r node.Request) node.Body {
 	switch r.Type {
 	case "add":
-		p.join(r.Element)
+		p.merge(r.Element)
 		return node.Body{"type": "add_ok"}
 	case "read":
 		return node.Body{"type": "read_ok", "value": slices.Clip(p.elements)}
@@ -87,37 +87,37 @@ func (p *joining) handle(_ time.Duration, r node.Request) node.Body {
 		if p.replaces {
 			p.elements = elements
 		}
-		p.join(elements...)
+		p.merge(elements...)
 		return nil
 	}
 	return r.Unsupported()
 }
 
-func (p *joining) join(elements ...json.RawMessage) {
-	for _, one := range elements {
-		if !slices.ContainsFunc(p.elements, func(has json.RawMessage) bool { return string(has) == string(one) }) {
-			p.elements = append(p.elements, one)
+func (p *mergingSet) merge(elements ...json.RawMessage) {
+	for _, element := range elements {
+		if !slices.ContainsFunc(p.elements, func(e json.RawMessage) bool { return string(e) == string(element) }) {
+			p.elements = append(p.elements, element)
 		}
 	}
 }
 
 // Ready implements Program.
-func (p *joining) Ready(now time.Duration) node.Output {
-	if p.tells == 0 {
-		p.tells = now + time.Second // the other nodes may still be starting
+func (p *mergingSet) Ready(now time.Duration) node.Output {
+	if p.nextSendAt == 0 {
+		p.nextSendAt = now + time.Second // the other nodes may still be starting
 	}
-	if now >= p.tells {
-		p.tells = now + joiningPause
-		news := slices.Clip(p.elements[p.told:])
+	if now >= p.nextSendAt {
+		p.nextSendAt = now + sendInterval
+		elements := slices.Clip(p.elements[p.sentCount:])
 		if p.once {
-			p.told = len(p.elements)
+			p.sentCount = len(p.elements)
 		}
-		for _, to := range p.others {
-			p.Send(to, node.Body{"type": "join", "message": news})
+		for _, to := range p.peers {
+			p.Send(to, node.Body{"type": "join", "message": elements})
 		}
 	}
 	return p.Outbox.Ready(now)
 }
 
 // Wake implements Program.
-func (p *joining) Wake() time.Duration { return p.tells }
+func (p *mergingSet) Wake() time.Duration { return p.nextSendAt }

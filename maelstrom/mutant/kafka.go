@@ -13,22 +13,22 @@ import (
 )
 
 func kafkaMutants() []Mutant {
-	mutant := func(name, wrong, nemesis, rule string, spec node.Spec) Mutant {
-		return Mutant{name, "kafka", wrong, nemesis, rule, spec, correct("kafka")}
+	mutant := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
+		return Mutant{name, "kafka", description, nemesis, rule, spec, correct("kafka")}
 	}
 	return []Mutant{
 		mutant("kafka-islands", "keeps its own logs and never shares them with other nodes",
-			"", "conflict", islands()),
+			"", "conflict", isolatedKafka()),
 		mutant("kafka-keyless", "appends a message twice if two nodes propose it", "loss", "duplicate",
-			mishearing(func(slot uint64, q *node.KafkaRequest) {
+			onRequest(func(slot uint64, q *node.KafkaRequest) {
 				q.ID.Client += fmt.Sprint("@", slot)
 			})),
 		mutant("kafka-guesses", "returns the message that it expects next, before a client sends it",
 			"", "phantom",
-			showing(func(_ node.Start, all []node.KafkaMessage) []node.KafkaMessage {
+			onPoll(func(_ node.Start, all []node.KafkaMessage) []node.KafkaMessage {
 				last := all[len(all)-1]
-				offset := raw.Marshal(numberOf(last[0]) + 1)
-				message := raw.Marshal(numberOf(last[1]) + 1)
+				offset := raw.Marshal(parseInt(last[0]) + 1)
+				message := raw.Marshal(parseInt(last[1]) + 1)
 				return append(all, node.KafkaMessage{offset, message})
 			})),
 		mutant("kafka-denies", "applies every tenth send but replies with an error", "", "refused",
@@ -40,37 +40,37 @@ func kafkaMutants() []Mutant {
 				return true
 			})),
 		mutant("kafka-forgets", "never returns the third message of a key", "", "lost",
-			showing(func(_ node.Start, all []node.KafkaMessage) []node.KafkaMessage {
+			onPoll(func(_ node.Start, all []node.KafkaMessage) []node.KafkaMessage {
 				isThird := func(m node.KafkaMessage) bool { return string(m[0]) == "2" }
 				return slices.DeleteFunc(all, isThird)
 			})),
 		mutant("kafka-holds-back", "returns a message only after a later one exists", "", "lost",
-			showing(func(_ node.Start, all []node.KafkaMessage) []node.KafkaMessage {
+			onPoll(func(_ node.Start, all []node.KafkaMessage) []node.KafkaMessage {
 				return all[:len(all)-1]
 			})),
 		mutant("kafka-stops", "returns only the first three messages of a key on the last node",
 			"", "missing-final",
-			showing(func(s node.Start, all []node.KafkaMessage) []node.KafkaMessage {
+			onPoll(func(s node.Start, all []node.KafkaMessage) []node.KafkaMessage {
 				return slices.DeleteFunc(all, func(m node.KafkaMessage) bool {
-					return s.ID == s.Nodes[len(s.Nodes)-1] && numberOf(m[0]) > 2
+					return s.ID == s.Nodes[len(s.Nodes)-1] && parseInt(m[0]) > 2
 				})
 			})),
 		mutant("kafka-again", "starts a poll one message before the requested offset", "", "back",
-			mishearing(polledFrom(-1))),
+			onRequest(shiftPollOffsets(-1))),
 		mutant("kafka-newest-first", "returns the newest message first", "", "back",
-			showing(func(_ node.Start, all []node.KafkaMessage) []node.KafkaMessage {
+			onPoll(func(_ node.Start, all []node.KafkaMessage) []node.KafkaMessage {
 				slices.Reverse(all)
 				return all
 			})),
 		mutant("kafka-behind", "starts a poll one message after the requested offset", "", "skipped",
-			mishearing(polledFrom(1))),
+			onRequest(shiftPollOffsets(1))),
 		mutant("kafka-thins-out", "returns only the first and last message of a poll", "", "skipped",
-			showing(func(_ node.Start, all []node.KafkaMessage) []node.KafkaMessage {
+			onPoll(func(_ node.Start, all []node.KafkaMessage) []node.KafkaMessage {
 				return slices.Delete(all, 1, max(1, len(all)-1))
 			})),
 		mutant("kafka-crosses", "swaps the offsets of each pair of messages", "", "misordered",
 			withMachine("kafka", node.StartKafka, func(node.Start) node.KafkaMachine {
-				return crossing{node.NewKafka()}
+				return offsetSwappingKafka{node.NewKafka()}
 			})),
 		mutant("kafka-reticent", "does not reply to list_committed_offsets until an offset is committed",
 			"", "unanswered",
@@ -90,15 +90,15 @@ func kafkaMutants() []Mutant {
 	}
 }
 
-func numberOf(text json.RawMessage) int64 {
+func parseInt(text json.RawMessage) int64 {
 	n, _ := raw.Integer(text)
 	return n
 }
 
-// showing returns a kafka that passes each key's messages in a poll reply through change.
-func showing(change func(node.Start, []node.KafkaMessage) []node.KafkaMessage) node.Spec {
+// onPoll returns a kafka that passes each key's messages in a poll reply through change.
+func onPoll(change func(node.Start, []node.KafkaMessage) []node.KafkaMessage) node.Spec {
 	return wrap(correct("kafka"), func(p node.Program, s node.Start) node.Program {
-		return altered{p, func(out *node.Output) {
+		return outputFilter{p, func(out *node.Output) {
 			for reply := range replies(*out) {
 				all, _ := reply["msgs"].(map[string][]node.KafkaMessage)
 				for key := range all {
@@ -109,12 +109,12 @@ func showing(change func(node.Start, []node.KafkaMessage) []node.KafkaMessage) n
 	})
 }
 
-// islands makes every node act as the only node, and store its log under a name of its own.
-func islands() node.Spec {
-	return wrap(withStart(correct("kafka"), alone), func(p node.Program, s node.Start) node.Program {
-		return altered{p, func(out *node.Output) {
+// isolatedKafka makes every node act as the only node, and store its log under a name of its own.
+func isolatedKafka() node.Spec {
+	return wrap(withStart(correct("kafka"), hidePeers), func(p node.Program, s node.Start) node.Program {
+		return outputFilter{p, func(out *node.Output) {
 			for b := range replies(*out) {
-				if key, some := b["key"]; some {
+				if key, ok := b["key"]; ok {
 					b["key"] = fmt.Sprint(s.ID, "/", key)
 				}
 			}
@@ -122,28 +122,28 @@ func islands() node.Spec {
 	})
 }
 
-// misheard is a kafka that alters each request before it handles it.
-type misheard struct {
+// requestAlteringKafka is a kafka that alters each request before it handles it.
+type requestAlteringKafka struct {
 	*node.Kafka
-	hears func(slot uint64, q *node.KafkaRequest)
+	alter func(slot uint64, q *node.KafkaRequest)
 }
 
-func mishearing(hears func(slot uint64, q *node.KafkaRequest)) node.Spec {
+func onRequest(alter func(slot uint64, q *node.KafkaRequest)) node.Spec {
 	return withMachine("kafka", node.StartKafka, func(node.Start) node.KafkaMachine {
-		return misheard{node.NewKafka(), hears}
+		return requestAlteringKafka{node.NewKafka(), alter}
 	})
 }
 
 // Prepare implements sharedlog.StateMachine.
-func (m misheard) Prepare(at sharedlog.Position, requests []node.KafkaRequest) []node.KafkaPrepared {
+func (m requestAlteringKafka) Prepare(at sharedlog.Position, requests []node.KafkaRequest) []node.KafkaPrepared {
 	requests = slices.Clone(requests)
 	for i := range requests {
-		m.hears(at.Slot, &requests[i])
+		m.alter(at.Slot, &requests[i])
 	}
 	return m.Kafka.Prepare(at, requests)
 }
 
-func polledFrom(shift int64) func(uint64, *node.KafkaRequest) {
+func shiftPollOffsets(shift int64) func(uint64, *node.KafkaRequest) {
 	return func(_ uint64, q *node.KafkaRequest) {
 		if q.Kind != "poll" {
 			return
@@ -155,11 +155,11 @@ func polledFrom(shift int64) func(uint64, *node.KafkaRequest) {
 	}
 }
 
-// crossing is a kafka in which offsets 0 and 1 have changed places, 2 and 3, and so on.
-type crossing struct{ *node.Kafka }
+// offsetSwappingKafka is a kafka in which offsets 0 and 1 have changed places, 2 and 3, and so on.
+type offsetSwappingKafka struct{ *node.Kafka }
 
 // Prepare implements sharedlog.StateMachine.
-func (m crossing) Prepare(at sharedlog.Position, requests []node.KafkaRequest) []node.KafkaPrepared {
+func (m offsetSwappingKafka) Prepare(at sharedlog.Position, requests []node.KafkaRequest) []node.KafkaPrepared {
 	prepared := m.Kafka.Prepare(at, requests)
 	for i, q := range requests {
 		switch result := &prepared[i].Result; {
@@ -168,27 +168,27 @@ func (m crossing) Prepare(at sharedlog.Position, requests []node.KafkaRequest) [
 		case q.Kind == "poll":
 			result.Messages = map[string][]node.KafkaMessage{}
 			for key, offset := range q.Offsets {
-				m.cross(key, offset, result.Messages)
+				m.pollSwapped(key, offset, result.Messages)
 			}
 		}
 	}
 	return prepared
 }
 
-func (m crossing) cross(key string, from int64, into map[string][]node.KafkaMessage) {
+func (m offsetSwappingKafka) pollSwapped(key string, from int64, into map[string][]node.KafkaMessage) {
 	for _, message := range m.Poll(map[string]int64{key: from &^ 1})[key] {
-		offset := numberOf(message[0]) ^ 1
+		offset := parseInt(message[0]) ^ 1
 		if offset >= from {
 			into[key] = append(into[key], node.KafkaMessage{raw.Marshal(offset), message[1]})
 		}
 	}
 	slices.SortFunc(into[key], func(a, b node.KafkaMessage) int {
-		return cmp.Compare(numberOf(a[0]), numberOf(b[0]))
+		return cmp.Compare(parseInt(a[0]), parseInt(b[0]))
 	})
 }
 
 // Apply implements sharedlog.StateMachine.
-func (m crossing) Apply(b *sharedlog.Batch) []node.KafkaResult {
+func (m offsetSwappingKafka) Apply(b *sharedlog.Batch) []node.KafkaResult {
 	results := m.Kafka.Apply(b)
 	for i := range results {
 		results[i].Offset ^= 1

@@ -10,20 +10,20 @@ import (
 )
 
 func linKVMutants() []Mutant {
-	mutant := func(name, wrong, rule string, spec, twin node.Spec) Mutant {
-		return Mutant{name, "lin-kv", wrong, "", rule, spec, twin}
+	mutant := func(name, description, rule string, spec, twin node.Spec) Mutant {
+		return Mutant{name, "lin-kv", description, "", rule, spec, twin}
 	}
-	log := func(name, wrong string, run func() running) Mutant {
-		return mutant(name, wrong, "not-linearizable",
-			withMachine("lin-kv", node.StartLinKV, tables(run)), correct("lin-kv"))
+	withRunner := func(name, description string, run func() txnRunner) Mutant {
+		return mutant(name, description, "not-linearizable",
+			withMachine("lin-kv", node.StartLinKV, tableFactory(run)), correct("lin-kv"))
 	}
 	return []Mutant{
-		log("linkv-old-reads", "returns values that are one write old while it is busy",
+		withRunner("linkv-old-reads", "returns values that are one write old while it is busy",
 			oldReads(false)),
-		log("linkv-blind-cas", "applies a cas without comparing the current value", blindCAS),
+		withRunner("linkv-blind-cas", "applies a cas without comparing the current value", blindCAS),
 		mutant("linkv-refuses-late", "applies every seventh write but replies with an error",
 			"not-linearizable",
-			abortedLate(correct("lin-kv"), "write_ok", node.CodePreconditionFailed), correct("lin-kv")),
+			withFalseErrors(correct("lin-kv"), "write_ok", node.CodePreconditionFailed), correct("lin-kv")),
 		mutant("linkv-null", "returns null in every seventh read", "null-read",
 			onReply(correct("lin-kv"), "read_ok", func(count int, reply node.Body) bool {
 				if count%7 == 0 {
@@ -39,37 +39,37 @@ func linKVMutants() []Mutant {
 }
 
 func listAppendMutants() []Mutant {
-	mutant := func(name, wrong, nemesis, rule string, spec node.Spec) Mutant {
-		return Mutant{name, "txn-list-append", wrong, nemesis, rule, spec, correct("txn-list-append")}
+	mutant := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
+		return Mutant{name, "txn-list-append", description, nemesis, rule, spec, correct("txn-list-append")}
 	}
-	log := func(name, wrong, rule string, run func() running) Mutant {
-		return mutant(name, wrong, "", rule, withMachine("txn-list-append", node.StartListAppend, tables(run)))
+	withRunner := func(name, description, rule string, run func() txnRunner) Mutant {
+		return mutant(name, description, "", rule, withMachine("txn-list-append", node.StartListAppend, tableFactory(run)))
 	}
 	return []Mutant{
-		log("append-old-reads", "returns lists that are one transaction old while it is busy",
+		withRunner("append-old-reads", "returns lists that are one transaction old while it is busy",
 			"G-single-item-realtime", oldReads(false)),
-		log("append-skewed-reads", "returns a stale list for the first key of a transaction",
+		withRunner("append-skewed-reads", "returns a stale list for the first key of a transaction",
 			"G-single-item", oldReads(true)),
-		log("append-snapshots", "provides only snapshot isolation, which allows write skew",
+		withRunner("append-snapshots", "provides only snapshot isolation, which allows write skew",
 			"G2-item", fromSnapshot(true)),
-		log("append-forks", "returns stale odd keys to some readers and stale even keys to the rest",
-			"G-nonadjacent-item", forked),
-		log("append-in-parts", "delays a transaction's second append to the same list",
-			"G1b", inParts(true)),
-		log("append-dirty", "delays the last append of every other transaction that writes several lists",
-			"G0", inParts(false)),
-		log("append-blind", "hides a transaction's own appends from its reads",
-			"internal", blindToItself),
-		log("append-ahead", "lets a transaction read its own later appends",
+		withRunner("append-forks", "returns stale odd keys to some readers and stale even keys to the rest",
+			"G-nonadjacent-item", longFork),
+		withRunner("append-in-parts", "delays a transaction's second append to the same list",
+			"G1b", delayLastWrite(true)),
+		withRunner("append-dirty", "delays the last append of every other transaction that writes several lists",
+			"G0", delayLastWrite(false)),
+		withRunner("append-blind", "hides a transaction's own appends from its reads",
+			"internal", hideOwnWrites),
+		withRunner("append-ahead", "lets a transaction read its own later appends",
 			"future-read", writesFirst),
 		mutant("append-no-ids", "applies a transaction twice if two nodes propose it",
 			"loss", "duplicate-elements",
 			withMachine("txn-list-append", node.StartListAppend, func(node.Start) node.TableMachine {
-				return amnesiac{newFlawed(runAtomically)}
+				return nonDeduplicatingTable{newFlawedTable(runAtomically)}
 			})),
 		mutant("append-aborts-late", "commits every seventh transaction but replies with a conflict",
 			"", "dirty-update",
-			abortedLate(correct("txn-list-append"), "txn_ok", node.CodeTxnConflict)),
+			withFalseErrors(correct("txn-list-append"), "txn_ok", node.CodeTxnConflict)),
 		mutant("append-disorder", "sometimes swaps the last two elements of a list",
 			"", "incompatible-order",
 			onTxnRead(correct("txn-list-append"), func(list json.RawMessage) json.RawMessage {
@@ -94,39 +94,39 @@ func listAppendMutants() []Mutant {
 }
 
 func rwRegisterMutants() []Mutant {
-	mutant := func(name, wrong, nemesis, rule string, spec node.Spec) Mutant {
-		return Mutant{name, "txn-rw-register", wrong, nemesis, rule, spec, correct("txn-rw-register")}
+	mutant := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
+		return Mutant{name, "txn-rw-register", description, nemesis, rule, spec, correct("txn-rw-register")}
 	}
-	log := func(name, wrong, rule string, run func() running) Mutant {
-		return mutant(name, wrong, "", rule, withMachine("txn-rw-register", node.StartRWRegister, tables(run)))
+	withRunner := func(name, description, rule string, run func() txnRunner) Mutant {
+		return mutant(name, description, "", rule, withMachine("txn-rw-register", node.StartRWRegister, tableFactory(run)))
 	}
-	peeks := func(name, wrong, rule string, own bool) Mutant {
-		return mutant(name, wrong, "", rule,
+	withPeeking := func(name, description, rule string, own bool) Mutant {
+		return mutant(name, description, "", rule,
 			withArgs(withMachine("txn-rw-register", node.StartRWRegister, func(node.Start) node.TableMachine {
-				return peeking{node.NewTable(), own}
+				return peekingTable{node.NewTable(), own}
 			}), "--delay", "300ms"))
 	}
 	return []Mutant{
-		peeks("register-peeks", "lets concurrent transactions read each other's writes", "G1c", false),
-		peeks("register-swaps", "lets two transactions overwrite each other's writes", "G0", true),
+		withPeeking("register-peeks", "lets concurrent transactions read each other's writes", "G1c", false),
+		withPeeking("register-swaps", "lets two transactions overwrite each other's writes", "G0", true),
 		mutant("register-interleaves", "interleaves the steps of concurrent transactions", "", "G0",
 			withArgs(withMachine("txn-rw-register", node.StartRWRegister, func(node.Start) node.TableMachine {
-				return interleaved{newFlawed(runAtomically)}
+				return interleavingTable{newFlawedTable(runAtomically)}
 			}), "--delay", "300ms")),
-		log("register-old-reads", "returns values that are one transaction old while it is busy",
+		withRunner("register-old-reads", "returns values that are one transaction old while it is busy",
 			"G-single-item-realtime", oldReads(false)),
-		log("register-lost-updates", "lets a transaction overwrite a write that it has not seen",
+		withRunner("register-lost-updates", "lets a transaction overwrite a write that it has not seen",
 			"lost-update", fromSnapshot(false)),
-		log("register-in-parts", "delays a transaction's second write to the same register",
-			"G1b", inParts(true)),
-		log("register-blind", "hides a transaction's own writes from its reads",
-			"internal", blindToItself),
+		withRunner("register-in-parts", "delays a transaction's second write to the same register",
+			"G1b", delayLastWrite(true)),
+		withRunner("register-blind", "hides a transaction's own writes from its reads",
+			"internal", hideOwnWrites),
 		mutant("register-available", "replies from its local state, which provides only read committed",
 			"partition", "G-single-item-realtime",
 			withArgs(correct("txn-rw-register"), "--profile", "available")),
 		mutant("register-aborts-late", "commits every seventh transaction but replies with a conflict",
 			"", "G1a",
-			abortedLate(correct("txn-rw-register"), "txn_ok", node.CodeTxnConflict)),
+			withFalseErrors(correct("txn-rw-register"), "txn_ok", node.CodeTxnConflict)),
 		mutant("register-phantom", "sometimes returns a value that no client wrote", "", "garbage-read",
 			onTxnRead(correct("txn-rw-register"), func(json.RawMessage) json.RawMessage {
 				return json.RawMessage("-1000")
@@ -137,10 +137,10 @@ func rwRegisterMutants() []Mutant {
 // onTxnRead changes what every seventh transaction shows where its reads have found something.
 func onTxnRead(spec node.Spec, change func(json.RawMessage) json.RawMessage) node.Spec {
 	return onReply(spec, "txn_ok", func(count int, reply node.Body) bool {
-		for i, did := range reply["txn"].([][3]any) {
-			found := did[2].(json.RawMessage)
-			if count%7 == 0 && did[0] == node.DoRead && found != nil && string(found) != "null" {
-				reply["txn"].([][3]any)[i][2] = change(found)
+		for i, step := range reply["txn"].([][3]any) {
+			value := step[2].(json.RawMessage)
+			if count%7 == 0 && step[0] == node.DoRead && value != nil && string(value) != "null" {
+				reply["txn"].([][3]any)[i][2] = change(value)
 			}
 		}
 		return true
@@ -151,14 +151,14 @@ func onTxnRead(spec node.Spec, change func(json.RawMessage) json.RawMessage) nod
 // attempt, and is exactly as consistent as that service.
 type proxy struct {
 	node.Outbox
-	store string
-	ids   *node.IDs
-	open  map[int64]node.Request // by the msg_id that the service sees
+	store   string
+	ids     *node.IDs
+	pending map[int64]node.Request // by the msg_id that the service sees
 }
 
 func proxySpec(store string) node.Spec {
 	return node.Spec{Requests: []string{"read", "write", "cas"}, New: func(s node.Start) (node.Program, error) {
-		return &proxy{store: store, ids: node.NewIDs(s.Incarnation), open: map[int64]node.Request{}}, nil
+		return &proxy{store: store, ids: node.NewIDs(s.Incarnation), pending: map[int64]node.Request{}}, nil
 	}}
 }
 
@@ -170,14 +170,14 @@ func (p *proxy) Receive(_ time.Duration, src string, data json.RawMessage) {
 		return
 	}
 	if r.InReplyTo != nil {
-		asked, known := p.open[*r.InReplyTo]
-		delete(p.open, *r.InReplyTo)
+		request, known := p.pending[*r.InReplyTo]
+		delete(p.pending, *r.InReplyTo)
 		if known {
-			p.Reply(asked, b)
+			p.Reply(request, b)
 		}
 		return
 	}
 	id := p.ids.Next()
-	p.open[id], b["msg_id"] = r, id
+	p.pending[id], b["msg_id"] = r, id
 	p.Send(p.store, b)
 }

@@ -59,7 +59,7 @@ type Mutant struct {
 
 // All returns all mutants, grouped by workload.
 func All() []Mutant {
-	all := slices.Concat(echoMutants(), uniqueMutants(), broadcastMutants(), outlaws(),
+	all := slices.Concat(echoMutants(), uniqueMutants(), broadcastMutants(), protocolMutants(),
 		counterMutants(), gSetMutants(), bankMutants(), kafkaMutants(),
 		linKVMutants(), listAppendMutants(), rwRegisterMutants(), unsharedMutants())
 	for i := range all {

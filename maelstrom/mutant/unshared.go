@@ -25,7 +25,7 @@ func unsharedMutants() []Mutant {
 			})},
 		{Name: "register-islands", Workload: "txn-rw-register", Rule: "not-replicated", Twin: registers,
 			Wrong: "never replicates its writes to the other nodes",
-			Spec:  withStart(withArgs(registers, "--profile", "available"), alone)},
+			Spec:  withStart(withArgs(registers, "--profile", "available"), hidePeers)},
 	}
 }
 

@@ -26,10 +26,10 @@ func withMachine[M any](workload string, start func(node.Start, M) (node.Program
 
 // withStart changes what a program starts from.
 func withStart(spec node.Spec, change func(*node.Start)) node.Spec {
-	right := spec.New
+	original := spec.New
 	spec.New = func(s node.Start) (node.Program, error) {
 		change(&s)
-		return right(s)
+		return original(s)
 	}
 	return spec
 }
@@ -39,11 +39,11 @@ func withArgs(spec node.Spec, args ...string) node.Spec {
 	return withStart(spec, func(s *node.Start) { s.Args = slices.Concat(args, s.Args) })
 }
 
-// alone hides the other nodes from a program.
-func alone(s *node.Start) { s.Nodes = []string{s.ID} }
+// hidePeers hides the other nodes from a program.
+func hidePeers(s *node.Start) { s.Nodes = []string{s.ID} }
 
-// others returns the names of the other nodes.
-func others(s node.Start) []string {
+// peersOf returns the names of the other nodes.
+func peersOf(s node.Start) []string {
 	return slices.DeleteFunc(slices.Clone(s.Nodes), func(name string) bool { return name == s.ID })
 }
 
@@ -53,26 +53,26 @@ func repeatFirst(values []json.RawMessage) []json.RawMessage {
 }
 
 // wrap returns the program with something around it.
-func wrap(spec node.Spec, with func(node.Program, node.Start) node.Program) node.Spec {
-	right := spec.New
+func wrap(spec node.Spec, wrapper func(node.Program, node.Start) node.Program) node.Spec {
+	original := spec.New
 	spec.New = func(s node.Start) (node.Program, error) {
-		p, err := right(s)
+		p, err := original(s)
 		if err != nil {
 			return nil, err
 		}
-		return with(p, s), nil
+		return wrapper(p, s), nil
 	}
 	return spec
 }
 
-// altered changes what a program wants done.
-type altered struct {
+// outputFilter changes what a program wants done.
+type outputFilter struct {
 	node.Program
 	alter func(*node.Output)
 }
 
 // Ready implements Program.
-func (a altered) Ready(now time.Duration) node.Output {
+func (a outputFilter) Ready(now time.Duration) node.Output {
 	out := a.Program.Ready(now)
 	a.alter(&out)
 	return out
@@ -82,7 +82,7 @@ func (a altered) Ready(now time.Duration) node.Output {
 func replies(out node.Output) iter.Seq[node.Body] {
 	return func(yield func(node.Body) bool) {
 		for _, m := range out.Send {
-			if b, is := m.Body.(node.Body); is && !yield(b) {
+			if b, ok := m.Body.(node.Body); ok && !yield(b) {
 				return
 			}
 		}
@@ -94,10 +94,10 @@ func replies(out node.Output) iter.Seq[node.Body] {
 func onReply(spec node.Spec, kind string, change func(count int, reply node.Body) bool) node.Spec {
 	return wrap(spec, func(p node.Program, _ node.Start) node.Program {
 		count := 0
-		return altered{p, func(out *node.Output) {
+		return outputFilter{p, func(out *node.Output) {
 			out.Send = slices.DeleteFunc(out.Send, func(m node.Message) bool {
-				b, is := m.Body.(node.Body)
-				if !is || b["type"] != kind {
+				b, ok := m.Body.(node.Body)
+				if !ok || b["type"] != kind {
 					return false
 				}
 				count++
@@ -107,13 +107,13 @@ func onReply(spec node.Spec, kind string, change func(count int, reply node.Body
 	})
 }
 
-// hasty delays each value or add before the program receives it, but acknowledges or shows it
+// delayedApply delays each value or add before the program receives it, but acknowledges or shows it
 // immediately.
-type hasty struct {
+type delayedApply struct {
 	node.Program
-	acknowledges, shows bool
-	held                []heldRequest
-	acks                node.Outbox
+	acknowledges, showsInReads bool
+	held                       []heldRequest
+	acks                       node.Outbox
 }
 
 type heldRequest struct {
@@ -123,14 +123,14 @@ type heldRequest struct {
 	value json.RawMessage
 }
 
-const hastyDelay = time.Second
+const applyDelay = time.Second
 
 func acknowledgeEarly(p node.Program, _ node.Start) node.Program {
-	return &hasty{Program: p, acknowledges: true}
+	return &delayedApply{Program: p, acknowledges: true}
 }
 
 // Receive implements Program.
-func (p *hasty) Receive(now time.Duration, src string, data json.RawMessage) {
+func (p *delayedApply) Receive(now time.Duration, src string, data json.RawMessage) {
 	r, errBody := node.ParseRequest(src, data)
 	if errBody != nil || r.Message == nil && r.Element == nil && r.Delta == nil {
 		p.Program.Receive(now, src, data)
@@ -138,27 +138,27 @@ func (p *hasty) Receive(now time.Duration, src string, data json.RawMessage) {
 	}
 	if p.acknowledges {
 		p.acks.Reply(r, node.Body{"type": r.Type + "_ok"})
-		data = unanswered(data)
+		data = withoutMsgID(data)
 	}
-	p.held = append(p.held, heldRequest{now + hastyDelay, src, slices.Clone(data), r.Message})
+	p.held = append(p.held, heldRequest{now + applyDelay, src, slices.Clone(data), r.Message})
 }
 
-// unanswered returns the request without its msg_id, so that it gets no response.
-func unanswered(data json.RawMessage) json.RawMessage {
+// withoutMsgID returns the request without its msg_id, so that it gets no response.
+func withoutMsgID(data json.RawMessage) json.RawMessage {
 	members := raw.Unmarshal[map[string]json.RawMessage](data)
 	delete(members, "msg_id")
 	return raw.Marshal(members)
 }
 
 // Ready implements Program.
-func (p *hasty) Ready(now time.Duration) node.Output {
+func (p *delayedApply) Ready(now time.Duration) node.Output {
 	for len(p.held) > 0 && p.held[0].until <= now {
 		p.Program.Receive(now, p.held[0].src, p.held[0].data)
 		p.held = p.held[1:]
 	}
 	out := p.Program.Ready(now)
 	for reply := range replies(out) {
-		if messages, is := reply["messages"].([]json.RawMessage); is && p.shows {
+		if messages, ok := reply["messages"].([]json.RawMessage); ok && p.showsInReads {
 			for _, h := range p.held {
 				messages = append(messages, h.value)
 			}
@@ -170,7 +170,7 @@ func (p *hasty) Ready(now time.Duration) node.Output {
 }
 
 // Wake implements Program.
-func (p *hasty) Wake() time.Duration {
+func (p *delayedApply) Wake() time.Duration {
 	wake := p.Program.Wake()
 	if len(p.held) > 0 && (wake < 0 || p.held[0].until < wake) {
 		return p.held[0].until
@@ -178,9 +178,9 @@ func (p *hasty) Wake() time.Duration {
 	return wake
 }
 
-// abortedLate replaces every seventh reply of a kind with an error that claims the request had no
+// withFalseErrors replaces every seventh reply of a kind with an error that claims the request had no
 // effect.
-func abortedLate(spec node.Spec, kind string, code int) node.Spec {
+func withFalseErrors(spec node.Spec, kind string, code int) node.Spec {
 	return onReply(spec, kind, func(count int, reply node.Body) bool {
 		if count%7 == 0 {
 			delete(reply, "txn")
