@@ -12,7 +12,8 @@ import (
 	"dongne/pay/ledger"
 )
 
-// The bank's mutants are a bank with another machine, or one that speaks otherwise with its store.
+// bankMutants returns the mutants of the bank. Most have a flawed state machine, and one writes to
+// its store incorrectly.
 func bankMutants() []Mutant {
 	mutant := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "bank", description, nemesis, rule, spec, correct("bank")}
@@ -53,7 +54,8 @@ func bankMutants() []Mutant {
 	}
 }
 
-// prepareWith prepares requests as a bank does, but with the ledger requests that calls returns.
+// prepareWith is like node.Bank.Prepare, but gets the ledger requests for each client request from
+// calls.
 func prepareWith(m *node.Bank, at sharedlog.Position, requests []node.BankRequest,
 	calls func(node.BankRequest) []ledger.Request) []node.BankPrepared {
 	prepared := make([]node.BankPrepared, len(requests))
@@ -71,7 +73,7 @@ func prepareWith(m *node.Bank, at sharedlog.Position, requests []node.BankReques
 	return prepared
 }
 
-// wrongCallsBank is a bank that asks the ledger for something else than it should.
+// A wrongCallsBank translates client requests into the wrong ledger requests.
 type wrongCallsBank struct {
 	*node.Bank
 	calls func(*node.Bank, node.BankRequest) []ledger.Request
@@ -82,14 +84,15 @@ func (m *wrongCallsBank) Prepare(at sharedlog.Position, requests []node.BankRequ
 	return prepareWith(m.Bank, at, requests, func(q node.BankRequest) []ledger.Request { return m.calls(m.Bank, q) })
 }
 
-// ledgerCall returns a request's call, and whether its key is new.
+// ledgerCall returns the correct ledger requests for q, and whether q's idempotency key is unused.
 func ledgerCall(m *node.Bank, q node.BankRequest) (call []ledger.Request, isNew bool) {
 	call = m.Calls(q)
 	_, known := m.State.Replay(&call[0])
 	return call, !known
 }
 
-// lookUpHold returns who pays a hold, and who gets it; "" if there is no such hold.
+// lookUpHold returns a hold with its payer and payee. The accounts are "" if the hold does not
+// exist.
 func lookUpHold(m *node.Bank, hold string) (t ledger.Transfer, from, to string) {
 	t, known := m.State.Transfer(m.HoldID(hold))
 	if !known {
@@ -98,7 +101,8 @@ func lookUpHold(m *node.Bank, hold string) (t ledger.Transfer, from, to string) 
 	return t, t.Legs[0].Account, t.Legs[1].Account
 }
 
-// spendHolds lets the ledger overdraw accounts, and looks itself whether there is enough; what is held is overlooked.
+// spendHolds opens all accounts with overdraft, and checks the funds itself. Its check ignores the
+// money that is on hold.
 func spendHolds(m *node.Bank, q node.BankRequest) []ledger.Request {
 	call, isNew := ledgerCall(m, q)
 	if q.Kind == "open" {
@@ -118,12 +122,12 @@ func spendHolds(m *node.Bank, q node.BankRequest) []ledger.Request {
 		}
 	}
 	if funds, ok := m.Balances()[payer]; isNew && ok && funds[0] < amount {
-		call[0].Action = &ledger.Void{} // of what there is not: it is refused
+		call[0].Action = &ledger.Void{} // the ledger rejects this, because it names no transfer
 	}
 	return call
 }
 
-// captureVoided moves the money of a hold that was voided.
+// captureVoided pays out a hold even though it was voided.
 func captureVoided(m *node.Bank, q node.BankRequest) []ledger.Request {
 	call, isNew := ledgerCall(m, q)
 	if t, from, to := lookUpHold(m, q.Hold); isNew && q.Kind == "capture" && t.Status == "voided" {
@@ -132,7 +136,7 @@ func captureVoided(m *node.Bank, q node.BankRequest) []ledger.Request {
 	return call
 }
 
-// refundAgain moves back the money of a hold that was refunded.
+// refundAgain refunds a hold even though it was already refunded.
 func refundAgain(m *node.Bank, q node.BankRequest) []ledger.Request {
 	call, isNew := ledgerCall(m, q)
 	t, from, to := lookUpHold(m, q.Hold)
@@ -142,14 +146,15 @@ func refundAgain(m *node.Bank, q node.BankRequest) []ledger.Request {
 	return call
 }
 
-// replaceWithTransfer returns a transfer of a hold's amount, under the key of another call.
+// replaceWithTransfer returns a plain transfer of the hold's amount, with the idempotency key of
+// call.
 func replaceWithTransfer(m *node.Bank, call []ledger.Request, from, to string, hold ledger.Transfer) []ledger.Request {
 	other := m.Calls(node.BankRequest{Kind: "transfer", From: from, To: to, Amount: node.Amount(hold.Amount)})
 	other[0].Key = call[0].Key
 	return other
 }
 
-// withFreshKeys gives every call a key of its own.
+// withFreshKeys gives every call a new idempotency key, so that a retry is applied again.
 func withFreshKeys(s node.Start) func(*node.Bank, node.BankRequest) []ledger.Request {
 	count := 0
 	return func(m *node.Bank, q node.BankRequest) []ledger.Request {
@@ -162,21 +167,23 @@ func withFreshKeys(s node.Start) func(*node.Bank, node.BankRequest) []ledger.Req
 	}
 }
 
-// debitFirstBank writes only the debit of a transfer: the credit is owed, and written when there are some. Until then its reads
-// show it as if it were there. A crash in between leaves nobody who knows of it.
+// A debitFirstBank logs only the debit of a transfer. It keeps the credit in memory until several
+// have accumulated, and meanwhile adds it to the balances that it returns. If the node is killed
+// before it logs the credit, the money is lost.
 type debitFirstBank struct {
 	*node.Bank
-	owedCredits     []ledger.Request // credits
-	preparedDebits  []ledger.Request // that were prepared
-	preparedCredits []ledger.Request // of these
-	payingCount     int              // so many of owed were prepared
+	owedCredits     []ledger.Request // credits that are not in the log yet
+	preparedDebits  []ledger.Request // the debits in the current batch
+	preparedCredits []ledger.Request // the credit for each of preparedDebits
+	payingCount     int              // how many of owedCredits are in the current batch
 }
 
 const (
-	suspenseAccount = "bank:limbo" // has what was debited
-	maxOwedCredits  = 2            // credits that wait for more
+	suspenseAccount = "bank:limbo" // holds the money between debit and credit
+	maxOwedCredits  = 2            // one more causes all of them to be logged
 )
 
+// splitTransfer splits a transfer into one to the suspense account, and one from it.
 func (m *debitFirstBank) splitTransfer(q node.BankRequest) (debit, credit ledger.Request) {
 	in, out := q, q
 	in.To, out.From = suspenseAccount, suspenseAccount
@@ -213,7 +220,7 @@ func (m *debitFirstBank) Prepare(at sharedlog.Position, requests []node.BankRequ
 	return prepared
 }
 
-// addOwedCredits shows credits that are owed.
+// addOwedCredits changes balances to look as if the owed credits had been paid.
 func (m *debitFirstBank) addOwedCredits(balances map[string][2]int64) {
 	delete(balances, suspenseAccount)
 	for _, credit := range m.owedCredits {
@@ -235,7 +242,7 @@ func (m *debitFirstBank) Apply(b *sharedlog.Batch) []node.BankResult {
 	return results
 }
 
-// rememberCredit remembers a credit once.
+// rememberCredit adds a credit to owedCredits, unless it is already there or has been paid.
 func (m *debitFirstBank) rememberCredit(credit ledger.Request) {
 	_, paid := m.State.Replay(&credit)
 	if !paid && !slices.ContainsFunc(m.owedCredits, func(o ledger.Request) bool { return o.Key == credit.Key }) {
@@ -243,14 +250,15 @@ func (m *debitFirstBank) rememberCredit(credit ledger.Request) {
 	}
 }
 
-// Abandon forgets what was prepared. The replica calls it when a batch is not written.
+// Abandon discards the current batch. The replica calls it when a batch is not written.
 func (m *debitFirstBank) Abandon() { m.preparedDebits, m.preparedCredits, m.payingCount = nil, nil, 0 }
 
-// staleBank shows what there was before the last entry, if that is not old.
+// A staleBank returns the balances from before the last log entry, for staleWindow after that
+// entry.
 type staleBank struct {
 	*node.Bank
 	previous, current map[string][2]int64
-	lastEntryAt       int64 // of the last entry
+	lastEntryAt       int64
 }
 
 const staleWindow = int64(time.Second)
@@ -273,7 +281,8 @@ func (m *staleBank) Apply(b *sharedlog.Batch) []node.BankResult {
 	return results
 }
 
-// readThenWrite lets a program that creates slots by cas read them first, and if there is nothing write them.
+// readThenWrite replaces each cas of its Program with a read, followed by a write if the key does
+// not exist. Two nodes can then both create the same slot.
 type readThenWrite struct {
 	node.Program
 	pending map[int64]*pendingCAS // by msg_id
@@ -315,7 +324,8 @@ func (p *readThenWrite) Receive(now time.Duration, src string, data json.RawMess
 	case r.Type == "read_ok":
 		p.Program.Receive(now, src,
 			fmt.Appendf(nil, `{"type":"error","code":%d,"in_reply_to":%d}`, node.CodePreconditionFailed, id))
-	case r.Code == node.CodeKeyDoesNotExist && !cas.delayed: // it takes its time, so that others can come in between
+	// An extra round trip gives other nodes time to interfere.
+	case r.Code == node.CodeKeyDoesNotExist && !cas.delayed:
 		cas.delayed = true
 		p.out.Send(cas.store, node.Body{"type": "read", "msg_id": id, "key": "nothing"})
 	case r.Code == node.CodeKeyDoesNotExist:

@@ -60,9 +60,9 @@ func broadcastMutants() []Mutant {
 	}
 }
 
-// protocolMutants break the protocol rather than their workload's promise.
+// protocolMutants returns programs that violate the protocol, not their workload's guarantee.
 func protocolMutants() []Mutant {
-	const repliesBeforeViolation = 20 // replies until they do
+	const repliesBeforeViolation = 20
 	mutant := func(name, description, rule string, violate func(s node.Start, out *node.Output)) Mutant {
 		spec := wrap(correct("broadcast"), func(p node.Program, s node.Start) node.Program {
 			count := 0
@@ -97,7 +97,7 @@ func protocolMutants() []Mutant {
 	}
 }
 
-// onRead changes what broadcast's reads show.
+// onRead returns a broadcast program that passes the values of each read through change.
 func onRead(change func([]json.RawMessage) []json.RawMessage) node.Spec {
 	return onReply(correct("broadcast"), "read_ok", func(_ int, reply node.Body) bool {
 		reply["messages"] = change(slices.Clone(reply["messages"].([]json.RawMessage)))
@@ -112,7 +112,7 @@ func withoutRepair(node.Start) gossip.Profile {
 	return profile
 }
 
-// gossipWhenBusy lets a program gossip for a moment after each value that a client brings, and at no other time.
+// gossipWhenBusy lets its Program gossip only for gossipWindow after each broadcast request.
 type gossipWhenBusy struct {
 	node.Program
 	until time.Duration

@@ -68,12 +68,12 @@ func counterMutants() []Mutant {
 	}
 }
 
-// casCounter is the usual first attempt at a counter on a key-value store: the sum is one key. An
-// add reads the sum and sets the new one with cas, and retries if another node changed it first. A
-// read first writes a new value, because only then does seq-kv show the other nodes' writes. The
-// program is correct: if a cas gets no response, its outcome is unknown, so the client's add is
-// abandoned. Setting one of the mistakes turns it into a mutant. With isSet, the key holds a
-// grow-only set instead of a sum.
+// casCounter is the usual first attempt at a counter on a key-value store, in which the sum is one
+// key. An add reads the sum and sets the new one with cas, and retries if another node changed it
+// first. A read first writes a new value, because only then does seq-kv show the other nodes'
+// writes. If a cas gets no response, its outcome is unknown, so the client's add is abandoned. The
+// program is correct unless one of its casMistakes is set. With isSet, the key holds a grow-only
+// set instead of a sum.
 type casCounter struct {
 	node.Outbox
 	casMistakes
@@ -81,21 +81,21 @@ type casCounter struct {
 	isSet     bool
 	last      json.RawMessage // the value that it last read or wrote
 	ids       *node.IDs
-	tasks     []*casTask // one after the other
-	pendingID int64      // msg_id of the request that the first one waits for
+	tasks     []*casTask // run one at a time, in order
+	pendingID int64      // msg_id of the first task's current request to the store
 	deadline  time.Duration
 }
 
 type casMistakes struct {
 	noCompare       bool // sets the sum without comparing
 	retries         bool // retries an add whose cas got no response
-	stale           bool // reads what seq-kv happens to show
+	stale           bool // reads without writing first
 	ignoresNegative bool // acknowledges negative adds without a change
 	cached          bool // replies to reads with the last value that it saw
 	narrow          bool // keeps narrowBits bits of the sum
 }
 
-// narrowBits is few, as a run of the workload does not add up to more than 32 bits.
+// narrowBits is small, because the sum of a run would never overflow a realistic 32 bits.
 const narrowBits = 6
 
 // casTimeout is how long a casCounter waits for the store.
@@ -106,16 +106,16 @@ type casTask struct {
 	r     node.Request
 	delta int64
 	step  casStep
-	value json.RawMessage // that was read
+	value json.RawMessage // the value that was read from the store
 }
 
 type casStep uint8
 
 const (
-	stepWriteBarrier  casStep = iota // of a read: write something new
-	stepReadForReply                 // and then read
-	stepReadForUpdate                // of an add: read
-	stepUpdate                       // and then set
+	stepWriteBarrier  casStep = iota // a client's read first writes a new value
+	stepReadForReply                 // and then reads the key
+	stepReadForUpdate                // a client's add first reads the key
+	stepUpdate                       // and then updates it
 )
 
 func casCounterSpec(m casMistakes) node.Spec { return casSpec(m, false) }
@@ -144,6 +144,7 @@ func (p *casCounter) updated(t *casTask) json.RawMessage {
 	}
 	sum := parseInt(t.value) + t.delta
 	if p.narrow {
+		// Keep the low narrowBits bits, and extend the sign.
 		sum = sum << (64 - narrowBits) >> (64 - narrowBits)
 	}
 	return raw.Marshal(sum)
@@ -189,7 +190,7 @@ func (p *casCounter) handle(now time.Duration, r node.Request) node.Body {
 	return nil
 }
 
-// sendToStore asks the store for what the first task needs.
+// sendToStore sends the request for the first task's current step, if there is a task.
 func (p *casCounter) sendToStore(now time.Duration) {
 	if len(p.tasks) == 0 {
 		return
@@ -235,7 +236,7 @@ func (p *casCounter) handleStoreReply(now time.Duration, reply node.Request) {
 	p.sendToStore(now)
 }
 
-// finishTask ends the first task.
+// finishTask removes the first task, and sends reply to its client unless reply is nil.
 func (p *casCounter) finishTask(reply node.Body) {
 	p.Reply(p.tasks[0].r, reply)
 	p.tasks = p.tasks[1:]

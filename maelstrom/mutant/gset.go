@@ -40,23 +40,23 @@ func gSetMutants() []Mutant {
 	}
 }
 
-// mergingSet is a set as one learns it: each node tells the others all that it has, again and again, and adds what it is told. It
-// has no disk.
+// A mergingSet is the textbook grow-only set. Each node periodically sends all its elements to the
+// other nodes, and merges the elements that it receives. It has no disk.
 type mergingSet struct {
 	node.Outbox
 	mergingMistakes
 	peers      []string
 	elements   []json.RawMessage
-	sentCount  int // of elements; of those that are told once
+	sentCount  int // how many elements have been sent; stays 0 unless once is set
 	nextSendAt time.Duration
 }
 
 type mergingMistakes struct {
-	replaces bool // what it has by what it is told
-	once     bool // tells each element
+	replaces bool // replaces its set with each set that it receives
+	once     bool // sends each element only once
 }
 
-const sendInterval = 500 * time.Millisecond // between two times that it tells
+const sendInterval = 500 * time.Millisecond
 
 func mergingSetSpec(m mergingMistakes) node.Spec {
 	return node.Spec{

@@ -90,6 +90,7 @@ func kafkaMutants() []Mutant {
 	}
 }
 
+// parseInt returns a JSON integer, or 0 if text is not one.
 func parseInt(text json.RawMessage) int64 {
 	n, _ := raw.Integer(text)
 	return n
@@ -128,6 +129,7 @@ type requestAlteringKafka struct {
 	alter func(slot uint64, q *node.KafkaRequest)
 }
 
+// onRequest returns a kafka program that passes each request through alter.
 func onRequest(alter func(slot uint64, q *node.KafkaRequest)) node.Spec {
 	return withMachine("kafka", node.StartKafka, func(node.Start) node.KafkaMachine {
 		return requestAlteringKafka{node.NewKafka(), alter}
@@ -155,7 +157,7 @@ func shiftPollOffsets(shift int64) func(uint64, *node.KafkaRequest) {
 	}
 }
 
-// offsetSwappingKafka is a kafka in which offsets 0 and 1 have changed places, 2 and 3, and so on.
+// An offsetSwappingKafka swaps offsets 0 and 1, 2 and 3, and so on, by flipping the lowest bit.
 type offsetSwappingKafka struct{ *node.Kafka }
 
 // Prepare implements sharedlog.StateMachine.
@@ -175,6 +177,7 @@ func (m offsetSwappingKafka) Prepare(at sharedlog.Position, requests []node.Kafk
 	return prepared
 }
 
+// pollSwapped adds a key's messages to into, starting at the swapped offset from.
 func (m offsetSwappingKafka) pollSwapped(key string, from int64, into map[string][]node.KafkaMessage) {
 	for _, message := range m.Poll(map[string]int64{key: from &^ 1})[key] {
 		offset := parseInt(message[0]) ^ 1

@@ -134,7 +134,7 @@ func rwRegisterMutants() []Mutant {
 	}
 }
 
-// onTxnRead changes what every seventh transaction shows where its reads have found something.
+// onTxnRead passes the non-null values that every seventh transaction reads through change.
 func onTxnRead(spec node.Spec, change func(json.RawMessage) json.RawMessage) node.Spec {
 	return onReply(spec, "txn_ok", func(count int, reply node.Body) bool {
 		for i, step := range reply["txn"].([][3]any) {

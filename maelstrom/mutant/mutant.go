@@ -69,7 +69,7 @@ func All() []Mutant {
 	return all
 }
 
-// Find returns the mutant of that name; false if there is none.
+// Find returns the mutant with that name, or false if there is none.
 func Find(name string) (Mutant, bool) {
 	for _, m := range All() {
 		if m.Name == name {

@@ -16,7 +16,7 @@ type naiveBroadcast struct {
 	id        string
 	neighbors []string
 	naiveOptions
-	known          map[string]bool // JSON
+	known          map[string]bool // the values, by their JSON text
 	messages       []json.RawMessage
 	pending        []pendingSend
 	lastReceivedAt map[string]time.Duration // when each node last sent a value
@@ -33,14 +33,14 @@ type naiveOptions struct {
 type pendingSend struct {
 	to        string
 	value     json.RawMessage
-	triesLeft int // tries
+	triesLeft int
 	nextTryAt time.Duration
 }
 
 const (
-	naiveRetryInterval = time.Second / 4 // between two tries
-	naiveSilence       = time.Second     // after which a deaf node discards a value
-	unlimitedTries     = 1000            // for any run
+	naiveRetryInterval = time.Second / 4
+	naiveSilence       = time.Second // see naiveOptions.dropsAfterSilence
+	unlimitedTries     = 1000        // more than any run needs
 )
 
 func naiveSpec(o naiveOptions) node.Spec {
@@ -85,6 +85,7 @@ func (p *naiveBroadcast) handle(now time.Duration, r node.Request) node.Body {
 	return r.Unsupported()
 }
 
+// learn stores a new value, and queues it for every neighbor except its sender.
 func (p *naiveBroadcast) learn(now time.Duration, src string, value json.RawMessage) {
 	if p.known[string(value)] {
 		return

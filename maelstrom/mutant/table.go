@@ -12,7 +12,8 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// A flawedTable is a table that leaves it to a function how a transaction runs.
+// A flawedTable is like node.Table, but runs each transaction with a txnRunner, which may have a
+// bug.
 type flawedTable struct {
 	node.Table // only encodes commands
 	values     map[string]json.RawMessage
@@ -20,8 +21,8 @@ type flawedTable struct {
 	run        txnRunner
 }
 
-// A txnRunner runs a transaction on a table at a time of the log. It must not change the table if the
-// transaction is read-only.
+// A txnRunner runs a transaction on a table, at the given log time. It must not change the table if
+// the transaction is read-only.
 type txnRunner = func(t *flawedTable, now int64, q node.Transaction) node.Outcome
 
 func newFlawedTable(run txnRunner) *flawedTable {
@@ -73,14 +74,14 @@ func decodeTransactions(b *sharedlog.Batch) (all []node.Transaction) {
 	return all
 }
 
-// filterSteps returns a transaction with the reads of q, or with its writes.
+// filterSteps returns q with only its reads if reads is set, and otherwise with only its writes.
 func filterSteps(q node.Transaction, reads bool) node.Transaction {
 	q.Steps = slices.DeleteFunc(slices.Clone(q.Steps), func(s node.Step) bool { return (s.Do == node.DoRead) != reads })
 	return q
 }
 
 // oldReads lets read-only transactions see the state before the last write, if that write is
-// recent. If first is set, only a transaction's first key is stale.
+// recent. If firstKeyOnly is set, only a transaction's first key is stale.
 func oldReads(firstKeyOnly bool) func() txnRunner {
 	return func() txnRunner {
 		before, lastWriteAt := map[string]json.RawMessage{}, int64(0)
@@ -102,7 +103,7 @@ func oldReads(firstKeyOnly bool) func() txnRunner {
 	}
 }
 
-// blindCAS sets what is there, whatever it is.
+// blindCAS turns each cas into a write, without comparing the current value.
 func blindCAS() txnRunner {
 	return func(t *flawedTable, now int64, q node.Transaction) node.Outcome {
 		q.Steps = slices.Clone(q.Steps)
@@ -115,9 +116,9 @@ func blindCAS() txnRunner {
 	}
 }
 
-// fromSnapshot lets transactions that write read from a snapshot that is up to maxSnapshotAge old. If
-// careful is set, it rejects a transaction that would overwrite a write it has not seen, which is
-// snapshot isolation.
+// fromSnapshot lets transactions that write read from a snapshot that is up to maxSnapshotAge old.
+// If detectConflicts is set, it rejects a transaction that would overwrite a write it has not seen,
+// which is snapshot isolation.
 func fromSnapshot(detectConflicts bool) func() txnRunner {
 	return func() txnRunner {
 		snapshot, takenAt := map[string]json.RawMessage{}, int64(0)
@@ -142,8 +143,9 @@ func fromSnapshot(detectConflicts bool) func() txnRunner {
 
 const maxSnapshotAge = int64(300 * time.Millisecond)
 
-// delayLastWrite delays the last write of some transactions that have an earlier write: to the same key if
-// same is set, and otherwise only to other keys.
+// delayLastWrite delays the last write of some transactions that also have an earlier write. If
+// sameKey is set, an earlier write must be to the same key. Otherwise, all must be to other keys,
+// and only every other transaction is affected.
 func delayLastWrite(sameKey bool) func() txnRunner {
 	type part struct {
 		due int64
@@ -171,7 +173,7 @@ func delayLastWrite(sameKey bool) func() txnRunner {
 	}
 }
 
-// hideOwnWrites lets a transaction read what there was before it, whatever it has written.
+// hideOwnWrites makes a transaction's reads see the state before the transaction.
 func hideOwnWrites() txnRunner {
 	return func(t *flawedTable, now int64, q node.Transaction) node.Outcome {
 		o := runAtomically(t, now, filterSteps(q, true))
@@ -180,7 +182,7 @@ func hideOwnWrites() txnRunner {
 	}
 }
 
-// writesFirst lets a transaction write before it reads.
+// writesFirst runs all of a transaction's writes before its reads.
 func writesFirst() txnRunner {
 	return func(t *flawedTable, now int64, q node.Transaction) node.Outcome {
 		runAtomically(t, now, filterSteps(q, false))
@@ -215,10 +217,11 @@ func longFork() txnRunner {
 
 const maxForkAge = int64(4 * time.Second)
 
-// parity of a number in JSON.
+// parity returns 0 for an even JSON integer, and 1 for an odd one.
 func parity(key []byte) byte { return key[len(key)-1] % 2 }
 
-// nonDeduplicatingTable knows no transaction again.
+// A nonDeduplicatingTable forgets which transactions it has applied, so it applies a repeated one
+// again.
 type nonDeduplicatingTable struct{ *flawedTable }
 
 // Apply implements sharedlog.StateMachine.
@@ -281,7 +284,8 @@ func (m interleavingTable) Apply(b *sharedlog.Batch) []node.Outcome {
 	return outcomes
 }
 
-// writtenByOthers returns the last value that another than the transaction of that index writes to a key, nil for none.
+// writtenByOthers returns the last value that any transaction except batch[index] writes to key, or
+// nil if none does.
 func writtenByOthers(batch []node.Transaction, index int, key json.RawMessage) (value json.RawMessage) {
 	for i, q := range batch {
 		for _, s := range q.Steps {

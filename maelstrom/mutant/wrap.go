@@ -24,7 +24,7 @@ func withMachine[M any](workload string, start func(node.Start, M) (node.Program
 	return spec
 }
 
-// withStart changes what a program starts from.
+// withStart returns spec with change applied to the Start of each process.
 func withStart(spec node.Spec, change func(*node.Start)) node.Spec {
 	original := spec.New
 	spec.New = func(s node.Start) (node.Program, error) {
@@ -34,7 +34,7 @@ func withStart(spec node.Spec, change func(*node.Start)) node.Spec {
 	return spec
 }
 
-// withArgs puts arguments before those that a program is given.
+// withArgs returns spec with args inserted before its command-line arguments.
 func withArgs(spec node.Spec, args ...string) node.Spec {
 	return withStart(spec, func(s *node.Start) { s.Args = slices.Concat(args, s.Args) })
 }
@@ -52,7 +52,7 @@ func repeatFirst(values []json.RawMessage) []json.RawMessage {
 	return append(values, values[:min(1, len(values))]...)
 }
 
-// wrap returns the program with something around it.
+// wrap returns spec with each of its programs passed through wrapper.
 func wrap(spec node.Spec, wrapper func(node.Program, node.Start) node.Program) node.Spec {
 	original := spec.New
 	spec.New = func(s node.Start) (node.Program, error) {
@@ -65,7 +65,7 @@ func wrap(spec node.Spec, wrapper func(node.Program, node.Start) node.Program) n
 	return spec
 }
 
-// outputFilter changes what a program wants done.
+// An outputFilter passes each Output of its Program to alter.
 type outputFilter struct {
 	node.Program
 	alter func(*node.Output)
@@ -78,7 +78,7 @@ func (a outputFilter) Ready(now time.Duration) node.Output {
 	return out
 }
 
-// replies yields the body of each message that is no gossip.
+// replies yields the body of each outgoing message, except for gossip, whose body has another type.
 func replies(out node.Output) iter.Seq[node.Body] {
 	return func(yield func(node.Body) bool) {
 		for _, m := range out.Send {
@@ -107,8 +107,8 @@ func onReply(spec node.Spec, kind string, change func(count int, reply node.Body
 	})
 }
 
-// delayedApply delays each value or add before the program receives it, but acknowledges or shows it
-// immediately.
+// delayedApply holds each broadcast or add for applyDelay before its Program receives it. It
+// acknowledges the request immediately, or shows its value in reads immediately.
 type delayedApply struct {
 	node.Program
 	acknowledges, showsInReads bool
