@@ -202,7 +202,8 @@ func (m *debitFirstBank) Prepare(at sharedlog.Position, requests []node.BankRequ
 			q.Accounts[suspenseAccount] = 0
 		case "transfer":
 			debit, credit := m.splitTransfer(q)
-			m.preparedDebits, m.preparedCredits = append(m.preparedDebits, debit), append(m.preparedCredits, credit)
+			m.preparedDebits = append(m.preparedDebits, debit)
+			m.preparedCredits = append(m.preparedCredits, credit)
 			return []ledger.Request{debit}
 		}
 		return m.Calls(q)

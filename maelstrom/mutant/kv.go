@@ -178,6 +178,7 @@ func (p *proxy) Receive(_ time.Duration, src string, data json.RawMessage) {
 		return
 	}
 	id := p.ids.Next()
-	p.pending[id], b["msg_id"] = r, id
+	p.pending[id] = r
+	b["msg_id"] = id
 	p.Send(p.store, b)
 }

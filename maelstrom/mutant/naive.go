@@ -108,7 +108,8 @@ func (p *naiveBroadcast) Ready(now time.Duration) node.Output {
 	for i := range p.pending {
 		if t := &p.pending[i]; t.nextTryAt <= now {
 			p.Send(t.to, node.Body{"type": "tell", "message": t.value})
-			t.triesLeft, t.nextTryAt = t.triesLeft-1, now+naiveRetryInterval
+			t.triesLeft--
+			t.nextTryAt = now + naiveRetryInterval
 		}
 	}
 	p.pending = slices.DeleteFunc(p.pending, func(t pendingSend) bool { return t.triesLeft == 0 })

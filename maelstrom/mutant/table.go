@@ -163,8 +163,9 @@ func delayLastWrite(sameKey bool) func() txnRunner {
 			}
 			first, last := q, q
 			first.Steps, last.Steps = q.Steps[:len(q.Steps)-1], q.Steps[len(q.Steps)-1:]
-			if last.ReadsOnly() || first.ReadsOnly() ||
-				writesKey(first.Steps, last.Steps[0].Key) != sameKey || !sameKey && q.ID.Number%2 == 0 {
+			hasTwoWrites := !first.ReadsOnly() && !last.ReadsOnly()
+			isSkipped := !sameKey && q.ID.Number%2 == 0
+			if !hasTwoWrites || writesKey(first.Steps, last.Steps[0].Key) != sameKey || isSkipped {
 				return runAtomically(t, now, q)
 			}
 			delayed = append(delayed, part{now + maxSnapshotAge, last})
@@ -274,7 +275,9 @@ func (m interleavingTable) Apply(b *sharedlog.Batch) []node.Outcome {
 		for i := range batch {
 			if q := &batch[i]; len(q.Steps) > 0 {
 				o := m.run(m.flawedTable, b.Time, node.Transaction{Steps: q.Steps[:1]})
-				outcomes[i].Reads, q.Steps, stepsRemain = append(outcomes[i].Reads, o.Reads...), q.Steps[1:], true
+				outcomes[i].Reads = append(outcomes[i].Reads, o.Reads...)
+				q.Steps = q.Steps[1:]
+				stepsRemain = true
 			}
 		}
 	}
