@@ -56,7 +56,7 @@ func runNode(_ context.Context, w world) (int, error) {
 			return 0, err
 		}
 	}
-	return exitValid, stdio.Run(spec, args, stdio.Surroundings{Stdin: w.stdin, Stdout: w.stdout, Stderr: w.stderr,
+	return exitValid, stdio.Run(spec, args, stdio.Env{Stdin: w.stdin, Stdout: w.stdout, Stderr: w.stderr,
 		Getenv: w.getenv, Now: time.Now, Rand: sim.Stream(uint64(time.Now().UnixNano()), "node"), OwnsLog: true})
 }
 

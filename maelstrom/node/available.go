@@ -73,7 +73,7 @@ func (p *available) handle(now time.Duration, r Request) Body {
 	p.applyCommits()
 	o, written := Execute(steps, func(key string) json.RawMessage { return p.values[key].value })
 	if len(written) == 0 {
-		return txnAnswer(steps, o)
+		return txnReply(steps, o)
 	}
 	c := commit{stamp: stamp{p.clock + 1, p.writer}}
 	for _, key := range slices.Sorted(maps.Keys(written)) {
@@ -86,7 +86,7 @@ func (p *available) handle(now time.Duration, r Request) Body {
 	}
 	p.clock++
 	entry := p.gossip.Append(now, value)
-	p.persist(now, r, txnAnswer(steps, o), entry)
+	p.persist(now, r, txnReply(steps, o), entry)
 	return nil
 }
 

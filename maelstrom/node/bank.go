@@ -135,8 +135,8 @@ func newMove(from, to string, amount int64) *ledger.Move {
 // openRequests returns the ledger requests that open and fund accounts. Repeating them has no effect.
 func (m *Bank) openRequests(accounts map[string]int64) []ledger.Request {
 	var all []ledger.Request
-	add := func(key ledger.Key, do ledger.Action) {
-		all = append(all, ledger.Request{Privileged: true, By: "bank", Key: key, Action: do})
+	add := func(key ledger.Key, action ledger.Action) {
+		all = append(all, ledger.Request{Privileged: true, By: "bank", Key: key, Action: action})
 	}
 	open := func(name string, settings ledger.Settings) {
 		action := &ledger.OpenAccount{Account: name, Currency: bankCurrency, Settings: settings}

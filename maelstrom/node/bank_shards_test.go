@@ -13,7 +13,7 @@ import (
 // testShards is a number of shards with which account a is not in the shard of b or y.
 const testShards = 7
 
-func TestShardedBank(t *testing.T) {
+func TestShardedBankRequests(t *testing.T) {
 	a, b, y := ledger.ShardOf("a", testShards), ledger.ShardOf("b", testShards), ledger.ShardOf("y", testShards)
 	if a == b || a == y {
 		t.Fatalf("accounts a, b and y are in shards %d, %d and %d, want a in its own", a, b, y)
@@ -37,7 +37,7 @@ func TestShardedBank(t *testing.T) {
 	}, {
 		"a missing payee aborts a transfer",
 		[]string{"n1 " + toMissing, "n2 " + toMissing, "n0 " + readAll},
-		[]string{"refused", "refused", openedTail},
+		[]string{"refused", "refused", openingBalances},
 	}, {
 		"an empty payee aborts a refund",
 		[]string{"n0 " + hold3, "n1 " + capture4, "n2 " + spendAll, "n0 " + refund6, "n1 " + readAll,
@@ -53,9 +53,9 @@ func TestShardedBank(t *testing.T) {
 		[]string{"refused", "ok", "refused", "a:10-8 b:20"},
 	}} {
 		t.Run(c.name, func(t *testing.T) {
-			nodes := newBranches(t, spec, 1)
-			nodes.play("n0 " + openAB)
-			if diff := cmp.Diff(c.want, nodes.play(c.lines...)); diff != "" {
+			nodes := newTestCluster(t, spec, 1)
+			nodes.runScript("n0 " + openAB)
+			if diff := cmp.Diff(c.want, nodes.runScript(c.lines...)); diff != "" {
 				t.Errorf("replies mismatch (-want +got):\n%s", diff)
 			}
 		})

@@ -16,21 +16,21 @@ import (
 	"dongne/pay/ledger"
 )
 
-// branches are the nodes of a bank, and seq-kv, without a network: every message is there at once.
-type branches struct {
-	t        testing.TB
-	spec     Spec
-	kv       network.Service
-	names    []string
-	programs map[string]Program
-	life     uint64
-	now      time.Duration
-	asked    int
-	replies  map[int]string
+// testCluster are the nodes of a bank, and seq-kv, without a network: every message is there at once.
+type testCluster struct {
+	t            testing.TB
+	spec         Spec
+	kv           network.Service
+	names        []string
+	programs     map[string]Program
+	incarnation  uint64
+	now          time.Duration
+	requestCount int
+	replies      map[int]string
 }
 
-func newBranches(t testing.TB, spec Spec, seed uint64) *branches {
-	b := &branches{t: t, spec: spec, names: []string{"n0", "n1", "n2"}, programs: map[string]Program{}, replies: map[int]string{},
+func newTestCluster(t testing.TB, spec Spec, seed uint64) *testCluster {
+	b := &testCluster{t: t, spec: spec, names: []string{"n0", "n1", "n2"}, programs: map[string]Program{}, replies: map[int]string{},
 		kv: network.Services(rand.New(rand.NewPCG(seed, 1)), false)["seq-kv"]}
 	for _, name := range b.names {
 		b.start(name)
@@ -39,26 +39,26 @@ func newBranches(t testing.TB, spec Spec, seed uint64) *branches {
 }
 
 // start starts a node, again if it runs.
-func (b *branches) start(name string) {
+func (b *testCluster) start(name string) {
 	b.t.Helper()
-	b.life++
-	p, err := b.spec.New(Start{ID: name, Nodes: b.names, Incarnation: b.life, Rand: rand.New(rand.NewPCG(b.life, 1))})
+	b.incarnation++
+	p, err := b.spec.New(Start{ID: name, Nodes: b.names, Incarnation: b.incarnation, Rand: rand.New(rand.NewPCG(b.incarnation, 1))})
 	if err != nil {
 		b.t.Fatal(err)
 	}
 	b.programs[name] = p
 }
 
-// say hands a client's request to a node, and returns by what number its reply is known.
-func (b *branches) say(name, request string) int {
-	b.asked++
-	b.programs[name].Receive(b.now, "c1", json.RawMessage(strings.Replace(request, "{", fmt.Sprintf(`{"msg_id":%d,`, b.asked), 1)))
-	return b.asked
+// sendRequest hands a client's request to a node, and returns by what number its reply is known.
+func (b *testCluster) sendRequest(name, request string) int {
+	b.requestCount++
+	b.programs[name].Receive(b.now, "c1", json.RawMessage(strings.Replace(request, "{", fmt.Sprintf(`{"msg_id":%d,`, b.requestCount), 1)))
+	return b.requestCount
 }
 
-// settle lets happen what is to happen until all is answered, within 10 s.
-func (b *branches) settle() {
-	for end := b.now + 10*time.Second; b.now < end && len(b.replies) < b.asked; {
+// awaitReplies lets happen what is to happen until all is answered, within 10 s.
+func (b *testCluster) awaitReplies() {
+	for end := b.now + 10*time.Second; b.now < end && len(b.replies) < b.requestCount; {
 		busy := false
 		for _, name := range b.names {
 			out := b.programs[name].Ready(b.now)
@@ -80,7 +80,7 @@ func (b *branches) settle() {
 	}
 }
 
-func (b *branches) deliver(from string, m Message) {
+func (b *testCluster) deliver(from string, m Message) {
 	data := raw.Marshal(m.Body)
 	switch {
 	case m.To == "seq-kv":
@@ -95,12 +95,12 @@ func (b *branches) deliver(from string, m Message) {
 		if json.Unmarshal(data, &reply) != nil || json.Unmarshal(reply["in_reply_to"], &id) != nil {
 			b.t.Fatalf("%s replies %s", from, data)
 		}
-		b.replies[id] = shortly(reply)
+		b.replies[id] = summarizeReply(reply)
 	}
 }
 
-// shortly tells a reply: "ok", "refused", an error's code, or what a read, a transaction or a log shows.
-func shortly(reply map[string]json.RawMessage) string {
+// summarizeReply tells a reply: "ok", "refused", an error's code, or what a read, a transaction or a log shows.
+func summarizeReply(reply map[string]json.RawMessage) string {
 	var balances map[string]struct{ Posted, Held int64 }
 	switch kind := strings.Trim(string(reply["type"]), `"`); {
 	case kind == "error" && string(reply["code"]) == "22":
@@ -117,8 +117,8 @@ func shortly(reply map[string]json.RawMessage) string {
 		return string(reply["balances"])
 	}
 	var all []string
-	for name, of := range balances {
-		all = append(all, strings.TrimSuffix(fmt.Sprint(name, ":", of.Posted, "-", of.Held), "-0"))
+	for name, balance := range balances {
+		all = append(all, strings.TrimSuffix(fmt.Sprint(name, ":", balance.Posted, "-", balance.Held), "-0"))
 	}
 	slices.Sort(all)
 	return strings.Join(all, " ")
@@ -126,61 +126,61 @@ func shortly(reply map[string]json.RawMessage) string {
 
 const openAB = `{"type":"open","accounts":{"a":10,"b":20}}`
 
-// play plays lines "node request", and returns how each was answered. "node restart" kills a node and starts it, and a
+// runScript plays lines "node request", and returns how each was answered. "node restart" kills a node and starts it, and a
 // line that ends with "&" is asked together with the next.
-func (b *branches) play(lines ...string) (answers []string) {
+func (b *testCluster) runScript(lines ...string) (replies []string) {
 	var ids []int
 	for _, line := range lines {
-		request, together := strings.CutSuffix(line, " &")
+		request, concurrent := strings.CutSuffix(line, " &")
 		name, request, _ := strings.Cut(request, " ")
 		if request == "restart" {
 			b.start(name)
 			continue
 		}
-		if ids = append(ids, b.say(name, request)); !together {
-			b.settle()
+		if ids = append(ids, b.sendRequest(name, request)); !concurrent {
+			b.awaitReplies()
 		}
 	}
 	for _, id := range ids {
-		answers = append(answers, b.replies[id])
+		replies = append(replies, b.replies[id])
 	}
-	return answers
+	return replies
 }
 
 const (
-	transfer1  = `{"type":"transfer","id":"1","from":"a","to":"b","amount":6}`
-	transfer2  = `{"type":"transfer","id":"2","from":"b","to":"a","amount":6}`
-	hold3      = `{"type":"hold","id":"3","from":"a","to":"b","amount":8}`
-	capture4   = `{"type":"capture","id":"4","hold":"3"}`
-	void5      = `{"type":"void","id":"5","hold":"3"}`
-	refund6    = `{"type":"refund","id":"6","hold":"3"}`
-	refund7    = `{"type":"refund","id":"7","hold":"3"}`
-	transfer8  = `{"type":"transfer","id":"8","from":"a","to":"b","amount":5}`
-	readAll    = `{"type":"read"}`
-	openedTail = "a:10 b:20"
+	transfer1       = `{"type":"transfer","id":"1","from":"a","to":"b","amount":6}`
+	transfer2       = `{"type":"transfer","id":"2","from":"b","to":"a","amount":6}`
+	hold3           = `{"type":"hold","id":"3","from":"a","to":"b","amount":8}`
+	capture4        = `{"type":"capture","id":"4","hold":"3"}`
+	void5           = `{"type":"void","id":"5","hold":"3"}`
+	refund6         = `{"type":"refund","id":"6","hold":"3"}`
+	refund7         = `{"type":"refund","id":"7","hold":"3"}`
+	transfer8       = `{"type":"transfer","id":"8","from":"a","to":"b","amount":5}`
+	readAll         = `{"type":"read"}`
+	openingBalances = "a:10 b:20"
 )
 
-func TestBank(t *testing.T) {
+func TestBankRequests(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		lines []string
 		want  []string
 	}{
 		{"open", []string{"n0 " + openAB, "n1 " + openAB, "n2 " + readAll, `n1 {"type":"open","accounts":{"a":11}}`},
-			[]string{"ok", "ok", openedTail, "refused"}},
+			[]string{"ok", "ok", openingBalances, "refused"}},
 		{"transfer", []string{"n0 " + openAB, "n0 " + transfer1, "n1 " + transfer1, "n2 " + readAll, "n2 " + transfer8, "n1 " + readAll},
 			[]string{"ok", "ok", "ok", "a:4 b:26", "refused", "a:4 b:26"}},
 		{"refused for ever", []string{"n0 " + openAB, "n0 " + transfer1, "n1 " + transfer8, "n0 " + transfer2, "n0 " + transfer8, "n2 " + readAll},
-			[]string{"ok", "ok", "refused", "ok", "refused", openedTail}},
+			[]string{"ok", "ok", "refused", "ok", "refused", openingBalances}},
 		{"together", []string{"n0 " + openAB, "n0 " + transfer1 + " &", "n1 " + transfer1 + " &", "n2 " + transfer1, "n2 " + readAll},
 			[]string{"ok", "ok", "ok", "ok", "a:4 b:26"}},
 		{"capture", []string{"n0 " + openAB, "n1 " + hold3, "n2 " + transfer8, "n0 " + readAll, "n2 " + capture4, "n0 " + void5, "n1 " + capture4, "n0 " + readAll},
 			[]string{"ok", "ok", "refused", "a:10-8 b:20", "ok", "refused", "ok", "a:2 b:28"}},
 		{"hold and capture together", []string{"n0 " + openAB, "n0 " + hold3 + " &", "n0 " + capture4, "n0 " + readAll}, []string{"ok", "ok", "ok", "a:2 b:28"}},
 		{"void", []string{"n0 " + openAB, "n1 " + hold3, "n2 " + void5, "n0 " + capture4, "n0 " + refund6, "n1 " + readAll},
-			[]string{"ok", "ok", "ok", "refused", "refused", openedTail}},
+			[]string{"ok", "ok", "ok", "refused", "refused", openingBalances}},
 		{"refund", []string{"n0 " + openAB, "n1 " + hold3, "n2 " + capture4, "n0 " + refund6, "n0 " + refund7, "n0 " + refund6, "n1 " + readAll},
-			[]string{"ok", "ok", "ok", "ok", "refused", "ok", openedTail}},
+			[]string{"ok", "ok", "ok", "ok", "refused", "ok", openingBalances}},
 		{"no such hold", []string{"n0 " + openAB, "n0 " + capture4, "n0 " + hold3, "n0 " + capture4, "n0 " + readAll},
 			[]string{"ok", "refused", "ok", "refused", "a:10-8 b:20"}},
 		{"restart", []string{"n0 " + openAB, "n0 " + transfer1, "n0 " + hold3, "n0 restart", "n0 " + transfer1, "n0 " + readAll, "n1 restart", "n1 " + readAll},
@@ -194,7 +194,7 @@ func TestBank(t *testing.T) {
 			[]string{"ok", "refused", "error 12"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if diff := cmp.Diff(c.want, newBranches(t, bankSpec(), 1).play(c.lines...)); diff != "" {
+			if diff := cmp.Diff(c.want, newTestCluster(t, bankSpec(), 1).runScript(c.lines...)); diff != "" {
 				t.Errorf("answers mismatch (-want +got):\n%s", diff)
 			}
 		})

@@ -19,8 +19,8 @@ import (
 //	 "entries":[["n0.k3f9:5","n1.k3fb:2",17]]}
 type gossipBody struct{ gossip.Message }
 
-// flags returns the names and addresses of the message's flags, in the order of the encoding.
-func flags(m *gossip.Message) ([4]string, [4]*bool) {
+// messageFlags returns the names and addresses of the message's flags, in the order of the encoding.
+func messageFlags(m *gossip.Message) ([4]string, [4]*bool) {
 	return [...]string{"ask", "answer", "relay", "hub"}, [...]*bool{&m.Ask, &m.Answer, &m.Relay, &m.Hub}
 }
 
@@ -34,15 +34,15 @@ func (m gossipBody) AppendJSON(b []byte) []byte {
 	if m.Heard > 0 {
 		b = appendNumber(b, "heard", m.Heard)
 	}
-	before := `,"flags":["`
-	names, set := flags(&m.Message)
+	separator := `,"flags":["`
+	names, set := messageFlags(&m.Message)
 	for i, name := range names {
 		if *set[i] {
-			b = append(append(append(b, before...), name...), '"')
-			before = `,"`
+			b = append(append(append(b, separator...), name...), '"')
+			separator = `,"`
 		}
 	}
-	if before == `,"` {
+	if separator == `,"` {
 		b = append(b, ']')
 	}
 	if m.HasHash {
@@ -51,14 +51,14 @@ func (m gossipBody) AppendJSON(b []byte) []byte {
 	if m.Vector != nil {
 		b = appendVector(append(b, `,"vector":`...), m.Vector)
 	}
-	before = `,"entries":[`
+	separator = `,"entries":[`
 	for _, e := range m.Entries {
-		b = appendVector(append(append(b, before...), '['), gossip.Vector{e.Origin: e.Seq})
+		b = appendVector(append(append(b, separator...), '['), gossip.Vector{e.Origin: e.Seq})
 		b = appendVector(append(b, ','), e.Deps)
 		b = append(append(append(b, ','), e.Data...), ']')
-		before = ","
+		separator = ","
 	}
-	if before == "," {
+	if separator == "," {
 		b = append(b, ']')
 	}
 	return append(b, '}')
@@ -96,7 +96,7 @@ func setGossipField(m *gossip.Message, name string, value json.RawMessage) (err 
 	case "heard":
 		m.Heard, err = parseNumber(value)
 	case "flags":
-		names, set := flags(m)
+		names, set := messageFlags(m)
 		for element := range raw.Elements(value) {
 			flag, _ := raw.Text(element)
 			i := slices.Index(names[:], flag)

@@ -76,7 +76,7 @@ func TestGossipValuesAreCanonical(t *testing.T) {
 	}
 }
 
-func TestBadGossip(t *testing.T) {
+func TestMalformedGossipIsRejected(t *testing.T) {
 	for text, want := range map[string]string{
 		`[]`:                                   "has no sender",
 		`{}`:                                   "has no sender",

@@ -53,56 +53,56 @@ type KafkaResult struct {
 type KafkaMessage [2]json.RawMessage
 
 func translateKafka(id CallID, r Request) (KafkaRequest, func(KafkaResult) Body, Body) {
-	var asked struct {
+	var fields struct {
 		Key     *string
 		Msg     json.RawMessage
 		Offsets map[string]int64
 		Keys    []string
 	}
-	errBody := r.decode(&asked)
-	q := KafkaRequest{ID: id, Kind: r.Type, Offsets: asked.Offsets, Keys: asked.Keys}
+	errBody := r.decode(&fields)
+	q := KafkaRequest{ID: id, Kind: r.Type, Offsets: fields.Offsets, Keys: fields.Keys}
 	switch {
 	case !slices.Contains([]string{"send", "poll", "commit_offsets", "list_committed_offsets"}, r.Type):
 		return q, nil, r.Unsupported()
 	case errBody != nil:
 		return q, nil, errBody
-	case r.Type == "send" && asked.Key == nil:
+	case r.Type == "send" && fields.Key == nil:
 		return q, nil, r.missing("key")
-	case r.Type == "send" && asked.Msg == nil:
+	case r.Type == "send" && fields.Msg == nil:
 		return q, nil, r.missing("msg")
-	case r.Type == "list_committed_offsets" && asked.Keys == nil:
+	case r.Type == "list_committed_offsets" && fields.Keys == nil:
 		return q, nil, r.missing("keys")
-	case (r.Type == "poll" || r.Type == "commit_offsets") && asked.Offsets == nil:
+	case (r.Type == "poll" || r.Type == "commit_offsets") && fields.Offsets == nil:
 		return q, nil, r.missing("offsets")
 	case r.Type == "send":
-		q.Key, q.Message = *asked.Key, asked.Msg
+		q.Key, q.Message = *fields.Key, fields.Msg
 	}
-	for key, offset := range asked.Offsets {
+	for key, offset := range fields.Offsets {
 		if offset < 0 {
 			return q, nil, ErrorBody(CodeMalformedRequest,
 				"the %s request has the negative offset %d for key %q", r.Type, offset, key)
 		}
 	}
-	return q, func(result KafkaResult) Body { return answerOf(r.Type, result) }, nil
+	return q, func(result KafkaResult) Body { return kafkaReply(r.Type, result) }, nil
 }
 
-func answerOf(kind string, result KafkaResult) Body {
-	answer := Body{"type": kind + "_ok"}
+func kafkaReply(kind string, result KafkaResult) Body {
+	reply := Body{"type": kind + "_ok"}
 	switch {
 	case result.Refused != "":
 		return ErrorBody(CodeAbort, "%s", result.Refused)
 	case kind == "send":
-		answer["offset"] = result.Offset
+		reply["offset"] = result.Offset
 	case kind == "poll" && result.Messages == nil:
-		answer["msgs"] = Body{}
+		reply["msgs"] = Body{}
 	case kind == "poll":
-		answer["msgs"] = result.Messages
+		reply["msgs"] = result.Messages
 	case kind == "list_committed_offsets" && result.Offsets == nil:
-		answer["offsets"] = Body{}
+		reply["offsets"] = Body{}
 	case kind == "list_committed_offsets":
-		answer["offsets"] = result.Offsets
+		reply["offsets"] = result.Offsets
 	}
-	return answer
+	return reply
 }
 
 // Kafka is the state machine of the kafka workload. It is the logs service's queue, with the same
@@ -119,21 +119,21 @@ func NewKafka() *Kafka {
 func (m *Kafka) Prepare(at sharedlog.Position, requests []KafkaRequest) []KafkaPrepared {
 	prepared := make([]KafkaPrepared, len(requests))
 	for i, q := range requests {
-		prepared[i] = m.one(at, q)
+		prepared[i] = m.prepareOne(at, q)
 	}
 	return prepared
 }
 
-func (m *Kafka) one(at sharedlog.Position, q KafkaRequest) KafkaPrepared {
+func (m *Kafka) prepareOne(at sharedlog.Position, q KafkaRequest) KafkaPrepared {
 	command := queue.Request{ID: fmt.Sprint(q.ID.Client, "/", q.ID.Number)}
 	switch q.Kind {
 	case "poll":
 		return KafkaPrepared{Done: true, Result: KafkaResult{Messages: m.Poll(q.Offsets)}}
 	case "list_committed_offsets":
-		return KafkaPrepared{Done: true, Result: KafkaResult{Offsets: m.committed(q.Keys)}}
+		return KafkaPrepared{Done: true, Result: KafkaResult{Offsets: m.committedOffsets(q.Keys)}}
 	case "commit_offsets":
 		for _, key := range slices.Sorted(maps.Keys(q.Offsets)) {
-			if before, some := m.State.Committed("", key); !some || before < q.Offsets[key] {
+			if committed, ok := m.State.Committed("", key); !ok || committed < q.Offsets[key] {
 				command.Commits = append(command.Commits, queue.Commit{Partition: key, Offset: q.Offsets[key]})
 			}
 		}
@@ -144,10 +144,10 @@ func (m *Kafka) one(at sharedlog.Position, q KafkaRequest) KafkaPrepared {
 		command.Sends = []queue.Send{{Partition: q.Key, Messages: []queue.Message{{Value: q.Message}}}}
 	}
 	p := m.Machine.Prepare(at, [][]byte{queue.Encode(&command)})[0]
-	return KafkaPrepared{Done: p.Done, Result: placed(p.Result), Commands: p.Commands}
+	return KafkaPrepared{Done: p.Done, Result: toKafkaResult(p.Result), Commands: p.Commands}
 }
 
-func placed(r queue.Result) KafkaResult {
+func toKafkaResult(r queue.Result) KafkaResult {
 	if len(r.Placed) == 0 {
 		return KafkaResult{Refused: string(r.Refused)}
 	}
@@ -158,32 +158,32 @@ func placed(r queue.Result) KafkaResult {
 func (m *Kafka) Apply(b *sharedlog.Batch) []KafkaResult {
 	results := make([]KafkaResult, len(b.Commands))
 	for i, r := range m.Machine.Apply(b) {
-		results[i] = placed(r)
+		results[i] = toKafkaResult(r)
 	}
 	return results
 }
 
 // Poll returns messages from offsets on, without keys that have none.
 func (m *Kafka) Poll(offsets map[string]int64) map[string][]KafkaMessage {
-	all, left := map[string][]KafkaMessage{}, maxKafkaPollBytes
+	all, bytesLeft := map[string][]KafkaMessage{}, maxKafkaPollBytes
 	for _, key := range slices.Sorted(maps.Keys(offsets)) {
-		found, err := queue.Read(m.Memory, m.State.Find(key, offsets[key], left, left), offsets[key], left)
+		found, err := queue.Read(m.Memory, m.State.Find(key, offsets[key], bytesLeft, bytesLeft), offsets[key], bytesLeft)
 		if err != nil {
 			panic("node: " + err.Error()) // the queue is in memory and is never trimmed
 		}
 		for _, message := range found {
 			offset := fmt.Append(nil, message.Offset)
 			all[key] = append(all[key], KafkaMessage{offset, message.Value})
-			left -= len(offset) + len(message.Value)
+			bytesLeft -= len(offset) + len(message.Value)
 		}
 	}
 	return all
 }
 
-func (m *Kafka) committed(keys []string) map[string]int64 {
+func (m *Kafka) committedOffsets(keys []string) map[string]int64 {
 	all := map[string]int64{}
 	for _, key := range keys {
-		if offset, some := m.State.Committed("", key); some {
+		if offset, ok := m.State.Committed("", key); ok {
 			all[key] = offset
 		}
 	}

@@ -12,8 +12,8 @@ import (
 )
 
 // Every node has every log, from whichever offset on, and knows what was committed.
-func TestKafka(t *testing.T) {
-	got := newBranches(t, kafkaSpec(), 1).play(`n0 {"type":"send","key":"9","msg":17}`, `n1 {"type":"send","key":"9","msg":{"a": [1, "x"]}}`,
+func TestKafkaSharesLogsAndCommittedOffsets(t *testing.T) {
+	got := newTestCluster(t, kafkaSpec(), 1).runScript(`n0 {"type":"send","key":"9","msg":17}`, `n1 {"type":"send","key":"9","msg":{"a": [1, "x"]}}`,
 		`n2 {"type":"send","key":"10","msg":null}`, `n2 {"type":"poll","offsets":{"9":0,"10":0,"11":5}}`, `n1 {"type":"poll","offsets":{"9":1,"10":1}}`,
 		`n0 {"type":"poll","offsets":{}}`, `n0 {"type":"list_committed_offsets","keys":["9"]}`, `n0 {"type":"commit_offsets","offsets":{"9":1}}`,
 		`n1 {"type":"commit_offsets","offsets":{"9":0}}`, `n1 restart`, `n1 {"type":"list_committed_offsets","keys":["9","10"]}`, `n1 {"type":"poll","offsets":{"9":0}}`)
@@ -24,11 +24,11 @@ func TestKafka(t *testing.T) {
 	}
 }
 
-func TestKafkaMalformed(t *testing.T) {
+func TestKafkaRejectsMalformedRequests(t *testing.T) {
 	for request, want := range map[string]string{`{"type":"send","msg":1}`: "error 12", `{"type":"send","key":"9"}`: "error 12",
 		`{"type":"send","key":9,"msg":1}`: "error 12", `{"type":"poll","key":""}`: "error 12", `{"type":"poll","offsets":{"9":-1}}`: "error 12",
 		`{"type":"commit_offsets","offsets":[1]}`: "error 12", `{"type":"list_committed_offsets","key":""}`: "error 12", `{"type":"subscribe","key":""}`: "error 10"} {
-		if got := newBranches(t, kafkaSpec(), 1).play("n0 " + request); got[0] != want {
+		if got := newTestCluster(t, kafkaSpec(), 1).runScript("n0 " + request); got[0] != want {
 			t.Errorf("%s is answered with %q, want %s", request, got, want)
 		}
 	}

@@ -37,30 +37,30 @@ func translateRegister(id CallID, r Request) (Transaction, func(Outcome) Body, B
 }
 
 func readRegisterStep(r Request) (s Step, errBody Body) {
-	var asked struct {
+	var fields struct {
 		Key, Value, From, To json.RawMessage
 		Create               bool `json:"create_if_not_exists"`
 	}
-	if errBody := r.decode(&asked); errBody != nil {
+	if errBody := r.decode(&fields); errBody != nil {
 		return s, errBody
 	}
 	switch {
 	case r.Type == "read":
-		s = Step{Do: DoRead, Key: asked.Key, Exists: true}
-	case r.Type == "write" && asked.Value == nil:
+		s = Step{Do: DoRead, Key: fields.Key, Exists: true}
+	case r.Type == "write" && fields.Value == nil:
 		return s, r.missing("value")
 	case r.Type == "write":
-		s = Step{Do: DoWrite, Key: asked.Key, Value: asked.Value}
-	case r.Type == "cas" && asked.From == nil:
+		s = Step{Do: DoWrite, Key: fields.Key, Value: fields.Value}
+	case r.Type == "cas" && fields.From == nil:
 		return s, r.missing("from")
-	case r.Type == "cas" && asked.To == nil:
+	case r.Type == "cas" && fields.To == nil:
 		return s, r.missing("to")
 	case r.Type == "cas":
-		s = Step{Do: DoCAS, Key: asked.Key, Value: asked.To, From: asked.From, Exists: !asked.Create}
+		s = Step{Do: DoCAS, Key: fields.Key, Value: fields.To, From: fields.From, Exists: !fields.Create}
 	default:
 		return s, r.Unsupported()
 	}
-	if asked.Key == nil {
+	if fields.Key == nil {
 		return s, r.missing("key")
 	}
 	return s, nil

@@ -13,7 +13,7 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-func TestPrograms(t *testing.T) {
+func TestProgramsListsEveryWorkload(t *testing.T) {
 	var names []string
 	for _, s := range Programs() {
 		names = append(names, s.Name)
@@ -30,7 +30,7 @@ func TestPrograms(t *testing.T) {
 	}
 }
 
-func start(t *testing.T, name string, s Start) Program {
+func startProgram(t *testing.T, name string, s Start) Program {
 	t.Helper()
 	spec, found := Find(name)
 	if !found {
@@ -47,8 +47,8 @@ func start(t *testing.T, name string, s Start) Program {
 	return p
 }
 
-// ask sends a body from client c1 and returns what the program wants done then, as JSON.
-func ask(p Program, data string) (out Output, sent []string) {
+// sendRequest sends a body from client c1 and returns what the program wants done then, as JSON.
+func sendRequest(p Program, data string) (out Output, sent []string) {
 	p.Receive(0, "c1", json.RawMessage(data))
 	out = p.Ready(0)
 	for _, m := range out.Send {
@@ -57,7 +57,7 @@ func ask(p Program, data string) (out Output, sent []string) {
 	return out, sent
 }
 
-func TestAnswers(t *testing.T) {
+func TestImmediateReplies(t *testing.T) {
 	for _, c := range []struct{ program, data, want string }{
 		{"echo", `{"type":"echo","msg_id":1,"echo":{"a":[1]}}`, `c1 {"echo":{"a":[1]},"in_reply_to":1,"type":"echo_ok"}`},
 		{"echo", `{"type":"echo","msg_id":1,"echo":null}`, `c1 {"echo":null,"in_reply_to":1,"type":"echo_ok"}`},
@@ -89,17 +89,17 @@ func TestAnswers(t *testing.T) {
 		{"g-counter", `{"type":"forward_ok","in_reply_to":1,"results":[]}`, ``}, // to nothing
 		{"g-counter", `{"type":"forward","requests":[{"r":true}]}`, ``},         // wants no answer
 	} {
-		if _, sent := ask(start(t, c.program, Start{}), c.data); strings.Join(sent, "\n") != c.want {
+		if _, sent := sendRequest(startProgram(t, c.program, Start{}), c.data); strings.Join(sent, "\n") != c.want {
 			t.Errorf("%s answers %s with %q, want %q", c.program, c.data, sent, c.want)
 		}
 	}
-	_, sent := ask(start(t, "broadcast", Start{}), `{"type":"topology","msg_id":1,"topology":[1]}`)
+	_, sent := sendRequest(startProgram(t, "broadcast", Start{}), `{"type":"topology","msg_id":1,"topology":[1]}`)
 	if len(sent) != 1 || !strings.Contains(sent[0], `"code":12`) {
 		t.Errorf("broadcast answers a malformed topology with %q", sent)
 	}
 }
 
-func TestArguments(t *testing.T) {
+func TestInvalidArgumentsAreRejected(t *testing.T) {
 	for _, c := range []struct {
 		program string
 		args    []string
@@ -146,42 +146,42 @@ func TestArguments(t *testing.T) {
 
 // An element that is added twice is in the set once.
 func TestGSetIsASet(t *testing.T) {
-	p := start(t, "g-set", Start{})
+	p := startProgram(t, "g-set", Start{})
 	for _, element := range []string{`"a"`, `{"b": 1}`, `"a"`, `{"b":1}`} {
-		ask(p, `{"type":"add","msg_id":1,"element":`+element+`}`)
+		sendRequest(p, `{"type":"add","msg_id":1,"element":`+element+`}`)
 	}
 	want := `c1 {"in_reply_to":2,"type":"read_ok","value":["a",{"b":1}]}`
-	if _, sent := ask(p, `{"type":"read","msg_id":2}`); !slices.Equal(sent, []string{want}) {
+	if _, sent := sendRequest(p, `{"type":"read","msg_id":2}`); !slices.Equal(sent, []string{want}) {
 		t.Errorf("reads %q, want %s", sent, want)
 	}
 }
 
 // A value is acknowledged and shown when it is durable, and is there after a restart.
 func TestBroadcastWaitsForTheDisk(t *testing.T) {
-	p := start(t, "broadcast", Start{Durable: true})
-	out, sent := ask(p, `{"type":"broadcast","msg_id":1,"message":"x"}`)
+	p := startProgram(t, "broadcast", Start{Durable: true})
+	out, sent := sendRequest(p, `{"type":"broadcast","msg_id":1,"message":"x"}`)
 	if len(out.Write) != 1 || len(sent) > 0 {
 		t.Errorf("wants %d records written and %q sent, want 1 and nothing", len(out.Write), sent)
 	}
 	const empty, full = `c1 {"in_reply_to":2,"messages":[],"type":"read_ok"}`, `c1 {"in_reply_to":2,"messages":["x"],"type":"read_ok"}`
-	again, sent := ask(p, `{"type":"read","msg_id":2}`)
+	again, sent := sendRequest(p, `{"type":"read","msg_id":2}`)
 	if len(again.Write) > 0 || !slices.Equal(sent, []string{empty}) {
 		t.Errorf("before the disk: writes %d records, reads %q", len(again.Write), sent)
 	}
 	p.Persisted(0, 1)
 	want := []string{`c1 {"in_reply_to":1,"type":"broadcast_ok"}`, full}
-	if _, sent := ask(p, `{"type":"read","msg_id":2}`); !slices.Equal(sent, want) {
+	if _, sent := sendRequest(p, `{"type":"read","msg_id":2}`); !slices.Equal(sent, want) {
 		t.Errorf("after the disk: %q, want %q", sent, want)
 	}
-	p = start(t, "broadcast", Start{Durable: true, Disk: out.Write, Incarnation: 37})
-	if _, sent := ask(p, `{"type":"read","msg_id":2}`); !slices.Equal(sent, []string{full}) {
+	p = startProgram(t, "broadcast", Start{Durable: true, Disk: out.Write, Incarnation: 37})
+	if _, sent := sendRequest(p, `{"type":"read","msg_id":2}`); !slices.Equal(sent, []string{full}) {
 		t.Errorf("after a restart: %q, want %q", sent, full)
 	}
 }
 
 // A node says nothing before it hears something, or a second has gone by: others may not have been started yet.
 func TestBroadcastIsQuietAtFirst(t *testing.T) {
-	p := start(t, "broadcast", Start{Nodes: []string{"n0", "n1"}})
+	p := startProgram(t, "broadcast", Start{Nodes: []string{"n0", "n1"}})
 	const at = time.Minute
 	if out := p.Ready(at); len(out.Send) > 0 || p.Wake() != at+maxStartupDelay {
 		t.Errorf("at first: sends %v, wakes at %v", out.Send, p.Wake())
@@ -189,7 +189,7 @@ func TestBroadcastIsQuietAtFirst(t *testing.T) {
 	if out := p.Ready(at + maxStartupDelay); len(out.Send) != 1 {
 		t.Errorf("after %v: sends %v, want a digest", maxStartupDelay, out.Send)
 	}
-	if p := start(t, "broadcast", Start{}); p.Wake() != 0 {
+	if p := startProgram(t, "broadcast", Start{}); p.Wake() != 0 {
 		t.Errorf("a lone node wakes at %v before its first Ready", p.Wake())
 	} else if p.Ready(2 * maxStartupDelay); p.Ready(4*maxStartupDelay).Send != nil || p.Wake() >= 0 {
 		t.Errorf("a lone node wakes at %v, want never", p.Wake())
@@ -198,12 +198,12 @@ func TestBroadcastIsQuietAtFirst(t *testing.T) {
 
 // With profile topology a value goes to the neighbours that the workload names.
 func TestBroadcastFollowsTopology(t *testing.T) {
-	p := start(t, "broadcast", Start{Nodes: []string{"n0", "n1", "n2", "n3"}, Args: []string{"--profile", "topology"}})
-	ask(p, `{"type":"topology","msg_id":1,"topology":{"n0":["n2"],"n2":["n0"]}}`)
-	out, _ := ask(p, `{"type":"broadcast","msg_id":2,"message":5}`)
+	p := startProgram(t, "broadcast", Start{Nodes: []string{"n0", "n1", "n2", "n3"}, Args: []string{"--profile", "topology"}})
+	sendRequest(p, `{"type":"topology","msg_id":1,"topology":{"n0":["n2"],"n2":["n0"]}}`)
+	out, _ := sendRequest(p, `{"type":"broadcast","msg_id":2,"message":5}`)
 	var to []string
 	for _, m := range out.Send {
-		if b, is := m.Body.(gossipBody); is && len(b.Entries) > 0 {
+		if b, ok := m.Body.(gossipBody); ok && len(b.Entries) > 0 {
 			to = append(to, m.To)
 		}
 	}
@@ -214,28 +214,28 @@ func TestBroadcastFollowsTopology(t *testing.T) {
 
 // No line gets longer than the demo library can read, however large the values and long the names.
 func TestBroadcastLinesAreBounded(t *testing.T) {
-	const lineMax = 48 << 10
+	const maxLineBytes = 48 << 10
 	for _, name := range []string{"n", strings.Repeat("n", 63)} {
 		nodes := []string{name + "0", name + "1"}
-		a, b := start(t, "broadcast", Start{Nodes: nodes}), start(t, "broadcast", Start{Nodes: []string{nodes[1], nodes[0]}})
+		a, b := startProgram(t, "broadcast", Start{Nodes: nodes}), startProgram(t, "broadcast", Start{Nodes: []string{nodes[1], nodes[0]}})
 		large := strings.Repeat("<", maxValueBytes/6-1)
-		if _, sent := ask(a, `{"type":"broadcast","msg_id":1,"message":"`+large+`<<"}`); !strings.Contains(sent[0], "the limit is 32768") {
+		if _, sent := sendRequest(a, `{"type":"broadcast","msg_id":1,"message":"`+large+`<<"}`); !strings.Contains(sent[0], "the limit is 32768") {
 			t.Errorf("a value too large is answered with %.200s", sent)
 		}
 		values := 0
 		for size := 1; size <= len(large); size += 50 {
-			ask(a, `{"type":"broadcast","message":"`+large[:size]+`"}`)
+			sendRequest(a, `{"type":"broadcast","message":"`+large[:size]+`"}`)
 			values++
 		}
 		for range 300 {
-			ask(a, `{"type":"broadcast","message":1}`)
+			sendRequest(a, `{"type":"broadcast","message":1}`)
 			values++
 		}
 		for now := maxStartupDelay; now < 20*time.Second; now += 50 * time.Millisecond {
 			for from, pair := range [][2]Program{{a, b}, {b, a}} {
 				for _, m := range pair[0].Ready(now).Send {
 					line := raw.Marshal(m.Body)
-					if len(line) > lineMax {
+					if len(line) > maxLineBytes {
 						t.Errorf("a line of %d bytes", len(line))
 					}
 					pair[1].Receive(now, nodes[from], line)

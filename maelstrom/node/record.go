@@ -14,8 +14,8 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// An entry is a line of a recording: the start of a program, or one call of a method.
-type entry struct {
+// An recordedCall is a line of a recording: the start of a program, or one call of a method.
+type recordedCall struct {
 	Program string     `json:",omitempty"`
 	Start   *Start     `json:",omitempty"` // without Rand
 	Seeds   *[2]uint64 `json:",omitempty"` // the seeds of Rand
@@ -30,53 +30,53 @@ type entry struct {
 // Recorded wraps a program so that each process writes its inputs and outputs to the writer that
 // open returns, as one JSON object per line. Replay reads such a recording.
 func Recorded(spec Spec, open func(Start) (io.Writer, error)) Spec {
-	right := spec.New
+	original := spec.New
 	spec.New = func(s Start) (Program, error) {
 		seeds := [2]uint64{s.Rand.Uint64(), s.Rand.Uint64()}
 		s.Rand = rand.New(rand.NewPCG(seeds[0], seeds[1]))
-		p, err := right(s)
+		p, err := original(s)
 		if err != nil {
 			return nil, err
 		}
-		to, err := open(s)
+		w, err := open(s)
 		if err != nil {
 			return nil, err
 		}
 		s.Rand = nil
-		r := &recorder{p, json.NewEncoder(to)}
-		r.to.SetEscapeHTML(false) // keep the bodies unchanged
-		return r, r.to.Encode(entry{Program: spec.Name, Start: &s, Seeds: &seeds})
+		r := &recorder{p, json.NewEncoder(w)}
+		r.encoder.SetEscapeHTML(false) // keep the bodies unchanged
+		return r, r.encoder.Encode(recordedCall{Program: spec.Name, Start: &s, Seeds: &seeds})
 	}
 	return spec
 }
 
 type recorder struct {
 	Program
-	to *json.Encoder // writes each line in one call
+	encoder *json.Encoder // writes each line in one call
 }
 
-func (r *recorder) note(e entry) {
-	if err := r.to.Encode(e); err != nil {
+func (r *recorder) record(e recordedCall) {
+	if err := r.encoder.Encode(e); err != nil {
 		panic("node: cannot write the recording: " + err.Error()) // it would be useless with a gap
 	}
 }
 
 // Receive implements Program.
 func (r *recorder) Receive(now time.Duration, src string, body json.RawMessage) {
-	r.note(entry{Now: now, Src: src, Body: body})
+	r.record(recordedCall{Now: now, Src: src, Body: body})
 	r.Program.Receive(now, src, body)
 }
 
 // Persisted implements Program.
 func (r *recorder) Persisted(now time.Duration, count int) {
-	r.note(entry{Now: now, Written: count})
+	r.record(recordedCall{Now: now, Written: count})
 	r.Program.Persisted(now, count)
 }
 
 // Ready implements Program.
 func (r *recorder) Ready(now time.Duration) Output {
 	out := r.Program.Ready(now)
-	r.note(entry{Now: now, Output: raw.Marshal(out)})
+	r.record(recordedCall{Now: now, Output: raw.Marshal(out)})
 	return out
 }
 
@@ -91,14 +91,14 @@ func Replay(recording io.Reader, find func(name string) (Spec, bool)) (calls int
 		if errors.Is(err, io.EOF) && p != nil {
 			return number - 2, nil
 		}
-		var e entry
+		var e recordedCall
 		if err == nil {
 			err = json.Unmarshal(line, &e)
 		}
 		if err == nil && p == nil {
 			p, err = e.start(find)
 		} else if err == nil {
-			err = e.call(p)
+			err = e.replay(p)
 		}
 		if err != nil {
 			return number - 1, fmt.Errorf("node: recording, line %d: %w", number, err)
@@ -106,7 +106,7 @@ func Replay(recording io.Reader, find func(name string) (Spec, bool)) (calls int
 	}
 }
 
-func (e *entry) start(find func(string) (Spec, bool)) (Program, error) {
+func (e *recordedCall) start(find func(string) (Spec, bool)) (Program, error) {
 	spec, ok := find(e.Program)
 	if !ok || e.Start == nil || e.Seeds == nil {
 		return nil, fmt.Errorf("expected the start of a built-in program, but found %q", e.Program)
@@ -115,7 +115,7 @@ func (e *entry) start(find func(string) (Spec, bool)) (Program, error) {
 	return spec.New(*e.Start)
 }
 
-func (e *entry) call(p Program) error {
+func (e *recordedCall) replay(p Program) error {
 	switch {
 	case e.Body != nil:
 		p.Receive(e.Now, e.Src, e.Body)

@@ -14,7 +14,7 @@ import (
 )
 
 // A program repeats its outputs for the same inputs, and Replay reports any difference.
-func TestReplay(t *testing.T) {
+func TestReplayDetectsDifferences(t *testing.T) {
 	var file bytes.Buffer
 	spec, _ := Find("broadcast")
 	spec = Recorded(spec, func(Start) (io.Writer, error) { return &file, nil })
@@ -38,13 +38,13 @@ func TestReplay(t *testing.T) {
 		t.Errorf("Replay = %d, %v; want 70 calls", calls, err)
 	}
 	lines := strings.SplitAfter(recording, "\n")
-	for want, wrong := range map[string][]string{
+	for want, altered := range map[string][]string{
 		"line 2: the program's output": slices.Delete(slices.Clone(lines), 1, 2), // a message is not there
 		"line 1: EOF":                  nil,
 		"line 1: expected the start":   lines[1:],
 		"line 2: unexpected end":       {lines[0], "{\n"},
 	} {
-		if _, err := Replay(strings.NewReader(strings.Join(wrong, "")), Find); err == nil ||
+		if _, err := Replay(strings.NewReader(strings.Join(altered, "")), Find); err == nil ||
 			!strings.Contains(err.Error(), want) {
 			t.Errorf("error %v, want %q", err, want)
 		}

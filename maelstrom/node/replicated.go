@@ -195,7 +195,7 @@ func (p *replicated[Q, R]) runReplica(now time.Duration) {
 	for p.proposed > 0 || p.slots.isBusy() {
 		if !p.slots.isBusy() {
 			op := p.nextOp(now)
-			p.finishAnswered()
+			p.finishResponded()
 			if op.Kind == sharedlog.OpNone {
 				if p.proposed != 0 {
 					panic("node: the replica is idle, but has not completed each request once")
@@ -212,7 +212,7 @@ func (p *replicated[Q, R]) runReplica(now time.Duration) {
 			return
 		}
 		p.reportResult(now, result)
-		p.finishAnswered()
+		p.finishResponded()
 	}
 }
 
@@ -289,8 +289,8 @@ func (p *replicated[Q, R]) trimIfDue() {
 	}
 }
 
-// finishAnswered finishes the requests for which the replica has a result or an error.
-func (p *replicated[Q, R]) finishAnswered() {
+// finishResponded finishes the requests for which the replica has a result or an error.
+func (p *replicated[Q, R]) finishResponded() {
 	for _, a := range slices.Clone(p.replica.Responses()) {
 		p.proposed--
 		r := a.Tag.(*pending[Q, R])

@@ -14,32 +14,32 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// bench is a counter on a bench: a test says what its messages bring.
-type bench struct {
-	t   *testing.T
-	p   Program
-	now time.Duration
-	out []Body // sent and not yet taken
-	to  []string
+// counterHarness is a counter on a bench: a test says what its messages bring.
+type counterHarness struct {
+	t         *testing.T
+	p         Program
+	now       time.Duration
+	sent      []Body // sent and not yet taken
+	receivers []string
 }
 
-func newBench(t *testing.T, s Start) *bench {
-	return &bench{t: t, p: start(t, "g-counter", s)}
+func newCounterHarness(t *testing.T, s Start) *counterHarness {
+	return &counterHarness{t: t, p: startProgram(t, "g-counter", s)}
 }
 
-func (b *bench) receive(src, data string, args ...any) {
+func (b *counterHarness) receive(src, data string, args ...any) {
 	b.p.Receive(b.now, src, json.RawMessage(fmt.Sprintf(data, args...)))
-	b.ready()
+	b.collectOutput()
 }
 
-func (b *bench) ready() {
+func (b *counterHarness) collectOutput() {
 	for _, m := range b.p.Ready(b.now).Send {
-		b.out, b.to = append(b.out, m.Body.(Body)), append(b.to, m.To)
+		b.sent, b.receivers = append(b.sent, m.Body.(Body)), append(b.receivers, m.To)
 	}
 }
 
-// pass lets time pass.
-func (b *bench) pass(d time.Duration) {
+// advance lets time pass.
+func (b *counterHarness) advance(d time.Duration) {
 	for end := b.now + d; ; {
 		wake := b.p.Wake()
 		if wake < 0 || wake > end {
@@ -47,36 +47,36 @@ func (b *bench) pass(d time.Duration) {
 			return
 		}
 		b.now = max(wake, b.now)
-		b.ready()
+		b.collectOutput()
 		if b.p.Wake() == b.now {
 			b.t.Fatal("it wakes again and again")
 		}
 	}
 }
 
-// take returns the next message that was sent, which must be of that type, and to that node.
-func (b *bench) take(to, kind string) Body {
+// expectMessage returns the next message that was sent, which must be of that type, and to that node.
+func (b *counterHarness) expectMessage(to, kind string) Body {
 	b.t.Helper()
-	if len(b.out) == 0 {
+	if len(b.sent) == 0 {
 		b.t.Fatalf("sends nothing, want %s to %s", kind, to)
 	}
-	m, dest := b.out[0], b.to[0]
-	b.out, b.to = b.out[1:], b.to[1:]
+	m, dest := b.sent[0], b.receivers[0]
+	b.sent, b.receivers = b.sent[1:], b.receivers[1:]
 	if m["type"] != kind || dest != to {
 		b.t.Fatalf("sends %v to %s, want %s to %s", m, dest, kind, to)
 	}
 	return m
 }
 
-func (b *bench) wantSilence() {
+func (b *counterHarness) expectNoMessage() {
 	b.t.Helper()
-	if len(b.out) > 0 {
-		b.t.Fatalf("sends %v to %v, want nothing", b.out, b.to)
+	if len(b.sent) > 0 {
+		b.t.Fatalf("sends %v to %v, want nothing", b.sent, b.receivers)
 	}
 }
 
-// anothers is the batch of another node at a slot behind one with that hash.
-func anothers(slot uint64, prev sharedlog.Hash, delta int) (data []byte, text string) {
+// otherNodesBatch is the batch of another node at a slot behind one with that hash.
+func otherNodesBatch(slot uint64, prev sharedlog.Hash, delta int) (data []byte, text string) {
 	batch := sharedlog.Batch{Slot: slot, Time: int64(slot) * 1000, Writer: sharedlog.Writer{1}, N: slot, Prev: prev,
 		Commands: []sharedlog.Command{{Data: fmt.Appendf(nil, `{"c":"c77","n":%d,"d":%d}`, slot, delta)}}}
 	data = batch.Encode()
@@ -85,200 +85,200 @@ func anothers(slot uint64, prev sharedlog.Hash, delta int) (data []byte, text st
 
 // An add is answered when the store has said that its slot was created, and not before; reads are then answered from
 // memory until that is too old.
-func TestAddLands(t *testing.T) {
-	b := newBench(t, Start{})
+func TestAddIsAcknowledgedAfterSlotIsCreated(t *testing.T) {
+	b := newCounterHarness(t, Start{})
 	b.receive("c1", `{"type":"add","msg_id":1,"delta":4}`)
-	b.wantSilence()
-	b.pass(counterDelay)
-	cas := b.take("seq-kv", "cas")
+	b.expectNoMessage()
+	b.advance(counterDelay)
+	cas := b.expectMessage("seq-kv", "cas")
 	if cas["key"] != "log/1" || cas["from"] != nil || cas["create_if_not_exists"] != true {
 		t.Errorf("creates slot 1 by %v", cas)
 	}
-	b.wantSilence()
+	b.expectNoMessage()
 	b.receive("seq-kv", `{"type":"cas_ok","in_reply_to":%d}`, cas["msg_id"])
-	b.take("c1", "add_ok")
+	b.expectMessage("c1", "add_ok")
 	b.receive("c2", `{"type":"read","msg_id":7}`)
-	if read := b.take("c2", "read_ok"); read["value"] != int64(4) || read["in_reply_to"] != int64(7) {
+	if read := b.expectMessage("c2", "read_ok"); read["value"] != int64(4) || read["in_reply_to"] != int64(7) {
 		t.Errorf("reads %v", read)
 	}
-	b.wantSilence()
+	b.expectNoMessage()
 	if wake := b.p.Wake(); wake >= 0 {
 		t.Errorf("idle, it wakes at %v", wake)
 	}
-	b.pass(2 * counterStaleness)
+	b.advance(2 * counterStaleness)
 	b.receive("c2", `{"type":"read","msg_id":8}`)
-	b.wantSilence()
-	b.pass(counterDelay)
-	if cas := b.take("seq-kv", "cas"); cas["key"] != "log/2" {
+	b.expectNoMessage()
+	b.advance(counterDelay)
+	if cas := b.expectMessage("seq-kv", "cas"); cas["key"] != "log/2" {
 		t.Errorf("a read that must be fresh creates %v", cas["key"])
 	}
 }
 
 // What a store says to any try is true of all of them, and what it said to another life of the node is nothing.
-func TestSilenceOfTheStore(t *testing.T) {
-	b := newBench(t, Start{})
+func TestCreateIsRetriedAfterTimeout(t *testing.T) {
+	b := newCounterHarness(t, Start{})
 	b.receive("c1", `{"type":"add","msg_id":1,"delta":4}`)
-	b.pass(counterDelay)
-	first := b.take("seq-kv", "cas")
-	b.pass(minStoreTimeout)
-	second := b.take("seq-kv", "cas")
+	b.advance(counterDelay)
+	first := b.expectMessage("seq-kv", "cas")
+	b.advance(minStoreTimeout)
+	second := b.expectMessage("seq-kv", "cas")
 	if first["msg_id"] == second["msg_id"] || first["to"] != second["to"] || first["key"] != second["key"] {
 		t.Errorf("tries %v, then %v: want another msg_id, and nothing else", first, second)
 	}
-	earlier := newBench(t, Start{Incarnation: 37})
-	earlier.receive("c1", `{"type":"add","msg_id":1,"delta":4}`)
-	earlier.pass(counterDelay)
-	b.receive("seq-kv", `{"type":"cas_ok","in_reply_to":%d}`, earlier.take("seq-kv", "cas")["msg_id"])
+	otherIncarnation := newCounterHarness(t, Start{Incarnation: 37})
+	otherIncarnation.receive("c1", `{"type":"add","msg_id":1,"delta":4}`)
+	otherIncarnation.advance(counterDelay)
+	b.receive("seq-kv", `{"type":"cas_ok","in_reply_to":%d}`, otherIncarnation.expectMessage("seq-kv", "cas")["msg_id"])
 	b.receive("seq-kv", `{"type":"error","code":13,"text":"","in_reply_to":%d}`, second["msg_id"])
-	b.wantSilence()
+	b.expectNoMessage()
 	b.receive("seq-kv", `{"type":"cas_ok","in_reply_to":%d}`, first["msg_id"])
-	b.take("c1", "add_ok")
-	b.pass(time.Minute)
-	b.wantSilence()
+	b.expectMessage("c1", "add_ok")
+	b.advance(time.Minute)
+	b.expectNoMessage()
 }
 
 // The slot is taken: by ourselves, as an answer was lost; or by another, whose add then counts too, and ours goes behind it.
-func TestSlotIsTaken(t *testing.T) {
+func TestTakenSlotIsReadAndApplied(t *testing.T) {
 	for _, ours := range []bool{true, false} {
-		b := newBench(t, Start{})
+		b := newCounterHarness(t, Start{})
 		b.receive("c1", `{"type":"add","msg_id":1,"delta":4}`)
-		b.pass(counterDelay)
-		cas := b.take("seq-kv", "cas")
+		b.advance(counterDelay)
+		cas := b.expectMessage("seq-kv", "cas")
 		b.receive("seq-kv", `{"type":"error","code":22,"text":"","in_reply_to":%d}`, cas["msg_id"])
-		read := b.take("seq-kv", "read")
+		read := b.expectMessage("seq-kv", "read")
 		b.receive("seq-kv", `{"type":"error","code":20,"text":"","in_reply_to":%d}`, read["msg_id"]) // a stale read proves nothing
-		again := b.take("seq-kv", "cas")
+		again := b.expectMessage("seq-kv", "cas")
 		if again["to"] != cas["to"] || again["key"] != cas["key"] {
 			t.Errorf("after a stale read creates %v, want the same as before", again)
 		}
 		b.receive("seq-kv", `{"type":"error","code":22,"text":"","in_reply_to":%d}`, again["msg_id"])
-		read = b.take("seq-kv", "read")
-		data, text := anothers(1, sharedlog.Hash{}, 10)
+		read = b.expectMessage("seq-kv", "read")
+		data, text := otherNodesBatch(1, sharedlog.Hash{}, 10)
 		sum := int64(14)
 		if ours {
 			text, sum = cas["to"].(string), 4
 		}
 		b.receive("seq-kv", `{"type":"read_ok","value":%q,"in_reply_to":%d}`, text, read["msg_id"])
 		if !ours {
-			b.wantSilenceFromClient()
-			next := b.take("seq-kv", "cas")
-			behind, err := base64.StdEncoding.DecodeString(next["to"].(string))
+			b.expectNoClientReply()
+			next := b.expectMessage("seq-kv", "cas")
+			nextData, err := base64.StdEncoding.DecodeString(next["to"].(string))
 			if err != nil || next["key"] != "log/2" {
 				t.Fatalf("creates %v: %v", next, err)
 			}
-			if batch, err := sharedlog.DecodeBatch(behind); err != nil || batch.Prev != sharedlog.Sum(data) {
+			if batch, err := sharedlog.DecodeBatch(nextData); err != nil || batch.Prev != sharedlog.Sum(data) {
 				t.Errorf("the batch at slot 2 is %+v, %v", batch, err)
 			}
 			b.receive("seq-kv", `{"type":"cas_ok","in_reply_to":%d}`, next["msg_id"])
 		}
-		b.take("c1", "add_ok")
+		b.expectMessage("c1", "add_ok")
 		b.receive("c1", `{"type":"read","msg_id":2}`)
-		if read := b.take("c1", "read_ok"); read["value"] != sum {
+		if read := b.expectMessage("c1", "read_ok"); read["value"] != sum {
 			t.Errorf("ours %v: reads %v, want %d", ours, read["value"], sum)
 		}
 	}
 }
 
-func (b *bench) wantSilenceFromClient() {
+func (b *counterHarness) expectNoClientReply() {
 	b.t.Helper()
-	if slices.Contains(b.to, "c1") {
-		b.t.Fatalf("answers before its add has landed: %v", b.out)
+	if slices.Contains(b.receivers, "c1") {
+		b.t.Fatalf("answers before its add has landed: %v", b.sent)
 	}
 }
 
 // What is no batch stops the log, and nothing is said to have happened, or not to.
-func TestDamagedSlot(t *testing.T) {
+func TestDamagedSlotStopsLog(t *testing.T) {
 	for _, value := range []string{`"AAAA"`, `"%"`, `17`, `null`} {
-		b := newBench(t, Start{})
+		b := newCounterHarness(t, Start{})
 		b.receive("c1", `{"type":"add","msg_id":1,"delta":4}`)
-		b.pass(counterDelay)
-		b.receive("seq-kv", `{"type":"error","code":22,"text":"","in_reply_to":%d}`, b.take("seq-kv", "cas")["msg_id"])
-		b.p.Receive(b.now, "seq-kv", json.RawMessage(fmt.Sprint(`{"type":"read_ok","value":`, value, `,"in_reply_to":`, b.take("seq-kv", "read")["msg_id"], `}`)))
-		b.ready()
-		if answer := b.take("c1", "error"); answer["code"] != CodeCrash {
-			t.Errorf("%s: answers %v, want an error that says nothing of the add", value, answer)
+		b.advance(counterDelay)
+		b.receive("seq-kv", `{"type":"error","code":22,"text":"","in_reply_to":%d}`, b.expectMessage("seq-kv", "cas")["msg_id"])
+		b.p.Receive(b.now, "seq-kv", json.RawMessage(fmt.Sprint(`{"type":"read_ok","value":`, value, `,"in_reply_to":`, b.expectMessage("seq-kv", "read")["msg_id"], `}`)))
+		b.collectOutput()
+		if reply := b.expectMessage("c1", "error"); reply["code"] != CodeCrash {
+			t.Errorf("%s: answers %v, want an error that says nothing of the add", value, reply)
 		}
 		b.receive("c1", `{"type":"add","msg_id":2,"delta":4}`)
-		b.pass(counterDelay)
-		if answer := b.take("c1", "error"); answer["code"] != CodeUnavailable {
-			t.Errorf("%s: the next add is answered with %v", value, answer)
+		b.advance(counterDelay)
+		if reply := b.expectMessage("c1", "error"); reply["code"] != CodeUnavailable {
+			t.Errorf("%s: the next add is answered with %v", value, reply)
 		}
 	}
 }
 
 // Adds go to the first node, those that come while it has some together; if it does not answer the node adds itself.
-func TestHandOver(t *testing.T) {
-	b := newBench(t, Start{Nodes: []string{"n1", "n0"}}) // it is n1; n0 would be preferred if it stood first
+func TestAddsAreForwardedToFirstNode(t *testing.T) {
+	b := newCounterHarness(t, Start{Nodes: []string{"n1", "n0"}}) // it is n1; n0 would be preferred if it stood first
 	p := b.p.(*counterProgram)
 	p.log.nodes = []string{"n0", "n1"}
 	b.receive("c1", `{"type":"add","msg_id":1,"delta":1}`)
-	first := b.take("n0", "forward")
+	first := b.expectMessage("n0", "forward")
 	b.receive("c2", `{"type":"add","msg_id":1,"delta":2}`)
 	b.receive("c3", `{"type":"add","msg_id":1,"delta":3}`)
-	b.wantSilence()
+	b.expectNoMessage()
 	b.receive("n0", `{"type":"forward_ok","in_reply_to":%d,"results":[{"s":5,"v":10}]}`, first["msg_id"])
-	second := b.take("n0", "forward")
+	second := b.expectMessage("n0", "forward")
 	if n := len(second["requests"].([]json.RawMessage)); n != 2 {
 		t.Errorf("hands over %d adds, want 2", n)
 	}
-	b.take("c1", "add_ok")
+	b.expectMessage("c1", "add_ok")
 	b.receive("c1", `{"type":"read","msg_id":2}`)
-	if read := b.take("c1", "read_ok"); read["value"] != int64(10) {
+	if read := b.expectMessage("c1", "read_ok"); read["value"] != int64(10) {
 		t.Errorf("reads %v, want what the other node told", read["value"])
 	}
 	b.receive("c3", `{"type":"add","msg_id":2,"delta":4}`)
-	b.pass(forwardTimeout + contentionFactor*counterDelay)
-	cas := b.take("seq-kv", "cas")
+	b.advance(forwardTimeout + contentionFactor*counterDelay)
+	cas := b.expectMessage("seq-kv", "cas")
 	b.receive("n0", `{"type":"forward_ok","in_reply_to":%d,"results":[{"s":6,"v":15},{"s":6,"v":15}]}`, second["msg_id"]) // too late
-	if slices.Contains(b.to, "c2") {
+	if slices.Contains(b.receivers, "c2") {
 		t.Error("an answer that is too late is one")
 	}
 	b.receive("seq-kv", `{"type":"cas_ok","in_reply_to":%d}`, cas["msg_id"])
-	var answered []string
-	for i, m := range b.out {
+	var acknowledged []string
+	for i, m := range b.sent {
 		if m["type"] == "add_ok" {
-			answered = append(answered, b.to[i])
+			acknowledged = append(acknowledged, b.receivers[i])
 		}
 	}
-	slices.Sort(answered)
-	if diff := cmp.Diff([]string{"c2", "c3"}, slices.Compact(answered)); diff != "" {
+	slices.Sort(acknowledged)
+	if diff := cmp.Diff([]string{"c2", "c3"}, slices.Compact(acknowledged)); diff != "" {
 		t.Errorf("answered mismatch (-want +got):\n%s", diff)
 	}
 }
 
 // The first node answers what another handed over when it stands in the log.
-func TestTakeOver(t *testing.T) {
-	b := newBench(t, Start{Nodes: []string{"n0", "n1"}})
+func TestForwardedRequestsAreCommittedOnce(t *testing.T) {
+	b := newCounterHarness(t, Start{Nodes: []string{"n0", "n1"}})
 	const forward = `{"type":"forward","msg_id":%d,"requests":[{"c":"c9","n":1,"d":3},{"c":"c8","n":1,"d":4},{"r":true}]}`
 	for id := 50; id < 52; id++ { // the second time it is late, or doubled
 		b.receive("n1", forward, id)
-		b.pass(counterDelay)
-		b.receive("seq-kv", `{"type":"cas_ok","in_reply_to":%d}`, b.take("seq-kv", "cas")["msg_id"])
-		answer := b.take("n1", "forward_ok")
-		text, _ := json.Marshal(answer["results"])
+		b.advance(counterDelay)
+		b.receive("seq-kv", `{"type":"cas_ok","in_reply_to":%d}`, b.expectMessage("seq-kv", "cas")["msg_id"])
+		reply := b.expectMessage("n1", "forward_ok")
+		text, _ := json.Marshal(reply["results"])
 		want := map[int]string{50: `[{"s":1,"v":7},{"s":1,"v":7},{"s":0,"v":0}]`, 51: `[{"s":2,"v":7},{"s":2,"v":7},{"s":1,"v":7}]`}[id]
-		if answer["in_reply_to"] != int64(id) || string(text) != want {
+		if reply["in_reply_to"] != int64(id) || string(text) != want {
 			t.Errorf("answers %d with %s, want %s", id, text, want)
 		}
 	}
 }
 
 // A node that is far behind asks for many slots at once, and then adds.
-func TestCatchUp(t *testing.T) {
+func TestLaggingNodeReadsAhead(t *testing.T) {
 	const slots = 200
 	stored, prev := []string{""}, sharedlog.Hash{}
 	for slot := uint64(1); slot <= slots; slot++ {
-		data, text := anothers(slot, prev, 1)
+		data, text := otherNodesBatch(slot, prev, 1)
 		stored, prev = append(stored, text), sharedlog.Sum(data)
 	}
-	b := newBench(t, Start{})
+	b := newCounterHarness(t, Start{})
 	b.receive("c1", `{"type":"add","msg_id":1,"delta":4}`)
-	b.pass(counterDelay)
+	b.advance(counterDelay)
 	rounds, messages := 0, 0
-	for ; len(b.out) > 0 && b.to[0] != "c1"; rounds++ {
-		asked := b.out
-		b.out, b.to = nil, nil
-		for _, m := range asked {
+	for ; len(b.sent) > 0 && b.receivers[0] != "c1"; rounds++ {
+		requests := b.sent
+		b.sent, b.receivers = nil, nil
+		for _, m := range requests {
 			messages++
 			var slot int
 			fmt.Sscanf(m["key"].(string), "log/%d", &slot)
@@ -294,14 +294,14 @@ func TestCatchUp(t *testing.T) {
 			}
 		}
 	}
-	b.take("c1", "add_ok")
+	b.expectMessage("c1", "add_ok")
 	if read := b.p.(*counterProgram).latest; read.Value != slots+4 || rounds > 60 || messages > slots*3/2 {
 		t.Errorf("after %d rounds and %d requests: %+v", rounds, messages, read)
 	}
 }
 
 // A sum that would not fit is refused, and so is less in a g-counter; an add that is not new changes nothing.
-func TestSums(t *testing.T) {
+func TestCounterRejectsOverflowAndIgnoresDuplicates(t *testing.T) {
 	m := &Counter{}
 	for i, c := range []struct {
 		client        string
@@ -323,57 +323,57 @@ func TestSums(t *testing.T) {
 	}
 }
 
-// fail replies to a request of the node with an error.
-func (b *bench) fail(store, kind string, code int) {
+// rejectRequest replies to a request of the node with an error.
+func (b *counterHarness) rejectRequest(store, kind string, code int) {
 	b.t.Helper()
-	b.receive(store, `{"type":"error","code":%d,"in_reply_to":%d}`, code, b.take(store, kind)["msg_id"])
+	b.receive(store, `{"type":"error","code":%d,"in_reply_to":%d}`, code, b.expectMessage(store, kind)["msg_id"])
 }
 
 // On lin-kv, both kinds of reads need an empty slot and write nothing.
-func TestReadOnLinKV(t *testing.T) {
+func TestReadOnLinKVWritesNothing(t *testing.T) {
 	args := []string{"--store", "lin-kv", "--staleness", "0s", "--delay", "0s"}
-	b := newBench(t, Start{Nodes: []string{"n0", "n1"}, Args: args})
+	b := newCounterHarness(t, Start{Nodes: []string{"n0", "n1"}, Args: args})
 	for id := range 4 {
 		b.receive("c1", `{"type":"read","msg_id":%d}`, id)
-		b.fail("lin-kv", "read", CodeKeyDoesNotExist)
-		b.take("c1", "read_ok")
-		b.wantSilence()
+		b.rejectRequest("lin-kv", "read", CodeKeyDoesNotExist)
+		b.expectMessage("c1", "read_ok")
+		b.expectNoMessage()
 	}
 }
 
 // A rejected write fails its add, unless an earlier attempt has timed out and may still succeed.
-func TestRejectedWrite(t *testing.T) {
-	b := newBench(t, Start{Args: []string{"--delay", "0s"}})
+func TestRejectedWriteFailsAdd(t *testing.T) {
+	b := newCounterHarness(t, Start{Args: []string{"--delay", "0s"}})
 	b.receive("c1", `{"type":"add","msg_id":1,"delta":4}`)
-	b.fail("seq-kv", "cas", CodeUnavailable)
-	if reply := b.take("c1", "error"); reply["code"] != CodeUnavailable {
+	b.rejectRequest("seq-kv", "cas", CodeUnavailable)
+	if reply := b.expectMessage("c1", "error"); reply["code"] != CodeUnavailable {
 		t.Errorf("the add got %v, want code %d", reply, CodeUnavailable)
 	}
 
 	b.receive("c1", `{"type":"add","msg_id":2,"delta":4}`)
-	b.take("seq-kv", "cas")
-	b.pass(minStoreTimeout)
-	b.fail("seq-kv", "cas", CodeUnavailable)
-	b.take("seq-kv", "cas")
-	b.wantSilence()
+	b.expectMessage("seq-kv", "cas")
+	b.advance(minStoreTimeout)
+	b.rejectRequest("seq-kv", "cas", CodeUnavailable)
+	b.expectMessage("seq-kv", "cas")
+	b.expectNoMessage()
 }
 
 // An add whose slot was trimmed is retried. It may be in the snapshot, so a rejection of the retry
 // is not a definite failure.
-func TestTrimmedSlot(t *testing.T) {
-	b := newBench(t, Start{Args: []string{"--delay", "0s"}})
+func TestAddIsRetriedAfterTrimmedSlot(t *testing.T) {
+	b := newCounterHarness(t, Start{Args: []string{"--delay", "0s"}})
 	b.receive("c1", `{"type":"add","msg_id":1,"delta":4}`)
-	b.fail("seq-kv", "cas", CodePreconditionFailed)
+	b.rejectRequest("seq-kv", "cas", CodePreconditionFailed)
 	state, _ := new(Counter).Snapshot()
 	snapshot := sharedlog.Snapshot{Position: sharedlog.Position{Slot: 7}, State: state}
 	b.receive("seq-kv", `{"type":"read_ok","value":%q,"in_reply_to":%d}`,
-		base64.StdEncoding.EncodeToString(snapshot.Encode()), b.take("seq-kv", "read")["msg_id"])
-	b.ready()
-	if len(b.out) == 0 || b.out[0]["key"] != "log/8" {
-		t.Fatalf("sent %v, want a write of log/8", b.out)
+		base64.StdEncoding.EncodeToString(snapshot.Encode()), b.expectMessage("seq-kv", "read")["msg_id"])
+	b.collectOutput()
+	if len(b.sent) == 0 || b.sent[0]["key"] != "log/8" {
+		t.Fatalf("sent %v, want a write of log/8", b.sent)
 	}
-	b.fail("seq-kv", "cas", CodeUnavailable)
-	if reply := b.take("c1", "error"); reply["code"] != CodeCrash {
+	b.rejectRequest("seq-kv", "cas", CodeUnavailable)
+	if reply := b.expectMessage("c1", "error"); reply["code"] != CodeCrash {
 		t.Errorf("the add got %v, want code %d", reply, CodeCrash)
 	}
 }

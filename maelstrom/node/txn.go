@@ -45,7 +45,7 @@ func StartRWRegister(s Start, m TableMachine) (Program, error) {
 func translateTxn(write string) translator[Transaction, Outcome] {
 	return func(id CallID, r Request) (Transaction, func(Outcome) Body, Body) {
 		steps, errBody := readTxn(r, write)
-		return Transaction{id, steps}, func(o Outcome) Body { return txnAnswer(steps, o) }, errBody
+		return Transaction{id, steps}, func(o Outcome) Body { return txnReply(steps, o) }, errBody
 	}
 }
 
@@ -54,14 +54,14 @@ func readTxn(r Request, write string) (steps []Step, errBody Body) {
 	if r.Type != "txn" {
 		return nil, r.Unsupported()
 	}
-	var asked struct{ Txn [][]json.RawMessage }
-	if errBody := r.decode(&asked); errBody != nil {
+	var fields struct{ Txn [][]json.RawMessage }
+	if errBody := r.decode(&fields); errBody != nil {
 		return nil, errBody
 	}
-	if asked.Txn == nil {
+	if fields.Txn == nil {
 		return nil, r.missing("txn")
 	}
-	for i, parts := range asked.Txn {
+	for i, parts := range fields.Txn {
 		var s Step
 		if len(parts) == 3 && json.Unmarshal(parts[0], &s.Do) == nil {
 			s.Key = parts[1]
@@ -79,17 +79,17 @@ func readTxn(r Request, write string) (steps []Step, errBody Body) {
 	return steps, nil
 }
 
-// txnAnswer returns the reply to a transaction: its steps, with the values that were read.
-func txnAnswer(steps []Step, o Outcome) Body {
+// txnReply returns the reply to a transaction: its steps, with the values that were read.
+func txnReply(steps []Step, o Outcome) Body {
 	if o.Refused != 0 {
 		return ErrorBody(o.Refused, "the transaction was rejected and had no effect")
 	}
-	done := make([][3]any, len(steps))
+	results := make([][3]any, len(steps))
 	for i, s := range steps {
-		done[i] = [3]any{s.Do, s.Key, s.Value}
+		results[i] = [3]any{s.Do, s.Key, s.Value}
 		if s.Do == DoRead {
-			done[i][2], o.Reads = o.Reads[0], o.Reads[1:]
+			results[i][2], o.Reads = o.Reads[0], o.Reads[1:]
 		}
 	}
-	return Body{"type": "txn_ok", "txn": done}
+	return Body{"type": "txn_ok", "txn": results}
 }

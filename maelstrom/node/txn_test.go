@@ -10,7 +10,7 @@ import (
 )
 
 // What lin-kv and the transactions answer.
-func TestTables(t *testing.T) {
+func TestRegisterAndTransactionReplies(t *testing.T) {
 	const none, failed, malformed, unsupported = "error 20", "refused", "error 12", "error 10"
 	for _, c := range []struct {
 		name  string
@@ -39,7 +39,7 @@ func TestTables(t *testing.T) {
 			[]string{`[["w",1,5],["r",1,5],["w",1,6]]`, `[["r",1,6],["r",2,null]]`, malformed, unsupported}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if diff := cmp.Diff(c.want, newBranches(t, c.spec, 1).play(c.lines...)); diff != "" {
+			if diff := cmp.Diff(c.want, newTestCluster(t, c.spec, 1).runScript(c.lines...)); diff != "" {
 				t.Errorf("answers mismatch (-want +got):\n%s", diff)
 			}
 		})
@@ -47,7 +47,7 @@ func TestTables(t *testing.T) {
 }
 
 // A transaction that two nodes have proposed happens once, and its second outcome is the first.
-func TestAppliedOnce(t *testing.T) {
+func TestRepeatedTransactionIsAppliedOnce(t *testing.T) {
 	m := NewTable()
 	q := Transaction{CallID{"c1", 1}, []Step{{Do: DoRead, Key: json.RawMessage("1")},
 		{Do: DoAppend, Key: json.RawMessage("1"), Value: json.RawMessage("5")}}}

@@ -37,9 +37,9 @@ func openLog(dir string) (engine, error) {
 	return log, nil
 }
 
-// begin returns the stored records, and writes the incarnation of this start. It raises the given
+// startIncarnation returns the stored records, and writes the incarnation of this start. It raises the given
 // incarnation if necessary, so that it exceeds all earlier ones.
-func (d *disk) begin(incarnation uint64) ([][]byte, error) {
+func (d *disk) startIncarnation(incarnation uint64) ([][]byte, error) {
 	records, last, err := d.load()
 	if err != nil {
 		return nil, err

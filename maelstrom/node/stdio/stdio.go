@@ -24,8 +24,8 @@ import (
 	"dongne/maelstrom/node"
 )
 
-// Surroundings are the streams, environment, clock and randomness of the process.
-type Surroundings struct {
+// Env are the streams, environment, clock and randomness of the process.
+type Env struct {
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
 	Getenv         func(string) string
@@ -42,12 +42,12 @@ var ErrExited = errors.New("the program exited on its own")
 // Run runs the program until stdin is closed. It returns an error if a message is malformed, a
 // write to stdout or the disk fails, or the program exits. Run handles --verbose and --record DIR
 // itself, and passes all other arguments to the program.
-func Run(spec node.Spec, args []string, s Surroundings) error {
+func Run(spec node.Spec, args []string, env Env) error {
 	verbose := slices.Contains(args, "--verbose")
-	if s.OwnsLog {
+	if env.OwnsLog {
 		log.SetOutput(io.Discard)
 		if verbose {
-			log.SetOutput(s.Stderr)
+			log.SetOutput(env.Stderr)
 		}
 	}
 	args = slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return arg == "--verbose" })
@@ -55,7 +55,7 @@ func Run(spec node.Spec, args []string, s Surroundings) error {
 		spec = node.Recorded(spec, recordingIn(args[i+1]))
 		args = slices.Delete(args, i, i+2)
 	}
-	return newDriver(spec, args, s).run()
+	return newDriver(spec, args, env).run()
 }
 
 // recordingIn returns a function that creates a recording file in dir for each start of a node.
@@ -71,15 +71,15 @@ func recordingIn(dir string) func(node.Start) (io.Writer, error) {
 // A driver performs a program's I/O and runs its timer. The library calls it concurrently, from one
 // goroutine per message.
 type driver struct {
-	Surroundings
-	spec    node.Spec
-	args    []string
-	library *maelstrom.Node
-	stdout  *lineWriter
-	began   time.Time
-	failed  chan error // buffers the first failure
-	open    func(dir string) (engine, error)
-	writer  sync.WaitGroup
+	Env
+	spec      node.Spec
+	args      []string
+	library   *maelstrom.Node
+	stdout    *lineWriter
+	startTime time.Time
+	failed    chan error // buffers the first failure
+	open      func(dir string) (engine, error)
+	writer    sync.WaitGroup
 
 	mu      sync.Mutex   // guards the fields below
 	program node.Program // nil before init and after close
@@ -89,18 +89,18 @@ type driver struct {
 	writing bool         // writeRecords is running, or has failed
 }
 
-func newDriver(spec node.Spec, args []string, s Surroundings) *driver {
+func newDriver(spec node.Spec, args []string, env Env) *driver {
 	d := &driver{
-		Surroundings: s,
-		spec:         spec,
-		args:         args,
-		library:      maelstrom.NewNode(),
-		stdout:       &lineWriter{to: s.Stdout},
-		began:        s.Now(),
-		failed:       make(chan error, 1),
-		open:         openLog,
+		Env:       env,
+		spec:      spec,
+		args:      args,
+		library:   maelstrom.NewNode(),
+		stdout:    &lineWriter{to: env.Stdout},
+		startTime: env.Now(),
+		failed:    make(chan error, 1),
+		open:      openLog,
 	}
-	d.library.Stdin = newInputFilter(s.Stdin, slices.Concat(spec.Requests, []string{"init"}), d.receive)
+	d.library.Stdin = newInputFilter(env.Stdin, slices.Concat(spec.Requests, []string{"init"}), d.receive)
 	d.library.Stdout = d.stdout
 	d.library.Handle("init", d.init)
 	for _, request := range spec.Requests {
@@ -113,11 +113,11 @@ func newDriver(spec node.Spec, args []string, s Surroundings) *driver {
 }
 
 func (d *driver) run() error {
-	ended := make(chan error, 1)
-	go func() { ended <- d.library.Run() }()
+	done := make(chan error, 1)
+	go func() { done <- d.library.Run() }()
 	var err error
 	select {
-	case err = <-ended:
+	case err = <-done:
 	case err = <-d.failed:
 	}
 	return errors.Join(err, d.close())
@@ -150,7 +150,7 @@ func (d *driver) start(s node.Start) error {
 			return err
 		}
 		d.disk = &disk{log: log}
-		s.Disk, err = d.disk.begin(s.Incarnation)
+		s.Disk, err = d.disk.startIncarnation(s.Incarnation)
 		if err != nil {
 			return fmt.Errorf("stdio: cannot load the records in %s: %w", dir, err)
 		}
@@ -181,7 +181,7 @@ func (d *driver) input(deliver func(now time.Duration)) {
 	}
 }
 
-func (d *driver) now() time.Duration { return d.Now().Sub(d.began) }
+func (d *driver) now() time.Duration { return d.Now().Sub(d.startTime) }
 
 // step sends the program's messages, queues its records, and resets the timer. The caller must hold
 // d.mu.

@@ -30,10 +30,10 @@ type process struct {
 	lines  *bufio.Reader
 	out    *io.PipeWriter
 	stderr bytes.Buffer
-	ended  chan error
+	done   chan error
 }
 
-func program(t *testing.T, name string) node.Spec {
+func findProgram(t *testing.T, name string) node.Spec {
 	t.Helper()
 	for _, m := range mutant.All() {
 		if m.Name == name {
@@ -47,21 +47,21 @@ func program(t *testing.T, name string) node.Spec {
 	return s
 }
 
-// prepare returns a process that has not started yet. Call launch to start it.
-func prepare(t *testing.T, name, dir string, args ...string) *process {
-	p := &process{T: t, ended: make(chan error, 1)}
+// newProcess returns a process that has not started yet. Call launch to start it.
+func newProcess(t *testing.T, name, dir string, args ...string) *process {
+	p := &process{T: t, done: make(chan error, 1)}
 	stdin, in := io.Pipe()
 	lines, out := io.Pipe()
 	p.in, p.lines, p.out = in, bufio.NewReader(lines), out
 	getenv := func(variable string) string { return map[string]string{"MAELSTROM_NODE_DIR": dir}[variable] }
-	p.driver = newDriver(program(t, name), args, Surroundings{Stdin: stdin, Stdout: out, Stderr: &p.stderr, Getenv: getenv,
+	p.driver = newDriver(findProgram(t, name), args, Env{Stdin: stdin, Stdout: out, Stderr: &p.stderr, Getenv: getenv,
 		Now: time.Now, Rand: rand.New(rand.NewPCG(1, 2))})
 	return p
 }
 
 func (p *process) launch() *process {
 	go func() {
-		p.ended <- p.driver.run()
+		p.done <- p.driver.run()
 		p.out.Close()
 	}()
 	return p
@@ -80,8 +80,8 @@ func (p *process) sendFrom(src, body string) {
 	}
 }
 
-// want reads the next line, and fails the test if it differs from line.
-func (p *process) want(line string) {
+// expectLine reads the next line, and fails the test if it differs from line.
+func (p *process) expectLine(line string) {
 	p.Helper()
 	if got := p.read(); got != line {
 		p.Errorf("got %s\nwant %s", got, line)
@@ -101,39 +101,39 @@ func (p *process) init(nodes ...string) {
 	p.Helper()
 	text, _ := json.Marshal(nodes)
 	p.send(`{"type":"init","msg_id":1,"node_id":"n0","node_ids":` + string(text) + `}`)
-	p.want(`{"src":"n0","dest":"c1","body":{"in_reply_to":1,"type":"init_ok"}}`)
+	p.expectLine(`{"src":"n0","dest":"c1","body":{"in_reply_to":1,"type":"init_ok"}}`)
 }
 
-// end closes stdin and waits for Run, which must return no error.
-func (p *process) end() {
+// stop closes stdin and waits for Run, which must return no error.
+func (p *process) stop() {
 	p.Helper()
 	p.in.Close()
-	if err := <-p.ended; err != nil {
+	if err := <-p.done; err != nil {
 		p.Errorf("Run: %v", err)
 	}
 }
 
-func TestEcho(t *testing.T) {
-	p := prepare(t, "echo", "").launch()
+func TestEchoAndErrorReplies(t *testing.T) {
+	p := newProcess(t, "echo", "").launch()
 	p.init("n0")
 	p.send(`{"type":"echo","msg_id":2,"echo":"hello"}`)
-	p.want(`{"src":"n0","dest":"c1","body":{"echo":"hello","in_reply_to":2,"type":"echo_ok"}}`)
+	p.expectLine(`{"src":"n0","dest":"c1","body":{"echo":"hello","in_reply_to":2,"type":"echo_ok"}}`)
 	p.send(`{"type":"add","msg_id":3,"element":1}`) // would stop the library without the filter
-	p.want(`{"src":"n0","dest":"c1","body":{"code":10,"in_reply_to":3,"text":"message type \"add\" is not supported","type":"error"}}`)
+	p.expectLine(`{"src":"n0","dest":"c1","body":{"code":10,"in_reply_to":3,"text":"message type \"add\" is not supported","type":"error"}}`)
 	p.send(`{"type":"init","msg_id":4,"node_id":"n1","node_ids":["n1"]}`)
 	if line := p.read(); !strings.Contains(line, `"text":"the node is already initialized"`) {
 		t.Errorf("a second init returned %s", line)
 	}
-	p.end()
+	p.stop()
 }
 
 // A program receives a service's replies, although the library did not send the requests.
-func TestService(t *testing.T) {
+func TestProgramReceivesServiceReplies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // in real time, a slow reply could cause a retry
-		p := prepare(t, "g-counter", "", "--delay", "0s").launch()
+		p := newProcess(t, "g-counter", "", "--delay", "0s").launch()
 		p.init("n0")
 		p.send(`{"type":"add","msg_id":2,"delta":5}`)
-		var asked struct {
+		var request struct {
 			Dest string
 			Body struct {
 				Key   string
@@ -141,25 +141,25 @@ func TestService(t *testing.T) {
 			}
 		}
 		line := p.read()
-		if err := json.Unmarshal([]byte(line), &asked); err != nil || asked.Dest != "seq-kv" || asked.Body.Key != "log/1" {
+		if err := json.Unmarshal([]byte(line), &request); err != nil || request.Dest != "seq-kv" || request.Body.Key != "log/1" {
 			t.Fatalf("sends %s: %v", line, err)
 		}
-		p.sendFrom("seq-kv", fmt.Sprintf(`{"type":"cas_ok","in_reply_to":%d}`, asked.Body.MsgID))
-		p.want(`{"src":"n0","dest":"c1","body":{"in_reply_to":2,"type":"add_ok"}}`)
+		p.sendFrom("seq-kv", fmt.Sprintf(`{"type":"cas_ok","in_reply_to":%d}`, request.Body.MsgID))
+		p.expectLine(`{"src":"n0","dest":"c1","body":{"in_reply_to":2,"type":"add_ok"}}`)
 		p.send(`{"type":"read","msg_id":3}`)
-		p.want(`{"src":"n0","dest":"c1","body":{"in_reply_to":3,"type":"read_ok","value":5}}`)
-		p.end()
+		p.expectLine(`{"src":"n0","dest":"c1","body":{"in_reply_to":3,"type":"read_ok","value":5}}`)
+		p.stop()
 	})
 }
 
-func TestBadInput(t *testing.T) {
+func TestRunFailsOnMalformedInput(t *testing.T) {
 	for line, want := range map[string]string{
 		"{":                     "unmarshal message: unexpected end",
 		`{"src":"c1","body":1}`: "unmarshal message body",
 		strings.Repeat(" ", 1<<16) + `{"body":{"type":"echo"}}`: "token too long",
 		`{"body":{"type":"echo","msg_id":1}}`:                   "", // dropped before init
 	} {
-		err := Run(program(t, "echo"), nil, Surroundings{Stdin: strings.NewReader(line), Stdout: io.Discard, Stderr: io.Discard,
+		err := Run(findProgram(t, "echo"), nil, Env{Stdin: strings.NewReader(line), Stdout: io.Discard, Stderr: io.Discard,
 			Getenv: func(string) string { return "" }, Now: time.Now})
 		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("Run(%.40q) = %v, want %q", line, err, want)
@@ -168,11 +168,11 @@ func TestBadInput(t *testing.T) {
 }
 
 // The library's log of every message appears only with --verbose.
-func TestVerbose(t *testing.T) {
+func TestVerboseEnablesLibraryLog(t *testing.T) {
 	defer log.SetOutput(log.Writer())
 	for _, args := range [][]string{nil, {"--verbose"}} {
 		var stdout, stderr bytes.Buffer
-		err := Run(program(t, "echo"), args, Surroundings{
+		err := Run(findProgram(t, "echo"), args, Env{
 			Stdin:  strings.NewReader(`{"src":"c1","body":{"type":"init","msg_id":1,"node_id":"n0","node_ids":["n0"]}}` + "\n"),
 			Stdout: &stdout, Stderr: &stderr, Getenv: func(string) string { return "" }, Now: time.Now, OwnsLog: true})
 		logged := strings.Contains(stderr.String(), "Received")
@@ -182,32 +182,32 @@ func TestVerbose(t *testing.T) {
 	}
 }
 
-func TestBadArgument(t *testing.T) {
-	p := prepare(t, "broadcast", "", "--loud").launch()
+func TestUnknownArgumentFailsInit(t *testing.T) {
+	p := newProcess(t, "broadcast", "", "--loud").launch()
 	p.send(`{"type":"init","msg_id":1,"node_id":"n0","node_ids":["n0"]}`)
 	const reason = `unknown argument "--loud"`
 	if line := p.read(); !strings.Contains(line, `"code":13`) || !strings.Contains(p.stderr.String(), reason) {
 		t.Errorf("init returned %s, and stderr has %q", line, &p.stderr)
 	}
-	p.end()
+	p.stop()
 }
 
 // Acknowledged values survive a restart in the same directory, and no incarnation is reused.
-func TestRestart(t *testing.T) {
+func TestValuesSurviveRestart(t *testing.T) {
 	dir := t.TempDir()
 	var seen []uint64
-	for life := range 3 {
-		p := prepare(t, "broadcast", dir)
-		p.driver.Now = func() time.Time { return time.UnixMicro(int64(100 - life)) } // a clock that goes back
+	for restarts := range 3 {
+		p := newProcess(t, "broadcast", dir)
+		p.driver.Now = func() time.Time { return time.UnixMicro(int64(100 - restarts)) } // a clock that goes back
 		p.launch()
 		p.init("n0")
 		p.send(`{"type":"topology","msg_id":2,"topology":{"n0":[]}}`)
-		p.want(`{"src":"n0","dest":"c1","body":{"in_reply_to":2,"type":"topology_ok"}}`)
-		p.send(fmt.Sprintf(`{"type":"broadcast","msg_id":3,"message":%d}`, life))
-		p.want(`{"src":"n0","dest":"c1","body":{"in_reply_to":3,"type":"broadcast_ok"}}`)
+		p.expectLine(`{"src":"n0","dest":"c1","body":{"in_reply_to":2,"type":"topology_ok"}}`)
+		p.send(fmt.Sprintf(`{"type":"broadcast","msg_id":3,"message":%d}`, restarts))
+		p.expectLine(`{"src":"n0","dest":"c1","body":{"in_reply_to":3,"type":"broadcast_ok"}}`)
 		p.send(`{"type":"read","msg_id":4}`)
-		p.want(`{"src":"n0","dest":"c1","body":{"in_reply_to":4,"messages":[` + "0,1,2"[:1+2*life] + `],"type":"read_ok"}}`)
-		p.end()
+		p.expectLine(`{"src":"n0","dest":"c1","body":{"in_reply_to":4,"messages":[` + "0,1,2"[:1+2*restarts] + `],"type":"read_ok"}}`)
+		p.stop()
 		seen = append(seen, p.driver.disk.incarnation)
 	}
 	if diff := cmp.Diff([]uint64{100, 101, 102}, seen); diff != "" {
@@ -215,32 +215,32 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-func TestDiskInUse(t *testing.T) {
+func TestInitFailsIfDiskIsInUse(t *testing.T) {
 	dir := t.TempDir()
-	first := prepare(t, "unique-ids", dir).launch()
+	first := newProcess(t, "unique-ids", dir).launch()
 	first.init("n0")
-	second := prepare(t, "unique-ids", dir).launch()
+	second := newProcess(t, "unique-ids", dir).launch()
 	second.send(`{"type":"init","msg_id":1,"node_id":"n0","node_ids":["n0"]}`)
 	if line := second.read(); !strings.Contains(line, `"code":13`) {
 		t.Errorf("init returned %s", line)
 	}
-	second.end()
-	first.end()
+	second.stop()
+	first.stop()
 }
 
-// memory is an engine whose Create waits for the gate.
-type memory struct {
+// gatedLog is an engine whose Create waits for the gate.
+type gatedLog struct {
 	slots [][]byte
 	gate  chan error
 }
 
-func (m *memory) First() uint64 { return 1 }
-func (m *memory) Tail() uint64  { return uint64(len(m.slots)) }
-func (m *memory) Close() error  { return nil }
+func (m *gatedLog) First() uint64 { return 1 }
+func (m *gatedLog) Tail() uint64  { return uint64(len(m.slots)) }
+func (m *gatedLog) Close() error  { return nil }
 
-func (m *memory) Get(_ context.Context, slot uint64) ([]byte, error) { return m.slots[slot-1], nil }
+func (m *gatedLog) Get(_ context.Context, slot uint64) ([]byte, error) { return m.slots[slot-1], nil }
 
-func (m *memory) Create(_ context.Context, _ uint64, data []byte) (sharedlog.Outcome, error) {
+func (m *gatedLog) Create(_ context.Context, _ uint64, data []byte) (sharedlog.Outcome, error) {
 	if len(m.slots) > 0 { // the first slot only records the start
 		if err := <-m.gate; err != nil {
 			return sharedlog.Unknown, err
@@ -253,8 +253,8 @@ func (m *memory) Create(_ context.Context, _ uint64, data []byte) (sharedlog.Out
 // The node keeps replying during a write, and records that arrive meanwhile share the next slot.
 func TestGroupCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		log := &memory{gate: make(chan error)}
-		p := prepare(t, "broadcast", "disk")
+		log := &gatedLog{gate: make(chan error)}
+		p := newProcess(t, "broadcast", "disk")
 		p.driver.open = func(string) (engine, error) { return log, nil }
 		p.launch().init("n0")
 		for i := range 5 {
@@ -262,14 +262,14 @@ func TestGroupCommit(t *testing.T) {
 			synctest.Wait()
 		}
 		p.send(`{"type":"read","msg_id":9}`)
-		p.want(`{"src":"n0","dest":"c1","body":{"in_reply_to":9,"messages":[],"type":"read_ok"}}`)
+		p.expectLine(`{"src":"n0","dest":"c1","body":{"in_reply_to":9,"messages":[],"type":"read_ok"}}`)
 		for _, ids := range [][]int{{2}, {3, 4, 5, 6}} {
 			log.gate <- nil
 			for _, id := range ids {
-				p.want(fmt.Sprintf(`{"src":"n0","dest":"c1","body":{"in_reply_to":%d,"type":"broadcast_ok"}}`, id))
+				p.expectLine(fmt.Sprintf(`{"src":"n0","dest":"c1","body":{"in_reply_to":%d,"type":"broadcast_ok"}}`, id))
 			}
 		}
-		p.end()
+		p.stop()
 		if len(log.slots) != 3 {
 			t.Errorf("%d slots, want 3: the start, the first, the others", len(log.slots))
 		}
@@ -280,52 +280,52 @@ func TestGroupCommit(t *testing.T) {
 	})
 }
 
-func TestDiskFails(t *testing.T) {
+func TestRunFailsOnDiskError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		log, broken := &memory{gate: make(chan error, 1)}, errors.New("broken")
-		p := prepare(t, "broadcast", "disk")
+		log, broken := &gatedLog{gate: make(chan error, 1)}, errors.New("broken")
+		p := newProcess(t, "broadcast", "disk")
 		p.driver.open = func(string) (engine, error) { return log, nil }
 		p.launch().init("n0")
 		log.gate <- broken
 		p.send(`{"type":"broadcast","msg_id":2,"message":1}`)
-		if err := <-p.ended; !errors.Is(err, broken) {
+		if err := <-p.done; !errors.Is(err, broken) {
 			t.Errorf("Run: %v", err)
 		}
 		p.in.Close()
 	})
 }
 
-func TestBadDisk(t *testing.T) {
+func TestDamagedSlotIsRejected(t *testing.T) {
 	for content, want := range map[string]string{
 		"\xff":       "no incarnation",
 		"\x01\x05ab": "slot 1 is damaged: a record is truncated",
 		"\x01\x80":   "a record is truncated",
 	} {
-		d := &disk{log: &memory{slots: [][]byte{[]byte(content)}}}
-		if _, err := d.begin(1); err == nil || !strings.Contains(err.Error(), want) {
+		d := &disk{log: &gatedLog{slots: [][]byte{[]byte(content)}}}
+		if _, err := d.startIncarnation(1); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("begin with %q: %v, want %q", content, err, want)
 		}
 	}
 }
 
 // The timer wakes the program, which sends its peer a digest one second after the start.
-func TestWake(t *testing.T) {
+func TestTimerWakesProgram(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := prepare(t, "broadcast", "").launch()
+		p := newProcess(t, "broadcast", "").launch()
 		p.init("n0", "n1")
-		began := time.Now()
+		start := time.Now()
 		line := p.read()
-		if !strings.HasPrefix(line, `{"src":"n0","dest":"n1","body":{"type":"gossip"`) || time.Since(began) != time.Second {
-			t.Errorf("after %v: %s", time.Since(began), line)
+		if !strings.HasPrefix(line, `{"src":"n0","dest":"n1","body":{"type":"gossip"`) || time.Since(start) != time.Second {
+			t.Errorf("after %v: %s", time.Since(start), line)
 		}
-		p.end()
+		p.stop()
 	})
 }
 
 // Mutants may break the protocol in ways that correct programs never do.
-func TestOutlaws(t *testing.T) {
+func TestMutantsCanPrintLinesAndExit(t *testing.T) {
 	for name, want := range map[string]string{"broadcast-babbler": "all is well so far", "broadcast-quitter": ""} {
-		p := prepare(t, name, "").launch()
+		p := newProcess(t, name, "").launch()
 		p.init("n0")
 		for i := range 20 {
 			p.send(`{"type":"read","msg_id":2}`)
@@ -334,9 +334,9 @@ func TestOutlaws(t *testing.T) {
 			}
 		}
 		if want != "" {
-			p.want(want)
-			p.end()
-		} else if err := <-p.ended; !errors.Is(err, ErrExited) {
+			p.expectLine(want)
+			p.stop()
+		} else if err := <-p.done; !errors.Is(err, ErrExited) {
 			t.Errorf("%s: Run: %v", name, err)
 		}
 		p.in.Close()
