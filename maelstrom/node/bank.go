@@ -25,7 +25,7 @@ import (
 const (
 	bankCash       = "bank:cash"          // the account that funds the opening balances
 	bankFees       = "bank:fees"          // pays a fee with each transfer if there are several shards
-	bankDailyLimit = ledger.MaxAmount + 1 // of bankFees; see auditDailyTotal
+	bankDailyLimit = ledger.MaxAmount + 1 // the daily limit of bankFees; see auditDailyTotal
 )
 
 func bankSpec() Spec {
@@ -57,7 +57,7 @@ func startShards(s Start) (Program, error) {
 // BankMachine is the state machine that a bank node replicates.
 type BankMachine = sharedlog.StateMachine[BankRequest, BankResult]
 
-// BankPrepared is what a BankMachine prepares for one request.
+// BankPrepared is the result of preparing one request in a BankMachine.
 type BankPrepared = sharedlog.Prepared[BankResult]
 
 // StartBank returns a bank node. It fails if an argument is invalid.
@@ -67,7 +67,7 @@ func StartBank(s Start, m BankMachine) (Program, error) { return startLogged(s, 
 // names for holds: a client identifies a hold by the id of its request, and the ledger by a number
 // of its own.
 type Bank struct {
-	ledger.Machine // of shard 0
+	ledger.Machine // the machine of shard 0
 	shards         []*ledger.State
 	holds          Recent[string, ledger.ID]
 	conflicts      Recent[ledger.Key, bool] // see isConflict

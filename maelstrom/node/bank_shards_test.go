@@ -79,7 +79,7 @@ func (d *directBank) do(q BankRequest) BankResult {
 	return d.Apply(&sharedlog.Batch{Slot: d.at.Slot, Time: d.at.Time, Commands: commands})[0]
 }
 
-// run does q and at most limit of the steps that follow. It reports whether none is left.
+// run applies q and at most limit of the steps that follow. It reports whether no step is left.
 func (d *directBank) run(q BankRequest, limit int) bool {
 	result := d.do(q)
 	for ; result.Steps != nil && limit > 0; limit-- {

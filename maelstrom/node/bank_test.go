@@ -16,7 +16,8 @@ import (
 	"dongne/pay/ledger"
 )
 
-// testCluster are the nodes of a bank, and seq-kv, without a network: every message is there at once.
+// A testCluster connects three nodes and seq-kv directly, so that every message arrives
+// immediately.
 type testCluster struct {
 	t            testing.TB
 	spec         Spec
@@ -38,7 +39,7 @@ func newTestCluster(t testing.TB, spec Spec, seed uint64) *testCluster {
 	return b
 }
 
-// start starts a node, again if it runs.
+// start starts a node, or restarts it if it is running.
 func (b *testCluster) start(name string) {
 	b.t.Helper()
 	b.incarnation++
@@ -49,14 +50,14 @@ func (b *testCluster) start(name string) {
 	b.programs[name] = p
 }
 
-// sendRequest hands a client's request to a node, and returns by what number its reply is known.
+// sendRequest passes a client's request to a node, and returns the msg_id that it was given.
 func (b *testCluster) sendRequest(name, request string) int {
 	b.requestCount++
 	b.programs[name].Receive(b.now, "c1", json.RawMessage(strings.Replace(request, "{", fmt.Sprintf(`{"msg_id":%d,`, b.requestCount), 1)))
 	return b.requestCount
 }
 
-// awaitReplies lets happen what is to happen until all is answered, within 10 s.
+// awaitReplies runs the cluster until every request has a reply, for at most 10 s of virtual time.
 func (b *testCluster) awaitReplies() {
 	for end := b.now + 10*time.Second; b.now < end && len(b.replies) < b.requestCount; {
 		busy := false
@@ -99,7 +100,9 @@ func (b *testCluster) deliver(from string, m Message) {
 	}
 }
 
-// summarizeReply tells a reply: "ok", "refused", an error's code, or what a read, a transaction or a log shows.
+// summarizeReply returns a short form of a reply. That is "refused" for error 22, "error N" for
+// other errors, the returned data if there is any, and otherwise "ok". A balance has the form
+// "account:posted" or "account:posted-held".
 func summarizeReply(reply map[string]json.RawMessage) string {
 	var balances map[string]struct{ Posted, Held int64 }
 	switch kind := strings.Trim(string(reply["type"]), `"`); {
@@ -126,8 +129,8 @@ func summarizeReply(reply map[string]json.RawMessage) string {
 
 const openAB = `{"type":"open","accounts":{"a":10,"b":20}}`
 
-// runScript plays lines "node request", and returns how each was answered. "node restart" kills a node and starts it, and a
-// line that ends with "&" is asked together with the next.
+// runScript runs lines of the form "node request", and returns a summary of each reply. The line
+// "node restart" restarts a node. A line that ends with "&" runs concurrently with the next one.
 func (b *testCluster) runScript(lines ...string) (replies []string) {
 	var ids []int
 	for _, line := range lines {

@@ -68,7 +68,7 @@ func TestGossipIsReadable(t *testing.T) {
 	}
 }
 
-// What a network in between may do to JSON, and nothing else, is undone.
+// decodeGossip re-encodes values, which undoes any change of whitespace or escaping in transit.
 func TestGossipValuesAreCanonical(t *testing.T) {
 	m, err := decodeGossip(json.RawMessage(`{"sender":"1","entries":[["n0.1:1","",{"a" : "<"}]],"unknown":1}`))
 	if err != nil || string(m.Entries[0].Data) != `{"a":"\u003c"}` {

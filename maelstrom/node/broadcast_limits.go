@@ -10,9 +10,9 @@ import (
 // Every message is one line, and Maelstrom's Go library cannot read a line of 64 KiB. These limits
 // keep a gossip message, including its vector, under 48 KiB.
 const (
-	maxValueBytes   = 32 << 10 // of one value, as JSON
-	maxEntriesBytes = 40 << 10 // of all entries in a message, as JSON
-	assumedBytes    = 32       // that gossip counts for an entry's origin and sequence number
+	maxValueBytes   = 32 << 10 // limits one value, as JSON
+	maxEntriesBytes = 40 << 10 // limits all entries in a message, as JSON
+	assumedBytes    = 32       // the size that gossip assumes for an entry's origin and sequence number
 )
 
 // checkValue returns the value of a request's field in the form in which it is gossiped. It returns

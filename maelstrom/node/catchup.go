@@ -8,9 +8,9 @@ const laggingAfter = 4
 // catchUp decides how many slots to read after a create has failed: one, or the rest of the log if
 // the node is far behind. This affects only the message count.
 type catchUp struct {
-	readsLeft     int // before the next create
-	failedCreates int // in a row
-	readsInRow    int // that found their slot
+	readsLeft     int // slots to read before the next create
+	failedCreates int // consecutive creates that found their slot taken
+	readsInRow    int // consecutive reads that found their slot
 }
 
 // readCount returns how many slots to read concurrently. It grows while a lagging node catches up.

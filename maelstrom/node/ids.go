@@ -5,7 +5,8 @@ package node
 // library can represent.
 type IDs struct{ last int64 }
 
-// NewIDs returns the generator for one start of a node.
+// NewIDs returns the generator for one start of a node. An ID has the low 32 bits of the
+// incarnation, followed by a 20-bit counter.
 func NewIDs(incarnation uint64) *IDs { return &IDs{int64(incarnation%(1<<32)) << 20} }
 
 // Next returns a new msg_id.

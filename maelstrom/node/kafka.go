@@ -25,7 +25,7 @@ func kafkaSpec() Spec {
 // KafkaMachine is the state machine that a kafka node replicates.
 type KafkaMachine = sharedlog.StateMachine[KafkaRequest, KafkaResult]
 
-// KafkaPrepared is what a KafkaMachine prepares for one request.
+// KafkaPrepared is the result of preparing one request in a KafkaMachine.
 type KafkaPrepared = sharedlog.Prepared[KafkaResult]
 
 // StartKafka returns a kafka node. It fails if an argument is invalid.
@@ -163,7 +163,8 @@ func (m *Kafka) Apply(b *sharedlog.Batch) []KafkaResult {
 	return results
 }
 
-// Poll returns messages from offsets on, without keys that have none.
+// Poll returns each key's messages, starting at the given offset, up to maxKafkaPollBytes in total.
+// It omits keys that have no such messages.
 func (m *Kafka) Poll(offsets map[string]int64) map[string][]KafkaMessage {
 	all, bytesLeft := map[string][]KafkaMessage{}, maxKafkaPollBytes
 	for _, key := range slices.Sorted(maps.Keys(offsets)) {

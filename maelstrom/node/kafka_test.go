@@ -11,7 +11,7 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// Every node has every log, from whichever offset on, and knows what was committed.
+// Every node can serve every log from any offset, and returns the committed offsets.
 func TestKafkaSharesLogsAndCommittedOffsets(t *testing.T) {
 	got := newTestCluster(t, kafkaSpec(), 1).runScript(`n0 {"type":"send","key":"9","msg":17}`, `n1 {"type":"send","key":"9","msg":{"a": [1, "x"]}}`,
 		`n2 {"type":"send","key":"10","msg":null}`, `n2 {"type":"poll","offsets":{"9":0,"10":0,"11":5}}`, `n1 {"type":"poll","offsets":{"9":1,"10":1}}`,
@@ -34,7 +34,7 @@ func TestKafkaRejectsMalformedRequests(t *testing.T) {
 	}
 }
 
-// A poll shows no more than fits, and the next one goes on.
+// A poll returns at most maxKafkaPollBytes, and the next poll continues from there.
 func TestKafkaPollIsBounded(t *testing.T) {
 	const messages = 400
 	m, long := NewKafka(), json.RawMessage(`"`+strings.Repeat("x", 1<<10)+`"`)

@@ -47,7 +47,8 @@ func startProgram(t *testing.T, name string, s Start) Program {
 	return p
 }
 
-// sendRequest sends a body from client c1 and returns what the program wants done then, as JSON.
+// sendRequest sends a body from client c1. It returns the program's output, and its messages in the
+// form "receiver JSON".
 func sendRequest(p Program, data string) (out Output, sent []string) {
 	p.Receive(0, "c1", json.RawMessage(data))
 	out = p.Ready(0)
@@ -64,8 +65,9 @@ func TestImmediateReplies(t *testing.T) {
 		{"echo", `{"type":"echo","msg_id":1}`,
 			`c1 {"code":12,"in_reply_to":1,"text":"the echo request lacks the field \"echo\"","type":"error"}`},
 		{"echo", `{"type":"add","msg_id":1}`, `c1 {"code":10,"in_reply_to":1,"text":"message type \"add\" is not supported","type":"error"}`},
-		{"echo", `{"type":"echo","echo":1}`, ``},                                        // wants no answer
-		{"echo", `{"type":"error","msg_id":3,"in_reply_to":1,"code":10,"text":""}`, ``}, // is one
+		{"echo", `{"type":"echo","echo":1}`, ``}, // no msg_id, so no reply
+		// A reply gets no reply.
+		{"echo", `{"type":"error","msg_id":3,"in_reply_to":1,"code":10,"text":""}`, ``},
 		{"echo", `[]`, ``},
 		{"unique-ids", `{"type":"generate","msg_id":1}`, `c1 {"id":"n0.10.1","in_reply_to":1,"type":"generate_ok"}`},
 		{"unique-ids", `{"type":"echo","msg_id":1}`, `c1 {"code":10,"in_reply_to":1,"text":"message type \"echo\" is not supported","type":"error"}`},
@@ -86,8 +88,8 @@ func TestImmediateReplies(t *testing.T) {
 		{"pn-counter", `{"type":"add","msg_id":1,"delta":1.5}`,
 			`c1 {"code":12,"in_reply_to":1,"text":"the add request needs a 64-bit integer as \"delta\"","type":"error"}`},
 		{"g-counter", `{"type":"echo","msg_id":1}`, `c1 {"code":10,"in_reply_to":1,"text":"message type \"echo\" is not supported","type":"error"}`},
-		{"g-counter", `{"type":"forward_ok","in_reply_to":1,"results":[]}`, ``}, // to nothing
-		{"g-counter", `{"type":"forward","requests":[{"r":true}]}`, ``},         // wants no answer
+		{"g-counter", `{"type":"forward_ok","in_reply_to":1,"results":[]}`, ``}, // a reply to no request
+		{"g-counter", `{"type":"forward","requests":[{"r":true}]}`, ``},         // no msg_id, so no reply
 	} {
 		if _, sent := sendRequest(startProgram(t, c.program, Start{}), c.data); strings.Join(sent, "\n") != c.want {
 			t.Errorf("%s answers %s with %q, want %q", c.program, c.data, sent, c.want)
@@ -156,7 +158,7 @@ func TestGSetIsASet(t *testing.T) {
 	}
 }
 
-// A value is acknowledged and shown when it is durable, and is there after a restart.
+// A value is acknowledged and returned by reads only once it is durable, and it survives a restart.
 func TestBroadcastWaitsForTheDisk(t *testing.T) {
 	p := startProgram(t, "broadcast", Start{Durable: true})
 	out, sent := sendRequest(p, `{"type":"broadcast","msg_id":1,"message":"x"}`)
@@ -179,7 +181,8 @@ func TestBroadcastWaitsForTheDisk(t *testing.T) {
 	}
 }
 
-// A node says nothing before it hears something, or a second has gone by: others may not have been started yet.
+// A node sends nothing until it receives a message or a second has passed, because the other nodes
+// may not have started yet.
 func TestBroadcastIsQuietAtFirst(t *testing.T) {
 	p := startProgram(t, "broadcast", Start{Nodes: []string{"n0", "n1"}})
 	const at = time.Minute
@@ -196,7 +199,7 @@ func TestBroadcastIsQuietAtFirst(t *testing.T) {
 	}
 }
 
-// With profile topology a value goes to the neighbours that the workload names.
+// With --profile topology, a value goes to the neighbors from the topology request.
 func TestBroadcastFollowsTopology(t *testing.T) {
 	p := startProgram(t, "broadcast", Start{Nodes: []string{"n0", "n1", "n2", "n3"}, Args: []string{"--profile", "topology"}})
 	sendRequest(p, `{"type":"topology","msg_id":1,"topology":{"n0":["n2"],"n2":["n0"]}}`)
@@ -212,7 +215,8 @@ func TestBroadcastFollowsTopology(t *testing.T) {
 	}
 }
 
-// No line gets longer than the demo library can read, however large the values and long the names.
+// Messages stay within the line limit of Maelstrom's Go library, even with large values and long
+// node names.
 func TestBroadcastLinesAreBounded(t *testing.T) {
 	const maxLineBytes = 48 << 10
 	for _, name := range []string{"n", strings.Repeat("n", 63)} {

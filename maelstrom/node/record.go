@@ -14,7 +14,8 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// An recordedCall is a line of a recording: the start of a program, or one call of a method.
+// A recordedCall is a line of a recording. It is either the start of a program, or one call of a
+// method.
 type recordedCall struct {
 	Program string     `json:",omitempty"`
 	Start   *Start     `json:",omitempty"` // without Rand
@@ -89,6 +90,7 @@ func Replay(recording io.Reader, find func(name string) (Spec, bool)) (calls int
 	for number := 1; ; number++ {
 		line, err := lines.ReadBytes('\n')
 		if errors.Is(err, io.EOF) && p != nil {
+			// Neither the first line nor the incomplete last one is a call.
 			return number - 2, nil
 		}
 		var e recordedCall

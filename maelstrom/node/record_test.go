@@ -39,7 +39,8 @@ func TestReplayDetectsDifferences(t *testing.T) {
 	}
 	lines := strings.SplitAfter(recording, "\n")
 	for want, altered := range map[string][]string{
-		"line 2: the program's output": slices.Delete(slices.Clone(lines), 1, 2), // a message is not there
+		// The first Receive is missing.
+		"line 2: the program's output": slices.Delete(slices.Clone(lines), 1, 2),
 		"line 1: EOF":                  nil,
 		"line 1: expected the start":   lines[1:],
 		"line 2: unexpected end":       {lines[0], "{\n"},

@@ -38,7 +38,7 @@ type replicated[Q, R any] struct {
 
 	isFresh        func(Q) bool // selects the reads that use EnqueueFresh; may be nil
 	maxCreateBytes int
-	trimEvery      int // in slots, or 0 for never
+	trimEvery      int // the number of slots between trims, or 0 for never
 
 	unfinished int // requests whose callback has not been called
 	proposed   int // unfinished requests that the replica has

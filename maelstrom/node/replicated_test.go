@@ -14,12 +14,14 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// counterHarness is a counter on a bench: a test says what its messages bring.
+// A counterHarness drives one counter node. The test plays the clients, the store and the other
+// nodes.
 type counterHarness struct {
-	t         *testing.T
-	p         Program
-	now       time.Duration
-	sent      []Body // sent and not yet taken
+	t    *testing.T
+	p    Program
+	now  time.Duration
+	sent []Body // messages that the test has not checked yet
+	// receivers has the receiver of each message in sent.
 	receivers []string
 }
 
@@ -38,7 +40,7 @@ func (b *counterHarness) collectOutput() {
 	}
 }
 
-// advance lets time pass.
+// advance moves the clock forward, and calls Ready whenever the node is due to wake up.
 func (b *counterHarness) advance(d time.Duration) {
 	for end := b.now + d; ; {
 		wake := b.p.Wake()
@@ -54,7 +56,8 @@ func (b *counterHarness) advance(d time.Duration) {
 	}
 }
 
-// expectMessage returns the next message that was sent, which must be of that type, and to that node.
+// expectMessage removes and returns the next message that the node sent. It fails the test unless
+// the message has the given receiver and type.
 func (b *counterHarness) expectMessage(to, kind string) Body {
 	b.t.Helper()
 	if len(b.sent) == 0 {
@@ -75,7 +78,8 @@ func (b *counterHarness) expectNoMessage() {
 	}
 }
 
-// otherNodesBatch is the batch of another node at a slot behind one with that hash.
+// otherNodesBatch returns a batch with one add from another node, as bytes and in base64. prev is
+// the hash of the previous slot.
 func otherNodesBatch(slot uint64, prev sharedlog.Hash, delta int) (data []byte, text string) {
 	batch := sharedlog.Batch{Slot: slot, Time: int64(slot) * 1000, Writer: sharedlog.Writer{1}, N: slot, Prev: prev,
 		Commands: []sharedlog.Command{{Data: fmt.Appendf(nil, `{"c":"c77","n":%d,"d":%d}`, slot, delta)}}}
@@ -83,8 +87,8 @@ func otherNodesBatch(slot uint64, prev sharedlog.Hash, delta int) (data []byte, 
 	return data, base64.StdEncoding.EncodeToString(data)
 }
 
-// An add is answered when the store has said that its slot was created, and not before; reads are then answered from
-// memory until that is too old.
+// An add is acknowledged only after the store has confirmed its slot. Reads are then served from
+// memory, until the sum is older than counterStaleness.
 func TestAddIsAcknowledgedAfterSlotIsCreated(t *testing.T) {
 	b := newCounterHarness(t, Start{})
 	b.receive("c1", `{"type":"add","msg_id":1,"delta":4}`)
@@ -114,7 +118,8 @@ func TestAddIsAcknowledgedAfterSlotIsCreated(t *testing.T) {
 	}
 }
 
-// What a store says to any try is true of all of them, and what it said to another life of the node is nothing.
+// A reply to any attempt completes the create. A reply to another incarnation of the node is
+// ignored.
 func TestCreateIsRetriedAfterTimeout(t *testing.T) {
 	b := newCounterHarness(t, Start{})
 	b.receive("c1", `{"type":"add","msg_id":1,"delta":4}`)
@@ -137,7 +142,8 @@ func TestCreateIsRetriedAfterTimeout(t *testing.T) {
 	b.expectNoMessage()
 }
 
-// The slot is taken: by ourselves, as an answer was lost; or by another, whose add then counts too, and ours goes behind it.
+// A slot can be taken by the node's own batch, if the reply was lost. If it has another node's
+// batch, that add counts too, and the node's own add goes into the next slot.
 func TestTakenSlotIsReadAndApplied(t *testing.T) {
 	for _, ours := range []bool{true, false} {
 		b := newCounterHarness(t, Start{})
@@ -186,7 +192,8 @@ func (b *counterHarness) expectNoClientReply() {
 	}
 }
 
-// What is no batch stops the log, and nothing is said to have happened, or not to.
+// A slot that is not a valid batch stops the log. The pending add gets an indefinite error, and
+// later adds get a definite one.
 func TestDamagedSlotStopsLog(t *testing.T) {
 	for _, value := range []string{`"AAAA"`, `"%"`, `17`, `null`} {
 		b := newCounterHarness(t, Start{})
@@ -206,9 +213,11 @@ func TestDamagedSlotStopsLog(t *testing.T) {
 	}
 }
 
-// Adds go to the first node, those that come while it has some together; if it does not answer the node adds itself.
+// A node forwards adds to the first node, and batches those that arrive while it waits for the
+// reply. If the first node does not reply, the node proposes them itself.
 func TestAddsAreForwardedToFirstNode(t *testing.T) {
-	b := newCounterHarness(t, Start{Nodes: []string{"n1", "n0"}}) // it is n1; n0 would be preferred if it stood first
+	// startProgram gives the node the first name, n1.
+	b := newCounterHarness(t, Start{Nodes: []string{"n1", "n0"}})
 	p := b.p.(*counterProgram)
 	p.log.nodes = []string{"n0", "n1"}
 	b.receive("c1", `{"type":"add","msg_id":1,"delta":1}`)
@@ -246,11 +255,11 @@ func TestAddsAreForwardedToFirstNode(t *testing.T) {
 	}
 }
 
-// The first node answers what another handed over when it stands in the log.
+// The first node replies to forwarded requests once they are in the log.
 func TestForwardedRequestsAreCommittedOnce(t *testing.T) {
 	b := newCounterHarness(t, Start{Nodes: []string{"n0", "n1"}})
 	const forward = `{"type":"forward","msg_id":%d,"requests":[{"c":"c9","n":1,"d":3},{"c":"c8","n":1,"d":4},{"r":true}]}`
-	for id := 50; id < 52; id++ { // the second time it is late, or doubled
+	for id := 50; id < 52; id++ { // the second forward repeats the first
 		b.receive("n1", forward, id)
 		b.advance(counterDelay)
 		b.receive("seq-kv", `{"type":"cas_ok","in_reply_to":%d}`, b.expectMessage("seq-kv", "cas")["msg_id"])
@@ -263,7 +272,7 @@ func TestForwardedRequestsAreCommittedOnce(t *testing.T) {
 	}
 }
 
-// A node that is far behind asks for many slots at once, and then adds.
+// A node that is far behind reads many slots concurrently, and then commits its add.
 func TestLaggingNodeReadsAhead(t *testing.T) {
 	const slots = 200
 	stored, prev := []string{""}, sharedlog.Hash{}
@@ -300,7 +309,8 @@ func TestLaggingNodeReadsAhead(t *testing.T) {
 	}
 }
 
-// A sum that would not fit is refused, and so is less in a g-counter; an add that is not new changes nothing.
+// An add is rejected if the sum would overflow, or if a g-counter would decrease. A repeated add
+// changes nothing.
 func TestCounterRejectsOverflowAndIgnoresDuplicates(t *testing.T) {
 	m := &Counter{}
 	for i, c := range []struct {
@@ -323,13 +333,14 @@ func TestCounterRejectsOverflowAndIgnoresDuplicates(t *testing.T) {
 	}
 }
 
-// rejectRequest replies to a request of the node with an error.
+// rejectRequest replies to the node's next request to the store with an error.
 func (b *counterHarness) rejectRequest(store, kind string, code int) {
 	b.t.Helper()
 	b.receive(store, `{"type":"error","code":%d,"in_reply_to":%d}`, code, b.expectMessage(store, kind)["msg_id"])
 }
 
-// On lin-kv, both kinds of reads need an empty slot and write nothing.
+// On lin-kv, a read only has to find the next slot empty. Odd and even msg_ids test the two ways to
+// read; see StartCounter.
 func TestReadOnLinKVWritesNothing(t *testing.T) {
 	args := []string{"--store", "lin-kv", "--staleness", "0s", "--delay", "0s"}
 	b := newCounterHarness(t, Start{Nodes: []string{"n0", "n1"}, Args: args})

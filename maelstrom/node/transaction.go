@@ -82,7 +82,7 @@ func appended(list, element json.RawMessage) json.RawMessage {
 // TableMachine is the state machine that lin-kv and the transaction nodes replicate.
 type TableMachine = sharedlog.StateMachine[Transaction, Outcome]
 
-// TablePrepared is what a TableMachine prepares for one transaction.
+// TablePrepared is the result of preparing one transaction in a TableMachine.
 type TablePrepared = sharedlog.Prepared[Outcome]
 
 // A Table is a TableMachine that runs one transaction after the other, each atomically. A command

@@ -9,7 +9,6 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// What lin-kv and the transactions answer.
 func TestRegisterAndTransactionReplies(t *testing.T) {
 	const none, failed, malformed, unsupported = "error 20", "refused", "error 12", "error 10"
 	for _, c := range []struct {
@@ -46,7 +45,7 @@ func TestRegisterAndTransactionReplies(t *testing.T) {
 	}
 }
 
-// A transaction that two nodes have proposed happens once, and its second outcome is the first.
+// A transaction that two nodes have proposed is applied once, and both get the same outcome.
 func TestRepeatedTransactionIsAppliedOnce(t *testing.T) {
 	m := NewTable()
 	q := Transaction{CallID{"c1", 1}, []Step{{Do: DoRead, Key: json.RawMessage("1")},

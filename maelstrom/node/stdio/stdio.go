@@ -24,7 +24,7 @@ import (
 	"dongne/maelstrom/node"
 )
 
-// Env are the streams, environment, clock and randomness of the process.
+// An Env holds the streams, environment variables, clock and randomness of the process.
 type Env struct {
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
@@ -134,7 +134,7 @@ func (d *driver) init(m maelstrom.Message) error {
 	if d.wake != nil {
 		return errors.New("the node is already initialized")
 	}
-	d.wake = time.AfterFunc(time.Hour, func() { d.input(func(time.Duration) {}) }) // step resets it
+	d.wake = time.AfterFunc(time.Hour, func() { d.input(func(time.Duration) {}) }) // step resets the timer
 	err := d.start(node.Start{ID: body.NodeID, Nodes: body.NodeIDs, Args: d.args, Rand: d.Rand,
 		Incarnation: uint64(max(1, d.Now().UnixMicro()))})
 	if err != nil {

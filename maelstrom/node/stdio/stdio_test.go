@@ -228,7 +228,7 @@ func TestInitFailsIfDiskIsInUse(t *testing.T) {
 	first.stop()
 }
 
-// gatedLog is an engine whose Create waits for the gate.
+// A gatedLog is an in-memory engine. Its Create waits for a result from gate.
 type gatedLog struct {
 	slots [][]byte
 	gate  chan error
