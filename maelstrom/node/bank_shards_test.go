@@ -105,7 +105,7 @@ func TestShardedBankRecovers(t *testing.T) {
 		d.at.Time += 2 * bankRecoveryDelay
 		d.run(read, 100)
 		if parts := d.inTransit(d.at.Time + 1); len(parts) > 0 {
-			t.Errorf("after %d steps and a read, %v are still in transit", steps, parts)
+			t.Errorf("after %d steps and a read, %v are still in transit, want none", steps, parts)
 		}
 		want := after
 		if d.do(transfer).Conflict {

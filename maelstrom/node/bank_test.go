@@ -94,7 +94,7 @@ func (b *testCluster) deliver(from string, m Message) {
 		var reply map[string]json.RawMessage
 		var id int
 		if json.Unmarshal(data, &reply) != nil || json.Unmarshal(reply["in_reply_to"], &id) != nil {
-			b.t.Fatalf("%s replies %s", from, data)
+			b.t.Fatalf("%s sent %s to a client, want a reply with in_reply_to", from, data)
 		}
 		b.replies[id] = summarizeReply(reply)
 	}
@@ -140,7 +140,8 @@ func (b *testCluster) runScript(lines ...string) (replies []string) {
 			b.start(name)
 			continue
 		}
-		if ids = append(ids, b.sendRequest(name, request)); !concurrent {
+		ids = append(ids, b.sendRequest(name, request))
+		if !concurrent {
 			b.awaitReplies()
 		}
 	}
@@ -173,9 +174,9 @@ func TestBankRequests(t *testing.T) {
 			[]string{"ok", "ok", openingBalances, "refused"}},
 		{"transfer", []string{"n0 " + openAB, "n0 " + transfer1, "n1 " + transfer1, "n2 " + readAll, "n2 " + transfer8, "n1 " + readAll},
 			[]string{"ok", "ok", "ok", "a:4 b:26", "refused", "a:4 b:26"}},
-		{"refused for ever", []string{"n0 " + openAB, "n0 " + transfer1, "n1 " + transfer8, "n0 " + transfer2, "n0 " + transfer8, "n2 " + readAll},
+		{"a rejection is permanent", []string{"n0 " + openAB, "n0 " + transfer1, "n1 " + transfer8, "n0 " + transfer2, "n0 " + transfer8, "n2 " + readAll},
 			[]string{"ok", "ok", "refused", "ok", "refused", openingBalances}},
-		{"together", []string{"n0 " + openAB, "n0 " + transfer1 + " &", "n1 " + transfer1 + " &", "n2 " + transfer1, "n2 " + readAll},
+		{"concurrent duplicates", []string{"n0 " + openAB, "n0 " + transfer1 + " &", "n1 " + transfer1 + " &", "n2 " + transfer1, "n2 " + readAll},
 			[]string{"ok", "ok", "ok", "ok", "a:4 b:26"}},
 		{"capture", []string{"n0 " + openAB, "n1 " + hold3, "n2 " + transfer8, "n0 " + readAll, "n2 " + capture4, "n0 " + void5, "n1 " + capture4, "n0 " + readAll},
 			[]string{"ok", "ok", "refused", "a:10-8 b:20", "ok", "refused", "ok", "a:2 b:28"}},
@@ -198,7 +199,7 @@ func TestBankRequests(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if diff := cmp.Diff(c.want, newTestCluster(t, bankSpec(), 1).runScript(c.lines...)); diff != "" {
-				t.Errorf("answers mismatch (-want +got):\n%s", diff)
+				t.Errorf("replies mismatch (-want +got):\n%s", diff)
 			}
 		})
 	}

@@ -72,7 +72,7 @@ func TestGossipIsReadable(t *testing.T) {
 func TestGossipValuesAreCanonical(t *testing.T) {
 	m, err := decodeGossip(json.RawMessage(`{"sender":"1","entries":[["n0.1:1","",{"a" : "<"}]],"unknown":1}`))
 	if err != nil || string(m.Entries[0].Data) != `{"a":"\u003c"}` {
-		t.Errorf("decodeGossip = %s, %v", m.Entries[0].Data, err)
+		t.Errorf("decodeGossip() = %s, %v; want compact JSON with < escaped", m.Entries[0].Data, err)
 	}
 }
 

@@ -20,7 +20,7 @@ func TestKafkaSharesLogsAndCommittedOffsets(t *testing.T) {
 	want := []string{"0", "1", "0", `{"10":[[0,null]],"9":[[0,17],[1,{"a":[1,"x"]}]]}`, `{"9":[[1,{"a":[1,"x"]}]]}`, "{}", "{}", "ok", "ok", `{"9":1}`,
 		`{"9":[[0,17],[1,{"a":[1,"x"]}]]}`}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("answers mismatch (-want +got):\n%s", diff)
+		t.Errorf("replies mismatch (-want +got):\n%s", diff)
 	}
 }
 
@@ -29,7 +29,7 @@ func TestKafkaRejectsMalformedRequests(t *testing.T) {
 		`{"type":"send","key":9,"msg":1}`: "error 12", `{"type":"poll","key":""}`: "error 12", `{"type":"poll","offsets":{"9":-1}}`: "error 12",
 		`{"type":"commit_offsets","offsets":[1]}`: "error 12", `{"type":"list_committed_offsets","key":""}`: "error 12", `{"type":"subscribe","key":""}`: "error 10"} {
 		if got := newTestCluster(t, kafkaSpec(), 1).runScript("n0 " + request); got[0] != want {
-			t.Errorf("%s is answered with %q, want %s", request, got, want)
+			t.Errorf("the reply to %s is %q, want %s", request, got, want)
 		}
 	}
 }
@@ -55,6 +55,6 @@ func TestKafkaPollIsBounded(t *testing.T) {
 		}
 	}
 	if polls != 2 {
-		t.Errorf("%d messages of 1 KiB in %d polls, want 2", seen, polls)
+		t.Errorf("got %d messages of 1 KiB in %d polls, want 2 polls", seen, polls)
 	}
 }

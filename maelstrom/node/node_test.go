@@ -26,7 +26,7 @@ func TestProgramsListsEveryWorkload(t *testing.T) {
 		t.Errorf("Programs() mismatch (-want +got):\n%s", diff)
 	}
 	if s, found := Find("lin-tso"); found {
-		t.Errorf("Find(lin-tso) = %+v", s)
+		t.Errorf("Find(lin-tso) = %+v, want no program", s)
 	}
 }
 
@@ -92,12 +92,12 @@ func TestImmediateReplies(t *testing.T) {
 		{"g-counter", `{"type":"forward","requests":[{"r":true}]}`, ``},         // no msg_id, so no reply
 	} {
 		if _, sent := sendRequest(startProgram(t, c.program, Start{}), c.data); strings.Join(sent, "\n") != c.want {
-			t.Errorf("%s answers %s with %q, want %q", c.program, c.data, sent, c.want)
+			t.Errorf("%s: the reply to %s is %q, want %q", c.program, c.data, sent, c.want)
 		}
 	}
 	_, sent := sendRequest(startProgram(t, "broadcast", Start{}), `{"type":"topology","msg_id":1,"topology":[1]}`)
 	if len(sent) != 1 || !strings.Contains(sent[0], `"code":12`) {
-		t.Errorf("broadcast answers a malformed topology with %q", sent)
+		t.Errorf("broadcast: the reply to a malformed topology is %q, want error 12", sent)
 	}
 }
 
@@ -130,19 +130,19 @@ func TestInvalidArgumentsAreRejected(t *testing.T) {
 	} {
 		spec, _ := Find(c.program)
 		if _, err := spec.New(Start{ID: "n0", Args: c.args}); err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%s %q: %v, want %s", c.program, c.args, err, c.want)
+			t.Errorf("%s: New() with the arguments %q = %v, want an error with %s", c.program, c.args, err, c.want)
 		}
 	}
 	p, err := parseProfile([]string{"--delay", "100ms", "--profile=topology"}, 3)
 	if err != nil || p.Delay != 100*time.Millisecond || p.Topology != 2 {
-		t.Errorf("profile %+v, %v", p, err)
+		t.Errorf("parseProfile() = %+v, %v; want a delay of 100ms and the tree topology", p, err)
 	}
 	spec, _ := Find("broadcast")
 	if _, err := spec.New(Start{ID: "n0", Nodes: []string{"n 1"}}); err == nil || !strings.Contains(err.Error(), `"n 1"`) {
-		t.Errorf("a node named n 1: %v", err)
+		t.Errorf("New() with a node named \"n 1\" = %v, want an error with that name", err)
 	}
 	if _, err := spec.New(Start{ID: "n0", Disk: [][]byte{{1}}}); err == nil || !strings.Contains(err.Error(), "record 0") {
-		t.Errorf("a damaged disk: %v", err)
+		t.Errorf("New() with a damaged disk = %v, want an error about record 0", err)
 	}
 }
 
@@ -154,7 +154,7 @@ func TestGSetIsASet(t *testing.T) {
 	}
 	want := `c1 {"in_reply_to":2,"type":"read_ok","value":["a",{"b":1}]}`
 	if _, sent := sendRequest(p, `{"type":"read","msg_id":2}`); !slices.Equal(sent, []string{want}) {
-		t.Errorf("reads %q, want %s", sent, want)
+		t.Errorf("a read returned %q, want %s", sent, want)
 	}
 }
 
@@ -163,21 +163,21 @@ func TestBroadcastWaitsForTheDisk(t *testing.T) {
 	p := startProgram(t, "broadcast", Start{Durable: true})
 	out, sent := sendRequest(p, `{"type":"broadcast","msg_id":1,"message":"x"}`)
 	if len(out.Write) != 1 || len(sent) > 0 {
-		t.Errorf("wants %d records written and %q sent, want 1 and nothing", len(out.Write), sent)
+		t.Errorf("a broadcast wrote %d records and sent %q, want 1 record and no message", len(out.Write), sent)
 	}
 	const empty, full = `c1 {"in_reply_to":2,"messages":[],"type":"read_ok"}`, `c1 {"in_reply_to":2,"messages":["x"],"type":"read_ok"}`
 	again, sent := sendRequest(p, `{"type":"read","msg_id":2}`)
 	if len(again.Write) > 0 || !slices.Equal(sent, []string{empty}) {
-		t.Errorf("before the disk: writes %d records, reads %q", len(again.Write), sent)
+		t.Errorf("before Persisted, a read wrote %d records and returned %q; want no records and no values", len(again.Write), sent)
 	}
 	p.Persisted(0, 1)
 	want := []string{`c1 {"in_reply_to":1,"type":"broadcast_ok"}`, full}
 	if _, sent := sendRequest(p, `{"type":"read","msg_id":2}`); !slices.Equal(sent, want) {
-		t.Errorf("after the disk: %q, want %q", sent, want)
+		t.Errorf("after Persisted, the node sent %q, want %q", sent, want)
 	}
 	p = startProgram(t, "broadcast", Start{Durable: true, Disk: out.Write, Incarnation: 37})
 	if _, sent := sendRequest(p, `{"type":"read","msg_id":2}`); !slices.Equal(sent, []string{full}) {
-		t.Errorf("after a restart: %q, want %q", sent, full)
+		t.Errorf("after a restart, a read returned %q, want %q", sent, full)
 	}
 }
 
@@ -187,15 +187,18 @@ func TestBroadcastIsQuietAtFirst(t *testing.T) {
 	p := startProgram(t, "broadcast", Start{Nodes: []string{"n0", "n1"}})
 	const at = time.Minute
 	if out := p.Ready(at); len(out.Send) > 0 || p.Wake() != at+maxStartupDelay {
-		t.Errorf("at first: sends %v, wakes at %v", out.Send, p.Wake())
+		t.Errorf("the first Ready() sent %v, and Wake() = %v; want nothing until maxStartupDelay has passed", out.Send, p.Wake())
 	}
 	if out := p.Ready(at + maxStartupDelay); len(out.Send) != 1 {
 		t.Errorf("after %v: sends %v, want a digest", maxStartupDelay, out.Send)
 	}
-	if p := startProgram(t, "broadcast", Start{}); p.Wake() != 0 {
-		t.Errorf("a lone node wakes at %v before its first Ready", p.Wake())
-	} else if p.Ready(2 * maxStartupDelay); p.Ready(4*maxStartupDelay).Send != nil || p.Wake() >= 0 {
-		t.Errorf("a lone node wakes at %v, want never", p.Wake())
+	lone := startProgram(t, "broadcast", Start{})
+	if lone.Wake() != 0 {
+		t.Errorf("a lone node's Wake() = %v before its first Ready, want 0", lone.Wake())
+	}
+	lone.Ready(2 * maxStartupDelay)
+	if out := lone.Ready(4 * maxStartupDelay); out.Send != nil || lone.Wake() >= 0 {
+		t.Errorf("a lone node sent %v, and Wake() = %v; want nothing and never", out.Send, lone.Wake())
 	}
 }
 
@@ -224,7 +227,7 @@ func TestBroadcastLinesAreBounded(t *testing.T) {
 		a, b := startProgram(t, "broadcast", Start{Nodes: nodes}), startProgram(t, "broadcast", Start{Nodes: []string{nodes[1], nodes[0]}})
 		large := strings.Repeat("<", maxValueBytes/6-1)
 		if _, sent := sendRequest(a, `{"type":"broadcast","msg_id":1,"message":"`+large+`<<"}`); !strings.Contains(sent[0], "the limit is 32768") {
-			t.Errorf("a value too large is answered with %.200s", sent)
+			t.Errorf("the reply to an oversized value is %.200s, want an error with the limit", sent)
 		}
 		values := 0
 		for size := 1; size <= len(large); size += 50 {
@@ -240,14 +243,14 @@ func TestBroadcastLinesAreBounded(t *testing.T) {
 				for _, m := range pair[0].Ready(now).Send {
 					line := raw.Marshal(m.Body)
 					if len(line) > maxLineBytes {
-						t.Errorf("a line of %d bytes", len(line))
+						t.Errorf("the node sent a line of %d bytes, want at most %d", len(line), maxLineBytes)
 					}
 					pair[1].Receive(now, nodes[from], line)
 				}
 			}
 		}
 		if got := len(b.(*broadcast).messages); got != values {
-			t.Errorf("%d of %d values arrived", got, values)
+			t.Errorf("%d values arrived, want %d", got, values)
 		}
 	}
 }

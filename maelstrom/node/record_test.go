@@ -47,7 +47,7 @@ func TestReplayDetectsDifferences(t *testing.T) {
 	} {
 		if _, err := Replay(strings.NewReader(strings.Join(altered, "")), Find); err == nil ||
 			!strings.Contains(err.Error(), want) {
-			t.Errorf("error %v, want %q", err, want)
+			t.Errorf("Replay() = %v, want an error with %q", err, want)
 		}
 	}
 }

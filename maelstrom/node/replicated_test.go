@@ -51,7 +51,7 @@ func (b *counterHarness) advance(d time.Duration) {
 		b.now = max(wake, b.now)
 		b.collectOutput()
 		if b.p.Wake() == b.now {
-			b.t.Fatal("it wakes again and again")
+			b.t.Fatal("Wake() returned the current time after Ready(), which is a busy loop")
 		}
 	}
 }
@@ -61,12 +61,12 @@ func (b *counterHarness) advance(d time.Duration) {
 func (b *counterHarness) expectMessage(to, kind string) Body {
 	b.t.Helper()
 	if len(b.sent) == 0 {
-		b.t.Fatalf("sends nothing, want %s to %s", kind, to)
+		b.t.Fatalf("the node sent nothing, want %s to %s", kind, to)
 	}
 	m, dest := b.sent[0], b.receivers[0]
 	b.sent, b.receivers = b.sent[1:], b.receivers[1:]
 	if m["type"] != kind || dest != to {
-		b.t.Fatalf("sends %v to %s, want %s to %s", m, dest, kind, to)
+		b.t.Fatalf("the node sent %v to %s, want %s to %s", m, dest, kind, to)
 	}
 	return m
 }
@@ -74,7 +74,7 @@ func (b *counterHarness) expectMessage(to, kind string) Body {
 func (b *counterHarness) expectNoMessage() {
 	b.t.Helper()
 	if len(b.sent) > 0 {
-		b.t.Fatalf("sends %v to %v, want nothing", b.sent, b.receivers)
+		b.t.Fatalf("the node sent %v to %v, want nothing", b.sent, b.receivers)
 	}
 }
 
@@ -96,25 +96,25 @@ func TestAddIsAcknowledgedAfterSlotIsCreated(t *testing.T) {
 	b.advance(counterDelay)
 	cas := b.expectMessage("seq-kv", "cas")
 	if cas["key"] != "log/1" || cas["from"] != nil || cas["create_if_not_exists"] != true {
-		t.Errorf("creates slot 1 by %v", cas)
+		t.Errorf("the node sent %v, want a cas that creates log/1", cas)
 	}
 	b.expectNoMessage()
 	b.receive("seq-kv", `{"type":"cas_ok","in_reply_to":%d}`, cas["msg_id"])
 	b.expectMessage("c1", "add_ok")
 	b.receive("c2", `{"type":"read","msg_id":7}`)
 	if read := b.expectMessage("c2", "read_ok"); read["value"] != int64(4) || read["in_reply_to"] != int64(7) {
-		t.Errorf("reads %v", read)
+		t.Errorf("the reply to the read is %v, want the value 4 in reply to 7", read)
 	}
 	b.expectNoMessage()
 	if wake := b.p.Wake(); wake >= 0 {
-		t.Errorf("idle, it wakes at %v", wake)
+		t.Errorf("an idle node's Wake() = %v, want never", wake)
 	}
 	b.advance(2 * counterStaleness)
 	b.receive("c2", `{"type":"read","msg_id":8}`)
 	b.expectNoMessage()
 	b.advance(counterDelay)
 	if cas := b.expectMessage("seq-kv", "cas"); cas["key"] != "log/2" {
-		t.Errorf("a read that must be fresh creates %v", cas["key"])
+		t.Errorf("a read of a stale sum created %v, want log/2", cas["key"])
 	}
 }
 
@@ -128,7 +128,7 @@ func TestCreateIsRetriedAfterTimeout(t *testing.T) {
 	b.advance(minStoreTimeout)
 	second := b.expectMessage("seq-kv", "cas")
 	if first["msg_id"] == second["msg_id"] || first["to"] != second["to"] || first["key"] != second["key"] {
-		t.Errorf("tries %v, then %v: want another msg_id, and nothing else", first, second)
+		t.Errorf("the attempts are %v and %v, want them to differ only in msg_id", first, second)
 	}
 	otherIncarnation := newCounterHarness(t, Start{Incarnation: 37})
 	otherIncarnation.receive("c1", `{"type":"add","msg_id":1,"delta":4}`)
@@ -155,7 +155,7 @@ func TestTakenSlotIsReadAndApplied(t *testing.T) {
 		b.receive("seq-kv", `{"type":"error","code":20,"text":"","in_reply_to":%d}`, read["msg_id"]) // a stale read proves nothing
 		again := b.expectMessage("seq-kv", "cas")
 		if again["to"] != cas["to"] || again["key"] != cas["key"] {
-			t.Errorf("after a stale read creates %v, want the same as before", again)
+			t.Errorf("after a stale read, the node sent %v, want the same cas as before", again)
 		}
 		b.receive("seq-kv", `{"type":"error","code":22,"text":"","in_reply_to":%d}`, again["msg_id"])
 		read = b.expectMessage("seq-kv", "read")
@@ -170,17 +170,17 @@ func TestTakenSlotIsReadAndApplied(t *testing.T) {
 			next := b.expectMessage("seq-kv", "cas")
 			nextData, err := base64.StdEncoding.DecodeString(next["to"].(string))
 			if err != nil || next["key"] != "log/2" {
-				t.Fatalf("creates %v: %v", next, err)
+				t.Fatalf("the node sent %v (%v), want a cas that creates log/2", next, err)
 			}
 			if batch, err := sharedlog.DecodeBatch(nextData); err != nil || batch.Prev != sharedlog.Sum(data) {
-				t.Errorf("the batch at slot 2 is %+v, %v", batch, err)
+				t.Errorf("the batch in slot 2 is %+v, %v; want it to have the hash of slot 1", batch, err)
 			}
 			b.receive("seq-kv", `{"type":"cas_ok","in_reply_to":%d}`, next["msg_id"])
 		}
 		b.expectMessage("c1", "add_ok")
 		b.receive("c1", `{"type":"read","msg_id":2}`)
 		if read := b.expectMessage("c1", "read_ok"); read["value"] != sum {
-			t.Errorf("ours %v: reads %v, want %d", ours, read["value"], sum)
+			t.Errorf("own batch %v: the read returned %v, want %d", ours, read["value"], sum)
 		}
 	}
 }
@@ -188,7 +188,7 @@ func TestTakenSlotIsReadAndApplied(t *testing.T) {
 func (b *counterHarness) expectNoClientReply() {
 	b.t.Helper()
 	if slices.Contains(b.receivers, "c1") {
-		b.t.Fatalf("answers before its add has landed: %v", b.sent)
+		b.t.Fatalf("the node replied before its add was in the log: %v", b.sent)
 	}
 }
 
@@ -203,12 +203,12 @@ func TestDamagedSlotStopsLog(t *testing.T) {
 		b.p.Receive(b.now, "seq-kv", json.RawMessage(fmt.Sprint(`{"type":"read_ok","value":`, value, `,"in_reply_to":`, b.expectMessage("seq-kv", "read")["msg_id"], `}`)))
 		b.collectOutput()
 		if reply := b.expectMessage("c1", "error"); reply["code"] != CodeCrash {
-			t.Errorf("%s: answers %v, want an error that says nothing of the add", value, reply)
+			t.Errorf("slot value %s: the add got %v, want the indefinite CodeCrash", value, reply)
 		}
 		b.receive("c1", `{"type":"add","msg_id":2,"delta":4}`)
 		b.advance(counterDelay)
 		if reply := b.expectMessage("c1", "error"); reply["code"] != CodeUnavailable {
-			t.Errorf("%s: the next add is answered with %v", value, reply)
+			t.Errorf("slot value %s: the next add got %v, want CodeUnavailable", value, reply)
 		}
 	}
 }
@@ -228,19 +228,19 @@ func TestAddsAreForwardedToFirstNode(t *testing.T) {
 	b.receive("n0", `{"type":"forward_ok","in_reply_to":%d,"results":[{"s":5,"v":10}]}`, first["msg_id"])
 	second := b.expectMessage("n0", "forward")
 	if n := len(second["requests"].([]json.RawMessage)); n != 2 {
-		t.Errorf("hands over %d adds, want 2", n)
+		t.Errorf("the second forward has %d adds, want 2", n)
 	}
 	b.expectMessage("c1", "add_ok")
 	b.receive("c1", `{"type":"read","msg_id":2}`)
 	if read := b.expectMessage("c1", "read_ok"); read["value"] != int64(10) {
-		t.Errorf("reads %v, want what the other node told", read["value"])
+		t.Errorf("the read returned %v, want the 10 from the first node's reply", read["value"])
 	}
 	b.receive("c3", `{"type":"add","msg_id":2,"delta":4}`)
 	b.advance(forwardTimeout + contentionFactor*counterDelay)
 	cas := b.expectMessage("seq-kv", "cas")
 	b.receive("n0", `{"type":"forward_ok","in_reply_to":%d,"results":[{"s":6,"v":15},{"s":6,"v":15}]}`, second["msg_id"]) // too late
 	if slices.Contains(b.receivers, "c2") {
-		t.Error("an answer that is too late is one")
+		t.Error("a late forward_ok caused a reply to c2, want it to be ignored")
 	}
 	b.receive("seq-kv", `{"type":"cas_ok","in_reply_to":%d}`, cas["msg_id"])
 	var acknowledged []string
@@ -251,7 +251,7 @@ func TestAddsAreForwardedToFirstNode(t *testing.T) {
 	}
 	slices.Sort(acknowledged)
 	if diff := cmp.Diff([]string{"c2", "c3"}, slices.Compact(acknowledged)); diff != "" {
-		t.Errorf("answered mismatch (-want +got):\n%s", diff)
+		t.Errorf("acknowledged clients mismatch (-want +got):\n%s", diff)
 	}
 }
 
@@ -267,7 +267,7 @@ func TestForwardedRequestsAreCommittedOnce(t *testing.T) {
 		text, _ := json.Marshal(reply["results"])
 		want := map[int]string{50: `[{"s":1,"v":7},{"s":1,"v":7},{"s":0,"v":0}]`, 51: `[{"s":2,"v":7},{"s":2,"v":7},{"s":1,"v":7}]`}[id]
 		if reply["in_reply_to"] != int64(id) || string(text) != want {
-			t.Errorf("answers %d with %s, want %s", id, text, want)
+			t.Errorf("forward %d got the results %s, want %s", id, text, want)
 		}
 	}
 }
@@ -305,7 +305,7 @@ func TestLaggingNodeReadsAhead(t *testing.T) {
 	}
 	b.expectMessage("c1", "add_ok")
 	if read := b.p.(*counterProgram).latest; read.Value != slots+4 || rounds > 60 || messages > slots*3/2 {
-		t.Errorf("after %d rounds and %d requests: %+v", rounds, messages, read)
+		t.Errorf("after %d rounds and %d requests, the result is %+v; want the sum 204 within 60 rounds and 300 requests", rounds, messages, read)
 	}
 }
 
@@ -324,12 +324,12 @@ func TestCounterRejectsOverflowAndIgnoresDuplicates(t *testing.T) {
 		{"a", 3, 1, true, math.MaxInt64}, {"a", 4, 0, true, math.MaxInt64},
 	} {
 		if ok := m.add(CounterRequest{Client: c.client, Number: c.number, Delta: c.delta}); ok != c.ok || m.sum != c.sum {
-			t.Errorf("%d: add %+v: %v, sum %d", i, c, ok, m.sum)
+			t.Errorf("case %d: add() = %v with the sum %d, want %v and %d", i, ok, m.sum, c.ok, c.sum)
 		}
 	}
 	m.GrowsOnly = true
 	if m.add(CounterRequest{Client: "a", Number: 9, Delta: -1}) {
-		t.Error("a g-counter shrinks")
+		t.Error("add(-1) on a g-counter = true, want false")
 	}
 }
 

@@ -88,7 +88,8 @@ func txnReply(steps []Step, o Outcome) Body {
 	for i, s := range steps {
 		results[i] = [3]any{s.Do, s.Key, s.Value}
 		if s.Do == DoRead {
-			results[i][2], o.Reads = o.Reads[0], o.Reads[1:]
+			results[i][2] = o.Reads[0]
+			o.Reads = o.Reads[1:]
 		}
 	}
 	return Body{"type": "txn_ok", "txn": results}

@@ -20,7 +20,7 @@ func TestRegisterAndTransactionReplies(t *testing.T) {
 		{"registers", linKVSpec(), []string{`n0 {"type":"read","key":1}`, `n1 {"type":"write","key":1,"value":3}`, `n2 {"type":"read","key":1}`, `n0 {"type":"read","key":"1"}`,
 			`n0 {"type":"cas","key":1,"from":2,"to":4}`, `n1 {"type":"cas","key":1,"from":3,"to":null}`, `n2 {"type":"cas","key":1,"from":null,"to":{"a": [1 ]}}`, `n0 {"type":"read","key":1}`},
 			[]string{none, "ok", "3", none, failed, "ok", "ok", `{"a":[1]}`}},
-		{"cas of nothing", linKVSpec(), []string{`n0 {"type":"cas","key":1,"from":0,"to":1}`, `n0 {"type":"cas","key":1,"from":0,"to":1,"create_if_not_exists":true}`, `n1 {"type":"read","key":1}`},
+		{"cas of a missing key", linKVSpec(), []string{`n0 {"type":"cas","key":1,"from":0,"to":1}`, `n0 {"type":"cas","key":1,"from":0,"to":1,"create_if_not_exists":true}`, `n1 {"type":"read","key":1}`},
 			[]string{none, "ok", "1"}},
 		{"malformed", linKVSpec(), []string{`n0 {"type":"read"}`, `n0 {"type":"write","key":1}`, `n0 {"type":"cas","key":1,"to":1}`, `n0 {"type":"cas","key":1,"from":1}`, `n0 {"type":"txn"}`},
 			[]string{malformed, malformed, malformed, malformed, unsupported}},
@@ -39,7 +39,7 @@ func TestRegisterAndTransactionReplies(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if diff := cmp.Diff(c.want, newTestCluster(t, c.spec, 1).runScript(c.lines...)); diff != "" {
-				t.Errorf("answers mismatch (-want +got):\n%s", diff)
+				t.Errorf("replies mismatch (-want +got):\n%s", diff)
 			}
 		})
 	}
@@ -58,6 +58,6 @@ func TestRepeatedTransactionIsAppliedOnce(t *testing.T) {
 		found = append(found, string(outcomes[0].Reads[0]))
 	}
 	if diff := cmp.Diff([]string{"", "[5]", ""}, found); diff != "" || string(m.get("1")) != "[5,5]" {
-		t.Errorf("leaves %s; reads mismatch (-want +got):\n%s", m.get("1"), diff)
+		t.Errorf("the list is %s, want [5,5]; reads mismatch (-want +got):\n%s", m.get("1"), diff)
 	}
 }

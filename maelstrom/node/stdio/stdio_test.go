@@ -109,7 +109,7 @@ func (p *process) stop() {
 	p.Helper()
 	p.in.Close()
 	if err := <-p.done; err != nil {
-		p.Errorf("Run: %v", err)
+		p.Errorf("run() = %v, want nil", err)
 	}
 }
 
@@ -122,7 +122,7 @@ func TestEchoAndErrorReplies(t *testing.T) {
 	p.expectLine(`{"src":"n0","dest":"c1","body":{"code":10,"in_reply_to":3,"text":"message type \"add\" is not supported","type":"error"}}`)
 	p.send(`{"type":"init","msg_id":4,"node_id":"n1","node_ids":["n1"]}`)
 	if line := p.read(); !strings.Contains(line, `"text":"the node is already initialized"`) {
-		t.Errorf("a second init returned %s", line)
+		t.Errorf("a second init returned %s, want an error", line)
 	}
 	p.stop()
 }
@@ -142,7 +142,7 @@ func TestProgramReceivesServiceReplies(t *testing.T) {
 		}
 		line := p.read()
 		if err := json.Unmarshal([]byte(line), &request); err != nil || request.Dest != "seq-kv" || request.Body.Key != "log/1" {
-			t.Fatalf("sends %s: %v", line, err)
+			t.Fatalf("the node sent %s (%v), want a request for log/1 to seq-kv", line, err)
 		}
 		p.sendFrom("seq-kv", fmt.Sprintf(`{"type":"cas_ok","in_reply_to":%d}`, request.Body.MsgID))
 		p.expectLine(`{"src":"n0","dest":"c1","body":{"in_reply_to":2,"type":"add_ok"}}`)
@@ -177,7 +177,7 @@ func TestVerboseEnablesLibraryLog(t *testing.T) {
 			Stdout: &stdout, Stderr: &stderr, Getenv: func(string) string { return "" }, Now: time.Now, OwnsLog: true})
 		logged := strings.Contains(stderr.String(), "Received")
 		if err != nil || !strings.Contains(stdout.String(), "init_ok") || logged != (args != nil) {
-			t.Errorf("Run with %q: %v; stdout %q, stderr %q", args, err, &stdout, &stderr)
+			t.Errorf("Run() with %q = %v, stdout %q, stderr %q; want init_ok, and a log only with --verbose", args, err, &stdout, &stderr)
 		}
 	}
 }
@@ -187,7 +187,7 @@ func TestUnknownArgumentFailsInit(t *testing.T) {
 	p.send(`{"type":"init","msg_id":1,"node_id":"n0","node_ids":["n0"]}`)
 	const reason = `unknown argument "--loud"`
 	if line := p.read(); !strings.Contains(line, `"code":13`) || !strings.Contains(p.stderr.String(), reason) {
-		t.Errorf("init returned %s, and stderr has %q", line, &p.stderr)
+		t.Errorf("init returned %s, and stderr has %q; want error 13, and the argument on stderr", line, &p.stderr)
 	}
 	p.stop()
 }
@@ -222,7 +222,7 @@ func TestInitFailsIfDiskIsInUse(t *testing.T) {
 	second := newProcess(t, "unique-ids", dir).launch()
 	second.send(`{"type":"init","msg_id":1,"node_id":"n0","node_ids":["n0"]}`)
 	if line := second.read(); !strings.Contains(line, `"code":13`) {
-		t.Errorf("init returned %s", line)
+		t.Errorf("the second process's init returned %s, want error 13", line)
 	}
 	second.stop()
 	first.stop()
@@ -271,11 +271,11 @@ func TestGroupCommit(t *testing.T) {
 		}
 		p.stop()
 		if len(log.slots) != 3 {
-			t.Errorf("%d slots, want 3: the start, the first, the others", len(log.slots))
+			t.Errorf("the log has %d slots, want 3: the start, the first record, and the other four", len(log.slots))
 		}
 		records, _, err := (&disk{log: log}).load()
 		if len(records) != 5 || err != nil {
-			t.Errorf("%d records are on disk, %v", len(records), err)
+			t.Errorf("load() returned %d records and %v, want 5", len(records), err)
 		}
 	})
 }
@@ -289,7 +289,7 @@ func TestRunFailsOnDiskError(t *testing.T) {
 		log.gate <- broken
 		p.send(`{"type":"broadcast","msg_id":2,"message":1}`)
 		if err := <-p.done; !errors.Is(err, broken) {
-			t.Errorf("Run: %v", err)
+			t.Errorf("run() = %v, want the disk's error", err)
 		}
 		p.in.Close()
 	})
@@ -303,7 +303,7 @@ func TestDamagedSlotIsRejected(t *testing.T) {
 	} {
 		d := &disk{log: &gatedLog{slots: [][]byte{[]byte(content)}}}
 		if _, err := d.startIncarnation(1); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("begin with %q: %v, want %q", content, err, want)
+			t.Errorf("startIncarnation() with the slot %q = %v, want an error with %q", content, err, want)
 		}
 	}
 }
@@ -316,7 +316,7 @@ func TestTimerWakesProgram(t *testing.T) {
 		start := time.Now()
 		line := p.read()
 		if !strings.HasPrefix(line, `{"src":"n0","dest":"n1","body":{"type":"gossip"`) || time.Since(start) != time.Second {
-			t.Errorf("after %v: %s", time.Since(start), line)
+			t.Errorf("after %v, the node sent %s; want gossip to n1 after 1s", time.Since(start), line)
 		}
 		p.stop()
 	})
@@ -330,14 +330,14 @@ func TestMutantsCanPrintLinesAndExit(t *testing.T) {
 		for i := range 20 {
 			p.send(`{"type":"read","msg_id":2}`)
 			if line := p.read(); !strings.Contains(line, "read_ok") {
-				t.Errorf("%s: read %d returned %s", name, i, line)
+				t.Errorf("%s: read %d returned %s, want read_ok", name, i, line)
 			}
 		}
 		if want != "" {
 			p.expectLine(want)
 			p.stop()
 		} else if err := <-p.done; !errors.Is(err, ErrExited) {
-			t.Errorf("%s: Run: %v", name, err)
+			t.Errorf("%s: run() = %v, want ErrExited", name, err)
 		}
 		p.in.Close()
 	}
