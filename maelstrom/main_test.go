@@ -18,8 +18,8 @@ import (
 // The documented exit codes.
 const valid, invalid, unknown, failed = 0, 1, 2, 255
 
-// harness returns the built program. It runs in a new directory, and must leave no temporary files.
-func harness(t *testing.T) *servetest.Process {
+// newHarness returns the built program. It runs in a new directory, and must leave no temporary files.
+func newHarness(t *testing.T) *servetest.Process {
 	t.Helper()
 	temporary := t.TempDir()
 	t.Cleanup(func() {
@@ -34,10 +34,10 @@ func harness(t *testing.T) *servetest.Process {
 // run runs a command and checks its exit code and output.
 func run(t *testing.T, p *servetest.Process, code int, line string, words ...string) {
 	t.Helper()
-	check(t, p.Run(t, strings.Fields(line)...), code, words)
+	checkResult(t, p.Run(t, strings.Fields(line)...), code, words)
 }
 
-func check(t *testing.T, r servetest.Result, code int, words []string) {
+func checkResult(t *testing.T, r servetest.Result, code int, words []string) {
 	t.Helper()
 	output := r.Stdout + r.Stderr
 	if r.Code != code {
@@ -50,11 +50,11 @@ func check(t *testing.T, r servetest.Result, code int, words []string) {
 	}
 }
 
-// maxRuns is how many runs TestRuns does at once. They wait most of the time.
-const maxRuns = 8
+// maxConcurrentRuns is how many runs TestRunsWithRealProcesses does at once. They wait most of the time.
+const maxConcurrentRuns = 8
 
 // As real processes, the built-in nodes are correct, and violations of the protocol are found.
-func TestRuns(t *testing.T) {
+func TestRunsWithRealProcesses(t *testing.T) {
 	t.Parallel()
 	const (
 		kills  = " --nemesis kill --nemesis-interval 0.7 --nemesis-seed 7 --time-limit 2" // n0, later n2
@@ -63,12 +63,12 @@ func TestRuns(t *testing.T) {
 	)
 	var running sync.WaitGroup
 	defer running.Wait()
-	turns := make(chan bool, maxRuns)
+	semaphore := make(chan bool, maxConcurrentRuns)
 	for _, c := range []struct {
-		args  string
-		code  int
-		words []string
-		then  func(*testing.T, *servetest.Process)
+		args       string
+		code       int
+		words      []string
+		checkFiles func(*testing.T, *servetest.Process)
 	}{
 		{"-w broadcast --nemesis partition --recovery 5", valid,
 			[]string{"Waiting for recovery...", "stable-latencies", "start-partition: "}, checkStore},
@@ -95,15 +95,15 @@ func TestRuns(t *testing.T) {
 		// Invalid, although it tested nothing.
 		{"-w unique-ids --rate 2 --bin SELF -- node mutant echo-other", invalid, []string{"\n  INVALID"}, nil},
 	} {
-		turns <- true
+		semaphore <- true
 		running.Go(func() {
-			defer func() { <-turns }()
+			defer func() { <-semaphore }()
 			t.Run(c.args, func(t *testing.T) {
-				p := harness(t)
+				p := newHarness(t)
 				args := strings.ReplaceAll(c.args, "SELF", p.Binary)
 				run(t, p, c.code, "test --time-limit 1 --rate 60 --node-count 3 --recovery 3 "+args, c.words...)
-				if c.then != nil {
-					c.then(t, p)
+				if c.checkFiles != nil {
+					c.checkFiles(t, p)
 				}
 			})
 		})
@@ -137,13 +137,13 @@ func replayRecordings(t *testing.T, p *servetest.Process) {
 	if len(files) < 3 {
 		t.Fatalf("recordings %q, want one of each process", files)
 	}
-	check(t, p.Run(t, append([]string{"node", "replay"}, files...)...), valid, []string{" calls with the same outputs"})
+	checkResult(t, p.Run(t, append([]string{"node", "replay"}, files...)...), valid, []string{" calls with the same outputs"})
 }
 
 // The command services runs chat under faults.
-func TestServices(t *testing.T) {
+func TestServicesCommandRunsChatUnderFaults(t *testing.T) {
 	t.Parallel()
-	p, chat := harness(t), "services --bin "+servetest.Program(t, "dongne/chat")
+	p, chat := newHarness(t), "services --bin "+servetest.Program(t, "dongne/chat")
 	run(t, p, valid, chat+" --node-count 2 --time-limit 1 --nemesis partition --nemesis-interval 0.2 --seed 4",
 		"Partitioned the network: n", "acknowledged", "\n  VALID (chat with the file store)\n")
 	text, err := os.ReadFile(p.Dir + "/store/chat/latest/index.html")
@@ -156,17 +156,17 @@ func TestServices(t *testing.T) {
 
 // An interrupted run is judged by what it has. After a second interrupt it ends immediately, even if
 // a node does not reply.
-func TestInterrupt(t *testing.T) {
+func TestInterruptStopsRun(t *testing.T) {
 	t.Parallel()
 	interrupt := func(args string, code int, word string, after ...string) {
-		p := harness(t)
+		p := newHarness(t)
 		p.Args = strings.Fields("test --log-net-recv " + args)
 		p.Launch(t)
 		for _, line := range after {
 			p.AwaitLine(t, line)
 			p.Signal(t, os.Interrupt)
 		}
-		check(t, servetest.Result{Code: p.Wait(t), Stdout: p.Stdout(), Stderr: p.Stderr()}, code, []string{word})
+		checkResult(t, servetest.Result{Code: p.Wait(t), Stdout: p.Stdout(), Stderr: p.Stderr()}, code, []string{word})
 	}
 	interrupt("-w unique-ids --rate 100", unknown, "\n  - the run was interrupted after ", `"type":"generate_ok"`)
 	// The node asks a store, which replies in two minutes.
@@ -175,7 +175,7 @@ func TestInterrupt(t *testing.T) {
 }
 
 // Installing the harness does not build the services' framework or the gateway.
-func TestDependencies(t *testing.T) {
+func TestHarnessDoesNotImportServerPackages(t *testing.T) {
 	t.Parallel()
 	all := (&servetest.Process{Binary: "go"}).MustRun(t, "list", "-deps", ".")
 	if found := regexp.MustCompile(`dongne/internal/(gateway|serve|edge|verify).*`).FindAllString(all, -1); found != nil {

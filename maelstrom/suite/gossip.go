@@ -19,14 +19,14 @@ func gossipCheck() Check {
 		args:     []string{"--profile", "lan"}, // as in chat
 		rules:    check.Options{Causal: true},
 		kinds:    []string{"partition"},
-		strikes: []interpreter.ScriptedFault{
+		realFaults: []interpreter.ScriptedFault{
 			cutAt(1, "partition", bothWays([]string{"n4"}, []string{"n0", "n1", "n2", "n3"})),
 			cutAt(6, "partition", bothWays([]string{"n0", "n1"}, []string{"n2", "n3", "n4"})),
 			cutAt(11, "partition", bothWays([]string{"n0"}, []string{"n3", "n4"})), // n1 and n2 reach all
 		},
-		source:   "internal/gossip/antientropy.go",
-		verified: verifiedBroadcast,
-		vary:     varyGossip,
+		source:           "internal/gossip/antientropy.go",
+		describeVerified: verifiedBroadcast,
+		vary:             varyGossip,
 	}
 }
 

@@ -11,13 +11,13 @@ import (
 func ledgerCheck() Check {
 	return Check{
 		Service: "pay", Part: "ledger",
-		workload: "bank",
-		nodes:    3,
-		kinds:    []string{"partition", "store-partition"},
-		strikes:  payStrikes(),
-		source:   "pay/ledger/move.go",
-		verified: verifiedBank,
-		vary:     varyLedger,
+		workload:         "bank",
+		nodes:            3,
+		kinds:            []string{"partition", "store-partition"},
+		realFaults:       payFaults(),
+		source:           "pay/ledger/move.go",
+		describeVerified: verifiedBank,
+		vary:             varyLedger,
 	}
 }
 

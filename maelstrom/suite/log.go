@@ -14,21 +14,21 @@ import (
 func logCheck() Check {
 	return Check{
 		Service: "pay", Part: "log",
-		workload: "g-counter",
-		nodes:    3,
-		args:     []string{"--staleness", "0s"},
-		rules:    check.Options{Fresh: true, LoggedOnce: true},
-		kinds:    []string{"partition", "store-partition"},
-		strikes:  payStrikes(),
-		source:   "internal/sharedlog/replica.go",
-		note:     "Here the log is in seq-kv or lin-kv. Pay itself stores it in files or a database.",
-		verified: verifiedCounter,
-		vary:     varyLog,
+		workload:         "g-counter",
+		nodes:            3,
+		args:             []string{"--staleness", "0s"},
+		rules:            check.Options{Fresh: true, LoggedOnce: true},
+		kinds:            []string{"partition", "store-partition"},
+		realFaults:       payFaults(),
+		source:           "internal/sharedlog/replica.go",
+		note:             "Here the log is in seq-kv or lin-kv. Pay itself stores it in files or a database.",
+		describeVerified: verifiedCounter,
+		vary:             varyLog,
 	}
 }
 
-// payStrikes returns the faults of the real runs of pay's log and ledger.
-func payStrikes() []interpreter.ScriptedFault {
+// payFaults returns the faults of the real runs of pay's log and ledger.
+func payFaults() []interpreter.ScriptedFault {
 	return []interpreter.ScriptedFault{
 		cutAt(1, "partition", bothWays([]string{"n2"}, []string{"n0", "n1"})),
 		cutAt(6, "store-partition", sim.Cut{"n0": {store}}), // writes are applied, but replies are lost

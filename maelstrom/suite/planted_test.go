@@ -99,7 +99,7 @@ func TestPlantedBugs(t *testing.T) {
 			service, _, _ := strings.Cut(b.check, "'")
 			failure := regexp.MustCompile(b.check + ` .*: INVALID\n(?:  Simulated: .*\n)?` +
 				`  Problem: ((?:.+\n)+?)  Again: +\S+ (.*)\n`)
-			run := func(args ...string) (problem, again string) {
+			run := func(args ...string) (problem, replayCommand string) {
 				r := p.Run(t, args...)
 				match := failure.FindStringSubmatch(r.Stdout)
 				if r.Code != 1 || match == nil || !strings.Contains(match[1], b.reason) {
@@ -108,14 +108,14 @@ func TestPlantedBugs(t *testing.T) {
 				problem, _, _ = strings.Cut(match[1], "goroutine ") // a stack trace has addresses
 				return problem, match[2]
 			}
-			problem, again := run("check", service, "--seeds", seeds)
+			problem, replayCommand := run("check", service, "--seeds", seeds)
 			t.Log(problem)
-			if replayed, _ := run(strings.Fields(again)...); replayed != problem {
-				t.Errorf("%s printed\n%swant\n%s", again, replayed, problem)
+			if replayed, _ := run(strings.Fields(replayCommand)...); replayed != problem {
+				t.Errorf("%s printed\n%swant\n%s", replayCommand, replayed, problem)
 			}
 			if b.tutorialSeed != "" {
-				problem, again := run("check", service, "--seeds", b.tutorialSeed)
-				wantInTutorial(t, again, problem)
+				problem, replayCommand := run("check", service, "--seeds", b.tutorialSeed)
+				wantInTutorial(t, replayCommand, problem)
 			}
 		})
 	}

@@ -46,7 +46,7 @@ func (r *Result) RunProcesses(ctx context.Context, program string, log func(stri
 		}
 		reason := fmt.Sprint(err)
 		if err == nil {
-			reason = inconclusive(run.Run, run.results, r.kinds)
+			reason = whyInconclusive(run.Run, run.results, r.kinds)
 		}
 		if reason != "" && attempt < maxAttempts && r.Verdict() == check.True {
 			log(fmt.Sprintf("%s: repeating the run, because %s", r.Name(), reason))
@@ -71,18 +71,18 @@ func (r *Result) runOnce(ctx context.Context, program string, attempt int, log f
 	}
 	s.TimeLimit, s.Timeout = realTimeLimit, realTimeout
 	s.Recovery = realRecovery * time.Duration(attempt*attempt)
-	clients, err := s.Interpreter()
+	interpConfig, err := s.Interpreter()
 	if err != nil {
 		return judgedRun{}, err
 	}
-	clients.ScriptedFaults = r.strikes
+	interpConfig.ScriptedFaults = r.realFaults
 	run, err := cluster.Run(ctx, cluster.Config{
 		Program:     program,
 		Args:        append([]string{"node", r.workload}, r.args...),
 		Nodes:       s.Nodes,
 		Services:    network.Services(sim.Stream(s.Seed, "services"), false),
 		Network:     network.New(s.Latency, s.Spread, sim.Stream(s.Seed, "network")),
-		Interpreter: clients,
+		Interpreter: interpConfig,
 		Dir:         filepath.Join(r.Dir, r.Part),
 		Log:         func(string) {}, // findings become reasons of the verdict
 		Fault: func(at time.Duration, f *interpreter.Fault) {
@@ -98,14 +98,14 @@ func (r *Result) runOnce(ctx context.Context, program string, attempt int, log f
 	return judgedRun{run, s.Judge(run), "The real run", r.Part, r.Command + " " + r.Service, ""}, nil
 }
 
-// inconclusive returns why a real run says nothing about the nodes, or "" if its verdict stands.
+// whyInconclusive returns why a real run says nothing about the nodes, or "" if its verdict stands.
 // kinds are the kinds of partitions that must have dropped messages.
-func inconclusive(run *history.Run, results check.Results, kinds []string) string {
+func whyInconclusive(run *history.Run, results check.Results, kinds []string) string {
 	stalled := run.Lag.Worst > maxLag
 	switch {
 	case results.Valid == check.Unknown:
 		return results.Reasons[0]
-	case results.Valid == check.False && stalled && run.Workload == "broadcast" && onlyLate(results):
+	case results.Valid == check.False && stalled && run.Workload == "broadcast" && hasOnlyLateValues(results):
 		stall := run.Lag.Worst.Seconds()
 		return fmt.Sprintf("values had not arrived yet, and the machine stalled for %.1f s", stall)
 	case results.Valid == check.False:
@@ -122,9 +122,9 @@ func inconclusive(run *history.Run, results check.Results, kinds []string) strin
 	return ""
 }
 
-// onlyLate reports whether every violation is a broadcast value that a final read lacks. Gossip
+// hasOnlyLateValues reports whether every violation is a broadcast value that a final read lacks. Gossip
 // needs time to deliver values, but any other violation is a bug at any speed.
-func onlyLate(results check.Results) bool {
+func hasOnlyLateValues(results check.Results) bool {
 	late := 0
 	for _, rule := range results.Broken {
 		if rule == "missing-final" {

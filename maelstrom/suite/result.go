@@ -27,9 +27,9 @@ type Result struct {
 
 // A problem is a run that did not pass.
 type problem struct {
-	verdict check.Verdict
-	lines   []string
-	again   string // the command that repeats the run
+	verdict       check.Verdict
+	lines         []string
+	replayCommand string // the command that repeats the run
 }
 
 // Verdict returns the worst verdict of the check's runs.
@@ -49,11 +49,11 @@ func (r *Result) Abort(reason string) {
 // A judgedRun is a finished run with its verdict.
 type judgedRun struct {
 	*history.Run
-	results check.Results
-	title   string // "Simulated seed 7"
-	dir     string // of its report, under Result.Dir
-	again   string
-	setup   string // of a simulated run
+	results       check.Results
+	title         string // "Simulated seed 7"
+	dir           string // of its report, under Result.Dir
+	replayCommand string
+	scenario      string // of a simulated run
 }
 
 // record writes the detailed report of a run, and notes the reasons if the run did not pass.
@@ -61,7 +61,7 @@ func (r *Result) record(run judgedRun) error {
 	const maxReasons = 3 // the report has all of them
 	causes := explain.Causes(run.Run, run.results)
 	if run.results.Valid != check.True {
-		p := problem{verdict: run.results.Valid, again: run.again}
+		p := problem{verdict: run.results.Valid, replayCommand: run.replayCommand}
 		p.lines = []string{run.title + " did not pass:"}
 		for _, reason := range run.results.Reasons[:min(maxReasons, len(run.results.Reasons))] {
 			p.lines = append(p.lines, "- "+reason)
@@ -69,8 +69,8 @@ func (r *Result) record(run judgedRun) error {
 		if len(causes) > 0 {
 			p.lines = append(p.lines, "Why: "+causes[0].Text)
 		}
-		if run.setup != "" {
-			p.lines = append(p.lines, "Scenario: "+run.setup)
+		if run.scenario != "" {
+			p.lines = append(p.lines, "Scenario: "+run.scenario)
 		}
 		r.problems = append(r.problems, p)
 	}
@@ -79,7 +79,7 @@ func (r *Result) record(run judgedRun) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	return report.Write(dir, run.Run, run.results, report.Options{Replay: run.again, Why: causes})
+	return report.Write(dir, run.Run, run.results, report.Options{Replay: run.replayCommand, Why: causes})
 }
 
 // settings returns the settings that the detailed report of a run shows.

@@ -45,7 +45,7 @@ func TestIdlePeriodAndFinalWrites(t *testing.T) {
 		}
 		s.IdleAt, s.IdleFor = 2*time.Second, 4*time.Second
 		s.Kinds = []string{"partition"}
-		outcome, err := play(t.Context(), s)
+		outcome, err := playGuarded(t.Context(), s)
 		if err != nil || outcome.Valid != check.True {
 			t.Fatalf("%s: play() = %v, %v, want a valid run", c.Name(), outcome.Reasons, err)
 		}

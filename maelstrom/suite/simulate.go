@@ -53,15 +53,15 @@ func (r *Result) simulateSeed(ctx context.Context, seed uint64, alwaysReport boo
 		return err
 	}
 	title := fmt.Sprint("Simulated seed ", seed)
-	again := fmt.Sprintf("%s %s --seeds %d", r.Command, r.Service, seed)
-	setup := describeScenario(schedule)
-	outcome, err := play(ctx, schedule)
+	replayCommand := fmt.Sprintf("%s %s --seeds %d", r.Command, r.Service, seed)
+	scenario := describeScenario(schedule)
+	outcome, err := playGuarded(ctx, schedule)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	if err != nil {
-		lines := strings.Split(fmt.Sprintf("%s failed: %v\nScenario: %s", title, err, setup), "\n")
-		r.problems = append(r.problems, problem{check.False, lines, again})
+		lines := strings.Split(fmt.Sprintf("%s failed: %v\nScenario: %s", title, err, scenario), "\n")
+		r.problems = append(r.problems, problem{check.False, lines, replayCommand})
 		return nil
 	}
 	switch {
@@ -78,12 +78,12 @@ func (r *Result) simulateSeed(ctx context.Context, seed uint64, alwaysReport boo
 	}
 	outcome.Settings = settings(schedule)
 	dir := fmt.Sprintf("%s-seed-%d", r.Part, seed)
-	return r.record(judgedRun{outcome.Run, outcome.Results, title, dir, again, setup})
+	return r.record(judgedRun{outcome.Run, outcome.Results, title, dir, replayCommand, scenario})
 }
 
-// play simulates a schedule. The nodes run in this process and may have any bug, so play turns a
+// playGuarded simulates a schedule. The nodes run in this process and may have any bug, so play turns a
 // panic or an endless loop into an error.
-func play(ctx context.Context, schedule simulate.Schedule) (simulate.Outcome, error) {
+func playGuarded(ctx context.Context, schedule simulate.Schedule) (simulate.Outcome, error) {
 	spec, err := schedule.Spec()
 	if err != nil {
 		return simulate.Outcome{}, err

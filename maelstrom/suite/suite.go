@@ -27,15 +27,15 @@ type Check struct {
 	Service string // "chat" or "pay"
 	Part    string // "gossip", "log" or "ledger"
 
-	workload string
-	nodes    int
-	args     []string // of each node
-	rules    check.Options
-	kinds    []string                    // of faults
-	strikes  []interpreter.ScriptedFault // the faults of the real run
-	source   string                      // the file to read first
-	note     string
-	verified func(*history.Run) []string // describes a valid run
+	workload         string
+	nodes            int
+	args             []string // of each node
+	rules            check.Options
+	kinds            []string                    // of faults
+	realFaults       []interpreter.ScriptedFault // the faults of the real run
+	source           string                      // the file to read first
+	note             string
+	describeVerified func(*history.Run) []string // describes a valid run
 	// vary changes the parts of a simulated run that are specific to this check, such as the
 	// nodes' arguments.
 	vary func(*rand.Rand, *simulate.Schedule)

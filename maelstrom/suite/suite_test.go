@@ -26,7 +26,7 @@ func TestSourcesExist(t *testing.T) {
 }
 
 // Seeds whose partitions drop nothing do not pass.
-func TestNothingTested(t *testing.T) {
+func TestSeedsThatDropNothingDoNotPass(t *testing.T) {
 	r := &Result{Check: All()[0], Dir: t.TempDir()}
 	r.vary = func(_ *rand.Rand, s *simulate.Schedule) {
 		s.Kinds = []string{"store-partition"} // gossip uses no store
@@ -40,7 +40,7 @@ func TestNothingTested(t *testing.T) {
 }
 
 // Nodes that do not start are one more problem, and do not hide what the simulation found.
-func TestNodesDoNotStart(t *testing.T) {
+func TestStartFailureDoesNotHideEarlierProblem(t *testing.T) {
 	r := &Result{Check: All()[0], Dir: t.TempDir()}
 	r.problems = []problem{{verdict: check.False}}
 	if err := r.RunProcesses(t.Context(), filepath.Join(r.Dir, "missing"), func(string) {}); err != nil {
@@ -52,13 +52,13 @@ func TestNodesDoNotStart(t *testing.T) {
 }
 
 // runWith returns a run with the given faults and with messages that never arrived.
-func runWith(strikes []interpreter.ScriptedFault, lost ...history.Event) *history.Run {
+func runWith(faults []interpreter.ScriptedFault, lost ...history.Event) *history.Run {
 	run := &history.Run{Workload: "broadcast"}
 	nemesis := func(at time.Duration, f string, value []byte) {
 		op := history.Op{Time: at, Type: history.Info, Process: history.Nemesis, F: f, Value: value}
 		run.Ops = append(run.Ops, op, op) // the invocation and the completion
 	}
-	for _, s := range strikes {
+	for _, s := range faults {
 		nemesis(s.At, s.F, s.Value)
 		nemesis(s.At+s.For, "stop-"+s.Kind, nil)
 	}
@@ -70,8 +70,8 @@ func runWith(strikes []interpreter.ScriptedFault, lost ...history.Event) *histor
 }
 
 func TestDescribeFaults(t *testing.T) {
-	got := describeFaults(runWith(All()[0].strikes))
-	got = append(got, describeFaults(runWith(All()[1].strikes))...)
+	got := describeFaults(runWith(All()[0].realFaults))
+	got = append(got, describeFaults(runWith(All()[1].realFaults))...)
 	want := []string{
 		"n4 from n0, n1, n2 and n3 for 4.0 s",
 		"n0 and n1 from n2, n3 and n4 for 4.0 s",
@@ -85,7 +85,7 @@ func TestDescribeFaults(t *testing.T) {
 	}
 }
 
-func TestInconclusive(t *testing.T) {
+func TestWhyInconclusive(t *testing.T) {
 	pay := All()[1]
 	betweenNodes := history.Event{Time: 2 * time.Second, Src: "n2", Dest: "n0"}
 	fromStore := history.Event{Time: 7 * time.Second, Src: store, Dest: "n0"}
@@ -114,9 +114,9 @@ func TestInconclusive(t *testing.T) {
 		{"another violation on a stalled machine", violated, nil, time.Second, false},
 		{"both on a stalled machine", both, nil, time.Second, false},
 	} {
-		run := runWith(pay.strikes, c.lost...)
+		run := runWith(pay.realFaults, c.lost...)
 		run.Lag.Worst = c.lag
-		if reason := inconclusive(run, c.results, pay.kinds); (reason != "") != c.want {
+		if reason := whyInconclusive(run, c.results, pay.kinds); (reason != "") != c.want {
 			t.Errorf("%s: inconclusive returned %q", c.name, reason)
 		}
 	}

@@ -30,15 +30,15 @@ func (r *Result) Summary() report.Section {
 		add("Dropped", describeLosses(r.real))
 	}
 	if r.real != nil && s.Verdict == check.True {
-		add("Verified", append(r.verified(r.real), "every node accepted writes after the last partition")...)
+		add("Verified", append(r.describeVerified(r.real), "every node accepted writes after the last partition")...)
 	}
 	if r.simulated.passed > 0 {
 		add("Simulated", r.simulated.String())
 	}
 	for _, p := range r.problems {
 		add("Problem", p.lines...)
-		if p.again != "" {
-			add("Again", p.again)
+		if p.replayCommand != "" {
+			add("Again", p.replayCommand)
 		}
 	}
 	if r.note != "" {
@@ -77,11 +77,11 @@ func describeCut(cut map[string][]string) string {
 	a := cut[b[0]]
 	switch {
 	case len(a) == 0:
-		return fmt.Sprintf("the replies of %s to %s", list(b), list(receivers))
+		return fmt.Sprintf("the replies of %s to %s", joinNames(b), joinNames(receivers))
 	case len(b) < len(a) && b[0] != store:
 		a, b = b, a
 	}
-	return list(a) + " from " + list(b)
+	return joinNames(a) + " from " + joinNames(b)
 }
 
 func describeLosses(run *history.Run) string {
@@ -111,8 +111,8 @@ func countOK(run *history.Run) map[string]int {
 	return counts
 }
 
-// list returns "a", "a and b" or "a, b and c".
-func list(names []string) string {
+// joinNames returns "a", "a and b" or "a, b and c".
+func joinNames(names []string) string {
 	last := len(names) - 1
 	if last == 0 {
 		return names[0]
