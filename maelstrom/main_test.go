@@ -18,7 +18,8 @@ import (
 // The documented exit codes.
 const valid, invalid, unknown, failed = 0, 1, 2, 255
 
-// newHarness returns the built program. It runs in a new directory, and must leave no temporary files.
+// newHarness returns a process for the built program. It runs in a new directory, and must leave no
+// temporary files.
 func newHarness(t *testing.T) *servetest.Process {
 	t.Helper()
 	temporary := t.TempDir()
@@ -50,14 +51,15 @@ func checkResult(t *testing.T, r servetest.Result, code int, words []string) {
 	}
 }
 
-// maxConcurrentRuns is how many runs TestRunsWithRealProcesses does at once. They wait most of the time.
+// maxConcurrentRuns can exceed the number of CPUs, because the runs mostly wait.
 const maxConcurrentRuns = 8
 
 // As real processes, the built-in nodes are correct, and violations of the protocol are found.
 func TestRunsWithRealProcesses(t *testing.T) {
 	t.Parallel()
 	const (
-		kills  = " --nemesis kill --nemesis-interval 0.7 --nemesis-seed 7 --time-limit 2" // n0, later n2
+		// This seed kills n0, and later n2.
+		kills  = " --nemesis kill --nemesis-interval 0.7 --nemesis-seed 7 --time-limit 2"
 		pauses = " --nemesis partition,pause --nemesis-interval 0.5 --time-limit 2"
 		mutant = " --time-limit 4 --rate 150 --bin SELF -- node mutant "
 	)
@@ -131,7 +133,7 @@ func checkStore(t *testing.T, p *servetest.Process) {
 	}
 }
 
-// replayRecordings checks that each process's program does the same again with the same input.
+// replayRecordings checks that each recorded process produces the same outputs when it is replayed.
 func replayRecordings(t *testing.T, p *servetest.Process) {
 	files, _ := filepath.Glob(p.Dir + "/store/latest/recordings/*.jsonl")
 	if len(files) < 3 {
@@ -140,7 +142,6 @@ func replayRecordings(t *testing.T, p *servetest.Process) {
 	checkResult(t, p.Run(t, append([]string{"node", "replay"}, files...)...), valid, []string{" calls with the same outputs"})
 }
 
-// The command services runs chat under faults.
 func TestServicesCommandRunsChatUnderFaults(t *testing.T) {
 	t.Parallel()
 	p, chat := newHarness(t), "services --bin "+servetest.Program(t, "dongne/chat")
@@ -150,12 +151,12 @@ func TestServicesCommandRunsChatUnderFaults(t *testing.T) {
 	if !bytes.Contains(text, []byte("<title>chat: Passed</title>")) {
 		t.Errorf("its report: %v, %.200s", err, text)
 	}
-	// There is no kill, or not even a message.
+	// This run is too short for a kill, and may not even send a message.
 	run(t, p, unknown, chat+" --node-count 1 --time-limit 0.05 --nemesis kill --nemesis-interval 100", "VACUOUS: ")
 }
 
-// An interrupted run is judged by what it has. After a second interrupt it ends immediately, even if
-// a node does not reply.
+// After one interrupt, the partial history is checked. After a second one, the run stops
+// immediately, even if a node has not replied.
 func TestInterruptStopsRun(t *testing.T) {
 	t.Parallel()
 	interrupt := func(args string, code int, word string, after ...string) {
@@ -169,7 +170,7 @@ func TestInterruptStopsRun(t *testing.T) {
 		checkResult(t, servetest.Result{Code: p.Wait(t), Stdout: p.Stdout(), Stderr: p.Stderr()}, code, []string{word})
 	}
 	interrupt("-w unique-ids --rate 100", unknown, "\n  - the run was interrupted after ", `"type":"generate_ok"`)
-	// The node asks a store, which replies in two minutes.
+	// The node sends a request to a store, whose reply would take two minutes.
 	interrupt("-w lin-kv --node-count 1 --latency 60000", failed,
 		"maelstrom: interrupted twice\n", `"key":0,`, "^Interrupted: ")
 }

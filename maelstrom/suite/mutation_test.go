@@ -183,8 +183,8 @@ func mutateOperator(op token.Token) (mutation, string) {
 	return mutation{}, ""
 }
 
-// applyMutations returns the source of a file with those of the mutations that belong to it. They
-// are numbered from 1, and an expression must come before its parts.
+// applyMutations returns the source of a file with its mutations applied. Mutations are numbered
+// from 1, and an expression's mutation must come before those of its subexpressions.
 func applyMutations(path, source string, mutations []mutation) string {
 	type edit struct {
 		offset, removed int

@@ -20,7 +20,7 @@ const (
 	realRate      = 50               // operations per second
 	realTimeLimit = 16 * time.Second // the last partition ends a second earlier
 	realRecovery  = 2 * time.Second  // before and after the final writes
-	realTimeout   = 30 * time.Second // of a request; a busy machine must not cause timeouts
+	realTimeout   = 30 * time.Second // per request; long enough that a busy machine causes no timeouts
 
 	// RealDuration is about how long a real run takes.
 	RealDuration = realTimeLimit + 2*realRecovery
@@ -98,8 +98,8 @@ func (r *Result) runOnce(ctx context.Context, program string, attempt int, log f
 	return judgedRun{run, s.Judge(run), "The real run", r.Part, r.Command + " " + r.Service, ""}, nil
 }
 
-// whyInconclusive returns why a real run says nothing about the nodes, or "" if its verdict stands.
-// kinds are the kinds of partitions that must have dropped messages.
+// whyInconclusive returns why a real run proves nothing about the nodes, or "" if its verdict is
+// reliable. kinds are the kinds of partitions that must have dropped messages.
 func whyInconclusive(run *history.Run, results check.Results, kinds []string) string {
 	stalled := run.Lag.Worst > maxLag
 	switch {

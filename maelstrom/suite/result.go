@@ -50,10 +50,10 @@ func (r *Result) Abort(reason string) {
 type judgedRun struct {
 	*history.Run
 	results       check.Results
-	title         string // "Simulated seed 7"
-	dir           string // of its report, under Result.Dir
+	title         string // such as "Simulated seed 7"
+	dir           string // the directory of its report, under Result.Dir
 	replayCommand string
-	scenario      string // of a simulated run
+	scenario      string // describes the settings of a simulated run
 }
 
 // record writes the detailed report of a run, and notes the reasons if the run did not pass.

@@ -17,7 +17,7 @@ import (
 // hundredths of a second.
 const maxSeedDuration = 30 * time.Second
 
-// A simulation sums up the seeds that passed.
+// A simulation holds the totals of the seeds that passed.
 type simulation struct {
 	passed, faults, dropped int
 	untested                int // seeds that neither passed nor failed, because they tested nothing
@@ -81,8 +81,8 @@ func (r *Result) simulateSeed(ctx context.Context, seed uint64, alwaysReport boo
 	return r.record(judgedRun{outcome.Run, outcome.Results, title, dir, replayCommand, scenario})
 }
 
-// playGuarded simulates a schedule. The nodes run in this process and may have any bug, so play turns a
-// panic or an endless loop into an error.
+// playGuarded simulates a schedule. The nodes run in this process and may have any bug, so it turns
+// a panic or an endless loop into an error.
 func playGuarded(ctx context.Context, schedule simulate.Schedule) (simulate.Outcome, error) {
 	spec, err := schedule.Spec()
 	if err != nil {

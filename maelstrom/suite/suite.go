@@ -29,13 +29,13 @@ type Check struct {
 
 	workload         string
 	nodes            int
-	args             []string // of each node
+	args             []string // command-line arguments of each node
 	rules            check.Options
-	kinds            []string                    // of faults
+	kinds            []string                    // kinds of faults
 	realFaults       []interpreter.ScriptedFault // the faults of the real run
 	source           string                      // the file to read first
 	note             string
-	describeVerified func(*history.Run) []string // describes a valid run
+	describeVerified func(*history.Run) []string // lists the properties that a valid run has verified
 	// vary changes the parts of a simulated run that are specific to this check, such as the
 	// nodes' arguments.
 	vary func(*rand.Rand, *simulate.Schedule)

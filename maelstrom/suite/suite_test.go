@@ -25,7 +25,6 @@ func TestSourcesExist(t *testing.T) {
 	}
 }
 
-// Seeds whose partitions drop nothing do not pass.
 func TestSeedsThatDropNothingDoNotPass(t *testing.T) {
 	r := &Result{Check: All()[0], Dir: t.TempDir()}
 	r.vary = func(_ *rand.Rand, s *simulate.Schedule) {
@@ -39,7 +38,7 @@ func TestSeedsThatDropNothingDoNotPass(t *testing.T) {
 	}
 }
 
-// Nodes that do not start are one more problem, and do not hide what the simulation found.
+// Nodes that fail to start add a problem, but the verdict of the simulation remains.
 func TestStartFailureDoesNotHideEarlierProblem(t *testing.T) {
 	r := &Result{Check: All()[0], Dir: t.TempDir()}
 	r.problems = []problem{{verdict: check.False}}

@@ -12,8 +12,8 @@ import (
 	"dongne/maelstrom/report"
 )
 
-// Summary describes the result for the terminal and the report. Every figure is counted in the
-// runs, and only a check that passed is said to have verified anything.
+// Summary describes the result for the terminal and the report. All numbers are counted from the
+// actual runs. It lists verified properties only if the check has passed.
 func (r *Result) Summary() report.Section {
 	s := report.Section{
 		Title:   fmt.Sprintf("%s (%s workload)", r.Name(), r.workload),
