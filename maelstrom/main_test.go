@@ -25,7 +25,7 @@ func newHarness(t *testing.T) *servetest.Process {
 	temporary := t.TempDir()
 	t.Cleanup(func() {
 		if left, _ := os.ReadDir(temporary); len(left) > 0 {
-			t.Errorf("temporary files are left: %v", left)
+			t.Errorf("the program left the temporary files %v, want none", left)
 		}
 	})
 	binary := servetest.Program(t, "dongne/maelstrom")
@@ -46,7 +46,7 @@ func checkResult(t *testing.T, r servetest.Result, code int, words []string) {
 	}
 	for _, word := range words {
 		if !strings.Contains(output, word) {
-			t.Errorf("no %q in\n%s", word, output)
+			t.Errorf("the output lacks %q:\n%s", word, output)
 		}
 	}
 }
@@ -129,7 +129,7 @@ func checkStore(t *testing.T, p *servetest.Process) {
 	}
 	text, _ := os.ReadFile(dir + "results.json")
 	if err := json.Unmarshal(text, &results); err != nil || !results.Valid || results.Workload.Stable == 0 {
-		t.Errorf("results.json: %v, %+v", err, results)
+		t.Errorf("decoding results.json gave %v, %+v; want a valid run with stable values", err, results)
 	}
 }
 
@@ -149,7 +149,7 @@ func TestServicesCommandRunsChatUnderFaults(t *testing.T) {
 		"Partitioned the network: n", "acknowledged", "\n  VALID (chat with the file store)\n")
 	text, err := os.ReadFile(p.Dir + "/store/chat/latest/index.html")
 	if !bytes.Contains(text, []byte("<title>chat: Passed</title>")) {
-		t.Errorf("its report: %v, %.200s", err, text)
+		t.Errorf("reading the report gave %v, %.200s; want the title \"chat: Passed\"", err, text)
 	}
 	// This run is too short for a kill, and may not even send a message.
 	run(t, p, unknown, chat+" --node-count 1 --time-limit 0.05 --nemesis kill --nemesis-interval 100", "VACUOUS: ")
@@ -180,6 +180,6 @@ func TestHarnessDoesNotImportServerPackages(t *testing.T) {
 	t.Parallel()
 	all := (&servetest.Process{Binary: "go"}).MustRun(t, "list", "-deps", ".")
 	if found := regexp.MustCompile(`dongne/internal/(gateway|serve|edge|verify).*`).FindAllString(all, -1); found != nil {
-		t.Errorf("the harness imports %q", found)
+		t.Errorf("the harness imports %q, want none of these packages", found)
 	}
 }

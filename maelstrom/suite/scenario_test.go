@@ -47,7 +47,7 @@ func TestIdlePeriodAndFinalWrites(t *testing.T) {
 		s.Kinds = []string{"partition"}
 		outcome, err := playGuarded(t.Context(), s)
 		if err != nil || outcome.Valid != check.True {
-			t.Fatalf("%s: play() = %v, %v, want a valid run", c.Name(), outcome.Reasons, err)
+			t.Fatalf("%s: playGuarded() = %v, %v, want a valid run", c.Name(), outcome.Reasons, err)
 		}
 		finalWrites := map[string]int{}
 		for _, op := range outcome.ClientOps() {

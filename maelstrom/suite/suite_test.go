@@ -46,7 +46,7 @@ func TestStartFailureDoesNotHideEarlierProblem(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r.Verdict() != check.False || !strings.Contains(fmt.Sprint(r.Summary()), "failed to start") {
-		t.Errorf("the summary is %+v", r.Summary())
+		t.Errorf("Summary() = %+v, want an invalid verdict and \"failed to start\"", r.Summary())
 	}
 }
 
@@ -80,7 +80,7 @@ func TestDescribeFaults(t *testing.T) {
 		"n0 and n1 from seq-kv for 4.0 s",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Error(diff)
+		t.Errorf("describeFaults() mismatch (-want +got):\n%s", diff)
 	}
 }
 
@@ -116,7 +116,7 @@ func TestWhyInconclusive(t *testing.T) {
 		run := runWith(pay.realFaults, c.lost...)
 		run.Lag.Worst = c.lag
 		if reason := whyInconclusive(run, c.results, pay.kinds); (reason != "") != c.want {
-			t.Errorf("%s: inconclusive returned %q", c.name, reason)
+			t.Errorf("%s: whyInconclusive() = %q, want a reason: %v", c.name, reason, c.want)
 		}
 	}
 }
