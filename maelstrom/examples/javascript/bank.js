@@ -1,58 +1,58 @@
 #!/usr/bin/env node
-// A bank, all of whose books are one value of the service lin-kv.
+// A bank that stores its entire state as one value in lin-kv.
 //
-// What was asked for is kept with its id, and with what became of it: whoever asks again is told the same, and no money
-// moves.
-const { PRECONDITION_FAILED, Refused, run, update } = require("./node.js");
+// The result of each request is stored under its ID. A repeated request gets the same reply, and
+// moves no money.
+const { PRECONDITION_FAILED, RPCError, run, update } = require("./node.js");
 
-const EMPTY = { accounts: {}, holds: {}, done: {} };
+const EMPTY = { accounts: {}, holds: {}, results: {} };
 
-const ends = { capture: ["open", "captured"], void: ["open", "void"], refund: ["captured", "refunded"] }; // a hold's states
+const HOLD_TRANSITIONS = { capture: ["open", "captured"], void: ["open", "void"], refund: ["captured", "refunded"] }; // a hold's state before and after
 
 const available = (account) => account.posted - account.held;
 
-// pay moves money, and returns what is against it, null if nothing is.
+// pay moves money. It returns the reason for a rejection, or null on success.
 function pay(payer, payee, amount) {
-  if (available(payer) < amount) return "there is not as much";
+  if (available(payer) < amount) return "insufficient funds";
   payer.posted -= amount;
   payee.posted += amount;
   return null;
 }
 
-// book carries out a deed, if it can be, and returns what is against it, null if nothing is.
-function book({ accounts, holds }, deed) {
-  if (deed.type === "transfer") return pay(accounts[deed.from], accounts[deed.to], deed.amount);
-  if (deed.type === "hold") {
-    if (available(accounts[deed.from]) < deed.amount) return "there is not as much";
-    accounts[deed.from].held += deed.amount;
-    holds[deed.id] = { from: deed.from, to: deed.to, amount: deed.amount, state: "open" };
+// applyRequest changes the books. It returns the reason for a rejection, or null on success.
+function applyRequest({ accounts, holds }, request) {
+  if (request.type === "transfer") return pay(accounts[request.from], accounts[request.to], request.amount);
+  if (request.type === "hold") {
+    if (available(accounts[request.from]) < request.amount) return "insufficient funds";
+    accounts[request.from].held += request.amount;
+    holds[request.id] = { from: request.from, to: request.to, amount: request.amount, state: "open" };
     return null;
   }
-  const hold = holds[deed.hold];
-  const [before, after] = ends[deed.type];
+  const hold = holds[request.hold];
+  const [before, after] = HOLD_TRANSITIONS[request.type];
   if (hold?.state !== before) return "there is no such hold";
   const [payer, payee] = [accounts[hold.from], accounts[hold.to]];
-  let against = null;
-  if (deed.type === "refund") against = pay(payee, payer, hold.amount);
+  let rejection = null;
+  if (request.type === "refund") rejection = pay(payee, payer, hold.amount);
   else payer.held -= hold.amount;
-  if (deed.type === "capture") pay(payer, payee, hold.amount);
-  if (!against) hold.state = after;
-  return against;
+  if (request.type === "capture") pay(payer, payee, hold.amount);
+  if (!rejection) hold.state = after;
+  return rejection;
 }
 
-async function once(deed) {
-  const against = await update("books", EMPTY, (books) => {
-    if (!(deed.id in books.done)) books.done[deed.id] = book(books, deed);
-    return [books, books.done[deed.id]];
+async function applyOnce(request) {
+  const rejection = await update("books", EMPTY, (books) => {
+    if (!(request.id in books.results)) books.results[request.id] = applyRequest(books, request);
+    return [books, books.results[request.id]];
   });
-  if (against) throw new Refused(PRECONDITION_FAILED, against);
-  return { type: `${deed.type}_ok` };
+  if (rejection) throw new RPCError(PRECONDITION_FAILED, rejection);
+  return { type: `${request.type}_ok` };
 }
 
 run({
   async open({ accounts }) {
     await update("books", EMPTY, (books) => {
-      if (Object.keys(books.accounts).length === 0) { // every node is told
+      if (Object.keys(books.accounts).length === 0) { // every node gets this request
         for (const [name, posted] of Object.entries(accounts)) books.accounts[name] = { posted, held: 0 };
       }
       return [books];
@@ -62,5 +62,5 @@ run({
   async read() {
     return { type: "read_ok", balances: await update("books", EMPTY, (books) => [books, books.accounts]) };
   },
-  transfer: once, hold: once, capture: once, void: once, refund: once,
+  transfer: applyOnce, hold: applyOnce, capture: applyOnce, void: applyOnce, refund: applyOnce,
 });

@@ -1,40 +1,40 @@
 #!/usr/bin/env node
-// A node that spreads values to all others, through partitions.
+// A broadcast node that survives partitions.
 //
-// A value that is new goes to the neighbours at once. A neighbour confirms what it has; what it has not confirmed is
-// sent to it again every half second. So a lost message costs time and nothing else. Kills are another matter: values
-// and neighbours are in memory alone, the topology is told only once, and nobody sends again what the dead node had
-// confirmed.
+// It sends each new value to its neighbors immediately, and resends it every half second until they
+// acknowledge it, so a lost message only causes a delay. It does not survive a kill. The values and
+// the neighbors are only in memory, the topology is sent only once, and no node resends the values
+// that the killed node had acknowledged.
 const readline = require("node:readline");
 
 const RETRY_MS = 500;
 
 let nodeId;
-let neighbours = [];
-const values = new Set(); // in the order in which they came
-const confirmed = new Map(); // neighbour → the values that it has
+let neighbors = [];
+const values = new Set(); // in order of arrival
+const acknowledged = new Map(); // for each neighbor, the values that it is known to have
 
 function send(dest, body) {
   console.log(JSON.stringify({ src: nodeId, dest, body }));
 }
 
-// spread sends each neighbour what it has not confirmed.
-function spread() {
-  for (const neighbour of neighbours) {
-    const missing = [...values].filter((v) => !confirmed.get(neighbour).has(v));
-    if (missing.length > 0) send(neighbour, { type: "gossip", values: missing });
+// sendMissing sends each neighbor the values that it has not acknowledged.
+function sendMissing() {
+  for (const neighbor of neighbors) {
+    const missing = [...values].filter((v) => !acknowledged.get(neighbor).has(v));
+    if (missing.length > 0) send(neighbor, { type: "gossip", values: missing });
   }
 }
 
-// learn takes values in, and passes on those that are new.
-function learn(these) {
+// learn stores values, and forwards any new ones.
+function learn(received) {
   const before = values.size;
-  these.forEach((v) => values.add(v));
-  if (values.size > before) spread();
+  received.forEach((v) => values.add(v));
+  if (values.size > before) sendMissing();
 }
 
-function confirm(neighbour, these) {
-  these.forEach((v) => confirmed.get(neighbour)?.add(v));
+function markAcknowledged(neighbor, received) {
+  received.forEach((v) => acknowledged.get(neighbor)?.add(v));
 }
 
 const handlers = {
@@ -43,8 +43,8 @@ const handlers = {
     return { type: "init_ok" };
   },
   topology(src, body) {
-    neighbours = body.topology[nodeId];
-    neighbours.forEach((n) => confirmed.set(n, new Set()));
+    neighbors = body.topology[nodeId];
+    neighbors.forEach((n) => acknowledged.set(n, new Set()));
     return { type: "topology_ok" };
   },
   broadcast(src, body) {
@@ -55,19 +55,19 @@ const handlers = {
     return { type: "read_ok", messages: [...values] };
   },
   gossip(src, body) {
-    confirm(src, body.values);
+    markAcknowledged(src, body.values);
     send(src, { type: "gossip_ok", values: body.values });
     learn(body.values);
   },
   gossip_ok(src, body) {
-    confirm(src, body.values);
+    markAcknowledged(src, body.values);
   },
 };
 
 readline.createInterface({ input: process.stdin }).on("line", (line) => {
   const { src, body } = JSON.parse(line);
-  const answer = handlers[body.type](src, body);
-  if (answer) send(src, { ...answer, in_reply_to: body.msg_id });
+  const reply = handlers[body.type](src, body);
+  if (reply) send(src, { ...reply, in_reply_to: body.msg_id });
 });
-setInterval(spread, RETRY_MS);
+setInterval(sendMissing, RETRY_MS);
 process.stdin.on("end", () => process.exit());

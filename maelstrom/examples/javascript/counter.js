@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// A counter, for g-counter and pn-counter, whose sum is one key of the service lin-kv.
+// A node for g-counter and pn-counter that stores the sum in one key of lin-kv.
 const { run, update } = require("./node.js");
 
 run({

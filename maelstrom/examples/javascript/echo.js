@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// A node that answers every echo with what it was sent.
+// A node that replies to each echo request with the same value.
 const readline = require("node:readline");
 
 let nodeId;

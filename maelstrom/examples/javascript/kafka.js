@@ -1,35 +1,36 @@
 #!/usr/bin/env node
-// Logs, whose every offset is a key of the service lin-kv that is written once: whoever comes second takes the next one.
-const { ask, orRefused, run, update } = require("./node.js");
+// A Kafka-style log that stores each offset as a write-once key in lin-kv. If two nodes try the same
+// offset, the second one moves on to the next.
+const { onRPCError, rpc, run, update } = require("./node.js");
 
-const POLL_MAX = 10; // messages of a key
+const MAX_POLL_MESSAGES = 10; // per key and poll
 
-const ends = new Map(); // key → an offset below which there is no room; a hint that saves tries
+const nextOffsets = new Map(); // for each key, the first offset that may be free; avoids failed attempts
 
-// messages returns those of a log from an offset on, each with its own.
-async function messages(key, offset) {
+// readMessages returns a log's [offset, message] pairs, starting at an offset.
+async function readMessages(key, offset) {
   const found = [];
-  for (let at = offset; found.length < POLL_MAX; at++) {
-    const reply = await ask("lin-kv", { type: "read", key: [key, at] }).catch(orRefused(null));
+  for (let next = offset; found.length < MAX_POLL_MESSAGES; next++) {
+    const reply = await rpc("lin-kv", { type: "read", key: [key, next] }).catch(onRPCError(null));
     if (!reply) break;
-    found.push([at, reply.value]);
+    found.push([next, reply.value]);
   }
   return found;
 }
 
 run({
   async send({ key, msg }) {
-    for (let offset = ends.get(key) ?? 0; ; offset++) {
+    for (let offset = nextOffsets.get(key) ?? 0; ; offset++) {
       const request = { type: "cas", key: [key, offset], from: null, to: msg, create_if_not_exists: true };
-      if (await ask("lin-kv", request).catch(orRefused(null))) {
-        ends.set(key, Math.max(ends.get(key) ?? 0, offset + 1));
+      if (await rpc("lin-kv", request).catch(onRPCError(null))) {
+        nextOffsets.set(key, Math.max(nextOffsets.get(key) ?? 0, offset + 1));
         return { type: "send_ok", offset };
       }
     }
   },
   async poll({ offsets }) {
     const msgs = {};
-    for (const [key, offset] of Object.entries(offsets)) msgs[key] = await messages(key, offset);
+    for (const [key, offset] of Object.entries(offsets)) msgs[key] = await readMessages(key, offset);
     return { type: "poll_ok", msgs };
   },
   async commit_offsets({ offsets }) {

@@ -1,9 +1,9 @@
 #!/usr/bin/env node
-// A linearizable store that is no more than a door to the service lin-kv, which is one.
-const { ask, run } = require("./node.js");
+// A linearizable store that forwards every request to the linearizable service lin-kv.
+const { rpc, run } = require("./node.js");
 
 async function forward({ msg_id, ...request }) {
-  const { in_reply_to, ...reply } = await ask("lin-kv", request);
+  const { in_reply_to, ...reply } = await rpc("lin-kv", request);
   return reply;
 }
 

@@ -1,11 +1,11 @@
 #!/usr/bin/env node
-// Transactions, for txn-list-append and txn-rw-register: the whole database is one value of the service lin-kv.
+// A node for txn-list-append and txn-rw-register that stores the whole database as one value in lin-kv.
 //
-// So each transaction sees the state that another left, and all or nothing of it happens: they are strictly serializable.
-// It is also as slow as it is simple.
+// Each transaction atomically replaces the state that the previous one left, so transactions are
+// strictly serializable. This is simple, but slow.
 const { run, update } = require("./node.js");
 
-// apply changes the database, and returns a micro-operation with what it read.
+// apply runs one micro-operation on the database. It returns the operation, with the value for a read.
 function apply(database, [f, key, value]) {
   if (f === "r") return [f, key, database[key] ?? null];
   if (f === "append") database[key] = [...(database[key] ?? []), value];
@@ -16,8 +16,8 @@ function apply(database, [f, key, value]) {
 run({
   async txn(body) {
     const txn = await update("database", {}, (database) => {
-      const done = body.txn.map((operation) => apply(database, operation));
-      return [database, done];
+      const results = body.txn.map((operation) => apply(database, operation));
+      return [database, results];
     });
     return { type: "txn_ok", txn };
   },

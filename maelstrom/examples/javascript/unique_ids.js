@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// A node that gives out ids which nobody else gives. Randomness does it as well as names and counts: 122 random bits.
+// A node that generates unique IDs. A UUID has 122 random bits, so it needs no node name or counter.
 const readline = require("node:readline");
 const { randomUUID } = require("node:crypto");
 
