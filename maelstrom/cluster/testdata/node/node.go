@@ -20,12 +20,12 @@ type message struct {
 }
 
 var (
-	mode  string
-	me    string
-	peers []string
-	out   = bufio.NewWriter(os.Stdout)
-	count int
-	host  string // the client that sent init
+	mode       string
+	nodeID     string
+	peers      []string
+	out        = bufio.NewWriter(os.Stdout)
+	count      int
+	initClient string // the client that sent init
 )
 
 const inFlight = 200 // messages that a node in mode "relay" keeps in flight to each peer
@@ -38,15 +38,15 @@ func Main() {
 		line, err := in.ReadBytes('\n')
 		if err != nil {
 			if mode == "echo" {
-				fmt.Fprintln(os.Stderr, "ended as", me)
+				fmt.Fprintln(os.Stderr, "ended as", nodeID)
 			}
 			out.Flush()
 			return
 		}
-		if mode == "relay" && me != "" {
+		if mode == "relay" && nodeID != "" {
 			bounce(line)
 		} else {
-			take(line)
+			handleMessage(line)
 		}
 		if in.Buffered() == 0 && mode != "hoards" {
 			out.Flush()
@@ -71,31 +71,31 @@ func bounce(line []byte) {
 	from := line[bytes.Index(line, []byte(`"src":"`))+7:]
 	from = from[:bytes.IndexByte(from, '"')]
 	body := line[bytes.Index(line, []byte(`"body":`)):]
-	out.WriteString(`{"src":"` + me + `","dest":"`)
+	out.WriteString(`{"src":"` + nodeID + `","dest":"`)
 	out.Write(from)
 	out.WriteString(`",`)
 	out.Write(body)
 }
 
-func take(line []byte) {
+func handleMessage(line []byte) {
 	var m message
 	if err := json.Unmarshal(line, &m); err != nil {
 		panic(err)
 	}
 	body := map[string]any{"type": m.Body["type"].(string) + "_ok", "in_reply_to": m.Body["msg_id"]}
 	if m.Body["type"] == "init" {
-		start(m, body)
+		handleInit(m, body)
 		return
 	}
-	if m.Src == me {
+	if m.Src == nodeID {
 		return
 	}
 	switch m.Body["in_reply_to"] { // mode "asks": seq-kv replies first, and then the last peer
 	case 1.0:
-		send(me, peers[len(peers)-1], map[string]any{"type": "ping", "msg_id": 2})
+		send(nodeID, peers[len(peers)-1], map[string]any{"type": "ping", "msg_id": 2})
 		return
 	case 2.0:
-		send(me, host, map[string]any{"type": "init_ok", "in_reply_to": 1})
+		send(nodeID, initClient, map[string]any{"type": "init_ok", "in_reply_to": 1})
 		return
 	}
 	count++
@@ -107,7 +107,7 @@ func take(line []byte) {
 			os.Exit(3)
 		}
 	case "itself":
-		m.Src = me
+		m.Src = nodeID
 	case "deaf":
 		return
 	case "hangs":
@@ -117,13 +117,13 @@ func take(line []byte) {
 	case "remember":
 		body["echo"] = fmt.Sprint(countOnDisk())
 	}
-	send(me, m.Src, body)
+	send(nodeID, m.Src, body)
 }
 
-func start(m message, body map[string]any) {
-	me, host = m.Body["node_id"].(string), m.Src
+func handleInit(m message, body map[string]any) {
+	nodeID, initClient = m.Body["node_id"].(string), m.Src
 	for _, id := range m.Body["node_ids"].([]any) {
-		if id != me {
+		if id != nodeID {
 			peers = append(peers, id.(string))
 		}
 	}
@@ -131,7 +131,7 @@ func start(m message, body map[string]any) {
 	case "silent":
 		return
 	case "asks": // send requests to a service and to the last peer before init_ok
-		send(me, "seq-kv", map[string]any{"type": "write", "key": me, "value": 0, "msg_id": 1})
+		send(nodeID, "seq-kv", map[string]any{"type": "write", "key": nodeID, "value": 0, "msg_id": 1})
 		return
 	case "dies":
 		fmt.Fprintln(os.Stderr, "no configuration")
@@ -139,12 +139,12 @@ func start(m message, body map[string]any) {
 	case "refuses":
 		body = map[string]any{"type": "error", "in_reply_to": m.Body["msg_id"], "code": 10}
 	}
-	fmt.Fprintln(os.Stderr, "started as", me)
-	send(me, m.Src, body)
+	fmt.Fprintln(os.Stderr, "started as", nodeID)
+	send(nodeID, m.Src, body)
 	if mode == "relay" {
 		for range inFlight {
 			for _, p := range peers {
-				send(me, p, map[string]any{"type": "ping", "text": "some 30 bytes of text in a body"})
+				send(nodeID, p, map[string]any{"type": "ping", "text": "some 30 bytes of text in a body"})
 			}
 		}
 	}
