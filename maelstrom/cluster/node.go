@@ -185,7 +185,7 @@ func (c *cluster) awaitInit(n *node, p *process, replies <-chan network.Message)
 	for {
 		select {
 		case m := <-replies:
-			if answered, err := network.CheckInitReply(m.Body); answered || err != nil {
+			if isReply, err := network.CheckInitReply(m.Body); isReply || err != nil {
 				return err
 			}
 		case <-p.exited:

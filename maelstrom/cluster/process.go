@@ -250,21 +250,21 @@ type partialLine struct {
 
 const maxPartialLineBytes = 64 << 10
 
-func (h *partialLine) Write(b []byte) (int, error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+func (l *partialLine) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	rest := b
 	if end := bytes.LastIndexByte(b, '\n'); end >= 0 {
-		h.text, rest = h.text[:0], b[end+1:]
+		l.text, rest = l.text[:0], b[end+1:]
 	}
-	h.text = append(h.text, rest[:min(len(rest), maxPartialLineBytes-len(h.text))]...)
+	l.text = append(l.text, rest[:min(len(rest), maxPartialLineBytes-len(l.text))]...)
 	return len(b), nil
 }
 
-func (h *partialLine) bytes() []byte {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return bytes.Clone(h.text)
+func (l *partialLine) bytes() []byte {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return bytes.Clone(l.text)
 }
 
 // Program returns the canonical path of a program, as upstream resolves --bin. It fails with advice

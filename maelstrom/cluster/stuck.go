@@ -136,17 +136,17 @@ func (c *cluster) reportSilentNodes(ops []history.Op) {
 // which suggests a missing handler. It returns "" if the node has ever replied to one of these
 // types, or has never replied at all.
 func unhandledTypes(ops []history.Op, node string) string {
-	answered, timedOut := map[string]bool{}, []string(nil)
+	repliedTo, timedOut := map[string]bool{}, []string(nil)
 	for _, op := range ops {
 		switch {
 		case op.Node != node || op.Type == history.Invoke:
 		case op.Error.Name == history.TimedOut:
 			timedOut = append(timedOut, op.F)
 		default:
-			answered[op.F], timedOut = true, nil
+			repliedTo[op.F], timedOut = true, nil
 		}
 	}
-	if len(answered) == 0 || slices.ContainsFunc(timedOut, func(f string) bool { return answered[f] }) {
+	if len(repliedTo) == 0 || slices.ContainsFunc(timedOut, func(f string) bool { return repliedTo[f] }) {
 		return ""
 	}
 	slices.Sort(timedOut)

@@ -67,10 +67,10 @@ func (w *testDriver) drive(respond func(m network.Message, head network.Head) st
 		}
 		next := w.interp.Wake()
 		if len(w.events) > 0 && w.events[0].at <= next {
-			a := w.events[0]
+			e := w.events[0]
 			w.events = w.events[1:]
-			w.now = a.at
-			a.do()
+			w.now = e.at
+			e.do()
 		} else if next > w.now {
 			w.now = next
 		}
@@ -154,8 +154,8 @@ func TestInterruptCompletesPendingOperations(t *testing.T) {
 			}
 		})
 		w.drive(respondOK)
-		ops, origin := w.interp.History(), w.interp.mainStart
-		if last := ops[len(ops)-1]; !w.interp.interrupted || last.Type == history.Invoke || last.Time+origin > at+replyDelay {
+		ops, mainStart := w.interp.History(), w.interp.mainStart
+		if last := ops[len(ops)-1]; !w.interp.interrupted || last.Type == history.Invoke || last.Time+mainStart > at+replyDelay {
 			t.Errorf("after Interrupt() at %v, the history ends with %+v, want a prompt completion", at, last)
 		}
 		for i, done := range history.Completions(ops) {
@@ -174,9 +174,9 @@ func TestPhasesFollowSchedule(t *testing.T) {
 	c.Kinds = []string{"partition"}
 	c.FirstClient = 3
 	w := runToEnd(t, c, respondOK)
-	ops, findings, origin := w.interp.History(), w.interp.findings, w.interp.mainStart
-	if len(findings) > 0 || origin != replyDelay {
-		t.Errorf("got findings %v and a main phase from %v, want no findings and a start after replyDelay", findings, origin)
+	ops, findings, mainStart := w.interp.History(), w.interp.findings, w.interp.mainStart
+	if len(findings) > 0 || mainStart != replyDelay {
+		t.Errorf("got findings %v and a main phase from %v, want no findings and a start after replyDelay", findings, mainStart)
 	}
 	if ops[0].Time != 0 || ops[0].F != "start-partition" || ops[0].Process != history.Nemesis {
 		t.Errorf("the history begins with %+v, want the first fault at 0", ops[0])
@@ -252,10 +252,10 @@ func TestCompletionsOfErrorsAndTimeouts(t *testing.T) {
 		return fmt.Sprintf(`{"type":"error","code":%d,"text":"because","more":1}`, code)
 	}
 	for _, c := range []struct {
-		name, workload, f, respond string
-		want                       history.Type
-		err                        history.Error
-		exception, finding         string
+		name, workload, f, reply string
+		want                     history.Type
+		err                      history.Error
+		exception, finding       string
 	}{
 		{"timeout of a write", "broadcast", "broadcast", "", history.Info, history.Error{Name: "net-timeout"}, "", ""},
 		{"timeout of a read", "broadcast", "read", "", history.Fail, history.Error{Name: "net-timeout"}, "", ""},
@@ -288,7 +288,7 @@ func TestCompletionsOfErrorsAndTimeouts(t *testing.T) {
 			cfg.TimeLimit = 30 * time.Second
 			w := runToEnd(t, cfg, func(m network.Message, head network.Head) string {
 				if head.Type == c.f {
-					return c.respond
+					return c.reply
 				}
 				return respondOK(m, head)
 			})
@@ -385,11 +385,11 @@ func TestLateReplyIsReportedOnce(t *testing.T) {
 }
 
 func TestErrReportsFailedSetup(t *testing.T) {
-	for want, respond := range map[string]string{
+	for want, reply := range map[string]string{
 		`did not reply to "topology" within 15s`: "",
 		"instead of topology_ok":                 `{"type":"error","code":10}`,
 	} {
-		w := runToEnd(t, newConfig(t, "broadcast"), func(network.Message, network.Head) string { return respond })
+		w := runToEnd(t, newConfig(t, "broadcast"), func(network.Message, network.Head) string { return reply })
 		if err := w.interp.Err(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Err() = %v, want one with %q", err, want)
 		}
@@ -428,8 +428,8 @@ func TestFaultsAreInjectedOneAtATimeAndHealed(t *testing.T) {
 
 func TestOnlyCompatPicksEmptyPartitions(t *testing.T) {
 	nodes := []string{"n0", "n1", "n2"}
-	r := rand.New(rand.NewPCG(1, 1))
-	standard, compat := newNemesis(nil, nodes, 1, r, false), newNemesis(nil, nodes, 1, r, true)
+	rng := rand.New(rand.NewPCG(1, 1))
+	standard, compat := newNemesis(nil, nodes, 1, rng, false), newNemesis(nil, nodes, 1, rng, true)
 	empties := 0
 	for range 400 {
 		if f := standard.startFault(&faultPlan{kind: "partition"}); string(f.Value) == `["isolated",{}]` {
@@ -445,7 +445,7 @@ func TestOnlyCompatPicksEmptyPartitions(t *testing.T) {
 	if empties < 60 || empties > 140 {
 		t.Errorf("%d of upstream's 400 partitions of three nodes cut nothing, want a quarter", empties)
 	}
-	if f := newNemesis(nil, nodes[:1], 1, r, false).startFault(&faultPlan{kind: "partition"}); string(f.Value) != `["isolated",{}]` {
+	if f := newNemesis(nil, nodes[:1], 1, rng, false).startFault(&faultPlan{kind: "partition"}); string(f.Value) != `["isolated",{}]` {
 		t.Errorf("the partition of a single node has the value %s, want an empty cut", f.Value)
 	}
 }

@@ -20,13 +20,13 @@ import (
 // A rawNode is a node that implements the protocol itself, without the library. Each test case
 // overrides the behavior that it checks.
 type rawNode struct {
-	out        io.Writer
-	id         string
-	nodes      []string
-	onInit     func(n *rawNode, m message) // if nil, the node replies immediately
-	handle     func(n *rawNode, m message)
-	lineEnding string // if not empty, the node omits the newline after each message
-	pending    []message
+	out         io.Writer
+	id          string
+	nodes       []string
+	onInit      func(n *rawNode, m message) // if nil, the node replies immediately
+	handle      func(n *rawNode, m message)
+	omitNewline string // if not empty, the node omits the newline after each message
+	pending     []message
 }
 
 type message struct {
@@ -67,7 +67,7 @@ func (n *rawNode) print(value any) {
 	if err != nil {
 		panic(err)
 	}
-	if n.lineEnding == "" {
+	if n.omitNewline == "" {
 		text = append(text, '\n')
 	}
 	n.out.Write(text)
@@ -177,8 +177,8 @@ func TestProtocolVariantsAndViolations(t *testing.T) {
 		"in_reply_to is a string":      {wantFailure: `a reply has no valid "in_reply_to"`, rawNode: rawNode{handle: func(n *rawNode, m message) { m.Body["msg_id"] = fmt.Sprint(m.Body["msg_id"]); n.echo(m, nil) }}},
 		"replies to itself":            {wantFailure: "did not echo a request", rawNode: rawNode{handle: func(n *rawNode, m message) { m.Src = n.id; n.echo(m, nil) }}},
 		"reply has the request's type": {wantFailure: `"echo"`, rawNode: rawNode{handle: echo(map[string]any{"type": "echo"})}},
-		"no newline after init":        {wantFailure: "n0 printed a message without a trailing newline", rawNode: rawNode{handle: func(n *rawNode, m message) { n.lineEnding = "none"; n.echo(m, nil) }}},
-		"no newline at all":            {wantFailure: "failed to start: no reply to init within 10s: the node printed a message without a trailing newline", rawNode: rawNode{lineEnding: "none"}},
+		"no newline after init":        {wantFailure: "n0 printed a message without a trailing newline", rawNode: rawNode{handle: func(n *rawNode, m message) { n.omitNewline = "none"; n.echo(m, nil) }}},
+		"no newline at all":            {wantFailure: "failed to start: no reply to init within 10s: the node printed a message without a trailing newline", rawNode: rawNode{omitNewline: "none"}},
 		"prints nothing": {wantFailure: "failed to start: no reply to init within 10s",
 			rawNode: rawNode{onInit: func(*rawNode, message) {}}},
 		"init_ok lacks in_reply_to": {wantFailure: `"in_reply_to" must be 1`, rawNode: rawNode{onInit: func(n *rawNode, m message) { n.send(m.Src, map[string]any{"type": "init_ok"}) }}},

@@ -143,8 +143,8 @@ func (w *world) runUntilIdle() {
 		case <-w.activity: // collect handles the cause of this wake-up
 		default:
 		}
-		busy = w.collect()
-		busy = w.deliver() || busy
+		busy = w.collectOutput()
+		busy = w.deliverDue() || busy
 	}
 	w.progress.Store(int64(w.now()))
 }
@@ -181,9 +181,9 @@ func deliveryTime(due time.Duration) time.Duration {
 	return due
 }
 
-// deliver delivers the messages that are due, and reports whether there were any. Each node gets at
+// deliverDue delivers the messages that are due, and reports whether there were any. Each node gets at
 // most one message, or all of its messages under the race detector.
-func (w *world) deliver() (delivered bool) {
+func (w *world) deliverDue() (delivered bool) {
 	now := w.now()
 	for _, name := range slices.Sorted(maps.Keys(w.services)) {
 		for m, ok := w.net.Take(now, name); ok; m, ok = w.net.Take(now, name) {
@@ -208,9 +208,9 @@ func (w *world) deliver() (delivered bool) {
 	return delivered
 }
 
-// collect sends the lines that the nodes have written, in node order. It reports whether there were
+// collectOutput sends the lines that the nodes have written, in node order. It reports whether there were
 // any.
-func (w *world) collect() (collected bool) {
+func (w *world) collectOutput() (collected bool) {
 	for _, h := range w.hosts {
 		if h.proc == nil {
 			continue

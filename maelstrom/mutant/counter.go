@@ -14,7 +14,7 @@ func counterMutants() []Mutant {
 	cas := func(name, workload, description, nemesis string, m casMistakes) Mutant {
 		return Mutant{name, workload, description, nemesis, "wrong-sum", casCounterSpec(m), casCounterSpec(casMistakes{})}
 	}
-	onLog := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
+	gCounter := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "g-counter", description, nemesis, rule, spec, correct("g-counter")}
 	}
 	everySeventhRead := func(change func(sum int64) int64) node.Spec {
@@ -39,11 +39,11 @@ func counterMutants() []Mutant {
 			"partition", deltaMistakes{once: true}),
 		deltas("counter-resends", "applies an add again when another node resends it",
 			"loss", deltaMistakes{repeats: true}),
-		onLog("counter-in-memory", "keeps its sum only in memory", "kill", "wrong-sum",
+		gCounter("counter-in-memory", "keeps its sum only in memory", "kill", "wrong-sum",
 			deltaCounterSpec(deltaMistakes{})),
 		{"counter-partial", "g-counter", "leaves the nodes that do not reply out of the sum",
 			"partition", "backwards", pollingCounterSpec(true), pollingCounterSpec(false)},
-		onLog("counter-rejects-late", "applies every seventh add but replies with an error", "",
+		gCounter("counter-rejects-late", "applies every seventh add but replies with an error", "",
 			"wrong-sum", withFalseErrors(correct("g-counter"), "add_ok", node.CodeAbort)),
 		cas("counter-read-then-write", "g-counter", "updates the sum with a read and a write instead of cas",
 			"", casMistakes{noCompare: true}),
@@ -55,15 +55,15 @@ func counterMutants() []Mutant {
 			"", casMistakes{narrow: true}),
 		cas("counter-only-up", "pn-counter", "acknowledges negative deltas but does not apply them",
 			"", casMistakes{ignoresNegative: true}),
-		onLog("counter-hasty", "acknowledges an add one second before it applies it", "kill", "wrong-sum",
+		gCounter("counter-hasty", "acknowledges an add one second before it applies it", "kill", "wrong-sum",
 			wrap(correct("g-counter"), acknowledgeEarly)),
-		onLog("counter-no-ids", "applies an add twice if two nodes propose it", "loss", "wrong-sum",
+		gCounter("counter-no-ids", "applies an add twice if two nodes propose it", "loss", "wrong-sum",
 			withMachine("g-counter", node.StartCounter, func(node.Start) node.CounterMachine {
 				return &nonDeduplicatingCounter{Counter: node.Counter{GrowsOnly: true}}
 			})),
-		onLog("counter-back", "returns half the sum in every seventh read", "", "backwards",
+		gCounter("counter-back", "returns half the sum in every seventh read", "", "backwards",
 			everySeventhRead(func(sum int64) int64 { return sum / 2 })),
-		onLog("counter-generous", "returns the sum plus 1,000 in every seventh read", "", "impossible",
+		gCounter("counter-generous", "returns the sum plus 1,000 in every seventh read", "", "impossible",
 			everySeventhRead(func(sum int64) int64 { return sum + 1000 })),
 	}
 }
@@ -103,10 +103,10 @@ const casTimeout = time.Second
 
 // casTask is a client's request.
 type casTask struct {
-	r     node.Request
-	delta int64
-	step  casStep
-	value json.RawMessage // the value that was read from the store
+	request node.Request
+	delta   int64
+	step    casStep
+	value   json.RawMessage // the value that was read from the store
 }
 
 type casStep uint8
@@ -124,23 +124,23 @@ func casSetSpec(m casMistakes) node.Spec     { return casSpec(m, true) }
 func casSpec(m casMistakes, isSet bool) node.Spec {
 	return node.Spec{Requests: []string{"add", "read"}, New: func(s node.Start) (node.Program, error) {
 		p := &casCounter{casMistakes: m, isSet: isSet, id: s.ID, ids: node.NewIDs(s.Incarnation)}
-		p.last = p.empty()
+		p.last = p.emptyValue()
 		return p, nil
 	}}
 }
 
-// empty returns the value of a key that does not exist yet.
-func (p *casCounter) empty() json.RawMessage {
+// emptyValue returns the value of a key that does not exist yet.
+func (p *casCounter) emptyValue() json.RawMessage {
 	if p.isSet {
 		return json.RawMessage("[]")
 	}
 	return json.RawMessage("0")
 }
 
-// updated returns the value that an add stores.
-func (p *casCounter) updated(t *casTask) json.RawMessage {
+// updatedValue returns the value that an add stores.
+func (p *casCounter) updatedValue(t *casTask) json.RawMessage {
 	if p.isSet {
-		return raw.Marshal(append(raw.Unmarshal[[]json.RawMessage](t.value), t.r.Element))
+		return raw.Marshal(append(raw.Unmarshal[[]json.RawMessage](t.value), t.request.Element))
 	}
 	sum := parseInt(t.value) + t.delta
 	if p.narrow {
@@ -156,7 +156,7 @@ func (p *casCounter) Receive(now time.Duration, src string, data json.RawMessage
 }
 
 func (p *casCounter) handle(now time.Duration, r node.Request) node.Body {
-	t := &casTask{r: r}
+	t := &casTask{request: r}
 	switch {
 	case r.InReplyTo != nil:
 		if len(p.tasks) > 0 && *r.InReplyTo == p.pendingID {
@@ -205,9 +205,9 @@ func (p *casCounter) sendToStore(now time.Duration) {
 	case t.step == stepWriteBarrier:
 		b["type"], b["key"], b["value"] = "write", "mark/"+p.id, p.pendingID
 	case t.step == stepUpdate && p.noCompare:
-		b["type"], b["value"] = "write", p.updated(t)
+		b["type"], b["value"] = "write", p.updatedValue(t)
 	case t.step == stepUpdate:
-		b["type"], b["from"], b["to"], b["create_if_not_exists"] = "cas", t.value, p.updated(t), true
+		b["type"], b["from"], b["to"], b["create_if_not_exists"] = "cas", t.value, p.updatedValue(t), true
 	}
 	p.Send("seq-kv", b)
 }
@@ -216,7 +216,7 @@ func (p *casCounter) sendToStore(now time.Duration) {
 func (p *casCounter) handleStoreReply(now time.Duration, reply node.Request) {
 	t := p.tasks[0]
 	if t.step == stepReadForReply || t.step == stepReadForUpdate {
-		t.value = p.empty()
+		t.value = p.emptyValue()
 		if reply.Value != nil {
 			t.value = slices.Clone(reply.Value)
 		}
@@ -226,7 +226,7 @@ func (p *casCounter) handleStoreReply(now time.Duration, reply node.Request) {
 	case t.step == stepReadForReply:
 		p.finishTask(node.Body{"type": "read_ok", "value": t.value})
 	case t.step == stepUpdate && reply.Type != "error":
-		p.last = p.updated(t)
+		p.last = p.updatedValue(t)
 		p.finishTask(node.Body{"type": "add_ok"})
 	case t.step == stepUpdate: // another node changed the sum first
 		t.step = stepReadForUpdate
@@ -238,7 +238,7 @@ func (p *casCounter) handleStoreReply(now time.Duration, reply node.Request) {
 
 // finishTask removes the first task, and sends reply to its client unless reply is nil.
 func (p *casCounter) finishTask(reply node.Body) {
-	p.Reply(p.tasks[0].r, reply)
+	p.Reply(p.tasks[0].request, reply)
 	p.tasks = p.tasks[1:]
 }
 

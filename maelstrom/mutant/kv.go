@@ -100,10 +100,10 @@ func rwRegisterMutants() []Mutant {
 	withRunner := func(name, description, rule string, run func() txnRunner) Mutant {
 		return mutant(name, description, "", rule, withMachine("txn-rw-register", node.StartRWRegister, tableFactory(run)))
 	}
-	withPeeking := func(name, description, rule string, own bool) Mutant {
+	withPeeking := func(name, description, rule string, onWrittenKeys bool) Mutant {
 		return mutant(name, description, "", rule,
 			withArgs(withMachine("txn-rw-register", node.StartRWRegister, func(node.Start) node.TableMachine {
-				return peekingTable{node.NewTable(), own}
+				return peekingTable{node.NewTable(), onWrittenKeys}
 			}), "--delay", "300ms"))
 	}
 	return []Mutant{

@@ -236,7 +236,7 @@ func (m nonDeduplicatingTable) Apply(b *sharedlog.Batch) []node.Outcome {
 // never writes.
 type peekingTable struct {
 	*node.Table
-	own bool
+	onWrittenKeys bool
 }
 
 // Apply implements sharedlog.StateMachine.
@@ -250,7 +250,7 @@ func (m peekingTable) Apply(b *sharedlog.Batch) []node.Outcome {
 				continue
 			}
 			value := writtenByOthers(batch, i, s.Key)
-			if value != nil && !writesKey(q.Steps[:k], s.Key) && writesKey(q.Steps, s.Key) == m.own {
+			if value != nil && !writesKey(q.Steps[:k], s.Key) && writesKey(q.Steps, s.Key) == m.onWrittenKeys {
 				outcomes[i].Reads[reads] = value
 			}
 			reads++

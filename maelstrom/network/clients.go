@@ -13,7 +13,7 @@ type Clients map[string]*client
 
 type client struct {
 	open     bool
-	original []json.RawMessage // the client's latest requests, oldest first
+	requests []json.RawMessage // the client's latest requests, oldest first
 }
 
 // maxRememberedRequests limits the requests that are remembered for each client. A client waits for
@@ -45,10 +45,10 @@ func (c Clients) Presence(name string) Presence {
 // RecordRequest remembers a request from a client, for HasRequested.
 func (c Clients) RecordRequest(m *Message) {
 	entry := c[m.Src]
-	if len(entry.original) == maxRememberedRequests {
-		entry.original = slices.Delete(entry.original, 0, 1)
+	if len(entry.requests) == maxRememberedRequests {
+		entry.requests = slices.Delete(entry.requests, 0, 1)
 	}
-	entry.original = append(entry.original, m.Body)
+	entry.requests = append(entry.requests, m.Body)
 }
 
 // HasRequested reports whether a client has recently sent this request. It compares the JSON
@@ -59,7 +59,7 @@ func (c Clients) HasRequested(name string, request json.RawMessage) bool {
 		return false
 	}
 	canonical := edn.Canonical(request)
-	return slices.ContainsFunc(entry.original, func(asked json.RawMessage) bool {
-		return bytes.Equal(asked, request) || edn.Canonical(asked) == canonical
+	return slices.ContainsFunc(entry.requests, func(original json.RawMessage) bool {
+		return bytes.Equal(original, request) || edn.Canonical(original) == canonical
 	})
 }

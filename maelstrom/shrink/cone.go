@@ -55,20 +55,20 @@ func causalCone(events []history.Event, setupRequests int) []history.Event {
 // the messages that arrived.
 func traceForward(events []history.Event, setupRequests int) (fromOperation []bool, received map[int64]bool) {
 	fromOperation, received = make([]bool, len(events)), map[int64]bool{}
-	reached := map[string]bool{} // by endpoint: an operation has influenced it
-	carries := map[int64]bool{}  // by message ID: an operation had influenced its sender
+	influenced := map[string]bool{}      // by endpoint: an operation has influenced it
+	carriesInfluence := map[int64]bool{} // by message ID: an operation had influenced its sender
 	for i, e := range events {
 		if e.Received {
 			received[e.ID] = true
-			reached[e.Dest] = reached[e.Dest] || carries[e.ID]
-			fromOperation[i] = reached[e.Dest]
+			influenced[e.Dest] = influenced[e.Dest] || carriesInfluence[e.ID]
+			fromOperation[i] = influenced[e.Dest]
 			continue
 		}
 		if history.IsClient(e.Src) {
-			reached[e.Src] = setupRequests <= 0
+			influenced[e.Src] = setupRequests <= 0
 			setupRequests--
 		}
-		fromOperation[i], carries[e.ID] = reached[e.Src], reached[e.Src]
+		fromOperation[i], carriesInfluence[e.ID] = influenced[e.Src], influenced[e.Src]
 	}
 	return fromOperation, received
 }
