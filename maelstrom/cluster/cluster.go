@@ -39,7 +39,8 @@ type Config struct {
 	Dir         string          // the directory in which node-logs/ is created
 	Compat      bool            // mute a node after a bad line, as upstream does
 	Interrupt   <-chan struct{} // closing it ends the run once pending requests complete; may be nil
-	// How long requests must go unanswered for a node to count as stuck; 0 means 10 s.
+	// StuckAfter is how long requests must go unanswered for a node to count as stuck. The default
+	// is 10 s.
 	StuckAfter time.Duration
 
 	Log         func(line string)                            // called for each new phase and finding
@@ -75,7 +76,7 @@ type cluster struct {
 	cuts         map[string]sim.Cut // the current partition of each kind; guarded by mu
 	exitCount    int                // processes that exited on their own; guarded by mu
 	services     map[string]*pump   // constant after open
-	// Reply channels of the clients that send init; guarded by mu.
+	// initClients has the reply channel of each client that sends init. It is guarded by mu.
 	initClients map[string]chan network.Message
 	clientNodes map[string]*node             // the node that each client sends to; guarded by mu
 	findings    map[findingKey]*findingGroup // guarded by mu

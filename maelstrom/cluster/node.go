@@ -22,7 +22,8 @@ import (
 const (
 	initTimeout   = 30 * time.Second // a JVM on a busy machine starts slowly
 	initHintDelay = 5 * time.Second  // after this time without a reply to init, a hint is logged
-	// A hundred Python or Ruby processes that start together would miss the timeout.
+	// maxConcurrentStarts exists because a hundred Python or Ruby processes that start together
+	// would miss initTimeout.
 	maxConcurrentStarts = 16
 )
 
@@ -58,7 +59,8 @@ func (c *cluster) startAll(names []string) error {
 		starting.Go(func() {
 			semaphore <- true
 			n := c.nodes[name]
-			// Runs on the node's first output, so it does not wait for later nodes.
+			// A node releases its slot on its first output, because it may then wait for a node
+			// that has not started yet.
 			release := sync.OnceFunc(func() {
 				c.enableDelivery(n)
 				<-semaphore

@@ -24,7 +24,7 @@ const (
 // output that follows in the log. Most programs then exit. A JVM keeps running and may keep
 // printing, so dumpStacks stops waiting after timeout.
 func (p *process) dumpStacks(log *os.File, timeout time.Duration) string {
-	// Writes use the same file offset.
+	// The log is written through the same file, so its offset is its size.
 	logSize := func() int64 { offset, _ := log.Seek(0, io.SeekCurrent); return offset }
 	startSize := logSize()
 	p.killed.Store(true)
@@ -49,8 +49,10 @@ func (p *process) dumpStacks(log *os.File, timeout time.Duration) string {
 }
 
 var (
+	// threadHeader matches the line that starts a thread's stack in Go, Java or Python. It captures
+	// the state in Go and Java.
 	threadHeader = regexp.MustCompile(`^(?:goroutine \d+ .*\[([^\],]+)|   java\.lang\.Thread\.State: (.+)|(?:Current t|T)hread 0x\w+ .*:$)`)
-	// Skips the JDK's frames, which name a module before the file.
+	// javaFrame does not match the JDK's own frames, which name a module before the file.
 	javaFrame   = regexp.MustCompile(`^\tat (\S+)\((\w+\.\w+:\d+)\)$`)
 	pythonFrame = regexp.MustCompile(`^  File "(.+)", line (\d+) in (\S+)$`)
 	goMainFrame = regexp.MustCompile(`^(main\.\S+)\(.*\)$`)
@@ -99,7 +101,9 @@ func describeThread(stack []string) string {
 			calls = append(calls, m[1]+" "+m[2])
 		} else if m := pythonFrame.FindStringSubmatch(line); m != nil && !strings.Contains(m[1], "/lib/python") {
 			calls = append(calls, m[3]+" "+path.Base(m[1])+":"+m[2])
-		} else if m := goMainFrame.FindStringSubmatch(line); m != nil && i+1 < len(stack) && !strings.Contains(line, ".gowrap") { // gowrap is the compiler's wrapper for a go statement
+		} else if m := goMainFrame.FindStringSubmatch(line); m != nil && i+1 < len(stack) && !strings.Contains(line, ".gowrap") {
+			// A Go frame's location is on the next line. Frames named gowrap are skipped, because
+			// the compiler generates them for go statements.
 			if location := goLocation.FindStringSubmatch(stack[i+1]); location != nil {
 				calls = append(calls, m[1]+" "+path.Base(location[1]))
 			}

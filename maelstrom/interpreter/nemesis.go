@@ -17,7 +17,7 @@ type Fault struct {
 	F     string // "start-partition", "stop-partition", "kill", "start", "pause", "resume", or start- and stop- of another kind
 	Kind  string // "partition", "kill", "pause", …
 	Begin bool
-	// For partitions: maps each receiver to the senders that cannot reach it.
+	// Cut is set for partitions. It maps each receiver to the senders that cannot reach it.
 	Cut   sim.Cut         `json:",omitempty"`
 	Nodes []string        `json:",omitempty"` // for kill, pause and clock: the affected nodes
 	Value json.RawMessage // the value of the completion in the history
@@ -229,9 +229,9 @@ func cutsNothing(c sim.Cut) bool {
 	return true
 }
 
-// randomTargets picks the nodes that a fault affects. Like Jepsen's db package, it picks a random
-// number of nodes, one, less than a third, a minority, a majority or all. It always picks at least
-// one.
+// randomTargets picks the nodes that a fault affects. Like Jepsen's db package, it first picks one
+// of six sizes: any number, one node, less than a third, a minority, a majority, or all nodes. It
+// always returns at least one node.
 func (n *nemesis) randomTargets() []string {
 	shuffled := slices.Clone(n.nodes)
 	n.rng.Shuffle(len(shuffled), func(i, j int) { shuffled[i], shuffled[j] = shuffled[j], shuffled[i] })

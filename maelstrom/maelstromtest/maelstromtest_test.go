@@ -35,6 +35,7 @@ func echo(n *maelstrom.Node) {
 // chattyEcho is an echo node that periodically sends its request count to the other nodes, and
 // writes it to lin-kv.
 func chattyEcho(n *maelstrom.Node) {
+	// The channel holds the count, and also serves as its lock.
 	requests := make(chan int, 1)
 	requests <- 0
 	n.Handle("echo", func(m maelstrom.Message) error {

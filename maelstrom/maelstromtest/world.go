@@ -140,7 +140,7 @@ func (w *world) runUntilIdle() {
 	for busy := true; busy; {
 		synctest.Wait()
 		select {
-		case <-w.activity: // collect handles the cause of this wake-up
+		case <-w.activity: // collectOutput handles the cause of this wake-up
 		default:
 		}
 		busy = w.collectOutput()

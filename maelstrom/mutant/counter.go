@@ -231,6 +231,7 @@ func (p *casCounter) handleStoreReply(now time.Duration, reply node.Request) {
 	case t.step == stepUpdate: // another node changed the sum first
 		t.step = stepReadForUpdate
 	default:
+		// The write barrier and the read before an update continue with the next step.
 		t.step++
 	}
 	p.sendToStore(now)
@@ -244,6 +245,8 @@ func (p *casCounter) finishTask(reply node.Body) {
 
 // Ready implements Program.
 func (p *casCounter) Ready(now time.Duration) node.Output {
+	// After a timeout, a read is simply repeated. An update has an unknown outcome, so it is
+	// abandoned unless retries is set.
 	if len(p.tasks) > 0 && now >= p.deadline {
 		switch t := p.tasks[0]; {
 		case t.step != stepUpdate:

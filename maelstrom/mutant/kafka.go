@@ -96,7 +96,7 @@ func parseInt(text json.RawMessage) int64 {
 	return n
 }
 
-// onPoll returns a kafka that passes each key's messages in a poll reply through change.
+// onPoll returns a kafka program that passes each key's messages in a poll reply through change.
 func onPoll(change func(node.Start, []node.KafkaMessage) []node.KafkaMessage) node.Spec {
 	return wrap(correct("kafka"), func(p node.Program, s node.Start) node.Program {
 		return outputFilter{p, func(out *node.Output) {
@@ -123,7 +123,7 @@ func isolatedKafka() node.Spec {
 	})
 }
 
-// requestAlteringKafka is a kafka that alters each request before it handles it.
+// A requestAlteringKafka alters each request before it handles it.
 type requestAlteringKafka struct {
 	*node.Kafka
 	alter func(slot uint64, q *node.KafkaRequest)
@@ -177,7 +177,8 @@ func (m offsetSwappingKafka) Prepare(at sharedlog.Position, requests []node.Kafk
 	return prepared
 }
 
-// pollSwapped adds a key's messages to into, starting at the swapped offset from.
+// pollSwapped adds the messages of a key to into, with swapped offsets. It omits those whose
+// swapped offset is less than from.
 func (m offsetSwappingKafka) pollSwapped(key string, from int64, into map[string][]node.KafkaMessage) {
 	for _, message := range m.Poll(map[string]int64{key: from &^ 1})[key] {
 		offset := parseInt(message[0]) ^ 1

@@ -8,9 +8,9 @@ import (
 	"dongne/maelstrom/node"
 )
 
-// naiveBroadcast is the usual first attempt at broadcast: it sends each new value to its neighbors, a
-// quarter of a second apart, until they acknowledge it or it runs out of tries. After that, it
-// never sends the value again.
+// naiveBroadcast is the usual first attempt at broadcast. It sends each new value to its neighbors
+// every naiveRetryInterval, until they acknowledge it or it runs out of tries. After that, it never
+// sends the value again.
 type naiveBroadcast struct {
 	node.Outbox
 	id        string

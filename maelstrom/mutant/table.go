@@ -231,9 +231,9 @@ func (m nonDeduplicatingTable) Apply(b *sharedlog.Batch) []node.Outcome {
 	return m.flawedTable.Apply(b)
 }
 
-// peekingTable lets a transaction read the register writes of other transactions in the same slot. If
-// own is set, this affects the registers that it writes later; otherwise, the registers that it
-// never writes.
+// A peekingTable lets a transaction read the register writes of other transactions in the same
+// slot. If onWrittenKeys is set, this affects only the registers that the transaction writes later.
+// Otherwise, it affects only those that it never writes.
 type peekingTable struct {
 	*node.Table
 	onWrittenKeys bool

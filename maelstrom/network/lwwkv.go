@@ -7,9 +7,9 @@ import (
 )
 
 // An lwwKV is a last-write-wins store with two replicas that converge by chance. Before each
-// request, it picks two replicas at random, and merges one into the other if they differ. A third
-// random pick selects the replica that handles the request. Timestamps come from a Lamport clock,
-// so a write can be lost to an earlier write with a higher timestamp. It ignores
+// request, it picks a source and a target replica at random, and merges them unless they are the
+// same. A third random pick selects the replica that handles the request. Timestamps come from a
+// Lamport clock, so a write can be lost to an earlier write with a higher timestamp. It ignores
 // create_if_not_exists.
 //
 // Upstream computes the merge but then discards the result, so its replicas never converge.

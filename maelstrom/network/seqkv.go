@@ -21,7 +21,8 @@ type seqKV struct {
 	wraps   bool
 	newest  int            // index of the newest state; state 0 is empty
 	clients map[string]int // for each client, the index of the last state that it saw
-	// By key, oldest first; a write drops those that no remembered state needs.
+	// versions has the values of each key, oldest first. A write drops those that no remembered
+	// state needs.
 	versions map[string][]version
 }
 
@@ -39,6 +40,7 @@ func (s *seqKV) execute(src string, q request) json.RawMessage {
 	index, state := s.pickState(s.clients[src])
 	current := s.valueAt(state, q.key)
 	next, _, reply := q.apply(current)
+	// A request that would change the old state runs again on the newest one.
 	if next != current {
 		next, _, reply = q.apply(s.valueAt(s.newest, q.key))
 		s.addState(q.key, next)

@@ -25,8 +25,8 @@ func Cone(s simulate.Schedule, events []history.Event) ([]history.Event, error) 
 // they do not count as operations.
 func causalCone(events []history.Event, setupRequests int) []history.Event {
 	fromOperation, received := traceForward(events, setupRequests)
-	leadsToReply := map[string]bool{}  // by endpoint: its earlier events lead to a reply
-	arrivalMatters := map[int64]bool{} // by message ID: its arrival leads to a reply
+	leadsToReply := map[string]bool{}  // the endpoints whose earlier events lead to a reply
+	arrivalMatters := map[int64]bool{} // the IDs of messages whose arrival leads to a reply
 	keep := make([]bool, len(events))
 	// Walk backward in time, from the replies to their causes.
 	for i := len(events) - 1; i >= 0; i-- {
@@ -55,8 +55,8 @@ func causalCone(events []history.Event, setupRequests int) []history.Event {
 // the messages that arrived.
 func traceForward(events []history.Event, setupRequests int) (fromOperation []bool, received map[int64]bool) {
 	fromOperation, received = make([]bool, len(events)), map[int64]bool{}
-	influenced := map[string]bool{}      // by endpoint: an operation has influenced it
-	carriesInfluence := map[int64]bool{} // by message ID: an operation had influenced its sender
+	influenced := map[string]bool{}      // the endpoints that an operation has influenced so far
+	carriesInfluence := map[int64]bool{} // the IDs of messages from such endpoints
 	for i, e := range events {
 		if e.Received {
 			received[e.ID] = true

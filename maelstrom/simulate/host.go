@@ -20,7 +20,7 @@ type host struct {
 	program     node.Program // nil while it is down
 	clock       clock
 	paused      bool
-	damaged     bool // a store has sent it a damaged value
+	damaged     bool // a faulty store has sent it a damaged value
 	// deferred holds the events that occurred while the process was paused.
 	deferred []func()
 
