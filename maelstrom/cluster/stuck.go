@@ -136,14 +136,16 @@ func (c *cluster) reportSilentNodes(ops []history.Op) {
 // which suggests a missing handler. It returns "" if the node has ever replied to one of these
 // types, or has never replied at all.
 func unhandledTypes(ops []history.Op, node string) string {
-	repliedTo, timedOut := map[string]bool{}, []string(nil)
+	repliedTo := map[string]bool{}
+	var timedOut []string
 	for _, op := range ops {
 		switch {
 		case op.Node != node || op.Type == history.Invoke:
 		case op.Error.Name == history.TimedOut:
 			timedOut = append(timedOut, op.F)
 		default:
-			repliedTo[op.F], timedOut = true, nil
+			repliedTo[op.F] = true
+			timedOut = nil
 		}
 	}
 	if len(repliedTo) == 0 || slices.ContainsFunc(timedOut, func(f string) bool { return repliedTo[f] }) {

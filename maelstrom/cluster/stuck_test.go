@@ -83,7 +83,7 @@ func TestCheckScript(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := Program(script); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("Program of %q: %v, want %q", text, err, want)
+			t.Errorf("Program() of the script %q = %v, want an error with %q", text, err, want)
 		}
 	}
 }

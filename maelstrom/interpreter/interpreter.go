@@ -481,7 +481,9 @@ func (p *Interpreter) handleReply(now time.Duration, w *worker, head network.Hea
 		}
 	}
 	if err != nil {
-		op.Type, op.Value, op.Exception = history.Info, w.invocation.Value, err.Error()
+		op.Type = history.Info
+		op.Value = w.invocation.Value
+		op.Exception = err.Error()
 		op.Error.Text = "indeterminate: " + err.Error()
 		p.reportBadReply(now, w, err.Error(), body)
 	}

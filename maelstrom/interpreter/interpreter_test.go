@@ -57,7 +57,7 @@ func (w *testDriver) drive(respond func(m network.Message, head network.Head) st
 	w.interp.Start(0)
 	for steps := 0; !w.interp.Done(); steps++ {
 		if steps > 1_000_000 {
-			t.Fatal("the run does not end")
+			t.Fatal("the run has not ended after a million steps")
 		}
 		for _, a := range w.interp.Step(w.now) {
 			w.performAction(a, respond)
@@ -79,7 +79,7 @@ func (w *testDriver) drive(respond func(m network.Message, head network.Head) st
 		w.performAction(a, respond)
 	}
 	if len(w.openClients) > 0 {
-		t.Errorf("clients left open: %v", w.openClients)
+		t.Errorf("the clients %v are still open after the run, want none", w.openClients)
 	}
 }
 
@@ -187,7 +187,7 @@ func TestPhasesFollowSchedule(t *testing.T) {
 	for i, op := range ops {
 		switch {
 		case op.Index != i:
-			t.Fatalf("op %d has index %d", i, op.Index)
+			t.Fatalf("operation %d has the index %d, want its position", i, op.Index)
 		case op.Process == history.Nemesis:
 			healed = op.Time
 		case op.Type == history.Invoke && op.Final:
@@ -320,7 +320,8 @@ func TestCompletionsOfErrorsAndTimeouts(t *testing.T) {
 			if seen == 0 {
 				t.Fatal("the history has no completion of the operation under test")
 			}
-			if found := len(findings) > 0 && strings.Contains(findings[0].Text, c.finding) && findings[0].Kind == history.BadReply; found != (c.finding != "") {
+			found := len(findings) > 0 && findings[0].Kind == history.BadReply && strings.Contains(findings[0].Text, c.finding)
+			if found != (c.finding != "") {
 				t.Errorf("findings %+v, want one with %q", findings, c.finding)
 			}
 		})
@@ -469,7 +470,7 @@ func TestFinalPhaseIsBounded(t *testing.T) {
 		return `{"type":"poll_ok","msgs":{}}`
 	})
 	if end := c.TimeLimit + c.Recovery + maxFinalDuration; w.now < end || w.now > end+2*c.Timeout {
-		t.Errorf("the run ends at %v, want %v and no more than a timeout", w.now, end)
+		t.Errorf("the run ended at %v, want %v plus at most two timeouts", w.now, end)
 	}
 	ops, findings := w.interp.History(), w.interp.findings
 	last := ops[len(ops)-1]

@@ -16,7 +16,7 @@ func TestStorePartitionCutsOnlyServices(t *testing.T) {
 	for range 50 {
 		cut := n.startFault(&faultPlan{kind: "store-partition"}).Cut
 		if len(cut) == 0 {
-			t.Fatal("the partition cuts nothing")
+			t.Fatal("startFault() returned a store partition that cuts nothing")
 		}
 		for _, node := range nodes {
 			seen[losses{slices.Contains(cut["seq-kv"], node), slices.Contains(cut[node], "seq-kv")}] = true

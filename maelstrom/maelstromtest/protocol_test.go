@@ -25,7 +25,7 @@ type rawNode struct {
 	nodes       []string
 	onInit      func(n *rawNode, m message) // if nil, the node replies immediately
 	handle      func(n *rawNode, m message)
-	omitNewline string // if not empty, the node omits the newline after each message
+	omitNewline bool
 	pending     []message
 }
 
@@ -67,7 +67,7 @@ func (n *rawNode) print(value any) {
 	if err != nil {
 		panic(err)
 	}
-	if n.omitNewline == "" {
+	if !n.omitNewline {
 		text = append(text, '\n')
 	}
 	n.out.Write(text)
@@ -173,12 +173,30 @@ func TestProtocolVariantsAndViolations(t *testing.T) {
 			}}},
 		"extra field next to the body": {wantFailure: `unexpected field "debug"`,
 			rawNode: rawNode{handle: echoWithExtraField("debug", 1)}},
-		"reply lacks in_reply_to":      {wantFailure: `a reply has no valid "in_reply_to"`, rawNode: rawNode{handle: func(n *rawNode, m message) { n.send(m.Src, map[string]any{"type": "echo_ok"}) }}},
-		"in_reply_to is a string":      {wantFailure: `a reply has no valid "in_reply_to"`, rawNode: rawNode{handle: func(n *rawNode, m message) { m.Body["msg_id"] = fmt.Sprint(m.Body["msg_id"]); n.echo(m, nil) }}},
-		"replies to itself":            {wantFailure: "did not echo a request", rawNode: rawNode{handle: func(n *rawNode, m message) { m.Src = n.id; n.echo(m, nil) }}},
-		"reply has the request's type": {wantFailure: `"echo"`, rawNode: rawNode{handle: echo(map[string]any{"type": "echo"})}},
-		"no newline after init":        {wantFailure: "n0 printed a message without a trailing newline", rawNode: rawNode{handle: func(n *rawNode, m message) { n.omitNewline = "none"; n.echo(m, nil) }}},
-		"no newline at all":            {wantFailure: "failed to start: no reply to init within 10s: the node printed a message without a trailing newline", rawNode: rawNode{omitNewline: "none"}},
+		"reply lacks in_reply_to": {wantFailure: `a reply has no valid "in_reply_to"`,
+			rawNode: rawNode{handle: func(n *rawNode, m message) {
+				n.send(m.Src, map[string]any{"type": "echo_ok"})
+			}}},
+		"in_reply_to is a string": {wantFailure: `a reply has no valid "in_reply_to"`,
+			rawNode: rawNode{handle: func(n *rawNode, m message) {
+				m.Body["msg_id"] = fmt.Sprint(m.Body["msg_id"])
+				n.echo(m, nil)
+			}}},
+		"replies to itself": {wantFailure: "did not echo a request",
+			rawNode: rawNode{handle: func(n *rawNode, m message) {
+				m.Src = n.id
+				n.echo(m, nil)
+			}}},
+		"reply has the request's type": {wantFailure: `"echo"`,
+			rawNode: rawNode{handle: echo(map[string]any{"type": "echo"})}},
+		"no newline after init": {wantFailure: "n0 printed a message without a trailing newline",
+			rawNode: rawNode{handle: func(n *rawNode, m message) {
+				n.omitNewline = true
+				n.echo(m, nil)
+			}}},
+		"no newline at all": {
+			wantFailure: "failed to start: no reply to init within 10s: the node printed a message without a trailing newline",
+			rawNode:     rawNode{omitNewline: true}},
 		"prints nothing": {wantFailure: "failed to start: no reply to init within 10s",
 			rawNode: rawNode{onInit: func(*rawNode, message) {}}},
 		"init_ok lacks in_reply_to": {wantFailure: `"in_reply_to" must be 1`, rawNode: rawNode{onInit: func(n *rawNode, m message) { n.send(m.Src, map[string]any{"type": "init_ok"}) }}},
@@ -191,11 +209,14 @@ func TestProtocolVariantsAndViolations(t *testing.T) {
 				results = check.Check(run, check.Options{})
 				reasons = strings.Join(results.Reasons, "\n")
 			}
-			if valid := err == nil && results.Valid == check.True; valid != (c.wantFailure == "") || !strings.Contains(reasons, c.wantFailure) {
+			valid := err == nil && results.Valid == check.True
+			if valid != (c.wantFailure == "") || !strings.Contains(reasons, c.wantFailure) {
 				t.Errorf("got the verdict %v with the reasons %q, want the failure %q", results.Valid, reasons, c.wantFailure)
 			}
-			if notes := fmt.Sprint(results.Fields.Get("strict")); !strings.Contains(notes, c.wantNote) || c.wantFailure == "" && c.wantNote == "" && len(run.Findings) > 0 {
-				t.Errorf("notes %s, want %q", notes, c.wantNote)
+			notes := fmt.Sprint(results.Fields.Get("strict"))
+			wantNoFindings := c.wantFailure == "" && c.wantNote == ""
+			if !strings.Contains(notes, c.wantNote) || wantNoFindings && len(run.Findings) > 0 {
+				t.Errorf("the run has the notes %s, want %q and no other findings", notes, c.wantNote)
 			}
 		})
 	}

@@ -143,8 +143,9 @@ func (w *world) runUntilIdle() {
 		case <-w.activity: // collectOutput handles the cause of this wake-up
 		default:
 		}
-		busy = w.collectOutput()
-		busy = w.deliverDue() || busy
+		collected := w.collectOutput()
+		delivered := w.deliverDue()
+		busy = collected || delivered
 	}
 	w.progress.Store(int64(w.now()))
 }

@@ -278,7 +278,8 @@ func (m *staleBank) Prepare(at sharedlog.Position, requests []node.BankRequest) 
 // Apply implements sharedlog.StateMachine.
 func (m *staleBank) Apply(b *sharedlog.Batch) []node.BankResult {
 	results := m.Bank.Apply(b)
-	m.previous, m.current, m.lastEntryAt = m.current, m.Balances(), b.Time
+	m.previous, m.current = m.current, m.Balances()
+	m.lastEntryAt = b.Time
 	return results
 }
 

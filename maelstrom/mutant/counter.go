@@ -203,11 +203,13 @@ func (p *casCounter) sendToStore(now time.Duration) {
 	}
 	switch {
 	case t.step == stepWriteBarrier:
-		b["type"], b["key"], b["value"] = "write", "mark/"+p.id, p.pendingID
+		b["type"] = "write"
+		b["key"], b["value"] = "mark/"+p.id, p.pendingID
 	case t.step == stepUpdate && p.noCompare:
 		b["type"], b["value"] = "write", p.updatedValue(t)
 	case t.step == stepUpdate:
-		b["type"], b["from"], b["to"], b["create_if_not_exists"] = "cas", t.value, p.updatedValue(t), true
+		b["type"], b["create_if_not_exists"] = "cas", true
+		b["from"], b["to"] = t.value, p.updatedValue(t)
 	}
 	p.Send("seq-kv", b)
 }

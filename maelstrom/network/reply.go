@@ -22,6 +22,8 @@ func inReplyTo(request, reply json.RawMessage) json.RawMessage {
 	if id == nil || string(id) == "null" {
 		return reply
 	}
-	body := append(make([]byte, 0, len(reply)+len(`,"in_reply_to":`)+len(id)), reply[:len(reply)-1]...)
-	return append(append(append(body, `,"in_reply_to":`...), id...), '}')
+	body := make([]byte, 0, len(reply)+len(`,"in_reply_to":`)+len(id))
+	body = append(body, reply[:len(reply)-1]...) // without the closing brace
+	body = append(body, `,"in_reply_to":`...)
+	return append(append(body, id...), '}')
 }

@@ -253,7 +253,13 @@ func (r *shrinker) simplifyTimes() {
 		for _, unit := range roundingUnits {
 			old := *startTimes(&r.best)[i]
 			rounded := old.Round(unit)
-			if rounded == old || rounded > 0 && r.try(func(s *simulate.Schedule) { *startTimes(s)[i] = rounded }) {
+			if rounded == old {
+				break
+			}
+			if rounded <= 0 {
+				continue
+			}
+			if r.try(func(s *simulate.Schedule) { *startTimes(s)[i] = rounded }) {
 				break
 			}
 		}

@@ -309,8 +309,16 @@ func (w *world) applyNetworkFault(f *interpreter.Fault) {
 	if !f.Begin {
 		return
 	}
-	kind, known := map[string]sim.Kind{"partition": sim.Partition, "one-way": sim.Partition, "loss": sim.Loss, "duplicate": sim.Duplication,
-		"reorder": sim.Reordering, "slow": sim.Slowness, "store-partition": sim.Partition}[f.Kind]
+	networkKinds := map[string]sim.Kind{
+		"partition":       sim.Partition,
+		"store-partition": sim.Partition,
+		"one-way":         sim.Partition,
+		"loss":            sim.Loss,
+		"duplicate":       sim.Duplication,
+		"reorder":         sim.Reordering,
+		"slow":            sim.Slowness,
+	}
+	kind, known := networkKinds[f.Kind]
 	if !known {
 		panic(fmt.Sprintf("simulate: unknown fault %q", f.Kind))
 	}
