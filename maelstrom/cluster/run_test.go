@@ -90,7 +90,7 @@ func TestRunRecordsOperationsMessagesAndLogs(t *testing.T) {
 
 // A node that exits gets a finding with its last output, and the run ends when no node is left.
 func TestNodeExitIsReported(t *testing.T) {
-	c, log := echoConfig(t, nodeProgram(t), "quits")
+	c, log := echoConfig(t, nodeProgram(t), "exits")
 	c.Interpreter.TimeLimit = time.Hour
 	r, err := Run(t.Context(), c)
 	if err != nil || len(r.Findings) != len(c.Nodes) {
@@ -109,7 +109,7 @@ func TestNodeExitIsReported(t *testing.T) {
 // A node may send requests to services and other nodes before it replies to init, even to a node
 // that is among the last to start.
 func TestNodeMaySendRequestsBeforeInitOK(t *testing.T) {
-	c, _ := echoConfig(t, nodeProgram(t), "asks")
+	c, _ := echoConfig(t, nodeProgram(t), "requests-during-init")
 	c.Nodes = nil
 	for i := range maxConcurrentStarts + 2 {
 		c.Nodes = append(c.Nodes, fmt.Sprintf("n%d", i))
@@ -132,9 +132,9 @@ func TestScriptWithoutShebangRunsInShell(t *testing.T) {
 func TestRunFailsIfNodeDoesNotStart(t *testing.T) {
 	program := nodeProgram(t)
 	for mode, want := range map[string][]string{
-		"dies": {"failed to start: the process exited (exit status 1) before it replied to init",
+		"exits-during-init": {"failed to start: the process exited (exit status 1) before it replied to init",
 			"no configuration"},
-		"refuses": {`replied to init with {"code":10`},
+		"rejects-init": {`replied to init with {"code":10`},
 	} {
 		c, _ := echoConfig(t, program, mode)
 		r, err := Run(t.Context(), c)
@@ -183,11 +183,11 @@ func TestInterrupted(t *testing.T) {
 		t.Errorf("Run() = %v, interrupted %v, %d of %d operations ok; want all invocations to complete",
 			err, r.Interrupted, countOps(r.Ops, history.OK), countOps(r.Ops, history.Invoke))
 	}
-	if _, err := runInterrupted("silent", func(*network.Message) bool { return true }); !errors.Is(err, errInterrupted) {
+	if _, err := runInterrupted("ignores-init", func(*network.Message) bool { return true }); !errors.Is(err, errInterrupted) {
 		t.Errorf("Run() interrupted during startup = %v, want errInterrupted", err)
 	}
 
-	c, _ := echoConfig(t, program, "deaf") // its clients would wait a minute for their timeout
+	c, _ := echoConfig(t, program, "ignores-requests") // its clients would wait a minute for their timeout
 	ctx, cancel := context.WithCancel(t.Context())
 	c.Taken = func(m *network.Message) {
 		if strings.Contains(string(m.Body), `"echo"`) {
@@ -202,7 +202,7 @@ func TestInterrupted(t *testing.T) {
 // A killed node keeps its data directory, gets a new init, and serves requests again. A paused node
 // continues.
 func TestNodesRecoverFromKillAndPause(t *testing.T) {
-	c, _ := echoConfig(t, nodeProgram(t), "remember")
+	c, _ := echoConfig(t, nodeProgram(t), "counts-on-disk")
 	addSetupAndFinalRequests(&c)
 	c.Interpreter.Kinds = []string{"kill", "pause"}
 	c.Interpreter.TimeLimit, c.Interpreter.Timeout = time.Second, time.Second
@@ -248,8 +248,8 @@ func addSetupAndFinalRequests(c *Config) {
 func TestUndeliveredRepliesAreExplained(t *testing.T) {
 	program := nodeProgram(t)
 	for mode, want := range map[string]history.Finding{
-		"endless": {Kind: history.BadLine, Text: "printed a message without a trailing newline"},
-		"itself":  {Kind: history.BadAddress, Text: "sent a reply to itself"},
+		"omits-newline":     {Kind: history.BadLine, Text: "printed a message without a trailing newline"},
+		"replies-to-itself": {Kind: history.BadAddress, Text: "sent a reply to itself"},
 	} {
 		c, _ := echoConfig(t, program, mode)
 		c.Interpreter.Timeout, c.StuckAfter = 100*time.Millisecond, time.Hour
@@ -266,7 +266,7 @@ func TestUndeliveredRepliesAreExplained(t *testing.T) {
 	}
 
 	replies, ignore := make(chan network.Message, 1), func([]byte) {}
-	p, err := spawn(program, []string{"hoards"}, os.Environ(), io.Discard,
+	p, err := spawn(program, []string{"never-flushes"}, os.Environ(), io.Discard,
 		func([]byte) { replies <- network.Message{} }, ignore)
 	if err != nil {
 		t.Fatal(err)
@@ -311,8 +311,8 @@ func BenchmarkMessages(b *testing.B) {
 func TestStuckNodeIsReportedWithStacks(t *testing.T) {
 	program := nodeProgram(t)
 	for mode, want := range map[string]string{
-		"deaf":  "replied to init and then stopped responding",
-		"hangs": "stopped responding, although its process is still running",
+		"ignores-requests": "replied to init and then stopped responding",
+		"hangs":            "stopped responding, although its process is still running",
 	} {
 		c, _ := echoConfig(t, program, mode)
 		c.Nodes = c.Nodes[:1] // on a busy machine, a second node might get no request
@@ -336,7 +336,7 @@ func TestStuckNodeIsReportedWithStacks(t *testing.T) {
 		}
 	}
 
-	c, _ := echoConfig(t, program, "deaf") // with Compat, a request that times out is not repeated
+	c, _ := echoConfig(t, program, "ignores-requests") // with Compat, a request that times out is not repeated
 	c.Compat, c.Interpreter.Timeout, c.StuckAfter = true, 100*time.Millisecond, time.Hour
 	r, err := Run(t.Context(), c)
 	if err != nil {

@@ -57,7 +57,7 @@ func keyPerNodeCounter(rounds int) node.Spec {
 			case request["type"] == "add":
 				return nil, jsonObject{"type": "add_ok"}
 			}
-			reads, _ := request["asked"].(int) // the request map also stores the read's progress
+			reads, _ := request["reads"].(int) // the request map also stores the read's progress
 			sum, _ := request["sum"].(float64)
 			if value, ok := response["value"].(float64); ok {
 				sum += value
@@ -68,7 +68,7 @@ func keyPerNodeCounter(rounds int) node.Spec {
 			if reads%len(s.Nodes) == 0 {
 				sum = 0 // start the next round
 			}
-			request["asked"], request["sum"] = reads+1, sum
+			request["reads"], request["sum"] = reads+1, sum
 			return jsonObject{"type": "read", "key": s.Nodes[reads%len(s.Nodes)]}, nil
 		}).New(s)
 	}}

@@ -119,7 +119,7 @@ func withForgottenClients(service network.Service) network.Service {
 	count := 0
 	return interceptor{service, "read", func(_ string, q jsonObject) json.RawMessage {
 		count++
-		return callService(service, fmt.Sprint("somebody", count), q)
+		return callService(service, fmt.Sprint("client", count), q)
 	}}
 }
 

@@ -14,7 +14,7 @@ import (
 // a service. next gets the client's request and the service's latest response, which is nil at
 // first. It returns either the next query or the reply to the client.
 func serviceClientSpec(service string, next func(request, response jsonObject) (query, reply jsonObject)) node.Spec {
-	return node.Spec{Name: "asker", New: func(node.Start) (node.Program, error) {
+	return node.Spec{Name: "service client", New: func(node.Start) (node.Program, error) {
 		return &serviceClient{service: service, next: next, waiting: map[any]client{}}, nil
 	}}
 }

@@ -48,7 +48,7 @@ func Main() {
 		} else {
 			handleMessage(line)
 		}
-		if in.Buffered() == 0 && mode != "hoards" {
+		if in.Buffered() == 0 && mode != "never-flushes" {
 			out.Flush()
 		}
 	}
@@ -60,7 +60,7 @@ func send(src, dest string, body map[string]any) {
 		panic(err)
 	}
 	out.Write(b)
-	if mode != "endless" || body["type"] == "init_ok" {
+	if mode != "omits-newline" || body["type"] == "init_ok" {
 		out.WriteByte('\n')
 	}
 }
@@ -90,7 +90,7 @@ func handleMessage(line []byte) {
 	if m.Src == nodeID {
 		return
 	}
-	switch m.Body["in_reply_to"] { // mode "asks": seq-kv replies first, and then the last peer
+	switch m.Body["in_reply_to"] { // mode "requests-during-init": seq-kv replies first, and then the last peer
 	case 1.0:
 		send(nodeID, peers[len(peers)-1], map[string]any{"type": "ping", "msg_id": 2})
 		return
@@ -101,20 +101,20 @@ func handleMessage(line []byte) {
 	count++
 	body["echo"] = m.Body["echo"]
 	switch mode {
-	case "quits":
+	case "exits":
 		if count == 3 {
 			fmt.Fprintln(os.Stderr, "giving up")
 			os.Exit(3)
 		}
-	case "itself":
+	case "replies-to-itself":
 		m.Src = nodeID
-	case "deaf":
+	case "ignores-requests":
 		return
 	case "hangs":
 		if count > 1 {
 			time.Sleep(time.Hour)
 		}
-	case "remember":
+	case "counts-on-disk":
 		body["echo"] = fmt.Sprint(countOnDisk())
 	}
 	send(nodeID, m.Src, body)
@@ -128,15 +128,15 @@ func handleInit(m message, body map[string]any) {
 		}
 	}
 	switch mode {
-	case "silent":
+	case "ignores-init":
 		return
-	case "asks": // send requests to a service and to the last peer before init_ok
+	case "requests-during-init": // send requests to a service and to the last peer before init_ok
 		send(nodeID, "seq-kv", map[string]any{"type": "write", "key": nodeID, "value": 0, "msg_id": 1})
 		return
-	case "dies":
+	case "exits-during-init":
 		fmt.Fprintln(os.Stderr, "no configuration")
 		os.Exit(1)
-	case "refuses":
+	case "rejects-init":
 		body = map[string]any{"type": "error", "in_reply_to": m.Body["msg_id"], "code": 10}
 	}
 	fmt.Fprintln(os.Stderr, "started as", nodeID)
