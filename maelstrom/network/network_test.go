@@ -113,7 +113,7 @@ func TestPartitionAppliesWhenWaitStarts(t *testing.T) {
 	if got := takeAll(n, 200*ms, "n1"); !slices.Equal(got, []string{"the other way"}) {
 		t.Errorf("n1 received %q, want the message in the direction that is not cut", got)
 	}
-	send(t, n, 300*ms, "still queued when the partition heals", "n2", "not looked at before it heals")
+	send(t, n, 300*ms, "n1", "n2", "still queued when the partition heals")
 	n.Block(nil)
 	if got := takeAll(n, 400*ms, "n2"); !slices.Equal(got, []string{"still queued when the partition heals"}) {
 		t.Errorf("n2 received %q, want the message that was still queued", got)
