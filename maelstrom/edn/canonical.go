@@ -22,10 +22,10 @@ func Canonical(value []byte) string {
 	if isCanonical(value) {
 		return string(value)
 	}
-	return rewrite(value)
+	return reencode(value)
 }
 
-func rewrite(text []byte) string {
+func reencode(text []byte) string {
 	value, err := Decode(text)
 	if err != nil {
 		return string(text)

@@ -81,7 +81,7 @@ func Append(b []byte, value any) []byte { return appendEDN(b, value, -1) }
 // AppendIndented appends the value in EDN: maps that do not fit on a line have one pair a line, sequences of maps one map.
 func AppendIndented(b []byte, value any) []byte { return appendEDN(b, value, 0) }
 
-const lineMax = 100 // characters of a map on one line
+const maxLineWidth = 100 // characters of a map on one line
 
 // appendEDN indents by so many characters; -1: everything on one line.
 func appendEDN(b []byte, value any, indent int) []byte {
@@ -103,9 +103,9 @@ func appendEDN(b []byte, value any, indent int) []byte {
 	case Map:
 		return appendMap(b, v, indent)
 	case Vector:
-		return appendAll(b, "[", v, ']', indent)
+		return appendSequence(b, "[", v, ']', indent)
 	case Set:
-		return appendAll(b, "#{", v, '}', indent)
+		return appendSequence(b, "#{", v, '}', indent)
 	case Raw:
 		return appendRaw(b, v)
 	}
@@ -122,9 +122,9 @@ func appendFloat(b []byte, f float64) []byte {
 	case math.IsInf(f, -1):
 		return append(b, "##-Inf"...)
 	}
-	at := len(b)
+	start := len(b)
 	b = strconv.AppendFloat(b, f, 'g', -1, 64)
-	if bytes.ContainsAny(b[at:], ".e") {
+	if bytes.ContainsAny(b[start:], ".e") {
 		return b
 	}
 	return append(b, ".0"...)
@@ -132,7 +132,7 @@ func appendFloat(b []byte, f float64) []byte {
 
 func appendMap(b []byte, m Map, indent int) []byte {
 	line := appendPairs(nil, m, -1, ", ")
-	if indent < 0 || len(line)+indent < lineMax {
+	if indent < 0 || len(line)+indent < maxLineWidth {
 		return append(b, line...)
 	}
 	return appendPairs(b, m, indent+1, ",\n"+strings.Repeat(" ", indent+1))
@@ -144,30 +144,30 @@ func appendPairs(b []byte, m Map, indent int, separator string) []byte {
 		if i > 0 {
 			b = append(b, separator...)
 		}
-		at := len(b)
+		keyStart := len(b)
 		b = append(appendEDN(b, p.Key, -1), ' ')
-		inner := indent
+		valueIndent := indent
 		if indent >= 0 {
-			inner += len(b) - at
+			valueIndent += len(b) - keyStart
 		}
-		b = appendEDN(b, p.Value, inner)
+		b = appendEDN(b, p.Value, valueIndent)
 	}
 	return append(b, '}')
 }
 
-// appendAll puts maps that do not fit on a line below each other; anything else stays on one.
-func appendAll(b []byte, open string, all []any, end byte, indent int) []byte {
-	line := append(appendItems(append([]byte(nil), open...), all, -1, " "), end)
-	maps := slices.ContainsFunc(all, func(v any) bool { _, is := v.(Map); return is })
-	if indent < 0 || !maps || len(line)+indent < lineMax {
+// appendSequence puts maps that do not fit on a line below each other; anything else stays on one.
+func appendSequence(b []byte, open string, items []any, end byte, indent int) []byte {
+	line := append(appendItems(append([]byte(nil), open...), items, -1, " "), end)
+	hasMaps := slices.ContainsFunc(items, func(v any) bool { _, ok := v.(Map); return ok })
+	if indent < 0 || !hasMaps || len(line)+indent < maxLineWidth {
 		return append(b, line...)
 	}
 	indent += len(open)
-	return append(appendItems(append(b, open...), all, indent, "\n"+strings.Repeat(" ", indent)), end)
+	return append(appendItems(append(b, open...), items, indent, "\n"+strings.Repeat(" ", indent)), end)
 }
 
-func appendItems(b []byte, all []any, indent int, separator string) []byte {
-	for i, v := range all {
+func appendItems(b []byte, items []any, indent int, separator string) []byte {
+	for i, v := range items {
 		if i > 0 {
 			b = append(b, separator...)
 		}

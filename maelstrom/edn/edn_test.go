@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestValues(t *testing.T) {
+func TestValuesEncodeAsEDNAndJSON(t *testing.T) {
 	for _, c := range []struct {
 		value     any
 		edn, json string
@@ -44,7 +44,7 @@ func TestValues(t *testing.T) {
 	}
 }
 
-func TestIndented(t *testing.T) {
+func TestAppendIndentedSplitsLongMaps(t *testing.T) {
 	long := Vector{}
 	for range 30 {
 		long = append(long, 1000)
@@ -55,11 +55,11 @@ func TestIndented(t *testing.T) {
 	if diff := cmp.Diff(want, string(AppendIndented(nil, m))); diff != "" {
 		t.Errorf("AppendIndented mismatch (-want +got):\n%s", diff)
 	}
-	one := Map{}.With("element", long[:12]).With("more", long[:12])
+	wideMap := Map{}.With("element", long[:12]).With("more", long[:12])
 	text := strings.TrimSpace(strings.Repeat("1000 ", 12))
 	line := "{:element [" + text + "],\n   :more [" + text + "]}"
 	want = "{:all [" + strings.ReplaceAll(line, "\n   ", "\n        ") + "\n       " + strings.ReplaceAll(line, "\n   ", "\n        ") + "]}"
-	if diff := cmp.Diff(want, string(AppendIndented(nil, Map{}.With("all", Vector{one, one})))); diff != "" {
+	if diff := cmp.Diff(want, string(AppendIndented(nil, Map{}.With("all", Vector{wideMap, wideMap})))); diff != "" {
 		t.Errorf("AppendIndented of maps in a vector mismatch (-want +got):\n%s", diff)
 	}
 	if m.Get("short") == nil || m.Get("none") != nil {
@@ -67,7 +67,7 @@ func TestIndented(t *testing.T) {
 	}
 }
 
-func TestUnknownType(t *testing.T) {
+func TestAppendPanicsOnUnsupportedType(t *testing.T) {
 	defer func() {
 		if p := recover(); p != "edn: cannot write a chan int" {
 			t.Errorf("panic %v", p)
@@ -84,8 +84,8 @@ func FuzzRaw(f *testing.F) {
 			return
 		}
 		got := string(Append(nil, Raw(text)))
-		plain := strings.NewReplacer(`\\`, "", `\"`, "")
-		if strings.Count(plain.Replace(got), `"`) != strings.Count(plain.Replace(text), `"`) || strings.ContainsAny(got, "\n\t") {
+		stripEscapes := strings.NewReplacer(`\\`, "", `\"`, "")
+		if strings.Count(stripEscapes.Replace(got), `"`) != strings.Count(stripEscapes.Replace(text), `"`) || strings.ContainsAny(got, "\n\t") {
 			t.Errorf("%s is written as %s", text, got)
 		}
 	})
