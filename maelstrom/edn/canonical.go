@@ -25,6 +25,7 @@ func Canonical(value []byte) string {
 	return reencode(value)
 }
 
+// reencode decodes JSON and encodes it again in canonical form. It returns invalid JSON unchanged.
 func reencode(text []byte) string {
 	value, err := Decode(text)
 	if err != nil {
@@ -40,7 +41,7 @@ func reencode(text []byte) string {
 // Decode decodes JSON with numbers as json.Number, so that they lose no digits.
 func Decode(text []byte) (value any, err error) {
 	if _, ok := raw.Integer(text); ok {
-		return json.Number(text), nil // most values, without a decoder
+		return json.Number(text), nil // fast path for the most common values
 	}
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
@@ -88,7 +89,7 @@ func canonicalNumber(n json.Number) json.Number {
 		return n
 	}
 	if f == 0 {
-		f = 0 // and not -0
+		f = 0 // turns -0 into 0
 	}
 	return json.Number(appendFloat(nil, f))
 }

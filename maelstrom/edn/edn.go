@@ -28,7 +28,7 @@ type (
 	Pair struct{ Key, Value any }
 	// A Vector is a sequence.
 	Vector []any
-	// A Set holds values that differ; it is an array in JSON.
+	// A Set holds distinct values. In JSON it is an array.
 	Set []any
 	// Raw is JSON text, and must be valid. nil is null.
 	Raw []byte
@@ -61,7 +61,7 @@ func (m Map) In(path ...string) Map {
 	return m
 }
 
-// Int returns the whole part of the number under the key with the given text, or 0 if there is none.
+// Int returns the integer part of the number whose key prints as key, or 0 if there is none.
 func (m Map) Int(key string) int {
 	for _, p := range m {
 		if fmt.Sprint(p.Key) == key {
@@ -72,18 +72,20 @@ func (m Map) Int(key string) int {
 	return 0
 }
 
-// With returns the map with one more pair under a keyword.
+// With returns the map with a pair appended, whose key is a Keyword.
 func (m Map) With(key string, value any) Map { return append(m, Pair{Keyword(key), value}) }
 
-// Append appends the value in EDN, on one line. It panics on a type that the package does not know.
+// Append appends the value in EDN, on one line. It panics on an unsupported type.
 func Append(b []byte, value any) []byte { return appendEDN(b, value, -1) }
 
-// AppendIndented appends the value in EDN: maps that do not fit on a line have one pair a line, sequences of maps one map.
+// AppendIndented appends the value in EDN. A map that does not fit on a line is written with one
+// pair per line, and a long sequence of maps with one map per line.
 func AppendIndented(b []byte, value any) []byte { return appendEDN(b, value, 0) }
 
-const maxLineWidth = 100 // characters of a map on one line
+const maxLineWidth = 100 // longer maps are split over several lines
 
-// appendEDN indents by so many characters; -1: everything on one line.
+// appendEDN appends a value that starts in the column indent. If indent is -1, it writes everything
+// on one line.
 func appendEDN(b []byte, value any, indent int) []byte {
 	switch v := value.(type) {
 	case nil:
@@ -112,7 +114,8 @@ func appendEDN(b []byte, value any, indent int) []byte {
 	panic(fmt.Sprintf("edn: cannot write a %T", value))
 }
 
-// appendFloat keeps a point or an exponent, so that a reader sees a float.
+// appendFloat always writes a decimal point or an exponent, so that the number is read back as a
+// float.
 func appendFloat(b []byte, f float64) []byte {
 	switch {
 	case math.IsNaN(f):
@@ -155,7 +158,8 @@ func appendPairs(b []byte, m Map, indent int, separator string) []byte {
 	return append(b, '}')
 }
 
-// appendSequence puts maps that do not fit on a line below each other; anything else stays on one.
+// appendSequence appends a vector or a set. It writes one item per line if the items include a map
+// and do not fit on one line.
 func appendSequence(b []byte, open string, items []any, end byte, indent int) []byte {
 	line := append(appendItems(append([]byte(nil), open...), items, -1, " "), end)
 	hasMaps := slices.ContainsFunc(items, func(v any) bool { _, ok := v.(Map); return ok })
@@ -176,7 +180,8 @@ func appendItems(b []byte, items []any, indent int, separator string) []byte {
 	return b
 }
 
-// appendString writes what both EDN and Clojure's reader take.
+// appendString appends a quoted string, using only escapes that both EDN and Clojure's reader
+// accept.
 func appendString(b []byte, s string) []byte {
 	b = append(b, '"')
 	for _, r := range s {
@@ -200,7 +205,8 @@ func appendString(b []byte, s string) []byte {
 	return append(b, '"')
 }
 
-// appendRaw rewrites JSON: white space and commas become one space, colons go, null is nil, strings are escaped anew.
+// appendRaw appends JSON text as EDN. It drops white space, replaces commas and colons with a space
+// and null with nil, and escapes strings by EDN's rules.
 func appendRaw(b []byte, text []byte) []byte {
 	if text == nil {
 		return append(b, "nil"...)
@@ -228,7 +234,7 @@ func appendRaw(b []byte, text []byte) []byte {
 	return b
 }
 
-// MarshalJSON writes an object, keys in order.
+// MarshalJSON returns the map as a JSON object, with the keys in the map's order.
 func (m Map) MarshalJSON() ([]byte, error) {
 	b := []byte{'{'}
 	for i, p := range m {

@@ -76,7 +76,8 @@ func TestAppendPanicsOnUnsupportedType(t *testing.T) {
 	Append(nil, make(chan int))
 }
 
-// What is valid JSON is written without a panic, on one line, and with as many strings.
+// Append must write any valid JSON on one line, with the same number of strings, and without a
+// panic.
 func FuzzRaw(f *testing.F) {
 	f.Add(`{"a":[1,{"b":"\"\\"}],"n":null}`)
 	f.Fuzz(func(t *testing.T, text string) {

@@ -10,19 +10,21 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// A Reader reads values one after the other, and returns each as JSON: a keyword or a symbol as a string, a list or a set as an array, a
-// map as an object, of a tagged value the value. What it reads may be JSON, too.
+// A Reader reads a sequence of EDN or JSON values, and returns each as JSON. Keywords and symbols
+// become strings, lists and sets become arrays, and maps become objects. The tag of a tagged value
+// is dropped.
 type Reader struct {
 	text        []byte
-	pos         int  // how much is read
-	isJSON      bool // colons stand between names and values; in EDN they begin keywords
-	outerCloser byte // of the vector or list that the values are in; 0 if there is none
-	line        int  // of counted
-	linePos     int  // so much is counted
+	pos         int  // the offset of the next unread byte
+	isJSON      bool // in JSON a colon is a separator, and in EDN it starts a keyword
+	outerCloser byte // the closing bracket of the vector or list around all values, or 0
+	line        int  // the line number at linePos
+	linePos     int  // the offset up to which line feeds have been counted
 }
 
-// NewReader returns a reader of all values in the text, or if that is one vector or list of those in it. It is JSON if its first map
-// begins as an object does.
+// NewReader returns a reader of the values in text. If text is a single vector or list, the reader
+// returns its elements. The text is read as JSON if the first value starts with {", ignoring white
+// space.
 func NewReader(text []byte) *Reader {
 	r := &Reader{text: text, line: 1}
 	r.skipSeparators()
@@ -37,7 +39,8 @@ func NewReader(text []byte) *Reader {
 
 var closingBracket = map[byte]byte{'[': ']', '(': ')', '{': '}'}
 
-// Next returns the next value, and the line in which it begins. At the end the error is io.EOF; others name a line.
+// Next returns the next value and the line on which it starts. After the last value, it returns
+// io.EOF. Other errors include a line number.
 func (r *Reader) Next() (value json.RawMessage, line int, err error) {
 	r.skipSeparators()
 	line = r.Line()
@@ -55,7 +58,7 @@ func (r *Reader) Next() (value json.RawMessage, line int, err error) {
 	return value, line, err
 }
 
-// Line returns the line up to which the text is read.
+// Line returns the line number of the reader's current position.
 func (r *Reader) Line() int {
 	r.line += bytes.Count(r.text[r.linePos:r.pos], []byte("\n"))
 	r.linePos = r.pos
@@ -66,7 +69,7 @@ func (r *Reader) errorf(format string, args ...any) error {
 	return fmt.Errorf("line %d: %s", r.Line(), fmt.Sprintf(format, args...))
 }
 
-// skipSeparators skips what means nothing: commas, comments, and in JSON colons.
+// skipSeparators skips white space and commas. It also skips comments in EDN, and colons in JSON.
 func (r *Reader) skipSeparators() {
 	for ; r.pos < len(r.text); r.pos++ {
 		switch c := r.text[r.pos]; {
@@ -83,9 +86,9 @@ func (r *Reader) skipSeparators() {
 	}
 }
 
-const maxDepth = 1000 // of values within each other
+const maxDepth = 1000 // the maximum nesting of values
 
-// appendValue appends the next value.
+// appendValue reads the next value and appends it to b as JSON.
 func (r *Reader) appendValue(b []byte, depth int) ([]byte, error) {
 	r.skipSeparators()
 	if r.pos == len(r.text) {
@@ -108,8 +111,10 @@ func (r *Reader) appendValue(b []byte, depth int) ([]byte, error) {
 	return r.appendAtom(b)
 }
 
-// appendCollection appends what is in a vector, list, set or map, which has begun.
+// appendCollection reads the rest of a vector, list, set or map, after its opening bracket, and
+// appends it as JSON.
 func (r *Reader) appendCollection(b []byte, closer byte, isMap bool, depth int) ([]byte, error) {
+	// The separator before item n is separators[n%2]. In a map, the odd items are the values.
 	brackets, separators := "[]", ",,"
 	if isMap {
 		brackets, separators = "{}", ",:"
@@ -132,12 +137,13 @@ func (r *Reader) appendCollection(b []byte, closer byte, isMap bool, depth int) 
 			return nil, err
 		}
 		if isMap && n%2 == 0 && b[start] != '"' {
-			b = raw.Append(b[:start], string(b[start:])) // names are strings
+			b = raw.Append(b[:start], string(b[start:])) // JSON keys must be strings
 		}
 	}
 }
 
-// appendTagged appends a set, a symbolic value as ##NaN, or what stands behind a tag.
+// appendTagged reads and appends a value that starts with #, which is a set, a symbolic value such
+// as ##NaN, or a tagged value. It drops the tag.
 func (r *Reader) appendTagged(b []byte, depth int) ([]byte, error) {
 	r.pos++
 	switch rest := r.text[r.pos:]; {
@@ -154,7 +160,8 @@ func (r *Reader) appendTagged(b []byte, depth int) ([]byte, error) {
 	return r.appendValue(b, depth+1)
 }
 
-// appendString appends a string. Clojure writes most control characters as they are.
+// appendString reads a string and appends it as JSON. It escapes control characters, because
+// Clojure writes most of them unescaped.
 func (r *Reader) appendString(b []byte) ([]byte, error) {
 	start, text := r.pos, []byte{'"'}
 	for r.pos++; r.pos < len(r.text) && r.text[r.pos] != '"'; r.pos++ {
@@ -180,7 +187,7 @@ func (r *Reader) appendString(b []byte) ([]byte, error) {
 	return raw.Append(b, s), nil
 }
 
-// appendAtom appends a number, a keyword or a symbol.
+// appendAtom reads a number, a boolean, nil, a keyword or a symbol, and appends it as JSON.
 func (r *Reader) appendAtom(b []byte) ([]byte, error) {
 	start := r.pos
 	for r.pos < len(r.text) && (r.text[r.pos] > ' ' && !bytes.ContainsRune([]byte(`,()[]{}"`), rune(r.text[r.pos])) && !(r.isJSON && r.text[r.pos] == ':')) {
