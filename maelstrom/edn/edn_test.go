@@ -63,14 +63,14 @@ func TestAppendIndentedSplitsLongMaps(t *testing.T) {
 		t.Errorf("AppendIndented of maps in a vector mismatch (-want +got):\n%s", diff)
 	}
 	if m.Get("short") == nil || m.Get("none") != nil {
-		t.Error("Get is wrong")
+		t.Errorf(`Get("short") = %v and Get("none") = %v, want a map and nil`, m.Get("short"), m.Get("none"))
 	}
 }
 
 func TestAppendPanicsOnUnsupportedType(t *testing.T) {
 	defer func() {
 		if p := recover(); p != "edn: cannot write a chan int" {
-			t.Errorf("panic %v", p)
+			t.Errorf("Append(channel) panicked with %v, want a panic that names the type", p)
 		}
 	}()
 	Append(nil, make(chan int))
@@ -87,7 +87,7 @@ func FuzzRaw(f *testing.F) {
 		got := string(Append(nil, Raw(text)))
 		stripEscapes := strings.NewReplacer(`\\`, "", `\"`, "")
 		if strings.Count(stripEscapes.Replace(got), `"`) != strings.Count(stripEscapes.Replace(text), `"`) || strings.ContainsAny(got, "\n\t") {
-			t.Errorf("%s is written as %s", text, got)
+			t.Errorf("Append(Raw(%s)) = %s, want one line with the same number of quotes", text, got)
 		}
 	})
 }

@@ -33,7 +33,9 @@ func NewReader(text []byte) *Reader {
 		r.pos++
 		r.skipSeparators()
 	}
-	r.isJSON = bytes.HasPrefix(bytes.Join(bytes.Fields(text[r.pos:min(len(text), r.pos+100)]), nil), []byte(`{"`))
+	prefix := text[r.pos:min(len(text), r.pos+100)]
+	withoutSpace := bytes.Join(bytes.Fields(prefix), nil)
+	r.isJSON = bytes.HasPrefix(withoutSpace, []byte(`{"`))
 	return r
 }
 
@@ -47,8 +49,9 @@ func (r *Reader) Next() (value json.RawMessage, line int, err error) {
 	if r.outerCloser != 0 && r.pos < len(r.text) && r.text[r.pos] == r.outerCloser {
 		r.pos++
 		r.outerCloser = 0
-		if r.skipSeparators(); r.pos < len(r.text) {
-			return nil, line, r.errorf("something stands behind the end of the vector")
+		r.skipSeparators()
+		if r.pos < len(r.text) {
+			return nil, line, r.errorf("unexpected text after the closing bracket of the top-level vector or list")
 		}
 	}
 	if r.pos == len(r.text) && r.outerCloser == 0 {
@@ -92,17 +95,17 @@ const maxDepth = 1000 // the maximum nesting of values
 func (r *Reader) appendValue(b []byte, depth int) ([]byte, error) {
 	r.skipSeparators()
 	if r.pos == len(r.text) {
-		return nil, r.errorf("the text ends in the middle of a value")
+		return nil, r.errorf("unexpected end of input in the middle of a value")
 	}
 	if depth > maxDepth {
-		return nil, r.errorf("more than %d values are within each other", maxDepth)
+		return nil, r.errorf("values are nested more than %d levels deep", maxDepth)
 	}
 	switch c := r.text[r.pos]; c {
 	case '[', '(', '{':
 		r.pos++
 		return r.appendCollection(b, closingBracket[c], c == '{', depth)
 	case ']', ')', '}':
-		return nil, r.errorf("%q ends what has not begun", c)
+		return nil, r.errorf("unexpected %q without a matching opening bracket", c)
 	case '"':
 		return r.appendString(b)
 	case '#':
@@ -121,10 +124,11 @@ func (r *Reader) appendCollection(b []byte, closer byte, isMap bool, depth int) 
 	}
 	b = append(b, brackets[0])
 	for n := 0; ; n++ {
-		if r.skipSeparators(); r.pos < len(r.text) && r.text[r.pos] == closer {
+		r.skipSeparators()
+		if r.pos < len(r.text) && r.text[r.pos] == closer {
 			r.pos++
 			if isMap && n%2 == 1 {
-				return nil, r.errorf("a map ends with a key that has no value")
+				return nil, r.errorf("the last key of a map has no value")
 			}
 			return append(b, brackets[1]), nil
 		}
@@ -170,19 +174,20 @@ func (r *Reader) appendString(b []byte) ([]byte, error) {
 			text = fmt.Appendf(text, `\u%04x`, c)
 			continue
 		}
-		if text = append(text, c); c == '\\' && r.pos+1 < len(r.text) {
+		text = append(text, c)
+		if c == '\\' && r.pos+1 < len(r.text) {
 			r.pos++
 			text = append(text, r.text[r.pos])
 		}
 	}
 	if r.pos == len(r.text) {
 		r.pos = start
-		return nil, r.errorf("a string begins that has no end")
+		return nil, r.errorf("unterminated string: the closing quote is missing")
 	}
 	r.pos++
 	var s string
 	if json.Unmarshal(append(text, '"'), &s) != nil {
-		return nil, r.errorf("%.40s is no string", r.text[start:r.pos])
+		return nil, r.errorf("invalid escape sequence in the string %.40s", r.text[start:r.pos])
 	}
 	return raw.Append(b, s), nil
 }
@@ -190,19 +195,24 @@ func (r *Reader) appendString(b []byte) ([]byte, error) {
 // appendAtom reads a number, a boolean, nil, a keyword or a symbol, and appends it as JSON.
 func (r *Reader) appendAtom(b []byte) ([]byte, error) {
 	start := r.pos
-	for r.pos < len(r.text) && (r.text[r.pos] > ' ' && !bytes.ContainsRune([]byte(`,()[]{}"`), rune(r.text[r.pos])) && !(r.isJSON && r.text[r.pos] == ':')) {
-		r.pos++
+	for ; r.pos < len(r.text); r.pos++ {
+		c := r.text[r.pos]
+		if c <= ' ' || strings.IndexByte(`,()[]{}"`, c) >= 0 || r.isJSON && c == ':' {
+			break
+		}
 	}
 	word := string(r.text[start:r.pos])
-	switch number := strings.TrimRight(strings.TrimPrefix(word, "+"), "NM"); {
+	// Unlike JSON, EDN allows a plus sign and the suffixes N and M for arbitrary precision.
+	number := strings.TrimRight(strings.TrimPrefix(word, "+"), "NM")
+	switch {
 	case word == "":
-		return nil, r.errorf("a value is missing")
+		return nil, r.errorf("expected a value")
 	case word == "nil" || word == "null":
 		return append(b, "null"...), nil
 	case word == "true" || word == "false" || word[0] <= '9' && json.Valid([]byte(number)):
 		return append(b, number...), nil
 	case r.isJSON:
-		return nil, r.errorf("%.40q is no JSON", word)
+		return nil, r.errorf("%.40q is not a valid JSON value", word)
 	}
 	return raw.Append(b, strings.TrimLeft(word, ":")), nil
 }
