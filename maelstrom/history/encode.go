@@ -68,16 +68,16 @@ func (op *Op) ednValue() any {
 		}
 		return reply
 	case slices.Contains([]string{"txn", "send", "poll"}, op.F) && bytes.HasPrefix(op.Value, []byte("[")):
-		all := edn.Vector{}
+		steps := edn.Vector{}
 		for step := range raw.Elements(op.Value) {
-			all = append(all, microOp(step))
+			steps = append(steps, microOpToEDN(step))
 		}
-		return all
+		return steps
 	}
 	return edn.Raw(op.Value)
 }
 
-func microOp(step json.RawMessage) any {
+func microOpToEDN(step json.RawMessage) any {
 	parts := edn.Vector{}
 	for part := range raw.Elements(step) {
 		parts = append(parts, edn.Raw(part))
@@ -122,17 +122,17 @@ func nemesisValue(value json.RawMessage) any {
 	}
 	var cut edn.Map
 	for m := range raw.Members(pair[1]) { // in their order
-		from := edn.Set{}
+		senders := edn.Set{}
 		for _, name := range isolated[string(m.Name)] {
-			from = append(from, name)
+			senders = append(senders, name)
 		}
-		cut = append(cut, edn.Pair{Key: string(m.Name), Value: from})
+		cut = append(cut, edn.Pair{Key: string(m.Name), Value: senders})
 	}
 	return edn.Vector{edn.Keyword(word), cut}
 }
 
-// line is an Op in history.jsonl.
-type line struct {
+// jsonOp is an Op in history.jsonl.
+type jsonOp struct {
 	Index     int             `json:"index"`
 	Time      time.Duration   `json:"time"` // nanoseconds
 	Type      string          `json:"type"`
@@ -153,15 +153,15 @@ func WriteJSON(w io.Writer, ops []Op) error {
 	enc.SetEscapeHTML(false)
 	for i := range ops {
 		op := &ops[i]
-		l := line{Index: op.Index, Time: op.Time, Type: op.Type.String(), Process: op.Process, F: op.F, Value: op.Value,
+		stored := jsonOp{Index: op.Index, Time: op.Time, Type: op.Type.String(), Process: op.Process, F: op.F, Value: op.Value,
 			Code: op.CustomCode, Exception: op.Exception, Final: op.Final, Node: op.Node}
 		if op.Process == Nemesis {
-			l.Process = "nemesis"
+			stored.Process = "nemesis"
 		}
 		if op.Error != (Error{}) {
-			l.Error = []string{op.Error.Name, op.Error.Text}
+			stored.Error = []string{op.Error.Name, op.Error.Text}
 		}
-		if err := enc.Encode(l); err != nil {
+		if err := enc.Encode(stored); err != nil {
 			return err
 		}
 	}
@@ -173,25 +173,25 @@ func ReadJSON(r io.Reader) ([]Op, error) {
 	var ops []Op
 	dec := json.NewDecoder(r)
 	for n := 1; dec.More(); n++ {
-		var l line
-		if err := dec.Decode(&l); err != nil {
+		var stored jsonOp
+		if err := dec.Decode(&stored); err != nil {
 			return nil, fmt.Errorf("history: line %d: %w", n, err)
 		}
-		op := Op{Index: l.Index, Time: l.Time, F: l.F, Value: l.Value,
-			CustomCode: l.Code, Exception: l.Exception, Final: l.Final, Node: l.Node}
-		switch p := l.Process.(type) {
+		op := Op{Index: stored.Index, Time: stored.Time, F: stored.F, Value: stored.Value,
+			CustomCode: stored.Code, Exception: stored.Exception, Final: stored.Final, Node: stored.Node}
+		switch p := stored.Process.(type) {
 		case float64:
 			op.Process = int(p)
 		case string:
 			op.Process = Nemesis
 		}
-		t := slices.Index(typeNames[:], l.Type)
+		t := slices.Index(typeNames[:], stored.Type)
 		if t < 0 {
-			return nil, fmt.Errorf("history: line %d: unknown type %q", n, l.Type)
+			return nil, fmt.Errorf("history: line %d: unknown type %q", n, stored.Type)
 		}
 		op.Type = Type(t)
-		if len(l.Error) == 2 {
-			op.Error = Error{l.Error[0], l.Error[1]}
+		if len(stored.Error) == 2 {
+			op.Error = Error{stored.Error[0], stored.Error[1]}
 		}
 		ops = append(ops, op)
 	}

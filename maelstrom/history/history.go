@@ -94,20 +94,20 @@ func (e Error) Definite() bool {
 // Completions returns for each index of ops the index of the operation's other half, -1 if there is none: the completion
 // of an invocation, the invocation of a completion.
 func Completions(ops []Op) []int {
-	other := make([]int, len(ops))
+	partner := make([]int, len(ops))
 	open := map[int]int{} // process → index of its open operation
 	for i, op := range ops {
-		other[i] = -1
-		at, busy := open[op.Process]
+		partner[i] = -1
+		invocation, isOpen := open[op.Process]
 		switch {
-		case op.Process == Nemesis && !busy, op.Type == Invoke:
+		case op.Process == Nemesis && !isOpen, op.Type == Invoke:
 			open[op.Process] = i
-		case busy:
-			other[i], other[at] = at, i
+		case isOpen:
+			partner[i], partner[invocation] = invocation, i
 			delete(open, op.Process)
 		}
 	}
-	return other
+	return partner
 }
 
 // A Run is everything known of one run.
@@ -201,8 +201,8 @@ func (j *Journal) Lost() []Event {
 
 // A journal keeps that many events, and bytes of bodies: 25 nodes that flood 100 values a second for 30 s come to 130,000.
 const (
-	EventsMax = 250_000
-	BodiesMax = 32 << 20
+	MaxEvents    = 250_000
+	MaxBodyBytes = 32 << 20
 )
 
 // A Count is of messages with one sort of ends. Clients: one end at least is a client. Servers: all others.
@@ -254,29 +254,29 @@ func (f Fault) Targets() Targets {
 // Faults returns the nemesis' faults, in the order in which they began: from the completion of start-x, kill or pause to
 // that of stop-x, start or resume.
 func (r *Run) Faults() []Fault {
-	other := Completions(r.Ops)
+	partner := Completions(r.Ops)
 	var faults []Fault
 	open := map[string]int{}
 	for i, op := range r.Ops {
-		if op.Process != Nemesis || other[i] < 0 || other[i] > i {
+		if op.Process != Nemesis || partner[i] < 0 || partner[i] > i {
 			continue // its invocation, or never completed
 		}
-		name, begins := faultOf(op.F)
-		at, going := open[name]
+		name, starts := parseFaultOp(op.F)
+		index, active := open[name]
 		switch {
-		case begins && !going:
+		case starts && !active:
 			open[name] = len(faults)
 			faults = append(faults, Fault{Name: name, From: op.Time, To: r.Elapsed, Value: op.Value, Unfinished: true})
-		case !begins && going:
-			faults[at].To, faults[at].Unfinished = op.Time, false
+		case !starts && active:
+			faults[index].To, faults[index].Unfinished = op.Time, false
 			delete(open, name)
 		}
 	}
 	return faults
 }
 
-// faultOf returns the kind of fault that a nemesis operation begins or ends.
-func faultOf(f string) (name string, begins bool) {
+// parseFaultOp returns the kind of fault that a nemesis operation begins or ends.
+func parseFaultOp(f string) (name string, starts bool) {
 	switch f {
 	case "kill", "pause":
 		return f, true

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-var ops = []Op{
+var sampleOps = []Op{
 	{Index: 0, Time: 0, Type: Info, Process: Nemesis, F: "start-partition", Value: json.RawMessage(`"majority"`)},
 	{Index: 1, Time: 1, Type: Invoke, Process: 0, F: "broadcast", Value: json.RawMessage("5"), Node: "n0"},
 	{Index: 2, Time: 2, Type: Info, Process: Nemesis, F: "start-partition", Value: json.RawMessage(`["isolated",{"n1":["n2","n3"],"n2":[]}]`)},
@@ -30,7 +30,7 @@ var ops = []Op{
 	{Index: 13, Time: 13, Type: Info, Process: 3, F: "read", Error: Error{Text: "indeterminate: x"}, Exception: "x", Node: "n0"},
 }
 
-func TestEDN(t *testing.T) {
+func TestWriteEDN(t *testing.T) {
 	want := `{:index 0, :time 0, :type :info, :process :nemesis, :f :start-partition, :value :majority}
 {:index 1, :time 1, :type :invoke, :process 0, :f :broadcast, :value 5, :node "n0"}
 {:index 2, :time 2, :type :info, :process :nemesis, :f :start-partition, :value [:isolated {"n1" #{"n2" "n3"}, "n2" #{}}]}
@@ -47,7 +47,7 @@ func TestEDN(t *testing.T) {
 {:index 13, :time 13, :type :info, :process 3, :f :read, :value nil, :error "indeterminate: x", :exception "x", :node "n0"}
 `
 	var out bytes.Buffer
-	if err := WriteEDN(&out, ops); err != nil {
+	if err := WriteEDN(&out, sampleOps); err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(want, out.String()); diff != "" {
@@ -57,11 +57,11 @@ func TestEDN(t *testing.T) {
 
 func TestJSONRoundTrip(t *testing.T) {
 	var out bytes.Buffer
-	if err := WriteJSON(&out, ops); err != nil {
+	if err := WriteJSON(&out, sampleOps); err != nil {
 		t.Fatal(err)
 	}
 	got, err := ReadJSON(&out)
-	if diff := cmp.Diff(ops, got, null); err != nil || diff != "" {
+	if diff := cmp.Diff(sampleOps, got, nilEqualsNull); err != nil || diff != "" {
 		t.Errorf("ReadJSON of WriteJSON: %v, mismatch (-want +got):\n%s", err, diff)
 	}
 	for text, want := range map[string]string{
@@ -74,11 +74,11 @@ func TestJSONRoundTrip(t *testing.T) {
 	}
 }
 
-// null is what a Value is that is nil.
-var null = cmp.Transformer("null", func(v json.RawMessage) string { return strings.TrimPrefix(string(v), "null") })
+// nilEqualsNull is what a Value is that is nil.
+var nilEqualsNull = cmp.Transformer("null", func(v json.RawMessage) string { return strings.TrimPrefix(string(v), "null") })
 
 // Whatever a history holds is read as it was written, and is written again as before.
-func TestReadIsInverse(t *testing.T) {
+func TestRandomHistoriesRoundTrip(t *testing.T) {
 	write := func(ops []Op) (asJSON, asEDN string) {
 		var j, e bytes.Buffer
 		if err := errors.Join(WriteJSON(&j, ops), WriteEDN(&e, ops)); err != nil {
@@ -87,14 +87,14 @@ func TestReadIsInverse(t *testing.T) {
 		return j.String(), e.String()
 	}
 	for seed := range uint64(300) {
-		r := rand.New(rand.NewPCG(seed, 1))
-		all := make([]Op, 20)
-		for i := range all {
-			all[i] = drawOp(r, i)
+		rng := rand.New(rand.NewPCG(seed, 1))
+		want := make([]Op, 20)
+		for i := range want {
+			want[i] = randomOp(rng, i)
 		}
-		asJSON, asEDN := write(all)
+		asJSON, asEDN := write(want)
 		got, err := ReadJSON(strings.NewReader(asJSON))
-		if diff := cmp.Diff(all, got, null); err != nil || diff != "" {
+		if diff := cmp.Diff(want, got, nilEqualsNull); err != nil || diff != "" {
 			t.Fatalf("seed %d: %v, mismatch (-want +got):\n%s", seed, err, diff)
 		}
 		againJSON, againEDN := write(got)
@@ -104,57 +104,57 @@ func TestReadIsInverse(t *testing.T) {
 	}
 }
 
-func drawOp(r *rand.Rand, i int) Op {
-	op := Op{Index: i, Time: time.Duration(r.Int64N(1 << 40)), Type: Type(r.IntN(4)), Process: r.IntN(9), F: pick(r, "read", "add"), Node: pick(r, "", "n1"), Final: r.IntN(2) == 0}
-	if r.IntN(3) == 0 {
-		op = Op{Index: i, Time: op.Time, Type: Info, Process: Nemesis, F: pick(r, "start-partition", "kill")}
-		if r.IntN(2) == 0 { // it is done
-			op.Value = []byte(pick(r, `"network-healed"`, `["killed",["n1"]]`, `["isolated",{"n2":["n3","n1"],"n1":[]}]`, `["started","loss"]`))
+func randomOp(rng *rand.Rand, i int) Op {
+	op := Op{Index: i, Time: time.Duration(rng.Int64N(1 << 40)), Type: Type(rng.IntN(4)), Process: rng.IntN(9), F: pick(rng, "read", "add"), Node: pick(rng, "", "n1"), Final: rng.IntN(2) == 0}
+	if rng.IntN(3) == 0 {
+		op = Op{Index: i, Time: op.Time, Type: Info, Process: Nemesis, F: pick(rng, "start-partition", "kill")}
+		if rng.IntN(2) == 0 { // it is done
+			op.Value = []byte(pick(rng, `"network-healed"`, `["killed",["n1"]]`, `["isolated",{"n2":["n3","n1"],"n1":[]}]`, `["started","loss"]`))
 		}
 		return op
 	}
-	if r.IntN(4) > 0 {
-		op.Value = drawValue(r, 3)
+	if rng.IntN(4) > 0 {
+		op.Value = randomValue(rng, 3)
 	}
 	if op.Type == Info || op.Type == Fail {
-		op.Error, op.Exception = Error{pick(r, "", "abort"), pick(r, "", "é <\"\\\n>")}, pick(r, "", "no array: [\t1]")
+		op.Error, op.Exception = Error{pick(rng, "", "abort"), pick(rng, "", "é <\"\\\n>")}, pick(rng, "", "no array: [\t1]")
 	}
 	return op
 }
 
-// drawValue draws JSON as nodes write it, but for blanks.
-func drawValue(r *rand.Rand, depth int) json.RawMessage {
-	switch r.IntN(3 + min(depth, 2)) {
+// randomValue draws JSON as nodes write it, but for blanks.
+func randomValue(rng *rand.Rand, depth int) json.RawMessage {
+	switch rng.IntN(3 + min(depth, 2)) {
 	case 3:
-		return slices.Concat([]byte("["), drawValue(r, depth-1), []byte(","), drawValue(r, depth-1), []byte("]"))
+		return slices.Concat([]byte("["), randomValue(rng, depth-1), []byte(","), randomValue(rng, depth-1), []byte("]"))
 	case 4:
-		return slices.Concat([]byte(`{"null":`), drawValue(r, depth-1), []byte(`,"b:, ":`), drawValue(r, depth-1), []byte("}"))
+		return slices.Concat([]byte(`{"null":`), randomValue(rng, depth-1), []byte(`,"b:, ":`), randomValue(rng, depth-1), []byte("}"))
 	}
-	return []byte(pick(r, "null", "true", "0", "-0", "1.50", "1e400", "-9223372036854775809", "[]", "{}", `""`, `"null"`, `"é<&>\"\\\n\u2028\/\ud83d"`, "\"\u2028\x7f\""))
+	return []byte(pick(rng, "null", "true", "0", "-0", "1.50", "1e400", "-9223372036854775809", "[]", "{}", `""`, `"null"`, `"é<&>\"\\\n\u2028\/\ud83d"`, "\"\u2028\x7f\""))
 }
 
-func pick(r *rand.Rand, of ...string) string { return of[r.IntN(len(of))] }
+func pick(rng *rand.Rand, choices ...string) string { return choices[rng.IntN(len(choices))] }
 
 func TestCompletions(t *testing.T) {
 	want := []int{2, 4, 0, 5, 1, 3, 8, 9, 6, 7, 11, 10, 13, 12}
-	if diff := cmp.Diff(want, Completions(ops)); diff != "" {
+	if diff := cmp.Diff(want, Completions(sampleOps)); diff != "" {
 		t.Errorf("Completions mismatch (-want +got):\n%s", diff)
 	}
 }
 
 func TestFaults(t *testing.T) {
-	r := &Run{Ops: ops, Elapsed: 20 * time.Nanosecond}
+	r := &Run{Ops: sampleOps, Elapsed: 20 * time.Nanosecond}
 	want := []Fault{
-		{Name: "partition", From: 2, To: 8, Value: ops[2].Value},
-		{Name: "kill", From: 11, To: 20, Value: ops[11].Value, Unfinished: true},
+		{Name: "partition", From: 2, To: 8, Value: sampleOps[2].Value},
+		{Name: "kill", From: 11, To: 20, Value: sampleOps[11].Value, Unfinished: true},
 	}
 	if diff := cmp.Diff(want, r.Faults()); diff != "" {
 		t.Errorf("Faults mismatch (-want +got):\n%s", diff)
 	}
 	for f, want := range map[string]Fault{"start-one-way": {Name: "one-way"}, "stop-one-way": {Name: "one-way", Unfinished: true},
 		"pause": {Name: "pause"}, "resume": {Name: "pause", Unfinished: true}, "start": {Name: "kill", Unfinished: true}} {
-		if name, begins := faultOf(f); name != want.Name || begins == want.Unfinished {
-			t.Errorf("faultOf(%s) = %s, %v", f, name, begins)
+		if name, starts := parseFaultOp(f); name != want.Name || starts == want.Unfinished {
+			t.Errorf("faultOf(%s) = %s, %v", f, name, starts)
 		}
 	}
 }

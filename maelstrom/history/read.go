@@ -27,7 +27,7 @@ func Read(text []byte) (ops []Op, err error) {
 		}
 		op, err := readOp(value, len(ops))
 		if err == nil && op.Process != Nemesis {
-			err = pair(open, &op, line)
+			err = trackInvocation(open, &op, line)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", line, err)
@@ -40,16 +40,16 @@ func Read(text []byte) (ops []Op, err error) {
 	return ops, nil
 }
 
-// pair notes that a client's operation begins, or ends.
-func pair(open map[int]int, op *Op, line int) error {
-	begun, busy := open[op.Process]
+// trackInvocation notes that a client's operation begins, or ends.
+func trackInvocation(open map[int]int, op *Op, line int) error {
+	invokedLine, isOpen := open[op.Process]
 	switch {
-	case op.Type == Invoke && busy:
+	case op.Type == Invoke && isOpen:
 		return fmt.Errorf("process %d invokes an operation before its operation on line %d has completed",
-			op.Process, begun)
+			op.Process, invokedLine)
 	case op.Type == Invoke:
 		open[op.Process] = line
-	case !busy:
+	case !isOpen:
 		return fmt.Errorf("process %d completes an operation (%v) that it never invoked", op.Process, op.Type)
 	default:
 		delete(open, op.Process)
@@ -62,14 +62,14 @@ func readOp(object json.RawMessage, index int) (Op, error) {
 	if object[0] != '{' {
 		return Op{}, fmt.Errorf("an operation must be a map, not %.40s", object)
 	}
-	op, kind := Op{Index: index, Time: time.Duration(index) * time.Millisecond}, "missing"
+	op, typeText := Op{Index: index, Time: time.Duration(index) * time.Millisecond}, "missing"
 	for m := range raw.Members(object) {
 		text, isText := raw.Text(m.Value)
 		number, isInteger := raw.Integer(m.Value)
 		switch name := string(m.Name); {
 		case string(m.Value) == "null":
 		case name == "type":
-			kind = string(m.Value)
+			typeText = string(m.Value)
 			op.Type = Type(slices.Index(typeNames[:], text))
 		case name == "time" && !isInteger:
 			return Op{}, fmt.Errorf("the time must be an integer in nanoseconds, not %.40s", m.Value)
@@ -97,8 +97,8 @@ func readOp(object json.RawMessage, index int) (Op, error) {
 			op.Node = text
 		}
 	}
-	if int(op.Type) >= len(typeNames) || kind == "missing" {
-		return Op{}, fmt.Errorf("the type of an operation must be invoke, ok, fail or info, but it is %.40s", kind)
+	if int(op.Type) >= len(typeNames) || typeText == "missing" {
+		return Op{}, fmt.Errorf("the type of an operation must be invoke, ok, fail or info, but it is %.40s", typeText)
 	}
 	return op, nil
 }
@@ -109,8 +109,8 @@ func readError(value json.RawMessage) Error {
 	parts := slices.Collect(raw.Elements(value))
 	if len(parts) == 2 {
 		name, _ := raw.Text(parts[0])
-		said, _ := raw.Text(parts[1])
-		return Error{name, said}
+		message, _ := raw.Text(parts[1])
+		return Error{name, message}
 	}
 	switch {
 	case !isText:

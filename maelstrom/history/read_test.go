@@ -15,22 +15,22 @@ import (
 )
 
 // A history is the same in all the ways in which others write it.
-func TestRead(t *testing.T) {
+func TestReadAcceptsAllFormats(t *testing.T) {
 	want := []Op{
 		{Index: 0, Time: 5, Type: Invoke, Process: 3, F: "txn", Value: json.RawMessage(`[["append","x",1],["r",2,null]]`)},
 		{Index: 1, Time: 9, Type: OK, Process: 3, F: "txn", Value: json.RawMessage(`[["append","x",1],["r",2,[1,2]]]`)},
 	}
-	first, second := `{:type :invoke, :f :txn, :value [[:append :x 1] [:r 2 nil]], :process 3, :time 5, :index 7}`, `{:type :ok :f :txn :value [[:append :x 1] [:r 2 [1 2]]] :process 3 :time 9}`
-	object := `{"type":"invoke","f":"txn","value":[["append","x",1],["r",2,null]],"process":3,"time":5}`
-	answer := `{"time": 9, "type": "ok", "f": "txn", "value": [["append", "x", 1], ["r", 2, [1, 2]]], "process": 3}`
+	invokeEDN, okEDN := `{:type :invoke, :f :txn, :value [[:append :x 1] [:r 2 nil]], :process 3, :time 5, :index 7}`, `{:type :ok :f :txn :value [[:append :x 1] [:r 2 [1 2]]] :process 3 :time 9}`
+	invokeJSON := `{"type":"invoke","f":"txn","value":[["append","x",1],["r",2,null]],"process":3,"time":5}`
+	okJSON := `{"time": 9, "type": "ok", "f": "txn", "value": [["append", "x", 1], ["r", 2, [1, 2]]], "process": 3}`
 	for name, text := range map[string]string{
-		"an operation a line":    first + "\n" + second + "\n",
-		"a vector":               "[" + first + "\n " + second + "]\n",
-		"a list, and comments":   "; a history\n(" + first + " ; the first\n" + second + ")",
-		"tagged":                 "#jepsen.history.Op" + first + "\n#jepsen.history.Op" + second,
-		"a vector of tagged":     "[#jepsen.history.Op" + first + " #jepsen.history.Op" + second + "]",
-		"JSON":                   "[" + object + ",\n" + answer + "]",
-		"JSON, an object a line": object + "\n" + answer,
+		"an operation a line":    invokeEDN + "\n" + okEDN + "\n",
+		"a vector":               "[" + invokeEDN + "\n " + okEDN + "]\n",
+		"a list, and comments":   "; a history\n(" + invokeEDN + " ; the first\n" + okEDN + ")",
+		"tagged":                 "#jepsen.history.Op" + invokeEDN + "\n#jepsen.history.Op" + okEDN,
+		"a vector of tagged":     "[#jepsen.history.Op" + invokeEDN + " #jepsen.history.Op" + okEDN + "]",
+		"JSON":                   "[" + invokeJSON + ",\n" + okJSON + "]",
+		"JSON, an object a line": invokeJSON + "\n" + okJSON,
 	} {
 		got, err := Read([]byte(text))
 		if diff := cmp.Diff(want, got); err != nil || diff != "" {
@@ -40,7 +40,7 @@ func TestRead(t *testing.T) {
 }
 
 // Without a time, a process or a name of an operation there is still a history.
-func TestReadLittle(t *testing.T) {
+func TestReadDefaultsMissingFields(t *testing.T) {
 	got, err := Read([]byte(`{:type :invoke :value 1} {:process :nemesis :type :info :f :start :value #{"n1"}} {:type :fail :value 1 :error [:abort "no"]}`))
 	want := []Op{{Value: json.RawMessage("1")}, {Index: 1, Time: time.Millisecond, Type: Info, Process: Nemesis, F: "start", Value: json.RawMessage(`["n1"]`)},
 		{Index: 2, Time: 2 * time.Millisecond, Type: Fail, Value: json.RawMessage("1"), Error: Error{"abort", "no"}}}
@@ -51,23 +51,23 @@ func TestReadLittle(t *testing.T) {
 
 // What is wrong with a history is said with its line.
 func TestReadErrors(t *testing.T) {
-	const begun = "{:type :invoke :process 1}\n"
+	const invoke = "{:type :invoke :process 1}\n"
 	for text, want := range map[string]string{
 		"": "contains no operations", " \n; nothing": "contains no operations", "[]": "contains no operations",
-		begun + "{:type :ok :process 2}":      "line 2: process 2 completes an operation (ok) that it never invoked",
-		begun + "\n" + begun:                  "line 3: process 1 invokes an operation before its operation on line 1 has completed",
-		begun + "{:type :done :process 1}":    `line 2: the type of an operation must be invoke, ok, fail or info, but it is "done"`,
-		begun + "{:process 1}":                "line 2: the type of an operation must be invoke, ok, fail or info, but it is missing",
-		begun + "{:type :ok :time :now}":      `line 2: the time must be an integer in nanoseconds, not "now"`,
-		begun + "17":                          "line 2: an operation must be a map, not 17",
-		begun + "{:type :ok, :value [1 2}":    `line 2: '}' ends what has not begun`,
-		begun + "{:type :ok,\n:value":         "line 3: the text ends in the middle of a value",
-		begun + "{:type :ok, :value}":         "line 2: a map ends with a key that has no value",
-		begun + "{:type :ok, :value \"a\n\n}": "line 2: a string begins that has no end",
-		`{"type": invoke}`:                    `line 1: "invoke" is no JSON`,
-		"[" + begun + "]\n" + begun:           "line 3: something stands behind the end of the vector",
-		"[" + begun:                           "line 2: the text ends in the middle of a value",
-		begun + strings.Repeat("[", 100_000):  "line 2: more than 1000 values are within each other",
+		invoke + "{:type :ok :process 2}":      "line 2: process 2 completes an operation (ok) that it never invoked",
+		invoke + "\n" + invoke:                 "line 3: process 1 invokes an operation before its operation on line 1 has completed",
+		invoke + "{:type :done :process 1}":    `line 2: the type of an operation must be invoke, ok, fail or info, but it is "done"`,
+		invoke + "{:process 1}":                "line 2: the type of an operation must be invoke, ok, fail or info, but it is missing",
+		invoke + "{:type :ok :time :now}":      `line 2: the time must be an integer in nanoseconds, not "now"`,
+		invoke + "17":                          "line 2: an operation must be a map, not 17",
+		invoke + "{:type :ok, :value [1 2}":    `line 2: '}' ends what has not begun`,
+		invoke + "{:type :ok,\n:value":         "line 3: the text ends in the middle of a value",
+		invoke + "{:type :ok, :value}":         "line 2: a map ends with a key that has no value",
+		invoke + "{:type :ok, :value \"a\n\n}": "line 2: a string begins that has no end",
+		`{"type": invoke}`:                     `line 1: "invoke" is no JSON`,
+		"[" + invoke + "]\n" + invoke:          "line 3: something stands behind the end of the vector",
+		"[" + invoke:                           "line 2: the text ends in the middle of a value",
+		invoke + strings.Repeat("[", 100_000):  "line 2: more than 1000 values are within each other",
 	} {
 		if ops, err := Read([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Read(%.60q) = %v, %v, want %q", text, ops, err, want)
@@ -77,24 +77,24 @@ func TestReadErrors(t *testing.T) {
 
 // anyJSON draws a value as nodes send it.
 func anyJSON(depth int) *rapid.Generator[any] {
-	all := []*rapid.Generator[any]{rapid.Just[any](nil), rapid.Bool().AsAny(), rapid.Int().AsAny(), rapid.Float64().AsAny(), rapid.String().AsAny()}
+	generators := []*rapid.Generator[any]{rapid.Just[any](nil), rapid.Bool().AsAny(), rapid.Int().AsAny(), rapid.Float64().AsAny(), rapid.String().AsAny()}
 	if depth > 0 {
 		inner := anyJSON(depth - 1)
-		all = append(all, rapid.SliceOfN(inner, 0, 4).AsAny(), rapid.MapOfN(rapid.String(), inner, 0, 4).AsAny())
+		generators = append(generators, rapid.SliceOfN(inner, 0, 4).AsAny(), rapid.MapOfN(rapid.String(), inner, 0, 4).AsAny())
 	}
-	return rapid.OneOf(all...)
+	return rapid.OneOf(generators...)
 }
 
 // What is written as EDN, or as JSON, reads as the same, whatever nodes have answered.
-func TestRoundTrips(t *testing.T) {
+func TestReadRestoresWrittenHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		value, err := json.Marshal(anyJSON(3).Draw(t, "value"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		f := rapid.SampledFrom([]string{"read", "txn", "poll", "send", "echo", "cas", "generate"}).Draw(t, "f")
-		asked := json.RawMessage(fmt.Sprintf(`[["append",1,%s],["r",{"a":1},null],["poll"]]`, value))
-		want := []Op{{Type: Invoke, F: f, Value: asked, Node: "n1"}, {Index: 1, Time: 7, Type: OK, F: f, Value: value, Final: true, Node: "n1"},
+		request := json.RawMessage(fmt.Sprintf(`[["append",1,%s],["r",{"a":1},null],["poll"]]`, value))
+		want := []Op{{Type: Invoke, F: f, Value: request, Node: "n1"}, {Index: 1, Time: 7, Type: OK, F: f, Value: value, Final: true, Node: "n1"},
 			{Index: 2, Time: 8, Type: Info, Process: Nemesis, F: "start-partition", Value: json.RawMessage(`["isolated",{"n1":["n2"]}]`)}}
 		for name, write := range map[string]func(*bytes.Buffer) error{
 			"EDN": func(b *bytes.Buffer) error { return WriteEDN(b, want) }, "JSON": func(b *bytes.Buffer) error { return WriteJSON(b, want) },
@@ -104,7 +104,7 @@ func TestRoundTrips(t *testing.T) {
 				t.Fatal(err)
 			}
 			got, err := Read(b.Bytes())
-			if diff := cmp.Diff(want, got, null); err != nil || diff != "" {
+			if diff := cmp.Diff(want, got, nilEqualsNull); err != nil || diff != "" {
 				t.Fatalf("%s\n%s: Read: %v, mismatch (-want +got):\n%s", &b, name, err, diff)
 			}
 		}

@@ -253,7 +253,7 @@ func Record(j *history.Journal, now time.Duration, m *Message, received bool) {
 			c.Sent++
 		}
 	}
-	if j.Truncated || len(j.Events) >= history.EventsMax || j.Bodies+len(m.Body) > history.BodiesMax {
+	if j.Truncated || len(j.Events) >= history.MaxEvents || j.Bodies+len(m.Body) > history.MaxBodyBytes {
 		j.Truncated = true
 		return
 	}

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/history"
-
 	"github.com/google/go-cmp/cmp"
+
+	"dongne/maelstrom/history"
 )
 
 const ms = time.Millisecond
@@ -164,7 +164,7 @@ func TestJournalCountsAndTruncates(t *testing.T) {
 		t.Errorf("Journal() mismatch (-want +got):\n%s", diff)
 	}
 	// Once truncated, the journal omits small messages too.
-	for _, body := range []string{strings.Repeat("x", history.BodiesMax), "x"} {
+	for _, body := range []string{strings.Repeat("x", history.MaxBodyBytes), "x"} {
 		send(t, n, 5, "n1", "n2", body)
 	}
 	if j := n.Journal(); !j.Truncated || len(j.Events) != len(want.Events) || j.All.Sent != want.All.Sent+2 {
