@@ -13,7 +13,7 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// WriteEDN writes history.edn: a map a line, as Jepsen does.
+// WriteEDN writes ops in the format of Jepsen's history.edn, one map per line.
 func WriteEDN(w io.Writer, ops []Op) error {
 	out := bufio.NewWriter(w)
 	var b []byte
@@ -50,11 +50,12 @@ func (op *Op) EDN() edn.Map {
 	return m
 }
 
-// microOps are the names of what transactions, sends and polls do.
+// microOps are the names of the micro-operations in transactions and in Kafka's sends and polls.
 var microOps = []string{"r", "w", "append", "send", "poll"}
 
-// ednValue is the value as Jepsen has it, and Elle and elle-cli expect it: [[:r 9 nil] [:append 9 1]], and of an answered echo the reply
-// with keywords for its keys.
+// ednValue returns the operation's value in the form that Jepsen writes, and that Elle and elle-cli
+// expect. The names of micro-operations become keywords, as in [[:r 9 nil] [:append 9 1]], and so
+// do the standard keys of an echo reply.
 func (op *Op) ednValue() any {
 	switch {
 	case op.F == "echo" && op.Type == OK && bytes.HasPrefix(op.Value, []byte("{")):
@@ -83,7 +84,7 @@ func microOpToEDN(step json.RawMessage) any {
 		parts = append(parts, edn.Raw(part))
 	}
 	if len(parts) == 0 {
-		return edn.Raw(step) // whoever answered that
+		return edn.Raw(step) // a node's malformed reply stays as it is
 	}
 	if name, _ := raw.Text(parts[0].(edn.Raw)); slices.Contains(microOps, name) {
 		parts[0] = edn.Keyword(name)
@@ -91,7 +92,7 @@ func microOpToEDN(step json.RawMessage) any {
 	return parts
 }
 
-// EDN returns :name, [:name "text"], or "text".
+// EDN returns the error as :name, [:name "text"] or "text", depending on which fields are set.
 func (e Error) EDN() any {
 	switch {
 	case e.Name == "":
@@ -102,8 +103,9 @@ func (e Error) EDN() any {
 	return edn.Vector{edn.Keyword(e.Name), e.Text}
 }
 
-// nemesisValue writes as Jepsen does what the nemesis says as JSON: ["isolated", {"n1": ["n2"]}] is
-// [:isolated {"n1" #{"n2"}}], and "network-healed" :network-healed.
+// nemesisValue converts the JSON value of a nemesis operation to Jepsen's form. For example,
+// ["isolated", {"n1": ["n2"]}] becomes [:isolated {"n1" #{"n2"}}], and "network-healed" becomes
+// :network-healed.
 func nemesisValue(value json.RawMessage) any {
 	if word, ok := raw.Text(value); ok {
 		return edn.Keyword(word)
@@ -121,7 +123,7 @@ func nemesisValue(value json.RawMessage) any {
 		return edn.Vector{edn.Keyword(word), edn.Raw(pair[1])}
 	}
 	var cut edn.Map
-	for m := range raw.Members(pair[1]) { // in their order
+	for m := range raw.Members(pair[1]) { // keeps the order of the receivers
 		senders := edn.Set{}
 		for _, name := range isolated[string(m.Name)] {
 			senders = append(senders, name)
@@ -131,7 +133,7 @@ func nemesisValue(value json.RawMessage) any {
 	return edn.Vector{edn.Keyword(word), cut}
 }
 
-// jsonOp is an Op in history.jsonl.
+// A jsonOp is an Op as it is stored in history.jsonl.
 type jsonOp struct {
 	Index     int             `json:"index"`
 	Time      time.Duration   `json:"time"` // nanoseconds
@@ -146,7 +148,7 @@ type jsonOp struct {
 	Node      string          `json:"node,omitempty"`
 }
 
-// WriteJSON writes history.jsonl: an object a line. ReadJSON reads it.
+// WriteJSON writes ops in the format of history.jsonl, one object per line.
 func WriteJSON(w io.Writer, ops []Op) error {
 	out := bufio.NewWriter(w)
 	enc := json.NewEncoder(out)
@@ -168,7 +170,7 @@ func WriteJSON(w io.Writer, ops []Op) error {
 	return out.Flush()
 }
 
-// ReadJSON reads what WriteJSON writes. Its errors name the line.
+// ReadJSON reads a history that WriteJSON wrote. Its errors include the line number.
 func ReadJSON(r io.Reader) ([]Op, error) {
 	var ops []Op
 	dec := json.NewDecoder(r)

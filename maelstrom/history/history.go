@@ -13,10 +13,11 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// A Type says what an Op records.
+// A Type says whether an Op is an invocation or a completion, and gives a completion's outcome.
 type Type uint8
 
-// An operation is invoked, and completed by one of the others: it happened; it did not happen; nobody knows.
+// An operation starts with an Invoke entry. Its completion is OK if it took effect, Fail if it did
+// not, and Info if the outcome is unknown.
 const (
 	Invoke Type = iota
 	OK
@@ -28,33 +29,36 @@ var typeNames = [...]string{"invoke", "ok", "fail", "info"}
 
 func (t Type) String() string { return typeNames[t] }
 
-// Nemesis is the process number of the nemesis. Its operations are all of type Info, an invocation and a completion each.
+// Nemesis is the process number of the nemesis, which injects faults. Each of its operations has an
+// invocation and a completion, both of type Info.
 const Nemesis = -1
 
-// An Op is one entry of the history, in Jepsen's shape.
+// An Op is one entry of the history, an invocation or a completion. Its fields follow Jepsen's.
 type Op struct {
 	Index   int
 	Time    time.Duration // since the start of the run
 	Type    Type
 	Process int             // a client process, or Nemesis; a client's invocation and completion share it
-	F       string          // what is asked: "read", "broadcast", "start-partition"
-	Value   json.RawMessage // compact; nil is null
+	F       string          // the function, such as "read", "broadcast" or "start-partition"
+	Value   json.RawMessage // compact JSON, where nil means null
 	Error   Error
 	// CustomCode is the code of an error reply that the protocol has no name for, and otherwise 0.
 	CustomCode int64
-	// Exception is set where the client itself failed, as when a reply is none that the workload knows.
+	// Exception is set if the client itself failed, for example on a reply that the workload does
+	// not recognize.
 	Exception string
-	Final     bool   // of the last phase, after recovery
-	Node      string // that was asked; ours, upstream's histories do not say
+	Final     bool   // the operation is in the final phase, after recovery
+	Node      string // the node that received the request; upstream's histories omit it
 }
 
-// An Error says why an operation did not end well. The zero value is none.
+// An Error describes why an operation did not succeed. The zero value means no error.
 type Error struct {
-	Name string // "net-timeout", "temporarily-unavailable"; "" with Text alone
+	Name string // such as "net-timeout"; empty if there is only a Text
 	Text string
 }
 
-// errorCodes are the codes of error bodies; those that are definite say that the operation did not happen.
+// errorCodes lists the protocol's error codes. A definite error guarantees that the operation did
+// not take effect.
 var errorCodes = map[int]struct {
 	name     string
 	definite bool
@@ -64,7 +68,7 @@ var errorCodes = map[int]struct {
 	21: {"key-already-exists", true}, 22: {"precondition-failed", true}, 30: {"txn-conflict", true},
 }
 
-// ErrorName returns the Name of the error with that code.
+// ErrorName returns the Name of the error with the given code, or "unknown".
 func ErrorName(code int) string {
 	if known, ok := errorCodes[code]; ok {
 		return known.name
@@ -85,14 +89,14 @@ func ErrorCode(name string) (code int, ok bool) {
 	return 0, false
 }
 
-// Definite says whether the error says that the operation did not happen.
+// Definite reports whether the error guarantees that the operation did not take effect.
 func (e Error) Definite() bool {
 	code, ok := ErrorCode(e.Name)
 	return ok && errorCodes[code].definite
 }
 
-// Completions returns for each index of ops the index of the operation's other half, -1 if there is none: the completion
-// of an invocation, the invocation of a completion.
+// Completions pairs invocations with completions. For each index of ops, the result has the index
+// of the invocation's completion or the completion's invocation, or -1 if there is none.
 func Completions(ops []Op) []int {
 	partner := make([]int, len(ops))
 	open := map[int]int{} // process → index of its open operation
@@ -110,28 +114,29 @@ func Completions(ops []Op) []int {
 	return partner
 }
 
-// A Run is everything known of one run.
+// A Run is the complete record of one test run.
 type Run struct {
 	Workload  string
 	Started   time.Time // wall clock at time 0; zero for a simulation
 	Simulated bool
 	Nodes     []string
-	Settings  []Setting // as they were in force, for the report
+	Settings  []Setting // the effective settings, for the report
 	Ops       []Op
 	Journal   Journal
 	Findings  []Finding
 	Elapsed   time.Duration // from the start of the first operation to the end of the last
 	Lag       Lag
 
-	Interrupted bool // by its user: there were no last operations
+	Interrupted bool // the user stopped the run, so it has no final operations
 }
 
-// A Lag is how late the harness itself was, where it shared its machine. A simulation has none.
+// A Lag records how far the harness itself fell behind schedule on a busy machine. It is zero for a
+// simulation.
 type Lag struct {
-	Worst    time.Duration // with a message that was due, an operation or a time-out
-	Allowed  time.Duration // of messages between nodes and services
-	Messages int           // so many were later
-	Timeout  time.Duration // of clients' requests
+	Worst    time.Duration // the longest delay of a message, an operation or a timeout
+	Allowed  time.Duration // the tolerated delay of messages between nodes and services
+	Messages int           // how many messages were delayed by more than Allowed
+	Timeout  time.Duration // the timeout of client requests
 }
 
 // A Setting is one option of a run.
@@ -147,47 +152,47 @@ func (r *Run) Setting(name string) string {
 	return ""
 }
 
-// A Finding is something that a node did against the protocol, or that ended it.
+// A Finding is a protocol violation or other notable behavior of a node, or its unexpected exit.
 type Finding struct {
 	Time time.Duration
 	Node string
 	Kind Kind
-	Text string   // for people: what is wrong, where, and what to do about it
-	Line string   // the offending line, cut to some 1,000 bytes; may be empty
-	Tail []string // the last lines the node printed, stdout and stderr, where that helps
-	More int      // so many others like it, of the same node, were not kept
+	Text string   // tells the user what is wrong, where, and what to do about it
+	Line string   // the offending line, truncated to about 1,000 bytes; may be empty
+	Tail []string // the node's last lines on stdout and stderr, if they are useful
+	More int      // how many similar findings of the same node were omitted
 
 	Exit string // how an Exited node ended, such as "exit status 1"; may be empty
 }
 
-// A Kind says what sort a Finding is of.
+// A Kind classifies a Finding.
 type Kind string
 
 // The kinds of findings.
 const (
-	Exited       Kind = "exited"        // the process ended by itself
-	BadLine      Kind = "bad-line"      // a line on stdout that is no message
-	BadAddress   Kind = "bad-address"   // a message from somebody else, or to nobody
-	BadReply     Kind = "bad-reply"     // a reply that is none of those the request allows
-	LateReply    Kind = "late-reply"    // to a client that is gone: legal, upstream mutes the node for it
-	HandedOn     Kind = "handed-on"     // a client's request, to another node and in the client's name: legal
-	Stuck        Kind = "stuck"         // it runs, and answers no client any more
-	NotAnswering Kind = "not-answering" // a request outside the workload was not answered: init, topology
+	Exited       Kind = "exited"        // the process exited unexpectedly
+	BadLine      Kind = "bad-line"      // a line on stdout is not a valid message
+	BadAddress   Kind = "bad-address"   // a message has the wrong sender or an unknown recipient
+	BadReply     Kind = "bad-reply"     // a reply is not valid for its request
+	LateReply    Kind = "late-reply"    // a reply to a closed client; legal, but upstream mutes the node
+	HandedOn     Kind = "handed-on"     // a client's request was forwarded with the client as sender; legal
+	Stuck        Kind = "stuck"         // the node is running, but no longer replies to clients
+	NotAnswering Kind = "not-answering" // a setup request, such as init or topology, got no reply
 )
 
-// Legal says whether nodes may do that: such a finding is for people to know.
+// Legal reports whether the protocol allows the behavior. Such a finding is only informational.
 func (k Kind) Legal() bool { return k == LateReply || k == HandedOn }
 
-// Fatal returns whether upstream ends a run without a verdict because of this finding.
+// Fatal reports whether upstream Maelstrom aborts a run without a verdict because of this finding.
 func (f Finding) Fatal() bool { return f.Kind == Exited || f.Kind == NotAnswering }
 
-// A Journal counts the messages on the network, and keeps the first.
+// A Journal counts all messages on the network, and records the earliest ones.
 type Journal struct {
 	All, Clients, Servers Count
-	Dropped               int     // by faults, between servers
-	Events                []Event // the first, without init and init_ok
-	Bodies                int     // bytes, of the events'
-	Truncated             bool    // there were more
+	Dropped               int     // messages between servers that faults dropped
+	Events                []Event // the earliest events, without init and init_ok
+	Bodies                int     // the total size of the bodies in Events, in bytes
+	Truncated             bool    // later events were not recorded
 }
 
 // Lost returns the events of the recorded messages that were sent and never received.
@@ -199,43 +204,47 @@ func (j *Journal) Lost() []Event {
 	return slices.DeleteFunc(slices.Clone(j.Events), func(e Event) bool { return arrived[e.ID] })
 }
 
-// A journal keeps that many events, and bytes of bodies: 25 nodes that flood 100 values a second for 30 s come to 130,000.
+// These are the limits of a Journal. For scale, 25 nodes that flood 100 values per second for 30 s
+// produce 130,000 events.
 const (
 	MaxEvents    = 250_000
 	MaxBodyBytes = 32 << 20
 )
 
-// A Count is of messages with one sort of ends. Clients: one end at least is a client. Servers: all others.
+// A Count is the number of messages in one category. [Journal.Clients] counts the messages from or
+// to a client, and [Journal.Servers] counts all other messages.
 type Count struct{ Sent, Received int }
 
-// An Event is one end of a message's way.
+// An Event is the sending or the delivery of a message.
 type Event struct {
 	Time      time.Duration
-	ID        int64 // of the message: its two events share it
+	ID        int64 // the message's ID, which both of its events share
 	Received  bool
 	Src, Dest string
 	Body      json.RawMessage // compact
 }
 
-// IsClient says whether the name is a client's. As upstream, by its first letter alone.
+// IsClient reports whether name belongs to a client. Like upstream, it checks only the first
+// letter.
 func IsClient(name string) bool { return name != "" && name[0] == 'c' }
 
-// A Fault is a time in which the nemesis had something broken.
+// A Fault is a period during which a fault of the nemesis was active.
 type Fault struct {
 	Name       string // "partition", "kill", "pause", …
 	From, To   time.Duration
-	Value      json.RawMessage // what the nemesis said it did
-	Unfinished bool            // To is the end of the run
+	Value      json.RawMessage // the value of the nemesis operation that started it
+	Unfinished bool            // it was never stopped, so To is the end of the run
 }
 
-// Targets are whom a fault hit. At most one field is set, and none if the fault's value has another form.
+// Targets lists the nodes that a fault affected. At most one field is set, and none is if the
+// fault's value has another form.
 type Targets struct {
 	Word  string              // ["started", "loss"]: all nodes
 	Nodes []string            // ["killed", [nodes…]]
 	Cut   map[string][]string // ["isolated", {receiver: [senders…]}]
 }
 
-// Targets reads from the fault's value whom it hit.
+// Targets parses the affected nodes from the fault's value.
 func (f Fault) Targets() Targets {
 	parts := slices.Collect(raw.Elements(f.Value))
 	var t Targets
@@ -251,15 +260,15 @@ func (f Fault) Targets() Targets {
 	return Targets{}
 }
 
-// Faults returns the nemesis' faults, in the order in which they began: from the completion of start-x, kill or pause to
-// that of stop-x, start or resume.
+// Faults returns the run's faults, ordered by their start. A fault lasts from the completion of
+// start-x, kill or pause until the completion of stop-x, start or resume.
 func (r *Run) Faults() []Fault {
 	partner := Completions(r.Ops)
 	var faults []Fault
 	open := map[string]int{}
 	for i, op := range r.Ops {
 		if op.Process != Nemesis || partner[i] < 0 || partner[i] > i {
-			continue // its invocation, or never completed
+			continue // only completions count
 		}
 		name, starts := parseFaultOp(op.F)
 		index, active := open[name]
@@ -275,7 +284,8 @@ func (r *Run) Faults() []Fault {
 	return faults
 }
 
-// parseFaultOp returns the kind of fault that a nemesis operation begins or ends.
+// parseFaultOp returns the kind of fault that the nemesis operation f starts or stops, and whether
+// it starts it.
 func parseFaultOp(f string) (name string, starts bool) {
 	switch f {
 	case "kill", "pause":
@@ -302,7 +312,7 @@ func (r *Run) ClientOps() iter.Seq2[int, *Op] {
 	}
 }
 
-// Invocations yields the entries with which the clients' operations start, with their indexes.
+// Invocations yields the clients' invocations with their indexes.
 func (r *Run) Invocations() iter.Seq2[int, *Op] {
 	return func(yield func(int, *Op) bool) {
 		for i, op := range r.ClientOps() {

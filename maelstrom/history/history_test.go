@@ -74,10 +74,11 @@ func TestJSONRoundTrip(t *testing.T) {
 	}
 }
 
-// nilEqualsNull is what a Value is that is nil.
+// nilEqualsNull makes cmp treat a nil Value and the JSON null as equal.
 var nilEqualsNull = cmp.Transformer("null", func(v json.RawMessage) string { return strings.TrimPrefix(string(v), "null") })
 
-// Whatever a history holds is read as it was written, and is written again as before.
+// A random history survives WriteJSON and ReadJSON, and then encodes to the same JSON and EDN as
+// before.
 func TestRandomHistoriesRoundTrip(t *testing.T) {
 	write := func(ops []Op) (asJSON, asEDN string) {
 		var j, e bytes.Buffer
@@ -108,7 +109,7 @@ func randomOp(rng *rand.Rand, i int) Op {
 	op := Op{Index: i, Time: time.Duration(rng.Int64N(1 << 40)), Type: Type(rng.IntN(4)), Process: rng.IntN(9), F: pick(rng, "read", "add"), Node: pick(rng, "", "n1"), Final: rng.IntN(2) == 0}
 	if rng.IntN(3) == 0 {
 		op = Op{Index: i, Time: op.Time, Type: Info, Process: Nemesis, F: pick(rng, "start-partition", "kill")}
-		if rng.IntN(2) == 0 { // it is done
+		if rng.IntN(2) == 0 { // a completion, which has a value
 			op.Value = []byte(pick(rng, `"network-healed"`, `["killed",["n1"]]`, `["isolated",{"n2":["n3","n1"],"n1":[]}]`, `["started","loss"]`))
 		}
 		return op
@@ -122,7 +123,7 @@ func randomOp(rng *rand.Rand, i int) Op {
 	return op
 }
 
-// randomValue draws JSON as nodes write it, but for blanks.
+// randomValue returns compact JSON with edge cases that a node could send.
 func randomValue(rng *rand.Rand, depth int) json.RawMessage {
 	switch rng.IntN(3 + min(depth, 2)) {
 	case 3:

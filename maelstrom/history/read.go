@@ -13,11 +13,12 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// Read reads a history that anybody wrote: operations as Jepsen writes them, in EDN or in JSON, one after the other or all in one vector.
-// If they have no times, they are a millisecond apart. Its errors name the line, and what is wrong there.
+// Read parses a history in Jepsen's format, in EDN or JSON. The operations may follow each other or
+// be elements of one vector. Operations without a time are placed one millisecond apart. Errors
+// include the line number.
 func Read(text []byte) (ops []Op, err error) {
 	r := edn.NewReader(text)
-	open := map[int]int{} // by client process: the line of its open operation
+	open := map[int]int{} // the line of each client process's open invocation
 	for {
 		value, line, err := r.Next()
 		if errors.Is(err, io.EOF) {
@@ -40,7 +41,8 @@ func Read(text []byte) (ops []Op, err error) {
 	return ops, nil
 }
 
-// trackInvocation notes that a client's operation begins, or ends.
+// trackInvocation adds a client's invocation to open, or removes it on its completion. It fails if
+// a process has two open invocations, or completes an operation that it did not invoke.
 func trackInvocation(open map[int]int, op *Op, line int) error {
 	invokedLine, isOpen := open[op.Process]
 	switch {
@@ -57,7 +59,7 @@ func trackInvocation(open map[int]int, op *Op, line int) error {
 	return nil
 }
 
-// readOp returns the operation that a map in JSON is.
+// readOp converts a JSON object to an operation.
 func readOp(object json.RawMessage, index int) (Op, error) {
 	if object[0] != '{' {
 		return Op{}, fmt.Errorf("an operation must be a map, not %.40s", object)
@@ -78,7 +80,7 @@ func readOp(object json.RawMessage, index int) (Op, error) {
 		case name == "process" && isInteger && number >= 0:
 			op.Process = int(number)
 		case name == "process":
-			op.Process = Nemesis // by any name
+			op.Process = Nemesis // any other process counts as the nemesis
 		case name == "f":
 			op.F = text
 		case name == "value":
@@ -103,7 +105,8 @@ func readOp(object json.RawMessage, index int) (Op, error) {
 	return op, nil
 }
 
-// readError reads :name, [:name "text"], or "text", which has blanks where a name has none.
+// readError parses an error of the form :name, [:name "text"] or "text". Keywords have already
+// become strings, so a string counts as a name unless it contains a space.
 func readError(value json.RawMessage) Error {
 	text, isText := raw.Text(value)
 	parts := slices.Collect(raw.Elements(value))

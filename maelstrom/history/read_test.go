@@ -14,7 +14,7 @@ import (
 	_ "dongne/internal/testsize" // fixes the seed of rapid
 )
 
-// A history is the same in all the ways in which others write it.
+// Read returns the same operations for each format in which other tools write a history.
 func TestReadAcceptsAllFormats(t *testing.T) {
 	want := []Op{
 		{Index: 0, Time: 5, Type: Invoke, Process: 3, F: "txn", Value: json.RawMessage(`[["append","x",1],["r",2,null]]`)},
@@ -39,7 +39,7 @@ func TestReadAcceptsAllFormats(t *testing.T) {
 	}
 }
 
-// Without a time, a process or a name of an operation there is still a history.
+// The time, the process and the function of an operation are optional.
 func TestReadDefaultsMissingFields(t *testing.T) {
 	got, err := Read([]byte(`{:type :invoke :value 1} {:process :nemesis :type :info :f :start :value #{"n1"}} {:type :fail :value 1 :error [:abort "no"]}`))
 	want := []Op{{Value: json.RawMessage("1")}, {Index: 1, Time: time.Millisecond, Type: Info, Process: Nemesis, F: "start", Value: json.RawMessage(`["n1"]`)},
@@ -49,7 +49,7 @@ func TestReadDefaultsMissingFields(t *testing.T) {
 	}
 }
 
-// What is wrong with a history is said with its line.
+// An error describes the problem and gives its line.
 func TestReadErrors(t *testing.T) {
 	const invoke = "{:type :invoke :process 1}\n"
 	for text, want := range map[string]string{
@@ -75,7 +75,7 @@ func TestReadErrors(t *testing.T) {
 	}
 }
 
-// anyJSON draws a value as nodes send it.
+// anyJSON generates arbitrary JSON values that are nested at most depth levels deep.
 func anyJSON(depth int) *rapid.Generator[any] {
 	generators := []*rapid.Generator[any]{rapid.Just[any](nil), rapid.Bool().AsAny(), rapid.Int().AsAny(), rapid.Float64().AsAny(), rapid.String().AsAny()}
 	if depth > 0 {
@@ -85,7 +85,7 @@ func anyJSON(depth int) *rapid.Generator[any] {
 	return rapid.OneOf(generators...)
 }
 
-// What is written as EDN, or as JSON, reads as the same, whatever nodes have answered.
+// Read restores the output of WriteEDN and WriteJSON, for any value that a node could return.
 func TestReadRestoresWrittenHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		value, err := json.Marshal(anyJSON(3).Draw(t, "value"))
