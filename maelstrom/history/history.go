@@ -265,7 +265,7 @@ func (f Fault) Targets() Targets {
 func (r *Run) Faults() []Fault {
 	partner := Completions(r.Ops)
 	var faults []Fault
-	open := map[string]int{}
+	open := map[string]int{} // the index in faults of each active fault, by name
 	for i, op := range r.Ops {
 		if op.Process != Nemesis || partner[i] < 0 || partner[i] > i {
 			continue // only completions count

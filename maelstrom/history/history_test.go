@@ -96,11 +96,11 @@ func TestRandomHistoriesRoundTrip(t *testing.T) {
 		asJSON, asEDN := write(want)
 		got, err := ReadJSON(strings.NewReader(asJSON))
 		if diff := cmp.Diff(want, got, nilEqualsNull); err != nil || diff != "" {
-			t.Fatalf("seed %d: %v, mismatch (-want +got):\n%s", seed, err, diff)
+			t.Fatalf("seed %d: ReadJSON of WriteJSON: %v, mismatch (-want +got):\n%s", seed, err, diff)
 		}
 		againJSON, againEDN := write(got)
 		if diff := cmp.Diff([]string{asJSON, asEDN}, []string{againJSON, againEDN}); diff != "" {
-			t.Fatalf("seed %d: what was read is written otherwise (-before +after):\n%s", seed, diff)
+			t.Fatalf("seed %d: the encoding changed after a round trip (-before +after):\n%s", seed, diff)
 		}
 	}
 }
@@ -152,10 +152,18 @@ func TestFaults(t *testing.T) {
 	if diff := cmp.Diff(want, r.Faults()); diff != "" {
 		t.Errorf("Faults mismatch (-want +got):\n%s", diff)
 	}
-	for f, want := range map[string]Fault{"start-one-way": {Name: "one-way"}, "stop-one-way": {Name: "one-way", Unfinished: true},
-		"pause": {Name: "pause"}, "resume": {Name: "pause", Unfinished: true}, "start": {Name: "kill", Unfinished: true}} {
-		if name, starts := parseFaultOp(f); name != want.Name || starts == want.Unfinished {
-			t.Errorf("faultOf(%s) = %s, %v", f, name, starts)
+	for f, want := range map[string]struct {
+		name   string
+		starts bool
+	}{
+		"start-one-way": {"one-way", true},
+		"stop-one-way":  {"one-way", false},
+		"pause":         {"pause", true},
+		"resume":        {"pause", false},
+		"start":         {"kill", false},
+	} {
+		if name, starts := parseFaultOp(f); name != want.name || starts != want.starts {
+			t.Errorf("parseFaultOp(%s) = %s, %v, want %s, %v", f, name, starts, want.name, want.starts)
 		}
 	}
 }

@@ -64,7 +64,8 @@ func readOp(object json.RawMessage, index int) (Op, error) {
 	if object[0] != '{' {
 		return Op{}, fmt.Errorf("an operation must be a map, not %.40s", object)
 	}
-	op, typeText := Op{Index: index, Time: time.Duration(index) * time.Millisecond}, "missing"
+	op := Op{Index: index, Time: time.Duration(index) * time.Millisecond}
+	typeText := "missing"
 	for m := range raw.Members(object) {
 		text, isText := raw.Text(m.Value)
 		number, isInteger := raw.Integer(m.Value)

@@ -20,17 +20,18 @@ func TestReadAcceptsAllFormats(t *testing.T) {
 		{Index: 0, Time: 5, Type: Invoke, Process: 3, F: "txn", Value: json.RawMessage(`[["append","x",1],["r",2,null]]`)},
 		{Index: 1, Time: 9, Type: OK, Process: 3, F: "txn", Value: json.RawMessage(`[["append","x",1],["r",2,[1,2]]]`)},
 	}
-	invokeEDN, okEDN := `{:type :invoke, :f :txn, :value [[:append :x 1] [:r 2 nil]], :process 3, :time 5, :index 7}`, `{:type :ok :f :txn :value [[:append :x 1] [:r 2 [1 2]]] :process 3 :time 9}`
+	invokeEDN := `{:type :invoke, :f :txn, :value [[:append :x 1] [:r 2 nil]], :process 3, :time 5, :index 7}`
+	okEDN := `{:type :ok :f :txn :value [[:append :x 1] [:r 2 [1 2]]] :process 3 :time 9}`
 	invokeJSON := `{"type":"invoke","f":"txn","value":[["append","x",1],["r",2,null]],"process":3,"time":5}`
 	okJSON := `{"time": 9, "type": "ok", "f": "txn", "value": [["append", "x", 1], ["r", 2, [1, 2]]], "process": 3}`
 	for name, text := range map[string]string{
-		"an operation a line":    invokeEDN + "\n" + okEDN + "\n",
-		"a vector":               "[" + invokeEDN + "\n " + okEDN + "]\n",
-		"a list, and comments":   "; a history\n(" + invokeEDN + " ; the first\n" + okEDN + ")",
-		"tagged":                 "#jepsen.history.Op" + invokeEDN + "\n#jepsen.history.Op" + okEDN,
-		"a vector of tagged":     "[#jepsen.history.Op" + invokeEDN + " #jepsen.history.Op" + okEDN + "]",
-		"JSON":                   "[" + invokeJSON + ",\n" + okJSON + "]",
-		"JSON, an object a line": invokeJSON + "\n" + okJSON,
+		"one operation per line":    invokeEDN + "\n" + okEDN + "\n",
+		"a vector":                  "[" + invokeEDN + "\n " + okEDN + "]\n",
+		"a list with comments":      "; a history\n(" + invokeEDN + " ; the first\n" + okEDN + ")",
+		"tagged":                    "#jepsen.history.Op" + invokeEDN + "\n#jepsen.history.Op" + okEDN,
+		"a vector of tagged maps":   "[#jepsen.history.Op" + invokeEDN + " #jepsen.history.Op" + okEDN + "]",
+		"JSON":                      "[" + invokeJSON + ",\n" + okJSON + "]",
+		"JSON, one object per line": invokeJSON + "\n" + okJSON,
 	} {
 		got, err := Read([]byte(text))
 		if diff := cmp.Diff(want, got); err != nil || diff != "" {
@@ -60,14 +61,14 @@ func TestReadErrors(t *testing.T) {
 		invoke + "{:process 1}":                "line 2: the type of an operation must be invoke, ok, fail or info, but it is missing",
 		invoke + "{:type :ok :time :now}":      `line 2: the time must be an integer in nanoseconds, not "now"`,
 		invoke + "17":                          "line 2: an operation must be a map, not 17",
-		invoke + "{:type :ok, :value [1 2}":    `line 2: '}' ends what has not begun`,
-		invoke + "{:type :ok,\n:value":         "line 3: the text ends in the middle of a value",
-		invoke + "{:type :ok, :value}":         "line 2: a map ends with a key that has no value",
-		invoke + "{:type :ok, :value \"a\n\n}": "line 2: a string begins that has no end",
-		`{"type": invoke}`:                     `line 1: "invoke" is no JSON`,
-		"[" + invoke + "]\n" + invoke:          "line 3: something stands behind the end of the vector",
-		"[" + invoke:                           "line 2: the text ends in the middle of a value",
-		invoke + strings.Repeat("[", 100_000):  "line 2: more than 1000 values are within each other",
+		invoke + "{:type :ok, :value [1 2}":    `line 2: unexpected '}' without a matching opening bracket`,
+		invoke + "{:type :ok,\n:value":         "line 3: unexpected end of input in the middle of a value",
+		invoke + "{:type :ok, :value}":         "line 2: the last key of a map has no value",
+		invoke + "{:type :ok, :value \"a\n\n}": "line 2: unterminated string",
+		`{"type": invoke}`:                     `line 1: "invoke" is not a valid JSON value`,
+		"[" + invoke + "]\n" + invoke:          "line 3: unexpected text after the closing bracket",
+		"[" + invoke:                           "line 2: unexpected end of input in the middle of a value",
+		invoke + strings.Repeat("[", 100_000):  "line 2: values are nested more than 1000 levels deep",
 	} {
 		if ops, err := Read([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Read(%.60q) = %v, %v, want %q", text, ops, err, want)
