@@ -30,7 +30,7 @@ var genValue = rapid.Custom(func(t *rapid.T) any {
 	return rapid.OneOf(inner, rapid.MapOfN(text, inner, 0, 10).AsAny()).Draw(t, "value")
 })
 
-func TestAppendIsMarshal(t *testing.T) {
+func TestAppendMatchesMarshal(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		value := genValue.Draw(t, "value")
 		want, err := json.Marshal(value)
@@ -50,7 +50,7 @@ func TestAppendIsMarshal(t *testing.T) {
 }
 
 // What is read by parts is what encoding/json reads, and each part stands where it says.
-func TestMembers(t *testing.T) {
+func TestReadersMatchUnmarshal(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := Append(nil, genValue.Draw(t, "value"))
 		if rapid.Bool().Draw(t, "blanks") {
@@ -76,27 +76,27 @@ func TestMembers(t *testing.T) {
 		}
 		var elements []json.RawMessage
 		json.Unmarshal(text, &elements)
-		if diff := cmp.Diff(strings.Join(texts(elements), " "), strings.Join(collect(text), " ")); diff != "" {
+		if diff := cmp.Diff(strings.Join(toStrings(elements), " "), strings.Join(elementStrings(text), " ")); diff != "" {
 			t.Errorf("Elements(%s) mismatch (-want +got):\n%s", text, diff)
 		}
 	})
 }
 
-func texts(all []json.RawMessage) (s []string) {
-	for _, one := range all {
-		s = append(s, string(one))
+func toStrings(values []json.RawMessage) (s []string) {
+	for _, value := range values {
+		s = append(s, string(value))
 	}
 	return s
 }
 
-func collect(array []byte) (s []string) {
+func elementStrings(array []byte) (s []string) {
 	for element := range Elements(array) {
 		s = append(s, string(element))
 	}
 	return s
 }
 
-func TestScalars(t *testing.T) {
+func TestTextAndInteger(t *testing.T) {
 	for _, value := range []string{`"a"`, `""`, `"é\n\u0041"`, "\"\xff\"", "1", "-7", "0", "-0", "9223372036854775807", "9223372036854775808", "-9223372036854775808", "-9223372036854775809",
 		"1.5", "1e3", "100000000000000000000", "null", "true", "{}", `["a"]`, "-1.5",
 		"100000000000000000000.5", "-100000000000000000000e3"} {
@@ -123,7 +123,7 @@ func TestScalars(t *testing.T) {
 }
 
 // What is no JSON is read to its end, and does no harm.
-func TestInvalid(t *testing.T) {
+func TestInvalidJSONDoesNotPanic(t *testing.T) {
 	for _, valid := range []string{`{"a" : [1, {"b\\u0031":"c\\""}], "d":null}`, `[ "a", {"b":[]}, 3,14,15]`} {
 		for cut := range valid {
 			for _, text := range []string{valid[:cut], valid[cut:], valid[:cut] + valid[cut+1:]} {

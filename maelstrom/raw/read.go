@@ -24,7 +24,7 @@ type Member struct {
 // Members returns the members of an object in their order; of other values there are none.
 func Members(object []byte) iter.Seq[Member] {
 	return func(yield func(Member) bool) {
-		for i, more := next(object, 0, '{'); more; i, more = next(object, i, ',') {
+		for i, more := nextValue(object, 0, '{'); more; i, more = nextValue(object, i, ',') {
 			end := SkipValue(object, i)
 			if object[i] != '"' || end < i+2 {
 				return
@@ -34,7 +34,7 @@ func Members(object []byte) iter.Seq[Member] {
 				text, _ := Text(object[i:end])
 				name = []byte(text)
 			}
-			if i, more = next(object, end, ':'); !more {
+			if i, more = nextValue(object, end, ':'); !more {
 				return
 			}
 			end = SkipValue(object, i)
@@ -60,7 +60,7 @@ func Get(object []byte, name string) (value json.RawMessage) {
 // Elements returns the elements of an array, as parts of its text; of other values there are none.
 func Elements(array []byte) iter.Seq[json.RawMessage] {
 	return func(yield func(json.RawMessage) bool) {
-		for i, more := next(array, 0, '['); more; i, more = next(array, i, ',') {
+		for i, more := nextValue(array, 0, '['); more; i, more = nextValue(array, i, ',') {
 			// Reads of a set are long arrays of integers, which need no scanner but this one.
 			for {
 				end := i
@@ -84,9 +84,9 @@ func Elements(array []byte) iter.Seq[json.RawMessage] {
 	}
 }
 
-// next returns where the value after the given byte begins; false if that is not what comes at i, or the array or object ends.
-func next(b []byte, i int, after byte) (value int, more bool) {
-	if i = skipSpace(b, i); i == len(b) || b[i] != after {
+// nextValue returns where the value after the given byte begins; false if that is not what comes at i, or the array or object ends.
+func nextValue(b []byte, i int, delimiter byte) (start int, more bool) {
+	if i = skipSpace(b, i); i == len(b) || b[i] != delimiter {
 		return i, false
 	}
 	i = skipSpace(b, i+1)
@@ -109,8 +109,8 @@ func Text(value []byte) (text string, ok bool) {
 // Integer returns a number without fraction and exponent; false if the value is none. Of one that int64 does not hold it returns
 // the nearest that it does, as strconv.ParseInt.
 func Integer(value []byte) (n int64, ok bool) {
-	const digitsMax = 18 // that fit for sure
-	if len(value) == 0 || len(value) > digitsMax || value[0] == '-' {
+	const maxSafeDigits = 18 // that fit for sure
+	if len(value) == 0 || len(value) > maxSafeDigits || value[0] == '-' {
 		n, err := strconv.ParseInt(string(value), 10, 64)
 		// ParseInt reports an overflow before it reaches a fraction or an exponent.
 		return n, err == nil || errors.Is(err, strconv.ErrRange) && !bytes.ContainsAny(value, ".eE")
@@ -150,11 +150,11 @@ func SkipValue(b []byte, i int) int {
 		case c == '}' || c == ']':
 			depth--
 			i++
-		case ends(c):
+		case isDelimiter(c):
 			i++
 			continue // inside an object or array
 		default: // a number or a word
-			for i < len(b) && !ends(b[i]) {
+			for i < len(b) && !isDelimiter(b[i]) {
 				i++
 			}
 		}
@@ -165,5 +165,5 @@ func SkipValue(b []byte, i int) int {
 	return min(i, len(b))
 }
 
-// ends says whether a byte ends a number or a word.
-func ends(c byte) bool { return c == ',' || c == ']' || c == '}' || c == ':' || c <= ' ' }
+// isDelimiter says whether a byte ends a number or a word.
+func isDelimiter(c byte) bool { return c == ',' || c == ']' || c == '}' || c == ':' || c <= ' ' }

@@ -18,7 +18,7 @@ func Append(b []byte, value any) []byte {
 	case nil:
 		return append(b, "null"...)
 	case string:
-		if plain(v) {
+		if needsNoEscaping(v) {
 			return append(append(append(b, '"'), v...), '"')
 		}
 	case int:
@@ -77,8 +77,8 @@ func appendArray(b []byte, elements []json.RawMessage) []byte {
 }
 
 func appendObject(b []byte, members map[string]any) []byte {
-	var few [8]string // most have no more
-	names := few[:0]
+	var stackBuf [8]string // most have no more
+	names := stackBuf[:0]
 	for name := range members {
 		names = append(names, name)
 	}
@@ -114,8 +114,8 @@ func Compact(text json.RawMessage) json.RawMessage {
 	return b.Bytes()
 }
 
-// plain says whether a string is written as it is.
-func plain(s string) bool {
+// needsNoEscaping says whether a string is written as it is.
+func needsNoEscaping(s string) bool {
 	for i := range len(s) {
 		if c := s[i]; c < ' ' || c == '"' || c == '\\' || c == '<' || c == '>' || c == '&' || c >= 0x7f {
 			return false
