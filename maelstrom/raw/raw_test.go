@@ -13,7 +13,7 @@ import (
 	_ "dongne/internal/testsize" // fixes the seed of rapid
 )
 
-// genValue is of the types that Append knows, and of others.
+// genValue generates values of types with and without a fast path in Append.
 var genValue = rapid.Custom(func(t *rapid.T) any {
 	text := rapid.OneOf(rapid.StringMatching(`[a-z0-9_ -]*`), rapid.String())
 	raw := rapid.Custom(func(t *rapid.T) json.RawMessage {
@@ -49,7 +49,7 @@ func TestAppendMatchesMarshal(t *testing.T) {
 	Append(nil, make(chan int))
 }
 
-// What is read by parts is what encoding/json reads, and each part stands where it says.
+// Members, Get and Elements agree with encoding/json, and Member.At is the offset of the value.
 func TestReadersMatchUnmarshal(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := Append(nil, genValue.Draw(t, "value"))
@@ -57,7 +57,7 @@ func TestReadersMatchUnmarshal(t *testing.T) {
 			text, _ = json.MarshalIndent(json.RawMessage(text), "  ", " ")
 		}
 		var want map[string]json.RawMessage
-		json.Unmarshal(text, &want) // another value has no members
+		json.Unmarshal(text, &want) // want stays empty unless text is an object
 		got := map[string]json.RawMessage{}
 		for m := range Members(text) {
 			if got[string(m.Name)] = m.Value; string(text[m.At:m.At+len(m.Value)]) != string(m.Value) {
@@ -122,7 +122,7 @@ func TestTextAndInteger(t *testing.T) {
 	}
 }
 
-// What is no JSON is read to its end, and does no harm.
+// The readers terminate without a panic on invalid JSON. Their results are unspecified.
 func TestInvalidJSONDoesNotPanic(t *testing.T) {
 	for _, valid := range []string{`{"a" : [1, {"b\\u0031":"c\\""}], "d":null}`, `[ "a", {"b":[]}, 3,14,15]`} {
 		for cut := range valid {

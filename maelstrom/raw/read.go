@@ -14,14 +14,15 @@ import (
 	"unicode/utf8"
 )
 
-// A Member of an object. Its value is a part of the object's text, without blanks around it.
+// A Member is a name and a value in a JSON object. Value is a slice of the object's text, without
+// surrounding white space.
 type Member struct {
 	Name  []byte
 	Value json.RawMessage
 	At    int // the offset of Value
 }
 
-// Members returns the members of an object in their order; of other values there are none.
+// Members yields the members of an object in order. It yields nothing for other values.
 func Members(object []byte) iter.Seq[Member] {
 	return func(yield func(Member) bool) {
 		for i, more := nextValue(object, 0, '{'); more; i, more = nextValue(object, i, ',') {
@@ -57,11 +58,12 @@ func Get(object []byte, name string) (value json.RawMessage) {
 	return value
 }
 
-// Elements returns the elements of an array, as parts of its text; of other values there are none.
+// Elements yields the elements of an array as slices of its text. It yields nothing for other
+// values.
 func Elements(array []byte) iter.Seq[json.RawMessage] {
 	return func(yield func(json.RawMessage) bool) {
 		for i, more := nextValue(array, 0, '['); more; i, more = nextValue(array, i, ',') {
-			// Reads of a set are long arrays of integers, which need no scanner but this one.
+			// This loop is a fast path for long arrays of integers, such as the reads of a set.
 			for {
 				end := i
 				for end < len(array) && isDigit(array[end]) {
@@ -84,7 +86,8 @@ func Elements(array []byte) iter.Seq[json.RawMessage] {
 	}
 }
 
-// nextValue returns where the value after the given byte begins; false if that is not what comes at i, or the array or object ends.
+// nextValue skips the delimiter at i and the white space around it, and returns the offset of the
+// following value. It returns false if the delimiter is missing, or if the array or object ends.
 func nextValue(b []byte, i int, delimiter byte) (start int, more bool) {
 	if i = skipSpace(b, i); i == len(b) || b[i] != delimiter {
 		return i, false
@@ -93,7 +96,7 @@ func nextValue(b []byte, i int, delimiter byte) (start int, more bool) {
 	return i, i < len(b) && b[i] != '}' && b[i] != ']'
 }
 
-// Text returns what a string says; false if the value is none.
+// Text decodes a JSON string. It returns false if the value is not a string.
 func Text(value []byte) (text string, ok bool) {
 	if len(value) < 2 || value[0] != '"' {
 		return "", false
@@ -106,10 +109,10 @@ func Text(value []byte) (text string, ok bool) {
 	return string(value[1 : len(value)-1]), true
 }
 
-// Integer returns a number without fraction and exponent; false if the value is none. Of one that int64 does not hold it returns
-// the nearest that it does, as strconv.ParseInt.
+// Integer parses a JSON number without a fraction or an exponent, and returns false for any other
+// value. Like strconv.ParseInt, it returns the nearest int64 if the number is out of range.
 func Integer(value []byte) (n int64, ok bool) {
-	const maxSafeDigits = 18 // that fit for sure
+	const maxSafeDigits = 18 // this many digits always fit in an int64
 	if len(value) == 0 || len(value) > maxSafeDigits || value[0] == '-' {
 		n, err := strconv.ParseInt(string(value), 10, 64)
 		// ParseInt reports an overflow before it reaches a fraction or an exponent.
@@ -133,7 +136,7 @@ func skipSpace(b []byte, i int) int {
 	return i
 }
 
-// SkipValue returns the index after the value that begins at i.
+// SkipValue returns the index after the value that starts at i.
 func SkipValue(b []byte, i int) int {
 	for depth := 0; i < len(b); {
 		switch c := b[i]; {
@@ -153,7 +156,7 @@ func SkipValue(b []byte, i int) int {
 		case isDelimiter(c):
 			i++
 			continue // inside an object or array
-		default: // a number or a word
+		default: // a number, true, false or null
 			for i < len(b) && !isDelimiter(b[i]) {
 				i++
 			}
@@ -165,5 +168,5 @@ func SkipValue(b []byte, i int) int {
 	return min(i, len(b))
 }
 
-// isDelimiter says whether a byte ends a number or a word.
+// isDelimiter reports whether c ends a number or a literal such as true.
 func isDelimiter(c byte) bool { return c == ',' || c == ']' || c == '}' || c == ':' || c <= ' ' }

@@ -8,11 +8,12 @@ import (
 	"unicode/utf8"
 )
 
-// An Appender is a value that writes itself.
+// An Appender is a value that can append its own JSON encoding.
 type Appender interface{ AppendJSON(b []byte) []byte }
 
-// Append appends a value as json.Marshal writes it. It is fast for what messages are made of, and panics where json.Marshal
-// has an error; but a json.RawMessage has to be valid already.
+// Append appends the same encoding of value as json.Marshal. It has fast paths for the types that
+// are common in messages. It panics if json.Marshal would fail, except that a json.RawMessage is
+// assumed to be valid.
 func Append(b []byte, value any) []byte {
 	switch v := value.(type) {
 	case nil:
@@ -77,7 +78,7 @@ func appendArray(b []byte, elements []json.RawMessage) []byte {
 }
 
 func appendObject(b []byte, members map[string]any) []byte {
-	var stackBuf [8]string // most have no more
+	var stackBuf [8]string // avoids an allocation for small objects
 	names := stackBuf[:0]
 	for name := range members {
 		names = append(names, name)
@@ -94,8 +95,8 @@ func appendObject(b []byte, members map[string]any) []byte {
 	return append(b, '}')
 }
 
-// IsCompact says whether json.Marshal leaves a json.RawMessage as it is, at a glance: a blank in a string looks like one
-// outside.
+// IsCompact reports whether json.Marshal would leave a json.RawMessage unchanged. The check is
+// quick and conservative. For example, it returns false for a space inside a string.
 func IsCompact(text []byte) bool {
 	for _, c := range text {
 		if c <= ' ' || c == '<' || c == '>' || c == '&' || c >= utf8.RuneSelf {
@@ -105,7 +106,7 @@ func IsCompact(text []byte) bool {
 	return true
 }
 
-// Compact returns the JSON without blanks between its parts, as encoding/json writes a json.RawMessage.
+// Compact returns text without white space between its tokens. It returns invalid JSON unchanged.
 func Compact(text json.RawMessage) json.RawMessage {
 	var b bytes.Buffer
 	if IsCompact(text) || json.Compact(&b, text) != nil {
@@ -114,7 +115,7 @@ func Compact(text json.RawMessage) json.RawMessage {
 	return b.Bytes()
 }
 
-// needsNoEscaping says whether a string is written as it is.
+// needsNoEscaping reports whether s has only ASCII characters that json.Marshal does not escape.
 func needsNoEscaping(s string) bool {
 	for i := range len(s) {
 		if c := s[i]; c < ' ' || c == '"' || c == '\\' || c == '<' || c == '>' || c == '&' || c >= 0x7f {
