@@ -38,12 +38,12 @@ func TestAppendMatchesMarshal(t *testing.T) {
 			t.Skip(err)
 		}
 		if got := Append([]byte("x"), value); string(got) != "x"+string(want) {
-			t.Errorf("Append(%#v) = %s, json.Marshal %s", value, got, want)
+			t.Errorf("Append(%#v) = %s, want x%s", value, got, want)
 		}
 	})
 	defer func() {
 		if recover() == nil {
-			t.Error("Append wrote a channel")
+			t.Error("Append(channel) returned, want a panic")
 		}
 	}()
 	Append(nil, make(chan int))
@@ -60,8 +60,9 @@ func TestReadersMatchUnmarshal(t *testing.T) {
 		json.Unmarshal(text, &want) // want stays empty unless text is an object
 		got := map[string]json.RawMessage{}
 		for m := range Members(text) {
-			if got[string(m.Name)] = m.Value; string(text[m.At:m.At+len(m.Value)]) != string(m.Value) {
-				t.Errorf("%s: member %s is not at %d", text, m.Name, m.At)
+			got[string(m.Name)] = m.Value
+			if atOffset := text[m.At : m.At+len(m.Value)]; string(atOffset) != string(m.Value) {
+				t.Errorf("Members(%s): offset %d of member %s has %s, want %s", text, m.At, m.Name, atOffset, m.Value)
 			}
 		}
 		for name, value := range want {

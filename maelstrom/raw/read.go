@@ -35,7 +35,8 @@ func Members(object []byte) iter.Seq[Member] {
 				text, _ := Text(object[i:end])
 				name = []byte(text)
 			}
-			if i, more = nextValue(object, end, ':'); !more {
+			i, more = nextValue(object, end, ':')
+			if !more {
 				return
 			}
 			end = SkipValue(object, i)
@@ -89,7 +90,8 @@ func Elements(array []byte) iter.Seq[json.RawMessage] {
 // nextValue skips the delimiter at i and the white space around it, and returns the offset of the
 // following value. It returns false if the delimiter is missing, or if the array or object ends.
 func nextValue(b []byte, i int, delimiter byte) (start int, more bool) {
-	if i = skipSpace(b, i); i == len(b) || b[i] != delimiter {
+	i = skipSpace(b, i)
+	if i == len(b) || b[i] != delimiter {
 		return i, false
 	}
 	i = skipSpace(b, i+1)
