@@ -64,7 +64,7 @@ func TestTraceWithInterleavedLines(t *testing.T) {
 }
 
 // A node that raises an exception when its stdin closes must not hide the first one.
-func TestFirstAndLatestTrace(t *testing.T) {
+func TestFirstAndLatestTraceAreKept(t *testing.T) {
 	log := readTrace(t, "main.py") + readTrace(t, "task.py") + readTrace(t, "during.py")
 	wantExcerpt(t, "three traces", log, "IndexError", "NameError")
 }
@@ -94,7 +94,7 @@ func TestExcerptWithoutTrace(t *testing.T) {
 }
 
 // The backtrace of a Rust panic has lines that look like frames of Node.js.
-func TestRustBacktrace(t *testing.T) {
+func TestRustBacktraceKeepsPanicMessage(t *testing.T) {
 	log := "thread 'main' panicked at src/main.rs:2:5:\nboom\nstack backtrace:\n" +
 		strings.Repeat("   0: node::main\n             at ./src/main.rs:2:5\n", 5)
 	wantExcerpt(t, "Rust", log, "panicked at", "boom")
