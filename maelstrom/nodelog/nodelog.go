@@ -13,9 +13,9 @@ import (
 
 const (
 	maxTailLines   = 32
-	maxLaterLines  = 4 // after a stack trace
+	maxLaterLines  = 4 // the lines that are shown after a stack trace
 	maxLineBytes   = 400
-	maxPrefixBytes = 100 // in which a log line has its time, its prefix and its first words
+	maxPrefixBytes = 100 // enough for a log line's time, prefix and first words
 )
 
 // IsRoutine reports whether the official Go library logs the line in normal operation. The library
@@ -41,7 +41,7 @@ var (
 type Tail struct {
 	mu      sync.Mutex
 	traces  traces
-	lines   []tailLine // since the latest trace
+	lines   []tailLine // the lines since the latest stack trace
 	crashed bool       // lines starts with a Go crash
 }
 

@@ -20,7 +20,7 @@ var (
 		`^(Caused by: | +\[cause\]: |During handling of the above |The above exception was )`)
 )
 
-const maxFrameLines = 9 // of one exception
+const maxFrameLines = 9 // per exception
 
 // traces collects the first and the latest stack trace of Python, Node.js, Ruby or Java. The first
 // often causes the later ones, and the latest may have ended the process.
@@ -28,7 +28,7 @@ type traces struct {
 	first, latest []string
 	open          bool // latest may continue
 	python        bool // latest still lacks its exception line
-	frameLines    int  // of the current exception
+	frameLines    int  // the number of frame lines kept for the current exception
 }
 
 // add reports whether a line belongs to a stack trace, and records it if so.
