@@ -61,7 +61,9 @@ func (t *Tail) Add(line []byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if strings.HasPrefix(text, "panic: ") || strings.HasPrefix(text, "fatal error: ") {
-		t.traces, t.lines, t.crashed = traces{}, nil, true
+		t.traces = traces{}
+		t.lines = nil
+		t.crashed = true
 	}
 	last := len(t.lines) - 1
 	previous := ""
@@ -73,7 +75,7 @@ func (t *Tail) Add(line []byte) {
 		return
 	}
 	switch {
-	case t.crashed && len(t.lines) == maxTailLines:
+	case t.crashed && len(t.lines) == maxTailLines: // keep the start of the crash
 	case last >= 0 && withoutDigits(previous) == withoutDigits(text):
 		t.lines[last] = tailLine{text, t.lines[last].repeats + 1}
 	case len(t.lines) == maxTailLines:

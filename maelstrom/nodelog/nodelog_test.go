@@ -30,11 +30,11 @@ func TestTailSkipsRoutineLines(t *testing.T) {
 func TestTailLimit(t *testing.T) {
 	stacks := strings.Repeat("main.handle()\n\tnode.go:7\n", 100)
 	if got := tailOf(stacks + "last"); len(got) != maxTailLines || got[maxTailLines-1] != "stderr: last" {
-		t.Errorf("tail of a long log = %q", got)
+		t.Errorf("tail of a long log = %q, want its last %d lines", got, maxTailLines)
 	}
 	const cause = "fatal error: concurrent map writes"
 	if got := tailOf(stacks + cause + "\n" + stacks); len(got) != maxTailLines || got[0] != Prefix+cause {
-		t.Errorf("tail of a crash = %q", got)
+		t.Errorf("tail of a crash = %q, want %d lines that start with %q", got, maxTailLines, cause)
 	}
 }
 
