@@ -182,8 +182,8 @@ func (t *txnRun) check(j *judge) part {
 	return t.upstream()
 }
 
-func (t *txnRun) speaker(txns []elle.Txn) elle.Speaker {
-	return elle.Speaker{Txns: txns, Registers: t.registers, Where: func(txn int) string {
+func (t *txnRun) speaker(txns []elle.Txn) elle.Explainer {
+	return elle.Explainer{Txns: txns, Registers: t.registers, Where: func(txn int) string {
 		return strings.TrimPrefix(t.node(t.begun[txn]), "the node of ") + " at " + t.at(t.begun[txn])
 	}}
 }

@@ -18,7 +18,7 @@ const (
 )
 
 // arrow is how a kind of step is drawn.
-type arrow struct{ label, colour string }
+type arrow struct{ label, color string }
 
 var arrows = map[string]arrow{
 	"ww": {"ww: wrote before", "#0b62a4"}, "wr": {"wr: was read by", "#1a7f37"}, "rw": {"rw: did not see", "#c2185b"},
@@ -28,10 +28,10 @@ var arrows = map[string]arrow{
 // box is where a micro-operation is drawn.
 type box struct{ x, y, width float64 }
 
-func (b box) middle() float64 { return b.x + b.width/2 }
+func (b box) centerX() float64 { return b.x + b.width/2 }
 
 // Draw returns an SVG of a cycle: a row for each transaction, and an arrow to the next from the micro-operation that put it before that.
-func (s Speaker) Draw(a Anomaly) []byte {
+func (s Explainer) Draw(a Anomaly) []byte {
 	var rows, steps strings.Builder
 	boxes, left, width := map[At]box{}, 0.0, 0.0
 	for i, t := range a.txns() {
@@ -42,11 +42,11 @@ func (s Speaker) Draw(a Anomaly) []byte {
 	for i, t := range a.txns() {
 		x, y := left, float64(marginTop+i*rowHeight)
 		for j, op := range s.Txns[t].Ops {
-			text := s.text(op)
+			text := s.formatOp(op)
 			b := box{x, y, float64(utf8.RuneCountInString(text))*letterWidth + 14}
 			boxes[At{t, j}] = b
 			fmt.Fprintf(&rows, `<rect x="%.1f" y="%.1f" width="%.1f" height="%d" rx="4"/><text x="%.1f" y="%.1f" text-anchor="middle">%s</text>`+"\n",
-				b.x, b.y, b.width, boxHeight, b.middle(), b.y+17, escape(text))
+				b.x, b.y, b.width, boxHeight, b.centerX(), b.y+17, escape(text))
 			x += b.width + boxGap
 		}
 		boxes[At{t, -1}] = box{left, y, x - left - boxGap}
@@ -69,7 +69,7 @@ func (s Speaker) Draw(a Anomaly) []byte {
 // drawStep draws an arrow to the row below, or the last one, around the left side back to the first row.
 func drawStep(b *strings.Builder, s Step, from, to box, last bool) {
 	a := arrows[s.Kind.String()]
-	x1, y1, x2, y2 := from.middle(), from.y+boxHeight, to.middle(), to.y
+	x1, y1, x2, y2 := from.centerX(), from.y+boxHeight, to.centerX(), to.y
 	path := fmt.Sprintf("M%.1f %.1fC%.1f %.1f %.1f %.1f %.1f %.1f", x1, y1, x1, y1+30, x2, y2-30, x2, y2)
 	x, y := (x1+x2)/2+6, (y1+y2)/2+4
 	if last {
@@ -78,7 +78,7 @@ func drawStep(b *strings.Builder, s Step, from, to box, last bool) {
 		x, y = side+6, y1+down-6
 	}
 	fmt.Fprintf(b, `<path d="%s" stroke="%s" marker-end="url(#end)"/><text x="%.1f" y="%.1f" class="step" style="fill:%s">%s</text>`+"\n",
-		path, a.colour, x, y, a.colour, a.label)
+		path, a.color, x, y, a.color, a.label)
 }
 
 func escape(s string) string {

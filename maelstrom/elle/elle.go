@@ -93,23 +93,23 @@ type Step struct {
 func Check(txns []Txn, o Options) (Result, error) {
 	a, err := newAnalysis(txns, o)
 	if err == nil {
-		err = a.twice
+		err = a.duplicateWriteErr
 	}
 	if err != nil {
 		return Result{}, err
 	}
-	a.readsAlone()
-	a.lostUpdates()
-	a.ownShown = o.Registers && a.showsOwn()
-	for _, k := range a.order {
+	a.checkReads()
+	a.checkLostUpdates()
+	a.readsOwnWrites = o.Registers && a.observesOwnWrites()
+	for _, k := range a.orderedKeys {
 		if o.Registers {
-			a.orderRegister(k)
+			a.addRegisterEdges(k)
 		} else {
-			a.orderList(k)
+			a.addListEdges(k)
 		}
 	}
-	a.processes()
-	a.cycles()
+	a.addProcessEdges()
+	a.findCycles()
 	a.saturate()
 	return a.result(), nil
 }
@@ -122,30 +122,30 @@ func newAnalysis(txns []Txn, o Options) (*analysis, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &analysis{Options: o, txns: txns, forbidden: forbidden, keys: map[int]*key{}, writes: map[version]write{}, null: []int{}}
-	a.index()
+	a := &analysis{Options: o, txns: txns, forbidden: forbidden, keys: map[int]*keyOps{}, writes: map[version]write{}, nullList: []int{}}
+	a.indexOps()
 	return a, nil
 }
 
 // analysis is one Check.
 type analysis struct {
 	Options
-	txns      []Txn
-	forbidden map[string]bool // types of anomalies
-	keys      map[int]*key
-	order     []*key // the keys, by their first use
-	writes    map[version]write
-	twice     error // a value was written twice to a key
-	null      []int // what a read of null counts as
-	registers []*register
-	ownShown  bool // of registers: transactions find what they have written themselves
-	edges     []edge
-	loops     bool // there would be an edge from a transaction to itself
-	found     []Anomaly
+	txns              []Txn
+	forbidden         map[string]bool // types of anomalies
+	keys              map[int]*keyOps
+	orderedKeys       []*keyOps // the keys, by their first use
+	writes            map[version]write
+	duplicateWriteErr error // a value was written twice to a key
+	nullList          []int // what a read of null counts as
+	registers         []*register
+	readsOwnWrites    bool // of registers: transactions find what they have written themselves
+	edges             []edge
+	hasSelfEdge       bool // there would be an edge from a transaction to itself
+	anomalies         []Anomaly
 }
 
-// key is all that concerns one key.
-type key struct {
+// keyOps is all that concerns one key.
+type keyOps struct {
 	name   int
 	writes []At // all, by their transactions' invocation
 	reads  []At // of transactions that are OK
@@ -159,37 +159,37 @@ type write struct {
 	number int
 }
 
-const examplesMax = 3 // of one type of anomaly
+const maxExamples = 3 // of one type of anomaly
 
-// add keeps an anomaly, unless there are enough like it, or one of the same transaction.
-func (a *analysis) add(anomaly Anomaly) {
-	alike := 0
-	for _, other := range a.found {
+// addAnomaly keeps an anomaly, unless there are enough like it, or one of the same transaction.
+func (a *analysis) addAnomaly(anomaly Anomaly) {
+	sameType := 0
+	for _, other := range a.anomalies {
 		if other.Type != anomaly.Type {
 			continue
 		}
-		if alike++; alike == examplesMax || len(anomaly.At) > 0 && other.At[0].Txn == anomaly.At[0].Txn {
+		if sameType++; sameType == maxExamples || len(anomaly.At) > 0 && other.At[0].Txn == anomaly.At[0].Txn {
 			return
 		}
 	}
-	a.found = append(a.found, anomaly)
+	a.anomalies = append(a.anomalies, anomaly)
 }
 
 func (a *analysis) op(at At) *Op { return &a.txns[at.Txn].Ops[at.Op] }
 
-// live says that the transaction happened, for all that is known.
-func (a *analysis) live(at At) bool { return a.txns[at.Txn].Outcome != Failed }
+// mayHaveCommitted says that the transaction happened, for all that is known.
+func (a *analysis) mayHaveCommitted(at At) bool { return a.txns[at.Txn].Outcome != Failed }
 
-func (a *analysis) index() {
+func (a *analysis) indexOps() {
 	for t := range a.txns {
 		txn := &a.txns[t]
 		for i := range txn.Ops {
 			op, at := &txn.Ops[i], At{t, i}
 			k := a.keys[op.Key]
 			if k == nil {
-				k = &key{name: op.Key}
+				k = &keyOps{name: op.Key}
 				a.keys[op.Key] = k
-				a.order = append(a.order, k)
+				a.orderedKeys = append(a.orderedKeys, k)
 			}
 			if !op.Write {
 				if txn.Outcome == OK {
@@ -200,8 +200,8 @@ func (a *analysis) index() {
 			v := version{op.Key, op.Value}
 			if _, twice := a.writes[v]; !twice {
 				a.writes[v] = write{at, len(k.writes)}
-			} else if a.twice == nil {
-				a.twice = fmt.Errorf("elle: %d was written to key %d twice, so reads cannot identify its writer",
+			} else if a.duplicateWriteErr == nil {
+				a.duplicateWriteErr = fmt.Errorf("elle: %d was written to key %d twice, so reads cannot identify its writer",
 					op.Value, op.Key)
 			}
 			k.writes = append(k.writes, at)
@@ -209,18 +209,18 @@ func (a *analysis) index() {
 	}
 }
 
-// edge adds that a transaction came before another.
-func (a *analysis) edge(kind Kind, from, to At) {
+// addEdge adds that a transaction came before another.
+func (a *analysis) addEdge(kind Kind, from, to At) {
 	if from.Txn == to.Txn {
-		a.loops = true
+		a.hasSelfEdge = true
 		return
 	}
 	a.edges = append(a.edges, edge{int32(from.Txn), int32(to.Txn), int32(from.Op), int32(to.Op), kind})
 }
 
-// processes adds the order of each process's transactions, where models care for it and not for time, which implies it.
-func (a *analysis) processes() {
-	if a.timed() || !a.forbidden["G0-process"] {
+// addProcessEdges adds the order of each process's transactions, where models care for it and not for time, which implies it.
+func (a *analysis) addProcessEdges() {
+	if a.needsRealtime() || !a.forbidden["G0-process"] {
 		return
 	}
 	last := map[int]int{}
@@ -229,18 +229,18 @@ func (a *analysis) processes() {
 		if txn.Outcome != OK {
 			continue
 		}
-		if before, ok := last[txn.Process]; ok {
-			a.edge(Process, At{before, -1}, At{t, -1})
+		if previous, ok := last[txn.Process]; ok {
+			a.addEdge(Process, At{previous, -1}, At{t, -1})
 		}
 		last[txn.Process] = t
 	}
 }
 
-// timed says that a transaction must see what had ended before it began.
-func (a *analysis) timed() bool { return a.forbidden["G0-realtime"] }
+// needsRealtime says that a transaction must see what had ended before it began.
+func (a *analysis) needsRealtime() bool { return a.forbidden["G0-realtime"] }
 
 func (a *analysis) result() Result {
-	r := Result{Anomalies: a.found, Empty: len(a.edges) == 0 && !(a.timed() && a.anyInOrder())}
+	r := Result{Anomalies: a.anomalies, Empty: len(a.edges) == 0 && !(a.needsRealtime() && a.hasRealtimeEdge())}
 	slices.SortStableFunc(r.Anomalies, func(x, y Anomaly) int { return severity(x.Type) - severity(y.Type) })
 	var types []string
 	for _, anomaly := range r.Anomalies {
@@ -263,7 +263,7 @@ func (a *analysis) result() Result {
 	return r
 }
 
-// anyInOrder says whether a transaction ended before another began.
-func (a *analysis) anyInOrder() bool {
+// hasRealtimeEdge says whether a transaction ended before another began.
+func (a *analysis) hasRealtimeEdge() bool {
 	return slices.ContainsFunc(a.txns, func(t Txn) bool { return t.Outcome == OK && t.Done < a.txns[len(a.txns)-1].Invoked })
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// script returns transactions, one of each text:
+// parseTxns returns transactions, one of each text:
 //
 //	x+1 x+2     appends to the list x
 //	x=1         writes the register x
@@ -17,7 +17,7 @@ import (
 //	2-5 x+1     it took from 2 to 5; otherwise all run at the same time
 //	p1 x+1      the process; otherwise each has its own
 //	fail x+1    and unknown x+1: how it ended
-func script(lines ...string) (txns []Txn) {
+func parseTxns(lines ...string) (txns []Txn) {
 	for i, line := range lines {
 		t := Txn{Process: -1 - i, Done: 1000}
 		for word := range strings.FieldsSeq(line) {
@@ -97,7 +97,7 @@ func TestAnomalies(t *testing.T) {
 		{"write skew, and both wrote what nobody has read yet", "G2-item PL-SI-cycle-exists" + strongSI, []string{"x: y+1 z+1", "y: x+1 z+2"}},
 		{"that in a process", "G2-item-process G2-item-realtime" + strongSI, []string{"1-9 y: z+1 x+1", "p1 1-2 y+1", "p1 3-4 x: z+2"}},
 	} {
-		testModels(t, c.name, Check, c.txns, Options{}, c.types)
+		checkUnderAllModels(t, c.name, Check, c.txns, Options{}, c.types)
 	}
 }
 
@@ -134,13 +134,13 @@ func TestAnomaliesOfRegisters(t *testing.T) {
 			"strong-session-serializable-cycle-exists" + strongSI, "",
 			[]string{"x=1 y=1", "y:1 x=2 z=1", "z:1 x:1"}},
 	} {
-		testModels(t, c.name, Check, c.txns, Options{Registers: true}, c.types)
-		testModels(t, "upstream: "+c.name, Upstream, c.txns, Options{Registers: true}, c.upstream)
+		checkUnderAllModels(t, c.name, Check, c.txns, Options{Registers: true}, c.types)
+		checkUnderAllModels(t, "upstream: "+c.name, Upstream, c.txns, Options{Registers: true}, c.upstream)
 	}
 }
 
 // What Elle finds in lists, where it is not what Check finds.
-func TestUpstreamLists(t *testing.T) {
+func TestUpstreamAnomaliesOfLists(t *testing.T) {
 	for _, c := range []struct {
 		name, types string
 		txns        []string
@@ -151,53 +151,53 @@ func TestUpstreamLists(t *testing.T) {
 		{"null is not []", "G2-item", []string{"x:- x+1", "x: x+2"}},
 		{"a failed append between two that wrote over each other", "G1a dirty-update", []string{"x+1 y+2", "x+2 y+1", "fail x+9", "x:1,9,2 y:1,2"}},
 	} {
-		testModels(t, c.name, Upstream, c.txns, Options{}, c.types)
+		checkUnderAllModels(t, c.name, Upstream, c.txns, Options{}, c.types)
 	}
-	if _, err := Upstream(script("x+1", "x:7"), Options{}); err == nil {
+	if _, err := Upstream(parseTxns("x+1", "x:7"), Options{}); err == nil {
 		t.Error("Upstream has a verdict on a list with a value that nobody wrote")
 	}
 }
 
-// testModels wants Check to find something under each model that forbids one of the types, no other types, and each of them under one.
-func testModels(t *testing.T, name string, check func([]Txn, Options) (Result, error), txns []string, o Options, types string) {
+// checkUnderAllModels wants Check to find something under each model that forbids one of the types, no other types, and each of them under one.
+func checkUnderAllModels(t *testing.T, name string, check func([]Txn, Options) (Result, error), txns []string, o Options, types string) {
 	t.Helper()
-	all, shown := map[string]bool{}, strings.Fields(types)
-	for model, forbidden := range specified(t) {
+	reported, wantTypes := map[string]bool{}, strings.Fields(types)
+	for model, forbidden := range loadModels(t) {
 		o.Models = []string{model}
-		r, err := check(script(txns...), o)
+		r, err := check(parseTxns(txns...), o)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		for _, found := range r.Bad {
-			all[found] = true
+			reported[found] = true
 			if !forbidden[found] {
 				t.Errorf("%s: Check(%q) finds %s, which %s allows", name, txns, found, model)
 			}
 		}
-		if want := slices.ContainsFunc(shown, func(s string) bool { return forbidden[s] }); want != (len(r.Bad) > 0) {
+		if want := slices.ContainsFunc(wantTypes, func(s string) bool { return forbidden[s] }); want != (len(r.Bad) > 0) {
 			t.Errorf("%s: Check(%q) finds %v, and %s forbids one of %q: %v", name, txns, r.Bad, model, types, want)
 		}
 	}
-	slices.Sort(shown)
-	if found := slices.Sorted(maps.Keys(all)); !slices.Equal(found, shown) {
-		t.Errorf("%s: Check(%q) finds %q in all, want %q", name, txns, found, shown)
+	slices.Sort(wantTypes)
+	if found := slices.Sorted(maps.Keys(reported)); !slices.Equal(found, wantTypes) {
+		t.Errorf("%s: Check(%q) finds %q in all, want %q", name, txns, found, wantTypes)
 	}
 }
 
 // The smallest cycle is shown, and its words name its transactions and what each did.
 func TestExplain(t *testing.T) {
-	txns := script("1-2 x+1", "3-4 y+1", "5-6 z+1 y:1", "7-8 x: z:1")
+	txns := parseTxns("1-2 x+1", "3-4 y+1", "5-6 z+1 y:1", "7-8 x: z:1")
 	r, err := Check(txns, Options{})
 	if err != nil || len(r.Anomalies) != 1 {
 		t.Fatalf("Check = %v, %v, want one anomaly", r, err)
 	}
-	s := Speaker{Txns: txns, Where: func(txn int) string { return fmt.Sprint("number ", txn) }}
+	s := Explainer{Txns: txns, Where: func(txn int) string { return fmt.Sprint("number ", txn) }}
 	want := "G-single-item-realtime (stale read): T1 (number 3) read [] from key 120, so it missed the 1 that T2 (number 0) appended. " +
 		"T2 finished before T1 started. No order of these transactions explains this"
 	if got := s.Explain(r.Anomalies[0]); got != want {
 		t.Errorf("Explain = %q, want %q", got, want)
 	}
-	registers := Speaker{Txns: script("x=1 x:2 x=3", "x=2", "z=1 z:1"), Registers: true, Where: s.Where}
+	registers := Explainer{Txns: parseTxns("x=1 x:2 x=3", "x=2", "z=1 z:1"), Registers: true, Where: s.Where}
 	dirty, err := Check(registers.Txns, Options{Registers: true, Models: []string{"read-uncommitted"}})
 	if err != nil || len(dirty.Anomalies) == 0 {
 		t.Fatalf("Check = %v, %v, want a dirty write", dirty, err)

@@ -53,16 +53,16 @@ func newGraph(txns []Txn, edges []edge) *graph {
 	for v := range txns {
 		g.first[v+1] += g.first[v]
 	}
-	at := slices.Clone(g.first)
+	nextSlot := slices.Clone(g.first)
 	for _, e := range edges {
-		g.edges[at[e.from]] = e
-		at[e.from]++
+		g.edges[nextSlot[e.from]] = e
+		nextSlot[e.from]++
 	}
 	return g
 }
 
-// ended returns when a transaction ended, for all that is known.
-func (g *graph) ended(v int32) int {
+// completion returns when a transaction ended, for all that is known.
+func (g *graph) completion(v int32) int {
 	if g.txns[v].Outcome == OK {
 		return g.txns[v].Done
 	}
@@ -72,21 +72,21 @@ func (g *graph) ended(v int32) int {
 // components are the strongly connected ones of a graph, or of what a rule leaves of it. A state is a transaction; if no two RW may
 // follow each other, it is one of two: 2v, and 2v+1 where the last edge was RW.
 type components struct {
-	width int32 // states of a transaction
-	of    []int32
-	cycle []bool // by component: there is one
-	ends  []int  // by component: when the first of the transactions ended that it leads to
+	statesPerTxn  int32 // states of a transaction
+	componentOf   []int32
+	cyclic        []bool // by component: there is one
+	minCompletion []int  // by component: when the first of the transactions ended that it leads to
 }
 
-// components finds them in linear time (Tarjan 1972). Edges of kinds that are not allowed do not count.
-func (g *graph) components(allowed Kind, apart bool) *components {
-	width := int32(1)
-	if apart {
-		width = 2
+// findComponents finds them in linear time (Tarjan 1972). Edges of kinds that are not allowed do not count.
+func (g *graph) findComponents(allowed Kind, nonadjacentRW bool) *components {
+	statesPerTxn := int32(1)
+	if nonadjacentRW {
+		statesPerTxn = 2
 	}
-	n := width * int32(len(g.txns))
-	t := &tarjan{graph: g, allowed: allowed, components: &components{width: width, of: make([]int32, n)},
-		index: make([]int32, n), low: make([]int32, n), ends: make([]int, n)}
+	n := statesPerTxn * int32(len(g.txns))
+	t := &tarjan{graph: g, allowed: allowed, components: &components{statesPerTxn: statesPerTxn, componentOf: make([]int32, n)},
+		index: make([]int32, n), lowLink: make([]int32, n), stateMinCompletion: make([]int, n)}
 	for state := range n {
 		if t.index[state] == 0 {
 			t.search(state)
@@ -98,60 +98,60 @@ func (g *graph) components(allowed Kind, apart bool) *components {
 type tarjan struct {
 	*graph
 	*components
-	allowed Kind
-	index   []int32 // by state: when it was found, from 1
-	low     []int32
-	ends    []int
-	count   int32
-	open    []int32 // states without a component yet
-	path    []visit
+	allowed            Kind
+	index              []int32 // by state: when it was found, from 1
+	lowLink            []int32
+	stateMinCompletion []int
+	count              int32
+	stack              []int32 // states without a component yet
+	path               []visit
 }
 
 type visit struct{ state, edge int32 }
 
-const pending = -1 // instead of a component's number
+const noComponent = -1 // instead of a component's number
 
-func (t *tarjan) begin(state int32) {
+func (t *tarjan) push(state int32) {
 	t.count++
-	v := state / t.width
-	t.index[state], t.low[state], t.of[state], t.ends[state] = t.count, t.count, pending, t.ended(v)
-	t.open = append(t.open, state)
+	v := state / t.statesPerTxn
+	t.index[state], t.lowLink[state], t.componentOf[state], t.stateMinCompletion[state] = t.count, t.count, noComponent, t.completion(v)
+	t.stack = append(t.stack, state)
 	t.path = append(t.path, visit{state, t.first[v]})
 }
 
 func (t *tarjan) search(root int32) {
-	t.begin(root)
+	t.push(root)
 	for len(t.path) > 0 {
-		at := &t.path[len(t.path)-1]
-		state := at.state
-		if at.edge == t.first[state/t.width+1] {
+		top := &t.path[len(t.path)-1]
+		state := top.state
+		if top.edge == t.first[state/t.statesPerTxn+1] {
 			t.path = t.path[:len(t.path)-1]
-			if t.low[state] == t.index[state] {
-				t.close(state)
+			if t.lowLink[state] == t.index[state] {
+				t.popComponent(state)
 			}
 			if len(t.path) > 0 {
-				t.back(t.path[len(t.path)-1].state, state)
+				t.mergeSuccessor(t.path[len(t.path)-1].state, state)
 			}
 			continue
 		}
-		e := &t.edges[at.edge]
-		at.edge++
-		to, ok := t.next(state, e)
+		e := &t.edges[top.edge]
+		top.edge++
+		to, ok := t.followEdge(state, e)
 		switch {
 		case !ok:
 		case t.index[to] == 0:
-			t.begin(to)
+			t.push(to)
 		default:
-			t.back(state, to)
+			t.mergeSuccessor(state, to)
 		}
 	}
 }
 
-func (t *tarjan) next(state int32, e *edge) (to int32, ok bool) {
+func (t *tarjan) followEdge(state int32, e *edge) (to int32, ok bool) {
 	if e.kind&^t.allowed != 0 {
 		return 0, false
 	}
-	if t.width == 1 {
+	if t.statesPerTxn == 1 {
 		return e.to, true
 	}
 	if e.kind&RW == 0 {
@@ -160,28 +160,28 @@ func (t *tarjan) next(state int32, e *edge) (to int32, ok bool) {
 	return 2*e.to + 1, state%2 == 0
 }
 
-// back notes what is known of a state that another leads to.
-func (t *tarjan) back(state, to int32) {
-	if c := t.of[to]; c != pending {
-		t.ends[state] = min(t.ends[state], t.components.ends[c])
+// mergeSuccessor notes what is known of a state that another leads to.
+func (t *tarjan) mergeSuccessor(state, to int32) {
+	if c := t.componentOf[to]; c != noComponent {
+		t.stateMinCompletion[state] = min(t.stateMinCompletion[state], t.components.minCompletion[c])
 		return
 	}
-	t.low[state] = min(t.low[state], t.low[to])
-	t.ends[state] = min(t.ends[state], t.ends[to])
+	t.lowLink[state] = min(t.lowLink[state], t.lowLink[to])
+	t.stateMinCompletion[state] = min(t.stateMinCompletion[state], t.stateMinCompletion[to])
 }
 
-// close makes a component of the states found since its first.
-func (t *tarjan) close(root int32) {
-	at := len(t.open) - 1
-	for t.open[at] != root {
-		at--
+// popComponent makes a component of the states found since its first.
+func (t *tarjan) popComponent(root int32) {
+	start := len(t.stack) - 1
+	for t.stack[start] != root {
+		start--
 	}
-	all, c, ends := t.open[at:], int32(len(t.cycle)), math.MaxInt
-	for _, state := range all {
-		t.of[state] = c
-		ends = min(ends, t.ends[state])
+	members, c, earliest := t.stack[start:], int32(len(t.cyclic)), math.MaxInt
+	for _, state := range members {
+		t.componentOf[state] = c
+		earliest = min(earliest, t.stateMinCompletion[state])
 	}
-	t.cycle = append(t.cycle, len(all) > 1)
-	t.components.ends = append(t.components.ends, ends)
-	t.open = t.open[:at]
+	t.cyclic = append(t.cyclic, len(members) > 1)
+	t.components.minCompletion = append(t.components.minCompletion, earliest)
+	t.stack = t.stack[:start]
 }

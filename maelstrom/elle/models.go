@@ -108,8 +108,8 @@ var implies = relation{
 	"lost-update": "write-skew G2-item", "write-skew": "G2",
 }
 
-// from returns the names, and all that follow from them.
-func (r relation) from(names ...string) map[string]bool {
+// impliedBy returns the names, and all that follow from them.
+func (r relation) impliedBy(names ...string) map[string]bool {
 	all := map[string]bool{}
 	for todo := names; len(todo) > 0; todo = todo[1:] {
 		if !all[todo[0]] {
@@ -120,14 +120,14 @@ func (r relation) from(names ...string) map[string]bool {
 	return all
 }
 
-// to returns the names, and all from which one of them follows.
-func (r relation) to(names map[string]bool) map[string]bool {
+// implying returns the names, and all from which one of them follows.
+func (r relation) implying(names map[string]bool) map[string]bool {
 	all := maps.Clone(names)
-	for more := true; more; {
-		more = false
+	for changed := true; changed; {
+		changed = false
 		for name, others := range r {
 			if !all[name] && slices.ContainsFunc(strings.Fields(others), func(other string) bool { return all[other] }) {
-				all[name], more = true, true
+				all[name], changed = true, true
 			}
 		}
 	}
@@ -156,30 +156,30 @@ func Forbidden(models ...string) (map[string]bool, error) {
 		if !slices.Contains(known, name) {
 			return nil, fmt.Errorf("unknown consistency model %q; available: %s", name, strings.Join(known, ", "))
 		}
-		if friendly := aliases[name]; friendly != "" {
-			names[i] = friendly
+		if canonical := aliases[name]; canonical != "" {
+			names[i] = canonical
 		}
 	}
 	direct := map[string]bool{}
-	for model := range weaker.from(names...) {
+	for model := range weaker.impliedBy(names...) {
 		for _, anomaly := range strings.Fields(forbids[model]) {
 			direct[anomaly] = true
 		}
 	}
-	return implies.to(direct), nil
+	return implies.implying(direct), nil
 }
 
 // RuledOut returns the models that a history with such anomalies does not keep: the weakest, and all others.
 func RuledOut(anomalies ...string) (weakest, others []string) {
-	present, broken := implies.from(anomalies...), map[string]bool{}
+	present, violated := implies.impliedBy(anomalies...), map[string]bool{}
 	for model, forbidden := range forbids {
 		if slices.ContainsFunc(strings.Fields(forbidden), func(anomaly string) bool { return present[anomaly] }) {
-			broken[model] = true
+			violated[model] = true
 		}
 	}
-	broken = weaker.to(broken)
-	for _, model := range slices.Sorted(maps.Keys(broken)) {
-		if slices.ContainsFunc(strings.Fields(weaker[model]), func(other string) bool { return broken[other] }) {
+	violated = weaker.implying(violated)
+	for _, model := range slices.Sorted(maps.Keys(violated)) {
+		if slices.ContainsFunc(strings.Fields(weaker[model]), func(other string) bool { return violated[other] }) {
 			others = append(others, model)
 		} else {
 			weakest = append(weakest, model)

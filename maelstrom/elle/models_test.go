@@ -10,8 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// specified reads testdata/models.txt: by model, what it forbids.
-func specified(t *testing.T) map[string]map[string]bool {
+// loadModels reads testdata/models.txt: by model, what it forbids.
+func loadModels(t *testing.T) map[string]map[string]bool {
 	t.Helper()
 	text, err := os.ReadFile("testdata/models.txt")
 	if err != nil {
@@ -42,7 +42,7 @@ func specified(t *testing.T) map[string]map[string]bool {
 }
 
 func TestForbidden(t *testing.T) {
-	models := specified(t)
+	models := loadModels(t)
 	if diff := cmp.Diff(slices.Sorted(maps.Keys(models)), Models()); diff != "" || len(models) != 54 {
 		t.Errorf("%d models; Models mismatch (-want +got):\n%s", len(models), diff)
 	}
@@ -59,7 +59,7 @@ func TestForbidden(t *testing.T) {
 
 // RuledOut must name all models that forbid an anomaly: first those of which no weaker one does.
 func TestRuledOut(t *testing.T) {
-	models := specified(t)
+	models := loadModels(t)
 	for anomaly := range models[DefaultModel] {
 		weakest, others := RuledOut(anomaly)
 		for model, forbidden := range models {

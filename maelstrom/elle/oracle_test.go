@@ -27,41 +27,41 @@ type state struct {
 	txn int
 }
 
-// explains says whether an order of all that is OK, and of some of which nobody knows, gives every read what it found.
-func (o *oracle) explains(done uint, past []state) bool {
-	left := false
+// hasValidOrder says whether an order of all that is OK, and of some of which nobody knows, gives every read what it found.
+func (o *oracle) hasValidOrder(done uint, past []state) bool {
+	okRemains := false
 	for i, t := range o.txns {
 		if done&(1<<i) != 0 || t.Outcome == Failed {
 			continue
 		}
-		left = left || t.Outcome == OK
-		if o.waits(i, done) {
+		okRemains = okRemains || t.Outcome == OK
+		if o.isBlocked(i, done) {
 			continue
 		}
-		now := past[len(past)-1]
+		current := past[len(past)-1]
 		for at := len(past) - 1; at >= 0; at-- {
-			if next, fits := o.do(t, past[at].database, now.database); fits && o.explains(done|1<<i, append(past[:len(past):len(past)], state{next, i})) {
+			if next, fits := o.execute(t, past[at].database, current.database); fits && o.hasValidOrder(done|1<<i, append(past[:len(past):len(past)], state{next, i})) {
 				return true
 			}
-			if !o.snapshots || o.before(past[at].txn, i) {
+			if !o.snapshots || o.mustPrecede(past[at].txn, i) {
 				break
 			}
 		}
 	}
-	return !left
+	return !okRemains
 }
 
-// waits says whether a transaction that is not done must come before this one.
-func (o *oracle) waits(i int, done uint) bool {
+// isBlocked says whether a transaction that is not done must come before this one.
+func (o *oracle) isBlocked(i int, done uint) bool {
 	for other := range o.txns {
-		if done&(1<<other) == 0 && o.before(other, i) {
+		if done&(1<<other) == 0 && o.mustPrecede(other, i) {
 			return true
 		}
 	}
 	return false
 }
 
-func (o *oracle) before(i, j int) bool {
+func (o *oracle) mustPrecede(i, j int) bool {
 	if i < 0 || o.txns[i].Outcome != OK {
 		return false
 	}
@@ -71,82 +71,82 @@ func (o *oracle) before(i, j int) bool {
 	return o.order == Realtime && o.txns[i].Done < o.txns[j].Invoked
 }
 
-// do runs a transaction on a snapshot, and returns what there is with its writes.
-func (o *oracle) do(t Txn, snapshot, now database) (database, bool) {
+// execute runs a transaction on a snapshot, and returns what there is with its writes.
+func (o *oracle) execute(t Txn, snapshot, current database) (database, bool) {
 	for _, op := range t.Ops {
 		state := snapshot[op.Key]
 		switch {
 		case op.Write:
-			if !slices.Equal(now[op.Key], state) {
-				return now, false
+			if !slices.Equal(current[op.Key], state) {
+				return current, false
 			}
 			snapshot[op.Key] = append(state[:len(state):len(state)], op.Value)
-			now[op.Key] = snapshot[op.Key]
+			current[op.Key] = snapshot[op.Key]
 		case t.Outcome == OK:
 			if o.registers {
 				state = state[max(0, len(state)-1):]
 			}
 			if !slices.Equal(state, op.Found) {
-				return now, false
+				return current, false
 			}
 		}
 	}
-	return now, true
+	return current, true
 }
 
-// random returns transactions that a database could have done, one after the other at one moment each. If it is a lax one, they read what
+// randomHistory returns transactions that a database could have done, one after the other at one moment each. If it is a lax one, they read what
 // there was a few transactions before. The last may read all keys.
-func random(r *rand.Rand, registers, lax bool) []Txn {
-	past, value, n := make([]database, 1), 0, 2+r.IntN(6)
+func randomHistory(rng *rand.Rand, registers, staleReads bool) []Txn {
+	past, value, n := make([]database, 1), 0, 2+rng.IntN(6)
 	var txns []Txn
 	for i := range n {
-		t := Txn{Process: r.IntN(4), Invoked: 10*i - r.IntN(30), Done: 10*i + 1 + r.IntN(30), Outcome: Outcome(max(0, r.IntN(12)-9))}
-		happens := t.Outcome == OK || t.Outcome == Unknown && r.IntN(2) == 0
-		for range 1 + r.IntN(3) {
-			t.Ops = append(t.Ops, Op{Write: r.IntN(2) == 0, Key: r.IntN(len(past[0]))})
+		t := Txn{Process: rng.IntN(4), Invoked: 10*i - rng.IntN(30), Done: 10*i + 1 + rng.IntN(30), Outcome: Outcome(max(0, rng.IntN(12)-9))}
+		commits := t.Outcome == OK || t.Outcome == Unknown && rng.IntN(2) == 0
+		for range 1 + rng.IntN(3) {
+			t.Ops = append(t.Ops, Op{Write: rng.IntN(2) == 0, Key: rng.IntN(len(past[0]))})
 		}
-		if i == n-1 && r.IntN(2) == 0 {
-			t.Outcome, happens, t.Ops = OK, true, []Op{{Key: 0}, {Key: 1}, {Key: 2}}
+		if i == n-1 && rng.IntN(2) == 0 {
+			t.Outcome, commits, t.Ops = OK, true, []Op{{Key: 0}, {Key: 1}, {Key: 2}}
 		}
-		now := past[i]
-		seen := now
-		if lax {
-			seen = past[max(0, i-r.IntN(4))]
+		current := past[i]
+		snapshot := current
+		if staleReads {
+			snapshot = past[max(0, i-rng.IntN(4))]
 		}
 		for j := range t.Ops {
 			op := &t.Ops[j]
-			state := &seen[op.Key]
+			state := &snapshot[op.Key]
 			switch {
 			case op.Write:
 				value++
 				op.Value, *state = value, append(slices.Clone(*state), value)
-				now[op.Key] = append(slices.Clone(now[op.Key]), value)
+				current[op.Key] = append(slices.Clone(current[op.Key]), value)
 			case t.Outcome == OK && registers:
 				op.Found = (*state)[max(0, len(*state)-1):]
 			case t.Outcome == OK:
 				op.Found = *state
 			}
 		}
-		if !happens {
-			now = past[i]
+		if !commits {
+			current = past[i]
 		}
-		txns, past = append(txns, t), append(past, now)
+		txns, past = append(txns, t), append(past, current)
 	}
 	slices.SortStableFunc(txns, func(a, b Txn) int { return a.Invoked - b.Invoked })
 	return txns
 }
 
-// edit makes one thing of a history untrue, or at least different.
-func edit(r *rand.Rand, txns []Txn) {
-	t := &txns[r.IntN(len(txns))]
-	reads := func(t *Txn) *Op {
+// mutateHistory makes one thing of a history untrue, or at least different.
+func mutateHistory(rng *rand.Rand, txns []Txn) {
+	t := &txns[rng.IntN(len(txns))]
+	firstRead := func(t *Txn) *Op {
 		if i := slices.IndexFunc(t.Ops, func(op Op) bool { return !op.Write }); i >= 0 && t.Outcome == OK {
 			return &t.Ops[i]
 		}
 		return &Op{}
 	}
-	a, b := reads(t), reads(&txns[r.IntN(len(txns))])
-	switch r.IntN(6) {
+	a, b := firstRead(t), firstRead(&txns[rng.IntN(len(txns))])
+	switch rng.IntN(6) {
 	case 0: // nobody knows how it ended
 		t.Outcome = Unknown
 	case 1: // it failed, they say
@@ -156,12 +156,12 @@ func edit(r *rand.Rand, txns []Txn) {
 			a.Found, b.Found = b.Found, a.Found
 		}
 	case 3: // it took place at another time
-		shift := r.IntN(100) - 50
+		shift := rng.IntN(100) - 50
 		t.Invoked, t.Done = t.Invoked+shift, t.Done+shift
 	case 4: // one element is another
 		if len(a.Found) > 0 {
 			a.Found = slices.Clone(a.Found)
-			a.Found[r.IntN(len(a.Found))] = 1 + r.IntN(9)
+			a.Found[rng.IntN(len(a.Found))] = 1 + rng.IntN(9)
 		}
 	case 5: // one is missing
 		if len(a.Found) > 0 {
@@ -180,7 +180,7 @@ func edit(r *rand.Rand, txns []Txn) {
 
 // Check must agree with an oracle about small histories: those of lax databases, and of better ones with an edit or more. It has to find
 // 998 of 1000 that are wrong, and nothing in others. DONGNE_SEEDS says how many there are of each kind, in fives (25).
-func TestOracle(t *testing.T) {
+func TestCheckAgreesWithOracle(t *testing.T) {
 	for _, o := range []struct {
 		model string
 		oracle
@@ -199,55 +199,55 @@ func TestOracle(t *testing.T) {
 }
 
 func (o oracle) compare(t *testing.T, model string) {
-	seeds, wrong, missed, example := 5*testsize.Number(t, "DONGNE_SEEDS", 25), 0, 0, ""
+	seeds, invalid, missed, example := 5*testsize.Number(t, "DONGNE_SEEDS", 25), 0, 0, ""
 	for seed := range uint64(seeds) {
-		o.txns = history(seed, o.registers)
+		o.txns = historyForSeed(seed, o.registers)
 		result, err := Check(o.txns, Options{Registers: o.registers, Models: []string{model}})
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 		for _, a := range result.Anomalies {
 			if strings.HasSuffix(a.Type, "-cycle-exists") && a.Cycle == nil {
-				t.Errorf("seed %d: %s without a cycle:\n%s", seed, a.Type, show(o.txns))
+				t.Errorf("seed %d: %s without a cycle:\n%s", seed, a.Type, formatTxns(o.txns))
 			}
 		}
-		if o.explains(0, []state{{txn: -1}}) {
+		if o.hasValidOrder(0, []state{{txn: -1}}) {
 			if len(result.Bad) > 0 {
-				t.Fatalf("seed %d: Check finds %v, and there is an order:\n%s", seed, result.Bad, show(o.txns))
+				t.Fatalf("seed %d: Check finds %v, and there is an order:\n%s", seed, result.Bad, formatTxns(o.txns))
 			}
 			continue
 		}
-		if wrong++; len(result.Bad) == 0 {
+		if invalid++; len(result.Bad) == 0 {
 			missed++
-			example = fmt.Sprintf("seed %d: Check finds nothing, and there is no order:\n%s", seed, show(o.txns))
+			example = fmt.Sprintf("seed %d: Check finds nothing, and there is no order:\n%s", seed, formatTxns(o.txns))
 		}
 	}
-	t.Logf("%d of %d histories are wrong, %d not found. %s", wrong, seeds, missed, example)
-	if wrong < seeds/20 || missed*500 > wrong {
+	t.Logf("%d of %d histories are wrong, %d not found. %s", invalid, seeds, missed, example)
+	if invalid < seeds/20 || missed*500 > invalid {
 		t.Error("that is not enough")
 	}
 }
 
-// history is of a lax database, or of a better one with a few edits.
-func history(seed uint64, registers bool) []Txn {
-	r := rand.New(rand.NewPCG(seed, 1))
+// historyForSeed is of a lax database, or of a better one with a few edits.
+func historyForSeed(seed uint64, registers bool) []Txn {
+	rng := rand.New(rand.NewPCG(seed, 1))
 	if seed%2 == 0 {
-		return random(r, registers, true)
+		return randomHistory(rng, registers, true)
 	}
-	txns := random(r, registers, false)
-	for range r.IntN(6) {
-		edit(r, txns)
+	txns := randomHistory(rng, registers, false)
+	for range rng.IntN(6) {
+		mutateHistory(rng, txns)
 	}
 	return txns
 }
 
-func show(txns []Txn) string {
+func formatTxns(txns []Txn) string {
 	var b strings.Builder
-	s := Speaker{}
+	s := Explainer{}
 	for _, t := range txns {
 		fmt.Fprintf(&b, "%d-%d outcome %d:", t.Invoked, t.Done, t.Outcome)
 		for _, op := range t.Ops {
-			fmt.Fprintf(&b, " [%s]", s.text(op))
+			fmt.Fprintf(&b, " [%s]", s.formatOp(op))
 		}
 		b.WriteByte('\n')
 	}

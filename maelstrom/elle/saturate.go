@@ -15,19 +15,19 @@ import (
 // (as in Zhang et al., "Viper: A Fast Snapshot Isolation Checker", 2023).
 
 const (
-	roundsMax = 20 // of following what follows; more were never needed
+	maxRounds = 20 // of following what follows; more were never needed
 	blockSize = 64 // bits of the writers that are followed at once
 )
 
-// A rule wants an order of all transactions.
-type rule struct {
+// A orderRule wants an order of all transactions.
+type orderRule struct {
 	name      string // of the anomaly if there is none, less -cycle-exists
 	order     Kind   // that it must keep: of processes, or of time, or 0
 	snapshots bool   // a transaction may read from an earlier place than that at which it writes
 }
 
-// rules has the strongest first.
-var rules = []rule{
+// orderRules has the strongest first.
+var orderRules = []orderRule{
 	{"PL-SS", Realtime, false},
 	{"strong-snapshot-isolation", Realtime, true},
 	{"strong-session-serializable", Process, false},
@@ -39,63 +39,63 @@ var rules = []rule{
 
 // saturate looks for a contradiction in all that follows from the order of transactions, where none was found before.
 func (a *analysis) saturate() {
-	if slices.ContainsFunc(a.found, func(found Anomaly) bool { return a.forbidden[found.Type] }) {
+	if slices.ContainsFunc(a.anomalies, func(found Anomaly) bool { return a.forbidden[found.Type] }) {
 		return
 	}
-	var kept []rule
-	for _, r := range rules {
-		implied := func(by rule) bool { return by.order >= r.order && (r.snapshots || !by.snapshots) }
-		if !a.forbidden[r.name+"-cycle-exists"] || slices.ContainsFunc(kept, implied) {
+	var satisfied []orderRule
+	for _, r := range orderRules {
+		impliesRule := func(other orderRule) bool { return other.order >= r.order && (r.snapshots || !other.snapshots) }
+		if !a.forbidden[r.name+"-cycle-exists"] || slices.ContainsFunc(satisfied, impliesRule) {
 			continue
 		}
-		kept = append(kept, r)
+		satisfied = append(satisfied, r)
 		if !a.Registers && !r.snapshots {
 			continue // what nobody has read of a list can come last, in any order
 		}
-		if cycle, found := a.contradiction(r); found {
-			a.add(Anomaly{Type: r.name + "-cycle-exists", Cycle: cycle})
+		if cycle, found := a.findContradiction(r); found {
+			a.addAnomaly(Anomaly{Type: r.name + "-cycle-exists", Cycle: cycle})
 			return
 		}
 	}
 }
 
-// contradiction returns a cycle, unless there may be such an order. Without one, it was too long to find.
-func (a *analysis) contradiction(r rule) (cycle []Step, found bool) {
-	known := len(a.edges)
-	defer func() { a.edges = a.edges[:known] }()
+// findContradiction returns a cycle, unless there may be such an order. Without one, it was too long to find.
+func (a *analysis) findContradiction(r orderRule) (cycle []Step, found bool) {
+	originalEdges := len(a.edges)
+	defer func() { a.edges = a.edges[:originalEdges] }()
 	for _, reg := range a.registers {
 		clear(reg.derived)
 	}
-	for range roundsMax {
-		g := a.places(r)
-		if g.suspicious(r.order == Realtime) {
-			cycle, _ := g.find(class{kinds: WW | WR | RW | Derived, needs: WW | WR | RW, rw: free}, r.order)
-			return g.steps(cycle), true
+	for range maxRounds {
+		g := a.newEventGraph(r)
+		if g.hasCycle(r.order == Realtime) {
+			cycle, _ := g.shortestCycle(cycleClass{allowedKinds: WW | WR | RW | Derived, requiredKinds: WW | WR | RW, rw: rwAny}, r.order)
+			return g.toTxnCycle(cycle), true
 		}
-		f := newFollower(g, r.order == Realtime)
+		f := newReachability(g, r.order == Realtime)
 		for block := range a.blocks(f) {
-			f.follow(block)
+			f.computeAncestors(block)
 			for _, c := range block {
-				a.derive(f, c)
+				a.deriveEdges(f, c)
 			}
 		}
-		if f.news == 0 {
+		if f.newOrderings == 0 {
 			break
 		}
 	}
 	return nil, false
 }
 
-// places is a graph of the places that transactions have in an order.
-type places struct {
+// eventGraph is a graph of the places that transactions have in an order.
+type eventGraph struct {
 	*graph
-	each int32 // how many a transaction has: 1, or 2
+	nodesPerTxn int32 // how many a transaction has: 1, or 2
 }
 
-func (p places) snapshot(at At) int32 { return p.each * int32(at.Txn) }
-func (p places) commit(at At) int32   { return p.each*int32(at.Txn) + p.each - 1 }
+func (p eventGraph) snapshot(at At) int32 { return p.nodesPerTxn * int32(at.Txn) }
+func (p eventGraph) commit(at At) int32   { return p.nodesPerTxn*int32(at.Txn) + p.nodesPerTxn - 1 }
 
-func (a *analysis) places(r rule) places {
+func (a *analysis) newEventGraph(r orderRule) eventGraph {
 	allowed := WW | WR | RW | Derived | r.order
 	edges := make([]edge, 0, len(a.edges)+len(a.txns))
 	for _, e := range a.edges {
@@ -104,7 +104,7 @@ func (a *analysis) places(r rule) places {
 		}
 	}
 	if !r.snapshots {
-		return places{newGraph(a.txns, edges), 1}
+		return eventGraph{newGraph(a.txns, edges), 1}
 	}
 	for i := range edges {
 		e := &edges[i]
@@ -120,14 +120,14 @@ func (a *analysis) places(r rule) places {
 		edges = append(edges, edge{from: int32(len(txns)), to: int32(len(txns)) + 1})
 		txns = append(txns, Txn{Outcome: Unknown, Invoked: t.Invoked}, Txn{Outcome: t.Outcome, Invoked: t.Invoked, Done: t.Done})
 	}
-	return places{newGraph(txns, edges), 2}
+	return eventGraph{newGraph(txns, edges), 2}
 }
 
-// steps returns a cycle of places as one of transactions.
-func (p places) steps(cycle []Step) (steps []Step) {
+// toTxnCycle returns a cycle of places as one of transactions.
+func (p eventGraph) toTxnCycle(cycle []Step) (steps []Step) {
 	for _, s := range cycle {
 		if s.Kind != 0 {
-			s.From.Txn, s.To.Txn = s.From.Txn/int(p.each), s.To.Txn/int(p.each)
+			s.From.Txn, s.To.Txn = s.From.Txn/int(p.nodesPerTxn), s.To.Txn/int(p.nodesPerTxn)
 			steps = append(steps, s)
 		}
 	}
@@ -138,28 +138,30 @@ func (p places) steps(cycle []Step) (steps []Step) {
 type chunk struct {
 	*register
 	versions []int
-	bit      int // of the first
+	firstBit int // of the first
 }
 
 // blocks puts versions together that can be followed at once. Of a register with too many, each block has half of the one before.
-func (a *analysis) blocks(f *follower) func(yield func([]chunk) bool) {
+func (a *analysis) blocks(f *reachability) func(yield func([]chunk) bool) {
 	return func(yield func([]chunk) bool) {
 		var block []chunk
-		used, size := 0, blockSize/int(f.each)
+		used, size := 0, blockSize/int(f.nodesPerTxn)
 		for _, r := range a.registers {
-			versions := r.certain(f)
-			slices.SortFunc(versions, func(v, w int) int { return int(f.place[f.commit(r.writers[v])] - f.place[f.commit(r.writers[w])]) })
+			versions := r.committedVersions(f)
+			slices.SortFunc(versions, func(v, w int) int {
+				return int(f.position[f.commit(r.writers[v])] - f.position[f.commit(r.writers[w])])
+			})
 			for len(versions) > 1 {
-				some := versions[:min(len(versions), size)]
-				if used+len(some) > size {
+				part := versions[:min(len(versions), size)]
+				if used+len(part) > size {
 					if !yield(block) {
 						return
 					}
 					block, used = nil, 0
 				}
-				block = append(block, chunk{r, some, used})
-				used += len(some)
-				if len(some) == len(versions) {
+				block = append(block, chunk{r, part, used})
+				used += len(part)
+				if len(part) == len(versions) {
 					break
 				}
 				versions = versions[size/2:]
@@ -171,26 +173,26 @@ func (a *analysis) blocks(f *follower) func(yield func([]chunk) bool) {
 	}
 }
 
-// certain returns the versions that there were for certain.
-func (r *register) certain(f *follower) (versions []int) {
+// committedVersions returns the versions that there were for certain.
+func (r *register) committedVersions(f *reachability) (versions []int) {
 	for v, w := range r.writers {
-		if w.Txn >= 0 && f.happened[f.commit(w)] {
+		if w.Txn >= 0 && f.committed[f.commit(w)] {
 			versions = append(versions, v)
 		}
 	}
 	return versions
 }
 
-// derive adds what follows for some versions of a register.
-func (a *analysis) derive(f *follower, c chunk) {
+// deriveEdges adds what follows for some versions of a register.
+func (a *analysis) deriveEdges(f *reachability, c chunk) {
 	later := make([]uint64, len(c.versions)) // by version: which come later
 	for j, w := range c.versions {
-		reached := f.reached[f.commit(c.writers[w])]
+		earlier := f.ancestors[f.commit(c.writers[w])]
 		for _, at := range c.readers[w+1] {
-			reached |= f.reached[f.snapshot(at)] >> f.commits
+			earlier |= f.ancestors[f.snapshot(at)] >> f.commitShift
 		}
 		for i := range c.versions {
-			if i != j && reached>>(c.bit+i)&1 != 0 {
+			if i != j && earlier>>(c.firstBit+i)&1 != 0 {
 				later[i] |= 1 << j
 			}
 		}
@@ -199,21 +201,21 @@ func (a *analysis) derive(f *follower, c chunk) {
 		for rest := later[i]; rest != 0; rest &= rest - 1 {
 			j := bits.TrailingZeros64(rest)
 			w := c.versions[j]
-			if slices.Contains(c.derived[v], w) || between(later, i, j) {
+			if slices.Contains(c.derived[v], w) || hasVersionBetween(later, i, j) {
 				continue
 			}
 			c.derived[v] = append(c.derived[v], w)
-			f.news++
-			a.edge(WW|Derived, c.writers[v], c.writers[w])
+			f.newOrderings++
+			a.addEdge(WW|Derived, c.writers[v], c.writers[w])
 			for _, at := range c.readers[v+1] {
-				a.edge(RW|Derived, at, c.writers[w])
+				a.addEdge(RW|Derived, at, c.writers[w])
 			}
 		}
 	}
 }
 
-// between says whether a version comes later than i and earlier than j, so that what follows for i and j follows from it.
-func between(later []uint64, i, j int) bool {
+// hasVersionBetween says whether a version comes later than i and earlier than j, so that what follows for i and j follows from it.
+func hasVersionBetween(later []uint64, i, j int) bool {
 	for rest := later[i]; rest != 0; rest &= rest - 1 {
 		k := bits.TrailingZeros64(rest)
 		if k != j && later[k]>>j&1 != 0 && later[j]>>k&1 == 0 {

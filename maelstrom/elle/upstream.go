@@ -14,31 +14,31 @@ func Upstream(txns []Txn, o Options) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	a.null = nil // is not [], and says nothing of what the transaction reads next
-	a.readsAlone()
-	a.found = slices.DeleteFunc(a.found, func(x Anomaly) bool { return x.Type == "garbage-read" || x.Type == "future-read" && o.Registers })
-	a.lostUpdates()
-	for _, k := range a.order {
+	a.nullList = nil // is not [], and says nothing of what the transaction reads next
+	a.checkReads()
+	a.anomalies = slices.DeleteFunc(a.anomalies, func(x Anomaly) bool { return x.Type == "garbage-read" || x.Type == "future-read" && o.Registers })
+	a.checkLostUpdates()
+	for _, k := range a.orderedKeys {
 		if o.Registers {
-			err = a.orderAsElle(k)
+			err = a.addUpstreamRegisterEdges(k)
 		} else {
-			a.orderList(k)
-			err = a.unwritten(k)
+			a.addListEdges(k)
+			err = a.checkAllWritten(k)
 		}
 		if err != nil {
 			return Result{}, err
 		}
 	}
-	a.processes()
-	a.cycles()
+	a.addProcessEdges()
+	a.findCycles()
 	r := a.result()
-	r.Empty = r.Empty && !(o.Registers && a.loops) // who replaced what he had read himself stands in Elle's graph
+	r.Empty = r.Empty && !(o.Registers && a.hasSelfEdge) // who replaced what he had read himself stands in Elle's graph
 	return r, nil
 }
 
-// unwritten returns an error if the longest list read from a key has a value that nobody wrote.
-func (a *analysis) unwritten(k *key) error {
-	for _, value := range a.longest(k) {
+// checkAllWritten returns an error if the longest list read from a key has a value that nobody wrote.
+func (a *analysis) checkAllWritten(k *keyOps) error {
+	for _, value := range a.longestRead(k) {
 		if _, known := a.writes[version{k.name, value}]; !known {
 			return fmt.Errorf("elle: %d was read from key %d, but no transaction wrote it", value, k.name)
 		}
@@ -46,12 +46,12 @@ func (a *analysis) unwritten(k *key) error {
 	return nil
 }
 
-// orderAsElle orders the versions of a register, also such as nobody wrote. Of writes only those count that are known to have happened.
-func (a *analysis) orderAsElle(k *key) error {
-	const nothing = math.MinInt // the version before all others
-	reads, writers, readers := slices.DeleteFunc(slices.Clone(k.reads), a.touched), map[int]At{}, map[int][]At{}
+// addUpstreamRegisterEdges orders the versions of a register, also such as nobody wrote. Of writes only those count that are known to have happened.
+func (a *analysis) addUpstreamRegisterEdges(k *keyOps) error {
+	const initial = math.MinInt // the version before all others
+	reads, writers, readers := slices.DeleteFunc(slices.Clone(k.reads), a.accessedEarlier), map[int]At{}, map[int][]At{}
 	for _, at := range k.writes {
-		if _, later := a.after(at); later || a.txns[at.Txn].Outcome != OK {
+		if _, later := a.nextWrite(at); later || a.txns[at.Txn].Outcome != OK {
 			continue
 		}
 		value := a.op(at).Value
@@ -60,32 +60,32 @@ func (a *analysis) orderAsElle(k *key) error {
 		}
 		writers[value] = at
 	}
-	replaced := func(value int, next At) {
-		if w, is := writers[value]; is {
-			a.edge(WW, w, next)
+	addOverwriteEdges := func(value int, next At) {
+		if w, ok := writers[value]; ok {
+			a.addEdge(WW, w, next)
 		}
 		for _, at := range readers[value] {
-			a.edge(RW, at, next)
+			a.addEdge(RW, at, next)
 		}
 	}
 	for _, at := range reads {
-		value := nothing
+		value := initial
 		if found := a.op(at).Found; len(found) > 0 {
 			value = found[0]
 		}
 		readers[value] = append(readers[value], at)
-		if w, is := writers[value]; is {
-			a.edge(WR, w, at)
+		if w, ok := writers[value]; ok {
+			a.addEdge(WR, w, at)
 		}
 	}
-	for _, at := range k.writes[:min(len(k.writes), unreadMax)] {
-		if w, is := writers[a.op(at).Value]; is {
-			replaced(nothing, w)
+	for _, at := range k.writes[:min(len(k.writes), maxUnreadWrites)] {
+		if w, ok := writers[a.op(at).Value]; ok {
+			addOverwriteEdges(initial, w)
 		}
 	}
 	for _, at := range reads {
 		if w, writes := a.lastWrite(at); writes && len(a.op(at).Found) > 0 {
-			replaced(a.op(at).Found[0], w)
+			addOverwriteEdges(a.op(at).Found[0], w)
 		}
 	}
 	return nil

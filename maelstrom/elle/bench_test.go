@@ -7,25 +7,25 @@ import (
 	"testing"
 )
 
-// serial returns what n transactions of up to 4 micro-operations see that take place one after the other, 20 at a time, on keys of 16
+// serialHistory returns what n transactions of up to 4 micro-operations see that take place one after the other, 20 at a time, on keys of 16
 // writes each, as the workloads make them. A quarter only reads; its micro-operation j sees what there was lag(j) transactions before.
-func serial(n int, registers bool, lag func(j int) int) []Txn {
-	r := rand.New(rand.NewPCG(1, 1))
+func serialHistory(n int, registers bool, lag func(j int) int) []Txn {
+	rng := rand.New(rand.NewPCG(1, 1))
 	values := []int{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}
 	writers, keys := map[int][]int{}, []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}
 	txns := make([]Txn, n)
 	for i := range txns {
-		txns[i] = Txn{Process: i % 20, Invoked: 2 * i, Done: 2*i + 1 + 2*r.IntN(19)}
-		for j := range 1 + r.IntN(4) {
-			at := 0
-			for at < len(keys)-1 && r.IntN(2) == 0 {
-				at++
+		txns[i] = Txn{Process: i % 20, Invoked: 2 * i, Done: 2*i + 1 + 2*rng.IntN(19)}
+		for j := range 1 + rng.IntN(4) {
+			slot := 0
+			for slot < len(keys)-1 && rng.IntN(2) == 0 {
+				slot++
 			}
-			op := Op{Write: i%4 > 0 && r.IntN(3) > 0, Key: keys[at]}
+			op := Op{Write: i%4 > 0 && rng.IntN(3) > 0, Key: keys[slot]}
 			if op.Write {
 				writers[op.Key] = append(writers[op.Key], i)
 				if op.Value = len(writers[op.Key]); op.Value == len(values) {
-					keys[at] = slices.Max(keys) + 1
+					keys[slot] = slices.Max(keys) + 1
 				}
 			} else {
 				before := i + 1
@@ -44,12 +44,12 @@ func serial(n int, registers bool, lag func(j int) int) []Txn {
 
 func BenchmarkCheck(b *testing.B) {
 	for _, registers := range []bool{false, true} {
-		now := serial(100_000, registers, func(int) int { return 0 })
-		stale := serial(100_000, registers, func(int) int { return 5000 }) // but all of one time
-		skewed := serial(100_000, registers, func(j int) int { return 10 * j })
+		fresh := serialHistory(100_000, registers, func(int) int { return 0 })
+		stale := serialHistory(100_000, registers, func(int) int { return 5000 }) // but all of one time
+		skewed := serialHistory(100_000, registers, func(j int) int { return 10 * j })
 		for _, model := range []string{"strict-serializable", "serializable", "snapshot-isolation"} {
 			name := map[bool]string{false: "lists-", true: "registers-"}[registers] + model
-			benchmark(b, name, now, registers, model, true)
+			benchmark(b, name, fresh, registers, model, true)
 			benchmark(b, name+"-stale", stale, registers, model, model != DefaultModel)
 			benchmark(b, name+"-skewed", skewed, registers, model, false)
 		}
