@@ -7,8 +7,10 @@ import (
 	"testing"
 )
 
-// serialHistory returns what n transactions of up to 4 micro-operations see that take place one after the other, 20 at a time, on keys of 16
-// writes each, as the workloads make them. A quarter only reads; its micro-operation j sees what there was lag(j) transactions before.
+// serialHistory returns n transactions that execute serially, while up to 20 are open at a time. As
+// in the workloads, a transaction has up to 4 micro-operations and a key gets 16 writes. Every
+// fourth transaction is read-only, and its micro-operation j reads the state from lag(j)
+// transactions earlier.
 func serialHistory(n int, registers bool, lag func(j int) int) []Txn {
 	rng := rand.New(rand.NewPCG(1, 1))
 	values := []int{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}
@@ -17,6 +19,7 @@ func serialHistory(n int, registers bool, lag func(j int) int) []Txn {
 	for i := range txns {
 		txns[i] = Txn{Process: i % 20, Invoked: 2 * i, Done: 2*i + 1 + 2*rng.IntN(19)}
 		for j := range 1 + rng.IntN(4) {
+			// Each active key is half as likely as the previous one.
 			slot := 0
 			for slot < len(keys)-1 && rng.IntN(2) == 0 {
 				slot++
@@ -45,7 +48,8 @@ func serialHistory(n int, registers bool, lag func(j int) int) []Txn {
 func BenchmarkCheck(b *testing.B) {
 	for _, registers := range []bool{false, true} {
 		fresh := serialHistory(100_000, registers, func(int) int { return 0 })
-		stale := serialHistory(100_000, registers, func(int) int { return 5000 }) // but all of one time
+		// Old but consistent snapshots.
+		stale := serialHistory(100_000, registers, func(int) int { return 5000 })
 		skewed := serialHistory(100_000, registers, func(j int) int { return 10 * j })
 		for _, model := range []string{"strict-serializable", "serializable", "snapshot-isolation"} {
 			name := map[bool]string{false: "lists-", true: "registers-"}[registers] + model

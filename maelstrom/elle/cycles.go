@@ -5,26 +5,29 @@ import (
 	"slices"
 )
 
-// A cycleClass of cycles: how many RW they have, and where.
+// A cycleClass describes the cycles that make up one type of anomaly, by the kinds of their edges
+// and by the number and position of their RW edges.
 type cycleClass struct {
-	name          string // of an anomaly, without -process or -realtime
-	model         string // the model that a cycle breaks; with -cycle-exists that is Elle's name for one that was not found
-	allowedKinds  Kind   // of edges that it may have
-	requiredKinds Kind   // and must have, one of them; for other orders than 0 it needs those instead
+	name string // the type of anomaly, without -process or -realtime
+	// The violated model; MODEL-cycle-exists is Elle's name for a cycle that the search gave up on.
+	model         string
+	allowedKinds  Kind // the kinds of edges that the cycle may have
+	requiredKinds Kind // it needs one of these kinds, unless it needs a process or real-time edge instead
 	rw            rwRule
 }
 
+// An rwRule restricts the RW (anti-dependency) edges in a cycle.
 type rwRule uint8
 
 const (
 	rwNone        rwRule = iota
-	rwSingle             // exactly one RW
-	rwNonadjacent        // one or more, but none after another
+	rwSingle             // exactly one
+	rwNonadjacent        // one or more, but never two in a row
 	rwAtLeastOne         // one or more
-	rwAny                // any, or none
+	rwAny                // any number, including zero
 )
 
-// cycleClasses are in the order in which they are searched: what comes first is worse.
+// cycleClasses is in search order, with the most severe anomaly first.
 var cycleClasses = []cycleClass{
 	{"G0", "PL-1", WW, WW, rwNone},
 	{"G1c", "PL-2", WW | WR, WR, rwNone},
@@ -33,7 +36,8 @@ var cycleClasses = []cycleClass{
 	{"G2-item", "PL-3", WW | WR | RW, RW, rwAtLeastOne},
 }
 
-// strongModels are what a cycle breaks that needs the order of processes, or time.
+// strongModels maps a model to the stronger variant that a cycle violates if it needs process or
+// real-time edges.
 var strongModels = map[Kind]map[string]string{
 	Process: {"PL-1": "strong-session-PL-1", "PL-2": "strong-session-PL-2",
 		"PL-SI": "strong-session-snapshot-isolation", "PL-3": "strong-session-serializable"},
@@ -42,15 +46,16 @@ var strongModels = map[Kind]map[string]string{
 
 var suffixes = map[Kind]string{0: "", Process: "-process", Realtime: "-realtime"}
 
-// The numStates on a way, for the rules about RW.
+// A search tracks the RW edges on its path with these states, in order to apply an rwRule.
 const (
 	stateNoRW      = iota
-	stateLastRW    // the last edge was one; if there may be but one: there was one
-	stateEarlierRW // there was one, and the last edge was none
+	stateLastRW    // the last edge was RW; under rules other than rwNonadjacent, any edge was
+	stateEarlierRW // the path has an RW edge, but not as its last edge
 	numStates
 )
 
-// nextState returns the state after an edge; false if the rule has no such way.
+// nextState returns the state of a path after it follows e. It returns false if the rule forbids
+// that edge.
 func (r rwRule) nextState(state int32, e *edge) (int32, bool) {
 	isRW := e.kind&RW != 0
 	switch {
@@ -64,7 +69,8 @@ func (r rwRule) nextState(state int32, e *edge) (int32, bool) {
 	return state, true
 }
 
-// findCycles finds a smallest cycle of each type that is forbidden, and is not implied by another that was found.
+// findCycles records a shortest cycle for each forbidden type of anomaly, unless an anomaly that it
+// has already found implies that type.
 func (a *analysis) findCycles() {
 	g := newGraph(a.txns, a.edges)
 	covered := map[string]bool{}
@@ -96,13 +102,15 @@ func (a *analysis) findCycles() {
 	}
 }
 
-// hasCycle says whether there is any cycle. Mostly there is none, and that is all there is to do.
+// hasCycle reports whether the graph has any cycle, optionally including real-time order. Most
+// histories have none, and need no further search.
 func (g *graph) hasCycle(realtime bool) bool {
 	all := g.findComponents(math.MaxUint8, false)
 	return slices.Contains(all.cyclic, true) || realtime && hasRealtimeCycle(g, all)
 }
 
-// hasRealtimeCycle says whether a transaction leads to one that had ended before it began.
+// hasRealtimeCycle reports whether a transaction has a path to one that completed before it was
+// invoked.
 func hasRealtimeCycle(g *graph, c *components) bool {
 	for v := range g.txns {
 		if c.minCompletion[c.componentOf[v]] < g.txns[v].Invoked {
@@ -112,27 +120,28 @@ func hasRealtimeCycle(g *graph, c *components) bool {
 	return false
 }
 
-// maxSearchSteps bounds a search for the smallest cycle: so many edges are looked at.
+// maxSearchSteps limits the number of edges that one search for a shortest cycle examines.
 const maxSearchSteps = 10_000_000
 
-// cycleFinder searches for the smallest cycle of a class.
+// A cycleFinder searches for a shortest cycle of one class.
 type cycleFinder struct {
 	*graph
 	cycleClass
 	allowed   Kind
-	scc       *components // of the allowed edges: who is in no cycle is no way
-	stepsLeft int         // steps
-	seen      []int32     // by state: the last search that found it
-	parent    []visit     // by state: from which other, by which edge
+	scc       *components // the components under the allowed edges, which prune the search
+	stepsLeft int
+	seen      []int32 // by search node, the ID of the last search that visited it
+	parent    []visit // by search node, the node and the edge from which it was reached
 	searchID  int32
 	best      []Step
 }
 
-// shortestCycle returns a smallest cycle of the class, which for an order other than 0 needs that order. gaveUp says that there must be one,
-// and that it was not found.
+// shortestCycle returns a shortest cycle of class c. If order is Process or Realtime, the cycle may
+// use that order too. gaveUp reports that a cycle exists but that the search ran out of steps.
 //
-// A smallest cycle needs time but once: of two steps, from a to b and from c to d, with a before b and c before d, a is before d or
-// c before b, and a part of the cycle is a smaller one. So the search is for ways that lead to what had ended before they began.
+// A shortest cycle has at most one real-time edge. Given two such edges a → b and c → d, either a
+// precedes d or c precedes b, and that edge makes a shorter cycle. It is therefore enough to search
+// for a path from a transaction to one that completed before it was invoked.
 func (g *graph) shortestCycle(c cycleClass, order Kind) (cycle []Step, gaveUp bool) {
 	f := &cycleFinder{graph: g, cycleClass: c, allowed: c.allowedKinds | order, stepsLeft: maxSearchSteps}
 	ruleSCC := g.findComponents(f.allowed, c.rw == rwSingle || c.rw == rwNonadjacent)
@@ -160,18 +169,21 @@ func (g *graph) shortestCycle(c cycleClass, order Kind) (cycle []Step, gaveUp bo
 	return f.best, exists && f.stepsLeft <= 0 && c.model != ""
 }
 
-// isOnCycle says whether a way leads from the edge's end to its beginning.
+// isOnCycle reports whether there is a path from the edge's target back to its source.
 func (c *components) isOnCycle(e *edge) bool {
 	if c.statesPerTxn == 1 {
 		return c.componentOf[e.from] == c.componentOf[e.to]
 	}
+	// Transaction v has the state 2v+1 after an RW edge, and 2v after any other. An RW edge can
+	// only leave state 2v.
 	if e.kind&RW != 0 {
 		return c.componentOf[2*e.from] == c.componentOf[2*e.to+1]
 	}
 	return c.componentOf[2*e.from] == c.componentOf[2*e.to] || c.componentOf[2*e.from+1] == c.componentOf[2*e.to]
 }
 
-// searchThroughEdge looks for the shortest way from an edge's end to its beginning.
+// searchThroughEdge searches for the shortest cycle through edge i, and stores it if it is shorter
+// than f.best.
 func (f *cycleFinder) searchThroughEdge(i int) {
 	e := &f.edges[i]
 	state, ok := f.rw.nextState(stateNoRW, e)
@@ -187,7 +199,8 @@ func (f *cycleFinder) searchThroughEdge(i int) {
 	}
 }
 
-// searchRealtimeCycle looks for the shortest way from a transaction to one that had ended before it began.
+// searchRealtimeCycle searches for the shortest path from v to a transaction that completed before
+// v was invoked. A real-time edge closes the cycle, which is stored if it is shorter than f.best.
 func (f *cycleFinder) searchRealtimeCycle(v int32) {
 	invoked := f.txns[v].Invoked
 	path := f.shortestPath(v, stateNoRW, func(v int32) bool { return f.scc.minCompletion[f.scc.componentOf[v]] < invoked }, func(u, state int32) bool {
@@ -198,7 +211,7 @@ func (f *cycleFinder) searchRealtimeCycle(v int32) {
 	}
 }
 
-// hasRequiredRW says whether a way has the RW that its class needs.
+// hasRequiredRW reports whether a path in this state has the RW edges that the class requires.
 func (f *cycleFinder) hasRequiredRW(state int32) bool {
 	return f.rw == rwNone || f.rw == rwAny || state != stateNoRW
 }
@@ -207,8 +220,11 @@ func (e *edge) toStep() Step {
 	return Step{e.kind, At{int(e.from), int(e.fromOp)}, At{int(e.to), int(e.toOp)}}
 }
 
-// shortestPath returns the shortest way from a transaction to a goal through those that are near, nil if there is none that makes a smaller
-// cycle than the best.
+// shortestPath does a breadth-first search from a transaction to one that satisfies isGoal,
+// visiting only those that satisfy mayVisit. It returns nil if no path gives a shorter cycle than
+// f.best.
+//
+// A search node is a transaction together with an RW state, encoded as txn*numStates + state.
 func (f *cycleFinder) shortestPath(from, state int32, mayVisit func(v int32) bool, isGoal func(v, state int32) bool) []Step {
 	maxLength := math.MaxInt
 	if f.best != nil {
@@ -243,6 +259,7 @@ func (f *cycleFinder) shortestPath(from, state int32, mayVisit func(v int32) boo
 	return nil
 }
 
+// tracePath follows the parents from node back to start, and returns the steps in forward order.
 func (f *cycleFinder) tracePath(start, node int32) (path []Step) {
 	for ; node != start; node = f.parent[node].state {
 		path = append(path, f.edges[f.parent[node].edge].toStep())

@@ -8,17 +8,18 @@ import (
 	"dongne/internal/testsize"
 )
 
-// A weakStore is a store of registers that runs the steps of transactions in turns.
+// A weakStore is a kind of register store that interleaves the micro-operations of transactions.
 type weakStore uint8
 
 const (
-	direct   weakStore = iota // on one copy: transactions write over each other's writes
-	buffered                  // each writes when it ends, and until then does not see what it has written itself
-	stale                     // the same, but it does see that; of the others' writes it may see old ones
+	direct   weakStore = iota // writes apply immediately, so transactions overwrite each other
+	buffered                  // writes apply on commit, and a transaction does not read its own writes
+	stale                     // like buffered, but own writes are visible and other reads may be stale
 	numWeakStores
 )
 
-// runRandomTxns returns what the store answers, and of each register all writes in their order.
+// runRandomTxns runs random transactions on the store. It returns the history, and each register's
+// writes in the order in which they took effect.
 func (store weakStore) runRandomTxns(rng *rand.Rand) (txns []Txn, written [2][]At) {
 	value := 0
 	for range 3 + rng.IntN(4) {
@@ -29,8 +30,9 @@ func (store weakStore) runRandomTxns(rng *rand.Rand) (txns []Txn, written [2][]A
 		}
 		txns = append(txns, t)
 	}
-	next := make([]int, len(txns)) // operation of each transaction
+	next := make([]int, len(txns)) // the index of each transaction's next micro-operation
 	for now, firstOpen := 0, 0; firstOpen < len(txns); now++ {
+		// Advance one of the three oldest unfinished transactions.
 		i := firstOpen + rng.IntN(min(3, len(txns)-firstOpen))
 		t := &txns[i]
 		if t.Invoked < 0 {
@@ -78,7 +80,7 @@ func (store weakStore) execute(rng *rand.Rand, txns []Txn, written *[2][]At, at 
 	}
 }
 
-// hasWriteCycle says whether transactions wrote over each other in a circle, by what the store did.
+// hasWriteCycle reports whether the actual order of writes has a cycle among the n transactions.
 func hasWriteCycle(written [2][]At, n int) bool {
 	before := make([][]bool, n)
 	for i := range before {
@@ -90,6 +92,7 @@ func hasWriteCycle(written [2][]At, n int) bool {
 			before[from][to] = before[from][to] || from != to
 		}
 	}
+	// Compute the transitive closure (Floyd-Warshall).
 	for k := range n {
 		for i := range n {
 			for j := range n {
@@ -105,8 +108,9 @@ func hasWriteCycle(written [2][]At, n int) bool {
 	return false
 }
 
-// Under read-uncommitted, what is called a dirty write is one, and of registers that are written so some are found. Stores that show
-// old values, or not what a transaction has written itself, but write well, are never called wrong.
+// Under read-uncommitted, every dirty write that Check reports is real, and Check finds some of the
+// real ones. A store that orders its writes correctly always passes, even if its reads are stale or
+// miss the transaction's own writes.
 func TestReportedDirtyWritesAreReal(t *testing.T) {
 	for store := range numWeakStores {
 		dirty, found := 0, 0

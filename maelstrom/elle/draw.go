@@ -6,18 +6,18 @@ import (
 	"unicode/utf8"
 )
 
-// Measures of Draw, in pixels.
+// The dimensions of a drawing, in pixels.
 const (
 	rowHeight   = 72
 	boxHeight   = 26
-	marginLeft  = 56 // where the way back goes
+	marginLeft  = 56 // leaves space for the arrow back to the first row
 	marginTop   = 34
-	letterWidth = 7.3 // of 12 px monospace
+	letterWidth = 7.3 // the width of a character in a 12 px monospace font
 	boxGap      = 8
-	labelWidth  = 90 // of an arrow's, at most, beyond the boxes
+	labelWidth  = 90 // the maximum distance that an arrow's label extends beyond the boxes
 )
 
-// arrow is how a kind of step is drawn.
+// An arrow is the label and color of one kind of step.
 type arrow struct{ label, color string }
 
 var arrows = map[string]arrow{
@@ -25,12 +25,13 @@ var arrows = map[string]arrow{
 	"process": {"ran before", "#666"}, "realtime": {"finished before", "#666"},
 }
 
-// box is where a micro-operation is drawn.
+// A box is the position and width of a micro-operation in the drawing.
 type box struct{ x, y, width float64 }
 
 func (b box) centerX() float64 { return b.x + b.width/2 }
 
-// Draw returns an SVG of a cycle: a row for each transaction, and an arrow to the next from the micro-operation that put it before that.
+// Draw returns an SVG image of a cycle. Each transaction is a row, and an arrow connects the two
+// micro-operations that cause each dependency.
 func (s Explainer) Draw(a Anomaly) []byte {
 	var rows, steps strings.Builder
 	boxes, left, width := map[At]box{}, 0.0, 0.0
@@ -66,7 +67,8 @@ func (s Explainer) Draw(a Anomaly) []byte {
 `, width+boxGap, height, escape(s.Explain(a)), width+boxGap, height, steps.String(), rows.String())
 }
 
-// drawStep draws an arrow to the row below, or the last one, around the left side back to the first row.
+// drawStep draws an arrow to the row below. The last arrow instead goes around the left side, back
+// to the first row.
 func drawStep(b *strings.Builder, s Step, from, to box, last bool) {
 	a := arrows[s.Kind.String()]
 	x1, y1, x2, y2 := from.centerX(), from.y+boxHeight, to.centerX(), to.y

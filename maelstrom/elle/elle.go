@@ -25,71 +25,73 @@ import (
 	"slices"
 )
 
-// A Txn is a transaction, and how it ended.
+// A Txn is a transaction and its outcome.
 type Txn struct {
-	Ops     []Op // with what was found if it is OK; otherwise as it was asked for
+	Ops     []Op // includes the results of reads only if Outcome is OK
 	Outcome Outcome
-	Process int // does one transaction after the other
-	Invoked int // its place in the history, as Done
-	Done    int // when it was known to be OK
+	Process int // a process runs one transaction at a time
+	Invoked int // the position of the invocation in the history
+	Done    int // the position of the completion, if Outcome is OK
 }
 
 // An Op is a micro-operation of a transaction.
 type Op struct {
-	Write bool // of a register, or an append to a list; otherwise it is a read
+	Write bool // a write to a register or an append to a list; false for a read
 	Key   int
-	Value int   // that is written; no other transaction writes it to the key
-	Found []int // by a read: a list, or of a register one value or none
+	Value int   // the written value, which must be unique for the key
+	Found []int // the result of a read; for a register it has at most one value
 }
 
-// An Outcome is what is known of a transaction.
+// An Outcome says whether a transaction committed.
 type Outcome uint8
 
-// Of a transaction it is known that it happened, that it did not, or nothing.
+// A transaction committed, or aborted, or its outcome is unknown.
 const (
 	OK Outcome = iota
 	Failed
 	Unknown
 )
 
-// Options of Check.
+// Options configures Check.
 type Options struct {
-	Registers bool     // a write replaces what was there; otherwise it appends to a list
-	Models    []string // of consistency, that the transactions should keep; none: DefaultModel
+	Registers bool     // the keys are registers, which a write overwrites, instead of lists
+	Models    []string // the consistency models to check; the default is DefaultModel
 }
 
-// DefaultModel is the strongest.
+// DefaultModel is the strongest consistency model.
 const DefaultModel = "strict-serializable"
 
-// A Result is what was found.
+// A Result lists the anomalies in a history and the models that they rule out.
 type Result struct {
-	Anomalies []Anomaly // the worst first; of each type the first few
-	Bad       []string  // the types of those that the models forbid, the worst first
+	Anomalies []Anomaly // the first few of each type, most severe first
+	Bad       []string  // the types of anomalies that the models forbid, most severe first
 	Not       []string  // the weakest models that the anomalies rule out
-	AlsoNot   []string  // all others that they do
-	Reads     int       // of what another transaction wrote
-	Empty     bool      // no transaction has to do with any other
+	AlsoNot   []string  // the other models that they rule out
+	Reads     int       // the number of reads that observed another transaction's write
+	Empty     bool      // the dependency graph has no edges
 }
 
-// An Anomaly is something that some models forbid.
+// An Anomaly is a pattern in a history that some consistency models forbid.
 type Anomaly struct {
 	Type  string
 	At    []At   // the micro-operations that show it, unless it is a cycle
-	Value int    // that nobody wrote, or that was read twice
-	Cycle []Step // each leads to the next, and the last to the first
+	Value int    // the value of a garbage-read or duplicate-elements anomaly
+	Cycle []Step // each step leads to the next, and the last one to the first
 }
 
-// At is the place of a micro-operation.
+// At identifies a micro-operation by the index of its transaction and its index in that
+// transaction.
 type At struct{ Txn, Op int }
 
-// A Step says that a transaction came before another.
+// A Step is an edge of the dependency graph. It says that From's transaction precedes To's.
 type Step struct {
 	Kind     Kind
-	From, To At // for Process and Realtime without micro-operations: Op is -1
+	From, To At // Op is -1 for Process and Realtime steps
 }
 
-// Check looks for anomalies in transactions, sorted by Invoked. Its time is about linear in the number of micro-operations and
-// of values read. An error means that there can be no verdict.
+// Check searches for anomalies in txns, which must be sorted by Invoked. It takes time roughly
+// linear in the number of micro-operations and values read. It fails if a model is unknown or if a
+// value was written to a key twice.
 func Check(txns []Txn, o Options) (Result, error) {
 	a, err := newAnalysis(txns, o)
 	if err == nil {
@@ -127,41 +129,42 @@ func newAnalysis(txns []Txn, o Options) (*analysis, error) {
 	return a, nil
 }
 
-// analysis is one Check.
+// An analysis is the state of one call to Check or Upstream.
 type analysis struct {
 	Options
 	txns              []Txn
-	forbidden         map[string]bool // types of anomalies
+	forbidden         map[string]bool // the types of anomalies that the models forbid
 	keys              map[int]*keyOps
-	orderedKeys       []*keyOps // the keys, by their first use
+	orderedKeys       []*keyOps // in order of first use
 	writes            map[version]write
-	duplicateWriteErr error // a value was written twice to a key
-	nullList          []int // what a read of null counts as
+	duplicateWriteErr error // set if a value was written to a key twice
+	nullList          []int // the list that a read of null counts as
 	registers         []*register
-	readsOwnWrites    bool // of registers: transactions find what they have written themselves
+	readsOwnWrites    bool // for registers, the result of observesOwnWrites
 	edges             []edge
-	hasSelfEdge       bool // there would be an edge from a transaction to itself
+	hasSelfEdge       bool // an edge from a transaction to itself was dropped
 	anomalies         []Anomaly
 }
 
-// keyOps is all that concerns one key.
+// A keyOps lists the micro-operations on one key.
 type keyOps struct {
 	name   int
-	writes []At // all, by their transactions' invocation
-	reads  []At // of transactions that are OK
+	writes []At // in order of invocation
+	reads  []At // only from committed transactions
 }
 
 type version struct{ key, value int }
 
-// write is who wrote a version: the key's write of that number.
+// A write is the micro-operation that wrote a version, and its index in keyOps.writes.
 type write struct {
 	At
 	number int
 }
 
-const maxExamples = 3 // of one type of anomaly
+const maxExamples = 3 // per type of anomaly
 
-// addAnomaly keeps an anomaly, unless there are enough like it, or one of the same transaction.
+// addAnomaly records an anomaly, unless its type already has maxExamples or has an example from the
+// same transaction.
 func (a *analysis) addAnomaly(anomaly Anomaly) {
 	sameType := 0
 	for _, other := range a.anomalies {
@@ -177,9 +180,10 @@ func (a *analysis) addAnomaly(anomaly Anomaly) {
 
 func (a *analysis) op(at At) *Op { return &a.txns[at.Txn].Ops[at.Op] }
 
-// mayHaveCommitted says that the transaction happened, for all that is known.
+// mayHaveCommitted reports whether the transaction's outcome is OK or Unknown.
 func (a *analysis) mayHaveCommitted(at At) bool { return a.txns[at.Txn].Outcome != Failed }
 
+// indexOps groups the micro-operations by key, and records the writer of each version.
 func (a *analysis) indexOps() {
 	for t := range a.txns {
 		txn := &a.txns[t]
@@ -209,7 +213,8 @@ func (a *analysis) indexOps() {
 	}
 }
 
-// addEdge adds that a transaction came before another.
+// addEdge adds a dependency between two transactions. It drops an edge from a transaction to
+// itself.
 func (a *analysis) addEdge(kind Kind, from, to At) {
 	if from.Txn == to.Txn {
 		a.hasSelfEdge = true
@@ -218,7 +223,8 @@ func (a *analysis) addEdge(kind Kind, from, to At) {
 	a.edges = append(a.edges, edge{int32(from.Txn), int32(to.Txn), int32(from.Op), int32(to.Op), kind})
 }
 
-// addProcessEdges adds the order of each process's transactions, where models care for it and not for time, which implies it.
+// addProcessEdges orders the committed transactions of each process, if the models require process
+// order. It does nothing if they require real-time order, which implies process order.
 func (a *analysis) addProcessEdges() {
 	if a.needsRealtime() || !a.forbidden["G0-process"] {
 		return
@@ -236,7 +242,8 @@ func (a *analysis) addProcessEdges() {
 	}
 }
 
-// needsRealtime says that a transaction must see what had ended before it began.
+// needsRealtime reports whether the models require a transaction to follow all transactions that
+// completed before it was invoked.
 func (a *analysis) needsRealtime() bool { return a.forbidden["G0-realtime"] }
 
 func (a *analysis) result() Result {
@@ -256,14 +263,14 @@ func (a *analysis) result() Result {
 		r.Not, r.AlsoNot = RuledOut(types...)
 	}
 	for _, e := range a.edges {
-		if e.kind == WR { // never to itself
+		if e.kind == WR { // self-edges were dropped, so this read saw another transaction's write
 			r.Reads++
 		}
 	}
 	return r
 }
 
-// hasRealtimeEdge says whether a transaction ended before another began.
+// hasRealtimeEdge reports whether any transaction committed before another was invoked.
 func (a *analysis) hasRealtimeEdge() bool {
 	return slices.ContainsFunc(a.txns, func(t Txn) bool { return t.Outcome == OK && t.Done < a.txns[len(a.txns)-1].Invoked })
 }

@@ -9,14 +9,14 @@ import (
 	"testing"
 )
 
-// parseTxns returns transactions, one of each text:
+// parseTxns parses one transaction from each line, in this notation:
 //
-//	x+1 x+2     appends to the list x
-//	x=1         writes the register x
-//	x:1,2 y:    reads, of y null; x:- reads []
-//	2-5 x+1     it took from 2 to 5; otherwise all run at the same time
-//	p1 x+1      the process; otherwise each has its own
-//	fail x+1    and unknown x+1: how it ended
+//	x+1 x+2     append 1 and 2 to the list x
+//	x=1         write 1 to the register x
+//	x:1,2 y:    read [1 2] from x and null from y; x:- reads []
+//	2-5 x+1     invoked at 2 and completed at 5; by default all are concurrent
+//	p1 x+1      run by process 1; by default each has its own process
+//	fail x+1    the outcome, fail or unknown; the default is OK
 func parseTxns(lines ...string) (txns []Txn) {
 	for i, line := range lines {
 		t := Txn{Process: -1 - i, Done: 1000}
@@ -59,12 +59,12 @@ func parseOp(word string) Op {
 
 const strongSI = " strong-session-snapshot-isolation-cycle-exists strong-snapshot-isolation-cycle-exists"
 
-// What each history shows, and no more, must be found under each model that forbids it: of an order in time, or in a process, what its name
-// says. The histories are those of the literature, or as small as they can be.
+// Check must find exactly the listed anomalies in each history, under every model that forbids
+// them. The histories come from the literature, or are minimal examples.
 func TestAnomalies(t *testing.T) {
 	for _, c := range []struct {
 		name  string
-		types string // of anomalies, separated by blanks
+		types string // the expected anomalies, separated by spaces
 		txns  []string
 	}{
 		{"a serial history", "", []string{"1-2 x+1", "3-4 x:1 x+2", "5-6 x:1,2"}},
@@ -101,7 +101,8 @@ func TestAnomalies(t *testing.T) {
 	}
 }
 
-// The order of registers' versions is known from what was read by who wrote them; Check, but not upstream, knows more.
+// The version order of a register is inferred from what its writers read. Check infers more than
+// Upstream does.
 func TestAnomaliesOfRegisters(t *testing.T) {
 	for _, c := range []struct {
 		name            string
@@ -139,7 +140,7 @@ func TestAnomaliesOfRegisters(t *testing.T) {
 	}
 }
 
-// What Elle finds in lists, where it is not what Check finds.
+// These are the histories of lists for which Elle's result differs from Check's.
 func TestUpstreamAnomaliesOfLists(t *testing.T) {
 	for _, c := range []struct {
 		name, types string
@@ -158,7 +159,9 @@ func TestUpstreamAnomaliesOfLists(t *testing.T) {
 	}
 }
 
-// checkUnderAllModels wants Check to find something under each model that forbids one of the types, no other types, and each of them under one.
+// checkUnderAllModels runs check under every model. The history must be invalid exactly if the
+// model forbids one of the space-separated types. Across all models, check must report those types
+// and no others.
 func checkUnderAllModels(t *testing.T, name string, check func([]Txn, Options) (Result, error), txns []string, o Options, types string) {
 	t.Helper()
 	reported, wantTypes := map[string]bool{}, strings.Fields(types)
@@ -184,7 +187,7 @@ func checkUnderAllModels(t *testing.T, name string, check func([]Txn, Options) (
 	}
 }
 
-// The smallest cycle is shown, and its words name its transactions and what each did.
+// Explain describes the shortest cycle, with its transactions and their operations.
 func TestExplain(t *testing.T) {
 	txns := parseTxns("1-2 x+1", "3-4 y+1", "5-6 z+1 y:1", "7-8 x: z:1")
 	r, err := Check(txns, Options{})

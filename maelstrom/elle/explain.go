@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// commonNames say what a type of anomaly is, where Explain does not.
+// commonNames gives the common name of each type of cycle.
 var commonNames = map[string]string{
 	"G0":                          "dirty write",
 	"G1c":                         "circular information flow",
@@ -25,11 +25,11 @@ var commonNames = map[string]string{
 	"G2-item-realtime":            "write skew",
 }
 
-// A Explainer explains the anomalies of some transactions.
+// An Explainer describes the anomalies in a history, as text or as a drawing.
 type Explainer struct {
 	Txns      []Txn
 	Registers bool
-	Where     func(txn int) string // says which transaction it is, as "n1 at 0.2 s"
+	Where     func(txn int) string // describes a transaction, for example "n1 at 0.2 s"
 }
 
 // Explain describes an anomaly, without a final period. It calls the transactions T1, T2 and so on,
@@ -52,7 +52,8 @@ func (s Explainer) Explain(a Anomaly) string {
 	return name + ": " + strings.Join(steps, ". ") + ". No order of these transactions explains this"
 }
 
-// Details are the sentence and what the transactions did, one a line.
+// Details returns the text of Explain, followed by a line with the micro-operations of each
+// transaction.
 func (s Explainer) Details(a Anomaly) string {
 	var b strings.Builder
 	b.WriteString(s.Explain(a) + ".\n\n")
@@ -66,7 +67,8 @@ func (s Explainer) Details(a Anomaly) string {
 	return b.String()
 }
 
-// txns returns the transactions concerned, in the order in which they are mentioned.
+// txns returns the transactions that the anomaly involves, in the order in which Explain mentions
+// them.
 func (a Anomaly) txns() (all []int) {
 	seen := map[int]bool{}
 	add := func(at At) {
@@ -85,7 +87,7 @@ func (a Anomaly) txns() (all []int) {
 	return all
 }
 
-// formatOp is a micro-operation as histories have it.
+// formatOp formats a micro-operation in the notation of Jepsen's histories.
 func (s Explainer) formatOp(op Op) string {
 	switch {
 	case !op.Write:
@@ -96,7 +98,7 @@ func (s Explainer) formatOp(op Op) string {
 	return fmt.Sprintf("append %d %d", op.Key, op.Value)
 }
 
-const maxShownValues = 12 // values of a list
+const maxShownValues = 12 // longer lists show only their last values
 
 func (s Explainer) formatRead(found []int) string {
 	if s.Registers && len(found) == 0 {
@@ -115,12 +117,14 @@ func (s Explainer) formatRead(found []int) string {
 	return "[" + strings.Join(values, " ") + "]"
 }
 
-// explanation remembers which transactions were mentioned.
+// An explanation builds the text for one anomaly, and numbers the transactions as it mentions them.
 type explanation struct {
 	Explainer
 	mentioned []int
 }
 
+// txnName returns T1, T2 and so on. On a transaction's first mention, it adds the description from
+// Where.
 func (t *explanation) txnName(at At) string {
 	for i, txn := range t.mentioned {
 		if txn == at.Txn {
@@ -164,7 +168,7 @@ func (t *explanation) describeStep(s Step) string {
 	return text
 }
 
-// hasRead says whether a transaction found a value in a register.
+// hasRead reports whether the transaction read the value from the register key.
 func (t *explanation) hasRead(txn, key, value int) bool {
 	return slices.ContainsFunc(t.Txns[txn].Ops, func(op Op) bool { return !op.Write && op.Key == key && slices.Equal(op.Found, []int{value}) })
 }
@@ -207,7 +211,8 @@ func (t *explanation) describeNonCycle(a Anomaly) string {
 	return "the anomaly involves " + txn
 }
 
-// formatEarlierOps lists what the transaction did with the key until then.
+// formatEarlierOps lists the micro-operations that precede at in its transaction and use the same
+// key.
 func (t *explanation) formatEarlierOps(at At) (text string) {
 	for _, op := range t.Txns[at.Txn].Ops[:at.Op] {
 		if op.Key == t.op(at).Key {

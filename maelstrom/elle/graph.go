@@ -5,20 +5,21 @@ import (
 	"slices"
 )
 
-// A Kind says why a transaction came before another.
+// A Kind is the type of a dependency, the reason why one transaction precedes another.
 type Kind uint8
 
-// The kinds of steps. RW with Realtime: that the write came later is known from the time alone.
+// The kinds of dependencies from a transaction A to a transaction B. RW combined with Realtime
+// means that only real-time order shows B's write to be the later one.
 const (
-	WW       Kind = 1 << iota // it wrote what the other replaced, or appended to
-	WR                        // it wrote what the other read
-	RW                        // it read what the other replaced
-	Process                   // one process did both
-	Realtime                  // it had ended when the other began
-	Derived                   // with WW or RW: that it came first follows from the order of others
+	WW       Kind = 1 << iota // B overwrote or appended to A's write
+	WR                        // B read A's write
+	RW                        // B overwrote or appended to the version that A read
+	Process                   // one process ran A and then B
+	Realtime                  // A completed before B was invoked
+	Derived                   // with WW or RW, the version order was inferred from other dependencies
 )
 
-// String returns Elle's name.
+// String returns Elle's name for the kind.
 func (k Kind) String() string {
 	for _, name := range []struct {
 		kind Kind
@@ -31,20 +32,21 @@ func (k Kind) String() string {
 	return "realtime"
 }
 
-// edge leads from a transaction to another.
+// An edge is a dependency between two transactions, with the micro-operations that cause it.
 type edge struct {
 	from, to     int32
 	fromOp, toOp int32
 	kind         Kind
 }
 
-// graph has the edges by where they begin.
+// A graph is a dependency graph. Its edges are sorted by their source transaction.
 type graph struct {
 	txns  []Txn
 	first []int32 // the edges of v are edges[first[v]:first[v+1]]
 	edges []edge
 }
 
+// newGraph groups the edges by source with a counting sort.
 func newGraph(txns []Txn, edges []edge) *graph {
 	g := &graph{txns: txns, first: make([]int32, len(txns)+1), edges: make([]edge, len(edges))}
 	for _, e := range edges {
@@ -61,7 +63,8 @@ func newGraph(txns []Txn, edges []edge) *graph {
 	return g
 }
 
-// completion returns when a transaction ended, for all that is known.
+// completion returns the position at which transaction v committed, or math.MaxInt if it is not
+// known to have committed.
 func (g *graph) completion(v int32) int {
 	if g.txns[v].Outcome == OK {
 		return g.txns[v].Done
@@ -69,16 +72,18 @@ func (g *graph) completion(v int32) int {
 	return math.MaxInt
 }
 
-// components are the strongly connected ones of a graph, or of what a rule leaves of it. A state is a transaction; if no two RW may
-// follow each other, it is one of two: 2v, and 2v+1 where the last edge was RW.
+// components holds the strongly connected components of a graph of states. Normally each
+// transaction is one state. If RW edges must not be adjacent, transaction v has two states: 2v+1 if
+// it was reached by an RW edge, and 2v otherwise.
 type components struct {
-	statesPerTxn  int32 // states of a transaction
+	statesPerTxn  int32
 	componentOf   []int32
-	cyclic        []bool // by component: there is one
-	minCompletion []int  // by component: when the first of the transactions ended that it leads to
+	cyclic        []bool // by component, whether it contains a cycle
+	minCompletion []int  // by component, the earliest completion of any transaction that it reaches
 }
 
-// findComponents finds them in linear time (Tarjan 1972). Edges of kinds that are not allowed do not count.
+// findComponents finds the strongly connected components in linear time (Tarjan 1972), using only
+// the allowed kinds of edges.
 func (g *graph) findComponents(allowed Kind, nonadjacentRW bool) *components {
 	statesPerTxn := int32(1)
 	if nonadjacentRW {
@@ -95,21 +100,23 @@ func (g *graph) findComponents(allowed Kind, nonadjacentRW bool) *components {
 	return t.components
 }
 
+// A tarjan is the state of an iterative version of Tarjan's algorithm.
 type tarjan struct {
 	*graph
 	*components
 	allowed            Kind
-	index              []int32 // by state: when it was found, from 1
+	index              []int32 // by state, the order of discovery from 1, or 0 if it is unvisited
 	lowLink            []int32
 	stateMinCompletion []int
 	count              int32
-	stack              []int32 // states without a component yet
+	stack              []int32 // visited states that have no component yet
 	path               []visit
 }
 
+// A visit is a state and an edge index. In tarjan.path, the edge is the next one to follow.
 type visit struct{ state, edge int32 }
 
-const noComponent = -1 // instead of a component's number
+const noComponent = -1 // the component of a state that is still on the stack
 
 func (t *tarjan) push(state int32) {
 	t.count++
@@ -119,12 +126,14 @@ func (t *tarjan) push(state int32) {
 	t.path = append(t.path, visit{state, t.first[v]})
 }
 
+// search does a depth-first search from root, with t.path in place of recursion.
 func (t *tarjan) search(root int32) {
 	t.push(root)
 	for len(t.path) > 0 {
 		top := &t.path[len(t.path)-1]
 		state := top.state
 		if top.edge == t.first[state/t.statesPerTxn+1] {
+			// All edges of this state are done, so return to its parent.
 			t.path = t.path[:len(t.path)-1]
 			if t.lowLink[state] == t.index[state] {
 				t.popComponent(state)
@@ -147,6 +156,8 @@ func (t *tarjan) search(root int32) {
 	}
 }
 
+// followEdge returns the state that e leads to. It returns false if the kind of e is not allowed,
+// or if e would be the second RW edge in a row where that is forbidden.
 func (t *tarjan) followEdge(state int32, e *edge) (to int32, ok bool) {
 	if e.kind&^t.allowed != 0 {
 		return 0, false
@@ -160,7 +171,8 @@ func (t *tarjan) followEdge(state int32, e *edge) (to int32, ok bool) {
 	return 2*e.to + 1, state%2 == 0
 }
 
-// mergeSuccessor notes what is known of a state that another leads to.
+// mergeSuccessor updates a state's low link and earliest reachable completion from its successor
+// to.
 func (t *tarjan) mergeSuccessor(state, to int32) {
 	if c := t.componentOf[to]; c != noComponent {
 		t.stateMinCompletion[state] = min(t.stateMinCompletion[state], t.components.minCompletion[c])
@@ -170,7 +182,7 @@ func (t *tarjan) mergeSuccessor(state, to int32) {
 	t.stateMinCompletion[state] = min(t.stateMinCompletion[state], t.stateMinCompletion[to])
 }
 
-// popComponent makes a component of the states found since its first.
+// popComponent pops the states from root to the top of the stack, which form a new component.
 func (t *tarjan) popComponent(root int32) {
 	start := len(t.stack) - 1
 	for t.stack[start] != root {

@@ -2,16 +2,18 @@ package elle
 
 import "slices"
 
-// maxUnreadWrites is how many writes that nobody has read are compared with the reads of a key. With more, the graph could have an
-// edge for each pair of transactions; those that ended first show most.
+// maxUnreadWrites limits how many unread writes of a key get edges from its reads. Without a limit,
+// the graph could have an edge for every pair of transactions. The earliest writes reveal the most
+// anomalies, so those are used.
 const maxUnreadWrites = 64
 
-// addListEdges derives from a list's reads in which order its values were appended, and from that who came before whom. The longest
-// read has the order, as far as any read shows it; what nobody read was appended after that, in an order that does not matter.
+// addListEdges infers the version order of a list from its reads, and adds the resulting
+// dependencies. The longest read gives the order of all values that were read. The unread values
+// were appended after those, in an unknown order.
 func (a *analysis) addListEdges(k *keyOps) {
 	longest := a.longestRead(k)
-	wasRead := make([]bool, len(k.writes)) // by number of the write
-	appends := make([]At, len(longest))    // who appended it; Txn is -1 if that did not happen
+	wasRead := make([]bool, len(k.writes)) // indexed like k.writes
+	appends := make([]At, len(longest))    // the append of each element; Txn is -1 if no valid one exists
 	last := At{Txn: -1}
 	for i, value := range longest {
 		appends[i] = At{Txn: -1}
@@ -22,7 +24,7 @@ func (a *analysis) addListEdges(k *keyOps) {
 		wasRead[w.number] = true
 		if !a.mayHaveCommitted(w.At) {
 			a.checkDirtyUpdate(longest[i+1:], k, w.At)
-			last.Txn = -1 // that it is there is a fault of its own
+			last.Txn = -1 // reading an aborted write is already reported as G1a
 			continue
 		}
 		if last.Txn >= 0 {
@@ -43,7 +45,8 @@ func (a *analysis) addListEdges(k *keyOps) {
 	a.addUnreadAppends(k, unread)
 }
 
-// addUnreadAppends leaves it to saturate to find out in which order values were appended that nobody has read.
+// addUnreadAppends records a list's unread appends as versions of a register, so that saturate can
+// infer their order.
 func (a *analysis) addUnreadAppends(k *keyOps, unread []At) {
 	r := &register{keyOps: k}
 	for _, at := range unread {
@@ -55,7 +58,8 @@ func (a *analysis) addUnreadAppends(k *keyOps, unread []At) {
 	a.registers = append(a.registers, r)
 }
 
-// longestRead returns the longest list read from the key. All others must be how it begins.
+// longestRead returns the longest list that was read from the key. It records an incompatible-order
+// anomaly for a read that is not a prefix of that list.
 func (a *analysis) longestRead(k *keyOps) (list []int) {
 	var longestAt At
 	for _, at := range k.reads {
@@ -71,7 +75,9 @@ func (a *analysis) longestRead(k *keyOps) (list []int) {
 	return list
 }
 
-// checkDirtyUpdate looks for an append on top of one that failed, with none between them but such as may have failed too.
+// checkDirtyUpdate records a dirty-update anomaly if a committed append follows the failed one,
+// with only appends of unknown outcome between them. later holds the values after the failed
+// append.
 func (a *analysis) checkDirtyUpdate(later []int, k *keyOps, failed At) {
 	for _, value := range later {
 		w, known := a.writes[version{k.name, value}]
@@ -85,9 +91,10 @@ func (a *analysis) checkDirtyUpdate(later []int, k *keyOps, failed At) {
 	}
 }
 
-// addListReadEdges puts each read behind the append that it saw last, and before the next.
+// addListReadEdges orders each read after the last append that it observed (WR), and before the
+// next append (RW).
 func (a *analysis) addListReadEdges(k *keyOps, longest []int, appends, unread []At) {
-	next := make([]At, len(appends)+1) // the first append at that place or behind it
+	next := make([]At, len(appends)+1) // next[i] is the first valid append at index i or later
 	next[len(appends)] = At{Txn: -1}
 	for i := len(appends) - 1; i >= 0; i-- {
 		if next[i] = appends[i]; appends[i].Txn < 0 {
@@ -102,7 +109,7 @@ func (a *analysis) addListReadEdges(k *keyOps, longest []int, appends, unread []
 			if w, known := a.writes[version{k.name, value}]; known && a.mayHaveCommitted(w.At) {
 				a.addEdge(WR, w.At, at)
 			}
-			if longest[size-1] != value { // an incompatible order
+			if longest[size-1] != value { // an incompatible order, so use the value's position in longest
 				if size = slices.Index(longest, value) + 1; size == 0 {
 					continue
 				}

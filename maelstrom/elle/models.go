@@ -7,18 +7,20 @@ import (
 	"strings"
 )
 
-// Which models of consistency there are, which are stronger than others, and which anomalies each forbids, is Elle's
-// (src/elle/consistency_model.clj, version 0.2.2), which names its sources: Adya, Bailis, Cerone, Daudjee and others. The tables are
-// shorter, and say the same of every model and anomaly (testdata/models.txt):
-//   - models have their names in words, and Adya's are aliases: Elle has it the other way round;
-//   - what follows from other entries is left out, as that serializable forbids G1;
-//   - what Elle calls GSIb in one table and G-SIb in the other is G-SIb;
-//   - garbage-read is new: Elle has no verdict on a list with a value that nobody wrote, and does not see it in a register.
+// The consistency models, their hierarchy and the anomalies that each forbids come from Elle
+// (src/elle/consistency_model.clj, version 0.2.2), which cites Adya, Bailis, Cerone, Daudjee and
+// others. The tables here are shorter, but equivalent for every model and anomaly
+// (testdata/models.txt). They differ from Elle's in these ways:
+//   - Models have descriptive names, and Adya's names are aliases. Elle does the opposite.
+//   - Entries that follow from others are omitted, for example that serializable forbids G1.
+//   - Elle has GSIb in one table and G-SIb in the other. Both are G-SIb here.
+//   - garbage-read is new. Elle gives no verdict if a list has a value that was never written, and
+//     overlooks such a value in a register.
 
-// relation has for each name those that follow from it, separated by blanks.
+// A relation maps each name to the space-separated names that it directly implies.
 type relation map[string]string
 
-// aliases are other names of models: Adya's, mostly.
+// aliases maps alternative names of models, mostly Adya's, to the names that are used here.
 var aliases = map[string]string{
 	"PL-1": "read-uncommitted", "PL-2": "read-committed", "PL-CS": "cursor-stability", "PL-2L": "monotonic-view",
 	"PL-MSR": "monotonic-snapshot-read", "PL-2+": "consistent-view", "PL-FCV": "forward-consistent-view", "PL-SI": "snapshot-isolation",
@@ -28,7 +30,7 @@ var aliases = map[string]string{
 	"strong-PL-1": "strong-read-uncommitted", "strong-PL-2": "strong-read-committed",
 }
 
-// weaker has the models that a history keeps which keeps the model.
+// weaker maps each model to the weaker models that it directly implies.
 var weaker = relation{
 	"read-committed":                    "read-uncommitted",
 	"cursor-stability":                  "read-committed",
@@ -61,7 +63,7 @@ var weaker = relation{
 	"PRAM":                              "monotonic-reads monotonic-writes read-your-writes",
 }
 
-// forbids has the anomalies that a model forbids and no weaker one does.
+// forbids maps each model to the anomalies that it forbids and that no weaker model forbids.
 var forbids = relation{
 	"read-uncommitted":                  "G0 duplicate-elements cyclic-versions PL-1-cycle-exists garbage-read",
 	"read-committed":                    "G1 PL-2-cycle-exists",
@@ -86,7 +88,7 @@ var forbids = relation{
 	"strict-serializable":               "G2-realtime PL-SS-cycle-exists",
 }
 
-// implies has the anomalies of which one is a special case.
+// implies maps each anomaly to the more general anomalies of which it is a special case.
 var implies = relation{
 	"G0": "G1c G0-process", "G0-process": "G1c-process G0-realtime", "G0-realtime": "G1c-realtime",
 	"G1a": "G1", "G1b": "G1", "G1c": "G1 G1c-process", "G1c-process": "G1-process G1c-realtime", "G1c-realtime": "G1-realtime",
@@ -108,7 +110,7 @@ var implies = relation{
 	"lost-update": "write-skew G2-item", "write-skew": "G2",
 }
 
-// impliedBy returns the names, and all that follow from them.
+// impliedBy returns the given names and all names that they imply, directly or indirectly.
 func (r relation) impliedBy(names ...string) map[string]bool {
 	all := map[string]bool{}
 	for todo := names; len(todo) > 0; todo = todo[1:] {
@@ -120,7 +122,7 @@ func (r relation) impliedBy(names ...string) map[string]bool {
 	return all
 }
 
-// implying returns the names, and all from which one of them follows.
+// implying returns the given names and all names that imply one of them, directly or indirectly.
 func (r relation) implying(names map[string]bool) map[string]bool {
 	all := maps.Clone(names)
 	for changed := true; changed; {
@@ -134,7 +136,7 @@ func (r relation) implying(names map[string]bool) map[string]bool {
 	return all
 }
 
-// Models returns the names of all models that Check knows, sorted.
+// Models returns the sorted names of all models that Check supports.
 func Models() []string {
 	all := map[string]bool{}
 	for name, others := range weaker {
@@ -149,7 +151,8 @@ func Models() []string {
 	return slices.Sorted(maps.Keys(all))
 }
 
-// Forbidden returns the types of anomalies that one of the models forbids. The error names a model that there is not.
+// Forbidden returns the types of anomalies that any of the models forbids. It fails if a model is
+// unknown.
 func Forbidden(models ...string) (map[string]bool, error) {
 	known, names := Models(), slices.Clone(models)
 	for i, name := range names {
@@ -169,7 +172,7 @@ func Forbidden(models ...string) (map[string]bool, error) {
 	return implies.implying(direct), nil
 }
 
-// RuledOut returns the models that a history with such anomalies does not keep: the weakest, and all others.
+// RuledOut returns the models that the anomalies violate, split into the weakest ones and the rest.
 func RuledOut(anomalies ...string) (weakest, others []string) {
 	present, violated := implies.impliedBy(anomalies...), map[string]bool{}
 	for model, forbidden := range forbids {
@@ -188,11 +191,12 @@ func RuledOut(anomalies ...string) (weakest, others []string) {
 	return weakest, others
 }
 
-// severities has the types that Check finds, the worst first.
+// severities lists the types of anomalies that Check finds, most severe first.
 var severities = strings.Fields("garbage-read duplicate-elements G0 G1a dirty-update incompatible-order G1b future-read G1c " +
 	"internal lost-update G-single-item G-nonadjacent-item G2-item G0-process G1c-process G-single-item-process G-nonadjacent-item-process G2-item-process " +
 	"G0-realtime G1c-realtime G-single-item-realtime G-nonadjacent-item-realtime G2-item-realtime")
 
+// severity returns the rank of a type of anomaly. A lower rank is more severe.
 func severity(anomaly string) int {
 	if i := slices.Index(severities, anomaly); i >= 0 {
 		return i

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// loadModels reads testdata/models.txt: by model, what it forbids.
+// loadModels reads testdata/models.txt, and returns the anomalies that each model forbids.
 func loadModels(t *testing.T) map[string]map[string]bool {
 	t.Helper()
 	text, err := os.ReadFile("testdata/models.txt")
@@ -32,7 +32,7 @@ func loadModels(t *testing.T) map[string]map[string]bool {
 				maps.Copy(forbidden, models[name])
 			}
 		default:
-			forbidden["garbage-read"] = true // ours
+			forbidden["garbage-read"] = true // Elle does not have this anomaly
 			for _, anomaly := range words {
 				forbidden[anomaly] = true
 			}
@@ -57,7 +57,8 @@ func TestForbidden(t *testing.T) {
 	}
 }
 
-// RuledOut must name all models that forbid an anomaly: first those of which no weaker one does.
+// RuledOut must return all models that forbid an anomaly, with the weakest ones in its first
+// result.
 func TestRuledOut(t *testing.T) {
 	models := loadModels(t)
 	for anomaly := range models[DefaultModel] {

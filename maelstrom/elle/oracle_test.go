@@ -10,24 +10,28 @@ import (
 	"dongne/internal/testsize"
 )
 
-// An oracle tries all orders of a few transactions.
+// An oracle checks a small history by trying every order of its transactions.
 type oracle struct {
 	txns      []Txn
 	registers bool
-	order     Kind // what ended before another began must come before it, of a process or of all; or 0
-	snapshots bool // a transaction may read an older state, if nobody has written since what it writes (snapshot isolation)
+	order     Kind // Process or Realtime if that order must be respected, or else 0
+	// Allow reads from an older state if the written keys are unchanged since (snapshot isolation).
+	snapshots bool
 }
 
-// database is what there is after some transactions, by key.
+// A database holds the values that were written to each key, in order.
 type database [3][]int
 
-// state is a database, and the transaction that made it so.
+// A state is the database after the transaction txn.
 type state struct {
 	database
 	txn int
 }
 
-// hasValidOrder says whether an order of all that is OK, and of some of which nobody knows, gives every read what it found.
+// hasValidOrder reports whether the remaining transactions have an order in which every read
+// returns its recorded result. The order must include all OK transactions, and may include those
+// with an unknown outcome. done has a bit for each transaction that is already placed, and past
+// holds the states so far.
 func (o *oracle) hasValidOrder(done uint, past []state) bool {
 	okRemains := false
 	for i, t := range o.txns {
@@ -39,6 +43,7 @@ func (o *oracle) hasValidOrder(done uint, past []state) bool {
 			continue
 		}
 		current := past[len(past)-1]
+		// Try each allowed snapshot, starting with the newest.
 		for at := len(past) - 1; at >= 0; at-- {
 			if next, fits := o.execute(t, past[at].database, current.database); fits && o.hasValidOrder(done|1<<i, append(past[:len(past):len(past)], state{next, i})) {
 				return true
@@ -51,7 +56,7 @@ func (o *oracle) hasValidOrder(done uint, past []state) bool {
 	return !okRemains
 }
 
-// isBlocked says whether a transaction that is not done must come before this one.
+// isBlocked reports whether a transaction that is not yet placed must precede transaction i.
 func (o *oracle) isBlocked(i int, done uint) bool {
 	for other := range o.txns {
 		if done&(1<<other) == 0 && o.mustPrecede(other, i) {
@@ -71,7 +76,8 @@ func (o *oracle) mustPrecede(i, j int) bool {
 	return o.order == Realtime && o.txns[i].Done < o.txns[j].Invoked
 }
 
-// execute runs a transaction on a snapshot, and returns what there is with its writes.
+// execute runs t on a snapshot and applies its writes to current. It returns false if a read
+// differs from the recorded result, or if a written key has changed since the snapshot.
 func (o *oracle) execute(t Txn, snapshot, current database) (database, bool) {
 	for _, op := range t.Ops {
 		state := snapshot[op.Key]
@@ -94,8 +100,9 @@ func (o *oracle) execute(t Txn, snapshot, current database) (database, bool) {
 	return current, true
 }
 
-// randomHistory returns transactions that a database could have done, one after the other at one moment each. If it is a lax one, they read what
-// there was a few transactions before. The last may read all keys.
+// randomHistory returns the history of a database that executes each transaction atomically. With
+// staleReads, a transaction may read the state from up to three transactions earlier. The last
+// transaction sometimes reads all keys.
 func randomHistory(rng *rand.Rand, registers, staleReads bool) []Txn {
 	past, value, n := make([]database, 1), 0, 2+rng.IntN(6)
 	var txns []Txn
@@ -136,7 +143,7 @@ func randomHistory(rng *rand.Rand, registers, staleReads bool) []Txn {
 	return txns
 }
 
-// mutateHistory makes one thing of a history untrue, or at least different.
+// mutateHistory makes one random change, which may make the history invalid.
 func mutateHistory(rng *rand.Rand, txns []Txn) {
 	t := &txns[rng.IntN(len(txns))]
 	firstRead := func(t *Txn) *Op {
@@ -147,23 +154,23 @@ func mutateHistory(rng *rand.Rand, txns []Txn) {
 	}
 	a, b := firstRead(t), firstRead(&txns[rng.IntN(len(txns))])
 	switch rng.IntN(6) {
-	case 0: // nobody knows how it ended
+	case 0:
 		t.Outcome = Unknown
-	case 1: // it failed, they say
+	case 1:
 		t.Outcome = Failed
-	case 2: // two reads change their places
+	case 2: // swap the results of two reads
 		if a.Key == b.Key {
 			a.Found, b.Found = b.Found, a.Found
 		}
-	case 3: // it took place at another time
+	case 3: // move the transaction in time
 		shift := rng.IntN(100) - 50
 		t.Invoked, t.Done = t.Invoked+shift, t.Done+shift
-	case 4: // one element is another
+	case 4: // replace an element of a read
 		if len(a.Found) > 0 {
 			a.Found = slices.Clone(a.Found)
 			a.Found[rng.IntN(len(a.Found))] = 1 + rng.IntN(9)
 		}
-	case 5: // one is missing
+	case 5: // drop the last element of a read
 		if len(a.Found) > 0 {
 			a.Found = a.Found[:len(a.Found)-1]
 		}
@@ -178,8 +185,9 @@ func mutateHistory(rng *rand.Rand, txns []Txn) {
 	slices.SortStableFunc(txns, func(a, b Txn) int { return a.Invoked - b.Invoked })
 }
 
-// Check must agree with an oracle about small histories: those of lax databases, and of better ones with an edit or more. It has to find
-// 998 of 1000 that are wrong, and nothing in others. DONGNE_SEEDS says how many there are of each kind, in fives (25).
+// Check must agree with the oracle on small random histories. It must reject at least 998 of 1000
+// invalid histories, and accept every valid one. Each model gets 5 times DONGNE_SEEDS (default 25)
+// histories.
 func TestCheckAgreesWithOracle(t *testing.T) {
 	for _, o := range []struct {
 		model string
@@ -228,7 +236,8 @@ func (o oracle) compare(t *testing.T, model string) {
 	}
 }
 
-// historyForSeed is of a lax database, or of a better one with a few edits.
+// historyForSeed returns a history with stale reads for an even seed, and a correct history with a
+// few mutations for an odd seed.
 func historyForSeed(seed uint64, registers bool) []Txn {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	if seed%2 == 0 {

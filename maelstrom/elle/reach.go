@@ -5,21 +5,24 @@ import (
 	"slices"
 )
 
-// reachability finds who comes after whom in a graph without cycles. Its transactions are their places, if these are two.
+// A reachability computes which writers precede each node of an acyclic eventGraph. It handles one
+// block of writers at a time, and represents a set of them as a bit mask.
 type reachability struct {
 	eventGraph
-	commitShift     int     // the first bit of commits: those before are of snapshots; 0 if these are the same
-	committed       []bool  // by transaction: it is OK, or somebody read what it wrote
-	order           []int32 // transactions, each after all that come before it
-	position        []int32 // of a transaction in it
-	byCompletion    []int32 // those that are OK, by their end; none if time does not count
-	rank            []int32 // of a transaction in it; -1: it is not there
-	completedBefore []int32 // how many of them had ended when a transaction began
-	ownBits         []uint64
-	ancestors       []uint64 // by transaction: the bits of those that come before it
-	prefixBits      []uint64 // by number: the bits of so many that ended first, and of those that come before them
-	lastRange       [2]int32 // places that the last block reached
-	newOrderings    int
+	commitShift     int     // a writer's commit bit is its snapshot bit plus this; 0 if they are one node
+	committed       []bool  // by node, whether the outcome is OK or a read observed one of its writes
+	order           []int32 // the nodes in topological order
+	position        []int32 // each node's index in order
+	byCompletion    []int32 // the OK nodes in order of completion; empty without real-time order
+	rank            []int32 // each node's index in byCompletion, or -1
+	completedBefore []int32 // by node, how many of byCompletion completed before its invocation
+	// ownBits has each node's own bit, if the node is a writer in the current block.
+	ownBits    []uint64
+	ancestors  []uint64 // by node, the bits of the writers that precede it
+	prefixBits []uint64 // at index n, the bits of byCompletion[:n] and their ancestors
+	lastRange  [2]int32 // the range of order that the previous block changed
+	// newOrderings counts the pairs of versions that deriveEdges has newly ordered.
+	newOrderings int
 }
 
 func newReachability(g eventGraph, realtime bool) *reachability {
@@ -53,8 +56,9 @@ func newReachability(g eventGraph, realtime bool) *reachability {
 	return f
 }
 
-// sortTopologically finds the order, in which each comes right behind the last of those that come before it, with those first that began first: so
-// what concerns one key is close together.
+// sortTopologically fills in order and position. It visits the nodes in order of invocation, and
+// places each one directly after its last predecessor. This keeps the operations on one key close
+// together.
 func (f *reachability) sortTopologically() {
 	reversed := slices.Clone(f.edges)
 	for i := range reversed {
@@ -82,11 +86,13 @@ func (f *reachability) sortTopologically() {
 	}
 }
 
-// computeAncestors finds for all that concerns some registers which of their writers come before it.
+// computeAncestors sets f.ancestors for the writers and readers of the versions in block.
 func (f *reachability) computeAncestors(block []chunk) {
 	for _, v := range f.order[f.lastRange[0]:f.lastRange[1]] {
 		f.ownBits[v], f.ancestors[v] = 0, 0
 	}
+	// Set the writers' bits, and find the range of the topological order that contains all writers
+	// and readers.
 	from, to := int32(math.MaxInt32), int32(0)
 	include := func(v int32) { from, to = min(from, f.position[v]), max(to, f.position[v]+1) }
 	for _, c := range block {
@@ -102,13 +108,15 @@ func (f *reachability) computeAncestors(block []chunk) {
 		}
 	}
 	f.lastRange = [2]int32{from, to}
+	// Propagate the bits in topological order. Real-time edges are implicit, so prefixBits carries
+	// the bits along them. It is valid from index first to index filled.
 	filled := int32(len(f.byCompletion))
 	for _, v := range f.order[from:to] {
 		if f.rank[v] >= 0 {
 			filled = min(filled, f.rank[v])
 		}
 	}
-	first := filled // of those that ended before, none is between from and to
+	first := filled // no node in byCompletion[:first] is in the range
 	f.prefixBits[first] = 0
 	for _, v := range f.order[from:to] {
 		for ; filled < f.completedBefore[v]; filled++ {

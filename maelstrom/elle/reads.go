@@ -2,9 +2,10 @@ package elle
 
 import "slices"
 
-// What a read shows without any order of transactions.
+// This file finds the anomalies that need no dependency graph.
 
-// checkReads looks at every read for itself.
+// checkReads checks each read against the writes that it observed and against the earlier
+// operations of its transaction.
 func (a *analysis) checkReads() {
 	for _, k := range a.orderedKeys {
 		for _, at := range k.reads {
@@ -29,7 +30,9 @@ func (a *analysis) checkDuplicates(at At) {
 	}
 }
 
-// checkObservedWrite judges that a transaction read what was written there; last: it was the newest.
+// checkObservedWrite records an aborted read (G1a), a future read or an intermediate read (G1b) if
+// read should not have observed written. last says whether the value is the last element of the
+// read.
 func (a *analysis) checkObservedWrite(read, written At, last bool) {
 	switch {
 	case !a.mayHaveCommitted(written):
@@ -55,9 +58,10 @@ func (a *analysis) nextWrite(at At) (At, bool) {
 	return At{}, false
 }
 
-// checkInternal judges whether a read fits what its transaction did with the key before.
+// checkInternal records an internal anomaly if a read contradicts its transaction's earlier
+// operations on the key.
 func (a *analysis) checkInternal(k *keyOps, at At) {
-	var expected []int // nil: anything; it is the end of the list, or all of it
+	var expected []int // the suffix that the read must have, or nil if any result is valid
 	exact := false
 	for _, op := range a.txns[at.Txn].Ops[:at.Op] {
 		switch {
@@ -77,7 +81,7 @@ func (a *analysis) checkInternal(k *keyOps, at At) {
 	}
 }
 
-// readResult returns what a read found, with a.null for null.
+// readResult returns the list that a read returned, or a.nullList if it returned null.
 func (a *analysis) readResult(read Op) []int {
 	if read.Found == nil {
 		return a.nullList
@@ -85,7 +89,8 @@ func (a *analysis) readResult(read Op) []int {
 	return read.Found
 }
 
-// findDuplicate returns a value that is in the list twice.
+// findDuplicate returns a value that occurs more than once in list. It compares each value with the
+// previous ones in a small window, and sorts a longer list first so that duplicates are adjacent.
 func findDuplicate(list []int) (value int, twice bool) {
 	const window = 32
 	if len(list) > window {
@@ -99,7 +104,8 @@ func findDuplicate(list []int) (value int, twice bool) {
 	return 0, false
 }
 
-// checkLostUpdates finds transactions that read the same version of a key, and both wrote the next.
+// checkLostUpdates finds pairs of transactions that read the same version of a key and then both
+// wrote to it.
 func (a *analysis) checkLostUpdates() {
 	type readVersion struct {
 		key, size, last int
@@ -114,7 +120,7 @@ func (a *analysis) checkLostUpdates() {
 		for i := range txn.Ops {
 			op := &txn.Ops[i]
 			if op.Write || slices.ContainsFunc(txn.Ops[:i], func(before Op) bool { return before.Key == op.Key }) {
-				continue // it saw its own
+				continue // only a read that is the transaction's first access to the key counts
 			}
 			if _, writes := a.nextWrite(At{t, i}); !writes {
 				continue

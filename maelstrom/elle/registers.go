@@ -6,22 +6,28 @@ import (
 	"sort"
 )
 
-// register is what is known of the versions of one register, each by the number of its write; or of those of a list that nobody has
-// read, which are numbered by themselves.
+// A register holds the known facts about the versions of one register. A version's number is its
+// index in keyOps.writes. A register can also stand for the unread appends of a list, which are
+// then numbered separately.
 type register struct {
 	*keyOps
-	readers [][]At  // by version plus one: transactions that read it before they wrote the key; at 0 those that found nothing
-	writers []At    // by version: of transactions that happened, the last write; else Txn is -1
-	derived [][]int // by version: later ones, as saturate found
+	readers [][]At  // at v+1, the reads of version v that are first accesses; at 0, the reads of null
+	writers []At    // by version, its write; Txn is -1 for an aborted or intermediate write
+	derived [][]int // by version, the later versions that saturate has inferred
 }
 
-// addRegisterEdges derives who came before whom from what is known of the order of a register's values. Each comes after none at all. Who
-// reads v and then writes w has replaced v; and who writes v and then finds another's w was replaced by that. So where a transaction finds
-// another's write between two of its own, each of the two wrote over the other (G0). And if time counts, each value comes after those
-// whose transaction had ended before.
+// addRegisterEdges adds the dependencies that follow from the known version order of a register. It
+// uses these rules:
+//   - Every value follows the initial null.
+//   - If a transaction reads v and then writes w, then w follows v.
+//   - If a transaction writes v and then reads another transaction's w, then w follows v. Reading
+//     another transaction's write between two own writes is therefore a dirty write (G0).
+//   - With real-time order, a value follows those whose writers completed before its writer was
+//     invoked.
 //
-// That a transaction finds its own write, or a later one, is a part of Adya's definition of a history. Programs that do not keep to it
-// may still order their writes well: there nothing follows from what is read after a write.
+// The third rule assumes that a transaction reads its own write or a later one, as Adya's
+// definition of a history requires. A system that violates this may still order its writes
+// correctly, so the rule applies only if a.readsOwnWrites is set.
 func (a *analysis) addRegisterEdges(k *keyOps) {
 	r := a.newRegister(k)
 	a.registers = append(a.registers, r)
@@ -47,7 +53,8 @@ func (a *analysis) addRegisterEdges(k *keyOps) {
 	}
 }
 
-// versionRead returns the number of the version that a read found; false if it found none, or what cannot have been there.
+// versionRead returns the number of the version that a read observed. It returns false if the read
+// returned null, an unwritten value or an aborted write.
 func (a *analysis) versionRead(read At) (number int, ok bool) {
 	op := a.op(read)
 	if len(op.Found) == 0 {
@@ -57,7 +64,7 @@ func (a *analysis) versionRead(read At) (number int, ok bool) {
 	return w.number, known && a.mayHaveCommitted(w.At)
 }
 
-// previousWrite returns the last write that the transaction did to the key before it read it.
+// previousWrite returns the last write to the key that precedes the read in the same transaction.
 func (a *analysis) previousWrite(read At) (own At, wrote bool) {
 	ops := a.txns[read.Txn].Ops
 	for i := read.Op - 1; i >= 0; i-- {
@@ -68,7 +75,8 @@ func (a *analysis) previousWrite(read At) (own At, wrote bool) {
 	return At{}, false
 }
 
-// observesOwnWrites says whether transactions find in registers what they have written themselves: some did, and none found what must be older.
+// observesOwnWrites reports whether transactions read their own writes to registers. That is the
+// case if at least one did, and none read a value that must be older than its own write.
 func (a *analysis) observesOwnWrites() (observed bool) {
 	for _, k := range a.orderedKeys {
 		for _, at := range k.reads {
@@ -87,8 +95,9 @@ func (a *analysis) observesOwnWrites() (observed bool) {
 	return observed
 }
 
-// isOlderWrite says whether what was written there had been replaced by a transaction's own write: it had ended before that transaction
-// began, or that had seen it before.
+// isOlderWrite reports whether written must precede the write own. It does if its transaction
+// committed before own's was invoked, or if own's transaction had already read or written the
+// value.
 func (a *analysis) isOlderWrite(written, own At) bool {
 	if w := &a.txns[written.Txn]; w.Outcome == OK && w.Done < a.txns[own.Txn].Invoked {
 		return true
@@ -109,7 +118,7 @@ func (a *analysis) newRegister(k *keyOps) *register {
 	}
 	for _, at := range k.reads {
 		if a.accessedEarlier(at) {
-			continue // its own, or again
+			continue // the read follows the transaction's own write or an earlier read
 		}
 		if v, ok := a.versionRead(at); ok {
 			r.readers[v+1] = append(r.readers[v+1], at)
@@ -120,13 +129,13 @@ func (a *analysis) newRegister(k *keyOps) *register {
 	return r
 }
 
-// accessedEarlier says whether the transaction did something with the key before.
+// accessedEarlier reports whether an earlier micro-operation of the same transaction used the key.
 func (a *analysis) accessedEarlier(at At) bool {
 	ops := a.txns[at.Txn].Ops
 	return slices.ContainsFunc(ops[:at.Op], func(op Op) bool { return op.Key == ops[at.Op].Key })
 }
 
-// lastWrite returns the last write of a transaction to the key that it read.
+// lastWrite returns the transaction's last write to the key after the read, if there is one.
 func (a *analysis) lastWrite(read At) (last At, writes bool) {
 	for at, more := a.nextWrite(read); more; at, more = a.nextWrite(at) {
 		last, writes = at, true
@@ -134,7 +143,8 @@ func (a *analysis) lastWrite(read At) (last At, writes bool) {
 	return last, writes
 }
 
-// addOverwriteEdges says that a version came after another.
+// addOverwriteEdges orders the writer and the readers of version v before the write next, which
+// overwrote it.
 func (a *analysis) addOverwriteEdges(r *register, v int, next At) {
 	a.addEdge(WW, r.writes[v], next)
 	for _, at := range r.readers[v+1] {
@@ -142,7 +152,7 @@ func (a *analysis) addOverwriteEdges(r *register, v int, next At) {
 	}
 }
 
-// addInitialReadEdges puts those who found nothing before all who wrote.
+// addInitialReadEdges orders the reads of null before the register's first maxUnreadWrites writers.
 func (a *analysis) addInitialReadEdges(r *register) {
 	count := 0
 	for _, w := range r.writers {
@@ -158,8 +168,9 @@ func (a *analysis) addInitialReadEdges(r *register) {
 	}
 }
 
-// addRealtimeOverwriteEdges puts those who read a version before the writes that began when that one had ended; of these only before such as
-// have none of the others between.
+// addRealtimeOverwriteEdges orders the readers of version v before the writes that were invoked
+// after v's writer completed. It stops at the first write that was invoked after one of those
+// completed, because real-time order implies the remaining edges.
 func (a *analysis) addRealtimeOverwriteEdges(r *register, v int) {
 	if r.writers[v].Txn < 0 || a.txns[r.writers[v].Txn].Outcome != OK || len(r.readers[v+1]) == 0 {
 		return

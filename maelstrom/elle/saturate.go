@@ -5,28 +5,29 @@ import (
 	"slices"
 )
 
-// Reads do not show the order of all versions: of a register they show little, and of a list nothing of what nobody has read yet. But
-// where all transactions have one order, more follows: if one that wrote v came before one that wrote w, or before one that read w,
-// then v came before w, and who read v came before who wrote w. That is repeated until nothing new follows (as in Biswas and Enea,
-// "On the Complexity of Checking Transactional Consistency", 2019).
+// Reads do not reveal the complete version order. They show little about a register, and nothing
+// about the unread appends of a list. If the model requires a total order of transactions, more can
+// be inferred. If the writer of v precedes a writer or a reader of w, then v precedes w, so every
+// reader of v precedes the writer of w. Saturation repeats this step until it finds nothing new (as
+// in Biswas and Enea, "On the Complexity of Checking Transactional Consistency", 2019).
 //
-// Under snapshot isolation a transaction has two places in the order: that of its snapshot, and that of its commit. Who is replaced, or
-// read, must commit before the other's snapshot; who reads what the other replaces must have its snapshot before the other's commit
-// (as in Zhang et al., "Viper: A Fast Snapshot Isolation Checker", 2023).
+// Under snapshot isolation, a transaction has two events in the order: its snapshot and its commit.
+// A WW or WR edge leads from a commit to a snapshot, and an RW edge leads from a snapshot to a
+// commit (as in Zhang et al., "Viper: A Fast Snapshot Isolation Checker", 2023).
 
 const (
-	maxRounds = 20 // of following what follows; more were never needed
-	blockSize = 64 // bits of the writers that are followed at once
+	maxRounds = 20 // rounds of inference; no history has needed more
+	blockSize = 64 // the bits in a mask of writers
 )
 
-// A orderRule wants an order of all transactions.
+// An orderRule describes a model that requires a total order of transactions.
 type orderRule struct {
-	name      string // of the anomaly if there is none, less -cycle-exists
-	order     Kind   // that it must keep: of processes, or of time, or 0
-	snapshots bool   // a transaction may read from an earlier place than that at which it writes
+	name      string // the model; a violation is reported as NAME-cycle-exists
+	order     Kind   // Process or Realtime if the total order must respect that order, or else 0
+	snapshots bool   // a transaction may read from a snapshot that precedes its commit
 }
 
-// orderRules has the strongest first.
+// orderRules lists the strongest model first.
 var orderRules = []orderRule{
 	{"PL-SS", Realtime, false},
 	{"strong-snapshot-isolation", Realtime, true},
@@ -37,7 +38,8 @@ var orderRules = []orderRule{
 	{"PL-SI", 0, true},
 }
 
-// saturate looks for a contradiction in all that follows from the order of transactions, where none was found before.
+// saturate infers more dependencies, and records an anomaly if they form a cycle. It does nothing
+// if a forbidden anomaly has already been found.
 func (a *analysis) saturate() {
 	if slices.ContainsFunc(a.anomalies, func(found Anomaly) bool { return a.forbidden[found.Type] }) {
 		return
@@ -50,7 +52,7 @@ func (a *analysis) saturate() {
 		}
 		satisfied = append(satisfied, r)
 		if !a.Registers && !r.snapshots {
-			continue // what nobody has read of a list can come last, in any order
+			continue // unread appends can always be placed last, in any order
 		}
 		if cycle, found := a.findContradiction(r); found {
 			a.addAnomaly(Anomaly{Type: r.name + "-cycle-exists", Cycle: cycle})
@@ -59,7 +61,8 @@ func (a *analysis) saturate() {
 	}
 }
 
-// findContradiction returns a cycle, unless there may be such an order. Without one, it was too long to find.
+// findContradiction reports whether saturation proves that no total order satisfies r, and returns
+// the cycle that proves it. The cycle is nil if the search for it ran out of steps.
 func (a *analysis) findContradiction(r orderRule) (cycle []Step, found bool) {
 	originalEdges := len(a.edges)
 	defer func() { a.edges = a.edges[:originalEdges] }()
@@ -86,10 +89,11 @@ func (a *analysis) findContradiction(r orderRule) (cycle []Step, found bool) {
 	return nil, false
 }
 
-// eventGraph is a graph of the places that transactions have in an order.
+// An eventGraph is a dependency graph whose nodes are the snapshots and commits of transactions.
+// Without snapshot isolation, a transaction's snapshot and commit are the same node.
 type eventGraph struct {
 	*graph
-	nodesPerTxn int32 // how many a transaction has: 1, or 2
+	nodesPerTxn int32 // 1 or 2
 }
 
 func (p eventGraph) snapshot(at At) int32 { return p.nodesPerTxn * int32(at.Txn) }
@@ -106,6 +110,7 @@ func (a *analysis) newEventGraph(r orderRule) eventGraph {
 	if !r.snapshots {
 		return eventGraph{newGraph(a.txns, edges), 1}
 	}
+	// Node 2t is the snapshot of transaction t, and node 2t+1 is its commit.
 	for i := range edges {
 		e := &edges[i]
 		e.from, e.to = 2*e.from, 2*e.to
@@ -117,13 +122,14 @@ func (a *analysis) newEventGraph(r orderRule) eventGraph {
 	}
 	txns := make([]Txn, 0, 2*len(a.txns))
 	for _, t := range a.txns {
+		// An edge of kind 0 orders each snapshot before its commit.
 		edges = append(edges, edge{from: int32(len(txns)), to: int32(len(txns)) + 1})
 		txns = append(txns, Txn{Outcome: Unknown, Invoked: t.Invoked}, Txn{Outcome: t.Outcome, Invoked: t.Invoked, Done: t.Done})
 	}
 	return eventGraph{newGraph(txns, edges), 2}
 }
 
-// toTxnCycle returns a cycle of places as one of transactions.
+// toTxnCycle converts a cycle of events to a cycle of transactions.
 func (p eventGraph) toTxnCycle(cycle []Step) (steps []Step) {
 	for _, s := range cycle {
 		if s.Kind != 0 {
@@ -134,14 +140,16 @@ func (p eventGraph) toTxnCycle(cycle []Step) (steps []Step) {
 	return steps
 }
 
-// chunk is some of a register's versions, and their writers' bits.
+// A chunk is a subset of a register's versions. Their writers have consecutive bits in a block's
+// masks.
 type chunk struct {
 	*register
 	versions []int
-	firstBit int // of the first
+	firstBit int
 }
 
-// blocks puts versions together that can be followed at once. Of a register with too many, each block has half of the one before.
+// blocks yields groups of chunks whose writers fit in one bit mask. If a register has too many
+// versions for one block, each of its chunks overlaps the previous one by half.
 func (a *analysis) blocks(f *reachability) func(yield func([]chunk) bool) {
 	return func(yield func([]chunk) bool) {
 		var block []chunk
@@ -173,7 +181,7 @@ func (a *analysis) blocks(f *reachability) func(yield func([]chunk) bool) {
 	}
 }
 
-// committedVersions returns the versions that there were for certain.
+// committedVersions returns the versions whose writers are known to have committed.
 func (r *register) committedVersions(f *reachability) (versions []int) {
 	for v, w := range r.writers {
 		if w.Txn >= 0 && f.committed[f.commit(w)] {
@@ -183,9 +191,11 @@ func (r *register) committedVersions(f *reachability) (versions []int) {
 	return versions
 }
 
-// deriveEdges adds what follows for some versions of a register.
+// deriveEdges infers the order of the chunk's versions from their ancestors, and adds WW and RW
+// edges for each newly ordered pair.
 func (a *analysis) deriveEdges(f *reachability, c chunk) {
-	later := make([]uint64, len(c.versions)) // by version: which come later
+	// Bit j of later[i] is set if version j of the chunk follows version i.
+	later := make([]uint64, len(c.versions))
 	for j, w := range c.versions {
 		earlier := f.ancestors[f.commit(c.writers[w])]
 		for _, at := range c.readers[w+1] {
@@ -198,6 +208,7 @@ func (a *analysis) deriveEdges(f *reachability, c chunk) {
 		}
 	}
 	for i, v := range c.versions {
+		// Visit each set bit of later[i].
 		for rest := later[i]; rest != 0; rest &= rest - 1 {
 			j := bits.TrailingZeros64(rest)
 			w := c.versions[j]
@@ -214,7 +225,8 @@ func (a *analysis) deriveEdges(f *reachability, c chunk) {
 	}
 }
 
-// hasVersionBetween says whether a version comes later than i and earlier than j, so that what follows for i and j follows from it.
+// hasVersionBetween reports whether some version follows i and precedes j. Edges from i to j are
+// then redundant.
 func hasVersionBetween(later []uint64, i, j int) bool {
 	for rest := later[i]; rest != 0; rest &= rest - 1 {
 		k := bits.TrailingZeros64(rest)

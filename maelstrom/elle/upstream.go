@@ -6,15 +6,18 @@ import (
 	"slices"
 )
 
-// Upstream returns what Elle 0.2.2 finds in transactions as they were answered, whatever they were asked; as Maelstrom runs it. Of
-// registers it knows little: a value comes after none at all, and after the one that its transaction read first. It overlooks values that
-// nobody wrote, but has no verdict if the longest list has one.
+// Upstream returns the result that Elle 0.2.2 gives when upstream Maelstrom runs it. txns must hold
+// the micro-operations of the replies, even if they differ from the requests.
+//
+// For registers, Elle infers only that a value follows the initial null, and follows the value that
+// its transaction read first. Elle overlooks values that were never written, except that it gives
+// no verdict if the longest read of a list has one. Upstream then returns an error.
 func Upstream(txns []Txn, o Options) (Result, error) {
 	a, err := newAnalysis(txns, o)
 	if err != nil {
 		return Result{}, err
 	}
-	a.nullList = nil // is not [], and says nothing of what the transaction reads next
+	a.nullList = nil // for Elle, null differs from [] and does not constrain later reads
 	a.checkReads()
 	a.anomalies = slices.DeleteFunc(a.anomalies, func(x Anomaly) bool { return x.Type == "garbage-read" || x.Type == "future-read" && o.Registers })
 	a.checkLostUpdates()
@@ -32,11 +35,13 @@ func Upstream(txns []Txn, o Options) (Result, error) {
 	a.addProcessEdges()
 	a.findCycles()
 	r := a.result()
-	r.Empty = r.Empty && !(o.Registers && a.hasSelfEdge) // who replaced what he had read himself stands in Elle's graph
+	// Elle's graph has a self-edge if a transaction overwrites its own read.
+	r.Empty = r.Empty && !(o.Registers && a.hasSelfEdge)
 	return r, nil
 }
 
-// checkAllWritten returns an error if the longest list read from a key has a value that nobody wrote.
+// checkAllWritten returns an error if the longest read of a list has a value that no transaction
+// wrote.
 func (a *analysis) checkAllWritten(k *keyOps) error {
 	for _, value := range a.longestRead(k) {
 		if _, known := a.writes[version{k.name, value}]; !known {
@@ -46,9 +51,10 @@ func (a *analysis) checkAllWritten(k *keyOps) error {
 	return nil
 }
 
-// addUpstreamRegisterEdges orders the versions of a register, also such as nobody wrote. Of writes only those count that are known to have happened.
+// addUpstreamRegisterEdges adds a register's dependencies as Elle does. It also orders values that
+// were never written, and it counts only the writes of committed transactions.
 func (a *analysis) addUpstreamRegisterEdges(k *keyOps) error {
-	const initial = math.MinInt // the version before all others
+	const initial = math.MinInt // stands for null, the version before all others
 	reads, writers, readers := slices.DeleteFunc(slices.Clone(k.reads), a.accessedEarlier), map[int]At{}, map[int][]At{}
 	for _, at := range k.writes {
 		if _, later := a.nextWrite(at); later || a.txns[at.Txn].Outcome != OK {
