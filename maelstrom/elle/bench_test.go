@@ -27,7 +27,8 @@ func serialHistory(n int, registers bool, lag func(j int) int) []Txn {
 			op := Op{Write: i%4 > 0 && rng.IntN(3) > 0, Key: keys[slot]}
 			if op.Write {
 				writers[op.Key] = append(writers[op.Key], i)
-				if op.Value = len(writers[op.Key]); op.Value == len(values) {
+				op.Value = len(writers[op.Key])
+				if op.Value == len(values) { // the key is full, so replace it
 					keys[slot] = slices.Max(keys) + 1
 				}
 			} else {
@@ -35,7 +36,8 @@ func serialHistory(n int, registers bool, lag func(j int) int) []Txn {
 				if i%4 == 0 {
 					before -= lag(j)
 				}
-				if op.Found = values[:sort.SearchInts(writers[op.Key], before)]; registers {
+				op.Found = values[:sort.SearchInts(writers[op.Key], before)]
+				if registers {
 					op.Found = op.Found[max(0, len(op.Found)-1):]
 				}
 			}
@@ -65,7 +67,7 @@ func benchmark(b *testing.B, name string, txns []Txn, registers bool, model stri
 		for b.Loop() {
 			r, err := Check(txns, Options{Registers: registers, Models: []string{model}})
 			if err != nil || (len(r.Bad) == 0) != valid {
-				b.Fatalf("Check finds %v, %v", r.Bad, err)
+				b.Fatalf("Check = %v, %v, want valid = %v", r.Bad, err, valid)
 			}
 		}
 	})

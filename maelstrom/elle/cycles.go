@@ -149,13 +149,16 @@ func (g *graph) shortestCycle(c cycleClass, order Kind) (cycle []Step, gaveUp bo
 	if ruleSCC.statesPerTxn > 1 {
 		f.scc = g.findComponents(f.allowed, false)
 	}
-	f.seen, f.parent = make([]int32, numStates*len(g.txns)), make([]visit, numStates*len(g.txns))
-	exists, required := false, c.requiredKinds // an edge of this kind is in every such cycle
+	f.seen = make([]int32, numStates*len(g.txns))
+	f.parent = make([]visit, numStates*len(g.txns))
+	exists := false
+	required := c.requiredKinds // every matching cycle has an edge of one of these kinds
 	if order != 0 && c.rw != rwAny {
 		required = order
 	}
 	for i := range g.edges {
-		if e := &g.edges[i]; e.kind&required != 0 && e.kind&^f.allowed == 0 && ruleSCC.isOnCycle(e) {
+		e := &g.edges[i]
+		if e.kind&required != 0 && e.kind&^f.allowed == 0 && ruleSCC.isOnCycle(e) {
 			exists = true
 			f.searchThroughEdge(i)
 		}
@@ -191,8 +194,11 @@ func (f *cycleFinder) searchThroughEdge(i int) {
 		return
 	}
 	component := f.scc.componentOf[e.from]
-	path := f.shortestPath(e.to, state, func(v int32) bool { return f.scc.componentOf[v] == component }, func(v, state int32) bool {
-		return v == e.from && f.hasRequiredRW(state) && (f.rw != rwNonadjacent || e.kind&RW == 0 || state == stateEarlierRW)
+	inComponent := func(v int32) bool { return f.scc.componentOf[v] == component }
+	path := f.shortestPath(e.to, state, inComponent, func(v, state int32) bool {
+		// Under rwNonadjacent, the path must not end with an RW edge if e is one.
+		return v == e.from && f.hasRequiredRW(state) &&
+			(f.rw != rwNonadjacent || e.kind&RW == 0 || state == stateEarlierRW)
 	})
 	if path != nil {
 		f.best = append(path, e.toStep())
@@ -203,7 +209,8 @@ func (f *cycleFinder) searchThroughEdge(i int) {
 // v was invoked. A real-time edge closes the cycle, which is stored if it is shorter than f.best.
 func (f *cycleFinder) searchRealtimeCycle(v int32) {
 	invoked := f.txns[v].Invoked
-	path := f.shortestPath(v, stateNoRW, func(v int32) bool { return f.scc.minCompletion[f.scc.componentOf[v]] < invoked }, func(u, state int32) bool {
+	reachesEarlier := func(v int32) bool { return f.scc.minCompletion[f.scc.componentOf[v]] < invoked }
+	path := f.shortestPath(v, stateNoRW, reachesEarlier, func(u, state int32) bool {
 		return f.completion(u) < invoked && f.hasRequiredRW(state)
 	})
 	if path != nil {

@@ -34,7 +34,8 @@ func (b box) centerX() float64 { return b.x + b.width/2 }
 // micro-operations that cause each dependency.
 func (s Explainer) Draw(a Anomaly) []byte {
 	var rows, steps strings.Builder
-	boxes, left, width := map[At]box{}, 0.0, 0.0
+	boxes := map[At]box{}
+	var left, width float64 // the x of the first column of boxes, and the width of the widest row
 	for i, t := range a.txns() {
 		label := fmt.Sprintf("T%d  %s", i+1, s.Where(t))
 		left = max(left, marginLeft+float64(utf8.RuneCountInString(label)+1)*letterWidth)

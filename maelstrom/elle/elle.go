@@ -171,7 +171,8 @@ func (a *analysis) addAnomaly(anomaly Anomaly) {
 		if other.Type != anomaly.Type {
 			continue
 		}
-		if sameType++; sameType == maxExamples || len(anomaly.At) > 0 && other.At[0].Txn == anomaly.At[0].Txn {
+		sameType++
+		if sameType == maxExamples || len(anomaly.At) > 0 && other.At[0].Txn == anomaly.At[0].Txn {
 			return
 		}
 	}

@@ -68,34 +68,34 @@ func TestAnomalies(t *testing.T) {
 		txns  []string
 	}{
 		{"a serial history", "", []string{"1-2 x+1", "3-4 x:1 x+2", "5-6 x:1,2"}},
-		{"an append that nobody answered", "", []string{"1-2 unknown x+1", "3-4 x:", "5-6 x:1"}},
+		{"an append with an unknown outcome", "", []string{"1-2 unknown x+1", "3-4 x:", "5-6 x:1"}},
 		{"dirty write", "G0", []string{"x+1 y+1", "x+2 y+2", "x:1,2 y:2,1"}},
-		{"dirty write in a process", "G0-process G0-realtime", []string{"p1 1-2 x+1", "p1 3-4 x+2", "5-6 x:2,1"}},
-		{"dirty write in time", "G0-realtime", []string{"1-2 x+1", "3-4 x+2", "5-6 x:2,1"}},
-		{"an element twice", "duplicate-elements", []string{"x+1", "x:1,1"}},
-		{"a value from nowhere", "garbage-read", []string{"x+1", "x:7"}},
+		{"dirty write in process order", "G0-process G0-realtime", []string{"p1 1-2 x+1", "p1 3-4 x+2", "5-6 x:2,1"}},
+		{"dirty write in real-time order", "G0-realtime", []string{"1-2 x+1", "3-4 x+2", "5-6 x:2,1"}},
+		{"a duplicate element", "duplicate-elements", []string{"x+1", "x:1,1"}},
+		{"a value that was never written", "garbage-read", []string{"x+1", "x:7"}},
 		{"circular information flow", "G1c", []string{"x+1 y:1", "x:1 y+1"}},
-		{"the same in a process", "G1c-process G1c-realtime", []string{"p1 1-2 x:1", "p1 3-4 x+1"}},
-		{"the same in time", "G1c-realtime", []string{"1-2 x:1", "3-4 x+1"}},
+		{"circular information flow in process order", "G1c-process G1c-realtime", []string{"p1 1-2 x:1", "p1 3-4 x+1"}},
+		{"circular information flow in real-time order", "G1c-realtime", []string{"1-2 x:1", "3-4 x+1"}},
 		{"aborted read", "G1a", []string{"fail x+1", "x:1"}},
 		{"intermediate read", "G1b G-single-item", []string{"x+1 x+2", "x:1", "x:1,2"}},
 		{"dirty update", "G1a dirty-update", []string{"fail x+1", "unknown x+2", "x+3", "x:1,2,3"}},
 		{"future read", "future-read", []string{"x:1 x+1"}},
-		{"orders that do not fit", "incompatible-order", []string{"x+1", "x+2", "x:1,2", "x:2"}},
-		{"it does not see its own", "internal", []string{"x+1 x:"}},
-		{"it sees another value the second time", "internal G-single-item", []string{"x+1", "x: x:1"}},
+		{"incompatible orders", "incompatible-order", []string{"x+1", "x+2", "x:1,2", "x:2"}},
+		{"a read misses its own append", "internal", []string{"x+1 x:"}},
+		{"non-repeatable read", "internal G-single-item", []string{"x+1", "x: x:1"}},
 		{"lost update", "lost-update G-single-item", []string{"x+1", "x:1 x+2", "x:1 x+3", "x:1,2,3"}},
 		{"read skew", "G-single-item", []string{"x+1 y+1", "x:1 y:"}},
 		{"stale read in a process", "G-single-item-process G-single-item-realtime", []string{"p1 1-2 x+1", "p1 3-4 x:"}},
 		{"stale read", "G-single-item-realtime", []string{"1-2 x+1", "3-4 x:"}},
-		{"time takes another order of reads", "G-single-item-realtime", []string{"1-9 x+1", "2-3 x:1", "4-5 x:"}},
+		{"a later read returns an older state", "G-single-item-realtime", []string{"1-9 x+1", "2-3 x:1", "4-5 x:"}},
 		{"long fork", "G-nonadjacent-item", []string{"x+1", "y+1", "x:1 y:", "x: y:1"}},
 		{"long fork in a process", "G-nonadjacent-item-process G-nonadjacent-item-realtime",
 			[]string{"p1 1-2 x+1", "p1 3-4 z:", "1-9 z+1", "1-9 x: z:1"}},
 		{"write skew", "G2-item", []string{"x: y+1", "y: x+1"}},
 		{"write skew in a process", "G2-item-process G2-item-realtime", []string{"p1 1-2 y+1", "p1 3-4 x:", "1-9 x+1 y:"}},
-		{"write skew, and both wrote what nobody has read yet", "G2-item PL-SI-cycle-exists" + strongSI, []string{"x: y+1 z+1", "y: x+1 z+2"}},
-		{"that in a process", "G2-item-process G2-item-realtime" + strongSI, []string{"1-9 y: z+1 x+1", "p1 1-2 y+1", "p1 3-4 x: z+2"}},
+		{"write skew with unread appends to a shared key", "G2-item PL-SI-cycle-exists" + strongSI, []string{"x: y+1 z+1", "y: x+1 z+2"}},
+		{"write skew with unread appends in process order", "G2-item-process G2-item-realtime" + strongSI, []string{"1-9 y: z+1 x+1", "p1 1-2 y+1", "p1 3-4 x: z+2"}},
 	} {
 		checkUnderAllModels(t, c.name, Check, c.txns, Options{}, c.types)
 	}
@@ -110,28 +110,28 @@ func TestAnomaliesOfRegisters(t *testing.T) {
 		txns            []string
 	}{
 		{"a serial history", "", "", []string{"1-2 x=1", "3-4 x:1 x=2", "5-6 x:2"}},
-		{"versions in a circle", "G0", "G0", []string{"x:2 x=1", "x:1 x=2"}},
+		{"cyclic version order", "G0", "G0", []string{"x:2 x=1", "x:1 x=2"}},
 		{"dirty write", "G0", "G0", []string{"x=1 y:2 y=3", "x:1 x=2 y=2"}},
-		{"another's write between two", "G0 internal", "internal", []string{"x=1 x:2 x=3", "x=2", "z=1 z:1"}},
-		{"each wrote over the other, on two keys", "G0 internal", "internal", []string{"x=1 x:2 y:2 y=1", "x=2 y=2", "z=1 z:1"}},
-		{"the same, but it may be that none sees its own", "internal", "internal", []string{"x=1 x:2 y:2 y=1", "x=2 y=2"}},
-		{"the same, but another does not see its own", "internal", "internal", []string{"x=1 x:2 y:2 y=1", "x=2 y=2", "z=1 z:1", "1-2 v=1", "3-4 v=2 v:1"}},
-		{"a value from nowhere", "garbage-read", "", []string{"x=1", "x:7"}},
-		{"a value from nowhere, and the next", "garbage-read", "G-single-item", []string{"x:7 x=1 y=1", "x:7 y:1"}},
-		{"it sees another value the second time", "internal G-single-item", "", []string{"x=1", "x: x:1"}},
+		{"a read of another transaction's write between two own writes", "G0 internal", "internal", []string{"x=1 x:2 x=3", "x=2", "z=1 z:1"}},
+		{"mutual overwrites on two keys", "G0 internal", "internal", []string{"x=1 x:2 y:2 y=1", "x=2 y=2", "z=1 z:1"}},
+		{"mutual overwrites, but no transaction reads its own write", "internal", "internal", []string{"x=1 x:2 y:2 y=1", "x=2 y=2"}},
+		{"mutual overwrites, but another transaction misses its own write", "internal", "internal", []string{"x=1 x:2 y:2 y=1", "x=2 y=2", "z=1 z:1", "1-2 v=1", "3-4 v=2 v:1"}},
+		{"a value that was never written", "garbage-read", "", []string{"x=1", "x:7"}},
+		{"an overwrite of a value that was never written", "garbage-read", "G-single-item", []string{"x:7 x=1 y=1", "x:7 y:1"}},
+		{"non-repeatable read", "internal G-single-item", "", []string{"x=1", "x: x:1"}},
 		{"aborted read", "G1a", "G1a", []string{"fail x=1", "x:1"}},
 		{"intermediate read", "G1b", "G1b", []string{"x=1 x=2", "x:1"}},
 		{"circular information flow", "G1c", "G1c", []string{"x=1 y:1", "x:1 y=1"}},
-		{"it does not see its own", "internal", "internal", []string{"x=1 x:"}},
+		{"a read misses its own write", "internal", "internal", []string{"x=1 x:"}},
 		{"lost update", "lost-update G2-item", "lost-update G2-item", []string{"x=1", "x:1 x=2", "x:1 x=3"}},
 		{"read skew", "G-single-item", "G-single-item", []string{"x=1 y=1", "x:1 y:"}},
 		{"long fork", "G-nonadjacent-item", "G-nonadjacent-item", []string{"x=1", "y=1", "x:1 y:", "x: y:1"}},
 		{"write skew", "G2-item", "G2-item", []string{"x: y=1", "y: x=1"}},
-		{"a read of nothing, too late", "G-single-item-realtime", "G-single-item-realtime", []string{"1-2 x=1", "3-4 x:"}},
+		{"a stale read of null", "G-single-item-realtime", "G-single-item-realtime", []string{"1-2 x=1", "3-4 x:"}},
 		{"a stale read", "G-single-item-realtime", "", []string{"1-2 x=1", "3-4 x=2", "5-6 x:1"}},
-		{"what nobody answered, and somebody read", "G-single-item", "", []string{"1-2 unknown x=1 y=1", "3-4 x:1 y:"}},
-		{"write skew on top of that", "G2-item", "G2-item", []string{"unknown x=1", "x:1 x=2 y:", "x:1 y=1"}},
-		{"a stale read, as follows from another key", "PL-2.99-cycle-exists PL-3-cycle-exists PL-SS-cycle-exists PL-SI-cycle-exists " +
+		{"read skew on a write with an unknown outcome", "G-single-item", "", []string{"1-2 unknown x=1 y=1", "3-4 x:1 y:"}},
+		{"write skew after a write with an unknown outcome", "G2-item", "G2-item", []string{"unknown x=1", "x:1 x=2 y:", "x:1 y=1"}},
+		{"a stale read that is inferred from another key", "PL-2.99-cycle-exists PL-3-cycle-exists PL-SS-cycle-exists PL-SI-cycle-exists " +
 			"strong-session-serializable-cycle-exists" + strongSI, "",
 			[]string{"x=1 y=1", "y:1 x=2 z=1", "z:1 x:1"}},
 	} {
@@ -146,16 +146,16 @@ func TestUpstreamAnomaliesOfLists(t *testing.T) {
 		name, types string
 		txns        []string
 	}{
-		{"nothing is expected after null", "G-single-item", []string{"x+1", "x: x:1"}},
-		{"but it is after []", "internal G-single-item", []string{"x+1", "x:- x:1"}},
+		{"a read of null does not constrain later reads", "G-single-item", []string{"x+1", "x: x:1"}},
+		{"a read of [] constrains later reads", "internal G-single-item", []string{"x+1", "x:- x:1"}},
 		{"both have read []", "lost-update G2-item", []string{"x:- x+1", "x:- x+2"}},
 		{"null is not []", "G2-item", []string{"x:- x+1", "x: x+2"}},
-		{"a failed append between two that wrote over each other", "G1a dirty-update", []string{"x+1 y+2", "x+2 y+1", "fail x+9", "x:1,9,2 y:1,2"}},
+		{"a failed append between mutual overwrites", "G1a dirty-update", []string{"x+1 y+2", "x+2 y+1", "fail x+9", "x:1,9,2 y:1,2"}},
 	} {
 		checkUnderAllModels(t, c.name, Upstream, c.txns, Options{}, c.types)
 	}
 	if _, err := Upstream(parseTxns("x+1", "x:7"), Options{}); err == nil {
-		t.Error("Upstream has a verdict on a list with a value that nobody wrote")
+		t.Error("Upstream succeeded on a list with an unwritten value, want an error")
 	}
 }
 
@@ -174,16 +174,16 @@ func checkUnderAllModels(t *testing.T, name string, check func([]Txn, Options) (
 		for _, found := range r.Bad {
 			reported[found] = true
 			if !forbidden[found] {
-				t.Errorf("%s: Check(%q) finds %s, which %s allows", name, txns, found, model)
+				t.Errorf("%s: Check(%q) reported %s, which %s allows", name, txns, found, model)
 			}
 		}
 		if want := slices.ContainsFunc(wantTypes, func(s string) bool { return forbidden[s] }); want != (len(r.Bad) > 0) {
-			t.Errorf("%s: Check(%q) finds %v, and %s forbids one of %q: %v", name, txns, r.Bad, model, types, want)
+			t.Errorf("%s: Check(%q) reported %v under %s for a history with %q, want invalid = %v", name, txns, r.Bad, model, types, want)
 		}
 	}
 	slices.Sort(wantTypes)
 	if found := slices.Sorted(maps.Keys(reported)); !slices.Equal(found, wantTypes) {
-		t.Errorf("%s: Check(%q) finds %q in all, want %q", name, txns, found, wantTypes)
+		t.Errorf("%s: Check(%q) reported %q across all models, want %q", name, txns, found, wantTypes)
 	}
 }
 
@@ -211,6 +211,6 @@ func TestExplain(t *testing.T) {
 		t.Errorf("Explain = %q, want %q", got, want)
 	}
 	if svg := string(s.Draw(r.Anomalies[0])); strings.Count(svg, "marker-end") != 2 || !strings.Contains(svg, "r 120 []") {
-		t.Errorf("Draw has not two arrows and the read: %s", svg)
+		t.Errorf("Draw = %s, want two arrows and the read r 120 []", svg)
 	}
 }

@@ -145,7 +145,9 @@ func (t *explanation) describeStep(s Step) string {
 	case Realtime:
 		return fmt.Sprintf("%s finished before %s started", from, to)
 	}
-	fromOp, key, toValue, verb := t.op(s.From), t.op(s.To).Key, t.op(s.To).Value, "appended"
+	fromOp := t.op(s.From)
+	key, toValue := t.op(s.To).Key, t.op(s.To).Value
+	verb := "appended"
 	if t.Registers {
 		verb = "wrote"
 	}

@@ -121,7 +121,10 @@ const noComponent = -1 // the component of a state that is still on the stack
 func (t *tarjan) push(state int32) {
 	t.count++
 	v := state / t.statesPerTxn
-	t.index[state], t.lowLink[state], t.componentOf[state], t.stateMinCompletion[state] = t.count, t.count, noComponent, t.completion(v)
+	t.index[state] = t.count
+	t.lowLink[state] = t.count
+	t.componentOf[state] = noComponent
+	t.stateMinCompletion[state] = t.completion(v)
 	t.stack = append(t.stack, state)
 	t.path = append(t.path, visit{state, t.first[v]})
 }
@@ -188,7 +191,9 @@ func (t *tarjan) popComponent(root int32) {
 	for t.stack[start] != root {
 		start--
 	}
-	members, c, earliest := t.stack[start:], int32(len(t.cyclic)), math.MaxInt
+	members := t.stack[start:]
+	c := int32(len(t.cyclic))
+	earliest := math.MaxInt
 	for _, state := range members {
 		t.componentOf[state] = c
 		earliest = min(earliest, t.stateMinCompletion[state])

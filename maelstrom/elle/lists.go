@@ -97,7 +97,8 @@ func (a *analysis) addListReadEdges(k *keyOps, longest []int, appends, unread []
 	next := make([]At, len(appends)+1) // next[i] is the first valid append at index i or later
 	next[len(appends)] = At{Txn: -1}
 	for i := len(appends) - 1; i >= 0; i-- {
-		if next[i] = appends[i]; appends[i].Txn < 0 {
+		next[i] = appends[i]
+		if appends[i].Txn < 0 {
 			next[i] = next[i+1]
 		}
 	}
@@ -110,7 +111,8 @@ func (a *analysis) addListReadEdges(k *keyOps, longest []int, appends, unread []
 				a.addEdge(WR, w.At, at)
 			}
 			if longest[size-1] != value { // an incompatible order, so use the value's position in longest
-				if size = slices.Index(longest, value) + 1; size == 0 {
+				size = slices.Index(longest, value) + 1
+				if size == 0 {
 					continue
 				}
 			}

@@ -44,7 +44,7 @@ func loadModels(t *testing.T) map[string]map[string]bool {
 func TestForbidden(t *testing.T) {
 	models := loadModels(t)
 	if diff := cmp.Diff(slices.Sorted(maps.Keys(models)), Models()); diff != "" || len(models) != 54 {
-		t.Errorf("%d models; Models mismatch (-want +got):\n%s", len(models), diff)
+		t.Errorf("loaded %d models, want 54; Models mismatch (-want +got):\n%s", len(models), diff)
 	}
 	for model, want := range models {
 		got, err := Forbidden(model)
@@ -53,7 +53,7 @@ func TestForbidden(t *testing.T) {
 		}
 	}
 	if _, err := Forbidden("eventual"); err == nil {
-		t.Error("Forbidden takes a model that there is not")
+		t.Error(`Forbidden("eventual") succeeded, want an error for the unknown model`)
 	}
 }
 
@@ -65,7 +65,7 @@ func TestRuledOut(t *testing.T) {
 		weakest, others := RuledOut(anomaly)
 		for model, forbidden := range models {
 			if all := append(weakest, others...); aliases[model] == "" && forbidden[anomaly] != slices.Contains(all, model) {
-				t.Errorf("RuledOut(%s) = %v, %v; %s forbids it: %v", anomaly, weakest, others, model, forbidden[anomaly])
+				t.Errorf("RuledOut(%s) = %v, %v, want %s included = %v", anomaly, weakest, others, model, forbidden[anomaly])
 			}
 		}
 	}
@@ -78,6 +78,6 @@ func TestRuledOut(t *testing.T) {
 		}
 	}
 	if weakest, others := RuledOut(); weakest != nil || others != nil {
-		t.Errorf("RuledOut() = %v, %v", weakest, others)
+		t.Errorf("RuledOut() = %v, %v, want nil, nil", weakest, others)
 	}
 }

@@ -45,7 +45,8 @@ func (o *oracle) hasValidOrder(done uint, past []state) bool {
 		current := past[len(past)-1]
 		// Try each allowed snapshot, starting with the newest.
 		for at := len(past) - 1; at >= 0; at-- {
-			if next, fits := o.execute(t, past[at].database, current.database); fits && o.hasValidOrder(done|1<<i, append(past[:len(past):len(past)], state{next, i})) {
+			next, ok := o.execute(t, past[at].database, current.database)
+			if ok && o.hasValidOrder(done|1<<i, append(slices.Clip(past), state{next, i})) {
 				return true
 			}
 			if !o.snapshots || o.mustPrecede(past[at].txn, i) {
@@ -104,7 +105,9 @@ func (o *oracle) execute(t Txn, snapshot, current database) (database, bool) {
 // staleReads, a transaction may read the state from up to three transactions earlier. The last
 // transaction sometimes reads all keys.
 func randomHistory(rng *rand.Rand, registers, staleReads bool) []Txn {
-	past, value, n := make([]database, 1), 0, 2+rng.IntN(6)
+	past := make([]database, 1)
+	value := 0
+	n := 2 + rng.IntN(6)
 	var txns []Txn
 	for i := range n {
 		t := Txn{Process: rng.IntN(4), Invoked: 10*i - rng.IntN(30), Done: 10*i + 1 + rng.IntN(30), Outcome: Outcome(max(0, rng.IntN(12)-9))}
@@ -113,7 +116,9 @@ func randomHistory(rng *rand.Rand, registers, staleReads bool) []Txn {
 			t.Ops = append(t.Ops, Op{Write: rng.IntN(2) == 0, Key: rng.IntN(len(past[0]))})
 		}
 		if i == n-1 && rng.IntN(2) == 0 {
-			t.Outcome, commits, t.Ops = OK, true, []Op{{Key: 0}, {Key: 1}, {Key: 2}}
+			t.Outcome = OK
+			t.Ops = []Op{{Key: 0}, {Key: 1}, {Key: 2}}
+			commits = true
 		}
 		current := past[i]
 		snapshot := current
@@ -126,7 +131,8 @@ func randomHistory(rng *rand.Rand, registers, staleReads bool) []Txn {
 			switch {
 			case op.Write:
 				value++
-				op.Value, *state = value, append(slices.Clone(*state), value)
+				op.Value = value
+				*state = append(slices.Clone(*state), value)
 				current[op.Key] = append(slices.Clone(current[op.Key]), value)
 			case t.Outcome == OK && registers:
 				op.Found = (*state)[max(0, len(*state)-1):]
@@ -207,7 +213,9 @@ func TestCheckAgreesWithOracle(t *testing.T) {
 }
 
 func (o oracle) compare(t *testing.T, model string) {
-	seeds, invalid, missed, example := 5*testsize.Number(t, "DONGNE_SEEDS", 25), 0, 0, ""
+	seeds := 5 * testsize.Number(t, "DONGNE_SEEDS", 25)
+	invalid, missed := 0, 0
+	example := ""
 	for seed := range uint64(seeds) {
 		o.txns = historyForSeed(seed, o.registers)
 		result, err := Check(o.txns, Options{Registers: o.registers, Models: []string{model}})
@@ -216,23 +224,24 @@ func (o oracle) compare(t *testing.T, model string) {
 		}
 		for _, a := range result.Anomalies {
 			if strings.HasSuffix(a.Type, "-cycle-exists") && a.Cycle == nil {
-				t.Errorf("seed %d: %s without a cycle:\n%s", seed, a.Type, formatTxns(o.txns))
+				t.Errorf("seed %d: Check reported %s without a cycle, want one:\n%s", seed, a.Type, formatTxns(o.txns))
 			}
 		}
 		if o.hasValidOrder(0, []state{{txn: -1}}) {
 			if len(result.Bad) > 0 {
-				t.Fatalf("seed %d: Check finds %v, and there is an order:\n%s", seed, result.Bad, formatTxns(o.txns))
+				t.Fatalf("seed %d: Check found %v, want no anomaly because a valid order exists:\n%s", seed, result.Bad, formatTxns(o.txns))
 			}
 			continue
 		}
-		if invalid++; len(result.Bad) == 0 {
+		invalid++
+		if len(result.Bad) == 0 {
 			missed++
-			example = fmt.Sprintf("seed %d: Check finds nothing, and there is no order:\n%s", seed, formatTxns(o.txns))
+			example = fmt.Sprintf("seed %d: Check found no anomaly, but no valid order exists:\n%s", seed, formatTxns(o.txns))
 		}
 	}
-	t.Logf("%d of %d histories are wrong, %d not found. %s", invalid, seeds, missed, example)
+	t.Logf("%d of %d histories are invalid, and Check missed %d. %s", invalid, seeds, missed, example)
 	if invalid < seeds/20 || missed*500 > invalid {
-		t.Error("that is not enough")
+		t.Errorf("Check missed %d of %d invalid histories, want at most 1 in 500 of at least %d", missed, invalid, seeds/20)
 	}
 }
 

@@ -32,7 +32,8 @@ func newReachability(g eventGraph, realtime bool) *reachability {
 		ownBits: make([]uint64, n), ancestors: make([]uint64, n), prefixBits: make([]uint64, n+1)}
 	for v := range g.txns {
 		f.committed[v] = g.txns[v].Outcome == OK
-		if f.rank[v] = -1; realtime && f.committed[v] {
+		f.rank[v] = -1
+		if realtime && f.committed[v] {
 			f.byCompletion = append(f.byCompletion, int32(v))
 		}
 	}

@@ -62,7 +62,7 @@ func (a *analysis) nextWrite(at At) (At, bool) {
 // operations on the key.
 func (a *analysis) checkInternal(k *keyOps, at At) {
 	var expected []int // the suffix that the read must have, or nil if any result is valid
-	exact := false
+	exact := false     // expected is the complete list
 	for _, op := range a.txns[at.Txn].Ops[:at.Op] {
 		switch {
 		case op.Key != k.name:

@@ -162,7 +162,8 @@ func (a *analysis) addInitialReadEdges(r *register) {
 		for _, at := range r.readers[0] {
 			a.addEdge(RW, at, w)
 		}
-		if count++; count == maxUnreadWrites {
+		count++
+		if count == maxUnreadWrites {
 			return
 		}
 	}

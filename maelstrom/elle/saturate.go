@@ -156,9 +156,8 @@ func (a *analysis) blocks(f *reachability) func(yield func([]chunk) bool) {
 		used, size := 0, blockSize/int(f.nodesPerTxn)
 		for _, r := range a.registers {
 			versions := r.committedVersions(f)
-			slices.SortFunc(versions, func(v, w int) int {
-				return int(f.position[f.commit(r.writers[v])] - f.position[f.commit(r.writers[w])])
-			})
+			position := func(v int) int32 { return f.position[f.commit(r.writers[v])] }
+			slices.SortFunc(versions, func(v, w int) int { return int(position(v) - position(w)) })
 			for len(versions) > 1 {
 				part := versions[:min(len(versions), size)]
 				if used+len(part) > size {

@@ -55,7 +55,9 @@ func (a *analysis) checkAllWritten(k *keyOps) error {
 // were never written, and it counts only the writes of committed transactions.
 func (a *analysis) addUpstreamRegisterEdges(k *keyOps) error {
 	const initial = math.MinInt // stands for null, the version before all others
-	reads, writers, readers := slices.DeleteFunc(slices.Clone(k.reads), a.accessedEarlier), map[int]At{}, map[int][]At{}
+	reads := slices.DeleteFunc(slices.Clone(k.reads), a.accessedEarlier)
+	writers := map[int]At{}   // by value
+	readers := map[int][]At{} // by value
 	for _, at := range k.writes {
 		if _, later := a.nextWrite(at); later || a.txns[at.Txn].Outcome != OK {
 			continue
