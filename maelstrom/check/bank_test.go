@@ -69,7 +69,7 @@ func bankValue(words []string) string {
 	v := workload.BankValue{}
 	switch words[0] {
 	case "read":
-		b := opening()
+		b := openingBalances()
 		for _, change := range words[1:] {
 			n, _ := strconv.ParseInt(strings.Trim(change[1:], "+h"), 10, 64)
 			if of := &b[change[0]-'0']; change[1] == 'h' {
@@ -191,7 +191,7 @@ func TestBankReadsAreParsed(t *testing.T) {
 		`{"0":{"posted":1,"helb":0}}`: "did not return balances",
 		`{"0":{"posted":1.5}}`:        "did not return balances",
 		`{"0":null}`:                  "is missing account 0",
-		strings.Replace(readValue(opening()), `{"0"`, `{"x":{"posted":0,"held":0},"0"`,
+		strings.Replace(readValue(openingBalances()), `{"0"`, `{"x":{"posted":0,"held":0},"0"`,
 			1): "an account that does not exist",
 	} {
 		run := bankScript("n1 read\nn1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5")
@@ -228,9 +228,9 @@ func TestTrueBanksAreValid(t *testing.T) {
 func trueBank(r *rand.Rand, operations, clients int) *history.Run {
 	load, _ := workload.New("bank", workload.Options{})
 	s := &scripted{run: &history.Run{Workload: "bank"}, processes: map[string]int{}}
-	truth := newBankModel(everything, nil, operations)
-	state := truth.model().Init().(bankState)
-	deeds, outcomes := &bankRun{byID: map[string]*deed{}}, map[string]bool{}
+	truth := newBankModel(allAccounts, nil, operations)
+	state := truth.porcupineModel().Init().(bankState)
+	deeds, outcomes := &bankRun{byID: map[string]*moneyOp{}}, map[string]bool{}
 	type open struct {
 		who     string
 		inv     workload.Invocation
@@ -252,7 +252,7 @@ func trueBank(r *rand.Rand, operations, clients int) *history.Run {
 			return
 		}
 		d := deeds.byID[v.ID]
-		state, o.ok = truth.do(state, d)
+		state, o.ok = truth.apply(state, d)
 		outcomes[v.ID] = o.ok
 	}
 	for i := 0; i < operations || len(busy) > 0; s.now += time.Millisecond {
@@ -263,7 +263,7 @@ func trueBank(r *rand.Rand, operations, clients int) *history.Run {
 				var v workload.BankValue
 				json.Unmarshal(o.inv.Value, &v)
 				if deeds.byID[v.ID] == nil {
-					deeds.byID[v.ID] = deeds.newDeed(o.inv.F, v)
+					deeds.byID[v.ID] = deeds.newMoneyOp(o.inv.F, v)
 				}
 			}
 			busy = append(busy, o)
@@ -316,20 +316,20 @@ func TestSearchAgreesWithAllOrders(t *testing.T) {
 			}
 		}
 		b := newBankRun(newOperations(run, Options{}))
-		b.readAll(&rule{})
-		m := newBankModel(everything, b.entries(everything, len(run.Ops), true), b.holds)
-		want := unexplained
-		if anyOrder(m, m.model().Init().(bankState), m.entries) {
-			want = explained
+		b.parseReads(&rule{})
+		m := newBankModel(allAccounts, b.porcupineOps(allAccounts, len(run.Ops), true), b.numHolds)
+		want := searchInvalid
+		if anyOrder(m, m.porcupineModel().Init().(bankState), m.ops) {
+			want = searchValid
 			legal++
 		} else {
 			illegal++
 		}
-		if got := b.search(everything, len(run.Ops)); got != want {
+		if got := b.search(allAccounts, len(run.Ops)); got != want {
 			t.Fatalf("search = %v, all orders say %v", got, want)
 		}
 		for i := range workload.BankAccounts {
-			if want == explained && b.search(i, len(run.Ops)) != explained {
+			if want == searchValid && b.search(i, len(run.Ops)) != searchValid {
 				t.Fatalf("account %d alone is not explained, and all accounts together are", i)
 			}
 		}
@@ -340,15 +340,15 @@ func TestSearchAgreesWithAllOrders(t *testing.T) {
 }
 
 // anyOrder tries all orders of operations that keep to their times.
-func anyOrder(m *bankModel, s bankState, left []porcupine.Operation) bool {
-	if len(left) == 0 {
+func anyOrder(m *bankModel, s bankState, rest []porcupine.Operation) bool {
+	if len(rest) == 0 {
 		return true
 	}
-	for i, one := range left {
-		if slices.ContainsFunc(left, func(other porcupine.Operation) bool { return other.Return < one.Call }) {
+	for i, one := range rest {
+		if slices.ContainsFunc(rest, func(other porcupine.Operation) bool { return other.Return < one.Call }) {
 			continue
 		}
-		if next, ok := m.step(s, one.Input, one.Output); ok && anyOrder(m, next, slices.Delete(slices.Clone(left), i, i+1)) {
+		if next, ok := m.step(s, one.Input, one.Output); ok && anyOrder(m, next, slices.Delete(slices.Clone(rest), i, i+1)) {
 			return true
 		}
 	}

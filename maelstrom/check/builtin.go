@@ -26,7 +26,7 @@ func checkCausalOrder(ops *operations, j *judge) {
 	for _, node := range ops.Nodes {
 		lastRead[node] = new(big.Int)
 	}
-	outOfOrder := j.rule("reads")
+	outOfOrder := j.newRule("reads")
 	for i, op := range ops.ClientOps() {
 		if op.F == "broadcast" && op.Type == history.Invoke {
 			indexOf[string(op.Value)] = len(broadcasts)
@@ -52,7 +52,7 @@ func checkCausalOrder(ops *operations, j *judge) {
 			}
 			effect := ops.Ops[b.invoked].Value
 			cause := ops.Ops[broadcasts[missing.TrailingZeroBits()].invoked].Value
-			outOfOrder.broken(ops.node(i), "causal order was violated: %s returned %s without %s at %s, "+
+			outOfOrder.record(ops.node(i), "causal order was violated: %s returned %s without %s at %s, "+
 				"but %s already had %s when it broadcast %s at %s",
 				ops.node(i), effect, cause, ops.at(i), ops.node(b.invoked), cause, effect, ops.at(b.invoked))
 			break
@@ -69,24 +69,24 @@ func checkLoggedOnce(ops *operations, j *judge) {
 		command string
 	}
 	slotOf := map[write]uint64{}
-	wrong := j.rule("commands")
+	violations := j.newRule("commands")
 	var previous sharedlog.Hash
 	for _, slot := range writtenSlots(ops.Journal.Events) {
 		if slot.Prev != previous {
-			wrong.broken(slot.node, "slot %d lacks the hash of the slot before it", slot.Slot)
+			violations.record(slot.node, "slot %d lacks the hash of the slot before it", slot.Slot)
 		}
 		previous = sharedlog.Sum(slot.Encode())
 		for _, command := range slot.Commands {
 			w := write{slot.Writer, string(command.Data)}
 			if first, ok := slotOf[w]; ok {
-				wrong.broken(slot.node, "a command was written to the log twice: %s wrote %s to slots %d and %d",
-					slot.node, cut(w.command), first, slot.Slot)
+				violations.record(slot.node, "a command was written to the log twice: %s wrote %s to slots %d and %d",
+					slot.node, truncate(w.command), first, slot.Slot)
 			}
 			slotOf[w] = slot.Slot
 		}
 	}
 	if len(slotOf) == 0 {
-		j.untested("no command was written to the shared log")
+		j.markUntested("no command was written to the shared log")
 	}
 }
 

@@ -36,9 +36,9 @@ func (v Verdict) EDN() any {
 
 func (v Verdict) String() string { return [...]string{"false", "unknown", "true"}[v] }
 
-// verdict is True if all is well, else False.
-func verdict(well bool) Verdict {
-	if well {
+// verdictOf is True if all is well, else False.
+func verdictOf(valid bool) Verdict {
+	if valid {
 		return True
 	}
 	return False
@@ -65,15 +65,15 @@ type Options struct {
 
 // Results are what is found in a run.
 type Results struct {
-	Valid    Verdict   // the verdict: ours, or with Options.Compat upstream's
-	Ours     Verdict   // by our rules
-	Upstream Verdict   // by upstream's
-	Vacuous  string    // why nothing was put to the test; "" if something was
-	Reasons  []string  // why Ours is not True, a sentence each, the most telling first
-	Fields   edn.Map   // results.edn
-	Missing  []Missing // what nodes lack at the end
-	Exhibits []Exhibit
-	Options  Options // of Check
+	Valid       Verdict   // the verdict: ours, or with Options.Compat upstream's
+	Ours        Verdict   // by our rules
+	Upstream    Verdict   // by upstream's
+	Vacuous     string    // why nothing was put to the test; "" if something was
+	Reasons     []string  // why Ours is not True, a sentence each, the most telling first
+	Fields      edn.Map   // results.edn
+	Missing     []Missing // what nodes lack at the end
+	Attachments []Attachment
+	Options     Options // of Check
 
 	Broken   []string        // names of the rules behind Reasons and the notes; see Rules
 	Outcomes Outcomes        // by the same rules as Valid
@@ -89,16 +89,16 @@ func (r Results) Notes() edn.Vector {
 	return notes
 }
 
-// A part is one of upstream's checkers' results.
-type part struct {
+// A upstreamResult is one of upstream's checkers' results.
+type upstreamResult struct {
 	valid  Verdict
 	fields edn.Map // without :valid?
 }
 
-func (p part) edn() edn.Map { return append(edn.Of("valid?", p.valid.EDN()), p.fields...) }
+func (p upstreamResult) edn() edn.Map { return append(edn.Of("valid?", p.valid.EDN()), p.fields...) }
 
 // checkers has for each workload what judges the operations: by our rules, into the judge, and by upstream's.
-var checkers = map[string]func(*operations, *judge) part{
+var checkers = map[string]func(*operations, *judge) upstreamResult{
 	"echo":       checkEcho,
 	"unique-ids": checkUniqueIDs,
 	"broadcast":  checkBroadcast,
@@ -113,10 +113,10 @@ var checkers = map[string]func(*operations, *judge) part{
 	"txn-rw-register": checkTxnRegisters,
 }
 
-func checkUnknown(ops *operations, j *judge) part {
+func checkUnknownWorkload(ops *operations, j *judge) upstreamResult {
 	problem := fmt.Sprintf("workload %q has no checker", ops.Workload)
-	j.unclear(problem)
-	return part{Unknown, edn.Of("error", problem)}
+	j.markUnknown(problem)
+	return upstreamResult{Unknown, edn.Of("error", problem)}
 }
 
 // Check judges a run of one of the workloads
@@ -131,13 +131,13 @@ func checkUnknown(ops *operations, j *judge) part {
 func Check(run *history.Run, o Options) Results {
 	ops, j := newOperations(run, o), &judge{}
 	ops.noteFewOperations(o.Wanted, j)
-	j.findings(run)
-	ops.unanswered(j)
-	counted := count(ops)
+	j.addFindings(run)
+	ops.checkUnanswered(j)
+	counted := countOps(ops)
 	counted.requireSuccess(o.NemesisAsked, j)
 	checker := checkers[run.Workload]
 	if checker == nil {
-		checker = checkUnknown
+		checker = checkUnknownWorkload
 	}
 	workload := checker(ops, j)
 	if o.Causal {
@@ -150,14 +150,14 @@ func Check(run *history.Run, o Options) Results {
 		checkProgress(ops, j)
 	}
 	counted.requireAvailability(o.Availability, j)
-	exposed := exposure(ops, o.NemesisAsked, j)
-	j.runConditions(ops)
+	exposure := checkFaultExposure(ops, o.NemesisAsked, j)
+	j.addRunConditions(ops)
 
 	stats, available := counted.stats(), counted.availability(o.Availability)
-	r := Results{Ours: j.verdict(), Upstream: min(stats.valid, available.valid, workload.valid), Vacuous: j.vacuous, Reasons: j.reasons(),
-		Missing: j.missing, Exhibits: j.exhibits, Options: o,
-		Broken: j.brokenRules(), Outcomes: ops.outcomes(), Counter: j.counter}
-	aborted := abortion(run)
+	r := Results{Ours: j.verdict(), Upstream: min(stats.valid, available.valid, workload.valid), Vacuous: j.untestedReason, Reasons: j.reasons(),
+		Missing: j.missing, Attachments: j.attachments, Options: o,
+		Broken: j.brokenRules(), Outcomes: ops.countOutcomes(), Counter: j.counter}
+	aborted := abortReason(run)
 	if aborted != "" {
 		r.Upstream = Unknown
 	}
@@ -165,16 +165,16 @@ func Check(run *history.Run, o Options) Results {
 	if o.Compat {
 		r.Valid = r.Upstream
 	}
-	always := edn.Of("valid?", true)
+	alwaysValid := edn.Of("valid?", true)
 	r.Fields = edn.Of(
-		"perf", edn.Of("latency-graph", always, "rate-graph", always, "valid?", true),
-		"timeline", always,
-		"exceptions", exceptions(ops),
+		"perf", edn.Of("latency-graph", alwaysValid, "rate-graph", alwaysValid, "valid?", true),
+		"timeline", alwaysValid,
+		"exceptions", exceptionsEDN(ops),
 		"stats", stats.edn(),
 		"availability", available.edn(),
 		"net", counted.network(run.Journal),
 		"workload", workload.edn(),
-		"strict", j.edn(exposed),
+		"strict", j.edn(exposure),
 		"upstream-valid?", r.Upstream.EDN(),
 	)
 	if aborted != "" {

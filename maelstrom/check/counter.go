@@ -42,8 +42,8 @@ type counterRead struct {
 	final         bool
 }
 
-func checkPNCounter(ops *operations, j *judge) part { return checkCounter(ops, j, false) }
-func checkGCounter(ops *operations, j *judge) part  { return checkCounter(ops, j, true) }
+func checkPNCounter(ops *operations, j *judge) upstreamResult { return checkCounter(ops, j, false) }
+func checkGCounter(ops *operations, j *judge) upstreamResult  { return checkCounter(ops, j, true) }
 
 // A CounterSummary compares the final reads of a counter with the sums that they may return.
 type CounterSummary struct {
@@ -53,29 +53,29 @@ type CounterSummary struct {
 
 // checkCounter requires every read to return a sum that was possible at the time, and final reads
 // to include every acknowledged add. If grows is set, no client may see the counter decrease.
-func checkCounter(ops *operations, j *judge, grows bool) part {
-	c := newCounterRun(ops, j.rule("reads"))
-	finals := j.rule("final reads", "wrong-sum")
-	c.wrongFinals(finals, j)
+func checkCounter(ops *operations, j *judge, growOnly bool) upstreamResult {
+	c := newCounterRun(ops, j.newRule("reads"))
+	finals := j.newRule("final reads", "wrong-sum")
+	c.checkFinalReads(finals, j)
 	if finals.count == 0 {
-		c.disagreement(finals)
+		c.checkFinalReadsAgree(finals)
 	}
-	c.impossible(j.rule("reads", "impossible"))
-	if grows {
-		c.backwards(j.rule("reads", "backwards"))
+	c.checkBounds(j.newRule("reads", "impossible"))
+	if growOnly {
+		c.checkMonotonic(j.newRule("reads", "backwards"))
 	}
 	ops.requireFinal(j, "read", "final read")
-	stale := c.staleness(j)
-	c.tested(j)
+	stalenessFields := c.checkStaleness(j)
+	c.requireEvidence(j)
 	j.counter = c.summary()
 	upstream := c.upstream()
-	upstream.fields = append(upstream.fields, stale...)
+	upstream.fields = append(upstream.fields, stalenessFields...)
 	return upstream
 }
 
 // summary returns the final reads, and the sums that the selected verdict accepts.
 func (c *counterRun) summary() *CounterSummary {
-	s := &CounterSummary{Expected: c.acceptable(c.compat).String()}
+	s := &CounterSummary{Expected: c.acceptableSums(c.compat).String()}
 	for _, r := range c.reads {
 		if r.final {
 			s.FinalReads = append(s.FinalReads, r.value)
@@ -84,22 +84,22 @@ func (c *counterRun) summary() *CounterSummary {
 	return s
 }
 
-func newCounterRun(ops *operations, strange *rule) *counterRun {
+func newCounterRun(ops *operations, malformed *rule) *counterRun {
 	c := &counterRun{operations: ops}
 	for i, op := range ops.ClientOps() {
-		done := ops.other[i]
+		done := ops.partner[i]
 		switch {
 		case op.F == "add" && op.Type == history.Invoke:
 			if done < 0 || ops.Ops[done].Type == history.OK || !ops.Ops[done].Error.Definite() {
-				c.invoked = sumUp(c.invoked, i, number(op.Value))
+				c.invoked = appendAddition(c.invoked, i, parseDelta(op.Value))
 			}
 		case op.Type != history.OK || done < 0:
 		case op.F == "add":
-			c.acked = sumUp(c.acked, i, number(ops.Ops[done].Value))
+			c.acked = appendAddition(c.acked, i, parseDelta(ops.Ops[done].Value))
 		case op.F == "read":
 			value, err := strconv.ParseInt(string(op.Value), 10, 64)
 			if err != nil {
-				ops.blameOp(strange, i, "read", "did not return an integer: it returned %s", cut(op.Value))
+				ops.recordOpViolation(malformed, i, "read", "did not return an integer: it returned %s", truncate(op.Value))
 				continue
 			}
 			c.reads = append(c.reads, counterRead{done, i, value, op.Final || ops.Ops[done].Final})
@@ -108,94 +108,94 @@ func newCounterRun(ops *operations, strange *rule) *counterRun {
 	return c
 }
 
-// number reads a delta that the harness made itself.
-func number(value json.RawMessage) int64 {
+// parseDelta reads a delta that the harness made itself.
+func parseDelta(value json.RawMessage) int64 {
 	n, _ := raw.Integer(value)
 	return n
 }
 
-func sumUp(all []addition, at int, delta int64) []addition {
-	last := sum(all, len(all))
-	return append(all, addition{at, delta, last.increases + max(delta, 0), last.decreases + min(delta, 0)})
+func appendAddition(adds []addition, at int, delta int64) []addition {
+	last := runningTotals(adds, len(adds))
+	return append(adds, addition{at, delta, last.increases + max(delta, 0), last.decreases + min(delta, 0)})
 }
 
-// before returns how many of the additions are before an index of the history.
-func before(all []addition, at int) int {
-	return sort.Search(len(all), func(i int) bool { return all[i].at >= at })
+// countBefore returns how many of the additions are before an index of the history.
+func countBefore(adds []addition, at int) int {
+	return sort.Search(len(adds), func(i int) bool { return adds[i].at >= at })
 }
 
-// sum returns the sums of the first additions.
-func sum(all []addition, count int) addition {
+// runningTotals returns the sums of the first additions.
+func runningTotals(adds []addition, count int) addition {
 	if count == 0 {
 		return addition{}
 	}
-	return all[count-1]
+	return adds[count-1]
 }
 
-// total returns the sum of the acknowledged adds.
-func (c *counterRun) total() int64 {
-	all := sum(c.acked, len(c.acked))
-	return all.increases + all.decreases
+// ackedSum returns the sum of the acknowledged adds.
+func (c *counterRun) ackedSum() int64 {
+	totals := runningTotals(c.acked, len(c.acked))
+	return totals.increases + totals.decreases
 }
 
 // bounds are what a read can show at least and at most that has the first acknowledged additions, so many of them.
-func (c *counterRun) bounds(r counterRead, acked int) (low, high int64) {
-	possible := sum(c.invoked, before(c.invoked, r.done))
-	certain := sum(c.acked, acked)
+func (c *counterRun) bounds(r counterRead, numAcked int) (low, high int64) {
+	possible := runningTotals(c.invoked, countBefore(c.invoked, r.done))
+	certain := runningTotals(c.acked, numAcked)
 	return certain.increases + possible.decreases, certain.decreases + possible.increases
 }
 
-// impossible finds reads that show what cannot have been added, fresh or stale. Of final ones more is demanded.
-func (c *counterRun) impossible(wrong *rule) {
+// checkBounds finds reads that show what cannot have been added, fresh or stale. Of final ones more is demanded.
+func (c *counterRun) checkBounds(violations *rule) {
 	for _, r := range c.reads {
 		if low, high := c.bounds(r, 0); !r.final && (r.value < low || r.value > high) {
-			c.blameOp(wrong, r.done, "read", "returned %d, but the adds sent until then "+
+			c.recordOpViolation(violations, r.done, "read", "returned %d, but the adds sent until then "+
 				"can only sum to between %d and %d",
 				r.value, low, high)
 		}
 	}
 }
 
-// backwards finds where a process was shown less than before.
-func (c *counterRun) backwards(wrong *rule) {
+// checkMonotonic finds where a process was shown less than before.
+func (c *counterRun) checkMonotonic(violations *rule) {
 	last := map[int]counterRead{}
 	for _, r := range c.reads {
 		process := c.Ops[r.done].Process
-		if l, some := last[process]; some && r.value < l.value {
-			wrong.broken(c.node(r.done), "the grow-only counter decreased: %s returned %d at %s and then %d at %s "+
+		if previous, ok := last[process]; ok && r.value < previous.value {
+			violations.record(c.node(r.done), "the grow-only counter decreased: %s returned %d at %s and then %d at %s "+
 				"to the same client (process %d)",
-				c.node(r.done), l.value, c.at(l.done), r.value, c.at(r.done), process)
+				c.node(r.done), previous.value, c.at(previous.done), r.value, c.at(r.done), process)
 		}
 		last[process] = r
 	}
 }
 
-// wrongFinals finds final reads that are not the sum of the adds that can have happened.
-func (c *counterRun) wrongFinals(wrong *rule, j *judge) {
-	expected, withRejected := c.acceptable(false), c.acceptable(true)
+// checkFinalReads finds final reads that are not the sum of the adds that can have happened.
+func (c *counterRun) checkFinalReads(violations *rule, j *judge) {
+	expected, withRejected := c.acceptableSums(false), c.acceptableSums(true)
 	for _, r := range c.reads {
-		if !r.final || expected.has(r.value) {
+		if !r.final || expected.contains(r.value) {
 			continue
 		}
 		details := ""
 		if len(expected) > 1 || expected[0].low != expected[0].high {
 			details = fmt.Sprintf(" (with the adds whose outcome is unknown, the sum can be %s)", expected)
 		}
-		if withRejected.has(r.value) {
+		if withRejected.contains(r.value) {
 			details += " (adds that were rejected with a definite error must not be counted)"
 		}
-		c.blameOp(wrong, r.done, "final read", "returned %d, but the acknowledged adds sum to %d%s",
-			r.value, c.total(), details)
+		c.recordOpViolation(violations, r.done, "final read", "returned %d, but the acknowledged adds sum to %d%s",
+			r.value, c.ackedSum(), details)
 		difference := strconv.AppendInt(nil, expected.nearest(r.value)-r.value, 10)
-		j.lacks(Missing{Node: c.node(r.done), Value: difference, Read: r.done})
+		j.addMissing(Missing{Node: c.node(r.done), Value: difference, Read: r.done})
 	}
 	if !slices.ContainsFunc(c.reads, func(r counterRead) bool { return r.value != 0 }) && len(c.reads) > 1 {
-		wrong.summarize("all %d reads returned 0, but the acknowledged adds sum to %d", len(c.reads), c.total())
+		violations.summarize("all %d reads returned 0, but the acknowledged adds sum to %d", len(c.reads), c.ackedSum())
 	}
 }
 
-// disagreement finds final reads that differ, though each for itself could be right.
-func (c *counterRun) disagreement(wrong *rule) {
+// checkFinalReadsAgree finds final reads that differ, though each for itself could be right.
+func (c *counterRun) checkFinalReadsAgree(violations *rule) {
 	var first *counterRead
 	for i := range c.reads {
 		r := &c.reads[i]
@@ -204,35 +204,35 @@ func (c *counterRun) disagreement(wrong *rule) {
 		case first == nil:
 			first = r
 		case first.value != r.value:
-			wrong.broken("", "the final reads disagree: %s returned %d at %s, but %s returned %d at %s",
+			violations.record("", "the final reads disagree: %s returned %d at %s, but %s returned %d at %s",
 				c.node(first.done), first.value, c.at(first.done), c.node(r.done), r.value, c.at(r.done))
 			return
 		}
 	}
 }
 
-// age returns how old what a read shows is at least: how long before the read the first addition that it may lack was
+// staleness returns how old what a read shows is at least: how long before the read the first addition that it may lack was
 // acknowledged; lacks is its number, and false says that the read may well be fresh.
-func (c *counterRun) age(r counterRead) (age time.Duration, lacks int, stale bool) {
-	acked := before(c.acked, r.invoked)
-	has := func(count int) bool {
+func (c *counterRun) staleness(r counterRead) (age time.Duration, firstMissing int, stale bool) {
+	acked := countBefore(c.acked, r.invoked)
+	canInclude := func(count int) bool {
 		low, high := c.bounds(r, count)
 		return low <= r.value && r.value <= high
 	}
-	for lacks = acked; lacks > 0 && !has(lacks); lacks-- {
+	for firstMissing = acked; firstMissing > 0 && !canInclude(firstMissing); firstMissing-- {
 	}
-	if lacks == acked || !has(0) || r.final { // what is impossible is not old; of final reads more is demanded
+	if firstMissing == acked || !canInclude(0) || r.final { // what is impossible is not old; of final reads more is demanded
 		return 0, 0, false
 	}
-	return c.Ops[r.invoked].Time - c.Ops[c.acked[lacks].at].Time, lacks, true
+	return c.Ops[r.invoked].Time - c.Ops[c.acked[firstMissing].at].Time, firstMissing, true
 }
 
-// staleness checks how fresh the reads are, and returns the figures. It calls a read stale in a note
+// checkStaleness checks how fresh the reads are, and returns the figures. It calls a read stale in a note
 // only if the run is otherwise valid, because the missing adds could also have been lost.
-func (c *counterRun) staleness(j *judge) edn.Map {
-	count, worst, worstAge, wrong := 0, counterRead{}, time.Duration(0), j.rule("reads")
+func (c *counterRun) checkStaleness(j *judge) edn.Map {
+	count, worst, worstAge, violations := 0, counterRead{}, time.Duration(0), j.newRule("reads")
 	for _, r := range c.reads {
-		age, lacks, stale := c.age(r)
+		age, firstMissing, stale := c.staleness(r)
 		if !stale {
 			continue
 		}
@@ -240,13 +240,13 @@ func (c *counterRun) staleness(j *judge) edn.Map {
 		if age > worstAge {
 			worst, worstAge = r, age
 		}
-		if c.fresh && age > c.freshness {
-			a := c.acked[lacks]
+		if c.fresh && age > c.maxStaleness {
+			a := c.acked[firstMissing]
 			problem := "is stale"
-			if c.freshness > 0 {
-				problem += " by more than the allowed " + seconds(c.freshness)
+			if c.maxStaleness > 0 {
+				problem += " by more than the allowed " + seconds(c.maxStaleness)
 			}
-			c.blameOp(wrong, r.done, "read", "%s: it returned %d, "+
+			c.recordOpViolation(violations, r.done, "read", "%s: it returned %d, "+
 				"as if it missed the add of %d that %s acknowledged at %s, %s earlier",
 				problem, r.value, a.delta, c.node(a.at), c.at(a.at), seconds(age))
 		}
@@ -263,28 +263,28 @@ func (c *counterRun) staleness(j *judge) edn.Map {
 	return edn.Of("read-count", len(c.reads), "stale-count", count, "worst-stale-ms", worstAge.Milliseconds())
 }
 
-// tested says whether there was anything to find.
-func (c *counterRun) tested(j *judge) {
-	switch total := sum(c.acked, len(c.acked)); {
+// requireEvidence says whether there was anything to find.
+func (c *counterRun) requireEvidence(j *judge) {
+	switch total := runningTotals(c.acked, len(c.acked)); {
 	case len(c.acked) == 0:
-		j.untested("no add was acknowledged")
+		j.markUntested("no add was acknowledged")
 	case total.increases == 0 && total.decreases == 0:
-		j.untested("every acknowledged add had a delta of 0")
+		j.markUntested("every acknowledged add had a delta of 0")
 	case len(c.reads) == 0:
-		j.untested("no read succeeded")
+		j.markUntested("no read succeeded")
 	}
 }
 
 // upstream returns pn-counter's results: it looks at final reads alone, and takes it for well if there is none.
-func (c *counterRun) upstream() part {
-	acceptable := c.acceptable(true)
+func (c *counterRun) upstream() upstreamResult {
+	acceptable := c.acceptableSums(true)
 	finals, ranges, errors := edn.Vector{}, edn.Vector{}, edn.Vector(nil)
 	for _, op := range c.ClientOps() {
 		if op.F != "read" || op.Type != history.OK || !op.Final {
 			continue
 		}
 		finals = append(finals, edn.Raw(op.Value))
-		if value, err := strconv.ParseInt(string(op.Value), 10, 64); err != nil || !acceptable.has(value) {
+		if value, err := strconv.ParseInt(string(op.Value), 10, 64); err != nil || !acceptable.contains(value) {
 			errors = append(errors, op.EDN())
 		}
 	}
@@ -295,21 +295,21 @@ func (c *counterRun) upstream() part {
 	if errors != nil {
 		fields = edn.Of("errors", errors)
 	}
-	return part{verdict(errors == nil), fields.With("final-reads", finals).With("acceptable", ranges)}
+	return upstreamResult{verdictOf(errors == nil), fields.With("final-reads", finals).With("acceptable", ranges)}
 }
 
-// acceptable returns the sums of all acknowledged adds and any of those whose outcome is unknown.
+// acceptableSums returns the sums of all acknowledged adds and any of those whose outcome is unknown.
 // With withRejected, an add that got a definite error reply also counts as unknown, as in upstream.
-func (c *counterRun) acceptable(withRejected bool) intervals {
-	all := intervals{{c.total(), c.total()}}
+func (c *counterRun) acceptableSums(withRejected bool) intervals {
+	sums := intervals{{c.ackedSum(), c.ackedSum()}}
 	for i, op := range c.Invocations() {
-		done := c.other[i]
+		done := c.partner[i]
 		if op.F != "add" {
 			continue
 		}
 		if done < 0 || c.Ops[done].Type == history.Info && (withRejected || !c.Ops[done].Error.Definite()) {
-			all = all.orShifted(number(op.Value))
+			sums = sums.unionShifted(parseDelta(op.Value))
 		}
 	}
-	return all
+	return sums
 }

@@ -18,7 +18,7 @@ import (
 
 // What upstream's checker says; the first are those of its own tests (test/maelstrom/workload/pn_counter_test.clj).
 func TestUpstreamCounter(t *testing.T) {
-	const wrong = `[{:index 7, :time 41000000, :type :ok, :process 0, :f :read, :value %d, :final? true, :node "n1"}]`
+	const violations = `[{:index 7, :time 41000000, :type :ok, :process 0, :f :read, :value %d, :final? true, :node "n1"}]`
 	for _, c := range []struct {
 		name, text string
 		want       Verdict
@@ -26,7 +26,7 @@ func TestUpstreamCounter(t *testing.T) {
 	}{
 		{"empty", "wait 1", True, map[string]string{"acceptable": "[[0 0]]", "errors": "nil", "final-reads": "[]"}},
 		{"definite", "n1 add 2\nn1 add 3\nfinal\nn1 read 5\nn1 read 4", False,
-			map[string]string{"acceptable": "[[5 5]]", "final-reads": "[5 4]", "errors": fmt.Sprintf(wrong, 4)}},
+			map[string]string{"acceptable": "[[5 5]]", "final-reads": "[5 4]", "errors": fmt.Sprintf(violations, 4)}},
 		{"indefinite", "n1 add 10\nn1 info add net-timeout 5\nn1 info add net-timeout -1\nn1 info add net-timeout -1\nfinal\nn1 read 11\nn1 read 15", False,
 			map[string]string{"acceptable": "[[8 10] [13 15]]", "final-reads": "[11 15]"}},
 		{"touching", "n1 add 1\nn1 info add net-timeout 1\nn1 info add net-timeout 2\nfinal\nn1 read 2", True, map[string]string{"acceptable": "[[1 4]]"}},
@@ -160,7 +160,7 @@ func TestIntervals(t *testing.T) {
 		v := intervals{{0, 0}}
 		sums := map[int64]bool{0: true}
 		for _, delta := range rapid.SliceOfN(rapid.Int64Range(-30, 30), 0, 8).Draw(t, "deltas") {
-			v = v.orShifted(delta)
+			v = v.unionShifted(delta)
 			more := map[int64]bool{}
 			for sum := range sums {
 				more[sum], more[sum+delta] = true, true
@@ -168,17 +168,17 @@ func TestIntervals(t *testing.T) {
 			sums = more
 		}
 		for n := int64(-300); n <= 300; n++ {
-			if v.has(n) != sums[n] {
-				t.Fatalf("has(%d) = %v of %v, want %v", n, v.has(n), v, sums[n])
+			if v.contains(n) != sums[n] {
+				t.Fatalf("has(%d) = %v of %v, want %v", n, v.contains(n), v, sums[n])
 			}
 		}
 	})
 	many := intervals{{0, 0}}
 	for i := range 20 {
-		many = many.orShifted(1 << (2 * i))
+		many = many.unionShifted(1 << (2 * i))
 	}
-	if len(many) > intervalsMax || !many.has(1<<38) {
-		t.Errorf("%d intervals, want at most %d; has 2^38: %v", len(many), intervalsMax, many.has(1<<38))
+	if len(many) > maxIntervals || !many.contains(1<<38) {
+		t.Errorf("%d intervals, want at most %d; has 2^38: %v", len(many), maxIntervals, many.contains(1<<38))
 	}
 }
 
@@ -193,7 +193,7 @@ func TestPerfectCounters(t *testing.T) {
 			t.Fatalf("seed %d: ours %v, upstream's %v: %q", seed, results.Ours, results.Upstream, results.Reasons)
 		}
 		i := slices.IndexFunc(run.Ops, func(op history.Op) bool { return op.F == "read" && op.Type == history.OK && op.Final })
-		run.Ops[i].Value = fmt.Append(nil, number(run.Ops[i].Value)+1000)
+		run.Ops[i].Value = fmt.Append(nil, parseDelta(run.Ops[i].Value)+1000)
 		if results := Check(run, Options{}); results.Ours != False || results.Upstream != False {
 			t.Fatalf("seed %d, one final read raised: ours %v, upstream's %v", seed, results.Ours, results.Upstream)
 		}
@@ -240,7 +240,7 @@ func perfectCounter(r *rand.Rand, grows bool) *history.Run {
 				c.step = 0
 				return
 			}
-			sum += number(c.op.Value)
+			sum += parseDelta(c.op.Value)
 		case 3:
 			c.step = 0
 			record(c.op, history.OK)

@@ -10,19 +10,19 @@ import (
 
 // checkEcho requires every echo request to get its text back, unless the node was killed or paused
 // in the meantime. The value of a successful operation is the body of the reply.
-func checkEcho(ops *operations, j *judge) part {
-	different, missing := j.rule("replies", "wrong-echo"), j.rule("requests", "unanswered", "failed")
-	for i, sent := range ops.Invocations() {
-		done := ops.other[i]
+func checkEcho(ops *operations, j *judge) upstreamResult {
+	different, missing := j.newRule("replies", "wrong-echo"), j.newRule("requests", "unanswered", "failed")
+	for i, request := range ops.Invocations() {
+		done := ops.partner[i]
 		switch node := ops.node(i); {
-		case ops.silence(i) && stopped(ops.faults, node, sent.Time, ops.ended(i)):
+		case ops.gotNoReply(i) && wasKilledOrPaused(ops.faults, node, request.Time, ops.endTime(i)):
 		case done >= 0 && ops.Ops[done].Exception != "" && len(ops.Findings) > 0: // a finding explains it
-		case ops.silence(i) || !ops.succeeded(i):
-			missing.broken(node, "%s did not echo a request: the request with %s %s",
-				node, cut(sent.Value), ops.failure(done))
-		case !echoed(ops.Ops[done].Value, sent.Value):
-			different.broken(node, "%s echoed the wrong value at %s: the request had %s, but the reply had %s",
-				node, ops.at(done), cut(sent.Value), cut(echo(ops.Ops[done].Value)))
+		case ops.gotNoReply(i) || !ops.succeeded(i):
+			missing.record(node, "%s did not echo a request: the request with %s %s",
+				node, truncate(request.Value), ops.describeFailure(done))
+		case !echoMatches(ops.Ops[done].Value, request.Value):
+			different.record(node, "%s echoed the wrong value at %s: the request had %s, but the reply had %s",
+				node, ops.at(done), truncate(request.Value), truncate(echoField(ops.Ops[done].Value)))
 		}
 	}
 	return ops.upstreamEcho()
@@ -30,26 +30,26 @@ func checkEcho(ops *operations, j *judge) part {
 
 // upstreamEcho looks at pairs of an invocation and an ok or a fail (pair-index in knossos/history.clj), and so overlooks echoes of
 // which nobody knows what became.
-func (o *operations) upstreamEcho() part {
+func (o *operations) upstreamEcho() upstreamResult {
 	errors := edn.Vector{}
-	for i, done := range o.ClientOps() {
-		sent := o.other[i]
-		if sent < 0 {
+	for i, completion := range o.ClientOps() {
+		invocation := o.partner[i]
+		if invocation < 0 {
 			continue
 		}
-		if done.Type == history.Fail || done.Type == history.OK && !echoed(done.Value, o.Ops[sent].Value) {
-			errors = append(errors, edn.Vector{"Expected a message with :echo", edn.Raw(o.Ops[sent].Value), "But received", edn.Raw(done.Value)})
+		if completion.Type == history.Fail || completion.Type == history.OK && !echoMatches(completion.Value, o.Ops[invocation].Value) {
+			errors = append(errors, edn.Vector{"Expected a message with :echo", edn.Raw(o.Ops[invocation].Value), "But received", edn.Raw(completion.Value)})
 		}
 	}
-	return part{verdict(len(errors) == 0), edn.Of("errors", errors)}
+	return upstreamResult{verdictOf(len(errors) == 0), edn.Of("errors", errors)}
 }
 
-func echoed(reply, sent json.RawMessage) bool {
-	return edn.Canonical(echo(reply)) == edn.Canonical(sent)
+func echoMatches(reply, sent json.RawMessage) bool {
+	return edn.Canonical(echoField(reply)) == edn.Canonical(sent)
 }
 
-// echo returns what a reply's body has under "echo", the whole body if there is none.
-func echo(reply json.RawMessage) json.RawMessage {
+// echoField returns what a reply's body has under "echo", the whole body if there is none.
+func echoField(reply json.RawMessage) json.RawMessage {
 	if value := raw.Get(reply, "echo"); value != nil {
 		return value
 	}

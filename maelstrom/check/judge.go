@@ -11,25 +11,25 @@ import (
 
 // A judge collects the violations, open questions and notes of our rules, most useful first.
 type judge struct {
-	wrongs, doubts []*rule
-	vacuous        string
-	notes          []string // never change the verdict
-	noted          []string // names of the rules that only produced a note
-	missing        []Missing
-	exhibits       []Exhibit
-	counter        *CounterSummary
+	rules, doubtRules []*rule
+	untestedReason    string
+	notes             []string // never change the verdict
+	notedRules        []string // names of the rules that only produced a note
+	missing           []Missing
+	attachments       []Attachment
+	counter           *CounterSummary
 }
 
-// An Exhibit is a file that a checker adds to the report, so that people see why.
-type Exhibit struct {
+// An Attachment is a file that a checker adds to the report, so that people see why.
+type Attachment struct {
 	Name    string // below the run's folder: "elle/G-single.svg", "independent/3/linear.html"
 	Title   string // what it shows, in words; "": it is a file, and no part of the page
 	Content []byte
 }
 
-// show adds an exhibit; the most telling come first. An .svg is shown on the page, and so is a short .txt.
-func (j *judge) show(name, title string, content []byte) {
-	j.exhibits = append(j.exhibits, Exhibit{name, title, content})
+// attach adds an exhibit; the most telling come first. An .svg is shown on the page, and so is a short .txt.
+func (j *judge) attach(name, title string, content []byte) {
+	j.attachments = append(j.attachments, Attachment{name, title, content})
 }
 
 // A rule collects its violations, and reports the first one with their number and nodes.
@@ -37,18 +37,18 @@ func (j *judge) show(name, title string, content []byte) {
 // A reason starts with what happened, and gives the evidence after a colon. Package shrink
 // recognizes a failure by the words before the colon, so these must not vary with the evidence.
 type rule struct {
-	names []string // see Rules
-	cases string   // what violates it, in the plural: "reads"; empty for events
-	first string
-	count int
-	nodes []string // that violated it, each once
+	names       []string // see Rules
+	subject     string   // what violates it, in the plural: "reads"; empty for events
+	firstReason string
+	count       int
+	nodes       []string // that violated it, each once
 }
 
-// broken records a violation. The node is empty if no single node is responsible.
-func (r *rule) broken(node, format string, args ...any) {
+// record records a violation. The node is empty if no single node is responsible.
+func (r *rule) record(node, format string, args ...any) {
 	r.count++
 	if r.count == 1 {
-		r.first = fmt.Sprintf(format, args...)
+		r.firstReason = fmt.Sprintf(format, args...)
 	}
 	if node != "" && !slices.Contains(r.nodes, node) {
 		r.nodes = append(r.nodes, node)
@@ -58,26 +58,26 @@ func (r *rule) broken(node, format string, args ...any) {
 // summarize replaces all violations, if there are any, with one sentence that covers them.
 func (r *rule) summarize(format string, args ...any) {
 	if r.count > 0 {
-		r.first, r.count = fmt.Sprintf(format, args...), 1
+		r.firstReason, r.count = fmt.Sprintf(format, args...), 1
 	}
 }
 
 func (r *rule) String() string {
 	if r.count < 2 {
-		return sentence(r.first)
+		return withPeriod(r.firstReason)
 	}
-	often := fmt.Sprintf("This is one of %d such %s", r.count, r.cases)
-	if r.cases == "" {
-		often = fmt.Sprintf("This happened %d times", r.count)
+	frequency := fmt.Sprintf("This is one of %d such %s", r.count, r.subject)
+	if r.subject == "" {
+		frequency = fmt.Sprintf("This happened %d times", r.count)
 	}
 	if len(r.nodes) > 1 {
-		often += ", on " + list(slices.SortedFunc(slices.Values(r.nodes), byName))
+		frequency += ", on " + joinAnd(slices.SortedFunc(slices.Values(r.nodes), compareNodeNames))
 	}
-	return fmt.Sprintf("%s (%s.)", sentence(r.first), often)
+	return fmt.Sprintf("%s (%s.)", withPeriod(r.firstReason), frequency)
 }
 
-// sentence adds a final period unless the text already ends a sentence.
-func sentence(text string) string {
+// withPeriod adds a final period unless the text already ends a sentence.
+func withPeriod(text string) string {
 	for _, end := range []string{".", ".)", "?", "…"} {
 		if strings.HasSuffix(text, end) {
 			return text
@@ -86,55 +86,55 @@ func sentence(text string) string {
 	return text + "."
 }
 
-// byName orders n2 before n10.
-func byName(a, b string) int {
+// compareNodeNames orders n2 before n10.
+func compareNodeNames(a, b string) int {
 	return cmp.Or(cmp.Compare(len(a), len(b)), strings.Compare(a, b))
 }
 
-// rule returns a new rule whose violation makes the run invalid.
-func (j *judge) rule(cases string, names ...string) *rule {
-	j.wrongs = append(j.wrongs, &rule{cases: cases, names: names})
-	return j.wrongs[len(j.wrongs)-1]
+// newRule returns a new rule whose violation makes the run invalid.
+func (j *judge) newRule(subject string, names ...string) *rule {
+	j.rules = append(j.rules, &rule{subject: subject, names: names})
+	return j.rules[len(j.rules)-1]
 }
 
-// doubt returns a new rule whose violation makes the verdict unknown.
-func (j *judge) doubt(cases string) *rule {
-	j.doubts = append(j.doubts, &rule{cases: cases})
-	return j.doubts[len(j.doubts)-1]
+// newDoubtRule returns a new rule whose violation makes the verdict unknown.
+func (j *judge) newDoubtRule(subject string) *rule {
+	j.doubtRules = append(j.doubtRules, &rule{subject: subject})
+	return j.doubtRules[len(j.doubtRules)-1]
 }
 
-// wrong records violations of one unnamed rule, and unclear records open questions.
-func (j *judge) wrong(reasons ...string)   { j.rule("").all(reasons) }
-func (j *judge) unclear(reasons ...string) { j.doubt("").all(reasons) }
+// markInvalid records violations of one unnamed rule, and unclear records open questions.
+func (j *judge) markInvalid(reasons ...string) { j.newRule("").recordAll(reasons) }
+func (j *judge) markUnknown(reasons ...string) { j.newDoubtRule("").recordAll(reasons) }
 
-func (r *rule) all(reasons []string) {
+func (r *rule) recordAll(reasons []string) {
 	for _, reason := range reasons {
-		r.broken("", "%s", reason)
+		r.record("", "%s", reason)
 	}
 }
 
 func (j *judge) note(format string, args ...any) {
-	j.notes = append(j.notes, sentence(fmt.Sprintf(format, args...)))
+	j.notes = append(j.notes, withPeriod(fmt.Sprintf(format, args...)))
 }
 
 // noteRule adds a note about a named rule that the run suggests, but does not prove, is broken.
 func (j *judge) noteRule(name, format string, args ...any) {
-	j.noted = append(j.noted, name)
+	j.notedRules = append(j.notedRules, name)
 	j.note(format, args...)
 }
 
-// untested records that the run tested nothing. Only the first explanation is kept.
-func (j *judge) untested(format string, args ...any) {
-	if j.vacuous == "" {
-		j.vacuous = fmt.Sprintf(format, args...)
-		j.unclear("the run tested nothing: " + j.vacuous)
+// markUntested records that the run tested nothing. Only the first explanation is kept.
+func (j *judge) markUntested(format string, args ...any) {
+	if j.untestedReason == "" {
+		j.untestedReason = fmt.Sprintf(format, args...)
+		j.markUnknown("the run tested nothing: " + j.untestedReason)
 	}
 }
 
 // brokenRules returns the names of the rules that were violated or noted.
 func (j *judge) brokenRules() []string {
-	names := slices.Clone(j.noted)
-	for _, r := range j.wrongs {
+	names := slices.Clone(j.notedRules)
+	for _, r := range j.rules {
 		if r.count > 0 {
 			names = append(names, r.names...)
 		}
@@ -144,9 +144,9 @@ func (j *judge) brokenRules() []string {
 
 func (j *judge) verdict() Verdict {
 	switch {
-	case len(brokenLines(j.wrongs)) > 0:
+	case len(describeViolated(j.rules)) > 0:
 		return False
-	case len(brokenLines(j.doubts)) > 0:
+	case len(describeViolated(j.doubtRules)) > 0:
 		return Unknown
 	}
 	return True
@@ -154,14 +154,14 @@ func (j *judge) verdict() Verdict {
 
 // reasons returns why the verdict is not True. Violations hide open questions, which they usually cause.
 func (j *judge) reasons() []string {
-	if wrong := brokenLines(j.wrongs); len(wrong) > 0 {
-		return wrong
+	if lines := describeViolated(j.rules); len(lines) > 0 {
+		return lines
 	}
-	return brokenLines(j.doubts)
+	return describeViolated(j.doubtRules)
 }
 
-// brokenLines returns one line for each rule that was violated.
-func brokenLines(rules []*rule) (lines []string) {
+// describeViolated returns one line for each rule that was violated.
+func describeViolated(rules []*rule) (lines []string) {
 	for _, r := range rules {
 		if r.count > 0 {
 			lines = append(lines, r.String())
@@ -170,21 +170,21 @@ func brokenLines(rules []*rule) (lines []string) {
 	return lines
 }
 
-func (j *judge) edn(exposed edn.Map) edn.Map {
+func (j *judge) edn(exposure edn.Map) edn.Map {
 	m := edn.Of("valid?", j.verdict().EDN(), "reasons", vector(j.reasons(), asString))
-	if j.vacuous == "" {
+	if j.untestedReason == "" {
 		m = m.With("vacuous", nil)
 	} else {
-		m = m.With("vacuous", j.vacuous)
+		m = m.With("vacuous", j.untestedReason)
 	}
-	return m.With("exposure", exposed).With("notes", vector(j.notes, asString))
+	return m.With("exposure", exposure).With("notes", vector(j.notes, asString))
 }
 
 // vector converts each element of a slice. The result is never nil.
-func vector[T any](all []T, convert func(T) any) edn.Vector {
+func vector[T any](items []T, convert func(T) any) edn.Vector {
 	v := edn.Vector{}
-	for _, one := range all {
-		v = append(v, convert(one))
+	for _, item := range items {
+		v = append(v, convert(item))
 	}
 	return v
 }

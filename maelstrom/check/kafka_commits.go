@@ -14,8 +14,8 @@ import (
 // A rule or note about committed offsets needs this much evidence, so that a short or unlucky run
 // is not blamed.
 const (
-	missedCommitsMin = 3           // replies that omit a commit
-	commitAgeMin     = time.Second // without a fault, from the commit to the request, for a note
+	minMissedCommits = 3           // replies that omit a commit
+	minCommitAge     = time.Second // without a fault, from the commit to the request, for a note
 )
 
 // A commit is a commit_offsets request for one key.
@@ -91,10 +91,10 @@ func (c *commitRun) scope() string {
 
 // reportNotShared judges a run in which nodes only returned the commits that they had received.
 func (c *commitRun) reportNotShared(j *judge) {
-	missed := c.missed(commitAgeMin, func(l *listing, key string, m *commit) bool {
+	missed := c.findMissed(minCommitAge, func(l *listing, key string, m *commit) bool {
 		return m.node != l.node && m.offset > l.localLimits[key]
 	})
-	if len(missed) < missedCommitsMin {
+	if len(missed) < minMissedCommits {
 		return
 	}
 	j.noteRule("commits-not-shared", "no node returned an offset that was committed only on other "+
@@ -106,21 +106,21 @@ func (c *commitRun) reportNotShared(j *judge) {
 
 // reportLost judges a run in which no listing returned an offset above 0, the usual default.
 func (c *commitRun) reportLost(j *judge) {
-	missed := c.missed(commitAgeMin, func(_ *listing, _ string, m *commit) bool { return m.offset > 0 })
-	if len(missed) < missedCommitsMin {
+	missed := c.findMissed(minCommitAge, func(_ *listing, _ string, m *commit) bool { return m.offset > 0 })
+	if len(missed) < minMissedCommits {
 		return
 	}
 	summary := fmt.Sprintf("list_committed_offsets never returned a committed offset above 0%s, "+
 		"although %d replies could have", c.scope(), len(missed))
-	overdue := c.missed(c.patience(), func(l *listing, _ string, m *commit) bool {
-		return m.node == l.node && m.offset > 0 && !stopped(c.faults, m.node, m.sent, l.replied)
+	overdue := c.findMissed(c.maxReplyTime(), func(l *listing, _ string, m *commit) bool {
+		return m.node == l.node && m.offset > 0 && !wasKilledOrPaused(c.faults, m.node, m.sent, l.replied)
 	})
 	if len(overdue) == 0 {
 		j.noteRule("commits-lost", "%s. For example, %s. The nodes discard commits, or apply them too slowly "+
 			"for this run to show it", summary, oldestMissed(missed))
 		return
 	}
-	j.rule("", "commits-lost").broken("", "committed offsets are lost: %s. For example, %s",
+	j.newRule("", "commits-lost").record("", "committed offsets are lost: %s. For example, %s",
 		summary, oldestMissed(overdue))
 	if c.compat {
 		j.note("upstream does not check committed offsets, so losing them does not affect the --compat verdict")
@@ -202,28 +202,28 @@ func (c *commitRun) compareWithCommits(l *listing) {
 	}
 }
 
-// missed returns, for each listing, the oldest matching commit that was acknowledged at least
+// findMissed returns, for each listing, the oldest matching commit that was acknowledged at least
 // minAge before it. Only the time since the last fault counts.
-func (c *commitRun) missed(minAge time.Duration, matches func(*listing, string, *commit) bool) []missedCommit {
-	var all []missedCommit
+func (c *commitRun) findMissed(minAge time.Duration, matches func(*listing, string, *commit) bool) []missedCommit {
+	var missed []missedCommit
 	for _, l := range c.listings {
-		calm := c.calmSince(l.sent)
+		healedAt := c.faultFreeSince(l.sent)
 		var oldest missedCommit
 		for _, key := range l.keys {
 			for _, m := range c.commits[key] {
-				age := l.sent - max(m.ackedAt, calm)
+				age := l.sent - max(m.ackedAt, healedAt)
 				if m.acked && age >= minAge && age > oldest.age && matches(l, key, m) {
 					oldest = missedCommit{key, m, l, age}
 				}
 			}
 		}
 		if oldest.commit != nil {
-			all = append(all, oldest)
+			missed = append(missed, oldest)
 		}
 	}
-	return all
+	return missed
 }
 
-func oldestMissed(all []missedCommit) missedCommit {
-	return slices.MaxFunc(all, func(a, b missedCommit) int { return cmp.Compare(a.age, b.age) })
+func oldestMissed(missed []missedCommit) missedCommit {
+	return slices.MaxFunc(missed, func(a, b missedCommit) int { return cmp.Compare(a.age, b.age) })
 }

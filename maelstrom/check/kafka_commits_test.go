@@ -43,7 +43,7 @@ func commitScript(text string) *history.Run {
 func TestCommittedOffsets(t *testing.T) {
 	const commit, lost, notShared = "1 n1 commit 5\n", "commits-lost", "commits-not-shared"
 	lists := func(at int, node, offsets string) string {
-		return strings.Repeat(fmt.Sprintf("%d %s list %s\n", at, node, offsets), missedCommitsMin)
+		return strings.Repeat(fmt.Sprintf("%d %s list %s\n", at, node, offsets), minMissedCommits)
 	}
 	own := lists(2, "n1", `{"9":5}`)
 	cut := history.Fault{Name: "partition", From: 0, To: 20 * time.Second}

@@ -9,9 +9,9 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// dubious says that it is not clear where the message stands.
-func (m *kafkaMessage) dubious() bool {
-	return len(m.places) != 1 || len(m.log.places[m.places[0].offset]) > 1
+// hasAmbiguousOffset says that it is not clear where the message stands.
+func (m *kafkaMessage) hasAmbiguousOffset() bool {
+	return len(m.entries) != 1 || len(m.log.byOffset[m.entries[0].offset]) > 1
 }
 
 // describe names the operation that completed at an index: "n1's poll at 3 s".
@@ -19,189 +19,189 @@ func (k *kafkaRun) describe(i int) string {
 	return fmt.Sprintf("%s's %s at %s", k.node(i), k.Ops[i].F, k.at(i))
 }
 
-// evidence describes the operation that reported a message's offset, calling the message by name.
-func (k *kafkaRun) evidence(p kafkaPlace, name string) string {
-	if k.Ops[p.by].F == "send" {
-		return fmt.Sprintf("%s acknowledged %s at %s", k.node(p.by), name, k.at(p.by))
+// describeEvidence describes the operation that reported a message's offset, calling the message by name.
+func (k *kafkaRun) describeEvidence(p kafkaEntry, name string) string {
+	if k.Ops[p.reportedBy].F == "send" {
+		return fmt.Sprintf("%s acknowledged %s at %s", k.node(p.reportedBy), name, k.at(p.reportedBy))
 	}
-	return fmt.Sprintf("%s returned %s in a poll at %s", k.node(p.by), name, k.at(p.by))
+	return fmt.Sprintf("%s returned %s in a poll at %s", k.node(p.reportedBy), name, k.at(p.reportedBy))
 }
 
-func (p kafkaPlace) String() string {
-	return fmt.Sprintf("message %s (offset %d of key %s)", cut(p.value), p.offset, p.log.key)
+func (p kafkaEntry) String() string {
+	return fmt.Sprintf("message %s (offset %d of key %s)", truncate(p.value), p.offset, p.log.key)
 }
 
-// conflicts finds offsets with several messages.
-func (k *kafkaRun) conflicts(wrong *rule) {
-	for _, log := range k.sorted() {
+// checkConflicts finds offsets with several messages.
+func (k *kafkaRun) checkConflicts(violations *rule) {
+	for _, log := range k.sortedLogs() {
 		for _, offset := range log.offsets {
-			if at := log.places[offset]; len(at) > 1 {
-				a, b := cut(at[0].value), cut(at[1].value)
-				wrong.broken("", "offset %d of key %s holds two different messages: %s and %s. %s, and %s",
-					offset, log.key, a, b, k.evidence(at[0], a), k.evidence(at[1], b))
-				k.found("inconsistent-offsets", at)
+			if entries := log.byOffset[offset]; len(entries) > 1 {
+				a, b := truncate(entries[0].value), truncate(entries[1].value)
+				violations.record("", "offset %d of key %s holds two different messages: %s and %s. %s, and %s",
+					offset, log.key, a, b, k.describeEvidence(entries[0], a), k.describeEvidence(entries[1], b))
+				k.addAnomaly("inconsistent-offsets", entries)
 			}
 		}
 	}
 }
 
-// duplicates finds messages at several offsets.
-func (k *kafkaRun) duplicates(wrong *rule) {
-	k.each(func(m *kafkaMessage) {
-		if len(m.places) > 1 {
-			a, b := m.places[0], m.places[1]
-			wrong.broken("", "message %s is stored %d times in key %s: %s, and %s",
-				cut(m.value), len(m.places), m.log.key,
-				k.evidence(a, fmt.Sprint("it with offset ", a.offset)),
-				k.evidence(b, fmt.Sprint("it with offset ", b.offset)))
-			k.found("duplicate", m.places)
+// checkDuplicates finds messages at several offsets.
+func (k *kafkaRun) checkDuplicates(violations *rule) {
+	k.forEachMessage(func(m *kafkaMessage) {
+		if len(m.entries) > 1 {
+			a, b := m.entries[0], m.entries[1]
+			violations.record("", "message %s is stored %d times in key %s: %s, and %s",
+				truncate(m.value), len(m.entries), m.log.key,
+				k.describeEvidence(a, fmt.Sprint("it with offset ", a.offset)),
+				k.describeEvidence(b, fmt.Sprint("it with offset ", b.offset)))
+			k.addAnomaly("duplicate", m.entries)
 		}
 	})
 }
 
-func (k *kafkaRun) each(do func(*kafkaMessage)) {
-	for _, log := range k.sorted() {
+func (k *kafkaRun) forEachMessage(visit func(*kafkaMessage)) {
+	for _, log := range k.sortedLogs() {
 		for _, m := range log.messages {
-			do(m)
+			visit(m)
 		}
 	}
 }
 
-// phantoms finds messages that were shown before anybody sent them. For upstream that is a cycle in time, and where nobody
+// checkPhantoms finds messages that were shown before anybody sent them. For upstream that is a cycle in time, and where nobody
 // ever did, the end of the analysis.
-func (k *kafkaRun) phantoms(wrong *rule) {
-	k.each(func(m *kafkaMessage) {
-		if m.early >= 0 {
-			wrong.broken(k.node(m.early), "%s returned %s, which no client had sent", k.describe(m.early), m.places[0])
-			k.found("G1c-realtime", m.places, m.done, m.early)
+func (k *kafkaRun) checkPhantoms(violations *rule) {
+	k.forEachMessage(func(m *kafkaMessage) {
+		if m.prematurePoll >= 0 {
+			violations.record(k.node(m.prematurePoll), "%s returned %s, which no client had sent", k.describe(m.prematurePoll), m.entries[0])
+			k.addAnomaly("G1c-realtime", m.entries, m.sendDone, m.prematurePoll)
 		}
 	})
 }
 
-// aborted finds messages that were shown though their send was refused.
-func (k *kafkaRun) aborted(wrong *rule) {
-	k.each(func(m *kafkaMessage) {
-		if m.seen >= 0 && k.became(m) == history.Fail {
-			wrong.broken(k.node(m.done), "a rejected message was stored: %s returned %s, but its send %s",
-				k.describe(m.seen), m.places[0], k.failure(m.done))
-			k.found("G1a", m.places, m.done, m.seen)
+// checkAbortedReads finds messages that were shown though their send was refused.
+func (k *kafkaRun) checkAbortedReads(violations *rule) {
+	k.forEachMessage(func(m *kafkaMessage) {
+		if m.firstPoll >= 0 && k.sendOutcome(m) == history.Fail {
+			violations.record(k.node(m.sendDone), "a rejected message was stored: %s returned %s, but its send %s",
+				k.describe(m.firstPoll), m.entries[0], k.describeFailure(m.sendDone))
+			k.addAnomaly("G1a", m.entries, m.sendDone, m.firstPoll)
 		}
 	})
 }
 
-// lost finds acknowledged messages that no poll showed: those that stand before one that was shown, and all others if somebody was
+// checkLost finds acknowledged messages that no poll showed: those that stand before one that was shown, and all others if somebody was
 // still asked in the end.
-func (k *kafkaRun) lost(wrong *rule) {
-	asked := slices.ContainsFunc(k.polls, func(p kafkaPoll) bool { return k.Ops[p.done].Final })
-	for _, log := range k.sorted() {
-		var last *kafkaMessage // that was seen
+func (k *kafkaRun) checkLost(violations *rule) {
+	hasFinalPoll := slices.ContainsFunc(k.polls, func(p kafkaPoll) bool { return k.Ops[p.done].Final })
+	for _, log := range k.sortedLogs() {
+		var lastPolled *kafkaMessage // that was seen
 		for _, m := range log.messages {
-			if m.seen >= 0 && (last == nil || m.first() > last.first()) {
-				last = m
+			if m.firstPoll >= 0 && (lastPolled == nil || m.firstIndex() > lastPolled.firstIndex()) {
+				lastPolled = m
 			}
 		}
 		for _, m := range log.messages {
-			if m.seen >= 0 || !k.acked(m) {
+			if m.firstPoll >= 0 || !k.isAcked(m) {
 				continue
 			}
-			though, passed := "", last != nil && m.index <= last.first()
-			if passed {
-				though = fmt.Sprintf(", although %s returned the later offset %d",
-					k.describe(last.seen), last.places[0].offset)
-				k.found("lost-write", []kafkaPlace{m.places[0], last.places[0]}, m.done, last.seen)
+			evidence, skipped := "", lastPolled != nil && m.index <= lastPolled.firstIndex()
+			if skipped {
+				evidence = fmt.Sprintf(", although %s returned the later offset %d",
+					k.describe(lastPolled.firstPoll), lastPolled.entries[0].offset)
+				k.addAnomaly("lost-write", []kafkaEntry{m.entries[0], lastPolled.entries[0]}, m.sendDone, lastPolled.firstPoll)
 			}
-			if passed || asked {
-				wrong.broken(k.node(m.done), "a message was lost: %s acknowledged %s at %s, "+
+			if skipped || hasFinalPoll {
+				violations.record(k.node(m.sendDone), "a message was lost: %s acknowledged %s at %s, "+
 					"but no poll ever returned it%s",
-					k.node(m.done), m.places[0], k.at(m.done), though)
+					k.node(m.sendDone), m.entries[0], k.at(m.sendDone), evidence)
 			}
-			k.found("unseen", m.places)
+			k.addAnomaly("unseen", m.entries)
 		}
 	}
-	if _, seen := k.counts(); seen == 0 && len(k.polls) > 1 {
-		wrong.summarize("all %d polls were empty, although messages had been acknowledged", len(k.polls))
+	if _, polled := k.countMessages(); polled == 0 && len(k.polls) > 1 {
+		violations.summarize("all %d polls were empty, although messages had been acknowledged", len(k.polls))
 	}
 }
 
-// first is the index of the first of places.
-func (m *kafkaMessage) first() int {
-	index, _ := slices.BinarySearch(m.log.offsets, m.places[0].offset)
+// firstIndex is the index of the first of places.
+func (m *kafkaMessage) firstIndex() int {
+	index, _ := slices.BinarySearch(m.log.offsets, m.entries[0].offset)
 	return index
 }
 
-// unshown finds what the last polls of a node lack, and others have shown. Upstream looks at the polls of all nodes as at those of one.
-func (k *kafkaRun) unshown(wrong *rule) {
-	shown := map[string]map[*kafkaMessage]bool{}
+// checkFinalPolls finds what the last polls of a node lack, and others have shown. Upstream looks at the polls of all nodes as at those of one.
+func (k *kafkaRun) checkFinalPolls(violations *rule) {
+	polledByNode := map[string]map[*kafkaMessage]bool{}
 	for _, p := range k.polls {
 		if !k.Ops[p.done].Final {
 			continue
 		}
 		node := k.node(p.done)
-		if shown[node] == nil {
-			shown[node] = map[*kafkaMessage]bool{}
+		if polledByNode[node] == nil {
+			polledByNode[node] = map[*kafkaMessage]bool{}
 		}
-		for _, s := range p.shown {
+		for _, s := range p.batches {
 			for _, m := range s.messages {
-				shown[node][m.kafkaMessage] = true
+				polledByNode[node][m.kafkaMessage] = true
 			}
 		}
 	}
 	for _, node := range k.Nodes {
-		if shown[node] == nil {
+		if polledByNode[node] == nil {
 			continue
 		}
-		var lacks []string
-		k.each(func(m *kafkaMessage) {
-			known := m.seen >= 0 && (m.seen < k.finalFrom || k.acked(m) && m.done < k.finalFrom)
-			if known && !shown[node][m] {
-				lacks = append(lacks, m.places[0].String())
+		var missing []string
+		k.forEachMessage(func(m *kafkaMessage) {
+			required := m.firstPoll >= 0 && (m.firstPoll < k.finalStart || k.isAcked(m) && m.sendDone < k.finalStart)
+			if required && !polledByNode[node][m] {
+				missing = append(missing, m.entries[0].String())
 			}
 		})
-		if len(lacks) > 0 {
-			wrong.broken(node, "%s's final polls are incomplete: they are missing %s, which other polls returned",
-				node, list(lacks))
+		if len(missing) > 0 {
+			violations.record(node, "%s's final polls are incomplete: they are missing %s, which other polls returned",
+				node, joinAnd(missing))
 		}
 	}
 }
 
-// followed is where each process was in each log, if it was there since it was assigned it.
-type followed map[int]map[*kafkaLog]kafkaPlace
+// positions is where each process was in each log, if it was there since it was assigned it.
+type positions map[int]map[*kafkaLog]kafkaEntry
 
-// to notes where a process is, and returns where it was.
-func (f followed) to(process int, p kafkaPlace) (before kafkaPlace, was bool) {
+// advance notes where a process is, and returns where it was.
+func (f positions) advance(process int, p kafkaEntry) (previous kafkaEntry, ok bool) {
 	if f[process] == nil {
-		f[process] = map[*kafkaLog]kafkaPlace{}
+		f[process] = map[*kafkaLog]kafkaEntry{}
 	}
-	before, was = f[process][p.log]
+	previous, ok = f[process][p.log]
 	f[process][p.log] = p
-	return before, was
+	return previous, ok
 }
 
 // assign forgets the logs that a process is no longer assigned.
-func (f followed) assign(op *history.Op) {
+func (f positions) assign(op *history.Op) {
 	var keys []string
 	json.Unmarshal(op.Value, &keys) // the harness made them
-	maps.DeleteFunc(f[op.Process], func(log *kafkaLog, _ kafkaPlace) bool { return !slices.Contains(keys, log.key) })
+	maps.DeleteFunc(f[op.Process], func(log *kafkaLog, _ kafkaEntry) bool { return !slices.Contains(keys, log.key) })
 }
 
-// readings finds where a client was shown messages again, or was not shown some, within a poll or from one to the next.
-func (k *kafkaRun) readings(back, skipped *rule) {
-	read, polls := followed{}, k.polls
+// checkPollOrder finds where a client was shown messages again, or was not shown some, within a poll or from one to the next.
+func (k *kafkaRun) checkPollOrder(nonmonotonic, skipped *rule) {
+	lastRead, polls := positions{}, k.polls
 	for i, op := range k.ClientOps() {
 		if op.F == "assign" && op.Type == history.OK {
-			read.assign(op)
+			lastRead.assign(op)
 		}
 		if len(polls) == 0 || polls[0].done != i {
 			continue
 		}
-		for _, shown := range polls[0].shown {
-			for n, p := range shown.messages {
-				before, was := read.to(op.Process, p)
+		for _, batch := range polls[0].batches {
+			for n, p := range batch.messages {
+				previous, ok := lastRead.advance(op.Process, p)
 				switch {
-				case was && p.index <= before.index:
-					k.step("nonmonotonic-poll", before, p, n > 0, back, "repeated or reordered messages")
-				case was && p.index > before.index+1:
-					k.step("poll-skip", before, p, n > 0, skipped, "skipped message "+cut(before.skipped(p)[0].value))
+				case ok && p.index <= previous.index:
+					k.recordBadStep("nonmonotonic-poll", previous, p, n > 0, nonmonotonic, "repeated or reordered messages")
+				case ok && p.index > previous.index+1:
+					k.recordBadStep("poll-skip", previous, p, n > 0, skipped, "skipped message "+truncate(previous.entriesUntil(p)[0].value))
 				}
 			}
 		}
@@ -209,53 +209,53 @@ func (k *kafkaRun) readings(back, skipped *rule) {
 	}
 }
 
-// skipped returns what stands between two places of a log.
-func (p kafkaPlace) skipped(next kafkaPlace) (all []kafkaPlace) {
+// entriesUntil returns what stands between two places of a log.
+func (p kafkaEntry) entriesUntil(next kafkaEntry) (entries []kafkaEntry) {
 	if next.index > p.index {
 		for _, offset := range p.log.offsets[p.index+1 : next.index] {
-			all = append(all, p.log.places[offset][0])
+			entries = append(entries, p.log.byOffset[offset][0])
 		}
 	}
-	return all
+	return entries
 }
 
-// step records that a client received b directly after a, although b does not follow a in the log.
+// recordBadStep records that a client received b directly after a, although b does not follow a in the log.
 // If either offset is ambiguous, another rule reports that instead.
-func (k *kafkaRun) step(kind string, a, b kafkaPlace, within bool, wrong *rule, did string) {
-	when, ops := fmt.Sprintf("in the polls at %s and %s", k.at(a.by), k.at(b.by)), []int{a.by, b.by}
-	if within {
-		kind, when, ops = "int-"+kind, "in the poll at "+k.at(b.by), ops[1:]
+func (k *kafkaRun) recordBadStep(kind string, a, b kafkaEntry, samePoll bool, violations *rule, problem string) {
+	when, ops := fmt.Sprintf("in the polls at %s and %s", k.at(a.reportedBy), k.at(b.reportedBy)), []int{a.reportedBy, b.reportedBy}
+	if samePoll {
+		kind, when, ops = "int-"+kind, "in the poll at "+k.at(b.reportedBy), ops[1:]
 	}
-	if !a.dubious() && !b.dubious() {
-		wrong.broken(k.node(b.by), "%s %s in key %s: %s, "+
+	if !a.hasAmbiguousOffset() && !b.hasAmbiguousOffset() {
+		violations.record(k.node(b.reportedBy), "%s %s in key %s: %s, "+
 			"the same client (process %d) received offset %d and then offset %d",
-			k.node(b.by), did, a.log.key, when, k.Ops[b.by].Process, a.offset, b.offset)
+			k.node(b.reportedBy), problem, a.log.key, when, k.Ops[b.reportedBy].Process, a.offset, b.offset)
 	}
-	k.found(kind, []kafkaPlace{a, b}, ops...)
+	k.addAnomaly(kind, []kafkaEntry{a, b}, ops...)
 }
 
-// sendings finds messages of one client that do not stand in the order in which it sent them.
-func (k *kafkaRun) sendings(wrong *rule) {
-	sent := followed{}
+// checkSendOrder finds messages of one client that do not stand in the order in which it sent them.
+func (k *kafkaRun) checkSendOrder(violations *rule) {
+	lastSent := positions{}
 	for i, op := range k.ClientOps() {
 		if op.F == "assign" && op.Type == history.OK {
-			sent.assign(op) // upstream's rule, though a send has nothing to do with it
+			lastSent.assign(op) // upstream's rule, though a send has nothing to do with it
 		}
-		m := k.completed[i]
+		m := k.bySendDone[i]
 		if m == nil || m.index < 0 || op.Type != history.OK && op.Type != history.Info {
 			continue
 		}
-		b := m.places[len(m.places)-1]
-		b.by = i
-		a, was := sent.to(op.Process, b)
-		if !was || a.index < b.index {
+		b := m.entries[len(m.entries)-1]
+		b.reportedBy = i
+		a, ok := lastSent.advance(op.Process, b)
+		if !ok || a.index < b.index {
 			continue
 		}
-		if !a.dubious() && !b.dubious() {
-			wrong.broken("", "key %s stores a client's messages out of order: process %d sent %s at %s "+
+		if !a.hasAmbiguousOffset() && !b.hasAmbiguousOffset() {
+			violations.record("", "key %s stores a client's messages out of order: process %d sent %s at %s "+
 				"and then %s at %s, but they got offsets %d and %d",
-				a.log.key, op.Process, cut(a.value), k.at(a.by), cut(b.value), k.at(i), a.offset, b.offset)
+				a.log.key, op.Process, truncate(a.value), k.at(a.reportedBy), truncate(b.value), k.at(i), a.offset, b.offset)
 		}
-		k.found("nonmonotonic-send", []kafkaPlace{a, b}, a.by, i)
+		k.addAnomaly("nonmonotonic-send", []kafkaEntry{a, b}, a.reportedBy, i)
 	}
 }

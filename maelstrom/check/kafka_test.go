@@ -70,7 +70,7 @@ func (s *scripted) kafkaLine(words []string) {
 func shownBy(words []string) string {
 	shown, key := map[string][]json.RawMessage{}, ""
 	for _, word := range words {
-		if offset, message, is := strings.Cut(word, "="); is {
+		if offset, message, ok := strings.Cut(word, "="); ok {
 			shown[key] = append(shown[key], fmt.Appendf(nil, "[%s,%s]", offset, message))
 		} else {
 			key = word
@@ -170,7 +170,7 @@ func TestKafkaOrders(t *testing.T) {
 			"0.011 s n1's send", "17", "0.021 s n2's send", "18", "0.041 s n1's poll", "17", "0.051 s n2's poll", "18"}},
 		{"a key that a node made up", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17 " + strings.Repeat("/", 99) + " 0=17 1=17", nil},
 	} {
-		exhibits := Check(kafkaScript(c.script), Options{}).Exhibits
+		exhibits := Check(kafkaScript(c.script), Options{}).Attachments
 		var got []string
 		for _, e := range exhibits {
 			for _, text := range regexp.MustCompile(`>([^<>]+)</text>`).FindAllSubmatch(e.Content, -1) {

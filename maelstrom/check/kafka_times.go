@@ -28,14 +28,14 @@ type Wait struct {
 // polls' ends.
 func KafkaTimes(run *history.Run) (lags []Lag, waits []Wait) {
 	k := newKafkaRun(newOperations(run, Options{}), &rule{})
-	k.lags(func(l Lag) { lags = append(lags, l) })
-	k.each(func(m *kafkaMessage) {
-		if !k.acked(m) {
+	k.forEachLag(func(l Lag) { lags = append(lags, l) })
+	k.forEachMessage(func(m *kafkaMessage) {
+		if !k.isAcked(m) {
 			return
 		}
-		w := Wait{m.log.key, k.Ops[m.done].Time, run.Elapsed}
-		if m.seen >= 0 {
-			w.To = k.Ops[m.seen].Time
+		w := Wait{m.log.key, k.Ops[m.sendDone].Time, run.Elapsed}
+		if m.firstPoll >= 0 {
+			w.To = k.Ops[m.firstPoll].Time
 		}
 		if w.From < w.To {
 			waits = append(waits, w)
@@ -44,42 +44,42 @@ func KafkaTimes(run *history.Run) (lags []Lag, waits []Wait) {
 	return lags, waits
 }
 
-func (k *kafkaRun) lags(tell func(Lag)) {
-	since := map[*kafkaLog][]time.Duration{}
-	next, polls := map[int]map[string]int64{}, k.polls // offsets, by process and key
+func (k *kafkaRun) forEachLag(visit func(Lag)) {
+	knownAt := map[*kafkaLog][]time.Duration{}
+	nextOffsets, polls := map[int]map[string]int64{}, k.polls // offsets, by process and key
 	for i, op := range k.ClientOps() {
 		if op.F == "assign" && op.Type == history.OK {
-			next[op.Process] = assigned(next[op.Process], op.Value)
+			nextOffsets[op.Process] = offsetsAfterAssign(nextOffsets[op.Process], op.Value)
 		}
 		if len(polls) == 0 || polls[0].done != i {
 			continue
 		}
-		at, began := next[op.Process], k.Ops[k.other[i]].Time
-		for _, s := range polls[0].shown {
+		offsets, invokedAt := nextOffsets[op.Process], k.Ops[k.partner[i]].Time
+		for _, s := range polls[0].batches {
 			for _, m := range s.messages {
-				if at != nil {
-					at[s.log.key] = max(at[s.log.key], m.offset+1)
+				if offsets != nil {
+					offsets[s.log.key] = max(offsets[s.log.key], m.offset+1)
 				}
 			}
 		}
 		polls = polls[1:]
-		for _, key := range slices.Sorted(maps.Keys(at)) {
-			log := k.log(key)
-			if since[log] == nil {
-				since[log] = k.since(log)
+		for _, key := range slices.Sorted(maps.Keys(offsets)) {
+			log := k.logFor(key)
+			if knownAt[log] == nil {
+				knownAt[log] = k.firstKnownTimes(log)
 			}
-			n, _ := slices.BinarySearch(log.offsets, at[key])
-			tell(Lag{began, op.Process, key, max(0, began-since[log][n])})
+			n, _ := slices.BinarySearch(log.offsets, offsets[key])
+			visit(Lag{invokedAt, op.Process, key, max(0, invokedAt-knownAt[log][n])})
 		}
 	}
 }
 
-// since returns from when on it was known that the log reaches up to each of its offsets, and at last one that is never.
-func (k *kafkaRun) since(log *kafkaLog) []time.Duration {
-	since := make([]time.Duration, len(log.offsets)+1)
-	since[len(log.offsets)] = math.MaxInt64
+// firstKnownTimes returns from when on it was known that the log reaches up to each of its offsets, and at last one that is never.
+func (k *kafkaRun) firstKnownTimes(log *kafkaLog) []time.Duration {
+	times := make([]time.Duration, len(log.offsets)+1)
+	times[len(log.offsets)] = math.MaxInt64
 	for i, offset := range slices.Backward(log.offsets) {
-		since[i] = min(since[i+1], k.Ops[log.places[offset][0].by].Time)
+		times[i] = min(times[i+1], k.Ops[log.byOffset[offset][0].reportedBy].Time)
 	}
-	return since
+	return times
 }

@@ -11,152 +11,152 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// A flaw is an error that Jepsen's checker knows too: the places that it is about, of one key, and completions of operations.
-type flaw struct {
-	places []kafkaPlace
-	ops    []int
+// A anomaly is an error that Jepsen's checker knows too: the places that it is about, of one key, and completions of operations.
+type anomaly struct {
+	entries []kafkaEntry
+	ops     []int
 }
 
-func (k *kafkaRun) found(kind string, places []kafkaPlace, ops ...int) {
-	k.flaws[kind] = append(k.flaws[kind], flaw{places, ops})
+func (k *kafkaRun) addAnomaly(kind string, entries []kafkaEntry, ops ...int) {
+	k.anomalies[kind] = append(k.anomalies[kind], anomaly{entries, ops})
 }
 
 // upstream returns the results of Jepsen's checker. Of its cycles only one can be: with one message in each operation,
 // none leads back but by a poll that has ended before what it shows was sent.
-func (k *kafkaRun) upstream() part {
-	if problem := k.confusion(); problem != "" {
-		return part{Unknown, edn.Of("error", problem)}
+func (k *kafkaRun) upstream() upstreamResult {
+	if problem := k.upstreamException(); problem != "" {
+		return upstreamResult{Unknown, edn.Of("error", problem)}
 	}
 	types, details := edn.Vector{}, edn.Map{}
-	if k.isolated() {
-		k.found("empty-transaction-graph", nil)
+	if k.hasEmptyGraph() {
+		k.addAnomaly("empty-transaction-graph", nil)
 	}
-	for _, kind := range slices.Sorted(maps.Keys(k.flaws)) {
+	for _, kind := range slices.Sorted(maps.Keys(k.anomalies)) {
 		types = append(types, edn.Keyword(kind))
-		details = details.With(kind, k.details(kind))
+		details = details.With(kind, k.anomalyDetails(kind))
 	}
-	return part{verdict(len(types) == 0), append(edn.Of(
-		"worst-realtime-lag", k.lag(),
+	return upstreamResult{verdictOf(len(types) == 0), append(edn.Of(
+		"worst-realtime-lag", k.worstLagEDN(),
 		"bad-error-types", types,
 		"error-types", types,
-		"info-txn-causes", k.causes(),
+		"info-txn-causes", k.infoCauses(),
 	), details...)}
 }
 
-// details returns what upstream's results have on a type of errors.
-func (k *kafkaRun) details(kind string) any {
+// anomalyDetails returns what upstream's results have on a type of errors.
+func (k *kafkaRun) anomalyDetails(kind string) any {
 	switch kind {
 	case "empty-transaction-graph":
 		return true
 	case "unseen":
-		return k.unseen()
+		return k.unseenEDN()
 	}
-	shown, errs := 8, edn.Vector{}
+	maxExamples, errs := 8, edn.Vector{}
 	if kind == "duplicate" || kind == "inconsistent-offsets" {
-		shown = 32
+		maxExamples = 32
 	}
-	for _, f := range k.flaws[kind][:min(len(k.flaws[kind]), shown)] {
-		errs = append(errs, k.example(kind, f))
+	for _, f := range k.anomalies[kind][:min(len(k.anomalies[kind]), maxExamples)] {
+		errs = append(errs, k.anomalyEDN(kind, f))
 	}
-	return edn.Of("count", len(k.flaws[kind]), "errs", errs)
+	return edn.Of("count", len(k.anomalies[kind]), "errs", errs)
 }
 
-// example has upstream's members.
-func (k *kafkaRun) example(kind string, f flaw) edn.Map {
-	a, b := f.places[0], f.places[len(f.places)-1]
+// anomalyEDN has upstream's members.
+func (k *kafkaRun) anomalyEDN(kind string, f anomaly) edn.Map {
+	a, b := f.entries[0], f.entries[len(f.entries)-1]
 	ops := vector(f.ops, func(i int) any { return k.Ops[i].EDN() })
-	value := func(p kafkaPlace) any { return edn.Raw(p.value) }
+	value := func(p kafkaEntry) any { return edn.Raw(p.value) }
 	switch kind {
 	case "inconsistent-offsets":
 		index, _ := slices.BinarySearch(a.log.offsets, a.offset)
-		return edn.Of("key", a.log.key, "offset", a.offset, "index", index, "values", vector(f.places, value))
+		return edn.Of("key", a.log.key, "offset", a.offset, "index", index, "values", vector(f.entries, value))
 	case "duplicate":
-		return edn.Of("key", a.log.key, "value", value(a), "count", len(f.places),
-			"offsets", vector(f.places, func(p kafkaPlace) any { return p.offset }))
+		return edn.Of("key", a.log.key, "value", value(a), "count", len(f.entries),
+			"offsets", vector(f.entries, func(p kafkaEntry) any { return p.offset }))
 	case "G1a", "G1c-realtime":
 		return edn.Of("key", a.log.key, "value", value(a), "writer", ops[0], "reader", ops[1])
 	case "lost-write":
-		return edn.Of("key", a.log.key, "value", value(a), "index", a.first(),
-			"max-read-index", b.first(), "writer", ops[0], "max-read", ops[1])
+		return edn.Of("key", a.log.key, "value", value(a), "index", a.firstIndex(),
+			"max-read-index", b.firstIndex(), "writer", ops[0], "max-read", ops[1])
 	}
-	skipped := append(edn.Vector(nil), vector(a.skipped(b), value)...) // null in results.json if empty
-	return edn.Of("key", a.log.key, "values", vector(f.places, value), "delta", b.index-a.index,
+	skipped := append(edn.Vector(nil), vector(a.entriesUntil(b), value)...) // null in results.json if empty
+	return edn.Of("key", a.log.key, "values", vector(f.entries, value), "delta", b.index-a.index,
 		"skipped", skipped, "ops", ops)
 }
 
-// confusion says at what upstream's analysis ends with an exception; "": at nothing.
-func (k *kafkaRun) confusion() string {
-	for _, log := range k.sorted() {
-		seen := false
+// upstreamException says at what upstream's analysis ends with an exception; "": at nothing.
+func (k *kafkaRun) upstreamException() string {
+	for _, log := range k.sortedLogs() {
+		anyPolled := false
 		for _, m := range log.messages {
-			if seen = seen || m.seen >= 0; m.seen >= 0 && m.done < 0 {
-				return fmt.Sprintf("no-writer-of-value: %s in key %s", cut(m.value), log.key)
+			if anyPolled = anyPolled || m.firstPoll >= 0; m.firstPoll >= 0 && m.sendDone < 0 {
+				return fmt.Sprintf("no-writer-of-value: %s in key %s", truncate(m.value), log.key)
 			}
 		}
-		if log.polled && !seen {
+		if log.polled && !anyPolled {
 			return fmt.Sprintf("index out of bounds: polls returned key %s, but never a message in it", log.key)
 		}
 	}
 	return ""
 }
 
-// isolated says that upstream sees no operation that came after another.
-func (k *kafkaRun) isolated() bool {
-	first, some := math.MaxInt, false // completion that was ok
+// hasEmptyGraph says that upstream sees no operation that came after another.
+func (k *kafkaRun) hasEmptyGraph() bool {
+	firstOK, hasOps := math.MaxInt, false // completion that was ok
 	for i, op := range k.ClientOps() {
-		some = true
+		hasOps = true
 		if op.F != "send" && op.F != "poll" || op.Type != history.OK && op.Type != history.Info {
 			continue
 		}
-		if k.other[i] > first {
+		if k.partner[i] > firstOK {
 			return false
 		}
 		if op.Type == history.OK {
-			first = min(first, i)
+			firstOK = min(firstOK, i)
 		}
 	}
-	return some && !slices.ContainsFunc(k.polls, func(p kafkaPoll) bool {
-		return slices.ContainsFunc(p.shown, func(s kafkaShown) bool { return len(s.messages) > 0 })
+	return hasOps && !slices.ContainsFunc(k.polls, func(p kafkaPoll) bool {
+		return slices.ContainsFunc(p.batches, func(s kafkaBatch) bool { return len(s.messages) > 0 })
 	})
 }
 
-func (k *kafkaRun) causes() edn.Vector {
-	all, known := edn.Vector{}, map[history.Error]bool{}
+func (k *kafkaRun) infoCauses() edn.Vector {
+	causes, seen := edn.Vector{}, map[history.Error]bool{}
 	for _, op := range k.Ops {
-		if (op.F == "send" || op.F == "poll") && op.Type == history.Info && !known[op.Error] {
-			known[op.Error] = true
-			all = append(all, op.Error.EDN())
+		if (op.F == "send" || op.F == "poll") && op.Type == history.Info && !seen[op.Error] {
+			seen[op.Error] = true
+			causes = append(causes, op.Error.EDN())
 		}
 	}
-	return all
+	return causes
 }
 
-const unseenMax = 32 // messages of a key in upstream's results
+const maxUnseenListed = 32 // messages of a key in upstream's results
 
-func (k *kafkaRun) unseen() edn.Map {
+func (k *kafkaRun) unseenEDN() edn.Map {
 	counts, messages := edn.Map{}, edn.Map{}
-	for _, log := range k.sorted() {
-		count, some := 0, edn.Vector{}
+	for _, log := range k.sortedLogs() {
+		count, listed := 0, edn.Vector{}
 		for _, m := range log.messages {
-			if m.seen >= 0 || !k.acked(m) {
+			if m.firstPoll >= 0 || !k.isAcked(m) {
 				continue
 			}
-			if count++; count <= unseenMax {
-				some = append(some, edn.Raw(m.value))
+			if count++; count <= maxUnseenListed {
+				listed = append(listed, edn.Raw(m.value))
 			}
 		}
 		if count > 0 {
 			counts = append(counts, edn.Pair{Key: log.key, Value: count})
-			messages = append(messages, edn.Pair{Key: log.key, Value: some})
+			messages = append(messages, edn.Pair{Key: log.key, Value: listed})
 		}
 	}
-	return edn.Of("time", int64(k.Ops[k.lastSaid].Time), "unseen", counts, "messages", messages)
+	return edn.Of("time", int64(k.Ops[k.lastOK].Time), "unseen", counts, "messages", messages)
 }
 
-// lag returns by how much a poll lagged behind at worst.
-func (k *kafkaRun) lag() edn.Map {
+// worstLagEDN returns by how much a poll lagged behind at worst.
+func (k *kafkaRun) worstLagEDN() edn.Map {
 	worst := Lag{}
-	k.lags(func(l Lag) {
+	k.forEachLag(func(l Lag) {
 		if l.By > worst.By {
 			worst = l
 		}
@@ -168,13 +168,13 @@ func (k *kafkaRun) lag() edn.Map {
 	return fields.With("lag", worst.By.Seconds())
 }
 
-// assigned returns where a process reads on that was assigned keys.
-func assigned(before map[string]int64, value json.RawMessage) map[string]int64 {
+// offsetsAfterAssign returns where a process reads on that was assigned keys.
+func offsetsAfterAssign(previous map[string]int64, value json.RawMessage) map[string]int64 {
 	var keys []string
 	json.Unmarshal(value, &keys) // the harness made them
 	next := map[string]int64{}
 	for _, key := range keys {
-		next[key] = before[key]
+		next[key] = previous[key]
 	}
 	return next
 }

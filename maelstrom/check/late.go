@@ -8,13 +8,13 @@ import (
 	"dongne/maelstrom/history"
 )
 
-const lateFew = 10 // one late message in so many changes no figure much
+const lateMessageRatio = 10 // one late message in so many changes no figure much
 
-// runConditions reports limits of the run that are not the nodes' fault: an interruption, or a
+// addRunConditions reports limits of the run that are not the nodes' fault: an interruption, or a
 // machine that was too slow. Lag is noted only if it can affect a result that is judged.
-func (j *judge) runConditions(ops *operations) {
+func (j *judge) addRunConditions(ops *operations) {
 	if ops.Interrupted {
-		j.unclear(fmt.Sprintf("the run was interrupted after %s, so its results are incomplete", seconds(ops.Elapsed)))
+		j.markUnknown(fmt.Sprintf("the run was interrupted after %s, so its results are incomplete", seconds(ops.Elapsed)))
 	}
 	timeouts := 0
 	for _, op := range ops.ClientOps() {
@@ -22,22 +22,22 @@ func (j *judge) runConditions(ops *operations) {
 			timeouts++
 		}
 	}
-	var late []string
+	var effects []string
 	lag, messages := ops.Lag, ops.Journal.Servers.Received
-	if HasChallengeSettings(ops.Run) && lag.Messages*lateFew > messages {
-		late = append(late, fmt.Sprintf("%d of %d messages between nodes arrived more than %s late",
+	if HasChallengeSettings(ops.Run) && lag.Messages*lateMessageRatio > messages {
+		effects = append(effects, fmt.Sprintf("%d of %d messages between nodes arrived more than %s late",
 			lag.Messages, messages, seconds(lag.Allowed)))
 	}
 	if timeouts > 0 && lag.Worst > lag.Timeout/10 {
-		late = append(late, fmt.Sprintf("%s timed out after %s, possibly because of that delay",
+		effects = append(effects, fmt.Sprintf("%s timed out after %s, possibly because of that delay",
 			plural(timeouts, "request"), seconds(lag.Timeout)))
 	}
-	if ops.freshness > 0 && lag.Worst > ops.freshness/10 && j.verdict() == False {
-		late = append(late, "that delay can make reads stale")
+	if ops.maxStaleness > 0 && lag.Worst > ops.maxStaleness/10 && j.verdict() == False {
+		effects = append(effects, "that delay can make reads stale")
 	}
-	if late != nil {
+	if effects != nil {
 		j.note("this machine was too slow, so the run proves little. The harness itself was up to %s late, and %s",
-			seconds(lag.Worst), strings.Join(late, ", and "))
+			seconds(lag.Worst), strings.Join(effects, ", and "))
 	}
 }
 

@@ -13,13 +13,13 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// registers is what lin-kv's history says of its keys.
-type registers struct {
+// linKVRun is what lin-kv's history says of its keys.
+type linKVRun struct {
 	*operations
-	keys    []*register
-	numbers index    // of values
-	values  [][]byte // by number
-	strange []string // operations that are none of lin-kv
+	keys      []*register
+	valueIDs  interner // of values
+	values    [][]byte // by number
+	malformed []string // operations that are none of lin-kv
 }
 
 // A register is one key, with the accesses that say something about it, by their beginnings.
@@ -27,60 +27,60 @@ type register struct {
 	key      []byte
 	accesses []*access
 	// What is known when they were judged, but for refusals.
-	result  found
-	culprit *access // the first answer that no order explains; nil: there is none
-	could   []int   // what the key can have had then
+	result         searchResult
+	culprit        *access // the first answer that no order explains; nil: there is none
+	possibleValues []int   // what the key can have had then
 }
 
 // checkLinKV wants every key to be linearizable. An operation of which nobody knows whether it happened may do so at any time
 // after it began, or never; one that failed did not. A key that nobody wrote is null. An error may say what a key has, or has not:
 // if that cannot be true it is noted.
-func checkLinKV(ops *operations, j *judge) part {
-	l := newRegisters(ops)
-	wrong, open, untrue := j.rule("keys", "not-linearizable"), j.doubt("keys"), &rule{cases: "keys"}
+func checkLinKV(ops *operations, j *judge) upstreamResult {
+	l := newLinKVRun(ops)
+	violations, undecided, falseErrors := j.newRule("keys", "not-linearizable"), j.newDoubtRule("keys"), &rule{subject: "keys"}
 	for _, r := range l.keys {
-		answers := r.without(func(a *access) bool { return a.refusal })
-		switch r.culprit, r.result = inexplicable(answers.accesses); r.result {
-		case explained:
-			if refusal, result := inexplicable(r.accesses); result == unexplained {
-				untrue.broken("", "an error reply about key %s cannot be true: %s",
-					cut(r.key), l.blame(refusal, l.could(r, refusal)))
+		accepted := r.without(func(a *access) bool { return a.rejected })
+		switch r.culprit, r.result = firstNonlinearizable(accepted.accesses); r.result {
+		case searchValid:
+			if rejection, result := firstNonlinearizable(r.accesses); result == searchInvalid {
+				falseErrors.record("", "an error reply about key %s cannot be true: %s",
+					truncate(r.key), l.describeCulprit(rejection, l.valuesPossibleAt(r, rejection)))
 			}
-		case tooMuch:
-			open.broken("", "key %s could not be checked for linearizability: "+
-				"its operations have too many possible orders", cut(r.key))
-		case unexplained:
-			r.could = l.could(answers, r.culprit)
-			wrong.broken("", "key %s is not linearizable: %s", cut(r.key), l.blame(r.culprit, r.could))
+		case searchGaveUp:
+			undecided.record("", "key %s could not be checked for linearizability: "+
+				"its operations have too many possible orders", truncate(r.key))
+		case searchInvalid:
+			r.possibleValues = l.valuesPossibleAt(accepted, r.culprit)
+			violations.record("", "key %s is not linearizable: %s", truncate(r.key), l.describeCulprit(r.culprit, r.possibleValues))
 			if r.culprit.kind == accessRead && r.culprit.from == 0 {
-				wrong.names = append(wrong.names, "null-read")
+				violations.names = append(violations.names, "null-read")
 			}
-			l.show(answers, r.culprit, j)
+			l.attachVisualization(accepted, r.culprit, j)
 		}
 	}
-	if untrue.count > 0 {
-		j.note("%s", untrue)
+	if falseErrors.count > 0 {
+		j.note("%s", falseErrors)
 	}
-	j.unclear(l.strange...)
-	l.tested(wrong, j)
+	j.markUnknown(l.malformed...)
+	l.requireEvidence(violations, j)
 	return l.upstream()
 }
 
 // upstream returns Knossos' results. There null is an answer to every read, so that some keys are linearizable that are not by our
 // rules.
-func (l *registers) upstream() part {
+func (l *linKVRun) upstream() upstreamResult {
 	valid, results, failures := True, edn.Map{}, edn.Vector{}
 	for _, r := range l.keys {
 		result, details := r.result, edn.Map(nil)
-		if result == unexplained {
-			_, result = inexplicable(r.without(func(a *access) bool { return a.refusal || a.kind == accessRead && a.from == 0 }).accesses)
+		if result == searchInvalid {
+			_, result = firstNonlinearizable(r.without(func(a *access) bool { return a.rejected || a.kind == accessRead && a.from == 0 }).accesses)
 			configs := edn.Vector{}
-			for _, n := range r.could {
+			for _, n := range r.possibleValues {
 				configs = append(configs, edn.Of("model", edn.Of("value", edn.Raw(l.values[n]))))
 			}
-			details = edn.Of("op", l.Ops[r.culprit.end].EDN(), "configs", configs)
+			details = edn.Of("op", l.Ops[r.culprit.done].EDN(), "configs", configs)
 		}
-		p := part{map[found]Verdict{explained: True, unexplained: False, tooMuch: Unknown}[result], details}
+		p := upstreamResult{map[searchResult]Verdict{searchValid: True, searchInvalid: False, searchGaveUp: Unknown}[result], details}
 		if valid = min(valid, p.valid); p.valid != True {
 			failures = append(failures, edn.Raw(r.key))
 		}
@@ -90,34 +90,34 @@ func (l *registers) upstream() part {
 			"valid?", p.valid.EDN(),
 		)})
 	}
-	return part{valid, edn.Of("results", results, "failures", failures)}
+	return upstreamResult{valid, edn.Of("results", results, "failures", failures)}
 }
 
-// show draws the last operations on a key, up to the one that no order explains.
-func (l *registers) show(answers *register, culprit *access, j *judge) {
-	if len(j.exhibits) < picturesMax {
-		j.show("independent/"+url.PathEscape(string(answers.key))+"/linear.html",
-			fmt.Sprintf("The longest valid order of the operations on key %s", cut(answers.key)),
-			l.picture(recent(answers.accesses, culprit, drawnMin)))
+// attachVisualization draws the last operations on a key, up to the one that no order explains.
+func (l *linKVRun) attachVisualization(accepted *register, culprit *access, j *judge) {
+	if len(j.attachments) < maxVisualizedKeys {
+		j.attach("independent/"+url.PathEscape(string(accepted.key))+"/linear.html",
+			fmt.Sprintf("The longest valid order of the operations on key %s", truncate(accepted.key)),
+			l.visualize(recentAccesses(accepted.accesses, culprit, minVisualizedOps)))
 	}
 }
 
 const (
-	picturesMax   = 8  // keys whose operations are drawn
-	drawnMin      = 50 // operations, up to the one that no order explains
-	candidatesMax = 16 // values that are tried in the place of a wrong one; with more none is
+	maxVisualizedKeys  = 8  // keys whose operations are drawn
+	minVisualizedOps   = 50 // operations, up to the one that no order explains
+	maxCandidateValues = 16 // values that are tried in the place of a wrong one; with more none is
 )
 
-func newRegisters(ops *operations) *registers {
-	l := &registers{operations: ops}
-	l.number([]byte("null"))
-	var keys index
+func newLinKVRun(ops *operations) *linKVRun {
+	l := &linKVRun{operations: ops}
+	l.valueID([]byte("null"))
+	var keys interner
 	for i := range ops.Invocations() {
-		key, a := l.access(i)
+		key, a := l.parseAccess(i)
 		if a == nil {
 			continue
 		}
-		n, isNew := keys.number(key)
+		n, isNew := keys.intern(key)
 		if isNew {
 			l.keys = append(l.keys, &register{key: key})
 		}
@@ -126,57 +126,57 @@ func newRegisters(ops *operations) *registers {
 	return l
 }
 
-func (l *registers) number(value []byte) int {
-	n, isNew := l.numbers.number(value)
+func (l *linKVRun) valueID(value []byte) int {
+	n, isNew := l.valueIDs.intern(value)
 	if isNew {
 		l.values = append(l.values, value)
 	}
 	return n
 }
 
-// access returns what the operation says that begins at i; nil: nothing.
-func (l *registers) access(i int) (key []byte, a *access) {
-	op, answer := &l.Ops[i], &history.Op{Type: history.Info}
-	a = &access{begun: i, end: never}
-	if done := l.other[i]; done >= 0 {
-		answer, a.end = &l.Ops[done], done
+// parseAccess returns what the operation says that begins at i; nil: nothing.
+func (l *linKVRun) parseAccess(i int) (key []byte, a *access) {
+	op, completion := &l.Ops[i], &history.Op{Type: history.Info}
+	a = &access{invoked: i, done: neverCompleted}
+	if done := l.partner[i]; done >= 0 {
+		completion, a.done = &l.Ops[done], done
 	}
 	value := op.Value
 	switch {
-	case answer.Type == history.OK && op.F == "read":
-		value = answer.Value
-	case answer.Type == history.OK:
-	case answer.Error.Name == "key-does-not-exist" && op.F != "write", answer.Error.Name == "precondition-failed" && op.F == "cas":
-		a.refusal = true
-	case answer.Type == history.Fail || op.F == "read":
+	case completion.Type == history.OK && op.F == "read":
+		value = completion.Value
+	case completion.Type == history.OK:
+	case completion.Error.Name == "key-does-not-exist" && op.F != "write", completion.Error.Name == "precondition-failed" && op.F == "cas":
+		a.rejected = true
+	case completion.Type == history.Fail || op.F == "read":
 		return nil, nil
 	default:
-		a.end = never
+		a.done = neverCompleted
 	}
-	both, isPair := splitPair(value)
-	if !isPair || !l.read(a, op.F, both[1], answer.Error.Name) {
-		l.strange = append(l.strange, fmt.Sprintf("the operation at %s is not a lin-kv operation: %s %s",
-			l.at(i), op.F, cut(value)))
+	pair, isPair := splitPair(value)
+	if !isPair || !l.parseArguments(a, op.F, pair[1], completion.Error.Name) {
+		l.malformed = append(l.malformed, fmt.Sprintf("the operation at %s is not a lin-kv operation: %s %s",
+			l.at(i), op.F, truncate(value)))
 		return nil, nil
 	}
-	return both[0], a
+	return pair[0], a
 }
 
-// read takes what an operation saw and wrote from the part of its value that stands behind the key.
-func (l *registers) read(a *access, f string, value []byte, refusal string) bool {
+// parseArguments takes what an operation saw and wrote from the part of its value that stands behind the key.
+func (l *linKVRun) parseArguments(a *access, f string, value []byte, errorName string) bool {
 	switch {
-	case refusal == "key-does-not-exist": // it is null
+	case errorName == "key-does-not-exist": // it is null
 	case f == "read":
-		a.from = l.number(value)
+		a.from = l.valueID(value)
 	case f == "write":
-		a.kind, a.to = accessWrite, l.number(value)
+		a.kind, a.to = accessWrite, l.valueID(value)
 	case f == "cas":
-		both, isPair := splitPair(value)
+		pair, isPair := splitPair(value)
 		if !isPair {
 			return false
 		}
-		if a.kind, a.from, a.to = accessCAS, l.number(both[0]), l.number(both[1]); a.refusal {
-			a.kind = accessMiss
+		if a.kind, a.from, a.to = accessCAS, l.valueID(pair[0]), l.valueID(pair[1]); a.rejected {
+			a.kind = accessFailedCAS
 		}
 	default:
 		return false
@@ -184,65 +184,65 @@ func (l *registers) read(a *access, f string, value []byte, refusal string) bool
 	return true
 }
 
-func splitPair(array []byte) (both [][]byte, ok bool) {
-	both, ok = split(nil, array)
-	return both, ok && len(both) == 2
+func splitPair(array []byte) (pair [][]byte, ok bool) {
+	pair, ok = appendElements(nil, array)
+	return pair, ok && len(pair) == 2
 }
 
-func (r *register) without(is func(*access) bool) *register {
-	return &register{key: r.key, accesses: slices.DeleteFunc(slices.Clone(r.accesses), is)}
+func (r *register) without(exclude func(*access) bool) *register {
+	return &register{key: r.key, accesses: slices.DeleteFunc(slices.Clone(r.accesses), exclude)}
 }
 
-// could returns what the key can have had when the access took place, by all answers before its own.
-func (l *registers) could(r *register, culprit *access) (values []int) {
-	if len(l.values) > candidatesMax {
+// valuesPossibleAt returns what the key can have had when the access took place, by all answers before its own.
+func (l *linKVRun) valuesPossibleAt(r *register, culprit *access) (values []int) {
+	if len(l.values) > maxCandidateValues {
 		return nil
 	}
-	others := r.without(func(a *access) bool { return a == culprit || a.begun > culprit.end }).accesses
+	others := r.without(func(a *access) bool { return a == culprit || a.invoked > culprit.done }).accesses
 	for n := range l.values {
-		instead := &access{from: n, begun: culprit.begun, end: culprit.end}
-		if first, result := inexplicable(append(others, instead)); result == explained || result == unexplained && first.end > culprit.end {
+		substitute := &access{from: n, invoked: culprit.invoked, done: culprit.done}
+		if first, result := firstNonlinearizable(append(others, substitute)); result == searchValid || result == searchInvalid && first.done > culprit.done {
 			values = append(values, n)
 		}
 	}
 	return values
 }
 
-// blame describes the reply that no order explains, and the values that the key could have had.
-func (l *registers) blame(culprit *access, could []int) string {
-	op := &l.Ops[culprit.end]
+// describeCulprit describes the reply that no order explains, and the values that the key could have had.
+func (l *linKVRun) describeCulprit(culprit *access, possibleValues []int) string {
+	op := &l.Ops[culprit.done]
 	request, outcome := op.F, "succeeded"
 	if op.F == "cas" && culprit.kind != accessRead { // otherwise the key did not exist
-		request = fmt.Sprintf("cas from %s to %s", l.text(culprit.from), l.text(culprit.to))
+		request = fmt.Sprintf("cas from %s to %s", l.valueText(culprit.from), l.valueText(culprit.to))
 	}
 	switch {
-	case culprit.refusal:
+	case culprit.rejected:
 		outcome = "was rejected with " + op.Error.Name
 	case op.F == "read":
-		outcome = "returned " + l.text(culprit.from)
+		outcome = "returned " + l.valueText(culprit.from)
 	}
 	conflict := "no order of the earlier operations explains that"
-	if len(could) > 0 {
+	if len(possibleValues) > 0 {
 		var values []string
-		for _, n := range could {
-			values = append(values, l.text(n))
+		for _, n := range possibleValues {
+			values = append(values, l.valueText(n))
 		}
 		conflict = "after the earlier replies the value could only be " + strings.Join(values, " or ")
 	}
-	return fmt.Sprintf("%s's %s at %s %s, but %s", l.node(culprit.end), request, l.at(culprit.end), outcome, conflict)
+	return fmt.Sprintf("%s's %s at %s %s, but %s", l.node(culprit.done), request, l.at(culprit.done), outcome, conflict)
 }
 
-func (l *registers) text(value int) string { return cut(l.values[value]) }
+func (l *linKVRun) valueText(value int) string { return truncate(l.values[value]) }
 
-// tested says whether there was anything to find. Where all reads show null, that explains what is wrong.
-func (l *registers) tested(wrong *rule, j *judge) {
-	writes, reads, nulls, saw := 0, 0, 0, false
+// requireEvidence says whether there was anything to find. Where all reads show null, that explains what is wrong.
+func (l *linKVRun) requireEvidence(violations *rule, j *judge) {
+	writes, reads, nulls, observed := 0, 0, 0, false
 	for _, r := range l.keys {
 		for _, a := range r.accesses {
-			if a.end == never || a.refusal {
+			if a.done == neverCompleted || a.rejected {
 				continue
 			}
-			switch saw = saw || a.kind != accessWrite; a.kind {
+			switch observed = observed || a.kind != accessWrite; a.kind {
 			case accessRead:
 				reads++
 				if a.from == 0 {
@@ -254,35 +254,35 @@ func (l *registers) tested(wrong *rule, j *judge) {
 		}
 	}
 	if reads > 1 && reads == nulls {
-		wrong.summarize("all %d reads returned null, although writes had been acknowledged", reads)
+		violations.summarize("all %d reads returned null, although writes had been acknowledged", reads)
 	}
 	switch {
 	case writes == 0:
-		j.untested("no write was acknowledged")
-	case !saw:
-		j.untested("no read succeeded")
+		j.markUntested("no write was acknowledged")
+	case !observed:
+		j.markUntested("no read succeeded")
 	}
 }
 
-// picture returns porcupine's page of what was done to a key that had a value. Its search is another one, exponential in the
+// visualize returns porcupine's page of what was done to a key that had a value. Its search is another one, exponential in the
 // operations that never end: if it takes too many steps the page shows how far it came.
-func (l *registers) picture(value int, accesses []*access) []byte {
-	const stepsMax = 1 << 20
-	clients, steps := index{}, stepsMax
-	var all []porcupine.Operation
+func (l *linKVRun) visualize(value int, accesses []*access) []byte {
+	const maxSteps = 1 << 20
+	clients, stepsLeft := interner{}, maxSteps
+	var ops []porcupine.Operation
 	for _, a := range accesses {
-		client, _ := clients.number(fmt.Append(nil, l.Ops[a.begun].Process))
-		all = append(all, porcupine.Operation{ClientId: client, Input: a, Call: int64(a.begun), Return: int64(a.end), Metadata: l.node(a.begun)})
+		client, _ := clients.intern(fmt.Append(nil, l.Ops[a.invoked].Process))
+		ops = append(ops, porcupine.Operation{ClientId: client, Input: a, Call: int64(a.invoked), Return: int64(a.done), Metadata: l.node(a.invoked)})
 	}
-	model := l.model(value)
+	model := l.porcupineModel(value)
 	bounded := model
 	bounded.Step = func(state, input, output any) (bool, any) {
-		if steps--; steps < 0 {
+		if stepsLeft--; stepsLeft < 0 {
 			return false, state
 		}
 		return model.Step(state, input, output)
 	}
-	_, info := porcupine.CheckOperationsVerbose(bounded, all, 0)
+	_, info := porcupine.CheckOperationsVerbose(bounded, ops, 0)
 	var page bytes.Buffer
 	if err := porcupine.Visualize(model, info, &page); err != nil {
 		panic("check: " + err.Error()) // it is given numbers and texts
@@ -290,29 +290,29 @@ func (l *registers) picture(value int, accesses []*access) []byte {
 	return page.Bytes()
 }
 
-// model is a key that had a value, for porcupine.
-func (l *registers) model(value int) porcupine.Model {
+// porcupineModel is a key that had a value, for porcupine.
+func (l *linKVRun) porcupineModel(value int) porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return value },
 		Step: func(state, input, _ any) (bool, any) {
 			a := input.(*access)
-			if after, fits := a.on(state.(int)); fits {
+			if after, ok := a.apply(state.(int)); ok {
 				return true, after
 			}
-			return a.end == never, state // it did not take place
+			return a.done == neverCompleted, state // it did not take place
 		},
 		DescribeOperation: func(input, _ any) string {
 			a := input.(*access)
-			op := &l.Ops[a.begun]
+			op := &l.Ops[a.invoked]
 			switch {
 			case op.F == "read":
-				return "read " + l.text(a.from)
+				return "read " + l.valueText(a.from)
 			case op.F == "write":
-				return "write " + l.text(a.to)
+				return "write " + l.valueText(a.to)
 			}
-			return fmt.Sprintf("cas %s to %s", l.text(a.from), l.text(a.to))
+			return fmt.Sprintf("cas %s to %s", l.valueText(a.from), l.valueText(a.to))
 		},
-		DescribeState:             func(state any) string { return l.text(state.(int)) },
+		DescribeState:             func(state any) string { return l.valueText(state.(int)) },
 		DescribeOperationMetadata: func(node any) string { return node.(string) },
 	}
 }

@@ -76,7 +76,7 @@ func TestUpstreamLinKV(t *testing.T) {
 		t.Errorf("results mismatch (-want +got):\n%s", diff)
 	}
 	var names []string
-	for _, e := range r.Exhibits {
+	for _, e := range r.Attachments {
 		names = append(names, e.Name)
 		if !bytes.HasPrefix(e.Content, []byte("<!doctype html>")) || !bytes.Contains(e.Content, []byte("read ")) {
 			t.Errorf("%s: %.100s", e.Name, e.Content)
@@ -90,7 +90,7 @@ func TestUpstreamLinKV(t *testing.T) {
 // More operations than can be kept apart leave a question, no verdict.
 func TestTooManyOpen(t *testing.T) {
 	lines := "n1 write [0,1]\nn1 read [0,1]\n"
-	for i := range openMax + 1 {
+	for i := range maxOpenAccesses + 1 {
 		lines += fmt.Sprintf("n1/%d info write net-timeout [0,%d]\n", i, i)
 	}
 	r := wantVerdict(t, script("lin-kv", lines+"n1 read [0,2]"), Options{}, Unknown, "key 0 could not be checked")
@@ -115,21 +115,21 @@ func drawAccesses(r *rand.Rand, count, clients, edits int) []*access {
 				return all
 			}
 		case a == nil:
-			open[c] = &access{kind: accessKind(r.IntN(4)), from: r.IntN(4), to: 1 + r.IntN(3), begun: now, end: never}
+			open[c] = &access{kind: accessKind(r.IntN(4)), from: r.IntN(4), to: 1 + r.IntN(3), invoked: now, done: neverCompleted}
 			done[c], all = false, append(all, open[c])
 			begun++
 		case !done[c] && r.IntN(8) > 0:
 			done[c] = true
 			if a.kind == accessRead {
 				a.from = value
-			} else if after, fits := a.on(value); fits {
+			} else if after, ok := a.apply(value); ok {
 				value = after
 			} else {
 				a.kind, a.from = accessRead, value
 			}
 		default:
 			if open[c] = nil; done[c] && r.IntN(6) > 0 {
-				a.end = now
+				a.done = now
 			}
 		}
 	}
@@ -153,14 +153,14 @@ func edit(r *rand.Rand, all []*access) {
 }
 
 // explicable tries all orders.
-func explicable(value int, left []*access) bool {
-	if !slices.ContainsFunc(left, func(a *access) bool { return a.end != never }) {
+func explicable(value int, rest []*access) bool {
+	if !slices.ContainsFunc(rest, func(a *access) bool { return a.done != neverCompleted }) {
 		return true
 	}
-	for i, a := range left {
-		after, fits := a.on(value)
-		first := !slices.ContainsFunc(left, func(b *access) bool { return b.end < a.begun })
-		if fits && first && explicable(after, slices.Delete(slices.Clone(left), i, i+1)) {
+	for i, a := range rest {
+		after, ok := a.apply(value)
+		first := !slices.ContainsFunc(rest, func(b *access) bool { return b.done < a.invoked })
+		if ok && first && explicable(after, slices.Delete(slices.Clone(rest), i, i+1)) {
 			return true
 		}
 	}
@@ -177,12 +177,12 @@ func describe(all []*access) string {
 
 // The search agrees with one that tries all orders of up to eight accesses, and names the first answer that is wrong.
 func TestLinearAgreesWithAllOrders(t *testing.T) {
-	tally, seeds := map[found]int{}, testsize.Fewer(20_000)
+	tally, seeds := map[searchResult]int{}, testsize.Fewer(20_000)
 	for seed := range uint64(seeds) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		all := drawAccesses(r, r.IntN(9), 1+r.IntN(4), r.IntN(3))
-		culprit, result := inexplicable(all)
-		if tally[result]++; (result == explained) != explicable(0, all) {
+		culprit, result := firstNonlinearizable(all)
+		if tally[result]++; (result == searchValid) != explicable(0, all) {
 			t.Fatalf("seed %d: %v of\n%s", seed, result, describe(all))
 		}
 		if culprit == nil {
@@ -190,52 +190,52 @@ func TestLinearAgreesWithAllOrders(t *testing.T) {
 		}
 		upTo := func(end int) (before []*access) { // as if nobody knew yet what ended later
 			for _, a := range all {
-				if b := *a; b.begun <= end {
-					if b.end > end {
-						b.end = never
+				if b := *a; b.invoked <= end {
+					if b.done > end {
+						b.done = neverCompleted
 					}
 					before = append(before, &b)
 				}
 			}
 			return before
 		}
-		if explicable(0, upTo(culprit.end)) || !explicable(0, upTo(culprit.end-1)) {
+		if explicable(0, upTo(culprit.done)) || !explicable(0, upTo(culprit.done-1)) {
 			t.Fatalf("seed %d: %+v is not the first wrong answer of\n%s", seed, *culprit, describe(all))
 		}
 	}
-	if tally[explained] < seeds/4 || tally[unexplained] < seeds/10 {
-		t.Errorf("%d histories have an order, %d have none: want more of both", tally[explained], tally[unexplained])
+	if tally[searchValid] < seeds/4 || tally[searchInvalid] < seeds/10 {
+		t.Errorf("%d histories have an order, %d have none: want more of both", tally[searchValid], tally[searchInvalid])
 	}
 }
 
 // It agrees with porcupine on longer ones; and what is drawn of them is as inexplicable as the whole.
 func TestLinearAgreesWithPorcupine(t *testing.T) {
-	tally, short, seeds := map[found]int{}, 0, testsize.Fewer(2000)
-	model := (&registers{}).model(0)
+	tally, short, seeds := map[searchResult]int{}, 0, testsize.Fewer(2000)
+	model := (&linKVRun{}).porcupineModel(0)
 	for seed := range uint64(seeds) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		all := drawAccesses(r, 10+r.IntN(40), 2+r.IntN(5), r.IntN(2))
 		var operations []porcupine.Operation
 		for _, a := range all {
-			operations = append(operations, porcupine.Operation{Input: a, Call: int64(a.begun), Return: int64(a.end)})
+			operations = append(operations, porcupine.Operation{Input: a, Call: int64(a.invoked), Return: int64(a.done)})
 		}
-		culprit, result := inexplicable(all)
-		if tally[result]++; (result == explained) != porcupine.CheckOperations(model, operations) {
+		culprit, result := firstNonlinearizable(all)
+		if tally[result]++; (result == searchValid) != porcupine.CheckOperations(model, operations) {
 			t.Fatalf("seed %d: %v of\n%s", seed, result, describe(all))
 		}
 		if culprit == nil {
 			continue
 		}
-		value, last := recent(all, culprit, 5)
+		value, last := recentAccesses(all, culprit, 5)
 		if len(last) < len(all)/2 {
 			short++
 		}
-		if again, _ := inexplicable(append(last, &access{kind: accessWrite, to: value, begun: -2, end: -1})); again != culprit {
+		if again, _ := firstNonlinearizable(append(last, &access{kind: accessWrite, to: value, invoked: -2, done: -1})); again != culprit {
 			t.Fatalf("seed %d: the recent accesses alone are explicable:\n%s\nall:\n%s", seed, describe(last), describe(all))
 		}
 	}
-	if tally[explained] < seeds/4 || tally[unexplained] < seeds/10 || short < seeds/100 {
-		t.Errorf("%d histories have an order, %d have none, of %d half is certain: want more of each", tally[explained], tally[unexplained], short)
+	if tally[searchValid] < seeds/4 || tally[searchInvalid] < seeds/10 || short < seeds/100 {
+		t.Errorf("%d histories have an order, %d have none, of %d half is certain: want more of each", tally[searchValid], tally[searchInvalid], short)
 	}
 }
 
@@ -245,8 +245,8 @@ func TestCASMayAllBeRefused(t *testing.T) {
 		f               string
 		refused, unsure int
 		want            bool
-	}{{"cas", casFew - 1, 1000, true}, {"cas", casFew, 0, false}, {"cas", 0, casFew - 1, true}, {"cas", 0, casFew, false}, {"write", 1, 0, false}} {
-		if got := (outcomes{history.Fail: c.refused, history.Info: c.unsure}).perhaps(c.f); got != c.want {
+	}{{"cas", minCASAttempts - 1, 1000, true}, {"cas", minCASAttempts, 0, false}, {"cas", 0, minCASAttempts - 1, true}, {"cas", 0, minCASAttempts, false}, {"write", 1, 0, false}} {
+		if got := (completionCounts{history.Fail: c.refused, history.Info: c.unsure}).mayFailByChance(c.f); got != c.want {
 			t.Errorf("%d %s refused, %d unsure: perhaps chance: %v", c.refused, c.f, c.unsure, got)
 		}
 	}

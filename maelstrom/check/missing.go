@@ -10,5 +10,5 @@ type Missing struct {
 	Read  int // index in the history of the read's completion
 }
 
-// lacks notes a missing value; the reasons say the same in words.
-func (j *judge) lacks(m Missing) { j.missing = append(j.missing, m) }
+// addMissing notes a missing value; the reasons say the same in words.
+func (j *judge) addMissing(m Missing) { j.missing = append(j.missing, m) }

@@ -14,29 +14,29 @@ import (
 // operations are those of a run, with what all checkers need.
 type operations struct {
 	*history.Run
-	other     []int           // history.Completions
-	faults    []history.Fault // that touched anybody
-	fresh     bool            // reads must have what was acknowledged
-	freshness time.Duration   // so long before
-	models    []string        // of transactions
-	compat    bool            // upstream's verdict counts
-	unheard   []request       // nil: not looked for yet
+	partner      []int           // history.Completions
+	faults       []history.Fault // that touched anybody
+	fresh        bool            // reads must have what was acknowledged
+	maxStaleness time.Duration   // so long before
+	models       []string        // of transactions
+	compat       bool            // upstream's verdict counts
+	unanswered   []request       // nil: not looked for yet
 }
 
 func newOperations(run *history.Run, o Options) *operations {
-	faults := slices.DeleteFunc(run.Faults(), func(f history.Fault) bool { return !touches(f) })
-	return &operations{Run: run, other: history.Completions(run.Ops), faults: faults,
-		fresh: o.Fresh, freshness: o.Staleness, models: o.Models, compat: o.Compat}
+	faults := slices.DeleteFunc(run.Faults(), func(f history.Fault) bool { return !hasTargets(f) })
+	return &operations{Run: run, partner: history.Completions(run.Ops), faults: faults,
+		fresh: o.Fresh, maxStaleness: o.Staleness, models: o.Models, compat: o.Compat}
 }
 
-// faultless says whether no fault had begun by a time.
-func (o *operations) faultless(until time.Duration) bool {
+// isFaultFreeUntil says whether no fault had begun by a time.
+func (o *operations) isFaultFreeUntil(until time.Duration) bool {
 	return len(o.faults) == 0 || until < o.faults[0].From
 }
 
-// calmSince returns when the last fault before the given time ended: 0 if there was none, and the
+// faultFreeSince returns when the last fault before the given time ended: 0 if there was none, and the
 // time itself if a fault is active.
-func (o *operations) calmSince(at time.Duration) time.Duration {
+func (o *operations) faultFreeSince(at time.Duration) time.Duration {
 	var since time.Duration
 	for _, f := range o.faults {
 		if f.From <= at {
@@ -51,23 +51,23 @@ func (o *operations) node(i int) string {
 	if name := o.Ops[i].Node; name != "" {
 		return name
 	}
-	if at := o.other[i]; at >= 0 && o.Ops[at].Node != "" {
-		return o.Ops[at].Node
+	if partner := o.partner[i]; partner >= 0 && o.Ops[partner].Node != "" {
+		return o.Ops[partner].Node
 	}
 	return "the node of process " + strconv.Itoa(o.Ops[i].Process)
 }
 
 func (o *operations) at(i int) string { return seconds(o.Ops[i].Time) }
 
-// blameOp records that the operation at index i, of the given name, breaks a rule. The reason starts
+// recordOpViolation records that the operation at index i, of the given name, breaks a rule. The reason starts
 // with its node and time: "n1's read at 3 s ".
-func (o *operations) blameOp(r *rule, i int, name, format string, args ...any) {
-	r.broken(o.node(i), "%s's %s at %s %s", o.node(i), name, o.at(i), fmt.Sprintf(format, args...))
+func (o *operations) recordOpViolation(r *rule, i int, name, format string, args ...any) {
+	r.record(o.node(i), "%s's %s at %s %s", o.node(i), name, o.at(i), fmt.Sprintf(format, args...))
 }
 
-// ended returns when the operation that begins at i was over, or the run.
-func (o *operations) ended(i int) time.Duration {
-	if done := o.other[i]; done >= 0 {
+// endTime returns when the operation that begins at i was over, or the run.
+func (o *operations) endTime(i int) time.Duration {
+	if done := o.partner[i]; done >= 0 {
 		return o.Ops[done].Time
 	}
 	return max(o.Elapsed, o.Ops[i].Time)
@@ -75,14 +75,14 @@ func (o *operations) ended(i int) time.Duration {
 
 // succeeded returns whether the operation that begins at i ended as ok.
 func (o *operations) succeeded(i int) bool {
-	return o.other[i] >= 0 && o.Ops[o.other[i]].Type == history.OK
+	return o.partner[i] >= 0 && o.Ops[o.partner[i]].Type == history.OK
 }
 
 // timedOut is the name of the error of an operation that was not answered in time.
 const timedOut = "net-timeout"
 
-// failure describes how an unsuccessful operation ended. done is -1 if it never ended.
-func (o *operations) failure(done int) string {
+// describeFailure describes how an unsuccessful operation ended. done is -1 if it never ended.
+func (o *operations) describeFailure(done int) string {
 	if done < 0 {
 		return "never got a reply"
 	}
@@ -91,9 +91,9 @@ func (o *operations) failure(done int) string {
 		return "timed out at " + o.at(done)
 	case op.Error != (history.Error{}):
 		text := strings.Trim(op.Error.Name+": "+op.Error.Text, ": ")
-		return fmt.Sprintf("failed at %s (%s)", o.at(done), cut(text))
+		return fmt.Sprintf("failed at %s (%s)", o.at(done), truncate(text))
 	default:
-		return fmt.Sprintf("failed at %s (%s)", o.at(done), cut(cmp.Or(op.Exception, "no reason given")))
+		return fmt.Sprintf("failed at %s (%s)", o.at(done), truncate(cmp.Or(op.Exception, "no reason given")))
 	}
 }
 
@@ -101,35 +101,35 @@ func (o *operations) failure(done int) string {
 // name. An error reply in a run without faults is invalid. A timeout only makes the verdict unknown,
 // because a busy machine can cause it, except in a simulation.
 func (o *operations) requireFinal(j *judge, f, name string) {
-	whole := len(o.faults) == 0 && o.Journal.Dropped == 0
-	refused, unclear, unasked := j.rule(name+"s"), j.doubt(name+"s"), []string(nil)
+	faultFree := len(o.faults) == 0 && o.Journal.Dropped == 0
+	failed, undecided, unchecked := j.newRule(name+"s"), j.newDoubtRule(name+"s"), []string(nil)
 	for _, node := range o.Nodes {
-		i, isOK := o.last(node, f)
+		i, isOK := o.findFinal(node, f)
 		if i < 0 {
-			unasked = append(unasked, node)
+			unchecked = append(unchecked, node)
 		}
 		if i < 0 || isOK {
 			continue
 		}
-		done := o.other[i]
-		if whole && (!o.silence(i) || o.Simulated) {
-			refused.broken(node, "%s's %s %s, although no fault had occurred", node, name, o.failure(done))
+		done := o.partner[i]
+		if faultFree && (!o.gotNoReply(i) || o.Simulated) {
+			failed.record(node, "%s's %s %s, although no fault had occurred", node, name, o.describeFailure(done))
 		} else {
-			unclear.broken(node, "the final state of %s is unknown: its %s %s", node, name, o.failure(done))
+			undecided.record(node, "the final state of %s is unknown: its %s %s", node, name, o.describeFailure(done))
 		}
 	}
-	switch len(unasked) {
+	switch len(unchecked) {
 	case len(o.Nodes):
-		j.unclear("the final state of the nodes is unknown: the run had no " + name)
+		j.markUnknown("the final state of the nodes is unknown: the run had no " + name)
 	case 0:
 	default:
 		j.note("the final state of %s was not checked, because no client sent a %s there. "+
-			"Use --concurrency 1n or more", list(unasked), name)
+			"Use --concurrency 1n or more", joinAnd(unchecked), name)
 	}
 }
 
-// last returns the invocation of a node's last operation that is called f, -1 if there is none, one that was ok if there is.
-func (o *operations) last(node, f string) (invoked int, isOK bool) {
+// findFinal returns the invocation of a node's last operation that is called f, -1 if there is none, one that was ok if there is.
+func (o *operations) findFinal(node, f string) (invoked int, isOK bool) {
 	invoked = -1
 	for i, op := range o.Invocations() {
 		if !op.Final || op.F != f || o.node(i) != node {
@@ -148,16 +148,16 @@ func seconds(d time.Duration) string {
 }
 
 const (
-	quotedBytesMax = 80 // of what a node said, in a reason
-	listedMax      = 5  // values in a reason
+	maxQuotedBytes = 80 // of what a node said, in a reason
+	maxListed      = 5  // values in a reason
 )
 
-// cut shortens what a node said for a reason.
-func cut[T ~string | ~[]byte](said T) string {
-	if len(said) <= quotedBytesMax {
-		return string(said)
+// truncate shortens what a node said for a reason.
+func truncate[T ~string | ~[]byte](text T) string {
+	if len(text) <= maxQuotedBytes {
+		return string(text)
 	}
-	return strings.ToValidUTF8(string(said[:quotedBytesMax]), "") + "…"
+	return strings.ToValidUTF8(string(text[:maxQuotedBytes]), "") + "…"
 }
 
 // plural returns a count with its noun: "1 read", "2 reads".
@@ -168,17 +168,17 @@ func plural(count int, noun string) string {
 	return fmt.Sprintf("%d %ss", count, noun)
 }
 
-// list returns "a, b and c", or "a, b, c, d, e and 7 more".
-func list(all []string) string { return joinWith(all, "and") }
+// joinAnd returns "a, b and c", or "a, b, c, d, e and 7 more".
+func joinAnd(items []string) string { return joinWith(items, "and") }
 
 // joinWith is like list, with the given conjunction.
-func joinWith(all []string, conjunction string) string {
-	if len(all) > listedMax+1 {
-		all = append(all[:listedMax:listedMax], fmt.Sprintf("%d more", len(all)-listedMax))
+func joinWith(items []string, conjunction string) string {
+	if len(items) > maxListed+1 {
+		items = append(items[:maxListed:maxListed], fmt.Sprintf("%d more", len(items)-maxListed))
 	}
-	last := len(all) - 1
+	last := len(items) - 1
 	if last < 1 {
-		return strings.Join(all, "")
+		return strings.Join(items, "")
 	}
-	return strings.Join(all[:last], ", ") + " " + conjunction + " " + all[last]
+	return strings.Join(items[:last], ", ") + " " + conjunction + " " + items[last]
 }

@@ -340,7 +340,7 @@ func TestList(t *testing.T) {
 		for i := range n {
 			all = append(all, fmt.Sprint(i))
 		}
-		if got := list(all); got != want {
+		if got := joinAnd(all); got != want {
 			t.Errorf("list(%q) = %q, want %q", all, got, want)
 		}
 	}
@@ -370,7 +370,7 @@ func TestRoundedIDs(t *testing.T) {
 
 // Upstream divides to 32 bits: nine of ten are 0.89999998.
 func TestNineOfTenAreAvailable(t *testing.T) {
-	c := counts{invoked: 10, all: outcomes{history.OK: 9, history.Info: 1}}
+	c := opCounts{invoked: 10, all: completionCounts{history.OK: 9, history.Info: 1}}
 	for least, upstream := range map[float64]Verdict{0.9: False, 0.8999: True} {
 		var j judge
 		if c.requireAvailability(least, &j); j.verdict() != True || c.availability(least).valid != upstream {
@@ -381,7 +381,7 @@ func TestNineOfTenAreAvailable(t *testing.T) {
 
 // Kafka's clients crash on purpose: upstream counts that against the nodes, we do not.
 func TestCrashesAndAvailability(t *testing.T) {
-	c := counts{invoked: 3, all: outcomes{history.OK: 2, history.Info: 1}, byF: map[string]*outcomes{"crash": {history.Info: 1}}}
+	c := opCounts{invoked: 3, all: completionCounts{history.OK: 2, history.Info: 1}, byF: map[string]*completionCounts{"crash": {history.Info: 1}}}
 	var j judge
 	if c.requireAvailability(1, &j); j.verdict() != True || c.availability(1).valid != False {
 		t.Errorf("two of two operations ok, and a crash: ours %v, upstream's %v; want true and false", j.verdict(), c.availability(1).valid)

@@ -14,9 +14,9 @@ const settleTime = 2 * time.Second
 // everything breaks no safety rule. In a simulation, a violation is invalid. With real processes it
 // makes the verdict unknown, because a busy machine can cause it.
 func checkProgress(ops *operations, j *judge) {
-	newRule := j.doubt
+	newRule := j.newDoubtRule
 	if ops.Simulated {
-		newRule = func(cases string) *rule { return j.rule(cases) }
+		newRule = func(cases string) *rule { return j.newRule(cases) }
 	}
 	unserved, stopped, rejecting := newRule("requests"), newRule("nodes"), newRule("nodes")
 	writes := map[string][]int{} // the invocations, by node
@@ -25,26 +25,26 @@ func checkProgress(ops *operations, j *judge) {
 			continue
 		}
 		node := ops.node(i)
-		if ops.silence(i) || op.Final && !ops.succeeded(i) {
-			ops.blameOp(unserved, i, op.F, "%s, although no fault was active", ops.failure(ops.other[i]))
+		if ops.gotNoReply(i) || op.Final && !ops.succeeded(i) {
+			ops.recordOpViolation(unserved, i, op.F, "%s, although no fault was active", ops.describeFailure(ops.partner[i]))
 		} else if op.F != "read" {
 			writes[node] = append(writes[node], i)
 		}
 	}
-	healedAt := ops.calmSince(ops.Elapsed)
+	healedAt := ops.faultFreeSince(ops.Elapsed)
 	for _, node := range ops.Nodes {
-		all := writes[node]
-		late := slices.DeleteFunc(slices.Clone(all), func(i int) bool { return ops.Ops[i].Time < healedAt })
-		failed := slices.DeleteFunc(slices.Clone(all), ops.isDecided)
-		if len(late) > 0 && !slices.ContainsFunc(late, ops.succeeded) {
-			example := late[max(0, slices.IndexFunc(late, func(i int) bool { return !ops.isDecided(i) }))]
-			stopped.broken(node, "a node stopped accepting writes: none of %s on %s succeeded "+
+		nodeWrites := writes[node]
+		afterFaults := slices.DeleteFunc(slices.Clone(nodeWrites), func(i int) bool { return ops.Ops[i].Time < healedAt })
+		failed := slices.DeleteFunc(slices.Clone(nodeWrites), ops.isDecided)
+		if len(afterFaults) > 0 && !slices.ContainsFunc(afterFaults, ops.succeeded) {
+			example := afterFaults[max(0, slices.IndexFunc(afterFaults, func(i int) bool { return !ops.isDecided(i) }))]
+			stopped.record(node, "a node stopped accepting writes: none of %s on %s succeeded "+
 				"after the last fault had ended. One %s",
-				plural(len(late), "write"), node, ops.failure(ops.other[example]))
-		} else if 2*len(failed) > len(all) {
-			rejecting.broken(node, "a node rejects most writes: %d of %s on %s failed "+
+				plural(len(afterFaults), "write"), node, ops.describeFailure(ops.partner[example]))
+		} else if 2*len(failed) > len(nodeWrites) {
+			rejecting.record(node, "a node rejects most writes: %d of %s on %s failed "+
 				"while no fault was active. The first %s",
-				len(failed), plural(len(all), "write"), node, ops.failure(ops.other[failed[0]]))
+				len(failed), plural(len(nodeWrites), "write"), node, ops.describeFailure(ops.partner[failed[0]]))
 		}
 	}
 	if !ops.Simulated && unserved.count+stopped.count+rejecting.count > 0 {
@@ -56,13 +56,13 @@ func checkProgress(ops *operations, j *judge) {
 // before it.
 func (o *operations) isUndisturbed(i int) bool {
 	return !slices.ContainsFunc(o.faults, func(f history.Fault) bool {
-		return f.From <= o.ended(i) && o.Ops[i].Time < f.To+settleTime
+		return f.From <= o.endTime(i) && o.Ops[i].Time < f.To+settleTime
 	})
 }
 
 // isDecided reports whether the operation invoked at i succeeded, or was rejected by the ledger
 // because of another payment.
 func (o *operations) isDecided(i int) bool {
-	reason := o.Ops[o.other[i]].Error.Name
-	return o.succeeded(i) || o.Workload == "bank" && (reason == bankRefusal || reason == "txn-conflict")
+	reason := o.Ops[o.partner[i]].Error.Name
+	return o.succeeded(i) || o.Workload == "bank" && (reason == bankRejection || reason == "txn-conflict")
 }

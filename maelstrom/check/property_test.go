@@ -121,17 +121,17 @@ func TestPerfectRunsAreTrue(t *testing.T) {
 func TestOneFaultIsFalse(t *testing.T) {
 	for name, harm := range map[string]func(*rapid.T, *history.Op){
 		"drop an acknowledged value": func(t *rapid.T, op *history.Op) {
-			values, _ := split(nil, op.Value)
+			values, _ := appendElements(nil, op.Value)
 			at := slices.IndexFunc(values, func(v []byte) bool { return string(v) == "0" }) // the first was acknowledged
 			op.Value = join(slices.Delete(values, at, at+1))
 		},
 		"add a phantom": func(t *rapid.T, op *history.Op) {
-			values, _ := split(nil, op.Value)
+			values, _ := appendElements(nil, op.Value)
 			at := rapid.IntRange(0, len(values)).Draw(t, "at")
 			op.Value = join(slices.Insert(values, at, []byte(rapid.SampledFrom([]string{`"ghost"`, "-1", "1000", "0.0"}).Draw(t, "ghost"))))
 		},
 		"duplicate": func(t *rapid.T, op *history.Op) {
-			values, _ := split(nil, op.Value)
+			values, _ := appendElements(nil, op.Value)
 			op.Value = join(append(values, rapid.SampledFrom(values).Draw(t, "value")))
 		},
 	} {

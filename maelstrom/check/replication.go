@@ -10,8 +10,8 @@ import (
 // The note about missing replication needs this much evidence, so that a short or unlucky
 // run does not get one.
 const (
-	missedReadsMin = 20                     // reads that could have returned another node's write
-	missedAgeMin   = 500 * time.Millisecond // without a fault, for at least one of them
+	minMissedReads = 20                     // reads that could have returned another node's write
+	minMissedAge   = 500 * time.Millisecond // without a fault, for at least one of them
 )
 
 // A missedWrite is a read of a key whose latest acknowledged write went to another node.
@@ -31,14 +31,14 @@ func (t *txnRun) noteMissingReplication(j *judge) {
 		return
 	}
 	count, oldest := t.missedWrites()
-	if count < missedReadsMin || oldest.age < missedAgeMin {
+	if count < minMissedReads || oldest.age < minMissedAge {
 		return
 	}
-	read, write := t.begun[oldest.reader], t.txns[oldest.writer].Done
+	read, write := t.invocations[oldest.reader], t.txns[oldest.writer].Done
 	j.noteRule("not-replicated", "no node ever read a value that another node had written, although %d reads "+
 		"could have. For example, %s acknowledged a write to key %s at %s, and a read on %s at %s did not see it. "+
 		"The nodes do not replicate their writes, or do so too slowly for this run to show it",
-		count, t.node(write), t.named(strconv.Itoa(oldest.key)), t.at(write), t.node(read), t.at(read))
+		count, t.node(write), t.replaceAliases(strconv.Itoa(oldest.key)), t.at(write), t.node(read), t.at(read))
 }
 
 // readAcrossNodes reports whether any transaction read a value that was written on another node.
@@ -48,7 +48,7 @@ func (t *txnRun) readAcrossNodes() bool {
 	for i, txn := range t.txns {
 		for _, op := range txn.Ops {
 			if op.Write {
-				writtenOn[version{op.Key, op.Value}] = t.node(t.begun[i])
+				writtenOn[version{op.Key, op.Value}] = t.node(t.invocations[i])
 			}
 		}
 	}
@@ -56,7 +56,7 @@ func (t *txnRun) readAcrossNodes() bool {
 		for _, op := range txn.Ops {
 			for _, value := range op.Found {
 				node, written := writtenOn[version{op.Key, value}]
-				if written && node != t.node(t.begun[i]) {
+				if written && node != t.node(t.invocations[i]) {
 					return true
 				}
 			}
@@ -78,10 +78,10 @@ func (t *txnRun) missedWrites() (count int, oldest missedWrite) {
 			}
 			w, written := latest[op.Key]
 			if !written || txn.Outcome != elle.OK || t.txns[w].Outcome != elle.OK ||
-				t.node(t.begun[w]) == t.node(t.begun[i]) {
+				t.node(t.invocations[w]) == t.node(t.invocations[i]) {
 				continue
 			}
-			age := start - max(t.Ops[t.txns[w].Done].Time, t.calmSince(start))
+			age := start - max(t.Ops[t.txns[w].Done].Time, t.faultFreeSince(start))
 			if age > 0 {
 				count++
 			}

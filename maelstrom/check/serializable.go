@@ -19,121 +19,121 @@ import (
 // All accounts are searched together first. Where that is too much, each is for itself, which promises less: that every
 // account is linearizable.
 const (
-	searchBytesMax = 256 << 20  // what a search remembers
-	searchStepsMax = 20_000_000 // that it tries
+	maxSearchBytes = 256 << 20  // what a search remembers
+	maxSearchSteps = 20_000_000 // that it tries
 )
 
-// everything is instead of an account's number: all are searched.
-const everything = -1
+// allAccounts is instead of an account's number: all are searched.
+const allAccounts = -1
 
-// found is what a search found.
-type found uint8
+// searchResult is what a search found.
+type searchResult uint8
 
 const (
-	explained found = iota
-	unexplained
-	tooMuch // for the bounds
+	searchValid searchResult = iota
+	searchInvalid
+	searchGaveUp // for the bounds
 )
 
-// serializable judges whether there is an order.
-func (b *bankRun) serializable(j *judge) {
-	switch end := len(b.Ops); b.search(everything, end) {
-	case explained:
-	case unexplained:
-		j.rule("", "no-order").broken("", "%s", b.blame(everything))
+// checkSerializable judges whether there is an order.
+func (b *bankRun) checkSerializable(j *judge) {
+	switch end := len(b.Ops); b.search(allAccounts, end) {
+	case searchValid:
+	case searchInvalid:
+		j.newRule("", "no-order").record("", "%s", b.describeCulprit(allAccounts))
 	default:
 		j.note("the operations have too many possible orders to check together, " +
 			"so each account was checked separately")
-		var unclear, wrong []string
+		var undecided, invalid []string
 		for i := range workload.BankAccounts {
 			switch b.search(i, end) {
-			case unexplained:
-				wrong = append(wrong, b.blame(i))
-			case tooMuch:
-				unclear = append(unclear, fmt.Sprintf("account %d could not be checked for linearizability: "+
+			case searchInvalid:
+				invalid = append(invalid, b.describeCulprit(i))
+			case searchGaveUp:
+				undecided = append(undecided, fmt.Sprintf("account %d could not be checked for linearizability: "+
 					"its operations have too many possible orders", i))
 			}
 		}
-		j.rule("accounts", "no-order").all(wrong)
-		j.unclear(unclear...)
+		j.newRule("accounts", "no-order").recordAll(invalid)
+		j.markUnknown(undecided...)
 	}
 }
 
-// blame describes the first reply that no order of the operations up to it explains.
-func (b *bankRun) blame(account int) string {
-	last := sort.Search(len(b.Ops), func(end int) bool { return b.search(account, end+1) == unexplained })
+// describeCulprit describes the first reply that no order of the operations up to it explains.
+func (b *bankRun) describeCulprit(account int) string {
+	last := sort.Search(len(b.Ops), func(end int) bool { return b.search(account, end+1) == searchInvalid })
 	last = min(last, len(b.Ops)-1)
 	problem := "the operations are not strictly serializable"
-	if account != everything {
+	if account != allAccounts {
 		problem = fmt.Sprintf("account %d is not linearizable", account)
 	}
 	op := &b.Ops[last]
-	reply := fmt.Sprintf("acknowledged the %s %s", op.F, cut(op.Value))
+	reply := fmt.Sprintf("acknowledged the %s %s", op.F, truncate(op.Value))
 	if i := slices.IndexFunc(b.reads, func(r bankRead) bool { return r.done == last }); i >= 0 {
 		reply = "returned the balances " + b.reads[i].balances.String()
 	} else if op.Error.Name != "" {
-		reply = fmt.Sprintf("rejected the %s %s", op.F, cut(op.Value))
+		reply = fmt.Sprintf("rejected the %s %s", op.F, truncate(op.Value))
 	}
 	return fmt.Sprintf("%s: at %s, %s %s, but no order of the earlier operations explains that",
 		problem, b.at(last), b.node(last), reply)
 }
 
 // search looks for an order of what was answered before the end of the history, an index.
-func (b *bankRun) search(account, end int) found {
+func (b *bankRun) search(account, end int) searchResult {
 	// Deeds whose end is not known are put last first, as if they had not happened, for that is quick, and often enough.
-	if result := b.order(account, end, false); result == explained {
-		return explained
+	if result := b.runPorcupine(account, end, false); result == searchValid {
+		return searchValid
 	}
-	return b.order(account, end, true)
+	return b.runPorcupine(account, end, true)
 }
 
-// order is one search; with unsure it also tries the deeds of which nobody knows.
-func (b *bankRun) order(account, end int, unsure bool) found {
-	m := newBankModel(account, b.entries(account, end, unsure), b.holds)
-	result := porcupine.CheckOperations(m.model(), m.entries)
+// runPorcupine is one search; with unsure it also tries the deeds of which nobody knows.
+func (b *bankRun) runPorcupine(account, end int, withUnknown bool) searchResult {
+	m := newBankModel(account, b.porcupineOps(account, end, withUnknown), b.numHolds)
+	result := porcupine.CheckOperations(m.porcupineModel(), m.ops)
 	switch {
 	case m.exhausted():
-		return tooMuch
+		return searchGaveUp
 	case result:
-		return explained
+		return searchValid
 	}
-	return unexplained
+	return searchInvalid
 }
 
-// entries returns the deeds and reads that concern an account. Those that end later than the end are as if nobody knew.
-func (b *bankRun) entries(account, end int, unsure bool) (all []porcupine.Operation) {
-	for _, d := range b.deeds {
+// porcupineOps returns the deeds and reads that concern an account. Those that end later than the end are as if nobody knew.
+func (b *bankRun) porcupineOps(account, end int, withUnknown bool) (ops []porcupine.Operation) {
+	for _, d := range b.moneyOps {
 		known := d.done >= 0 && d.done < end
 		switch {
-		case d.invoked >= end || !d.concerns(account, known && d.refused):
+		case d.invoked >= end || !d.concerns(account, known && d.rejected):
 		case known:
 			outcome := outcomeOK
-			if d.refused {
-				outcome = outcomeRefused
+			if d.rejected {
+				outcome = outcomeRejected
 			}
-			all = append(all, entry(d, outcome, d.invoked, int64(d.done)))
-		case unsure:
-			all = append(all, entry(d, outcomeUnsure, d.invoked, math.MaxInt64))
+			ops = append(ops, newPorcupineOp(d, outcome, d.invoked, int64(d.done)))
+		case withUnknown:
+			ops = append(ops, newPorcupineOp(d, outcomeUnknown, d.invoked, math.MaxInt64))
 		}
 	}
 	for i := range b.reads {
 		if r := &b.reads[i]; r.done < end {
-			all = append(all, entry(r, outcomeOK, r.invoked, int64(r.done)))
+			ops = append(ops, newPorcupineOp(r, outcomeOK, r.invoked, int64(r.done)))
 		}
 	}
-	return all
+	return ops
 }
 
-func entry(what any, outcome outcome, invoked int, done int64) porcupine.Operation {
-	return porcupine.Operation{Input: what, Output: outcome, Call: int64(invoked), Return: done}
+func newPorcupineOp(input any, outcome outcome, invoked int, done int64) porcupine.Operation {
+	return porcupine.Operation{Input: input, Output: outcome, Call: int64(invoked), Return: done}
 }
 
 // concerns says whether a deed matters for an account. A refusal does if the account alone decided it.
-func (d *deed) concerns(account int, refused bool) bool {
+func (d *moneyOp) concerns(account int, rejected bool) bool {
 	switch {
-	case account == everything:
+	case account == allAccounts:
 		return true
-	case refused:
+	case rejected:
 		return account == d.from && d.kind != "refund"
 	}
 	return account == d.from || account == d.to
@@ -143,17 +143,17 @@ type outcome uint8
 
 const (
 	outcomeOK outcome = iota
-	outcomeRefused
-	outcomeUnsure
+	outcomeRejected
+	outcomeUnknown
 )
 
 // bankModel is a bank with one operation after the other, of one account or all.
 type bankModel struct {
-	account int
-	entries []porcupine.Operation
-	holds   int
-	steps   int // left
-	kept    int // states that may still be kept
+	account    int
+	ops        []porcupine.Operation
+	numHolds   int
+	stepsLeft  int // left
+	statesLeft int // states that may still be kept
 }
 
 // bankState is what a bank has. The status of hold n is byte n of holds; the text is never changed.
@@ -167,28 +167,28 @@ const (
 	holdUnknown = iota
 	holdOpen
 	holdCaptured
-	holdOver // voided or refunded
+	holdClosed // voided or refunded
 )
 
-func newBankModel(account int, entries []porcupine.Operation, holds int) *bankModel {
+func newBankModel(account int, ops []porcupine.Operation, numHolds int) *bankModel {
 	const stateBytes = 300 // and what is around it
-	return &bankModel{account: account, entries: entries, holds: holds, steps: searchStepsMax,
-		kept: searchBytesMax / (len(entries)/8 + holds + stateBytes)}
+	return &bankModel{account: account, ops: ops, numHolds: numHolds, stepsLeft: maxSearchSteps,
+		statesLeft: maxSearchBytes / (len(ops)/8 + numHolds + stateBytes)}
 }
 
-func (m *bankModel) exhausted() bool { return m.steps < 0 || m.kept < 0 }
+func (m *bankModel) exhausted() bool { return m.stepsLeft < 0 || m.statesLeft < 0 }
 
-func (m *bankModel) model() porcupine.Model {
+func (m *bankModel) porcupineModel() porcupine.Model {
 	return porcupine.Model{
-		Init: func() any { return bankState{opening(), string(make([]byte, m.holds))} },
+		Init: func() any { return bankState{openingBalances(), string(make([]byte, m.numHolds))} },
 		Step: func(state, input, output any) (bool, any) {
-			if m.steps--; m.exhausted() {
+			if m.stepsLeft--; m.exhausted() {
 				return false, state // from here on all fails, and so it ends soon
 			}
 			before := state.(bankState)
 			next, ok := m.step(before, input, output)
 			if ok {
-				m.kept--
+				m.statesLeft--
 			}
 			if !ok || next == before {
 				return ok, state // most steps: an interface of its own for each would be half of the work
@@ -200,64 +200,64 @@ func (m *bankModel) model() porcupine.Model {
 
 func (m *bankModel) step(s bankState, input, output any) (next bankState, ok bool) {
 	if r, isRead := input.(*bankRead); isRead {
-		if m.account == everything {
+		if m.account == allAccounts {
 			return s, s.balances == r.balances
 		}
 		return s, s.balances[m.account] == r.balances[m.account]
 	}
-	next, done := m.do(s, input.(*deed))
+	next, applied := m.apply(s, input.(*moneyOp))
 	switch output.(outcome) {
 	case outcomeOK:
-		return next, done
-	case outcomeRefused:
-		return s, !done
+		return next, applied
+	case outcomeRejected:
+		return s, !applied
 	}
-	if done {
+	if applied {
 		return next, true
 	}
 	return s, true
 }
 
-// sees says whether the model knows the account; of others nothing is demanded.
-func (m *bankModel) sees(account int) bool { return m.account == everything || m.account == account }
+// tracks says whether the model knows the account; of others nothing is demanded.
+func (m *bankModel) tracks(account int) bool { return m.account == allAccounts || m.account == account }
 
-// pays says whether the account has so much available.
-func (m *bankModel) pays(s *bankState, account int, amount int64) bool {
-	return !m.sees(account) || s.balances[account].available() >= amount
+// canPay says whether the account has so much available.
+func (m *bankModel) canPay(s *bankState, account int, amount int64) bool {
+	return !m.tracks(account) || s.balances[account].available() >= amount
 }
 
-// do returns the state after a deed; false if it must be refused. A hold's status is its payer's.
-func (m *bankModel) do(s bankState, d *deed) (next bankState, done bool) {
+// apply returns the state after a deed; false if it must be refused. A hold's status is its payer's.
+func (m *bankModel) apply(s bankState, d *moneyOp) (next bankState, ok bool) {
 	var before, after byte
 	h := d.hold
 	switch d.kind {
 	case "transfer":
-		done = m.pays(&s, d.from, d.amount)
+		ok = m.canPay(&s, d.from, d.amount)
 	case "hold":
 		h, before, after = d, holdUnknown, holdOpen
-		done = m.pays(&s, d.from, d.amount)
+		ok = m.canPay(&s, d.from, d.amount)
 	case "capture":
-		before, after, done = holdOpen, holdCaptured, true
+		before, after, ok = holdOpen, holdCaptured, true
 	case "void":
-		before, after, done = holdOpen, holdOver, true
+		before, after, ok = holdOpen, holdClosed, true
 	case "refund":
-		before, after = holdCaptured, holdOver
-		done = m.pays(&s, d.to, d.amount)
+		before, after = holdCaptured, holdClosed
+		ok = m.canPay(&s, d.to, d.amount)
 	}
-	if !done {
+	if !ok {
 		return s, false
 	}
-	if d.kind != "transfer" && m.sees(d.from) {
-		if h == nil || s.holds[h.number] != before {
+	if d.kind != "transfer" && m.tracks(d.from) {
+		if h == nil || s.holds[h.holdNumber] != before {
 			return s, false
 		}
 		holds := []byte(s.holds)
-		holds[h.number] = after
+		holds[h.holdNumber] = after
 		s.holds = string(holds)
 	}
 	for _, i := range [...]int{d.from, d.to} {
-		if m.sees(i) {
-			posted, held := d.shift(i)
+		if m.tracks(i) {
+			posted, held := d.effectOn(i)
 			s.balances[i].Posted += posted
 			s.balances[i].Held += held
 		}

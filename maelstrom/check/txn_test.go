@@ -74,7 +74,7 @@ func TestTxn(t *testing.T) {
 			if r.Upstream != c.upstream {
 				t.Errorf("upstream %v, want %v", r.Upstream, c.upstream)
 			}
-			for _, e := range r.Exhibits {
+			for _, e := range r.Attachments {
 				if strings.HasSuffix(e.Name, ".svg") && strings.Contains(string(e.Content), "<x>") {
 					t.Errorf("%s has a name that is not escaped", e.Name)
 				}
@@ -89,7 +89,7 @@ func TestMissingReplication(t *testing.T) {
 	read := func(node, value string) string {
 		return fmt.Sprintf("%s begin txn [[\"r\",1,null]]\n%[1]s end txn [[\"r\",1,%s]]\n", node, value)
 	}
-	start, misses := write+read("n1", "1"), strings.Repeat(read("n2", "null"), missedReadsMin)
+	start, misses := write+read("n1", "1"), strings.Repeat(read("n2", "null"), minMissedReads)
 	for name, c := range map[string]struct {
 		text string
 		want bool
@@ -101,7 +101,7 @@ func TestMissingReplication(t *testing.T) {
 		"too little time":      {start + misses, false},
 		"during a partition":   {partition + "\n" + start + "wait 1000\n" + misses + heal, false},
 		"just after healing":   {partition + "\n" + start + "wait 1000\n" + heal + "\n" + misses, false},
-		"only the node itself": {start + "wait 1000\n" + strings.Repeat(read("n1", "1"), missedReadsMin), false},
+		"only the node itself": {start + "wait 1000\n" + strings.Repeat(read("n1", "1"), minMissedReads), false},
 	} {
 		for _, compat := range []bool{false, true} {
 			run := script("txn-rw-register", c.text, "n1", "n2")

@@ -12,73 +12,73 @@ import (
 // A request is given up when its answer has taken as long as a busy machine may hold up a process, and so many times as long as the
 // slowest of all answers: in a slow network all take long.
 const (
-	heldUpMax  = 10 * time.Second
-	slowestMax = 20
+	maxProcessStall    = 10 * time.Second
+	slowestReplyFactor = 20
 )
 
-// unanswered finds requests that were never answered though there had been no fault. A node that was found to do something else
+// checkUnanswered finds requests that were never answered though there had been no fault. A node that was found to do something else
 // wrong has a reason already. Of echo's requests and the last reads checkers say more.
-func (o *operations) unanswered(j *judge) {
+func (o *operations) checkUnanswered(j *judge) {
 	if len(o.Nodes) == 0 { // a history from elsewhere: nobody knows what went on
 		return
 	}
-	late, excused := map[string]int{}, map[string]bool{}
+	lateReplies, hasViolation := map[string]int{}, map[string]bool{}
 	for _, f := range o.Findings {
 		if f.Kind == history.LateReply {
-			late[f.Node] += 1 + f.More
+			lateReplies[f.Node] += 1 + f.More
 		} else if !f.Kind.Legal() {
-			excused[f.Node] = true
+			hasViolation[f.Node] = true
 		}
 	}
-	patience, served := o.patience(), o.outcomes().OK > 0
+	deadline, anySucceeded := o.maxReplyTime(), o.countOutcomes().OK > 0
 	rules := map[string]*rule{} // by the type of the request; "": nothing at all is answered
 	for i, op := range o.ClientOps() {
 		node := o.node(i)
 		switch {
-		case o.Workload == "echo" || op.Final || excused[node] || !o.silence(i) || o.Elapsed-op.Time < patience || !o.faultless(o.ended(i)):
-		case late[node] > 0: // the answer came after all
-			late[node]--
+		case o.Workload == "echo" || op.Final || hasViolation[node] || !o.gotNoReply(i) || o.Elapsed-op.Time < deadline || !o.isFaultFreeUntil(o.endTime(i)):
+		case lateReplies[node] > 0: // the answer came after all
+			lateReplies[node]--
 		default:
-			asked, kind := o.requestType(i), ""
-			if served {
-				kind = asked
+			requestType, kind := o.requestType(i), ""
+			if anySucceeded {
+				kind = requestType
 			}
 			if rules[kind] == nil {
-				rules[kind] = j.rule("requests", "unanswered")
+				rules[kind] = j.newRule("requests", "unanswered")
 			}
-			rules[kind].broken(node, "%s never replied to the %s request sent at %s, although no fault had occurred",
-				node, asked, o.at(i))
+			rules[kind].record(node, "%s never replied to the %s request sent at %s, although no fault had occurred",
+				node, requestType, o.at(i))
 		}
 	}
 }
 
-// patience returns how long a correct node may take to do something when there is no fault.
-func (o *operations) patience() time.Duration {
-	patience := heldUpMax
+// maxReplyTime returns how long a correct node may take to do something when there is no fault.
+func (o *operations) maxReplyTime() time.Duration {
+	limit := maxProcessStall
 	for i, op := range o.Invocations() {
 		if o.succeeded(i) {
-			patience = max(patience, slowestMax*(o.ended(i)-op.Time))
+			limit = max(limit, slowestReplyFactor*(o.endTime(i)-op.Time))
 		}
 	}
-	return patience
+	return limit
 }
 
-// silence says whether an operation begins at i that was not answered in time.
-func (o *operations) silence(i int) bool {
-	op, done := &o.Ops[i], o.other[i]
+// gotNoReply says whether an operation begins at i that was not answered in time.
+func (o *operations) gotNoReply(i int) bool {
+	op, done := &o.Ops[i], o.partner[i]
 	return op.Process != history.Nemesis && op.Type == history.Invoke && (done < 0 || o.Ops[done].Error.Name == timedOut)
 }
 
 // requestType returns the type of the request that got no reply in the operation invoked at i.
 // It can differ from the operation's name, because a kafka operation sends several requests.
 func (o *operations) requestType(i int) string {
-	if !o.silence(i) {
+	if !o.gotNoReply(i) {
 		return o.Ops[i].F
 	}
-	if o.unheard == nil {
-		o.unheard = unheard(o.Journal.Events)
+	if o.unanswered == nil {
+		o.unanswered = unansweredRequests(o.Journal.Events)
 	}
-	for _, r := range o.unheard {
+	for _, r := range o.unanswered {
 		if r.Dest == o.node(i) && r.Time >= o.Ops[i].Time {
 			return r.kind
 		}
@@ -92,13 +92,13 @@ type request struct {
 	kind string // the type of its body
 }
 
-// unheard returns the clients' requests to which there is no reply.
-func unheard(events []history.Event) []request {
-	type id struct {
+// unansweredRequests returns the clients' requests to which there is no reply.
+func unansweredRequests(events []history.Event) []request {
+	type requestID struct {
 		client string
-		number int64
+		msgID  int64
 	}
-	open, all := map[id]int{}, []request{}
+	indexOf, requests := map[requestID]int{}, []request{}
 	for _, e := range events {
 		var body struct {
 			Type      string
@@ -108,40 +108,40 @@ func unheard(events []history.Event) []request {
 		switch {
 		case e.Received || json.Unmarshal(e.Body, &body) != nil:
 		case history.IsClient(e.Src):
-			open[id{e.Src, body.MsgID}] = len(all)
-			all = append(all, request{e, body.Type})
+			indexOf[requestID{e.Src, body.MsgID}] = len(requests)
+			requests = append(requests, request{e, body.Type})
 		case history.IsClient(e.Dest):
-			if at, is := open[id{e.Dest, body.InReplyTo}]; is {
-				all[at].Dest = "" // it is nobody's any more
+			if i, ok := indexOf[requestID{e.Dest, body.InReplyTo}]; ok {
+				requests[i].Dest = "" // it is nobody's any more
 			}
 		}
 	}
-	return slices.DeleteFunc(all, func(r request) bool { return r.Dest == "" })
+	return slices.DeleteFunc(requests, func(r request) bool { return r.Dest == "" })
 }
 
 // noteFewOperations adds a note if clients made less than a tenth of the planned operations. It
 // names a slow request only if clients really spent the run waiting.
 func (o *operations) noteFewOperations(planned int, j *judge) {
-	made, slowest, longest := 0, -1, time.Duration(-1)
+	invoked, slowest, longest := 0, -1, time.Duration(-1)
 	var waited, end time.Duration
 	for i, op := range o.Invocations() {
 		if op.Final {
 			continue
 		}
-		made++
-		took := o.ended(i) - op.Time
+		invoked++
+		took := o.endTime(i) - op.Time
 		waited += took
-		end = max(end, o.ended(i))
+		end = max(end, o.endTime(i))
 		// Rounding selects the first of several requests that timed out.
 		if rounded := took.Round(100 * time.Millisecond); rounded > longest {
 			slowest, longest = i, rounded
 		}
 	}
-	if made == 0 || made*10 >= planned || o.Interrupted {
+	if invoked == 0 || invoked*10 >= planned || o.Interrupted {
 		return
 	}
 	summary := fmt.Sprintf("clients made only %d of the %d operations that --rate and --time-limit call for",
-		made, planned)
+		invoked, planned)
 	exit := slices.IndexFunc(o.Findings, func(f history.Finding) bool { return f.Kind == history.Exited })
 	switch {
 	case exit >= 0:
@@ -149,9 +149,9 @@ func (o *operations) noteFewOperations(planned int, j *judge) {
 	case 2*waited < end || longest == 0:
 		j.note("%s, so the run proves little. Try a higher --concurrency", summary)
 	default:
-		outcome := "took " + seconds(o.ended(slowest)-o.Ops[slowest].Time)
+		outcome := "took " + seconds(o.endTime(slowest)-o.Ops[slowest].Time)
 		if !o.succeeded(slowest) {
-			outcome = o.failure(o.other[slowest])
+			outcome = o.describeFailure(o.partner[slowest])
 		}
 		j.note("%s, because a client waits for each reply before it sends its next request. "+
 			"For example, the %s request sent to %s at %s %s",

@@ -14,46 +14,46 @@ import (
 )
 
 // checkUniqueIDs requires all generated IDs to be different.
-func checkUniqueIDs(ops *operations, j *judge) part {
-	var ids index
-	var given [][]int // id → indexes of the operations that returned it
+func checkUniqueIDs(ops *operations, j *judge) upstreamResult {
+	var ids interner
+	var returnedBy [][]int // id → indexes of the operations that returned it
 	acknowledged := 0
 	for i, op := range ops.ClientOps() {
 		if op.F == "generate" && op.Type == history.OK {
 			acknowledged++
-			n, isNew := ids.number(op.Value)
+			n, isNew := ids.intern(op.Value)
 			if isNew {
-				given = append(given, nil)
+				returnedBy = append(returnedBy, nil)
 			}
-			given[n] = append(given[n], i)
+			returnedBy[n] = append(returnedBy[n], i)
 		}
 	}
 	if acknowledged < 2 {
-		j.untested("checking uniqueness takes at least two IDs, but the nodes returned %d", acknowledged)
+		j.markUntested("checking uniqueness takes at least two IDs, but the nodes returned %d", acknowledged)
 	}
-	given = slices.DeleteFunc(given, func(by []int) bool { return len(by) < 2 })
-	wrong := j.rule("IDs", "duplicate")
-	for _, by := range given {
-		var who []string
-		for _, i := range by {
-			who = append(who, fmt.Sprintf("by %s at %s", ops.node(i), ops.at(i)))
+	returnedBy = slices.DeleteFunc(returnedBy, func(completions []int) bool { return len(completions) < 2 })
+	violations := j.newRule("IDs", "duplicate")
+	for _, completions := range returnedBy {
+		var sources []string
+		for _, i := range completions {
+			sources = append(sources, fmt.Sprintf("by %s at %s", ops.node(i), ops.at(i)))
 		}
-		wrong.broken("", "an ID is not unique: %s was returned %d times, %s",
-			cut(ops.Ops[by[0]].Value), len(by), list(who))
+		violations.record("", "an ID is not unique: %s was returned %d times, %s",
+			truncate(ops.Ops[completions[0]].Value), len(completions), joinAnd(sources))
 	}
-	if looksRounded(ops, given) {
+	if looksRounded(ops, returnedBy) {
 		j.note("every duplicate ID is above 2^53 and looks rounded to a float64, as happens in Reply of " +
 			"Maelstrom's Go library and in JavaScript, so send large IDs as strings")
 	}
-	return ops.upstreamIDs(given)
+	return ops.upstreamIDs(returnedBy)
 }
 
 // looksRounded reports whether rounding to a float64 can explain the duplicates: there are some,
 // all of them are large, and every large ID of the run is written exactly as a float64 would be.
 // Node.Reply in maelstrom/demo/go rounds, because it decodes the body into a map[string]any.
 func looksRounded(ops *operations, duplicates [][]int) bool {
-	for _, by := range duplicates {
-		if large, _ := classifyNumber(ops.Ops[by[0]].Value); !large {
+	for _, completions := range duplicates {
+		if large, _ := classifyNumber(ops.Ops[completions[0]].Value); !large {
 			return false
 		}
 	}
@@ -75,36 +75,36 @@ func classifyNumber(value []byte) (large, rounded bool) {
 	return true, bytes.Equal(raw.Marshal(f), value)
 }
 
-const duplicatesMax = 48 // upstream's results name no more
+const maxListedDuplicates = 48 // upstream's results name no more
 
 // upstreamIDs says the same with upstream's figures. It cannot judge ids of which one cannot say which is greater.
-func (o *operations) upstreamIDs(duplicated [][]int) part {
-	attempted, all := 0, [][]byte(nil)
+func (o *operations) upstreamIDs(duplicated [][]int) upstreamResult {
+	attempted, ids := 0, [][]byte(nil)
 	for _, op := range o.ClientOps() {
 		switch {
 		case op.F != "generate":
 		case op.Type == history.Invoke:
 			attempted++
 		case op.Type == history.OK:
-			all = append(all, op.Value)
+			ids = append(ids, op.Value)
 		}
 	}
-	if !sortByValue(all, func(id []byte) []byte { return id }) {
-		return part{Unknown, edn.Of("error", "the IDs have different types, so they cannot be sorted")}
+	if !sortByValue(ids, func(id []byte) []byte { return id }) {
+		return upstreamResult{Unknown, edn.Of("error", "the IDs have different types, so they cannot be sorted")}
 	}
 	span := edn.Vector{nil, nil}
-	if len(all) > 0 {
-		span = edn.Vector{edn.Raw(all[0]), edn.Raw(all[len(all)-1])}
+	if len(ids) > 0 {
+		span = edn.Vector{edn.Raw(ids[0]), edn.Raw(ids[len(ids)-1])}
 	}
 	slices.SortStableFunc(duplicated, func(a, b []int) int { return cmp.Compare(len(b), len(a)) })
-	most, counts := duplicated[:min(len(duplicated), duplicatesMax)], edn.Map{}
-	sortByValue(most, func(by []int) []byte { return o.Ops[by[0]].Value })
-	for _, by := range most {
-		counts = append(counts, edn.Pair{Key: edn.Raw(o.Ops[by[0]].Value), Value: len(by)})
+	mostFrequent, counts := duplicated[:min(len(duplicated), maxListedDuplicates)], edn.Map{}
+	sortByValue(mostFrequent, func(completions []int) []byte { return o.Ops[completions[0]].Value })
+	for _, completions := range mostFrequent {
+		counts = append(counts, edn.Pair{Key: edn.Raw(o.Ops[completions[0]].Value), Value: len(completions)})
 	}
-	return part{verdict(len(duplicated) == 0), edn.Of(
+	return upstreamResult{verdictOf(len(duplicated) == 0), edn.Of(
 		"attempted-count", attempted,
-		"acknowledged-count", len(all),
+		"acknowledged-count", len(ids),
 		"duplicated-count", len(duplicated),
 		"duplicated", counts,
 		"range", span,

@@ -13,7 +13,7 @@ import (
 
 // What upstream says of every run, whatever its workload. Its results of a workload stand beside each checker.
 
-func (c outcomes) fields() edn.Map {
+func (c completionCounts) fields() edn.Map {
 	return edn.Of(
 		"count", c.total(),
 		"ok-count", c[history.OK],
@@ -23,18 +23,18 @@ func (c outcomes) fields() edn.Map {
 }
 
 // stats are upstream's.
-func (c counts) stats() part {
+func (c opCounts) stats() upstreamResult {
 	valid, byF := True, edn.Map{}
 	for _, f := range slices.Sorted(maps.Keys(c.byF)) {
-		well := verdict(c.done[f])
-		valid, byF = min(valid, well), byF.With(f, part{well, c.byF[f].fields()}.edn())
+		fValid := verdictOf(c.succeeded[f])
+		valid, byF = min(valid, fValid), byF.With(f, upstreamResult{fValid, c.byF[f].fields()}.edn())
 	}
-	return part{valid, c.all.fields().With("by-f", byF)}
+	return upstreamResult{valid, c.all.fields().With("by-f", byF)}
 }
 
 // Stats counts how the clients' operations ended, in all and by function, without a verdict.
 func Stats(run *history.Run) edn.Map {
-	c, byF := count(&operations{Run: run}), edn.Map{}
+	c, byF := countOps(&operations{Run: run}), edn.Map{}
 	for _, f := range slices.Sorted(maps.Keys(c.byF)) {
 		byF = byF.With(f, c.byF[f].fields())
 	}
@@ -43,15 +43,15 @@ func Stats(run *history.Run) edn.Map {
 
 // availability is upstream's. It counts crashes as refused, and so never finds kafka totally available; and it divides to 32 bits, so
 // that nine of ten are less than 0.9.
-func (c counts) availability(least float64) part {
+func (c opCounts) availability(minFraction float64) upstreamResult {
 	fraction := 1.0
 	if c.invoked > 0 {
 		fraction = float64(c.all[history.OK]) / float64(c.invoked)
 	}
-	return part{verdict(float64(float32(fraction)) >= least), edn.Of("ok-fraction", fraction)}
+	return upstreamResult{verdictOf(float64(float32(fraction)) >= minFraction), edn.Of("ok-fraction", fraction)}
 }
 
-func (c counts) network(journal history.Journal) edn.Map {
+func (c opCounts) network(journal history.Journal) edn.Map {
 	stats := func(n history.Count, perOp bool) edn.Map {
 		m := edn.Of("send-count", n.Sent, "recv-count", n.Received, "msg-count", n.Sent)
 		if perOp && c.invoked > 0 {
@@ -67,20 +67,20 @@ func (c counts) network(journal history.Journal) edn.Map {
 	)
 }
 
-// exceptions lists the sorts of exceptions, the most frequent first. A sort is what stands before the first colon.
-func exceptions(ops *operations) edn.Map {
-	type sort struct {
+// exceptionsEDN lists the sorts of exceptions, the most frequent first. A sort is what stands before the first colon.
+func exceptionsEDN(ops *operations) edn.Map {
+	type classCount struct {
 		class          string
 		count, example int
 	}
-	byClass := map[string]*sort{}
+	byClass := map[string]*classCount{}
 	for i, op := range ops.Ops {
 		if op.Type != history.Info || op.Exception == "" {
 			continue
 		}
 		class, _, _ := strings.Cut(op.Exception, ":")
 		if byClass[class] == nil {
-			byClass[class] = &sort{class: class, example: i}
+			byClass[class] = &classCount{class: class, example: i}
 		}
 		byClass[class].count++
 	}
@@ -88,18 +88,18 @@ func exceptions(ops *operations) edn.Map {
 	if len(byClass) == 0 {
 		return m
 	}
-	sorts := slices.SortedFunc(maps.Values(byClass), func(a, b *sort) int {
+	classes := slices.SortedFunc(maps.Values(byClass), func(a, b *classCount) int {
 		return cmp.Or(cmp.Compare(b.count, a.count), cmp.Compare(a.class, b.class))
 	})
 	var all edn.Vector
-	for _, s := range sorts {
+	for _, s := range classes {
 		all = append(all, edn.Of("count", s.count, "class", s.class, "example", ops.Ops[s.example].EDN()))
 	}
 	return m.With("exceptions", all)
 }
 
-// abortion says why upstream would have no verdict: it ends a test unchecked that is interrupted, or whose node exits or does not answer.
-func abortion(run *history.Run) string {
+// abortReason says why upstream would have no verdict: it ends a test unchecked that is interrupted, or whose node exits or does not answer.
+func abortReason(run *history.Run) string {
 	if run.Interrupted {
 		return "interrupted"
 	}

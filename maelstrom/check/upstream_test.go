@@ -173,8 +173,8 @@ func TestDuplicatesAreBounded(t *testing.T) {
 			threes++
 		}
 	}
-	if len(duplicated) != duplicatesMax || threes != 30 {
-		t.Errorf("%d duplicated ids, %d of them three times, want %d and 30", len(duplicated), threes, duplicatesMax)
+	if len(duplicated) != maxListedDuplicates || threes != 30 {
+		t.Errorf("%d duplicated ids, %d of them three times, want %d and 30", len(duplicated), threes, maxListedDuplicates)
 	}
 }
 

@@ -14,10 +14,10 @@ import (
 
 // JSON values as Clojure compares them: 1 is not 1.0, and the order of an object's members does not matter.
 
-func integer(n json.Number) (*big.Int, bool) { return new(big.Int).SetString(string(n), 10) }
+func parseBigInt(n json.Number) (*big.Int, bool) { return new(big.Int).SetString(string(n), 10) }
 
-// compare orders decoded values as Clojure does. It cannot where their types differ, and objects have no order.
-func compare(a, b any) (order int, ok bool) {
+// compareValues orders decoded values as Clojure does. It cannot where their types differ, and objects have no order.
+func compareValues(a, b any) (order int, ok bool) {
 	switch x := a.(type) {
 	case nil:
 		if b == nil {
@@ -57,7 +57,7 @@ func compareArrays(a, b []any) (order int, ok bool) {
 		return cmp.Compare(len(a), len(b)), true
 	}
 	for i := range a {
-		if order, ok := compare(a[i], b[i]); order != 0 || !ok {
+		if order, ok := compareValues(a[i], b[i]); order != 0 || !ok {
 			return order, ok
 		}
 	}
@@ -70,8 +70,8 @@ func compareNumbers(a, b json.Number) int {
 	if errX == nil && errY == nil {
 		return cmp.Compare(x, y)
 	}
-	if x, ok := integer(a); ok {
-		if y, ok := integer(b); ok {
+	if x, ok := parseBigInt(a); ok {
+		if y, ok := parseBigInt(b); ok {
 			return x.Cmp(y)
 		}
 	}
@@ -81,51 +81,51 @@ func compareNumbers(a, b json.Number) int {
 }
 
 // sortByValue sorts by JSON values, and says whether they can be compared. If not, the order is as good as none.
-func sortByValue[T any](all []T, value func(T) []byte) (ok bool) {
+func sortByValue[T any](items []T, value func(T) []byte) (ok bool) {
 	type pair struct {
 		decoded any
-		of      T
+		item    T
 	}
-	pairs := make([]pair, len(all))
-	for i, one := range all {
-		decoded, err := edn.Decode(value(one))
+	pairs := make([]pair, len(items))
+	for i, item := range items {
+		decoded, err := edn.Decode(value(item))
 		if err != nil {
 			return false
 		}
-		pairs[i] = pair{decoded, one}
+		pairs[i] = pair{decoded, item}
 	}
 	ok = true
 	slices.SortStableFunc(pairs, func(a, b pair) int {
-		order, comparable := compare(a.decoded, b.decoded)
+		order, comparable := compareValues(a.decoded, b.decoded)
 		ok = ok && comparable
 		return order
 	})
 	for i, p := range pairs {
-		all[i] = p.of
+		items[i] = p.item
 	}
 	return ok
 }
 
-// split appends the elements of a JSON array to all. It returns false for any other JSON value.
-func split(all [][]byte, array []byte) ([][]byte, bool) {
+// appendElements appends the elements of a JSON array to all. It returns false for any other JSON value.
+func appendElements(dst [][]byte, array []byte) ([][]byte, bool) {
 	for element := range raw.Elements(array) {
-		all = append(all, element)
+		dst = append(dst, element)
 	}
-	return all, bytes.HasPrefix(array, []byte("["))
+	return dst, bytes.HasPrefix(array, []byte("["))
 }
 
-// An index numbers different values from 0 on.
-type index struct {
-	small  []int // of the integers up to smallMax: their number and 1
+// An interner numbers different values from 0 on.
+type interner struct {
+	small  []int // of the integers up to maxSmallInt: their number and 1
 	others map[string]int
 	count  int
 }
 
-const smallMax = 1 << 20
+const maxSmallInt = 1 << 20
 
-// number returns the value's number, and whether it is new.
-func (x *index) number(value []byte) (n int, isNew bool) {
-	if i, ok := raw.Integer(value); ok && 0 <= i && i < smallMax {
+// intern returns the value's number, and whether it is new.
+func (x *interner) intern(value []byte) (n int, isNew bool) {
+	if i, ok := raw.Integer(value); ok && 0 <= i && i < maxSmallInt {
 		if missing := int(i) + 1 - len(x.small); missing > 0 {
 			x.small = append(x.small, make([]int, missing)...)
 		}

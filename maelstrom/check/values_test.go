@@ -26,14 +26,14 @@ func TestCanonical(t *testing.T) {
 
 // An index tells values apart as canonical does, small integers or not.
 func TestIndex(t *testing.T) {
-	var x index
+	var x interner
 	for i, value := range []string{"0", "7", "1048575", "1048576", "-1", "1.0", `"7"`, "[]"} {
-		if n, isNew := x.number([]byte(value)); n != i || !isNew {
+		if n, isNew := x.intern([]byte(value)); n != i || !isNew {
 			t.Errorf("number(%s) = %d, %v, want %d, true", value, n, isNew, i)
 		}
 	}
 	for value, want := range map[string]int{"0": 0, "-0": 0, "7": 1, "1048575": 2, "1048576": 3, "1e0": 5, `"\u0037"`: 6, "[ ]": 7} {
-		if n, isNew := x.number([]byte(value)); n != want || isNew {
+		if n, isNew := x.intern([]byte(value)); n != want || isNew {
 			t.Errorf("number(%s) = %d, %v, want %d, false", value, n, isNew, want)
 		}
 	}
@@ -45,7 +45,7 @@ func TestCompare(t *testing.T) {
 		for j, b := range ascending {
 			x, _ := edn.Decode([]byte(a))
 			y, _ := edn.Decode([]byte(b))
-			if order, ok := compare(x, y); !ok || order != max(-1, min(1, i-j)) {
+			if order, ok := compareValues(x, y); !ok || order != max(-1, min(1, i-j)) {
 				t.Errorf("compare(%s, %s) = %d, %v", a, b, order, ok)
 			}
 		}
@@ -53,7 +53,7 @@ func TestCompare(t *testing.T) {
 	for _, c := range [][2]string{{"1", `"1"`}, {"true", "1"}, {"{}", "{}"}, {"[]", "{}"}, {"[1]", `["a"]`}, {`"a"`, "[]"}} {
 		x, _ := edn.Decode([]byte(c[0]))
 		y, _ := edn.Decode([]byte(c[1]))
-		if order, ok := compare(x, y); ok {
+		if order, ok := compareValues(x, y); ok {
 			t.Errorf("compare(%s, %s) = %d, want none", c[0], c[1], order)
 		}
 	}

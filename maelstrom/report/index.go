@@ -150,7 +150,7 @@ func writeIndex(w *bufio.Writer, dir string, run *history.Run, results check.Res
 			page.MorePlots = append(page.MorePlots, plot.name)
 		}
 	}
-	for _, e := range results.Exhibits {
+	for _, e := range results.Attachments {
 		if e.Title == "" || len(page.Exhibits) == exhibitsMax {
 			page.Files = append(page.Files, e.Name)
 			continue

@@ -157,7 +157,7 @@ func TestHeadline(t *testing.T) {
 // What checkers show is written, and stands on the page.
 func TestExhibits(t *testing.T) {
 	results := sampleResults
-	results.Exhibits = []check.Exhibit{{Name: "elle/G1c.svg", Title: "a cycle", Content: []byte("<svg/>")}, {Name: "why.txt", Title: "in words", Content: []byte("a <b>")},
+	results.Attachments = []check.Attachment{{Name: "elle/G1c.svg", Title: "a cycle", Content: []byte("<svg/>")}, {Name: "why.txt", Title: "in words", Content: []byte("a <b>")},
 		{Name: "more.edn", Content: []byte("{}")}}
 	page := write(t, &history.Run{}, results, Options{})["index.html"]
 	for _, want := range []string{`<img src="elle/G1c.svg" alt="a cycle">`, "a &lt;b&gt;", `<a href="more.edn">`, `<a href="#explained">`} {
@@ -165,7 +165,7 @@ func TestExhibits(t *testing.T) {
 			t.Errorf("index.html has no %s", want)
 		}
 	}
-	results.Exhibits[0].Name = "../out.svg"
+	results.Attachments[0].Name = "../out.svg"
 	if err := Write(t.TempDir(), &history.Run{}, results, Options{}); err == nil {
 		t.Error("an exhibit outside the folder was written")
 	}

@@ -86,10 +86,10 @@ func Write(dir string, run *history.Run, results check.Results, o Options) error
 	if err := writeFiles(dir, run, slices.Concat(files, plots, whyFiles(o.Why), []file{index})...); err != nil {
 		return fmt.Errorf("report: write %w", err)
 	}
-	return writeExhibits(dir, results.Exhibits)
+	return writeExhibits(dir, results.Attachments)
 }
 
-func writeExhibits(dir string, exhibits []check.Exhibit) error {
+func writeExhibits(dir string, exhibits []check.Attachment) error {
 	for _, e := range exhibits {
 		if !filepath.IsLocal(e.Name) {
 			return fmt.Errorf("report: invalid exhibit name %q", e.Name)
