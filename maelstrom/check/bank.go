@@ -13,10 +13,11 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// bankRejection is the error that answers what cannot be done: a bank's word, as an ok is.
+// bankRejection is the error with which a bank rejects a request. Like an ok reply, it is a final
+// decision.
 const bankRejection = "precondition-failed"
 
-// funds are what an account has, and how much of it is held.
+// funds is an account's posted balance, and the part of it that is on hold.
 type funds struct {
 	Posted int64 `json:"posted"`
 	Held   int64 `json:"held"`
@@ -41,48 +42,52 @@ func (b balances) total() (sum int64) {
 	return sum
 }
 
-// bankRun is what a history says of a bank.
+// A bankRun holds the requests and reads of a bank history.
 type bankRun struct {
 	*operations
-	moneyOps []*moneyOp // by the first time that each was asked for
+	moneyOps []*moneyOp // in order of their first invocation
 	byID     map[string]*moneyOp
 	numHolds int
-	reads    []bankRead // ok, by completion
-	repeats  int        // deeds asked for again
+	reads    []bankRead // the successful reads, in order of completion
+	repeats  int        // invocations that repeat an earlier request
 }
 
-// A moneyOp moves or reserves money. However often it is asked for, it has one effect at most, and one outcome.
+// A moneyOp is a request that moves or reserves money. It may be invoked several times, but it must
+// have a single outcome and take effect at most once.
 type moneyOp struct {
 	kind         string
 	id           string
-	from, to     int // accounts; for capture, void and refund those of the hold
+	from, to     int // account numbers; a capture, void or refund uses its hold's
 	amount       int64
-	hold         *moneyOp // of capture, void and refund
-	holdNumber   int      // of a hold, from 0
-	postedAmount int64    // from payer to payee, if it happens
-	heldDelta    int64    // of what the payer has
+	hold         *moneyOp // the hold that a capture, void or refund refers to
+	holdNumber   int      // holds are numbered from 0
+	postedAmount int64    // the amount that it moves from the payer to the payee
+	heldDelta    int64    // the change in the payer's held amount
 
-	invoked    int // the first time, in the history; of those that may have been taken
-	done       int // the first time that the outcome was said; -1: never
+	invoked    int // the index of the first invocation that may have taken effect
+	done       int // the index of the first completion with an outcome, or -1
 	rejected   bool
-	okAt       []int // completions
-	rejectedAt []int // "
+	okAt       []int // the completions that acknowledged it
+	rejectedAt []int // the completions that rejected it
 }
 
-// isAcked and unsure say what is known when all is over.
+// isAcked and isUnknown report the request's outcome at the end of the history.
 func (d *moneyOp) isAcked() bool   { return d.done >= 0 && !d.rejected }
 func (d *moneyOp) isUnknown() bool { return d.done < 0 }
 
-// bankRead is an ok read.
+// A bankRead is a successful read of all balances.
 type bankRead struct {
 	invoked, done int
 	balances
 	final bool
 }
 
-// checkBank wants what Jepsen's test of a bank wants: every read shows the same total, and no account that has paid more
-// than it had, with what is held counted as paid. And more: a deed has one outcome and one effect however often it is asked
-// for; a hold ends once; final reads show what was acknowledged; and all operations together are strictly serializable.
+// checkBank applies the rules of Jepsen's bank test: every read shows the same total, and no
+// account is overdrawn, counting held funds as spent. It also applies these rules:
+//   - A repeated request has a single outcome and a single effect.
+//   - A hold is settled at most once.
+//   - The final reads reflect the acknowledged requests.
+//   - The whole history is strictly serializable.
 func checkBank(ops *operations, j *judge) upstreamResult {
 	b := newBankRun(ops)
 	malformed, torn := j.newRule("reads"), j.newRule("reads", "torn")
@@ -92,7 +97,7 @@ func checkBank(ops *operations, j *judge) upstreamResult {
 	b.checkOverdrafts(overdrawn)
 	b.checkSettledOnce(settledTwice)
 	badReads := malformed.count + torn.count + overdrawn.count
-	if badReads+settledTwice.count == 0 { // otherwise it is known what is wrong, in clearer words
+	if badReads+settledTwice.count == 0 { // otherwise those rules describe the bug more clearly
 		twoOutcomes, finals := j.newRule("requests", "refused"), j.newRule("final reads", "wrong-effect")
 		b.checkSingleOutcome(twoOutcomes)
 		b.checkFinalReads(finals)
@@ -102,16 +107,17 @@ func checkBank(ops *operations, j *judge) upstreamResult {
 	}
 	ops.requireFinal(j, "read", "final read")
 	b.requireEvidence(j)
-	return upstreamResult{j.verdict(), b.resultFields(badReads)} // upstream has no bank: its word is ours
+	// Upstream has no bank workload, so it gets our verdict.
+	return upstreamResult{j.verdict(), b.resultFields(badReads)}
 }
 
 func newBankRun(ops *operations) *bankRun {
 	b := &bankRun{operations: ops, byID: map[string]*moneyOp{}}
-	for _, holds := range []bool{true, false} { // holds first: others refer to them
+	for _, holds := range []bool{true, false} { // holds go first, because other requests refer to them
 		for i, op := range ops.Invocations() {
 			var v workload.BankValue
 			if op.F == "read" || (op.F == "hold") != holds ||
-				json.Unmarshal(op.Value, &v) != nil { // the harness makes none such
+				json.Unmarshal(op.Value, &v) != nil { // the harness never generates invalid values
 				continue
 			}
 			d := b.byID[v.ID]
@@ -151,13 +157,14 @@ func (b *bankRun) newMoneyOp(kind string, v workload.BankValue) *moneyOp {
 	return d
 }
 
-// parseAccount returns the number of an account that the harness named.
+// parseAccount converts an account name that the harness generated to its number.
 func parseAccount(name string) int {
 	n, _ := strconv.Atoi(name)
 	return min(max(n, 0), workload.BankAccounts-1)
 }
 
-// addAttempt notes that a deed was asked for. An answer that says that nothing was decided makes it as if it had not been.
+// addAttempt records the invocation of d at index i, and its outcome. It ignores an attempt that
+// definitely failed before the bank made a decision.
 func (b *bankRun) addAttempt(d *moneyOp, i int) {
 	done := b.partner[i]
 	var completion *history.Op
@@ -184,7 +191,7 @@ func (b *bankRun) addAttempt(d *moneyOp, i int) {
 	}
 }
 
-// parseReads parses the reads, and says which show something else than funds of the accounts.
+// parseReads fills in b.reads, and records a violation for each malformed read.
 func (b *bankRun) parseReads(violations *rule) {
 	for i, op := range b.ClientOps() {
 		if op.Type != history.OK || op.F != "read" || b.partner[i] < 0 {
@@ -199,7 +206,8 @@ func (b *bankRun) parseReads(violations *rule) {
 	}
 }
 
-// parse returns what is wrong with the value of a read; "": nothing.
+// parse fills in the balances from a read's value. It returns a description of the problem if the
+// value is malformed, and otherwise "".
 func (r *bankRead) parse(value json.RawMessage) string {
 	var byAccount map[string]*funds
 	dec := json.NewDecoder(bytes.NewReader(value))
@@ -239,7 +247,7 @@ func (r *bankRead) name() string {
 	return "read"
 }
 
-// String shows the accounts in order: what each has, and of that what is held.
+// String lists each account's posted balance and held amount, in order.
 func (b balances) String() string {
 	text := ""
 	for i, f := range b {
@@ -274,7 +282,8 @@ func (b *bankRun) checkSingleOutcome(violations *rule) {
 	}
 }
 
-// checkSettledOnce says which holds were captured and voided, or captured, voided or refunded twice.
+// checkSettledOnce finds holds that were both captured and voided, or that were captured, voided or
+// refunded twice.
 func (b *bankRun) checkSettledOnce(violations *rule) {
 	type settlement struct {
 		hold     *moneyOp
@@ -297,7 +306,7 @@ func (b *bankRun) checkSettledOnce(violations *rule) {
 	}
 }
 
-// effectOn is what a deed that happens adds to an account's funds.
+// effectOn returns the changes that a successful d makes to an account's posted and held amounts.
 func (d *moneyOp) effectOn(account int) (posted, held int64) {
 	switch account {
 	case d.from:
@@ -308,15 +317,15 @@ func (d *moneyOp) effectOn(account int) (posted, held int64) {
 	return 0, 0
 }
 
-// checkFinalReads says which final reads show something else than the effects of what was acknowledged, each once, with or
-// without any of those deeds of which nobody knows.
+// checkFinalReads finds final reads that do not equal the result of applying each acknowledged
+// request once, plus any subset of the requests with an unknown outcome.
 func (b *bankRun) checkFinalReads(violations *rule) {
 	var posted, held [workload.BankAccounts]intervals
 	for i := range posted {
 		posted[i], held[i] = b.possibleFinalFunds(i)
 	}
 	for _, r := range b.reads {
-		if !r.final || r.total() != openingBalances().total() { // that is said elsewhere
+		if !r.final || r.total() != openingBalances().total() { // checkTotals reports a wrong total
 			continue
 		}
 		for i, f := range r.balances {
@@ -334,7 +343,8 @@ func (b *bankRun) checkFinalReads(violations *rule) {
 	}
 }
 
-// possibleFinalFunds is what an account can have when all is over.
+// possibleFinalFunds returns the posted and held amounts that an account may have at the end of the
+// run.
 func (b *bankRun) possibleFinalFunds(account int) (posted, held intervals) {
 	initial := openingBalances()[account]
 	posted, held = intervals{{initial.Posted, initial.Posted}}, intervals{{initial.Held, initial.Held}}
@@ -350,8 +360,9 @@ func (b *bankRun) possibleFinalFunds(account int) (posted, held intervals) {
 	return posted, held
 }
 
-// markBankOpsSucceeded says of all kinds of deeds that they were done if one of them was done or refused: some are so rare, or refused
-// so often, that the bank is not to blame.
+// markBankOpsSucceeded counts every kind of money operation as successful if the bank acknowledged
+// or rejected any of them. Some kinds are so rare, or so often rightly rejected, that a correct
+// bank may never acknowledge one.
 func markBankOpsSucceeded(ops *operations, succeeded map[string]bool) {
 	decided := false
 	for _, op := range ops.ClientOps() {
@@ -362,7 +373,8 @@ func markBankOpsSucceeded(ops *operations, succeeded map[string]bool) {
 	}
 }
 
-// requireEvidence says whether there was anything to find.
+// requireEvidence marks the run as untested if it has no acknowledged request or no successful
+// read.
 func (b *bankRun) requireEvidence(j *judge) {
 	switch {
 	case !slices.ContainsFunc(b.moneyOps, (*moneyOp).isAcked):
@@ -372,7 +384,7 @@ func (b *bankRun) requireEvidence(j *judge) {
 	}
 }
 
-// resultFields are as of Jepsen's checker of a bank, and some of ours.
+// resultFields returns the fields of Jepsen's bank checker, and some of our own.
 func (b *bankRun) resultFields(badReads int) edn.Map {
 	var acked, rejected, unknown, held int
 	for _, d := range b.moneyOps {

@@ -13,10 +13,12 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// A Verdict is what a checker says; the lowest of the parts is that of the whole.
+// A Verdict is the result of a checker. The verdict of a run is the minimum of its checkers'
+// verdicts.
 type Verdict uint8
 
-// False: what was promised did not hold. Unknown: nobody can say, as when nothing was put to the test.
+// False means that a guarantee was violated. Unknown means that the history allows no conclusion,
+// for example because the run tested nothing.
 const (
 	False Verdict = iota
 	Unknown
@@ -36,7 +38,7 @@ func (v Verdict) EDN() any {
 
 func (v Verdict) String() string { return [...]string{"false", "unknown", "true"}[v] }
 
-// verdictOf is True if all is well, else False.
+// verdictOf converts a bool to True or False.
 func verdictOf(valid bool) Verdict {
 	if valid {
 		return True
@@ -44,17 +46,18 @@ func verdictOf(valid bool) Verdict {
 	return False
 }
 
-// Options of Check.
+// Options configures Check. Reports store it as JSON under these field names.
 type Options struct {
-	Compat       bool    // upstream's verdict, with what it overlooks (specification section 9)
-	Availability float64 // the least fraction of operations that must be ok; 0: any, 1: total
-	NemesisAsked bool    // faults were wanted
-	// Fresh: counters' reads must have everything that was acknowledged Staleness before them. Otherwise they need not
-	// before the end, as upstream's counters are eventually consistent; how old they were is measured.
+	Compat       bool    // use upstream's verdict, which misses some bugs (specification section 9)
+	Availability float64 // the minimum fraction of operations that must succeed, from 0 to 1
+	NemesisAsked bool    // the user requested faults
+	// Fresh requires a counter read to include every add that was acknowledged at least Staleness
+	// before it. Otherwise only the final reads must, because upstream's counters are eventually
+	// consistent, and staleness is only measured.
 	Fresh     bool
 	Staleness time.Duration
-	Models    []string // of consistency, that transactions must keep; none: strict-serializable
-	Wanted    int      // operations that clients were to make before the last phase; 0: any number
+	Models    []string // the consistency models for transactions; the default is strict-serializable
+	Wanted    int      // the planned number of operations before the final phase, or 0 for any
 
 	// Causal and LoggedOnce add rules that only our own nodes have to follow. See builtin.go.
 	Causal     bool `json:",omitempty"`
@@ -63,17 +66,17 @@ type Options struct {
 	Progress bool `json:",omitempty"`
 }
 
-// Results are what is found in a run.
+// Results holds the verdicts of a run and the evidence for them.
 type Results struct {
-	Valid       Verdict   // the verdict: ours, or with Options.Compat upstream's
-	Ours        Verdict   // by our rules
-	Upstream    Verdict   // by upstream's
-	Vacuous     string    // why nothing was put to the test; "" if something was
-	Reasons     []string  // why Ours is not True, a sentence each, the most telling first
-	Fields      edn.Map   // results.edn
-	Missing     []Missing // what nodes lack at the end
+	Valid       Verdict   // Ours, or Upstream if Options.Compat is set
+	Ours        Verdict   // the verdict under our rules
+	Upstream    Verdict   // the verdict under upstream Maelstrom's rules
+	Vacuous     string    // why the run tested nothing, or "" if it tested something
+	Reasons     []string  // sentences on why Ours is not True, most informative first
+	Fields      edn.Map   // the content of results.edn
+	Missing     []Missing // the values that final reads did not return
 	Attachments []Attachment
-	Options     Options // of Check
+	Options     Options // the options that were passed to Check
 
 	Broken   []string        // names of the rules behind Reasons and the notes; see Rules
 	Outcomes Outcomes        // by the same rules as Valid
@@ -89,7 +92,7 @@ func (r Results) Notes() edn.Vector {
 	return notes
 }
 
-// A upstreamResult is one of upstream's checkers' results.
+// An upstreamResult is the result of one of upstream's checkers.
 type upstreamResult struct {
 	valid  Verdict
 	fields edn.Map // without :valid?
@@ -97,7 +100,8 @@ type upstreamResult struct {
 
 func (p upstreamResult) edn() edn.Map { return append(edn.Of("valid?", p.valid.EDN()), p.fields...) }
 
-// checkers has for each workload what judges the operations: by our rules, into the judge, and by upstream's.
+// checkers maps each workload to its checker. A checker reports to the judge under our rules, and
+// returns the result under upstream's rules.
 var checkers = map[string]func(*operations, *judge) upstreamResult{
 	"echo":       checkEcho,
 	"unique-ids": checkUniqueIDs,
@@ -119,15 +123,17 @@ func checkUnknownWorkload(ops *operations, j *judge) upstreamResult {
 	return upstreamResult{Unknown, edn.Of("error", problem)}
 }
 
-// Check judges a run of one of the workloads
-//   - echo: the value of an "echo" is what is sent, and when it is ok the body of the reply,
-//   - unique-ids: the value of a "generate" that is ok is the id,
-//   - broadcast: the value of a "broadcast" is the message, and of a "read" that is ok the array of messages,
-//   - g-counter, pn-counter: the value of an "add" is the delta, and of a "read" that is ok the sum,
-//   - g-set: the value of an "add" is the element, and of a "read" that is ok the array of elements,
-//   - lin-kv: the value is the key and what belongs to it: of a "read" that is ok, and of a "write", a value, of a "cas" two,
-//   - txn-list-append, txn-rw-register: the value of a "txn" is its micro-operations, when it is ok with what was read,
-//   - bank: the value of a deed is what it was asked with, and of a "read" that is ok what each account has.
+// Check returns the verdicts of a run. The values of the operations depend on the workload:
+//   - echo: an "echo" has the payload, and its ok completion has the body of the reply.
+//   - unique-ids: an ok "generate" has the ID.
+//   - broadcast: a "broadcast" has the message, and an ok "read" has the array of messages.
+//   - g-counter, pn-counter: an "add" has the delta, and an ok "read" has the sum.
+//   - g-set: an "add" has the element, and an ok "read" has the array of elements.
+//   - lin-kv: the value is [key, v] for a "write" or an ok "read", and [key, [from, to]] for a
+//     "cas".
+//   - txn-list-append, txn-rw-register: a "txn" has its micro-operations, and its ok completion
+//     includes the results of the reads.
+//   - bank: a money operation has its request, and an ok "read" has the funds of each account.
 func Check(run *history.Run, o Options) Results {
 	ops, j := newOperations(run, o), &judge{}
 	ops.noteFewOperations(o.Wanted, j)

@@ -13,29 +13,31 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// counterRun is what a history says of a counter.
+// A counterRun holds the adds and reads of a counter history.
 //
-// What an add does to the counter is known but for when, and for adds that were not acknowledged whether. So a read can
-// only show a sum between two bounds: each add that was invoked before the read ended may be in it, and each that was
-// acknowledged before the read began is, if reads are to be fresh. An add that was refused with a definite error is in no
-// read.
+// The delta of each add is known, but not the moment at which it took effect, or whether an
+// unacknowledged add took effect at all. A read must therefore return a sum between two bounds. It
+// may include any add that was invoked before the read completed. If reads must be fresh, it must
+// include every add that was acknowledged before the read was invoked. It never includes an add
+// that got a definite error.
 type counterRun struct {
 	*operations
-	// The adds that may have happened, by invocation, with sums of their increases and of their decreases up to each.
+	// invoked lists the adds that may have taken effect, in order of invocation.
 	invoked []addition
-	// And those of them that were ok, by completion.
+	// acked lists the acknowledged adds, in order of completion.
 	acked []addition
-	reads []counterRead // ok, by completion
+	reads []counterRead // the successful reads, in order of completion
 }
 
-// addition is an add, with what it and those before it in its list add up to.
+// An addition is an add in a list, with the running totals of the positive and the negative deltas
+// up to and including it.
 type addition struct {
-	at                   int // its invocation, or its completion
+	at                   int // the index of its invocation or completion, depending on the list
 	delta                int64
 	increases, decreases int64
 }
 
-// counterRead is an ok read.
+// A counterRead is a successful read.
 type counterRead struct {
 	invoked, done int
 	value         int64
@@ -52,7 +54,7 @@ type CounterSummary struct {
 }
 
 // checkCounter requires every read to return a sum that was possible at the time, and final reads
-// to include every acknowledged add. If grows is set, no client may see the counter decrease.
+// to include every acknowledged add. If growOnly is set, no client may see the counter decrease.
 func checkCounter(ops *operations, j *judge, growOnly bool) upstreamResult {
 	c := newCounterRun(ops, j.newRule("reads"))
 	finals := j.newRule("final reads", "wrong-sum")
@@ -108,7 +110,7 @@ func newCounterRun(ops *operations, malformed *rule) *counterRun {
 	return c
 }
 
-// parseDelta reads a delta that the harness made itself.
+// parseDelta parses a delta that the harness generated, which is always valid.
 func parseDelta(value json.RawMessage) int64 {
 	n, _ := raw.Integer(value)
 	return n
@@ -119,12 +121,12 @@ func appendAddition(adds []addition, at int, delta int64) []addition {
 	return append(adds, addition{at, delta, last.increases + max(delta, 0), last.decreases + min(delta, 0)})
 }
 
-// countBefore returns how many of the additions are before an index of the history.
+// countBefore returns how many of the additions precede the index at in the history.
 func countBefore(adds []addition, at int) int {
 	return sort.Search(len(adds), func(i int) bool { return adds[i].at >= at })
 }
 
-// runningTotals returns the sums of the first additions.
+// runningTotals returns the totals of the first count additions.
 func runningTotals(adds []addition, count int) addition {
 	if count == 0 {
 		return addition{}
@@ -138,14 +140,16 @@ func (c *counterRun) ackedSum() int64 {
 	return totals.increases + totals.decreases
 }
 
-// bounds are what a read can show at least and at most that has the first acknowledged additions, so many of them.
+// bounds returns the lowest and the highest sum that r may return if it includes the first numAcked
+// acknowledged adds.
 func (c *counterRun) bounds(r counterRead, numAcked int) (low, high int64) {
 	possible := runningTotals(c.invoked, countBefore(c.invoked, r.done))
 	certain := runningTotals(c.acked, numAcked)
 	return certain.increases + possible.decreases, certain.decreases + possible.increases
 }
 
-// checkBounds finds reads that show what cannot have been added, fresh or stale. Of final ones more is demanded.
+// checkBounds finds reads whose sum is impossible even for a stale read. It skips the final reads,
+// which have a stricter check.
 func (c *counterRun) checkBounds(violations *rule) {
 	for _, r := range c.reads {
 		if low, high := c.bounds(r, 0); !r.final && (r.value < low || r.value > high) {
@@ -156,7 +160,7 @@ func (c *counterRun) checkBounds(violations *rule) {
 	}
 }
 
-// checkMonotonic finds where a process was shown less than before.
+// checkMonotonic finds reads that returned less than the same process's previous read.
 func (c *counterRun) checkMonotonic(violations *rule) {
 	last := map[int]counterRead{}
 	for _, r := range c.reads {
@@ -170,7 +174,8 @@ func (c *counterRun) checkMonotonic(violations *rule) {
 	}
 }
 
-// checkFinalReads finds final reads that are not the sum of the adds that can have happened.
+// checkFinalReads finds final reads that do not equal the sum of the acknowledged adds plus any
+// subset of the adds with an unknown outcome.
 func (c *counterRun) checkFinalReads(violations *rule, j *judge) {
 	expected, withRejected := c.acceptableSums(false), c.acceptableSums(true)
 	for _, r := range c.reads {
@@ -194,7 +199,7 @@ func (c *counterRun) checkFinalReads(violations *rule, j *judge) {
 	}
 }
 
-// checkFinalReadsAgree finds final reads that differ, though each for itself could be right.
+// checkFinalReadsAgree finds final reads that differ, even if each is acceptable on its own.
 func (c *counterRun) checkFinalReadsAgree(violations *rule) {
 	var first *counterRead
 	for i := range c.reads {
@@ -211,8 +216,9 @@ func (c *counterRun) checkFinalReadsAgree(violations *rule) {
 	}
 }
 
-// staleness returns how old what a read shows is at least: how long before the read the first addition that it may lack was
-// acknowledged; lacks is its number, and false says that the read may well be fresh.
+// staleness returns the minimum age of a stale read, which is the time from the acknowledgment of
+// the first add that it may have missed to its invocation. firstMissing is that add's index in
+// c.acked. stale is false if the read could be fresh.
 func (c *counterRun) staleness(r counterRead) (age time.Duration, firstMissing int, stale bool) {
 	acked := countBefore(c.acked, r.invoked)
 	canInclude := func(count int) bool {
@@ -221,7 +227,8 @@ func (c *counterRun) staleness(r counterRead) (age time.Duration, firstMissing i
 	}
 	for firstMissing = acked; firstMissing > 0 && !canInclude(firstMissing); firstMissing-- {
 	}
-	if firstMissing == acked || !canInclude(0) || r.final { // what is impossible is not old; of final reads more is demanded
+	// Other rules cover impossible reads and final reads.
+	if firstMissing == acked || !canInclude(0) || r.final {
 		return 0, 0, false
 	}
 	return c.Ops[r.invoked].Time - c.Ops[c.acked[firstMissing].at].Time, firstMissing, true
@@ -263,7 +270,8 @@ func (c *counterRun) checkStaleness(j *judge) edn.Map {
 	return edn.Of("read-count", len(c.reads), "stale-count", count, "worst-stale-ms", worstAge.Milliseconds())
 }
 
-// requireEvidence says whether there was anything to find.
+// requireEvidence marks the run as untested if no acknowledged add changed the counter, or if no
+// read succeeded.
 func (c *counterRun) requireEvidence(j *judge) {
 	switch total := runningTotals(c.acked, len(c.acked)); {
 	case len(c.acked) == 0:
@@ -275,7 +283,8 @@ func (c *counterRun) requireEvidence(j *judge) {
 	}
 }
 
-// upstream returns pn-counter's results: it looks at final reads alone, and takes it for well if there is none.
+// upstream returns the result of upstream's pn-counter checker. It checks only the final reads, and
+// passes if there are none.
 func (c *counterRun) upstream() upstreamResult {
 	acceptable := c.acceptableSums(true)
 	finals, ranges, errors := edn.Vector{}, edn.Vector{}, edn.Vector(nil)

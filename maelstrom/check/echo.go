@@ -16,7 +16,8 @@ func checkEcho(ops *operations, j *judge) upstreamResult {
 		done := ops.partner[i]
 		switch node := ops.node(i); {
 		case ops.gotNoReply(i) && wasKilledOrPaused(ops.faults, node, request.Time, ops.endTime(i)):
-		case done >= 0 && ops.Ops[done].Exception != "" && len(ops.Findings) > 0: // a finding explains it
+		// A finding already explains the exception.
+		case done >= 0 && ops.Ops[done].Exception != "" && len(ops.Findings) > 0:
 		case ops.gotNoReply(i) || !ops.succeeded(i):
 			missing.record(node, "%s did not echo a request: the request with %s %s",
 				node, truncate(request.Value), ops.describeFailure(done))
@@ -28,8 +29,9 @@ func checkEcho(ops *operations, j *judge) upstreamResult {
 	return ops.upstreamEcho()
 }
 
-// upstreamEcho looks at pairs of an invocation and an ok or a fail (pair-index in knossos/history.clj), and so overlooks echoes of
-// which nobody knows what became.
+// upstreamEcho returns the result of upstream's echo checker. That pairs invocations only with ok
+// and fail completions (pair-index in knossos/history.clj), so it overlooks echoes with an unknown
+// outcome.
 func (o *operations) upstreamEcho() upstreamResult {
 	errors := edn.Vector{}
 	for i, completion := range o.ClientOps() {
@@ -48,7 +50,7 @@ func echoMatches(reply, sent json.RawMessage) bool {
 	return edn.Canonical(echoField(reply)) == edn.Canonical(sent)
 }
 
-// echoField returns what a reply's body has under "echo", the whole body if there is none.
+// echoField returns the "echo" member of a reply's body, or the whole body if it has none.
 func echoField(reply json.RawMessage) json.RawMessage {
 	if value := raw.Get(reply, "echo"); value != nil {
 		return value

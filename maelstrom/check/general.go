@@ -13,17 +13,17 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// The checks that all workloads share.
+// This file has the checks that apply to all workloads.
 
-// opCounts are of client operations.
+// opCounts counts the clients' operations.
 type opCounts struct {
 	invoked   int
 	all       completionCounts
 	byF       map[string]*completionCounts
-	succeeded map[string]bool // F → one was ok, or, of a bank, what is as good
+	succeeded map[string]bool // by F, whether any operation succeeded; see also markBankOpsSucceeded
 }
 
-// completionCounts are counts by how operations ended, by history.Type.
+// completionCounts counts completions, indexed by history.Type.
 type completionCounts [history.Info + 1]int
 
 func (c completionCounts) total() int { return c[history.OK] + c[history.Fail] + c[history.Info] }
@@ -39,7 +39,8 @@ func countOps(ops *operations) opCounts {
 			c.byF[op.F] = &completionCounts{}
 		}
 		c.byF[op.F][op.Type]++
-		c.succeeded[op.F] = c.succeeded[op.F] || op.Type == history.OK || op.F == "crash" // which kafka's clients want
+		// kafka's clients crash on purpose.
+		c.succeeded[op.F] = c.succeeded[op.F] || op.Type == history.OK || op.F == "crash"
 		c.all[op.Type]++
 	}
 	if ops.Workload == "bank" {
@@ -48,10 +49,12 @@ func countOps(ops *operations) opCounts {
 	return c
 }
 
-// minCASAttempts: a cas of lin-kv expects one value of five, so that fewer may all be refused by chance.
+// A lin-kv cas expects one of five values, so with fewer than minCASAttempts attempts, all of them
+// may fail by chance.
 const minCASAttempts = 40
 
-// mayFailByChance says whether chance can be the reason that no operation was ok: few were answered, or asked for if none was.
+// mayFailByChance reports whether there were too few attempts of f to expect a success. It counts
+// the definite failures, or all completions if there are none.
 func (c completionCounts) mayFailByChance(f string) bool {
 	return f == "cas" && cmp.Or(c[history.Fail], c.total()) < minCASAttempts
 }
@@ -180,7 +183,7 @@ func checkFaultExposure(ops *operations, faultsRequested bool, j *judge) edn.Map
 	)
 }
 
-// wasKilledOrPaused says whether a node was killed or paused at any time from one to another.
+// wasKilledOrPaused reports whether the node was killed or paused at any time between from and to.
 func wasKilledOrPaused(faults []history.Fault, node string, from, to time.Duration) bool {
 	return slices.ContainsFunc(faults, func(f history.Fault) bool {
 		return (f.Name == "kill" || f.Name == "pause") &&
@@ -192,7 +195,7 @@ func isPartition(f history.Fault) bool { return f.Name == "partition" || f.Name 
 
 func overlaps(f history.Fault, from, to time.Duration) bool { return from <= f.To && f.From <= to }
 
-// hasTargets returns whether a fault affected any node or link.
+// hasTargets reports whether a fault affected any node or link.
 func hasTargets(f history.Fault) bool {
 	t := f.Targets()
 	return t.Word != "" || len(t.Nodes) > 0 || len(slices.Concat(slices.Collect(maps.Values(t.Cut))...)) > 0

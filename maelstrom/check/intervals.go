@@ -7,16 +7,16 @@ import (
 	"strconv"
 )
 
-// intervals are integers: those from low to high of each, ascending and apart.
+// intervals is a set of integers, stored as sorted, disjoint, inclusive ranges.
 type intervals []interval
 
 type interval struct{ low, high int64 }
 
-// maxIntervals bounds them; beyond it they are taken together, so that more is accepted. Deltas of one digit come
-// nowhere near.
+// maxIntervals limits the size of a set. Further ranges are merged, which makes the check more
+// lenient. Single-digit deltas stay far below the limit.
 const maxIntervals = 10_000
 
-// unionShifted returns the integers, and those that are delta more. Intervals that touch are one.
+// unionShifted returns the union of v and v.shifted(delta). It merges adjacent ranges.
 func (v intervals) unionShifted(delta int64) intervals {
 	all := slices.Concat(v, v.shifted(delta))
 	slices.SortFunc(all, func(a, b interval) int { return cmp.Compare(a.low, b.low) })
@@ -35,7 +35,7 @@ func (v intervals) contains(n int64) bool {
 	return slices.ContainsFunc(v, func(iv interval) bool { return iv.low <= n && n <= iv.high })
 }
 
-// nearest returns of the integers the one that is nearest to n.
+// nearest returns the member of the set that is closest to n.
 func (v intervals) nearest(n int64) int64 {
 	best := v[0].low
 	for _, iv := range v {
@@ -58,7 +58,7 @@ func (v intervals) String() string {
 	return joinWith(texts, "or")
 }
 
-// shifted returns the integers that are delta more.
+// shifted returns the set with delta added to each member.
 func (v intervals) shifted(delta int64) intervals {
 	result := slices.Clone(v)
 	for i := range result {

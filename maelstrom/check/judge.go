@@ -9,25 +9,27 @@ import (
 	"dongne/maelstrom/edn"
 )
 
-// A judge collects the violations, open questions and notes of our rules, most useful first.
+// A judge collects the results of our own rules for one run. It reports them in the order in which
+// the rules were created, so checkers create the most informative rules first.
 type judge struct {
 	rules, doubtRules []*rule
 	untestedReason    string
-	notes             []string // never change the verdict
+	notes             []string // remarks that never change the verdict
 	notedRules        []string // names of the rules that only produced a note
 	missing           []Missing
 	attachments       []Attachment
 	counter           *CounterSummary
 }
 
-// An Attachment is a file that a checker adds to the report, so that people see why.
+// An Attachment is a file that a checker adds to the report to illustrate a failure.
 type Attachment struct {
-	Name    string // below the run's folder: "elle/G-single.svg", "independent/3/linear.html"
-	Title   string // what it shows, in words; "": it is a file, and no part of the page
+	Name    string // the path in the run's directory, such as "elle/G-single.svg"
+	Title   string // the caption; without one, the file is not shown on the report's page
 	Content []byte
 }
 
-// attach adds an exhibit; the most telling come first. An .svg is shown on the page, and so is a short .txt.
+// attach adds an attachment. Callers add the most informative ones first. The report's page shows
+// .svg files and short .txt files inline.
 func (j *judge) attach(name, title string, content []byte) {
 	j.attachments = append(j.attachments, Attachment{name, title, content})
 }
@@ -38,13 +40,13 @@ func (j *judge) attach(name, title string, content []byte) {
 // recognizes a failure by the words before the colon, so these must not vary with the evidence.
 type rule struct {
 	names       []string // see Rules
-	subject     string   // what violates it, in the plural: "reads"; empty for events
+	subject     string   // a plural noun for the violating items, such as "reads"; empty for events
 	firstReason string
 	count       int
-	nodes       []string // that violated it, each once
+	nodes       []string // the distinct nodes that violated it
 }
 
-// record records a violation. The node is empty if no single node is responsible.
+// record adds a violation. The node is empty if no single node is responsible.
 func (r *rule) record(node, format string, args ...any) {
 	r.count++
 	if r.count == 1 {
@@ -103,7 +105,8 @@ func (j *judge) newDoubtRule(subject string) *rule {
 	return j.doubtRules[len(j.doubtRules)-1]
 }
 
-// markInvalid records violations of one unnamed rule, and unclear records open questions.
+// markInvalid and markUnknown record the reasons, if there are any, as violations of a new unnamed
+// rule. They make the verdict False and Unknown, respectively.
 func (j *judge) markInvalid(reasons ...string) { j.newRule("").recordAll(reasons) }
 func (j *judge) markUnknown(reasons ...string) { j.newDoubtRule("").recordAll(reasons) }
 
@@ -152,7 +155,8 @@ func (j *judge) verdict() Verdict {
 	return True
 }
 
-// reasons returns why the verdict is not True. Violations hide open questions, which they usually cause.
+// reasons returns why the verdict is not True. If the run is invalid, it omits the reasons for
+// Unknown, because the violations usually cause them.
 func (j *judge) reasons() []string {
 	if lines := describeViolated(j.rules); len(lines) > 0 {
 		return lines

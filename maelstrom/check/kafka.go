@@ -12,57 +12,62 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// kafkaRun is what a history says of logs.
+// A kafkaRun holds the logs that a kafka history reveals.
 //
-// Sends that are ok and polls say at which offset of a key a message stands; offsets may have gaps. So an offset's index
-// counts only those at which something stands. Clients send no message twice.
+// Successful sends and polls report the offset of a message in its key's log. Offsets may have
+// gaps, so the checks use a message's index, which counts only the occupied offsets. Clients never
+// send the same message twice.
 type kafkaRun struct {
 	*operations
 	logs       map[string]*kafkaLog  // by key
-	polls      []kafkaPoll           // ok, by completion
-	bySendDone map[int]*kafkaMessage // by the completion of its send
-	lastOK     int                   // completion of the last send or poll that was ok; -1
-	finalStart int                   // the first invocation of the last phase; math.MaxInt: there was none
-	anomalies  map[string][]anomaly  // by upstream's name of the error
+	polls      []kafkaPoll           // the successful polls, in order of completion
+	bySendDone map[int]*kafkaMessage // by the index of the send's completion
+	lastOK     int                   // the completion of the last successful send or poll, or -1
+	finalStart int                   // the first invocation of the final phase, or math.MaxInt
+	anomalies  map[string][]anomaly  // by upstream's name for the type of error
 }
 
-// kafkaLog is the log of a key.
+// A kafkaLog is the log of one key.
 type kafkaLog struct {
 	key      string
 	polled   bool
-	messages []*kafkaMessage          // as they came up
+	messages []*kafkaMessage          // in order of first appearance in the history
 	byValue  map[string]*kafkaMessage // by canonical value
-	byOffset map[int64][]kafkaEntry   // by offset: one message, if all is well
-	offsets  []int64                  // of places, sorted
+	byOffset map[int64][]kafkaEntry   // a correct log has one message per offset
+	offsets  []int64                  // the sorted keys of byOffset
 }
 
-// kafkaEntry is a message that stands somewhere, as the operation says that completed at by.
+// A kafkaEntry is a message at an offset. reportedBy is the index of the completion that reported
+// the offset.
 type kafkaEntry struct {
 	*kafkaMessage
 	offset     int64
 	reportedBy int
 }
 
+// A kafkaMessage is a message that was sent or polled. Its int fields other than index are indexes
+// in the history, or -1 if there is no such operation.
 type kafkaMessage struct {
 	log           *kafkaLog
 	value         json.RawMessage
-	sendInvoked   int          // invocation of its send; -1: nobody sent it
-	sendDone      int          // and its completion; -1: there was none
-	entries       []kafkaEntry // by offset; one, if all is well
-	index         int          // of the last of places; -1: nobody said where it stands
-	prematurePoll int          // completion of a poll that showed it before it was sent; -1
-	firstPoll     int          // completion of the first poll that showed it; -1
+	sendInvoked   int
+	sendDone      int
+	entries       []kafkaEntry // sorted by offset; a correct log has exactly one
+	index         int          // the index in log.offsets of its last entry, or -1
+	prematurePoll int          // the completion of a poll that returned it before it was sent
+	firstPoll     int          // the completion of the first poll that returned it
 }
 
-// kafkaPoll is a poll that was ok.
+// A kafkaPoll is a successful poll.
 type kafkaPoll struct {
 	done    int
-	batches []kafkaBatch // by key
+	batches []kafkaBatch // sorted by key
 }
 
+// A kafkaBatch holds the messages that one poll returned for one key.
 type kafkaBatch struct {
 	log      *kafkaLog
-	messages []kafkaEntry // as they were shown
+	messages []kafkaEntry // in the order of the reply
 }
 
 // checkKafka applies the rules of jepsen/tests/kafka.clj: offsets and messages correspond one to
@@ -125,7 +130,7 @@ func (k *kafkaRun) logFor(key string) *kafkaLog {
 	return log
 }
 
-// messageFor returns the message with that value, a new one if there was none.
+// messageFor returns the message with the given value, and creates it if necessary.
 func (l *kafkaLog) messageFor(value json.RawMessage) *kafkaMessage {
 	canonical := edn.Canonical(value)
 	m := l.byValue[canonical]
@@ -136,7 +141,7 @@ func (l *kafkaLog) messageFor(value json.RawMessage) *kafkaMessage {
 	return m
 }
 
-// addEntry notes where an operation says that a message stands.
+// addEntry records that an operation reported the message at the given offset.
 func (m *kafkaMessage) addEntry(offset int64, reportedBy int) kafkaEntry {
 	p := kafkaEntry{m, offset, reportedBy}
 	if slices.ContainsFunc(m.entries, func(known kafkaEntry) bool { return known.offset == offset }) {
@@ -147,6 +152,7 @@ func (m *kafkaMessage) addEntry(offset int64, reportedBy int) kafkaEntry {
 	return p
 }
 
+// addSend records the invocation or the ok completion of a send at index i.
 func (k *kafkaRun) addSend(i int) error {
 	ok := k.Ops[i].Type == history.OK
 	key, stored, err := workload.ReadSend(k.Ops[i].Value, ok)
@@ -164,6 +170,7 @@ func (k *kafkaRun) addSend(i int) error {
 	return nil
 }
 
+// addPoll records the ok completion of a poll at index i.
 func (k *kafkaRun) addPoll(i int) error {
 	polled, err := workload.ReadPoll(k.Ops[i].Value)
 	if err != nil {
@@ -189,10 +196,11 @@ func (k *kafkaRun) addPoll(i int) error {
 	return nil
 }
 
-// isAcked says whether the message's send was ok.
+// isAcked reports whether the message's send succeeded.
 func (k *kafkaRun) isAcked(m *kafkaMessage) bool { return k.sendOutcome(m) == history.OK }
 
-// sendOutcome returns how the message's send ended; history.Invoke: it did not, or there was none.
+// sendOutcome returns the type of the send's completion, or history.Invoke if the message was never
+// sent or the send never completed.
 func (k *kafkaRun) sendOutcome(m *kafkaMessage) history.Type {
 	if m.sendDone < 0 {
 		return history.Invoke
@@ -200,12 +208,12 @@ func (k *kafkaRun) sendOutcome(m *kafkaMessage) history.Type {
 	return k.Ops[m.sendDone].Type
 }
 
-// sortedLogs returns the logs by key.
+// sortedLogs returns the logs, sorted by key.
 func (k *kafkaRun) sortedLogs() []*kafkaLog {
 	return slices.SortedFunc(maps.Values(k.logs), func(a, b *kafkaLog) int { return cmp.Compare(a.key, b.key) })
 }
 
-// requireEvidence says whether there was anything to find.
+// requireEvidence marks the run as untested if no message was acknowledged, or if none was polled.
 func (k *kafkaRun) requireEvidence(j *judge) {
 	acked, polled := k.countMessages()
 	switch {
@@ -230,7 +238,7 @@ func (k *kafkaRun) noteCrashes(j *judge) {
 	}
 }
 
-// countMessages returns how many messages were acknowledged, and how many polls showed.
+// countMessages returns how many messages were acknowledged, and how many were returned by a poll.
 func (k *kafkaRun) countMessages() (acked, polled int) {
 	k.forEachMessage(func(m *kafkaMessage) {
 		if k.isAcked(m) {

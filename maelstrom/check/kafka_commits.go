@@ -15,7 +15,7 @@ import (
 // is not blamed.
 const (
 	minMissedCommits = 3           // replies that omit a commit
-	minCommitAge     = time.Second // without a fault, from the commit to the request, for a note
+	minCommitAge     = time.Second // the fault-free time from the commit to the listing, for a note
 )
 
 // A commit is a commit_offsets request for one key.
@@ -41,7 +41,7 @@ type missedCommit struct {
 	key     string
 	commit  *commit
 	listing *listing
-	age     time.Duration // without a fault, from the acknowledgment to the listing
+	age     time.Duration // the fault-free time from the acknowledgment to the listing
 }
 
 func (m missedCommit) String() string {

@@ -10,22 +10,24 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// What a picture of a log shows: the offsets at which something is wrong, their neighbours, and who said what of them.
+// The limits and dimensions of the drawing of a log. It shows the anomalous offsets, their
+// neighbors, and the operations that reported them.
 const (
-	maxDrawnLogs      = 8  // logs that are drawn
-	maxDrawnAnomalies = 6  // offsets
-	contextOffsets    = 2  // offsets on each side
-	maxDrawnRows      = 24 // operations
+	maxDrawnLogs      = 8
+	maxDrawnAnomalies = 6  // anomalous offsets per log
+	contextOffsets    = 2  // neighbors on each side of an anomalous offset
+	maxDrawnRows      = 24 // one row per operation
 	tableLeft         = 190
 	columnWidth       = 64
 	rowHeight         = 20
 	tableTop          = 26
-	maxCellChars      = 8   // characters of a message
-	maxFileNameBytes  = 100 // of a file
+	maxCellChars      = 8
+	maxFileNameBytes  = 100
 )
 
-// attachLogDrawings draws the logs in which a message stands at several offsets, or an offset has several messages, or no poll showed
-// what was acknowledged; upstream has those in orders/, too.
+// attachLogDrawings draws each log that has a message at several offsets, several messages at one
+// offset, or an acknowledged message that no poll returned. Like upstream, it puts the files in
+// orders/.
 func (k *kafkaRun) attachLogDrawings(j *judge) {
 	drawn := 0
 	for _, log := range k.sortedLogs() {
@@ -39,7 +41,8 @@ func (k *kafkaRun) attachLogDrawings(j *judge) {
 	}
 }
 
-// anomalousOffsets returns indexes in the log's offsets.
+// anomalousOffsets returns the indexes in log.offsets of the offsets with a conflicting, duplicated
+// or lost message.
 func (k *kafkaRun) anomalousOffsets(log *kafkaLog) (anomalous []int) {
 	for i, offset := range log.offsets {
 		entries := log.byOffset[offset]
@@ -51,8 +54,8 @@ func (k *kafkaRun) anomalousOffsets(log *kafkaLog) (anomalous []int) {
 	return anomalous
 }
 
-// drawLog returns a table as SVG: a column for each offset, a row for each operation that said something about a wrong one, or
-// passed over it.
+// drawLog returns an SVG table with a column for each offset, and a row for each operation that
+// reported or skipped an anomalous offset.
 func (k *kafkaRun) drawLog(log *kafkaLog, anomalous []int) []byte {
 	anomalous = anomalous[:min(len(anomalous), maxDrawnAnomalies)]
 	columns := map[int64]int{} // offset → column
@@ -83,19 +86,20 @@ func (k *kafkaRun) drawLog(log *kafkaLog, anomalous []int) []byte {
 	return d.svg(tableLeft+columnWidth*len(offsets), tableTop+rowHeight*(len(rows)+1))
 }
 
-// A observation is what an operation said of a log.
+// An observation holds the entries of a log that one operation reported. done is the index of its
+// completion.
 type observation struct {
 	done    int
 	entries []kafkaEntry
 }
 
-// observations returns the sends of the messages at wrong offsets, and then the polls that showed one of them, or passed
-// over it.
+// observations returns the sends of the messages at anomalous offsets, followed by the polls that
+// returned or skipped one of those offsets.
 func (k *kafkaRun) observations(log *kafkaLog, anomalous []int) (rows []observation) {
 	for _, i := range anomalous {
 		for _, p := range log.byOffset[log.offsets[i]] {
 			if k.isAcked(p.kafkaMessage) && !slices.ContainsFunc(rows, func(r observation) bool { return r.done == p.sendDone }) {
-				_, stored, _ := workload.ReadSend(k.Ops[p.sendDone].Value, true) // it was read before
+				_, stored, _ := workload.ReadSend(k.Ops[p.sendDone].Value, true) // addSend has validated it
 				rows = append(rows, observation{p.sendDone, []kafkaEntry{{p.kafkaMessage, stored.Offset, p.sendDone}}})
 			}
 		}
@@ -115,7 +119,7 @@ func (k *kafkaRun) observations(log *kafkaLog, anomalous []int) (rows []observat
 	return rows[:min(len(rows), maxDrawnRows)]
 }
 
-// A svgTable is a table in SVG.
+// An svgTable builds a table as an SVG image. Row -1 is the header.
 type svgTable struct{ bytes.Buffer }
 
 func (d *svgTable) text(x, row int, text, class string) {

@@ -9,12 +9,13 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// hasAmbiguousOffset says that it is not clear where the message stands.
+// hasAmbiguousOffset reports whether the message lacks a unique offset, or shares its offset with
+// another message.
 func (m *kafkaMessage) hasAmbiguousOffset() bool {
 	return len(m.entries) != 1 || len(m.log.byOffset[m.entries[0].offset]) > 1
 }
 
-// describe names the operation that completed at an index: "n1's poll at 3 s".
+// describe names the operation that completed at index i, for example "n1's poll at 3 s".
 func (k *kafkaRun) describe(i int) string {
 	return fmt.Sprintf("%s's %s at %s", k.node(i), k.Ops[i].F, k.at(i))
 }
@@ -67,8 +68,8 @@ func (k *kafkaRun) forEachMessage(visit func(*kafkaMessage)) {
 	}
 }
 
-// checkPhantoms finds messages that were shown before anybody sent them. For upstream that is a cycle in time, and where nobody
-// ever did, the end of the analysis.
+// checkPhantoms finds messages that a poll returned before any client had sent them. Upstream
+// reports this as a real-time cycle, and aborts its analysis if the message was never sent.
 func (k *kafkaRun) checkPhantoms(violations *rule) {
 	k.forEachMessage(func(m *kafkaMessage) {
 		if m.prematurePoll >= 0 {
@@ -78,7 +79,7 @@ func (k *kafkaRun) checkPhantoms(violations *rule) {
 	})
 }
 
-// checkAbortedReads finds messages that were shown though their send was refused.
+// checkAbortedReads finds messages that a poll returned although their send had failed.
 func (k *kafkaRun) checkAbortedReads(violations *rule) {
 	k.forEachMessage(func(m *kafkaMessage) {
 		if m.firstPoll >= 0 && k.sendOutcome(m) == history.Fail {
@@ -89,12 +90,12 @@ func (k *kafkaRun) checkAbortedReads(violations *rule) {
 	})
 }
 
-// checkLost finds acknowledged messages that no poll showed: those that stand before one that was shown, and all others if somebody was
-// still asked in the end.
+// checkLost finds acknowledged messages that no poll returned. Such a message is lost if a poll
+// returned a later message of its log, or if any final poll succeeded.
 func (k *kafkaRun) checkLost(violations *rule) {
 	hasFinalPoll := slices.ContainsFunc(k.polls, func(p kafkaPoll) bool { return k.Ops[p.done].Final })
 	for _, log := range k.sortedLogs() {
-		var lastPolled *kafkaMessage // that was seen
+		var lastPolled *kafkaMessage // the polled message with the highest offset
 		for _, m := range log.messages {
 			if m.firstPoll >= 0 && (lastPolled == nil || m.firstIndex() > lastPolled.firstIndex()) {
 				lastPolled = m
@@ -123,13 +124,14 @@ func (k *kafkaRun) checkLost(violations *rule) {
 	}
 }
 
-// firstIndex is the index of the first of places.
+// firstIndex returns the index in log.offsets of the message's lowest offset.
 func (m *kafkaMessage) firstIndex() int {
 	index, _ := slices.BinarySearch(m.log.offsets, m.entries[0].offset)
 	return index
 }
 
-// checkFinalPolls finds what the last polls of a node lack, and others have shown. Upstream looks at the polls of all nodes as at those of one.
+// checkFinalPolls finds messages that other polls returned but that a node's final polls lack.
+// Upstream misses this, because it combines the polls of all nodes.
 func (k *kafkaRun) checkFinalPolls(violations *rule) {
 	polledByNode := map[string]map[*kafkaMessage]bool{}
 	for _, p := range k.polls {
@@ -164,10 +166,12 @@ func (k *kafkaRun) checkFinalPolls(violations *rule) {
 	}
 }
 
-// positions is where each process was in each log, if it was there since it was assigned it.
+// positions holds the last entry that each process has sent or received in each log, since it was
+// assigned that log.
 type positions map[int]map[*kafkaLog]kafkaEntry
 
-// advance notes where a process is, and returns where it was.
+// advance sets the position of a process to p, and returns its previous position in that log, if
+// any.
 func (f positions) advance(process int, p kafkaEntry) (previous kafkaEntry, ok bool) {
 	if f[process] == nil {
 		f[process] = map[*kafkaLog]kafkaEntry{}
@@ -177,14 +181,15 @@ func (f positions) advance(process int, p kafkaEntry) (previous kafkaEntry, ok b
 	return previous, ok
 }
 
-// assign forgets the logs that a process is no longer assigned.
+// assign forgets the positions in the logs that the assign operation op does not list.
 func (f positions) assign(op *history.Op) {
 	var keys []string
-	json.Unmarshal(op.Value, &keys) // the harness made them
+	json.Unmarshal(op.Value, &keys) // the harness generated the value
 	maps.DeleteFunc(f[op.Process], func(log *kafkaLog, _ kafkaEntry) bool { return !slices.Contains(keys, log.key) })
 }
 
-// checkPollOrder finds where a client was shown messages again, or was not shown some, within a poll or from one to the next.
+// checkPollOrder finds places where a client's polls go backward or skip messages, within one poll
+// or between two consecutive polls.
 func (k *kafkaRun) checkPollOrder(nonmonotonic, skipped *rule) {
 	lastRead, polls := positions{}, k.polls
 	for i, op := range k.ClientOps() {
@@ -209,7 +214,7 @@ func (k *kafkaRun) checkPollOrder(nonmonotonic, skipped *rule) {
 	}
 }
 
-// entriesUntil returns what stands between two places of a log.
+// entriesUntil returns the entries of the log that lie strictly between p and next.
 func (p kafkaEntry) entriesUntil(next kafkaEntry) (entries []kafkaEntry) {
 	if next.index > p.index {
 		for _, offset := range p.log.offsets[p.index+1 : next.index] {
@@ -234,12 +239,13 @@ func (k *kafkaRun) recordBadStep(kind string, a, b kafkaEntry, samePoll bool, vi
 	k.addAnomaly(kind, []kafkaEntry{a, b}, ops...)
 }
 
-// checkSendOrder finds messages of one client that do not stand in the order in which it sent them.
+// checkSendOrder finds messages of one client whose offsets are not in the order in which it sent
+// them.
 func (k *kafkaRun) checkSendOrder(violations *rule) {
 	lastSent := positions{}
 	for i, op := range k.ClientOps() {
 		if op.F == "assign" && op.Type == history.OK {
-			lastSent.assign(op) // upstream's rule, though a send has nothing to do with it
+			lastSent.assign(op) // as upstream does, although assignments do not affect sends
 		}
 		m := k.bySendDone[i]
 		if m == nil || m.index < 0 || op.Type != history.OK && op.Type != history.Info {

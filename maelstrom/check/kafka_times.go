@@ -9,23 +9,23 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// A Lag says by how much a poll lagged behind in a key: how long before it began there was known to be something behind the
-// last message that its process had been shown.
+// A Lag is how far a poll was behind in one key. It is the time from when the process's next unread
+// message was known to exist until the poll was invoked.
 type Lag struct {
-	At      time.Duration // when the poll began
+	At      time.Duration // the time of the poll's invocation
 	Process int
 	Key     string
 	By      time.Duration
 }
 
-// A Wait is the time in which a message was acknowledged, and no poll had shown it.
+// A Wait is the period between the acknowledgment of a message and the first poll that returned it.
 type Wait struct {
 	Key      string
-	From, To time.Duration // To: the end of the run if none ever did
+	From, To time.Duration // To is the end of the run if no poll returned the message
 }
 
-// KafkaTimes returns for how long messages waited in the logs of a run of kafka, and every poll's lags, in the order of the
-// polls' ends.
+// KafkaTimes returns the lags of all polls in a kafka run, in order of completion, and the waits of
+// all acknowledged messages.
 func KafkaTimes(run *history.Run) (lags []Lag, waits []Wait) {
 	k := newKafkaRun(newOperations(run, Options{}), &rule{})
 	k.forEachLag(func(l Lag) { lags = append(lags, l) })
@@ -44,6 +44,7 @@ func KafkaTimes(run *history.Run) (lags []Lag, waits []Wait) {
 	return lags, waits
 }
 
+// forEachLag calls visit for each successful poll and each key that is assigned to its process.
 func (k *kafkaRun) forEachLag(visit func(Lag)) {
 	knownAt := map[*kafkaLog][]time.Duration{}
 	nextOffsets, polls := map[int]map[string]int64{}, k.polls // offsets, by process and key
@@ -74,7 +75,9 @@ func (k *kafkaRun) forEachLag(visit func(Lag)) {
 	}
 }
 
-// firstKnownTimes returns from when on it was known that the log reaches up to each of its offsets, and at last one that is never.
+// firstKnownTimes returns, for each index in log.offsets, the earliest time at which an operation
+// reported that offset or a later one. An extra last element is math.MaxInt64, for a process that
+// has read the whole log.
 func (k *kafkaRun) firstKnownTimes(log *kafkaLog) []time.Duration {
 	times := make([]time.Duration, len(log.offsets)+1)
 	times[len(log.offsets)] = math.MaxInt64

@@ -11,7 +11,8 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// A anomaly is an error that Jepsen's checker knows too: the places that it is about, of one key, and completions of operations.
+// An anomaly is an error that Jepsen's checker also reports. It lists the entries involved, which
+// belong to one key, and the indexes of the relevant completions.
 type anomaly struct {
 	entries []kafkaEntry
 	ops     []int
@@ -21,8 +22,9 @@ func (k *kafkaRun) addAnomaly(kind string, entries []kafkaEntry, ops ...int) {
 	k.anomalies[kind] = append(k.anomalies[kind], anomaly{entries, ops})
 }
 
-// upstream returns the results of Jepsen's checker. Of its cycles only one can be: with one message in each operation,
-// none leads back but by a poll that has ended before what it shows was sent.
+// upstream returns the result of Jepsen's checker. Each operation sends only one message, so just
+// one of Jepsen's cycles is possible: a poll that completes before a message that it returned was
+// sent.
 func (k *kafkaRun) upstream() upstreamResult {
 	if problem := k.upstreamException(); problem != "" {
 		return upstreamResult{Unknown, edn.Of("error", problem)}
@@ -43,7 +45,7 @@ func (k *kafkaRun) upstream() upstreamResult {
 	), details...)}
 }
 
-// anomalyDetails returns what upstream's results have on a type of errors.
+// anomalyDetails returns the entry in upstream's results for one type of anomaly.
 func (k *kafkaRun) anomalyDetails(kind string) any {
 	switch kind {
 	case "empty-transaction-graph":
@@ -61,7 +63,7 @@ func (k *kafkaRun) anomalyDetails(kind string) any {
 	return edn.Of("count", len(k.anomalies[kind]), "errs", errs)
 }
 
-// anomalyEDN has upstream's members.
+// anomalyEDN returns one anomaly with the fields that upstream uses for its type.
 func (k *kafkaRun) anomalyEDN(kind string, f anomaly) edn.Map {
 	a, b := f.entries[0], f.entries[len(f.entries)-1]
 	ops := vector(f.ops, func(i int) any { return k.Ops[i].EDN() })
@@ -84,7 +86,8 @@ func (k *kafkaRun) anomalyEDN(kind string, f anomaly) edn.Map {
 		"skipped", skipped, "ops", ops)
 }
 
-// upstreamException says at what upstream's analysis ends with an exception; "": at nothing.
+// upstreamException returns the exception that would abort upstream's analysis, or "" if there is
+// none.
 func (k *kafkaRun) upstreamException() string {
 	for _, log := range k.sortedLogs() {
 		anyPolled := false
@@ -100,7 +103,8 @@ func (k *kafkaRun) upstreamException() string {
 	return ""
 }
 
-// hasEmptyGraph says that upstream sees no operation that came after another.
+// hasEmptyGraph reports whether upstream's dependency graph has no edges. That is the case if no
+// send or poll was invoked after another had succeeded, and no poll returned a message.
 func (k *kafkaRun) hasEmptyGraph() bool {
 	firstOK, hasOps := math.MaxInt, false // completion that was ok
 	for i, op := range k.ClientOps() {
@@ -120,6 +124,7 @@ func (k *kafkaRun) hasEmptyGraph() bool {
 	})
 }
 
+// infoCauses returns the distinct errors of the sends and polls with an unknown outcome.
 func (k *kafkaRun) infoCauses() edn.Vector {
 	causes, seen := edn.Vector{}, map[history.Error]bool{}
 	for _, op := range k.Ops {
@@ -131,8 +136,9 @@ func (k *kafkaRun) infoCauses() edn.Vector {
 	return causes
 }
 
-const maxUnseenListed = 32 // messages of a key in upstream's results
+const maxUnseenListed = 32 // messages per key in upstream's results
 
+// unseenEDN lists the acknowledged messages that no poll returned, in upstream's format.
 func (k *kafkaRun) unseenEDN() edn.Map {
 	counts, messages := edn.Map{}, edn.Map{}
 	for _, log := range k.sortedLogs() {
@@ -153,7 +159,7 @@ func (k *kafkaRun) unseenEDN() edn.Map {
 	return edn.Of("time", int64(k.Ops[k.lastOK].Time), "unseen", counts, "messages", messages)
 }
 
-// worstLagEDN returns by how much a poll lagged behind at worst.
+// worstLagEDN returns the largest lag of any poll, in upstream's format.
 func (k *kafkaRun) worstLagEDN() edn.Map {
 	worst := Lag{}
 	k.forEachLag(func(l Lag) {
@@ -168,10 +174,11 @@ func (k *kafkaRun) worstLagEDN() edn.Map {
 	return fields.With("lag", worst.By.Seconds())
 }
 
-// offsetsAfterAssign returns where a process reads on that was assigned keys.
+// offsetsAfterAssign returns the next offset to read for each key in the value of an assign
+// operation. Keys that were already assigned keep their offset, and new keys start at 0.
 func offsetsAfterAssign(previous map[string]int64, value json.RawMessage) map[string]int64 {
 	var keys []string
-	json.Unmarshal(value, &keys) // the harness made them
+	json.Unmarshal(value, &keys) // the harness generated the value
 	next := map[string]int64{}
 	for _, key := range keys {
 		next[key] = previous[key]

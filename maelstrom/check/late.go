@@ -8,7 +8,7 @@ import (
 	"dongne/maelstrom/history"
 )
 
-const lateMessageRatio = 10 // one late message in so many changes no figure much
+const lateMessageRatio = 10 // up to one late message in this many barely affects the latencies
 
 // addRunConditions reports limits of the run that are not the nodes' fault: an interruption, or a
 // machine that was too slow. Lag is noted only if it can affect a result that is judged.

@@ -7,36 +7,39 @@ import (
 	"slices"
 )
 
-// The search for an order of the accesses to a register that explains every answer, and in which none comes before one that
-// ended before it began: linearizability (Herlihy and Wing, 1990).
+// This file checks whether the accesses to a register are linearizable (Herlihy and Wing, 1990).
+// They are if some order of them explains every reply and respects real-time order.
 //
-// It goes through the history once, and keeps all that can be the case. Nothing takes place before it must: an access at its
-// end at the latest, and others when the one that ends needs what they write. This is the just-in-time linearization of Lowe,
-// "Testing for linearizability" (2017). It is exponential in what is under way at the same time only, and says with which
-// answer the last explanation is gone.
+// The search makes one pass over the history, and keeps the set of all possible configurations. It
+// linearizes an access as late as it can, which is at the access's completion, or when another
+// access that completes needs its write. This is the just-in-time linearization of Lowe, "Testing
+// for linearizability" (2017). It is exponential only in the number of concurrent accesses, and it
+// identifies the first reply that no order explains.
 
-// neverCompleted is the end of an access of which nobody knows whether it took place.
+// neverCompleted is the completion index of an access whose outcome is unknown.
 const neverCompleted = math.MaxInt
 
-// An access to a register. Values are numbers; 0 is null, which a register is before it is written.
+// An access is a read, write or cas of a register. Values are represented by numbers, and 0 is
+// null, the initial value.
 type access struct {
 	kind          accessKind
-	from, to      int  // what was seen; what was written
-	rejected      bool // it failed, and the error says what was seen
-	invoked, done int  // in the history
-	slot          int  // among those under way, while it is
+	from, to      int  // the value that it read or expected, and the value that it wrote
+	rejected      bool // it failed with an error that reveals something about the value
+	invoked, done int  // indexes in the history
+	slot          int  // its index in linearization.accesses while it is open
 }
 
 type accessKind uint8
 
 const (
 	accessRead      accessKind = iota
-	accessFailedCAS            // a cas that saw something else
-	accessWrite                // all above change nothing
+	accessFailedCAS            // a cas that found a value other than from
+	accessWrite                // the kinds before this one do not change the value
 	accessCAS
 )
 
-// apply returns what the register has after the access; false if it cannot take place.
+// apply returns the register's value after the access. It returns false if the access is impossible
+// with the given value.
 func (a *access) apply(value int) (after int, ok bool) {
 	switch a.kind {
 	case accessRead:
@@ -50,26 +53,29 @@ func (a *access) apply(value int) (after int, ok bool) {
 }
 
 const (
-	maxOpenAccesses = 64      // accesses to a register under way at once, those that never end included
-	maxConfigs      = 1 << 12 // cases looked at when one ends
+	maxOpenAccesses = 64      // concurrent accesses to a register, including those that never complete
+	maxConfigs      = 1 << 12 // configurations that are examined for one completion
 )
 
-// A config is a case: what the register has, and which of the accesses under way took place, a bit for each slot.
+// A config is a possible state of the search. It has the register's value, and a bit for the slot
+// of each open access that has already taken effect.
 type config struct {
 	value   int
 	applied uint64
 }
 
-// A linearization is a search on its way through a history.
+// A linearization is the state of the search at one point in the history.
 type linearization struct {
-	open, unknown uint64 // slots in use; those of accesses that never end
+	open, unknown uint64 // bit masks of the slots in use, and of those that never complete
 	accesses      [maxOpenAccesses]*access
-	earlierEqual  [maxOpenAccesses]uint64 // of an unsure access: those that began before it and would do the same, which are used up first
-	configs       []config
+	// For an unknown outcome, the identical earlier ones, which are applied first.
+	earlierEqual [maxOpenAccesses]uint64
+	configs      []config
 }
 
-// firstNonlinearizable returns the first access whose answer no order explains together with all answers before it. If there is too
-// much to be searched, it is where the search ended.
+// firstNonlinearizable returns the first access whose reply no order explains together with all
+// earlier replies, or nil if there is none. If the search exceeds its limits, it returns the access
+// at which it stopped.
 func firstNonlinearizable(accesses []*access) (*access, searchResult) {
 	l := newLinearization()
 	for _, m := range sortedEvents(accesses) {
@@ -82,8 +88,10 @@ func firstNonlinearizable(accesses []*access) (*access, searchResult) {
 
 func newLinearization() *linearization { return &linearization{configs: []config{{}}} }
 
-// recentAccesses returns the last accesses up to the end of the culprit, at least so many if there are, and what the register had
-// before them: they begin where that is certain. Those that may still take place are among them.
+// recentAccesses returns the accesses that lead up to the culprit's completion, and the register's
+// value before them. It returns at least minCount accesses if possible, and starts at a point where
+// the value is certain. Earlier accesses with an unknown outcome are included if they may still
+// take effect.
 func recentAccesses(accesses []*access, culprit *access, minCount int) (value int, recent []*access) {
 	accesses = slices.DeleteFunc(slices.Clone(accesses), func(a *access) bool { return a.invoked > culprit.done })
 	if len(accesses) <= minCount {
@@ -91,8 +99,8 @@ func recentAccesses(accesses []*access, culprit *access, minCount int) (value in
 	}
 	l, numInvoked := newLinearization(), 0
 	var certain config
-	var open uint64 // then
-	var first int   // of the accesses that began later
+	var open uint64 // the open slots when certain was the only configuration
+	var first int   // the index of the first access that was invoked after that point
 	for _, m := range sortedEvents(accesses) {
 		if m.at >= accesses[len(accesses)-minCount].invoked {
 			break
@@ -111,13 +119,13 @@ func recentAccesses(accesses []*access, culprit *access, minCount int) (value in
 	return certain.value, append(recent, accesses[first:]...)
 }
 
-// A accessEvent is when an access begins or ends.
+// An accessEvent is the invocation or the completion of an access.
 type accessEvent struct {
 	at     int
 	access *access
 }
 
-// sortedEvents returns all, in order.
+// sortedEvents returns the invocations and completions of the accesses in history order.
 func sortedEvents(accesses []*access) (events []accessEvent) {
 	for _, a := range accesses {
 		events = append(events, accessEvent{a.invoked, a})
@@ -129,7 +137,8 @@ func sortedEvents(accesses []*access) (events []accessEvent) {
 	return events
 }
 
-// step goes on to the next moment. It is unexplained if nothing is possible any more.
+// step processes the next event. It returns searchInvalid if no configuration remains, and
+// searchGaveUp if a limit is exceeded.
 func (l *linearization) step(m accessEvent) searchResult {
 	switch {
 	case m.at != m.access.invoked && !l.complete(m.access), m.at == m.access.invoked && l.open == math.MaxUint64:
@@ -142,6 +151,7 @@ func (l *linearization) step(m accessEvent) searchResult {
 	return searchValid
 }
 
+// invoke assigns the lowest free slot to a.
 func (l *linearization) invoke(a *access) {
 	a.slot = bits.TrailingZeros64(^l.open)
 	l.accesses[a.slot] = a
@@ -157,10 +167,13 @@ func (l *linearization) invoke(a *access) {
 	l.unknown |= 1 << a.slot
 }
 
-// complete keeps what is possible now that the access has taken place; false if there is too much to be looked at.
+// complete keeps the configurations in which a has taken effect, and frees its slot. It returns
+// false if there are more than maxConfigs to examine.
 func (l *linearization) complete(a *access) bool {
 	bit := uint64(1) << a.slot
 	var after []config
+	// l.configs grows during this loop. A configuration in which a has not taken effect is extended
+	// by each open access that is possible next.
 	for i := 0; i < len(l.configs); i++ {
 		if i == maxConfigs {
 			return false
@@ -177,6 +190,8 @@ func (l *linearization) complete(a *access) bool {
 			}
 		}
 	}
+	// Add the configurations with the fewest applied accesses first, because they can make others
+	// redundant.
 	slices.SortFunc(after, func(a, b config) int { return cmp.Compare(bits.OnesCount64(a.applied), bits.OnesCount64(b.applied)) })
 	l.open &^= bit
 	l.configs = l.configs[:0]
@@ -186,7 +201,8 @@ func (l *linearization) complete(a *access) bool {
 	return true
 }
 
-// applyReads lets all accesses take place that fit and change nothing: it never helps to wait.
+// applyReads applies every open access that is possible in p and does not change the value.
+// Delaying such an access never allows more orders.
 func (l *linearization) applyReads(p config) config {
 	for rest := l.open &^ p.applied; rest != 0; rest &= rest - 1 {
 		slot := bits.TrailingZeros64(rest)
@@ -197,8 +213,8 @@ func (l *linearization) applyReads(p config) config {
 	return p
 }
 
-// addConfig adds a case, unless there is one as good: with the same value, and nothing used up but what this one has used too, of
-// accesses that need not take place.
+// addConfig adds p unless an existing configuration makes it redundant. One does if it has the same
+// value, and p differs only by having applied more accesses with an unknown outcome.
 func (l *linearization) addConfig(p config) {
 	for _, q := range l.configs {
 		if q.value == p.value && q.applied&^p.applied == 0 && p.applied&^q.applied&^l.unknown == 0 {

@@ -13,28 +13,28 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// linKVRun is what lin-kv's history says of its keys.
+// A linKVRun holds the accesses to each key of a lin-kv history.
 type linKVRun struct {
 	*operations
 	keys      []*register
-	valueIDs  interner // of values
-	values    [][]byte // by number
-	malformed []string // operations that are none of lin-kv
+	valueIDs  interner
+	values    [][]byte // indexed by the number from valueIDs
+	malformed []string // reasons that describe operations which are not valid in lin-kv
 }
 
-// A register is one key, with the accesses that say something about it, by their beginnings.
+// A register is one key and the accesses that constrain its value, in order of invocation.
 type register struct {
 	key      []byte
 	accesses []*access
-	// What is known when they were judged, but for refusals.
+	// The remaining fields are the result of the check, which ignores rejected accesses.
 	result         searchResult
-	culprit        *access // the first answer that no order explains; nil: there is none
-	possibleValues []int   // what the key can have had then
+	culprit        *access // the first reply that no order explains, or nil
+	possibleValues []int   // the values that the key could have had at the culprit
 }
 
-// checkLinKV wants every key to be linearizable. An operation of which nobody knows whether it happened may do so at any time
-// after it began, or never; one that failed did not. A key that nobody wrote is null. An error may say what a key has, or has not:
-// if that cannot be true it is noted.
+// checkLinKV requires every key to be linearizable. An operation with an unknown outcome may take
+// effect at any time after its invocation, or never. A failed operation has no effect, and an
+// unwritten key is null. If an error reply implies a value that is impossible, it only adds a note.
 func checkLinKV(ops *operations, j *judge) upstreamResult {
 	l := newLinKVRun(ops)
 	violations, undecided, falseErrors := j.newRule("keys", "not-linearizable"), j.newDoubtRule("keys"), &rule{subject: "keys"}
@@ -66,8 +66,8 @@ func checkLinKV(ops *operations, j *judge) upstreamResult {
 	return l.upstream()
 }
 
-// upstream returns Knossos' results. There null is an answer to every read, so that some keys are linearizable that are not by our
-// rules.
+// upstream returns the result of Knossos. It accepts null as the result of any read, so it passes
+// some keys that our rules reject.
 func (l *linKVRun) upstream() upstreamResult {
 	valid, results, failures := True, edn.Map{}, edn.Vector{}
 	for _, r := range l.keys {
@@ -93,7 +93,7 @@ func (l *linKVRun) upstream() upstreamResult {
 	return upstreamResult{valid, edn.Of("results", results, "failures", failures)}
 }
 
-// attachVisualization draws the last operations on a key, up to the one that no order explains.
+// attachVisualization attaches a page that shows the last operations on a key, up to the culprit.
 func (l *linKVRun) attachVisualization(accepted *register, culprit *access, j *judge) {
 	if len(j.attachments) < maxVisualizedKeys {
 		j.attach("independent/"+url.PathEscape(string(accepted.key))+"/linear.html",
@@ -103,9 +103,9 @@ func (l *linKVRun) attachVisualization(accepted *register, culprit *access, j *j
 }
 
 const (
-	maxVisualizedKeys  = 8  // keys whose operations are drawn
-	minVisualizedOps   = 50 // operations, up to the one that no order explains
-	maxCandidateValues = 16 // values that are tried in the place of a wrong one; with more none is
+	maxVisualizedKeys  = 8
+	minVisualizedOps   = 50
+	maxCandidateValues = 16 // with more distinct values, a reason does not list the possible ones
 )
 
 func newLinKVRun(ops *operations) *linKVRun {
@@ -134,7 +134,8 @@ func (l *linKVRun) valueID(value []byte) int {
 	return n
 }
 
-// parseAccess returns what the operation says that begins at i; nil: nothing.
+// parseAccess converts the operation invoked at i to an access. It returns nil if the operation
+// does not constrain the key's value, or is malformed.
 func (l *linKVRun) parseAccess(i int) (key []byte, a *access) {
 	op, completion := &l.Ops[i], &history.Op{Type: history.Info}
 	a = &access{invoked: i, done: neverCompleted}
@@ -162,10 +163,11 @@ func (l *linKVRun) parseAccess(i int) (key []byte, a *access) {
 	return pair[0], a
 }
 
-// parseArguments takes what an operation saw and wrote from the part of its value that stands behind the key.
+// parseArguments sets the kind and the values of a from the part of an operation's value after the
+// key. It returns false if that is malformed.
 func (l *linKVRun) parseArguments(a *access, f string, value []byte, errorName string) bool {
 	switch {
-	case errorName == "key-does-not-exist": // it is null
+	case errorName == "key-does-not-exist": // equivalent to a read of null
 	case f == "read":
 		a.from = l.valueID(value)
 	case f == "write":
@@ -193,7 +195,8 @@ func (r *register) without(exclude func(*access) bool) *register {
 	return &register{key: r.key, accesses: slices.DeleteFunc(slices.Clone(r.accesses), exclude)}
 }
 
-// valuesPossibleAt returns what the key can have had when the access took place, by all answers before its own.
+// valuesPossibleAt returns the values that a read in the culprit's place could have returned, given
+// all earlier replies.
 func (l *linKVRun) valuesPossibleAt(r *register, culprit *access) (values []int) {
 	if len(l.values) > maxCandidateValues {
 		return nil
@@ -234,7 +237,8 @@ func (l *linKVRun) describeCulprit(culprit *access, possibleValues []int) string
 
 func (l *linKVRun) valueText(value int) string { return truncate(l.values[value]) }
 
-// requireEvidence says whether there was anything to find. Where all reads show null, that explains what is wrong.
+// requireEvidence marks the run as untested if no write or no read succeeded. If all reads returned
+// null, it replaces the violations with that simpler explanation.
 func (l *linKVRun) requireEvidence(violations *rule, j *judge) {
 	writes, reads, nulls, observed := 0, 0, 0, false
 	for _, r := range l.keys {
@@ -264,8 +268,9 @@ func (l *linKVRun) requireEvidence(violations *rule, j *judge) {
 	}
 }
 
-// visualize returns porcupine's page of what was done to a key that had a value. Its search is another one, exponential in the
-// operations that never end: if it takes too many steps the page shows how far it came.
+// visualize returns porcupine's HTML page for the accesses to a key with the given initial value.
+// Porcupine runs its own search, which is exponential in the number of operations that never
+// complete. If it runs out of steps, the page shows how far it got.
 func (l *linKVRun) visualize(value int, accesses []*access) []byte {
 	const maxSteps = 1 << 20
 	clients, stepsLeft := interner{}, maxSteps
@@ -285,12 +290,12 @@ func (l *linKVRun) visualize(value int, accesses []*access) []byte {
 	_, info := porcupine.CheckOperationsVerbose(bounded, ops, 0)
 	var page bytes.Buffer
 	if err := porcupine.Visualize(model, info, &page); err != nil {
-		panic("check: " + err.Error()) // it is given numbers and texts
+		panic("check: " + err.Error()) // numbers and strings always encode
 	}
 	return page.Bytes()
 }
 
-// porcupineModel is a key that had a value, for porcupine.
+// porcupineModel returns the model of a register with the given initial value.
 func (l *linKVRun) porcupineModel(value int) porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return value },
@@ -299,7 +304,7 @@ func (l *linKVRun) porcupineModel(value int) porcupine.Model {
 			if after, ok := a.apply(state.(int)); ok {
 				return true, after
 			}
-			return a.done == neverCompleted, state // it did not take place
+			return a.done == neverCompleted, state // an access with an unknown outcome may have no effect
 		},
 		DescribeOperation: func(input, _ any) string {
 			a := input.(*access)

@@ -10,5 +10,5 @@ type Missing struct {
 	Read  int // index in the history of the read's completion
 }
 
-// addMissing notes a missing value; the reasons say the same in words.
+// addMissing records a missing value for Results.Missing. The caller must also record a violation.
 func (j *judge) addMissing(m Missing) { j.missing = append(j.missing, m) }

@@ -11,16 +11,16 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// operations are those of a run, with what all checkers need.
+// operations holds a run's history, and the derived data and options that all checkers need.
 type operations struct {
 	*history.Run
-	partner      []int           // history.Completions
-	faults       []history.Fault // that touched anybody
-	fresh        bool            // reads must have what was acknowledged
-	maxStaleness time.Duration   // so long before
-	models       []string        // of transactions
-	compat       bool            // upstream's verdict counts
-	unanswered   []request       // nil: not looked for yet
+	partner      []int           // the result of history.Completions
+	faults       []history.Fault // only the faults that affected a node or a link
+	fresh        bool            // Options.Fresh
+	maxStaleness time.Duration   // Options.Staleness
+	models       []string        // Options.Models
+	compat       bool            // Options.Compat
+	unanswered   []request       // caches unansweredRequests; nil until it is needed
 }
 
 func newOperations(run *history.Run, o Options) *operations {
@@ -29,7 +29,7 @@ func newOperations(run *history.Run, o Options) *operations {
 		fresh: o.Fresh, maxStaleness: o.Staleness, models: o.Models, compat: o.Compat}
 }
 
-// isFaultFreeUntil says whether no fault had begun by a time.
+// isFaultFreeUntil reports whether no fault had started by the given time.
 func (o *operations) isFaultFreeUntil(until time.Duration) bool {
 	return len(o.faults) == 0 || until < o.faults[0].From
 }
@@ -46,7 +46,8 @@ func (o *operations) faultFreeSince(at time.Duration) time.Duration {
 	return since
 }
 
-// node names who was asked in an operation, of which i is one half.
+// node returns the name of the node that received the operation whose invocation or completion is
+// at index i.
 func (o *operations) node(i int) string {
 	if name := o.Ops[i].Node; name != "" {
 		return name
@@ -57,6 +58,7 @@ func (o *operations) node(i int) string {
 	return "the node of process " + strconv.Itoa(o.Ops[i].Process)
 }
 
+// at formats the time of the history's entry i for a reason.
 func (o *operations) at(i int) string { return seconds(o.Ops[i].Time) }
 
 // recordOpViolation records that the operation at index i, of the given name, breaks a rule. The reason starts
@@ -65,7 +67,7 @@ func (o *operations) recordOpViolation(r *rule, i int, name, format string, args
 	r.record(o.node(i), "%s's %s at %s %s", o.node(i), name, o.at(i), fmt.Sprintf(format, args...))
 }
 
-// endTime returns when the operation that begins at i was over, or the run.
+// endTime returns when the operation invoked at i completed, or the end of the run if it never did.
 func (o *operations) endTime(i int) time.Duration {
 	if done := o.partner[i]; done >= 0 {
 		return o.Ops[done].Time
@@ -73,12 +75,12 @@ func (o *operations) endTime(i int) time.Duration {
 	return max(o.Elapsed, o.Ops[i].Time)
 }
 
-// succeeded returns whether the operation that begins at i ended as ok.
+// succeeded reports whether the operation invoked at i completed with ok.
 func (o *operations) succeeded(i int) bool {
 	return o.partner[i] >= 0 && o.Ops[o.partner[i]].Type == history.OK
 }
 
-// timedOut is the name of the error of an operation that was not answered in time.
+// timedOut is the error name of an operation that got no reply in time.
 const timedOut = "net-timeout"
 
 // describeFailure describes how an unsuccessful operation ended. done is -1 if it never ended.
@@ -128,7 +130,8 @@ func (o *operations) requireFinal(j *judge, f, name string) {
 	}
 }
 
-// findFinal returns the invocation of a node's last operation that is called f, -1 if there is none, one that was ok if there is.
+// findFinal returns the invocation of a successful final operation f on the node. If none
+// succeeded, it returns the last attempt, or -1 if there was no attempt.
 func (o *operations) findFinal(node, f string) (invoked int, isOK bool) {
 	invoked = -1
 	for i, op := range o.Invocations() {
@@ -148,11 +151,11 @@ func seconds(d time.Duration) string {
 }
 
 const (
-	maxQuotedBytes = 80 // of what a node said, in a reason
-	maxListed      = 5  // values in a reason
+	maxQuotedBytes = 80 // the length of a quoted value in a reason
+	maxListed      = 5  // the number of values that a reason lists
 )
 
-// truncate shortens what a node said for a reason.
+// truncate shortens a value to maxQuotedBytes, so that a reason can quote it.
 func truncate[T ~string | ~[]byte](text T) string {
 	if len(text) <= maxQuotedBytes {
 		return string(text)
@@ -171,7 +174,7 @@ func plural(count int, noun string) string {
 // joinAnd returns "a, b and c", or "a, b, c, d, e and 7 more".
 func joinAnd(items []string) string { return joinWith(items, "and") }
 
-// joinWith is like list, with the given conjunction.
+// joinWith is like joinAnd, with the given conjunction.
 func joinWith(items []string, conjunction string) string {
 	if len(items) > maxListed+1 {
 		items = append(items[:maxListed:maxListed], fmt.Sprintf("%d more", len(items)-maxListed))

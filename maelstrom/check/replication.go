@@ -10,14 +10,15 @@ import (
 // The note about missing replication needs this much evidence, so that a short or unlucky
 // run does not get one.
 const (
-	minMissedReads = 20                     // reads that could have returned another node's write
-	minMissedAge   = 500 * time.Millisecond // without a fault, for at least one of them
+	minMissedReads = 20 // reads that could have returned another node's write
+	// The fault-free time that at least one of them left for replication.
+	minMissedAge = 500 * time.Millisecond
 )
 
 // A missedWrite is a read of a key whose latest acknowledged write went to another node.
 type missedWrite struct {
-	key, writer, reader int           // the last two are transactions
-	age                 time.Duration // without a fault, from the acknowledgment to the read
+	key, writer, reader int           // writer and reader are indexes of transactions
+	age                 time.Duration // the fault-free time from the acknowledgment to the read
 }
 
 // noteMissingReplication adds a note if no transaction read a value written on another node,

@@ -11,31 +11,32 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// The search for an order of a bank's operations that explains every answer, and in which none comes before one that ended
-// before it began. It is that of Wing and Gong (1993) with Lowe's memory of states that led nowhere (2017), as in
-// porcupine. It is exponential in the number of operations of which nobody knows whether they happened; so it is bounded,
-// by its steps and not by a clock, so that the same history has the same verdict.
+// This file checks whether a bank's history is strictly serializable. It is if some order of the
+// operations explains every reply and respects real-time order. The search is porcupine's, which is
+// Wing and Gong's (1993) with Lowe's cache of visited states (2017). It is exponential in the
+// number of operations with an unknown outcome, so it has limits. They count steps and not time, so
+// that a history always gets the same verdict.
 //
-// All accounts are searched together first. Where that is too much, each is for itself, which promises less: that every
-// account is linearizable.
+// The search first covers all accounts together. If that exceeds the limits, it checks each account
+// separately, which shows only that every account is linearizable.
 const (
-	maxSearchBytes = 256 << 20  // what a search remembers
-	maxSearchSteps = 20_000_000 // that it tries
+	maxSearchBytes = 256 << 20 // the memory for cached states
+	maxSearchSteps = 20_000_000
 )
 
-// allAccounts is instead of an account's number: all are searched.
+// allAccounts takes the place of an account number to search all accounts together.
 const allAccounts = -1
 
-// searchResult is what a search found.
+// A searchResult is the outcome of a search for a valid order of operations.
 type searchResult uint8
 
 const (
 	searchValid searchResult = iota
 	searchInvalid
-	searchGaveUp // for the bounds
+	searchGaveUp // the search exceeded its limits
 )
 
-// checkSerializable judges whether there is an order.
+// checkSerializable records a violation if no order of the operations explains all replies.
 func (b *bankRun) checkSerializable(j *judge) {
 	switch end := len(b.Ops); b.search(allAccounts, end) {
 	case searchValid:
@@ -78,16 +79,19 @@ func (b *bankRun) describeCulprit(account int) string {
 		problem, b.at(last), b.node(last), reply)
 }
 
-// search looks for an order of what was answered before the end of the history, an index.
+// search looks for a valid order of the operations that completed before the index end in the
+// history.
 func (b *bankRun) search(account, end int) searchResult {
-	// Deeds whose end is not known are put last first, as if they had not happened, for that is quick, and often enough.
+	// First assume that no request with an unknown outcome took effect. That is fast, and often
+	// succeeds.
 	if result := b.runPorcupine(account, end, false); result == searchValid {
 		return searchValid
 	}
 	return b.runPorcupine(account, end, true)
 }
 
-// runPorcupine is one search; with unsure it also tries the deeds of which nobody knows.
+// runPorcupine runs one search. If withUnknown is set, it includes the requests with an unknown
+// outcome.
 func (b *bankRun) runPorcupine(account, end int, withUnknown bool) searchResult {
 	m := newBankModel(account, b.porcupineOps(account, end, withUnknown), b.numHolds)
 	result := porcupine.CheckOperations(m.porcupineModel(), m.ops)
@@ -100,7 +104,8 @@ func (b *bankRun) runPorcupine(account, end int, withUnknown bool) searchResult 
 	return searchInvalid
 }
 
-// porcupineOps returns the deeds and reads that concern an account. Those that end later than the end are as if nobody knew.
+// porcupineOps returns the requests and reads that concern an account. A request that completes at
+// or after the index end counts as having an unknown outcome.
 func (b *bankRun) porcupineOps(account, end int, withUnknown bool) (ops []porcupine.Operation) {
 	for _, d := range b.moneyOps {
 		known := d.done >= 0 && d.done < end
@@ -128,7 +133,8 @@ func newPorcupineOp(input any, outcome outcome, invoked int, done int64) porcupi
 	return porcupine.Operation{Input: input, Output: outcome, Call: int64(invoked), Return: done}
 }
 
-// concerns says whether a deed matters for an account. A refusal does if the account alone decided it.
+// concerns reports whether d is relevant to an account. A rejected request is relevant only if that
+// account's state alone determines the rejection.
 func (d *moneyOp) concerns(account int, rejected bool) bool {
 	switch {
 	case account == allAccounts:
@@ -147,22 +153,23 @@ const (
 	outcomeUnknown
 )
 
-// bankModel is a bank with one operation after the other, of one account or all.
+// A bankModel is the sequential specification of a bank, for one account or for all.
 type bankModel struct {
 	account    int
 	ops        []porcupine.Operation
 	numHolds   int
-	stepsLeft  int // left
-	statesLeft int // states that may still be kept
+	stepsLeft  int
+	statesLeft int // how many more states fit in porcupine's cache
 }
 
-// bankState is what a bank has. The status of hold n is byte n of holds; the text is never changed.
+// A bankState is a state of the model. Byte n of holds is the status of hold n. It is a string, so
+// that states are immutable and comparable.
 type bankState struct {
 	balances
 	holds string
 }
 
-// The statuses of holds. A hold that was refused stays unknown.
+// The statuses of a hold. A rejected hold stays holdUnknown.
 const (
 	holdUnknown = iota
 	holdOpen
@@ -171,7 +178,8 @@ const (
 )
 
 func newBankModel(account int, ops []porcupine.Operation, numHolds int) *bankModel {
-	const stateBytes = 300 // and what is around it
+	const stateBytes = 300 // the fixed size of a cached state, including overhead
+	// A cached state also has one bit per operation and one byte per hold.
 	return &bankModel{account: account, ops: ops, numHolds: numHolds, stepsLeft: maxSearchSteps,
 		statesLeft: maxSearchBytes / (len(ops)/8 + numHolds + stateBytes)}
 }
@@ -183,7 +191,7 @@ func (m *bankModel) porcupineModel() porcupine.Model {
 		Init: func() any { return bankState{openingBalances(), string(make([]byte, m.numHolds))} },
 		Step: func(state, input, output any) (bool, any) {
 			if m.stepsLeft--; m.exhausted() {
-				return false, state // from here on all fails, and so it ends soon
+				return false, state // every further step fails, so the search ends quickly
 			}
 			before := state.(bankState)
 			next, ok := m.step(before, input, output)
@@ -191,7 +199,7 @@ func (m *bankModel) porcupineModel() porcupine.Model {
 				m.statesLeft--
 			}
 			if !ok || next == before {
-				return ok, state // most steps: an interface of its own for each would be half of the work
+				return ok, state // the common case; allocating a new interface value would double the work
 			}
 			return true, next
 		},
@@ -218,15 +226,17 @@ func (m *bankModel) step(s bankState, input, output any) (next bankState, ok boo
 	return s, true
 }
 
-// tracks says whether the model knows the account; of others nothing is demanded.
+// tracks reports whether the model includes the account. Other accounts are unconstrained.
 func (m *bankModel) tracks(account int) bool { return m.account == allAccounts || m.account == account }
 
-// canPay says whether the account has so much available.
+// canPay reports whether the account has the amount available. It is always true for an account
+// that the model does not track.
 func (m *bankModel) canPay(s *bankState, account int, amount int64) bool {
 	return !m.tracks(account) || s.balances[account].available() >= amount
 }
 
-// apply returns the state after a deed; false if it must be refused. A hold's status is its payer's.
+// apply returns the state after d, or false if the bank must reject d. A hold's status is tracked
+// with its payer's account.
 func (m *bankModel) apply(s bankState, d *moneyOp) (next bankState, ok bool) {
 	var before, after byte
 	h := d.hold

@@ -8,41 +8,41 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// setRun follows the values of a set through a history: those added, and what reads saw of them. Numbers of operations are their
-// indexes in the history, none is -1.
+// A setRun tracks the elements of a set through a history. Operations are identified by their index
+// in the history, and -1 means none.
 type setRun struct {
 	*operations
-	addF       string // what an operation that adds is called
+	addF       string // the name of the operation that adds an element
 	elementIDs interner
 	elements   []element
-	added      []int // the elements that were added, in order
+	added      []int // the indexes in elements of the added values, in order
 
-	reads, emptyReads int // that were ok; of those, without a value
+	reads, emptyReads int // the number of successful reads, and of those that were empty
 	finals            []finalRead
-	finalStart        int // the first final read's invocation
-	lastRead          int // of all invocations of ok reads, the last
+	finalStart        int // the invocation of the first final read
+	lastRead          int // the latest invocation of a successful read
 
-	phantom, duplicate, malformed *rule // of single reads
+	phantom, duplicate, malformed *rule // rules that a single read can violate
 
-	valuesBuf [][]byte // of one read, kept for the memory alone
+	valuesBuf [][]byte // this and seenBuf are reused by each read
 	seenBuf   []int
 }
 
-// element is one value, added or only read.
+// An element is a value that was added or read.
 type element struct {
 	value          []byte
 	isAdded        bool
-	acked          int // completion of its add, if that was ok
-	known          int // that, or the completion of the first ok read that has it
-	lastPresent    int // the last invocation of an ok read that has it
-	lastAbsent     int // and of one that has not
-	lastReadNumber int // the last that has it, from 1 on
+	acked          int // the ok completion of its add
+	known          int // the first completion of an add or read that proves its presence
+	lastPresent    int // the latest invocation of a successful read that returned it
+	lastAbsent     int // the latest invocation of a successful read that did not
+	lastReadNumber int // the value of setRun.reads for the last read that returned it
 }
 
-// finalRead is an ok read of the last phase.
+// A finalRead is a successful read in the final phase.
 type finalRead struct {
 	done int
-	seen []int // elements
+	seen []int // indexes in setRun.elements
 }
 
 func checkBroadcast(ops *operations, j *judge) upstreamResult { return checkSet(ops, j, "broadcast") }
@@ -104,7 +104,8 @@ func (s *setRun) elementID(value []byte) int {
 	return n
 }
 
-// recordAdd takes an invocation. What is added a second time begins anew, as upstream has it.
+// recordAdd processes the invocation of an add. As in upstream, adding a value again resets its
+// state.
 func (s *setRun) recordAdd(value []byte) {
 	n := s.elementID(value)
 	e := &s.elements[n]
@@ -114,7 +115,7 @@ func (s *setRun) recordAdd(value []byte) {
 	*e = element{value: e.value, isAdded: true, acked: -1, known: -1, lastPresent: -1, lastAbsent: -1, lastReadNumber: e.lastReadNumber}
 }
 
-// recordRead takes an ok read.
+// recordRead processes the ok completion of a read, which is at index i.
 func (s *setRun) recordRead(i int, op *history.Op) {
 	values, isArray := appendElements(s.valuesBuf[:0], op.Value)
 	if s.valuesBuf = values; !isArray {
@@ -160,7 +161,7 @@ func (s *setRun) recordRead(i int, op *history.Op) {
 	}
 }
 
-// markAbsent notes what the read before it lacks.
+// markAbsent updates lastAbsent of the added elements that the current read did not return.
 func (s *setRun) markAbsent(invoked int) {
 	for _, n := range s.added {
 		if e := &s.elements[n]; e.lastReadNumber != s.reads {
@@ -186,12 +187,14 @@ func (s *setRun) withEvidence(e *element) string {
 	return fmt.Sprintf("%s (acknowledged by %s at %s)", truncate(e.value), s.node(e.known), s.at(e.known))
 }
 
-// knownBeforeFinalReads says whether the value was known before the first final read began.
+// knownBeforeFinalReads reports whether the value was known to be in the set before the first final
+// read was invoked.
 func (s *setRun) knownBeforeFinalReads(e *element) bool {
 	return e.known >= 0 && e.known < s.finalStart
 }
 
-// checkFinalReadsComplete finds what final reads lack of what was known before them.
+// checkFinalReadsComplete finds final reads that lack a value which was already known to be in the
+// set.
 func (s *setRun) checkFinalReadsComplete(violations *rule, j *judge) {
 	for _, f := range s.finals {
 		has := make([]bool, len(s.elements))
@@ -236,7 +239,8 @@ func (s *setRun) checkFinalReadsAgree(violations *rule, j *judge) {
 	}
 }
 
-// checkLost finds what is gone without a final read that shows it.
+// checkLost finds values that disappeared from all reads after some point, even if no final read
+// shows it.
 func (s *setRun) checkLost(violations *rule, j *judge) {
 	for _, n := range s.added {
 		if e := &s.elements[n]; e.outcome() == elementLost {
@@ -248,7 +252,8 @@ func (s *setRun) checkLost(violations *rule, j *judge) {
 	}
 }
 
-// checkRejectedAdds finds values that a node refused, and that are there all the same. Upstream's clients of a g-set know no refusals.
+// checkRejectedAdds finds values that were read although their add was rejected. Upstream misses
+// this for g-set, whose clients never record a definite failure.
 func (s *setRun) checkRejectedAdds(violations *rule) {
 	for i, op := range s.ClientOps() {
 		if op.F != s.addF || !op.Error.Definite() {
@@ -262,8 +267,9 @@ func (s *setRun) checkRejectedAdds(violations *rule) {
 	}
 }
 
-// requireEvidence says whether there was anything to find, and which acknowledged values no read could have shown. If there is none,
-// upstream has a verdict too: each is then in the last read, or lost.
+// requireEvidence marks the run as untested if no add or no read succeeded. It makes the verdict
+// unknown if a value was acknowledged after the last read was invoked. In all other cases upstream
+// has a verdict too, because each value is either in the last read or lost.
 func (s *setRun) requireEvidence(j *judge) {
 	acked, late := false, []string(nil)
 	for _, n := range s.added {

@@ -8,14 +8,14 @@ import (
 	"dongne/maelstrom/edn"
 )
 
-// A elementOutcome is what became of an element by the rules of set-full in jepsen.checker, which looks at the reads of all nodes as at those
-// of one set. It is called as in the results.
+// An elementOutcome is the result for one element under the rules of set-full in jepsen.checker,
+// which treats the reads of all nodes as reads of one set. The strings appear in the results.
 type elementOutcome string
 
 const (
-	elementStable    elementOutcome = "stable"     // from some time on, all reads have it
-	elementLost      elementOutcome = "lost"       // from some time on, none has it
-	elementNeverRead elementOutcome = "never-read" // neither can be said
+	elementStable    elementOutcome = "stable"     // after some point, every read contains it
+	elementLost      elementOutcome = "lost"       // after some point, no read contains it
+	elementNeverRead elementOutcome = "never-read" // neither of the above
 )
 
 func (e *element) outcome() elementOutcome {
@@ -28,9 +28,10 @@ func (e *element) outcome() elementOutcome {
 	return elementNeverRead
 }
 
-// latency is how long after it was known the element became what it is, in whole milliseconds.
+// latency returns the time from when the element was known until it became stable or lost, in whole
+// milliseconds.
 func (s *setRun) latency(e *element) int {
-	last := e.lastAbsent // that was otherwise
+	last := e.lastAbsent // the last read that disagrees with the outcome
 	if e.outcome() == elementLost {
 		last = e.lastPresent
 	}
@@ -42,7 +43,8 @@ func (s *setRun) latency(e *element) int {
 
 const maxWorstStale = 8
 
-// upstream returns set-full's results. It looks for values that are in a read less than once, so that it finds no duplicates.
+// upstream returns the result of set-full. That checker never finds duplicates, because it looks
+// for values that occur less than once in a read.
 func (s *setRun) upstream() upstreamResult {
 	added := make([]*element, len(s.added))
 	for i, n := range s.added {
@@ -86,7 +88,8 @@ func (s *setRun) upstream() upstreamResult {
 	return upstreamResult{valid, m.With("duplicated-count", 0).With("duplicated", edn.Map{})}
 }
 
-// worstStale returns the elements with the greatest latencies; of equal ones the later come first.
+// worstStale returns the elements with the highest latencies. Among equal latencies, later elements
+// come first.
 func (s *setRun) worstStale(stale []*element) edn.Vector {
 	slices.Reverse(stale)
 	slices.SortStableFunc(stale, func(a, b *element) int { return cmp.Compare(s.latency(b), s.latency(a)) })

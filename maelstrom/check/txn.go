@@ -12,31 +12,34 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// txnRun is what a history says of transactions.
+// A txnRun holds the transactions of a history.
 type txnRun struct {
 	*operations
 	registers    bool
-	txns         []elle.Txn // as they were asked for, with what was found
-	upstreamTxns []elle.Txn // as upstream takes them: what was answered, whatever had been asked
-	invocations  []int      // by transaction: its invocation
-	badRequests  []string   // operations that are no transactions: the harness makes none such
-	badReplies   []string   // answers that do not fit what was asked
-	garbled      bool       // one of them is no transaction at all, or has a text that nobody wrote
+	txns         []elle.Txn // the requested micro-operations, with the results of the reads
+	upstreamTxns []elle.Txn // the replies' micro-operations, even if they differ from the requests
+	invocations  []int      // the history index of each transaction's invocation
+	badRequests  []string   // reasons for operations that are not transactions (imported histories only)
+	badReplies   []string   // reasons for replies that do not match their request
+	garbled      bool       // a reply is not a transaction, or has a non-integer that no client sent
 	aliases      map[string]*alias
 
-	opsBuf, fieldsBuf, listBuf [][]byte // of read, to be used again
+	opsBuf, fieldsBuf, listBuf [][]byte // reused by parseOps
 }
 
-// alias is a number for a key or a value that is none. The workloads have integers alone, other histories may have any JSON.
+// An alias is an integer that stands for a non-integer key or value, because package elle uses only
+// integers. Our workloads need no aliases, but imported histories may contain any JSON.
 type alias struct {
 	number    int
-	inRequest bool // a client said it
+	inRequest bool // the value appeared in a client's request
 }
 
 const firstAlias = math.MinInt + 1
 
-// checkTxnLists and checkTxnRegisters want the transactions to keep the consistency models that were asked for, and the answers to fit
-// the questions. Upstream does not compare the two, overlooks values of registers that nobody wrote, and knows less of their order.
+// checkTxnLists and checkTxnRegisters require the transactions to satisfy the requested consistency
+// models, and each reply to match its request. Upstream does not compare replies with requests,
+// overlooks register values that were never written, and infers less about a register's version
+// order.
 func checkTxnLists(ops *operations, j *judge) upstreamResult { return newTxnRun(ops, false).check(j) }
 func checkTxnRegisters(ops *operations, j *judge) upstreamResult {
 	return newTxnRun(ops, true).check(j)
@@ -53,7 +56,7 @@ func newTxnRun(ops *operations, registers bool) *txnRun {
 	return t
 }
 
-// addTxn takes the transaction that begins at i.
+// addTxn adds the transaction that is invoked at index i.
 func (t *txnRun) addTxn(i int) {
 	requested, ok := t.parseOps(t.Ops[i].Value, true)
 	if !ok {
@@ -83,12 +86,13 @@ func (t *txnRun) addTxn(i int) {
 	t.txns, t.upstreamTxns, t.invocations = append(t.txns, txn), append(t.upstreamTxns, upstreamTxn), append(t.invocations, i)
 }
 
-// sameRequest says whether two micro-operations differ in nothing but what was found.
+// sameRequest reports whether two micro-operations are equal apart from the result of a read.
 func sameRequest(a, b elle.Op) bool {
 	return a.Write == b.Write && a.Key == b.Key && a.Value == b.Value
 }
 
-// parseOps returns the micro-operations of a value; false if it is no transaction.
+// parseOps parses the micro-operations in an operation's value. It returns false if the value is
+// not a transaction.
 func (t *txnRun) parseOps(value []byte, inRequest bool) (ops []elle.Op, ok bool) {
 	if t.opsBuf, ok = appendElements(t.opsBuf[:0], value); !ok {
 		return nil, false
@@ -114,7 +118,8 @@ func (t *txnRun) parseOps(value []byte, inRequest bool) (ops []elle.Op, ok bool)
 	return ops, true
 }
 
-// parseReadResult returns what a read found: a list, or of a register one value or none.
+// parseReadResult parses the result of a read as a list. For a register, the list has at most one
+// value.
 func (t *txnRun) parseReadResult(value []byte) (found []int, ok bool) {
 	if string(value) == "null" {
 		return nil, true
@@ -132,7 +137,7 @@ func (t *txnRun) parseReadResult(value []byte) (found []int, ok bool) {
 	return found, true
 }
 
-// toInt returns an integer, or one that stands for something else.
+// toInt returns the integer in text, or an alias if text is any other JSON value.
 func (t *txnRun) toInt(text []byte, inRequest bool) int {
 	if n, err := strconv.Atoi(string(text)); err == nil {
 		return n
@@ -146,7 +151,8 @@ func (t *txnRun) toInt(text []byte, inRequest bool) int {
 	return n.number
 }
 
-// replaceAliases puts names for their numbers; in SVG they are escaped.
+// replaceAliases replaces the aliases in text with the original values. If text is an SVG image, it
+// escapes them.
 func (t *txnRun) replaceAliases(text string) string {
 	isSVG := strings.HasPrefix(text, "<")
 	var pairs []string
@@ -190,7 +196,7 @@ func (t *txnRun) newExplainer(txns []elle.Txn) elle.Explainer {
 	}}
 }
 
-// reportAnomalies reports the anomalies of one type, and adds exhibits for the first.
+// reportAnomalies records the anomalies of one type, and adds attachments for the first.
 func (t *txnRun) reportAnomalies(j *judge, r elle.Result, kind string) {
 	s := t.newExplainer(t.txns)
 	var reasons []string
@@ -210,7 +216,7 @@ func (t *txnRun) reportAnomalies(j *judge, r elle.Result, kind string) {
 	j.newRule("anomalies", kind).recordAll(reasons)
 }
 
-// upstream returns Elle's verdict on what was answered, with Maelstrom's changes.
+// upstream returns Elle's result for the replies, with upstream Maelstrom's changes to the verdict.
 func (t *txnRun) upstream() upstreamResult {
 	if t.garbled || len(t.badRequests) > 0 {
 		return upstreamResult{Unknown, edn.Of("error", "a reply is not a transaction")}
@@ -221,7 +227,7 @@ func (t *txnRun) upstream() upstreamResult {
 	}
 	valid := verdictOf(len(r.Bad) == 0)
 	if r.Empty && (valid == False || t.registers) {
-		valid = False // of registers Maelstrom wants to hear of no anomaly at all
+		valid = False // for registers, Maelstrom treats even an empty graph as invalid
 	} else if r.Empty {
 		valid = Unknown
 	}
@@ -231,7 +237,7 @@ func (t *txnRun) upstream() upstreamResult {
 	return upstreamResult{valid, t.resultFields(r)}
 }
 
-// resultFields are the members of Elle's result, each anomaly in our words.
+// resultFields returns the fields of Elle's result, with our own explanation of each anomaly.
 func (t *txnRun) resultFields(r elle.Result) edn.Map {
 	types, anomalies, s := slices.Sorted(slices.Values(r.Bad)), edn.Map{}, t.newExplainer(t.upstreamTxns)
 	for _, kind := range types {

@@ -9,17 +9,19 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// A request is given up when its answer has taken as long as a busy machine may hold up a process, and so many times as long as the
-// slowest of all answers: in a slow network all take long.
+// A request counts as unanswered only after both of these limits. The first is how long a busy
+// machine may stall a process. The second is a multiple of the slowest successful request, which
+// allows for a slow network.
 const (
 	maxProcessStall    = 10 * time.Second
 	slowestReplyFactor = 20
 )
 
-// checkUnanswered finds requests that were never answered though there had been no fault. A node that was found to do something else
-// wrong has a reason already. Of echo's requests and the last reads checkers say more.
+// checkUnanswered finds requests that never got a reply although no fault had occurred. It skips
+// nodes that already have a protocol violation. It also skips echo requests and final reads, which
+// have more specific checks.
 func (o *operations) checkUnanswered(j *judge) {
-	if len(o.Nodes) == 0 { // a history from elsewhere: nobody knows what went on
+	if len(o.Nodes) == 0 { // an imported history has no record of its nodes or faults
 		return
 	}
 	lateReplies, hasViolation := map[string]int{}, map[string]bool{}
@@ -31,12 +33,12 @@ func (o *operations) checkUnanswered(j *judge) {
 		}
 	}
 	deadline, anySucceeded := o.maxReplyTime(), o.countOutcomes().OK > 0
-	rules := map[string]*rule{} // by the type of the request; "": nothing at all is answered
+	rules := map[string]*rule{} // by request type, or one rule under "" if no operation succeeded
 	for i, op := range o.ClientOps() {
 		node := o.node(i)
 		switch {
 		case o.Workload == "echo" || op.Final || hasViolation[node] || !o.gotNoReply(i) || o.Elapsed-op.Time < deadline || !o.isFaultFreeUntil(o.endTime(i)):
-		case lateReplies[node] > 0: // the answer came after all
+		case lateReplies[node] > 0: // the reply arrived after the client's timeout
 			lateReplies[node]--
 		default:
 			requestType, kind := o.requestType(i), ""
@@ -63,7 +65,7 @@ func (o *operations) maxReplyTime() time.Duration {
 	return limit
 }
 
-// gotNoReply says whether an operation begins at i that was not answered in time.
+// gotNoReply reports whether entry i is a client's invocation that timed out or never completed.
 func (o *operations) gotNoReply(i int) bool {
 	op, done := &o.Ops[i], o.partner[i]
 	return op.Process != history.Nemesis && op.Type == history.Invoke && (done < 0 || o.Ops[done].Error.Name == timedOut)
@@ -83,16 +85,16 @@ func (o *operations) requestType(i int) string {
 			return r.kind
 		}
 	}
-	return o.Ops[i].F // the journal is full
+	return o.Ops[i].F // the journal was truncated before the request
 }
 
-// A request is a message of a client.
+// A request is a message that a client sent.
 type request struct {
 	history.Event
 	kind string // the type of its body
 }
 
-// unansweredRequests returns the clients' requests to which there is no reply.
+// unansweredRequests returns the client requests in events that have no reply.
 func unansweredRequests(events []history.Event) []request {
 	type requestID struct {
 		client string
@@ -112,7 +114,7 @@ func unansweredRequests(events []history.Event) []request {
 			requests = append(requests, request{e, body.Type})
 		case history.IsClient(e.Dest):
 			if i, ok := indexOf[requestID{e.Dest, body.InReplyTo}]; ok {
-				requests[i].Dest = "" // it is nobody's any more
+				requests[i].Dest = "" // marks the request as answered
 			}
 		}
 	}

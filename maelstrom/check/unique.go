@@ -16,7 +16,7 @@ import (
 // checkUniqueIDs requires all generated IDs to be different.
 func checkUniqueIDs(ops *operations, j *judge) upstreamResult {
 	var ids interner
-	var returnedBy [][]int // id → indexes of the operations that returned it
+	var returnedBy [][]int // by ID number, the indexes of the operations that returned it
 	acknowledged := 0
 	for i, op := range ops.ClientOps() {
 		if op.F == "generate" && op.Type == history.OK {
@@ -75,9 +75,10 @@ func classifyNumber(value []byte) (large, rounded bool) {
 	return true, bytes.Equal(raw.Marshal(f), value)
 }
 
-const maxListedDuplicates = 48 // upstream's results name no more
+const maxListedDuplicates = 48 // the limit in upstream's results
 
-// upstreamIDs says the same with upstream's figures. It cannot judge ids of which one cannot say which is greater.
+// upstreamIDs returns the result of upstream's unique-ids checker. Its verdict is unknown if the
+// IDs cannot be sorted.
 func (o *operations) upstreamIDs(duplicated [][]int) upstreamResult {
 	attempted, ids := 0, [][]byte(nil)
 	for _, op := range o.ClientOps() {

@@ -11,7 +11,8 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// What upstream says of every run, whatever its workload. Its results of a workload stand beside each checker.
+// This file has the parts of upstream's results that all workloads share. The workload-specific
+// parts are next to each checker.
 
 func (c completionCounts) fields() edn.Map {
 	return edn.Of(
@@ -22,7 +23,8 @@ func (c completionCounts) fields() edn.Map {
 	)
 }
 
-// stats are upstream's.
+// stats returns the result of upstream's stats checker, which requires each function to succeed at
+// least once.
 func (c opCounts) stats() upstreamResult {
 	valid, byF := True, edn.Map{}
 	for _, f := range slices.Sorted(maps.Keys(c.byF)) {
@@ -32,7 +34,8 @@ func (c opCounts) stats() upstreamResult {
 	return upstreamResult{valid, c.all.fields().With("by-f", byF)}
 }
 
-// Stats counts how the clients' operations ended, in all and by function, without a verdict.
+// Stats counts the outcomes of the clients' operations, in total and by function, without a
+// verdict.
 func Stats(run *history.Run) edn.Map {
 	c, byF := countOps(&operations{Run: run}), edn.Map{}
 	for _, f := range slices.Sorted(maps.Keys(c.byF)) {
@@ -41,8 +44,9 @@ func Stats(run *history.Run) edn.Map {
 	return c.all.fields().With("by-f", byF)
 }
 
-// availability is upstream's. It counts crashes as refused, and so never finds kafka totally available; and it divides to 32 bits, so
-// that nine of ten are less than 0.9.
+// availability returns the result of upstream's availability checker. It counts client crashes as
+// failures, so a kafka run is never totally available. It also rounds to a float32, so nine out of
+// ten is less than 0.9.
 func (c opCounts) availability(minFraction float64) upstreamResult {
 	fraction := 1.0
 	if c.invoked > 0 {
@@ -67,7 +71,8 @@ func (c opCounts) network(journal history.Journal) edn.Map {
 	)
 }
 
-// exceptionsEDN lists the sorts of exceptions, the most frequent first. A sort is what stands before the first colon.
+// exceptionsEDN lists the classes of exceptions, most frequent first. An exception's class is its
+// text before the first colon.
 func exceptionsEDN(ops *operations) edn.Map {
 	type classCount struct {
 		class          string
@@ -98,7 +103,8 @@ func exceptionsEDN(ops *operations) edn.Map {
 	return m.With("exceptions", all)
 }
 
-// abortReason says why upstream would have no verdict: it ends a test unchecked that is interrupted, or whose node exits or does not answer.
+// abortReason returns why upstream would abort the test without a verdict, or "". It aborts if the
+// run is interrupted, or if a node exits or ignores a setup request.
 func abortReason(run *history.Run) string {
 	if run.Interrupted {
 		return "interrupted"

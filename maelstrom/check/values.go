@@ -12,11 +12,13 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// JSON values as Clojure compares them: 1 is not 1.0, and the order of an object's members does not matter.
+// This file compares JSON values as Clojure does. For example, 1 differs from 1.0, and the order of
+// an object's members does not matter.
 
 func parseBigInt(n json.Number) (*big.Int, bool) { return new(big.Int).SetString(string(n), 10) }
 
-// compareValues orders decoded values as Clojure does. It cannot where their types differ, and objects have no order.
+// compareValues orders decoded JSON values as Clojure does, with null first. It returns false for
+// objects and for values of different types.
 func compareValues(a, b any) (order int, ok bool) {
 	switch x := a.(type) {
 	case nil:
@@ -51,7 +53,7 @@ func boolInt(b bool) int {
 	return 0
 }
 
-// compareArrays puts the shorter first.
+// compareArrays orders arrays by length, and then by their elements.
 func compareArrays(a, b []any) (order int, ok bool) {
 	if len(a) != len(b) {
 		return cmp.Compare(len(a), len(b)), true
@@ -80,7 +82,8 @@ func compareNumbers(a, b json.Number) int {
 	return cmp.Compare(f, g)
 }
 
-// sortByValue sorts by JSON values, and says whether they can be compared. If not, the order is as good as none.
+// sortByValue sorts items by their JSON values. It returns false if the values are not comparable,
+// and the order is then unspecified.
 func sortByValue[T any](items []T, value func(T) []byte) (ok bool) {
 	type pair struct {
 		decoded any
@@ -106,7 +109,8 @@ func sortByValue[T any](items []T, value func(T) []byte) (ok bool) {
 	return ok
 }
 
-// appendElements appends the elements of a JSON array to all. It returns false for any other JSON value.
+// appendElements appends the elements of a JSON array to dst. It returns false for any other JSON
+// value.
 func appendElements(dst [][]byte, array []byte) ([][]byte, bool) {
 	for element := range raw.Elements(array) {
 		dst = append(dst, element)
@@ -114,9 +118,9 @@ func appendElements(dst [][]byte, array []byte) ([][]byte, bool) {
 	return dst, bytes.HasPrefix(array, []byte("["))
 }
 
-// An interner numbers different values from 0 on.
+// An interner assigns consecutive numbers, starting at 0, to distinct JSON values.
 type interner struct {
-	small  []int // of the integers up to maxSmallInt: their number and 1
+	small  []int // for an integer below maxSmallInt, its number plus 1, or 0 if it is new
 	others map[string]int
 	count  int
 }
