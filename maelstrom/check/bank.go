@@ -90,15 +90,18 @@ type bankRead struct {
 //   - The whole history is strictly serializable.
 func checkBank(ops *operations, j *judge) upstreamResult {
 	b := newBankRun(ops)
-	malformed, torn := j.newRule("reads"), j.newRule("reads", "torn")
-	overdrawn, settledTwice := j.newRule("reads", "overdrawn"), j.newRule("holds", "ended-twice")
+	malformed := j.newRule("reads")
+	torn := j.newRule("reads", "torn")
+	overdrawn := j.newRule("reads", "overdrawn")
+	settledTwice := j.newRule("holds", "ended-twice")
 	b.parseReads(malformed)
 	b.checkTotals(torn)
 	b.checkOverdrafts(overdrawn)
 	b.checkSettledOnce(settledTwice)
 	badReads := malformed.count + torn.count + overdrawn.count
 	if badReads+settledTwice.count == 0 { // otherwise those rules describe the bug more clearly
-		twoOutcomes, finals := j.newRule("requests", "refused"), j.newRule("final reads", "wrong-effect")
+		twoOutcomes := j.newRule("requests", "refused")
+		finals := j.newRule("final reads", "wrong-effect")
 		b.checkSingleOutcome(twoOutcomes)
 		b.checkFinalReads(finals)
 		if twoOutcomes.count+finals.count == 0 {

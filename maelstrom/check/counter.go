@@ -225,7 +225,9 @@ func (c *counterRun) staleness(r counterRead) (age time.Duration, firstMissing i
 		low, high := c.bounds(r, count)
 		return low <= r.value && r.value <= high
 	}
-	for firstMissing = acked; firstMissing > 0 && !canInclude(firstMissing); firstMissing-- {
+	firstMissing = acked
+	for firstMissing > 0 && !canInclude(firstMissing) {
+		firstMissing--
 	}
 	// Other rules cover impossible reads and final reads.
 	if firstMissing == acked || !canInclude(0) || r.final {
@@ -237,7 +239,10 @@ func (c *counterRun) staleness(r counterRead) (age time.Duration, firstMissing i
 // checkStaleness checks how fresh the reads are, and returns the figures. It calls a read stale in a note
 // only if the run is otherwise valid, because the missing adds could also have been lost.
 func (c *counterRun) checkStaleness(j *judge) edn.Map {
-	count, worst, worstAge, violations := 0, counterRead{}, time.Duration(0), j.newRule("reads")
+	violations := j.newRule("reads")
+	count := 0
+	var worst counterRead
+	var worstAge time.Duration
 	for _, r := range c.reads {
 		age, firstMissing, stale := c.staleness(r)
 		if !stale {

@@ -12,13 +12,14 @@ import (
 // A judge collects the results of our own rules for one run. It reports them in the order in which
 // the rules were created, so checkers create the most informative rules first.
 type judge struct {
-	rules, doubtRules []*rule
-	untestedReason    string
-	notes             []string // remarks that never change the verdict
-	notedRules        []string // names of the rules that only produced a note
-	missing           []Missing
-	attachments       []Attachment
-	counter           *CounterSummary
+	rules          []*rule // a violation makes the verdict False
+	doubtRules     []*rule // a violation makes the verdict Unknown
+	untestedReason string
+	notes          []string // remarks that never change the verdict
+	notedRules     []string // names of the rules that only produced a note
+	missing        []Missing
+	attachments    []Attachment
+	counter        *CounterSummary
 }
 
 // An Attachment is a file that a checker adds to the report to illustrate a failure.

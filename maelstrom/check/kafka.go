@@ -136,7 +136,8 @@ func (l *kafkaLog) messageFor(value json.RawMessage) *kafkaMessage {
 	m := l.byValue[canonical]
 	if m == nil {
 		m = &kafkaMessage{log: l, value: value, sendInvoked: -1, sendDone: -1, index: -1, prematurePoll: -1, firstPoll: -1}
-		l.byValue[canonical], l.messages = m, append(l.messages, m)
+		l.byValue[canonical] = m
+		l.messages = append(l.messages, m)
 	}
 	return m
 }
@@ -192,7 +193,8 @@ func (k *kafkaRun) addPoll(i int) error {
 		}
 		p.batches = append(p.batches, batch)
 	}
-	k.polls, k.lastOK = append(k.polls, p), i
+	k.polls = append(k.polls, p)
+	k.lastOK = i
 	return nil
 }
 

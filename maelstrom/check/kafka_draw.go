@@ -31,7 +31,8 @@ const (
 func (k *kafkaRun) attachLogDrawings(j *judge) {
 	drawn := 0
 	for _, log := range k.sortedLogs() {
-		anomalous, name := k.anomalousOffsets(log), url.PathEscape(log.key) // a node may have made it up
+		anomalous := k.anomalousOffsets(log)
+		name := url.PathEscape(log.key) // the key may come from a node's reply
 		if len(anomalous) == 0 || drawn == maxDrawnLogs || len(name) > maxFileNameBytes {
 			continue
 		}

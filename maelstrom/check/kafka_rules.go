@@ -105,7 +105,8 @@ func (k *kafkaRun) checkLost(violations *rule) {
 			if m.firstPoll >= 0 || !k.isAcked(m) {
 				continue
 			}
-			evidence, skipped := "", lastPolled != nil && m.index <= lastPolled.firstIndex()
+			evidence := ""
+			skipped := lastPolled != nil && m.index <= lastPolled.firstIndex()
 			if skipped {
 				evidence = fmt.Sprintf(", although %s returned the later offset %d",
 					k.describe(lastPolled.firstPoll), lastPolled.entries[0].offset)
@@ -227,9 +228,12 @@ func (p kafkaEntry) entriesUntil(next kafkaEntry) (entries []kafkaEntry) {
 // recordBadStep records that a client received b directly after a, although b does not follow a in the log.
 // If either offset is ambiguous, another rule reports that instead.
 func (k *kafkaRun) recordBadStep(kind string, a, b kafkaEntry, samePoll bool, violations *rule, problem string) {
-	when, ops := fmt.Sprintf("in the polls at %s and %s", k.at(a.reportedBy), k.at(b.reportedBy)), []int{a.reportedBy, b.reportedBy}
+	when := fmt.Sprintf("in the polls at %s and %s", k.at(a.reportedBy), k.at(b.reportedBy))
+	ops := []int{a.reportedBy, b.reportedBy}
 	if samePoll {
-		kind, when, ops = "int-"+kind, "in the poll at "+k.at(b.reportedBy), ops[1:]
+		kind = "int-" + kind // Jepsen's prefix for an anomaly within one operation
+		when = "in the poll at " + k.at(b.reportedBy)
+		ops = ops[1:]
 	}
 	if !a.hasAmbiguousOffset() && !b.hasAmbiguousOffset() {
 		violations.record(k.node(b.reportedBy), "%s %s in key %s: %s, "+

@@ -47,7 +47,8 @@ func KafkaTimes(run *history.Run) (lags []Lag, waits []Wait) {
 // forEachLag calls visit for each successful poll and each key that is assigned to its process.
 func (k *kafkaRun) forEachLag(visit func(Lag)) {
 	knownAt := map[*kafkaLog][]time.Duration{}
-	nextOffsets, polls := map[int]map[string]int64{}, k.polls // offsets, by process and key
+	nextOffsets := map[int]map[string]int64{} // by process and key
+	polls := k.polls
 	for i, op := range k.ClientOps() {
 		if op.F == "assign" && op.Type == history.OK {
 			nextOffsets[op.Process] = offsetsAfterAssign(nextOffsets[op.Process], op.Value)

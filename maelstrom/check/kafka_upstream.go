@@ -92,7 +92,8 @@ func (k *kafkaRun) upstreamException() string {
 	for _, log := range k.sortedLogs() {
 		anyPolled := false
 		for _, m := range log.messages {
-			if anyPolled = anyPolled || m.firstPoll >= 0; m.firstPoll >= 0 && m.sendDone < 0 {
+			anyPolled = anyPolled || m.firstPoll >= 0
+			if m.firstPoll >= 0 && m.sendDone < 0 {
 				return fmt.Sprintf("no-writer-of-value: %s in key %s", truncate(m.value), log.key)
 			}
 		}
@@ -106,7 +107,8 @@ func (k *kafkaRun) upstreamException() string {
 // hasEmptyGraph reports whether upstream's dependency graph has no edges. That is the case if no
 // send or poll was invoked after another had succeeded, and no poll returned a message.
 func (k *kafkaRun) hasEmptyGraph() bool {
-	firstOK, hasOps := math.MaxInt, false // completion that was ok
+	firstOK := math.MaxInt // the index of the first ok completion
+	hasOps := false
 	for i, op := range k.ClientOps() {
 		hasOps = true
 		if op.F != "send" && op.F != "poll" || op.Type != history.OK && op.Type != history.Info {
@@ -147,7 +149,8 @@ func (k *kafkaRun) unseenEDN() edn.Map {
 			if m.firstPoll >= 0 || !k.isAcked(m) {
 				continue
 			}
-			if count++; count <= maxUnseenListed {
+			count++
+			if count <= maxUnseenListed {
 				listed = append(listed, edn.Raw(m.value))
 			}
 		}

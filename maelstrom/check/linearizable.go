@@ -140,12 +140,17 @@ func sortedEvents(accesses []*access) (events []accessEvent) {
 // step processes the next event. It returns searchInvalid if no configuration remains, and
 // searchGaveUp if a limit is exceeded.
 func (l *linearization) step(m accessEvent) searchResult {
-	switch {
-	case m.at != m.access.invoked && !l.complete(m.access), m.at == m.access.invoked && l.open == math.MaxUint64:
-		return searchGaveUp
-	case m.at == m.access.invoked:
+	if m.at == m.access.invoked {
+		if l.open == math.MaxUint64 { // all slots are in use
+			return searchGaveUp
+		}
 		l.invoke(m.access)
-	case len(l.configs) == 0:
+		return searchValid
+	}
+	if !l.complete(m.access) {
+		return searchGaveUp
+	}
+	if len(l.configs) == 0 {
 		return searchInvalid
 	}
 	return searchValid

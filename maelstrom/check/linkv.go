@@ -37,10 +37,13 @@ type register struct {
 // unwritten key is null. If an error reply implies a value that is impossible, it only adds a note.
 func checkLinKV(ops *operations, j *judge) upstreamResult {
 	l := newLinKVRun(ops)
-	violations, undecided, falseErrors := j.newRule("keys", "not-linearizable"), j.newDoubtRule("keys"), &rule{subject: "keys"}
+	violations := j.newRule("keys", "not-linearizable")
+	undecided := j.newDoubtRule("keys")
+	falseErrors := &rule{subject: "keys"}
 	for _, r := range l.keys {
 		accepted := r.without(func(a *access) bool { return a.rejected })
-		switch r.culprit, r.result = firstNonlinearizable(accepted.accesses); r.result {
+		r.culprit, r.result = firstNonlinearizable(accepted.accesses)
+		switch r.result {
 		case searchValid:
 			if rejection, result := firstNonlinearizable(r.accesses); result == searchInvalid {
 				falseErrors.record("", "an error reply about key %s cannot be true: %s",
@@ -73,7 +76,8 @@ func (l *linKVRun) upstream() upstreamResult {
 	for _, r := range l.keys {
 		result, details := r.result, edn.Map(nil)
 		if result == searchInvalid {
-			_, result = firstNonlinearizable(r.without(func(a *access) bool { return a.rejected || a.kind == accessRead && a.from == 0 }).accesses)
+			ignored := func(a *access) bool { return a.rejected || a.kind == accessRead && a.from == 0 }
+			_, result = firstNonlinearizable(r.without(ignored).accesses)
 			configs := edn.Vector{}
 			for _, n := range r.possibleValues {
 				configs = append(configs, edn.Of("model", edn.Of("value", edn.Raw(l.values[n]))))
@@ -81,7 +85,8 @@ func (l *linKVRun) upstream() upstreamResult {
 			details = edn.Of("op", l.Ops[r.culprit.done].EDN(), "configs", configs)
 		}
 		p := upstreamResult{map[searchResult]Verdict{searchValid: True, searchInvalid: False, searchGaveUp: Unknown}[result], details}
-		if valid = min(valid, p.valid); p.valid != True {
+		valid = min(valid, p.valid)
+		if p.valid != True {
 			failures = append(failures, edn.Raw(r.key))
 		}
 		results = append(results, edn.Pair{Key: edn.Raw(r.key), Value: edn.Of(
@@ -177,7 +182,9 @@ func (l *linKVRun) parseArguments(a *access, f string, value []byte, errorName s
 		if !isPair {
 			return false
 		}
-		if a.kind, a.from, a.to = accessCAS, l.valueID(pair[0]), l.valueID(pair[1]); a.rejected {
+		a.kind = accessCAS
+		a.from, a.to = l.valueID(pair[0]), l.valueID(pair[1])
+		if a.rejected {
 			a.kind = accessFailedCAS
 		}
 	default:
@@ -204,7 +211,8 @@ func (l *linKVRun) valuesPossibleAt(r *register, culprit *access) (values []int)
 	others := r.without(func(a *access) bool { return a == culprit || a.invoked > culprit.done }).accesses
 	for n := range l.values {
 		substitute := &access{from: n, invoked: culprit.invoked, done: culprit.done}
-		if first, result := firstNonlinearizable(append(others, substitute)); result == searchValid || result == searchInvalid && first.done > culprit.done {
+		first, result := firstNonlinearizable(append(others, substitute))
+		if result == searchValid || result == searchInvalid && first.done > culprit.done {
 			values = append(values, n)
 		}
 	}
@@ -240,13 +248,15 @@ func (l *linKVRun) valueText(value int) string { return truncate(l.values[value]
 // requireEvidence marks the run as untested if no write or no read succeeded. If all reads returned
 // null, it replaces the violations with that simpler explanation.
 func (l *linKVRun) requireEvidence(violations *rule, j *judge) {
-	writes, reads, nulls, observed := 0, 0, 0, false
+	writes, reads, nulls := 0, 0, 0
+	observed := false // a read or a cas succeeded
 	for _, r := range l.keys {
 		for _, a := range r.accesses {
 			if a.done == neverCompleted || a.rejected {
 				continue
 			}
-			switch observed = observed || a.kind != accessWrite; a.kind {
+			observed = observed || a.kind != accessWrite
+			switch a.kind {
 			case accessRead:
 				reads++
 				if a.from == 0 {
@@ -282,7 +292,8 @@ func (l *linKVRun) visualize(value int, accesses []*access) []byte {
 	model := l.porcupineModel(value)
 	bounded := model
 	bounded.Step = func(state, input, output any) (bool, any) {
-		if stepsLeft--; stepsLeft < 0 {
+		stepsLeft--
+		if stepsLeft < 0 {
 			return false, state
 		}
 		return model.Step(state, input, output)

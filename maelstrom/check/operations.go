@@ -104,7 +104,9 @@ func (o *operations) describeFailure(done int) string {
 // because a busy machine can cause it, except in a simulation.
 func (o *operations) requireFinal(j *judge, f, name string) {
 	faultFree := len(o.faults) == 0 && o.Journal.Dropped == 0
-	failed, undecided, unchecked := j.newRule(name+"s"), j.newDoubtRule(name+"s"), []string(nil)
+	failed := j.newRule(name + "s")
+	undecided := j.newDoubtRule(name + "s")
+	var unchecked []string // nodes that received no final operation
 	for _, node := range o.Nodes {
 		i, isOK := o.findFinal(node, f)
 		if i < 0 {

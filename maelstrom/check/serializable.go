@@ -190,7 +190,8 @@ func (m *bankModel) porcupineModel() porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return bankState{openingBalances(), string(make([]byte, m.numHolds))} },
 		Step: func(state, input, output any) (bool, any) {
-			if m.stepsLeft--; m.exhausted() {
+			m.stepsLeft--
+			if m.exhausted() {
 				return false, state // every further step fails, so the search ends quickly
 			}
 			before := state.(bankState)
@@ -238,7 +239,7 @@ func (m *bankModel) canPay(s *bankState, account int, amount int64) bool {
 // apply returns the state after d, or false if the bank must reject d. A hold's status is tracked
 // with its payer's account.
 func (m *bankModel) apply(s bankState, d *moneyOp) (next bankState, ok bool) {
-	var before, after byte
+	var before, after byte // the hold's required status, and its new status
 	h := d.hold
 	switch d.kind {
 	case "transfer":

@@ -52,9 +52,13 @@ func checkGSet(ops *operations, j *judge) upstreamResult      { return checkSet(
 // read to contain a duplicate or a value that was never sent. addF names the operation that adds.
 func checkSet(ops *operations, j *judge, addF string) upstreamResult {
 	s := &setRun{operations: ops, addF: addF, finalStart: math.MaxInt, lastRead: -1}
-	missing, differing := j.newRule("final reads", "lost", "missing-final"), j.newRule("values", "missing-final")
-	lost, rejected := j.newRule("values", "lost"), j.newRule("values", "refused")
-	s.phantom, s.duplicate, s.malformed = j.newRule("reads", "phantom"), j.newRule("reads", "duplicate"), j.newRule("reads")
+	missing := j.newRule("final reads", "lost", "missing-final")
+	differing := j.newRule("values", "missing-final")
+	lost := j.newRule("values", "lost")
+	rejected := j.newRule("values", "refused")
+	s.phantom = j.newRule("reads", "phantom")
+	s.duplicate = j.newRule("reads", "duplicate")
+	s.malformed = j.newRule("reads")
 	s.scanHistory()
 	s.checkFinalReadsComplete(missing, j)
 	s.checkFinalReadsAgree(differing, j)
@@ -85,7 +89,8 @@ func (s *setRun) scanHistory() {
 		case op.Type != history.OK || s.partner[i] < 0:
 		case op.F == s.addF:
 			e := s.elementFor(s.Ops[s.partner[i]].Value)
-			if e.acked = i; e.known < 0 {
+			e.acked = i
+			if e.known < 0 {
 				e.known = i
 			}
 		case op.F == "read":
@@ -118,16 +123,20 @@ func (s *setRun) recordAdd(value []byte) {
 // recordRead processes the ok completion of a read, which is at index i.
 func (s *setRun) recordRead(i int, op *history.Op) {
 	values, isArray := appendElements(s.valuesBuf[:0], op.Value)
-	if s.valuesBuf = values; !isArray {
+	s.valuesBuf = values
+	if !isArray {
 		s.recordOpViolation(s.malformed, i, "read", "did not return an array: it returned %s", truncate(op.Value))
 		return
 	}
 	invoked := s.partner[i]
-	s.reads, s.lastRead = s.reads+1, max(s.lastRead, invoked)
+	s.reads++
+	s.lastRead = max(s.lastRead, invoked)
 	if len(values) == 0 {
 		s.emptyReads++
 	}
-	seen, present, phantom, duplicate := s.seenBuf[:0], 0, -1, -1
+	seen := s.seenBuf[:0]
+	present := 0                 // how many added elements the read returned
+	phantom, duplicate := -1, -1 // an example of each violation
 	for _, value := range values {
 		n := s.elementID(value)
 		e := &s.elements[n]
@@ -139,14 +148,16 @@ func (s *setRun) recordRead(i int, op *history.Op) {
 			phantom = n
 		default:
 			present++
-			if e.lastPresent = max(e.lastPresent, invoked); e.known < 0 {
+			e.lastPresent = max(e.lastPresent, invoked)
+			if e.known < 0 {
 				e.known = i
 			}
 		}
 		e.lastReadNumber = s.reads
 		seen = append(seen, n)
 	}
-	if s.seenBuf = seen; present < len(s.added) {
+	s.seenBuf = seen
+	if present < len(s.added) {
 		s.markAbsent(invoked)
 	}
 	if phantom >= 0 {

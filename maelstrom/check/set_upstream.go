@@ -53,8 +53,10 @@ func (s *setRun) upstream() upstreamResult {
 	if !sortByValue(added, func(e *element) []byte { return e.value }) {
 		return upstreamResult{Unknown, edn.Of("error", "the elements have different types, so they cannot be sorted")}
 	}
-	values, latencies := map[elementOutcome]edn.Vector{elementStable: {}, elementLost: {}, elementNeverRead: {}}, map[elementOutcome][]int{}
-	stale, staleElements := edn.Vector{}, []*element(nil)
+	values := map[elementOutcome]edn.Vector{elementStable: {}, elementLost: {}, elementNeverRead: {}}
+	latencies := map[elementOutcome][]int{}
+	stale := edn.Vector{}
+	var staleElements []*element
 	for _, e := range added {
 		outcome := e.outcome()
 		values[outcome] = append(values[outcome], edn.Raw(e.value))
@@ -62,7 +64,8 @@ func (s *setRun) upstream() upstreamResult {
 			latencies[outcome] = append(latencies[outcome], s.latency(e))
 		}
 		if outcome == elementStable && s.latency(e) > 0 {
-			stale, staleElements = append(stale, edn.Raw(e.value)), append(staleElements, e)
+			stale = append(stale, edn.Raw(e.value))
+			staleElements = append(staleElements, e)
 		}
 	}
 	valid := verdictOf(len(values[elementLost]) == 0)

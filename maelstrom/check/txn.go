@@ -83,7 +83,9 @@ func (t *txnRun) addTxn(i int) {
 				t.node(i), t.at(txn.Done), truncate(t.Ops[i].Value), truncate(completion.Value)))
 		}
 	}
-	t.txns, t.upstreamTxns, t.invocations = append(t.txns, txn), append(t.upstreamTxns, upstreamTxn), append(t.invocations, i)
+	t.txns = append(t.txns, txn)
+	t.upstreamTxns = append(t.upstreamTxns, upstreamTxn)
+	t.invocations = append(t.invocations, i)
 }
 
 // sameRequest reports whether two micro-operations are equal apart from the result of a read.
@@ -239,7 +241,9 @@ func (t *txnRun) upstream() upstreamResult {
 
 // resultFields returns the fields of Elle's result, with our own explanation of each anomaly.
 func (t *txnRun) resultFields(r elle.Result) edn.Map {
-	types, anomalies, s := slices.Sorted(slices.Values(r.Bad)), edn.Map{}, t.newExplainer(t.upstreamTxns)
+	types := slices.Sorted(slices.Values(r.Bad))
+	anomalies := edn.Map{}
+	s := t.newExplainer(t.upstreamTxns)
 	for _, kind := range types {
 		explanations := edn.Vector{}
 		for _, a := range r.Anomalies {
@@ -250,7 +254,8 @@ func (t *txnRun) resultFields(r elle.Result) edn.Map {
 		anomalies = anomalies.With(kind, explanations)
 	}
 	if r.Empty {
-		types, anomalies = append(types, "empty-transaction-graph"), anomalies.With("empty-transaction-graph", true)
+		types = append(types, "empty-transaction-graph")
+		anomalies = anomalies.With("empty-transaction-graph", true)
 	}
 	return edn.Of(
 		"anomaly-types", vector(types, asKeyword),

@@ -37,7 +37,8 @@ func (o *operations) checkUnanswered(j *judge) {
 	for i, op := range o.ClientOps() {
 		node := o.node(i)
 		switch {
-		case o.Workload == "echo" || op.Final || hasViolation[node] || !o.gotNoReply(i) || o.Elapsed-op.Time < deadline || !o.isFaultFreeUntil(o.endTime(i)):
+		case o.Workload == "echo" || op.Final || hasViolation[node]:
+		case !o.gotNoReply(i) || o.Elapsed-op.Time < deadline || !o.isFaultFreeUntil(o.endTime(i)):
 		case lateReplies[node] > 0: // the reply arrived after the client's timeout
 			lateReplies[node]--
 		default:

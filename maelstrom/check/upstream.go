@@ -29,7 +29,8 @@ func (c opCounts) stats() upstreamResult {
 	valid, byF := True, edn.Map{}
 	for _, f := range slices.Sorted(maps.Keys(c.byF)) {
 		fValid := verdictOf(c.succeeded[f])
-		valid, byF = min(valid, fValid), byF.With(f, upstreamResult{fValid, c.byF[f].fields()}.edn())
+		valid = min(valid, fValid)
+		byF = byF.With(f, upstreamResult{fValid, c.byF[f].fields()}.edn())
 	}
 	return upstreamResult{valid, c.all.fields().With("by-f", byF)}
 }
