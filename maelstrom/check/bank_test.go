@@ -26,9 +26,9 @@ import (
 //	n1 read 0-5 3+5 1h7        what accounts have more or less than they opened with, and how much of it is held
 //	final                      all that follows is of the last phase
 func bankScript(text string) *history.Run {
-	s := scripted{run: &history.Run{Workload: "bank"}, processes: map[string]int{}}
+	s := runBuilder{run: &history.Run{Workload: "bank"}, processes: map[string]int{}}
 	for line := range strings.SplitSeq(strings.TrimSpace(text), "\n") {
-		s.bankLine(strings.Fields(line))
+		s.addBankLine(strings.Fields(line))
 		s.now += 10 * time.Millisecond
 	}
 	s.run.Elapsed = s.now
@@ -36,32 +36,32 @@ func bankScript(text string) *history.Run {
 	return s.run
 }
 
-func (s *scripted) bankLine(words []string) {
+func (s *runBuilder) addBankLine(words []string) {
 	if words[0] == "final" {
 		s.final = true
 		return
 	}
-	who, how := words[0], "ok"
+	actor, outcome := words[0], "ok"
 	if words = words[1:]; slices.Contains([]string{"refuse", "away", "lose", "begin", "end"}, words[0]) {
-		how, words = words[0], words[1:]
+		outcome, words = words[0], words[1:]
 	}
 	f := words[0]
-	asked, answered := bankValue(words), bankValue(words)
+	request, reply := bankValue(words), bankValue(words)
 	if f == "read" {
-		asked = ""
+		request = ""
 	}
-	if how != "end" {
-		s.op(who, history.Invoke, f, asked, "")
+	if outcome != "end" {
+		s.addOp(actor, history.Invoke, f, request, "")
 	}
-	switch how {
+	switch outcome {
 	case "ok", "end":
-		s.op(who, history.OK, f, answered, "")
+		s.addOp(actor, history.OK, f, reply, "")
 	case "refuse":
-		s.op(who, history.Fail, f, asked, "precondition-failed")
+		s.addOp(actor, history.Fail, f, request, "precondition-failed")
 	case "away":
-		s.op(who, history.Fail, f, asked, "temporarily-unavailable")
+		s.addOp(actor, history.Fail, f, request, "temporarily-unavailable")
 	case "lose":
-		s.op(who, history.Info, f, asked, "net-timeout")
+		s.addOp(actor, history.Info, f, request, "net-timeout")
 	}
 }
 
@@ -72,13 +72,13 @@ func bankValue(words []string) string {
 		b := openingBalances()
 		for _, change := range words[1:] {
 			n, _ := strconv.ParseInt(strings.Trim(change[1:], "+h"), 10, 64)
-			if of := &b[change[0]-'0']; change[1] == 'h' {
-				of.Held += n
+			if account := &b[change[0]-'0']; change[1] == 'h' {
+				account.Held += n
 			} else {
-				of.Posted += n
+				account.Posted += n
 			}
 		}
-		return readValue(b)
+		return balancesJSON(b)
 	case "transfer", "hold":
 		v.ID, v.From, v.To = words[1], words[2], words[3]
 		v.Amount, _ = strconv.ParseInt(words[4], 10, 64)
@@ -89,12 +89,12 @@ func bankValue(words []string) string {
 	return string(text)
 }
 
-func readValue(b balances) string {
-	all := map[string]funds{}
+func balancesJSON(b balances) string {
+	byAccount := map[string]funds{}
 	for i, f := range b {
-		all[strconv.Itoa(i)] = f
+		byAccount[strconv.Itoa(i)] = f
 	}
-	text, _ := json.Marshal(all)
+	text, _ := json.Marshal(byAccount)
 	return string(text)
 }
 
@@ -184,14 +184,14 @@ func TestBankRules(t *testing.T) {
 	}
 }
 
-func TestBankReadsAreParsed(t *testing.T) {
+func TestMalformedBankReadsAreInvalid(t *testing.T) {
 	for value, want := range map[string]string{
 		`[1]`:                         "n1's read at 0.001 s did not return balances: it returned [1]",
 		`{"0":{"posted":1,"held":0}}`: "is missing account 1",
 		`{"0":{"posted":1,"helb":0}}`: "did not return balances",
 		`{"0":{"posted":1.5}}`:        "did not return balances",
 		`{"0":null}`:                  "is missing account 0",
-		strings.Replace(readValue(openingBalances()), `{"0"`, `{"x":{"posted":0,"held":0},"0"`,
+		strings.Replace(balancesJSON(openingBalances()), `{"0"`, `{"x":{"posted":0,"held":0},"0"`,
 			1): "an account that does not exist",
 	} {
 		run := bankScript("n1 read\nn1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5")
@@ -214,83 +214,83 @@ func TestBankSearchIsBounded(t *testing.T) {
 
 // A true bank is never found to be wrong: operations that overlap, take effect at some moment in between, and are asked for
 // again; some answers get lost.
-func TestTrueBanksAreValid(t *testing.T) {
+func TestCorrectBankIsNeverInvalid(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		seed := rapid.Uint64().Draw(t, "seed")
-		run := trueBank(rand.New(rand.NewPCG(seed, 1)), rapid.IntRange(1, 60).Draw(t, "operations"), rapid.IntRange(1, 6).Draw(t, "clients"))
+		run := correctBankRun(rand.New(rand.NewPCG(seed, 1)), rapid.IntRange(1, 60).Draw(t, "operations"), rapid.IntRange(1, 6).Draw(t, "clients"))
 		if r := Check(run, Options{NemesisAsked: true}); r.Ours == False {
 			t.Fatalf("%q", r.Reasons)
 		}
 	})
 }
 
-// trueBank returns the history of a bank that decides each operation at one moment between its invocation and its end.
-func trueBank(r *rand.Rand, operations, clients int) *history.Run {
+// correctBankRun returns the history of a bank that decides each operation at one moment between its invocation and its end.
+func correctBankRun(rng *rand.Rand, operations, clients int) *history.Run {
 	load, _ := workload.New("bank", workload.Options{})
-	s := &scripted{run: &history.Run{Workload: "bank"}, processes: map[string]int{}}
-	truth := newBankModel(allAccounts, nil, operations)
-	state := truth.porcupineModel().Init().(bankState)
-	deeds, outcomes := &bankRun{byID: map[string]*moneyOp{}}, map[string]bool{}
-	type open struct {
-		who     string
-		inv     workload.Invocation
-		decided bool
-		answer  string // of a read
-		ok      bool
+	s := &runBuilder{run: &history.Run{Workload: "bank"}, processes: map[string]int{}}
+	model := newBankModel(allAccounts, nil, operations)
+	state := model.porcupineModel().Init().(bankState)
+	requests, outcomes := &bankRun{byID: map[string]*moneyOp{}}, map[string]bool{}
+	type openOp struct {
+		actor      string
+		inv        workload.Invocation
+		decided    bool
+		readResult string // of a read
+		ok         bool
 	}
-	var busy []*open
-	decide := func(o *open) {
+	var inFlight []*openOp
+	decide := func(o *openOp) {
 		o.decided = true
 		if o.inv.F == "read" {
-			o.answer, o.ok = readValue(state.balances), true
+			o.readResult, o.ok = balancesJSON(state.balances), true
 			return
 		}
 		var v workload.BankValue
 		json.Unmarshal(o.inv.Value, &v)
-		if before, again := outcomes[v.ID]; again {
-			o.ok = before
+		if accepted, isRepeat := outcomes[v.ID]; isRepeat {
+			o.ok = accepted
 			return
 		}
-		d := deeds.byID[v.ID]
-		state, o.ok = truth.apply(state, d)
+		d := requests.byID[v.ID]
+		state, o.ok = model.apply(state, d)
 		outcomes[v.ID] = o.ok
 	}
-	for i := 0; i < operations || len(busy) > 0; s.now += time.Millisecond {
-		switch kind := r.IntN(3); {
-		case kind == 0 && i < operations && len(busy) < clients:
-			o := &open{who: fmt.Sprintf("n%d/%d", r.IntN(3), i), inv: load.Next(r, workload.Worker{})}
+	for i := 0; i < operations || len(inFlight) > 0; s.now += time.Millisecond {
+		switch kind := rng.IntN(3); {
+		case kind == 0 && i < operations && len(inFlight) < clients:
+			o := &openOp{actor: fmt.Sprintf("n%d/%d", rng.IntN(3), i), inv: load.Next(rng, workload.Worker{})}
 			if o.inv.F != "read" {
 				var v workload.BankValue
 				json.Unmarshal(o.inv.Value, &v)
-				if deeds.byID[v.ID] == nil {
-					deeds.byID[v.ID] = deeds.newMoneyOp(o.inv.F, v)
+				if requests.byID[v.ID] == nil {
+					requests.byID[v.ID] = requests.newMoneyOp(o.inv.F, v)
 				}
 			}
-			busy = append(busy, o)
-			s.op(o.who, history.Invoke, o.inv.F, string(o.inv.Value), "")
+			inFlight = append(inFlight, o)
+			s.addOp(o.actor, history.Invoke, o.inv.F, string(o.inv.Value), "")
 			i++
-		case len(busy) == 0:
+		case len(inFlight) == 0:
 		case kind == 1:
-			if o := busy[r.IntN(len(busy))]; !o.decided {
+			if o := inFlight[rng.IntN(len(inFlight))]; !o.decided {
 				decide(o)
 			}
 		default:
-			n := r.IntN(len(busy))
-			o := busy[n]
-			busy = slices.Delete(busy, n, n+1)
-			lost := r.IntN(8) == 0
+			n := rng.IntN(len(inFlight))
+			o := inFlight[n]
+			inFlight = slices.Delete(inFlight, n, n+1)
+			lost := rng.IntN(8) == 0
 			if !o.decided && !lost {
 				decide(o)
 			}
 			switch {
 			case lost:
-				s.op(o.who, history.Info, o.inv.F, string(o.inv.Value), "net-timeout")
+				s.addOp(o.actor, history.Info, o.inv.F, string(o.inv.Value), "net-timeout")
 			case !o.ok:
-				s.op(o.who, history.Fail, o.inv.F, string(o.inv.Value), "precondition-failed")
+				s.addOp(o.actor, history.Fail, o.inv.F, string(o.inv.Value), "precondition-failed")
 			case o.inv.F == "read":
-				s.op(o.who, history.OK, o.inv.F, o.answer, "")
+				s.addOp(o.actor, history.OK, o.inv.F, o.readResult, "")
 			default:
-				s.op(o.who, history.OK, o.inv.F, string(o.inv.Value), "")
+				s.addOp(o.actor, history.OK, o.inv.F, string(o.inv.Value), "")
 			}
 		}
 	}
@@ -302,16 +302,16 @@ func trueBank(r *rand.Rand, operations, clients int) *history.Run {
 func TestSearchAgreesWithAllOrders(t *testing.T) {
 	legal, illegal := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
-		r := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 1))
-		run := trueBank(r, 6, 3)
+		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 1))
+		run := correctBankRun(rng, 6, 3)
 		for i := range run.Ops { // some read becomes wrong
-			if op := &run.Ops[i]; op.F == "read" && op.Type == history.OK && r.IntN(2) == 0 {
+			if op := &run.Ops[i]; op.F == "read" && op.Type == history.OK && rng.IntN(2) == 0 {
 				var b bankRead
 				b.parse(op.Value)
-				b.balances[r.IntN(2)].Posted++
-				b.balances[r.IntN(2)].Posted--
-				op.Value = json.RawMessage(readValue(b.balances))
-			} else if op.Type == history.Fail && r.IntN(4) == 0 {
+				b.balances[rng.IntN(2)].Posted++
+				b.balances[rng.IntN(2)].Posted--
+				op.Value = json.RawMessage(balancesJSON(b.balances))
+			} else if op.Type == history.Fail && rng.IntN(4) == 0 {
 				op.Type, op.Error = history.OK, history.Error{}
 			}
 		}
@@ -319,7 +319,7 @@ func TestSearchAgreesWithAllOrders(t *testing.T) {
 		b.parseReads(&rule{})
 		m := newBankModel(allAccounts, b.porcupineOps(allAccounts, len(run.Ops), true), b.numHolds)
 		want := searchInvalid
-		if anyOrder(m, m.porcupineModel().Init().(bankState), m.ops) {
+		if hasValidBankOrder(m, m.porcupineModel().Init().(bankState), m.ops) {
 			want = searchValid
 			legal++
 		} else {
@@ -339,16 +339,16 @@ func TestSearchAgreesWithAllOrders(t *testing.T) {
 	}
 }
 
-// anyOrder tries all orders of operations that keep to their times.
-func anyOrder(m *bankModel, s bankState, rest []porcupine.Operation) bool {
+// hasValidBankOrder tries all orders of operations that keep to their times.
+func hasValidBankOrder(m *bankModel, s bankState, rest []porcupine.Operation) bool {
 	if len(rest) == 0 {
 		return true
 	}
-	for i, one := range rest {
-		if slices.ContainsFunc(rest, func(other porcupine.Operation) bool { return other.Return < one.Call }) {
+	for i, op := range rest {
+		if slices.ContainsFunc(rest, func(other porcupine.Operation) bool { return other.Return < op.Call }) {
 			continue
 		}
-		if next, ok := m.step(s, one.Input, one.Output); ok && anyOrder(m, next, slices.Delete(slices.Clone(rest), i, i+1)) {
+		if next, ok := m.step(s, op.Input, op.Output); ok && hasValidBankOrder(m, next, slices.Delete(slices.Clone(rest), i, i+1)) {
 			return true
 		}
 	}

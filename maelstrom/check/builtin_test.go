@@ -9,9 +9,9 @@ import (
 	"dongne/maelstrom/history"
 )
 
-func TestCausalOrder(t *testing.T) {
+func TestCausalOrderRule(t *testing.T) {
 	broadcasts := func(readOfN2, readOfN3 string) *history.Run {
-		return script("broadcast", fmt.Sprintf(`
+		return parseScript("broadcast", fmt.Sprintf(`
 			n1 broadcast 1
 			n2 read %s
 			n2 broadcast 2
@@ -28,14 +28,14 @@ func TestCausalOrder(t *testing.T) {
 	wantVerdict(t, broadcasts("[]", "[2]"), causal, True, "") // the values are concurrent
 }
 
-func TestLoggedOnce(t *testing.T) {
+func TestLoggedOnceRule(t *testing.T) {
 	const unchained = 9 // a writer that omits the hash
 	type write struct {
 		writer byte
 		reply  string
 	}
-	counter := func(writes ...write) *history.Run {
-		run := script("g-counter", "n1 add 1\nfinal\nn1 read 1")
+	runWith := func(writes ...write) *history.Run {
+		run := parseScript("g-counter", "n1 add 1\nfinal\nn1 read 1")
 		var previous sharedlog.Hash
 		for i, w := range writes {
 			batch := sharedlog.Batch{Slot: uint64(i + 1), Writer: sharedlog.Writer{w.writer},
@@ -56,9 +56,9 @@ func TestLoggedOnce(t *testing.T) {
 		return run
 	}
 	once := Options{LoggedOnce: true}
-	wantVerdict(t, counter(write{1, "cas_ok"}, write{1, "cas_ok"}), once, False, "n1 wrote add to slots 1 and 2")
-	wantVerdict(t, counter(write{1, "cas_ok"}, write{2, "cas_ok"}), once, True, "")
-	wantVerdict(t, counter(write{1, "error"}, write{1, "cas_ok"}), once, True, "")
-	wantVerdict(t, counter(write{1, "cas_ok"}, write{unchained, "cas_ok"}), once, False, "slot 2 lacks the hash")
-	wantVerdict(t, counter(), once, Unknown, "command was written")
+	wantVerdict(t, runWith(write{1, "cas_ok"}, write{1, "cas_ok"}), once, False, "n1 wrote add to slots 1 and 2")
+	wantVerdict(t, runWith(write{1, "cas_ok"}, write{2, "cas_ok"}), once, True, "")
+	wantVerdict(t, runWith(write{1, "error"}, write{1, "cas_ok"}), once, True, "")
+	wantVerdict(t, runWith(write{1, "cas_ok"}, write{unchained, "cas_ok"}), once, False, "slot 2 lacks the hash")
+	wantVerdict(t, runWith(), once, Unknown, "command was written")
 }

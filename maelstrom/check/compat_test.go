@@ -9,7 +9,7 @@ import (
 // What upstream cannot fail or misjudges, as far as it concerns these workloads: with Compat the verdict is its own, without
 // it ours. That a node is heard no more after a bad line or a late reply, and that partitions may cut nothing, is not the
 // checkers' business; packages cluster and interpreter have tests of it.
-func TestCompat(t *testing.T) {
+func TestCompatSelectsUpstreamVerdict(t *testing.T) {
 	for _, c := range []struct {
 		name, workload, text string
 		findings             []history.Finding
@@ -34,7 +34,7 @@ func TestCompat(t *testing.T) {
 		{"nothing done", "echo", "wait 1", nil, True, Unknown},
 		{"one id", "unique-ids", "n1 generate 1", nil, True, Unknown},
 	} {
-		run := script(c.workload, c.text)
+		run := parseScript(c.workload, c.text)
 		run.Findings = c.findings
 		ours, compat := Check(run, Options{}), Check(run, Options{Compat: true})
 		if ours.Valid != c.ours || compat.Valid != c.upstream {

@@ -18,7 +18,7 @@ import (
 
 // What upstream's checker says; the first are those of its own tests (test/maelstrom/workload/pn_counter_test.clj).
 func TestUpstreamCounter(t *testing.T) {
-	const violations = `[{:index 7, :time 41000000, :type :ok, :process 0, :f :read, :value %d, :final? true, :node "n1"}]`
+	const errorsFormat = `[{:index 7, :time 41000000, :type :ok, :process 0, :f :read, :value %d, :final? true, :node "n1"}]`
 	for _, c := range []struct {
 		name, text string
 		want       Verdict
@@ -26,7 +26,7 @@ func TestUpstreamCounter(t *testing.T) {
 	}{
 		{"empty", "wait 1", True, map[string]string{"acceptable": "[[0 0]]", "errors": "nil", "final-reads": "[]"}},
 		{"definite", "n1 add 2\nn1 add 3\nfinal\nn1 read 5\nn1 read 4", False,
-			map[string]string{"acceptable": "[[5 5]]", "final-reads": "[5 4]", "errors": fmt.Sprintf(violations, 4)}},
+			map[string]string{"acceptable": "[[5 5]]", "final-reads": "[5 4]", "errors": fmt.Sprintf(errorsFormat, 4)}},
 		{"indefinite", "n1 add 10\nn1 info add net-timeout 5\nn1 info add net-timeout -1\nn1 info add net-timeout -1\nfinal\nn1 read 11\nn1 read 15", False,
 			map[string]string{"acceptable": "[[8 10] [13 15]]", "final-reads": "[11 15]"}},
 		{"touching", "n1 add 1\nn1 info add net-timeout 1\nn1 info add net-timeout 2\nfinal\nn1 read 2", True, map[string]string{"acceptable": "[[1 4]]"}},
@@ -36,11 +36,11 @@ func TestUpstreamCounter(t *testing.T) {
 		{"refused", "n1 add 1\nn1 info add abort 2\nfinal\nn1 read 3", True, map[string]string{"acceptable": "[[1 1] [3 3]]"}},
 	} {
 		for _, workload := range []string{"pn-counter", "g-counter"} {
-			part := Check(script(workload, c.text), Options{}).Fields.Get("workload").(edn.Map)
-			if got := text(part.Get("valid?")); got != text(c.want.EDN()) {
+			result := Check(parseScript(workload, c.text), Options{}).Fields.Get("workload").(edn.Map)
+			if got := ednText(result.Get("valid?")); got != ednText(c.want.EDN()) {
 				t.Errorf("%s of %s: valid? %s, want %v", c.name, workload, got, c.want)
 			}
-			wantFields(t, part, c.fields)
+			wantFields(t, result, c.fields)
 		}
 	}
 }
@@ -108,26 +108,26 @@ func TestCounterRules(t *testing.T) {
 			"n1 add 1\nn1 read 1\nfinal\nn1 read 1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			wantVerdict(t, script(c.workload, c.bad), c.options, c.want, c.reason)
-			wantVerdict(t, script(c.workload, c.good), c.options, True, "")
+			wantVerdict(t, parseScript(c.workload, c.bad), c.options, c.want, c.reason)
+			wantVerdict(t, parseScript(c.workload, c.good), c.options, True, "")
 		})
 	}
-	stale := wantVerdict(t, script("g-counter", "n1 add 1\nwait 100\nn2 read 0\nn2 read 1\nfinal\nn1 read 1\nn2 read 1"), Options{}, True, "")
+	stale := wantVerdict(t, parseScript("g-counter", "n1 add 1\nwait 100\nn2 read 0\nn2 read 1\nfinal\nn1 read 1\nn2 read 1"), Options{}, True, "")
 	wantNote(t, stale, "The stalest was n2's read at 0.121 s, which was at least 0.119 s out of date")
 	wantFields(t, stale.Fields.Get("workload"), map[string]string{"read-count": "4", "stale-count": "1", "worst-stale-ms": "119"})
-	backwards := wantVerdict(t, script("pn-counter", "n1 add 3\nn2 read 3\nn2 read 0\nfinal\nn1 read 3\nn2 read 3"), Options{}, True, "")
+	backwards := wantVerdict(t, parseScript("pn-counter", "n1 add 3\nn2 read 3\nn2 read 0\nfinal\nn1 read 3\nn2 read 3"), Options{}, True, "")
 	wantNote(t, backwards, "1 of 4 reads returned a stale value")
 }
 
 // A read that lacks a lost add is not merely stale.
 func TestLostAddIsNotStale(t *testing.T) {
 	for _, end := range []string{"\nfinal\nn1 read 0", ""} {
-		wantNoNote(t, Check(script("g-counter", "n1 add 1\nwait 100\nn1 read 0"+end), Options{}))
+		wantNoNote(t, Check(parseScript("g-counter", "n1 add 1\nwait 100\nn1 read 0"+end), Options{}))
 	}
 }
 
 func TestStaleByLessThanAMillisecond(t *testing.T) {
-	run := script("g-counter", "n1 add 1\nn2 read 0\nfinal\nn1 read 1\nn2 read 1")
+	run := parseScript("g-counter", "n1 add 1\nn2 read 0\nfinal\nn1 read 1\nn2 read 1")
 	run.Ops[2].Time = run.Ops[1].Time + 1
 	if got := notes(Check(run, Options{})); !strings.Contains(got, "1 of 3 reads") || strings.Contains(got, " 0 s") {
 		t.Errorf("notes = %s, want one stale read without an age", got)
@@ -136,7 +136,7 @@ func TestStaleByLessThanAMillisecond(t *testing.T) {
 
 // The summary follows the verdict in force: only upstream counts a rejected add as unknown.
 func TestCounterSummary(t *testing.T) {
-	run := script("g-counter", "n1 add 1\nn1 info add abort 2\nn1 info add net-timeout 10\nfinal\nn1 read 3")
+	run := parseScript("g-counter", "n1 add 1\nn1 info add abort 2\nn1 info add net-timeout 10\nfinal\nn1 read 3")
 	for _, c := range []struct {
 		compat   bool
 		valid    Verdict
@@ -155,17 +155,17 @@ func TestCounterSummary(t *testing.T) {
 }
 
 // What is accepted does not depend on how the intervals are kept: it is each sum of some of the deltas.
-func TestIntervals(t *testing.T) {
+func TestIntervalsHoldSubsetSums(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		v := intervals{{0, 0}}
 		sums := map[int64]bool{0: true}
 		for _, delta := range rapid.SliceOfN(rapid.Int64Range(-30, 30), 0, 8).Draw(t, "deltas") {
 			v = v.unionShifted(delta)
-			more := map[int64]bool{}
+			next := map[int64]bool{}
 			for sum := range sums {
-				more[sum], more[sum+delta] = true, true
+				next[sum], next[sum+delta] = true, true
 			}
-			sums = more
+			sums = next
 		}
 		for n := int64(-300); n <= 300; n++ {
 			if v.contains(n) != sums[n] {
@@ -173,22 +173,22 @@ func TestIntervals(t *testing.T) {
 			}
 		}
 	})
-	many := intervals{{0, 0}}
+	sparse := intervals{{0, 0}}
 	for i := range 20 {
-		many = many.unionShifted(1 << (2 * i))
+		sparse = sparse.unionShifted(1 << (2 * i))
 	}
-	if len(many) > maxIntervals || !many.contains(1<<38) {
-		t.Errorf("%d intervals, want at most %d; has 2^38: %v", len(many), maxIntervals, many.contains(1<<38))
+	if len(sparse) > maxIntervals || !sparse.contains(1<<38) {
+		t.Errorf("%d intervals, want at most %d; has 2^38: %v", len(sparse), maxIntervals, sparse.contains(1<<38))
 	}
 }
 
 // A counter that is linearizable is right by every rule, whatever its clients see of it; and one read too low or too high
 // is found where it is out of the bounds.
-func TestPerfectCounters(t *testing.T) {
+func TestLinearizableCounterIsValid(t *testing.T) {
 	for seed := range uint64(200) {
-		r := rand.New(rand.NewPCG(seed, 1))
-		grows := seed%2 == 0
-		run := perfectCounter(r, grows)
+		rng := rand.New(rand.NewPCG(seed, 1))
+		growOnly := seed%2 == 0
+		run := linearizableCounterRun(rng, growOnly)
 		if results := Check(run, Options{Fresh: true}); results.Ours != True || results.Upstream != True {
 			t.Fatalf("seed %d: ours %v, upstream's %v: %q", seed, results.Ours, results.Upstream, results.Reasons)
 		}
@@ -200,10 +200,10 @@ func TestPerfectCounters(t *testing.T) {
 	}
 }
 
-// perfectCounter returns a run of three clients with a counter that is one variable. Some answers get lost, some adds too.
-func perfectCounter(r *rand.Rand, grows bool) *history.Run {
+// linearizableCounterRun returns a run of three clients with a counter that is one variable. Some answers get lost, some adds too.
+func linearizableCounterRun(rng *rand.Rand, growOnly bool) *history.Run {
 	run := &history.Run{Workload: "pn-counter", Nodes: []string{"n0", "n1", "n2"}}
-	if grows {
+	if growOnly {
 		run.Workload = "g-counter"
 	}
 	sum := int64(0)
@@ -222,10 +222,10 @@ func perfectCounter(r *rand.Rand, grows bool) *history.Run {
 		switch c.step++; c.step {
 		case 1:
 			c.op = history.Op{Process: i, F: "read", Node: run.Nodes[i], Final: final}
-			if !final && r.IntN(2) == 0 {
-				delta := r.IntN(10) - 5
-				if grows {
-					delta = 1 + r.IntN(4)
+			if !final && rng.IntN(2) == 0 {
+				delta := rng.IntN(10) - 5
+				if growOnly {
+					delta = 1 + rng.IntN(4)
 				}
 				c.op.F, c.op.Value = "add", json.RawMessage(strconv.Itoa(delta))
 			}
@@ -235,7 +235,7 @@ func perfectCounter(r *rand.Rand, grows bool) *history.Run {
 				c.op.Value = fmt.Append(nil, sum)
 				return
 			}
-			if lost := r.IntN(10); lost == 0 && !final {
+			if lost := rng.IntN(10); lost == 0 && !final {
 				record(c.op, history.Info)
 				c.step = 0
 				return
@@ -250,7 +250,7 @@ func perfectCounter(r *rand.Rand, grows bool) *history.Run {
 	sum += 7
 	record(history.Op{Process: 0, F: "add", Value: json.RawMessage("7"), Node: "n0"}, history.OK)
 	for range 150 {
-		advance(r.IntN(3), false)
+		advance(rng.IntN(3), false)
 	}
 	for i, c := range clients {
 		for c.step > 0 {

@@ -45,9 +45,9 @@ func TestCommittedOffsets(t *testing.T) {
 	lists := func(at int, node, offsets string) string {
 		return strings.Repeat(fmt.Sprintf("%d %s list %s\n", at, node, offsets), minMissedCommits)
 	}
-	own := lists(2, "n1", `{"9":5}`)
-	cut := history.Fault{Name: "partition", From: 0, To: 20 * time.Second}
-	kill := history.Fault{Name: "kill", From: 2 * time.Second, To: 3 * time.Second, Value: []byte(`["killed",["n1"]]`)}
+	listsOnN1 := lists(2, "n1", `{"9":5}`)
+	partitionFault := history.Fault{Name: "partition", From: 0, To: 20 * time.Second}
+	killFault := history.Fault{Name: "kill", From: 2 * time.Second, To: 3 * time.Second, Value: []byte(`["killed",["n1"]]`)}
 	for _, c := range []struct {
 		name, text string
 		fault      history.Fault
@@ -59,14 +59,14 @@ func TestCommittedOffsets(t *testing.T) {
 		{name: "always 0", text: commit + lists(12, "n1", `{"9":0}`), want: False, rule: lost},
 		{name: "discarded in a short run", text: commit + lists(5, "n1", "{}"), want: True, rule: lost},
 		{name: "only other nodes were asked", text: commit + lists(12, "n2", "{}"), want: True, rule: lost},
-		{name: "lost in a kill", text: commit + lists(30, "n1", "{}"), fault: kill, want: True, rule: lost},
-		{name: "during a partition", text: commit + lists(12, "n1", "{}"), fault: cut, want: True},
+		{name: "lost in a kill", text: commit + lists(30, "n1", "{}"), fault: killFault, want: True, rule: lost},
+		{name: "during a partition", text: commit + lists(12, "n1", "{}"), fault: partitionFault, want: True},
 		{name: "listed too soon", text: commit + lists(1, "n1", "{}"), want: True},
 		{name: "listed once", text: commit + "12 n1 list {}", want: True},
 		{name: "applied late", text: commit + lists(12, "n1", "{}") + lists(13, "n1", `{"9":5}`), want: True},
 		{name: "not acknowledged", text: "1 n1 ignore 5\n" + lists(12, "n1", "{}"), want: True},
 		{name: "offset 0", text: "1 n1 commit 0\n" + lists(12, "n1", `{"9":0}`), want: True},
-		{name: "per node", text: commit + own + lists(3, "n2", "{}"), want: True, rule: notShared},
+		{name: "per node", text: commit + listsOnN1 + lists(3, "n2", "{}"), want: True, rule: notShared},
 		{name: "per node, as next offset",
 			text: commit + lists(2, "n1", `{"9":6}`) + lists(3, "n2", "{}"), want: True,
 			rule: notShared},
@@ -77,8 +77,8 @@ func TestCommittedOffsets(t *testing.T) {
 			text: "1 n2 commit 4\n" + commit + "1 n1 commit 8\n1 n1 commit 2\n" + lists(3, "n2", `{"9":2}`)},
 		{name: "per node, with the same commit on both", want: True, rule: notShared,
 			text: commit + "1 n2 commit 5\n1 n1 commit 8\n" + lists(3, "n2", `{"9":5}`)},
-		{name: "shared late", text: commit + own + lists(3, "n2", "{}") + lists(30, "n2", `{"9":5}`), want: True},
-		{name: "per node in a partition", text: commit + own + lists(3, "n2", "{}"), fault: cut, want: True},
+		{name: "shared late", text: commit + listsOnN1 + lists(3, "n2", "{}") + lists(30, "n2", `{"9":5}`), want: True},
+		{name: "per node in a partition", text: commit + listsOnN1 + lists(3, "n2", "{}"), fault: partitionFault, want: True},
 	} {
 		ops, j := newOperations(commitScript(c.text), Options{}), &judge{}
 		if c.fault.Name != "" {

@@ -24,9 +24,9 @@ import (
 //	n1 assign 9 10
 //	final                      all that follows is of the last phase
 func kafkaScript(text string) *history.Run {
-	s := scripted{run: &history.Run{Workload: "kafka"}, processes: map[string]int{}}
+	s := runBuilder{run: &history.Run{Workload: "kafka"}, processes: map[string]int{}}
 	for line := range strings.SplitSeq(strings.TrimSpace(text), "\n") {
-		s.kafkaLine(strings.Fields(line))
+		s.addKafkaLine(strings.Fields(line))
 		s.now += 10 * time.Millisecond
 	}
 	s.run.Elapsed = s.now
@@ -34,50 +34,50 @@ func kafkaScript(text string) *history.Run {
 	return s.run
 }
 
-func (s *scripted) kafkaLine(words []string) {
+func (s *runBuilder) addKafkaLine(words []string) {
 	if words[0] == "final" {
 		s.final = true
 		return
 	}
-	who, how := words[0], "ok"
+	actor, outcome := words[0], "ok"
 	if words = words[1:]; slices.Contains([]string{"refuse", "lose", "begin", "end"}, words[0]) {
-		how, words = words[0], words[1:]
+		outcome, words = words[0], words[1:]
 	}
-	f, asked, answered := words[0], "", ""
+	f, request, reply := words[0], "", ""
 	switch f {
 	case "send":
-		asked = fmt.Sprintf(`[["send",%q,%s]]`, words[1], words[2])
-		answered = fmt.Sprintf(`[["send",%q,[%s,%s]]]`, words[1], words[len(words)-1], words[2])
+		request = fmt.Sprintf(`[["send",%q,%s]]`, words[1], words[2])
+		reply = fmt.Sprintf(`[["send",%q,[%s,%s]]]`, words[1], words[len(words)-1], words[2])
 	case "assign":
 		text, _ := json.Marshal(words[1:])
-		asked, answered = string(text), string(text)
+		request, reply = string(text), string(text)
 	case "poll":
-		asked, answered = `[["poll"]]`, shownBy(words[1:])
+		request, reply = `[["poll"]]`, pollValue(words[1:])
 	}
-	if how != "end" {
-		s.op(who, history.Invoke, f, asked, "")
+	if outcome != "end" {
+		s.addOp(actor, history.Invoke, f, request, "")
 	}
-	switch how {
+	switch outcome {
 	case "ok", "end":
-		s.op(who, history.OK, f, answered, "")
+		s.addOp(actor, history.OK, f, reply, "")
 	case "refuse":
-		s.op(who, history.Fail, f, asked, "abort")
+		s.addOp(actor, history.Fail, f, request, "abort")
 	case "lose":
-		s.op(who, history.Info, f, asked, "net-timeout")
+		s.addOp(actor, history.Info, f, request, "net-timeout")
 	}
 }
 
-func shownBy(words []string) string {
-	shown, key := map[string][]json.RawMessage{}, ""
+func pollValue(words []string) string {
+	byKey, key := map[string][]json.RawMessage{}, ""
 	for _, word := range words {
 		if offset, message, ok := strings.Cut(word, "="); ok {
-			shown[key] = append(shown[key], fmt.Appendf(nil, "[%s,%s]", offset, message))
+			byKey[key] = append(byKey[key], fmt.Appendf(nil, "[%s,%s]", offset, message))
 		} else {
 			key = word
-			shown[key] = []json.RawMessage{}
+			byKey[key] = []json.RawMessage{}
 		}
 	}
-	text, _ := json.Marshal(shown)
+	text, _ := json.Marshal(byKey)
 	return fmt.Sprintf(`[["poll",%s]]`, text)
 }
 
@@ -159,7 +159,7 @@ func TestKafkaRules(t *testing.T) {
 }
 
 // A log that went wrong is drawn: the wrong offsets and their neighbours, who sent what stands there, and who was shown it.
-func TestKafkaOrders(t *testing.T) {
+func TestInvalidKafkaLogIsDrawn(t *testing.T) {
 	for _, c := range []struct {
 		name, script string
 		want         []string // texts in the picture; none: there is none
@@ -170,15 +170,15 @@ func TestKafkaOrders(t *testing.T) {
 			"0.011 s n1's send", "17", "0.021 s n2's send", "18", "0.041 s n1's poll", "17", "0.051 s n2's poll", "18"}},
 		{"a key that a node made up", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17 " + strings.Repeat("/", 99) + " 0=17 1=17", nil},
 	} {
-		exhibits := Check(kafkaScript(c.script), Options{}).Attachments
+		attachments := Check(kafkaScript(c.script), Options{}).Attachments
 		var got []string
-		for _, e := range exhibits {
+		for _, e := range attachments {
 			for _, text := range regexp.MustCompile(`>([^<>]+)</text>`).FindAllSubmatch(e.Content, -1) {
 				got = append(got, string(text[1]))
 			}
 		}
-		if len(exhibits) > 1 || !slices.Equal(got, c.want) {
-			t.Errorf("%s: %d pictures with %q, want %q", c.name, len(exhibits), got, c.want)
+		if len(attachments) > 1 || !slices.Equal(got, c.want) {
+			t.Errorf("%s: %d pictures with %q, want %q", c.name, len(attachments), got, c.want)
 		}
 	}
 }
@@ -188,24 +188,24 @@ func upstreamErrors(r Results) string {
 	if workload.Get("error") != nil {
 		return "unknown"
 	}
-	return text(workload.Get("bad-error-types"))
+	return ednText(workload.Get("bad-error-types"))
 }
 
 // The results have upstream's members.
-func TestKafkaResults(t *testing.T) {
+func TestKafkaResultsHaveUpstreamFields(t *testing.T) {
 	r := Check(kafkaScript("n1 assign 9\nn1 send 9 17 0\nn1 poll 9 0=17\nn1 send 9 18 1\nn2 lose send 9 19\nn1 poll\nn2/2 assign 9\nn2/2 poll 9 0=17 1=18\nn1 send 9 20 2"), Options{})
 	want := `{:valid? false, :worst-realtime-lag {:time 0.05, :process 0, :key "9", :lag 0.019}, :bad-error-types [:unseen], :error-types [:unseen], ` +
 		`:info-txn-causes [:net-timeout], :unseen {:time 81000000, :unseen {"9" 1}, :messages {"9" [20]}}}`
-	if got := text(r.Fields.Get("workload")); got != want {
+	if got := ednText(r.Fields.Get("workload")); got != want {
 		t.Errorf("results\n%s, want\n%s", got, want)
 	}
 }
 
 // Logs that are right are never found to be wrong, whatever gets lost, and whoever polls what.
-func TestTrueLogsAreValid(t *testing.T) {
+func TestCorrectLogsAreNeverInvalid(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		seed := rapid.Uint64().Draw(t, "seed")
-		run := trueLogs(rand.New(rand.NewPCG(seed, 1)), rapid.IntRange(1, 80).Draw(t, "operations"), rapid.IntRange(1, 6).Draw(t, "clients"))
+		run := correctKafkaRun(rand.New(rand.NewPCG(seed, 1)), rapid.IntRange(1, 80).Draw(t, "operations"), rapid.IntRange(1, 6).Draw(t, "clients"))
 		r := Check(run, Options{NemesisAsked: true})
 		if r.Ours == False || !slices.Contains([]string{"[]", "[:empty-transaction-graph]", "unknown"}, upstreamErrors(r)) {
 			t.Fatalf("%q, upstream %s", r.Reasons, upstreamErrors(r))
@@ -213,83 +213,83 @@ func TestTrueLogsAreValid(t *testing.T) {
 	})
 }
 
-// trueLogs returns the history of logs of which each send and poll takes effect at one moment between its invocation and its
+// correctKafkaRun returns the history of logs of which each send and poll takes effect at one moment between its invocation and its
 // end. In the end everybody reads everything.
-func trueLogs(r *rand.Rand, operations, clients int) *history.Run {
-	s := &scripted{run: &history.Run{Workload: "kafka"}, processes: map[string]int{}}
+func correctKafkaRun(rng *rand.Rand, operations, clients int) *history.Run {
+	s := &runBuilder{run: &history.Run{Workload: "kafka"}, processes: map[string]int{}}
 	logs := map[string][]int{} // by key: the message at each offset; -1: a gap
 	next := map[string]int{}   // offset to poll from, by client and key
-	type open struct {
-		client             int
-		who, f, key, asked string
-		message            int
-		done               bool
-		answer             string
+	type openOp struct {
+		client                 int
+		actor, f, key, request string
+		message                int
+		applied                bool
+		reply                  string
 	}
-	var busy []*open
-	lives := make([]int, clients)
-	do := func(o *open) {
-		o.done = true
+	var inFlight []*openOp
+	restarts := make([]int, clients)
+	apply := func(o *openOp) {
+		o.applied = true
 		if o.f == "send" {
-			for r.IntN(4) == 0 {
+			for rng.IntN(4) == 0 {
 				logs[o.key] = append(logs[o.key], -1) // a gap
 			}
 			logs[o.key] = append(logs[o.key], o.message)
-			o.answer = fmt.Sprintf(`[["send",%q,[%d,%d]]]`, o.key, len(logs[o.key])-1, o.message)
+			o.reply = fmt.Sprintf(`[["send",%q,[%d,%d]]]`, o.key, len(logs[o.key])-1, o.message)
 			return
 		}
 		words := []string{o.key}
-		at, end := next[o.who+o.key], len(logs[o.key])
+		offset, end := next[o.actor+o.key], len(logs[o.key])
 		if !s.final {
-			end = at + r.IntN(end-at+1)
+			end = offset + rng.IntN(end-offset+1)
 		}
-		for ; at < end; at++ {
-			if message := logs[o.key][at]; message > 0 {
-				words = append(words, fmt.Sprint(at, "=", message))
+		for ; offset < end; offset++ {
+			if message := logs[o.key][offset]; message > 0 {
+				words = append(words, fmt.Sprint(offset, "=", message))
 			}
 		}
-		next[o.who+o.key] = at
-		o.answer = shownBy(words)
+		next[o.actor+o.key] = offset
+		o.reply = pollValue(words)
 	}
-	begin := func(client int, f, key string, message int) *open {
-		o := &open{client: client, who: fmt.Sprintf("n%d/%d.%d", client%3, client, lives[client]), f: f, key: key, message: message, asked: `[["poll"]]`}
+	invoke := func(client int, f, key string, message int) *openOp {
+		o := &openOp{client: client, actor: fmt.Sprintf("n%d/%d.%d", client%3, client, restarts[client]), f: f, key: key, message: message, request: `[["poll"]]`}
 		if f == "send" {
-			o.asked = fmt.Sprintf(`[["send",%q,%d]]`, key, message)
+			o.request = fmt.Sprintf(`[["send",%q,%d]]`, key, message)
 		}
-		s.op(o.who, history.Invoke, f, o.asked, "")
+		s.addOp(o.actor, history.Invoke, f, o.request, "")
 		return o
 	}
-	for i := 1; i <= operations || len(busy) > 0; s.now += time.Millisecond {
-		client := r.IntN(clients)
-		at := slices.IndexFunc(busy, func(o *open) bool { return o.client == client })
+	for i := 1; i <= operations || len(inFlight) > 0; s.now += time.Millisecond {
+		client := rng.IntN(clients)
+		slot := slices.IndexFunc(inFlight, func(o *openOp) bool { return o.client == client })
 		switch {
-		case at < 0 && i <= operations:
-			busy = append(busy, begin(client, []string{"send", "poll"}[r.IntN(2)], strconv.Itoa(r.IntN(3)), i))
+		case slot < 0 && i <= operations:
+			inFlight = append(inFlight, invoke(client, []string{"send", "poll"}[rng.IntN(2)], strconv.Itoa(rng.IntN(3)), i))
 			i++
-		case at < 0:
-		case !busy[at].done && r.IntN(2) == 0:
-			do(busy[at])
+		case slot < 0:
+		case !inFlight[slot].applied && rng.IntN(2) == 0:
+			apply(inFlight[slot])
 		default:
-			o := busy[at]
-			busy = slices.Delete(busy, at, at+1)
+			o := inFlight[slot]
+			inFlight = slices.Delete(inFlight, slot, slot+1)
 			switch {
-			case o.done && r.IntN(8) > 0:
-				s.op(o.who, history.OK, o.f, o.answer, "")
-			case o.f == "send" && !o.done && r.IntN(2) == 0:
-				s.op(o.who, history.Fail, o.f, o.asked, "abort")
+			case o.applied && rng.IntN(8) > 0:
+				s.addOp(o.actor, history.OK, o.f, o.reply, "")
+			case o.f == "send" && !o.applied && rng.IntN(2) == 0:
+				s.addOp(o.actor, history.Fail, o.f, o.request, "abort")
 			default:
-				s.op(o.who, history.Info, o.f, o.asked, "net-timeout")
-				lives[client]++
+				s.addOp(o.actor, history.Info, o.f, o.request, "net-timeout")
+				restarts[client]++
 			}
 		}
 	}
 	s.final = true
 	for client := range clients {
-		lives[client]++
+		restarts[client]++
 		for key := range 3 {
-			o := begin(client, "poll", strconv.Itoa(key), 0)
-			do(o)
-			s.op(o.who, history.OK, o.f, o.answer, "")
+			o := invoke(client, "poll", strconv.Itoa(key), 0)
+			apply(o)
+			s.addOp(o.actor, history.OK, o.f, o.reply, "")
 		}
 	}
 	s.run.Elapsed = s.now

@@ -10,7 +10,7 @@ import (
 )
 
 // The harness's own lag is noted only if it can explain a timeout or spoil a judged latency.
-func TestLagNote(t *testing.T) {
+func TestLagIsNotedOnlyIfItMatters(t *testing.T) {
 	const ms = time.Millisecond
 	const good = "n1 broadcast 1\nfinal\nn1 read [1]"
 	const timeout = "n1 fail read net-timeout\n" + good
@@ -30,7 +30,7 @@ func TestLagNote(t *testing.T) {
 			note: "up to 0.03 s late, and 101 of 1000 messages between nodes arrived more than 0.01 s late"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			run := script("broadcast", c.ops)
+			run := parseScript("broadcast", c.ops)
 			run.Lag = history.Lag{Worst: c.worst, Messages: c.late, Allowed: 10 * ms, Timeout: 5 * time.Second}
 			run.Journal.Servers.Received = 1000
 			if c.challenge {
@@ -63,7 +63,7 @@ func TestLagNoteWithStalenessLimit(t *testing.T) {
 		{stale, 0, time.Second, false},
 		{fresh, time.Microsecond, time.Second, false},
 	} {
-		run := script("g-counter", c.ops)
+		run := parseScript("g-counter", c.ops)
 		run.Lag.Worst = c.worst
 		got := notes(Check(run, Options{Fresh: true, Staleness: c.limit}))
 		if strings.Contains(got, "too slow") != c.noted {
@@ -72,8 +72,8 @@ func TestLagNoteWithStalenessLimit(t *testing.T) {
 	}
 }
 
-func TestInterrupted(t *testing.T) {
-	run := script("unique-ids", "n1 generate 1")
+func TestInterruptedRunIsUnknown(t *testing.T) {
+	run := parseScript("unique-ids", "n1 generate 1")
 	run.Interrupted = true
 	r := wantVerdict(t, run, Options{Wanted: 1000}, Unknown, "the run was interrupted after ")
 	if r.Upstream != Unknown {

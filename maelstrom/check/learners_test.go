@@ -9,7 +9,7 @@ import (
 )
 
 // What nodes do that were written to learn: some look wrong and are right.
-func TestLearners(t *testing.T) {
+func TestTypicalLearnerNodes(t *testing.T) {
 	const silent = "n1 begin assign 9\nn2 lose send 9 17"
 	for _, c := range []struct {
 		name string
@@ -22,7 +22,7 @@ func TestLearners(t *testing.T) {
 			"n1 poll 9 1=17 3=19\nn1 assign 10\nn1 assign 9\nn1 poll 9 3=19\nfinal\nn1/2 poll 9 1=17 3=19 10 2=18"), nil},
 		{"nothing is answered but init", kafkaScript(silent), []string{
 			"n1 never replied to the assign request sent at 0 s, although no fault had occurred. (This is one of 2 such requests, on n1 and n2.)"}},
-		{"ids begin anew after a crash", script("unique-ids", "n1 generate \"n1-1\"\n"+killed("n1")+"\nnemesis start [\"started\",[\"n1\"]]\nn1 generate \"n1-1\""),
+		{"ids begin anew after a crash", parseScript("unique-ids", "n1 generate \"n1-1\"\n"+killed("n1")+"\nnemesis start [\"started\",[\"n1\"]]\nn1 generate \"n1-1\""),
 			[]string{`an ID is not unique: "n1-1" was returned 2 times, by n1 at 0.001 s and by n1 at 0.031 s.`}},
 	} {
 		c.run.Elapsed = max(c.run.Elapsed, 20*time.Second)

@@ -42,35 +42,35 @@ func TestLinKVRules(t *testing.T) {
 			"n1 write [0,1]\nn1 write [1,2]\nn2 read [1,2]\nn2 read [0,1]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			wantVerdict(t, script("lin-kv", c.bad), Options{}, False, c.reason)
-			wantNoNote(t, wantVerdict(t, script("lin-kv", c.good), Options{}, True, ""))
+			wantVerdict(t, parseScript("lin-kv", c.bad), Options{}, False, c.reason)
+			wantNoNote(t, wantVerdict(t, parseScript("lin-kv", c.good), Options{}, True, ""))
 		})
 	}
-	wantVerdict(t, script("lin-kv", "n1 write [0,1]\nn1 begin read"), Options{}, Unknown, "no read succeeded")
-	wantVerdict(t, script("lin-kv", "n1 read [0,null]"), Options{}, Unknown, "no write was acknowledged")
-	wantVerdict(t, script("lin-kv", "n1 write [0,1]\nn1 read [0,1]\nn1 read 7"), Options{}, Unknown,
+	wantVerdict(t, parseScript("lin-kv", "n1 write [0,1]\nn1 begin read"), Options{}, Unknown, "no read succeeded")
+	wantVerdict(t, parseScript("lin-kv", "n1 read [0,null]"), Options{}, Unknown, "no write was acknowledged")
+	wantVerdict(t, parseScript("lin-kv", "n1 write [0,1]\nn1 read [0,1]\nn1 read 7"), Options{}, Unknown,
 		"the operation at 0.02 s is not a lin-kv operation: read 7")
 }
 
 // Errors may say what a key has. Upstream believes them all, and our verdict does; but it is noted.
-func TestUntrueRefusals(t *testing.T) {
+func TestImpossibleErrorReplyIsNoted(t *testing.T) {
 	for bad, note := range map[string]string{
 		"n2 fail cas precondition-failed [0,[1,3]]": "n2's cas from 1 to 3 at 0.011 s was rejected with precondition-failed, but after the earlier replies the value could only be 1",
 		"n2 fail read key-does-not-exist [0,null]":  "n2's read at 0.011 s was rejected with key-does-not-exist, but after the earlier replies the value could only be 1",
 	} {
-		wantNote(t, wantVerdict(t, script("lin-kv", "n1 write [0,1]\n"+bad+"\nn2 read [0,1]\nn2 cas [0,[1,2]]"), Options{}, True, ""), note)
+		wantNote(t, wantVerdict(t, parseScript("lin-kv", "n1 write [0,1]\n"+bad+"\nn2 read [0,1]\nn2 cas [0,[1,2]]"), Options{}, True, ""), note)
 	}
-	wantNoNote(t, wantVerdict(t, script("lin-kv", "n2 fail read key-does-not-exist [0,null]\nn2 fail cas key-does-not-exist [0,[1,2]]\nn1 write [0,1]\n"+
+	wantNoNote(t, wantVerdict(t, parseScript("lin-kv", "n2 fail read key-does-not-exist [0,null]\nn2 fail cas key-does-not-exist [0,[1,2]]\nn1 write [0,1]\n"+
 		"n2 fail cas precondition-failed [0,[2,1]]\nn2 read [0,1]\nn2 cas [0,[1,2]]"), Options{}, True, ""))
 }
 
 func TestUpstreamLinKV(t *testing.T) {
-	r := Check(script("lin-kv", "n1 write [0,1]\nn1 write [1,1]\nn1 write [2,1]\nn2 read [0,1]\nn2 read [1,null]\nn2 read [2,4]"), Options{})
+	r := Check(parseScript("lin-kv", "n1 write [0,1]\nn1 write [1,1]\nn1 write [2,1]\nn2 read [0,1]\nn2 read [1,null]\nn2 read [2,4]"), Options{})
 	wantFields(t, r.Fields.Get("workload"), map[string]string{"valid?": "false", "failures": "[2]"})
 	results := r.Fields.Get("workload").(edn.Map).Get("results").(edn.Map)
 	var got []string
 	for _, p := range results {
-		got = append(got, text(p.Key)+" "+text(p.Value.(edn.Map).Get("valid?"))+" "+text(p.Value.(edn.Map).Get("linearizable").(edn.Map).Get("configs")))
+		got = append(got, ednText(p.Key)+" "+ednText(p.Value.(edn.Map).Get("valid?"))+" "+ednText(p.Value.(edn.Map).Get("linearizable").(edn.Map).Get("configs")))
 	}
 	if diff := cmp.Diff([]string{"0 true nil", "1 true [{:model {:value 1}}]", "2 false [{:model {:value 1}}]"}, got); diff != "" {
 		t.Errorf("results mismatch (-want +got):\n%s", diff)
@@ -88,38 +88,38 @@ func TestUpstreamLinKV(t *testing.T) {
 }
 
 // More operations than can be kept apart leave a question, no verdict.
-func TestTooManyOpen(t *testing.T) {
+func TestTooManyOpenAccessesIsUnknown(t *testing.T) {
 	lines := "n1 write [0,1]\nn1 read [0,1]\n"
 	for i := range maxOpenAccesses + 1 {
 		lines += fmt.Sprintf("n1/%d info write net-timeout [0,%d]\n", i, i)
 	}
-	r := wantVerdict(t, script("lin-kv", lines+"n1 read [0,2]"), Options{}, Unknown, "key 0 could not be checked")
+	r := wantVerdict(t, parseScript("lin-kv", lines+"n1 read [0,2]"), Options{}, Unknown, "key 0 could not be checked")
 	wantFields(t, r.Fields.Get("workload"), map[string]string{"valid?": ":unknown", "failures": "[0]"})
 }
 
-// drawAccesses returns the accesses of some clients to a true register, each in effect at one moment, if at all. Then a few of
+// randomAccesses returns the accesses of some clients to a true register, each in effect at one moment, if at all. Then a few of
 // the answers are changed, or ends moved.
-func drawAccesses(r *rand.Rand, count, clients, edits int) []*access {
-	var all []*access
+func randomAccesses(rng *rand.Rand, count, clients, edits int) []*access {
+	var accesses []*access
 	var open [8]*access
-	var done [8]bool
+	var applied [8]bool
 	value, now := 0, 0
-	for begun := 0; ; now++ {
-		c := r.IntN(clients)
+	for invoked := 0; ; now++ {
+		c := rng.IntN(clients)
 		switch a := open[c]; {
-		case a == nil && begun == count:
+		case a == nil && invoked == count:
 			if !slices.ContainsFunc(open[:], func(a *access) bool { return a != nil }) {
 				for range edits {
-					edit(r, all)
+					mutateAccesses(rng, accesses)
 				}
-				return all
+				return accesses
 			}
 		case a == nil:
-			open[c] = &access{kind: accessKind(r.IntN(4)), from: r.IntN(4), to: 1 + r.IntN(3), invoked: now, done: neverCompleted}
-			done[c], all = false, append(all, open[c])
-			begun++
-		case !done[c] && r.IntN(8) > 0:
-			done[c] = true
+			open[c] = &access{kind: accessKind(rng.IntN(4)), from: rng.IntN(4), to: 1 + rng.IntN(3), invoked: now, done: neverCompleted}
+			applied[c], accesses = false, append(accesses, open[c])
+			invoked++
+		case !applied[c] && rng.IntN(8) > 0:
+			applied[c] = true
 			if a.kind == accessRead {
 				a.from = value
 			} else if after, ok := a.apply(value); ok {
@@ -128,48 +128,48 @@ func drawAccesses(r *rand.Rand, count, clients, edits int) []*access {
 				a.kind, a.from = accessRead, value
 			}
 		default:
-			if open[c] = nil; done[c] && r.IntN(6) > 0 {
+			if open[c] = nil; applied[c] && rng.IntN(6) > 0 {
 				a.done = now
 			}
 		}
 	}
 }
 
-func edit(r *rand.Rand, all []*access) {
-	if len(all) == 0 {
+func mutateAccesses(rng *rand.Rand, accesses []*access) {
+	if len(accesses) == 0 {
 		return
 	}
-	a := all[r.IntN(len(all))]
-	switch b := all[r.IntN(len(all))]; r.IntN(4) {
+	a := accesses[rng.IntN(len(accesses))]
+	switch b := accesses[rng.IntN(len(accesses))]; rng.IntN(4) {
 	case 0:
-		a.from = r.IntN(4)
+		a.from = rng.IntN(4)
 	case 1:
 		a.from, b.from = b.from, a.from
 	case 2:
-		a.to = 1 + r.IntN(3)
+		a.to = 1 + rng.IntN(3)
 	case 3:
 		a.kind, b.kind = b.kind, a.kind
 	}
 }
 
-// explicable tries all orders.
-func explicable(value int, rest []*access) bool {
+// isLinearizableNaive tries all orders.
+func isLinearizableNaive(value int, rest []*access) bool {
 	if !slices.ContainsFunc(rest, func(a *access) bool { return a.done != neverCompleted }) {
 		return true
 	}
 	for i, a := range rest {
 		after, ok := a.apply(value)
-		first := !slices.ContainsFunc(rest, func(b *access) bool { return b.done < a.invoked })
-		if ok && first && explicable(after, slices.Delete(slices.Clone(rest), i, i+1)) {
+		mayGoFirst := !slices.ContainsFunc(rest, func(b *access) bool { return b.done < a.invoked })
+		if ok && mayGoFirst && isLinearizableNaive(after, slices.Delete(slices.Clone(rest), i, i+1)) {
 			return true
 		}
 	}
 	return false
 }
 
-func describe(all []*access) string {
+func formatAccesses(accesses []*access) string {
 	var b strings.Builder
-	for _, a := range all {
+	for _, a := range accesses {
 		fmt.Fprintf(&b, "%+v\n", *a)
 	}
 	return b.String()
@@ -179,17 +179,17 @@ func describe(all []*access) string {
 func TestLinearAgreesWithAllOrders(t *testing.T) {
 	tally, seeds := map[searchResult]int{}, testsize.Fewer(20_000)
 	for seed := range uint64(seeds) {
-		r := rand.New(rand.NewPCG(seed, 1))
-		all := drawAccesses(r, r.IntN(9), 1+r.IntN(4), r.IntN(3))
-		culprit, result := firstNonlinearizable(all)
-		if tally[result]++; (result == searchValid) != explicable(0, all) {
-			t.Fatalf("seed %d: %v of\n%s", seed, result, describe(all))
+		rng := rand.New(rand.NewPCG(seed, 1))
+		accesses := randomAccesses(rng, rng.IntN(9), 1+rng.IntN(4), rng.IntN(3))
+		culprit, result := firstNonlinearizable(accesses)
+		if tally[result]++; (result == searchValid) != isLinearizableNaive(0, accesses) {
+			t.Fatalf("seed %d: %v of\n%s", seed, result, formatAccesses(accesses))
 		}
 		if culprit == nil {
 			continue
 		}
 		upTo := func(end int) (before []*access) { // as if nobody knew yet what ended later
-			for _, a := range all {
+			for _, a := range accesses {
 				if b := *a; b.invoked <= end {
 					if b.done > end {
 						b.done = neverCompleted
@@ -199,8 +199,8 @@ func TestLinearAgreesWithAllOrders(t *testing.T) {
 			}
 			return before
 		}
-		if explicable(0, upTo(culprit.done)) || !explicable(0, upTo(culprit.done-1)) {
-			t.Fatalf("seed %d: %+v is not the first wrong answer of\n%s", seed, *culprit, describe(all))
+		if isLinearizableNaive(0, upTo(culprit.done)) || !isLinearizableNaive(0, upTo(culprit.done-1)) {
+			t.Fatalf("seed %d: %+v is not the first wrong answer of\n%s", seed, *culprit, formatAccesses(accesses))
 		}
 	}
 	if tally[searchValid] < seeds/4 || tally[searchInvalid] < seeds/10 {
@@ -210,44 +210,44 @@ func TestLinearAgreesWithAllOrders(t *testing.T) {
 
 // It agrees with porcupine on longer ones; and what is drawn of them is as inexplicable as the whole.
 func TestLinearAgreesWithPorcupine(t *testing.T) {
-	tally, short, seeds := map[searchResult]int{}, 0, testsize.Fewer(2000)
+	tally, shortened, seeds := map[searchResult]int{}, 0, testsize.Fewer(2000)
 	model := (&linKVRun{}).porcupineModel(0)
 	for seed := range uint64(seeds) {
-		r := rand.New(rand.NewPCG(seed, 2))
-		all := drawAccesses(r, 10+r.IntN(40), 2+r.IntN(5), r.IntN(2))
+		rng := rand.New(rand.NewPCG(seed, 2))
+		accesses := randomAccesses(rng, 10+rng.IntN(40), 2+rng.IntN(5), rng.IntN(2))
 		var operations []porcupine.Operation
-		for _, a := range all {
+		for _, a := range accesses {
 			operations = append(operations, porcupine.Operation{Input: a, Call: int64(a.invoked), Return: int64(a.done)})
 		}
-		culprit, result := firstNonlinearizable(all)
+		culprit, result := firstNonlinearizable(accesses)
 		if tally[result]++; (result == searchValid) != porcupine.CheckOperations(model, operations) {
-			t.Fatalf("seed %d: %v of\n%s", seed, result, describe(all))
+			t.Fatalf("seed %d: %v of\n%s", seed, result, formatAccesses(accesses))
 		}
 		if culprit == nil {
 			continue
 		}
-		value, last := recentAccesses(all, culprit, 5)
-		if len(last) < len(all)/2 {
-			short++
+		value, recent := recentAccesses(accesses, culprit, 5)
+		if len(recent) < len(accesses)/2 {
+			shortened++
 		}
-		if again, _ := firstNonlinearizable(append(last, &access{kind: accessWrite, to: value, invoked: -2, done: -1})); again != culprit {
-			t.Fatalf("seed %d: the recent accesses alone are explicable:\n%s\nall:\n%s", seed, describe(last), describe(all))
+		if again, _ := firstNonlinearizable(append(recent, &access{kind: accessWrite, to: value, invoked: -2, done: -1})); again != culprit {
+			t.Fatalf("seed %d: the recent accesses alone are explicable:\n%s\nall:\n%s", seed, formatAccesses(recent), formatAccesses(accesses))
 		}
 	}
-	if tally[searchValid] < seeds/4 || tally[searchInvalid] < seeds/10 || short < seeds/100 {
-		t.Errorf("%d histories have an order, %d have none, of %d half is certain: want more of each", tally[searchValid], tally[searchInvalid], short)
+	if tally[searchValid] < seeds/4 || tally[searchInvalid] < seeds/10 || shortened < seeds/100 {
+		t.Errorf("%d histories have an order, %d have none, of %d half is certain: want more of each", tally[searchValid], tally[searchInvalid], shortened)
 	}
 }
 
 // That no cas was ok may be chance if few were answered; if none was, it counts how many were asked for.
-func TestCASMayAllBeRefused(t *testing.T) {
+func TestFewCASAttemptsMayAllFail(t *testing.T) {
 	for _, c := range []struct {
-		f               string
-		refused, unsure int
-		want            bool
+		f                 string
+		rejected, unknown int
+		want              bool
 	}{{"cas", minCASAttempts - 1, 1000, true}, {"cas", minCASAttempts, 0, false}, {"cas", 0, minCASAttempts - 1, true}, {"cas", 0, minCASAttempts, false}, {"write", 1, 0, false}} {
-		if got := (completionCounts{history.Fail: c.refused, history.Info: c.unsure}).mayFailByChance(c.f); got != c.want {
-			t.Errorf("%d %s refused, %d unsure: perhaps chance: %v", c.refused, c.f, c.unsure, got)
+		if got := (completionCounts{history.Fail: c.rejected, history.Info: c.unknown}).mayFailByChance(c.f); got != c.want {
+			t.Errorf("%d %s refused, %d unsure: perhaps chance: %v", c.rejected, c.f, c.unknown, got)
 		}
 	}
 }

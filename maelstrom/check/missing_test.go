@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestMissing(t *testing.T) {
+func TestResultsListMissingValues(t *testing.T) {
 	value := func(text string) json.RawMessage { return json.RawMessage(text) }
 	for _, c := range []struct {
 		name, workload, script string
@@ -26,7 +26,7 @@ func TestMissing(t *testing.T) {
 		{"too much", "pn-counter", "n1 add 3\nn1 add -4\nfinal\nn2 read 3", []Missing{{"n2", value("-4"), 5}}},
 		{"the nearest of several sums", "g-counter", "n1 add 3\nn1 info add net-timeout 5\nfinal\nn2 read 6", []Missing{{"n2", value("2"), 5}}},
 	} {
-		if diff := cmp.Diff(c.want, Check(script(c.workload, c.script), Options{}).Missing); diff != "" {
+		if diff := cmp.Diff(c.want, Check(parseScript(c.workload, c.script), Options{}).Missing); diff != "" {
 			t.Errorf("%s: Missing of a run mismatch (-want +got)\n%s", c.name, diff)
 		}
 	}

@@ -21,7 +21,7 @@ const (
 func killed(node string) string { return fmt.Sprintf(`nemesis kill ["killed",[%q]]`, node) }
 
 // Each rule has a history that breaks it, and one that differs as little as possible and is right.
-func TestRules(t *testing.T) {
+func TestGeneralEchoAndIDRules(t *testing.T) {
 	for _, c := range []struct {
 		name, workload string
 		options        Options
@@ -89,15 +89,15 @@ func TestRules(t *testing.T) {
 			"at least two IDs", Unknown, "n1 generate 1\nn1 generate 2"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			wantVerdict(t, script(c.workload, c.bad), c.options, c.want, c.reason)
+			wantVerdict(t, parseScript(c.workload, c.bad), c.options, c.want, c.reason)
 			if c.good != "" {
-				wantVerdict(t, script(c.workload, c.good), c.options, True, "")
+				wantVerdict(t, parseScript(c.workload, c.good), c.options, True, "")
 			}
 		})
 	}
 }
 
-// As TestRules, of broadcast.
+// As TestGeneralEchoAndIDRules, of broadcast.
 func TestBroadcastRules(t *testing.T) {
 	for _, c := range []struct {
 		name, bad, reason string
@@ -156,9 +156,9 @@ func TestBroadcastRules(t *testing.T) {
 		{"nothing broadcast", "final\nn1 read []", "no broadcast was acknowledged", Unknown, "n1 broadcast 1\nfinal\nn1 read [1]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			wantVerdict(t, script("broadcast", c.bad), Options{}, c.want, c.reason)
+			wantVerdict(t, parseScript("broadcast", c.bad), Options{}, c.want, c.reason)
 			if c.good != "" {
-				wantVerdict(t, script("broadcast", c.good), Options{}, True, "")
+				wantVerdict(t, parseScript("broadcast", c.good), Options{}, True, "")
 			}
 		})
 	}
@@ -172,42 +172,42 @@ func TestGSetRules(t *testing.T) {
 		"n1 add 1\nfinal\nn1 read [1,1]":                                                    "1 appears 2 times",
 		"n1 add 1\nn2 info add abort 2\nn1 read [1,2]\nfinal\nn1 read [1,2]\nn2 read [1,2]": "n2 rejected 2 at 0.011 s (abort), but the read sent to n2 at 0.05 s returned it",
 	} {
-		if r := wantVerdict(t, script("g-set", bad), Options{}, False, reason); len(r.Reasons) != 1 {
+		if r := wantVerdict(t, parseScript("g-set", bad), Options{}, False, reason); len(r.Reasons) != 1 {
 			t.Errorf("%d reasons: %q", len(r.Reasons), r.Reasons)
 		}
 	}
-	wantVerdict(t, script("g-set", "n1 read []\nfinal\nn1 read []"), Options{}, Unknown, "no add was acknowledged")
-	wantVerdict(t, script("g-set", "n1 add 1\nn2 info add abort 2\nn1 info add crash 3\nfinal\nn1 read [1,3]\nn2 read [3,1]"), Options{}, True, "")
+	wantVerdict(t, parseScript("g-set", "n1 read []\nfinal\nn1 read []"), Options{}, Unknown, "no add was acknowledged")
+	wantVerdict(t, parseScript("g-set", "n1 add 1\nn2 info add abort 2\nn1 info add crash 3\nfinal\nn1 read [1,3]\nn2 read [3,1]"), Options{}, True, "")
 }
 
 // What several rules catch is told once, in the clearest words.
 func TestOneFaultHasOneReason(t *testing.T) {
-	for words, text := range map[string]string{
+	for reason, text := range map[string]string{
 		"final read at 0.031 s is incomplete: it is missing 1":         "n1 broadcast 1\nfinal\nn1 read [1]\nn2 read []",
 		"the final reads disagree: n1 returned 17":                     "n1 broadcast 1\nn1 info broadcast net-timeout 17\nfinal\nn1 read [1,17]\nn2 read [1]",
 		"no client had sent: 9":                                        "n1 broadcast 1\nn1 read [9,1]\nfinal\nn1 read [9,1]\nn2 read [1]",
 		"n1's read at 0.021 s returned a duplicate: 1 appears 2 times": "n1 broadcast 1\nfinal\nn1 read [1,1]\nn2 read [1,1]",
 	} {
-		if r := wantVerdict(t, script("broadcast", text), Options{}, False, words); len(r.Reasons) != 1 {
+		if r := wantVerdict(t, parseScript("broadcast", text), Options{}, False, reason); len(r.Reasons) != 1 {
 			t.Errorf("%d reasons: %q", len(r.Reasons), r.Reasons)
 		}
 	}
 }
 
 // Of nodes that no final read was sent to, the verdict says nothing.
-func TestNodeWithoutWorker(t *testing.T) {
-	run := script("broadcast", "n1 broadcast 1\nfinal\nn1 read [1]", "n2", "n3")
+func TestNodeWithoutFinalReadIsNoted(t *testing.T) {
+	run := parseScript("broadcast", "n1 broadcast 1\nfinal\nn1 read [1]", "n2", "n3")
 	r := wantVerdict(t, run, Options{}, True, "")
 	wantNote(t, r, "the final state of n2 and n3 was not checked")
-	wantNoNote(t, wantVerdict(t, script("broadcast", "n1 broadcast 1\nfinal\nn1 read [1]"), Options{}, True, ""))
+	wantNoNote(t, wantVerdict(t, parseScript("broadcast", "n1 broadcast 1\nfinal\nn1 read [1]"), Options{}, True, ""))
 }
 
-func notes(r Results) string { return fmt.Sprint(strict(r).Get("notes")) }
+func notes(r Results) string { return fmt.Sprint(strictFields(r).Get("notes")) }
 
-func wantNote(t *testing.T, r Results, words string) {
+func wantNote(t *testing.T, r Results, want string) {
 	t.Helper()
-	if !strings.Contains(notes(r), words) {
-		t.Errorf("nothing about %q in the notes %s", words, notes(r))
+	if !strings.Contains(notes(r), want) {
+		t.Errorf("nothing about %q in the notes %s", want, notes(r))
 	}
 }
 
@@ -218,7 +218,7 @@ func wantNoNote(t *testing.T, r Results) {
 	}
 }
 
-func TestFindings(t *testing.T) {
+func TestVerdictForEachKindOfFinding(t *testing.T) {
 	const good = "n1 broadcast 1\nfinal\nn1 read [1]"
 	for kind, want := range map[history.Kind]struct{ ours, upstream Verdict }{
 		history.Exited:       {False, Unknown},
@@ -230,12 +230,12 @@ func TestFindings(t *testing.T) {
 		history.LateReply:    {True, True},
 		history.HandedOn:     {True, True},
 	} {
-		run := script("broadcast", good)
+		run := parseScript("broadcast", good)
 		run.Findings = []history.Finding{{Time: 3200 * time.Millisecond, Node: "n2", Kind: kind, Text: "it did so"}}
-		const said = "at 3.2 s, n2: it did so"
-		r := wantVerdict(t, run, Options{}, want.ours, said)
+		const reason = "at 3.2 s, n2: it did so"
+		r := wantVerdict(t, run, Options{}, want.ours, reason)
 		if kind.Legal() {
-			wantNote(t, r, said)
+			wantNote(t, r, reason)
 		}
 		if r.Upstream != want.upstream {
 			t.Errorf("%s: upstream's verdict %v, want %v", kind, r.Upstream, want.upstream)
@@ -243,19 +243,19 @@ func TestFindings(t *testing.T) {
 		if compat := Check(run, Options{Compat: true}); compat.Valid != want.upstream || compat.Ours != want.ours {
 			t.Errorf("%s: with Compat %v, ours %v, want %v, %v", kind, compat.Valid, compat.Ours, want.upstream, want.ours)
 		}
-		text := text(r.Fields.Get("findings"))
-		if wanted := `[{:node "n2", :kind :` + string(kind) + `, :text "it did so", :time 3200000000}]`; text != wanted {
-			t.Errorf("findings %s, want %s", text, wanted)
+		got := ednText(r.Fields.Get("findings"))
+		if wanted := `[{:node "n2", :kind :` + string(kind) + `, :text "it did so", :time 3200000000}]`; got != wanted {
+			t.Errorf("findings %s, want %s", got, wanted)
 		}
-		if said, has := r.Fields.Get("error").(string); has != (want.upstream == Unknown) || has && !strings.Contains(said, "n2 ("+string(kind)+")") {
-			t.Errorf("%s: the error is %q", kind, said)
+		if abortError, hasError := r.Fields.Get("error").(string); hasError != (want.upstream == Unknown) || hasError && !strings.Contains(abortError, "n2 ("+string(kind)+")") {
+			t.Errorf("%s: the error is %q", kind, abortError)
 		}
 	}
 }
 
 // An answer that is none is told as what it is, and not as an echo without one too.
-func TestStrangeEcho(t *testing.T) {
-	run := script("echo", "n1 echo 1\nn1 info echo crash 2")
+func TestMalformedEchoHasOneReason(t *testing.T) {
+	run := parseScript("echo", "n1 echo 1\nn1 info echo crash 2")
 	run.Ops[3].Exception = "no \"echo\""
 	run.Findings = []history.Finding{{Node: "n1", Kind: history.BadReply, Text: "no \"echo\""}}
 	if got, want := Check(run, Options{}).Reasons, []string{`at 0 s, n1: no "echo".`}; !slices.Equal(got, want) {
@@ -265,7 +265,7 @@ func TestStrangeEcho(t *testing.T) {
 
 // Of many findings alike one is told, with how many there are.
 func TestFindingsAreGrouped(t *testing.T) {
-	run := script("broadcast", "n1 broadcast 1\nfinal\nn1 read [1]")
+	run := parseScript("broadcast", "n1 broadcast 1\nfinal\nn1 read [1]")
 	for i := range 3 {
 		run.Findings = append(run.Findings, history.Finding{Time: time.Duration(i) * time.Second, Node: "n1", Kind: history.BadLine, Text: "n1 printed x"})
 	}
@@ -278,13 +278,13 @@ func TestFindingsAreGrouped(t *testing.T) {
 	}
 }
 
-func TestExposure(t *testing.T) {
-	run := script("unique-ids", "n1 generate 1\nn2 begin generate\n"+partition+"\nn1 generate 2\nn2 end generate 3\n"+heal+"\nn1 generate 4\n"+noPartition)
+func TestFaultExposureIsCounted(t *testing.T) {
+	run := parseScript("unique-ids", "n1 generate 1\nn2 begin generate\n"+partition+"\nn1 generate 2\nn2 end generate 3\n"+heal+"\nn1 generate 4\n"+noPartition)
 	for _, dropped := range []int{0, 5} {
 		run.Journal.Dropped = dropped
 		r := wantVerdict(t, run, Options{NemesisAsked: true}, True, "")
 		want := fmt.Sprintf("{:faults 1, :dropped-messages %d, :ops-during-faults 2, :ops-outside 2}", dropped)
-		if got := text(strict(r).Get("exposure")); got != want {
+		if got := ednText(strictFields(r).Get("exposure")); got != want {
 			t.Errorf("exposure %s, want %s", got, want)
 		}
 		if dropped > 0 {
@@ -293,7 +293,7 @@ func TestExposure(t *testing.T) {
 			wantNote(t, r, "the partitions dropped no message")
 		}
 	}
-	run = script("unique-ids", "n1 generate 1\nn1 generate 2\n"+partition+"\n"+heal)
+	run = parseScript("unique-ids", "n1 generate 1\nn1 generate 2\n"+partition+"\n"+heal)
 	wantNote(t, wantVerdict(t, run, Options{NemesisAsked: true}, True, ""),
 		"no operation was in progress during a fault")
 }
@@ -304,7 +304,7 @@ func TestOneCauseHasOneLine(t *testing.T) {
 	for i := range 40 {
 		lines += fmt.Sprintf("n%d read [0,0,%d]\n", 2+i%3, 100+i)
 	}
-	r := Check(script("broadcast", lines+"final\nn1 read [0]\nn2 read []\nn10 read []\n"), Options{})
+	r := Check(parseScript("broadcast", lines+"final\nn1 read [0]\nn2 read []\nn10 read []\n"), Options{})
 	want := []string{
 		"n2's final read at 0.431 s is incomplete: it is missing 0 (acknowledged by n1 at 0.001 s). (This is one of 2 such final reads, on n2 and n10.)",
 		"n2's read at 0.011 s returned a value that no client had sent: 100. (This is one of 40 such reads, on n2, n3 and n4.)",
@@ -316,15 +316,15 @@ func TestOneCauseHasOneLine(t *testing.T) {
 }
 
 // Reads that all show nothing have one cause, whatever rules they break.
-func TestNothingIsShown(t *testing.T) {
+func TestAllEmptyReadsHaveOneReason(t *testing.T) {
 	for want, run := range map[string]*history.Run{
-		"all 3 reads were empty, although values had been acknowledged.": script("broadcast",
+		"all 3 reads were empty, although values had been acknowledged.": parseScript("broadcast",
 			"n1 broadcast 1\nn2 broadcast 2\nn1 read []\nfinal\nn1 read []\nn2 read []"),
-		"all 2 reads were empty, although values had been acknowledged.": script("g-set",
+		"all 2 reads were empty, although values had been acknowledged.": parseScript("g-set",
 			"n1 add 1\nn1 read []\nn2 read []"),
-		"all 2 reads returned 0, but the acknowledged adds sum to 5.": script("g-counter",
+		"all 2 reads returned 0, but the acknowledged adds sum to 5.": parseScript("g-counter",
 			"n1 add 2\nn1 add 3\nfinal\nn1 read 0\nn2 read 0"),
-		"all 3 reads returned null, although writes had been acknowledged.": script("lin-kv",
+		"all 3 reads returned null, although writes had been acknowledged.": parseScript("lin-kv",
 			"n1 write [0,1]\nn1 write [1,1]\nn1 read [0,null]\nn1 read [1,null]\nn2 read [1,null]"),
 		"all 2 polls were empty, although messages had been acknowledged.": kafkaScript("n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9\nn2 poll 9"),
 	} {
@@ -334,14 +334,14 @@ func TestNothingIsShown(t *testing.T) {
 	}
 }
 
-func TestList(t *testing.T) {
+func TestJoinAnd(t *testing.T) {
 	for n, want := range []string{"", "0", "0 and 1", "0, 1 and 2", "0, 1, 2 and 3", "0, 1, 2, 3 and 4", "0, 1, 2, 3, 4 and 5", "0, 1, 2, 3, 4 and 2 more"} {
-		var all []string
+		var items []string
 		for i := range n {
-			all = append(all, fmt.Sprint(i))
+			items = append(items, fmt.Sprint(i))
 		}
-		if got := joinAnd(all); got != want {
-			t.Errorf("list(%q) = %q, want %q", all, got, want)
+		if got := joinAnd(items); got != want {
+			t.Errorf("list(%q) = %q, want %q", items, got, want)
 		}
 	}
 }
@@ -361,7 +361,7 @@ func TestRoundedIDs(t *testing.T) {
 		`"` + rounded + `" "` + rounded + `"`: false,
 	} {
 		lines := "n1 generate " + strings.ReplaceAll(ids, " ", "\nn1 generate ")
-		r := Check(script("unique-ids", lines), Options{})
+		r := Check(parseScript("unique-ids", lines), Options{})
 		if got := strings.Contains(notes(r), "float64"); got != want {
 			t.Errorf("IDs %s: notes %s, want a note about rounding: %v", ids, notes(r), want)
 		}
@@ -371,16 +371,16 @@ func TestRoundedIDs(t *testing.T) {
 // Upstream divides to 32 bits: nine of ten are 0.89999998.
 func TestNineOfTenAreAvailable(t *testing.T) {
 	c := opCounts{invoked: 10, all: completionCounts{history.OK: 9, history.Info: 1}}
-	for least, upstream := range map[float64]Verdict{0.9: False, 0.8999: True} {
+	for minFraction, upstream := range map[float64]Verdict{0.9: False, 0.8999: True} {
 		var j judge
-		if c.requireAvailability(least, &j); j.verdict() != True || c.availability(least).valid != upstream {
-			t.Errorf("at least %v: ours %v, upstream's %v; want true and %v", least, j.verdict(), c.availability(least).valid, upstream)
+		if c.requireAvailability(minFraction, &j); j.verdict() != True || c.availability(minFraction).valid != upstream {
+			t.Errorf("at least %v: ours %v, upstream's %v; want true and %v", minFraction, j.verdict(), c.availability(minFraction).valid, upstream)
 		}
 	}
 }
 
 // Kafka's clients crash on purpose: upstream counts that against the nodes, we do not.
-func TestCrashesAndAvailability(t *testing.T) {
+func TestClientCrashesDoNotReduceAvailability(t *testing.T) {
 	c := opCounts{invoked: 3, all: completionCounts{history.OK: 2, history.Info: 1}, byF: map[string]*completionCounts{"crash": {history.Info: 1}}}
 	var j judge
 	if c.requireAvailability(1, &j); j.verdict() != True || c.availability(1).valid != False {

@@ -14,9 +14,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// atomic makes histories of a perfect broadcast: one set, to which operations are applied at one moment between their
+// atomicSet makes histories of a perfect broadcast: one set, to which operations are applied at one moment between their
 // invocation and their completion.
-type atomic struct {
+type atomicSet struct {
 	run  *history.Run
 	now  time.Duration
 	set  []int
@@ -29,10 +29,10 @@ type client struct {
 	op      history.Op
 	open    bool
 	applied bool
-	answer  json.RawMessage
+	reply   json.RawMessage
 }
 
-func (a *atomic) record(op history.Op) {
+func (a *atomicSet) record(op history.Op) {
 	a.now += time.Millisecond
 	op.Index, op.Time = len(a.run.Ops), a.now
 	a.run.Ops = append(a.run.Ops, op)
@@ -40,7 +40,7 @@ func (a *atomic) record(op history.Op) {
 }
 
 // step moves a client on: it begins, is applied, or ends. lost says that the answer is.
-func (a *atomic) step(c *client, write, final, lost bool) {
+func (a *atomicSet) step(c *client, write, final, lost bool) {
 	switch {
 	case !c.open:
 		c.op = history.Op{Process: c.process, F: "read", Node: a.run.Nodes[c.process%len(a.run.Nodes)], Final: final}
@@ -51,21 +51,21 @@ func (a *atomic) step(c *client, write, final, lost bool) {
 		c.open, c.applied = true, false
 		a.record(c.op)
 	case !c.applied:
-		c.applied, c.answer = true, array(a.set)
+		c.applied, c.reply = true, setJSON(a.set)
 		if c.op.F == "broadcast" {
 			value, _ := strconv.Atoi(string(c.op.Value))
-			c.answer, a.set = c.op.Value, append(a.set, value)
+			c.reply, a.set = c.op.Value, append(a.set, value)
 		}
 	default:
 		c.open, c.op.Type = false, history.OK
-		if c.op.Value = c.answer; lost {
+		if c.op.Value = c.reply; lost {
 			c.op.Type, c.op.Value, c.op.Error = history.Info, nil, history.Error{Name: "net-timeout"}
 		}
 		a.record(c.op)
 	}
 }
 
-func (a *atomic) finish(clients []*client) {
+func (a *atomicSet) finish(clients []*client) {
 	for _, c := range clients {
 		for c.open {
 			a.step(c, false, false, false)
@@ -73,7 +73,7 @@ func (a *atomic) finish(clients []*client) {
 	}
 }
 
-func array(set []int) json.RawMessage {
+func setJSON(set []int) json.RawMessage {
 	text, _ := json.Marshal(slices.Clone(set))
 	if set == nil {
 		return json.RawMessage("[]")
@@ -81,9 +81,9 @@ func array(set []int) json.RawMessage {
 	return text
 }
 
-// drawRun returns a perfect run on some nodes, in which one broadcast at least was acknowledged.
-func drawRun(t *rapid.T) *history.Run {
-	a := &atomic{run: &history.Run{Workload: "broadcast"}}
+// drawLinearizableRun returns a perfect run on some nodes, in which one broadcast at least was acknowledged.
+func drawLinearizableRun(t *rapid.T) *history.Run {
+	a := &atomicSet{run: &history.Run{Workload: "broadcast"}}
 	var clients []*client
 	for i := range rapid.IntRange(1, 4).Draw(t, "nodes") {
 		a.run.Nodes = append(a.run.Nodes, fmt.Sprint("n", i))
@@ -107,57 +107,57 @@ func drawRun(t *rapid.T) *history.Run {
 	return a.run
 }
 
-func TestPerfectRunsAreTrue(t *testing.T) {
+func TestLinearizableBroadcastIsValid(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		run := drawRun(t)
+		run := drawLinearizableRun(t)
 		r := Check(run, Options{})
 		if r.Ours != True || r.Upstream != True || r.Vacuous != "" {
-			t.Fatalf("ours %v, upstream's %v, reasons %q, of\n%s", r.Ours, r.Upstream, r.Reasons, lines(run))
+			t.Fatalf("ours %v, upstream's %v, reasons %q, of\n%s", r.Ours, r.Upstream, r.Reasons, formatHistory(run))
 		}
 	})
 }
 
 // One fault in one read of a perfect run makes our verdict false; upstream's stays as it was with all but the first.
-func TestOneFaultIsFalse(t *testing.T) {
-	for name, harm := range map[string]func(*rapid.T, *history.Op){
+func TestOneCorruptReadIsInvalid(t *testing.T) {
+	for name, corrupt := range map[string]func(*rapid.T, *history.Op){
 		"drop an acknowledged value": func(t *rapid.T, op *history.Op) {
 			values, _ := appendElements(nil, op.Value)
 			at := slices.IndexFunc(values, func(v []byte) bool { return string(v) == "0" }) // the first was acknowledged
-			op.Value = join(slices.Delete(values, at, at+1))
+			op.Value = joinJSONArray(slices.Delete(values, at, at+1))
 		},
 		"add a phantom": func(t *rapid.T, op *history.Op) {
 			values, _ := appendElements(nil, op.Value)
 			at := rapid.IntRange(0, len(values)).Draw(t, "at")
-			op.Value = join(slices.Insert(values, at, []byte(rapid.SampledFrom([]string{`"ghost"`, "-1", "1000", "0.0"}).Draw(t, "ghost"))))
+			op.Value = joinJSONArray(slices.Insert(values, at, []byte(rapid.SampledFrom([]string{`"ghost"`, "-1", "1000", "0.0"}).Draw(t, "ghost"))))
 		},
 		"duplicate": func(t *rapid.T, op *history.Op) {
 			values, _ := appendElements(nil, op.Value)
-			op.Value = join(append(values, rapid.SampledFrom(values).Draw(t, "value")))
+			op.Value = joinJSONArray(append(values, rapid.SampledFrom(values).Draw(t, "value")))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
-				run := drawRun(t)
+				run := drawLinearizableRun(t)
 				var finals []*history.Op
 				for i := range run.Ops {
 					if op := &run.Ops[i]; op.Final && op.Type == history.OK {
 						finals = append(finals, op)
 					}
 				}
-				harm(t, rapid.SampledFrom(finals).Draw(t, "read"))
+				corrupt(t, rapid.SampledFrom(finals).Draw(t, "read"))
 				r := Check(run, Options{})
 				if r.Ours != False || len(r.Reasons) == 0 {
-					t.Fatalf("ours %v, reasons %q, of\n%s", r.Ours, r.Reasons, lines(run))
+					t.Fatalf("ours %v, reasons %q, of\n%s", r.Ours, r.Reasons, formatHistory(run))
 				}
 				if name != "drop an acknowledged value" && r.Upstream != True {
-					t.Fatalf("upstream's %v of\n%s", r.Upstream, lines(run))
+					t.Fatalf("upstream's %v of\n%s", r.Upstream, formatHistory(run))
 				}
 			})
 		})
 	}
 }
 
-func join(values [][]byte) json.RawMessage {
+func joinJSONArray(values [][]byte) json.RawMessage {
 	var texts []string
 	for _, v := range values {
 		texts = append(texts, string(v))
@@ -165,7 +165,7 @@ func join(values [][]byte) json.RawMessage {
 	return json.RawMessage("[" + strings.Join(texts, ",") + "]")
 }
 
-func lines(run *history.Run) string {
+func formatHistory(run *history.Run) string {
 	var b strings.Builder
 	history.WriteJSON(&b, run.Ops)
 	return b.String()
@@ -178,11 +178,11 @@ func BenchmarkBroadcast(b *testing.B) {
 		missing int // of a read's values
 	}{{"all", 0}, {"some missing", 1}} {
 		b.Run(c.name, func(b *testing.B) {
-			a := &atomic{run: &history.Run{Workload: "broadcast", Nodes: []string{"n1"}}}
-			do := &client{}
+			a := &atomicSet{run: &history.Run{Workload: "broadcast", Nodes: []string{"n1"}}}
+			worker := &client{}
 			for i := range 2000 {
 				for range 3 {
-					a.step(do, i < 1000, i == 1999, false)
+					a.step(worker, i < 1000, i == 1999, false)
 				}
 				if i == 1000 {
 					a.set = a.set[c.missing:]

@@ -11,7 +11,7 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// script returns a run from lines, each of which takes 10 ms:
+// parseScript returns a run from lines, each of which takes 10 ms:
 //
 //	n1 broadcast 7             invoked, and ok 1 ms later; n1/2 is another client of n1
 //	n1 read [7]                the value is that of the answer
@@ -23,10 +23,10 @@ import (
 //	wait 300                   for so many milliseconds
 //
 // The nodes are those that the script names, and those given.
-func script(workload, text string, nodes ...string) *history.Run {
-	s := scripted{run: &history.Run{Workload: workload, Nodes: nodes}, processes: map[string]int{}}
+func parseScript(workload, text string, nodes ...string) *history.Run {
+	s := runBuilder{run: &history.Run{Workload: workload, Nodes: nodes}, processes: map[string]int{}}
 	for line := range strings.SplitSeq(strings.TrimSpace(text), "\n") {
-		s.line(strings.TrimSpace(line))
+		s.addLine(strings.TrimSpace(line))
 		s.now += 10 * time.Millisecond
 	}
 	s.run.Elapsed = s.now
@@ -34,61 +34,61 @@ func script(workload, text string, nodes ...string) *history.Run {
 	return s.run
 }
 
-type scripted struct {
+type runBuilder struct {
 	run       *history.Run
 	now       time.Duration
 	processes map[string]int
 	final     bool
 }
 
-func (s *scripted) line(line string) {
+func (s *runBuilder) addLine(line string) {
 	words := strings.SplitN(line, " ", 4)
 	for len(words) < 4 {
 		words = append(words, "")
 	}
-	who, what, f, value := words[0], words[1], words[2], words[3]
+	actor, verb, f, value := words[0], words[1], words[2], words[3]
 	switch {
-	case who == "final":
+	case actor == "final":
 		s.final = true
 		return
-	case who == "wait":
+	case actor == "wait":
 		var ms int
-		fmt.Sscan(what, &ms)
+		fmt.Sscan(verb, &ms)
 		s.now += time.Duration(ms) * time.Millisecond
 		return
 	}
-	switch what {
+	switch verb {
 	case "begin":
-		s.op(who, history.Invoke, f, value, "")
+		s.addOp(actor, history.Invoke, f, value, "")
 	case "end":
-		s.op(who, history.OK, f, value, "")
+		s.addOp(actor, history.OK, f, value, "")
 	case "fail":
-		name, value, given := strings.Cut(value, " ")
-		if !given {
-			value = sent(f, "0")
+		name, value, hasValue := strings.Cut(value, " ")
+		if !hasValue {
+			value = requestValue(f, "0")
 		}
-		s.op(who, history.Invoke, f, value, "")
-		s.op(who, history.Fail, f, value, name)
+		s.addOp(actor, history.Invoke, f, value, "")
+		s.addOp(actor, history.Fail, f, value, name)
 	case "info":
 		name, value, _ := strings.Cut(value, " ")
-		s.op(who, history.Invoke, f, value, "")
-		s.op(who, history.Info, f, value, name)
+		s.addOp(actor, history.Invoke, f, value, "")
+		s.addOp(actor, history.Info, f, value, name)
 	default:
-		f, value = what, strings.TrimSpace(f+" "+value)
-		s.op(who, history.Invoke, f, sent(f, value), "")
-		s.op(who, history.OK, f, value, "")
+		f, value = verb, strings.TrimSpace(f+" "+value)
+		s.addOp(actor, history.Invoke, f, requestValue(f, value), "")
+		s.addOp(actor, history.OK, f, value, "")
 	}
 }
 
-// sent is what an operation was asked with, whose answer is the value.
-func sent(f, value string) string {
+// requestValue is what an operation was asked with, whose answer is the value.
+func requestValue(f, value string) string {
 	if slices.Contains([]string{"broadcast", "echo", "add", "write", "cas"}, f) {
 		return value
 	}
 	return ""
 }
 
-func (s *scripted) op(who string, t history.Type, f, value, problem string) {
+func (s *runBuilder) addOp(actor string, t history.Type, f, value, errorName string) {
 	op := history.Op{Index: len(s.run.Ops), Time: s.now, Type: t, Process: history.Nemesis, F: f, Final: s.final}
 	if t != history.Invoke {
 		op.Time += time.Millisecond
@@ -96,17 +96,17 @@ func (s *scripted) op(who string, t history.Type, f, value, problem string) {
 	if value != "" {
 		op.Value = json.RawMessage(value)
 	}
-	if problem != "" {
-		op.Error = history.Error{Name: problem}
+	if errorName != "" {
+		op.Error = history.Error{Name: errorName}
 	}
-	if who == "nemesis" {
+	if actor == "nemesis" {
 		op.Type, op.Final = history.Info, false
 	} else {
-		if _, known := s.processes[who]; !known {
-			s.processes[who] = len(s.processes)
+		if _, known := s.processes[actor]; !known {
+			s.processes[actor] = len(s.processes)
 		}
-		op.Process = s.processes[who]
-		op.Node, _, _ = strings.Cut(who, "/")
+		op.Process = s.processes[actor]
+		op.Node, _, _ = strings.Cut(actor, "/")
 		if !slices.Contains(s.run.Nodes, op.Node) {
 			s.run.Nodes = append(s.run.Nodes, op.Node)
 		}
@@ -115,7 +115,7 @@ func (s *scripted) op(who string, t history.Type, f, value, problem string) {
 }
 
 // wantVerdict fails unless Check has our verdict, and a reason with these words; it must not give any if all is well.
-func wantVerdict(t *testing.T, run *history.Run, o Options, want Verdict, words string) Results {
+func wantVerdict(t *testing.T, run *history.Run, o Options, want Verdict, wantReason string) Results {
 	t.Helper()
 	r := Check(run, o)
 	if r.Ours != want || r.Valid != want {
@@ -124,8 +124,8 @@ func wantVerdict(t *testing.T, run *history.Run, o Options, want Verdict, words 
 	if want == True && (len(r.Reasons) > 0 || r.Vacuous != "") {
 		t.Errorf("Check is true, and says %q, vacuous %q", r.Reasons, r.Vacuous)
 	}
-	if want != True && !slices.ContainsFunc(r.Reasons, func(reason string) bool { return strings.Contains(reason, words) }) {
-		t.Errorf("nothing about %q in %q", words, r.Reasons)
+	if want != True && !slices.ContainsFunc(r.Reasons, func(reason string) bool { return strings.Contains(reason, wantReason) }) {
+		t.Errorf("nothing about %q in %q", wantReason, r.Reasons)
 	}
 	return r
 }

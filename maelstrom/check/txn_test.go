@@ -12,8 +12,8 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// transactions returns a run from lines: who, what was asked, and if it was ok what was answered, one after the other.
-func transactions(load string, lines ...string) *history.Run {
+// txnScript returns a run from lines: who, what was asked, and if it was ok what was answered, one after the other.
+func txnScript(load string, lines ...string) *history.Run {
 	var text strings.Builder
 	for _, line := range lines {
 		words := strings.Split(line, " ")
@@ -22,38 +22,38 @@ func transactions(load string, lines ...string) *history.Run {
 			fmt.Fprintf(&text, "%s end txn %s\n", words[0], words[2])
 		}
 	}
-	return script(load, text.String())
+	return parseScript(load, text.String())
 }
 
-func TestTxn(t *testing.T) {
+func TestTxnVerdicts(t *testing.T) {
 	const lists, registers = "txn-list-append", "txn-rw-register"
-	one, read := `n1 [["append",1,1]] [["append",1,1]]`, `n2 [["r",1,null]] [["r",1,[1]]]`
+	appendOne, read := `n1 [["append",1,1]] [["append",1,1]]`, `n2 [["r",1,null]] [["r",1,[1]]]`
 	w1, w2 := `n1 [["w",1,1]] [["w",1,1]]`, `n1 [["w",1,2]] [["w",1,2]]`
 	for _, c := range []struct {
 		name, load     string
 		models         []string
 		lines          []string
 		ours, upstream Verdict
-		words          string
+		reason         string
 	}{
-		{"all is well", lists, nil, []string{one, read}, True, True, ""},
-		{"a stale read", lists, nil, []string{one, read, `n2 [["r",1,null]] [["r",1,null]]`}, False,
+		{"all is well", lists, nil, []string{appendOne, read}, True, True, ""},
+		{"a stale read", lists, nil, []string{appendOne, read, `n2 [["r",1,null]] [["r",1,null]]`}, False,
 			False, "T2 finished before T1 started"},
-		{"it is serializable", lists, []string{"serializable"}, []string{one, read, `n2 [["r",1,null]] [["r",1,[]]]`}, True, True, ""},
+		{"it is serializable", lists, []string{"serializable"}, []string{appendOne, read, `n2 [["r",1,null]] [["r",1,[]]]`}, True, True, ""},
 		{"nobody knows whether it happened", lists, nil, []string{`n1 [["append",1,1]]`, read}, True, True, ""},
-		{"a value that nobody wrote", lists, nil, []string{one, read, `n1 [["r",2,null]] [["r",2,[7]]]`},
+		{"a value that nobody wrote", lists, nil, []string{appendOne, read, `n1 [["r",2,null]] [["r",2,[7]]]`},
 			False, Unknown, "but no transaction wrote"},
 		{"another question is answered", lists, nil,
-			[]string{one, read, `n1 [["r",1,null]] [["append",1,9]]`}, False, True, "does not match"},
-		{"no transaction is answered", lists, nil, []string{one, read, `n1 [["r",1,null]] [["r",1]]`},
+			[]string{appendOne, read, `n1 [["r",1,null]] [["append",1,9]]`}, False, True, "does not match"},
+		{"no transaction is answered", lists, nil, []string{appendOne, read, `n1 [["r",1,null]] [["r",1]]`},
 			False, Unknown, "does not match the transaction"},
-		{"a model that there is not", lists, []string{"eventual"}, []string{one, read}, Unknown,
+		{"a model that there is not", lists, []string{"eventual"}, []string{appendOne, read}, Unknown,
 			Unknown, "unknown consistency model"},
-		{"a model that forbids nothing", lists, []string{"linearizable"}, []string{one, read},
+		{"a model that forbids nothing", lists, []string{"linearizable"}, []string{appendOne, read},
 			Unknown, True, "knows no anomaly that"},
-		{"registers for lists", lists, nil, []string{one, read, w1}, Unknown, Unknown,
+		{"registers for lists", lists, nil, []string{appendOne, read, w1}, Unknown, Unknown,
 			`the operation at 0.04 s is not a txn-list-append transaction: txn [["w",1,1]]`},
-		{"nobody reads", lists, nil, []string{one}, Unknown, Unknown, "no transaction read"},
+		{"nobody reads", lists, nil, []string{appendOne}, Unknown, Unknown, "no transaction read"},
 		{"registers, and all is well", registers, nil, []string{w1, w2, `n2 [["r",1,null]] [["r",1,2]]`}, True, True, ""},
 		{"a register that nobody wrote so", registers, nil,
 			[]string{w1, `n2 [["r",1,null]] [["r",1,9]]`}, False, True, "but no transaction wrote"},
@@ -70,7 +70,7 @@ func TestTxn(t *testing.T) {
 		{"one transaction on registers", registers, nil, []string{w1}, Unknown, False, "no transaction read"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := wantVerdict(t, transactions(c.load, c.lines...), Options{Models: c.models}, c.ours, c.words)
+			r := wantVerdict(t, txnScript(c.load, c.lines...), Options{Models: c.models}, c.ours, c.reason)
 			if r.Upstream != c.upstream {
 				t.Errorf("upstream %v, want %v", r.Upstream, c.upstream)
 			}
@@ -84,7 +84,7 @@ func TestTxn(t *testing.T) {
 }
 
 // Nodes that never read each other's writes get a note, unless the run gave them too little chance.
-func TestMissingReplication(t *testing.T) {
+func TestMissingReplicationIsNoted(t *testing.T) {
 	const write = "n1 begin txn [[\"w\",1,1]]\nn1 end txn [[\"w\",1,1]]\n"
 	read := func(node, value string) string {
 		return fmt.Sprintf("%s begin txn [[\"r\",1,null]]\n%[1]s end txn [[\"r\",1,%s]]\n", node, value)
@@ -104,7 +104,7 @@ func TestMissingReplication(t *testing.T) {
 		"only the node itself": {start + "wait 1000\n" + strings.Repeat(read("n1", "1"), minMissedReads), false},
 	} {
 		for _, compat := range []bool{false, true} {
-			run := script("txn-rw-register", c.text, "n1", "n2")
+			run := parseScript("txn-rw-register", c.text, "n1", "n2")
 			r := wantVerdict(t, run, Options{Models: []string{"read-committed"}, Compat: compat}, True, "")
 			if r.Breaks("not-replicated") != c.want || strings.Contains(notes(r), "do not replicate") != c.want {
 				t.Errorf("%s: notes %s, want one about replication: %v", name, notes(r), c.want)
@@ -113,16 +113,16 @@ func TestMissingReplication(t *testing.T) {
 	}
 }
 
-// txnHistory is what a database that does one transaction after the other answers, with 20 clients.
-func txnHistory(load string, n int) *history.Run {
+// serialTxnRun is what a database that does one transaction after the other answers, with 20 clients.
+func serialTxnRun(load string, n int) *history.Run {
 	w, err := workload.New(load, workload.Options{})
 	if err != nil {
 		panic(err)
 	}
-	r, state := rand.New(rand.NewPCG(1, 1)), map[any][]any{}
+	rng, state := rand.New(rand.NewPCG(1, 1)), map[any][]any{}
 	run := &history.Run{Workload: load, Nodes: []string{"n1"}, Elapsed: time.Duration(n) * time.Millisecond}
 	for i := range n {
-		inv := w.Next(r, workload.Worker{})
+		inv := w.Next(rng, workload.Worker{})
 		var ops [][3]any
 		json.Unmarshal(inv.Value, &ops)
 		for j := range ops {
@@ -135,18 +135,18 @@ func txnHistory(load string, n int) *history.Run {
 				op[2] = state[op[1]][len(state[op[1]])-1]
 			}
 		}
-		answer, _ := json.Marshal(ops)
+		reply, _ := json.Marshal(ops)
 		op := history.Op{Process: i % 20, F: "txn", Value: inv.Value, Node: "n1", Time: time.Duration(i) * time.Millisecond}
 		run.Ops = append(run.Ops, op)
-		op.Type, op.Value = history.OK, answer
+		op.Type, op.Value = history.OK, reply
 		run.Ops = append(run.Ops, op)
 	}
 	return run
 }
 
-func TestTxnHistory(t *testing.T) {
+func TestSerialTransactionsAreValid(t *testing.T) {
 	for _, load := range []string{"txn-list-append", "txn-rw-register"} {
-		run := txnHistory(load, 3000)
+		run := serialTxnRun(load, 3000)
 		if r := wantVerdict(t, run, Options{}, True, ""); r.Upstream != True {
 			t.Errorf("%s: upstream %v, want true: %v", load, r.Upstream, r.Fields.Get("workload"))
 		}
@@ -158,7 +158,7 @@ func TestTxnHistory(t *testing.T) {
 
 func BenchmarkTxn(b *testing.B) {
 	for _, load := range []string{"txn-list-append", "txn-rw-register"} {
-		run := txnHistory(load, 100_000)
+		run := serialTxnRun(load, 100_000)
 		b.Run(load, func(b *testing.B) {
 			for b.Loop() {
 				if r := Check(run, Options{}); r.Ours != True {

@@ -10,30 +10,30 @@ import (
 )
 
 // A request that is never answered is an error of its own, in every workload, unless something excuses the node.
-func TestUnanswered(t *testing.T) {
-	const silence, end = "n1 add 1\nn2 info add net-timeout 2\n", "\nfinal\nn1 read 1\nn2 read 1"
-	never := []string{"n2 never replied to the add request sent at 0.01 s, although no fault had occurred."}
+func TestUnansweredRequestIsInvalid(t *testing.T) {
+	const timeout, finalReads = "n1 add 1\nn2 info add net-timeout 2\n", "\nfinal\nn1 read 1\nn2 read 1"
+	neverReplied := []string{"n2 never replied to the add request sent at 0.01 s, although no fault had occurred."}
 	late := history.Finding{Node: "n2", Kind: history.LateReply, Text: "n2 answered client c7, which had given up waiting."}
 	for _, c := range []struct {
 		name, text string
 		findings   []history.Finding
 		want       []string
 	}{
-		{"never", silence + "wait 10000" + end, nil, never},
-		{"the run ended too early to know", silence + end, nil, nil},
-		{"late", silence + "wait 10000" + end, []history.Finding{late}, nil},
-		{"one of two late", silence + silence + "wait 10000" + end[:len(end)-len("n1 read 1\nn2 read 1")] + "n1 read 2\nn2 read 2", []history.Finding{late},
+		{"never", timeout + "wait 10000" + finalReads, nil, neverReplied},
+		{"the run ended too early to know", timeout + finalReads, nil, nil},
+		{"late", timeout + "wait 10000" + finalReads, []history.Finding{late}, nil},
+		{"one of two late", timeout + timeout + "wait 10000" + finalReads[:len(finalReads)-len("n1 read 1\nn2 read 1")] + "n1 read 2\nn2 read 2", []history.Finding{late},
 			[]string{"n2 never replied to the add request sent at 0.03 s, although no fault had occurred."}},
-		{"another node was late", silence + "wait 10000" + end, []history.Finding{{Node: "n1", Kind: history.LateReply}}, never},
-		{"it also did what is allowed", silence + "wait 10000" + end, []history.Finding{{Node: "n2", Kind: history.HandedOn}}, never},
-		{"under a fault", partition + "\n" + silence + heal + "\nwait 10000" + end, nil, nil},
-		{"under a fault of nobody", noPartition + "\n" + silence + heal + "\nwait 10000" + end, nil,
+		{"another node was late", timeout + "wait 10000" + finalReads, []history.Finding{{Node: "n1", Kind: history.LateReply}}, neverReplied},
+		{"it also did what is allowed", timeout + "wait 10000" + finalReads, []history.Finding{{Node: "n2", Kind: history.HandedOn}}, neverReplied},
+		{"under a fault", partition + "\n" + timeout + heal + "\nwait 10000" + finalReads, nil, nil},
+		{"under a fault of nobody", noPartition + "\n" + timeout + heal + "\nwait 10000" + finalReads, nil,
 			[]string{"n2 never replied to the add request sent at 0.02 s, although no fault had occurred."}},
-		{"before a fault", silence + partition + "\n" + heal + "\nwait 10000" + end, nil, never},
-		{"it is known what the node did", silence + "wait 10000" + end, []history.Finding{{Node: "n2", Kind: history.Stuck, Text: "n2 stopped answering"}},
+		{"before a fault", timeout + partition + "\n" + heal + "\nwait 10000" + finalReads, nil, neverReplied},
+		{"it is known what the node did", timeout + "wait 10000" + finalReads, []history.Finding{{Node: "n2", Kind: history.Stuck, Text: "n2 stopped answering"}},
 			[]string{"at 0 s, n2 stopped answering."}},
 	} {
-		run := script("g-counter", c.text)
+		run := parseScript("g-counter", c.text)
 		run.Findings = c.findings
 		if got := Check(run, Options{}).Reasons; !slices.Equal(got, c.want) {
 			t.Errorf("%s: reasons %q, want %q", c.name, got, c.want)
@@ -43,7 +43,7 @@ func TestUnanswered(t *testing.T) {
 
 // A client of kafka sends several messages for an operation: the one that nobody answered is named, in the reason and where it held
 // up the run.
-func TestMessageThatWasNotAnswered(t *testing.T) {
+func TestUnansweredRequestTypeIsNamed(t *testing.T) {
 	event := func(at time.Duration, src, dest, body string) history.Event {
 		return history.Event{Time: at * time.Millisecond, Src: src, Dest: dest, Body: json.RawMessage(body)}
 	}
@@ -60,7 +60,7 @@ func TestMessageThatWasNotAnswered(t *testing.T) {
 	} {
 		r := wantVerdict(t, run, Options{Wanted: wanted}, False,
 			"n1 never replied to the list_committed_offsets request sent at 0.01 s")
-		if got := text(strict(r).Get("notes")); got != note {
+		if got := ednText(strictFields(r).Get("notes")); got != note {
 			t.Errorf("%d operations wanted: notes %s, want %s", wanted, got, note)
 		}
 	}
@@ -68,7 +68,7 @@ func TestMessageThatWasNotAnswered(t *testing.T) {
 
 // A fast request is never blamed for a run with few operations.
 func TestFewOperationsWithoutWaiting(t *testing.T) {
-	run := script("g-counter", "n1 add 1\nn1 read 1\nfinal\nn1 read 1")
+	run := parseScript("g-counter", "n1 add 1\nn1 read 1\nfinal\nn1 read 1")
 	wantNote(t, Check(run, Options{Wanted: 2000}), "call for, so the run proves little.")
 	run.Findings = []history.Finding{{Time: time.Second, Node: "n1", Kind: history.Exited}}
 	wantNote(t, Check(run, Options{Wanted: 2000}), "call for. n1 exited at 1 s.")

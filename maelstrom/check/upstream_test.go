@@ -14,16 +14,16 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func text(value any) string { return string(edn.Append(nil, value)) }
+func ednText(value any) string { return string(edn.Append(nil, value)) }
 
-func strict(r Results) edn.Map { return r.Fields.Get("strict").(edn.Map) }
+func strictFields(r Results) edn.Map { return r.Fields.Get("strict").(edn.Map) }
 
 // wantFields fails unless each of a part's fields is as want says, in EDN.
-func wantFields(t *testing.T, part any, want map[string]string) {
+func wantFields(t *testing.T, result any, want map[string]string) {
 	t.Helper()
 	got := map[string]string{}
 	for field := range want {
-		got[field] = text(part.(edn.Map).Get(field))
+		got[field] = ednText(result.(edn.Map).Get(field))
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("fields mismatch (-want +got):\n%s", diff)
@@ -68,10 +68,10 @@ func TestUpstreamSetFull(t *testing.T) {
 			map[string]string{"error": `"the elements have different types, so they cannot be sorted"`}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := Check(script("broadcast", c.text), Options{Compat: true})
+			r := Check(parseScript("broadcast", c.text), Options{Compat: true})
 			// stats has a verdict of its own, so that the whole is not always the workload's.
 			workload := r.Fields.Get("workload").(edn.Map)
-			if got := text(workload.Get("valid?")); got != text(c.want.EDN()) {
+			if got := ednText(workload.Get("valid?")); got != ednText(c.want.EDN()) {
 				t.Errorf("valid? %s, want %v", got, c.want)
 			}
 			wantFields(t, workload, c.fields)
@@ -84,11 +84,11 @@ func TestWorstStale(t *testing.T) {
 	for i := range 10 {
 		lines += fmt.Sprintf("n1 broadcast %d\n", i)
 	}
-	r := Check(script("broadcast", lines+"n2 read []\nn2 read [0,1,2,3,4,5,6,7,8,9]"), Options{})
+	r := Check(parseScript("broadcast", lines+"n2 read []\nn2 read [0,1,2,3,4,5,6,7,8,9]"), Options{})
 	worst := r.Fields.Get("workload").(edn.Map).Get("worst-stale").(edn.Vector)
 	var got []string
 	for _, w := range worst {
-		got = append(got, text(w.(edn.Map).Get("element"))+" "+text(w.(edn.Map).Get("stable-latency")))
+		got = append(got, ednText(w.(edn.Map).Get("element"))+" "+ednText(w.(edn.Map).Get("stable-latency")))
 	}
 	if diff := cmp.Diff([]string{"0 99", "1 89", "2 79", "3 69", "4 59", "5 49", "6 39", "7 29"}, got); diff != "" {
 		t.Errorf("worst-stale mismatch (-want +got):\n%s", diff)
@@ -99,12 +99,12 @@ func TestWorstStale(t *testing.T) {
 }
 
 // The time after which all reads have an element is a nanosecond after the last one without it began.
-func TestLatencyNanosecond(t *testing.T) {
-	run := script("broadcast", "n1 broadcast 1\nn2 read []\nn2 read [1]")
+func TestStableLatencyRounding(t *testing.T) {
+	run := parseScript("broadcast", "n1 broadcast 1\nn2 read []\nn2 read [1]")
 	for ns, want := range map[int]string{0: "9", -1: "9", -2: "8"} {
 		run.Ops[2].Time = 10*time.Millisecond + time.Duration(ns)
 		latencies := Check(run, Options{}).Fields.Get("workload").(edn.Map).Get("stable-latencies").(edn.Map)
-		if got := text(latencies[0].Value); got != want {
+		if got := ednText(latencies[0].Value); got != want {
 			t.Errorf("with %d ns: latency %s ms, want %s", ns, got, want)
 		}
 	}
@@ -121,7 +121,7 @@ func TestQuantiles(t *testing.T) {
 		"{0 1, 0.5 2, 0.95 3, 0.99 3, 1 3}":     {3, 1, 2},
 		"{0 1, 0.5 3, 0.95 4, 0.99 4, 1 4}":     {4, 3, 2, 1},
 	} {
-		if got := text(quantiles(slices.Clone(values))); got != want {
+		if got := ednText(quantiles(slices.Clone(values))); got != want {
 			t.Errorf("quantiles(%v) = %s, want %s", values, got, want)
 		}
 	}
@@ -150,8 +150,8 @@ func TestUpstreamUniqueIDs(t *testing.T) {
 		"truths":         {"n1 generate true\nn1 generate false", True, map[string]string{"range": "[false true]"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			workload := Check(script("unique-ids", c.text), Options{}).Fields.Get("workload").(edn.Map)
-			if got := text(workload.Get("valid?")); got != text(c.want.EDN()) {
+			workload := Check(parseScript("unique-ids", c.text), Options{}).Fields.Get("workload").(edn.Map)
+			if got := ednText(workload.Get("valid?")); got != ednText(c.want.EDN()) {
 				t.Errorf("valid? %s, want %v", got, c.want)
 			}
 			wantFields(t, workload, c.fields)
@@ -166,7 +166,7 @@ func TestDuplicatesAreBounded(t *testing.T) {
 			fmt.Fprintf(&lines, "n1 generate %d\n", i)
 		}
 	}
-	duplicated := Check(script("unique-ids", lines.String()), Options{}).Fields.Get("workload").(edn.Map).Get("duplicated").(edn.Map)
+	duplicated := Check(parseScript("unique-ids", lines.String()), Options{}).Fields.Get("workload").(edn.Map).Get("duplicated").(edn.Map)
 	threes := 0
 	for _, p := range duplicated {
 		if p.Value == 3 {
@@ -179,16 +179,16 @@ func TestDuplicatesAreBounded(t *testing.T) {
 }
 
 func TestUpstreamEcho(t *testing.T) {
-	r := Check(script("echo", "n1 begin echo \"a\"\nn1 end echo {\"type\":\"echo_ok\",\"echo\":\"b\"}\nn1 info echo net-timeout \"c\"\n"+
+	r := Check(parseScript("echo", "n1 begin echo \"a\"\nn1 end echo {\"type\":\"echo_ok\",\"echo\":\"b\"}\nn1 info echo net-timeout \"c\"\n"+
 		"n1 fail echo abort \"d\"\nn2 begin echo \"e\""), Options{})
 	wantFields(t, r.Fields.Get("workload"), map[string]string{"valid?": "false",
 		"errors": `[["Expected a message with :echo" "a" "But received" {"type" "echo_ok" "echo" "b"}] ` +
 			`["Expected a message with :echo" "d" "But received" "d"]]`})
-	wantFields(t, Check(script("echo", "wait 1"), Options{}).Fields.Get("workload"), map[string]string{"valid?": "true", "errors": "[]"})
+	wantFields(t, Check(parseScript("echo", "wait 1"), Options{}).Fields.Get("workload"), map[string]string{"valid?": "true", "errors": "[]"})
 }
 
-func TestSharedParts(t *testing.T) {
-	run := script("broadcast", "n1 broadcast 1\nn1 fail read net-timeout\nn1 info broadcast crash 2\nfinal\nn2 read [1]\n"+partition)
+func TestUpstreamFieldsOfAllWorkloads(t *testing.T) {
+	run := parseScript("broadcast", "n1 broadcast 1\nn1 fail read net-timeout\nn1 info broadcast crash 2\nfinal\nn2 read [1]\n"+partition)
 	run.Journal = history.Journal{All: history.Count{Sent: 10, Received: 8}, Clients: history.Count{Sent: 4, Received: 4}, Servers: history.Count{Sent: 6, Received: 4}}
 	for i, exception := range map[int]string{5: "no such reply: {}"} {
 		run.Ops[i].Exception = exception
@@ -208,7 +208,7 @@ func TestSharedParts(t *testing.T) {
 	})
 	var keys []string
 	for _, p := range r.Fields {
-		keys = append(keys, text(p.Key))
+		keys = append(keys, ednText(p.Key))
 	}
 	want := ":perf :timeline :exceptions :stats :availability :net :workload :strict :upstream-valid? :findings :valid?"
 	if diff := cmp.Diff(want, strings.Join(keys, " ")); diff != "" {
@@ -217,7 +217,7 @@ func TestSharedParts(t *testing.T) {
 	if _, err := json.Marshal(r.Fields); err != nil {
 		t.Errorf("the results are no JSON: %v", err)
 	}
-	empty := Check(script("broadcast", "wait 1"), Options{Availability: 1})
+	empty := Check(parseScript("broadcast", "wait 1"), Options{Availability: 1})
 	wantFields(t, empty.Fields, map[string]string{"stats": "{:valid? true, :count 0, :ok-count 0, :fail-count 0, :info-count 0, :by-f {}}",
 		"availability": "{:valid? true, :ok-fraction 1.0}", "exceptions": "{:valid? true}", "upstream-valid?": ":unknown"})
 }
@@ -236,7 +236,7 @@ func TestUpstreamComposition(t *testing.T) {
 		{"n1 broadcast 1\nn1 read []", Options{}, False},                                       // workload
 	} {
 		c.options.Compat = true
-		if r := Check(script("broadcast", c.text), c.options); r.Upstream != c.want || r.Valid != c.want {
+		if r := Check(parseScript("broadcast", c.text), c.options); r.Upstream != c.want || r.Valid != c.want {
 			t.Errorf("Check of %q: upstream's verdict %v, valid %v, want %v", c.text, r.Upstream, r.Valid, c.want)
 		}
 	}

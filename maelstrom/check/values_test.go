@@ -25,7 +25,7 @@ func TestCanonical(t *testing.T) {
 }
 
 // An index tells values apart as canonical does, small integers or not.
-func TestIndex(t *testing.T) {
+func TestInternerNumbersDistinctValues(t *testing.T) {
 	var x interner
 	for i, value := range []string{"0", "7", "1048575", "1048576", "-1", "1.0", `"7"`, "[]"} {
 		if n, isNew := x.intern([]byte(value)); n != i || !isNew {
@@ -39,7 +39,7 @@ func TestIndex(t *testing.T) {
 	}
 }
 
-func TestCompare(t *testing.T) {
+func TestCompareValues(t *testing.T) {
 	ascending := []string{"null", "-5", "1", "1.5", "2", "9223372036854775808", "9223372036854775809"}
 	for i, a := range ascending {
 		for j, b := range ascending {
