@@ -17,14 +17,17 @@ import (
 	"pgregory.net/rapid"
 )
 
-// bankScript returns a run of a bank from lines, each of which takes 10 ms:
+// bankScript builds a bank run from a script. Each line takes 10 ms:
 //
-//	n1 transfer 1 0 3 5        the deed 1, from account 0 to account 3, amount 5: ok
-//	n1 hold 2 0 3 5            the same of a hold
-//	n1 capture 3 2             of the hold 2; void and refund too
-//	n1 refuse void 4 2         refused;  also away: error 11; lose: no answer; begin, and later end
-//	n1 read 0-5 3+5 1h7        what accounts have more or less than they opened with, and how much of it is held
-//	final                      all that follows is of the last phase
+//	n1 transfer 1 0 3 5   request 1 succeeds, and moves 5 from account 0 to account 3
+//	n1 hold 2 0 3 5       the same for a hold
+//	n1 capture 3 2        request 3 captures hold 2; void and refund are similar
+//	n1 refuse void 4 2    the bank rejects the request
+//	n1 away void 4 2      it fails with temporarily-unavailable
+//	n1 lose void 4 2      it times out
+//	n1 begin void 4 2     only the invocation; "end" is the ok completion
+//	n1 read 0-5 3+5 1h7   since opening, account 0 lost 5, 3 gained 5, and 1 holds 7
+//	final                 starts the final phase
 func bankScript(text string) *history.Run {
 	s := runBuilder{run: &history.Run{Workload: "bank"}, processes: map[string]int{}}
 	for line := range strings.SplitSeq(strings.TrimSpace(text), "\n") {
@@ -65,6 +68,7 @@ func (s *runBuilder) addBankLine(words []string) {
 	}
 }
 
+// bankValue returns the JSON value of an operation in the notation of bankScript.
 func bankValue(words []string) string {
 	v := workload.BankValue{}
 	switch words[0] {
@@ -98,8 +102,8 @@ func balancesJSON(b balances) string {
 	return string(text)
 }
 
-// Each rule has a history that breaks it, and one that differs as little as possible and is right. Accounts 0, 1, 2 … open
-// with 10, 20, 30 …
+// Each case has a history that violates a rule, and a valid history that differs as little as
+// possible. Accounts 0, 1, 2 and so on open with 10, 20, 30 and so on.
 func TestBankRules(t *testing.T) {
 	for _, c := range []struct {
 		name, bad, reason string
@@ -200,9 +204,10 @@ func TestMalformedBankReadsAreInvalid(t *testing.T) {
 	}
 }
 
-// With too much for one search, accounts are searched for themselves, and what is wrong with one is still found.
+// If the search over all accounts exceeds its limits, each account is searched separately, and a
+// violation in one account is still found.
 func TestBankSearchIsBounded(t *testing.T) {
-	var unknown strings.Builder // so many subsets of these may have happened
+	var unknown strings.Builder // transfers that time out; the search must try every subset
 	for i := range 60 {
 		fmt.Fprintf(&unknown, "n1/%d lose transfer %d %d %d %d\n", i, i, 1+i%7, 1+(i+1+i/7%6)%7, 1+i%9)
 	}
@@ -212,8 +217,8 @@ func TestBankSearchIsBounded(t *testing.T) {
 	wantNote(t, r, "each account was checked separately")
 }
 
-// A true bank is never found to be wrong: operations that overlap, take effect at some moment in between, and are asked for
-// again; some answers get lost.
+// A correct bank is never invalid, even with concurrent operations, repeated requests and lost
+// replies.
 func TestCorrectBankIsNeverInvalid(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		seed := rapid.Uint64().Draw(t, "seed")
@@ -224,7 +229,8 @@ func TestCorrectBankIsNeverInvalid(t *testing.T) {
 	})
 }
 
-// correctBankRun returns the history of a bank that decides each operation at one moment between its invocation and its end.
+// correctBankRun returns the history of a bank that applies each operation atomically, between its
+// invocation and its completion.
 func correctBankRun(rng *rand.Rand, operations, clients int) *history.Run {
 	load, _ := workload.New("bank", workload.Options{})
 	s := &runBuilder{run: &history.Run{Workload: "bank"}, processes: map[string]int{}}
@@ -235,7 +241,7 @@ func correctBankRun(rng *rand.Rand, operations, clients int) *history.Run {
 		actor      string
 		inv        workload.Invocation
 		decided    bool
-		readResult string // of a read
+		readResult string
 		ok         bool
 	}
 	var inFlight []*openOp
@@ -255,6 +261,7 @@ func correctBankRun(rng *rand.Rand, operations, clients int) *history.Run {
 		state, o.ok = model.apply(state, d)
 		outcomes[v.ID] = o.ok
 	}
+	// Each step randomly invokes an operation, applies one, or completes one.
 	for i := 0; i < operations || len(inFlight) > 0; s.now += time.Millisecond {
 		switch kind := rng.IntN(3); {
 		case kind == 0 && i < operations && len(inFlight) < clients:
@@ -298,13 +305,13 @@ func correctBankRun(rng *rand.Rand, operations, clients int) *history.Run {
 	return s.run
 }
 
-// Of small histories, right and wrong ones, the search finds what trying all orders finds.
+// On small valid and invalid histories, the search agrees with a brute-force search of all orders.
 func TestSearchAgreesWithAllOrders(t *testing.T) {
 	legal, illegal := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 1))
 		run := correctBankRun(rng, 6, 3)
-		for i := range run.Ops { // some read becomes wrong
+		for i := range run.Ops { // corrupt some reads, and turn some rejections into successes
 			if op := &run.Ops[i]; op.F == "read" && op.Type == history.OK && rng.IntN(2) == 0 {
 				var b bankRead
 				b.parse(op.Value)
@@ -339,7 +346,7 @@ func TestSearchAgreesWithAllOrders(t *testing.T) {
 	}
 }
 
-// hasValidBankOrder tries all orders of operations that keep to their times.
+// hasValidBankOrder tries every order of the operations that respects real-time order.
 func hasValidBankOrder(m *bankModel, s bankState, rest []porcupine.Operation) bool {
 	if len(rest) == 0 {
 		return true

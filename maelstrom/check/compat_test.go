@@ -6,9 +6,9 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// What upstream cannot fail or misjudges, as far as it concerns these workloads: with Compat the verdict is its own, without
-// it ours. That a node is heard no more after a bad line or a late reply, and that partitions may cut nothing, is not the
-// checkers' business; packages cluster and interpreter have tests of it.
+// These are the histories that upstream misjudges. With Compat, the verdict is upstream's, and
+// without it, ours. Packages cluster and interpreter test the differences outside the checkers:
+// upstream mutes a node after a bad line or a late reply, and its partitions may cut no link.
 func TestCompatSelectsUpstreamVerdict(t *testing.T) {
 	for _, c := range []struct {
 		name, workload, text string

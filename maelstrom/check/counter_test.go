@@ -16,7 +16,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// What upstream's checker says; the first are those of its own tests (test/maelstrom/workload/pn_counter_test.clj).
+// The results match upstream's counter checker. The first cases come from its own tests
+// (test/maelstrom/workload/pn_counter_test.clj).
 func TestUpstreamCounter(t *testing.T) {
 	const errorsFormat = `[{:index 7, :time 41000000, :type :ok, :process 0, :f :read, :value %d, :final? true, :node "n1"}]`
 	for _, c := range []struct {
@@ -45,7 +46,8 @@ func TestUpstreamCounter(t *testing.T) {
 	}
 }
 
-// Each of our rules has a history that breaks it, and one that differs as little as possible and is right.
+// Each case has a history that violates one of our rules, and a valid history that differs as
+// little as possible.
 func TestCounterRules(t *testing.T) {
 	fresh := Options{Fresh: true}
 	for _, c := range []struct {
@@ -134,7 +136,7 @@ func TestStaleByLessThanAMillisecond(t *testing.T) {
 	}
 }
 
-// The summary follows the verdict in force: only upstream counts a rejected add as unknown.
+// The summary follows the selected verdict. Only upstream counts a rejected add as unknown.
 func TestCounterSummary(t *testing.T) {
 	run := parseScript("g-counter", "n1 add 1\nn1 info add abort 2\nn1 info add net-timeout 10\nfinal\nn1 read 3")
 	for _, c := range []struct {
@@ -154,7 +156,7 @@ func TestCounterSummary(t *testing.T) {
 	}
 }
 
-// What is accepted does not depend on how the intervals are kept: it is each sum of some of the deltas.
+// unionShifted yields exactly the subset sums of the deltas, and limits the number of intervals.
 func TestIntervalsHoldSubsetSums(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		v := intervals{{0, 0}}
@@ -182,8 +184,8 @@ func TestIntervalsHoldSubsetSums(t *testing.T) {
 	}
 }
 
-// A counter that is linearizable is right by every rule, whatever its clients see of it; and one read too low or too high
-// is found where it is out of the bounds.
+// A linearizable counter satisfies every rule, and the run becomes invalid if one final read is too
+// high.
 func TestLinearizableCounterIsValid(t *testing.T) {
 	for seed := range uint64(200) {
 		rng := rand.New(rand.NewPCG(seed, 1))
@@ -200,7 +202,8 @@ func TestLinearizableCounterIsValid(t *testing.T) {
 	}
 }
 
-// linearizableCounterRun returns a run of three clients with a counter that is one variable. Some answers get lost, some adds too.
+// linearizableCounterRun returns a run in which three clients share one variable. Some adds are
+// lost, and end with an unknown outcome.
 func linearizableCounterRun(rng *rand.Rand, growOnly bool) *history.Run {
 	run := &history.Run{Workload: "pn-counter", Nodes: []string{"n0", "n1", "n2"}}
 	if growOnly {
@@ -214,7 +217,7 @@ func linearizableCounterRun(rng *rand.Rand, growOnly bool) *history.Run {
 	}
 	type client struct {
 		op   history.Op
-		step int // 0: idle, 1: invoked, 2: carried out
+		step int // 0 if idle, 1 once invoked, 2 once applied
 	}
 	clients := []*client{{}, {}, {}}
 	advance := func(i int, final bool) {
@@ -252,6 +255,7 @@ func linearizableCounterRun(rng *rand.Rand, growOnly bool) *history.Run {
 	for range 150 {
 		advance(rng.IntN(3), false)
 	}
+	// Finish the open operations, and then run a final read on each client.
 	for i, c := range clients {
 		for c.step > 0 {
 			advance(i, true)

@@ -16,13 +16,15 @@ import (
 	"pgregory.net/rapid"
 )
 
-// kafkaScript returns a run of logs from lines, each of which takes 10 ms:
+// kafkaScript builds a kafka run from a script. Each line takes 10 ms:
 //
-//	n1 send 9 17 0             17 to key 9: ok, at offset 0
-//	n1 refuse send 9 17        refused;  also lose: no answer; begin, and later end
-//	n1 poll 9 0=17 1=18 10     shows two messages of key 9, and that key 10 has none
-//	n1 assign 9 10
-//	final                      all that follows is of the last phase
+//	n1 send 9 17 0          sends message 17 to key 9, and gets offset 0
+//	n1 refuse send 9 17     the send is rejected
+//	n1 lose send 9 17       it times out
+//	n1 begin send 9 17      only the invocation; "end" is the ok completion
+//	n1 poll 9 0=17 1=18 10  returns two messages for key 9, and none for key 10
+//	n1 assign 9 10          assigns keys 9 and 10 to the client
+//	final                   starts the final phase
 func kafkaScript(text string) *history.Run {
 	s := runBuilder{run: &history.Run{Workload: "kafka"}, processes: map[string]int{}}
 	for line := range strings.SplitSeq(strings.TrimSpace(text), "\n") {
@@ -67,6 +69,7 @@ func (s *runBuilder) addKafkaLine(words []string) {
 	}
 }
 
+// pollValue returns the JSON value of a successful poll in the notation of kafkaScript.
 func pollValue(words []string) string {
 	byKey, key := map[string][]json.RawMessage{}, ""
 	for _, word := range words {
@@ -81,8 +84,8 @@ func pollValue(words []string) string {
 	return fmt.Sprintf(`[["poll",%s]]`, text)
 }
 
-// Each rule has a history that breaks it, and one that differs as little as possible and is right. upstream is what is said of
-// the first by upstream's rules.
+// Each case has a history that violates a rule, and a valid history that differs as little as
+// possible. upstream lists the error types that upstream reports for the invalid one.
 func TestKafkaRules(t *testing.T) {
 	for _, c := range []struct {
 		name, bad, reason string
@@ -158,11 +161,12 @@ func TestKafkaRules(t *testing.T) {
 	}
 }
 
-// A log that went wrong is drawn: the wrong offsets and their neighbours, who sent what stands there, and who was shown it.
+// The drawing of an invalid log shows the anomalous offsets, their neighbors, and the sends and
+// polls that reported them.
 func TestInvalidKafkaLogIsDrawn(t *testing.T) {
 	for _, c := range []struct {
 		name, script string
-		want         []string // texts in the picture; none: there is none
+		want         []string // the texts in the drawing, or nil for no drawing
 	}{
 		{"all well", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17", nil},
 		{"passed over", "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 1=18", []string{"0", "1", "offset", "0.001 s n1's send", "17", "0.031 s n1's poll", "18"}},
@@ -183,6 +187,7 @@ func TestInvalidKafkaLogIsDrawn(t *testing.T) {
 	}
 }
 
+// upstreamErrors returns upstream's error types in EDN, or "unknown" if its analysis would abort.
 func upstreamErrors(r Results) string {
 	workload := r.Fields.Get("workload").(interface{ Get(string) any })
 	if workload.Get("error") != nil {
@@ -191,7 +196,6 @@ func upstreamErrors(r Results) string {
 	return ednText(workload.Get("bad-error-types"))
 }
 
-// The results have upstream's members.
 func TestKafkaResultsHaveUpstreamFields(t *testing.T) {
 	r := Check(kafkaScript("n1 assign 9\nn1 send 9 17 0\nn1 poll 9 0=17\nn1 send 9 18 1\nn2 lose send 9 19\nn1 poll\nn2/2 assign 9\nn2/2 poll 9 0=17 1=18\nn1 send 9 20 2"), Options{})
 	want := `{:valid? false, :worst-realtime-lag {:time 0.05, :process 0, :key "9", :lag 0.019}, :bad-error-types [:unseen], :error-types [:unseen], ` +
@@ -201,7 +205,7 @@ func TestKafkaResultsHaveUpstreamFields(t *testing.T) {
 	}
 }
 
-// Logs that are right are never found to be wrong, whatever gets lost, and whoever polls what.
+// A correct log is never invalid, for any pattern of polls and lost replies.
 func TestCorrectLogsAreNeverInvalid(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		seed := rapid.Uint64().Draw(t, "seed")
@@ -213,11 +217,11 @@ func TestCorrectLogsAreNeverInvalid(t *testing.T) {
 	})
 }
 
-// correctKafkaRun returns the history of logs of which each send and poll takes effect at one moment between its invocation and its
-// end. In the end everybody reads everything.
+// correctKafkaRun returns a history in which each send and poll takes effect atomically, between
+// its invocation and its completion. In the final phase, every client polls all messages.
 func correctKafkaRun(rng *rand.Rand, operations, clients int) *history.Run {
 	s := &runBuilder{run: &history.Run{Workload: "kafka"}, processes: map[string]int{}}
-	logs := map[string][]int{} // by key: the message at each offset; -1: a gap
+	logs := map[string][]int{} // by key, the message at each offset, or -1 for a gap
 	next := map[string]int{}   // offset to poll from, by client and key
 	type openOp struct {
 		client                 int
@@ -259,6 +263,7 @@ func correctKafkaRun(rng *rand.Rand, operations, clients int) *history.Run {
 		s.addOp(o.actor, history.Invoke, f, o.request, "")
 		return o
 	}
+	// Each step picks a client, and invokes, applies or completes its operation.
 	for i := 1; i <= operations || len(inFlight) > 0; s.now += time.Millisecond {
 		client := rng.IntN(clients)
 		slot := slices.IndexFunc(inFlight, func(o *openOp) bool { return o.client == client })

@@ -16,7 +16,7 @@ func TestLagIsNotedOnlyIfItMatters(t *testing.T) {
 	const timeout = "n1 fail read net-timeout\n" + good
 	for name, c := range map[string]struct {
 		worst     time.Duration
-		late      int // of 1,000 messages
+		late      int // the number of late messages out of 1,000
 		challenge bool
 		ops, note string
 	}{

@@ -8,13 +8,13 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// What nodes do that were written to learn: some look wrong and are right.
+// These histories are typical of nodes that learners write. Some look wrong but are valid.
 func TestTypicalLearnerNodes(t *testing.T) {
 	const silent = "n1 begin assign 9\nn2 lose send 9 17"
 	for _, c := range []struct {
 		name string
 		run  *history.Run
-		want []string // the reasons; none: it is right
+		want []string // the reasons, or nil if the run is valid
 	}{
 		{"offsets are nanoseconds", kafkaScript("n1 send 9 17 1797913715532884067\nn1 send 9 18 1797913715532891112\nn1 poll 9 1797913715532884067=17\n" +
 			"n1 poll 9 1797913715532891112=18\nfinal\nn1/2 poll 9 1797913715532884067=17 1797913715532891112=18"), nil},

@@ -52,7 +52,8 @@ func TestLinKVRules(t *testing.T) {
 		"the operation at 0.02 s is not a lin-kv operation: read 7")
 }
 
-// Errors may say what a key has. Upstream believes them all, and our verdict does; but it is noted.
+// An error reply can imply a key's value. An impossible one adds a note, but affects neither our
+// verdict nor upstream's.
 func TestImpossibleErrorReplyIsNoted(t *testing.T) {
 	for bad, note := range map[string]string{
 		"n2 fail cas precondition-failed [0,[1,3]]": "n2's cas from 1 to 3 at 0.011 s was rejected with precondition-failed, but after the earlier replies the value could only be 1",
@@ -87,7 +88,7 @@ func TestUpstreamLinKV(t *testing.T) {
 	}
 }
 
-// More operations than can be kept apart leave a question, no verdict.
+// With more open operations than the search has slots, the verdict is unknown.
 func TestTooManyOpenAccessesIsUnknown(t *testing.T) {
 	lines := "n1 write [0,1]\nn1 read [0,1]\n"
 	for i := range maxOpenAccesses + 1 {
@@ -97,8 +98,9 @@ func TestTooManyOpenAccessesIsUnknown(t *testing.T) {
 	wantFields(t, r.Fields.Get("workload"), map[string]string{"valid?": ":unknown", "failures": "[0]"})
 }
 
-// randomAccesses returns the accesses of some clients to a true register, each in effect at one moment, if at all. Then a few of
-// the answers are changed, or ends moved.
+// randomAccesses returns count accesses of concurrent clients to a linearizable register. Each
+// takes effect atomically or not at all. It then applies edits random mutations, which may make the
+// history invalid.
 func randomAccesses(rng *rand.Rand, count, clients, edits int) []*access {
 	var accesses []*access
 	var open [8]*access
@@ -152,7 +154,7 @@ func mutateAccesses(rng *rand.Rand, accesses []*access) {
 	}
 }
 
-// isLinearizableNaive tries all orders.
+// isLinearizableNaive tries every order of the accesses, starting from the given value.
 func isLinearizableNaive(value int, rest []*access) bool {
 	if !slices.ContainsFunc(rest, func(a *access) bool { return a.done != neverCompleted }) {
 		return true
@@ -175,7 +177,8 @@ func formatAccesses(accesses []*access) string {
 	return b.String()
 }
 
-// The search agrees with one that tries all orders of up to eight accesses, and names the first answer that is wrong.
+// For up to eight accesses, the search agrees with a brute-force search, and identifies the first
+// invalid reply.
 func TestLinearAgreesWithAllOrders(t *testing.T) {
 	tally, seeds := map[searchResult]int{}, testsize.Fewer(20_000)
 	for seed := range uint64(seeds) {
@@ -188,7 +191,7 @@ func TestLinearAgreesWithAllOrders(t *testing.T) {
 		if culprit == nil {
 			continue
 		}
-		upTo := func(end int) (before []*access) { // as if nobody knew yet what ended later
+		upTo := func(end int) (before []*access) { // later completions become unknown outcomes
 			for _, a := range accesses {
 				if b := *a; b.invoked <= end {
 					if b.done > end {
@@ -208,7 +211,8 @@ func TestLinearAgreesWithAllOrders(t *testing.T) {
 	}
 }
 
-// It agrees with porcupine on longer ones; and what is drawn of them is as inexplicable as the whole.
+// On longer histories, the search agrees with porcupine. The accesses that recentAccesses selects
+// for the visualization have the same culprit as the whole history.
 func TestLinearAgreesWithPorcupine(t *testing.T) {
 	tally, shortened, seeds := map[searchResult]int{}, 0, testsize.Fewer(2000)
 	model := (&linKVRun{}).porcupineModel(0)
@@ -239,7 +243,8 @@ func TestLinearAgreesWithPorcupine(t *testing.T) {
 	}
 }
 
-// That no cas was ok may be chance if few were answered; if none was, it counts how many were asked for.
+// A few cas operations may all fail by chance. The limit applies to the rejected ones, or to all
+// attempts if none was rejected.
 func TestFewCASAttemptsMayAllFail(t *testing.T) {
 	for _, c := range []struct {
 		f                 string

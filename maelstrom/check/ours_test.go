@@ -20,7 +20,8 @@ const (
 
 func killed(node string) string { return fmt.Sprintf(`nemesis kill ["killed",[%q]]`, node) }
 
-// Each rule has a history that breaks it, and one that differs as little as possible and is right.
+// Each case has a history that violates a rule, and a valid history that differs as little as
+// possible.
 func TestGeneralEchoAndIDRules(t *testing.T) {
 	for _, c := range []struct {
 		name, workload string
@@ -97,7 +98,8 @@ func TestGeneralEchoAndIDRules(t *testing.T) {
 	}
 }
 
-// As TestGeneralEchoAndIDRules, of broadcast.
+// Each case has a broadcast history that violates a rule, and a valid one that differs as little as
+// possible.
 func TestBroadcastRules(t *testing.T) {
 	for _, c := range []struct {
 		name, bad, reason string
@@ -164,7 +166,7 @@ func TestBroadcastRules(t *testing.T) {
 	}
 }
 
-// What is said of a set is said in its own words.
+// The reasons for g-set refer to adds instead of broadcasts.
 func TestGSetRules(t *testing.T) {
 	for bad, reason := range map[string]string{
 		"n1 add 1\nfinal\nn1 read [1]\nn2 read []":                                          "n2's final read at 0.031 s is incomplete: it is missing 1 (acknowledged by n1 at 0.001 s)",
@@ -180,7 +182,7 @@ func TestGSetRules(t *testing.T) {
 	wantVerdict(t, parseScript("g-set", "n1 add 1\nn2 info add abort 2\nn1 info add crash 3\nfinal\nn1 read [1,3]\nn2 read [3,1]"), Options{}, True, "")
 }
 
-// What several rules catch is told once, in the clearest words.
+// A bug that violates several rules is reported once, by the clearest rule.
 func TestOneFaultHasOneReason(t *testing.T) {
 	for reason, text := range map[string]string{
 		"final read at 0.031 s is incomplete: it is missing 1":         "n1 broadcast 1\nfinal\nn1 read [1]\nn2 read []",
@@ -194,7 +196,7 @@ func TestOneFaultHasOneReason(t *testing.T) {
 	}
 }
 
-// Of nodes that no final read was sent to, the verdict says nothing.
+// A node that received no final read does not affect the verdict, and gets a note.
 func TestNodeWithoutFinalReadIsNoted(t *testing.T) {
 	run := parseScript("broadcast", "n1 broadcast 1\nfinal\nn1 read [1]", "n2", "n3")
 	r := wantVerdict(t, run, Options{}, True, "")
@@ -253,7 +255,7 @@ func TestVerdictForEachKindOfFinding(t *testing.T) {
 	}
 }
 
-// An answer that is none is told as what it is, and not as an echo without one too.
+// A malformed reply is reported as a finding, and not also as a missing echo.
 func TestMalformedEchoHasOneReason(t *testing.T) {
 	run := parseScript("echo", "n1 echo 1\nn1 info echo crash 2")
 	run.Ops[3].Exception = "no \"echo\""
@@ -263,7 +265,7 @@ func TestMalformedEchoHasOneReason(t *testing.T) {
 	}
 }
 
-// Of many findings alike one is told, with how many there are.
+// Similar findings share one reason, which gives their number.
 func TestFindingsAreGrouped(t *testing.T) {
 	run := parseScript("broadcast", "n1 broadcast 1\nfinal\nn1 read [1]")
 	for i := range 3 {
@@ -298,7 +300,7 @@ func TestFaultExposureIsCounted(t *testing.T) {
 		"no operation was in progress during a fault")
 }
 
-// The same mistake is told once, with how often it was made and by whom; each rule that is broken has a line.
+// Each violated rule has one reason, which gives the number of violations and their nodes.
 func TestOneCauseHasOneLine(t *testing.T) {
 	lines := "n1 broadcast 0\n"
 	for i := range 40 {
@@ -315,7 +317,7 @@ func TestOneCauseHasOneLine(t *testing.T) {
 	}
 }
 
-// Reads that all show nothing have one cause, whatever rules they break.
+// If all reads are empty, that is the only reason, however many rules they violate.
 func TestAllEmptyReadsHaveOneReason(t *testing.T) {
 	for want, run := range map[string]*history.Run{
 		"all 3 reads were empty, although values had been acknowledged.": parseScript("broadcast",
@@ -368,7 +370,7 @@ func TestRoundedIDs(t *testing.T) {
 	}
 }
 
-// Upstream divides to 32 bits: nine of ten are 0.89999998.
+// Upstream rounds the fraction to a float32, so nine out of ten is 0.89999998.
 func TestNineOfTenAreAvailable(t *testing.T) {
 	c := opCounts{invoked: 10, all: completionCounts{history.OK: 9, history.Info: 1}}
 	for minFraction, upstream := range map[float64]Verdict{0.9: False, 0.8999: True} {
@@ -379,7 +381,7 @@ func TestNineOfTenAreAvailable(t *testing.T) {
 	}
 }
 
-// Kafka's clients crash on purpose: upstream counts that against the nodes, we do not.
+// Kafka's clients crash on purpose. Upstream counts that against availability, but we do not.
 func TestClientCrashesDoNotReduceAvailability(t *testing.T) {
 	c := opCounts{invoked: 3, all: completionCounts{history.OK: 2, history.Info: 1}, byF: map[string]*completionCounts{"crash": {history.Info: 1}}}
 	var j judge

@@ -14,8 +14,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// atomicSet makes histories of a perfect broadcast: one set, to which operations are applied at one moment between their
-// invocation and their completion.
+// An atomicSet generates the history of a linearizable broadcast. It has one set, and applies each
+// operation atomically between its invocation and its completion.
 type atomicSet struct {
 	run  *history.Run
 	now  time.Duration
@@ -23,7 +23,7 @@ type atomicSet struct {
 	next int // the next value
 }
 
-// client is one of them; what it has begun it must end.
+// A client has at most one open operation on an atomicSet.
 type client struct {
 	process int
 	op      history.Op
@@ -39,7 +39,8 @@ func (a *atomicSet) record(op history.Op) {
 	a.run.Elapsed = a.now
 }
 
-// step moves a client on: it begins, is applied, or ends. lost says that the answer is.
+// step advances the client by invoking, applying or completing an operation. write and final apply
+// to a new operation, and lost makes a completion a timeout.
 func (a *atomicSet) step(c *client, write, final, lost bool) {
 	switch {
 	case !c.open:
@@ -81,7 +82,7 @@ func setJSON(set []int) json.RawMessage {
 	return text
 }
 
-// drawLinearizableRun returns a perfect run on some nodes, in which one broadcast at least was acknowledged.
+// drawLinearizableRun returns a linearizable run with at least one acknowledged broadcast.
 func drawLinearizableRun(t *rapid.T) *history.Run {
 	a := &atomicSet{run: &history.Run{Workload: "broadcast"}}
 	var clients []*client
@@ -96,6 +97,7 @@ func drawLinearizableRun(t *rapid.T) *history.Run {
 		a.step(c, rapid.Bool().Draw(t, "write"), false, rapid.IntRange(0, 9).Draw(t, "lost") == 0)
 	}
 	a.finish(clients)
+	// Run one final read on each client. A read takes three steps, which are interleaved randomly.
 	for range 3 {
 		for _, c := range rapid.Permutation(clients).Draw(t, "order") {
 			if c.open || !slices.ContainsFunc(a.run.Ops, func(op history.Op) bool { return op.Final && op.Process == c.process }) {
@@ -117,12 +119,14 @@ func TestLinearizableBroadcastIsValid(t *testing.T) {
 	})
 }
 
-// One fault in one read of a perfect run makes our verdict false; upstream's stays as it was with all but the first.
+// Corrupting one final read of a valid run makes our verdict false. Upstream overlooks a phantom or
+// a duplicate.
 func TestOneCorruptReadIsInvalid(t *testing.T) {
 	for name, corrupt := range map[string]func(*rapid.T, *history.Op){
 		"drop an acknowledged value": func(t *rapid.T, op *history.Op) {
 			values, _ := appendElements(nil, op.Value)
-			at := slices.IndexFunc(values, func(v []byte) bool { return string(v) == "0" }) // the first was acknowledged
+			// The first value is always acknowledged.
+			at := slices.IndexFunc(values, func(v []byte) bool { return string(v) == "0" })
 			op.Value = joinJSONArray(slices.Delete(values, at, at+1))
 		},
 		"add a phantom": func(t *rapid.T, op *history.Op) {
@@ -175,7 +179,7 @@ func formatHistory(run *history.Run) string {
 func BenchmarkBroadcast(b *testing.B) {
 	for _, c := range []struct {
 		name    string
-		missing int // of a read's values
+		missing int // how many values the later reads lack
 	}{{"all", 0}, {"some missing", 1}} {
 		b.Run(c.name, func(b *testing.B) {
 			a := &atomicSet{run: &history.Run{Workload: "broadcast", Nodes: []string{"n1"}}}

@@ -11,18 +11,19 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// parseScript returns a run from lines, each of which takes 10 ms:
+// parseScript builds a run from a script. Each line takes 10 ms:
 //
-//	n1 broadcast 7             invoked, and ok 1 ms later; n1/2 is another client of n1
-//	n1 read [7]                the value is that of the answer
-//	n1 begin read              an invocation ...
-//	n1 end read [7]            ... and its completion
-//	n1 fail read net-timeout   invoked and failed, with this error, and perhaps a value; so info
-//	nemesis kill ["killed",["n1"]]   begun, and done
-//	final                      all that follows is of the last phase
-//	wait 300                   for so many milliseconds
+//	n1 broadcast 7                  an operation that succeeds after 1 ms
+//	n1/2 read [7]                   another client of n1; [7] is the reply's value
+//	n1 begin read                   only the invocation
+//	n1 end read [7]                 its ok completion
+//	n1 fail read net-timeout        a failure with this error, and an optional value
+//	n1 info add crash 2             an unknown outcome with this error and value
+//	nemesis kill ["killed",["n1"]]  an operation of the nemesis
+//	final                           starts the final phase
+//	wait 300                        advances the time by 300 ms
 //
-// The nodes are those that the script names, and those given.
+// The run's nodes are the given ones and those that the script names.
 func parseScript(workload, text string, nodes ...string) *history.Run {
 	s := runBuilder{run: &history.Run{Workload: workload, Nodes: nodes}, processes: map[string]int{}}
 	for line := range strings.SplitSeq(strings.TrimSpace(text), "\n") {
@@ -34,6 +35,7 @@ func parseScript(workload, text string, nodes ...string) *history.Run {
 	return s.run
 }
 
+// A runBuilder appends the operations of a script to a run.
 type runBuilder struct {
 	run       *history.Run
 	now       time.Duration
@@ -80,7 +82,8 @@ func (s *runBuilder) addLine(line string) {
 	}
 }
 
-// requestValue is what an operation was asked with, whose answer is the value.
+// requestValue returns the value of the invocation of an operation whose completion has the given
+// value.
 func requestValue(f, value string) string {
 	if slices.Contains([]string{"broadcast", "echo", "add", "write", "cas"}, f) {
 		return value
@@ -88,6 +91,8 @@ func requestValue(f, value string) string {
 	return ""
 }
 
+// addOp appends an entry to the history. actor is "nemesis", or a node's name with an optional
+// suffix that selects a client, such as "n1/2".
 func (s *runBuilder) addOp(actor string, t history.Type, f, value, errorName string) {
 	op := history.Op{Index: len(s.run.Ops), Time: s.now, Type: t, Process: history.Nemesis, F: f, Final: s.final}
 	if t != history.Invoke {
@@ -114,7 +119,8 @@ func (s *runBuilder) addOp(actor string, t history.Type, f, value, errorName str
 	s.run.Ops = append(s.run.Ops, op)
 }
 
-// wantVerdict fails unless Check has our verdict, and a reason with these words; it must not give any if all is well.
+// wantVerdict checks the verdict of run. If want is True, there must be no reasons. Otherwise, some
+// reason must contain wantReason.
 func wantVerdict(t *testing.T, run *history.Run, o Options, want Verdict, wantReason string) Results {
 	t.Helper()
 	r := Check(run, o)

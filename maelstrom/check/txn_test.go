@@ -12,7 +12,8 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// txnScript returns a run from lines: who, what was asked, and if it was ok what was answered, one after the other.
+// txnScript builds a run of sequential transactions. Each line has a client, a request, and a reply
+// unless the transaction never completes.
 func txnScript(load string, lines ...string) *history.Run {
 	var text strings.Builder
 	for _, line := range lines {
@@ -113,7 +114,7 @@ func TestMissingReplicationIsNoted(t *testing.T) {
 	}
 }
 
-// serialTxnRun is what a database that does one transaction after the other answers, with 20 clients.
+// serialTxnRun returns a run in which 20 clients execute n transactions serially.
 func serialTxnRun(load string, n int) *history.Run {
 	w, err := workload.New(load, workload.Options{})
 	if err != nil {
@@ -150,7 +151,7 @@ func TestSerialTransactionsAreValid(t *testing.T) {
 		if r := wantVerdict(t, run, Options{}, True, ""); r.Upstream != True {
 			t.Errorf("%s: upstream %v, want true: %v", load, r.Upstream, r.Fields.Get("workload"))
 		}
-		swap := run.Ops[2001:2004:2004] // two answers
+		swap := run.Ops[2001:2004:2004] // the first and the last of these are completions
 		swap[0].Value, swap[2].Value = swap[2].Value, swap[0].Value
 		wantVerdict(t, run, Options{}, False, "does not match")
 	}

@@ -9,7 +9,8 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// A request that is never answered is an error of its own, in every workload, unless something excuses the node.
+// In every workload, a request that never gets a reply is a violation, unless a fault or a finding
+// explains it.
 func TestUnansweredRequestIsInvalid(t *testing.T) {
 	const timeout, finalReads = "n1 add 1\nn2 info add net-timeout 2\n", "\nfinal\nn1 read 1\nn2 read 1"
 	neverReplied := []string{"n2 never replied to the add request sent at 0.01 s, although no fault had occurred."}
@@ -41,8 +42,8 @@ func TestUnansweredRequestIsInvalid(t *testing.T) {
 	}
 }
 
-// A client of kafka sends several messages for an operation: the one that nobody answered is named, in the reason and where it held
-// up the run.
+// A kafka operation sends several requests. Both the reason and the note about few operations name
+// the request that got no reply.
 func TestUnansweredRequestTypeIsNamed(t *testing.T) {
 	event := func(at time.Duration, src, dest, body string) history.Event {
 		return history.Event{Time: at * time.Millisecond, Src: src, Dest: dest, Body: json.RawMessage(body)}

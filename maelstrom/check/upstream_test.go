@@ -18,7 +18,7 @@ func ednText(value any) string { return string(edn.Append(nil, value)) }
 
 func strictFields(r Results) edn.Map { return r.Fields.Get("strict").(edn.Map) }
 
-// wantFields fails unless each of a part's fields is as want says, in EDN.
+// wantFields checks that each field in want has the given EDN text in result, which is an edn.Map.
 func wantFields(t *testing.T, result any, want map[string]string) {
 	t.Helper()
 	got := map[string]string{}
@@ -30,7 +30,7 @@ func wantFields(t *testing.T, result any, want map[string]string) {
 	}
 }
 
-// What upstream's set-full says, with what it overlooks.
+// The results match upstream's set-full checker, including the bugs that it overlooks.
 func TestUpstreamSetFull(t *testing.T) {
 	for _, c := range []struct {
 		name, text string
@@ -69,7 +69,7 @@ func TestUpstreamSetFull(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := Check(parseScript("broadcast", c.text), Options{Compat: true})
-			// stats has a verdict of its own, so that the whole is not always the workload's.
+			// The overall verdict also depends on stats, so look only at the workload's result.
 			workload := r.Fields.Get("workload").(edn.Map)
 			if got := ednText(workload.Get("valid?")); got != ednText(c.want.EDN()) {
 				t.Errorf("valid? %s, want %v", got, c.want)
@@ -98,7 +98,7 @@ func TestWorstStale(t *testing.T) {
 		"last-absent": `{:index 20, :time 100000000, :type :invoke, :process 1, :f :read, :value nil, :node "n2"}`})
 }
 
-// The time after which all reads have an element is a nanosecond after the last one without it began.
+// An element becomes stable one nanosecond after the invocation of the last read that lacks it.
 func TestStableLatencyRounding(t *testing.T) {
 	run := parseScript("broadcast", "n1 broadcast 1\nn2 read []\nn2 read [1]")
 	for ns, want := range map[int]string{0: "9", -1: "9", -2: "8"} {
@@ -222,7 +222,7 @@ func TestUpstreamFieldsOfAllWorkloads(t *testing.T) {
 		"availability": "{:valid? true, :ok-fraction 1.0}", "exceptions": "{:valid? true}", "upstream-valid?": ":unknown"})
 }
 
-// The whole is as bad as its worst part.
+// Upstream's verdict is the worst verdict of its checkers.
 func TestUpstreamComposition(t *testing.T) {
 	for _, c := range []struct {
 		text    string

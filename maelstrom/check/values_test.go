@@ -24,7 +24,8 @@ func TestCanonical(t *testing.T) {
 	}
 }
 
-// An index tells values apart as canonical does, small integers or not.
+// An interner distinguishes the same values as edn.Canonical, including on its fast path for small
+// integers.
 func TestInternerNumbersDistinctValues(t *testing.T) {
 	var x interner
 	for i, value := range []string{"0", "7", "1048575", "1048576", "-1", "1.0", `"7"`, "[]"} {
