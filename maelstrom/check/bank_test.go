@@ -44,8 +44,9 @@ func (s *runBuilder) addBankLine(words []string) {
 		s.final = true
 		return
 	}
-	actor, outcome := words[0], "ok"
-	if words = words[1:]; slices.Contains([]string{"refuse", "away", "lose", "begin", "end"}, words[0]) {
+	actor, words := words[0], words[1:]
+	outcome := "ok"
+	if slices.Contains([]string{"refuse", "away", "lose", "begin", "end"}, words[0]) {
 		outcome, words = words[0], words[1:]
 	}
 	f := words[0]
@@ -110,13 +111,13 @@ func TestBankRules(t *testing.T) {
 		want              Verdict
 		good              string
 	}{
-		{"torn", "n1 transfer 1 0 3 5\nn1 read 0-5\nfinal\nn1 read 0-5 3+5",
+		{"torn read", "n1 transfer 1 0 3 5\nn1 read 0-5\nfinal\nn1 read 0-5 3+5",
 			"n1's read at 0.011 s returned a total of 355, but the bank holds 360", False,
 			"n1 transfer 1 0 3 5\nn1 read 0-5 3+5\nfinal\nn1 read 0-5 3+5"},
 		{"overdrawn", "n1 hold 1 0 3 8\nn1 transfer 2 0 3 8\nfinal\nn1 read 0-8 3+8 0h8",
 			"account 0 is overdrawn: its balance is 2, with 8 on hold", False,
 			"n1 hold 1 0 3 8\nn1 transfer 2 0 3 2\nfinal\nn1 read 0-2 3+2 0h8"},
-		{"held less than nothing", "n1 transfer 1 0 3 1\nfinal\nn1 read 0-1 3+1 2h-1",
+		{"negative held amount", "n1 transfer 1 0 3 1\nfinal\nn1 read 0-1 3+1 2h-1",
 			"account 2 is overdrawn", False, "n1 transfer 1 0 3 1\nfinal\nn1 read 0-1 3+1"},
 		{"captured and voided", "n1 hold 1 0 3 8\nn1 capture 2 1\nn1 void 3 1\nfinal\nn1 read 0-8 3+8",
 			"hold 1 was settled twice: n1 acknowledged capture 2 at 0.011 s, and n1 acknowledged void 3 at 0.021 s", False,
@@ -127,55 +128,55 @@ func TestBankRules(t *testing.T) {
 		{"refunded twice", "n1 hold 1 0 3 5\nn1 capture 2 1\nn1 refund 3 1\nn2 refund 4 1\nfinal\nn1 read 0+5 3-5",
 			"n1 acknowledged refund 3 at 0.021 s, and n2 acknowledged refund 4", False,
 			"n1 hold 1 0 3 5\nn1 capture 2 1\nn1 refund 3 1\nn2 refuse refund 4 1\nfinal\nn1 read\nn2 read"},
-		{"done and refused", "n1 transfer 1 0 3 5\nn2 refuse transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5",
+		{"acknowledged and rejected", "n1 transfer 1 0 3 5\nn2 refuse transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5",
 			"transfer 1 has two outcomes: n1 acknowledged it at 0.001 s, and n2 rejected it at 0.011 s", False,
 			"n1 transfer 1 0 3 5\nn2 away transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5"},
-		{"refused for ever",
+		{"a rejected request succeeds on retry",
 			"n1 refuse transfer 1 0 3 11\nn1 transfer 2 3 0 11\nn1 transfer 1 0 3 11\nfinal\nn1 read",
 			"has two outcomes", False,
 			"n1 refuse transfer 1 0 3 11\nn1 transfer 2 3 0 11\nn1 refuse transfer 1 0 3 11\nfinal\nn1 read 3-11 0+11"},
-		{"done twice", "n1 transfer 1 0 3 5\nn2 transfer 1 0 3 5\nfinal\nn1 read 0-10 3+10\nn2 read 0-10 3+10",
+		{"applied twice", "n1 transfer 1 0 3 5\nn2 transfer 1 0 3 5\nfinal\nn1 read 0-10 3+10\nn2 read 0-10 3+10",
 			"n1's final read at 0.031 s is wrong about account 0: its balance is 0, but the acknowledged requests result in 5", False,
 			"n1 transfer 1 0 3 5\nn2 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5"},
-		{"lost", "n1 transfer 1 0 3 5\nn1 transfer 2 1 3 5\nfinal\nn1 read 0-5 3+5",
+		{"lost transfer", "n1 transfer 1 0 3 5\nn1 transfer 2 1 3 5\nfinal\nn1 read 0-5 3+5",
 			"account 1: its balance is 20, but the acknowledged requests result in 15", False,
 			"n1 transfer 1 0 3 5\nn1 lose transfer 2 1 3 5\nfinal\nn1 read 0-5 3+5"},
-		{"done though refused", "n1 transfer 1 0 3 5\nn1 away transfer 2 1 3 5\nfinal\nn1 read 0-5 1-5 3+10",
+		{"applied despite a definite error", "n1 transfer 1 0 3 5\nn1 away transfer 2 1 3 5\nfinal\nn1 read 0-5 1-5 3+10",
 			"account 1: its balance is 15, but the acknowledged requests result in 20", False,
 			"n1 transfer 1 0 3 5\nn1 lose transfer 2 1 3 5\nfinal\nn1 read 0-5 1-5 3+10"},
 		{"hold lost", "n1 hold 1 0 3 5\nfinal\nn1 read",
 			"account 0: its held amount is 0, but the acknowledged requests result in 5", False,
 			"n1 hold 1 0 3 5\nfinal\nn1 read 0h5"},
-		{"unknown, later known", "n1 lose transfer 1 0 3 5\nn2 transfer 1 0 3 5\nfinal\nn1 read\nn2 read",
+		{"lost after a timeout and a successful retry", "n1 lose transfer 1 0 3 5\nn2 transfer 1 0 3 5\nfinal\nn1 read\nn2 read",
 			"the acknowledged requests result in 5", False,
 			"n1 lose transfer 1 0 3 5\nn1/2 read 0-5 3+5\nn2 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5"},
 		{"stale read", "n1 transfer 1 0 3 5\nn2 read\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5",
 			"the operations are not strictly serializable: at 0.011 s, n2 returned the balances 0:10 1:20", False,
 			"n1 begin transfer 1 0 3 5\nn2 read\nn1 end transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5"},
-		{"back and forth", "n1 lose transfer 1 0 3 5\nn2 read 0-5 3+5\nn2 read\nfinal\nn1 read\nn2 read",
+		{"a transfer appears and disappears", "n1 lose transfer 1 0 3 5\nn2 read 0-5 3+5\nn2 read\nfinal\nn1 read\nn2 read",
 			"serializable: at 0.021 s, n2 ", False,
 			"n1 lose transfer 1 0 3 5\nn2 read\nn2 read 0-5 3+5\nfinal\nn1/2 transfer 9 1 2 1\nn1 read 0-5 3+5 1-1 2+1\nn2 read 0-5 3+5 1-1 2+1"},
-		{"refused without reason", "n1 transfer 1 0 3 5\nn1 refuse transfer 2 0 3 5\nfinal\nn1 read 0-5 3+5",
+		{"rejected despite sufficient funds", "n1 transfer 1 0 3 5\nn1 refuse transfer 2 0 3 5\nfinal\nn1 read 0-5 3+5",
 			`at 0.011 s, n1 rejected the transfer {"id":"2"`, False,
 			"n1 transfer 1 0 3 5\nn1 refuse transfer 2 0 3 6\nfinal\nn1 read 0-5 3+5"},
-		{"taken without funds", "n1 transfer 1 0 3 11\nn1 transfer 2 3 0 11\nfinal\nn1 read",
+		{"accepted without funds", "n1 transfer 1 0 3 11\nn1 transfer 2 3 0 11\nfinal\nn1 read",
 			"at 0.001 s, n1 acknowledged the transfer", False,
 			"n1 begin transfer 1 0 3 11\nn2 transfer 2 3 0 11\nn1 end transfer 1 0 3 11\nfinal\nn1 read\nn2 read"},
 		{"captured before it was held", "n2 capture 2 1\nn1 hold 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5", "no order of", False,
 			"n1 begin hold 1 0 3 5\nn2 capture 2 1\nn1 end hold 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5"},
-		{"captured what was refused", "n1 refuse hold 1 0 3 50\nn1 capture 2 1\nfinal\nn1 read 0-50 3+50", "overdrawn", False,
+		{"capture of a rejected hold", "n1 refuse hold 1 0 3 50\nn1 capture 2 1\nfinal\nn1 read 0-50 3+50", "overdrawn", False,
 			"n1 refuse hold 1 0 3 50\nn1 refuse capture 2 1\nn1 hold 3 0 3 1\nfinal\nn1 read 0h1"},
-		{"refund refused",
+		{"refund rejected despite sufficient funds",
 			"n1 hold 1 3 0 5\nn1 capture 2 1\nn1 transfer 3 0 3 10\nn1 refuse refund 4 1\nfinal\nn1 read 0-5 3+5",
 			"rejected the refund", False,
 			"n1 hold 1 3 0 5\nn1 capture 2 1\nn1 transfer 3 0 3 12\nn1 refuse refund 4 1\nfinal\nn1 read 0-7 3+7"},
-		{"nothing done", "n1 refuse transfer 1 0 3 50\nfinal\nn1 read", "no transfer or hold was acknowledged", Unknown, "n1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5"},
+		{"nothing acknowledged", "n1 refuse transfer 1 0 3 50\nfinal\nn1 read", "no transfer or hold was acknowledged", Unknown, "n1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5"},
 		{"no final read", "n1 transfer 1 0 3 5\nn1 read 0-5 3+5", "the run had no final read",
 			Unknown, "n1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5"},
-		{"final read lost", "n1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 lose read",
+		{"final read timed out", "n1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 lose read",
 			"the final state of n2 is unknown", Unknown,
 			"n1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5"},
-		{"never answered", "n1 lose transfer 1 0 3 5\nn1 read\nfinal\nn1 read",
+		{"the only transfer timed out", "n1 lose transfer 1 0 3 5\nn1 read\nfinal\nn1 read",
 			"no transfer succeeded in 1 attempt", False,
 			"n1 lose transfer 1 0 3 5\nn1/2 refuse void 2 7\nn1/2 transfer 3 1 2 1\nfinal\nn1/2 read 1-1 2+1"},
 	} {
@@ -224,7 +225,7 @@ func TestCorrectBankIsNeverInvalid(t *testing.T) {
 		seed := rapid.Uint64().Draw(t, "seed")
 		run := correctBankRun(rand.New(rand.NewPCG(seed, 1)), rapid.IntRange(1, 60).Draw(t, "operations"), rapid.IntRange(1, 6).Draw(t, "clients"))
 		if r := Check(run, Options{NemesisAsked: true}); r.Ours == False {
-			t.Fatalf("%q", r.Reasons)
+			t.Fatalf("Check of a correct bank is false, want true or unknown; reasons: %q", r.Reasons)
 		}
 	})
 }
@@ -236,7 +237,8 @@ func correctBankRun(rng *rand.Rand, operations, clients int) *history.Run {
 	s := &runBuilder{run: &history.Run{Workload: "bank"}, processes: map[string]int{}}
 	model := newBankModel(allAccounts, nil, operations)
 	state := model.porcupineModel().Init().(bankState)
-	requests, outcomes := &bankRun{byID: map[string]*moneyOp{}}, map[string]bool{}
+	requests := &bankRun{byID: map[string]*moneyOp{}}
+	outcomes := map[string]bool{} // by request ID, whether it was accepted
 	type openOp struct {
 		actor      string
 		inv        workload.Invocation
@@ -333,11 +335,11 @@ func TestSearchAgreesWithAllOrders(t *testing.T) {
 			illegal++
 		}
 		if got := b.search(allAccounts, len(run.Ops)); got != want {
-			t.Fatalf("search = %v, all orders say %v", got, want)
+			t.Fatalf("search = %v, want %v as in the brute-force search", got, want)
 		}
 		for i := range workload.BankAccounts {
 			if want == searchValid && b.search(i, len(run.Ops)) != searchValid {
-				t.Fatalf("account %d alone is not explained, and all accounts together are", i)
+				t.Fatalf("search(account %d) found no order, want one because all accounts together have one", i)
 			}
 		}
 	})

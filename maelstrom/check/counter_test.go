@@ -30,11 +30,11 @@ func TestUpstreamCounter(t *testing.T) {
 			map[string]string{"acceptable": "[[5 5]]", "final-reads": "[5 4]", "errors": fmt.Sprintf(errorsFormat, 4)}},
 		{"indefinite", "n1 add 10\nn1 info add net-timeout 5\nn1 info add net-timeout -1\nn1 info add net-timeout -1\nfinal\nn1 read 11\nn1 read 15", False,
 			map[string]string{"acceptable": "[[8 10] [13 15]]", "final-reads": "[11 15]"}},
-		{"touching", "n1 add 1\nn1 info add net-timeout 1\nn1 info add net-timeout 2\nfinal\nn1 read 2", True, map[string]string{"acceptable": "[[1 4]]"}},
+		{"adjacent ranges are merged", "n1 add 1\nn1 info add net-timeout 1\nn1 info add net-timeout 2\nfinal\nn1 read 2", True, map[string]string{"acceptable": "[[1 4]]"}},
 		{"not final", "n1 add 1\nn1 read 100\nfinal\nn1 read 1", True, map[string]string{"errors": "nil", "final-reads": "[1]"}},
 		{"no final read", "n1 add 1\nn1 read 0", True, map[string]string{"errors": "nil", "final-reads": "[]"}},
 		{"final read failed", "n1 add 1\nn1 read 1\nfinal\nn1 info read net-timeout", True, map[string]string{"final-reads": "[]"}},
-		{"refused", "n1 add 1\nn1 info add abort 2\nfinal\nn1 read 3", True, map[string]string{"acceptable": "[[1 1] [3 3]]"}},
+		{"rejected add", "n1 add 1\nn1 info add abort 2\nfinal\nn1 read 3", True, map[string]string{"acceptable": "[[1 1] [3 3]]"}},
 	} {
 		for _, workload := range []string{"pn-counter", "g-counter"} {
 			result := Check(parseScript(workload, c.text), Options{}).Fields.Get("workload").(edn.Map)
@@ -63,19 +63,19 @@ func TestCounterRules(t *testing.T) {
 		{"wrong sum, some unknown", "pn-counter", Options{}, "n1 add 2\nn1 info add net-timeout -4\nfinal\nn1 read -1",
 			"returned -1, but the acknowledged adds sum to 2 (with the adds whose outcome is unknown, the sum can be -2 or 2)", False,
 			"n1 add 2\nn1 info add net-timeout -4\nfinal\nn1 read -2"},
-		{"refused, and added", "pn-counter", Options{}, "n1 add 2\nn1 info add abort 4\nfinal\nn1 read 6",
+		{"a rejected add is applied", "pn-counter", Options{}, "n1 add 2\nn1 info add abort 4\nfinal\nn1 read 6",
 			"sum to 2 (adds that were rejected with a definite error must not be counted)", False,
 			"n1 add 2\nn1 info add crash 4\nfinal\nn1 read 6"},
 		{"disagreement", "g-counter", Options{}, "n1 add 2\nn1 info add net-timeout 4\nfinal\nn1 read 2\nn2 read 6",
 			"the final reads disagree: n1 returned 2 at 0.031 s, but n2 returned 6 at 0.041 s", False,
 			"n1 add 2\nn1 info add net-timeout 4\nfinal\nn1 read 6\nn2 read 6"},
-		{"too much", "g-counter", Options{}, "n1 add 2\nn1 begin add 4\nn2 read 7\nn1 end add 4\nfinal\nn1 read 6\nn2 read 6",
+		{"sum too high", "g-counter", Options{}, "n1 add 2\nn1 begin add 4\nn2 read 7\nn1 end add 4\nfinal\nn1 read 6\nn2 read 6",
 			"n2's read at 0.021 s returned 7, but the adds sent until then can only sum to between 0 and 6", False,
 			"n1 add 2\nn1 begin add 4\nn2 read 6\nn1 end add 4\nfinal\nn1 read 6\nn2 read 6"},
-		{"too early", "g-counter", Options{}, "n1 add 2\nn2 read 6\nn1 add 4\nfinal\nn1 read 6\nn2 read 6",
+		{"a read includes a future add", "g-counter", Options{}, "n1 add 2\nn2 read 6\nn1 add 4\nfinal\nn1 read 6\nn2 read 6",
 			"returned 6, but the adds sent until then", False,
 			"n1 add 2\nn2 begin read\nn1 add 4\nn2 end read 6\nfinal\nn1 read 6\nn2 read 6"},
-		{"too little", "pn-counter", Options{}, "n1 add 3\nn1 add -2\nn2 read -3\nfinal\nn1 read 1\nn2 read 1",
+		{"sum too low", "pn-counter", Options{}, "n1 add 3\nn1 add -2\nn2 read -3\nfinal\nn1 read 1\nn2 read 1",
 			"returned -3, but the adds sent until then can only sum to between -2 and 3", False,
 			"n1 add 3\nn1 add -2\nn2 read -2\nfinal\nn1 read 1\nn2 read 1"},
 		{"backwards", "g-counter", Options{}, "n1 add 3\nn2 read 3\nn2 read 0\nfinal\nn1 read 3\nn2 read 3",
@@ -91,21 +91,21 @@ func TestCounterRules(t *testing.T) {
 		{"final read timed out", "g-counter", Options{}, "n1 add 1\nfinal\nn1 read 1\nn3 info read net-timeout",
 			"the final state of n3 is unknown: its final read timed out", Unknown,
 			"n1 add 1\nfinal\nn1 read 1\nn3 read 1"},
-		{"final read refused", "g-counter", Options{}, "n1 add 1\nfinal\nn1 read 1\nn3 info read crash",
+		{"final read rejected", "g-counter", Options{}, "n1 add 1\nfinal\nn1 read 1\nn3 info read crash",
 			"n3's final read failed at 0.031 s (crash), although no fault had occurred", False,
 			"n1 add 1\nfinal\nn1 read 1\nn3 read 1"},
-		{"final read refused after a fault", "g-counter", Options{}, "nemesis kill [\"killed\",[\"n3\"]]\nn1 add 1\nfinal\nn1 read 1\nn3 info read crash",
+		{"final read rejected after a fault", "g-counter", Options{}, "nemesis kill [\"killed\",[\"n3\"]]\nn1 add 1\nfinal\nn1 read 1\nn3 info read crash",
 			"the final state of n3 is unknown: its final read failed", Unknown,
 			"n1 add 1\nfinal\nn1 read 1\nn3 read 1"},
 		{"no final read", "g-counter", Options{}, "n1 add 1\nn1 read 1",
 			"the run had no final read", Unknown, "n1 add 1\nfinal\nn1 read 1"},
-		{"no final read is ok", "pn-counter", Options{}, "n1 add 1\nn1 read 1\nfinal\nn1 info read net-timeout", "its final read timed out", Unknown,
+		{"no successful final read", "pn-counter", Options{}, "n1 add 1\nn1 read 1\nfinal\nn1 info read net-timeout", "its final read timed out", Unknown,
 			"n1 add 1\nn1 read 1\nfinal\nn1 read 1"},
 		{"nothing acknowledged", "g-counter", Options{NemesisAsked: true}, partition + "\nfinal\nn1 read 0",
 			"no add was acknowledged", Unknown, partition + "\nn1 add 1\nfinal\nn1 read 1"},
 		{"nothing added", "g-counter", Options{}, "n1 add 0\nfinal\nn1 read 0", "had a delta of 0",
 			Unknown, "n1 add 0\nn1 add 1\nfinal\nn1 read 1"},
-		{"no sum", "g-counter", Options{}, "n1 add 1\nn1 read \"1\"\nfinal\nn1 read 1",
+		{"a read returns a string", "g-counter", Options{}, "n1 add 1\nn1 read \"1\"\nfinal\nn1 read 1",
 			`n1's read at 0.011 s did not return an integer: it returned "1"`, False,
 			"n1 add 1\nn1 read 1\nfinal\nn1 read 1"},
 	} {
@@ -151,7 +151,7 @@ func TestCounterSummary(t *testing.T) {
 		r := Check(run, Options{Compat: c.compat})
 		if r.Valid != c.valid || r.Outcomes != c.outcomes || r.Counter.Expected != c.expected ||
 			!slices.Equal(r.Counter.FinalReads, []int64{3}) {
-			t.Errorf("got %v, %+v, %+v; want %+v", r.Valid, r.Outcomes, r.Counter, c)
+			t.Errorf("Check: Valid = %v, Outcomes = %+v, Counter = %+v; want %+v and a final read of 3", r.Valid, r.Outcomes, r.Counter, c)
 		}
 	}
 }
@@ -171,7 +171,7 @@ func TestIntervalsHoldSubsetSums(t *testing.T) {
 		}
 		for n := int64(-300); n <= 300; n++ {
 			if v.contains(n) != sums[n] {
-				t.Fatalf("has(%d) = %v of %v, want %v", n, v.contains(n), v, sums[n])
+				t.Fatalf("contains(%d) = %v for %v, want %v", n, v.contains(n), v, sums[n])
 			}
 		}
 	})
@@ -180,7 +180,7 @@ func TestIntervalsHoldSubsetSums(t *testing.T) {
 		sparse = sparse.unionShifted(1 << (2 * i))
 	}
 	if len(sparse) > maxIntervals || !sparse.contains(1<<38) {
-		t.Errorf("%d intervals, want at most %d; has 2^38: %v", len(sparse), maxIntervals, sparse.contains(1<<38))
+		t.Errorf("got %d intervals, want at most %d; contains(2^38) = %v, want true", len(sparse), maxIntervals, sparse.contains(1<<38))
 	}
 }
 
@@ -192,12 +192,12 @@ func TestLinearizableCounterIsValid(t *testing.T) {
 		growOnly := seed%2 == 0
 		run := linearizableCounterRun(rng, growOnly)
 		if results := Check(run, Options{Fresh: true}); results.Ours != True || results.Upstream != True {
-			t.Fatalf("seed %d: ours %v, upstream's %v: %q", seed, results.Ours, results.Upstream, results.Reasons)
+			t.Fatalf("seed %d: Check: Ours = %v, Upstream = %v, want both true; reasons: %q", seed, results.Ours, results.Upstream, results.Reasons)
 		}
 		i := slices.IndexFunc(run.Ops, func(op history.Op) bool { return op.F == "read" && op.Type == history.OK && op.Final })
 		run.Ops[i].Value = fmt.Append(nil, parseDelta(run.Ops[i].Value)+1000)
 		if results := Check(run, Options{}); results.Ours != False || results.Upstream != False {
-			t.Fatalf("seed %d, one final read raised: ours %v, upstream's %v", seed, results.Ours, results.Upstream)
+			t.Fatalf("seed %d, one final read too high: Check: Ours = %v, Upstream = %v, want both false", seed, results.Ours, results.Upstream)
 		}
 	}
 }
@@ -222,7 +222,8 @@ func linearizableCounterRun(rng *rand.Rand, growOnly bool) *history.Run {
 	clients := []*client{{}, {}, {}}
 	advance := func(i int, final bool) {
 		c := clients[i]
-		switch c.step++; c.step {
+		c.step++
+		switch c.step {
 		case 1:
 			c.op = history.Op{Process: i, F: "read", Node: run.Nodes[i], Final: final}
 			if !final && rng.IntN(2) == 0 {
@@ -262,7 +263,9 @@ func linearizableCounterRun(rng *rand.Rand, growOnly bool) *history.Run {
 		}
 	}
 	for i, c := range clients {
-		for advance(i, true); c.step > 0; advance(i, true) {
+		advance(i, true)
+		for c.step > 0 {
+			advance(i, true)
 		}
 	}
 	return run

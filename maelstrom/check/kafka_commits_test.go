@@ -58,7 +58,7 @@ func TestCommittedOffsets(t *testing.T) {
 		{name: "discarded", text: commit + lists(12, "n1", "{}"), want: False, rule: lost},
 		{name: "always 0", text: commit + lists(12, "n1", `{"9":0}`), want: False, rule: lost},
 		{name: "discarded in a short run", text: commit + lists(5, "n1", "{}"), want: True, rule: lost},
-		{name: "only other nodes were asked", text: commit + lists(12, "n2", "{}"), want: True, rule: lost},
+		{name: "listed only on other nodes", text: commit + lists(12, "n2", "{}"), want: True, rule: lost},
 		{name: "lost in a kill", text: commit + lists(30, "n1", "{}"), fault: killFault, want: True, rule: lost},
 		{name: "during a partition", text: commit + lists(12, "n1", "{}"), fault: partitionFault, want: True},
 		{name: "listed too soon", text: commit + lists(1, "n1", "{}"), want: True},
@@ -86,7 +86,7 @@ func TestCommittedOffsets(t *testing.T) {
 		}
 		checkCommits(ops, j)
 		if j.verdict() != c.want || !slices.Equal(j.brokenRules(), strings.Fields(c.rule)) {
-			t.Errorf("%s: %v, reasons %q, notes %q; want %v and rule %q", c.name, j.verdict(),
+			t.Errorf("%s: checkCommits = %v with reasons %q and notes %q; want %v and rule %q", c.name, j.verdict(),
 				j.reasons(), j.notes, c.want, c.rule)
 		}
 	}

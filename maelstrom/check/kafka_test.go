@@ -41,8 +41,9 @@ func (s *runBuilder) addKafkaLine(words []string) {
 		s.final = true
 		return
 	}
-	actor, outcome := words[0], "ok"
-	if words = words[1:]; slices.Contains([]string{"refuse", "lose", "begin", "end"}, words[0]) {
+	actor, words := words[0], words[1:]
+	outcome := "ok"
+	if slices.Contains([]string{"refuse", "lose", "begin", "end"}, words[0]) {
 		outcome, words = words[0], words[1:]
 	}
 	f, request, reply := words[0], "", ""
@@ -93,26 +94,26 @@ func TestKafkaRules(t *testing.T) {
 		upstream          string
 		good              string
 	}{
-		{"two at one offset", "n1 send 9 17 0\nn2 send 9 18 0\nfinal\nn1 poll 9 0=17\nn2 poll 9 0=18",
+		{"two messages at one offset", "n1 send 9 17 0\nn2 send 9 18 0\nfinal\nn1 poll 9 0=17\nn2 poll 9 0=18",
 			"offset 0 of key 9 holds two different messages: 17 and 18. n1 acknowledged 17 at 0.001 s, and n2 acknowledged 18 at 0.011 s.", False, "[:inconsistent-offsets]",
 			"n1 send 9 17 0\nn2 send 9 18 1\nfinal\nn1 poll 9 0=17 1=18\nn2 poll 9 0=17 1=18"},
-		{"two offsets", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17 1=17",
+		{"one message at two offsets", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17 1=17",
 			"message 17 is stored 2 times in key 9: n1 acknowledged it with offset 0 at 0.001 s, and n1 returned it with offset 1 in a poll at 0.021 s",
 			False, "[:duplicate :int-nonmonotonic-poll]", "n1 send 9 17 0\nn1 send 10 17 1\nfinal\nn1 poll 9 0=17 10 1=17"},
-		{"nobody sent it", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17 1=18",
+		{"a message that was never sent", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17 1=18",
 			"n1's poll at 0.021 s returned message 18 (offset 1 of key 9), which no client had sent", False,
 			"unknown", "n1 send 9 17 0\nn1 lose send 9 18\nfinal\nn1/2 poll 9 0=17 1=18"},
-		{"sent too late", "n1 poll 9 0=17\nn1 send 9 17 0\nfinal\nn1 poll 9 0=17",
+		{"polled before it was sent", "n1 poll 9 0=17\nn1 send 9 17 0\nfinal\nn1 poll 9 0=17",
 			"which no client had sent", False, "[:G1c-realtime :nonmonotonic-poll]",
 			"n1 begin send 9 17\nn2 poll 9 0=17\nn1 end send 9 17 0\nfinal\nn1 poll 9 0=17\nn2/2 poll 9 0=17"},
-		{"refused", "n1 send 9 16 0\nn1 refuse send 9 17\nfinal\nn1 poll 9 0=16 1=17",
+		{"a rejected message is stored", "n1 send 9 16 0\nn1 refuse send 9 17\nfinal\nn1 poll 9 0=16 1=17",
 			"returned message 17 (offset 1 of key 9), but its send failed at 0.011 s (abort)",
 			False, "[:G1a]",
 			"n1 send 9 16 0\nn1 refuse send 9 17\nfinal\nn1 poll 9 0=16"},
-		{"passed over", "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 1=18",
+		{"lost before a polled message", "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 1=18",
 			"n1 acknowledged message 17 (offset 0 of key 9) at 0.001 s, but no poll ever returned it, although n1's poll at 0.031 s returned the later offset 1", False, "[:lost-write :unseen]",
 			"n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 0=17 1=18"},
-		{"never shown", "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 0=17",
+		{"never polled", "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 0=17",
 			"n1 acknowledged message 18 (offset 1 of key 9) at 0.011 s, but no poll ever returned it.", False,
 			"[:unseen]", "n1 send 9 17 0\nn1 lose send 9 18\nfinal\nn1/2 poll 9 0=17"},
 		{"only empty lists", "n1 send 9 17 0\nn1 poll 9\nfinal\nn1 poll 9", "all 2 polls were empty",
@@ -120,10 +121,10 @@ func TestKafkaRules(t *testing.T) {
 		{"not on every node", "n1 send 9 17 0\nn1 send 9 18 3\nfinal\nn1 poll 9 0=17 3=18\nn2 poll 9 0=17",
 			"n2's final polls are incomplete: they are missing message 18 (offset 3 of key 9), which other polls returned", False,
 			"[]", "n1 send 9 17 0\nn1 send 9 18 3\nfinal\nn1 poll 9 0=17 3=18\nn2 poll 9 0=17\nn2 poll 9 3=18"},
-		{"shown again", "n1 send 9 17 0\nn1 send 9 18 1\nn1 poll 9 0=17 1=18\nn1 poll 9 1=18\nfinal\nn1/2 poll 9 0=17 1=18",
+		{"polled twice", "n1 send 9 17 0\nn1 send 9 18 1\nn1 poll 9 0=17 1=18\nn1 poll 9 1=18\nfinal\nn1/2 poll 9 0=17 1=18",
 			"n1 repeated or reordered messages in key 9: in the polls at 0.021 s and 0.031 s, the same client (process 0) received offset 1 and then offset 1", False, "[:nonmonotonic-poll]",
 			"n1 send 9 17 0\nn1 send 9 18 1\nn1 poll 9 0=17 1=18\nn1 assign 10\nn1 assign 9\nn1 poll 9 1=18\nfinal\nn1/2 poll 9 0=17 1=18"},
-		{"shown again to who is still assigned it",
+		{"polled twice after a repeated assign",
 			"n1 send 9 17 0\nn1 poll 9 0=17\nn1 assign 9 10\nn1 poll 9 0=17\nfinal\nn1/2 poll 9 0=17",
 			"n1 repeated or reordered", False,
 			"[:nonmonotonic-poll]", "n1 send 9 17 0\nn1 poll 9 0=17\nn1 assign 9 10\nn1 poll\nfinal\nn1/2 poll 9 0=17"},
@@ -133,29 +134,29 @@ func TestKafkaRules(t *testing.T) {
 		{"skipped", "n1 send 9 17 0\nn1 send 9 18 4\nn1 send 9 19 6\nn1 poll 9 0=17\nn1 poll 9 6=19\nfinal\nn1/2 poll 9 0=17 4=18 6=19",
 			"n1 skipped message 18 in key 9: in the polls at 0.031 s and 0.041 s, the same client (process 0) received offset 0 and then offset 6", False, "[:poll-skip]",
 			"n1 send 9 17 0\nn1 send 9 18 4\nn1 send 9 19 6\nn1 poll 9 0=17\nn1 poll 9 4=18 6=19\nfinal\nn1/2 poll 9 0=17 4=18 6=19"},
-		{"skipped within", "n1 send 9 17 0\nn1 send 9 18 4\nn1 send 9 19 6\nn1 poll 9 0=17 6=19\nfinal\nn1/2 poll 9 0=17 4=18 6=19",
+		{"skipped within one poll", "n1 send 9 17 0\nn1 send 9 18 4\nn1 send 9 19 6\nn1 poll 9 0=17 6=19\nfinal\nn1/2 poll 9 0=17 4=18 6=19",
 			"n1 skipped message 18 in key 9: in the poll at 0.031 s", False, "[:int-poll-skip]",
 			"n1 send 9 17 0\nn1 send 9 18 4\nn1 send 9 19 6\nfinal\nn1/2 poll 9 0=17 4=18 6=19"},
-		{"sent before, stands behind", "n1 send 9 17 1\nn1 send 9 18 0\nfinal\nn1 poll 9 0=18 1=17",
+		{"sends stored out of order", "n1 send 9 17 1\nn1 send 9 18 0\nfinal\nn1 poll 9 0=18 1=17",
 			"process 0 sent 17 at 0.001 s and then 18 at 0.011 s, but they got offsets 1 and 0",
 			False, "[:nonmonotonic-send]",
 			"n1 send 9 17 1\nn2 send 9 18 0\nfinal\nn1 poll 9 0=18 1=17\nn2 poll 9 0=18 1=17"},
-		{"no last poll", "n1 send 9 17 0\nn1 poll 9 0=17", "the run had no final poll", Unknown,
+		{"no final poll", "n1 send 9 17 0\nn1 poll 9 0=17", "the run had no final poll", Unknown,
 			"[]", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17"},
-		{"last poll lost", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17\nn2 lose poll",
+		{"final poll timed out", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17\nn2 lose poll",
 			"the final state of n2 is unknown: its final poll timed out at 0.031 s", Unknown, "[]",
 			"n1 send 9 17 0\nfinal\nn1 poll 9 0=17\nn2 lose poll\nn2/2 poll 9 0=17"},
-		{"nothing sent", "n1 refuse send 9 17\nn2 send 9 18 0\nn1 poll\nfinal\nn1 poll",
+		{"polls without any key", "n1 refuse send 9 17\nn2 send 9 18 0\nn1 poll\nfinal\nn1 poll",
 			"all 2 polls were empty", False, "[:unseen]", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := wantVerdict(t, kafkaScript(c.bad), Options{}, c.want, c.reason)
 			if got := upstreamErrors(r); got != c.upstream {
-				t.Errorf("upstream finds %s, want %s", got, c.upstream)
+				t.Errorf("upstream's errors for the invalid history = %s, want %s", got, c.upstream)
 			}
 			r = wantVerdict(t, kafkaScript(c.good), Options{}, True, "")
 			if got := upstreamErrors(r); got != "[]" {
-				t.Errorf("upstream finds %s, want nothing", got)
+				t.Errorf("upstream's errors for the valid history = %s, want none", got)
 			}
 		})
 	}
@@ -168,11 +169,11 @@ func TestInvalidKafkaLogIsDrawn(t *testing.T) {
 		name, script string
 		want         []string // the texts in the drawing, or nil for no drawing
 	}{
-		{"all well", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17", nil},
-		{"passed over", "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 1=18", []string{"0", "1", "offset", "0.001 s n1's send", "17", "0.031 s n1's poll", "18"}},
-		{"another key is well", "n1 send 8 16 0\nn1 send 9 17 0\nn2 send 9 18 0\nfinal\nn1 poll 8 0=16 9 0=17\nn2 poll 8 0=16 9 0=18", []string{"0", "offset",
+		{"a valid log", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17", nil},
+		{"a lost message", "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 1=18", []string{"0", "1", "offset", "0.001 s n1's send", "17", "0.031 s n1's poll", "18"}},
+		{"only the invalid key is drawn", "n1 send 8 16 0\nn1 send 9 17 0\nn2 send 9 18 0\nfinal\nn1 poll 8 0=16 9 0=17\nn2 poll 8 0=16 9 0=18", []string{"0", "offset",
 			"0.011 s n1's send", "17", "0.021 s n2's send", "18", "0.041 s n1's poll", "17", "0.051 s n2's poll", "18"}},
-		{"a key that a node made up", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17 " + strings.Repeat("/", 99) + " 0=17 1=17", nil},
+		{"a key that is too long for a file name", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17 " + strings.Repeat("/", 99) + " 0=17 1=17", nil},
 	} {
 		attachments := Check(kafkaScript(c.script), Options{}).Attachments
 		var got []string
@@ -182,7 +183,7 @@ func TestInvalidKafkaLogIsDrawn(t *testing.T) {
 			}
 		}
 		if len(attachments) > 1 || !slices.Equal(got, c.want) {
-			t.Errorf("%s: %d pictures with %q, want %q", c.name, len(attachments), got, c.want)
+			t.Errorf("%s: Check attached %d drawings with the texts %q, want at most one with %q", c.name, len(attachments), got, c.want)
 		}
 	}
 }
@@ -201,7 +202,7 @@ func TestKafkaResultsHaveUpstreamFields(t *testing.T) {
 	want := `{:valid? false, :worst-realtime-lag {:time 0.05, :process 0, :key "9", :lag 0.019}, :bad-error-types [:unseen], :error-types [:unseen], ` +
 		`:info-txn-causes [:net-timeout], :unseen {:time 81000000, :unseen {"9" 1}, :messages {"9" [20]}}}`
 	if got := ednText(r.Fields.Get("workload")); got != want {
-		t.Errorf("results\n%s, want\n%s", got, want)
+		t.Errorf("workload results =\n%s\nwant\n%s", got, want)
 	}
 }
 
@@ -212,7 +213,7 @@ func TestCorrectLogsAreNeverInvalid(t *testing.T) {
 		run := correctKafkaRun(rand.New(rand.NewPCG(seed, 1)), rapid.IntRange(1, 80).Draw(t, "operations"), rapid.IntRange(1, 6).Draw(t, "clients"))
 		r := Check(run, Options{NemesisAsked: true})
 		if r.Ours == False || !slices.Contains([]string{"[]", "[:empty-transaction-graph]", "unknown"}, upstreamErrors(r)) {
-			t.Fatalf("%q, upstream %s", r.Reasons, upstreamErrors(r))
+			t.Fatalf("Check of correct logs: reasons %q, upstream's errors %s; want no violation", r.Reasons, upstreamErrors(r))
 		}
 	})
 }

@@ -67,7 +67,7 @@ func TestLagNoteWithStalenessLimit(t *testing.T) {
 		run.Lag.Worst = c.worst
 		got := notes(Check(run, Options{Fresh: true, Staleness: c.limit}))
 		if strings.Contains(got, "too slow") != c.noted {
-			t.Errorf("%+v: notes are %s", c, got)
+			t.Errorf("%+v: notes = %s, want a note about lag: %v", c, got, c.noted)
 		}
 	}
 }
@@ -77,7 +77,7 @@ func TestInterruptedRunIsUnknown(t *testing.T) {
 	run.Interrupted = true
 	r := wantVerdict(t, run, Options{Wanted: 1000}, Unknown, "the run was interrupted after ")
 	if r.Upstream != Unknown {
-		t.Errorf("upstream's verdict %v", r.Upstream)
+		t.Errorf("Check: Upstream = %v, want unknown", r.Upstream)
 	}
 	wantNoNote(t, r)
 }

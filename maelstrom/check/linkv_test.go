@@ -18,13 +18,13 @@ import (
 
 func TestLinKVRules(t *testing.T) {
 	for _, c := range []struct{ name, bad, reason, good string }{
-		{"old read", "n1 write [0,1]\nn1 write [0,2]\nn2 read [0,1]",
+		{"stale read", "n1 write [0,1]\nn1 write [0,2]\nn2 read [0,1]",
 			"key 0 is not linearizable: n2's read at 0.021 s returned 1, but after the earlier replies the value could only be 2",
 			"n1 write [0,1]\nn1 begin write [0,2]\nn2 read [0,1]\nn1 end write [0,2]"},
-		{"back in time", "n1 write [0,1]\nn1 begin write [0,2]\nn2 read [0,2]\nn3 read [0,1]\nn1 end write [0,2]",
+		{"a later read returns an older value", "n1 write [0,1]\nn1 begin write [0,2]\nn2 read [0,2]\nn3 read [0,1]\nn1 end write [0,2]",
 			"n3's read at 0.031 s returned 1, ",
 			"n1 write [0,1]\nn1 begin write [0,2]\nn2 read [0,1]\nn3 read [0,2]\nn1 end write [0,2]"},
-		{"null", "n1 write [0,1]\nn2 read [0,null]",
+		{"null after a write", "n1 write [0,1]\nn2 read [0,null]",
 			"returned null, but after the earlier replies the value could only be 1",
 			"n2 read [0,null]\nn1 write [0,1]\nn2 read [0,1]"},
 		{"never written", "n1 write [0,1]\nn2 read [0,3]", "returned 3, ",
@@ -32,12 +32,12 @@ func TestLinKVRules(t *testing.T) {
 		{"wrong cas", "n1 write [0,1]\nn2 cas [0,[2,3]]\nn1 read [0,3]",
 			"n2's cas from 2 to 3 at 0.011 s succeeded, but after the earlier replies the value could only be 1",
 			"n1 write [0,1]\nn2 cas [0,[1,3]]\nn1 read [0,3]"},
-		{"failed", "n1 write [0,1]\nn2 fail write abort [0,3]\nn1 read [0,3]", "returned 3, ",
+		{"a failed write is visible", "n1 write [0,1]\nn2 fail write abort [0,3]\nn1 read [0,3]", "returned 3, ",
 			"n1 write [0,1]\nn2 fail write abort [0,3]\nn1 read [0,1]"},
-		{"too late", "n1 info write crash [0,2]\nn1 write [0,1]\nn1 read [0,2]\nn1 write [0,3]\nn1 read [0,2]",
+		{"an unknown write takes effect twice", "n1 info write crash [0,2]\nn1 write [0,1]\nn1 read [0,2]\nn1 write [0,3]\nn1 read [0,2]",
 			"n1's read at 0.041 s",
 			"n1 info write crash [0,2]\nn1 write [0,1]\nn1 read [0,1]\nn1 write [0,3]\nn1 read [0,2]"},
-		{"two possible", "n1 write [0,1]\nn1 begin write [0,2]\nn2 read [0,3]\nn1 end write [0,2]",
+		{"two possible values", "n1 write [0,1]\nn1 begin write [0,2]\nn2 read [0,3]\nn1 end write [0,2]",
 			"could only be 1 or 2",
 			"n1 write [0,1]\nn1 write [1,2]\nn2 read [1,2]\nn2 read [0,1]"},
 	} {
@@ -71,7 +71,9 @@ func TestUpstreamLinKV(t *testing.T) {
 	results := r.Fields.Get("workload").(edn.Map).Get("results").(edn.Map)
 	var got []string
 	for _, p := range results {
-		got = append(got, ednText(p.Key)+" "+ednText(p.Value.(edn.Map).Get("valid?"))+" "+ednText(p.Value.(edn.Map).Get("linearizable").(edn.Map).Get("configs")))
+		result := p.Value.(edn.Map)
+		configs := result.Get("linearizable").(edn.Map).Get("configs")
+		got = append(got, ednText(p.Key)+" "+ednText(result.Get("valid?"))+" "+ednText(configs))
 	}
 	if diff := cmp.Diff([]string{"0 true nil", "1 true [{:model {:value 1}}]", "2 false [{:model {:value 1}}]"}, got); diff != "" {
 		t.Errorf("results mismatch (-want +got):\n%s", diff)
@@ -80,11 +82,11 @@ func TestUpstreamLinKV(t *testing.T) {
 	for _, e := range r.Attachments {
 		names = append(names, e.Name)
 		if !bytes.HasPrefix(e.Content, []byte("<!doctype html>")) || !bytes.Contains(e.Content, []byte("read ")) {
-			t.Errorf("%s: %.100s", e.Name, e.Content)
+			t.Errorf("attachment %s starts with %.100s, want an HTML page that shows a read", e.Name, e.Content)
 		}
 	}
 	if diff := cmp.Diff([]string{"independent/1/linear.html", "independent/2/linear.html"}, names); diff != "" {
-		t.Errorf("exhibits mismatch (-want +got):\n%s", diff)
+		t.Errorf("attachments mismatch (-want +got):\n%s", diff)
 	}
 }
 
@@ -118,7 +120,8 @@ func randomAccesses(rng *rand.Rand, count, clients, edits int) []*access {
 			}
 		case a == nil:
 			open[c] = &access{kind: accessKind(rng.IntN(4)), from: rng.IntN(4), to: 1 + rng.IntN(3), invoked: now, done: neverCompleted}
-			applied[c], accesses = false, append(accesses, open[c])
+			applied[c] = false
+			accesses = append(accesses, open[c])
 			invoked++
 		case !applied[c] && rng.IntN(8) > 0:
 			applied[c] = true
@@ -130,7 +133,8 @@ func randomAccesses(rng *rand.Rand, count, clients, edits int) []*access {
 				a.kind, a.from = accessRead, value
 			}
 		default:
-			if open[c] = nil; applied[c] && rng.IntN(6) > 0 {
+			open[c] = nil
+			if applied[c] && rng.IntN(6) > 0 { // otherwise the outcome stays unknown
 				a.done = now
 			}
 		}
@@ -185,8 +189,9 @@ func TestLinearAgreesWithAllOrders(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		accesses := randomAccesses(rng, rng.IntN(9), 1+rng.IntN(4), rng.IntN(3))
 		culprit, result := firstNonlinearizable(accesses)
-		if tally[result]++; (result == searchValid) != isLinearizableNaive(0, accesses) {
-			t.Fatalf("seed %d: %v of\n%s", seed, result, formatAccesses(accesses))
+		tally[result]++
+		if want := isLinearizableNaive(0, accesses); (result == searchValid) != want {
+			t.Fatalf("seed %d: firstNonlinearizable = %v, want valid = %v for\n%s", seed, result, want, formatAccesses(accesses))
 		}
 		if culprit == nil {
 			continue
@@ -203,11 +208,11 @@ func TestLinearAgreesWithAllOrders(t *testing.T) {
 			return before
 		}
 		if isLinearizableNaive(0, upTo(culprit.done)) || !isLinearizableNaive(0, upTo(culprit.done-1)) {
-			t.Fatalf("seed %d: %+v is not the first wrong answer of\n%s", seed, *culprit, formatAccesses(accesses))
+			t.Fatalf("seed %d: firstNonlinearizable blamed %+v, want the first invalid reply of\n%s", seed, *culprit, formatAccesses(accesses))
 		}
 	}
 	if tally[searchValid] < seeds/4 || tally[searchInvalid] < seeds/10 {
-		t.Errorf("%d histories have an order, %d have none: want more of both", tally[searchValid], tally[searchInvalid])
+		t.Errorf("generated %d valid and %d invalid histories, want at least a quarter and a tenth of all", tally[searchValid], tally[searchInvalid])
 	}
 }
 
@@ -224,8 +229,9 @@ func TestLinearAgreesWithPorcupine(t *testing.T) {
 			operations = append(operations, porcupine.Operation{Input: a, Call: int64(a.invoked), Return: int64(a.done)})
 		}
 		culprit, result := firstNonlinearizable(accesses)
-		if tally[result]++; (result == searchValid) != porcupine.CheckOperations(model, operations) {
-			t.Fatalf("seed %d: %v of\n%s", seed, result, formatAccesses(accesses))
+		tally[result]++
+		if want := porcupine.CheckOperations(model, operations); (result == searchValid) != want {
+			t.Fatalf("seed %d: firstNonlinearizable = %v, want valid = %v for\n%s", seed, result, want, formatAccesses(accesses))
 		}
 		if culprit == nil {
 			continue
@@ -234,12 +240,13 @@ func TestLinearAgreesWithPorcupine(t *testing.T) {
 		if len(recent) < len(accesses)/2 {
 			shortened++
 		}
-		if again, _ := firstNonlinearizable(append(recent, &access{kind: accessWrite, to: value, invoked: -2, done: -1})); again != culprit {
-			t.Fatalf("seed %d: the recent accesses alone are explicable:\n%s\nall:\n%s", seed, formatAccesses(recent), formatAccesses(accesses))
+		initialWrite := &access{kind: accessWrite, to: value, invoked: -2, done: -1}
+		if got, _ := firstNonlinearizable(append(recent, initialWrite)); got != culprit {
+			t.Fatalf("seed %d: recentAccesses returned\n%s\nwant accesses with the same culprit as\n%s", seed, formatAccesses(recent), formatAccesses(accesses))
 		}
 	}
 	if tally[searchValid] < seeds/4 || tally[searchInvalid] < seeds/10 || shortened < seeds/100 {
-		t.Errorf("%d histories have an order, %d have none, of %d half is certain: want more of each", tally[searchValid], tally[searchInvalid], shortened)
+		t.Errorf("generated %d valid and %d invalid histories, and halved %d of them; want more of each", tally[searchValid], tally[searchInvalid], shortened)
 	}
 }
 
@@ -252,7 +259,7 @@ func TestFewCASAttemptsMayAllFail(t *testing.T) {
 		want              bool
 	}{{"cas", minCASAttempts - 1, 1000, true}, {"cas", minCASAttempts, 0, false}, {"cas", 0, minCASAttempts - 1, true}, {"cas", 0, minCASAttempts, false}, {"write", 1, 0, false}} {
 		if got := (completionCounts{history.Fail: c.rejected, history.Info: c.unknown}).mayFailByChance(c.f); got != c.want {
-			t.Errorf("%d %s refused, %d unsure: perhaps chance: %v", c.rejected, c.f, c.unknown, got)
+			t.Errorf("mayFailByChance(%s) with %d rejected and %d unknown = %v, want %v", c.f, c.rejected, c.unknown, got, c.want)
 		}
 	}
 }

@@ -30,10 +30,10 @@ func TestGeneralEchoAndIDRules(t *testing.T) {
 		want           Verdict
 		good           string
 	}{
-		{"stats", "broadcast", Options{}, "n1 broadcast 1\nn1 fail read net-timeout",
+		{"no successful read", "broadcast", Options{}, "n1 broadcast 1\nn1 fail read net-timeout",
 			"no read succeeded in 1 attempt", False,
 			"n1 broadcast 1\nn1 fail read net-timeout\nfinal\nn1 read [1]"},
-		{"stats under faults", "broadcast", Options{NemesisAsked: true}, partition + "\nn1 broadcast 1\nn1 fail read net-timeout",
+		{"no successful read under faults", "broadcast", Options{NemesisAsked: true}, partition + "\nn1 broadcast 1\nn1 fail read net-timeout",
 			"no read succeeded in 1 attempt", Unknown,
 			partition + "\nn1 broadcast 1\nn1 fail read net-timeout\nfinal\nn1 read [1]"},
 		{"loss is a fault", "unique-ids", Options{NemesisAsked: true}, "nemesis start-loss [\"started\",[]]\nn1 generate 1\nn1 generate 2",
@@ -52,11 +52,11 @@ func TestGeneralEchoAndIDRules(t *testing.T) {
 		{"empty fault", "unique-ids", Options{NemesisAsked: true},
 			noPartition + "\nn1 generate 1\nn1 generate 2", "--nemesis was set", Unknown,
 			"nemesis kill [\"killed\",[\"n1\"]]\nn1 generate 1\nn1 generate 2"},
-		{"nobody paused", "unique-ids", Options{NemesisAsked: true},
+		{"a pause of no node", "unique-ids", Options{NemesisAsked: true},
 			"nemesis pause [\"paused\",[]]\nn1 generate 1\nn1 generate 2", "--nemesis was set", Unknown,
 			"nemesis pause [\"paused\",[\"n1\"]]\nn1 generate 1\nn1 generate 2"},
 
-		{"another echo", "echo", Options{}, "n1 begin echo \"a\"\nwait 3000\nn1 end echo {\"echo\":\"b\"}",
+		{"a wrong echo", "echo", Options{}, "n1 begin echo \"a\"\nwait 3000\nn1 end echo {\"echo\":\"b\"}",
 			`n1 echoed the wrong value at 3.021 s: the request had "a", but the reply had "b".`,
 			False, "n1 begin echo \"a\"\nn1 end echo {\"echo\":\"a\"}"},
 		{"no echo", "echo", Options{}, "n1 begin echo \"a\"\nn1 end echo {\"Echo\":\"a\"}",
@@ -72,7 +72,7 @@ func TestGeneralEchoAndIDRules(t *testing.T) {
 		{"an echo after a pause", "echo", Options{}, "nemesis pause [\"paused\",[\"n1\"]]\nnemesis resume [\"resumed\",[\"n1\"]]\nn1 echo 1\nn1 info echo net-timeout 2",
 			"the request with 2 timed out", False,
 			"n1 echo 1\nn1/2 begin echo 2\nnemesis pause [\"paused\",[\"n1\"]]\nnemesis resume [\"resumed\",[\"n1\"]]"},
-		{"a refused echo", "echo", Options{}, "n1 echo 1\n" + killed("n1") + "\nn1 fail echo abort 2",
+		{"a rejected echo", "echo", Options{}, "n1 echo 1\n" + killed("n1") + "\nn1 fail echo abort 2",
 			"the request with 2 failed at", False, ""},
 		{"open echo", "echo", Options{}, "n1 echo 1\nn1 begin echo 2", "the request with 2 never got a reply", False,
 			"n1 echo 1\nn1 begin echo 2\nn1 end echo 2"},
@@ -124,13 +124,13 @@ func TestBroadcastRules(t *testing.T) {
 		{"phantom", "n1 broadcast 1\nn1 read [1,\"ghost\"]\nfinal\nn1 read [1]",
 			`n1's read at 0.011 s returned a value that no client had sent: "ghost"`, False,
 			"n1 broadcast 1\nn1 broadcast \"ghost\"\nn1 read [1,\"ghost\"]\nfinal\nn1 read [1,\"ghost\"]"},
-		{"prophet", "n1 broadcast 1\nn1 read [2]\nn1 broadcast 2\nfinal\nn1 read [1,2]",
+		{"read before it was sent", "n1 broadcast 1\nn1 read [2]\nn1 broadcast 2\nfinal\nn1 read [1,2]",
 			"n1's read at 0.011 s returned a value that no client had sent: 2", False,
 			"n1 broadcast 1\nn2 begin broadcast 2\nn1 read [2]\nn2 end broadcast\nfinal\nn1 read [1,2]\nn2 read [2,1]"},
 		{"duplicate", "n1 broadcast 1\nn2 read [1,1,1]\nfinal\nn1 read [1]\nn2 read [1]",
 			"n2's read at 0.011 s returned a duplicate: 1 appears 3 times", False,
 			"n1 broadcast 1\nn2 read [1]\nfinal\nn1 read [1]\nn2 read [1]"},
-		{"duplicate of another look",
+		{"duplicate with another member order",
 			"n1 broadcast {\"a\":1,\"b\":2}\nfinal\nn1 read [{\"a\":1,\"b\":2}, {\"b\":2, \"a\":1}]",
 			"appears 2 times", False,
 			"n1 broadcast {\"a\":1,\"b\":2}\nfinal\nn1 read [{\"b\":2, \"a\":1}]"},
@@ -140,7 +140,7 @@ func TestBroadcastRules(t *testing.T) {
 		{"final read timed out", "n1 broadcast 1\nfinal\nn1 read [1]\nn3 fail read net-timeout",
 			"the final state of n3 is unknown: its final read timed out at 0.031 s", Unknown,
 			"n1 broadcast 1\nfinal\nn1 read [1]\nn3 fail read net-timeout\nn3 read [1]"},
-		{"final read refused", "n1 broadcast 1\nfinal\nn1 read [1]\nn3 fail read crash",
+		{"final read rejected", "n1 broadcast 1\nfinal\nn1 read [1]\nn3 fail read crash",
 			"n3's final read failed at 0.031 s (crash), although no fault had occurred", False,
 			"n1 broadcast 1\nfinal\nn1 read [1]\nn3 read [1]"},
 		{"no final read", "n1 broadcast 1\nn1 read [1]", "the run had no final read", Unknown,
@@ -175,7 +175,7 @@ func TestGSetRules(t *testing.T) {
 		"n1 add 1\nn2 info add abort 2\nn1 read [1,2]\nfinal\nn1 read [1,2]\nn2 read [1,2]": "n2 rejected 2 at 0.011 s (abort), but the read sent to n2 at 0.05 s returned it",
 	} {
 		if r := wantVerdict(t, parseScript("g-set", bad), Options{}, False, reason); len(r.Reasons) != 1 {
-			t.Errorf("%d reasons: %q", len(r.Reasons), r.Reasons)
+			t.Errorf("Check returned %d reasons, want 1: %q", len(r.Reasons), r.Reasons)
 		}
 	}
 	wantVerdict(t, parseScript("g-set", "n1 read []\nfinal\nn1 read []"), Options{}, Unknown, "no add was acknowledged")
@@ -191,7 +191,7 @@ func TestOneFaultHasOneReason(t *testing.T) {
 		"n1's read at 0.021 s returned a duplicate: 1 appears 2 times": "n1 broadcast 1\nfinal\nn1 read [1,1]\nn2 read [1,1]",
 	} {
 		if r := wantVerdict(t, parseScript("broadcast", text), Options{}, False, reason); len(r.Reasons) != 1 {
-			t.Errorf("%d reasons: %q", len(r.Reasons), r.Reasons)
+			t.Errorf("Check returned %d reasons, want 1: %q", len(r.Reasons), r.Reasons)
 		}
 	}
 }
@@ -209,7 +209,7 @@ func notes(r Results) string { return fmt.Sprint(strictFields(r).Get("notes")) }
 func wantNote(t *testing.T, r Results, want string) {
 	t.Helper()
 	if !strings.Contains(notes(r), want) {
-		t.Errorf("nothing about %q in the notes %s", want, notes(r))
+		t.Errorf("notes = %s, want one that contains %q", notes(r), want)
 	}
 }
 
@@ -243,14 +243,16 @@ func TestVerdictForEachKindOfFinding(t *testing.T) {
 			t.Errorf("%s: upstream's verdict %v, want %v", kind, r.Upstream, want.upstream)
 		}
 		if compat := Check(run, Options{Compat: true}); compat.Valid != want.upstream || compat.Ours != want.ours {
-			t.Errorf("%s: with Compat %v, ours %v, want %v, %v", kind, compat.Valid, compat.Ours, want.upstream, want.ours)
+			t.Errorf("%s: Check with Compat: Valid = %v, Ours = %v, want %v, %v", kind, compat.Valid, compat.Ours, want.upstream, want.ours)
 		}
 		got := ednText(r.Fields.Get("findings"))
 		if wanted := `[{:node "n2", :kind :` + string(kind) + `, :text "it did so", :time 3200000000}]`; got != wanted {
 			t.Errorf("findings %s, want %s", got, wanted)
 		}
-		if abortError, hasError := r.Fields.Get("error").(string); hasError != (want.upstream == Unknown) || hasError && !strings.Contains(abortError, "n2 ("+string(kind)+")") {
-			t.Errorf("%s: the error is %q", kind, abortError)
+		abortError, hasError := r.Fields.Get("error").(string)
+		wantError := want.upstream == Unknown
+		if hasError != wantError || hasError && !strings.Contains(abortError, "n2 ("+string(kind)+")") {
+			t.Errorf("%s: the error field is %q, want one that names the finding: %v", kind, abortError, wantError)
 		}
 	}
 }
@@ -331,7 +333,7 @@ func TestAllEmptyReadsHaveOneReason(t *testing.T) {
 		"all 2 polls were empty, although messages had been acknowledged.": kafkaScript("n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9\nn2 poll 9"),
 	} {
 		if r := Check(run, Options{}); r.Ours != False || !slices.Equal(r.Reasons, []string{want}) {
-			t.Errorf("%s: %v, %q, want %q", run.Workload, r.Ours, r.Reasons, want)
+			t.Errorf("%s: Check = %v with reasons %q, want false with only %q", run.Workload, r.Ours, r.Reasons, want)
 		}
 	}
 }
@@ -343,7 +345,7 @@ func TestJoinAnd(t *testing.T) {
 			items = append(items, fmt.Sprint(i))
 		}
 		if got := joinAnd(items); got != want {
-			t.Errorf("list(%q) = %q, want %q", items, got, want)
+			t.Errorf("joinAnd(%q) = %q, want %q", items, got, want)
 		}
 	}
 }
@@ -375,8 +377,9 @@ func TestNineOfTenAreAvailable(t *testing.T) {
 	c := opCounts{invoked: 10, all: completionCounts{history.OK: 9, history.Info: 1}}
 	for minFraction, upstream := range map[float64]Verdict{0.9: False, 0.8999: True} {
 		var j judge
-		if c.requireAvailability(minFraction, &j); j.verdict() != True || c.availability(minFraction).valid != upstream {
-			t.Errorf("at least %v: ours %v, upstream's %v; want true and %v", minFraction, j.verdict(), c.availability(minFraction).valid, upstream)
+		c.requireAvailability(minFraction, &j)
+		if j.verdict() != True || c.availability(minFraction).valid != upstream {
+			t.Errorf("availability of at least %v: our verdict is %v and upstream's is %v, want true and %v", minFraction, j.verdict(), c.availability(minFraction).valid, upstream)
 		}
 	}
 }
@@ -385,11 +388,13 @@ func TestNineOfTenAreAvailable(t *testing.T) {
 func TestClientCrashesDoNotReduceAvailability(t *testing.T) {
 	c := opCounts{invoked: 3, all: completionCounts{history.OK: 2, history.Info: 1}, byF: map[string]*completionCounts{"crash": {history.Info: 1}}}
 	var j judge
-	if c.requireAvailability(1, &j); j.verdict() != True || c.availability(1).valid != False {
+	c.requireAvailability(1, &j)
+	if j.verdict() != True || c.availability(1).valid != False {
 		t.Errorf("two of two operations ok, and a crash: ours %v, upstream's %v; want true and false", j.verdict(), c.availability(1).valid)
 	}
 	c.invoked++
-	if c.requireAvailability(1, &j); j.verdict() != False {
+	c.requireAvailability(1, &j)
+	if j.verdict() != False {
 		t.Errorf("two of three operations ok, and a crash: ours %v, want false", j.verdict())
 	}
 }

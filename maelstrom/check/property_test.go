@@ -52,14 +52,18 @@ func (a *atomicSet) step(c *client, write, final, lost bool) {
 		c.open, c.applied = true, false
 		a.record(c.op)
 	case !c.applied:
-		c.applied, c.reply = true, setJSON(a.set)
+		c.applied = true
+		c.reply = setJSON(a.set)
 		if c.op.F == "broadcast" {
 			value, _ := strconv.Atoi(string(c.op.Value))
-			c.reply, a.set = c.op.Value, append(a.set, value)
+			c.reply = c.op.Value
+			a.set = append(a.set, value)
 		}
 	default:
-		c.open, c.op.Type = false, history.OK
-		if c.op.Value = c.reply; lost {
+		c.open = false
+		c.op.Type = history.OK
+		c.op.Value = c.reply
+		if lost {
 			c.op.Type, c.op.Value, c.op.Error = history.Info, nil, history.Error{Name: "net-timeout"}
 		}
 		a.record(c.op)
@@ -114,7 +118,7 @@ func TestLinearizableBroadcastIsValid(t *testing.T) {
 		run := drawLinearizableRun(t)
 		r := Check(run, Options{})
 		if r.Ours != True || r.Upstream != True || r.Vacuous != "" {
-			t.Fatalf("ours %v, upstream's %v, reasons %q, of\n%s", r.Ours, r.Upstream, r.Reasons, formatHistory(run))
+			t.Fatalf("Check: Ours = %v, Upstream = %v, want both true; reasons: %q; history:\n%s", r.Ours, r.Upstream, r.Reasons, formatHistory(run))
 		}
 	})
 }
@@ -151,10 +155,10 @@ func TestOneCorruptReadIsInvalid(t *testing.T) {
 				corrupt(t, rapid.SampledFrom(finals).Draw(t, "read"))
 				r := Check(run, Options{})
 				if r.Ours != False || len(r.Reasons) == 0 {
-					t.Fatalf("ours %v, reasons %q, of\n%s", r.Ours, r.Reasons, formatHistory(run))
+					t.Fatalf("Check: Ours = %v with reasons %q, want false with a reason; history:\n%s", r.Ours, r.Reasons, formatHistory(run))
 				}
 				if name != "drop an acknowledged value" && r.Upstream != True {
-					t.Fatalf("upstream's %v of\n%s", r.Upstream, formatHistory(run))
+					t.Fatalf("Check: Upstream = %v, want true; history:\n%s", r.Upstream, formatHistory(run))
 				}
 			})
 		})
@@ -194,7 +198,7 @@ func BenchmarkBroadcast(b *testing.B) {
 			}
 			for b.Loop() {
 				if r := Check(a.run, Options{}); (r.Ours == True) != (c.missing == 0) {
-					b.Fatal(r.Reasons)
+					b.Fatalf("Check = %v with reasons %q, want valid only if no value is missing", r.Ours, r.Reasons)
 				}
 			}
 		})

@@ -125,13 +125,13 @@ func wantVerdict(t *testing.T, run *history.Run, o Options, want Verdict, wantRe
 	t.Helper()
 	r := Check(run, o)
 	if r.Ours != want || r.Valid != want {
-		t.Errorf("Check is %v, ours %v, want %v: %q", r.Valid, r.Ours, want, r.Reasons)
+		t.Errorf("Check: Valid = %v and Ours = %v, want %v; reasons: %q", r.Valid, r.Ours, want, r.Reasons)
 	}
 	if want == True && (len(r.Reasons) > 0 || r.Vacuous != "") {
-		t.Errorf("Check is true, and says %q, vacuous %q", r.Reasons, r.Vacuous)
+		t.Errorf("Check: Reasons = %q and Vacuous = %q, want both empty for a valid run", r.Reasons, r.Vacuous)
 	}
 	if want != True && !slices.ContainsFunc(r.Reasons, func(reason string) bool { return strings.Contains(reason, wantReason) }) {
-		t.Errorf("nothing about %q in %q", wantReason, r.Reasons)
+		t.Errorf("Check: Reasons = %q, want one that contains %q", r.Reasons, wantReason)
 	}
 	return r
 }

@@ -37,47 +37,47 @@ func TestTxnVerdicts(t *testing.T) {
 		ours, upstream Verdict
 		reason         string
 	}{
-		{"all is well", lists, nil, []string{appendOne, read}, True, True, ""},
+		{"valid lists", lists, nil, []string{appendOne, read}, True, True, ""},
 		{"a stale read", lists, nil, []string{appendOne, read, `n2 [["r",1,null]] [["r",1,null]]`}, False,
 			False, "T2 finished before T1 started"},
-		{"it is serializable", lists, []string{"serializable"}, []string{appendOne, read, `n2 [["r",1,null]] [["r",1,[]]]`}, True, True, ""},
-		{"nobody knows whether it happened", lists, nil, []string{`n1 [["append",1,1]]`, read}, True, True, ""},
-		{"a value that nobody wrote", lists, nil, []string{appendOne, read, `n1 [["r",2,null]] [["r",2,[7]]]`},
+		{"a stale read is serializable", lists, []string{"serializable"}, []string{appendOne, read, `n2 [["r",1,null]] [["r",1,[]]]`}, True, True, ""},
+		{"an append with an unknown outcome", lists, nil, []string{`n1 [["append",1,1]]`, read}, True, True, ""},
+		{"a value that was never written", lists, nil, []string{appendOne, read, `n1 [["r",2,null]] [["r",2,[7]]]`},
 			False, Unknown, "but no transaction wrote"},
-		{"another question is answered", lists, nil,
+		{"a reply that does not match the request", lists, nil,
 			[]string{appendOne, read, `n1 [["r",1,null]] [["append",1,9]]`}, False, True, "does not match"},
-		{"no transaction is answered", lists, nil, []string{appendOne, read, `n1 [["r",1,null]] [["r",1]]`},
+		{"a reply that is not a transaction", lists, nil, []string{appendOne, read, `n1 [["r",1,null]] [["r",1]]`},
 			False, Unknown, "does not match the transaction"},
-		{"a model that there is not", lists, []string{"eventual"}, []string{appendOne, read}, Unknown,
+		{"an unknown model", lists, []string{"eventual"}, []string{appendOne, read}, Unknown,
 			Unknown, "unknown consistency model"},
 		{"a model that forbids nothing", lists, []string{"linearizable"}, []string{appendOne, read},
 			Unknown, True, "knows no anomaly that"},
-		{"registers for lists", lists, nil, []string{appendOne, read, w1}, Unknown, Unknown,
+		{"a register write in a list workload", lists, nil, []string{appendOne, read, w1}, Unknown, Unknown,
 			`the operation at 0.04 s is not a txn-list-append transaction: txn [["w",1,1]]`},
-		{"nobody reads", lists, nil, []string{appendOne}, Unknown, Unknown, "no transaction read"},
-		{"registers, and all is well", registers, nil, []string{w1, w2, `n2 [["r",1,null]] [["r",1,2]]`}, True, True, ""},
-		{"a register that nobody wrote so", registers, nil,
+		{"no reads", lists, nil, []string{appendOne}, Unknown, Unknown, "no transaction read"},
+		{"valid registers", registers, nil, []string{w1, w2, `n2 [["r",1,null]] [["r",1,2]]`}, True, True, ""},
+		{"a register value that was never written", registers, nil,
 			[]string{w1, `n2 [["r",1,null]] [["r",1,9]]`}, False, True, "but no transaction wrote"},
 		{"a stale read of a register", registers, nil,
 			[]string{w1, w2, `n2 [["r",1,null]] [["r",1,1]]`}, False, True,
 			"T2 finished before T1 started"},
-		{"registers, and one is read in mid-transaction", registers, []string{"read-uncommitted"},
+		{"an intermediate read of a register", registers, []string{"read-uncommitted"},
 			[]string{`n1 [["w",1,1],["w",1,2]] [["w",1,1],["w",1,2]]`, `n2 [["r",1,null]] [["r",1,1]]`}, True, False, ""},
-		{"keys and values that are no numbers", registers, nil, []string{`n1 [["w","<x>",{"a":1}]] [["w","<x>",{"a":1}]]`, `n1 [["w","<x>","b"]] [["w","<x>","b"]]`,
+		{"keys and values that are not integers", registers, nil, []string{`n1 [["w","<x>",{"a":1}]] [["w","<x>",{"a":1}]]`, `n1 [["w","<x>","b"]] [["w","<x>","b"]]`,
 			`n2 [["r","<x>",null]] [["r","<x>",{"a":1}]]`}, False, True,
 			`read {"a":1} from key "<x>", so it missed the "b"`},
-		{"a text that nobody wrote", registers, nil, []string{w1, `n2 [["r",1,null]] [["r",1,"1"]]`},
+		{"a string that was never written", registers, nil, []string{w1, `n2 [["r",1,null]] [["r",1,"1"]]`},
 			False, Unknown, `read "1" from key 1, but no transaction wrote "1"`},
 		{"one transaction on registers", registers, nil, []string{w1}, Unknown, False, "no transaction read"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := wantVerdict(t, txnScript(c.load, c.lines...), Options{Models: c.models}, c.ours, c.reason)
 			if r.Upstream != c.upstream {
-				t.Errorf("upstream %v, want %v", r.Upstream, c.upstream)
+				t.Errorf("Check: Upstream = %v, want %v", r.Upstream, c.upstream)
 			}
 			for _, e := range r.Attachments {
 				if strings.HasSuffix(e.Name, ".svg") && strings.Contains(string(e.Content), "<x>") {
-					t.Errorf("%s has a name that is not escaped", e.Name)
+					t.Errorf("attachment %s contains the key <x>, want it escaped", e.Name)
 				}
 			}
 		})
@@ -163,7 +163,7 @@ func BenchmarkTxn(b *testing.B) {
 		b.Run(load, func(b *testing.B) {
 			for b.Loop() {
 				if r := Check(run, Options{}); r.Ours != True {
-					b.Fatal(r.Reasons)
+					b.Fatalf("Check = %v with reasons %q, want true", r.Ours, r.Reasons)
 				}
 			}
 		})

@@ -20,18 +20,18 @@ func TestUnansweredRequestIsInvalid(t *testing.T) {
 		findings   []history.Finding
 		want       []string
 	}{
-		{"never", timeout + "wait 10000" + finalReads, nil, neverReplied},
+		{"no reply", timeout + "wait 10000" + finalReads, nil, neverReplied},
 		{"the run ended too early to know", timeout + finalReads, nil, nil},
-		{"late", timeout + "wait 10000" + finalReads, []history.Finding{late}, nil},
-		{"one of two late", timeout + timeout + "wait 10000" + finalReads[:len(finalReads)-len("n1 read 1\nn2 read 1")] + "n1 read 2\nn2 read 2", []history.Finding{late},
+		{"a late reply", timeout + "wait 10000" + finalReads, []history.Finding{late}, nil},
+		{"one late reply for two timeouts", timeout + timeout + "wait 10000" + finalReads[:len(finalReads)-len("n1 read 1\nn2 read 1")] + "n1 read 2\nn2 read 2", []history.Finding{late},
 			[]string{"n2 never replied to the add request sent at 0.03 s, although no fault had occurred."}},
 		{"another node was late", timeout + "wait 10000" + finalReads, []history.Finding{{Node: "n1", Kind: history.LateReply}}, neverReplied},
-		{"it also did what is allowed", timeout + "wait 10000" + finalReads, []history.Finding{{Node: "n2", Kind: history.HandedOn}}, neverReplied},
+		{"a legal finding is no excuse", timeout + "wait 10000" + finalReads, []history.Finding{{Node: "n2", Kind: history.HandedOn}}, neverReplied},
 		{"under a fault", partition + "\n" + timeout + heal + "\nwait 10000" + finalReads, nil, nil},
-		{"under a fault of nobody", noPartition + "\n" + timeout + heal + "\nwait 10000" + finalReads, nil,
+		{"under a fault without targets", noPartition + "\n" + timeout + heal + "\nwait 10000" + finalReads, nil,
 			[]string{"n2 never replied to the add request sent at 0.02 s, although no fault had occurred."}},
 		{"before a fault", timeout + partition + "\n" + heal + "\nwait 10000" + finalReads, nil, neverReplied},
-		{"it is known what the node did", timeout + "wait 10000" + finalReads, []history.Finding{{Node: "n2", Kind: history.Stuck, Text: "n2 stopped answering"}},
+		{"a finding already explains it", timeout + "wait 10000" + finalReads, []history.Finding{{Node: "n2", Kind: history.Stuck, Text: "n2 stopped answering"}},
 			[]string{"at 0 s, n2 stopped answering."}},
 	} {
 		run := parseScript("g-counter", c.text)

@@ -147,7 +147,7 @@ func TestUpstreamUniqueIDs(t *testing.T) {
 		"mixed arrays":   {"n1 generate [2]\nn1 generate [\"a\"]", Unknown, map[string]string{"duplicated": "nil"}},
 		"null is lowest": {"n1 generate 1\nn1 generate null\nn1 generate 2", True, map[string]string{"range": "[nil 2]"}},
 		"numbers":        {"n1 generate 1.5\nn1 generate 1\nn1 generate 18446744073709551616\nn1 generate 18446744073709551617", True, map[string]string{"range": "[1 18446744073709551617]"}},
-		"truths":         {"n1 generate true\nn1 generate false", True, map[string]string{"range": "[false true]"}},
+		"booleans":       {"n1 generate true\nn1 generate false", True, map[string]string{"range": "[false true]"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			workload := Check(parseScript("unique-ids", c.text), Options{}).Fields.Get("workload").(edn.Map)
@@ -190,9 +190,7 @@ func TestUpstreamEcho(t *testing.T) {
 func TestUpstreamFieldsOfAllWorkloads(t *testing.T) {
 	run := parseScript("broadcast", "n1 broadcast 1\nn1 fail read net-timeout\nn1 info broadcast crash 2\nfinal\nn2 read [1]\n"+partition)
 	run.Journal = history.Journal{All: history.Count{Sent: 10, Received: 8}, Clients: history.Count{Sent: 4, Received: 4}, Servers: history.Count{Sent: 6, Received: 4}}
-	for i, exception := range map[int]string{5: "no such reply: {}"} {
-		run.Ops[i].Exception = exception
-	}
+	run.Ops[5].Exception = "no such reply: {}"
 	r := Check(run, Options{})
 	wantFields(t, r.Fields, map[string]string{
 		"perf":         "{:latency-graph {:valid? true}, :rate-graph {:valid? true}, :valid? true}",
@@ -215,7 +213,7 @@ func TestUpstreamFieldsOfAllWorkloads(t *testing.T) {
 		t.Errorf("fields mismatch (-want +got):\n%s", diff)
 	}
 	if _, err := json.Marshal(r.Fields); err != nil {
-		t.Errorf("the results are no JSON: %v", err)
+		t.Errorf("json.Marshal(Fields) failed: %v", err)
 	}
 	empty := Check(parseScript("broadcast", "wait 1"), Options{Availability: 1})
 	wantFields(t, empty.Fields, map[string]string{"stats": "{:valid? true, :count 0, :ok-count 0, :fail-count 0, :info-count 0, :by-f {}}",

@@ -30,12 +30,12 @@ func TestInternerNumbersDistinctValues(t *testing.T) {
 	var x interner
 	for i, value := range []string{"0", "7", "1048575", "1048576", "-1", "1.0", `"7"`, "[]"} {
 		if n, isNew := x.intern([]byte(value)); n != i || !isNew {
-			t.Errorf("number(%s) = %d, %v, want %d, true", value, n, isNew, i)
+			t.Errorf("intern(%s) = %d, %v, want %d, true", value, n, isNew, i)
 		}
 	}
 	for value, want := range map[string]int{"0": 0, "-0": 0, "7": 1, "1048575": 2, "1048576": 3, "1e0": 5, `"\u0037"`: 6, "[ ]": 7} {
 		if n, isNew := x.intern([]byte(value)); n != want || isNew {
-			t.Errorf("number(%s) = %d, %v, want %d, false", value, n, isNew, want)
+			t.Errorf("intern(%s) = %d, %v, want %d, false", value, n, isNew, want)
 		}
 	}
 }
@@ -46,8 +46,9 @@ func TestCompareValues(t *testing.T) {
 		for j, b := range ascending {
 			x, _ := edn.Decode([]byte(a))
 			y, _ := edn.Decode([]byte(b))
-			if order, ok := compareValues(x, y); !ok || order != max(-1, min(1, i-j)) {
-				t.Errorf("compare(%s, %s) = %d, %v", a, b, order, ok)
+			want := max(-1, min(1, i-j))
+			if order, ok := compareValues(x, y); !ok || order != want {
+				t.Errorf("compareValues(%s, %s) = %d, %v, want %d, true", a, b, order, ok, want)
 			}
 		}
 	}
@@ -55,7 +56,7 @@ func TestCompareValues(t *testing.T) {
 		x, _ := edn.Decode([]byte(c[0]))
 		y, _ := edn.Decode([]byte(c[1]))
 		if order, ok := compareValues(x, y); ok {
-			t.Errorf("compare(%s, %s) = %d, want none", c[0], c[1], order)
+			t.Errorf("compareValues(%s, %s) = %d, true, want false", c[0], c[1], order)
 		}
 	}
 }
