@@ -376,7 +376,7 @@ func (p *Interpreter) announce(line string) { p.actions = append(p.actions, Acti
 func (p *Interpreter) invoke(now time.Duration, w *worker, inv workload.Invocation, final bool) {
 	w.invocation, w.final = inv, final
 	p.record(now, w.newOp(history.Invoke, inv.Value))
-	if p.Workload.Talk == nil {
+	if p.Workload.NextExchange == nil {
 		p.sendRequest(now, w, p.Workload.Request(inv))
 	} else if err := p.continueOp(now, w, nil); err != nil {
 		panic("interpreter: " + err.Error()) // Talk can only reject a reply, and there is none yet
@@ -387,7 +387,7 @@ func (p *Interpreter) invoke(now time.Duration, w *worker, inv workload.Invocati
 // with several requests. It then sends the next request or completes the operation. It returns an
 // error if the reply is invalid.
 func (p *Interpreter) continueOp(now time.Duration, w *worker, reply json.RawMessage) error {
-	next, value, err := p.Workload.Talk(w.identity(), w.invocation, reply)
+	next, value, err := p.Workload.NextExchange(w.identity(), w.invocation, reply)
 	op := w.newOp(history.OK, value)
 	switch {
 	case err != nil:
@@ -474,7 +474,7 @@ func (p *Interpreter) handleReply(now time.Duration, w *worker, head network.Hea
 	if err == nil {
 		op.Value, err = w.replyShape.Read(w.invocation, head, body, members)
 	}
-	if err == nil && p.Workload.Talk != nil {
+	if err == nil && p.Workload.NextExchange != nil {
 		err = p.continueOp(now, w, op.Value)
 		if err == nil {
 			return

@@ -11,15 +11,15 @@ import (
 
 // The bank's accounts are named "0" to "7". They open with 10 to 80, so that some are soon empty.
 const (
-	BankAccounts = 8
-	bankOpening  = 10 // times the account's number and one
-	bankAmounts  = 20 // an amount is 1 to that
+	BankAccounts    = 8
+	bankOpeningStep = 10 // times the account's number and one
+	maxBankAmount   = 20 // an amount is 1 to that
 )
 
 // BankOpening returns what every account opens with, by its number.
 func BankOpening() (opening [BankAccounts]int64) {
 	for i := range opening {
-		opening[i] = int64(bankOpening * (i + 1))
+		opening[i] = int64(bankOpeningStep * (i + 1))
 	}
 	return opening
 }
@@ -36,9 +36,9 @@ type BankValue struct {
 // How much the workload bank remembers: holds that nobody asked to end yet, holds that somebody did, few, so that several
 // want the same one, and operations that may be asked for again.
 const (
-	bankOpen    = 32
-	bankEnded   = 4
-	bankRepeats = 16
+	maxOpenHolds    = 32
+	maxSettledHolds = 4
+	maxRepeatable   = 16
 )
 
 // bank is after Jepsen's test of that name: transfers between accounts, and reads of all balances. It has holds besides,
@@ -46,11 +46,11 @@ const (
 // 5 are reads, 4 transfers, 2 holds, 2 captures, one each a void and a refund, and one is what was asked for before. Of
 // the captures and voids 2 of 3 are of the oldest hold that is open, the others of one that somebody has asked to end.
 type bank struct {
-	count    int
+	lastID   int
 	open     []string     // holds, the newest
-	ended    []string     // "
+	settled  []string     // "
 	captured []string     // holds, the newest of which capture was asked
-	asked    []Invocation // the newest
+	recent   []Invocation // the newest
 }
 
 func newBank() Workload {
@@ -67,60 +67,60 @@ func newBank() Workload {
 	}
 }
 
-func (b *bank) Next(r *rand.Rand, _ Worker) Invocation {
-	switch kind := r.IntN(16); {
+func (b *bank) Next(rng *rand.Rand, _ Worker) Invocation {
+	switch kind := rng.IntN(16); {
 	case kind < 5:
 		return Invocation{F: "read"}
 	case kind < 9:
-		return b.move(r, "transfer")
-	case kind < 11 || len(b.open)+len(b.ended) == 0:
-		inv := b.move(r, "hold")
-		b.open = newest(b.open, strconv.Itoa(b.count), bankOpen)
+		return b.newPayment(rng, "transfer")
+	case kind < 11 || len(b.open)+len(b.settled) == 0:
+		inv := b.newPayment(rng, "hold")
+		b.open = appendBounded(b.open, strconv.Itoa(b.lastID), maxOpenHolds)
 		return inv
 	case kind < 13 || kind == 14 && len(b.captured) == 0:
-		hold := b.end(r)
-		b.captured = newest(b.captured, hold, bankEnded)
-		return b.ask("capture", BankValue{Hold: hold})
+		hold := b.pickHoldToSettle(rng)
+		b.captured = appendBounded(b.captured, hold, maxSettledHolds)
+		return b.newRequest("capture", BankValue{Hold: hold})
 	case kind == 13:
-		return b.ask("void", BankValue{Hold: b.end(r)})
+		return b.newRequest("void", BankValue{Hold: b.pickHoldToSettle(rng)})
 	case kind == 14:
-		return b.ask("refund", BankValue{Hold: b.captured[r.IntN(len(b.captured))]})
+		return b.newRequest("refund", BankValue{Hold: b.captured[rng.IntN(len(b.captured))]})
 	}
-	return b.asked[r.IntN(len(b.asked))]
+	return b.recent[rng.IntN(len(b.recent))]
 }
 
-// end draws a hold that is to end.
-func (b *bank) end(r *rand.Rand) string {
-	if len(b.open) == 0 || len(b.ended) > 0 && r.IntN(3) == 0 {
-		return b.ended[r.IntN(len(b.ended))]
+// pickHoldToSettle draws a hold that is to end.
+func (b *bank) pickHoldToSettle(rng *rand.Rand) string {
+	if len(b.open) == 0 || len(b.settled) > 0 && rng.IntN(3) == 0 {
+		return b.settled[rng.IntN(len(b.settled))]
 	}
 	hold := b.open[0]
 	b.open = b.open[1:]
-	b.ended = newest(b.ended, hold, bankEnded)
+	b.settled = appendBounded(b.settled, hold, maxSettledHolds)
 	return hold
 }
 
-// move draws an operation with two accounts.
-func (b *bank) move(r *rand.Rand, f string) Invocation {
-	from, to := r.IntN(BankAccounts), r.IntN(BankAccounts-1)
+// newPayment draws an operation with two accounts.
+func (b *bank) newPayment(rng *rand.Rand, f string) Invocation {
+	from, to := rng.IntN(BankAccounts), rng.IntN(BankAccounts-1)
 	if to >= from {
 		to++
 	}
-	return b.ask(f, BankValue{From: strconv.Itoa(from), To: strconv.Itoa(to), Amount: 1 + r.Int64N(bankAmounts)})
+	return b.newRequest(f, BankValue{From: strconv.Itoa(from), To: strconv.Itoa(to), Amount: 1 + rng.Int64N(maxBankAmount)})
 }
 
-func (b *bank) ask(f string, v BankValue) Invocation {
-	b.count++
-	v.ID = strconv.Itoa(b.count)
+func (b *bank) newRequest(f string, v BankValue) Invocation {
+	b.lastID++
+	v.ID = strconv.Itoa(b.lastID)
 	inv := Invocation{f, raw.Marshal(v)}
-	b.asked = newest(b.asked, inv, bankRepeats)
+	b.recent = appendBounded(b.recent, inv, maxRepeatable)
 	return inv
 }
 
-// newest appends one, and forgets the first of more than that.
-func newest[T any](all []T, one T, most int) []T {
-	all = append(all, one)
-	return all[max(0, len(all)-most):]
+// appendBounded appends one, and forgets the first of more than that.
+func appendBounded[T any](items []T, item T, limit int) []T {
+	items = append(items, item)
+	return items[max(0, len(items)-limit):]
 }
 
 func requestBank(inv Invocation) Exchange {

@@ -10,11 +10,11 @@ import (
 // names one that was asked for.
 func TestBankOperations(t *testing.T) {
 	const seed = 7
-	r := rand.New(rand.NewPCG(seed, 1))
+	rng := rand.New(rand.NewPCG(seed, 1))
 	w := &bank{}
-	kinds, asked, holds, repeats := map[string]int{}, map[string]string{}, map[string]bool{}, 0
+	kinds, requests, holds, repeats := map[string]int{}, map[string]string{}, map[string]bool{}, 0
 	for range 4000 {
-		inv := w.Next(r, Worker{})
+		inv := w.Next(rng, Worker{})
 		kinds[inv.F]++
 		if inv.F == "read" {
 			continue
@@ -24,17 +24,17 @@ func TestBankOperations(t *testing.T) {
 			t.Fatal(err)
 		}
 		text := inv.F + string(inv.Value)
-		if before, again := asked[v.ID]; again {
+		if before, isRepeat := requests[v.ID]; isRepeat {
 			repeats++
 			if before != text {
 				t.Errorf("seed %d: %s, and before %s", seed, text, before)
 			}
 			continue
 		}
-		asked[v.ID] = text
+		requests[v.ID] = text
 		switch inv.F {
 		case "transfer", "hold":
-			if holds[v.ID] = inv.F == "hold"; v.From == v.To || v.Amount < 1 || v.Amount > bankAmounts {
+			if holds[v.ID] = inv.F == "hold"; v.From == v.To || v.Amount < 1 || v.Amount > maxBankAmount {
 				t.Errorf("seed %d: %s", seed, text)
 			}
 		default:
@@ -43,15 +43,15 @@ func TestBankOperations(t *testing.T) {
 			}
 		}
 	}
-	for f, least := range map[string]int{"read": 1100, "transfer": 900, "hold": 400, "capture": 400, "void": 200, "refund": 200} {
-		if kinds[f] < least {
-			t.Errorf("seed %d: %d of kind %s, want %d at least", seed, kinds[f], f, least)
+	for f, minCount := range map[string]int{"read": 1100, "transfer": 900, "hold": 400, "capture": 400, "void": 200, "refund": 200} {
+		if kinds[f] < minCount {
+			t.Errorf("seed %d: %d of kind %s, want %d at least", seed, kinds[f], f, minCount)
 		}
 	}
 	if repeats < 200 {
 		t.Errorf("seed %d: %d operations are asked for again, want 200 at least", seed, repeats)
 	}
-	if len(w.open) > bankOpen || len(w.ended) > bankEnded || len(w.captured) > bankEnded || len(w.asked) > bankRepeats {
-		t.Errorf("%d open, %d ended, %d captured, %d asked are remembered", len(w.open), len(w.ended), len(w.captured), len(w.asked))
+	if len(w.open) > maxOpenHolds || len(w.settled) > maxSettledHolds || len(w.captured) > maxSettledHolds || len(w.recent) > maxRepeatable {
+		t.Errorf("%d open, %d ended, %d captured, %d asked are remembered", len(w.open), len(w.settled), len(w.captured), len(w.recent))
 	}
 }

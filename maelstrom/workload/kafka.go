@@ -17,12 +17,12 @@ import (
 
 // Kafka's clients do what Jepsen's do (jepsen/tests/kafka.clj), and as often.
 const (
-	kafkaKeys, kafkaWrites     = 10, 16                 // keys in use, and messages to each, if nobody says
-	kafkaRate, kafkaClients    = 5, 5                   // operations a second, and clients, "
-	kafkaAssigns               = 64                     // one of so many operations is replaced by an assign
-	kafkaCrashes               = 30                     // seconds from a client's crash to the next
-	kafkaPause                 = 400 * time.Millisecond // at most, from one of the last polls to the next
-	kafkaSendText, kafkaOkText = `[["send",%s,%s]]`, `[["send",%s,[%s,%s]]]`
+	kafkaKeys, kafkaWrites             = 10, 16                 // keys in use, and messages to each, if nobody says
+	kafkaRate, kafkaClients            = 5, 5                   // operations a second, and clients, "
+	kafkaOpsPerAssign                  = 64                     // one of so many operations is replaced by an assign
+	kafkaCrashIntervalSeconds          = 30                     // seconds from a client's crash to the next
+	maxKafkaPause                      = 400 * time.Millisecond // at most, from one of the last polls to the next
+	kafkaSendFormat, kafkaSendOKFormat = `[["send",%s,%s]]`, `[["send",%s,[%s,%s]]]`
 )
 
 // kafka keeps logs, one for each key. A client sends a message to one, which gets an offset; is assigned some, where it
@@ -31,97 +31,97 @@ const (
 //
 // It differs from Jepsen's in one thing: a client that is assigned nothing does not poll, but is assigned something.
 type kafka struct {
-	crashes   float64 // probability that an operation is a crash
-	writesMax int
-	keys      []int       // in use
-	last      int         // key that came into use
-	written   map[int]int // messages, by key
-	next      Invocation  // that was drawn; its F is "" if it was done
-	key       string      // of next
-	newest    map[string]int64
-	unpolled  map[string]int64 // of newest, keys whose newest message nobody has polled
-	committed map[string]int64 // the highest offsets that anybody wanted to commit
-	consumers map[int]*consumer
+	crashProbability float64 // probability that an operation is a crash
+	maxWrites        int
+	keys             []int       // in use
+	newestKey        int         // key that came into use
+	written          map[int]int // messages, by key
+	pending          Invocation  // that was drawn; its F is "" if it was done
+	pendingKey       string      // of next
+	maxOffsets       map[string]int64
+	unpolled         map[string]int64 // of newest, keys whose newest message nobody has polled
+	committed        map[string]int64 // the highest offsets that anybody wanted to commit
+	consumers        map[int]*consumer
 }
 
 // consumer is what a worker's client remembers.
 type consumer struct {
-	process int
-	next    map[string]int64 // offsets to be polled, of the keys that it is assigned
-	polled  json.RawMessage  // messages that are to be committed; nil: none
-	highest map[string]int64 // of polled
+	process       int
+	nextOffsets   map[string]int64 // offsets to be polled, of the keys that it is assigned
+	polled        json.RawMessage  // messages that are to be committed; nil: none
+	polledOffsets map[string]int64 // of polled
 
-	left   map[string]int64 // offsets that it has still to see in the last phase; nil before
-	rested bool             // since the last poll
+	remaining map[string]int64 // offsets that it has still to see in the last phase; nil before
+	paused    bool             // since the last poll
 }
 
 func newKafka(o Options) *kafka {
-	k := &kafka{writesMax: cmp.Or(o.WritesMax, kafkaWrites), written: map[int]int{}, newest: map[string]int64{},
+	k := &kafka{maxWrites: cmp.Or(o.WritesMax, kafkaWrites), written: map[int]int{}, maxOffsets: map[string]int64{},
 		unpolled: map[string]int64{}, committed: map[string]int64{}, consumers: map[int]*consumer{}}
-	k.crashes = float64(cmp.Or(o.Concurrency, kafkaClients)) / cmp.Or(o.Rate, kafkaRate) / kafkaCrashes
-	for k.last = range cmp.Or(o.Keys, kafkaKeys) {
-		k.keys = append(k.keys, k.last)
+	k.crashProbability = float64(cmp.Or(o.Concurrency, kafkaClients)) / cmp.Or(o.Rate, kafkaRate) / kafkaCrashIntervalSeconds
+	for k.newestKey = range cmp.Or(o.Keys, kafkaKeys) {
+		k.keys = append(k.keys, k.newestKey)
 	}
 	return k
 }
 
-func (k *kafka) consumer(by Worker) *consumer {
-	c := k.consumers[by.Number]
+func (k *kafka) consumerFor(worker Worker) *consumer {
+	c := k.consumers[worker.Number]
 	if c == nil {
 		c = &consumer{}
-		k.consumers[by.Number] = c
+		k.consumers[worker.Number] = c
 	}
-	if c.process != by.Process { // it is another client
-		c.process, c.next = by.Process, nil
+	if c.process != worker.Process { // it is another client
+		c.process, c.nextOffsets = worker.Process, nil
 	}
 	return c
 }
 
 func (k *kafka) workload() Workload {
-	return Workload{Final: pollInvocation(), Next: k.Next, Talk: k.Talk, Finish: k.Finish, Idempotent: "assign"}
+	return Workload{Final: pollInvocation(), Next: k.Next, NextExchange: k.NextExchange, Finish: k.Finish, Idempotent: "assign"}
 }
 
 func pollInvocation() Invocation { return Invocation{"poll", json.RawMessage(`[["poll"]]`)} }
 
-func (k *kafka) Next(r *rand.Rand, by Worker) Invocation {
-	if r.Float64() < k.crashes {
+func (k *kafka) Next(rng *rand.Rand, worker Worker) Invocation {
+	if rng.Float64() < k.crashProbability {
 		return Invocation{F: "crash"}
 	}
-	if k.next.F == "" {
-		k.next = k.draw(r)
+	if k.pending.F == "" {
+		k.pending = k.randomSendOrPoll(rng)
 	}
-	idle := k.next.F == "poll" && len(k.consumer(by).next) == 0
-	if idle || r.IntN(kafkaAssigns) == 0 {
-		keys := map[string]int64{k.key: 0}
-		if idle || r.IntN(3) == 0 {
+	needsKeys := k.pending.F == "poll" && len(k.consumerFor(worker).nextOffsets) == 0
+	if needsKeys || rng.IntN(kafkaOpsPerAssign) == 0 {
+		keys := map[string]int64{k.pendingKey: 0}
+		if needsKeys || rng.IntN(3) == 0 {
 			maps.Copy(keys, k.unpolled)
 		}
 		return assignTo(keys)
 	}
-	next := k.next
-	k.next = Invocation{}
+	next := k.pending
+	k.pending = Invocation{}
 	return next
 }
 
-// draw draws a send or a poll, and its key, as Elle does for transactions (wr-txns): each key in use is twice as likely as
+// randomSendOrPoll draws a send or a poll, and its key, as Elle does for transactions (wr-txns): each key in use is twice as likely as
 // the one before, and one that has all its messages is replaced.
-func (k *kafka) draw(r *rand.Rand) Invocation {
+func (k *kafka) randomSendOrPoll(rng *rand.Rand) Invocation {
 	for {
 		i := len(k.keys) - 1
-		for r.IntN(2) == 0 {
+		for rng.IntN(2) == 0 {
 			i = (i + len(k.keys) - 1) % len(k.keys)
 		}
 		key := k.keys[i]
-		k.key = strconv.Itoa(key)
-		if r.IntN(2) == 0 {
+		k.pendingKey = strconv.Itoa(key)
+		if rng.IntN(2) == 0 {
 			return pollInvocation()
 		}
-		if k.written[key] < k.writesMax {
+		if k.written[key] < k.maxWrites {
 			k.written[key]++
-			return Invocation{"send", fmt.Appendf(nil, kafkaSendText, strconv.Quote(k.key), strconv.Itoa(k.written[key]))}
+			return Invocation{"send", fmt.Appendf(nil, kafkaSendFormat, strconv.Quote(k.pendingKey), strconv.Itoa(k.written[key]))}
 		}
-		k.last++
-		k.keys[i] = k.last
+		k.newestKey++
+		k.keys[i] = k.newestKey
 	}
 }
 
@@ -131,76 +131,76 @@ func assignTo(keys map[string]int64) Invocation {
 
 // Finish runs the final phase: a new client is assigned all keys and polls them from the beginning
 // until it has seen every message that is known to exist.
-func (k *kafka) Finish(r *rand.Rand, by Worker) (inv Invocation, pause time.Duration, more bool) {
-	switch c := k.consumer(by); {
-	case c.left == nil:
-		c.left, c.rested = maps.Clone(k.newest), true
-		return Invocation{F: "crash"}, 0, len(c.left) > 0
-	case len(c.left) == 0:
+func (k *kafka) Finish(rng *rand.Rand, worker Worker) (inv Invocation, pause time.Duration, more bool) {
+	switch c := k.consumerFor(worker); {
+	case c.remaining == nil:
+		c.remaining, c.paused = maps.Clone(k.maxOffsets), true
+		return Invocation{F: "crash"}, 0, len(c.remaining) > 0
+	case len(c.remaining) == 0:
 		return Invocation{}, 0, false
-	case !c.rested:
-		c.rested = true
-		return Invocation{}, time.Duration(r.Int64N(int64(kafkaPause))), true
-	case len(c.next) == 0:
-		return assignTo(k.newest), 0, true
+	case !c.paused:
+		c.paused = true
+		return Invocation{}, time.Duration(rng.Int64N(int64(maxKafkaPause))), true
+	case len(c.nextOffsets) == 0:
+		return assignTo(k.maxOffsets), 0, true
 	default:
-		c.rested = false
+		c.paused = false
 		return pollInvocation(), 0, true
 	}
 }
 
-// Talk continues an operation. It fails on a reply that no log can give.
-func (k *kafka) Talk(by Worker, inv Invocation, heard json.RawMessage) (*Exchange, json.RawMessage, error) {
-	c := k.consumer(by)
+// NextExchange continues an operation. It fails on a reply that no log can give.
+func (k *kafka) NextExchange(worker Worker, inv Invocation, reply json.RawMessage) (*Exchange, json.RawMessage, error) {
+	c := k.consumerFor(worker)
 	switch inv.F {
 	case "send":
-		return k.send(inv, heard)
+		return k.send(inv, reply)
 	case "assign":
-		return k.assign(c, inv, heard)
+		return k.assign(c, inv, reply)
 	case "poll":
-		return k.poll(c, heard)
+		return k.poll(c, reply)
 	}
 	return nil, nil, nil // it crashes
 }
 
-func (k *kafka) send(inv Invocation, heard json.RawMessage) (*Exchange, json.RawMessage, error) {
+func (k *kafka) send(inv Invocation, reply json.RawMessage) (*Exchange, json.RawMessage, error) {
 	key, message, err := ReadSend(inv.Value, false)
 	if err != nil {
 		panic("workload: " + err.Error()) // our own operation
 	}
-	if heard == nil {
+	if reply == nil {
 		return &Exchange{body{"type": "send", "key": key, "msg": message.Message},
 			Shape{Type: "send_ok", Member: "offset", Integer: true}}, nil, nil
 	}
-	offset, err := strconv.ParseInt(string(heard), 10, 64)
+	offset, err := strconv.ParseInt(string(reply), 10, 64)
 	if err != nil || offset < 0 {
 		return nil, nil, fmt.Errorf("the field \"offset\" of send_ok "+
-			"must be an integer from 0 to 2^63-1, not %.40s", heard)
+			"must be an integer from 0 to 2^63-1, not %.40s", reply)
 	}
-	if newest, some := k.newest[key]; !some || offset > newest {
-		k.newest[key], k.unpolled[key] = offset, offset
+	if newest, ok := k.maxOffsets[key]; !ok || offset > newest {
+		k.maxOffsets[key], k.unpolled[key] = offset, offset
 	}
-	return nil, fmt.Appendf(nil, kafkaOkText, strconv.Quote(key), heard, message.Message), nil
+	return nil, fmt.Appendf(nil, kafkaSendOKFormat, strconv.Quote(key), reply, message.Message), nil
 }
 
-func (k *kafka) assign(c *consumer, inv Invocation, heard json.RawMessage) (*Exchange, json.RawMessage, error) {
+func (k *kafka) assign(c *consumer, inv Invocation, reply json.RawMessage) (*Exchange, json.RawMessage, error) {
 	keys := raw.Unmarshal[[]string](inv.Value)
 	var committed map[string]int64
-	if c.left == nil { // otherwise it begins at the beginning, and nobody is asked
-		if heard == nil {
+	if c.remaining == nil { // otherwise it begins at the beginning, and nobody is asked
+		if reply == nil {
 			return &Exchange{body{"type": "list_committed_offsets", "keys": keys},
 				Shape{Type: "list_committed_offsets_ok", Member: "offsets"}}, nil, nil
 		}
-		if json.Unmarshal(heard, &committed) != nil || bytes.Contains(heard, []byte("null")) {
+		if json.Unmarshal(reply, &committed) != nil || bytes.Contains(reply, []byte("null")) {
 			return nil, nil, fmt.Errorf("the field \"offsets\" of list_committed_offsets_ok "+
-				"must map keys to integers, not %.80s", heard)
+				"must map keys to integers, not %.80s", reply)
 		}
 		for _, key := range slices.Sorted(maps.Keys(committed)) {
-			next := int64(0) // behind the last that was committed: who answers that, and begins there, misses nothing
-			if most, some := k.committed[key]; some {
-				next = most + 1
+			maxValid := int64(0) // behind the last that was committed: who answers that, and begins there, misses nothing
+			if highest, ok := k.committed[key]; ok {
+				maxValid = highest + 1
 			}
-			if committed[key] < 0 || committed[key] > next {
+			if committed[key] < 0 || committed[key] > maxValid {
 				return nil, nil, fmt.Errorf("list_committed_offsets_ok returned offset %d for key %q, "+
 					"but no client committed that offset",
 					committed[key], key)
@@ -209,63 +209,63 @@ func (k *kafka) assign(c *consumer, inv Invocation, heard json.RawMessage) (*Exc
 	}
 	next := make(map[string]int64, len(keys))
 	for _, key := range keys {
-		if at, has := c.next[key]; has {
-			next[key] = at
+		if offset, ok := c.nextOffsets[key]; ok {
+			next[key] = offset
 		} else {
 			next[key] = committed[key]
 		}
 	}
-	c.next = next
+	c.nextOffsets = next
 	return nil, inv.Value, nil
 }
 
-func (k *kafka) poll(c *consumer, heard json.RawMessage) (*Exchange, json.RawMessage, error) {
-	if heard == nil {
+func (k *kafka) poll(c *consumer, reply json.RawMessage) (*Exchange, json.RawMessage, error) {
+	if reply == nil {
 		c.polled = nil
-		if c.next == nil {
-			c.next = map[string]int64{}
+		if c.nextOffsets == nil {
+			c.nextOffsets = map[string]int64{}
 		}
-		return &Exchange{body{"type": "poll", "offsets": c.next}, Shape{Type: "poll_ok", Member: "msgs"}}, nil, nil
+		return &Exchange{body{"type": "poll", "offsets": c.nextOffsets}, Shape{Type: "poll_ok", Member: "msgs"}}, nil, nil
 	}
 	if c.polled == nil {
 		var messages map[string][]Stored
-		if err := json.Unmarshal(heard, &messages); err != nil || messages == nil {
+		if err := json.Unmarshal(reply, &messages); err != nil || messages == nil {
 			return nil, nil, fmt.Errorf("the field \"msgs\" of poll_ok "+
-				"must map keys to arrays of [offset, message], not %.80s", heard)
+				"must map keys to arrays of [offset, message], not %.80s", reply)
 		}
-		c.polled, c.highest = heard, highest(messages)
-		if len(c.highest) > 0 {
-			for key, offset := range c.highest {
+		c.polled, c.polledOffsets = reply, highestOffsets(messages)
+		if len(c.polledOffsets) > 0 {
+			for key, offset := range c.polledOffsets {
 				k.committed[key] = max(k.committed[key], offset)
 			}
-			return &Exchange{body{"type": "commit_offsets", "offsets": c.highest},
+			return &Exchange{body{"type": "commit_offsets", "offsets": c.polledOffsets},
 				Shape{Type: "commit_offsets_ok"}}, nil, nil
 		}
 	}
-	k.saw(c)
+	k.advancePastPolled(c)
 	return nil, slices.Concat(json.RawMessage(`[["poll",`), c.polled, json.RawMessage(`]]`)), nil
 }
 
-func highest(messages map[string][]Stored) map[string]int64 {
-	all := map[string]int64{}
+func highestOffsets(messages map[string][]Stored) map[string]int64 {
+	offsets := map[string]int64{}
 	for key, stored := range messages {
 		for _, m := range stored {
-			all[key] = max(all[key], m.Offset)
+			offsets[key] = max(offsets[key], m.Offset)
 		}
 	}
-	return all
+	return offsets
 }
 
-// saw lets a client go on behind what it has polled and committed.
-func (k *kafka) saw(c *consumer) {
-	for key, offset := range c.highest {
-		c.next[key] = max(c.next[key], offset+1)
-		k.newest[key] = max(k.newest[key], offset)
-		if newest, some := k.unpolled[key]; some && offset >= newest {
+// advancePastPolled lets a client go on behind what it has polled and committed.
+func (k *kafka) advancePastPolled(c *consumer) {
+	for key, offset := range c.polledOffsets {
+		c.nextOffsets[key] = max(c.nextOffsets[key], offset+1)
+		k.maxOffsets[key] = max(k.maxOffsets[key], offset)
+		if newest, ok := k.unpolled[key]; ok && offset >= newest {
 			delete(k.unpolled, key)
 		}
-		if wanted, some := c.left[key]; some && offset >= wanted {
-			delete(c.left, key)
+		if wanted, ok := c.remaining[key]; ok && offset >= wanted {
+			delete(c.remaining, key)
 		}
 	}
 }

@@ -20,19 +20,19 @@ type broker struct {
 	t         *testing.T
 	logs      map[string][]json.RawMessage
 	committed map[string]int64
-	asked     []string // requests, as JSON
+	requests  []string // requests, as JSON
 }
 
 func newBroker(t *testing.T) *broker {
 	return &broker{t, map[string][]json.RawMessage{}, map[string]int64{}, nil}
 }
 
-// do carries out an operation, and returns its value; nil: its client is gone.
-func (b *broker) do(k *kafka, by Worker, inv Invocation) json.RawMessage {
+// execute carries out an operation, and returns its value; nil: its client is gone.
+func (b *broker) execute(k *kafka, worker Worker, inv Invocation) json.RawMessage {
 	b.t.Helper()
-	var heard json.RawMessage
+	var reply json.RawMessage
 	for {
-		next, value, err := k.Talk(by, inv, heard)
+		next, value, err := k.NextExchange(worker, inv, reply)
 		if err != nil {
 			b.t.Fatalf("%s %s: %v", inv.F, inv.Value, err)
 		}
@@ -40,59 +40,59 @@ func (b *broker) do(k *kafka, by Worker, inv Invocation) json.RawMessage {
 			return value
 		}
 		request := raw.Marshal(next.Request)
-		b.asked = append(b.asked, string(request))
-		if heard = b.answer(request); heard == nil {
-			heard = inv.Value // as Shape.Read does
+		b.requests = append(b.requests, string(request))
+		if reply = b.handle(request); reply == nil {
+			reply = inv.Value // as Shape.Read does
 		}
 	}
 }
 
-func (b *broker) answer(request json.RawMessage) json.RawMessage {
-	var r struct {
+func (b *broker) handle(request json.RawMessage) json.RawMessage {
+	var req struct {
 		Type, Key string
 		Msg       json.RawMessage
 		Offsets   map[string]int64
 		Keys      []string
 	}
-	if err := json.Unmarshal(request, &r); err != nil {
+	if err := json.Unmarshal(request, &req); err != nil {
 		b.t.Fatal(err)
 	}
-	var answer any
-	switch r.Type {
+	var result any
+	switch req.Type {
 	case "send":
-		b.logs[r.Key] = append(b.logs[r.Key], r.Msg)
-		answer = len(b.logs[r.Key]) - 1
+		b.logs[req.Key] = append(b.logs[req.Key], req.Msg)
+		result = len(b.logs[req.Key]) - 1
 	case "poll":
 		messages := map[string][][2]any{}
-		for key, from := range r.Offsets {
+		for key, from := range req.Offsets {
 			for i, m := range b.logs[key][min(int(from), len(b.logs[key])):] {
 				messages[key] = append(messages[key], [2]any{int(from) + i, m})
 			}
 		}
-		answer = messages
+		result = messages
 	case "commit_offsets":
-		maps.Copy(b.committed, r.Offsets)
+		maps.Copy(b.committed, req.Offsets)
 		return nil
 	case "list_committed_offsets":
 		found := map[string]int64{}
-		for _, key := range r.Keys {
-			if offset, some := b.committed[key]; some {
+		for _, key := range req.Keys {
+			if offset, ok := b.committed[key]; ok {
 				found[key] = offset
 			}
 		}
-		answer = found
+		result = found
 	}
-	return raw.Marshal(answer)
+	return raw.Marshal(result)
 }
 
 // A client polls from where it is: where it was, what was committed, or the beginning; and commits what it has.
-func TestKafkaClient(t *testing.T) {
+func TestKafkaClientPollsAndCommits(t *testing.T) {
 	k, b, poll := newKafka(Options{}), newBroker(t), Invocation{"poll", json.RawMessage(`[["poll"]]`)}
 	first, second := Worker{0, 0}, Worker{0, 5}
 	var values []string
 	for _, step := range []struct {
-		by  Worker
-		inv Invocation
+		worker Worker
+		inv    Invocation
 	}{
 		{first, poll},
 		{first, Invocation{"send", json.RawMessage(`[["send","9",17]]`)}},
@@ -104,7 +104,7 @@ func TestKafkaClient(t *testing.T) {
 		{second, Invocation{"assign", json.RawMessage(`["9"]`)}},
 		{second, poll},
 	} {
-		values = append(values, string(b.do(k, step.by, step.inv)))
+		values = append(values, string(b.execute(k, step.worker, step.inv)))
 	}
 	want := []string{`[["poll",{}]]`, `[["send","9",[0,17]]]`, `[["send","9",[1,18]]]`, `["9","10"]`, `[["poll",{"9":[[0,17],[1,18]]}]]`, `[["poll",{}]]`, "", `["9"]`,
 		`[["poll",{"9":[[1,18]]}]]`}
@@ -114,7 +114,7 @@ func TestKafkaClient(t *testing.T) {
 	want = []string{`{"offsets":{},"type":"poll"}`, `{"key":"9","msg":17,"type":"send"}`, `{"key":"9","msg":18,"type":"send"}`,
 		`{"keys":["9","10"],"type":"list_committed_offsets"}`, `{"offsets":{"10":0,"9":0},"type":"poll"}`, `{"offsets":{"9":1},"type":"commit_offsets"}`,
 		`{"offsets":{"10":0,"9":2},"type":"poll"}`, `{"keys":["9"],"type":"list_committed_offsets"}`, `{"offsets":{"9":1},"type":"poll"}`, `{"offsets":{"9":1},"type":"commit_offsets"}`}
-	if diff := cmp.Diff(want, b.asked); diff != "" {
+	if diff := cmp.Diff(want, b.requests); diff != "" {
 		t.Errorf("requests mismatch (-want +got):\n%s", diff)
 	}
 }
@@ -123,20 +123,20 @@ func TestKafkaClient(t *testing.T) {
 // every log from the beginning, and is done.
 func TestKafkaOperations(t *testing.T) {
 	const seed, workers, operations = 7, 4, 6000
-	r, b := rand.New(rand.NewPCG(seed, 1)), newBroker(t)
+	rng, b := rand.New(rand.NewPCG(seed, 1)), newBroker(t)
 	k := newKafka(Options{Concurrency: workers, Rate: 10, Keys: 5, WritesMax: 8})
 	process, kinds := []int{0, 1, 2, 3}, map[string]int{}
-	do := func(n int, inv Invocation) json.RawMessage {
+	execute := func(n int, inv Invocation) json.RawMessage {
 		kinds[inv.F]++
-		value := b.do(k, Worker{n, process[n]}, inv)
+		value := b.execute(k, Worker{n, process[n]}, inv)
 		if value == nil {
 			process[n] += workers
 		}
 		return value
 	}
 	for range operations {
-		n := r.IntN(workers)
-		do(n, k.Next(r, Worker{n, process[n]}))
+		n := rng.IntN(workers)
+		execute(n, k.Next(rng, Worker{n, process[n]}))
 	}
 	for f, share := range map[string]float64{"send": 0.48, "poll": 0.48, "assign": 1./64 + 4./300, "crash": 4. / 300} {
 		if got := float64(kinds[f]) / operations; got < share*0.8 || got > share*1.3 {
@@ -155,7 +155,7 @@ func TestKafkaOperations(t *testing.T) {
 	for n := range workers {
 		seen, polls := 0, 0
 		for range 100 {
-			inv, pause, more := k.Finish(r, Worker{n, process[n]})
+			inv, pause, more := k.Finish(rng, Worker{n, process[n]})
 			if !more {
 				break
 			}
@@ -163,14 +163,14 @@ func TestKafkaOperations(t *testing.T) {
 				t.Errorf("a pause of %v", pause)
 			}
 			if inv.F != "" {
-				value := do(n, inv)
+				value := execute(n, inv)
 				if inv.F == "poll" {
 					polls++
-					shown, err := ReadPoll(value)
+					polled, err := ReadPoll(value)
 					if err != nil {
 						t.Fatal(err)
 					}
-					for _, messages := range shown {
+					for _, messages := range polled {
 						seen += len(messages)
 					}
 				}
@@ -183,30 +183,30 @@ func TestKafkaOperations(t *testing.T) {
 }
 
 // Who has crashed at one of the last polls rests before the next.
-func TestKafkaRests(t *testing.T) {
-	r, k := rand.New(rand.NewPCG(7, 1)), newKafka(Options{})
-	k.newest["9"] = 3
-	var done []string
+func TestKafkaPausesBetweenFinalPolls(t *testing.T) {
+	rng, k := rand.New(rand.NewPCG(7, 1)), newKafka(Options{})
+	k.maxOffsets["9"] = 3
+	var functions []string
 	for process := range 4 {
 		for {
-			inv, _, _ := k.Finish(r, Worker{0, process})
-			done = append(done, inv.F)
+			inv, _, _ := k.Finish(rng, Worker{0, process})
+			functions = append(functions, inv.F)
 			if inv.F == "assign" {
-				newBroker(t).do(k, Worker{0, process}, inv)
+				newBroker(t).execute(k, Worker{0, process}, inv)
 			}
 			if inv.F == "crash" || inv.F == "poll" {
 				break
 			}
 		}
 	}
-	if diff := cmp.Diff([]string{"crash", "assign", "poll", "", "assign", "poll", "", "assign", "poll"}, done); diff != "" {
+	if diff := cmp.Diff([]string{"crash", "assign", "poll", "", "assign", "poll", "", "assign", "poll"}, functions); diff != "" {
 		t.Errorf("mismatch (-want +got):\n%s", diff)
 	}
 }
 
 // What no log can answer is an error that says so.
 func TestKafkaStrangeReplies(t *testing.T) {
-	for _, c := range []struct{ f, value, heard, want string }{
+	for _, c := range []struct{ f, value, reply, want string }{
 		{"send", `[["send","9",17]]`, `-1`, `"offset" of send_ok must be an integer from 0`},
 		{"send", `[["send","9",17]]`, `99999999999999999999`, `"offset" of send_ok must be`},
 		{"poll", `[["poll"]]`, `null`, `"msgs" of poll_ok must map keys to arrays of [offset, message], not null`},
@@ -219,15 +219,15 @@ func TestKafkaStrangeReplies(t *testing.T) {
 		{"assign", `["9"]`, `{"9":-1}`, `returned offset -1 for key "9", but no client committed that offset`},
 	} {
 		k, inv := newKafka(Options{}), Invocation{c.f, json.RawMessage(c.value)}
-		if next, _, err := k.Talk(Worker{}, inv, nil); next == nil || err != nil {
+		if next, _, err := k.NextExchange(Worker{}, inv, nil); next == nil || err != nil {
 			t.Fatalf("%s: %v, %v", c.f, next, err)
 		}
-		if _, _, err := k.Talk(Worker{}, inv, json.RawMessage(c.heard)); err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%s, answered %s, fails with %v, want %q", c.f, c.heard, err, c.want)
+		if _, _, err := k.NextExchange(Worker{}, inv, json.RawMessage(c.reply)); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s, answered %s, fails with %v, want %q", c.f, c.reply, err, c.want)
 		}
 	}
 	k := newKafka(Options{})
-	if _, _, err := k.Talk(Worker{}, assignTo(map[string]int64{"9": 0}), json.RawMessage(`{"9":0}`)); err != nil {
+	if _, _, err := k.NextExchange(Worker{}, assignTo(map[string]int64{"9": 0}), json.RawMessage(`{"9":0}`)); err != nil {
 		t.Errorf("who begins at 0 misses nothing, and is told: %v", err)
 	}
 	for _, value := range []string{`7`, `[]`, `[["send","9"]]`, `[["send",9,[0,1]]]`, `[["send","9",1]]`} {

@@ -44,20 +44,20 @@ func newLinKV(o Options) (Workload, error) {
 	return Workload{Next: w.Next, Request: requestLinKV, Idempotent: "read", Reusable: true}, nil
 }
 
-func (w *linKV) Next(r *rand.Rand, by Worker) Invocation {
-	group, member := by.Number/(2*w.nodes), by.Number%(2*w.nodes)
-	key := w.key(group, by.Process)
+func (w *linKV) Next(rng *rand.Rand, worker Worker) Invocation {
+	group, member := worker.Number/(2*w.nodes), worker.Number%(2*w.nodes)
+	key := w.keyFor(group, worker.Process)
 	switch {
 	case member < w.nodes:
 		return Invocation{"read", fmt.Appendf(nil, "[%d,null]", key)}
-	case r.IntN(3) == 0:
-		return Invocation{"write", fmt.Appendf(nil, "[%d,%d]", key, r.IntN(linKVValues))}
+	case rng.IntN(3) == 0:
+		return Invocation{"write", fmt.Appendf(nil, "[%d,%d]", key, rng.IntN(linKVValues))}
 	}
-	return Invocation{"cas", fmt.Appendf(nil, "[%d,[%d,%d]]", key, r.IntN(linKVValues), r.IntN(linKVValues))}
+	return Invocation{"cas", fmt.Appendf(nil, "[%d,[%d,%d]]", key, rng.IntN(linKVValues), rng.IntN(linKVValues))}
 }
 
-// key returns the group's key for the process, a new one if enough others have used the old.
-func (w *linKV) key(group, process int) int {
+// keyFor returns the group's key for the process, a new one if enough others have used the old.
+func (w *linKV) keyFor(group, process int) int {
 	for len(w.groups) <= group {
 		w.groups = append(w.groups, w.newGroup())
 	}
@@ -77,7 +77,7 @@ func (w *linKV) newGroup() linKVGroup {
 }
 
 func requestLinKV(inv Invocation) Exchange {
-	key, value := pair(inv.Value)
+	key, value := splitPair(inv.Value)
 	request, reply := body{"type": inv.F, "key": key}, Shape{Type: inv.F + "_ok"}
 	switch inv.F {
 	case "read":
@@ -85,13 +85,13 @@ func requestLinKV(inv Invocation) Exchange {
 	case "write":
 		request["value"] = value
 	case "cas":
-		request["from"], request["to"] = pair(value)
+		request["from"], request["to"] = splitPair(value)
 	}
 	return Exchange{request, reply}
 }
 
-// pair returns the two elements of an array that this package wrote.
-func pair(array json.RawMessage) (first, second json.RawMessage) {
-	both := raw.Unmarshal[[2]json.RawMessage](array)
-	return both[0], both[1]
+// splitPair returns the two elements of an array that this package wrote.
+func splitPair(array json.RawMessage) (first, second json.RawMessage) {
+	pair := raw.Unmarshal[[2]json.RawMessage](array)
+	return pair[0], pair[1]
 }

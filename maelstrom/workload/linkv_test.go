@@ -13,16 +13,16 @@ import (
 func TestLinKVOperations(t *testing.T) {
 	const nodes, seed = 3, 5
 	w := newWorkload(t, "lin-kv", Options{Nodes: nodes, Concurrency: 12})
-	r, kinds, users := rand.New(rand.NewPCG(seed, 1)), map[string]int{}, map[string][]int{}
+	rng, kinds, users := rand.New(rand.NewPCG(seed, 1)), map[string]int{}, map[string][]int{}
 	for i := range 12_000 {
-		by := Worker{Number: i % 12, Process: i%12 + i/4000*12} // each has three processes
-		inv := w.Next(r, by)
-		key, _ := pair(inv.Value)
-		if kinds[inv.F]++; (inv.F == "read") != (by.Number%6 < nodes) {
-			t.Fatalf("worker %d does a %s", by.Number, inv.F)
+		worker := Worker{Number: i % 12, Process: i%12 + i/4000*12} // each has three processes
+		inv := w.Next(rng, worker)
+		key, _ := splitPair(inv.Value)
+		if kinds[inv.F]++; (inv.F == "read") != (worker.Number%6 < nodes) {
+			t.Fatalf("worker %d does a %s", worker.Number, inv.F)
 		}
-		if !slices.Contains(users[string(key)], by.Process) {
-			users[string(key)] = append(users[string(key)], by.Process)
+		if !slices.Contains(users[string(key)], worker.Process) {
+			users[string(key)] = append(users[string(key)], worker.Process)
 		}
 	}
 	if kinds["read"] != 6000 || kinds["write"] < 1800 || kinds["write"] > 2200 {
@@ -32,20 +32,20 @@ func TestLinKVOperations(t *testing.T) {
 	if len(users) != 2 || len(users["0"]) != 18 {
 		t.Errorf("seed %d: keys and their processes: %v", seed, users)
 	}
-	next := string(w.Next(r, Worker{Number: 0, Process: 36}).Value) + string(w.Next(r, Worker{Number: 1, Process: 37}).Value) +
-		string(w.Next(r, Worker{Number: 2, Process: 38}).Value) + string(w.Next(r, Worker{Number: 0, Process: 36}).Value)
+	next := string(w.Next(rng, Worker{Number: 0, Process: 36}).Value) + string(w.Next(rng, Worker{Number: 1, Process: 37}).Value) +
+		string(w.Next(rng, Worker{Number: 2, Process: 38}).Value) + string(w.Next(rng, Worker{Number: 0, Process: 36}).Value)
 	if want := "[0,null][0,null][2,null][2,null]"; next != want {
 		t.Errorf("the 19th to 21st process get %s, want %s", next, want)
 	}
 }
 
-func TestLinKVConcurrency(t *testing.T) {
+func TestLinKVNeedsTwoClientsPerNode(t *testing.T) {
 	for _, c := range []struct {
 		nodes, clients int
-		fits           bool
+		valid          bool
 	}{{5, 10, true}, {5, 20, true}, {1, 2, true}, {5, 5, false}, {5, 15, false}, {0, 0, true}} {
 		want := fmt.Sprintf("must be a multiple of %d", 2*c.nodes)
-		if _, err := New("lin-kv", Options{Nodes: c.nodes, Concurrency: c.clients}); (err == nil) != c.fits ||
+		if _, err := New("lin-kv", Options{Nodes: c.nodes, Concurrency: c.clients}); (err == nil) != c.valid ||
 			err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%d nodes and %d clients: %v", c.nodes, c.clients, err)
 		}

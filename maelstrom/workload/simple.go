@@ -9,8 +9,8 @@ import (
 
 func newEcho() Workload {
 	return Workload{
-		Next: func(r *rand.Rand, _ Worker) Invocation {
-			return Invocation{"echo", fmt.Appendf(nil, `"Please echo %d"`, r.IntN(128))}
+		Next: func(rng *rand.Rand, _ Worker) Invocation {
+			return Invocation{"echo", fmt.Appendf(nil, `"Please echo %d"`, rng.IntN(128))}
 		},
 		Request: func(inv Invocation) Exchange {
 			return Exchange{body{"type": "echo", "echo": inv.Value}, Shape{Type: "echo_ok", Member: "echo", Whole: true}}
@@ -51,9 +51,9 @@ func newGSet() Workload {
 // newCounter returns the workload pn-counter, or g-counter if it only grows. Adds and reads are
 // equally likely, and a delta is one of -5 to 4. A g-counter draws again instead of subtracting.
 func newCounter(growsOnly bool) Workload {
-	next := func(r *rand.Rand, _ Worker) Invocation {
-		for r.IntN(2) != 0 {
-			if delta := r.IntN(10) - 5; delta >= 0 || !growsOnly {
+	next := func(rng *rand.Rand, _ Worker) Invocation {
+		for rng.IntN(2) != 0 {
+			if delta := rng.IntN(10) - 5; delta >= 0 || !growsOnly {
 				return Invocation{"add", fmt.Append(nil, delta)}
 			}
 		}
@@ -70,8 +70,8 @@ func newCounter(growsOnly bool) Workload {
 // readOrCount generates reads and as many operations f, whose values are 0, 1, 2 and so on.
 func readOrCount(f string) func(*rand.Rand, Worker) Invocation {
 	value := -1
-	return func(r *rand.Rand, _ Worker) Invocation {
-		if r.IntN(2) == 0 {
+	return func(rng *rand.Rand, _ Worker) Invocation {
+		if rng.IntN(2) == 0 {
 			return Invocation{F: "read"}
 		}
 		value++

@@ -19,28 +19,28 @@ func Topology(name string, nodes []string) (map[string][]string, error) {
 	}
 	for i, node := range nodes {
 		t[node] = []string{}
-		var near []int
+		var neighbors []int
 		switch name {
 		case "line":
-			near = []int{i - 1, i + 1}
+			neighbors = []int{i - 1, i + 1}
 		case "grid":
-			near = gridNeighbours(i, len(nodes))
+			neighbors = gridNeighbors(i, len(nodes))
 		case "tree", "tree2":
-			near = treeNeighbours(i, 2)
+			neighbors = treeNeighbors(i, 2)
 		case "tree3":
-			near = treeNeighbours(i, 3)
+			neighbors = treeNeighbors(i, 3)
 		case "tree4":
-			near = treeNeighbours(i, 4)
+			neighbors = treeNeighbors(i, 4)
 		case "total":
 			for j := range nodes {
 				if j != i {
-					near = append(near, j)
+					neighbors = append(neighbors, j)
 				}
 			}
 		default:
 			return nil, fmt.Errorf("unknown topology %q; available: %s", name, strings.Join(Topologies(), ", "))
 		}
-		for _, j := range near {
+		for _, j := range neighbors {
 			if j >= 0 && j < len(nodes) {
 				t[node] = append(t[node], nodes[j])
 			}
@@ -49,30 +49,30 @@ func Topology(name string, nodes []string) (map[string][]string, error) {
 	return t, nil
 }
 
-// gridNeighbours returns down, up, right, left.
-func gridNeighbours(i, n int) []int {
+// gridNeighbors returns down, up, right, left.
+func gridNeighbors(i, n int) []int {
 	side := 1
 	for side*side < n {
 		side++
 	}
-	near := []int{i + side, i - side}
+	neighbors := []int{i + side, i - side}
 	if i%side < side-1 {
-		near = append(near, i+1)
+		neighbors = append(neighbors, i+1)
 	}
 	if i%side > 0 {
-		near = append(near, i-1)
+		neighbors = append(neighbors, i-1)
 	}
-	return near
+	return neighbors
 }
 
-// treeNeighbours returns the parent, then the children.
-func treeNeighbours(i, children int) []int {
-	near := []int{}
+// treeNeighbors returns the parent, then the children.
+func treeNeighbors(i, children int) []int {
+	neighbors := []int{}
 	if i > 0 {
-		near = append(near, (i-1)/children)
+		neighbors = append(neighbors, (i-1)/children)
 	}
 	for c := range children {
-		near = append(near, i*children+1+c)
+		neighbors = append(neighbors, i*children+1+c)
 	}
-	return near
+	return neighbors
 }

@@ -8,37 +8,37 @@ import (
 
 // Transactions have 1 to 4 micro-operations, half of them writes; each key's values are 1 to 16 in order, and of the keys in use the
 // last is twice as likely as the one before.
-func TestTxn(t *testing.T) {
+func TestTxnOperations(t *testing.T) {
 	for _, name := range []string{"txn-list-append", "txn-rw-register"} {
 		w := newTxn(name, Options{})
-		r := rand.New(rand.NewPCG(1, 1))
-		lengths, written, writes, all := map[int]int{}, map[int]int{}, 0, 0
-		last := 0
+		rng := rand.New(rand.NewPCG(1, 1))
+		lengths, written, writes, total := map[int]int{}, map[int]int{}, 0, 0
+		onLastKey := 0
 		for range 10_000 {
 			var ops [][3]any
-			if err := json.Unmarshal(w.Next(r, Worker{}).Value, &ops); err != nil {
+			if err := json.Unmarshal(w.Next(rng, Worker{}).Value, &ops); err != nil {
 				t.Fatal(err)
 			}
 			lengths[len(ops)]++
 			for _, op := range ops {
 				key := int(op[1].(float64))
 				if key == w.keys[len(w.keys)-1] {
-					last++
+					onLastKey++
 				}
-				if all++; op[0] == "r" {
+				if total++; op[0] == "r" {
 					continue
 				}
 				writes++
-				if written[key]++; op[0] != w.write || int(op[2].(float64)) != written[key] || written[key] > txnWritesMax {
+				if written[key]++; op[0] != w.write || int(op[2].(float64)) != written[key] || written[key] > defaultMaxTxnWrites {
 					t.Fatalf("%s: %v is the write %d of its key", name, op, written[key])
 				}
 			}
 		}
-		if len(lengths) != txnLengthMax || lengths[1] < 2300 || lengths[4] < 2300 {
+		if len(lengths) != defaultMaxTxnLength || lengths[1] < 2300 || lengths[4] < 2300 {
 			t.Errorf("%s: lengths %v, want as many of each", name, lengths)
 		}
-		if writes < all*45/100 || writes > all*55/100 || last < all*45/100 || last > all*55/100 {
-			t.Errorf("%s: %d of %d write, %d use the last key; want a half", name, writes, all, last)
+		if writes < total*45/100 || writes > total*55/100 || onLastKey < total*45/100 || onLastKey > total*55/100 {
+			t.Errorf("%s: %d of %d write, %d use the last key; want a half", name, writes, total, onLastKey)
 		}
 	}
 }

@@ -32,16 +32,16 @@ type Workload struct {
 	Final Invocation // the operation that every worker does after recovery; zero: no such phase
 
 	// Next returns the next operation of a worker.
-	Next func(r *rand.Rand, by Worker) Invocation
+	Next func(rng *rand.Rand, worker Worker) Invocation
 	// Request returns the exchange that carries out an operation.
 	Request func(Invocation) Exchange
-	// Talk replaces Request where clients have state, and an operation takes any number of exchanges.
+	// NextExchange replaces Request where clients have state, and an operation takes any number of exchanges.
 	// It is given the value of the last reply, nil at first. It returns the next exchange, or the
 	// value of the successful operation, or neither if the client crashed. It fails on an invalid reply.
-	Talk func(by Worker, inv Invocation, heard json.RawMessage) (next *Exchange, value json.RawMessage, err error)
+	NextExchange func(worker Worker, inv Invocation, reply json.RawMessage) (next *Exchange, value json.RawMessage, err error)
 	// Finish is set where a worker does several operations in the final phase. It is called until
 	// there are no more, or the phase has taken 10 s. An Invocation without F is a pause.
-	Finish func(r *rand.Rand, by Worker) (inv Invocation, pause time.Duration, more bool)
+	Finish func(rng *rand.Rand, worker Worker) (inv Invocation, pause time.Duration, more bool)
 
 	// Idempotent names the operation that counts as failed when its outcome is unknown, if there is one.
 	Idempotent string

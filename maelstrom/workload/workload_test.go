@@ -11,11 +11,11 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-func names(n int) (all []string) {
+func nodeNames(n int) (names []string) {
 	for i := range n {
-		all = append(all, fmt.Sprintf("n%d", i))
+		names = append(names, fmt.Sprintf("n%d", i))
 	}
-	return all
+	return names
 }
 
 func TestTopologies(t *testing.T) {
@@ -35,33 +35,33 @@ func TestTopologies(t *testing.T) {
 		{"tree4", 6, "map[n0:[n1 n2 n3 n4] n1:[n0 n5] n2:[n0] n3:[n0] n4:[n0] n5:[n1]]"},
 		{"total", 3, "map[n0:[n1 n2] n1:[n0 n2] n2:[n0 n1]]"},
 	} {
-		got, err := Topology(c.name, names(c.n))
+		got, err := Topology(c.name, nodeNames(c.n))
 		if fmt.Sprint(got) != c.want || err != nil {
 			t.Errorf("Topology(%s, %d) = %v, %v, want %s", c.name, c.n, got, err, c.want)
 		}
 	}
-	if _, err := Topology("ring", names(3)); err == nil || !strings.Contains(err.Error(), "line, grid") {
+	if _, err := Topology("ring", nodeNames(3)); err == nil || !strings.Contains(err.Error(), "line, grid") {
 		t.Errorf("Topology(ring) fails with %v", err)
 	}
 }
 
 // Whoever is a neighbour has one; and everybody is connected.
-func TestTopologiesConnect(t *testing.T) {
+func TestTopologiesAreSymmetricAndConnected(t *testing.T) {
 	for _, name := range Topologies() {
 		for n := 2; n <= 30; n++ {
-			top, err := Topology(name, names(n))
+			topology, err := Topology(name, nodeNames(n))
 			if err != nil {
 				t.Fatal(err)
 			}
 			reached, todo := map[string]bool{"n0": true}, []string{"n0"}
 			for ; len(todo) > 0; todo = todo[1:] {
-				for _, near := range top[todo[0]] {
-					if !strings.Contains(fmt.Sprint(top[near], " "), todo[0]) {
-						t.Errorf("%s, %d: %s is a neighbour of %s, not the other way round", name, n, near, todo[0])
+				for _, neighbor := range topology[todo[0]] {
+					if !strings.Contains(fmt.Sprint(topology[neighbor], " "), todo[0]) {
+						t.Errorf("%s, %d: %s is a neighbour of %s, not the other way round", name, n, neighbor, todo[0])
 					}
-					if !reached[near] {
-						reached[near] = true
-						todo = append(todo, near)
+					if !reached[neighbor] {
+						reached[neighbor] = true
+						todo = append(todo, neighbor)
 					}
 				}
 			}
@@ -91,7 +91,7 @@ func TestExchanges(t *testing.T) {
 	} {
 		inv := Invocation{c.f, json.RawMessage(c.value)}
 		x := newWorkload(t, c.workload, Options{}).Request(inv)
-		request, result := string(raw.Marshal(x.Request)), read(x.Reply, inv, c.reply)
+		request, result := string(raw.Marshal(x.Request)), readReply(x.Reply, inv, c.reply)
 		if request != c.request || result != c.result {
 			t.Errorf("%+v: request %s, result %s", c, request, result)
 		}
@@ -116,9 +116,9 @@ func TestSetupAndFinal(t *testing.T) {
 
 // Half of broadcast's operations are reads, and no value is broadcast twice.
 func TestBroadcastOperations(t *testing.T) {
-	w, r, sent := newBroadcast(nil), rand.New(rand.NewPCG(1, 1)), 0
+	w, rng, sent := newBroadcast(nil), rand.New(rand.NewPCG(1, 1)), 0
 	for range 1000 {
-		if inv := w.Next(r, Worker{}); inv.F == "broadcast" && string(inv.Value) == fmt.Sprint(sent) {
+		if inv := w.Next(rng, Worker{}); inv.F == "broadcast" && string(inv.Value) == fmt.Sprint(sent) {
 			sent++
 		}
 	}
@@ -136,8 +136,8 @@ func newWorkload(t *testing.T, name string, o Options) Workload {
 	return w
 }
 
-// read returns the value that a shape reads from a reply, or the text of its error.
-func read(s Shape, inv Invocation, reply string) string {
+// readReply returns the value that a shape reads from a reply, or the text of its error.
+func readReply(s Shape, inv Invocation, reply string) string {
 	head, members, _ := network.ParseBody([]byte(reply))
 	value, err := s.Read(inv, head, []byte(reply), members)
 	if err != nil {
@@ -150,31 +150,31 @@ func read(s Shape, inv Invocation, reply string) string {
 // cannot have.
 func TestCounterOperations(t *testing.T) {
 	for name, want := range map[string]struct {
-		adds float64 // of all operations
-		low  int
+		adds     float64 // of all operations
+		minDelta int
 	}{"g-counter": {1. / 3, 0}, "pn-counter": {1. / 2, -5}} {
 		w := newWorkload(t, name, Options{})
-		const all = 30_000
-		r, deltas, adds := rand.New(rand.NewPCG(1, 2)), map[string]int{}, 0
-		for range all {
-			if inv := w.Next(r, Worker{}); inv.F == "add" {
+		const total = 30_000
+		rng, deltas, adds := rand.New(rand.NewPCG(1, 2)), map[string]int{}, 0
+		for range total {
+			if inv := w.Next(rng, Worker{}); inv.F == "add" {
 				adds++
 				deltas[string(inv.Value)]++
 			} else if inv.F != "read" || inv.Value != nil {
 				t.Fatalf("%s: %+v", name, inv)
 			}
 		}
-		if got := float64(adds) / all; got < want.adds-0.02 || got > want.adds+0.02 {
+		if got := float64(adds) / total; got < want.adds-0.02 || got > want.adds+0.02 {
 			t.Errorf("%s: %.3f of the operations are adds, want %.3f", name, got, want.adds)
 		}
-		even := adds / (5 - want.low)
-		for delta := want.low; delta < 5; delta++ {
-			if count := deltas[fmt.Sprint(delta)]; count < even*8/10 || count > even*12/10 {
-				t.Errorf("%s: %d adds of %d, want about %d", name, count, delta, even)
+		perDelta := adds / (5 - want.minDelta)
+		for delta := want.minDelta; delta < 5; delta++ {
+			if count := deltas[fmt.Sprint(delta)]; count < perDelta*8/10 || count > perDelta*12/10 {
+				t.Errorf("%s: %d adds of %d, want about %d", name, count, delta, perDelta)
 			}
 		}
-		if len(deltas) != 5-want.low {
-			t.Errorf("%s: deltas %v, want %d to 4", name, deltas, want.low)
+		if len(deltas) != 5-want.minDelta {
+			t.Errorf("%s: deltas %v, want %d to 4", name, deltas, want.minDelta)
 		}
 		if w.Idempotent != "" || w.Reusable || !w.IgnoresErrors {
 			t.Errorf("%s: to upstream's clients every error is one of which nobody knows", name)
@@ -182,7 +182,7 @@ func TestCounterOperations(t *testing.T) {
 	}
 }
 
-func TestShapes(t *testing.T) {
+func TestShapeRead(t *testing.T) {
 	inv := Invocation{"f", json.RawMessage("7")}
 	for _, c := range []struct {
 		shape      Shape
@@ -209,7 +209,7 @@ func TestShapes(t *testing.T) {
 		{Shape{Type: "f_ok", Member: "m", Array: true}, `{"type":"f_ok","m":"[3]"}`,
 			`the field "m" of f_ok must be an array, not "[3]"`},
 	} {
-		if got := read(c.shape, inv, c.body); got != c.want {
+		if got := readReply(c.shape, inv, c.body); got != c.want {
 			t.Errorf("Read(%s) = %s, want %s", c.body, got, c.want)
 		}
 	}
