@@ -9,14 +9,14 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// The bank's accounts are named "0" to "7". They open with 10 to 80, so that some are soon empty.
+// The bank's accounts are named "0" to "7". They open with 10 to 80, so that some soon run empty.
 const (
 	BankAccounts    = 8
-	bankOpeningStep = 10 // times the account's number and one
-	maxBankAmount   = 20 // an amount is 1 to that
+	bankOpeningStep = 10 // account n opens with n+1 times this
+	maxBankAmount   = 20 // amounts range from 1 to this
 )
 
-// BankOpening returns what every account opens with, by its number.
+// BankOpening returns the opening balances, indexed by account number.
 func BankOpening() (opening [BankAccounts]int64) {
 	for i := range opening {
 		opening[i] = int64(bankOpeningStep * (i + 1))
@@ -24,33 +24,36 @@ func BankOpening() (opening [BankAccounts]int64) {
 	return opening
 }
 
-// BankValue is the value of an operation of bank that moves or reserves money.
+// A BankValue is the value of a bank operation that moves or reserves money.
 type BankValue struct {
-	ID     string `json:"id"`               // an operation that is asked for again has the same
-	From   string `json:"from,omitempty"`   // of transfer and hold
-	To     string `json:"to,omitempty"`     // "
-	Amount int64  `json:"amount,omitempty"` // "
-	Hold   string `json:"hold,omitempty"`   // the id of one, of capture, void and refund
+	ID     string `json:"id"`               // a repeated request has the same ID
+	From   string `json:"from,omitempty"`   // for transfer and hold
+	To     string `json:"to,omitempty"`     // for transfer and hold
+	Amount int64  `json:"amount,omitempty"` // for transfer and hold
+	Hold   string `json:"hold,omitempty"`   // the hold's ID, for capture, void and refund
 }
 
-// How much the workload bank remembers: holds that nobody asked to end yet, holds that somebody did, few, so that several
-// want the same one, and operations that may be asked for again.
+// These limit the lists in a bank. It remembers only a few settled holds, so that several requests
+// compete for the same one.
 const (
 	maxOpenHolds    = 32
 	maxSettledHolds = 4
 	maxRepeatable   = 16
 )
 
-// bank is after Jepsen's test of that name: transfers between accounts, and reads of all balances. It has holds besides,
-// and asks for the same again, as a client does who had no answer: that must not be a second effect. Of 16 operations
-// 5 are reads, 4 transfers, 2 holds, 2 captures, one each a void and a refund, and one is what was asked for before. Of
-// the captures and voids 2 of 3 are of the oldest hold that is open, the others of one that somebody has asked to end.
+// A bank generates a workload that is based on Jepsen's bank test, with transfers between accounts
+// and reads of all balances. It adds holds. It also repeats requests, like a client that got no
+// reply, and a repeat must have no second effect.
+//
+// On average, 16 operations consist of 5 reads, 4 transfers, 2 holds, 2 captures, 1 void, 1 refund
+// and 1 repeat. Two thirds of the captures and voids target the oldest open hold, and the rest
+// target a hold that an earlier request has already tried to settle.
 type bank struct {
 	lastID   int
-	open     []string     // holds, the newest
-	settled  []string     // "
-	captured []string     // holds, the newest of which capture was asked
-	recent   []Invocation // the newest
+	open     []string     // the newest holds without a capture or void request
+	settled  []string     // the newest holds with a capture or void request
+	captured []string     // the newest holds with a capture request
+	recent   []Invocation // the newest requests, which may be repeated
 }
 
 func newBank() Workload {
@@ -89,7 +92,7 @@ func (b *bank) Next(rng *rand.Rand, _ Worker) Invocation {
 	return b.recent[rng.IntN(len(b.recent))]
 }
 
-// pickHoldToSettle draws a hold that is to end.
+// pickHoldToSettle returns the hold for the next capture or void.
 func (b *bank) pickHoldToSettle(rng *rand.Rand) string {
 	if len(b.open) == 0 || len(b.settled) > 0 && rng.IntN(3) == 0 {
 		return b.settled[rng.IntN(len(b.settled))]
@@ -100,7 +103,7 @@ func (b *bank) pickHoldToSettle(rng *rand.Rand) string {
 	return hold
 }
 
-// newPayment draws an operation with two accounts.
+// newPayment returns a transfer or a hold of a random amount between two different accounts.
 func (b *bank) newPayment(rng *rand.Rand, f string) Invocation {
 	from, to := rng.IntN(BankAccounts), rng.IntN(BankAccounts-1)
 	if to >= from {
@@ -109,6 +112,7 @@ func (b *bank) newPayment(rng *rand.Rand, f string) Invocation {
 	return b.newRequest(f, BankValue{From: strconv.Itoa(from), To: strconv.Itoa(to), Amount: 1 + rng.Int64N(maxBankAmount)})
 }
 
+// newRequest gives v the next ID, and remembers the request so that it can be repeated.
 func (b *bank) newRequest(f string, v BankValue) Invocation {
 	b.lastID++
 	v.ID = strconv.Itoa(b.lastID)
@@ -117,7 +121,7 @@ func (b *bank) newRequest(f string, v BankValue) Invocation {
 	return inv
 }
 
-// appendBounded appends one, and forgets the first of more than that.
+// appendBounded appends item, and drops the oldest items beyond the limit.
 func appendBounded[T any](items []T, item T, limit int) []T {
 	items = append(items, item)
 	return items[max(0, len(items)-limit):]
@@ -127,6 +131,7 @@ func requestBank(inv Invocation) Exchange {
 	if inv.F == "read" {
 		return Exchange{body{"type": "read"}, Shape{Type: "read_ok", Member: "balances"}}
 	}
+	// Insert the type as the first member of the value's object.
 	request := fmt.Appendf(nil, `{"type":%q,%s`, inv.F, inv.Value[1:])
 	return Exchange{json.RawMessage(request), Shape{Type: inv.F + "_ok"}}
 }

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// Operations are of all kinds; what has an id that was there is word for word what had it before; what is done to a hold
-// names one that was asked for.
+// The bank generates every kind of operation. A repeated ID has exactly the same request as before,
+// and a capture, void or refund refers to an earlier hold.
 func TestBankOperations(t *testing.T) {
 	const seed = 7
 	rng := rand.New(rand.NewPCG(seed, 1))

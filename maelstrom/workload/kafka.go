@@ -15,7 +15,7 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// Kafka's clients do what Jepsen's do (jepsen/tests/kafka.clj), and as often.
+// These constants give the clients the same mix of operations as Jepsen's (jepsen/tests/kafka.clj).
 const (
 	kafkaKeys, kafkaWrites             = 10, 16                 // keys in use, and messages to each, if nobody says
 	kafkaRate, kafkaClients            = 5, 5                   // operations a second, and clients, "
@@ -25,34 +25,39 @@ const (
 	kafkaSendFormat, kafkaSendOKFormat = `[["send",%s,%s]]`, `[["send",%s,[%s,%s]]]`
 )
 
-// kafka keeps logs, one for each key. A client sends a message to one, which gets an offset; is assigned some, where it
-// reads on from what was committed, or where it was; polls what is new in those, and commits that it has. At times one
-// crashes, and a fresh one takes its place. In the end each worker reads everything from the beginning.
+// A kafka generates the workload of append-only logs, one for each key. Its operations are:
+//   - send appends a message to a log, and returns the message's offset.
+//   - assign selects the keys that a client polls. The client resumes at its own position in a key,
+//     or else at the committed offset.
+//   - poll fetches the new messages of the assigned keys, and commits their offsets.
+//   - crash replaces the client with a new one.
 //
-// It differs from Jepsen's in one thing: a client that is assigned nothing does not poll, but is assigned something.
+// In the final phase, each worker reads all logs from the beginning. Unlike in Jepsen, a client
+// without keys does an assign instead of a poll.
 type kafka struct {
-	crashProbability float64 // probability that an operation is a crash
+	crashProbability float64
 	maxWrites        int
-	keys             []int       // in use
-	newestKey        int         // key that came into use
-	written          map[int]int // messages, by key
-	pending          Invocation  // that was drawn; its F is "" if it was done
-	pendingKey       string      // of next
-	maxOffsets       map[string]int64
-	unpolled         map[string]int64 // of newest, keys whose newest message nobody has polled
-	committed        map[string]int64 // the highest offsets that anybody wanted to commit
-	consumers        map[int]*consumer
+	keys             []int // the active keys
+	newestKey        int
+	written          map[int]int // the number of messages sent to each key
+	pending          Invocation  // the next send or poll; F is "" if none has been generated
+	pendingKey       string
+	// These maps are indexed by key. maxOffsets has the highest offset that a reply has reported.
+	maxOffsets map[string]int64
+	unpolled   map[string]int64 // the entries of maxOffsets that no client has polled yet
+	committed  map[string]int64 // the highest offset that any client has tried to commit
+	consumers  map[int]*consumer
 }
 
-// consumer is what a worker's client remembers.
+// A consumer is the state of one worker's client.
 type consumer struct {
 	process       int
-	nextOffsets   map[string]int64 // offsets to be polled, of the keys that it is assigned
-	polled        json.RawMessage  // messages that are to be committed; nil: none
-	polledOffsets map[string]int64 // of polled
+	nextOffsets   map[string]int64 // the next offset to poll in each assigned key
+	polled        json.RawMessage  // the messages of the current poll, or nil before its reply
+	polledOffsets map[string]int64 // the highest offset of each key in polled
 
-	remaining map[string]int64 // offsets that it has still to see in the last phase; nil before
-	paused    bool             // since the last poll
+	remaining map[string]int64 // the offsets that it must still reach in the final phase; nil before that
+	paused    bool             // it has paused since its last final poll
 }
 
 func newKafka(o Options) *kafka {
@@ -71,7 +76,7 @@ func (k *kafka) consumerFor(worker Worker) *consumer {
 		c = &consumer{}
 		k.consumers[worker.Number] = c
 	}
-	if c.process != worker.Process { // it is another client
+	if c.process != worker.Process { // a new client has replaced the old one, and has no keys
 		c.process, c.nextOffsets = worker.Process, nil
 	}
 	return c
@@ -103,8 +108,9 @@ func (k *kafka) Next(rng *rand.Rand, worker Worker) Invocation {
 	return next
 }
 
-// randomSendOrPoll draws a send or a poll, and its key, as Elle does for transactions (wr-txns): each key in use is twice as likely as
-// the one before, and one that has all its messages is replaced.
+// randomSendOrPoll returns a send or a poll, and sets k.pendingKey. It picks the key like Elle's
+// wr-txns, where each active key is twice as likely as the previous one. A key that has reached
+// maxWrites is replaced by a new one.
 func (k *kafka) randomSendOrPoll(rng *rand.Rand) Invocation {
 	for {
 		i := len(k.keys) - 1
@@ -149,7 +155,8 @@ func (k *kafka) Finish(rng *rand.Rand, worker Worker) (inv Invocation, pause tim
 	}
 }
 
-// NextExchange continues an operation. It fails on a reply that no log can give.
+// NextExchange implements [Workload.NextExchange]. It fails on a reply that no correct log could
+// give.
 func (k *kafka) NextExchange(worker Worker, inv Invocation, reply json.RawMessage) (*Exchange, json.RawMessage, error) {
 	c := k.consumerFor(worker)
 	switch inv.F {
@@ -160,13 +167,13 @@ func (k *kafka) NextExchange(worker Worker, inv Invocation, reply json.RawMessag
 	case "poll":
 		return k.poll(c, reply)
 	}
-	return nil, nil, nil // it crashes
+	return nil, nil, nil // a crash
 }
 
 func (k *kafka) send(inv Invocation, reply json.RawMessage) (*Exchange, json.RawMessage, error) {
 	key, message, err := ReadSend(inv.Value, false)
 	if err != nil {
-		panic("workload: " + err.Error()) // our own operation
+		panic("workload: " + err.Error()) // we generated the value ourselves
 	}
 	if reply == nil {
 		return &Exchange{body{"type": "send", "key": key, "msg": message.Message},
@@ -186,7 +193,7 @@ func (k *kafka) send(inv Invocation, reply json.RawMessage) (*Exchange, json.Raw
 func (k *kafka) assign(c *consumer, inv Invocation, reply json.RawMessage) (*Exchange, json.RawMessage, error) {
 	keys := raw.Unmarshal[[]string](inv.Value)
 	var committed map[string]int64
-	if c.remaining == nil { // otherwise it begins at the beginning, and nobody is asked
+	if c.remaining == nil { // in the final phase, the client starts at 0 without asking the node
 		if reply == nil {
 			return &Exchange{body{"type": "list_committed_offsets", "keys": keys},
 				Shape{Type: "list_committed_offsets_ok", Member: "offsets"}}, nil, nil
@@ -196,7 +203,7 @@ func (k *kafka) assign(c *consumer, inv Invocation, reply json.RawMessage) (*Exc
 				"must map keys to integers, not %.80s", reply)
 		}
 		for _, key := range slices.Sorted(maps.Keys(committed)) {
-			maxValid := int64(0) // behind the last that was committed: who answers that, and begins there, misses nothing
+			maxValid := int64(0) // a node may return the offset after the last committed one
 			if highest, ok := k.committed[key]; ok {
 				maxValid = highest + 1
 			}
@@ -219,6 +226,8 @@ func (k *kafka) assign(c *consumer, inv Invocation, reply json.RawMessage) (*Exc
 	return nil, inv.Value, nil
 }
 
+// poll is called up to three times for an operation. It first sends the poll, then commits the
+// offsets if the reply had messages, and finally returns the operation's value.
 func (k *kafka) poll(c *consumer, reply json.RawMessage) (*Exchange, json.RawMessage, error) {
 	if reply == nil {
 		c.polled = nil
@@ -256,7 +265,8 @@ func highestOffsets(messages map[string][]Stored) map[string]int64 {
 	return offsets
 }
 
-// advancePastPolled lets a client go on behind what it has polled and committed.
+// advancePastPolled moves the client's positions past the messages that it has polled and
+// committed.
 func (k *kafka) advancePastPolled(c *consumer) {
 	for key, offset := range c.polledOffsets {
 		c.nextOffsets[key] = max(c.nextOffsets[key], offset+1)
@@ -270,7 +280,7 @@ func (k *kafka) advancePastPolled(c *consumer) {
 	}
 }
 
-// Stored is a message in a log of kafka, in JSON [offset, message].
+// Stored is an entry of a kafka log. In JSON it is [offset, message].
 type Stored struct {
 	Offset  int64
 	Message json.RawMessage
@@ -292,7 +302,8 @@ func (s *Stored) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// ReadSend returns the key and the message of a send's value, and of one that was ok the offset.
+// ReadSend parses the value of a send. If ok is set, the value is from a successful completion, and
+// includes the offset.
 func ReadSend(value json.RawMessage, ok bool) (key string, message Stored, err error) {
 	var sent [][]json.RawMessage
 	if json.Unmarshal(value, &sent) != nil || len(sent) != 1 || len(sent[0]) != 3 || json.Unmarshal(sent[0][1], &key) != nil {
@@ -307,7 +318,7 @@ func ReadSend(value json.RawMessage, ok bool) (key string, message Stored, err e
 	return key, message, err
 }
 
-// ReadPoll returns the messages by key in the value of a poll that was ok.
+// ReadPoll parses the value of a successful poll, and returns the messages by key.
 func ReadPoll(value json.RawMessage) (messages map[string][]Stored, err error) {
 	var polled [][]json.RawMessage
 	if json.Unmarshal(value, &polled) != nil || len(polled) != 1 || len(polled[0]) != 2 {

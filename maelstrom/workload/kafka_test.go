@@ -15,19 +15,19 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// broker answers kafka's clients at once, as a node that is right.
+// A broker is a correct in-memory node for kafka's clients.
 type broker struct {
 	t         *testing.T
 	logs      map[string][]json.RawMessage
 	committed map[string]int64
-	requests  []string // requests, as JSON
+	requests  []string // as JSON
 }
 
 func newBroker(t *testing.T) *broker {
 	return &broker{t, map[string][]json.RawMessage{}, map[string]int64{}, nil}
 }
 
-// execute carries out an operation, and returns its value; nil: its client is gone.
+// execute performs an operation and returns its value, or nil if the client crashed.
 func (b *broker) execute(k *kafka, worker Worker, inv Invocation) json.RawMessage {
 	b.t.Helper()
 	var reply json.RawMessage
@@ -47,6 +47,7 @@ func (b *broker) execute(k *kafka, worker Worker, inv Invocation) json.RawMessag
 	}
 }
 
+// handle returns the value of the reply to a request, or nil if the reply has none.
 func (b *broker) handle(request json.RawMessage) json.RawMessage {
 	var req struct {
 		Type, Key string
@@ -85,7 +86,8 @@ func (b *broker) handle(request json.RawMessage) json.RawMessage {
 	return raw.Marshal(result)
 }
 
-// A client polls from where it is: where it was, what was committed, or the beginning; and commits what it has.
+// A client polls from its own position, or else from the committed offset or the beginning. It
+// commits the offsets that it has polled.
 func TestKafkaClientPollsAndCommits(t *testing.T) {
 	k, b, poll := newKafka(Options{}), newBroker(t), Invocation{"poll", json.RawMessage(`[["poll"]]`)}
 	first, second := Worker{0, 0}, Worker{0, 5}
@@ -119,8 +121,9 @@ func TestKafkaClientPollsAndCommits(t *testing.T) {
 	}
 }
 
-// Operations are as frequent as Jepsen's, but that who has crashed is assigned something; no message is sent twice, no key gets too many; and in the end every worker reads
-// every log from the beginning, and is done.
+// Operations are as frequent as in Jepsen, except for an extra assign after each crash. No message
+// is sent twice, and no key exceeds its limit. In the final phase, every worker reads all logs from
+// the beginning and then stops.
 func TestKafkaOperations(t *testing.T) {
 	const seed, workers, operations = 7, 4, 6000
 	rng, b := rand.New(rand.NewPCG(seed, 1)), newBroker(t)
@@ -182,7 +185,7 @@ func TestKafkaOperations(t *testing.T) {
 	}
 }
 
-// Who has crashed at one of the last polls rests before the next.
+// If a final poll crashes the client, the worker pauses before it tries again.
 func TestKafkaPausesBetweenFinalPolls(t *testing.T) {
 	rng, k := rand.New(rand.NewPCG(7, 1)), newKafka(Options{})
 	k.maxOffsets["9"] = 3

@@ -11,26 +11,27 @@ import (
 )
 
 const (
-	linKVValues    = 5  // that are written: 0 to 4
-	linKVProcesses = 20 // that use a key, until another takes its place: so many operations of unknown end are the most that it has
-	linKVNodes     = 5  // unless Options say how many there are
+	linKVValues    = 5  // the values range from 0 to 4
+	linKVProcesses = 20 // processes per key, which limits its operations with an unknown outcome
+	linKVNodes     = 5  // the default number of nodes
 )
 
-// linKV has keys that are read, written and compared and set. Each key belongs to a group of workers, two for each node: the
-// first half reads, the others write once and compare and set twice of three times, as in Jepsen's test of a linearizable
-// register. Upstream numbers the readers through all groups, so that none but the first has any; here each has them.
+// A linKV generates reads, writes and cas operations, as in Jepsen's linearizable register test.
+// Each key belongs to a group of workers, with two workers per node. The first half of a group
+// reads. The second half writes one third of the time, and otherwise does a cas. Upstream numbers
+// the readers across all groups, so only its first group has any. Here every group has readers.
 //
-// The value of an operation is the key and what is asked or answered: [3,null], a read that is ok [3,1], a write [3,1], a cas
-// [3,[1,4]].
+// An operation's value is a pair of the key and an argument or result: [3,null] for a read, [3,1]
+// for a successful read or a write, and [3,[1,4]] for a cas.
 type linKV struct {
 	nodes  int
 	groups []linKVGroup
-	keys   int // so many were used
+	keys   int // the number of keys used so far
 }
 
 type linKVGroup struct {
 	key       int
-	processes []int // that have used it
+	processes []int // the processes that have used the key
 }
 
 func newLinKV(o Options) (Workload, error) {
@@ -56,7 +57,8 @@ func (w *linKV) Next(rng *rand.Rand, worker Worker) Invocation {
 	return Invocation{"cas", fmt.Appendf(nil, "[%d,[%d,%d]]", key, rng.IntN(linKVValues), rng.IntN(linKVValues))}
 }
 
-// keyFor returns the group's key for the process, a new one if enough others have used the old.
+// keyFor returns the group's current key. It switches to a new key if process would exceed the
+// limit of linKVProcesses.
 func (w *linKV) keyFor(group, process int) int {
 	for len(w.groups) <= group {
 		w.groups = append(w.groups, w.newGroup())

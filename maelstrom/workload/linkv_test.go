@@ -8,14 +8,15 @@ import (
 	"testing"
 )
 
-// Each group of clients has a key: the first half reads it, the others write, and do twice as many cas. A key is used by 20
-// processes.
+// Each group of workers shares a key. The first half reads it, and the second half does twice as
+// many cas operations as writes. At most 20 processes use a key.
 func TestLinKVOperations(t *testing.T) {
 	const nodes, seed = 3, 5
 	w := newWorkload(t, "lin-kv", Options{Nodes: nodes, Concurrency: 12})
 	rng, kinds, users := rand.New(rand.NewPCG(seed, 1)), map[string]int{}, map[string][]int{}
 	for i := range 12_000 {
-		worker := Worker{Number: i % 12, Process: i%12 + i/4000*12} // each has three processes
+		// Each worker goes through three processes.
+		worker := Worker{Number: i % 12, Process: i%12 + i/4000*12}
 		inv := w.Next(rng, worker)
 		key, _ := splitPair(inv.Value)
 		if kinds[inv.F]++; (inv.F == "read") != (worker.Number%6 < nodes) {
@@ -28,7 +29,7 @@ func TestLinKVOperations(t *testing.T) {
 	if kinds["read"] != 6000 || kinds["write"] < 1800 || kinds["write"] > 2200 {
 		t.Errorf("seed %d: operations %v, want 6000 reads, and about 2000 writes", seed, kinds)
 	}
-	// 18 processes of each group fit into one key.
+	// Each group has had 18 processes, so it still uses its first key.
 	if len(users) != 2 || len(users["0"]) != 18 {
 		t.Errorf("seed %d: keys and their processes: %v", seed, users)
 	}

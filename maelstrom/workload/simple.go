@@ -38,7 +38,7 @@ func newBroadcast(topology map[string][]string) Workload {
 	}
 }
 
-// newGSet returns the workload of a set that only grows.
+// newGSet returns the workload of a grow-only set.
 func newGSet() Workload {
 	return Workload{
 		Final:         Invocation{F: "read"},
@@ -48,8 +48,9 @@ func newGSet() Workload {
 	}
 }
 
-// newCounter returns the workload pn-counter, or g-counter if it only grows. Adds and reads are
-// equally likely, and a delta is one of -5 to 4. A g-counter draws again instead of subtracting.
+// newCounter returns the workload pn-counter, or g-counter if growsOnly is set. Adds and reads are
+// equally likely, and a delta ranges from -5 to 4. A g-counter discards a negative delta and picks
+// another operation.
 func newCounter(growsOnly bool) Workload {
 	next := func(rng *rand.Rand, _ Worker) Invocation {
 		for rng.IntN(2) != 0 {
@@ -67,7 +68,8 @@ func newCounter(growsOnly bool) Workload {
 	}
 }
 
-// readOrCount generates reads and as many operations f, whose values are 0, 1, 2 and so on.
+// readOrCount generates reads and operations f with equal probability. The values of f are 0, 1, 2
+// and so on.
 func readOrCount(f string) func(*rand.Rand, Worker) Invocation {
 	value := -1
 	return func(rng *rand.Rand, _ Worker) Invocation {

@@ -5,13 +5,14 @@ import (
 	"strings"
 )
 
-// Topologies are the names that Topology knows.
+// Topologies returns the names that Topology accepts.
 func Topologies() []string {
 	return []string{"line", "grid", "tree", "tree2", "tree3", "tree4", "total"}
 }
 
-// Topology returns each node's neighbours, as Maelstrom's: a line; a grid of side ⌈√n⌉ row by row; a tree in the order of
-// a heap, with two to four children each; or everybody.
+// Topology returns each node's neighbors in the named topology, as upstream Maelstrom computes
+// them. A grid has the side ⌈√n⌉ and is filled row by row. A tree is in heap order, with two to
+// four children per node, and total connects all nodes. It fails if the name is unknown.
 func Topology(name string, nodes []string) (map[string][]string, error) {
 	t := map[string][]string{}
 	if name == "line" && len(nodes) == 1 {
@@ -49,7 +50,8 @@ func Topology(name string, nodes []string) (map[string][]string, error) {
 	return t, nil
 }
 
-// gridNeighbors returns down, up, right, left.
+// gridNeighbors returns the indexes below, above, right of and left of node i. Some may be out of
+// range.
 func gridNeighbors(i, n int) []int {
 	side := 1
 	for side*side < n {
@@ -65,7 +67,7 @@ func gridNeighbors(i, n int) []int {
 	return neighbors
 }
 
-// treeNeighbors returns the parent, then the children.
+// treeNeighbors returns the indexes of node i's parent and children. Some may be out of range.
 func treeNeighbors(i, children int) []int {
 	neighbors := []int{}
 	if i > 0 {

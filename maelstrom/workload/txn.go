@@ -6,22 +6,24 @@ import (
 	"math/rand/v2"
 )
 
-// What transactions are like unless the options say otherwise.
+// The defaults for the corresponding Options.
 const (
 	defaultTxnKeys      = 10
 	defaultMaxTxnLength = 4
 	defaultMaxTxnWrites = 16
 )
 
-// txn is the workload txn-list-append, or txn-rw-register. Transactions have 1 to maxLength micro-operations, as many reads as writes,
-// on a few keys at a time, each of which is twice as likely as the one before. The values that are written to a key are 1, 2, 3 and
-// so on, so that a read tells who wrote it; after maxWrites of them another key takes its place. That is Elle's generator.
+// A txn generates the workloads txn-list-append and txn-rw-register, like Elle's generator. A
+// transaction has 1 to maxLength micro-operations, and reads and writes are equally likely. A few
+// keys are active at a time, and each is twice as likely as the previous one. The values that are
+// written to a key are 1, 2, 3 and so on, so a read identifies its writer. After maxWrites values,
+// a new key replaces it.
 type txn struct {
-	write                string // the name of that micro-operation
+	write                string // the name of the write micro-operation, "append" or "w"
 	maxLength, maxWrites int
-	keys                 []int // in use
-	written              []int // by place in keys: how many values
-	nextKey              int   // key
+	keys                 []int // the active keys
+	written              []int // the number of values written to each key in keys
+	nextKey              int
 }
 
 func newTxn(name string, o Options) *txn {
@@ -53,7 +55,7 @@ func (t *txn) Next(rng *rand.Rand, _ Worker) Invocation {
 	return Invocation{"txn", value}
 }
 
-// appendRandomOp appends a micro-operation.
+// appendRandomOp appends a micro-operation as JSON.
 func (t *txn) appendRandomOp(rng *rand.Rand, b []byte) []byte {
 	for {
 		read, slot := rng.IntN(2) == 0, t.randomSlot(rng)
@@ -69,7 +71,8 @@ func (t *txn) appendRandomOp(rng *rand.Rand, b []byte) []byte {
 	}
 }
 
-// randomSlot returns a place in keys: the last with a probability of about a half, the one before with a quarter.
+// randomSlot returns an index in t.keys. The last has a probability of about 1/2, the one before it
+// 1/4, and so on.
 func (t *txn) randomSlot(rng *rand.Rand) int {
 	for {
 		for slot := len(t.keys) - 1; slot >= 0; slot-- {

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// Transactions have 1 to 4 micro-operations, half of them writes; each key's values are 1 to 16 in order, and of the keys in use the
-// last is twice as likely as the one before.
+// Transactions have 1 to 4 micro-operations, half of which are writes. The values of each key count
+// from 1 to at most 16, and the last active key gets about half of the operations.
 func TestTxnOperations(t *testing.T) {
 	for _, name := range []string{"txn-list-append", "txn-rw-register"} {
 		w := newTxn(name, Options{})

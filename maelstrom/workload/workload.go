@@ -14,33 +14,34 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// An Invocation is an operation that is wanted.
+// An Invocation is an operation for a client to perform.
 type Invocation struct {
 	F     string
-	Value json.RawMessage // nil: none
+	Value json.RawMessage // nil if the operation has no argument
 }
 
-// A Worker is who does operations, one at a time.
+// A Worker performs operations, one at a time.
 type Worker struct {
-	Number  int // from 0
-	Process int // grows by the number of workers each time it is not known whether an operation happened
+	Number  int // starts at 0
+	Process int // increases by the number of workers after each unknown outcome
 }
 
 // A Workload generates operations and says how they are requested. It is not safe for concurrent use.
 type Workload struct {
-	Setup any        // the request that each node gets before the operations start; nil: none
-	Final Invocation // the operation that every worker does after recovery; zero: no such phase
+	Setup any        // the request that each node gets before the operations start, or nil
+	Final Invocation // every worker's operation after recovery, or zero for no final phase
 
 	// Next returns the next operation of a worker.
 	Next func(rng *rand.Rand, worker Worker) Invocation
 	// Request returns the exchange that carries out an operation.
 	Request func(Invocation) Exchange
-	// NextExchange replaces Request where clients have state, and an operation takes any number of exchanges.
-	// It is given the value of the last reply, nil at first. It returns the next exchange, or the
-	// value of the successful operation, or neither if the client crashed. It fails on an invalid reply.
+	// NextExchange replaces Request if clients have state and an operation takes any number of
+	// exchanges. reply is the value of the previous reply, or nil on the first call. It returns the
+	// next exchange, or the value of the successful operation, or neither if the client crashed. It
+	// fails on an invalid reply.
 	NextExchange func(worker Worker, inv Invocation, reply json.RawMessage) (next *Exchange, value json.RawMessage, err error)
-	// Finish is set where a worker does several operations in the final phase. It is called until
-	// there are no more, or the phase has taken 10 s. An Invocation without F is a pause.
+	// Finish is set if a worker does several operations in the final phase. It is called until more
+	// is false, or until the phase has taken 10 s. An Invocation without F is a pause.
 	Finish func(rng *rand.Rand, worker Worker) (inv Invocation, pause time.Duration, more bool)
 
 	// Idempotent names the operation that counts as failed when its outcome is unknown, if there is one.
@@ -58,35 +59,37 @@ type Exchange struct {
 	Reply   Shape
 }
 
-// Options are what a workload may need to know of a run. Zero is what is usual.
+// Options configures a workload. Zero fields select the defaults.
 type Options struct {
-	Topology     map[string][]string // that the nodes of broadcast are told
+	Topology     map[string][]string // the neighbors that broadcast sends to the nodes
 	Nodes        int
-	Concurrency  int     // workers
+	Concurrency  int     // the number of workers
 	Rate         float64 // operations per second
-	Keys         int     // in use at once: txn-list-append, txn-rw-register, kafka
-	TxnLengthMax int     // micro-operations: txn-list-append, txn-rw-register
-	WritesMax    int     // to a key: the same, and kafka
+	Keys         int     // the number of active keys, for transactions and kafka
+	TxnLengthMax int     // the maximum number of micro-operations in a transaction
+	WritesMax    int     // the maximum number of writes per key, for transactions and kafka
 }
 
-// A Shape is what a reply must look like: closed, as upstream's schemas are.
+// A Shape is the schema of a reply. As in upstream's schemas, extra members are not allowed.
 type Shape struct {
 	Type   string
-	Member string // that it must have besides; "": none
-	Whole  bool   // the operation's value is the whole body; otherwise the member's, or the invocation's if there is none
+	Member string // the one required member besides the protocol's, or "" for none
+	Whole  bool   // the operation's value is the whole body instead of Member's value
 
-	Array, Integer bool // what the member must be; null is an empty array, as upstream has it: Go writes a nil slice so
+	// Array and Integer constrain the member's type. As in upstream, null counts as an empty array,
+	// because Go encodes a nil slice that way.
+	Array, Integer bool
 
 	// Key, if set, makes the operation's value the pair of this key and the member's value.
 	Key json.RawMessage
 }
 
-// Names are the workloads that there are.
+// Names returns the names of all workloads, sorted.
 func Names() []string {
 	return []string{"bank", "broadcast", "echo", "g-counter", "g-set", "kafka", "lin-kv", "pn-counter", "txn-list-append", "txn-rw-register", "unique-ids"}
 }
 
-// New returns a fresh workload. The error says what is wrong with the name or the options.
+// New returns a new workload. It fails if the name is unknown or the options are invalid.
 func New(name string, o Options) (Workload, error) {
 	switch name {
 	case "bank":
@@ -111,8 +114,8 @@ func New(name string, o Options) (Workload, error) {
 	return Workload{}, fmt.Errorf("unknown workload %q; available: %s", name, strings.Join(Names(), ", "))
 }
 
-// Read returns the operation's value from a reply that is not an error. It fails if the reply does
-// not have the shape.
+// Read returns the operation's value from a reply that is not an error. If the shape has no Member,
+// that is the invocation's value. It fails if the reply does not have the shape.
 func (s Shape) Read(inv Invocation, head network.Head, body json.RawMessage, members map[string]json.RawMessage) (json.RawMessage, error) {
 	if head.Type != s.Type {
 		return nil, fmt.Errorf("the reply to %s has type %q, but it must have type %q", inv.F, head.Type, s.Type)

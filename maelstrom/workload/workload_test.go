@@ -22,7 +22,7 @@ func TestTopologies(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		n    int
-		want string // neighbours of each node, by number
+		want string // the neighbors of each node
 	}{
 		{"line", 1, "map[]"},
 		{"line", 3, "map[n0:[n1] n1:[n0 n2] n2:[n1]]"},
@@ -45,7 +45,7 @@ func TestTopologies(t *testing.T) {
 	}
 }
 
-// Whoever is a neighbour has one; and everybody is connected.
+// In every topology, the links are symmetric and all nodes are connected.
 func TestTopologiesAreSymmetricAndConnected(t *testing.T) {
 	for _, name := range Topologies() {
 		for n := 2; n <= 30; n++ {
@@ -146,11 +146,11 @@ func readReply(s Shape, inv Invocation, reply string) string {
 	return string(value)
 }
 
-// The operations of counters are as frequent, and their deltas as large, as upstream's: a g-counter draws anew what it
-// cannot have.
+// Counters have the same mix of operations and deltas as upstream's. A g-counter discards negative
+// deltas, so it has fewer adds.
 func TestCounterOperations(t *testing.T) {
 	for name, want := range map[string]struct {
-		adds     float64 // of all operations
+		adds     float64 // the fraction of all operations
 		minDelta int
 	}{"g-counter": {1. / 3, 0}, "pn-counter": {1. / 2, -5}} {
 		w := newWorkload(t, name, Options{})
@@ -186,7 +186,7 @@ func TestShapeRead(t *testing.T) {
 	inv := Invocation{"f", json.RawMessage("7")}
 	for _, c := range []struct {
 		shape      Shape
-		body, want string // or the error
+		body, want string // want is the value or the error
 	}{
 		{Shape{Type: "f_ok"}, `{"type":"f_ok","in_reply_to":1,"msg_id":2}`, "7"},
 		{Shape{Type: "f_ok", Member: "m"}, `{"type":"f_ok","in_reply_to":1,"m":null}`, "null"},
