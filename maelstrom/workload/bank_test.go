@@ -12,7 +12,10 @@ func TestBankOperations(t *testing.T) {
 	const seed = 7
 	rng := rand.New(rand.NewPCG(seed, 1))
 	w := &bank{}
-	kinds, requests, holds, repeats := map[string]int{}, map[string]string{}, map[string]bool{}, 0
+	kinds := map[string]int{}
+	requests := map[string]string{} // by ID
+	holds := map[string]bool{}
+	repeats := 0
 	for range 4000 {
 		inv := w.Next(rng, Worker{})
 		kinds[inv.F]++
@@ -27,31 +30,32 @@ func TestBankOperations(t *testing.T) {
 		if before, isRepeat := requests[v.ID]; isRepeat {
 			repeats++
 			if before != text {
-				t.Errorf("seed %d: %s, and before %s", seed, text, before)
+				t.Errorf("seed %d: Next repeated an ID as %s, want %s", seed, text, before)
 			}
 			continue
 		}
 		requests[v.ID] = text
 		switch inv.F {
 		case "transfer", "hold":
-			if holds[v.ID] = inv.F == "hold"; v.From == v.To || v.Amount < 1 || v.Amount > maxBankAmount {
-				t.Errorf("seed %d: %s", seed, text)
+			holds[v.ID] = inv.F == "hold"
+			if v.From == v.To || v.Amount < 1 || v.Amount > maxBankAmount {
+				t.Errorf("seed %d: Next = %s, want two different accounts and an amount from 1 to %d", seed, text, maxBankAmount)
 			}
 		default:
 			if !holds[v.Hold] {
-				t.Errorf("seed %d: %s, and there is no such hold", seed, text)
+				t.Errorf("seed %d: Next = %s, want the ID of an earlier hold", seed, text)
 			}
 		}
 	}
 	for f, minCount := range map[string]int{"read": 1100, "transfer": 900, "hold": 400, "capture": 400, "void": 200, "refund": 200} {
 		if kinds[f] < minCount {
-			t.Errorf("seed %d: %d of kind %s, want %d at least", seed, kinds[f], f, minCount)
+			t.Errorf("seed %d: generated %d operations of kind %s, want at least %d", seed, kinds[f], f, minCount)
 		}
 	}
 	if repeats < 200 {
-		t.Errorf("seed %d: %d operations are asked for again, want 200 at least", seed, repeats)
+		t.Errorf("seed %d: generated %d repeats, want at least 200", seed, repeats)
 	}
 	if len(w.open) > maxOpenHolds || len(w.settled) > maxSettledHolds || len(w.captured) > maxSettledHolds || len(w.recent) > maxRepeatable {
-		t.Errorf("%d open, %d ended, %d captured, %d asked are remembered", len(w.open), len(w.settled), len(w.captured), len(w.recent))
+		t.Errorf("the bank remembers %d open, %d settled and %d captured holds and %d requests, want each within its limit", len(w.open), len(w.settled), len(w.captured), len(w.recent))
 	}
 }

@@ -17,12 +17,15 @@ import (
 
 // These constants give the clients the same mix of operations as Jepsen's (jepsen/tests/kafka.clj).
 const (
-	kafkaKeys, kafkaWrites             = 10, 16                 // keys in use, and messages to each, if nobody says
-	kafkaRate, kafkaClients            = 5, 5                   // operations a second, and clients, "
-	kafkaOpsPerAssign                  = 64                     // one of so many operations is replaced by an assign
-	kafkaCrashIntervalSeconds          = 30                     // seconds from a client's crash to the next
-	maxKafkaPause                      = 400 * time.Millisecond // at most, from one of the last polls to the next
-	kafkaSendFormat, kafkaSendOKFormat = `[["send",%s,%s]]`, `[["send",%s,[%s,%s]]]`
+	kafkaKeys                 = 10                     // the default number of active keys
+	kafkaWrites               = 16                     // the default number of messages per key
+	kafkaRate                 = 5                      // the default number of operations per second
+	kafkaClients              = 5                      // the default number of clients
+	kafkaOpsPerAssign         = 64                     // one operation in this many becomes an assign
+	kafkaCrashIntervalSeconds = 30                     // the mean time between a client's crashes
+	maxKafkaPause             = 400 * time.Millisecond // between two final polls
+	kafkaSendFormat           = `[["send",%s,%s]]`
+	kafkaSendOKFormat         = `[["send",%s,[%s,%s]]]`
 )
 
 // A kafka generates the workload of append-only logs, one for each key. Its operations are:
@@ -64,8 +67,9 @@ func newKafka(o Options) *kafka {
 	k := &kafka{maxWrites: cmp.Or(o.WritesMax, kafkaWrites), written: map[int]int{}, maxOffsets: map[string]int64{},
 		unpolled: map[string]int64{}, committed: map[string]int64{}, consumers: map[int]*consumer{}}
 	k.crashProbability = float64(cmp.Or(o.Concurrency, kafkaClients)) / cmp.Or(o.Rate, kafkaRate) / kafkaCrashIntervalSeconds
-	for k.newestKey = range cmp.Or(o.Keys, kafkaKeys) {
-		k.keys = append(k.keys, k.newestKey)
+	for key := range cmp.Or(o.Keys, kafkaKeys) {
+		k.keys = append(k.keys, key)
+		k.newestKey = key
 	}
 	return k
 }

@@ -34,14 +34,15 @@ func (b *broker) execute(k *kafka, worker Worker, inv Invocation) json.RawMessag
 	for {
 		next, value, err := k.NextExchange(worker, inv, reply)
 		if err != nil {
-			b.t.Fatalf("%s %s: %v", inv.F, inv.Value, err)
+			b.t.Fatalf("NextExchange(%s %s): %v", inv.F, inv.Value, err)
 		}
 		if next == nil {
 			return value
 		}
 		request := raw.Marshal(next.Request)
 		b.requests = append(b.requests, string(request))
-		if reply = b.handle(request); reply == nil {
+		reply = b.handle(request)
+		if reply == nil {
 			reply = inv.Value // as Shape.Read does
 		}
 	}
@@ -143,7 +144,7 @@ func TestKafkaOperations(t *testing.T) {
 	}
 	for f, share := range map[string]float64{"send": 0.48, "poll": 0.48, "assign": 1./64 + 4./300, "crash": 4. / 300} {
 		if got := float64(kinds[f]) / operations; got < share*0.8 || got > share*1.3 {
-			t.Errorf("seed %d: %.4f of the operations are %s, want some %.4f", seed, got, f, share)
+			t.Errorf("seed %d: %.4f of the operations are %s, want about %.4f", seed, got, f, share)
 		}
 	}
 	for key, log := range b.logs {
@@ -152,7 +153,7 @@ func TestKafkaOperations(t *testing.T) {
 			sent[string(m)] = true
 		}
 		if len(sent) != len(log) || len(log) > 8 {
-			t.Errorf("seed %d: key %s has %s", seed, key, log)
+			t.Errorf("seed %d: key %s has the messages %s, want at most 8 distinct ones", seed, key, log)
 		}
 	}
 	for n := range workers {
@@ -163,7 +164,7 @@ func TestKafkaOperations(t *testing.T) {
 				break
 			}
 			if inv.F == "" && (pause < 0 || pause > 400*time.Millisecond) {
-				t.Errorf("a pause of %v", pause)
+				t.Errorf("Finish returned a pause of %v, want 0 to 400ms", pause)
 			}
 			if inv.F != "" {
 				value := execute(n, inv)
@@ -180,7 +181,7 @@ func TestKafkaOperations(t *testing.T) {
 			}
 		}
 		if seen != kinds["send"] || polls != 1 {
-			t.Errorf("seed %d: worker %d has seen %d of %d messages in the end, in %d polls", seed, n, seen, kinds["send"], polls)
+			t.Errorf("seed %d: worker %d polled %d of %d messages in %d final polls, want all in one poll", seed, n, seen, kinds["send"], polls)
 		}
 	}
 }
@@ -223,27 +224,27 @@ func TestKafkaStrangeReplies(t *testing.T) {
 	} {
 		k, inv := newKafka(Options{}), Invocation{c.f, json.RawMessage(c.value)}
 		if next, _, err := k.NextExchange(Worker{}, inv, nil); next == nil || err != nil {
-			t.Fatalf("%s: %v, %v", c.f, next, err)
+			t.Fatalf("the first NextExchange(%s) = %v, %v, want a request", c.f, next, err)
 		}
 		if _, _, err := k.NextExchange(Worker{}, inv, json.RawMessage(c.reply)); err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%s, answered %s, fails with %v, want %q", c.f, c.reply, err, c.want)
+			t.Errorf("NextExchange(%s) with the reply %s returned the error %v, want %q", c.f, c.reply, err, c.want)
 		}
 	}
 	k := newKafka(Options{})
 	if _, _, err := k.NextExchange(Worker{}, assignTo(map[string]int64{"9": 0}), json.RawMessage(`{"9":0}`)); err != nil {
-		t.Errorf("who begins at 0 misses nothing, and is told: %v", err)
+		t.Errorf("NextExchange(assign) with the committed offset 0 returned %v, want no error", err)
 	}
 	for _, value := range []string{`7`, `[]`, `[["send","9"]]`, `[["send",9,[0,1]]]`, `[["send","9",1]]`} {
 		if _, _, err := ReadSend(json.RawMessage(value), true); err == nil {
-			t.Errorf("ReadSend(%s) does not fail", value)
+			t.Errorf("ReadSend(%s) succeeded, want an error", value)
 		}
 	}
 	for _, value := range []string{`7`, `[["poll"]]`, `[["poll",[]]]`} {
 		if _, err := ReadPoll(json.RawMessage(value)); err == nil {
-			t.Errorf("ReadPoll(%s) does not fail", value)
+			t.Errorf("ReadPoll(%s) succeeded, want an error", value)
 		}
 	}
 	if names := slices.Sorted(slices.Values(Names())); fmt.Sprint(names) != fmt.Sprint(Names()) {
-		t.Errorf("Names() = %v, not sorted", Names())
+		t.Errorf("Names() = %v, want them sorted", Names())
 	}
 }

@@ -19,8 +19,9 @@ func TestLinKVOperations(t *testing.T) {
 		worker := Worker{Number: i % 12, Process: i%12 + i/4000*12}
 		inv := w.Next(rng, worker)
 		key, _ := splitPair(inv.Value)
-		if kinds[inv.F]++; (inv.F == "read") != (worker.Number%6 < nodes) {
-			t.Fatalf("worker %d does a %s", worker.Number, inv.F)
+		kinds[inv.F]++
+		if isReader := worker.Number%6 < nodes; (inv.F == "read") != isReader {
+			t.Fatalf("Next(worker %d) = %s, want a read: %v", worker.Number, inv.F, isReader)
 		}
 		if !slices.Contains(users[string(key)], worker.Process) {
 			users[string(key)] = append(users[string(key)], worker.Process)
@@ -31,12 +32,12 @@ func TestLinKVOperations(t *testing.T) {
 	}
 	// Each group has had 18 processes, so it still uses its first key.
 	if len(users) != 2 || len(users["0"]) != 18 {
-		t.Errorf("seed %d: keys and their processes: %v", seed, users)
+		t.Errorf("seed %d: the processes by key are %v, want 2 keys, with 18 processes on key 0", seed, users)
 	}
 	next := string(w.Next(rng, Worker{Number: 0, Process: 36}).Value) + string(w.Next(rng, Worker{Number: 1, Process: 37}).Value) +
 		string(w.Next(rng, Worker{Number: 2, Process: 38}).Value) + string(w.Next(rng, Worker{Number: 0, Process: 36}).Value)
 	if want := "[0,null][0,null][2,null][2,null]"; next != want {
-		t.Errorf("the 19th to 21st process get %s, want %s", next, want)
+		t.Errorf("Next for the 19th, 20th, 21st and again the 19th process = %s, want %s", next, want)
 	}
 }
 
@@ -48,7 +49,7 @@ func TestLinKVNeedsTwoClientsPerNode(t *testing.T) {
 		want := fmt.Sprintf("must be a multiple of %d", 2*c.nodes)
 		if _, err := New("lin-kv", Options{Nodes: c.nodes, Concurrency: c.clients}); (err == nil) != c.valid ||
 			err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%d nodes and %d clients: %v", c.nodes, c.clients, err)
+			t.Errorf("New(lin-kv) with %d nodes and %d clients returned the error %v, want valid = %v", c.nodes, c.clients, err, c.valid)
 		}
 	}
 }

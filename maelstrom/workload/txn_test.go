@@ -25,20 +25,22 @@ func TestTxnOperations(t *testing.T) {
 				if key == w.keys[len(w.keys)-1] {
 					onLastKey++
 				}
-				if total++; op[0] == "r" {
+				total++
+				if op[0] == "r" {
 					continue
 				}
 				writes++
-				if written[key]++; op[0] != w.write || int(op[2].(float64)) != written[key] || written[key] > defaultMaxTxnWrites {
-					t.Fatalf("%s: %v is the write %d of its key", name, op, written[key])
+				written[key]++
+				if op[0] != w.write || int(op[2].(float64)) != written[key] || written[key] > defaultMaxTxnWrites {
+					t.Fatalf("%s: Next generated %v, want a write of %d, which must be at most %d", name, op, written[key], defaultMaxTxnWrites)
 				}
 			}
 		}
 		if len(lengths) != defaultMaxTxnLength || lengths[1] < 2300 || lengths[4] < 2300 {
-			t.Errorf("%s: lengths %v, want as many of each", name, lengths)
+			t.Errorf("%s: the counts by transaction length are %v, want about the same for 1 to 4", name, lengths)
 		}
 		if writes < total*45/100 || writes > total*55/100 || onLastKey < total*45/100 || onLastKey > total*55/100 {
-			t.Errorf("%s: %d of %d write, %d use the last key; want a half", name, writes, total, onLastKey)
+			t.Errorf("%s: %d of %d micro-operations write and %d use the last key, want about half each", name, writes, total, onLastKey)
 		}
 	}
 }

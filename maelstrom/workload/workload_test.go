@@ -41,7 +41,7 @@ func TestTopologies(t *testing.T) {
 		}
 	}
 	if _, err := Topology("ring", nodeNames(3)); err == nil || !strings.Contains(err.Error(), "line, grid") {
-		t.Errorf("Topology(ring) fails with %v", err)
+		t.Errorf("Topology(ring) returned the error %v, want one that lists the topologies", err)
 	}
 }
 
@@ -57,7 +57,7 @@ func TestTopologiesAreSymmetricAndConnected(t *testing.T) {
 			for ; len(todo) > 0; todo = todo[1:] {
 				for _, neighbor := range topology[todo[0]] {
 					if !strings.Contains(fmt.Sprint(topology[neighbor], " "), todo[0]) {
-						t.Errorf("%s, %d: %s is a neighbour of %s, not the other way round", name, n, neighbor, todo[0])
+						t.Errorf("Topology(%s, %d): %s is a neighbor of %s, want the reverse link too", name, n, neighbor, todo[0])
 					}
 					if !reached[neighbor] {
 						reached[neighbor] = true
@@ -66,7 +66,7 @@ func TestTopologiesAreSymmetricAndConnected(t *testing.T) {
 				}
 			}
 			if len(reached) != n {
-				t.Errorf("%s, %d: n0 reaches %d nodes", name, n, len(reached))
+				t.Errorf("Topology(%s, %d): n0 reaches %d nodes, want all", name, n, len(reached))
 			}
 		}
 	}
@@ -93,7 +93,7 @@ func TestExchanges(t *testing.T) {
 		x := newWorkload(t, c.workload, Options{}).Request(inv)
 		request, result := string(raw.Marshal(x.Request)), readReply(x.Reply, inv, c.reply)
 		if request != c.request || result != c.result {
-			t.Errorf("%+v: request %s, result %s", c, request, result)
+			t.Errorf("%s %s: got the request %s and the result %s, want %s and %s", c.workload, c.f, request, result, c.request, c.result)
 		}
 	}
 }
@@ -110,7 +110,7 @@ func TestSetupAndFinal(t *testing.T) {
 		}
 	}
 	if _, err := New("paxos", Options{}); err == nil || !strings.Contains(err.Error(), strings.Join(Names(), ", ")) {
-		t.Errorf("New(paxos) fails with %v", err)
+		t.Errorf("New(paxos) returned the error %v, want one that lists the workloads", err)
 	}
 }
 
@@ -161,7 +161,7 @@ func TestCounterOperations(t *testing.T) {
 				adds++
 				deltas[string(inv.Value)]++
 			} else if inv.F != "read" || inv.Value != nil {
-				t.Fatalf("%s: %+v", name, inv)
+				t.Fatalf("%s: Next = %+v, want an add, or a read without a value", name, inv)
 			}
 		}
 		if got := float64(adds) / total; got < want.adds-0.02 || got > want.adds+0.02 {
@@ -177,7 +177,7 @@ func TestCounterOperations(t *testing.T) {
 			t.Errorf("%s: deltas %v, want %d to 4", name, deltas, want.minDelta)
 		}
 		if w.Idempotent != "" || w.Reusable || !w.IgnoresErrors {
-			t.Errorf("%s: to upstream's clients every error is one of which nobody knows", name)
+			t.Errorf("%s: Idempotent = %q, Reusable = %v, IgnoresErrors = %v, want only IgnoresErrors set, as in upstream", name, w.Idempotent, w.Reusable, w.IgnoresErrors)
 		}
 	}
 }
