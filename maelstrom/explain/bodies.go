@@ -12,7 +12,7 @@ import (
 // A value is an integer that a client sent.
 type value struct {
 	n          int64
-	number     int // its index in reader.values
+	index      int // its index in reader.values
 	sent       time.Duration
 	invocation int    // index of the operation that sent it
 	sentTo     uint64 // the nodeBit of each node to which a message with its number was sent
@@ -26,34 +26,34 @@ type value struct {
 // A mention is an occurrence of a value's number in a message between nodes or stores.
 type mention struct {
 	event int // in which the message was sent
-	place *place
+	path  *bodyPath
 }
 
-// A place is a position of integers in messages: a message type followed by a path of fields, such
+// A bodyPath is a position of integers in messages: a message type followed by a path of fields, such
 // as "gossip", "value".
 //
 // Nodes also send IDs and counts, so a 2 in a message need not be the value 2. A place holds no
 // values if many of its integers had not been sent by any client, or if a node put one there before
 // it could have learned it. Otherwise it holds values if most values appeared there at some time.
-type place struct {
-	below       map[string]*place
-	whole       *place // for a column, all columns together
-	all         int    // the number of integers
-	strange     int    // the number of integers that no client had sent yet
-	coincidence bool   // a node put a value here before it could have learned it
+type bodyPath struct {
+	children    map[string]*bodyPath
+	allColumns  *bodyPath // for a column, all columns together
+	integers    int       // the number of integers
+	nonValues   int       // the number of integers that no client had sent yet
+	coincidence bool      // a node put a value here before it could have learned it
 	seen        []uint64
-	count       int // of the bits in seen, which has one for each value
+	numSeen     int // of the bits in seen, which has one for each value
 }
 
-const maxPlaces = 64 // below one place; the rest share the name others
+const maxChildren = 64 // below one place; the rest share the name others
 
-// The names of places that are not fields.
+// The intFieldName of places that are not fields.
 const (
-	others   = "…"
-	member   = "{}" // the value of a field whose name is an integer
-	names    = "{"  // the name of such a field
-	element  = "[]"
-	embedded = `""` // JSON inside a string
+	overflowName  = "…"
+	intFieldValue = "{}" // the value of a field whose name is an integer
+	intFieldName  = "{"  // the name of such a field
+	arrayElement  = "[]"
+	embeddedJSON  = `""` // JSON inside a string
 )
 
 // columns are the places in short nested arrays, such as [version, value], by length.
@@ -64,29 +64,29 @@ var columns = [][]string{
 	4: {"[0/4]", "[1/4]", "[2/4]", "[3/4]"},
 }
 
-func (p *place) at(name string) *place {
-	next := p.below[name]
-	if next == nil && len(p.below) >= maxPlaces {
-		name = others
-		next = p.below[name]
+func (p *bodyPath) child(name string) *bodyPath {
+	next := p.children[name]
+	if next == nil && len(p.children) >= maxChildren {
+		name = overflowName
+		next = p.children[name]
 	}
 	if next == nil {
-		if p.below == nil {
-			p.below = map[string]*place{}
+		if p.children == nil {
+			p.children = map[string]*bodyPath{}
 		}
-		next = &place{}
-		p.below[strings.Clone(name)] = next
+		next = &bodyPath{}
+		p.children[strings.Clone(name)] = next
 	}
 	return next
 }
 
-func (p *place) mark(v *value) {
-	if word := v.number / 64; word >= len(p.seen) {
+func (p *bodyPath) markSeen(v *value) {
+	if word := v.index / 64; word >= len(p.seen) {
 		p.seen = append(p.seen, make([]uint64, word+1-len(p.seen))...)
 	}
-	if bit := uint64(1) << (v.number % 64); p.seen[v.number/64]&bit == 0 {
-		p.seen[v.number/64] |= bit
-		p.count++
+	if bit := uint64(1) << (v.index % 64); p.seen[v.index/64]&bit == 0 {
+		p.seen[v.index/64] |= bit
+		p.numSeen++
 	}
 }
 
@@ -94,41 +94,41 @@ func (p *place) mark(v *value) {
 type certainty uint8
 
 const (
-	never certainty = iota
-	perhaps
-	surely
+	notValues certainty = iota
+	maybeValues
+	certainlyValues
 )
 
-// holds returns whether the integers in a place are values, given the number of values.
-func (p *place) holds(values int) certainty {
-	covers := func(p *place) bool { return p != nil && 5*p.count >= 3*values }
+// holdsValues returns whether the integers in a place are values, given the number of values.
+func (p *bodyPath) holdsValues(numValues int) certainty {
+	covers := func(p *bodyPath) bool { return p != nil && 5*p.numSeen >= 3*numValues }
 	switch {
-	case p.coincidence, 5*p.strange >= p.all: // also if the place has no integers
-		return never
-	case p.strange == 0 && (covers(p) || covers(p.whole)):
-		return surely
+	case p.coincidence, 5*p.nonValues >= p.integers: // also if the place has no integers
+		return notValues
+	case p.nonValues == 0 && (covers(p) || covers(p.allColumns)):
+		return certainlyValues
 	}
-	return perhaps
+	return maybeValues
 }
 
-// anyHolds reports whether this place, or one below it, surely holds values.
-func (p *place) anyHolds(values int) bool {
-	if p.holds(values) == surely {
+// anyHoldsValues reports whether this place, or one below it, surely holds values.
+func (p *bodyPath) anyHoldsValues(numValues int) bool {
+	if p.holdsValues(numValues) == certainlyValues {
 		return true
 	}
-	for _, next := range p.below {
-		if next.anyHolds(values) {
+	for _, next := range p.children {
+		if next.anyHoldsValues(numValues) {
 			return true
 		}
 	}
 	return false
 }
 
-// A reader finds values in message bodies.
-type reader struct {
+// A scanner finds values in message bodies.
+type scanner struct {
 	values []*value
 	byN    []*value
-	root   place
+	root   bodyPath
 
 	event    int // that is being scanned
 	now      time.Duration
@@ -140,15 +140,15 @@ type reader struct {
 // messages count as not recorded.
 const maxMentions = 1 << 20
 
-func (r *reader) add(v *value) {
-	v.number = len(r.values)
+func (r *scanner) add(v *value) {
+	v.index = len(r.values)
 	r.values = append(r.values, v)
 	r.byN = append(r.byN, make([]*value, max(0, v.n+1-int64(len(r.byN))))...)
 	r.byN[v.n] = v
 }
 
 // find returns the value n, or nil if no client sent it.
-func (r *reader) find(n int64) *value {
+func (r *scanner) find(n int64) *value {
 	if n < 0 || n >= int64(len(r.byN)) {
 		return nil
 	}
@@ -156,13 +156,13 @@ func (r *reader) find(n int64) *value {
 }
 
 // scanBody scans the message that was sent in event i.
-func (r *reader) scanBody(i int, e *history.Event) {
+func (r *scanner) scanBody(i int, e *history.Event) {
 	r.event, r.now = i, e.Time
-	top := r.root.at(typeOf(e))
+	top := r.root.child(typeOf(e))
 	withStore := isStore(e.Src) || isStore(e.Dest)
 	for m := range raw.Members(e.Body) {
 		if !isProtocolField(m.Name) && (!withStore || isStoredCollection(m)) {
-			r.scan(m.Value, top.at(string(m.Name)), false)
+			r.scan(m.Value, top.child(string(m.Name)), false)
 		}
 	}
 }
@@ -175,41 +175,41 @@ func isStoredCollection(m raw.Member) bool {
 }
 
 // scan scans a JSON value recursively.
-func (r *reader) scan(b []byte, at *place, inArray bool) {
+func (r *scanner) scan(b []byte, path *bodyPath, inArray bool) {
 	if len(b) == 0 {
 		return
 	}
 	switch c := b[0]; {
 	case c == '{':
-		r.scanObject(b, at)
+		r.scanObject(b, path)
 	case c == '[':
-		r.scanArray(b, at, inArray)
+		r.scanArray(b, path, inArray)
 	case c == '"' && len(b) > 2 && (b[1] == '{' || b[1] == '[' || isDigit(b[1])):
 		if text, ok := raw.Text(b); ok {
-			r.scan([]byte(text), at.at(embedded), inArray)
+			r.scan([]byte(text), path.child(embeddedJSON), inArray)
 		}
 	case c == '-' || isDigit(c):
-		if n, is := raw.Integer(b); is {
-			r.scanInteger(n, at)
+		if n, ok := raw.Integer(b); ok {
+			r.scanInteger(n, path)
 		}
 	}
 }
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
-func (r *reader) scanObject(b []byte, at *place) {
+func (r *scanner) scanObject(b []byte, path *bodyPath) {
 	for m := range raw.Members(b) {
 		name := string(m.Name)
-		if n, is := raw.Integer(m.Name); is {
-			name = member
-			r.scanInteger(n, at.at(names))
+		if n, ok := raw.Integer(m.Name); ok {
+			name = intFieldValue
+			r.scanInteger(n, path.child(intFieldName))
 		}
-		r.scan(m.Value, at.at(name), false)
+		r.scan(m.Value, path.child(name), false)
 	}
 }
 
-func (r *reader) scanArray(b []byte, at *place, inArray bool) {
-	whole := at.at(element)
+func (r *scanner) scanArray(b []byte, path *bodyPath, inArray bool) {
+	allColumns := path.child(arrayElement)
 	length := len(columns)
 	if inArray {
 		length = 0
@@ -221,32 +221,32 @@ func (r *reader) scanArray(b []byte, at *place, inArray bool) {
 		}
 	}
 	i := 0
-	for one := range raw.Elements(b) {
-		in := whole
+	for element := range raw.Elements(b) {
+		elementPath := allColumns
 		if length < len(columns) {
-			in = at.at(columns[length][i])
-			in.whole = whole
+			elementPath = path.child(columns[length][i])
+			elementPath.allColumns = allColumns
 		}
-		r.scan(one, in, true)
+		r.scan(element, elementPath, true)
 		i++
 	}
 }
 
-func (r *reader) scanInteger(n int64, at *place) {
-	at.all++
+func (r *scanner) scanInteger(n int64, path *bodyPath) {
+	path.integers++
 	v := r.find(n)
 	if v == nil || v.sent > r.now {
-		at.strange++
+		path.nonValues++
 		return
 	}
 	v.sentTo |= r.dest
-	at.mark(v)
-	if at.whole != nil {
-		at.whole.mark(v)
+	path.markSeen(v)
+	if path.allColumns != nil {
+		path.allColumns.markSeen(v)
 	}
 	last := len(v.mentions) - 1
-	if v.wanted && (last < 0 || v.mentions[last] != mention{r.event, at}) {
-		v.mentions = append(v.mentions, mention{r.event, at})
+	if v.wanted && (last < 0 || v.mentions[last] != mention{r.event, path}) {
+		v.mentions = append(v.mentions, mention{r.event, path})
 		r.mentions++
 	}
 }

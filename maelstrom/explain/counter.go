@@ -27,7 +27,7 @@ type add struct {
 	acked, rejected bool
 }
 
-// A counterRead is a successful read of the counter.
+// A readAt is a successful read of the counter.
 type counterRead struct {
 	node       string
 	value      int64
@@ -51,7 +51,7 @@ func (j *journal) explainCounter(missing []check.Missing) []finding {
 		if deficit == 0 {
 			continue
 		}
-		if read, ok := j.counterRead(m.Read); ok {
+		if read, ok := j.readAt(m.Read); ok {
 			findings = append(findings, wrongSum{c, read, deficit}.explain()...)
 		}
 	}
@@ -69,8 +69,8 @@ func (j *journal) listAdds() []add {
 		}
 		a := add{node: j.nodeOf(i), start: op.Time, end: j.Elapsed}
 		a.delta, _ = raw.Integer(op.Value)
-		if j.other[i] >= 0 {
-			done := &j.Ops[j.other[i]]
+		if j.partner[i] >= 0 {
+			done := &j.Ops[j.partner[i]]
 			a.end = done.Time
 			a.acked = done.Type == history.OK
 			a.rejected = !a.acked && done.Error.Definite()
@@ -80,9 +80,9 @@ func (j *journal) listAdds() []add {
 	return adds
 }
 
-// counterRead returns the read that completed at index done, or false if that is not a successful
+// readAt returns the read that completed at index done, or false if that is not a successful
 // read of an integer.
-func (j *journal) counterRead(done int) (counterRead, bool) {
+func (j *journal) readAt(done int) (counterRead, bool) {
 	op := &j.Ops[done]
 	value, isInteger := raw.Integer(op.Value)
 	read := counterRead{j.nodeOf(done), value, j.invokedAt(done), op.Time, done}
@@ -125,7 +125,7 @@ func (s wrongSum) explain() []finding {
 // the delta with the largest surplus, or false unless the surplus covers the error.
 func (s wrongSum) findSurplus(applied, sent map[int64]int) (example int64, ok bool) {
 	var surplus int64
-	most := 0
+	maxExtra := 0
 	for _, delta := range slices.Sorted(maps.Keys(applied)) {
 		extra := applied[delta] - sent[delta]
 		if delta == 0 || extra <= 0 {
@@ -135,8 +135,8 @@ func (s wrongSum) findSurplus(applied, sent map[int64]int) (example int64, ok bo
 			return 0, false // this is not a repeated add
 		}
 		surplus += delta * int64(extra)
-		if extra > most && sameSign(delta, -s.deficit) {
-			example, most = delta, extra
+		if extra > maxExtra && sameSign(delta, -s.deficit) {
+			example, maxExtra = delta, extra
 		}
 	}
 	return example, sameSign(surplus, -s.deficit) && abs(surplus) >= abs(s.deficit)
@@ -151,7 +151,7 @@ func (s wrongSum) newFinding(id ID, text, advice string, evidence ...int) findin
 	}
 	text = fmt.Sprintf("The final read on %s returned %d, which is %d too %s. %s",
 		s.node, s.value, abs(s.deficit), direction, text)
-	return finding{id: id, node: s.node, text: text, advice: advice, message: s.firstID(evidence),
+	return finding{id: id, node: s.node, text: text, advice: advice, message: s.firstMessageID(evidence),
 		events: func() []int { return s.diagramEvents(evidence, s.readEvents(s.done)) }}
 }
 

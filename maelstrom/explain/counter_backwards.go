@@ -36,7 +36,7 @@ func (c *counter) listDecreases() []decrease {
 	var decreases []decrease
 	previous := map[int]counterRead{} // by process
 	for i, op := range c.ClientOps() {
-		read, ok := c.counterRead(i)
+		read, ok := c.readAt(i)
 		if !ok || read.end > c.recordedTo || len(decreases) == maxDecreases {
 			continue
 		}
@@ -99,7 +99,7 @@ func (d decrease) explainPartialSum() (finding, bool) {
 			continue
 		}
 		for _, n := range first.received {
-			replied := slices.ContainsFunc(second.received, func(m number) bool { return m.from == n.from })
+			replied := slices.ContainsFunc(second.received, func(m streamValue) bool { return m.from == n.from })
 			event, reason := d.findDropped(&d.events[n.event])
 			if replied || n.value <= 0 || event < 0 {
 				continue
@@ -127,11 +127,11 @@ func (c *counter) addsUp(read counterRead, totals *stream) bool {
 // exchange, the node's request or the peer's reply, that a fault dropped during the second read,
 // and the reason. The event is -1 if there is none.
 func (d decrease) findDropped(reply *history.Event) (event int, reason string) {
-	requestID, requestType := field(reply, "in_reply_to"), ""
+	requestID, requestType := bodyField(reply, "in_reply_to"), ""
 	for i := d.firstEventAt(d.before.start); i < len(d.events) && d.events[i].Time <= d.after.end; i++ {
 		e := &d.events[i]
 		toPeer := e.Src == reply.Dest && e.Dest == reply.Src
-		if toPeer && requestType == "" && field(e, "msg_id") == requestID {
+		if toPeer && requestType == "" && bodyField(e, "msg_id") == requestID {
 			requestType = typeOf(e)
 		}
 		isRequest := toPeer && typeOf(e) == requestType
@@ -155,5 +155,5 @@ func (d decrease) newFinding(id ID, text, advice string, evidence ...int) findin
 		return d.diagramEvents(evidence, reads)
 	}
 	return finding{id: id, rank: 1, node: d.after.node, text: text, advice: advice,
-		message: d.firstID(evidence), events: events}
+		message: d.firstMessageID(evidence), events: events}
 }

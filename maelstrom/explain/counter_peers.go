@@ -16,11 +16,11 @@ const adviceSendTotals = "Have each node periodically send the total of its own 
 // A stream is one integer field in the messages of one type that other nodes sent to a node.
 type stream struct {
 	kind, field       string // kind is JSON
-	received, dropped []number
+	received, dropped []streamValue
 }
 
-// A number is the value of a stream's field in one message.
-type number struct {
+// A streamValue is the value of a stream's field in one message.
+type streamValue struct {
 	value int64
 	from  string
 	at    time.Duration // when the message was received; if it was dropped, when it was sent
@@ -49,13 +49,13 @@ func (j *journal) streamsTo(node string, from, to time.Duration) []*stream {
 				byName[name] = &stream{kind: name[0], field: name[1]}
 				streams = append(streams, byName[name])
 			}
-			byName[name].add(e, number{value, e.Src, e.Time, j.departure(e)})
+			byName[name].add(e, streamValue{value, e.Src, e.Time, j.sendEvent(e)})
 		}
 	}
 	return streams
 }
 
-func (s *stream) add(e *history.Event, n number) {
+func (s *stream) add(e *history.Event, n streamValue) {
 	if e.Received {
 		s.received = append(s.received, n)
 	} else {
@@ -64,7 +64,7 @@ func (s *stream) add(e *history.Event, n number) {
 }
 
 // sumSince returns the sum of the numbers from a time on.
-func sumSince(numbers []number, from time.Duration) (sum int64) {
+func sumSince(numbers []streamValue, from time.Duration) (sum int64) {
 	for _, n := range numbers {
 		if n.at >= from {
 			sum += n.value
@@ -130,8 +130,8 @@ func (s wrongSum) explainDeltas(deltas *stream, killedAt time.Duration) []findin
 	return []finding{s.newFinding(CounterAppliedTwice, text, advice)}
 }
 
-func (s wrongSum) explainDroppedDeltas(dropped []number) finding {
-	dropped = slices.DeleteFunc(slices.Clone(dropped), func(n number) bool { return n.value == 0 })
+func (s wrongSum) explainDroppedDeltas(dropped []streamValue) finding {
+	dropped = slices.DeleteFunc(slices.Clone(dropped), func(n streamValue) bool { return n.value == 0 })
 	first := dropped[0]
 	reason, _ := s.dropReason(&s.events[first.event])
 	text := fmt.Sprintf("%s sent an add of %d to %s at %s, but %s.",

@@ -15,7 +15,7 @@ type lag struct {
 // in several keys that a read adds up.
 func (s wrongSum) explainStore() []finding {
 	lags := s.listLags()
-	var seen, behind int64
+	var seen, totalLag int64
 	var largest lag
 	for _, l := range lags {
 		if l.seen == s.value {
@@ -27,12 +27,12 @@ func (s wrongSum) explainStore() []finding {
 			}
 		}
 		seen += l.seen
-		behind += l.amount
+		totalLag += l.amount
 		if sameSign(l.amount, s.deficit) && abs(l.amount) > abs(largest.amount) {
 			largest = l
 		}
 	}
-	if seen != s.value || behind != s.deficit {
+	if seen != s.value || totalLag != s.deficit {
 		return nil
 	}
 	return s.explainLag(largest)
@@ -57,8 +57,8 @@ func (s wrongSum) listLags() []lag {
 }
 
 // explainRegister explains a wrong sum by the writes to the one register whose value it returned.
-func (s wrongSum) explainRegister(behind lag) []finding {
-	r := behind.register
+func (s wrongSum) explainRegister(viewLag lag) []finding {
+	r := viewLag.register
 	l := s.ledgerOf(r)
 	acked := s.countAdds(func(a add) bool { return a.acked })
 	if l == nil || !l.isWithin(acked, nil) {
@@ -71,18 +71,18 @@ func (s wrongSum) explainRegister(behind lag) []finding {
 	// Every add was written once, so the error consists of what was lost and of the lag.
 	var findings []finding
 	if sameSign(l.lost, s.deficit) {
-		findings = s.explainOverwrites(behind, l)
+		findings = s.explainOverwrites(viewLag, l)
 	}
-	if sameSign(behind.amount, s.deficit) {
-		findings = append(findings, s.explainLag(behind)...)
+	if sameSign(viewLag.amount, s.deficit) {
+		findings = append(findings, s.explainLag(viewLag)...)
 	}
 	return findings
 }
 
 // explainOverwrites explains the adds that plain writes lost, and why their sum differs from the
 // error, if it does.
-func (s wrongSum) explainOverwrites(behind lag, l *ledger) []finding {
-	r := behind.register
+func (s wrongSum) explainOverwrites(viewLag lag, l *ledger) []finding {
+	r := viewLag.register
 	example, count := -1, 0
 	for i, e := range l.entries {
 		if e.lost() != 0 {
@@ -99,11 +99,11 @@ func (s wrongSum) explainOverwrites(behind lag, l *ledger) []finding {
 	text, evidence := describeOverwrite(r, l, example)
 	text = fmt.Sprintf("Adds were overwritten: %s In total, %s like this lost %d.",
 		text, plural(count, "write"), l.lost)
-	if behind.amount != 0 {
+	if viewLag.amount != 0 {
 		text += fmt.Sprintf(" The key ended at %d, but %s returned an older value.",
-			s.value+behind.amount, s.node)
+			s.value+viewLag.amount, s.node)
 	}
-	if l.lost+behind.amount != s.deficit {
+	if l.lost+viewLag.amount != s.deficit {
 		text += " Adds with an unknown outcome account for the rest of the difference."
 	}
 	advice := storeAdvice(r.store, adviceUseCAS)
@@ -126,7 +126,7 @@ func (s wrongSum) explainRepeatedWrites(r *register, l *ledger) []finding {
 		return nil
 	}
 	text := fmt.Sprintf("Clients sent %s of %d, but the nodes added %[2]d to %s %s.",
-		plural(sent[delta], "add"), delta, r, times(l.applied[delta]))
+		plural(sent[delta], "add"), delta, r, formatTimes(l.applied[delta]))
 	advice := "Apply each add to the store once, on the node that received it from the client. " +
 		"Do not repeat a write or cas that timed out, because it may have succeeded: reply with " +
 		"error 0 (timeout), or store an ID with each add so that you can detect a duplicate."
@@ -137,12 +137,12 @@ func (s wrongSum) explainRepeatedWrites(r *register, l *ledger) []finding {
 func (s wrongSum) explainLag(l lag) []finding {
 	r, v := l.register, l.view
 	w := r.writes[l.latest]
-	part := ""
+	share := ""
 	if abs(l.amount) < abs(s.deficit) {
-		part = fmt.Sprintf(" This explains %d of the difference.", abs(l.amount))
+		share = fmt.Sprintf(" This explains %d of the difference.", abs(l.amount))
 	}
-	forRequest := v.at >= s.start
-	if r.isStale(v) && v.latest == l.latest && (forRequest || v.kind == "read") {
+	duringRead := v.at >= s.start
+	if r.isStale(v) && v.latest == l.latest && (duringRead || v.kind == "read") {
 		got := "got " + v.value
 		switch {
 		case v.value == "":
@@ -153,12 +153,12 @@ func (s wrongSum) explainLag(l lag) []finding {
 		text := fmt.Sprintf("%s read %s at %s and %s, but %s had written %s at %s. %s allows "+
 			"such stale reads.", s.node, r, seconds(v.at), got, w.node, w.value, seconds(w.at), r.store)
 		advice := storeAdvice(r.store, adviceWriteFirst)
-		return []finding{s.newFinding(CounterStaleRead, text+part, advice, v.reply, v.request, w.request)}
+		return []finding{s.newFinding(CounterStaleRead, text+share, advice, v.reply, v.request, w.request)}
 	}
-	if forRequest {
+	if duringRead {
 		return nil
 	}
 	text := fmt.Sprintf("%s used the value %d that it saw in %s at %s, and did not read the key "+
 		"again. %s wrote %s at %s.", s.node, l.seen, r, seconds(v.at), w.node, w.value, seconds(w.at))
-	return []finding{s.newFinding(CounterNotFetched, text+part, adviceFetch, w.request, v.request, v.reply)}
+	return []finding{s.newFinding(CounterNotFetched, text+share, adviceFetch, w.request, v.request, v.reply)}
 }

@@ -34,7 +34,7 @@ func explainExit(run *history.Run) (Cause, bool) {
 	cause.Text += ", so it stopped handling requests and messages."
 	others := slices.DeleteFunc(nodesOf(exits), func(node string) bool { return node == first.Node })
 	if len(others) > 0 {
-		cause.More = list(others) + " also exited."
+		cause.More = joinNodes(others) + " also exited."
 	}
 	return cause, true
 }

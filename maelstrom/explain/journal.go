@@ -14,7 +14,7 @@ import (
 // events, and -1 stands for none.
 type journal struct {
 	*history.Run
-	other      []int // history.Completions
+	partner    []int // history.Completions
 	events     []history.Event
 	deliveries []delivery // by message ID
 	faults     []fault
@@ -36,7 +36,7 @@ type fault struct {
 }
 
 func newJournal(run *history.Run) *journal {
-	j := &journal{Run: run, other: history.Completions(run.Ops), events: run.Journal.Events,
+	j := &journal{Run: run, partner: history.Completions(run.Ops), events: run.Journal.Events,
 		recordedTo: run.Elapsed, lastSent: map[string]time.Duration{}}
 	for i := range j.events {
 		j.indexEvent(i)
@@ -71,11 +71,11 @@ func (j *journal) indexEvent(i int) {
 	}
 }
 
-// departure returns the event in which the message of e was sent.
-func (j *journal) departure(e *history.Event) int { return int(j.deliveries[e.ID].sent) - 1 }
+// sendEvent returns the event in which the message of e was sent.
+func (j *journal) sendEvent(e *history.Event) int { return int(j.deliveries[e.ID].sent) - 1 }
 
-// arrival returns the event in which the message of e was first received, if it was.
-func (j *journal) arrival(e *history.Event) (event int, arrived bool) {
+// receiveEvent returns the event in which the message of e was first received, if it was.
+func (j *journal) receiveEvent(e *history.Event) (event int, arrived bool) {
 	event = int(j.deliveries[e.ID].received) - 1
 	return event, event >= 0
 }
@@ -84,7 +84,7 @@ func (j *journal) arrival(e *history.Event) (event int, arrived bool) {
 // false if the message arrived, or if no fault accounts for its loss: it may have been in flight
 // when the run ended. A pause only delays messages.
 func (j *journal) dropReason(e *history.Event) (clause string, dropped bool) {
-	if _, arrived := j.arrival(e); arrived {
+	if _, arrived := j.receiveEvent(e); arrived {
 		return "", false
 	}
 	for _, f := range j.faults {
@@ -121,15 +121,15 @@ func (j *journal) wasKilled(node string, from, to time.Duration) bool {
 
 // nodeOf returns the node of the operation whose invocation or completion is at index i.
 func (j *journal) nodeOf(i int) string {
-	if name := j.Ops[i].Node; name != "" || j.other[i] < 0 {
+	if name := j.Ops[i].Node; name != "" || j.partner[i] < 0 {
 		return name
 	}
-	return j.Ops[j.other[i]].Node
+	return j.Ops[j.partner[i]].Node
 }
 
 // invokedAt returns when the operation that completed at index i was invoked.
 func (j *journal) invokedAt(i int) time.Duration {
-	if invocation := j.other[i]; invocation >= 0 {
+	if invocation := j.partner[i]; invocation >= 0 {
 		return j.Ops[invocation].Time
 	}
 	return j.Ops[i].Time
@@ -185,7 +185,7 @@ func (j *journal) diagramEvents(evidence, clients []int) []int {
 			continue
 		}
 		events = append(events, i)
-		if received, arrived := j.arrival(&j.events[i]); arrived {
+		if received, arrived := j.receiveEvent(&j.events[i]); arrived {
 			events = append(events, received)
 		}
 	}
@@ -193,19 +193,19 @@ func (j *journal) diagramEvents(evidence, clients []int) []int {
 	return slices.Compact(events)
 }
 
-// firstID returns the ID of the message in the first of the events, or -1 if there is none.
-func (j *journal) firstID(events []int) int64 {
+// firstMessageID returns the ID of the message in the first of the events, or -1 if there is none.
+func (j *journal) firstMessageID(events []int) int64 {
 	if len(events) == 0 || events[0] < 0 {
 		return -1
 	}
 	return j.events[events[0]].ID
 }
 
-// field returns a field of a message's body as JSON, or "" if there is none.
-func field(e *history.Event, name string) string { return string(raw.Get(e.Body, name)) }
+// bodyField returns a field of a message's body as JSON, or "" if there is none.
+func bodyField(e *history.Event, name string) string { return string(raw.Get(e.Body, name)) }
 
 // typeOf returns the type of a message as JSON, with its quotes.
-func typeOf(e *history.Event) string { return cmp.Or(field(e, "type"), "null") }
+func typeOf(e *history.Event) string { return cmp.Or(bodyField(e, "type"), "null") }
 
 // isProtocolField reports whether Maelstrom's protocol defines the field, so that it holds no data.
 func isProtocolField(name []byte) bool {

@@ -127,8 +127,8 @@ var trueCauses = map[string][]ID{
 	"register-swaps":        nil,
 }
 
-// explained are the workloads that have explanations other than NodeExited.
-var explained = []string{"broadcast", "g-set", "g-counter", "pn-counter"}
+// explainedWorkloads are the workloads that have explanations other than NodeExited.
+var explainedWorkloads = []string{"broadcast", "g-set", "g-counter", "pn-counter"}
 
 // maxSeeds is how many seeds may be needed until each true cause of a mutant has been reported.
 const maxSeeds = 20
@@ -175,7 +175,7 @@ func TestMutants(t *testing.T) {
 					t.Errorf("seed %d: the correct twin has causes: %+v", seed, twin)
 				}
 				// Faults that have nothing to do with the bug must not be blamed for it.
-				if slices.Contains(explained, m.Workload) {
+				if slices.Contains(explainedWorkloads, m.Workload) {
 					play(seed, m.Nemesis+" pause")
 					if m.Nemesis == "" {
 						play(seed, "partition")

@@ -12,7 +12,7 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// script builds a run from lines that start with a time in milliseconds:
+// parseScript builds a run from lines that start with a time in milliseconds:
 //
 //	10 n1 broadcast 2              an operation, with its value, that succeeds 1 ms later
 //	10 n1 add! 2                   an operation that is rejected with a definite error
@@ -21,7 +21,7 @@ import (
 //	12 n1>n0! {"type":"gossip"}    a message that never arrives
 //	15 start-partition n0 n1       a partition between two nodes, until stop-partition
 //	15 kill n0                     until start; pause lasts until resume
-func script(t *testing.T, workload, text string) *history.Run {
+func parseScript(t *testing.T, workload, text string) *history.Run {
 	t.Helper()
 	run := &history.Run{Workload: workload, Nodes: []string{"n0", "n1", "n2"}}
 	for line := range strings.SplitSeq(strings.TrimSpace(text), "\n") {
@@ -31,13 +31,13 @@ func script(t *testing.T, workload, text string) *history.Run {
 			t.Fatalf("line %q: %v", line, err)
 		}
 		at := time.Duration(ms) * time.Millisecond
-		switch src, dest, message := strings.Cut(words[1], ">"); {
-		case message:
-			say(run, at, src, dest, strings.Join(words[2:], " "))
+		switch src, dest, isMessage := strings.Cut(words[1], ">"); {
+		case isMessage:
+			addMessage(run, at, src, dest, strings.Join(words[2:], " "))
 		case slices.Contains(run.Nodes, src):
-			operate(run, at, words[1:])
+			addClientOp(run, at, words[1:])
 		default:
-			strike(run, at, words[1], words[2:])
+			addNemesisOp(run, at, words[1], words[2:])
 		}
 		run.Elapsed = at + time.Millisecond
 	}
@@ -45,7 +45,7 @@ func script(t *testing.T, workload, text string) *history.Run {
 	return run
 }
 
-func say(run *history.Run, at time.Duration, src, dest, body string) {
+func addMessage(run *history.Run, at time.Duration, src, dest, body string) {
 	dest, lost := strings.CutSuffix(dest, "!")
 	e := history.Event{Time: at, ID: int64(run.Journal.Servers.Sent), Src: src, Dest: dest, Body: json.RawMessage(body)}
 	run.Journal.Servers.Sent++
@@ -56,7 +56,7 @@ func say(run *history.Run, at time.Duration, src, dest, body string) {
 	}
 }
 
-func operate(run *history.Run, at time.Duration, words []string) {
+func addClientOp(run *history.Run, at time.Duration, words []string) {
 	op := history.Op{Time: at, Process: len(run.Ops), F: words[1], Node: words[0]}
 	if len(words) > 2 {
 		op.Value = json.RawMessage(words[2])
@@ -74,7 +74,7 @@ func operate(run *history.Run, at time.Duration, words []string) {
 	run.Ops = append(run.Ops, op, done)
 }
 
-func strike(run *history.Run, at time.Duration, f string, nodes []string) {
+func addNemesisOp(run *history.Run, at time.Duration, f string, nodes []string) {
 	op := history.Op{Time: at, Type: history.Info, Process: history.Nemesis, F: f, Value: json.RawMessage(`"over"`)}
 	if len(nodes) > 0 {
 		nodes = strings.Fields(strings.Join(nodes, " "))
@@ -106,8 +106,8 @@ func wantCause(t *testing.T, name string, run *history.Run, m check.Missing, id 
 	}
 }
 
-// lacks returns a report that the last read of a node lacks a value.
-func lacks(run *history.Run, node, value string) check.Missing {
+// missingFromLastRead returns a report that the last read of a node lacks a value.
+func missingFromLastRead(run *history.Run, node, value string) check.Missing {
 	m := check.Missing{Node: node, Value: json.RawMessage(value), Read: -1}
 	for i, op := range run.Ops {
 		if op.Type == history.OK && op.Node == node && op.F == "read" {

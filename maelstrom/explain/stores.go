@@ -65,15 +65,15 @@ func (j *journal) replayStores() {
 		e := &j.events[i]
 		switch {
 		case e.Received && isStore(e.Dest):
-			pending[[3]string{e.Dest, e.Src, field(e, "msg_id")}] = e
+			pending[[3]string{e.Dest, e.Src, bodyField(e, "msg_id")}] = e
 		case !e.Received && isStore(e.Src):
-			id := [3]string{e.Src, e.Dest, field(e, "in_reply_to")}
+			id := [3]string{e.Src, e.Dest, bodyField(e, "in_reply_to")}
 			request := pending[id]
 			if request == nil {
 				continue
 			}
 			delete(pending, id)
-			key := [2]string{e.Src, field(request, "key")}
+			key := [2]string{e.Src, bodyField(request, "key")}
 			if byKey[key] == nil {
 				byKey[key] = &register{store: key[0], key: key[1], views: map[string][]view{}}
 				j.registers = append(j.registers, byKey[key])
@@ -94,25 +94,25 @@ const codeKeyDoesNotExist = "20"
 // recordReply adds a store's reply, and the request that caused it, to a register.
 func (j *journal) recordReply(r *register, request *history.Event, event int) {
 	reply := &j.events[event]
-	v := view{exchange: exchange{j.departure(request), event, reply.Time}}
+	v := view{exchange: exchange{j.sendEvent(request), event, reply.Time}}
 	v.kind, _ = raw.Text(raw.Get(request.Body, "type"))
 	switch kind := typeOf(reply); {
 	case kind == `"read_ok"`:
-		v.value = field(reply, "value")
-	case v.kind == "read" && field(reply, "code") == codeKeyDoesNotExist:
+		v.value = bodyField(reply, "value")
+	case v.kind == "read" && bodyField(reply, "code") == codeKeyDoesNotExist:
 	case kind == `"cas_ok"`:
-		from := field(request, "from")
-		v.value = field(request, "to")
+		from := bodyField(request, "from")
+		v.value = bodyField(request, "to")
 		if !sameJSON(from, v.value) { // a cas that changes nothing is a read
 			r.writes = append(r.writes, write{v.exchange, v.value, reply.Dest, true, from})
 		}
 	case kind == `"write_ok"`:
-		v.value = field(request, "value")
+		v.value = bodyField(request, "value")
 		r.writes = append(r.writes, write{exchange: v.exchange, value: v.value, node: reply.Dest})
 	default:
 		return
 	}
-	if _, arrived := j.arrival(reply); arrived {
+	if _, arrived := j.receiveEvent(reply); arrived {
 		v.latest = len(r.writes) - 1
 		r.views[reply.Dest] = append(r.views[reply.Dest], v)
 	}

@@ -35,7 +35,7 @@ func moreValues(group []finding, _ finding) string {
 	if len(group) == 1 {
 		return ""
 	}
-	return fmt.Sprintf("This happened at least %s, on %s.", times(len(group)), list(nodesOf(group)))
+	return fmt.Sprintf("This happened at least %s, on %s.", formatTimes(len(group)), joinNodes(nodesOf(group)))
 }
 
 // moreNodes names the other nodes of a group.
@@ -44,7 +44,7 @@ func moreNodes(group []finding, example finding) string {
 	if len(others) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("The same cause affects %s.", list(others))
+	return fmt.Sprintf("The same cause affects %s.", joinNodes(others))
 }
 
 func nodesOf(group []finding) []string {
@@ -56,7 +56,7 @@ func nodesOf(group []finding) []string {
 	return slices.Compact(nodes)
 }
 
-func times(n int) string {
+func formatTimes(n int) string {
 	switch n {
 	case 1:
 		return "once"
@@ -76,8 +76,8 @@ func plural(n int, noun string) string {
 
 const maxListed = 8
 
-// list returns "n0, n1 and n2". It shortens a list of more than maxListed nodes.
-func list(nodes []string) string {
+// joinNodes returns "n0, n1 and n2". It shortens a list of more than maxListed nodes.
+func joinNodes(nodes []string) string {
 	if len(nodes) > maxListed {
 		rest := fmt.Sprintf("%d other nodes", len(nodes)-maxListed+1)
 		nodes = append(slices.Clone(nodes[:maxListed-1]), rest)

@@ -28,14 +28,14 @@ type absence struct {
 	lost      []int // to the node, and never arrived
 	elsewhere []int // to other nodes and to stores
 
-	unclear     bool // some message may or may not contain the value
-	unclearHere bool // and it was sent to the node
-	readable    bool // the nodes send values in a format that this package can read
+	unclear       bool // some message may or may not contain the value
+	unclearToNode bool // and it was sent to the node
+	readable      bool // the nodes send values in a format that this package can read
 }
 
 // explainValues explains the values that are missing in a broadcast or g-set run.
 func (j *journal) explainValues(missing []check.Missing) []finding {
-	r := j.newReader()
+	r := j.newScanner()
 	var distinct []check.Missing // several reads of a node may lack the same value
 	for _, m := range missing {
 		if v := r.findJSON(m.Value); v != nil && !slices.Contains(v.missingFrom, m.Node) {
@@ -51,10 +51,10 @@ func (j *journal) explainValues(missing []check.Missing) []finding {
 	}
 	count := j.scanMessages(r)
 	hidden := j.scanReads(r)
-	readable := r.root.anyHolds(count)
+	readable := r.root.anyHoldsValues(count)
 	var findings []finding
 	for _, a := range absences {
-		a.readable, a.unclear, a.unclearHere = readable, hidden, hidden
+		a.readable, a.unclear, a.unclearToNode = readable, hidden, hidden
 		a.classifyMessages(count)
 		if f, ok := a.explain(); ok {
 			findings = append(findings, f)
@@ -92,16 +92,16 @@ func sample(missing []check.Missing) []check.Missing {
 	if len(missing) <= maxExamined {
 		return missing
 	}
-	some := make([]check.Missing, maxExamined)
-	for i := range some {
-		some[i] = missing[i*len(missing)/maxExamined]
+	sampled := make([]check.Missing, maxExamined)
+	for i := range sampled {
+		sampled[i] = missing[i*len(missing)/maxExamined]
 	}
-	return some
+	return sampled
 }
 
-// newReader returns a reader that recognizes all values that clients sent.
-func (j *journal) newReader() *reader {
-	r := &reader{}
+// newScanner returns a reader that recognizes all values that clients sent.
+func (j *journal) newScanner() *scanner {
+	r := &scanner{}
 	for i, op := range j.Invocations() {
 		if op.F != "broadcast" && op.F != "add" {
 			continue
@@ -120,7 +120,7 @@ func (j *journal) nodeBit(node string) uint64 {
 }
 
 // findJSON returns the value that a JSON text represents, or nil if no client sent it.
-func (r *reader) findJSON(text []byte) *value {
+func (r *scanner) findJSON(text []byte) *value {
 	n, isInteger := raw.Integer(text)
 	if !isInteger {
 		return nil
@@ -130,7 +130,7 @@ func (r *reader) findJSON(text []byte) *value {
 
 // scanMessages finds the wanted values in the messages between nodes and stores. It returns how
 // many values clients had sent by the last message that it scanned.
-func (j *journal) scanMessages(r *reader) (count int) {
+func (j *journal) scanMessages(r *scanner) (count int) {
 	for i := range j.events {
 		e := &j.events[i]
 		if r.mentions >= maxMentions {
@@ -155,7 +155,7 @@ func (j *journal) scanMessages(r *reader) (count int) {
 // excludeCoincidences marks the places in which a node sent a wanted value before it could have
 // learned it. Such a place holds other numbers. It reports whether it marked any, because another
 // pass may then find more.
-func (j *journal) excludeCoincidences(r *reader, count int) (marked bool) {
+func (j *journal) excludeCoincidences(r *scanner, count int) (marked bool) {
 	for _, v := range r.values {
 		if len(v.mentions) == 0 {
 			continue
@@ -163,15 +163,15 @@ func (j *journal) excludeCoincidences(r *reader, count int) (marked bool) {
 		learned := map[string]int{j.nodeOf(v.invocation): -1} // the event, by node
 		for _, m := range v.mentions {
 			e := &j.events[m.event]
-			if m.place.holds(count) == never {
+			if m.path.holdsValues(count) == notValues {
 				continue
 			}
 			if since, ok := learned[e.Src]; (!ok || since > m.event) && !isStore(e.Src) {
-				m.place.coincidence = true
+				m.path.coincidence = true
 				marked = true
 				continue
 			}
-			received, arrived := j.arrival(e)
+			received, arrived := j.receiveEvent(e)
 			if since, ok := learned[e.Dest]; arrived && (!ok || received < since) {
 				learned[e.Dest] = received
 			}
@@ -183,7 +183,7 @@ func (j *journal) excludeCoincidences(r *reader, count int) (marked bool) {
 // scanReads records the last read in which each node returned each wanted value. It reports whether
 // a node returned a value that was in no message to it. The nodes then send values in some hidden
 // form, such as ranges, and the absence of a number from a message proves nothing.
-func (j *journal) scanReads(r *reader) (hidden bool) {
+func (j *journal) scanReads(r *scanner) (hidden bool) {
 	for i, op := range j.ClientOps() {
 		if op.F != "read" || op.Type != history.OK {
 			continue
@@ -211,7 +211,7 @@ func (j *journal) scanReads(r *reader) (hidden bool) {
 func (j *journal) newAbsence(m check.Missing, v *value) *absence {
 	a := &absence{journal: j, value: v, node: m.Node, read: m.Read, readStart: j.invokedAt(m.Read),
 		readEnd: j.Ops[m.Read].Time, origin: j.nodeOf(v.invocation), accepted: v.sent}
-	if done := j.other[v.invocation]; done >= 0 && j.Ops[done].Type == history.OK {
+	if done := j.partner[v.invocation]; done >= 0 && j.Ops[done].Type == history.OK {
 		a.accepted, a.acked = j.Ops[done].Time, true
 	}
 	return a
@@ -222,17 +222,17 @@ func (j *journal) newAbsence(m check.Missing, v *value) *absence {
 func (a *absence) classifyMessages(count int) {
 	previous := -1
 	for _, m := range a.mentions {
-		certainty := m.place.holds(count)
+		certainty := m.path.holdsValues(count)
 		e := &a.events[m.event]
-		if certainty == perhaps || m.place.coincidence && !a.readable {
+		if certainty == maybeValues || m.path.coincidence && !a.readable {
 			a.unclear = true
-			a.unclearHere = a.unclearHere || e.Dest == a.node
+			a.unclearToNode = a.unclearToNode || e.Dest == a.node
 		}
-		if certainty != surely || m.event == previous {
+		if certainty != certainlyValues || m.event == previous {
 			continue
 		}
 		previous = m.event
-		switch received, arrived := a.arrival(e); {
+		switch received, arrived := a.receiveEvent(e); {
 		case e.Dest != a.node:
 			a.elsewhere = append(a.elsewhere, m.event)
 		case !arrived:
@@ -253,6 +253,6 @@ func (a *absence) newFinding(id ID, text, advice string, evidence ...int) findin
 		return a.diagramEvents(evidence, append(a.readEvents(a.read), request))
 	}
 	text = fmt.Sprintf("%s is missing value %d. %s", a.node, a.n, text)
-	return finding{id: id, node: a.node, text: text, advice: advice, message: a.firstID(evidence),
+	return finding{id: id, node: a.node, text: text, advice: advice, message: a.firstMessageID(evidence),
 		events: events}
 }

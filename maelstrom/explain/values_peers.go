@@ -43,7 +43,7 @@ func (a *absence) explain() (finding, bool) {
 		return finding{}, false // the request may not have arrived
 	case a.node == a.origin, len(a.received) > 0:
 		return a.explainReceived()
-	case a.recordedTo < a.readStart, a.unclearHere, len(a.late) > 0:
+	case a.recordedTo < a.readStart, a.unclearToNode, len(a.late) > 0:
 		return finding{}, false
 	case len(a.lost) > 0:
 		return a.explainLost()
@@ -94,11 +94,11 @@ func (a *absence) explainReturned(done int) (finding, bool) {
 			a.invokedAt(i) < returnedAt {
 			continue
 		}
-		had := fmt.Sprintf("%s returned it in a read at %s", a.node, seconds(returnedAt))
+		hadClause := fmt.Sprintf("%s returned it in a read at %s", a.node, seconds(returnedAt))
 		if a.wasKilled(a.node, a.invokedAt(done), op.Time) {
-			return a.explainKill(had, a.invokedAt(done), op.Time)
+			return a.explainKill(hadClause, a.invokedAt(done), op.Time)
 		}
-		text := fmt.Sprintf("%s, but not in the next read at %s.", had, seconds(op.Time))
+		text := fmt.Sprintf("%s, but not in the next read at %s.", hadClause, seconds(op.Time))
 		return a.newFinding(ValueDiscarded, text, adviceKeep), true
 	}
 	return finding{}, false
@@ -106,41 +106,41 @@ func (a *absence) explainReturned(done int) (finding, bool) {
 
 // explainReceived explains a value that reached the node, but that it never returned.
 func (a *absence) explainReceived() (finding, bool) {
-	at, had := a.accepted, a.describeOrigin()
+	at, hadClause := a.accepted, a.describeOrigin()
 	source := "that it acknowledges"
 	var evidence []int
 	if a.node != a.origin {
 		evidence = a.received[:1]
-		received, _ := a.arrival(&a.events[evidence[0]])
+		received, _ := a.receiveEvent(&a.events[evidence[0]])
 		e := &a.events[received]
 		at = e.Time
-		had = fmt.Sprintf("%s received it from %s at %s", a.node, e.Src, seconds(at))
+		hadClause = fmt.Sprintf("%s received it from %s at %s", a.node, e.Src, seconds(at))
 		source = "in a " + typeOf(e) + " message"
 	}
 	switch {
 	case a.wasKilled(a.node, at, a.readEnd):
-		return a.explainKill(had, at, a.readEnd, evidence...)
+		return a.explainKill(hadClause, at, a.readEnd, evidence...)
 	case a.readStart-at < processingTime:
 		return finding{}, false
 	}
 	advice := fmt.Sprintf("Check that the node stores every value %s, and that a read does not "+
 		"skip any.", source)
-	return a.newFinding(ValueNotReturned, had+", but did not return it.", advice, evidence...), true
+	return a.newFinding(ValueNotReturned, hadClause+", but did not return it.", advice, evidence...), true
 }
 
 // explainKill explains a value that the node had before it was killed in an interval. had is a
 // clause with the evidence for that.
-func (a *absence) explainKill(had string, from, to time.Duration, evidence ...int) (finding, bool) {
+func (a *absence) explainKill(hadClause string, from, to time.Duration, evidence ...int) (finding, bool) {
 	killedAt, _ := a.lastKill(a.node, from, to)
 	receivedAgain := slices.ContainsFunc(a.received, func(event int) bool {
-		received, _ := a.arrival(&a.events[event])
+		received, _ := a.receiveEvent(&a.events[event])
 		return a.events[received].Time > killedAt
 	})
-	if killedAt < from || receivedAgain || a.unclearHere || a.recordedTo < a.readStart {
+	if killedAt < from || receivedAgain || a.unclearToNode || a.recordedTo < a.readStart {
 		return finding{}, false
 	}
 	text := fmt.Sprintf("%s, was killed at %s, and did not return it after the restart.",
-		had, seconds(killedAt))
+		hadClause, seconds(killedAt))
 	return a.newFinding(ValueForgotten, text, advicePersist, evidence...), true
 }
 
@@ -163,7 +163,7 @@ func (a *absence) explainLost() (finding, bool) {
 		last.Src, a.node, seconds(last.Time), reason)
 	if len(a.lost) > 1 {
 		text = fmt.Sprintf("It was sent to %s %s but never arrived. %s made the last attempt at "+
-			"%s, and %s.", a.node, times(len(a.lost)), last.Src, seconds(last.Time), reason)
+			"%s, and %s.", a.node, formatTimes(len(a.lost)), last.Src, seconds(last.Time), reason)
 	}
 	f := a.newFinding(ValueDropped, text, adviceResend, a.lost...)
 	f.rank = len(a.lost)
@@ -177,7 +177,7 @@ func (a *absence) explainNeverSent() (finding, bool) {
 	}
 	for _, event := range a.elsewhere {
 		e := &a.events[event]
-		if _, arrived := a.arrival(e); !arrived || !a.keptValue(e.Dest, e.Time) {
+		if _, arrived := a.receiveEvent(e); !arrived || !a.keptValue(e.Dest, e.Time) {
 			return finding{}, false
 		}
 	}

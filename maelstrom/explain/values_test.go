@@ -28,7 +28,7 @@ const received = `10 n1 broadcast 2
 	12 n1>n0 {"type":"gossip","value":2}
 	`
 
-func TestMissingValue(t *testing.T) {
+func TestCausesOfMissingValue(t *testing.T) {
 	for _, c := range []struct {
 		name, script string
 		want         ID
@@ -62,36 +62,36 @@ func TestMissingValue(t *testing.T) {
 		{"received just before the read", "10 n1 broadcast 2\n" + `490 n1>n0 {"type":"gossip","value":2}`, "", ""},
 		{"acknowledged", "10 n0 broadcast 2", ValueNotReturned, "at 0.011 s"},
 	} {
-		run := script(t, "broadcast", prelude+strings.TrimSpace(c.script)+"\n500 n0 read []")
-		wantCause(t, c.name, run, lacks(run, "n0", "2"), c.want, c.fact)
+		run := parseScript(t, "broadcast", prelude+strings.TrimSpace(c.script)+"\n500 n0 read []")
+		wantCause(t, c.name, run, missingFromLastRead(run, "n0", "2"), c.want, c.fact)
 	}
 }
 
 // An exit is the only cause, even if a fault also dropped a message.
-func TestExit(t *testing.T) {
-	run := script(t, "broadcast", prelude+dropped+"500 n0 read []")
+func TestExitIsTheOnlyCause(t *testing.T) {
+	run := parseScript(t, "broadcast", prelude+dropped+"500 n0 read []")
 	run.Findings = []history.Finding{{Node: "n2", Kind: history.Exited, Time: 3e8, Exit: "exit status 1"}}
-	wantCause(t, "exit", run, lacks(run, "n0", "2"), NodeExited, "n2", "0.3 s", "exit status 1")
+	wantCause(t, "exit", run, missingFromLastRead(run, "n0", "2"), NodeExited, "n2", "0.3 s", "exit status 1")
 	if advice := Causes(run, check.Results{})[0].Advice; !strings.Contains(advice, "node-logs/n2.log") {
 		t.Errorf("the advice %q does not name the node's log", advice)
 	}
 }
 
 // The messages prove nothing if some of them are not in the journal or were never processed.
-func TestIncompleteJournal(t *testing.T) {
+func TestIncompleteJournalGivesNoCause(t *testing.T) {
 	for _, kind := range []history.Kind{history.BadLine, history.BadAddress, history.Stuck} {
-		run := script(t, "broadcast", prelude+"10 n1 broadcast 2\n500 n0 read []")
+		run := parseScript(t, "broadcast", prelude+"10 n1 broadcast 2\n500 n0 read []")
 		run.Findings = []history.Finding{{Node: "n1", Kind: kind}}
-		wantCause(t, string(kind), run, lacks(run, "n0", "2"), "")
+		wantCause(t, string(kind), run, missingFromLastRead(run, "n0", "2"), "")
 	}
-	run := script(t, "broadcast", prelude+dropped+"500 n0 read []")
+	run := parseScript(t, "broadcast", prelude+dropped+"500 n0 read []")
 	run.Journal.Truncated = true
-	wantCause(t, "truncated", run, lacks(run, "n0", "2"), "")
+	wantCause(t, "truncated", run, missingFromLastRead(run, "n0", "2"), "")
 }
 
 // A count in a message is not a value, even if it equals one.
-func TestCount(t *testing.T) {
-	run := script(t, "broadcast", `1 n1 broadcast 2
+func TestCountIsNotMistakenForValue(t *testing.T) {
+	run := parseScript(t, "broadcast", `1 n1 broadcast 2
 		1 n1 broadcast 3
 		1 n1 broadcast 4
 		5 n1>n2 {"type":"sync","value":3,"count":4}
@@ -99,11 +99,11 @@ func TestCount(t *testing.T) {
 		10 n2>n0 {"type":"sync","value":3,"count":2}
 		11 n2>n0 {"type":"sync","value":4,"count":2}
 		500 n0 read`)
-	wantCause(t, "count", run, lacks(run, "n0", "2"), ValueNotSent)
+	wantCause(t, "count", run, missingFromLastRead(run, "n0", "2"), ValueNotSent)
 }
 
 // Values are found in any message format, and other numbers are not mistaken for them.
-func TestBodies(t *testing.T) {
+func TestValuesAreFoundInAnyBodyFormat(t *testing.T) {
 	for _, c := range []struct {
 		name, body, last string
 		want             ID
@@ -125,21 +125,21 @@ func TestBodies(t *testing.T) {
 			text += fmt.Sprintf("\n%d n1>n2 "+c.body, 6+i%2, 3+i%2)
 		}
 		text += "\n9 start-partition n0 n1\n10 n1>n0! " + c.last + "\n20 n0 read"
-		run := script(t, "broadcast", text)
-		wantCause(t, c.name, run, lacks(run, "n0", "2"), c.want)
+		run := parseScript(t, "broadcast", text)
+		wantCause(t, c.name, run, missingFromLastRead(run, "n0", "2"), c.want)
 	}
 }
 
 // A node that sent nothing did not send the value, whatever the other nodes' messages look like.
-func TestSilentNode(t *testing.T) {
-	run := script(t, "broadcast", `1 n1 broadcast 3
+func TestSilentNodeDidNotSendValue(t *testing.T) {
+	run := parseScript(t, "broadcast", `1 n1 broadcast 3
 		2 n1>n0 {"type":"sync","value":"v3"}
 		5 n2 broadcast 2
 		20 n0 read`)
-	wantCause(t, "silent", run, lacks(run, "n0", "2"), ValueNotSent, "n2 acknowledged")
+	wantCause(t, "silent", run, missingFromLastRead(run, "n0", "2"), ValueNotSent, "n2 acknowledged")
 }
 
-func TestStoredValue(t *testing.T) {
+func TestCausesOfValueInStore(t *testing.T) {
 	const stored = `1 n2>seq-kv {"type":"read","key":"set","msg_id":1}
 		3 seq-kv>n2 {"type":"error","code":20,"in_reply_to":1}
 		5 n1 add 2
@@ -165,16 +165,16 @@ func TestStoredValue(t *testing.T) {
 		{"never read", "", ValueNotFetched},
 		{"a stale read", read, ValueStaleRead},
 	} {
-		run := script(t, "g-set", stored+c.script+"32 n0 read []")
-		wantCause(t, c.name, run, lacks(run, "n0", "2"), c.want, "0.008 s")
+		run := parseScript(t, "g-set", stored+c.script+"32 n0 read []")
+		wantCause(t, c.name, run, missingFromLastRead(run, "n0", "2"), c.want, "0.008 s")
 	}
 }
 
 // A counter in a store passes through the same numbers as the values.
-func TestSequenceNumberInStore(t *testing.T) {
-	run := script(t, "broadcast", "1 n1 broadcast 0\n"+swaps(2, "n1", 0, 1)+
-		"10 n1 broadcast 1\n"+swaps(12, "n1", 1, 2)+"500 n0 read []")
-	wantCause(t, "sequence number", run, lacks(run, "n0", "1"), "")
+func TestStoredCounterIsNotMistakenForValue(t *testing.T) {
+	run := parseScript(t, "broadcast", "1 n1 broadcast 0\n"+casLines(2, "n1", 0, 1)+
+		"10 n1 broadcast 1\n"+casLines(12, "n1", 1, 2)+"500 n0 read []")
+	wantCause(t, "sequence number", run, missingFromLastRead(run, "n0", "1"), "")
 }
 
 func TestWrongType(t *testing.T) {
@@ -188,14 +188,14 @@ func TestWrongType(t *testing.T) {
 		{`[{"value":2}]`, "", ""},
 		{`[[5,2]]`, "", ""},
 	} {
-		run := script(t, "broadcast", prelude+received+"500 n0 read "+c.read)
-		wantCause(t, c.read, run, lacks(run, "n0", "2"), c.want, c.fact)
+		run := parseScript(t, "broadcast", prelude+received+"500 n0 read "+c.read)
+		wantCause(t, c.read, run, missingFromLastRead(run, "n0", "2"), c.want, c.fact)
 	}
 }
 
 // Only the ends of a range appear in a message, so a value can be sent without being visible.
-func TestRanges(t *testing.T) {
-	run := script(t, "broadcast", `1 n1 broadcast 1
+func TestRangeEncodingGivesNoCause(t *testing.T) {
+	run := parseScript(t, "broadcast", `1 n1 broadcast 1
 		1 n1 broadcast 2
 		1 n1 broadcast 3
 		4 start-partition n0 n1
@@ -204,13 +204,13 @@ func TestRanges(t *testing.T) {
 		9 stop-partition
 		400 n2 read [1,2,3]
 		500 n0 read []`)
-	wantCause(t, "range", run, lacks(run, "n0", "2"), "")
+	wantCause(t, "range", run, missingFromLastRead(run, "n0", "2"), "")
 }
 
 // A cause is reported once, and counts each value once for each node that lacks it.
-func TestMore(t *testing.T) {
-	run := script(t, "broadcast", prelude+"10 n1 broadcast 2\n20 n0 read\n20 n2 read")
-	n0, n2 := lacks(run, "n0", "2"), lacks(run, "n2", "2")
+func TestMoreCountsEachNodeAndValueOnce(t *testing.T) {
+	run := parseScript(t, "broadcast", prelude+"10 n1 broadcast 2\n20 n0 read\n20 n2 read")
+	n0, n2 := missingFromLastRead(run, "n0", "2"), missingFromLastRead(run, "n2", "2")
 	for want, missing := range map[string][]check.Missing{
 		"": {n0, n0},
 		"This happened at least twice, on n0 and n2.": {n2, n0, n0},
