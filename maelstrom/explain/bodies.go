@@ -12,42 +12,43 @@ import (
 // A value is an integer that a client sent.
 type value struct {
 	n          int64
-	index      int // its index in reader.values
+	index      int // its index in scanner.values
 	sent       time.Duration
 	invocation int    // index of the operation that sent it
 	sentTo     uint64 // the nodeBit of each node to which a message with its number was sent
 
 	missingFrom  []string       // the nodes that lack it
-	wanted       bool           // it is being explained, so the next two fields are filled in
+	wanted       bool           // it is being explained, so the scan fills in the next two fields
 	mentions     []mention      // in the order of their events
 	lastReturned map[string]int // by node, the index of the last read that returned it
 }
 
 // A mention is an occurrence of a value's number in a message between nodes or stores.
 type mention struct {
-	event int // in which the message was sent
+	event int // the event in which the message was sent
 	path  *bodyPath
 }
 
-// A bodyPath is a position of integers in messages: a message type followed by a path of fields, such
-// as "gossip", "value".
+// A bodyPath is a location of integers in message bodies. It consists of a message type and a path
+// of fields, such as "gossip", "value". The paths form a tree.
 //
-// Nodes also send IDs and counts, so a 2 in a message need not be the value 2. A place holds no
+// Nodes also send IDs and counts, so a 2 in a message need not be the value 2. A path holds no
 // values if many of its integers had not been sent by any client, or if a node put one there before
 // it could have learned it. Otherwise it holds values if most values appeared there at some time.
 type bodyPath struct {
 	children    map[string]*bodyPath
-	allColumns  *bodyPath // for a column, all columns together
-	integers    int       // the number of integers
-	nonValues   int       // the number of integers that no client had sent yet
+	allColumns  *bodyPath // for a column, the path that combines all columns
+	integers    int       // how many integers appeared here
+	nonValues   int       // how many of them no client had sent yet
 	coincidence bool      // a node put a value here before it could have learned it
-	seen        []uint64
-	numSeen     int // of the bits in seen, which has one for each value
+	// seen is a bit set of the values that appeared here, by index.
+	seen    []uint64
+	numSeen int // the number of set bits in seen
 }
 
-const maxChildren = 64 // below one place; the rest share the name others
+const maxChildren = 64 // per path; further children share overflowName
 
-// The intFieldName of places that are not fields.
+// The names of the path steps that are not fields.
 const (
 	overflowName  = "…"
 	intFieldValue = "{}" // the value of a field whose name is an integer
@@ -56,7 +57,8 @@ const (
 	embeddedJSON  = `""` // JSON inside a string
 )
 
-// columns are the places in short nested arrays, such as [version, value], by length.
+// columns names the positions in short nested arrays, such as [version, value]. It is indexed by
+// the array's length.
 var columns = [][]string{
 	1: {"[0/1]"},
 	2: {"[0/2]", "[1/2]"},
@@ -64,6 +66,7 @@ var columns = [][]string{
 	4: {"[0/4]", "[1/4]", "[2/4]", "[3/4]"},
 }
 
+// child returns the path that extends p by one step, and creates it if necessary.
 func (p *bodyPath) child(name string) *bodyPath {
 	next := p.children[name]
 	if next == nil && len(p.children) >= maxChildren {
@@ -90,7 +93,7 @@ func (p *bodyPath) markSeen(v *value) {
 	}
 }
 
-// A certainty is how likely it is that the integers in a place are values.
+// A certainty is how likely it is that the integers at a path are values.
 type certainty uint8
 
 const (
@@ -99,11 +102,13 @@ const (
 	certainlyValues
 )
 
-// holdsValues returns whether the integers in a place are values, given the number of values.
+// holdsValues returns whether the integers at p are values. They are not if at least 1/5 of them
+// had not been sent by a client. They certainly are if all had been, and they cover at least 3/5 of
+// the numValues values.
 func (p *bodyPath) holdsValues(numValues int) certainty {
 	covers := func(p *bodyPath) bool { return p != nil && 5*p.numSeen >= 3*numValues }
 	switch {
-	case p.coincidence, 5*p.nonValues >= p.integers: // also if the place has no integers
+	case p.coincidence, 5*p.nonValues >= p.integers: // also if the path has no integers
 		return notValues
 	case p.nonValues == 0 && (covers(p) || covers(p.allColumns)):
 		return certainlyValues
@@ -111,7 +116,7 @@ func (p *bodyPath) holdsValues(numValues int) certainty {
 	return maybeValues
 }
 
-// anyHoldsValues reports whether this place, or one below it, surely holds values.
+// anyHoldsValues reports whether p or a path under it certainly holds values.
 func (p *bodyPath) anyHoldsValues(numValues int) bool {
 	if p.holdsValues(numValues) == certainlyValues {
 		return true
@@ -124,16 +129,16 @@ func (p *bodyPath) anyHoldsValues(numValues int) bool {
 	return false
 }
 
-// A scanner finds values in message bodies.
+// A scanner finds the clients' values in message bodies.
 type scanner struct {
 	values []*value
 	byN    []*value
 	root   bodyPath
 
-	event    int // that is being scanned
+	event    int // the event that is being scanned
 	now      time.Duration
 	dest     uint64 // the nodeBit of its receiver
-	mentions int    // in total
+	mentions int    // the total number of recorded mentions
 }
 
 // maxMentions bounds the memory for nodes that keep sending each other all their values. Later
@@ -208,6 +213,8 @@ func (r *scanner) scanObject(b []byte, path *bodyPath) {
 	}
 }
 
+// scanArray scans an array. If it is short and nested in another array, it may be a tuple, so each
+// column gets its own path.
 func (r *scanner) scanArray(b []byte, path *bodyPath, inArray bool) {
 	allColumns := path.child(arrayElement)
 	length := len(columns)

@@ -123,9 +123,9 @@ func (c *counter) addsUp(read counterRead, totals *stream) bool {
 	return c.ackedBefore(read.node, read.start) <= own && own <= possible
 }
 
-// findDropped is given a peer's reply during the first read. It returns a message of the same
-// exchange, the node's request or the peer's reply, that a fault dropped during the second read,
-// and the reason. The event is -1 if there is none.
+// findDropped takes a peer's reply during the first read, and looks for the same kind of request or
+// reply that a fault dropped during the second read. It returns that event and the reason, or -1 if
+// there is none.
 func (d decrease) findDropped(reply *history.Event) (event int, reason string) {
 	requestID, requestType := bodyField(reply, "in_reply_to"), ""
 	for i := d.firstEventAt(d.before.start); i < len(d.events) && d.events[i].Time <= d.after.end; i++ {
@@ -144,8 +144,8 @@ func (d decrease) findDropped(reply *history.Event) (event int, reason string) {
 	return -1, ""
 }
 
-// newFinding prefixes text with the two reads. A wrong final read with the same cause is the
-// better example, so the finding has a higher rank.
+// newFinding prefixes text with the two reads. The finding gets rank 1, so that a wrong final read
+// with the same cause is preferred as the example.
 func (d decrease) newFinding(id ID, text, advice string, evidence ...int) finding {
 	text = fmt.Sprintf("The counter went backwards on %s: a read at %s returned %d, and a read at "+
 		"%s returned %d. %s", d.after.node, seconds(d.before.end), d.before.value,

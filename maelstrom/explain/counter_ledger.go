@@ -20,7 +20,7 @@ type ledger struct {
 type entry struct {
 	write
 	previous, base, result int64
-	read                   exchange // in which the writer learned base; -1s if there was none
+	read                   exchange // the read that returned base; its events are -1 if there was none
 }
 
 func (e entry) delta() int64 { return e.result - e.base }

@@ -15,7 +15,7 @@ const adviceSendTotals = "Have each node periodically send the total of its own 
 
 // A stream is one integer field in the messages of one type that other nodes sent to a node.
 type stream struct {
-	kind, field       string // kind is JSON
+	kind, field       string // kind is the message type, as JSON
 	received, dropped []streamValue
 }
 
@@ -24,7 +24,7 @@ type streamValue struct {
 	value int64
 	from  string
 	at    time.Duration // when the message was received; if it was dropped, when it was sent
-	event int           // in which it was sent
+	event int           // the event in which it was sent
 }
 
 // streamsTo returns the streams of a node in an interval, in the order of their first messages.
@@ -63,7 +63,7 @@ func (s *stream) add(e *history.Event, n streamValue) {
 	}
 }
 
-// sumSince returns the sum of the numbers from a time on.
+// sumSince returns the sum of the numbers at or after the given time.
 func sumSince(numbers []streamValue, from time.Duration) (sum int64) {
 	for _, n := range numbers {
 		if n.at >= from {

@@ -14,11 +14,11 @@ import (
 // events, and -1 stands for none.
 type journal struct {
 	*history.Run
-	partner    []int // history.Completions
+	partner    []int // the result of history.Completions
 	events     []history.Event
 	deliveries []delivery // by message ID
 	faults     []fault
-	maxLatency time.Duration            // of the messages between nodes and stores
+	maxLatency time.Duration            // the highest latency of a message between nodes or stores
 	recordedTo time.Duration            // when the recording ends; Elapsed if it is complete
 	lastSent   map[string]time.Duration // when each node last sent to a node or a store
 

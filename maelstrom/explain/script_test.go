@@ -106,7 +106,7 @@ func wantCause(t *testing.T, name string, run *history.Run, m check.Missing, id 
 	}
 }
 
-// missingFromLastRead returns a report that the last read of a node lacks a value.
+// missingFromLastRead returns a check.Missing for the value and the node's last read.
 func missingFromLastRead(run *history.Run, node, value string) check.Missing {
 	m := check.Missing{Node: node, Value: json.RawMessage(value), Read: -1}
 	for i, op := range run.Ops {

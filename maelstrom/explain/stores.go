@@ -53,7 +53,7 @@ type writeRef struct {
 type view struct {
 	exchange
 	value  string // JSON; empty if the key did not exist
-	kind   string // of the request: read, write or cas
+	kind   string // the type of the request: read, write or cas
 	latest int    // index of the register's latest write at that time, or -1
 }
 

@@ -14,9 +14,9 @@ import (
 type absence struct {
 	*journal
 	*value
-	node      string        // that lacks the value
+	node      string        // the node that lacks the value
 	read      int           // index of the read's completion
-	readStart time.Duration // of that read
+	readStart time.Duration // when that read was invoked
 	readEnd   time.Duration
 	origin    string        // the node to which a client sent the value
 	accepted  time.Duration // when origin acknowledged it; otherwise when the client sent it
@@ -29,7 +29,7 @@ type absence struct {
 	elsewhere []int // to other nodes and to stores
 
 	unclear       bool // some message may or may not contain the value
-	unclearToNode bool // and it was sent to the node
+	unclearToNode bool // such a message was sent to the node
 	readable      bool // the nodes send values in a format that this package can read
 }
 
@@ -99,7 +99,7 @@ func sample(missing []check.Missing) []check.Missing {
 	return sampled
 }
 
-// newScanner returns a reader that recognizes all values that clients sent.
+// newScanner returns a scanner that recognizes all values that clients sent.
 func (j *journal) newScanner() *scanner {
 	r := &scanner{}
 	for i, op := range j.Invocations() {
@@ -147,20 +147,22 @@ func (j *journal) scanMessages(r *scanner) (count int) {
 			count++
 		}
 	}
+	// Repeat until a pass marks no more paths.
 	for j.excludeCoincidences(r, count) {
 	}
 	return count
 }
 
-// excludeCoincidences marks the places in which a node sent a wanted value before it could have
-// learned it. Such a place holds other numbers. It reports whether it marked any, because another
+// excludeCoincidences marks the paths at which a node sent a wanted value before it could have
+// learned it. Such a path holds other numbers. It reports whether it marked any, because another
 // pass may then find more.
 func (j *journal) excludeCoincidences(r *scanner, count int) (marked bool) {
 	for _, v := range r.values {
 		if len(v.mentions) == 0 {
 			continue
 		}
-		learned := map[string]int{j.nodeOf(v.invocation): -1} // the event, by node
+		// By node, the event in which it learned the value.
+		learned := map[string]int{j.nodeOf(v.invocation): -1}
 		for _, m := range v.mentions {
 			e := &j.events[m.event]
 			if m.path.holdsValues(count) == notValues {

@@ -128,8 +128,8 @@ func (a *absence) explainReceived() (finding, bool) {
 	return a.newFinding(ValueNotReturned, hadClause+", but did not return it.", advice, evidence...), true
 }
 
-// explainKill explains a value that the node had before it was killed in an interval. had is a
-// clause with the evidence for that.
+// explainKill explains a value that the node had before it was killed in an interval. hadClause
+// gives the evidence that the node had it.
 func (a *absence) explainKill(hadClause string, from, to time.Duration, evidence ...int) (finding, bool) {
 	killedAt, _ := a.lastKill(a.node, from, to)
 	receivedAgain := slices.ContainsFunc(a.received, func(event int) bool {
