@@ -84,11 +84,12 @@ func (p *bodyPath) child(name string) *bodyPath {
 }
 
 func (p *bodyPath) markSeen(v *value) {
-	if word := v.index / 64; word >= len(p.seen) {
+	word, bit := v.index/64, uint64(1)<<(v.index%64)
+	if word >= len(p.seen) {
 		p.seen = append(p.seen, make([]uint64, word+1-len(p.seen))...)
 	}
-	if bit := uint64(1) << (v.index % 64); p.seen[v.index/64]&bit == 0 {
-		p.seen[v.index/64] |= bit
+	if p.seen[word]&bit == 0 {
+		p.seen[word] |= bit
 		p.numSeen++
 	}
 }

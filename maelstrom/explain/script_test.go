@@ -101,7 +101,7 @@ func wantCause(t *testing.T, name string, run *history.Run, m check.Missing, id 
 	}
 	for _, fact := range facts {
 		if !strings.Contains(causes[0].Text, fact) {
-			t.Errorf("%s: %q does not contain %q", name, causes[0].Text, fact)
+			t.Errorf("%s: the cause's text is %q, want it to contain %q", name, causes[0].Text, fact)
 		}
 	}
 }
