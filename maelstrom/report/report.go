@@ -21,7 +21,7 @@
 //	test.json              the remaining data of the run, which Read needs
 //	node-logs/             the nodes' stderr; the caller writes it, and the report links to it
 //
-// Checkers can add further files, such as elle/ (see check.Exhibit).
+// Checkers can add further files, such as elle/ (see check.Attachment).
 package report
 
 import (

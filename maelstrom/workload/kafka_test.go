@@ -204,12 +204,12 @@ func TestKafkaPausesBetweenFinalPolls(t *testing.T) {
 		}
 	}
 	if diff := cmp.Diff([]string{"crash", "assign", "poll", "", "assign", "poll", "", "assign", "poll"}, functions); diff != "" {
-		t.Errorf("mismatch (-want +got):\n%s", diff)
+		t.Errorf("operations from Finish mismatch (-want +got):\n%s", diff)
 	}
 }
 
-// What no log can answer is an error that says so.
-func TestKafkaStrangeReplies(t *testing.T) {
+// A reply that no correct log could give is an error that describes the problem.
+func TestKafkaRejectsInvalidReplies(t *testing.T) {
 	for _, c := range []struct{ f, value, reply, want string }{
 		{"send", `[["send","9",17]]`, `-1`, `"offset" of send_ok must be an integer from 0`},
 		{"send", `[["send","9",17]]`, `99999999999999999999`, `"offset" of send_ok must be`},
