@@ -72,8 +72,8 @@ type moneyOp struct {
 }
 
 // isAcked and isUnknown report the request's outcome at the end of the history.
-func (d *moneyOp) isAcked() bool   { return d.done >= 0 && !d.rejected }
-func (d *moneyOp) isUnknown() bool { return d.done < 0 }
+func (req *moneyOp) isAcked() bool   { return req.done >= 0 && !req.rejected }
+func (req *moneyOp) isUnknown() bool { return req.done < 0 }
 
 // A bankRead is a successful read of all balances.
 type bankRead struct {
@@ -116,48 +116,48 @@ func checkBank(ops *operations, j *judge) upstreamResult {
 
 func newBankRun(ops *operations) *bankRun {
 	b := &bankRun{operations: ops, byID: map[string]*moneyOp{}}
-	for _, holds := range []bool{true, false} { // holds go first, because other requests refer to them
+	for _, holdsPass := range []bool{true, false} { // holds go first, because other requests refer to them
 		for i, op := range ops.Invocations() {
 			var v workload.BankValue
-			if op.F == "read" || (op.F == "hold") != holds ||
+			if op.F == "read" || (op.F == "hold") != holdsPass ||
 				json.Unmarshal(op.Value, &v) != nil { // the harness never generates invalid values
 				continue
 			}
-			d := b.byID[v.ID]
-			if d == nil {
-				d = b.newMoneyOp(op.F, v)
-				b.byID[v.ID] = d
-				b.moneyOps = append(b.moneyOps, d)
+			req := b.byID[v.ID]
+			if req == nil {
+				req = b.newMoneyOp(op.F, v)
+				b.byID[v.ID] = req
+				b.moneyOps = append(b.moneyOps, req)
 			} else {
 				b.repeats++
 			}
-			b.addAttempt(d, i)
+			b.addAttempt(req, i)
 		}
 	}
-	b.moneyOps = slices.DeleteFunc(b.moneyOps, func(d *moneyOp) bool { return d.invoked < 0 })
+	b.moneyOps = slices.DeleteFunc(b.moneyOps, func(req *moneyOp) bool { return req.invoked < 0 })
 	slices.SortFunc(b.moneyOps, func(x, y *moneyOp) int { return cmp.Compare(x.invoked, y.invoked) })
 	return b
 }
 
 func (b *bankRun) newMoneyOp(kind string, v workload.BankValue) *moneyOp {
-	d := &moneyOp{kind: kind, id: v.ID, from: parseAccount(v.From), to: parseAccount(v.To), amount: v.Amount, invoked: -1, done: -1}
+	req := &moneyOp{kind: kind, id: v.ID, from: parseAccount(v.From), to: parseAccount(v.To), amount: v.Amount, invoked: -1, done: -1}
 	if h := b.byID[v.Hold]; v.Hold != "" && h != nil {
-		d.hold, d.from, d.to, d.amount = h, h.from, h.to, h.amount
+		req.hold, req.from, req.to, req.amount = h, h.from, h.to, h.amount
 	}
 	switch kind {
 	case "transfer":
-		d.postedAmount = d.amount
+		req.postedAmount = req.amount
 	case "hold":
-		d.heldDelta, d.holdNumber = d.amount, b.numHolds
+		req.heldDelta, req.holdNumber = req.amount, b.numHolds
 		b.numHolds++
 	case "capture":
-		d.postedAmount, d.heldDelta = d.amount, -d.amount
+		req.postedAmount, req.heldDelta = req.amount, -req.amount
 	case "void":
-		d.heldDelta = -d.amount
+		req.heldDelta = -req.amount
 	case "refund":
-		d.postedAmount = -d.amount
+		req.postedAmount = -req.amount
 	}
-	return d
+	return req
 }
 
 // parseAccount converts an account name that the harness generated to its number.
@@ -168,7 +168,7 @@ func parseAccount(name string) int {
 
 // addAttempt records the invocation of d at index i, and its outcome. It ignores an attempt that
 // definitely failed before the bank made a decision.
-func (b *bankRun) addAttempt(d *moneyOp, i int) {
+func (b *bankRun) addAttempt(req *moneyOp, i int) {
 	done := b.partner[i]
 	var completion *history.Op
 	if done >= 0 {
@@ -178,19 +178,19 @@ func (b *bankRun) addAttempt(d *moneyOp, i int) {
 	switch {
 	case completion == nil:
 	case completion.Type == history.OK:
-		d.okAt = append(d.okAt, done)
+		req.okAt = append(req.okAt, done)
 		decided = true
 	case completion.Error.Name == bankRejection:
-		d.rejectedAt = append(d.rejectedAt, done)
+		req.rejectedAt = append(req.rejectedAt, done)
 		decided = true
 	case completion.Type == history.Fail:
 		return
 	}
-	if d.invoked < 0 {
-		d.invoked = i
+	if req.invoked < 0 {
+		req.invoked = i
 	}
-	if decided && (d.done < 0 || done < d.done) {
-		d.done, d.rejected = done, completion.Type != history.OK
+	if decided && (req.done < 0 || done < req.done) {
+		req.done, req.rejected = done, completion.Type != history.OK
 	}
 }
 
@@ -276,11 +276,11 @@ func (b *bankRun) checkOverdrafts(violations *rule) {
 
 // checkSingleOutcome finds requests that were acknowledged in one attempt and rejected in another.
 func (b *bankRun) checkSingleOutcome(violations *rule) {
-	for _, d := range b.moneyOps {
-		if len(d.okAt) > 0 && len(d.rejectedAt) > 0 {
-			yes, no := d.okAt[0], d.rejectedAt[0]
+	for _, req := range b.moneyOps {
+		if len(req.okAt) > 0 && len(req.rejectedAt) > 0 {
+			ackedAt, rejectedAt := req.okAt[0], req.rejectedAt[0]
 			violations.record("", "%s %s has two outcomes: %s acknowledged it at %s, and %s rejected it at %s",
-				d.kind, d.id, b.node(yes), b.at(yes), b.node(no), b.at(no))
+				req.kind, req.id, b.node(ackedAt), b.at(ackedAt), b.node(rejectedAt), b.at(rejectedAt))
 		}
 	}
 }
@@ -293,29 +293,29 @@ func (b *bankRun) checkSettledOnce(violations *rule) {
 		refunded bool
 	}
 	first := map[settlement]*moneyOp{}
-	for _, d := range b.moneyOps {
-		if d.hold == nil || !d.isAcked() {
+	for _, req := range b.moneyOps {
+		if req.hold == nil || !req.isAcked() {
 			continue
 		}
-		key := settlement{d.hold, d.kind == "refund"}
+		key := settlement{req.hold, req.kind == "refund"}
 		if previous := first[key]; previous != nil {
-			describe := func(d *moneyOp) string {
-				return fmt.Sprintf("%s acknowledged %s %s at %s", b.node(d.done), d.kind, d.id, b.at(d.done))
+			describe := func(req *moneyOp) string {
+				return fmt.Sprintf("%s acknowledged %s %s at %s", b.node(req.done), req.kind, req.id, b.at(req.done))
 			}
-			violations.record("", "hold %s was settled twice: %s, and %s", d.hold.id, describe(previous), describe(d))
+			violations.record("", "hold %s was settled twice: %s, and %s", req.hold.id, describe(previous), describe(req))
 			continue
 		}
-		first[key] = d
+		first[key] = req
 	}
 }
 
 // effectOn returns the changes that a successful d makes to an account's posted and held amounts.
-func (d *moneyOp) effectOn(account int) (posted, held int64) {
+func (req *moneyOp) effectOn(account int) (posted, held int64) {
 	switch account {
-	case d.from:
-		return -d.postedAmount, d.heldDelta
-	case d.to:
-		return d.postedAmount, 0
+	case req.from:
+		return -req.postedAmount, req.heldDelta
+	case req.to:
+		return req.postedAmount, 0
 	}
 	return 0, 0
 }
@@ -351,12 +351,12 @@ func (b *bankRun) checkFinalReads(violations *rule) {
 func (b *bankRun) possibleFinalFunds(account int) (posted, held intervals) {
 	initial := openingBalances()[account]
 	posted, held = intervals{{initial.Posted, initial.Posted}}, intervals{{initial.Held, initial.Held}}
-	for _, d := range b.moneyOps {
-		p, h := d.effectOn(account)
+	for _, req := range b.moneyOps {
+		p, h := req.effectOn(account)
 		switch {
-		case d.isAcked():
+		case req.isAcked():
 			posted, held = posted.shifted(p), held.shifted(h)
-		case d.isUnknown() && (p != 0 || h != 0):
+		case req.isUnknown() && (p != 0 || h != 0):
 			posted, held = posted.unionShifted(p), held.unionShifted(h)
 		}
 	}
@@ -390,16 +390,16 @@ func (b *bankRun) requireEvidence(j *judge) {
 // resultFields returns the fields of Jepsen's bank checker, and some of our own.
 func (b *bankRun) resultFields(badReads int) edn.Map {
 	var acked, rejected, unknown, held int
-	for _, d := range b.moneyOps {
+	for _, req := range b.moneyOps {
 		switch {
-		case d.isUnknown():
+		case req.isUnknown():
 			unknown++
-		case d.rejected:
+		case req.rejected:
 			rejected++
 		default:
 			acked++
 		}
-		if d.kind == "hold" && d.isAcked() {
+		if req.kind == "hold" && req.isAcked() {
 			held++
 		}
 	}

@@ -259,8 +259,8 @@ func correctBankRun(rng *rand.Rand, operations, clients int) *history.Run {
 			o.ok = accepted
 			return
 		}
-		d := requests.byID[v.ID]
-		state, o.ok = model.apply(state, d)
+		req := requests.byID[v.ID]
+		state, o.ok = model.apply(state, req)
 		outcomes[v.ID] = o.ok
 	}
 	// Each step randomly invokes an operation, applies one, or completes one.

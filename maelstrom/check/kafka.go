@@ -144,13 +144,13 @@ func (l *kafkaLog) messageFor(value json.RawMessage) *kafkaMessage {
 
 // addEntry records that an operation reported the message at the given offset.
 func (m *kafkaMessage) addEntry(offset int64, reportedBy int) kafkaEntry {
-	p := kafkaEntry{m, offset, reportedBy}
+	entry := kafkaEntry{m, offset, reportedBy}
 	if slices.ContainsFunc(m.entries, func(known kafkaEntry) bool { return known.offset == offset }) {
-		return p
+		return entry
 	}
-	m.entries = append(m.entries, p)
-	m.log.byOffset[offset] = append(m.log.byOffset[offset], p)
-	return p
+	m.entries = append(m.entries, entry)
+	m.log.byOffset[offset] = append(m.log.byOffset[offset], entry)
+	return entry
 }
 
 // addSend records the invocation or the ok completion of a send at index i.
@@ -177,7 +177,7 @@ func (k *kafkaRun) addPoll(i int) error {
 	if err != nil {
 		return err
 	}
-	p := kafkaPoll{done: i}
+	poll := kafkaPoll{done: i}
 	for _, key := range slices.Sorted(maps.Keys(polled)) {
 		batch := kafkaBatch{log: k.logFor(key)}
 		batch.log.polled = true
@@ -191,9 +191,9 @@ func (k *kafkaRun) addPoll(i int) error {
 			}
 			batch.messages = append(batch.messages, m.addEntry(stored.Offset, i))
 		}
-		p.batches = append(p.batches, batch)
+		poll.batches = append(poll.batches, batch)
 	}
-	k.polls = append(k.polls, p)
+	k.polls = append(k.polls, poll)
 	k.lastOK = i
 	return nil
 }

@@ -91,8 +91,8 @@ func (c *commitRun) scope() string {
 
 // reportNotShared judges a run in which nodes only returned the commits that they had received.
 func (c *commitRun) reportNotShared(j *judge) {
-	missed := c.findMissed(minCommitAge, func(l *listing, key string, m *commit) bool {
-		return m.node != l.node && m.offset > l.localLimits[key]
+	missed := c.findMissed(minCommitAge, func(l *listing, key string, req *commit) bool {
+		return req.node != l.node && req.offset > l.localLimits[key]
 	})
 	if len(missed) < minMissedCommits {
 		return
@@ -106,14 +106,14 @@ func (c *commitRun) reportNotShared(j *judge) {
 
 // reportLost judges a run in which no listing returned an offset above 0, the usual default.
 func (c *commitRun) reportLost(j *judge) {
-	missed := c.findMissed(minCommitAge, func(_ *listing, _ string, m *commit) bool { return m.offset > 0 })
+	missed := c.findMissed(minCommitAge, func(_ *listing, _ string, req *commit) bool { return req.offset > 0 })
 	if len(missed) < minMissedCommits {
 		return
 	}
 	summary := fmt.Sprintf("list_committed_offsets never returned a committed offset above 0%s, "+
 		"although %d replies could have", c.scope(), len(missed))
-	overdue := c.findMissed(c.maxReplyTime(), func(l *listing, _ string, m *commit) bool {
-		return m.node == l.node && m.offset > 0 && !wasKilledOrPaused(c.faults, m.node, m.sent, l.replied)
+	overdue := c.findMissed(c.maxReplyTime(), func(l *listing, _ string, req *commit) bool {
+		return req.node == l.node && req.offset > 0 && !wasKilledOrPaused(c.faults, req.node, req.sent, l.replied)
 	})
 	if len(overdue) == 0 {
 		j.noteRule("commits-lost", "%s. For example, %s. The nodes discard commits, or apply them too slowly "+
@@ -154,13 +154,13 @@ func newCommitRun(ops *operations) *commitRun {
 		switch {
 		case body.Type == "commit_offsets" && commits[request] == nil:
 			for key, offset := range body.Offsets {
-				m := &commit{node: e.Dest, offset: offset, sent: e.Time}
-				c.commits[key] = append(c.commits[key], m)
-				commits[request] = append(commits[request], m)
+				req := &commit{node: e.Dest, offset: offset, sent: e.Time}
+				c.commits[key] = append(c.commits[key], req)
+				commits[request] = append(commits[request], req)
 			}
 		case body.Type == "commit_offsets_ok":
-			for _, m := range commits[reply] {
-				m.acked, m.ackedAt = true, e.Time
+			for _, req := range commits[reply] {
+				req.acked, req.ackedAt = true, e.Time
 			}
 		case body.Type == "list_committed_offsets" && listings[request] == nil:
 			listings[request] = &listing{node: e.Dest, keys: body.Keys, sent: e.Time}
@@ -184,12 +184,12 @@ func (c *commitRun) compareWithCommits(l *listing) {
 	for _, key := range l.keys {
 		offset := l.offsets[key]
 		committedHere, committedElsewhere := false, false
-		for _, m := range c.commits[key] {
-			if m.node == l.node {
-				l.localLimits[key] = max(l.localLimits[key], m.offset+1)
-				committedHere = committedHere || m.offset == offset
+		for _, req := range c.commits[key] {
+			if req.node == l.node {
+				l.localLimits[key] = max(l.localLimits[key], req.offset+1)
+				committedHere = committedHere || req.offset == offset
 			} else {
-				committedElsewhere = committedElsewhere || m.offset == offset
+				committedElsewhere = committedElsewhere || req.offset == offset
 			}
 		}
 		if offset <= 0 {
@@ -210,10 +210,10 @@ func (c *commitRun) findMissed(minAge time.Duration, matches func(*listing, stri
 		healedAt := c.faultFreeSince(l.sent)
 		var oldest missedCommit
 		for _, key := range l.keys {
-			for _, m := range c.commits[key] {
-				age := l.sent - max(m.ackedAt, healedAt)
-				if m.acked && age >= minAge && age > oldest.age && matches(l, key, m) {
-					oldest = missedCommit{key, m, l, age}
+			for _, req := range c.commits[key] {
+				age := l.sent - max(req.ackedAt, healedAt)
+				if req.acked && age >= minAge && age > oldest.age && matches(l, key, req) {
+					oldest = missedCommit{key, req, l, age}
 				}
 			}
 		}

@@ -47,7 +47,9 @@ func (k *kafkaRun) attachLogDrawings(j *judge) {
 func (k *kafkaRun) anomalousOffsets(log *kafkaLog) (anomalous []int) {
 	for i, offset := range log.offsets {
 		entries := log.byOffset[offset]
-		duplicatedOrLost := func(p kafkaEntry) bool { return len(p.entries) > 1 || p.firstPoll < 0 && k.isAcked(p.kafkaMessage) }
+		duplicatedOrLost := func(entry kafkaEntry) bool {
+			return len(entry.entries) > 1 || entry.firstPoll < 0 && k.isAcked(entry.kafkaMessage)
+		}
 		if len(entries) > 1 || slices.ContainsFunc(entries, duplicatedOrLost) {
 			anomalous = append(anomalous, i)
 		}
@@ -70,21 +72,21 @@ func (k *kafkaRun) drawLog(log *kafkaLog, anomalous []int) []byte {
 		}
 	}
 	rows := k.observations(log, anomalous)
-	d := svgTable{}
+	table := svgTable{}
 	for column, offset := range offsets {
 		i, _ := slices.BinarySearch(log.offsets, offset)
-		d.cell(column, -1, fmt.Sprint(offset), "head", slices.Contains(anomalous, i))
+		table.cell(column, -1, fmt.Sprint(offset), "head", slices.Contains(anomalous, i))
 	}
-	d.text(4, -1, "offset", "head")
+	table.text(4, -1, "offset", "head")
 	for n, row := range rows {
-		d.text(4, n, fmt.Sprintf("%s %s's %s", k.at(row.done), k.node(row.done), k.Ops[row.done].F), "")
-		for _, p := range row.entries {
-			if column, ok := columns[p.offset]; ok {
-				d.cell(column, n, truncate(p.value), "", len(log.byOffset[p.offset]) > 1 || len(p.entries) > 1 || p.firstPoll < 0)
+		table.text(4, n, fmt.Sprintf("%s %s's %s", k.at(row.done), k.node(row.done), k.Ops[row.done].F), "")
+		for _, entry := range row.entries {
+			if column, ok := columns[entry.offset]; ok {
+				table.cell(column, n, truncate(entry.value), "", len(log.byOffset[entry.offset]) > 1 || len(entry.entries) > 1 || entry.firstPoll < 0)
 			}
 		}
 	}
-	return d.svg(tableLeft+columnWidth*len(offsets), tableTop+rowHeight*(len(rows)+1))
+	return table.svg(tableLeft+columnWidth*len(offsets), tableTop+rowHeight*(len(rows)+1))
 }
 
 // An observation holds the entries of a log that one operation reported. done is the index of its
@@ -98,22 +100,22 @@ type observation struct {
 // returned or skipped one of those offsets.
 func (k *kafkaRun) observations(log *kafkaLog, anomalous []int) (rows []observation) {
 	for _, i := range anomalous {
-		for _, p := range log.byOffset[log.offsets[i]] {
-			if k.isAcked(p.kafkaMessage) && !slices.ContainsFunc(rows, func(r observation) bool { return r.done == p.sendDone }) {
-				_, stored, _ := workload.ReadSend(k.Ops[p.sendDone].Value, true) // addSend has validated it
-				rows = append(rows, observation{p.sendDone, []kafkaEntry{{p.kafkaMessage, stored.Offset, p.sendDone}}})
+		for _, entry := range log.byOffset[log.offsets[i]] {
+			if k.isAcked(entry.kafkaMessage) && !slices.ContainsFunc(rows, func(r observation) bool { return r.done == entry.sendDone }) {
+				_, stored, _ := workload.ReadSend(k.Ops[entry.sendDone].Value, true) // addSend has validated it
+				rows = append(rows, observation{entry.sendDone, []kafkaEntry{{entry.kafkaMessage, stored.Offset, entry.sendDone}}})
 			}
 		}
 	}
 	slices.SortFunc(rows, func(a, b observation) int { return a.done - b.done })
-	for _, p := range k.polls {
-		for _, s := range p.batches {
-			if s.log != log || len(s.messages) == 0 || len(rows) >= maxDrawnRows {
+	for _, poll := range k.polls {
+		for _, batch := range poll.batches {
+			if batch.log != log || len(batch.messages) == 0 || len(rows) >= maxDrawnRows {
 				continue
 			}
-			first, last := s.messages[0].index, s.messages[len(s.messages)-1].index
+			first, last := batch.messages[0].index, batch.messages[len(batch.messages)-1].index
 			if slices.ContainsFunc(anomalous, func(i int) bool { return min(first, last)-1 <= i && i <= max(first, last) }) {
-				rows = append(rows, observation{p.done, s.messages})
+				rows = append(rows, observation{poll.done, batch.messages})
 			}
 		}
 	}
@@ -123,27 +125,27 @@ func (k *kafkaRun) observations(log *kafkaLog, anomalous []int) (rows []observat
 // An svgTable builds a table as an SVG image. Row -1 is the header.
 type svgTable struct{ bytes.Buffer }
 
-func (d *svgTable) text(x, row int, text, class string) {
-	fmt.Fprintf(d, `<text class="%s" x="%d" y="%d">`, class, x, tableTop+rowHeight*row+14)
-	strings.NewReplacer("&", "&amp;", "<", "&lt;").WriteString(d, text)
-	d.WriteString("</text>\n")
+func (t *svgTable) text(x, row int, text, class string) {
+	fmt.Fprintf(t, `<text class="%s" x="%d" y="%d">`, class, x, tableTop+rowHeight*row+14)
+	strings.NewReplacer("&", "&amp;", "<", "&lt;").WriteString(t, text)
+	t.WriteString("</text>\n")
 }
 
-func (d *svgTable) cell(column, row int, text, class string, highlight bool) {
+func (t *svgTable) cell(column, row int, text, class string, highlight bool) {
 	x := tableLeft + columnWidth*column
 	if highlight {
-		fmt.Fprintf(d, `<rect x="%d" y="%d" width="%d" height="%d"/>`+"\n", x-4, tableTop+rowHeight*row+1, columnWidth-6, rowHeight-2)
+		fmt.Fprintf(t, `<rect x="%d" y="%d" width="%d" height="%d"/>`+"\n", x-4, tableTop+rowHeight*row+1, columnWidth-6, rowHeight-2)
 	}
 	if len([]rune(text)) > maxCellChars {
 		text = string([]rune(text)[:maxCellChars-1]) + "…"
 	}
-	d.text(x, row, text, class)
+	t.text(x, row, text, class)
 }
 
-func (d *svgTable) svg(width, height int) []byte {
+func (t *svgTable) svg(width, height int) []byte {
 	return fmt.Appendf(nil, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" role="img">
 <style>text{font:12px ui-monospace,monospace;fill:#333}.head{font-weight:700}rect{fill:#FFD9D6}.paper{fill:#fff}</style>
 <rect class="paper" width="100%%" height="100%%"/>
 %s</svg>
-`, width, height, d.Bytes())
+`, width, height, t.Bytes())
 }

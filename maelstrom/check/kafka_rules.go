@@ -21,15 +21,15 @@ func (k *kafkaRun) describe(i int) string {
 }
 
 // describeEvidence describes the operation that reported a message's offset, calling the message by name.
-func (k *kafkaRun) describeEvidence(p kafkaEntry, name string) string {
-	if k.Ops[p.reportedBy].F == "send" {
-		return fmt.Sprintf("%s acknowledged %s at %s", k.node(p.reportedBy), name, k.at(p.reportedBy))
+func (k *kafkaRun) describeEvidence(entry kafkaEntry, name string) string {
+	if k.Ops[entry.reportedBy].F == "send" {
+		return fmt.Sprintf("%s acknowledged %s at %s", k.node(entry.reportedBy), name, k.at(entry.reportedBy))
 	}
-	return fmt.Sprintf("%s returned %s in a poll at %s", k.node(p.reportedBy), name, k.at(p.reportedBy))
+	return fmt.Sprintf("%s returned %s in a poll at %s", k.node(entry.reportedBy), name, k.at(entry.reportedBy))
 }
 
-func (p kafkaEntry) String() string {
-	return fmt.Sprintf("message %s (offset %d of key %s)", truncate(p.value), p.offset, p.log.key)
+func (entry kafkaEntry) String() string {
+	return fmt.Sprintf("message %s (offset %d of key %s)", truncate(entry.value), entry.offset, entry.log.key)
 }
 
 // checkConflicts finds offsets with several messages.
@@ -135,16 +135,16 @@ func (m *kafkaMessage) firstIndex() int {
 // Upstream misses this, because it combines the polls of all nodes.
 func (k *kafkaRun) checkFinalPolls(violations *rule) {
 	polledByNode := map[string]map[*kafkaMessage]bool{}
-	for _, p := range k.polls {
-		if !k.Ops[p.done].Final {
+	for _, poll := range k.polls {
+		if !k.Ops[poll.done].Final {
 			continue
 		}
-		node := k.node(p.done)
+		node := k.node(poll.done)
 		if polledByNode[node] == nil {
 			polledByNode[node] = map[*kafkaMessage]bool{}
 		}
-		for _, s := range p.batches {
-			for _, m := range s.messages {
+		for _, batch := range poll.batches {
+			for _, m := range batch.messages {
 				polledByNode[node][m.kafkaMessage] = true
 			}
 		}
@@ -173,20 +173,20 @@ type positions map[int]map[*kafkaLog]kafkaEntry
 
 // advance sets the position of a process to p, and returns its previous position in that log, if
 // any.
-func (f positions) advance(process int, p kafkaEntry) (previous kafkaEntry, ok bool) {
-	if f[process] == nil {
-		f[process] = map[*kafkaLog]kafkaEntry{}
+func (pos positions) advance(process int, entry kafkaEntry) (previous kafkaEntry, ok bool) {
+	if pos[process] == nil {
+		pos[process] = map[*kafkaLog]kafkaEntry{}
 	}
-	previous, ok = f[process][p.log]
-	f[process][p.log] = p
+	previous, ok = pos[process][entry.log]
+	pos[process][entry.log] = entry
 	return previous, ok
 }
 
 // assign forgets the positions in the logs that the assign operation op does not list.
-func (f positions) assign(op *history.Op) {
+func (pos positions) assign(op *history.Op) {
 	var keys []string
 	json.Unmarshal(op.Value, &keys) // the harness generated the value
-	maps.DeleteFunc(f[op.Process], func(log *kafkaLog, _ kafkaEntry) bool { return !slices.Contains(keys, log.key) })
+	maps.DeleteFunc(pos[op.Process], func(log *kafkaLog, _ kafkaEntry) bool { return !slices.Contains(keys, log.key) })
 }
 
 // checkPollOrder finds places where a client's polls go backward or skip messages, within one poll
@@ -201,13 +201,13 @@ func (k *kafkaRun) checkPollOrder(nonmonotonic, skipped *rule) {
 			continue
 		}
 		for _, batch := range polls[0].batches {
-			for n, p := range batch.messages {
-				previous, ok := lastRead.advance(op.Process, p)
+			for n, entry := range batch.messages {
+				previous, ok := lastRead.advance(op.Process, entry)
 				switch {
-				case ok && p.index <= previous.index:
-					k.recordBadStep("nonmonotonic-poll", previous, p, n > 0, nonmonotonic, "repeated or reordered messages")
-				case ok && p.index > previous.index+1:
-					k.recordBadStep("poll-skip", previous, p, n > 0, skipped, "skipped message "+truncate(previous.entriesUntil(p)[0].value))
+				case ok && entry.index <= previous.index:
+					k.recordBadStep("nonmonotonic-poll", previous, entry, n > 0, nonmonotonic, "repeated or reordered messages")
+				case ok && entry.index > previous.index+1:
+					k.recordBadStep("poll-skip", previous, entry, n > 0, skipped, "skipped message "+truncate(previous.entriesUntil(entry)[0].value))
 				}
 			}
 		}
@@ -216,10 +216,10 @@ func (k *kafkaRun) checkPollOrder(nonmonotonic, skipped *rule) {
 }
 
 // entriesUntil returns the entries of the log that lie strictly between p and next.
-func (p kafkaEntry) entriesUntil(next kafkaEntry) (entries []kafkaEntry) {
-	if next.index > p.index {
-		for _, offset := range p.log.offsets[p.index+1 : next.index] {
-			entries = append(entries, p.log.byOffset[offset][0])
+func (entry kafkaEntry) entriesUntil(next kafkaEntry) (entries []kafkaEntry) {
+	if next.index > entry.index {
+		for _, offset := range entry.log.offsets[entry.index+1 : next.index] {
+			entries = append(entries, entry.log.byOffset[offset][0])
 		}
 	}
 	return entries

@@ -57,10 +57,10 @@ func (k *kafkaRun) forEachLag(visit func(Lag)) {
 			continue
 		}
 		offsets, invokedAt := nextOffsets[op.Process], k.Ops[k.partner[i]].Time
-		for _, s := range polls[0].batches {
-			for _, m := range s.messages {
+		for _, batch := range polls[0].batches {
+			for _, m := range batch.messages {
 				if offsets != nil {
-					offsets[s.log.key] = max(offsets[s.log.key], m.offset+1)
+					offsets[batch.log.key] = max(offsets[batch.log.key], m.offset+1)
 				}
 			}
 		}

@@ -78,9 +78,9 @@ type linearization struct {
 // at which it stopped.
 func firstNonlinearizable(accesses []*access) (*access, searchResult) {
 	l := newLinearization()
-	for _, m := range sortedEvents(accesses) {
-		if result := l.step(m); result != searchValid {
-			return m.access, result
+	for _, event := range sortedEvents(accesses) {
+		if result := l.step(event); result != searchValid {
+			return event.access, result
 		}
 	}
 	return nil, searchValid
@@ -101,12 +101,12 @@ func recentAccesses(accesses []*access, culprit *access, minCount int) (value in
 	var certain config
 	var open uint64 // the open slots when certain was the only configuration
 	var first int   // the index of the first access that was invoked after that point
-	for _, m := range sortedEvents(accesses) {
-		if m.at >= accesses[len(accesses)-minCount].invoked {
+	for _, event := range sortedEvents(accesses) {
+		if event.at >= accesses[len(accesses)-minCount].invoked {
 			break
 		}
-		l.step(m)
-		if m.at == m.access.invoked {
+		l.step(event)
+		if event.at == event.access.invoked {
 			numInvoked++
 		}
 		if l.open == l.unknown && len(l.configs) == 1 {
@@ -139,15 +139,15 @@ func sortedEvents(accesses []*access) (events []accessEvent) {
 
 // step processes the next event. It returns searchInvalid if no configuration remains, and
 // searchGaveUp if a limit is exceeded.
-func (l *linearization) step(m accessEvent) searchResult {
-	if m.at == m.access.invoked {
+func (l *linearization) step(event accessEvent) searchResult {
+	if event.at == event.access.invoked {
 		if l.open == math.MaxUint64 { // all slots are in use
 			return searchGaveUp
 		}
-		l.invoke(m.access)
+		l.invoke(event.access)
 		return searchValid
 	}
-	if !l.complete(m.access) {
+	if !l.complete(event.access) {
 		return searchGaveUp
 	}
 	if len(l.configs) == 0 {

@@ -84,15 +84,15 @@ func (l *linKVRun) upstream() upstreamResult {
 			}
 			details = edn.Of("op", l.Ops[r.culprit.done].EDN(), "configs", configs)
 		}
-		p := upstreamResult{map[searchResult]Verdict{searchValid: True, searchInvalid: False, searchGaveUp: Unknown}[result], details}
-		valid = min(valid, p.valid)
-		if p.valid != True {
+		keyResult := upstreamResult{map[searchResult]Verdict{searchValid: True, searchInvalid: False, searchGaveUp: Unknown}[result], details}
+		valid = min(valid, keyResult.valid)
+		if keyResult.valid != True {
 			failures = append(failures, edn.Raw(r.key))
 		}
 		results = append(results, edn.Pair{Key: edn.Raw(r.key), Value: edn.Of(
-			"linearizable", p.edn(),
+			"linearizable", keyResult.edn(),
 			"timeline", edn.Of("valid?", true),
-			"valid?", p.valid.EDN(),
+			"valid?", keyResult.valid.EDN(),
 		)})
 	}
 	return upstreamResult{valid, edn.Of("results", results, "failures", failures)}

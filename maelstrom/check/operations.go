@@ -148,8 +148,8 @@ func (o *operations) findFinal(node, f string) (invoked int, isOK bool) {
 	return invoked, false
 }
 
-func seconds(d time.Duration) string {
-	return strconv.FormatFloat(float64(d.Round(time.Millisecond).Milliseconds())/1000, 'f', -1, 64) + " s"
+func seconds(duration time.Duration) string {
+	return strconv.FormatFloat(float64(duration.Round(time.Millisecond).Milliseconds())/1000, 'f', -1, 64) + " s"
 }
 
 const (

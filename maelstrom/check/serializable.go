@@ -107,18 +107,18 @@ func (b *bankRun) runPorcupine(account, end int, withUnknown bool) searchResult 
 // porcupineOps returns the requests and reads that concern an account. A request that completes at
 // or after the index end counts as having an unknown outcome.
 func (b *bankRun) porcupineOps(account, end int, withUnknown bool) (ops []porcupine.Operation) {
-	for _, d := range b.moneyOps {
-		known := d.done >= 0 && d.done < end
+	for _, req := range b.moneyOps {
+		known := req.done >= 0 && req.done < end
 		switch {
-		case d.invoked >= end || !d.concerns(account, known && d.rejected):
+		case req.invoked >= end || !req.concerns(account, known && req.rejected):
 		case known:
 			outcome := outcomeOK
-			if d.rejected {
+			if req.rejected {
 				outcome = outcomeRejected
 			}
-			ops = append(ops, newPorcupineOp(d, outcome, d.invoked, int64(d.done)))
+			ops = append(ops, newPorcupineOp(req, outcome, req.invoked, int64(req.done)))
 		case withUnknown:
-			ops = append(ops, newPorcupineOp(d, outcomeUnknown, d.invoked, math.MaxInt64))
+			ops = append(ops, newPorcupineOp(req, outcomeUnknown, req.invoked, math.MaxInt64))
 		}
 	}
 	for i := range b.reads {
@@ -135,14 +135,14 @@ func newPorcupineOp(input any, outcome outcome, invoked int, done int64) porcupi
 
 // concerns reports whether d is relevant to an account. A rejected request is relevant only if that
 // account's state alone determines the rejection.
-func (d *moneyOp) concerns(account int, rejected bool) bool {
+func (req *moneyOp) concerns(account int, rejected bool) bool {
 	switch {
 	case account == allAccounts:
 		return true
 	case rejected:
-		return account == d.from && d.kind != "refund"
+		return account == req.from && req.kind != "refund"
 	}
-	return account == d.from || account == d.to
+	return account == req.from || account == req.to
 }
 
 type outcome uint8
@@ -238,27 +238,27 @@ func (m *bankModel) canPay(s *bankState, account int, amount int64) bool {
 
 // apply returns the state after d, or false if the bank must reject d. A hold's status is tracked
 // with its payer's account.
-func (m *bankModel) apply(s bankState, d *moneyOp) (next bankState, ok bool) {
+func (m *bankModel) apply(s bankState, req *moneyOp) (next bankState, ok bool) {
 	var before, after byte // the hold's required status, and its new status
-	h := d.hold
-	switch d.kind {
+	h := req.hold
+	switch req.kind {
 	case "transfer":
-		ok = m.canPay(&s, d.from, d.amount)
+		ok = m.canPay(&s, req.from, req.amount)
 	case "hold":
-		h, before, after = d, holdUnknown, holdOpen
-		ok = m.canPay(&s, d.from, d.amount)
+		h, before, after = req, holdUnknown, holdOpen
+		ok = m.canPay(&s, req.from, req.amount)
 	case "capture":
 		before, after, ok = holdOpen, holdCaptured, true
 	case "void":
 		before, after, ok = holdOpen, holdClosed, true
 	case "refund":
 		before, after = holdCaptured, holdClosed
-		ok = m.canPay(&s, d.to, d.amount)
+		ok = m.canPay(&s, req.to, req.amount)
 	}
 	if !ok {
 		return s, false
 	}
-	if d.kind != "transfer" && m.tracks(d.from) {
+	if req.kind != "transfer" && m.tracks(req.from) {
 		if h == nil || s.holds[h.holdNumber] != before {
 			return s, false
 		}
@@ -266,9 +266,9 @@ func (m *bankModel) apply(s bankState, d *moneyOp) (next bankState, ok bool) {
 		holds[h.holdNumber] = after
 		s.holds = string(holds)
 	}
-	for _, i := range [...]int{d.from, d.to} {
+	for _, i := range [...]int{req.from, req.to} {
 		if m.tracks(i) {
-			posted, held := d.effectOn(i)
+			posted, held := req.effectOn(i)
 			s.balances[i].Posted += posted
 			s.balances[i].Held += held
 		}

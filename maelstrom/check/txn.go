@@ -200,7 +200,7 @@ func (t *txnRun) newExplainer(txns []elle.Txn) elle.Explainer {
 
 // reportAnomalies records the anomalies of one type, and adds attachments for the first.
 func (t *txnRun) reportAnomalies(j *judge, r elle.Result, kind string) {
-	s := t.newExplainer(t.txns)
+	explainer := t.newExplainer(t.txns)
 	var reasons []string
 	for _, a := range r.Anomalies {
 		if a.Type != kind {
@@ -209,11 +209,11 @@ func (t *txnRun) reportAnomalies(j *judge, r elle.Result, kind string) {
 		if len(reasons) == 0 {
 			if a.Cycle != nil {
 				j.attach("elle/"+kind+".svg", "A cycle of transactions, each of which must come before the next: "+kind,
-					[]byte(t.replaceAliases(string(s.Draw(a)))))
+					[]byte(t.replaceAliases(string(explainer.Draw(a)))))
 			}
-			j.attach("elle/"+kind+".txt", "The transactions behind "+kind, []byte(t.replaceAliases(s.Details(a))))
+			j.attach("elle/"+kind+".txt", "The transactions behind "+kind, []byte(t.replaceAliases(explainer.Details(a))))
 		}
-		reasons = append(reasons, t.replaceAliases(s.Explain(a)))
+		reasons = append(reasons, t.replaceAliases(explainer.Explain(a)))
 	}
 	j.newRule("anomalies", kind).recordAll(reasons)
 }
@@ -243,12 +243,12 @@ func (t *txnRun) upstream() upstreamResult {
 func (t *txnRun) resultFields(r elle.Result) edn.Map {
 	types := slices.Sorted(slices.Values(r.Bad))
 	anomalies := edn.Map{}
-	s := t.newExplainer(t.upstreamTxns)
+	explainer := t.newExplainer(t.upstreamTxns)
 	for _, kind := range types {
 		explanations := edn.Vector{}
 		for _, a := range r.Anomalies {
 			if a.Type == kind {
-				explanations = append(explanations, t.replaceAliases(s.Explain(a)))
+				explanations = append(explanations, t.replaceAliases(explainer.Explain(a)))
 			}
 		}
 		anomalies = anomalies.With(kind, explanations)

@@ -62,9 +62,9 @@ func TestCompareValues(t *testing.T) {
 }
 
 func TestSeconds(t *testing.T) {
-	for d, want := range map[time.Duration]string{3845 * time.Millisecond: "3.845 s", 20*time.Second + 400*time.Microsecond: "20 s", -3 * time.Millisecond: "-0.003 s"} {
-		if got := seconds(d); got != want {
-			t.Errorf("seconds(%d) = %q, want %q", d, got, want)
+	for duration, want := range map[time.Duration]string{3845 * time.Millisecond: "3.845 s", 20*time.Second + 400*time.Microsecond: "20 s", -3 * time.Millisecond: "-0.003 s"} {
+		if got := seconds(duration); got != want {
+			t.Errorf("seconds(%d) = %q, want %q", duration, got, want)
 		}
 	}
 }
