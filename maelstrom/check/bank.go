@@ -166,7 +166,7 @@ func parseAccount(name string) int {
 	return min(max(n, 0), workload.BankAccounts-1)
 }
 
-// addAttempt records the invocation of d at index i, and its outcome. It ignores an attempt that
+// addAttempt records the invocation of req at index i, and its outcome. It ignores an attempt that
 // definitely failed before the bank made a decision.
 func (b *bankRun) addAttempt(req *moneyOp, i int) {
 	done := b.partner[i]
@@ -309,7 +309,8 @@ func (b *bankRun) checkSettledOnce(violations *rule) {
 	}
 }
 
-// effectOn returns the changes that a successful d makes to an account's posted and held amounts.
+// effectOn returns the changes that a successful request makes to an account's posted and held
+// amounts.
 func (req *moneyOp) effectOn(account int) (posted, held int64) {
 	switch account {
 	case req.from:

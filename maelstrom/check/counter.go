@@ -145,6 +145,7 @@ func (c *counterRun) ackedSum() int64 {
 func (c *counterRun) bounds(r counterRead, numAcked int) (low, high int64) {
 	possible := runningTotals(c.invoked, countBefore(c.invoked, r.done))
 	certain := runningTotals(c.acked, numAcked)
+	// The lowest sum has every possible decrease but only the certain increases, and vice versa.
 	return certain.increases + possible.decreases, certain.decreases + possible.increases
 }
 

@@ -109,6 +109,7 @@ func newKafkaRun(ops *operations, malformed *rule) *kafkaRun {
 			k.finalStart = min(k.finalStart, i)
 		}
 	}
+	// All offsets are now known, so compute each message's index.
 	for _, log := range k.logs {
 		log.offsets = slices.Sorted(maps.Keys(log.byOffset))
 		for _, m := range log.messages {

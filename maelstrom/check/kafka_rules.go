@@ -155,6 +155,7 @@ func (k *kafkaRun) checkFinalPolls(violations *rule) {
 		}
 		var missing []string
 		k.forEachMessage(func(m *kafkaMessage) {
+			// A polled message is required if it was polled or acknowledged before the final phase.
 			required := m.firstPoll >= 0 && (m.firstPoll < k.finalStart || k.isAcked(m) && m.sendDone < k.finalStart)
 			if required && !polledByNode[node][m] {
 				missing = append(missing, m.entries[0].String())
@@ -171,8 +172,8 @@ func (k *kafkaRun) checkFinalPolls(violations *rule) {
 // assigned that log.
 type positions map[int]map[*kafkaLog]kafkaEntry
 
-// advance sets the position of a process to p, and returns its previous position in that log, if
-// any.
+// advance sets the position of a process to entry, and returns its previous position in that log,
+// if any.
 func (pos positions) advance(process int, entry kafkaEntry) (previous kafkaEntry, ok bool) {
 	if pos[process] == nil {
 		pos[process] = map[*kafkaLog]kafkaEntry{}
@@ -215,7 +216,7 @@ func (k *kafkaRun) checkPollOrder(nonmonotonic, skipped *rule) {
 	}
 }
 
-// entriesUntil returns the entries of the log that lie strictly between p and next.
+// entriesUntil returns the entries of the log that lie strictly between entry and next.
 func (entry kafkaEntry) entriesUntil(next kafkaEntry) (entries []kafkaEntry) {
 	if next.index > entry.index {
 		for _, offset := range entry.log.offsets[entry.index+1 : next.index] {

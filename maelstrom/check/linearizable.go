@@ -113,6 +113,7 @@ func recentAccesses(accesses []*access, culprit *access, minCount int) (value in
 			certain, open, first = l.configs[0], l.open, numInvoked
 		}
 	}
+	// Each pass of a loop like this one visits the lowest set bit, and then clears it.
 	for rest := open &^ certain.applied; rest != 0; rest &= rest - 1 {
 		recent = append(recent, l.accesses[bits.TrailingZeros64(rest)])
 	}

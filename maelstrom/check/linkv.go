@@ -115,6 +115,7 @@ const (
 
 func newLinKVRun(ops *operations) *linKVRun {
 	l := &linKVRun{operations: ops}
+	// Intern null first, so that its number is 0.
 	l.valueID([]byte("null"))
 	var keys interner
 	for i := range ops.Invocations() {

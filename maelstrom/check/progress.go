@@ -37,6 +37,7 @@ func checkProgress(ops *operations, j *judge) {
 		afterFaults := slices.DeleteFunc(slices.Clone(nodeWrites), func(i int) bool { return ops.Ops[i].Time < healedAt })
 		failed := slices.DeleteFunc(slices.Clone(nodeWrites), ops.isDecided)
 		if len(afterFaults) > 0 && !slices.ContainsFunc(afterFaults, ops.succeeded) {
+			// Prefer an example that failed for a reason other than a ledger's decision.
 			example := afterFaults[max(0, slices.IndexFunc(afterFaults, func(i int) bool { return !ops.isDecided(i) }))]
 			stopped.record(node, "a node stopped accepting writes: none of %s on %s succeeded "+
 				"after the last fault had ended. One %s",

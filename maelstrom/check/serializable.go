@@ -133,8 +133,8 @@ func newPorcupineOp(input any, outcome outcome, invoked int, done int64) porcupi
 	return porcupine.Operation{Input: input, Output: outcome, Call: int64(invoked), Return: done}
 }
 
-// concerns reports whether d is relevant to an account. A rejected request is relevant only if that
-// account's state alone determines the rejection.
+// concerns reports whether the request is relevant to an account. A rejected request is relevant
+// only if that account's state alone determines the rejection.
 func (req *moneyOp) concerns(account int, rejected bool) bool {
 	switch {
 	case account == allAccounts:
@@ -207,6 +207,8 @@ func (m *bankModel) porcupineModel() porcupine.Model {
 	}
 }
 
+// step returns the state after a read or a request, and whether the recorded outcome is possible in
+// state s. A request with an unknown outcome takes effect if it can.
 func (m *bankModel) step(s bankState, input, output any) (next bankState, ok bool) {
 	if r, isRead := input.(*bankRead); isRead {
 		if m.account == allAccounts {
@@ -236,8 +238,8 @@ func (m *bankModel) canPay(s *bankState, account int, amount int64) bool {
 	return !m.tracks(account) || s.balances[account].available() >= amount
 }
 
-// apply returns the state after d, or false if the bank must reject d. A hold's status is tracked
-// with its payer's account.
+// apply returns the state after req, or false if the bank must reject it. A hold's status is
+// tracked with its payer's account.
 func (m *bankModel) apply(s bankState, req *moneyOp) (next bankState, ok bool) {
 	var before, after byte // the hold's required status, and its new status
 	h := req.hold

@@ -38,6 +38,7 @@ func (s *setRun) latency(e *element) int {
 	if last < 0 {
 		return 0
 	}
+	// As in upstream, the outcome starts one nanosecond after that read's invocation.
 	return int(max(0, s.Ops[last].Time+1-s.Ops[e.known].Time) / time.Millisecond)
 }
 
