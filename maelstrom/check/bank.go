@@ -119,8 +119,10 @@ func newBankRun(ops *operations) *bankRun {
 	for _, holdsPass := range []bool{true, false} { // holds go first, because other requests refer to them
 		for i, op := range ops.Invocations() {
 			var v workload.BankValue
-			if op.F == "read" || (op.F == "hold") != holdsPass ||
-				json.Unmarshal(op.Value, &v) != nil { // the harness never generates invalid values
+			if op.F == "read" || (op.F == "hold") != holdsPass {
+				continue
+			}
+			if json.Unmarshal(op.Value, &v) != nil { // the harness never generates invalid values
 				continue
 			}
 			req := b.byID[v.ID]

@@ -15,7 +15,7 @@ func checkEcho(ops *operations, j *judge) upstreamResult {
 	for i, request := range ops.Invocations() {
 		done := ops.partner[i]
 		switch node := ops.node(i); {
-		case ops.gotNoReply(i) && wasKilledOrPaused(ops.faults, node, request.Time, ops.endTime(i)):
+		case ops.gotNoReply(i) && wasKilledOrPaused(ops.faults, node, request.Time, ops.endTime(i)): // a fault explains it
 		// A finding already explains the exception.
 		case done >= 0 && ops.Ops[done].Exception != "" && len(ops.Findings) > 0:
 		case ops.gotNoReply(i) || !ops.succeeded(i):

@@ -198,5 +198,6 @@ func overlaps(f history.Fault, from, to time.Duration) bool { return from <= f.T
 // hasTargets reports whether a fault affected any node or link.
 func hasTargets(f history.Fault) bool {
 	t := f.Targets()
-	return t.Word != "" || len(t.Nodes) > 0 || len(slices.Concat(slices.Collect(maps.Values(t.Cut))...)) > 0
+	cutLinks := slices.Concat(slices.Collect(maps.Values(t.Cut))...)
+	return t.Word != "" || len(t.Nodes) > 0 || len(cutLinks) > 0
 }

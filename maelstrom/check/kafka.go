@@ -93,7 +93,14 @@ func checkKafka(ops *operations, j *judge) upstreamResult {
 }
 
 func newKafkaRun(ops *operations, malformed *rule) *kafkaRun {
-	k := &kafkaRun{operations: ops, logs: map[string]*kafkaLog{}, bySendDone: map[int]*kafkaMessage{}, lastOK: -1, finalStart: math.MaxInt, anomalies: map[string][]anomaly{}}
+	k := &kafkaRun{
+		operations: ops,
+		logs:       map[string]*kafkaLog{},
+		bySendDone: map[int]*kafkaMessage{},
+		lastOK:     -1,
+		finalStart: math.MaxInt,
+		anomalies:  map[string][]anomaly{},
+	}
 	for i, op := range ops.ClientOps() {
 		var err error
 		switch {

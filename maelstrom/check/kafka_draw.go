@@ -82,7 +82,8 @@ func (k *kafkaRun) drawLog(log *kafkaLog, anomalous []int) []byte {
 		table.text(4, n, fmt.Sprintf("%s %s's %s", k.at(row.done), k.node(row.done), k.Ops[row.done].F), "")
 		for _, entry := range row.entries {
 			if column, ok := columns[entry.offset]; ok {
-				table.cell(column, n, truncate(entry.value), "", len(log.byOffset[entry.offset]) > 1 || len(entry.entries) > 1 || entry.firstPoll < 0)
+				isAnomalous := len(log.byOffset[entry.offset]) > 1 || len(entry.entries) > 1 || entry.firstPoll < 0
+				table.cell(column, n, truncate(entry.value), "", isAnomalous)
 			}
 		}
 	}
@@ -101,7 +102,8 @@ type observation struct {
 func (k *kafkaRun) observations(log *kafkaLog, anomalous []int) (rows []observation) {
 	for _, i := range anomalous {
 		for _, entry := range log.byOffset[log.offsets[i]] {
-			if k.isAcked(entry.kafkaMessage) && !slices.ContainsFunc(rows, func(r observation) bool { return r.done == entry.sendDone }) {
+			listed := slices.ContainsFunc(rows, func(r observation) bool { return r.done == entry.sendDone })
+			if k.isAcked(entry.kafkaMessage) && !listed {
 				_, stored, _ := workload.ReadSend(k.Ops[entry.sendDone].Value, true) // addSend has validated it
 				rows = append(rows, observation{entry.sendDone, []kafkaEntry{{entry.kafkaMessage, stored.Offset, entry.sendDone}}})
 			}
@@ -114,7 +116,9 @@ func (k *kafkaRun) observations(log *kafkaLog, anomalous []int) (rows []observat
 				continue
 			}
 			first, last := batch.messages[0].index, batch.messages[len(batch.messages)-1].index
-			if slices.ContainsFunc(anomalous, func(i int) bool { return min(first, last)-1 <= i && i <= max(first, last) }) {
+			// Include the offset just before the batch, which the poll may have skipped.
+			inBatch := func(i int) bool { return min(first, last)-1 <= i && i <= max(first, last) }
+			if slices.ContainsFunc(anomalous, inBatch) {
 				rows = append(rows, observation{poll.done, batch.messages})
 			}
 		}

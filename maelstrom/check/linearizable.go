@@ -97,7 +97,10 @@ func recentAccesses(accesses []*access, culprit *access, minCount int) (value in
 	if len(accesses) <= minCount {
 		return 0, accesses
 	}
-	l, numInvoked := newLinearization(), 0
+	// Replay the search up to the last minCount accesses, and remember the latest point at which only
+	// unknown outcomes were open and just one configuration remained.
+	l := newLinearization()
+	numInvoked := 0
 	var certain config
 	var open uint64 // the open slots when certain was the only configuration
 	var first int   // the index of the first access that was invoked after that point
@@ -223,7 +226,8 @@ func (l *linearization) applyReads(p config) config {
 // value, and p differs only by having applied more accesses with an unknown outcome.
 func (l *linearization) addConfig(p config) {
 	for _, q := range l.configs {
-		if q.value == p.value && q.applied&^p.applied == 0 && p.applied&^q.applied&^l.unknown == 0 {
+		onlyInQ, onlyInP := q.applied&^p.applied, p.applied&^q.applied
+		if q.value == p.value && onlyInQ == 0 && onlyInP&^l.unknown == 0 {
 			return
 		}
 	}

@@ -84,7 +84,8 @@ func (l *linKVRun) upstream() upstreamResult {
 			}
 			details = edn.Of("op", l.Ops[r.culprit.done].EDN(), "configs", configs)
 		}
-		keyResult := upstreamResult{map[searchResult]Verdict{searchValid: True, searchInvalid: False, searchGaveUp: Unknown}[result], details}
+		verdicts := map[searchResult]Verdict{searchValid: True, searchInvalid: False, searchGaveUp: Unknown}
+		keyResult := upstreamResult{verdicts[result], details}
 		valid = min(valid, keyResult.valid)
 		if keyResult.valid != True {
 			failures = append(failures, edn.Raw(r.key))
@@ -143,7 +144,8 @@ func (l *linKVRun) valueID(value []byte) int {
 // parseAccess converts the operation invoked at i to an access. It returns nil if the operation
 // does not constrain the key's value, or is malformed.
 func (l *linKVRun) parseAccess(i int) (key []byte, a *access) {
-	op, completion := &l.Ops[i], &history.Op{Type: history.Info}
+	op := &l.Ops[i]
+	completion := &history.Op{Type: history.Info} // a missing completion is an unknown outcome
 	a = &access{invoked: i, done: neverCompleted}
 	if done := l.partner[i]; done >= 0 {
 		completion, a.done = &l.Ops[done], done
@@ -161,7 +163,8 @@ func (l *linKVRun) parseAccess(i int) (key []byte, a *access) {
 		a.done = neverCompleted
 	}
 	pair, isPair := splitPair(value)
-	if !isPair || !l.parseArguments(a, op.F, pair[1], completion.Error.Name) {
+	ok := isPair && l.parseArguments(a, op.F, pair[1], completion.Error.Name)
+	if !ok {
 		l.malformed = append(l.malformed, fmt.Sprintf("the operation at %s is not a lin-kv operation: %s %s",
 			l.at(i), op.F, truncate(value)))
 		return nil, nil

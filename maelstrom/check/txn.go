@@ -96,19 +96,23 @@ func sameRequest(a, b elle.Op) bool {
 // parseOps parses the micro-operations in an operation's value. It returns false if the value is
 // not a transaction.
 func (t *txnRun) parseOps(value []byte, inRequest bool) (ops []elle.Op, ok bool) {
-	if t.opsBuf, ok = appendElements(t.opsBuf[:0], value); !ok {
+	t.opsBuf, ok = appendElements(t.opsBuf[:0], value)
+	if !ok {
 		return nil, false
 	}
 	ops = make([]elle.Op, len(t.opsBuf))
 	for i, text := range t.opsBuf {
-		if t.fieldsBuf, ok = appendElements(t.fieldsBuf[:0], text); !ok || len(t.fieldsBuf) != 3 {
+		// A micro-operation is [kind, key, value].
+		t.fieldsBuf, ok = appendElements(t.fieldsBuf[:0], text)
+		if !ok || len(t.fieldsBuf) != 3 {
 			return nil, false
 		}
 		op := &ops[i]
 		op.Key = t.toInt(t.fieldsBuf[1], inRequest)
 		switch kind := string(t.fieldsBuf[0]); {
 		case kind == `"r"`:
-			if op.Found, ok = t.parseReadResult(t.fieldsBuf[2]); !ok {
+			op.Found, ok = t.parseReadResult(t.fieldsBuf[2])
+			if !ok {
 				return nil, false
 			}
 		case kind == `"append"` && !t.registers, kind == `"w"` && t.registers:
@@ -128,7 +132,8 @@ func (t *txnRun) parseReadResult(value []byte) (found []int, ok bool) {
 	}
 	t.listBuf = append(t.listBuf[:0], value)
 	if !t.registers {
-		if t.listBuf, ok = appendElements(t.listBuf[:0], value); !ok {
+		t.listBuf, ok = appendElements(t.listBuf[:0], value)
+		if !ok {
 			return nil, false
 		}
 	}
