@@ -32,27 +32,27 @@ func (b box) centerX() float64 { return b.x + b.width/2 }
 
 // Draw returns an SVG image of a cycle. Each transaction is a row, and an arrow connects the two
 // micro-operations that cause each dependency.
-func (s Explainer) Draw(a Anomaly) []byte {
+func (x Explainer) Draw(a Anomaly) []byte {
 	var rows, steps strings.Builder
 	boxes := map[At]box{}
 	var left, width float64 // the x of the first column of boxes, and the width of the widest row
 	for i, t := range a.txns() {
-		label := fmt.Sprintf("T%d  %s", i+1, s.Where(t))
+		label := fmt.Sprintf("T%d  %s", i+1, x.Where(t))
 		left = max(left, marginLeft+float64(utf8.RuneCountInString(label)+1)*letterWidth)
 		fmt.Fprintf(&rows, `<text x="%d" y="%d" class="who">%s</text>`+"\n", marginLeft, marginTop+i*rowHeight+17, escape(label))
 	}
 	for i, t := range a.txns() {
-		x, y := left, float64(marginTop+i*rowHeight)
-		for j, op := range s.Txns[t].Ops {
-			text := s.formatOp(op)
-			b := box{x, y, float64(utf8.RuneCountInString(text))*letterWidth + 14}
+		boxX, boxY := left, float64(marginTop+i*rowHeight)
+		for j, op := range x.Txns[t].Ops {
+			text := x.formatOp(op)
+			b := box{boxX, boxY, float64(utf8.RuneCountInString(text))*letterWidth + 14}
 			boxes[At{t, j}] = b
 			fmt.Fprintf(&rows, `<rect x="%.1f" y="%.1f" width="%.1f" height="%d" rx="4"/><text x="%.1f" y="%.1f" text-anchor="middle">%s</text>`+"\n",
 				b.x, b.y, b.width, boxHeight, b.centerX(), b.y+17, escape(text))
-			x += b.width + boxGap
+			boxX += b.width + boxGap
 		}
-		boxes[At{t, -1}] = box{left, y, x - left - boxGap}
-		width = max(width, x+labelWidth)
+		boxes[At{t, -1}] = box{left, boxY, boxX - left - boxGap}
+		width = max(width, boxX+labelWidth)
 	}
 	for i, step := range a.Cycle {
 		drawStep(&steps, step, boxes[step.From], boxes[step.To], i == len(a.Cycle)-1)
@@ -65,7 +65,7 @@ func (s Explainer) Draw(a Anomaly) []byte {
 <path d="M0 0L8 4L0 8z" style="fill:#444"/></marker></defs>
 <path d="M0 0H%.0fV%dH0z" style="fill:#fff"/>
 %s%s</svg>
-`, width+boxGap, height, escape(s.Explain(a)), width+boxGap, height, steps.String(), rows.String())
+`, width+boxGap, height, escape(x.Explain(a)), width+boxGap, height, steps.String(), rows.String())
 }
 
 // drawStep draws an arrow to the row below. The last arrow instead goes around the left side, back

@@ -194,13 +194,13 @@ func TestExplain(t *testing.T) {
 	if err != nil || len(r.Anomalies) != 1 {
 		t.Fatalf("Check = %v, %v, want one anomaly", r, err)
 	}
-	s := Explainer{Txns: txns, Where: func(txn int) string { return fmt.Sprint("number ", txn) }}
+	explainer := Explainer{Txns: txns, Where: func(txn int) string { return fmt.Sprint("number ", txn) }}
 	want := "G-single-item-realtime (stale read): T1 (number 3) read [] from key 120, so it missed the 1 that T2 (number 0) appended. " +
 		"T2 finished before T1 started. No order of these transactions explains this"
-	if got := s.Explain(r.Anomalies[0]); got != want {
+	if got := explainer.Explain(r.Anomalies[0]); got != want {
 		t.Errorf("Explain = %q, want %q", got, want)
 	}
-	registers := Explainer{Txns: parseTxns("x=1 x:2 x=3", "x=2", "z=1 z:1"), Registers: true, Where: s.Where}
+	registers := Explainer{Txns: parseTxns("x=1 x:2 x=3", "x=2", "z=1 z:1"), Registers: true, Where: explainer.Where}
 	dirty, err := Check(registers.Txns, Options{Registers: true, Models: []string{"read-uncommitted"}})
 	if err != nil || len(dirty.Anomalies) == 0 {
 		t.Fatalf("Check = %v, %v, want a dirty write", dirty, err)
@@ -210,7 +210,7 @@ func TestExplain(t *testing.T) {
 	if got := registers.Explain(dirty.Anomalies[0]); got != want {
 		t.Errorf("Explain = %q, want %q", got, want)
 	}
-	if svg := string(s.Draw(r.Anomalies[0])); strings.Count(svg, "marker-end") != 2 || !strings.Contains(svg, "r 120 []") {
+	if svg := string(explainer.Draw(r.Anomalies[0])); strings.Count(svg, "marker-end") != 2 || !strings.Contains(svg, "r 120 []") {
 		t.Errorf("Draw = %s, want two arrows and the read r 120 []", svg)
 	}
 }

@@ -34,8 +34,8 @@ type Explainer struct {
 
 // Explain describes an anomaly, without a final period. It calls the transactions T1, T2 and so on,
 // in the order in which it mentions them.
-func (s Explainer) Explain(a Anomaly) string {
-	e := &explanation{Explainer: s}
+func (x Explainer) Explain(a Anomaly) string {
+	e := &explanation{Explainer: x}
 	name := a.Type
 	if commonName := commonNames[name]; commonName != "" {
 		name += " (" + commonName + ")"
@@ -54,13 +54,13 @@ func (s Explainer) Explain(a Anomaly) string {
 
 // Details returns the text of Explain, followed by a line with the micro-operations of each
 // transaction.
-func (s Explainer) Details(a Anomaly) string {
+func (x Explainer) Details(a Anomaly) string {
 	var b strings.Builder
-	b.WriteString(s.Explain(a) + ".\n\n")
+	b.WriteString(x.Explain(a) + ".\n\n")
 	for i, t := range a.txns() {
-		fmt.Fprintf(&b, "T%d = %s:", i+1, s.Where(t))
-		for _, op := range s.Txns[t].Ops {
-			b.WriteString(" [" + s.formatOp(op) + "]")
+		fmt.Fprintf(&b, "T%d = %s:", i+1, x.Where(t))
+		for _, op := range x.Txns[t].Ops {
+			b.WriteString(" [" + x.formatOp(op) + "]")
 		}
 		b.WriteByte('\n')
 	}
@@ -88,11 +88,11 @@ func (a Anomaly) txns() (all []int) {
 }
 
 // formatOp formats a micro-operation in the notation of Jepsen's histories.
-func (s Explainer) formatOp(op Op) string {
+func (x Explainer) formatOp(op Op) string {
 	switch {
 	case !op.Write:
-		return fmt.Sprintf("r %d %s", op.Key, s.formatRead(op.Found))
-	case s.Registers:
+		return fmt.Sprintf("r %d %s", op.Key, x.formatRead(op.Found))
+	case x.Registers:
 		return fmt.Sprintf("w %d %d", op.Key, op.Value)
 	}
 	return fmt.Sprintf("append %d %d", op.Key, op.Value)
@@ -100,8 +100,8 @@ func (s Explainer) formatOp(op Op) string {
 
 const maxShownValues = 12 // longer lists show only their last values
 
-func (s Explainer) formatRead(found []int) string {
-	if s.Registers && len(found) == 0 {
+func (x Explainer) formatRead(found []int) string {
+	if x.Registers && len(found) == 0 {
 		return "null"
 	}
 	var values []string
@@ -111,7 +111,7 @@ func (s Explainer) formatRead(found []int) string {
 	if n := len(values); n > maxShownValues {
 		values = append([]string{"…"}, values[n-maxShownValues:]...)
 	}
-	if s.Registers {
+	if x.Registers {
 		return values[0]
 	}
 	return "[" + strings.Join(values, " ") + "]"
@@ -125,36 +125,36 @@ type explanation struct {
 
 // txnName returns T1, T2 and so on. On a transaction's first mention, it adds the description from
 // Where.
-func (t *explanation) txnName(at At) string {
-	for i, txn := range t.mentioned {
+func (e *explanation) txnName(at At) string {
+	for i, txn := range e.mentioned {
 		if txn == at.Txn {
 			return "T" + strconv.Itoa(i+1)
 		}
 	}
-	t.mentioned = append(t.mentioned, at.Txn)
-	return fmt.Sprintf("T%d (%s)", len(t.mentioned), t.Where(at.Txn))
+	e.mentioned = append(e.mentioned, at.Txn)
+	return fmt.Sprintf("T%d (%s)", len(e.mentioned), e.Where(at.Txn))
 }
 
-func (t *explanation) op(at At) Op { return t.Txns[at.Txn].Ops[at.Op] }
+func (e *explanation) op(at At) Op { return e.Txns[at.Txn].Ops[at.Op] }
 
-func (t *explanation) describeStep(s Step) string {
-	from, to := t.txnName(s.From), t.txnName(s.To)
+func (e *explanation) describeStep(s Step) string {
+	from, to := e.txnName(s.From), e.txnName(s.To)
 	switch s.Kind {
 	case Process:
 		return fmt.Sprintf("%s ran before %s on the same client", from, to)
 	case Realtime:
 		return fmt.Sprintf("%s finished before %s started", from, to)
 	}
-	fromOp := t.op(s.From)
-	key, toValue := t.op(s.To).Key, t.op(s.To).Value
+	fromOp := e.op(s.From)
+	key, toValue := e.op(s.To).Key, e.op(s.To).Value
 	verb := "appended"
-	if t.Registers {
+	if e.Registers {
 		verb = "wrote"
 	}
 	switch {
 	case s.Kind == WR:
 		return fmt.Sprintf("%s %s %d to key %d, and %s read it", from, verb, fromOp.Value, key, to)
-	case s.Kind == WW && t.Registers && t.hasRead(s.From.Txn, key, toValue):
+	case s.Kind == WW && e.Registers && e.hasRead(s.From.Txn, key, toValue):
 		return fmt.Sprintf("%s wrote %d to key %d, and then read %d, which %s wrote", from, fromOp.Value, key, toValue, to)
 	case s.Kind == WW:
 		return fmt.Sprintf("%s %s %d to key %d before %s %s %d", from, verb, fromOp.Value, key, to, verb, toValue)
@@ -163,7 +163,7 @@ func (t *explanation) describeStep(s Step) string {
 			from, verb, fromOp.Value, key, to, verb, toValue)
 	}
 	text := fmt.Sprintf("%s read %s from key %d, so it missed the %d that %s %s",
-		from, t.formatRead(fromOp.Found), key, toValue, to, verb)
+		from, e.formatRead(fromOp.Found), key, toValue, to, verb)
 	if s.Kind != RW {
 		text += ", which other reads show to be newer"
 	}
@@ -171,19 +171,19 @@ func (t *explanation) describeStep(s Step) string {
 }
 
 // hasRead reports whether the transaction read the value from the register key.
-func (t *explanation) hasRead(txn, key, value int) bool {
-	return slices.ContainsFunc(t.Txns[txn].Ops, func(op Op) bool { return !op.Write && op.Key == key && slices.Equal(op.Found, []int{value}) })
+func (e *explanation) hasRead(txn, key, value int) bool {
+	return slices.ContainsFunc(e.Txns[txn].Ops, func(op Op) bool { return !op.Write && op.Key == key && slices.Equal(op.Found, []int{value}) })
 }
 
 // describeNonCycle explains an anomaly that is not a cycle.
-func (t *explanation) describeNonCycle(a Anomaly) string {
+func (e *explanation) describeNonCycle(a Anomaly) string {
 	if len(a.At) == 0 {
 		return "the transactions depend on each other in a cycle, but too many are involved to show it"
 	}
 	first := a.At[0]
-	txn, op := t.txnName(first), t.op(first)
-	read := fmt.Sprintf("%s read %s from key %d", txn, t.formatRead(op.Found), op.Key)
-	other := func() string { return t.txnName(a.At[1]) }
+	txn, op := e.txnName(first), e.op(first)
+	read := fmt.Sprintf("%s read %s from key %d", txn, e.formatRead(op.Found), op.Key)
+	other := func() string { return e.txnName(a.At[1]) }
 	switch a.Type {
 	case "garbage-read":
 		if a.Value == 0 {
@@ -193,32 +193,32 @@ func (t *explanation) describeNonCycle(a Anomaly) string {
 	case "duplicate-elements":
 		return fmt.Sprintf("%s, which contains %d twice", read, a.Value)
 	case "internal":
-		return read + ", which contradicts its own earlier operations:" + t.formatEarlierOps(first)
+		return read + ", which contradicts its own earlier operations:" + e.formatEarlierOps(first)
 	case "future-read":
-		return fmt.Sprintf("%s, but it only wrote %d later in the same transaction", read, t.op(a.At[1]).Value)
+		return fmt.Sprintf("%s, but it only wrote %d later in the same transaction", read, e.op(a.At[1]).Value)
 	case "G1a":
-		return fmt.Sprintf("%s, but %d was written by %s, which failed", read, t.op(a.At[1]).Value, other())
+		return fmt.Sprintf("%s, but %d was written by %s, which failed", read, e.op(a.At[1]).Value, other())
 	case "G1b":
 		return fmt.Sprintf("%s, an intermediate state of %s, which wrote %d and then %d",
-			read, other(), t.op(a.At[1]).Value, t.op(a.At[2]).Value)
+			read, other(), e.op(a.At[1]).Value, e.op(a.At[2]).Value)
 	case "incompatible-order":
 		return fmt.Sprintf("%s, and %s read %s. Neither list is a prefix of the other",
-			read, other(), t.formatRead(t.op(a.At[1]).Found))
+			read, other(), e.formatRead(e.op(a.At[1]).Found))
 	case "lost-update":
 		return fmt.Sprintf("%s, and so did %s. Both then wrote to it without seeing each other's write", read, other())
 	case "dirty-update":
 		return fmt.Sprintf("%s appended %d to key %d after %d, which was appended by %s, a failed transaction",
-			txn, op.Value, op.Key, t.op(a.At[1]).Value, other())
+			txn, op.Value, op.Key, e.op(a.At[1]).Value, other())
 	}
 	return "the anomaly involves " + txn
 }
 
 // formatEarlierOps lists the micro-operations that precede at in its transaction and use the same
 // key.
-func (t *explanation) formatEarlierOps(at At) (text string) {
-	for _, op := range t.Txns[at.Txn].Ops[:at.Op] {
-		if op.Key == t.op(at).Key {
-			text += " [" + t.formatOp(op) + "]"
+func (e *explanation) formatEarlierOps(at At) (text string) {
+	for _, op := range e.Txns[at.Txn].Ops[:at.Op] {
+		if op.Key == e.op(at).Key {
+			text += " [" + e.formatOp(op) + "]"
 		}
 	}
 	return text

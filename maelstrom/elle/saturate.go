@@ -75,14 +75,14 @@ func (a *analysis) findContradiction(r orderRule) (cycle []Step, found bool) {
 			cycle, _ := g.shortestCycle(cycleClass{allowedKinds: WW | WR | RW | Derived, requiredKinds: WW | WR | RW, rw: rwAny}, r.order)
 			return g.toTxnCycle(cycle), true
 		}
-		f := newReachability(g, r.order == Realtime)
-		for block := range a.blocks(f) {
-			f.computeAncestors(block)
+		reach := newReachability(g, r.order == Realtime)
+		for block := range a.blocks(reach) {
+			reach.computeAncestors(block)
 			for _, c := range block {
-				a.deriveEdges(f, c)
+				a.deriveEdges(reach, c)
 			}
 		}
-		if f.newOrderings == 0 {
+		if reach.newOrderings == 0 {
 			break
 		}
 	}
@@ -96,8 +96,8 @@ type eventGraph struct {
 	nodesPerTxn int32 // 1 or 2
 }
 
-func (p eventGraph) snapshot(at At) int32 { return p.nodesPerTxn * int32(at.Txn) }
-func (p eventGraph) commit(at At) int32   { return p.nodesPerTxn*int32(at.Txn) + p.nodesPerTxn - 1 }
+func (g eventGraph) snapshot(at At) int32 { return g.nodesPerTxn * int32(at.Txn) }
+func (g eventGraph) commit(at At) int32   { return g.nodesPerTxn*int32(at.Txn) + g.nodesPerTxn - 1 }
 
 func (a *analysis) newEventGraph(r orderRule) eventGraph {
 	allowed := WW | WR | RW | Derived | r.order
@@ -130,10 +130,10 @@ func (a *analysis) newEventGraph(r orderRule) eventGraph {
 }
 
 // toTxnCycle converts a cycle of events to a cycle of transactions.
-func (p eventGraph) toTxnCycle(cycle []Step) (steps []Step) {
+func (g eventGraph) toTxnCycle(cycle []Step) (steps []Step) {
 	for _, s := range cycle {
 		if s.Kind != 0 {
-			s.From.Txn, s.To.Txn = s.From.Txn/int(p.nodesPerTxn), s.To.Txn/int(p.nodesPerTxn)
+			s.From.Txn, s.To.Txn = s.From.Txn/int(g.nodesPerTxn), s.To.Txn/int(g.nodesPerTxn)
 			steps = append(steps, s)
 		}
 	}
@@ -150,13 +150,13 @@ type chunk struct {
 
 // blocks yields groups of chunks whose writers fit in one bit mask. If a register has too many
 // versions for one block, each of its chunks overlaps the previous one by half.
-func (a *analysis) blocks(f *reachability) func(yield func([]chunk) bool) {
+func (a *analysis) blocks(reach *reachability) func(yield func([]chunk) bool) {
 	return func(yield func([]chunk) bool) {
 		var block []chunk
-		used, size := 0, blockSize/int(f.nodesPerTxn)
+		used, size := 0, blockSize/int(reach.nodesPerTxn)
 		for _, r := range a.registers {
-			versions := r.committedVersions(f)
-			position := func(v int) int32 { return f.position[f.commit(r.writers[v])] }
+			versions := r.committedVersions(reach)
+			position := func(v int) int32 { return reach.position[reach.commit(r.writers[v])] }
 			slices.SortFunc(versions, func(v, w int) int { return int(position(v) - position(w)) })
 			for len(versions) > 1 {
 				part := versions[:min(len(versions), size)]
@@ -181,9 +181,9 @@ func (a *analysis) blocks(f *reachability) func(yield func([]chunk) bool) {
 }
 
 // committedVersions returns the versions whose writers are known to have committed.
-func (r *register) committedVersions(f *reachability) (versions []int) {
+func (r *register) committedVersions(reach *reachability) (versions []int) {
 	for v, w := range r.writers {
-		if w.Txn >= 0 && f.committed[f.commit(w)] {
+		if w.Txn >= 0 && reach.committed[reach.commit(w)] {
 			versions = append(versions, v)
 		}
 	}
@@ -192,13 +192,13 @@ func (r *register) committedVersions(f *reachability) (versions []int) {
 
 // deriveEdges infers the order of the chunk's versions from their ancestors, and adds WW and RW
 // edges for each newly ordered pair.
-func (a *analysis) deriveEdges(f *reachability, c chunk) {
+func (a *analysis) deriveEdges(reach *reachability, c chunk) {
 	// Bit j of later[i] is set if version j of the chunk follows version i.
 	later := make([]uint64, len(c.versions))
 	for j, w := range c.versions {
-		earlier := f.ancestors[f.commit(c.writers[w])]
+		earlier := reach.ancestors[reach.commit(c.writers[w])]
 		for _, at := range c.readers[w+1] {
-			earlier |= f.ancestors[f.snapshot(at)] >> f.commitShift
+			earlier |= reach.ancestors[reach.snapshot(at)] >> reach.commitShift
 		}
 		for i := range c.versions {
 			if i != j && earlier>>(c.firstBit+i)&1 != 0 {
@@ -215,7 +215,7 @@ func (a *analysis) deriveEdges(f *reachability, c chunk) {
 				continue
 			}
 			c.derived[v] = append(c.derived[v], w)
-			f.newOrderings++
+			reach.newOrderings++
 			a.addEdge(WW|Derived, c.writers[v], c.writers[w])
 			for _, at := range c.readers[v+1] {
 				a.addEdge(RW|Derived, at, c.writers[w])
