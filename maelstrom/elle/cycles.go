@@ -86,6 +86,8 @@ func (a *analysis) findCycles() {
 			cycle, gaveUp := g.shortestCycle(c, order)
 			anomaly := Anomaly{Type: name, Cycle: cycle}
 			if cycle == nil {
+				// If the search gave up, report that a cycle exists, but only if no other cycle was
+				// found.
 				if !gaveUp || len(covered) > 0 {
 					continue
 				}
@@ -235,6 +237,7 @@ func (e *edge) toStep() Step {
 func (f *cycleFinder) shortestPath(from, state int32, mayVisit func(v int32) bool, isGoal func(v, state int32) bool) []Step {
 	maxLength := math.MaxInt
 	if f.best != nil {
+		// The caller adds one more edge, and the cycle must be shorter than f.best.
 		maxLength = len(f.best) - 2
 	}
 	f.searchID++

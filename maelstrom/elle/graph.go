@@ -104,9 +104,10 @@ func (g *graph) findComponents(allowed Kind, nonadjacentRW bool) *components {
 type tarjan struct {
 	*graph
 	*components
-	allowed            Kind
-	index              []int32 // by state, the order of discovery from 1, or 0 if it is unvisited
-	lowLink            []int32
+	allowed Kind
+	index   []int32 // by state, the order of discovery from 1, or 0 if it is unvisited
+	lowLink []int32
+	// stateMinCompletion has, by state, the earliest completion that it is known to reach.
 	stateMinCompletion []int
 	count              int32
 	stack              []int32 // visited states that have no component yet
@@ -174,8 +175,8 @@ func (t *tarjan) followEdge(state int32, e *edge) (to int32, ok bool) {
 	return 2*e.to + 1, state%2 == 0
 }
 
-// mergeSuccessor updates a state's low link and earliest reachable completion from its successor
-// to.
+// mergeSuccessor updates a state's low link and earliest reachable completion along its edge to
+// another state.
 func (t *tarjan) mergeSuccessor(state, to int32) {
 	if c := t.componentOf[to]; c != noComponent {
 		t.stateMinCompletion[state] = min(t.stateMinCompletion[state], t.components.minCompletion[c])

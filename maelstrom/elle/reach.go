@@ -87,7 +87,7 @@ func (r *reachability) sortTopologically() {
 	}
 }
 
-// computeAncestors sets f.ancestors for the writers and readers of the versions in block.
+// computeAncestors sets r.ancestors for the writers and readers of the versions in block.
 func (r *reachability) computeAncestors(block []chunk) {
 	for _, v := range r.order[r.lastRange[0]:r.lastRange[1]] {
 		r.ownBits[v], r.ancestors[v] = 0, 0

@@ -195,6 +195,8 @@ func (r *register) committedVersions(reach *reachability) (versions []int) {
 func (a *analysis) deriveEdges(reach *reachability, c chunk) {
 	// Bit j of later[i] is set if version j of the chunk follows version i.
 	later := make([]uint64, len(c.versions))
+	// A version precedes w if its writer precedes w's commit, or commits before the snapshot of a
+	// read of w.
 	for j, w := range c.versions {
 		earlier := reach.ancestors[reach.commit(c.writers[w])]
 		for _, at := range c.readers[w+1] {
