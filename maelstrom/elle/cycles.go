@@ -62,7 +62,8 @@ func (r rwRule) nextState(state int32, e *edge) (int32, bool) {
 	case r == rwAny:
 		return state, true
 	case isRW:
-		return stateLastRW, r == rwAtLeastOne || state == stateNoRW || r == rwNonadjacent && state == stateEarlierRW
+		allowed := r == rwAtLeastOne || state == stateNoRW || r == rwNonadjacent && state == stateEarlierRW
+		return stateLastRW, allowed
 	case r == rwNonadjacent && state == stateLastRW:
 		return stateEarlierRW, true
 	}
@@ -166,7 +167,8 @@ func (g *graph) shortestCycle(c cycleClass, order Kind) (cycle []Step, gaveUp bo
 		}
 	}
 	for v := range g.txns {
-		if order == Realtime && ruleSCC.minCompletion[ruleSCC.componentOf[int32(v)*ruleSCC.statesPerTxn]] < g.txns[v].Invoked {
+		component := ruleSCC.componentOf[int32(v)*ruleSCC.statesPerTxn]
+		if order == Realtime && ruleSCC.minCompletion[component] < g.txns[v].Invoked {
 			exists = true
 			f.searchRealtimeCycle(int32(v))
 		}

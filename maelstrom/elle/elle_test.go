@@ -169,7 +169,7 @@ func checkUnderAllModels(t *testing.T, name string, check func([]Txn, Options) (
 		o.Models = []string{model}
 		r, err := check(parseTxns(txns...), o)
 		if err != nil {
-			t.Fatalf("%s: %v", name, err)
+			t.Fatalf("%s: Check returned the error %v, want none", name, err)
 		}
 		for _, found := range r.Bad {
 			reported[found] = true

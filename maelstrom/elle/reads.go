@@ -76,7 +76,8 @@ func (a *analysis) checkInternal(k *keyOps, at At) {
 	}
 	found := a.readResult(*a.op(at))
 	hasSuffix := len(found) >= len(expected) && slices.Equal(found[len(found)-len(expected):], expected)
-	if expected != nil && (!hasSuffix || exact && (len(found) != len(expected) || found == nil)) {
+	isInexact := len(found) != len(expected) || found == nil
+	if expected != nil && (!hasSuffix || exact && isInexact) {
 		a.addAnomaly(Anomaly{Type: "internal", At: []At{at}})
 	}
 }
