@@ -146,29 +146,29 @@ type scanner struct {
 // messages count as not recorded.
 const maxMentions = 1 << 20
 
-func (r *scanner) add(v *value) {
-	v.index = len(r.values)
-	r.values = append(r.values, v)
-	r.byN = append(r.byN, make([]*value, max(0, v.n+1-int64(len(r.byN))))...)
-	r.byN[v.n] = v
+func (s *scanner) add(v *value) {
+	v.index = len(s.values)
+	s.values = append(s.values, v)
+	s.byN = append(s.byN, make([]*value, max(0, v.n+1-int64(len(s.byN))))...)
+	s.byN[v.n] = v
 }
 
 // find returns the value n, or nil if no client sent it.
-func (r *scanner) find(n int64) *value {
-	if n < 0 || n >= int64(len(r.byN)) {
+func (s *scanner) find(n int64) *value {
+	if n < 0 || n >= int64(len(s.byN)) {
 		return nil
 	}
-	return r.byN[n]
+	return s.byN[n]
 }
 
 // scanBody scans the message that was sent in event i.
-func (r *scanner) scanBody(i int, e *history.Event) {
-	r.event, r.now = i, e.Time
-	top := r.root.child(typeOf(e))
+func (s *scanner) scanBody(i int, e *history.Event) {
+	s.event, s.now = i, e.Time
+	top := s.root.child(typeOf(e))
 	withStore := isStore(e.Src) || isStore(e.Dest)
 	for m := range raw.Members(e.Body) {
 		if !isProtocolField(m.Name) && (!withStore || isStoredCollection(m)) {
-			r.scan(m.Value, top.child(string(m.Name)), false)
+			s.scan(m.Value, top.child(string(m.Name)), false)
 		}
 	}
 }
@@ -181,42 +181,42 @@ func isStoredCollection(m raw.Member) bool {
 }
 
 // scan scans a JSON value recursively.
-func (r *scanner) scan(b []byte, path *bodyPath, inArray bool) {
+func (s *scanner) scan(b []byte, path *bodyPath, inArray bool) {
 	if len(b) == 0 {
 		return
 	}
 	switch c := b[0]; {
 	case c == '{':
-		r.scanObject(b, path)
+		s.scanObject(b, path)
 	case c == '[':
-		r.scanArray(b, path, inArray)
+		s.scanArray(b, path, inArray)
 	case c == '"' && len(b) > 2 && (b[1] == '{' || b[1] == '[' || isDigit(b[1])):
 		if text, ok := raw.Text(b); ok {
-			r.scan([]byte(text), path.child(embeddedJSON), inArray)
+			s.scan([]byte(text), path.child(embeddedJSON), inArray)
 		}
 	case c == '-' || isDigit(c):
 		if n, ok := raw.Integer(b); ok {
-			r.scanInteger(n, path)
+			s.scanInteger(n, path)
 		}
 	}
 }
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
-func (r *scanner) scanObject(b []byte, path *bodyPath) {
+func (s *scanner) scanObject(b []byte, path *bodyPath) {
 	for m := range raw.Members(b) {
 		name := string(m.Name)
 		if n, ok := raw.Integer(m.Name); ok {
 			name = intFieldValue
-			r.scanInteger(n, path.child(intFieldName))
+			s.scanInteger(n, path.child(intFieldName))
 		}
-		r.scan(m.Value, path.child(name), false)
+		s.scan(m.Value, path.child(name), false)
 	}
 }
 
 // scanArray scans an array. If it is short and nested in another array, it may be a tuple, so each
 // column gets its own path.
-func (r *scanner) scanArray(b []byte, path *bodyPath, inArray bool) {
+func (s *scanner) scanArray(b []byte, path *bodyPath, inArray bool) {
 	allColumns := path.child(arrayElement)
 	length := len(columns)
 	if inArray {
@@ -235,26 +235,26 @@ func (r *scanner) scanArray(b []byte, path *bodyPath, inArray bool) {
 			elementPath = path.child(columns[length][i])
 			elementPath.allColumns = allColumns
 		}
-		r.scan(element, elementPath, true)
+		s.scan(element, elementPath, true)
 		i++
 	}
 }
 
-func (r *scanner) scanInteger(n int64, path *bodyPath) {
+func (s *scanner) scanInteger(n int64, path *bodyPath) {
 	path.integers++
-	v := r.find(n)
-	if v == nil || v.sent > r.now {
+	v := s.find(n)
+	if v == nil || v.sent > s.now {
 		path.nonValues++
 		return
 	}
-	v.sentTo |= r.dest
+	v.sentTo |= s.dest
 	path.markSeen(v)
 	if path.allColumns != nil {
 		path.allColumns.markSeen(v)
 	}
 	last := len(v.mentions) - 1
-	if v.wanted && (last < 0 || v.mentions[last] != mention{r.event, path}) {
-		v.mentions = append(v.mentions, mention{r.event, path})
-		r.mentions++
+	if v.wanted && (last < 0 || v.mentions[last] != mention{s.event, path}) {
+		v.mentions = append(v.mentions, mention{s.event, path})
+		s.mentions++
 	}
 }

@@ -35,23 +35,23 @@ type absence struct {
 
 // explainValues explains the values that are missing in a broadcast or g-set run.
 func (j *journal) explainValues(missing []check.Missing) []finding {
-	r := j.newScanner()
+	s := j.newScanner()
 	var distinct []check.Missing // several reads of a node may lack the same value
 	for _, m := range missing {
-		if v := r.findJSON(m.Value); v != nil && !slices.Contains(v.missingFrom, m.Node) {
+		if v := s.findJSON(m.Value); v != nil && !slices.Contains(v.missingFrom, m.Node) {
 			v.missingFrom = append(v.missingFrom, m.Node)
 			distinct = append(distinct, m)
 		}
 	}
 	var absences []*absence
 	for _, m := range sample(distinct) {
-		v := r.findJSON(m.Value)
+		v := s.findJSON(m.Value)
 		v.wanted = true
 		absences = append(absences, j.newAbsence(m, v))
 	}
-	count := j.scanMessages(r)
-	hidden := j.scanReads(r)
-	readable := r.root.anyHoldsValues(count)
+	count := j.scanMessages(s)
+	hidden := j.scanReads(s)
+	readable := s.root.anyHoldsValues(count)
 	var findings []finding
 	for _, a := range absences {
 		a.readable, a.unclear, a.unclearToNode = readable, hidden, hidden
@@ -101,17 +101,17 @@ func sample(missing []check.Missing) []check.Missing {
 
 // newScanner returns a scanner that recognizes all values that clients sent.
 func (j *journal) newScanner() *scanner {
-	r := &scanner{}
+	s := &scanner{}
 	for i, op := range j.Invocations() {
 		if op.F != "broadcast" && op.F != "add" {
 			continue
 		}
 		n, isInteger := raw.Integer(op.Value)
-		if isInteger && 0 <= n && n <= int64(len(j.Ops)) && r.find(n) == nil {
-			r.add(&value{n: n, sent: op.Time, invocation: i, sentTo: j.nodeBit(j.nodeOf(i))})
+		if isInteger && 0 <= n && n <= int64(len(j.Ops)) && s.find(n) == nil {
+			s.add(&value{n: n, sent: op.Time, invocation: i, sentTo: j.nodeBit(j.nodeOf(i))})
 		}
 	}
-	return r
+	return s
 }
 
 // nodeBit returns the bit of a node in a set of nodes. In a large cluster, nodes share bits.
@@ -120,35 +120,35 @@ func (j *journal) nodeBit(node string) uint64 {
 }
 
 // findJSON returns the value that a JSON text represents, or nil if no client sent it.
-func (r *scanner) findJSON(text []byte) *value {
+func (s *scanner) findJSON(text []byte) *value {
 	n, isInteger := raw.Integer(text)
 	if !isInteger {
 		return nil
 	}
-	return r.find(n)
+	return s.find(n)
 }
 
 // scanMessages finds the wanted values in the messages between nodes and stores. It returns how
 // many values clients had sent by the last message that it scanned.
-func (j *journal) scanMessages(r *scanner) (count int) {
+func (j *journal) scanMessages(s *scanner) (count int) {
 	for i := range j.events {
 		e := &j.events[i]
-		if r.mentions >= maxMentions {
+		if s.mentions >= maxMentions {
 			j.recordedTo = min(j.recordedTo, e.Time)
 			break
 		}
 		if !e.Received && !history.IsClient(e.Src) && !history.IsClient(e.Dest) {
-			r.dest = j.nodeBit(e.Dest)
-			r.scanBody(i, e)
+			s.dest = j.nodeBit(e.Dest)
+			s.scanBody(i, e)
 		}
 	}
-	for _, v := range r.values {
+	for _, v := range s.values {
 		if v.sent <= j.recordedTo {
 			count++
 		}
 	}
 	// Repeat until a pass marks no more paths.
-	for j.excludeCoincidences(r, count) {
+	for j.excludeCoincidences(s, count) {
 	}
 	return count
 }
@@ -156,8 +156,8 @@ func (j *journal) scanMessages(r *scanner) (count int) {
 // excludeCoincidences marks the paths at which a node sent a wanted value before it could have
 // learned it. Such a path holds other numbers. It reports whether it marked any, because another
 // pass may then find more.
-func (j *journal) excludeCoincidences(r *scanner, count int) (marked bool) {
-	for _, v := range r.values {
+func (j *journal) excludeCoincidences(s *scanner, count int) (marked bool) {
+	for _, v := range s.values {
 		if len(v.mentions) == 0 {
 			continue
 		}
@@ -185,14 +185,14 @@ func (j *journal) excludeCoincidences(r *scanner, count int) (marked bool) {
 // scanReads records the last read in which each node returned each wanted value. It reports whether
 // a node returned a value that was in no message to it. The nodes then send values in some hidden
 // form, such as ranges, and the absence of a number from a message proves nothing.
-func (j *journal) scanReads(r *scanner) (hidden bool) {
+func (j *journal) scanReads(s *scanner) (hidden bool) {
 	for i, op := range j.ClientOps() {
 		if op.F != "read" || op.Type != history.OK {
 			continue
 		}
 		node := j.nodeBit(j.nodeOf(i))
 		for element := range raw.Elements(op.Value) {
-			v := r.findJSON(element)
+			v := s.findJSON(element)
 			if v == nil {
 				continue
 			}
