@@ -55,7 +55,7 @@ func TestAnalyzeForeignHistory(t *testing.T) {
 		{skew, "-w txn-list-append --consistency-models snapshot", exitArguments,
 			`unknown consistency model "snapshot"`},
 		{skew, "", exitArguments, "--history needs a valid --workload"},
-		{skew[:200], "-w txn-list-append", exitArguments, "history.edn: line 4: the text ends in the middle of a value"},
+		{skew[:200], "-w txn-list-append", exitArguments, "history.edn: line 4: unexpected end of input in the middle of a value"},
 	} {
 		file := filepath.Join(t.TempDir(), "history.edn")
 		if err := os.WriteFile(file, []byte(c.text), 0o644); err != nil {
