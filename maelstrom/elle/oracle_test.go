@@ -220,7 +220,7 @@ func (o oracle) compare(t *testing.T, model string) {
 		o.txns = historyForSeed(seed, o.registers)
 		result, err := Check(o.txns, Options{Registers: o.registers, Models: []string{model}})
 		if err != nil {
-			t.Fatalf("seed %d: %v", seed, err)
+			t.Fatalf("seed %d: Check returned the error %v, want none", seed, err)
 		}
 		for _, a := range result.Anomalies {
 			if strings.HasSuffix(a.Type, "-cycle-exists") && a.Cycle == nil {

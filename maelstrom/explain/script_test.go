@@ -28,7 +28,7 @@ func parseScript(t *testing.T, workload, text string) *history.Run {
 		words := strings.SplitN(strings.TrimSpace(line), " ", 4)
 		var ms int
 		if _, err := fmt.Sscan(words[0], &ms); err != nil {
-			t.Fatalf("line %q: %v", line, err)
+			t.Fatalf("script line %q must start with a time: %v", line, err)
 		}
 		at := time.Duration(ms) * time.Millisecond
 		switch src, dest, isMessage := strings.Cut(words[1], ">"); {
