@@ -18,8 +18,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-var rsaOnce = sync.OnceValue(func() *rsa.PrivateKey {
-	key, err := rsa.GenerateKey(rand.Reader, rsaBitsMin)
+var testRSAKey = sync.OnceValue(func() *rsa.PrivateKey {
+	key, err := rsa.GenerateKey(rand.Reader, minRSABits)
 	if err != nil {
 		panic(err)
 	}
@@ -31,16 +31,16 @@ func foreignSign(t testing.TB, header, payload string) string {
 	t.Helper()
 	signed := b64(header) + "." + b64(payload)
 	digest := sha256.Sum256([]byte(signed))
-	signature, err := rsa.SignPKCS1v15(nil, rsaOnce(), crypto.SHA256, digest[:])
+	signature, err := rsa.SignPKCS1v15(nil, testRSAKey(), crypto.SHA256, digest[:])
 	if err != nil {
 		t.Fatal(err)
 	}
 	return signed + "." + base64.RawURLEncoding.EncodeToString(signature)
 }
 
-func rsaJWK(more string) string {
-	public := rsaOnce().PublicKey
-	return fmt.Sprintf(`{"kty":"RSA","n":%q,"e":"AQAB"%s}`, base64.RawURLEncoding.EncodeToString(public.N.Bytes()), more)
+func rsaJWK(extraMembers string) string {
+	public := testRSAKey().PublicKey
+	return fmt.Sprintf(`{"kty":"RSA","n":%q,"e":"AQAB"%s}`, base64.RawURLEncoding.EncodeToString(public.N.Bytes()), extraMembers)
 }
 
 var foreignNow = time.Unix(1_800_000_000, 0)
@@ -50,15 +50,15 @@ const (
 	foreignTimes  = `"iat":1799999900,"exp":1800000300`
 )
 
-// TestForeign: tokens in the form in which the providers' documentation shows them.
-func TestForeign(t *testing.T) {
+// TestForeignReadsUserAndPermissions: tokens in the form in which the providers' documentation shows them.
+func TestForeignReadsUserAndPermissions(t *testing.T) {
 	keys, err := ParseForeignSet([]byte(`{"keys":[` + rsaJWK(`,"kid":"k1","use":"sig","x5c":["MIIC"]`) + `]}`))
 	if err != nil || len(keys) != 1 {
 		t.Fatalf("%d keys, %v", len(keys), err)
 	}
 	for _, test := range []struct {
 		name, groups, claims, user string
-		rights                     []string
+		permissions                []string
 	}{
 		{"Keycloak, of the realm", "realm_access.roles", `"aud":["account","dongne"],"sub":"71f150d0-41f6","typ":"Bearer","azp":"shop",
 			"realm_access":{"roles":["pay:write","offline_access"]},"scope":"email profile"`, "71f150d0-41f6", []string{"offline_access", "pay:write"}},
@@ -83,13 +83,13 @@ func TestForeign(t *testing.T) {
 			t.Errorf("%s: %v", test.name, err)
 			continue
 		}
-		if diff := cmp.Diff(test.rights, c.Scope); diff != "" || c.Subject != test.user {
+		if diff := cmp.Diff(test.permissions, c.Scope); diff != "" || c.Subject != test.user {
 			t.Errorf("%s: user %q; rights (-want +got)\n%s", test.name, c.Subject, diff)
 		}
 	}
 }
 
-func TestForeignRefuses(t *testing.T) {
+func TestForeignRejectsInvalidTokens(t *testing.T) {
 	keys, err := ParseForeignSet([]byte(`{"keys":[` + rsaJWK(`,"kid":"k1"`) + `]}`))
 	if err != nil {
 		t.Fatal(err)
@@ -98,14 +98,14 @@ func TestForeignRefuses(t *testing.T) {
 	mixed := append(Set{{ID: "es", Alg: ES256, Public: es.Key().Public}}, keys...)
 	const good = `{"iss":"i","aud":"a","sub":"s",` + foreignTimes + `}`
 	sign := func(header, payload string) string { return foreignSign(t, header, payload) }
-	whole := sign(foreignHeader, good)
+	validToken := sign(foreignHeader, good)
 	for _, test := range []struct {
 		name, raw string
 		want      error
 	}{
-		{"good", whole, nil},
+		{"good", validToken, nil},
 		{"without typ", sign(`{"alg":"RS256","kid":"k1"}`, good), nil},
-		{"another text", strings.Replace(whole, ".", "."+b64(" ")+"", 1), ErrMalformed},
+		{"another text", strings.Replace(validToken, ".", "."+b64(" ")+"", 1), ErrMalformed},
 		{"unsigned", b64(`{"alg":"none","kid":"k1"}`) + "." + b64(good) + ".", ErrAlgorithm},
 		{"HMAC under the public key", sign(`{"alg":"HS256","kid":"k1"}`, good), ErrAlgorithm},
 		{"RS512", sign(`{"alg":"RS512","kid":"k1"}`, good), ErrAlgorithm},
@@ -113,7 +113,7 @@ func TestForeignRefuses(t *testing.T) {
 		{"ES256 under a key for RS256", sign(`{"alg":"ES256","kid":"k1"}`, good), ErrAlgorithm},
 		{"a key of its own", sign(`{"alg":"RS256","kid":"k1","jwk":{}}`, good), ErrHeader},
 		{"unknown key", sign(`{"alg":"RS256","kid":"k2"}`, good), ErrUnknownKey},
-		{"a signature of other claims", whole[:strings.IndexByte(whole, '.')+1] + b64(strings.Replace(good, `"s"`, `"t"`, 1)) + whole[strings.LastIndexByte(whole, '.'):], ErrSignature},
+		{"a signature of other claims", validToken[:strings.IndexByte(validToken, '.')+1] + b64(strings.Replace(good, `"s"`, `"t"`, 1)) + validToken[strings.LastIndexByte(validToken, '.'):], ErrSignature},
 		{"log-out token", sign(`{"alg":"RS256","kid":"k1","typ":"logout+jwt"}`, good), ErrHeader},
 		{"ID token of Keycloak", sign(foreignHeader, strings.Replace(good, `{`, `{"typ":"ID",`, 1)), ErrHeader},
 		{"another issuer", sign(foreignHeader, strings.Replace(good, `"i"`, `"j"`, 1)), ErrIssuer},
@@ -134,8 +134,8 @@ func TestForeignRefuses(t *testing.T) {
 	}
 }
 
-// TestForeignSet: a key that is of no use here does not cost those that are.
-func TestForeignSet(t *testing.T) {
+// TestParseForeignSetSkipsUnusableKeys: a key that is of no use here does not cost those that are.
+func TestParseForeignSetSkipsUnusableKeys(t *testing.T) {
 	es, err := Set{generate(t, ES256, 1).Key()}.Encode()
 	if err != nil {
 		t.Fatal(err)
@@ -146,15 +146,15 @@ func TestForeignSet(t *testing.T) {
 		rsaJWK(`,"kid":"1"`), `{"kty":"RSA","kid":"small","n":"AQAB","e":"AQAB"}`, `{"kty":"oct","kid":"o","k":"AA"}`, `7`,
 		`{"kty":"OKP","crv":"X25519","kid":"x","x":"` + strings.Repeat("A", 43) + `"}`, `{"kty":"EC","crv":"P-384","kid":"384"}`, ec}, ",") + `]}`))
 	if err != nil || len(set) != 2 || set[0].ID != "1" || set[0].Alg != RS256 || set[1].Alg != ES256 {
-		t.Errorf("keys %v, %v", ids(set), err)
+		t.Errorf("keys %v, %v", describeKeys(set), err)
 	}
 	if _, err := ParseForeignSet([]byte("<html>")); err == nil {
 		t.Error("a page counts as a key set")
 	}
 }
 
-// TestUserOf: whatever a provider calls people, services can take it, and no two are one.
-func TestUserOf(t *testing.T) {
+// TestUserOfReturnsValidDistinctIDs: whatever a provider calls people, services can take it, and no two are one.
+func TestUserOfReturnsValidDistinctIDs(t *testing.T) {
 	for sub, want := range map[string]string{
 		"71f150d0-41f6": "71f150d0-41f6", "auth0|5f7c": "auth0.7C5f7c", "auth0.7C5f7c": "auth0.2E7C5f7c", "a.b@c": "a.b.40c", "": "", "민": ".EB.AF.BC",
 		strings.Repeat("x", 65): "sha256-" + hashOf(strings.Repeat("x", 65)), "sha256-a": "sha256-" + hashOf("sha256-a"),
@@ -166,7 +166,7 @@ func TestUserOf(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		sub := rapid.OneOf(rapid.String(), rapid.StringMatching(`[A-F0-9.|]{0,9}`))
 		a, b := sub.Draw(t, "a"), sub.Draw(t, "b")
-		if id := UserOf(a); len(id) > userBytesMax || (a != b) != (id != UserOf(b)) {
+		if id := UserOf(a); len(id) > maxUserIDBytes || (a != b) != (id != UserOf(b)) {
 			t.Fatalf("%q is %q, %q is %q", a, id, b, UserOf(b))
 		}
 	})
@@ -182,7 +182,7 @@ func FuzzForeign(f *testing.F) {
 	f.Add(foreignHeader, `{"iss":"i","aud":"a","sub":"s",`+foreignTimes+`,"groups":["x"]}`)
 	f.Fuzz(func(t *testing.T, header, payload string) {
 		raw := b64(header) + "." + b64(payload) + "." + b64("signature")
-		key := &Key{Alg: RS256, Public: &rsaOnce().PublicKey}
+		key := &Key{Alg: RS256, Public: &testRSAKey().PublicKey}
 		foreign := &Foreign{Groups: []string{"groups", "a.b"}}
 		if c, err := foreign.Verify(raw, func(string) *Key { return key }, Expect{Issuer: "i", Audience: "a"}, foreignNow); err == nil {
 			t.Errorf("%v passes without a signature", c)

@@ -12,8 +12,8 @@ import (
 const RS256 Alg = "RS256"
 
 const (
-	rsaBitsMin = 2048 // RFC 7518, section 3.3
-	rsaBitsMax = 8192 // longer keys take long to verify with
+	minRSABits = 2048 // RFC 7518, section 3.3
+	maxRSABits = 8192 // longer keys take long to verify with
 )
 
 // ParseForeignSet reads the JWK Set of another provider: those of its keys that can verify an access token here. Others are skipped,
@@ -24,28 +24,28 @@ func ParseForeignSet(data []byte) (Set, error) {
 		return nil, fmt.Errorf("token: key set: %w", err)
 	}
 	var set Set
-	for _, one := range doc.Keys {
-		var j struct{ Kty, Use, Alg, Kid, Crv, X, Y, N, E string }
-		if json.Unmarshal(one, &j) != nil || j.Use != "" && j.Use != "sig" || set.Find(j.Kid) != nil {
+	for _, rawKey := range doc.Keys {
+		var fields struct{ Kty, Use, Alg, Kid, Crv, X, Y, N, E string }
+		if json.Unmarshal(rawKey, &fields) != nil || fields.Use != "" && fields.Use != "sig" || set.Find(fields.Kid) != nil {
 			continue
 		}
 		var k *Key
 		err := errors.New("unsupported key type or use")
-		if alg := algOf(j.Kty, j.Crv); alg != "" {
-			k, err = keyOf(alg, j.X, j.Y)
-		} else if j.Kty == "RSA" {
-			k, err = rsaKey(j.N, j.E)
+		if alg := algForKeyType(fields.Kty, fields.Crv); alg != "" {
+			k, err = keyFromCoordinates(alg, fields.X, fields.Y)
+		} else if fields.Kty == "RSA" {
+			k, err = parseRSAKey(fields.N, fields.E)
 		}
-		if err == nil && (j.Alg == "" || Alg(j.Alg) == k.Alg) {
-			k.ID = j.Kid
+		if err == nil && (fields.Alg == "" || Alg(fields.Alg) == k.Alg) {
+			k.ID = fields.Kid
 			set = append(set, k)
 		}
 	}
 	return set, nil
 }
 
-// rsaKey returns the key with this modulus and exponent (RFC 7518, section 6.3.1).
-func rsaKey(n, e string) (*Key, error) {
+// parseRSAKey returns the key with this modulus and exponent (RFC 7518, section 6.3.1).
+func parseRSAKey(n, e string) (*Key, error) {
 	modulus, err := decode(n)
 	if err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func rsaKey(n, e string) (*Key, error) {
 		return nil, err
 	}
 	public := &rsa.PublicKey{N: new(big.Int).SetBytes(modulus), E: int(new(big.Int).SetBytes(exponent).Int64())}
-	if bits := public.N.BitLen(); bits < rsaBitsMin || bits > rsaBitsMax || len(exponent) > 4 {
+	if bits := public.N.BitLen(); bits < minRSABits || bits > maxRSABits || len(exponent) > 4 {
 		return nil, errors.New("unsupported RSA key size")
 	}
 	return &Key{Alg: RS256, Public: public}, nil

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	depthMax   = 8  // of objects and arrays in each other
-	membersMax = 64 // of one object, so that the search for duplicates stays short
+	maxDepth   = 8  // of objects and arrays in each other
+	maxMembers = 64 // of one object, so that the search for duplicates stays short
 )
 
 // scanner reads JSON (RFC 8259) from left to right, and refuses what the package documentation says. Its errors name
@@ -30,7 +30,7 @@ func scanObject(text string, known []string, member func(s *scanner, name string
 		return errors.New("invalid UTF-8")
 	}
 	s := scanner{text: text}
-	if err := s.object(known, func(name string) error { return member(&s, name) }); err != nil {
+	if err := s.readObject(known, func(name string) error { return member(&s, name) }); err != nil {
 		return err
 	}
 	s.peek() // skips white space
@@ -56,8 +56,8 @@ func (s *scanner) peek() byte {
 	return 0
 }
 
-// take skips white space and the byte c, which must follow.
-func (s *scanner) take(c byte) error {
+// consume skips white space and the byte c, which must follow.
+func (s *scanner) consume(c byte) error {
 	if s.peek() != c {
 		return s.errorf("want %q", c)
 	}
@@ -65,17 +65,17 @@ func (s *scanner) take(c byte) error {
 	return nil
 }
 
-// list reads what stands between open and end, separated by commas; item reads one.
-func (s *scanner) list(open, end byte, item func() error) error {
-	if err := s.take(open); err != nil {
+// readList reads what stands between open and end, separated by commas; item reads one.
+func (s *scanner) readList(open, end byte, item func() error) error {
+	if err := s.consume(open); err != nil {
 		return err
 	}
 	s.depth++
-	if s.depth > depthMax {
-		return s.errorf("more than %d levels of nesting", depthMax)
+	if s.depth > maxDepth {
+		return s.errorf("more than %d levels of nesting", maxDepth)
 	}
 	for first := true; s.peek() != end; first = false {
-		if !first && s.take(',') != nil {
+		if !first && s.consume(',') != nil {
 			break // want end, below
 		}
 		if err := item(); err != nil {
@@ -83,22 +83,22 @@ func (s *scanner) list(open, end byte, item func() error) error {
 		}
 	}
 	s.depth--
-	return s.take(end)
+	return s.consume(end)
 }
 
-func (s *scanner) object(known []string, member func(name string) error) error {
-	var few [16]string
-	seen := few[:0]
-	return s.list('{', '}', func() error {
-		name, err := s.str()
+func (s *scanner) readObject(known []string, member func(name string) error) error {
+	var buf [16]string
+	seen := buf[:0]
+	return s.readList('{', '}', func() error {
+		name, err := s.readString()
 		if err != nil {
 			return err
 		}
 		if slices.Contains(seen, name) {
 			return s.errorf("duplicate member %q", name)
 		}
-		if len(seen) == membersMax {
-			return s.errorf("more than %d members", membersMax)
+		if len(seen) == maxMembers {
+			return s.errorf("more than %d members", maxMembers)
 		}
 		seen = append(seen, name)
 		for _, k := range known {
@@ -106,25 +106,25 @@ func (s *scanner) object(known []string, member func(name string) error) error {
 				return s.errorf("member %q differs from %q only in case", name, k)
 			}
 		}
-		if err := s.take(':'); err != nil {
+		if err := s.consume(':'); err != nil {
 			return err
 		}
 		return member(name)
 	})
 }
 
-// skip reads any value.
-func (s *scanner) skip() error {
+// skipValue reads any value.
+func (s *scanner) skipValue() error {
 	switch c := s.peek(); {
 	case c == '{':
-		return s.object(nil, func(string) error { return s.skip() })
+		return s.readObject(nil, func(string) error { return s.skipValue() })
 	case c == '[':
-		return s.list('[', ']', s.skip)
+		return s.readList('[', ']', s.skipValue)
 	case c == '"':
-		_, err := s.str()
+		_, err := s.readString()
 		return err
 	case c == '-' || '0' <= c && c <= '9':
-		_, err := s.number()
+		_, err := s.readNumber()
 		return err
 	}
 	for _, word := range [...]string{"true", "false", "null"} {
@@ -136,23 +136,23 @@ func (s *scanner) skip() error {
 	return s.errorf("want a value")
 }
 
-// strs reads an array of at most n strings.
-func (s *scanner) strs(n int) ([]string, error) {
-	var all []string
-	err := s.list('[', ']', func() error {
-		if len(all) == n {
+// readStrings reads an array of at most n strings.
+func (s *scanner) readStrings(n int) ([]string, error) {
+	var values []string
+	err := s.readList('[', ']', func() error {
+		if len(values) == n {
 			return s.errorf("more than %d entries", n)
 		}
-		one, err := s.str()
-		all = append(all, one)
+		value, err := s.readString()
+		values = append(values, value)
 		return err
 	})
-	return all, err
+	return values, err
 }
 
-// str reads a string. One without escapes shares its bytes with the text.
-func (s *scanner) str() (string, error) {
-	if err := s.take('"'); err != nil {
+// readString reads a string. One without escapes shares its bytes with the text.
+func (s *scanner) readString() (string, error) {
+	if err := s.consume('"'); err != nil {
 		return "", err
 	}
 	start, escaped := s.pos, false
@@ -192,8 +192,8 @@ func (s *scanner) unescape(quoted string) (string, error) {
 	return decoded, nil
 }
 
-// number reads a number and returns its text.
-func (s *scanner) number() (string, error) {
+// readNumber reads a number and returns its text.
+func (s *scanner) readNumber() (string, error) {
 	s.peek()
 	start := s.pos
 	for s.pos < len(s.text) && strings.IndexByte("0123456789+-.eE", s.text[s.pos]) >= 0 {

@@ -13,7 +13,7 @@ const maxJWSBytes = 1 << 20
 //
 // If only the key or the signature is wrong, it returns the unverified claims with the error.
 func VerifySignature(raw, typ string, keys func(kid string) *Key) (claims []byte, err error) {
-	p, headerTyp, err := parseJWS(raw, foreignBytesMax)
+	p, headerTyp, err := parseJWS(raw, maxForeignTokenBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -46,8 +46,8 @@ func (s Set) VerifyJWS(raw string) ([]byte, error) {
 
 // parseJWS splits a compact JWS, and returns it with the typ in its header. It ignores keys and key
 // URLs in the header.
-func parseJWS(raw string, maxBytes int) (p *parsed, typ string, err error) {
-	p, headerJSON, err := split(raw, maxBytes)
+func parseJWS(raw string, maxBytes int) (p *parsedToken, typ string, err error) {
+	p, headerJSON, err := splitToken(raw, maxBytes)
 	if err != nil {
 		return nil, "", err
 	}

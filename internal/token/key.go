@@ -18,7 +18,7 @@ import (
 const (
 	coordinateBytes     = 32 // of P-256 and of Ed25519
 	es256SignatureBytes = 2 * coordinateBytes
-	drawsMax            = 64 // of a scalar; one in 2^32 is out of range, so more mean a reader that does not vary
+	maxKeyAttempts      = 64 // of a scalar; one in 2^32 is out of range, so more mean a reader that does not vary
 )
 
 // Key is a public key. Read it only.
@@ -55,8 +55,8 @@ func NewKey(public crypto.PublicKey) (*Key, error) {
 
 // Equal says whether both are the same key under the same id.
 func (k *Key) Equal(other *Key) bool {
-	same, ok := k.Public.(interface{ Equal(crypto.PublicKey) bool })
-	return k.ID == other.ID && k.Alg == other.Alg && ok && same.Equal(other.Public)
+	public, ok := k.Public.(interface{ Equal(crypto.PublicKey) bool })
+	return k.ID == other.ID && k.Alg == other.Alg && ok && public.Equal(other.Public)
 }
 
 // thumbprint is that of RFC 7638, section 3, with SHA-256: the required members in the order of their names, no white
@@ -152,7 +152,7 @@ type Private struct {
 // Generate draws a key from random; the same bytes give the same key. The error is that of random, or of an alg that
 // is not one of the constants.
 func Generate(alg Alg, random io.Reader) (*Private, error) {
-	for range drawsMax {
+	for range maxKeyAttempts {
 		seed := make([]byte, coordinateBytes)
 		if _, err := io.ReadFull(random, seed); err != nil {
 			return nil, fmt.Errorf("token: generate key: %w", err)
@@ -214,8 +214,8 @@ func (p *Private) sign(text string) ([]byte, error) {
 
 // The field and the d of edwards25519: RFC 7748, section 4.1.
 const (
-	fieldDec = "57896044618658097711785492504343953926634992332820282019728792003956564819949"
-	dDec     = "37095705934669439343138083508754565189542113879843219016388785533085940283555"
+	fieldPrimeDecimal = "57896044618658097711785492504343953926634992332820282019728792003956564819949"
+	curveDDecimal     = "37095705934669439343138083508754565189542113879843219016388785533085940283555"
 )
 
 // validEd25519 says whether public is the one encoding of a point of edwards25519 whose order is not 1, 2, 4 or 8.
@@ -224,11 +224,11 @@ func validEd25519(public []byte) bool {
 	if len(public) != ed25519.PublicKeySize {
 		return false
 	}
-	p, _ := new(big.Int).SetString(fieldDec, 10)
-	d, _ := new(big.Int).SetString(dDec, 10)
+	p, _ := new(big.Int).SetString(fieldPrimeDecimal, 10)
+	d, _ := new(big.Int).SetString(curveDDecimal, 10)
 	one := big.NewInt(1)
 	mod := func(n *big.Int) *big.Int { return n.Mod(n, p) }
-	over := func(a, b *big.Int) *big.Int { // b is never 0 below: -1/d is not a square
+	divide := func(a, b *big.Int) *big.Int { // b is never 0 below: -1/d is not a square
 		return mod(a.Mul(a, new(big.Int).ModInverse(mod(b), p)))
 	}
 
@@ -241,19 +241,19 @@ func validEd25519(public []byte) bool {
 	}
 	// The curve is -x² + y² = 1 + d x² y²; what follows needs x² only.
 	square := func(n *big.Int) *big.Int { return mod(new(big.Int).Mul(n, n)) }
-	xxOf := func(yy *big.Int) *big.Int {
-		return over(new(big.Int).Sub(yy, one), new(big.Int).Add(one, new(big.Int).Mul(d, yy)))
+	xSquared := func(yy *big.Int) *big.Int {
+		return divide(new(big.Int).Sub(yy, one), new(big.Int).Add(one, new(big.Int).Mul(d, yy)))
 	}
 	yy := square(y)
-	xx := xxOf(yy)
+	xx := xSquared(yy)
 	if big.Jacobi(xx, p) < 0 {
 		return false
 	}
 	for range 3 { // double: y is (y² + x²) / (1 - d x² y²)
 		dxxyy := mod(new(big.Int).Mul(d, new(big.Int).Mul(xx, yy)))
-		y = over(new(big.Int).Add(yy, xx), new(big.Int).Sub(one, dxxyy))
+		y = divide(new(big.Int).Add(yy, xx), new(big.Int).Sub(one, dxxyy))
 		yy = square(y)
-		xx = xxOf(yy)
+		xx = xSquared(yy)
 	}
 	return y.Cmp(one) != 0 // 8 times the point is not the neutral element
 }

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	setBytesMax = 64 << 10
-	setKeysMax  = 64
+	maxSetBytes = 64 << 10
+	maxSetKeys  = 64
 )
 
 // Set is a JWK Set (RFC 7517): public keys with different ids, at most 64.
@@ -42,19 +42,19 @@ type jwk struct {
 
 // Encode writes the set as JSON, in its order. What ParseSet would refuse is an error.
 func (s Set) Encode() ([]byte, error) {
-	all := make([]jwk, len(s))
+	jwks := make([]jwk, len(s))
 	for i, k := range s {
-		fresh, err := NewKey(k.Public)
+		checked, err := NewKey(k.Public)
 		if err != nil {
 			return nil, err
 		}
-		all[i] = jwk{Kty: "OKP", Crv: "Ed25519", Kid: k.ID, Alg: fresh.Alg, Use: "sig"}
-		if fresh.Alg == ES256 {
-			all[i].Kty, all[i].Crv = "EC", "P-256"
+		jwks[i] = jwk{Kty: "OKP", Crv: "Ed25519", Kid: k.ID, Alg: checked.Alg, Use: "sig"}
+		if checked.Alg == ES256 {
+			jwks[i].Kty, jwks[i].Crv = "EC", "P-256"
 		}
-		all[i].X, all[i].Y = fresh.coordinates()
+		jwks[i].X, jwks[i].Y = checked.coordinates()
 	}
-	text, err := json.Marshal(map[string]any{"keys": all})
+	text, err := json.Marshal(map[string]any{"keys": jwks})
 	if err != nil {
 		return nil, err
 	}
@@ -69,21 +69,21 @@ func (s Set) Encode() ([]byte, error) {
 // point of the curve or one of small order, no kid, one that is not 1 to 64 visible ASCII characters, or one that
 // another has.
 func ParseSet(text []byte) (Set, error) {
-	if len(text) > setBytesMax {
-		return nil, fmt.Errorf("token: the key set has %d bytes, want at most %d", len(text), setBytesMax)
+	if len(text) > maxSetBytes {
+		return nil, fmt.Errorf("token: the key set has %d bytes, want at most %d", len(text), maxSetBytes)
 	}
-	set, found, n := Set{}, false, 0
+	set, found, keyCount := Set{}, false, 0
 	err := scanObject(string(text), []string{"keys"}, func(s *scanner, name string) error {
 		if name != "keys" {
-			return s.skip()
+			return s.skipValue()
 		}
 		found = true
-		return s.list('[', ']', func() error {
-			n++
-			if n > setKeysMax {
-				return s.errorf("more than %d keys", setKeysMax)
+		return s.readList('[', ']', func() error {
+			keyCount++
+			if keyCount > maxSetKeys {
+				return s.errorf("more than %d keys", maxSetKeys)
 			}
-			k, err := s.key()
+			k, err := s.readKey()
 			if err != nil || k == nil {
 				return err
 			}
@@ -103,47 +103,47 @@ func ParseSet(text []byte) (Set, error) {
 	return set, nil
 }
 
-var jwkKnown = []string{"kty", "use", "key_ops", "alg", "kid", "crv", "x", "y", "d", "k"}
+var knownJWKMembers = []string{"kty", "use", "key_ops", "alg", "kid", "crv", "x", "y", "d", "k"}
 
-// key reads a JWK; nil if it is one to skip.
-func (s *scanner) key() (*Key, error) {
-	const strange = "\x00" // stands for a value that is no string, and is no value of any member
-	texts := map[string]string{}
+// readKey reads a JWK; nil if it is one to skip.
+func (s *scanner) readKey() (*Key, error) {
+	const notAString = "\x00" // stands for a value that is no string, and is no value of any member
+	members := map[string]string{}
 	skip := false
-	err := s.object(jwkKnown, func(name string) (err error) {
+	err := s.readObject(knownJWKMembers, func(name string) (err error) {
 		switch {
 		case name == "d" || name == "k":
 			return s.errorf("a public key must not have the private member %q", name)
 		case name == "key_ops":
 			var ops []string
-			ops, err = s.strs(membersMax)
+			ops, err = s.readStrings(maxMembers)
 			skip = !slices.Contains(ops, "verify")
 		case s.peek() == '"':
-			texts[name], err = s.str()
+			members[name], err = s.readString()
 		default:
-			texts[name] = strange
-			err = s.skip()
+			members[name] = notAString
+			err = s.skipValue()
 		}
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	use, hasUse := texts["use"]
-	alg := algOf(texts["kty"], texts["crv"])
+	use, hasUse := members["use"]
+	alg := algForKeyType(members["kty"], members["crv"])
 	declared := alg
-	if text, ok := texts["alg"]; ok {
+	if text, ok := members["alg"]; ok {
 		declared = Alg(text)
 	}
 	if skip || hasUse && use != "sig" || declared != ES256 && declared != EdDSA {
 		return nil, nil
 	}
 	if declared != alg {
-		return nil, s.errorf("alg %q does not match kty %q and crv %q", declared, texts["kty"], texts["crv"])
+		return nil, s.errorf("alg %q does not match kty %q and crv %q", declared, members["kty"], members["crv"])
 	}
-	k, err := keyOf(alg, texts["x"], texts["y"])
+	k, err := keyFromCoordinates(alg, members["x"], members["y"])
 	if err == nil {
-		k.ID, err = texts["kid"], checkKid(texts["kid"])
+		k.ID, err = members["kid"], checkKid(members["kid"])
 	}
 	if err != nil {
 		return nil, s.errorf("%w", err)
@@ -151,8 +151,8 @@ func (s *scanner) key() (*Key, error) {
 	return k, nil
 }
 
-// algOf returns what a kind of key is for, "" if for nothing here.
-func algOf(kty, crv string) Alg {
+// algForKeyType returns what a kind of key is for, "" if for nothing here.
+func algForKeyType(kty, crv string) Alg {
 	switch {
 	case kty == "EC" && crv == "P-256":
 		return ES256
@@ -162,19 +162,19 @@ func algOf(kty, crv string) Alg {
 	return ""
 }
 
-// keyOf returns the key with these coordinates.
-func keyOf(alg Alg, x, y string) (*Key, error) {
-	point, err := decode(x)
-	if err != nil || len(point) != coordinateBytes {
+// keyFromCoordinates returns the key with these coordinates.
+func keyFromCoordinates(alg Alg, x, y string) (*Key, error) {
+	xBytes, err := decode(x)
+	if err != nil || len(xBytes) != coordinateBytes {
 		return nil, fmt.Errorf("x is not %d bytes of base64url", coordinateBytes)
 	}
-	var public crypto.PublicKey = ed25519.PublicKey(point)
+	var public crypto.PublicKey = ed25519.PublicKey(xBytes)
 	if alg == ES256 {
-		second, err := decode(y)
-		if err != nil || len(second) != coordinateBytes {
+		yBytes, err := decode(y)
+		if err != nil || len(yBytes) != coordinateBytes {
 			return nil, fmt.Errorf("y is not %d bytes of base64url", coordinateBytes)
 		}
-		public, err = ecdsa.ParseUncompressedPublicKey(elliptic.P256(), slices.Concat([]byte{4}, point, second))
+		public, err = ecdsa.ParseUncompressedPublicKey(elliptic.P256(), slices.Concat([]byte{4}, xBytes, yBytes))
 		if err != nil {
 			return nil, errors.New("x and y are not a point on P-256")
 		}

@@ -30,9 +30,9 @@ const (
 	rfcOKP = `{"kty":"OKP","crv":"Ed25519","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo","kid":"2"}`
 )
 
-func keysOf(jwks ...string) string { return `{"keys":[` + strings.Join(jwks, ",") + `]}` }
+func keySetJSON(jwks ...string) string { return `{"keys":[` + strings.Join(jwks, ",") + `]}` }
 
-func ids(s Set) string {
+func describeKeys(s Set) string {
 	var all []string
 	for _, k := range s {
 		all = append(all, k.ID+" "+string(k.Alg))
@@ -46,12 +46,12 @@ func TestParseSet(t *testing.T) {
 		if !strings.Contains(good, from) {
 			t.Fatalf("no %q in %s", from, good)
 		}
-		return keysOf(strings.Replace(good, from, to, 1))
+		return keySetJSON(strings.Replace(good, from, to, 1))
 	}
-	for _, row := range []struct{ what, text, want, err string }{
+	for _, row := range []struct{ name, text, want, wantErr string }{
 		{"none", `{"keys":[]}`, "", ""},
-		{"one", keysOf(good), "1 ES256", ""},
-		{"both", keysOf(rfcOKP, good), "2 EdDSA, 1 ES256", ""},
+		{"one", keySetJSON(good), "1 ES256", ""},
+		{"both", keySetJSON(rfcOKP, good), "2 EdDSA, 1 ES256", ""},
 		{"another member", `{"x":[{}],"keys":[` + good + `]}`, "1 ES256", ""},
 		{"alg said", change(`"use"`, `"alg":"ES256","use"`), "1 ES256", ""},
 		{"use missing", change(`"use":"sig",`, ``), "1 ES256", ""},
@@ -61,16 +61,16 @@ func TestParseSet(t *testing.T) {
 		{"use enc", change(`"sig"`, `"enc"`), "", ""},
 		{"use of no string", change(`"sig"`, `1`), "", ""},
 		{"alg ECDH-ES", change(`"use"`, `"alg":"ECDH-ES","use"`), "", ""},
-		{"RSA", keysOf(`{"kty":"RSA","n":"AQAB","e":"AQAB","kid":"r"}`, good), "1 ES256", ""},
+		{"RSA", keySetJSON(`{"kty":"RSA","n":"AQAB","e":"AQAB","kid":"r"}`, good), "1 ES256", ""},
 		{"P-384", change(`P-256`, `P-384`), "", ""},
 		{"secp256k1", change(`P-256`, `secp256k1`), "", ""},
-		{"X25519", keysOf(strings.Replace(rfcOKP, "Ed25519", "X25519", 1)), "", ""},
-		{"private RSA", keysOf(`{"kty":"RSA","n":"AQAB","e":"AQAB","d":"AQAB"}`), "", `private member "d"`},
+		{"X25519", keySetJSON(strings.Replace(rfcOKP, "Ed25519", "X25519", 1)), "", ""},
+		{"private RSA", keySetJSON(`{"kty":"RSA","n":"AQAB","e":"AQAB","d":"AQAB"}`), "", `private member "d"`},
 		{"private EC", change(`"use"`, `"d":"870MB6gfuTJ4HtUnUvYMyJpr5eUZNP4Bk43bVdj3eAE","use"`), "", `private member "d"`},
-		{"private, of no use", keysOf(`{"kty":"??","d":null}`), "", `private member "d"`},
-		{"symmetric", keysOf(`{"kty":"oct","k":"c2VjcmV0"}`), "", `private member "k"`},
+		{"private, of no use", keySetJSON(`{"kty":"??","d":null}`), "", `private member "d"`},
+		{"symmetric", keySetJSON(`{"kty":"oct","k":"c2VjcmV0"}`), "", `private member "k"`},
 		{"D", change(`"use"`, `"D":"x","use"`), "", "only in case"},
-		{"kid twice", keysOf(good, good), "", `duplicate kid "1"`},
+		{"kid twice", keySetJSON(good, good), "", `duplicate kid "1"`},
 		{"kid missing", change(`,"kid":"1"`, ``), "", "kid"},
 		{"kid a number", change(`"kid":"1"`, `"kid":1`), "", "kid"},
 		{"kid with space", change(`"kid":"1"`, `"kid":" 1"`), "", "kid"},
@@ -99,18 +99,18 @@ func TestParseSet(t *testing.T) {
 		{"HTML", `<html>`, "", "want"},
 		{"empty", ``, "", "want"},
 		{"data behind", `{"keys":[]} {}`, "", "data after"},
-		{"a key of no object", keysOf(`1`), "", "want"},
-		{"65 keys", keysOf(strings.Split(strings.Repeat(`{},`, 64)+`{}`, ",")...), "", "more than 64"},
-		{"64 keys to skip", keysOf(strings.Split(strings.Repeat(`{},`, 63)+`{}`, ",")...), "", ""},
-		{"over 64 KiB", `{"keys":[]}` + strings.Repeat(" ", setBytesMax), "", "at most"},
+		{"a key of no object", keySetJSON(`1`), "", "want"},
+		{"65 keys", keySetJSON(strings.Split(strings.Repeat(`{},`, 64)+`{}`, ",")...), "", "more than 64"},
+		{"64 keys to skip", keySetJSON(strings.Split(strings.Repeat(`{},`, 63)+`{}`, ",")...), "", ""},
+		{"over 64 KiB", `{"keys":[]}` + strings.Repeat(" ", maxSetBytes), "", "at most"},
 	} {
 		s, err := ParseSet([]byte(row.text))
 		switch {
-		case row.err == "" && err != nil,
-			row.err != "" && (err == nil || s != nil || !strings.Contains(err.Error(), row.err)):
-			t.Errorf("%s: ParseSet = %v, %v; want an error about %q", row.what, ids(s), err, row.err)
-		case ids(s) != row.want:
-			t.Errorf("%s: ParseSet = %s; want %s", row.what, ids(s), row.want)
+		case row.wantErr == "" && err != nil,
+			row.wantErr != "" && (err == nil || s != nil || !strings.Contains(err.Error(), row.wantErr)):
+			t.Errorf("%s: ParseSet = %v, %v; want an error about %q", row.name, describeKeys(s), err, row.wantErr)
+		case describeKeys(s) != row.want:
+			t.Errorf("%s: ParseSet = %s; want %s", row.name, describeKeys(s), row.want)
 		}
 	}
 }
@@ -139,14 +139,14 @@ func TestSetRoundTrip(t *testing.T) {
 	if got.Find("") != nil || got.Find(got[0].ID+"x") != nil {
 		t.Error("Find finds what is not there")
 	}
-	for what, bad := range map[string]Set{
+	for name, bad := range map[string]Set{
 		"twice":  {want[0], want[0]},
 		"no kid": {{Alg: ES256, Public: want[0].Public}},
 		"RSA":    {{ID: "x", Alg: ES256, Public: &rsa.PublicKey{}}},
 		"nil":    {{ID: "x", Alg: ES256}},
 	} {
 		if text, err := bad.Encode(); err == nil {
-			t.Errorf("%s: Encode = %s", what, text)
+			t.Errorf("%s: Encode = %s", name, text)
 		}
 	}
 	a, b := want[0], want[2]
@@ -180,7 +180,7 @@ func TestEd25519Vector(t *testing.T) {
 
 // RFC 7515, appendix A.3: a signature of ES256 that somebody else made.
 func TestES256Vector(t *testing.T) {
-	set, err := ParseSet([]byte(keysOf(`{"kty":"EC","crv":"P-256","kid":"a3",` +
+	set, err := ParseSet([]byte(keySetJSON(`{"kty":"EC","crv":"P-256","kid":"a3",` +
 		`"x":"f83OJ3D2xF1Bg8vub9tLe1gHMzV76e8Tus9uPHvRVEU",` +
 		`"y":"x_FEzRu9m36HLN_tue659LNpXW6pCyStikYjKIWI5a0"}`)))
 	if err != nil {
@@ -212,11 +212,11 @@ func TestGenerate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		back, err := ParsePrivate(der)
+		reparsed, err := ParsePrivate(der)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if c := example(); sign(t, back, c) != sign(t, a, c) {
+		if c := exampleClaims(); sign(t, reparsed, c) != sign(t, a, c) {
 			t.Errorf("%s: ParsePrivate(Marshal(p)) signs otherwise", alg)
 		}
 		if _, err := ParsePrivate(der[:len(der)-1]); err == nil {
@@ -229,11 +229,11 @@ func TestGenerate(t *testing.T) {
 	if _, err := Generate(ES256, strings.NewReader("short")); !errors.Is(err, io.ErrUnexpectedEOF) {
 		t.Errorf("Generate from 5 bytes: %v", err)
 	}
-	if _, err := Generate(ES256, bytes.NewReader(make([]byte, 32*drawsMax))); err == nil {
+	if _, err := Generate(ES256, bytes.NewReader(make([]byte, 32*maxKeyAttempts))); err == nil {
 		t.Error("Generate takes a scalar of zero")
 	}
-	beyond := bytes.NewReader(bytes.Repeat([]byte{0xff}, 32))
-	first, err := Generate(ES256, io.MultiReader(beyond, rand.NewChaCha8([32]byte{1})))
+	outOfRange := bytes.NewReader(bytes.Repeat([]byte{0xff}, 32))
+	first, err := Generate(ES256, io.MultiReader(outOfRange, rand.NewChaCha8([32]byte{1})))
 	if err != nil || first.Key().ID != generate(t, ES256, 1).Key().ID {
 		t.Errorf("Generate does not draw again after a scalar beyond n: %v", err)
 	}
@@ -252,9 +252,9 @@ func TestGenerate(t *testing.T) {
 
 // Every point of small order, every spelling of y beyond the field, and random bytes that are on no curve are
 // refused; and crypto/ed25519 takes what they sign, which is why.
-func TestSmallOrder(t *testing.T) {
-	p, _ := new(big.Int).SetString(fieldDec, 10)
-	little := func(y *big.Int, sign byte) []byte {
+func TestInvalidEd25519PointsAreRejected(t *testing.T) {
+	p, _ := new(big.Int).SetString(fieldPrimeDecimal, 10)
+	encodePoint := func(y *big.Int, sign byte) []byte {
 		b := y.FillBytes(make([]byte, 32))
 		b[0] |= sign << 7
 		slices.Reverse(b)
@@ -270,27 +270,27 @@ func TestSmallOrder(t *testing.T) {
 	}
 	one := big.NewInt(1)
 	for _, y := range []*big.Int{big.NewInt(0), one, new(big.Int).Sub(p, one), p, new(big.Int).Add(p, one)} {
-		bad = append(bad, little(y, 0), little(y, 1))
+		bad = append(bad, encodePoint(y, 0), encodePoint(y, 1))
 	}
 	for _, b := range bad {
 		if k, err := NewKey(ed25519.PublicKey(b)); err == nil {
 			t.Errorf("NewKey(%x) = %v", b, k)
 		}
 	}
-	spelled := 0
+	validSmallYs := 0
 	for k := range int64(19) { // what can be spelled as y and as y + p
-		if validEd25519(little(big.NewInt(k), 0)) {
-			spelled++
+		if validEd25519(encodePoint(big.NewInt(k), 0)) {
+			validSmallYs++
 		}
-		if validEd25519(little(new(big.Int).Add(p, big.NewInt(k)), 0)) {
+		if validEd25519(encodePoint(new(big.Int).Add(p, big.NewInt(k)), 0)) {
 			t.Errorf("y = p + %d is taken", k)
 		}
 	}
-	if spelled == 0 {
+	if validSmallYs == 0 {
 		t.Error("no y below 19 is a good point: then the other spelling is not tested")
 	}
-	neutral := ed25519.PublicKey(little(big.NewInt(1), 0))
-	forged := append(little(big.NewInt(1), 0), make([]byte, 32)...)
+	neutral := ed25519.PublicKey(encodePoint(big.NewInt(1), 0))
+	forged := append(encodePoint(big.NewInt(1), 0), make([]byte, 32)...)
 	if !ed25519.Verify(neutral, []byte("anything"), forged) {
 		t.Error("the forgery under a key of small order does not hold: then what is the check for?")
 	}
@@ -312,29 +312,29 @@ func TestSmallOrder(t *testing.T) {
 	}
 }
 
-func TestNewKeyRefuses(t *testing.T) {
-	off := *generate(t, ES256, 1).Key().Public.(*ecdsa.PublicKey)
+func TestNewKeyRejectsInvalidKeys(t *testing.T) {
+	offCurve := *generate(t, ES256, 1).Key().Public.(*ecdsa.PublicKey)
 	//lint:ignore SA1019 there is no other way to a key that is no point
-	off.Y = big.NewInt(1)
-	for what, public := range map[string]crypto.PublicKey{
+	offCurve.Y = big.NewInt(1)
+	for name, public := range map[string]crypto.PublicKey{
 		"nothing":       nil,
 		"nil":           (*ecdsa.PublicKey)(nil),
-		"off the curve": &off,
+		"off the curve": &offCurve,
 		"P-384":         &ecdsa.PublicKey{Curve: elliptic.P384()},
 		"RSA":           &rsa.PublicKey{},
 		"short":         ed25519.PublicKey("short"),
 	} {
 		if k, err := NewKey(public); err == nil {
-			t.Errorf("%s: NewKey = %v", what, k)
+			t.Errorf("%s: NewKey = %v", name, k)
 		}
 	}
 }
 
 // FuzzSet: what ParseSet takes, encoding/json takes; its keys are as there; and it survives Encode.
 func FuzzSet(f *testing.F) {
-	f.Add(keysOf(rfcEC))
-	f.Add(keysOf(rfcEC, rfcOKP, `{"kty":"RSA"}`))
-	f.Add(keysOf(strings.Replace(rfcEC, `"kid"`, `"x5c":["a"],"kid"`, 1)))
+	f.Add(keySetJSON(rfcEC))
+	f.Add(keySetJSON(rfcEC, rfcOKP, `{"kty":"RSA"}`))
+	f.Add(keySetJSON(strings.Replace(rfcEC, `"kid"`, `"x5c":["a"],"kid"`, 1)))
 	f.Add(`{"keys":[{"kty":"EC","Kty":"EC"}]}`)
 	f.Fuzz(func(t *testing.T, text string) {
 		got, err := ParseSet([]byte(text))
@@ -355,12 +355,12 @@ func FuzzSet(f *testing.F) {
 				t.Fatalf("key %v is not in %q", k, text)
 			}
 		}
-		again, err := got.Encode()
+		encoded, err := got.Encode()
 		if err != nil {
 			t.Fatal(fmt.Errorf("Encode of what ParseSet took: %w", err))
 		}
-		if back, err := ParseSet(again); err != nil || ids(back) != ids(got) {
-			t.Fatalf("ParseSet(Encode(%s)) = %s, %v", ids(got), ids(back), err)
+		if reparsed, err := ParseSet(encoded); err != nil || describeKeys(reparsed) != describeKeys(got) {
+			t.Fatalf("ParseSet(Encode(%s)) = %s, %v", describeKeys(got), describeKeys(reparsed), err)
 		}
 	})
 }

@@ -20,8 +20,8 @@ func (p *Private) Sign(c Claims) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if len(token) > tokenBytesMax {
-		return "", fmt.Errorf("token: sign: the token has %d bytes, want at most %d", len(token), tokenBytesMax)
+	if len(token) > maxTokenBytes {
+		return "", fmt.Errorf("token: sign: the token has %d bytes, want at most %d", len(token), maxTokenBytes)
 	}
 	return token, nil
 }
@@ -61,7 +61,7 @@ func (c *Claims) encode() ([]byte, error) {
 		Iat: c.Issued.Unix(), Exp: c.Expires.Unix(), Scope: strings.Join(c.Scope, " "), Groups: c.Groups,
 		Act: actor{c.Actor},
 	}
-	if err := c.check(); err != nil {
+	if err := c.checkFormat(); err != nil {
 		return nil, err
 	}
 	if len(c.Audience) == 1 {
@@ -73,7 +73,7 @@ func (c *Claims) encode() ([]byte, error) {
 		out.Nbf = &nbf
 		times = append(times, nbf)
 	}
-	if slices.Min(times) < 0 || slices.Max(times) > secondsMax {
+	if slices.Min(times) < 0 || slices.Max(times) > maxUnixSeconds {
 		return nil, errDateRange
 	}
 	if out.Exp <= out.Iat {

@@ -51,12 +51,12 @@ import (
 
 // Limits of what Verify takes and Sign makes.
 const (
-	tokenBytesMax = 8 << 10
-	claimBytesMax = 512 // of each text among the claims
-	kidBytesMax   = 64
-	audiencesMax  = 16
-	scopesMax     = 64
-	groupsMax     = 64
+	maxTokenBytes = 8 << 10
+	maxClaimBytes = 512 // of each text among the claims
+	maxKidBytes   = 64
+	maxAudiences  = 16
+	maxScopes     = 64
+	maxGroups     = 64
 )
 
 // What is wrong with a token. The errors of Verify and Peek wrap one of them and say more; none has the token's text
@@ -117,8 +117,8 @@ type Expect struct {
 	Limited  bool          // LimitedAudience is accepted in place of Audience
 }
 
-// judge compares claims with what is expected at the time now.
-func (e Expect) judge(c *Claims, now time.Time) error {
+// checkClaims compares claims with what is expected at the time now.
+func (e Expect) checkClaims(c *Claims, now time.Time) error {
 	forUs := slices.Contains(c.Audience, e.Audience) || e.Limited && c.Limited()
 	switch {
 	case e.Issuer == "" || c.Issuer != e.Issuer:
@@ -132,20 +132,20 @@ func (e Expect) judge(c *Claims, now time.Time) error {
 // At says whether the token is good at the time now, as far as times are concerned: nil, ErrExpired or ErrNotYet.
 // skew is that of Expect.
 func (c *Claims) At(now time.Time, skew time.Duration) error {
-	ahead := now.Add(skew)
+	latestStart := now.Add(skew)
 	switch {
 	case !now.Before(c.Expires):
 		return fmt.Errorf("%w %v ago", ErrExpired, now.Sub(c.Expires))
-	case ahead.Before(c.Issued):
+	case latestStart.Before(c.Issued):
 		return fmt.Errorf("%w: iat is %v in the future", ErrNotYet, c.Issued.Sub(now))
-	case ahead.Before(c.NotBefore):
+	case latestStart.Before(c.NotBefore):
 		return fmt.Errorf("%w: nbf is %v in the future", ErrNotYet, c.NotBefore.Sub(now))
 	}
 	return nil
 }
 
-// check returns what is wrong with claims apart from anybody's expectations.
-func (c *Claims) check() error {
+// checkFormat returns what is wrong with claims apart from anybody's expectations.
+func (c *Claims) checkFormat() error {
 	err := cmp.Or(checkText("iss", c.Issuer), checkText("sub", c.Subject), checkText("jti", c.ID),
 		checkOptional("sid", c.Session), checkOptional("client_id", c.Client), checkOptional("act", c.Actor))
 	if err != nil {
@@ -155,9 +155,9 @@ func (c *Claims) check() error {
 		return errors.New("aud is missing")
 	}
 	return cmp.Or(
-		checkList("aud", c.Audience, audiencesMax, checkText),
-		checkList("scope", c.Scope, scopesMax, checkScope),
-		checkList("groups", c.Groups, groupsMax, checkText))
+		checkList("aud", c.Audience, maxAudiences, checkText),
+		checkList("scope", c.Scope, maxScopes, checkScope),
+		checkList("groups", c.Groups, maxGroups, checkText))
 }
 
 func checkOptional(name, s string) error {
@@ -179,11 +179,11 @@ func checkList(name string, values []string, maxValues int, check func(name, val
 	return nil
 }
 
-// checkText takes 1 to claimBytesMax bytes of UTF-8 without control characters: such a text goes into headers and log
+// checkText takes 1 to maxClaimBytes bytes of UTF-8 without control characters: such a text goes into headers and log
 // lines.
 func checkText(name, s string) error {
-	if s == "" || len(s) > claimBytesMax {
-		return fmt.Errorf("%s has %d bytes, want 1 to %d", name, len(s), claimBytesMax)
+	if s == "" || len(s) > maxClaimBytes {
+		return fmt.Errorf("%s has %d bytes, want 1 to %d", name, len(s), maxClaimBytes)
 	}
 	if !utf8.ValidString(s) || strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || 0x7f <= r && r < 0xa0 }) {
 		return fmt.Errorf("%s has a control character or invalid UTF-8", name)
@@ -194,18 +194,18 @@ func checkText(name, s string) error {
 // checkScope takes a scope-token of RFC 6749, appendix A.4.
 func checkScope(name, s string) error {
 	bad := func(r rune) bool { return r <= ' ' || r > '~' || r == '"' || r == '\\' }
-	if s == "" || len(s) > claimBytesMax || strings.ContainsFunc(s, bad) {
+	if s == "" || len(s) > maxClaimBytes || strings.ContainsFunc(s, bad) {
 		return fmt.Errorf("each entry of %s must be 1 to %d visible ASCII characters, "+
 			"without quotes or backslashes",
-			name, claimBytesMax)
+			name, maxClaimBytes)
 	}
 	return nil
 }
 
-// checkKid takes 1 to kidBytesMax visible ASCII characters.
+// checkKid takes 1 to maxKidBytes visible ASCII characters.
 func checkKid(kid string) error {
-	if kid == "" || len(kid) > kidBytesMax || strings.ContainsFunc(kid, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return fmt.Errorf("kid must be 1 to %d visible ASCII characters", kidBytesMax)
+	if kid == "" || len(kid) > maxKidBytes || strings.ContainsFunc(kid, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return fmt.Errorf("kid must be 1 to %d visible ASCII characters", maxKidBytes)
 	}
 	return nil
 }

@@ -24,12 +24,12 @@ import (
 )
 
 var (
-	issued = time.Unix(1_700_000_000, 0).UTC()
-	within = issued.Add(time.Minute)
-	expect = Expect{Issuer: "https://auth.example", Audience: "dongne", Skew: time.Second}
+	issued    = time.Unix(1_700_000_000, 0).UTC()
+	validTime = issued.Add(time.Minute)
+	expect    = Expect{Issuer: "https://auth.example", Audience: "dongne", Skew: time.Second}
 )
 
-func example() Claims {
+func exampleClaims() Claims {
 	return Claims{
 		Issuer: expect.Issuer, Audience: []string{"dongne"}, Subject: "u_0123456789abcdefghij", ID: "AAECAwQFBgcICQoLDA0ODw",
 		Session: "s_EBESExQVFhcYGRobHB0eHw", Scope: []string{"chat", "pay:write"},
@@ -58,8 +58,8 @@ func sign(t testing.TB, p *Private, c Claims) string {
 
 func b64(s string) string { return base64.RawURLEncoding.EncodeToString([]byte(s)) }
 
-// resign makes a token of any header and payload, well signed.
-func resign(t testing.TB, p *Private, header, payload string) string {
+// signRaw makes a token of any header and payload, well signed.
+func signRaw(t testing.TB, p *Private, header, payload string) string {
 	t.Helper()
 	text := b64(header) + "." + b64(payload)
 	signature, err := p.sign(text)
@@ -69,33 +69,33 @@ func resign(t testing.TB, p *Private, header, payload string) string {
 	return text + "." + base64.RawURLEncoding.EncodeToString(signature)
 }
 
-// parts returns the JSON of a token.
-func parts(t testing.TB, raw string) (header, payload string) {
+// decodeParts returns the JSON of a token.
+func decodeParts(t testing.TB, raw string) (header, payload string) {
 	t.Helper()
-	p, headerJSON, err := split(raw, tokenBytesMax)
+	p, headerJSON, err := splitToken(raw, maxTokenBytes)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return string(headerJSON), string(p.payload)
 }
 
-func both(t *testing.T, test func(t *testing.T, p *Private)) {
+func forEachAlg(t *testing.T, test func(t *testing.T, p *Private)) {
 	for _, alg := range []Alg{ES256, EdDSA} {
 		t.Run(string(alg), func(t *testing.T) { test(t, generate(t, alg, 1)) })
 	}
 }
 
 func TestSignVerify(t *testing.T) {
-	both(t, func(t *testing.T, p *Private) {
-		raw := sign(t, p, example())
-		if again := sign(t, p, example()); again != raw {
+	forEachAlg(t, func(t *testing.T, p *Private) {
+		raw := sign(t, p, exampleClaims())
+		if again := sign(t, p, exampleClaims()); again != raw {
 			t.Errorf("Sign is not deterministic:\n%s\n%s", raw, again)
 		}
-		got, err := Verify(raw, Set{p.Key()}.Find, expect, within)
+		got, err := Verify(raw, Set{p.Key()}.Find, expect, validTime)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(example(), *got); diff != "" {
+		if diff := cmp.Diff(exampleClaims(), *got); diff != "" {
 			t.Errorf("Verify(Sign(c)) mismatch (-want +got):\n%s", diff)
 		}
 		if !got.Has("chat") || !got.Has("pay:write") || got.Has("pay") || got.Has("chat pay:write") || got.Has("") {
@@ -106,17 +106,17 @@ func TestSignVerify(t *testing.T) {
 
 // Each row changes the text of a token's header or claims, and the token is signed again: so nothing but the change can
 // be what is wrong with it.
-func TestVerifyTable(t *testing.T) {
+func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 	const deep = `{"a":{"a":{"a":{"a":{"a":{"a":{"a":{"a":1}}}}}}}}`
-	long := strings.Repeat("x", claimBytesMax+1)
-	nulls := strings.Repeat("0", numberBytesMax-10)
-	many := strings.Repeat(`,"x"`, audiencesMax)
+	long := strings.Repeat("x", maxClaimBytes+1)
+	zeros := strings.Repeat("0", maxNumberBytes-10)
+	extraAudiences := strings.Repeat(`,"x"`, maxAudiences)
 	rows := []struct {
-		what     string
+		name     string
 		header   bool // change the header, not the payload
 		from, to string
 		want     error  // nil: good
-		text     string // in the error
+		wantText string // in the error
 	}{
 		{"nothing", false, `"sub"`, `"sub"`, nil, ""},
 		{"white space", false, `"sub":`, "\r\n\t \"sub\" : ", nil, ""},
@@ -206,7 +206,7 @@ func TestVerifyTable(t *testing.T) {
 		{"exp with a tiny exponent", false, `"exp":1700000300`, `"exp":1e-99999999999999999999`, ErrMalformed, "not a time"},
 		{"exp of the year 10000", false, `"exp":1700000300`, `"exp":253402300800`, ErrMalformed, "not a time"},
 		{"exp NaN", false, `"exp":1700000300`, `"exp":NaN`, ErrMalformed, ""},
-		{"exp of 65 bytes", false, `"exp":1700000300`, `"exp":1700000300.` + nulls, ErrMalformed, "not a time"},
+		{"exp of 65 bytes", false, `"exp":1700000300`, `"exp":1700000300.` + zeros, ErrMalformed, "not a time"},
 		{"exp 01700000300", false, `"exp":1`, `"exp":01`, ErrMalformed, ""},
 		{"exp hexadecimal", false, `"exp":1700000300`, `"exp":0x7fffffff`, ErrMalformed, ""},
 		{"iat missing", false, `"iat"`, `"xat"`, ErrMalformed, "iat is missing"},
@@ -223,7 +223,7 @@ func TestVerifyTable(t *testing.T) {
 		{"aud list with a number", false, `"aud":"dongne"`, `"aud":["dongne",1]`, ErrMalformed, ""},
 		{"aud nested", false, `"aud":"dongne"`, `"aud":[["dongne"]]`, ErrMalformed, ""},
 		{"aud object", false, `"aud":"dongne"`, `"aud":{"dongne":1}`, ErrMalformed, ""},
-		{"aud of 17", false, `"aud":"dongne"`, `"aud":["dongne"` + many + `]`, ErrMalformed, ""},
+		{"aud of 17", false, `"aud":"dongne"`, `"aud":["dongne"` + extraAudiences + `]`, ErrMalformed, ""},
 		{"sub missing", false, `"sub"`, `"xub"`, ErrMalformed, "sub"},
 		{"sub empty", false, `"sub":"`, `"sub":"","xub":"`, ErrMalformed, "sub"},
 		{"sub with a line feed", false, `"sub":"`, `"sub":"x\n`, ErrMalformed, "control"},
@@ -237,7 +237,7 @@ func TestVerifyTable(t *testing.T) {
 		{"scope with two spaces", false, `"chat pay:write"`, `"chat  pay:write"`, ErrMalformed, "scope"},
 		{"scope with a tab", false, `"chat pay:write"`, `"chat\tpay:write"`, ErrMalformed, "scope"},
 		{"scope an array", false, `"chat pay:write"`, `["chat"]`, ErrMalformed, "scope"},
-		{"scope of 65", false, `"chat pay:write"`, `"x` + strings.Repeat(" x", scopesMax) + `"`, ErrMalformed, "scope"},
+		{"scope of 65", false, `"chat pay:write"`, `"x` + strings.Repeat(" x", maxScopes) + `"`, ErrMalformed, "scope"},
 		{"groups a string", false, `"sub"`, `"groups":"admin","sub"`, ErrMalformed, "groups"},
 		{"lone high surrogate", false, `"sub"`, `"x":"\ud800","sub"`, ErrMalformed, "surrogate"},
 		{"lone low surrogate", false, `"sub"`, `"x":"\udc00","sub"`, ErrMalformed, "surrogate"},
@@ -251,8 +251,8 @@ func TestVerifyTable(t *testing.T) {
 		{"invalid UTF-8", false, `"sub"`, "\"x\":\"\xc0\xaf\",\"sub\"", ErrMalformed, "UTF-8"},
 		{"UTF-8 of a surrogate", false, `"sub"`, "\"x\":\"\xed\xa0\x80\",\"sub\"", ErrMalformed, "UTF-8"},
 		{"9 levels", false, `"sub"`, `"x":` + deep + `,"sub"`, ErrMalformed, "levels"},
-		{"65 members", false, `"sub"`, `"x":{` + members(membersMax+1) + `},"sub"`, ErrMalformed, "members"},
-		{"64 members", false, `"sub"`, `"x":{` + members(membersMax) + `},"sub"`, nil, ""},
+		{"65 members", false, `"sub"`, `"x":{` + jsonMembers(maxMembers+1) + `},"sub"`, ErrMalformed, "members"},
+		{"64 members", false, `"sub"`, `"x":{` + jsonMembers(maxMembers) + `},"sub"`, nil, ""},
 		{"trailing comma", false, `}`, `,}`, ErrMalformed, ""},
 		{"trailing comma in a list", false, `"sub"`, `"x":[1,],"sub"`, ErrMalformed, ""},
 		{"two commas", false, `,"sub"`, `,,"sub"`, ErrMalformed, ""},
@@ -263,42 +263,42 @@ func TestVerifyTable(t *testing.T) {
 		{"data behind", false, `}`, `}}`, ErrMalformed, "data after"},
 		{"no end", false, `}`, ``, ErrMalformed, ""},
 	}
-	both(t, func(t *testing.T, p *Private) {
+	forEachAlg(t, func(t *testing.T, p *Private) {
 		keys := Set{p.Key()}
 		other := map[Alg]Alg{ES256: EdDSA, EdDSA: ES256}[p.Key().Alg]
 		names := strings.NewReplacer("%", string(p.Key().Alg), "^", string(other))
 		for _, row := range rows {
-			header, payload := parts(t, sign(t, p, example()))
+			header, payload := decodeParts(t, sign(t, p, exampleClaims()))
 			part := &payload
 			if row.header {
 				part = &header
 			}
 			from := names.Replace(row.from)
 			if !strings.Contains(*part, from) {
-				t.Fatalf("%s: no %q in %s", row.what, from, *part)
+				t.Fatalf("%s: no %q in %s", row.name, from, *part)
 			}
 			*part = strings.Replace(*part, from, names.Replace(row.to), 1)
-			raw := resign(t, p, header, payload)
-			c, err := Verify(raw, keys.Find, expect, within)
-			wantError(t, row.what, c, err, row.want, row.text)
-			_, peeked := Peek(raw, expect, within)
-			if ofKey := errors.Is(err, ErrUnknownKey) || isKeyAlg(err); !ofKey && !sameText(peeked, err) {
-				t.Errorf("%s: Peek says %v, Verify %v", row.what, peeked, err)
+			raw := signRaw(t, p, header, payload)
+			c, err := Verify(raw, keys.Find, expect, validTime)
+			wantError(t, row.name, c, err, row.want, row.wantText)
+			_, peekErr := Peek(raw, expect, validTime)
+			if ofKey := errors.Is(err, ErrUnknownKey) || isKeyAlgMismatch(err); !ofKey && !sameErrorText(peekErr, err) {
+				t.Errorf("%s: Peek says %v, Verify %v", row.name, peekErr, err)
 			}
 		}
 	})
 }
 
-// isKeyAlg says whether an error is about a good alg under a key of another.
-func isKeyAlg(err error) bool {
+// isKeyAlgMismatch says whether an error is about a good alg under a key of another.
+func isKeyAlgMismatch(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "but the key is for")
 }
 
-func sameText(a, b error) bool {
+func sameErrorText(a, b error) bool {
 	return a == nil && b == nil || a != nil && b != nil && a.Error() == b.Error()
 }
 
-func members(n int) string {
+func jsonMembers(n int) string {
 	var all []string
 	for i := range n {
 		all = append(all, `"`+strings.Repeat("m", i+1)+`":1`)
@@ -306,37 +306,37 @@ func members(n int) string {
 	return strings.Join(all, ",")
 }
 
-func wantError(t *testing.T, what string, c *Claims, err, want error, text string) {
+func wantError(t *testing.T, name string, c *Claims, err, want error, text string) {
 	t.Helper()
 	switch {
 	case !errors.Is(err, want):
-		t.Errorf("%s: %v; want %v", what, err, want)
+		t.Errorf("%s: %v; want %v", name, err, want)
 	case (c == nil) != (err != nil):
-		t.Errorf("%s: claims %v and error %v", what, c, err)
+		t.Errorf("%s: claims %v and error %v", name, c, err)
 	case err != nil && !strings.Contains(err.Error(), text):
-		t.Errorf("%s: error %q does not speak of %q", what, err, text)
+		t.Errorf("%s: error %q does not speak of %q", name, err, text)
 	}
 }
 
 // What can be done to a token's text without a key.
-func TestVerifyTexts(t *testing.T) {
-	both(t, func(t *testing.T, p *Private) {
-		good := sign(t, p, example())
-		three := strings.Split(good, ".")
-		unsigned := three[0] + "." + three[1] + "."
-		signature, _ := decode(three[2])
+func TestVerifyRejectsTamperedTokens(t *testing.T) {
+	forEachAlg(t, func(t *testing.T, p *Private) {
+		good := sign(t, p, exampleClaims())
+		segments := strings.Split(good, ".")
+		unsigned := segments[0] + "." + segments[1] + "."
+		signature, _ := decode(segments[2])
 		public, _ := x509.MarshalPKIXPublicKey(p.Key().Public)
 		mac := hmac.New(sha256.New, public)
-		hs := b64(`{"alg":"HS256","kid":"`+p.Key().ID+`","typ":"at+jwt"}`) + "." + three[1]
-		mac.Write([]byte(hs))
-		none := b64(`{"alg":"none","kid":"` + p.Key().ID + `","typ":"at+jwt"}`)
+		hmacInput := b64(`{"alg":"HS256","kid":"`+p.Key().ID+`","typ":"at+jwt"}`) + "." + segments[1]
+		mac.Write([]byte(hmacInput))
+		noneHeader := b64(`{"alg":"none","kid":"` + p.Key().ID + `","typ":"at+jwt"}`)
 		for _, row := range []struct {
-			what, raw string
+			name, raw string
 			want      error
 		}{
 			{"empty", "", ErrMalformed},
-			{"one part", three[0], ErrMalformed},
-			{"two parts", three[0] + "." + three[1], ErrMalformed},
+			{"one part", segments[0], ErrMalformed},
+			{"two parts", segments[0] + "." + segments[1], ErrMalformed},
 			{"four parts", good + ".", ErrMalformed},
 			{"five parts", good + ".AA.AA", ErrMalformed},
 			{"dots alone", "..", ErrMalformed},
@@ -352,32 +352,32 @@ func TestVerifyTexts(t *testing.T) {
 			{"tail bits", good[:len(good)-1] + string(good[len(good)-1]+1), ErrMalformed},
 			{"one character too few", good[:len(good)-1], ErrMalformed},
 			{"no signature", unsigned, ErrSignature},
-			{"none without a signature", none + "." + three[1] + ".", ErrAlgorithm},
-			{"none with the signature", none + "." + three[1] + "." + three[2], ErrAlgorithm},
-			{"HMAC with the public key", hs + "." + base64.RawURLEncoding.EncodeToString(mac.Sum(nil)), ErrAlgorithm},
+			{"none without a signature", noneHeader + "." + segments[1] + ".", ErrAlgorithm},
+			{"none with the signature", noneHeader + "." + segments[1] + "." + segments[2], ErrAlgorithm},
+			{"HMAC with the public key", hmacInput + "." + base64.RawURLEncoding.EncodeToString(mac.Sum(nil)), ErrAlgorithm},
 			{"signature of 63 bytes", unsigned + b64(strings.Repeat("x", 63)), ErrSignature},
 			{"signature of 65 bytes", unsigned + b64(strings.Repeat("x", 65)), ErrSignature},
 			{"signature with a zero before s", unsigned + b64(string(slices.Concat(signature[:32], []byte{0}, signature[32:]))), ErrSignature},
 			{"signature in DER", unsigned + b64(string(encodeDER(signature[:32], signature[32:]))), ErrSignature},
 			{"signature of zeros", unsigned + b64(strings.Repeat("\x00", 64)), ErrSignature},
 			{"signature of ones", unsigned + b64(strings.Repeat("\xff", 64)), ErrSignature},
-			{"claims of another", three[0] + "." + b64(`{}`) + "." + three[2], ErrSignature},
-			{"8193 bytes", three[0] + "." + strings.Repeat("A", tokenBytesMax) + "." + three[2], ErrMalformed},
+			{"claims of another", segments[0] + "." + b64(`{}`) + "." + segments[2], ErrSignature},
+			{"8193 bytes", segments[0] + "." + strings.Repeat("A", maxTokenBytes) + "." + segments[2], ErrMalformed},
 		} {
-			c, err := Verify(row.raw, Set{p.Key()}.Find, expect, within)
-			wantError(t, row.what, c, err, row.want, "")
+			c, err := Verify(row.raw, Set{p.Key()}.Find, expect, validTime)
+			wantError(t, row.name, c, err, row.want, "")
 			if err != nil && len(row.raw) > 40 && strings.Contains(err.Error(), row.raw[len(row.raw)-40:]) {
-				t.Errorf("%s: the token stands in its error: %v", row.what, err)
+				t.Errorf("%s: the token stands in its error: %v", row.name, err)
 			}
 		}
 	})
 }
 
-func TestVerifyKeys(t *testing.T) {
+func TestVerifyRequiresMatchingKey(t *testing.T) {
 	es, other, ed := generate(t, ES256, 1), generate(t, ES256, 2), generate(t, EdDSA, 1)
-	raw := sign(t, es, example())
+	raw := sign(t, es, exampleClaims())
 	for _, row := range []struct {
-		what string
+		name string
 		key  *Key
 		want error
 	}{
@@ -391,23 +391,23 @@ func TestVerifyKeys(t *testing.T) {
 	} {
 		c, err := Verify(raw, func(kid string) *Key {
 			if kid != es.Key().ID {
-				t.Errorf("%s: asked for %q", row.what, kid)
+				t.Errorf("%s: asked for %q", row.name, kid)
 			}
 			return row.key
-		}, expect, within)
-		wantError(t, row.what, c, err, row.want, "")
+		}, expect, validTime)
+		wantError(t, row.name, c, err, row.want, "")
 	}
 	for _, e := range []Expect{{Audience: "dongne"}, {Issuer: expect.Issuer}, {}} {
-		if c, err := Verify(raw, Set{es.Key()}.Find, e, within); err == nil {
+		if c, err := Verify(raw, Set{es.Key()}.Find, e, validTime); err == nil {
 			t.Errorf("Verify with %+v: %v", e, c)
 		}
 	}
 }
 
 // r and s at and beyond the ends of their range; and (r, n-s), which holds.
-func TestES256Range(t *testing.T) {
+func TestES256SignatureBounds(t *testing.T) {
 	p := generate(t, ES256, 1)
-	raw := sign(t, p, example())
+	raw := sign(t, p, exampleClaims())
 	text := raw[:strings.LastIndexByte(raw, '.')]
 	signature, err := base64.RawURLEncoding.DecodeString(raw[len(text)+1:])
 	if err != nil {
@@ -417,7 +417,7 @@ func TestES256Range(t *testing.T) {
 	r, s := new(big.Int).SetBytes(signature[:32]), new(big.Int).SetBytes(signature[32:])
 	zero, one, top := new(big.Int), big.NewInt(1), new(big.Int).Sub(new(big.Int).Lsh(big.NewInt(1), 256), big.NewInt(1))
 	for _, row := range []struct {
-		what string
+		name string
 		r, s *big.Int
 		want error
 	}{
@@ -430,36 +430,36 @@ func TestES256Range(t *testing.T) {
 		{"s, r", s, r, ErrSignature}, {"r, 1", r, one, ErrSignature},
 	} {
 		changed := append(row.r.FillBytes(make([]byte, 32)), row.s.FillBytes(make([]byte, 32))...)
-		c, err := Verify(text+"."+b64(string(changed)), Set{p.Key()}.Find, expect, within)
-		wantError(t, row.what, c, err, row.want, "")
+		c, err := Verify(text+"."+b64(string(changed)), Set{p.Key()}.Find, expect, validTime)
+		wantError(t, row.name, c, err, row.want, "")
 	}
 }
 
-func TestEveryBitCounts(t *testing.T) {
-	both(t, func(t *testing.T, p *Private) {
-		raw := sign(t, p, example())
+func TestBitFlipsAndTruncationAreRejected(t *testing.T) {
+	forEachAlg(t, func(t *testing.T, p *Private) {
+		raw := sign(t, p, exampleClaims())
 		for i := range len(raw) {
 			for n := range testsize.Fewer(8) { // by default, one bit of each byte
 				bit := (i + n) % 8
 				changed := []byte(raw)
 				changed[i] ^= 1 << bit
-				if c, err := Verify(string(changed), Set{p.Key()}.Find, expect, within); err == nil {
+				if c, err := Verify(string(changed), Set{p.Key()}.Find, expect, validTime); err == nil {
 					t.Fatalf("bit %d of byte %d flipped: %+v", bit, i, c)
 				}
 			}
 		}
 		for n := range len(raw) {
-			if c, err := Verify(raw[:n], Set{p.Key()}.Find, expect, within); err == nil {
+			if c, err := Verify(raw[:n], Set{p.Key()}.Find, expect, validTime); err == nil {
 				t.Fatalf("cut after %d bytes: %+v", n, c)
 			}
 		}
 	})
 }
 
-// TestTimes walks over the borders of a token's life a nanosecond at a time.
-func TestTimes(t *testing.T) {
+// TestValidityPeriodIsExact walks over the borders of a token's life a nanosecond at a time.
+func TestValidityPeriodIsExact(t *testing.T) {
 	p := generate(t, EdDSA, 1)
-	c := example()
+	c := exampleClaims()
 	c.NotBefore = issued.Add(10 * time.Second)
 	raw := sign(t, p, c)
 	for _, row := range []struct {
@@ -479,9 +479,9 @@ func TestTimes(t *testing.T) {
 	}
 }
 
-func TestSignRefuses(t *testing.T) {
+func TestSignRejectsInvalidClaims(t *testing.T) {
 	p := generate(t, ES256, 1)
-	for what, change := range map[string]func(c *Claims){
+	for name, change := range map[string]func(c *Claims){
 		"no issuer":         func(c *Claims) { c.Issuer = "" },
 		"no subject":        func(c *Claims) { c.Subject = "" },
 		"no id":             func(c *Claims) { c.ID = "" },
@@ -489,46 +489,46 @@ func TestSignRefuses(t *testing.T) {
 		"empty audience":    func(c *Claims) { c.Audience = []string{""} },
 		"control character": func(c *Claims) { c.Subject = "u\n" },
 		"invalid UTF-8":     func(c *Claims) { c.Subject = "u\xff" },
-		"long session":      func(c *Claims) { c.Session = strings.Repeat("s", claimBytesMax+1) },
+		"long session":      func(c *Claims) { c.Session = strings.Repeat("s", maxClaimBytes+1) },
 		"scope with space":  func(c *Claims) { c.Scope = []string{"a b"} },
 		"empty scope":       func(c *Claims) { c.Scope = []string{""} },
-		"65 groups":         func(c *Claims) { c.Groups = slices.Repeat([]string{"g"}, groupsMax+1) },
-		"over 8 KiB":        func(c *Claims) { c.Groups = slices.Repeat([]string{strings.Repeat("g", 400)}, groupsMax) },
+		"65 groups":         func(c *Claims) { c.Groups = slices.Repeat([]string{"g"}, maxGroups+1) },
+		"over 8 KiB":        func(c *Claims) { c.Groups = slices.Repeat([]string{strings.Repeat("g", 400)}, maxGroups) },
 		"no iat":            func(c *Claims) { c.Issued = time.Time{} },
 		"no exp":            func(c *Claims) { c.Expires = time.Time{} },
 		"exp at iat":        func(c *Claims) { c.Expires = c.Issued.Add(time.Second - 1) },
-		"exp in 10000":      func(c *Claims) { c.Expires = time.Unix(secondsMax+1, 0) },
+		"exp in 10000":      func(c *Claims) { c.Expires = time.Unix(maxUnixSeconds+1, 0) },
 	} {
-		c := example()
+		c := exampleClaims()
 		change(&c)
 		if raw, err := p.Sign(c); err == nil {
-			t.Errorf("%s: Sign(%+v) = %s", what, c, raw)
+			t.Errorf("%s: Sign(%+v) = %s", name, c, raw)
 		}
 	}
 }
 
 // genClaims draws claims that can be signed, in whole seconds.
 func genClaims(t *rapid.T) Claims {
-	text := rapid.StringOfN(rapid.RuneFrom([]rune("aZ09 \"\\/<>&'é\u2028\U0001F600{}[]:,.")), 1, 20, claimBytesMax)
+	text := rapid.StringOfN(rapid.RuneFrom([]rune("aZ09 \"\\/<>&'é\u2028\U0001F600{}[]:,.")), 1, 20, maxClaimBytes)
 	scope := rapid.StringMatching(`[!#-\[\]-~]{1,12}`)
-	maybe := func(label string) string {
+	optional := func(label string) string {
 		if rapid.Bool().Draw(t, label+"?") {
 			return text.Draw(t, label)
 		}
 		return ""
 	}
-	list := func(label string, of *rapid.Generator[string], least int) []string {
-		all := rapid.SliceOfN(of, least, 5).Draw(t, label)
+	list := func(label string, element *rapid.Generator[string], minLen int) []string {
+		all := rapid.SliceOfN(element, minLen, 5).Draw(t, label)
 		if len(all) == 0 {
 			return nil
 		}
 		return all
 	}
-	iat := rapid.Int64Range(0, secondsMax-1).Draw(t, "iat")
+	iat := rapid.Int64Range(0, maxUnixSeconds-1).Draw(t, "iat")
 	c := Claims{
 		Issuer: text.Draw(t, "iss"), Audience: list("aud", text, 1), Subject: text.Draw(t, "sub"), ID: text.Draw(t, "jti"),
-		Session: maybe("sid"), Client: maybe("client_id"), Scope: list("scope", scope, 0), Groups: list("groups", text, 0),
-		Issued: time.Unix(iat, 0).UTC(), Expires: time.Unix(rapid.Int64Range(iat+1, secondsMax).Draw(t, "exp"), 0).UTC(),
+		Session: optional("sid"), Client: optional("client_id"), Scope: list("scope", scope, 0), Groups: list("groups", text, 0),
+		Issued: time.Unix(iat, 0).UTC(), Expires: time.Unix(rapid.Int64Range(iat+1, maxUnixSeconds).Draw(t, "exp"), 0).UTC(),
 	}
 	if rapid.Bool().Draw(t, "nbf?") {
 		c.NotBefore = time.Unix(rapid.Int64Range(iat, c.Expires.Unix()-1).Draw(t, "nbf"), 0).UTC()
@@ -536,8 +536,8 @@ func genClaims(t *rapid.T) Claims {
 	return c
 }
 
-func TestRoundTrip(t *testing.T) {
-	both(t, func(t *testing.T, p *Private) {
+func TestRandomClaimsRoundTrip(t *testing.T) {
+	forEachAlg(t, func(t *testing.T, p *Private) {
 		rapid.Check(t, func(t *rapid.T) {
 			want := genClaims(t)
 			raw, err := p.Sign(want)
@@ -564,10 +564,10 @@ func TestRoundTrip(t *testing.T) {
 }
 
 // Broken seconds are signed so that a token says less than was asked.
-func TestSignRounds(t *testing.T) {
-	p, c := generate(t, ES256, 1), example()
+func TestSignRoundsToWholeSeconds(t *testing.T) {
+	p, c := generate(t, ES256, 1), exampleClaims()
 	c.Issued, c.NotBefore, c.Expires = c.Issued.Add(500), c.Issued.Add(500), c.Expires.Add(-500)
-	_, payload := parts(t, sign(t, p, c))
+	_, payload := decodeParts(t, sign(t, p, c))
 	var got struct{ Iat, Nbf, Exp int64 }
 	if err := json.Unmarshal([]byte(payload), &got); err != nil {
 		t.Fatal(err)
@@ -580,7 +580,7 @@ func TestSignRounds(t *testing.T) {
 // FuzzVerify is differential: what is accepted means the same to encoding/json and encoding/base64.
 func FuzzVerify(f *testing.F) {
 	p := generate(f, ES256, 1)
-	header, payload := parts(f, sign(f, p, example()))
+	header, payload := decodeParts(f, sign(f, p, exampleClaims()))
 	f.Add(header, payload)
 	f.Add(strings.ToUpper(header), payload)
 	f.Add(header, strings.Replace(payload, `"sub"`, `"Sub":"x","sub"`, 1))
@@ -588,10 +588,10 @@ func FuzzVerify(f *testing.F) {
 	f.Add(header, strings.Replace(payload, `1700000300`, `17000003.00e2`, 1))
 	f.Add(header, strings.Replace(payload, `"aud":"dongne"`, `"aud":["a","dongne"],"nbf":1700000000.25,"groups":["g"]`, 1))
 	f.Fuzz(func(t *testing.T, header, payload string) {
-		if len(header)+len(payload) > tokenBytesMax {
+		if len(header)+len(payload) > maxTokenBytes {
 			return
 		}
-		c, err := Verify(resign(t, p, header, payload), Set{p.Key()}.Find, expect, within)
+		c, err := Verify(signRaw(t, p, header, payload), Set{p.Key()}.Find, expect, validTime)
 		if err != nil {
 			if c != nil {
 				t.Fatalf("claims %+v and error %v", c, err)
@@ -634,16 +634,16 @@ func jsonClaims(t *testing.T, payload string) Claims {
 	if w.Nbf != "" {
 		c.NotBefore = mustParseDate(t, w.Nbf)
 	}
-	var one string
-	if err := json.Unmarshal(w.Aud, &one); err == nil {
-		c.Audience = []string{one}
+	var audience string
+	if err := json.Unmarshal(w.Aud, &audience); err == nil {
+		c.Audience = []string{audience}
 	} else if err := json.Unmarshal(w.Aud, &c.Audience); err != nil {
 		t.Fatalf("aud %s: %v", w.Aud, err)
 	}
 	return c
 }
 
-// mustParseDate is parseDate, which TestDates checks.
+// mustParseDate is parseDate, which TestParseDateRoundsUp checks.
 func mustParseDate(t *testing.T, number json.Number) time.Time {
 	date, err := parseDate(string(number))
 	if err != nil {
@@ -652,10 +652,10 @@ func mustParseDate(t *testing.T, number json.Number) time.Time {
 	return date
 }
 
-// TestDates writes a time with three digits below the nanosecond, and with its point moved.
-func TestDates(t *testing.T) {
+// TestParseDateRoundsUp writes a time with three digits below the nanosecond, and with its point moved.
+func TestParseDateRoundsUp(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		seconds := rapid.Int64Range(1, 2*secondsMax).Draw(t, "seconds")
+		seconds := rapid.Int64Range(1, 2*maxUnixSeconds).Draw(t, "seconds")
 		picos := rapid.Int64Range(0, 1e12-1).Draw(t, "picoseconds")
 		whole := fmt.Sprint(seconds)
 		digits := fmt.Sprintf("%s%012d", whole, picos)
@@ -665,7 +665,7 @@ func TestDates(t *testing.T) {
 			fmt.Sprintf("%s.%sE%+d", digits[:point], digits[point:], len(whole)-point): time.Unix(seconds, (picos+999)/1000),
 		} {
 			got, err := parseDate(number)
-			if (err == nil) != (want.Unix() <= secondsMax) || err == nil && !got.Equal(want) {
+			if (err == nil) != (want.Unix() <= maxUnixSeconds) || err == nil && !got.Equal(want) {
 				t.Fatalf("parseDate(%s) = %v, %v; want %v", number, got, err, want)
 			}
 		}
@@ -684,9 +684,9 @@ func FuzzScan(f *testing.F) {
 		got := map[string]string{}
 		err := scanObject(text, nil, func(s *scanner, name string) error {
 			if s.peek() != '"' {
-				return s.skip()
+				return s.skipValue()
 			}
-			v, err := s.str()
+			v, err := s.readString()
 			got[name] = v
 			return err
 		})
@@ -712,7 +712,7 @@ func FuzzScan(f *testing.F) {
 // FuzzRaw: no text but the signed one is accepted, and none makes Verify or Peek panic.
 func FuzzRaw(f *testing.F) {
 	es, ed := generate(f, ES256, 1), generate(f, EdDSA, 1)
-	good := []string{sign(f, es, example()), sign(f, ed, example())}
+	good := []string{sign(f, es, exampleClaims()), sign(f, ed, exampleClaims())}
 	for _, raw := range good {
 		f.Add(raw)
 		f.Add(strings.ToLower(raw))
@@ -720,26 +720,26 @@ func FuzzRaw(f *testing.F) {
 	f.Add("..")
 	f.Add("e30.e30.e30")
 	f.Fuzz(func(t *testing.T, raw string) {
-		_, _ = Peek(raw, expect, within)
-		c, err := Verify(raw, Set{es.Key(), ed.Key()}.Find, expect, within)
-		if err == nil && !slices.Contains(good, raw) && !mirrored(raw, good[0]) {
+		_, _ = Peek(raw, expect, validTime)
+		c, err := Verify(raw, Set{es.Key(), ed.Key()}.Find, expect, validTime)
+		if err == nil && !slices.Contains(good, raw) && !differsOnlyInS(raw, good[0]) {
 			t.Fatalf("%q is accepted: %+v", raw, c)
 		}
 	})
 }
 
-// mirrored says whether raw is good with (r, n-s).
-func mirrored(raw, good string) bool {
+// differsOnlyInS says whether raw is good with (r, n-s).
+func differsOnlyInS(raw, good string) bool {
 	cut := len(good) - base64.RawURLEncoding.EncodedLen(32)
 	return len(raw) == len(good) && raw[:cut-1] == good[:cut-1]
 }
 
 func benchmarkVerify(b *testing.B, alg Alg) {
 	p := generate(b, alg, 1)
-	raw, keys := sign(b, p, example()), Set{p.Key()}
+	raw, keys := sign(b, p, exampleClaims()), Set{p.Key()}
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := Verify(raw, keys.Find, expect, within); err != nil {
+		if _, err := Verify(raw, keys.Find, expect, validTime); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -749,17 +749,17 @@ func BenchmarkVerifyES256(b *testing.B) { benchmarkVerify(b, ES256) }
 func BenchmarkVerifyEdDSA(b *testing.B) { benchmarkVerify(b, EdDSA) }
 
 func BenchmarkPeek(b *testing.B) {
-	raw := sign(b, generate(b, ES256, 1), example())
+	raw := sign(b, generate(b, ES256, 1), exampleClaims())
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := Peek(raw, expect, within); err != nil {
+		if _, err := Peek(raw, expect, validTime); err != nil {
 			b.Fatal(err)
 		}
 	}
 }
 
 func benchmarkSign(b *testing.B, alg Alg) {
-	p, c := generate(b, alg, 1), example()
+	p, c := generate(b, alg, 1), exampleClaims()
 	b.ReportAllocs()
 	for b.Loop() {
 		if _, err := p.Sign(c); err != nil {
@@ -771,7 +771,7 @@ func benchmarkSign(b *testing.B, alg Alg) {
 func BenchmarkSignES256(b *testing.B) { benchmarkSign(b, ES256) }
 func BenchmarkSignEdDSA(b *testing.B) { benchmarkSign(b, EdDSA) }
 
-func TestDER(t *testing.T) {
+func TestDERRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := rapid.SliceOfN(rapid.OneOf(rapid.Just(byte(0)), rapid.Byte()), 64, 64).Draw(t, "r, s")
 		if got := decodeDER(encodeDER(want[:32], want[32:])); !bytes.Equal(got, want) {

@@ -21,8 +21,8 @@ func decode(s string) ([]byte, error) {
 	return out, nil
 }
 
-// parsed is a token that was taken apart, and of which nothing but the form is known to be right.
-type parsed struct {
+// parsedToken is a token that was taken apart, and of which nothing but the form is known to be right.
+type parsedToken struct {
 	alg       Alg
 	kid       string
 	signed    string // the bytes that the signature is for
@@ -34,8 +34,8 @@ func malformed(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{ErrMalformed}, args...)...)
 }
 
-// split takes a token of at most maxBytes apart, and decodes its three parts.
-func split(raw string, maxBytes int) (p *parsed, header []byte, err error) {
+// splitToken takes a token of at most maxBytes apart, and decodes its three parts.
+func splitToken(raw string, maxBytes int) (p *parsedToken, header []byte, err error) {
 	if len(raw) > maxBytes {
 		return nil, nil, malformed("%d bytes, want at most %d", len(raw), maxBytes)
 	}
@@ -55,12 +55,12 @@ func split(raw string, maxBytes int) (p *parsed, header []byte, err error) {
 	if err != nil {
 		return nil, nil, malformed("signature: %w", err)
 	}
-	return &parsed{signed: raw[:last], payload: payload, signature: signature}, header, nil
+	return &parsedToken{signed: raw[:last], payload: payload, signature: signature}, header, nil
 }
 
 // parse splits a token of auth and checks its header.
-func parse(raw string) (*parsed, error) {
-	p, header, err := split(raw, tokenBytesMax)
+func parse(raw string) (*parsedToken, error) {
+	p, header, err := splitToken(raw, maxTokenBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func parse(raw string) (*parsed, error) {
 
 // verifySignature checks the signature with the key that the header names, which must be for the
 // header's algorithm.
-func (p *parsed) verifySignature(keys func(kid string) *Key) error {
+func (p *parsedToken) verifySignature(keys func(kid string) *Key) error {
 	key := keys(p.kid)
 	switch {
 	case key == nil:
@@ -81,10 +81,10 @@ func (p *parsed) verifySignature(keys func(kid string) *Key) error {
 }
 
 // claims returns the claims of a token of auth if they are as expected at the time now.
-func (p *parsed) claims(expect Expect, now time.Time) (*Claims, error) {
+func (p *parsedToken) claims(expect Expect, now time.Time) (*Claims, error) {
 	c, err := readClaims(string(p.payload))
 	if err == nil {
-		err = expect.judge(c, now)
+		err = expect.checkClaims(c, now)
 	}
 	if err != nil {
 		return nil, err
@@ -92,34 +92,34 @@ func (p *parsed) claims(expect Expect, now time.Time) (*Claims, error) {
 	return c, nil
 }
 
-// headerRefused would bring their own key or change what the rest means.
-var headerRefused = []string{"jwk", "jku", "x5u", "x5c", "crit", "b64", "zip"}
+// forbiddenHeaderMembers would bring their own key or change what the rest means.
+var forbiddenHeaderMembers = []string{"jwk", "jku", "x5u", "x5c", "crit", "b64", "zip"}
 
-var headerKnown = append([]string{"alg", "kid", "typ"}, headerRefused...)
+var knownHeaderMembers = append([]string{"alg", "kid", "typ"}, forbiddenHeaderMembers...)
 
-func (p *parsed) readHeader(text string) error {
-	var alg, typ, refused string
-	err := scanObject(text, headerKnown, func(s *scanner, name string) (err error) {
+func (p *parsedToken) readHeader(text string) error {
+	var alg, typ, forbidden string
+	err := scanObject(text, knownHeaderMembers, func(s *scanner, name string) (err error) {
 		switch {
 		case name == "alg":
-			alg, err = s.str()
+			alg, err = s.readString()
 		case name == "kid":
-			p.kid, err = s.str()
+			p.kid, err = s.readString()
 		case name == "typ":
-			typ, err = s.str()
+			typ, err = s.readString()
 		default:
-			if slices.Contains(headerRefused, name) {
-				refused = name
+			if slices.Contains(forbiddenHeaderMembers, name) {
+				forbidden = name
 			}
-			err = s.skip()
+			err = s.skipValue()
 		}
 		return err
 	})
 	if err != nil {
 		return malformed("header: %w", err)
 	}
-	if refused != "" {
-		return fmt.Errorf("%w: %s is not allowed", ErrHeader, refused)
+	if forbidden != "" {
+		return fmt.Errorf("%w: %s is not allowed", ErrHeader, forbidden)
 	}
 	if !strings.EqualFold(typ, "at+jwt") && !strings.EqualFold(typ, "application/at+jwt") {
 		return fmt.Errorf("%w: typ is not at+jwt", ErrHeader)
@@ -134,12 +134,12 @@ func (p *parsed) readHeader(text string) error {
 	return nil
 }
 
-var claimsKnown = []string{"iss", "aud", "sub", "jti", "sid", "client_id", "scope", "groups", "act", "iat", "exp", "nbf"}
+var knownClaims = []string{"iss", "aud", "sub", "jti", "sid", "client_id", "scope", "groups", "act", "iat", "exp", "nbf"}
 
 // readClaims reads and checks the claims, whoever they are from and for.
 func readClaims(text string) (*Claims, error) {
 	c := &Claims{}
-	err := scanObject(text, claimsKnown, func(s *scanner, name string) error { return s.claim(c, name) })
+	err := scanObject(text, knownClaims, func(s *scanner, name string) error { return s.readClaim(c, name) })
 	switch {
 	case err != nil:
 	case c.Issued.IsZero():
@@ -147,7 +147,7 @@ func readClaims(text string) (*Claims, error) {
 	case c.Expires.IsZero():
 		err = errors.New("exp is missing")
 	default:
-		err = c.check()
+		err = c.checkFormat()
 	}
 	if err != nil {
 		return nil, malformed("claims: %w", err)
@@ -155,43 +155,43 @@ func readClaims(text string) (*Claims, error) {
 	return c, nil
 }
 
-// claim reads the value of one claim. A claim that is there has the right type, and is not null or empty.
-func (s *scanner) claim(c *Claims, name string) (err error) {
+// readClaim reads the value of one claim. A claim that is there has the right type, and is not null or empty.
+func (s *scanner) readClaim(c *Claims, name string) (err error) {
 	switch name {
 	case "iss":
-		err = s.filled(&c.Issuer)
+		err = s.readNonEmpty(&c.Issuer)
 	case "sub":
-		err = s.filled(&c.Subject)
+		err = s.readNonEmpty(&c.Subject)
 	case "jti":
-		err = s.filled(&c.ID)
+		err = s.readNonEmpty(&c.ID)
 	case "sid":
-		err = s.filled(&c.Session)
+		err = s.readNonEmpty(&c.Session)
 	case "client_id":
-		err = s.filled(&c.Client)
+		err = s.readNonEmpty(&c.Client)
 	case "aud":
 		if s.peek() == '"' {
 			c.Audience = make([]string, 1)
-			err = s.filled(&c.Audience[0])
+			err = s.readNonEmpty(&c.Audience[0])
 		} else {
-			c.Audience, err = s.strs(audiencesMax)
+			c.Audience, err = s.readStrings(maxAudiences)
 		}
 	case "groups":
-		c.Groups, err = s.strs(groupsMax)
+		c.Groups, err = s.readStrings(maxGroups)
 	case "act":
-		err = s.actor(&c.Actor)
+		err = s.readActor(&c.Actor)
 	case "scope":
 		var scope string
-		if err = s.filled(&scope); err == nil {
-			c.Scope = strings.SplitN(scope, " ", scopesMax+1)
+		if err = s.readNonEmpty(&scope); err == nil {
+			c.Scope = strings.SplitN(scope, " ", maxScopes+1)
 		}
 	case "iat":
-		err = s.date(&c.Issued)
+		err = s.readDate(&c.Issued)
 	case "exp":
-		err = s.date(&c.Expires)
+		err = s.readDate(&c.Expires)
 	case "nbf":
-		err = s.date(&c.NotBefore)
+		err = s.readDate(&c.NotBefore)
 	default:
-		return s.skip()
+		return s.skipValue()
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
@@ -199,14 +199,14 @@ func (s *scanner) claim(c *Claims, name string) (err error) {
 	return nil
 }
 
-// actor reads the sub of an act claim. An act without one is an error, because its token would
+// readActor reads the sub of an act claim. An act without one is an error, because its token would
 // otherwise pass for the user's own.
-func (s *scanner) actor(into *string) error {
-	err := s.object([]string{"sub"}, func(name string) error {
+func (s *scanner) readActor(into *string) error {
+	err := s.readObject([]string{"sub"}, func(name string) error {
 		if name == "sub" {
-			return s.filled(into)
+			return s.readNonEmpty(into)
 		}
-		return s.skip()
+		return s.skipValue()
 	})
 	if err == nil && *into == "" {
 		return errors.New("sub is missing")
@@ -214,17 +214,17 @@ func (s *scanner) actor(into *string) error {
 	return err
 }
 
-// filled reads a string of at least one byte.
-func (s *scanner) filled(into *string) (err error) {
-	*into, err = s.str()
+// readNonEmpty reads a string of at least one byte.
+func (s *scanner) readNonEmpty(into *string) (err error) {
+	*into, err = s.readString()
 	if err == nil && *into == "" {
 		err = s.errorf("empty string that ends")
 	}
 	return err
 }
 
-func (s *scanner) date(into *time.Time) error {
-	number, err := s.number()
+func (s *scanner) readDate(into *time.Time) error {
+	number, err := s.readNumber()
 	if err != nil {
 		return err
 	}
