@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestActClaimIsReadOrRejected: an act claim is read or rejected, but never ignored.
+// An act claim must never be ignored, or the token would pass for the user's own.
 func TestActClaimIsReadOrRejected(t *testing.T) {
 	const prefix = `{"iss":"i","aud":"a","sub":"s","jti":"j","iat":1,"exp":2,`
 	c, err := readClaims(prefix + `"act":{"iss":"other","sub":"shop","act":{"sub":"earlier"}}}`)

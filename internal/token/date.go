@@ -9,18 +9,19 @@ import (
 )
 
 const (
-	maxUnixSeconds = 253402300799 // the last second of the year 9999, the last that RFC 3339 can write
+	// The end of the year 9999, the latest time that RFC 3339 can represent.
+	maxUnixSeconds = 253402300799
 	maxNumberBytes = 64
 	maxExponent    = 99
 )
 
 var errDateRange = errors.New("is not a time between 1970 and 9999")
 
-// parseDate reads a JSON number as a NumericDate. It is exact, except that it rounds up to a whole
-// nanosecond.
+// parseDate parses a JSON number as a NumericDate (RFC 7519). The result is exact, except that it
+// is rounded up to the nanosecond.
 func parseDate(number string) (time.Time, error) {
 	if seconds, err := strconv.ParseUint(number, 10, 64); err == nil && seconds <= maxUnixSeconds {
-		return time.Unix(int64(seconds), 0).UTC(), nil // as Sign writes it
+		return time.Unix(int64(seconds), 0).UTC(), nil // fast path for whole seconds, which Sign writes
 	}
 	// These limits keep the arithmetic small. Atoi saturates, and returns 0 if there is no exponent.
 	_, exponentText, _ := strings.Cut(strings.ToLower(number), "e")

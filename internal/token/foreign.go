@@ -12,26 +12,28 @@ import (
 )
 
 const (
-	maxForeignTokenBytes = 16 << 10 // of a token: Microsoft Entra puts up to 200 groups into one
-	maxUserIDBytes       = 64       // of a user's id
-	maxPermissions       = 256      // of a user
+	maxForeignTokenBytes = 16 << 10 // Microsoft Entra puts up to 200 groups in a token
+	maxUserIDBytes       = 64
+	maxPermissions       = 256 // per user
 )
 
-// Foreign reads the access tokens of other providers than auth: JWTs with what OpenID Connect and OAuth 2 have in common, and the
-// rights where each provider puts them. They are signed with ES256, EdDSA or RS256, and with that of the key alone.
+// Foreign verifies access tokens from identity providers other than auth. These are JWTs with the
+// claims that OpenID Connect and OAuth 2 share, plus permissions in a provider-specific claim. The
+// algorithm must be ES256, EdDSA or RS256, and must match the key.
 type Foreign struct {
-	// Groups are names of claims whose words are the user's rights: "groups", or with a dot for a member within,
-	// "realm_access.roles". A claim is a list, one text with spaces between its words, or an object whose members' names count.
+	// Groups names the claims that list the user's permissions, such as "groups". A dot selects a
+	// nested member, as in "realm_access.roles". Each claim is an array, a space-separated string,
+	// or an object whose member names are the permissions.
 	Groups []string
 }
 
-// foreignToken is a token that was taken apart.
+// foreignToken is a decoded token whose signature and claims have not been checked yet.
 type foreignToken struct {
 	*parsedToken
 	claims map[string]any
 }
 
-// Peek is the function Peek for such a token.
+// Peek is like the function [Peek], for another provider's token.
 func (f *Foreign) Peek(raw string, expect Expect, now time.Time) (kid string, err error) {
 	t, err := parseForeign(raw)
 	if err != nil {
@@ -41,8 +43,9 @@ func (f *Foreign) Peek(raw string, expect Expect, now time.Time) (kid string, er
 	return t.kid, err
 }
 
-// Verify is the function Verify for such a token. Its claims have no Session, and no ID; Scope and Groups are both what Foreign.Groups
-// finds, and Subject is as UserOf has it.
+// Verify is like the function [Verify], for another provider's token. The returned claims have no
+// Session or ID. Scope and Groups both hold the permissions from the claims in f.Groups, and
+// Subject is converted with [UserOf].
 func (f *Foreign) Verify(raw string, keys func(kid string) *Key, expect Expect, now time.Time) (*Claims, error) {
 	t, err := parseForeign(raw)
 	if err != nil {
@@ -59,7 +62,8 @@ func parseForeign(raw string) (*foreignToken, error) {
 	if err != nil {
 		return nil, err
 	}
-	var header map[string]any // by their exact names, other than a struct's
+	// Not a struct, because encoding/json matches field names without regard to case.
+	var header map[string]any
 	t := &foreignToken{parsedToken: p}
 	if err := cmp.Or(json.Unmarshal(headerJSON, &header), json.Unmarshal(p.payload, &t.claims)); err != nil {
 		return nil, malformed("%w", err)
@@ -70,8 +74,9 @@ func parseForeign(raw string) (*foreignToken, error) {
 			return nil, fmt.Errorf("%w: %s is not allowed", ErrHeader, name)
 		}
 	}
-	// RFC 7519, section 5.1, leaves typ out or says JWT, RFC 9068 says at+jwt. A logout+jwt, say, is no access token, nor is what Keycloak
-	// marks within as an ID token.
+	// RFC 7519, section 5.1, omits typ or sets it to JWT, and RFC 9068 sets it to at+jwt. Other
+	// types, such as logout+jwt, are not access tokens. Keycloak marks its ID tokens with a typ
+	// claim instead.
 	typ := strings.TrimPrefix(strings.ToLower(asString(header["typ"])), "application/")
 	if typ != "" && typ != "jwt" && typ != "at+jwt" || t.claims["typ"] == "ID" {
 		return nil, fmt.Errorf("%w: the token is not an access token", ErrHeader)
@@ -79,7 +84,7 @@ func parseForeign(raw string) (*foreignToken, error) {
 	return t, nil
 }
 
-// validateClaims returns what a token says, if it is as expected.
+// validateClaims extracts the token's claims and checks them against expect.
 func (f *Foreign) validateClaims(t *foreignToken, expect Expect, now time.Time) (*Claims, error) {
 	c := &Claims{Issuer: asString(t.claims["iss"]), Subject: UserOf(asString(t.claims["sub"])), Audience: stringList(t.claims["aud"]),
 		Client: asString(cmp.Or(t.claims["client_id"], t.claims["azp"]))}
@@ -87,7 +92,7 @@ func (f *Foreign) validateClaims(t *foreignToken, expect Expect, now time.Time) 
 		name string
 		dest *time.Time
 	}{{"exp", &c.Expires}, {"iat", &c.Issued}, {"nbf", &c.NotBefore}} {
-		seconds, isNumber := t.claims[date.name].(float64) // exact, up to a fraction of a second
+		seconds, isNumber := t.claims[date.name].(float64) // fractions of a second are dropped
 		if isNumber && 0 <= seconds && seconds <= maxUnixSeconds {
 			*date.dest = time.Unix(int64(seconds), 0)
 		} else if t.claims[date.name] != nil {
@@ -107,7 +112,8 @@ func (f *Foreign) validateClaims(t *foreignToken, expect Expect, now time.Time) 
 	return c, expect.checkClaims(c, now)
 }
 
-// findClaim returns a claim by its name, in which a dot may be part of a name, as in https://example.com/roles, or lead into an object.
+// findClaim returns the named claim, or nil. A dot may be part of a claim's name, as in
+// https://example.com/roles, or may select a member of a nested object.
 func findClaim(claims map[string]any, name string) any {
 	if value, ok := claims[name]; ok {
 		return value
@@ -122,7 +128,8 @@ func findClaim(claims map[string]any, name string) any {
 	return nil
 }
 
-// stringList are those of a list, of a text with spaces between them, or the names of an object's members.
+// stringList returns the strings in an array, the words in a space-separated string, or the member
+// names of an object.
 func stringList(value any) (list []string) {
 	switch v := value.(type) {
 	case string:
@@ -141,9 +148,13 @@ func stringList(value any) (list []string) {
 
 func asString(value any) string { s, _ := value.(string); return s }
 
-// UserOf returns the id that our services know somebody by whom another provider calls sub: 1 to 64 of A-Z, a-z, 0-9, '.', '_' and '-'. What
-// consists of those stays as it is; of anything else each byte becomes a dot and two hexadecimal digits, so "auth0|5f7c" is "auth0.7C5f7c".
-// What is then too long becomes "sha256-" and the hash of sub in base64url. No two get the same id.
+// UserOf converts another provider's subject to a user ID that our services accept: 1 to 64 of A-Z,
+// a-z, 0-9, '.', '_' and '-'. Any other byte is escaped as a dot and two hexadecimal digits, so
+// "auth0|5f7c" becomes "auth0.7C5f7c". If the result is too long, the ID is "sha256-" followed by
+// the base64url hash of sub.
+//
+// Different subjects always get different IDs. For that reason, a dot that looks like an escape is
+// escaped too, and a subject that starts with "sha256-" is hashed.
 func UserOf(sub string) string {
 	const hashPrefix = "sha256-"
 	var id strings.Builder
@@ -162,7 +173,8 @@ func UserOf(sub string) string {
 	return id.String()
 }
 
-// isEscape says whether a text begins like what UserOf writes for a byte.
+// isEscape reports whether the dot at the start of s is followed by two uppercase hexadecimal
+// digits.
 func isEscape(s string) bool {
 	return len(s) >= 3 && strings.IndexByte("0123456789ABCDEF", s[1]) >= 0 && strings.IndexByte("0123456789ABCDEF", s[2]) >= 0
 }

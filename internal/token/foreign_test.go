@@ -26,7 +26,7 @@ var testRSAKey = sync.OnceValue(func() *rsa.PrivateKey {
 	return key
 })
 
-// foreignSign signs as other providers do.
+// foreignSign returns a token signed with RS256, as other providers issue them.
 func foreignSign(t testing.TB, header, payload string) string {
 	t.Helper()
 	signed := b64(header) + "." + b64(payload)
@@ -50,7 +50,7 @@ const (
 	foreignTimes  = `"iat":1799999900,"exp":1800000300`
 )
 
-// TestForeignReadsUserAndPermissions: tokens in the form in which the providers' documentation shows them.
+// The tokens have the formats shown in each provider's documentation.
 func TestForeignReadsUserAndPermissions(t *testing.T) {
 	keys, err := ParseForeignSet([]byte(`{"keys":[` + rsaJWK(`,"kid":"k1","use":"sig","x5c":["MIIC"]`) + `]}`))
 	if err != nil || len(keys) != 1 {
@@ -134,7 +134,6 @@ func TestForeignRejectsInvalidTokens(t *testing.T) {
 	}
 }
 
-// TestParseForeignSetSkipsUnusableKeys: a key that is of no use here does not cost those that are.
 func TestParseForeignSetSkipsUnusableKeys(t *testing.T) {
 	es, err := Set{generate(t, ES256, 1).Key()}.Encode()
 	if err != nil {
@@ -153,7 +152,6 @@ func TestParseForeignSetSkipsUnusableKeys(t *testing.T) {
 	}
 }
 
-// TestUserOfReturnsValidDistinctIDs: whatever a provider calls people, services can take it, and no two are one.
 func TestUserOfReturnsValidDistinctIDs(t *testing.T) {
 	for sub, want := range map[string]string{
 		"71f150d0-41f6": "71f150d0-41f6", "auth0|5f7c": "auth0.7C5f7c", "auth0.7C5f7c": "auth0.2E7C5f7c", "a.b@c": "a.b.40c", "": "", "민": ".EB.AF.BC",
@@ -177,7 +175,7 @@ func hashOf(s string) string {
 	return base64.RawURLEncoding.EncodeToString(sum[:])
 }
 
-// FuzzForeign: no text makes it panic, and none passes that the key did not sign.
+// FuzzForeign checks that no input causes a panic or is accepted without a valid signature.
 func FuzzForeign(f *testing.F) {
 	f.Add(foreignHeader, `{"iss":"i","aud":"a","sub":"s",`+foreignTimes+`,"groups":["x"]}`)
 	f.Fuzz(func(t *testing.T, header, payload string) {

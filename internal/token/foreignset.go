@@ -8,16 +8,17 @@ import (
 	"math/big"
 )
 
-// RS256 is RSASSA-PKCS1-v1_5 with SHA-256, which other providers sign with (RFC 7518, section 3.3).
+// RS256 is RSASSA-PKCS1-v1_5 with SHA-256 (RFC 7518, section 3.3). Only other providers use it.
 const RS256 Alg = "RS256"
 
 const (
 	minRSABits = 2048 // RFC 7518, section 3.3
-	maxRSABits = 8192 // longer keys take long to verify with
+	maxRSABits = 8192 // longer keys make verification too slow
 )
 
-// ParseForeignSet reads the JWK Set of another provider: those of its keys that can verify an access token here. Others are skipped,
-// whatever is odd about them. A key without alg, as Microsoft Entra's are, is for the one that is usual for its kind.
+// ParseForeignSet parses another provider's JWK Set and returns the keys that can verify an access
+// token. It skips unsupported and invalid keys. A key without alg, such as those from Microsoft
+// Entra, gets the usual algorithm for its key type.
 func ParseForeignSet(data []byte) (Set, error) {
 	var doc struct{ Keys []json.RawMessage }
 	if err := json.Unmarshal(data, &doc); err != nil {

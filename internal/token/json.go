@@ -11,20 +11,21 @@ import (
 )
 
 const (
-	maxDepth   = 8  // of objects and arrays in each other
-	maxMembers = 64 // of one object, so that the search for duplicates stays short
+	maxDepth   = 8  // nesting depth of objects and arrays
+	maxMembers = 64 // per object; bounds the search for duplicates
 )
 
-// scanner reads JSON (RFC 8259) from left to right, and refuses what the package documentation says. Its errors name
-// the byte.
+// scanner is a strict, single-pass JSON (RFC 8259) parser. The package comment lists the input that
+// it rejects. Its errors include the byte offset.
 type scanner struct {
 	text  string
 	pos   int
-	depth int // of the value that is being read
+	depth int // current nesting depth
 }
 
-// scanObject reads text as one object and nothing else. member is called for each member, after its name (escapes
-// resolved), and must read the value. A name that differs from one of known only by letters' case is an error.
+// scanObject parses text, which must be exactly one object. For each member, it calls member with
+// the unescaped name, and member must consume the value. It fails if a name differs only in case
+// from one in known.
 func scanObject(text string, known []string, member func(s *scanner, name string) error) error {
 	if !utf8.ValidString(text) {
 		return errors.New("invalid UTF-8")
@@ -44,7 +45,8 @@ func (s *scanner) errorf(format string, args ...any) error {
 	return fmt.Errorf(format+" at byte %d", append(args, s.pos)...)
 }
 
-// peek skips white space and returns the byte that follows, 0 at the end; a NUL is never part of JSON outside.
+// peek skips white space and returns the next byte, or 0 at the end. That is unambiguous, because
+// valid JSON never contains a NUL.
 func (s *scanner) peek() byte {
 	for ; s.pos < len(s.text); s.pos++ {
 		switch c := s.text[s.pos]; c {
@@ -56,7 +58,7 @@ func (s *scanner) peek() byte {
 	return 0
 }
 
-// consume skips white space and the byte c, which must follow.
+// consume skips white space and then the byte c. It fails if the next byte is different.
 func (s *scanner) consume(c byte) error {
 	if s.peek() != c {
 		return s.errorf("want %q", c)
@@ -65,7 +67,8 @@ func (s *scanner) consume(c byte) error {
 	return nil
 }
 
-// readList reads what stands between open and end, separated by commas; item reads one.
+// readList reads a comma-separated list between the delimiters open and end. It calls item to read
+// each element.
 func (s *scanner) readList(open, end byte, item func() error) error {
 	if err := s.consume(open); err != nil {
 		return err
@@ -76,7 +79,7 @@ func (s *scanner) readList(open, end byte, item func() error) error {
 	}
 	for first := true; s.peek() != end; first = false {
 		if !first && s.consume(',') != nil {
-			break // want end, below
+			break // the final consume reports the missing delimiter
 		}
 		if err := item(); err != nil {
 			return err
@@ -86,6 +89,7 @@ func (s *scanner) readList(open, end byte, item func() error) error {
 	return s.consume(end)
 }
 
+// readObject reads an object like scanObject, at the current position.
 func (s *scanner) readObject(known []string, member func(name string) error) error {
 	var buf [16]string
 	seen := buf[:0]
@@ -113,7 +117,7 @@ func (s *scanner) readObject(known []string, member func(name string) error) err
 	})
 }
 
-// skipValue reads any value.
+// skipValue checks and discards a value of any type.
 func (s *scanner) skipValue() error {
 	switch c := s.peek(); {
 	case c == '{':
@@ -150,7 +154,7 @@ func (s *scanner) readStrings(n int) ([]string, error) {
 	return values, err
 }
 
-// readString reads a string. One without escapes shares its bytes with the text.
+// readString reads a string. If it has no escapes, the result is a substring of s.text.
 func (s *scanner) readString() (string, error) {
 	if err := s.consume('"'); err != nil {
 		return "", err
@@ -174,7 +178,8 @@ func (s *scanner) readString() (string, error) {
 	return "", s.errorf("unterminated string")
 }
 
-// escapes matches the escapes of a JSON string in turn. Its group is half of a surrogate pair.
+// escapes matches each escape sequence in a JSON string. Its only capture group matches an unpaired
+// surrogate.
 var escapes = regexp.MustCompile(`(?i)\\(?:ud[89ab]..\\ud[c-f]..|(ud[89a-f])|.)`)
 
 // unescape decodes a quoted string. It rejects half of a surrogate pair, which encoding/json would

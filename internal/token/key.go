@@ -16,20 +16,21 @@ import (
 )
 
 const (
-	coordinateBytes     = 32 // of P-256 and of Ed25519
+	coordinateBytes     = 32 // for both P-256 and Ed25519
 	es256SignatureBytes = 2 * coordinateBytes
-	maxKeyAttempts      = 64 // of a scalar; one in 2^32 is out of range, so more mean a reader that does not vary
+	// One scalar in 2^32 is out of range, so this many failures mean a broken random source.
+	maxKeyAttempts = 64
 )
 
-// Key is a public key. Read it only.
+// Key is a public key. Callers must not modify it.
 type Key struct {
-	ID     string           // kid; of our own keys the thumbprint of RFC 7638
-	Alg    Alg              // decides Public's type
+	ID     string           // kid; for our own keys, the RFC 7638 thumbprint
+	Alg    Alg              // determines the type of Public
 	Public crypto.PublicKey // *ecdsa.PublicKey on P-256, or ed25519.PublicKey
 }
 
-// NewKey returns the key for an *ecdsa.PublicKey on P-256 or an ed25519.PublicKey, with its thumbprint as its id. Any
-// other key and any point outside the group is an error.
+// NewKey returns a Key whose ID is its thumbprint. It fails unless public is an *ecdsa.PublicKey on
+// P-256 or an ed25519.PublicKey, and is a valid point.
 func NewKey(public crypto.PublicKey) (*Key, error) {
 	k := &Key{Public: public}
 	switch p := public.(type) {
@@ -38,7 +39,7 @@ func NewKey(public crypto.PublicKey) (*Key, error) {
 		if p == nil || p.Curve != elliptic.P256() {
 			return nil, errors.New("token: the ECDSA key does not use the curve P-256")
 		}
-		if _, err := p.ECDH(); err != nil { // which looks whether the point is on the curve
+		if _, err := p.ECDH(); err != nil { // checks that the point is on the curve
 			return nil, errors.New("token: the key is not a point on P-256")
 		}
 	case ed25519.PublicKey:
@@ -53,14 +54,14 @@ func NewKey(public crypto.PublicKey) (*Key, error) {
 	return k, nil
 }
 
-// Equal says whether both are the same key under the same id.
+// Equal reports whether k and other have the same ID, algorithm and public key.
 func (k *Key) Equal(other *Key) bool {
 	public, ok := k.Public.(interface{ Equal(crypto.PublicKey) bool })
 	return k.ID == other.ID && k.Alg == other.Alg && ok && public.Equal(other.Public)
 }
 
-// thumbprint is that of RFC 7638, section 3, with SHA-256: the required members in the order of their names, no white
-// space.
+// thumbprint returns the SHA-256 thumbprint of RFC 7638, section 3. It hashes the required JWK
+// members, sorted by name and without white space.
 func (k *Key) thumbprint() string {
 	x, y := k.coordinates()
 	text := fmt.Sprintf(`{"crv":"Ed25519","kty":"OKP","x":"%s"}`, x)
@@ -71,11 +72,11 @@ func (k *Key) thumbprint() string {
 	return base64url.EncodeToString(sum[:])
 }
 
-// coordinates returns x and, on P-256, y as a JWK has them.
+// coordinates returns the JWK members x and y. An Ed25519 key has no y.
 func (k *Key) coordinates() (x, y string) {
 	switch p := k.Public.(type) {
 	case *ecdsa.PublicKey:
-		point, err := p.Bytes() // 4, x, y
+		point, err := p.Bytes() // uncompressed form: 0x04, x, y
 		if err != nil {
 			panic("token: invalid curve point: " + err.Error())
 		}
@@ -95,7 +96,8 @@ func (k *Key) verify(text string, signature []byte) error {
 		}
 		digest := sha256.Sum256([]byte(text))
 		r, s := signature[:coordinateBytes], signature[coordinateBytes:]
-		if k.Alg == ES256 && ecdsa.VerifyASN1(p, digest[:], encodeDER(r, s)) { // which wants r and s from 1 to n-1
+		// Checks that r and s are in [1, n-1].
+		if k.Alg == ES256 && ecdsa.VerifyASN1(p, digest[:], encodeDER(r, s)) {
 			return nil
 		}
 	case ed25519.PublicKey:
@@ -113,13 +115,15 @@ func (k *Key) verify(text string, signature []byte) error {
 
 // encodeDER writes r and s as the SEQUENCE of two INTEGERs that crypto/ecdsa reads.
 func encodeDER(r, s []byte) []byte {
+	// In DER, 0x30 is the tag of a SEQUENCE and 2 is the tag of an INTEGER. A length byte follows
+	// each tag.
 	out := make([]byte, 2, 2+2*(2+1+coordinateBytes))
 	for _, n := range [...][]byte{r, s} {
 		for len(n) > 1 && n[0] == 0 {
 			n = n[1:]
 		}
 		if n[0] >= 0x80 {
-			out = append(out, 2, byte(len(n)+1), 0) // a first bit would be a sign
+			out = append(out, 2, byte(len(n)+1), 0) // a leading zero keeps the integer positive
 		} else {
 			out = append(out, 2, byte(len(n)))
 		}
@@ -129,14 +133,15 @@ func encodeDER(r, s []byte) []byte {
 	return out
 }
 
-// decodeDER reads what crypto/ecdsa writes as r and s of coordinateBytes each.
+// decodeDER converts a DER signature from crypto/ecdsa to r followed by s, each padded to
+// coordinateBytes.
 func decodeDER(der []byte) []byte {
 	out := make([]byte, es256SignatureBytes)
 	for rest, end := der[2:], coordinateBytes; end <= es256SignatureBytes; end += coordinateBytes {
 		n := rest[2 : 2+rest[1]]
 		rest = rest[2+rest[1]:]
 		if len(n) > coordinateBytes {
-			n = n[1:] // the zero in front of a first bit
+			n = n[1:] // drop the leading zero that kept the integer positive
 		}
 		copy(out[end-len(n):end], n)
 	}
@@ -149,8 +154,8 @@ type Private struct {
 	signer crypto.Signer // *ecdsa.PrivateKey or ed25519.PrivateKey
 }
 
-// Generate draws a key from random; the same bytes give the same key. The error is that of random, or of an alg that
-// is not one of the constants.
+// Generate creates a key from the bytes in random. The same bytes always produce the same key. It
+// fails if reading fails or alg is not ES256 or EdDSA.
 func Generate(alg Alg, random io.Reader) (*Private, error) {
 	for range maxKeyAttempts {
 		seed := make([]byte, coordinateBytes)
@@ -161,7 +166,7 @@ func Generate(alg Alg, random io.Reader) (*Private, error) {
 		case EdDSA:
 			return newPrivate(ed25519.NewKeyFromSeed(seed))
 		case ES256:
-			// A candidate out of range is thrown away: FIPS 186-5, appendix A.2.2.
+			// Discard a candidate that is out of range (FIPS 186-5, appendix A.2.2).
 			if k, err := ecdsa.ParseRawPrivateKey(elliptic.P256(), seed); err == nil {
 				return newPrivate(k)
 			}
@@ -186,7 +191,7 @@ func (p *Private) Key() *Key { return p.key }
 // Marshal returns the key in PKCS #8, DER.
 func (p *Private) Marshal() ([]byte, error) { return x509.MarshalPKCS8PrivateKey(p.signer) }
 
-// ParsePrivate reads what Marshal wrote.
+// ParsePrivate parses a key in the format of [Private.Marshal].
 func ParsePrivate(der []byte) (*Private, error) {
 	parsed, err := x509.ParsePKCS8PrivateKey(der)
 	if err != nil {
@@ -199,27 +204,28 @@ func ParsePrivate(der []byte) (*Private, error) {
 	return newPrivate(signer)
 }
 
-// sign signs text; it takes no randomness.
+// sign returns the deterministic signature of text.
 func (p *Private) sign(text string) ([]byte, error) {
 	if k, ok := p.signer.(ed25519.PrivateKey); ok {
 		return ed25519.Sign(k, []byte(text)), nil
 	}
 	digest := sha256.Sum256([]byte(text))
-	der, err := p.signer.Sign(nil, digest[:], crypto.SHA256) // without a reader: RFC 6979
+	der, err := p.signer.Sign(nil, digest[:], crypto.SHA256) // a nil reader selects RFC 6979
 	if err != nil {
 		return nil, fmt.Errorf("token: sign: %w", err)
 	}
 	return decodeDER(der), nil
 }
 
-// The field and the d of edwards25519: RFC 7748, section 4.1.
+// The field prime p and the curve constant d of edwards25519, in decimal (RFC 7748, section 4.1).
 const (
 	fieldPrimeDecimal = "57896044618658097711785492504343953926634992332820282019728792003956564819949"
 	curveDDecimal     = "37095705934669439343138083508754565189542113879843219016388785533085940283555"
 )
 
-// validEd25519 says whether public is the one encoding of a point of edwards25519 whose order is not 1, 2, 4 or 8.
-// Under a key of such an order there are signatures that hold for any text; crypto/ed25519 does not mind.
+// validEd25519 reports whether public is the canonical encoding of an edwards25519 point whose
+// order is not 1, 2, 4 or 8. A key with such a small order has signatures that are valid for any
+// message, and crypto/ed25519 does not reject it.
 func validEd25519(public []byte) bool {
 	if len(public) != ed25519.PublicKeySize {
 		return false
@@ -234,22 +240,23 @@ func validEd25519(public []byte) bool {
 
 	bytes := slices.Clone(public)
 	slices.Reverse(bytes)
-	bytes[0] &= 0x7f // the sign of x
+	bytes[0] &= 0x7f // clear the sign bit of x
 	y := new(big.Int).SetBytes(bytes)
 	if y.Cmp(p) >= 0 {
 		return false
 	}
-	// The curve is -x² + y² = 1 + d x² y²; what follows needs x² only.
+	// The curve is -x² + y² = 1 + d x² y². The remaining checks need only x², not x.
 	square := func(n *big.Int) *big.Int { return mod(new(big.Int).Mul(n, n)) }
 	xSquared := func(yy *big.Int) *big.Int {
 		return divide(new(big.Int).Sub(yy, one), new(big.Int).Add(one, new(big.Int).Mul(d, yy)))
 	}
 	yy := square(y)
 	xx := xSquared(yy)
+	// The point is on the curve only if x² has a square root.
 	if big.Jacobi(xx, p) < 0 {
 		return false
 	}
-	for range 3 { // double: y is (y² + x²) / (1 - d x² y²)
+	for range 3 { // double the point: y = (y² + x²) / (1 - d x² y²)
 		dxxyy := mod(new(big.Int).Mul(d, new(big.Int).Mul(xx, yy)))
 		y = divide(new(big.Int).Add(yy, xx), new(big.Int).Sub(one, dxxyy))
 		yy = square(y)

@@ -16,10 +16,10 @@ const (
 	maxSetKeys  = 64
 )
 
-// Set is a JWK Set (RFC 7517): public keys with different ids, at most 64.
+// Set is a JWK Set (RFC 7517) of at most 64 public keys with distinct IDs.
 type Set []*Key
 
-// Find returns the key with an id, or nil.
+// Find returns the key with the given ID, or nil.
 func (s Set) Find(kid string) *Key {
 	for _, k := range s {
 		if k.ID == kid {
@@ -29,7 +29,7 @@ func (s Set) Find(kid string) *Key {
 	return nil
 }
 
-// jwk is a key as Encode writes it: RFC 7518, section 6.2, and RFC 8037, section 2.
+// jwk is the JSON form of a key (RFC 7518, section 6.2, and RFC 8037, section 2).
 type jwk struct {
 	Kty string `json:"kty"`
 	Crv string `json:"crv"`
@@ -40,7 +40,8 @@ type jwk struct {
 	Use string `json:"use"`
 }
 
-// Encode writes the set as JSON, in its order. What ParseSet would refuse is an error.
+// Encode returns the set as JSON, with the keys in order. It fails if ParseSet would reject the
+// result.
 func (s Set) Encode() ([]byte, error) {
 	jwks := make([]jwk, len(s))
 	for i, k := range s {
@@ -62,12 +63,16 @@ func (s Set) Encode() ([]byte, error) {
 	return text, err
 }
 
-// ParseSet reads a JWK Set of at most 64 KiB with the strictness of Verify. Keys for anything but verifying ES256 and
-// EdDSA are skipped: another kty, crv or alg, a use other than sig, key_ops without verify. The whole set is refused
-// if it is not JSON of this shape, if it has over 64 keys, if any key in it shows a private part (d or, of a
-// symmetric one, k), or if one that is to be used has an alg that its kty and crv contradict, coordinates that are no
-// point of the curve or one of small order, no kid, one that is not 1 to 64 visible ASCII characters, or one that
-// another has.
+// ParseSet parses a JWK Set of at most 64 KiB, with the same strict JSON rules as Verify. It skips
+// keys that are not for verifying ES256 or EdDSA: those with another kty, crv or alg, a use other
+// than "sig", or key_ops without "verify".
+//
+// It rejects the entire set if the set is malformed, has more than 64 keys, or contains private key
+// material (d, or k in a symmetric key). It also does so if a key that is not skipped has:
+//
+//   - an alg that contradicts its kty and crv
+//   - coordinates that are not on the curve, or a point of small order
+//   - a kid that is missing, duplicated, or not 1 to 64 visible ASCII characters
 func ParseSet(text []byte) (Set, error) {
 	if len(text) > maxSetBytes {
 		return nil, fmt.Errorf("token: the key set has %d bytes, want at most %d", len(text), maxSetBytes)
@@ -105,9 +110,9 @@ func ParseSet(text []byte) (Set, error) {
 
 var knownJWKMembers = []string{"kty", "use", "key_ops", "alg", "kid", "crv", "x", "y", "d", "k"}
 
-// readKey reads a JWK; nil if it is one to skip.
+// readKey reads a JWK. It returns nil for a key that should be skipped.
 func (s *scanner) readKey() (*Key, error) {
-	const notAString = "\x00" // stands for a value that is no string, and is no value of any member
+	const notAString = "\x00" // placeholder that is not a valid value of any member
 	members := map[string]string{}
 	skip := false
 	err := s.readObject(knownJWKMembers, func(name string) (err error) {
@@ -151,7 +156,7 @@ func (s *scanner) readKey() (*Key, error) {
 	return k, nil
 }
 
-// algForKeyType returns what a kind of key is for, "" if for nothing here.
+// algForKeyType returns the algorithm for a key type and curve, or "" if they are not supported.
 func algForKeyType(kty, crv string) Alg {
 	switch {
 	case kty == "EC" && crv == "P-256":
@@ -162,7 +167,7 @@ func algForKeyType(kty, crv string) Alg {
 	return ""
 }
 
-// keyFromCoordinates returns the key with these coordinates.
+// keyFromCoordinates returns the key with the given base64url coordinates.
 func keyFromCoordinates(alg Alg, x, y string) (*Key, error) {
 	xBytes, err := decode(x)
 	if err != nil || len(xBytes) != coordinateBytes {

@@ -155,7 +155,7 @@ func TestSetRoundTrip(t *testing.T) {
 	}
 }
 
-// RFC 8037, appendix A.1, A.3 and A.4: the key, its thumbprint, and a signature that it made.
+// The key, thumbprint and signature are from RFC 8037, appendixes A.1, A.3 and A.4.
 func TestEd25519Vector(t *testing.T) {
 	seed, err := hex.DecodeString("9d61b19deffd5a60ba844af492ec2cc44449c5697b326919703bac031cae7f60")
 	if err != nil {
@@ -178,7 +178,7 @@ func TestEd25519Vector(t *testing.T) {
 	}
 }
 
-// RFC 7515, appendix A.3: a signature of ES256 that somebody else made.
+// The key and the ES256 signature are from RFC 7515, appendix A.3.
 func TestES256Vector(t *testing.T) {
 	set, err := ParseSet([]byte(keySetJSON(`{"kty":"EC","crv":"P-256","kid":"a3",` +
 		`"x":"f83OJ3D2xF1Bg8vub9tLe1gHMzV76e8Tus9uPHvRVEU",` +
@@ -250,8 +250,8 @@ func TestGenerate(t *testing.T) {
 	}
 }
 
-// Every point of small order, every spelling of y beyond the field, and random bytes that are on no curve are
-// refused; and crypto/ed25519 takes what they sign, which is why.
+// Points of small order, noncanonical encodings of y and points off the curve must be rejected. The
+// test also shows why: crypto/ed25519 accepts a forged signature for a key of small order.
 func TestInvalidEd25519PointsAreRejected(t *testing.T) {
 	p, _ := new(big.Int).SetString(fieldPrimeDecimal, 10)
 	encodePoint := func(y *big.Int, sign byte) []byte {
@@ -260,6 +260,7 @@ func TestInvalidEd25519PointsAreRejected(t *testing.T) {
 		slices.Reverse(b)
 		return b
 	}
+	// These two points have order 8.
 	y8a, _ := hex.DecodeString("c7176a703d4dd84fba3c0b760d10670f2a2053fa2c39ccc64ec7fd7792ac037a")
 	y8b, _ := hex.DecodeString("26e8958fc2b227b045c3f489f2ef98f0d5dfac05d3c63339b13802886d53fc05")
 	bad := [][]byte{y8a, y8b}
@@ -278,7 +279,7 @@ func TestInvalidEd25519PointsAreRejected(t *testing.T) {
 		}
 	}
 	validSmallYs := 0
-	for k := range int64(19) { // what can be spelled as y and as y + p
+	for k := range int64(19) { // only y < 19 can also be encoded as y + p
 		if validEd25519(encodePoint(big.NewInt(k), 0)) {
 			validSmallYs++
 		}
@@ -330,7 +331,8 @@ func TestNewKeyRejectsInvalidKeys(t *testing.T) {
 	}
 }
 
-// FuzzSet: what ParseSet takes, encoding/json takes; its keys are as there; and it survives Encode.
+// FuzzSet checks that encoding/json finds the same keys in any set that ParseSet accepts, and that
+// the set survives a round trip through Encode.
 func FuzzSet(f *testing.F) {
 	f.Add(keySetJSON(rfcEC))
 	f.Add(keySetJSON(rfcEC, rfcOKP, `{"kty":"RSA"}`))

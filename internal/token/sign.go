@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// Sign returns the token that says c. Every text of it that Verify would refuse is an error, and so is a token over 8
-// KiB or one that expires before it is issued. Times become whole seconds, so as to say less than c, never more.
+// Sign returns an access token with the claims c. It fails if Verify would reject one of the
+// strings, if the token exceeds 8 KiB, or if it does not expire after it is issued. Times are
+// rounded to whole seconds so that exp is never later and nbf never earlier than in c.
 func (p *Private) Sign(c Claims) (string, error) {
 	payload, err := c.encode()
 	if err != nil {
@@ -26,8 +27,8 @@ func (p *Private) Sign(c Claims) (string, error) {
 	return token, nil
 }
 
-// SignAs returns a JWT of a type with these claims, which are JSON. Verify takes those of Sign alone. The same claims always give the same
-// token.
+// SignAs returns a JWT with the given typ and JSON claims. The same claims always produce the same
+// token. Use Sign to create a token that Verify accepts.
 func (p *Private) SignAs(typ string, claims []byte) (string, error) {
 	header := fmt.Sprintf(`{"alg":"%s","kid":"%s","typ":"%s"}`, p.key.Alg, p.key.ID, typ) // the kid is base64url
 	text := base64url.EncodeToString([]byte(header)) + "." + base64url.EncodeToString(claims)
@@ -45,7 +46,7 @@ func (c *Claims) encode() ([]byte, error) {
 	}
 	out := struct {
 		Iss    string   `json:"iss"`
-		Aud    any      `json:"aud"` // a string if it is one
+		Aud    any      `json:"aud"` // a string if there is only one audience
 		Sub    string   `json:"sub"`
 		Client string   `json:"client_id,omitempty"`
 		Sid    string   `json:"sid,omitempty"`

@@ -49,18 +49,17 @@ import (
 	"unicode/utf8"
 )
 
-// Limits of what Verify takes and Sign makes.
+// Limits on the tokens that Verify accepts and Sign creates.
 const (
 	maxTokenBytes = 8 << 10
-	maxClaimBytes = 512 // of each text among the claims
+	maxClaimBytes = 512 // per string in the claims
 	maxKidBytes   = 64
 	maxAudiences  = 16
 	maxScopes     = 64
 	maxGroups     = 64
 )
 
-// What is wrong with a token. The errors of Verify and Peek wrap one of them and say more; none has the token's text
-// in it.
+// Errors from Verify and Peek wrap one of these and add details. They never contain the token.
 var (
 	ErrMalformed  = errors.New("token: malformed")
 	ErrHeader     = errors.New("token: invalid header")
@@ -73,7 +72,7 @@ var (
 	ErrAudience   = errors.New("token: wrong audience")
 )
 
-// Alg is how a key signs, as JWS says it.
+// Alg is the JWS name of a signature algorithm.
 type Alg string
 
 // The algorithms.
@@ -82,15 +81,16 @@ const (
 	EdDSA Alg = "EdDSA" // Ed25519
 )
 
-// Claims is what a token says. What Verify returned is shared when a cache is involved: read it only.
+// Claims holds the claims of a token. Do not modify verified claims, because a cache may share
+// them.
 type Claims struct {
 	Issuer   string   // iss
 	Audience []string // aud, in the token's order; at least one
-	Subject  string   // sub: the user or, of client credentials, the client
+	Subject  string   // sub: the user, or the client in the client credentials grant
 	ID       string   // jti
 	Session  string   // sid; "" if there is none
 	Client   string   // client_id; "" if there is none
-	Scope    []string // scope, without the spaces between
+	Scope    []string // scope, split at spaces
 	Groups   []string // groups
 	Actor    string   // sub of act (RFC 8693, section 4.1); only a token for an upstream has one
 
@@ -99,7 +99,7 @@ type Claims struct {
 	NotBefore time.Time // nbf; zero if there is none; Sign rounds it up to a second
 }
 
-// Has says whether scope is one of the token's.
+// Has reports whether the token includes scope.
 func (c *Claims) Has(scope string) bool { return slices.Contains(c.Scope, scope) }
 
 // LimitedAudience is the audience of a limited API key's token. A verifier that does not know about
@@ -109,15 +109,16 @@ const LimitedAudience = "dongne:limited"
 // Limited reports whether the token stands for an API key that is limited to its scope.
 func (c *Claims) Limited() bool { return slices.Contains(c.Audience, LimitedAudience) }
 
-// Expect is what a verifier takes.
+// Expect holds the requirements for a token's claims.
 type Expect struct {
-	Issuer   string        // iss must be this; an empty one matches nothing
-	Audience string        // aud must have this; an empty one matches nothing
-	Skew     time.Duration // how far in the future iat and nbf may lie: the issuer's clock may be ahead of ours
-	Limited  bool          // LimitedAudience is accepted in place of Audience
+	Issuer   string // required iss; if empty, no token matches
+	Audience string // required entry in aud; if empty, no token matches
+	// How far in the future iat and nbf may be, since the issuer's clock may be ahead.
+	Skew    time.Duration
+	Limited bool // LimitedAudience is accepted in place of Audience
 }
 
-// checkClaims compares claims with what is expected at the time now.
+// checkClaims checks the issuer and the audience, and that the token is valid at the time now.
 func (e Expect) checkClaims(c *Claims, now time.Time) error {
 	forUs := slices.Contains(c.Audience, e.Audience) || e.Limited && c.Limited()
 	switch {
@@ -129,8 +130,8 @@ func (e Expect) checkClaims(c *Claims, now time.Time) error {
 	return c.At(now, e.Skew)
 }
 
-// At says whether the token is good at the time now, as far as times are concerned: nil, ErrExpired or ErrNotYet.
-// skew is that of Expect.
+// At checks only the token's times. It returns nil if the token is valid at now, and otherwise
+// wraps ErrExpired or ErrNotYet. See Expect.Skew for skew.
 func (c *Claims) At(now time.Time, skew time.Duration) error {
 	latestStart := now.Add(skew)
 	switch {
@@ -144,7 +145,8 @@ func (c *Claims) At(now time.Time, skew time.Duration) error {
 	return nil
 }
 
-// checkFormat returns what is wrong with claims apart from anybody's expectations.
+// checkFormat checks that the required claims are present and that all strings and lists are well
+// formed.
 func (c *Claims) checkFormat() error {
 	err := cmp.Or(checkText("iss", c.Issuer), checkText("sub", c.Subject), checkText("jti", c.ID),
 		checkOptional("sid", c.Session), checkOptional("client_id", c.Client), checkOptional("act", c.Actor))
@@ -179,8 +181,8 @@ func checkList(name string, values []string, maxValues int, check func(name, val
 	return nil
 }
 
-// checkText takes 1 to maxClaimBytes bytes of UTF-8 without control characters: such a text goes into headers and log
-// lines.
+// checkText requires 1 to maxClaimBytes bytes of UTF-8 without control characters, because claims
+// end up in headers and log lines.
 func checkText(name, s string) error {
 	if s == "" || len(s) > maxClaimBytes {
 		return fmt.Errorf("%s has %d bytes, want 1 to %d", name, len(s), maxClaimBytes)
@@ -191,7 +193,7 @@ func checkText(name, s string) error {
 	return nil
 }
 
-// checkScope takes a scope-token of RFC 6749, appendix A.4.
+// checkScope requires a scope-token as defined in RFC 6749, appendix A.4.
 func checkScope(name, s string) error {
 	bad := func(r rune) bool { return r <= ' ' || r > '~' || r == '"' || r == '\\' }
 	if s == "" || len(s) > maxClaimBytes || strings.ContainsFunc(s, bad) {
@@ -202,7 +204,7 @@ func checkScope(name, s string) error {
 	return nil
 }
 
-// checkKid takes 1 to maxKidBytes visible ASCII characters.
+// checkKid requires 1 to maxKidBytes visible ASCII characters.
 func checkKid(kid string) error {
 	if kid == "" || len(kid) > maxKidBytes || strings.ContainsFunc(kid, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return fmt.Errorf("kid must be 1 to %d visible ASCII characters", maxKidBytes)

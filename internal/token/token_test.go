@@ -37,7 +37,7 @@ func exampleClaims() Claims {
 	}
 }
 
-// generate draws a key from a seed.
+// generate returns a deterministic key for seed.
 func generate(t testing.TB, alg Alg, seed byte) *Private {
 	t.Helper()
 	p, err := Generate(alg, rand.NewChaCha8([32]byte{seed}))
@@ -58,7 +58,7 @@ func sign(t testing.TB, p *Private, c Claims) string {
 
 func b64(s string) string { return base64.RawURLEncoding.EncodeToString([]byte(s)) }
 
-// signRaw makes a token of any header and payload, well signed.
+// signRaw returns a correctly signed token with an arbitrary header and payload.
 func signRaw(t testing.TB, p *Private, header, payload string) string {
 	t.Helper()
 	text := b64(header) + "." + b64(payload)
@@ -69,7 +69,7 @@ func signRaw(t testing.TB, p *Private, header, payload string) string {
 	return text + "." + base64.RawURLEncoding.EncodeToString(signature)
 }
 
-// decodeParts returns the JSON of a token.
+// decodeParts returns a token's header and payload as JSON.
 func decodeParts(t testing.TB, raw string) (header, payload string) {
 	t.Helper()
 	p, headerJSON, err := splitToken(raw, maxTokenBytes)
@@ -104,8 +104,8 @@ func TestSignVerify(t *testing.T) {
 	})
 }
 
-// Each row changes the text of a token's header or claims, and the token is signed again: so nothing but the change can
-// be what is wrong with it.
+// Each case edits the header or the claims of a valid token and signs it again, so only the edit
+// can cause an error. In from and to, % stands for the key's algorithm and ^ for the other one.
 func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 	const deep = `{"a":{"a":{"a":{"a":{"a":{"a":{"a":{"a":1}}}}}}}}`
 	long := strings.Repeat("x", maxClaimBytes+1)
@@ -115,8 +115,8 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 		name     string
 		header   bool // change the header, not the payload
 		from, to string
-		want     error  // nil: good
-		wantText string // in the error
+		want     error  // nil if the token is valid
+		wantText string // a substring of the error
 	}{
 		{"nothing", false, `"sub"`, `"sub"`, nil, ""},
 		{"white space", false, `"sub":`, "\r\n\t \"sub\" : ", nil, ""},
@@ -289,7 +289,7 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 	})
 }
 
-// isKeyAlgMismatch says whether an error is about a good alg under a key of another.
+// isKeyAlgMismatch reports whether err is about a supported alg that does not match the key.
 func isKeyAlgMismatch(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "but the key is for")
 }
@@ -318,7 +318,7 @@ func wantError(t *testing.T, name string, c *Claims, err, want error, text strin
 	}
 }
 
-// What can be done to a token's text without a key.
+// These edits are possible without the private key.
 func TestVerifyRejectsTamperedTokens(t *testing.T) {
 	forEachAlg(t, func(t *testing.T, p *Private) {
 		good := sign(t, p, exampleClaims())
@@ -404,7 +404,7 @@ func TestVerifyRequiresMatchingKey(t *testing.T) {
 	}
 }
 
-// r and s at and beyond the ends of their range; and (r, n-s), which holds.
+// The cases put r and s at and beyond the ends of their range. Only (r, s) and (r, n-s) are valid.
 func TestES256SignatureBounds(t *testing.T) {
 	p := generate(t, ES256, 1)
 	raw := sign(t, p, exampleClaims())
@@ -456,7 +456,7 @@ func TestBitFlipsAndTruncationAreRejected(t *testing.T) {
 	})
 }
 
-// TestValidityPeriodIsExact walks over the borders of a token's life a nanosecond at a time.
+// The cases are one nanosecond apart, on both sides of nbf and exp.
 func TestValidityPeriodIsExact(t *testing.T) {
 	p := generate(t, EdDSA, 1)
 	c := exampleClaims()
@@ -507,7 +507,7 @@ func TestSignRejectsInvalidClaims(t *testing.T) {
 	}
 }
 
-// genClaims draws claims that can be signed, in whole seconds.
+// genClaims generates valid claims with times in whole seconds.
 func genClaims(t *rapid.T) Claims {
 	text := rapid.StringOfN(rapid.RuneFrom([]rune("aZ09 \"\\/<>&'é\u2028\U0001F600{}[]:,.")), 1, 20, maxClaimBytes)
 	scope := rapid.StringMatching(`[!#-\[\]-~]{1,12}`)
@@ -563,7 +563,7 @@ func TestRandomClaimsRoundTrip(t *testing.T) {
 	})
 }
 
-// Broken seconds are signed so that a token says less than was asked.
+// Rounding must never make a token valid earlier or longer than requested.
 func TestSignRoundsToWholeSeconds(t *testing.T) {
 	p, c := generate(t, ES256, 1), exampleClaims()
 	c.Issued, c.NotBefore, c.Expires = c.Issued.Add(500), c.Issued.Add(500), c.Expires.Add(-500)
@@ -577,7 +577,8 @@ func TestSignRoundsToWholeSeconds(t *testing.T) {
 	}
 }
 
-// FuzzVerify is differential: what is accepted means the same to encoding/json and encoding/base64.
+// FuzzVerify checks that encoding/json finds the same header and claims in any token that Verify
+// accepts.
 func FuzzVerify(f *testing.F) {
 	p := generate(f, ES256, 1)
 	header, payload := decodeParts(f, sign(f, p, exampleClaims()))
@@ -643,7 +644,7 @@ func jsonClaims(t *testing.T, payload string) Claims {
 	return c
 }
 
-// mustParseDate is parseDate, which TestParseDateRoundsUp checks.
+// mustParseDate can rely on parseDate, because TestParseDateRoundsUp tests it separately.
 func mustParseDate(t *testing.T, number json.Number) time.Time {
 	date, err := parseDate(string(number))
 	if err != nil {
@@ -652,7 +653,7 @@ func mustParseDate(t *testing.T, number json.Number) time.Time {
 	return date
 }
 
-// TestParseDateRoundsUp writes a time with three digits below the nanosecond, and with its point moved.
+// Each time is written as whole seconds, and with picosecond precision in exponent notation.
 func TestParseDateRoundsUp(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		seconds := rapid.Int64Range(1, 2*maxUnixSeconds).Draw(t, "seconds")
@@ -672,7 +673,8 @@ func TestParseDateRoundsUp(t *testing.T) {
 	})
 }
 
-// FuzzScan: whatever the scanner takes, encoding/json takes, and finds the same strings in it.
+// FuzzScan checks that encoding/json accepts all input that the scanner accepts, and finds the same
+// strings in it.
 func FuzzScan(f *testing.F) {
 	for _, s := range []string{
 		`{}`, `{"a":"b"}`, `{"a":1,"\u0061":2}`, "{\"\x00\":1}",
@@ -709,7 +711,8 @@ func FuzzScan(f *testing.F) {
 	})
 }
 
-// FuzzRaw: no text but the signed one is accepted, and none makes Verify or Peek panic.
+// FuzzRaw checks that only the signed tokens are accepted, and that no input makes Verify or Peek
+// panic.
 func FuzzRaw(f *testing.F) {
 	es, ed := generate(f, ES256, 1), generate(f, EdDSA, 1)
 	good := []string{sign(f, es, exampleClaims()), sign(f, ed, exampleClaims())}
@@ -728,7 +731,8 @@ func FuzzRaw(f *testing.F) {
 	})
 }
 
-// differsOnlyInS says whether raw is good with (r, n-s).
+// differsOnlyInS reports whether raw equals the ES256 token good except for s, as in the equivalent
+// signature (r, n-s).
 func differsOnlyInS(raw, good string) bool {
 	cut := len(good) - base64.RawURLEncoding.EncodedLen(32)
 	return len(raw) == len(good) && raw[:cut-1] == good[:cut-1]

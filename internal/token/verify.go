@@ -9,23 +9,24 @@ import (
 	"time"
 )
 
-// base64url refuses padding and bits that are set but not used, but skips CR and LF.
+// base64url rejects padding and nonzero trailing bits, but it skips CR and LF.
 var base64url = base64.RawURLEncoding.Strict()
 
-// decode returns the bytes of canonical base64url without padding.
+// decode decodes canonical, unpadded base64url.
 func decode(s string) ([]byte, error) {
 	out, err := base64url.DecodeString(s)
-	if err != nil || base64url.EncodedLen(len(out)) != len(s) { // it has skipped CR or LF
+	// The lengths differ if CR or LF was skipped.
+	if err != nil || base64url.EncodedLen(len(out)) != len(s) {
 		return nil, fmt.Errorf("the %d bytes are not canonical base64url", len(s))
 	}
 	return out, nil
 }
 
-// parsedToken is a token that was taken apart, and of which nothing but the form is known to be right.
+// parsedToken is a token that has been split and decoded, but not verified.
 type parsedToken struct {
 	alg       Alg
 	kid       string
-	signed    string // the bytes that the signature is for
+	signed    string // the signing input: header and payload, still encoded
 	payload   []byte // JSON
 	signature []byte
 }
@@ -34,7 +35,7 @@ func malformed(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{ErrMalformed}, args...)...)
 }
 
-// splitToken takes a token of at most maxBytes apart, and decodes its three parts.
+// splitToken decodes the three parts of a token. It fails if the token is longer than maxBytes.
 func splitToken(raw string, maxBytes int) (p *parsedToken, header []byte, err error) {
 	if len(raw) > maxBytes {
 		return nil, nil, malformed("%d bytes, want at most %d", len(raw), maxBytes)
@@ -58,7 +59,7 @@ func splitToken(raw string, maxBytes int) (p *parsedToken, header []byte, err er
 	return &parsedToken{signed: raw[:last], payload: payload, signature: signature}, header, nil
 }
 
-// parse splits a token of auth and checks its header.
+// parse splits a token issued by auth and checks its header.
 func parse(raw string) (*parsedToken, error) {
 	p, header, err := splitToken(raw, maxTokenBytes)
 	if err != nil {
@@ -80,7 +81,7 @@ func (p *parsedToken) verifySignature(keys func(kid string) *Key) error {
 	return key.verify(p.signed, p.signature)
 }
 
-// claims returns the claims of a token of auth if they are as expected at the time now.
+// claims parses the claims of a token issued by auth, and checks them against expect.
 func (p *parsedToken) claims(expect Expect, now time.Time) (*Claims, error) {
 	c, err := readClaims(string(p.payload))
 	if err == nil {
@@ -92,7 +93,7 @@ func (p *parsedToken) claims(expect Expect, now time.Time) (*Claims, error) {
 	return c, nil
 }
 
-// forbiddenHeaderMembers would bring their own key or change what the rest means.
+// forbiddenHeaderMembers would let a token supply its own key or change how it is interpreted.
 var forbiddenHeaderMembers = []string{"jwk", "jku", "x5u", "x5c", "crit", "b64", "zip"}
 
 var knownHeaderMembers = append([]string{"alg", "kid", "typ"}, forbiddenHeaderMembers...)
@@ -136,7 +137,8 @@ func (p *parsedToken) readHeader(text string) error {
 
 var knownClaims = []string{"iss", "aud", "sub", "jti", "sid", "client_id", "scope", "groups", "act", "iat", "exp", "nbf"}
 
-// readClaims reads and checks the claims, whoever they are from and for.
+// readClaims parses the claims and checks their format. It does not compare the issuer, audience or
+// times with anything.
 func readClaims(text string) (*Claims, error) {
 	c := &Claims{}
 	err := scanObject(text, knownClaims, func(s *scanner, name string) error { return s.readClaim(c, name) })
@@ -155,7 +157,8 @@ func readClaims(text string) (*Claims, error) {
 	return c, nil
 }
 
-// readClaim reads the value of one claim. A claim that is there has the right type, and is not null or empty.
+// readClaim reads the value of one claim into c. It rejects a known claim that has the wrong type,
+// or is null or an empty string.
 func (s *scanner) readClaim(c *Claims, name string) (err error) {
 	switch name {
 	case "iss":
@@ -232,9 +235,9 @@ func (s *scanner) readDate(into *time.Time) error {
 	return err
 }
 
-// Peek returns the kid of a token after every check of Verify but that of the signature, at the time now: so that who
-// has not got this key can decide whether it is worth fetching. The claims may be anybody's. The errors are those of
-// Verify.
+// Peek runs all of Verify's checks except the signature check, and returns the token's kid. A
+// caller that does not have the key can use it to decide whether to fetch the key set. The token
+// may still be forged. Peek returns the same errors as Verify.
 func Peek(raw string, expect Expect, now time.Time) (kid string, err error) {
 	p, err := parse(raw)
 	if err != nil {
@@ -246,11 +249,12 @@ func Peek(raw string, expect Expect, now time.Time) (kid string, err error) {
 	return p.kid, nil
 }
 
-// Verify returns the claims of a token that was signed with one of the keys and is as expected at the time now. keys
-// returns the key with a kid, or nil. The error wraps one of the Err variables: first ErrMalformed, ErrHeader and
-// ErrAlgorithm, for the form and the header; then ErrUnknownKey, ErrAlgorithm again if the key is of another, and
-// ErrSignature; then, of a token that was signed, ErrMalformed, ErrIssuer, ErrAudience, ErrExpired and ErrNotYet for
-// its claims.
+// Verify checks a token's signature and claims at the time now, and returns the claims. keys
+// returns the key with a given kid, or nil. The error wraps the first of these that applies:
+//
+//   - ErrMalformed, ErrHeader or ErrAlgorithm, for the encoding and the header
+//   - ErrUnknownKey, ErrAlgorithm (if the key is for another algorithm) or ErrSignature
+//   - ErrMalformed, ErrIssuer, ErrAudience, ErrExpired or ErrNotYet, for the claims
 func Verify(raw string, keys func(kid string) *Key, expect Expect, now time.Time) (*Claims, error) {
 	p, err := parse(raw)
 	if err != nil {
