@@ -54,15 +54,15 @@ const (
 func TestForeignReadsUserAndPermissions(t *testing.T) {
 	keys, err := ParseForeignSet([]byte(`{"keys":[` + rsaJWK(`,"kid":"k1","use":"sig","x5c":["MIIC"]`) + `]}`))
 	if err != nil || len(keys) != 1 {
-		t.Fatalf("%d keys, %v", len(keys), err)
+		t.Fatalf("ParseForeignSet = %d keys, %v; want 1 key", len(keys), err)
 	}
 	for _, test := range []struct {
 		name, groups, claims, user string
 		permissions                []string
 	}{
-		{"Keycloak, of the realm", "realm_access.roles", `"aud":["account","dongne"],"sub":"71f150d0-41f6","typ":"Bearer","azp":"shop",
+		{"Keycloak realm roles", "realm_access.roles", `"aud":["account","dongne"],"sub":"71f150d0-41f6","typ":"Bearer","azp":"shop",
 			"realm_access":{"roles":["pay:write","offline_access"]},"scope":"email profile"`, "71f150d0-41f6", []string{"offline_access", "pay:write"}},
-		{"Keycloak, of a client with dots", "resource_access.dongne.example.roles", `"aud":"dongne","sub":"a",
+		{"Keycloak roles of a client with dots in its name", "resource_access.dongne.example.roles", `"aud":"dongne","sub":"a",
 			"resource_access":{"dongne.example":{"roles":["admin"]},"account":{"roles":["view-profile"]}}`, "a", []string{"admin"}},
 		{"Auth0", "https://dongne.example/roles,permissions", `"aud":["dongne","https://x.auth0.com/userinfo"],"sub":"auth0|5f7c","azp":"c",
 			"https://dongne.example/roles":["logs:read"],"permissions":["pay:read"],"scope":"openid admin"`, "auth0.7C5f7c", []string{"logs:read", "pay:read"}},
@@ -70,21 +70,21 @@ func TestForeignReadsUserAndPermissions(t *testing.T) {
 			"scp":"pay:read logs:read","roles":["admin","Domain Users"]`, "2am_-CVY", []string{"admin", "logs:read", "pay:read"}},
 		{"Zitadel", "urn:zitadel:iam:org:project:roles", `"aud":"dongne","sub":"1",
 			"urn:zitadel:iam:org:project:roles":{"admin":{"2":"x.example"}}`, "1", []string{"admin"}},
-		{"nothing to find", "groups", `"aud":"dongne","sub":"1","scope":"admin"`, "1", nil},
+		{"groups claim missing", "groups", `"aud":"dongne","sub":"1","scope":"admin"`, "1", nil},
 	} {
 		f := &Foreign{Groups: strings.Split(test.groups, ",")}
 		raw := foreignSign(t, foreignHeader, `{"iss":"https://x.example/",`+foreignTimes+`,`+test.claims+`}`)
 		expect := Expect{Issuer: "https://x.example/", Audience: "dongne"}
 		if kid, err := f.Peek(raw, expect, foreignNow); kid != "k1" || err != nil {
-			t.Errorf("%s: Peek: %q, %v", test.name, kid, err)
+			t.Errorf("%s: Peek = %q, %v; want k1", test.name, kid, err)
 		}
 		c, err := f.Verify(raw, keys.Find, expect, foreignNow)
 		if err != nil {
-			t.Errorf("%s: %v", test.name, err)
+			t.Errorf("%s: Verify: %v", test.name, err)
 			continue
 		}
 		if diff := cmp.Diff(test.permissions, c.Scope); diff != "" || c.Subject != test.user {
-			t.Errorf("%s: user %q; rights (-want +got)\n%s", test.name, c.Subject, diff)
+			t.Errorf("%s: user = %q, want %q; permissions (-want +got):\n%s", test.name, c.Subject, test.user, diff)
 		}
 	}
 }
@@ -105,31 +105,31 @@ func TestForeignRejectsInvalidTokens(t *testing.T) {
 	}{
 		{"good", validToken, nil},
 		{"without typ", sign(`{"alg":"RS256","kid":"k1"}`, good), nil},
-		{"another text", strings.Replace(validToken, ".", "."+b64(" ")+"", 1), ErrMalformed},
+		{"corrupt payload", strings.Replace(validToken, ".", "."+b64(" ")+"", 1), ErrMalformed},
 		{"unsigned", b64(`{"alg":"none","kid":"k1"}`) + "." + b64(good) + ".", ErrAlgorithm},
 		{"HMAC under the public key", sign(`{"alg":"HS256","kid":"k1"}`, good), ErrAlgorithm},
 		{"RS512", sign(`{"alg":"RS512","kid":"k1"}`, good), ErrAlgorithm},
 		{"RS256 under a key for ES256", sign(`{"alg":"RS256","kid":"es"}`, good), ErrAlgorithm},
 		{"ES256 under a key for RS256", sign(`{"alg":"ES256","kid":"k1"}`, good), ErrAlgorithm},
-		{"a key of its own", sign(`{"alg":"RS256","kid":"k1","jwk":{}}`, good), ErrHeader},
+		{"embedded key", sign(`{"alg":"RS256","kid":"k1","jwk":{}}`, good), ErrHeader},
 		{"unknown key", sign(`{"alg":"RS256","kid":"k2"}`, good), ErrUnknownKey},
 		{"a signature of other claims", validToken[:strings.IndexByte(validToken, '.')+1] + b64(strings.Replace(good, `"s"`, `"t"`, 1)) + validToken[strings.LastIndexByte(validToken, '.'):], ErrSignature},
-		{"log-out token", sign(`{"alg":"RS256","kid":"k1","typ":"logout+jwt"}`, good), ErrHeader},
+		{"logout token", sign(`{"alg":"RS256","kid":"k1","typ":"logout+jwt"}`, good), ErrHeader},
 		{"ID token of Keycloak", sign(foreignHeader, strings.Replace(good, `{`, `{"typ":"ID",`, 1)), ErrHeader},
 		{"another issuer", sign(foreignHeader, strings.Replace(good, `"i"`, `"j"`, 1)), ErrIssuer},
 		{"another audience", sign(foreignHeader, strings.Replace(good, `"aud":"a"`, `"aud":["b"]`, 1)), ErrAudience},
 		{"no audience", sign(foreignHeader, strings.Replace(good, `"aud":"a",`, ``, 1)), ErrAudience},
 		{"expired", sign(foreignHeader, strings.Replace(good, `1800000300`, `1800000000`, 1)), ErrExpired},
-		{"no end", sign(foreignHeader, `{"iss":"i","aud":"a","sub":"s"}`), ErrMalformed},
-		{"a far end", sign(foreignHeader, strings.Replace(good, `1800000300`, `1e99`, 1)), ErrMalformed},
-		{"nobody", sign(foreignHeader, strings.Replace(good, `"sub":"s",`, ``, 1)), ErrMalformed},
+		{"no exp", sign(foreignHeader, `{"iss":"i","aud":"a","sub":"s"}`), ErrMalformed},
+		{"exp out of range", sign(foreignHeader, strings.Replace(good, `1800000300`, `1e99`, 1)), ErrMalformed},
+		{"no sub", sign(foreignHeader, strings.Replace(good, `"sub":"s",`, ``, 1)), ErrMalformed},
 		{"not yet", sign(foreignHeader, strings.Replace(good, `{`, `{"nbf":1800000200,`, 1)), ErrNotYet},
 		{"an opaque token", "dr_abc", ErrMalformed},
 		{"null", sign("null", "null"), ErrUnknownKey},
 	} {
 		_, err := (&Foreign{}).Verify(test.raw, mixed.Find, Expect{Issuer: "i", Audience: "a"}, foreignNow)
 		if !errors.Is(err, test.want) || test.want == nil && err != nil {
-			t.Errorf("%s: %v, want %v", test.name, err, test.want)
+			t.Errorf("%s: Verify = %v, want %v", test.name, err, test.want)
 		}
 	}
 }
@@ -145,10 +145,10 @@ func TestParseForeignSetSkipsUnusableKeys(t *testing.T) {
 		rsaJWK(`,"kid":"1"`), `{"kty":"RSA","kid":"small","n":"AQAB","e":"AQAB"}`, `{"kty":"oct","kid":"o","k":"AA"}`, `7`,
 		`{"kty":"OKP","crv":"X25519","kid":"x","x":"` + strings.Repeat("A", 43) + `"}`, `{"kty":"EC","crv":"P-384","kid":"384"}`, ec}, ",") + `]}`))
 	if err != nil || len(set) != 2 || set[0].ID != "1" || set[0].Alg != RS256 || set[1].Alg != ES256 {
-		t.Errorf("keys %v, %v", describeKeys(set), err)
+		t.Errorf("ParseForeignSet = %v, %v; want RS256 key 1 and an ES256 key", describeKeys(set), err)
 	}
 	if _, err := ParseForeignSet([]byte("<html>")); err == nil {
-		t.Error("a page counts as a key set")
+		t.Error("ParseForeignSet accepted HTML, want an error")
 	}
 }
 
@@ -165,7 +165,7 @@ func TestUserOfReturnsValidDistinctIDs(t *testing.T) {
 		sub := rapid.OneOf(rapid.String(), rapid.StringMatching(`[A-F0-9.|]{0,9}`))
 		a, b := sub.Draw(t, "a"), sub.Draw(t, "b")
 		if id := UserOf(a); len(id) > maxUserIDBytes || (a != b) != (id != UserOf(b)) {
-			t.Fatalf("%q is %q, %q is %q", a, id, b, UserOf(b))
+			t.Fatalf("UserOf(%q) = %q, UserOf(%q) = %q; want distinct IDs of at most 64 bytes for distinct subjects", a, id, b, UserOf(b))
 		}
 	})
 }
@@ -183,10 +183,10 @@ func FuzzForeign(f *testing.F) {
 		key := &Key{Alg: RS256, Public: &testRSAKey().PublicKey}
 		foreign := &Foreign{Groups: []string{"groups", "a.b"}}
 		if c, err := foreign.Verify(raw, func(string) *Key { return key }, Expect{Issuer: "i", Audience: "a"}, foreignNow); err == nil {
-			t.Errorf("%v passes without a signature", c)
+			t.Errorf("Verify accepted %v without a valid signature", c)
 		}
 		if _, err := foreign.Peek(raw, Expect{Issuer: "i", Audience: "a"}, foreignNow); err == nil && !json.Valid([]byte(payload)) {
-			t.Errorf("%q is read", payload)
+			t.Errorf("Peek accepted the invalid JSON %q", payload)
 		}
 	})
 }

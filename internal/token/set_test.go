@@ -53,13 +53,13 @@ func TestParseSet(t *testing.T) {
 		{"one", keySetJSON(good), "1 ES256", ""},
 		{"both", keySetJSON(rfcOKP, good), "2 EdDSA, 1 ES256", ""},
 		{"another member", `{"x":[{}],"keys":[` + good + `]}`, "1 ES256", ""},
-		{"alg said", change(`"use"`, `"alg":"ES256","use"`), "1 ES256", ""},
+		{"explicit alg", change(`"use"`, `"alg":"ES256","use"`), "1 ES256", ""},
 		{"use missing", change(`"use":"sig",`, ``), "1 ES256", ""},
 		{"key_ops verify", change(`"use"`, `"key_ops":["verify"],"use"`), "1 ES256", ""},
 		{"key_ops sign", change(`"use"`, `"key_ops":["sign"],"use"`), "", ""},
 		{"key_ops empty", change(`"use"`, `"key_ops":[],"use"`), "", ""},
 		{"use enc", change(`"sig"`, `"enc"`), "", ""},
-		{"use of no string", change(`"sig"`, `1`), "", ""},
+		{"use is not a string", change(`"sig"`, `1`), "", ""},
 		{"alg ECDH-ES", change(`"use"`, `"alg":"ECDH-ES","use"`), "", ""},
 		{"RSA", keySetJSON(`{"kty":"RSA","n":"AQAB","e":"AQAB","kid":"r"}`, good), "1 ES256", ""},
 		{"P-384", change(`P-256`, `P-384`), "", ""},
@@ -67,7 +67,7 @@ func TestParseSet(t *testing.T) {
 		{"X25519", keySetJSON(strings.Replace(rfcOKP, "Ed25519", "X25519", 1)), "", ""},
 		{"private RSA", keySetJSON(`{"kty":"RSA","n":"AQAB","e":"AQAB","d":"AQAB"}`), "", `private member "d"`},
 		{"private EC", change(`"use"`, `"d":"870MB6gfuTJ4HtUnUvYMyJpr5eUZNP4Bk43bVdj3eAE","use"`), "", `private member "d"`},
-		{"private, of no use", keySetJSON(`{"kty":"??","d":null}`), "", `private member "d"`},
+		{"private key of unknown type", keySetJSON(`{"kty":"??","d":null}`), "", `private member "d"`},
 		{"symmetric", keySetJSON(`{"kty":"oct","k":"c2VjcmV0"}`), "", `private member "k"`},
 		{"D", change(`"use"`, `"D":"x","use"`), "", "only in case"},
 		{"kid twice", keySetJSON(good, good), "", `duplicate kid "1"`},
@@ -76,16 +76,16 @@ func TestParseSet(t *testing.T) {
 		{"kid with space", change(`"kid":"1"`, `"kid":" 1"`), "", "kid"},
 		{"member twice", change(`"x"`, `"x":"","x"`), "", "duplicate member"},
 		{"Kty", change(`"kty"`, `"Kty":"RSA","kty"`), "", "only in case"},
-		{"alg of another", change(`"use"`, `"alg":"EdDSA","use"`), "", "alg"},
+		{"alg for another key type", change(`"use"`, `"alg":"EdDSA","use"`), "", "alg"},
 		{"P-384 for ES256", change(`"P-256"`, `"P-384","alg":"ES256"`), "", "alg"},
 		{"RSA for ES256", change(`"EC"`, `"RSA","alg":"ES256"`), "", "alg"},
 		{"not on the curve", change(`4Etl`, `4Etm`), "", "not a point"},
-		{"x and y swapped", change(`"x":"MKBC`, `"x":"4KBC`), "", "not a point"},
+		{"x modified", change(`"x":"MKBC`, `"x":"4KBC`), "", "not a point"},
 		{"zeros", change(`MKBCTNIcKUSDii11ySs3526iDZ8AiTo7Tu6KPAqv7D4","y":"4Etl6SRW2YiLUrN5vfvVHuhp7x8PxltmWWlbbM4IFyM`,
 			strings.Repeat("A", 43)+`","y":"`+strings.Repeat("A", 43)), "", "not a point"},
-		{"x of the field's size", change(`MKBCTNIcKUSDii11ySs3526iDZ8AiTo7Tu6KPAqv7D4`,
+		{"x equals the field prime", change(`MKBCTNIcKUSDii11ySs3526iDZ8AiTo7Tu6KPAqv7D4`,
 			b64(string(elliptic.P256().Params().P.Bytes()))), "", "not a point"},
-		{"x with a tail bit", change(`Aqv7D4`, `Aqv7D5`), "", "x is not"},
+		{"x with nonzero trailing bits", change(`Aqv7D4`, `Aqv7D5`), "", "x is not"},
 		{"x padded", change(`Aqv7D4`, `Aqv7D4=`), "", "x is not"},
 		{"x short", change(`MKBC`, ``), "", "x is not"},
 		{"x missing", change(`"x"`, `"xx"`), "", "x is not"},
@@ -98,8 +98,8 @@ func TestParseSet(t *testing.T) {
 		{"array", `[]`, "", "want"},
 		{"HTML", `<html>`, "", "want"},
 		{"empty", ``, "", "want"},
-		{"data behind", `{"keys":[]} {}`, "", "data after"},
-		{"a key of no object", keySetJSON(`1`), "", "want"},
+		{"trailing data", `{"keys":[]} {}`, "", "data after"},
+		{"key is not an object", keySetJSON(`1`), "", "want"},
 		{"65 keys", keySetJSON(strings.Split(strings.Repeat(`{},`, 64)+`{}`, ",")...), "", "more than 64"},
 		{"64 keys to skip", keySetJSON(strings.Split(strings.Repeat(`{},`, 63)+`{}`, ",")...), "", ""},
 		{"over 64 KiB", `{"keys":[]}` + strings.Repeat(" ", maxSetBytes), "", "at most"},
@@ -133,11 +133,11 @@ func TestSetRoundTrip(t *testing.T) {
 	}
 	for _, k := range got {
 		if k.thumbprint() != k.ID || want.Find(k.ID) == nil {
-			t.Errorf("key %s: thumbprint %s", k.ID, k.thumbprint())
+			t.Errorf("key %s has thumbprint %s, want its ID, which Find must return", k.ID, k.thumbprint())
 		}
 	}
 	if got.Find("") != nil || got.Find(got[0].ID+"x") != nil {
-		t.Error("Find finds what is not there")
+		t.Error("Find returned a key for an unknown ID, want nil")
 	}
 	for name, bad := range map[string]Set{
 		"twice":  {want[0], want[0]},
@@ -146,12 +146,12 @@ func TestSetRoundTrip(t *testing.T) {
 		"nil":    {{ID: "x", Alg: ES256}},
 	} {
 		if text, err := bad.Encode(); err == nil {
-			t.Errorf("%s: Encode = %s", name, text)
+			t.Errorf("%s: Encode = %s, want an error", name, text)
 		}
 	}
 	a, b := want[0], want[2]
 	if a.Equal(b) || a.Equal(&Key{a.ID, a.Alg, b.Public}) || a.Equal(&Key{"x", a.Alg, a.Public}) {
-		t.Error("Equal takes different keys for equal")
+		t.Error("Equal = true for different keys, want false")
 	}
 }
 
@@ -198,7 +198,7 @@ func TestES256Vector(t *testing.T) {
 	}
 	signature[0] ^= 1
 	if err := set[0].verify(text, signature); !errors.Is(err, ErrSignature) {
-		t.Errorf("changed signature: %v", err)
+		t.Errorf("verify with a modified signature = %v, want ErrSignature", err)
 	}
 }
 
@@ -206,7 +206,7 @@ func TestGenerate(t *testing.T) {
 	for _, alg := range []Alg{ES256, EdDSA} {
 		a, b, other := generate(t, alg, 1), generate(t, alg, 1), generate(t, alg, 2)
 		if a.Key().ID != b.Key().ID || a.Key().ID == other.Key().ID {
-			t.Errorf("%s: ids %s, %s, %s", alg, a.Key().ID, b.Key().ID, other.Key().ID)
+			t.Errorf("%s: IDs from seeds 1, 1 and 2 = %s, %s, %s; want only the first two equal", alg, a.Key().ID, b.Key().ID, other.Key().ID)
 		}
 		der, err := a.Marshal()
 		if err != nil {
@@ -217,25 +217,25 @@ func TestGenerate(t *testing.T) {
 			t.Fatal(err)
 		}
 		if c := exampleClaims(); sign(t, reparsed, c) != sign(t, a, c) {
-			t.Errorf("%s: ParsePrivate(Marshal(p)) signs otherwise", alg)
+			t.Errorf("%s: ParsePrivate(Marshal(p)) and p produce different tokens", alg)
 		}
 		if _, err := ParsePrivate(der[:len(der)-1]); err == nil {
-			t.Errorf("%s: ParsePrivate takes a cut key", alg)
+			t.Errorf("%s: ParsePrivate accepted a truncated key", alg)
 		}
 	}
 	if _, err := Generate("RS256", rand.NewChaCha8([32]byte{})); err == nil {
-		t.Error("Generate makes a key for RS256")
+		t.Error("Generate(RS256) succeeded, want an error")
 	}
 	if _, err := Generate(ES256, strings.NewReader("short")); !errors.Is(err, io.ErrUnexpectedEOF) {
-		t.Errorf("Generate from 5 bytes: %v", err)
+		t.Errorf("Generate from 5 bytes = %v, want io.ErrUnexpectedEOF", err)
 	}
 	if _, err := Generate(ES256, bytes.NewReader(make([]byte, 32*maxKeyAttempts))); err == nil {
-		t.Error("Generate takes a scalar of zero")
+		t.Error("Generate accepted a zero scalar")
 	}
 	outOfRange := bytes.NewReader(bytes.Repeat([]byte{0xff}, 32))
 	first, err := Generate(ES256, io.MultiReader(outOfRange, rand.NewChaCha8([32]byte{1})))
 	if err != nil || first.Key().ID != generate(t, ES256, 1).Key().ID {
-		t.Errorf("Generate does not draw again after a scalar beyond n: %v", err)
+		t.Errorf("Generate did not use the next candidate after an out-of-range scalar: %v", err)
 	}
 	k, err := ecdsa.ParseRawPrivateKey(elliptic.P384(), append([]byte{1}, make([]byte, 47)...))
 	if err != nil {
@@ -246,7 +246,7 @@ func TestGenerate(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := ParsePrivate(der); err == nil {
-		t.Error("ParsePrivate takes a key on P-384")
+		t.Error("ParsePrivate accepted a P-384 key")
 	}
 }
 
@@ -275,7 +275,7 @@ func TestInvalidEd25519PointsAreRejected(t *testing.T) {
 	}
 	for _, b := range bad {
 		if k, err := NewKey(ed25519.PublicKey(b)); err == nil {
-			t.Errorf("NewKey(%x) = %v", b, k)
+			t.Errorf("NewKey(%x) = %v, want an error", b, k)
 		}
 	}
 	validSmallYs := 0
@@ -284,16 +284,16 @@ func TestInvalidEd25519PointsAreRejected(t *testing.T) {
 			validSmallYs++
 		}
 		if validEd25519(encodePoint(new(big.Int).Add(p, big.NewInt(k)), 0)) {
-			t.Errorf("y = p + %d is taken", k)
+			t.Errorf("validEd25519 accepted the noncanonical y = p + %d", k)
 		}
 	}
 	if validSmallYs == 0 {
-		t.Error("no y below 19 is a good point: then the other spelling is not tested")
+		t.Error("no y below 19 is a valid point, so noncanonical encodings were not tested")
 	}
 	neutral := ed25519.PublicKey(encodePoint(big.NewInt(1), 0))
 	forged := append(encodePoint(big.NewInt(1), 0), make([]byte, 32)...)
 	if !ed25519.Verify(neutral, []byte("anything"), forged) {
-		t.Error("the forgery under a key of small order does not hold: then what is the check for?")
+		t.Error("crypto/ed25519 rejected the forgery for a key of small order; our check may be unnecessary")
 	}
 	good := 0
 	for i := range 400 {
@@ -304,11 +304,11 @@ func TestInvalidEd25519PointsAreRejected(t *testing.T) {
 		}
 	}
 	if good < 150 || good > 250 {
-		t.Errorf("%d of 400 random texts are points; want about half", good)
+		t.Errorf("%d of 400 random keys are valid points, want about half", good)
 	}
 	for i := range byte(50) {
 		if k := generate(t, EdDSA, i); !validEd25519(k.Key().Public.(ed25519.PublicKey)) {
-			t.Errorf("key %d is refused", i)
+			t.Errorf("validEd25519 rejected generated key %d", i)
 		}
 	}
 }
@@ -326,7 +326,7 @@ func TestNewKeyRejectsInvalidKeys(t *testing.T) {
 		"short":         ed25519.PublicKey("short"),
 	} {
 		if k, err := NewKey(public); err == nil {
-			t.Errorf("%s: NewKey = %v", name, k)
+			t.Errorf("%s: NewKey = %v, want an error", name, k)
 		}
 	}
 }
@@ -345,7 +345,7 @@ func FuzzSet(f *testing.F) {
 		}
 		var want struct{ Keys []map[string]any }
 		if err := json.Unmarshal([]byte(text), &want); err != nil {
-			t.Fatalf("encoding/json refuses %q: %v", text, err)
+			t.Fatalf("ParseSet accepted %q, but encoding/json rejects it: %v", text, err)
 		}
 		for _, k := range got {
 			x, y := k.coordinates()
@@ -359,7 +359,7 @@ func FuzzSet(f *testing.F) {
 		}
 		encoded, err := got.Encode()
 		if err != nil {
-			t.Fatal(fmt.Errorf("Encode of what ParseSet took: %w", err))
+			t.Fatal(fmt.Errorf("Encode of a parsed set: %w", err))
 		}
 		if reparsed, err := ParseSet(encoded); err != nil || describeKeys(reparsed) != describeKeys(got) {
 			t.Fatalf("ParseSet(Encode(%s)) = %s, %v", describeKeys(got), describeKeys(reparsed), err)

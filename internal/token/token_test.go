@@ -99,7 +99,7 @@ func TestSignVerify(t *testing.T) {
 			t.Errorf("Verify(Sign(c)) mismatch (-want +got):\n%s", diff)
 		}
 		if !got.Has("chat") || !got.Has("pay:write") || got.Has("pay") || got.Has("chat pay:write") || got.Has("") {
-			t.Errorf("Has is wrong about %q", got.Scope)
+			t.Errorf("Has must match exactly the entries of %q", got.Scope)
 		}
 	})
 }
@@ -118,7 +118,7 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 		want     error  // nil if the token is valid
 		wantText string // a substring of the error
 	}{
-		{"nothing", false, `"sub"`, `"sub"`, nil, ""},
+		{"unchanged", false, `"sub"`, `"sub"`, nil, ""},
 		{"white space", false, `"sub":`, "\r\n\t \"sub\" : ", nil, ""},
 		{"white space around", false, `}`, "}\r\n", nil, ""},
 		{"unknown claims", false, `"sub"`, `"x":{"y":[1,-2.5e+3,true,false,null,{},[],"\u00e9\/"]},"sub"`, nil, ""},
@@ -129,7 +129,7 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 		{"aud array", false, `"aud":"dongne"`, `"aud":["other","dongne"]`, nil, ""},
 		{"nbf now", false, `"sub"`, `"nbf":1700000060,"sub"`, nil, ""},
 		{"nbf within skew", false, `"sub"`, `"nbf":1700000061,"sub"`, nil, ""},
-		{"exp broken", false, `"exp":1700000300`, `"exp":1700000060.000000001`, nil, ""},
+		{"fractional exp", false, `"exp":1700000300`, `"exp":1700000060.000000001`, nil, ""},
 		{"exp with exponent", false, `"exp":1700000300`, `"exp":17000003E+2`, nil, ""},
 		{"iat with a negative exponent", false, `"iat":1700000000`, `"iat":1700000000000e-3`, nil, ""},
 		{"exp less than a nanosecond away", false, `"exp":1700000300`, `"exp":1700000060.0000000000001`, nil, ""},
@@ -143,7 +143,7 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 		{"alg empty", true, `"alg":"%"`, `"alg":""`, ErrAlgorithm, ""},
 		{"alg missing", true, `"alg":"%",`, ``, ErrAlgorithm, ""},
 		{"alg null", true, `"alg":"%"`, `"alg":null`, ErrMalformed, ""},
-		{"alg in small letters", true, `"alg":"%"`, `"alg":"es256"`, ErrAlgorithm, ""},
+		{"alg in lowercase", true, `"alg":"%"`, `"alg":"es256"`, ErrAlgorithm, ""},
 		{"alg HS256", true, `"alg":"%"`, `"alg":"HS256"`, ErrAlgorithm, ""},
 		{"alg RS256", true, `"alg":"%"`, `"alg":"RS256"`, ErrAlgorithm, ""},
 		{"alg ES384", true, `"alg":"%"`, `"alg":"ES384"`, ErrAlgorithm, ""},
@@ -152,7 +152,7 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 		{"alg of the other kind", true, `"alg":"%"`, `"alg":"^"`, ErrAlgorithm, ""},
 		{"alg twice", true, `"alg":"%"`, `"alg":"%","alg":"%"`, ErrMalformed, "duplicate member"},
 		{"alg twice, escaped", true, `"alg":"%"`, `"alg":"%","\u0061lg":"none"`, ErrMalformed, "duplicate member"},
-		{"Alg beside alg", true, `"alg":"%"`, `"alg":"%","Alg":"none"`, ErrMalformed, `"Alg" differs from "alg"`},
+		{"both Alg and alg", true, `"alg":"%"`, `"alg":"%","Alg":"none"`, ErrMalformed, `"Alg" differs from "alg"`},
 		{"ALG instead of alg", true, `"alg":"%"`, `"ALG":"%"`, ErrMalformed, "only in case"},
 		{"Kelvin kid", true, `"alg"`, "\"\u212Aid\":\"x\",\"alg\"", ErrMalformed, "only in case"},
 		{"jwk", true, `"alg"`, `"jwk":{"kty":"EC"},"alg"`, ErrHeader, "jwk"},
@@ -166,30 +166,30 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 		{"zip", true, `"alg"`, `"zip":"DEF","alg"`, ErrHeader, "zip"},
 		{"typ JWT", true, `"at+jwt"`, `"JWT"`, ErrHeader, "typ"},
 		{"typ missing", true, `,"typ":"at+jwt"`, ``, ErrHeader, "typ"},
-		{"typ of another thing", true, `"at+jwt"`, `"at+jwt+x"`, ErrHeader, "typ"},
+		{"typ with a suffix", true, `"at+jwt"`, `"at+jwt+x"`, ErrHeader, "typ"},
 		{"typ with parameter", true, `"at+jwt"`, `"at+jwt;v=1"`, ErrHeader, "typ"},
 		{"typ number", true, `"at+jwt"`, `1`, ErrMalformed, ""},
 		{"kid missing", true, `"kid"`, `"xid"`, ErrHeader, "kid"},
 		{"kid empty", true, `"kid":"`, `"kid":"","xid":"`, ErrHeader, "kid"},
-		{"kid of 65", true, `"kid":"`, `"kid":"` + strings.Repeat("k", 65) + `","xid":"`, ErrHeader, "kid"},
-		{"kid of 64", true, `"kid":"`, `"kid":"` + strings.Repeat("k", 64) + `","xid":"`, ErrUnknownKey, "kkk"},
+		{"kid of 65 bytes", true, `"kid":"`, `"kid":"` + strings.Repeat("k", 65) + `","xid":"`, ErrHeader, "kid"},
+		{"kid of 64 bytes", true, `"kid":"`, `"kid":"` + strings.Repeat("k", 64) + `","xid":"`, ErrUnknownKey, "kkk"},
 		{"kid with a space", true, `"kid":"`, `"kid":" `, ErrHeader, "kid"},
 		{"kid with NUL", true, `"kid":"`, `"kid":"\u0000`, ErrHeader, "kid"},
-		{"kid of letters beyond ASCII", true, `"kid":"`, `"kid":"é`, ErrHeader, "kid"},
-		{"kid of a path", true, `"kid":"`, `"kid":"../../dev/null","xid":"`, ErrUnknownKey, ""},
+		{"non-ASCII kid", true, `"kid":"`, `"kid":"é`, ErrHeader, "kid"},
+		{"kid is a path", true, `"kid":"`, `"kid":"../../dev/null","xid":"`, ErrUnknownKey, ""},
 		{"kid twice", true, `"kid"`, `"kid":"x","kid"`, ErrMalformed, "duplicate member"},
 		{"header array", true, `{`, `[{`, ErrMalformed, ""},
-		{"header with data behind", true, `}`, `}{}`, ErrMalformed, "data after"},
-		{"header with NUL behind", true, `}`, "}\x00", ErrMalformed, "data after"},
+		{"header with trailing data", true, `}`, `}{}`, ErrMalformed, "data after"},
+		{"header with a trailing NUL", true, `}`, "}\x00", ErrMalformed, "data after"},
 		{"header with a byte order mark", true, `{`, "\ufeff{", ErrMalformed, ""},
 		{"header of invalid UTF-8", true, `"typ"`, "\"x\":\"\xff\",\"typ\"", ErrMalformed, "UTF-8"},
 
 		{"exp twice", false, `"exp"`, `"exp":9999999999,"exp"`, ErrMalformed, "duplicate member"},
-		{"Exp beside exp", false, `"exp"`, `"Exp":9999999999,"exp"`, ErrMalformed, "only in case"},
+		{"both Exp and exp", false, `"exp"`, `"Exp":9999999999,"exp"`, ErrMalformed, "only in case"},
 		{"EXP instead of exp", false, `"exp"`, `"EXP"`, ErrMalformed, "only in case"},
 		{"exp twice, escaped", false, `"exp"`, `"\u0065xp":9999999999,"exp"`, ErrMalformed, "duplicate member"},
 		{"long s in iss", false, `"iss"`, `"i` + "\u017f" + `s":"x","iss"`, ErrMalformed, "only in case"},
-		{"double in an unknown object", false, `"sub"`, `"x":[{"a":1,"a":1}],"sub"`, ErrMalformed, "duplicate member"},
+		{"duplicate in an unknown object", false, `"sub"`, `"x":[{"a":1,"a":1}],"sub"`, ErrMalformed, "duplicate member"},
 		{"exp missing", false, `"exp"`, `"xxp"`, ErrMalformed, "exp is missing"},
 		{"exp a string", false, `"exp":1700000300`, `"exp":"1700000300"`, ErrMalformed, ""},
 		{"exp null", false, `"exp":1700000300`, `"exp":null`, ErrMalformed, ""},
@@ -200,7 +200,7 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 		{"exp negative", false, `"exp":1700000300`, `"exp":-1`, ErrMalformed, "not a time"},
 		{"exp minus zero", false, `"exp":1700000300`, `"exp":-0`, ErrMalformed, "not a time"},
 		{"exp of 2^63", false, `"exp":1700000300`, `"exp":9223372036854775808`, ErrMalformed, "not a time"},
-		{"exp of 2^64 and a little", false, `"exp":1700000300`, `"exp":18446744073709551999`, ErrMalformed, "not a time"},
+		{"exp just over 2^64", false, `"exp":1700000300`, `"exp":18446744073709551999`, ErrMalformed, "not a time"},
 		{"exp of 1e400", false, `"exp":1700000300`, `"exp":1e400`, ErrMalformed, "not a time"},
 		{"exp with a huge exponent", false, `"exp":1700000300`, `"exp":1e99999999999999999999`, ErrMalformed, "not a time"},
 		{"exp with a tiny exponent", false, `"exp":1700000300`, `"exp":1e-99999999999999999999`, ErrMalformed, "not a time"},
@@ -213,17 +213,17 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 		{"iat beyond skew", false, `"iat":1700000000`, `"iat":1700000061.000000001`, ErrNotYet, "iat"},
 		{"nbf beyond skew", false, `"sub"`, `"nbf":1700000061.0000000001,"sub"`, ErrNotYet, "nbf"},
 		{"nbf null", false, `"sub"`, `"nbf":null,"sub"`, ErrMalformed, ""},
-		{"iss of somebody else", false, `"https://auth.example"`, `"https://auth.example.evil"`, ErrIssuer, ""},
+		{"wrong iss", false, `"https://auth.example"`, `"https://auth.example.evil"`, ErrIssuer, ""},
 		{"iss with a slash", false, `"https://auth.example"`, `"https://auth.example/"`, ErrIssuer, ""},
 		{"iss missing", false, `"iss"`, `"xss"`, ErrMalformed, "iss"},
-		{"aud of somebody else", false, `"aud":"dongne"`, `"aud":"dongne2"`, ErrAudience, ""},
-		{"aud list of others", false, `"aud":"dongne"`, `"aud":["don","gne"]`, ErrAudience, ""},
+		{"wrong aud", false, `"aud":"dongne"`, `"aud":"dongne2"`, ErrAudience, ""},
+		{"aud list without a match", false, `"aud":"dongne"`, `"aud":["don","gne"]`, ErrAudience, ""},
 		{"aud empty list", false, `"aud":"dongne"`, `"aud":[]`, ErrMalformed, "aud"},
 		{"aud missing", false, `"aud"`, `"xud"`, ErrMalformed, "aud"},
 		{"aud list with a number", false, `"aud":"dongne"`, `"aud":["dongne",1]`, ErrMalformed, ""},
 		{"aud nested", false, `"aud":"dongne"`, `"aud":[["dongne"]]`, ErrMalformed, ""},
 		{"aud object", false, `"aud":"dongne"`, `"aud":{"dongne":1}`, ErrMalformed, ""},
-		{"aud of 17", false, `"aud":"dongne"`, `"aud":["dongne"` + extraAudiences + `]`, ErrMalformed, ""},
+		{"17 audiences", false, `"aud":"dongne"`, `"aud":["dongne"` + extraAudiences + `]`, ErrMalformed, ""},
 		{"sub missing", false, `"sub"`, `"xub"`, ErrMalformed, "sub"},
 		{"sub empty", false, `"sub":"`, `"sub":"","xub":"`, ErrMalformed, "sub"},
 		{"sub with a line feed", false, `"sub":"`, `"sub":"x\n`, ErrMalformed, "control"},
@@ -237,7 +237,7 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 		{"scope with two spaces", false, `"chat pay:write"`, `"chat  pay:write"`, ErrMalformed, "scope"},
 		{"scope with a tab", false, `"chat pay:write"`, `"chat\tpay:write"`, ErrMalformed, "scope"},
 		{"scope an array", false, `"chat pay:write"`, `["chat"]`, ErrMalformed, "scope"},
-		{"scope of 65", false, `"chat pay:write"`, `"x` + strings.Repeat(" x", maxScopes) + `"`, ErrMalformed, "scope"},
+		{"65 scopes", false, `"chat pay:write"`, `"x` + strings.Repeat(" x", maxScopes) + `"`, ErrMalformed, "scope"},
 		{"groups a string", false, `"sub"`, `"groups":"admin","sub"`, ErrMalformed, "groups"},
 		{"lone high surrogate", false, `"sub"`, `"x":"\ud800","sub"`, ErrMalformed, "surrogate"},
 		{"lone low surrogate", false, `"sub"`, `"x":"\udc00","sub"`, ErrMalformed, "surrogate"},
@@ -259,9 +259,9 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 		{"comment", false, `"sub"`, `/* */"sub"`, ErrMalformed, ""},
 		{"single quotes", false, `"sub"`, `'sub'`, ErrMalformed, ""},
 		{"capital TRUE", false, `"sub"`, `"x":TRUE,"sub"`, ErrMalformed, ""},
-		{"word glued", false, `"sub"`, `"x":nullx,"sub"`, ErrMalformed, ""},
-		{"data behind", false, `}`, `}}`, ErrMalformed, "data after"},
-		{"no end", false, `}`, ``, ErrMalformed, ""},
+		{"literal with a suffix", false, `"sub"`, `"x":nullx,"sub"`, ErrMalformed, ""},
+		{"trailing data", false, `}`, `}}`, ErrMalformed, "data after"},
+		{"no closing brace", false, `}`, ``, ErrMalformed, ""},
 	}
 	forEachAlg(t, func(t *testing.T, p *Private) {
 		keys := Set{p.Key()}
@@ -282,8 +282,10 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 			c, err := Verify(raw, keys.Find, expect, validTime)
 			wantError(t, row.name, c, err, row.want, row.wantText)
 			_, peekErr := Peek(raw, expect, validTime)
-			if ofKey := errors.Is(err, ErrUnknownKey) || isKeyAlgMismatch(err); !ofKey && !sameErrorText(peekErr, err) {
-				t.Errorf("%s: Peek says %v, Verify %v", row.name, peekErr, err)
+			// Peek has no key, so it cannot report errors that depend on one.
+			needsKey := errors.Is(err, ErrUnknownKey) || isKeyAlgMismatch(err)
+			if !needsKey && !sameErrorText(peekErr, err) {
+				t.Errorf("%s: Peek = %v, want Verify's error %v", row.name, peekErr, err)
 			}
 		}
 	})
@@ -310,11 +312,11 @@ func wantError(t *testing.T, name string, c *Claims, err, want error, text strin
 	t.Helper()
 	switch {
 	case !errors.Is(err, want):
-		t.Errorf("%s: %v; want %v", name, err, want)
+		t.Errorf("%s: Verify = %v, want %v", name, err, want)
 	case (c == nil) != (err != nil):
-		t.Errorf("%s: claims %v and error %v", name, c, err)
+		t.Errorf("%s: Verify = %v, %v; want either claims or an error", name, c, err)
 	case err != nil && !strings.Contains(err.Error(), text):
-		t.Errorf("%s: error %q does not speak of %q", name, err, text)
+		t.Errorf("%s: Verify = %q, want an error that contains %q", name, err, text)
 	}
 }
 
@@ -341,15 +343,15 @@ func TestVerifyRejectsTamperedTokens(t *testing.T) {
 			{"five parts", good + ".AA.AA", ErrMalformed},
 			{"dots alone", "..", ErrMalformed},
 			{"Bearer in front", "Bearer " + good, ErrMalformed},
-			{"a space behind", good + " ", ErrMalformed},
-			{"a line feed behind", good + "\n", ErrMalformed},
+			{"trailing space", good + " ", ErrMalformed},
+			{"trailing line feed", good + "\n", ErrMalformed},
 			{"CR LF within the signature", good[:len(good)-9] + "\r\n" + good[len(good)-9:], ErrMalformed},
 			{"a line feed in the header", good[:3] + "\n" + good[3:], ErrMalformed},
 			{"NUL", good + "\x00", ErrMalformed},
 			{"padding", good + "==", ErrMalformed},
-			{"base64 of the other alphabet", unsigned + strings.Repeat("+/", 43), ErrMalformed},
+			{"standard base64 alphabet", unsigned + strings.Repeat("+/", 43), ErrMalformed},
 			{"beyond ASCII", unsigned + strings.Repeat("ä", 43), ErrMalformed},
-			{"tail bits", good[:len(good)-1] + string(good[len(good)-1]+1), ErrMalformed},
+			{"nonzero trailing bits", good[:len(good)-1] + string(good[len(good)-1]+1), ErrMalformed},
 			{"one character too few", good[:len(good)-1], ErrMalformed},
 			{"no signature", unsigned, ErrSignature},
 			{"none without a signature", noneHeader + "." + segments[1] + ".", ErrAlgorithm},
@@ -361,13 +363,13 @@ func TestVerifyRejectsTamperedTokens(t *testing.T) {
 			{"signature in DER", unsigned + b64(string(encodeDER(signature[:32], signature[32:]))), ErrSignature},
 			{"signature of zeros", unsigned + b64(strings.Repeat("\x00", 64)), ErrSignature},
 			{"signature of ones", unsigned + b64(strings.Repeat("\xff", 64)), ErrSignature},
-			{"claims of another", segments[0] + "." + b64(`{}`) + "." + segments[2], ErrSignature},
+			{"claims replaced", segments[0] + "." + b64(`{}`) + "." + segments[2], ErrSignature},
 			{"8193 bytes", segments[0] + "." + strings.Repeat("A", maxTokenBytes) + "." + segments[2], ErrMalformed},
 		} {
 			c, err := Verify(row.raw, Set{p.Key()}.Find, expect, validTime)
 			wantError(t, row.name, c, err, row.want, "")
 			if err != nil && len(row.raw) > 40 && strings.Contains(err.Error(), row.raw[len(row.raw)-40:]) {
-				t.Errorf("%s: the token stands in its error: %v", row.name, err)
+				t.Errorf("%s: the error contains the token: %v", row.name, err)
 			}
 		}
 	})
@@ -385,13 +387,13 @@ func TestVerifyRequiresMatchingKey(t *testing.T) {
 		{"no key", nil, ErrUnknownKey},
 		{"another key", other.Key(), ErrSignature},
 		{"key of the other algorithm", ed.Key(), ErrAlgorithm},
-		{"key that claims the algorithm", &Key{es.Key().ID, ES256, ed.Key().Public}, ErrSignature},
-		{"key of nothing", &Key{es.Key().ID, ES256, nil}, ErrSignature},
-		{"key of bytes", &Key{es.Key().ID, ES256, []byte("secret")}, ErrSignature},
+		{"Ed25519 key labeled ES256", &Key{es.Key().ID, ES256, ed.Key().Public}, ErrSignature},
+		{"nil public key", &Key{es.Key().ID, ES256, nil}, ErrSignature},
+		{"byte slice as public key", &Key{es.Key().ID, ES256, []byte("secret")}, ErrSignature},
 	} {
 		c, err := Verify(raw, func(kid string) *Key {
 			if kid != es.Key().ID {
-				t.Errorf("%s: asked for %q", row.name, kid)
+				t.Errorf("%s: Verify looked up key %q, want the signing key", row.name, kid)
 			}
 			return row.key
 		}, expect, validTime)
@@ -399,7 +401,7 @@ func TestVerifyRequiresMatchingKey(t *testing.T) {
 	}
 	for _, e := range []Expect{{Audience: "dongne"}, {Issuer: expect.Issuer}, {}} {
 		if c, err := Verify(raw, Set{es.Key()}.Find, e, validTime); err == nil {
-			t.Errorf("Verify with %+v: %v", e, c)
+			t.Errorf("Verify with incomplete expectations %+v = %v, want an error", e, c)
 		}
 	}
 }
@@ -444,13 +446,13 @@ func TestBitFlipsAndTruncationAreRejected(t *testing.T) {
 				changed := []byte(raw)
 				changed[i] ^= 1 << bit
 				if c, err := Verify(string(changed), Set{p.Key()}.Find, expect, validTime); err == nil {
-					t.Fatalf("bit %d of byte %d flipped: %+v", bit, i, c)
+					t.Fatalf("Verify with bit %d of byte %d flipped = %+v, want an error", bit, i, c)
 				}
 			}
 		}
 		for n := range len(raw) {
 			if c, err := Verify(raw[:n], Set{p.Key()}.Find, expect, validTime); err == nil {
-				t.Fatalf("cut after %d bytes: %+v", n, c)
+				t.Fatalf("Verify of the first %d bytes = %+v, want an error", n, c)
 			}
 		}
 	})
@@ -474,7 +476,7 @@ func TestValidityPeriodIsExact(t *testing.T) {
 	} {
 		_, err := Verify(raw, Set{p.Key()}.Find, Expect{Issuer: expect.Issuer, Audience: expect.Audience, Skew: row.skew}, row.at)
 		if !errors.Is(err, row.want) {
-			t.Errorf("at %v with skew %v: %v; want %v", row.at, row.skew, err, row.want)
+			t.Errorf("Verify at %v with skew %v = %v, want %v", row.at, row.skew, err, row.want)
 		}
 	}
 }
@@ -502,7 +504,7 @@ func TestSignRejectsInvalidClaims(t *testing.T) {
 		c := exampleClaims()
 		change(&c)
 		if raw, err := p.Sign(c); err == nil {
-			t.Errorf("%s: Sign(%+v) = %s", name, c, raw)
+			t.Errorf("%s: Sign(%+v) = %s, want an error", name, c, raw)
 		}
 	}
 }
@@ -595,13 +597,13 @@ func FuzzVerify(f *testing.F) {
 		c, err := Verify(signRaw(t, p, header, payload), Set{p.Key()}.Find, expect, validTime)
 		if err != nil {
 			if c != nil {
-				t.Fatalf("claims %+v and error %v", c, err)
+				t.Fatalf("Verify = %+v, %v; want no claims with an error", c, err)
 			}
 			return
 		}
 		var h struct{ Alg, Kid, Typ string }
 		if err := json.Unmarshal([]byte(header), &h); err != nil || h.Alg != "ES256" || h.Kid != p.Key().ID {
-			t.Fatalf("header %q: %+v, %v", header, h, err)
+			t.Fatalf("Verify accepted the header %q, which encoding/json decodes as %+v, %v; want ES256 and our kid", header, h, err)
 		}
 		if diff := cmp.Diff(jsonClaims(t, payload), *c); diff != "" {
 			t.Fatalf("Verify of %q mismatch (-encoding/json +ours):\n%s", payload, diff)
@@ -620,7 +622,7 @@ func jsonClaims(t *testing.T, payload string) Claims {
 		Iat, Exp, Nbf             json.Number
 	}
 	if err := json.Unmarshal([]byte(payload), &w); err != nil {
-		t.Fatalf("encoding/json refuses %q: %v", payload, err)
+		t.Fatalf("Verify accepted %q, but encoding/json rejects it: %v", payload, err)
 	}
 	c := Claims{
 		Issuer: w.Iss, Subject: w.Sub, ID: w.Jti, Session: w.Sid, Client: w.Client,
@@ -648,7 +650,7 @@ func jsonClaims(t *testing.T, payload string) Claims {
 func mustParseDate(t *testing.T, number json.Number) time.Time {
 	date, err := parseDate(string(number))
 	if err != nil {
-		t.Fatalf("%s: %v", number, err)
+		t.Fatalf("parseDate(%s): %v", number, err)
 	}
 	return date
 }
@@ -697,7 +699,7 @@ func FuzzScan(f *testing.F) {
 		}
 		var all map[string]any
 		if err := json.Unmarshal([]byte(text), &all); err != nil {
-			t.Fatalf("encoding/json refuses %q: %v", text, err)
+			t.Fatalf("scanObject accepted %q, but encoding/json rejects it: %v", text, err)
 		}
 		want := map[string]string{}
 		for k, v := range all {
@@ -726,7 +728,7 @@ func FuzzRaw(f *testing.F) {
 		_, _ = Peek(raw, expect, validTime)
 		c, err := Verify(raw, Set{es.Key(), ed.Key()}.Find, expect, validTime)
 		if err == nil && !slices.Contains(good, raw) && !differsOnlyInS(raw, good[0]) {
-			t.Fatalf("%q is accepted: %+v", raw, c)
+			t.Fatalf("Verify(%q) = %+v, want an error", raw, c)
 		}
 	})
 }
