@@ -15,7 +15,7 @@ const (
 	apiKeyPrefix    = "dk_"
 	maxExchanges    = 16 // API keys that are being exchanged at the same time
 	exchangeTimeout = 2 * time.Second
-	refusedKept     = 30 * time.Second // how long a key that is none is refused without asking again
+	rejectionTTL    = 30 * time.Second // how long a key that is none is refused without asking again
 	renewBefore     = time.Minute      // the end of an access token
 )
 
@@ -36,24 +36,24 @@ type exchange struct {
 
 // IsAPIKey says whether a text looks like an API key.
 func IsAPIKey(text string) bool {
-	return strings.HasPrefix(text, apiKeyPrefix) && len(text) <= cachedBytesMax
+	return strings.HasPrefix(text, apiKeyPrefix) && len(text) <= maxCachedTokenBytes
 }
 
-// ofAPIKey returns the access token for an API key, and any other token unchanged.
-func (v *Verifier) ofAPIKey(raw string) (string, error) {
+// resolveAPIKey returns the access token for an API key, and any other token unchanged.
+func (v *Verifier) resolveAPIKey(raw string) (string, error) {
 	source, ok := v.source.(APIKeys)
 	if !ok || !IsAPIKey(raw) {
 		return raw, nil
 	}
 	e, err := v.apiKeys.Get(raw, v.options.Now(), func() (exchange, time.Duration, error) {
-		return v.exchange(source, raw)
+		return v.exchangeAPIKey(source, raw)
 	})
 	return e.accessToken, cmp.Or(err, e.rejection)
 }
 
-// exchange sends an API key to auth, and returns the response and how long it may be reused. The
+// exchangeAPIKey sends an API key to auth, and returns the response and how long it may be reused. The
 // error wraps ErrUnavailable.
-func (v *Verifier) exchange(source APIKeys, apiKey string) (exchange, time.Duration, error) {
+func (v *Verifier) exchangeAPIKey(source APIKeys, apiKey string) (exchange, time.Duration, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), exchangeTimeout)
 	defer cancel()
 	select {
@@ -65,7 +65,7 @@ func (v *Verifier) exchange(source APIKeys, apiKey string) (exchange, time.Durat
 	accessToken, expires, err := source.Access(ctx, apiKey)
 	switch {
 	case errors.Is(err, ErrAPIKey):
-		return exchange{rejection: err}, refusedKept, nil
+		return exchange{rejection: err}, rejectionTTL, nil
 	case err != nil:
 		return exchange{}, 0, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}

@@ -10,20 +10,20 @@ import (
 	"dongne/internal/token"
 )
 
-const waysMax = 8 // entries of a bucket; with their tags two cache lines
+const slotsPerBucket = 8 // entries of a bucket; with their tags two cache lines
 
 // entry is a verified token. It does not change.
 type entry struct {
 	raw    string
 	hash   uint64
 	claims *token.Claims
-	key    *heldKey
+	key    *trackedKey
 
 	session, id any // what revokes it: a sessionID, or nil; and a tokenID. Boxed once, so that a look-up allocates nothing
 }
 
 // newEntry copies raw, which is usually part of a request's whole header.
-func newEntry(raw string, hash uint64, c *token.Claims, key *heldKey) *entry {
+func newEntry(raw string, hash uint64, c *token.Claims, key *trackedKey) *entry {
 	e := &entry{raw: strings.Clone(raw), hash: hash, claims: c, key: key, id: tokenID(c.ID)}
 	if c.Session != "" {
 		e.session = sessionID(c.Session)
@@ -41,13 +41,13 @@ type cache struct {
 }
 
 type bucket struct {
-	tags    [waysMax]atomic.Uint64 // the hash of the entry beside
-	entries [waysMax]atomic.Pointer[entry]
+	tags    [slotsPerBucket]atomic.Uint64 // the hash of the entry beside
+	entries [slotsPerBucket]atomic.Pointer[entry]
 }
 
 // newCache has room for at least the given number of tokens.
 func newCache(tokens int) *cache {
-	n := 1 << bits.Len(uint(max((tokens+waysMax-1)/waysMax, 1)-1))
+	n := 1 << bits.Len(uint(max((tokens+slotsPerBucket-1)/slotsPerBucket, 1)-1))
 	return &cache{buckets: make([]bucket, n), mask: uint64(n - 1)}
 }
 
@@ -70,23 +70,23 @@ func (c *cache) put(e *entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	b := &c.buckets[e.hash&c.mask]
-	at, soonest := 0, time.Time{}
+	victim, soonest := 0, time.Time{}
 	for i := range b.entries {
 		old := b.entries[i].Load()
 		if old != nil && old.raw == e.raw {
-			at = i
+			victim = i
 			break
 		}
-		var ends time.Time // of an empty slot: long ago
+		var expires time.Time // of an empty slot: long ago
 		if old != nil {
-			ends = old.claims.Expires
+			expires = old.claims.Expires
 		}
-		if i == 0 || ends.Before(soonest) {
-			at, soonest = i, ends
+		if i == 0 || expires.Before(soonest) {
+			victim, soonest = i, expires
 		}
 	}
-	b.entries[at].Store(e)
-	b.tags[at].Store(e.hash)
+	b.entries[victim].Store(e)
+	b.tags[victim].Store(e.hash)
 }
 
 // sweep forgets what is expired at now.

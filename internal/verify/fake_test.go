@@ -17,33 +17,33 @@ import (
 
 const issuer = "https://auth.example"
 
-var errAway = errors.New("auth is away")
+var errAuthDown = errors.New("auth is away")
 
-// auth is a source within the process that does what it is told: it can be away, hang, and forget its history.
-type auth struct {
-	mu      sync.Mutex
-	keys    token.Set
-	fresh   time.Duration
-	away    error         // what every method answers
-	hangs   bool          // no method answers
-	fetches []time.Time   // of the keys
-	items   []Event       // revocations, in order
-	seq     uint64        // of the last one
-	slow    time.Duration // from when the keys are looked up to when they are answered
-	silent  bool          // the feed stops in the middle, before an Alive
-	changed chan struct{} // closed at the next change
+// fakeAuth is a source within the process that does what it is told: it can be away, hang, and forget its history.
+type fakeAuth struct {
+	mu          sync.Mutex
+	keys        token.Set
+	ttl         time.Duration
+	failWith    error         // what every method answers
+	hangs       bool          // no method answers
+	fetches     []time.Time   // of the keys
+	revocations []Event       // revocations, in order
+	seq         uint64        // of the last one
+	keysDelay   time.Duration // from when the keys are looked up to when they are answered
+	omitAlive   bool          // the feed stops in the middle, before an Alive
+	changed     chan struct{} // closed at the next change
 }
 
-func newAuth(keys ...*token.Private) *auth {
-	a := &auth{changed: make(chan struct{})}
+func newFakeAuth(keys ...*token.Private) *fakeAuth {
+	a := &fakeAuth{changed: make(chan struct{})}
 	for _, k := range keys {
 		a.keys = append(a.keys, k.Key())
 	}
 	return a
 }
 
-// change does something to a and wakes who follows.
-func (a *auth) change(do func()) {
+// update does something to a and wakes who follows.
+func (a *fakeAuth) update(do func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	do()
@@ -51,27 +51,27 @@ func (a *auth) change(do func()) {
 	a.changed = make(chan struct{})
 }
 
-func (a *auth) revoke(kind Kind, id string, expires time.Time) {
-	a.change(func() {
+func (a *fakeAuth) revoke(kind Kind, id string, expires time.Time) {
+	a.update(func() {
 		a.seq++
-		a.items = append(a.items, Event{Kind: kind, Seq: a.seq, ID: id, Expires: expires})
+		a.revocations = append(a.revocations, Event{Kind: kind, Seq: a.seq, ID: id, Expires: expires})
 	})
 }
 
-func (a *auth) fetched() int {
+func (a *fakeAuth) fetchCount() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return len(a.fetches)
 }
 
 // wait blocks while a hangs; the error is that of ctx, or what a is told to answer.
-func (a *auth) wait(ctx context.Context) error {
+func (a *fakeAuth) wait(ctx context.Context) error {
 	for {
 		a.mu.Lock()
-		hangs, away, changed := a.hangs, a.away, a.changed
+		hangs, failWith, changed := a.hangs, a.failWith, a.changed
 		a.mu.Unlock()
 		if !hangs {
-			return away
+			return failWith
 		}
 		select {
 		case <-changed:
@@ -81,23 +81,23 @@ func (a *auth) wait(ctx context.Context) error {
 	}
 }
 
-func (a *auth) Metadata(ctx context.Context) (string, error) { return issuer, a.wait(ctx) }
+func (a *fakeAuth) Metadata(ctx context.Context) (string, error) { return issuer, a.wait(ctx) }
 
-func (a *auth) Keys(ctx context.Context) (token.Set, time.Duration, error) {
+func (a *fakeAuth) Keys(ctx context.Context) (token.Set, time.Duration, error) {
 	a.mu.Lock()
 	a.fetches = append(a.fetches, time.Now())
 	a.mu.Unlock()
 	err := a.wait(ctx)
 	a.mu.Lock()
-	keys, fresh, slow := slices.Clone(a.keys), a.fresh, a.slow
+	keys, ttl, delay := slices.Clone(a.keys), a.ttl, a.keysDelay
 	a.mu.Unlock()
-	if slow > 0 {
-		<-time.After(slow)
+	if delay > 0 {
+		<-time.After(delay)
 	}
-	return keys, fresh, err
+	return keys, ttl, err
 }
 
-func (a *auth) Follow(ctx context.Context, after uint64, on func(Event)) error {
+func (a *fakeAuth) Follow(ctx context.Context, after uint64, on func(Event)) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for first := true; ; first = false {
@@ -105,19 +105,19 @@ func (a *auth) Follow(ctx context.Context, after uint64, on func(Event)) error {
 			return err
 		}
 		a.mu.Lock()
-		items, seq, silent, changed := slices.Clone(a.items), a.seq, a.silent, a.changed
+		revocations, seq, omitAlive, changed := slices.Clone(a.revocations), a.seq, a.omitAlive, a.changed
 		a.mu.Unlock()
 		if first && after > seq {
 			on(Event{Kind: Reset, Seq: seq})
 			after = 0
 		}
-		for _, e := range items {
+		for _, e := range revocations {
 			if e.Seq > after {
 				on(e)
 				after = e.Seq
 			}
 		}
-		if !silent {
+		if !omitAlive {
 			on(Event{Kind: Alive, Seq: seq})
 		}
 		select {
@@ -161,8 +161,8 @@ func sign(t testing.TB, p *token.Private, c token.Claims) string {
 	return raw
 }
 
-// start starts a verifier within a bubble, waits for it, and closes it at the test's end.
-func start(t *testing.T, source Source, options Options) *Verifier {
+// startVerifier starts a verifier within a bubble, waits for it, and closes it at the test's end.
+func startVerifier(t *testing.T, source Source, options Options) *Verifier {
 	t.Helper()
 	options.Audience, options.cacheSize = "dongne", 64
 	v := Start(t.Context(), source, options)
@@ -172,24 +172,24 @@ func start(t *testing.T, source Source, options Options) *Verifier {
 }
 
 // withAuth runs test in a bubble, with a verifier of an auth that has the key p.
-func withAuth(t *testing.T, test func(t *testing.T, p *token.Private, a *auth, v *Verifier)) {
+func withAuth(t *testing.T, test func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier)) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newKey(t, token.ES256, 1)
-		a := newAuth(p)
-		test(t, p, a, start(t, a, Options{}))
+		a := newFakeAuth(p)
+		test(t, p, a, startVerifier(t, a, Options{}))
 	})
 }
 
-// pass lets time go by.
-func pass(d time.Duration) {
+// advance lets time go by.
+func advance(d time.Duration) {
 	<-time.After(d)
 	synctest.Wait()
 }
 
-func want(t *testing.T, what string, v *Verifier, raw string, want error) {
+func checkVerify(t *testing.T, name string, v *Verifier, raw string, want error) {
 	t.Helper()
 	c, err := v.Verify(raw)
 	if !errors.Is(err, want) || (c == nil) != (err != nil) {
-		t.Errorf("%s: Verify = %v, %v; want %v", what, c, err, want)
+		t.Errorf("%s: Verify = %v, %v; want %v", name, c, err, want)
 	}
 }

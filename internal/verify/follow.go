@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	silenceMax   = 5 * time.Second // of the feed, which says each second that it is alive
-	feedPauseMax = time.Second     // between connections
+	feedIdleTimeout   = 5 * time.Second // of the feed, which says each second that it is alive
+	maxFeedRetryDelay = time.Second     // between connections
 )
 
 var errFeedEnded = errors.New("verify: auth closed the revocation feed")
@@ -25,7 +25,7 @@ type Source interface {
 	Metadata(ctx context.Context) (issuer string, err error)
 	// Keys returns the keys that may have signed a token, and for how long they need not be asked for again; 0 if that
 	// is not said.
-	Keys(ctx context.Context) (keys token.Set, fresh time.Duration, err error)
+	Keys(ctx context.Context) (keys token.Set, ttl time.Duration, err error)
 	// Follow tells on all revocations with a sequence number over after, in their order, and goes on as new ones come.
 	// If it cannot know that after is of this history, or has forgotten revocations that are still needed, it begins
 	// with a Reset and all that there are. An Alive comes when all up to its number were told, at first and then each
@@ -52,76 +52,76 @@ type Event struct {
 	Expires time.Time // of a revocation: when no token that it is about can be good any more
 }
 
-// follow follows the feed until ctx is done.
-func (v *Verifier) follow(ctx context.Context) {
+// followFeed follows the feed until ctx is done.
+func (v *Verifier) followFeed(ctx context.Context) {
 	for tries := 0; ctx.Err() == nil; tries++ {
 		alive, err := v.followOnce(ctx)
 		if alive {
 			tries = 0
 		}
 		v.feedError.Store(&err)
-		wait.Sleep(ctx, retryDelay(tries, feedPauseMax))
+		wait.Sleep(ctx, retryDelay(tries, maxFeedRetryDelay))
 	}
 }
 
-// followOnce follows the feed until it breaks, is silent for silenceMax, or says what cannot be. alive: it was of use.
+// followOnce follows the feed until it breaks, is silent for feedIdleTimeout, or says what cannot be. alive: it was of use.
 func (v *Verifier) followOnce(ctx context.Context) (alive bool, err error) {
 	v.connects.Add(1)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	watchdog := time.AfterFunc(silenceMax, func() {
-		cancel(fmt.Errorf("verify: revocation feed: no data for %v", silenceMax))
+	watchdog := time.AfterFunc(feedIdleTimeout, func() {
+		cancel(fmt.Errorf("verify: revocation feed: no data for %v", feedIdleTimeout))
 	})
 	defer watchdog.Stop()
-	var fresh *revocations // what came since a Reset, until it is all
+	var replacement *revocations // what came since a Reset, until it is all
 	err = v.source.Follow(ctx, v.position, func(e Event) {
 		if ctx.Err() != nil {
 			return
 		}
-		watchdog.Reset(silenceMax)
-		var bad error
-		fresh, bad = v.take(e, fresh)
-		if bad != nil {
-			cancel(bad)
+		watchdog.Reset(feedIdleTimeout)
+		var applyErr error
+		replacement, applyErr = v.applyEvent(e, replacement)
+		if applyErr != nil {
+			cancel(applyErr)
 		}
 		alive = alive || e.Kind == Alive
 	})
 	return alive, cmp.Or(context.Cause(ctx), err, errFeedEnded)
 }
 
-// take applies one event. fresh is what came since a Reset, nil if there was none or it is complete.
-func (v *Verifier) take(e Event, fresh *revocations) (*revocations, error) {
+// applyEvent applies one event. fresh is what came since a Reset, nil if there was none or it is complete.
+func (v *Verifier) applyEvent(e Event, replacement *revocations) (*revocations, error) {
 	switch e.Kind {
 	case SessionRevoked:
-		return fresh, v.revoke(e, sessionID(e.ID), fresh)
+		return replacement, v.revoke(e, sessionID(e.ID), replacement)
 	case TokenRevoked:
-		return fresh, v.revoke(e, tokenID(e.ID), fresh)
+		return replacement, v.revoke(e, tokenID(e.ID), replacement)
 	case Reset:
 		return &revocations{}, nil
 	case Alive:
-		if fresh == nil && e.Seq < v.position {
-			had := v.position
+		if replacement == nil && e.Seq < v.position {
+			previous := v.position
 			v.position = 0 // ask for everything
 			return nil, fmt.Errorf("verify: revocation feed: the position is %d, but was already %d",
-				e.Seq, had)
+				e.Seq, previous)
 		}
-		if fresh != nil {
-			v.revoked.Store(fresh)
+		if replacement != nil {
+			v.revoked.Store(replacement)
 		}
 		v.position = e.Seq
-		v.complete.Store(1 + int64(time.Since(v.started)))
+		v.lastAlive.Store(1 + int64(time.Since(v.started)))
 		return nil, nil
 	}
-	return fresh, fmt.Errorf("verify: revocation feed: unknown event kind %d", e.Kind)
+	return replacement, fmt.Errorf("verify: revocation feed: unknown event kind %d", e.Kind)
 }
 
 // revoke applies a revocation at once, also one that comes behind a Reset: only to forget has to wait for the whole.
-func (v *Verifier) revoke(e Event, key any, fresh *revocations) error {
-	if !v.revoked.Load().add(key, e.Expires) || fresh != nil && !fresh.add(key, e.Expires) {
-		return fmt.Errorf("verify: revocation feed: more than %d revocations", revocationsMax)
+func (v *Verifier) revoke(e Event, key any, replacement *revocations) error {
+	if !v.revoked.Load().add(key, e.Expires) || replacement != nil && !replacement.add(key, e.Expires) {
+		return fmt.Errorf("verify: revocation feed: more than %d revocations", maxRevocations)
 	}
-	v.watches.end(key)
-	if fresh == nil && e.Seq > v.position {
+	v.watches.notify(key)
+	if replacement == nil && e.Seq > v.position {
 		v.position = e.Seq
 	}
 	return nil

@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	answerBytesMax = 64 << 10
-	eventBytesMax  = 64 << 10 // of one event of the feed
-	idBytesMax     = 512
+	maxResponseBytes = 64 << 10
+	maxEventBytes    = 64 << 10 // of one event of the feed
+	maxIDBytes       = 512
 )
 
 // HTTP returns the source that asks auth at base, by way of transport:
@@ -94,9 +94,9 @@ func (s *httpSource) getBody(ctx context.Context, u *url.URL) ([]byte, http.Head
 		return nil, nil, err
 	}
 	defer response.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(response.Body, answerBytesMax+1))
-	if err == nil && len(body) > answerBytesMax {
-		err = fmt.Errorf("the response exceeds %d bytes", answerBytesMax)
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes+1))
+	if err == nil && len(body) > maxResponseBytes {
+		err = fmt.Errorf("the response exceeds %d bytes", maxResponseBytes)
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("verify: GET %s: %w", u.Redacted(), err)
@@ -147,19 +147,19 @@ func (s *httpSource) Keys(ctx context.Context) (token.Set, time.Duration, error)
 }
 
 // maxAge reads Cache-Control; 0 if it does not say. What must not be stored is asked for as often as is allowed.
-func maxAge(h http.Header) (fresh time.Duration) {
+func maxAge(h http.Header) (ttl time.Duration) {
 	for directive := range strings.SplitSeq(strings.Join(h.Values("Cache-Control"), ","), ",") {
 		name, value, _ := strings.Cut(strings.ToLower(strings.TrimSpace(directive)), "=")
 		switch name {
 		case "no-store", "no-cache":
-			return keysFreshMin
+			return minKeysTTL
 		case "max-age":
 			if n, err := strconv.ParseUint(strings.Trim(value, `"`), 10, 31); err == nil {
-				fresh = max(time.Duration(n)*time.Second, keysFreshMin)
+				ttl = max(time.Duration(n)*time.Second, minKeysTTL)
 			}
 		}
 	}
-	return fresh
+	return ttl
 }
 
 // Access implements APIKeys.
@@ -172,20 +172,20 @@ func (s *httpSource) Access(ctx context.Context, apiKey string) (access string, 
 		return "", 0, err
 	}
 	defer res.Body.Close()
-	var answer struct {
+	var body struct {
 		Error   string `json:"error"`
 		Access  string `json:"access_token"`
 		Expires int    `json:"expires_in"`
 	}
-	err = json.NewDecoder(io.LimitReader(res.Body, answerBytesMax)).Decode(&answer)
+	err = json.NewDecoder(io.LimitReader(res.Body, maxResponseBytes)).Decode(&body)
 	switch {
-	case err == nil && answer.Error == "invalid_grant":
+	case err == nil && body.Error == "invalid_grant":
 		return "", 0, ErrAPIKey
-	case err != nil || res.StatusCode != http.StatusOK || answer.Access == "":
+	case err != nil || res.StatusCode != http.StatusOK || body.Access == "":
 		return "", 0, fmt.Errorf("verify: POST %s: no access token in the response (status %d, error %v)",
 			u.Redacted(), res.StatusCode, err)
 	}
-	return answer.Access, time.Duration(answer.Expires) * time.Second, nil
+	return body.Access, time.Duration(body.Expires) * time.Second, nil
 }
 
 func (s *httpSource) Follow(ctx context.Context, after uint64, on func(Event)) error {
@@ -196,11 +196,11 @@ func (s *httpSource) Follow(ctx context.Context, after uint64, on func(Event)) e
 		return err
 	}
 	defer res.Body.Close()
-	if kind, _, err := mime.ParseMediaType(res.Header.Get("Content-Type")); err != nil || kind != "text/event-stream" {
+	if mediaType, _, err := mime.ParseMediaType(res.Header.Get("Content-Type")); err != nil || mediaType != "text/event-stream" {
 		return fmt.Errorf("verify: revocation feed: Content-Type is %q, want text/event-stream",
 			res.Header.Get("Content-Type"))
 	}
-	events := sse.NewReader(res.Body, eventBytesMax)
+	events := sse.NewReader(res.Body, maxEventBytes)
 	for {
 		next, err := events.Next()
 		if err == io.EOF {
@@ -224,31 +224,31 @@ func parseEvent(name, data string) (e Event, err error) {
 	if name != "revocation" && name != "reset" && name != "alive" {
 		return e, nil
 	}
-	var w struct {
+	var fields struct {
 		Seq     *uint64   `json:"seq"`
 		Kind    string    `json:"kind"`
 		ID      string    `json:"id"`
 		Expires time.Time `json:"expires_at"`
 	}
-	if err := json.Unmarshal([]byte(data), &w); err != nil {
+	if err := json.Unmarshal([]byte(data), &fields); err != nil {
 		return e, err
 	}
-	if w.Seq == nil {
+	if fields.Seq == nil {
 		return e, errors.New("seq is missing")
 	}
 	switch name {
 	case "reset":
-		return Event{Kind: Reset, Seq: *w.Seq}, nil
+		return Event{Kind: Reset, Seq: *fields.Seq}, nil
 	case "alive":
-		return Event{Kind: Alive, Seq: *w.Seq}, nil
+		return Event{Kind: Alive, Seq: *fields.Seq}, nil
 	}
-	revoked := map[string]Kind{"session": SessionRevoked, "token": TokenRevoked}
-	e = Event{Kind: revoked[w.Kind], Seq: *w.Seq, ID: w.ID, Expires: w.Expires}
+	kinds := map[string]Kind{"session": SessionRevoked, "token": TokenRevoked}
+	e = Event{Kind: kinds[fields.Kind], Seq: *fields.Seq, ID: fields.ID, Expires: fields.Expires}
 	switch {
 	case e.Kind == 0:
-		return e, fmt.Errorf("unknown kind %q", w.Kind)
-	case e.ID == "" || len(e.ID) > idBytesMax:
-		return e, fmt.Errorf("id has %d bytes, want 1 to %d", len(e.ID), idBytesMax)
+		return e, fmt.Errorf("unknown kind %q", fields.Kind)
+	case e.ID == "" || len(e.ID) > maxIDBytes:
+		return e, fmt.Errorf("id has %d bytes, want 1 to %d", len(e.ID), maxIDBytes)
 	case e.Expires.IsZero():
 		return e, errors.New("expires_at is missing")
 	}

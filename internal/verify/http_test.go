@@ -20,7 +20,7 @@ import (
 )
 
 // authHandler serves a fake auth below /auth.
-func authHandler(a *auth) http.Handler {
+func authHandler(a *fakeAuth) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case metadataPath:
@@ -83,42 +83,42 @@ func eventText(e Event) string {
 		e.Seq, e.Seq, kind, e.ID, e.Expires.UTC().Format(time.RFC3339Nano))
 }
 
-func TestOverHTTP(t *testing.T) {
+func TestHTTPSourceDeliversKeysAndRevocations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		first, second := newKey(t, token.ES256, 1), newKey(t, token.EdDSA, 2)
-		a := newAuth(first)
-		v := start(t, HTTP(listen(t, authHandler(a))), Options{})
-		want(t, "first key", v, mint(t, first, 0), nil)
-		a.change(func() { a.keys = append(a.keys, second.Key()) })
-		want(t, "second key", v, mint(t, second, 2), nil)
+		a := newFakeAuth(first)
+		v := startVerifier(t, HTTP(listen(t, authHandler(a))), Options{})
+		checkVerify(t, "first key", v, mint(t, first, 0), nil)
+		a.update(func() { a.keys = append(a.keys, second.Key()) })
+		checkVerify(t, "second key", v, mint(t, second, 2), nil)
 
 		a.revoke(SessionRevoked, "s_0", time.Now().Add(time.Hour))
 		a.revoke(TokenRevoked, "t_2", time.Now().Add(time.Hour))
 		synctest.Wait()
-		want(t, "revoked session", v, mint(t, first, 0), ErrRevoked)
-		want(t, "revoked token", v, mint(t, second, 2), ErrRevoked)
+		checkVerify(t, "revoked session", v, mint(t, first, 0), ErrRevoked)
+		checkVerify(t, "revoked token", v, mint(t, second, 2), ErrRevoked)
 
-		a.change(func() { a.away = errAway })
-		pass(time.Second)
-		a.change(func() { a.away, a.items, a.seq = nil, nil, 0 })
-		pass(feedPauseMax)
-		want(t, "after auth restarted with an older history", v, mint(t, first, 0), nil)
+		a.update(func() { a.failWith = errAuthDown })
+		advance(time.Second)
+		a.update(func() { a.failWith, a.revocations, a.seq = nil, nil, 0 })
+		advance(maxFeedRetryDelay)
+		checkVerify(t, "after auth restarted with an older history", v, mint(t, first, 0), nil)
 
-		a.change(func() { a.hangs = true })
-		want(t, "known key while auth hangs", v, mint(t, first, 1), nil)
-		want(t, "unknown key while auth hangs", v, stranger(t, 0), ErrUnavailable)
+		a.update(func() { a.hangs = true })
+		checkVerify(t, "known key while auth hangs", v, mint(t, first, 1), nil)
+		checkVerify(t, "unknown key while auth hangs", v, unknownKidToken(t, 0), ErrUnavailable)
 	})
 }
 
 // After any invalid response, the verifier reports why it is not ready, and recovers later.
-func TestGarbage(t *testing.T) {
+func TestVerifierRecoversFromInvalidResponses(t *testing.T) {
 	stream := func(body string) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "text/event-stream")
 			io.WriteString(w, body)
 		}
 	}
-	cut := func(w http.ResponseWriter, _ *http.Request) {
+	truncated := func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Length", "100")
 		io.WriteString(w, `{"keys":[`)
 	}
@@ -137,8 +137,8 @@ func TestGarbage(t *testing.T) {
 		{keysPath, respond(200, "<html>"), "key set"},
 		{keysPath, respond(200, `{"keys":[]}`), "no usable key"},
 		{keysPath, respond(200, `{"keys":[{"kty":"oct","k":"c2VjcmV0"}]}`), "private member"},
-		{keysPath, respond(200, strings.Repeat(" ", answerBytesMax+1)), "exceeds 65536 bytes"},
-		{keysPath, cut, "EOF"},
+		{keysPath, respond(200, strings.Repeat(" ", maxResponseBytes+1)), "exceeds 65536 bytes"},
+		{keysPath, truncated, "EOF"},
 		{keysPath, redirect, "status 302"},
 		{feedPath, respond(503, ""), "status 503"},
 		{feedPath, respond(200, `{}`), "Content-Type"},
@@ -148,36 +148,36 @@ func TestGarbage(t *testing.T) {
 		{feedPath, stream("event: alive\ndata: {}\n\n"), "seq is missing"},
 		{feedPath, stream("event: alive\ndata: {\"seq\":-1}\n\n"), "alive"},
 		{feedPath, stream("event: reset\ndata: x\n\n"), "reset"},
-		{feedPath, stream("data: " + strings.Repeat("x", eventBytesMax) + "\n\n"), "too long"},
+		{feedPath, stream("data: " + strings.Repeat("x", maxEventBytes) + "\n\n"), "too long"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			p, began := newKey(t, token.ES256, 1), time.Now()
-			working := authHandler(newAuth(p))
-			v := start(t, HTTP(listen(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if r.URL.Path == row.path && time.Since(began) == 0 {
+			p, startTime := newKey(t, token.ES256, 1), time.Now()
+			working := authHandler(newFakeAuth(p))
+			v := startVerifier(t, HTTP(listen(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Path == row.path && time.Since(startTime) == 0 {
 					row.response(w, r)
 				} else {
 					working.ServeHTTP(w, r)
 				}
 			}))), Options{})
 			wantNotReady(t, v, row.reason)
-			pass(time.Second)
+			advance(time.Second)
 			if err := v.Ready(); err != nil {
 				t.Errorf("after %q: %v", row.reason, err)
 			}
-			want(t, row.reason, v, mint(t, p, 0), nil)
+			checkVerify(t, row.reason, v, mint(t, p, 0), nil)
 		})
 	}
 }
 
 // An API key is exchanged once for each lifetime of its token. A rejection is remembered for a
 // while, and a failure is not.
-func TestAPIKey(t *testing.T) {
+func TestAPIKeyExchangesAreCached(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newKey(t, token.ES256, 1)
 		var exchanges []string
 		mux := http.NewServeMux()
-		mux.Handle("/", authHandler(newAuth(p)))
+		mux.Handle("/", authHandler(newFakeAuth(p)))
 		mux.HandleFunc("POST /auth/oauth2/token", func(w http.ResponseWriter, r *http.Request) {
 			key := r.FormValue("refresh_token")
 			exchanges = append(exchanges, key)
@@ -190,12 +190,12 @@ func TestAPIKey(t *testing.T) {
 				<-r.Context().Done()
 			}
 		})
-		v := start(t, HTTP(listen(t, mux)), Options{})
-		for _, pause := range []time.Duration{0, 0, refusedKept, 4 * time.Minute} {
-			pass(pause)
-			want(t, "valid key", v, "dk_good", nil)
-			want(t, "invalid key", v, "dk_bad", ErrAPIKey)
-			want(t, "auth hangs", v, "dk_slow", ErrUnavailable)
+		v := startVerifier(t, HTTP(listen(t, mux)), Options{})
+		for _, pause := range []time.Duration{0, 0, rejectionTTL, 4 * time.Minute} {
+			advance(pause)
+			checkVerify(t, "valid key", v, "dk_good", nil)
+			checkVerify(t, "invalid key", v, "dk_bad", ErrAPIKey)
+			checkVerify(t, "auth hangs", v, "dk_slow", ErrUnavailable)
 		}
 		synctest.Wait()
 		const want = "dk_good dk_bad dk_slow dk_slow dk_bad dk_slow dk_good dk_bad dk_slow"
@@ -206,33 +206,33 @@ func TestAPIKey(t *testing.T) {
 }
 
 func TestParseEvent(t *testing.T) {
-	const ends = `"expires_at":"2026-01-02T15:04:05.6Z"`
-	const seoul = `"expires_at":"2026-01-03T00:04:05.6+09:00"`
+	const expiresUTC = `"expires_at":"2026-01-02T15:04:05.6Z"`
+	const expiresSeoul = `"expires_at":"2026-01-03T00:04:05.6+09:00"`
 	session := func(rest string) string { return `{"seq":7,"kind":"session",` + rest + `}` }
-	at := time.Date(2026, 1, 2, 15, 4, 5, 600_000_000, time.UTC)
+	expires := time.Date(2026, 1, 2, 15, 4, 5, 600_000_000, time.UTC)
 	for _, row := range []struct {
 		name, data string
 		want       Event
-		bad        bool
+		wantErr    bool
 	}{
-		{"revocation", session(`"id":"s","expires_at":"2026-01-02T15:04:05.6Z"`), Event{SessionRevoked, 7, "s", at}, false},
-		{"revocation", session(seoul + `,"id":"s","more":1`), Event{SessionRevoked, 7, "s", at}, false},
-		{"revocation", `{"seq":7,"kind":"token","id":"t",` + ends + `}`, Event{TokenRevoked, 7, "t", at}, false},
+		{"revocation", session(`"id":"s","expires_at":"2026-01-02T15:04:05.6Z"`), Event{SessionRevoked, 7, "s", expires}, false},
+		{"revocation", session(expiresSeoul + `,"id":"s","more":1`), Event{SessionRevoked, 7, "s", expires}, false},
+		{"revocation", `{"seq":7,"kind":"token","id":"t",` + expiresUTC + `}`, Event{TokenRevoked, 7, "t", expires}, false},
 		{"reset", `{"seq":0}`, Event{Kind: Reset}, false},
 		{"alive", `{"seq":18446744073709551615}`, Event{Kind: Alive, Seq: 1<<64 - 1}, false},
 		{"news", `anything`, Event{}, false},
 		{"", `{"seq":1}`, Event{}, false},
-		{"revocation", `{"kind":"session","id":"s",` + ends + `}`, Event{}, true},
-		{"revocation", `{"seq":7,"id":"s",` + ends + `}`, Event{}, true},
-		{"revocation", session(`"id":"",` + ends), Event{}, true},
-		{"revocation", session(`"id":"` + strings.Repeat("x", idBytesMax+1) + `",` + ends), Event{}, true},
+		{"revocation", `{"kind":"session","id":"s",` + expiresUTC + `}`, Event{}, true},
+		{"revocation", `{"seq":7,"id":"s",` + expiresUTC + `}`, Event{}, true},
+		{"revocation", session(`"id":"",` + expiresUTC), Event{}, true},
+		{"revocation", session(`"id":"` + strings.Repeat("x", maxIDBytes+1) + `",` + expiresUTC), Event{}, true},
 		{"revocation", session(`"id":"s"`), Event{}, true},
 		{"revocation", session(`"id":"s","expires_at":"tomorrow"`), Event{}, true},
 		{"alive", `{"seq":18446744073709551616}`, Event{}, true},
 		{"alive", ``, Event{}, true},
 	} {
 		got, err := parseEvent(row.name, row.data)
-		if (err != nil) != row.bad {
+		if (err != nil) != row.wantErr {
 			t.Errorf("parseEvent(%s, %s): %v", row.name, row.data, err)
 		}
 		if diff := cmp.Diff(row.want, got); err == nil && diff != "" { // which compares times by Equal
@@ -244,8 +244,8 @@ func TestParseEvent(t *testing.T) {
 func TestMaxAge(t *testing.T) {
 	for value, want := range map[string]time.Duration{
 		"": 0, "public": 0, "max-age=60": time.Minute, "public, Max-Age=600, must-revalidate": 10 * time.Minute,
-		`max-age="60"`: time.Minute, "max-age=0": keysFreshMin, "max-age=-1": 0, "max-age=x": 0, "max-age=99999999999999": 0,
-		"no-store": keysFreshMin, "no-cache, max-age=600": keysFreshMin, "s-maxage=60": 0,
+		`max-age="60"`: time.Minute, "max-age=0": minKeysTTL, "max-age=-1": 0, "max-age=x": 0, "max-age=99999999999999": 0,
+		"no-store": minKeysTTL, "no-cache, max-age=600": minKeysTTL, "s-maxage=60": 0,
 	} {
 		if got := maxAge(http.Header{"Cache-Control": {value}}); got != want {
 			t.Errorf("maxAge(%q) = %v, want %v", value, got, want)
@@ -254,8 +254,8 @@ func TestMaxAge(t *testing.T) {
 }
 
 // The caller's context ends a feed in mid-stream.
-func TestFollowEnds(t *testing.T) {
-	source := HTTP(listen(t, authHandler(newAuth())))
+func TestFollowStopsWhenContextIsCanceled(t *testing.T) {
+	source := HTTP(listen(t, authHandler(newFakeAuth())))
 	ctx, cancel := context.WithCancel(t.Context())
 	err := source.Follow(ctx, 0, func(e Event) {
 		if e.Kind == Alive {

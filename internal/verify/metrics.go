@@ -13,11 +13,11 @@ import (
 type outcome uint8
 
 const (
-	cached outcome = iota
-	verified
-	refused
-	revoked
-	unavailable
+	outcomeCached outcome = iota
+	outcomeVerified
+	outcomeRefused
+	outcomeRevoked
+	outcomeUnavailable
 	outcomeCount
 )
 
@@ -30,7 +30,7 @@ type counter [8]struct {
 }
 
 // add counts one; spread picks the place.
-func (c *counter) add(spread uint64) { c[spread%uint64(len(c))].n.Add(1) }
+func (c *counter) add(hash uint64) { c[hash%uint64(len(c))].n.Add(1) }
 
 func (c *counter) load() (sum uint64) {
 	for i := range c {
@@ -41,12 +41,12 @@ func (c *counter) load() (sum uint64) {
 
 // Metrics writes the verifier's metrics in the Prometheus text format.
 func (v *Verifier) Metrics(w io.Writer) {
-	keys, keysAge, age := 0, math.Inf(1), math.Inf(1)
-	if r := v.keys.current.Load(); r != nil {
-		keys, keysAge = len(r.keys), time.Since(r.fetched).Seconds()
+	keys, keysAge, revocationsAge := 0, math.Inf(1), math.Inf(1)
+	if snapshot := v.keys.current.Load(); snapshot != nil {
+		keys, keysAge = len(snapshot.keys), time.Since(snapshot.fetched).Seconds()
 	}
-	if v.complete.Load() != 0 {
-		age = v.Age().Seconds()
+	if v.lastAlive.Load() != 0 {
+		revocationsAge = v.Age().Seconds()
 	}
 	total := metrics.Counter(w, "token_verifications_total", "Token verifications, by outcome.")
 	for i, name := range outcomeNames {
@@ -60,7 +60,7 @@ func (v *Verifier) Metrics(w io.Writer) {
 	metrics.Gauge(w, "token_keys_age_seconds", "Time since the key set was fetched.").Sample(keysAge)
 	metrics.Gauge(w, "token_revocations", "Revocations held in memory.").Sample(v.revoked.Load().count.Load())
 	metrics.Gauge(w, "token_revocations_age_seconds", "Time since the revocation list was last up to date.").
-		Sample(age)
+		Sample(revocationsAge)
 	metrics.Counter(w, "token_revocations_asks_total", "Attempts to connect to the revocation feed.").
 		Sample(v.connects.Load())
 	metrics.Gauge(w, "token_watches", "Streams whose tokens are watched for revocation.").Sample(v.watches.size())

@@ -42,12 +42,12 @@ func (p provider) Keys(ctx context.Context) (token.Set, time.Duration, error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	where, err := url.Parse(d.Keys)
-	if err != nil || where.Host == "" || where.Scheme != "https" && where.Scheme != p.http.base.Scheme {
+	keysURL, err := url.Parse(d.Keys)
+	if err != nil || keysURL.Host == "" || keysURL.Scheme != "https" && keysURL.Scheme != p.http.base.Scheme {
 		return nil, 0, errors.New("verify: the provider's jwks_uri must be an absolute URL, " +
 			"and must use https if the issuer does")
 	}
-	return p.http.getKeys(ctx, where, token.ParseForeignSet)
+	return p.http.getKeys(ctx, keysURL, token.ParseForeignSet)
 }
 
 // Follow implements Source. It reports every second that there are no revocations.

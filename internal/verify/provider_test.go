@@ -13,9 +13,9 @@ import (
 
 // Another provider has only a discovery document and keys, which it changes. The tests of package
 // token cover the forms of its tokens.
-func TestProvider(t *testing.T) {
+func TestProviderDiscoversAndRefreshesKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newAuth()
+		a := newFakeAuth()
 		base, transport := listen(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			switch r.URL.RequestURI() {
 			case "/auth/.well-known/openid-configuration":
@@ -29,22 +29,22 @@ func TestProvider(t *testing.T) {
 			}
 		}))
 		options := Options{Foreign: &token.Foreign{Groups: []string{"scope"}}}
-		wantNotReady(t, start(t, Provider(base.JoinPath("other"), transport), options), "status 404")
-		v := start(t, Provider(base, transport), options)
+		wantNotReady(t, startVerifier(t, Provider(base.JoinPath("other"), transport), options), "status 404")
+		v := startVerifier(t, Provider(base, transport), options)
 		wantNotReady(t, v, "the key set has no usable key")
 
 		first, second := newKey(t, token.ES256, 1), newKey(t, token.EdDSA, 2)
-		a.change(func() { a.keys = append(a.keys, first.Key()) })
-		pass(time.Minute)
+		a.update(func() { a.keys = append(a.keys, first.Key()) })
+		advance(time.Minute)
 		if c, err := v.Verify(mint(t, first, 0)); err != nil || !c.Has("chat") || c.Session != "" {
 			t.Errorf("Verify = %+v, %v; want the scope chat and no session", c, err)
 		}
 		if v.Ready() != nil || v.Age() > time.Second {
 			t.Errorf("strict routes are closed: Ready() = %v, Age() = %v", v.Ready(), v.Age())
 		}
-		a.change(func() { a.keys = append(a.keys, second.Key()) })
-		want(t, "second key", v, mint(t, second, 1), nil)
-		want(t, "first key after the second was added", v, mint(t, first, 2), nil)
-		want(t, "an API key", v, "dk_"+strings.Repeat("A", 70), token.ErrMalformed)
+		a.update(func() { a.keys = append(a.keys, second.Key()) })
+		checkVerify(t, "second key", v, mint(t, second, 1), nil)
+		checkVerify(t, "first key after the second was added", v, mint(t, first, 2), nil)
+		checkVerify(t, "an API key", v, "dk_"+strings.Repeat("A", 70), token.ErrMalformed)
 	})
 }

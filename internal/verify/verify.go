@@ -57,10 +57,10 @@ import (
 )
 
 const (
-	maxCachedTokens = 1 << 16
-	cachedBytesMax  = 2 << 10     // of a token that is remembered
-	maxSkew         = time.Minute // how far ahead of ours auth's clock may be
-	sweepEvery      = 30 * time.Second
+	maxCachedTokens     = 1 << 16
+	maxCachedTokenBytes = 2 << 10     // of a token that is remembered
+	maxSkew             = time.Minute // how far ahead of ours auth's clock may be
+	sweepInterval       = 30 * time.Second
 )
 
 // Errors of Verify beside those of token.Verify; both are wrapped with the reason.
@@ -96,7 +96,7 @@ type Verifier struct {
 	exchanging chan struct{} // a semaphore
 
 	position  uint64                // of the follower: all revocations up to this sequence number are in revoked
-	complete  atomic.Int64          // when that was last all there is, in nanoseconds after started, plus 1; 0 if never
+	lastAlive atomic.Int64          // when that was last all there is, in nanoseconds after started, plus 1; 0 if never
 	feedError atomic.Pointer[error] // why the feed broke last
 	connects  atomic.Uint64         // of the feed
 
@@ -122,8 +122,8 @@ func Start(ctx context.Context, source Source, options Options) *Verifier {
 	v.revoked.Store(&revocations{})
 	v.feedError.Store(&errNoResponse)
 	v.running.Go(func() { v.keys.run(ctx) })
-	v.running.Go(func() { v.follow(ctx) })
-	v.running.Go(func() { wait.Every(ctx, sweepEvery, v.sweep) })
+	v.running.Go(func() { v.followFeed(ctx) })
+	v.running.Go(func() { wait.Every(ctx, sweepInterval, v.sweep) })
 	return v
 }
 
@@ -137,7 +137,7 @@ func (v *Verifier) Close() {
 // token.Verify's, ErrAPIKey, ErrRevoked or ErrUnavailable. It waits, for at most 1 s, only when a key must be fetched, and for at most 2 s
 // when auth must be asked about an API key.
 func (v *Verifier) Verify(raw string) (*token.Claims, error) {
-	raw, err := v.ofAPIKey(raw)
+	raw, err := v.resolveAPIKey(raw)
 	if err != nil {
 		return nil, err
 	}
@@ -149,32 +149,32 @@ func (v *Verifier) Verify(raw string) (*token.Claims, error) {
 
 func (v *Verifier) verify(raw string, hash uint64) (*token.Claims, outcome, error) {
 	var err error
-	e, result := v.cache.find(hash, raw), cached
-	if e != nil && !e.key.gone.Load() {
+	e, result := v.cache.find(hash, raw), outcomeCached
+	if e != nil && !e.key.removed.Load() {
 		err = e.claims.At(v.options.Now(), maxSkew)
 	} else {
-		e, err = v.check(raw, hash)
-		result = verified
+		e, err = v.verifyAndCache(raw, hash)
+		result = outcomeVerified
 	}
 	if errors.Is(err, ErrUnavailable) {
-		return nil, unavailable, err
+		return nil, outcomeUnavailable, err
 	}
 	if err != nil {
-		return nil, refused, err
+		return nil, outcomeRefused, err
 	}
-	if what := v.revoked.Load().of(e); what != "" {
-		return nil, revoked, fmt.Errorf("%w by its %s", ErrRevoked, what)
+	if reason := v.revoked.Load().revokedBy(e); reason != "" {
+		return nil, outcomeRevoked, fmt.Errorf("%w by its %s", ErrRevoked, reason)
 	}
 	return e.claims, result, nil
 }
 
-// check verifies a token that is not remembered, and remembers it.
-func (v *Verifier) check(raw string, hash uint64) (*entry, error) {
-	r, err := v.keys.first()
+// verifyAndCache verifies a token that is not remembered, and remembers it.
+func (v *Verifier) verifyAndCache(raw string, hash uint64) (*entry, error) {
+	snapshot, err := v.keys.awaitSnapshot()
 	if err != nil {
 		return nil, err
 	}
-	expect := token.Expect{Issuer: r.issuer, Audience: v.options.Audience, Skew: maxSkew, Limited: v.options.Limited}
+	expect := token.Expect{Issuer: snapshot.issuer, Audience: v.options.Audience, Skew: maxSkew, Limited: v.options.Limited}
 	peek, verify := token.Peek, token.Verify
 	if foreign := v.options.Foreign; foreign != nil {
 		peek, verify = foreign.Peek, foreign.Verify
@@ -193,7 +193,7 @@ func (v *Verifier) check(raw string, hash uint64) (*entry, error) {
 		return nil, err
 	}
 	e := newEntry(raw, hash, c, key)
-	if len(raw) <= cachedBytesMax {
+	if len(raw) <= maxCachedTokenBytes {
 		v.cache.put(e)
 	}
 	return e, nil
@@ -201,15 +201,15 @@ func (v *Verifier) check(raw string, hash uint64) (*entry, error) {
 
 // Issuer returns who makes the tokens, as auth says; "" until it has said it.
 func (v *Verifier) Issuer() string {
-	if r := v.keys.current.Load(); r != nil {
-		return r.issuer
+	if snapshot := v.keys.current.Load(); snapshot != nil {
+		return snapshot.issuer
 	}
 	return ""
 }
 
 // Age returns how long ago the revocations were last known to be complete; math.MaxInt64 if they never were.
 func (v *Verifier) Age() time.Duration {
-	at := v.complete.Load()
+	at := v.lastAlive.Load()
 	if at == 0 {
 		return math.MaxInt64
 	}
@@ -221,9 +221,9 @@ func (v *Verifier) Age() time.Duration {
 // need be.
 func (v *Verifier) Ready() error {
 	if v.keys.current.Load() == nil {
-		return fmt.Errorf("verify: the keys have not been fetched yet: %w", v.keys.failure())
+		return fmt.Errorf("verify: the keys have not been fetched yet: %w", v.keys.lastError())
 	}
-	if v.complete.Load() == 0 {
+	if v.lastAlive.Load() == 0 {
 		return fmt.Errorf("verify: the revocations have not been fetched yet: %w", *v.feedError.Load())
 	}
 	return nil
@@ -235,15 +235,15 @@ func (v *Verifier) Ready() error {
 func (v *Verifier) AfterRevoked(c *token.Claims, f func()) (stop func()) {
 	e := newEntry("", 0, c, nil)
 	w := v.watches.add(e, f)
-	if v.revoked.Load().of(e) != "" { // looked up after the watch stands: nothing falls between
-		v.watches.end(e.id)
+	if v.revoked.Load().revokedBy(e) != "" { // looked up after the watch stands: nothing falls between
+		v.watches.notify(e.id)
 	}
 	return func() { v.watches.remove(e, w) }
 }
 
 // Revoked says whether a token that was verified before, or its session, was revoked since.
 func (v *Verifier) Revoked(c *token.Claims) bool {
-	return v.revoked.Load().of(newEntry("", 0, c, nil)) != ""
+	return v.revoked.Load().revokedBy(newEntry("", 0, c, nil)) != ""
 }
 
 // sweep removes expired tokens and revocations.

@@ -24,7 +24,7 @@ import (
 func TestVerify(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		es, ed := newKey(t, token.ES256, 1), newKey(t, token.EdDSA, 2)
-		v := start(t, newAuth(es, ed), Options{})
+		v := startVerifier(t, newFakeAuth(es, ed), Options{})
 		for i, p := range []*token.Private{es, ed} {
 			raw := mint(t, p, i)
 			for range 3 {
@@ -37,88 +37,88 @@ func TestVerify(t *testing.T) {
 				}
 			}
 		}
-		if got := []uint64{v.outcomes[cached].load(), v.outcomes[verified].load()}; !cmp.Equal(got, []uint64{4, 2}) {
+		if got := []uint64{v.outcomes[outcomeCached].load(), v.outcomes[outcomeVerified].load()}; !cmp.Equal(got, []uint64{4, 2}) {
 			t.Errorf("%d cached and verified, want 4 and 2", got)
 		}
 		raw := mint(t, es, 3)
-		want(t, "changed", v, raw[:len(raw)-10]+"AAAAAAAAAA", token.ErrSignature)
-		want(t, "before", v, raw, nil)
-		want(t, "changed, with the right one known", v, raw[:len(raw)-10]+"AAAAAAAAAA", token.ErrSignature)
-		want(t, "nothing", v, "", token.ErrMalformed)
+		checkVerify(t, "changed", v, raw[:len(raw)-10]+"AAAAAAAAAA", token.ErrSignature)
+		checkVerify(t, "before", v, raw, nil)
+		checkVerify(t, "changed, with the right one known", v, raw[:len(raw)-10]+"AAAAAAAAAA", token.ErrSignature)
+		checkVerify(t, "nothing", v, "", token.ErrMalformed)
 		other := claimsOf(4)
 		other.Audience = []string{"elsewhere"}
-		want(t, "for another audience", v, sign(t, es, other), token.ErrAudience)
+		checkVerify(t, "for another audience", v, sign(t, es, other), token.ErrAudience)
 	})
 }
 
 // A remembered token ends at its exp, to the nanosecond, and so does its place in the cache.
-func TestNeverPastExp(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *auth, v *Verifier) {
+func TestCachedTokenExpiresExactlyAtExp(t *testing.T) {
+	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
 		raw := mint(t, p, 0)
-		want(t, "new", v, raw, nil)
-		pass(5*time.Minute - 1)
-		want(t, "1 ns before exp", v, raw, nil)
-		pass(1)
-		want(t, "at exp", v, raw, token.ErrExpired)
-		pass(sweepEvery)
+		checkVerify(t, "new", v, raw, nil)
+		advance(5*time.Minute - 1)
+		checkVerify(t, "1 ns before exp", v, raw, nil)
+		advance(1)
+		checkVerify(t, "at exp", v, raw, token.ErrExpired)
+		advance(sweepInterval)
 		if n := v.cache.size(); n != 0 {
 			t.Errorf("%d tokens are remembered after their end", n)
 		}
-		want(t, "after the sweep", v, raw, token.ErrExpired)
+		checkVerify(t, "after the sweep", v, raw, token.ErrExpired)
 	})
 }
 
-func TestRevoke(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *auth, v *Verifier) {
+func TestRevokedSessionsAndTokensAreRejected(t *testing.T) {
+	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
 		const n = 40 // tokens, of 20 sessions
-		raws := make([]string, n)
-		for i := range raws {
-			raws[i] = mint(t, p, i)
-			want(t, "before", v, raws[i], nil)
+		tokens := make([]string, n)
+		for i := range tokens {
+			tokens[i] = mint(t, p, i)
+			checkVerify(t, "before", v, tokens[i], nil)
 		}
 		// The first 10 sessions by themselves, and of the others the tokens with an even number.
-		ends := time.Now().Add(6 * time.Minute)
+		expires := time.Now().Add(6 * time.Minute)
 		for s := range n / 2 {
 			if s < n/4 {
-				a.revoke(SessionRevoked, fmt.Sprintf("s_%d", s), ends)
+				a.revoke(SessionRevoked, fmt.Sprintf("s_%d", s), expires)
 			} else {
-				a.revoke(TokenRevoked, fmt.Sprintf("t_%d", 2*s), ends)
+				a.revoke(TokenRevoked, fmt.Sprintf("t_%d", 2*s), expires)
 			}
 		}
 		synctest.Wait()
-		for i, raw := range raws {
-			expected := ErrRevoked
+		for i, raw := range tokens {
+			wantErr := ErrRevoked
 			if i >= n/2 && i%2 == 1 {
-				expected = nil
+				wantErr = nil
 			}
-			want(t, fmt.Sprintf("token %d", i), v, raw, expected)
+			checkVerify(t, fmt.Sprintf("token %d", i), v, raw, wantErr)
 		}
-		pass(time.Second)
-		want(t, "not seen before", v, mint(t, p, 0), ErrRevoked)
+		advance(time.Second)
+		checkVerify(t, "not seen before", v, mint(t, p, 0), ErrRevoked)
 		if got := v.revoked.Load().count.Load(); got != n/2 {
 			t.Errorf("%d revocations are kept, want %d", got, n/2)
 		}
 		// A session's id revokes no token with that jti, nor the other way round.
-		a.revoke(SessionRevoked, "t_39", ends)
-		a.revoke(TokenRevoked, "s_19", ends)
+		a.revoke(SessionRevoked, "t_39", expires)
+		a.revoke(TokenRevoked, "s_19", expires)
 		synctest.Wait()
-		want(t, "same text, other kind", v, raws[39], nil)
-		pass(6*time.Minute + sweepEvery)
+		checkVerify(t, "same text, other kind", v, tokens[39], nil)
+		advance(6*time.Minute + sweepInterval)
 		if got := v.revoked.Load().count.Load(); got != 0 {
 			t.Errorf("%d revocations are kept after their end", got)
 		}
 	})
 }
 
-// watched is a channel that closes once what c came with is revoked.
-func watched(v *Verifier, c *token.Claims) (ended <-chan struct{}, stop func()) {
+// watchRevocation is a channel that closes once what c came with is revoked.
+func watchRevocation(v *Verifier, c *token.Claims) (revoked <-chan struct{}, stop func()) {
 	closed := make(chan struct{})
 	return closed, v.AfterRevoked(c, func() { close(closed) })
 }
 
 func TestAfterRevoked(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *auth, v *Verifier) {
-		ended := func(c <-chan struct{}) bool {
+	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
+		isClosed := func(c <-chan struct{}) bool {
 			select {
 			case <-c:
 				return true
@@ -130,42 +130,42 @@ func TestAfterRevoked(t *testing.T) {
 		var watches []<-chan struct{}
 		var stops []func()
 		for n := range 6 { // sessions 0, 0, 1, 1, 2, 2
-			c, stop := watched(v, claims(n))
+			c, stop := watchRevocation(v, claims(n))
 			watches, stops = append(watches, c), append(stops, stop)
 		}
-		alone := claims(6)
-		alone.Session = ""
-		client, stop := watched(v, alone)
-		watches, stops = append(watches, client), append(stops, stop)
+		sessionless := claims(6)
+		sessionless.Session = ""
+		sessionlessWatch, stop := watchRevocation(v, sessionless)
+		watches, stops = append(watches, sessionlessWatch), append(stops, stop)
 		stops[5]()
-		ends := time.Now().Add(6 * time.Minute)
-		a.revoke(SessionRevoked, "s_0", ends)
-		a.revoke(TokenRevoked, "t_2", ends)
-		a.revoke(SessionRevoked, "s_0", ends) // again: nothing more can happen
-		a.revoke(SessionRevoked, "s_2", ends)
+		expires := time.Now().Add(6 * time.Minute)
+		a.revoke(SessionRevoked, "s_0", expires)
+		a.revoke(TokenRevoked, "t_2", expires)
+		a.revoke(SessionRevoked, "s_0", expires) // again: nothing more can happen
+		a.revoke(SessionRevoked, "s_2", expires)
 		synctest.Wait()
 		var got []bool
 		for _, w := range watches {
-			got = append(got, ended(w))
+			got = append(got, isClosed(w))
 		}
 		if diff := cmp.Diff([]bool{true, true, true, false, true, false, false}, got); diff != "" {
 			t.Errorf("ended mismatch (-want +got):\n%s", diff)
 		}
-		late, stop := watched(v, claims(0))
+		late, stop := watchRevocation(v, claims(0))
 		synctest.Wait()
-		if !ended(late) {
+		if !isClosed(late) {
 			t.Error("a watch on what is revoked already does not end")
 		}
-		a.revoke(TokenRevoked, "t_6", ends)
+		a.revoke(TokenRevoked, "t_6", expires)
 		synctest.Wait()
-		if !ended(client) {
+		if !isClosed(sessionlessWatch) {
 			t.Error("a watch without a session does not end")
 		}
 		for _, stop := range append(stops, stop, stop) {
 			stop()
 		}
-		if v.watches.size() != 0 || len(v.watches.by) != 0 {
-			t.Errorf("%d watches on %d things are left", v.watches.size(), len(v.watches.by))
+		if v.watches.size() != 0 || len(v.watches.byKey) != 0 {
+			t.Errorf("%d watches on %d things are left", v.watches.size(), len(v.watches.byKey))
 		}
 	})
 }
@@ -173,52 +173,52 @@ func TestAfterRevoked(t *testing.T) {
 func TestReadyAndAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newKey(t, token.ES256, 1)
-		a := newAuth(p)
-		a.away = errAway
-		v := start(t, a, Options{})
-		if err := v.Ready(); !errors.Is(err, errAway) {
+		a := newFakeAuth(p)
+		a.failWith = errAuthDown
+		v := startVerifier(t, a, Options{})
+		if err := v.Ready(); !errors.Is(err, errAuthDown) {
 			t.Errorf("Ready while auth is away: %v", err)
 		}
 		if v.Age() != math.MaxInt64 {
 			t.Errorf("Age before the first answer: %v", v.Age())
 		}
 		before := time.Now()
-		want(t, "without keys", v, mint(t, p, 0), ErrUnavailable)
-		if waited := time.Since(before); waited != waitMax {
-			t.Errorf("Verify without keys waited %v, want %v", waited, waitMax)
+		checkVerify(t, "without keys", v, mint(t, p, 0), ErrUnavailable)
+		if waited := time.Since(before); waited != keyWaitTimeout {
+			t.Errorf("Verify without keys waited %v, want %v", waited, keyWaitTimeout)
 		}
-		a.change(func() { a.away, a.silent = nil, true })
-		pass(5 * time.Second)
-		want(t, "with keys", v, mint(t, p, 0), nil)
+		a.update(func() { a.failWith, a.omitAlive = nil, true })
+		advance(5 * time.Second)
+		checkVerify(t, "with keys", v, mint(t, p, 0), nil)
 		if err := v.Ready(); err == nil || v.Age() != math.MaxInt64 {
 			t.Errorf("with a feed that was never complete: Ready %v, Age %v", err, v.Age())
 		}
-		a.change(func() { a.silent = false })
-		pass(time.Second)
+		a.update(func() { a.omitAlive = false })
+		advance(time.Second)
 		if err := v.Ready(); err != nil || v.Age() > time.Second {
 			t.Errorf("with all there: Ready %v, Age %v", err, v.Age())
 		}
-		asked := v.connects.Load()
-		pass(time.Hour)
-		if n := v.connects.Load() - asked; n != 0 {
+		connects := v.connects.Load()
+		advance(time.Hour)
+		if n := v.connects.Load() - connects; n != 0 {
 			t.Errorf("the feed was asked for %d times more, while it was alive", n)
 		}
 		for name, change := range map[string]func(){
-			"away":  func() { a.away = errAway },
+			"away":  func() { a.failWith = errAuthDown },
 			"hangs": func() { a.hangs = true },
 		} {
-			a.change(change)
-			pass(time.Hour)
+			a.update(change)
+			advance(time.Hour)
 			if v.Age() < time.Hour || v.Age() > time.Hour+2*time.Second {
 				t.Errorf("auth %s for an hour: Age %v", name, v.Age())
 			}
 			if err := v.Ready(); err != nil {
 				t.Errorf("auth %s for an hour: Ready %v", name, err)
 			}
-			want(t, name, v, mint(t, p, 1), nil)
-			a.change(func() { a.away, a.hangs = nil, false })
-			pass(feedPauseMax)
-			if v.Age() > feedPauseMax {
+			checkVerify(t, name, v, mint(t, p, 1), nil)
+			a.update(func() { a.failWith, a.hangs = nil, false })
+			advance(maxFeedRetryDelay)
+			if v.Age() > maxFeedRetryDelay {
 				t.Errorf("auth is back: Age %v", v.Age())
 			}
 		}
@@ -226,48 +226,48 @@ func TestReadyAndAge(t *testing.T) {
 }
 
 // Keys serve for a day without auth, and not for longer.
-func TestAuthAway(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *auth, v *Verifier) {
-		a.change(func() { a.away = errAway })
-		fetches := a.fetched()
-		pass(time.Hour)
-		if tries := a.fetched() - fetches; tries > 3600/2 {
+func TestKeysLastOneDayWhileAuthIsDown(t *testing.T) {
+	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
+		a.update(func() { a.failWith = errAuthDown })
+		fetches := a.fetchCount()
+		advance(time.Hour)
+		if tries := a.fetchCount() - fetches; tries > 3600/2 {
 			t.Errorf("%d fetches in an hour while auth was away", tries)
 		}
 		v.keys.current.Load().fetched = time.Now().Add(-24 * time.Hour)
-		want(t, "for a day", v, mint(t, p, 0), nil)
-		pass(time.Second)
-		want(t, "after a day", v, mint(t, p, 1), ErrUnavailable)
-		a.change(func() { a.away = nil })
-		pass(keysPauseMax)
-		want(t, "auth is back", v, mint(t, p, 1), nil)
+		checkVerify(t, "for a day", v, mint(t, p, 0), nil)
+		advance(time.Second)
+		checkVerify(t, "after a day", v, mint(t, p, 1), ErrUnavailable)
+		a.update(func() { a.failWith = nil })
+		advance(maxKeysRetryDelay)
+		checkVerify(t, "auth is back", v, mint(t, p, 1), nil)
 	})
 }
 
-// moved is an auth that is known by another URL from some time on.
-type moved struct {
-	*auth
-	to atomic.Value // string
+// movingAuth is an auth that is known by another URL from some time on.
+type movingAuth struct {
+	*fakeAuth
+	issuer atomic.Value // string
 }
 
-func (m *moved) Metadata(context.Context) (string, error) { return m.to.Load().(string), nil }
+func (m *movingAuth) Metadata(context.Context) (string, error) { return m.issuer.Load().(string), nil }
 
 // When auth gets another issuer, its new tokens count as soon as the keys are fetched again, without a restart.
-func TestIssuerChanges(t *testing.T) {
+func TestNewIssuerIsAcceptedAfterRefetch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newKey(t, token.ES256, 1)
-		a := &moved{auth: newAuth(p)}
-		a.to.Store("http://before.example")
-		v := start(t, a, Options{})
-		want(t, "of another issuer", v, mint(t, p, 0), token.ErrIssuer)
-		a.to.Store(issuer)
-		pass(keysFreshMax)
-		want(t, "of the issuer that it has now", v, mint(t, p, 0), nil)
+		a := &movingAuth{fakeAuth: newFakeAuth(p)}
+		a.issuer.Store("http://before.example")
+		v := startVerifier(t, a, Options{})
+		checkVerify(t, "of another issuer", v, mint(t, p, 0), token.ErrIssuer)
+		a.issuer.Store(issuer)
+		advance(maxKeysTTL)
+		checkVerify(t, "of the issuer that it has now", v, mint(t, p, 0), nil)
 	})
 }
 
-func TestFetchTimes(t *testing.T) {
-	for _, row := range []struct{ said, least, most time.Duration }{
+func TestFetchIntervalFollowsClampedTTL(t *testing.T) {
+	for _, row := range []struct{ ttl, wantMin, wantMax time.Duration }{
 		{0, 9 * time.Minute, 10 * time.Minute},
 		{time.Hour, 9 * time.Minute, 10 * time.Minute},
 		{time.Second, 27 * time.Second, 30 * time.Second},
@@ -275,16 +275,16 @@ func TestFetchTimes(t *testing.T) {
 		{2 * time.Minute, 108 * time.Second, 2 * time.Minute},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			a := newAuth(newKey(t, token.ES256, 1))
-			a.fresh = row.said
-			start(t, a, Options{})
-			pass(time.Hour)
-			if a.fetched() < 6 {
-				t.Errorf("fresh for %v: %d fetches in an hour", row.said, a.fetched())
+			a := newFakeAuth(newKey(t, token.ES256, 1))
+			a.ttl = row.ttl
+			startVerifier(t, a, Options{})
+			advance(time.Hour)
+			if a.fetchCount() < 6 {
+				t.Errorf("fresh for %v: %d fetches in an hour", row.ttl, a.fetchCount())
 			}
-			for i := 1; i < a.fetched(); i++ {
-				if d := a.fetches[i].Sub(a.fetches[i-1]); d < row.least || d > row.most {
-					t.Errorf("fresh for %v: %v between fetches, want %v to %v", row.said, d, row.least, row.most)
+			for i := 1; i < a.fetchCount(); i++ {
+				if d := a.fetches[i].Sub(a.fetches[i-1]); d < row.wantMin || d > row.wantMax {
+					t.Errorf("fresh for %v: %v between fetches, want %v to %v", row.ttl, d, row.wantMin, row.wantMax)
 				}
 			}
 		})
@@ -292,107 +292,107 @@ func TestFetchTimes(t *testing.T) {
 }
 
 // A new key works from its first token on, whoever comes first; a key that is gone takes its tokens with it.
-func TestNewAndGoneKeys(t *testing.T) {
-	withAuth(t, func(t *testing.T, first *token.Private, a *auth, v *Verifier) {
+func TestAddedAndRemovedKeysTakeEffect(t *testing.T) {
+	withAuth(t, func(t *testing.T, first *token.Private, a *fakeAuth, v *Verifier) {
 		second := newKey(t, token.ES256, 2)
 		old := mint(t, first, 0)
-		want(t, "first key", v, old, nil)
-		a.change(func() { a.keys = token.Set{first.Key(), second.Key()} })
-		var all sync.WaitGroup
+		checkVerify(t, "first key", v, old, nil)
+		a.update(func() { a.keys = token.Set{first.Key(), second.Key()} })
+		var wg sync.WaitGroup
 		for i := range 20 {
-			all.Go(func() { want(t, "second key", v, mint(t, second, i), nil) })
+			wg.Go(func() { checkVerify(t, "second key", v, mint(t, second, i), nil) })
 		}
-		all.Wait()
-		if n := a.fetched(); n != 2 {
+		wg.Wait()
+		if n := a.fetchCount(); n != 2 {
 			t.Errorf("%d fetches for a start and a new key", n)
 		}
-		want(t, "first key, still there", v, old, nil)
-		a.change(func() { a.keys = token.Set{second.Key()} })
-		pass(keysFreshMax / 2)
-		want(t, "first key, gone, not noticed yet", v, mint(t, first, 1), nil)
-		pass(keysFreshMax / 2)
-		want(t, "first key, gone", v, mint(t, first, 1), token.ErrUnknownKey)
+		checkVerify(t, "first key, still there", v, old, nil)
+		a.update(func() { a.keys = token.Set{second.Key()} })
+		advance(maxKeysTTL / 2)
+		checkVerify(t, "first key, gone, not noticed yet", v, mint(t, first, 1), nil)
+		advance(maxKeysTTL / 2)
+		checkVerify(t, "first key, gone", v, mint(t, first, 1), token.ErrUnknownKey)
 	})
 }
 
 // A fetch that goes on may have begun before a key was there: then it takes a second one.
-func TestKeyThatJustMissedAFetch(t *testing.T) {
-	withAuth(t, func(t *testing.T, first *token.Private, a *auth, v *Verifier) {
+func TestKeyPublishedDuringFetchTriggersAnother(t *testing.T) {
+	withAuth(t, func(t *testing.T, first *token.Private, a *fakeAuth, v *Verifier) {
 		second := newKey(t, token.ES256, 2)
-		a.slow = 200 * time.Millisecond
-		for a.fetched() < 2 {
-			pass(time.Millisecond * 50)
+		a.keysDelay = 200 * time.Millisecond
+		for a.fetchCount() < 2 {
+			advance(time.Millisecond * 50)
 		}
-		a.change(func() { a.keys = append(a.keys, second.Key()) })
-		began := time.Now()
-		want(t, "second key", v, mint(t, second, 0), nil)
-		if d := time.Since(began); d <= a.slow || d > 2*a.slow || a.fetched() != 3 {
-			t.Errorf("it took %v and %d fetches, want up to %v and 3", d, a.fetched(), 2*a.slow)
+		a.update(func() { a.keys = append(a.keys, second.Key()) })
+		startTime := time.Now()
+		checkVerify(t, "second key", v, mint(t, second, 0), nil)
+		if d := time.Since(startTime); d <= a.keysDelay || d > 2*a.keysDelay || a.fetchCount() != 3 {
+			t.Errorf("it took %v and %d fetches, want up to %v and 3", d, a.fetchCount(), 2*a.keysDelay)
 		}
 		// Who asks for a key that has come meanwhile waits for nothing and costs nothing.
-		paid := v.keys.demand
-		f, _, err := v.keys.ask(second.Key().ID)
+		limitBefore := v.keys.onDemandLimit
+		f, _, err := v.keys.requestFetch(second.Key().ID)
 		if err != nil {
 			t.Fatal(err)
 		}
 		<-f.done
-		if v.keys.demand != paid || v.keys.next != nil {
+		if v.keys.onDemandLimit != limitBefore || v.keys.next != nil {
 			t.Error("a key that is there is asked for")
 		}
 	})
 }
 
 // The set changes within the life of a remembered token.
-func TestGoneKeyTakesItsTokens(t *testing.T) {
+func TestRemovedKeyInvalidatesCachedTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		first, second := newKey(t, token.ES256, 1), newKey(t, token.ES256, 2)
-		a := newAuth(first, second)
-		a.fresh = time.Minute
-		v := start(t, a, Options{})
-		one, two := mint(t, first, 0), mint(t, second, 2)
-		want(t, "first", v, one, nil)
-		want(t, "second", v, two, nil)
-		a.change(func() { a.keys = token.Set{second.Key()} })
-		pass(time.Minute)
-		want(t, "first, gone", v, one, token.ErrUnknownKey)
-		want(t, "second", v, two, nil)
-		if got := v.outcomes[verified].load(); got != 2 {
+		a := newFakeAuth(first, second)
+		a.ttl = time.Minute
+		v := startVerifier(t, a, Options{})
+		firstToken, secondToken := mint(t, first, 0), mint(t, second, 2)
+		checkVerify(t, "first", v, firstToken, nil)
+		checkVerify(t, "second", v, secondToken, nil)
+		a.update(func() { a.keys = token.Set{second.Key()} })
+		advance(time.Minute)
+		checkVerify(t, "first, gone", v, firstToken, token.ErrUnknownKey)
+		checkVerify(t, "second", v, secondToken, nil)
+		if got := v.outcomes[outcomeVerified].load(); got != 2 {
 			t.Errorf("%d signatures were checked, want 2: a key that stayed keeps its tokens", got)
 		}
-		a.change(func() { a.keys = nil }) // no set at all is a failure, not a new set
-		pass(2 * time.Minute)
-		want(t, "second, of an empty set", v, two, nil)
+		a.update(func() { a.keys = nil }) // no set at all is a failure, not a new set
+		advance(2 * time.Minute)
+		checkVerify(t, "second, of an empty set", v, secondToken, nil)
 		// Another key under the old kid is another key.
 		forged := *newKey(t, token.ES256, 3).Key()
 		forged.ID = second.Key().ID
-		a.change(func() { a.keys = token.Set{&forged} })
-		pass(time.Minute)
-		want(t, "second, replaced", v, two, token.ErrSignature)
+		a.update(func() { a.keys = token.Set{&forged} })
+		advance(time.Minute)
+		checkVerify(t, "second, replaced", v, secondToken, token.ErrSignature)
 	})
 }
 
-// stranger is a token with a kid that does not exist.
-func stranger(t *testing.T, n int) string {
+// unknownKidToken is a token with a kid that does not exist.
+func unknownKidToken(t *testing.T, n int) string {
 	return mint(t, newKey(t, token.ES256, uint64(1_000_000+n)), n)
 }
 
-func TestUnknownKid(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *auth, v *Verifier) {
-		expiring := stranger(t, 1)
+func TestUnknownKidIsNegativelyCached(t *testing.T) {
+	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
+		expiring := unknownKidToken(t, 1)
 		for range 30 {
-			want(t, "stranger", v, stranger(t, 0), token.ErrUnknownKey)
-			pass(time.Second)
+			checkVerify(t, "stranger", v, unknownKidToken(t, 0), token.ErrUnknownKey)
+			advance(time.Second)
 		}
-		if n := a.fetched(); n != 2 {
+		if n := a.fetchCount(); n != 2 {
 			t.Errorf("%d fetches, want one at the start and one for a kid in 30 s", n)
 		}
-		want(t, "stranger", v, stranger(t, 0), token.ErrUnknownKey)
-		if n := a.fetched(); n != 3 {
+		checkVerify(t, "stranger", v, unknownKidToken(t, 0), token.ErrUnknownKey)
+		if n := a.fetchCount(); n != 3 {
 			t.Errorf("%d fetches, want a third after 30 s", n)
 		}
-		pass(5 * time.Minute)
-		want(t, "expired stranger", v, expiring, token.ErrExpired)
-		if n := a.fetched(); n != 3 {
+		advance(5 * time.Minute)
+		checkVerify(t, "expired stranger", v, expiring, token.ErrExpired)
+		if n := a.fetchCount(); n != 3 {
 			t.Errorf("%d fetches: an expired token is worth none", n)
 		}
 	})
@@ -400,22 +400,22 @@ func TestUnknownKid(t *testing.T) {
 
 // An attacker sends another kid every second for 2 minutes. Fetches stay few, and a key that appears in between still
 // works within seconds.
-func TestAttackersKids(t *testing.T) {
-	withAuth(t, func(t *testing.T, old *token.Private, a *auth, v *Verifier) {
-		fresh := newKey(t, token.ES256, 2)
-		began := time.Now()
+func TestFloodOfUnknownKidsIsRateLimited(t *testing.T) {
+	withAuth(t, func(t *testing.T, old *token.Private, a *fakeAuth, v *Verifier) {
+		added := newKey(t, token.ES256, 2)
+		startTime := time.Now()
 		var appeared, worked time.Time
 		for n := range 120 {
-			_, err := v.Verify(stranger(t, n))
+			_, err := v.Verify(unknownKidToken(t, n))
 			if !errors.Is(err, token.ErrUnknownKey) && !errors.Is(err, ErrUnavailable) {
 				t.Fatalf("stranger %d: %v", n, err)
 			}
 			if n == 75 {
-				a.change(func() { a.keys = append(a.keys, fresh.Key()) })
+				a.update(func() { a.keys = append(a.keys, added.Key()) })
 				appeared = time.Now()
 			}
 			if !appeared.IsZero() && worked.IsZero() {
-				switch _, err := v.Verify(mint(t, fresh, n)); {
+				switch _, err := v.Verify(mint(t, added, n)); {
 				case err == nil:
 					worked = time.Now()
 				case !errors.Is(err, ErrUnavailable):
@@ -423,145 +423,145 @@ func TestAttackersKids(t *testing.T) {
 				}
 			}
 			if n%25 == 0 {
-				want(t, "a known key", v, mint(t, old, n), nil)
+				checkVerify(t, "a known key", v, mint(t, old, n), nil)
 			}
-			pass(time.Second)
+			advance(time.Second)
 		}
-		took := time.Since(began)
-		most := 2 + demandBurst + int(took/demandEvery) + int(took/(9*time.Minute))
-		if a.fetched() > most {
-			t.Errorf("%d fetches in %v, want at most %d", a.fetched(), took, most)
+		elapsed := time.Since(startTime)
+		maxFetches := 2 + onDemandBurst + int(elapsed/onDemandInterval) + int(elapsed/(9*time.Minute))
+		if a.fetchCount() > maxFetches {
+			t.Errorf("%d fetches in %v, want at most %d", a.fetchCount(), elapsed, maxFetches)
 		}
-		if d := worked.Sub(appeared); worked.IsZero() || d > demandEvery {
-			t.Errorf("a new key worked after %v, want at most %v", d, demandEvery)
+		if d := worked.Sub(appeared); worked.IsZero() || d > onDemandInterval {
+			t.Errorf("a new key worked after %v, want at most %v", d, onDemandInterval)
 		}
 	})
 }
 
-func TestStrangersAreBounded(t *testing.T) {
+func TestUnknownKidCacheIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := newKeyring(newAuth())
+		k := newKeyring(newFakeAuth())
 		for range 3 {
-			for n := range 2 * strangersMax {
-				k.remember(fmt.Sprintf("%d %v", n, time.Now()))
+			for n := range 2 * maxUnknownKids {
+				k.recordUnknownKid(fmt.Sprintf("%d %v", n, time.Now()))
 			}
-			if len(k.strangers) != strangersMax {
-				t.Errorf("%d strangers are remembered, want %d", len(k.strangers), strangersMax)
+			if len(k.unknownKids) != maxUnknownKids {
+				t.Errorf("%d strangers are remembered, want %d", len(k.unknownKids), maxUnknownKids)
 			}
-			pass(strangerLasts)
+			advance(unknownKidTTL)
 		}
 	})
 }
 
 // While auth hangs, a token with an unknown key waits 1 s, and not more than 256 wait.
-func TestWaiters(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *auth, v *Verifier) {
-		a.change(func() { a.hangs = true })
-		began := time.Now()
+func TestWaitingForKeysIsBounded(t *testing.T) {
+	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
+		a.update(func() { a.hangs = true })
+		startTime := time.Now()
 		var mu sync.Mutex
 		waited := map[time.Duration]int{}
-		var all sync.WaitGroup
-		raw := stranger(t, 0)
-		for range waitersMax + 44 {
-			all.Go(func() {
+		var wg sync.WaitGroup
+		raw := unknownKidToken(t, 0)
+		for range maxWaiters + 44 {
+			wg.Go(func() {
 				_, err := v.Verify(raw)
 				if !errors.Is(err, ErrUnavailable) {
 					t.Errorf("Verify = %v, want ErrUnavailable", err)
 				}
 				mu.Lock()
-				waited[time.Since(began)]++
+				waited[time.Since(startTime)]++
 				mu.Unlock()
 			})
 		}
-		want(t, "a known key meanwhile", v, mint(t, p, 0), nil)
-		all.Wait()
-		if diff := cmp.Diff(map[time.Duration]int{0: 44, waitMax: waitersMax}, waited); diff != "" {
+		checkVerify(t, "a known key meanwhile", v, mint(t, p, 0), nil)
+		wg.Wait()
+		if diff := cmp.Diff(map[time.Duration]int{0: 44, keyWaitTimeout: maxWaiters}, waited); diff != "" {
 			t.Errorf("tokens by time waited mismatch (-want +got):\n%s", diff)
 		}
-		a.change(func() { a.hangs = false })
-		pass(keysPauseMax)
-		want(t, "auth is back", v, stranger(t, 0), token.ErrUnknownKey)
+		a.update(func() { a.hangs = false })
+		advance(maxKeysRetryDelay)
+		checkVerify(t, "auth is back", v, unknownKidToken(t, 0), token.ErrUnknownKey)
 		if len(v.keys.waiters) != 0 {
 			t.Errorf("%d waiters are left", len(v.keys.waiters))
 		}
 	})
 }
 
-// rotate changes the signing key a few times, and returns how often a valid token was rejected. Each
+// rotateKeys changes the signing key a few times, and returns how often a valid token was rejected. Each
 // key is published ahead of its use, and retired a token's lifetime after it, less early. Every 10 s
 // a new token is issued, and all that are still valid are verified.
-func rotate(t *testing.T, ahead, early time.Duration) (failures int) {
-	withAuth(t, func(t *testing.T, signer *token.Private, a *auth, v *Verifier) {
-		a.change(func() { a.fresh = time.Minute })
-		pass(keysFreshMax)
-		var raws []string
-		use := func(d time.Duration) {
+func rotateKeys(t *testing.T, publishLead, retireEarly time.Duration) (failures int) {
+	withAuth(t, func(t *testing.T, signer *token.Private, a *fakeAuth, v *Verifier) {
+		a.update(func() { a.ttl = time.Minute })
+		advance(maxKeysTTL)
+		var tokens []string
+		issueAndVerify := func(d time.Duration) {
 			for range d / (10 * time.Second) {
-				raws = append(raws, mint(t, signer, 0))
-				raws = raws[max(len(raws)-29, 0):]
-				for _, raw := range raws {
+				tokens = append(tokens, mint(t, signer, 0))
+				tokens = tokens[max(len(tokens)-29, 0):]
+				for _, raw := range tokens {
 					if _, err := v.Verify(raw); err != nil {
 						failures++
 					}
 				}
-				pass(10 * time.Second)
+				advance(10 * time.Second)
 			}
 		}
 		for n := range 1 + testsize.Fewer(20) {
 			next := newKey(t, token.ES256, uint64(n+2))
-			use(time.Minute)
-			a.change(func() { a.keys = append(a.keys, next.Key()) })
-			use(ahead)
+			issueAndVerify(time.Minute)
+			a.update(func() { a.keys = append(a.keys, next.Key()) })
+			issueAndVerify(publishLead)
 			signer = next
-			use(5*time.Minute - early)
-			a.change(func() { a.keys = a.keys[1:] })
+			issueAndVerify(5*time.Minute - retireEarly)
+			a.update(func() { a.keys = a.keys[1:] })
 		}
 	})
 	return failures
 }
 
-func TestRotation(t *testing.T) {
-	if n := rotate(t, time.Minute, 0); n != 0 {
+func TestKeyRotationRejectsNoValidToken(t *testing.T) {
+	if n := rotateKeys(t, time.Minute, 0); n != 0 {
 		t.Errorf("%d failures with keys published one cache time ahead", n)
 	}
-	if n := rotate(t, 0, 0); n != 0 {
+	if n := rotateKeys(t, 0, 0); n != 0 {
 		t.Errorf("%d failures with keys used at once", n)
 	}
-	if n := rotate(t, time.Minute, 4*time.Minute); n == 0 {
+	if n := rotateKeys(t, time.Minute, 4*time.Minute); n == 0 {
 		t.Error("no failures with keys retired before their tokens: then this test sees nothing")
 	}
 }
 
-// TestHistories covers what the feed may do to the sequence.
-func TestHistories(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *auth, v *Verifier) {
-		raw := func(n int) string { return mint(t, p, 2*n) }
-		ends := func() time.Time { return time.Now().Add(time.Hour) }
+// TestFeedReconnectResetAndRollback covers what the feed may do to the sequence.
+func TestFeedReconnectResetAndRollback(t *testing.T) {
+	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
+		sessionToken := func(n int) string { return mint(t, p, 2*n) }
+		expires := func() time.Time { return time.Now().Add(time.Hour) }
 		for n := range 5 {
-			a.revoke(SessionRevoked, fmt.Sprintf("s_%d", n), ends())
+			a.revoke(SessionRevoked, fmt.Sprintf("s_%d", n), expires())
 		}
 		synctest.Wait()
 		if v.position != 5 {
 			t.Errorf("position %d, want 5", v.position)
 		}
 		// A broken connection: what came meanwhile is caught up, and nothing is forgotten.
-		a.change(func() { a.away = errAway })
-		pass(2 * time.Second)
-		a.revoke(SessionRevoked, "s_5", ends())
-		a.change(func() { a.away = nil })
-		pass(feedPauseMax)
+		a.update(func() { a.failWith = errAuthDown })
+		advance(2 * time.Second)
+		a.revoke(SessionRevoked, "s_5", expires())
+		a.update(func() { a.failWith = nil })
+		advance(maxFeedRetryDelay)
 		for n := range 6 {
-			want(t, fmt.Sprintf("session %d after the break", n), v, raw(n), ErrRevoked)
+			checkVerify(t, fmt.Sprintf("session %d after the break", n), v, sessionToken(n), ErrRevoked)
 		}
 		// auth comes back with an older history, and breaks off before it is told in full: nothing is forgotten.
-		a.change(func() {
-			a.away, a.silent = errAway, true
-			a.items, a.seq = []Event{{SessionRevoked, 1, "s_9", ends()}}, 1
+		a.update(func() {
+			a.failWith, a.omitAlive = errAuthDown, true
+			a.revocations, a.seq = []Event{{SessionRevoked, 1, "s_9", expires()}}, 1
 		})
-		pass(2 * time.Second)
+		advance(2 * time.Second)
 		age := v.Age()
-		a.change(func() { a.away = nil })
-		pass(3 * time.Second)
+		a.update(func() { a.failWith = nil })
+		advance(3 * time.Second)
 		if v.Age() < age+3*time.Second {
 			t.Errorf("Age %v while the feed is not complete, after %v", v.Age(), age)
 		}
@@ -569,96 +569,96 @@ func TestHistories(t *testing.T) {
 			t.Errorf("position %d in the middle of a reset, want still 6", v.position)
 		}
 		for _, n := range []int{0, 5, 9} {
-			want(t, fmt.Sprintf("session %d in the middle of a reset", n), v, raw(n), ErrRevoked)
+			checkVerify(t, fmt.Sprintf("session %d in the middle of a reset", n), v, sessionToken(n), ErrRevoked)
 		}
 		// Now in full: what it does not know is forgotten.
-		a.change(func() { a.silent = false })
-		pass(time.Second)
-		want(t, "session 9", v, raw(9), ErrRevoked)
-		want(t, "session 0, which is not of this history", v, raw(0), nil)
+		a.update(func() { a.omitAlive = false })
+		advance(time.Second)
+		checkVerify(t, "session 9", v, sessionToken(9), ErrRevoked)
+		checkVerify(t, "session 0, which is not of this history", v, sessionToken(0), nil)
 		if v.position != 1 || v.revoked.Load().count.Load() != 1 {
 			t.Errorf("position %d with %d revocations, want 1 and 1", v.position, v.revoked.Load().count.Load())
 		}
 		// A feed that goes back without saying so is asked again from the start.
-		a.revoke(SessionRevoked, "s_10", ends())
-		a.revoke(SessionRevoked, "s_11", ends())
+		a.revoke(SessionRevoked, "s_10", expires())
+		a.revoke(SessionRevoked, "s_11", expires())
 		synctest.Wait()
-		a.change(func() { a.items, a.seq = []Event{{SessionRevoked, 1, "s_20", ends()}}, 1 })
-		pass(time.Second)
+		a.update(func() { a.revocations, a.seq = []Event{{SessionRevoked, 1, "s_20", expires()}}, 1 })
+		advance(time.Second)
 		if v.position != 1 || v.Age() > time.Second {
 			t.Errorf("position %d, Age %v after a feed went back", v.position, v.Age())
 		}
 		for _, n := range []int{9, 10, 20} { // what is not of this history ends by itself
-			want(t, fmt.Sprintf("session %d after a feed went back", n), v, raw(n), ErrRevoked)
+			checkVerify(t, fmt.Sprintf("session %d after a feed went back", n), v, sessionToken(n), ErrRevoked)
 		}
 	})
 }
 
-func TestTake(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *auth, v *Verifier) {
+func TestApplyEventTracksPositionAndLimit(t *testing.T) {
+	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
 		v.Close()
-		if _, err := v.take(Event{Kind: 99}, nil); err == nil {
+		if _, err := v.applyEvent(Event{Kind: 99}, nil); err == nil {
 			t.Error("an event of no kind is taken")
 		}
-		ends := time.Now().Add(time.Hour)
-		fresh, err := v.take(Event{Kind: Reset}, nil)
+		expires := time.Now().Add(time.Hour)
+		replacement, err := v.applyEvent(Event{Kind: Reset}, nil)
 		if err == nil {
-			fresh, err = v.take(Event{TokenRevoked, 9, "t_0", ends}, fresh)
+			replacement, err = v.applyEvent(Event{TokenRevoked, 9, "t_0", expires}, replacement)
 		}
 		if err != nil || v.position != 0 {
 			t.Errorf("position %d behind a Reset that is not complete, want 0: %v", v.position, err)
 		}
-		if _, err := v.take(Event{Kind: Alive, Seq: 9}, fresh); err != nil || v.position != 9 {
+		if _, err := v.applyEvent(Event{Kind: Alive, Seq: 9}, replacement); err != nil || v.position != 9 {
 			t.Errorf("position %d after it, want 9: %v", v.position, err)
 		}
 		v.position = 0
-		const there = 10
-		v.revoked.Load().count.Add(revocationsMax - there)
-		for n := range there {
-			if _, err := v.take(Event{TokenRevoked, uint64(n + 1), fmt.Sprintf("t_%d", n), ends}, nil); err != nil {
+		const freeSlots = 10
+		v.revoked.Load().count.Add(maxRevocations - freeSlots)
+		for n := range freeSlots {
+			if _, err := v.applyEvent(Event{TokenRevoked, uint64(n + 1), fmt.Sprintf("t_%d", n), expires}, nil); err != nil {
 				t.Fatalf("revocation %d: %v", n, err)
 			}
 		}
 		before := v.position
-		_, err = v.take(Event{TokenRevoked, revocationsMax + 1, "one more", ends}, nil)
+		_, err = v.applyEvent(Event{TokenRevoked, maxRevocations + 1, "one more", expires}, nil)
 		if err == nil || v.position != before {
 			t.Errorf("one revocation too many: %v, position %d after %d", err, v.position, before)
 		}
-		if _, err := v.take(Event{TokenRevoked, revocationsMax + 1, "t_0", ends}, nil); err != nil {
+		if _, err := v.applyEvent(Event{TokenRevoked, maxRevocations + 1, "t_0", expires}, nil); err != nil {
 			t.Errorf("one that is known already: %v", err)
 		}
 		<-time.After(30 * time.Minute)
-		if _, err := v.take(Event{TokenRevoked, 1, "t_1", ends.Add(-time.Hour)}, nil); err != nil {
+		if _, err := v.applyEvent(Event{TokenRevoked, 1, "t_1", expires.Add(-time.Hour)}, nil); err != nil {
 			t.Errorf("one with an earlier end: %v", err)
 		}
 		v.revoked.Load().sweep(time.Now())
 		<-time.After(7 * time.Minute)
 		v.revoked.Load().sweep(time.Now())
-		if n := v.revoked.Load().count.Load(); n != revocationsMax {
-			t.Errorf("%d revocations are kept before their end, want %d", n, revocationsMax)
+		if n := v.revoked.Load().count.Load(); n != maxRevocations {
+			t.Errorf("%d revocations are kept before their end, want %d", n, maxRevocations)
 		}
 		<-time.After(23 * time.Minute)
 		v.revoked.Load().sweep(time.Now())
-		if _, err := v.take(Event{TokenRevoked, revocationsMax + 1, "one more", ends}, nil); err != nil {
+		if _, err := v.applyEvent(Event{TokenRevoked, maxRevocations + 1, "one more", expires}, nil); err != nil {
 			t.Errorf("after the others ended: %v", err)
 		}
 	})
 }
 
-func TestClockSteps(t *testing.T) {
+func TestWallClockJumpsNeverUndoRevocations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newKey(t, token.ES256, 1)
-		a := newAuth(p)
+		a := newFakeAuth(p)
 		var offset atomic.Int64 // of the wall clock
 		setClock := func(d time.Duration) { offset.Store(int64(d)) }
-		v := start(t, a, Options{Now: func() time.Time {
+		v := startVerifier(t, a, Options{Now: func() time.Time {
 			return time.Now().Round(0).Add(time.Duration(offset.Load()))
 		}})
-		good, bad := mint(t, p, 0), mint(t, p, 2)
-		want(t, "good", v, good, nil)
-		want(t, "bad", v, bad, nil)
+		valid, revoked := mint(t, p, 0), mint(t, p, 2)
+		checkVerify(t, "good", v, valid, nil)
+		checkVerify(t, "bad", v, revoked, nil)
 		a.revoke(SessionRevoked, "s_1", time.Now().Add(6*time.Minute))
-		pass(time.Minute)
+		advance(time.Minute)
 		for _, row := range []struct {
 			step time.Duration
 			want error
@@ -667,9 +667,9 @@ func TestClockSteps(t *testing.T) {
 			{3 * time.Minute, nil}, {-2 * time.Minute, nil}, {24 * time.Hour, token.ErrExpired}, {0, nil},
 		} {
 			setClock(row.step)
-			pass(10 * time.Second)
-			want(t, fmt.Sprintf("known token, clock at %v", row.step), v, good, row.want)
-			if _, err := v.Verify(bad); err == nil {
+			advance(10 * time.Second)
+			checkVerify(t, fmt.Sprintf("known token, clock at %v", row.step), v, valid, row.want)
+			if _, err := v.Verify(revoked); err == nil {
 				t.Errorf("revoked token, clock at %v: it is good", row.step)
 			}
 			if v.Age() > 2*time.Second {
@@ -678,24 +678,24 @@ func TestClockSteps(t *testing.T) {
 		}
 		// Sweeps in the future forget tokens, which is no harm, but not revocations.
 		setClock(time.Hour)
-		pass(sweepEvery)
+		advance(sweepInterval)
 		setClock(0)
-		want(t, "good, after a sweep in the future", v, good, nil)
-		want(t, "bad, after a sweep in the future", v, bad, ErrRevoked)
+		checkVerify(t, "good, after a sweep in the future", v, valid, nil)
+		checkVerify(t, "bad, after a sweep in the future", v, revoked, ErrRevoked)
 		setClock(-5 * time.Minute)
-		want(t, "a new token", v, mint(t, p, 0), token.ErrNotYet)
+		checkVerify(t, "a new token", v, mint(t, p, 0), token.ErrNotYet)
 		setClock(-time.Minute)
-		want(t, "a new token, within skew", v, mint(t, p, 0), nil)
+		checkVerify(t, "a new token, within skew", v, mint(t, p, 0), nil)
 	})
 }
 
-func TestClose(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *auth, v *Verifier) {
+func TestClosedVerifierUsesKnownKeysWithoutWaiting(t *testing.T) {
+	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
 		v.Close()
 		v.Close()
-		want(t, "known key", v, mint(t, p, 0), nil)
+		checkVerify(t, "known key", v, mint(t, p, 0), nil)
 		before := time.Now()
-		want(t, "unknown key", v, stranger(t, 0), ErrUnavailable)
+		checkVerify(t, "unknown key", v, unknownKidToken(t, 0), ErrUnavailable)
 		if time.Since(before) != 0 {
 			t.Errorf("Verify waited %v for what cannot come", time.Since(before))
 		}
@@ -703,26 +703,26 @@ func TestClose(t *testing.T) {
 }
 
 // Tokens, revocations, watches and keys at once; for the race detector.
-func TestConcurrent(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *auth, v *Verifier) {
-		raws := make([]string, 96) // more than the cache holds
-		for i := range raws {
-			raws[i] = mint(t, p, i)
+func TestConcurrentVerifyRevokeAndWatch(t *testing.T) {
+	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
+		tokens := make([]string, 96) // more than the cache holds
+		for i := range tokens {
+			tokens[i] = mint(t, p, i)
 		}
-		var all sync.WaitGroup
+		var wg sync.WaitGroup
 		for g := range 4 {
-			all.Go(func() {
+			wg.Go(func() {
 				rng := rand.New(rand.NewPCG(3, uint64(g)))
 				for range 100 {
-					n := rng.IntN(len(raws))
-					c, err := v.Verify(raws[n])
+					n := rng.IntN(len(tokens))
+					c, err := v.Verify(tokens[n])
 					switch {
 					case err == nil && c.ID != fmt.Sprintf("t_%d", n):
 						t.Errorf("token %d has the claims of %s", n, c.ID)
 					case err != nil && !errors.Is(err, ErrRevoked):
 						t.Errorf("token %d: %v", n, err)
 					case err == nil:
-						_, stop := watched(v, c)
+						_, stop := watchRevocation(v, c)
 						stop()
 					}
 				}
@@ -732,32 +732,32 @@ func TestConcurrent(t *testing.T) {
 			a.revoke(SessionRevoked, fmt.Sprintf("s_%d", n), time.Now().Add(6*time.Minute))
 		}
 		v.Metrics(&bytes.Buffer{})
-		all.Wait()
+		wg.Wait()
 		synctest.Wait()
-		for n, raw := range raws {
-			expected := ErrRevoked
+		for n, raw := range tokens {
+			wantErr := ErrRevoked
 			if n >= 32 {
-				expected = nil
+				wantErr = nil
 			}
-			want(t, fmt.Sprintf("token %d", n), v, raw, expected)
+			checkVerify(t, fmt.Sprintf("token %d", n), v, raw, wantErr)
 		}
 	})
 }
 
 // Two tokens with one hash stay two, a full bucket gives up what expires first, and the table never grows.
-func TestCache(t *testing.T) {
+func TestCacheCollisionsEvictionAndSize(t *testing.T) {
 	now := time.Now()
-	make1 := func(n int, hash uint64, expires time.Duration) *entry {
+	makeEntry := func(n int, hash uint64, expires time.Duration) *entry {
 		c := claimsOf(n)
 		c.Expires = now.Add(expires)
 		return newEntry(fmt.Sprintf("raw %d", n), hash, &c, nil)
 	}
-	c := newCache(waysMax)
-	for n := range waysMax {
-		c.put(make1(n, 42, time.Duration(10+n)*time.Minute))
-		c.put(make1(n, 42, time.Duration(10+n)*time.Minute)) // again: in its own place
+	c := newCache(slotsPerBucket)
+	for n := range slotsPerBucket {
+		c.put(makeEntry(n, 42, time.Duration(10+n)*time.Minute))
+		c.put(makeEntry(n, 42, time.Duration(10+n)*time.Minute)) // again: in its own place
 	}
-	for n := range waysMax {
+	for n := range slotsPerBucket {
 		if e := c.find(42, fmt.Sprintf("raw %d", n)); e == nil || e.claims.ID != fmt.Sprintf("t_%d", n) {
 			t.Errorf("find(raw %d) = %v", n, e)
 		}
@@ -768,25 +768,25 @@ func TestCache(t *testing.T) {
 	if e := c.find(43, "raw 0"); e != nil {
 		t.Errorf("find finds %v under another hash", e)
 	}
-	c.put(make1(100, 7, time.Hour))
+	c.put(makeEntry(100, 7, time.Hour))
 	if c.find(42, "raw 0") != nil || c.find(42, "raw 1") == nil || c.find(7, "raw 100") == nil {
 		t.Error("a full bucket gave up another token than the one that expires first")
 	}
 	c.sweep(now.Add(12 * time.Minute))
-	if c.find(42, "raw 2") != nil || c.find(42, "raw 3") == nil || c.size() != waysMax-2 {
-		t.Errorf("sweep left %d entries, want %d", c.size(), waysMax-2)
+	if c.find(42, "raw 2") != nil || c.find(42, "raw 3") == nil || c.size() != slotsPerBucket-2 {
+		t.Errorf("sweep left %d entries, want %d", c.size(), slotsPerBucket-2)
 	}
 	for _, row := range [][2]int{{0, 8}, {1, 8}, {8, 8}, {9, 16}, {17, 32}, {65536, 65536}, {65537, 131072}} {
-		if got := waysMax * len(newCache(row[0]).buckets); got != row[1] {
+		if got := slotsPerBucket * len(newCache(row[0]).buckets); got != row[1] {
 			t.Errorf("newCache(%d) has room for %d, want %d", row[0], got, row[1])
 		}
 	}
 }
 
 func TestCacheIsBounded(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *auth, v *Verifier) {
+	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
 		for n := range 200 {
-			want(t, "token", v, mint(t, p, n), nil)
+			checkVerify(t, "token", v, mint(t, p, n), nil)
 		}
 		if n := v.cache.size(); n > 64 || n < 32 {
 			t.Errorf("%d tokens are remembered, want at most 64 and most of them", n)
@@ -794,10 +794,10 @@ func TestCacheIsBounded(t *testing.T) {
 		long := claimsOf(0)
 		long.Groups = []string{strings.Repeat("g", 500), strings.Repeat("h", 500), strings.Repeat("i", 500)}
 		raw := sign(t, p, long)
-		before := v.outcomes[verified].load()
-		want(t, "long", v, raw, nil)
-		want(t, "long", v, raw, nil)
-		if got := v.outcomes[verified].load() - before; got != 2 {
+		before := v.outcomes[outcomeVerified].load()
+		checkVerify(t, "long", v, raw, nil)
+		checkVerify(t, "long", v, raw, nil)
+		if got := v.outcomes[outcomeVerified].load() - before; got != 2 {
 			t.Errorf("a token of %d bytes was checked %d times of 2", len(raw), got)
 		}
 	})
@@ -806,21 +806,21 @@ func TestCacheIsBounded(t *testing.T) {
 func TestMetrics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newKey(t, token.ES256, 1)
-		a := newAuth(p)
-		a.silent = true
-		v := start(t, a, Options{})
+		a := newFakeAuth(p)
+		a.omitAlive = true
+		v := startVerifier(t, a, Options{})
 		show := func() string { var b bytes.Buffer; v.Metrics(&b); return b.String() }
 		if text := show(); !strings.Contains(text, "\ntoken_revocations_age_seconds +Inf\n") {
 			t.Errorf("no infinite age in\n%s", text)
 		}
-		a.change(func() { a.silent = false })
+		a.update(func() { a.omitAlive = false })
 		raw := mint(t, p, 0)
-		want(t, "good", v, raw, nil)
-		want(t, "good", v, raw, nil)
-		want(t, "stranger", v, stranger(t, 0), token.ErrUnknownKey)
+		checkVerify(t, "good", v, raw, nil)
+		checkVerify(t, "good", v, raw, nil)
+		checkVerify(t, "stranger", v, unknownKidToken(t, 0), token.ErrUnknownKey)
 		a.revoke(SessionRevoked, "s_0", time.Now().Add(time.Minute))
 		synctest.Wait()
-		want(t, "revoked", v, raw, ErrRevoked)
+		checkVerify(t, "revoked", v, raw, ErrRevoked)
 		text := show()
 		for _, line := range []string{
 			`token_verifications_total{outcome="cached"} 1`, `token_verifications_total{outcome="verified"} 1`,
@@ -837,7 +837,7 @@ func TestMetrics(t *testing.T) {
 }
 
 // A remembered token costs no allocation.
-func TestNoAllocation(t *testing.T) {
+func TestCachedVerifyDoesNotAllocate(t *testing.T) {
 	p := newKey(t, token.ES256, 1)
 	v := benchVerifier(t, p)
 	raw := mint(t, p, 0)
@@ -854,19 +854,19 @@ func TestNoAllocation(t *testing.T) {
 // benchVerifier is a verifier on real time that is ready.
 func benchVerifier(t testing.TB, p *token.Private) *Verifier {
 	t.Helper()
-	v := Start(t.Context(), newAuth(p), Options{Audience: "dongne"})
+	v := Start(t.Context(), newFakeAuth(p), Options{Audience: "dongne"})
 	t.Cleanup(v.Close)
 	testwait.Eventually(t, "the verifier is ready", func() bool { return v.Ready() == nil })
 	return v
 }
 
-func benchmarkCached(b *testing.B, run func(v *Verifier, raws []string)) {
+func benchmarkCached(b *testing.B, run func(v *Verifier, tokens []string)) {
 	p := newKey(b, token.ES256, 1)
 	v := benchVerifier(b, p)
-	raws := make([]string, 1024)
-	for i := range raws {
-		raws[i] = mint(b, p, i)
-		if _, err := v.Verify(raws[i]); err != nil {
+	tokens := make([]string, 1024)
+	for i := range tokens {
+		tokens[i] = mint(b, p, i)
+		if _, err := v.Verify(tokens[i]); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -875,14 +875,14 @@ func benchmarkCached(b *testing.B, run func(v *Verifier, raws []string)) {
 	}
 	b.ReportAllocs()
 	b.ResetTimer()
-	run(v, raws)
+	run(v, tokens)
 }
 
 // With 1,024 tokens in turn and 1,000 revocations.
 func BenchmarkVerifyCached(b *testing.B) {
-	benchmarkCached(b, func(v *Verifier, raws []string) {
+	benchmarkCached(b, func(v *Verifier, tokens []string) {
 		for i := 0; b.Loop(); i++ {
-			if _, err := v.Verify(raws[i%len(raws)]); err != nil {
+			if _, err := v.Verify(tokens[i%len(tokens)]); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -890,10 +890,10 @@ func BenchmarkVerifyCached(b *testing.B) {
 }
 
 func BenchmarkVerifyCachedParallel(b *testing.B) {
-	benchmarkCached(b, func(v *Verifier, raws []string) {
+	benchmarkCached(b, func(v *Verifier, tokens []string) {
 		b.RunParallel(func(pb *testing.PB) {
 			for i := 0; pb.Next(); i++ {
-				if _, err := v.Verify(raws[i%len(raws)]); err != nil {
+				if _, err := v.Verify(tokens[i%len(tokens)]); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -908,7 +908,7 @@ func BenchmarkVerifyUncached(b *testing.B) {
 	raw := mint(b, p, 0)
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := v.check(raw, 0); err != nil {
+		if _, err := v.verifyAndCache(raw, 0); err != nil {
 			b.Fatal(err)
 		}
 	}
