@@ -9,22 +9,25 @@ import (
 	"time"
 )
 
-// API keys: secrets that are good for months, for programs that cannot renew tokens. auth gives an access token for one, which is then
-// verified like any other, so its end is known at once, and kept until it is nearly over.
+// API keys are long-lived secrets for clients that cannot refresh tokens. The verifier exchanges a
+// key at auth for an access token, and caches that token until shortly before it expires. The token
+// is verified like any other, so revoking the key takes effect immediately.
 const (
 	apiKeyPrefix    = "dk_"
-	maxExchanges    = 16 // API keys that are being exchanged at the same time
+	maxExchanges    = 16 // concurrent exchanges
 	exchangeTimeout = 2 * time.Second
-	rejectionTTL    = 30 * time.Second // how long a key that is none is refused without asking again
-	renewBefore     = time.Minute      // the end of an access token
+	// How long an invalid key is rejected without another request to auth.
+	rejectionTTL = 30 * time.Second
+	renewBefore  = time.Minute // how long before its expiry an access token is replaced
 )
 
-// ErrAPIKey: auth does not know the API key, or no longer.
+// ErrAPIKey means that auth rejected the API key.
 var ErrAPIKey = errors.New("token: the API key is unknown, revoked or expired")
 
-// APIKeys is a Source that gives access tokens for API keys.
+// APIKeys is implemented by a Source that can exchange API keys for access tokens.
 type APIKeys interface {
-	// Access returns one that expires after a while. The error wraps ErrAPIKey if the key is none.
+	// Access returns an access token and its lifetime. The error wraps ErrAPIKey if the key is
+	// invalid.
 	Access(ctx context.Context, apiKey string) (access string, expires time.Duration, err error)
 }
 
@@ -34,7 +37,7 @@ type exchange struct {
 	rejection   error
 }
 
-// IsAPIKey says whether a text looks like an API key.
+// IsAPIKey reports whether text has the prefix of an API key and a plausible length.
 func IsAPIKey(text string) bool {
 	return strings.HasPrefix(text, apiKeyPrefix) && len(text) <= maxCachedTokenBytes
 }

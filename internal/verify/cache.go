@@ -10,19 +10,21 @@ import (
 	"dongne/internal/token"
 )
 
-const slotsPerBucket = 8 // entries of a bucket; with their tags two cache lines
+const slotsPerBucket = 8 // the tags and entries of a bucket fill two cache lines
 
-// entry is a verified token. It does not change.
+// entry is a verified token. It is immutable.
 type entry struct {
 	raw    string
 	hash   uint64
 	claims *token.Claims
 	key    *trackedKey
 
-	session, id any // what revokes it: a sessionID, or nil; and a tokenID. Boxed once, so that a look-up allocates nothing
+	// sessionID (or nil) and tokenID, boxed once so that a revocation lookup does not allocate.
+	session, id any
 }
 
-// newEntry copies raw, which is usually part of a request's whole header.
+// newEntry returns an entry with a copy of raw. The original is usually a substring of the
+// request's header, which would otherwise stay in memory.
 func newEntry(raw string, hash uint64, c *token.Claims, key *trackedKey) *entry {
 	e := &entry{raw: strings.Clone(raw), hash: hash, claims: c, key: key, id: tokenID(c.ID)}
 	if c.Session != "" {
@@ -31,9 +33,11 @@ func newEntry(raw string, hash uint64, c *token.Claims, key *trackedKey) *entry 
 	return e
 }
 
-// cache remembers verified tokens in a fixed table: a token's hash picks a bucket, and in a full bucket the token
-// that expires first makes room. Readers take no lock. A tag is only a hint: find compares the whole text, so neither
-// a collision nor a slot in mid-change can take one token for another.
+// cache is a fixed-size, set-associative table of verified tokens. A token's hash selects a bucket,
+// and a full bucket evicts the token that expires first.
+//
+// Readers do not lock. A tag is only a hint, and find compares the entire token, so neither a hash
+// collision nor a concurrent write can return the wrong entry.
 type cache struct {
 	mu      sync.Mutex // for writers
 	buckets []bucket
@@ -41,11 +45,11 @@ type cache struct {
 }
 
 type bucket struct {
-	tags    [slotsPerBucket]atomic.Uint64 // the hash of the entry beside
+	tags    [slotsPerBucket]atomic.Uint64 // tags[i] is the hash of entries[i]
 	entries [slotsPerBucket]atomic.Pointer[entry]
 }
 
-// newCache has room for at least the given number of tokens.
+// newCache returns a cache that holds at least the given number of tokens.
 func newCache(tokens int) *cache {
 	n := 1 << bits.Len(uint(max((tokens+slotsPerBucket-1)/slotsPerBucket, 1)-1))
 	return &cache{buckets: make([]bucket, n), mask: uint64(n - 1)}
@@ -65,7 +69,8 @@ func (c *cache) find(hash uint64, raw string) *entry {
 	return nil
 }
 
-// put adds an entry, in place of the same token's if it is there.
+// put adds an entry. It replaces the same token's entry if there is one, and otherwise uses an
+// empty slot or the one that expires first.
 func (c *cache) put(e *entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -77,7 +82,7 @@ func (c *cache) put(e *entry) {
 			victim = i
 			break
 		}
-		var expires time.Time // of an empty slot: long ago
+		var expires time.Time // zero for an empty slot, so that it is chosen first
 		if old != nil {
 			expires = old.claims.Expires
 		}
@@ -89,7 +94,7 @@ func (c *cache) put(e *entry) {
 	b.tags[victim].Store(e.hash)
 }
 
-// sweep forgets what is expired at now.
+// sweep removes the tokens that have expired by now.
 func (c *cache) sweep(now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -19,18 +19,18 @@ const issuer = "https://auth.example"
 
 var errAuthDown = errors.New("auth is away")
 
-// fakeAuth is a source within the process that does what it is told: it can be away, hang, and forget its history.
+// fakeAuth is an in-process Source. Tests can make it fail, hang or lose its history.
 type fakeAuth struct {
 	mu          sync.Mutex
 	keys        token.Set
 	ttl         time.Duration
-	failWith    error         // what every method answers
-	hangs       bool          // no method answers
-	fetches     []time.Time   // of the keys
-	revocations []Event       // revocations, in order
-	seq         uint64        // of the last one
-	keysDelay   time.Duration // from when the keys are looked up to when they are answered
-	omitAlive   bool          // the feed stops in the middle, before an Alive
+	failWith    error         // returned by every method
+	hangs       bool          // every method blocks
+	fetches     []time.Time   // the times of the calls to Keys
+	revocations []Event       // in order
+	seq         uint64        // sequence number of the last revocation
+	keysDelay   time.Duration // delay between reading the keys and returning them
+	omitAlive   bool          // the feed sends no Alive events
 	changed     chan struct{} // closed at the next change
 }
 
@@ -42,7 +42,7 @@ func newFakeAuth(keys ...*token.Private) *fakeAuth {
 	return a
 }
 
-// update does something to a and wakes who follows.
+// update runs do with the lock held, and wakes all blocked calls.
 func (a *fakeAuth) update(do func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -64,7 +64,7 @@ func (a *fakeAuth) fetchCount() int {
 	return len(a.fetches)
 }
 
-// wait blocks while a hangs; the error is that of ctx, or what a is told to answer.
+// wait blocks while a.hangs is set. It returns ctx's error or a.failWith.
 func (a *fakeAuth) wait(ctx context.Context) error {
 	for {
 		a.mu.Lock()
@@ -140,7 +140,8 @@ func newKey(t testing.TB, alg token.Alg, seed uint64) *token.Private {
 	return p
 }
 
-// claimsOf is the n-th token's: of session n/2, good for 5 minutes from now on.
+// claimsOf returns the claims of token n. It belongs to session n/2, and is valid for 5 minutes
+// from now.
 func claimsOf(n int) token.Claims {
 	now := time.Now().Truncate(time.Second).UTC()
 	return token.Claims{
@@ -161,7 +162,8 @@ func sign(t testing.TB, p *token.Private, c token.Claims) string {
 	return raw
 }
 
-// startVerifier starts a verifier within a bubble, waits for it, and closes it at the test's end.
+// startVerifier starts a verifier in a synctest bubble, waits until it is idle, and closes it when
+// the test ends.
 func startVerifier(t *testing.T, source Source, options Options) *Verifier {
 	t.Helper()
 	options.Audience, options.cacheSize = "dongne", 64
@@ -171,7 +173,7 @@ func startVerifier(t *testing.T, source Source, options Options) *Verifier {
 	return v
 }
 
-// withAuth runs test in a bubble, with a verifier of an auth that has the key p.
+// withAuth runs test in a synctest bubble, with a verifier for a fake auth that has the key p.
 func withAuth(t *testing.T, test func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier)) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newKey(t, token.ES256, 1)
@@ -180,12 +182,13 @@ func withAuth(t *testing.T, test func(t *testing.T, p *token.Private, a *fakeAut
 	})
 }
 
-// advance lets time go by.
+// advance moves the fake clock forward and waits until all goroutines are idle.
 func advance(d time.Duration) {
 	<-time.After(d)
 	synctest.Wait()
 }
 
+// checkVerify checks that v.Verify(raw) returns wantErr, or claims if wantErr is nil.
 func checkVerify(t *testing.T, name string, v *Verifier, raw string, want error) {
 	t.Helper()
 	c, err := v.Verify(raw)

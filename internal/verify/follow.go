@@ -12,47 +12,52 @@ import (
 )
 
 const (
-	feedIdleTimeout   = 5 * time.Second // of the feed, which says each second that it is alive
-	maxFeedRetryDelay = time.Second     // between connections
+	feedIdleTimeout   = 5 * time.Second // auth sends a heartbeat every second
+	maxFeedRetryDelay = time.Second     // between connection attempts
 )
 
 var errFeedEnded = errors.New("verify: auth closed the revocation feed")
 
-// Source is where a Verifier learns from; HTTP is the one over a network. Its methods end when their ctx is done. A
-// Verifier calls Metadata and Keys from one goroutine and Follow from another.
+// A Source provides a Verifier with keys and revocations. [HTTP] returns one that requests them
+// from auth. The methods return when ctx is done. A Verifier calls Metadata and Keys from one
+// goroutine, and Follow from another.
 type Source interface {
 	// Metadata returns the issuer of the tokens.
 	Metadata(ctx context.Context) (issuer string, err error)
-	// Keys returns the keys that may have signed a token, and for how long they need not be asked for again; 0 if that
-	// is not said.
+	// Keys returns the keys that may have signed a token, and how long they may be cached. The ttl
+	// is 0 if the issuer does not specify it.
 	Keys(ctx context.Context) (keys token.Set, ttl time.Duration, err error)
-	// Follow tells on all revocations with a sequence number over after, in their order, and goes on as new ones come.
-	// If it cannot know that after is of this history, or has forgotten revocations that are still needed, it begins
-	// with a Reset and all that there are. An Alive comes when all up to its number were told, at first and then each
-	// second. Follow calls on from one goroutine at a time, and returns with an error when it cannot go on.
+	// Follow calls on, in order, for each revocation with a sequence number greater than after, and
+	// then for new ones as they occur. If after may belong to a different history, or if the source
+	// no longer has some revocations that the caller needs, it starts with a Reset followed by all
+	// current revocations.
+	//
+	// An Alive event confirms that all revocations up to its sequence number have been delivered.
+	// It is sent after the backlog and then every second. Follow never calls on concurrently. It
+	// returns an error when the feed breaks.
 	Follow(ctx context.Context, after uint64, on func(Event)) error
 }
 
-// Kind is what an Event says.
+// Kind is the type of an Event.
 type Kind uint8
 
 // The kinds of events.
 const (
 	SessionRevoked Kind = iota + 1 // the session ID was revoked, with all its tokens
 	TokenRevoked                   // the token whose jti is ID was revoked
-	Reset                          // what follows up to the next Alive is all there is
-	Alive                          // all revocations up to Seq were told
+	Reset                          // the revocations before the next Alive replace all earlier ones
+	Alive                          // all revocations up to Seq have been delivered
 )
 
 // Event is one message of the feed.
 type Event struct {
 	Kind    Kind
-	Seq     uint64    // of the revocation; of Alive see there; of no meaning for a Reset
-	ID      string    // of a revocation
-	Expires time.Time // of a revocation: when no token that it is about can be good any more
+	Seq     uint64    // sequence number; unused in a Reset
+	ID      string    // the revoked session or token
+	Expires time.Time // the time by which all revoked tokens have expired
 }
 
-// followFeed follows the feed until ctx is done.
+// followFeed reads the revocation feed until ctx is done, and reconnects after errors.
 func (v *Verifier) followFeed(ctx context.Context) {
 	for tries := 0; ctx.Err() == nil; tries++ {
 		alive, err := v.followOnce(ctx)
@@ -64,7 +69,8 @@ func (v *Verifier) followFeed(ctx context.Context) {
 	}
 }
 
-// followOnce follows the feed until it breaks, is silent for feedIdleTimeout, or says what cannot be. alive: it was of use.
+// followOnce reads the feed until the connection breaks, is idle for feedIdleTimeout, or delivers
+// an invalid event. alive reports whether it received an Alive event.
 func (v *Verifier) followOnce(ctx context.Context) (alive bool, err error) {
 	v.connects.Add(1)
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -73,7 +79,7 @@ func (v *Verifier) followOnce(ctx context.Context) (alive bool, err error) {
 		cancel(fmt.Errorf("verify: revocation feed: no data for %v", feedIdleTimeout))
 	})
 	defer watchdog.Stop()
-	var replacement *revocations // what came since a Reset, until it is all
+	var replacement *revocations // the revocations since a Reset, until an Alive completes them
 	err = v.source.Follow(ctx, v.position, func(e Event) {
 		if ctx.Err() != nil {
 			return
@@ -89,7 +95,8 @@ func (v *Verifier) followOnce(ctx context.Context) (alive bool, err error) {
 	return alive, cmp.Or(context.Cause(ctx), err, errFeedEnded)
 }
 
-// applyEvent applies one event. fresh is what came since a Reset, nil if there was none or it is complete.
+// applyEvent applies one event and returns the new value of replacement. That set collects the
+// revocations between a Reset and the next Alive, and is nil at other times.
 func (v *Verifier) applyEvent(e Event, replacement *revocations) (*revocations, error) {
 	switch e.Kind {
 	case SessionRevoked:
@@ -101,7 +108,7 @@ func (v *Verifier) applyEvent(e Event, replacement *revocations) (*revocations, 
 	case Alive:
 		if replacement == nil && e.Seq < v.position {
 			previous := v.position
-			v.position = 0 // ask for everything
+			v.position = 0 // request all revocations on the next connection
 			return nil, fmt.Errorf("verify: revocation feed: the position is %d, but was already %d",
 				e.Seq, previous)
 		}
@@ -115,7 +122,8 @@ func (v *Verifier) applyEvent(e Event, replacement *revocations) (*revocations, 
 	return replacement, fmt.Errorf("verify: revocation feed: unknown event kind %d", e.Kind)
 }
 
-// revoke applies a revocation at once, also one that comes behind a Reset: only to forget has to wait for the whole.
+// revoke applies a revocation immediately, even during a reset. Only the removal of old revocations
+// waits for the reset to complete.
 func (v *Verifier) revoke(e Event, key any, replacement *revocations) error {
 	if !v.revoked.Load().add(key, e.Expires) || replacement != nil && !replacement.add(key, e.Expires) {
 		return fmt.Errorf("verify: revocation feed: more than %d revocations", maxRevocations)

@@ -19,11 +19,11 @@ import (
 
 const (
 	maxResponseBytes = 64 << 10
-	maxEventBytes    = 64 << 10 // of one event of the feed
+	maxEventBytes    = 64 << 10 // per event in the feed
 	maxIDBytes       = 512
 )
 
-// HTTP returns the source that asks auth at base, by way of transport:
+// HTTP returns a Source that sends these requests to the auth at base:
 //
 //	GET /.well-known/oauth-authorization-server     RFC 8414; of its members issuer
 //	GET /.well-known/jwks.json                      RFC 7517; with the max-age of its Cache-Control
@@ -36,9 +36,10 @@ const (
 //	reset       {"seq":7}
 //	alive       {"seq":7}
 //
-// An event of another name is skipped, as is a member that is not known; a kind that is not known is an error, since
-// what it revokes would go on. An answer is at most 64 KiB long, as is an event; redirects are not followed.
-// transport should bound the time to connect; there is no other limit of time here, since the Verifier has its own.
+// Unknown events and fields are ignored. An unknown kind of revocation is an error, because
+// ignoring it would leave revoked tokens valid. Responses and events are limited to 64 KiB, and
+// redirects are not followed. The transport should have a connect timeout. The Verifier sets all
+// other timeouts.
 func HTTP(base *url.URL, transport http.RoundTripper) Source {
 	return newHTTPSource(base, transport)
 }
@@ -146,7 +147,8 @@ func (s *httpSource) Keys(ctx context.Context) (token.Set, time.Duration, error)
 	return s.getKeys(ctx, s.base.JoinPath("/.well-known/jwks.json"), token.ParseSet)
 }
 
-// maxAge reads Cache-Control; 0 if it does not say. What must not be stored is asked for as often as is allowed.
+// maxAge returns how long Cache-Control allows keys to be cached, or 0 if it does not specify a
+// time. The result is at least minKeysTTL, even for no-store and no-cache.
 func maxAge(h http.Header) (ttl time.Duration) {
 	for directive := range strings.SplitSeq(strings.Join(h.Values("Cache-Control"), ","), ",") {
 		name, value, _ := strings.Cut(strings.ToLower(strings.TrimSpace(directive)), "=")
@@ -219,7 +221,8 @@ func (s *httpSource) Follow(ctx context.Context, after uint64, on func(Event)) e
 	}
 }
 
-// parseEvent reads one event; one of Kind 0 is to be skipped.
+// parseEvent decodes one event. It returns Kind 0 for an unknown event, which the caller should
+// skip.
 func parseEvent(name, data string) (e Event, err error) {
 	if name != "revocation" && name != "reset" && name != "alive" {
 		return e, nil

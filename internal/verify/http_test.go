@@ -19,7 +19,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// authHandler serves a fake auth below /auth.
+// authHandler serves a fake auth under /auth.
 func authHandler(a *fakeAuth) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
@@ -154,6 +154,7 @@ func TestVerifierRecoversFromInvalidResponses(t *testing.T) {
 			p, startTime := newKey(t, token.ES256, 1), time.Now()
 			working := authHandler(newFakeAuth(p))
 			v := startVerifier(t, HTTP(listen(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				// Only the requests at startup get the invalid response.
 				if r.URL.Path == row.path && time.Since(startTime) == 0 {
 					row.response(w, r)
 				} else {
@@ -170,8 +171,8 @@ func TestVerifierRecoversFromInvalidResponses(t *testing.T) {
 	}
 }
 
-// An API key is exchanged once for each lifetime of its token. A rejection is remembered for a
-// while, and a failure is not.
+// An API key is exchanged once per token lifetime. A rejection is cached for a while, but a timeout
+// is not.
 func TestAPIKeyExchangesAreCached(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newKey(t, token.ES256, 1)
@@ -235,7 +236,7 @@ func TestParseEvent(t *testing.T) {
 		if (err != nil) != row.wantErr {
 			t.Errorf("parseEvent(%s, %s): %v", row.name, row.data, err)
 		}
-		if diff := cmp.Diff(row.want, got); err == nil && diff != "" { // which compares times by Equal
+		if diff := cmp.Diff(row.want, got); err == nil && diff != "" { // cmp compares times with Equal
 			t.Errorf("parseEvent(%s, %s) mismatch (-want +got):\n%s", row.name, row.data, diff)
 		}
 	}
@@ -253,7 +254,6 @@ func TestMaxAge(t *testing.T) {
 	}
 }
 
-// The caller's context ends a feed in mid-stream.
 func TestFollowStopsWhenContextIsCanceled(t *testing.T) {
 	source := HTTP(listen(t, authHandler(newFakeAuth())))
 	ctx, cancel := context.WithCancel(t.Context())

@@ -17,57 +17,59 @@ import (
 
 const (
 	minKeysTTL        = 30 * time.Second
-	maxKeysTTL        = 10 * time.Minute // also when the source does not say
-	maxKeysAge        = 24 * time.Hour   // since the last good fetch
-	maxKeysRetryDelay = 5 * time.Second  // between fetches that failed
+	maxKeysTTL        = 10 * time.Minute // also the default if the source specifies no TTL
+	maxKeysAge        = 24 * time.Hour   // how long keys stay in use after the last successful fetch
+	maxKeysRetryDelay = 5 * time.Second  // between failed fetches
 	fetchTimeout      = 5 * time.Second
-	keyWaitTimeout    = time.Second // of a token for its key
-	maxWaiters        = 256         // tokens that wait at a time
-	maxUnknownKids    = 1024        // kids that are remembered not to exist
+	keyWaitTimeout    = time.Second // how long Verify waits for a key
+	maxWaiters        = 256         // concurrent calls that wait for a key
+	maxUnknownKids    = 1024        // size of the negative cache of kids
 	unknownKidTTL     = 30 * time.Second
-	onDemandBurst     = 3 // fetches in a row for kids that are not known
+	onDemandBurst     = 3 // rate limit for fetches triggered by unknown kids
 	onDemandInterval  = 10 * time.Second
 )
 
-// trackedKey is a key that was fetched, and whether it still is in the set.
+// trackedKey is a fetched key. It is marked as removed when it leaves the key set, which
+// invalidates its cached tokens.
 type trackedKey struct {
 	*token.Key
 	removed atomic.Bool
 }
 
-// keySnapshot is what one fetch brought. It does not change.
+// keySnapshot is the result of one successful fetch. It is immutable.
 type keySnapshot struct {
 	issuer  string
 	keys    map[string]*trackedKey
 	fetched time.Time
 }
 
-// pendingFetch is one fetch.
+// pendingFetch is a fetch that callers can wait for.
 type pendingFetch struct {
-	done chan struct{} // closed at its end
-	err  error         // set before that
+	done chan struct{} // closed when the fetch has finished
+	err  error         // set before done is closed
 }
 
 func newPendingFetch() *pendingFetch { return &pendingFetch{done: make(chan struct{})} }
 
-// keyring keeps the keys: one goroutine fetches, tokens wait for it.
+// keyring holds the current keys. One goroutine (run) fetches them, and callers that need a missing
+// key wait for it.
 type keyring struct {
 	source  Source
 	current atomic.Pointer[keySnapshot]
-	ready   chan struct{} // closed when current is there
-	wake    chan struct{} // one place: next is there
+	ready   chan struct{} // closed once current is set
+	wake    chan struct{} // capacity 1; signals that next is set
 
 	mu            sync.Mutex
-	inFlight      *pendingFetch        // guarded by mu: the fetch that goes on, or nil
-	next          *pendingFetch        // guarded by mu: the one that was asked for and has not begun, or nil
-	unknownKids   map[string]time.Time // guarded by mu: kid → when a fetch came without it
+	inFlight      *pendingFetch        // guarded by mu: the running fetch, or nil
+	next          *pendingFetch        // guarded by mu: a requested fetch that has not started, or nil
+	unknownKids   map[string]time.Time // guarded by mu: kid → time of the fetch that did not find it
 	onDemandLimit limit.Bucket         // guarded by mu: limits the fetches for unknown kids
-	closed        bool                 // guarded by mu: nothing will be fetched any more
-	lastErr       error                // guarded by mu: of the last fetch, nil if it was good
+	closed        bool                 // guarded by mu: run has exited
+	lastErr       error                // guarded by mu: result of the last fetch
 
-	waiters chan struct{} // a semaphore for the tokens that wait for a key
+	waiters chan struct{} // a semaphore for the calls that wait for a key
 
-	successes, failures atomic.Uint64 // of fetches
+	successes, failures atomic.Uint64 // fetch counts, for metrics
 }
 
 func newKeyring(source Source) *keyring {
@@ -77,7 +79,7 @@ func newKeyring(source Source) *keyring {
 	}
 }
 
-// run fetches until ctx is done.
+// run fetches the keys periodically and on demand until ctx is done.
 func (k *keyring) run(ctx context.Context) {
 	for tries := 0; ctx.Err() == nil; {
 		f := k.startFetch()
@@ -85,7 +87,7 @@ func (k *keyring) run(ctx context.Context) {
 		if err == nil {
 			k.successes.Add(1)
 			tries = 0
-			pause -= rand.N(pause / 10) // never later than said
+			pause -= rand.N(pause / 10) // jitter that never exceeds the TTL
 		} else {
 			k.failures.Add(1)
 			pause = retryDelay(tries, maxKeysRetryDelay)
@@ -101,10 +103,10 @@ func (k *keyring) run(ctx context.Context) {
 	k.mu.Lock()
 	k.closed = true
 	k.mu.Unlock()
-	k.finishFetch(k.startFetch(), ctx.Err()) // for who asked in between
+	k.finishFetch(k.startFetch(), ctx.Err()) // release the callers that requested a fetch in the meantime
 }
 
-// startFetch turns the flight that was asked for into the one that goes on.
+// startFetch marks the requested fetch as running, or creates one if none was requested.
 func (k *keyring) startFetch() *pendingFetch {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -112,6 +114,7 @@ func (k *keyring) startFetch() *pendingFetch {
 	if k.inFlight == nil {
 		k.inFlight = newPendingFetch()
 	}
+	// This fetch satisfies any pending wake-up.
 	select {
 	case <-k.wake:
 	default:
@@ -119,6 +122,7 @@ func (k *keyring) startFetch() *pendingFetch {
 	return k.inFlight
 }
 
+// finishFetch records the result of a fetch and wakes the callers that wait for it.
 func (k *keyring) finishFetch(f *pendingFetch, err error) {
 	k.mu.Lock()
 	k.inFlight, k.lastErr = nil, err
@@ -127,7 +131,7 @@ func (k *keyring) finishFetch(f *pendingFetch, err error) {
 	close(f.done)
 }
 
-// fetch brings a new ring and returns how long it is fresh.
+// fetch downloads and installs the issuer and its keys. It returns how long they may be cached.
 func (k *keyring) fetch(ctx context.Context) (ttl time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
@@ -150,14 +154,14 @@ func (k *keyring) fetch(ctx context.Context) (ttl time.Duration, err error) {
 	return min(max(ttl, minKeysTTL), maxKeysTTL), nil
 }
 
-// install replaces the current ring, and marks the keys that are no longer in set as gone.
+// install replaces the current snapshot, and marks the keys that are no longer in set as removed.
 func (k *keyring) install(issuer string, set token.Set) {
 	old := k.current.Load()
 	snapshot := &keySnapshot{issuer: issuer, keys: map[string]*trackedKey{}, fetched: time.Now()}
 	for _, key := range set {
 		tracked := &trackedKey{Key: key}
 		if old != nil && old.keys[key.ID] != nil && old.keys[key.ID].Equal(key) {
-			tracked = old.keys[key.ID] // so that its tokens stay known
+			tracked = old.keys[key.ID] // reuse it, so that its cached tokens stay valid
 		}
 		snapshot.keys[key.ID] = tracked
 	}
@@ -173,14 +177,14 @@ func (k *keyring) install(issuer string, set token.Set) {
 	}
 }
 
-// lastError returns what the last fetch failed of.
+// lastError returns the error from the last fetch, or nil if it succeeded.
 func (k *keyring) lastError() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.lastErr
 }
 
-// awaitSnapshot returns the current ring, and waits for the first one.
+// awaitSnapshot returns the current snapshot. If there is none yet, it waits up to keyWaitTimeout.
 func (k *keyring) awaitSnapshot() (*keySnapshot, error) {
 	if snapshot := k.current.Load(); snapshot != nil {
 		return snapshot, nil
@@ -197,7 +201,8 @@ func (k *keyring) awaitSnapshot() (*keySnapshot, error) {
 	}
 }
 
-// addWaiter admits a token that waits for a key, or fails if too many do. The caller must call leave.
+// addWaiter registers a call that waits for a key, or fails if there are too many. On success, the
+// caller must call removeWaiter.
 func (k *keyring) addWaiter() error {
 	select {
 	case k.waiters <- struct{}{}:
@@ -209,7 +214,8 @@ func (k *keyring) addWaiter() error {
 
 func (k *keyring) removeWaiter() { <-k.waiters }
 
-// find returns the key with an id, and fetches it if need be. The error wraps token.ErrUnknownKey or ErrUnavailable.
+// find returns the key with the given ID, and fetches the key set if necessary. The error wraps
+// token.ErrUnknownKey or ErrUnavailable.
 func (k *keyring) find(kid string) (*trackedKey, error) {
 	snapshot := k.current.Load()
 	if age := time.Since(snapshot.fetched); age > maxKeysAge {
@@ -240,6 +246,7 @@ func (k *keyring) find(kid string) (*trackedKey, error) {
 		if f.err != nil {
 			return nil, fmt.Errorf("%w: key %q: %w", ErrUnavailable, kid, f.err)
 		}
+		// A fetch that started before this call may have missed a new key, so try again after it.
 		if !joined {
 			k.recordUnknownKid(kid)
 			return nil, fmt.Errorf("%w %q", token.ErrUnknownKey, kid)
@@ -247,7 +254,8 @@ func (k *keyring) find(kid string) (*trackedKey, error) {
 	}
 }
 
-// requestFetch returns the flight to wait for. joined: it began earlier, so it may miss a key that exists by now.
+// requestFetch returns a fetch to wait for, and schedules one if necessary. If joined is true, the
+// fetch started before this call and may miss a key that was just published.
 func (k *keyring) requestFetch(kid string) (f *pendingFetch, joined bool, err error) {
 	now := time.Now()
 	k.mu.Lock()
@@ -257,7 +265,7 @@ func (k *keyring) requestFetch(kid string) (f *pendingFetch, joined bool, err er
 			token.ErrUnknownKey, kid, now.Sub(checked).Round(time.Second))
 	}
 	switch {
-	case k.current.Load().keys[kid] != nil: // it came since
+	case k.current.Load().keys[kid] != nil: // the key arrived in the meantime
 		f = newPendingFetch()
 		close(f.done)
 		return f, true, nil
@@ -273,12 +281,12 @@ func (k *keyring) requestFetch(kid string) (f *pendingFetch, joined bool, err er
 			ErrUnavailable, kid)
 	}
 	k.next = newPendingFetch()
-	k.wake <- struct{}{} // there is room: whoever took next also took the last one
+	k.wake <- struct{}{} // never blocks, because startFetch drains wake when it clears next
 	return k.next, false, nil
 }
 
-// recordUnknownKid notes a kid that a fetch came without. When there is no room it is not noted, and may cost a fetch again, of
-// which there is a limit too.
+// recordUnknownKid adds a kid that a fetch did not find to the negative cache. If the cache is
+// full, the kid is not added. It may then cause another fetch, but those are rate limited.
 func (k *keyring) recordUnknownKid(kid string) {
 	now := time.Now()
 	k.mu.Lock()

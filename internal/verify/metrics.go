@@ -9,7 +9,7 @@ import (
 	"dongne/internal/metrics"
 )
 
-// outcome is what became of a call of Verify.
+// outcome classifies the result of Verify, for metrics.
 type outcome uint8
 
 const (
@@ -23,13 +23,13 @@ const (
 
 var outcomeNames = [outcomeCount]string{"cached", "verified", "refused", "revoked", "unavailable"}
 
-// counter counts in several places, so that processors do not wait for each other.
+// counter is split into shards on separate cache lines, to avoid contention between CPUs.
 type counter [8]struct {
 	n atomic.Uint64
 	_ [56]byte // a cache line is 64 bytes
 }
 
-// add counts one; spread picks the place.
+// add increments the shard that hash selects.
 func (c *counter) add(hash uint64) { c[hash%uint64(len(c))].n.Add(1) }
 
 func (c *counter) load() (sum uint64) {

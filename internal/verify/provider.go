@@ -11,14 +11,15 @@ import (
 	"dongne/internal/wait"
 )
 
-// Provider returns the source that asks another provider than auth, whose tokens Options.Foreign reads. It finds the keys as
-// OpenID Connect Discovery, section 4, says:
+// Provider returns a Source for an identity provider other than auth. Use it with Options.Foreign.
+// It finds the keys as described in OpenID Connect Discovery, section 4:
 //
 //	GET <issuer>/.well-known/openid-configuration      of its members issuer and jwks_uri
 //	GET <jwks_uri>                                     RFC 7517; with the max-age of its Cache-Control
 //
-// issuer need not be spelled as the document has it, and as tokens do: services may reach the provider by an address of their own. No
-// provider tells which tokens it revoked, so none ever is, and each is good until it expires; there are no API keys.
+// The issuer URL may differ from the issuer in the document and in tokens, because services may
+// reach the provider at an internal address. Providers do not publish revocations, so every token
+// stays valid until it expires. API keys are not supported.
 func Provider(issuer *url.URL, transport http.RoundTripper) Source {
 	return provider{newHTTPSource(issuer, transport)}
 }

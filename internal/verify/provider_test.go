@@ -11,8 +11,8 @@ import (
 	"dongne/internal/token"
 )
 
-// Another provider has only a discovery document and keys, which it changes. The tests of package
-// token cover the forms of its tokens.
+// The fake provider serves only a discovery document and a changing key set. The tests of package
+// token cover the token formats.
 func TestProviderDiscoversAndRefreshesKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newFakeAuth()

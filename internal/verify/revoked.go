@@ -7,30 +7,34 @@ import (
 )
 
 const (
-	maxRevocations = 1 << 18         // that are kept at a time
-	minRetention   = 6 * time.Minute // the longest life of a token and the skew: no token that was good is good after that
+	maxRevocations = 1 << 18 // in memory at one time
+	// The longest token lifetime plus maxSkew, so revoked tokens have expired by then.
+	minRetention = 6 * time.Minute
 )
 
-// What a revocation is of, as the key in a map; of different types, so that a session and a token never meet.
+// The map keys for revocations. They have distinct types, so that a session ID never matches a
+// token ID.
 type (
 	sessionID string
 	tokenID   string
 )
 
-// revocations is a set of them. Readers take no lock; one goroutine adds. The zero value is ready.
+// revocations is a set of revoked sessions and tokens. Readers do not lock, and only one goroutine
+// adds. The zero value is ready to use.
 type revocations struct {
-	entries sync.Map // sessionID or tokenID → *ending
+	entries sync.Map // sessionID or tokenID → *retention
 	count   atomic.Int64
 }
 
-// retention is when a revocation may be forgotten: when the clock says so and it has been here for minRetention. The clock
-// alone would forget too early when it jumps ahead and back.
+// retention determines when a revocation may be dropped. It must have expired by the wall clock,
+// and must have been held for minRetention. The wall clock alone would drop it too early if the
+// clock jumped forward and back.
 type retention struct {
 	expires time.Time // wall
 	arrived time.Time // monotonic
 }
 
-// revokedBy says by what a token is revoked: "session", "id", or "" if it is not.
+// revokedBy returns "session" or "id" if the token's session or ID is revoked, and "" otherwise.
 func (r *revocations) revokedBy(e *entry) string {
 	if r.count.Load() == 0 {
 		return ""
@@ -46,8 +50,8 @@ func (r *revocations) revokedBy(e *entry) string {
 	return ""
 }
 
-// add notes a revocation; of two of one thing the later end counts. It returns false, and does nothing, when there is
-// no room.
+// add records a revocation. If key is already revoked, the later expiry applies. It returns false
+// without changing anything if the set is full.
 func (r *revocations) add(key any, expires time.Time) bool {
 	old, known := r.entries.Load(key)
 	if known && old.(*retention).expires.After(expires) {
@@ -56,14 +60,14 @@ func (r *revocations) add(key any, expires time.Time) bool {
 	if !known && r.count.Load() >= maxRevocations {
 		return false
 	}
-	r.count.Add(1) // before it can be found: of looks here first
+	r.count.Add(1) // increment first, because revokedBy skips the lookup if count is 0
 	if _, replaced := r.entries.Swap(key, &retention{expires, time.Now()}); replaced {
 		r.count.Add(-1)
 	}
 	return true
 }
 
-// sweep forgets what is over at now, in wall time.
+// sweep drops the revocations that are no longer needed at the wall time now.
 func (r *revocations) sweep(now time.Time) {
 	for key, value := range r.entries.Range {
 		e := value.(*retention)
@@ -74,20 +78,21 @@ func (r *revocations) sweep(now time.Time) {
 	}
 }
 
-// watches are the streams that want to know. The zero value is ready.
+// watches holds the callbacks registered with AfterRevoked. The zero value is ready to use.
 type watches struct {
 	mu    sync.Mutex
-	byKey map[any]map[*watch]struct{} // guarded by mu: sessionID or tokenID → who watches it
+	byKey map[any]map[*watch]struct{} // guarded by mu: sessionID or tokenID → its watches
 	count int                         // guarded by mu
 }
 
-// watch is one stream's.
+// watch is one registered callback.
 type watch struct {
 	callback func()
-	done     bool // guarded by watches.mu: f was called, or is not wanted any more
-	counted  bool // guarded by watches.mu: it is counted
+	done     bool // guarded by watches.mu: callback has been called or canceled
+	counted  bool // guarded by watches.mu: included in watches.count
 }
 
+// revocationKeys returns the keys under which a token can be revoked.
 func revocationKeys(e *entry) []any {
 	if e.session == nil {
 		return []any{e.id}
@@ -128,7 +133,7 @@ func (s *watches) remove(e *entry, w *watch) {
 	}
 }
 
-// notify tells who watches a session or a token.
+// notify starts the callbacks that watch a session or a token, each at most once.
 func (s *watches) notify(key any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

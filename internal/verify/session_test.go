@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestSessionActive: only a well-formed response decides. A missing route and a failure are
-// different errors, and neither counts as a logout.
+// Only a well-formed response determines the status. A missing route and a failure return different
+// errors, and neither counts as a logout.
 func TestSessionActive(t *testing.T) {
 	for _, test := range []struct {
 		status int

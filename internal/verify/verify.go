@@ -58,24 +58,25 @@ import (
 
 const (
 	maxCachedTokens     = 1 << 16
-	maxCachedTokenBytes = 2 << 10     // of a token that is remembered
+	maxCachedTokenBytes = 2 << 10     // longer tokens are not cached
 	maxSkew             = time.Minute // how far ahead of ours auth's clock may be
 	sweepInterval       = 30 * time.Second
 )
 
-// Errors of Verify beside those of token.Verify; both are wrapped with the reason.
+// Verify wraps these errors, in addition to those from token.Verify.
 var (
-	// ErrRevoked: the token or its session was revoked.
+	// ErrRevoked means that the token or its session was revoked.
 	ErrRevoked = errors.New("token: revoked")
-	// ErrUnavailable: it cannot be decided now, since keys are missing; nothing is known against the token.
+	// ErrUnavailable means that the token cannot be checked now, usually because keys are missing.
+	// The token may be valid.
 	ErrUnavailable = errors.New("verify: unavailable")
 )
 
-// Options of a Verifier.
+// Options configures a Verifier.
 type Options struct {
-	Audience string           // which must be in a token's aud
+	Audience string           // required in a token's aud
 	Limited  bool             // also accept limited API keys; the caller must then check Claims.Limited
-	Foreign  *token.Foreign   // how tokens are read that are not auth's; nil: they are
+	Foreign  *token.Foreign   // reads another provider's tokens; nil if auth issues them
 	Now      func() time.Time // wall time; nil is time.Now
 
 	cacheSize int // for tests; 0 is maxCachedTokens
@@ -95,10 +96,10 @@ type Verifier struct {
 	apiKeys    tokencache.Cache[exchange]
 	exchanging chan struct{} // a semaphore
 
-	position  uint64                // of the follower: all revocations up to this sequence number are in revoked
-	lastAlive atomic.Int64          // when that was last all there is, in nanoseconds after started, plus 1; 0 if never
-	feedError atomic.Pointer[error] // why the feed broke last
-	connects  atomic.Uint64         // of the feed
+	position  uint64                // owned by followFeed: revoked has all revocations up to this sequence number
+	lastAlive atomic.Int64          // time of the last Alive event, in nanoseconds since started, plus 1; 0 if none
+	feedError atomic.Pointer[error] // the most recent error from the feed
+	connects  atomic.Uint64         // connection attempts to the feed
 
 	outcomes [outcomeCount]counter
 	stop     context.CancelFunc
@@ -107,8 +108,8 @@ type Verifier struct {
 
 var errNoResponse = errors.New("no response yet")
 
-// Start returns a verifier that learns from source until ctx is done or Close is called. It does not wait for the first
-// answer: see Ready.
+// Start returns a verifier that fetches keys and revocations from source until ctx is done or Close
+// is called. It does not wait for the first response; see [Verifier.Ready].
 func Start(ctx context.Context, source Source, options Options) *Verifier {
 	if options.Now == nil {
 		options.Now = time.Now
@@ -127,15 +128,17 @@ func Start(ctx context.Context, source Source, options Options) *Verifier {
 	return v
 }
 
-// Close ends what Start began and waits for it. Verify goes on with what is known.
+// Close stops the background goroutines and waits for them. Verify continues to work with the keys
+// and revocations that were already fetched.
 func (v *Verifier) Close() {
 	v.stop()
 	v.running.Wait()
 }
 
-// Verify returns the claims of a good token, or those for an API key; they are shared, so read them only. The error wraps one of
-// token.Verify's, ErrAPIKey, ErrRevoked or ErrUnavailable. It waits, for at most 1 s, only when a key must be fetched, and for at most 2 s
-// when auth must be asked about an API key.
+// Verify returns the claims of a valid token or API key. The claims are shared and must not be
+// modified. The error wraps one of token.Verify's errors, ErrAPIKey, ErrRevoked or ErrUnavailable.
+// Verify blocks only to fetch a key (at most 1 second) or to exchange an API key (at most 2
+// seconds).
 func (v *Verifier) Verify(raw string) (*token.Claims, error) {
 	raw, err := v.resolveAPIKey(raw)
 	if err != nil {
@@ -168,7 +171,7 @@ func (v *Verifier) verify(raw string, hash uint64) (*token.Claims, outcome, erro
 	return e.claims, result, nil
 }
 
-// verifyAndCache verifies a token that is not remembered, and remembers it.
+// verifyAndCache verifies a token that is not in the cache, and caches it if it is valid.
 func (v *Verifier) verifyAndCache(raw string, hash uint64) (*entry, error) {
 	snapshot, err := v.keys.awaitSnapshot()
 	if err != nil {
@@ -187,7 +190,7 @@ func (v *Verifier) verifyAndCache(raw string, hash uint64) (*entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The clock is asked again: the key may have taken its time.
+	// Read the clock again, because waiting for the key may have taken a while.
 	c, err := verify(raw, func(string) *token.Key { return key.Key }, expect, v.options.Now())
 	if err != nil {
 		return nil, err
@@ -199,7 +202,7 @@ func (v *Verifier) verifyAndCache(raw string, hash uint64) (*entry, error) {
 	return e, nil
 }
 
-// Issuer returns who makes the tokens, as auth says; "" until it has said it.
+// Issuer returns the issuer from the source's metadata, or "" before the first successful fetch.
 func (v *Verifier) Issuer() string {
 	if snapshot := v.keys.current.Load(); snapshot != nil {
 		return snapshot.issuer
@@ -207,7 +210,8 @@ func (v *Verifier) Issuer() string {
 	return ""
 }
 
-// Age returns how long ago the revocations were last known to be complete; math.MaxInt64 if they never were.
+// Age returns the time since the feed last confirmed that the revocations are complete, or
+// math.MaxInt64 if it never has.
 func (v *Verifier) Age() time.Duration {
 	at := v.lastAlive.Load()
 	if at == 0 {
@@ -216,9 +220,9 @@ func (v *Verifier) Age() time.Duration {
 	return time.Since(v.started) - time.Duration(at-1)
 }
 
-// Ready returns nil once keys and revocations were complete for the first time, and before that what is missing. A
-// service that is not ready should get no requests: Verify does what it can from the start, without the revocations if
-// need be.
+// Ready returns nil once the keys and the revocations have been fetched for the first time. Before
+// that, its error describes which are missing. A service should not receive requests until it is
+// ready, because Verify accepts tokens as soon as it has keys, even without the revocations.
 func (v *Verifier) Ready() error {
 	if v.keys.current.Load() == nil {
 		return fmt.Errorf("verify: the keys have not been fetched yet: %w", v.keys.lastError())
@@ -229,19 +233,23 @@ func (v *Verifier) Ready() error {
 	return nil
 }
 
-// AfterRevoked is for who serves a stream to the bearer of a verified token: once the token or its session is revoked, at
-// once if it already is, f is called once, in a goroutine of its own. It is not called when the token expires. Call stop at
-// the stream's end; it may be called more than once, also by f, and does not wait for an f that was begun.
+// AfterRevoked calls f once, in its own goroutine, when the verified token or its session is
+// revoked, or immediately if it already is. Use it to close long-lived streams. It does not call f
+// when the token expires.
+//
+// Call stop when the stream ends. It may be called more than once, including from f, and does not
+// wait for f to return.
 func (v *Verifier) AfterRevoked(c *token.Claims, f func()) (stop func()) {
 	e := newEntry("", 0, c, nil)
 	w := v.watches.add(e, f)
-	if v.revoked.Load().revokedBy(e) != "" { // looked up after the watch stands: nothing falls between
+	// Checked after adding the watch, so that no revocation is missed.
+	if v.revoked.Load().revokedBy(e) != "" {
 		v.watches.notify(e.id)
 	}
 	return func() { v.watches.remove(e, w) }
 }
 
-// Revoked says whether a token that was verified before, or its session, was revoked since.
+// Revoked reports whether a previously verified token, or its session, has been revoked.
 func (v *Verifier) Revoked(c *token.Claims) bool {
 	return v.revoked.Load().revokedBy(newEntry("", 0, c, nil)) != ""
 }
@@ -253,7 +261,7 @@ func (v *Verifier) sweep(context.Context) {
 	v.revoked.Load().sweep(now)
 }
 
-// retryDelay returns the delay before a retry, of which the first is number 0.
+// retryDelay returns the backoff before a retry. Retries are numbered from 0.
 func retryDelay(retry int, longest time.Duration) time.Duration {
 	return wait.Backoff{Min: 100 * time.Millisecond, Max: longest}.Jitter(retry, rand.Int64N)
 }

@@ -51,7 +51,7 @@ func TestVerify(t *testing.T) {
 	})
 }
 
-// A remembered token ends at its exp, to the nanosecond, and so does its place in the cache.
+// The next sweep also removes the expired token from the cache.
 func TestCachedTokenExpiresExactlyAtExp(t *testing.T) {
 	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
 		raw := mint(t, p, 0)
@@ -70,13 +70,13 @@ func TestCachedTokenExpiresExactlyAtExp(t *testing.T) {
 
 func TestRevokedSessionsAndTokensAreRejected(t *testing.T) {
 	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
-		const n = 40 // tokens, of 20 sessions
+		const n = 40 // two tokens per session
 		tokens := make([]string, n)
 		for i := range tokens {
 			tokens[i] = mint(t, p, i)
 			checkVerify(t, "before", v, tokens[i], nil)
 		}
-		// The first 10 sessions by themselves, and of the others the tokens with an even number.
+		// Revoke the first 10 sessions, and the even-numbered tokens of the other sessions.
 		expires := time.Now().Add(6 * time.Minute)
 		for s := range n / 2 {
 			if s < n/4 {
@@ -98,7 +98,7 @@ func TestRevokedSessionsAndTokensAreRejected(t *testing.T) {
 		if got := v.revoked.Load().count.Load(); got != n/2 {
 			t.Errorf("%d revocations are kept, want %d", got, n/2)
 		}
-		// A session's id revokes no token with that jti, nor the other way round.
+		// Revoking a session does not affect a token whose jti is the same string, and vice versa.
 		a.revoke(SessionRevoked, "t_39", expires)
 		a.revoke(TokenRevoked, "s_19", expires)
 		synctest.Wait()
@@ -110,7 +110,7 @@ func TestRevokedSessionsAndTokensAreRejected(t *testing.T) {
 	})
 }
 
-// watchRevocation is a channel that closes once what c came with is revoked.
+// watchRevocation returns a channel that is closed when the token with the claims c is revoked.
 func watchRevocation(v *Verifier, c *token.Claims) (revoked <-chan struct{}, stop func()) {
 	closed := make(chan struct{})
 	return closed, v.AfterRevoked(c, func() { close(closed) })
@@ -141,7 +141,7 @@ func TestAfterRevoked(t *testing.T) {
 		expires := time.Now().Add(6 * time.Minute)
 		a.revoke(SessionRevoked, "s_0", expires)
 		a.revoke(TokenRevoked, "t_2", expires)
-		a.revoke(SessionRevoked, "s_0", expires) // again: nothing more can happen
+		a.revoke(SessionRevoked, "s_0", expires) // a duplicate must not call the callbacks again
 		a.revoke(SessionRevoked, "s_2", expires)
 		synctest.Wait()
 		var got []bool
@@ -225,7 +225,6 @@ func TestReadyAndAge(t *testing.T) {
 	})
 }
 
-// Keys serve for a day without auth, and not for longer.
 func TestKeysLastOneDayWhileAuthIsDown(t *testing.T) {
 	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
 		a.update(func() { a.failWith = errAuthDown })
@@ -244,7 +243,7 @@ func TestKeysLastOneDayWhileAuthIsDown(t *testing.T) {
 	})
 }
 
-// movingAuth is an auth that is known by another URL from some time on.
+// movingAuth is a fakeAuth whose issuer can change.
 type movingAuth struct {
 	*fakeAuth
 	issuer atomic.Value // string
@@ -252,7 +251,6 @@ type movingAuth struct {
 
 func (m *movingAuth) Metadata(context.Context) (string, error) { return m.issuer.Load().(string), nil }
 
-// When auth gets another issuer, its new tokens count as soon as the keys are fetched again, without a restart.
 func TestNewIssuerIsAcceptedAfterRefetch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newKey(t, token.ES256, 1)
@@ -291,7 +289,8 @@ func TestFetchIntervalFollowsClampedTTL(t *testing.T) {
 	}
 }
 
-// A new key works from its first token on, whoever comes first; a key that is gone takes its tokens with it.
+// A new key works from its first token, even for concurrent callers. Removing a key invalidates its
+// tokens after the next fetch.
 func TestAddedAndRemovedKeysTakeEffect(t *testing.T) {
 	withAuth(t, func(t *testing.T, first *token.Private, a *fakeAuth, v *Verifier) {
 		second := newKey(t, token.ES256, 2)
@@ -315,7 +314,7 @@ func TestAddedAndRemovedKeysTakeEffect(t *testing.T) {
 	})
 }
 
-// A fetch that goes on may have begun before a key was there: then it takes a second one.
+// A running fetch may have started before the key was published, so a second fetch is needed.
 func TestKeyPublishedDuringFetchTriggersAnother(t *testing.T) {
 	withAuth(t, func(t *testing.T, first *token.Private, a *fakeAuth, v *Verifier) {
 		second := newKey(t, token.ES256, 2)
@@ -329,7 +328,8 @@ func TestKeyPublishedDuringFetchTriggersAnother(t *testing.T) {
 		if d := time.Since(startTime); d <= a.keysDelay || d > 2*a.keysDelay || a.fetchCount() != 3 {
 			t.Errorf("it took %v and %d fetches, want up to %v and 3", d, a.fetchCount(), 2*a.keysDelay)
 		}
-		// Who asks for a key that has come meanwhile waits for nothing and costs nothing.
+		// Requesting a key that has arrived in the meantime neither blocks nor uses up the rate
+		// limit.
 		limitBefore := v.keys.onDemandLimit
 		f, _, err := v.keys.requestFetch(second.Key().ID)
 		if err != nil {
@@ -342,7 +342,6 @@ func TestKeyPublishedDuringFetchTriggersAnother(t *testing.T) {
 	})
 }
 
-// The set changes within the life of a remembered token.
 func TestRemovedKeyInvalidatesCachedTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		first, second := newKey(t, token.ES256, 1), newKey(t, token.ES256, 2)
@@ -359,10 +358,10 @@ func TestRemovedKeyInvalidatesCachedTokens(t *testing.T) {
 		if got := v.outcomes[outcomeVerified].load(); got != 2 {
 			t.Errorf("%d signatures were checked, want 2: a key that stayed keeps its tokens", got)
 		}
-		a.update(func() { a.keys = nil }) // no set at all is a failure, not a new set
+		a.update(func() { a.keys = nil }) // an empty set counts as a failed fetch
 		advance(2 * time.Minute)
 		checkVerify(t, "second, of an empty set", v, secondToken, nil)
-		// Another key under the old kid is another key.
+		// A different key with the same kid must not validate the old key's tokens.
 		forged := *newKey(t, token.ES256, 3).Key()
 		forged.ID = second.Key().ID
 		a.update(func() { a.keys = token.Set{&forged} })
@@ -371,7 +370,7 @@ func TestRemovedKeyInvalidatesCachedTokens(t *testing.T) {
 	})
 }
 
-// unknownKidToken is a token with a kid that does not exist.
+// unknownKidToken returns a token signed with a key that auth never publishes.
 func unknownKidToken(t *testing.T, n int) string {
 	return mint(t, newKey(t, token.ES256, uint64(1_000_000+n)), n)
 }
@@ -398,8 +397,8 @@ func TestUnknownKidIsNegativelyCached(t *testing.T) {
 	})
 }
 
-// An attacker sends another kid every second for 2 minutes. Fetches stay few, and a key that appears in between still
-// works within seconds.
+// A different unknown kid arrives every second for 2 minutes. Fetches must stay within the rate
+// limit, and a key that is published meanwhile must still work within seconds.
 func TestFloodOfUnknownKidsIsRateLimited(t *testing.T) {
 	withAuth(t, func(t *testing.T, old *token.Private, a *fakeAuth, v *Verifier) {
 		added := newKey(t, token.ES256, 2)
@@ -453,7 +452,8 @@ func TestUnknownKidCacheIsBounded(t *testing.T) {
 	})
 }
 
-// While auth hangs, a token with an unknown key waits 1 s, and not more than 256 wait.
+// While auth hangs, a call with an unknown key waits for 1 second. At most 256 calls wait, and the
+// rest fail immediately.
 func TestWaitingForKeysIsBounded(t *testing.T) {
 	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
 		a.update(func() { a.hangs = true })
@@ -487,9 +487,9 @@ func TestWaitingForKeysIsBounded(t *testing.T) {
 	})
 }
 
-// rotateKeys changes the signing key a few times, and returns how often a valid token was rejected. Each
-// key is published ahead of its use, and retired a token's lifetime after it, less early. Every 10 s
-// a new token is issued, and all that are still valid are verified.
+// rotateKeys changes the signing key a few times, and returns how often a valid token was rejected.
+// Each key is published publishLead before its first use. It is removed retireEarly before its last
+// token expires. Every 10 seconds, a new token is issued and all unexpired tokens are verified.
 func rotateKeys(t *testing.T, publishLead, retireEarly time.Duration) (failures int) {
 	withAuth(t, func(t *testing.T, signer *token.Private, a *fakeAuth, v *Verifier) {
 		a.update(func() { a.ttl = time.Minute })
@@ -532,7 +532,6 @@ func TestKeyRotationRejectsNoValidToken(t *testing.T) {
 	}
 }
 
-// TestFeedReconnectResetAndRollback covers what the feed may do to the sequence.
 func TestFeedReconnectResetAndRollback(t *testing.T) {
 	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
 		sessionToken := func(n int) string { return mint(t, p, 2*n) }
@@ -544,7 +543,7 @@ func TestFeedReconnectResetAndRollback(t *testing.T) {
 		if v.position != 5 {
 			t.Errorf("position %d, want 5", v.position)
 		}
-		// A broken connection: what came meanwhile is caught up, and nothing is forgotten.
+		// After a reconnect, the verifier catches up and retains the earlier revocations.
 		a.update(func() { a.failWith = errAuthDown })
 		advance(2 * time.Second)
 		a.revoke(SessionRevoked, "s_5", expires())
@@ -553,7 +552,8 @@ func TestFeedReconnectResetAndRollback(t *testing.T) {
 		for n := range 6 {
 			checkVerify(t, fmt.Sprintf("session %d after the break", n), v, sessionToken(n), ErrRevoked)
 		}
-		// auth comes back with an older history, and breaks off before it is told in full: nothing is forgotten.
+		// auth restarts with an older history and sends a Reset, but no Alive. The verifier must
+		// retain all revocations.
 		a.update(func() {
 			a.failWith, a.omitAlive = errAuthDown, true
 			a.revocations, a.seq = []Event{{SessionRevoked, 1, "s_9", expires()}}, 1
@@ -571,7 +571,7 @@ func TestFeedReconnectResetAndRollback(t *testing.T) {
 		for _, n := range []int{0, 5, 9} {
 			checkVerify(t, fmt.Sprintf("session %d in the middle of a reset", n), v, sessionToken(n), ErrRevoked)
 		}
-		// Now in full: what it does not know is forgotten.
+		// Once the reset completes, revocations that are not in the new history are dropped.
 		a.update(func() { a.omitAlive = false })
 		advance(time.Second)
 		checkVerify(t, "session 9", v, sessionToken(9), ErrRevoked)
@@ -579,7 +579,8 @@ func TestFeedReconnectResetAndRollback(t *testing.T) {
 		if v.position != 1 || v.revoked.Load().count.Load() != 1 {
 			t.Errorf("position %d with %d revocations, want 1 and 1", v.position, v.revoked.Load().count.Load())
 		}
-		// A feed that goes back without saying so is asked again from the start.
+		// If the sequence number goes back without a Reset, the verifier requests the feed from the
+		// start.
 		a.revoke(SessionRevoked, "s_10", expires())
 		a.revoke(SessionRevoked, "s_11", expires())
 		synctest.Wait()
@@ -588,7 +589,7 @@ func TestFeedReconnectResetAndRollback(t *testing.T) {
 		if v.position != 1 || v.Age() > time.Second {
 			t.Errorf("position %d, Age %v after a feed went back", v.position, v.Age())
 		}
-		for _, n := range []int{9, 10, 20} { // what is not of this history ends by itself
+		for _, n := range []int{9, 10, 20} { // revocations from the old history stay until they expire
 			checkVerify(t, fmt.Sprintf("session %d after a feed went back", n), v, sessionToken(n), ErrRevoked)
 		}
 	})
@@ -612,6 +613,7 @@ func TestApplyEventTracksPositionAndLimit(t *testing.T) {
 			t.Errorf("position %d after it, want 9: %v", v.position, err)
 		}
 		v.position = 0
+		// Fake the count, so that the set is almost full.
 		const freeSlots = 10
 		v.revoked.Load().count.Add(maxRevocations - freeSlots)
 		for n := range freeSlots {
@@ -649,7 +651,7 @@ func TestWallClockJumpsNeverUndoRevocations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newKey(t, token.ES256, 1)
 		a := newFakeAuth(p)
-		var offset atomic.Int64 // of the wall clock
+		var offset atomic.Int64 // added to the wall clock
 		setClock := func(d time.Duration) { offset.Store(int64(d)) }
 		v := startVerifier(t, a, Options{Now: func() time.Time {
 			return time.Now().Round(0).Add(time.Duration(offset.Load()))
@@ -676,7 +678,8 @@ func TestWallClockJumpsNeverUndoRevocations(t *testing.T) {
 				t.Errorf("clock at %v: Age %v", row.step, v.Age())
 			}
 		}
-		// Sweeps in the future forget tokens, which is no harm, but not revocations.
+		// A sweep while the clock is ahead evicts cached tokens, which is harmless, but it must not
+		// drop revocations.
 		setClock(time.Hour)
 		advance(sweepInterval)
 		setClock(0)
@@ -702,7 +705,7 @@ func TestClosedVerifierUsesKnownKeysWithoutWaiting(t *testing.T) {
 	})
 }
 
-// Tokens, revocations, watches and keys at once; for the race detector.
+// This test is mainly for the race detector.
 func TestConcurrentVerifyRevokeAndWatch(t *testing.T) {
 	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
 		tokens := make([]string, 96) // more than the cache holds
@@ -744,7 +747,7 @@ func TestConcurrentVerifyRevokeAndWatch(t *testing.T) {
 	})
 }
 
-// Two tokens with one hash stay two, a full bucket gives up what expires first, and the table never grows.
+// Tokens with the same hash stay distinct, and a full bucket evicts the token that expires first.
 func TestCacheCollisionsEvictionAndSize(t *testing.T) {
 	now := time.Now()
 	makeEntry := func(n int, hash uint64, expires time.Duration) *entry {
@@ -755,7 +758,7 @@ func TestCacheCollisionsEvictionAndSize(t *testing.T) {
 	c := newCache(slotsPerBucket)
 	for n := range slotsPerBucket {
 		c.put(makeEntry(n, 42, time.Duration(10+n)*time.Minute))
-		c.put(makeEntry(n, 42, time.Duration(10+n)*time.Minute)) // again: in its own place
+		c.put(makeEntry(n, 42, time.Duration(10+n)*time.Minute)) // replaces its own entry
 	}
 	for n := range slotsPerBucket {
 		if e := c.find(42, fmt.Sprintf("raw %d", n)); e == nil || e.claims.ID != fmt.Sprintf("t_%d", n) {
@@ -836,12 +839,12 @@ func TestMetrics(t *testing.T) {
 	})
 }
 
-// A remembered token costs no allocation.
 func TestCachedVerifyDoesNotAllocate(t *testing.T) {
 	p := newKey(t, token.ES256, 1)
 	v := benchVerifier(t, p)
 	raw := mint(t, p, 0)
-	v.revoked.Load().add(sessionID("other"), time.Now().Add(time.Hour)) // so that there is a set to look into
+	// So that the revocation lookup is not skipped.
+	v.revoked.Load().add(sessionID("other"), time.Now().Add(time.Hour))
 	if n := testing.AllocsPerRun(1000, func() {
 		if _, err := v.Verify(raw); err != nil {
 			t.Fatal(err)
@@ -851,7 +854,7 @@ func TestCachedVerifyDoesNotAllocate(t *testing.T) {
 	}
 }
 
-// benchVerifier is a verifier on real time that is ready.
+// benchVerifier returns a ready verifier that uses the real clock.
 func benchVerifier(t testing.TB, p *token.Private) *Verifier {
 	t.Helper()
 	v := Start(t.Context(), newFakeAuth(p), Options{Audience: "dongne"})
@@ -878,7 +881,7 @@ func benchmarkCached(b *testing.B, run func(v *Verifier, tokens []string)) {
 	run(v, tokens)
 }
 
-// With 1,024 tokens in turn and 1,000 revocations.
+// The benchmark cycles through 1,024 tokens, with 1,000 revocations in memory.
 func BenchmarkVerifyCached(b *testing.B) {
 	benchmarkCached(b, func(v *Verifier, tokens []string) {
 		for i := 0; b.Loop(); i++ {
@@ -901,7 +904,6 @@ func BenchmarkVerifyCachedParallel(b *testing.B) {
 	})
 }
 
-// What a token costs when it is seen first.
 func BenchmarkVerifyUncached(b *testing.B) {
 	p := newKey(b, token.ES256, 1)
 	v := benchVerifier(b, p)
