@@ -51,7 +51,8 @@ type bucket struct {
 
 // newCache returns a cache that holds at least the given number of tokens.
 func newCache(tokens int) *cache {
-	n := 1 << bits.Len(uint(max((tokens+slotsPerBucket-1)/slotsPerBucket, 1)-1))
+	needed := max((tokens+slotsPerBucket-1)/slotsPerBucket, 1)
+	n := 1 << bits.Len(uint(needed-1)) // round up to a power of two
 	return &cache{buckets: make([]bucket, n), mask: uint64(n - 1)}
 }
 

@@ -17,7 +17,7 @@ import (
 
 const issuer = "https://auth.example"
 
-var errAuthDown = errors.New("auth is away")
+var errAuthDown = errors.New("auth is down")
 
 // fakeAuth is an in-process Source. Tests can make it fail, hang or lose its history.
 type fakeAuth struct {
@@ -189,10 +189,10 @@ func advance(d time.Duration) {
 }
 
 // checkVerify checks that v.Verify(raw) returns wantErr, or claims if wantErr is nil.
-func checkVerify(t *testing.T, name string, v *Verifier, raw string, want error) {
+func checkVerify(t *testing.T, name string, v *Verifier, raw string, wantErr error) {
 	t.Helper()
 	c, err := v.Verify(raw)
-	if !errors.Is(err, want) || (c == nil) != (err != nil) {
-		t.Errorf("%s: Verify = %v, %v; want %v", name, c, err, want)
+	if !errors.Is(err, wantErr) || (c == nil) != (err != nil) {
+		t.Errorf("%s: Verify = %v, %v; want %v", name, c, err, wantErr)
 	}
 }

@@ -125,7 +125,11 @@ func (v *Verifier) applyEvent(e Event, replacement *revocations) (*revocations, 
 // revoke applies a revocation immediately, even during a reset. Only the removal of old revocations
 // waits for the reset to complete.
 func (v *Verifier) revoke(e Event, key any, replacement *revocations) error {
-	if !v.revoked.Load().add(key, e.Expires) || replacement != nil && !replacement.add(key, e.Expires) {
+	added := v.revoked.Load().add(key, e.Expires)
+	if added && replacement != nil {
+		added = replacement.add(key, e.Expires)
+	}
+	if !added {
 		return fmt.Errorf("verify: revocation feed: more than %d revocations", maxRevocations)
 	}
 	v.watches.notify(key)

@@ -25,8 +25,8 @@ const (
 
 // HTTP returns a Source that sends these requests to the auth at base:
 //
-//	GET /.well-known/oauth-authorization-server     RFC 8414; of its members issuer
-//	GET /.well-known/jwks.json                      RFC 7517; with the max-age of its Cache-Control
+//	GET /.well-known/oauth-authorization-server     RFC 8414; only issuer is used
+//	GET /.well-known/jwks.json                      RFC 7517; cached according to Cache-Control
 //	GET /revocations?after=n                        Server-Sent Events
 //	POST /oauth2/token                              RFC 6749, section 6, with an API key as refresh token
 //

@@ -164,7 +164,7 @@ func TestVerifierRecoversFromInvalidResponses(t *testing.T) {
 			wantNotReady(t, v, row.reason)
 			advance(time.Second)
 			if err := v.Ready(); err != nil {
-				t.Errorf("after %q: %v", row.reason, err)
+				t.Errorf("one second after %q: Ready() = %v, want nil", row.reason, err)
 			}
 			checkVerify(t, row.reason, v, mint(t, p, 0), nil)
 		})
@@ -234,7 +234,7 @@ func TestParseEvent(t *testing.T) {
 	} {
 		got, err := parseEvent(row.name, row.data)
 		if (err != nil) != row.wantErr {
-			t.Errorf("parseEvent(%s, %s): %v", row.name, row.data, err)
+			t.Errorf("parseEvent(%s, %s) = %v, want error: %v", row.name, row.data, err, row.wantErr)
 		}
 		if diff := cmp.Diff(row.want, got); err == nil && diff != "" { // cmp compares times with Equal
 			t.Errorf("parseEvent(%s, %s) mismatch (-want +got):\n%s", row.name, row.data, diff)

@@ -14,8 +14,8 @@ import (
 // Provider returns a Source for an identity provider other than auth. Use it with Options.Foreign.
 // It finds the keys as described in OpenID Connect Discovery, section 4:
 //
-//	GET <issuer>/.well-known/openid-configuration      of its members issuer and jwks_uri
-//	GET <jwks_uri>                                     RFC 7517; with the max-age of its Cache-Control
+//	GET <issuer>/.well-known/openid-configuration      only issuer and jwks_uri are used
+//	GET <jwks_uri>                                     RFC 7517; cached according to Cache-Control
 //
 // The issuer URL may differ from the issuer in the document and in tokens, because services may
 // reach the provider at an internal address. Providers do not publish revocations, so every token

@@ -26,11 +26,11 @@ func TestSessionActive(t *testing.T) {
 		mux.Handle("/auth/revocations/sessions/s_a%2Fb", respond(test.status, test.body))
 		active, err := NewSessions(listen(t, mux)).SessionActive(t.Context(), "s_a/b")
 		if active != test.active || !errors.Is(err, test.err) {
-			t.Errorf("%d %s: got %v, %v; want %v, %v", test.status, test.body, active, err, test.active, test.err)
+			t.Errorf("response %d %s: SessionActive = %v, %v; want %v, %v", test.status, test.body, active, err, test.active, test.err)
 		}
 	}
 	var otherProvider *Sessions
 	if _, err := otherProvider.SessionActive(t.Context(), "s_a"); !errors.Is(err, ErrNoSessionStatus) {
-		t.Errorf("without auth: %v, want ErrNoSessionStatus", err)
+		t.Errorf("SessionActive on nil = %v, want ErrNoSessionStatus", err)
 	}
 }

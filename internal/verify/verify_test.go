@@ -38,13 +38,13 @@ func TestVerify(t *testing.T) {
 			}
 		}
 		if got := []uint64{v.outcomes[outcomeCached].load(), v.outcomes[outcomeVerified].load()}; !cmp.Equal(got, []uint64{4, 2}) {
-			t.Errorf("%d cached and verified, want 4 and 2", got)
+			t.Errorf("cached and verified counts = %d, want [4 2]", got)
 		}
 		raw := mint(t, es, 3)
-		checkVerify(t, "changed", v, raw[:len(raw)-10]+"AAAAAAAAAA", token.ErrSignature)
-		checkVerify(t, "before", v, raw, nil)
-		checkVerify(t, "changed, with the right one known", v, raw[:len(raw)-10]+"AAAAAAAAAA", token.ErrSignature)
-		checkVerify(t, "nothing", v, "", token.ErrMalformed)
+		checkVerify(t, "modified signature", v, raw[:len(raw)-10]+"AAAAAAAAAA", token.ErrSignature)
+		checkVerify(t, "original", v, raw, nil)
+		checkVerify(t, "modified signature, original cached", v, raw[:len(raw)-10]+"AAAAAAAAAA", token.ErrSignature)
+		checkVerify(t, "empty token", v, "", token.ErrMalformed)
 		other := claimsOf(4)
 		other.Audience = []string{"elsewhere"}
 		checkVerify(t, "for another audience", v, sign(t, es, other), token.ErrAudience)
@@ -62,7 +62,7 @@ func TestCachedTokenExpiresExactlyAtExp(t *testing.T) {
 		checkVerify(t, "at exp", v, raw, token.ErrExpired)
 		advance(sweepInterval)
 		if n := v.cache.size(); n != 0 {
-			t.Errorf("%d tokens are remembered after their end", n)
+			t.Errorf("the cache has %d tokens after they expired, want 0", n)
 		}
 		checkVerify(t, "after the sweep", v, raw, token.ErrExpired)
 	})
@@ -74,7 +74,7 @@ func TestRevokedSessionsAndTokensAreRejected(t *testing.T) {
 		tokens := make([]string, n)
 		for i := range tokens {
 			tokens[i] = mint(t, p, i)
-			checkVerify(t, "before", v, tokens[i], nil)
+			checkVerify(t, "before revocation", v, tokens[i], nil)
 		}
 		// Revoke the first 10 sessions, and the even-numbered tokens of the other sessions.
 		expires := time.Now().Add(6 * time.Minute)
@@ -94,18 +94,18 @@ func TestRevokedSessionsAndTokensAreRejected(t *testing.T) {
 			checkVerify(t, fmt.Sprintf("token %d", i), v, raw, wantErr)
 		}
 		advance(time.Second)
-		checkVerify(t, "not seen before", v, mint(t, p, 0), ErrRevoked)
+		checkVerify(t, "uncached token of a revoked session", v, mint(t, p, 0), ErrRevoked)
 		if got := v.revoked.Load().count.Load(); got != n/2 {
-			t.Errorf("%d revocations are kept, want %d", got, n/2)
+			t.Errorf("%d revocations are stored, want %d", got, n/2)
 		}
 		// Revoking a session does not affect a token whose jti is the same string, and vice versa.
 		a.revoke(SessionRevoked, "t_39", expires)
 		a.revoke(TokenRevoked, "s_19", expires)
 		synctest.Wait()
-		checkVerify(t, "same text, other kind", v, tokens[39], nil)
+		checkVerify(t, "same ID, different kind", v, tokens[39], nil)
 		advance(6*time.Minute + sweepInterval)
 		if got := v.revoked.Load().count.Load(); got != 0 {
-			t.Errorf("%d revocations are kept after their end", got)
+			t.Errorf("%d revocations are stored after they expired, want 0", got)
 		}
 	})
 }
@@ -149,23 +149,23 @@ func TestAfterRevoked(t *testing.T) {
 			got = append(got, isClosed(w))
 		}
 		if diff := cmp.Diff([]bool{true, true, true, false, true, false, false}, got); diff != "" {
-			t.Errorf("ended mismatch (-want +got):\n%s", diff)
+			t.Errorf("notified watches (-want +got):\n%s", diff)
 		}
 		late, stop := watchRevocation(v, claims(0))
 		synctest.Wait()
 		if !isClosed(late) {
-			t.Error("a watch on what is revoked already does not end")
+			t.Error("AfterRevoked did not call f for a token that was already revoked")
 		}
 		a.revoke(TokenRevoked, "t_6", expires)
 		synctest.Wait()
 		if !isClosed(sessionlessWatch) {
-			t.Error("a watch without a session does not end")
+			t.Error("AfterRevoked did not call f for a revoked token without a session")
 		}
 		for _, stop := range append(stops, stop, stop) {
 			stop()
 		}
 		if v.watches.size() != 0 || len(v.watches.byKey) != 0 {
-			t.Errorf("%d watches on %d things are left", v.watches.size(), len(v.watches.byKey))
+			t.Errorf("%d watches on %d keys remain after stop, want none", v.watches.size(), len(v.watches.byKey))
 		}
 	})
 }
@@ -177,10 +177,10 @@ func TestReadyAndAge(t *testing.T) {
 		a.failWith = errAuthDown
 		v := startVerifier(t, a, Options{})
 		if err := v.Ready(); !errors.Is(err, errAuthDown) {
-			t.Errorf("Ready while auth is away: %v", err)
+			t.Errorf("Ready() while auth is down = %v, want errAuthDown", err)
 		}
 		if v.Age() != math.MaxInt64 {
-			t.Errorf("Age before the first answer: %v", v.Age())
+			t.Errorf("Age() before the first response = %v, want math.MaxInt64", v.Age())
 		}
 		before := time.Now()
 		checkVerify(t, "without keys", v, mint(t, p, 0), ErrUnavailable)
@@ -191,35 +191,35 @@ func TestReadyAndAge(t *testing.T) {
 		advance(5 * time.Second)
 		checkVerify(t, "with keys", v, mint(t, p, 0), nil)
 		if err := v.Ready(); err == nil || v.Age() != math.MaxInt64 {
-			t.Errorf("with a feed that was never complete: Ready %v, Age %v", err, v.Age())
+			t.Errorf("before the first Alive: Ready() = %v, Age() = %v; want an error and math.MaxInt64", err, v.Age())
 		}
 		a.update(func() { a.omitAlive = false })
 		advance(time.Second)
 		if err := v.Ready(); err != nil || v.Age() > time.Second {
-			t.Errorf("with all there: Ready %v, Age %v", err, v.Age())
+			t.Errorf("after the first Alive: Ready() = %v, Age() = %v; want nil and at most 1s", err, v.Age())
 		}
 		connects := v.connects.Load()
 		advance(time.Hour)
 		if n := v.connects.Load() - connects; n != 0 {
-			t.Errorf("the feed was asked for %d times more, while it was alive", n)
+			t.Errorf("the verifier reconnected %d times to a healthy feed, want 0", n)
 		}
 		for name, change := range map[string]func(){
-			"away":  func() { a.failWith = errAuthDown },
-			"hangs": func() { a.hangs = true },
+			"is down": func() { a.failWith = errAuthDown },
+			"hangs":   func() { a.hangs = true },
 		} {
 			a.update(change)
 			advance(time.Hour)
 			if v.Age() < time.Hour || v.Age() > time.Hour+2*time.Second {
-				t.Errorf("auth %s for an hour: Age %v", name, v.Age())
+				t.Errorf("auth %s for an hour: Age() = %v, want about 1h", name, v.Age())
 			}
 			if err := v.Ready(); err != nil {
-				t.Errorf("auth %s for an hour: Ready %v", name, err)
+				t.Errorf("auth %s for an hour: Ready() = %v, want nil", name, err)
 			}
 			checkVerify(t, name, v, mint(t, p, 1), nil)
 			a.update(func() { a.failWith, a.hangs = nil, false })
 			advance(maxFeedRetryDelay)
 			if v.Age() > maxFeedRetryDelay {
-				t.Errorf("auth is back: Age %v", v.Age())
+				t.Errorf("Age() after auth recovered = %v, want at most maxFeedRetryDelay", v.Age())
 			}
 		}
 	})
@@ -231,10 +231,10 @@ func TestKeysLastOneDayWhileAuthIsDown(t *testing.T) {
 		fetches := a.fetchCount()
 		advance(time.Hour)
 		if tries := a.fetchCount() - fetches; tries > 3600/2 {
-			t.Errorf("%d fetches in an hour while auth was away", tries)
+			t.Errorf("%d fetches in an hour while auth was down, want at most 1800", tries)
 		}
 		v.keys.current.Load().fetched = time.Now().Add(-24 * time.Hour)
-		checkVerify(t, "for a day", v, mint(t, p, 0), nil)
+		checkVerify(t, "keys exactly one day old", v, mint(t, p, 0), nil)
 		advance(time.Second)
 		checkVerify(t, "after a day", v, mint(t, p, 1), ErrUnavailable)
 		a.update(func() { a.failWith = nil })
@@ -257,10 +257,10 @@ func TestNewIssuerIsAcceptedAfterRefetch(t *testing.T) {
 		a := &movingAuth{fakeAuth: newFakeAuth(p)}
 		a.issuer.Store("http://before.example")
 		v := startVerifier(t, a, Options{})
-		checkVerify(t, "of another issuer", v, mint(t, p, 0), token.ErrIssuer)
+		checkVerify(t, "before the issuer changed", v, mint(t, p, 0), token.ErrIssuer)
 		a.issuer.Store(issuer)
 		advance(maxKeysTTL)
-		checkVerify(t, "of the issuer that it has now", v, mint(t, p, 0), nil)
+		checkVerify(t, "after the issuer changed", v, mint(t, p, 0), nil)
 	})
 }
 
@@ -278,11 +278,11 @@ func TestFetchIntervalFollowsClampedTTL(t *testing.T) {
 			startVerifier(t, a, Options{})
 			advance(time.Hour)
 			if a.fetchCount() < 6 {
-				t.Errorf("fresh for %v: %d fetches in an hour", row.ttl, a.fetchCount())
+				t.Errorf("TTL %v: %d fetches in an hour, want at least 6", row.ttl, a.fetchCount())
 			}
 			for i := 1; i < a.fetchCount(); i++ {
 				if d := a.fetches[i].Sub(a.fetches[i-1]); d < row.wantMin || d > row.wantMax {
-					t.Errorf("fresh for %v: %v between fetches, want %v to %v", row.ttl, d, row.wantMin, row.wantMax)
+					t.Errorf("TTL %v: %v between fetches, want %v to %v", row.ttl, d, row.wantMin, row.wantMax)
 				}
 			}
 		})
@@ -303,14 +303,14 @@ func TestAddedAndRemovedKeysTakeEffect(t *testing.T) {
 		}
 		wg.Wait()
 		if n := a.fetchCount(); n != 2 {
-			t.Errorf("%d fetches for a start and a new key", n)
+			t.Errorf("%d fetches, want 2: one at startup and one for the new key", n)
 		}
 		checkVerify(t, "first key, still there", v, old, nil)
 		a.update(func() { a.keys = token.Set{second.Key()} })
 		advance(maxKeysTTL / 2)
-		checkVerify(t, "first key, gone, not noticed yet", v, mint(t, first, 1), nil)
+		checkVerify(t, "first key removed, before the next fetch", v, mint(t, first, 1), nil)
 		advance(maxKeysTTL / 2)
-		checkVerify(t, "first key, gone", v, mint(t, first, 1), token.ErrUnknownKey)
+		checkVerify(t, "first key removed, after the next fetch", v, mint(t, first, 1), token.ErrUnknownKey)
 	})
 }
 
@@ -326,7 +326,7 @@ func TestKeyPublishedDuringFetchTriggersAnother(t *testing.T) {
 		startTime := time.Now()
 		checkVerify(t, "second key", v, mint(t, second, 0), nil)
 		if d := time.Since(startTime); d <= a.keysDelay || d > 2*a.keysDelay || a.fetchCount() != 3 {
-			t.Errorf("it took %v and %d fetches, want up to %v and 3", d, a.fetchCount(), 2*a.keysDelay)
+			t.Errorf("Verify took %v and %d fetches, want up to %v and 3", d, a.fetchCount(), 2*a.keysDelay)
 		}
 		// Requesting a key that has arrived in the meantime neither blocks nor uses up the rate
 		// limit.
@@ -337,7 +337,7 @@ func TestKeyPublishedDuringFetchTriggersAnother(t *testing.T) {
 		}
 		<-f.done
 		if v.keys.onDemandLimit != limitBefore || v.keys.next != nil {
-			t.Error("a key that is there is asked for")
+			t.Error("requestFetch scheduled a fetch for a key that is already present")
 		}
 	})
 }
@@ -353,14 +353,14 @@ func TestRemovedKeyInvalidatesCachedTokens(t *testing.T) {
 		checkVerify(t, "second", v, secondToken, nil)
 		a.update(func() { a.keys = token.Set{second.Key()} })
 		advance(time.Minute)
-		checkVerify(t, "first, gone", v, firstToken, token.ErrUnknownKey)
+		checkVerify(t, "first key removed", v, firstToken, token.ErrUnknownKey)
 		checkVerify(t, "second", v, secondToken, nil)
 		if got := v.outcomes[outcomeVerified].load(); got != 2 {
-			t.Errorf("%d signatures were checked, want 2: a key that stayed keeps its tokens", got)
+			t.Errorf("%d signatures were checked, want 2: tokens of an unchanged key must stay cached", got)
 		}
 		a.update(func() { a.keys = nil }) // an empty set counts as a failed fetch
 		advance(2 * time.Minute)
-		checkVerify(t, "second, of an empty set", v, secondToken, nil)
+		checkVerify(t, "second, after an empty key set", v, secondToken, nil)
 		// A different key with the same kid must not validate the old key's tokens.
 		forged := *newKey(t, token.ES256, 3).Key()
 		forged.ID = second.Key().ID
@@ -379,20 +379,20 @@ func TestUnknownKidIsNegativelyCached(t *testing.T) {
 	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
 		expiring := unknownKidToken(t, 1)
 		for range 30 {
-			checkVerify(t, "stranger", v, unknownKidToken(t, 0), token.ErrUnknownKey)
+			checkVerify(t, "unknown kid", v, unknownKidToken(t, 0), token.ErrUnknownKey)
 			advance(time.Second)
 		}
 		if n := a.fetchCount(); n != 2 {
 			t.Errorf("%d fetches, want one at the start and one for a kid in 30 s", n)
 		}
-		checkVerify(t, "stranger", v, unknownKidToken(t, 0), token.ErrUnknownKey)
+		checkVerify(t, "unknown kid", v, unknownKidToken(t, 0), token.ErrUnknownKey)
 		if n := a.fetchCount(); n != 3 {
 			t.Errorf("%d fetches, want a third after 30 s", n)
 		}
 		advance(5 * time.Minute)
-		checkVerify(t, "expired stranger", v, expiring, token.ErrExpired)
+		checkVerify(t, "expired token with an unknown kid", v, expiring, token.ErrExpired)
 		if n := a.fetchCount(); n != 3 {
-			t.Errorf("%d fetches: an expired token is worth none", n)
+			t.Errorf("%d fetches, want still 3: an expired token must not trigger one", n)
 		}
 	})
 }
@@ -407,7 +407,7 @@ func TestFloodOfUnknownKidsIsRateLimited(t *testing.T) {
 		for n := range 120 {
 			_, err := v.Verify(unknownKidToken(t, n))
 			if !errors.Is(err, token.ErrUnknownKey) && !errors.Is(err, ErrUnavailable) {
-				t.Fatalf("stranger %d: %v", n, err)
+				t.Fatalf("Verify(unknown kid %d) = %v, want ErrUnknownKey or ErrUnavailable", n, err)
 			}
 			if n == 75 {
 				a.update(func() { a.keys = append(a.keys, added.Key()) })
@@ -418,7 +418,7 @@ func TestFloodOfUnknownKidsIsRateLimited(t *testing.T) {
 				case err == nil:
 					worked = time.Now()
 				case !errors.Is(err, ErrUnavailable):
-					t.Fatalf("a new key under attack: %v", err)
+					t.Fatalf("Verify with the new key = %v, want nil or ErrUnavailable", err)
 				}
 			}
 			if n%25 == 0 {
@@ -445,7 +445,7 @@ func TestUnknownKidCacheIsBounded(t *testing.T) {
 				k.recordUnknownKid(fmt.Sprintf("%d %v", n, time.Now()))
 			}
 			if len(k.unknownKids) != maxUnknownKids {
-				t.Errorf("%d strangers are remembered, want %d", len(k.unknownKids), maxUnknownKids)
+				t.Errorf("%d unknown kids are cached, want %d", len(k.unknownKids), maxUnknownKids)
 			}
 			advance(unknownKidTTL)
 		}
@@ -482,7 +482,7 @@ func TestWaitingForKeysIsBounded(t *testing.T) {
 		advance(maxKeysRetryDelay)
 		checkVerify(t, "auth is back", v, unknownKidToken(t, 0), token.ErrUnknownKey)
 		if len(v.keys.waiters) != 0 {
-			t.Errorf("%d waiters are left", len(v.keys.waiters))
+			t.Errorf("%d waiters remain, want 0", len(v.keys.waiters))
 		}
 	})
 }
@@ -522,13 +522,13 @@ func rotateKeys(t *testing.T, publishLead, retireEarly time.Duration) (failures 
 
 func TestKeyRotationRejectsNoValidToken(t *testing.T) {
 	if n := rotateKeys(t, time.Minute, 0); n != 0 {
-		t.Errorf("%d failures with keys published one cache time ahead", n)
+		t.Errorf("%d failures with keys published one TTL ahead, want 0", n)
 	}
 	if n := rotateKeys(t, 0, 0); n != 0 {
-		t.Errorf("%d failures with keys used at once", n)
+		t.Errorf("%d failures with keys used immediately, want 0", n)
 	}
 	if n := rotateKeys(t, time.Minute, 4*time.Minute); n == 0 {
-		t.Error("no failures with keys retired before their tokens: then this test sees nothing")
+		t.Error("no failures with keys removed before their tokens expired, so this test cannot detect any")
 	}
 }
 
@@ -550,7 +550,7 @@ func TestFeedReconnectResetAndRollback(t *testing.T) {
 		a.update(func() { a.failWith = nil })
 		advance(maxFeedRetryDelay)
 		for n := range 6 {
-			checkVerify(t, fmt.Sprintf("session %d after the break", n), v, sessionToken(n), ErrRevoked)
+			checkVerify(t, fmt.Sprintf("session %d after reconnecting", n), v, sessionToken(n), ErrRevoked)
 		}
 		// auth restarts with an older history and sends a Reset, but no Alive. The verifier must
 		// retain all revocations.
@@ -563,7 +563,7 @@ func TestFeedReconnectResetAndRollback(t *testing.T) {
 		a.update(func() { a.failWith = nil })
 		advance(3 * time.Second)
 		if v.Age() < age+3*time.Second {
-			t.Errorf("Age %v while the feed is not complete, after %v", v.Age(), age)
+			t.Errorf("Age() = %v during a reset, want 3s more than %v", v.Age(), age)
 		}
 		if v.position != 6 {
 			t.Errorf("position %d in the middle of a reset, want still 6", v.position)
@@ -575,7 +575,7 @@ func TestFeedReconnectResetAndRollback(t *testing.T) {
 		a.update(func() { a.omitAlive = false })
 		advance(time.Second)
 		checkVerify(t, "session 9", v, sessionToken(9), ErrRevoked)
-		checkVerify(t, "session 0, which is not of this history", v, sessionToken(0), nil)
+		checkVerify(t, "session 0, which is not in the new history", v, sessionToken(0), nil)
 		if v.position != 1 || v.revoked.Load().count.Load() != 1 {
 			t.Errorf("position %d with %d revocations, want 1 and 1", v.position, v.revoked.Load().count.Load())
 		}
@@ -587,10 +587,10 @@ func TestFeedReconnectResetAndRollback(t *testing.T) {
 		a.update(func() { a.revocations, a.seq = []Event{{SessionRevoked, 1, "s_20", expires()}}, 1 })
 		advance(time.Second)
 		if v.position != 1 || v.Age() > time.Second {
-			t.Errorf("position %d, Age %v after a feed went back", v.position, v.Age())
+			t.Errorf("position = %d, Age() = %v after a rollback; want 1 and at most 1s", v.position, v.Age())
 		}
 		for _, n := range []int{9, 10, 20} { // revocations from the old history stay until they expire
-			checkVerify(t, fmt.Sprintf("session %d after a feed went back", n), v, sessionToken(n), ErrRevoked)
+			checkVerify(t, fmt.Sprintf("session %d after a rollback", n), v, sessionToken(n), ErrRevoked)
 		}
 	})
 }
@@ -599,7 +599,7 @@ func TestApplyEventTracksPositionAndLimit(t *testing.T) {
 	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
 		v.Close()
 		if _, err := v.applyEvent(Event{Kind: 99}, nil); err == nil {
-			t.Error("an event of no kind is taken")
+			t.Error("applyEvent accepted an unknown kind")
 		}
 		expires := time.Now().Add(time.Hour)
 		replacement, err := v.applyEvent(Event{Kind: Reset}, nil)
@@ -607,10 +607,10 @@ func TestApplyEventTracksPositionAndLimit(t *testing.T) {
 			replacement, err = v.applyEvent(Event{TokenRevoked, 9, "t_0", expires}, replacement)
 		}
 		if err != nil || v.position != 0 {
-			t.Errorf("position %d behind a Reset that is not complete, want 0: %v", v.position, err)
+			t.Errorf("during a reset: position = %d, err = %v; want 0, nil", v.position, err)
 		}
 		if _, err := v.applyEvent(Event{Kind: Alive, Seq: 9}, replacement); err != nil || v.position != 9 {
-			t.Errorf("position %d after it, want 9: %v", v.position, err)
+			t.Errorf("after the reset: position = %d, err = %v; want 9, nil", v.position, err)
 		}
 		v.position = 0
 		// Fake the count, so that the set is almost full.
@@ -618,31 +618,31 @@ func TestApplyEventTracksPositionAndLimit(t *testing.T) {
 		v.revoked.Load().count.Add(maxRevocations - freeSlots)
 		for n := range freeSlots {
 			if _, err := v.applyEvent(Event{TokenRevoked, uint64(n + 1), fmt.Sprintf("t_%d", n), expires}, nil); err != nil {
-				t.Fatalf("revocation %d: %v", n, err)
+				t.Fatalf("applyEvent(revocation %d): %v", n, err)
 			}
 		}
 		before := v.position
 		_, err = v.applyEvent(Event{TokenRevoked, maxRevocations + 1, "one more", expires}, nil)
 		if err == nil || v.position != before {
-			t.Errorf("one revocation too many: %v, position %d after %d", err, v.position, before)
+			t.Errorf("applyEvent with a full set = %v, position %d; want an error and position %d", err, v.position, before)
 		}
 		if _, err := v.applyEvent(Event{TokenRevoked, maxRevocations + 1, "t_0", expires}, nil); err != nil {
-			t.Errorf("one that is known already: %v", err)
+			t.Errorf("applyEvent(duplicate) with a full set = %v, want nil", err)
 		}
 		<-time.After(30 * time.Minute)
 		if _, err := v.applyEvent(Event{TokenRevoked, 1, "t_1", expires.Add(-time.Hour)}, nil); err != nil {
-			t.Errorf("one with an earlier end: %v", err)
+			t.Errorf("applyEvent(duplicate with an earlier expiry) = %v, want nil", err)
 		}
 		v.revoked.Load().sweep(time.Now())
 		<-time.After(7 * time.Minute)
 		v.revoked.Load().sweep(time.Now())
 		if n := v.revoked.Load().count.Load(); n != maxRevocations {
-			t.Errorf("%d revocations are kept before their end, want %d", n, maxRevocations)
+			t.Errorf("%d revocations are stored before they expire, want %d", n, maxRevocations)
 		}
 		<-time.After(23 * time.Minute)
 		v.revoked.Load().sweep(time.Now())
 		if _, err := v.applyEvent(Event{TokenRevoked, maxRevocations + 1, "one more", expires}, nil); err != nil {
-			t.Errorf("after the others ended: %v", err)
+			t.Errorf("applyEvent after the other revocations expired = %v, want nil", err)
 		}
 	})
 }
@@ -657,8 +657,8 @@ func TestWallClockJumpsNeverUndoRevocations(t *testing.T) {
 			return time.Now().Round(0).Add(time.Duration(offset.Load()))
 		}})
 		valid, revoked := mint(t, p, 0), mint(t, p, 2)
-		checkVerify(t, "good", v, valid, nil)
-		checkVerify(t, "bad", v, revoked, nil)
+		checkVerify(t, "valid", v, valid, nil)
+		checkVerify(t, "before its revocation", v, revoked, nil)
 		a.revoke(SessionRevoked, "s_1", time.Now().Add(6*time.Minute))
 		advance(time.Minute)
 		for _, row := range []struct {
@@ -672,10 +672,10 @@ func TestWallClockJumpsNeverUndoRevocations(t *testing.T) {
 			advance(10 * time.Second)
 			checkVerify(t, fmt.Sprintf("known token, clock at %v", row.step), v, valid, row.want)
 			if _, err := v.Verify(revoked); err == nil {
-				t.Errorf("revoked token, clock at %v: it is good", row.step)
+				t.Errorf("clock offset %v: Verify accepted a revoked token", row.step)
 			}
 			if v.Age() > 2*time.Second {
-				t.Errorf("clock at %v: Age %v", row.step, v.Age())
+				t.Errorf("clock offset %v: Age() = %v, want at most 2s", row.step, v.Age())
 			}
 		}
 		// A sweep while the clock is ahead evicts cached tokens, which is harmless, but it must not
@@ -683,8 +683,8 @@ func TestWallClockJumpsNeverUndoRevocations(t *testing.T) {
 		setClock(time.Hour)
 		advance(sweepInterval)
 		setClock(0)
-		checkVerify(t, "good, after a sweep in the future", v, valid, nil)
-		checkVerify(t, "bad, after a sweep in the future", v, revoked, ErrRevoked)
+		checkVerify(t, "valid, after a sweep in the future", v, valid, nil)
+		checkVerify(t, "revoked, after a sweep in the future", v, revoked, ErrRevoked)
 		setClock(-5 * time.Minute)
 		checkVerify(t, "a new token", v, mint(t, p, 0), token.ErrNotYet)
 		setClock(-time.Minute)
@@ -700,7 +700,7 @@ func TestClosedVerifierUsesKnownKeysWithoutWaiting(t *testing.T) {
 		before := time.Now()
 		checkVerify(t, "unknown key", v, unknownKidToken(t, 0), ErrUnavailable)
 		if time.Since(before) != 0 {
-			t.Errorf("Verify waited %v for what cannot come", time.Since(before))
+			t.Errorf("Verify waited %v after Close, want 0", time.Since(before))
 		}
 	})
 }
@@ -723,7 +723,7 @@ func TestConcurrentVerifyRevokeAndWatch(t *testing.T) {
 					case err == nil && c.ID != fmt.Sprintf("t_%d", n):
 						t.Errorf("token %d has the claims of %s", n, c.ID)
 					case err != nil && !errors.Is(err, ErrRevoked):
-						t.Errorf("token %d: %v", n, err)
+						t.Errorf("Verify(token %d) = %v, want nil or ErrRevoked", n, err)
 					case err == nil:
 						_, stop := watchRevocation(v, c)
 						stop()
@@ -762,18 +762,18 @@ func TestCacheCollisionsEvictionAndSize(t *testing.T) {
 	}
 	for n := range slotsPerBucket {
 		if e := c.find(42, fmt.Sprintf("raw %d", n)); e == nil || e.claims.ID != fmt.Sprintf("t_%d", n) {
-			t.Errorf("find(raw %d) = %v", n, e)
+			t.Errorf("find(raw %d) = %v, want that token's entry", n, e)
 		}
 	}
 	if e := c.find(42, "raw 99"); e != nil {
-		t.Errorf("find finds %v for another text with the same hash", e)
+		t.Errorf("find(different token, same hash) = %v, want nil", e)
 	}
 	if e := c.find(43, "raw 0"); e != nil {
-		t.Errorf("find finds %v under another hash", e)
+		t.Errorf("find(same token, different hash) = %v, want nil", e)
 	}
 	c.put(makeEntry(100, 7, time.Hour))
 	if c.find(42, "raw 0") != nil || c.find(42, "raw 1") == nil || c.find(7, "raw 100") == nil {
-		t.Error("a full bucket gave up another token than the one that expires first")
+		t.Error("put into a full bucket did not evict exactly the token that expires first")
 	}
 	c.sweep(now.Add(12 * time.Minute))
 	if c.find(42, "raw 2") != nil || c.find(42, "raw 3") == nil || c.size() != slotsPerBucket-2 {
@@ -781,7 +781,7 @@ func TestCacheCollisionsEvictionAndSize(t *testing.T) {
 	}
 	for _, row := range [][2]int{{0, 8}, {1, 8}, {8, 8}, {9, 16}, {17, 32}, {65536, 65536}, {65537, 131072}} {
 		if got := slotsPerBucket * len(newCache(row[0]).buckets); got != row[1] {
-			t.Errorf("newCache(%d) has room for %d, want %d", row[0], got, row[1])
+			t.Errorf("newCache(%d) has capacity %d, want %d", row[0], got, row[1])
 		}
 	}
 }
@@ -792,7 +792,7 @@ func TestCacheIsBounded(t *testing.T) {
 			checkVerify(t, "token", v, mint(t, p, n), nil)
 		}
 		if n := v.cache.size(); n > 64 || n < 32 {
-			t.Errorf("%d tokens are remembered, want at most 64 and most of them", n)
+			t.Errorf("%d tokens are cached, want 32 to 64", n)
 		}
 		long := claimsOf(0)
 		long.Groups = []string{strings.Repeat("g", 500), strings.Repeat("h", 500), strings.Repeat("i", 500)}
@@ -801,7 +801,7 @@ func TestCacheIsBounded(t *testing.T) {
 		checkVerify(t, "long", v, raw, nil)
 		checkVerify(t, "long", v, raw, nil)
 		if got := v.outcomes[outcomeVerified].load() - before; got != 2 {
-			t.Errorf("a token of %d bytes was checked %d times of 2", len(raw), got)
+			t.Errorf("a token of %d bytes had its signature checked %d times, want 2 because it is too long to cache", len(raw), got)
 		}
 	})
 }
@@ -814,13 +814,13 @@ func TestMetrics(t *testing.T) {
 		v := startVerifier(t, a, Options{})
 		show := func() string { var b bytes.Buffer; v.Metrics(&b); return b.String() }
 		if text := show(); !strings.Contains(text, "\ntoken_revocations_age_seconds +Inf\n") {
-			t.Errorf("no infinite age in\n%s", text)
+			t.Errorf("the metrics do not report an infinite revocation age:\n%s", text)
 		}
 		a.update(func() { a.omitAlive = false })
 		raw := mint(t, p, 0)
 		checkVerify(t, "good", v, raw, nil)
 		checkVerify(t, "good", v, raw, nil)
-		checkVerify(t, "stranger", v, unknownKidToken(t, 0), token.ErrUnknownKey)
+		checkVerify(t, "unknown kid", v, unknownKidToken(t, 0), token.ErrUnknownKey)
 		a.revoke(SessionRevoked, "s_0", time.Now().Add(time.Minute))
 		synctest.Wait()
 		checkVerify(t, "revoked", v, raw, ErrRevoked)
@@ -833,7 +833,7 @@ func TestMetrics(t *testing.T) {
 			`token_revocations 1`, `token_revocations_age_seconds 0`, `token_revocations_asks_total 1`, `token_watches 0`,
 		} {
 			if !strings.Contains(text, "\n"+line+"\n") {
-				t.Errorf("no line %q in\n%s", line, text)
+				t.Errorf("the metrics lack the line %q:\n%s", line, text)
 			}
 		}
 	})
@@ -850,7 +850,7 @@ func TestCachedVerifyDoesNotAllocate(t *testing.T) {
 			t.Fatal(err)
 		}
 	}); n != 0 {
-		t.Errorf("Verify of a known token makes %v allocations", n)
+		t.Errorf("Verify of a cached token makes %v allocations, want 0", n)
 	}
 }
 
