@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// hopsMax bounds how many proxies in front of the gateway are believed.
-const hopsMax = 16
+// maxHops bounds how many proxies in front of the gateway are believed.
+const maxHops = 16
 
 // Client returns the address of the client at the far end of the trusted proxies: the peer's own, unless it is in
 // trusted. Then the entries of X-Forwarded-For (forwarded: the field's lines in order) count from the right: each was
@@ -16,15 +16,15 @@ const hopsMax = 16
 // that is no address ends the search: the proxy that wrote it is the last one known. An IPv4 address in IPv6 form
 // counts as IPv4; zones are dropped.
 func Client(peer netip.AddrPort, forwarded []string, trusted []netip.Prefix) netip.Addr {
-	client := plain(peer.Addr())
+	client := normalizeAddr(peer.Addr())
 	hops := 0
 	for i := len(forwarded) - 1; i >= 0; i-- {
 		for rest, more := forwarded[i], true; more; hops++ {
-			if hops == hopsMax || !contains(trusted, client) {
+			if hops == maxHops || !contains(trusted, client) {
 				return client
 			}
 			comma := strings.LastIndexByte(rest, ',')
-			addr, ok := parseEntry(strings.Trim(rest[comma+1:], " \t"))
+			addr, ok := parseForwardedEntry(strings.Trim(rest[comma+1:], " \t"))
 			if !ok {
 				return client
 			}
@@ -36,26 +36,26 @@ func Client(peer netip.AddrPort, forwarded []string, trusted []netip.Prefix) net
 	return client
 }
 
-func plain(addr netip.Addr) netip.Addr { return addr.Unmap().WithZone("") }
+func normalizeAddr(addr netip.Addr) netip.Addr { return addr.Unmap().WithZone("") }
 
 func contains(prefixes []netip.Prefix, addr netip.Addr) bool {
 	return slices.ContainsFunc(prefixes, func(p netip.Prefix) bool { return p.Contains(addr) })
 }
 
-// parseEntry reads an address as proxies write it: bare, with a port, or IPv6 in brackets.
-func parseEntry(s string) (netip.Addr, bool) {
+// parseForwardedEntry reads an address as proxies write it: bare, with a port, or IPv6 in brackets.
+func parseForwardedEntry(s string) (netip.Addr, bool) {
 	if len(s) > len("[ffff:ffff:ffff:ffff:ffff:ffff:255.255.255.255]:65535") {
 		return netip.Addr{}, false
 	}
 	if addr, err := netip.ParseAddr(s); err == nil {
-		return plain(addr), true
+		return normalizeAddr(addr), true
 	}
 	if peer, err := netip.ParseAddrPort(s); err == nil {
-		return plain(peer.Addr()), true
+		return normalizeAddr(peer.Addr()), true
 	}
 	if inner, ok := strings.CutPrefix(s, "["); ok && strings.HasSuffix(inner, "]") {
 		addr, err := netip.ParseAddr(inner[:len(inner)-1])
-		return plain(addr), err == nil && addr.Is6()
+		return normalizeAddr(addr), err == nil && addr.Is6()
 	}
 	return netip.Addr{}, false
 }

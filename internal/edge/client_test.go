@@ -57,17 +57,17 @@ func TestClient(t *testing.T) {
 }
 
 // Nothing that a client writes changes what the proxies in front of us wrote behind it.
-func TestClientPropertyHearsayDoesNotCount(t *testing.T) {
+func TestClientIgnoresForgedEntries(t *testing.T) {
 	trusted, err := ParsePrefixes("10.0.0.0/8")
 	if err != nil {
 		t.Fatal(err)
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		lie := rapid.SampledFrom([]string{"10.0.0.9", "8.8.8.8", "unknown", "", ",", "::1", "a, b"})
-		lies := rapid.SliceOf(lie).Draw(t, "lies")
-		hops := rapid.SliceOfN(rapid.SampledFrom([]string{"10.0.0.1", "10.9.9.9"}), 0, hopsMax-2).Draw(t, "hops")
-		honest := append([]string{"192.0.2.7"}, hops...)
-		forwarded := append(lies, strings.Join(honest, ", "))
+		forgedEntry := rapid.SampledFrom([]string{"10.0.0.9", "8.8.8.8", "unknown", "", ",", "::1", "a, b"})
+		forged := rapid.SliceOf(forgedEntry).Draw(t, "lies")
+		hops := rapid.SliceOfN(rapid.SampledFrom([]string{"10.0.0.1", "10.9.9.9"}), 0, maxHops-2).Draw(t, "hops")
+		genuine := append([]string{"192.0.2.7"}, hops...)
+		forwarded := append(forged, strings.Join(genuine, ", "))
 		if rapid.Bool().Draw(t, "one line") {
 			forwarded = []string{strings.Join(forwarded, ",")}
 		}

@@ -14,30 +14,30 @@ import (
 )
 
 const (
-	boxBytes   = 4 << 10 // the size of net/http's reads
-	lingerMax  = 256     // lingering connections per listener; see Conn.Close
-	lingerTime = 10 * time.Second
+	readBufferBytes = 4 << 10 // the size of net/http's reads
+	maxLingering    = 256     // lingering connections per listener; see Conn.Close
+	lingerTime      = 10 * time.Second
 )
 
-// A watch holds the state that a listener's connections share.
-type watch struct {
-	boxes     sync.Pool // of *[boxBytes]byte
+// A listenerState holds the state that a listener's connections share.
+type listenerState struct {
+	buffers   sync.Pool // of *[readBufferBytes]byte
 	lingering chan struct{}
 }
 
-func newWatch() *watch {
-	return &watch{
-		boxes:     sync.Pool{New: func() any { return new([boxBytes]byte) }},
-		lingering: make(chan struct{}, lingerMax),
+func newListenerState() *listenerState {
+	return &listenerState{
+		buffers:   sync.Pool{New: func() any { return new([readBufferBytes]byte) }},
+		lingering: make(chan struct{}, maxLingering),
 	}
 }
 
 // Listener wraps inner so that it accepts connections of type *Conn.
-func Listener(inner net.Listener) net.Listener { return listener{inner, newWatch()} }
+func Listener(inner net.Listener) net.Listener { return listener{inner, newListenerState()} }
 
 type listener struct {
 	net.Listener
-	watch *watch
+	shared *listenerState
 }
 
 func (l listener) Accept() (net.Conn, error) {
@@ -45,7 +45,7 @@ func (l listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Conn{Conn: conn, watch: l.watch, scan: scanner{state: atPreface}}, nil
+	return &Conn{Conn: conn, shared: l.shared, scanner: scanner{state: atPreface}}, nil
 }
 
 // A secureConn is a Conn over TLS. net/http calls its ConnectionState method to set Request.TLS.
@@ -60,16 +60,16 @@ func (c *secureConn) ConnectionState() tls.ConnectionState { return c.tls.Connec
 // methods are safe for concurrent use, except for Read, which net/http never calls concurrently.
 type Conn struct {
 	net.Conn
-	watch *watch
-	scan  scanner
+	shared  *listenerState
+	scanner scanner
 
 	// held[given:judged] is ready for Read, and held[judged:] has not been validated yet. held uses
 	// the memory of box, which is from the pool, until it outgrows it.
-	held          []byte
-	given, judged int
-	box           *[boxBytes]byte
-	failed        error // the error of the last read, which is returned after the held bytes
-	opaque        bool
+	held                []byte
+	consumed, validated int
+	buffer              *[readBufferBytes]byte
+	readErr             error // the error of the last read, which is returned after the held bytes
+	opaque              bool
 
 	refused atomic.Bool // for Close
 	inBody  atomic.Bool // for Close; the client has not finished sending a request body
@@ -82,19 +82,19 @@ func (c *Conn) Read(p []byte) (int, error) {
 		return c.Conn.Read(p)
 	}
 	for {
-		if c.given < c.judged {
-			return c.give(p), nil
+		if c.consumed < c.validated {
+			return c.copyValidated(p), nil
 		}
-		if c.failed != nil {
-			err := c.failed
-			c.failed = nil
+		if c.readErr != nil {
+			err := c.readErr
+			c.readErr = nil
 			return 0, err
 		}
-		if c.scan.refused != nil {
+		if c.scanner.refused != nil {
 			return c.discard(p)
 		}
 		if len(c.held) > 0 {
-			if err := c.readHeld(); err != nil {
+			if err := c.readIntoHeld(); err != nil {
 				return 0, err
 			}
 			continue
@@ -104,10 +104,10 @@ func (c *Conn) Read(p []byte) (int, error) {
 			return 0, err
 		}
 		passed := c.validate(p[:n])
-		if passed == n && c.scan.refused == nil {
+		if passed == n && c.scanner.refused == nil {
 			return n, err
 		}
-		c.failed = err
+		c.readErr = err
 		c.hold(p[passed:n])
 		if passed > 0 {
 			return passed, nil
@@ -117,20 +117,20 @@ func (c *Conn) Read(p []byte) (int, error) {
 
 // validate scans b, and returns the number of bytes that may be passed on.
 func (c *Conn) validate(b []byte) int {
-	n := c.scan.scan(b)
-	c.inBody.Store(c.scan.state >= inBody)
+	n := c.scanner.scan(b)
+	c.inBody.Store(c.scanner.state >= inBody)
 	return n
 }
 
-// give moves validated bytes from held to p, and returns their number.
-func (c *Conn) give(p []byte) int {
-	n := copy(p, c.held[c.given:c.judged])
-	c.given += n
-	if c.given == len(c.held) {
-		c.held, c.given, c.judged = nil, 0, 0
-		if c.box != nil {
-			c.watch.boxes.Put(c.box)
-			c.box = nil
+// copyValidated moves validated bytes from held to p, and returns their number.
+func (c *Conn) copyValidated(p []byte) int {
+	n := copy(p, c.held[c.consumed:c.validated])
+	c.consumed += n
+	if c.consumed == len(c.held) {
+		c.held, c.consumed, c.validated = nil, 0, 0
+		if c.buffer != nil {
+			c.shared.buffers.Put(c.buffer)
+			c.buffer = nil
 		}
 	}
 	return n
@@ -138,36 +138,36 @@ func (c *Conn) give(p []byte) int {
 
 // hold stores b, which the scanner has not accepted yet, or its substitute after a rejection.
 func (c *Conn) hold(b []byte) {
-	c.box = c.watch.boxes.Get().(*[boxBytes]byte)
-	c.held = append(c.box[:0], b...)
-	c.substitute()
+	c.buffer = c.shared.buffers.Get().(*[readBufferBytes]byte)
+	c.held = append(c.buffer[:0], b...)
+	c.substituteIfRefused()
 }
 
-// substitute replaces the bytes that have not been validated, if the scanner has rejected them.
-func (c *Conn) substitute() {
-	if c.scan.refused == nil {
+// substituteIfRefused replaces the bytes that have not been validated, if the scanner has rejected them.
+func (c *Conn) substituteIfRefused() {
+	if c.scanner.refused == nil {
 		return
 	}
-	c.held = c.scan.substitute(c.held[:c.judged])
-	c.judged = len(c.held)
+	c.held = c.scanner.substitute(c.held[:c.validated])
+	c.validated = len(c.held)
 	c.refused.Store(true)
 }
 
-// readHeld appends one read to held and validates it. The scanner's limits bound the size of held.
-func (c *Conn) readHeld() error {
-	if c.given > 0 {
-		c.held = append(c.held[:0], c.held[c.given:]...)
-		c.given, c.judged = 0, 0
+// readIntoHeld appends one read to held and validates it. The scanner's limits bound the size of held.
+func (c *Conn) readIntoHeld() error {
+	if c.consumed > 0 {
+		c.held = append(c.held[:0], c.held[c.consumed:]...)
+		c.consumed, c.validated = 0, 0
 	}
 	c.held = slices.Grow(c.held, 1)
 	n, err := c.Conn.Read(c.held[len(c.held):cap(c.held)])
 	if n == 0 {
 		return err
 	}
-	c.failed = err
+	c.readErr = err
 	c.held = c.held[:len(c.held)+n]
-	c.judged = c.validate(c.held)
-	c.substitute()
+	c.validated = c.validate(c.held)
+	c.substituteIfRefused()
 	return nil
 }
 
@@ -201,12 +201,12 @@ func (c *Conn) Close() error {
 		return c.Conn.Close()
 	}
 	select {
-	case c.watch.lingering <- struct{}{}:
+	case c.shared.lingering <- struct{}{}:
 	default:
 		return c.Conn.Close()
 	}
 	go func() {
-		defer func() { <-c.watch.lingering }()
+		defer func() { <-c.shared.lingering }()
 		defer c.Conn.Close()
 		c.Conn.SetReadDeadline(time.Now().Add(lingerTime))
 		if c.CloseWrite() == nil {
@@ -216,14 +216,14 @@ func (c *Conn) Close() error {
 	return nil
 }
 
-var errEarly = errors.New("edge: the client sent data before the protocol upgrade finished")
+var errEarlyData = errors.New("edge: the client sent data before the protocol upgrade finished")
 
 // Opaque stops the scanning, because the following bytes are not HTTP. Call it when no Read is in
 // progress, such as after Hijack. It fails if data has already arrived, because that data could
 // belong to either protocol. The caller must then close the connection.
 func (c *Conn) Opaque() error {
-	if len(c.held) > 0 || c.scan.refused != nil || c.scan.state != atStart {
-		return errEarly
+	if len(c.held) > 0 || c.scanner.refused != nil || c.scanner.state != atStart {
+		return errEarlyData
 	}
 	c.opaque = true
 	return nil
@@ -244,7 +244,7 @@ func (u upgradable) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 		return nil, nil, err
 	}
 	if rw.Reader.Buffered() > 0 {
-		err = errEarly
+		err = errEarlyData
 	} else if scanned, ok := conn.(interface{ Opaque() error }); ok {
 		err = scanned.Opaque()
 	}

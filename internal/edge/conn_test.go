@@ -21,19 +21,19 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// front is a real server behind a Listener. Its handler answers refusals, and everything else with the request's
+// testServer is a real server behind a Listener. Its handler answers refusals, and everything else with the request's
 // message as JSON; it remembers what reached it.
-type front struct {
+type testServer struct {
 	network testnet.Network
 	addr    string
 	server  http.Server
 
-	mu      sync.Mutex
-	reached []message // guarded by mu
-	failed  []error   // guarded by mu; of reading bodies
+	mu       sync.Mutex
+	received []message // guarded by mu
+	bodyErrs []error   // guarded by mu; of reading bodies
 }
 
-func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (f *testServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if refusal := Refused(r); refusal != nil {
 		if refusal.Status == http.StatusMethodNotAllowed {
 			w.Header().Set("Allow", Allow)
@@ -46,29 +46,29 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if err != nil {
-		f.failed = append(f.failed, err)
+		f.bodyErrs = append(f.bodyErrs, err)
 		http.Error(w, "body-unreadable", http.StatusBadRequest)
 		return
 	}
-	f.reached = append(f.reached, m)
+	f.received = append(f.received, m)
 	json.NewEncoder(w).Encode(m)
 }
 
-func (f *front) seen() (reached []message, failed []error) {
+func (f *testServer) recorded() (received []message, bodyErrs []error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.reached, f.failed
+	return f.received, f.bodyErrs
 }
 
-// newFront returns a front that does not serve yet, so that a test can change its server.
-func newFront() *front {
-	f := &front{}
+// newTestServer returns a front that does not serve yet, so that a test can change its server.
+func newTestServer() *testServer {
+	f := &testServer{}
 	f.server.Handler, f.server.DisableGeneralOptionsHandler = f, true
 	return f
 }
 
 // start serves, until the test ends, on a listener in memory that wrap has wrapped.
-func (f *front) start(t *testing.T, wrap func(net.Listener) net.Listener) *front {
+func (f *testServer) start(t *testing.T, wrap func(net.Listener) net.Listener) *testServer {
 	inner := f.network.Listen()
 	f.addr = inner.Addr().String()
 	go f.server.Serve(wrap(inner))
@@ -77,7 +77,7 @@ func (f *front) start(t *testing.T, wrap func(net.Listener) net.Listener) *front
 }
 
 // dial connects to the front and sends data.
-func (f *front) dial(t testing.TB, data string) net.Conn {
+func (f *testServer) dial(t testing.TB, data string) net.Conn {
 	conn, err := f.network.Dial(t.Context(), "tcp", f.addr)
 	if err != nil {
 		t.Fatal(err)
@@ -92,40 +92,40 @@ func readAll(t testing.TB, conn net.Conn) string {
 	t.Helper()
 	defer conn.Close()
 	conn.SetDeadline(time.Now().Add(testwait.Timeout))
-	answer, err := io.ReadAll(conn)
+	response, err := io.ReadAll(conn)
 	if err != nil {
-		t.Fatalf("after %q: %v", answer, err)
+		t.Fatalf("after %q: %v", response, err)
 	}
-	return string(answer)
+	return string(response)
 }
 
-// statuses returns the status codes of the responses on a connection, and the last one's body.
-func statuses(t testing.TB, conn net.Conn) (codes []int, last *http.Response, body string) {
+// readResponses returns the status codes of the responses on a connection, and the last one's body.
+func readResponses(t testing.TB, conn net.Conn) (codes []int, last *http.Response, body string) {
 	t.Helper()
-	answers := readAll(t, conn)
-	in := bufio.NewReader(strings.NewReader(answers))
+	responses := readAll(t, conn)
+	in := bufio.NewReader(strings.NewReader(responses))
 	for {
 		if _, err := in.Peek(1); err != nil {
 			return codes, last, body
 		}
-		answer, err := http.ReadResponse(in, nil)
+		response, err := http.ReadResponse(in, nil)
 		if err != nil {
-			t.Fatalf("%q: %v", answers, err)
+			t.Fatalf("%q: %v", responses, err)
 		}
-		if answer.StatusCode == http.StatusContinue {
+		if response.StatusCode == http.StatusContinue {
 			continue
 		}
-		text, err := io.ReadAll(answer.Body)
+		text, err := io.ReadAll(response.Body)
 		if err != nil {
-			t.Fatalf("%q: %v", answers, err)
+			t.Fatalf("%q: %v", responses, err)
 		}
-		codes, last, body = append(codes, answer.StatusCode), answer, string(text)
+		codes, last, body = append(codes, response.StatusCode), response, string(text)
 	}
 }
 
 const (
-	before = "POST /before HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\nhi"
-	after  = "GET /after HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"
+	firstRequest = "POST /before HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\nhi"
+	lastRequest  = "GET /after HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"
 )
 
 // Each request of the corpus, between two innocent ones: the one before is answered, a bad one is refused
@@ -135,12 +135,12 @@ func TestCorpusThroughServer(t *testing.T) {
 	for _, r := range refusals {
 		status[r.Code] = r.Status
 	}
-	for _, r := range corpus(t) {
-		f := newFront().start(t, Listener)
-		codes, last, body := statuses(t, f.dial(t, before+r.bytes+after))
-		reached, failed := f.seen()
-		if len(reached) == 0 || reached[0] != (message{"POST", "/before", "a", "hi"}) {
-			t.Errorf("%q: the request before it did not reach the handler as it was: %v", r.bytes, reached)
+	for _, r := range loadCorpus(t) {
+		f := newTestServer().start(t, Listener)
+		codes, last, body := readResponses(t, f.dial(t, firstRequest+r.bytes+lastRequest))
+		received, bodyErrs := f.recorded()
+		if len(received) == 0 || received[0] != (message{"POST", "/before", "a", "hi"}) {
+			t.Errorf("%q: the request before it did not reach the handler as it was: %v", r.bytes, received)
 		}
 		want := []int{200, status[r.code]}
 		switch {
@@ -156,17 +156,17 @@ func TestCorpusThroughServer(t *testing.T) {
 			continue
 		}
 		if r.code == "ok" {
-			if len(reached) != len(want) || len(failed) > 0 {
-				t.Errorf("%q: %d requests reached the handler, want %d; %v", r.bytes, len(reached), len(want), failed)
+			if len(received) != len(want) || len(bodyErrs) > 0 {
+				t.Errorf("%q: %d requests reached the handler, want %d; %v", r.bytes, len(received), len(want), bodyErrs)
 			}
 			continue
 		}
-		if len(reached) != 1 || !r.inBody && body != r.code+"\n" || !last.Close {
+		if len(received) != 1 || !r.inBody && body != r.code+"\n" || !last.Close {
 			t.Errorf("%q: %d requests reached the handler, want 1; last answer %q, closing %v",
-				r.bytes, len(reached), body, last.Close)
+				r.bytes, len(received), body, last.Close)
 		}
-		if r.inBody != (len(failed) == 1) {
-			t.Errorf("%q: reading the bodies failed with %v", r.bytes, failed)
+		if r.inBody != (len(bodyErrs) == 1) {
+			t.Errorf("%q: reading the bodies failed with %v", r.bytes, bodyErrs)
 		}
 		if last.StatusCode == 405 && last.Header.Get("Allow") != Allow {
 			t.Errorf("%q: Allow = %q", r.bytes, last.Header.Get("Allow"))
@@ -175,16 +175,16 @@ func TestCorpusThroughServer(t *testing.T) {
 }
 
 // Heads larger than what net/http reads at a time come through, up to the limit; over it the answer is ours.
-func TestLargeHeads(t *testing.T) {
-	f := newFront().start(t, Listener)
+func TestLargeHeadsPassUpToTheLimit(t *testing.T) {
+	f := newTestServer().start(t, Listener)
 	head := func(n int) string {
 		return "GET /large HTTP/1.1\r\nHost: a\r\nX: " + strings.Repeat("x", n) + "\r\n\r\n"
 	}
-	codes, _, _ := statuses(t, f.dial(t, before+head(5000)+head(60_000)+after))
+	codes, _, _ := readResponses(t, f.dial(t, firstRequest+head(5000)+head(60_000)+lastRequest))
 	if diff := cmp.Diff([]int{200, 200, 200, 200}, codes); diff != "" {
 		t.Errorf("below the limit: statuses mismatch (-want +got):\n%s", diff)
 	}
-	codes, _, body := statuses(t, f.dial(t, before+head(headBytesMax)+after))
+	codes, _, body := readResponses(t, f.dial(t, firstRequest+head(maxHeadBytes)+lastRequest))
 	if diff := cmp.Diff([]int{200, 431}, codes); diff != "" || body != "head-too-large\n" {
 		t.Errorf("over the limit: last body %q, statuses mismatch (-want +got):\n%s", body, diff)
 	}
@@ -192,9 +192,9 @@ func TestLargeHeads(t *testing.T) {
 
 // After a refusal the connection still accepts data for a moment. Closing it immediately would reset
 // it, and the client could lose the response.
-func TestRefusedSenderReadsItsAnswer(t *testing.T) {
+func TestRejectedConnectionLingers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		conn := newFront().start(t, Listener).dial(t, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: +100000\r\n\r\n")
+		conn := newTestServer().start(t, Listener).dial(t, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: +100000\r\n\r\n")
 		time.Sleep(lingerTime / 2)
 		if _, err := conn.Write(make([]byte, 100_000)); err != nil {
 			t.Errorf("the rest of the request: %v", err)
@@ -203,8 +203,8 @@ func TestRefusedSenderReadsItsAnswer(t *testing.T) {
 		if _, err := conn.Write([]byte("more")); err == nil {
 			t.Error("the connection stays open")
 		}
-		if answer := readAll(t, conn); !strings.HasPrefix(answer, "HTTP/1.1 400 ") {
-			t.Errorf("the response is %q, want a 400", answer)
+		if response := readAll(t, conn); !strings.HasPrefix(response, "HTTP/1.1 400 ") {
+			t.Errorf("the response is %q, want a 400", response)
 		}
 	})
 }
@@ -225,32 +225,32 @@ func (c *pieceConn) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-func wrap(conn net.Conn) *Conn { return &Conn{Conn: conn, watch: newWatch()} }
+func newScannedConn(conn net.Conn) *Conn { return &Conn{Conn: conn, shared: newListenerState()} }
 
 // What is accepted comes through unchanged, in whatever pieces it arrives and is read; what is refused becomes what
 // was passed and the substitute.
 func TestReadPassesBytesUnchanged(t *testing.T) {
-	all := corpus(t)
+	all := loadCorpus(t)
 	rapid.Check(t, func(t *rapid.T) {
 		var stream string
 		for range rapid.IntRange(1, 4).Draw(t, "requests") {
 			stream += all[rapid.IntRange(0, len(all)-1).Draw(t, "request")].bytes
 		}
-		_, passed, code := scanAll(stream, whole)
+		_, passed, code := scanAll(stream, inOnePiece)
 		want := stream[:passed]
 		if code != "" {
 			s := scanner{}
 			s.scan([]byte(stream))
 			want = string(s.substitute([]byte(want)))
 		}
-		incoming := rapid.SliceOfN(rapid.IntRange(1, 60), 1, -1).Draw(t, "incoming")
-		reading := rapid.SliceOfN(rapid.IntRange(1, 60), 1, -1).Draw(t, "reading")
+		arrivalSizes := rapid.SliceOfN(rapid.IntRange(1, 60), 1, -1).Draw(t, "incoming")
+		readSizes := rapid.SliceOfN(rapid.IntRange(1, 60), 1, -1).Draw(t, "reading")
 		i := 0
-		cut := func(n int) int { i++; return min(n, incoming[i%len(incoming)]) }
-		conn := wrap(&pieceConn{rest: stream, cut: cut})
+		cut := func(n int) int { i++; return min(n, arrivalSizes[i%len(arrivalSizes)]) }
+		conn := newScannedConn(&pieceConn{rest: stream, cut: cut})
 		var got strings.Builder
 		for j := 0; got.Len() < len(want); j++ {
-			p := make([]byte, reading[j%len(reading)])
+			p := make([]byte, readSizes[j%len(readSizes)])
 			n, err := conn.Read(p)
 			got.Write(p[:n])
 			if n == 0 || err != nil {
@@ -265,7 +265,7 @@ func TestReadPassesBytesUnchanged(t *testing.T) {
 
 // Generated good requests, in random pieces, reach the handler as they are.
 func TestGoodRequestsReachTheHandler(t *testing.T) {
-	f := newFront().start(t, Listener)
+	f := newTestServer().start(t, Listener)
 	outer := t
 	rapid.Check(t, func(t *rapid.T) {
 		var stream string
@@ -287,15 +287,15 @@ func TestGoodRequestsReachTheHandler(t *testing.T) {
 		}()
 		in := bufio.NewReader(conn)
 		for _, m := range want {
-			answer, err := http.ReadResponse(in, nil)
+			response, err := http.ReadResponse(in, nil)
 			if err != nil {
 				t.Fatalf("%q: %v", stream, err)
 			}
 			var got message
-			if err := json.NewDecoder(answer.Body).Decode(&got); err != nil {
-				t.Fatalf("%q: %d, %v", stream, answer.StatusCode, err)
+			if err := json.NewDecoder(response.Body).Decode(&got); err != nil {
+				t.Fatalf("%q: %d, %v", stream, response.StatusCode, err)
 			}
-			io.Copy(io.Discard, answer.Body)
+			io.Copy(io.Discard, response.Body)
 			if diff := cmp.Diff(m, got); diff != "" {
 				t.Fatalf("%q: handler's message mismatch (-want +got):\n%s", stream, diff)
 			}
@@ -336,15 +336,15 @@ func goodRequest(t *rapid.T) (string, message) {
 
 // A pipelined head that comes in pieces while the request before it is still with its handler neither disturbs that
 // one, nor is it lost.
-func TestPiecesDuringAHandler(t *testing.T) {
-	entered, leave := make(chan struct{}), make(chan struct{})
-	var ended error
-	f := newFront()
+func TestPipelinedHeadArrivesWhileHandlerRuns(t *testing.T) {
+	entered, release := make(chan struct{}), make(chan struct{})
+	var ctxErr error
+	f := newTestServer()
 	f.server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/slow" {
 			entered <- struct{}{}
-			<-leave
-			ended = r.Context().Err()
+			<-release
+			ctxErr = r.Context().Err()
 		}
 		f.ServeHTTP(w, r)
 	})
@@ -358,19 +358,19 @@ func TestPiecesDuringAHandler(t *testing.T) {
 		<-entered
 		io.WriteString(conn, "GE")
 		io.WriteString(conn, c.rest[:1])
-		leave <- struct{}{}
+		release <- struct{}{}
 		io.WriteString(conn, c.rest[1:])
-		codes, _, body := statuses(t, conn)
-		if len(codes) != 2 || !strings.Contains(body, c.want) || ended != nil {
+		codes, _, body := readResponses(t, conn)
+		if len(codes) != 2 || !strings.Contains(body, c.want) || ctxErr != nil {
 			t.Errorf("%q: statuses %v, last body %q, want two and %q; first request's context: %v",
-				c.rest, codes, body, c.want, ended)
+				c.rest, codes, body, c.want, ctxErr)
 		}
 	}
 }
 
 // Slow senders are still the server's to end: heads by ReadHeaderTimeout, also the second of a connection, bodies by
 // ReadTimeout, connections by IdleTimeout.
-func TestSlowSendersAreCut(t *testing.T) {
+func TestServerTimeoutsStillApply(t *testing.T) {
 	strict := func(s *http.Server) {
 		s.ReadHeaderTimeout, s.ReadTimeout, s.IdleTimeout = 50*time.Millisecond, 100*time.Millisecond, time.Hour
 	}
@@ -392,9 +392,9 @@ func TestSlowSendersAreCut(t *testing.T) {
 		{"idle in the method", idle, "GET / HTTP/1.1\r\nHost: a\r\n\r\nGET", []int{200}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			f := newFront()
+			f := newTestServer()
 			c.config(&f.server)
-			codes, _, _ := statuses(t, f.start(t, Listener).dial(t, c.stream))
+			codes, _, _ := readResponses(t, f.start(t, Listener).dial(t, c.stream))
 			if diff := cmp.Diff(c.want, codes); diff != "" {
 				t.Errorf("%s: statuses mismatch (-want +got):\n%s", c.name, diff)
 			}
@@ -405,9 +405,9 @@ func TestSlowSendersAreCut(t *testing.T) {
 const upgradeHead = "GET /ws HTTP/1.1\r\nHost: a\r\n" +
 	"Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: eA==\r\n\r\n"
 
-// upgrading returns a front whose handler switches to a protocol that echoes.
-func upgrading(t *testing.T) *front {
-	f := newFront()
+// startEchoUpgrader returns a front whose handler switches to a protocol that echoes.
+func startEchoUpgrader(t *testing.T) *testServer {
+	f := newTestServer()
 	f.server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn, _, err := http.NewResponseController(Upgradable(w)).Hijack()
 		if err == nil {
@@ -420,9 +420,9 @@ func upgrading(t *testing.T) *front {
 }
 
 func TestUpgradedConnectionsAreOpaque(t *testing.T) {
-	conn := upgrading(t).dial(t, upgradeHead)
-	if answer, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil || answer.StatusCode != 101 {
-		t.Fatalf("answer %v, %v; want 101", answer, err)
+	conn := startEchoUpgrader(t).dial(t, upgradeHead)
+	if response, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil || response.StatusCode != 101 {
+		t.Fatalf("answer %v, %v; want 101", response, err)
 	}
 	const frames = "\x81\x85\x00\r\nnot HTTP\n\n" + "GET / HTTP/1.1\r\nHost : x\r\n\r\n"
 	io.WriteString(conn, frames)
@@ -433,10 +433,10 @@ func TestUpgradedConnectionsAreOpaque(t *testing.T) {
 }
 
 // Bytes sent before the answer are HTTP to us and frames to the service: the connection ends before either reads them.
-func TestEarlyBytesEndAnUpgrade(t *testing.T) {
+func TestEarlyDataAbortsUpgrade(t *testing.T) {
 	for _, early := range []string{"GET /smuggled HTTP/1.1\r\nHost: a\r\n\r\n", "\x81\x85", "G", "GET /par"} {
-		if answer := readAll(t, upgrading(t).dial(t, upgradeHead+early)); answer != "" {
-			t.Errorf("early %q: switched: %q", early, answer)
+		if response := readAll(t, startEchoUpgrader(t).dial(t, upgradeHead+early)); response != "" {
+			t.Errorf("early %q: switched: %q", early, response)
 		}
 	}
 }
@@ -444,11 +444,11 @@ func TestEarlyBytesEndAnUpgrade(t *testing.T) {
 func TestOpaqueNeedsAWholeRequest(t *testing.T) {
 	for stream, want := range map[string]error{
 		upgradeHead: nil,
-		"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\n": errEarly,
-		upgradeHead + "x": errEarly,
-		upgradeHead + "G": errEarly,
+		"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\n": errEarlyData,
+		upgradeHead + "x": errEarlyData,
+		upgradeHead + "G": errEarlyData,
 	} {
-		conn := wrap(&pieceConn{rest: stream, cut: whole})
+		conn := newScannedConn(&pieceConn{rest: stream, cut: inOnePiece})
 		if _, err := conn.Read(make([]byte, 4096)); err != nil {
 			t.Fatal(err)
 		}
@@ -459,15 +459,15 @@ func TestOpaqueNeedsAWholeRequest(t *testing.T) {
 }
 
 // A server's shutdown sees the connections as its own: idle ones end at once.
-func TestShutdown(t *testing.T) {
+func TestShutdownClosesIdleConnectionsImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFront().start(t, Listener)
-		conn := f.dial(t, before)
+		f := newTestServer().start(t, Listener)
+		conn := f.dial(t, firstRequest)
 		synctest.Wait()
-		began := time.Now()
+		startTime := time.Now()
 		err := f.server.Shutdown(t.Context())
-		if codes, _, _ := statuses(t, conn); err != nil || len(codes) != 1 || time.Since(began) > 0 {
-			t.Errorf("Shutdown = %v after %v, with the responses %v", err, time.Since(began), codes)
+		if codes, _, _ := readResponses(t, conn); err != nil || len(codes) != 1 || time.Since(startTime) > 0 {
+			t.Errorf("Shutdown = %v after %v, with the responses %v", err, time.Since(startTime), codes)
 		}
 	})
 }
@@ -493,13 +493,13 @@ func TestRefusedOfUnscannedRequests(t *testing.T) {
 	}
 }
 
-// fixed gives the same bytes at each Read.
-type fixed struct {
+// repeatConn gives the same bytes at each Read.
+type repeatConn struct {
 	net.Conn
 	bytes []byte
 }
 
-func (c *fixed) Read(p []byte) (int, error) { return copy(p, c.bytes), nil }
+func (c *repeatConn) Read(p []byte) (int, error) { return copy(p, c.bytes), nil }
 
 // typicalHead is 500 bytes.
 var typicalHead = func() []byte {
@@ -511,7 +511,7 @@ var typicalHead = func() []byte {
 }()
 
 func TestCommonRequestsDoNotAllocate(t *testing.T) {
-	conn := wrap(&fixed{bytes: typicalHead})
+	conn := newScannedConn(&repeatConn{bytes: typicalHead})
 	p := make([]byte, 4096)
 	if n := testing.AllocsPerRun(1000, func() { conn.Read(p) }); n > 0 {
 		t.Errorf("a Read of a 500 byte head allocates %v times", n)
@@ -519,7 +519,7 @@ func TestCommonRequestsDoNotAllocate(t *testing.T) {
 }
 
 func BenchmarkRead500(b *testing.B) {
-	conn := wrap(&fixed{bytes: typicalHead})
+	conn := newScannedConn(&repeatConn{bytes: typicalHead})
 	p := make([]byte, 4096)
 	b.SetBytes(int64(len(typicalHead)))
 	b.ReportAllocs()

@@ -75,15 +75,15 @@ func startEngine(t *testing.T, name, config string, args []string, service strin
 	}
 	dir := filepath.Dir(service)
 	self := filepath.Join(dir, name)
-	fill := strings.NewReplacer("DIR", dir, "SELF", self, "SERVICE", service)
+	placeholders := strings.NewReplacer("DIR", dir, "SELF", self, "SERVICE", service)
 	file := filepath.Join(dir, name+".conf")
-	if err := os.WriteFile(file, []byte(fill.Replace(config)), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(placeholders.Replace(config)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	args = append([]string{fill.Replace(strings.Join(args, " "))}, file)
+	args = append([]string{placeholders.Replace(strings.Join(args, " "))}, file)
 	cmd := exec.Command(program, append(strings.Fields(args[0]), args[1])...)
-	var said strings.Builder
-	cmd.Stdout, cmd.Stderr = &said, &said
+	var output strings.Builder
+	cmd.Stdout, cmd.Stderr = &output, &output
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +93,7 @@ func startEngine(t *testing.T, name, config string, args []string, service strin
 	testwait.Eventually(t, name+" listens", func() bool {
 		select {
 		case <-exited:
-			t.Fatalf("%s ended: %s", name, said.String())
+			t.Fatalf("%s ended: %s", name, output.String())
 		default:
 		}
 		conn, err := net.Dial("unix", self)
@@ -105,8 +105,8 @@ func startEngine(t *testing.T, name, config string, args []string, service strin
 	return self
 }
 
-// echo starts a service on a socket that answers each request with what it saw.
-func echo(t *testing.T) string {
+// startEchoService starts a service on a socket that answers each request with what it saw.
+func startEchoService(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "edge") // t.TempDir is too long for a socket
 	if err != nil {
@@ -134,39 +134,39 @@ func echo(t *testing.T) string {
 	return path
 }
 
-// through sends stream, a request that the scanner accepts as want, with another one behind it, and says what is wrong
+// checkThroughProxy sends stream, a request that the scanner accepts as want, with another one behind it, and says what is wrong
 // with the answers.
-func through(socket, stream string, want message) error {
+func checkThroughProxy(socket, stream string, want message) error {
 	conn, err := net.Dial("unix", socket)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 	conn.SetDeadline(time.Now().Add(testwait.Timeout))
-	go io.WriteString(conn, stream+after)
-	answers, err := io.ReadAll(conn)
+	go io.WriteString(conn, stream+lastRequest)
+	responses, err := io.ReadAll(conn)
 	if err != nil {
-		return fmt.Errorf("%q: %w", answers, err)
+		return fmt.Errorf("%q: %w", responses, err)
 	}
 	wants := []message{want, {"GET", "/after", "a", ""}}
 	if strings.Contains(stream, "HTTP/1.0") {
 		wants = wants[:1] // most end the connection
 	}
-	for i, rest := 0, string(answers); i < len(wants); i++ {
+	for i, rest := 0, string(responses); i < len(wants); i++ {
 		rest = strings.TrimPrefix(rest, "HTTP/1.1 100 Continue\r\n\r\n")
-		head, after, _ := strings.Cut(rest, "\r\n\r\n")
+		head, tail, _ := strings.Cut(rest, "\r\n\r\n")
 		if !strings.HasPrefix(head, "HTTP/1.1 200") && !strings.HasPrefix(head, "HTTP/1.0 200") {
 			return fmt.Errorf("request %d: %q", i, head)
 		}
 		var got message
-		in := json.NewDecoder(strings.NewReader(after[strings.Index(after, "{"):]))
+		in := json.NewDecoder(strings.NewReader(tail[strings.Index(tail, "{"):]))
 		if err := in.Decode(&got); err != nil {
 			return fmt.Errorf("request %d: %w", i, err)
 		}
-		if diff := cmp.Diff(normal(wants[i]), normal(got)); diff != "" {
+		if diff := cmp.Diff(normalizeMessage(wants[i]), normalizeMessage(got)); diff != "" {
 			return fmt.Errorf("request %d (-want +got):\n%s", i, diff)
 		}
-		_, rest, _ = strings.Cut(after, "}\n")
+		_, rest, _ = strings.Cut(tail, "}\n")
 		if next := strings.Index(rest, "HTTP/1.1 "); next >= 0 {
 			rest = rest[next:]
 		}
@@ -174,8 +174,8 @@ func through(socket, stream string, want message) error {
 	return nil
 }
 
-// normal leaves out what an engine may write anew: the target's form, and the Host of HTTP/1.0 and of absolute-form.
-func normal(m message) message {
+// normalizeMessage leaves out what an engine may write anew: the target's form, and the Host of HTTP/1.0 and of absolute-form.
+func normalizeMessage(m message) message {
 	if n := schemeLen([]byte(m.Target)); n > 0 {
 		i := strings.IndexAny(m.Target[n:]+"/", "/?")
 		m.Target = m.Target[n:][i:]
@@ -192,14 +192,14 @@ func normal(m message) message {
 func acceptedMutants(t *testing.T, n int) map[string]message {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(1, 3))
-	all := corpus(t)
+	all := loadCorpus(t)
 	accepted := map[string]message{}
 	for i := 0; len(accepted) < n; i++ {
 		stream := all[i%len(all)].bytes
 		for range min(i/len(all), 1+rng.IntN(3)) {
 			stream = mutate(rng, stream)
 		}
-		messages, _, code := scanAll(stream+after, whole)
+		messages, _, code := scanAll(stream+lastRequest, inOnePiece)
 		if code != "" || len(messages) != 2 || messages[1].Method != "GET" {
 			continue
 		}
@@ -215,9 +215,9 @@ func acceptedMutants(t *testing.T, n int) map[string]message {
 func TestEnginesAgree(t *testing.T) {
 	for _, engine := range engines {
 		t.Run(engine.name, func(t *testing.T) {
-			socket := startEngine(t, engine.name, engine.config, engine.args, echo(t))
+			socket := startEngine(t, engine.name, engine.config, engine.args, startEchoService(t))
 			for stream, m := range acceptedMutants(t, 300) {
-				if err := through(socket, stream, m); err != nil {
+				if err := checkThroughProxy(socket, stream, m); err != nil {
 					t.Errorf("%s disagrees about %q: %v", engine.name, stream, err)
 				}
 			}

@@ -12,11 +12,11 @@ import (
 )
 
 var (
-	outsiders = []string{"Accept", "Accept-Encoding", "Authorization", "Content-Length", "Content-Type", "Cookie", "Date",
+	clientHeaders = []string{"Accept", "Accept-Encoding", "Authorization", "Content-Length", "Content-Type", "Cookie", "Date",
 		"Idempotency-Key", "If-Match", "Last-Event-Id", "Origin", "Referer", "Sec-Fetch-Site", "Sec-Websocket-Key",
 		"Traceparent", "Tracestate", "User-Agent", "X-Requested-With", "X-Csrf-Token", "X-Request-Id", "X-Usage",
 		"Remoteness", "Expect"}
-	insiders = []string{"X-Auth-Request-User", "X-Auth-Request-Email", "X-Auth-Request-Groups", "X-User",
+	proxyHeaders = []string{"X-Auth-Request-User", "X-Auth-Request-Email", "X-Auth-Request-Groups", "X-User",
 		"X-User-Id", "X-Email",
 		"X-Groups", "X-Forwarded-For", "X-Forwarded-Proto", "X-Forwarded-Host", "X-Forwarded-User", "X-Forwarded-Prefix",
 		"X-Forwarded-Client-Cert", "X-Forwarded", "Forwarded", "X-Real-Ip", "X-Original-Url", "X-Original-Method",
@@ -32,18 +32,18 @@ var (
 
 func TestStrip(t *testing.T) {
 	h, want := http.Header{}, http.Header{}
-	for _, name := range outsiders {
+	for _, name := range clientHeaders {
 		h.Add(name, "1")
 		want.Add(name, "1")
 	}
-	for _, name := range insiders {
+	for _, name := range proxyHeaders {
 		if http.CanonicalHeaderKey(name) != name {
 			t.Fatalf("%q is not as net/http writes it", name)
 		}
 		h[name] = []string{"1", "2"}
 	}
-	if n := Strip(h); n != len(insiders) {
-		t.Errorf("Strip = %d, want %d", n, len(insiders))
+	if n := Strip(h); n != len(proxyHeaders) {
+		t.Errorf("Strip = %d, want %d", n, len(proxyHeaders))
 	}
 	if diff := cmp.Diff(slices.Sorted(maps.Keys(want)), slices.Sorted(maps.Keys(h))); diff != "" {
 		t.Errorf("names after Strip mismatch (-want +got):\n%s", diff)
@@ -53,7 +53,7 @@ func TestStrip(t *testing.T) {
 	}
 }
 
-func TestStripLeavesTheUpgradeToWebSocketAlone(t *testing.T) {
+func TestStripAllowsOnlyWebSocketUpgrade(t *testing.T) {
 	for _, c := range []struct {
 		values []string
 		want   int
@@ -72,9 +72,9 @@ func TestStripLeavesTheUpgradeToWebSocketAlone(t *testing.T) {
 }
 
 // Whatever a service could take for X-User or X-Forwarded-For goes, however it is written.
-func TestStripPropertyNoSpellingGetsThrough(t *testing.T) {
+func TestStripRemovesEverySpelling(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		name := []byte(rapid.SampledFrom(insiders).Draw(t, "name"))
+		name := []byte(rapid.SampledFrom(proxyHeaders).Draw(t, "name"))
 		for i := range name {
 			switch rapid.IntRange(0, 3).Draw(t, "change") {
 			case 0:

@@ -12,9 +12,9 @@ import (
 	"time"
 )
 
-// startHTTP2Front returns a front that also accepts HTTP/2 without TLS.
-func startHTTP2Front(t *testing.T) *front {
-	f := newFront()
+// startHTTP2Server returns a front that also accepts HTTP/2 without TLS.
+func startHTTP2Server(t *testing.T) *testServer {
+	f := newTestServer()
 	f.server.ReadHeaderTimeout = 5 * time.Second
 	f.server.Protocols = new(http.Protocols)
 	f.server.Protocols.SetHTTP1(true)
@@ -73,8 +73,8 @@ func TestHTTP2GetsSameChecks(t *testing.T) {
 		fields                     []string
 	}{
 		{served, "GET", "/a?b", "a", nil},
-		{served, "GET", "/a?b", "a", slices.Repeat([]string{"x: y"}, fieldsMax-1)},
-		{"too-many-fields", "GET", "/", "a", slices.Repeat([]string{"x: y"}, fieldsMax)},
+		{served, "GET", "/a?b", "a", slices.Repeat([]string{"x: y"}, maxFields-1)},
+		{"too-many-fields", "GET", "/", "a", slices.Repeat([]string{"x: y"}, maxFields)},
 		{"bad-method", "get", "/", "a", nil},
 		{"method-not-allowed", "TRACE", "/", "a", nil},
 		{"bad-request-line", "GET /admin", "/", "a", nil},
@@ -95,10 +95,10 @@ func TestHTTP2GetsSameChecks(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			defer time.Sleep(time.Minute) // rejected connections linger
-			f := startHTTP2Front(t)
+			f := startHTTP2Server(t)
 			lines := []string{c.method + " " + c.target + " HTTP/1.1", "Host: " + c.host}
 			lines = append(lines, c.fields...)
-			_, _, http1 := statuses(t, f.dialAndFinish(t, strings.Join(lines, "\r\n")+"\r\n\r\n"))
+			_, _, http1 := readResponses(t, f.dialAndFinish(t, strings.Join(lines, "\r\n")+"\r\n\r\n"))
 			http2 := readHTTP2Body(t, f.dial(t, encodeHTTP2(c.method, c.target, c.host, c.fields...)))
 			if http1 != c.want+"\n" || http2 != c.want+"\n" {
 				t.Errorf("%q: HTTP/1.1 gets %q and HTTP/2 gets %q, want %q", lines, http1, http2, c.want)
@@ -108,14 +108,14 @@ func TestHTTP2GetsSameChecks(t *testing.T) {
 }
 
 // dialAndFinish is dial, and then closes the sending side.
-func (f *front) dialAndFinish(t *testing.T, data string) net.Conn {
+func (f *testServer) dialAndFinish(t *testing.T, data string) net.Conn {
 	conn := f.dial(t, data)
 	conn.(interface{ CloseWrite() error }).CloseWrite()
 	return conn
 }
 
 // RFC 9113, section 8.3.1, lets a client repeat :authority in Host.
-func TestHTTP2RepeatsHost(t *testing.T) {
+func TestHTTP2MayRepeatAuthorityInHost(t *testing.T) {
 	r := &http.Request{ProtoMajor: 2, Method: "GET", RequestURI: "/", Host: "a",
 		Header: http.Header{"Host": {"a"}}}
 	if got := Refused(r); got != nil {
@@ -123,10 +123,10 @@ func TestHTTP2RepeatsHost(t *testing.T) {
 	}
 }
 
-func TestPreface(t *testing.T) {
+func TestPrefaceIsRecognizedOnlyAtConnectionStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		defer time.Sleep(time.Minute) // rejected connections linger
-		f := startHTTP2Front(t)
+		f := startHTTP2Server(t)
 		request := encodeHTTP2("GET", "/", "a")
 		conn := f.dial(t, "")
 		for i := range len(request) {
@@ -136,8 +136,8 @@ func TestPreface(t *testing.T) {
 		if got := readHTTP2Body(t, conn); !strings.Contains(got, `"Method":"GET"`) {
 			t.Errorf("a request that arrives byte by byte gets %q, want it served", got)
 		}
-		for _, data := range []string{before + request, strings.Replace(request, "SM", "XX", 1)} {
-			if _, _, got := statuses(t, f.dial(t, data)); got != "bad-target\n" {
+		for _, data := range []string{firstRequest + request, strings.Replace(request, "SM", "XX", 1)} {
+			if _, _, got := readResponses(t, f.dial(t, data)); got != "bad-target\n" {
 				t.Errorf("%q gets %q, want bad-target", data, got)
 			}
 		}
@@ -151,13 +151,13 @@ func TestHeaderTimeoutBeforeProtocolIsKnown(t *testing.T) {
 	for _, sent := range []int{0, len("P"), len("POST / HTTP/1.1\r\n")} {
 		synctest.Test(t, func(t *testing.T) {
 			defer time.Sleep(time.Minute)
-			f := startHTTP2Front(t)
+			f := startHTTP2Server(t)
 			conn := f.dial(t, request[:sent])
 			time.Sleep(f.server.ReadHeaderTimeout + time.Second)
 			io.WriteString(conn, request[sent:])
 			synctest.Wait()
-			if reached, _ := f.seen(); len(reached) > 0 {
-				t.Errorf("after %q and the header timeout, the handler got %v", request[:sent], reached)
+			if received, _ := f.recorded(); len(received) > 0 {
+				t.Errorf("after %q and the header timeout, the handler got %v", request[:sent], received)
 			}
 		})
 	}

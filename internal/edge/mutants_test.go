@@ -27,19 +27,19 @@ func TestDisagreementCatchesMutants(t *testing.T) {
 			"GET http://b/ HTTP/1.1\r\nHost: a\r\n\r\n",
 			[]message{{"GET", "http://b/", "a", ""}}},
 	} {
-		if disagreement(c.stream, c.seen) == "" {
+		if findDisagreement(c.stream, c.seen) == "" {
 			t.Errorf("a scanner that %s goes unnoticed", c.name)
 		}
 	}
 }
 
 // The property catches a Path that forgets one of its rules.
-func TestHarmlessCatchesMutants(t *testing.T) {
+func TestFindAmbiguityCatchesMutants(t *testing.T) {
 	for target, got := range map[string]string{
 		"/a%2fb": "/a/b", "/%252e": "/%2e", "/a/../b": "/a/../b", "/a/%2e%2e/b": "/a/../b", "/a//b": "/a//b",
 		"/a%5cb": "/a\\b", "/%00": "/\x00", "/%c0": "/\xc0", "/%61": "/%61",
 	} {
-		if harmless(target, got) == "" {
+		if findAmbiguity(target, got) == "" {
 			t.Errorf("a Path(%q) of %q goes unnoticed", target, got)
 		}
 	}

@@ -8,14 +8,14 @@ import (
 
 // What Path refuses.
 var (
-	pathBadEscape      = bad("path-bad-escape", "the path contains a '%' that is not followed by two hexadecimal digits")
-	pathEncodedSlash   = bad("path-encoded-slash", "the path contains an encoded slash (%2F)")
-	pathBackslash      = bad("path-backslash", "the path contains a backslash")
-	pathControl        = bad("path-control", "the path contains a control character")
-	pathDoubleEncoding = bad("path-double-encoding", "the path is percent-encoded twice")
-	pathNotUTF8        = bad("path-not-utf8", "the path is not valid UTF-8")
-	pathDotSegment     = bad("path-dot-segment", "the path contains a '.' or '..' segment")
-	pathEmptySegment   = bad("path-empty-segment", "the path contains two consecutive slashes")
+	pathBadEscape      = badRequest("path-bad-escape", "the path contains a '%' that is not followed by two hexadecimal digits")
+	pathEncodedSlash   = badRequest("path-encoded-slash", "the path contains an encoded slash (%2F)")
+	pathBackslash      = badRequest("path-backslash", "the path contains a backslash")
+	pathControl        = badRequest("path-control", "the path contains a control character")
+	pathDoubleEncoding = badRequest("path-double-encoding", "the path is percent-encoded twice")
+	pathNotUTF8        = badRequest("path-not-utf8", "the path is not valid UTF-8")
+	pathDotSegment     = badRequest("path-dot-segment", "the path contains a '.' or '..' segment")
+	pathEmptySegment   = badRequest("path-empty-segment", "the path contains two consecutive slashes")
 )
 
 // Path returns the path of a request target (Request.RequestURI), decoded once: begins with '/', or is "*" (of
@@ -33,12 +33,12 @@ func Path(method, target string) (string, error) {
 	if target == "*" && method == "OPTIONS" {
 		return "*", nil
 	}
-	path, refused := pathOf(target)
+	path, refused := extractPath(target)
 	if refused == nil {
-		path, refused = decode(path)
+		path, refused = decodePath(path)
 	}
 	if refused == nil {
-		refused = segments(path)
+		refused = checkSegments(path)
 	}
 	if refused != nil {
 		return "", refused
@@ -46,8 +46,8 @@ func Path(method, target string) (string, error) {
 	return path, nil
 }
 
-// pathOf cuts the path out of a request target.
-func pathOf(target string) (string, *Refusal) {
+// extractPath cuts the path out of a request target.
+func extractPath(target string) (string, *Refusal) {
 	raw, _, _ := strings.Cut(target, "?")
 	if raw != "" && raw[0] != '/' {
 		n := schemeLen([]byte(raw))
@@ -63,8 +63,8 @@ func pathOf(target string) (string, *Refusal) {
 	return raw, nil
 }
 
-// decode decodes a path once, and judges its bytes.
-func decode(raw string) (string, *Refusal) {
+// decodePath decodes a path once, and judges its bytes.
+func decodePath(raw string) (string, *Refusal) {
 	path := raw
 	if strings.IndexByte(raw, '%') >= 0 {
 		var b strings.Builder
@@ -72,10 +72,10 @@ func decode(raw string) (string, *Refusal) {
 		for i := 0; i < len(raw); i++ {
 			c := raw[i]
 			if c == '%' {
-				if i+2 >= len(raw) || hex(raw[i+1]) < 0 || hex(raw[i+2]) < 0 {
+				if i+2 >= len(raw) || hexValue(raw[i+1]) < 0 || hexValue(raw[i+2]) < 0 {
 					return "", pathBadEscape
 				}
-				c = byte(hex(raw[i+1])<<4 | hex(raw[i+2]))
+				c = byte(hexValue(raw[i+1])<<4 | hexValue(raw[i+2]))
 				i += 2
 				if c == '/' {
 					return "", pathEncodedSlash
@@ -92,7 +92,7 @@ func decode(raw string) (string, *Refusal) {
 			return "", pathControl
 		case c == '\\':
 			return "", pathBackslash
-		case c == '%' && i+2 < len(path) && hex(path[i+1]) >= 0 && hex(path[i+2]) >= 0:
+		case c == '%' && i+2 < len(path) && hexValue(path[i+1]) >= 0 && hexValue(path[i+2]) >= 0:
 			return "", pathDoubleEncoding
 		case c >= utf8.RuneSelf:
 			ascii = false
@@ -110,13 +110,13 @@ func decode(raw string) (string, *Refusal) {
 	return path, nil
 }
 
-// segments judges the segments of a decoded path.
-func segments(path string) *Refusal {
+// checkSegments judges the segments of a decoded path.
+func checkSegments(path string) *Refusal {
 	for rest := path[1:]; ; {
 		segment, after, more := strings.Cut(rest, "/")
-		name, _, parameters := strings.Cut(segment, ";")
+		name, _, hasParameters := strings.Cut(segment, ";")
 		switch {
-		case name == "" && (more || parameters):
+		case name == "" && (more || hasParameters):
 			return pathEmptySegment
 		case name == "." || name == "..":
 			return pathDotSegment

@@ -87,13 +87,13 @@ func TestPath(t *testing.T) {
 	}
 }
 
-// harmless says what is wrong with an accepted path.
-func harmless(target, got string) string {
+// findAmbiguity says what is wrong with an accepted path.
+func findAmbiguity(target, got string) string {
 	u, err := url.ParseRequestURI(target)
 	if err != nil {
 		return "net/url: " + err.Error()
 	}
-	again, err := url.PathUnescape(got)
+	decodedTwice, err := url.PathUnescape(got)
 	switch {
 	case u.Path != got:
 		return "net/url decodes it to " + u.Path
@@ -103,30 +103,30 @@ func harmless(target, got string) string {
 		return "it has bad bytes"
 	case strings.Count(target, "/") != strings.Count(got, "/"):
 		return "it has other slashes"
-	case err == nil && again != got:
-		return "it decodes once more, to " + again
+	case err == nil && decodedTwice != got:
+		return "it decodes once more, to " + decodedTwice
 	}
 	return ""
 }
 
-var pieceOfPath = []string{"/", "a", ".", "..", "%2e", "%2f", "%5c", "\\", "%25", "2e", "32", "%00", "%", ";", "%3b",
+var pathPieces = []string{"/", "a", ".", "..", "%2e", "%2f", "%5c", "\\", "%25", "2e", "32", "%00", "%", ";", "%3b",
 	"%eb%8f%99", "동", "%c0", "\xff", " "}
 
-func TestPathPropertyAcceptedPathsHaveOneReading(t *testing.T) {
+func TestAcceptedPathsAreUnambiguous(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		target := "/" + strings.Join(rapid.SliceOfN(rapid.SampledFrom(pieceOfPath), 0, 8).Draw(t, "pieces"), "")
+		target := "/" + strings.Join(rapid.SliceOfN(rapid.SampledFrom(pathPieces), 0, 8).Draw(t, "pieces"), "")
 		got, err := Path("GET", target)
 		if err != nil {
 			return
 		}
-		if wrong := harmless(target, got); wrong != "" {
-			t.Fatalf("Path(%q) = %q: %s", target, got, wrong)
+		if problem := findAmbiguity(target, got); problem != "" {
+			t.Fatalf("Path(%q) = %q: %s", target, got, problem)
 		}
 	})
 }
 
 func FuzzPath(f *testing.F) {
-	for _, piece := range pieceOfPath {
+	for _, piece := range pathPieces {
 		f.Add("/" + piece + "/" + piece + piece)
 	}
 	f.Fuzz(func(t *testing.T, target string) {
@@ -137,8 +137,8 @@ func FuzzPath(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if wrong := harmless(target, got); wrong != "" {
-			t.Fatalf("Path(%q) = %q: %s", target, got, wrong)
+		if problem := findAmbiguity(target, got); problem != "" {
+			t.Fatalf("Path(%q) = %q: %s", target, got, problem)
 		}
 	})
 }

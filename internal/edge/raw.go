@@ -10,48 +10,48 @@ import (
 // backslash a slash, and one slash where several are. By that path a rule for /admin holds for "/%61dmin" and "//admin", too.
 //
 // It refuses what climbs out of a folder in any reading ("%252e%252e%5c"), control characters, and a plain backslash, which no URL has.
-func RawPath(target string) (read string, err error) {
-	raw, refused := pathOf(target)
+func RawPath(target string) (normalized string, err error) {
+	raw, refused := extractPath(target)
 	if refused != nil {
 		return "", refused
 	}
 	if strings.IndexByte(raw, '\\') >= 0 {
 		return "", pathBackslash
 	}
-	read = slashes(decodeAll(raw))
-	for segment := range strings.SplitSeq(read, "/") {
+	normalized = mergeSlashes(decodeAll(raw))
+	for segment := range strings.SplitSeq(normalized, "/") {
 		if name, _, _ := strings.Cut(segment, ";"); name == "." || name == ".." {
 			return "", pathDotSegment
 		}
 	}
-	for i := 0; i < len(read); i++ {
-		if read[i] < ' ' || read[i] == 0x7f {
+	for i := 0; i < len(normalized); i++ {
+		if normalized[i] < ' ' || normalized[i] == 0x7f {
 			return "", pathControl
 		}
 	}
-	return read, nil
+	return normalized, nil
 }
 
 // decodeAll decodes until no escape is left, in one pass: a decoded byte may end an escape that earlier ones began.
 func decodeAll(path string) string {
-	read := make([]byte, 0, len(path))
+	out := make([]byte, 0, len(path))
 	for i := 0; i < len(path); i++ {
-		read = append(read, path[i])
-		for n := len(read); n >= 3 && read[n-3] == '%' && hex(read[n-2]) >= 0 && hex(read[n-1]) >= 0; n = len(read) {
-			read = append(read[:n-3], byte(hex(read[n-2])<<4|hex(read[n-1])))
+		out = append(out, path[i])
+		for n := len(out); n >= 3 && out[n-3] == '%' && hexValue(out[n-2]) >= 0 && hexValue(out[n-1]) >= 0; n = len(out) {
+			out = append(out[:n-3], byte(hexValue(out[n-2])<<4|hexValue(out[n-1])))
 		}
 	}
-	return string(read)
+	return string(out)
 }
 
-// slashes makes one slash of each run of slashes and backslashes.
-func slashes(path string) string {
+// mergeSlashes makes one slash of each run of slashes and backslashes.
+func mergeSlashes(path string) string {
 	var b strings.Builder
 	b.Grow(len(path))
 	for i := 0; i < len(path); i++ {
-		slash := path[i] == '/' || path[i] == '\\'
+		isSlash := path[i] == '/' || path[i] == '\\'
 		switch {
-		case !slash:
+		case !isSlash:
 			b.WriteByte(path[i])
 		case i == 0 || path[i-1] != '/' && path[i-1] != '\\':
 			b.WriteByte('/')
@@ -63,13 +63,13 @@ func slashes(path string) string {
 // Quote encodes what may stand in no URL's path (RFC 3986, section 3.3), and leaves the rest as it is. net/url forgets how a path with
 // such a byte was encoded.
 func Quote(path string) string {
-	const odd = "\"<>^`{|}"
-	if !strings.ContainsAny(path, odd) {
+	const disallowed = "\"<>^`{|}"
+	if !strings.ContainsAny(path, disallowed) {
 		return path
 	}
 	var b strings.Builder
 	for i := 0; i < len(path); i++ {
-		if c := path[i]; strings.IndexByte(odd, c) >= 0 {
+		if c := path[i]; strings.IndexByte(disallowed, c) >= 0 {
 			fmt.Fprintf(&b, "%%%02X", c)
 		} else {
 			b.WriteByte(c)

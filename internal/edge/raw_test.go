@@ -50,15 +50,15 @@ func TestRawPath(t *testing.T) {
 	}
 }
 
-// climbs says whether some server, which decodes a path up to four times and then cleans it, leaves the folder /a/ of an accepted path, or
+// escapesDirectory says whether some server, which decodes a path up to four times and then cleans it, leaves the folder /a/ of an accepted path, or
 // reads another first segment than RawPath says.
-func climbs(target, read string) bool {
-	first := func(p string) string {
+func escapesDirectory(target, normalized string) bool {
+	firstSegment := func(p string) string {
 		name, _, _ := strings.Cut(strings.TrimPrefix(path.Clean("/"+strings.ReplaceAll(p, "\\", "/")), "/"), "/")
 		return name
 	}
 	for range 4 {
-		if strings.HasPrefix(target, "/a/") && first(target) != "a" || first(target) != first(read) && !strings.Contains(target, "%") {
+		if strings.HasPrefix(target, "/a/") && firstSegment(target) != "a" || firstSegment(target) != firstSegment(normalized) && !strings.Contains(target, "%") {
 			return true
 		}
 		decoded, err := url.PathUnescape(target)
@@ -70,16 +70,16 @@ func climbs(target, read string) bool {
 	return false
 }
 
-func TestRawPathPropertyNobodyClimbs(t *testing.T) {
+func TestRawPathPreventsTraversal(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		pieces := rapid.SliceOfN(rapid.SampledFrom([]string{"/", "a", ".", "..", "%2e", "%2f", "%5c", "%25", "2e", "5c", "2f", ";", "%3b"}), 0, 10)
 		target := "/a/" + strings.Join(pieces.Draw(t, "pieces"), "")
-		if read, err := RawPath(target); err == nil && climbs(target, read) {
-			t.Fatalf("RawPath(%q) = %q", target, read)
+		if normalized, err := RawPath(target); err == nil && escapesDirectory(target, normalized) {
+			t.Fatalf("RawPath(%q) = %q", target, normalized)
 		}
 	})
 	for _, mutant := range []string{"/a/%2e%2e/b", "/a/..%2fb", "/a/x/%252e%252e/%252e%252e/b", "/a/..%5cb"} {
-		if !climbs(mutant, "/a/") {
+		if !escapesDirectory(mutant, "/a/") {
 			t.Errorf("a RawPath that lets %q pass goes unnoticed", mutant)
 		}
 	}

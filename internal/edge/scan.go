@@ -6,23 +6,23 @@ import "bytes"
 type state uint8
 
 const (
-	atStart   state = iota // before a request's first byte
-	atPreface              // at the start of a plain connection, which may be HTTP/2
-	inHTTP2                // after the HTTP/2 preface; all bytes are passed on
-	inMethod               // in its method: what is valid of it is handed on at once
-	inHead                 // behind "METHOD ": nothing is handed on before the head's end
-	inBody                 // in a body of Content-Length
-	atSize                 // at a chunk's size line
-	inChunk                // in a chunk's data
-	atDataEnd              // at the CRLF behind a chunk's data
-	inTrailer              // behind the last chunk's size line, which is held back with the trailers
+	atStart     state = iota // before a request's first byte
+	atPreface                // at the start of a plain connection, which may be HTTP/2
+	inHTTP2                  // after the HTTP/2 preface; all bytes are passed on
+	inMethod                 // in its method: what is valid of it is handed on at once
+	inHead                   // behind "METHOD ": nothing is handed on before the head's end
+	inBody                   // in a body of Content-Length
+	atChunkSize              // at a chunk's size line
+	inChunk                  // in a chunk's data
+	atChunkEnd               // at the CRLF behind a chunk's data
+	inTrailer                // behind the last chunk's size line, which is held back with the trailers
 )
 
-// present has a bit for each header field that may occur once.
-type present uint32
+// fieldSet has a bit for each header field that may occur once.
+type fieldSet uint32
 
 const (
-	hasHost present = 1 << iota
+	hasHost fieldSet = 1 << iota
 	hasLength
 	hasEncoding
 	hasAuthorization
@@ -47,21 +47,21 @@ type scanner struct {
 	state   state
 	refused *Refusal // once set, nothing more is judged
 
-	method    [methodBytesMax]byte
+	method    [maxMethodBytes]byte
 	methodLen int
 
 	// Offsets into the bytes not handed on yet; they hold from one call to the next.
-	line int // where the line being looked at begins
-	seen int // up to here there is no LF behind line
+	lineStart int // where the line being looked at begins
+	searched  int // up to here there is no LF behind line
 
-	http11    bool
-	websocket bool
-	has       present
-	fields    int
-	authority span  // of an absolute-form target, without a default port
-	scheme443 bool  // of an absolute-form target: its default port
-	host      span  // the Host field's value
-	left      int64 // of inBody and inChunk: bytes still to come; in a head: its Content-Length
+	http11     bool
+	websocket  bool
+	has        fieldSet
+	fieldCount int
+	authority  span  // of an absolute-form target, without a default port
+	https      bool  // of an absolute-form target: its default port
+	host       span  // the Host field's value
+	remaining  int64 // of inBody and inChunk: bytes still to come; in a head: its Content-Length
 }
 
 // scan judges b, which begins with the first byte not handed on yet, and returns how many bytes may be handed on now.
@@ -93,13 +93,13 @@ func (s *scanner) step(b []byte) int {
 	case inHead:
 		return s.scanHead(b)
 	case inBody:
-		return s.pass(b, atStart)
-	case atSize:
-		return s.scanSize(b)
+		return s.passData(b, atStart)
+	case atChunkSize:
+		return s.scanChunkSize(b)
 	case inChunk:
-		return s.pass(b, atDataEnd)
-	case atDataEnd:
-		return s.scanDataEnd(b)
+		return s.passData(b, atChunkEnd)
+	case atChunkEnd:
+		return s.scanChunkEnd(b)
 	case inTrailer:
 		return s.scanTrailer(b)
 	}
@@ -112,12 +112,12 @@ func (s *scanner) refuse(r *Refusal) int {
 	return 0
 }
 
-// pass hands on what belongs to the body or chunk.
-func (s *scanner) pass(b []byte, then state) int {
-	n := int(min(int64(len(b)), s.left))
-	s.left -= int64(n)
-	if s.left == 0 {
-		s.state = then
+// passData hands on what belongs to the body or chunk.
+func (s *scanner) passData(b []byte, next state) int {
+	n := int(min(int64(len(b)), s.remaining))
+	s.remaining -= int64(n)
+	if s.remaining == 0 {
+		s.state = next
 	}
 	return n
 }
@@ -127,11 +127,11 @@ func (s *scanner) scanMethod(b []byte) int {
 		switch {
 		case c == ' ' && s.methodLen > 0:
 			s.state = inHead
-			if s.is("CONNECT") || s.is("TRACE") {
+			if s.methodIs("CONNECT") || s.methodIs("TRACE") {
 				s.refused = methodNotAllowed
 			}
 			return i + 1
-		case s.methodLen == methodBytesMax || !isMethodByte(c):
+		case s.methodLen == maxMethodBytes || !isMethodByte(c):
 			s.refused = badMethod
 			return i
 		}
@@ -141,21 +141,21 @@ func (s *scanner) scanMethod(b []byte) int {
 	return len(b)
 }
 
-func (s *scanner) is(method string) bool { return string(s.method[:s.methodLen]) == method }
+func (s *scanner) methodIs(method string) bool { return string(s.method[:s.methodLen]) == method }
 
 // nextLine returns the next whole line of b, without its CRLF, and the offset behind it; 0 where b has no whole line.
 func (s *scanner) nextLine(b []byte) (line []byte, end int, refused *Refusal) {
-	i := bytes.IndexByte(b[s.seen:], '\n')
+	i := bytes.IndexByte(b[s.searched:], '\n')
 	if i < 0 {
-		s.seen = len(b)
+		s.searched = len(b)
 		return nil, 0, nil
 	}
-	i += s.seen
-	if i == s.line || b[i-1] != '\r' {
+	i += s.searched
+	if i == s.lineStart || b[i-1] != '\r' {
 		return nil, 0, bareLF
 	}
-	s.seen = i + 1
-	return b[s.line : i-1], i + 1, nil
+	s.searched = i + 1
+	return b[s.lineStart : i-1], i + 1, nil
 }
 
 // scanHead judges b from the target to the empty line.
@@ -165,38 +165,38 @@ func (s *scanner) scanHead(b []byte) int {
 		if refused != nil {
 			return s.refuse(refused)
 		}
-		if end > headBytesMax || end == 0 && len(b) >= headBytesMax {
+		if end > maxHeadBytes || end == 0 && len(b) >= maxHeadBytes {
 			return s.refuse(headTooLarge)
 		}
 		switch {
 		case end == 0:
 			return 0
-		case s.line == 0:
-			refused = s.requestLine(line)
+		case s.lineStart == 0:
+			refused = s.checkRequestLine(line)
 		case len(line) > 0:
-			refused = s.field(b, line)
+			refused = s.checkField(b, line)
 		default:
-			refused = s.headEnd(b)
+			refused = s.finishHead(b)
 		}
 		if refused != nil {
 			return s.refuse(refused)
 		}
 		if len(line) == 0 {
-			s.line, s.seen = 0, 0
+			s.lineStart, s.searched = 0, 0
 			return end
 		}
-		s.line = end
+		s.lineStart = end
 	}
 }
 
-// requestLine judges the target and the version.
-func (s *scanner) requestLine(line []byte) *Refusal {
+// checkRequestLine judges the target and the version.
+func (s *scanner) checkRequestLine(line []byte) *Refusal {
 	space := bytes.IndexByte(line, ' ')
 	if space <= 0 {
 		return badRequestLine // among them HTTP/0.9, which has no version
 	}
 	target, version := line[:space], line[space+1:]
-	if refused := s.target(target); refused != nil {
+	if refused := s.checkTarget(target); refused != nil {
 		return refused
 	}
 	switch string(version) {
@@ -215,14 +215,14 @@ func (s *scanner) requestLine(line []byte) *Refusal {
 	return badVersion
 }
 
-// target judges a request target: origin-form, absolute-form of http and https, and for OPTIONS the asterisk.
-func (s *scanner) target(target []byte) *Refusal {
+// checkTarget judges a request target: origin-form, absolute-form of http and https, and for OPTIONS the asterisk.
+func (s *scanner) checkTarget(target []byte) *Refusal {
 	for _, c := range target {
 		if c == '\t' {
 			return badRequestLine
 		}
 		if c >= 0x80 {
-			return rawTarget
+			return nonASCIITarget
 		}
 		if c <= ' ' || c == 0x7f || c == '#' {
 			return badTarget
@@ -231,7 +231,7 @@ func (s *scanner) target(target []byte) *Refusal {
 	path := target
 	switch {
 	case string(target) == "*":
-		if !s.is("OPTIONS") {
+		if !s.methodIs("OPTIONS") {
 			return badTarget
 		}
 		return nil
@@ -248,10 +248,10 @@ func (s *scanner) target(target []byte) *Refusal {
 			return badTarget // HAProxy takes a query without a path for a part of the authority
 		}
 		s.authority = span{from, from + len(authority)}
-		s.scheme443 = from == len("https://")
+		s.https = from == len("https://")
 		path = target[s.authority.to:]
 	}
-	if !isEscaped(path) {
+	if !hasValidEscapes(path) {
 		return badTarget
 	}
 	return nil
@@ -275,7 +275,7 @@ func splitField(line []byte) (name, value []byte, refused *Refusal) {
 		return nil, nil, badFieldName
 	}
 	value = line[i+1:]
-	if c := control(value); c == '\r' {
+	if c := firstControlByte(value); c == '\r' {
 		return nil, nil, bareCR
 	} else if c >= 0 {
 		return nil, nil, badFieldValue
@@ -283,122 +283,122 @@ func splitField(line []byte) (name, value []byte, refused *Refusal) {
 	return line[:i], trim(value), nil
 }
 
-// field judges a header line of b.
-func (s *scanner) field(b, line []byte) *Refusal {
+// checkField judges a header line of b.
+func (s *scanner) checkField(b, line []byte) *Refusal {
 	name, value, refused := splitField(line)
 	if refused != nil {
 		return refused
 	}
-	s.fields++
-	if s.fields > fieldsMax {
+	s.fieldCount++
+	if s.fieldCount > maxFields {
 		return tooManyFields
 	}
 	switch len(name) {
 	case len("host"):
-		if fold(name, "host") {
-			at := s.line + bytes.IndexByte(line, ':') + 1
-			for len(value) > 0 && b[at] == ' ' {
-				at++
+		if equalsLower(name, "host") {
+			valueStart := s.lineStart + bytes.IndexByte(line, ':') + 1
+			for len(value) > 0 && b[valueStart] == ' ' {
+				valueStart++
 			}
-			s.host = span{at, at + len(value)}
-			return s.once(hasHost, duplicateHost, isHost(value) && !hasTab(line), badHost)
+			s.host = span{valueStart, valueStart + len(value)}
+			return s.checkSingleField(hasHost, duplicateHost, isHost(value) && !hasTab(line), badHost)
 		}
 	case len("content-length"):
-		if fold(name, "content-length") {
+		if equalsLower(name, "content-length") {
 			length, ok := parseLength(value)
-			s.left = length
-			return s.once(hasLength, duplicateLength, ok && !hasTab(line), badLength)
+			s.remaining = length
+			return s.checkSingleField(hasLength, duplicateLength, ok && !hasTab(line), badLength)
 		}
 	case len("transfer-encoding"):
-		if fold(name, "transfer-encoding") {
-			return s.once(hasEncoding, badEncoding, fold(value, "chunked") && !hasTab(line), badEncoding)
+		if equalsLower(name, "transfer-encoding") {
+			return s.checkSingleField(hasEncoding, badEncoding, equalsLower(value, "chunked") && !hasTab(line), badEncoding)
 		}
 	}
-	return s.otherField(name, value)
+	return s.checkOtherField(name, value)
 }
 
-// once notes a field that may occur once, and whose value is ok.
-func (s *scanner) once(field present, duplicate *Refusal, ok bool, notOK *Refusal) *Refusal {
+// checkSingleField notes a field that may occur once, and whose value is ok.
+func (s *scanner) checkSingleField(field fieldSet, ifDuplicate *Refusal, valid bool, ifInvalid *Refusal) *Refusal {
 	if s.has&field != 0 {
-		return duplicate
+		return ifDuplicate
 	}
 	s.has |= field
-	if !ok {
-		return notOK
+	if !valid {
+		return ifInvalid
 	}
 	return nil
 }
 
-// otherField judges the fields that do not frame the request but are refused when ambiguous.
-func (s *scanner) otherField(name, value []byte) *Refusal {
+// checkOtherField judges the fields that do not frame the request but are refused when ambiguous.
+func (s *scanner) checkOtherField(name, value []byte) *Refusal {
 	switch len(name) {
 	case len("expect"):
-		if fold(name, "expect") {
-			return s.once(hasExpect, duplicateField, fold(value, "100-continue"), badExpect)
+		if equalsLower(name, "expect") {
+			return s.checkSingleField(hasExpect, duplicateField, equalsLower(value, "100-continue"), badExpect)
 		}
 	case len("trailer"): // and upgrade
 		switch {
-		case fold(name, "trailer"):
-			return announced(value)
-		case fold(name, "upgrade"):
+		case equalsLower(name, "trailer"):
+			return checkTrailerHeader(value)
+		case equalsLower(name, "upgrade"):
 			for protocol := range bytes.SplitSeq(value, []byte(",")) { // as HAProxy reads it, which then wants a key
-				s.websocket = s.websocket || fold(trim(protocol), "websocket")
+				s.websocket = s.websocket || equalsLower(trim(protocol), "websocket")
 			}
 		}
 	case len("if-match"): // and if-range
 		switch {
-		case fold(name, "if-match"):
-			return s.once(hasIfMatch, duplicateField, true, nil)
-		case fold(name, "if-range"):
-			return s.once(hasIfRange, duplicateField, true, nil)
+		case equalsLower(name, "if-match"):
+			return s.checkSingleField(hasIfMatch, duplicateField, true, nil)
+		case equalsLower(name, "if-range"):
+			return s.checkSingleField(hasIfRange, duplicateField, true, nil)
 		}
-	case len(refusedFieldLow):
-		if fold(name, refusedFieldLow) {
+	case len(refusedFieldLower):
+		if equalsLower(name, refusedFieldLower) {
 			return reservedField
 		}
 	case len("authorization"): // and if-none-match, content-range
 		switch {
-		case fold(name, "authorization"):
-			return s.once(hasAuthorization, duplicateAuth, true, nil)
-		case fold(name, "if-none-match"):
-			return s.once(hasIfNoneMatch, duplicateField, true, nil)
-		case fold(name, "content-range"):
-			return s.once(hasContentRange, duplicateField, true, nil)
+		case equalsLower(name, "authorization"):
+			return s.checkSingleField(hasAuthorization, duplicateAuth, true, nil)
+		case equalsLower(name, "if-none-match"):
+			return s.checkSingleField(hasIfNoneMatch, duplicateField, true, nil)
+		case equalsLower(name, "content-range"):
+			return s.checkSingleField(hasContentRange, duplicateField, true, nil)
 		}
 	case len("if-modified-since"): // and sec-websocket-key
 		switch {
-		case fold(name, "if-modified-since"):
-			return s.once(hasIfModifiedSince, duplicateField, true, nil)
-		case fold(name, "sec-websocket-key"):
-			return s.once(hasSocketKey, duplicateField, len(value) > 0, badUpgrade)
+		case equalsLower(name, "if-modified-since"):
+			return s.checkSingleField(hasIfModifiedSince, duplicateField, true, nil)
+		case equalsLower(name, "sec-websocket-key"):
+			return s.checkSingleField(hasSocketKey, duplicateField, len(value) > 0, badUpgrade)
 		}
 	case len("if-unmodified-since"):
-		if fold(name, "if-unmodified-since") {
-			return s.once(hasIfUnmodifiedSince, duplicateField, true, nil)
+		if equalsLower(name, "if-unmodified-since") {
+			return s.checkSingleField(hasIfUnmodifiedSince, duplicateField, true, nil)
 		}
 	}
 	return nil
 }
 
-// headEnd judges the head as a whole and finds out what follows it.
-func (s *scanner) headEnd(b []byte) *Refusal {
-	encoded, sized := s.has&hasEncoding != 0, s.has&hasLength != 0
+// finishHead judges the head as a whole and finds out what follows it.
+func (s *scanner) finishHead(b []byte) *Refusal {
+	chunked, sized := s.has&hasEncoding != 0, s.has&hasLength != 0
 	switch {
-	case encoded && sized:
+	case chunked && sized:
 		return lengthAndEncoding
-	case encoded && !s.http11:
+	case chunked && !s.http11:
 		return encodingInHTTP10
 	case s.http11 && s.has&hasHost == 0:
 		return missingHost
 	case s.authority.to > 0 && s.has&hasHost != 0 && !s.sameHost(b):
 		return hostMismatch
-	case !s.http11 && s.left > 0 && (s.is("GET") || s.is("HEAD") || s.is("DELETE")):
+	case !s.http11 && s.remaining > 0 && (s.methodIs("GET") || s.methodIs("HEAD") || s.methodIs("DELETE")):
 		return bodyInHTTP10
 	case s.websocket && s.has&hasSocketKey == 0:
 		return badUpgrade
-	case encoded:
-		s.state = atSize
-	case s.left > 0:
+	case chunked:
+		s.state = atChunkSize
+	case s.remaining > 0:
 		s.state = inBody
 	default:
 		s.state = atStart
@@ -409,7 +409,7 @@ func (s *scanner) headEnd(b []byte) *Refusal {
 // sameHost tells whether the target's authority and the Host are the same, but for case and the scheme's default port.
 func (s *scanner) sameHost(b []byte) bool {
 	port := ":80"
-	if s.scheme443 {
+	if s.https {
 		port = ":443"
 	}
 	authority := bytes.TrimSuffix(b[s.authority.from:s.authority.to], []byte(port))
@@ -417,13 +417,13 @@ func (s *scanner) sameHost(b []byte) bool {
 	return bytes.EqualFold(authority, host)
 }
 
-// scanSize judges a chunk's size line, and with the last chunk everything up to the body's end.
-func (s *scanner) scanSize(b []byte) int {
+// scanChunkSize judges a chunk's size line, and with the last chunk everything up to the body's end.
+func (s *scanner) scanChunkSize(b []byte) int {
 	line, end, refused := s.nextLine(b)
 	if refused != nil {
 		return s.refuse(refused)
 	}
-	if end > chunkLineMax || end == 0 && len(b) >= chunkLineMax {
+	if end > maxChunkLineBytes || end == 0 && len(b) >= maxChunkLineBytes {
 		return s.refuse(badChunk)
 	}
 	if end == 0 {
@@ -434,21 +434,21 @@ func (s *scanner) scanSize(b []byte) int {
 		return s.refuse(badChunk)
 	}
 	if size > 0 {
-		s.state, s.left, s.line, s.seen = inChunk, size, 0, 0
+		s.state, s.remaining, s.lineStart, s.searched = inChunk, size, 0, 0
 		return end
 	}
-	s.state, s.line = inTrailer, end
+	s.state, s.lineStart = inTrailer, end
 	return s.scanTrailer(b)
 }
 
-func (s *scanner) scanDataEnd(b []byte) int {
+func (s *scanner) scanChunkEnd(b []byte) int {
 	switch {
 	case b[0] != '\r', len(b) > 1 && b[1] != '\n':
 		return s.refuse(badChunk)
 	case len(b) == 1:
 		return 0
 	}
-	s.state = atSize
+	s.state = atChunkSize
 	return 2
 }
 
@@ -459,19 +459,19 @@ func (s *scanner) scanTrailer(b []byte) int {
 		if refused != nil {
 			return s.refuse(refused)
 		}
-		if end > trailerBytesMax || end == 0 && len(b) >= trailerBytesMax {
+		if end > maxTrailerBytes || end == 0 && len(b) >= maxTrailerBytes {
 			return s.refuse(trailerTooLarge)
 		}
 		if end == 0 {
 			return 0
 		}
-		s.line = end
+		s.lineStart = end
 		if len(line) == 0 {
 			s.state = atStart
 			return end
 		}
 		name, _, refused := splitField(line)
-		if refused == nil && !mayTrail(name) {
+		if refused == nil && !allowedInTrailer(name) {
 			refused = badTrailer
 		}
 		if refused != nil {

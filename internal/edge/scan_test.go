@@ -17,20 +17,20 @@ import (
 	"dongne/internal/testsize"
 )
 
-// raw is one entry of testdata/requests.txt.
-type raw struct {
+// corpusEntry is one entry of testdata/requests.txt.
+type corpusEntry struct {
 	code   string // "ok" or a refusal's
 	inBody bool
 	bytes  string
 }
 
-func corpus(t testing.TB) []raw {
+func loadCorpus(t testing.TB) []corpusEntry {
 	t.Helper()
 	text, err := os.ReadFile("testdata/requests.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var all []raw
+	var all []corpusEntry
 	for i, line := range strings.Split(string(text), "\n") {
 		if line == "" || line[0] == '#' {
 			continue
@@ -41,7 +41,7 @@ func corpus(t testing.TB) []raw {
 			t.Fatalf("testdata/requests.txt:%d: %v", i+1, err)
 		}
 		code, inBody := strings.CutPrefix(code, "body:")
-		all = append(all, raw{code, inBody, bytes})
+		all = append(all, corpusEntry{code, inBody, bytes})
 	}
 	return all
 }
@@ -59,24 +59,24 @@ func scanAll(stream string, cut func(n int) int) (messages []message, passed int
 	for fed := 0; fed < len(stream); {
 		fed += cut(len(stream) - fed)
 		for passed < fed && s.refused == nil {
-			before := s.state
-			if before == atStart {
+			previous := s.state
+			if previous == atStart {
 				m = message{}
 			}
 			b := all[passed:fed]
 			n := s.step(b)
 			passed += n
 			switch {
-			case before == inHead && n > 0:
+			case previous == inHead && n > 0:
 				target, _, _ := bytes.Cut(b, []byte(" "))
 				m.Method, m.Target = string(s.method[:s.methodLen]), string(target)
 				if m.Host = string(b[s.host.from:s.host.to]); s.authority.to > 0 {
 					m.Host = string(b[s.authority.from:s.authority.to])
 				}
-			case before == inBody, before == inChunk:
+			case previous == inBody, previous == inChunk:
 				m.Body += string(b[:n])
 			}
-			if s.state == atStart && before != atStart {
+			if s.state == atStart && previous != atStart {
 				messages = append(messages, m)
 			}
 			if n == 0 {
@@ -90,11 +90,11 @@ func scanAll(stream string, cut func(n int) int) (messages []message, passed int
 	return messages, passed, ""
 }
 
-func whole(n int) int { return n }
+func inOnePiece(n int) int { return n }
 
-func TestScannerJudgesTheCorpus(t *testing.T) {
-	for _, r := range corpus(t) {
-		for _, cut := range []func(int) int{whole, func(int) int { return 1 }, func(n int) int { return min(n, 7) }} {
+func TestScannerClassifiesTheCorpus(t *testing.T) {
+	for _, r := range loadCorpus(t) {
+		for _, cut := range []func(int) int{inOnePiece, func(int) int { return 1 }, func(n int) int { return min(n, 7) }} {
 			messages, passed, code := scanAll(r.bytes, cut)
 			if r.code == "ok" {
 				if code != "" || passed != len(r.bytes) || len(messages) != 1 {
@@ -116,9 +116,9 @@ func TestScannerJudgesTheCorpus(t *testing.T) {
 	}
 }
 
-func TestEachRefusalHasADetailOfItsOwnAndAnExample(t *testing.T) {
-	seen := map[string]bool{"head-too-large": true, "too-many-fields": true, "trailer-too-large": true} // TestLimits
-	for _, r := range corpus(t) {
+func TestEachRefusalHasUniqueDetailAndExample(t *testing.T) {
+	seen := map[string]bool{"head-too-large": true, "too-many-fields": true, "trailer-too-large": true} // TestScannerSizeLimits
+	for _, r := range loadCorpus(t) {
 		seen[r.code] = true
 	}
 	details := map[string]bool{}
@@ -133,7 +133,7 @@ func TestEachRefusalHasADetailOfItsOwnAndAnExample(t *testing.T) {
 	}
 }
 
-func TestLimits(t *testing.T) {
+func TestScannerSizeLimits(t *testing.T) {
 	const start, end = "GET ", "/ HTTP/1.1\r\nHost: a\r\n\r\n"
 	pad := func(n int) string { // a head of n bytes from its target on
 		return start + "/" + strings.Repeat("x", n-len(end)) + end[1:]
@@ -145,21 +145,21 @@ func TestLimits(t *testing.T) {
 	extension := func(n int) string { return chunked + "1;" + strings.Repeat("x", n-4) + "\r\nx\r\n0\r\n\r\n" }
 	trailer := func(n int) string { return chunked + "0\r\nX: " + strings.Repeat("x", n-10) + "\r\n\r\n" }
 	for _, c := range []struct{ name, stream, want string }{
-		{"head", pad(headBytesMax), ""},
-		{"head", pad(headBytesMax + 1), "head-too-large"},
-		{"unending head", pad(headBytesMax + 1)[:len(start)+headBytesMax], "head-too-large"},
-		{"fields", fields(fieldsMax), ""},
-		{"fields", fields(fieldsMax + 1), "too-many-fields"},
-		{"chunk extension", extension(chunkLineMax), ""},
-		{"chunk extension", extension(chunkLineMax + 1), "bad-chunk"},
-		{"unending chunk size", extension(chunkLineMax + 1)[:len(chunked)+chunkLineMax], "bad-chunk"},
-		{"trailer", trailer(trailerBytesMax), ""},
-		{"trailer", trailer(trailerBytesMax + 1), "trailer-too-large"},
-		{"unending trailer", trailer(trailerBytesMax + 1)[:len(chunked)+trailerBytesMax], "trailer-too-large"},
+		{"head", pad(maxHeadBytes), ""},
+		{"head", pad(maxHeadBytes + 1), "head-too-large"},
+		{"unending head", pad(maxHeadBytes + 1)[:len(start)+maxHeadBytes], "head-too-large"},
+		{"fields", fields(maxFields), ""},
+		{"fields", fields(maxFields + 1), "too-many-fields"},
+		{"chunk extension", extension(maxChunkLineBytes), ""},
+		{"chunk extension", extension(maxChunkLineBytes + 1), "bad-chunk"},
+		{"unending chunk size", extension(maxChunkLineBytes + 1)[:len(chunked)+maxChunkLineBytes], "bad-chunk"},
+		{"trailer", trailer(maxTrailerBytes), ""},
+		{"trailer", trailer(maxTrailerBytes + 1), "trailer-too-large"},
+		{"unending trailer", trailer(maxTrailerBytes + 1)[:len(chunked)+maxTrailerBytes], "trailer-too-large"},
 		{"largest length", "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 9223372036854775807\r\n\r\n", ""},
 		{"largest chunk", chunked + "7fffFFFF\r\n", ""},
 	} {
-		for _, cut := range []func(int) int{whole, func(n int) int { return min(n, 1000) }, func(int) int { return 1 }} {
+		for _, cut := range []func(int) int{inOnePiece, func(n int) int { return min(n, 1000) }, func(int) int { return 1 }} {
 			if _, _, code := scanAll(c.stream, cut); code != c.want {
 				t.Errorf("%s of %d bytes: refused with %q, want %q", c.name, len(c.stream), code, c.want)
 			}
@@ -173,17 +173,17 @@ func TestScanningIsLinear(t *testing.T) {
 	stream := []byte("GET /" + strings.Repeat("x", 60_000))
 	steps := 0
 	for fed, passed := 1, 0; fed <= len(stream); fed++ {
-		before := s.seen
+		searchedBefore := s.searched
 		passed += s.scan(stream[passed:fed])
-		steps += s.seen - before
+		steps += s.searched - searchedBefore
 	}
 	if steps > len(stream) {
 		t.Errorf("%d bytes were searched %d times", len(stream), steps)
 	}
 }
 
-// disagreement compares what the scanner saw in what it passed with what net/http sees in the same bytes.
-func disagreement(passed string, messages []message) string {
+// findDisagreement compares what the scanner saw in what it passed with what net/http sees in the same bytes.
+func findDisagreement(passed string, messages []message) string {
 	in := bufio.NewReader(strings.NewReader(passed))
 	for i, want := range messages {
 		req, err := http.ReadRequest(in)
@@ -204,8 +204,8 @@ func disagreement(passed string, messages []message) string {
 	return ""
 }
 
-// nothingWhole tells whether net/http finds no whole request in rest.
-func nothingWhole(rest string) bool {
+// hasNoCompleteRequest tells whether net/http finds no whole request in rest.
+func hasNoCompleteRequest(rest string) bool {
 	req, err := http.ReadRequest(bufio.NewReader(strings.NewReader(rest)))
 	if err != nil {
 		return true
@@ -217,12 +217,12 @@ func nothingWhole(rest string) bool {
 func checkAgreement(t *testing.T, stream string, cut func(int) int) {
 	t.Helper()
 	messages, passed, code := scanAll(stream, cut)
-	all, allPassed, allCode := scanAll(stream, whole)
+	all, allPassed, allCode := scanAll(stream, inOnePiece)
 	if diff := cmp.Diff(all, messages); diff != "" || code != allCode || passed != allPassed {
 		t.Fatalf("%q: the pieces matter: refused with %q, else %q; %d bytes passed, else %d (-whole +pieces):\n%s",
 			stream, code, allCode, passed, allPassed, diff)
 	}
-	if d := disagreement(stream[:passed], messages); d != "" {
+	if d := findDisagreement(stream[:passed], messages); d != "" {
 		t.Fatalf("%q (%q): %s", stream, code, d)
 	}
 	// What is passed beyond the whole requests must not be one to net/http.
@@ -235,30 +235,32 @@ func checkAgreement(t *testing.T, stream string, cut func(int) int) {
 		io.Copy(io.Discard, req.Body)
 	}
 	rest, _ := io.ReadAll(in)
-	if !nothingWhole(string(rest)) {
+	if !hasNoCompleteRequest(string(rest)) {
 		t.Fatalf("%q: net/http sees one more request, in %q", stream, rest)
 	}
 }
 
-// pieces returns a cut of random lengths.
-func pieces(seed uint64) func(int) int {
+// inRandomPieces returns a cut of random lengths.
+func inRandomPieces(seed uint64) func(int) int {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	return func(n int) int { return 1 + rng.IntN(min(n, 40)) }
 }
 
 func FuzzScannerAgreesWithNetHTTP(f *testing.F) {
-	all := corpus(f)
+	all := loadCorpus(f)
 	for i, r := range all {
 		f.Add([]byte(r.bytes), uint64(i))
 		f.Add([]byte(all[i%20].bytes+r.bytes+all[3].bytes), uint64(i))
 	}
-	f.Fuzz(func(t *testing.T, stream []byte, seed uint64) { checkAgreement(t, string(stream), pieces(seed)) })
+	f.Fuzz(func(t *testing.T, stream []byte, seed uint64) {
+		checkAgreement(t, string(stream), inRandomPieces(seed))
+	})
 }
 
 // Random changes of good requests: most are still refused or accepted by a hair.
 func TestScannerAgreesWithNetHTTPOnMutants(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
-	all := corpus(t)
+	all := loadCorpus(t)
 	accepted := 0
 	mutants := testsize.Fewer(16_000)
 	for range mutants {
@@ -267,8 +269,8 @@ func TestScannerAgreesWithNetHTTPOnMutants(t *testing.T) {
 			stream = mutate(rng, stream)
 		}
 		stream += all[0].bytes
-		checkAgreement(t, stream, pieces(rng.Uint64()))
-		if _, _, code := scanAll(stream, whole); code == "" {
+		checkAgreement(t, stream, inRandomPieces(rng.Uint64()))
+		if _, _, code := scanAll(stream, inOnePiece); code == "" {
 			accepted++
 		}
 	}
@@ -301,7 +303,7 @@ func mutate(rng *rand.Rand, s string) string {
 
 // The substitute is a request to net/http from wherever the scanner stopped, and says why.
 func TestSubstituteIsARequest(t *testing.T) {
-	for _, r := range corpus(t) {
+	for _, r := range loadCorpus(t) {
 		if r.code == "ok" || r.inBody {
 			continue
 		}

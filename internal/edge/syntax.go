@@ -8,14 +8,14 @@ import (
 )
 
 // isToken marks the bytes that are allowed in a token (RFC 9110, section 5.6.2).
-var isToken = func() (is [256]bool) {
+var isToken = func() (allowed [256]bool) {
 	for c := '0'; c <= 'z'; c++ {
-		is[c] = '0' <= c && c <= '9' || 'A' <= c && c <= 'Z' || 'a' <= c && c <= 'z'
+		allowed[c] = '0' <= c && c <= '9' || 'A' <= c && c <= 'Z' || 'a' <= c && c <= 'z'
 	}
 	for _, c := range []byte("!#$%&'*+-.^_`|~") {
-		is[c] = true
+		allowed[c] = true
 	}
-	return is
+	return allowed
 }()
 
 // isMethodByte reports whether nginx allows a byte in a method. That is stricter than a token.
@@ -23,8 +23,8 @@ func isMethodByte(c byte) bool { return 'A' <= c && c <= 'Z' || c == '_' || c ==
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
-// hex returns the value of a hexadecimal digit, or -1.
-func hex(c byte) int {
+// hexValue returns the value of a hexadecimal digit, or -1.
+func hexValue(c byte) int {
 	switch {
 	case isDigit(c):
 		return int(c - '0')
@@ -36,9 +36,9 @@ func hex(c byte) int {
 	return -1
 }
 
-// fold reports whether b equals lower, ignoring case. lower may contain only lowercase letters,
+// equalsLower reports whether b equals lower, ignoring case. lower may contain only lowercase letters,
 // digits and hyphens.
-func fold(b []byte, lower string) bool {
+func equalsLower(b []byte, lower string) bool {
 	if len(b) != len(lower) {
 		return false
 	}
@@ -68,9 +68,9 @@ func trim(b []byte) []byte {
 // headers that frame a request must not have one.
 func hasTab(line []byte) bool { return bytes.IndexByte(line, '\t') >= 0 }
 
-// control returns the first control byte of b other than a tab, or -1. It checks eight bytes at a
+// firstControlByte returns the first control byte of b other than a tab, or -1. It checks eight bytes at a
 // time. Subtracting 0x20 from a smaller byte sets its high bit, as does subtracting 1 from zero.
-func control(b []byte) int {
+func firstControlByte(b []byte) int {
 	const (
 		ones  = 0x0101010101010101
 		highs = 0x80 * ones
@@ -100,20 +100,20 @@ func isVersion(b []byte) bool {
 func schemeLen(b []byte) int {
 	for _, scheme := range [...]string{"http", "https"} {
 		n := len(scheme) + len("://")
-		if len(b) > n && fold(b[:len(scheme)], scheme) && string(b[len(scheme):n]) == "://" {
+		if len(b) > n && equalsLower(b[:len(scheme)], scheme) && string(b[len(scheme):n]) == "://" {
 			return n
 		}
 	}
 	return 0
 }
 
-// isEscaped reports whether each '%' before the query starts a valid escape.
-func isEscaped(path []byte) bool {
+// hasValidEscapes reports whether each '%' before the query starts a valid escape.
+func hasValidEscapes(path []byte) bool {
 	for i := 0; i < len(path) && path[i] != '?'; i++ {
 		if path[i] != '%' {
 			continue
 		}
-		if i+2 >= len(path) || hex(path[i+1]) < 0 || hex(path[i+2]) < 0 {
+		if i+2 >= len(path) || hexValue(path[i+1]) < 0 || hexValue(path[i+2]) < 0 {
 			return false
 		}
 		i += 2
@@ -172,7 +172,7 @@ func isOptionalPort(b []byte) bool {
 
 // parseLength parses a Content-Length, which must consist of digits and be less than 2^63.
 func parseLength(b []byte) (n int64, ok bool) {
-	if len(b) == 0 || len(b) > lengthDigitsMax {
+	if len(b) == 0 || len(b) > maxLengthDigits {
 		return 0, false
 	}
 	for _, c := range b {
@@ -191,33 +191,33 @@ func parseLength(b []byte) (n int64, ok bool) {
 // except control bytes. Like net/http, it rejects whitespace before an extension.
 func parseChunkSize(line []byte) (n int64, ok bool) {
 	digits := 0
-	for digits < len(line) && hex(line[digits]) >= 0 {
-		if digits == chunkDigitsMax {
+	for digits < len(line) && hexValue(line[digits]) >= 0 {
+		if digits == maxChunkDigits {
 			return 0, false
 		}
-		n = n<<4 | int64(hex(line[digits]))
+		n = n<<4 | int64(hexValue(line[digits]))
 		digits++
 	}
 	extension := line[digits:]
-	if len(extension) > 0 && (extension[0] != ';' || control(extension) >= 0) {
+	if len(extension) > 0 && (extension[0] != ';' || firstControlByte(extension) >= 0) {
 		return 0, false
 	}
-	return n, digits > 0 && n <= chunkBytesMax
+	return n, digits > 0 && n <= maxChunkBytes
 }
 
-// announced validates the value of a Trailer header. It returns nil if all names are allowed.
-func announced(value []byte) *Refusal {
+// checkTrailerHeader validates the value of a Trailer header. It returns nil if all names are allowed.
+func checkTrailerHeader(value []byte) *Refusal {
 	for name := range bytes.SplitSeq(value, []byte(",")) {
-		if name = trim(name); len(name) > 0 && !mayTrail(name) {
+		if name = trim(name); len(name) > 0 && !allowedInTrailer(name) {
 			return badTrailer
 		}
 	}
 	return nil
 }
 
-// mayTrail reports whether a name is allowed in a trailer. It is not if it frames, routes, modifies
+// allowedInTrailer reports whether a name is allowed in a trailer. It is not if it frames, routes, modifies
 // or authorizes the request (RFC 9110, section 6.5.1), or if Strip removes it.
-func mayTrail(name []byte) bool {
+func allowedInTrailer(name []byte) bool {
 	key := textproto.CanonicalMIMEHeaderKey(string(name))
 	switch key {
 	case "Authorization", "Cache-Control", "Connection", "Content-Encoding", "Content-Length", "Content-Range",

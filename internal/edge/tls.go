@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	handshakesMax    = 1024 // at a time; further connections wait to be accepted
+	maxHandshakes    = 1024 // at a time; further connections wait to be accepted
 	handshakeTimeout = 5 * time.Second
 )
 
@@ -26,26 +26,26 @@ func TLSListener(inner net.Listener, config *tls.Config) net.Listener {
 	l := &tlsListener{
 		Listener: inner,
 		config:   config,
-		watch:    newWatch(),
-		slots:    make(chan struct{}, handshakesMax),
-		ready:    make(chan accepted),
+		watch:    newListenerState(),
+		slots:    make(chan struct{}, maxHandshakes),
+		ready:    make(chan acceptResult),
 	}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
-	go l.acceptAll()
+	go l.acceptLoop()
 	return l
 }
 
 type tlsListener struct {
 	net.Listener
 	config *tls.Config
-	watch  *watch
+	watch  *listenerState
 	slots  chan struct{} // one for each handshake under way
-	ready  chan accepted
+	ready  chan acceptResult
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
 }
 
-type accepted struct {
+type acceptResult struct {
 	conn net.Conn
 	err  error
 }
@@ -64,9 +64,9 @@ func (l *tlsListener) Close() error {
 	return l.Listener.Close()
 }
 
-// acceptAll starts a handshake for each connection, until the listener is closed. An error of Accept goes to the
+// acceptLoop starts a handshake for each connection, until the listener is closed. An error of Accept goes to the
 // caller of ours, who decides how long to wait; the next one comes when that has been taken.
-func (l *tlsListener) acceptAll() {
+func (l *tlsListener) acceptLoop() {
 	for {
 		select {
 		case l.slots <- struct{}{}:
@@ -76,20 +76,20 @@ func (l *tlsListener) acceptAll() {
 		conn, err := l.Listener.Accept()
 		if err != nil {
 			<-l.slots
-			if !l.offer(accepted{err: err}) {
+			if !l.deliver(acceptResult{err: err}) {
 				return
 			}
 			continue
 		}
 		go func() {
 			defer func() { <-l.slots }()
-			l.shake(conn)
+			l.handshake(conn)
 		}()
 	}
 }
 
-// offer waits until Accept takes a; false: the listener was closed.
-func (l *tlsListener) offer(a accepted) bool {
+// deliver waits until Accept takes a; false: the listener was closed.
+func (l *tlsListener) deliver(a acceptResult) bool {
 	select {
 	case l.ready <- a:
 		return true
@@ -98,41 +98,41 @@ func (l *tlsListener) offer(a accepted) bool {
 	}
 }
 
-// shake makes a connection ready or closes it.
-func (l *tlsListener) shake(conn net.Conn) {
+// handshake makes a connection ready or closes it.
+func (l *tlsListener) handshake(conn net.Conn) {
 	ctx, cancel := context.WithTimeout(l.ctx, handshakeTimeout)
 	defer cancel()
 	secure := tls.Server(conn, l.config)
 	if err := secure.HandshakeContext(ctx); err != nil {
-		l.notTLS(err)
+		l.rejectPlainHTTP(err)
 		conn.Close()
 		return
 	}
-	a := accepted{conn: secure}
+	a := acceptResult{conn: secure}
 	if secure.ConnectionState().NegotiatedProtocol != "h2" {
-		a.conn = &secureConn{&Conn{Conn: secure, watch: l.watch}, secure}
+		a.conn = &secureConn{&Conn{Conn: secure, shared: l.watch}, secure}
 	}
-	if !l.offer(a) {
+	if !l.deliver(a) {
 		conn.Close()
 	}
 }
 
-// notTLS tells a client that speaks HTTP without TLS what is wrong.
-func (l *tlsListener) notTLS(err error) {
+// rejectPlainHTTP tells a client that speaks HTTP without TLS what is wrong.
+func (l *tlsListener) rejectPlainHTTP(err error) {
 	var record tls.RecordHeaderError
 	if !errors.As(err, &record) || record.Conn == nil {
 		return
 	}
-	plain := []string{"GET /", "HEAD ", "POST ", "PUT /", "DELET", "PATCH", "OPTIO"}
-	if slices.Contains(plain, string(record.RecordHeader[:])) {
+	httpPrefixes := []string{"GET /", "HEAD ", "POST ", "PUT /", "DELET", "PATCH", "OPTIO"}
+	if slices.Contains(httpPrefixes, string(record.RecordHeader[:])) {
 		record.Conn.SetWriteDeadline(time.Now().Add(time.Second))
 		io.WriteString(record.Conn, "HTTP/1.0 400 Bad Request\r\n"+
 			"Content-Type: text/plain; charset=utf-8\r\n\r\nThis port accepts only HTTPS.\n")
 	}
 }
 
-// checkEvery is how often a handshake looks whether the certificate's files have changed, at most.
-const checkEvery = time.Second
+// reloadInterval is how often a handshake looks whether the certificate's files have changed, at most.
+const reloadInterval = time.Second
 
 // A Certificate is a TLS certificate and its key in PEM files that may be replaced while it is in use.
 type Certificate struct {
@@ -140,15 +140,15 @@ type Certificate struct {
 
 	current atomic.Pointer[tls.Certificate]
 
-	mu      sync.Mutex // guards what follows
-	checked time.Time
-	stamps  [2]os.FileInfo
+	mu        sync.Mutex // guards what follows
+	checked   time.Time
+	fileInfos [2]os.FileInfo
 }
 
 // LoadCertificate reads a certificate and its key. It fails if they are unreadable or do not match.
 func LoadCertificate(certFile, keyFile string) (*Certificate, error) {
 	c := &Certificate{certFile: certFile, keyFile: keyFile, checked: time.Now()}
-	c.stamps = c.stat()
+	c.fileInfos = c.stat()
 	if err := c.load(); err != nil {
 		return nil, err
 	}
@@ -172,19 +172,19 @@ func (c *Certificate) Config(report func(error)) *tls.Config {
 	}
 }
 
-// reload loads the files if they have changed. It checks at most once per checkEvery, and never
+// reload loads the files if they have changed. It checks at most once per reloadInterval, and never
 // waits for another handshake's check. It takes the stamps first, so that it cannot miss a write.
 func (c *Certificate) reload() error {
 	if !c.mu.TryLock() {
 		return nil
 	}
 	defer c.mu.Unlock()
-	if time.Since(c.checked) < checkEvery {
+	if time.Since(c.checked) < reloadInterval {
 		return nil
 	}
-	old := c.stamps
-	c.stamps, c.checked = c.stat(), time.Now()
-	if sameFile(old[0], c.stamps[0]) && sameFile(old[1], c.stamps[1]) {
+	old := c.fileInfos
+	c.fileInfos, c.checked = c.stat(), time.Now()
+	if sameFile(old[0], c.fileInfos[0]) && sameFile(old[1], c.fileInfos[1]) {
 		return nil
 	}
 	return c.load()
@@ -200,11 +200,11 @@ func (c *Certificate) load() error {
 }
 
 // stat looks at both files; nil for one that cannot be looked at.
-func (c *Certificate) stat() (stamps [2]os.FileInfo) {
+func (c *Certificate) stat() (infos [2]os.FileInfo) {
 	for i, name := range []string{c.certFile, c.keyFile} {
-		stamps[i], _ = os.Stat(name)
+		infos[i], _ = os.Stat(name)
 	}
-	return stamps
+	return infos
 }
 
 func sameFile(a, b os.FileInfo) bool {

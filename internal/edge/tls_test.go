@@ -25,8 +25,8 @@ import (
 	"dongne/internal/testutil/testnet"
 )
 
-// pair returns a certificate for localhost with this serial number, and its key, in PEM.
-func pair(t *testing.T, serial int64) (certPEM, keyPEM []byte) {
+// newCertificatePEM returns a certificate for localhost with this serial number, and its key, in PEM.
+func newCertificatePEM(t *testing.T, serial int64) (certPEM, keyPEM []byte) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -52,14 +52,14 @@ func pair(t *testing.T, serial int64) (certPEM, keyPEM []byte) {
 }
 
 // startTLS returns a front behind a TLSListener, and the configuration of its clients.
-func startTLS(t *testing.T) (*front, *tls.Config) {
-	certPEM, keyPEM := pair(t, 1)
+func startTLS(t *testing.T) (*testServer, *tls.Config) {
+	certPEM, keyPEM := newCertificatePEM(t, 1)
 	certificate, err := tls.X509KeyPair(certPEM, keyPEM)
 	if err != nil {
 		t.Fatal(err)
 	}
 	config := &tls.Config{Certificates: []tls.Certificate{certificate}, NextProtos: []string{"h2", "http/1.1"}}
-	f := newFront().start(t, func(inner net.Listener) net.Listener { return TLSListener(inner, config) })
+	f := newTestServer().start(t, func(inner net.Listener) net.Listener { return TLSListener(inner, config) })
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(certPEM)
 	return f, &tls.Config{RootCAs: roots, ServerName: "localhost"}
@@ -70,8 +70,8 @@ func TestHTTP1OverTLSIsScanned(t *testing.T) {
 	for _, protos := range [][]string{nil, {"http/1.1"}} {
 		config.NextProtos = protos
 		conn := tls.Client(f.dial(t, ""), config)
-		io.WriteString(conn, before+"GET / HTTP/1.1\r\nHost: a\r\nHost: a\r\n\r\n"+after)
-		codes, _, body := statuses(t, conn)
+		io.WriteString(conn, firstRequest+"GET / HTTP/1.1\r\nHost: a\r\nHost: a\r\n\r\n"+lastRequest)
+		codes, _, body := readResponses(t, conn)
 		if diff := cmp.Diff([]int{200, 400}, codes); diff != "" || body != "duplicate-host\n" {
 			t.Errorf("ALPN %v: last body %q, statuses mismatch (-want +got):\n%s", protos, body, diff)
 		}
@@ -80,32 +80,32 @@ func TestHTTP1OverTLSIsScanned(t *testing.T) {
 
 // A client that does not finish its handshake is cut off. It delays others only if there are as many
 // such clients as handshakes at a time.
-func TestSlowHandshakesAreCut(t *testing.T) {
-	for slow, delay := range map[int]time.Duration{1: 0, handshakesMax: handshakeTimeout} {
+func TestSlowHandshakesTimeOut(t *testing.T) {
+	for slow, delay := range map[int]time.Duration{1: 0, maxHandshakes: handshakeTimeout} {
 		synctest.Test(t, func(t *testing.T) {
 			f, config := startTLS(t)
-			began := time.Now()
+			startTime := time.Now()
 			var last net.Conn
 			for range slow {
 				last = f.dial(t, "\x16\x03\x01")
 			}
 			synctest.Wait()
 			conn := tls.Client(f.dial(t, ""), config)
-			io.WriteString(conn, after)
-			if codes, _, _ := statuses(t, conn); len(codes) != 1 || time.Since(began) != delay {
+			io.WriteString(conn, lastRequest)
+			if codes, _, _ := readResponses(t, conn); len(codes) != 1 || time.Since(startTime) != delay {
 				t.Errorf("behind %d slow handshakes: %v after %v, want a response after %v", slow,
-					codes, time.Since(began), delay)
+					codes, time.Since(startTime), delay)
 			}
 			readAll(t, last)
 		})
 	}
 }
 
-func TestHTTPOnATLSPortIsToldSo(t *testing.T) {
+func TestPlainHTTPOnTLSPortGets400(t *testing.T) {
 	f, _ := startTLS(t)
-	answer := readAll(t, f.dial(t, after))
-	if !strings.HasPrefix(answer, "HTTP/1.0 400 ") || !strings.Contains(answer, "only HTTPS") {
-		t.Errorf("answer %q, want a 400", answer)
+	response := readAll(t, f.dial(t, lastRequest))
+	if !strings.HasPrefix(response, "HTTP/1.0 400 ") || !strings.Contains(response, "only HTTPS") {
+		t.Errorf("answer %q, want a 400", response)
 	}
 }
 
@@ -147,8 +147,8 @@ func testCertificateReload(t *testing.T) {
 	if _, err := LoadCertificate(certFile, keyFile); err == nil || !strings.Contains(err.Error(), certFile) {
 		t.Fatalf("LoadCertificate of nothing: %v, want an error that names the file", err)
 	}
-	cert1, key1 := pair(t, 1)
-	cert2, key2 := pair(t, 2)
+	cert1, key1 := newCertificatePEM(t, 1)
+	cert2, key2 := newCertificatePEM(t, 2)
 	replace(certFile, cert1)
 	replace(keyFile, key1)
 	c, err := LoadCertificate(certFile, keyFile)
@@ -171,23 +171,23 @@ func testCertificateReload(t *testing.T) {
 	check("at first", 1, 0)
 	replace(certFile, cert2)
 	check("within the second", 1, 0)
-	time.Sleep(checkEvery)
+	time.Sleep(reloadInterval)
 	check("with the new certificate and the old key", 1, 1)
-	time.Sleep(checkEvery)
+	time.Sleep(reloadInterval)
 	check("still", 1, 1)
 	replace(keyFile, key2)
-	time.Sleep(checkEvery)
+	time.Sleep(reloadInterval)
 	check("with both new", 2, 1)
 	replace(certFile, []byte("broken"))
-	time.Sleep(checkEvery)
+	time.Sleep(reloadInterval)
 	check("broken", 2, 2)
 	if err := os.Remove(certFile); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(checkEvery)
+	time.Sleep(reloadInterval)
 	check("gone", 2, 3)
 	replace(certFile, cert1)
 	replace(keyFile, key1)
-	time.Sleep(checkEvery)
+	time.Sleep(reloadInterval)
 	check("back", 1, 3)
 }
