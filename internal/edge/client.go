@@ -7,14 +7,16 @@ import (
 	"strings"
 )
 
-// maxHops bounds how many proxies in front of the gateway are believed.
+// maxHops limits the number of X-Forwarded-For entries that Client follows.
 const maxHops = 16
 
-// Client returns the address of the client at the far end of the trusted proxies: the peer's own, unless it is in
-// trusted. Then the entries of X-Forwarded-For (forwarded: the field's lines in order) count from the right: each was
-// written by the one before it. The first that is not trusted is the client; what is left of it is hearsay. An entry
-// that is no address ends the search: the proxy that wrote it is the last one known. An IPv4 address in IPv6 form
-// counts as IPv4; zones are dropped.
+// Client returns the client's address. That is the peer's address, unless the peer is a trusted
+// proxy. forwarded holds the lines of X-Forwarded-For, in order.
+//
+// Each proxy appends the address that it received the request from, so Client reads the entries
+// from right to left and returns the first that is not trusted. Entries further left may be forged.
+// If an entry is not an address, Client returns the proxy that wrote it. IPv4-mapped addresses are
+// converted to IPv4, and zones are dropped.
 func Client(peer netip.AddrPort, forwarded []string, trusted []netip.Prefix) netip.Addr {
 	client := normalizeAddr(peer.Addr())
 	hops := 0
@@ -42,7 +44,8 @@ func contains(prefixes []netip.Prefix, addr netip.Addr) bool {
 	return slices.ContainsFunc(prefixes, func(p netip.Prefix) bool { return p.Contains(addr) })
 }
 
-// parseForwardedEntry reads an address as proxies write it: bare, with a port, or IPv6 in brackets.
+// parseForwardedEntry parses an X-Forwarded-For entry: a bare address, an address with a port, or
+// an IPv6 address in brackets.
 func parseForwardedEntry(s string) (netip.Addr, bool) {
 	if len(s) > len("[ffff:ffff:ffff:ffff:ffff:ffff:255.255.255.255]:65535") {
 		return netip.Addr{}, false
@@ -60,9 +63,9 @@ func parseForwardedEntry(s string) (netip.Addr, bool) {
 	return netip.Addr{}, false
 }
 
-// ParsePrefixes reads a comma-separated list of prefixes ("10.0.0.0/8, fd00::/8") and single addresses; empty for
-// none. Bits behind the prefix are an error, and so are zones and IPv4 in IPv6 form: such a prefix would not match
-// what its writer thinks.
+// ParsePrefixes parses a comma-separated list of prefixes and single addresses, such as
+// "10.0.0.0/8, fd00::/8". The list may be empty. It rejects host bits, zones and IPv4-mapped
+// addresses, because such a prefix would not match what its author intended.
 func ParsePrefixes(list string) ([]netip.Prefix, error) {
 	var prefixes []netip.Prefix
 	if strings.TrimSpace(list) == "" {

@@ -56,7 +56,8 @@ func TestClient(t *testing.T) {
 	}
 }
 
-// Nothing that a client writes changes what the proxies in front of us wrote behind it.
+// Entries that a client sends come before those that the proxies append, and must not affect the
+// result.
 func TestClientIgnoresForgedEntries(t *testing.T) {
 	trusted, err := ParsePrefixes("10.0.0.0/8")
 	if err != nil {

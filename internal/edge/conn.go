@@ -21,7 +21,8 @@ const (
 
 // A listenerState holds the state that a listener's connections share.
 type listenerState struct {
-	buffers   sync.Pool // of *[readBufferBytes]byte
+	buffers sync.Pool // of *[readBufferBytes]byte
+	// lingering is a semaphore for the connections that linger in Close.
 	lingering chan struct{}
 }
 
@@ -63,8 +64,8 @@ type Conn struct {
 	shared  *listenerState
 	scanner scanner
 
-	// held[given:judged] is ready for Read, and held[judged:] has not been validated yet. held uses
-	// the memory of box, which is from the pool, until it outgrows it.
+	// held[consumed:validated] is ready for Read, and held[validated:] has not been validated yet.
+	// held uses the pooled buffer until it outgrows it.
 	held                []byte
 	consumed, validated int
 	buffer              *[readBufferBytes]byte
@@ -99,6 +100,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 			}
 			continue
 		}
+		// Fast path: nothing is held, so read directly into p and hold only the unvalidated rest.
 		n, err := c.Conn.Read(p)
 		if n == 0 {
 			return 0, err

@@ -21,8 +21,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// testServer is a real server behind a Listener. Its handler answers refusals, and everything else with the request's
-// message as JSON; it remembers what reached it.
+// testServer is a real HTTP server behind a Listener. Its handler responds to a refusal with its
+// code, and echoes any other request as JSON. It records the requests that it receives.
 type testServer struct {
 	network testnet.Network
 	addr    string
@@ -30,7 +30,7 @@ type testServer struct {
 
 	mu       sync.Mutex
 	received []message // guarded by mu
-	bodyErrs []error   // guarded by mu; of reading bodies
+	bodyErrs []error   // guarded by mu
 }
 
 func (f *testServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -60,14 +60,14 @@ func (f *testServer) recorded() (received []message, bodyErrs []error) {
 	return f.received, f.bodyErrs
 }
 
-// newTestServer returns a front that does not serve yet, so that a test can change its server.
+// newTestServer returns a server that has not started, so that a test can configure it.
 func newTestServer() *testServer {
 	f := &testServer{}
 	f.server.Handler, f.server.DisableGeneralOptionsHandler = f, true
 	return f
 }
 
-// start serves, until the test ends, on a listener in memory that wrap has wrapped.
+// start serves on an in-memory listener, wrapped with wrap, until the test ends.
 func (f *testServer) start(t *testing.T, wrap func(net.Listener) net.Listener) *testServer {
 	inner := f.network.Listen()
 	f.addr = inner.Addr().String()
@@ -76,7 +76,7 @@ func (f *testServer) start(t *testing.T, wrap func(net.Listener) net.Listener) *
 	return f
 }
 
-// dial connects to the front and sends data.
+// dial connects to the server and sends data.
 func (f *testServer) dial(t testing.TB, data string) net.Conn {
 	conn, err := f.network.Dial(t.Context(), "tcp", f.addr)
 	if err != nil {
@@ -99,7 +99,8 @@ func readAll(t testing.TB, conn net.Conn) string {
 	return string(response)
 }
 
-// readResponses returns the status codes of the responses on a connection, and the last one's body.
+// readResponses reads until the connection closes. It returns the status codes, and the last
+// response and its body.
 func readResponses(t testing.TB, conn net.Conn) (codes []int, last *http.Response, body string) {
 	t.Helper()
 	responses := readAll(t, conn)
@@ -128,8 +129,8 @@ const (
 	lastRequest  = "GET /after HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"
 )
 
-// Each request of the corpus, between two innocent ones: the one before is answered, a bad one is refused
-// and ends the connection, and then nothing reaches the handler any more.
+// Each corpus request is pipelined between two valid ones. The first is always served. An invalid
+// request is rejected and closes the connection, so the last request never reaches the handler.
 func TestCorpusThroughServer(t *testing.T) {
 	status := map[string]int{}
 	for _, r := range refusals {
@@ -174,7 +175,8 @@ func TestCorpusThroughServer(t *testing.T) {
 	}
 }
 
-// Heads larger than what net/http reads at a time come through, up to the limit; over it the answer is ours.
+// A head that is larger than net/http's read buffer is passed on. Above the limit, the scanner
+// rejects it before net/http does.
 func TestLargeHeadsPassUpToTheLimit(t *testing.T) {
 	f := newTestServer().start(t, Listener)
 	head := func(n int) string {
@@ -209,7 +211,7 @@ func TestRejectedConnectionLingers(t *testing.T) {
 	})
 }
 
-// pieceConn is a net.Conn's reading side that gives the pieces it is told to.
+// pieceConn is a net.Conn whose Read returns rest in pieces. cut chooses the length of each piece.
 type pieceConn struct {
 	net.Conn
 	rest string
@@ -227,8 +229,9 @@ func (c *pieceConn) Read(p []byte) (int, error) {
 
 func newScannedConn(conn net.Conn) *Conn { return &Conn{Conn: conn, shared: newListenerState()} }
 
-// What is accepted comes through unchanged, in whatever pieces it arrives and is read; what is refused becomes what
-// was passed and the substitute.
+// Accepted bytes are passed on unchanged, regardless of the sizes in which they arrive and are
+// read. After a rejection, the reader gets the bytes that were already passed on, followed by the
+// substitute.
 func TestReadPassesBytesUnchanged(t *testing.T) {
 	all := loadCorpus(t)
 	rapid.Check(t, func(t *rapid.T) {
@@ -263,7 +266,7 @@ func TestReadPassesBytesUnchanged(t *testing.T) {
 	})
 }
 
-// Generated good requests, in random pieces, reach the handler as they are.
+// Generated valid requests are sent in random pieces, and must reach the handler unchanged.
 func TestGoodRequestsReachTheHandler(t *testing.T) {
 	f := newTestServer().start(t, Listener)
 	outer := t
@@ -280,7 +283,7 @@ func TestGoodRequestsReachTheHandler(t *testing.T) {
 			for i, rest := 0, stream; rest != ""; i++ {
 				n := min(sizes[i%len(sizes)], len(rest))
 				if _, err := io.WriteString(conn, rest[:n]); err != nil {
-					return // the test fails by what it reads
+					return // the reader reports the failure
 				}
 				rest = rest[n:]
 			}
@@ -303,7 +306,7 @@ func TestGoodRequestsReachTheHandler(t *testing.T) {
 	})
 }
 
-// goodRequest draws a request and what its handler must see.
+// goodRequest generates a valid request, and the message that the handler must see.
 func goodRequest(t *rapid.T) (string, message) {
 	m := message{
 		Method: rapid.SampledFrom([]string{"GET", "POST", "PUT", "DELETE", "PATCH", "A", "LONG_METHOD-X"}).Draw(t, "method"),
@@ -334,8 +337,8 @@ func goodRequest(t *rapid.T) (string, message) {
 	return b.String(), m
 }
 
-// A pipelined head that comes in pieces while the request before it is still with its handler neither disturbs that
-// one, nor is it lost.
+// A pipelined head arrives in pieces while the previous request's handler is running. It must not
+// cancel that request, and must not be lost.
 func TestPipelinedHeadArrivesWhileHandlerRuns(t *testing.T) {
 	entered, release := make(chan struct{}), make(chan struct{})
 	var ctxErr error
@@ -368,8 +371,8 @@ func TestPipelinedHeadArrivesWhileHandlerRuns(t *testing.T) {
 	}
 }
 
-// Slow senders are still the server's to end: heads by ReadHeaderTimeout, also the second of a connection, bodies by
-// ReadTimeout, connections by IdleTimeout.
+// The server's timeouts work through the scanner: ReadHeaderTimeout for each head on a connection,
+// ReadTimeout for bodies, and IdleTimeout between requests.
 func TestServerTimeoutsStillApply(t *testing.T) {
 	strict := func(s *http.Server) {
 		s.ReadHeaderTimeout, s.ReadTimeout, s.IdleTimeout = 50*time.Millisecond, 100*time.Millisecond, time.Hour
@@ -405,7 +408,7 @@ func TestServerTimeoutsStillApply(t *testing.T) {
 const upgradeHead = "GET /ws HTTP/1.1\r\nHost: a\r\n" +
 	"Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: eA==\r\n\r\n"
 
-// startEchoUpgrader returns a front whose handler switches to a protocol that echoes.
+// startEchoUpgrader starts a server whose handler switches to an echo protocol.
 func startEchoUpgrader(t *testing.T) *testServer {
 	f := newTestServer()
 	f.server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -432,7 +435,8 @@ func TestUpgradedConnectionsAreOpaque(t *testing.T) {
 	}
 }
 
-// Bytes sent before the answer are HTTP to us and frames to the service: the connection ends before either reads them.
+// The gateway would parse data sent before the 101 response as HTTP, and the service as frames. The
+// connection must close before either does.
 func TestEarlyDataAbortsUpgrade(t *testing.T) {
 	for _, early := range []string{"GET /smuggled HTTP/1.1\r\nHost: a\r\n\r\n", "\x81\x85", "G", "GET /par"} {
 		if response := readAll(t, startEchoUpgrader(t).dial(t, upgradeHead+early)); response != "" {
@@ -458,7 +462,6 @@ func TestOpaqueNeedsAWholeRequest(t *testing.T) {
 	}
 }
 
-// A server's shutdown sees the connections as its own: idle ones end at once.
 func TestShutdownClosesIdleConnectionsImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newTestServer().start(t, Listener)
@@ -493,7 +496,7 @@ func TestRefusedOfUnscannedRequests(t *testing.T) {
 	}
 }
 
-// repeatConn gives the same bytes at each Read.
+// repeatConn returns the same bytes from every Read.
 type repeatConn struct {
 	net.Conn
 	bytes []byte

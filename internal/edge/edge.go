@@ -75,33 +75,34 @@ package edge
 
 import "net/http"
 
-// Allow is the Allow header of a 405: every method but CONNECT and TRACE.
+// Allow is the Allow header for a 405 response. It omits CONNECT and TRACE.
 const Allow = "GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS"
 
 const (
-	maxHeadBytes      = 64 << 10 // of a head, from its target on
+	maxHeadBytes      = 64 << 10 // counted from the start of the target
 	maxFields         = 100      // as in HAProxy
-	maxTrailerBytes   = 2 << 10  // a last chunk with its trailers; net/http needs them within 4 KiB
-	maxChunkLineBytes = 256      // bytes of a chunk's size, its extension and CRLF
+	maxTrailerBytes   = 2 << 10  // the last chunk and the trailers; net/http needs them within 4 KiB
+	maxChunkLineBytes = 256      // a chunk's size, extension and CRLF
 	maxChunkDigits    = 8
 	maxChunkBytes     = 1<<31 - 1
 	maxMethodBytes    = 32
 	maxLengthDigits   = 19
 )
 
-// A Refusal says why a request was not accepted. It is an error. Values are shared and not to be changed.
+// A Refusal is an error that describes why a request was rejected. Values are shared and must not
+// be modified.
 type Refusal struct {
-	Status int    // 400, but for 405, 417, 431 and 505
-	Code   string // stable: "obs-fold"
-	Detail string // a sentence for people
+	Status int    // 400, 405, 417, 431 or 505
+	Code   string // a stable identifier, such as "obs-fold"
+	Detail string // a human-readable explanation
 }
 
-// Error is the refusal's detail.
+// Error returns r.Detail.
 func (r *Refusal) Error() string { return r.Detail }
 
 func badRequest(code, detail string) *Refusal { return &Refusal{http.StatusBadRequest, code, detail} }
 
-// What the scanner refuses.
+// The reasons for which the scanner rejects a request.
 var (
 	badMethod        = badRequest("bad-method", "the method must be 1 to 32 uppercase letters, underscores or hyphens")
 	methodNotAllowed = &Refusal{405, "method-not-allowed", "CONNECT and TRACE are not supported"}
@@ -140,7 +141,8 @@ var (
 	reservedField     = badRequest("reserved-field", "the Edge-Refused header is reserved for the gateway")
 )
 
-// refusals are those that can stand in a substitute head.
+// refusals lists the reasons that can appear in a substitute head. Refused identifies them by their
+// Detail.
 var refusals = [...]*Refusal{
 	badMethod, methodNotAllowed, badRequestLine, badTarget, nonASCIITarget, badVersion, unknownVersion, headTooLarge, tooManyFields,
 	bareLF, bareCR, obsFold, badFieldName, spaceBeforeColon, badFieldValue, missingHost, duplicateHost, badHost,

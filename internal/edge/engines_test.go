@@ -22,11 +22,12 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// engines are proxies whose reading of requests ours must not differ from. Each is started on the socket SELF in
-// front of the service on the socket SERVICE.
+// engines are the proxies that must parse requests the same way as the scanner. In their
+// configuration, SELF is replaced with the socket to listen on, and SERVICE with the upstream's
+// socket.
 var engines = []struct {
 	name, config string
-	args         []string // behind them comes the configuration's file
+	args         []string // followed by the configuration file
 }{
 	{"nginx", `
 daemon off;
@@ -105,7 +106,7 @@ func startEngine(t *testing.T, name, config string, args []string, service strin
 	return self
 }
 
-// startEchoService starts a service on a socket that answers each request with what it saw.
+// startEchoService starts a service that echoes each request as JSON, and returns its socket.
 func startEchoService(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "edge") // t.TempDir is too long for a socket
@@ -134,8 +135,8 @@ func startEchoService(t *testing.T) string {
 	return path
 }
 
-// checkThroughProxy sends stream, a request that the scanner accepts as want, with another one behind it, and says what is wrong
-// with the answers.
+// checkThroughProxy sends the request in stream, followed by lastRequest, to the proxy at socket.
+// It returns an error unless the echo service receives want and then lastRequest.
 func checkThroughProxy(socket, stream string, want message) error {
 	conn, err := net.Dial("unix", socket)
 	if err != nil {
@@ -150,7 +151,7 @@ func checkThroughProxy(socket, stream string, want message) error {
 	}
 	wants := []message{want, {"GET", "/after", "a", ""}}
 	if strings.Contains(stream, "HTTP/1.0") {
-		wants = wants[:1] // most end the connection
+		wants = wants[:1] // most HTTP/1.0 requests close the connection
 	}
 	for i, rest := 0, string(responses); i < len(wants); i++ {
 		rest = strings.TrimPrefix(rest, "HTTP/1.1 100 Continue\r\n\r\n")
@@ -174,7 +175,8 @@ func checkThroughProxy(socket, stream string, want message) error {
 	return nil
 }
 
-// normalizeMessage leaves out what an engine may write anew: the target's form, and the Host of HTTP/1.0 and of absolute-form.
+// normalizeMessage removes the parts that a proxy may rewrite: the form of the target, and the
+// Host.
 func normalizeMessage(m message) message {
 	if n := schemeLen([]byte(m.Target)); n > 0 {
 		i := strings.IndexAny(m.Target[n:]+"/", "/?")
@@ -188,7 +190,8 @@ func normalizeMessage(m message) message {
 	return m
 }
 
-// acceptedMutants returns the corpus's good requests and changed ones that the scanner and Path accept.
+// acceptedMutants returns n requests that the scanner and Path accept. They are valid corpus
+// requests and mutations of corpus requests.
 func acceptedMutants(t *testing.T, n int) map[string]message {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(1, 3))
@@ -204,14 +207,14 @@ func acceptedMutants(t *testing.T, n int) map[string]message {
 			continue
 		}
 		path, err := Path(messages[0].Method, messages[0].Target)
-		if err == nil && path != "*" { // nginx refuses OPTIONS *, for all that RFC 9110 has it
+		if err == nil && path != "*" { // nginx rejects OPTIONS *, although RFC 9110 allows it
 			accepted[stream] = messages[0]
 		}
 	}
 	return accepted
 }
 
-// What we accept, nginx and HAProxy accept, and all see the same request in it.
+// nginx and HAProxy must accept every request that the scanner accepts, and parse it the same way.
 func TestEnginesAgree(t *testing.T) {
 	for _, engine := range engines {
 		t.Run(engine.name, func(t *testing.T) {

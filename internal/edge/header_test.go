@@ -71,7 +71,8 @@ func TestStripAllowsOnlyWebSocketUpgrade(t *testing.T) {
 	}
 }
 
-// Whatever a service could take for X-User or X-Forwarded-For goes, however it is written.
+// A proxy header must be removed regardless of its case and of the punctuation in place of its
+// hyphens.
 func TestStripRemovesEverySpelling(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		name := []byte(rapid.SampledFrom(proxyHeaders).Draw(t, "name"))

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// startHTTP2Server returns a front that also accepts HTTP/2 without TLS.
+// startHTTP2Server starts a server that also accepts HTTP/2 without TLS.
 func startHTTP2Server(t *testing.T) *testServer {
 	f := newTestServer()
 	f.server.ReadHeaderTimeout = 5 * time.Second

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// IsIdentityHeader reports whether an app could take a header for a proxy's statement of who the
-// caller is. The name may be in any case. Punctuation counts as '-', because CGI and WSGI make the
-// same variable of X_User and X-User, and lighttpd of X.User, too.
+// IsIdentityHeader reports whether an app might trust a header as the caller's identity, asserted
+// by a proxy. The name may be in any case. Punctuation counts as '-', because CGI and WSGI map
+// X_User and X-User to the same variable, and lighttpd also X.User.
 func IsIdentityHeader(name string) bool {
 	name = textproto.CanonicalMIMEHeaderKey(strings.Map(punctuationToDash, name))
 	switch name {
@@ -30,8 +30,8 @@ func punctuationToDash(c rune) rune {
 	return '-'
 }
 
-// inIdentityFamily reports whether a canonical name is in one of the families of headers in which
-// authenticating proxies name the caller.
+// inIdentityFamily reports whether a canonical name belongs to a family of headers that
+// authenticating proxies use to identify the caller.
 func inIdentityFamily(name string) bool {
 	first, rest, found := strings.Cut(name, "-")
 	switch first {

@@ -4,7 +4,7 @@ package edge
 
 import "testing"
 
-// The checker catches scanners that are wrong in the ways that smuggling uses.
+// findDisagreement must detect scanners with the bugs that request smuggling exploits.
 func TestDisagreementCatchesMutants(t *testing.T) {
 	const smuggled = "GET /admin HTTP/1.1\r\nHost: a\r\n\r\n"
 	for _, c := range []struct {
@@ -33,7 +33,7 @@ func TestDisagreementCatchesMutants(t *testing.T) {
 	}
 }
 
-// The property catches a Path that forgets one of its rules.
+// findAmbiguity must detect a Path that omits one of its rules.
 func TestFindAmbiguityCatchesMutants(t *testing.T) {
 	for target, got := range map[string]string{
 		"/a%2fb": "/a/b", "/%252e": "/%2e", "/a/../b": "/a/../b", "/a/%2e%2e/b": "/a/../b", "/a//b": "/a//b",

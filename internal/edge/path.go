@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// What Path refuses.
+// The reasons for which Path rejects a request.
 var (
 	pathBadEscape      = badRequest("path-bad-escape", "the path contains a '%' that is not followed by two hexadecimal digits")
 	pathEncodedSlash   = badRequest("path-encoded-slash", "the path contains an encoded slash (%2F)")
@@ -18,17 +18,22 @@ var (
 	pathEmptySegment   = badRequest("path-empty-segment", "the path contains two consecutive slashes")
 )
 
-// Path returns the path of a request target (Request.RequestURI), decoded once: begins with '/', or is "*" (of
-// OPTIONS). Its errors are *Refusal, with a code for each thing that two programs could read as two different paths:
+// Path returns the path of a request target (Request.RequestURI), decoded once. The result starts
+// with '/', or is "*" for OPTIONS. It rejects any path that two servers could interpret
+// differently. The error is a *Refusal with one of these codes:
 //
-//   - path-encoded-slash, path-backslash: a slash to some, a part of a name to others; plain or encoded.
-//   - path-dot-segment: some remove '.' and '..', some do not, some before decoding and some after, and some stop a
-//     segment's name at ';' ("..;").
-//   - path-empty-segment: nginx merges "//", ServeMux redirects, others count an empty name: a rule for /chat/admin
-//     might not see /chat//admin; and a redirect to "//host" leaves the site. A slash at the end is fine.
-//   - path-double-encoding: what is left after decoding would decode again ("%252e", however it is encoded).
-//   - path-control: NUL and other control characters; path-not-utf8; path-bad-escape.
-//   - bad-target: neither a path nor an http or https URL with one; or "*" of another method than OPTIONS.
+//   - path-encoded-slash, path-backslash: some servers treat these as separators, and others as
+//     part of a name. A backslash is rejected whether or not it is encoded.
+//   - path-dot-segment: servers differ in whether they remove '.' and '..', and whether they do so
+//     before or after decoding. Some also end a segment's name at ';', as in "..;".
+//   - path-empty-segment: nginx merges "//", ServeMux redirects, and others see an empty name. A
+//     rule for /chat/admin might miss /chat//admin, and a redirect to "//host" leaves the site. A
+//     trailing slash is allowed.
+//   - path-double-encoding: the decoded path still contains an escape, as with "%252e".
+//   - path-control: NUL or another control character.
+//   - path-not-utf8, path-bad-escape: invalid UTF-8 or an invalid escape.
+//   - bad-target: the target is neither a path nor an http or https URL, or it is "*" for a method
+//     other than OPTIONS.
 func Path(method, target string) (string, error) {
 	if target == "*" && method == "OPTIONS" {
 		return "*", nil
@@ -46,7 +51,7 @@ func Path(method, target string) (string, error) {
 	return path, nil
 }
 
-// extractPath cuts the path out of a request target.
+// extractPath returns the path of a request target, still encoded.
 func extractPath(target string) (string, *Refusal) {
 	raw, _, _ := strings.Cut(target, "?")
 	if raw != "" && raw[0] != '/' {
@@ -63,7 +68,7 @@ func extractPath(target string) (string, *Refusal) {
 	return raw, nil
 }
 
-// decodePath decodes a path once, and judges its bytes.
+// decodePath percent-decodes a path once, and rejects forbidden bytes.
 func decodePath(raw string) (string, *Refusal) {
 	path := raw
 	if strings.IndexByte(raw, '%') >= 0 {
@@ -110,7 +115,7 @@ func decodePath(raw string) (string, *Refusal) {
 	return path, nil
 }
 
-// checkSegments judges the segments of a decoded path.
+// checkSegments rejects empty segments and dot segments in a decoded path.
 func checkSegments(path string) *Refusal {
 	for rest := path[1:]; ; {
 		segment, after, more := strings.Cut(rest, "/")

@@ -87,7 +87,7 @@ func TestPath(t *testing.T) {
 	}
 }
 
-// findAmbiguity says what is wrong with an accepted path.
+// findAmbiguity describes why got is not the only interpretation of target, or returns "" if it is.
 func findAmbiguity(target, got string) string {
 	u, err := url.ParseRequestURI(target)
 	if err != nil {

@@ -5,11 +5,14 @@ import (
 	"strings"
 )
 
-// RawPath judges the path of a request target that goes on as it came, with "%2F", "//" and "%25" in it, to a server whose way of reading
-// it nobody here knows. It returns the path as the most zealous server reads it: decoded until nothing is left to decode, with each
-// backslash a slash, and one slash where several are. By that path a rule for /admin holds for "/%61dmin" and "//admin", too.
+// RawPath validates the path of a request target that is forwarded unchanged to a server whose
+// decoding rules are unknown. Unlike [Path], it allows "%2F", "//" and "%25". It returns the most
+// aggressive interpretation of the path: decoded until no escape is left, with backslashes
+// converted to slashes and repeated slashes merged. A rule for /admin that is matched against the
+// result therefore also covers "/%61dmin" and "//admin".
 //
-// It refuses what climbs out of a folder in any reading ("%252e%252e%5c"), control characters, and a plain backslash, which no URL has.
+// It rejects paths that contain a dot segment under any interpretation (such as "%252e%252e%5c"),
+// control characters, and unencoded backslashes, which are not valid in a URL.
 func RawPath(target string) (normalized string, err error) {
 	raw, refused := extractPath(target)
 	if refused != nil {
@@ -32,7 +35,8 @@ func RawPath(target string) (normalized string, err error) {
 	return normalized, nil
 }
 
-// decodeAll decodes until no escape is left, in one pass: a decoded byte may end an escape that earlier ones began.
+// decodeAll percent-decodes path repeatedly until no escape is left. It needs only one pass,
+// because it checks after each byte whether the output now ends with an escape.
 func decodeAll(path string) string {
 	out := make([]byte, 0, len(path))
 	for i := 0; i < len(path); i++ {
@@ -44,7 +48,7 @@ func decodeAll(path string) string {
 	return string(out)
 }
 
-// mergeSlashes makes one slash of each run of slashes and backslashes.
+// mergeSlashes replaces each run of slashes and backslashes with one slash.
 func mergeSlashes(path string) string {
 	var b strings.Builder
 	b.Grow(len(path))
@@ -60,8 +64,9 @@ func mergeSlashes(path string) string {
 	return b.String()
 }
 
-// Quote encodes what may stand in no URL's path (RFC 3986, section 3.3), and leaves the rest as it is. net/url forgets how a path with
-// such a byte was encoded.
+// Quote percent-encodes the characters that are not allowed in a URL path (RFC 3986, section 3.3),
+// and leaves the rest unchanged. If a path contains such a character, net/url discards its original
+// encoding.
 func Quote(path string) string {
 	const disallowed = "\"<>^`{|}"
 	if !strings.ContainsAny(path, disallowed) {

@@ -50,8 +50,9 @@ func TestRawPath(t *testing.T) {
 	}
 }
 
-// escapesDirectory says whether some server, which decodes a path up to four times and then cleans it, leaves the folder /a/ of an accepted path, or
-// reads another first segment than RawPath says.
+// escapesDirectory simulates servers that decode target up to four times and then clean it. It
+// reports whether one of them leaves the directory /a/, or sees a different first segment than the
+// one in normalized, which is RawPath's result.
 func escapesDirectory(target, normalized string) bool {
 	firstSegment := func(p string) string {
 		name, _, _ := strings.Cut(strings.TrimPrefix(path.Clean("/"+strings.ReplaceAll(p, "\\", "/")), "/"), "/")
@@ -85,7 +86,7 @@ func TestRawPathPreventsTraversal(t *testing.T) {
 	}
 }
 
-// What Quote returns is what net/url keeps.
+// net/url must preserve the encoding of Quote's result.
 func TestQuote(t *testing.T) {
 	for from, want := range map[string]string{"/a%2Fb": "/a%2Fb", `/a%2Fb|"{c}`: "/a%2Fb%7C%22%7Bc%7D", "/": "/"} {
 		if got := Quote(from); got != want {

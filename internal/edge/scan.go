@@ -2,23 +2,23 @@ package edge
 
 import "bytes"
 
-// state is where a connection's scanner stands.
+// state is the scanner's position within a request.
 type state uint8
 
 const (
 	atStart     state = iota // before a request's first byte
 	atPreface                // at the start of a plain connection, which may be HTTP/2
 	inHTTP2                  // after the HTTP/2 preface; all bytes are passed on
-	inMethod                 // in its method: what is valid of it is handed on at once
-	inHead                   // behind "METHOD ": nothing is handed on before the head's end
-	inBody                   // in a body of Content-Length
+	inMethod                 // in the method; valid bytes are passed on immediately
+	inHead                   // after "METHOD "; bytes are held until the head is complete
+	inBody                   // in a body with a Content-Length
 	atChunkSize              // at a chunk's size line
 	inChunk                  // in a chunk's data
-	atChunkEnd               // at the CRLF behind a chunk's data
-	inTrailer                // behind the last chunk's size line, which is held back with the trailers
+	atChunkEnd               // at the CRLF after a chunk's data
+	inTrailer                // after the last chunk's size line, which is held together with the trailers
 )
 
-// fieldSet has a bit for each header field that may occur once.
+// fieldSet has a bit for each header field that may occur only once.
 type fieldSet uint32
 
 const (
@@ -36,36 +36,39 @@ const (
 	hasSocketKey
 )
 
-// span is a part of the unjudged bytes; the zero value is none.
+// span is a range of the held bytes. The zero value means absent.
 type span struct{ from, to int }
 
-// A scanner judges one connection's stream of requests. It is pure: bytes in, how many of them may be handed on out.
+// A scanner validates the stream of requests on one connection. It does no I/O. It takes bytes and
+// returns how many of them may be passed on to net/http.
 //
-// The method is handed on as it comes, so that net/http sees that a request has begun and starts the time limit of its
-// head; every valid beginning of a method can still become a substitute head.
+// The method is passed on as it arrives, so that net/http sees the start of a request and starts
+// its header timeout. This is safe because any valid prefix of a method can still be completed to a
+// substitute head.
 type scanner struct {
 	state   state
-	refused *Refusal // once set, nothing more is judged
+	refused *Refusal // once set, scanning stops
 
 	method    [maxMethodBytes]byte
 	methodLen int
 
-	// Offsets into the bytes not handed on yet; they hold from one call to the next.
-	lineStart int // where the line being looked at begins
-	searched  int // up to here there is no LF behind line
+	// Offsets into the held bytes. They stay valid between calls.
+	lineStart int // start of the current line
+	searched  int // there is no LF between lineStart and this offset
 
 	http11     bool
 	websocket  bool
 	has        fieldSet
 	fieldCount int
-	authority  span  // of an absolute-form target, without a default port
-	https      bool  // of an absolute-form target: its default port
+	authority  span  // host and port of an absolute-form target
+	https      bool  // the absolute-form target uses https
 	host       span  // the Host field's value
-	remaining  int64 // of inBody and inChunk: bytes still to come; in a head: its Content-Length
+	remaining  int64 // bytes left in the body or chunk; in a head, its Content-Length
 }
 
-// scan judges b, which begins with the first byte not handed on yet, and returns how many bytes may be handed on now.
-// If fewer than len(b), either refused is set, or the rest needs more bytes behind it: the next call repeats it.
+// scan validates b, which starts at the first byte that has not been passed on, and returns how
+// many bytes may be passed on now. If that is less than len(b), either s.refused is set or the rest
+// is incomplete. The next call must then start with the same rest, followed by more data.
 func (s *scanner) scan(b []byte) int {
 	n := 0
 	for n < len(b) && s.refused == nil {
@@ -78,7 +81,8 @@ func (s *scanner) scan(b []byte) int {
 	return n
 }
 
-// step judges one part of b: 0 means that it needs more bytes, or that refused is set.
+// step validates the next element of b and returns its length. It returns 0 if it needs more bytes
+// or has set s.refused.
 func (s *scanner) step(b []byte) int {
 	switch s.state {
 	case atStart:
@@ -106,13 +110,13 @@ func (s *scanner) step(b []byte) int {
 	panic("edge: unknown state")
 }
 
-// refuse ends the scanning at the first byte not handed on.
+// refuse records the reason for a rejection and returns 0, so that no more bytes are passed on.
 func (s *scanner) refuse(r *Refusal) int {
 	s.refused = r
 	return 0
 }
 
-// passData hands on what belongs to the body or chunk.
+// passData passes on the data of a body or chunk, and switches to the state next at its end.
 func (s *scanner) passData(b []byte, next state) int {
 	n := int(min(int64(len(b)), s.remaining))
 	s.remaining -= int64(n)
@@ -143,7 +147,8 @@ func (s *scanner) scanMethod(b []byte) int {
 
 func (s *scanner) methodIs(method string) bool { return string(s.method[:s.methodLen]) == method }
 
-// nextLine returns the next whole line of b, without its CRLF, and the offset behind it; 0 where b has no whole line.
+// nextLine returns the next line of b without its CRLF, and the offset after it. The offset is 0 if
+// the line is incomplete.
 func (s *scanner) nextLine(b []byte) (line []byte, end int, refused *Refusal) {
 	i := bytes.IndexByte(b[s.searched:], '\n')
 	if i < 0 {
@@ -158,7 +163,7 @@ func (s *scanner) nextLine(b []byte) (line []byte, end int, refused *Refusal) {
 	return b[s.lineStart : i-1], i + 1, nil
 }
 
-// scanHead judges b from the target to the empty line.
+// scanHead validates the head, from the target to the empty line.
 func (s *scanner) scanHead(b []byte) int {
 	for {
 		line, end, refused := s.nextLine(b)
@@ -189,11 +194,12 @@ func (s *scanner) scanHead(b []byte) int {
 	}
 }
 
-// checkRequestLine judges the target and the version.
+// checkRequestLine validates the rest of the request line after the method: the target and the
+// version.
 func (s *scanner) checkRequestLine(line []byte) *Refusal {
 	space := bytes.IndexByte(line, ' ')
 	if space <= 0 {
-		return badRequestLine // among them HTTP/0.9, which has no version
+		return badRequestLine // includes HTTP/0.9, which has no version
 	}
 	target, version := line[:space], line[space+1:]
 	if refused := s.checkTarget(target); refused != nil {
@@ -215,7 +221,8 @@ func (s *scanner) checkRequestLine(line []byte) *Refusal {
 	return badVersion
 }
 
-// checkTarget judges a request target: origin-form, absolute-form of http and https, and for OPTIONS the asterisk.
+// checkTarget validates a request target. It accepts the origin form, the absolute form with http
+// or https, and "*" for OPTIONS.
 func (s *scanner) checkTarget(target []byte) *Refusal {
 	for _, c := range target {
 		if c == '\t' {
@@ -245,7 +252,7 @@ func (s *scanner) checkTarget(target []byte) *Refusal {
 			authority = authority[:i]
 		}
 		if !isHost(authority) || bytes.HasPrefix(target[from+len(authority):], []byte("?")) {
-			return badTarget // HAProxy takes a query without a path for a part of the authority
+			return badTarget // HAProxy treats a query without a path as part of the authority
 		}
 		s.authority = span{from, from + len(authority)}
 		s.https = from == len("https://")
@@ -283,7 +290,7 @@ func splitField(line []byte) (name, value []byte, refused *Refusal) {
 	return line[:i], trim(value), nil
 }
 
-// checkField judges a header line of b.
+// checkField validates one header line. b is the entire head, which contains line.
 func (s *scanner) checkField(b, line []byte) *Refusal {
 	name, value, refused := splitField(line)
 	if refused != nil {
@@ -293,6 +300,7 @@ func (s *scanner) checkField(b, line []byte) *Refusal {
 	if s.fieldCount > maxFields {
 		return tooManyFields
 	}
+	// Switching on the length first avoids most name comparisons.
 	switch len(name) {
 	case len("host"):
 		if equalsLower(name, "host") {
@@ -317,7 +325,8 @@ func (s *scanner) checkField(b, line []byte) *Refusal {
 	return s.checkOtherField(name, value)
 }
 
-// checkSingleField notes a field that may occur once, and whose value is ok.
+// checkSingleField records a field that may occur only once. It returns ifDuplicate if the field
+// has already occurred, and ifInvalid if valid is false.
 func (s *scanner) checkSingleField(field fieldSet, ifDuplicate *Refusal, valid bool, ifInvalid *Refusal) *Refusal {
 	if s.has&field != 0 {
 		return ifDuplicate
@@ -329,7 +338,7 @@ func (s *scanner) checkSingleField(field fieldSet, ifDuplicate *Refusal, valid b
 	return nil
 }
 
-// checkOtherField judges the fields that do not frame the request but are refused when ambiguous.
+// checkOtherField validates the fields that do not affect framing but must still be unambiguous.
 func (s *scanner) checkOtherField(name, value []byte) *Refusal {
 	switch len(name) {
 	case len("expect"):
@@ -341,7 +350,8 @@ func (s *scanner) checkOtherField(name, value []byte) *Refusal {
 		case equalsLower(name, "trailer"):
 			return checkTrailerHeader(value)
 		case equalsLower(name, "upgrade"):
-			for protocol := range bytes.SplitSeq(value, []byte(",")) { // as HAProxy reads it, which then wants a key
+			// HAProxy requires a key if any list entry is websocket.
+			for protocol := range bytes.SplitSeq(value, []byte(",")) {
 				s.websocket = s.websocket || equalsLower(trim(protocol), "websocket")
 			}
 		}
@@ -380,7 +390,8 @@ func (s *scanner) checkOtherField(name, value []byte) *Refusal {
 	return nil
 }
 
-// finishHead judges the head as a whole and finds out what follows it.
+// finishHead checks the head's fields against each other, and selects the next state from the
+// body's framing.
 func (s *scanner) finishHead(b []byte) *Refusal {
 	chunked, sized := s.has&hasEncoding != 0, s.has&hasLength != 0
 	switch {
@@ -406,7 +417,8 @@ func (s *scanner) finishHead(b []byte) *Refusal {
 	return nil
 }
 
-// sameHost tells whether the target's authority and the Host are the same, but for case and the scheme's default port.
+// sameHost reports whether the target's authority matches the Host header, ignoring case and the
+// scheme's default port.
 func (s *scanner) sameHost(b []byte) bool {
 	port := ":80"
 	if s.https {
@@ -417,7 +429,7 @@ func (s *scanner) sameHost(b []byte) bool {
 	return bytes.EqualFold(authority, host)
 }
 
-// scanChunkSize judges a chunk's size line, and with the last chunk everything up to the body's end.
+// scanChunkSize validates a chunk's size line. For the last chunk, it continues with the trailers.
 func (s *scanner) scanChunkSize(b []byte) int {
 	line, end, refused := s.nextLine(b)
 	if refused != nil {
@@ -441,6 +453,7 @@ func (s *scanner) scanChunkSize(b []byte) int {
 	return s.scanTrailer(b)
 }
 
+// scanChunkEnd validates the CRLF after a chunk's data.
 func (s *scanner) scanChunkEnd(b []byte) int {
 	switch {
 	case b[0] != '\r', len(b) > 1 && b[1] != '\n':
@@ -452,7 +465,7 @@ func (s *scanner) scanChunkEnd(b []byte) int {
 	return 2
 }
 
-// scanTrailer judges b from the last chunk's size line to the empty line.
+// scanTrailer validates b from the last chunk's size line to the empty line.
 func (s *scanner) scanTrailer(b []byte) int {
 	for {
 		line, end, refused := s.nextLine(b)
@@ -480,8 +493,9 @@ func (s *scanner) scanTrailer(b []byte) int {
 	}
 }
 
-// substitute appends to b what net/http gets in place of the refused bytes: in a head, the rest of one that says why;
-// in a chunked body, bytes that are neither a chunk nor the CRLF behind one.
+// substitute appends to b the bytes that net/http reads in place of the rejected ones. In a head,
+// they complete a valid head that contains the reason. In a chunked body, they are invalid both as
+// a chunk and as the CRLF after one, so reading the body fails.
 func (s *scanner) substitute(b []byte) []byte {
 	switch s.state {
 	case inMethod:
@@ -493,7 +507,8 @@ func (s *scanner) substitute(b []byte) []byte {
 	default:
 		return append(b, "\x00\r\n\r\n"...)
 	}
-	// Host: a name that the shell's guard against rebinding (serve) lets through to the handler.
+	// The DNS rebinding check in package serve accepts the host localhost, so the request reaches
+	// the handler.
 	b = append(b, "/ HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"+refusedField+": "...)
 	b = append(b, s.refused.Detail...)
 	return append(b, "\r\n\r\n"...)

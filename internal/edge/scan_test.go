@@ -19,7 +19,8 @@ import (
 
 // corpusEntry is one entry of testdata/requests.txt.
 type corpusEntry struct {
-	code   string // "ok" or a refusal's
+	code string // "ok" or a refusal code
+	// inBody means that the defect is in the body, not in the head.
 	inBody bool
 	bytes  string
 }
@@ -46,13 +47,14 @@ func loadCorpus(t testing.TB) []corpusEntry {
 	return all
 }
 
-// message is a request as a parser saw it.
+// message is a request as parsed by the scanner or by a server.
 type message struct {
 	Method, Target, Host, Body string
 }
 
-// scanAll feeds stream to a scanner in pieces and returns the whole requests it saw, how many bytes it passed and the
-// code of its refusal, if any. cut(n) says how many of at most n bytes come next.
+// scanAll feeds stream to a scanner in pieces. It returns the complete requests, the number of
+// bytes passed on, and the refusal code, if any. cut(n) returns the length of the next piece when n
+// bytes remain.
 func scanAll(stream string, cut func(n int) int) (messages []message, passed int, code string) {
 	s, all := scanner{}, []byte(stream)
 	var m message
@@ -117,7 +119,8 @@ func TestScannerClassifiesTheCorpus(t *testing.T) {
 }
 
 func TestEachRefusalHasUniqueDetailAndExample(t *testing.T) {
-	seen := map[string]bool{"head-too-large": true, "too-many-fields": true, "trailer-too-large": true} // TestScannerSizeLimits
+	// Covered by TestScannerSizeLimits.
+	seen := map[string]bool{"head-too-large": true, "too-many-fields": true, "trailer-too-large": true}
 	for _, r := range loadCorpus(t) {
 		seen[r.code] = true
 	}
@@ -135,7 +138,7 @@ func TestEachRefusalHasUniqueDetailAndExample(t *testing.T) {
 
 func TestScannerSizeLimits(t *testing.T) {
 	const start, end = "GET ", "/ HTTP/1.1\r\nHost: a\r\n\r\n"
-	pad := func(n int) string { // a head of n bytes from its target on
+	pad := func(n int) string { // a head with n bytes from the start of its target
 		return start + "/" + strings.Repeat("x", n-len(end)) + end[1:]
 	}
 	fields := func(n int) string {
@@ -167,7 +170,7 @@ func TestScannerSizeLimits(t *testing.T) {
 	}
 }
 
-// The scanner looks at each byte a bounded number of times, however slowly they come.
+// The scanner examines each byte a bounded number of times, even if the bytes arrive one by one.
 func TestScanningIsLinear(t *testing.T) {
 	s := scanner{}
 	stream := []byte("GET /" + strings.Repeat("x", 60_000))
@@ -182,7 +185,8 @@ func TestScanningIsLinear(t *testing.T) {
 	}
 }
 
-// findDisagreement compares what the scanner saw in what it passed with what net/http sees in the same bytes.
+// findDisagreement parses the passed bytes with net/http, and describes the first difference from
+// the scanner's messages. It returns "" if there is none.
 func findDisagreement(passed string, messages []message) string {
 	in := bufio.NewReader(strings.NewReader(passed))
 	for i, want := range messages {
@@ -191,7 +195,8 @@ func findDisagreement(passed string, messages []message) string {
 			return fmt.Sprintf("request %d: net/http: %v", i, err)
 		}
 		body, err := io.ReadAll(req.Body)
-		if err != nil && !strings.Contains(err.Error(), "non-data") { // of many tiny chunks net/http has enough
+		// net/http gives up on too many tiny chunks.
+		if err != nil && !strings.Contains(err.Error(), "non-data") {
 			return fmt.Sprintf("request %d: net/http: body: %v", i, err)
 		} else if err != nil {
 			return ""
@@ -204,7 +209,7 @@ func findDisagreement(passed string, messages []message) string {
 	return ""
 }
 
-// hasNoCompleteRequest tells whether net/http finds no whole request in rest.
+// hasNoCompleteRequest reports whether net/http fails to read a complete request from rest.
 func hasNoCompleteRequest(rest string) bool {
 	req, err := http.ReadRequest(bufio.NewReader(strings.NewReader(rest)))
 	if err != nil {
@@ -214,6 +219,8 @@ func hasNoCompleteRequest(rest string) bool {
 	return err != nil
 }
 
+// checkAgreement checks that the scanner's result does not depend on cut, and that net/http finds
+// the same requests in the passed bytes.
 func checkAgreement(t *testing.T, stream string, cut func(int) int) {
 	t.Helper()
 	messages, passed, code := scanAll(stream, cut)
@@ -225,7 +232,7 @@ func checkAgreement(t *testing.T, stream string, cut func(int) int) {
 	if d := findDisagreement(stream[:passed], messages); d != "" {
 		t.Fatalf("%q (%q): %s", stream, code, d)
 	}
-	// What is passed beyond the whole requests must not be one to net/http.
+	// The bytes passed after the last complete request must not form another request for net/http.
 	in := bufio.NewReader(strings.NewReader(stream[:passed]))
 	for range messages {
 		req, err := http.ReadRequest(in)
@@ -240,7 +247,7 @@ func checkAgreement(t *testing.T, stream string, cut func(int) int) {
 	}
 }
 
-// inRandomPieces returns a cut of random lengths.
+// inRandomPieces returns a cut function for scanAll that chooses random lengths.
 func inRandomPieces(seed uint64) func(int) int {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	return func(n int) int { return 1 + rng.IntN(min(n, 40)) }
@@ -257,7 +264,7 @@ func FuzzScannerAgreesWithNetHTTP(f *testing.F) {
 	})
 }
 
-// Random changes of good requests: most are still refused or accepted by a hair.
+// Small mutations of the corpus produce requests near the boundary between valid and invalid.
 func TestScannerAgreesWithNetHTTPOnMutants(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	all := loadCorpus(t)
@@ -301,7 +308,8 @@ func mutate(rng *rand.Rand, s string) string {
 	return string(b)
 }
 
-// The substitute is a request to net/http from wherever the scanner stopped, and says why.
+// Wherever the scanner stops in a head, the substitute completes a request that net/http can parse
+// and that contains the reason.
 func TestSubstituteIsARequest(t *testing.T) {
 	for _, r := range loadCorpus(t) {
 		if r.code == "ok" || r.inBody {

@@ -180,7 +180,7 @@ func parseLength(b []byte) (n int64, ok bool) {
 			return 0, false
 		}
 		n = 10*n + int64(c-'0')
-		if n < 0 { // 19 digits overflow at most once, into the sign
+		if n < 0 { // 19 digits fit in 64 bits, so an overflow shows in the sign
 			return 0, false
 		}
 	}

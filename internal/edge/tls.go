@@ -15,13 +15,14 @@ import (
 )
 
 const (
-	maxHandshakes    = 1024 // at a time; further connections wait to be accepted
+	maxHandshakes    = 1024 // concurrent handshakes; further connections wait to be accepted
 	handshakeTimeout = 5 * time.Second
 )
 
-// TLSListener returns inner with TLS. Handshakes run beside each other, before Accept returns a connection. Those that
-// chose HTTP/2 come as *tls.Conn, from which net/http recognises them; all others are scanned. An
-// http.Server without a TLSConfig of its own serves both kinds. Close ends the handshakes under way.
+// TLSListener wraps inner with TLS. Handshakes run concurrently, and finish before Accept returns
+// the connection. HTTP/2 connections are returned as *tls.Conn, which net/http needs to recognize
+// them. All others are scanned. An http.Server without its own TLSConfig serves both kinds. Close
+// aborts the running handshakes.
 func TLSListener(inner net.Listener, config *tls.Config) net.Listener {
 	l := &tlsListener{
 		Listener: inner,
@@ -39,9 +40,9 @@ type tlsListener struct {
 	net.Listener
 	config *tls.Config
 	watch  *listenerState
-	slots  chan struct{} // one for each handshake under way
+	slots  chan struct{} // a semaphore for the running handshakes
 	ready  chan acceptResult
-	ctx    context.Context // ends with Close
+	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
 }
 
@@ -64,8 +65,9 @@ func (l *tlsListener) Close() error {
 	return l.Listener.Close()
 }
 
-// acceptLoop starts a handshake for each connection, until the listener is closed. An error of Accept goes to the
-// caller of ours, who decides how long to wait; the next one comes when that has been taken.
+// acceptLoop starts a handshake for each connection until the listener is closed. It forwards
+// errors to the caller of Accept and blocks until they are received, so that the caller controls
+// the delay before a retry.
 func (l *tlsListener) acceptLoop() {
 	for {
 		select {
@@ -88,7 +90,7 @@ func (l *tlsListener) acceptLoop() {
 	}
 }
 
-// deliver waits until Accept takes a; false: the listener was closed.
+// deliver blocks until Accept receives a. It returns false if the listener is closed first.
 func (l *tlsListener) deliver(a acceptResult) bool {
 	select {
 	case l.ready <- a:
@@ -98,7 +100,8 @@ func (l *tlsListener) deliver(a acceptResult) bool {
 	}
 }
 
-// handshake makes a connection ready or closes it.
+// handshake performs the TLS handshake and delivers the connection to Accept. It closes the
+// connection on failure.
 func (l *tlsListener) handshake(conn net.Conn) {
 	ctx, cancel := context.WithTimeout(l.ctx, handshakeTimeout)
 	defer cancel()
@@ -117,7 +120,7 @@ func (l *tlsListener) handshake(conn net.Conn) {
 	}
 }
 
-// rejectPlainHTTP tells a client that speaks HTTP without TLS what is wrong.
+// rejectPlainHTTP sends a 400 response if the handshake failed because the client sent plain HTTP.
 func (l *tlsListener) rejectPlainHTTP(err error) {
 	var record tls.RecordHeaderError
 	if !errors.As(err, &record) || record.Conn == nil {
@@ -131,7 +134,7 @@ func (l *tlsListener) rejectPlainHTTP(err error) {
 	}
 }
 
-// reloadInterval is how often a handshake looks whether the certificate's files have changed, at most.
+// reloadInterval is the minimum time between checks for changed certificate files.
 const reloadInterval = time.Second
 
 // A Certificate is a TLS certificate and its key in PEM files that may be replaced while it is in use.
@@ -140,7 +143,7 @@ type Certificate struct {
 
 	current atomic.Pointer[tls.Certificate]
 
-	mu        sync.Mutex // guards what follows
+	mu        sync.Mutex // guards the following fields
 	checked   time.Time
 	fileInfos [2]os.FileInfo
 }
@@ -173,7 +176,8 @@ func (c *Certificate) Config(report func(error)) *tls.Config {
 }
 
 // reload loads the files if they have changed. It checks at most once per reloadInterval, and never
-// waits for another handshake's check. It takes the stamps first, so that it cannot miss a write.
+// waits for another handshake's check. It calls stat before reading, so that it cannot miss a
+// write.
 func (c *Certificate) reload() error {
 	if !c.mu.TryLock() {
 		return nil
@@ -199,7 +203,7 @@ func (c *Certificate) load() error {
 	return nil
 }
 
-// stat looks at both files; nil for one that cannot be looked at.
+// stat returns the FileInfo of the certificate and of the key. An entry is nil if Stat fails.
 func (c *Certificate) stat() (infos [2]os.FileInfo) {
 	for i, name := range []string{c.certFile, c.keyFile} {
 		infos[i], _ = os.Stat(name)

@@ -51,7 +51,7 @@ func newCertificatePEM(t *testing.T, serial int64) (certPEM, keyPEM []byte) {
 		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})
 }
 
-// startTLS returns a front behind a TLSListener, and the configuration of its clients.
+// startTLS starts a server behind a TLSListener, and returns it with a client configuration.
 func startTLS(t *testing.T) (*testServer, *tls.Config) {
 	certPEM, keyPEM := newCertificatePEM(t, 1)
 	certificate, err := tls.X509KeyPair(certPEM, keyPEM)
@@ -78,8 +78,8 @@ func TestHTTP1OverTLSIsScanned(t *testing.T) {
 	}
 }
 
-// A client that does not finish its handshake is cut off. It delays others only if there are as many
-// such clients as handshakes at a time.
+// A client that does not finish its handshake is disconnected. Such clients delay others only if
+// they occupy all maxHandshakes slots.
 func TestSlowHandshakesTimeOut(t *testing.T) {
 	for slow, delay := range map[int]time.Duration{1: 0, maxHandshakes: handshakeTimeout} {
 		synctest.Test(t, func(t *testing.T) {
@@ -126,7 +126,7 @@ func TestTLSListenerPassesErrorsOn(t *testing.T) {
 			t.Errorf("Accept = %v, want %v", err, want)
 		}
 	}
-	errs <- net.ErrClosed // for the goroutine
+	errs <- net.ErrClosed // unblocks acceptLoop
 	listener.Close()
 	if _, err := listener.Accept(); err != nil && !errors.Is(err, net.ErrClosed) {
 		t.Errorf("Accept of a closed listener = %v", err)
