@@ -52,7 +52,7 @@ func TestClient(t *testing.T) {
 	long := strings.Repeat("10.1.1.1, ", 100_000) + "10.2.2.2"
 	got := Client(netip.MustParseAddrPort("10.0.0.1:1"), []string{"198.51.100.1", long}, trusted)
 	if got.String() != "10.1.1.1" {
-		t.Errorf("Client of 100000 trusted hops = %v, want one of them", got)
+		t.Errorf("Client with 100000 trusted hops = %v, want 10.1.1.1", got)
 	}
 }
 
@@ -65,7 +65,7 @@ func TestClientIgnoresForgedEntries(t *testing.T) {
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		forgedEntry := rapid.SampledFrom([]string{"10.0.0.9", "8.8.8.8", "unknown", "", ",", "::1", "a, b"})
-		forged := rapid.SliceOf(forgedEntry).Draw(t, "lies")
+		forged := rapid.SliceOf(forgedEntry).Draw(t, "forged")
 		hops := rapid.SliceOfN(rapid.SampledFrom([]string{"10.0.0.1", "10.9.9.9"}), 0, maxHops-2).Draw(t, "hops")
 		genuine := append([]string{"192.0.2.7"}, hops...)
 		forwarded := append(forged, strings.Join(genuine, ", "))
@@ -91,7 +91,7 @@ func TestParsePrefixes(t *testing.T) {
 		t.Errorf("ParsePrefixes mismatch (-want +got):\n%s", diff)
 	}
 	if got, err := ParsePrefixes(" "); len(got) != 0 || err != nil {
-		t.Errorf("ParsePrefixes of nothing = %v, %v", got, err)
+		t.Errorf("ParsePrefixes of a blank list = %v, %v; want no prefixes", got, err)
 	}
 	for _, list := range []string{"x", "10.0.0.0/33", "10.0.0.1/8", "10.0.0.0/8,", "::ffff:10.0.0.0/104", "::ffff:10.0.0.1",
 		"fe80::1%eth0", "10.0.0.0/8 fd00::/8"} {

@@ -94,7 +94,7 @@ func readAll(t testing.TB, conn net.Conn) string {
 	conn.SetDeadline(time.Now().Add(testwait.Timeout))
 	response, err := io.ReadAll(conn)
 	if err != nil {
-		t.Fatalf("after %q: %v", response, err)
+		t.Fatalf("read until EOF: got %q, then %v", response, err)
 	}
 	return string(response)
 }
@@ -111,16 +111,17 @@ func readResponses(t testing.TB, conn net.Conn) (codes []int, last *http.Respons
 		}
 		response, err := http.ReadResponse(in, nil)
 		if err != nil {
-			t.Fatalf("%q: %v", responses, err)
+			t.Fatalf("parse responses %q: %v", responses, err)
 		}
 		if response.StatusCode == http.StatusContinue {
 			continue
 		}
 		text, err := io.ReadAll(response.Body)
 		if err != nil {
-			t.Fatalf("%q: %v", responses, err)
+			t.Fatalf("read a body in %q: %v", responses, err)
 		}
-		codes, last, body = append(codes, response.StatusCode), response, string(text)
+		codes = append(codes, response.StatusCode)
+		last, body = response, string(text)
 	}
 }
 
@@ -141,7 +142,7 @@ func TestCorpusThroughServer(t *testing.T) {
 		codes, last, body := readResponses(t, f.dial(t, firstRequest+r.bytes+lastRequest))
 		received, bodyErrs := f.recorded()
 		if len(received) == 0 || received[0] != (message{"POST", "/before", "a", "hi"}) {
-			t.Errorf("%q: the request before it did not reach the handler as it was: %v", r.bytes, received)
+			t.Errorf("%q: the handler received %v, want the preceding request first and unchanged", r.bytes, received)
 		}
 		want := []int{200, status[r.code]}
 		switch {
@@ -163,14 +164,14 @@ func TestCorpusThroughServer(t *testing.T) {
 			continue
 		}
 		if len(received) != 1 || !r.inBody && body != r.code+"\n" || !last.Close {
-			t.Errorf("%q: %d requests reached the handler, want 1; last answer %q, closing %v",
+			t.Errorf("%q: %d requests reached the handler, last body %q, Close = %v; want 1, the refusal code and true",
 				r.bytes, len(received), body, last.Close)
 		}
 		if r.inBody != (len(bodyErrs) == 1) {
-			t.Errorf("%q: reading the bodies failed with %v", r.bytes, bodyErrs)
+			t.Errorf("%q: body errors = %v, want one if and only if the defect is in the body", r.bytes, bodyErrs)
 		}
 		if last.StatusCode == 405 && last.Header.Get("Allow") != Allow {
-			t.Errorf("%q: Allow = %q", r.bytes, last.Header.Get("Allow"))
+			t.Errorf("%q: Allow = %q, want the constant Allow", r.bytes, last.Header.Get("Allow"))
 		}
 	}
 }
@@ -199,11 +200,11 @@ func TestRejectedConnectionLingers(t *testing.T) {
 		conn := newTestServer().start(t, Listener).dial(t, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: +100000\r\n\r\n")
 		time.Sleep(lingerTime / 2)
 		if _, err := conn.Write(make([]byte, 100_000)); err != nil {
-			t.Errorf("the rest of the request: %v", err)
+			t.Errorf("Write while the connection lingers = %v, want nil", err)
 		}
 		time.Sleep(lingerTime)
 		if _, err := conn.Write([]byte("more")); err == nil {
-			t.Error("the connection stays open")
+			t.Error("Write after lingerTime succeeded, want an error")
 		}
 		if response := readAll(t, conn); !strings.HasPrefix(response, "HTTP/1.1 400 ") {
 			t.Errorf("the response is %q, want a 400", response)
@@ -292,11 +293,11 @@ func TestGoodRequestsReachTheHandler(t *testing.T) {
 		for _, m := range want {
 			response, err := http.ReadResponse(in, nil)
 			if err != nil {
-				t.Fatalf("%q: %v", stream, err)
+				t.Fatalf("read the response to %q: %v", stream, err)
 			}
 			var got message
 			if err := json.NewDecoder(response.Body).Decode(&got); err != nil {
-				t.Fatalf("%q: %d, %v", stream, response.StatusCode, err)
+				t.Fatalf("decode the response to %q with status %d: %v", stream, response.StatusCode, err)
 			}
 			io.Copy(io.Discard, response.Body)
 			if diff := cmp.Diff(m, got); diff != "" {
@@ -425,7 +426,7 @@ func startEchoUpgrader(t *testing.T) *testServer {
 func TestUpgradedConnectionsAreOpaque(t *testing.T) {
 	conn := startEchoUpgrader(t).dial(t, upgradeHead)
 	if response, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil || response.StatusCode != 101 {
-		t.Fatalf("answer %v, %v; want 101", response, err)
+		t.Fatalf("ReadResponse = %v, %v; want status 101", response, err)
 	}
 	const frames = "\x81\x85\x00\r\nnot HTTP\n\n" + "GET / HTTP/1.1\r\nHost : x\r\n\r\n"
 	io.WriteString(conn, frames)
@@ -440,7 +441,7 @@ func TestUpgradedConnectionsAreOpaque(t *testing.T) {
 func TestEarlyDataAbortsUpgrade(t *testing.T) {
 	for _, early := range []string{"GET /smuggled HTTP/1.1\r\nHost: a\r\n\r\n", "\x81\x85", "G", "GET /par"} {
 		if response := readAll(t, startEchoUpgrader(t).dial(t, upgradeHead+early)); response != "" {
-			t.Errorf("early %q: switched: %q", early, response)
+			t.Errorf("with the early data %q, the response is %q; want a closed connection", early, response)
 		}
 	}
 }
@@ -457,7 +458,7 @@ func TestOpaqueNeedsAWholeRequest(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := conn.Opaque(); !errors.Is(err, want) {
-			t.Errorf("Opaque() behind %q = %v, want %v", stream, err, want)
+			t.Errorf("Opaque() after %q = %v, want %v", stream, err, want)
 		}
 	}
 }
@@ -470,7 +471,7 @@ func TestShutdownClosesIdleConnectionsImmediately(t *testing.T) {
 		startTime := time.Now()
 		err := f.server.Shutdown(t.Context())
 		if codes, _, _ := readResponses(t, conn); err != nil || len(codes) != 1 || time.Since(startTime) > 0 {
-			t.Errorf("Shutdown = %v after %v, with the responses %v", err, time.Since(startTime), codes)
+			t.Errorf("Shutdown = %v after %v, with the statuses %v; want nil after 0s, and one response", err, time.Since(startTime), codes)
 		}
 	})
 }
@@ -517,7 +518,7 @@ func TestCommonRequestsDoNotAllocate(t *testing.T) {
 	conn := newScannedConn(&repeatConn{bytes: typicalHead})
 	p := make([]byte, 4096)
 	if n := testing.AllocsPerRun(1000, func() { conn.Read(p) }); n > 0 {
-		t.Errorf("a Read of a 500 byte head allocates %v times", n)
+		t.Errorf("Read of a 500-byte head allocates %v times, want 0", n)
 	}
 }
 

@@ -81,8 +81,8 @@ func startEngine(t *testing.T, name, config string, args []string, service strin
 	if err := os.WriteFile(file, []byte(placeholders.Replace(config)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	args = append([]string{placeholders.Replace(strings.Join(args, " "))}, file)
-	cmd := exec.Command(program, append(strings.Fields(args[0]), args[1])...)
+	args = strings.Fields(placeholders.Replace(strings.Join(args, " ")))
+	cmd := exec.Command(program, append(args, file)...)
 	var output strings.Builder
 	cmd.Stdout, cmd.Stderr = &output, &output
 	if err := cmd.Start(); err != nil {
@@ -94,7 +94,7 @@ func startEngine(t *testing.T, name, config string, args []string, service strin
 	testwait.Eventually(t, name+" listens", func() bool {
 		select {
 		case <-exited:
-			t.Fatalf("%s ended: %s", name, output.String())
+			t.Fatalf("%s exited: %s", name, output.String())
 		default:
 		}
 		conn, err := net.Dial("unix", self)

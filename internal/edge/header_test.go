@@ -38,7 +38,7 @@ func TestStrip(t *testing.T) {
 	}
 	for _, name := range proxyHeaders {
 		if http.CanonicalHeaderKey(name) != name {
-			t.Fatalf("%q is not as net/http writes it", name)
+			t.Fatalf("%q is not a canonical header name", name)
 		}
 		h[name] = []string{"1", "2"}
 	}
@@ -90,8 +90,9 @@ func TestStripRemovesEverySpelling(t *testing.T) {
 		}
 		h := http.Header{}
 		h.Add(string(name), "1")
-		if Strip(h); len(h) != 0 {
-			t.Fatalf("%q is left: %v", name, h)
+		Strip(h)
+		if len(h) != 0 {
+			t.Fatalf("Strip did not remove %q: %v", name, h)
 		}
 	})
 }

@@ -11,10 +11,10 @@ func TestDisagreementCatchesMutants(t *testing.T) {
 		name, stream string
 		seen         []message
 	}{
-		{"believes the length beside chunked",
+		{"prefers Content-Length to chunked encoding",
 			"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 41\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n" + smuggled,
 			[]message{{"POST", "/", "a", "0\r\n\r\n" + smuggled + "  "}}},
-		{"believes chunked in HTTP/1.0",
+		{"honors chunked encoding in HTTP/1.0",
 			"POST / HTTP/1.0\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
 			[]message{{"POST", "/", "a", ""}, {"GET", "/admin", "a", ""}}},
 		{"reads a size's digits as decimal",
@@ -23,12 +23,12 @@ func TestDisagreementCatchesMutants(t *testing.T) {
 		{"misses a folded line",
 			"POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding:\r\n chunked\r\n\r\n0\r\n\r\n",
 			[]message{{"POST", "/", "a", "0\r\n\r\n"}}},
-		{"takes the Host where the target has another",
+		{"uses Host although the target has another authority",
 			"GET http://b/ HTTP/1.1\r\nHost: a\r\n\r\n",
 			[]message{{"GET", "http://b/", "a", ""}}},
 	} {
 		if findDisagreement(c.stream, c.seen) == "" {
-			t.Errorf("a scanner that %s goes unnoticed", c.name)
+			t.Errorf("findDisagreement did not detect a scanner that %s", c.name)
 		}
 	}
 }
@@ -40,7 +40,7 @@ func TestFindAmbiguityCatchesMutants(t *testing.T) {
 		"/a%5cb": "/a\\b", "/%00": "/\x00", "/%c0": "/\xc0", "/%61": "/%61",
 	} {
 		if findAmbiguity(target, got) == "" {
-			t.Errorf("a Path(%q) of %q goes unnoticed", target, got)
+			t.Errorf("findAmbiguity did not detect Path(%q) = %q", target, got)
 		}
 	}
 }

@@ -100,9 +100,9 @@ func findAmbiguity(target, got string) string {
 	case strings.TrimSuffix(path.Clean(got), "/")+"/" != strings.TrimSuffix(got, "/")+"/":
 		return "it has a cleaner form: " + path.Clean(got)
 	case !utf8.ValidString(got) || strings.ContainsAny(got, "\x00\\\r\n"):
-		return "it has bad bytes"
+		return "it contains forbidden bytes"
 	case strings.Count(target, "/") != strings.Count(got, "/"):
-		return "it has other slashes"
+		return "the number of slashes changed"
 	case err == nil && decodedTwice != got:
 		return "it decodes once more, to " + decodedTwice
 	}
@@ -145,6 +145,6 @@ func FuzzPath(f *testing.F) {
 
 func TestPlainPathsDoNotAllocate(t *testing.T) {
 	if n := testing.AllocsPerRun(1000, func() { Path("GET", "/chat/rooms/r_01J9Z0/messages?after=41") }); n > 0 {
-		t.Errorf("Path allocates %v times", n)
+		t.Errorf("Path allocates %v times, want 0", n)
 	}
 }

@@ -41,11 +41,17 @@ func decodeAll(path string) string {
 	out := make([]byte, 0, len(path))
 	for i := 0; i < len(path); i++ {
 		out = append(out, path[i])
-		for n := len(out); n >= 3 && out[n-3] == '%' && hexValue(out[n-2]) >= 0 && hexValue(out[n-1]) >= 0; n = len(out) {
+		for endsWithEscape(out) {
+			n := len(out)
 			out = append(out[:n-3], byte(hexValue(out[n-2])<<4|hexValue(out[n-1])))
 		}
 	}
 	return string(out)
+}
+
+func endsWithEscape(b []byte) bool {
+	n := len(b)
+	return n >= 3 && b[n-3] == '%' && hexValue(b[n-2]) >= 0 && hexValue(b[n-1]) >= 0
 }
 
 // mergeSlashes replaces each run of slashes and backslashes with one slash.

@@ -59,7 +59,9 @@ func escapesDirectory(target, normalized string) bool {
 		return name
 	}
 	for range 4 {
-		if strings.HasPrefix(target, "/a/") && firstSegment(target) != "a" || firstSegment(target) != firstSegment(normalized) && !strings.Contains(target, "%") {
+		leavesDirectory := strings.HasPrefix(target, "/a/") && firstSegment(target) != "a"
+		disagrees := !strings.Contains(target, "%") && firstSegment(target) != firstSegment(normalized)
+		if leavesDirectory || disagrees {
 			return true
 		}
 		decoded, err := url.PathUnescape(target)
@@ -76,12 +78,12 @@ func TestRawPathPreventsTraversal(t *testing.T) {
 		pieces := rapid.SliceOfN(rapid.SampledFrom([]string{"/", "a", ".", "..", "%2e", "%2f", "%5c", "%25", "2e", "5c", "2f", ";", "%3b"}), 0, 10)
 		target := "/a/" + strings.Join(pieces.Draw(t, "pieces"), "")
 		if normalized, err := RawPath(target); err == nil && escapesDirectory(target, normalized) {
-			t.Fatalf("RawPath(%q) = %q", target, normalized)
+			t.Fatalf("RawPath(%q) = %q, want an error because the path can escape /a/", target, normalized)
 		}
 	})
 	for _, mutant := range []string{"/a/%2e%2e/b", "/a/..%2fb", "/a/x/%252e%252e/%252e%252e/b", "/a/..%5cb"} {
 		if !escapesDirectory(mutant, "/a/") {
-			t.Errorf("a RawPath that lets %q pass goes unnoticed", mutant)
+			t.Errorf("escapesDirectory(%q) = false, want true", mutant)
 		}
 	}
 }
@@ -102,7 +104,7 @@ func TestQuote(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := (&url.URL{Path: decoded, RawPath: quoted}).EscapedPath(); got != quoted {
-			t.Fatalf("net/url makes %q of %q", got, quoted)
+			t.Fatalf("EscapedPath() = %q, want %q", got, quoted)
 		}
 	})
 }

@@ -446,7 +446,9 @@ func (s *scanner) scanChunkSize(b []byte) int {
 		return s.refuse(badChunk)
 	}
 	if size > 0 {
-		s.state, s.remaining, s.lineStart, s.searched = inChunk, size, 0, 0
+		s.state = inChunk
+		s.remaining = size
+		s.lineStart, s.searched = 0, 0
 		return end
 	}
 	s.state, s.lineStart = inTrailer, end

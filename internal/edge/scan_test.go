@@ -72,7 +72,8 @@ func scanAll(stream string, cut func(n int) int) (messages []message, passed int
 			case previous == inHead && n > 0:
 				target, _, _ := bytes.Cut(b, []byte(" "))
 				m.Method, m.Target = string(s.method[:s.methodLen]), string(target)
-				if m.Host = string(b[s.host.from:s.host.to]); s.authority.to > 0 {
+				m.Host = string(b[s.host.from:s.host.to])
+				if s.authority.to > 0 {
 					m.Host = string(b[s.authority.from:s.authority.to])
 				}
 			case previous == inBody, previous == inChunk:
@@ -100,7 +101,7 @@ func TestScannerClassifiesTheCorpus(t *testing.T) {
 			messages, passed, code := scanAll(r.bytes, cut)
 			if r.code == "ok" {
 				if code != "" || passed != len(r.bytes) || len(messages) != 1 {
-					t.Errorf("%q: code %q, %d of %d bytes passed, %d requests; want all of one",
+					t.Errorf("%q: code %q, %d of %d bytes passed, %d requests; want one request, passed completely",
 						r.bytes, code, passed, len(r.bytes), len(messages))
 				}
 				continue
@@ -109,10 +110,10 @@ func TestScannerClassifiesTheCorpus(t *testing.T) {
 				t.Errorf("%q: refused with %q, want %q", r.bytes, code, r.code)
 			}
 			if head := strings.Index(r.bytes, "\r\n\r\n") + 4; r.inBody != (passed >= head && head > 4) {
-				t.Errorf("%q: %d bytes passed, head of %d", r.bytes, passed, head)
+				t.Errorf("%q: %d bytes passed; want the head of %d bytes to pass only if the defect is in the body", r.bytes, passed, head)
 			}
 			if method := strings.IndexAny(r.bytes, " \r") + 1; !r.inBody && passed > method {
-				t.Errorf("%q: more than the method passed: %q", r.bytes, r.bytes[:passed])
+				t.Errorf("%q: passed %q, want at most the method", r.bytes, r.bytes[:passed])
 			}
 		}
 	}
@@ -127,7 +128,7 @@ func TestEachRefusalHasUniqueDetailAndExample(t *testing.T) {
 	details := map[string]bool{}
 	for _, r := range refusals {
 		if details[r.Detail] {
-			t.Errorf("two refusals say %q", r.Detail)
+			t.Errorf("two refusals have the detail %q", r.Detail)
 		}
 		details[r.Detail] = true
 		if !seen[r.Code] {
@@ -150,15 +151,15 @@ func TestScannerSizeLimits(t *testing.T) {
 	for _, c := range []struct{ name, stream, want string }{
 		{"head", pad(maxHeadBytes), ""},
 		{"head", pad(maxHeadBytes + 1), "head-too-large"},
-		{"unending head", pad(maxHeadBytes + 1)[:len(start)+maxHeadBytes], "head-too-large"},
+		{"unterminated head", pad(maxHeadBytes + 1)[:len(start)+maxHeadBytes], "head-too-large"},
 		{"fields", fields(maxFields), ""},
 		{"fields", fields(maxFields + 1), "too-many-fields"},
 		{"chunk extension", extension(maxChunkLineBytes), ""},
 		{"chunk extension", extension(maxChunkLineBytes + 1), "bad-chunk"},
-		{"unending chunk size", extension(maxChunkLineBytes + 1)[:len(chunked)+maxChunkLineBytes], "bad-chunk"},
+		{"unterminated chunk size", extension(maxChunkLineBytes + 1)[:len(chunked)+maxChunkLineBytes], "bad-chunk"},
 		{"trailer", trailer(maxTrailerBytes), ""},
 		{"trailer", trailer(maxTrailerBytes + 1), "trailer-too-large"},
-		{"unending trailer", trailer(maxTrailerBytes + 1)[:len(chunked)+maxTrailerBytes], "trailer-too-large"},
+		{"unterminated trailer", trailer(maxTrailerBytes + 1)[:len(chunked)+maxTrailerBytes], "trailer-too-large"},
 		{"largest length", "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 9223372036854775807\r\n\r\n", ""},
 		{"largest chunk", chunked + "7fffFFFF\r\n", ""},
 	} {
@@ -181,7 +182,7 @@ func TestScanningIsLinear(t *testing.T) {
 		steps += s.searched - searchedBefore
 	}
 	if steps > len(stream) {
-		t.Errorf("%d bytes were searched %d times", len(stream), steps)
+		t.Errorf("a stream of %d bytes needed %d search steps, want at most one per byte", len(stream), steps)
 	}
 }
 
@@ -226,7 +227,7 @@ func checkAgreement(t *testing.T, stream string, cut func(int) int) {
 	messages, passed, code := scanAll(stream, cut)
 	all, allPassed, allCode := scanAll(stream, inOnePiece)
 	if diff := cmp.Diff(all, messages); diff != "" || code != allCode || passed != allPassed {
-		t.Fatalf("%q: the pieces matter: refused with %q, else %q; %d bytes passed, else %d (-whole +pieces):\n%s",
+		t.Fatalf("%q: in pieces the code is %q, in one piece %q; %d and %d bytes passed; want the same results (-whole +pieces):\n%s",
 			stream, code, allCode, passed, allPassed, diff)
 	}
 	if d := findDisagreement(stream[:passed], messages); d != "" {
@@ -282,7 +283,7 @@ func TestScannerAgreesWithNetHTTPOnMutants(t *testing.T) {
 		}
 	}
 	if accepted < mutants/20 {
-		t.Errorf("%d of %d were accepted: the test sees too little", accepted, mutants)
+		t.Errorf("%d of %d mutants were accepted, want at least 5%% for the test to be meaningful", accepted, mutants)
 	}
 }
 
@@ -294,13 +295,13 @@ func mutate(rng *rand.Rand, s string) string {
 	at := rng.IntN(len(b) + 1)
 	word := words[rng.IntN(len(words))]
 	switch rng.IntN(4) {
-	case 0:
+	case 0: // insert a word
 		b = append(b[:at:at], append([]byte(word), b[at:]...)...)
-	case 1:
+	case 1: // delete up to four bytes
 		b = append(b[:at:at], b[min(at+1+rng.IntN(4), len(b)):]...)
-	case 2:
+	case 2: // replace a byte with a word
 		b = append(b[:at:at], append([]byte(word), b[min(at+1, len(b)):]...)...)
-	case 3:
+	case 3: // flip a bit
 		if at < len(b) {
 			b[at] ^= 1 << rng.IntN(8)
 		}
@@ -320,7 +321,7 @@ func TestSubstituteIsARequest(t *testing.T) {
 		stream := s.substitute([]byte(r.bytes[:passed]))
 		req, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(stream)))
 		if err != nil {
-			t.Errorf("%q becomes %q: %v", r.bytes, stream, err)
+			t.Errorf("%q becomes %q, which ReadRequest rejects: %v", r.bytes, stream, err)
 			continue
 		}
 		if got := Refused(req); got == nil || got.Code != r.code || !req.Close {

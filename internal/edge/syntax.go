@@ -78,7 +78,9 @@ func firstControlByte(b []byte) int {
 	for len(b) >= 8 {
 		w := binary.LittleEndian.Uint64(b)
 		del := w ^ 0x7f*ones
-		if ((w-0x20*ones)&^w|(del-ones)&^del)&highs != 0 {
+		hasControl := (w - 0x20*ones) &^ w
+		hasDel := (del - ones) &^ del
+		if (hasControl|hasDel)&highs != 0 {
 			break // one of these eight bytes is a control byte, which may be a tab
 		}
 		b = b[8:]

@@ -93,7 +93,7 @@ func TestSlowHandshakesTimeOut(t *testing.T) {
 			conn := tls.Client(f.dial(t, ""), config)
 			io.WriteString(conn, lastRequest)
 			if codes, _, _ := readResponses(t, conn); len(codes) != 1 || time.Since(startTime) != delay {
-				t.Errorf("behind %d slow handshakes: %v after %v, want a response after %v", slow,
+				t.Errorf("with %d slow handshakes: statuses %v after %v, want one response after %v", slow,
 					codes, time.Since(startTime), delay)
 			}
 			readAll(t, last)
@@ -105,7 +105,7 @@ func TestPlainHTTPOnTLSPortGets400(t *testing.T) {
 	f, _ := startTLS(t)
 	response := readAll(t, f.dial(t, lastRequest))
 	if !strings.HasPrefix(response, "HTTP/1.0 400 ") || !strings.Contains(response, "only HTTPS") {
-		t.Errorf("answer %q, want a 400", response)
+		t.Errorf("response = %q, want a 400 that mentions HTTPS", response)
 	}
 }
 
@@ -129,7 +129,7 @@ func TestTLSListenerPassesErrorsOn(t *testing.T) {
 	errs <- net.ErrClosed // unblocks acceptLoop
 	listener.Close()
 	if _, err := listener.Accept(); err != nil && !errors.Is(err, net.ErrClosed) {
-		t.Errorf("Accept of a closed listener = %v", err)
+		t.Errorf("Accept on a closed listener = %v, want net.ErrClosed", err)
 	}
 }
 
@@ -145,7 +145,7 @@ func testCertificateReload(t *testing.T) {
 		}
 	}
 	if _, err := LoadCertificate(certFile, keyFile); err == nil || !strings.Contains(err.Error(), certFile) {
-		t.Fatalf("LoadCertificate of nothing: %v, want an error that names the file", err)
+		t.Fatalf("LoadCertificate of a missing file = %v, want an error that names the file", err)
 	}
 	cert1, key1 := newCertificatePEM(t, 1)
 	cert2, key2 := newCertificatePEM(t, 2)
@@ -170,11 +170,11 @@ func testCertificateReload(t *testing.T) {
 	}
 	check("at first", 1, 0)
 	replace(certFile, cert2)
-	check("within the second", 1, 0)
+	check("within reloadInterval", 1, 0)
 	time.Sleep(reloadInterval)
 	check("with the new certificate and the old key", 1, 1)
 	time.Sleep(reloadInterval)
-	check("still", 1, 1)
+	check("no further change", 1, 1)
 	replace(keyFile, key2)
 	time.Sleep(reloadInterval)
 	check("with both new", 2, 1)
@@ -185,9 +185,9 @@ func testCertificateReload(t *testing.T) {
 		t.Fatal(err)
 	}
 	time.Sleep(reloadInterval)
-	check("gone", 2, 3)
+	check("certificate removed", 2, 3)
 	replace(certFile, cert1)
 	replace(keyFile, key1)
 	time.Sleep(reloadInterval)
-	check("back", 1, 3)
+	check("first pair restored", 1, 3)
 }
