@@ -20,20 +20,20 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// outbox is an Outbox in memory. A cursor is how many events lie before it.
-type outbox struct {
+// fakeOutbox is an Outbox in memory. A cursor is how many events lie before it.
+type fakeOutbox struct {
 	mu      sync.Mutex
 	events  []Event
 	trimmed int           // events that are no longer kept
-	broken  bool          // Events fails
-	grown   chan struct{} // closed and replaced when something changes
+	failing bool          // Events fails
+	changed chan struct{} // closed and replaced when something changes
 }
 
-func newOutbox() *outbox { return &outbox{grown: make(chan struct{})} }
+func newFakeOutbox() *fakeOutbox { return &fakeOutbox{changed: make(chan struct{})} }
 
 // add appends events of a type and returns their ids.
-func (o *outbox) add(n int, eventType string) (ids []string) {
-	o.change(func() {
+func (o *fakeOutbox) add(n int, eventType string) (ids []string) {
+	o.update(func() {
 		for range n {
 			id := fmt.Sprintf("e%05d", len(o.events))
 			body := fmt.Sprintf(`{"specversion":"1.0","id":%q,"type":%q}`, id, eventType)
@@ -44,29 +44,29 @@ func (o *outbox) add(n int, eventType string) (ids []string) {
 	return ids
 }
 
-func (o *outbox) change(f func()) {
+func (o *fakeOutbox) update(f func()) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	f()
-	close(o.grown)
-	o.grown = make(chan struct{})
+	close(o.changed)
+	o.changed = make(chan struct{})
 }
 
-func (o *outbox) Events(after string, limit int) ([]Event, string, error) {
+func (o *fakeOutbox) Events(after string, limit int) ([]Event, string, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	at, _ := strconv.Atoi(after)
+	offset, _ := strconv.Atoi(after)
 	switch {
-	case o.broken:
+	case o.failing:
 		return nil, "", errors.New("outbox broken")
-	case at < o.trimmed:
+	case offset < o.trimmed:
 		return nil, "", fmt.Errorf("outbox: %w: %s", ErrGone, after)
 	}
-	end := min(len(o.events), at+limit)
-	return o.events[at:end], strconv.Itoa(end), nil
+	end := min(len(o.events), offset+limit)
+	return o.events[offset:end], strconv.Itoa(end), nil
 }
 
-func (o *outbox) Find(id string) (Event, error) {
+func (o *fakeOutbox) Find(id string) (Event, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	i := slices.IndexFunc(o.events, func(e Event) bool { return e.ID == id })
@@ -76,22 +76,22 @@ func (o *outbox) Find(id string) (Event, error) {
 	return o.events[i], nil
 }
 
-func (o *outbox) End() string {
+func (o *fakeOutbox) End() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return strconv.Itoa(len(o.events))
 }
 
-func (o *outbox) Wait(ctx context.Context, after string) error {
+func (o *fakeOutbox) Wait(ctx context.Context, after string) error {
 	o.mu.Lock()
-	at, _ := strconv.Atoi(after)
-	ready, grown := len(o.events) > at, o.grown
+	offset, _ := strconv.Atoi(after)
+	ready, changed := len(o.events) > offset, o.changed
 	o.mu.Unlock()
 	if ready {
 		return nil
 	}
 	select {
-	case <-grown:
+	case <-changed:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -109,28 +109,28 @@ type arrival struct {
 
 // receiver is an endpoint. answer decides what it says to the event; nil: 204.
 type receiver struct {
-	answer func(w http.ResponseWriter, r *http.Request, id string)
+	respond func(w http.ResponseWriter, r *http.Request, id string)
 
 	mu       sync.Mutex
 	arrivals []arrival
 }
 
-func newReceiver(answer func(w http.ResponseWriter, r *http.Request, id string)) *receiver {
-	return &receiver{answer: answer}
+func newReceiver(respond func(w http.ResponseWriter, r *http.Request, id string)) *receiver {
+	return &receiver{respond: respond}
 }
 
-func (r *receiver) ServeHTTP(w http.ResponseWriter, q *http.Request) {
-	body, err := io.ReadAll(q.Body)
+func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
+	body, err := io.ReadAll(req.Body)
 	if err != nil {
 		return
 	}
 	a := arrival{
-		ID: q.Header.Get("webhook-id"), Header: q.Header,
+		ID: req.Header.Get("webhook-id"), Header: req.Header,
 		Body: string(body), At: time.Now(),
 	}
 	recorder := httptest.NewRecorder()
-	if r.answer != nil {
-		r.answer(recorder, q, a.ID)
+	if r.respond != nil {
+		r.respond(recorder, req, a.ID)
 	} else {
 		recorder.WriteHeader(http.StatusNoContent)
 	}
@@ -141,29 +141,29 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	w.WriteHeader(recorder.Code)
 }
 
-func (r *receiver) all() []arrival {
+func (r *receiver) requests() []arrival {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.arrivals)
 }
 
-// untilAccepted waits until an event was accepted, and returns all arrivals.
-func (r *receiver) untilAccepted(t *testing.T, id string) []arrival {
+// awaitAccepted waits until an event was accepted, and returns all arrivals.
+func (r *receiver) awaitAccepted(t *testing.T, id string) []arrival {
 	t.Helper()
-	testwait.Eventually(t, id+" is accepted", func() bool { return slices.Contains(accepted(r.all()), id) })
-	return r.all()
+	testwait.Eventually(t, id+" is accepted", func() bool { return slices.Contains(acceptedIDs(r.requests()), id) })
+	return r.requests()
 }
 
 // wantDelivered expects exactly these events, as broken describes.
 func (r *receiver) wantDelivered(t *testing.T, want []string) {
 	t.Helper()
-	for _, problem := range broken(want, r.all()) {
+	for _, problem := range checkArrivals(want, r.requests()) {
 		t.Error(problem)
 	}
 }
 
-// accepted returns the ids that were accepted, in the order of their first acceptance.
-func accepted(arrivals []arrival) (ids []string) {
+// acceptedIDs returns the ids that were accepted, in the order of their first acceptance.
+func acceptedIDs(arrivals []arrival) (ids []string) {
 	seen := map[string]bool{}
 	for _, a := range arrivals {
 		if a.Accepted && !seen[a.ID] {
@@ -174,16 +174,16 @@ func accepted(arrivals []arrival) (ids []string) {
 	return ids
 }
 
-// broken says how arrivals break what the package promises: every one of these events accepted, an event first sent only
+// checkArrivals says how arrivals break what the package promises: every one of these events accepted, an event first sent only
 // when the one before it was accepted, and nothing else sent.
-func broken(want []string, arrivals []arrival) (problems []string) {
-	place := map[string]int{}
+func checkArrivals(want []string, arrivals []arrival) (problems []string) {
+	indexByID := map[string]int{}
 	for i, id := range want {
-		place[id] = i
+		indexByID[id] = i
 	}
 	done := 0 // events accepted, all before it too
 	for _, a := range arrivals {
-		i, ok := place[a.ID]
+		i, ok := indexByID[a.ID]
 		switch {
 		case !ok:
 			problems = append(problems, a.ID+" was not asked for")
@@ -199,21 +199,21 @@ func broken(want []string, arrivals []arrival) (problems []string) {
 	return problems
 }
 
-// inProcess carries requests to handlers by host, without a network, so that time can be virtual.
-type inProcess map[string]http.Handler
+// inProcessTransport carries requests to handlers by host, without a network, so that time can be virtual.
+type inProcessTransport map[string]http.Handler
 
-func (p inProcess) RoundTrip(q *http.Request) (*http.Response, error) {
-	answered := make(chan *http.Response, 1)
+func (p inProcessTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	responses := make(chan *http.Response, 1)
 	recorder := httptest.NewRecorder()
 	go func() {
-		p[q.URL.Host].ServeHTTP(recorder, q)
-		answered <- recorder.Result()
+		p[req.URL.Host].ServeHTTP(recorder, req)
+		responses <- recorder.Result()
 	}()
 	select {
-	case response := <-answered:
+	case response := <-responses:
 		return response, nil
-	case <-q.Context().Done():
-		return nil, q.Context().Err()
+	case <-req.Context().Done():
+		return nil, req.Context().Err()
 	}
 }
 
@@ -246,8 +246,8 @@ func (g *gate) close() (open func()) {
 	}
 }
 
-// slots returns how many slots a log has.
-func slots(t *testing.T, e live.Engine) (n int) {
+// countSlots returns how many slots a log has.
+func countSlots(t *testing.T, e live.Engine) (n int) {
 	t.Helper()
 	for {
 		_, err := e.Get(t.Context(), uint64(n+1))
@@ -278,7 +278,7 @@ func open(t *testing.T, c Config) *Hooks {
 
 // kill ends a process without a last word.
 func kill(h *Hooks) {
-	h.halt()
+	h.stopGoroutines()
 	h.log.Close()
 }
 
@@ -292,7 +292,7 @@ func create(t *testing.T, h *Hooks, key, url string, types ...string) Endpoint {
 }
 
 // configFor returns a configuration whose deliveries to a.example reach r, without a network.
-func configFor(engine live.Engine, source *outbox, r *receiver) Config {
-	return Config{Engine: engine, Source: source, AllowPrivate: true, Transport: inProcess{"a.example": r},
+func configFor(engine live.Engine, source *fakeOutbox, r *receiver) Config {
+	return Config{Engine: engine, Source: source, AllowPrivate: true, Transport: inProcessTransport{"a.example": r},
 		Rand: rand.New(rand.NewPCG(1, 2))}
 }

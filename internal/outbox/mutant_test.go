@@ -7,11 +7,11 @@ import (
 	"testing"
 )
 
-// skipping is a mutant of the delivery: a failed event counts as delivered.
-type skipping struct{ http.RoundTripper }
+// skipOnFailure is a mutant of the delivery: a failed event counts as delivered.
+type skipOnFailure struct{ http.RoundTripper }
 
-func (s skipping) RoundTrip(q *http.Request) (*http.Response, error) {
-	response, err := s.RoundTripper.RoundTrip(q)
+func (s skipOnFailure) RoundTrip(req *http.Request) (*http.Response, error) {
+	response, err := s.RoundTripper.RoundTrip(req)
 	if err == nil && response.StatusCode/100 == 5 {
 		response.StatusCode = http.StatusOK
 	}
@@ -20,7 +20,7 @@ func (s skipping) RoundTrip(q *http.Request) (*http.Response, error) {
 
 func TestSkippingIsCaught(t *testing.T) {
 	for seed := range uint64(3) {
-		if judge(t, seed, func(r http.RoundTripper) http.RoundTripper { return skipping{r} }) == nil {
+		if findViolations(t, seed, func(r http.RoundTripper) http.RoundTripper { return skipOnFailure{r} }) == nil {
 			t.Errorf("seed %d: the mutant that skips an event on failure was not caught", seed)
 		}
 	}

@@ -165,34 +165,34 @@ type Hooks struct {
 	config   Config
 	holder   string   // this process and start, in the lease
 	registry registry // read it only inside log.Read
-	log      *live.Log[command, answer]
+	log      *live.Log[command, result]
 	client   *webhook.Client
 	ctx      context.Context // ends when Close begins
 	cancel   context.CancelFunc
 	wake     chan struct{}  // holds at most one
 	active   sync.WaitGroup // run, and the deliveries
 
-	flushed time.Time // when progress was last written, or tried; owned by run
-	doubted time.Time // when a lease was last asked for that ends too late; owned by run
+	lastFlush     time.Time // when progress was last written, or tried; owned by run
+	lastChallenge time.Time // when a lease was last asked for that ends too late; owned by run
 
-	mu      sync.Mutex
-	workers map[string]*worker       // by endpoint; guarded by mu
-	ended   map[string]chan struct{} // closed when the endpoint's last goroutine has ended; guarded by mu
-	epoch   uint64                   // of the lease under which the workers' progress counts; guarded by mu
+	mu         sync.Mutex
+	workers    map[string]*worker       // by endpoint; guarded by mu
+	workerDone map[string]chan struct{} // closed when the endpoint's last goroutine has ended; guarded by mu
+	epoch      uint64                   // of the lease under which the workers' progress counts; guarded by mu
 
-	delivered, failed, lost atomic.Uint64 // attempts: 2xx; anything else; progress that another process's lease voided
+	delivered, failed, voided atomic.Uint64 // attempts: 2xx; anything else; progress that another process's lease voided
 }
 
 // Open opens the log of the registrations and begins to deliver. ctx bounds the opening alone.
 func Open(ctx context.Context, config Config) (*Hooks, error) {
 	config = config.withDefaults()
 	h := &Hooks{
-		config:  config,
-		holder:  config.Name + "/" + randomHex(),
-		client:  webhook.NewClient(config.Transport, config.AllowPrivate),
-		wake:    make(chan struct{}, 1),
-		workers: map[string]*worker{},
-		ended:   map[string]chan struct{}{},
+		config:     config,
+		holder:     config.Name + "/" + randomHex(),
+		client:     webhook.NewClient(config.Transport, config.AllowPrivate),
+		wake:       make(chan struct{}, 1),
+		workers:    map[string]*worker{},
+		workerDone: map[string]chan struct{}{},
 	}
 	var err error
 	h.log, err = live.Start(ctx, config.Engine, &h.registry, live.Options{
@@ -221,25 +221,25 @@ func (h *Hooks) Create(ctx context.Context, user, key, url string, types []strin
 	if err := cmp.Or(checkRequest(user, key), checkURL(url, h.config.AllowPrivate), checkTypes(types, h.config.Types)); err != nil {
 		return Endpoint{}, false, err
 	}
-	return h.askWithSecret(ctx, command{
+	return h.proposeWithSecret(ctx, command{
 		Kind: "create", User: user, Key: key,
 		URL: url, Types: slices.Clone(types), Cursor: h.config.Source.End(),
 	})
 }
 
-// askWithSecret proposes a command with a new secret, and returns the endpoint with its secret.
-func (h *Hooks) askWithSecret(ctx context.Context, c command) (e Endpoint, replayed bool, err error) {
+// proposeWithSecret proposes a command with a new secret, and returns the endpoint with its secret.
+func (h *Hooks) proposeWithSecret(ctx context.Context, c command) (e Endpoint, replayed bool, err error) {
 	c.Secret, err = webhook.NewSecret(rand.Reader)
 	if err != nil {
 		return e, false, err
 	}
-	a, err := h.ask(ctx, c)
+	res, err := h.propose(ctx, c)
 	if err != nil {
 		return e, false, err
 	}
-	e = a.endpoint.view()
-	e.Secret = a.endpoint.Secrets[0].Text
-	return e, a.replayed, nil
+	e = res.endpoint.view()
+	e.Secret = res.endpoint.Secrets[0].Text
+	return e, res.replayed, nil
 }
 
 // Rotate gives an endpoint a new secret, which the answer has. The old one signs too for another 24 hours. The answer
@@ -248,7 +248,7 @@ func (h *Hooks) Rotate(ctx context.Context, user, key, id string) (Endpoint, err
 	if err := checkRequest(user, key); err != nil {
 		return Endpoint{}, err
 	}
-	e, _, err := h.askWithSecret(ctx, command{Kind: "rotate", User: user, Key: key, ID: id})
+	e, _, err := h.proposeWithSecret(ctx, command{Kind: "rotate", User: user, Key: key, ID: id})
 	return e, err
 }
 
@@ -258,19 +258,19 @@ func (h *Hooks) Skip(ctx context.Context, user, key, id, event string) error {
 	if err := checkRequest(user, key); err != nil {
 		return err
 	}
-	_, err := h.ask(ctx, command{Kind: "skip", User: user, Key: key, ID: id, Event: event})
+	_, err := h.propose(ctx, command{Kind: "skip", User: user, Key: key, ID: id, Event: event})
 	return err
 }
 
 // Delete ends an endpoint. An attempt under way may still reach it.
 func (h *Hooks) Delete(ctx context.Context, user, id string) error {
-	_, err := h.ask(ctx, command{Kind: "delete", User: user, ID: id})
+	_, err := h.propose(ctx, command{Kind: "delete", User: user, ID: id})
 	return err
 }
 
 // Enable enables an endpoint, which goes on where it was. One that is enabled and waits for its next attempt makes it now.
 func (h *Hooks) Enable(ctx context.Context, user, id string) error {
-	_, err := h.ask(ctx, command{Kind: "enable", User: user, ID: id})
+	_, err := h.propose(ctx, command{Kind: "enable", User: user, ID: id})
 	return err
 }
 
@@ -281,7 +281,7 @@ func (h *Hooks) List() []Endpoint {
 	defer h.mu.Unlock()
 	views := []Endpoint{}
 	for _, e := range h.endpoints() {
-		views = append(views, h.latest(e).view())
+		views = append(views, h.withUnsavedProgress(e).view())
 	}
 	return views
 }
@@ -289,23 +289,23 @@ func (h *Hooks) List() []Endpoint {
 // Close ends the deliveries under way, writes down what was delivered, hands the lease back, and closes the log. An
 // attempt that it ends does not count as failed.
 func (h *Hooks) Close() error {
-	h.halt()
-	ctx, cancel := context.WithTimeout(context.Background(), answerMax)
+	h.stopGoroutines()
+	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
 	defer cancel()
 	if err := h.flush(ctx); err != nil {
 		h.config.Logger.Warn("cannot save webhook delivery progress; some events will be sent again",
 			"error", err)
 	}
 	if l := h.lease(); h.log.Shared() && l.Holder == h.holder {
-		if _, err := h.ask(ctx, command{Kind: "release", Holder: h.holder}); err != nil {
+		if _, err := h.propose(ctx, command{Kind: "release", Holder: h.holder}); err != nil {
 			h.config.Logger.Warn("cannot release the webhook lease", "error", err)
 		}
 	}
 	return h.log.Close()
 }
 
-// halt ends all goroutines but the log's.
-func (h *Hooks) halt() {
+// stopGoroutines ends all goroutines but the log's.
+func (h *Hooks) stopGoroutines() {
 	h.cancel()
 	h.active.Wait()
 	h.client.CloseIdleConnections()
@@ -331,19 +331,19 @@ func (h *Hooks) Metrics(w io.Writer) {
 	endpoints.Sample(enabled, "status", "enabled")
 	endpoints.Sample(disabled, "status", "disabled")
 	metrics.Gauge(w, "webhook_leader", "1 if this process holds the lease to deliver webhooks.").
-		Sample(h.leads())
+		Sample(h.holdsLease())
 	metrics.Counter(w, "webhook_progress_voided_total",
 		"Progress updates that were discarded because another process took over the lease.").
-		Sample(h.lost.Load())
+		Sample(h.voided.Load())
 }
 
-// ask proposes a command and returns its answer.
-func (h *Hooks) ask(ctx context.Context, c command) (answer, error) {
-	a, err := h.log.Propose(ctx, c)
+// propose proposes a command and returns its answer.
+func (h *Hooks) propose(ctx context.Context, c command) (result, error) {
+	res, err := h.log.Propose(ctx, c)
 	if err != nil {
-		return answer{}, fmt.Errorf("outbox: %w", err)
+		return result{}, fmt.Errorf("outbox: %w", err)
 	}
-	return a, a.err
+	return res, res.err
 }
 
 func (h *Hooks) endpoints() (all []endpoint) {

@@ -33,9 +33,9 @@ func openFile(t *testing.T, dir string) *filelog.Log {
 
 // The whole way: only what came after the registration, in order, each event once, signed with the
 // secret that Create showed.
-func TestDelivery(t *testing.T) {
+func TestNewEventsAreDeliveredOnceInOrderAndSigned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source := newOutbox()
+		source := newFakeOutbox()
 		source.add(3, "pay.transfer.created")
 		r := newReceiver(nil)
 		h := open(t, configFor(openFile(t, t.TempDir()), source, r))
@@ -45,7 +45,7 @@ func TestDelivery(t *testing.T) {
 			want = append(want, source.add(1, "pay.transfer.created")...)
 			source.add(1, "pay.account.created")
 		}
-		arrivals := r.untilAccepted(t, want[len(want)-1])
+		arrivals := r.awaitAccepted(t, want[len(want)-1])
 		r.wantDelivered(t, want)
 		if len(arrivals) != len(want) {
 			t.Errorf("%d requests for %d events", len(arrivals), len(want))
@@ -78,9 +78,9 @@ func TestDelivery(t *testing.T) {
 }
 
 // During a rotation both secrets verify.
-func TestRotate(t *testing.T) {
+func TestBothSecretsSignAfterRotation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source := newOutbox()
+		source := newFakeOutbox()
 		r := newReceiver(nil)
 		h := open(t, configFor(enginetest.NewMemory(), source, r))
 		first := create(t, h, "k1", "http://a.example/")
@@ -93,7 +93,7 @@ func TestRotate(t *testing.T) {
 			t.Errorf("Rotate again: %v (-first +again):\n%s", err, diff)
 		}
 		id := source.add(1, "t")[0]
-		a := r.untilAccepted(t, id)[0]
+		a := r.awaitAccepted(t, id)[0]
 		for _, secret := range []string{first.Secret, second.Secret} {
 			if err := webhooktest.Verify(secret, a.Header, []byte(a.Body)); err != nil {
 				t.Error(err)
@@ -102,8 +102,8 @@ func TestRotate(t *testing.T) {
 	})
 }
 
-func TestRequests(t *testing.T) {
-	h := open(t, Config{Engine: openFile(t, t.TempDir()), Source: newOutbox()})
+func TestRequestValidationAndIdempotency(t *testing.T) {
+	h := open(t, Config{Engine: openFile(t, t.TempDir()), Source: newFakeOutbox()})
 	e := create(t, h, "k1", "https://a.example/", "a.*")
 	again, replayed, err := h.Create(t.Context(), "ann", "k1", "https://a.example/", []string{"a.*"})
 	if diff := cmp.Diff(e, again); diff != "" || !replayed || err != nil {
@@ -147,10 +147,10 @@ func TestRequests(t *testing.T) {
 
 // A process that ends, in whatever way, is followed by one that goes on from what was recorded: nothing is left out, and
 // after an orderly end nothing is sent twice.
-func TestReopen(t *testing.T) {
-	for _, orderly := range []bool{true, false} {
+func TestRestartResumesFromSavedPosition(t *testing.T) {
+	for _, graceful := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
-			dir, source := t.TempDir(), newOutbox()
+			dir, source := t.TempDir(), newFakeOutbox()
 			r := newReceiver(func(http.ResponseWriter, *http.Request, string) { time.Sleep(30 * time.Millisecond) })
 			h := open(t, configFor(openFile(t, dir), source, r))
 			create(t, h, "k", "http://a.example/")
@@ -158,19 +158,19 @@ func TestReopen(t *testing.T) {
 			for range 6 {
 				ids := source.add(50, "t")
 				want = append(want, ids...)
-				r.untilAccepted(t, ids[20]) // in the midst of a page
-				if orderly {
+				r.awaitAccepted(t, ids[20]) // in the midst of a page
+				if graceful {
 					testcheck.NoError(t, h.Close())
 				} else {
 					kill(h)
 				}
 				h = open(t, configFor(openFile(t, dir), source, r))
 			}
-			after(time.Minute)
+			advance(time.Minute)
 			r.wantDelivered(t, want)
 			// A request that Close cut off may have arrived; one per round.
-			if twice := len(r.all()) - len(want); orderly && twice > 6 {
-				t.Errorf("%d of %d events were sent twice", twice, len(want))
+			if duplicates := len(r.requests()) - len(want); graceful && duplicates > 6 {
+				t.Errorf("%d of %d events were sent twice", duplicates, len(want))
 			}
 		})
 	}
@@ -178,7 +178,7 @@ func TestReopen(t *testing.T) {
 
 // What may not be reached is not reached, even when it was registered while it was allowed.
 func TestPrivateAddressesAreRefused(t *testing.T) {
-	dir, source, r := t.TempDir(), newOutbox(), newReceiver(nil)
+	dir, source, r := t.TempDir(), newFakeOutbox(), newReceiver(nil)
 	server := httptest.NewServer(r)
 	defer server.Close()
 	h := open(t, Config{Engine: openFile(t, dir), Source: source, AllowPrivate: true})
@@ -196,7 +196,7 @@ func TestPrivateAddressesAreRefused(t *testing.T) {
 			t.Errorf("endpoint %s: %+v, want %q", got.URL, got.LastFailure, want)
 		}
 	}
-	if n := len(r.all()); n != 0 {
+	if n := len(r.requests()); n != 0 {
 		t.Errorf("%d requests arrived", n)
 	}
 }
@@ -211,7 +211,7 @@ func (e trimmable) Trim(slot uint64) error { return e.Memory.Trim(context.Backgr
 func TestLogIsTrimmed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		engine := trimmable{enginetest.NewMemory()}
-		h := open(t, configFor(engine, newOutbox(), nil))
+		h := open(t, configFor(engine, newFakeOutbox(), nil))
 		e := create(t, h, "k", "https://a.example/")
 		for range snapshotSlots {
 			testcheck.NoError(t, h.Enable(t.Context(), "ann", e.ID))
@@ -221,7 +221,7 @@ func TestLogIsTrimmed(t *testing.T) {
 			t.Errorf("Get of the first slot: %v, want ErrTrimmed", err)
 		}
 		kill(h)
-		if diff := cmp.Diff(h.List(), open(t, configFor(engine, newOutbox(), nil)).List()); diff != "" {
+		if diff := cmp.Diff(h.List(), open(t, configFor(engine, newFakeOutbox(), nil)).List()); diff != "" {
 			t.Errorf("List of a process that starts from the snapshot (-want +got):\n%s", diff)
 		}
 	})

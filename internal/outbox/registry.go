@@ -16,11 +16,11 @@ import (
 
 // Limits of what the log holds.
 const (
-	EndpointsMax = 100            // registrations of all users together
-	SecretsMax   = 4              // secrets that sign for one endpoint at the same time, the newest included
-	KeysMax      = 4096           // idempotency keys that are remembered
+	MaxEndpoints = 100            // registrations of all users together
+	MaxSecrets   = 4              // secrets that sign for one endpoint at the same time, the newest included
+	MaxKeys      = 4096           // idempotency keys that are remembered
 	KeyLifetime  = 24 * time.Hour // how long a key is remembered, by the log's time
-	AttemptsMax  = 100            // attempts of one endpoint that are remembered, the latest
+	MaxAttempts  = 100            // attempts of one endpoint that are remembered, the latest
 
 	// RotationOverlap is how long a secret goes on signing after it was replaced.
 	RotationOverlap = 24 * time.Hour
@@ -38,30 +38,30 @@ const (
 //	lease     holder, ttl, take
 //	release   holder
 type command struct {
-	Kind    string   `json:"kind"`
-	User    string   `json:"user,omitempty"`
-	Key     string   `json:"key,omitempty"`
-	ID      string   `json:"id,omitempty"`
-	URL     string   `json:"url,omitempty"`
-	Types   []string `json:"types,omitempty"`
-	Secret  string   `json:"secret,omitempty"`
-	Cursor  string   `json:"cursor,omitempty"`
-	Event   string   `json:"event,omitempty"`
-	Epoch   uint64   `json:"epoch,omitempty"`
-	Reports []report `json:"reports,omitempty"`
-	Holder  string   `json:"holder,omitempty"`
-	TTL     int64    `json:"ttl,omitempty"`  // nanoseconds
-	Take    bool     `json:"take,omitempty"` // whoever holds the lease: nobody else can be alive
+	Kind    string           `json:"kind"`
+	User    string           `json:"user,omitempty"`
+	Key     string           `json:"key,omitempty"`
+	ID      string           `json:"id,omitempty"`
+	URL     string           `json:"url,omitempty"`
+	Types   []string         `json:"types,omitempty"`
+	Secret  string           `json:"secret,omitempty"`
+	Cursor  string           `json:"cursor,omitempty"`
+	Event   string           `json:"event,omitempty"`
+	Epoch   uint64           `json:"epoch,omitempty"`
+	Reports []progressReport `json:"reports,omitempty"`
+	Holder  string           `json:"holder,omitempty"`
+	TTL     int64            `json:"ttl,omitempty"`  // nanoseconds
+	Take    bool             `json:"take,omitempty"` // whoever holds the lease: nobody else can be alive
 
 	Attempts []attempt `json:"attempts,omitempty"` // that somebody asked for
 }
 
-// report is how far the deliveries to an endpoint are.
-type report struct {
-	ID       string   `json:"id"`
-	Turn     uint64   `json:"turn"`
-	Progress progress `json:"progress"`
-	Disabled string   `json:"disabled,omitempty"` // why it is to be disabled; empty: it is not
+// progressReport is how far the deliveries to an endpoint are.
+type progressReport struct {
+	ID         string   `json:"id"`
+	Generation uint64   `json:"turn"`
+	Progress   progress `json:"progress"`
+	Disabled   string   `json:"disabled,omitempty"` // why it is to be disabled; empty: it is not
 
 	Attempts []attempt `json:"attempts,omitempty"` // since the last report
 }
@@ -87,24 +87,24 @@ type failure struct {
 
 // attempt is one request to an endpoint, and what came of it.
 type attempt struct {
-	Event  string `json:"event"`
-	At     int64  `json:"at"`               // Unix nanoseconds
-	Took   int64  `json:"ms"`               // milliseconds
-	Status int    `json:"status,omitempty"` // 0: there was no answer
-	Error  string `json:"error,omitempty"`  // empty: the event was taken
+	Event      string `json:"event"`
+	At         int64  `json:"at"`               // Unix nanoseconds
+	DurationMS int64  `json:"ms"`               // milliseconds
+	Status     int    `json:"status,omitempty"` // 0: there was no answer
+	Error      string `json:"error,omitempty"`  // empty: the event was taken
 }
 
 // endpoint is a registration. A copy stays true: what it points to is replaced, never changed.
 type endpoint struct {
-	ID       string   `json:"id"`
-	User     string   `json:"user"`
-	URL      string   `json:"url"`
-	Types    []string `json:"types,omitempty"`
-	Created  int64    `json:"created"`
-	Turn     uint64   `json:"turn"` // the slot that created or last enabled it: reports of an earlier turn are void
-	Secrets  []secret `json:"secrets"`
-	Disabled string   `json:"disabled,omitempty"` // why; empty: enabled
-	Progress progress `json:"progress"`
+	ID         string   `json:"id"`
+	User       string   `json:"user"`
+	URL        string   `json:"url"`
+	Types      []string `json:"types,omitempty"`
+	Created    int64    `json:"created"`
+	Generation uint64   `json:"turn"` // the slot that created or last enabled it: reports of an earlier turn are void
+	Secrets    []secret `json:"secrets"`
+	Disabled   string   `json:"disabled,omitempty"` // why; empty: enabled
+	Progress   progress `json:"progress"`
 
 	Attempts []attempt `json:"attempts,omitempty"` // the latest, the oldest first
 }
@@ -122,8 +122,8 @@ type lease struct {
 	Until  int64  `json:"until,omitempty"`
 }
 
-// keyed is what the first request with a key was answered.
-type keyed struct {
+// idempotencyRecord is what the first request with a key was answered.
+type idempotencyRecord struct {
 	User     string   `json:"user"`
 	Key      string   `json:"key"`
 	Kind     string   `json:"kind"`
@@ -132,8 +132,8 @@ type keyed struct {
 	Endpoint endpoint `json:"endpoint"`
 }
 
-// answer is what became of a command.
-type answer struct {
+// result is what became of a command.
+type result struct {
 	endpoint endpoint
 	replayed bool
 	err      error
@@ -141,32 +141,32 @@ type answer struct {
 
 // What a command may be answered beside the errors of the package.
 var (
-	errDeposed  = errors.New("outbox: another process has taken over delivery")
-	errHeld     = errors.New("outbox: another process holds the lease")
-	errBadEntry = errors.New("outbox: this version does not support the log entry")
+	errDeposed   = errors.New("outbox: another process has taken over delivery")
+	errLeaseHeld = errors.New("outbox: another process holds the lease")
+	errBadEntry  = errors.New("outbox: this version does not support the log entry")
 )
 
 // registry is the machine behind the log: the registrations, how far each was delivered, and the lease. Its JSON is the
 // snapshot.
 type registry struct {
-	Lease     lease      `json:"lease,omitzero"`
-	Endpoints []endpoint `json:"endpoints,omitempty"` // sorted by id
-	Keys      []keyed    `json:"keys,omitempty"`      // in the order of the log
+	Lease     lease               `json:"lease,omitzero"`
+	Endpoints []endpoint          `json:"endpoints,omitempty"` // sorted by id
+	Keys      []idempotencyRecord `json:"keys,omitempty"`      // in the order of the log
 
 	clock sharedlog.Clock // all times here are times of day
 }
 
 // Prepare answers what changes nothing and writes down the rest; Apply judges it again.
-func (r *registry) Prepare(at sharedlog.Position, requests []command) []sharedlog.Prepared[answer] {
+func (r *registry) Prepare(at sharedlog.Position, requests []command) []sharedlog.Prepared[result] {
 	at.Time = r.clock.TimeOfDay(at.Time)
-	prepared := make([]sharedlog.Prepared[answer], len(requests))
+	prepared := make([]sharedlog.Prepared[result], len(requests))
 	for i, c := range requests {
 		if c.Kind == "lease" && r.Lease.Until-at.Time > int64(leaseOrphaned) {
 			c.Take = true
 		}
-		a, change := r.judge(c, at, i)
+		res, change := r.evaluate(c, at, i)
 		if change == nil {
-			prepared[i] = sharedlog.Prepared[answer]{Done: true, Result: a}
+			prepared[i] = sharedlog.Prepared[result]{Done: true, Result: res}
 			continue
 		}
 		data, err := json.Marshal(c)
@@ -179,45 +179,45 @@ func (r *registry) Prepare(at sharedlog.Position, requests []command) []sharedlo
 }
 
 // Apply applies a slot.
-func (r *registry) Apply(b *sharedlog.Batch) []answer {
+func (r *registry) Apply(b *sharedlog.Batch) []result {
 	at := sharedlog.Position{Slot: b.Slot, Time: r.clock.TimeOfDay(b.Time)}
-	answers := make([]answer, len(b.Commands))
+	results := make([]result, len(b.Commands))
 	for i, entry := range b.Commands {
 		var c command
 		if err := json.Unmarshal(entry.Data, &c); err != nil {
 			b.Unreadable = err
 			return nil
 		}
-		a, change := r.judge(c, at, i)
-		if a.err == errBadEntry {
+		res, change := r.evaluate(c, at, i)
+		if res.err == errBadEntry {
 			b.Unreadable = fmt.Errorf("unknown command %q", c.Kind)
 			return nil
 		}
 		if change != nil {
 			change()
 		}
-		answers[i] = a
+		results[i] = res
 	}
-	return answers
+	return results
 }
 
 // SetClock implements sharedlog.Timed.
 func (r *registry) SetClock(c sharedlog.Clock) { r.clock = c }
 
 // Correct implements sharedlog.Timed. It takes back what a clock that was ahead has put off.
-func (r *registry) Correct(right, _ int64) {
-	right = r.clock.TimeOfDay(right)
-	r.Lease.Until = min(r.Lease.Until, right)
+func (r *registry) Correct(now, _ int64) {
+	now = r.clock.TimeOfDay(now)
+	r.Lease.Until = min(r.Lease.Until, now)
 	for i := range r.Keys {
-		r.Keys[i].At = min(r.Keys[i].At, right)
+		r.Keys[i].At = min(r.Keys[i].At, now)
 	}
 	for i := range r.Endpoints {
 		e := &r.Endpoints[i]
 		e.Secrets = slices.Clone(e.Secrets)
 		for k := range e.Secrets {
-			e.Secrets[k].Until = min(e.Secrets[k].Until, right+int64(RotationOverlap))
+			e.Secrets[k].Until = min(e.Secrets[k].Until, now+int64(RotationOverlap))
 		}
-		e.Progress.Next = min(e.Progress.Next, right)
+		e.Progress.Next = min(e.Progress.Next, now)
 	}
 }
 
@@ -237,56 +237,56 @@ func (r *registry) Restore(state []byte) error {
 	return nil
 }
 
-// judge returns the answer of a command and what it changes; nil when it changes nothing. index is its place in the slot.
-func (r *registry) judge(c command, at sharedlog.Position, index int) (answer, func()) {
+// evaluate returns the answer of a command and what it changes; nil when it changes nothing. index is its place in the slot.
+func (r *registry) evaluate(c command, at sharedlog.Position, index int) (result, func()) {
 	switch c.Kind {
 	case "create", "rotate", "skip":
-		return r.judgeKeyed(c, at, index)
+		return r.evaluateIdempotent(c, at, index)
 	case "progress":
-		return r.judgeProgress(c)
+		return r.evaluateProgress(c)
 	case "lease", "release":
-		return r.judgeLease(c, at)
+		return r.evaluateLease(c, at)
 	case "delete", "enable", "attempted":
-		place, ok := r.find(c.ID)
+		i, ok := r.find(c.ID)
 		switch {
 		case !ok:
-			return answer{err: ErrUnknown}, nil
+			return result{err: ErrUnknown}, nil
 		case c.Kind == "delete":
-			return answer{}, func() { r.Endpoints = slices.Delete(r.Endpoints, place, place+1) }
+			return result{}, func() { r.Endpoints = slices.Delete(r.Endpoints, i, i+1) }
 		case c.Kind == "enable":
-			return answer{}, func() { r.Endpoints[place].enable(at.Slot) }
+			return result{}, func() { r.Endpoints[i].enable(at.Slot) }
 		}
-		return answer{}, func() { r.Endpoints[place].remember(c.Attempts) }
+		return result{}, func() { r.Endpoints[i].addAttempts(c.Attempts) }
 	}
-	return answer{err: errBadEntry}, nil
+	return result{err: errBadEntry}, nil
 }
 
 // enable begins another turn, with an attempt at once.
 func (e *endpoint) enable(slot uint64) {
-	e.Turn, e.Disabled, e.Progress.Attempts, e.Progress.Next = slot, "", 0, 0
+	e.Generation, e.Disabled, e.Progress.Attempts, e.Progress.Next = slot, "", 0, 0
 }
 
-// remember adds attempts that are not there yet: a report whose outcome was not known comes again.
-func (e *endpoint) remember(attempts []attempt) {
-	e.Attempts = latest(e.Attempts, without(attempts, e.Attempts))
+// addAttempts adds attempts that are not there yet: a report whose outcome was not known comes again.
+func (e *endpoint) addAttempts(attempts []attempt) {
+	e.Attempts = mergeAttempts(e.Attempts, withoutAttempts(attempts, e.Attempts))
 }
 
-// without returns a new slice of the attempts that are not known.
-func without(attempts, known []attempt) []attempt {
+// withoutAttempts returns a new slice of the attempts that are not known.
+func withoutAttempts(attempts, known []attempt) []attempt {
 	return slices.DeleteFunc(slices.Clone(attempts), func(a attempt) bool { return slices.Contains(known, a) })
 }
 
-// latest joins attempts in a new slice, by their times, without the oldest that are too many.
-func latest(some, others []attempt) []attempt {
-	all := slices.Concat(some, others)
+// mergeAttempts joins attempts in a new slice, by their times, without the oldest that are too many.
+func mergeAttempts(older, newer []attempt) []attempt {
+	all := slices.Concat(older, newer)
 	slices.SortStableFunc(all, func(a, b attempt) int { return cmp.Compare(a.At, b.At) })
-	return all[max(0, len(all)-AttemptsMax):]
+	return all[max(0, len(all)-MaxAttempts):]
 }
 
-// judgeKeyed judges a create, a rotate or a skip: the first one with a key counts, and an identical one has its answer again.
-func (r *registry) judgeKeyed(c command, at sharedlog.Position, index int) (answer, func()) {
-	alive := r.alive(at.Time)
-	for _, k := range alive {
+// evaluateIdempotent judges a create, a rotate or a skip: the first one with a key counts, and an identical one has its answer again.
+func (r *registry) evaluateIdempotent(c command, at sharedlog.Position, index int) (result, func()) {
+	records := r.unexpiredKeys(at.Time)
+	for _, k := range records {
 		if k.User != c.User || k.Key != c.Key {
 			continue
 		}
@@ -295,57 +295,57 @@ func (r *registry) judgeKeyed(c command, at sharedlog.Position, index int) (answ
 			same = k.Kind == c.Kind && k.Endpoint.URL == c.URL && slices.Equal(k.Endpoint.Types, c.Types)
 		}
 		if !same {
-			return answer{err: ErrKeyReused}, nil
+			return result{err: ErrKeyReused}, nil
 		}
-		return answer{endpoint: k.Endpoint, replayed: true}, nil
+		return result{endpoint: k.Endpoint, replayed: true}, nil
 	}
-	if len(alive) >= KeysMax {
-		return answer{err: fmt.Errorf("%w: %d idempotency keys were used within %v",
-			ErrLimit, KeysMax, KeyLifetime)}, nil
+	if len(records) >= MaxKeys {
+		return result{err: fmt.Errorf("%w: %d idempotency keys were used within %v",
+			ErrLimit, MaxKeys, KeyLifetime)}, nil
 	}
 	var e endpoint
 	var err error
 	switch c.Kind {
 	case "create":
-		e, err = r.created(c, at, index)
+		e, err = r.createEndpoint(c, at, index)
 	case "rotate":
-		e, err = r.rotated(c, at)
+		e, err = r.rotateSecret(c, at)
 	case "skip":
-		e, err = r.skipped(c, at)
+		e, err = r.skipEvent(c, at)
 	}
 	if err != nil {
-		return answer{err: err}, nil
+		return result{err: err}, nil
 	}
-	first := e // what is answered, now and again: without what changes with every delivery
-	first.Progress, first.Attempts = progress{}, nil
-	return answer{endpoint: first}, func() {
-		known := keyed{User: c.User, Key: c.Key, Kind: c.Kind, At: at.Time, Event: c.Event, Endpoint: first}
-		r.Keys = append(slices.Clone(r.alive(at.Time)), known)
-		if place, ok := r.find(e.ID); ok {
-			r.Endpoints[place] = e
+	stored := e // what is answered, now and again: without what changes with every delivery
+	stored.Progress, stored.Attempts = progress{}, nil
+	return result{endpoint: stored}, func() {
+		record := idempotencyRecord{User: c.User, Key: c.Key, Kind: c.Kind, At: at.Time, Event: c.Event, Endpoint: stored}
+		r.Keys = append(slices.Clone(r.unexpiredKeys(at.Time)), record)
+		if i, ok := r.find(e.ID); ok {
+			r.Endpoints[i] = e
 		} else {
-			r.Endpoints = slices.Insert(r.Endpoints, place, e)
+			r.Endpoints = slices.Insert(r.Endpoints, i, e)
 		}
 	}
 }
 
-func (r *registry) created(c command, at sharedlog.Position, index int) (endpoint, error) {
-	if len(r.Endpoints) >= EndpointsMax {
-		return endpoint{}, fmt.Errorf("%w: there are already %d endpoints", ErrLimit, EndpointsMax)
+func (r *registry) createEndpoint(c command, at sharedlog.Position, index int) (endpoint, error) {
+	if len(r.Endpoints) >= MaxEndpoints {
+		return endpoint{}, fmt.Errorf("%w: there are already %d endpoints", ErrLimit, MaxEndpoints)
 	}
 	return endpoint{
-		ID:       endpointID(at.Time, index),
-		User:     c.User,
-		URL:      c.URL,
-		Types:    c.Types,
-		Created:  at.Time,
-		Turn:     at.Slot,
-		Secrets:  []secret{{Text: c.Secret}},
-		Progress: progress{Cursor: c.Cursor},
+		ID:         endpointID(at.Time, index),
+		User:       c.User,
+		URL:        c.URL,
+		Types:      c.Types,
+		Created:    at.Time,
+		Generation: at.Slot,
+		Secrets:    []secret{{Text: c.Secret}},
+		Progress:   progress{Cursor: c.Cursor},
 	}, nil
 }
 
-func (r *registry) rotated(c command, at sharedlog.Position) (endpoint, error) {
+func (r *registry) rotateSecret(c command, at sharedlog.Position) (endpoint, error) {
 	e, err := r.get(c.ID)
 	if err != nil {
 		return e, err
@@ -359,15 +359,15 @@ func (r *registry) rotated(c command, at sharedlog.Position) (endpoint, error) {
 			secrets = append(secrets, s)
 		}
 	}
-	if len(secrets) > SecretsMax {
-		return endpoint{}, fmt.Errorf("%w: the endpoint already has %d active secrets", ErrLimit, SecretsMax)
+	if len(secrets) > MaxSecrets {
+		return endpoint{}, fmt.Errorf("%w: the endpoint already has %d active secrets", ErrLimit, MaxSecrets)
 	}
 	e.Secrets = secrets
 	return e, nil
 }
 
-// skipped counts the event that an endpoint does not take as delivered, and enables the endpoint.
-func (r *registry) skipped(c command, at sharedlog.Position) (endpoint, error) {
+// skipEvent counts the event that an endpoint does not take as delivered, and enables the endpoint.
+func (r *registry) skipEvent(c command, at sharedlog.Position) (endpoint, error) {
 	e, err := r.get(c.ID)
 	if err != nil {
 		return e, err
@@ -380,51 +380,51 @@ func (r *registry) skipped(c command, at sharedlog.Position) (endpoint, error) {
 	return e, nil
 }
 
-func (r *registry) judgeProgress(c command) (answer, func()) {
+func (r *registry) evaluateProgress(c command) (result, func()) {
 	if c.Epoch != r.Lease.Epoch {
-		return answer{err: errDeposed}, nil
+		return result{err: errDeposed}, nil
 	}
-	current := slices.ContainsFunc(c.Reports, func(p report) bool { return r.reported(p) != nil })
-	if !current {
-		return answer{}, nil
+	anyCurrent := slices.ContainsFunc(c.Reports, func(p progressReport) bool { return r.endpointForReport(p) != nil })
+	if !anyCurrent {
+		return result{}, nil
 	}
-	return answer{}, func() {
+	return result{}, func() {
 		for _, p := range c.Reports {
-			if e := r.reported(p); e != nil {
+			if e := r.endpointForReport(p); e != nil {
 				e.Progress, e.Disabled = p.Progress, cmp.Or(e.Disabled, p.Disabled)
-				e.remember(p.Attempts)
+				e.addAttempts(p.Attempts)
 			}
 		}
 	}
 }
 
-// reported returns the endpoint of a report, or nil when it is gone or in another turn.
-func (r *registry) reported(p report) *endpoint {
-	place, ok := r.find(p.ID)
-	if !ok || r.Endpoints[place].Turn != p.Turn {
+// endpointForReport returns the endpoint of a report, or nil when it is gone or in another turn.
+func (r *registry) endpointForReport(p progressReport) *endpoint {
+	i, ok := r.find(p.ID)
+	if !ok || r.Endpoints[i].Generation != p.Generation {
 		return nil
 	}
-	return &r.Endpoints[place]
+	return &r.Endpoints[i]
 }
 
-func (r *registry) judgeLease(c command, at sharedlog.Position) (answer, func()) {
-	mine := r.Lease.Holder == c.Holder
+func (r *registry) evaluateLease(c command, at sharedlog.Position) (result, func()) {
+	isHolder := r.Lease.Holder == c.Holder
 	switch {
-	case c.Kind == "release" && mine:
-		return answer{}, func() { r.Lease.Holder, r.Lease.Until = "", 0 }
+	case c.Kind == "release" && isHolder:
+		return result{}, func() { r.Lease.Holder, r.Lease.Until = "", 0 }
 	case c.Kind == "release":
-		return answer{}, nil
-	case mine:
-		return answer{}, func() { r.Lease.Until = at.Time + c.TTL }
+		return result{}, nil
+	case isHolder:
+		return result{}, func() { r.Lease.Until = at.Time + c.TTL }
 	case r.Lease.Until > at.Time && !c.Take:
-		return answer{err: errHeld}, nil
+		return result{err: errLeaseHeld}, nil
 	}
-	return answer{}, func() { r.Lease = lease{Holder: c.Holder, Epoch: at.Slot, Until: at.Time + c.TTL} }
+	return result{}, func() { r.Lease = lease{Holder: c.Holder, Epoch: at.Slot, Until: at.Time + c.TTL} }
 }
 
-// alive returns the keys that are still remembered at a time.
-func (r *registry) alive(now int64) []keyed {
-	first := slices.IndexFunc(r.Keys, func(k keyed) bool { return k.At+int64(KeyLifetime) > now })
+// unexpiredKeys returns the keys that are still remembered at a time.
+func (r *registry) unexpiredKeys(now int64) []idempotencyRecord {
+	first := slices.IndexFunc(r.Keys, func(k idempotencyRecord) bool { return k.At+int64(KeyLifetime) > now })
 	if first < 0 {
 		return nil
 	}
@@ -433,11 +433,11 @@ func (r *registry) alive(now int64) []keyed {
 
 // get returns an endpoint, or ErrUnknown.
 func (r *registry) get(id string) (endpoint, error) {
-	place, ok := r.find(id)
+	i, ok := r.find(id)
 	if !ok {
 		return endpoint{}, ErrUnknown
 	}
-	return r.Endpoints[place], nil
+	return r.Endpoints[i], nil
 }
 
 // find returns the place of an endpoint, or where it would stand.
@@ -456,24 +456,24 @@ func endpointID(at int64, index int) string {
 	return idPrefix + strings.ToLower(base32.HexEncoding.EncodeToString(b[:]))
 }
 
-// wants says whether an endpoint asked for events of a type.
-func (e endpoint) wants(eventType string) bool {
-	return len(e.Types) == 0 || slices.ContainsFunc(e.Types, func(filter string) bool { return matches(filter, eventType) })
+// subscribesTo says whether an endpoint asked for events of a type.
+func (e endpoint) subscribesTo(eventType string) bool {
+	return len(e.Types) == 0 || slices.ContainsFunc(e.Types, func(filter string) bool { return filterMatches(filter, eventType) })
 }
 
-func matches(filter, eventType string) bool {
+func filterMatches(filter, eventType string) bool {
 	if prefix, ok := strings.CutSuffix(filter, "*"); ok {
 		return strings.HasPrefix(eventType, prefix)
 	}
 	return eventType == filter
 }
 
-// signing returns the secrets that sign at a time, the newest first.
-func (e endpoint) signing(now int64) (texts []string) {
+// activeSecrets returns the secrets that sign at a time, the newest first.
+func (e endpoint) activeSecrets(now int64) (secrets []string) {
 	for _, s := range e.Secrets {
 		if s.Until == 0 || s.Until > now {
-			texts = append(texts, s.Text)
+			secrets = append(secrets, s.Text)
 		}
 	}
-	return texts
+	return secrets
 }

@@ -15,26 +15,26 @@ import (
 	"pgregory.net/rapid"
 )
 
-// booth drives a registry as a log does: one slot per call.
-type booth struct {
-	t    interface{ Fatalf(string, ...any) }
-	r    *registry
-	slot uint64
-	now  int64
-	log  []*sharedlog.Batch
+// testLog drives a registry as a log does: one slot per call.
+type testLog struct {
+	t        interface{ Fatalf(string, ...any) }
+	registry *registry
+	slot     uint64
+	now      int64
+	batches  []*sharedlog.Batch
 }
 
-func newBooth(t interface{ Fatalf(string, ...any) }) *booth {
-	return &booth{t: t, r: &registry{}, now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano()}
+func newTestLog(t interface{ Fatalf(string, ...any) }) *testLog {
+	return &testLog{t: t, registry: &registry{}, now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano()}
 }
 
-// ask prepares commands for one slot, applies what is to be written, and returns the answers.
-func (b *booth) ask(commands ...command) (answers []answer) {
-	before := encode(b.t, b.r)
-	at := sharedlog.Position{Slot: b.slot + 1, Time: b.now}
-	prepared := b.r.Prepare(at, commands)
-	if diff := cmp.Diff(before, encode(b.t, b.r)); diff != "" {
-		b.t.Fatalf("Prepare changed the registry (-before +after):\n%s", diff)
+// proposeAll prepares commands for one slot, applies what is to be written, and returns the answers.
+func (l *testLog) proposeAll(commands ...command) (results []result) {
+	before := snapshotJSON(l.t, l.registry)
+	at := sharedlog.Position{Slot: l.slot + 1, Time: l.now}
+	prepared := l.registry.Prepare(at, commands)
+	if diff := cmp.Diff(before, snapshotJSON(l.t, l.registry)); diff != "" {
+		l.t.Fatalf("Prepare changed the registry (-before +after):\n%s", diff)
 	}
 	batch := &sharedlog.Batch{Slot: at.Slot, Time: at.Time}
 	for _, p := range prepared {
@@ -42,25 +42,25 @@ func (b *booth) ask(commands ...command) (answers []answer) {
 			batch.Commands = append(batch.Commands, sharedlog.Command{Data: c})
 		}
 	}
-	var applied []answer
+	var applied []result
 	if len(batch.Commands) > 0 {
-		applied = b.r.Apply(batch)
-		b.log, b.slot = append(b.log, batch), at.Slot
+		applied = l.registry.Apply(batch)
+		l.batches, l.slot = append(l.batches, batch), at.Slot
 	}
 	for _, p := range prepared {
 		if p.Done {
-			answers = append(answers, p.Result)
+			results = append(results, p.Result)
 			continue
 		}
-		answers, applied = append(answers, applied[0]), applied[1:]
+		results, applied = append(results, applied[0]), applied[1:]
 	}
-	b.now++
-	return answers
+	l.now++
+	return results
 }
 
-func (b *booth) one(c command) answer { return b.ask(c)[0] }
+func (l *testLog) propose(c command) result { return l.proposeAll(c)[0] }
 
-func encode(t interface{ Fatalf(string, ...any) }, r *registry) string {
+func snapshotJSON(t interface{ Fatalf(string, ...any) }, r *registry) string {
 	state, ok := r.Snapshot()
 	if !ok {
 		t.Fatalf("no snapshot")
@@ -68,168 +68,168 @@ func encode(t interface{ Fatalf(string, ...any) }, r *registry) string {
 	return string(state)
 }
 
-func newEndpoint(key string) command {
+func createCommand(key string) command {
 	return command{Kind: "create", User: "ann", Key: key, URL: "https://a.example/", Secret: "whsec_1", Cursor: "7"}
 }
 
-func wantErr(t *testing.T, what string, got, want error) {
+func wantErr(t *testing.T, name string, got, want error) {
 	t.Helper()
 	if !errors.Is(got, want) {
-		t.Errorf("%s: %v, want %v", what, got, want)
+		t.Errorf("%s: %v, want %v", name, got, want)
 	}
 }
 
 // The first request with a key counts: an identical one has its answer again, whatever happened since; any other is refused.
-func TestKeys(t *testing.T) {
-	b := newBooth(t)
-	first := b.one(newEndpoint("k1"))
-	again := newEndpoint("k1")
+func TestIdempotencyKeys(t *testing.T) {
+	l := newTestLog(t)
+	first := l.propose(createCommand("k1"))
+	again := createCommand("k1")
 	again.Secret, again.Cursor = "whsec_2", "9" // drawn anew by the caller: not part of the request
 	rotation := command{Kind: "rotate", User: "ann", Key: "k2", ID: first.endpoint.ID, Secret: "whsec_3"}
-	rotated := b.one(rotation)
-	b.one(command{Kind: "delete", User: "ann", ID: first.endpoint.ID})
-	for what, pair := range map[string][2]answer{"create": {first, b.one(again)}, "rotate": {rotated, b.one(rotation)}} {
+	rotated := l.propose(rotation)
+	l.propose(command{Kind: "delete", User: "ann", ID: first.endpoint.ID})
+	for name, pair := range map[string][2]result{"create": {first, l.propose(again)}, "rotate": {rotated, l.propose(rotation)}} {
 		if !pair[1].replayed || pair[1].endpoint.ID != first.endpoint.ID || pair[1].endpoint.Secrets[0] != pair[0].endpoint.Secrets[0] {
-			t.Errorf("%s again: %+v, want %+v", what, pair[1], pair[0])
+			t.Errorf("%s again: %+v, want %+v", name, pair[1], pair[0])
 		}
 	}
-	other := newEndpoint("k1")
+	other := createCommand("k1")
 	other.URL = "https://b.example/"
-	wantErr(t, "another URL", b.one(other).err, ErrKeyReused)
-	other = newEndpoint("k1")
+	wantErr(t, "another URL", l.propose(other).err, ErrKeyReused)
+	other = createCommand("k1")
 	other.Types = []string{"a"}
-	wantErr(t, "other types", b.one(other).err, ErrKeyReused)
+	wantErr(t, "other types", l.propose(other).err, ErrKeyReused)
 	other = rotation
 	other.Key = "k1"
-	wantErr(t, "a rotation with the key of a create", b.one(other).err, ErrKeyReused)
-	other = newEndpoint("k1")
+	wantErr(t, "a rotation with the key of a create", l.propose(other).err, ErrKeyReused)
+	other = createCommand("k1")
 	other.User = "bob"
-	if a := b.one(other); a.err != nil || a.replayed {
+	if a := l.propose(other); a.err != nil || a.replayed {
 		t.Errorf("another user's key: %+v", a)
 	}
 	// Two in one slot: the second is judged after the first.
-	if both := b.ask(newEndpoint("k3"), newEndpoint("k3")); both[0].endpoint.ID != both[1].endpoint.ID || both[0].replayed || !both[1].replayed {
+	if both := l.proposeAll(createCommand("k3"), createCommand("k3")); both[0].endpoint.ID != both[1].endpoint.ID || both[0].replayed || !both[1].replayed {
 		t.Errorf("twice in a slot: %+v", both)
 	}
-	b.now += int64(KeyLifetime)
-	if a := b.one(newEndpoint("k1")); a.err != nil || a.replayed || a.endpoint.ID == first.endpoint.ID {
+	l.now += int64(KeyLifetime)
+	if a := l.propose(createCommand("k1")); a.err != nil || a.replayed || a.endpoint.ID == first.endpoint.ID {
 		t.Errorf("after the key's lifetime: %+v", a)
 	}
-	if len(b.r.Keys) != 1 {
-		t.Errorf("%d keys are kept, want 1", len(b.r.Keys))
+	if len(l.registry.Keys) != 1 {
+		t.Errorf("%d keys are kept, want 1", len(l.registry.Keys))
 	}
 }
 
-func TestLimits(t *testing.T) {
-	b := newBooth(t)
+func TestRegistryLimits(t *testing.T) {
+	l := newTestLog(t)
 	var ids []string
-	for i := range EndpointsMax {
-		ids = append(ids, b.one(newEndpoint(fmt.Sprint(i))).endpoint.ID)
+	for i := range MaxEndpoints {
+		ids = append(ids, l.propose(createCommand(fmt.Sprint(i))).endpoint.ID)
 	}
-	if !slices.IsSorted(ids) || len(slices.Compact(slices.Clone(ids))) != EndpointsMax {
+	if !slices.IsSorted(ids) || len(slices.Compact(slices.Clone(ids))) != MaxEndpoints {
 		t.Errorf("ids do not rise: %q", ids)
 	}
-	wantErr(t, "one more endpoint", b.one(newEndpoint("more")).err, ErrLimit)
-	if a := b.one(newEndpoint("3")); !a.replayed {
+	wantErr(t, "one more endpoint", l.propose(createCommand("more")).err, ErrLimit)
+	if a := l.propose(createCommand("3")); !a.replayed {
 		t.Errorf("replay at the limit: %+v", a)
 	}
-	for i := range SecretsMax - 1 {
-		if a := b.one(command{Kind: "rotate", User: "ann", Key: fmt.Sprint("r", i), ID: ids[0], Secret: "s"}); a.err != nil {
+	for i := range MaxSecrets - 1 {
+		if a := l.propose(command{Kind: "rotate", User: "ann", Key: fmt.Sprint("r", i), ID: ids[0], Secret: "s"}); a.err != nil {
 			t.Fatal(a.err)
 		}
 	}
-	more := command{Kind: "rotate", User: "ann", Key: "r more", ID: ids[0], Secret: "s"}
-	wantErr(t, "one more rotation", b.one(more).err, ErrLimit)
-	b.now += int64(RotationOverlap)
-	if a := b.one(more); a.err != nil || len(a.endpoint.Secrets) != 2 {
+	extraRotation := command{Kind: "rotate", User: "ann", Key: "r more", ID: ids[0], Secret: "s"}
+	wantErr(t, "one more rotation", l.propose(extraRotation).err, ErrLimit)
+	l.now += int64(RotationOverlap)
+	if a := l.propose(extraRotation); a.err != nil || len(a.endpoint.Secrets) != 2 {
 		t.Errorf("a rotation a day later: %+v", a)
 	}
-	for i := len(b.r.alive(b.now)); i < KeysMax; i++ {
-		b.r.Keys = append(b.r.Keys, keyed{User: "bob", Key: fmt.Sprint(i), At: b.now})
+	for i := len(l.registry.unexpiredKeys(l.now)); i < MaxKeys; i++ {
+		l.registry.Keys = append(l.registry.Keys, idempotencyRecord{User: "bob", Key: fmt.Sprint(i), At: l.now})
 	}
-	b.one(command{Kind: "delete", User: "ann", ID: ids[0]})
-	wantErr(t, "one more key", b.one(newEndpoint("more")).err, ErrLimit)
+	l.propose(command{Kind: "delete", User: "ann", ID: ids[0]})
+	wantErr(t, "one more key", l.propose(createCommand("more")).err, ErrLimit)
 }
 
 // Whoever may ask at all repairs every endpoint, whoever registered it. What is not there stays so.
-func TestAnotherUser(t *testing.T) {
-	b := newBooth(t)
-	id := b.one(newEndpoint("k")).endpoint.ID
-	before := encode(t, b.r)
+func TestAnyAuthorizedUserManagesAnyEndpoint(t *testing.T) {
+	l := newTestLog(t)
+	id := l.propose(createCommand("k")).endpoint.ID
+	before := snapshotJSON(t, l.registry)
 	for _, c := range []command{
 		{Kind: "delete", User: "ann", ID: id + "0"}, {Kind: "enable", User: "ann"}, {Kind: "rotate", User: "ann", Key: "x", ID: "wh_"},
 		{Kind: "skip", User: "ann", Key: "y", ID: "wh_", Event: "e"}, {Kind: "attempted", ID: "wh_", Attempts: []attempt{{Event: "e"}}},
 	} {
-		wantErr(t, c.Kind+" of what is not there", b.one(c).err, ErrUnknown)
+		wantErr(t, c.Kind+" of what is not there", l.propose(c).err, ErrUnknown)
 	}
-	if diff := cmp.Diff(before, encode(t, b.r)); diff != "" {
+	if diff := cmp.Diff(before, snapshotJSON(t, l.registry)); diff != "" {
 		t.Errorf("the registry changed (-before +after):\n%s", diff)
 	}
 	for _, c := range []command{
 		{Kind: "enable", User: "bob", ID: id}, {Kind: "rotate", User: "bob", Key: "k", ID: id, Secret: "s"}, {Kind: "delete", User: "bob", ID: id},
 	} {
-		wantErr(t, c.Kind+" by bob", b.one(c).err, nil)
+		wantErr(t, c.Kind+" by bob", l.propose(c).err, nil)
 	}
-	if len(b.r.Endpoints) != 0 {
-		t.Errorf("bob deleted ann's endpoint, and there is %+v", b.r.Endpoints)
+	if len(l.registry.Endpoints) != 0 {
+		t.Errorf("bob deleted ann's endpoint, and there is %+v", l.registry.Endpoints)
 	}
 }
 
 // The event that failed last is skipped, and no other; a repeated request changes nothing.
-func TestSkip(t *testing.T) {
-	b := newBooth(t)
-	id := b.one(newEndpoint("k")).endpoint.ID
-	b.one(command{Kind: "lease", Holder: "a", TTL: int64(time.Hour)})
-	fail := func(event string) {
+func TestOnlyTheFailingEventCanBeSkipped(t *testing.T) {
+	l := newTestLog(t)
+	id := l.propose(createCommand("k")).endpoint.ID
+	l.propose(command{Kind: "lease", Holder: "a", TTL: int64(time.Hour)})
+	reportFailure := func(event string) {
 		p := progress{Cursor: "8", Done: []string{"e1"}, Attempts: 3, Next: 5, Failing: event}
-		b.one(command{Kind: "progress", Epoch: b.r.Lease.Epoch, Reports: []report{{ID: id, Turn: b.r.Endpoints[0].Turn, Progress: p, Disabled: "failed"}}})
+		l.propose(command{Kind: "progress", Epoch: l.registry.Lease.Epoch, Reports: []progressReport{{ID: id, Generation: l.registry.Endpoints[0].Generation, Progress: p, Disabled: "failed"}}})
 	}
 	skip := func(key, event string) command {
 		return command{Kind: "skip", User: "ann", Key: key, ID: id, Event: event}
 	}
-	wantErr(t, "nothing failed", b.one(skip("s0", "e2")).err, ErrNotFailing)
-	wantErr(t, "no event", b.one(skip("s0", "")).err, ErrNotFailing)
-	fail("e2")
-	wantErr(t, "another event", b.one(skip("s1", "e3")).err, ErrNotFailing)
-	wantErr(t, "the event", b.one(skip("s1", "e2")).err, nil)
+	wantErr(t, "nothing failed", l.propose(skip("s0", "e2")).err, ErrNotFailing)
+	wantErr(t, "no event", l.propose(skip("s0", "")).err, ErrNotFailing)
+	reportFailure("e2")
+	wantErr(t, "another event", l.propose(skip("s1", "e3")).err, ErrNotFailing)
+	wantErr(t, "the event", l.propose(skip("s1", "e2")).err, nil)
 	want := progress{Cursor: "8", Done: []string{"e1", "e2"}}
-	if e := b.r.Endpoints[0]; !cmp.Equal(want, e.Progress) || e.Disabled != "" {
+	if e := l.registry.Endpoints[0]; !cmp.Equal(want, e.Progress) || e.Disabled != "" {
 		t.Errorf("after the skip: %+v", e)
 	}
-	fail("e3")
-	before := encode(t, b.r)
-	if a := b.one(skip("s1", "e2")); a.err != nil || !a.replayed {
+	reportFailure("e3")
+	before := snapshotJSON(t, l.registry)
+	if a := l.propose(skip("s1", "e2")); a.err != nil || !a.replayed {
 		t.Errorf("the same again: %+v", a)
 	}
-	wantErr(t, "the key for another event", b.one(skip("s1", "e3")).err, ErrKeyReused)
-	if diff := cmp.Diff(before, encode(t, b.r)); diff != "" {
+	wantErr(t, "the key for another event", l.propose(skip("s1", "e3")).err, ErrKeyReused)
+	if diff := cmp.Diff(before, snapshotJSON(t, l.registry)); diff != "" {
 		t.Errorf("the registry changed (-before +after):\n%s", diff)
 	}
 }
 
 // The latest attempts stay, each once, though a report may come twice.
 func TestAttemptsAreBounded(t *testing.T) {
-	b := newBooth(t)
-	id := b.one(newEndpoint("k")).endpoint.ID
+	l := newTestLog(t)
+	id := l.propose(createCommand("k")).endpoint.ID
 	var all []attempt
-	for i := range 2*AttemptsMax + 1 {
+	for i := range 2*MaxAttempts + 1 {
 		all = append(all, attempt{Event: fmt.Sprint(i), At: int64(i)})
 	}
-	for i := range all[:2*AttemptsMax] {
-		b.one(command{Kind: "attempted", ID: id, Attempts: all[i : i+2]})
+	for i := range all[:2*MaxAttempts] {
+		l.propose(command{Kind: "attempted", ID: id, Attempts: all[i : i+2]})
 	}
-	if diff := cmp.Diff(all[AttemptsMax+1:], b.r.Endpoints[0].Attempts); diff != "" {
+	if diff := cmp.Diff(all[MaxAttempts+1:], l.registry.Endpoints[0].Attempts); diff != "" {
 		t.Errorf("attempts (-want +got):\n%s", diff)
 	}
-	if a := b.one(command{Kind: "rotate", User: "ann", Key: "r", ID: id, Secret: "s"}); a.endpoint.Attempts != nil {
+	if a := l.propose(command{Kind: "rotate", User: "ann", Key: "r", ID: id, Secret: "s"}); a.endpoint.Attempts != nil {
 		t.Errorf("the answer of a rotation has %d attempts", len(a.endpoint.Attempts))
 	}
 }
 
 func TestRotationOverlap(t *testing.T) {
-	b := newBooth(t)
-	id := b.one(newEndpoint("k")).endpoint.ID
-	e := b.one(command{Kind: "rotate", User: "ann", Key: "r", ID: id, Secret: "whsec_2"}).endpoint
+	l := newTestLog(t)
+	id := l.propose(createCommand("k")).endpoint.ID
+	e := l.propose(command{Kind: "rotate", User: "ann", Key: "r", ID: id, Secret: "whsec_2"}).endpoint
 	at := e.Secrets[1].Until - int64(RotationOverlap)
 	for _, test := range []struct {
 		after time.Duration
@@ -239,80 +239,80 @@ func TestRotationOverlap(t *testing.T) {
 		{RotationOverlap - 1, []string{"whsec_2", "whsec_1"}},
 		{RotationOverlap, []string{"whsec_2"}},
 	} {
-		if diff := cmp.Diff(test.want, e.signing(at+int64(test.after))); diff != "" {
+		if diff := cmp.Diff(test.want, e.activeSecrets(at+int64(test.after))); diff != "" {
 			t.Errorf("secrets that sign %v after the rotation (-want +got):\n%s", test.after, diff)
 		}
 	}
 }
 
 // The lease: one holder at a time; renewals keep the epoch; a new holder voids what the one before it reports.
-func TestLease(t *testing.T) {
-	b := newBooth(t)
-	id := b.one(newEndpoint("k")).endpoint.ID
-	turn := b.r.Endpoints[0].Turn
-	take := func(holder string) error {
-		return b.one(command{Kind: "lease", Holder: holder, TTL: int64(time.Second)}).err
+func TestLeaseHasOneHolderAndFencesOldReports(t *testing.T) {
+	l := newTestLog(t)
+	id := l.propose(createCommand("k")).endpoint.ID
+	generation := l.registry.Endpoints[0].Generation
+	acquire := func(holder string) error {
+		return l.propose(command{Kind: "lease", Holder: holder, TTL: int64(time.Second)}).err
 	}
-	tell := func(epoch, turn uint64, cursor string) error {
-		p := report{ID: id, Turn: turn, Progress: progress{Cursor: cursor}}
-		return b.one(command{Kind: "progress", Epoch: epoch, Reports: []report{p}}).err
+	reportCursor := func(epoch, generation uint64, cursor string) error {
+		p := progressReport{ID: id, Generation: generation, Progress: progress{Cursor: cursor}}
+		return l.propose(command{Kind: "progress", Epoch: epoch, Reports: []progressReport{p}}).err
 	}
-	wantErr(t, "a", take("a"), nil)
-	epoch := b.r.Lease.Epoch
-	wantErr(t, "b while a holds", take("b"), errHeld)
-	b.now += int64(time.Second) / 2
-	wantErr(t, "a again", take("a"), nil)
-	b.now += int64(time.Second) / 2
-	wantErr(t, "b while a still holds", take("b"), errHeld)
-	wantErr(t, "a reports", tell(epoch, turn, "8"), nil)
-	b.now += int64(time.Second)
-	wantErr(t, "a reports after its time, nobody else there", tell(epoch, turn, "9"), nil)
-	wantErr(t, "b after a's time", take("b"), nil)
-	wantErr(t, "a reports, deposed", tell(epoch, turn, "10"), errDeposed)
-	wantErr(t, "b reports an earlier turn", tell(b.r.Lease.Epoch, turn-1, "11"), nil)
-	if got := b.r.Endpoints[0].Progress.Cursor; got != "9" {
+	wantErr(t, "a", acquire("a"), nil)
+	epoch := l.registry.Lease.Epoch
+	wantErr(t, "b while a holds", acquire("b"), errLeaseHeld)
+	l.now += int64(time.Second) / 2
+	wantErr(t, "a again", acquire("a"), nil)
+	l.now += int64(time.Second) / 2
+	wantErr(t, "b while a still holds", acquire("b"), errLeaseHeld)
+	wantErr(t, "a reports", reportCursor(epoch, generation, "8"), nil)
+	l.now += int64(time.Second)
+	wantErr(t, "a reports after its time, nobody else there", reportCursor(epoch, generation, "9"), nil)
+	wantErr(t, "b after a's time", acquire("b"), nil)
+	wantErr(t, "a reports, deposed", reportCursor(epoch, generation, "10"), errDeposed)
+	wantErr(t, "b reports an earlier turn", reportCursor(l.registry.Lease.Epoch, generation-1, "11"), nil)
+	if got := l.registry.Endpoints[0].Progress.Cursor; got != "9" {
 		t.Errorf("cursor %q, want 9: what came late must not count", got)
 	}
-	b.one(command{Kind: "release", Holder: "a"})
-	wantErr(t, "a, which released what it had not", take("a"), errHeld)
-	b.one(command{Kind: "release", Holder: "b"})
-	wantErr(t, "a after b's release", take("a"), nil)
-	if a := b.one(command{Kind: "lease", Holder: "c", TTL: 1, Take: true}); a.err != nil || b.r.Lease.Holder != "c" {
-		t.Errorf("c, alone: %+v, %+v", a, b.r.Lease)
+	l.propose(command{Kind: "release", Holder: "a"})
+	wantErr(t, "a, which released what it had not", acquire("a"), errLeaseHeld)
+	l.propose(command{Kind: "release", Holder: "b"})
+	wantErr(t, "a after b's release", acquire("a"), nil)
+	if a := l.propose(command{Kind: "lease", Holder: "c", TTL: 1, Take: true}); a.err != nil || l.registry.Lease.Holder != "c" {
+		t.Errorf("c, alone: %+v, %+v", a, l.registry.Lease)
 	}
 }
 
 // The lease of a log in files does not expire, so it must not block the log's next store.
 func TestExclusiveLeaseIsTakenOverOnce(t *testing.T) {
-	b := newBooth(t)
-	take := func(holder string, ttl time.Duration) error {
-		return b.one(command{Kind: "lease", Holder: holder, TTL: int64(ttl)}).err
+	l := newTestLog(t)
+	acquire := func(holder string, ttl time.Duration) error {
+		return l.propose(command{Kind: "lease", Holder: holder, TTL: int64(ttl)}).err
 	}
-	wantErr(t, "the process with files", take("files", leaseExclusive), nil)
-	wantErr(t, "the first process after the move", take("a", leaseTTL), nil)
-	wantErr(t, "the second process", take("b", leaseTTL), errHeld)
+	wantErr(t, "the process with files", acquire("files", leaseExclusive), nil)
+	wantErr(t, "the first process after the move", acquire("a", leaseTTL), nil)
+	wantErr(t, "the second process", acquire("b", leaseTTL), errLeaseHeld)
 }
 
-func TestDisableEnable(t *testing.T) {
-	b := newBooth(t)
-	id := b.one(newEndpoint("k")).endpoint.ID
-	b.one(command{Kind: "lease", Holder: "a", TTL: int64(time.Hour)})
-	bad := report{ID: id, Turn: b.r.Endpoints[0].Turn, Progress: progress{Cursor: "8", Attempts: 3, Next: 5}, Disabled: "gone"}
-	b.one(command{Kind: "progress", Epoch: b.r.Lease.Epoch, Reports: []report{bad}})
-	if e := b.r.Endpoints[0]; e.Disabled != "gone" || e.Progress.Cursor != "8" {
+func TestEnableIgnoresReportsOfEarlierGeneration(t *testing.T) {
+	l := newTestLog(t)
+	id := l.propose(createCommand("k")).endpoint.ID
+	l.propose(command{Kind: "lease", Holder: "a", TTL: int64(time.Hour)})
+	disabling := progressReport{ID: id, Generation: l.registry.Endpoints[0].Generation, Progress: progress{Cursor: "8", Attempts: 3, Next: 5}, Disabled: "gone"}
+	l.propose(command{Kind: "progress", Epoch: l.registry.Lease.Epoch, Reports: []progressReport{disabling}})
+	if e := l.registry.Endpoints[0]; e.Disabled != "gone" || e.Progress.Cursor != "8" {
 		t.Errorf("after the report: %+v", e)
 	}
-	b.one(command{Kind: "enable", User: "ann", ID: id})
-	b.one(command{Kind: "progress", Epoch: b.r.Lease.Epoch, Reports: []report{bad}}) // of the turn before
+	l.propose(command{Kind: "enable", User: "ann", ID: id})
+	l.propose(command{Kind: "progress", Epoch: l.registry.Lease.Epoch, Reports: []progressReport{disabling}}) // of the turn before
 	want := endpoint{
-		ID: id, User: "ann", URL: "https://a.example/", Turn: 4, Secrets: []secret{{Text: "whsec_1"}}, Progress: progress{Cursor: "8"},
+		ID: id, User: "ann", URL: "https://a.example/", Generation: 4, Secrets: []secret{{Text: "whsec_1"}}, Progress: progress{Cursor: "8"},
 	}
-	if diff := cmp.Diff(want, b.r.Endpoints[0], cmpopts.IgnoreFields(endpoint{}, "Created")); diff != "" {
+	if diff := cmp.Diff(want, l.registry.Endpoints[0], cmpopts.IgnoreFields(endpoint{}, "Created")); diff != "" {
 		t.Errorf("after Enable (-want +got):\n%s", diff)
 	}
 }
 
-func TestWants(t *testing.T) {
+func TestSubscribesTo(t *testing.T) {
 	for _, test := range []struct {
 		types []string
 		event string
@@ -327,14 +327,14 @@ func TestWants(t *testing.T) {
 		{[]string{"a.b.*"}, "a.bc.d", false},
 		{[]string{"x", "a.*"}, "a.b", true},
 	} {
-		if got := (endpoint{Types: test.types}).wants(test.event); got != test.want {
+		if got := (endpoint{Types: test.types}).subscribesTo(test.event); got != test.want {
 			t.Errorf("types %q want %q: %v, want %v", test.types, test.event, got, test.want)
 		}
 	}
 }
 
 // An entry of a later version changes nothing and stops the log.
-func TestUnknownEntries(t *testing.T) {
+func TestUnknownEntriesStopTheLog(t *testing.T) {
 	r := &registry{}
 	for _, entry := range []string{`{"kind":"new"}`, "?"} {
 		b := &sharedlog.Batch{Slot: 1, Time: 1, Commands: []sharedlog.Command{{Data: []byte(entry)}}}
@@ -343,7 +343,7 @@ func TestUnknownEntries(t *testing.T) {
 			t.Errorf("the entry %s was accepted", entry)
 		}
 	}
-	if got := encode(t, r); got != "{}" {
+	if got := snapshotJSON(t, r); got != "{}" {
 		t.Errorf("state %s, want {}", got)
 	}
 	if err := r.Restore([]byte("?")); err == nil {
@@ -354,10 +354,10 @@ func TestUnknownEntries(t *testing.T) {
 // drawCommand draws a command that may or may not make sense.
 func drawCommand(t *rapid.T, r *registry) command {
 	id := "wh_0"
-	var turn uint64
+	var generation uint64
 	if len(r.Endpoints) > 0 {
 		e := rapid.SampledFrom(r.Endpoints).Draw(t, "endpoint")
-		id, turn = e.ID, e.Turn
+		id, generation = e.ID, e.Generation
 	}
 	c := command{
 		Kind:   rapid.SampledFrom([]string{"create", "rotate", "delete", "enable", "skip", "attempted", "progress", "lease", "release"}).Draw(t, "kind"),
@@ -384,7 +384,7 @@ func drawCommand(t *rapid.T, r *registry) command {
 			p.Done = []string{"e1", "e2"}
 		}
 		disabled := rapid.SampledFrom([]string{"", "", "gone"}).Draw(t, "disabled")
-		c.Reports = []report{{ID: id, Turn: turn, Progress: p, Disabled: disabled}}
+		c.Reports = []progressReport{{ID: id, Generation: generation, Progress: p, Disabled: disabled}}
 	}
 	return c
 }
@@ -392,61 +392,61 @@ func drawCommand(t *rapid.T, r *registry) command {
 // The same slots give the same state, from the start or from a snapshot of any slot.
 func TestSnapshotAndTailEqualReplay(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		b := newBooth(t)
+		l := newTestLog(t)
 		for range rapid.IntRange(1, 30).Draw(t, "slots") {
 			var commands []command
 			for range rapid.IntRange(1, 3).Draw(t, "commands") {
-				commands = append(commands, drawCommand(t, b.r))
+				commands = append(commands, drawCommand(t, l.registry))
 			}
-			b.ask(commands...)
-			b.now += int64(rapid.SampledFrom([]time.Duration{0, time.Hour, 25 * time.Hour}).Draw(t, "later"))
+			l.proposeAll(commands...)
+			l.now += int64(rapid.SampledFrom([]time.Duration{0, time.Hour, 25 * time.Hour}).Draw(t, "later"))
 		}
-		want := encode(t, b.r)
-		for cut := range len(b.log) + 1 {
+		want := snapshotJSON(t, l.registry)
+		for cut := range len(l.batches) + 1 {
 			r := &registry{}
-			for _, batch := range b.log[:cut] {
+			for _, batch := range l.batches[:cut] {
 				r.Apply(batch)
 			}
 			restored := &registry{}
-			if err := restored.Restore([]byte(encode(t, r))); err != nil {
+			if err := restored.Restore([]byte(snapshotJSON(t, r))); err != nil {
 				t.Fatal(err)
 			}
-			for _, batch := range b.log[cut:] {
+			for _, batch := range l.batches[cut:] {
 				restored.Apply(batch)
 			}
-			if diff := cmp.Diff(want, encode(t, restored)); diff != "" {
-				t.Fatalf("snapshot after %d of %d slots, and the rest (-replay +snapshot):\n%s", cut, len(b.log), diff)
+			if diff := cmp.Diff(want, snapshotJSON(t, restored)); diff != "" {
+				t.Fatalf("snapshot after %d of %d slots, and the rest (-replay +snapshot):\n%s", cut, len(l.batches), diff)
 			}
 		}
 	})
 }
 
 // What a clock that was ahead has put off comes when its time has come by the right one.
-func TestClockThatWasAhead(t *testing.T) {
-	b := newBooth(t)
-	right := b.now
-	b.now += int64(9 * time.Hour)
-	e := b.one(command{Kind: "create", User: "minji", Key: "k", URL: "https://example.test/", Secret: "a"}).endpoint
-	b.one(command{Kind: "rotate", User: "minji", Key: "l", ID: e.ID, Secret: "b"})
-	b.one(command{Kind: "lease", Holder: "p", TTL: int64(time.Minute)})
-	b.r.Correct(right, 0)
-	b.r.clock = sharedlog.Clock{{From: b.now, Ahead: b.now - right}}
-	if a := b.one(command{Kind: "lease", Holder: "q", TTL: int64(time.Minute)}); a.err != nil {
+func TestCorrectUndoesClockThatWasAhead(t *testing.T) {
+	l := newTestLog(t)
+	correctTime := l.now
+	l.now += int64(9 * time.Hour)
+	e := l.propose(command{Kind: "create", User: "minji", Key: "k", URL: "https://example.test/", Secret: "a"}).endpoint
+	l.propose(command{Kind: "rotate", User: "minji", Key: "l", ID: e.ID, Secret: "b"})
+	l.propose(command{Kind: "lease", Holder: "p", TTL: int64(time.Minute)})
+	l.registry.Correct(correctTime, 0)
+	l.registry.clock = sharedlog.Clock{{From: l.now, Ahead: l.now - correctTime}}
+	if a := l.propose(command{Kind: "lease", Holder: "q", TTL: int64(time.Minute)}); a.err != nil {
 		t.Errorf("the lease of a process that is gone is still held: %v", a.err)
 	}
-	b.now += int64(RotationOverlap)
-	if got := b.one(command{Kind: "rotate", User: "minji", Key: "m", ID: e.ID, Secret: "c"}).endpoint.Secrets; len(got) != 2 {
+	l.now += int64(RotationOverlap)
+	if got := l.propose(command{Kind: "rotate", User: "minji", Key: "m", ID: e.ID, Secret: "c"}).endpoint.Secrets; len(got) != 2 {
 		t.Errorf("a day later %d secrets sign, want the two latest", len(got))
 	}
-	if got := len(b.r.alive(right + int64(KeyLifetime) + 1)); got != 1 {
+	if got := len(l.registry.unexpiredKeys(correctTime + int64(KeyLifetime) + 1)); got != 1 {
 		t.Errorf("a day later %d keys are remembered, want the latest", got)
 	}
 }
 
 func TestCheckTypes(t *testing.T) {
-	long := strings.Repeat("a", typeBytesMax+1)
+	long := strings.Repeat("a", maxTypeBytes+1)
 	for _, types := range [][]string{
-		{""}, {"*"}, {"a*"}, {"a.*.b"}, {".a"}, {"a."}, {"a b"}, {"a..b"}, {"ok", long}, {"a", "a"}, make([]string, typesMax+1),
+		{""}, {"*"}, {"a*"}, {"a.*.b"}, {".a"}, {"a."}, {"a b"}, {"a..b"}, {"ok", long}, {"a", "a"}, make([]string, maxTypes+1),
 	} {
 		if err := checkTypes(types, nil); !errors.Is(err, ErrInvalid) {
 			t.Errorf("types %.60q: %v, want %v", types, err, ErrInvalid)
@@ -458,20 +458,20 @@ func TestCheckTypes(t *testing.T) {
 }
 
 // A snapshot of before endpoints had attempts and a failing event is restored, and written as it was.
-func TestRestoreEarlier(t *testing.T) {
+func TestOlderSnapshotRoundTrips(t *testing.T) {
 	const earlier = `{"lease":{"holder":"p","epoch":2,"until":9},"endpoints":[{"id":"wh_1","user":"ann","url":"https://a.example/","created":1,"turn":1,` +
 		`"secrets":[{"text":"whsec_1"}],"disabled":"10 attempts in a row failed","progress":{"cursor":"5","done":["e6"],"attempts":10,` +
 		`"last_event":"e6","last_success":3,"last_failure":{"at":4,"status":500,"error":"answered 500"}}}],` +
 		`"keys":[{"user":"ann","key":"k","kind":"create","at":1,"endpoint":{"id":"wh_1","user":"ann","url":"https://a.example/","created":1,"turn":1,` +
 		`"secrets":[{"text":"whsec_1"}],"progress":{"cursor":""}}}]}`
-	b := newBooth(t)
-	if err := b.r.Restore([]byte(earlier)); err != nil {
+	l := newTestLog(t)
+	if err := l.registry.Restore([]byte(earlier)); err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(earlier, encode(t, b.r)); diff != "" {
+	if diff := cmp.Diff(earlier, snapshotJSON(t, l.registry)); diff != "" {
 		t.Errorf("written again (-earlier +now):\n%s", diff)
 	}
-	if a := b.one(command{Kind: "enable", User: "bob", ID: "wh_1"}); a.err != nil || b.r.Endpoints[0].Disabled != "" {
-		t.Errorf("Enable: %+v, %+v", a, b.r.Endpoints[0])
+	if a := l.propose(command{Kind: "enable", User: "bob", ID: "wh_1"}); a.err != nil || l.registry.Endpoints[0].Disabled != "" {
+		t.Errorf("Enable: %+v, %+v", a, l.registry.Endpoints[0])
 	}
 }

@@ -21,7 +21,7 @@ func (h *Hooks) Attempts(id string) ([]Attempt, error) {
 		return nil, err
 	}
 	views := []Attempt{}
-	for _, a := range slices.Backward(h.latest(e).Attempts) {
+	for _, a := range slices.Backward(h.withUnsavedProgress(e).Attempts) {
 		views = append(views, a.view())
 	}
 	return views, nil
@@ -58,14 +58,14 @@ func (h *Hooks) Test(ctx context.Context, id string) (Attempt, error) {
 
 // sendNow makes an attempt that somebody asked for, and has it remembered.
 func (h *Hooks) sendNow(ctx context.Context, e endpoint, event Event) (Attempt, error) {
-	_, made := h.attempt(ctx, e, event)
+	_, record := h.sendAttempt(ctx, e, event)
 	if err := ctx.Err(); err != nil {
 		return Attempt{}, fmt.Errorf("outbox: send: %w", err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerMax)
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	if _, err := h.ask(ctx, command{Kind: "attempted", ID: e.ID, Attempts: []attempt{made}}); err != nil {
+	if _, err := h.propose(ctx, command{Kind: "attempted", ID: e.ID, Attempts: []attempt{record}}); err != nil {
 		h.config.Logger.Warn("cannot save the webhook attempt", "endpoint", e.ID, "error", err)
 	}
-	return made.view(), nil
+	return record.view(), nil
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// except takes every event but one.
-func except(poison string) func(http.ResponseWriter, *http.Request, string) {
+// rejectOnly takes every event but one.
+func rejectOnly(poison string) func(http.ResponseWriter, *http.Request, string) {
 	return func(w http.ResponseWriter, _ *http.Request, id string) {
 		if id == poison {
 			w.WriteHeader(http.StatusUnprocessableEntity)
@@ -24,27 +24,27 @@ func except(poison string) func(http.ResponseWriter, *http.Request, string) {
 
 // An event that an endpoint never takes is skipped, while it is tried again and after it disabled the endpoint: everything else
 // arrives, once and in order, and the skipped event no more.
-func TestSkippedEvent(t *testing.T) {
+func TestSkipUnblocksLaterEvents(t *testing.T) {
 	for _, wait := range []time.Duration{time.Minute, 5 * 24 * time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
-			source, r := newOutbox(), newReceiver(except("e00007"))
+			source, r := newFakeOutbox(), newReceiver(rejectOnly("e00007"))
 			h := open(t, configFor(exclusive{enginetest.NewMemory()}, source, r))
 			e := create(t, h, "k", "http://a.example/")
 			want := source.add(50, "t")
-			after(wait)
-			failed := len(r.all())
+			advance(wait)
+			requestsBefore := len(r.requests())
 			if got := h.List()[0]; got.FailingEventID != want[7] || got.LastEventID != want[6] {
 				t.Fatalf("after %v: %+v", wait, got)
 			}
 			for range 2 {
 				wantErr(t, "Skip", h.Skip(t.Context(), "bob", "s", e.ID, want[7]), nil)
 			}
-			after(time.Minute)
-			arrivals := r.all()
-			if diff := cmp.Diff(append(want[:7:7], want[8:]...), accepted(arrivals)); diff != "" {
+			advance(time.Minute)
+			arrivals := r.requests()
+			if diff := cmp.Diff(append(want[:7:7], want[8:]...), acceptedIDs(arrivals)); diff != "" {
 				t.Errorf("accepted (-want +got):\n%s", diff)
 			}
-			if n := len(arrivals) - failed; n != 42 {
+			if n := len(arrivals) - requestsBefore; n != 42 {
 				t.Errorf("%d requests for the 42 events behind", n)
 			}
 			if got := h.List()[0]; got.Status != StatusEnabled || got.FailingEventID != "" || got.LastEventID != want[49] {
@@ -56,49 +56,49 @@ func TestSkippedEvent(t *testing.T) {
 
 // What somebody asks for is sent at once by the process that he asks, signed, and changes nothing of the deliveries, not of a
 // disabled endpoint either.
-func TestSendNow(t *testing.T) {
+func TestResendAndTestLeaveDeliveryStateUnchanged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source, engine := newOutbox(), enginetest.NewMemory()
-		r := newReceiver(always(http.StatusGone))
+		source, engine := newFakeOutbox(), enginetest.NewMemory()
+		r := newReceiver(alwaysRespond(http.StatusGone))
 		leader, other := open(t, configFor(engine, source, r)), open(t, configFor(engine, source, r))
 		e := create(t, leader, "k", "http://a.example/", "a.*")
 		ids := append(source.add(1, "a.x"), source.add(1, "b.x")...)
-		after(5 * time.Second)
+		advance(5 * time.Second)
 		before := other.List()
 		if before[0].DisabledReason != "responded with status 410 Gone" {
 			t.Fatalf("before: %+v", before)
 		}
-		r.answer = func(w http.ResponseWriter, _ *http.Request, _ string) { time.Sleep(70 * time.Millisecond) }
-		again, err := other.Resend(t.Context(), e.ID, ids[1])
-		if err != nil || again.EventID != ids[1] || again.Status != 200 || again.Took != 70 || again.Error != "" {
-			t.Errorf("Resend: %+v, %v", again, err)
+		r.respond = func(w http.ResponseWriter, _ *http.Request, _ string) { time.Sleep(70 * time.Millisecond) }
+		resent, err := other.Resend(t.Context(), e.ID, ids[1])
+		if err != nil || resent.EventID != ids[1] || resent.Status != 200 || resent.DurationMS != 70 || resent.Error != "" {
+			t.Errorf("Resend: %+v, %v", resent, err)
 		}
-		r.answer = always(500)
+		r.respond = alwaysRespond(500)
 		tested, err := other.Test(t.Context(), e.ID)
 		if err != nil || !strings.HasPrefix(tested.EventID, "test-") || tested.Status != 500 || tested.Error != "responded with status 500" {
 			t.Errorf("Test: %+v, %v", tested, err)
 		}
-		arrivals := r.all()
+		arrivals := r.requests()
 		last := arrivals[len(arrivals)-1]
 		err = webhooktest.Verify(e.Secret, last.Header, []byte(last.Body))
 		if err != nil || !strings.Contains(last.Body, `"type":"dongne.webhook.test"`) {
 			t.Errorf("the test event %s: %v", last.Body, err)
 		}
-		after(5 * time.Second)
+		advance(5 * time.Second)
 		if diff := cmp.Diff(before, leader.List()); diff != "" || len(arrivals) != 3 {
 			t.Errorf("%d requests; List (-before +after):\n%s", len(arrivals), diff)
 		}
 		for _, h := range []*Hooks{leader, other} {
 			attempts, err := h.Attempts(e.ID)
-			if err != nil || len(attempts) != 3 || attempts[0] != tested || attempts[1] != again || attempts[2].EventID != ids[0] || attempts[2].Status != 410 {
+			if err != nil || len(attempts) != 3 || attempts[0] != tested || attempts[1] != resent || attempts[2].EventID != ids[0] || attempts[2].Status != 410 {
 				t.Errorf("Attempts: %+v, %v", attempts, err)
 			}
 		}
 	})
 }
 
-func TestSendNowRefused(t *testing.T) {
-	source := newOutbox()
+func TestUnknownEndpointOrEventIsRejected(t *testing.T) {
+	source := newFakeOutbox()
 	h := open(t, Config{Engine: openFile(t, t.TempDir()), Source: source})
 	e := create(t, h, "k", "https://a.example/")
 	_, err := h.Resend(t.Context(), "wh_", source.add(1, "t")[0])
@@ -112,16 +112,16 @@ func TestSendNowRefused(t *testing.T) {
 }
 
 // The attempts outlive the process that made them.
-func TestAttemptsAreKept(t *testing.T) {
+func TestAttemptsSurviveRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source, r, engine := newOutbox(), newReceiver(except("e00120")), exclusive{enginetest.NewMemory()}
+		source, r, engine := newFakeOutbox(), newReceiver(rejectOnly("e00120")), exclusive{enginetest.NewMemory()}
 		config := configFor(engine, source, r)
 		h := open(t, config)
 		e := create(t, h, "k", "http://a.example/")
 		ids := source.add(130, "t")
-		after(time.Second)
+		advance(time.Second)
 		want, err := h.Attempts(e.ID)
-		if err != nil || len(want) != AttemptsMax || want[0].EventID != ids[120] || want[0].Error != "responded with status 422" || want[99].EventID != ids[21] {
+		if err != nil || len(want) != MaxAttempts || want[0].EventID != ids[120] || want[0].Error != "responded with status 422" || want[99].EventID != ids[21] {
 			t.Errorf("Attempts: %d, %v, %+v", len(want), err, want)
 		}
 		wantErr(t, "Close", h.Close(), nil)
@@ -133,13 +133,13 @@ func TestAttemptsAreKept(t *testing.T) {
 }
 
 // Who sees that an event fails can skip it at once.
-func TestSkipAtOnce(t *testing.T) {
+func TestFailingEventCanBeSkippedImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source, r := newOutbox(), newReceiver(except("e00002"))
+		source, r := newFakeOutbox(), newReceiver(rejectOnly("e00002"))
 		h := open(t, configFor(enginetest.NewMemory(), source, r))
 		e := create(t, h, "k", "http://a.example/")
 		source.add(1, "t")
-		after(100 * time.Millisecond) // places are written down once a second
+		advance(100 * time.Millisecond) // places are written down once a second
 		source.add(4, "t")
 		synctest.Wait()
 		wantErr(t, "Skip", h.Skip(t.Context(), "ann", "s", e.ID, h.List()[0].FailingEventID), nil)

@@ -15,8 +15,8 @@ func Routes(hooks func() *Hooks) map[string]Route {
 	h := routes{hooks}
 	return map[string]Route{
 		"GET /webhooks":                    h.list,
-		"POST /webhooks":                   h.add,
-		"DELETE /webhooks/{webhook}":       h.drop,
+		"POST /webhooks":                   h.create,
+		"DELETE /webhooks/{webhook}":       h.delete,
 		"POST /webhooks/{webhook}/rotate":  h.rotate,
 		"POST /webhooks/{webhook}/enable":  h.enable,
 		"GET /webhooks/{webhook}/attempts": h.attempts,
@@ -32,7 +32,7 @@ func (h routes) list(w http.ResponseWriter, _ *http.Request, _, _ string) error 
 	return serve.List(w, h.hooks().List(), "")
 }
 
-func (h routes) add(w http.ResponseWriter, r *http.Request, user, key string) error {
+func (h routes) create(w http.ResponseWriter, r *http.Request, user, key string) error {
 	var body struct {
 		URL   string   `json:"url"`
 		Types []string `json:"types"`
@@ -40,17 +40,17 @@ func (h routes) add(w http.ResponseWriter, r *http.Request, user, key string) er
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	endpoint, again, err := h.hooks().Create(r.Context(), user, key, body.URL, body.Types)
+	endpoint, replayed, err := h.hooks().Create(r.Context(), user, key, body.URL, body.Types)
 	if err != nil {
 		return err
 	}
-	if again {
+	if replayed {
 		w.Header().Set("Idempotency-Replayed", "true")
 	}
 	return serve.JSON(w, http.StatusCreated, endpoint)
 }
 
-func (h routes) drop(w http.ResponseWriter, r *http.Request, user, _ string) error {
+func (h routes) delete(w http.ResponseWriter, r *http.Request, user, _ string) error {
 	return noContent(w, h.hooks().Delete(r.Context(), user, r.PathValue("webhook")))
 }
 
@@ -74,13 +74,13 @@ func (h routes) attempts(w http.ResponseWriter, r *http.Request, _, _ string) er
 	return serve.List(w, attempts, "")
 }
 
-// reference is the body of a request about one event.
-type reference struct {
+// eventRequest is the body of a request about one event.
+type eventRequest struct {
 	EventID string `json:"event_id"`
 }
 
 func (h routes) skip(w http.ResponseWriter, r *http.Request, user, key string) error {
-	var body reference
+	var body eventRequest
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (h routes) skip(w http.ResponseWriter, r *http.Request, user, key string) e
 }
 
 func (h routes) resend(w http.ResponseWriter, r *http.Request, _, _ string) error {
-	var body reference
+	var body eventRequest
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}

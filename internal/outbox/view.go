@@ -11,10 +11,10 @@ import (
 
 // Limits of a request.
 const (
-	typesMax     = 32 // filters of one endpoint
-	typeBytesMax = 128
-	keyBytesMax  = 255
-	userBytesMax = 255
+	maxTypes     = 32 // filters of one endpoint
+	maxTypeBytes = 128
+	maxKeyBytes  = 255
+	maxUserBytes = 255
 )
 
 // Statuses of an Endpoint.
@@ -51,15 +51,15 @@ type Failure struct {
 
 // Attempt is one request to an endpoint.
 type Attempt struct {
-	EventID string    `json:"event_id"`
-	At      time.Time `json:"at"`
-	Took    int64     `json:"duration_ms"`
-	Status  int       `json:"status,omitempty"` // of HTTP; 0: there was no answer
-	Error   string    `json:"error,omitempty"`  // empty: the event was taken
+	EventID    string    `json:"event_id"`
+	At         time.Time `json:"at"`
+	DurationMS int64     `json:"duration_ms"`
+	Status     int       `json:"status,omitempty"` // of HTTP; 0: there was no answer
+	Error      string    `json:"error,omitempty"`  // empty: the event was taken
 }
 
 func (a attempt) view() Attempt {
-	return Attempt{EventID: a.Event, At: instant(a.At), Took: a.Took, Status: a.Status, Error: a.Error}
+	return Attempt{EventID: a.Event, At: fromUnixNano(a.At), DurationMS: a.DurationMS, Status: a.Status, Error: a.Error}
 }
 
 // view returns what people see of an endpoint, without a secret.
@@ -69,30 +69,30 @@ func (e endpoint) view() Endpoint {
 		User:           e.User,
 		URL:            e.URL,
 		Types:          append([]string{}, e.Types...),
-		CreatedAt:      instant(e.Created),
+		CreatedAt:      fromUnixNano(e.Created),
 		Status:         StatusEnabled,
 		DisabledReason: e.Disabled,
 		LastEventID:    e.Progress.LastEvent,
-		LastSuccessAt:  instant(e.Progress.LastSuccess),
+		LastSuccessAt:  fromUnixNano(e.Progress.LastSuccess),
 		Failures:       e.Progress.Attempts,
 		FailingEventID: e.Progress.Failing,
 	}
 	if len(e.Secrets) > 1 {
-		v.OldSecretUntil = instant(e.Secrets[1].Until)
+		v.OldSecretUntil = fromUnixNano(e.Secrets[1].Until)
 	}
 	if e.Disabled != "" {
 		v.Status = StatusDisabled
 	} else {
-		v.NextAttemptAt = instant(e.Progress.Next)
+		v.NextAttemptAt = fromUnixNano(e.Progress.Next)
 	}
 	if f := e.Progress.LastFailure; f != nil {
-		v.LastFailure = &Failure{At: instant(f.At), Status: f.Status, Error: f.Error}
+		v.LastFailure = &Failure{At: fromUnixNano(f.At), Status: f.Status, Error: f.Error}
 	}
 	return v
 }
 
-// instant returns the time of Unix nanoseconds; the zero time for 0.
-func instant(nanos int64) time.Time {
+// fromUnixNano returns the time of Unix nanoseconds; the zero time for 0.
+func fromUnixNano(nanos int64) time.Time {
 	if nanos == 0 {
 		return time.Time{}
 	}
@@ -100,11 +100,11 @@ func instant(nanos int64) time.Time {
 }
 
 func checkRequest(user, key string) error {
-	if user == "" || len(user) > userBytesMax {
-		return &InvalidError{"user", fmt.Sprintf("must be 1 to %d bytes long", userBytesMax)}
+	if user == "" || len(user) > maxUserBytes {
+		return &InvalidError{"user", fmt.Sprintf("must be 1 to %d bytes long", maxUserBytes)}
 	}
-	if key == "" || len(key) > keyBytesMax {
-		detail := fmt.Sprintf("an idempotency key of 1 to %d bytes is required", keyBytesMax)
+	if key == "" || len(key) > maxKeyBytes {
+		detail := fmt.Sprintf("an idempotency key of 1 to %d bytes is required", maxKeyBytes)
 		return &InvalidError{"key", detail}
 	}
 	return nil
@@ -121,17 +121,17 @@ func checkURL(text string, allowPrivate bool) error {
 var typeFilter = regexp.MustCompile(`^[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*(\.\*)?$`)
 
 func checkTypes(types, known []string) error {
-	if len(types) > typesMax {
-		return &InvalidError{"types", fmt.Sprintf("must have at most %d entries", typesMax)}
+	if len(types) > maxTypes {
+		return &InvalidError{"types", fmt.Sprintf("must have at most %d entries", maxTypes)}
 	}
 	for i, t := range types {
 		field := fmt.Sprintf("types[%d]", i)
 		switch {
-		case len(t) > typeBytesMax || !typeFilter.MatchString(t):
+		case len(t) > maxTypeBytes || !typeFilter.MatchString(t):
 			return &InvalidError{field, `must be an event type such as "a.b.c", or a prefix such as "a.b.*"`}
 		case slices.Contains(types[:i], t):
 			return &InvalidError{field, "is listed more than once"}
-		case len(known) > 0 && !slices.ContainsFunc(known, func(k string) bool { return matches(t, k) }):
+		case len(known) > 0 && !slices.ContainsFunc(known, func(k string) bool { return filterMatches(t, k) }):
 			return &InvalidError{field,
 				fmt.Sprintf("matches no event type; use a full type name such as %q", known[0])}
 		}

@@ -12,36 +12,36 @@ import (
 )
 
 const (
-	pageEvents    = 32          // events that a delivery takes from the source at a time
-	doneMax       = pageEvents  // ids that a place remembers; what is forgotten is only delivered again
-	sourceRetry   = time.Second // after the source failed
-	leaseInterval = time.Second // between two looks at a lease that is not ours any more
+	pageSize           = 32          // events that a delivery takes from the source at a time
+	maxDoneIDs         = pageSize    // ids that a place remembers; what is forgotten is only delivered again
+	sourceRetryDelay   = time.Second // after the source failed
+	leaseCheckInterval = time.Second // between two looks at a lease that is not ours any more
 )
 
 // worker is the delivery to one endpoint in one turn.
 type worker struct {
-	id       string
-	turn     uint64
-	progress progress           // guarded by Hooks.mu
-	attempts []attempt          // that are not written down; guarded by Hooks.mu
-	disabled string             // why the endpoint is to be disabled; guarded by Hooks.mu
-	dirty    bool               // progress or disabled is not written down; guarded by Hooks.mu
-	urgent   bool               // and shall be at once; guarded by Hooks.mu
-	cancel   context.CancelFunc // ends the goroutine; nil without one; guarded by Hooks.mu
+	id         string
+	generation uint64
+	progress   progress           // guarded by Hooks.mu
+	attempts   []attempt          // that are not written down; guarded by Hooks.mu
+	disabled   string             // why the endpoint is to be disabled; guarded by Hooks.mu
+	dirty      bool               // progress or disabled is not written down; guarded by Hooks.mu
+	urgent     bool               // and shall be at once; guarded by Hooks.mu
+	cancel     context.CancelFunc // ends the goroutine; nil without one; guarded by Hooks.mu
 }
 
-// start starts the goroutine of a worker, unless it has one. It needs h.mu.
-func (h *Hooks) start(w *worker) {
+// startWorker starts the goroutine of a worker, unless it has one. It needs h.mu.
+func (h *Hooks) startWorker(w *worker) {
 	if w.cancel != nil || w.disabled != "" {
 		return
 	}
 	ctx, cancel := context.WithCancel(h.ctx)
-	before, done := h.ended[w.id], make(chan struct{})
-	w.cancel, h.ended[w.id] = cancel, done
+	previousDone, done := h.workerDone[w.id], make(chan struct{})
+	w.cancel, h.workerDone[w.id] = cancel, done
 	h.active.Go(func() {
 		defer close(done)
-		if before != nil {
-			<-before // no two deliveries to one endpoint at a time
+		if previousDone != nil {
+			<-previousDone // no two deliveries to one endpoint at a time
 		}
 		h.deliver(ctx, w)
 	})
@@ -58,42 +58,42 @@ func (w *worker) stop() {
 // deliver sends events to one endpoint until ctx ends or the endpoint is to be disabled.
 func (h *Hooks) deliver(ctx context.Context, w *worker) {
 	for ctx.Err() == nil {
-		p, disabled := h.position(w)
+		p, disabled := h.workerProgress(w)
 		if disabled {
 			return
 		}
-		if left := instant(p.Next).Sub(h.config.Now()); p.Next != 0 && left > 0 {
-			wait.Sleep(ctx, left)
+		if delay := fromUnixNano(p.Next).Sub(h.config.Now()); p.Next != 0 && delay > 0 {
+			wait.Sleep(ctx, delay)
 			continue
 		}
-		if !h.leads() {
-			wait.Sleep(ctx, leaseInterval)
+		if !h.holdsLease() {
+			wait.Sleep(ctx, leaseCheckInterval)
 			continue
 		}
-		if err := h.page(ctx, w, p); err != nil && ctx.Err() == nil {
+		if err := h.deliverPage(ctx, w, p); err != nil && ctx.Err() == nil {
 			h.config.Logger.Warn("cannot read events for the webhook", "endpoint", w.id, "error", err)
-			wait.Sleep(ctx, sourceRetry)
+			wait.Sleep(ctx, sourceRetryDelay)
 		}
 	}
 }
 
-// page sends the next events after a worker's position, until one is not delivered; when there are none it waits for some.
-func (h *Hooks) page(ctx context.Context, w *worker, p progress) error {
-	events, next, err := h.config.Source.Events(p.Cursor, pageEvents)
+// deliverPage sends the next events after a worker's position, until one is not delivered; when there are none it waits for some.
+func (h *Hooks) deliverPage(ctx context.Context, w *worker, p progress) error {
+	events, next, err := h.config.Source.Events(p.Cursor, pageSize)
 	if errors.Is(err, ErrGone) {
-		h.update(w, func(*progress) string { return "the undelivered events are no longer available" })
+		h.updateProgress(w, func(*progress) string { return "the undelivered events are no longer available" })
 		return nil
 	}
 	if err != nil {
 		return err
 	}
 	for _, event := range events {
-		if !slices.Contains(p.Done, event.ID) && !h.send(ctx, w, event) {
+		if !slices.Contains(p.Done, event.ID) && !h.deliverEvent(ctx, w, event) {
 			return nil
 		}
 	}
 	if next != p.Cursor {
-		h.update(w, func(p *progress) string {
+		h.updateProgress(w, func(p *progress) string {
 			p.Cursor, p.Done = next, nil
 			return ""
 		})
@@ -104,20 +104,20 @@ func (h *Hooks) page(ctx context.Context, w *worker, p progress) error {
 	return nil
 }
 
-// send sends an event once, if the endpoint wants it, and says whether the next one may follow.
-func (h *Hooks) send(ctx context.Context, w *worker, event Event) bool {
+// deliverEvent sends an event once, if the endpoint wants it, and says whether the next one may follow.
+func (h *Hooks) deliverEvent(ctx context.Context, w *worker, event Event) bool {
 	e, err := h.endpoint(w.id)
 	switch {
-	case err != nil || ctx.Err() != nil || !h.leads():
+	case err != nil || ctx.Err() != nil || !h.holdsLease():
 		return false
-	case !e.wants(event.Type):
+	case !e.subscribesTo(event.Type):
 		return true
 	}
-	o, made := h.attempt(ctx, e, event)
-	if o.Delivered() {
-		h.update(w, func(p *progress) string {
-			w.attempts = latest(w.attempts, []attempt{made})
-			p.Done = append(slices.Clone(p.Done[max(0, len(p.Done)+1-doneMax):]), event.ID)
+	outcome, record := h.sendAttempt(ctx, e, event)
+	if outcome.Delivered() {
+		h.updateProgress(w, func(p *progress) string {
+			w.attempts = mergeAttempts(w.attempts, []attempt{record})
+			p.Done = append(slices.Clone(p.Done[max(0, len(p.Done)+1-maxDoneIDs):]), event.ID)
 			p.Attempts, p.Next, p.Failing = 0, 0, ""
 			p.LastEvent, p.LastSuccess = event.ID, h.config.Now().UnixNano()
 			return ""
@@ -127,40 +127,40 @@ func (h *Hooks) send(ctx context.Context, w *worker, event Event) bool {
 	if ctx.Err() != nil {
 		return false // we ended it: that tells nothing of the endpoint
 	}
-	reason := h.fail(w, o, made)
+	reason := h.recordFailure(w, outcome, record)
 	h.config.Logger.Warn("webhook attempt failed",
-		"endpoint", w.id, "event", event.ID, "status", o.Status, "error", o.Err, "disabled", reason)
+		"endpoint", w.id, "event", event.ID, "status", outcome.Status, "error", outcome.Err, "disabled", reason)
 	return false
 }
 
-// attempt makes one request to an endpoint. What ctx ended tells nothing of the endpoint, and does not count.
-func (h *Hooks) attempt(ctx context.Context, e endpoint, event Event) (webhook.Outcome, attempt) {
-	begun := h.config.Now()
-	o := h.client.Send(ctx, e.URL, e.signing(begun.UnixNano()), webhook.Event{ID: event.ID, Body: event.Body}, begun)
-	made := attempt{Event: event.ID, At: begun.UnixNano(), Took: h.config.Now().Sub(begun).Milliseconds(), Status: o.Status}
+// sendAttempt makes one request to an endpoint. What ctx ended tells nothing of the endpoint, and does not count.
+func (h *Hooks) sendAttempt(ctx context.Context, e endpoint, event Event) (webhook.Outcome, attempt) {
+	start := h.config.Now()
+	outcome := h.client.Send(ctx, e.URL, e.activeSecrets(start.UnixNano()), webhook.Event{ID: event.ID, Body: event.Body}, start)
+	record := attempt{Event: event.ID, At: start.UnixNano(), DurationMS: h.config.Now().Sub(start).Milliseconds(), Status: outcome.Status}
 	switch {
-	case o.Delivered():
+	case outcome.Delivered():
 		h.delivered.Add(1)
 	case ctx.Err() == nil:
 		h.failed.Add(1)
-		made.Error = o.Explain()
+		record.Error = outcome.Explain()
 	}
-	return o, made
+	return outcome, record
 }
 
-// fail records a failed attempt and returns why the endpoint is to be disabled, if it is.
-func (h *Hooks) fail(w *worker, o webhook.Outcome, made attempt) (reason string) {
-	h.update(w, func(p *progress) string {
-		w.attempts = latest(w.attempts, []attempt{made})
+// recordFailure records a failed attempt and returns why the endpoint is to be disabled, if it is.
+func (h *Hooks) recordFailure(w *worker, outcome webhook.Outcome, record attempt) (reason string) {
+	h.updateProgress(w, func(p *progress) string {
+		w.attempts = mergeAttempts(w.attempts, []attempt{record})
 		now := h.config.Now()
 		p.Attempts++
-		p.Failing = made.Event
-		p.LastFailure = &failure{At: now.UnixNano(), Status: o.Status, Error: made.Error}
-		delay, ok := webhook.RetryDelay(p.Attempts, h.config.Rand.Float64(), o.RetryAfter) // under h.mu: one goroutine at a time
+		p.Failing = record.Event
+		p.LastFailure = &failure{At: now.UnixNano(), Status: outcome.Status, Error: record.Error}
+		delay, canRetry := webhook.RetryDelay(p.Attempts, h.config.Rand.Float64(), outcome.RetryAfter) // under h.mu: one goroutine at a time
 		switch {
-		case o.Gone():
+		case outcome.Gone():
 			reason = "responded with status 410 Gone"
-		case !ok:
+		case !canRetry:
 			reason = fmt.Sprintf("%d attempts in a row failed", p.Attempts)
 		}
 		p.Next = now.Add(delay).UnixNano()
@@ -172,32 +172,32 @@ func (h *Hooks) fail(w *worker, o webhook.Outcome, made attempt) (reason string)
 	return reason
 }
 
-// position returns how far a worker is, and whether its endpoint is to be disabled.
-func (h *Hooks) position(w *worker) (progress, bool) {
+// workerProgress returns how far a worker is, and whether its endpoint is to be disabled.
+func (h *Hooks) workerProgress(w *worker) (progress, bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return w.progress, w.disabled != ""
 }
 
-// update changes a worker's progress, under h.mu, and has it written down: a failure at once, so that whoever sees it can skip the event.
+// updateProgress changes a worker's progress, under h.mu, and has it written down: a failure at once, so that whoever sees it can skip the event.
 // change returns why the endpoint is to be disabled, if it is.
-func (h *Hooks) update(w *worker, change func(*progress) (disabled string)) {
+func (h *Hooks) updateProgress(w *worker, change func(*progress) (disabled string)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	first := !w.dirty
+	wasClean := !w.dirty
 	w.disabled = change(&w.progress)
 	w.dirty, w.urgent = true, w.disabled != "" || w.progress.Attempts > 0
-	if first || w.urgent {
+	if wasClean || w.urgent {
 		wait.Wake(h.wake)
 	}
 }
 
-// latest returns an endpoint with the progress that is not yet written down, if this process makes it. It needs h.mu, from before the
+// withUnsavedProgress returns an endpoint with the progress that is not yet written down, if this process makes it. It needs h.mu, from before the
 // endpoint was read: what is written down meanwhile would be missing.
-func (h *Hooks) latest(e endpoint) endpoint {
-	if w := h.workers[e.ID]; w != nil && w.turn == e.Turn && e.Disabled == "" {
+func (h *Hooks) withUnsavedProgress(e endpoint) endpoint {
+	if w := h.workers[e.ID]; w != nil && w.generation == e.Generation && e.Disabled == "" {
 		e.Progress, e.Disabled = w.progress, w.disabled
-		e.remember(w.attempts)
+		e.addAttempts(w.attempts)
 	}
 	return e
 }

@@ -19,8 +19,8 @@ const (
 	flushInterval = time.Second     // between two records of progress
 	retryInterval = time.Second     // after the log failed
 	idleInterval  = time.Minute     // with nothing to do
-	answerMax     = 5 * time.Second // for a write that no caller waits for
-	reportsMax    = 16              // endpoints of one record of progress
+	writeTimeout  = 5 * time.Second // for a write that no caller waits for
+	maxReports    = 16              // endpoints of one record of progress
 	snapshotSlots = 4096            // between two snapshots
 )
 
@@ -41,67 +41,67 @@ func (h *Hooks) run() {
 
 // step does what is due and returns when to come again.
 func (h *Hooks) step() time.Time {
-	due := []time.Time{h.config.Now().Add(idleInterval), h.hold(), h.assign(), h.record()}
+	due := []time.Time{h.config.Now().Add(idleInterval), h.maintainLease(), h.reconcileWorkers(), h.flushIfDue()}
 	return slices.MinFunc(due, time.Time.Compare)
 }
 
-// hold takes the lease when it is free and renews it at half time, as long as there is an endpoint to deliver to.
-func (h *Hooks) hold() time.Time {
+// maintainLease takes the lease when it is free and renews it at half time, as long as there is an endpoint to deliver to.
+func (h *Hooks) maintainLease() time.Time {
 	ttl := leaseTTL
 	if !h.log.Shared() {
 		ttl = leaseExclusive
 	}
-	due := func() time.Time {
+	nextAttempt := func() time.Time {
 		l := h.lease()
-		until := instant(l.Until)
+		until := fromUnixNano(l.Until)
 		switch {
 		case l.Holder == h.holder:
 			return until.Add(-ttl / 2)
-		case h.log.Shared() && !h.doubtful(until):
+		case h.log.Shared() && !h.shouldChallengeLease(until):
 			return until
 		}
 		return time.Time{} // who held it is dead: nobody else has this log open
 	}
 	now := h.config.Now()
-	wanted := slices.ContainsFunc(h.endpoints(), func(e endpoint) bool { return e.Disabled == "" })
-	if !wanted {
+	hasEnabled := slices.ContainsFunc(h.endpoints(), func(e endpoint) bool { return e.Disabled == "" })
+	if !hasEnabled {
 		return now.Add(idleInterval)
 	}
-	if at := due(); now.Before(at) {
+	if at := nextAttempt(); now.Before(at) {
 		return at
 	}
-	ctx, cancel := context.WithTimeout(h.ctx, answerMax)
+	ctx, cancel := context.WithTimeout(h.ctx, writeTimeout)
 	defer cancel()
-	_, err := h.ask(ctx, command{Kind: "lease", Holder: h.holder, TTL: int64(ttl), Take: !h.log.Shared()})
-	if err != nil && !errors.Is(err, errHeld) && h.ctx.Err() == nil {
+	_, err := h.propose(ctx, command{Kind: "lease", Holder: h.holder, TTL: int64(ttl), Take: !h.log.Shared()})
+	if err != nil && !errors.Is(err, errLeaseHeld) && h.ctx.Err() == nil {
 		h.config.Logger.Warn("cannot acquire or renew the webhook lease", "error", err)
 	}
-	if again := h.config.Now().Add(retryInterval); due().Before(again) {
-		return again
+	if retryAt := h.config.Now().Add(retryInterval); nextAttempt().Before(retryAt) {
+		return retryAt
 	}
-	return due()
+	return nextAttempt()
 }
 
-// doubtful says, once in a while, that a lease ends later than any does: it was written by a clock that was ahead. Whoever asks for it
+// shouldChallengeLease says, once in a while, that a lease ends later than any does: it was written by a clock that was ahead. Whoever asks for it
 // lets the log correct that.
-func (h *Hooks) doubtful(until time.Time) bool {
+func (h *Hooks) shouldChallengeLease(until time.Time) bool {
 	now := h.config.Now()
-	if until.Sub(now) <= 2*leaseTTL || now.Sub(h.doubted) < idleInterval {
+	if until.Sub(now) <= 2*leaseTTL || now.Sub(h.lastChallenge) < idleInterval {
 		return false
 	}
-	h.doubted = now
+	h.lastChallenge = now
 	return true
 }
 
-// leads says whether this process is to deliver now.
-func (h *Hooks) leads() bool {
+// holdsLease says whether this process is to deliver now.
+func (h *Hooks) holdsLease() bool {
 	l := h.lease()
 	return l.Holder == h.holder && h.config.Now().UnixNano() < l.Until
 }
 
-// assign starts the deliveries that are to go on and ends those that are not, and returns when the lease ends.
-func (h *Hooks) assign() time.Time {
-	l, leads := h.lease(), h.leads()
+// reconcileWorkers starts the deliveries that are to go on and ends those that are not, and returns when the lease ends.
+func (h *Hooks) reconcileWorkers() time.Time {
+	l, isLeader := h.lease(), h.holdsLease()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	registered := map[string]endpoint{}
@@ -110,17 +110,17 @@ func (h *Hooks) assign() time.Time {
 	}
 	for id, w := range h.workers {
 		e := registered[id]
-		stays := e.Disabled == "" && e.Turn == w.turn && l.Epoch == h.epoch
-		if !stays || !leads {
+		isCurrent := e.Disabled == "" && e.Generation == w.generation && l.Epoch == h.epoch
+		if !isCurrent || !isLeader {
 			w.stop()
 		}
-		if !stays {
+		if !isCurrent {
 			delete(h.workers, id)
 		}
 	}
-	maps.DeleteFunc(h.ended, func(id string, _ chan struct{}) bool { return registered[id].ID == "" })
+	maps.DeleteFunc(h.workerDone, func(id string, _ chan struct{}) bool { return registered[id].ID == "" })
 	h.epoch = l.Epoch
-	if !leads {
+	if !isLeader {
 		return h.config.Now().Add(idleInterval)
 	}
 	for id, e := range registered {
@@ -128,35 +128,35 @@ func (h *Hooks) assign() time.Time {
 			continue
 		}
 		if h.workers[id] == nil {
-			h.workers[id] = &worker{id: id, turn: e.Turn, progress: e.Progress}
+			h.workers[id] = &worker{id: id, generation: e.Generation, progress: e.Progress}
 		}
-		h.start(h.workers[id])
+		h.startWorker(h.workers[id])
 	}
-	return instant(l.Until)
+	return fromUnixNano(l.Until)
 }
 
-// record writes down how far the deliveries are, when that changed and enough time has passed.
-func (h *Hooks) record() time.Time {
+// flushIfDue writes down how far the deliveries are, when that changed and enough time has passed.
+func (h *Hooks) flushIfDue() time.Time {
 	now := h.config.Now()
-	dirty, urgent := h.unrecorded()
+	dirty, urgent := h.unsavedProgress()
 	switch {
 	case !dirty:
 		return now.Add(idleInterval)
-	case now.Sub(h.flushed) < flushInterval && !urgent:
-		return h.flushed.Add(flushInterval)
+	case now.Sub(h.lastFlush) < flushInterval && !urgent:
+		return h.lastFlush.Add(flushInterval)
 	}
-	ctx, cancel := context.WithTimeout(h.ctx, answerMax)
+	ctx, cancel := context.WithTimeout(h.ctx, writeTimeout)
 	defer cancel()
 	err := h.flush(ctx)
-	h.flushed = h.config.Now()
+	h.lastFlush = h.config.Now()
 	if err != nil && h.ctx.Err() == nil {
 		h.config.Logger.Warn("cannot save webhook delivery progress", "error", err)
 	}
-	return h.flushed.Add(flushInterval)
+	return h.lastFlush.Add(flushInterval)
 }
 
-// unrecorded says whether any progress is not written down yet, and whether some of that, which was not tried to be, shall not wait.
-func (h *Hooks) unrecorded() (dirty, urgent bool) {
+// unsavedProgress says whether any progress is not written down yet, and whether some of that, which was not tried to be, shall not wait.
+func (h *Hooks) unsavedProgress() (dirty, urgent bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, w := range h.workers {
@@ -171,36 +171,36 @@ func (h *Hooks) unrecorded() (dirty, urgent bool) {
 func (h *Hooks) flush(ctx context.Context) error {
 	h.mu.Lock()
 	epoch := h.epoch
-	var reports []report
-	var written []*worker
+	var reports []progressReport
+	var pending []*worker
 	for _, id := range slices.Sorted(maps.Keys(h.workers)) {
 		if w := h.workers[id]; w.dirty {
 			w.dirty, w.urgent = false, false
-			reports = append(reports, report{ID: w.id, Turn: w.turn, Progress: w.progress, Disabled: w.disabled, Attempts: w.attempts})
-			written = append(written, w)
+			reports = append(reports, progressReport{ID: w.id, Generation: w.generation, Progress: w.progress, Disabled: w.disabled, Attempts: w.attempts})
+			pending = append(pending, w)
 		}
 	}
 	h.mu.Unlock()
 	for len(reports) > 0 {
-		n := min(len(reports), reportsMax)
-		_, err := h.ask(ctx, command{Kind: "progress", Epoch: epoch, Reports: reports[:n]})
+		n := min(len(reports), maxReports)
+		_, err := h.propose(ctx, command{Kind: "progress", Epoch: epoch, Reports: reports[:n]})
 		switch {
 		case errors.Is(err, errDeposed):
-			h.lost.Add(uint64(n))
+			h.voided.Add(uint64(n))
 		case err != nil:
 			h.mu.Lock()
-			for _, w := range written {
+			for _, w := range pending {
 				w.dirty = true
 			}
 			h.mu.Unlock()
 			return err
 		}
 		h.mu.Lock()
-		for i, w := range written[:n] {
-			w.attempts = without(w.attempts, reports[i].Attempts)
+		for i, w := range pending[:n] {
+			w.attempts = withoutAttempts(w.attempts, reports[i].Attempts)
 		}
 		h.mu.Unlock()
-		reports, written = reports[n:], written[n:]
+		reports, pending = reports[n:], pending[n:]
 	}
 	return nil
 }

@@ -17,34 +17,34 @@ import (
 	"dongne/internal/webhook"
 )
 
-// always answers every event with a status.
-func always(status int) func(http.ResponseWriter, *http.Request, string) {
+// alwaysRespond answers every event with a status.
+func alwaysRespond(status int) func(http.ResponseWriter, *http.Request, string) {
 	return func(w http.ResponseWriter, _ *http.Request, _ string) { w.WriteHeader(status) }
 }
 
-// after lets virtual time pass, and then everything that is ready happen.
-func after(d time.Duration) {
+// advance lets virtual time pass, and then everything that is ready happen.
+func advance(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
 
 // An endpoint that fails for three days is tried ten times, by the schedule, and then disabled with nothing left out: once
 // enabled it gets everything, in order.
-func TestRetriesOverDays(t *testing.T) {
+func TestEndpointIsDisabledAfterAllRetriesAndResumes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source, r := newOutbox(), newReceiver(always(500))
+		source, r := newFakeOutbox(), newReceiver(alwaysRespond(500))
 		config := configFor(exclusive{enginetest.NewMemory()}, source, r)
 		h := open(t, config)
 		e := create(t, h, "k", "http://a.example/")
 		want := source.add(40, "t")
-		after(5 * 24 * time.Hour)
-		arrivals := r.all()
+		advance(5 * 24 * time.Hour)
+		arrivals := r.requests()
 		if len(arrivals) != len(webhook.Schedule)+1 {
 			t.Fatalf("%d attempts, want %d", len(arrivals), len(webhook.Schedule)+1)
 		}
 		for i, d := range webhook.Schedule {
 			gap := arrivals[i+1].At.Sub(arrivals[i].At)
-			if low, high := d*79/100, d*121/100+leaseInterval; gap < low || gap > high {
+			if low, high := d*79/100, d*121/100+leaseCheckInterval; gap < low || gap > high {
 				t.Errorf("attempt %d came %v after the one before, want %v to %v", i+2, gap, low, high)
 			}
 			if arrivals[i].Header.Get("webhook-timestamp") == arrivals[i+1].Header.Get("webhook-timestamp") ||
@@ -57,9 +57,9 @@ func TestRetriesOverDays(t *testing.T) {
 			got.LastFailure.Status != 500 || got.LastFailure.Error != "responded with status 500" {
 			t.Errorf("after three days: %+v, %+v", got, got.LastFailure)
 		}
-		r.answer = nil
+		r.respond = nil
 		testcheck.NoError(t, h.Enable(t.Context(), "ann", e.ID))
-		after(time.Minute)
+		advance(time.Minute)
 		r.wantDelivered(t, want)
 		if got := h.List()[0]; got.Status != StatusEnabled || got.Failures != 0 || got.LastEventID != want[39] {
 			t.Errorf("after Enable: %+v", got)
@@ -70,17 +70,17 @@ func TestRetriesOverDays(t *testing.T) {
 // The attempts survive the process: a new one does not begin to count anew, nor tries sooner.
 func TestRetriesSurviveRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source, r, engine := newOutbox(), newReceiver(always(503)), exclusive{enginetest.NewMemory()}
+		source, r, engine := newFakeOutbox(), newReceiver(alwaysRespond(503)), exclusive{enginetest.NewMemory()}
 		config := configFor(engine, source, r)
 		h := open(t, config)
 		create(t, h, "k", "http://a.example/")
 		source.add(1, "t")
 		for range 5 * 24 {
-			after(time.Hour)
+			advance(time.Hour)
 			kill(h)
 			h = open(t, config)
 		}
-		if n := len(r.all()); n != len(webhook.Schedule)+1 {
+		if n := len(r.requests()); n != len(webhook.Schedule)+1 {
 			t.Errorf("%d attempts, want %d", n, len(webhook.Schedule)+1)
 		}
 		if got := h.List()[0]; got.Status != StatusDisabled {
@@ -90,29 +90,29 @@ func TestRetriesSurviveRestarts(t *testing.T) {
 }
 
 // 410 disables at once; so does an outbox that no longer holds the next event.
-func TestDisabledAtOnce(t *testing.T) {
+func TestGoneEndpointOrTrimmedOutboxDisablesImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source, gone, fine := newOutbox(), newReceiver(always(http.StatusGone)), newReceiver(nil)
-		transport := inProcess{"gone.example": gone, "fine.example": fine}
+		source, gone, healthy := newFakeOutbox(), newReceiver(alwaysRespond(http.StatusGone)), newReceiver(nil)
+		transport := inProcessTransport{"gone.example": gone, "fine.example": healthy}
 		h := open(t, Config{Engine: enginetest.NewMemory(), Source: source, AllowPrivate: true, Transport: transport})
 		create(t, h, "k1", "http://gone.example/")
 		create(t, h, "k2", "http://fine.example/")
 		source.add(5, "t")
-		after(0)
+		advance(0)
 		for i, want := range []string{"responded with status 410 Gone", ""} {
 			if got := h.List()[i]; got.DisabledReason != want {
 				t.Errorf("%s is disabled for %q, want %q", got.URL, got.DisabledReason, want)
 			}
 		}
-		source.change(func() { source.broken = true })
-		after(time.Minute)
-		source.change(func() {
-			source.broken = false
+		source.update(func() { source.failing = true })
+		advance(time.Minute)
+		source.update(func() {
+			source.failing = false
 			source.events = append(source.events, source.events...)
 			source.trimmed = 9
 		})
-		after(time.Minute)
-		if n := len(gone.all()); n != 1 {
+		advance(time.Minute)
+		if n := len(gone.requests()); n != 1 {
 			t.Errorf("%d attempts after 410, want 1 in all", n)
 		}
 		if got := h.List()[1]; got.Status != StatusDisabled || got.Failures != 0 {
@@ -123,94 +123,94 @@ func TestDisabledAtOnce(t *testing.T) {
 
 // An endpoint that answers nothing delays no other, costs one request under way, and is cut off after 15 s. Ending it by
 // Close does not count against it.
-func TestSlowEndpoint(t *testing.T) {
+func TestHangingEndpointDelaysNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		hung := func(_ http.ResponseWriter, q *http.Request, _ string) { <-q.Context().Done() }
-		source, slow, quick := newOutbox(), newReceiver(hung), newReceiver(nil)
-		transport := inProcess{"slow.example": slow, "quick.example": quick}
+		hung := func(_ http.ResponseWriter, req *http.Request, _ string) { <-req.Context().Done() }
+		source, slow, quick := newFakeOutbox(), newReceiver(hung), newReceiver(nil)
+		transport := inProcessTransport{"slow.example": slow, "quick.example": quick}
 		engine := enginetest.NewMemory()
 		h := open(t, Config{Engine: engine, Source: source, AllowPrivate: true, Transport: transport})
 		create(t, h, "k1", "http://slow.example/")
 		create(t, h, "k2", "http://quick.example/")
 		want := source.add(100, "t")
-		after(0)
+		advance(0)
 		quick.wantDelivered(t, want)
-		after(webhook.AttemptTimeout + time.Second)
+		advance(webhook.AttemptTimeout + time.Second)
 		got := h.List()[0]
 		if got.Failures != 1 || got.LastFailure.Error != "no response within 15s" || got.LastFailure.Status != 0 {
 			t.Errorf("the slow one: %+v, %+v", got, got.LastFailure)
 		}
-		after(10 * time.Second) // the second attempt is under way
-		if n := len(slow.all()); n != 1 {
+		advance(10 * time.Second) // the second attempt is under way
+		if n := len(slow.requests()); n != 1 {
 			t.Errorf("%d requests ended, want 1", n)
 		}
 		h.Close()
-		again := open(t, Config{Engine: engine, Source: source, AllowPrivate: true, Transport: transport})
-		if got := again.List()[0]; got.Failures != 1 {
+		reopened := open(t, Config{Engine: engine, Source: source, AllowPrivate: true, Transport: transport})
+		if got := reopened.List()[0]; got.Failures != 1 {
 			t.Errorf("after Close: %+v", got)
 		}
 	})
 }
 
 // What is recorded costs about one slot a second, however many events there are, and nothing when there are none.
-func TestRecordsAreFew(t *testing.T) {
+func TestProgressIsSavedOncePerSecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source, r, engine := newOutbox(), newReceiver(nil), enginetest.NewMemory()
+		source, r, engine := newFakeOutbox(), newReceiver(nil), enginetest.NewMemory()
 		config := configFor(exclusive{engine}, source, r)
 		h := open(t, config)
 		create(t, h, "k", "http://a.example/")
-		after(time.Hour)
-		if n := slots(t, engine); n != 2 { // the registration and the lease
+		advance(time.Hour)
+		if n := countSlots(t, engine); n != 2 { // the registration and the lease
 			t.Errorf("%d slots after an idle hour, want 2", n)
 		}
 		for range 600 { // a minute of ten events a second
 			source.add(1, "t")
-			after(100 * time.Millisecond)
+			advance(100 * time.Millisecond)
 		}
-		if n := slots(t, engine) - 2; n < 50 || n > 65 {
+		if n := countSlots(t, engine) - 2; n < 50 || n > 65 {
 			t.Errorf("%d slots in a minute, want about 60", n)
 		}
-		if n := len(r.all()); n != 600 {
+		if n := len(r.requests()); n != 600 {
 			t.Errorf("%d requests for 600 events", n)
 		}
 	})
 }
 
 // One of several processes delivers; when it ends the next takes over, at once after an orderly end.
-func TestHandover(t *testing.T) {
+func TestAnotherProcessTakesOverTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source, r, engine := newOutbox(), newReceiver(nil), enginetest.NewMemory()
+		source, r, engine := newFakeOutbox(), newReceiver(nil), enginetest.NewMemory()
 		a := open(t, configFor(engine, source, r))
 		create(t, a, "k", "http://a.example/")
-		after(time.Second)
+		advance(time.Second)
 		b, c := open(t, configFor(engine, source, r)), open(t, configFor(engine, source, r))
 		leaders := func() (n int) {
 			for _, h := range []*Hooks{a, b, c} {
-				if h.leads() {
+				if h.holdsLease() {
 					n++
 				}
 			}
 			return n
 		}
 		want := source.add(10, "t")
-		after(5 * time.Second)
-		if got := c.List()[0]; !a.leads() || leaders() != 1 || got.LastEventID != want[9] {
-			t.Errorf("a leads: %v, %d lead; seen from c: %+v", a.leads(), leaders(), got)
+		advance(5 * time.Second)
+		if got := c.List()[0]; !a.holdsLease() || leaders() != 1 || got.LastEventID != want[9] {
+			t.Errorf("a leads: %v, %d lead; seen from c: %+v", a.holdsLease(), leaders(), got)
 		}
 		testcheck.NoError(t, a.Close())
 		want = append(want, source.add(10, "t")...)
-		after(2 * pollInterval)
-		if n := len(r.all()); leaders() != 1 || n != 20 {
+		advance(2 * pollInterval)
+		if n := len(r.requests()); leaders() != 1 || n != 20 {
 			t.Errorf("after an orderly end: %d lead, %d requests, want 20", leaders(), n)
 		}
 		first, second := b, c
-		if c.leads() {
+		if c.holdsLease() {
 			first, second = c, b
 		}
 		kill(first)
 		want = append(want, source.add(10, "t")...)
-		after(leaseTTL + 2*pollInterval)
-		if !second.leads() {
+		advance(leaseTTL + 2*pollInterval)
+		if !second.holdsLease() {
 			t.Error("nobody took over")
 		}
 		r.wantDelivered(t, want)
@@ -219,39 +219,39 @@ func TestHandover(t *testing.T) {
 
 // A process that was cut off from the log beyond its lease goes on delivering by a clock that lags: what it then records is
 // void, nothing is lost, and once it reads the log it stops.
-func TestDeposedProcess(t *testing.T) {
+func TestPartitionedHolderOnlyCausesDuplicates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source, r, engine := newOutbox(), newReceiver(nil), enginetest.NewMemory()
+		source, r, engine := newFakeOutbox(), newReceiver(nil), enginetest.NewMemory()
 		var link gate
-		cut := engine.Another()
-		cut.OnCreate, cut.OnGet = link.pass, link.pass
+		partitioned := engine.Another()
+		partitioned.OnCreate, partitioned.OnGet = link.pass, link.pass
 		start := time.Now()
-		slow := configFor(cut, source, r)
+		slow := configFor(partitioned, source, r)
 		slow.Now = func() time.Time { return start.Add(time.Since(start) / 10) }
 		a := open(t, slow)
 		create(t, a, "k", "http://a.example/")
 		want := source.add(10, "t")
-		after(30 * time.Second) // until it has recorded them
+		advance(30 * time.Second) // until it has recorded them
 		release := link.close()
 		b := open(t, configFor(engine, source, r))
-		after(2 * leaseTTL)
+		advance(2 * leaseTTL)
 		want = append(want, source.add(10, "t")...)
-		after(answerMax / 2) // a now waits to record its progress
-		if !a.leads() || !b.leads() {
-			t.Fatalf("a leads: %v, b leads: %v; want both to believe it", a.leads(), b.leads())
+		advance(writeTimeout / 2) // a now waits to record its progress
+		if !a.holdsLease() || !b.holdsLease() {
+			t.Fatalf("a leads: %v, b leads: %v; want both to believe it", a.holdsLease(), b.holdsLease())
 		}
-		if n := len(r.all()); n < 30 {
+		if n := len(r.requests()); n < 30 {
 			t.Errorf("%d requests, want every one of the last ten events twice", n)
 		}
 		release()
-		after(time.Minute)
-		if a.leads() || !b.leads() || a.lost.Load() == 0 {
-			t.Errorf("after the cut: a leads: %v, b leads: %v, voided %d", a.leads(), b.leads(), a.lost.Load())
+		advance(time.Minute)
+		if a.holdsLease() || !b.holdsLease() || a.voided.Load() == 0 {
+			t.Errorf("after the cut: a leads: %v, b leads: %v, voided %d", a.holdsLease(), b.holdsLease(), a.voided.Load())
 		}
 		want = append(want, source.add(10, "t")...)
-		after(time.Minute)
+		advance(time.Minute)
 		r.wantDelivered(t, want)
-		if n := len(r.all()); n > 50 {
+		if n := len(r.requests()); n > 50 {
 			t.Errorf("%d requests for 30 events", n)
 		}
 	})
@@ -259,34 +259,36 @@ func TestDeposedProcess(t *testing.T) {
 
 type transportWrapper func(http.RoundTripper) http.RoundTripper
 
-// dice are a source of randomness for several goroutines.
-type dice struct {
+// lockedRand are a source of randomness for several goroutines.
+type lockedRand struct {
 	mu  sync.Mutex
 	rng *rand.Rand
 }
 
-func newDice(seed, stream uint64) *dice { return &dice{rng: rand.New(rand.NewPCG(seed, stream))} }
-
-func (d *dice) roll(sides int) int {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.rng.IntN(sides)
+func newLockedRand(seed, stream uint64) *lockedRand {
+	return &lockedRand{rng: rand.New(rand.NewPCG(seed, stream))}
 }
 
-// chaos is one random run: endpoints that fail and hang, processes that are killed and started, and a log they share, whose
+func (d *lockedRand) intN(n int) int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.rng.IntN(n)
+}
+
+// runRandomFaults is one random run: endpoints that fail and hang, processes that are killed and started, and a log they share, whose
 // answers get lost. It returns what each endpoint should have got, and what it saw. wrap may put a mutant into the transport.
-func chaos(t *testing.T, seed uint64, wrap transportWrapper) (want [2][]string, receivers [2]*receiver) {
+func runRandomFaults(t *testing.T, seed uint64, wrap transportWrapper) (want [2][]string, receivers [2]*receiver) {
 	rng := rand.New(rand.NewPCG(seed, 7))
-	source, log, transport := newOutbox(), enginetest.NewMemory(), inProcess{}
+	source, log, transport := newFakeOutbox(), enginetest.NewMemory(), inProcessTransport{}
 	var healed atomic.Bool
 	for i := range receivers {
-		trouble := newDice(seed, uint64(i))
-		receivers[i] = newReceiver(func(w http.ResponseWriter, q *http.Request, _ string) {
-			switch n := trouble.roll(10); {
+		faults := newLockedRand(seed, uint64(i))
+		receivers[i] = newReceiver(func(w http.ResponseWriter, req *http.Request, _ string) {
+			switch n := faults.intN(10); {
 			case healed.Load() || n < 7:
 				w.WriteHeader(http.StatusNoContent)
 			case n == 7:
-				<-q.Context().Done() // what it says then reaches nobody
+				<-req.Context().Done() // what it says then reaches nobody
 				w.WriteHeader(http.StatusBadGateway)
 			default:
 				w.WriteHeader(http.StatusInternalServerError)
@@ -296,14 +298,14 @@ func chaos(t *testing.T, seed uint64, wrap transportWrapper) (want [2][]string, 
 	}
 	start := func(n uint64) *Hooks {
 		var opened atomic.Bool // opening is the caller's to try again
-		engine, trouble := log.Another(), newDice(seed, 100+n)
-		lose := func(uint64) error {
-			if opened.Load() && !healed.Load() && trouble.roll(8) == 0 {
+		engine, faults := log.Another(), newLockedRand(seed, 100+n)
+		maybeFail := func(uint64) error {
+			if opened.Load() && !healed.Load() && faults.intN(8) == 0 {
 				return errors.New("no answer")
 			}
 			return nil
 		}
-		engine.OnCreate, engine.OnCreated, engine.OnGet = lose, lose, lose
+		engine.OnCreate, engine.OnCreated, engine.OnGet = maybeFail, maybeFail, maybeFail
 		config := Config{Engine: engine, Source: source, AllowPrivate: true, Transport: wrap(transport)}
 		config.Rand = rand.New(rand.NewPCG(seed, n))
 		h, err := Open(t.Context(), config)
@@ -322,7 +324,7 @@ func chaos(t *testing.T, seed uint64, wrap transportWrapper) (want [2][]string, 
 		if step%2 == 1 {
 			want[1] = append(want[1], added...)
 		}
-		after(time.Duration(rng.Int64N(int64(6 * time.Minute))))
+		advance(time.Duration(rng.Int64N(int64(6 * time.Minute))))
 		if i := rng.IntN(6); i < len(processes) {
 			if rng.IntN(2) == 0 {
 				kill(processes[i])
@@ -338,28 +340,28 @@ func chaos(t *testing.T, seed uint64, wrap transportWrapper) (want [2][]string, 
 			t.Error(err)
 		}
 	}
-	after(10 * time.Minute)
+	advance(10 * time.Minute)
 	for _, h := range processes {
 		h.Close()
 	}
 	return want, receivers
 }
 
-// judge returns how a random run broke the promise.
-func judge(t *testing.T, seed uint64, wrap transportWrapper) (problems []string) {
+// findViolations returns how a random run broke the promise.
+func findViolations(t *testing.T, seed uint64, wrap transportWrapper) (problems []string) {
 	synctest.Test(t, func(t *testing.T) {
-		want, receivers := chaos(t, seed, wrap)
+		want, receivers := runRandomFaults(t, seed, wrap)
 		for i, r := range receivers {
-			problems = append(problems, broken(want[i], r.all())...)
+			problems = append(problems, checkArrivals(want[i], r.requests())...)
 		}
 	})
 	return problems
 }
 
-func TestPromiseHolds(t *testing.T) {
-	honest := func(r http.RoundTripper) http.RoundTripper { return r }
+func TestGuaranteesHoldUnderRandomFaults(t *testing.T) {
+	unchanged := func(r http.RoundTripper) http.RoundTripper { return r }
 	for _, seed := range testsize.Seeds(t, 1, 500) {
-		if problems := judge(t, seed, honest); problems != nil {
+		if problems := findViolations(t, seed, unchanged); problems != nil {
 			t.Errorf("seed %d: %q", seed, problems)
 		}
 	}
