@@ -20,11 +20,11 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// fakeOutbox is an Outbox in memory. A cursor is how many events lie before it.
+// fakeOutbox is an in-memory Outbox. A cursor is the number of events before it.
 type fakeOutbox struct {
 	mu      sync.Mutex
 	events  []Event
-	trimmed int           // events that are no longer kept
+	trimmed int           // the number of leading events that are no longer available
 	failing bool          // Events fails
 	changed chan struct{} // closed and replaced when something changes
 }
@@ -107,7 +107,8 @@ type arrival struct {
 	At       time.Time
 }
 
-// receiver is an endpoint. answer decides what it says to the event; nil: 204.
+// receiver is a webhook endpoint that records its requests. respond writes the response. If it is
+// nil, the status is 204.
 type receiver struct {
 	respond func(w http.ResponseWriter, r *http.Request, id string)
 
@@ -154,7 +155,7 @@ func (r *receiver) awaitAccepted(t *testing.T, id string) []arrival {
 	return r.requests()
 }
 
-// wantDelivered expects exactly these events, as broken describes.
+// wantDelivered checks that exactly these events were delivered, by the rules of checkArrivals.
 func (r *receiver) wantDelivered(t *testing.T, want []string) {
 	t.Helper()
 	for _, problem := range checkArrivals(want, r.requests()) {
@@ -174,14 +175,14 @@ func acceptedIDs(arrivals []arrival) (ids []string) {
 	return ids
 }
 
-// checkArrivals says how arrivals break what the package promises: every one of these events accepted, an event first sent only
-// when the one before it was accepted, and nothing else sent.
+// checkArrivals returns the violations of the delivery guarantees. Every event in want must be
+// accepted, none may be sent before its predecessor is accepted, and no other event may be sent.
 func checkArrivals(want []string, arrivals []arrival) (problems []string) {
 	indexByID := map[string]int{}
 	for i, id := range want {
 		indexByID[id] = i
 	}
-	done := 0 // events accepted, all before it too
+	done := 0 // the first done events have been accepted
 	for _, a := range arrivals {
 		i, ok := indexByID[a.ID]
 		switch {
@@ -199,7 +200,8 @@ func checkArrivals(want []string, arrivals []arrival) (problems []string) {
 	return problems
 }
 
-// inProcessTransport carries requests to handlers by host, without a network, so that time can be virtual.
+// inProcessTransport routes requests to handlers by host name. It uses no network, so it works with
+// a fake clock.
 type inProcessTransport map[string]http.Handler
 
 func (p inProcessTransport) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -217,7 +219,7 @@ func (p inProcessTransport) RoundTrip(req *http.Request) (*http.Response, error)
 	}
 }
 
-// gate holds up what stands in it while it is closed.
+// gate blocks the callers of pass while it is closed.
 type gate struct {
 	mu     sync.Mutex
 	closed chan struct{} // nil: open
@@ -259,7 +261,7 @@ func countSlots(t *testing.T, e live.Engine) (n int) {
 	}
 }
 
-// exclusive is an engine to which nobody else writes.
+// exclusive is an engine that claims to have a single writer.
 type exclusive struct{ live.Engine }
 
 func (exclusive) Exclusive() bool { return true }
@@ -276,7 +278,7 @@ func open(t *testing.T, c Config) *Hooks {
 	return h
 }
 
-// kill ends a process without a last word.
+// kill simulates a crash. It stops h without saving progress or releasing the lease.
 func kill(h *Hooks) {
 	h.stopGoroutines()
 	h.log.Close()

@@ -9,22 +9,24 @@ import (
 )
 
 const (
-	leaseTTL       = 20 * time.Second          // how long a holder that fell silent holds up the deliveries
-	leaseExclusive = 10 * 365 * 24 * time.Hour // of a log that nobody else can write to: no renewals
-	// A lease with more time left than this was exclusive. In a shared log, which was then moved
-	// from files, its holder is gone.
+	leaseTTL = 20 * time.Second // how long a crashed holder blocks deliveries
+	// For a log with a single writer, so that no renewals are needed.
+	leaseExclusive = 10 * 365 * 24 * time.Hour
+	// A lease with more time left than this was exclusive. If a shared log has such a lease, the
+	// log was moved from files and the holder no longer exists.
 	leaseOrphaned = 365 * 24 * time.Hour
 
-	pollInterval  = 2 * time.Second // of a shared log
-	flushInterval = time.Second     // between two records of progress
-	retryInterval = time.Second     // after the log failed
-	idleInterval  = time.Minute     // with nothing to do
-	writeTimeout  = 5 * time.Second // for a write that no caller waits for
-	maxReports    = 16              // endpoints of one record of progress
-	snapshotSlots = 4096            // between two snapshots
+	pollInterval  = 2 * time.Second // for a shared log
+	flushInterval = time.Second     // between saves of the delivery progress
+	retryInterval = time.Second     // after a write to the log failed
+	idleInterval  = time.Minute     // between checks when there is nothing to do
+	writeTimeout  = 5 * time.Second // for background writes to the log
+	maxReports    = 16              // endpoints per progress command
+	snapshotSlots = 4096            // between snapshots
 )
 
-// run is the one goroutine that holds the lease, starts and ends the deliveries, and records how far they are.
+// run is the coordinator goroutine. It maintains the lease, starts and stops the workers, and saves
+// their progress.
 func (h *Hooks) run() {
 	timer := time.NewTimer(idleInterval)
 	defer timer.Stop()
@@ -39,18 +41,20 @@ func (h *Hooks) run() {
 	}
 }
 
-// step does what is due and returns when to come again.
+// step performs the coordinator's due tasks, and returns when it should run next.
 func (h *Hooks) step() time.Time {
 	due := []time.Time{h.config.Now().Add(idleInterval), h.maintainLease(), h.reconcileWorkers(), h.flushIfDue()}
 	return slices.MinFunc(due, time.Time.Compare)
 }
 
-// maintainLease takes the lease when it is free and renews it at half time, as long as there is an endpoint to deliver to.
+// maintainLease acquires the lease when it is free and renews it after half of its TTL, as long as
+// an endpoint is enabled. It returns when it should be called again.
 func (h *Hooks) maintainLease() time.Time {
 	ttl := leaseTTL
 	if !h.log.Shared() {
 		ttl = leaseExclusive
 	}
+	// nextAttempt returns when to acquire or renew the lease. The zero time means immediately.
 	nextAttempt := func() time.Time {
 		l := h.lease()
 		until := fromUnixNano(l.Until)
@@ -60,7 +64,7 @@ func (h *Hooks) maintainLease() time.Time {
 		case h.log.Shared() && !h.shouldChallengeLease(until):
 			return until
 		}
-		return time.Time{} // who held it is dead: nobody else has this log open
+		return time.Time{} // the log is exclusive, so the holder is gone, or the lease needs correcting
 	}
 	now := h.config.Now()
 	hasEnabled := slices.ContainsFunc(h.endpoints(), func(e endpoint) bool { return e.Disabled == "" })
@@ -82,8 +86,9 @@ func (h *Hooks) maintainLease() time.Time {
 	return nextAttempt()
 }
 
-// shouldChallengeLease says, once in a while, that a lease ends later than any does: it was written by a clock that was ahead. Whoever asks for it
-// lets the log correct that.
+// shouldChallengeLease reports whether a lease expires implausibly late, which means that it was
+// written with a clock that was ahead. Requesting the lease then lets the log correct the time. It
+// returns true at most once per idleInterval.
 func (h *Hooks) shouldChallengeLease(until time.Time) bool {
 	now := h.config.Now()
 	if until.Sub(now) <= 2*leaseTTL || now.Sub(h.lastChallenge) < idleInterval {
@@ -93,13 +98,15 @@ func (h *Hooks) shouldChallengeLease(until time.Time) bool {
 	return true
 }
 
-// holdsLease says whether this process is to deliver now.
+// holdsLease reports whether this process holds an unexpired lease, and so may deliver events.
 func (h *Hooks) holdsLease() bool {
 	l := h.lease()
 	return l.Holder == h.holder && h.config.Now().UnixNano() < l.Until
 }
 
-// reconcileWorkers starts the deliveries that are to go on and ends those that are not, and returns when the lease ends.
+// reconcileWorkers runs a worker for each enabled endpoint while this process holds the lease, and
+// stops all other workers. It returns when it should be called again, which for the holder is when
+// the lease expires.
 func (h *Hooks) reconcileWorkers() time.Time {
 	l, isLeader := h.lease(), h.holdsLease()
 	h.mu.Lock()
@@ -110,6 +117,7 @@ func (h *Hooks) reconcileWorkers() time.Time {
 	}
 	for id, w := range h.workers {
 		e := registered[id]
+		// A current worker retains its unsaved progress, even while it is stopped.
 		isCurrent := e.Disabled == "" && e.Generation == w.generation && l.Epoch == h.epoch
 		if !isCurrent || !isLeader {
 			w.stop()
@@ -135,7 +143,8 @@ func (h *Hooks) reconcileWorkers() time.Time {
 	return fromUnixNano(l.Until)
 }
 
-// flushIfDue writes down how far the deliveries are, when that changed and enough time has passed.
+// flushIfDue saves changed progress at most once per flushInterval, or immediately if it is urgent.
+// It returns when it should be called again.
 func (h *Hooks) flushIfDue() time.Time {
 	now := h.config.Now()
 	dirty, urgent := h.unsavedProgress()
@@ -155,7 +164,8 @@ func (h *Hooks) flushIfDue() time.Time {
 	return h.lastFlush.Add(flushInterval)
 }
 
-// unsavedProgress says whether any progress is not written down yet, and whether some of that, which was not tried to be, shall not wait.
+// unsavedProgress reports whether any worker has unsaved progress, and whether any of that must be
+// saved immediately.
 func (h *Hooks) unsavedProgress() (dirty, urgent bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -166,12 +176,13 @@ func (h *Hooks) unsavedProgress() (dirty, urgent bool) {
 	return dirty, urgent
 }
 
-// flush writes down all progress that is not. What another process's lease has voided is given up: that process goes on
-// from what was written before.
+// flush writes all unsaved progress to the log. If another process has taken over the lease, the
+// progress is discarded, and that process resumes from the last saved position.
 func (h *Hooks) flush(ctx context.Context) error {
 	h.mu.Lock()
 	epoch := h.epoch
 	var reports []progressReport
+	// pending[i] is the worker of reports[i].
 	var pending []*worker
 	for _, id := range slices.Sorted(maps.Keys(h.workers)) {
 		if w := h.workers[id]; w.dirty {

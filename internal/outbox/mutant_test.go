@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// skipOnFailure is a mutant of the delivery: a failed event counts as delivered.
+// skipOnFailure is a mutant transport that reports a failed delivery as successful.
 type skipOnFailure struct{ http.RoundTripper }
 
 func (s skipOnFailure) RoundTrip(req *http.Request) (*http.Response, error) {

@@ -3,7 +3,7 @@
 //
 // A service implements [Outbox] to supply its events, and calls [Open] to get a [Hooks], which
 // manages the endpoints and runs the deliveries. [Routes] exposes it over HTTP. Start reading in
-// this file. The stored state is in registry.go, the lease in lead.go, and the delivery loop in
+// this file. The stored state is in registry.go, the lease in lease.go, and the delivery loop in
 // worker.go.
 //
 // # Guarantees
@@ -69,79 +69,83 @@ import (
 
 // Event is one event of the outbox.
 type Event struct {
-	ID   string    // unique, at most 64 bytes of visible ASCII without a full stop: the webhook-id
-	Type string    // what filters are matched with
+	ID   string    // unique, at most 64 visible ASCII characters, no dots; sent as webhook-id
+	Type string    // matched against the endpoints' filters
 	Time time.Time // when it happened
-	Body []byte    // the complete CloudEvents JSON; it is not changed
+	Body []byte    // the complete CloudEvents JSON, sent unchanged
 }
 
-// Storable returns a text for an event that any receiver can keep: with U+FFFD for U+0000, for which PostgreSQL has no place, not
-// in jsonb either (postgresql.org/docs/current/datatype-json.html). A webhook that cannot store an event refuses it, and with it
-// all that come behind.
+// Storable replaces U+0000 in text with U+FFFD, so that every receiver can store the event.
+// PostgreSQL cannot store U+0000, even in jsonb (postgresql.org/docs/current/datatype-json.html). A
+// receiver that cannot store an event rejects it, which blocks all later events.
 func Storable(text string) string { return strings.ReplaceAll(text, "\x00", "\uFFFD") }
 
-// Source is an outbox: events in an order that never changes, once a cursor was given out behind them. Its methods may be
-// called by several goroutines. A cursor is valid in every process that shares the log of a Hooks.
+// A Source is an ordered sequence of events. The events before a returned cursor never change. A
+// cursor is valid in every process that shares the Hooks' log. The methods must be safe for
+// concurrent use.
 type Source interface {
-	// Events returns up to limit events after a cursor ("": from the beginning), and the cursor behind the last of them.
-	// None, and the cursor unchanged or moved on, means that there are none yet. An error that wraps ErrGone means that
-	// the outbox no longer holds what follows the cursor; any other is taken as passing.
+	// Events returns up to limit events after a cursor, and the cursor after the last of them. The
+	// empty cursor is the beginning. If there are no events yet, it returns none, and the cursor
+	// may still advance. The error wraps ErrGone if the events after the cursor are no longer
+	// stored. Any other error is treated as temporary.
 	Events(after string, limit int) (events []Event, next string, err error)
-	// End returns the cursor of the present end of the outbox.
+	// End returns the cursor after the latest event.
 	End() string
-	// Wait returns when there may be events after the cursor, or ctx ends.
+	// Wait blocks until there may be events after the cursor, or ctx is done.
 	Wait(ctx context.Context, after string) error
 }
 
-// Outbox is a Source that finds its events by their ids, too.
+// Outbox is a Source that can also look up events by ID.
 type Outbox interface {
 	Source
 	// Find returns the event with an ID. It returns ErrNoEvent if there is none or it is no longer kept.
 	Find(id string) (Event, error)
 }
 
-// What the methods of Hooks answer, besides the errors of the log: those wrap a *sharedlog.Error with its outcome.
+// The methods of Hooks return these errors. A failure of the log instead wraps a *sharedlog.Error,
+// which has the outcome of the write.
 var (
-	// ErrInvalid: a field of a request is wrong; an *InvalidError says which and why.
+	// ErrInvalid means that a request field is invalid. An *InvalidError has the details.
 	ErrInvalid = errors.New("outbox: invalid request")
-	// ErrUnknown: there is no such endpoint.
+	// ErrUnknown means that the endpoint does not exist.
 	ErrUnknown = errors.New("outbox: endpoint not found")
-	// ErrLimit: there are too many endpoints, too many keys within a day, or too many rotations of one endpoint within a day.
+	// ErrLimit means that there are too many endpoints, or that too many idempotency keys or
+	// rotations of one endpoint were used within a day.
 	ErrLimit = errors.New("outbox: limit reached")
-	// ErrKeyReused: the idempotency key was used for another request.
+	// ErrKeyReused means that the idempotency key belongs to a different request.
 	ErrKeyReused = errors.New("outbox: the idempotency key was already used for a different request")
-	// ErrNotFailing: the event to skip is not the one that the endpoint did not take at the last attempt.
+	// ErrNotFailing means that the event to skip is not the event whose last delivery attempt
+	// failed.
 	ErrNotFailing = errors.New("outbox: this is not the endpoint's failing event")
-	// ErrNoEvent: the outbox has no such event.
+	// ErrNoEvent means that the outbox has no event with the given ID.
 	ErrNoEvent = errors.New("outbox: event not found")
-	// ErrGone is what a Source answers when it no longer holds what follows a cursor.
+	// ErrGone is returned by a Source that no longer stores the events after a cursor.
 	ErrGone = errors.New("outbox: the events after the cursor are no longer available")
 )
 
-// InvalidError names a field that is wrong. It wraps ErrInvalid.
+// InvalidError describes an invalid field. It wraps ErrInvalid.
 type InvalidError struct {
-	Field  string // as in JSON: "url", "types[0]"; "key" and "user" for the request's
+	Field  string // a JSON path such as "url" or "types[0]", or else "key" or "user"
 	Detail string
 }
 
-// Error returns field and detail.
 func (e *InvalidError) Error() string { return "outbox: " + e.Field + ": " + e.Detail }
 
 // Unwrap returns ErrInvalid.
 func (e *InvalidError) Unwrap() error { return ErrInvalid }
 
-// Config is what Open needs.
+// Config holds the options for Open.
 type Config struct {
-	Engine live.Engine // of the log; the Hooks close it
+	Engine live.Engine // stores the log; closed by Hooks.Close
 	Source Outbox
-	// AllowPrivate lets endpoints be at addresses that are not public, and at http:// URLs.
+	// AllowPrivate allows endpoints with private addresses and http:// URLs.
 	AllowPrivate bool
-	Types        []string          // of events that there are: a filter that matches none is refused; nil: any may come
-	Name         string            // of this process, for the lease
+	Types        []string          // all event types, to reject filters that match none; nil allows any filter
+	Name         string            // identifies this process in the lease
 	Now          func() time.Time  // nil: time.Now
-	Rand         *mathrand.Rand    // of the retries' jitter; used by one goroutine at a time. nil: a random seed
+	Rand         *mathrand.Rand    // for retry jitter; never used concurrently; nil: randomly seeded
 	Logger       *slog.Logger      // nil: nothing is logged
-	Transport    http.RoundTripper // of the deliveries; nil: one of its own, which AllowPrivate guards
+	Transport    http.RoundTripper // sends the deliveries; nil: a transport that enforces AllowPrivate
 }
 
 func (c Config) withDefaults() Config {
@@ -160,30 +164,32 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// Hooks are the registered endpoints and the deliveries to them. Its methods may be called by any number of goroutines.
+// Hooks manages the registered endpoints and delivers events to them. It is safe for concurrent
+// use.
 type Hooks struct {
 	config   Config
-	holder   string   // this process and start, in the lease
+	holder   string   // lease holder ID, unique for each start of the process
 	registry registry // read it only inside log.Read
 	log      *live.Log[command, result]
 	client   *webhook.Client
-	ctx      context.Context // ends when Close begins
+	ctx      context.Context // canceled by Close
 	cancel   context.CancelFunc
-	wake     chan struct{}  // holds at most one
-	active   sync.WaitGroup // run, and the deliveries
+	wake     chan struct{}  // capacity 1; wakes run
+	active   sync.WaitGroup // run and the workers
 
-	lastFlush     time.Time // when progress was last written, or tried; owned by run
-	lastChallenge time.Time // when a lease was last asked for that ends too late; owned by run
+	lastFlush     time.Time // last attempt to save progress; owned by run
+	lastChallenge time.Time // last time shouldChallengeLease returned true; owned by run
 
-	mu         sync.Mutex
-	workers    map[string]*worker       // by endpoint; guarded by mu
-	workerDone map[string]chan struct{} // closed when the endpoint's last goroutine has ended; guarded by mu
-	epoch      uint64                   // of the lease under which the workers' progress counts; guarded by mu
+	mu      sync.Mutex
+	workers map[string]*worker // by endpoint ID; guarded by mu
+	// By endpoint ID; closed when its latest goroutine exits; guarded by mu.
+	workerDone map[string]chan struct{}
+	epoch      uint64 // the lease epoch that the workers' progress belongs to; guarded by mu
 
 	delivered, failed, voided atomic.Uint64 // attempts: 2xx; anything else; progress that another process's lease voided
 }
 
-// Open opens the log of the registrations and begins to deliver. ctx bounds the opening alone.
+// Open opens the log and starts delivering events. ctx limits only the time to open the log.
 func Open(ctx context.Context, config Config) (*Hooks, error) {
 	config = config.withDefaults()
 	h := &Hooks{
@@ -214,9 +220,10 @@ func Open(ctx context.Context, config Config) (*Hooks, error) {
 // randomHex returns 16 random hexadecimal digits.
 func randomHex() string { return fmt.Sprintf("%016x", mathrand.Uint64()) }
 
-// Create registers an endpoint for the events that come after it. types are event types or, with ".*" at the
-// end, beginnings of them; none: all. The answer has the secret. A repeated call with the same key within a day has the
-// same answer, and replayed.
+// Create registers an endpoint for future events, and returns it with its secret. Each entry of
+// types is an event type, or a prefix followed by ".*". An empty list selects all events. A
+// repeated call with the same key within a day returns the same endpoint, with replayed set to
+// true.
 func (h *Hooks) Create(ctx context.Context, user, key, url string, types []string) (e Endpoint, replayed bool, err error) {
 	if err := cmp.Or(checkRequest(user, key), checkURL(url, h.config.AllowPrivate), checkTypes(types, h.config.Types)); err != nil {
 		return Endpoint{}, false, err
@@ -242,8 +249,9 @@ func (h *Hooks) proposeWithSecret(ctx context.Context, c command) (e Endpoint, r
 	return e, res.replayed, nil
 }
 
-// Rotate gives an endpoint a new secret, which the answer has. The old one signs too for another 24 hours. The answer
-// tells nothing of the deliveries, so that a repeated call with the same key within a day has the same.
+// Rotate gives an endpoint a new secret, and returns the endpoint with that secret. Deliveries are
+// also signed with the old secret for 24 hours. The result omits the delivery status, so that a
+// repeated call with the same key within a day returns the same result.
 func (h *Hooks) Rotate(ctx context.Context, user, key, id string) (Endpoint, error) {
 	if err := checkRequest(user, key); err != nil {
 		return Endpoint{}, err
@@ -252,8 +260,8 @@ func (h *Hooks) Rotate(ctx context.Context, user, key, id string) (Endpoint, err
 	return e, err
 }
 
-// Skip has an endpoint go on behind the event that it does not take, at once, also when it was disabled. A repeated call with
-// the same key within a day changes nothing.
+// Skip skips an endpoint's failing event and resumes delivery immediately, even if the endpoint was
+// disabled. A repeated call with the same key within a day changes nothing.
 func (h *Hooks) Skip(ctx context.Context, user, key, id, event string) error {
 	if err := checkRequest(user, key); err != nil {
 		return err
@@ -262,20 +270,21 @@ func (h *Hooks) Skip(ctx context.Context, user, key, id, event string) error {
 	return err
 }
 
-// Delete ends an endpoint. An attempt under way may still reach it.
+// Delete removes an endpoint. An attempt that is in flight may still reach it.
 func (h *Hooks) Delete(ctx context.Context, user, id string) error {
 	_, err := h.propose(ctx, command{Kind: "delete", User: user, ID: id})
 	return err
 }
 
-// Enable enables an endpoint, which goes on where it was. One that is enabled and waits for its next attempt makes it now.
+// Enable enables an endpoint, which resumes at its saved position. If the endpoint is already
+// enabled and waiting to retry, it retries immediately.
 func (h *Hooks) Enable(ctx context.Context, user, id string) error {
 	_, err := h.propose(ctx, command{Kind: "enable", User: user, ID: id})
 	return err
 }
 
-// List returns all endpoints, the oldest first, without secrets. It answers from memory: what another process changed may be
-// missing for some seconds.
+// List returns all endpoints without their secrets, oldest first. It reads from memory, so changes
+// by another process may take a few seconds to appear.
 func (h *Hooks) List() []Endpoint {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -286,8 +295,8 @@ func (h *Hooks) List() []Endpoint {
 	return views
 }
 
-// Close ends the deliveries under way, writes down what was delivered, hands the lease back, and closes the log. An
-// attempt that it ends does not count as failed.
+// Close stops the deliveries, saves their progress, releases the lease and closes the log. An
+// attempt that it cancels does not count as failed.
 func (h *Hooks) Close() error {
 	h.stopGoroutines()
 	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
@@ -304,17 +313,17 @@ func (h *Hooks) Close() error {
 	return h.log.Close()
 }
 
-// stopGoroutines ends all goroutines but the log's.
+// stopGoroutines stops the coordinator and the workers, and waits for them. The log stays open.
 func (h *Hooks) stopGoroutines() {
 	h.cancel()
 	h.active.Wait()
 	h.client.CloseIdleConnections()
 }
 
-// Log returns what the log of the registry says of itself.
+// Log returns the statistics of the registry's log.
 func (h *Hooks) Log() live.Stats { return h.log.Stats() }
 
-// Metrics writes figures in the Prometheus text format.
+// Metrics writes the metrics in the Prometheus text format.
 func (h *Hooks) Metrics(w io.Writer) {
 	enabled, disabled := 0, 0
 	for _, e := range h.endpoints() {
@@ -337,7 +346,8 @@ func (h *Hooks) Metrics(w io.Writer) {
 		Sample(h.voided.Load())
 }
 
-// propose proposes a command and returns its answer.
+// propose submits a command to the log. The error is the log's, or the reason why the command was
+// rejected.
 func (h *Hooks) propose(ctx context.Context, c command) (result, error) {
 	res, err := h.log.Propose(ctx, c)
 	if err != nil {
@@ -346,6 +356,7 @@ func (h *Hooks) propose(ctx context.Context, c command) (result, error) {
 	return res, res.err
 }
 
+// endpoints returns a copy of the registered endpoints.
 func (h *Hooks) endpoints() (all []endpoint) {
 	h.log.Read(func() { all = slices.Clone(h.registry.Endpoints) })
 	return all

@@ -31,8 +31,8 @@ func openFile(t *testing.T, dir string) *filelog.Log {
 	return engine
 }
 
-// The whole way: only what came after the registration, in order, each event once, signed with the
-// secret that Create showed.
+// Only matching events after the registration are delivered. They are signed with the secret that
+// Create returned.
 func TestNewEventsAreDeliveredOnceInOrderAndSigned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source := newFakeOutbox()
@@ -41,7 +41,7 @@ func TestNewEventsAreDeliveredOnceInOrderAndSigned(t *testing.T) {
 		h := open(t, configFor(openFile(t, t.TempDir()), source, r))
 		e := create(t, h, "k1", "http://a.example/", "pay.transfer.*")
 		var want []string
-		for range 40 { // more than one page, most of it of no interest
+		for range 40 { // more than one page, and half of the events are filtered out
 			want = append(want, source.add(1, "pay.transfer.created")...)
 			source.add(1, "pay.account.created")
 		}
@@ -77,7 +77,6 @@ func TestNewEventsAreDeliveredOnceInOrderAndSigned(t *testing.T) {
 	})
 }
 
-// During a rotation both secrets verify.
 func TestBothSecretsSignAfterRotation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source := newFakeOutbox()
@@ -145,8 +144,7 @@ func TestRequestValidationAndIdempotency(t *testing.T) {
 	}
 }
 
-// A process that ends, in whatever way, is followed by one that goes on from what was recorded: nothing is left out, and
-// after an orderly end nothing is sent twice.
+// No event is lost after Close or a crash. After Close, only a canceled request is repeated.
 func TestRestartResumesFromSavedPosition(t *testing.T) {
 	for _, graceful := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
@@ -158,7 +156,7 @@ func TestRestartResumesFromSavedPosition(t *testing.T) {
 			for range 6 {
 				ids := source.add(50, "t")
 				want = append(want, ids...)
-				r.awaitAccepted(t, ids[20]) // in the midst of a page
+				r.awaitAccepted(t, ids[20]) // in the middle of a page
 				if graceful {
 					testcheck.NoError(t, h.Close())
 				} else {
@@ -168,7 +166,7 @@ func TestRestartResumesFromSavedPosition(t *testing.T) {
 			}
 			advance(time.Minute)
 			r.wantDelivered(t, want)
-			// A request that Close cut off may have arrived; one per round.
+			// In each round, one request that Close canceled may have arrived.
 			if duplicates := len(r.requests()) - len(want); graceful && duplicates > 6 {
 				t.Errorf("%d of %d events were sent twice", duplicates, len(want))
 			}
@@ -176,7 +174,8 @@ func TestRestartResumesFromSavedPosition(t *testing.T) {
 	}
 }
 
-// What may not be reached is not reached, even when it was registered while it was allowed.
+// A private address is not contacted without AllowPrivate, even if it was registered while that was
+// set.
 func TestPrivateAddressesAreRefused(t *testing.T) {
 	dir, source, r := t.TempDir(), newFakeOutbox(), newReceiver(nil)
 	server := httptest.NewServer(r)

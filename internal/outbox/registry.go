@@ -14,19 +14,19 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// Limits of what the log holds.
+// Limits on the registry's size.
 const (
-	MaxEndpoints = 100            // registrations of all users together
-	MaxSecrets   = 4              // secrets that sign for one endpoint at the same time, the newest included
-	MaxKeys      = 4096           // idempotency keys that are remembered
-	KeyLifetime  = 24 * time.Hour // how long a key is remembered, by the log's time
-	MaxAttempts  = 100            // attempts of one endpoint that are remembered, the latest
+	MaxEndpoints = 100            // across all users
+	MaxSecrets   = 4              // active secrets per endpoint, including the newest
+	MaxKeys      = 4096           // stored idempotency keys
+	KeyLifetime  = 24 * time.Hour // how long an idempotency key is stored, by the log's clock
+	MaxAttempts  = 100            // recent attempts stored per endpoint
 
-	// RotationOverlap is how long a secret goes on signing after it was replaced.
+	// RotationOverlap is how long a replaced secret is still used for signing.
 	RotationOverlap = 24 * time.Hour
 )
 
-// command is one entry of the log, as JSON. Which fields it has depends on its kind:
+// command is one entry of the log, encoded as JSON. Each kind uses these fields:
 //
 //	create    user, key, url, types, secret, cursor
 //	rotate    user, key, id, secret
@@ -50,79 +50,86 @@ type command struct {
 	Epoch   uint64           `json:"epoch,omitempty"`
 	Reports []progressReport `json:"reports,omitempty"`
 	Holder  string           `json:"holder,omitempty"`
-	TTL     int64            `json:"ttl,omitempty"`  // nanoseconds
-	Take    bool             `json:"take,omitempty"` // whoever holds the lease: nobody else can be alive
+	TTL     int64            `json:"ttl,omitempty"` // nanoseconds
+	// Take the lease even if it is held, because the holder is gone.
+	Take bool `json:"take,omitempty"`
 
-	Attempts []attempt `json:"attempts,omitempty"` // that somebody asked for
+	Attempts []attempt `json:"attempts,omitempty"` // from Resend or Test
 }
 
-// progressReport is how far the deliveries to an endpoint are.
+// progressReport saves the delivery progress of one endpoint.
 type progressReport struct {
 	ID         string   `json:"id"`
 	Generation uint64   `json:"turn"`
 	Progress   progress `json:"progress"`
-	Disabled   string   `json:"disabled,omitempty"` // why it is to be disabled; empty: it is not
+	Disabled   string   `json:"disabled,omitempty"` // if not empty, the reason to disable the endpoint
 
 	Attempts []attempt `json:"attempts,omitempty"` // since the last report
 }
 
-// progress is how far the deliveries to an endpoint are. Times are Unix nanoseconds, 0 for never.
+// progress is an endpoint's delivery position and retry state. Times are Unix nanoseconds, or 0 for
+// never.
 type progress struct {
-	Cursor      string   `json:"cursor"`         // everything before it was delivered or is of no interest
-	Done        []string `json:"done,omitempty"` // ids after the cursor that were delivered; replaced, never changed in place
+	Cursor string `json:"cursor"` // all earlier events were delivered or filtered out
+	// IDs of delivered events after the cursor; never modified in place.
+	Done        []string `json:"done,omitempty"`
 	Attempts    int      `json:"attempts,omitempty"`
-	Failing     string   `json:"failing,omitempty"` // the event that was not taken at the last attempt
-	Next        int64    `json:"next,omitempty"`    // not before this
+	Failing     string   `json:"failing,omitempty"` // the event whose last attempt failed
+	Next        int64    `json:"next,omitempty"`    // earliest time of the next attempt
 	LastEvent   string   `json:"last_event,omitempty"`
 	LastSuccess int64    `json:"last_success,omitempty"`
 	LastFailure *failure `json:"last_failure,omitempty"`
 }
 
-// failure is an attempt that failed. It is never changed.
+// failure describes a failed attempt. It is immutable.
 type failure struct {
 	At     int64  `json:"at"`
-	Status int    `json:"status,omitempty"` // 0: there was no answer
+	Status int    `json:"status,omitempty"` // 0 if there was no response
 	Error  string `json:"error"`
 }
 
-// attempt is one request to an endpoint, and what came of it.
+// attempt records one request to an endpoint and its result.
 type attempt struct {
 	Event      string `json:"event"`
-	At         int64  `json:"at"`               // Unix nanoseconds
-	DurationMS int64  `json:"ms"`               // milliseconds
-	Status     int    `json:"status,omitempty"` // 0: there was no answer
-	Error      string `json:"error,omitempty"`  // empty: the event was taken
+	At         int64  `json:"at"` // Unix nanoseconds
+	DurationMS int64  `json:"ms"`
+	Status     int    `json:"status,omitempty"` // 0 if there was no response
+	Error      string `json:"error,omitempty"`  // empty if the event was delivered
 }
 
-// endpoint is a registration. A copy stays true: what it points to is replaced, never changed.
+// endpoint is a stored registration. A shallow copy is a stable snapshot, because its slices and
+// pointers are replaced, never modified.
 type endpoint struct {
-	ID         string   `json:"id"`
-	User       string   `json:"user"`
-	URL        string   `json:"url"`
-	Types      []string `json:"types,omitempty"`
-	Created    int64    `json:"created"`
-	Generation uint64   `json:"turn"` // the slot that created or last enabled it: reports of an earlier turn are void
+	ID      string   `json:"id"`
+	User    string   `json:"user"`
+	URL     string   `json:"url"`
+	Types   []string `json:"types,omitempty"`
+	Created int64    `json:"created"`
+	// The slot that created or last enabled it; older reports are ignored.
+	Generation uint64   `json:"turn"`
 	Secrets    []secret `json:"secrets"`
-	Disabled   string   `json:"disabled,omitempty"` // why; empty: enabled
+	Disabled   string   `json:"disabled,omitempty"` // the reason; empty if enabled
 	Progress   progress `json:"progress"`
 
-	Attempts []attempt `json:"attempts,omitempty"` // the latest, the oldest first
+	Attempts []attempt `json:"attempts,omitempty"` // the most recent attempts, oldest first
 }
 
-// secret signs until a time; the first of an endpoint has no end.
+// secret is a signing secret. An endpoint's first secret is the current one, and has no expiry
+// time.
 type secret struct {
 	Text  string `json:"text"`
 	Until int64  `json:"until,omitempty"`
 }
 
-// lease says who delivers.
+// lease identifies the process that delivers events.
 type lease struct {
 	Holder string `json:"holder,omitempty"`
-	Epoch  uint64 `json:"epoch,omitempty"` // the slot in which the holder came: reports of an earlier epoch are void
-	Until  int64  `json:"until,omitempty"`
+	// The slot in which the holder acquired it; older reports are rejected.
+	Epoch uint64 `json:"epoch,omitempty"`
+	Until int64  `json:"until,omitempty"`
 }
 
-// idempotencyRecord is what the first request with a key was answered.
+// idempotencyRecord stores the result of the first request with an idempotency key.
 type idempotencyRecord struct {
 	User     string   `json:"user"`
 	Key      string   `json:"key"`
@@ -132,31 +139,32 @@ type idempotencyRecord struct {
 	Endpoint endpoint `json:"endpoint"`
 }
 
-// result is what became of a command.
+// result is the outcome of a command.
 type result struct {
 	endpoint endpoint
 	replayed bool
 	err      error
 }
 
-// What a command may be answered beside the errors of the package.
+// Internal errors in a result, in addition to the exported ones.
 var (
 	errDeposed   = errors.New("outbox: another process has taken over delivery")
 	errLeaseHeld = errors.New("outbox: another process holds the lease")
 	errBadEntry  = errors.New("outbox: this version does not support the log entry")
 )
 
-// registry is the machine behind the log: the registrations, how far each was delivered, and the lease. Its JSON is the
-// snapshot.
+// registry is the log's state machine. It holds the endpoints, their progress and the lease. Its
+// JSON encoding is the snapshot.
 type registry struct {
 	Lease     lease               `json:"lease,omitzero"`
 	Endpoints []endpoint          `json:"endpoints,omitempty"` // sorted by id
 	Keys      []idempotencyRecord `json:"keys,omitempty"`      // in the order of the log
 
-	clock sharedlog.Clock // all times here are times of day
+	clock sharedlog.Clock // converts log times to the wall-clock times that the registry stores
 }
 
-// Prepare answers what changes nothing and writes down the rest; Apply judges it again.
+// Prepare returns results immediately for the commands that change nothing, and encodes the others
+// for the log. Apply evaluates those again.
 func (r *registry) Prepare(at sharedlog.Position, requests []command) []sharedlog.Prepared[result] {
 	at.Time = r.clock.TimeOfDay(at.Time)
 	prepared := make([]sharedlog.Prepared[result], len(requests))
@@ -178,7 +186,7 @@ func (r *registry) Prepare(at sharedlog.Position, requests []command) []sharedlo
 	return prepared
 }
 
-// Apply applies a slot.
+// Apply applies the commands of one slot. It sets b.Unreadable if it cannot decode one.
 func (r *registry) Apply(b *sharedlog.Batch) []result {
 	at := sharedlog.Position{Slot: b.Slot, Time: r.clock.TimeOfDay(b.Time)}
 	results := make([]result, len(b.Commands))
@@ -204,7 +212,8 @@ func (r *registry) Apply(b *sharedlog.Batch) []result {
 // SetClock implements sharedlog.Timed.
 func (r *registry) SetClock(c sharedlog.Clock) { r.clock = c }
 
-// Correct implements sharedlog.Timed. It takes back what a clock that was ahead has put off.
+// Correct implements sharedlog.Timed. It moves back the times that were computed with a clock that
+// was ahead.
 func (r *registry) Correct(now, _ int64) {
 	now = r.clock.TimeOfDay(now)
 	r.Lease.Until = min(r.Lease.Until, now)
@@ -227,7 +236,7 @@ func (r *registry) Snapshot() ([]byte, bool) {
 	return state, err == nil
 }
 
-// Restore reads what Snapshot returned.
+// Restore replaces the registry with a snapshot.
 func (r *registry) Restore(state []byte) error {
 	var restored registry
 	if err := json.Unmarshal(state, &restored); err != nil {
@@ -237,7 +246,8 @@ func (r *registry) Restore(state []byte) error {
 	return nil
 }
 
-// evaluate returns the answer of a command and what it changes; nil when it changes nothing. index is its place in the slot.
+// evaluate returns a command's result, and a function that applies its change, or nil if it changes
+// nothing. index is the command's position in the slot.
 func (r *registry) evaluate(c command, at sharedlog.Position, index int) (result, func()) {
 	switch c.Kind {
 	case "create", "rotate", "skip":
@@ -261,29 +271,31 @@ func (r *registry) evaluate(c command, at sharedlog.Position, index int) (result
 	return result{err: errBadEntry}, nil
 }
 
-// enable begins another turn, with an attempt at once.
+// enable starts a new generation, with an immediate attempt.
 func (e *endpoint) enable(slot uint64) {
 	e.Generation, e.Disabled, e.Progress.Attempts, e.Progress.Next = slot, "", 0, 0
 }
 
-// addAttempts adds attempts that are not there yet: a report whose outcome was not known comes again.
+// addAttempts records attempts and ignores duplicates. They occur because a report is sent again if
+// the outcome of its write is unknown.
 func (e *endpoint) addAttempts(attempts []attempt) {
 	e.Attempts = mergeAttempts(e.Attempts, withoutAttempts(attempts, e.Attempts))
 }
 
-// withoutAttempts returns a new slice of the attempts that are not known.
+// withoutAttempts returns a new slice with the attempts that are not in known.
 func withoutAttempts(attempts, known []attempt) []attempt {
 	return slices.DeleteFunc(slices.Clone(attempts), func(a attempt) bool { return slices.Contains(known, a) })
 }
 
-// mergeAttempts joins attempts in a new slice, by their times, without the oldest that are too many.
+// mergeAttempts returns a new slice with the most recent MaxAttempts of both lists, sorted by time.
 func mergeAttempts(older, newer []attempt) []attempt {
 	all := slices.Concat(older, newer)
 	slices.SortStableFunc(all, func(a, b attempt) int { return cmp.Compare(a.At, b.At) })
 	return all[max(0, len(all)-MaxAttempts):]
 }
 
-// evaluateIdempotent judges a create, a rotate or a skip: the first one with a key counts, and an identical one has its answer again.
+// evaluateIdempotent evaluates a create, rotate or skip command. The first request with a key is
+// applied, and an identical request gets the same result.
 func (r *registry) evaluateIdempotent(c command, at sharedlog.Position, index int) (result, func()) {
 	records := r.unexpiredKeys(at.Time)
 	for _, k := range records {
@@ -316,7 +328,7 @@ func (r *registry) evaluateIdempotent(c command, at sharedlog.Position, index in
 	if err != nil {
 		return result{err: err}, nil
 	}
-	stored := e // what is answered, now and again: without what changes with every delivery
+	stored := e // the result omits the fields that change with each delivery
 	stored.Progress, stored.Attempts = progress{}, nil
 	return result{endpoint: stored}, func() {
 		record := idempotencyRecord{User: c.User, Key: c.Key, Kind: c.Kind, At: at.Time, Event: c.Event, Endpoint: stored}
@@ -329,6 +341,7 @@ func (r *registry) evaluateIdempotent(c command, at sharedlog.Position, index in
 	}
 }
 
+// createEndpoint returns the new endpoint for a create command, without storing it.
 func (r *registry) createEndpoint(c command, at sharedlog.Position, index int) (endpoint, error) {
 	if len(r.Endpoints) >= MaxEndpoints {
 		return endpoint{}, fmt.Errorf("%w: there are already %d endpoints", ErrLimit, MaxEndpoints)
@@ -345,6 +358,8 @@ func (r *registry) createEndpoint(c command, at sharedlog.Position, index int) (
 	}, nil
 }
 
+// rotateSecret returns a copy of the endpoint with the command's secret first. It sets an expiry
+// time on the previous secret, and drops expired ones.
 func (r *registry) rotateSecret(c command, at sharedlog.Position) (endpoint, error) {
 	e, err := r.get(c.ID)
 	if err != nil {
@@ -366,7 +381,8 @@ func (r *registry) rotateSecret(c command, at sharedlog.Position) (endpoint, err
 	return e, nil
 }
 
-// skipEvent counts the event that an endpoint does not take as delivered, and enables the endpoint.
+// skipEvent returns a copy of the endpoint that is enabled and has its failing event marked as
+// delivered.
 func (r *registry) skipEvent(c command, at sharedlog.Position) (endpoint, error) {
 	e, err := r.get(c.ID)
 	if err != nil {
@@ -380,6 +396,8 @@ func (r *registry) skipEvent(c command, at sharedlog.Position) (endpoint, error)
 	return e, nil
 }
 
+// evaluateProgress rejects reports from an earlier lease epoch, and ignores those from an earlier
+// generation of their endpoint.
 func (r *registry) evaluateProgress(c command) (result, func()) {
 	if c.Epoch != r.Lease.Epoch {
 		return result{err: errDeposed}, nil
@@ -398,7 +416,8 @@ func (r *registry) evaluateProgress(c command) (result, func()) {
 	}
 }
 
-// endpointForReport returns the endpoint of a report, or nil when it is gone or in another turn.
+// endpointForReport returns the report's endpoint, or nil if it was deleted or has a different
+// generation.
 func (r *registry) endpointForReport(p progressReport) *endpoint {
 	i, ok := r.find(p.ID)
 	if !ok || r.Endpoints[i].Generation != p.Generation {
@@ -407,6 +426,7 @@ func (r *registry) endpointForReport(p progressReport) *endpoint {
 	return &r.Endpoints[i]
 }
 
+// evaluateLease evaluates a command that acquires, renews or releases the lease.
 func (r *registry) evaluateLease(c command, at sharedlog.Position) (result, func()) {
 	isHolder := r.Lease.Holder == c.Holder
 	switch {
@@ -422,7 +442,7 @@ func (r *registry) evaluateLease(c command, at sharedlog.Position) (result, func
 	return result{}, func() { r.Lease = lease{Holder: c.Holder, Epoch: at.Slot, Until: at.Time + c.TTL} }
 }
 
-// unexpiredKeys returns the keys that are still remembered at a time.
+// unexpiredKeys returns the idempotency records that have not expired at now.
 func (r *registry) unexpiredKeys(now int64) []idempotencyRecord {
 	first := slices.IndexFunc(r.Keys, func(k idempotencyRecord) bool { return k.At+int64(KeyLifetime) > now })
 	if first < 0 {
@@ -440,15 +460,15 @@ func (r *registry) get(id string) (endpoint, error) {
 	return r.Endpoints[i], nil
 }
 
-// find returns the place of an endpoint, or where it would stand.
+// find returns the index of an endpoint, or the index at which to insert it.
 func (r *registry) find(id string) (int, bool) {
 	return slices.BinarySearchFunc(r.Endpoints, id, func(e endpoint, id string) int { return strings.Compare(e.ID, id) })
 }
 
 const idPrefix = "wh_"
 
-// endpointID returns an id that is unique, since no two slots have the same time, and sorts by time: 64 bits of Unix
-// nanoseconds and 16 bits of the place in the slot, in base 32 with digits before letters.
+// endpointID returns an ID that sorts by time. It encodes 64 bits of Unix nanoseconds and 16 bits
+// of the index in the slot as base32hex. IDs are unique, because no two slots have the same time.
 func endpointID(at int64, index int) string {
 	var b [10]byte
 	binary.BigEndian.PutUint64(b[:], uint64(at))
@@ -456,7 +476,7 @@ func endpointID(at int64, index int) string {
 	return idPrefix + strings.ToLower(base32.HexEncoding.EncodeToString(b[:]))
 }
 
-// subscribesTo says whether an endpoint asked for events of a type.
+// subscribesTo reports whether the endpoint's filters match an event type.
 func (e endpoint) subscribesTo(eventType string) bool {
 	return len(e.Types) == 0 || slices.ContainsFunc(e.Types, func(filter string) bool { return filterMatches(filter, eventType) })
 }
@@ -468,7 +488,7 @@ func filterMatches(filter, eventType string) bool {
 	return eventType == filter
 }
 
-// activeSecrets returns the secrets that sign at a time, the newest first.
+// activeSecrets returns the secrets to sign with at the time now, newest first.
 func (e endpoint) activeSecrets(now int64) (secrets []string) {
 	for _, s := range e.Secrets {
 		if s.Until == 0 || s.Until > now {

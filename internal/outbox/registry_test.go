@@ -15,7 +15,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// testLog drives a registry as a log does: one slot per call.
+// testLog drives a registry the way the shared log does, with one slot per call.
 type testLog struct {
 	t        interface{ Fatalf(string, ...any) }
 	registry *registry
@@ -28,7 +28,8 @@ func newTestLog(t interface{ Fatalf(string, ...any) }) *testLog {
 	return &testLog{t: t, registry: &registry{}, now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano()}
 }
 
-// proposeAll prepares commands for one slot, applies what is to be written, and returns the answers.
+// proposeAll prepares the commands for one slot, applies those that change something, and returns
+// all results.
 func (l *testLog) proposeAll(commands ...command) (results []result) {
 	before := snapshotJSON(l.t, l.registry)
 	at := sharedlog.Position{Slot: l.slot + 1, Time: l.now}
@@ -79,12 +80,14 @@ func wantErr(t *testing.T, name string, got, want error) {
 	}
 }
 
-// The first request with a key counts: an identical one has its answer again, whatever happened since; any other is refused.
+// An identical request with the same key gets the first result, regardless of later changes. A
+// different request with that key is rejected.
 func TestIdempotencyKeys(t *testing.T) {
 	l := newTestLog(t)
 	first := l.propose(createCommand("k1"))
 	again := createCommand("k1")
-	again.Secret, again.Cursor = "whsec_2", "9" // drawn anew by the caller: not part of the request
+	// The caller generates these again, so they are not compared.
+	again.Secret, again.Cursor = "whsec_2", "9"
 	rotation := command{Kind: "rotate", User: "ann", Key: "k2", ID: first.endpoint.ID, Secret: "whsec_3"}
 	rotated := l.propose(rotation)
 	l.propose(command{Kind: "delete", User: "ann", ID: first.endpoint.ID})
@@ -107,7 +110,7 @@ func TestIdempotencyKeys(t *testing.T) {
 	if a := l.propose(other); a.err != nil || a.replayed {
 		t.Errorf("another user's key: %+v", a)
 	}
-	// Two in one slot: the second is judged after the first.
+	// The second command in a slot sees the effect of the first.
 	if both := l.proposeAll(createCommand("k3"), createCommand("k3")); both[0].endpoint.ID != both[1].endpoint.ID || both[0].replayed || !both[1].replayed {
 		t.Errorf("twice in a slot: %+v", both)
 	}
@@ -151,7 +154,8 @@ func TestRegistryLimits(t *testing.T) {
 	wantErr(t, "one more key", l.propose(createCommand("more")).err, ErrLimit)
 }
 
-// Whoever may ask at all repairs every endpoint, whoever registered it. What is not there stays so.
+// Commands for an unknown endpoint change nothing, and commands for another user's endpoint
+// succeed.
 func TestAnyAuthorizedUserManagesAnyEndpoint(t *testing.T) {
 	l := newTestLog(t)
 	id := l.propose(createCommand("k")).endpoint.ID
@@ -175,7 +179,6 @@ func TestAnyAuthorizedUserManagesAnyEndpoint(t *testing.T) {
 	}
 }
 
-// The event that failed last is skipped, and no other; a repeated request changes nothing.
 func TestOnlyTheFailingEventCanBeSkipped(t *testing.T) {
 	l := newTestLog(t)
 	id := l.propose(createCommand("k")).endpoint.ID
@@ -207,7 +210,7 @@ func TestOnlyTheFailingEventCanBeSkipped(t *testing.T) {
 	}
 }
 
-// The latest attempts stay, each once, though a report may come twice.
+// Only the most recent attempts are stored, each once, although reports overlap.
 func TestAttemptsAreBounded(t *testing.T) {
 	l := newTestLog(t)
 	id := l.propose(createCommand("k")).endpoint.ID
@@ -245,7 +248,8 @@ func TestRotationOverlap(t *testing.T) {
 	}
 }
 
-// The lease: one holder at a time; renewals keep the epoch; a new holder voids what the one before it reports.
+// A renewal does not change the epoch. A new holder starts a new epoch, so the previous holder's
+// reports are rejected.
 func TestLeaseHasOneHolderAndFencesOldReports(t *testing.T) {
 	l := newTestLog(t)
 	id := l.propose(createCommand("k")).endpoint.ID
@@ -282,7 +286,8 @@ func TestLeaseHasOneHolderAndFencesOldReports(t *testing.T) {
 	}
 }
 
-// The lease of a log in files does not expire, so it must not block the log's next store.
+// The lease of a file log never expires, so it must not block delivery after the log is moved to a
+// shared store.
 func TestExclusiveLeaseIsTakenOverOnce(t *testing.T) {
 	l := newTestLog(t)
 	acquire := func(holder string, ttl time.Duration) error {
@@ -303,7 +308,8 @@ func TestEnableIgnoresReportsOfEarlierGeneration(t *testing.T) {
 		t.Errorf("after the report: %+v", e)
 	}
 	l.propose(command{Kind: "enable", User: "ann", ID: id})
-	l.propose(command{Kind: "progress", Epoch: l.registry.Lease.Epoch, Reports: []progressReport{disabling}}) // of the turn before
+	// From the previous generation.
+	l.propose(command{Kind: "progress", Epoch: l.registry.Lease.Epoch, Reports: []progressReport{disabling}})
 	want := endpoint{
 		ID: id, User: "ann", URL: "https://a.example/", Generation: 4, Secrets: []secret{{Text: "whsec_1"}}, Progress: progress{Cursor: "8"},
 	}
@@ -333,7 +339,7 @@ func TestSubscribesTo(t *testing.T) {
 	}
 }
 
-// An entry of a later version changes nothing and stops the log.
+// An entry from a newer version must not change the registry.
 func TestUnknownEntriesStopTheLog(t *testing.T) {
 	r := &registry{}
 	for _, entry := range []string{`{"kind":"new"}`, "?"} {
@@ -351,7 +357,7 @@ func TestUnknownEntriesStopTheLog(t *testing.T) {
 	}
 }
 
-// drawCommand draws a command that may or may not make sense.
+// drawCommand generates a random command, which may be invalid.
 func drawCommand(t *rapid.T, r *registry) command {
 	id := "wh_0"
 	var generation uint64
@@ -421,7 +427,8 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 	})
 }
 
-// What a clock that was ahead has put off comes when its time has come by the right one.
+// After a correction, leases, secrets and keys from a clock that was ahead expire by the correct
+// time.
 func TestCorrectUndoesClockThatWasAhead(t *testing.T) {
 	l := newTestLog(t)
 	correctTime := l.now
@@ -457,7 +464,7 @@ func TestCheckTypes(t *testing.T) {
 	}
 }
 
-// A snapshot of before endpoints had attempts and a failing event is restored, and written as it was.
+// This snapshot is from before endpoints stored their attempts and their failing event.
 func TestOlderSnapshotRoundTrips(t *testing.T) {
 	const earlier = `{"lease":{"holder":"p","epoch":2,"until":9},"endpoints":[{"id":"wh_1","user":"ann","url":"https://a.example/","created":1,"turn":1,` +
 		`"secrets":[{"text":"whsec_1"}],"disabled":"10 attempts in a row failed","progress":{"cursor":"5","done":["e6"],"attempts":10,` +

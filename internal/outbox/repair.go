@@ -12,7 +12,8 @@ import (
 // TestType is the type of the events that Test sends.
 const TestType = "dongne.webhook.test"
 
-// Attempts returns the latest attempts to deliver to an endpoint, the newest first. Like List it answers from memory.
+// Attempts returns an endpoint's most recent delivery attempts, newest first. Like List, it reads
+// from memory.
 func (h *Hooks) Attempts(id string) ([]Attempt, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -27,8 +28,9 @@ func (h *Hooks) Attempts(id string) ([]Attempt, error) {
 	return views, nil
 }
 
-// Resend sends an event of the outbox to an endpoint, once and at once, whatever types it asked for and though it may be disabled.
-// It returns what came of that. The deliveries go on as if it had not been.
+// Resend immediately sends an event from the outbox to an endpoint once, and returns the attempt.
+// It does so even if the endpoint is disabled or filters out that type. Regular deliveries are not
+// affected.
 func (h *Hooks) Resend(ctx context.Context, id, event string) (Attempt, error) {
 	e, err := h.endpoint(id)
 	if err != nil {
@@ -41,7 +43,7 @@ func (h *Hooks) Resend(ctx context.Context, id, event string) (Attempt, error) {
 	return h.sendNow(ctx, e, found)
 }
 
-// Test sends an event of TestType to an endpoint, as Resend does.
+// Test sends an event of type TestType to an endpoint, in the same way as Resend.
 func (h *Hooks) Test(ctx context.Context, id string) (Attempt, error) {
 	e, err := h.endpoint(id)
 	if err != nil {
@@ -56,7 +58,7 @@ func (h *Hooks) Test(ctx context.Context, id string) (Attempt, error) {
 	return h.sendNow(ctx, e, Event{ID: c.ID, Type: c.Type, Time: now, Body: body})
 }
 
-// sendNow makes an attempt that somebody asked for, and has it remembered.
+// sendNow makes a manual delivery attempt and saves it in the endpoint's history.
 func (h *Hooks) sendNow(ctx context.Context, e endpoint, event Event) (Attempt, error) {
 	_, record := h.sendAttempt(ctx, e, event)
 	if err := ctx.Err(); err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// rejectOnly takes every event but one.
+// rejectOnly returns a handler that accepts every event except the given one.
 func rejectOnly(poison string) func(http.ResponseWriter, *http.Request, string) {
 	return func(w http.ResponseWriter, _ *http.Request, id string) {
 		if id == poison {
@@ -22,8 +22,8 @@ func rejectOnly(poison string) func(http.ResponseWriter, *http.Request, string) 
 	}
 }
 
-// An event that an endpoint never takes is skipped, while it is tried again and after it disabled the endpoint: everything else
-// arrives, once and in order, and the skipped event no more.
+// A rejected event is skipped, both during the retries and after the endpoint was disabled. All
+// other events arrive once and in order, and the skipped event is not sent again.
 func TestSkipUnblocksLaterEvents(t *testing.T) {
 	for _, wait := range []time.Duration{time.Minute, 5 * 24 * time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
@@ -54,8 +54,7 @@ func TestSkipUnblocksLaterEvents(t *testing.T) {
 	}
 }
 
-// What somebody asks for is sent at once by the process that he asks, signed, and changes nothing of the deliveries, not of a
-// disabled endpoint either.
+// Any process sends manual attempts immediately, with a signature, even to a disabled endpoint.
 func TestResendAndTestLeaveDeliveryStateUnchanged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, engine := newFakeOutbox(), enginetest.NewMemory()
@@ -111,7 +110,6 @@ func TestUnknownEndpointOrEventIsRejected(t *testing.T) {
 	wantErr(t, "Attempts of nobody", err, ErrUnknown)
 }
 
-// The attempts outlive the process that made them.
 func TestAttemptsSurviveRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, r, engine := newFakeOutbox(), newReceiver(rejectOnly("e00120")), exclusive{enginetest.NewMemory()}
@@ -132,14 +130,14 @@ func TestAttemptsSurviveRestart(t *testing.T) {
 	})
 }
 
-// Who sees that an event fails can skip it at once.
+// A failure is saved without waiting for flushInterval, so Skip works as soon as List shows it.
 func TestFailingEventCanBeSkippedImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, r := newFakeOutbox(), newReceiver(rejectOnly("e00002"))
 		h := open(t, configFor(enginetest.NewMemory(), source, r))
 		e := create(t, h, "k", "http://a.example/")
 		source.add(1, "t")
-		advance(100 * time.Millisecond) // places are written down once a second
+		advance(100 * time.Millisecond) // progress is normally saved once a second
 		source.add(4, "t")
 		synctest.Wait()
 		wantErr(t, "Skip", h.Skip(t.Context(), "ann", "s", e.ID, h.List()[0].FailingEventID), nil)

@@ -17,19 +17,19 @@ import (
 	"dongne/internal/webhook"
 )
 
-// alwaysRespond answers every event with a status.
+// alwaysRespond returns a handler that responds to every event with status.
 func alwaysRespond(status int) func(http.ResponseWriter, *http.Request, string) {
 	return func(w http.ResponseWriter, _ *http.Request, _ string) { w.WriteHeader(status) }
 }
 
-// advance lets virtual time pass, and then everything that is ready happen.
+// advance moves the fake clock forward and waits until all goroutines are idle.
 func advance(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
 
-// An endpoint that fails for three days is tried ten times, by the schedule, and then disabled with nothing left out: once
-// enabled it gets everything, in order.
+// An endpoint that fails for three days is tried ten times, according to the schedule, and is then
+// disabled. When it is enabled again, it receives all events in order.
 func TestEndpointIsDisabledAfterAllRetriesAndResumes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, r := newFakeOutbox(), newReceiver(alwaysRespond(500))
@@ -67,7 +67,7 @@ func TestEndpointIsDisabledAfterAllRetriesAndResumes(t *testing.T) {
 	})
 }
 
-// The attempts survive the process: a new one does not begin to count anew, nor tries sooner.
+// A restart neither resets the attempt count nor brings the next retry forward.
 func TestRetriesSurviveRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, r, engine := newFakeOutbox(), newReceiver(alwaysRespond(503)), exclusive{enginetest.NewMemory()}
@@ -89,7 +89,6 @@ func TestRetriesSurviveRestarts(t *testing.T) {
 	})
 }
 
-// 410 disables at once; so does an outbox that no longer holds the next event.
 func TestGoneEndpointOrTrimmedOutboxDisablesImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, gone, healthy := newFakeOutbox(), newReceiver(alwaysRespond(http.StatusGone)), newReceiver(nil)
@@ -104,6 +103,7 @@ func TestGoneEndpointOrTrimmedOutboxDisablesImmediately(t *testing.T) {
 				t.Errorf("%s is disabled for %q, want %q", got.URL, got.DisabledReason, want)
 			}
 		}
+		// Make the source fail while it trims events that the second endpoint has not received.
 		source.update(func() { source.failing = true })
 		advance(time.Minute)
 		source.update(func() {
@@ -121,8 +121,8 @@ func TestGoneEndpointOrTrimmedOutboxDisablesImmediately(t *testing.T) {
 	})
 }
 
-// An endpoint that answers nothing delays no other, costs one request under way, and is cut off after 15 s. Ending it by
-// Close does not count against it.
+// An endpoint that never responds has one request in flight, which times out after 15 seconds. A
+// request that Close cancels does not count as a failure.
 func TestHangingEndpointDelaysNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hung := func(_ http.ResponseWriter, req *http.Request, _ string) { <-req.Context().Done() }
@@ -140,7 +140,7 @@ func TestHangingEndpointDelaysNoOther(t *testing.T) {
 		if got.Failures != 1 || got.LastFailure.Error != "no response within 15s" || got.LastFailure.Status != 0 {
 			t.Errorf("the slow one: %+v, %+v", got, got.LastFailure)
 		}
-		advance(10 * time.Second) // the second attempt is under way
+		advance(10 * time.Second) // the second attempt is in flight
 		if n := len(slow.requests()); n != 1 {
 			t.Errorf("%d requests ended, want 1", n)
 		}
@@ -152,7 +152,7 @@ func TestHangingEndpointDelaysNoOther(t *testing.T) {
 	})
 }
 
-// What is recorded costs about one slot a second, however many events there are, and nothing when there are none.
+// Saving progress uses about one slot per second regardless of the event rate, and none while idle.
 func TestProgressIsSavedOncePerSecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, r, engine := newFakeOutbox(), newReceiver(nil), enginetest.NewMemory()
@@ -176,7 +176,8 @@ func TestProgressIsSavedOncePerSecond(t *testing.T) {
 	})
 }
 
-// One of several processes delivers; when it ends the next takes over, at once after an orderly end.
+// Only one process delivers. Another takes over promptly after Close, or after the lease expires if
+// the holder crashed.
 func TestAnotherProcessTakesOverTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, r, engine := newFakeOutbox(), newReceiver(nil), enginetest.NewMemory()
@@ -217,8 +218,9 @@ func TestAnotherProcessTakesOverTheLease(t *testing.T) {
 	})
 }
 
-// A process that was cut off from the log beyond its lease goes on delivering by a clock that lags: what it then records is
-// void, nothing is lost, and once it reads the log it stops.
+// A process with a slow clock is cut off from the log, and continues to deliver after its lease has
+// expired. Its progress is discarded, no event is lost, and it stops once it can read the log
+// again.
 func TestPartitionedHolderOnlyCausesDuplicates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, r, engine := newFakeOutbox(), newReceiver(nil), enginetest.NewMemory()
@@ -231,12 +233,12 @@ func TestPartitionedHolderOnlyCausesDuplicates(t *testing.T) {
 		a := open(t, slow)
 		create(t, a, "k", "http://a.example/")
 		want := source.add(10, "t")
-		advance(30 * time.Second) // until it has recorded them
+		advance(30 * time.Second) // until a has saved its progress
 		release := link.close()
 		b := open(t, configFor(engine, source, r))
 		advance(2 * leaseTTL)
 		want = append(want, source.add(10, "t")...)
-		advance(writeTimeout / 2) // a now waits to record its progress
+		advance(writeTimeout / 2) // a is now blocked saving its progress
 		if !a.holdsLease() || !b.holdsLease() {
 			t.Fatalf("a leads: %v, b leads: %v; want both to believe it", a.holdsLease(), b.holdsLease())
 		}
@@ -259,7 +261,7 @@ func TestPartitionedHolderOnlyCausesDuplicates(t *testing.T) {
 
 type transportWrapper func(http.RoundTripper) http.RoundTripper
 
-// lockedRand are a source of randomness for several goroutines.
+// lockedRand is a random source that is safe for concurrent use.
 type lockedRand struct {
 	mu  sync.Mutex
 	rng *rand.Rand
@@ -275,8 +277,9 @@ func (d *lockedRand) intN(n int) int {
 	return d.rng.IntN(n)
 }
 
-// runRandomFaults is one random run: endpoints that fail and hang, processes that are killed and started, and a log they share, whose
-// answers get lost. It returns what each endpoint should have got, and what it saw. wrap may put a mutant into the transport.
+// runRandomFaults runs one random scenario in which endpoints fail and hang, processes crash and
+// restart, and responses from their shared log are lost. It returns the events that each endpoint
+// should receive, and the receivers. wrap can add a mutant to the transport.
 func runRandomFaults(t *testing.T, seed uint64, wrap transportWrapper) (want [2][]string, receivers [2]*receiver) {
 	rng := rand.New(rand.NewPCG(seed, 7))
 	source, log, transport := newFakeOutbox(), enginetest.NewMemory(), inProcessTransport{}
@@ -288,7 +291,7 @@ func runRandomFaults(t *testing.T, seed uint64, wrap transportWrapper) (want [2]
 			case healed.Load() || n < 7:
 				w.WriteHeader(http.StatusNoContent)
 			case n == 7:
-				<-req.Context().Done() // what it says then reaches nobody
+				<-req.Context().Done() // the sender has given up, so it never sees this status
 				w.WriteHeader(http.StatusBadGateway)
 			default:
 				w.WriteHeader(http.StatusInternalServerError)
@@ -297,7 +300,7 @@ func runRandomFaults(t *testing.T, seed uint64, wrap transportWrapper) (want [2]
 		transport[fmt.Sprint(i, ".example")] = receivers[i]
 	}
 	start := func(n uint64) *Hooks {
-		var opened atomic.Bool // opening is the caller's to try again
+		var opened atomic.Bool // no faults during Open, which does not retry
 		engine, faults := log.Another(), newLockedRand(seed, 100+n)
 		maybeFail := func(uint64) error {
 			if opened.Load() && !healed.Load() && faults.intN(8) == 0 {
@@ -329,7 +332,7 @@ func runRandomFaults(t *testing.T, seed uint64, wrap transportWrapper) (want [2]
 			if rng.IntN(2) == 0 {
 				kill(processes[i])
 			} else {
-				processes[i].Close() // its last words may get lost, which the error says
+				processes[i].Close() // may fail to save its progress, which is allowed
 			}
 			processes[i] = start(2 + step)
 		}
@@ -347,7 +350,7 @@ func runRandomFaults(t *testing.T, seed uint64, wrap transportWrapper) (want [2]
 	return want, receivers
 }
 
-// findViolations returns how a random run broke the promise.
+// findViolations runs a random scenario and returns its violations of the delivery guarantees.
 func findViolations(t *testing.T, seed uint64, wrap transportWrapper) (problems []string) {
 	synctest.Test(t, func(t *testing.T) {
 		want, receivers := runRandomFaults(t, seed, wrap)

@@ -6,11 +6,13 @@ import (
 	"dongne/internal/serve"
 )
 
-// A Route answers a request about webhooks. user is who asks, and has the right to; key is the Idempotency-Key of a POST. Errors are problems,
-// or those of Hooks, which the service explains in its own way.
+// A Route handles a webhook management request. user is the caller, whom the service has already
+// authorized, and key is the Idempotency-Key of a POST. The error is a serve.Problem or an error
+// from Hooks, which the service maps to a response.
 type Route func(w http.ResponseWriter, r *http.Request, user, key string) error
 
-// Routes returns what a service offers to those who look after its webhooks, by pattern. hooks is called with each request.
+// Routes returns the handlers of the webhook management API, by pattern. hooks is called for each
+// request.
 func Routes(hooks func() *Hooks) map[string]Route {
 	h := routes{hooks}
 	return map[string]Route{

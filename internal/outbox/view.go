@@ -11,7 +11,7 @@ import (
 
 // Limits of a request.
 const (
-	maxTypes     = 32 // filters of one endpoint
+	maxTypes     = 32 // filters per endpoint
 	maxTypeBytes = 128
 	maxKeyBytes  = 255
 	maxUserBytes = 255
@@ -23,29 +23,30 @@ const (
 	StatusDisabled = "disabled"
 )
 
-// Endpoint is a registration as people see it.
+// Endpoint is the API representation of a registration.
 type Endpoint struct {
 	ID             string    `json:"id"`   // sorts by time
-	User           string    `json:"user"` // who registered it
+	User           string    `json:"user"` // the user who registered it
 	URL            string    `json:"url"`
 	Types          []string  `json:"types"` // empty: all
 	CreatedAt      time.Time `json:"created_at"`
-	Secret         string    `json:"secret,omitempty"`               // only in the answers of Create and Rotate
-	OldSecretUntil time.Time `json:"old_secret_until,omitzero"`      // when the last replaced secret ceases to sign
-	Status         string    `json:"status"`                         // enabled or disabled
-	DisabledReason string    `json:"disabled_reason,omitempty"`      //
-	LastEventID    string    `json:"last_event_id,omitempty"`        // the last one delivered
-	LastSuccessAt  time.Time `json:"last_success_at,omitzero"`       //
-	LastFailure    *Failure  `json:"last_failure,omitempty"`         // it may lie before the last success
-	Failures       int       `json:"consecutive_failures,omitempty"` // attempts of the event that is due
-	FailingEventID string    `json:"failing_event_id,omitempty"`     // the event that was not taken at the last attempt
-	NextAttemptAt  time.Time `json:"next_attempt_at,omitzero"`       // of that event
+	Secret         string    `json:"secret,omitempty"`          // only in the results of Create and Rotate
+	OldSecretUntil time.Time `json:"old_secret_until,omitzero"` // when the previous secret expires
+	Status         string    `json:"status"`                    // enabled or disabled
+	DisabledReason string    `json:"disabled_reason,omitempty"`
+	LastEventID    string    `json:"last_event_id,omitempty"` // the last one delivered
+	LastSuccessAt  time.Time `json:"last_success_at,omitzero"`
+	LastFailure    *Failure  `json:"last_failure,omitempty"` // may be older than the last success
+	// Failed attempts for the current event.
+	Failures       int       `json:"consecutive_failures,omitempty"`
+	FailingEventID string    `json:"failing_event_id,omitempty"` // the event whose last attempt failed
+	NextAttemptAt  time.Time `json:"next_attempt_at,omitzero"`   // the next retry of that event
 }
 
 // Failure is an attempt that failed.
 type Failure struct {
 	At     time.Time `json:"at"`
-	Status int       `json:"status,omitempty"` // of HTTP; 0: there was no answer
+	Status int       `json:"status,omitempty"` // HTTP status; 0 if there was no response
 	Error  string    `json:"error"`
 }
 
@@ -54,15 +55,15 @@ type Attempt struct {
 	EventID    string    `json:"event_id"`
 	At         time.Time `json:"at"`
 	DurationMS int64     `json:"duration_ms"`
-	Status     int       `json:"status,omitempty"` // of HTTP; 0: there was no answer
-	Error      string    `json:"error,omitempty"`  // empty: the event was taken
+	Status     int       `json:"status,omitempty"` // HTTP status; 0 if there was no response
+	Error      string    `json:"error,omitempty"`  // empty if the event was delivered
 }
 
 func (a attempt) view() Attempt {
 	return Attempt{EventID: a.Event, At: fromUnixNano(a.At), DurationMS: a.DurationMS, Status: a.Status, Error: a.Error}
 }
 
-// view returns what people see of an endpoint, without a secret.
+// view returns the endpoint's API representation, without its secret.
 func (e endpoint) view() Endpoint {
 	v := Endpoint{
 		ID:             e.ID,
@@ -91,7 +92,7 @@ func (e endpoint) view() Endpoint {
 	return v
 }
 
-// fromUnixNano returns the time of Unix nanoseconds; the zero time for 0.
+// fromUnixNano converts Unix nanoseconds to a time. It returns the zero time for 0.
 func fromUnixNano(nanos int64) time.Time {
 	if nanos == 0 {
 		return time.Time{}
@@ -117,7 +118,7 @@ func checkURL(text string, allowPrivate bool) error {
 	return nil
 }
 
-// typeFilter is an event type, or the beginning of one with ".*" behind it.
+// typeFilter matches an event type, or a prefix followed by ".*".
 var typeFilter = regexp.MustCompile(`^[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*(\.\*)?$`)
 
 func checkTypes(types, known []string) error {

@@ -12,25 +12,26 @@ import (
 )
 
 const (
-	pageSize           = 32          // events that a delivery takes from the source at a time
-	maxDoneIDs         = pageSize    // ids that a place remembers; what is forgotten is only delivered again
+	pageSize           = 32          // events read from the source at a time
+	maxDoneIDs         = pageSize    // limit for progress.Done; dropping an ID only risks a duplicate delivery
 	sourceRetryDelay   = time.Second // after the source failed
-	leaseCheckInterval = time.Second // between two looks at a lease that is not ours any more
+	leaseCheckInterval = time.Second // how often a worker without the lease checks for it
 )
 
-// worker is the delivery to one endpoint in one turn.
+// worker delivers events to one generation of one endpoint.
 type worker struct {
 	id         string
 	generation uint64
 	progress   progress           // guarded by Hooks.mu
-	attempts   []attempt          // that are not written down; guarded by Hooks.mu
-	disabled   string             // why the endpoint is to be disabled; guarded by Hooks.mu
-	dirty      bool               // progress or disabled is not written down; guarded by Hooks.mu
-	urgent     bool               // and shall be at once; guarded by Hooks.mu
-	cancel     context.CancelFunc // ends the goroutine; nil without one; guarded by Hooks.mu
+	attempts   []attempt          // not saved yet; guarded by Hooks.mu
+	disabled   string             // the reason to disable the endpoint, if any; guarded by Hooks.mu
+	dirty      bool               // progress or disabled is not saved yet; guarded by Hooks.mu
+	urgent     bool               // the change must be saved immediately; guarded by Hooks.mu
+	cancel     context.CancelFunc // stops the goroutine; nil if none is running; guarded by Hooks.mu
 }
 
-// startWorker starts the goroutine of a worker, unless it has one. It needs h.mu.
+// startWorker starts the worker's goroutine, unless it is running or the endpoint is being
+// disabled. The caller must hold h.mu.
 func (h *Hooks) startWorker(w *worker) {
 	if w.cancel != nil || w.disabled != "" {
 		return
@@ -41,13 +42,13 @@ func (h *Hooks) startWorker(w *worker) {
 	h.active.Go(func() {
 		defer close(done)
 		if previousDone != nil {
-			<-previousDone // no two deliveries to one endpoint at a time
+			<-previousDone // never deliver to one endpoint concurrently
 		}
 		h.deliver(ctx, w)
 	})
 }
 
-// stop tells the goroutine of a worker to end. It needs Hooks.mu.
+// stop cancels the worker's goroutine without waiting for it. The caller must hold Hooks.mu.
 func (w *worker) stop() {
 	if w.cancel != nil {
 		w.cancel()
@@ -55,7 +56,7 @@ func (w *worker) stop() {
 	}
 }
 
-// deliver sends events to one endpoint until ctx ends or the endpoint is to be disabled.
+// deliver sends events to one endpoint until ctx is done or the endpoint must be disabled.
 func (h *Hooks) deliver(ctx context.Context, w *worker) {
 	for ctx.Err() == nil {
 		p, disabled := h.workerProgress(w)
@@ -77,7 +78,8 @@ func (h *Hooks) deliver(ctx context.Context, w *worker) {
 	}
 }
 
-// deliverPage sends the next events after a worker's position, until one is not delivered; when there are none it waits for some.
+// deliverPage sends one page of events after the worker's position, and stops at the first failure.
+// If there are no events, it waits for new ones.
 func (h *Hooks) deliverPage(ctx context.Context, w *worker, p progress) error {
 	events, next, err := h.config.Source.Events(p.Cursor, pageSize)
 	if errors.Is(err, ErrGone) {
@@ -104,7 +106,8 @@ func (h *Hooks) deliverPage(ctx context.Context, w *worker, p progress) error {
 	return nil
 }
 
-// deliverEvent sends an event once, if the endpoint wants it, and says whether the next one may follow.
+// deliverEvent makes one attempt to send an event, unless the endpoint filters it out. It reports
+// whether the worker may continue with the next event.
 func (h *Hooks) deliverEvent(ctx context.Context, w *worker, event Event) bool {
 	e, err := h.endpoint(w.id)
 	switch {
@@ -125,7 +128,7 @@ func (h *Hooks) deliverEvent(ctx context.Context, w *worker, event Event) bool {
 		return true
 	}
 	if ctx.Err() != nil {
-		return false // we ended it: that tells nothing of the endpoint
+		return false // we canceled the request, so it is not the endpoint's failure
 	}
 	reason := h.recordFailure(w, outcome, record)
 	h.config.Logger.Warn("webhook attempt failed",
@@ -133,7 +136,8 @@ func (h *Hooks) deliverEvent(ctx context.Context, w *worker, event Event) bool {
 	return false
 }
 
-// sendAttempt makes one request to an endpoint. What ctx ended tells nothing of the endpoint, and does not count.
+// sendAttempt sends one request to an endpoint. A request that ctx canceled is not counted as a
+// failure.
 func (h *Hooks) sendAttempt(ctx context.Context, e endpoint, event Event) (webhook.Outcome, attempt) {
 	start := h.config.Now()
 	outcome := h.client.Send(ctx, e.URL, e.activeSecrets(start.UnixNano()), webhook.Event{ID: event.ID, Body: event.Body}, start)
@@ -148,7 +152,8 @@ func (h *Hooks) sendAttempt(ctx context.Context, e endpoint, event Event) (webho
 	return outcome, record
 }
 
-// recordFailure records a failed attempt and returns why the endpoint is to be disabled, if it is.
+// recordFailure records a failed attempt and schedules the retry. If the endpoint must be disabled
+// instead, it returns the reason.
 func (h *Hooks) recordFailure(w *worker, outcome webhook.Outcome, record attempt) (reason string) {
 	h.updateProgress(w, func(p *progress) string {
 		w.attempts = mergeAttempts(w.attempts, []attempt{record})
@@ -156,7 +161,8 @@ func (h *Hooks) recordFailure(w *worker, outcome webhook.Outcome, record attempt
 		p.Attempts++
 		p.Failing = record.Event
 		p.LastFailure = &failure{At: now.UnixNano(), Status: outcome.Status, Error: record.Error}
-		delay, canRetry := webhook.RetryDelay(p.Attempts, h.config.Rand.Float64(), outcome.RetryAfter) // under h.mu: one goroutine at a time
+		// h.mu serializes the use of Rand.
+		delay, canRetry := webhook.RetryDelay(p.Attempts, h.config.Rand.Float64(), outcome.RetryAfter)
 		switch {
 		case outcome.Gone():
 			reason = "responded with status 410 Gone"
@@ -172,15 +178,16 @@ func (h *Hooks) recordFailure(w *worker, outcome webhook.Outcome, record attempt
 	return reason
 }
 
-// workerProgress returns how far a worker is, and whether its endpoint is to be disabled.
+// workerProgress returns the worker's progress, and whether its endpoint must be disabled.
 func (h *Hooks) workerProgress(w *worker) (progress, bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return w.progress, w.disabled != ""
 }
 
-// updateProgress changes a worker's progress, under h.mu, and has it written down: a failure at once, so that whoever sees it can skip the event.
-// change returns why the endpoint is to be disabled, if it is.
+// updateProgress calls change with h.mu held, and schedules the progress to be saved. change
+// returns the reason to disable the endpoint, or "". A failure is saved immediately, so that an
+// operator who sees it can skip the event.
 func (h *Hooks) updateProgress(w *worker, change func(*progress) (disabled string)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -192,8 +199,9 @@ func (h *Hooks) updateProgress(w *worker, change func(*progress) (disabled strin
 	}
 }
 
-// withUnsavedProgress returns an endpoint with the progress that is not yet written down, if this process makes it. It needs h.mu, from before the
-// endpoint was read: what is written down meanwhile would be missing.
+// withUnsavedProgress returns e with the unsaved progress of this process's worker, if it has one.
+// The caller must have held h.mu since before it read e. Otherwise progress that was saved in
+// between would be missing.
 func (h *Hooks) withUnsavedProgress(e endpoint) endpoint {
 	if w := h.workers[e.ID]; w != nil && w.generation == e.Generation && e.Disabled == "" {
 		e.Progress, e.Disabled = w.progress, w.disabled
