@@ -187,7 +187,7 @@ func checkArrivals(want []string, arrivals []arrival) (problems []string) {
 		i, ok := indexByID[a.ID]
 		switch {
 		case !ok:
-			problems = append(problems, a.ID+" was not asked for")
+			problems = append(problems, a.ID+" was sent, but is not expected")
 		case i > done:
 			problems = append(problems, fmt.Sprintf("%s was sent before %s was accepted", a.ID, want[done]))
 		case i == done && a.Accepted:
@@ -288,7 +288,7 @@ func create(t *testing.T, h *Hooks, key, url string, types ...string) Endpoint {
 	t.Helper()
 	e, replayed, err := h.Create(t.Context(), "ann", key, url, types)
 	if err != nil || replayed {
-		t.Fatalf("Create: replayed %v, %v", replayed, err)
+		t.Fatalf("Create: replayed = %v, err = %v; want a new endpoint", replayed, err)
 	}
 	return e
 }

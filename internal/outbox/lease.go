@@ -43,8 +43,11 @@ func (h *Hooks) run() {
 
 // step performs the coordinator's due tasks, and returns when it should run next.
 func (h *Hooks) step() time.Time {
-	due := []time.Time{h.config.Now().Add(idleInterval), h.maintainLease(), h.reconcileWorkers(), h.flushIfDue()}
-	return slices.MinFunc(due, time.Time.Compare)
+	idleUntil := h.config.Now().Add(idleInterval)
+	leaseDue := h.maintainLease()
+	workersDue := h.reconcileWorkers()
+	flushDue := h.flushIfDue()
+	return slices.MinFunc([]time.Time{idleUntil, leaseDue, workersDue, flushDue}, time.Time.Compare)
 }
 
 // maintainLease acquires the lease when it is free and renews it after half of its TTL, as long as

@@ -186,7 +186,8 @@ type Hooks struct {
 	workerDone map[string]chan struct{}
 	epoch      uint64 // the lease epoch that the workers' progress belongs to; guarded by mu
 
-	delivered, failed, voided atomic.Uint64 // attempts: 2xx; anything else; progress that another process's lease voided
+	delivered, failed atomic.Uint64 // attempts with and without a 2xx response
+	voided            atomic.Uint64 // progress reports discarded because another process took the lease
 }
 
 // Open opens the log and starts delivering events. ctx limits only the time to open the log.

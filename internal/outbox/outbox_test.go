@@ -48,21 +48,21 @@ func TestNewEventsAreDeliveredOnceInOrderAndSigned(t *testing.T) {
 		arrivals := r.awaitAccepted(t, want[len(want)-1])
 		r.wantDelivered(t, want)
 		if len(arrivals) != len(want) {
-			t.Errorf("%d requests for %d events", len(arrivals), len(want))
+			t.Errorf("%d requests, want %d", len(arrivals), len(want))
 		}
 		for _, a := range arrivals {
 			if err := webhooktest.Verify(e.Secret, a.Header, []byte(a.Body)); err != nil {
 				t.Error(err)
 			}
 			if !strings.Contains(a.Body, a.ID) {
-				t.Errorf("event %s has body %s", a.ID, a.Body)
+				t.Errorf("event %s has the body %s, want it to contain the ID", a.ID, a.Body)
 			}
 		}
 		synctest.Wait()
 		got := h.List()[0]
 		if got.LastEventID != want[39] || got.LastSuccessAt.IsZero() || got.Status != StatusEnabled ||
 			got.LastFailure != nil || got.Secret != "" {
-			t.Errorf("listed as %+v", got)
+			t.Errorf("List() = %+v, want enabled, the last event delivered, no failure and no secret", got)
 		}
 		var metrics bytes.Buffer
 		h.Metrics(&metrics)
@@ -85,7 +85,7 @@ func TestBothSecretsSignAfterRotation(t *testing.T) {
 		first := create(t, h, "k1", "http://a.example/")
 		second, err := h.Rotate(t.Context(), "ann", "k2", first.ID)
 		if err != nil || second.Secret == first.Secret || second.ID != first.ID || second.OldSecretUntil.IsZero() {
-			t.Fatalf("Rotate: %+v, %v", second, err)
+			t.Fatalf("Rotate = %+v, %v; want the same endpoint with a new secret and OldSecretUntil", second, err)
 		}
 		again, err := h.Rotate(t.Context(), "ann", "k2", first.ID)
 		if diff := cmp.Diff(second, again); diff != "" || err != nil {
@@ -123,7 +123,7 @@ func TestRequestValidationAndIdempotency(t *testing.T) {
 	_, err = h.Rotate(t.Context(), "ann", "", e.ID)
 	wantErr(t, "Rotate without a key", err, ErrInvalid)
 	wantErr(t, "Skip without a key", h.Skip(t.Context(), "ann", "", e.ID, "e"), ErrInvalid)
-	wantErr(t, "Skip of what did not fail", h.Skip(t.Context(), "ann", "k", e.ID, "e"), ErrNotFailing)
+	wantErr(t, "Skip of an event that is not failing", h.Skip(t.Context(), "ann", "k", e.ID, "e"), ErrNotFailing)
 	e.Secret = ""
 	if diff := cmp.Diff([]Endpoint{e}, h.List()); diff != "" {
 		t.Errorf("List (-want +got):\n%s", diff)
@@ -140,7 +140,7 @@ func TestRequestValidationAndIdempotency(t *testing.T) {
 	cancel()
 	_, _, err = h.Create(ctx, "ann", "k9", "https://a.example/", nil)
 	if sharedlog.OutcomeOf(err) == sharedlog.Applied || !errors.Is(err, context.Canceled) {
-		t.Errorf("Create, given up: %v, outcome %v", err, sharedlog.OutcomeOf(err))
+		t.Errorf("Create with a canceled context = %v, outcome %v; want context.Canceled and not applied", err, sharedlog.OutcomeOf(err))
 	}
 }
 
@@ -168,7 +168,7 @@ func TestRestartResumesFromSavedPosition(t *testing.T) {
 			r.wantDelivered(t, want)
 			// In each round, one request that Close canceled may have arrived.
 			if duplicates := len(r.requests()) - len(want); graceful && duplicates > 6 {
-				t.Errorf("%d of %d events were sent twice", duplicates, len(want))
+				t.Errorf("%d of %d events were sent twice, want at most 6", duplicates, len(want))
 			}
 		})
 	}
@@ -196,7 +196,7 @@ func TestPrivateAddressesAreRefused(t *testing.T) {
 		}
 	}
 	if n := len(r.requests()); n != 0 {
-		t.Errorf("%d requests arrived", n)
+		t.Errorf("%d requests arrived, want 0", n)
 	}
 }
 

@@ -273,7 +273,9 @@ func (r *registry) evaluate(c command, at sharedlog.Position, index int) (result
 
 // enable starts a new generation, with an immediate attempt.
 func (e *endpoint) enable(slot uint64) {
-	e.Generation, e.Disabled, e.Progress.Attempts, e.Progress.Next = slot, "", 0, 0
+	e.Generation = slot
+	e.Disabled = ""
+	e.Progress.Attempts, e.Progress.Next = 0, 0
 }
 
 // addAttempts records attempts and ignores duplicates. They occur because a report is sent again if
@@ -392,7 +394,8 @@ func (r *registry) skipEvent(c command, at sharedlog.Position) (endpoint, error)
 		return endpoint{}, ErrNotFailing
 	}
 	e.enable(at.Slot)
-	e.Progress.Done, e.Progress.Failing = append(slices.Clone(e.Progress.Done), c.Event), ""
+	e.Progress.Done = append(slices.Clone(e.Progress.Done), c.Event)
+	e.Progress.Failing = ""
 	return e, nil
 }
 

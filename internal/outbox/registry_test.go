@@ -46,7 +46,8 @@ func (l *testLog) proposeAll(commands ...command) (results []result) {
 	var applied []result
 	if len(batch.Commands) > 0 {
 		applied = l.registry.Apply(batch)
-		l.batches, l.slot = append(l.batches, batch), at.Slot
+		l.batches = append(l.batches, batch)
+		l.slot = at.Slot
 	}
 	for _, p := range prepared {
 		if p.Done {
@@ -64,7 +65,7 @@ func (l *testLog) propose(c command) result { return l.proposeAll(c)[0] }
 func snapshotJSON(t interface{ Fatalf(string, ...any) }, r *registry) string {
 	state, ok := r.Snapshot()
 	if !ok {
-		t.Fatalf("no snapshot")
+		t.Fatalf("Snapshot failed")
 	}
 	return string(state)
 }
@@ -76,7 +77,7 @@ func createCommand(key string) command {
 func wantErr(t *testing.T, name string, got, want error) {
 	t.Helper()
 	if !errors.Is(got, want) {
-		t.Errorf("%s: %v, want %v", name, got, want)
+		t.Errorf("%s: error = %v, want %v", name, got, want)
 	}
 }
 
@@ -108,18 +109,19 @@ func TestIdempotencyKeys(t *testing.T) {
 	other = createCommand("k1")
 	other.User = "bob"
 	if a := l.propose(other); a.err != nil || a.replayed {
-		t.Errorf("another user's key: %+v", a)
+		t.Errorf("create with the same key by another user = %+v, want a new endpoint", a)
 	}
 	// The second command in a slot sees the effect of the first.
-	if both := l.proposeAll(createCommand("k3"), createCommand("k3")); both[0].endpoint.ID != both[1].endpoint.ID || both[0].replayed || !both[1].replayed {
-		t.Errorf("twice in a slot: %+v", both)
+	both := l.proposeAll(createCommand("k3"), createCommand("k3"))
+	if both[0].endpoint.ID != both[1].endpoint.ID || both[0].replayed || !both[1].replayed {
+		t.Errorf("the same create twice in one slot = %+v, want the second to replay the first", both)
 	}
 	l.now += int64(KeyLifetime)
 	if a := l.propose(createCommand("k1")); a.err != nil || a.replayed || a.endpoint.ID == first.endpoint.ID {
-		t.Errorf("after the key's lifetime: %+v", a)
+		t.Errorf("create after the key expired = %+v, want a new endpoint", a)
 	}
 	if len(l.registry.Keys) != 1 {
-		t.Errorf("%d keys are kept, want 1", len(l.registry.Keys))
+		t.Errorf("%d keys are stored, want 1", len(l.registry.Keys))
 	}
 }
 
@@ -130,11 +132,11 @@ func TestRegistryLimits(t *testing.T) {
 		ids = append(ids, l.propose(createCommand(fmt.Sprint(i))).endpoint.ID)
 	}
 	if !slices.IsSorted(ids) || len(slices.Compact(slices.Clone(ids))) != MaxEndpoints {
-		t.Errorf("ids do not rise: %q", ids)
+		t.Errorf("IDs = %q, want strictly increasing", ids)
 	}
 	wantErr(t, "one more endpoint", l.propose(createCommand("more")).err, ErrLimit)
 	if a := l.propose(createCommand("3")); !a.replayed {
-		t.Errorf("replay at the limit: %+v", a)
+		t.Errorf("repeated create at the limit = %+v, want a replay", a)
 	}
 	for i := range MaxSecrets - 1 {
 		if a := l.propose(command{Kind: "rotate", User: "ann", Key: fmt.Sprint("r", i), ID: ids[0], Secret: "s"}); a.err != nil {
@@ -145,7 +147,7 @@ func TestRegistryLimits(t *testing.T) {
 	wantErr(t, "one more rotation", l.propose(extraRotation).err, ErrLimit)
 	l.now += int64(RotationOverlap)
 	if a := l.propose(extraRotation); a.err != nil || len(a.endpoint.Secrets) != 2 {
-		t.Errorf("a rotation a day later: %+v", a)
+		t.Errorf("rotate a day later = %+v, want success and 2 secrets", a)
 	}
 	for i := len(l.registry.unexpiredKeys(l.now)); i < MaxKeys; i++ {
 		l.registry.Keys = append(l.registry.Keys, idempotencyRecord{User: "bob", Key: fmt.Sprint(i), At: l.now})
@@ -164,7 +166,7 @@ func TestAnyAuthorizedUserManagesAnyEndpoint(t *testing.T) {
 		{Kind: "delete", User: "ann", ID: id + "0"}, {Kind: "enable", User: "ann"}, {Kind: "rotate", User: "ann", Key: "x", ID: "wh_"},
 		{Kind: "skip", User: "ann", Key: "y", ID: "wh_", Event: "e"}, {Kind: "attempted", ID: "wh_", Attempts: []attempt{{Event: "e"}}},
 	} {
-		wantErr(t, c.Kind+" of what is not there", l.propose(c).err, ErrUnknown)
+		wantErr(t, c.Kind+" of an unknown endpoint", l.propose(c).err, ErrUnknown)
 	}
 	if diff := cmp.Diff(before, snapshotJSON(t, l.registry)); diff != "" {
 		t.Errorf("the registry changed (-before +after):\n%s", diff)
@@ -175,7 +177,7 @@ func TestAnyAuthorizedUserManagesAnyEndpoint(t *testing.T) {
 		wantErr(t, c.Kind+" by bob", l.propose(c).err, nil)
 	}
 	if len(l.registry.Endpoints) != 0 {
-		t.Errorf("bob deleted ann's endpoint, and there is %+v", l.registry.Endpoints)
+		t.Errorf("endpoints after bob deleted ann's = %+v, want none", l.registry.Endpoints)
 	}
 }
 
@@ -197,12 +199,12 @@ func TestOnlyTheFailingEventCanBeSkipped(t *testing.T) {
 	wantErr(t, "the event", l.propose(skip("s1", "e2")).err, nil)
 	want := progress{Cursor: "8", Done: []string{"e1", "e2"}}
 	if e := l.registry.Endpoints[0]; !cmp.Equal(want, e.Progress) || e.Disabled != "" {
-		t.Errorf("after the skip: %+v", e)
+		t.Errorf("endpoint after the skip = %+v, want enabled with e1 and e2 done", e)
 	}
 	reportFailure("e3")
 	before := snapshotJSON(t, l.registry)
 	if a := l.propose(skip("s1", "e2")); a.err != nil || !a.replayed {
-		t.Errorf("the same again: %+v", a)
+		t.Errorf("repeated skip = %+v, want a replay", a)
 	}
 	wantErr(t, "the key for another event", l.propose(skip("s1", "e3")).err, ErrKeyReused)
 	if diff := cmp.Diff(before, snapshotJSON(t, l.registry)); diff != "" {
@@ -225,7 +227,7 @@ func TestAttemptsAreBounded(t *testing.T) {
 		t.Errorf("attempts (-want +got):\n%s", diff)
 	}
 	if a := l.propose(command{Kind: "rotate", User: "ann", Key: "r", ID: id, Secret: "s"}); a.endpoint.Attempts != nil {
-		t.Errorf("the answer of a rotation has %d attempts", len(a.endpoint.Attempts))
+		t.Errorf("the result of a rotation has %d attempts, want none", len(a.endpoint.Attempts))
 	}
 }
 
@@ -261,28 +263,28 @@ func TestLeaseHasOneHolderAndFencesOldReports(t *testing.T) {
 		p := progressReport{ID: id, Generation: generation, Progress: progress{Cursor: cursor}}
 		return l.propose(command{Kind: "progress", Epoch: epoch, Reports: []progressReport{p}}).err
 	}
-	wantErr(t, "a", acquire("a"), nil)
+	wantErr(t, "a acquires", acquire("a"), nil)
 	epoch := l.registry.Lease.Epoch
 	wantErr(t, "b while a holds", acquire("b"), errLeaseHeld)
 	l.now += int64(time.Second) / 2
-	wantErr(t, "a again", acquire("a"), nil)
+	wantErr(t, "a renews", acquire("a"), nil)
 	l.now += int64(time.Second) / 2
 	wantErr(t, "b while a still holds", acquire("b"), errLeaseHeld)
 	wantErr(t, "a reports", reportCursor(epoch, generation, "8"), nil)
 	l.now += int64(time.Second)
-	wantErr(t, "a reports after its time, nobody else there", reportCursor(epoch, generation, "9"), nil)
-	wantErr(t, "b after a's time", acquire("b"), nil)
-	wantErr(t, "a reports, deposed", reportCursor(epoch, generation, "10"), errDeposed)
-	wantErr(t, "b reports an earlier turn", reportCursor(l.registry.Lease.Epoch, generation-1, "11"), nil)
+	wantErr(t, "a reports after expiry, before a takeover", reportCursor(epoch, generation, "9"), nil)
+	wantErr(t, "b acquires after expiry", acquire("b"), nil)
+	wantErr(t, "a reports after the takeover", reportCursor(epoch, generation, "10"), errDeposed)
+	wantErr(t, "b reports for an earlier generation", reportCursor(l.registry.Lease.Epoch, generation-1, "11"), nil)
 	if got := l.registry.Endpoints[0].Progress.Cursor; got != "9" {
-		t.Errorf("cursor %q, want 9: what came late must not count", got)
+		t.Errorf("cursor = %q, want 9 because stale reports must be ignored", got)
 	}
 	l.propose(command{Kind: "release", Holder: "a"})
-	wantErr(t, "a, which released what it had not", acquire("a"), errLeaseHeld)
+	wantErr(t, "a acquires after releasing b's lease", acquire("a"), errLeaseHeld)
 	l.propose(command{Kind: "release", Holder: "b"})
 	wantErr(t, "a after b's release", acquire("a"), nil)
 	if a := l.propose(command{Kind: "lease", Holder: "c", TTL: 1, Take: true}); a.err != nil || l.registry.Lease.Holder != "c" {
-		t.Errorf("c, alone: %+v, %+v", a, l.registry.Lease)
+		t.Errorf("lease with Take = %+v, lease %+v; want c to hold it", a, l.registry.Lease)
 	}
 }
 
@@ -305,7 +307,7 @@ func TestEnableIgnoresReportsOfEarlierGeneration(t *testing.T) {
 	disabling := progressReport{ID: id, Generation: l.registry.Endpoints[0].Generation, Progress: progress{Cursor: "8", Attempts: 3, Next: 5}, Disabled: "gone"}
 	l.propose(command{Kind: "progress", Epoch: l.registry.Lease.Epoch, Reports: []progressReport{disabling}})
 	if e := l.registry.Endpoints[0]; e.Disabled != "gone" || e.Progress.Cursor != "8" {
-		t.Errorf("after the report: %+v", e)
+		t.Errorf("endpoint after the report = %+v, want disabled as gone at cursor 8", e)
 	}
 	l.propose(command{Kind: "enable", User: "ann", ID: id})
 	// From the previous generation.
@@ -334,7 +336,7 @@ func TestSubscribesTo(t *testing.T) {
 		{[]string{"x", "a.*"}, "a.b", true},
 	} {
 		if got := (endpoint{Types: test.types}).subscribesTo(test.event); got != test.want {
-			t.Errorf("types %q want %q: %v, want %v", test.types, test.event, got, test.want)
+			t.Errorf("with the filters %q, subscribesTo(%q) = %v, want %v", test.types, test.event, got, test.want)
 		}
 	}
 }
@@ -346,14 +348,14 @@ func TestUnknownEntriesStopTheLog(t *testing.T) {
 		b := &sharedlog.Batch{Slot: 1, Time: 1, Commands: []sharedlog.Command{{Data: []byte(entry)}}}
 		r.Apply(b)
 		if b.Unreadable == nil {
-			t.Errorf("the entry %s was accepted", entry)
+			t.Errorf("Apply(%s) did not set Unreadable", entry)
 		}
 	}
 	if got := snapshotJSON(t, r); got != "{}" {
 		t.Errorf("state %s, want {}", got)
 	}
 	if err := r.Restore([]byte("?")); err == nil {
-		t.Error("Restore took what is no JSON")
+		t.Error("Restore accepted invalid JSON")
 	}
 }
 
@@ -439,14 +441,14 @@ func TestCorrectUndoesClockThatWasAhead(t *testing.T) {
 	l.registry.Correct(correctTime, 0)
 	l.registry.clock = sharedlog.Clock{{From: l.now, Ahead: l.now - correctTime}}
 	if a := l.propose(command{Kind: "lease", Holder: "q", TTL: int64(time.Minute)}); a.err != nil {
-		t.Errorf("the lease of a process that is gone is still held: %v", a.err)
+		t.Errorf("lease after the correction = %v, want nil", a.err)
 	}
 	l.now += int64(RotationOverlap)
 	if got := l.propose(command{Kind: "rotate", User: "minji", Key: "m", ID: e.ID, Secret: "c"}).endpoint.Secrets; len(got) != 2 {
-		t.Errorf("a day later %d secrets sign, want the two latest", len(got))
+		t.Errorf("a day later, %d secrets are active, want 2", len(got))
 	}
 	if got := len(l.registry.unexpiredKeys(correctTime + int64(KeyLifetime) + 1)); got != 1 {
-		t.Errorf("a day later %d keys are remembered, want the latest", got)
+		t.Errorf("a day later, %d keys are stored, want 1", got)
 	}
 }
 
@@ -456,7 +458,7 @@ func TestCheckTypes(t *testing.T) {
 		{""}, {"*"}, {"a*"}, {"a.*.b"}, {".a"}, {"a."}, {"a b"}, {"a..b"}, {"ok", long}, {"a", "a"}, make([]string, maxTypes+1),
 	} {
 		if err := checkTypes(types, nil); !errors.Is(err, ErrInvalid) {
-			t.Errorf("types %.60q: %v, want %v", types, err, ErrInvalid)
+			t.Errorf("checkTypes(%.60q) = %v, want %v", types, err, ErrInvalid)
 		}
 	}
 	if err := checkTypes([]string{"a", "a.b_c.d-e", "a.*", "a.b.*"}, nil); err != nil {
@@ -479,6 +481,6 @@ func TestOlderSnapshotRoundTrips(t *testing.T) {
 		t.Errorf("written again (-earlier +now):\n%s", diff)
 	}
 	if a := l.propose(command{Kind: "enable", User: "bob", ID: "wh_1"}); a.err != nil || l.registry.Endpoints[0].Disabled != "" {
-		t.Errorf("Enable: %+v, %+v", a, l.registry.Endpoints[0])
+		t.Errorf("enable = %+v, endpoint %+v; want it enabled", a, l.registry.Endpoints[0])
 	}
 }

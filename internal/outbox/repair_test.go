@@ -34,7 +34,7 @@ func TestSkipUnblocksLaterEvents(t *testing.T) {
 			advance(wait)
 			requestsBefore := len(r.requests())
 			if got := h.List()[0]; got.FailingEventID != want[7] || got.LastEventID != want[6] {
-				t.Fatalf("after %v: %+v", wait, got)
+				t.Fatalf("List() after %v = %+v, want event 6 delivered and event 7 failing", wait, got)
 			}
 			for range 2 {
 				wantErr(t, "Skip", h.Skip(t.Context(), "bob", "s", e.ID, want[7]), nil)
@@ -45,10 +45,10 @@ func TestSkipUnblocksLaterEvents(t *testing.T) {
 				t.Errorf("accepted (-want +got):\n%s", diff)
 			}
 			if n := len(arrivals) - requestsBefore; n != 42 {
-				t.Errorf("%d requests for the 42 events behind", n)
+				t.Errorf("%d requests after Skip, want 42", n)
 			}
 			if got := h.List()[0]; got.Status != StatusEnabled || got.FailingEventID != "" || got.LastEventID != want[49] {
-				t.Errorf("after Skip: %+v", got)
+				t.Errorf("List() after Skip = %+v, want enabled with all events delivered", got)
 			}
 		})
 	}
@@ -65,32 +65,32 @@ func TestResendAndTestLeaveDeliveryStateUnchanged(t *testing.T) {
 		advance(5 * time.Second)
 		before := other.List()
 		if before[0].DisabledReason != "responded with status 410 Gone" {
-			t.Fatalf("before: %+v", before)
+			t.Fatalf("List() = %+v, want disabled by status 410", before)
 		}
 		r.respond = func(w http.ResponseWriter, _ *http.Request, _ string) { time.Sleep(70 * time.Millisecond) }
 		resent, err := other.Resend(t.Context(), e.ID, ids[1])
 		if err != nil || resent.EventID != ids[1] || resent.Status != 200 || resent.DurationMS != 70 || resent.Error != "" {
-			t.Errorf("Resend: %+v, %v", resent, err)
+			t.Errorf("Resend = %+v, %v; want status 200 after 70 ms", resent, err)
 		}
 		r.respond = alwaysRespond(500)
 		tested, err := other.Test(t.Context(), e.ID)
 		if err != nil || !strings.HasPrefix(tested.EventID, "test-") || tested.Status != 500 || tested.Error != "responded with status 500" {
-			t.Errorf("Test: %+v, %v", tested, err)
+			t.Errorf("Test = %+v, %v; want a test event with status 500", tested, err)
 		}
 		arrivals := r.requests()
 		last := arrivals[len(arrivals)-1]
 		err = webhooktest.Verify(e.Secret, last.Header, []byte(last.Body))
 		if err != nil || !strings.Contains(last.Body, `"type":"dongne.webhook.test"`) {
-			t.Errorf("the test event %s: %v", last.Body, err)
+			t.Errorf("test event %s: Verify = %v; want a valid signature and the test type", last.Body, err)
 		}
 		advance(5 * time.Second)
 		if diff := cmp.Diff(before, leader.List()); diff != "" || len(arrivals) != 3 {
-			t.Errorf("%d requests; List (-before +after):\n%s", len(arrivals), diff)
+			t.Errorf("%d requests, want 3; List (-before +after):\n%s", len(arrivals), diff)
 		}
 		for _, h := range []*Hooks{leader, other} {
 			attempts, err := h.Attempts(e.ID)
 			if err != nil || len(attempts) != 3 || attempts[0] != tested || attempts[1] != resent || attempts[2].EventID != ids[0] || attempts[2].Status != 410 {
-				t.Errorf("Attempts: %+v, %v", attempts, err)
+				t.Errorf("Attempts = %+v, %v; want the test, the resend and the 410, in that order", attempts, err)
 			}
 		}
 	})
@@ -101,13 +101,13 @@ func TestUnknownEndpointOrEventIsRejected(t *testing.T) {
 	h := open(t, Config{Engine: openFile(t, t.TempDir()), Source: source})
 	e := create(t, h, "k", "https://a.example/")
 	_, err := h.Resend(t.Context(), "wh_", source.add(1, "t")[0])
-	wantErr(t, "Resend to nobody", err, ErrUnknown)
+	wantErr(t, "Resend to an unknown endpoint", err, ErrUnknown)
 	_, err = h.Resend(t.Context(), e.ID, "nothing")
-	wantErr(t, "Resend of nothing", err, ErrNoEvent)
+	wantErr(t, "Resend of an unknown event", err, ErrNoEvent)
 	_, err = h.Test(t.Context(), "wh_")
-	wantErr(t, "Test of nobody", err, ErrUnknown)
+	wantErr(t, "Test of an unknown endpoint", err, ErrUnknown)
 	_, err = h.Attempts("wh_")
-	wantErr(t, "Attempts of nobody", err, ErrUnknown)
+	wantErr(t, "Attempts of an unknown endpoint", err, ErrUnknown)
 }
 
 func TestAttemptsSurviveRestart(t *testing.T) {
@@ -120,7 +120,7 @@ func TestAttemptsSurviveRestart(t *testing.T) {
 		advance(time.Second)
 		want, err := h.Attempts(e.ID)
 		if err != nil || len(want) != MaxAttempts || want[0].EventID != ids[120] || want[0].Error != "responded with status 422" || want[99].EventID != ids[21] {
-			t.Errorf("Attempts: %d, %v, %+v", len(want), err, want)
+			t.Errorf("Attempts returned %d attempts, %v: %+v; want events 120 (status 422) down to 21", len(want), err, want)
 		}
 		wantErr(t, "Close", h.Close(), nil)
 		got, err := open(t, config).Attempts(e.ID)

@@ -55,14 +55,14 @@ func TestEndpointIsDisabledAfterAllRetriesAndResumes(t *testing.T) {
 		got := h.List()[0]
 		if got.Status != StatusDisabled || got.DisabledReason != "10 attempts in a row failed" || !got.NextAttemptAt.IsZero() ||
 			got.LastFailure.Status != 500 || got.LastFailure.Error != "responded with status 500" {
-			t.Errorf("after three days: %+v, %+v", got, got.LastFailure)
+			t.Errorf("List() = %+v with the last failure %+v; want disabled after 10 responses with status 500", got, got.LastFailure)
 		}
 		r.respond = nil
 		testcheck.NoError(t, h.Enable(t.Context(), "ann", e.ID))
 		advance(time.Minute)
 		r.wantDelivered(t, want)
 		if got := h.List()[0]; got.Status != StatusEnabled || got.Failures != 0 || got.LastEventID != want[39] {
-			t.Errorf("after Enable: %+v", got)
+			t.Errorf("List() after Enable = %+v, want enabled, no failures and the last event delivered", got)
 		}
 	})
 }
@@ -84,7 +84,7 @@ func TestRetriesSurviveRestarts(t *testing.T) {
 			t.Errorf("%d attempts, want %d", n, len(webhook.Schedule)+1)
 		}
 		if got := h.List()[0]; got.Status != StatusDisabled {
-			t.Errorf("after five days: %+v", got)
+			t.Errorf("List() after five days = %+v, want disabled", got)
 		}
 	})
 }
@@ -116,7 +116,7 @@ func TestGoneEndpointOrTrimmedOutboxDisablesImmediately(t *testing.T) {
 			t.Errorf("%d attempts after 410, want 1 in all", n)
 		}
 		if got := h.List()[1]; got.Status != StatusDisabled || got.Failures != 0 {
-			t.Errorf("with the next event gone: %+v", got)
+			t.Errorf("List() after the next event was trimmed = %+v, want disabled with no failures", got)
 		}
 	})
 }
@@ -138,16 +138,16 @@ func TestHangingEndpointDelaysNoOther(t *testing.T) {
 		advance(webhook.AttemptTimeout + time.Second)
 		got := h.List()[0]
 		if got.Failures != 1 || got.LastFailure.Error != "no response within 15s" || got.LastFailure.Status != 0 {
-			t.Errorf("the slow one: %+v, %+v", got, got.LastFailure)
+			t.Errorf("slow endpoint = %+v with the last failure %+v; want one timeout", got, got.LastFailure)
 		}
 		advance(10 * time.Second) // the second attempt is in flight
 		if n := len(slow.requests()); n != 1 {
-			t.Errorf("%d requests ended, want 1", n)
+			t.Errorf("%d requests finished, want 1", n)
 		}
 		h.Close()
 		reopened := open(t, Config{Engine: engine, Source: source, AllowPrivate: true, Transport: transport})
 		if got := reopened.List()[0]; got.Failures != 1 {
-			t.Errorf("after Close: %+v", got)
+			t.Errorf("List() after Close = %+v, want still 1 failure", got)
 		}
 	})
 }
@@ -171,7 +171,7 @@ func TestProgressIsSavedOncePerSecond(t *testing.T) {
 			t.Errorf("%d slots in a minute, want about 60", n)
 		}
 		if n := len(r.requests()); n != 600 {
-			t.Errorf("%d requests for 600 events", n)
+			t.Errorf("%d requests, want 600", n)
 		}
 	})
 }
@@ -196,13 +196,13 @@ func TestAnotherProcessTakesOverTheLease(t *testing.T) {
 		want := source.add(10, "t")
 		advance(5 * time.Second)
 		if got := c.List()[0]; !a.holdsLease() || leaders() != 1 || got.LastEventID != want[9] {
-			t.Errorf("a leads: %v, %d lead; seen from c: %+v", a.holdsLease(), leaders(), got)
+			t.Errorf("a holds the lease: %v, holders: %d, c.List() = %+v; want only a, and the last event delivered", a.holdsLease(), leaders(), got)
 		}
 		testcheck.NoError(t, a.Close())
 		want = append(want, source.add(10, "t")...)
 		advance(2 * pollInterval)
 		if n := len(r.requests()); leaders() != 1 || n != 20 {
-			t.Errorf("after an orderly end: %d lead, %d requests, want 20", leaders(), n)
+			t.Errorf("after Close: %d lease holders and %d requests, want 1 and 20", leaders(), n)
 		}
 		first, second := b, c
 		if c.holdsLease() {
@@ -212,7 +212,7 @@ func TestAnotherProcessTakesOverTheLease(t *testing.T) {
 		want = append(want, source.add(10, "t")...)
 		advance(leaseTTL + 2*pollInterval)
 		if !second.holdsLease() {
-			t.Error("nobody took over")
+			t.Error("the remaining process did not take over the lease")
 		}
 		r.wantDelivered(t, want)
 	})
@@ -240,7 +240,7 @@ func TestPartitionedHolderOnlyCausesDuplicates(t *testing.T) {
 		want = append(want, source.add(10, "t")...)
 		advance(writeTimeout / 2) // a is now blocked saving its progress
 		if !a.holdsLease() || !b.holdsLease() {
-			t.Fatalf("a leads: %v, b leads: %v; want both to believe it", a.holdsLease(), b.holdsLease())
+			t.Fatalf("holdsLease() = %v for a and %v for b, want both true", a.holdsLease(), b.holdsLease())
 		}
 		if n := len(r.requests()); n < 30 {
 			t.Errorf("%d requests, want every one of the last ten events twice", n)
@@ -248,13 +248,13 @@ func TestPartitionedHolderOnlyCausesDuplicates(t *testing.T) {
 		release()
 		advance(time.Minute)
 		if a.holdsLease() || !b.holdsLease() || a.voided.Load() == 0 {
-			t.Errorf("after the cut: a leads: %v, b leads: %v, voided %d", a.holdsLease(), b.holdsLease(), a.voided.Load())
+			t.Errorf("after the partition: holdsLease() = %v for a and %v for b, %d reports voided; want false, true and some", a.holdsLease(), b.holdsLease(), a.voided.Load())
 		}
 		want = append(want, source.add(10, "t")...)
 		advance(time.Minute)
 		r.wantDelivered(t, want)
 		if n := len(r.requests()); n > 50 {
-			t.Errorf("%d requests for 30 events", n)
+			t.Errorf("%d requests for 30 events, want at most 50", n)
 		}
 	})
 }
@@ -304,7 +304,7 @@ func runRandomFaults(t *testing.T, seed uint64, wrap transportWrapper) (want [2]
 		engine, faults := log.Another(), newLockedRand(seed, 100+n)
 		maybeFail := func(uint64) error {
 			if opened.Load() && !healed.Load() && faults.intN(8) == 0 {
-				return errors.New("no answer")
+				return errors.New("no response")
 			}
 			return nil
 		}
@@ -365,7 +365,7 @@ func TestGuaranteesHoldUnderRandomFaults(t *testing.T) {
 	unchanged := func(r http.RoundTripper) http.RoundTripper { return r }
 	for _, seed := range testsize.Seeds(t, 1, 500) {
 		if problems := findViolations(t, seed, unchanged); problems != nil {
-			t.Errorf("seed %d: %q", seed, problems)
+			t.Errorf("seed %d: violations %q, want none", seed, problems)
 		}
 	}
 }

@@ -90,7 +90,10 @@ func (h *Hooks) deliverPage(ctx context.Context, w *worker, p progress) error {
 		return err
 	}
 	for _, event := range events {
-		if !slices.Contains(p.Done, event.ID) && !h.deliverEvent(ctx, w, event) {
+		if slices.Contains(p.Done, event.ID) {
+			continue
+		}
+		if !h.deliverEvent(ctx, w, event) {
 			return nil
 		}
 	}
@@ -120,7 +123,8 @@ func (h *Hooks) deliverEvent(ctx context.Context, w *worker, event Event) bool {
 	if outcome.Delivered() {
 		h.updateProgress(w, func(p *progress) string {
 			w.attempts = mergeAttempts(w.attempts, []attempt{record})
-			p.Done = append(slices.Clone(p.Done[max(0, len(p.Done)+1-maxDoneIDs):]), event.ID)
+			recent := p.Done[max(0, len(p.Done)+1-maxDoneIDs):]
+			p.Done = append(slices.Clone(recent), event.ID)
 			p.Attempts, p.Next, p.Failing = 0, 0, ""
 			p.LastEvent, p.LastSuccess = event.ID, h.config.Now().UnixNano()
 			return ""
@@ -193,7 +197,8 @@ func (h *Hooks) updateProgress(w *worker, change func(*progress) (disabled strin
 	defer h.mu.Unlock()
 	wasClean := !w.dirty
 	w.disabled = change(&w.progress)
-	w.dirty, w.urgent = true, w.disabled != "" || w.progress.Attempts > 0
+	w.dirty = true
+	w.urgent = w.disabled != "" || w.progress.Attempts > 0
 	if wasClean || w.urgent {
 		wait.Wake(h.wake)
 	}
