@@ -14,44 +14,44 @@ import (
 //	number of sends, and of each: partition (text), number of messages, run (text): see Run
 //	number of commits; if there are any: group (text), 1 to go back or 0, and of each commit: partition (text), offset
 type command struct {
-	id      string
-	print   uint64
-	config  *Config
-	sends   []placedSend
-	group   string
-	back    bool
-	commits []Commit
+	id          string
+	fingerprint uint64
+	config      *Config
+	sends       []encodedSend
+	group       string
+	allowRewind bool
+	commits     []Commit
 }
 
-// placedSend is a Send whose run stands in the command's bytes.
-type placedSend struct {
+// encodedSend is a Send whose run stands in the command's bytes.
+type encodedSend struct {
 	partition           string
 	messages, at, bytes int
 }
 
 // Encode returns the command of a request. The request is valid: no Send is without messages, and no number is below 0.
-func Encode(q *Request) []byte {
-	size := len(q.ID) + len(q.Group) + 64 // with what their lengths take
-	for _, send := range q.Sends {
+func Encode(req *Request) []byte {
+	size := len(req.ID) + len(req.Group) + 64 // with what their lengths take
+	for _, send := range req.Sends {
 		size += len(send.Partition) + runBytes(&send) + 16
 	}
-	b := make([]byte, 0, size+len(q.Commits)*32)
-	b = binary.LittleEndian.AppendUint64(wire.AppendString(b, q.ID), q.Print)
-	b = wire.AppendBool(b, q.Config != nil)
-	if q.Config != nil {
-		b = appendConfig(b, q.Config)
+	b := make([]byte, 0, size+len(req.Commits)*32)
+	b = binary.LittleEndian.AppendUint64(wire.AppendString(b, req.ID), req.Fingerprint)
+	b = wire.AppendBool(b, req.Config != nil)
+	if req.Config != nil {
+		b = appendConfig(b, req.Config)
 	}
-	b = binary.AppendUvarint(b, uint64(len(q.Sends)))
-	for _, send := range q.Sends {
+	b = binary.AppendUvarint(b, uint64(len(req.Sends)))
+	for _, send := range req.Sends {
 		b = binary.AppendUvarint(wire.AppendString(b, send.Partition), uint64(len(send.Messages)))
 		b = appendRun(binary.AppendUvarint(b, uint64(runBytes(&send))), &send)
 	}
-	b = binary.AppendUvarint(b, uint64(len(q.Commits)))
-	if len(q.Commits) == 0 {
+	b = binary.AppendUvarint(b, uint64(len(req.Commits)))
+	if len(req.Commits) == 0 {
 		return b
 	}
-	b = wire.AppendBool(wire.AppendString(b, q.Group), q.Back)
-	for _, commit := range q.Commits {
+	b = wire.AppendBool(wire.AppendString(b, req.Group), req.AllowRewind)
+	for _, commit := range req.Commits {
 		b = binary.AppendUvarint(wire.AppendString(b, commit.Partition), uint64(commit.Offset))
 	}
 	return b
@@ -63,18 +63,18 @@ func appendConfig(b []byte, c *Config) []byte {
 
 func decode(data []byte) (*command, error) {
 	r := wire.NewReader(data)
-	c := &command{id: r.Text(), print: r.Uint64()}
+	c := &command{id: r.Text(), fingerprint: r.Uint64()}
 	if r.Uvarint() == 1 {
 		c.config = new(readConfig(r))
 	}
 	for range r.Count(1) {
-		send := placedSend{partition: r.Text(), messages: int(r.Uvarint())}
+		send := encodedSend{partition: r.Text(), messages: int(r.Uvarint())}
 		run := r.Bytes()
 		send.at, send.bytes = r.Offset()-len(run), len(run)
 		c.sends = append(c.sends, send)
 	}
 	if n := r.Count(1); n > 0 {
-		c.group, c.back = r.Text(), r.Uvarint() == 1
+		c.group, c.allowRewind = r.Text(), r.Uvarint() == 1
 		for range n {
 			c.commits = append(c.commits, Commit{r.Text(), int64(r.Uvarint())})
 		}

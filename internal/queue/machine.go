@@ -15,12 +15,12 @@ type Machine struct {
 // Prepare implements sharedlog.StateMachine: what was done before needs no slot.
 func (m Machine) Prepare(_ sharedlog.Position, requests [][]byte) []sharedlog.Prepared[Result] {
 	prepared := make([]sharedlog.Prepared[Result], len(requests))
-	for i, q := range requests {
-		r := wire.NewReader(q)
+	for i, req := range requests {
+		r := wire.NewReader(req)
 		if result, known := m.State.replay(r.Text(), r.Uint64()); known {
 			prepared[i] = sharedlog.Prepared[Result]{Done: true, Result: result}
 		} else {
-			prepared[i].Commands = [][]byte{q}
+			prepared[i].Commands = [][]byte{req}
 		}
 	}
 	return prepared
@@ -38,7 +38,7 @@ func (m Machine) Apply(b *sharedlog.Batch) []Result {
 		}
 		results[i] = m.State.apply(at, c.Offset, command)
 	}
-	m.State.end(at, b)
+	m.State.finishSlot(at, b)
 	if m.Memory != nil {
 		m.Memory[b.Slot] = b.Commands
 	}
@@ -57,7 +57,7 @@ func (m Machine) Snapshot() ([]byte, bool) {
 func (m Machine) SetClock(c sharedlog.Clock) { m.State.clock = c }
 
 // Correct implements sharedlog.Timed.
-func (m Machine) Correct(right, _ int64) { m.State.correct(m.State.clock.TimeOfDay(right)) }
+func (m Machine) Correct(now, _ int64) { m.State.clampTimes(m.State.clock.TimeOfDay(now)) }
 
 // Restore implements sharedlog.StateMachine.
 func (m Machine) Restore(state []byte) error { return m.State.Restore(state) }

@@ -18,11 +18,11 @@ import "hash/crc32"
 
 // Limits of a State.
 const (
-	PartitionsMax = 10_000
-	CommitsMax    = 100_000                 // of all groups and partitions; then those go that are older than commitsFor
-	commitsFor    = int64(30 * 24 * 3600e9) // ns
-	idsMax        = 1 << 18                 // of requests, that are remembered
-	idsFor        = int64(3600e9)           // ns that an ID is remembered
+	MaxPartitions   = 10_000
+	MaxCommits      = 100_000                 // of all groups and partitions; then those go that are older than commitRetention
+	commitRetention = int64(30 * 24 * 3600e9) // ns
+	maxIDs          = 1 << 18                 // of requests, that are remembered
+	idRetention     = int64(3600e9)           // ns that an ID is remembered
 )
 
 // Message is a message, with a key or without.
@@ -54,13 +54,13 @@ type Config struct {
 
 // Request is what is asked at once: all of it is done, or nothing.
 type Request struct {
-	ID      string   `json:"id,omitempty"`    // the same ID is done once; "": none
-	Print   uint64   `json:"print,omitempty"` // of what the ID names: the same ID with another one is refused
-	Sends   []Send   `json:"sends,omitempty"`
-	Group   string   `json:"group,omitempty"` // whose Commits are
-	Commits []Commit `json:"commits,omitempty"`
-	Back    bool     `json:"back,omitempty"` // Commits may go back; otherwise a late one changes nothing
-	Config  *Config  `json:"config,omitempty"`
+	ID          string   `json:"id,omitempty"`    // the same ID is done once; "": none
+	Fingerprint uint64   `json:"print,omitempty"` // of what the ID names: the same ID with another one is refused
+	Sends       []Send   `json:"sends,omitempty"`
+	Group       string   `json:"group,omitempty"` // whose Commits are
+	Commits     []Commit `json:"commits,omitempty"`
+	AllowRewind bool     `json:"back,omitempty"` // Commits may go back; otherwise a late one changes nothing
+	Config      *Config  `json:"config,omitempty"`
 }
 
 // Placed is where the messages of a Send stand: the first has Offset, the others follow.

@@ -15,36 +15,38 @@ import (
 
 const second = int64(1e9)
 
-// world is a machine, and the slots that it was given.
-type world struct {
+// testLog is a machine, and the slots that it was given.
+type testLog struct {
 	machine Machine
 	slots   [][]byte
 	time    int64
 }
 
-func newWorld() *world { return &world{machine: Machine{State: NewState(), Memory: Memory{}}, time: 1} }
+func newTestLog() *testLog {
+	return &testLog{machine: Machine{State: NewState(), Memory: Memory{}}, time: 1}
+}
 
-// do puts requests into one slot, as a sharedlog.Replica does, and returns their results.
-func (w *world) do(requests ...*Request) []Result {
+// submit puts requests into one slot, as a sharedlog.Replica does, and returns their results.
+func (l *testLog) submit(requests ...*Request) []Result {
 	var encoded [][]byte
-	for _, q := range requests {
-		encoded = append(encoded, Encode(q))
+	for _, req := range requests {
+		encoded = append(encoded, Encode(req))
 	}
-	at := sharedlog.Position{Slot: uint64(len(w.slots) + 1), Time: w.time}
+	at := sharedlog.Position{Slot: uint64(len(l.slots) + 1), Time: l.time}
 	b := &sharedlog.Batch{Slot: at.Slot, Time: at.Time}
 	results := make([]Result, len(requests))
-	var open []int
-	for i, p := range w.machine.Prepare(at, encoded) {
+	var pending []int
+	for i, p := range l.machine.Prepare(at, encoded) {
 		if results[i] = p.Result; !p.Done {
-			open = append(open, i)
+			pending = append(pending, i)
 			b.Commands = append(b.Commands, sharedlog.Command{Data: p.Commands[0]})
 		}
 	}
-	w.slots = append(w.slots, b.Encode())
-	for i, result := range w.machine.Apply(b) {
-		results[open[i]] = result
+	l.slots = append(l.slots, b.Encode())
+	for i, result := range l.machine.Apply(b) {
+		results[pending[i]] = result
 	}
-	w.time++
+	l.time++
 	return results
 }
 
@@ -60,8 +62,8 @@ func replay(t interface{ Fatal(...any) }, m Machine, slots [][]byte) Machine {
 	return m
 }
 
-func (w *world) read(t interface{ Fatal(...any) }, partition string, from int64, messages int) []Stored {
-	found, err := Read(w.machine.Memory, w.machine.State.Find(partition, from, messages, 1<<20), from, messages)
+func (l *testLog) read(t interface{ Fatal(...any) }, partition string, from int64, messages int) []Stored {
+	found, err := Read(l.machine.Memory, l.machine.State.Find(partition, from, messages, 1<<20), from, messages)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +78,7 @@ func send(partition string, values ...string) Send {
 	return s
 }
 
-func values(found []Stored) (texts []string) {
+func formatMessages(found []Stored) (texts []string) {
 	for _, m := range found {
 		texts = append(texts, fmt.Sprintf("%d %s", m.Offset, m.Value))
 	}
@@ -85,104 +87,104 @@ func values(found []Stored) (texts []string) {
 
 // The four requests of Maelstrom's kafka workload, as its node will make them.
 func TestKafkaWorkload(t *testing.T) {
-	w := newWorld()
-	results := w.do(&Request{ID: "n1-1", Sends: []Send{send("9", "17")}}, &Request{ID: "n2-1", Sends: []Send{send("9", "18")}},
+	l := newTestLog()
+	results := l.submit(&Request{ID: "n1-1", Sends: []Send{send("9", "17")}}, &Request{ID: "n2-1", Sends: []Send{send("9", "18")}},
 		&Request{ID: "n1-2", Sends: []Send{send("10", "1")}})
-	w.do(&Request{ID: "n1-1", Sends: []Send{send("9", "17")}}) // by another node, that was asked the same
+	l.submit(&Request{ID: "n1-1", Sends: []Send{send("9", "17")}}) // by another node, that was asked the same
 	want := []Result{{Placed: []Placed{{"9", 0, 1}}}, {Placed: []Placed{{"9", 1, 1}}}, {Placed: []Placed{{"10", 0, 1}}}}
 	if diff := cmp.Diff(want, results); diff != "" {
 		t.Errorf("send (-want +got):\n%s", diff)
 	}
-	if diff := cmp.Diff([]string{"0 17", "1 18"}, values(w.read(t, "9", 0, 100))); diff != "" {
+	if diff := cmp.Diff([]string{"0 17", "1 18"}, formatMessages(l.read(t, "9", 0, 100))); diff != "" {
 		t.Errorf("poll (-want +got):\n%s", diff)
 	}
-	w.do(&Request{Commits: []Commit{{"9", 1}}}, &Request{Commits: []Commit{{"9", 0}}})
-	if offset, ok := w.machine.State.Committed("", "9"); !ok || offset != 1 {
+	l.submit(&Request{Commits: []Commit{{"9", 1}}}, &Request{Commits: []Commit{{"9", 0}}})
+	if offset, ok := l.machine.State.Committed("", "9"); !ok || offset != 1 {
 		t.Errorf("list_committed_offsets: %d, %v; want 1", offset, ok)
 	}
-	if _, ok := w.machine.State.Committed("", "10"); ok {
+	if _, ok := l.machine.State.Committed("", "10"); ok {
 		t.Error("list_committed_offsets: 10 has one")
 	}
-	if w.do(&Request{Commits: []Commit{{"9", 0}}, Back: true}); w.machine.State.commits[reader{"", "9"}].offset != 0 {
+	if l.submit(&Request{Commits: []Commit{{"9", 0}}, AllowRewind: true}); l.machine.State.commits[commitKey{"", "9"}].offset != 0 {
 		t.Error("a commit that may go back did not")
 	}
 }
 
-// naive is a queue without any index, and without forgetting.
-type naive struct {
+// naiveQueue is a queue without any index, and without forgetting.
+type naiveQueue struct {
 	messages map[string][]string // by partition
-	commits  map[reader]int64
-	done     map[string]Request
-	answers  map[string]Result
+	commits  map[commitKey]int64
+	requests map[string]Request
+	results  map[string]Result
 }
 
-func (n *naive) do(q *Request) (result Result) {
-	if before, ok := n.done[q.ID]; ok && q.ID != "" {
-		if before.Print != q.Print {
+func (n *naiveQueue) apply(req *Request) (result Result) {
+	if before, ok := n.requests[req.ID]; ok && req.ID != "" {
+		if before.Fingerprint != req.Fingerprint {
 			return Result{Refused: IDReused}
 		}
-		return Result{Replayed: true, Placed: n.answers[q.ID].Placed}
+		return Result{Replayed: true, Placed: n.results[req.ID].Placed}
 	}
-	for _, send := range q.Sends {
+	for _, send := range req.Sends {
 		result.Placed = append(result.Placed, Placed{send.Partition, int64(len(n.messages[send.Partition])), len(send.Messages)})
 		for _, m := range send.Messages {
 			n.messages[send.Partition] = append(n.messages[send.Partition], string(m.Value))
 		}
 	}
-	for _, c := range q.Commits {
-		who := reader{q.Group, c.Partition}
-		if before, ok := n.commits[who]; !ok || q.Back || c.Offset > before {
-			n.commits[who] = c.Offset
+	for _, c := range req.Commits {
+		key := commitKey{req.Group, c.Partition}
+		if before, ok := n.commits[key]; !ok || req.AllowRewind || c.Offset > before {
+			n.commits[key] = c.Offset
 		}
 	}
-	n.done[q.ID], n.answers[q.ID] = *q, result
+	n.requests[req.ID], n.results[req.ID] = *req, result
 	return result
 }
 
 var drawRequest = rapid.Custom(func(t *rapid.T) *Request {
-	q := &Request{}
+	req := &Request{}
 	if rapid.Bool().Draw(t, "named") {
-		q.ID, q.Print = rapid.SampledFrom([]string{"a", "b", "c", "d", "e"}).Draw(t, "id"), uint64(rapid.IntRange(1, 2).Draw(t, "print"))
+		req.ID, req.Fingerprint = rapid.SampledFrom([]string{"a", "b", "c", "d", "e"}).Draw(t, "id"), uint64(rapid.IntRange(1, 2).Draw(t, "print"))
 	}
 	partition := rapid.SampledFrom([]string{"0", "1", "2"})
 	for range rapid.IntRange(0, 3).Draw(t, "sends") {
 		texts := rapid.SliceOfN(rapid.StringN(0, 9, 300), 1, 4).Draw(t, "texts")
-		q.Sends = append(q.Sends, send(partition.Draw(t, "partition"), texts...))
+		req.Sends = append(req.Sends, send(partition.Draw(t, "partition"), texts...))
 	}
 	if rapid.Bool().Draw(t, "commits") {
-		q.Group, q.Back = rapid.SampledFrom([]string{"g", "h"}).Draw(t, "group"), rapid.Bool().Draw(t, "back")
-		q.Commits = []Commit{{partition.Draw(t, "of"), rapid.Int64Range(0, 99).Draw(t, "offset")}}
+		req.Group, req.AllowRewind = rapid.SampledFrom([]string{"g", "h"}).Draw(t, "group"), rapid.Bool().Draw(t, "back")
+		req.Commits = []Commit{{partition.Draw(t, "of"), rapid.Int64Range(0, 99).Draw(t, "offset")}}
 	}
-	return q
+	return req
 })
 
 // TestModel compares with the naive queue; and a snapshot taken anywhere, with the slots after it, is the same as all slots.
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := newWorld()
-		n := &naive{map[string][]string{}, map[reader]int64{}, map[string]Request{}, map[string]Result{}}
+		l := newTestLog()
+		n := &naiveQueue{map[string][]string{}, map[commitKey]int64{}, map[string]Request{}, map[string]Result{}}
 		if rapid.Bool().Draw(t, "retention") {
-			w.do(&Request{Config: &Config{RetainBytes: rapid.Int64Range(1000, 9000).Draw(t, "bytes"), RetainFor: rapid.Int64Range(1, 900).Draw(t, "for") * second}})
+			l.submit(&Request{Config: &Config{RetainBytes: rapid.Int64Range(1000, 9000).Draw(t, "bytes"), RetainFor: rapid.Int64Range(1, 900).Draw(t, "for") * second}})
 		}
 		var snapshot []byte
-		at := 0
+		snapshotSlot := 0
 		for range rapid.IntRange(1, 30).Draw(t, "slots") {
-			w.time += rapid.Int64Range(0, 100).Draw(t, "pause") * second
+			l.time += rapid.Int64Range(0, 100).Draw(t, "pause") * second
 			requests := rapid.SliceOfN(drawRequest, 1, 3).Draw(t, "requests")
 			var want []Result
-			for _, q := range requests {
-				want = append(want, n.do(q))
+			for _, req := range requests {
+				want = append(want, n.apply(req))
 			}
-			if diff := cmp.Diff(want, w.do(requests...)); diff != "" {
-				t.Fatalf("slot %d (-want +got):\n%s", len(w.slots), diff)
+			if diff := cmp.Diff(want, l.submit(requests...)); diff != "" {
+				t.Fatalf("slot %d (-want +got):\n%s", len(l.slots), diff)
 			}
-			n.compare(t, w)
+			n.compare(t, l)
 			if rapid.IntRange(0, 9).Draw(t, "snapshot") == 0 {
-				snapshot, at = w.machine.State.Snapshot(), len(w.slots)
+				snapshot, snapshotSlot = l.machine.State.Snapshot(), len(l.slots)
 			}
 		}
-		want := w.machine.State.Snapshot()
-		if !bytes.Equal(want, replay(t, Machine{State: NewState()}, w.slots).State.Snapshot()) {
+		want := l.machine.State.Snapshot()
+		if !bytes.Equal(want, replay(t, Machine{State: NewState()}, l.slots).State.Snapshot()) {
 			t.Fatal("the same slots make another state")
 		}
 		if snapshot == nil {
@@ -192,17 +194,17 @@ func TestModel(t *testing.T) {
 		if err := restored.Restore(snapshot); err != nil {
 			t.Fatal(err)
 		}
-		if !bytes.Equal(want, replay(t, Machine{State: restored}, w.slots[at:]).State.Snapshot()) {
+		if !bytes.Equal(want, replay(t, Machine{State: restored}, l.slots[snapshotSlot:]).State.Snapshot()) {
 			t.Fatal("a snapshot and the slots after it make another state")
 		}
 	})
 }
 
 // compare reads what there is.
-func (n *naive) compare(t *rapid.T, w *world) {
+func (n *naiveQueue) compare(t *rapid.T, l *testLog) {
 	for _, name := range sortedKeys(n.messages) {
 		messages := n.messages[name]
-		first, next := w.machine.State.Bounds(name)
+		first, next := l.machine.State.Bounds(name)
 		if next != int64(len(messages)) {
 			t.Fatalf("partition %s ends at %d, want %d", name, next, len(messages))
 		}
@@ -211,151 +213,151 @@ func (n *naive) compare(t *rapid.T, w *world) {
 		for i := max(from, first); i < next && len(want) < limit; i++ {
 			want = append(want, fmt.Sprintf("%d %s", i, messages[i]))
 		}
-		if w.machine.State.Find(name, from, 0, 1<<20) != nil {
+		if l.machine.State.Find(name, from, 0, 1<<20) != nil {
 			t.Fatal("where no messages are asked for, runs are found")
 		}
-		if diff := cmp.Diff(want, values(w.read(t, name, from, limit))); diff != "" {
+		if diff := cmp.Diff(want, formatMessages(l.read(t, name, from, limit))); diff != "" {
 			t.Fatalf("read %s from %d, %d messages (-want +got):\n%s", name, from, limit, diff)
 		}
 	}
-	for who, want := range n.commits {
-		if got, ok := w.machine.State.Committed(who.group, who.partition); !ok || got != want {
-			t.Fatalf("committed %v = %d, %v; want %d", who, got, ok, want)
+	for key, want := range n.commits {
+		if got, ok := l.machine.State.Committed(key.group, key.partition); !ok || got != want {
+			t.Fatalf("committed %v = %d, %v; want %d", key, got, ok, want)
 		}
 	}
 }
 
 // What is kept is what was set, to a 64th.
-func TestRetention(t *testing.T) {
-	q := &Request{Sends: []Send{send("0", "")}}
-	q.Sends[0].Messages[0].Value = make([]byte, 1000-slotBytes-len(Encode(q))-2) // lengths from 128 on take a byte more
+func TestRetentionIsAccurateToOneSpan(t *testing.T) {
+	req := &Request{Sends: []Send{send("0", "")}}
+	req.Sends[0].Messages[0].Value = make([]byte, 1000-slotOverheadBytes-len(Encode(req))-2) // lengths from 128 on take a byte more
 	for name, c := range map[string]struct {
-		config     Config
-		least, top int // messages that are kept
+		config           Config
+		wantMin, wantMax int // messages that are kept
 	}{
 		"bytes": {Config{RetainBytes: 64_000}, 64, 64},
 		"time":  {Config{RetainFor: 640 * second}, 641, 650},
 	} {
-		w := newWorld()
-		w.do(&Request{Config: &c.config})
-		least, top := 1<<30, 0
+		l := newTestLog()
+		l.submit(&Request{Config: &c.config})
+		minRetained, maxRetained := 1<<30, 0
 		for i := range 2000 {
-			w.time += second - 1
-			w.do(q)
-			if first, next := w.machine.State.Bounds("0"); i > 1000 {
-				least, top = min(least, int(next-first)), max(top, int(next-first))
+			l.time += second - 1
+			l.submit(req)
+			if first, next := l.machine.State.Bounds("0"); i > 1000 {
+				minRetained, maxRetained = min(minRetained, int(next-first)), max(maxRetained, int(next-first))
 			}
 		}
-		if least != c.least || top != c.top {
-			t.Errorf("%s: %d to %d messages are kept, want %d to %d", name, least, top, c.least, c.top)
+		if minRetained != c.wantMin || maxRetained != c.wantMax {
+			t.Errorf("%s: %d to %d messages are kept, want %d to %d", name, minRetained, maxRetained, c.wantMin, c.wantMax)
 		}
-		s := w.machine.State
-		if first, next := s.Bounds("0"); s.Floor() != uint64(len(w.slots))-uint64(next-first)+1 {
-			t.Errorf("%s: of %d slots the first that is needed is %d, and %d messages are kept", name, len(w.slots), s.Floor(), next-first)
+		s := l.machine.State
+		if first, next := s.Bounds("0"); s.Floor() != uint64(len(l.slots))-uint64(next-first)+1 {
+			t.Errorf("%s: of %d slots the first that is needed is %d, and %d messages are kept", name, len(l.slots), s.Floor(), next-first)
 		}
 		if c.config.RetainFor == 0 {
 			continue
 		}
-		if s.Due(w.time) || !s.Due(w.time+641*second) {
-			t.Errorf("due now: %v; later: %v", s.Due(w.time), s.Due(w.time+641*second))
+		if s.Due(l.time) || !s.Due(l.time+641*second) {
+			t.Errorf("due now: %v; later: %v", s.Due(l.time), s.Due(l.time+641*second))
 		}
-		w.time += 641 * second
-		if w.do(&Request{}); s.Floor() != uint64(len(w.slots))+1 || s.Due(w.time+1e6*second) {
+		l.time += 641 * second
+		if l.submit(&Request{}); s.Floor() != uint64(len(l.slots))+1 || s.Due(l.time+1e6*second) {
 			t.Errorf("all are too old, and slot %d is still needed", s.Floor())
 		}
 	}
 }
 
 // An ID is remembered for an hour.
-func TestIDsAreForgotten(t *testing.T) {
-	w := newWorld()
-	q := &Request{ID: "a", Sends: []Send{send("0", "x")}}
-	w.do(q)
-	w.time += idsFor / 2
-	w.do(&Request{}) // a leap of the clock would be waited out
-	w.time += idsFor/2 - 1
-	if got := w.do(q)[0]; !got.Replayed {
+func TestRequestIDsExpireAfterAnHour(t *testing.T) {
+	l := newTestLog()
+	req := &Request{ID: "a", Sends: []Send{send("0", "x")}}
+	l.submit(req)
+	l.time += idRetention / 2
+	l.submit(&Request{}) // a leap of the clock would be waited out
+	l.time += idRetention/2 - 1
+	if got := l.submit(req)[0]; !got.Replayed {
 		t.Errorf("within the hour: %+v", got)
 	}
-	w.time += second
-	w.do(&Request{})
-	if got := w.do(q)[0]; got.Replayed || got.Placed[0].Offset != 1 {
+	l.time += second
+	l.submit(&Request{})
+	if got := l.submit(req)[0]; got.Replayed || got.Placed[0].Offset != 1 {
 		t.Errorf("after it: %+v", got)
 	}
-	if len(w.machine.State.done) != 1 || len(w.machine.State.order) != 1 {
+	if len(l.machine.State.appliedByID) != 1 || len(l.machine.State.appliedOrder) != 1 {
 		t.Error("the old one is still there")
 	}
 }
 
 // A clock that is ahead for a moment drops no message, and what it wrote is dropped in its time.
-func TestClockThatWasAhead(t *testing.T) {
+func TestRetentionSurvivesClockThatWasAhead(t *testing.T) {
 	const day = 24 * 3600 * second
-	w := newWorld()
-	w.do(&Request{Config: &Config{RetainFor: day}})
-	w.do(&Request{Sends: []Send{send("0", "before")}})
-	began := w.time
-	w.time += 3650 * day
-	w.do(&Request{Sends: []Send{send("0", "meanwhile")}})
-	w.machine.Correct(began, w.time-began)
-	w.machine.SetClock(sharedlog.Clock{{From: w.time + 1, Ahead: w.time - began}})
-	first := w.machine.State.Floor()
+	l := newTestLog()
+	l.submit(&Request{Config: &Config{RetainFor: day}})
+	l.submit(&Request{Sends: []Send{send("0", "before")}})
+	correctTime := l.time
+	l.time += 3650 * day
+	l.submit(&Request{Sends: []Send{send("0", "meanwhile")}})
+	l.machine.Correct(correctTime, l.time-correctTime)
+	l.machine.SetClock(sharedlog.Clock{{From: l.time + 1, Ahead: l.time - correctTime}})
+	first := l.machine.State.Floor()
 	for range 30 {
-		w.time += day / 30
-		w.do(&Request{})
-		if now := w.machine.State.Floor(); now != first && w.time-began-3650*day < day*9/10 {
-			t.Fatalf("messages were dropped after %d s", (w.time-began)/second)
+		l.time += day / 30
+		l.submit(&Request{})
+		if floor := l.machine.State.Floor(); floor != first && l.time-correctTime-3650*day < day*9/10 {
+			t.Fatalf("messages were dropped after %d s", (l.time-correctTime)/second)
 		}
 	}
 	for range 3 {
-		w.time += day / 30
-		w.do(&Request{})
+		l.time += day / 30
+		l.submit(&Request{})
 	}
-	if w.machine.State.Floor() == first {
+	if l.machine.State.Floor() == first {
 		t.Error("after more than a day the messages are still there")
 	}
 }
 
-func TestLimits(t *testing.T) {
-	w := newWorld()
+func TestPartitionAndCommitLimits(t *testing.T) {
+	l := newTestLog()
 	var sends []Send
-	for i := range PartitionsMax {
+	for i := range MaxPartitions {
 		sends = append(sends, send(fmt.Sprint(i), "x"))
 	}
-	if got := w.do(&Request{Sends: sends}, &Request{Sends: []Send{send("one more", "x")}}, &Request{Sends: []Send{send("7", "x")}}); got[0].Refused != "" ||
+	if got := l.submit(&Request{Sends: sends}, &Request{Sends: []Send{send("one more", "x")}}, &Request{Sends: []Send{send("7", "x")}}); got[0].Refused != "" ||
 		got[1].Refused != TooManyPartitions || got[2].Refused != "" {
 		t.Errorf("%q, %q, %q", got[0].Refused, got[1].Refused, got[2].Refused)
 	}
 	var commits []Commit
-	for i := range CommitsMax {
+	for i := range MaxCommits {
 		commits = append(commits, Commit{fmt.Sprint(i), 1})
 	}
-	late := &Request{Group: "h", Commits: commits[:1]}
-	if got := w.do(&Request{Group: "g", Commits: commits}, late); got[0].Refused != "" || got[1].Refused != TooManyCommits {
+	extraCommit := &Request{Group: "h", Commits: commits[:1]}
+	if got := l.submit(&Request{Group: "g", Commits: commits}, extraCommit); got[0].Refused != "" || got[1].Refused != TooManyCommits {
 		t.Errorf("%q, %q", got[0].Refused, got[1].Refused)
 	}
-	w.time += commitsFor + 2
-	if got := w.do(late); got[0].Refused != "" || len(w.machine.State.commits) != 1 {
-		t.Errorf("%q, and %d commits after their time", got[0].Refused, len(w.machine.State.commits))
+	l.time += commitRetention + 2
+	if got := l.submit(extraCommit); got[0].Refused != "" || len(l.machine.State.commits) != 1 {
+		t.Errorf("%q, and %d commits after their time", got[0].Refused, len(l.machine.State.commits))
 	}
 }
 
 // TestStoredBytes pins the command and the snapshot that 69627d4 wrote, and damages them.
 func TestStoredBytes(t *testing.T) {
-	w := newWorld()
-	w.do(&Request{ID: "a", Print: 5, Sends: []Send{send("0", "x", "yy")}, Group: "g", Back: true,
+	l := newTestLog()
+	l.submit(&Request{ID: "a", Fingerprint: 5, Sends: []Send{send("0", "x", "yy")}, Group: "g", AllowRewind: true,
 		Commits: []Commit{{"0", 300}}, Config: &Config{9, 1000, 2000}})
 	command := []byte("\x01a\x05\x00\x00\x00\x00\x00\x00\x00\x01\t\xe8\a\xd0\x0f\x01\x010\x02\x0f" +
 		"\a\x00\x00\x00\x00\x00\x00\x00\x00\x01x\x00\x02yy\x01\x01g\x01\x010\xac\x02")
 	snapshot := []byte("dQS1\x01\x01\x8c\x01\t\xe8\a\xd0\x0f\x01\x010\x02\x01\x00\x01f\x0f\x01\x01g\x010\xac\x02\x01" +
 		"\x01\x01a\x05\x00\x00\x00\x00\x00\x00\x00\x01\x01\x010\x00\x02\x01\x01\x01\x01\x8c\x01")
-	if got := w.machine.Memory[1][0].Data; !bytes.Equal(got, command) {
+	if got := l.machine.Memory[1][0].Data; !bytes.Equal(got, command) {
 		t.Errorf("command %q", got)
 	}
 	restored := NewState()
 	if err := restored.Restore(snapshot); err != nil {
 		t.Fatal(err)
 	}
-	for _, s := range []*State{w.machine.State, restored} {
+	for _, s := range []*State{l.machine.State, restored} {
 		if got := s.Snapshot(); !bytes.Equal(got, snapshot) {
 			t.Errorf("snapshot %q", got)
 		}

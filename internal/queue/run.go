@@ -56,7 +56,7 @@ type Slots interface {
 }
 
 // Read returns the messages of runs from an offset on, at most so many.
-func Read(slots Slots, runs []Run, from int64, messages int) ([]Stored, error) {
+func Read(slots Slots, runs []Run, from int64, limit int) ([]Stored, error) {
 	var found []Stored
 	for _, run := range runs {
 		data, err := slots.ReadAt(run.Slot, int(run.At), int(run.Bytes))
@@ -65,7 +65,7 @@ func Read(slots Slots, runs []Run, from int64, messages int) ([]Stored, error) {
 		}
 		r := wire.NewReader(data)
 		time := int64(r.Uint64())
-		for offset := run.First; r.Len() > 0 && len(found) < messages; offset++ {
+		for offset := run.First; r.Len() > 0 && len(found) < limit; offset++ {
 			m := Message{r.Bytes(), r.Bytes()}
 			if offset >= from {
 				found = append(found, Stored{offset, time, m})

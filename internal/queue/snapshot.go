@@ -30,23 +30,23 @@ func (s *State) Snapshot() []byte {
 	for _, name := range sortedKeys(s.partitions) {
 		p := s.partitions[name]
 		b = appendNumbers(appendNumbers(wire.AppendString(b, name), p.next), len(p.runs))
-		var before Run
+		var previous Run
 		for _, r := range p.runs { // one after the other, so differences are small
-			b = appendNumbers(b, uint64(r.First-before.First), r.Slot-before.Slot, uint64(r.At), uint64(r.Bytes))
-			before = r
+			b = appendNumbers(b, uint64(r.First-previous.First), r.Slot-previous.Slot, uint64(r.At), uint64(r.Bytes))
+			previous = r
 		}
 	}
 	b = appendNumbers(b, len(s.commits))
-	for _, who := range slices.SortedFunc(maps.Keys(s.commits), func(a, b reader) int {
+	for _, key := range slices.SortedFunc(maps.Keys(s.commits), func(a, b commitKey) int {
 		return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(a.partition, b.partition))
 	}) {
-		b = wire.AppendString(b, who.group)
-		b = wire.AppendString(b, who.partition)
-		b = appendNumbers(b, s.commits[who].offset, s.commits[who].time)
+		b = wire.AppendString(b, key.group)
+		b = wire.AppendString(b, key.partition)
+		b = appendNumbers(b, s.commits[key].offset, s.commits[key].time)
 	}
-	b = appendNumbers(b, len(s.order))
-	for _, d := range s.order {
-		b = binary.LittleEndian.AppendUint64(wire.AppendString(b, d.id), d.print)
+	b = appendNumbers(b, len(s.appliedOrder))
+	for _, d := range s.appliedOrder {
+		b = binary.LittleEndian.AppendUint64(wire.AppendString(b, d.id), d.fingerprint)
 		b = appendNumbers(appendNumbers(b, d.time), len(d.placed))
 		for _, p := range d.placed {
 			b = appendNumbers(wire.AppendString(b, p.Partition), p.Offset, int64(p.Messages))
@@ -65,33 +65,33 @@ func (s *State) Restore(snapshot []byte) error {
 	if string(r.Next(len(snapshotMagic))) != snapshotMagic {
 		r.FailAt(0, "does not start with %q", snapshotMagic)
 	}
-	fresh := NewState()
-	fresh.position = sharedlog.Position{Slot: r.Uvarint(), Time: int64(r.Uvarint())}
-	fresh.steady.At(fresh.position.Time)
-	fresh.turnover, fresh.config = int64(r.Uvarint()), readConfig(r)
+	restored := NewState()
+	restored.position = sharedlog.Position{Slot: r.Uvarint(), Time: int64(r.Uvarint())}
+	restored.steady.At(restored.position.Time)
+	restored.turnover, restored.config = int64(r.Uvarint()), readConfig(r)
 	for range r.Count(1) {
 		name := r.Text()
-		fresh.partitions[name] = readPartition(r)
+		restored.partitions[name] = readPartition(r)
 	}
 	for range r.Count(1) {
-		who := reader{r.Text(), r.Text()}
-		fresh.commits[who] = committed{int64(r.Uvarint()), int64(r.Uvarint())}
+		key := commitKey{r.Text(), r.Text()}
+		restored.commits[key] = commitRecord{int64(r.Uvarint()), int64(r.Uvarint())}
 	}
 	for range r.Count(1) {
-		before := &done{id: r.Text(), print: r.Uint64(), time: int64(r.Uvarint())}
+		applied := &appliedRequest{id: r.Text(), fingerprint: r.Uint64(), time: int64(r.Uvarint())}
 		for range r.Count(1) {
-			before.placed = append(before.placed, Placed{r.Text(), int64(r.Uvarint()), int(r.Uvarint())})
+			applied.placed = append(applied.placed, Placed{r.Text(), int64(r.Uvarint()), int(r.Uvarint())})
 		}
-		fresh.done[before.id], fresh.order = before, append(fresh.order, before)
+		restored.appliedByID[applied.id], restored.appliedOrder = applied, append(restored.appliedOrder, applied)
 	}
 	for range r.Count(1) {
 		span := span{r.Uvarint(), int64(r.Uvarint()), int64(r.Uvarint()), int64(r.Uvarint())}
-		fresh.spans, fresh.bytes = append(fresh.spans, span), fresh.bytes+span.bytes
+		restored.spans, restored.bytes = append(restored.spans, span), restored.bytes+span.bytes
 	}
 	if err := r.Close(); err != nil {
 		return fmt.Errorf("queue: cannot read the snapshot: %w", err)
 	}
-	*s = *fresh
+	*s = *restored
 	return nil
 }
 

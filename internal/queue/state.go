@@ -10,17 +10,17 @@ import (
 
 // State is what all requests so far have made.
 type State struct {
-	position   sharedlog.Position
-	clock      sharedlog.Clock
-	steady     sharedlog.Steady
-	config     Config
-	partitions map[string]*partition
-	commits    map[reader]committed
-	done       map[string]*done
-	order      []*done // as they came
-	spans      []span  // of the log, by slot: those that may hold messages, and the present one
-	bytes      int64   // of the spans
-	turnover   int64   // bytes that came, and that were let go
+	position     sharedlog.Position
+	clock        sharedlog.Clock
+	steady       sharedlog.Steady
+	config       Config
+	partitions   map[string]*partition
+	commits      map[commitKey]commitRecord
+	appliedByID  map[string]*appliedRequest
+	appliedOrder []*appliedRequest // as they came
+	spans        []span            // of the log, by slot: those that may hold messages, and the present one
+	bytes        int64             // of the spans
+	turnover     int64             // bytes that came, and that were let go
 }
 
 type partition struct {
@@ -28,17 +28,17 @@ type partition struct {
 	runs []Run // by offset; elements never change
 }
 
-// reader is a group of consumers, of a partition.
-type reader struct{ group, partition string }
+// commitKey is a group of consumers, of a partition.
+type commitKey struct{ group, partition string }
 
-type committed struct{ offset, time int64 }
+type commitRecord struct{ offset, time int64 }
 
-// done is a request that had an ID.
-type done struct {
-	id     string
-	print  uint64
-	time   int64
-	placed []Placed
+// appliedRequest is a request that had an ID.
+type appliedRequest struct {
+	id          string
+	fingerprint uint64
+	time        int64
+	placed      []Placed
 }
 
 // span is a stretch of the log whose messages are let go together.
@@ -49,33 +49,33 @@ type span struct {
 }
 
 const (
-	spansPer  = 64 // spans in what is retained, of bytes and of time: so precisely it is kept to
-	slotBytes = 96 // of a slot beside its commands
+	spansPerRetention = 64 // spans in what is retained, of bytes and of time: so precisely it is kept to
+	slotOverheadBytes = 96 // of a slot beside its commands
 )
 
 // NewState returns the state before slot 1.
 func NewState() *State {
-	return &State{partitions: map[string]*partition{}, commits: map[reader]committed{}, done: map[string]*done{}}
+	return &State{partitions: map[string]*partition{}, commits: map[commitKey]commitRecord{}, appliedByID: map[string]*appliedRequest{}}
 }
 
 // replay answers a request whose ID was used.
-func (s *State) replay(id string, print uint64) (result Result, known bool) {
-	before := s.done[id]
+func (s *State) replay(id string, fingerprint uint64) (result Result, known bool) {
+	earlier := s.appliedByID[id]
 	switch {
-	case id == "" || before == nil:
+	case id == "" || earlier == nil:
 		return Result{}, false
-	case before.print != print:
+	case earlier.fingerprint != fingerprint:
 		return Result{Refused: IDReused}, true
 	}
-	return Result{Replayed: true, Placed: before.placed}, true
+	return Result{Replayed: true, Placed: earlier.placed}, true
 }
 
 // apply does what a command says that stands at an offset of its slot.
 func (s *State) apply(at sharedlog.Position, offset int, c *command) (result Result) {
-	if result, known := s.replay(c.id, c.print); known {
+	if result, known := s.replay(c.id, c.fingerprint); known {
 		return result
 	}
-	if refused := s.refuse(at, c); refused != "" {
+	if refused := s.checkLimits(at, c); refused != "" {
 		return Result{Refused: refused}
 	}
 	for _, send := range c.sends {
@@ -89,24 +89,24 @@ func (s *State) apply(at sharedlog.Position, offset int, c *command) (result Res
 		p.next += int64(send.messages)
 	}
 	for _, commit := range c.commits {
-		who := reader{c.group, commit.Partition}
-		if before, ok := s.commits[who]; ok && !c.back {
-			commit.Offset = max(commit.Offset, before.offset)
+		key := commitKey{c.group, commit.Partition}
+		if previous, ok := s.commits[key]; ok && !c.allowRewind {
+			commit.Offset = max(commit.Offset, previous.offset)
 		}
-		s.commits[who] = committed{commit.Offset, at.Time}
+		s.commits[key] = commitRecord{commit.Offset, at.Time}
 	}
 	if c.config != nil {
 		s.config = *c.config
 	}
 	if c.id != "" {
-		d := &done{c.id, c.print, at.Time, result.Placed}
-		s.done[c.id], s.order = d, append(s.order, d)
+		d := &appliedRequest{c.id, c.fingerprint, at.Time, result.Placed}
+		s.appliedByID[c.id], s.appliedOrder = d, append(s.appliedOrder, d)
 	}
 	return result
 }
 
-// refuse says what is against a command.
-func (s *State) refuse(at sharedlog.Position, c *command) Refused {
+// checkLimits says what is against a command.
+func (s *State) checkLimits(at sharedlog.Position, c *command) Refused {
 	partitions, commits := len(s.partitions), len(s.commits)
 	for _, send := range c.sends {
 		if s.partitions[send.partition] == nil {
@@ -114,68 +114,68 @@ func (s *State) refuse(at sharedlog.Position, c *command) Refused {
 		}
 	}
 	for _, commit := range c.commits {
-		if _, ok := s.commits[reader{c.group, commit.Partition}]; !ok {
+		if _, ok := s.commits[commitKey{c.group, commit.Partition}]; !ok {
 			commits++
 		}
 	}
-	if partitions > PartitionsMax {
+	if partitions > MaxPartitions {
 		return TooManyPartitions
 	}
-	if commits <= CommitsMax || commits == len(s.commits) {
+	if commits <= MaxCommits || commits == len(s.commits) {
 		return ""
 	}
-	for who, commit := range s.commits {
-		if commit.time < at.Time-commitsFor {
-			delete(s.commits, who)
+	for key, commit := range s.commits {
+		if commit.time < at.Time-commitRetention {
+			delete(s.commits, key)
 			commits--
 		}
 	}
-	if commits > CommitsMax {
+	if commits > MaxCommits {
 		return TooManyCommits
 	}
 	return ""
 }
 
-// end accounts for a slot that was applied, and lets go what is no longer to be kept.
-func (s *State) end(at sharedlog.Position, b *sharedlog.Batch) {
+// finishSlot accounts for a slot that was applied, and lets go what is no longer to be kept.
+func (s *State) finishSlot(at sharedlog.Position, b *sharedlog.Batch) {
 	s.position = at
 	steady := s.steady.At(at.Time)
-	for len(s.order) > 0 && (len(s.order) > idsMax || steady && s.order[0].time < at.Time-idsFor) {
-		delete(s.done, s.order[0].id)
-		s.order[0] = nil
-		s.order = s.order[1:]
+	for len(s.appliedOrder) > 0 && (len(s.appliedOrder) > maxIDs || steady && s.appliedOrder[0].time < at.Time-idRetention) {
+		delete(s.appliedByID, s.appliedOrder[0].id)
+		s.appliedOrder[0] = nil
+		s.appliedOrder = s.appliedOrder[1:]
 	}
-	size := int64(slotBytes)
+	size := int64(slotOverheadBytes)
 	for _, c := range b.Commands {
 		size += int64(len(c.Data))
 	}
-	bytesMax, timeMax := s.config.limits()
-	if n := len(s.spans); n == 0 || s.spans[n-1].bytes >= bytesMax/spansPer || at.Time-s.spans[n-1].first >= timeMax/spansPer {
+	maxBytes, maxAge := s.config.limits()
+	if n := len(s.spans); n == 0 || s.spans[n-1].bytes >= maxBytes/spansPerRetention || at.Time-s.spans[n-1].first >= maxAge/spansPerRetention {
 		s.spans = append(s.spans, span{slot: b.Slot, first: at.Time})
 	}
 	present := &s.spans[len(s.spans)-1]
 	present.last, present.bytes = at.Time, present.bytes+size
 	s.bytes, s.turnover = s.bytes+size, s.turnover+size
 	gone := 0
-	for ; gone < len(s.spans)-1 && (s.bytes > bytesMax || steady && s.spans[gone].last < at.Time-timeMax); gone++ {
+	for ; gone < len(s.spans)-1 && (s.bytes > maxBytes || steady && s.spans[gone].last < at.Time-maxAge); gone++ {
 		s.bytes, s.turnover = s.bytes-s.spans[gone].bytes, s.turnover+s.spans[gone].bytes
 	}
 	s.spans = s.spans[gone:]
 	if gone > 0 {
-		s.drop(s.spans[0].slot)
+		s.dropRunsBefore(s.spans[0].slot)
 	}
 }
 
-// correct takes back what a clock that was ahead has put off.
-func (s *State) correct(now int64) {
-	for _, d := range s.order {
+// clampTimes takes back what a clock that was ahead has put off.
+func (s *State) clampTimes(now int64) {
+	for _, d := range s.appliedOrder {
 		d.time = min(d.time, now)
 	}
 	for i := range s.spans {
 		s.spans[i].first, s.spans[i].last = min(s.spans[i].first, now), min(s.spans[i].last, now)
 	}
-	for who, c := range s.commits {
-		s.commits[who] = committed{c.offset, min(c.time, now)}
+	for key, c := range s.commits {
+		s.commits[key] = commitRecord{c.offset, min(c.time, now)}
 	}
 }
 
@@ -191,8 +191,8 @@ func (c *Config) limits() (bytes, time int64) {
 	return bytes, time
 }
 
-// drop lets go the messages that stand before a slot.
-func (s *State) drop(slot uint64) {
+// dropRunsBefore lets go the messages that stand before a slot.
+func (s *State) dropRunsBefore(slot uint64) {
 	for _, p := range s.partitions {
 		p.runs = p.runs[sort.Search(len(p.runs), func(i int) bool { return p.runs[i].Slot >= slot }):]
 	}
@@ -218,7 +218,7 @@ func (s *State) Bounds(name string) (first, next int64) {
 
 // Committed returns how far a group has come in a partition, as it said; false if it has not.
 func (s *State) Committed(group, partition string) (offset int64, ok bool) {
-	commit, ok := s.commits[reader{group, partition}]
+	commit, ok := s.commits[commitKey{group, partition}]
 	return commit.offset, ok
 }
 
@@ -251,8 +251,8 @@ func (s *State) Floor() uint64 {
 
 // Due says whether messages are older than they are to become. Any slot, also one without a command, lets them go.
 func (s *State) Due(now int64) bool {
-	_, timeMax := s.config.limits()
-	return len(s.spans) > 0 && s.spans[0].last < now-timeMax && s.Floor() <= s.position.Slot
+	_, maxAge := s.config.limits()
+	return len(s.spans) > 0 && s.spans[0].last < now-maxAge && s.Floor() <= s.position.Slot
 }
 
 // Size returns the bytes of the log that hold what is kept, and how many came and were let go since slot 1.

@@ -35,7 +35,7 @@ func (q *Queue) commit(w http.ResponseWriter, r *http.Request) error {
 	if body.Offsets == nil {
 		return invalid(`offsets: want the offsets from the last read, such as {"0":1200}`)
 	}
-	request := queue.Request{Group: t.group(body.Group), Back: body.Back}
+	request := queue.Request{Group: t.group(body.Group), AllowRewind: body.Back}
 	for _, name := range slices.Sorted(maps.Keys(body.Offsets)) {
 		if err := t.check(name, body.Offsets[name]); err != nil {
 			return err

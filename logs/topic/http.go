@@ -80,7 +80,7 @@ func refused(why queue.Refused) error {
 		return serve.Problem(http.StatusConflict, string(why),
 			"too many groups and partitions have had a commit in the last month; "+
 				"the limit is %d pairs of group and partition",
-			queue.CommitsMax)
+			queue.MaxCommits)
 	}
 	return serve.Problem(http.StatusConflict, string(why), "the topic has reached its partition limit")
 }

@@ -58,7 +58,7 @@ func (q *Queue) send(w http.ResponseWriter, r *http.Request) error {
 	if id != "" {
 		user, _ := serve.User(r) // is known: the caller was let in
 		name := sha256.Sum256([]byte(user + " " + id))
-		request.ID, request.Print = string(name[:16]), keys.print(data)
+		request.ID, request.Fingerprint = string(name[:16]), keys.print(data)
 	}
 	result, err := t.do(r.Context(), &request)
 	if err != nil {
