@@ -6,8 +6,9 @@ import (
 	"dongne/internal/wire"
 )
 
-// command is a Request as it stands in the log, but for its messages, which stay there. Its bytes, where a number is a uvarint unless
-// its length is given, and a text is its length and its bytes:
+// command is a Request decoded from the log. It has only the locations of its messages. In the
+// encoding below, a number is a uvarint unless its size is given, and a text is a length followed
+// by that many bytes:
 //
 //	id (text), print (8, little endian)
 //	1 and partitions, retain bytes, retain ns; or 0 without a Config
@@ -23,15 +24,16 @@ type command struct {
 	commits     []Commit
 }
 
-// encodedSend is a Send whose run stands in the command's bytes.
+// encodedSend is a Send whose messages are in the command's encoding, at the byte offset at.
 type encodedSend struct {
 	partition           string
 	messages, at, bytes int
 }
 
-// Encode returns the command of a request. The request is valid: no Send is without messages, and no number is below 0.
+// Encode returns the log command for a request. Every Send must have a message, and no number may
+// be negative.
 func Encode(req *Request) []byte {
-	size := len(req.ID) + len(req.Group) + 64 // with what their lengths take
+	size := len(req.ID) + len(req.Group) + 64 // an estimate that includes the length prefixes
 	for _, send := range req.Sends {
 		size += len(send.Partition) + runBytes(&send) + 16
 	}

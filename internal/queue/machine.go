@@ -12,7 +12,8 @@ type Machine struct {
 	Memory Memory // nil: messages are read from the log
 }
 
-// Prepare implements sharedlog.StateMachine: what was done before needs no slot.
+// Prepare implements sharedlog.StateMachine. A request with a known ID gets its result without
+// using a slot.
 func (m Machine) Prepare(_ sharedlog.Position, requests [][]byte) []sharedlog.Prepared[Result] {
 	prepared := make([]sharedlog.Prepared[Result], len(requests))
 	for i, req := range requests {
@@ -45,7 +46,8 @@ func (m Machine) Apply(b *sharedlog.Batch) []Result {
 	return results
 }
 
-// Snapshot implements sharedlog.StateMachine. It has no messages: with a Memory there is none.
+// Snapshot implements sharedlog.StateMachine. A snapshot contains no messages, so a Machine with a
+// Memory does not create one.
 func (m Machine) Snapshot() ([]byte, bool) {
 	if m.Memory != nil {
 		return nil, false
@@ -53,7 +55,7 @@ func (m Machine) Snapshot() ([]byte, bool) {
 	return m.State.Snapshot(), true
 }
 
-// SetClock implements sharedlog.Timed: all times of the state are times of day.
+// SetClock implements sharedlog.Timed. The state stores wall-clock times.
 func (m Machine) SetClock(c sharedlog.Clock) { m.State.clock = c }
 
 // Correct implements sharedlog.Timed.

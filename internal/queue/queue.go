@@ -18,74 +18,80 @@ import "hash/crc32"
 
 // Limits of a State.
 const (
-	MaxPartitions   = 10_000
-	MaxCommits      = 100_000                 // of all groups and partitions; then those go that are older than commitRetention
+	MaxPartitions = 10_000
+	// Across groups and partitions; at the limit, those older than commitRetention are dropped.
+	MaxCommits      = 100_000
 	commitRetention = int64(30 * 24 * 3600e9) // ns
-	maxIDs          = 1 << 18                 // of requests, that are remembered
-	idRetention     = int64(3600e9)           // ns that an ID is remembered
+	maxIDs          = 1 << 18                 // stored request IDs
+	idRetention     = int64(3600e9)           // ns
 )
 
-// Message is a message, with a key or without.
+// Message is a value with an optional key.
 type Message struct {
 	Key   []byte `json:"key,omitempty"`
 	Value []byte `json:"value"`
 }
 
-// Send is messages for a partition: they get offsets without a gap.
+// Send appends messages to a partition. They get consecutive offsets.
 type Send struct {
 	Partition string    `json:"partition"`
-	Time      int64     `json:"time,omitempty"` // Unix ns, as the sender says; not judged
+	Time      int64     `json:"time,omitempty"` // Unix ns, supplied by the sender and not validated
 	Messages  []Message `json:"messages"`
 }
 
-// Commit is how far a group of consumers has come in a partition. What the number counts is theirs to agree: over HTTP it is the
-// offset of the next message to read, in Maelstrom's workload that of the last one read.
+// Commit records a consumer group's progress in a partition. The consumers define the meaning of
+// Offset. In the HTTP API, it is the next message to read. In Maelstrom's workload, it is the last
+// one read.
 type Commit struct {
 	Partition string `json:"partition"`
 	Offset    int64  `json:"offset"`
 }
 
-// Config is what can be set. The zero value keeps everything for ever.
+// Config holds a queue's settings. The zero value retains all messages forever.
 type Config struct {
-	Partitions  int   `json:"partitions,omitempty"`   // for the senders to know: see PartitionOf
-	RetainBytes int64 `json:"retain_bytes,omitempty"` // of the log, beyond which its oldest messages go
-	RetainFor   int64 `json:"retain_for,omitempty"`   // ns, after which messages go
+	Partitions int `json:"partitions,omitempty"` // for senders to pass to PartitionOf
+	// Log size above which the oldest messages are dropped.
+	RetainBytes int64 `json:"retain_bytes,omitempty"`
+	RetainFor   int64 `json:"retain_for,omitempty"` // age in ns at which messages are dropped
 }
 
-// Request is what is asked at once: all of it is done, or nothing.
+// Request is a set of operations that are applied atomically.
 type Request struct {
-	ID          string   `json:"id,omitempty"`    // the same ID is done once; "": none
-	Fingerprint uint64   `json:"print,omitempty"` // of what the ID names: the same ID with another one is refused
+	ID string `json:"id,omitempty"` // optional idempotency key
+	// Hash of the content; reusing ID with another hash is rejected.
+	Fingerprint uint64   `json:"print,omitempty"`
 	Sends       []Send   `json:"sends,omitempty"`
-	Group       string   `json:"group,omitempty"` // whose Commits are
+	Group       string   `json:"group,omitempty"` // the consumer group of Commits
 	Commits     []Commit `json:"commits,omitempty"`
-	AllowRewind bool     `json:"back,omitempty"` // Commits may go back; otherwise a late one changes nothing
-	Config      *Config  `json:"config,omitempty"`
+	// Commits may decrease an offset; otherwise a lower one is ignored.
+	AllowRewind bool    `json:"back,omitempty"`
+	Config      *Config `json:"config,omitempty"`
 }
 
-// Placed is where the messages of a Send stand: the first has Offset, the others follow.
+// Placed is the location of a Send's messages, which have consecutive offsets starting at Offset.
 type Placed struct {
 	Partition string `json:"partition"`
 	Offset    int64  `json:"offset"`
 	Messages  int    `json:"messages"`
 }
 
-// Refused says why nothing was done; "": it was done.
+// Refused is the reason why a request was rejected, or "" if it was applied.
 type Refused string
 
-// Refusals.
+// The reasons for rejecting a request.
 const (
 	IDReused          Refused = "idempotency-key-reused"
 	TooManyPartitions Refused = "too-many-partitions"
 	TooManyCommits    Refused = "too-many-commits"
 )
 
-// Result is what came of a request.
+// Result is the outcome of a request.
 type Result struct {
 	Refused  Refused  `json:"refused,omitempty"`
-	Replayed bool     `json:"replayed,omitempty"` // it was done before, under the same ID
-	Placed   []Placed `json:"placed,omitempty"`   // by Send
+	Replayed bool     `json:"replayed,omitempty"` // a request with this ID was applied earlier
+	Placed   []Placed `json:"placed,omitempty"`   // one per Send
 }
 
-// PartitionOf returns which of n partitions a key belongs to: its CRC-32 (IEEE) modulo n, which every language has at hand.
+// PartitionOf returns a key's partition, from 0 to n-1. It is the key's CRC-32 (IEEE) modulo n,
+// which clients can compute in any language.
 func PartitionOf(key []byte, n int) int { return int(crc32.ChecksumIEEE(key) % uint32(n)) }

@@ -15,7 +15,7 @@ import (
 
 const second = int64(1e9)
 
-// testLog is a machine, and the slots that it was given.
+// testLog drives a Machine and records the slots that it has applied.
 type testLog struct {
 	machine Machine
 	slots   [][]byte
@@ -50,7 +50,7 @@ func (l *testLog) submit(requests ...*Request) []Result {
 	return results
 }
 
-// replay applies slots to a machine that has those before them.
+// replay applies slots to a machine that has already applied all earlier ones.
 func replay(t interface{ Fatal(...any) }, m Machine, slots [][]byte) Machine {
 	for _, data := range slots {
 		b, err := sharedlog.DecodeBatch(data)
@@ -85,12 +85,12 @@ func formatMessages(found []Stored) (texts []string) {
 	return texts
 }
 
-// The four requests of Maelstrom's kafka workload, as its node will make them.
+// The test makes the four kinds of requests in Maelstrom's kafka workload.
 func TestKafkaWorkload(t *testing.T) {
 	l := newTestLog()
 	results := l.submit(&Request{ID: "n1-1", Sends: []Send{send("9", "17")}}, &Request{ID: "n2-1", Sends: []Send{send("9", "18")}},
 		&Request{ID: "n1-2", Sends: []Send{send("10", "1")}})
-	l.submit(&Request{ID: "n1-1", Sends: []Send{send("9", "17")}}) // by another node, that was asked the same
+	l.submit(&Request{ID: "n1-1", Sends: []Send{send("9", "17")}}) // a duplicate from another node
 	want := []Result{{Placed: []Placed{{"9", 0, 1}}}, {Placed: []Placed{{"9", 1, 1}}}, {Placed: []Placed{{"10", 0, 1}}}}
 	if diff := cmp.Diff(want, results); diff != "" {
 		t.Errorf("send (-want +got):\n%s", diff)
@@ -110,7 +110,7 @@ func TestKafkaWorkload(t *testing.T) {
 	}
 }
 
-// naiveQueue is a queue without any index, and without forgetting.
+// naiveQueue is a reference implementation that has no index and never drops anything.
 type naiveQueue struct {
 	messages map[string][]string // by partition
 	commits  map[commitKey]int64
@@ -158,7 +158,8 @@ var drawRequest = rapid.Custom(func(t *rapid.T) *Request {
 	return req
 })
 
-// TestModel compares with the naive queue; and a snapshot taken anywhere, with the slots after it, is the same as all slots.
+// TestModel compares the State with naiveQueue. It also checks that replaying the slots, from the
+// start or from a snapshot, produces the same state.
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := newTestLog()
@@ -200,7 +201,7 @@ func TestModel(t *testing.T) {
 	})
 }
 
-// compare reads what there is.
+// compare checks the bounds, a random read of each partition, and all commits against the model.
 func (n *naiveQueue) compare(t *rapid.T, l *testLog) {
 	for _, name := range sortedKeys(n.messages) {
 		messages := n.messages[name]
@@ -227,13 +228,14 @@ func (n *naiveQueue) compare(t *rapid.T, l *testLog) {
 	}
 }
 
-// What is kept is what was set, to a 64th.
+// The retained amount stays within 1/64 of the configured limit.
 func TestRetentionIsAccurateToOneSpan(t *testing.T) {
 	req := &Request{Sends: []Send{send("0", "")}}
-	req.Sends[0].Messages[0].Value = make([]byte, 1000-slotOverheadBytes-len(Encode(req))-2) // lengths from 128 on take a byte more
+	// Each slot takes 1000 bytes; two length prefixes grow by a byte.
+	req.Sends[0].Messages[0].Value = make([]byte, 1000-slotOverheadBytes-len(Encode(req))-2)
 	for name, c := range map[string]struct {
 		config           Config
-		wantMin, wantMax int // messages that are kept
+		wantMin, wantMax int // retained messages
 	}{
 		"bytes": {Config{RetainBytes: 64_000}, 64, 64},
 		"time":  {Config{RetainFor: 640 * second}, 641, 650},
@@ -268,13 +270,12 @@ func TestRetentionIsAccurateToOneSpan(t *testing.T) {
 	}
 }
 
-// An ID is remembered for an hour.
 func TestRequestIDsExpireAfterAnHour(t *testing.T) {
 	l := newTestLog()
 	req := &Request{ID: "a", Sends: []Send{send("0", "x")}}
 	l.submit(req)
 	l.time += idRetention / 2
-	l.submit(&Request{}) // a leap of the clock would be waited out
+	l.submit(&Request{}) // advance in steps, because nothing expires right after a large clock jump
 	l.time += idRetention/2 - 1
 	if got := l.submit(req)[0]; !got.Replayed {
 		t.Errorf("within the hour: %+v", got)
@@ -289,7 +290,8 @@ func TestRequestIDsExpireAfterAnHour(t *testing.T) {
 	}
 }
 
-// A clock that is ahead for a moment drops no message, and what it wrote is dropped in its time.
+// A clock that is briefly ahead must not drop messages early. After the correction, they expire on
+// time.
 func TestRetentionSurvivesClockThatWasAhead(t *testing.T) {
 	const day = 24 * 3600 * second
 	l := newTestLog()
@@ -341,7 +343,8 @@ func TestPartitionAndCommitLimits(t *testing.T) {
 	}
 }
 
-// TestStoredBytes pins the command and the snapshot that 69627d4 wrote, and damages them.
+// TestStoredBytes pins the encodings of a command and a snapshot from version 69627d4. It also
+// checks that truncated ones are rejected, and that bit flips cause no panic.
 func TestStoredBytes(t *testing.T) {
 	l := newTestLog()
 	l.submit(&Request{ID: "a", Fingerprint: 5, Sends: []Send{send("0", "x", "yy")}, Group: "g", AllowRewind: true,

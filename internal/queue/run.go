@@ -8,8 +8,8 @@ import (
 	"dongne/internal/wire"
 )
 
-// Run is messages that were sent to a partition together, and where they stand: Bytes bytes from At on in a slot. These are, integers
-// as in a command:
+// A Run locates the messages of one Send in the log. They occupy Bytes bytes at the offset At of a
+// slot. The encoding uses the same notation as type command:
 //
 //	time (8, little endian), and of each message: key (text; empty: none), value (text)
 type Run struct {
@@ -19,6 +19,7 @@ type Run struct {
 	Bytes uint32
 }
 
+// runBytes returns the size of a Send's encoded run.
 func runBytes(send *Send) int {
 	size := 8
 	for _, m := range send.Messages {
@@ -27,6 +28,7 @@ func runBytes(send *Send) int {
 	return size
 }
 
+// textBytes returns the size of text with its uvarint length prefix.
 func textBytes(text []byte) int {
 	n := len(text) + 1
 	for x := len(text); x >= 0x80; x >>= 7 {
@@ -43,19 +45,19 @@ func appendRun(b []byte, send *Send) []byte {
 	return b
 }
 
-// Stored is a message as it is read.
+// Stored is a message that was read from the queue.
 type Stored struct {
 	Offset int64
 	Time   int64
 	Message
 }
 
-// Slots is where messages stand: a filelog.Log, or a Memory.
+// Slots provides the bytes of the log's slots. filelog.Log and Memory implement it.
 type Slots interface {
 	ReadAt(slot uint64, offset, length int) ([]byte, error)
 }
 
-// Read returns the messages of runs from an offset on, at most so many.
+// Read returns up to limit messages from runs, starting at the offset from.
 func Read(slots Slots, runs []Run, from int64, limit int) ([]Stored, error) {
 	var found []Stored
 	for _, run := range runs {
@@ -78,10 +80,11 @@ func Read(slots Slots, runs []Run, from int64, limit int) ([]Stored, error) {
 	return found, nil
 }
 
-// Memory keeps the slots that a Machine applied, for a log that cannot be read back at any time. It forgets nothing.
+// Memory stores the slots that a Machine has applied, for a log that does not support random reads.
+// It never drops a slot.
 type Memory map[uint64][]sharedlog.Command
 
-// ReadAt implements Slots for what lies within one command.
+// ReadAt implements Slots. The range must be within one command.
 func (m Memory) ReadAt(slot uint64, offset, length int) ([]byte, error) {
 	for _, c := range m[slot] {
 		if at := offset - c.Offset; at >= 0 && at+length <= len(c.Data) {

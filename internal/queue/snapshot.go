@@ -11,7 +11,8 @@ import (
 	"dongne/internal/wire"
 )
 
-// snapshotMagic begins a snapshot; the digit is the version. What follows has the forms of a command; see Snapshot.
+// snapshotMagic starts a snapshot, and its digit is the format version. The rest uses the same
+// number and text encodings as a command; see Snapshot.
 const snapshotMagic = "dQS1"
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
@@ -23,7 +24,7 @@ func appendNumbers[T int64 | uint64 | uint32 | int](b []byte, numbers ...T) []by
 	return b
 }
 
-// Snapshot returns the state's bytes: equal for equal states.
+// Snapshot encodes the state. Equal states have equal snapshots.
 func (s *State) Snapshot() []byte {
 	b := appendNumbers([]byte(snapshotMagic), s.position.Slot, uint64(s.position.Time), uint64(s.turnover))
 	b = appendNumbers(appendConfig(b, &s.config), len(s.partitions))
@@ -31,7 +32,7 @@ func (s *State) Snapshot() []byte {
 		p := s.partitions[name]
 		b = appendNumbers(appendNumbers(wire.AppendString(b, name), p.next), len(p.runs))
 		var previous Run
-		for _, r := range p.runs { // one after the other, so differences are small
+		for _, r := range p.runs { // delta-encoded, since consecutive runs are close together
 			b = appendNumbers(b, uint64(r.First-previous.First), r.Slot-previous.Slot, uint64(r.At), uint64(r.Bytes))
 			previous = r
 		}
@@ -59,7 +60,7 @@ func (s *State) Snapshot() []byte {
 	return b
 }
 
-// Restore replaces the state by one that Snapshot wrote.
+// Restore replaces the state with a snapshot. If the snapshot is invalid, the state is unchanged.
 func (s *State) Restore(snapshot []byte) error {
 	r := wire.NewReader(snapshot)
 	if string(r.Next(len(snapshotMagic))) != snapshotMagic {
@@ -95,6 +96,7 @@ func (s *State) Restore(snapshot []byte) error {
 	return nil
 }
 
+// readPartition decodes a partition. Each run's First and Slot are deltas from the previous run.
 func readPartition(r *wire.Reader) *partition {
 	p := &partition{next: int64(r.Uvarint())}
 	runs := r.Count(1)

@@ -8,7 +8,7 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// State is what all requests so far have made.
+// State is the result of applying all requests so far.
 type State struct {
 	position     sharedlog.Position
 	clock        sharedlog.Clock
@@ -17,23 +17,23 @@ type State struct {
 	partitions   map[string]*partition
 	commits      map[commitKey]commitRecord
 	appliedByID  map[string]*appliedRequest
-	appliedOrder []*appliedRequest // as they came
-	spans        []span            // of the log, by slot: those that may hold messages, and the present one
-	bytes        int64             // of the spans
-	turnover     int64             // bytes that came, and that were let go
+	appliedOrder []*appliedRequest // oldest first
+	spans        []span            // sorted by slot; the last one is still growing
+	bytes        int64             // total size of spans
+	turnover     int64             // total bytes added plus total bytes dropped
 }
 
 type partition struct {
 	next int64 // offset of the next message
-	runs []Run // by offset; elements never change
+	runs []Run // sorted by offset; the elements are immutable
 }
 
-// commitKey is a group of consumers, of a partition.
+// commitKey identifies a consumer group's position in one partition.
 type commitKey struct{ group, partition string }
 
 type commitRecord struct{ offset, time int64 }
 
-// appliedRequest is a request that had an ID.
+// appliedRequest stores the result of a request with an ID, for deduplication.
 type appliedRequest struct {
 	id          string
 	fingerprint uint64
@@ -41,16 +41,17 @@ type appliedRequest struct {
 	placed      []Placed
 }
 
-// span is a stretch of the log whose messages are let go together.
+// span is a range of slots whose messages are dropped together.
 type span struct {
-	slot        uint64 // the first
-	first, last int64  // slot times
+	slot        uint64 // the first slot
+	first, last int64  // times of its first and last slots
 	bytes       int64
 }
 
 const (
-	spansPerRetention = 64 // spans in what is retained, of bytes and of time: so precisely it is kept to
-	slotOverheadBytes = 96 // of a slot beside its commands
+	// A span covers 1/64 of the size or age limit, which is the precision of retention.
+	spansPerRetention = 64
+	slotOverheadBytes = 96 // size of a slot without its commands
 )
 
 // NewState returns the state before slot 1.
@@ -58,7 +59,8 @@ func NewState() *State {
 	return &State{partitions: map[string]*partition{}, commits: map[commitKey]commitRecord{}, appliedByID: map[string]*appliedRequest{}}
 }
 
-// replay answers a request whose ID was used.
+// replay returns the result for a request whose ID was already used. known is false if the ID is
+// new or empty.
 func (s *State) replay(id string, fingerprint uint64) (result Result, known bool) {
 	earlier := s.appliedByID[id]
 	switch {
@@ -70,7 +72,7 @@ func (s *State) replay(id string, fingerprint uint64) (result Result, known bool
 	return Result{Replayed: true, Placed: earlier.placed}, true
 }
 
-// apply does what a command says that stands at an offset of its slot.
+// apply applies a command. offset is the command's byte offset in its slot.
 func (s *State) apply(at sharedlog.Position, offset int, c *command) (result Result) {
 	if result, known := s.replay(c.id, c.fingerprint); known {
 		return result
@@ -105,7 +107,8 @@ func (s *State) apply(at sharedlog.Position, offset int, c *command) (result Res
 	return result
 }
 
-// checkLimits says what is against a command.
+// checkLimits returns the limit that a command would exceed, or "". If there would be too many
+// commits, it first drops the expired ones.
 func (s *State) checkLimits(at sharedlog.Position, c *command) Refused {
 	partitions, commits := len(s.partitions), len(s.commits)
 	for _, send := range c.sends {
@@ -136,9 +139,11 @@ func (s *State) checkLimits(at sharedlog.Position, c *command) Refused {
 	return ""
 }
 
-// finishSlot accounts for a slot that was applied, and lets go what is no longer to be kept.
+// finishSlot accounts for an applied slot, and drops the request IDs and messages that have
+// expired.
 func (s *State) finishSlot(at sharedlog.Position, b *sharedlog.Batch) {
 	s.position = at
+	// Nothing expires by age right after the clock has jumped, since the new time may be wrong.
 	steady := s.steady.At(at.Time)
 	for len(s.appliedOrder) > 0 && (len(s.appliedOrder) > maxIDs || steady && s.appliedOrder[0].time < at.Time-idRetention) {
 		delete(s.appliedByID, s.appliedOrder[0].id)
@@ -166,7 +171,8 @@ func (s *State) finishSlot(at sharedlog.Position, b *sharedlog.Batch) {
 	}
 }
 
-// clampTimes takes back what a clock that was ahead has put off.
+// clampTimes moves all stored times that are after now back to now. They came from a clock that was
+// ahead.
 func (s *State) clampTimes(now int64) {
 	for _, d := range s.appliedOrder {
 		d.time = min(d.time, now)
@@ -179,7 +185,7 @@ func (s *State) clampTimes(now int64) {
 	}
 }
 
-// limits are those that are set, or such as nothing reaches.
+// limits returns the retention limits, with math.MaxInt64 for a limit that is not set.
 func (c *Config) limits() (bytes, time int64) {
 	bytes, time = c.RetainBytes, c.RetainFor
 	if bytes <= 0 {
@@ -191,20 +197,21 @@ func (c *Config) limits() (bytes, time int64) {
 	return bytes, time
 }
 
-// dropRunsBefore lets go the messages that stand before a slot.
+// dropRunsBefore drops the messages in all slots before the given one.
 func (s *State) dropRunsBefore(slot uint64) {
 	for _, p := range s.partitions {
 		p.runs = p.runs[sort.Search(len(p.runs), func(i int) bool { return p.runs[i].Slot >= slot }):]
 	}
 }
 
-// Config returns what was set last.
+// Config returns the current settings.
 func (s *State) Config() Config { return s.config }
 
 // Partitions returns the names of the partitions, sorted.
 func (s *State) Partitions() []string { return sortedKeys(s.partitions) }
 
-// Bounds returns the offset of the first message that a partition still has, and that of its next one.
+// Bounds returns the offset of a partition's oldest retained message, and the offset that its next
+// message will get.
 func (s *State) Bounds(name string) (first, next int64) {
 	p := s.partitions[name]
 	switch {
@@ -216,14 +223,15 @@ func (s *State) Bounds(name string) (first, next int64) {
 	return p.runs[0].First, p.next
 }
 
-// Committed returns how far a group has come in a partition, as it said; false if it has not.
+// Committed returns a group's committed offset in a partition, or false if it has none.
 func (s *State) Committed(group, partition string) (offset int64, ok bool) {
 	commit, ok := s.commits[commitKey{group, partition}]
 	return commit.offset, ok
 }
 
-// Find returns where the messages of a partition stand, from an offset or its first one on: as few runs as hold so many
-// messages or bytes, or all. They stay valid when the State changes.
+// Find returns the runs that contain a partition's messages, starting at offset or at the oldest
+// retained message. It stops as soon as the runs cover the given number of messages or bytes. The
+// result stays valid when the State changes.
 func (s *State) Find(name string, offset int64, messages, bytes int) []Run {
 	p := s.partitions[name]
 	if p == nil || offset >= p.next || len(p.runs) == 0 || messages <= 0 {
@@ -238,7 +246,8 @@ func (s *State) Find(name string, offset int64, messages, bytes int) []Run {
 	return slices.Clip(p.runs[start:end])
 }
 
-// Floor returns the first slot that holds messages still to be read: the log may be trimmed up to there, behind a snapshot.
+// Floor returns the first slot that has retained messages. After a snapshot, the log may be trimmed
+// up to that slot.
 func (s *State) Floor() uint64 {
 	floor := s.position.Slot + 1
 	for _, p := range s.partitions {
@@ -249,11 +258,13 @@ func (s *State) Floor() uint64 {
 	return floor
 }
 
-// Due says whether messages are older than they are to become. Any slot, also one without a command, lets them go.
+// Due reports whether some messages have exceeded the age limit. Applying any slot, even an empty
+// one, drops them.
 func (s *State) Due(now int64) bool {
 	_, maxAge := s.config.limits()
 	return len(s.spans) > 0 && s.spans[0].last < now-maxAge && s.Floor() <= s.position.Slot
 }
 
-// Size returns the bytes of the log that hold what is kept, and how many came and were let go since slot 1.
+// Size returns the retained size of the log in bytes, and the total of all bytes that were ever
+// added or dropped.
 func (s *State) Size() (bytes, turnover int64) { return s.bytes, s.turnover }
