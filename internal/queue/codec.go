@@ -10,10 +10,10 @@ import (
 // encoding below, a number is a uvarint unless its size is given, and a text is a length followed
 // by that many bytes:
 //
-//	id (text), print (8, little endian)
-//	1 and partitions, retain bytes, retain ns; or 0 without a Config
-//	number of sends, and of each: partition (text), number of messages, run (text): see Run
-//	number of commits; if there are any: group (text), 1 to go back or 0, and of each commit: partition (text), offset
+//	ID (text), fingerprint (8 bytes, little endian)
+//	0 without a Config, or 1 and then partitions, retained bytes, retention in ns
+//	number of sends, and for each: partition (text), number of messages, run (text; see Run)
+//	number of commits; if not 0: group (text), allow rewind (0 or 1), and for each: partition (text), offset
 type command struct {
 	id          string
 	fingerprint uint64

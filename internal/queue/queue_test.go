@@ -37,7 +37,8 @@ func (l *testLog) submit(requests ...*Request) []Result {
 	results := make([]Result, len(requests))
 	var pending []int
 	for i, p := range l.machine.Prepare(at, encoded) {
-		if results[i] = p.Result; !p.Done {
+		results[i] = p.Result
+		if !p.Done {
 			pending = append(pending, i)
 			b.Commands = append(b.Commands, sharedlog.Command{Data: p.Commands[0]})
 		}
@@ -103,10 +104,11 @@ func TestKafkaWorkload(t *testing.T) {
 		t.Errorf("list_committed_offsets: %d, %v; want 1", offset, ok)
 	}
 	if _, ok := l.machine.State.Committed("", "10"); ok {
-		t.Error("list_committed_offsets: 10 has one")
+		t.Error("list_committed_offsets returned an offset for partition 10, want none")
 	}
-	if l.submit(&Request{Commits: []Commit{{"9", 0}}, AllowRewind: true}); l.machine.State.commits[commitKey{"", "9"}].offset != 0 {
-		t.Error("a commit that may go back did not")
+	l.submit(&Request{Commits: []Commit{{"9", 0}}, AllowRewind: true})
+	if got := l.machine.State.commits[commitKey{"", "9"}].offset; got != 0 {
+		t.Errorf("offset after a commit with AllowRewind = %d, want 0", got)
 	}
 }
 
@@ -186,7 +188,7 @@ func TestModel(t *testing.T) {
 		}
 		want := l.machine.State.Snapshot()
 		if !bytes.Equal(want, replay(t, Machine{State: NewState()}, l.slots).State.Snapshot()) {
-			t.Fatal("the same slots make another state")
+			t.Fatal("replaying the same slots produced a different snapshot")
 		}
 		if snapshot == nil {
 			return
@@ -196,7 +198,7 @@ func TestModel(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !bytes.Equal(want, replay(t, Machine{State: restored}, l.slots[snapshotSlot:]).State.Snapshot()) {
-			t.Fatal("a snapshot and the slots after it make another state")
+			t.Fatal("restoring a snapshot and applying the later slots produced a different snapshot")
 		}
 	})
 }
@@ -215,7 +217,7 @@ func (n *naiveQueue) compare(t *rapid.T, l *testLog) {
 			want = append(want, fmt.Sprintf("%d %s", i, messages[i]))
 		}
 		if l.machine.State.Find(name, from, 0, 1<<20) != nil {
-			t.Fatal("where no messages are asked for, runs are found")
+			t.Fatal("Find with a limit of 0 messages returned runs, want nil")
 		}
 		if diff := cmp.Diff(want, formatMessages(l.read(t, name, from, limit))); diff != "" {
 			t.Fatalf("read %s from %d, %d messages (-want +got):\n%s", name, from, limit, diff)
@@ -251,21 +253,22 @@ func TestRetentionIsAccurateToOneSpan(t *testing.T) {
 			}
 		}
 		if minRetained != c.wantMin || maxRetained != c.wantMax {
-			t.Errorf("%s: %d to %d messages are kept, want %d to %d", name, minRetained, maxRetained, c.wantMin, c.wantMax)
+			t.Errorf("%s: %d to %d messages are retained, want %d to %d", name, minRetained, maxRetained, c.wantMin, c.wantMax)
 		}
 		s := l.machine.State
 		if first, next := s.Bounds("0"); s.Floor() != uint64(len(l.slots))-uint64(next-first)+1 {
-			t.Errorf("%s: of %d slots the first that is needed is %d, and %d messages are kept", name, len(l.slots), s.Floor(), next-first)
+			t.Errorf("%s: after %d slots, Floor() = %d; want the slot of the oldest of the %d retained messages", name, len(l.slots), s.Floor(), next-first)
 		}
 		if c.config.RetainFor == 0 {
 			continue
 		}
 		if s.Due(l.time) || !s.Due(l.time+641*second) {
-			t.Errorf("due now: %v; later: %v", s.Due(l.time), s.Due(l.time+641*second))
+			t.Errorf("Due = %v now and %v after the limit, want false and true", s.Due(l.time), s.Due(l.time+641*second))
 		}
 		l.time += 641 * second
-		if l.submit(&Request{}); s.Floor() != uint64(len(l.slots))+1 || s.Due(l.time+1e6*second) {
-			t.Errorf("all are too old, and slot %d is still needed", s.Floor())
+		l.submit(&Request{})
+		if s.Floor() != uint64(len(l.slots))+1 || s.Due(l.time+1e6*second) {
+			t.Errorf("after all messages expired, Floor() = %d; want %d and nothing due", s.Floor(), len(l.slots)+1)
 		}
 	}
 }
@@ -278,15 +281,15 @@ func TestRequestIDsExpireAfterAnHour(t *testing.T) {
 	l.submit(&Request{}) // advance in steps, because nothing expires right after a large clock jump
 	l.time += idRetention/2 - 1
 	if got := l.submit(req)[0]; !got.Replayed {
-		t.Errorf("within the hour: %+v", got)
+		t.Errorf("duplicate within the hour = %+v, want a replay", got)
 	}
 	l.time += second
 	l.submit(&Request{})
 	if got := l.submit(req)[0]; got.Replayed || got.Placed[0].Offset != 1 {
-		t.Errorf("after it: %+v", got)
+		t.Errorf("duplicate after the hour = %+v, want a new message at offset 1", got)
 	}
 	if len(l.machine.State.appliedByID) != 1 || len(l.machine.State.appliedOrder) != 1 {
-		t.Error("the old one is still there")
+		t.Error("the expired ID is still stored, want only the new one")
 	}
 }
 
@@ -307,7 +310,7 @@ func TestRetentionSurvivesClockThatWasAhead(t *testing.T) {
 		l.time += day / 30
 		l.submit(&Request{})
 		if floor := l.machine.State.Floor(); floor != first && l.time-correctTime-3650*day < day*9/10 {
-			t.Fatalf("messages were dropped after %d s", (l.time-correctTime)/second)
+			t.Fatalf("messages were dropped after %d s, want them retained for a day", (l.time-correctTime)/second)
 		}
 	}
 	for range 3 {
@@ -315,7 +318,7 @@ func TestRetentionSurvivesClockThatWasAhead(t *testing.T) {
 		l.submit(&Request{})
 	}
 	if l.machine.State.Floor() == first {
-		t.Error("after more than a day the messages are still there")
+		t.Error("messages are still retained after more than a day, want them dropped")
 	}
 }
 
@@ -325,9 +328,13 @@ func TestPartitionAndCommitLimits(t *testing.T) {
 	for i := range MaxPartitions {
 		sends = append(sends, send(fmt.Sprint(i), "x"))
 	}
-	if got := l.submit(&Request{Sends: sends}, &Request{Sends: []Send{send("one more", "x")}}, &Request{Sends: []Send{send("7", "x")}}); got[0].Refused != "" ||
-		got[1].Refused != TooManyPartitions || got[2].Refused != "" {
-		t.Errorf("%q, %q, %q", got[0].Refused, got[1].Refused, got[2].Refused)
+	got := l.submit(
+		&Request{Sends: sends},
+		&Request{Sends: []Send{send("one more", "x")}},
+		&Request{Sends: []Send{send("7", "x")}},
+	)
+	if got[0].Refused != "" || got[1].Refused != TooManyPartitions || got[2].Refused != "" {
+		t.Errorf("Refused = %q, %q, %q; want only the second to be TooManyPartitions", got[0].Refused, got[1].Refused, got[2].Refused)
 	}
 	var commits []Commit
 	for i := range MaxCommits {
@@ -335,11 +342,11 @@ func TestPartitionAndCommitLimits(t *testing.T) {
 	}
 	extraCommit := &Request{Group: "h", Commits: commits[:1]}
 	if got := l.submit(&Request{Group: "g", Commits: commits}, extraCommit); got[0].Refused != "" || got[1].Refused != TooManyCommits {
-		t.Errorf("%q, %q", got[0].Refused, got[1].Refused)
+		t.Errorf("Refused = %q, %q; want only the second to be TooManyCommits", got[0].Refused, got[1].Refused)
 	}
 	l.time += commitRetention + 2
 	if got := l.submit(extraCommit); got[0].Refused != "" || len(l.machine.State.commits) != 1 {
-		t.Errorf("%q, and %d commits after their time", got[0].Refused, len(l.machine.State.commits))
+		t.Errorf("after the old commits expired: Refused = %q with %d commits, want success and 1", got[0].Refused, len(l.machine.State.commits))
 	}
 }
 
@@ -354,7 +361,7 @@ func TestStoredBytes(t *testing.T) {
 	snapshot := []byte("dQS1\x01\x01\x8c\x01\t\xe8\a\xd0\x0f\x01\x010\x02\x01\x00\x01f\x0f\x01\x01g\x010\xac\x02\x01" +
 		"\x01\x01a\x05\x00\x00\x00\x00\x00\x00\x00\x01\x01\x010\x00\x02\x01\x01\x01\x01\x8c\x01")
 	if got := l.machine.Memory[1][0].Data; !bytes.Equal(got, command) {
-		t.Errorf("command %q", got)
+		t.Errorf("Encode = %q, want %q", got, command)
 	}
 	restored := NewState()
 	if err := restored.Restore(snapshot); err != nil {
@@ -362,16 +369,16 @@ func TestStoredBytes(t *testing.T) {
 	}
 	for _, s := range []*State{l.machine.State, restored} {
 		if got := s.Snapshot(); !bytes.Equal(got, snapshot) {
-			t.Errorf("snapshot %q", got)
+			t.Errorf("Snapshot() = %q, want %q", got, snapshot)
 		}
 	}
 	for name, data := range map[string][]byte{"snapshot": snapshot, "command": command} {
 		for cut := range data {
 			if _, err := decode(data[:cut]); err == nil {
-				t.Errorf("%s: %d bytes are a command", name, cut)
+				t.Errorf("decode accepted the %s truncated to %d bytes", name, cut)
 			}
 			if err := NewState().Restore(data[:cut]); err == nil {
-				t.Errorf("%s: %d bytes are a snapshot", name, cut)
+				t.Errorf("Restore accepted the %s truncated to %d bytes", name, cut)
 			}
 			for bit := range 8 {
 				flipped := slices.Clone(data)
@@ -389,9 +396,9 @@ func TestPartitionOf(t *testing.T) {
 		count[PartitionOf(fmt.Appendf(nil, "user-%d", i), len(count))]++
 	}
 	if low, high := slices.Min(count), slices.Max(count); low < 800 || high > 1200 {
-		t.Errorf("of 1000 keys each, the partitions have %v", count)
+		t.Errorf("keys per partition = %v, want 800 to 1200 each", count)
 	}
 	if got := PartitionOf([]byte("123456789"), 1<<31-1); got != 0xcbf43926%(1<<31-1) { // the check value of CRC-32
-		t.Errorf("PartitionOf(123456789) = %d", got)
+		t.Errorf("PartitionOf(123456789) = %d, want the CRC-32 check value modulo n", got)
 	}
 }

@@ -11,7 +11,7 @@ import (
 // A Run locates the messages of one Send in the log. They occupy Bytes bytes at the offset At of a
 // slot. The encoding uses the same notation as type command:
 //
-//	time (8, little endian), and of each message: key (text; empty: none), value (text)
+//	time (8 bytes, little endian), and for each message: key (text; empty if none), value (text)
 type Run struct {
 	First int64 // offset of the first message
 	Slot  uint64

@@ -83,11 +83,13 @@ func (s *State) Restore(snapshot []byte) error {
 		for range r.Count(1) {
 			applied.placed = append(applied.placed, Placed{r.Text(), int64(r.Uvarint()), int(r.Uvarint())})
 		}
-		restored.appliedByID[applied.id], restored.appliedOrder = applied, append(restored.appliedOrder, applied)
+		restored.appliedByID[applied.id] = applied
+		restored.appliedOrder = append(restored.appliedOrder, applied)
 	}
 	for range r.Count(1) {
 		span := span{r.Uvarint(), int64(r.Uvarint()), int64(r.Uvarint()), int64(r.Uvarint())}
-		restored.spans, restored.bytes = append(restored.spans, span), restored.bytes+span.bytes
+		restored.spans = append(restored.spans, span)
+		restored.bytes += span.bytes
 	}
 	if err := r.Close(); err != nil {
 		return fmt.Errorf("queue: cannot read the snapshot: %w", err)

@@ -102,7 +102,8 @@ func (s *State) apply(at sharedlog.Position, offset int, c *command) (result Res
 	}
 	if c.id != "" {
 		d := &appliedRequest{c.id, c.fingerprint, at.Time, result.Placed}
-		s.appliedByID[c.id], s.appliedOrder = d, append(s.appliedOrder, d)
+		s.appliedByID[c.id] = d
+		s.appliedOrder = append(s.appliedOrder, d)
 	}
 	return result
 }
@@ -154,19 +155,32 @@ func (s *State) finishSlot(at sharedlog.Position, b *sharedlog.Batch) {
 	for _, c := range b.Commands {
 		size += int64(len(c.Data))
 	}
+
+	// Add the slot to the last span, or start a new span if that one is full.
 	maxBytes, maxAge := s.config.limits()
-	if n := len(s.spans); n == 0 || s.spans[n-1].bytes >= maxBytes/spansPerRetention || at.Time-s.spans[n-1].first >= maxAge/spansPerRetention {
+	n := len(s.spans)
+	if n == 0 || s.spans[n-1].bytes >= maxBytes/spansPerRetention || at.Time-s.spans[n-1].first >= maxAge/spansPerRetention {
 		s.spans = append(s.spans, span{slot: b.Slot, first: at.Time})
 	}
-	present := &s.spans[len(s.spans)-1]
-	present.last, present.bytes = at.Time, present.bytes+size
-	s.bytes, s.turnover = s.bytes+size, s.turnover+size
-	gone := 0
-	for ; gone < len(s.spans)-1 && (s.bytes > maxBytes || steady && s.spans[gone].last < at.Time-maxAge); gone++ {
-		s.bytes, s.turnover = s.bytes-s.spans[gone].bytes, s.turnover+s.spans[gone].bytes
+	current := &s.spans[len(s.spans)-1]
+	current.last = at.Time
+	current.bytes += size
+	s.bytes += size
+	s.turnover += size
+
+	// Drop the oldest spans that exceed a limit, but never the current one.
+	dropped := 0
+	for _, oldest := range s.spans[:len(s.spans)-1] {
+		expired := steady && oldest.last < at.Time-maxAge
+		if s.bytes <= maxBytes && !expired {
+			break
+		}
+		s.bytes -= oldest.bytes
+		s.turnover += oldest.bytes
+		dropped++
 	}
-	s.spans = s.spans[gone:]
-	if gone > 0 {
+	s.spans = s.spans[dropped:]
+	if dropped > 0 {
 		s.dropRunsBefore(s.spans[0].slot)
 	}
 }
