@@ -29,52 +29,52 @@ import (
 // Limits of one attempt.
 const (
 	AttemptTimeout     = 15 * time.Second // from the name's resolution to the last byte that is read
-	responseBytesMax   = 64 << 10         // of the body; the rest is not read
-	headerBytesMax     = 64 << 10
-	urlBytesMax        = 2048
-	idleConnectionsMax = 100
+	maxResponseBytes   = 64 << 10         // of the body; the rest is not read
+	maxHeaderBytes     = 64 << 10
+	maxURLBytes        = 2048
+	maxIdleConnections = 100
 )
 
 // ErrNotPublic: the endpoint's name leads to an address that is not reachable from everywhere.
 var ErrNotPublic = errors.New("is not public")
 
-// reserved are the IPv4 networks that are not public, by IANA's registry of special-purpose addresses, and the address of a
+// reservedIPv4 are the IPv4 networks that are not public, by IANA's registry of special-purpose addresses, and the address of a
 // cloud's metadata service that lies outside of them.
-var reserved = prefixes("0.0.0.0/8", "10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "168.63.129.16/32", "169.254.0.0/16",
+var reservedIPv4 = mustParsePrefixes("0.0.0.0/8", "10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "168.63.129.16/32", "169.254.0.0/16",
 	"172.16.0.0/12", "192.0.0.0/24", "192.0.2.0/24", "192.31.196.0/24", "192.52.193.0/24", "192.88.99.0/24", "192.168.0.0/16",
 	"192.175.48.0/24", "198.18.0.0/15", "198.51.100.0/24", "203.0.113.0/24", "224.0.0.0/4", "240.0.0.0/4")
 
-// global is where public IPv6 addresses lie, and reservedGlobal what of it is not public: IETF protocols (Teredo among
+// globalIPv6 is where public IPv6 addresses lie, and reservedIPv6 what of it is not public: IETF protocols (Teredo among
 // them), documentation, and 6to4, whose addresses lead to IPv4 ones.
 var (
-	global         = netip.MustParsePrefix("2000::/3")
-	reservedGlobal = prefixes("2001::/23", "2001:db8::/32", "2002::/16", "3fff::/20")
+	globalIPv6   = netip.MustParsePrefix("2000::/3")
+	reservedIPv6 = mustParsePrefixes("2001::/23", "2001:db8::/32", "2002::/16", "3fff::/20")
 )
 
-func prefixes(texts ...string) (all []netip.Prefix) {
+func mustParsePrefixes(texts ...string) (all []netip.Prefix) {
 	for _, text := range texts {
 		all = append(all, netip.MustParsePrefix(text))
 	}
 	return all
 }
 
-// public says whether everybody may be let connect to an address by way of us.
-func public(a netip.Addr) bool {
+// isPublic says whether everybody may be let connect to an address by way of us.
+func isPublic(a netip.Addr) bool {
 	within := func(networks []netip.Prefix) bool {
 		return slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(a) })
 	}
 	a = a.Unmap()
 	if a.Is4() {
-		return !within(reserved)
+		return !within(reservedIPv4)
 	}
-	return a.Zone() == "" && global.Contains(a) && !within(reservedGlobal)
+	return a.Zone() == "" && globalIPv6.Contains(a) && !within(reservedIPv6)
 }
 
-// guard refuses to connect to an address that is not public. It sees the address that is dialled, so a name that resolves
+// rejectNonPublic refuses to connect to an address that is not public. It sees the address that is dialled, so a name that resolves
 // to something else the second time does not pass.
-func guard(_, address string, _ syscall.RawConn) error {
+func rejectNonPublic(_, address string, _ syscall.RawConn) error {
 	a, err := netip.ParseAddrPort(address)
-	if err != nil || !public(a.Addr()) {
+	if err != nil || !isPublic(a.Addr()) {
 		return ErrNotPublic
 	}
 	return nil
@@ -84,30 +84,30 @@ func guard(_, address string, _ syscall.RawConn) error {
 func NewTransport(allowPrivate bool) *http.Transport {
 	dialer := &net.Dialer{Timeout: AttemptTimeout}
 	if !allowPrivate {
-		dialer.Control = guard
+		dialer.Control = rejectNonPublic
 	}
 	return &http.Transport{
 		DialContext:            dialer.DialContext,
 		ForceAttemptHTTP2:      true,
 		TLSHandshakeTimeout:    AttemptTimeout,
 		DisableCompression:     true,
-		MaxIdleConns:           idleConnectionsMax,
+		MaxIdleConns:           maxIdleConnections,
 		IdleConnTimeout:        time.Minute,
-		MaxResponseHeaderBytes: headerBytesMax,
+		MaxResponseHeaderBytes: maxHeaderBytes,
 	}
 }
 
 // CheckURL refuses what can never be delivered to; the error says why, without the URL. Where a name leads is checked when it is dialled.
 func CheckURL(text string, allowPrivate bool) error {
-	if len(text) > urlBytesMax {
-		return fmt.Errorf("must be at most %d bytes long", urlBytesMax)
+	if len(text) > maxURLBytes {
+		return fmt.Errorf("must be at most %d bytes long", maxURLBytes)
 	}
 	u, err := url.Parse(text)
 	if err != nil {
 		return errors.New("is not a valid URL")
 	}
 	port, portErr := strconv.ParseUint(u.Port(), 10, 16)
-	literal, err := netip.ParseAddr(u.Hostname())
+	ip, err := netip.ParseAddr(u.Hostname())
 	switch {
 	case u.Scheme != "https" && !(u.Scheme == "http" && allowPrivate):
 		return errors.New("must start with https://")
@@ -119,7 +119,7 @@ func CheckURL(text string, allowPrivate bool) error {
 		return errors.New("must not contain a username or password")
 	case u.Fragment != "":
 		return errors.New("must not contain a fragment")
-	case err == nil && !allowPrivate && !public(literal):
+	case err == nil && !allowPrivate && !isPublic(ip):
 		return fmt.Errorf("points to an address that %w", ErrNotPublic)
 	}
 	return nil
@@ -164,7 +164,7 @@ func (o Outcome) Gone() bool { return o.Status == http.StatusGone }
 
 // Send sends an event once, signed with each of the secrets.
 func (c *Client) Send(ctx context.Context, url string, secrets []string, event Event, now time.Time) Outcome {
-	signed, err := signatures(secrets, event.ID, now, event.Body)
+	signed, err := signatureHeader(secrets, event.ID, now, event.Body)
 	if err != nil {
 		return Outcome{Err: err}
 	}
@@ -195,8 +195,8 @@ func (c *Client) Post(ctx context.Context, url string, header http.Header, body 
 	}
 	defer response.Body.Close()
 	// Read so that the connection can be used again; what it says does not matter, and neither does its end.
-	_, _ = io.CopyN(io.Discard, response.Body, responseBytesMax)
-	return Outcome{Status: response.StatusCode, RetryAfter: retryAfter(response.Header, now)}
+	_, _ = io.CopyN(io.Discard, response.Body, maxResponseBytes)
+	return Outcome{Status: response.StatusCode, RetryAfter: parseRetryAfter(response.Header, now)}
 }
 
 // urlError is a URL that nothing is sent to.
@@ -208,9 +208,9 @@ func (e *urlError) Unwrap() error { return e.error }
 // Explain says why an attempt failed, in words for the endpoint's owner: nothing of our network, whose resolver and
 // addresses the error itself may name.
 func (o Outcome) Explain() string {
-	var name *net.DNSError
-	var certificate *tls.CertificateVerificationError
-	var timeout net.Error
+	var dnsErr *net.DNSError
+	var certErr *tls.CertificateVerificationError
+	var netErr net.Error
 	var invalid *urlError
 	switch err := o.Err; {
 	case err == nil && o.Status/100 == 3:
@@ -221,11 +221,11 @@ func (o Outcome) Explain() string {
 		return "the URL " + invalid.Error()
 	case errors.Is(err, ErrNotPublic):
 		return "the address " + ErrNotPublic.Error()
-	case errors.As(err, &name):
+	case errors.As(err, &dnsErr):
 		return "the host name could not be resolved"
-	case errors.As(err, &certificate):
+	case errors.As(err, &certErr):
 		return "the TLS certificate could not be verified"
-	case errors.As(err, &timeout) && timeout.Timeout():
+	case errors.As(err, &netErr) && netErr.Timeout():
 		return fmt.Sprintf("no response within %v", AttemptTimeout)
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "the connection was refused"

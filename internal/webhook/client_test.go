@@ -18,7 +18,7 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-func TestPublic(t *testing.T) {
+func TestIsPublic(t *testing.T) {
 	for _, address := range []string{
 		"127.0.0.1", "127.8.8.8", "0.0.0.0", "0.1.2.3", "10.0.0.1", "10.255.255.255", "172.16.0.1", "172.31.255.255", "192.168.1.1",
 		"169.254.169.254", "169.254.0.1", "100.64.0.1", "100.100.100.200", "100.127.255.255", "168.63.129.16", "192.0.0.192",
@@ -27,7 +27,7 @@ func TestPublic(t *testing.T) {
 		"fd00:ec2::254", "fec0::1", "ff02::1", "64:ff9b::7f00:1", "64:ff9b:1::1", "2001::1", "2001:db8::1", "2002:7f00:1::1", "3fff::1",
 		"100::1", "4000::1", "2600::1%eth0",
 	} {
-		if public(netip.MustParseAddr(address)) {
+		if isPublic(netip.MustParseAddr(address)) {
 			t.Errorf("%s passes for public", address)
 		}
 	}
@@ -35,14 +35,14 @@ func TestPublic(t *testing.T) {
 		"8.8.8.8", "1.1.1.1", "9.255.255.255", "11.0.0.1", "172.15.255.255", "172.32.0.1", "100.63.255.255", "100.128.0.1", "169.253.1.1",
 		"192.167.1.1", "223.255.255.254", "::ffff:8.8.8.8", "2600::1", "2606:4700:4700::1111", "2a00:1450:4001::1", "2001:4860:4860::8888",
 	} {
-		if !public(netip.MustParseAddr(address)) {
+		if !isPublic(netip.MustParseAddr(address)) {
 			t.Errorf("%s does not pass for public", address)
 		}
 	}
 }
 
 // Every way to a private address ends before a connection is made; a name that resolves to one too.
-func TestGuard(t *testing.T) {
+func TestTransportNeverDialsPrivateAddresses(t *testing.T) {
 	var connections atomic.Int32
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	server.Config.ConnState = func(_ net.Conn, s http.ConnState) {
@@ -56,10 +56,10 @@ func TestGuard(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	guarded, open := NewTransport(false), NewTransport(true)
+	guarded, unguarded := NewTransport(false), NewTransport(true)
 	defer guarded.CloseIdleConnections()
-	defer open.CloseIdleConnections()
-	get := func(transport *http.Transport, host string) error {
+	defer unguarded.CloseIdleConnections()
+	post := func(transport *http.Transport, host string) error {
 		ctx, cancel := context.WithTimeout(t.Context(), AttemptTimeout)
 		defer cancel()
 		r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+net.JoinHostPort(host, port), nil)
@@ -72,8 +72,8 @@ func TestGuard(t *testing.T) {
 		}
 		return err
 	}
-	for _, host := range []string{"127.0.0.1", "localhost", "::1", "::ffff:127.0.0.1"} { // nobody else's: TestPublic judges the others without a connection
-		if err := get(guarded, host); !errors.Is(err, ErrNotPublic) {
+	for _, host := range []string{"127.0.0.1", "localhost", "::1", "::ffff:127.0.0.1"} { // nobody else's: TestIsPublic judges the others without a connection
+		if err := post(guarded, host); !errors.Is(err, ErrNotPublic) {
 			t.Errorf("%s: %v, want %v", host, err, ErrNotPublic)
 		}
 	}
@@ -81,10 +81,10 @@ func TestGuard(t *testing.T) {
 		t.Errorf("%d connections were made", n)
 	}
 	// The checker's own check: without the guard the same way leads there.
-	if err := get(open, "localhost"); err != nil || connections.Load() != 1 {
+	if err := post(unguarded, "localhost"); err != nil || connections.Load() != 1 {
 		t.Errorf("localhost, private addresses allowed: %v, %d connections", err, connections.Load())
 	}
-	if guarded.Proxy != nil || open.Proxy != nil {
+	if guarded.Proxy != nil || unguarded.Proxy != nil {
 		t.Error("a proxy would dial in the guard's place")
 	}
 }
@@ -110,7 +110,7 @@ func TestCheckURL(t *testing.T) {
 	for _, text := range []string{
 		"", "a.example", "//a.example/", "ftp://a.example/", "file:///etc/passwd", "https:///x", "https://:443/", "https://u:p@a.example/",
 		"https://a.example/#x", "https://a.example:0/", "https://a.example:70000/", "https://a.example/\n", "https:a.example", "javascript:1",
-		"https://a.example/" + strings.Repeat("x", urlBytesMax),
+		"https://a.example/" + strings.Repeat("x", maxURLBytes),
 	} {
 		if err := CheckURL(text, true); err == nil {
 			t.Errorf("%.40q passes", text)
@@ -119,7 +119,7 @@ func TestCheckURL(t *testing.T) {
 }
 
 // What an endpoint's owner reads of an error names nothing of our network.
-func TestExplain(t *testing.T) {
+func TestExplainHidesInternalDetails(t *testing.T) {
 	wrap := func(err error) error { return &url.Error{Op: "Post", URL: "https://a.example", Err: err} }
 	for want, o := range map[string]Outcome{
 		"responded with status 500":                             {Status: 500},
@@ -138,16 +138,16 @@ func TestExplain(t *testing.T) {
 	}
 }
 
-// following is a mutant of the client: it follows a redirect.
-type following struct{ http.RoundTripper }
+// followRedirects is a mutant of the client: it follows a redirect.
+type followRedirects struct{ http.RoundTripper }
 
-func (f following) RoundTrip(q *http.Request) (*http.Response, error) {
-	response, err := f.RoundTripper.RoundTrip(q)
+func (f followRedirects) RoundTrip(req *http.Request) (*http.Response, error) {
+	response, err := f.RoundTripper.RoundTrip(req)
 	if err != nil || response.StatusCode/100 != 3 {
 		return response, err
 	}
 	response.Body.Close()
-	next, err := http.NewRequestWithContext(q.Context(), http.MethodPost, response.Header.Get("Location"), http.NoBody)
+	next, err := http.NewRequestWithContext(req.Context(), http.MethodPost, response.Header.Get("Location"), http.NoBody)
 	if err != nil {
 		return nil, err
 	}
@@ -155,27 +155,27 @@ func (f following) RoundTrip(q *http.Request) (*http.Response, error) {
 }
 
 // A redirect is a failure and leads nowhere; the mutant that follows it is caught.
-func TestRedirect(t *testing.T) {
-	redirected := func(transport http.RoundTripper) (o Outcome, reached bool) {
-		var there atomic.Bool
-		target := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { there.Store(true) }))
+func TestRedirectIsAFailureAndIsNotFollowed(t *testing.T) {
+	sendToRedirects := func(transport http.RoundTripper) (o Outcome, reached bool) {
+		var targetReached atomic.Bool
+		target := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { targetReached.Store(true) }))
 		defer target.Close()
 		for _, status := range []int{301, 302, 303, 307, 308} {
 			server := httptest.NewServer(http.RedirectHandler(target.URL, status))
 			o = attemptOnce(t, transport, server.URL)
 			server.Close()
-			if o.Delivered() || there.Load() {
+			if o.Delivered() || targetReached.Load() {
 				break
 			}
 		}
-		return o, there.Load()
+		return o, targetReached.Load()
 	}
 	transport := NewTransport(true)
 	defer transport.CloseIdleConnections()
-	if o, reached := redirected(transport); o.Delivered() || reached {
+	if o, reached := sendToRedirects(transport); o.Delivered() || reached {
 		t.Errorf("a redirect: %+v, target reached: %v", o, reached)
 	}
-	if o, reached := redirected(following{transport}); !o.Delivered() || !reached {
+	if o, reached := sendToRedirects(followRedirects{transport}); !o.Delivered() || !reached {
 		t.Errorf("the mutant that follows was not caught: %+v, %v", o, reached)
 	}
 }
@@ -190,27 +190,27 @@ func attemptOnce(t *testing.T, transport http.RoundTripper, target string) Outco
 	return NewClient(transport, true).Send(t.Context(), target, []string{secret}, Event{"e1", []byte("{}")}, time.Now())
 }
 
-// endless is a transport whose answers have no end; it counts what is read of them.
-type endless struct{ read int }
+// endlessTransport is a transport whose answers have no end; it counts what is read of them.
+type endlessTransport struct{ bytesRead int }
 
-func (e *endless) RoundTrip(*http.Request) (*http.Response, error) {
+func (e *endlessTransport) RoundTrip(*http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: 200, Header: http.Header{}, Body: io.NopCloser(e)}, nil
 }
 
-func (e *endless) Read(p []byte) (int, error) {
-	e.read += len(p)
+func (e *endlessTransport) Read(p []byte) (int, error) {
+	e.bytesRead += len(p)
 	return len(p), nil
 }
 
 // An answer without end neither fills memory nor holds the attempt up.
-func TestEndlessAnswer(t *testing.T) {
-	var e endless
-	if o := attemptOnce(t, &e, "http://a.example"); !o.Delivered() || e.read != responseBytesMax {
-		t.Errorf("endless answer: %+v, %d bytes read, want %d", o, e.read, responseBytesMax)
+func TestEndlessResponseBodyIsCutOff(t *testing.T) {
+	var e endlessTransport
+	if o := attemptOnce(t, &e, "http://a.example"); !o.Delivered() || e.bytesRead != maxResponseBytes {
+		t.Errorf("endless answer: %+v, %d bytes read, want %d", o, e.bytesRead, maxResponseBytes)
 	}
 }
 
-func TestStatuses(t *testing.T) {
+func TestOutcomeClassifiesStatusesAndErrors(t *testing.T) {
 	transport := NewTransport(true)
 	defer transport.CloseIdleConnections()
 	for _, status := range []int{200, 201, 202, 204, 299, 300, 304, 400, 401, 404, 409, 410, 429, 500, 503} {

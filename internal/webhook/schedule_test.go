@@ -7,7 +7,7 @@ import (
 )
 
 func TestRetryDelay(t *testing.T) {
-	var least, most, middle time.Duration
+	var totalMin, totalMax, totalMid time.Duration
 	failures := 1
 	for ; ; failures++ {
 		low, ok := RetryDelay(failures, 0, 0)
@@ -19,15 +19,15 @@ func TestRetryDelay(t *testing.T) {
 		if !(low < mid && mid < high) || mid != Schedule[failures-1] {
 			t.Errorf("failure %d: %v to %v around %v, want around %v", failures, low, high, mid, Schedule[failures-1])
 		}
-		least, middle, most = least+low, middle+mid, most+high
+		totalMin, totalMid, totalMax = totalMin+low, totalMid+mid, totalMax+high
 	}
-	if day := 24 * time.Hour; failures != 10 || least < 5*day/2 || middle < 3*day || most > 4*day {
-		t.Errorf("%d attempts in %v to %v, on average %v; want 10 over about 3 days", failures, least, most, middle)
+	if day := 24 * time.Hour; failures != 10 || totalMin < 5*day/2 || totalMid < 3*day || totalMax > 4*day {
+		t.Errorf("%d attempts in %v to %v, on average %v; want 10 over about 3 days", failures, totalMin, totalMax, totalMid)
 	}
 }
 
 // What an endpoint asks for makes its wait longer, to a bound, and never shorter.
-func TestRetryAfter(t *testing.T) {
+func TestRetryAfterOnlyLengthensDelayUpToLimit(t *testing.T) {
 	now := time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC)
 	for _, test := range []struct {
 		header string
@@ -38,13 +38,13 @@ func TestRetryAfter(t *testing.T) {
 		{"600", 10 * time.Minute},
 		{"Wed, 01 Jul 2026 12:20:00 GMT", 20 * time.Minute},
 		{"Wed, 01 Jul 2026 11:20:00 GMT", 5 * time.Minute},
-		{"2000000000", retryAfterMax},
+		{"2000000000", maxRetryAfter},
 		{"-1", 5 * time.Minute},
 		{"9999999999999999999999", 5 * time.Minute},
 		{"soon", 5 * time.Minute},
 	} {
-		asked := retryAfter(http.Header{"Retry-After": {test.header}}, now)
-		if got, _ := RetryDelay(2, 0.5, asked); got != test.want {
+		requested := parseRetryAfter(http.Header{"Retry-After": {test.header}}, now)
+		if got, _ := RetryDelay(2, 0.5, requested); got != test.want {
 			t.Errorf("Retry-After %q: wait %v, want %v", test.header, got, test.want)
 		}
 	}

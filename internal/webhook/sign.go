@@ -21,8 +21,8 @@ const (
 const (
 	secretPrefix   = "whsec_"
 	secretBytes    = 32
-	secretBytesMin = 24
-	secretBytesMax = 64
+	minSecretBytes = 24
+	maxSecretBytes = 64
 )
 
 // NewSecret reads 32 random bytes and returns them as a secret: "whsec_" and base64.
@@ -40,9 +40,9 @@ func NewSecret(random io.Reader) (string, error) {
 func Sign(secret, id string, at time.Time, body []byte) (string, error) {
 	text, ok := strings.CutPrefix(secret, secretPrefix)
 	key, err := base64.StdEncoding.DecodeString(text)
-	if !ok || err != nil || len(key) < secretBytesMin || len(key) > secretBytesMax {
+	if !ok || err != nil || len(key) < minSecretBytes || len(key) > maxSecretBytes {
 		return "", fmt.Errorf("webhook: a secret must be %q followed by %d to %d bytes in base64",
-			secretPrefix, secretBytesMin, secretBytesMax)
+			secretPrefix, minSecretBytes, maxSecretBytes)
 	}
 	mac := hmac.New(sha256.New, key)
 	io.WriteString(mac, id+"."+strconv.FormatInt(at.Unix(), 10)+".") // a hash takes everything
@@ -50,15 +50,15 @@ func Sign(secret, id string, at time.Time, body []byte) (string, error) {
 	return "v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil)), nil
 }
 
-// signatures returns the header's value for one attempt: a signature with every secret.
-func signatures(secrets []string, id string, at time.Time, body []byte) (string, error) {
-	var all []string
+// signatureHeader returns the header's value for one attempt: a signature with every secret.
+func signatureHeader(secrets []string, id string, at time.Time, body []byte) (string, error) {
+	var signatures []string
 	for _, secret := range secrets {
-		one, err := Sign(secret, id, at, body)
+		signature, err := Sign(secret, id, at, body)
 		if err != nil {
 			return "", err
 		}
-		all = append(all, one)
+		signatures = append(signatures, signature)
 	}
-	return strings.Join(all, " "), nil
+	return strings.Join(signatures, " "), nil
 }

@@ -42,7 +42,7 @@ func TestSignVerify(t *testing.T) {
 		id := rapid.StringMatching(`[a-z0-9-]{1,64}`).Draw(t, "id")
 		at := time.Unix(rapid.Int64Range(0, 1<<40).Draw(t, "at"), 5)
 		body := rapid.SliceOf(rapid.Byte()).Draw(t, "body")
-		signed, err := signatures(secrets[:2], id, at, body)
+		signed, err := signatureHeader(secrets[:2], id, at, body)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -59,24 +59,24 @@ func TestSignVerify(t *testing.T) {
 			}
 		}
 		// Mutants: each must be refused.
-		for what, refused := range map[string]error{
+		for name, err := range map[string]error{
 			"another secret":       webhooktest.Verify(secrets[2], header(id, at.Unix(), signed), body),
 			"another id":           webhooktest.Verify(secrets[0], header(id+"x", at.Unix(), signed), body),
 			"another time":         webhooktest.Verify(secrets[0], header(id, at.Unix()+1, signed), body),
 			"another body":         webhooktest.Verify(secrets[0], header(id, at.Unix(), signed), append(bytes.Clone(body), 'x')),
-			"a signature of body":  webhooktest.Verify(secrets[0], header(id, at.Unix(), bodyOnly(secrets[0], body)), body),
+			"a signature of body":  webhooktest.Verify(secrets[0], header(id, at.Unix(), signBodyOnly(secrets[0], body)), body),
 			"no signature":         webhooktest.Verify(secrets[0], header(id, at.Unix(), ""), body),
 			"a version of its own": webhooktest.Verify(secrets[0], header(id, at.Unix(), strings.ReplaceAll(signed, "v1,", "v2,")), body),
 		} {
-			if refused == nil {
-				t.Errorf("%s was not noticed", what)
+			if err == nil {
+				t.Errorf("%s was not noticed", name)
 			}
 		}
 	})
 }
 
-// bodyOnly is the signature of a sender that forgets id and time.
-func bodyOnly(secret string, body []byte) string {
+// signBodyOnly is the signature of a sender that forgets id and time.
+func signBodyOnly(secret string, body []byte) string {
 	key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(secret, "whsec_"))
 	if err != nil {
 		panic(err)
@@ -86,7 +86,7 @@ func bodyOnly(secret string, body []byte) string {
 	return "v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil))
 }
 
-func TestSignRefusesSecrets(t *testing.T) {
+func TestInvalidSecretsAreRejected(t *testing.T) {
 	encode := func(n int) string { return base64.StdEncoding.EncodeToString(make([]byte, n)) }
 	for _, secret := range []string{"", "whsec_", encode(32), "whsec_" + encode(23), "whsec_" + encode(65), "whsec_%%%", "whsk_" + encode(32)} {
 		if s, err := Sign(secret, "id", time.Unix(0, 0), nil); err == nil {
