@@ -28,24 +28,25 @@ import (
 
 // Limits of one attempt.
 const (
-	AttemptTimeout     = 15 * time.Second // from the name's resolution to the last byte that is read
-	maxResponseBytes   = 64 << 10         // of the body; the rest is not read
+	AttemptTimeout     = 15 * time.Second // from the DNS lookup to the last byte read
+	maxResponseBytes   = 64 << 10         // the rest of the body is not read
 	maxHeaderBytes     = 64 << 10
 	maxURLBytes        = 2048
 	maxIdleConnections = 100
 )
 
-// ErrNotPublic: the endpoint's name leads to an address that is not reachable from everywhere.
+// ErrNotPublic means that the endpoint's host is, or resolves to, an address that is not globally
+// routable.
 var ErrNotPublic = errors.New("is not public")
 
-// reservedIPv4 are the IPv4 networks that are not public, by IANA's registry of special-purpose addresses, and the address of a
-// cloud's metadata service that lies outside of them.
+// reservedIPv4 lists the networks in IANA's registry of special-purpose addresses, plus one cloud
+// metadata address that is outside of them.
 var reservedIPv4 = mustParsePrefixes("0.0.0.0/8", "10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "168.63.129.16/32", "169.254.0.0/16",
 	"172.16.0.0/12", "192.0.0.0/24", "192.0.2.0/24", "192.31.196.0/24", "192.52.193.0/24", "192.88.99.0/24", "192.168.0.0/16",
 	"192.175.48.0/24", "198.18.0.0/15", "198.51.100.0/24", "203.0.113.0/24", "224.0.0.0/4", "240.0.0.0/4")
 
-// globalIPv6 is where public IPv6 addresses lie, and reservedIPv6 what of it is not public: IETF protocols (Teredo among
-// them), documentation, and 6to4, whose addresses lead to IPv4 ones.
+// globalIPv6 is the global unicast range. reservedIPv6 lists its non-public parts: IETF protocol
+// assignments (including Teredo), documentation, and 6to4, which maps to IPv4 addresses.
 var (
 	globalIPv6   = netip.MustParsePrefix("2000::/3")
 	reservedIPv6 = mustParsePrefixes("2001::/23", "2001:db8::/32", "2002::/16", "3fff::/20")
@@ -58,7 +59,8 @@ func mustParsePrefixes(texts ...string) (all []netip.Prefix) {
 	return all
 }
 
-// isPublic says whether everybody may be let connect to an address by way of us.
+// isPublic reports whether an address is globally routable, so that it is safe to connect to on a
+// user's behalf.
 func isPublic(a netip.Addr) bool {
 	within := func(networks []netip.Prefix) bool {
 		return slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(a) })
@@ -70,8 +72,8 @@ func isPublic(a netip.Addr) bool {
 	return a.Zone() == "" && globalIPv6.Contains(a) && !within(reservedIPv6)
 }
 
-// rejectNonPublic refuses to connect to an address that is not public. It sees the address that is dialled, so a name that resolves
-// to something else the second time does not pass.
+// rejectNonPublic is a net.Dialer Control function that fails for non-public addresses. It checks
+// the address that is actually dialed, so DNS rebinding cannot bypass it.
 func rejectNonPublic(_, address string, _ syscall.RawConn) error {
 	a, err := netip.ParseAddrPort(address)
 	if err != nil || !isPublic(a.Addr()) {
@@ -80,7 +82,9 @@ func rejectNonPublic(_, address string, _ syscall.RawConn) error {
 	return nil
 }
 
-// NewTransport returns a transport without a proxy, which would dial in our place. It leads to public addresses, unless private ones are allowed.
+// NewTransport returns a transport that connects only to public addresses, unless allowPrivate is
+// set. It never uses a proxy, because the address check would then apply to the proxy instead of
+// the endpoint.
 func NewTransport(allowPrivate bool) *http.Transport {
 	dialer := &net.Dialer{Timeout: AttemptTimeout}
 	if !allowPrivate {
@@ -97,7 +101,8 @@ func NewTransport(allowPrivate bool) *http.Transport {
 	}
 }
 
-// CheckURL refuses what can never be delivered to; the error says why, without the URL. Where a name leads is checked when it is dialled.
+// CheckURL returns an error if the URL can never be delivered to. The error does not contain the
+// URL. A host name's address is checked later, when it is dialed.
 func CheckURL(text string, allowPrivate bool) error {
 	if len(text) > maxURLBytes {
 		return fmt.Errorf("must be at most %d bytes long", maxURLBytes)
@@ -125,14 +130,14 @@ func CheckURL(text string, allowPrivate bool) error {
 	return nil
 }
 
-// Client sends webhooks. It follows no redirect. Any number of goroutines may use it.
+// Client sends webhooks. It does not follow redirects, and is safe for concurrent use.
 type Client struct {
 	http         http.Client
 	allowPrivate bool
 }
 
-// NewClient returns a client. allowPrivate lets URLs be at addresses that are not public, and without TLS; transport is usually that of
-// NewTransport.
+// NewClient returns a client. allowPrivate allows non-public addresses and http:// URLs. The
+// transport usually comes from [NewTransport].
 func NewClient(transport http.RoundTripper, allowPrivate bool) *Client {
 	return &Client{http.Client{
 		Transport:     transport,
@@ -140,26 +145,26 @@ func NewClient(transport http.RoundTripper, allowPrivate bool) *Client {
 	}, allowPrivate}
 }
 
-// CloseIdleConnections closes those that no attempt uses.
+// CloseIdleConnections closes the transport's idle connections.
 func (c *Client) CloseIdleConnections() { c.http.CloseIdleConnections() }
 
-// Event is what a webhook tells: an event as CloudEvents has it.
+// Event is the payload of a webhook.
 type Event struct {
-	ID   string // unique, at most 64 bytes of visible ASCII without a full stop: the webhook-id
-	Body []byte // the complete CloudEvents JSON; it is not changed
+	ID   string // unique, at most 64 visible ASCII characters, no dots; sent as webhook-id
+	Body []byte // the complete CloudEvents JSON, sent unchanged
 }
 
-// Outcome is what became of one attempt.
+// Outcome is the result of one attempt.
 type Outcome struct {
-	Status     int // 0: there was no answer
+	Status     int // 0 if there was no response
 	Err        error
-	RetryAfter time.Duration // what the endpoint asked for
+	RetryAfter time.Duration // from the Retry-After header, or 0
 }
 
-// Delivered says whether the endpoint took the event.
+// Delivered reports whether the endpoint responded with 2xx.
 func (o Outcome) Delivered() bool { return o.Status/100 == 2 }
 
-// Gone says whether it wants no more, ever.
+// Gone reports whether the endpoint responded with 410, which asks the sender to stop permanently.
 func (o Outcome) Gone() bool { return o.Status == http.StatusGone }
 
 // Send sends an event once, signed with each of the secrets.
@@ -177,11 +182,13 @@ func (c *Client) Send(ctx context.Context, url string, secrets []string, event E
 	return c.Post(ctx, url, header, event.Body, now)
 }
 
-// Post makes one request, with the same guard and limits as Send, for what is told in another form.
+// Post sends one request with an arbitrary header and body. It has the same address checks and
+// limits as Send.
 func (c *Client) Post(ctx context.Context, url string, header http.Header, body []byte, now time.Time) Outcome {
 	ctx, cancel := context.WithTimeout(ctx, AttemptTimeout)
 	defer cancel()
-	if err := CheckURL(url, c.allowPrivate); err != nil { // it was registered under another configuration
+	// allowPrivate may have changed since the URL was registered.
+	if err := CheckURL(url, c.allowPrivate); err != nil {
 		return Outcome{Err: &urlError{err}}
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
@@ -194,19 +201,19 @@ func (c *Client) Post(ctx context.Context, url string, header http.Header, body 
 		return Outcome{Err: err}
 	}
 	defer response.Body.Close()
-	// Read so that the connection can be used again; what it says does not matter, and neither does its end.
+	// Drain the body so that the connection can be reused. Its content and any read error are
+	// irrelevant.
 	_, _ = io.CopyN(io.Discard, response.Body, maxResponseBytes)
 	return Outcome{Status: response.StatusCode, RetryAfter: parseRetryAfter(response.Header, now)}
 }
 
-// urlError is a URL that nothing is sent to.
+// urlError wraps an error from CheckURL.
 type urlError struct{ error }
 
-// Unwrap returns why not.
 func (e *urlError) Unwrap() error { return e.error }
 
-// Explain says why an attempt failed, in words for the endpoint's owner: nothing of our network, whose resolver and
-// addresses the error itself may name.
+// Explain describes a failed attempt for the endpoint's owner. It omits o.Err's text, which may
+// reveal our DNS servers and internal addresses.
 func (o Outcome) Explain() string {
 	var dnsErr *net.DNSError
 	var certErr *tls.CertificateVerificationError

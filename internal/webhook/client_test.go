@@ -41,7 +41,8 @@ func TestIsPublic(t *testing.T) {
 	}
 }
 
-// Every way to a private address ends before a connection is made; a name that resolves to one too.
+// The transport must fail before it connects, both for literal addresses and for names that resolve
+// to one.
 func TestTransportNeverDialsPrivateAddresses(t *testing.T) {
 	var connections atomic.Int32
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
@@ -72,7 +73,9 @@ func TestTransportNeverDialsPrivateAddresses(t *testing.T) {
 		}
 		return err
 	}
-	for _, host := range []string{"127.0.0.1", "localhost", "::1", "::ffff:127.0.0.1"} { // nobody else's: TestIsPublic judges the others without a connection
+	// Use only loopback addresses with this test's port. TestIsPublic covers the others without
+	// dialing.
+	for _, host := range []string{"127.0.0.1", "localhost", "::1", "::ffff:127.0.0.1"} {
 		if err := post(guarded, host); !errors.Is(err, ErrNotPublic) {
 			t.Errorf("%s: %v, want %v", host, err, ErrNotPublic)
 		}
@@ -80,7 +83,7 @@ func TestTransportNeverDialsPrivateAddresses(t *testing.T) {
 	if n := connections.Load(); n != 0 {
 		t.Errorf("%d connections were made", n)
 	}
-	// The checker's own check: without the guard the same way leads there.
+	// Control: without the guard, the same request reaches the server.
 	if err := post(unguarded, "localhost"); err != nil || connections.Load() != 1 {
 		t.Errorf("localhost, private addresses allowed: %v, %d connections", err, connections.Load())
 	}
@@ -118,7 +121,6 @@ func TestCheckURL(t *testing.T) {
 	}
 }
 
-// What an endpoint's owner reads of an error names nothing of our network.
 func TestExplainHidesInternalDetails(t *testing.T) {
 	wrap := func(err error) error { return &url.Error{Op: "Post", URL: "https://a.example", Err: err} }
 	for want, o := range map[string]Outcome{
@@ -138,7 +140,7 @@ func TestExplainHidesInternalDetails(t *testing.T) {
 	}
 }
 
-// followRedirects is a mutant of the client: it follows a redirect.
+// followRedirects is a mutant transport that follows one redirect.
 type followRedirects struct{ http.RoundTripper }
 
 func (f followRedirects) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -154,7 +156,7 @@ func (f followRedirects) RoundTrip(req *http.Request) (*http.Response, error) {
 	return f.RoundTripper.RoundTrip(next)
 }
 
-// A redirect is a failure and leads nowhere; the mutant that follows it is caught.
+// The mutant shows that the test would notice a redirect being followed.
 func TestRedirectIsAFailureAndIsNotFollowed(t *testing.T) {
 	sendToRedirects := func(transport http.RoundTripper) (o Outcome, reached bool) {
 		var targetReached atomic.Bool
@@ -190,7 +192,7 @@ func attemptOnce(t *testing.T, transport http.RoundTripper, target string) Outco
 	return NewClient(transport, true).Send(t.Context(), target, []string{secret}, Event{"e1", []byte("{}")}, time.Now())
 }
 
-// endlessTransport is a transport whose answers have no end; it counts what is read of them.
+// endlessTransport returns responses with an infinite body, and counts the bytes read from them.
 type endlessTransport struct{ bytesRead int }
 
 func (e *endlessTransport) RoundTrip(*http.Request) (*http.Response, error) {
@@ -202,7 +204,6 @@ func (e *endlessTransport) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// An answer without end neither fills memory nor holds the attempt up.
 func TestEndlessResponseBodyIsCutOff(t *testing.T) {
 	var e endlessTransport
 	if o := attemptOnce(t, &e, "http://a.example"); !o.Delivered() || e.bytesRead != maxResponseBytes {

@@ -15,7 +15,7 @@ type CloudEvent[Data any] struct {
 	Data        Data   `json:"data"`
 }
 
-// NewCloudEvent returns an event of some time whose data is JSON.
+// NewCloudEvent returns an event that occurred at the given time, with JSON data.
 func NewCloudEvent[Data any](id, source, kind, subject string, at time.Time, data Data) CloudEvent[Data] {
 	return CloudEvent[Data]{SpecVersion: "1.0", ID: id, Source: source, Type: kind, Subject: subject, Time: at.UTC().Format(time.RFC3339Nano),
 		ContentType: "application/json", Data: data}

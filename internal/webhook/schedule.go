@@ -6,19 +6,22 @@ import (
 	"time"
 )
 
-// Schedule is how long to wait after each failed attempt in a row: the example schedule of Standard Webhooks 1.0.0, which
-// spans 75 hours and 35 minutes. After one more failure the endpoint is given up.
+// Schedule lists the delay after each consecutive failure. It is the example schedule from Standard
+// Webhooks 1.0.0, and spans 75 hours and 35 minutes. After one more failure, the sender gives up.
 var Schedule = [...]time.Duration{
 	5 * time.Second, 5 * time.Minute, 30 * time.Minute, 2 * time.Hour, 5 * time.Hour,
 	10 * time.Hour, 14 * time.Hour, 20 * time.Hour, 24 * time.Hour,
 }
 
-// maxRetryAfter is how much an endpoint may delay its next attempt.
+// maxRetryAfter limits the delay that an endpoint can request.
 const maxRetryAfter = 24 * time.Hour
 
-// RetryDelay returns how long to wait after a number of failures in a row, from 1; false when it is time to give up.
-// jitter, from [0, 1), spreads it over 0.8 to 1.2 of the schedule, so that what failed together does not come back
-// together. asked is what the endpoint asked for, 0 for nothing: it may lengthen the wait, never shorten it.
+// RetryDelay returns the delay after the given number of consecutive failures, starting at 1. It
+// returns false if the sender should give up.
+//
+// jitter is a random number in [0, 1) that scales the delay by 0.8 to 1.2, so that deliveries that
+// failed together do not retry together. requested is the endpoint's Retry-After, or 0. It can
+// lengthen the delay, but never shortens it.
 func RetryDelay(failures int, jitter float64, requested time.Duration) (time.Duration, bool) {
 	if failures > len(Schedule) {
 		return 0, false
@@ -27,7 +30,8 @@ func RetryDelay(failures int, jitter float64, requested time.Duration) (time.Dur
 	return max(d, min(requested, maxRetryAfter)), true
 }
 
-// parseRetryAfter reads a Retry-After header, seconds or a date; 0 without a valid one.
+// parseRetryAfter parses a Retry-After header in seconds or as a date. It returns 0 if the header
+// is missing or invalid.
 func parseRetryAfter(h http.Header, now time.Time) time.Duration {
 	text := h.Get("Retry-After")
 	if seconds, err := strconv.ParseUint(text, 10, 31); err == nil {

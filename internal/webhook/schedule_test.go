@@ -26,7 +26,6 @@ func TestRetryDelay(t *testing.T) {
 	}
 }
 
-// What an endpoint asks for makes its wait longer, to a bound, and never shorter.
 func TestRetryAfterOnlyLengthensDelayUpToLimit(t *testing.T) {
 	now := time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC)
 	for _, test := range []struct {

@@ -13,9 +13,9 @@ import (
 
 // The headers of a delivery.
 const (
-	HeaderID        = "webhook-id"        // the event's id: the same in every attempt
-	HeaderTimestamp = "webhook-timestamp" // of the attempt, Unix seconds
-	HeaderSignature = "webhook-signature" // "v1,<base64>", several with a space between them
+	HeaderID        = "webhook-id"        // the event's ID, which is the same in every attempt
+	HeaderTimestamp = "webhook-timestamp" // the time of the attempt, in Unix seconds
+	HeaderSignature = "webhook-signature" // a space-separated list of "v1,<base64>"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 	maxSecretBytes = 64
 )
 
-// NewSecret reads 32 random bytes and returns them as a secret: "whsec_" and base64.
+// NewSecret returns "whsec_" followed by 32 bytes from random in base64.
 func NewSecret(random io.Reader) (string, error) {
 	var b [secretBytes]byte
 	if _, err := io.ReadFull(random, b[:]); err != nil {
@@ -34,9 +34,9 @@ func NewSecret(random io.Reader) (string, error) {
 	return secretPrefix + base64.StdEncoding.EncodeToString(b[:]), nil
 }
 
-// Sign returns the signature of one attempt with one secret, "v1,<base64>": HMAC-SHA256 over id, time in Unix seconds and
-// body with full stops between them, as Standard Webhooks 1.0.0 says. The id must have no full stop. It refuses a secret
-// that is not "whsec_" and the base64 of 24 to 64 bytes.
+// Sign returns the signature "v1,<base64>" defined by Standard Webhooks 1.0.0. It is the
+// HMAC-SHA256 of the ID, the time in Unix seconds and the body, joined by dots. The ID must not
+// contain a dot. Sign fails unless secret is "whsec_" followed by 24 to 64 bytes in base64.
 func Sign(secret, id string, at time.Time, body []byte) (string, error) {
 	text, ok := strings.CutPrefix(secret, secretPrefix)
 	key, err := base64.StdEncoding.DecodeString(text)
@@ -45,12 +45,12 @@ func Sign(secret, id string, at time.Time, body []byte) (string, error) {
 			secretPrefix, minSecretBytes, maxSecretBytes)
 	}
 	mac := hmac.New(sha256.New, key)
-	io.WriteString(mac, id+"."+strconv.FormatInt(at.Unix(), 10)+".") // a hash takes everything
+	io.WriteString(mac, id+"."+strconv.FormatInt(at.Unix(), 10)+".") // writing to a hash never fails
 	mac.Write(body)
 	return "v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil)), nil
 }
 
-// signatureHeader returns the header's value for one attempt: a signature with every secret.
+// signatureHeader returns the value of the signature header, with one signature per secret.
 func signatureHeader(secrets []string, id string, at time.Time, body []byte) (string, error) {
 	var signatures []string
 	for _, secret := range secrets {

@@ -17,7 +17,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The vector of Standard Webhooks' own libraries, computed once more with Python's hmac.
+// The test vector is from the Standard Webhooks libraries, and was recomputed with Python's hmac.
 func TestSignVector(t *testing.T) {
 	got, err := Sign("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw", "msg_p5jXN8AQM9LWM0D4loKWxJek", time.Unix(1614265330, 0),
 		[]byte(`{"test": 2432232314}`))
@@ -26,7 +26,7 @@ func TestSignVector(t *testing.T) {
 	}
 }
 
-// Whatever is signed is verified by whoever has one of the secrets, and by nobody when anything was changed.
+// A signature verifies with any of the signing secrets, and fails to verify after any change.
 func TestSignVerify(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		seed := rapid.Uint64().Draw(t, "seed")
@@ -58,7 +58,7 @@ func TestSignVerify(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		// Mutants: each must be refused.
+		// Each modified request must be rejected.
 		for name, err := range map[string]error{
 			"another secret":       webhooktest.Verify(secrets[2], header(id, at.Unix(), signed), body),
 			"another id":           webhooktest.Verify(secrets[0], header(id+"x", at.Unix(), signed), body),
@@ -75,7 +75,7 @@ func TestSignVerify(t *testing.T) {
 	})
 }
 
-// signBodyOnly is the signature of a sender that forgets id and time.
+// signBodyOnly returns an incorrect signature that omits the ID and the time.
 func signBodyOnly(secret string, body []byte) string {
 	key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(secret, "whsec_"))
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 	"strings"
 )
 
-// Verify is a receiver's check, written from the standard's text and not with the code of package webhook.
+// Verify returns an error unless the request has a valid signature for secret. It is implemented
+// from the specification, independently of package webhook.
 func Verify(secret string, h http.Header, body []byte) error {
 	key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(secret, "whsec_"))
 	if err != nil {
