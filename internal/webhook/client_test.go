@@ -28,7 +28,7 @@ func TestIsPublic(t *testing.T) {
 		"100::1", "4000::1", "2600::1%eth0",
 	} {
 		if isPublic(netip.MustParseAddr(address)) {
-			t.Errorf("%s passes for public", address)
+			t.Errorf("isPublic(%s) = true, want false", address)
 		}
 	}
 	for _, address := range []string{
@@ -36,7 +36,7 @@ func TestIsPublic(t *testing.T) {
 		"192.167.1.1", "223.255.255.254", "::ffff:8.8.8.8", "2600::1", "2606:4700:4700::1111", "2a00:1450:4001::1", "2001:4860:4860::8888",
 	} {
 		if !isPublic(netip.MustParseAddr(address)) {
-			t.Errorf("%s does not pass for public", address)
+			t.Errorf("isPublic(%s) = false, want true", address)
 		}
 	}
 }
@@ -77,25 +77,25 @@ func TestTransportNeverDialsPrivateAddresses(t *testing.T) {
 	// dialing.
 	for _, host := range []string{"127.0.0.1", "localhost", "::1", "::ffff:127.0.0.1"} {
 		if err := post(guarded, host); !errors.Is(err, ErrNotPublic) {
-			t.Errorf("%s: %v, want %v", host, err, ErrNotPublic)
+			t.Errorf("POST to %s = %v, want %v", host, err, ErrNotPublic)
 		}
 	}
 	if n := connections.Load(); n != 0 {
-		t.Errorf("%d connections were made", n)
+		t.Errorf("%d connections were made, want 0", n)
 	}
 	// Control: without the guard, the same request reaches the server.
 	if err := post(unguarded, "localhost"); err != nil || connections.Load() != 1 {
-		t.Errorf("localhost, private addresses allowed: %v, %d connections", err, connections.Load())
+		t.Errorf("POST to localhost with allowPrivate = %v with %d connections, want nil and 1", err, connections.Load())
 	}
 	if guarded.Proxy != nil || unguarded.Proxy != nil {
-		t.Error("a proxy would dial in the guard's place")
+		t.Error("the transport has a Proxy, which would bypass the address check")
 	}
 }
 
 func TestCheckURL(t *testing.T) {
 	for _, text := range []string{"https://a.example", "https://a.example:8443/hook?x=1", "https://[2600::1]/", "https://8.8.8.8/"} {
 		if err := CheckURL(text, false); err != nil {
-			t.Errorf("%s: %v", text, err)
+			t.Errorf("CheckURL(%s, false) = %v, want nil", text, err)
 		}
 	}
 	private := []string{
@@ -104,10 +104,10 @@ func TestCheckURL(t *testing.T) {
 	}
 	for _, text := range private {
 		if err := CheckURL(text, false); err == nil {
-			t.Errorf("%s passes", text)
+			t.Errorf("CheckURL(%s, false) = nil, want an error", text)
 		}
 		if err := CheckURL(text, true); err != nil {
-			t.Errorf("%s, private addresses allowed: %v", text, err)
+			t.Errorf("CheckURL(%s, true) = %v, want nil", text, err)
 		}
 	}
 	for _, text := range []string{
@@ -116,7 +116,7 @@ func TestCheckURL(t *testing.T) {
 		"https://a.example/" + strings.Repeat("x", maxURLBytes),
 	} {
 		if err := CheckURL(text, true); err == nil {
-			t.Errorf("%.40q passes", text)
+			t.Errorf("CheckURL(%.40q, true) = nil, want an error", text)
 		}
 	}
 }
@@ -135,7 +135,7 @@ func TestExplainHidesInternalDetails(t *testing.T) {
 		"the URL must start with https://": {Err: &urlError{CheckURL("http://a.example", false)}},
 	} {
 		if got := o.Explain(); got != want {
-			t.Errorf("explain(%v) = %q, want %q", o.Err, got, want)
+			t.Errorf("Explain() of %v = %q, want %q", o.Err, got, want)
 		}
 	}
 }
@@ -175,10 +175,10 @@ func TestRedirectIsAFailureAndIsNotFollowed(t *testing.T) {
 	transport := NewTransport(true)
 	defer transport.CloseIdleConnections()
 	if o, reached := sendToRedirects(transport); o.Delivered() || reached {
-		t.Errorf("a redirect: %+v, target reached: %v", o, reached)
+		t.Errorf("Send to a redirect = %+v, target reached: %v; want neither delivered nor reached", o, reached)
 	}
 	if o, reached := sendToRedirects(followRedirects{transport}); !o.Delivered() || !reached {
-		t.Errorf("the mutant that follows was not caught: %+v, %v", o, reached)
+		t.Errorf("Send with the mutant = %+v, target reached: %v; want delivered and reached", o, reached)
 	}
 }
 
@@ -207,7 +207,7 @@ func (e *endlessTransport) Read(p []byte) (int, error) {
 func TestEndlessResponseBodyIsCutOff(t *testing.T) {
 	var e endlessTransport
 	if o := attemptOnce(t, &e, "http://a.example"); !o.Delivered() || e.bytesRead != maxResponseBytes {
-		t.Errorf("endless answer: %+v, %d bytes read, want %d", o, e.bytesRead, maxResponseBytes)
+		t.Errorf("Send = %+v after reading %d bytes, want delivered after %d", o, e.bytesRead, maxResponseBytes)
 	}
 }
 
@@ -222,15 +222,15 @@ func TestOutcomeClassifiesStatusesAndErrors(t *testing.T) {
 		o := attemptOnce(t, transport, server.URL)
 		server.Close()
 		if o.Status != status || o.Delivered() != (status < 300) || o.Gone() != (status == 410) || o.RetryAfter != 77*time.Second {
-			t.Errorf("status %d: %+v, delivered %v, gone %v", status, o, o.Delivered(), o.Gone())
+			t.Errorf("status %d: Send = %+v, Delivered() = %v, Gone() = %v; want only 2xx delivered, only 410 gone, and RetryAfter 77s", status, o, o.Delivered(), o.Gone())
 		}
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer server.Close()
 	if o := attemptOnce(t, transport, server.URL); o.Err == nil || o.Delivered() {
-		t.Errorf("a connection cut without an answer: %+v", o)
+		t.Errorf("Send with an aborted connection = %+v, want an error", o)
 	}
 	if o := attemptOnce(t, transport, "http://"+servetest.Nobody(t)); o.Explain() != "the connection was refused" {
-		t.Errorf("nobody there: %q, %v", o.Explain(), o.Err)
+		t.Errorf("Send to a closed port: Explain() = %q for %v, want a refused connection", o.Explain(), o.Err)
 	}
 }

@@ -17,9 +17,11 @@ func TestRetryDelay(t *testing.T) {
 		high, _ := RetryDelay(failures, 1, 0)
 		mid, _ := RetryDelay(failures, 0.5, 0)
 		if !(low < mid && mid < high) || mid != Schedule[failures-1] {
-			t.Errorf("failure %d: %v to %v around %v, want around %v", failures, low, high, mid, Schedule[failures-1])
+			t.Errorf("RetryDelay(%d) ranges from %v to %v around %v, want around %v", failures, low, high, mid, Schedule[failures-1])
 		}
-		totalMin, totalMid, totalMax = totalMin+low, totalMid+mid, totalMax+high
+		totalMin += low
+		totalMid += mid
+		totalMax += high
 	}
 	if day := 24 * time.Hour; failures != 10 || totalMin < 5*day/2 || totalMid < 3*day || totalMax > 4*day {
 		t.Errorf("%d attempts in %v to %v, on average %v; want 10 over about 3 days", failures, totalMin, totalMax, totalMid)
@@ -44,7 +46,7 @@ func TestRetryAfterOnlyLengthensDelayUpToLimit(t *testing.T) {
 	} {
 		requested := parseRetryAfter(http.Header{"Retry-After": {test.header}}, now)
 		if got, _ := RetryDelay(2, 0.5, requested); got != test.want {
-			t.Errorf("Retry-After %q: wait %v, want %v", test.header, got, test.want)
+			t.Errorf("RetryDelay with Retry-After %q = %v, want %v", test.header, got, test.want)
 		}
 	}
 }

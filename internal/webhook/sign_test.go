@@ -60,16 +60,16 @@ func TestSignVerify(t *testing.T) {
 		}
 		// Each modified request must be rejected.
 		for name, err := range map[string]error{
-			"another secret":       webhooktest.Verify(secrets[2], header(id, at.Unix(), signed), body),
-			"another id":           webhooktest.Verify(secrets[0], header(id+"x", at.Unix(), signed), body),
-			"another time":         webhooktest.Verify(secrets[0], header(id, at.Unix()+1, signed), body),
-			"another body":         webhooktest.Verify(secrets[0], header(id, at.Unix(), signed), append(bytes.Clone(body), 'x')),
-			"a signature of body":  webhooktest.Verify(secrets[0], header(id, at.Unix(), signBodyOnly(secrets[0], body)), body),
-			"no signature":         webhooktest.Verify(secrets[0], header(id, at.Unix(), ""), body),
-			"a version of its own": webhooktest.Verify(secrets[0], header(id, at.Unix(), strings.ReplaceAll(signed, "v1,", "v2,")), body),
+			"another secret":        webhooktest.Verify(secrets[2], header(id, at.Unix(), signed), body),
+			"another id":            webhooktest.Verify(secrets[0], header(id+"x", at.Unix(), signed), body),
+			"another time":          webhooktest.Verify(secrets[0], header(id, at.Unix()+1, signed), body),
+			"another body":          webhooktest.Verify(secrets[0], header(id, at.Unix(), signed), append(bytes.Clone(body), 'x')),
+			"a body-only signature": webhooktest.Verify(secrets[0], header(id, at.Unix(), signBodyOnly(secrets[0], body)), body),
+			"no signature":          webhooktest.Verify(secrets[0], header(id, at.Unix(), ""), body),
+			"an unknown version":    webhooktest.Verify(secrets[0], header(id, at.Unix(), strings.ReplaceAll(signed, "v1,", "v2,")), body),
 		} {
 			if err == nil {
-				t.Errorf("%s was not noticed", name)
+				t.Errorf("Verify with %s = nil, want an error", name)
 			}
 		}
 	})
@@ -90,15 +90,15 @@ func TestInvalidSecretsAreRejected(t *testing.T) {
 	encode := func(n int) string { return base64.StdEncoding.EncodeToString(make([]byte, n)) }
 	for _, secret := range []string{"", "whsec_", encode(32), "whsec_" + encode(23), "whsec_" + encode(65), "whsec_%%%", "whsk_" + encode(32)} {
 		if s, err := Sign(secret, "id", time.Unix(0, 0), nil); err == nil {
-			t.Errorf("Sign with secret %q: %q", secret, s)
+			t.Errorf("Sign with the secret %q = %q, want an error", secret, s)
 		}
 	}
 	for _, n := range []int{24, 64} {
 		if _, err := Sign("whsec_"+encode(n), "id", time.Unix(0, 0), nil); err != nil {
-			t.Errorf("Sign with %d bytes: %v", n, err)
+			t.Errorf("Sign with a secret of %d bytes = %v, want nil", n, err)
 		}
 	}
 	if s, err := NewSecret(strings.NewReader("too short")); err == nil {
-		t.Errorf("NewSecret of 9 random bytes: %q", s)
+		t.Errorf("NewSecret from 9 random bytes = %q, want an error", s)
 	}
 }
