@@ -85,7 +85,7 @@ func (n *Notifier) deliver(p push) {
 			n.gone.Add(1)
 			n.removeSubscription(p.user, command{Kind: "gone", ID: p.subscription})
 			return
-		case err == nil && !o.Passing(), try == len(pushWaits):
+		case err == nil && !o.Temporary(), try == len(pushWaits):
 			n.failed.Add(1)
 			if err == nil {
 				err = errors.New(o.Explain())

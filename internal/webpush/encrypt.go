@@ -18,11 +18,11 @@ const (
 	pointBytes  = 65
 	headerBytes = saltBytes + 4 + 1 + pointBytes
 
-	// BodyMax is how many bytes a message may have.
-	BodyMax = recordBytes - headerBytes - 1 - tagBytes
+	// MaxBodyBytes is how many bytes a message may have.
+	MaxBodyBytes = recordBytes - headerBytes - 1 - tagBytes
 
-	// paddedTo: a body is filled up to a multiple, since its length could tell the push service what it says.
-	paddedTo = 128
+	// paddingMultiple: a body is filled up to a multiple, since its length could tell the push service what it says.
+	paddingMultiple = 128
 )
 
 // encrypt encrypts a body for a browser, with a key and a salt that are used once.
@@ -31,23 +31,23 @@ func (c *Client) encrypt(s Subscription, body []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(body) > BodyMax {
-		return nil, fmt.Errorf("the body has %d bytes, but the limit is %d", len(body), BodyMax)
+	if len(body) > MaxBodyBytes {
+		return nil, fmt.Errorf("the body has %d bytes, but the limit is %d", len(body), MaxBodyBytes)
 	}
 	salt := make([]byte, saltBytes)
 	if _, err := io.ReadFull(c.random, salt); err != nil {
 		return nil, err
 	}
-	own, err := draw(c.random)
+	ephemeral, err := generateKey(c.random)
 	if err != nil {
 		return nil, err
 	}
-	padding := min((paddedTo-len(body)%paddedTo)%paddedTo, BodyMax-len(body))
-	return seal(browser, auth, own, salt, body, padding)
+	padding := min((paddingMultiple-len(body)%paddingMultiple)%paddingMultiple, MaxBodyBytes-len(body))
+	return encryptWithKey(browser, auth, ephemeral, salt, body, padding)
 }
 
-// draw draws a private key. A candidate that is out of range is thrown away, which one in 2^32 is.
-func draw(random io.Reader) (*ecdh.PrivateKey, error) {
+// generateKey draws a private key. A candidate that is out of range is thrown away, which one in 2^32 is.
+func generateKey(random io.Reader) (*ecdh.PrivateKey, error) {
 	candidate := make([]byte, 32)
 	for {
 		if _, err := io.ReadFull(random, candidate); err != nil {
@@ -59,28 +59,28 @@ func draw(random io.Reader) (*ecdh.PrivateKey, error) {
 	}
 }
 
-// seal encrypts a body as RFC 8291, section 3.4, says.
-func seal(browser *ecdh.PublicKey, auth []byte, own *ecdh.PrivateKey, salt, body []byte, padding int) ([]byte, error) {
-	secret, err := own.ECDH(browser)
+// encryptWithKey encrypts a body as RFC 8291, section 3.4, says.
+func encryptWithKey(browser *ecdh.PublicKey, auth []byte, ephemeral *ecdh.PrivateKey, salt, body []byte, padding int) ([]byte, error) {
+	secret, err := ephemeral.ECDH(browser)
 	if err != nil {
 		return nil, err
 	}
-	public := own.PublicKey().Bytes()
+	public := ephemeral.PublicKey().Bytes()
 	info := "WebPush: info\x00" + string(browser.Bytes()) + string(public)
-	keying, err := hkdf.Key(sha256.New, secret, auth, info, sha256.Size)
+	keyMaterial, err := hkdf.Key(sha256.New, secret, auth, info, sha256.Size)
 	if err != nil {
 		return nil, err
 	}
-	return encode(keying, salt, public, body, padding)
+	return encodeRecord(keyMaterial, salt, public, body, padding)
 }
 
-// encode writes a body as one record of the content coding aes128gcm: RFC 8188, section 2.
-func encode(keying, salt, id, body []byte, padding int) ([]byte, error) {
-	key, err := hkdf.Key(sha256.New, keying, salt, "Content-Encoding: aes128gcm\x00", 16)
+// encodeRecord writes a body as one record of the content coding aes128gcm: RFC 8188, section 2.
+func encodeRecord(keyMaterial, salt, keyID, body []byte, padding int) ([]byte, error) {
+	key, err := hkdf.Key(sha256.New, keyMaterial, salt, "Content-Encoding: aes128gcm\x00", 16)
 	if err != nil {
 		return nil, err
 	}
-	nonce, err := hkdf.Key(sha256.New, keying, salt, "Content-Encoding: nonce\x00", 12)
+	nonce, err := hkdf.Key(sha256.New, keyMaterial, salt, "Content-Encoding: nonce\x00", 12)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +88,7 @@ func encode(keying, salt, id, body []byte, padding int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	sealer, err := cipher.NewGCM(block)
+	gcm, err := cipher.NewGCM(block)
 	if err != nil {
 		return nil, err
 	}
@@ -96,6 +96,6 @@ func encode(keying, salt, id, body []byte, padding int) ([]byte, error) {
 	record = append(record, make([]byte, padding)...)
 	out := append([]byte{}, salt...)
 	out = binary.BigEndian.AppendUint32(out, recordBytes)
-	out = append(append(out, byte(len(id))), id...)
-	return sealer.Seal(out, nonce, record, nil), nil
+	out = append(append(out, byte(len(keyID))), keyID...)
+	return gcm.Seal(out, nonce, record, nil), nil
 }

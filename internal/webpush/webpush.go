@@ -27,15 +27,15 @@ import (
 	"dongne/internal/webhook"
 )
 
-// TTLMax is how long push services keep a message at most; they shorten what is longer.
-const TTLMax = 28 * 24 * time.Hour
+// MaxTTL is how long push services keep a message at most; they shorten what is longer.
+const MaxTTL = 28 * 24 * time.Hour
 
 // tokenLifetime of a signature for a push service, which takes at most a day: RFC 8292, section 2.
 const tokenLifetime = 12 * time.Hour
 
 // Message is what a browser gets.
 type Message struct {
-	Body  []byte        // at most BodyMax bytes
+	Body  []byte        // at most MaxBodyBytes bytes
 	TTL   time.Duration // how long the service keeps it for a browser that is offline; 0: not at all
 	Topic string        // a later message of the same topic replaces it while it waits; see Topic. "": none
 }
@@ -46,7 +46,7 @@ func Topic(text string) string {
 	return base64.RawURLEncoding.EncodeToString(sum[:24])
 }
 
-var topicForm = regexp.MustCompile(`^[A-Za-z0-9_-]{0,32}$`)
+var topicPattern = regexp.MustCompile(`^[A-Za-z0-9_-]{0,32}$`)
 
 // Outcome is what came of a message.
 type Outcome struct {
@@ -57,20 +57,20 @@ type Outcome struct {
 // Gone says that the subscription has ended: there is no use in another message to it.
 func (o Outcome) Gone() bool { return o.Status == http.StatusNotFound || o.Status == http.StatusGone }
 
-// Passing says whether the same message may be taken later, not before RetryAfter.
-func (o Outcome) Passing() bool {
-	return o.Status == 0 && !errors.Is(o.Err, errMessage) || o.Status == http.StatusTooManyRequests || o.Status >= 500
+// Temporary says whether the same message may be taken later, not before RetryAfter.
+func (o Outcome) Temporary() bool {
+	return o.Status == 0 && !errors.Is(o.Err, errInvalid) || o.Status == http.StatusTooManyRequests || o.Status >= 500
 }
 
-// errMessage: a message or subscription is none.
-var errMessage = errors.New("webpush")
+// errInvalid: a message or subscription is none.
+var errInvalid = errors.New("webpush")
 
 // Client sends messages. Any number of goroutines may use it, if they may use its random.
 type Client struct {
 	transport    http.RoundTripper
 	allowPrivate bool
 	key          *token.Private
-	public       string
+	publicKey    string
 	contact      string
 	random       io.Reader
 }
@@ -92,7 +92,7 @@ func NewClient(transport http.RoundTripper, allowPrivate bool, key *token.Privat
 	}
 	return &Client{
 		transport: transport, allowPrivate: allowPrivate,
-		key: key, public: base64.RawURLEncoding.EncodeToString(point), contact: contact, random: random,
+		key: key, publicKey: base64.RawURLEncoding.EncodeToString(point), contact: contact, random: random,
 	}, nil
 }
 
@@ -105,40 +105,40 @@ func CheckContact(contact string) error {
 }
 
 // PublicKey is what a page gives to PushManager.subscribe as applicationServerKey.
-func (c *Client) PublicKey() string { return c.public }
+func (c *Client) PublicKey() string { return c.publicKey }
 
 // Send sends a message once.
 func (c *Client) Send(ctx context.Context, s Subscription, m Message, now time.Time) Outcome {
-	header, err := c.header(s, m, now)
+	header, err := c.buildHeader(s, m, now)
 	if err != nil {
-		return failed(err)
+		return invalidOutcome(err)
 	}
 	body, err := c.encrypt(s, m.Body)
 	if err != nil {
-		return failed(err)
+		return invalidOutcome(err)
 	}
 	recorder := &reasonRecorder{next: c.transport}
 	outcome := webhook.NewClient(recorder, c.allowPrivate).Post(ctx, s.Endpoint, header, body, now)
 	return Outcome{Outcome: outcome, Reason: recorder.reason}
 }
 
-func failed(err error) Outcome {
-	return Outcome{Outcome: webhook.Outcome{Err: fmt.Errorf("%w: %w", errMessage, err)}}
+func invalidOutcome(err error) Outcome {
+	return Outcome{Outcome: webhook.Outcome{Err: fmt.Errorf("%w: %w", errInvalid, err)}}
 }
 
-func (c *Client) header(s Subscription, m Message, now time.Time) (http.Header, error) {
-	if !topicForm.MatchString(m.Topic) {
+func (c *Client) buildHeader(s Subscription, m Message, now time.Time) (http.Header, error) {
+	if !topicPattern.MatchString(m.Topic) {
 		return nil, fmt.Errorf("topic %q must be at most 32 base64url characters", m.Topic)
 	}
-	signed, err := c.authorization(s.Endpoint, now)
+	authorization, err := c.vapidAuthorization(s.Endpoint, now)
 	if err != nil {
 		return nil, err
 	}
 	header := http.Header{}
-	header.Set("Authorization", signed)
+	header.Set("Authorization", authorization)
 	header.Set("Content-Encoding", "aes128gcm")
 	header.Set("Content-Type", "application/octet-stream")
-	header.Set("TTL", strconv.FormatInt(int64(min(max(m.TTL, 0), TTLMax)/time.Second), 10))
+	header.Set("TTL", strconv.FormatInt(int64(min(max(m.TTL, 0), MaxTTL)/time.Second), 10))
 	header.Set("Urgency", "normal") // RFC 8030, section 5.3
 	if m.Topic != "" {
 		header.Set("Topic", m.Topic)
@@ -146,8 +146,8 @@ func (c *Client) header(s Subscription, m Message, now time.Time) (http.Header, 
 	return header, nil
 }
 
-// authorization says to the push service of an endpoint who sends: RFC 8292, section 3.
-func (c *Client) authorization(endpoint string, now time.Time) (string, error) {
+// vapidAuthorization says to the push service of an endpoint who sends: RFC 8292, section 3.
+func (c *Client) vapidAuthorization(endpoint string, now time.Time) (string, error) {
 	u, err := url.Parse(endpoint)
 	if err != nil {
 		return "", errors.New("the endpoint is not a URL")
@@ -161,5 +161,5 @@ func (c *Client) authorization(endpoint string, now time.Time) (string, error) {
 		return "", err
 	}
 	signed, err := c.key.SignAs("JWT", claims)
-	return "vapid t=" + signed + ", k=" + c.public, err
+	return "vapid t=" + signed + ", k=" + c.publicKey, err
 }

@@ -36,7 +36,7 @@ func newClient(t *testing.T, allowPrivate bool) *webpush.Client {
 }
 
 // A push service sees who sends and how urgent it is, and the browser alone reads the message, whatever its length.
-func TestSend(t *testing.T) {
+func TestBrowserDecryptsPaddedMessages(t *testing.T) {
 	browser := webpushtest.NewBrowser(1)
 	var got webpushtest.Push
 	var length int64
@@ -51,7 +51,7 @@ func TestSend(t *testing.T) {
 	defer service.Close()
 	c := newClient(t, true)
 	lengths := map[int64]bool{}
-	for _, size := range []int{0, 1, 127, 128, 129, 3900, webpush.BodyMax} {
+	for _, size := range []int{0, 1, 127, 128, 129, 3900, webpush.MaxBodyBytes} {
 		text := strings.Repeat("가", size/3) + strings.Repeat("x", size%3)
 		m := webpush.Message{Body: []byte(text), TTL: time.Hour, Topic: webpush.Topic("room 1")}
 		if o := c.Send(t.Context(), browser.Subscription(service.URL+"/push/1"), m, time.Now()); !o.Delivered() {
@@ -66,12 +66,12 @@ func TestSend(t *testing.T) {
 		}
 		lengths[length] = true
 	}
-	if len(lengths) != 5 { // 0, 128, 256, 3968 and BodyMax
+	if len(lengths) != 5 { // 0, 128, 256, 3968 and MaxBodyBytes
 		t.Errorf("the lengths %v tell more than they must", lengths)
 	}
 }
 
-func TestOutcomes(t *testing.T) {
+func TestOutcomeClassifiesStatuses(t *testing.T) {
 	browser, c := webpushtest.NewBrowser(1), newClient(t, true)
 	for status, want := range map[int][3]bool{ // delivered, gone, passing
 		200: {true, false, false}, 201: {true, false, false}, 202: {true, false, false}, 301: {}, 400: {}, 401: {}, 403: {}, 413: {},
@@ -83,17 +83,17 @@ func TestOutcomes(t *testing.T) {
 		}))
 		o := c.Send(t.Context(), browser.Subscription(service.URL), webpush.Message{}, time.Now())
 		service.Close()
-		if got := [3]bool{o.Delivered(), o.Gone(), o.Passing()}; got != want || o.RetryAfter != 2*time.Minute {
+		if got := [3]bool{o.Delivered(), o.Gone(), o.Temporary()}; got != want || o.RetryAfter != 2*time.Minute {
 			t.Errorf("status %d: delivered, gone, passing = %v, want %v; %+v", status, got, want, o)
 		}
 	}
-	if o := c.Send(t.Context(), browser.Subscription("http://"+servetest.Nobody(t)), webpush.Message{}, time.Now()); !o.Passing() || o.Gone() {
+	if o := c.Send(t.Context(), browser.Subscription("http://"+servetest.Nobody(t)), webpush.Message{}, time.Now()); !o.Temporary() || o.Gone() {
 		t.Errorf("nobody there: %+v", o)
 	}
 }
 
 // A rejection comes with the push service's reason, shortened and without the secret endpoint.
-func TestReason(t *testing.T) {
+func TestRejectionReasonIsTruncatedAndRedacted(t *testing.T) {
 	browser, c := webpushtest.NewBrowser(1), newClient(t, true)
 	for _, test := range []struct {
 		status     int
@@ -118,7 +118,7 @@ func TestReason(t *testing.T) {
 }
 
 // What cannot be sent is refused before anybody is asked, and so is a push service at an address that is not public.
-func TestRefused(t *testing.T) {
+func TestInvalidInputIsRejectedWithoutARequest(t *testing.T) {
 	reached := false
 	service := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { reached = true }))
 	defer service.Close()
@@ -126,15 +126,15 @@ func TestRefused(t *testing.T) {
 	noPoint, noSecret := good, good
 	noPoint.Keys.P256DH = "AAAA"
 	noSecret.Keys.Auth = "AAAA"
-	for what, s := range map[string]webpush.Subscription{"p256dh": noPoint, "auth": noSecret} {
+	for name, s := range map[string]webpush.Subscription{"p256dh": noPoint, "auth": noSecret} {
 		o := newClient(t, true).Send(t.Context(), s, webpush.Message{}, time.Now())
-		if o.Err == nil || o.Passing() || o.Gone() || s.Check(true) == nil {
-			t.Errorf("bad %s: %+v, %v", what, o, s.Check(true))
+		if o.Err == nil || o.Temporary() || o.Gone() || s.Check(true) == nil {
+			t.Errorf("bad %s: %+v, %v", name, o, s.Check(true))
 		}
 	}
-	for what, m := range map[string]webpush.Message{"body": {Body: make([]byte, webpush.BodyMax+1)}, "topic": {Topic: "a b"}} {
-		if o := newClient(t, true).Send(t.Context(), good, m, time.Now()); o.Err == nil || o.Passing() {
-			t.Errorf("bad %s: %+v", what, o)
+	for name, m := range map[string]webpush.Message{"body": {Body: make([]byte, webpush.MaxBodyBytes+1)}, "topic": {Topic: "a b"}} {
+		if o := newClient(t, true).Send(t.Context(), good, m, time.Now()); o.Err == nil || o.Temporary() {
+			t.Errorf("bad %s: %+v", name, o)
 		}
 	}
 	guarded := newClient(t, false)

@@ -51,36 +51,36 @@ func (b *Browser) Decrypt(body []byte) ([]byte, error) {
 			return nil, err
 		}
 		info := append([]byte("WebPush: info\x00"), b.Private.PublicKey().Bytes()...)
-		return mac(mac(b.Auth, secret), append(info, id...), []byte{1}), nil
+		return hmacSHA256(hmacSHA256(b.Auth, secret), append(info, id...), []byte{1}), nil
 	})
 }
 
 // Decode reads the content coding aes128gcm. keying returns the keying material of a key's id.
-func Decode(body []byte, keying func(id []byte) ([]byte, error)) (text []byte, err error) {
+func Decode(body []byte, lookupKey func(id []byte) ([]byte, error)) (text []byte, err error) {
 	if len(body) < 21 || len(body) < 21+int(body[20]) {
 		return nil, errors.New("the header is truncated")
 	}
 	salt, size, id := body[:16], int(binary.BigEndian.Uint32(body[16:])), body[21:21+body[20]]
-	material, err := keying(id)
+	material, err := lookupKey(id)
 	if err != nil {
 		return nil, err
 	}
-	secret := mac(salt, material)
-	block, err := aes.NewCipher(mac(secret, []byte("Content-Encoding: aes128gcm\x00\x01"))[:16])
+	secret := hmacSHA256(salt, material)
+	block, err := aes.NewCipher(hmacSHA256(secret, []byte("Content-Encoding: aes128gcm\x00\x01"))[:16])
 	if err != nil {
 		return nil, err
 	}
-	opener, err := cipher.NewGCM(block)
+	gcm, err := cipher.NewGCM(block)
 	if err != nil {
 		return nil, err
 	}
 	rest := body[21+len(id):]
 	for number := uint64(0); len(rest) > 0; number++ {
-		nonce := mac(secret, []byte("Content-Encoding: nonce\x00\x01"))[:12]
+		nonce := hmacSHA256(secret, []byte("Content-Encoding: nonce\x00\x01"))[:12]
 		binary.BigEndian.PutUint64(nonce[4:], binary.BigEndian.Uint64(nonce[4:])^number)
 		record := rest[:min(size, len(rest))]
 		rest = rest[len(record):]
-		plain, err := opener.Open(nil, nonce, record, nil)
+		plain, err := gcm.Open(nil, nonce, record, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -95,7 +95,7 @@ func Decode(body []byte, keying func(id []byte) ([]byte, error)) (text []byte, e
 	return text, nil
 }
 
-func mac(key []byte, parts ...[]byte) []byte {
+func hmacSHA256(key []byte, parts ...[]byte) []byte {
 	h := hmac.New(sha256.New, key)
 	for _, part := range parts {
 		h.Write(part)

@@ -40,7 +40,7 @@ func (b *Browser) Read(r *http.Request, now time.Time) (p Push, err error) {
 	if r.TLS != nil {
 		scheme = "https://"
 	}
-	if p.Contact, p.Key, err = identify(r.Header.Get("Authorization"), scheme+r.Host, now); err != nil {
+	if p.Contact, p.Key, err = verifyVAPID(r.Header.Get("Authorization"), scheme+r.Host, now); err != nil {
 		return p, err
 	}
 	body, err := io.ReadAll(r.Body)
@@ -52,12 +52,12 @@ func (b *Browser) Read(r *http.Request, now time.Time) (p Push, err error) {
 	return p, err
 }
 
-// identify checks who sends to a push service at an origin: RFC 8292.
-func identify(authorization, origin string, now time.Time) (contact, key string, err error) {
-	parameters, ok := strings.CutPrefix(authorization, "vapid t=")
-	token, key, ok2 := strings.Cut(parameters, ", k=")
+// verifyVAPID checks who sends to a push service at an origin: RFC 8292.
+func verifyVAPID(authorization, origin string, now time.Time) (contact, key string, err error) {
+	parameters, hasScheme := strings.CutPrefix(authorization, "vapid t=")
+	token, key, hasKey := strings.Cut(parameters, ", k=")
 	parts := strings.Split(token, ".")
-	if !ok || !ok2 || len(parts) != 3 {
+	if !hasScheme || !hasKey || len(parts) != 3 {
 		return "", "", fmt.Errorf("invalid Authorization header %q", authorization)
 	}
 	var decoded [4][]byte
@@ -80,8 +80,8 @@ func identify(authorization, origin string, now time.Time) (contact, key string,
 	}
 	digest := sha256.Sum256([]byte(parts[0] + "." + parts[1]))
 	r, s := new(big.Int).SetBytes(decoded[2][:32]), new(big.Int).SetBytes(decoded[2][32:])
-	left := time.Unix(claims.Exp, 0).Sub(now)
-	if header.Alg != "ES256" || !ecdsa.Verify(public, digest[:], r, s) || claims.Aud != origin || left <= 0 || left > 24*time.Hour {
+	lifetime := time.Unix(claims.Exp, 0).Sub(now)
+	if header.Alg != "ES256" || !ecdsa.Verify(public, digest[:], r, s) || claims.Aud != origin || lifetime <= 0 || lifetime > 24*time.Hour {
 		return "", "", fmt.Errorf("the token %+v %+v is not valid for %s", header, claims, origin)
 	}
 	return claims.Sub, key, nil
