@@ -12,20 +12,21 @@ import (
 )
 
 const (
-	recordBytes = 4096 // that every push service takes: RFC 8291, section 4
+	recordBytes = 4096 // the size that every push service accepts (RFC 8291, section 4)
 	saltBytes   = 16
 	tagBytes    = 16
 	pointBytes  = 65
 	headerBytes = saltBytes + 4 + 1 + pointBytes
 
-	// MaxBodyBytes is how many bytes a message may have.
+	// MaxBodyBytes is the size limit for a message's body.
 	MaxBodyBytes = recordBytes - headerBytes - 1 - tagBytes
 
-	// paddingMultiple: a body is filled up to a multiple, since its length could tell the push service what it says.
+	// Bodies are padded to a multiple of this size, because their exact length could reveal their
+	// content to the push service.
 	paddingMultiple = 128
 )
 
-// encrypt encrypts a body for a browser, with a key and a salt that are used once.
+// encrypt pads and encrypts a body for a subscription, with a new ephemeral key and salt.
 func (c *Client) encrypt(s Subscription, body []byte) ([]byte, error) {
 	browser, auth, err := s.Keys.decode()
 	if err != nil {
@@ -46,7 +47,8 @@ func (c *Client) encrypt(s Subscription, body []byte) ([]byte, error) {
 	return encryptWithKey(browser, auth, ephemeral, salt, body, padding)
 }
 
-// generateKey draws a private key. A candidate that is out of range is thrown away, which one in 2^32 is.
+// generateKey returns a P-256 key made from random. It retries if a candidate is out of range,
+// which happens once in 2^32.
 func generateKey(random io.Reader) (*ecdh.PrivateKey, error) {
 	candidate := make([]byte, 32)
 	for {
@@ -59,7 +61,7 @@ func generateKey(random io.Reader) (*ecdh.PrivateKey, error) {
 	}
 }
 
-// encryptWithKey encrypts a body as RFC 8291, section 3.4, says.
+// encryptWithKey encrypts a body as specified in RFC 8291, section 3.4.
 func encryptWithKey(browser *ecdh.PublicKey, auth []byte, ephemeral *ecdh.PrivateKey, salt, body []byte, padding int) ([]byte, error) {
 	secret, err := ephemeral.ECDH(browser)
 	if err != nil {
@@ -74,7 +76,8 @@ func encryptWithKey(browser *ecdh.PublicKey, auth []byte, ephemeral *ecdh.Privat
 	return encodeRecord(keyMaterial, salt, public, body, padding)
 }
 
-// encodeRecord writes a body as one record of the content coding aes128gcm: RFC 8188, section 2.
+// encodeRecord encodes a body as a single record of the aes128gcm content coding (RFC 8188, section
+// 2).
 func encodeRecord(keyMaterial, salt, keyID, body []byte, padding int) ([]byte, error) {
 	key, err := hkdf.Key(sha256.New, keyMaterial, salt, "Content-Encoding: aes128gcm\x00", 16)
 	if err != nil {
@@ -92,7 +95,7 @@ func encodeRecord(keyMaterial, salt, keyID, body []byte, padding int) ([]byte, e
 	if err != nil {
 		return nil, err
 	}
-	record := append(append([]byte{}, body...), 2) // the delimiter of a last record
+	record := append(append([]byte{}, body...), 2) // 2 is the padding delimiter of the last record
 	record = append(record, make([]byte, padding)...)
 	out := append([]byte{}, salt...)
 	out = binary.BigEndian.AppendUint32(out, recordBytes)

@@ -15,7 +15,7 @@ func mustDecode(t *testing.T, text string) []byte {
 	return b
 }
 
-// The example of RFC 8291, section 5 and appendix A.
+// The values are from RFC 8291, section 5 and appendix A.
 func TestEncryptMatchesRFC8291Example(t *testing.T) {
 	keys := Keys{
 		P256DH: "BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4",
@@ -37,7 +37,7 @@ func TestEncryptMatchesRFC8291Example(t *testing.T) {
 	}
 }
 
-// The example of RFC 8188, section 3.1.
+// The values are from RFC 8188, section 3.1.
 func TestEncodeRecordMatchesRFC8188Example(t *testing.T) {
 	const want = "I1BsxtFttlv3u_Oo94xnmwAAEAAA-NAVub2qFgBEuQKRapoZu-IxkIva3MEB1PD-ly8Thjg"
 	got, err := encodeRecord(mustDecode(t, "yqdlZ-tYemfogSmv7Ws5PQ"), mustDecode(t, "I1BsxtFttlv3u_Oo94xnmw"), nil, []byte("I am the walrus"), 0)

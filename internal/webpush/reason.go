@@ -25,7 +25,7 @@ func (t *reasonRecorder) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil || response.StatusCode/100 == 2 {
 		return response, err
 	}
-	// The status decides the outcome, so a body that breaks off is not an error.
+	// The status determines the outcome, so a truncated body is not an error.
 	body, _ := io.ReadAll(io.LimitReader(response.Body, maxReasonBytes))
 	t.reason = strings.TrimSpace(strings.ToValidUTF8(string(body), ""))
 	// The reason is logged, and the endpoint is a secret.

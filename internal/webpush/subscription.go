@@ -9,21 +9,22 @@ import (
 	"dongne/internal/webhook"
 )
 
-const authBytes = 16 // of a subscription's secret
+const authBytes = 16 // size of a subscription's authentication secret
 
-// Subscription is a browser that wants messages, in the JSON of its PushSubscription.
+// Subscription is the JSON form of a browser's PushSubscription.
 type Subscription struct {
-	Endpoint string `json:"endpoint"` // URL of its push service: who knows it may send
+	Endpoint string `json:"endpoint"` // URL at the push service; treat it as a secret
 	Keys     Keys   `json:"keys"`
 }
 
-// Keys are what only the browser can read by, in base64url.
+// Keys holds a subscription's encryption keys, in base64url.
 type Keys struct {
-	P256DH string `json:"p256dh"` // its public key, an uncompressed point
+	P256DH string `json:"p256dh"` // the browser's public key, an uncompressed point
 	Auth   string `json:"auth"`   // a secret of 16 bytes
 }
 
-// Check refuses what no message can be sent to; the error says why, without the endpoint.
+// Check returns an error if no message can be sent to the subscription. The error does not contain
+// the endpoint.
 func (s Subscription) Check(allowPrivate bool) error {
 	if err := webhook.CheckURL(s.Endpoint, allowPrivate); err != nil {
 		return fmt.Errorf("the endpoint %w", err)

@@ -27,20 +27,20 @@ import (
 	"dongne/internal/webhook"
 )
 
-// MaxTTL is how long push services keep a message at most; they shorten what is longer.
+// MaxTTL is the longest time that push services store a message. They reduce a longer TTL.
 const MaxTTL = 28 * 24 * time.Hour
 
-// tokenLifetime of a signature for a push service, which takes at most a day: RFC 8292, section 2.
+// tokenLifetime is how long a VAPID token is valid. RFC 8292, section 2, allows at most a day.
 const tokenLifetime = 12 * time.Hour
 
-// Message is what a browser gets.
+// Message is a push message.
 type Message struct {
 	Body  []byte        // at most MaxBodyBytes bytes
-	TTL   time.Duration // how long the service keeps it for a browser that is offline; 0: not at all
-	Topic string        // a later message of the same topic replaces it while it waits; see Topic. "": none
+	TTL   time.Duration // how long the push service stores it for an offline browser; 0 for not at all
+	Topic string        // optional; a later message with this topic replaces it while it is stored; see [Topic]
 }
 
-// Topic makes a topic, which may have 32 characters of base64url, of any text.
+// Topic hashes any string to a valid topic, which has 32 base64url characters.
 func Topic(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return base64.RawURLEncoding.EncodeToString(sum[:24])
@@ -48,24 +48,27 @@ func Topic(text string) string {
 
 var topicPattern = regexp.MustCompile(`^[A-Za-z0-9_-]{0,32}$`)
 
-// Outcome is what came of a message.
+// Outcome is the result of sending a message.
 type Outcome struct {
 	webhook.Outcome
 	Reason string // the start of the response body, if the push service rejected the message
 }
 
-// Gone says that the subscription has ended: there is no use in another message to it.
+// Gone reports whether the subscription has expired or was removed, so that further messages would
+// also fail.
 func (o Outcome) Gone() bool { return o.Status == http.StatusNotFound || o.Status == http.StatusGone }
 
-// Temporary says whether the same message may be taken later, not before RetryAfter.
+// Temporary reports whether sending the message again may succeed. The caller should wait at least
+// RetryAfter.
 func (o Outcome) Temporary() bool {
 	return o.Status == 0 && !errors.Is(o.Err, errInvalid) || o.Status == http.StatusTooManyRequests || o.Status >= 500
 }
 
-// errInvalid: a message or subscription is none.
+// errInvalid is wrapped by the errors for an invalid message or subscription. Its text is their
+// prefix.
 var errInvalid = errors.New("webpush")
 
-// Client sends messages. Any number of goroutines may use it, if they may use its random.
+// Client sends push messages. It is safe for concurrent use if its random source is.
 type Client struct {
 	transport    http.RoundTripper
 	allowPrivate bool
@@ -104,7 +107,7 @@ func CheckContact(contact string) error {
 	return nil
 }
 
-// PublicKey is what a page gives to PushManager.subscribe as applicationServerKey.
+// PublicKey returns the applicationServerKey that a page passes to PushManager.subscribe.
 func (c *Client) PublicKey() string { return c.publicKey }
 
 // Send sends a message once.
@@ -146,7 +149,8 @@ func (c *Client) buildHeader(s Subscription, m Message, now time.Time) (http.Hea
 	return header, nil
 }
 
-// vapidAuthorization says to the push service of an endpoint who sends: RFC 8292, section 3.
+// vapidAuthorization returns the Authorization header that identifies the sender to the endpoint's
+// push service (RFC 8292, section 3).
 func (c *Client) vapidAuthorization(endpoint string, now time.Time) (string, error) {
 	u, err := url.Parse(endpoint)
 	if err != nil {

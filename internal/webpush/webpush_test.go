@@ -35,7 +35,8 @@ func newClient(t *testing.T, allowPrivate bool) *webpush.Client {
 	return c
 }
 
-// A push service sees who sends and how urgent it is, and the browser alone reads the message, whatever its length.
+// The push service sees the sender and the headers, and the browser can decrypt a message of any
+// length.
 func TestBrowserDecryptsPaddedMessages(t *testing.T) {
 	browser := webpushtest.NewBrowser(1)
 	var got webpushtest.Push
@@ -73,7 +74,7 @@ func TestBrowserDecryptsPaddedMessages(t *testing.T) {
 
 func TestOutcomeClassifiesStatuses(t *testing.T) {
 	browser, c := webpushtest.NewBrowser(1), newClient(t, true)
-	for status, want := range map[int][3]bool{ // delivered, gone, passing
+	for status, want := range map[int][3]bool{ // Delivered, Gone, Temporary
 		200: {true, false, false}, 201: {true, false, false}, 202: {true, false, false}, 301: {}, 400: {}, 401: {}, 403: {}, 413: {},
 		404: {false, true, false}, 410: {false, true, false}, 429: {false, false, true}, 500: {false, false, true}, 503: {false, false, true},
 	} {
@@ -92,7 +93,6 @@ func TestOutcomeClassifiesStatuses(t *testing.T) {
 	}
 }
 
-// A rejection comes with the push service's reason, shortened and without the secret endpoint.
 func TestRejectionReasonIsTruncatedAndRedacted(t *testing.T) {
 	browser, c := webpushtest.NewBrowser(1), newClient(t, true)
 	for _, test := range []struct {
@@ -117,7 +117,8 @@ func TestRejectionReasonIsTruncatedAndRedacted(t *testing.T) {
 	}
 }
 
-// What cannot be sent is refused before anybody is asked, and so is a push service at an address that is not public.
+// Invalid keys, invalid messages and non-public endpoints must not cause a request to the push
+// service.
 func TestInvalidInputIsRejectedWithoutARequest(t *testing.T) {
 	reached := false
 	service := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { reached = true }))

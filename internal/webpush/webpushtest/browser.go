@@ -18,13 +18,13 @@ import (
 	"dongne/internal/webpush"
 )
 
-// Browser has the two secrets of a subscription.
+// Browser holds the private key and the authentication secret of a subscription.
 type Browser struct {
 	Private *ecdh.PrivateKey
 	Auth    []byte
 }
 
-// NewBrowser returns a browser whose secrets are made of a number.
+// NewBrowser returns a browser whose secrets are derived from seed.
 func NewBrowser(seed byte) *Browser {
 	private, err := ecdh.P256().NewPrivateKey(append(make([]byte, 31), seed+1))
 	if err != nil {
@@ -33,13 +33,13 @@ func NewBrowser(seed byte) *Browser {
 	return &Browser{private, append(make([]byte, 15), seed)}
 }
 
-// Subscription is what the browser tells the page.
+// Subscription returns the browser's subscription at the given endpoint.
 func (b *Browser) Subscription(endpoint string) webpush.Subscription {
 	encode := base64.RawURLEncoding.EncodeToString
 	return webpush.Subscription{Endpoint: endpoint, Keys: webpush.Keys{P256DH: encode(b.Private.PublicKey().Bytes()), Auth: encode(b.Auth)}}
 }
 
-// Decrypt reads the body of a push message.
+// Decrypt decrypts the body of a push message.
 func (b *Browser) Decrypt(body []byte) ([]byte, error) {
 	return Decode(body, func(id []byte) ([]byte, error) {
 		sender, err := ecdh.P256().NewPublicKey(id)
@@ -55,8 +55,11 @@ func (b *Browser) Decrypt(body []byte) ([]byte, error) {
 	})
 }
 
-// Decode reads the content coding aes128gcm. keying returns the keying material of a key's id.
+// Decode decrypts a body in the aes128gcm content coding. lookupKey returns the keying material for
+// a key ID.
 func Decode(body []byte, lookupKey func(id []byte) ([]byte, error)) (text []byte, err error) {
+	// The header has a salt (16 bytes), the record size (4), the length of the key ID (1), and the
+	// ID.
 	if len(body) < 21 || len(body) < 21+int(body[20]) {
 		return nil, errors.New("the header is truncated")
 	}
@@ -65,6 +68,7 @@ func Decode(body []byte, lookupKey func(id []byte) ([]byte, error)) (text []byte
 	if err != nil {
 		return nil, err
 	}
+	// HKDF is written out here: one HMAC extracts the secret, and another expands it.
 	secret := hmacSHA256(salt, material)
 	block, err := aes.NewCipher(hmacSHA256(secret, []byte("Content-Encoding: aes128gcm\x00\x01"))[:16])
 	if err != nil {
@@ -84,6 +88,7 @@ func Decode(body []byte, lookupKey func(id []byte) ([]byte, error)) (text []byte
 		if err != nil {
 			return nil, err
 		}
+		// Remove the zero padding. The delimiter before it is 2 only in the last record.
 		for len(plain) > 0 && plain[len(plain)-1] == 0 {
 			plain = plain[:len(plain)-1]
 		}

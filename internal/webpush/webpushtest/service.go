@@ -16,18 +16,18 @@ import (
 	"time"
 )
 
-// Push is a message as a push service and its browser see it.
+// Push is a message as received by the push service and decrypted by the browser.
 type Push struct {
 	Path    string
 	Text    string
 	TTL     int // seconds
 	Urgency string
 	Topic   string
-	Contact string // of the sender
-	Key     string // of the sender
+	Contact string // the sender's contact URL
+	Key     string // the sender's public key
 }
 
-// Read checks a request as a push service does, at a time, and decrypts it as its browser.
+// Read validates a request as a push service would at the time now, and decrypts its message.
 func (b *Browser) Read(r *http.Request, now time.Time) (p Push, err error) {
 	p = Push{Path: r.URL.Path, Urgency: r.Header.Get("Urgency"), Topic: r.Header.Get("Topic")}
 	if p.TTL, err = strconv.Atoi(r.Header.Get("TTL")); err != nil {
@@ -52,7 +52,8 @@ func (b *Browser) Read(r *http.Request, now time.Time) (p Push, err error) {
 	return p, err
 }
 
-// verifyVAPID checks who sends to a push service at an origin: RFC 8292.
+// verifyVAPID verifies an Authorization header for the push service at origin (RFC 8292), and
+// returns the sender's contact and key.
 func verifyVAPID(authorization, origin string, now time.Time) (contact, key string, err error) {
 	parameters, hasScheme := strings.CutPrefix(authorization, "vapid t=")
 	token, key, hasKey := strings.Cut(parameters, ", k=")
@@ -60,6 +61,7 @@ func verifyVAPID(authorization, origin string, now time.Time) (contact, key stri
 	if !hasScheme || !hasKey || len(parts) != 3 {
 		return "", "", fmt.Errorf("invalid Authorization header %q", authorization)
 	}
+	// decoded holds the token's header, claims and signature, and then the sender's key.
 	var decoded [4][]byte
 	for i, part := range append(parts, key) {
 		if decoded[i], err = base64.RawURLEncoding.DecodeString(part); err != nil {
