@@ -16,7 +16,7 @@ const (
 	saltBytes   = 16
 	tagBytes    = 16
 	pointBytes  = 65
-	headerBytes = saltBytes + 4 + 1 + pointBytes
+	headerBytes = saltBytes + 4 + 1 + pointBytes // salt, record size, key length, key
 
 	// MaxBodyBytes is the size limit for a message's body.
 	MaxBodyBytes = recordBytes - headerBytes - 1 - tagBytes
@@ -43,7 +43,8 @@ func (c *Client) encrypt(s Subscription, body []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	padding := min((paddingMultiple-len(body)%paddingMultiple)%paddingMultiple, MaxBodyBytes-len(body))
+	toNextMultiple := (paddingMultiple - len(body)%paddingMultiple) % paddingMultiple
+	padding := min(toNextMultiple, MaxBodyBytes-len(body))
 	return encryptWithKey(browser, auth, ephemeral, salt, body, padding)
 }
 

@@ -33,7 +33,7 @@ func TestEncryptMatchesRFC8291Example(t *testing.T) {
 		"pK4Mqgkf1CXztLVBSt2Ks3oZwbuwXPXLWyouBWLVWGNWQexSgSxsj_Qulcy4a-fN"
 	got, err := encryptWithKey(browser, auth, ephemeral, mustDecode(t, "DGv6ra1nlYgDCS1FRnbzlw"), []byte("When I grow up, I want to be a watermelon"), 0)
 	if text := base64.RawURLEncoding.EncodeToString(got); text != want || err != nil {
-		t.Errorf("seal = %s, %v, want %s", text, err, want)
+		t.Errorf("encryptWithKey = %s, %v; want %s", text, err, want)
 	}
 }
 
@@ -42,6 +42,6 @@ func TestEncodeRecordMatchesRFC8188Example(t *testing.T) {
 	const want = "I1BsxtFttlv3u_Oo94xnmwAAEAAA-NAVub2qFgBEuQKRapoZu-IxkIva3MEB1PD-ly8Thjg"
 	got, err := encodeRecord(mustDecode(t, "yqdlZ-tYemfogSmv7Ws5PQ"), mustDecode(t, "I1BsxtFttlv3u_Oo94xnmw"), nil, []byte("I am the walrus"), 0)
 	if text := base64.RawURLEncoding.EncodeToString(got); text != want || err != nil {
-		t.Errorf("encode = %s, %v, want %s", text, err, want)
+		t.Errorf("encodeRecord = %s, %v; want %s", text, err, want)
 	}
 }

@@ -61,7 +61,8 @@ func (o Outcome) Gone() bool { return o.Status == http.StatusNotFound || o.Statu
 // Temporary reports whether sending the message again may succeed. The caller should wait at least
 // RetryAfter.
 func (o Outcome) Temporary() bool {
-	return o.Status == 0 && !errors.Is(o.Err, errInvalid) || o.Status == http.StatusTooManyRequests || o.Status >= 500
+	networkError := o.Status == 0 && !errors.Is(o.Err, errInvalid)
+	return networkError || o.Status == http.StatusTooManyRequests || o.Status >= 500
 }
 
 // errInvalid is wrapped by the errors for an invalid message or subscription. Its text is their

@@ -56,7 +56,7 @@ func TestBrowserDecryptsPaddedMessages(t *testing.T) {
 		text := strings.Repeat("가", size/3) + strings.Repeat("x", size%3)
 		m := webpush.Message{Body: []byte(text), TTL: time.Hour, Topic: webpush.Topic("room 1")}
 		if o := c.Send(t.Context(), browser.Subscription(service.URL+"/push/1"), m, time.Now()); !o.Delivered() {
-			t.Errorf("%d bytes: %+v", size, o)
+			t.Errorf("Send of %d bytes = %+v, want delivered", size, o)
 		}
 		want := webpushtest.Push{
 			Path: "/push/1", Text: text, TTL: 3600, Urgency: "normal", Topic: m.Topic,
@@ -68,7 +68,7 @@ func TestBrowserDecryptsPaddedMessages(t *testing.T) {
 		lengths[length] = true
 	}
 	if len(lengths) != 5 { // 0, 128, 256, 3968 and MaxBodyBytes
-		t.Errorf("the lengths %v tell more than they must", lengths)
+		t.Errorf("the request lengths are %v, want 5 distinct ones after padding", lengths)
 	}
 }
 
@@ -85,11 +85,11 @@ func TestOutcomeClassifiesStatuses(t *testing.T) {
 		o := c.Send(t.Context(), browser.Subscription(service.URL), webpush.Message{}, time.Now())
 		service.Close()
 		if got := [3]bool{o.Delivered(), o.Gone(), o.Temporary()}; got != want || o.RetryAfter != 2*time.Minute {
-			t.Errorf("status %d: delivered, gone, passing = %v, want %v; %+v", status, got, want, o)
+			t.Errorf("status %d: Delivered, Gone, Temporary = %v, want %v and RetryAfter 2m; outcome %+v", status, got, want, o)
 		}
 	}
 	if o := c.Send(t.Context(), browser.Subscription("http://"+servetest.Nobody(t)), webpush.Message{}, time.Now()); !o.Temporary() || o.Gone() {
-		t.Errorf("nobody there: %+v", o)
+		t.Errorf("Send to a closed port = %+v, want a temporary failure", o)
 	}
 }
 
@@ -130,25 +130,25 @@ func TestInvalidInputIsRejectedWithoutARequest(t *testing.T) {
 	for name, s := range map[string]webpush.Subscription{"p256dh": noPoint, "auth": noSecret} {
 		o := newClient(t, true).Send(t.Context(), s, webpush.Message{}, time.Now())
 		if o.Err == nil || o.Temporary() || o.Gone() || s.Check(true) == nil {
-			t.Errorf("bad %s: %+v, %v", name, o, s.Check(true))
+			t.Errorf("invalid %s: Send = %+v, Check = %v; want permanent errors", name, o, s.Check(true))
 		}
 	}
 	for name, m := range map[string]webpush.Message{"body": {Body: make([]byte, webpush.MaxBodyBytes+1)}, "topic": {Topic: "a b"}} {
 		if o := newClient(t, true).Send(t.Context(), good, m, time.Now()); o.Err == nil || o.Temporary() {
-			t.Errorf("bad %s: %+v", name, o)
+			t.Errorf("invalid %s: Send = %+v, want a permanent error", name, o)
 		}
 	}
 	guarded := newClient(t, false)
 	if o := guarded.Send(t.Context(), good, webpush.Message{}, time.Now()); o.Explain() != "the URL must start with https://" || good.Check(false) == nil {
-		t.Errorf("without TLS: %+v, %v", o, good.Check(false))
+		t.Errorf("http:// endpoint: Send = %+v, Check = %v; want both to require https", o, good.Check(false))
 	}
 	named := good
 	named.Endpoint = "https://localhost" + service.URL[strings.LastIndex(service.URL, ":"):]
 	if o := guarded.Send(t.Context(), named, webpush.Message{}, time.Now()); !errors.Is(o.Err, webhook.ErrNotPublic) {
-		t.Errorf("a private address: %+v", o)
+		t.Errorf("Send to a private address = %+v, want ErrNotPublic", o)
 	}
 	if reached {
-		t.Error("the push service was reached")
+		t.Error("the push service received a request, want none")
 	}
 	random := bytes.NewReader(make([]byte, 100))
 	edDSA, err := token.Generate(token.EdDSA, random)
@@ -156,6 +156,6 @@ func TestInvalidInputIsRejectedWithoutARequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := webpush.NewClient(nil, false, edDSA, "mailto:a@b.example", random); err == nil {
-		t.Error("a key that no push service takes was taken")
+		t.Error("NewClient accepted an EdDSA key, want an error")
 	}
 }

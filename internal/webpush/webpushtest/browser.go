@@ -63,7 +63,9 @@ func Decode(body []byte, lookupKey func(id []byte) ([]byte, error)) (text []byte
 	if len(body) < 21 || len(body) < 21+int(body[20]) {
 		return nil, errors.New("the header is truncated")
 	}
-	salt, size, id := body[:16], int(binary.BigEndian.Uint32(body[16:])), body[21:21+body[20]]
+	salt := body[:16]
+	size := int(binary.BigEndian.Uint32(body[16:]))
+	id := body[21 : 21+body[20]]
 	material, err := lookupKey(id)
 	if err != nil {
 		return nil, err

@@ -28,7 +28,7 @@ func TestDecryptsRFCExamples(t *testing.T) {
 			return mustDecode(t, example.key), nil
 		})
 		if string(got) != "I am the walrus" || err != nil {
-			t.Errorf("Decode(%s) = %q, %v", example.body, got, err)
+			t.Errorf("Decode(%s) = %q, %v; want the RFC's plaintext", example.body, got, err)
 		}
 	}
 	private, err := ecdh.P256().NewPrivateKey(mustDecode(t, "q1dXpw3UpT5VOmu_cf_v6ih07Aems3njxI-JWgLcM94"))
@@ -39,10 +39,10 @@ func TestDecryptsRFCExamples(t *testing.T) {
 	body := mustDecode(t, "DGv6ra1nlYgDCS1FRnbzlwAAEABBBP4z9KsN6nGRTbVYI_c7VJSPQTBtkgcy27mlmlMoZIIgDll6e3vCYLocInmYWAmS6TlzAC8wEqKK6PBru3jl7A_yl95bQpu6cVPT"+
 		"pK4Mqgkf1CXztLVBSt2Ks3oZwbuwXPXLWyouBWLVWGNWQexSgSxsj_Qulcy4a-fN")
 	if got, err := b.Decrypt(body); string(got) != "When I grow up, I want to be a watermelon" || err != nil {
-		t.Errorf("Decrypt = %q, %v", got, err)
+		t.Errorf("Decrypt = %q, %v; want the RFC's plaintext", got, err)
 	}
 	body[len(body)-1] ^= 1
 	if got, err := b.Decrypt(body); err == nil {
-		t.Errorf("a changed message reads as %q", got)
+		t.Errorf("Decrypt of a modified message = %q, want an error", got)
 	}
 }

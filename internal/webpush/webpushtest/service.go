@@ -30,7 +30,8 @@ type Push struct {
 // Read validates a request as a push service would at the time now, and decrypts its message.
 func (b *Browser) Read(r *http.Request, now time.Time) (p Push, err error) {
 	p = Push{Path: r.URL.Path, Urgency: r.Header.Get("Urgency"), Topic: r.Header.Get("Topic")}
-	if p.TTL, err = strconv.Atoi(r.Header.Get("TTL")); err != nil {
+	p.TTL, err = strconv.Atoi(r.Header.Get("TTL"))
+	if err != nil {
 		return p, fmt.Errorf("TTL: %w", err)
 	}
 	if r.Method != http.MethodPost || r.Header.Get("Content-Encoding") != "aes128gcm" {
@@ -40,7 +41,8 @@ func (b *Browser) Read(r *http.Request, now time.Time) (p Push, err error) {
 	if r.TLS != nil {
 		scheme = "https://"
 	}
-	if p.Contact, p.Key, err = verifyVAPID(r.Header.Get("Authorization"), scheme+r.Host, now); err != nil {
+	p.Contact, p.Key, err = verifyVAPID(r.Header.Get("Authorization"), scheme+r.Host, now)
+	if err != nil {
 		return p, err
 	}
 	body, err := io.ReadAll(r.Body)
@@ -83,7 +85,8 @@ func verifyVAPID(authorization, origin string, now time.Time) (contact, key stri
 	digest := sha256.Sum256([]byte(parts[0] + "." + parts[1]))
 	r, s := new(big.Int).SetBytes(decoded[2][:32]), new(big.Int).SetBytes(decoded[2][32:])
 	lifetime := time.Unix(claims.Exp, 0).Sub(now)
-	if header.Alg != "ES256" || !ecdsa.Verify(public, digest[:], r, s) || claims.Aud != origin || lifetime <= 0 || lifetime > 24*time.Hour {
+	validSignature := header.Alg == "ES256" && ecdsa.Verify(public, digest[:], r, s)
+	if !validSignature || claims.Aud != origin || lifetime <= 0 || lifetime > 24*time.Hour {
 		return "", "", fmt.Errorf("the token %+v %+v is not valid for %s", header, claims, origin)
 	}
 	return claims.Sub, key, nil
