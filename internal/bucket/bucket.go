@@ -32,8 +32,8 @@ var (
 )
 
 const (
-	nameBytesMax   = 512     // of an object
-	objectBytesMax = 2 << 30 // of an object that is read or written at once
+	maxNameBytes   = 512     // of an object
+	maxObjectBytes = 2 << 30 // of an object that is read or written at once
 )
 
 // Object is what a list says of an object.
@@ -75,42 +75,42 @@ func Open(spec, dir string, getenv func(string) string) (Bucket, error) {
 	if spec == "" || spec == "dir" {
 		return openDirectory(dir)
 	}
-	where, err := parse(spec, getenv)
+	config, err := parseSpec(spec, getenv)
 	if err != nil {
 		return nil, fmt.Errorf("bucket: %q: %w", serve.Redact(spec), err)
 	}
-	return newS3(where), nil
+	return newS3(config), nil
 }
 
-func parse(spec string, getenv func(string) string) (place, error) {
+func parseSpec(spec string, getenv func(string) string) (s3Config, error) {
 	u, err := url.Parse(spec)
-	if err != nil || u.Scheme != "s3" || !valid(u.Host) || u.Fragment != "" {
-		return place{}, errors.New(`want "dir" or s3://bucket[/prefix][?endpoint=…&region=…&path_style=true&timeout=10s]`)
+	if err != nil || u.Scheme != "s3" || !isValidName(u.Host) || u.Fragment != "" {
+		return s3Config{}, errors.New(`want "dir" or s3://bucket[/prefix][?endpoint=…&region=…&path_style=true&timeout=10s]`)
 	}
 	if strings.Contains(spec, "@") {
-		return place{}, errors.New("the URL must not contain credentials; " +
+		return s3Config{}, errors.New("the URL must not contain credentials; " +
 			"set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY instead")
 	}
-	p := place{region: aws.Region(getenv), timeout: timeoutDefault}
-	if p.keys, err = aws.Environment(getenv); err != nil {
-		return place{}, err
+	config := s3Config{region: aws.Region(getenv), timeout: defaultTimeout}
+	if config.keys, err = aws.Environment(getenv); err != nil {
+		return s3Config{}, err
 	}
 	if prefix := strings.Trim(u.Path, "/"); prefix != "" {
-		if !valid(prefix) {
-			return place{}, errors.New("invalid prefix; use letters, digits and the characters _ - . ~ /, " +
+		if !isValidName(prefix) {
+			return s3Config{}, errors.New("invalid prefix; use letters, digits and the characters _ - . ~ /, " +
 				"and do not start a path segment with a dot")
 		}
-		p.prefix = prefix + "/"
+		config.prefix = prefix + "/"
 	}
 	options, err := url.ParseQuery(u.RawQuery)
 	if err != nil {
-		return place{}, err
+		return s3Config{}, err
 	}
-	return p, p.set(u.Host, options)
+	return config, config.applyOptions(u.Host, options)
 }
 
-// set reads the options of a specification.
-func (p *place) set(bucket string, options url.Values) (err error) {
+// applyOptions reads the options of a specification.
+func (c *s3Config) applyOptions(bucket string, options url.Values) (err error) {
 	var endpoint *url.URL
 	// Amazon's wildcard certificate does not match a host name with a dotted bucket name. See
 	// "Virtual hosting of general purpose buckets" in the Amazon S3 User Guide.
@@ -123,11 +123,11 @@ func (p *place) set(bucket string, options url.Values) (err error) {
 				err = errors.New("want http://host:port or https://host")
 			}
 		case "region":
-			p.region = value
+			c.region = value
 		case "path_style":
 			pathStyle, err = strconv.ParseBool(value)
 		case "timeout":
-			if p.timeout, err = time.ParseDuration(value); err == nil && p.timeout <= 0 {
+			if c.timeout, err = time.ParseDuration(value); err == nil && c.timeout <= 0 {
 				err = errors.New("want a positive duration")
 			}
 		default:
@@ -138,10 +138,10 @@ func (p *place) set(bucket string, options url.Values) (err error) {
 		}
 	}
 	if endpoint == nil {
-		endpoint = &url.URL{Scheme: "https", Host: "s3." + p.region + ".amazonaws.com"}
+		endpoint = &url.URL{Scheme: "https", Host: "s3." + c.region + ".amazonaws.com"}
 	}
-	if p.root = endpoint.Scheme + "://" + bucket + "." + endpoint.Host + "/"; pathStyle {
-		p.root = endpoint.Scheme + "://" + endpoint.Host + "/" + bucket + "/"
+	if c.root = endpoint.Scheme + "://" + bucket + "." + endpoint.Host + "/"; pathStyle {
+		c.root = endpoint.Scheme + "://" + endpoint.Host + "/" + bucket + "/"
 	}
 	return nil
 }
@@ -155,18 +155,18 @@ func isOrigin(u *url.URL) bool {
 // with a dot are the directory's own.
 const nameCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~"
 
-// valid reports whether an object may have this name.
-func valid(name string) bool {
+// isValidName reports whether an object may have this name.
+func isValidName(name string) bool {
 	for element := range strings.SplitSeq(name, "/") {
 		if element == "" || element[0] == '.' || strings.Trim(element, nameCharacters) != "" {
 			return false
 		}
 	}
-	return len(name) <= nameBytesMax
+	return len(name) <= maxNameBytes
 }
 
-func check(name string) error {
-	if !valid(name) {
+func checkName(name string) error {
+	if !isValidName(name) {
 		return fmt.Errorf("bucket: %q is not a valid object name", name)
 	}
 	return nil

@@ -14,16 +14,16 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// each runs a test on a directory and, with -tags system, on S3.
-func each(t *testing.T, test func(t *testing.T, b Bucket)) {
+// forEachBackend runs a test on a directory and, with -tags system, on S3.
+func forEachBackend(t *testing.T, test func(t *testing.T, b Bucket)) {
 	for name, open := range kinds {
 		t.Run(name, func(t *testing.T) { test(t, open(t)) })
 	}
 }
 
-func inDirectory(t *testing.T) Bucket { return opened(t, "dir", t.TempDir(), nil) }
+func inDirectory(t *testing.T) Bucket { return mustOpen(t, "dir", t.TempDir(), nil) }
 
-func opened(t *testing.T, spec, dir string, getenv func(string) string) Bucket {
+func mustOpen(t *testing.T, spec, dir string, getenv func(string) string) Bucket {
 	t.Helper()
 	b, err := Open(spec, dir, getenv)
 	must(t, err)
@@ -40,7 +40,7 @@ func put(t *testing.T, b Bucket, name, data string, when When) string {
 }
 
 func TestGet(t *testing.T) {
-	each(t, func(t *testing.T, b Bucket) {
+	forEachBackend(t, func(t *testing.T, b Bucket) {
 		if _, _, err := b.Get(t.Context(), "a/b", 0, -1); !errors.Is(err, ErrAbsent) {
 			t.Errorf("Get of nothing = %v, want ErrAbsent", err)
 		}
@@ -68,19 +68,19 @@ func TestGet(t *testing.T) {
 	})
 }
 
-func TestConditions(t *testing.T) {
-	each(t, func(t *testing.T, b Bucket) {
-		refused := func(when When) {
+func TestPutChecksPreconditions(t *testing.T) {
+	forEachBackend(t, func(t *testing.T, b Bucket) {
+		wantRejected := func(when When) {
 			t.Helper()
 			if _, err := b.Put(t.Context(), "a", []byte("no"), when); !errors.Is(err, ErrPrecondition) {
 				t.Errorf("Put on condition %+v = %v, want ErrPrecondition", when, err)
 			}
 		}
-		refused(When{Tag: `"0"`})
+		wantRejected(When{Tag: `"0"`})
 		first := put(t, b, "a", "1", When{Absent: true})
-		refused(When{Absent: true})
+		wantRejected(When{Absent: true})
 		second := put(t, b, "a", "2", When{Tag: first})
-		refused(When{Tag: first})
+		wantRejected(When{Tag: first})
 		put(t, b, "a", "3", When{Tag: second})
 		if data, _, err := b.Get(t.Context(), "a", 0, -1); string(data) != "3" || err != nil {
 			t.Errorf("Get = %q, %v, want 3", data, err)
@@ -89,7 +89,7 @@ func TestConditions(t *testing.T) {
 }
 
 func TestListAndDelete(t *testing.T) {
-	each(t, func(t *testing.T, b Bucket) {
+	forEachBackend(t, func(t *testing.T, b Bucket) {
 		var want []string
 		for i := range 12 {
 			want = append(want, fmt.Sprintf("splits/%02d", i))
@@ -144,29 +144,29 @@ func increment(ctx context.Context, b Bucket, name string, n int) error {
 	return nil
 }
 
-func TestRace(t *testing.T) {
-	each(t, func(t *testing.T, b Bucket) {
-		const racers, each = 4, 10
+func TestConcurrentConditionalPutsLoseNoUpdate(t *testing.T) {
+	forEachBackend(t, func(t *testing.T, b Bucket) {
+		const racers, incrementsEach = 4, 10
 		put(t, b, "number", "0", When{})
 		var group sync.WaitGroup
 		for range racers {
 			group.Go(func() {
-				if err := increment(t.Context(), b, "number", each); err != nil {
+				if err := increment(t.Context(), b, "number", incrementsEach); err != nil {
 					t.Error(err)
 				}
 			})
 		}
 		group.Wait()
-		if data, _, _ := b.Get(t.Context(), "number", 0, -1); string(data) != fmt.Sprint(racers*each) {
-			t.Errorf("%d increments gave %s", racers*each, data)
+		if data, _, _ := b.Get(t.Context(), "number", 0, -1); string(data) != fmt.Sprint(racers*incrementsEach) {
+			t.Errorf("%d increments gave %s", racers*incrementsEach, data)
 		}
 	})
 }
 
-func TestNames(t *testing.T) {
-	each(t, func(t *testing.T, b Bucket) {
+func TestInvalidNamesAreRejected(t *testing.T) {
+	forEachBackend(t, func(t *testing.T, b Bucket) {
 		for _, name := range []string{"", ".", "..", "../a", "a/../../b", "/a", "a/", "a//b", ".lock", ".new/a", "a/.b", "a b", "a\x00",
-			`a\b`, "é", strings.Repeat("a", nameBytesMax+1)} {
+			`a\b`, "é", strings.Repeat("a", maxNameBytes+1)} {
 			_, _, getErr := b.Get(t.Context(), name, 0, -1)
 			_, putErr := b.Put(t.Context(), name, nil, When{})
 			if deleteErr := b.Delete(t.Context(), name); getErr == nil || putErr == nil || deleteErr == nil {
@@ -179,7 +179,7 @@ func TestNames(t *testing.T) {
 	})
 }
 
-func TestOpenRefuses(t *testing.T) {
+func TestOpenRejectsInvalidSpecs(t *testing.T) {
 	keys := func(name string) string { return name }
 	for _, c := range []struct {
 		spec, want string
@@ -202,7 +202,7 @@ func TestOpenRefuses(t *testing.T) {
 	}
 }
 
-func TestAddress(t *testing.T) {
+func TestSpecDeterminesBucketURL(t *testing.T) {
 	for spec, want := range map[string]string{
 		"s3://logs": "https://logs.s3.us-east-1.amazonaws.com/",
 		"s3://logs?region=eu-west-1&path_style=true":    "https://s3.eu-west-1.amazonaws.com/logs/",
@@ -210,7 +210,7 @@ func TestAddress(t *testing.T) {
 		"s3://logs/a?endpoint=http://h:1":               "http://h:1/logs/",
 		"s3://logs?endpoint=https://h&path_style=false": "https://logs.h/",
 	} {
-		b := opened(t, spec, "", func(name string) string {
+		b := mustOpen(t, spec, "", func(name string) string {
 			return map[string]string{"AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "secret"}[name]
 		})
 		if got := b.(*s3).root; got != want {

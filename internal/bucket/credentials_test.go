@@ -24,7 +24,7 @@ func TestContainerCredentials(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	b := opened(t, "s3://logs?endpoint="+server.URL, "", func(name string) string {
+	b := mustOpen(t, "s3://logs?endpoint="+server.URL, "", func(name string) string {
 		return map[string]string{"AWS_CONTAINER_CREDENTIALS_FULL_URI": server.URL + "/v1", "AWS_CONTAINER_AUTHORIZATION_TOKEN": "hush"}[name]
 	})
 	if tag, err := b.Put(t.Context(), "a", []byte("x"), When{}); tag != `"new"` || err != nil {
@@ -33,7 +33,7 @@ func TestContainerCredentials(t *testing.T) {
 }
 
 func TestDeniedRoleIsNotRetried(t *testing.T) {
-	if passing(fmt.Errorf("cannot get credentials: %w", aws.ErrDenied)) {
+	if isTemporary(fmt.Errorf("cannot get credentials: %w", aws.ErrDenied)) {
 		t.Error("a denied role counts as a temporary error")
 	}
 }

@@ -18,8 +18,8 @@ import (
 
 const (
 	lockName     = ".lock" // is locked while a name gets its object
-	newName      = ".new"  // the directory of what is being written
-	openFilesMax = 128     // kept open for the next Get
+	tempDirName  = ".new"  // the directory of what is being written
+	maxOpenFiles = 128     // kept open for the next Get
 )
 
 // directory keeps an object in a file of its name. The file is written and synced beside the others and then renamed, under a
@@ -44,15 +44,15 @@ func openDirectory(path string) (*directory, error) {
 		return nil, err
 	}
 	d := &directory{path: path, files: map[string]openFile{}}
-	if err := disk.MkdirAll(filepath.Join(path, newName), 0o700); err != nil {
+	if err := disk.MkdirAll(filepath.Join(path, tempDirName), 0o700); err != nil {
 		return nil, fmt.Errorf("bucket: %w", err)
 	}
-	return d, d.sweep()
+	return d, d.removeAbandonedFiles()
 }
 
-// sweep removes what processes were writing when they died. Who lives has a lock on his file.
-func (d *directory) sweep() error {
-	paths, err := filepath.Glob(filepath.Join(d.path, newName, "*"))
+// removeAbandonedFiles removes what processes were writing when they died. Who lives has a lock on his file.
+func (d *directory) removeAbandonedFiles() error {
+	paths, err := filepath.Glob(filepath.Join(d.path, tempDirName, "*"))
 	for _, path := range paths {
 		f, err := os.Open(path)
 		if err != nil {
@@ -71,15 +71,15 @@ func tagOf(info fs.FileInfo) string {
 }
 
 func (d *directory) Get(_ context.Context, name string, offset, length int64) ([]byte, string, error) {
-	if err := check(name); err != nil || length == 0 && offset >= 0 {
+	if err := checkName(name); err != nil || length == 0 && offset >= 0 {
 		return nil, "", err
 	}
 	for {
-		f, err := d.file(name)
+		f, err := d.cachedFile(name)
 		if err != nil {
 			return nil, "", fmt.Errorf("bucket: %s: %w", name, err)
 		}
-		from, n, err := span(f.info.Size(), offset, length)
+		from, n, err := resolveRange(f.info.Size(), offset, length)
 		if err != nil {
 			return nil, "", fmt.Errorf("bucket: %s: %w", name, err)
 		}
@@ -93,8 +93,8 @@ func (d *directory) Get(_ context.Context, name string, offset, length int64) ([
 	}
 }
 
-// span is where in an object of so many bytes that lies which Get is asked for.
-func span(size, offset, length int64) (from, n int64, err error) {
+// resolveRange is where in an object of so many bytes that lies which Get is asked for.
+func resolveRange(size, offset, length int64) (from, n int64, err error) {
 	switch {
 	case offset < 0:
 		from = max(size+offset, 0)
@@ -107,14 +107,14 @@ func span(size, offset, length int64) (from, n int64, err error) {
 	if n < 0 || n > size-from {
 		return 0, 0, fmt.Errorf("%w: it has %d bytes", ErrShort, size)
 	}
-	if n > objectBytesMax {
-		return 0, 0, fmt.Errorf("a read of %d bytes exceeds the limit of %d", n, int64(objectBytesMax))
+	if n > maxObjectBytes {
+		return 0, 0, fmt.Errorf("a read of %d bytes exceeds the limit of %d", n, int64(maxObjectBytes))
 	}
 	return from, n, nil
 }
 
-// file returns an open file that bears the name at this moment.
-func (d *directory) file(name string) (openFile, error) {
+// cachedFile returns an open file that bears the name at this moment.
+func (d *directory) cachedFile(name string) (openFile, error) {
 	info, err := os.Stat(filepath.Join(d.path, name))
 	if errors.Is(err, fs.ErrNotExist) || err == nil && info.IsDir() {
 		return openFile{}, ErrAbsent
@@ -128,14 +128,14 @@ func (d *directory) file(name string) (openFile, error) {
 		if os.SameFile(f.info, info) {
 			return f, nil
 		}
-		d.closeGone()
+		d.closeStaleFiles()
 	}
-	f, err := open(filepath.Join(d.path, name))
+	f, err := openObjectFile(filepath.Join(d.path, name))
 	if err != nil {
 		return openFile{}, err
 	}
 	for other, old := range d.files {
-		if len(d.files) < openFilesMax {
+		if len(d.files) < maxOpenFiles {
 			break
 		}
 		old.file.Close()
@@ -145,7 +145,7 @@ func (d *directory) file(name string) (openFile, error) {
 	return f, nil
 }
 
-func open(path string) (openFile, error) {
+func openObjectFile(path string) (openFile, error) {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return openFile{}, ErrAbsent
@@ -160,9 +160,9 @@ func open(path string) (openFile, error) {
 	return openFile{f, info}, err
 }
 
-// closeGone closes the files that lost their name, for until then they take their space on the disk. That one did is a good
+// closeStaleFiles closes the files that lost their name, for until then they take their space on the disk. That one did is a good
 // moment to look: the manifest is replaced whenever others go. The caller has locked mu.
-func (d *directory) closeGone() {
+func (d *directory) closeStaleFiles() {
 	for name, f := range d.files {
 		if info, err := os.Stat(filepath.Join(d.path, name)); err != nil || !os.SameFile(f.info, info) {
 			f.file.Close()
@@ -172,7 +172,7 @@ func (d *directory) closeGone() {
 }
 
 func (d *directory) Put(_ context.Context, name string, data []byte, when When) (tag string, err error) {
-	if err := check(name); err != nil {
+	if err := checkName(name); err != nil {
 		return "", err
 	}
 	defer func() {
@@ -184,26 +184,26 @@ func (d *directory) Put(_ context.Context, name string, data []byte, when When) 
 	if err := disk.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return "", err
 	}
-	written, err := d.write(data)
+	temp, err := d.writeTemp(data)
 	if err != nil {
 		return "", err
 	}
-	defer written.Close()
-	if tag, err = d.place(written.Name(), path, when); err != nil {
-		os.Remove(written.Name()) // fails when it was renamed before the error
+	defer temp.Close()
+	if tag, err = d.commitTemp(temp.Name(), path, when); err != nil {
+		os.Remove(temp.Name()) // fails when it was renamed before the error
 	}
 	return tag, err
 }
 
-// write writes a new file and syncs it. It is locked as long as it is open.
-func (d *directory) write(data []byte) (*os.File, error) {
+// writeTemp writes a new file and syncs it. It is locked as long as it is open.
+func (d *directory) writeTemp(data []byte) (*os.File, error) {
 	for {
-		f, err := os.CreateTemp(filepath.Join(d.path, newName), "")
+		f, err := os.CreateTemp(filepath.Join(d.path, tempDirName), "")
 		if err != nil {
 			return nil, err
 		}
 		if err = disk.LockFile(f); err == nil {
-			if _, gone := os.Stat(f.Name()); gone != nil { // swept by another process in the moment before the lock
+			if _, statErr := os.Stat(f.Name()); statErr != nil { // swept by another process in the moment before the lock
 				f.Close()
 				continue
 			}
@@ -221,8 +221,8 @@ func (d *directory) write(data []byte) (*os.File, error) {
 	}
 }
 
-// place gives a written file its name if the condition holds.
-func (d *directory) place(written, path string, when When) (string, error) {
+// commitTemp gives a written file its name if the condition holds.
+func (d *directory) commitTemp(tempPath, path string, when When) (string, error) {
 	lock, err := os.OpenFile(filepath.Join(d.path, lockName), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return "", err
@@ -231,7 +231,7 @@ func (d *directory) place(written, path string, when When) (string, error) {
 	if err := disk.LockFile(lock); err != nil {
 		return "", err
 	}
-	changed := time.Now().Truncate(time.Microsecond) // as finely as every file system keeps it
+	modTime := time.Now().Truncate(time.Microsecond) // as finely as every file system keeps it
 	old, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -242,17 +242,17 @@ func (d *directory) place(written, path string, when When) (string, error) {
 		return "", err
 	case when.Absent || when.Tag != "" && when.Tag != tagOf(old):
 		return "", ErrPrecondition
-	case !changed.After(old.ModTime()):
-		changed = old.ModTime().Add(time.Microsecond)
+	case !modTime.After(old.ModTime()):
+		modTime = old.ModTime().Add(time.Microsecond)
 	}
-	if err := os.Chtimes(written, changed, changed); err != nil {
+	if err := os.Chtimes(tempPath, modTime, modTime); err != nil {
 		return "", err
 	}
-	info, err := os.Stat(written)
+	info, err := os.Stat(tempPath)
 	if err != nil {
 		return "", err
 	}
-	if err := os.Rename(written, path); err != nil {
+	if err := os.Rename(tempPath, path); err != nil {
 		return "", err
 	}
 	return tagOf(info), disk.SyncDir(filepath.Dir(path))
@@ -260,7 +260,7 @@ func (d *directory) place(written, path string, when When) (string, error) {
 
 // Delete does not wait for the disk: a file that is back after a power failure is deleted again by whoever wants it gone.
 func (d *directory) Delete(_ context.Context, name string) error {
-	if err := check(name); err != nil {
+	if err := checkName(name); err != nil {
 		return err
 	}
 	if err := os.Remove(filepath.Join(d.path, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -278,12 +278,12 @@ func (d *directory) Delete(_ context.Context, name string) error {
 func (d *directory) List(_ context.Context, prefix string) ([]Object, error) {
 	root := d.path
 	if slash := strings.LastIndexByte(prefix, '/'); slash >= 0 {
-		if !valid(prefix[:slash]) {
+		if !isValidName(prefix[:slash]) {
 			return nil, nil // no object has such a name
 		}
 		root = filepath.Join(root, prefix[:slash])
 	}
-	var all []Object
+	var objects []Object
 	err := filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) { // deleted by now
 			return nil
@@ -293,19 +293,19 @@ func (d *directory) List(_ context.Context, prefix string) ([]Object, error) {
 		}
 		name := filepath.ToSlash(path[len(d.path)+1:])
 		if entry.IsDir() {
-			if !valid(name) {
+			if !isValidName(name) {
 				return fs.SkipDir
 			}
 			return nil
 		}
-		if info, err := entry.Info(); err == nil && valid(name) && strings.HasPrefix(name, prefix) {
-			all = append(all, Object{Name: name, Bytes: info.Size(), Modified: info.ModTime()})
+		if info, err := entry.Info(); err == nil && isValidName(name) && strings.HasPrefix(name, prefix) {
+			objects = append(objects, Object{Name: name, Bytes: info.Size(), Modified: info.ModTime()})
 		}
 		return nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("bucket: list: %w", err)
 	}
-	slices.SortFunc(all, func(a, b Object) int { return strings.Compare(a.Name, b.Name) })
-	return all, nil
+	slices.SortFunc(objects, func(res, b Object) int { return strings.Compare(res.Name, b.Name) })
+	return objects, nil
 }

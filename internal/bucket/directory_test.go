@@ -9,32 +9,32 @@ import (
 	"testing"
 )
 
-// left returns the files that stand in a directory's place for new ones.
-func left(t *testing.T, dir string) []os.DirEntry {
+// tempFiles returns the files that stand in a directory's place for new ones.
+func tempFiles(t *testing.T, dir string) []os.DirEntry {
 	t.Helper()
-	entries, err := os.ReadDir(filepath.Join(dir, newName))
+	entries, err := os.ReadDir(filepath.Join(dir, tempDirName))
 	must(t, err)
 	return entries
 }
 
 // Open removes what a dead process was writing, and leaves alone what a living one is.
-func TestSweep(t *testing.T) {
+func TestOpenRemovesOnlyAbandonedTempFiles(t *testing.T) {
 	dir := t.TempDir()
-	d := opened(t, "dir", dir, nil).(*directory)
-	writing, err := d.write([]byte("alive"))
+	d := mustOpen(t, "dir", dir, nil).(*directory)
+	writing, err := d.writeTemp([]byte("alive"))
 	must(t, err)
 	defer writing.Close()
-	must(t, os.WriteFile(filepath.Join(dir, newName, "dead"), []byte("half"), 0o600))
-	opened(t, "dir", dir, nil)
-	if all := left(t, dir); len(all) != 1 || all[0].Name() != filepath.Base(writing.Name()) {
+	must(t, os.WriteFile(filepath.Join(dir, tempDirName, "dead"), []byte("half"), 0o600))
+	mustOpen(t, "dir", dir, nil)
+	if all := tempFiles(t, dir); len(all) != 1 || all[0].Name() != filepath.Base(writing.Name()) {
 		t.Errorf("%v is left, want only %s", all, writing.Name())
 	}
 }
 
 // Another process than this one, or a backup with hard links, may change what this one has open.
-func TestOpenFiles(t *testing.T) {
+func TestFileCacheIsBoundedAndNeverStale(t *testing.T) {
 	dir := t.TempDir()
-	reader, writer := opened(t, "dir", dir, nil), opened(t, "dir", dir, nil)
+	reader, writer := mustOpen(t, "dir", dir, nil), mustOpen(t, "dir", dir, nil)
 	get := func(name string) string {
 		data, _, err := reader.Get(t.Context(), name, 0, -1)
 		if err != nil && !errors.Is(err, ErrAbsent) {
@@ -42,15 +42,15 @@ func TestOpenFiles(t *testing.T) {
 		}
 		return string(data)
 	}
-	for i := range openFilesMax + 10 {
+	for i := range maxOpenFiles + 10 {
 		name := fmt.Sprint("f", i)
 		put(t, writer, name, name, When{})
 		if got := get(name); got != name {
 			t.Errorf("Get(%s) = %q", name, got)
 		}
 	}
-	if n := len(reader.(*directory).files); n > openFilesMax {
-		t.Errorf("%d files are open, want %d at most", n, openFilesMax)
+	if n := len(reader.(*directory).files); n > maxOpenFiles {
+		t.Errorf("%d files are open, want %d at most", n, maxOpenFiles)
 	}
 	put(t, writer, "a", "old", When{})
 	get("a")

@@ -14,19 +14,19 @@ import (
 
 var kinds = map[string]func(*testing.T) Bucket{"dir": inDirectory, "s3": func(t *testing.T) Bucket {
 	server := s3test.Run(t, 1)
-	return opened(t, strings.Replace(server.Spec(""), "?", "/some/prefix?", 1), "", server.Getenv)
+	return mustOpen(t, strings.Replace(server.Spec(""), "?", "/some/prefix?", 1), "", server.Getenv)
 }}
 
 // A real server checks the signature, and says what it does not like.
-func TestWrongKey(t *testing.T) {
+func TestServerRejectsWrongKeyAndSkewedClock(t *testing.T) {
 	server := s3test.Run(t, 1)
-	b := opened(t, server.Spec(""), "", func(name string) string {
+	b := mustOpen(t, server.Spec(""), "", func(name string) string {
 		return strings.Replace(server.Getenv(name), "secret", "guess", 1)
 	})
 	if _, err := b.Put(t.Context(), "a", nil, When{}); err == nil || !strings.Contains(err.Error(), "SignatureDoesNotMatch") {
 		t.Errorf("Put with a wrong key = %v", err)
 	}
-	b = opened(t, server.Spec(""), "", server.Getenv)
+	b = mustOpen(t, server.Spec(""), "", server.Getenv)
 	b.(*s3).now = func() time.Time { return time.Now().Add(-time.Hour) }
 	if _, err := b.Put(t.Context(), "a", nil, When{}); err == nil || !strings.Contains(err.Error(), "RequestTimeTooSkewed") {
 		t.Errorf("Put with a clock an hour behind = %v", err)
@@ -34,10 +34,10 @@ func TestWrongKey(t *testing.T) {
 }
 
 // Of everything that goes wrong on the way, a caller sees only a refusal that is one, an error, or success.
-func TestFaults(t *testing.T) {
+func TestRetriesHideInjectedFaults(t *testing.T) {
 	server := s3test.Run(t, 1)
-	b := opened(t, server.Spec("&timeout=2s"), "", server.Getenv)
-	b.(*s3).pause = func(ctx context.Context, _ time.Duration) error { return ctx.Err() }
+	b := mustOpen(t, server.Spec("&timeout=2s"), "", server.Getenv)
+	b.(*s3).sleep = func(ctx context.Context, _ time.Duration) error { return ctx.Err() }
 	tag := put(t, b, "number", "0", When{})
 	server.Fail(0.2, s3test.Busy, s3test.Broken, s3test.Lost, s3test.Lost, s3test.Lost, s3test.Lost, s3test.Conflict,
 		s3test.Reset, s3test.Reset, s3test.Late)

@@ -15,12 +15,12 @@ func TestFullDisk(t *testing.T) {
 		t.Skipf("cannot mount a small tmpfs (%v); as root one can: go test -tags system -run TestFullDisk -exec sudo ./internal/bucket", err)
 	}
 	t.Cleanup(func() { syscall.Unmount(dir, syscall.MNT_DETACH) })
-	b := opened(t, "dir", dir, nil)
+	b := mustOpen(t, "dir", dir, nil)
 	put(t, b, "a", "old", When{})
 	if _, err := b.Put(t.Context(), "a", make([]byte, 2<<20), When{}); !errors.Is(err, syscall.ENOSPC) {
 		t.Fatalf("Put on a full disk = %v, want ENOSPC", err)
 	}
-	if all := left(t, dir); len(all) > 0 {
+	if all := tempFiles(t, dir); len(all) > 0 {
 		t.Errorf("%v was left", all)
 	}
 	if data, _, err := b.Get(t.Context(), "a", 0, -1); string(data) != "old" || err != nil {

@@ -9,26 +9,26 @@ import (
 	"testing"
 )
 
-// TestIncrement is what the processes of TestProcesses run.
+// TestIncrement is what the processes of TestConditionalPutIsAtomicAcrossProcesses run.
 func TestIncrement(t *testing.T) {
 	dir := os.Getenv("BUCKET_INCREMENT")
 	if dir == "" {
 		return
 	}
-	must(t, increment(t.Context(), opened(t, "dir", dir, nil), "number", 20))
+	must(t, increment(t.Context(), mustOpen(t, "dir", dir, nil), "number", 20))
 }
 
 // A condition is atomic among processes too.
-func TestProcesses(t *testing.T) {
+func TestConditionalPutIsAtomicAcrossProcesses(t *testing.T) {
 	dir := t.TempDir()
-	b := opened(t, "dir", dir, nil)
+	b := mustOpen(t, "dir", dir, nil)
 	put(t, b, "number", "0", When{})
 	var group sync.WaitGroup
 	for range 3 {
 		group.Go(func() {
-			p := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestIncrement$")
-			p.Env = append(os.Environ(), "BUCKET_INCREMENT="+dir)
-			if out, err := p.CombinedOutput(); err != nil {
+			cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestIncrement$")
+			cmd.Env = append(os.Environ(), "BUCKET_INCREMENT="+dir)
+			if out, err := cmd.CombinedOutput(); err != nil {
 				t.Errorf("%v: %s", err, out)
 			}
 		})
@@ -37,7 +37,7 @@ func TestProcesses(t *testing.T) {
 	if data, _, err := b.Get(t.Context(), "number", 0, -1); string(data) != "60" || err != nil {
 		t.Errorf("3 processes with 20 increments each gave %s, %v", data, err)
 	}
-	if all := left(t, dir); len(all) > 0 {
+	if all := tempFiles(t, dir); len(all) > 0 {
 		t.Errorf("%v was left", all)
 	}
 }

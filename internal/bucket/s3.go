@@ -20,15 +20,15 @@ import (
 )
 
 const (
-	timeoutDefault = 10 * time.Second // of one attempt, beside its bytes
-	idleConnsMax   = 64
-	listPagesMax   = 10_000 // of 1,000 objects each
-	// writeHeader names the one Put that wrote an object. It is how a Put whose answer was lost recognises its own work.
-	writeHeader = "X-Amz-Meta-Write"
+	defaultTimeout = 10 * time.Second // of one attempt, beside its bytes
+	maxIdleConns   = 64
+	maxListPages   = 10_000 // of 1,000 objects each
+	// writeIDHeader names the one Put that wrote an object. It is how a Put whose answer was lost recognises its own work.
+	writeIDHeader = "X-Amz-Meta-Write"
 )
 
-// place says where a bucket is and who asks.
-type place struct {
+// s3Config says where a bucket is and who asks.
+type s3Config struct {
 	root    string // its URL, with a slash at the end
 	prefix  string // of every name; "" or with a slash at the end
 	region  string
@@ -38,46 +38,46 @@ type place struct {
 
 // s3 speaks to an S3 server. now, pause, jitter (from 0 to 1) and unique are the real ones but in tests.
 type s3 struct {
-	place
-	client *http.Client
-	now    func() time.Time
-	pause  func(context.Context, time.Duration) error
-	jitter func() float64
-	unique func() uint64
+	s3Config
+	client     *http.Client
+	now        func() time.Time
+	sleep      func(context.Context, time.Duration) error
+	jitter     func() float64
+	newWriteID func() uint64
 }
 
-func newS3(p place) *s3 {
+func newS3(config s3Config) *s3 {
 	transport := &http.Transport{
 		Proxy:               aws.Proxy,
-		DialContext:         (&net.Dialer{Timeout: p.timeout}).DialContext,
-		TLSHandshakeTimeout: p.timeout,
-		MaxIdleConnsPerHost: idleConnsMax,
+		DialContext:         (&net.Dialer{Timeout: config.timeout}).DialContext,
+		TLSHandshakeTimeout: config.timeout,
+		MaxIdleConnsPerHost: maxIdleConns,
 		IdleConnTimeout:     time.Minute,
 		DisableCompression:  true, // what is stored is what we want
 	}
 	client := &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error {
 		return http.ErrUseLastResponse // a signature holds for one host
 	}}
-	return &s3{place: p, client: client, now: time.Now, pause: wait.Sleep, jitter: rand.Float64, unique: rand.Uint64}
+	return &s3{s3Config: config, client: client, now: time.Now, sleep: wait.Sleep, jitter: rand.Float64, newWriteID: rand.Uint64}
 }
 
 func (s *s3) Get(ctx context.Context, name string, offset, length int64) ([]byte, string, error) {
-	if err := check(name); err != nil || length == 0 && offset >= 0 {
+	if err := checkName(name); err != nil || length == 0 && offset >= 0 {
 		return nil, "", err
 	}
-	q := request{method: http.MethodGet, name: name, header: map[string]string{}}
+	req := request{method: http.MethodGet, name: name, header: map[string]string{}}
 	switch { // a range even for everything: its answer says how long the object is, and so whether all of it came
 	case offset < 0:
-		q.header["Range"] = fmt.Sprintf("bytes=%d", offset)
+		req.header["Range"] = fmt.Sprintf("bytes=%d", offset)
 	case length < 0:
-		q.header["Range"] = fmt.Sprintf("bytes=%d-", offset)
+		req.header["Range"] = fmt.Sprintf("bytes=%d-", offset)
 	default:
-		q.header["Range"] = fmt.Sprintf("bytes=%d-%d", offset, offset+length-1)
+		req.header["Range"] = fmt.Sprintf("bytes=%d-%d", offset, offset+length-1)
 	}
-	q.fits = func(r *http.Response) error { return fits(r, offset, length) }
-	a, _, err := s.do(ctx, q)
-	var refused *refusal
-	if errors.As(err, &refused) && refused.status == http.StatusRequestedRangeNotSatisfiable {
+	req.validate = func(r *http.Response) error { return checkRange(r, offset, length) }
+	res, _, err := s.doWithRetries(ctx, req)
+	var serverErr *serverError
+	if errors.As(err, &serverErr) && serverErr.status == http.StatusRequestedRangeNotSatisfiable {
 		if offset < 0 || offset == 0 && length < 0 { // the object is empty
 			return nil, "", nil
 		}
@@ -86,62 +86,62 @@ func (s *s3) Get(ctx context.Context, name string, offset, length int64) ([]byte
 	if err != nil {
 		return nil, "", fmt.Errorf("bucket: %s: %w", name, err)
 	}
-	return a.body, a.header.Get("ETag"), nil
+	return res.body, res.header.Get("ETag"), nil
 }
 
-// fits says whether an answer is about to bring the bytes that were asked for.
-func fits(r *http.Response, offset, length int64) error {
+// checkRange says whether an answer is about to bring the bytes that were asked for.
+func checkRange(r *http.Response, offset, length int64) error {
 	if r.ContentLength < 0 {
-		return fmt.Errorf("%w: no Content-Length", errAnswer)
+		return fmt.Errorf("%w: no Content-Length", errBadResponse)
 	}
 	if r.StatusCode == http.StatusOK { // the whole object: a server need not care for a range
-		from, n, err := span(r.ContentLength, offset, length)
+		from, n, err := resolveRange(r.ContentLength, offset, length)
 		if err == nil && (from != 0 || n != r.ContentLength) {
-			err = fmt.Errorf("%w: got all %d bytes instead of a range", errAnswer, r.ContentLength)
+			err = fmt.Errorf("%w: got all %d bytes instead of a range", errBadResponse, r.ContentLength)
 		}
 		return err
 	}
 	var first, last, size int64
 	text := r.Header.Get("Content-Range")
 	if _, err := fmt.Sscanf(text, "bytes %d-%d/%d", &first, &last, &size); err != nil {
-		return fmt.Errorf("%w: invalid Content-Range %q", errAnswer, text)
+		return fmt.Errorf("%w: invalid Content-Range %q", errBadResponse, text)
 	}
-	from, n, err := span(size, offset, length)
+	from, n, err := resolveRange(size, offset, length)
 	if err == nil && (first != from || last != from+n-1 || r.ContentLength != n) {
 		err = fmt.Errorf("%w: got Content-Range %q and %d bytes, want %d bytes at offset %d",
-			errAnswer, text, r.ContentLength, n, from)
+			errBadResponse, text, r.ContentLength, n, from)
 	}
 	return err
 }
 
 func (s *s3) Put(ctx context.Context, name string, data []byte, when When) (string, error) {
-	if err := check(name); err != nil {
+	if err := checkName(name); err != nil {
 		return "", err
 	}
-	if len(data) > objectBytesMax {
+	if len(data) > maxObjectBytes {
 		return "", fmt.Errorf("bucket: store %s: %d bytes exceed the limit of %d",
-			name, len(data), int64(objectBytesMax))
+			name, len(data), int64(maxObjectBytes))
 	}
-	write := strconv.FormatUint(s.unique(), 36)
-	q := request{method: http.MethodPut, name: name, body: data, header: map[string]string{writeHeader: write}}
+	writeID := strconv.FormatUint(s.newWriteID(), 36)
+	req := request{method: http.MethodPut, name: name, body: data, header: map[string]string{writeIDHeader: writeID}}
 	if when.Absent {
-		q.header["If-None-Match"] = "*"
+		req.header["If-None-Match"] = "*"
 	} else if when.Tag != "" {
-		q.header["If-Match"] = when.Tag
+		req.header["If-Match"] = when.Tag
 	}
-	a, doubt, err := s.do(ctx, q)
+	res, uncertain, err := s.doWithRetries(ctx, req)
 	if err == nil {
-		return a.header.Get("ETag"), nil
+		return res.header.Get("ETag"), nil
 	}
-	var refused *refusal
-	if errors.As(err, &refused) && when != (When{}) && refused.condition() {
-		if !doubt {
+	var serverErr *serverError
+	if errors.As(err, &serverErr) && when != (When{}) && serverErr.isConditionFailure() {
+		if !uncertain {
 			return "", fmt.Errorf("bucket: store %s: %w", name, ErrPrecondition)
 		}
 		// An attempt without an answer may have succeeded, and so be the reason why the condition does not hold any more.
-		there, _, getErr := s.do(ctx, request{method: http.MethodGet, name: name, header: map[string]string{"Range": "bytes=0-0"}})
-		if getErr == nil && there.header.Get(writeHeader) == write {
-			return there.header.Get("ETag"), nil
+		current, _, getErr := s.doWithRetries(ctx, request{method: http.MethodGet, name: name, header: map[string]string{"Range": "bytes=0-0"}})
+		if getErr == nil && current.header.Get(writeIDHeader) == writeID {
+			return current.header.Get("ETag"), nil
 		}
 		err = fmt.Errorf("an earlier attempt may have succeeded, and the retry failed: %s", err)
 	}
@@ -149,17 +149,17 @@ func (s *s3) Put(ctx context.Context, name string, data []byte, when When) (stri
 }
 
 func (s *s3) Delete(ctx context.Context, name string) error {
-	if err := check(name); err != nil {
+	if err := checkName(name); err != nil {
 		return err
 	}
-	if _, _, err := s.do(ctx, request{method: http.MethodDelete, name: name}); err != nil && !errors.Is(err, ErrAbsent) {
+	if _, _, err := s.doWithRetries(ctx, request{method: http.MethodDelete, name: name}); err != nil && !errors.Is(err, ErrAbsent) {
 		return fmt.Errorf("bucket: delete %s: %w", name, err)
 	}
 	return nil
 }
 
-// listing is a page of ListObjectsV2.
-type listing struct {
+// listPage is a page of ListObjectsV2.
+type listPage struct {
 	IsTruncated           bool
 	NextContinuationToken string
 	Contents              []struct {
@@ -171,55 +171,55 @@ type listing struct {
 
 func (s *s3) List(ctx context.Context, prefix string) ([]Object, error) {
 	query := url.Values{"list-type": {"2"}, "prefix": {s.prefix + prefix}}
-	var all []Object
-	for range listPagesMax {
-		var page listing
-		a, _, err := s.do(ctx, request{method: http.MethodGet, query: query})
+	var objects []Object
+	for range maxListPages {
+		var page listPage
+		res, _, err := s.doWithRetries(ctx, request{method: http.MethodGet, query: query})
 		if err == nil {
-			err = xml.Unmarshal(a.body, &page)
+			err = xml.Unmarshal(res.body, &page)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("bucket: list %s: %w", prefix, err)
 		}
 		for _, o := range page.Contents {
-			if name, ok := strings.CutPrefix(o.Key, s.prefix); ok && strings.HasPrefix(name, prefix) && valid(name) {
-				all = append(all, Object{Name: name, Bytes: o.Size, Modified: o.LastModified})
+			if name, ok := strings.CutPrefix(o.Key, s.prefix); ok && strings.HasPrefix(name, prefix) && isValidName(name) {
+				objects = append(objects, Object{Name: name, Bytes: o.Size, Modified: o.LastModified})
 			}
 		}
 		if !page.IsTruncated {
-			return all, nil
+			return objects, nil
 		}
 		if next := page.NextContinuationToken; next == "" || next == query.Get("continuation-token") {
 			return nil, fmt.Errorf("bucket: list %s: the server sent no new continuation token", prefix)
 		}
 		query.Set("continuation-token", page.NextContinuationToken)
 	}
-	return nil, fmt.Errorf("bucket: list %s: more than %d pages", prefix, listPagesMax)
+	return nil, fmt.Errorf("bucket: list %s: more than %d pages", prefix, maxListPages)
 }
 
-// refusal is an error that the server answered with.
-type refusal struct {
+// serverError is an error that the server answered with.
+type serverError struct {
 	status        int
 	Code, Message string
 }
 
-func (r *refusal) Error() string {
+func (r *serverError) Error() string {
 	code := cmp.Or(r.Code, http.StatusText(r.status))
 	return fmt.Sprintf("the server returned %d %s: %s", r.status, code, cmp.Or(r.Message, "(no message)"))
 }
 
-func (r *refusal) Is(target error) bool {
+func (r *serverError) Is(target error) bool {
 	return target == ErrAbsent && r.Code == "NoSuchKey" // and no other 404, for a wrong address must not look like an empty bucket
 }
 
-// condition says whether a condition is the reason, one on an object that is not there included. 409 is a race that another may
+// isConditionFailure says whether a condition is the reason, one on an object that is not there included. 409 is a race that another may
 // have won.
-func (r *refusal) condition() bool {
+func (r *serverError) isConditionFailure() bool {
 	return r.status == http.StatusPreconditionFailed || r.status == http.StatusConflict || r.Is(ErrAbsent)
 }
 
-func refuse(status int, body []byte) error {
-	r := &refusal{status: status}
+func parseServerError(status int, body []byte) error {
+	r := &serverError{status: status}
 	if xml.Unmarshal(body, r) != nil {
 		r.Message = string(bytes.ToValidUTF8(body[:min(len(body), 200)], nil))
 	}

@@ -13,20 +13,20 @@ import (
 	"time"
 )
 
-// script answers each request by the next line and notes what was asked. It stands in for the network, so that time can be
+// scriptedTransport answers each request by the next line and notes what was asked. It stands in for the network, so that time can be
 // virtual.
-type script struct {
-	answers []func(q *http.Request) (*http.Response, error)
-	asked   []string
+type scriptedTransport struct {
+	responses []func(req *http.Request) (*http.Response, error)
+	requests  []string
 }
 
-func (s *script) RoundTrip(q *http.Request) (*http.Response, error) {
-	s.asked = append(s.asked, strings.TrimSpace(q.Method+" "+q.Header.Get("Range")))
-	next := s.answers[min(len(s.asked), len(s.answers))-1]
-	return next(q)
+func (s *scriptedTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	s.requests = append(s.requests, strings.TrimSpace(req.Method+" "+req.Header.Get("Range")))
+	next := s.responses[min(len(s.requests), len(s.responses))-1]
+	return next(req)
 }
 
-func answering(status int, body string, header ...string) func(*http.Request) (*http.Response, error) {
+func respond(status int, body string, header ...string) func(*http.Request) (*http.Response, error) {
 	return func(*http.Request) (*http.Response, error) {
 		r := &http.Response{StatusCode: status, Header: http.Header{}, ContentLength: int64(len(body))}
 		r.Body = io.NopCloser(strings.NewReader(body))
@@ -39,86 +39,86 @@ func answering(status int, body string, header ...string) func(*http.Request) (*
 
 func reset(*http.Request) (*http.Response, error) { return nil, io.ErrUnexpectedEOF }
 
-func hang(q *http.Request) (*http.Response, error) {
-	<-q.Context().Done()
-	return nil, q.Context().Err()
+func hang(req *http.Request) (*http.Response, error) {
+	<-req.Context().Done()
+	return nil, req.Context().Err()
 }
 
-// scripted is an S3 bucket on a script.
-func scripted(t *testing.T, answers ...func(*http.Request) (*http.Response, error)) (*s3, *script) {
-	b := opened(t, "s3://logs?endpoint=http://s3.test", "", func(name string) string { return name }).(*s3)
-	b.unique = func() uint64 { return 7 }
-	network := &script{answers: answers}
-	b.client = &http.Client{Transport: network}
-	return b, network
+// newScriptedBucket is an S3 bucket on a script.
+func newScriptedBucket(t *testing.T, responses ...func(*http.Request) (*http.Response, error)) (*s3, *scriptedTransport) {
+	b := mustOpen(t, "s3://logs?endpoint=http://s3.test", "", func(name string) string { return name }).(*s3)
+	b.newWriteID = func() uint64 { return 7 }
+	transport := &scriptedTransport{responses: responses}
+	b.client = &http.Client{Transport: transport}
+	return b, transport
 }
 
 var (
-	busy    = answering(503, "<Error><Code>SlowDown</Code></Error>")
-	refused = answering(412, "<Error><Code>PreconditionFailed</Code></Error>")
-	absent  = answering(404, "<Error><Code>NoSuchKey</Code></Error>")
-	stored  = answering(200, "", "ETag", `"new"`)
+	busy               = respond(503, "<Error><Code>SlowDown</Code></Error>")
+	preconditionFailed = respond(412, "<Error><Code>PreconditionFailed</Code></Error>")
+	absent             = respond(404, "<Error><Code>NoSuchKey</Code></Error>")
+	stored             = respond(200, "", "ETag", `"new"`)
 )
 
 // A Put that is repeated finds its own work instead of what its condition wants.
-func TestPutInDoubt(t *testing.T) {
-	range1 := "GET bytes=0-0"
-	ours := answering(206, "x", "ETag", `"new"`, writeHeader, "7")
-	theirs := answering(206, "x", "ETag", `"other"`, writeHeader, "8")
+func TestRetriedPutRecognizesItsOwnWrite(t *testing.T) {
+	probe := "GET bytes=0-0"
+	ours := respond(206, "x", "ETag", `"new"`, writeIDHeader, "7")
+	theirs := respond(206, "x", "ETag", `"other"`, writeIDHeader, "8")
 	for name, c := range map[string]struct {
-		answers []func(*http.Request) (*http.Response, error)
-		asked   string
-		tag     string
-		refused bool // ErrPrecondition, which says that nothing was written
+		responses        []func(*http.Request) (*http.Response, error)
+		requests         string
+		tag              string
+		wantPrecondition bool // ErrPrecondition, which says that nothing was written
 	}{
-		"refused":                          {answers: slice(refused), asked: "PUT", refused: true},
-		"refused after it was too much":    {answers: slice(answering(429, ""), refused), asked: "PUT,PUT", refused: true},
-		"a race":                           {answers: slice(answering(409, ""), stored), asked: "PUT,PUT", tag: `"new"`},
-		"a race for ever":                  {answers: slice(answering(409, "")), asked: "PUT" + strings.Repeat(",PUT", triesMax-1), refused: true},
-		"lost answer, ours is there":       {answers: slice(reset, refused, ours), asked: "PUT,PUT," + range1, tag: `"new"`},
-		"no answer, another's is there":    {answers: slice(hang, refused, theirs), asked: "PUT,PUT," + range1},
-		"error of a server, nothing there": {answers: slice(busy, refused, absent), asked: "PUT,PUT," + range1},
+		"refused":                          {responses: sequence(preconditionFailed), requests: "PUT", wantPrecondition: true},
+		"refused after it was too much":    {responses: sequence(respond(429, ""), preconditionFailed), requests: "PUT,PUT", wantPrecondition: true},
+		"a race":                           {responses: sequence(respond(409, ""), stored), requests: "PUT,PUT", tag: `"new"`},
+		"a race for ever":                  {responses: sequence(respond(409, "")), requests: "PUT" + strings.Repeat(",PUT", maxAttempts-1), wantPrecondition: true},
+		"lost answer, ours is there":       {responses: sequence(reset, preconditionFailed, ours), requests: "PUT,PUT," + probe, tag: `"new"`},
+		"no answer, another's is there":    {responses: sequence(hang, preconditionFailed, theirs), requests: "PUT,PUT," + probe},
+		"error of a server, nothing there": {responses: sequence(busy, preconditionFailed, absent), requests: "PUT,PUT," + probe},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			b, network := scripted(t, c.answers...)
+			b, transport := newScriptedBucket(t, c.responses...)
 			tag, err := b.Put(t.Context(), "a", []byte("x"), When{Tag: `"old"`})
-			if tag != c.tag || (err == nil) != (c.tag != "") || errors.Is(err, ErrPrecondition) != c.refused {
+			if tag != c.tag || (err == nil) != (c.tag != "") || errors.Is(err, ErrPrecondition) != c.wantPrecondition {
 				t.Errorf("%s: Put = %q, %v", name, tag, err)
 			}
-			if got := strings.Join(network.asked, ","); got != c.asked {
-				t.Errorf("%s: asked %s, want %s", name, got, c.asked)
+			if got := strings.Join(transport.requests, ","); got != c.requests {
+				t.Errorf("%s: asked %s, want %s", name, got, c.requests)
 			}
 		})
 	}
 }
 
-func slice(answers ...func(*http.Request) (*http.Response, error)) []func(*http.Request) (*http.Response, error) {
-	return answers
+func sequence(responses ...func(*http.Request) (*http.Response, error)) []func(*http.Request) (*http.Response, error) {
+	return responses
 }
 
-func TestGetChecksTheAnswer(t *testing.T) {
-	right := answering(206, "23456", "Content-Range", "bytes 2-6/10")
+func TestGetRetriesMismatchedResponses(t *testing.T) {
+	right := respond(206, "23456", "Content-Range", "bytes 2-6/10")
 	for name, wrong := range map[string]func(*http.Request) (*http.Response, error){
-		"another range":      answering(206, "34567", "Content-Range", "bytes 3-7/10"),
-		"fewer bytes":        answering(206, "234", "Content-Range", "bytes 2-4/10"),
-		"fewer than it says": answering(206, "234", "Content-Range", "bytes 2-6/10"),
-		"no range":           answering(206, "23456"),
-		"everything":         answering(200, "0123456789"),
+		"another range":      respond(206, "34567", "Content-Range", "bytes 3-7/10"),
+		"fewer bytes":        respond(206, "234", "Content-Range", "bytes 2-4/10"),
+		"fewer than it says": respond(206, "234", "Content-Range", "bytes 2-6/10"),
+		"no range":           respond(206, "23456"),
+		"everything":         respond(200, "0123456789"),
 		"no length": func(*http.Request) (*http.Response, error) {
 			return &http.Response{StatusCode: 200, ContentLength: -1, Body: http.NoBody}, nil
 		},
-		"an end in the middle": func(q *http.Request) (*http.Response, error) {
-			r, err := right(q)
+		"an end in the middle": func(req *http.Request) (*http.Response, error) {
+			r, err := right(req)
 			r.Body = io.NopCloser(strings.NewReader("23"))
 			return r, err
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			b, network := scripted(t, wrong, right)
-			if data, _, err := b.Get(t.Context(), "a", 2, 5); string(data) != "23456" || err != nil || len(network.asked) != 2 {
-				t.Errorf("%s, and then the right answer: Get = %q, %v after %q", name, data, err, network.asked)
+			b, transport := newScriptedBucket(t, wrong, right)
+			if data, _, err := b.Get(t.Context(), "a", 2, 5); string(data) != "23456" || err != nil || len(transport.requests) != 2 {
+				t.Errorf("%s, and then the right answer: Get = %q, %v after %q", name, data, err, transport.requests)
 			}
-			b, _ = scripted(t, wrong)
+			b, _ = newScriptedBucket(t, wrong)
 			if data, _, err := b.Get(t.Context(), "a", 2, 5); err == nil {
 				t.Errorf("%s: Get = %q", name, data)
 			}
@@ -126,49 +126,49 @@ func TestGetChecksTheAnswer(t *testing.T) {
 	}
 }
 
-func TestRetries(t *testing.T) {
+func TestRetriesStopAtLimitDeadlineOrPermanentError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		began := time.Now()
-		b, network := scripted(t, hang)
+		start := time.Now()
+		b, transport := newScriptedBucket(t, hang)
 		b.jitter = func() float64 { return 0.5 }
 		_, _, err := b.Get(t.Context(), "a", 0, -1)
-		want := triesMax*timeoutDefault + pauseMin*(1<<(triesMax-1)-1)
-		if took := time.Since(began); !errors.Is(err, errTimeout) || len(network.asked) != triesMax || took != want {
-			t.Errorf("Get without an answer = %v after %d attempts and %v, want %d and %v", err, len(network.asked), took, triesMax, want)
+		want := maxAttempts*defaultTimeout + baseRetryDelay*(1<<(maxAttempts-1)-1)
+		if took := time.Since(start); !errors.Is(err, errTimeout) || len(transport.requests) != maxAttempts || took != want {
+			t.Errorf("Get without an answer = %v after %d attempts and %v, want %d and %v", err, len(transport.requests), took, maxAttempts, want)
 		}
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		began = time.Now()
-		if _, _, err := b.Get(ctx, "a", 0, -1); !errors.Is(err, context.DeadlineExceeded) || time.Since(began) != time.Second {
-			t.Errorf("Get with 1 s = %v after %v", err, time.Since(began))
+		start = time.Now()
+		if _, _, err := b.Get(ctx, "a", 0, -1); !errors.Is(err, context.DeadlineExceeded) || time.Since(start) != time.Second {
+			t.Errorf("Get with 1 s = %v after %v", err, time.Since(start))
 		}
 
 		denied := "<Error><Code>AccessDenied</Code><Message>not yours</Message></Error>"
-		b, network = scripted(t, answering(403, denied))
+		b, transport = newScriptedBucket(t, respond(403, denied))
 		_, _, err = b.Get(t.Context(), "a", 0, -1)
-		if err == nil || !strings.Contains(err.Error(), "403 AccessDenied: not yours") || len(network.asked) != 1 {
-			t.Errorf("Get that is not allowed = %v after %d attempts, want S3's words after 1", err, len(network.asked))
+		if err == nil || !strings.Contains(err.Error(), "403 AccessDenied: not yours") || len(transport.requests) != 1 {
+			t.Errorf("Get that is not allowed = %v after %d attempts, want S3's words after 1", err, len(transport.requests))
 		}
-		b, _ = scripted(t, answering(404, "<html>no such page</html>"))
+		b, _ = newScriptedBucket(t, respond(404, "<html>no such page</html>"))
 		if _, _, err := b.Get(t.Context(), "a", 0, -1); err == nil || errors.Is(err, ErrAbsent) {
 			t.Errorf("a 404 that is not S3's = %v, which must not be ErrAbsent", err)
 		}
 	})
 }
 
-func TestListPages(t *testing.T) {
+func TestListFollowsContinuationTokens(t *testing.T) {
 	page := func(key, next string) func(*http.Request) (*http.Response, error) {
-		return answering(200, fmt.Sprintf(`<ListBucketResult>
+		return respond(200, fmt.Sprintf(`<ListBucketResult>
 			<IsTruncated>%t</IsTruncated><NextContinuationToken>%s</NextContinuationToken>
 			<Contents><Key>%s</Key><Size>3</Size><LastModified>2024-01-02T03:04:05.000Z</LastModified></Contents>
 			</ListBucketResult>`, next != "", next, key))
 	}
-	b, network := scripted(t, page("a/1", "x"), page("a/2", "y"), page("a/3", ""))
-	if all, err := b.List(t.Context(), "a/"); len(all) != 3 || err != nil || len(network.asked) != 3 {
+	b, transport := newScriptedBucket(t, page("a/1", "x"), page("a/2", "y"), page("a/3", ""))
+	if all, err := b.List(t.Context(), "a/"); len(all) != 3 || err != nil || len(transport.requests) != 3 {
 		t.Errorf("List of 3 pages = %v, %v", all, err)
 	}
-	b, _ = scripted(t, page("a/1", "x"))
+	b, _ = newScriptedBucket(t, page("a/1", "x"))
 	if all, err := b.List(t.Context(), "a/"); err == nil {
 		t.Errorf("List that never ends = %v", all)
 	}

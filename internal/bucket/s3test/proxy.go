@@ -35,9 +35,9 @@ const (
 // All are all faults.
 var All = []Fault{Busy, Broken, Hang, Lost, Late, Race, Conflict, Reset, Short, WrongTag, Stale}
 
-// fits says whether a fault can happen to a request.
-func (f Fault) fits(r *http.Request) bool {
-	list := r.URL.Query().Has("list-type")
+// appliesTo says whether a fault can happen to a request.
+func (f Fault) appliesTo(r *http.Request) bool {
+	isList := r.URL.Query().Has("list-type")
 	switch f {
 	case Lost, Late:
 		return r.Method == http.MethodPut || r.Method == http.MethodDelete
@@ -46,9 +46,9 @@ func (f Fault) fits(r *http.Request) bool {
 	case Reset, Short:
 		return r.Method == http.MethodGet
 	case WrongTag:
-		return r.Method != http.MethodDelete && !list
+		return r.Method != http.MethodDelete && !isList
 	case Stale:
-		return list
+		return isList
 	}
 	return true
 }
@@ -85,20 +85,20 @@ func (s *Server) Delay(d time.Duration) {
 	s.delay = d
 }
 
-// draw counts a request and says what shall happen to it: "" is nothing.
-func (s *Server) draw(r *http.Request, received int) (Fault, time.Duration) {
+// chooseFault counts a request and says what shall happen to it: "" is nothing.
+func (s *Server) chooseFault(r *http.Request, received int) (Fault, time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.counts.Requests[r.Method]++
 	s.counts.Received += int64(received)
-	if s.chance.Float64() >= s.rate {
+	if s.rng.Float64() >= s.rate {
 		return "", s.delay
 	}
-	fitting := slices.DeleteFunc(slices.Clone(s.faults), func(f Fault) bool { return !f.fits(r) })
-	if len(fitting) == 0 {
+	applicable := slices.DeleteFunc(slices.Clone(s.faults), func(f Fault) bool { return !f.appliesTo(r) })
+	if len(applicable) == 0 {
 		return "", s.delay
 	}
-	f := fitting[s.chance.IntN(len(fitting))]
+	f := applicable[s.rng.IntN(len(applicable))]
 	s.counts.Faults[f]++
 	return f, s.delay
 }
@@ -115,38 +115,38 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		panic(http.ErrAbortHandler)
 	}
-	fault, delay := s.draw(r, len(body))
+	fault, delay := s.chooseFault(r, len(body))
 	wait.Sleep(r.Context(), delay) // Close cancels the context
 	switch fault {
 	case Busy:
-		refuse(w, http.StatusServiceUnavailable, "SlowDown")
+		writeError(w, http.StatusServiceUnavailable, "SlowDown")
 		return
 	case Broken:
-		refuse(w, http.StatusInternalServerError, "InternalError")
+		writeError(w, http.StatusInternalServerError, "InternalError")
 		return
 	case Race:
-		refuse(w, http.StatusPreconditionFailed, "PreconditionFailed")
+		writeError(w, http.StatusPreconditionFailed, "PreconditionFailed")
 		return
 	case Conflict:
-		refuse(w, http.StatusConflict, "ConditionalRequestConflict")
+		writeError(w, http.StatusConflict, "ConditionalRequestConflict")
 		return
 	case Hang, Late:
 		s.hang(r, body, fault == Late)
 	}
-	a, err := s.forward(r.Context(), r, body)
+	res, err := s.forward(r.Context(), r, body)
 	if err != nil || fault == Lost {
 		panic(http.ErrAbortHandler)
 	}
-	s.answer(w, s.spoil(fault, r, a), fault == Reset)
+	s.writeReply(w, s.corruptReply(fault, r, res), fault == Reset)
 }
 
 // hang ends the connection when the client has given up, and then perhaps does what was asked.
-func (s *Server) hang(r *http.Request, body []byte, do bool) {
+func (s *Server) hang(r *http.Request, body []byte, execute bool) {
 	select {
 	case <-r.Context().Done():
 	case <-s.closing:
 	}
-	if do {
+	if execute {
 		s.forward(context.WithoutCancel(r.Context()), r, body)
 	}
 	panic(http.ErrAbortHandler)
@@ -154,61 +154,61 @@ func (s *Server) hang(r *http.Request, body []byte, do bool) {
 
 // forward asks the server; the host's name is signed, so it stays as the client wrote it.
 func (s *Server) forward(ctx context.Context, r *http.Request, body []byte) (reply, error) {
-	q, err := http.NewRequestWithContext(ctx, r.Method, "http://"+r.Host+r.URL.RequestURI(), bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, r.Method, "http://"+r.Host+r.URL.RequestURI(), bytes.NewReader(body))
 	if err != nil {
 		return reply{}, err
 	}
-	q.Header = r.Header.Clone()
-	a, err := s.behind.RoundTrip(q)
+	req.Header = r.Header.Clone()
+	res, err := s.backend.RoundTrip(req)
 	if err != nil {
 		return reply{}, err
 	}
-	defer a.Body.Close()
-	data, err := io.ReadAll(a.Body)
-	return reply{a.StatusCode, a.Header, data}, err
+	defer res.Body.Close()
+	data, err := io.ReadAll(res.Body)
+	return reply{res.StatusCode, res.Header, data}, err
 }
 
-// spoil changes an answer as a fault wants it.
-func (s *Server) spoil(fault Fault, r *http.Request, a reply) reply {
+// corruptReply changes an answer as a fault wants it.
+func (s *Server) corruptReply(fault Fault, r *http.Request, res reply) reply {
 	if r.URL.Query().Has("list-type") {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		before, seen := s.lists[r.URL.RawQuery]
-		s.lists[r.URL.RawQuery] = a
+		previous, seen := s.lists[r.URL.RawQuery]
+		s.lists[r.URL.RawQuery] = res
 		if fault == Stale && seen {
-			return before
+			return previous
 		}
 	}
 	if fault == Short {
-		a.body = a.body[:len(a.body)/2]
+		res.body = res.body[:len(res.body)/2]
 	}
 	if fault == WrongTag {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		a.header.Set("ETag", fmt.Sprintf(`"%032x"`, s.chance.Uint64()))
+		res.header.Set("ETag", fmt.Sprintf(`"%032x"`, s.rng.Uint64()))
 	}
-	return a
+	return res
 }
 
-func (s *Server) answer(w http.ResponseWriter, a reply, reset bool) {
+func (s *Server) writeReply(w http.ResponseWriter, res reply, reset bool) {
 	s.mu.Lock()
-	s.counts.Written += int64(len(a.body))
+	s.counts.Written += int64(len(res.body))
 	s.mu.Unlock()
-	maps.Copy(w.Header(), a.header)
-	w.Header().Set("Content-Length", strconv.Itoa(len(a.body)))
-	if a.status == http.StatusNoContent {
+	maps.Copy(w.Header(), res.header)
+	w.Header().Set("Content-Length", strconv.Itoa(len(res.body)))
+	if res.status == http.StatusNoContent {
 		w.Header().Del("Content-Length")
 	}
-	w.WriteHeader(a.status)
+	w.WriteHeader(res.status)
 	if reset {
-		w.Write(a.body[:len(a.body)/2])
+		w.Write(res.body[:len(res.body)/2])
 		http.NewResponseController(w).Flush()
 		panic(http.ErrAbortHandler)
 	}
-	w.Write(a.body)
+	w.Write(res.body)
 }
 
-func refuse(w http.ResponseWriter, status int, code string) {
+func writeError(w http.ResponseWriter, status int, code string) {
 	w.Header().Set("Content-Type", "application/xml")
 	w.WriteHeader(status)
 	fmt.Fprintf(w, "<Error><Code>%s</Code><Message>injected by the test</Message></Error>", code)

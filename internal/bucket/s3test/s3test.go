@@ -26,9 +26,9 @@ import (
 )
 
 const (
-	bucket     = "logs"
-	id, secret = "test", "test-secret"
-	startMax   = 60 * time.Second // on a busy machine
+	bucket       = "logs"
+	id, secret   = "test", "test-secret"
+	startTimeout = 60 * time.Second // on a busy machine
 )
 
 // Find returns the path of the server's program, or an error that says how to get it.
@@ -49,16 +49,16 @@ func Find() (string, error) {
 // Server is a running server with its proxy. Its methods may be called by any number of goroutines.
 type Server struct {
 	dir      string // of the socket
-	program  daemon.Process
-	behind   http.Transport
-	front    *http.Server
+	process  daemon.Process
+	backend  http.Transport
+	proxy    *http.Server
 	listener net.Listener
 	closing  chan struct{}
 
 	mu     sync.Mutex // guards what follows
 	rate   float64
 	faults []Fault
-	chance *rand.Rand
+	rng    *rand.Rand
 	delay  time.Duration
 	counts Counts
 	lists  map[string]reply
@@ -95,26 +95,26 @@ func Start(ctx context.Context, data string, seed uint64) (*Server, error) {
 	socket := filepath.Join(dir, "s3.sock")
 	s := &Server{
 		dir: dir, closing: make(chan struct{}),
-		chance: rand.New(rand.NewPCG(seed, 0)), lists: map[string]reply{},
+		rng: rand.New(rand.NewPCG(seed, 0)), lists: map[string]reply{},
 		counts: Counts{Requests: map[string]int{}, Faults: map[Fault]int{}},
 	}
-	s.behind.DisableCompression = true
-	s.behind.MaxIdleConnsPerHost = 64
-	s.behind.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
+	s.backend.DisableCompression = true
+	s.backend.MaxIdleConnsPerHost = 64
+	s.backend.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "unix", socket)
 	}
-	s.program.Path = program
-	s.program.Args = []string{
+	s.process.Path = program
+	s.process.Args = []string{
 		"--port", socket, "--access", id, "--secret", secret, "--keep-alive", "--quiet", "posix", data,
 	}
-	if err := s.program.Launch(); err != nil {
+	if err := s.process.Launch(); err != nil {
 		os.RemoveAll(dir)
 		return nil, err
 	}
 	if s.listener, err = net.Listen("tcp", "127.0.0.1:0"); err == nil {
-		s.front = &http.Server{Handler: s}
-		go s.front.Serve(s.listener)
-		err = s.await(ctx)
+		s.proxy = &http.Server{Handler: s}
+		go s.proxy.Serve(s.listener)
+		err = s.awaitReady(ctx)
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("s3test: start: %w", err), s.Close())
@@ -122,14 +122,14 @@ func Start(ctx context.Context, data string, seed uint64) (*Server, error) {
 	return s, nil
 }
 
-// await returns when the server takes connections.
-func (s *Server) await(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, startMax)
+// awaitReady returns when the server takes connections.
+func (s *Server) awaitReady(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	return daemon.Poll(ctx, func() (bool, error) {
-		c, err := s.behind.DialContext(ctx, "", "")
+		c, err := s.backend.DialContext(ctx, "", "")
 		if err != nil {
-			return false, s.program.Err()
+			return false, s.process.Err()
 		}
 		return true, c.Close()
 	})
@@ -139,16 +139,16 @@ func (s *Server) await(ctx context.Context) error {
 func (s *Server) Close() error {
 	close(s.closing)
 	var err error
-	if s.front != nil {
-		err = s.front.Close()
+	if s.proxy != nil {
+		err = s.proxy.Close()
 	}
-	s.behind.CloseIdleConnections()
-	return errors.Join(err, s.program.Kill(), os.RemoveAll(s.dir))
+	s.backend.CloseIdleConnections()
+	return errors.Join(err, s.process.Kill(), os.RemoveAll(s.dir))
 }
 
 // Spec is what bucket.Open and the environment variable STORAGE take. more are further options, such as "&timeout=300ms".
-func (s *Server) Spec(more string) string {
-	return "s3://" + bucket + "?endpoint=http://" + s.listener.Addr().String() + more
+func (s *Server) Spec(options string) string {
+	return "s3://" + bucket + "?endpoint=http://" + s.listener.Addr().String() + options
 }
 
 // Environ are the credentials, for the environment of a process.

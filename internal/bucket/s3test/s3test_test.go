@@ -13,7 +13,7 @@ import (
 )
 
 // The faults are what they say.
-func TestFaults(t *testing.T) {
+func TestFaultsHaveTheirDocumentedEffect(t *testing.T) {
 	server := s3test.Run(t, 1)
 	b, err := bucket.Open(server.Spec(""), "", server.Getenv)
 	if err != nil {
@@ -31,9 +31,9 @@ func TestFaults(t *testing.T) {
 		t.Errorf("Get with a wrong tag = %s, %v", got, err)
 	}
 	server.Fail(1, s3test.Short)
-	soon, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond) // else it asks again and again
+	shortCtx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond) // else it asks again and again
 	defer cancel()
-	if data, _, err := b.Get(soon, "a", 0, -1); err == nil {
+	if data, _, err := b.Get(shortCtx, "a", 0, -1); err == nil {
 		t.Errorf("Get of half an object = %q", data)
 	}
 	server.Fail(1, s3test.Race)

@@ -1,0 +1,162 @@
+package bucket
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"dongne/internal/aws"
+)
+
+const (
+	maxAttempts       = 7
+	baseRetryDelay    = 50 * time.Millisecond // before the second attempt on average; doubled before each later one
+	minBytesPerSecond = 1 << 20               // the least that a connection brings
+	maxErrorBytes     = 64 << 10
+)
+
+var (
+	errBadResponse = errors.New("unexpected response")
+	errTimeout     = errors.New("request timed out")
+)
+
+// request is what one method asks of the server.
+type request struct {
+	method   string
+	name     string // of an object; "" is the bucket itself
+	query    url.Values
+	header   map[string]string
+	body     []byte
+	validate func(*http.Response) error // judges a success by its header; nil: any is fine
+}
+
+// response is a success, its body complete.
+type response struct {
+	header http.Header
+	body   []byte
+}
+
+// doWithRetries asks until there is an answer that is worth returning, at most maxAttempts times. With doubt an earlier attempt may have been
+// carried out although it brought none, or still will be.
+func (s *s3) doWithRetries(ctx context.Context, req request) (res response, uncertain bool, err error) {
+	bodySum := aws.Sum(req.body)
+	for attempt := 1; ; attempt++ {
+		res, err = s.doOnce(ctx, req, bodySum)
+		if err == nil || ctx.Err() != nil || attempt == maxAttempts || !isTemporary(err) {
+			return res, uncertain, err
+		}
+		var serverErr *serverError
+		uncertain = uncertain || !errors.As(err, &serverErr) || serverErr.status >= 500
+		if s.sleep(ctx, time.Duration(2*s.jitter()*float64(baseRetryDelay<<(attempt-1)))) != nil {
+			return res, uncertain, err
+		}
+	}
+}
+
+// isTemporary reports whether an error is temporary, so that the request should be retried.
+func isTemporary(err error) bool {
+	var serverErr *serverError
+	if !errors.As(err, &serverErr) {
+		return !errors.Is(err, ErrShort) && !errors.Is(err, aws.ErrDenied)
+	}
+	switch serverErr.status {
+	case http.StatusRequestTimeout, http.StatusConflict, http.StatusTooManyRequests,
+		http.StatusInternalServerError, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		return true
+	}
+	return serverErr.Code == "RequestTimeout" // which S3 answers with 400
+}
+
+// doOnce asks once. It ends in the time that one attempt has, plus what its bytes may take.
+func (s *s3) doOnce(ctx context.Context, req request, bodySum string) (response, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	timer := time.AfterFunc(s.timeout+transferTime(int64(len(req.body))), func() { cancel(errTimeout) })
+	defer timer.Stop()
+
+	signed, err := s.newSignedRequest(ctx, req, bodySum)
+	if err != nil {
+		return response{}, err
+	}
+	r, err := s.client.Do(signed)
+	if err != nil {
+		return response{}, preferContextCause(ctx, err)
+	}
+	defer r.Body.Close()
+	if r.StatusCode/100 != 2 {
+		body, err := io.ReadAll(io.LimitReader(r.Body, maxErrorBytes))
+		if err != nil {
+			return response{}, preferContextCause(ctx, err)
+		}
+		return response{}, parseServerError(r.StatusCode, body)
+	}
+	if req.validate != nil {
+		if err := req.validate(r); err != nil {
+			return response{}, err
+		}
+	}
+	timer.Reset(s.timeout + transferTime(r.ContentLength))
+	body, err := readBody(r)
+	if err != nil {
+		return response{}, preferContextCause(ctx, err)
+	}
+	return response{r.Header, body}, nil
+}
+
+func transferTime(size int64) time.Duration {
+	return time.Duration(max(size, 0)) * time.Second / minBytesPerSecond
+}
+
+// readBody reads all that the header announces. Lists may come without a length.
+func readBody(r *http.Response) ([]byte, error) {
+	if r.ContentLength > maxObjectBytes {
+		return nil, fmt.Errorf("%w: a body of %d bytes is too large", errBadResponse, r.ContentLength)
+	}
+	if r.ContentLength < 0 {
+		return io.ReadAll(io.LimitReader(r.Body, maxObjectBytes))
+	}
+	body := make([]byte, r.ContentLength)
+	_, err := io.ReadFull(r.Body, body)
+	return body, err
+}
+
+// preferContextCause prefers why ctx ended to that it did.
+func preferContextCause(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+func (s *s3) newSignedRequest(ctx context.Context, req request, bodySum string) (*http.Request, error) {
+	u := s.root
+	if req.name != "" {
+		u += s.prefix + req.name
+	}
+	if req.query != nil {
+		u += "?" + escapeQuery(req.query)
+	}
+	r, err := http.NewRequestWithContext(ctx, req.method, u, bytes.NewReader(req.body))
+	if err != nil {
+		return nil, err
+	}
+	for name, value := range req.header {
+		r.Header.Set(name, value)
+	}
+	r.Header.Set("X-Amz-Content-Sha256", bodySum)
+	keys, err := s.keys.Keys(ctx)
+	if err != nil {
+		return nil, err
+	}
+	aws.Sign(r, keys, s.region, "s3", bodySum, s.now())
+	return r, nil
+}
+
+// escapeQuery is url.Values.Encode for S3, which wants %20 for a space.
+func escapeQuery(query url.Values) string { return strings.ReplaceAll(query.Encode(), "+", "%20") }
