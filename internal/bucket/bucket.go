@@ -3,7 +3,7 @@
 // precondition), delete and list.
 //
 // Start with [Open] and the [Bucket] interface. The two implementations are in directory.go and
-// s3.go, and try.go retries S3 requests.
+// s3.go, and retry.go retries S3 requests.
 //
 // A conditional write (see [When]) is atomic across all goroutines and processes, and with S3 also
 // across machines. Package logs/catalog depends on this.
@@ -23,47 +23,52 @@ import (
 )
 
 var (
-	// ErrAbsent: there is no object of that name.
+	// ErrAbsent means that no object has the given name.
 	ErrAbsent = errors.New("no such object")
-	// ErrPrecondition: the condition of a Put did not hold, and nothing was written.
+	// ErrPrecondition means that the condition of a Put was false, and nothing was written.
 	ErrPrecondition = errors.New("precondition failed")
-	// ErrShort: the object ends before the range that was asked for.
+	// ErrShort means that the object ends before the requested range does.
 	ErrShort = errors.New("the object is shorter than the requested range")
 )
 
 const (
-	maxNameBytes   = 512     // of an object
-	maxObjectBytes = 2 << 30 // of an object that is read or written at once
+	maxNameBytes   = 512
+	maxObjectBytes = 2 << 30 // per Get or Put
 )
 
-// Object is what a list says of an object.
+// Object describes an object in the result of List.
 type Object struct {
 	Name     string
 	Bytes    int64
 	Modified time.Time
 }
 
-// When is the condition of a Put. The zero value always holds.
+// When is the precondition of a Put. The zero value is unconditional.
 type When struct {
-	Absent bool   // there is no object of that name
-	Tag    string // there is one, and it is that of which Get or Put returned this tag
+	Absent bool   // the object must not exist
+	Tag    string // the object must exist and have this tag, as returned by Get or Put
 }
 
-// Bucket may be used by any number of goroutines.
+// Bucket stores objects by name. It is safe for concurrent use.
 type Bucket interface {
-	// Get returns length bytes from offset on, or ErrShort when there are fewer. With length < 0 it reads to the end, and it is
-	// ErrShort when the object ends before. With offset < 0 it returns the last -offset bytes, or all when there are fewer, and
-	// ignores length. The tag changes whenever the object does; who asks for 0 bytes gets none.
+	// Get returns length bytes starting at offset, or ErrShort if there are fewer. If length is
+	// negative, it reads to the end, and returns ErrShort if offset is past the last byte. If
+	// offset is negative, it ignores length and returns the last -offset bytes, or the entire
+	// object if that is shorter.
+	//
+	// The tag changes whenever the object changes. A read of 0 bytes returns no tag.
 	Get(ctx context.Context, name string, offset, length int64) (data []byte, tag string, err error)
-	// Put stores a whole object, durably. An error that is not ErrPrecondition leaves open whether it happened, or still will.
+	// Put durably stores an entire object. After any error other than ErrPrecondition, the write
+	// may have happened, or may still happen.
 	Put(ctx context.Context, name string, data []byte, when When) (tag string, err error)
-	// Delete of an absent object is no error.
+	// Delete removes an object. It succeeds if the object does not exist.
 	Delete(ctx context.Context, name string) error
-	// List returns the objects whose names begin with prefix, by name.
+	// List returns the objects whose names start with prefix, sorted by name.
 	List(ctx context.Context, prefix string) ([]Object, error)
 }
 
-// Open opens what spec names: "dir" or "" the directory dir, which it creates if need be, or
+// Open opens the bucket that spec describes. If spec is "dir" or "", it uses the directory dir, and
+// creates it if necessary. Otherwise spec has the form
 //
 //	s3://bucket[/prefix][?endpoint=http://host:port][&region=us-east-1][&path_style=true][&timeout=10s]
 //
@@ -109,7 +114,7 @@ func parseSpec(spec string, getenv func(string) string) (s3Config, error) {
 	return config, config.applyOptions(u.Host, options)
 }
 
-// applyOptions reads the options of a specification.
+// applyOptions applies the query parameters of a spec, and computes the bucket's URL.
 func (c *s3Config) applyOptions(bucket string, options url.Values) (err error) {
 	var endpoint *url.URL
 	// Amazon's wildcard certificate does not match a host name with a dotted bucket name. See
@@ -146,13 +151,13 @@ func (c *s3Config) applyOptions(bucket string, options url.Values) (err error) {
 	return nil
 }
 
-// isOrigin says whether a URL is http or https, a host, and nothing else.
+// isOrigin reports whether a URL consists only of the scheme http or https and a host.
 func isOrigin(u *url.URL) bool {
 	return (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && strings.TrimSuffix(u.String(), "/") == u.Scheme+"://"+u.Host
 }
 
-// A name is the same in a path, in a URL and in XML, and leads nowhere else. Elements that begin
-// with a dot are the directory's own.
+// nameCharacters need no escaping in a file path, a URL or XML. A path element must not start with
+// a dot, which prevents traversal and reserves such names for the directory implementation.
 const nameCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~"
 
 // isValidName reports whether an object may have this name.

@@ -125,7 +125,8 @@ func TestListAndDelete(t *testing.T) {
 	})
 }
 
-// increment adds to a number in an object until it has done so n times.
+// increment adds 1 to the number in an object n times, using conditional writes. It retries when it
+// loses a race.
 func increment(ctx context.Context, b Bucket, name string, n int) error {
 	for done := 0; done < n; {
 		data, tag, err := b.Get(ctx, name, 0, -1)

@@ -11,7 +11,7 @@ import (
 	"dongne/internal/aws"
 )
 
-// A bucket signs with the keys that are given to its container.
+// The bucket must sign its requests with the keys from the container credentials endpoint.
 func TestContainerCredentials(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {

@@ -17,14 +17,15 @@ import (
 )
 
 const (
-	lockName     = ".lock" // is locked while a name gets its object
-	tempDirName  = ".new"  // the directory of what is being written
-	maxOpenFiles = 128     // kept open for the next Get
+	lockName     = ".lock" // locked while Put checks its condition and renames the file
+	tempDirName  = ".new"  // holds the files that are being written
+	maxOpenFiles = 128     // size of the cache of open files
 )
 
-// directory keeps an object in a file of its name. The file is written and synced beside the others and then renamed, under a
-// lock that all processes share, so that a condition is judged and acted on in one step. The tag is the time of the file's last
-// change, of which Put makes sure that it grows.
+// directory is a Bucket that stores each object in a file with the same name. Put writes and syncs
+// a temporary file, and then renames it while holding a lock that all processes share. That makes
+// checking the condition and writing atomic. The tag consists of the file's size and modification
+// time, which Put always increases.
 type directory struct {
 	path string
 
@@ -32,7 +33,8 @@ type directory struct {
 	files map[string]openFile // guarded by mu; by name
 }
 
-// openFile is a file and what it was when it was opened. It is written no more, but its name may go to another.
+// openFile is a cached file and its FileInfo. The file is immutable, but its name may since have
+// been reassigned to a newer file.
 type openFile struct {
 	file *os.File
 	info fs.FileInfo
@@ -50,13 +52,14 @@ func openDirectory(path string) (*directory, error) {
 	return d, d.removeAbandonedFiles()
 }
 
-// removeAbandonedFiles removes what processes were writing when they died. Who lives has a lock on his file.
+// removeAbandonedFiles deletes the temporary files of crashed processes. A running writer holds a
+// lock on its file.
 func (d *directory) removeAbandonedFiles() error {
 	paths, err := filepath.Glob(filepath.Join(d.path, tempDirName, "*"))
 	for _, path := range paths {
 		f, err := os.Open(path)
 		if err != nil {
-			continue // renamed by now
+			continue // renamed in the meantime
 		}
 		if disk.TryLockFile(f) == nil {
 			os.Remove(path)
@@ -87,13 +90,15 @@ func (d *directory) Get(_ context.Context, name string, offset, length int64) ([
 		if _, err = f.file.ReadAt(data, from); err == nil {
 			return data, tagOf(f.info), nil
 		}
-		if !errors.Is(err, os.ErrClosed) { // to make room for another
+		// ErrClosed means that the file was evicted from the cache, so retry.
+		if !errors.Is(err, os.ErrClosed) {
 			return nil, "", fmt.Errorf("bucket: %w", err)
 		}
 	}
 }
 
-// resolveRange is where in an object of so many bytes that lies which Get is asked for.
+// resolveRange converts Get's offset and length to a start and a byte count within an object of the
+// given size.
 func resolveRange(size, offset, length int64) (from, n int64, err error) {
 	switch {
 	case offset < 0:
@@ -113,7 +118,8 @@ func resolveRange(size, offset, length int64) (from, n int64, err error) {
 	return from, n, nil
 }
 
-// cachedFile returns an open file that bears the name at this moment.
+// cachedFile returns the open file that currently has the given name. It opens the file if it is
+// not cached.
 func (d *directory) cachedFile(name string) (openFile, error) {
 	info, err := os.Stat(filepath.Join(d.path, name))
 	if errors.Is(err, fs.ErrNotExist) || err == nil && info.IsDir() {
@@ -134,6 +140,7 @@ func (d *directory) cachedFile(name string) (openFile, error) {
 	if err != nil {
 		return openFile{}, err
 	}
+	// Evict arbitrary files until there is space in the cache.
 	for other, old := range d.files {
 		if len(d.files) < maxOpenFiles {
 			break
@@ -160,8 +167,9 @@ func openObjectFile(path string) (openFile, error) {
 	return openFile{f, info}, err
 }
 
-// closeStaleFiles closes the files that lost their name, for until then they take their space on the disk. That one did is a good
-// moment to look: the manifest is replaced whenever others go. The caller has locked mu.
+// closeStaleFiles closes the cached files that were deleted or replaced, because they use disk
+// space while they are open. It runs when one replaced file is found, since users replace their
+// manifest whenever they delete other objects. The caller must hold d.mu.
 func (d *directory) closeStaleFiles() {
 	for name, f := range d.files {
 		if info, err := os.Stat(filepath.Join(d.path, name)); err != nil || !os.SameFile(f.info, info) {
@@ -190,12 +198,12 @@ func (d *directory) Put(_ context.Context, name string, data []byte, when When) 
 	}
 	defer temp.Close()
 	if tag, err = d.commitTemp(temp.Name(), path, when); err != nil {
-		os.Remove(temp.Name()) // fails when it was renamed before the error
+		os.Remove(temp.Name()) // fails harmlessly if the file was already renamed
 	}
 	return tag, err
 }
 
-// writeTemp writes a new file and syncs it. It is locked as long as it is open.
+// writeTemp writes and syncs a temporary file. The file stays locked until it is closed.
 func (d *directory) writeTemp(data []byte) (*os.File, error) {
 	for {
 		f, err := os.CreateTemp(filepath.Join(d.path, tempDirName), "")
@@ -203,7 +211,8 @@ func (d *directory) writeTemp(data []byte) (*os.File, error) {
 			return nil, err
 		}
 		if err = disk.LockFile(f); err == nil {
-			if _, statErr := os.Stat(f.Name()); statErr != nil { // swept by another process in the moment before the lock
+			// Another process removed it before we locked it.
+			if _, statErr := os.Stat(f.Name()); statErr != nil {
 				f.Close()
 				continue
 			}
@@ -221,17 +230,17 @@ func (d *directory) writeTemp(data []byte) (*os.File, error) {
 	}
 }
 
-// commitTemp gives a written file its name if the condition holds.
+// commitTemp renames a temporary file to path if the condition is true, and returns the new tag.
 func (d *directory) commitTemp(tempPath, path string, when When) (string, error) {
 	lock, err := os.OpenFile(filepath.Join(d.path, lockName), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return "", err
 	}
-	defer lock.Close() // which unlocks
+	defer lock.Close() // releases the lock
 	if err := disk.LockFile(lock); err != nil {
 		return "", err
 	}
-	modTime := time.Now().Truncate(time.Microsecond) // as finely as every file system keeps it
+	modTime := time.Now().Truncate(time.Microsecond) // the precision that all supported file systems store
 	old, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -243,6 +252,7 @@ func (d *directory) commitTemp(tempPath, path string, when When) (string, error)
 	case when.Absent || when.Tag != "" && when.Tag != tagOf(old):
 		return "", ErrPrecondition
 	case !modTime.After(old.ModTime()):
+		// Make sure that the tag changes, even if the clock has not advanced.
 		modTime = old.ModTime().Add(time.Microsecond)
 	}
 	if err := os.Chtimes(tempPath, modTime, modTime); err != nil {
@@ -258,7 +268,8 @@ func (d *directory) commitTemp(tempPath, path string, when When) (string, error)
 	return tagOf(info), disk.SyncDir(filepath.Dir(path))
 }
 
-// Delete does not wait for the disk: a file that is back after a power failure is deleted again by whoever wants it gone.
+// Delete does not sync the directory. If the file reappears after a power failure, the caller
+// deletes it again.
 func (d *directory) Delete(_ context.Context, name string) error {
 	if err := checkName(name); err != nil {
 		return err
@@ -285,7 +296,7 @@ func (d *directory) List(_ context.Context, prefix string) ([]Object, error) {
 	}
 	var objects []Object
 	err := filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
-		if errors.Is(err, fs.ErrNotExist) { // deleted by now
+		if errors.Is(err, fs.ErrNotExist) { // deleted in the meantime
 			return nil
 		}
 		if err != nil || path == d.path {

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// tempFiles returns the files that stand in a directory's place for new ones.
+// tempFiles returns the temporary files of the bucket in dir.
 func tempFiles(t *testing.T, dir string) []os.DirEntry {
 	t.Helper()
 	entries, err := os.ReadDir(filepath.Join(dir, tempDirName))
@@ -17,7 +17,6 @@ func tempFiles(t *testing.T, dir string) []os.DirEntry {
 	return entries
 }
 
-// Open removes what a dead process was writing, and leaves alone what a living one is.
 func TestOpenRemovesOnlyAbandonedTempFiles(t *testing.T) {
 	dir := t.TempDir()
 	d := mustOpen(t, "dir", dir, nil).(*directory)
@@ -31,7 +30,7 @@ func TestOpenRemovesOnlyAbandonedTempFiles(t *testing.T) {
 	}
 }
 
-// Another process than this one, or a backup with hard links, may change what this one has open.
+// Another process may replace or delete a cached file, even while a backup has a hard link to it.
 func TestFileCacheIsBoundedAndNeverStale(t *testing.T) {
 	dir := t.TempDir()
 	reader, writer := mustOpen(t, "dir", dir, nil), mustOpen(t, "dir", dir, nil)

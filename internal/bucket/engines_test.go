@@ -17,7 +17,6 @@ var kinds = map[string]func(*testing.T) Bucket{"dir": inDirectory, "s3": func(t 
 	return mustOpen(t, strings.Replace(server.Spec(""), "?", "/some/prefix?", 1), "", server.Getenv)
 }}
 
-// A real server checks the signature, and says what it does not like.
 func TestServerRejectsWrongKeyAndSkewedClock(t *testing.T) {
 	server := s3test.Run(t, 1)
 	b := mustOpen(t, server.Spec(""), "", func(name string) string {
@@ -33,7 +32,8 @@ func TestServerRejectsWrongKeyAndSkewedClock(t *testing.T) {
 	}
 }
 
-// Of everything that goes wrong on the way, a caller sees only a refusal that is one, an error, or success.
+// With a single writer, every conditional Put must succeed despite the faults, including lost
+// responses.
 func TestRetriesHideInjectedFaults(t *testing.T) {
 	server := s3test.Run(t, 1)
 	b := mustOpen(t, server.Spec("&timeout=2s"), "", server.Getenv)

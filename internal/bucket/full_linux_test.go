@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// A disk of 1 MiB fills: the Put that finds no space says so, changes nothing and leaves nothing.
+// A Put that does not fit on a 1 MiB disk returns ENOSPC, changes nothing, and leaves no temporary
+// file.
 func TestFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1m"); err != nil {

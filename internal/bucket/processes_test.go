@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestIncrement is what the processes of TestConditionalPutIsAtomicAcrossProcesses run.
+// TestIncrement is the child process of TestConditionalPutIsAtomicAcrossProcesses.
 func TestIncrement(t *testing.T) {
 	dir := os.Getenv("BUCKET_INCREMENT")
 	if dir == "" {
@@ -18,7 +18,6 @@ func TestIncrement(t *testing.T) {
 	must(t, increment(t.Context(), mustOpen(t, "dir", dir, nil), "number", 20))
 }
 
-// A condition is atomic among processes too.
 func TestConditionalPutIsAtomicAcrossProcesses(t *testing.T) {
 	dir := t.TempDir()
 	b := mustOpen(t, "dir", dir, nil)

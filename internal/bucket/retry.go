@@ -15,9 +15,10 @@ import (
 )
 
 const (
-	maxAttempts       = 7
-	baseRetryDelay    = 50 * time.Millisecond // before the second attempt on average; doubled before each later one
-	minBytesPerSecond = 1 << 20               // the least that a connection brings
+	maxAttempts = 7
+	// Average delay before the second attempt; doubled for each later one.
+	baseRetryDelay    = 50 * time.Millisecond
+	minBytesPerSecond = 1 << 20 // the slowest transfer rate that timeouts allow for
 	maxErrorBytes     = 64 << 10
 )
 
@@ -26,24 +27,24 @@ var (
 	errTimeout     = errors.New("request timed out")
 )
 
-// request is what one method asks of the server.
+// request describes one S3 request.
 type request struct {
 	method   string
-	name     string // of an object; "" is the bucket itself
+	name     string // the object's name, or "" for the bucket itself
 	query    url.Values
 	header   map[string]string
 	body     []byte
-	validate func(*http.Response) error // judges a success by its header; nil: any is fine
+	validate func(*http.Response) error // optional; checks the header of a successful response
 }
 
-// response is a success, its body complete.
+// response is a successful response with its complete body.
 type response struct {
 	header http.Header
 	body   []byte
 }
 
-// doWithRetries asks until there is an answer that is worth returning, at most maxAttempts times. With doubt an earlier attempt may have been
-// carried out although it brought none, or still will be.
+// doWithRetries sends a request, and retries temporary errors for up to maxAttempts attempts.
+// uncertain reports whether an earlier, failed attempt may have taken effect, or may still do so.
 func (s *s3) doWithRetries(ctx context.Context, req request) (res response, uncertain bool, err error) {
 	bodySum := aws.Sum(req.body)
 	for attempt := 1; ; attempt++ {
@@ -70,10 +71,10 @@ func isTemporary(err error) bool {
 		http.StatusInternalServerError, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		return true
 	}
-	return serverErr.Code == "RequestTimeout" // which S3 answers with 400
+	return serverErr.Code == "RequestTimeout" // S3 sends this code with status 400
 }
 
-// doOnce asks once. It ends in the time that one attempt has, plus what its bytes may take.
+// doOnce makes one attempt. Its timeout is s.timeout plus the time to transfer the body.
 func (s *s3) doOnce(ctx context.Context, req request, bodySum string) (response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -113,7 +114,8 @@ func transferTime(size int64) time.Duration {
 	return time.Duration(max(size, 0)) * time.Second / minBytesPerSecond
 }
 
-// readBody reads all that the header announces. Lists may come without a length.
+// readBody reads the number of bytes given in Content-Length. List responses may not have that
+// header.
 func readBody(r *http.Response) ([]byte, error) {
 	if r.ContentLength > maxObjectBytes {
 		return nil, fmt.Errorf("%w: a body of %d bytes is too large", errBadResponse, r.ContentLength)
@@ -126,7 +128,8 @@ func readBody(r *http.Response) ([]byte, error) {
 	return body, err
 }
 
-// preferContextCause prefers why ctx ended to that it did.
+// preferContextCause returns the cause of ctx's cancellation, such as errTimeout, or err if ctx is
+// not done.
 func preferContextCause(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -158,5 +161,5 @@ func (s *s3) newSignedRequest(ctx context.Context, req request, bodySum string) 
 	return r, nil
 }
 
-// escapeQuery is url.Values.Encode for S3, which wants %20 for a space.
+// escapeQuery is like url.Values.Encode, but encodes a space as %20, as S3 requires.
 func escapeQuery(query url.Values) string { return strings.ReplaceAll(query.Encode(), "+", "%20") }

@@ -20,28 +20,30 @@ import (
 )
 
 const (
-	defaultTimeout = 10 * time.Second // of one attempt, beside its bytes
+	defaultTimeout = 10 * time.Second // per attempt, plus the time to transfer the body
 	maxIdleConns   = 64
-	maxListPages   = 10_000 // of 1,000 objects each
-	// writeIDHeader names the one Put that wrote an object. It is how a Put whose answer was lost recognises its own work.
+	maxListPages   = 10_000 // each page has up to 1,000 objects
+	// writeIDHeader stores a random ID of the Put that wrote an object. If a response is lost, Put
+	// uses it to find out whether its own write succeeded.
 	writeIDHeader = "X-Amz-Meta-Write"
 )
 
-// s3Config says where a bucket is and who asks.
+// s3Config holds a bucket's location and credentials.
 type s3Config struct {
-	root    string // its URL, with a slash at the end
-	prefix  string // of every name; "" or with a slash at the end
+	root    string // the bucket's URL, ending in a slash
+	prefix  string // added to every name; empty or ending in a slash
 	region  string
 	timeout time.Duration
 	keys    *aws.Credentials
 }
 
-// s3 speaks to an S3 server. now, pause, jitter (from 0 to 1) and unique are the real ones but in tests.
+// s3 is a Bucket on an S3 server. Tests replace the function fields.
 type s3 struct {
 	s3Config
-	client     *http.Client
-	now        func() time.Time
-	sleep      func(context.Context, time.Duration) error
+	client *http.Client
+	now    func() time.Time
+	sleep  func(context.Context, time.Duration) error
+	// jitter returns a random number in [0, 1).
 	jitter     func() float64
 	newWriteID func() uint64
 }
@@ -53,10 +55,10 @@ func newS3(config s3Config) *s3 {
 		TLSHandshakeTimeout: config.timeout,
 		MaxIdleConnsPerHost: maxIdleConns,
 		IdleConnTimeout:     time.Minute,
-		DisableCompression:  true, // what is stored is what we want
+		DisableCompression:  true, // return the stored bytes unchanged
 	}
 	client := &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error {
-		return http.ErrUseLastResponse // a signature holds for one host
+		return http.ErrUseLastResponse // a signature is valid for only one host
 	}}
 	return &s3{s3Config: config, client: client, now: time.Now, sleep: wait.Sleep, jitter: rand.Float64, newWriteID: rand.Uint64}
 }
@@ -66,7 +68,9 @@ func (s *s3) Get(ctx context.Context, name string, offset, length int64) ([]byte
 		return nil, "", err
 	}
 	req := request{method: http.MethodGet, name: name, header: map[string]string{}}
-	switch { // a range even for everything: its answer says how long the object is, and so whether all of it came
+	// Always send a Range. The response then includes the object's size, so truncation can be
+	// detected.
+	switch {
 	case offset < 0:
 		req.header["Range"] = fmt.Sprintf("bytes=%d", offset)
 	case length < 0:
@@ -89,12 +93,12 @@ func (s *s3) Get(ctx context.Context, name string, offset, length int64) ([]byte
 	return res.body, res.header.Get("ETag"), nil
 }
 
-// checkRange says whether an answer is about to bring the bytes that were asked for.
+// checkRange checks that the response's headers describe exactly the requested bytes.
 func checkRange(r *http.Response, offset, length int64) error {
 	if r.ContentLength < 0 {
 		return fmt.Errorf("%w: no Content-Length", errBadResponse)
 	}
-	if r.StatusCode == http.StatusOK { // the whole object: a server need not care for a range
+	if r.StatusCode == http.StatusOK { // the entire object, since a server may ignore Range
 		from, n, err := resolveRange(r.ContentLength, offset, length)
 		if err == nil && (from != 0 || n != r.ContentLength) {
 			err = fmt.Errorf("%w: got all %d bytes instead of a range", errBadResponse, r.ContentLength)
@@ -138,7 +142,8 @@ func (s *s3) Put(ctx context.Context, name string, data []byte, when When) (stri
 		if !uncertain {
 			return "", fmt.Errorf("bucket: store %s: %w", name, ErrPrecondition)
 		}
-		// An attempt without an answer may have succeeded, and so be the reason why the condition does not hold any more.
+		// An earlier attempt without a response may have succeeded, and so made the condition
+		// false. Check whether the stored object has our write ID.
 		current, _, getErr := s.doWithRetries(ctx, request{method: http.MethodGet, name: name, header: map[string]string{"Range": "bytes=0-0"}})
 		if getErr == nil && current.header.Get(writeIDHeader) == writeID {
 			return current.header.Get("ETag"), nil
@@ -197,7 +202,7 @@ func (s *s3) List(ctx context.Context, prefix string) ([]Object, error) {
 	return nil, fmt.Errorf("bucket: list %s: more than %d pages", prefix, maxListPages)
 }
 
-// serverError is an error that the server answered with.
+// serverError is an error response from the server.
 type serverError struct {
 	status        int
 	Code, Message string
@@ -209,11 +214,12 @@ func (r *serverError) Error() string {
 }
 
 func (r *serverError) Is(target error) bool {
-	return target == ErrAbsent && r.Code == "NoSuchKey" // and no other 404, for a wrong address must not look like an empty bucket
+	// Not any 404, so that a wrong URL does not look like an empty bucket.
+	return target == ErrAbsent && r.Code == "NoSuchKey"
 }
 
-// isConditionFailure says whether a condition is the reason, one on an object that is not there included. 409 is a race that another may
-// have won.
+// isConditionFailure reports whether a conditional write failed because of its condition. That
+// includes If-Match on a missing object, and 409, which is a race that another writer may have won.
 func (r *serverError) isConditionFailure() bool {
 	return r.status == http.StatusPreconditionFailed || r.status == http.StatusConflict || r.Is(ErrAbsent)
 }

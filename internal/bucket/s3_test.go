@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// scriptedTransport answers each request by the next line and notes what was asked. It stands in for the network, so that time can be
-// virtual.
+// scriptedTransport records each request and returns the next scripted response, repeating the last
+// one. It uses no network, so it works with a fake clock.
 type scriptedTransport struct {
 	responses []func(req *http.Request) (*http.Response, error)
 	requests  []string
@@ -44,7 +44,7 @@ func hang(req *http.Request) (*http.Response, error) {
 	return nil, req.Context().Err()
 }
 
-// newScriptedBucket is an S3 bucket on a script.
+// newScriptedBucket returns an S3 bucket that gets the given responses. Its write ID is always 7.
 func newScriptedBucket(t *testing.T, responses ...func(*http.Request) (*http.Response, error)) (*s3, *scriptedTransport) {
 	b := mustOpen(t, "s3://logs?endpoint=http://s3.test", "", func(name string) string { return name }).(*s3)
 	b.newWriteID = func() uint64 { return 7 }
@@ -60,7 +60,7 @@ var (
 	stored             = respond(200, "", "ETag", `"new"`)
 )
 
-// A Put that is repeated finds its own work instead of what its condition wants.
+// A retried Put may fail its condition because its first attempt succeeded.
 func TestRetriedPutRecognizesItsOwnWrite(t *testing.T) {
 	probe := "GET bytes=0-0"
 	ours := respond(206, "x", "ETag", `"new"`, writeIDHeader, "7")
@@ -69,7 +69,7 @@ func TestRetriedPutRecognizesItsOwnWrite(t *testing.T) {
 		responses        []func(*http.Request) (*http.Response, error)
 		requests         string
 		tag              string
-		wantPrecondition bool // ErrPrecondition, which says that nothing was written
+		wantPrecondition bool // ErrPrecondition guarantees that nothing was written
 	}{
 		"refused":                          {responses: sequence(preconditionFailed), requests: "PUT", wantPrecondition: true},
 		"refused after it was too much":    {responses: sequence(respond(429, ""), preconditionFailed), requests: "PUT,PUT", wantPrecondition: true},

@@ -14,28 +14,28 @@ import (
 	"dongne/internal/wait"
 )
 
-// Fault is a way to misbehave.
+// Fault is a kind of failure that the proxy can inject.
 type Fault string
 
-// The faults. Of each request that fails, one is drawn of those that can happen to it.
+// The faults. For each failing request, one is chosen at random from those that apply to it.
 const (
-	Busy     Fault = "busy"      // 503 SlowDown, nothing done
-	Broken   Fault = "broken"    // 500 InternalError, nothing done
-	Hang     Fault = "hang"      // no answer, nothing done
-	Lost     Fault = "lost"      // done, but the connection ends without an answer
-	Late     Fault = "late"      // no answer, and done only after the client gave up
-	Race     Fault = "race"      // 412 for a conditional PUT, as if another had won
-	Conflict Fault = "conflict"  // 409 for a conditional PUT, as if another were at it
-	Reset    Fault = "reset"     // the connection ends in the middle of a body
-	Short    Fault = "short"     // half a body that calls itself complete
-	WrongTag Fault = "wrong tag" // an ETag that is none
-	Stale    Fault = "stale"     // the answer that the same list had before
+	Busy     Fault = "busy"      // 503 SlowDown; not executed
+	Broken   Fault = "broken"    // 500 InternalError; not executed
+	Hang     Fault = "hang"      // no response; not executed
+	Lost     Fault = "lost"      // executed, but the connection closes without a response
+	Late     Fault = "late"      // no response; executed after the client has given up
+	Race     Fault = "race"      // 412 for a conditional PUT, as if another writer had won
+	Conflict Fault = "conflict"  // 409 for a conditional PUT, as if another write were in progress
+	Reset    Fault = "reset"     // the connection closes in the middle of the body
+	Short    Fault = "short"     // half of the body, with a matching Content-Length
+	WrongTag Fault = "wrong tag" // a random ETag
+	Stale    Fault = "stale"     // the previous response to the same list request
 )
 
-// All are all faults.
+// All lists all faults.
 var All = []Fault{Busy, Broken, Hang, Lost, Late, Race, Conflict, Reset, Short, WrongTag, Stale}
 
-// appliesTo says whether a fault can happen to a request.
+// appliesTo reports whether the fault can be injected into a request.
 func (f Fault) appliesTo(r *http.Request) bool {
 	isList := r.URL.Query().Has("list-type")
 	switch f {
@@ -53,11 +53,11 @@ func (f Fault) appliesTo(r *http.Request) bool {
 	return true
 }
 
-// Counts say what came through the proxy, failed requests included.
+// Counts summarizes the requests to the proxy, including failed ones.
 type Counts struct {
 	Requests          map[string]int // by method
 	Faults            map[Fault]int
-	Received, Written int64 // bytes of bodies, as the proxy sees them
+	Received, Written int64 // bytes in request and response bodies
 }
 
 // Counts returns a copy of the counts since the start.
@@ -69,7 +69,8 @@ func (s *Server) Counts() Counts {
 	return c
 }
 
-// Fail lets this share of the requests fail from now on, in one of these ways; by default in any.
+// Fail makes the given fraction of future requests fail with one of the faults, or with any fault
+// if none are given.
 func (s *Server) Fail(rate float64, faults ...Fault) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -78,14 +79,14 @@ func (s *Server) Fail(rate float64, faults ...Fault) {
 	}
 }
 
-// Delay lets every request take longer by d from now on.
+// Delay adds a latency of d to all future requests.
 func (s *Server) Delay(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.delay = d
 }
 
-// chooseFault counts a request and says what shall happen to it: "" is nothing.
+// chooseFault counts a request, and returns the fault to inject (or "") and the latency to add.
 func (s *Server) chooseFault(r *http.Request, received int) (Fault, time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -103,7 +104,7 @@ func (s *Server) chooseFault(r *http.Request, received int) (Fault, time.Duratio
 	return f, s.delay
 }
 
-// reply is an answer of the server.
+// reply is a response from the real server.
 type reply struct {
 	status int
 	header http.Header
@@ -140,7 +141,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.writeReply(w, s.corruptReply(fault, r, res), fault == Reset)
 }
 
-// hang ends the connection when the client has given up, and then perhaps does what was asked.
+// hang blocks until the client gives up, and then aborts the connection. If execute is set, it
+// first forwards the request.
 func (s *Server) hang(r *http.Request, body []byte, execute bool) {
 	select {
 	case <-r.Context().Done():
@@ -152,7 +154,7 @@ func (s *Server) hang(r *http.Request, body []byte, execute bool) {
 	panic(http.ErrAbortHandler)
 }
 
-// forward asks the server; the host's name is signed, so it stays as the client wrote it.
+// forward sends a request to the real server. It preserves the Host header, because that is signed.
 func (s *Server) forward(ctx context.Context, r *http.Request, body []byte) (reply, error) {
 	req, err := http.NewRequestWithContext(ctx, r.Method, "http://"+r.Host+r.URL.RequestURI(), bytes.NewReader(body))
 	if err != nil {
@@ -168,7 +170,8 @@ func (s *Server) forward(ctx context.Context, r *http.Request, body []byte) (rep
 	return reply{res.StatusCode, res.Header, data}, err
 }
 
-// corruptReply changes an answer as a fault wants it.
+// corruptReply applies the fault Stale, Short or WrongTag to a response. It also records list
+// responses for Stale.
 func (s *Server) corruptReply(fault Fault, r *http.Request, res reply) reply {
 	if r.URL.Query().Has("list-type") {
 		s.mu.Lock()

@@ -28,10 +28,10 @@ import (
 const (
 	bucket       = "logs"
 	id, secret   = "test", "test-secret"
-	startTimeout = 60 * time.Second // on a busy machine
+	startTimeout = 60 * time.Second // generous, for busy machines
 )
 
-// Find returns the path of the server's program, or an error that says how to get it.
+// Find returns the path of the versitygw executable, or an error that explains how to install it.
 func Find() (string, error) {
 	if path, err := exec.LookPath("versitygw"); err == nil {
 		return path, nil
@@ -46,16 +46,16 @@ func Find() (string, error) {
 		"(go install github.com/versity/versitygw/cmd/versitygw@latest)")
 }
 
-// Server is a running server with its proxy. Its methods may be called by any number of goroutines.
+// Server is a running S3 server and its proxy. It is safe for concurrent use.
 type Server struct {
-	dir      string // of the socket
+	dir      string // contains the server's socket
 	process  daemon.Process
 	backend  http.Transport
 	proxy    *http.Server
 	listener net.Listener
 	closing  chan struct{}
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the following fields
 	rate   float64
 	faults []Fault
 	rng    *rand.Rand
@@ -64,7 +64,7 @@ type Server struct {
 	lists  map[string]reply
 }
 
-// Run starts a server that ends with the test, its data in a directory of the test.
+// Run starts a server with its data in a temporary directory, and stops it when the test ends.
 func Run(t testing.TB, seed uint64) *Server {
 	t.Helper()
 	s, err := Start(t.Context(), t.TempDir(), seed)
@@ -79,16 +79,17 @@ func Run(t testing.TB, seed uint64) *Server {
 	return s
 }
 
-// Start starts a server that keeps its bucket below the directory data, and returns when it answers. ctx bounds the start alone.
+// Start starts a server that stores its bucket in the directory data, and waits until it accepts
+// connections. ctx limits only the startup.
 func Start(ctx context.Context, data string, seed uint64) (*Server, error) {
 	program, err := Find()
 	if err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(filepath.Join(data, bucket), 0o700); err != nil { // a directory is a bucket
+	if err := os.MkdirAll(filepath.Join(data, bucket), 0o700); err != nil { // each subdirectory is a bucket
 		return nil, err
 	}
-	dir, err := os.MkdirTemp("", "s3") // a socket's path must be short, and a test's directory is not
+	dir, err := os.MkdirTemp("", "s3") // a test's directory is too long for a socket path
 	if err != nil {
 		return nil, err
 	}
@@ -122,7 +123,7 @@ func Start(ctx context.Context, data string, seed uint64) (*Server, error) {
 	return s, nil
 }
 
-// awaitReady returns when the server takes connections.
+// awaitReady blocks until the server accepts connections.
 func (s *Server) awaitReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
@@ -135,7 +136,7 @@ func (s *Server) awaitReady(ctx context.Context) error {
 	})
 }
 
-// Close ends the server; its data stay.
+// Close stops the server. It does not delete the data.
 func (s *Server) Close() error {
 	close(s.closing)
 	var err error
@@ -146,17 +147,18 @@ func (s *Server) Close() error {
 	return errors.Join(err, s.process.Kill(), os.RemoveAll(s.dir))
 }
 
-// Spec is what bucket.Open and the environment variable STORAGE take. more are further options, such as "&timeout=300ms".
+// Spec returns the value for bucket.Open or the environment variable STORAGE. options is appended,
+// as in "&timeout=300ms".
 func (s *Server) Spec(options string) string {
 	return "s3://" + bucket + "?endpoint=http://" + s.listener.Addr().String() + options
 }
 
-// Environ are the credentials, for the environment of a process.
+// Environ returns the credentials as environment variables for a child process.
 func (s *Server) Environ() []string {
 	return []string{"AWS_ACCESS_KEY_ID=" + id, "AWS_SECRET_ACCESS_KEY=" + secret}
 }
 
-// Getenv answers for the credentials alone.
+// Getenv returns the value of a credential variable, or "" for any other name.
 func (s *Server) Getenv(name string) string {
 	return map[string]string{"AWS_ACCESS_KEY_ID": id, "AWS_SECRET_ACCESS_KEY": secret}[name]
 }

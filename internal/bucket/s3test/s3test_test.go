@@ -12,7 +12,6 @@ import (
 	"dongne/internal/bucket/s3test"
 )
 
-// The faults are what they say.
 func TestFaultsHaveTheirDocumentedEffect(t *testing.T) {
 	server := s3test.Run(t, 1)
 	b, err := bucket.Open(server.Spec(""), "", server.Getenv)
@@ -31,7 +30,7 @@ func TestFaultsHaveTheirDocumentedEffect(t *testing.T) {
 		t.Errorf("Get with a wrong tag = %s, %v", got, err)
 	}
 	server.Fail(1, s3test.Short)
-	shortCtx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond) // else it asks again and again
+	shortCtx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond) // cuts the retries short
 	defer cancel()
 	if data, _, err := b.Get(shortCtx, "a", 0, -1); err == nil {
 		t.Errorf("Get of half an object = %q", data)
