@@ -97,7 +97,8 @@ func parseSpec(spec string, getenv func(string) string) (s3Config, error) {
 			"set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY instead")
 	}
 	config := s3Config{region: aws.Region(getenv), timeout: defaultTimeout}
-	if config.keys, err = aws.Environment(getenv); err != nil {
+	config.keys, err = aws.Environment(getenv)
+	if err != nil {
 		return s3Config{}, err
 	}
 	if prefix := strings.Trim(u.Path, "/"); prefix != "" {
@@ -124,7 +125,8 @@ func (c *s3Config) applyOptions(bucket string, options url.Values) (err error) {
 		value := values[0]
 		switch name {
 		case "endpoint":
-			if endpoint, err = url.Parse(value); err == nil && !isOrigin(endpoint) {
+			endpoint, err = url.Parse(value)
+			if err == nil && !isOrigin(endpoint) {
 				err = errors.New("want http://host:port or https://host")
 			}
 		case "region":
@@ -132,7 +134,8 @@ func (c *s3Config) applyOptions(bucket string, options url.Values) (err error) {
 		case "path_style":
 			pathStyle, err = strconv.ParseBool(value)
 		case "timeout":
-			if c.timeout, err = time.ParseDuration(value); err == nil && c.timeout <= 0 {
+			c.timeout, err = time.ParseDuration(value)
+			if err == nil && c.timeout <= 0 {
 				err = errors.New("want a positive duration")
 			}
 		default:
@@ -145,7 +148,8 @@ func (c *s3Config) applyOptions(bucket string, options url.Values) (err error) {
 	if endpoint == nil {
 		endpoint = &url.URL{Scheme: "https", Host: "s3." + c.region + ".amazonaws.com"}
 	}
-	if c.root = endpoint.Scheme + "://" + bucket + "." + endpoint.Host + "/"; pathStyle {
+	c.root = endpoint.Scheme + "://" + bucket + "." + endpoint.Host + "/"
+	if pathStyle {
 		c.root = endpoint.Scheme + "://" + endpoint.Host + "/" + bucket + "/"
 	}
 	return nil

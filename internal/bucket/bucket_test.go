@@ -42,7 +42,7 @@ func put(t *testing.T, b Bucket, name, data string, when When) string {
 func TestGet(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, b Bucket) {
 		if _, _, err := b.Get(t.Context(), "a/b", 0, -1); !errors.Is(err, ErrAbsent) {
-			t.Errorf("Get of nothing = %v, want ErrAbsent", err)
+			t.Errorf("Get of a missing object = %v, want ErrAbsent", err)
 		}
 		tag := put(t, b, "a/b", "0123456789", When{})
 		for _, c := range []struct {
@@ -62,7 +62,7 @@ func TestGet(t *testing.T) {
 		put(t, b, "empty", "", When{})
 		for _, offset := range []int64{0, -5} {
 			if data, _, err := b.Get(t.Context(), "empty", offset, -1); len(data) > 0 || err != nil {
-				t.Errorf("Get(%d, -1) of an empty object = %q, %v", offset, data, err)
+				t.Errorf("Get(%d, -1) of an empty object = %q, %v; want no data and no error", offset, data, err)
 			}
 		}
 	})
@@ -101,7 +101,7 @@ func TestListAndDelete(t *testing.T) {
 			must(t, err)
 			for _, o := range list {
 				if o.Bytes != int64(len("x")) && o.Name != "splits-not" || o.Modified.IsZero() {
-					t.Errorf("List says %+v", o)
+					t.Errorf("List returned %+v, want 1 byte and a modification time", o)
 				}
 				all = append(all, o.Name)
 			}
@@ -120,7 +120,7 @@ func TestListAndDelete(t *testing.T) {
 			t.Errorf("List after Delete mismatch (-want +got):\n%s", diff)
 		}
 		if all := names("none/"); all != nil {
-			t.Errorf("List of nothing = %q", all)
+			t.Errorf("List of an unused prefix = %q, want nil", all)
 		}
 	})
 }
@@ -135,7 +135,8 @@ func increment(ctx context.Context, b Bucket, name string, n int) error {
 		}
 		var number int
 		fmt.Sscan(string(data), &number)
-		switch _, err = b.Put(ctx, name, fmt.Appendf(nil, "%d", number+1), When{Tag: tag}); {
+		_, err = b.Put(ctx, name, fmt.Appendf(nil, "%d", number+1), When{Tag: tag})
+		switch {
 		case err == nil:
 			done++
 		case !errors.Is(err, ErrPrecondition):
@@ -159,7 +160,7 @@ func TestConcurrentConditionalPutsLoseNoUpdate(t *testing.T) {
 		}
 		group.Wait()
 		if data, _, _ := b.Get(t.Context(), "number", 0, -1); string(data) != fmt.Sprint(racers*incrementsEach) {
-			t.Errorf("%d increments gave %s", racers*incrementsEach, data)
+			t.Errorf("the counter should be %d, but is %s", racers*incrementsEach, data)
 		}
 	})
 }
@@ -171,7 +172,7 @@ func TestInvalidNamesAreRejected(t *testing.T) {
 			_, _, getErr := b.Get(t.Context(), name, 0, -1)
 			_, putErr := b.Put(t.Context(), name, nil, When{})
 			if deleteErr := b.Delete(t.Context(), name); getErr == nil || putErr == nil || deleteErr == nil {
-				t.Errorf("the name %q is allowed: %v, %v, %v", name, getErr, putErr, deleteErr)
+				t.Errorf("name %q: Get, Put, Delete = %v, %v, %v; want three errors", name, getErr, putErr, deleteErr)
 			}
 		}
 		if all, err := b.List(t.Context(), "../"); all != nil || err != nil {
@@ -198,7 +199,7 @@ func TestOpenRejectsInvalidSpecs(t *testing.T) {
 	} {
 		_, err := Open(c.spec, "", c.getenv)
 		if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "hidden") {
-			t.Errorf("Open(%q) = %v, want one with %q", c.spec, err, c.want)
+			t.Errorf("Open(%q) = %v, want an error with %q and without the password", c.spec, err, c.want)
 		}
 	}
 }
@@ -215,7 +216,7 @@ func TestSpecDeterminesBucketURL(t *testing.T) {
 			return map[string]string{"AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "secret"}[name]
 		})
 		if got := b.(*s3).root; got != want {
-			t.Errorf("%s is at %s, want %s", spec, got, want)
+			t.Errorf("Open(%s) uses the URL %s, want %s", spec, got, want)
 		}
 	}
 }

@@ -28,12 +28,12 @@ func TestContainerCredentials(t *testing.T) {
 		return map[string]string{"AWS_CONTAINER_CREDENTIALS_FULL_URI": server.URL + "/v1", "AWS_CONTAINER_AUTHORIZATION_TOKEN": "hush"}[name]
 	})
 	if tag, err := b.Put(t.Context(), "a", []byte("x"), When{}); tag != `"new"` || err != nil {
-		t.Errorf("Put = %s, %v", tag, err)
+		t.Errorf("Put = %s, %v; want the tag \"new\"", tag, err)
 	}
 }
 
 func TestDeniedRoleIsNotRetried(t *testing.T) {
 	if isTemporary(fmt.Errorf("cannot get credentials: %w", aws.ErrDenied)) {
-		t.Error("a denied role counts as a temporary error")
+		t.Error("isTemporary(aws.ErrDenied) = true, want false")
 	}
 }

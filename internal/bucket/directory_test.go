@@ -26,7 +26,7 @@ func TestOpenRemovesOnlyAbandonedTempFiles(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(dir, tempDirName, "dead"), []byte("half"), 0o600))
 	mustOpen(t, "dir", dir, nil)
 	if all := tempFiles(t, dir); len(all) != 1 || all[0].Name() != filepath.Base(writing.Name()) {
-		t.Errorf("%v is left, want only %s", all, writing.Name())
+		t.Errorf("temporary files = %v, want only %s", all, writing.Name())
 	}
 }
 
@@ -45,7 +45,7 @@ func TestFileCacheIsBoundedAndNeverStale(t *testing.T) {
 		name := fmt.Sprint("f", i)
 		put(t, writer, name, name, When{})
 		if got := get(name); got != name {
-			t.Errorf("Get(%s) = %q", name, got)
+			t.Errorf("Get(%s) = %q, want the name as its content", name, got)
 		}
 	}
 	if n := len(reader.(*directory).files); n > maxOpenFiles {
@@ -60,7 +60,7 @@ func TestFileCacheIsBoundedAndNeverStale(t *testing.T) {
 	}
 	must(t, writer.Delete(t.Context(), "a"))
 	if got := get("a"); got != "" {
-		t.Errorf("Get after another process's Delete = %q", got)
+		t.Errorf("Get after another process's Delete = %q, want no data", got)
 	}
 }
 

@@ -23,12 +23,12 @@ func TestServerRejectsWrongKeyAndSkewedClock(t *testing.T) {
 		return strings.Replace(server.Getenv(name), "secret", "guess", 1)
 	})
 	if _, err := b.Put(t.Context(), "a", nil, When{}); err == nil || !strings.Contains(err.Error(), "SignatureDoesNotMatch") {
-		t.Errorf("Put with a wrong key = %v", err)
+		t.Errorf("Put with a wrong key = %v, want SignatureDoesNotMatch", err)
 	}
 	b = mustOpen(t, server.Spec(""), "", server.Getenv)
 	b.(*s3).now = func() time.Time { return time.Now().Add(-time.Hour) }
 	if _, err := b.Put(t.Context(), "a", nil, When{}); err == nil || !strings.Contains(err.Error(), "RequestTimeTooSkewed") {
-		t.Errorf("Put with a clock an hour behind = %v", err)
+		t.Errorf("Put with a clock an hour behind = %v, want RequestTimeTooSkewed", err)
 	}
 }
 
@@ -45,7 +45,7 @@ func TestRetriesHideInjectedFaults(t *testing.T) {
 		text := fmt.Sprint(i + 1)
 		next, err := b.Put(t.Context(), "number", []byte(text), When{Tag: tag})
 		if err != nil {
-			t.Fatalf("Put(%s) = %v, and nobody else writes", text, err)
+			t.Fatalf("Put(%s) = %v, want nil because there is no other writer", text, err)
 		}
 		if data, got, err := b.Get(t.Context(), "number", 0, -1); string(data) != text || got != next || err != nil {
 			t.Fatalf("Get = %q, %s, %v, want %s, %s", data, got, err, text, next)
@@ -53,6 +53,6 @@ func TestRetriesHideInjectedFaults(t *testing.T) {
 		tag = next
 	}
 	if counts := server.Counts(); counts.Faults[s3test.Lost] == 0 {
-		t.Errorf("no answer was lost: %v", counts.Faults)
+		t.Errorf("injected faults = %v, want at least one lost response", counts.Faults)
 	}
 }

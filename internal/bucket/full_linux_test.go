@@ -22,10 +22,10 @@ func TestFullDisk(t *testing.T) {
 		t.Fatalf("Put on a full disk = %v, want ENOSPC", err)
 	}
 	if all := tempFiles(t, dir); len(all) > 0 {
-		t.Errorf("%v was left", all)
+		t.Errorf("temporary files = %v, want none", all)
 	}
 	if data, _, err := b.Get(t.Context(), "a", 0, -1); string(data) != "old" || err != nil {
-		t.Errorf("Get = %q, %v, want what was there before", data, err)
+		t.Errorf("Get = %q, %v; want the old content", data, err)
 	}
 	put(t, b, "a", string(make([]byte, 1<<19)), When{})
 }

@@ -28,15 +28,15 @@ func TestConditionalPutIsAtomicAcrossProcesses(t *testing.T) {
 			cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestIncrement$")
 			cmd.Env = append(os.Environ(), "BUCKET_INCREMENT="+dir)
 			if out, err := cmd.CombinedOutput(); err != nil {
-				t.Errorf("%v: %s", err, out)
+				t.Errorf("child process: %v: %s", err, out)
 			}
 		})
 	}
 	group.Wait()
 	if data, _, err := b.Get(t.Context(), "number", 0, -1); string(data) != "60" || err != nil {
-		t.Errorf("3 processes with 20 increments each gave %s, %v", data, err)
+		t.Errorf("Get after 3 processes made 20 increments each = %s, %v; want 60", data, err)
 	}
 	if all := tempFiles(t, dir); len(all) > 0 {
-		t.Errorf("%v was left", all)
+		t.Errorf("temporary files = %v, want none", all)
 	}
 }

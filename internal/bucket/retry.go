@@ -53,8 +53,11 @@ func (s *s3) doWithRetries(ctx context.Context, req request) (res response, unce
 			return res, uncertain, err
 		}
 		var serverErr *serverError
-		uncertain = uncertain || !errors.As(err, &serverErr) || serverErr.status >= 500
-		if s.sleep(ctx, time.Duration(2*s.jitter()*float64(baseRetryDelay<<(attempt-1)))) != nil {
+		if !errors.As(err, &serverErr) || serverErr.status >= 500 {
+			uncertain = true
+		}
+		averageDelay := baseRetryDelay << (attempt - 1)
+		if s.sleep(ctx, time.Duration(2*s.jitter()*float64(averageDelay))) != nil {
 			return res, uncertain, err
 		}
 	}

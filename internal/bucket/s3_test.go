@@ -71,22 +71,22 @@ func TestRetriedPutRecognizesItsOwnWrite(t *testing.T) {
 		tag              string
 		wantPrecondition bool // ErrPrecondition guarantees that nothing was written
 	}{
-		"refused":                          {responses: sequence(preconditionFailed), requests: "PUT", wantPrecondition: true},
-		"refused after it was too much":    {responses: sequence(respond(429, ""), preconditionFailed), requests: "PUT,PUT", wantPrecondition: true},
-		"a race":                           {responses: sequence(respond(409, ""), stored), requests: "PUT,PUT", tag: `"new"`},
-		"a race for ever":                  {responses: sequence(respond(409, "")), requests: "PUT" + strings.Repeat(",PUT", maxAttempts-1), wantPrecondition: true},
-		"lost answer, ours is there":       {responses: sequence(reset, preconditionFailed, ours), requests: "PUT,PUT," + probe, tag: `"new"`},
-		"no answer, another's is there":    {responses: sequence(hang, preconditionFailed, theirs), requests: "PUT,PUT," + probe},
-		"error of a server, nothing there": {responses: sequence(busy, preconditionFailed, absent), requests: "PUT,PUT," + probe},
+		"precondition failed":                 {responses: sequence(preconditionFailed), requests: "PUT", wantPrecondition: true},
+		"precondition failed after 429":       {responses: sequence(respond(429, ""), preconditionFailed), requests: "PUT,PUT", wantPrecondition: true},
+		"a race":                              {responses: sequence(respond(409, ""), stored), requests: "PUT,PUT", tag: `"new"`},
+		"a race in every attempt":             {responses: sequence(respond(409, "")), requests: "PUT" + strings.Repeat(",PUT", maxAttempts-1), wantPrecondition: true},
+		"lost response, our object is stored": {responses: sequence(reset, preconditionFailed, ours), requests: "PUT,PUT," + probe, tag: `"new"`},
+		"timeout, another object is stored":   {responses: sequence(hang, preconditionFailed, theirs), requests: "PUT,PUT," + probe},
+		"server error, no object is stored":   {responses: sequence(busy, preconditionFailed, absent), requests: "PUT,PUT," + probe},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b, transport := newScriptedBucket(t, c.responses...)
 			tag, err := b.Put(t.Context(), "a", []byte("x"), When{Tag: `"old"`})
 			if tag != c.tag || (err == nil) != (c.tag != "") || errors.Is(err, ErrPrecondition) != c.wantPrecondition {
-				t.Errorf("%s: Put = %q, %v", name, tag, err)
+				t.Errorf("%s: Put = %q, %v; want the tag %q, ErrPrecondition: %v", name, tag, err, c.tag, c.wantPrecondition)
 			}
 			if got := strings.Join(transport.requests, ","); got != c.requests {
-				t.Errorf("%s: asked %s, want %s", name, got, c.requests)
+				t.Errorf("%s: requests = %s, want %s", name, got, c.requests)
 			}
 		})
 	}
@@ -99,15 +99,15 @@ func sequence(responses ...func(*http.Request) (*http.Response, error)) []func(*
 func TestGetRetriesMismatchedResponses(t *testing.T) {
 	right := respond(206, "23456", "Content-Range", "bytes 2-6/10")
 	for name, wrong := range map[string]func(*http.Request) (*http.Response, error){
-		"another range":      respond(206, "34567", "Content-Range", "bytes 3-7/10"),
-		"fewer bytes":        respond(206, "234", "Content-Range", "bytes 2-4/10"),
-		"fewer than it says": respond(206, "234", "Content-Range", "bytes 2-6/10"),
-		"no range":           respond(206, "23456"),
-		"everything":         respond(200, "0123456789"),
+		"another range":              respond(206, "34567", "Content-Range", "bytes 3-7/10"),
+		"fewer bytes":                respond(206, "234", "Content-Range", "bytes 2-4/10"),
+		"shorter than Content-Range": respond(206, "234", "Content-Range", "bytes 2-6/10"),
+		"no range":                   respond(206, "23456"),
+		"everything":                 respond(200, "0123456789"),
 		"no length": func(*http.Request) (*http.Response, error) {
 			return &http.Response{StatusCode: 200, ContentLength: -1, Body: http.NoBody}, nil
 		},
-		"an end in the middle": func(req *http.Request) (*http.Response, error) {
+		"truncated body": func(req *http.Request) (*http.Response, error) {
 			r, err := right(req)
 			r.Body = io.NopCloser(strings.NewReader("23"))
 			return r, err
@@ -116,11 +116,11 @@ func TestGetRetriesMismatchedResponses(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			b, transport := newScriptedBucket(t, wrong, right)
 			if data, _, err := b.Get(t.Context(), "a", 2, 5); string(data) != "23456" || err != nil || len(transport.requests) != 2 {
-				t.Errorf("%s, and then the right answer: Get = %q, %v after %q", name, data, err, transport.requests)
+				t.Errorf("%s, then a correct response: Get = %q, %v after %q; want 23456 after 2 requests", name, data, err, transport.requests)
 			}
 			b, _ = newScriptedBucket(t, wrong)
 			if data, _, err := b.Get(t.Context(), "a", 2, 5); err == nil {
-				t.Errorf("%s: Get = %q", name, data)
+				t.Errorf("%s in every response: Get = %q, want an error", name, data)
 			}
 		})
 	}
@@ -134,25 +134,25 @@ func TestRetriesStopAtLimitDeadlineOrPermanentError(t *testing.T) {
 		_, _, err := b.Get(t.Context(), "a", 0, -1)
 		want := maxAttempts*defaultTimeout + baseRetryDelay*(1<<(maxAttempts-1)-1)
 		if took := time.Since(start); !errors.Is(err, errTimeout) || len(transport.requests) != maxAttempts || took != want {
-			t.Errorf("Get without an answer = %v after %d attempts and %v, want %d and %v", err, len(transport.requests), took, maxAttempts, want)
+			t.Errorf("Get without a response = %v after %d attempts and %v, want errTimeout after %d and %v", err, len(transport.requests), took, maxAttempts, want)
 		}
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		start = time.Now()
 		if _, _, err := b.Get(ctx, "a", 0, -1); !errors.Is(err, context.DeadlineExceeded) || time.Since(start) != time.Second {
-			t.Errorf("Get with 1 s = %v after %v", err, time.Since(start))
+			t.Errorf("Get with a 1s deadline = %v after %v, want DeadlineExceeded after 1s", err, time.Since(start))
 		}
 
 		denied := "<Error><Code>AccessDenied</Code><Message>not yours</Message></Error>"
 		b, transport = newScriptedBucket(t, respond(403, denied))
 		_, _, err = b.Get(t.Context(), "a", 0, -1)
 		if err == nil || !strings.Contains(err.Error(), "403 AccessDenied: not yours") || len(transport.requests) != 1 {
-			t.Errorf("Get that is not allowed = %v after %d attempts, want S3's words after 1", err, len(transport.requests))
+			t.Errorf("denied Get = %v after %d attempts, want the server's message after 1", err, len(transport.requests))
 		}
 		b, _ = newScriptedBucket(t, respond(404, "<html>no such page</html>"))
 		if _, _, err := b.Get(t.Context(), "a", 0, -1); err == nil || errors.Is(err, ErrAbsent) {
-			t.Errorf("a 404 that is not S3's = %v, which must not be ErrAbsent", err)
+			t.Errorf("Get with a 404 that is not NoSuchKey = %v, want an error other than ErrAbsent", err)
 		}
 	})
 }
@@ -166,17 +166,17 @@ func TestListFollowsContinuationTokens(t *testing.T) {
 	}
 	b, transport := newScriptedBucket(t, page("a/1", "x"), page("a/2", "y"), page("a/3", ""))
 	if all, err := b.List(t.Context(), "a/"); len(all) != 3 || err != nil || len(transport.requests) != 3 {
-		t.Errorf("List of 3 pages = %v, %v", all, err)
+		t.Errorf("List of 3 pages = %v, %v; want 3 objects from 3 requests", all, err)
 	}
 	b, _ = newScriptedBucket(t, page("a/1", "x"))
 	if all, err := b.List(t.Context(), "a/"); err == nil {
-		t.Errorf("List that never ends = %v", all)
+		t.Errorf("List with a repeating token = %v, want an error", all)
 	}
 }
 
 func TestEscapeQuery(t *testing.T) {
 	query := url.Values{"prefix": {"a b/é+~"}, "list-type": {"2"}, "acl": {""}}
 	if got, want := escapeQuery(query), "acl=&list-type=2&prefix=a%20b%2F%C3%A9%2B~"; got != want {
-		t.Errorf("%s, want %s", got, want)
+		t.Errorf("escapeQuery = %s, want %s", got, want)
 	}
 }

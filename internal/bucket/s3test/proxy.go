@@ -74,7 +74,8 @@ func (s *Server) Counts() Counts {
 func (s *Server) Fail(rate float64, faults ...Fault) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.rate, s.faults = rate, faults; len(faults) == 0 {
+	s.rate, s.faults = rate, faults
+	if len(faults) == 0 {
 		s.faults = All
 	}
 }

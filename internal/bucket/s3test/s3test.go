@@ -112,7 +112,8 @@ func Start(ctx context.Context, data string, seed uint64) (*Server, error) {
 		os.RemoveAll(dir)
 		return nil, err
 	}
-	if s.listener, err = net.Listen("tcp", "127.0.0.1:0"); err == nil {
+	s.listener, err = net.Listen("tcp", "127.0.0.1:0")
+	if err == nil {
 		s.proxy = &http.Server{Handler: s}
 		go s.proxy.Serve(s.listener)
 		err = s.awaitReady(ctx)

@@ -23,21 +23,21 @@ func TestFaultsHaveTheirDocumentedEffect(t *testing.T) {
 		t.Fatal(err)
 	}
 	if all, err := b.List(t.Context(), ""); len(all) != 1 || err != nil {
-		t.Fatalf("List = %v, %v", all, err)
+		t.Fatalf("List = %v, %v; want one object", all, err)
 	}
 	server.Fail(1, s3test.WrongTag)
 	if _, got, err := b.Get(t.Context(), "a", 0, -1); got == tag || err != nil {
-		t.Errorf("Get with a wrong tag = %s, %v", got, err)
+		t.Errorf("Get with WrongTag = %s, %v; want a different tag", got, err)
 	}
 	server.Fail(1, s3test.Short)
 	shortCtx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond) // cuts the retries short
 	defer cancel()
 	if data, _, err := b.Get(shortCtx, "a", 0, -1); err == nil {
-		t.Errorf("Get of half an object = %q", data)
+		t.Errorf("Get with Short = %q, want an error", data)
 	}
 	server.Fail(1, s3test.Race)
 	if _, err := b.Put(t.Context(), "a", nil, bucket.When{Tag: tag}); !errors.Is(err, bucket.ErrPrecondition) {
-		t.Errorf("Put in a race = %v", err)
+		t.Errorf("Put with Race = %v, want ErrPrecondition", err)
 	}
 	if err := b.Delete(t.Context(), "a"); err != nil {
 		t.Error(err)
@@ -52,6 +52,6 @@ func TestFaultsHaveTheirDocumentedEffect(t *testing.T) {
 	}
 	counts := server.Counts()
 	if counts.Requests["PUT"] != 2 || counts.Received != 10 || counts.Faults[s3test.Race] != 1 {
-		t.Errorf("%+v", counts)
+		t.Errorf("Counts() = %+v, want 2 PUTs, 10 bytes received and 1 Race", counts)
 	}
 }
