@@ -105,7 +105,7 @@ func (h handlers) withCatchUp(handle serve.Handler) serve.Handler {
 
 // receiveGossip passes a message from another node to this node, which verifies its signature.
 func (h handlers) receiveGossip(w http.ResponseWriter, r *http.Request) error {
-	serve.LimitBody(r, peer.MessageBytesMax)
+	serve.LimitBody(r, peer.MaxMessageBytes)
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return err

@@ -292,7 +292,7 @@ var errNotPeer = serve.Problem(http.StatusUnauthorized, "signature-wrong",
 
 // handleGossip applies a replication message from another gateway.
 func (g *Gateway) handleGossip(w http.ResponseWriter, r *http.Request) error {
-	serve.LimitBody(r, peer.MessageBytesMax)
+	serve.LimitBody(r, peer.MaxMessageBytes)
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return err

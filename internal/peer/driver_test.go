@@ -61,7 +61,7 @@ func TestDriverSendsGossip(t *testing.T) {
 	})
 }
 
-func TestSlowLink(t *testing.T) {
+func TestSlowLinkMergesHintsAndDropsBroadcasts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		results := make(chan error)
 		var events []string
@@ -99,7 +99,7 @@ func TestSlowLink(t *testing.T) {
 	})
 }
 
-func TestGossipQueue(t *testing.T) {
+func TestGossipQueueMergesVectorsAndIsBounded(t *testing.T) {
 	var l link
 	origin := gossip.Origin{Node: "n1", Incarnation: 1}
 	entry := gossip.Message{Entries: []gossip.Entry{{Origin: origin, Seq: 1}}}

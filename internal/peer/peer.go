@@ -28,15 +28,15 @@ import (
 	"dongne/internal/serve"
 )
 
-// MessageBytesMax bounds one message.
-const MessageBytesMax = 4 << 20
+// MaxMessageBytes bounds one message.
+const MaxMessageBytes = 4 << 20
 
 const (
-	sendTimeout     = 5 * time.Second
-	signatureAgeMax = 2 * time.Minute
-	secretMin       = 16      // bytes
-	refusalBytesMax = 4 << 10 // to be shown
-	answerBytesMax  = 256 << 20
+	sendTimeout      = 5 * time.Second
+	maxSignatureAge  = 2 * time.Minute
+	minSecretBytes   = 16      // bytes
+	maxErrorBytes    = 4 << 10 // to be shown
+	maxResponseBytes = 256 << 20
 )
 
 // Headers of a message.
@@ -79,15 +79,15 @@ func ParseAll(list string) (map[string]string, error) {
 		if item = strings.TrimSpace(item); item == "" {
 			continue
 		}
-		name, at, _ := strings.Cut(item, "=")
-		if _, err := serve.ParseURL(at); err != nil {
+		name, address, _ := strings.Cut(item, "=")
+		if _, err := serve.ParseURL(address); err != nil {
 			return nil, fmt.Errorf("PEERS: each entry of %q must have the form name=http://host:port",
 				serve.Redact(list))
 		}
-		if _, twice := urls[name]; twice {
+		if _, duplicate := urls[name]; duplicate {
 			return nil, fmt.Errorf("PEERS: the name %q is listed twice", name)
 		}
-		urls[name] = strings.TrimSuffix(at, "/")
+		urls[name] = strings.TrimSuffix(address, "/")
 	}
 	return urls, nil
 }
@@ -100,10 +100,10 @@ func (c *Cluster) Check() error {
 			return fmt.Errorf("NODE_ID or PEERS: %w", err)
 		}
 	}
-	if len(c.URLs) > 0 && len(c.Secret) < secretMin {
+	if len(c.URLs) > 0 && len(c.Secret) < minSecretBytes {
 		return fmt.Errorf("PEER_SECRET: the secret has %d bytes; with PEERS, "+
 			"set it to the same value of at least %d bytes on all nodes",
-			len(c.Secret), secretMin)
+			len(c.Secret), minSecretBytes)
 	}
 	return nil
 }
@@ -120,38 +120,38 @@ func (c *Cluster) Send(ctx context.Context, to string, body []byte) error {
 }
 
 // Ask asks another node a question, which has at least one byte, and returns the answer. ctx bounds how long that may take.
-func (c *Cluster) Ask(ctx context.Context, to, what string, body []byte) ([]byte, error) {
-	return c.post(ctx, to, "/peer/"+what, c.asking(what), http.StatusOK, body)
+func (c *Cluster) Ask(ctx context.Context, to, name string, body []byte) ([]byte, error) {
+	return c.post(ctx, to, "/peer/"+name, c.queryPurpose(name), http.StatusOK, body)
 }
 
-// asking is what a question's signature is for: no other kind of question, nor a message, can be made of it.
-func (c *Cluster) asking(what string) string { return c.Purpose + "/" + what }
+// queryPurpose is what a question's signature is for: no other kind of question, nor a message, can be made of it.
+func (c *Cluster) queryPurpose(name string) string { return c.Purpose + "/" + name }
 
-func (c *Cluster) post(ctx context.Context, to, path, purpose string, want int, body []byte) ([]byte, error) {
+func (c *Cluster) post(ctx context.Context, to, path, purpose string, wantStatus int, body []byte) ([]byte, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, c.URLs[to]+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
-	at := strconv.FormatInt(c.Now().UnixMilli(), 10)
+	timestamp := strconv.FormatInt(c.Now().UnixMilli(), 10)
 	r.Header.Set("Content-Type", "application/octet-stream")
 	r.Header.Set(headerFrom, c.Self)
 	r.Header.Set(headerTo, to)
-	r.Header.Set(headerTime, at)
-	r.Header.Set(headerSignature, hex.EncodeToString(c.sign(purpose, c.Self, to, at, body)))
+	r.Header.Set(headerTime, timestamp)
+	r.Header.Set(headerSignature, hex.EncodeToString(c.sign(purpose, c.Self, to, timestamp, body)))
 	response, err := c.Client.Do(r)
 	if err != nil {
 		return nil, err
 	}
 	defer response.Body.Close()
-	if response.StatusCode != want {
-		text, _ := io.ReadAll(io.LimitReader(response.Body, refusalBytesMax))
+	if response.StatusCode != wantStatus {
+		text, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorBytes))
 		return nil, fmt.Errorf("status %d: %s", response.StatusCode, text)
 	}
-	answer, err := io.ReadAll(io.LimitReader(response.Body, answerBytesMax+1))
-	if err == nil && len(answer) > answerBytesMax {
-		err = fmt.Errorf("the response is larger than %d bytes", answerBytesMax)
+	result, err := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes+1))
+	if err == nil && len(result) > maxResponseBytes {
+		err = fmt.Errorf("the response is larger than %d bytes", maxResponseBytes)
 	}
-	return answer, err
+	return result, err
 }
 
 // Verify says who sent a message, which has at least one byte. The error wraps ErrSignature.
@@ -160,28 +160,28 @@ func (c *Cluster) Verify(h http.Header, body []byte) (from string, err error) {
 }
 
 // VerifyAsk says who asked a question, which has at least one byte. The error wraps ErrSignature.
-func (c *Cluster) VerifyAsk(h http.Header, what string, body []byte) (from string, err error) {
-	return c.verify(h, c.asking(what), body)
+func (c *Cluster) VerifyAsk(h http.Header, name string, body []byte) (from string, err error) {
+	return c.verify(h, c.queryPurpose(name), body)
 }
 
 func (c *Cluster) verify(h http.Header, purpose string, body []byte) (from string, err error) {
 	from = h.Get(headerFrom)
-	at, err := strconv.ParseInt(h.Get(headerTime), 10, 64)
-	given, hexErr := hex.DecodeString(h.Get(headerSignature))
+	signedAt, err := strconv.ParseInt(h.Get(headerTime), 10, 64)
+	signature, hexErr := hex.DecodeString(h.Get(headerSignature))
 	_, known := c.URLs[from]
 	if err != nil || hexErr != nil || !known || len(body) == 0 || h.Get(headerTo) != c.Self ||
-		!hmac.Equal(given, c.sign(purpose, from, c.Self, h.Get(headerTime), body)) {
+		!hmac.Equal(signature, c.sign(purpose, from, c.Self, h.Get(headerTime), body)) {
 		return "", ErrSignature
 	}
-	if age := c.Now().Sub(time.UnixMilli(at)); age.Abs() > signatureAgeMax {
+	if age := c.Now().Sub(time.UnixMilli(signedAt)); age.Abs() > maxSignatureAge {
 		return "", fmt.Errorf("%w (the message was signed %v ago; check the clocks)", ErrSignature, age)
 	}
 	return from, nil
 }
 
-func (c *Cluster) sign(purpose, from, to, at string, body []byte) []byte {
+func (c *Cluster) sign(purpose, from, to, timestamp string, body []byte) []byte {
 	mac := hmac.New(sha256.New, c.Secret)
-	fmt.Fprintf(mac, "%s\n%s\n%s\n%s\n", purpose, from, to, at)
+	fmt.Fprintf(mac, "%s\n%s\n%s\n%s\n", purpose, from, to, timestamp)
 	mac.Write(body)
 	return mac.Sum(nil)
 }

@@ -13,15 +13,15 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// pair is two nodes: what a sends to n2's URL, b verifies by its own clock.
-func pair(t *testing.T, now *time.Time) (a, b *Cluster, from *string, verified *error) {
-	from, verified = new(string), new(error)
+// newClusterPair is two nodes: what a sends to n2's URL, b verifies by its own clock.
+func newClusterPair(t *testing.T, now *time.Time) (a, b *Cluster, from *string, verifyErr *error) {
+	from, verifyErr = new(string), new(error)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
 			t.Error(err)
 		}
-		if *from, *verified = b.Verify(r.Header, body); *verified != nil || r.Method != http.MethodPost || r.URL.Path != "/gossip" {
+		if *from, *verifyErr = b.Verify(r.Header, body); *verifyErr != nil || r.Method != http.MethodPost || r.URL.Path != "/gossip" {
 			http.Error(w, "refused: because", http.StatusUnauthorized)
 			return
 		}
@@ -33,40 +33,40 @@ func pair(t *testing.T, now *time.Time) (a, b *Cluster, from *string, verified *
 	a = &Cluster{Purpose: "test-1", Self: "n1", URLs: map[string]string{"n2": server.URL}, Secret: secret,
 		Now: func() time.Time { return at }, Client: server.Client()}
 	b = &Cluster{Purpose: "test-1", Self: "n2", URLs: map[string]string{"n1": "http://n1"}, Secret: secret, Now: func() time.Time { return *now }}
-	return a, b, from, verified
+	return a, b, from, verifyErr
 }
 
 func TestSendAndVerify(t *testing.T) {
 	now := time.UnixMilli(1_000_000)
-	a, b, from, verified := pair(t, &now)
+	a, b, from, verifyErr := newClusterPair(t, &now)
 	if err := a.Send(t.Context(), "n2", []byte("hello")); err != nil || *from != "n1" {
 		t.Fatalf("Send: %v, verified as from %q", err, *from)
 	}
-	refused := func(what string) {
+	wantRejected := func(name string) {
 		t.Helper()
 		err := a.Send(t.Context(), "n2", []byte("hello"))
-		if err == nil || !strings.Contains(err.Error(), "status 401: refused: because") || !errors.Is(*verified, ErrSignature) {
-			t.Errorf("%s: %v, and verified %v; want a refusal and ErrSignature", what, err, *verified)
+		if err == nil || !strings.Contains(err.Error(), "status 401: refused: because") || !errors.Is(*verifyErr, ErrSignature) {
+			t.Errorf("%s: %v, and verified %v; want a refusal and ErrSignature", name, err, *verifyErr)
 		}
 	}
-	for _, age := range []time.Duration{signatureAgeMax + time.Millisecond, -signatureAgeMax - time.Millisecond} {
+	for _, age := range []time.Duration{maxSignatureAge + time.Millisecond, -maxSignatureAge - time.Millisecond} {
 		now = time.UnixMilli(1_000_000).Add(age)
-		refused(age.String())
+		wantRejected(age.String())
 	}
-	now = time.UnixMilli(1_000_000).Add(signatureAgeMax)
+	now = time.UnixMilli(1_000_000).Add(maxSignatureAge)
 	if err := a.Send(t.Context(), "n2", []byte("hello")); err != nil {
-		t.Errorf("after %v: %v", signatureAgeMax, err)
+		t.Errorf("after %v: %v", maxSignatureAge, err)
 	}
-	for what, spoil := range map[string]func(){
+	for name, misconfigure := range map[string]func(){
 		"another purpose": func() { b.Purpose = "test-2" },
 		"another secret":  func() { b.Secret = []byte("0123456789abcdeg") },
 		"for another":     func() { b.Self = "n3" },
 		"from a stranger": func() { b.URLs = map[string]string{"n9": ""} },
 	} {
-		was := *b
-		spoil()
-		refused(what)
-		*b = was
+		saved := *b
+		misconfigure()
+		wantRejected(name)
+		*b = saved
 	}
 	if err := a.Send(t.Context(), "n2", nil); err == nil {
 		t.Error("an empty message is taken")
@@ -78,8 +78,8 @@ func TestSendAndVerify(t *testing.T) {
 	}
 }
 
-// TestAsk: an answer comes back, and a question is good for what it asks alone.
-func TestAsk(t *testing.T) {
+// TestQuerySignatureIsBoundToItsName: an answer comes back, and a question is good for what it asks alone.
+func TestQuerySignatureIsBoundToItsName(t *testing.T) {
 	secret := []byte("0123456789abcdef")
 	b := &Cluster{Purpose: "p", Self: "n2", URLs: map[string]string{"n1": ""}, Secret: secret, Now: time.Now}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -96,11 +96,11 @@ func TestAsk(t *testing.T) {
 	}))
 	t.Cleanup(server.Close)
 	a := &Cluster{Purpose: "p", Self: "n1", URLs: map[string]string{"n2": server.URL}, Secret: secret, Now: time.Now, Client: server.Client()}
-	if answer, err := a.Ask(t.Context(), "n2", "time", []byte("now")); err != nil || string(answer) != "/peer/time now" {
-		t.Errorf("Ask = %q, %v", answer, err)
+	if response, err := a.Ask(t.Context(), "n2", "time", []byte("now")); err != nil || string(response) != "/peer/time now" {
+		t.Errorf("Ask = %q, %v", response, err)
 	}
-	if answer, err := a.Ask(t.Context(), "n2", "place", []byte("now")); err == nil || !strings.Contains(err.Error(), "status 403: refused: because") {
-		t.Errorf("Ask of something else = %q, %v", answer, err)
+	if response, err := a.Ask(t.Context(), "n2", "place", []byte("now")); err == nil || !strings.Contains(err.Error(), "status 403: refused: because") {
+		t.Errorf("Ask of something else = %q, %v", response, err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -110,12 +110,12 @@ func TestAsk(t *testing.T) {
 }
 
 // Whatever part of a message is changed on its way, it is refused.
-func TestForgery(t *testing.T) {
+func TestModifiedMessageIsRejected(t *testing.T) {
 	c := &Cluster{Purpose: "p", Self: "n2", URLs: map[string]string{"n1": "", "n3": ""}, Secret: []byte("0123456789abcdef"),
 		Now: func() time.Time { return time.UnixMilli(5) }}
 	var sent http.Header
 	sender := &Cluster{Purpose: "p", Self: "n1", URLs: map[string]string{"n2": "http://n2"}, Secret: c.Secret, Now: c.Now,
-		Client: &http.Client{Transport: keep{&sent}}}
+		Client: &http.Client{Transport: headerRecorder{&sent}}}
 	sender.Send(t.Context(), "n2", []byte("body"))
 	if from, err := c.Verify(sent, []byte("body")); err != nil || from != "n1" {
 		t.Fatalf("Verify = %q, %v", from, err)
@@ -134,9 +134,9 @@ func TestForgery(t *testing.T) {
 	}
 }
 
-type keep struct{ header *http.Header }
+type headerRecorder struct{ header *http.Header }
 
-func (k keep) RoundTrip(r *http.Request) (*http.Response, error) {
+func (k headerRecorder) RoundTrip(r *http.Request) (*http.Response, error) {
 	*k.header = r.Header
 	return nil, errors.New("kept")
 }
@@ -154,14 +154,14 @@ func TestParse(t *testing.T) {
 }
 
 func TestCheck(t *testing.T) {
-	good := Cluster{Self: "n1", URLs: map[string]string{"n3": "", "n2": ""}, Secret: make([]byte, secretMin)}
+	good := Cluster{Self: "n1", URLs: map[string]string{"n3": "", "n2": ""}, Secret: make([]byte, minSecretBytes)}
 	if err := good.Check(); err != nil || cmp.Diff([]string{"n2", "n3"}, good.Names()) != "" {
 		t.Errorf("Check = %v, Names = %v", err, good.Names())
 	}
 	if err := (&Cluster{Self: "n1"}).Check(); err != nil {
 		t.Errorf("alone, without a secret: %v", err)
 	}
-	for want, bad := range map[string]Cluster{"PEER_SECRET": {Self: "n1", URLs: good.URLs, Secret: make([]byte, secretMin-1)},
+	for want, bad := range map[string]Cluster{"PEER_SECRET": {Self: "n1", URLs: good.URLs, Secret: make([]byte, minSecretBytes-1)},
 		"NODE_ID": {Self: "n 1"}, "PEERS": {Self: "n1", URLs: map[string]string{"": ""}, Secret: good.Secret}} {
 		if err := bad.Check(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Check = %v, want an error that names %s", err, want)
