@@ -42,7 +42,7 @@ type Driver struct {
 	options DriverOptions
 	start   time.Time
 	links   map[string]*link
-	kick    chan struct{} // the gossip node may have something to send
+	kick    chan struct{} // signals that the gossip node may have messages to send
 	dropped atomic.Int64
 	failed  atomic.Int64
 }
@@ -51,7 +51,7 @@ type Driver struct {
 type link struct {
 	mu         sync.Mutex
 	gossip     []gossip.Message // guarded by mu; sent before all other messages
-	queued     chan struct{}    // gossip is not empty
+	queued     chan struct{}    // signals that gossip is not empty
 	broadcasts chan []byte
 	hint       chan struct{}
 	down       atomic.Bool

@@ -64,6 +64,7 @@ func TestDriverSendsGossip(t *testing.T) {
 func TestSlowLinkMergesHintsAndDropsBroadcasts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		results := make(chan error)
+		// events records each body that is sent and each call of Report.
 		var events []string
 		c := clusterOfTwo(func(body []byte) error {
 			events = append(events, string(body))
@@ -107,6 +108,7 @@ func TestGossipQueueMergesVectorsAndIsBounded(t *testing.T) {
 	for i := range uint64(100) {
 		l.pushGossip(gossip.Message{Ask: i == 0, Vector: gossip.Vector{origin: i + 1}})
 	}
+	// The 100 vectors were merged into one message.
 	queued := 2
 	for l.pushGossip(entry) {
 		queued++

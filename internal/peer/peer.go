@@ -28,14 +28,14 @@ import (
 	"dongne/internal/serve"
 )
 
-// MaxMessageBytes bounds one message.
+// MaxMessageBytes is the size limit for one message.
 const MaxMessageBytes = 4 << 20
 
 const (
 	sendTimeout      = 5 * time.Second
 	maxSignatureAge  = 2 * time.Minute
-	minSecretBytes   = 16      // bytes
-	maxErrorBytes    = 4 << 10 // to be shown
+	minSecretBytes   = 16
+	maxErrorBytes    = 4 << 10 // how much of an error response is included in the error
 	maxResponseBytes = 256 << 20
 )
 
@@ -47,15 +47,17 @@ const (
 	headerSignature = "X-Peer-Signature"
 )
 
-// ErrSignature: not a message that a node of this cluster signed for this node just now.
+// ErrSignature means that a request was not recently signed for this node by a node of this
+// cluster.
 var ErrSignature = errors.New("invalid peer signature; " +
 	"check that NODE_ID, PEERS and PEER_SECRET are consistent on all nodes")
 
-// A Cluster is the nodes as one of them sees them. It is not changed once it is used, and then safe for concurrent use.
+// A Cluster is one node's view of the cluster. It is safe for concurrent use, but must not be
+// modified after its first use.
 type Cluster struct {
-	Purpose string            // what they talk about, and in which version: "dongne-chat-1"
+	Purpose string            // the protocol's name and version, such as "dongne-chat-1"
 	Self    string            // this node's name
-	URLs    map[string]string // of the others, by name, without a slash at the end
+	URLs    map[string]string // the other nodes' URLs by name, without a trailing slash
 	Secret  []byte            // shared by all nodes
 	Now     func() time.Time
 	Client  *http.Client
@@ -92,8 +94,8 @@ func ParseAll(list string) (map[string]string, error) {
 	return urls, nil
 }
 
-// Check makes sure that names are names, and that messages can be signed. Its errors name the variables NODE_ID, PEERS
-// and PEER_SECRET.
+// Check returns an error if a node name is invalid or the secret is too short. Its errors name the
+// variables NODE_ID, PEERS and PEER_SECRET.
 func (c *Cluster) Check() error {
 	for _, name := range append(c.Names(), c.Self) {
 		if err := gossip.ValidName(name); err != nil {
@@ -111,7 +113,8 @@ func (c *Cluster) Check() error {
 // Names returns the other nodes' names in order.
 func (c *Cluster) Names() []string { return slices.Sorted(maps.Keys(c.URLs)) }
 
-// Send brings a message to another node and waits until that has taken it, for 5 s at most. After an error it may have.
+// Send delivers a message to another node, and waits up to 5 seconds for its acknowledgment. If
+// Send fails, the node may still have received the message.
 func (c *Cluster) Send(ctx context.Context, to string, body []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
@@ -119,14 +122,18 @@ func (c *Cluster) Send(ctx context.Context, to string, body []byte) error {
 	return err
 }
 
-// Ask asks another node a question, which has at least one byte, and returns the answer. ctx bounds how long that may take.
+// Ask sends the named query to another node and returns the response body. The request body must
+// not be empty. Only ctx limits the duration.
 func (c *Cluster) Ask(ctx context.Context, to, name string, body []byte) ([]byte, error) {
 	return c.post(ctx, to, "/peer/"+name, c.queryPurpose(name), http.StatusOK, body)
 }
 
-// queryPurpose is what a question's signature is for: no other kind of question, nor a message, can be made of it.
+// queryPurpose returns the purpose that a query is signed with, so that it cannot be replayed as a
+// message or as a different query.
 func (c *Cluster) queryPurpose(name string) string { return c.Purpose + "/" + name }
 
+// post sends a signed request and returns the response body. It fails unless the status is
+// wantStatus.
 func (c *Cluster) post(ctx context.Context, to, path, purpose string, wantStatus int, body []byte) ([]byte, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, c.URLs[to]+path, bytes.NewReader(body))
 	if err != nil {
@@ -154,12 +161,13 @@ func (c *Cluster) post(ctx context.Context, to, path, purpose string, wantStatus
 	return result, err
 }
 
-// Verify says who sent a message, which has at least one byte. The error wraps ErrSignature.
+// Verify checks the signature of a message and returns its sender. An empty body is invalid. The
+// error wraps ErrSignature.
 func (c *Cluster) Verify(h http.Header, body []byte) (from string, err error) {
 	return c.verify(h, c.Purpose, body)
 }
 
-// VerifyAsk says who asked a question, which has at least one byte. The error wraps ErrSignature.
+// VerifyAsk is like Verify, for the named query from [Cluster.Ask].
 func (c *Cluster) VerifyAsk(h http.Header, name string, body []byte) (from string, err error) {
 	return c.verify(h, c.queryPurpose(name), body)
 }

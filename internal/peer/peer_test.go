@@ -13,7 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// newClusterPair is two nodes: what a sends to n2's URL, b verifies by its own clock.
+// newClusterPair returns two nodes. b verifies the messages that a sends to n2, using *now as its
+// clock, and stores the results in *from and *verifyErr.
 func newClusterPair(t *testing.T, now *time.Time) (a, b *Cluster, from *string, verifyErr *error) {
 	from, verifyErr = new(string), new(error)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -78,7 +79,6 @@ func TestSendAndVerify(t *testing.T) {
 	}
 }
 
-// TestQuerySignatureIsBoundToItsName: an answer comes back, and a question is good for what it asks alone.
 func TestQuerySignatureIsBoundToItsName(t *testing.T) {
 	secret := []byte("0123456789abcdef")
 	b := &Cluster{Purpose: "p", Self: "n2", URLs: map[string]string{"n1": ""}, Secret: secret, Now: time.Now}
@@ -109,7 +109,6 @@ func TestQuerySignatureIsBoundToItsName(t *testing.T) {
 	}
 }
 
-// Whatever part of a message is changed on its way, it is refused.
 func TestModifiedMessageIsRejected(t *testing.T) {
 	c := &Cluster{Purpose: "p", Self: "n2", URLs: map[string]string{"n1": "", "n3": ""}, Secret: []byte("0123456789abcdef"),
 		Now: func() time.Time { return time.UnixMilli(5) }}
@@ -134,6 +133,7 @@ func TestModifiedMessageIsRejected(t *testing.T) {
 	}
 }
 
+// headerRecorder is a transport that stores a request's header instead of sending it.
 type headerRecorder struct{ header *http.Header }
 
 func (k headerRecorder) RoundTrip(r *http.Request) (*http.Response, error) {
