@@ -51,12 +51,12 @@ func TestDriverSendsGossip(t *testing.T) {
 		d.Kick()
 		body := <-bodies
 		if body[0] != 'g' || d.Elapsed() != before {
-			t.Errorf("got %q after %v, want the prefix and no delay", body, d.Elapsed()-before)
+			t.Errorf("sent %q after %v, want the prefix g and no delay", body, d.Elapsed()-before)
 		}
 		_, err := ParseGossip(body[1:], func(data []byte) error { return errors.New(string(data)) })
 		if !errors.Is(err, ErrMessage) ||
 			err.Error() != fmt.Sprintf("malformed message: entry 1 of %v: hello", storage.Vector().Origins()[0]) {
-			t.Errorf("ParseGossip with a failing check: %v", err)
+			t.Errorf("ParseGossip with a failing check = %v, want ErrMessage with the entry and the check's error", err)
 		}
 	})
 }
@@ -82,12 +82,12 @@ func TestSlowLinkMergesHintsAndDropsBroadcasts(t *testing.T) {
 		results <- io.EOF
 		synctest.Wait()
 		if !d.Down("n2") || d.Failed() != 1 {
-			t.Errorf("after a failure: Down = %t, Failed = %d", d.Down("n2"), d.Failed())
+			t.Errorf("after a failure: Down = %t, Failed = %d; want true and 1", d.Down("n2"), d.Failed())
 		}
 		d.Broadcast([]byte("typing"))
 		synctest.Wait()
 		if want := []string{"hint", "n2 true false", "typing"}; !slices.Equal(events, want) {
-			t.Errorf("got %q, want %q", events, want)
+			t.Errorf("events = %q, want %q", events, want)
 		}
 		for range maxQueuedBroadcasts + 1 {
 			d.Broadcast([]byte("more"))
@@ -95,7 +95,7 @@ func TestSlowLinkMergesHintsAndDropsBroadcasts(t *testing.T) {
 		close(results)
 		synctest.Wait()
 		if events[3] != "n2 false true" || d.Down("n2") || d.Dropped() != 1 {
-			t.Errorf("after recovery: %q, Down = %t, Dropped = %d", events, d.Down("n2"), d.Dropped())
+			t.Errorf("after recovery: events = %q, Down = %t, Dropped = %d; want a report of recovery, false and 1", events, d.Down("n2"), d.Dropped())
 		}
 	})
 }
@@ -114,11 +114,11 @@ func TestGossipQueueMergesVectorsAndIsBounded(t *testing.T) {
 		queued++
 	}
 	if queued != maxQueuedGossip {
-		t.Errorf("the queue took %d messages, want %d", queued, maxQueuedGossip)
+		t.Errorf("the queue accepted %d messages, want %d", queued, maxQueuedGossip)
 	}
 	for _, want := range []gossip.Message{entry, {Ask: true, Vector: gossip.Vector{origin: 100}}, entry} {
 		if got := l.popGossip(nil); !slices.Equal(got, want.AppendBinary(nil)) {
-			t.Errorf("got %x, want %+v", got, want)
+			t.Errorf("popGossip = %x, want the encoding of %+v", got, want)
 		}
 	}
 }

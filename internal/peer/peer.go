@@ -78,7 +78,8 @@ func Parse(list, self string) (map[string]string, error) {
 func ParseAll(list string) (map[string]string, error) {
 	urls := make(map[string]string)
 	for item := range strings.SplitSeq(list, ",") {
-		if item = strings.TrimSpace(item); item == "" {
+		item = strings.TrimSpace(item)
+		if item == "" {
 			continue
 		}
 		name, address, _ := strings.Cut(item, "=")
@@ -177,8 +178,11 @@ func (c *Cluster) verify(h http.Header, purpose string, body []byte) (from strin
 	signedAt, err := strconv.ParseInt(h.Get(headerTime), 10, 64)
 	signature, hexErr := hex.DecodeString(h.Get(headerSignature))
 	_, known := c.URLs[from]
-	if err != nil || hexErr != nil || !known || len(body) == 0 || h.Get(headerTo) != c.Self ||
-		!hmac.Equal(signature, c.sign(purpose, from, c.Self, h.Get(headerTime), body)) {
+	wellFormed := err == nil && hexErr == nil && len(body) > 0
+	if !wellFormed || !known || h.Get(headerTo) != c.Self {
+		return "", ErrSignature
+	}
+	if !hmac.Equal(signature, c.sign(purpose, from, c.Self, h.Get(headerTime), body)) {
 		return "", ErrSignature
 	}
 	if age := c.Now().Sub(time.UnixMilli(signedAt)); age.Abs() > maxSignatureAge {

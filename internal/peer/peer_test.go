@@ -22,7 +22,8 @@ func newClusterPair(t *testing.T, now *time.Time) (a, b *Cluster, from *string, 
 		if err != nil {
 			t.Error(err)
 		}
-		if *from, *verifyErr = b.Verify(r.Header, body); *verifyErr != nil || r.Method != http.MethodPost || r.URL.Path != "/gossip" {
+		*from, *verifyErr = b.Verify(r.Header, body)
+		if *verifyErr != nil || r.Method != http.MethodPost || r.URL.Path != "/gossip" {
 			http.Error(w, "refused: because", http.StatusUnauthorized)
 			return
 		}
@@ -41,13 +42,13 @@ func TestSendAndVerify(t *testing.T) {
 	now := time.UnixMilli(1_000_000)
 	a, b, from, verifyErr := newClusterPair(t, &now)
 	if err := a.Send(t.Context(), "n2", []byte("hello")); err != nil || *from != "n1" {
-		t.Fatalf("Send: %v, verified as from %q", err, *from)
+		t.Fatalf("Send = %v, verified sender %q; want nil and n1", err, *from)
 	}
 	wantRejected := func(name string) {
 		t.Helper()
 		err := a.Send(t.Context(), "n2", []byte("hello"))
 		if err == nil || !strings.Contains(err.Error(), "status 401: refused: because") || !errors.Is(*verifyErr, ErrSignature) {
-			t.Errorf("%s: %v, and verified %v; want a refusal and ErrSignature", name, err, *verifyErr)
+			t.Errorf("%s: Send = %v, Verify = %v; want status 401 and ErrSignature", name, err, *verifyErr)
 		}
 	}
 	for _, age := range []time.Duration{maxSignatureAge + time.Millisecond, -maxSignatureAge - time.Millisecond} {
@@ -56,13 +57,13 @@ func TestSendAndVerify(t *testing.T) {
 	}
 	now = time.UnixMilli(1_000_000).Add(maxSignatureAge)
 	if err := a.Send(t.Context(), "n2", []byte("hello")); err != nil {
-		t.Errorf("after %v: %v", maxSignatureAge, err)
+		t.Errorf("Send with a signature age of %v = %v, want nil", maxSignatureAge, err)
 	}
 	for name, misconfigure := range map[string]func(){
-		"another purpose": func() { b.Purpose = "test-2" },
-		"another secret":  func() { b.Secret = []byte("0123456789abcdeg") },
-		"for another":     func() { b.Self = "n3" },
-		"from a stranger": func() { b.URLs = map[string]string{"n9": ""} },
+		"another purpose":  func() { b.Purpose = "test-2" },
+		"another secret":   func() { b.Secret = []byte("0123456789abcdeg") },
+		"another receiver": func() { b.Self = "n3" },
+		"unknown sender":   func() { b.URLs = map[string]string{"n9": ""} },
 	} {
 		saved := *b
 		misconfigure()
@@ -70,12 +71,12 @@ func TestSendAndVerify(t *testing.T) {
 		*b = saved
 	}
 	if err := a.Send(t.Context(), "n2", nil); err == nil {
-		t.Error("an empty message is taken")
+		t.Error("Send of an empty message = nil, want an error")
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := a.Send(ctx, "n2", []byte("x")); !errors.Is(err, context.Canceled) {
-		t.Errorf("Send after the end of its context: %v", err)
+		t.Errorf("Send with a canceled context = %v, want context.Canceled", err)
 	}
 }
 
@@ -90,22 +91,22 @@ func TestQuerySignatureIsBoundToItsName(t *testing.T) {
 		if from, err := b.VerifyAsk(r.Header, "time", body); err != nil || from != "n1" {
 			http.Error(w, "refused: because", http.StatusForbidden)
 		} else if _, err := b.Verify(r.Header, body); !errors.Is(err, ErrSignature) {
-			t.Errorf("a question is taken for a message: %v", err)
+			t.Errorf("Verify of a query = %v, want ErrSignature", err)
 		}
 		w.Write(append([]byte(r.URL.Path+" "), body...))
 	}))
 	t.Cleanup(server.Close)
 	a := &Cluster{Purpose: "p", Self: "n1", URLs: map[string]string{"n2": server.URL}, Secret: secret, Now: time.Now, Client: server.Client()}
 	if response, err := a.Ask(t.Context(), "n2", "time", []byte("now")); err != nil || string(response) != "/peer/time now" {
-		t.Errorf("Ask = %q, %v", response, err)
+		t.Errorf("Ask = %q, %v; want the echoed path and body", response, err)
 	}
 	if response, err := a.Ask(t.Context(), "n2", "place", []byte("now")); err == nil || !strings.Contains(err.Error(), "status 403: refused: because") {
-		t.Errorf("Ask of something else = %q, %v", response, err)
+		t.Errorf("Ask with another query name = %q, %v; want status 403", response, err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := a.Ask(ctx, "n2", "time", []byte("now")); !errors.Is(err, context.Canceled) {
-		t.Errorf("Ask after the end of its context: %v", err)
+		t.Errorf("Ask with a canceled context = %v, want context.Canceled", err)
 	}
 }
 
@@ -117,19 +118,19 @@ func TestModifiedMessageIsRejected(t *testing.T) {
 		Client: &http.Client{Transport: headerRecorder{&sent}}}
 	sender.Send(t.Context(), "n2", []byte("body"))
 	if from, err := c.Verify(sent, []byte("body")); err != nil || from != "n1" {
-		t.Fatalf("Verify = %q, %v", from, err)
+		t.Fatalf("Verify of the original = %q, %v; want n1", from, err)
 	}
 	for name, value := range map[string]string{headerFrom: "n3", headerTo: "n1", headerTime: "6", headerSignature: strings.Repeat("0", 64)} {
 		for _, v := range []string{value, "", "x"} {
 			h := sent.Clone()
 			h.Set(name, v)
 			if _, err := c.Verify(h, []byte("body")); !errors.Is(err, ErrSignature) {
-				t.Errorf("%s: %q: %v, want ErrSignature", name, v, err)
+				t.Errorf("Verify with %s: %q = %v, want ErrSignature", name, v, err)
 			}
 		}
 	}
 	if _, err := c.Verify(sent, []byte("bodY")); !errors.Is(err, ErrSignature) {
-		t.Errorf("another body: %v, want ErrSignature", err)
+		t.Errorf("Verify with a modified body = %v, want ErrSignature", err)
 	}
 }
 
@@ -138,7 +139,7 @@ type headerRecorder struct{ header *http.Header }
 
 func (k headerRecorder) RoundTrip(r *http.Request) (*http.Response, error) {
 	*k.header = r.Header
-	return nil, errors.New("kept")
+	return nil, errors.New("not sent")
 }
 
 func TestParse(t *testing.T) {
@@ -156,10 +157,10 @@ func TestParse(t *testing.T) {
 func TestCheck(t *testing.T) {
 	good := Cluster{Self: "n1", URLs: map[string]string{"n3": "", "n2": ""}, Secret: make([]byte, minSecretBytes)}
 	if err := good.Check(); err != nil || cmp.Diff([]string{"n2", "n3"}, good.Names()) != "" {
-		t.Errorf("Check = %v, Names = %v", err, good.Names())
+		t.Errorf("Check = %v, Names = %v; want nil and [n2 n3]", err, good.Names())
 	}
 	if err := (&Cluster{Self: "n1"}).Check(); err != nil {
-		t.Errorf("alone, without a secret: %v", err)
+		t.Errorf("Check of a single node without a secret = %v, want nil", err)
 	}
 	for want, bad := range map[string]Cluster{"PEER_SECRET": {Self: "n1", URLs: good.URLs, Secret: make([]byte, minSecretBytes-1)},
 		"NODE_ID": {Self: "n 1"}, "PEERS": {Self: "n1", URLs: map[string]string{"": ""}, Secret: good.Secret}} {
