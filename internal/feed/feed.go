@@ -91,16 +91,16 @@ type Follower struct {
 // Run follows the feed until ctx is done.
 func (f Follower) Run(ctx context.Context) {
 	backoff := wait.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
-	var trouble outage
+	var current outage
 	for ctx.Err() == nil {
-		err := f.follow(ctx, func() { trouble.end(f) })
+		err := f.follow(ctx, func() { current.recordRecovery(f) })
 		if ctx.Err() != nil {
 			return
 		}
-		delay := backoff.Delay(trouble.failures)
+		delay := backoff.Delay(current.failures)
 		if err != nil && !errors.Is(err, ErrMoved) {
 			rejected := errors.Is(err, errRejected) || errors.Is(err, servicetoken.ErrRejected)
-			trouble.add(f, err, rejected)
+			current.recordFailure(f, err, rejected)
 			if rejected {
 				delay = rejectedDelay
 			}
@@ -190,7 +190,7 @@ type outage struct {
 	logged   bool
 }
 
-func (o *outage) add(f Follower, err error, urgent bool) {
+func (o *outage) recordFailure(f Follower, err error, urgent bool) {
 	if o.failures == 0 {
 		o.since = time.Now()
 	}
@@ -201,7 +201,7 @@ func (o *outage) add(f Follower, err error, urgent bool) {
 	}
 }
 
-func (o *outage) end(f Follower) {
+func (o *outage) recordRecovery(f Follower) {
 	if o.logged {
 		f.Log.Info("following the feed again", "feed", f.URL)
 	}

@@ -19,9 +19,9 @@ import (
 	"dongne/internal/testutil/testnet"
 )
 
-// A world is a service with a feed, and the stored data of a service that follows it. Events that
+// A fixture is a service with a feed, and the stored data of a service that follows it. Events that
 // start with "-" do not concern the follower.
-type world struct {
+type fixture struct {
 	t        *testing.T
 	follower Follower
 
@@ -39,10 +39,10 @@ type world struct {
 	fail     error // returned by Handle and Resync
 }
 
-func inWorld(t *testing.T, test func(*world)) {
+func withFixture(t *testing.T, test func(*fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		var network testnet.Network
-		w := &world{t: t}
+		w := &fixture{t: t}
 		listener := network.Listen()
 		server := &http.Server{Handler: w}
 		go server.Serve(listener)
@@ -52,7 +52,7 @@ func inWorld(t *testing.T, test func(*world)) {
 			Client: &http.Client{Transport: &http.Transport{DialContext: network.Dial}},
 			Log:    slog.New(slog.NewTextHandler(w, nil)),
 			Position: func(context.Context) (position string, err error) {
-				w.do(func() { position = w.position })
+				w.locked(func() { position = w.position })
 				return position, nil
 			},
 			Save: func(_ context.Context, step Step) error { return w.store(step, "") },
@@ -68,18 +68,18 @@ func inWorld(t *testing.T, test func(*world)) {
 	})
 }
 
-func (w *world) do(f func()) {
+func (w *fixture) locked(f func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	f()
 }
 
-func (w *world) Write(p []byte) (n int, err error) {
-	w.do(func() { n, err = w.log.Write(p) })
+func (w *fixture) Write(p []byte) (n int, err error) {
+	w.locked(func() { n, err = w.log.Write(p) })
 	return n, err
 }
 
-func (w *world) store(step Step, effect string) error {
+func (w *fixture) store(step Step, effect string) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if effect != "" && w.fail != nil {
@@ -95,7 +95,7 @@ func (w *world) store(step Step, effect string) error {
 	return nil
 }
 
-func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
+func (w *fixture) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.requests++
@@ -111,13 +111,13 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 		sent = len(w.events)
 	}
 	fmt.Fprintf(out, "id: %d\n\n", sent)
-	broken := false
+	stalled := false
 	for r.Context().Err() == nil && w.status == 0 {
-		broken = broken || w.frozen
-		for ; !broken && sent < len(w.events); sent++ {
+		stalled = stalled || w.frozen
+		for ; !stalled && sent < len(w.events); sent++ {
 			fmt.Fprintf(out, "id: %d\ndata: %s\n\n", sent+1, w.events[sent])
 		}
-		if !broken {
+		if !stalled {
 			fmt.Fprint(out, ": alive\n\n")
 			out.(http.Flusher).Flush()
 		}
@@ -128,7 +128,7 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 }
 
 // start starts a process of the follower, and lets it connect.
-func (w *world) start() (stop func()) {
+func (w *fixture) start() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { w.follower.Run(ctx) })
@@ -142,23 +142,23 @@ func (w *world) start() (stop func()) {
 	return stop
 }
 
-func (w *world) publish(events ...string) {
-	w.do(func() { w.events = append(w.events, events...) })
+func (w *fixture) publish(events ...string) {
+	w.locked(func() { w.events = append(w.events, events...) })
 	time.Sleep(3 * time.Second)
 }
 
-func (w *world) want(applied ...string) {
+func (w *fixture) wantApplied(applied ...string) {
 	w.t.Helper()
-	w.do(func() {
+	w.locked(func() {
 		if diff := cmp.Diff(applied, w.applied); diff != "" {
 			w.t.Errorf("applied (-want +got):\n%s", diff)
 		}
 	})
 }
 
-func (w *world) wantWarnings(n int) {
+func (w *fixture) wantWarnings(n int) {
 	w.t.Helper()
-	w.do(func() {
+	w.locked(func() {
 		if got := strings.Count(w.log.String(), "WARN"); got != n {
 			w.t.Errorf("%d warnings, want %d:\n%s", got, n, &w.log)
 		}
@@ -166,65 +166,65 @@ func (w *world) wantWarnings(n int) {
 }
 
 func TestResumesAfterRestart(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		w.publish("before the first start")
 		stop := w.start()
 		w.publish("a", "-b")
 		stop()
 		w.publish("c")
 		w.start()
-		w.want("resync", "a", "c")
+		w.wantApplied("resync", "a", "c")
 	})
 }
 
 func TestSeveralProcessesApplyEachEventOnce(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		stop := w.start()
 		w.start()
 		w.start()
 		w.publish("a", "b", "-c", "d")
 		stop()
 		w.publish("e", "f")
-		w.want("resync", "a", "b", "d", "e", "f")
+		w.wantApplied("resync", "a", "b", "d", "e", "f")
 		w.wantWarnings(0)
 	})
 }
 
 func TestResyncIsRepeatedUntilItFinishes(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		w.start()()
 		w.publish("forgotten")
-		w.do(func() { w.oldest, w.fail = 1, errors.New("disk full") })
+		w.locked(func() { w.oldest, w.fail = 1, errors.New("disk full") })
 		w.start()()
 		w.publish("during the resync")
-		w.do(func() { w.fail = nil })
+		w.locked(func() { w.fail = nil })
 		w.start()
-		w.want("resync", "resync", "during the resync")
+		w.wantApplied("resync", "resync", "during the resync")
 	})
 }
 
 func TestFailedEventIsRetriedAndLoggedOnce(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		w.start()
-		w.do(func() { w.fail = errors.New("disk full") })
+		w.locked(func() { w.fail = errors.New("disk full") })
 		w.publish("a", "b")
 		w.wantWarnings(0)
 		time.Sleep(5 * time.Minute)
 		w.wantWarnings(1)
-		w.do(func() { w.fail = nil })
+		w.locked(func() { w.fail = nil })
 		w.publish()
-		w.want("resync", "a", "b")
+		w.wantApplied("resync", "a", "b")
 	})
 }
 
 func TestIgnoredEventsAreStoredRarely(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		w.start()
-		w.do(func() { w.writes = 0 })
+		w.locked(func() { w.writes = 0 })
 		for range 50 {
 			w.publish("-x")
 		}
-		w.do(func() {
+		w.locked(func() {
 			if w.writes != 2 || w.position == "0" {
 				t.Errorf("%d writes in 150 s up to position %s, want 2", w.writes, w.position)
 			}
@@ -233,30 +233,30 @@ func TestIgnoredEventsAreStoredRarely(t *testing.T) {
 }
 
 func TestReconnectsAfterSilence(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		w.start()
-		w.do(func() { w.frozen = true })
+		w.locked(func() { w.frozen = true })
 		w.publish("a")
-		w.do(func() { w.frozen = false })
-		w.want("resync")
+		w.locked(func() { w.frozen = false })
+		w.wantApplied("resync")
 		time.Sleep(silenceTimeout)
-		w.want("resync", "a")
+		w.wantApplied("resync", "a")
 	})
 }
 
 func TestRejectedRequestIsLoggedAndRetriedSlowly(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		w.status = http.StatusForbidden
 		w.start()
 		w.wantWarnings(1)
 		time.Sleep(2 * rejectedDelay)
-		w.do(func() {
+		w.locked(func() {
 			if w.requests != 3 {
 				t.Errorf("%d requests, want 3", w.requests)
 			}
 			w.status = 0
 		})
 		time.Sleep(rejectedDelay)
-		w.want("resync")
+		w.wantApplied("resync")
 	})
 }

@@ -38,7 +38,7 @@ func TestCredential(t *testing.T) {
 	}
 }
 
-func TestBrowserRequests(t *testing.T) {
+func TestNeedsLoginAndIsCrossOriginWrite(t *testing.T) {
 	for _, c := range []struct {
 		method, header          string
 		needsLogin, crossOrigin bool

@@ -25,7 +25,7 @@ func clientOf(t *testing.T, handle http.HandlerFunc) *people.Client {
 	return people.NewClient(authURL, server.Client())
 }
 
-func TestFailureIsNeverUnknown(t *testing.T) {
+func TestFailedLookupIsNeverErrUnknown(t *testing.T) {
 	for _, c := range []struct {
 		name, contentType, body string
 		status                  int
@@ -56,7 +56,7 @@ func TestFailureIsNeverUnknown(t *testing.T) {
 	}
 }
 
-func TestWithoutAuth(t *testing.T) {
+func TestLookupsWithoutAuthAreUnsupported(t *testing.T) {
 	client := people.NewClient(nil, http.DefaultClient)
 	if _, err := client.ByIDs(t.Context(), "", []string{"a"}); !errors.Is(err, people.ErrUnsupported) {
 		t.Errorf("ByIDs: %v", err)

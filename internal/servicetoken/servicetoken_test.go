@@ -70,7 +70,7 @@ func TestScopeIsRejected(t *testing.T) {
 	}
 }
 
-func TestDevelopmentMode(t *testing.T) {
+func TestDevelopmentModeSendsServiceName(t *testing.T) {
 	c := credentials()
 	c.AuthURL = nil
 	wantBody(t, c.Client("pay:read"), "/", "reviews")

@@ -49,33 +49,33 @@ func (c *Cookies) name(base string) string {
 	return hostPrefix + base + c.suffix
 }
 
-// released returns the cookies that earlier releases set on the same site.
-func (c *Cookies) released() *Cookies { return &Cookies{secure: c.secure} }
+// legacy returns the cookies that earlier releases set on the same site.
+func (c *Cookies) legacy() *Cookies { return &Cookies{secure: c.secure} }
 
 // Take removes the session cookies of all installations from a request's header, and returns the
 // tokens in this site's cookies.
 func (c *Cookies) Take(h http.Header) Tokens {
-	tokens, _ := c.pick(take(h))
+	tokens, _ := c.selectTokens(removeSessionCookies(h))
 	return tokens
 }
 
-// pick returns this site's tokens from the cookies that take has found, and reports whether they
+// selectTokens returns this site's tokens from the cookies that take has found, and reports whether they
 // have the names of an earlier release.
-func (c *Cookies) pick(found map[string]string) (tokens Tokens, released bool) {
+func (c *Cookies) selectTokens(found map[string]string) (tokens Tokens, isLegacy bool) {
 	tokens = Tokens{found[c.name(accessName)], found[c.name(refreshName)]}
 	if tokens != (Tokens{}) {
 		return tokens, false
 	}
-	old := c.released()
+	old := c.legacy()
 	return Tokens{found[old.name(accessName)], found[old.name(refreshName)]}, true
 }
 
 // Strip removes the session cookies of all installations from a request's header.
-func Strip(h http.Header) { take(h) }
+func Strip(h http.Header) { removeSessionCookies(h) }
 
-// take is like Strip, and returns the removed cookies by name, or nil if there were none. If two
+// removeSessionCookies is like Strip, and returns the removed cookies by name, or nil if there were none. If two
 // have the same name, it returns the first. It does not reformat the other cookies.
-func take(h http.Header) map[string]string {
+func removeSessionCookies(h http.Header) map[string]string {
 	var remaining []string
 	var found map[string]string
 	for _, line := range h["Cookie"] {

@@ -33,7 +33,7 @@ func cookiesOf(issuer, domain string, secure bool) *Cookies {
 }
 
 // Cookies are not isolated by port, so installations on one host must not use the same names.
-func TestTwoOnOneHost(t *testing.T) {
+func TestInstallationsOnOneHostHaveSeparateCookies(t *testing.T) {
 	const first, second = "http://127.0.0.1:8080/auth", "http://127.0.0.1:8090/auth"
 	for _, secure := range []bool{false, true} {
 		a, b := cookiesOf(first, "", secure), cookiesOf(second, "", secure)
@@ -54,7 +54,7 @@ func TestTwoOnOneHost(t *testing.T) {
 }
 
 // Earlier releases used the same names for all installations.
-func TestReleasedNames(t *testing.T) {
+func TestLegacyCookieNamesAreRead(t *testing.T) {
 	for prefix, secure := range map[string]bool{"": false, "__Host-": true} {
 		h := http.Header{"Cookie": {prefix + "dongne_access=a; " + prefix + "dongne_refresh=r"}}
 		if got := cookiesOf("http://127.0.0.1:8080/auth", "example.com", secure).Take(h); got != (Tokens{"a", "r"}) {
@@ -63,7 +63,7 @@ func TestReleasedNames(t *testing.T) {
 	}
 }
 
-func TestAttributes(t *testing.T) {
+func TestSetWritesCookieAttributes(t *testing.T) {
 	const lifetime = "Max-Age=2592000; HttpOnly; "
 	for _, c := range []struct {
 		domain string
@@ -87,7 +87,7 @@ func TestAttributes(t *testing.T) {
 }
 
 // Strip does not change the other cookies.
-func TestStrip(t *testing.T) {
+func TestStripPreservesOtherCookies(t *testing.T) {
 	for _, c := range []struct{ line, want string }{
 		{`theme="dark"; odd=a,b c`, `theme="dark"; odd=a,b c`},
 		{"a=b;dongne_access=x;  __Secure-dongne_refresh_12345678=y ; c=d", "a=b; c=d"},

@@ -93,7 +93,7 @@ func (m *Manager) Clear(w http.ResponseWriter, r *http.Request) {
 // updates the browser's cookies after a refresh, and clears them if the session is no longer valid.
 // It returns an error if the session cannot be checked at the moment.
 func (m *Manager) SetBearer(w http.ResponseWriter, r *http.Request) (bool, error) {
-	found := take(r.Header)
+	found := removeSessionCookies(r.Header)
 	if found == nil || len(r.Header["Authorization"]) > 0 {
 		return false, nil
 	}
@@ -101,7 +101,7 @@ func (m *Manager) SetBearer(w http.ResponseWriter, r *http.Request) (bool, error
 	if cookies == nil {
 		return false, errIssuerUnknown
 	}
-	received, released := cookies.pick(found)
+	received, isLegacy := cookies.selectTokens(found)
 	if received == (Tokens{}) {
 		return false, nil
 	}
@@ -110,18 +110,18 @@ func (m *Manager) SetBearer(w http.ResponseWriter, r *http.Request) (bool, error
 	switch {
 	case err == nil:
 		r.Header.Set("Authorization", "Bearer "+tokens.Access)
-		if tokens != received || released {
+		if tokens != received || isLegacy {
 			cookies.Set(w, tokens)
 		}
-	case released && token.Unverified(received.Access).Issuer != m.Issuer():
+	case isLegacy && token.Unverified(received.Access).Issuer != m.Issuer():
 		return false, nil // the cookies may belong to another installation on this host
 	case errors.Is(err, ErrInvalid):
 		cookies.Clear(w)
 	default:
 		return false, err
 	}
-	if released {
-		cookies.released().Clear(w)
+	if isLegacy {
+		cookies.legacy().Clear(w)
 	}
 	return err == nil, nil
 }

@@ -52,12 +52,12 @@ func (m *Manager) installation() *installation {
 		sum := sha256.Sum256([]byte(issuer + "\n" + domain))
 		return "_" + hex.EncodeToString(sum[:4])
 	}
-	in := &installation{issuer: issuer, hostSuffix: suffix(""), domainSuffix: suffix(m.Domain)}
+	inst := &installation{issuer: issuer, hostSuffix: suffix(""), domainSuffix: suffix(m.Domain)}
 	if u, err := url.Parse(issuer); err == nil {
-		in.site = Site{Host: u.Host, Secure: u.Scheme == "https"}
+		inst.site = Site{Host: u.Host, Secure: u.Scheme == "https"}
 	}
-	m.cached.Store(in)
-	return in
+	m.cached.Store(inst)
+	return inst
 }
 
 // Site returns the site of a request. The request is known to have used HTTPS if a proxy in
@@ -77,21 +77,21 @@ func (m *Manager) Site(r *http.Request) Site {
 // an https URL, and host shares its session and port, whatever the proxies in between report.
 func (m *Manager) SiteAt(host string, https bool) Site {
 	issuer := m.installation().site
-	besideIssuer := issuer.Secure && m.sameCookieHost(host, issuer.Host) &&
+	sharesIssuerHTTPS := issuer.Secure && m.sameCookieHost(host, issuer.Host) &&
 		httpsPort(host) == httpsPort(issuer.Host)
-	return Site{Host: host, Secure: https || besideIssuer}
+	return Site{Host: host, Secure: https || sharesIssuerHTTPS}
 }
 
 // CookiesAt returns the session cookies of a site, or nil if the issuer is not known.
 func (m *Manager) CookiesAt(site Site) *Cookies {
-	in := m.installation()
+	inst := m.installation()
 	switch {
-	case in.issuer == "":
+	case inst.issuer == "":
 		return nil
 	case m.inDomain(site.Host):
-		return &Cookies{suffix: in.domainSuffix, domain: m.Domain, secure: site.Secure}
+		return &Cookies{suffix: inst.domainSuffix, domain: m.Domain, secure: site.Secure}
 	}
-	return &Cookies{suffix: in.hostSuffix, secure: site.Secure}
+	return &Cookies{suffix: inst.hostSuffix, secure: site.Secure}
 }
 
 // LoginURL returns the login page on the issuer's host. If auth is behind a gateway, that is the
@@ -108,9 +108,9 @@ func (m *Manager) LoginURL() string {
 // itself. That is true for another host that shares the session, and keeps passwords off its pages.
 // It is false if auth is not behind a gateway, because auth may then have another cookie domain.
 func (m *Manager) UsesLoginURL(site Site) bool {
-	in := m.installation()
-	otherHost := Hostname(site.Host) != Hostname(in.site.Host)
-	return otherHost && strings.HasSuffix(in.issuer, "/auth") && m.sharesSession(site, in.site)
+	inst := m.installation()
+	otherHost := Hostname(site.Host) != Hostname(inst.site.Host)
+	return otherHost && strings.HasSuffix(inst.issuer, "/auth") && m.sharesSession(site, inst.site)
 }
 
 // CheckLoginURL returns a problem if a login at LoginURL would not be valid on a site, so that a

@@ -18,7 +18,7 @@ func newManager(issuer, domain string) *Manager {
 	}
 }
 
-func TestSecure(t *testing.T) {
+func TestSiteAtDecidesSecure(t *testing.T) {
 	for _, c := range []struct {
 		issuer, host string
 		https, want  bool

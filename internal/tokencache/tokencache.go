@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	entriesMax = 50_000
-	sampled    = 4 // entries that each insertion checks for expiry
+	maxEntries         = 50_000
+	evictionSampleSize = 4 // entries that each insertion checks for expiry
 )
 
 // A Cache maps tokens to values, and stores only a hash of each token. The zero value is ready, and
@@ -35,25 +35,25 @@ func (e *entry[V]) expired(now time.Time) bool {
 // Get returns the value for a token. If there is none, it calls load, which also returns how long the
 // value may be reused. Concurrent calls for one token share one load. An error is not remembered.
 func (c *Cache[V]) Get(token string, now time.Time, load func() (V, time.Duration, error)) (V, error) {
-	e, added := c.entry(token, now)
+	e, added := c.findOrAdd(token, now)
 	if !added {
 		<-e.loaded
 		return e.value, e.err
 	}
 	defer close(e.loaded)
-	var life time.Duration
-	e.value, life, e.err = load()
+	var ttl time.Duration
+	e.value, ttl, e.err = load()
 	if e.err != nil {
-		life = 0
+		ttl = 0
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e.expires = now.Add(life)
+	e.expires = now.Add(ttl)
 	return e.value, e.err
 }
 
-// entry returns the current entry of a token, and adds one if there is none.
-func (c *Cache[V]) entry(token string, now time.Time) (e *entry[V], added bool) {
+// findOrAdd returns the current entry of a token, and adds one if there is none.
+func (c *Cache[V]) findOrAdd(token string, now time.Time) (e *entry[V], added bool) {
 	key := sha256.Sum256([]byte(token))
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -75,11 +75,11 @@ func (c *Cache[V]) entry(token string, now time.Time) (e *entry[V], added bool) 
 func (c *Cache[V]) evict(now time.Time) {
 	seen := 0
 	for key, e := range c.entries {
-		if e.expired(now) || len(c.entries) >= entriesMax {
+		if e.expired(now) || len(c.entries) >= maxEntries {
 			delete(c.entries, key)
 		}
 		seen++
-		if seen == sampled {
+		if seen == evictionSampleSize {
 			return
 		}
 	}
@@ -88,6 +88,6 @@ func (c *Cache[V]) evict(now time.Time) {
 // ReuseFor returns how long to reuse a token that expires in the given number of seconds. It leaves
 // the token's receiver 20 seconds to use it, or half of a shorter lifetime.
 func ReuseFor(expiresIn int) time.Duration {
-	life := time.Duration(expiresIn) * time.Second
-	return life - min(20*time.Second, life/2)
+	ttl := time.Duration(expiresIn) * time.Second
+	return ttl - min(20*time.Second, ttl/2)
 }

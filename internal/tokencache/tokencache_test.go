@@ -54,14 +54,14 @@ func TestConcurrentGetsShareOneLoad(t *testing.T) {
 }
 
 func TestSizeIsBounded(t *testing.T) {
-	for life, want := range map[time.Duration]int{1000 * time.Hour: entriesMax, time.Minute: 1000} {
+	for ttl, want := range map[time.Duration]int{1000 * time.Hour: maxEntries, time.Minute: 1000} {
 		var cache Cache[int]
-		for i := range entriesMax + 100 {
+		for i := range maxEntries + 100 {
 			now := start.Add(time.Duration(i) * time.Second)
-			cache.Get(strconv.Itoa(i), now, func() (int, time.Duration, error) { return i, life, nil })
+			cache.Get(strconv.Itoa(i), now, func() (int, time.Duration, error) { return i, ttl, nil })
 		}
 		if len(cache.entries) > want {
-			t.Errorf("with a life of %v: %d entries, want at most %d", life, len(cache.entries), want)
+			t.Errorf("with a life of %v: %d entries, want at most %d", ttl, len(cache.entries), want)
 		}
 	}
 }
