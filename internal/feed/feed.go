@@ -109,8 +109,8 @@ func (f Follower) Run(ctx context.Context) {
 	}
 }
 
-// follow reads one stream, from the stored position until it closes. It calls progress whenever it
-// has dealt with a message.
+// follow reads one stream, from the stored position until it closes. It calls progress after each
+// message that it has processed.
 func (f Follower) follow(ctx context.Context, progress func()) error {
 	stored, err := f.resume(ctx)
 	if err != nil {
@@ -137,8 +137,8 @@ func (f Follower) follow(ctx context.Context, progress func()) error {
 		case event.ID == "":
 			continue
 		case missed:
-			// The position is stored before Resync runs, so the next stream has every event that
-			// Resync may be too early to see.
+			// Store the position before Resync runs. The next stream then has every event that
+			// happens too late for Resync to see.
 			return f.Save(ctx, Step{stored, resyncPrefix + event.ID})
 		}
 
@@ -156,7 +156,8 @@ func (f Follower) follow(ctx context.Context, progress func()) error {
 		} else if !errors.Is(err, ErrIgnored) {
 			return err
 		}
-		if position != events.start { // some servers first repeat the position, which proves nothing
+		// Some servers first echo the requested position, which is not progress.
+		if position != events.start {
 			progress()
 		}
 	}

@@ -19,16 +19,17 @@ import (
 	"dongne/internal/testutil/testnet"
 )
 
-// A fixture is a service with a feed, and the stored data of a service that follows it. Events that
-// start with "-" do not concern the follower.
+// A fixture simulates a service with a feed, and the stored data of a service that follows it. The
+// follower ignores events that start with "-".
 type fixture struct {
 	t        *testing.T
 	follower Follower
 
-	mu       sync.Mutex
-	events   []string
-	oldest   int // positions before it get a reset
-	status   int // if set, the response to every request
+	mu     sync.Mutex
+	events []string
+	oldest int // positions before it get a reset
+	status int // if set, the response to every request
+	// If frozen is set, open streams stall for good without closing.
 	frozen   bool
 	requests int
 	log      bytes.Buffer
@@ -74,11 +75,13 @@ func (w *fixture) locked(f func()) {
 	f()
 }
 
+// Write collects the follower's log.
 func (w *fixture) Write(p []byte) (n int, err error) {
 	w.locked(func() { n, err = w.log.Write(p) })
 	return n, err
 }
 
+// store applies a step and records its effect, as the following service's log would.
 func (w *fixture) store(step Step, effect string) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -95,6 +98,7 @@ func (w *fixture) store(step Step, effect string) error {
 	return nil
 }
 
+// ServeHTTP serves the feed. An event's ID is the number of events up to and including it.
 func (w *fixture) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -28,9 +28,9 @@ import (
 // received one could take over the session.
 var refreshToken = regexp.MustCompile(`^dr_[\w-]{70}$`)
 
-// Credential returns the token or API key of dongne that is in the Authorization header, whatever
-// the header's scheme. It returns "" if there is no such header, or if it holds something else,
-// which then belongs to the app. The credential is not verified, and may be invalid.
+// Credential returns the dongne token or API key in the Authorization header, regardless of the
+// header's scheme. It returns "" if there is no such header, or if it holds something else, which
+// then belongs to the app. The credential is not verified, and may be invalid.
 func Credential(h http.Header) string {
 	authorization := h.Get("Authorization")
 	credential := authorization[strings.LastIndexAny(authorization, " \t")+1:]
@@ -48,8 +48,8 @@ func Credential(h http.Header) string {
 	return ""
 }
 
-// AppAudience starts the audience that binds an upstream token to one app. The token also keeps the
-// audience of its subject token, so dongne's services accept it.
+// AppAudience is the prefix of the audience that binds an upstream token to one app. The token also
+// has the audience of its subject token, so dongne's services accept it.
 const AppAudience = "dongne:app:"
 
 // ErrOtherApp is the problem for a request for which IsForOtherApp is true.
@@ -58,8 +58,8 @@ var ErrOtherApp = serve.Problem(http.StatusForbidden, "scope-missing",
 
 // IsForOtherApp reports whether the Authorization header has an upstream token that is bound to an
 // app other than the one with the given audience. It does not verify the token, because a forged
-// audience can only cause a rejection. A token that names no app, as an older auth issues them, is
-// not bound.
+// audience can only cause a rejection. Tokens from older versions of auth name no app, and are not
+// bound.
 func IsForOtherApp(h http.Header, audience string) bool {
 	return slices.ContainsFunc(token.Unverified(Credential(h)).Audience, func(other string) bool {
 		return strings.HasPrefix(other, AppAudience) && other != audience
@@ -75,7 +75,7 @@ func Bearer(h http.Header) string {
 	return strings.TrimLeft(text, " ")
 }
 
-// hasToken reports whether a program has tried to authenticate. Other Basic credentials do not
+// hasToken reports whether an API client has tried to authenticate. Other Basic credentials do not
 // count, because a browser adds a saved password to all requests for an app.
 func hasToken(h http.Header) bool { return Bearer(h) != "" || Credential(h) != "" }
 

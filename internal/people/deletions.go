@@ -13,7 +13,7 @@ import (
 // Deletions follows auth's feed for a service that removes the data of deleted users. To react to
 // disabled users too, use a feed.Follower directly. All fields are required.
 type Deletions struct {
-	Credentials servicetoken.Credentials // of a client that has Scope
+	Credentials servicetoken.Credentials // the client must have Scope
 	Log         *slog.Logger
 
 	// Position and Save read and store the position in the feed, as in feed.Follower.

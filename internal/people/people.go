@@ -106,9 +106,9 @@ func (c *Client) ByIDs(ctx context.Context, authorization string, ids []string) 
 	return all, nil
 }
 
-// Resolve returns the user that a reference names, who may be gone. "@sujin" is a login. A bare
-// "sujin" is an ID if a user has or had that ID, and otherwise a login. Resolve returns ErrUnknown
-// if there is no such user.
+// Resolve returns the user that a reference names, even if the account is disabled or deleted.
+// "@sujin" is a login. A bare "sujin" is an ID if a user has or had that ID, and otherwise a login.
+// Resolve returns ErrUnknown if there is no such user.
 func (c *Client) Resolve(ctx context.Context, authorization, reference string) (Person, error) {
 	if c.authURL == nil {
 		return Person{}, ErrUnsupported
@@ -133,7 +133,8 @@ func (c *Client) Resolve(ctx context.Context, authorization, reference string) (
 	return Person{}, ErrUnknown
 }
 
-// cannotExist reports whether name is neither an ID nor a login, and would spoil a request.
+// cannotExist reports whether name is invalid both as an ID and as a login. Sending it would make
+// the entire request fail.
 func cannotExist(name string) bool {
 	return name == "" || len(name) > maxIDBytes || strings.Contains(name, ",")
 }

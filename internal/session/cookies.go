@@ -59,8 +59,8 @@ func (c *Cookies) Take(h http.Header) Tokens {
 	return tokens
 }
 
-// selectTokens returns this site's tokens from the cookies that take has found, and reports whether they
-// have the names of an earlier release.
+// selectTokens returns this site's tokens from the cookies that removeSessionCookies has found, and
+// reports whether they have the names of an earlier release.
 func (c *Cookies) selectTokens(found map[string]string) (tokens Tokens, isLegacy bool) {
 	tokens = Tokens{found[c.name(accessName)], found[c.name(refreshName)]}
 	if tokens != (Tokens{}) {

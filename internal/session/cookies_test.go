@@ -86,7 +86,6 @@ func TestSetWritesCookieAttributes(t *testing.T) {
 	}
 }
 
-// Strip does not change the other cookies.
 func TestStripPreservesOtherCookies(t *testing.T) {
 	for _, c := range []struct{ line, want string }{
 		{`theme="dark"; odd=a,b c`, `theme="dark"; odd=a,b c`},

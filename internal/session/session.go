@@ -27,7 +27,7 @@ var ErrInvalid = errors.New("the session is invalid or has expired")
 var errIssuerUnknown = serve.Problem(http.StatusServiceUnavailable, "auth-away",
 	"sessions are unavailable because auth has not started; try again").RetryAfter(time.Second)
 
-// A Manager starts, continues and ends the sessions of browsers. It is safe for concurrent use.
+// A Manager starts, refreshes and clears browser sessions. It is safe for concurrent use.
 type Manager struct {
 	// Issuer returns auth's public URL, or "" while it is not known.
 	Issuer func() string
@@ -159,8 +159,8 @@ func (m *Manager) refresh(r *http.Request, refreshToken string) (Tokens, error) 
 }
 
 // isLoginToken reports whether a token from auth may belong to a login session. The access token of
-// an unlimited API key also passes, because its claims look the same. It gains nothing as a cookie:
-// it cannot be refreshed, and auth determines the kind of a credential from its session.
+// an unlimited API key also passes, because its claims look the same. That is harmless, because
+// such a token cannot be refreshed, and auth determines the kind of a credential from its session.
 func isLoginToken(claims *token.Claims) bool {
 	ownClient := claims.Client == "" || claims.Client == serve.Audience
 	return ownClient && claims.Actor == "" && !claims.Limited()

@@ -18,7 +18,7 @@ import (
 // warningInterval limits the warnings about misconfigured proxies, which any client can cause.
 const warningInterval = time.Minute
 
-// A Site is where a browser has sent a request.
+// A Site is the host and scheme to which a browser has sent a request.
 type Site struct {
 	Host   string // with the port, if the browser named one
 	Secure bool   // the browser used HTTPS, so its cookies must be Secure
@@ -38,9 +38,9 @@ func (s Site) Origin() string { return s.Scheme() + "://" + s.Host }
 // An installation holds the values that are derived from the issuer.
 type installation struct {
 	issuer       string
-	site         Site   // of the issuer
-	hostSuffix   string // ends the names of one host's cookies
-	domainSuffix string // ends the names of the cookies that the domain's hosts share
+	site         Site   // the issuer's own site
+	hostSuffix   string // suffix of the names of one host's cookies
+	domainSuffix string // suffix of the names of the cookies that the domain's hosts share
 }
 
 func (m *Manager) installation() *installation {
@@ -73,8 +73,9 @@ func (m *Manager) Site(r *http.Request) Site {
 }
 
 // SiteAt returns the site of a request to host. This is the only place that decides whether cookies
-// are Secure. They are if the request is known to have used HTTPS. They also are if the issuer is
-// an https URL, and host shares its session and port, whatever the proxies in between report.
+// are Secure. They are Secure if the request is known to have used HTTPS. They are also Secure,
+// regardless of what proxies report, if the issuer is an https URL and host has the same port and
+// cookie host as the issuer.
 func (m *Manager) SiteAt(host string, https bool) Site {
 	issuer := m.installation().site
 	sharesIssuerHTTPS := issuer.Secure && m.sameCookieHost(host, issuer.Host) &&
@@ -94,8 +95,8 @@ func (m *Manager) CookiesAt(site Site) *Cookies {
 	return &Cookies{suffix: inst.hostSuffix, secure: site.Secure}
 }
 
-// LoginURL returns the login page on the issuer's host. If auth is behind a gateway, that is the
-// gateway's, which also works while auth's route is switched off.
+// LoginURL returns the URL of the login page on the issuer's host. If auth is behind a gateway, it
+// is the gateway's login page, which also works while auth's route is switched off.
 func (m *Manager) LoginURL() string {
 	issuer := m.Issuer()
 	if gateway, found := strings.CutSuffix(issuer, "/auth"); found {
@@ -160,7 +161,8 @@ var plainHost = regexp.MustCompile(`^[A-Za-z0-9._:\[\]-]+$`)
 // CheckNext returns next if a login on the request's site may lead there, and otherwise "". It
 // allows a path, and a URL whose host receives the session's cookies.
 func (m *Manager) CheckNext(r *http.Request, next string) string {
-	// Browsers read a backslash as a slash, and skip the others (URL Standard, section 4.4).
+	// Browsers treat a backslash as a slash, and ignore CR, LF and tabs (URL Standard, section
+	// 4.4).
 	if strings.ContainsAny(next, "\\\r\n\t") {
 		return ""
 	}
