@@ -196,10 +196,12 @@ func TestSeveralProcessesApplyEachEventOnce(t *testing.T) {
 
 func TestResyncIsRepeatedUntilItFinishes(t *testing.T) {
 	withFixture(t, func(w *fixture) {
-		w.start()()
+		stop := w.start()
+		stop()
 		w.publish("forgotten")
 		w.locked(func() { w.oldest, w.fail = 1, errors.New("disk full") })
-		w.start()()
+		stop = w.start()
+		stop()
 		w.publish("during the resync")
 		w.locked(func() { w.fail = nil })
 		w.start()

@@ -26,14 +26,14 @@ func TestCredential(t *testing.T) {
 	} {
 		for _, value := range []string{"Bearer " + credential, "token  " + credential, credential, basic(credential)} {
 			if got := Credential(http.Header{"Authorization": {value}}); got != credential {
-				t.Errorf("Credential(%q) = %q", value, got)
+				t.Errorf("Credential(%q) = %q, want %q", value, got, credential)
 			}
 		}
 	}
 	for _, value := range []string{"", "Bearer", "Bearer dr_of-the-app", "Bearer a.b.c", basic("secret"),
 		"Bearer " + jwt(`{"aud":"wiki"}`), "Bearer " + jwt(`{"aud":[7]}`), "Bearer " + jwt(`[]`)} {
 		if got := Credential(http.Header{"Authorization": {value}}); got != "" {
-			t.Errorf("Credential(%q) = %q, but that is the app's own", value, got)
+			t.Errorf("Credential(%q) = %q, want none because the header belongs to the app", value, got)
 		}
 	}
 }
@@ -63,7 +63,7 @@ func TestNeedsLoginAndIsCrossOriginWrite(t *testing.T) {
 		}
 		needsLogin, crossOrigin := NeedsLogin(h), IsCrossOriginWrite(c.method, "shop.example:8443", h)
 		if needsLogin != c.needsLogin || crossOrigin != c.crossOrigin {
-			t.Errorf("%+v: got %v and %v", c, needsLogin, crossOrigin)
+			t.Errorf("%s with %s: NeedsLogin = %v, IsCrossOriginWrite = %v; want %v, %v", c.method, c.header, needsLogin, crossOrigin, c.needsLogin, c.crossOrigin)
 		}
 	}
 }
@@ -85,7 +85,7 @@ func TestAdmit(t *testing.T) {
 			got = problem.Code()
 		}
 		if got != c.want {
-			t.Errorf("%+v: got %q", c, got)
+			t.Errorf("caller %+v: Admit(%q) returned the code %q, want %q", c.caller, c.groups, got, c.want)
 		}
 	}
 }
@@ -104,7 +104,7 @@ func TestValue(t *testing.T) {
 		{Caller{}, Groups, ""},
 	} {
 		if got := c.caller.Value(c.attribute); got != c.want {
-			t.Errorf("%+v: got %q", c, got)
+			t.Errorf("caller %+v: Value(%s) = %q, want %q", c.caller, c.attribute, got, c.want)
 		}
 	}
 }

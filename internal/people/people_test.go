@@ -51,7 +51,7 @@ func TestFailedLookupIsNeverErrUnknown(t *testing.T) {
 			}
 		}
 		if err == nil || got != c.want {
-			t.Errorf("%s: got %v, want %v", c.name, err, c.want)
+			t.Errorf("%s: Resolve = %v, want %v (nil means any other error)", c.name, err, c.want)
 		}
 	}
 }
@@ -59,10 +59,10 @@ func TestFailedLookupIsNeverErrUnknown(t *testing.T) {
 func TestLookupsWithoutAuthAreUnsupported(t *testing.T) {
 	client := people.NewClient(nil, http.DefaultClient)
 	if _, err := client.ByIDs(t.Context(), "", []string{"a"}); !errors.Is(err, people.ErrUnsupported) {
-		t.Errorf("ByIDs: %v", err)
+		t.Errorf("ByIDs = %v, want ErrUnsupported", err)
 	}
 	if _, err := client.Resolve(t.Context(), "", "@a"); !errors.Is(err, people.ErrUnsupported) {
-		t.Errorf("Resolve: %v", err)
+		t.Errorf("Resolve = %v, want ErrUnsupported", err)
 	}
 }
 
@@ -70,7 +70,7 @@ func TestByIDsSendsBatches(t *testing.T) {
 	client := clientOf(t, func(w http.ResponseWriter, r *http.Request) {
 		ids := strings.Split(r.URL.Query().Get("ids"), ",")
 		if len(ids) > people.MaxIDs || r.Header.Get("Authorization") != "Bearer x" {
-			t.Errorf("%d IDs with %q", len(ids), r.Header.Get("Authorization"))
+			t.Errorf("request with %d IDs and Authorization %q, want at most MaxIDs and the caller's header", len(ids), r.Header.Get("Authorization"))
 		}
 		fmt.Fprintf(w, `{"items":[{"id":"%s"}]}`, strings.Join(ids, `"},{"id":"`))
 	})
@@ -80,6 +80,6 @@ func TestByIDsSendsBatches(t *testing.T) {
 	}
 	found, err := client.ByIDs(t.Context(), "Bearer x", ids)
 	if err != nil || len(found) != 250 {
-		t.Errorf("found %d users, %v; want 250", len(found), err)
+		t.Errorf("ByIDs = %d users, %v; want 250", len(found), err)
 	}
 }

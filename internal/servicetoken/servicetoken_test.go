@@ -66,7 +66,7 @@ func TestTokenIsReusedUntilItExpiresOrIsRevoked(t *testing.T) {
 func TestScopeIsRejected(t *testing.T) {
 	_, err := credentials().Client("pay:write").Get("http://dongne.example/")
 	if !errors.Is(err, ErrRejected) {
-		t.Errorf("got %v, want ErrRejected", err)
+		t.Errorf("Get with a scope that is not granted = %v, want ErrRejected", err)
 	}
 }
 

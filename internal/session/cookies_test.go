@@ -47,7 +47,7 @@ func TestInstallationsOnOneHostHaveSeparateCookies(t *testing.T) {
 		for c, want := range map[*Cookies]string{restarted: "a", b: "", shared: "c", otherScheme: ""} {
 			h := chrome.header()
 			if got := c.Take(h); got.Refresh != want || len(h) > 0 {
-				t.Errorf("%+v has %+v, want %q; remaining: %v", c, got, want, h)
+				t.Errorf("cookies %+v: Take = %+v, want the refresh token %q; remaining header %v, want none", c, got, want, h)
 			}
 		}
 	}
@@ -58,7 +58,7 @@ func TestLegacyCookieNamesAreRead(t *testing.T) {
 	for prefix, secure := range map[string]bool{"": false, "__Host-": true} {
 		h := http.Header{"Cookie": {prefix + "dongne_access=a; " + prefix + "dongne_refresh=r"}}
 		if got := cookiesOf("http://127.0.0.1:8080/auth", "example.com", secure).Take(h); got != (Tokens{"a", "r"}) {
-			t.Errorf("prefix %q: got %+v", prefix, got)
+			t.Errorf("prefix %q: Take = %+v, want the tokens a and r", prefix, got)
 		}
 	}
 }
@@ -81,7 +81,7 @@ func TestSetWritesCookieAttributes(t *testing.T) {
 		cookies.Set(w, Tokens{"a", "r"})
 		got := w.Header()["Set-Cookie"]
 		if len(got) != 2 || got[0] != c.want || w.Header().Get("Cache-Control") != "no-store" {
-			t.Errorf("got %q, want %q and the refresh token's", got, c.want)
+			t.Errorf("Set-Cookie = %q, want %q and the refresh cookie, with Cache-Control: no-store", got, c.want)
 		}
 	}
 }
@@ -95,7 +95,7 @@ func TestStripPreservesOtherCookies(t *testing.T) {
 		h := http.Header{"Cookie": {c.line}}
 		Strip(h)
 		if got := h.Get("Cookie"); got != c.want {
-			t.Errorf("%q becomes %q, want %q", c.line, got, c.want)
+			t.Errorf("Strip(%q) left %q, want %q", c.line, got, c.want)
 		}
 	}
 }

@@ -34,7 +34,7 @@ func TestSiteAtDecidesSecure(t *testing.T) {
 		{"", "id.example.com", false, false},
 	} {
 		if got := newManager(c.issuer, "example.com").SiteAt(c.host, c.https); got.Secure != c.want {
-			t.Errorf("%+v: got %+v", c, got)
+			t.Errorf("issuer %q: SiteAt(%q, %v).Secure = %v, want %v", c.issuer, c.host, c.https, got.Secure, c.want)
 		}
 	}
 }
@@ -59,18 +59,18 @@ func TestCheckNext(t *testing.T) {
 		r := httptest.NewRequest(http.MethodGet, page, nil)
 		for _, next := range c.allowed {
 			if got := m.CheckNext(r, next); got != next {
-				t.Errorf("at %s, %q becomes %q", page, next, got)
+				t.Errorf("at %s: CheckNext(%q) = %q, want it unchanged", page, next, got)
 			}
 		}
 		for _, next := range c.rejected {
 			if got := m.CheckNext(r, next); got != "" {
-				t.Errorf("at %s, %q is allowed as %q", page, next, got)
+				t.Errorf("at %s: CheckNext(%q) = %q, want it rejected", page, next, got)
 			}
 		}
 	}
 	r := httptest.NewRequest(http.MethodGet, "https://login.example.com/login?next=https://app.example.com/", nil)
 	if got := newManager("https://login.example.com", "").Next(r); got != "" {
-		t.Errorf("without a cookie domain, %q is allowed", got)
+		t.Errorf("without a cookie domain: Next = %q, want it rejected", got)
 	}
 }
 
@@ -84,7 +84,7 @@ func TestReadDomain(t *testing.T) {
 		env := serve.NewSettings(func(name string) string { return map[string]string{"COOKIE_DOMAIN": domain}[name] })
 		ReadDomain(env)
 		if err := env.Err(); strings.Contains(fmt.Sprint(err), "COOKIE_DOMAIN") == valid {
-			t.Errorf("COOKIE_DOMAIN=%q: %v", domain, err)
+			t.Errorf("ReadDomain with COOKIE_DOMAIN=%q: error = %v, want valid = %v", domain, err, valid)
 		}
 	}
 }

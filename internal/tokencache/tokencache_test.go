@@ -30,7 +30,7 @@ func TestGetReusesValuesButNotErrors(t *testing.T) {
 			return loads, time.Minute, step.err
 		})
 		if got != step.want || err != step.err {
-			t.Errorf("%+v: got %d, %v", step, got, err)
+			t.Errorf("Get(%q) after %v = %d, %v; want %d, %v", step.token, step.after, got, err, step.want, step.err)
 		}
 	}
 }
@@ -48,7 +48,7 @@ func TestConcurrentGetsShareOneLoad(t *testing.T) {
 		synctest.Wait()
 		release <- 7
 		if a, b := <-results, <-results; a != 7 || b != 7 {
-			t.Errorf("got %d and %d, want 7 twice", a, b)
+			t.Errorf("concurrent Gets = %d and %d, want 7 twice", a, b)
 		}
 	})
 }
@@ -61,7 +61,7 @@ func TestSizeIsBounded(t *testing.T) {
 			cache.Get(strconv.Itoa(i), now, func() (int, time.Duration, error) { return i, ttl, nil })
 		}
 		if len(cache.entries) > want {
-			t.Errorf("with a life of %v: %d entries, want at most %d", ttl, len(cache.entries), want)
+			t.Errorf("with a TTL of %v: %d entries, want at most %d", ttl, len(cache.entries), want)
 		}
 	}
 }
