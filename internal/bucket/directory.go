@@ -211,7 +211,7 @@ func (d *directory) writeTemp(data []byte) (*os.File, error) {
 			return nil, err
 		}
 		if err = disk.LockFile(f); err == nil {
-			// Another process removed it before we locked it.
+			// Start over if another process removed the file before we locked it.
 			if _, statErr := os.Stat(f.Name()); statErr != nil {
 				f.Close()
 				continue

@@ -16,7 +16,7 @@ import (
 
 const (
 	maxAttempts = 7
-	// Average delay before the second attempt; doubled for each later one.
+	// baseRetryDelay is the average delay before the second attempt. It doubles for each later one.
 	baseRetryDelay    = 50 * time.Millisecond
 	minBytesPerSecond = 1 << 20 // the slowest transfer rate that timeouts allow for
 	maxErrorBytes     = 64 << 10

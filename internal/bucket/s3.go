@@ -214,7 +214,7 @@ func (r *serverError) Error() string {
 }
 
 func (r *serverError) Is(target error) bool {
-	// Not any 404, so that a wrong URL does not look like an empty bucket.
+	// Other 404 responses do not count, so that a wrong URL does not look like an empty bucket.
 	return target == ErrAbsent && r.Code == "NoSuchKey"
 }
 

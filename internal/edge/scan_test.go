@@ -120,7 +120,7 @@ func TestScannerClassifiesTheCorpus(t *testing.T) {
 }
 
 func TestEachRefusalHasUniqueDetailAndExample(t *testing.T) {
-	// Covered by TestScannerSizeLimits.
+	// These three codes have their examples in TestScannerSizeLimits.
 	seen := map[string]bool{"head-too-large": true, "too-many-fields": true, "trailer-too-large": true}
 	for _, r := range loadCorpus(t) {
 		seen[r.code] = true

@@ -37,7 +37,7 @@ type Links struct {
 	// Next is opened after the login, so the caller must have validated it. If it is "", the page
 	// opens auth's account page, or the root of the host if API is set.
 	Next string
-	// Summary says what the site at Next is, and replaces the page's general greeting. Korean readers
+	// Summary describes the site at Next, and replaces the page's general greeting. Korean readers
 	// see KoreanSummary instead, if it is set.
 	Summary, KoreanSummary string
 }

@@ -10,7 +10,7 @@ import (
 
 const (
 	leaseTTL = 20 * time.Second // how long a crashed holder blocks deliveries
-	// For a log with a single writer, so that no renewals are needed.
+	// leaseExclusive is the TTL in a log with a single writer, which needs no renewals.
 	leaseExclusive = 10 * 365 * 24 * time.Hour
 	// A lease with more time left than this was exclusive. If a shared log has such a lease, the
 	// log was moved from files and the holder no longer exists.

@@ -182,7 +182,8 @@ type Hooks struct {
 
 	mu      sync.Mutex
 	workers map[string]*worker // by endpoint ID; guarded by mu
-	// By endpoint ID; closed when its latest goroutine exits; guarded by mu.
+	// workerDone has a channel for each endpoint ID, which is closed when the endpoint's latest
+	// worker goroutine exits. It is guarded by mu.
 	workerDone map[string]chan struct{}
 	epoch      uint64 // the lease epoch that the workers' progress belongs to; guarded by mu
 

@@ -105,7 +105,8 @@ type endpoint struct {
 	URL     string   `json:"url"`
 	Types   []string `json:"types,omitempty"`
 	Created int64    `json:"created"`
-	// The slot that created or last enabled it; older reports are ignored.
+	// Generation is the slot that created or last enabled the endpoint. Reports from an earlier
+	// generation are ignored.
 	Generation uint64   `json:"turn"`
 	Secrets    []secret `json:"secrets"`
 	Disabled   string   `json:"disabled,omitempty"` // the reason; empty if enabled
@@ -124,7 +125,8 @@ type secret struct {
 // lease identifies the process that delivers events.
 type lease struct {
 	Holder string `json:"holder,omitempty"`
-	// The slot in which the holder acquired it; older reports are rejected.
+	// Epoch is the slot in which the holder acquired the lease. Reports from an earlier epoch are
+	// rejected.
 	Epoch uint64 `json:"epoch,omitempty"`
 	Until int64  `json:"until,omitempty"`
 }

@@ -310,7 +310,7 @@ func TestEnableIgnoresReportsOfEarlierGeneration(t *testing.T) {
 		t.Errorf("endpoint after the report = %+v, want disabled as gone at cursor 8", e)
 	}
 	l.propose(command{Kind: "enable", User: "ann", ID: id})
-	// From the previous generation.
+	// The same report now belongs to the previous generation.
 	l.propose(command{Kind: "progress", Epoch: l.registry.Lease.Epoch, Reports: []progressReport{disabling}})
 	want := endpoint{
 		ID: id, User: "ann", URL: "https://a.example/", Generation: 4, Secrets: []secret{{Text: "whsec_1"}}, Progress: progress{Cursor: "8"},

@@ -19,7 +19,8 @@ import "hash/crc32"
 // Limits of a State.
 const (
 	MaxPartitions = 10_000
-	// Across groups and partitions; at the limit, those older than commitRetention are dropped.
+	// MaxCommits applies across all groups and partitions. At the limit, the commits that are older
+	// than commitRetention are dropped.
 	MaxCommits      = 100_000
 	commitRetention = int64(30 * 24 * 3600e9) // ns
 	maxIDs          = 1 << 18                 // stored request IDs
@@ -58,7 +59,7 @@ type Config struct {
 // Request is a set of operations that are applied atomically.
 type Request struct {
 	ID string `json:"id,omitempty"` // optional idempotency key
-	// Hash of the content; reusing ID with another hash is rejected.
+	// Fingerprint is a hash of the content. Reusing an ID with another fingerprint is rejected.
 	Fingerprint uint64   `json:"print,omitempty"`
 	Sends       []Send   `json:"sends,omitempty"`
 	Group       string   `json:"group,omitempty"` // the consumer group of Commits

@@ -233,7 +233,7 @@ func (n *naiveQueue) compare(t *rapid.T, l *testLog) {
 // The retained amount stays within 1/64 of the configured limit.
 func TestRetentionIsAccurateToOneSpan(t *testing.T) {
 	req := &Request{Sends: []Send{send("0", "")}}
-	// Each slot takes 1000 bytes; two length prefixes grow by a byte.
+	// Size the value so that each slot takes 1000 bytes. Two length prefixes grow by one byte each.
 	req.Sends[0].Messages[0].Value = make([]byte, 1000-slotOverheadBytes-len(Encode(req))-2)
 	for name, c := range map[string]struct {
 		config           Config

@@ -62,7 +62,7 @@ func parseForeign(raw string) (*foreignToken, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Not a struct, because encoding/json matches field names without regard to case.
+	// Use a map, because encoding/json matches a struct's field names without regard to case.
 	var header map[string]any
 	t := &foreignToken{parsedToken: p}
 	if err := cmp.Or(json.Unmarshal(headerJSON, &header), json.Unmarshal(p.payload, &t.claims)); err != nil {

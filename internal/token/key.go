@@ -96,7 +96,7 @@ func (k *Key) verify(text string, signature []byte) error {
 		}
 		digest := sha256.Sum256([]byte(text))
 		r, s := signature[:coordinateBytes], signature[coordinateBytes:]
-		// Checks that r and s are in [1, n-1].
+		// VerifyASN1 also checks that r and s are in [1, n-1].
 		if k.Alg == ES256 && ecdsa.VerifyASN1(p, digest[:], encodeDER(r, s)) {
 			return nil
 		}

@@ -242,7 +242,7 @@ func (v *Verifier) Ready() error {
 func (v *Verifier) AfterRevoked(c *token.Claims, f func()) (stop func()) {
 	e := newEntry("", 0, c, nil)
 	w := v.watches.add(e, f)
-	// Checked after adding the watch, so that no revocation is missed.
+	// Check after adding the watch, so that no revocation is missed.
 	if v.revoked.Load().revokedBy(e) != "" {
 		v.watches.notify(e.id)
 	}

@@ -843,7 +843,7 @@ func TestCachedVerifyDoesNotAllocate(t *testing.T) {
 	p := newKey(t, token.ES256, 1)
 	v := benchVerifier(t, p)
 	raw := mint(t, p, 0)
-	// So that the revocation lookup is not skipped.
+	// Add a revocation, because an empty set skips the lookup.
 	v.revoked.Load().add(sessionID("other"), time.Now().Add(time.Hour))
 	if n := testing.AllocsPerRun(1000, func() {
 		if _, err := v.Verify(raw); err != nil {
