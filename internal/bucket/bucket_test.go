@@ -160,7 +160,7 @@ func TestConcurrentConditionalPutsLoseNoUpdate(t *testing.T) {
 		}
 		group.Wait()
 		if data, _, _ := b.Get(t.Context(), "number", 0, -1); string(data) != fmt.Sprint(racers*incrementsEach) {
-			t.Errorf("the counter should be %d, but is %s", racers*incrementsEach, data)
+			t.Errorf("counter after all increments = %s, want %d", data, racers*incrementsEach)
 		}
 	})
 }

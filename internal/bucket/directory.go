@@ -74,8 +74,11 @@ func tagOf(info fs.FileInfo) string {
 }
 
 func (d *directory) Get(_ context.Context, name string, offset, length int64) ([]byte, string, error) {
-	if err := checkName(name); err != nil || length == 0 && offset >= 0 {
+	if err := checkName(name); err != nil {
 		return nil, "", err
+	}
+	if length == 0 && offset >= 0 {
+		return nil, "", nil
 	}
 	for {
 		f, err := d.cachedFile(name)

@@ -64,8 +64,11 @@ func newS3(config s3Config) *s3 {
 }
 
 func (s *s3) Get(ctx context.Context, name string, offset, length int64) ([]byte, string, error) {
-	if err := checkName(name); err != nil || length == 0 && offset >= 0 {
+	if err := checkName(name); err != nil {
 		return nil, "", err
+	}
+	if length == 0 && offset >= 0 {
+		return nil, "", nil
 	}
 	req := request{method: http.MethodGet, name: name, header: map[string]string{}}
 	// Always send a Range. The response then includes the object's size, so truncation can be

@@ -231,7 +231,7 @@ func checkAgreement(t *testing.T, stream string, cut func(int) int) {
 			stream, code, allCode, passed, allPassed, diff)
 	}
 	if d := findDisagreement(stream[:passed], messages); d != "" {
-		t.Fatalf("%q (%q): %s", stream, code, d)
+		t.Fatalf("stream %q, refusal code %q: %s", stream, code, d)
 	}
 	// The bytes passed after the last complete request must not form another request for net/http.
 	in := bufio.NewReader(strings.NewReader(stream[:passed]))

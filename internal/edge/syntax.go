@@ -210,7 +210,8 @@ func parseChunkSize(line []byte) (n int64, ok bool) {
 // checkTrailerHeader validates the value of a Trailer header. It returns nil if all names are allowed.
 func checkTrailerHeader(value []byte) *Refusal {
 	for name := range bytes.SplitSeq(value, []byte(",")) {
-		if name = trim(name); len(name) > 0 && !allowedInTrailer(name) {
+		name = trim(name)
+		if len(name) > 0 && !allowedInTrailer(name) {
 			return badTrailer
 		}
 	}

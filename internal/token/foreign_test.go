@@ -99,6 +99,7 @@ func TestForeignRejectsInvalidTokens(t *testing.T) {
 	const good = `{"iss":"i","aud":"a","sub":"s",` + foreignTimes + `}`
 	sign := func(header, payload string) string { return foreignSign(t, header, payload) }
 	validToken := sign(foreignHeader, good)
+	otherSubject := strings.Replace(good, `"s"`, `"t"`, 1)
 	for _, test := range []struct {
 		name, raw string
 		want      error
@@ -113,7 +114,7 @@ func TestForeignRejectsInvalidTokens(t *testing.T) {
 		{"ES256 under a key for RS256", sign(`{"alg":"ES256","kid":"k1"}`, good), ErrAlgorithm},
 		{"embedded key", sign(`{"alg":"RS256","kid":"k1","jwk":{}}`, good), ErrHeader},
 		{"unknown key", sign(`{"alg":"RS256","kid":"k2"}`, good), ErrUnknownKey},
-		{"a signature of other claims", validToken[:strings.IndexByte(validToken, '.')+1] + b64(strings.Replace(good, `"s"`, `"t"`, 1)) + validToken[strings.LastIndexByte(validToken, '.'):], ErrSignature},
+		{"a signature of other claims", strings.Replace(validToken, b64(good), b64(otherSubject), 1), ErrSignature},
 		{"logout token", sign(`{"alg":"RS256","kid":"k1","typ":"logout+jwt"}`, good), ErrHeader},
 		{"ID token of Keycloak", sign(foreignHeader, strings.Replace(good, `{`, `{"typ":"ID",`, 1)), ErrHeader},
 		{"another issuer", sign(foreignHeader, strings.Replace(good, `"i"`, `"j"`, 1)), ErrIssuer},
