@@ -86,7 +86,7 @@ func (h handlers) hold(hits []store.Hit) (release func(), err error) {
 	release = func() { h.answers.Add(-bytes) }
 	if h.answers.Add(bytes) > answersBytesMax {
 		release()
-		return nil, store.ErrAsked
+		return nil, store.ErrTooManyQueries
 	}
 	return release, nil
 }
@@ -117,7 +117,7 @@ var refusals = []struct {
 	{store.ErrTooMuch, http.StatusBadRequest, "too-much"},
 	{store.ErrCursor, http.StatusBadRequest, "cursor-invalid"},
 	{catalog.ErrUnfinished, http.StatusTooManyRequests, "busy"},
-	{store.ErrAsked, http.StatusTooManyRequests, "busy"},
+	{store.ErrTooManyQueries, http.StatusTooManyRequests, "busy"},
 	{store.ErrBusy, http.StatusTooManyRequests, "busy"},
 	{store.ErrFull, http.StatusInsufficientStorage, "disk-full"},
 	{store.ErrStopped, http.StatusServiceUnavailable, "stopped"},

@@ -169,7 +169,7 @@ func TestRefused(t *testing.T) {
 		fmt.Errorf("%w: why", store.ErrTooMuch): "400 too-much a limit is exceeded: why",
 		store.ErrCursor:                         "400 cursor-invalid invalid cursor",
 		context.DeadlineExceeded:                "503 too-slow context deadline exceeded",
-		store.ErrAsked:                          "429 busy too many concurrent searches; retry later",
+		store.ErrTooManyQueries:                 "429 busy too many concurrent searches; retry later",
 		io.ErrClosedPipe:                        "500 internal ",
 	} {
 		e.err = err
@@ -187,14 +187,14 @@ func TestBounds(t *testing.T) {
 	for range 2 {
 		release, err := h.hold(large)
 		testcheck.NoError(t, err)
-		if _, err := h.hold([]store.Hit{{Line: []byte("{}")}}); !errors.Is(err, store.ErrAsked) {
+		if _, err := h.hold([]store.Hit{{Line: []byte("{}")}}); !errors.Is(err, store.ErrTooManyQueries) {
 			t.Errorf("one answer more: %v", err)
 		}
 		release()
 	}
 	h.tails.Store(tailsMax)
 	w := httptest.NewRecorder()
-	if err := h.tail(w, httptest.NewRequest("GET", "/tail", nil)); !errors.Is(err, store.ErrAsked) || w.Body.Len() > 0 || h.tails.Load() != tailsMax {
+	if err := h.tail(w, httptest.NewRequest("GET", "/tail", nil)); !errors.Is(err, store.ErrTooManyQueries) || w.Body.Len() > 0 || h.tails.Load() != tailsMax {
 		t.Errorf("one tail more: %v, %d of them, %s", err, h.tails.Load(), w.Body)
 	}
 }

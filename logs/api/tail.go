@@ -32,7 +32,7 @@ func (h handlers) tail(w http.ResponseWriter, r *http.Request) error {
 	}
 	defer h.tails.Add(-1)
 	if h.tails.Add(1) > tailsMax {
-		return store.ErrAsked
+		return store.ErrTooManyQueries
 	}
 	serve.SetEventStream(w.Header())
 	ctx, cancel := context.WithCancel(r.Context())

@@ -43,7 +43,7 @@ func toRequestError(err error) *requestError {
 		return &requestError{http.StatusBadRequest, "too_many_buckets_exception", err.Error()}
 	case errors.Is(err, store.ErrCursor):
 		return &requestError{http.StatusBadRequest, "illegal_argument_exception", err.Error()}
-	case errors.Is(err, store.ErrAsked):
+	case errors.Is(err, store.ErrTooManyQueries):
 		return &requestError{http.StatusTooManyRequests, "es_rejected_execution_exception", err.Error()}
 	}
 	e, _ := errors.AsType[*requestError](err)

@@ -88,7 +88,7 @@ func (h *handlers) findHits(ctx context.Context, r *result) error {
 		bytes := store.LineBytes(found.Hits)
 		r.heldBytes += bytes
 		if h.heldBytes.Add(bytes) > maxHeldBytes {
-			return store.ErrAsked
+			return store.ErrTooManyQueries
 		}
 		r.hits = append(r.hits, found.Hits...)
 		q.Cursor = found.Next

@@ -152,7 +152,7 @@ func (r *request) Reserve(bytes int) error {
 			"or a lower limit, or group by fewer labels", store.ErrTooMuch, r.server.maxRequestBytes>>20)
 	}
 	if total > maxTotalBytes {
-		return store.ErrAsked
+		return store.ErrTooManyQueries
 	}
 	return r.http.Context().Err()
 }

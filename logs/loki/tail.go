@@ -26,7 +26,7 @@ const (
 func (r *request) tail(w http.ResponseWriter) error {
 	defer r.server.tails.Add(-1)
 	if r.server.tails.Add(1) > maxTails {
-		return store.ErrAsked
+		return store.ErrTooManyQueries
 	}
 	f, err := r.newFollower()
 	if err != nil {

@@ -12,23 +12,23 @@ import (
 	"dongne/logs/split"
 )
 
-// bucketsMax is the maximum number of time buckets in a result.
-const bucketsMax = 10_000
+// maxTimeBuckets is the maximum number of time buckets in a result.
+const maxTimeBuckets = 10_000
 
 // Aggregate counts the matching lines by group. It returns [ErrTooMuch] if there are too many
 // groups or time buckets.
 func (s *Store) Aggregate(ctx context.Context, q Aggregation) (Aggregated, error) {
 	// An open-ended time range is bounded by the limit on groups instead.
 	closed := q.From > math.MinInt64 && q.To < math.MaxInt64
-	if q.Interval > 0 && closed && uint64(q.To-q.From)/uint64(q.Interval) > bucketsMax {
+	if q.Interval > 0 && closed && uint64(q.To-q.From)/uint64(q.Interval) > maxTimeBuckets {
 		return Aggregated{}, fmt.Errorf(
 			"%w: more than %d time buckets; use a longer interval or a shorter time range",
-			ErrTooMuch, bucketsMax)
+			ErrTooMuch, maxTimeBuckets)
 	}
-	l, ctx, end := s.ask(ctx, q.Query.Root, q.From, q.To)
-	defer end()
-	count := split.Count{Question: l.question, Interval: q.Interval, Origin: q.Origin, By: q.By, Of: q.Of}
-	tally, err := l.count(ctx, func(p place, t *split.Tally) error {
+	run, ctx, finish := s.startQuery(ctx, q.Query.Root, q.From, q.To)
+	defer finish()
+	count := split.Count{Question: run.filter, Interval: q.Interval, Origin: q.Origin, By: q.By, Of: q.Of}
+	tally, err := run.countBlocks(ctx, func(p target, t *split.Tally) error {
 		return p.piece.Count(ctx, &count, p.granules, t)
 	})
 	if errors.Is(err, split.ErrGroups) {
@@ -37,25 +37,25 @@ func (s *Store) Aggregate(ctx context.Context, q Aggregation) (Aggregated, error
 	if err != nil {
 		return Aggregated{}, err
 	}
-	out := aggregated(tally, &q)
-	out.Coverage = l.done(ctx)
+	out := sortGroups(tally, &q)
+	out.Coverage = run.finalCoverage(ctx)
 	return out, nil
 }
 
 // blockCounter adds the lines of a block to a tally.
-type blockCounter func(block place, t *split.Tally) error
+type blockCounter func(block target, t *split.Tally) error
 
-// count adds up all blocks that may contain matches. It fails if there are too many groups, and
+// countBlocks adds up all blocks that may contain matches. It fails if there are too many groups, and
 // records unreadable blocks in the coverage.
-func (l *look) count(ctx context.Context, countBlock blockCounter) (*split.Tally, error) {
+func (run *queryRun) countBlocks(ctx context.Context, countBlock blockCounter) (*split.Tally, error) {
 	var tallies []*split.Tally
-	err := l.eachBlock(ctx, func() blockReader {
+	err := run.eachBlock(ctx, func() blockReader {
 		tally := split.NewTally()
 		tallies = append(tallies, tally)
-		return func(block place) error {
+		return func(block target) error {
 			err := countBlock(block, tally)
 			if err != nil && !errors.Is(err, split.ErrGroups) {
-				l.fail(block.split.ID, err)
+				run.recordFailure(block.split.ID, err)
 				return nil
 			}
 			return err
@@ -75,8 +75,8 @@ func (l *look) count(ctx context.Context, countBlock blockCounter) (*split.Tally
 	return tallies[0], nil
 }
 
-// aggregated sorts the groups by time and then by descending count, and applies the limit.
-func aggregated(t *split.Tally, q *Aggregation) Aggregated {
+// sortGroups sorts the groups by time and then by descending count, and applies the limit.
+func sortGroups(t *split.Tally, q *Aggregation) Aggregated {
 	out := Aggregated{Total: t.Total, Groups: make([]Group, 0, len(t.Groups))}
 	for key, g := range t.Groups {
 		by := slices.Clone(key.By[:min(len(q.By), len(key.By))])

@@ -27,25 +27,25 @@ type slot struct {
 	ids     []byte
 }
 
-// remembered is an ID or an idempotency key, with the checksum of its lines.
-type remembered struct {
-	id  id
+// dedupEntry is an ID or an idempotency key, with the checksum of its lines.
+type dedupEntry struct {
+	id  dedupID
 	sum uint32
 }
 
-const rememberedBytes = len(id{}) + 4
+const dedupEntryBytes = len(dedupID{}) + 4
 
-func (r remembered) append(dst []byte) []byte {
+func (r dedupEntry) append(dst []byte) []byte {
 	return binary.LittleEndian.AppendUint32(append(dst, r.id[:]...), r.sum)
 }
 
-func readRemembered(data []byte) remembered {
-	return remembered{id(data[:16]), binary.LittleEndian.Uint32(data[16:])}
+func readDedupEntry(data []byte) dedupEntry {
+	return dedupEntry{dedupID(data[:16]), binary.LittleEndian.Uint32(data[16:])}
 }
 
-// sumOf returns the checksum that distinguishes a retry from another batch with the same key. It
+// batchChecksum returns the checksum that distinguishes a retry from another batch with the same key. It
 // ignores the records' markers, so that it also recognizes a batch that an earlier version stored.
-func sumOf(entries []Entry) uint32 {
+func batchChecksum(entries []Entry) uint32 {
 	sum := uint32(len(entries))
 	for _, e := range entries {
 		sum = crc32.Update(sum, wire.Castagnoli, record.Unmarked(e.Line))
@@ -61,7 +61,7 @@ func beginSlot(dst []byte, first uint64, arrival int64) []byte {
 	return append(dst, 0, 0, 0, 0)
 }
 
-func endSlot(data []byte, ids []remembered) []byte {
+func endSlot(data []byte, ids []dedupEntry) []byte {
 	binary.LittleEndian.PutUint32(data[16:], uint32(len(data)-slotHeadBytes))
 	for _, r := range ids {
 		data = r.append(data)
@@ -73,7 +73,7 @@ func endSlot(data []byte, ids []remembered) []byte {
 func readSlot(data []byte) (*slot, error) {
 	r := wire.NewReader(data)
 	s := &slot{first: r.Uint64(), arrival: int64(r.Uint64()), lines: r.Next(int(r.Uint32()))}
-	if r.Len()%rememberedBytes != 0 {
+	if r.Len()%dedupEntryBytes != 0 {
 		r.Failf("invalid length of the ID list: %d bytes", r.Len())
 	}
 	s.ids = r.Next(r.Len())

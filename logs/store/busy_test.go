@@ -13,13 +13,13 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// ledger knows which lines were acknowledged.
-type ledger struct {
+// sentLines knows which lines were acknowledged.
+type sentLines struct {
 	mu    sync.Mutex
 	lines map[string]bool // guarded by mu; true: acknowledged
 }
 
-func (l *ledger) note(lines []string, acknowledged bool) int {
+func (l *sentLines) record(lines []string, acknowledged bool) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, line := range lines {
@@ -28,19 +28,19 @@ func (l *ledger) note(lines []string, acknowledged bool) int {
 	return len(l.lines)
 }
 
-func (l *ledger) acknowledged() (lines []string) {
+func (l *sentLines) acknowledged() (lines []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for line, yes := range l.lines {
-		if yes {
+	for line, acknowledged := range l.lines {
+		if acknowledged {
 			lines = append(lines, line)
 		}
 	}
 	return lines
 }
 
-// missing says what an answer lacks, or has twice.
-func missing(want, got []string) string {
+// checkExactlyOnce says what an answer lacks, or has twice.
+func checkExactlyOnce(want, got []string) string {
 	count := map[string]int{}
 	for _, line := range got {
 		if count[line]++; count[line] > 1 {
@@ -57,18 +57,18 @@ func missing(want, got []string) string {
 
 // Lines are sent, published, merged, searched and followed all at once, and the store closes in the middle of that, again and again.
 // Every answer has each line that was acknowledged before the question, and once; whoever follows gets each once, in its order.
-func TestBusy(t *testing.T) {
-	dir, sent := t.TempDir(), &ledger{lines: map[string]bool{}}
+func TestConcurrentUseLosesAndDuplicatesNoLines(t *testing.T) {
+	dir, sent := t.TempDir(), &sentLines{lines: map[string]bool{}}
 	for round := range 1 + testsize.Fewer(3) {
 		s := open(t, dir, func(o *Options) { o.PublishBytes = 20 << 10 })
-		if fault := missing(sent.acknowledged(), allLines(t, s)); fault != "" {
-			t.Fatalf("round %d: %s", round, fault)
+		if problem := checkExactlyOnce(sent.acknowledged(), allLines(t, s)); problem != "" {
+			t.Fatalf("round %d: %s", round, problem)
 		}
 		var group sync.WaitGroup
 		enough := make(chan struct{})
-		end := sync.OnceFunc(func() { close(enough) })
+		signalEnough := sync.OnceFunc(func() { close(enough) })
 		for w := range 3 {
-			group.Go(func() { sendUntilClosed(t, s, sent, fmt.Sprintf("%d.%d", round, w), (round+1)*3000, end) })
+			group.Go(func() { sendUntilClosed(t, s, sent, fmt.Sprintf("%d.%d", round, w), (round+1)*3000, signalEnough) })
 		}
 		group.Go(func() { searchUntil(t, s, sent, enough) })
 		group.Go(func() { followUntilClosed(t, s) })
@@ -83,16 +83,16 @@ func TestBusy(t *testing.T) {
 }
 
 // sendUntilClosed says that it is enough when there are so many lines, and goes on, or when it cannot.
-func sendUntilClosed(t *testing.T, s *Store, sent *ledger, name string, most int, enough func()) {
-	defer enough()
+func sendUntilClosed(t *testing.T, s *Store, sent *sentLines, name string, wantTotal int, signalEnough func()) {
+	defer signalEnough()
 	for n := 0; ; {
 		var lines []string
 		for range 1 + n%40 {
 			lines = append(lines, fmt.Sprintf(`{"by":%q,"n":%d}`, name, n))
 			n++
 		}
-		if sent.note(lines, false) >= most {
-			enough()
+		if sent.record(lines, false) >= wantTotal {
+			signalEnough()
 		}
 		err := ErrBusy
 		for errors.Is(err, ErrBusy) {
@@ -104,11 +104,11 @@ func sendUntilClosed(t *testing.T, s *Store, sent *ledger, name string, most int
 			}
 			return
 		}
-		sent.note(lines, true)
+		sent.record(lines, true)
 	}
 }
 
-func searchUntil(t *testing.T, s *Store, sent *ledger, enough chan struct{}) {
+func searchUntil(t *testing.T, s *Store, sent *sentLines, enough chan struct{}) {
 	for {
 		want := sent.acknowledged()
 		found, err := s.Search(t.Context(), Search{Query: parse(t, "by:*"), Limit: 100_000})
@@ -116,8 +116,8 @@ func searchUntil(t *testing.T, s *Store, sent *ledger, enough chan struct{}) {
 			t.Errorf("%v, %+v", err, found.Coverage)
 			return
 		}
-		if fault := missing(want, linesOf(found.Hits)); fault != "" {
-			t.Error(fault)
+		if problem := checkExactlyOnce(want, linesOf(found.Hits)); problem != "" {
+			t.Error(problem)
 			return
 		}
 		select {

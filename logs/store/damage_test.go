@@ -13,7 +13,7 @@ import (
 )
 
 // A byte of one split is wrong: searches and aggregations name it, or need nothing that it spoils; the others answer, and are merged without it.
-func TestDamagedSplit(t *testing.T) {
+func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir, nil)
 	var all []string
@@ -32,10 +32,10 @@ func TestDamagedSplit(t *testing.T) {
 	id := splits[1].ID // the third batch, as the newest is the first
 	others := slices.DeleteFunc(slices.Clone(all), func(line string) bool { return strings.HasPrefix(line, `{"batch":2,`) })
 	path := filepath.Join(dir, "splits", "splits", id)
-	sound, err := os.ReadFile(path)
+	intact, err := os.ReadFile(path)
 	testcheck.NoError(t, err)
-	shared, named := s.options.Bucket, 0
-	ask := func(at int) {
+	shared, reported := s.options.Bucket, 0
+	checkQueries := func(offset int) {
 		t.Helper()
 		s := open(t, t.TempDir(), func(o *Options) { o.Bucket = shared }) // which has read nothing yet
 		defer s.Close()
@@ -44,35 +44,35 @@ func TestDamagedSplit(t *testing.T) {
 		lines := linesOf(found.Hits)
 		counted, err := s.Aggregate(t.Context(), Aggregation{Query: parse(t, "and"), By: []string{"batch"}, Of: "n", Limit: 10})
 		testcheck.NoError(t, err)
-		names := func(c Coverage) bool { return !c.Complete && len(c.Failed) == 1 && c.Failed[0].Split == id }
-		harmless := func(c Coverage) bool { return c.Complete && len(c.Failed) == 0 }
+		reportsDamage := func(c Coverage) bool { return !c.Complete && len(c.Failed) == 1 && c.Failed[0].Split == id }
+		isComplete := func(c Coverage) bool { return c.Complete && len(c.Failed) == 0 }
 		switch {
-		case names(found.Coverage) && slices.Equal(lines, others):
-			named++
-		case !harmless(found.Coverage) || !slices.Equal(lines, all):
-			t.Errorf("byte %d: search: %d lines, %+v", at, len(lines), found.Coverage)
+		case reportsDamage(found.Coverage) && slices.Equal(lines, others):
+			reported++
+		case !isComplete(found.Coverage) || !slices.Equal(lines, all):
+			t.Errorf("byte %d: search: %d lines, %+v", offset, len(lines), found.Coverage)
 		}
-		if c := counted.Coverage; !(names(c) && counted.Total == int64(len(others)) || harmless(c) && counted.Total == int64(len(all))) {
-			t.Errorf("byte %d: aggregation: %d lines, %+v", at, counted.Total, c)
+		if c := counted.Coverage; !(reportsDamage(c) && counted.Total == int64(len(others)) || isComplete(c) && counted.Total == int64(len(all))) {
+			t.Errorf("byte %d: aggregation: %d lines, %+v", offset, counted.Total, c)
 		}
 	}
-	const places = 20
-	for i := range places {
-		at := len(sound) - 1 - i*len(sound)/places
-		damaged := bytes.Clone(sound)
-		damaged[at] ^= 1 << (i % 8)
+	const offsets = 20
+	for i := range offsets {
+		offset := len(intact) - 1 - i*len(intact)/offsets
+		damaged := bytes.Clone(intact)
+		damaged[offset] ^= 1 << (i % 8)
 		testcheck.NoError(t, os.WriteFile(path, damaged, 0o600))
-		ask(at)
+		checkQueries(offset)
 	}
-	if named < places-2 { // the first bytes are read by nobody
-		t.Errorf("%d of %d damages were noticed", named, places)
+	if reported < offsets-2 { // the first bytes are read by nobody
+		t.Errorf("%d of %d damages were noticed", reported, offsets)
 	}
 	testcheck.NoError(t, s.Compact(t.Context()))
 	if splits, _ := s.Splits(t.Context()); len(splits) != 2 || !slices.ContainsFunc(splits, func(s SplitInfo) bool { return s.ID == id }) {
 		t.Errorf("after merging: %+v, want %s and another", splits, id)
 	}
-	ask(-1)
-	if err := os.WriteFile(path, sound, 0o600); err != nil { // as from a backup
+	checkQueries(-1)
+	if err := os.WriteFile(path, intact, 0o600); err != nil { // as from a backup
 		t.Fatal(err)
 	}
 	s = open(t, t.TempDir(), func(o *Options) { o.Bucket = shared })

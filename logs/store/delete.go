@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	deletionBytesMax = 4 << 10 // of a deletion's query
+	maxDeletionQueryBytes = 4 << 10 // of a deletion's query
 
-	// settleTime is how long a new deletion takes to reach the other processes, and the batches
+	// deletionPropagationTime is how long a new deletion takes to reach the other processes, and the batches
 	// that had already passed Check.
-	settleTime = 5 * lookEvery
+	deletionPropagationTime = 5 * pollInterval
 )
 
 // Deletion is a query whose lines were deleted. While it is active, matching new lines are rejected.
@@ -32,7 +32,7 @@ type Deletion struct {
 
 // Deletions returns those that are in force.
 func (s *Store) Deletions() []Deletion {
-	m := s.installed()
+	m := s.currentManifest()
 	all := make([]Deletion, 0, len(m.Deletions))
 	for _, d := range m.Deletions {
 		all = append(all, deletionOf(m, d))
@@ -41,29 +41,29 @@ func (s *Store) Deletions() []Deletion {
 }
 
 func deletionOf(m *catalog.Manifest, d catalog.Deletion) Deletion {
-	left := 0
+	pending := 0
 	for i := range m.Splits {
 		if m.Splits[i].Deletions < d.Number {
-			left++
+			pending++
 		}
 	}
-	return Deletion{d.Number, d.Query, d.From, d.To, d.At, left}
+	return Deletion{d.Number, d.Query, d.From, d.To, d.At, pending}
 }
 
 // activeDeletions holds a manifest's deletions, and the question for each of them.
 type activeDeletions struct {
 	deletions []catalog.Deletion
-	questions []split.Question
+	filters   []split.Question
 }
 
 // activateDeletions makes Check reject the lines that the manifest's deletions cover, and makes look
 // publish the lines that were accepted before. If a deletion is unreadable, new lines are accepted
 // and wait in the journal, and the publisher reports the error. The caller holds mu.
 func (s *Store) activateDeletions() {
-	questions, _ := deletions(s.manifest, 0, math.MinInt64, math.MaxInt64)
-	s.active.Store(&activeDeletions{s.manifest.Deletions, questions})
-	if questions != nil {
-		s.recheckUntil = s.options.Now().Add(settleTime).UnixNano()
+	filters, _ := deletionFilters(s.manifest, 0, math.MinInt64, math.MaxInt64)
+	s.active.Store(&activeDeletions{s.manifest.Deletions, filters})
+	if filters != nil {
+		s.recheckUntil = s.options.Now().Add(deletionPropagationTime).UnixNano()
 	}
 }
 
@@ -83,10 +83,10 @@ func (s *Store) Delete(ctx context.Context, q *query.Query, from, to int64) (Del
 	if err != nil {
 		return Deletion{}, err
 	}
-	s.install()
+	s.installManifest()
 	err = s.publishAll(ctx) // which applies the deletion to the lines in memory
 	if err == nil {
-		err = s.clean(ctx)
+		err = s.cleanSplits(ctx)
 	}
 	return deletionOf(s.catalog.Manifest(), d), err
 }
@@ -96,15 +96,15 @@ func (s *Store) Delete(ctx context.Context, q *query.Query, from, to int64) (Del
 func (s *Store) Withdraw(ctx context.Context, number uint64) error {
 	if s.options.Remote {
 		// The other processes need time to apply a recent deletion to their unpublished lines.
-		wait.Sleep(ctx, settleTime)
+		wait.Sleep(ctx, deletionPropagationTime)
 	}
 	if err := s.publishAll(ctx); err != nil { // in case Delete did not finish this
 		return err
 	}
 	err := s.catalog.Withdraw(ctx, number)
-	s.install()
+	s.installManifest()
 	if err == nil && s.options.Remote {
-		wait.Sleep(ctx, 2*lookEvery) // until the other processes accept the lines too
+		wait.Sleep(ctx, 2*pollInterval) // until the other processes accept the lines too
 	}
 	return err
 }
@@ -113,8 +113,8 @@ func (s *Store) Withdraw(ctx context.Context, number uint64) error {
 // would be read back as another query.
 func deletionText(q *query.Query) (string, error) {
 	text := q.String()
-	if len(text) > deletionBytesMax {
-		return "", fmt.Errorf("%w: the query of a deletion may have at most %d bytes", ErrTooMuch, deletionBytesMax)
+	if len(text) > maxDeletionQueryBytes {
+		return "", fmt.Errorf("%w: the query of a deletion may have at most %d bytes", ErrTooMuch, maxDeletionQueryBytes)
 	}
 	stored, err := query.Parse(text)
 	if err != nil || stored.String() != text {
@@ -124,8 +124,8 @@ func deletionText(q *query.Query) (string, error) {
 	return text, nil
 }
 
-// deletions returns the questions of the deletions behind a number that are about lines from a time up to another one, that included.
-func deletions(m *catalog.Manifest, after uint64, from, to int64) (all []split.Question, err error) {
+// deletionFilters returns the questions of the deletions behind a number that are about lines from a time up to another one, that included.
+func deletionFilters(m *catalog.Manifest, after uint64, from, to int64) (all []split.Question, err error) {
 	for _, d := range m.Deletions {
 		if d.Number <= after || to < d.From || from >= d.To {
 			continue
@@ -139,118 +139,118 @@ func deletions(m *catalog.Manifest, after uint64, from, to int64) (all []split.Q
 	return all, nil
 }
 
-// clean writes the splits anew that have lines which are to go: those of deletions, and those for which a rule of the retention has run out.
-func (s *Store) clean(ctx context.Context) error {
+// cleanSplits writes the splits anew that have lines which are to go: those of deletions, and those for which a rule of the retention has run out.
+func (s *Store) cleanSplits(ctx context.Context) error {
 	s.cleaning.Lock()
 	defer s.cleaning.Unlock()
 	for again := true; again; {
-		m := s.installed()
+		m := s.currentManifest()
 		again = false
-		var clean []string // of deletions
-		expired := map[string]int{}
+		var cleanIDs []string // of deletions
+		appliedRules := map[string]int{}
 		for i := range m.Splits {
-			o := &m.Splits[(uint64(i)+s.writer)%uint64(len(m.Splits))] // each process begins elsewhere, and so they share the work
-			unwanted, over, err := s.unwanted(m, o)
+			info := &m.Splits[(uint64(i)+s.writerID)%uint64(len(m.Splits))] // each process begins elsewhere, and so they share the work
+			filters, expiredRules, err := s.discardFilters(m, info)
 			if err != nil {
 				return err
 			}
-			if found, err := s.finds(ctx, o, unwanted); found || err != nil { // and if it is damaged, rewrite says so
-				rewritten, err := s.rewriteWithout(ctx, o.ID, unwanted)
+			if found, err := s.splitHasDiscarded(ctx, info, filters); found || err != nil { // and if it is damaged, rewrite says so
+				rewritten, err := s.rewriteWithout(ctx, info.ID, filters)
 				if err != nil {
 					return err
 				}
 				again = again || rewritten
 				continue
 			}
-			expired[o.ID] = over
-			if o.Deletions < m.LastDeletion {
-				clean = append(clean, o.ID)
+			appliedRules[info.ID] = expiredRules
+			if info.Deletions < m.LastDeletion {
+				cleanIDs = append(cleanIDs, info.ID)
 			}
 		}
-		s.expired = expired
+		s.appliedRules = appliedRules
 		if len(m.Deletions) > 0 {
-			if err := s.catalog.Clean(ctx, clean, m.LastDeletion); err != nil {
+			if err := s.catalog.Clean(ctx, cleanIDs, m.LastDeletion); err != nil {
 				return err
 			}
-			s.install()
+			s.installManifest()
 		}
 	}
 	return nil
 }
 
-// unwanted returns the questions for the lines that are to leave a split, and how many rules of the retention have run out for it. It needs
+// discardFilters returns the questions for the lines that are to leave a split, and how many rules of the retention have run out for it. It needs
 // cleaning.
-func (s *Store) unwanted(m *catalog.Manifest, o *catalog.Split) (all []split.Question, over int, err error) {
-	if all, err = deletions(m, o.Deletions, o.Min, o.Max); err != nil {
+func (s *Store) discardFilters(m *catalog.Manifest, info *catalog.Split) (all []split.Question, expiredRules int, err error) {
+	if all, err = deletionFilters(m, info.Deletions, info.Min, info.Max); err != nil {
 		return nil, 0, err
 	}
-	over, expired := s.options.Retention.over(o.Max, s.options.Now().UnixNano())
-	if over > s.expired[o.ID] {
+	expiredRules, expired := s.options.Retention.expiredFilter(info.Max, s.options.Now().UnixNano())
+	if expiredRules > s.appliedRules[info.ID] {
 		all = append(all, expired)
 	}
-	return all, over, nil
+	return all, expiredRules, nil
 }
 
-// finds says whether a split has a line that one of the questions finds.
-func (s *Store) finds(ctx context.Context, o *catalog.Split, questions []split.Question) (bool, error) {
-	if len(questions) == 0 {
+// splitHasDiscarded says whether a split has a line that one of the questions finds.
+func (s *Store) splitHasDiscarded(ctx context.Context, info *catalog.Split, filters []split.Question) (bool, error) {
+	if len(filters) == 0 {
 		return false, ctx.Err()
 	}
-	file, err := s.open(ctx, o)
+	file, err := s.openSplit(ctx, info)
 	if err != nil {
 		return false, err
 	}
-	return s.hasDiscarded(ctx, file, questions)
+	return s.hasDiscarded(ctx, file, filters)
 }
 
-// errClean: a split has none of the lines that were to go.
-var errClean = errors.New("nothing to delete")
+// errNothingToDelete: a split has none of the lines that were to go.
+var errNothingToDelete = errors.New("nothing to delete")
 
 // rewriteWithout writes a split anew without what questions find, and says whether the splits are others now.
-func (s *Store) rewriteWithout(ctx context.Context, id string, questions []split.Question) (bool, error) {
+func (s *Store) rewriteWithout(ctx context.Context, id string, filters []split.Question) (bool, error) {
 	if s.options.Remote {
 		m, err := s.catalog.Refresh(ctx)
 		if err != nil {
 			return false, err
 		}
-		s.install()
+		s.installManifest()
 		if !slices.ContainsFunc(m.Splits, func(o catalog.Split) bool { return o.ID == id }) { // another process did it
 			return true, nil
 		}
 	}
-	again, err := s.rewrite(ctx, func(ctx context.Context, files [][]byte) (data []byte, footer int64, blocks []*split.Sealed, err error) {
+	changed, err := s.rewrite(ctx, func(ctx context.Context, files [][]byte) (data []byte, footer int64, blocks []*split.Sealed, err error) {
 		file, err := split.OpenBytes(files[0])
 		if err != nil {
 			return nil, 0, nil, err
 		}
-		blocks, gone, err := s.discardFrom(ctx, file, questions)
-		if err == nil && gone == 0 {
-			err = errClean
+		blocks, removed, err := s.discardFrom(ctx, file, filters)
+		if err == nil && removed == 0 {
+			err = errNothingToDelete
 		}
 		if err != nil || len(blocks) == 0 {
 			return nil, 0, nil, err
 		}
 		data, footer = split.Write(blocks)
 		return data, footer, blocks, nil
-	}, func(sound []catalog.Split) []catalog.Split {
-		return slices.DeleteFunc(sound, func(o catalog.Split) bool { return o.ID != id })
+	}, func(intact []catalog.Split) []catalog.Split {
+		return slices.DeleteFunc(intact, func(o catalog.Split) bool { return o.ID != id })
 	})
-	if errors.Is(err, errClean) {
+	if errors.Is(err, errNothingToDelete) {
 		return false, nil
 	}
-	return again, err
+	return changed, err
 }
 
-// undeleted returns the blocks without the lines that deletions match, and how many those are.
-func (s *Store) undeleted(ctx context.Context, m *catalog.Manifest, blocks []*split.Sealed) (rest []*split.Sealed, gone int, err error) {
-	about := newSplit(nil, 0, blocks)
-	questions, err := deletions(m, 0, about.Min, about.Max)
+// applyDeletions returns the blocks without the lines that deletions match, and how many those are.
+func (s *Store) applyDeletions(ctx context.Context, m *catalog.Manifest, blocks []*split.Sealed) (rest []*split.Sealed, removed int, err error) {
+	info := newSplit(nil, 0, blocks)
+	filters, err := deletionFilters(m, 0, info.Min, info.Max)
 	if err != nil {
 		return nil, 0, err
 	}
-	memory := &split.Memory{Blocks: blocks, Cache: s.cache}
-	if found, err := s.hasDiscarded(ctx, memory, questions); !found || err != nil {
+	memory := &split.Memory{Blocks: blocks, Cache: s.blockCache}
+	if found, err := s.hasDiscarded(ctx, memory, filters); !found || err != nil {
 		return blocks, 0, err
 	}
-	return s.discardFrom(ctx, memory, questions)
+	return s.discardFrom(ctx, memory, filters)
 }

@@ -20,12 +20,12 @@ import (
 	logline "dongne/logs/line"
 )
 
-func TestDelete(t *testing.T)           { synctest.Test(t, deleting) }
-func TestRetentionByQuery(t *testing.T) { synctest.Test(t, retentionByQuery) }
+func TestDeleteRemovesLinesEverywhere(t *testing.T) { synctest.Test(t, deleteRemovesLinesEverywhere) }
+func TestRetentionByQuery(t *testing.T)             { synctest.Test(t, retentionByQuery) }
 
-// deleting: a person's lines are in a split, in the memory of two processes that share the splits, and come again. They go everywhere, from the
+// deleteRemovesLinesEverywhere: a person's lines are in a split, in the memory of two processes that share the splits, and come again. They go everywhere, from the
 // files, too, and no others do.
-func deleting(t *testing.T) {
+func deleteRemovesLinesEverywhere(t *testing.T) {
 	now := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
 	shared, dirs := t.TempDir(), []string{t.TempDir(), t.TempDir()}
 	var stores []*Store
@@ -39,7 +39,7 @@ func deleting(t *testing.T) {
 		return fmt.Sprintf(`{"time":%q,"user":%q,"n":%d}`, now.Add(-time.Minute).Format(time.RFC3339), user, n)
 	}
 	add := func(s *Store, user string, n int) { appendLines(t, s, line(user, n)) }
-	want := func(when string, counts ...int64) {
+	checkCounts := func(when string, counts ...int64) {
 		t.Helper()
 		for i, s := range stores {
 			found, err := s.Aggregate(t.Context(), Aggregation{Query: parse(t, "user:*"), By: []string{"user"}, Limit: 9})
@@ -48,47 +48,47 @@ func deleting(t *testing.T) {
 			if int64(len(scanned)) != found.Total {
 				t.Errorf("%s: process %d scans %d lines, want %d", when, i, len(scanned), found.Total)
 			}
-			of := map[string]int64{}
+			byUser := map[string]int64{}
 			for _, g := range found.Groups {
-				of[g.By[0]] = g.Count
+				byUser[g.By[0]] = g.Count
 			}
-			if diff := cmp.Diff(counts[2*i:2*i+2], []int64{of[`"kim"`], of[`"lee"`]}); diff != "" {
+			if diff := cmp.Diff(counts[2*i:2*i+2], []int64{byUser[`"kim"`], byUser[`"lee"`]}); diff != "" {
 				t.Errorf("%s: process %d has of kim and lee (-want +got):\n%s", when, i, diff)
 			}
 		}
 	}
-	var many []string // blocks
+	var lines []string // blocks
 	for n := range 2100 {
-		many = append(many, line([]string{"kim", "lee"}[n%2], n))
+		lines = append(lines, line([]string{"kim", "lee"}[n%2], n))
 	}
-	publish(t, stores[0], many...)
+	publish(t, stores[0], lines...)
 	add(stores[0], "kim", -1)
 	add(stores[0], "kim", -2)
 	publish(t, stores[0]) // a split that has nobody else
 	add(stores[0], "kim", -3)
 	add(stores[1], "kim", -4)
 	add(stores[1], "lee", -5)
-	testcheck.NoError(t, stores[1].look(t.Context()))
-	want("before", 1053, 1050, 1053, 1051)
+	testcheck.NoError(t, stores[1].poll(t.Context()))
+	checkCounts("before", 1053, 1050, 1053, 1051)
 
 	_, err := stores[0].Delete(t.Context(), parse(t, "user:kim"), math.MinInt64, now.UnixNano())
 	testcheck.NoError(t, err)
-	want("deleted by one", 0, 1050, 1053, 1051)
-	testcheck.NoError(t, stores[1].look(t.Context()))
+	checkCounts("deleted by one", 0, 1050, 1053, 1051)
+	testcheck.NoError(t, stores[1].poll(t.Context()))
 	publish(t, stores[1])
-	testcheck.NoError(t, stores[1].clean(t.Context()))
-	testcheck.NoError(t, stores[0].look(t.Context()))
-	want("the other looked", 0, 1051, 0, 1051)
+	testcheck.NoError(t, stores[1].cleanSplits(t.Context()))
+	testcheck.NoError(t, stores[0].poll(t.Context()))
+	checkCounts("the other looked", 0, 1051, 0, 1051)
 
 	add(stores[0], "kim", -1) // a batch that passed Check just before the deletion
 	now = now.Add(2 * time.Minute)
 	add(stores[0], "kim", 9) // of later
 	for range 2 {
-		testcheck.NoError(t, stores[0].look(t.Context()))
+		testcheck.NoError(t, stores[0].poll(t.Context()))
 		synctest.Wait()
 		testcheck.NoError(t, stores[0].Compact(t.Context()))
-		testcheck.NoError(t, stores[1].look(t.Context()))
-		want("came again", 1, 1051, 1, 1051)
+		testcheck.NoError(t, stores[1].poll(t.Context()))
+		checkCounts("came again", 1, 1051, 1, 1051)
 	}
 	if d := stores[1].Deletions(); len(d) != 1 || d[0].Query != "user:kim" || d[0].Splits != 0 {
 		t.Errorf("deletions: %+v", d)
@@ -128,7 +128,7 @@ func deleting(t *testing.T) {
 func retentionByQuery(t *testing.T) {
 	now := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
 	s := open(t, t.TempDir(), func(o *Options) {
-		o.Now, o.Retention = func() time.Time { return now }, kept(t, `10h, level:debug=2h, service:IN [chat, pay]=100h`)
+		o.Now, o.Retention = func() time.Time { return now }, mustParseRetention(t, `10h, level:debug=2h, service:IN [chat, pay]=100h`)
 	})
 	lines := []string{`{"n":1}`, `{"n":2,"level":"debug","service":"chat"}`, `{"n":3,"level":"info","service":"chat"}`, `{"n":4,"service":"geo","severity":"DEBUG"}`}
 	publish(t, s, lines...)
@@ -241,7 +241,7 @@ func withdraw(t *testing.T) {
 	testcheck.NoError(t, err)
 	withdrawn := make(chan error)
 	go func() { withdrawn <- a.Withdraw(t.Context(), d.Number) }()
-	time.Sleep(3 * lookEvery)
+	time.Sleep(3 * pollInterval)
 	if err := checkLine(t, b, right); !errors.Is(err, ErrDeleted) {
 		t.Errorf("Check on the other process = %v, want %v", err, ErrDeleted)
 	}
@@ -249,7 +249,7 @@ func withdraw(t *testing.T) {
 	testcheck.NoError(t, checkLine(t, a, right))
 	testcheck.NoError(t, checkLine(t, b, right))
 	publish(t, b, right)
-	time.Sleep(2 * mergeEvery)
+	time.Sleep(2 * mergeInterval)
 	wantLines(t, a, "on the process that withdrew", right)
 	wantLines(t, b, "on the other process", right)
 }

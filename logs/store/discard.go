@@ -18,15 +18,15 @@ import (
 
 // mustDiscard reports whether a line with the time t (Unix ns) matches one of the questions. It
 // uses only the full line and the plain matcher. It fails if the line is not a JSON object.
-func mustDiscard(questions []split.Question, raw []byte, t int64) (bool, error) {
-	i, err := firstMatch(questions, raw, t)
+func mustDiscard(filters []split.Question, raw []byte, t int64) (bool, error) {
+	i, err := firstMatch(filters, raw, t)
 	return i >= 0, err
 }
 
 // firstMatch is like mustDiscard, but returns the index of the first matching question, or -1.
-func firstMatch(questions []split.Question, raw []byte, t int64) (int, error) {
+func firstMatch(filters []split.Question, raw []byte, t int64) (int, error) {
 	var values, named []query.Cell
-	for i, q := range questions {
+	for i, q := range filters {
 		if t < q.From || t >= q.To {
 			continue
 		}
@@ -55,8 +55,8 @@ func valuesOf(raw []byte) (values, named []query.Cell, err error) {
 	for i, c := range cells {
 		values[i] = query.Cell{Path: paths[i], Kind: c.Kind, Plain: line.Plain(raw[c.Start:c.End], nil)}
 	}
-	which, _ := line.LevelCells(paths)
-	if level := line.Level(raw, cells, which); level != "" {
+	levelCells, _ := line.LevelCells(paths)
+	if level := line.Level(raw, cells, levelCells); level != "" {
 		named = []query.Cell{{Path: "level", Kind: line.String, Plain: []byte(level)}}
 	}
 	return values, named, nil
@@ -66,11 +66,11 @@ type linesByID map[split.LineID][]byte
 
 // discardedLines returns the lines of a block that must be discarded. granules has the granules
 // to search for each question.
-func (s *Store) discardedLines(ctx context.Context, p *split.Piece, questions []split.Question,
+func (s *Store) discardedLines(ctx context.Context, p *split.Piece, filters []split.Question,
 	granules []uint8) (linesByID, error) {
 	discarded := linesByID{}
-	for i := range questions {
-		q := &questions[i]
+	for i := range filters {
+		q := &filters[i]
 		if granules[i] == 0 || p.Max < q.From || p.Min >= q.To {
 			continue
 		}
@@ -83,7 +83,7 @@ func (s *Store) discardedLines(ctx context.Context, p *split.Piece, questions []
 			if err != nil {
 				return nil, err
 			}
-			discard, err := mustDiscard(questions, raw, row.Time)
+			discard, err := mustDiscard(filters, raw, row.Time)
 			if err != nil {
 				return nil, fmt.Errorf("%w: line %d: %w", split.ErrDamaged, row.Number, err)
 			}
@@ -97,10 +97,10 @@ func (s *Store) discardedLines(ctx context.Context, p *split.Piece, questions []
 
 // eachBlock calls visit with each block of a set and its lines that must be discarded, until visit
 // returns false or an error.
-func (s *Store) eachBlock(ctx context.Context, set split.Set, questions []split.Question,
+func (s *Store) eachBlock(ctx context.Context, set split.Set, filters []split.Question,
 	visit func(*split.Piece, linesByID) (bool, error)) error {
 	granules := make([][]uint8, set.Len()) // by block, then by question
-	for _, q := range questions {
+	for _, q := range filters {
 		candidates, err := split.Candidates(ctx, set, q.Root)
 		if err != nil {
 			return err
@@ -111,7 +111,7 @@ func (s *Store) eachBlock(ctx context.Context, set split.Set, questions []split.
 	}
 	for block := range granules {
 		p := set.Piece(block)
-		discarded, err := s.discardedLines(ctx, p, questions, granules[block])
+		discarded, err := s.discardedLines(ctx, p, filters, granules[block])
 		if err != nil {
 			return err
 		}
@@ -124,8 +124,8 @@ func (s *Store) eachBlock(ctx context.Context, set split.Set, questions []split.
 }
 
 // hasDiscarded reports whether a set has a line that must be discarded.
-func (s *Store) hasDiscarded(ctx context.Context, set split.Set, questions []split.Question) (found bool, err error) {
-	err = s.eachBlock(ctx, set, questions, func(_ *split.Piece, discarded linesByID) (bool, error) {
+func (s *Store) hasDiscarded(ctx context.Context, set split.Set, filters []split.Question) (found bool, err error) {
+	err = s.eachBlock(ctx, set, filters, func(_ *split.Piece, discarded linesByID) (bool, error) {
 		found = len(discarded) > 0
 		return !found, nil
 	})
@@ -133,8 +133,8 @@ func (s *Store) hasDiscarded(ctx context.Context, set split.Set, questions []spl
 }
 
 // hasOnlyDiscarded reports whether every line of a split must be discarded. It uses no index.
-func (s *Store) hasOnlyDiscarded(ctx context.Context, o *catalog.Split, questions []split.Question) (bool, error) {
-	data, err := s.catalog.Read(ctx, o.ID, 0, o.Bytes)
+func (s *Store) hasOnlyDiscarded(ctx context.Context, info *catalog.Split, filters []split.Question) (bool, error) {
+	data, err := s.catalog.Read(ctx, info.ID, 0, info.Bytes)
 	if err != nil {
 		return false, err
 	}
@@ -145,7 +145,7 @@ func (s *Store) hasOnlyDiscarded(ctx context.Context, o *catalog.Split, question
 	all := true
 	for block := 0; block < file.Len() && all; block++ {
 		err := file.Piece(block).Each(ctx, func(_, _ uint64, raw []byte, t int64) error {
-			discard, err := mustDiscard(questions, raw, t)
+			discard, err := mustDiscard(filters, raw, t)
 			all = all && discard
 			return err
 		})
@@ -157,11 +157,11 @@ func (s *Store) hasOnlyDiscarded(ctx context.Context, o *catalog.Split, question
 }
 
 // discardFrom returns the remaining lines of a set as new blocks, and how many lines it left out.
-func (s *Store) discardFrom(ctx context.Context, set split.Set, questions []split.Question) ([]*split.Sealed, int, error) {
-	rest, gone := split.NewCopier(), 0
-	err := s.eachBlock(ctx, set, questions, func(p *split.Piece, discarded linesByID) (bool, error) {
-		gone += len(discarded)
+func (s *Store) discardFrom(ctx context.Context, set split.Set, filters []split.Question) ([]*split.Sealed, int, error) {
+	rest, removed := split.NewCopier(), 0
+	err := s.eachBlock(ctx, set, filters, func(p *split.Piece, discarded linesByID) (bool, error) {
+		removed += len(discarded)
 		return true, rest.Copy(ctx, p, func(id split.LineID) bool { return discarded[id] == nil })
 	})
-	return rest.Blocks(), gone, err
+	return rest.Blocks(), removed, err
 }

@@ -19,8 +19,8 @@ import (
 	"dongne/logs/split"
 )
 
-// lies are wrong search engines. Each searches for something else than it was asked for.
-var lies = []struct {
+// faultySearches are wrong search engines. Each searches for something else than it was asked for.
+var faultySearches = []struct {
 	name     string
 	root     func(*query.Node) *query.Node
 	findsAll bool // it misses no line that matches
@@ -29,7 +29,7 @@ var lies = []struct {
 	{"the other lines match", query.Negate, false},
 }
 
-func lyingSearch(root func(*query.Node) *query.Node) func(*Options) {
+func withFaultySearch(root func(*query.Node) *query.Node) func(*Options) {
 	return func(o *Options) {
 		o.findCandidates = func(p *split.Piece, ctx context.Context, q *split.Question, _ uint8, whole bool) ([]split.Row, error) {
 			wrong := split.Question{Root: root(q.Root), From: math.MinInt64, To: math.MaxInt64}
@@ -39,10 +39,10 @@ func lyingSearch(root func(*query.Node) *query.Node) func(*Options) {
 }
 
 func sampleRows(t *testing.T) []row {
-	l := luck{rand.New(rand.NewPCG(1, 3))}
+	gen := generator{rand.New(rand.NewPCG(1, 3))}
 	rows := make([]row, 300)
 	for i := range rows {
-		rows[i] = rowOf(t, l.programLine(i), arrivedAt)
+		rows[i] = rowOf(t, gen.programLine(i), arrivedAt)
 	}
 	return rows
 }
@@ -55,21 +55,21 @@ func TestDeletionWithLyingIndex(t *testing.T) { synctest.Test(t, deletionWithLyi
 
 func deletionWithLyingIndex(t *testing.T) {
 	rows, q := sampleRows(t), parse(t, "service:pay")
-	from, to := rows[50].at, rows[250].at
-	for _, lie := range lies {
+	from, to := rows[50].time, rows[250].time
+	for _, faulty := range faultySearches {
 		for _, layout := range layouts {
-			s := openWithRows(t, rows, layout, lyingSearch(lie.root))
+			s := openWithRows(t, rows, layout, withFaultySearch(faulty.root))
 			preview, err := s.PreviewDelete(t.Context(), q, from, to)
 			testcheck.NoError(t, err)
 			_, err = s.Delete(t.Context(), q, from, to)
 			testcheck.NoError(t, err)
 			publish(t, s)
-			checkRemaining(t, s, lie.name+" in "+layout, rows, func(r *row) bool {
-				return lie.findsAll && isPay(r) && from <= r.at && r.at < to
+			checkRemaining(t, s, faulty.name+" in "+layout, rows, func(r *row) bool {
+				return faulty.findsAll && isPay(r) && from <= r.time && r.time < to
 			})
 			if deleted := int64(len(rows)) - s.Stats().Lines; preview.Lines != deleted {
 				t.Errorf("%s in %s: the preview counts %d lines, but %d were deleted",
-					lie.name, layout, preview.Lines, deleted)
+					faulty.name, layout, preview.Lines, deleted)
 			}
 		}
 	}
@@ -80,23 +80,23 @@ func TestRetentionWithLyingIndex(t *testing.T) { synctest.Test(t, retentionWithL
 
 func retentionWithLyingIndex(t *testing.T) {
 	rows := sampleRows(t)
-	for _, lie := range lies {
+	for _, faulty := range faultySearches {
 		for rules, payExpires := range map[string]bool{"service:pay=1h": true, "1h, service:pay=100h": false} {
 			now := time.Unix(0, arrivedAt)
 			s := openWithRows(t, rows, "splits", func(o *Options) {
-				lyingSearch(lie.root)(o)
-				o.Retention, o.Now = kept(t, rules), func() time.Time { return now }
+				withFaultySearch(faulty.root)(o)
+				o.Retention, o.Now = mustParseRetention(t, rules), func() time.Time { return now }
 			})
 			now = now.Add(10 * time.Hour)
 			testcheck.NoError(t, s.Retain(t.Context()))
-			checkRemaining(t, s, lie.name+" with "+rules, rows, func(r *row) bool {
-				return lie.findsAll && isPay(r) == payExpires
+			checkRemaining(t, s, faulty.name+" with "+rules, rows, func(r *row) bool {
+				return faulty.findsAll && isPay(r) == payExpires
 			})
 			for _, r := range rows[:20] { // arriving lines are checked without any search
 				cells, err := line.Scan([]byte(r.raw), nil)
 				testcheck.NoError(t, err)
 				if err := s.Check([]byte(r.raw), cells); errors.Is(err, ErrOld) != (isPay(&r) == payExpires) {
-					t.Errorf("%s with %s: Check(%s) = %v", lie.name, rules, r.raw, err)
+					t.Errorf("%s with %s: Check(%s) = %v", faulty.name, rules, r.raw, err)
 				}
 			}
 		}
@@ -110,11 +110,11 @@ func TestRetentionWithLyingManifest(t *testing.T) { synctest.Test(t, retentionWi
 func retentionWithLyingManifest(t *testing.T) {
 	rows := sampleRows(t)
 	s := openWithRows(t, rows, "merged split", nil)
-	last := rows[100].at
+	last := rows[100].time
 	s.catalog.Manifest().Splits[0].Max = last
 	s.options.Retention = Retention{{parse(t, "*"), time.Duration(arrivedAt - last - 1)}}
 	testcheck.NoError(t, s.Retain(t.Context()))
-	checkRemaining(t, s, "after retention", rows, func(r *row) bool { return r.at <= last })
+	checkRemaining(t, s, "after retention", rows, func(r *row) bool { return r.time <= last })
 }
 
 // TestDamagedSplitsExpire checks that splits whose lines cannot be read do not stay forever.
@@ -130,7 +130,7 @@ func damagedSplitsExpire(t *testing.T) {
 	testcheck.NoError(t, err)
 	slices.Reverse(data[100:200])
 	testcheck.NoError(t, errors.Join(os.WriteFile(files[0], data, 0o600), os.Remove(files[1])))
-	s.options.Retention = kept(t, "1s")
+	s.options.Retention = mustParseRetention(t, "1s")
 	testcheck.NoError(t, s.Retain(t.Context()))
 	if stats := s.Stats(); stats.Splits != 0 || stats.Retained != 2 {
 		t.Errorf("%+v, want that both splits were dropped", stats)

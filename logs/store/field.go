@@ -12,32 +12,32 @@ import (
 // HasField says whether any line from one time up to another has a field; both 0: of all time. What cannot be read has none. Mostly the
 // newest block answers that, without a look at its lines.
 func (s *Store) HasField(ctx context.Context, path string, from, to int64) (bool, error) {
-	l, ctx, end := s.ask(ctx, query.Has(path), from, to)
-	defer end()
-	places, err := l.places(ctx)
+	run, ctx, finish := s.startQuery(ctx, query.Has(path), from, to)
+	defer finish()
+	targets, err := run.targets(ctx)
 	if err != nil {
-		return false, cmp.Or(over(ctx), err)
+		return false, cmp.Or(cancelCause(ctx), err)
 	}
-	slices.SortStableFunc(places, func(a, b place) int { return cmp.Compare(b.max, a.max) })
+	slices.SortStableFunc(targets, func(a, b target) int { return cmp.Compare(b.max, a.max) })
 	var found atomic.Bool
-	for n := 1; len(places) > 0 && !found.Load() && ctx.Err() == nil; n = widthMax {
-		now := places[:min(n, len(places))]
-		places = places[len(now):]
-		together(l.atATime, len(now), func(_, i int) {
-			l.do(ctx, now[i].split.ID, func() {
-				if l.hasField(ctx, now[i], path) {
+	for n := 1; len(targets) > 0 && !found.Load() && ctx.Err() == nil; n = maxTargetsPerRound {
+		batch := targets[:min(n, len(targets))]
+		targets = targets[len(batch):]
+		runParallel(run.concurrency, len(batch), func(_, i int) {
+			run.runStep(ctx, batch[i].split.ID, func() {
+				if run.hasField(ctx, batch[i], path) {
 					found.Store(true)
 				}
 			})
 		})
 	}
-	return found.Load(), over(ctx)
+	return found.Load(), cancelCause(ctx)
 }
 
-func (l *look) hasField(ctx context.Context, p place, path string) bool {
+func (run *queryRun) hasField(ctx context.Context, p target, path string) bool {
 	if p.piece == nil {
-		return slices.ContainsFunc(l.expand(ctx, p), func(inside place) bool { return l.hasField(ctx, inside, path) })
+		return slices.ContainsFunc(run.expandSplit(ctx, p), func(inner target) bool { return run.hasField(ctx, inner, path) })
 	}
-	has, err := p.piece.HasField(ctx, &l.question, path)
+	has, err := p.piece.HasField(ctx, &run.filter, path)
 	return has && err == nil
 }

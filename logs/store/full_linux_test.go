@@ -32,7 +32,7 @@ func smallDisk(t *testing.T, bytes, filler int) (dir string, free func()) {
 	}
 }
 
-func splitsIn(t *testing.T, dir string) bucket.Bucket {
+func openBucket(t *testing.T, dir string) bucket.Bucket {
 	t.Helper()
 	b, err := bucket.Open("dir", dir, nil)
 	testcheck.NoError(t, err)
@@ -42,21 +42,21 @@ func splitsIn(t *testing.T, dir string) bucket.Bucket {
 // sender appends batches of lines that cannot be compressed, and knows which were acknowledged.
 type sender struct {
 	*testing.T
-	luck  *rand.Rand
+	rng   *rand.Rand
 	lines []string
 }
 
 // send appends one more batch, of about 100 kB.
-func (s *sender) send(to *Store) error {
+func (s *sender) send(store *Store) error {
 	var batch []string
 	for i := range 10 {
 		noise := make([]byte, 5000)
 		for i := range noise {
-			noise[i] = byte(s.luck.Uint32())
+			noise[i] = byte(s.rng.Uint32())
 		}
 		batch = append(batch, fmt.Sprintf(`{"n":%d,"noise":"%x"}`, len(s.lines)+i, noise))
 	}
-	_, err := to.Append(s.Context(), "", entries(batch...))
+	_, err := store.Append(s.Context(), "", entries(batch...))
 	if err == nil {
 		s.lines = append(s.lines, batch...)
 	}
@@ -64,10 +64,10 @@ func (s *sender) send(to *Store) error {
 }
 
 // fill sends until that is refused, for this reason.
-func (s *sender) fill(to *Store, want error) {
+func (s *sender) fill(store *Store, want error) {
 	s.Helper()
 	for range 1000 {
-		if err := s.send(to); err != nil {
+		if err := s.send(store); err != nil {
 			if !errors.Is(err, want) {
 				s.Fatalf("refused: %v, want %v", err, want)
 			}
@@ -82,7 +82,7 @@ func (s *sender) fill(to *Store, want error) {
 func TestFullDisk(t *testing.T) {
 	dir, free := smallDisk(t, 16<<20, 8<<20)
 	synctest.Test(t, func(t *testing.T) {
-		s := sender{T: t, luck: rand.New(rand.NewPCG(1, 1))}
+		s := sender{T: t, rng: rand.New(rand.NewPCG(1, 1))}
 		options := func(o *Options) { o.segmentBytes = 1 << 20 }
 		logs := open(t, dir, options)
 		s.fill(logs, ErrFull)
@@ -104,20 +104,20 @@ func TestFullDisk(t *testing.T) {
 // TestFullJournal: what is published makes room in the journal, so that far more lines than its disk holds go through it.
 func TestFullJournal(t *testing.T) {
 	dir, _ := smallDisk(t, 6<<20, 0)
-	shared := splitsIn(t, t.TempDir())
+	shared := openBucket(t, t.TempDir())
 	synctest.Test(t, func(t *testing.T) {
-		s := sender{T: t, luck: rand.New(rand.NewPCG(2, 1))}
+		s := sender{T: t, rng: rand.New(rand.NewPCG(2, 1))}
 		logs := open(t, dir, func(o *Options) { o.segmentBytes, o.Bucket = 1<<20, shared })
-		refused := 0
+		rejected := 0
 		for len(s.lines) < 1500 {
-			if err := s.send(logs); errors.Is(err, ErrFull) && refused < 100 {
-				refused++
+			if err := s.send(logs); errors.Is(err, ErrFull) && rejected < 100 {
+				rejected++
 				time.Sleep(time.Second) // as a client does
 			} else if err != nil {
-				t.Fatalf("after %d lines, %d times refused: %v", len(s.lines), refused, err)
+				t.Fatalf("after %d lines, %d times refused: %v", len(s.lines), rejected, err)
 			}
 		}
-		if refused == 0 {
+		if rejected == 0 {
 			t.Error("the disk was never full")
 		}
 		wantLines(t, logs, "in the end", s.lines...)
@@ -127,9 +127,9 @@ func TestFullJournal(t *testing.T) {
 // TestFullBucket: the disk of the splits is full, and that of the journal is not. Lines are taken for as long as they may wait in memory.
 func TestFullBucket(t *testing.T) {
 	dir, free := smallDisk(t, 2<<20, 2<<20-64<<10)
-	shared := splitsIn(t, dir)
+	shared := openBucket(t, dir)
 	synctest.Test(t, func(t *testing.T) {
-		s := sender{T: t, luck: rand.New(rand.NewPCG(3, 1))}
+		s := sender{T: t, rng: rand.New(rand.NewPCG(3, 1))}
 		logs := open(t, t.TempDir(), func(o *Options) { o.Bucket, o.PublishBytes = shared, 250_000 })
 		s.fill(logs, ErrBusy)
 		if n := len(s.lines); n < 100 {
@@ -140,8 +140,8 @@ func TestFullBucket(t *testing.T) {
 		publish(t, logs)
 		testcheck.NoError(t, s.send(logs))
 		wantLines(t, logs, "with room", s.lines...)
-		if about := logs.Stats(); about.Published < 5 || about.MemoryLines != 10 {
-			t.Errorf("%+v", about)
+		if stats := logs.Stats(); stats.Published < 5 || stats.MemoryLines != 10 {
+			t.Errorf("%+v", stats)
 		}
 	})
 }

@@ -10,8 +10,8 @@ import (
 	"dongne/logs/split"
 )
 
-// TestHalfOpen: "since an hour ago" has as many buckets of time as there are lines for, however long time itself is.
-func TestHalfOpen(t *testing.T) {
+// TestAggregateOverOpenEndedRange: "since an hour ago" has as many buckets of time as there are lines for, however long time itself is.
+func TestAggregateOverOpenEndedRange(t *testing.T) {
 	s := open(t, t.TempDir(), nil)
 	appendLines(t, s, `{"time":1766000000}`, `{"time":1766000030}`, `{"time":1766000070}`)
 	const middle = 1766000020e9
@@ -27,7 +27,7 @@ func TestHalfOpen(t *testing.T) {
 func TestFieldsAreBounded(t *testing.T) {
 	s := open(t, t.TempDir(), nil)
 	var batch []Entry
-	for i := 0; i < fieldsMax+2000; i += 200 {
+	for i := 0; i < maxFields+2000; i += 200 {
 		var line strings.Builder
 		for j := range 200 {
 			fmt.Fprintf(&line, `,"u%d":1`, i+j)
@@ -40,20 +40,20 @@ func TestFieldsAreBounded(t *testing.T) {
 	if _, err := s.Append(t.Context(), "", batch); err != nil {
 		t.Fatal(err)
 	}
-	if fields, err := s.Fields(t.Context()); err != nil || len(fields) != fieldsMax {
-		t.Errorf("%d fields, %v; want %d", len(fields), err, fieldsMax)
+	if fields, err := s.Fields(t.Context()); err != nil || len(fields) != maxFields {
+		t.Errorf("%d fields, %v; want %d", len(fields), err, maxFields)
 	}
 }
 
-// TestClockSetBack: lines that came "later than now" are published all the same.
-func TestClockSetBack(t *testing.T) {
+// TestLinesAreOverdueWhenClockIsSetBack: lines that came "later than now" are published all the same.
+func TestLinesAreOverdueWhenClockIsSetBack(t *testing.T) {
 	s := open(t, t.TempDir(), nil)
-	came := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC).UnixNano()
-	g := &generation{lines: 1, began: came}
+	arrival := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC).UnixNano()
+	g := &generation{lines: 1, startTime: arrival}
 	hour := int64(time.Hour)
-	for now, want := range map[int64]bool{came: false, came + hour - 1: false, came + hour: true, came - hour: true} {
-		if got := s.isOld(g, now); got != want {
-			t.Errorf("%v after the first line: old %v, want %v", time.Duration(now-came), got, want)
+	for now, want := range map[int64]bool{arrival: false, arrival + hour - 1: false, arrival + hour: true, arrival - hour: true} {
+		if got := s.isOverdue(g, now); got != want {
+			t.Errorf("%v after the first line: old %v, want %v", time.Duration(now-arrival), got, want)
 		}
 	}
 }

@@ -9,118 +9,118 @@ import (
 	"dongne/logs/split"
 )
 
-// unsealedMax is how many blocks may wait to be compressed before the writer does.
-const unsealedMax = 16
+// maxUnsealedBlocks is how many blocks may wait to be compressed before the writer does.
+const maxUnsealedBlocks = 16
 
 // generation is what will be published at once: the lines of the journal's slots after one and up to another.
 type generation struct {
 	after, upto uint64
 	first, next uint64 // numbers of its first line, and of the one behind its last
-	parts       []*part
+	blocks      []*memoryBlock
 	lines       int64
 	bytes       int64
-	began       int64 // when its first line came, Unix ns
+	startTime   int64 // when its first line came, Unix ns
 	closed      bool  // it takes no more
 }
 
-// part is a block that takes no more lines: open until it is sealed.
-type part struct {
-	of     *generation
-	open   *split.Open
-	sealed *split.Sealed
+// memoryBlock is a block that takes no more lines: open until it is sealed.
+type memoryBlock struct {
+	generation *generation
+	open       *split.Open
+	sealed     *split.Sealed
 }
 
-// last returns the generation that takes lines. It needs mu.
-func (s *Store) last() *generation { return s.generations[len(s.generations)-1] }
+// currentGeneration returns the generation that takes lines. It needs mu.
+func (s *Store) currentGeneration() *generation { return s.generations[len(s.generations)-1] }
 
-func (s *Store) unpublished() int {
+func (s *Store) closedGenerations() int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return len(s.generations) - 1
 }
 
-// takeIn makes a slot's IDs known, and its lines, unless they are in a split already, such that they can be found.
-func (s *Store) takeIn(b *slot, keep bool) {
+// applySlot makes a slot's IDs known, and its lines, unless they are in a split already, such that they can be found.
+func (s *Store) applySlot(b *slot, unpublished bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for ids := b.ids; len(ids) > 0; ids = ids[rememberedBytes:] {
-		s.seen.add(readRemembered(ids), b.arrival)
+	for ids := b.ids; len(ids) > 0; ids = ids[dedupEntryBytes:] {
+		s.dedup.add(readDedupEntry(ids), b.arrival)
 	}
-	g := s.last()
+	g := s.currentGeneration()
 	if g.lines == 0 {
-		g.began = b.arrival
+		g.startTime = b.arrival
 	}
-	s.next, s.untimed = b.first, s.untimed[:0]
+	s.nextLine, s.untimed = b.first, s.untimed[:0]
 	for lines := wire.NewReader(b.lines); lines.Len() > 0; {
 		raw := lines.Bytes()
-		if keep && s.next > s.numbers {
+		if unpublished && s.nextLine > s.lastPublishedLine {
 			if s.builder.Full() {
-				s.take(g)
+				s.finishBlock(g)
 			}
-			s.add(raw, b.arrival)
+			s.addLine(raw, b.arrival)
 			g.lines, g.bytes = g.lines+1, g.bytes+int64(len(raw))
 		}
-		s.next++
+		s.nextLine++
 	}
-	g.upto, g.next = s.tail, s.next
+	g.upto, g.next = s.lastSlot, s.nextLine
 	if g.lines == 0 {
-		g.first = s.next
+		g.first = s.nextLine
 	}
-	s.announce()
+	s.notifyChanged()
 }
 
-// announce wakes those who wait for lines, or for what is published. It needs mu.
-func (s *Store) announce() {
+// notifyChanged wakes those who wait for lines, or for what is published. It needs mu.
+func (s *Store) notifyChanged() {
 	close(s.changed)
 	s.changed = make(chan struct{})
 }
 
-// add puts one line into the open block. It was checked before it was written; should this program ever be stricter than the one that
+// addLine puts one line into the open block. It was checked before it was written; should this program ever be stricter than the one that
 // did that, the line is kept as text.
-func (s *Store) add(raw []byte, arrival int64) {
-	timed, err := s.builder.Add(s.writer, s.next, raw, arrival)
+func (s *Store) addLine(raw []byte, arrival int64) {
+	timed, err := s.builder.Add(s.writerID, s.nextLine, raw, arrival)
 	if !timed {
-		s.untimed = append(s.untimed, s.next)
+		s.untimed = append(s.untimed, s.nextLine)
 	}
 	if err == nil {
 		return
 	}
 	text, _ := json.Marshal(map[string]string{"msg": string(raw), "error": err.Error()})
-	if _, err := s.builder.Add(s.writer, s.next, text, arrival); err != nil {
-		panic(fmt.Sprintf("store: line %d: %v", s.next, err))
+	if _, err := s.builder.Add(s.writerID, s.nextLine, text, arrival); err != nil {
+		panic(fmt.Sprintf("store: line %d: %v", s.nextLine, err))
 	}
 }
 
-// take ends the open block and has it compressed. It needs mu, and gives it back for as long as too many blocks wait.
-func (s *Store) take(g *generation) {
-	p := &part{of: g, open: s.builder.Take()}
-	g.parts = append(g.parts, p)
+// finishBlock ends the open block and has it compressed. It needs mu, and gives it back for as long as too many blocks wait.
+func (s *Store) finishBlock(g *generation) {
+	p := &memoryBlock{generation: g, open: s.builder.Take()}
+	g.blocks = append(g.blocks, p)
 	s.mu.Unlock()
-	s.sealing <- p
+	s.sealQueue <- p
 	s.mu.Lock()
 }
 
-// seal compresses blocks until there are no more.
-func (s *Store) seal() {
+// sealLoop compresses blocks until there are no more.
+func (s *Store) sealLoop() {
 	sealer := split.NewSealer()
-	var of *generation
-	for p := range s.sealing {
-		if p.of != of {
+	var current *generation
+	for p := range s.sealQueue {
+		if p.generation != current {
 			sealer.Next()
-			of = p.of
+			current = p.generation
 		}
 		sealed := sealer.Seal(p.open)
-		sealed.ID = s.blocks.Add(1)
+		sealed.ID = s.lastBlockID.Add(1)
 		s.mu.Lock()
 		p.open, p.sealed = nil, sealed
 		s.mu.Unlock()
-		wait.Wake(s.wake)
+		wait.Wake(s.publishDue)
 	}
 }
 
-// isOld says whether a generation has waited for as long as a line may, or the clock was set back, so that nobody knows.
-func (s *Store) isOld(g *generation, now int64) bool {
-	return g.lines > 0 && (now-g.began >= int64(s.options.PublishAfter) || now < g.began)
+// isOverdue says whether a generation has waited for as long as a line may, or the clock was set back, so that nobody knows.
+func (s *Store) isOverdue(g *generation, now int64) bool {
+	return g.lines > 0 && (now-g.startTime >= int64(s.options.PublishAfter) || now < g.startTime)
 }
 
 // publishWhenDue closes the generation that takes lines if it is large enough, or somebody in the group asked for that. If no other waits
@@ -130,10 +130,10 @@ func (s *Store) publishWhenDue(group []*request, now int64, full bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if full {
-		wait.Wake(s.wake)
+		wait.Wake(s.publishDue)
 	}
-	g := s.last()
-	due := g.bytes >= s.options.PublishBytes || len(s.generations) == 1 && (full || s.isOld(g, now))
+	g := s.currentGeneration()
+	due := g.bytes >= s.options.PublishBytes || len(s.generations) == 1 && (full || s.isOverdue(g, now))
 	for _, r := range group {
 		due = due || len(r.entries) == 0
 	}
@@ -141,9 +141,9 @@ func (s *Store) publishWhenDue(group []*request, now int64, full bool) {
 		return
 	}
 	if s.builder.Lines() > 0 {
-		s.take(g)
+		s.finishBlock(g)
 	}
 	g.closed = true
-	s.generations = append(s.generations, &generation{after: g.upto, first: s.next, next: s.next})
-	wait.Wake(s.wake)
+	s.generations = append(s.generations, &generation{after: g.upto, first: s.nextLine, next: s.nextLine})
+	wait.Wake(s.publishDue)
 }

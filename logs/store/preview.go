@@ -33,13 +33,13 @@ func (s *Store) PreviewDelete(ctx context.Context, q *query.Query, from, to int6
 	if _, err := deletionText(q); err != nil {
 		return nil, err
 	}
-	l, ctx, end := s.ask(ctx, q.Root, from, to)
-	defer end()
-	questions := []split.Question{{Root: q.Root, From: from, To: to}}
+	run, ctx, finish := s.startQuery(ctx, q.Root, from, to)
+	defer finish()
+	filters := []split.Question{{Root: q.Root, From: from, To: to}}
 	preview := &Preview{Values: map[string]int64{}}
 	var mu sync.Mutex
-	_, err := l.count(ctx, func(p place, _ *split.Tally) error {
-		discarded, err := s.discardedLines(ctx, p.piece, questions, []uint8{p.granules})
+	_, err := run.countBlocks(ctx, func(p target, _ *split.Tally) error {
+		discarded, err := s.discardedLines(ctx, p.piece, filters, []uint8{p.granules})
 		mu.Lock()
 		defer mu.Unlock()
 		for _, raw := range discarded {
@@ -47,7 +47,7 @@ func (s *Store) PreviewDelete(ctx context.Context, q *query.Query, from, to int6
 		}
 		return err
 	})
-	preview.Complete = l.done(ctx).Complete
+	preview.Complete = run.finalCoverage(ctx).Complete
 	return preview, err
 }
 

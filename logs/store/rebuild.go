@@ -14,7 +14,7 @@ import (
 	"dongne/logs/split"
 )
 
-const footerGuess = 64 << 10 // bytes of a split's end that mostly have its footer
+const initialFooterBytes = 64 << 10 // bytes of a split's end that mostly have its footer
 
 // openCatalog opens the catalog, and makes its manifest anew if it is lost.
 func openCatalog(ctx context.Context, o *Options) (*catalog.Catalog, error) {
@@ -25,83 +25,83 @@ func openCatalog(ctx context.Context, o *Options) (*catalog.Catalog, error) {
 	o.Logger.Error(
 		"the manifest is missing or damaged; rebuilding it from the splits, "+
 			"so repeat any deletions of the last 30 days", "error", err)
-	if err := rebuild(ctx, o); err != nil {
+	if err := rebuildManifest(ctx, o); err != nil {
 		return nil, err
 	}
 	return catalog.Open(ctx, o.Bucket, o.Catalog)
 }
 
-// rebuild makes a manifest of the splits that are there. A split may be there beside the one into which it was merged, or from which lines were
+// rebuildManifest makes a manifest of the splits that are there. A split may be there beside the one into which it was merged, or from which lines were
 // deleted: each line that is in any of them is kept once, as the latest has it. One that cannot be read is listed, so that answers name it.
-func rebuild(ctx context.Context, o *Options) error {
+func rebuildManifest(ctx context.Context, o *Options) error {
 	files, err := catalog.Files(ctx, o.Bucket)
 	if err != nil {
 		return err
 	}
 	var splits []catalog.Split
 	var added []catalog.New
-	var useless []string
+	var redundant []string
 	known := lineSet{}
 	for _, f := range files {
-		about := catalog.Split{ID: f.ID, Bytes: f.Bytes, Min: math.MinInt64, Max: f.Modified.UnixNano()}
-		found, err := footerOf(ctx, o.Bucket, &about)
+		info := catalog.Split{ID: f.ID, Bytes: f.Bytes, Min: math.MinInt64, Max: f.Modified.UnixNano()}
+		footer, err := readFooter(ctx, o.Bucket, &info)
 		if errors.Is(err, split.ErrDamaged) {
-			splits = append(splits, about)
+			splits = append(splits, info)
 			continue
 		} else if err != nil {
 			return err
 		}
 		var runs []split.Run
-		for i := range found.Blocks {
-			runs = append(runs, found.Blocks[i].Runs...)
+		for i := range footer.Blocks {
+			runs = append(runs, footer.Blocks[i].Runs...)
 		}
-		switch there := known.count(runs); there {
+		switch duplicates := known.count(runs); duplicates {
 		case 0:
-			splits = append(splits, about)
-		case about.Rows:
-			useless = append(useless, f.ID)
+			splits = append(splits, info)
+		case info.Rows:
+			redundant = append(redundant, f.ID)
 		default:
-			rest, err := restOf(ctx, o.Bucket, &about, known)
+			rest, err := copyUnknownLines(ctx, o.Bucket, &info, known)
 			if errors.Is(err, split.ErrDamaged) { // twice is better than not at all
-				splits = append(splits, about)
+				splits = append(splits, info)
 				break
 			} else if err != nil {
 				return fmt.Errorf("%s: %w", f.ID, err)
 			}
-			added, useless = append(added, rest), append(useless, f.ID)
+			added, redundant = append(added, rest), append(redundant, f.ID)
 		}
 		known.add(runs)
 	}
-	numbers := map[string]uint64{}
+	lastLines := map[string]uint64{}
 	for writer, runs := range known {
-		numbers[writerName(writer)] = runs[len(runs)-1].end - 1
+		lastLines[writerName(writer)] = runs[len(runs)-1].end - 1
 	}
-	return catalog.Rebuild(ctx, o.Bucket, o.Catalog, splits, added, useless, numbers)
+	return catalog.Rebuild(ctx, o.Bucket, o.Catalog, splits, added, redundant, lastLines)
 }
 
-// footerOf reads the footer of a split, and completes what the manifest is to say of it.
-func footerOf(ctx context.Context, from bucket.Bucket, about *catalog.Split) (found *split.Split, err error) {
-	for about.Footer = min(footerGuess, about.Bytes); ; about.Footer = min(8*about.Footer, about.Bytes) {
-		tail, _, err := from.Get(ctx, "splits/"+about.ID, -about.Footer, 0)
+// readFooter reads the footer of a split, and completes what the manifest is to say of it.
+func readFooter(ctx context.Context, from bucket.Bucket, info *catalog.Split) (footer *split.Split, err error) {
+	for info.Footer = min(initialFooterBytes, info.Bytes); ; info.Footer = min(8*info.Footer, info.Bytes) {
+		tail, _, err := from.Get(ctx, "splits/"+info.ID, -info.Footer, 0)
 		if err != nil {
 			return nil, err
 		}
-		if found, err = split.Read(tail); err == nil {
+		if footer, err = split.Read(tail); err == nil {
 			break
-		} else if about.Footer == about.Bytes {
+		} else if info.Footer == info.Bytes {
 			return nil, err
 		}
 	}
-	about.Min, about.Max = math.MaxInt64, math.MinInt64
-	for i := range found.Blocks {
-		addBlock(about, &found.Blocks[i])
+	info.Min, info.Max = math.MaxInt64, math.MinInt64
+	for i := range footer.Blocks {
+		addBlock(info, &footer.Blocks[i])
 	}
-	return found, nil
+	return footer, nil
 }
 
-// restOf returns a new split with the lines of one that are not known.
-func restOf(ctx context.Context, from bucket.Bucket, about *catalog.Split, known lineSet) (catalog.New, error) {
-	data, _, err := from.Get(ctx, "splits/"+about.ID, 0, -1)
+// copyUnknownLines returns a new split with the lines of one that are not known.
+func copyUnknownLines(ctx context.Context, from bucket.Bucket, info *catalog.Split, known lineSet) (catalog.New, error) {
+	data, _, err := from.Get(ctx, "splits/"+info.ID, 0, -1)
 	if err != nil {
 		return catalog.New{}, err
 	}

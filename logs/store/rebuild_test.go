@@ -12,7 +12,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-func TestLostManifest(t *testing.T) { synctest.Test(t, lostManifest) }
+func TestLostManifestIsRebuilt(t *testing.T) { synctest.Test(t, lostManifest) }
 
 // lostManifest: the manifest is damaged, or gone, beside splits that were merged, cleaned and published twice, and journals that were published
 // in part. Every line is there once, also those of a process that was not started again, and a damaged split is named.
@@ -30,9 +30,9 @@ func lostManifest(t *testing.T) {
 			appendLines(t, s, lines[len(lines)-1])
 		}
 	}
-	want := func(when string, s *Store) {
+	checkAllLines := func(when string, s *Store) {
 		t.Helper()
-		testcheck.NoError(t, s.look(t.Context()))
+		testcheck.NoError(t, s.poll(t.Context()))
 		wantLines(t, s, when, lines...)
 	}
 	for range 3 {
@@ -41,7 +41,7 @@ func lostManifest(t *testing.T) {
 		add(b, 3)
 		publish(t, b)
 	}
-	testcheck.NoError(t, b.look(t.Context()))
+	testcheck.NoError(t, b.poll(t.Context()))
 	testcheck.NoError(t, b.Compact(t.Context())) // whose parts are still there
 	manifest := filepath.Join(shared, "splits", "manifest.json.gz")
 	splits := filepath.Join(shared, "splits", "splits")
@@ -54,32 +54,32 @@ func lostManifest(t *testing.T) {
 		add(a, 1) // in the journal alone
 		testcheck.NoError(t, errors.Join(a.Close(), damage()))
 		a = start(0)
-		want(fmt.Sprint("started again, round ", round), a)
+		checkAllLines(fmt.Sprint("started again, round ", round), a)
 		add(b, 2)
 		publish(t, b) // which had published before
 		testcheck.NoError(t, errors.Join(a.publishAll(t.Context()), a.Compact(t.Context())))
-		want("the others go on", a)
-		want("the others go on, as they see it", b)
+		checkAllLines("the others go on", a)
+		checkAllLines("the others go on, as they see it", b)
 		testcheck.NoError(t, b.Close())
 		b = start(1)
-		want("all started again", b)
+		checkAllLines("all started again", b)
 	}
 
 	files, err := os.ReadDir(splits)
 	testcheck.NoError(t, err)
-	named := a.catalog.Manifest().Splits[0].ID
-	if len(files) < 2 || !slices.ContainsFunc(files, func(f os.DirEntry) bool { return f.Name() == named }) {
-		t.Fatalf("%d files, without %s", len(files), named)
+	damagedID := a.catalog.Manifest().Splits[0].ID
+	if len(files) < 2 || !slices.ContainsFunc(files, func(f os.DirEntry) bool { return f.Name() == damagedID }) {
+		t.Fatalf("%d files, without %s", len(files), damagedID)
 	}
 	testcheck.NoError(t, errors.Join(
 		a.Close(),
 		b.Close(),
 		os.Remove(manifest),
-		os.Truncate(filepath.Join(splits, named), 100),
+		os.Truncate(filepath.Join(splits, damagedID), 100),
 	))
 	found, err := start(0).Search(t.Context(), Search{Query: parse(t, ""), Limit: 1000})
 	testcheck.NoError(t, err)
-	if found.Coverage.Complete || len(found.Coverage.Failed) != 1 || found.Coverage.Failed[0].Split != named {
+	if found.Coverage.Complete || len(found.Coverage.Failed) != 1 || found.Coverage.Failed[0].Split != damagedID {
 		t.Errorf("with a damaged split: %+v", found.Coverage)
 	}
 }

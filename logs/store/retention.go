@@ -30,35 +30,35 @@ var errRetention = errors.New(
 // ParseRetention reads rules with commas between them: each a query, = and a time, or a time alone for all other lines.
 func ParseRetention(text string) (Retention, error) {
 	var rules Retention
-	others := Rule{Query: &query.Query{Root: &query.Node{Op: query.All}}}
-	rest, unread, given := "", text, false
+	defaultRule := Rule{Query: &query.Query{Root: &query.Node{Op: query.All}}}
+	ruleText, unread, hasDefault := "", text, false
 	for part := range strings.SplitSeq(text, ",") {
-		rest += part
+		ruleText += part
 		unread = unread[min(len(part)+1, len(unread)):]
-		at := strings.LastIndexByte(rest, '=')
-		age, err := time.ParseDuration(strings.TrimSpace(rest[at+1:]))
-		if err != nil || countQuotes(rest)%2 == 1 && countQuotes(unread) > 0 { // the comma is part of the query
-			rest += ","
+		equals := strings.LastIndexByte(ruleText, '=')
+		age, err := time.ParseDuration(strings.TrimSpace(ruleText[equals+1:]))
+		if err != nil || countQuotes(ruleText)%2 == 1 && countQuotes(unread) > 0 { // the comma is part of the query
+			ruleText += ","
 			continue
 		}
-		if age < 0 || at < 0 && given {
+		if age < 0 || equals < 0 && hasDefault {
 			return nil, errRetention
 		}
-		if at < 0 {
-			others.Age, given = age, true
+		if equals < 0 {
+			defaultRule.Age, hasDefault = age, true
 		} else {
-			q, err := query.Parse(rest[:at])
+			q, err := query.Parse(ruleText[:equals])
 			if err != nil {
-				return nil, fmt.Errorf("%s: %w", strings.TrimSpace(rest[:at]), err)
+				return nil, fmt.Errorf("%s: %w", strings.TrimSpace(ruleText[:equals]), err)
 			}
 			rules = append(rules, Rule{q, age})
 		}
-		rest = ""
+		ruleText = ""
 	}
-	if rest != "" {
+	if ruleText != "" {
 		return nil, errRetention
 	}
-	return append(rules, others), nil
+	return append(rules, defaultRule), nil
 }
 
 // countQuotes returns how many quotation marks of a query's text are not escaped.
@@ -67,9 +67,9 @@ func countQuotes(text string) int {
 	return strings.Count(text, `"`) - strings.Count(text, `\"`)
 }
 
-// over returns how many rules have expired for lines of the time t, and the question for the lines
+// expiredFilter returns how many rules have expired for lines of the time t, and the question for the lines
 // of these rules up to that time. If n is len(r), the lines of all rules have expired.
-func (r Retention) over(t, now int64) (n int, expired split.Question) {
+func (r Retention) expiredFilter(t, now int64) (n int, expired split.Question) {
 	if !slices.ContainsFunc(r, func(rule Rule) bool { return rule.hasExpired(t, now) }) {
 		return 0, split.Question{}
 	}
@@ -92,42 +92,42 @@ func (r Retention) over(t, now int64) (n int, expired split.Question) {
 // hasExpired reports whether lines of the time t are older than the rule allows.
 func (r Rule) hasExpired(t, now int64) bool { return r.Age > 0 && t < now-int64(r.Age) }
 
-// next returns the shortest age that lines of a time have not reached; 0 if there is none.
-func (r Retention) next(t, now int64) (least time.Duration) {
+// nextAge returns the shortest age that lines of a time have not reached; 0 if there is none.
+func (r Retention) nextAge(t, now int64) (shortest time.Duration) {
 	for _, rule := range r {
-		if rule.Age > 0 && t >= now-int64(rule.Age) && (least == 0 || rule.Age < least) {
-			least = rule.Age
+		if rule.Age > 0 && t >= now-int64(rule.Age) && (shortest == 0 || rule.Age < shortest) {
+			shortest = rule.Age
 		}
 	}
-	return least
+	return shortest
 }
 
-// stamps remember where lines of one shape may say their time, for to find that takes longer than to read it.
-type stamps struct {
-	seed maphash.Seed
-	mu   sync.RWMutex
-	at   map[uint64][]line.Stamp // by the hash of all that stands around the scalars; guarded by mu
+// stampCache remember where lines of one shape may say their time, for to find that takes longer than to read it.
+type stampCache struct {
+	seed    maphash.Seed
+	mu      sync.RWMutex
+	byShape map[uint64][]line.Stamp // by the hash of all that stands around the scalars; guarded by mu
 }
 
-const stampsMax = 4096
+const maxCachedShapes = 4096
 
-func (s *stamps) of(raw []byte, cells []line.Cell) []line.Stamp {
-	sum, start := uint64(len(cells)), uint32(0)
+func (s *stampCache) get(raw []byte, cells []line.Cell) []line.Stamp {
+	hash, start := uint64(len(cells)), uint32(0)
 	for _, cell := range cells {
-		sum = sum*0x9e3779b97f4a7c15 ^ maphash.Bytes(s.seed, raw[start:cell.Start])
+		hash = hash*0x9e3779b97f4a7c15 ^ maphash.Bytes(s.seed, raw[start:cell.Start])
 		start = cell.End
 	}
 	s.mu.RLock()
-	found, ok := s.at[sum]
+	found, ok := s.byShape[hash]
 	s.mu.RUnlock()
 	if !ok {
 		found = line.Stamps(line.Paths(raw, cells))
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.at == nil || len(s.at) == stampsMax {
-			s.at = map[uint64][]line.Stamp{}
+		if s.byShape == nil || len(s.byShape) == maxCachedShapes {
+			s.byShape = map[uint64][]line.Stamp{}
 		}
-		s.at[sum] = found
+		s.byShape[hash] = found
 	}
 	return found
 }
@@ -136,18 +136,18 @@ func (s *stamps) of(raw []byte, cells []line.Cell) []line.Stamp {
 // was stored. The error wraps ErrOld or ErrDeleted. cells are the line's scalars from line.Scan.
 func (s *Store) Check(raw []byte, cells []line.Cell) error {
 	r, active := s.options.Retention, s.active.Load()
-	if active.questions == nil && !slices.ContainsFunc(r, func(rule Rule) bool { return rule.Age > 0 }) {
+	if active.filters == nil && !slices.ContainsFunc(r, func(rule Rule) bool { return rule.Age > 0 }) {
 		return nil
 	}
 	now := s.options.Now().UnixNano()
-	t, _ := split.TimeOf(raw, cells, s.stamps.of(raw, cells), now)
-	i, _ := firstMatch(active.questions, raw, t) // it cannot fail, because the line was scanned
+	t, _ := split.TimeOf(raw, cells, s.stampCache.get(raw, cells), now)
+	i, _ := firstMatch(active.filters, raw, t) // it cannot fail, because the line was scanned
 	if i >= 0 {
 		// The query is left out, because it may name a person, and senders log this error.
 		return fmt.Errorf("%w %d; to accept such lines again, run logs delete -withdraw %[2]d",
 			ErrDeleted, active.deletions[i].Number)
 	}
-	_, expired := r.over(t, now) // matches nothing if no rule has expired
+	_, expired := r.expiredFilter(t, now) // matches nothing if no rule has expired
 	discard, err := mustDiscard([]split.Question{expired}, raw, t)
 	if !discard || err != nil {
 		return err

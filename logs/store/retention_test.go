@@ -14,11 +14,11 @@ import (
 )
 
 // Retention is tested in a time that stands still, in which a store does nothing by itself.
-func TestRetention(t *testing.T)         { synctest.Test(t, retention) }
-func TestRetentionOfMerged(t *testing.T) { synctest.Test(t, retentionOfMerged) }
-func TestWrongClock(t *testing.T)        { synctest.Test(t, wrongClock) }
+func TestRetentionByAgeAndSize(t *testing.T)      { synctest.Test(t, retention) }
+func TestMergedLinesStillExpire(t *testing.T)     { synctest.Test(t, retentionOfMerged) }
+func TestFutureLineIsDatedByArrival(t *testing.T) { synctest.Test(t, wrongClock) }
 
-func kept(t *testing.T, text string) Retention {
+func mustParseRetention(t *testing.T, text string) Retention {
 	t.Helper()
 	r, err := ParseRetention(text)
 	testcheck.NoError(t, err)
@@ -31,7 +31,7 @@ func retention(t *testing.T) {
 	dir := t.TempDir()
 	var logged strings.Builder
 	s := open(t, dir, func(o *Options) {
-		o.Now, o.Retention = func() time.Time { return now }, kept(t, "1h")
+		o.Now, o.Retention = func() time.Time { return now }, mustParseRetention(t, "1h")
 		o.Logger = slog.New(slog.NewTextHandler(&logged, nil))
 	})
 	add := func(age time.Duration) string {
@@ -72,7 +72,7 @@ func retention(t *testing.T) {
 // retentionOfMerged: a line does not stay because new ones come, and are merged with it, again and again.
 func retentionOfMerged(t *testing.T) {
 	now := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
-	s := open(t, t.TempDir(), func(o *Options) { o.Now = func() time.Time { return now }; o.Retention = kept(t, "8h") })
+	s := open(t, t.TempDir(), func(o *Options) { o.Now = func() time.Time { return now }; o.Retention = mustParseRetention(t, "8h") })
 	for range 12 {
 		appendLines(t, s, `{"msg":"each hour has one"}`)
 		testcheck.NoError(t, errors.Join(s.Compact(t.Context()), s.Retain(t.Context())))
@@ -86,7 +86,7 @@ func retentionOfMerged(t *testing.T) {
 // wrongClock: a line that says it is of 2099 is of the time at which it came, in the order of lines and for retention.
 func wrongClock(t *testing.T) {
 	now := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
-	s := open(t, t.TempDir(), func(o *Options) { o.Now = func() time.Time { return now }; o.Retention = kept(t, "1h") })
+	s := open(t, t.TempDir(), func(o *Options) { o.Now = func() time.Time { return now }; o.Retention = mustParseRetention(t, "1h") })
 	const wrong, next, soon = `{"time":"2099-01-01T00:00:00Z","msg":"wrong clock"}`, `{"msg":"came later"}`, `{"time":"2026-12-18T12:31:00Z","msg":"clocks differ"}`
 	appendLines(t, s, wrong)
 	now = now.Add(time.Minute)

@@ -69,22 +69,22 @@ func salvage(ctx context.Context, o *Options, dir string) error {
 	if err != nil {
 		return err
 	}
-	id, err := readWriter(filepath.Join(dir, "writer"))
+	id, err := readWriterID(filepath.Join(dir, "writer"))
 	if err != nil {
 		return err
 	}
 	writer := writerName(id)
-	published, numbers := c.Manifest().Published[writer], c.Manifest().Numbers[writer]
-	fresh := filepath.Join(o.Dir, newJournal)
-	if err := os.RemoveAll(fresh); err != nil {
+	published, lastPublishedLine := c.Manifest().Published[writer], c.Manifest().Numbers[writer]
+	newDir := filepath.Join(o.Dir, newJournal)
+	if err := os.RemoveAll(newDir); err != nil {
 		return err
 	}
-	journal, _, err := filelog.Open(fresh, filelog.Options{SegmentBytes: o.segmentBytes})
+	journal, _, err := filelog.Open(newDir, filelog.Options{SegmentBytes: o.segmentBytes})
 	if err != nil {
 		return err
 	}
-	next := uint64(1) // number of a line
-	create := func(data []byte) error {
+	nextLine := uint64(1) // number of a line
+	appendSlot := func(data []byte) error {
 		outcome, err := journal.Create(ctx, journal.Tail()+1, data)
 		if outcome != sharedlog.Created {
 			return fmt.Errorf("%v: %w", outcome, err)
@@ -93,16 +93,16 @@ func salvage(ctx context.Context, o *Options, dir string) error {
 	}
 	damage, err := filelog.Salvage(dir, func(slot uint64, data []byte) error {
 		if slot == 0 {
-			done, data := seenBefore(data)
-			published = max(published, done) // there are no lines to keep up to it
-			return create(data)
+			snapshotSlot, data := snapshotToSlot(data)
+			published = max(published, snapshotSlot) // there are no lines to keep up to it
+			return appendSlot(data)
 		}
-		copied, lines, err := copySlot(data, next, func(number uint64) bool { return slot > published && number > numbers })
+		copied, lines, err := copySlot(data, nextLine, func(number uint64) bool { return slot > published && number > lastPublishedLine })
 		if err != nil {
 			return fmt.Errorf("slot %d: %w", slot, err)
 		}
-		next += lines
-		return create(copied)
+		nextLine += lines
+		return appendSlot(copied)
 	})
 	if err := errors.Join(err, journal.Close()); err != nil {
 		return err
@@ -118,38 +118,38 @@ func salvage(ctx context.Context, o *Options, dir string) error {
 			return err
 		}
 	}
-	if err := WriteFile(filepath.Join(fresh, "writer"), binary.BigEndian.AppendUint64(nil, o.Random())); err != nil {
+	if err := WriteFile(filepath.Join(newDir, "writer"), binary.BigEndian.AppendUint64(nil, o.Random())); err != nil {
 		return err
 	}
-	old := filepath.Join(o.Dir, damagedJournal+o.Now().UTC().Format("20060102T150405"))
-	if err := errors.Join(os.Rename(dir, old), os.Rename(fresh, dir)); err != nil {
+	damagedDir := filepath.Join(o.Dir, damagedJournal+o.Now().UTC().Format("20060102T150405"))
+	if err := errors.Join(os.Rename(dir, damagedDir), os.Rename(newDir, dir)); err != nil {
 		return err
 	}
 	if len(lost) == 0 {
-		return os.RemoveAll(old) // all of it is in the new one, or in splits
+		return os.RemoveAll(damagedDir) // all of it is in the new one, or in splits
 	}
-	files, err := filepath.Glob(filepath.Join(old, "*.log"))
+	files, err := filepath.Glob(filepath.Join(damagedDir, "*.log"))
 	for _, file := range files {
 		err = errors.Join(err, os.Rename(file, file+".damaged")) // a backup would take it for a log, and refuse it
 	}
 	return err
 }
 
-// seenBefore makes a slot of the IDs and keys in a snapshot, which says up to which slot all lines are in splits. Of a damaged one there are none.
-func seenBefore(snapshot []byte) (upto uint64, data []byte) {
-	var ids []remembered
-	began := int64(0)
+// snapshotToSlot makes a slot of the IDs and keys in a snapshot, which says up to which slot all lines are in splits. Of a damaged one there are none.
+func snapshotToSlot(snapshot []byte) (upto uint64, data []byte) {
+	var ids []dedupEntry
+	startTime := int64(0)
 	if s, err := sharedlog.DecodeSnapshot(snapshot); err == nil {
-		if seen, _, err := readState(s.State); err == nil {
-			upto, began = s.Slot, seen.began
-			for _, generation := range []map[id]uint32{seen.old, seen.young} {
+		if dedup, _, err := decodeState(s.State); err == nil {
+			upto, startTime = s.Slot, dedup.startTime
+			for _, generation := range []map[dedupID]uint32{dedup.old, dedup.young} {
 				for key, sum := range generation {
-					ids = append(ids, remembered{key, sum})
+					ids = append(ids, dedupEntry{key, sum})
 				}
 			}
 		}
 	}
-	return upto, endSlot(beginSlot(nil, 1, began), ids)
+	return upto, endSlot(beginSlot(nil, 1, startTime), ids)
 }
 
 // copySlot copies a slot with the lines that are wanted, which get new numbers.
@@ -178,10 +178,10 @@ func lostLines(dir string) (lost []Failure, err error) {
 		if err != nil {
 			return nil, err
 		}
-		folder := filepath.Base(filepath.Dir(file))
+		damagedDir := filepath.Base(filepath.Dir(file))
 		lost = append(lost, Failure{"journal", fmt.Sprintf(
 			"lines were lost from a damaged journal: %s. To clear this warning, "+
-				"remove the directory %s and restart the logs service", text, folder)})
+				"remove the directory %s and restart the logs service", text, damagedDir)})
 	}
 	return lost, err
 }

@@ -16,7 +16,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-func TestDamagedJournal(t *testing.T) { synctest.Test(t, damagedJournalTest) }
+func TestDamagedJournalIsSalvaged(t *testing.T) { synctest.Test(t, damagedJournalTest) }
 
 // damagedJournalTest: of a journal that is damaged in the middle everything else is served, once, and its keys are known. Answers name what is
 // missing if there is anything, until somebody has seen it.
@@ -29,7 +29,7 @@ func damagedJournalTest(t *testing.T) {
 		testcheck.NoError(t, err)
 		return a.Replayed
 	}
-	want := func(when string, failed int, keys ...string) {
+	checkKeys := func(when string, wantFailures int, keys ...string) {
 		t.Helper()
 		found, err := s.Search(t.Context(), Search{Query: parse(t, ""), Limit: 100, Ascending: true})
 		testcheck.NoError(t, err)
@@ -39,21 +39,21 @@ func damagedJournalTest(t *testing.T) {
 		}
 		slices.Sort(got)
 		c := found.Coverage
-		if diff := cmp.Diff(keys, got); diff != "" || len(c.Failed) != failed || c.Complete != (failed == 0) {
+		if diff := cmp.Diff(keys, got); diff != "" || len(c.Failed) != wantFailures || c.Complete != (wantFailures == 0) {
 			t.Errorf("%s: %+v (-want +got):\n%s", when, c, diff)
 		}
 	}
 	// damaged starts the store again with one bit changed where a text stands first in the journal.
-	damaged := func(text string) {
+	restartWithDamage := func(text string) {
 		t.Helper()
 		err := s.Close()
 		files, _ := filepath.Glob(filepath.Join(dir, "journal", "*.log"))
 		data, readErr := os.ReadFile(files[0])
-		at := bytes.Index(data, []byte(text))
-		if err = errors.Join(err, readErr); err != nil || at < 0 {
-			t.Fatal(at, err)
+		offset := bytes.Index(data, []byte(text))
+		if err = errors.Join(err, readErr); err != nil || offset < 0 {
+			t.Fatal(offset, err)
 		}
-		data[at] ^= 1
+		data[offset] ^= 1
 		testcheck.NoError(t, os.WriteFile(files[0], data, 0o600))
 		time.Sleep(time.Minute) // of the bubble's clock
 		s = open(t, dir, nil)
@@ -63,21 +63,21 @@ func damagedJournalTest(t *testing.T) {
 	synctest.Wait() // the journal is trimmed
 	add("b")
 	add("c")
-	damaged(`{"key":"a"}`)
-	want("what is in a split", 0, "a", "b", "c")
+	restartWithDamage(`{"key":"a"}`)
+	checkKeys("what is in a split", 0, "a", "b", "c")
 	add("d")
 	add("e")
-	damaged(`{"key":"d"}`)
-	want("what was nowhere else", 1, "a", "b", "c", "e")
+	restartWithDamage(`{"key":"d"}`)
+	checkKeys("what was nowhere else", 1, "a", "b", "c", "e")
 	if !add("a") || !add("c") || !add("e") || add("d") {
 		t.Error("keys are forgotten, or one that was lost is not")
 	}
-	want("sent again", 1, "a", "b", "c", "d", "e")
+	checkKeys("sent again", 1, "a", "b", "c", "d", "e")
 	lost, _ := filepath.Glob(filepath.Join(dir, damagedJournal+"*"))
-	for _, folder := range lost {
-		testcheck.NoError(t, os.RemoveAll(folder))
+	for _, damagedDir := range lost {
+		testcheck.NoError(t, os.RemoveAll(damagedDir))
 	}
 	testcheck.NoError(t, s.Close())
 	s = open(t, dir, nil)
-	want("seen", 0, "a", "b", "c", "d", "e")
+	checkKeys("seen", 0, "a", "b", "c", "d", "e")
 }

@@ -32,7 +32,7 @@ type Scan struct {
 // raw, block, or call the store.
 //
 // Scan stops at the first error of a visitor and returns it. It also fails if ctx is canceled, and
-// with [ErrAsked] if too many queries are running. If a split is unreadable or the deadline of ctx
+// with [ErrTooManyQueries] if too many queries are running. If a split is unreadable or the deadline of ctx
 // passes, lines are missing: the error is nil, and the coverage is incomplete.
 func (s *Store) Scan(
 	ctx context.Context, q Scan, newVisitor func() func(time int64, raw []byte) error,
@@ -55,17 +55,17 @@ func (s *Store) Scan(
 func (s *Store) ScanValues(
 	ctx context.Context, q Scan, newVisitor func() func(times []int64, raw []byte) error,
 ) (Coverage, error) {
-	l, ctx, end := s.ask(ctx, q.Query.Root, q.From, q.To)
-	defer end()
-	err := l.eachBlock(ctx, func() blockReader {
+	run, ctx, finish := s.startQuery(ctx, q.Query.Root, q.From, q.To)
+	defer finish()
+	err := run.eachBlock(ctx, func() blockReader {
 		visit := newVisitor()
 		lines := split.LineReader{Needed: q.Needed}
-		return func(block place) error {
+		return func(block target) error {
 			if q.OneIn > 1 && !block.piece.IsSampled(q.OneIn) {
 				return nil
 			}
-			if err := lines.Open(ctx, block.piece, &l.question, block.granules); err != nil {
-				l.fail(block.split.ID, err)
+			if err := lines.Open(ctx, block.piece, &run.filter, block.granules); err != nil {
+				run.recordFailure(block.split.ID, err)
 				return nil
 			}
 			return lines.Each(visit)
@@ -74,25 +74,25 @@ func (s *Store) ScanValues(
 	if err != nil {
 		return Coverage{}, err
 	}
-	return l.done(ctx), nil
+	return run.finalCoverage(ctx), nil
 }
 
 // blockReader processes one block. An error stops the query.
-type blockReader func(block place) error
+type blockReader func(block target) error
 
 // eachBlock passes every block that may contain matches to a reader. Each worker has its own
 // reader, and the calls of newReader are not concurrent. eachBlock returns the first error of a
 // reader, or the reason why the query was canceled.
-func (l *look) eachBlock(ctx context.Context, newReader func() blockReader) error {
-	places, err := l.places(ctx)
+func (run *queryRun) eachBlock(ctx context.Context, newReader func() blockReader) error {
+	targets, err := run.targets(ctx)
 	if err != nil {
-		return cmp.Or(over(ctx), err)
+		return cmp.Or(cancelCause(ctx), err)
 	}
-	readers := make([]blockReader, l.atATime)
+	readers := make([]blockReader, run.concurrency)
 	var creating sync.Mutex
 	var failure atomic.Pointer[error]
 	stopped := func() bool { return failure.Load() != nil || ctx.Err() != nil }
-	read := func(worker int, block place) {
+	read := func(worker int, block target) {
 		if readers[worker] == nil {
 			creating.Lock()
 			readers[worker] = newReader()
@@ -102,36 +102,36 @@ func (l *look) eachBlock(ctx context.Context, newReader func() blockReader) erro
 			failure.CompareAndSwap(nil, &err)
 		}
 	}
-	for len(places) > 0 && !stopped() {
-		var blocks []place
-		blocks, places = l.nextBlocks(ctx, places)
-		together(l.atATime, len(blocks), func(worker, i int) {
+	for len(targets) > 0 && !stopped() {
+		var blocks []target
+		blocks, targets = run.nextBlocks(ctx, targets)
+		runParallel(run.concurrency, len(blocks), func(worker, i int) {
 			block := blocks[i]
-			blocks[i] = place{} // release the decoded columns when the block is done
+			blocks[i] = target{} // release the decoded columns when the block is done
 			if !stopped() {
-				l.do(ctx, block.split.ID, func() { read(worker, block) })
+				run.runStep(ctx, block.split.ID, func() { read(worker, block) })
 			}
 		})
 	}
 	if err := failure.Load(); err != nil {
 		return *err
 	}
-	return over(ctx)
+	return cancelCause(ctx)
 }
 
 // nextBlocks returns the blocks of the first few places, and the remaining places. It opens at most
 // one split per worker, so that a query does not hold the footers of all splits.
-func (l *look) nextBlocks(ctx context.Context, places []place) (blocks, rest []place) {
+func (run *queryRun) nextBlocks(ctx context.Context, targets []target) (blocks, rest []target) {
 	inMemory := 0
-	for inMemory < len(places) && places[inMemory].piece != nil {
+	for inMemory < len(targets) && targets[inMemory].piece != nil {
 		inMemory++
 	}
 	if inMemory > 0 {
-		return places[:inMemory], places[inMemory:]
+		return targets[:inMemory], targets[inMemory:]
 	}
-	opened := make([][]place, min(l.atATime, len(places)))
-	together(l.atATime, len(opened), func(_, i int) {
-		l.do(ctx, places[i].split.ID, func() { opened[i] = l.expand(ctx, places[i]) })
+	opened := make([][]target, min(run.concurrency, len(targets)))
+	runParallel(run.concurrency, len(opened), func(_, i int) {
+		run.runStep(ctx, targets[i].split.ID, func() { opened[i] = run.expandSplit(ctx, targets[i]) })
 	})
-	return slices.Concat(opened...), places[len(opened):]
+	return slices.Concat(opened...), targets[len(opened):]
 }

@@ -48,11 +48,11 @@ func scanLines(t testing.TB, s *Store, q Scan) ([]string, Coverage) {
 }
 
 // checkScan compares a scan with the naive result.
-func (a *asked) checkScan(t testing.TB, s *Store) {
+func (a *queryCase) checkScan(t testing.TB, s *Store) {
 	t.Helper()
 	var want []string
 	for _, r := range a.want {
-		want = append(want, fmt.Sprint(r.at, " ", r.raw))
+		want = append(want, fmt.Sprint(r.time, " ", r.raw))
 	}
 	slices.Sort(want)
 	got, coverage := scanLines(t, s, Scan{Query: a.Search.Query, From: a.Search.From, To: a.Search.To})
@@ -62,41 +62,41 @@ func (a *asked) checkScan(t testing.TB, s *Store) {
 }
 
 // builtTerm returns a random term that the query language cannot express.
-func (l luck) builtTerm(rows []row) *query.Node {
+func (gen generator) builtTerm(rows []row) *query.Node {
 	var cell query.Cell
-	wantsMessage := l.IntN(2) == 0 // which is stored by templates
+	wantsMessage := gen.IntN(2) == 0 // which is stored by templates
 	for len(cell.Plain) == 0 || wantsMessage && cell.Path != "msg" {
-		cells := rows[l.IntN(len(rows))].cells
+		cells := rows[gen.IntN(len(rows))].cells
 		if len(cells) > 0 {
-			cell = cells[l.IntN(len(cells))]
+			cell = cells[gen.IntN(len(cells))]
 		}
 	}
-	path := l.pick(cell.Path, "")
-	start := l.IntN(len(cell.Plain))
-	part := cell.Plain[start : start+1+l.IntN(len(cell.Plain)-start)]
+	path := gen.pick(cell.Path, "")
+	start := gen.IntN(len(cell.Plain))
+	part := cell.Plain[start : start+1+gen.IntN(len(cell.Plain)-start)]
 	terms := []*query.Node{
 		query.Has(cell.Path),
 		query.Equals(path, string(cell.Plain)),
 		query.Contains(path, string(part)),
-		query.Contains(path, string(part[:min(len(part), 1+l.IntN(6))])),
+		query.Contains(path, string(part[:min(len(part), 1+gen.IntN(6))])),
 		query.Satisfies(path, func(kind line.Kind, plain []byte) bool {
 			return kind == cell.Kind && bytes.HasSuffix(plain, part)
 		}),
 		query.Matches("", regexp.MustCompile("refused|[0-9]{3}")),
 	}
-	term := terms[l.IntN(len(terms))]
-	if l.IntN(2) == 0 {
+	term := terms[gen.IntN(len(terms))]
+	if gen.IntN(2) == 0 {
 		return term
 	}
-	prefix := cell.Path[:l.IntN(len(cell.Path)+1)]
+	prefix := cell.Path[:gen.IntN(len(cell.Path)+1)]
 	return query.InFields(term, func(path string) bool { return strings.HasPrefix(path, prefix) })
 }
 
 func TestBuiltTermsMatchNaiveEvaluation(t *testing.T) {
-	l := luck{rand.New(rand.NewPCG(testsize.Seed(t), 2))}
+	gen := generator{rand.New(rand.NewPCG(testsize.Seed(t), 2))}
 	var rows []row
 	for i := range 600 {
-		rows = append(rows, rowOf(t, l.line(i), arrivedAt))
+		rows = append(rows, rowOf(t, gen.line(i), arrivedAt))
 	}
 	s := open(t, t.TempDir(), func(o *Options) {
 		o.Now = func() time.Time { return time.Unix(0, arrivedAt) }
@@ -104,15 +104,15 @@ func TestBuiltTermsMatchNaiveEvaluation(t *testing.T) {
 	publish(t, s, rawLines(rows[:500])...)
 	appendLines(t, s, rawLines(rows[500:])...)
 	for range testsize.Fewer(200) {
-		a := l.askBuilt(rows)
+		a := gen.builtCase(rows)
 		a.checkScan(t, s)
 	}
 }
 
-// askBuilt returns a query from builtTerm, with its naive result.
-func (l luck) askBuilt(rows []row) asked {
-	q := &query.Query{Root: l.builtTerm(rows)}
-	a := asked{Search: Search{Query: q}, text: q.String()}
+// builtCase returns a query from builtTerm, with its naive result.
+func (gen generator) builtCase(rows []row) queryCase {
+	q := &query.Query{Root: gen.builtTerm(rows)}
+	a := queryCase{Search: Search{Query: q}, text: q.String()}
 	for i := range rows {
 		if q.MatchRow(rows[i].cells, rows[i].named...) {
 			a.want = append(a.want, &rows[i])
@@ -217,9 +217,9 @@ func TestScanStops(t *testing.T) {
 		t.Errorf("after the deadline: visited %d lines, %+v, error %v", visited, coverage, err)
 	}
 
-	s.turns.asked.Add(askedMax)
+	s.memoryScheduler.running.Add(maxRunningQueries)
 	visited, _, err = scan(t.Context(), func() error { return nil })
-	if !errors.Is(err, ErrAsked) || visited > 0 {
+	if !errors.Is(err, ErrTooManyQueries) || visited > 0 {
 		t.Errorf("too many queries: visited %d lines, error %v", visited, err)
 	}
 }

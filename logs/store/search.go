@@ -19,50 +19,50 @@ import (
 )
 
 const (
-	pageBytesMax = 32 << 20 // a page ends early after this many bytes
+	maxPageBytes = 32 << 20 // a page ends early after this many bytes
 
-	widthMax      = 64      // places that a search reads in one round
-	remoteGap     = 1 << 20 // unneeded bytes that may be read to save a network request
-	remoteAtATime = 32      // concurrent network requests for one query
-	localGap      = 16 << 10
+	maxTargetsPerRound = 64      // places that a search reads in one round
+	remoteGapBytes     = 1 << 20 // unneeded bytes that may be read to save a network request
+	remoteConcurrency  = 32      // concurrent network requests for one query
+	localGapBytes      = 16 << 10
 )
 
-// look is a running query. It holds a snapshot of the store, and records what has been read.
-type look struct {
-	store    *Store
-	memory   *split.Memory
-	splits   []catalog.Split
-	cost     split.Cost
-	atATime  int
-	question split.Question
-	share    *share // the query's share of the turns for memory
-	far      *share // its share of the turns for splits
+// queryRun is a running query. It holds a snapshot of the store, and records what has been read.
+type queryRun struct {
+	store       *Store
+	memory      *split.Memory
+	splits      []catalog.Split
+	cost        split.Cost
+	concurrency int
+	filter      split.Question
+	memoryUsage *queryUsage // the query's share of the turns for memory
+	splitUsage  *queryUsage // its share of the turns for splits
 
 	mu       sync.Mutex
 	coverage Coverage // guarded by mu
 }
 
-func (s *Store) begin(root *query.Node, from, to int64) *look {
-	l := &look{store: s, atATime: runtime.GOMAXPROCS(0), question: split.Question{Root: root, From: from, To: to}}
+func (s *Store) newRun(root *query.Node, from, to int64) *queryRun {
+	run := &queryRun{store: s, concurrency: runtime.GOMAXPROCS(0), filter: split.Question{Root: root, From: from, To: to}}
 	if from == 0 && to == 0 {
-		l.question.From, l.question.To = math.MinInt64, math.MaxInt64
+		run.filter.From, run.filter.To = math.MinInt64, math.MaxInt64
 	}
 	if s.options.Remote {
-		l.atATime = remoteAtATime
+		run.concurrency = remoteConcurrency
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	l.memory = s.inMemory(s.generations)
-	l.splits = s.manifest.Splits
-	l.coverage = Coverage{Splits: len(l.splits), Failed: append([]Failure{}, s.lost...)}
-	return l
+	run.memory = s.inMemory(s.generations)
+	run.splits = s.manifest.Splits
+	run.coverage = Coverage{Splits: len(run.splits), Failed: append([]Failure{}, s.lost...)}
+	return run
 }
 
 // inMemory returns the blocks of some generations, and the open block. The caller must hold mu.
 func (s *Store) inMemory(generations []*generation) *split.Memory {
-	m := &split.Memory{Cache: s.cache}
+	m := &split.Memory{Cache: s.blockCache}
 	for _, g := range generations {
-		for _, p := range g.parts {
+		for _, p := range g.blocks {
 			if p.sealed != nil {
 				m.Blocks = append(m.Blocks, p.sealed)
 			} else {
@@ -76,75 +76,75 @@ func (s *Store) inMemory(generations []*generation) *split.Memory {
 	return m
 }
 
-// open opens a split.
-func (s *Store) open(ctx context.Context, about *catalog.Split) (*split.File, error) {
-	source := split.Source{Name: about.ID, ID: 1<<63 | maphash.String(s.seed, about.ID), Cache: s.cache, Shared: s.shared, Gap: localGap,
+// openSplit opens a split.
+func (s *Store) openSplit(ctx context.Context, info *catalog.Split) (*split.File, error) {
+	source := split.Source{Name: info.ID, ID: 1<<63 | maphash.String(s.seed, info.ID), Cache: s.blockCache, Shared: s.splitCache, Gap: localGapBytes,
 		Get: func(ctx context.Context, offset, length int64) ([]byte, error) {
-			return s.catalog.Read(ctx, about.ID, offset, length)
+			return s.catalog.Read(ctx, info.ID, offset, length)
 		}}
 	if s.options.Remote {
-		source.Gap = remoteGap
+		source.Gap = remoteGapBytes
 	}
-	return split.OpenFile(ctx, source, about.Bytes, about.Footer)
+	return split.OpenFile(ctx, source, info.Bytes, info.Footer)
 }
 
-// fail records that a split is missing from the result.
-func (l *look) fail(id string, err error) {
+// recordFailure records that a split is missing from the result.
+func (run *queryRun) recordFailure(id string, err error) {
 	id = cmp.Or(id, "memory")
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !slices.ContainsFunc(l.coverage.Failed, func(f Failure) bool { return f.Split == id }) {
-		l.coverage.Failed = append(l.coverage.Failed, Failure{id, err.Error()})
+	run.mu.Lock()
+	defer run.mu.Unlock()
+	if !slices.ContainsFunc(run.coverage.Failed, func(f Failure) bool { return f.Split == id }) {
+		run.coverage.Failed = append(run.coverage.Failed, Failure{id, err.Error()})
 	}
 }
 
-func (l *look) searched(pruned bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (run *queryRun) countSplit(pruned bool) {
+	run.mu.Lock()
+	defer run.mu.Unlock()
 	if pruned {
-		l.coverage.Pruned++
+		run.coverage.Pruned++
 	} else {
-		l.coverage.Searched++
+		run.coverage.Searched++
 	}
 }
 
-// done returns the query's coverage.
-func (l *look) done(ctx context.Context) Coverage {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.coverage.Gets, l.coverage.BytesRead = l.cost.Gets.Load(), l.cost.Bytes.Load()
-	l.coverage.Complete = len(l.coverage.Failed) == 0 && ctx.Err() == nil
-	return l.coverage
+// finalCoverage returns the query's coverage.
+func (run *queryRun) finalCoverage(ctx context.Context) Coverage {
+	run.mu.Lock()
+	defer run.mu.Unlock()
+	run.coverage.Gets, run.coverage.BytesRead = run.cost.Gets.Load(), run.cost.Bytes.Load()
+	run.coverage.Complete = len(run.coverage.Failed) == 0 && ctx.Err() == nil
+	return run.coverage
 }
 
-// place is an unopened split or a block that may contain matches.
-type place struct {
+// target is an unopened split or a block that may contain matches.
+type target struct {
 	min, max int64
 	split    *catalog.Split // has no ID for a block in memory
 	piece    *split.Piece   // nil for an unopened split
 	granules uint8
 }
 
-// places returns the blocks in memory and the splits that may contain matches.
-func (l *look) places(ctx context.Context) ([]place, error) {
-	if err := over(ctx); err != nil {
+// targets returns the blocks in memory and the splits that may contain matches.
+func (l *queryRun) targets(ctx context.Context) ([]target, error) {
+	if err := cancelCause(ctx); err != nil {
 		return nil, err
 	}
-	places, err := l.blocks(ctx, l.memory, &catalog.Split{})
+	targets, err := l.candidateBlocks(ctx, l.memory, &catalog.Split{})
 	for i := range l.splits {
-		about := &l.splits[i]
-		if about.Max < l.question.From || about.Min >= l.question.To {
-			l.searched(true)
+		info := &l.splits[i]
+		if info.Max < l.filter.From || info.Min >= l.filter.To {
+			l.countSplit(true)
 			continue
 		}
-		places = append(places, place{min: about.Min, max: about.Max, split: about})
+		targets = append(targets, target{min: info.Min, max: info.Max, split: info})
 	}
-	return places, err
+	return targets, err
 }
 
-// blocks returns the blocks of a set that may contain matches.
-func (l *look) blocks(ctx context.Context, set split.Set, of *catalog.Split) (places []place, err error) {
-	candidates, err := split.Candidates(ctx, set, l.question.Root)
+// candidateBlocks returns the blocks of a set that may contain matches.
+func (run *queryRun) candidateBlocks(ctx context.Context, set split.Set, info *catalog.Split) (targets []target, err error) {
+	candidates, err := split.Candidates(ctx, set, run.filter.Root)
 	if err != nil {
 		return nil, err
 	}
@@ -152,33 +152,33 @@ func (l *look) blocks(ctx context.Context, set split.Set, of *catalog.Split) (pl
 		if granules == 0 {
 			continue
 		}
-		if p := set.Piece(i); p.Max >= l.question.From && p.Min < l.question.To {
-			places = append(places, place{p.Min, p.Max, of, p, granules})
+		if p := set.Piece(i); p.Max >= run.filter.From && p.Min < run.filter.To {
+			targets = append(targets, target{p.Min, p.Max, info, p, granules})
 		}
 	}
-	return places, nil
+	return targets, nil
 }
 
-// expand opens a split and returns its blocks.
-func (l *look) expand(ctx context.Context, p place) []place {
-	file, err := l.store.open(ctx, p.split)
+// expandSplit opens a split and returns its blocks.
+func (run *queryRun) expandSplit(ctx context.Context, p target) []target {
+	file, err := run.store.openSplit(ctx, p.split)
 	if err == nil {
-		var places []place
-		if places, err = l.blocks(ctx, file, p.split); err == nil {
-			l.searched(len(places) == 0)
-			return places
+		var targets []target
+		if targets, err = run.candidateBlocks(ctx, file, p.split); err == nil {
+			run.countSplit(len(targets) == 0)
+			return targets
 		}
 	}
-	l.fail(p.split.ID, err)
+	run.recordFailure(p.split.ID, err)
 	return nil
 }
 
 // Search returns a page of matching lines. It reads blocks in time order, and stops when the page
 // cannot change any more.
 func (s *Store) Search(ctx context.Context, q Search) (Found, error) {
-	l, ctx, end := s.ask(ctx, q.Query.Root, q.From, q.To)
-	defer end()
-	f := finder{look: l, limit: q.Limit, ascending: q.Ascending, accept: q.Accept}
+	run, ctx, finish := s.startQuery(ctx, q.Query.Root, q.From, q.To)
+	defer finish()
+	f := finder{queryRun: run, limit: q.Limit, ascending: q.Ascending, accept: q.Accept}
 	if q.Cursor != "" {
 		after, err := readCursor(q.Cursor)
 		if err != nil {
@@ -186,18 +186,18 @@ func (s *Store) Search(ctx context.Context, q Search) (Found, error) {
 		}
 		f.after = after
 		if q.Ascending {
-			l.question.From = max(l.question.From, after.Time)
+			run.filter.From = max(run.filter.From, after.Time)
 		} else {
-			l.question.To = min(l.question.To, after.Time+1)
+			run.filter.To = min(run.filter.To, after.Time+1)
 		}
 	}
 	var err error
-	if f.places, err = l.places(ctx); err != nil {
-		return Found{}, cmp.Or(over(ctx), err)
+	if f.targets, err = run.targets(ctx); err != nil {
+		return Found{}, cmp.Or(cancelCause(ctx), err)
 	}
-	for f.step(ctx) {
+	for f.readRound(ctx) {
 	}
-	if err := over(ctx); err != nil {
+	if err := cancelCause(ctx); err != nil {
 		return Found{}, err
 	}
 	var found Found
@@ -205,22 +205,22 @@ func (s *Store) Search(ctx context.Context, q Search) (Found, error) {
 	for i := range f.rows {
 		source = cmp.Or(source, f.rows[i].Source())
 	}
-	err = l.do(context.WithoutCancel(ctx), source, func() { found = f.page(ctx) })
-	if err = cmp.Or(err, over(ctx)); err != nil {
+	err = run.runStep(context.WithoutCancel(ctx), source, func() { found = f.readPage(ctx) })
+	if err = cmp.Or(err, cancelCause(ctx)); err != nil {
 		return Found{}, err
 	}
-	found.Coverage = l.done(ctx)
+	found.Coverage = run.finalCoverage(ctx)
 	return found, nil
 }
 
 // finder finds the first lines in the requested order.
 type finder struct {
-	*look
+	*queryRun
 	limit     int
 	ascending bool
 	accept    func(time int64, raw []byte) bool // nil accepts all lines
 	after     *split.Row                        // the last line of the previous page, or nil
-	places    []place                           // not read yet
+	targets   []target                          // not read yet
 	sorted    bool                              // places is sorted by first
 	rows      []split.Row
 	rounds    int
@@ -234,52 +234,52 @@ func (f *finder) compare(a, b *split.Row) int {
 	return b.Compare(a)
 }
 
-// first returns a sort key that puts places in the requested order.
-func (f *finder) first(p *place) int64 {
+// sortKey returns a sort key that puts places in the requested order.
+func (f *finder) sortKey(p *target) int64 {
 	if f.ascending {
 		return p.min
 	}
 	return -p.max
 }
 
-// step reads the next few places concurrently. It returns false if the page cannot change any more.
-func (f *finder) step(ctx context.Context) bool {
-	if len(f.places) == 0 || ctx.Err() != nil {
+// readRound reads the next few places concurrently. It returns false if the page cannot change any more.
+func (f *finder) readRound(ctx context.Context) bool {
+	if len(f.targets) == 0 || ctx.Err() != nil {
 		return false
 	}
 	if !f.sorted {
-		slices.SortFunc(f.places, func(a, b place) int { return cmp.Compare(f.first(&a), f.first(&b)) })
+		slices.SortFunc(f.targets, func(a, b target) int { return cmp.Compare(f.sortKey(&a), f.sortKey(&b)) })
 		f.sorted = true
 	}
 	n := 0
-	for n < len(f.places) && n < f.width(&f.places[n]) && f.wanted(&f.places[n]) {
+	for n < len(f.targets) && n < f.roundSize(&f.targets[n]) && f.mayAffectPage(&f.targets[n]) {
 		n++
 	}
 	if n == 0 {
 		return false
 	}
-	now := f.places[:n]
-	f.places = f.places[n:]
+	batch := f.targets[:n]
+	f.targets = f.targets[n:]
 	found := make([][]split.Row, n)
-	inside := make([][]place, n)
-	look := func(i int) {
-		if now[i].piece == nil {
-			inside[i] = f.expand(ctx, now[i])
+	inner := make([][]target, n)
+	readTarget := func(i int) {
+		if batch[i].piece == nil {
+			inner[i] = f.expandSplit(ctx, batch[i])
 			return
 		}
-		rows, err := now[i].piece.Find(ctx, &f.question, now[i].granules, true)
+		rows, err := batch[i].piece.Find(ctx, &f.filter, batch[i].granules, true)
 		if err == nil && f.accept != nil {
 			rows, err = split.Filter(ctx, rows, f.accept)
 		}
 		if err != nil {
-			f.fail(now[i].split.ID, err)
+			f.recordFailure(batch[i].split.ID, err)
 		}
 		found[i] = rows
 	}
-	together(f.atATime, n, func(_, i int) { f.do(ctx, now[i].split.ID, func() { look(i) }) })
-	for i := range now {
-		if len(inside[i]) > 0 {
-			f.places, f.sorted = append(f.places, inside[i]...), false
+	runParallel(f.concurrency, n, func(_, i int) { f.runStep(ctx, batch[i].split.ID, func() { readTarget(i) }) })
+	for i := range batch {
+		if len(inner[i]) > 0 {
+			f.targets, f.sorted = append(f.targets, inner[i]...), false
 		}
 	}
 	f.add(slices.Concat(found...))
@@ -287,18 +287,18 @@ func (f *finder) step(ctx context.Context) bool {
 	return true
 }
 
-// width returns how many places to read in this round. It starts small, because the page may fill
+// roundSize returns how many places to read in this round. It starts small, because the page may fill
 // soon. Remote splits are opened together, because each round costs a round trip.
-func (f *finder) width(p *place) int {
+func (f *finder) roundSize(p *target) int {
 	if p.piece == nil && f.store.options.Remote {
-		return widthMax
+		return maxTargetsPerRound
 	}
-	return min(widthMax, 2<<min(f.rounds, 8))
+	return min(maxTargetsPerRound, 2<<min(f.rounds, 8))
 }
 
-// together calls do for each i from 0 to n-1, on at most the given number of goroutines, which
+// runParallel calls do for each i from 0 to n-1, on at most the given number of goroutines, which
 // are numbered from 0.
-func together(workers, n int, do func(worker, i int)) {
+func runParallel(workers, n int, do func(worker, i int)) {
 	var next atomic.Int64
 	work := func(worker int) {
 		for i := int(next.Add(1)) - 1; i < n; i = int(next.Add(1)) - 1 {
@@ -313,8 +313,8 @@ func together(workers, n int, do func(worker, i int)) {
 	group.Wait()
 }
 
-// wanted reports whether a place may contain lines for the page.
-func (f *finder) wanted(p *place) bool {
+// mayAffectPage reports whether a place may contain lines for the page.
+func (f *finder) mayAffectPage(p *target) bool {
 	if len(f.rows) <= f.limit {
 		return true
 	}
@@ -336,18 +336,18 @@ func (f *finder) add(rows []split.Row) {
 	f.rows = f.rows[:min(len(f.rows), f.limit+1)]
 }
 
-// page reads the lines.
-func (f *finder) page(ctx context.Context) (found Found) {
+// readPage reads the lines.
+func (f *finder) readPage(ctx context.Context) (found Found) {
 	bytes := 0
 	for i := range f.rows {
 		row := &f.rows[i]
-		if i == f.limit || bytes > pageBytesMax {
+		if i == f.limit || bytes > maxPageBytes {
 			found.Next = cursorOf(&f.rows[i-1])
 			break
 		}
 		raw, err := row.Line(ctx)
 		if err != nil {
-			f.fail(row.Source(), err)
+			f.recordFailure(row.Source(), err)
 			continue
 		}
 		bytes += len(raw)

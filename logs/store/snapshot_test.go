@@ -10,7 +10,7 @@ import (
 )
 
 // The snapshot of the journal has no lines, so the store opens without it.
-func TestDamagedSnapshot(t *testing.T) {
+func TestDamagedSnapshotLosesNoLines(t *testing.T) {
 	dir := servetest.Stored(t, "../testdata/aa7bca6.tar.gz")
 	testcheck.NoError(t, os.Truncate(filepath.Join(dir, "journal", "00000000000000000002.snapshot"), 130))
 	testcheck.NoError(t, os.Rename(filepath.Join(dir, "lines"), filepath.Join(dir, "splits")))

@@ -64,34 +64,34 @@ type Options struct {
 
 // Store may be used by any number of goroutines.
 type Store struct {
-	options Options
-	journal *filelog.Log
-	catalog *catalog.Catalog
-	cache   *split.Cache // of blocks
-	shared  *split.Cache // of what whole splits share
-	writer  uint64       // of this journal
-	name    string       // of the writer in the manifest
-	seed    maphash.Seed
-	turns   *turns // of questions
-	far     *turns // those at splits
+	options         Options
+	journal         *filelog.Log
+	catalog         *catalog.Catalog
+	blockCache      *split.Cache // of blocks
+	splitCache      *split.Cache // of what whole splits share
+	writerID        uint64       // of this journal
+	name            string       // of the writer in the manifest
+	seed            maphash.Seed
+	memoryScheduler *queryScheduler // of questions
+	splitScheduler  *queryScheduler // those at splits
 
-	queue   chan *request
-	waiting atomic.Int64 // bytes in queue
-	sealing chan *part
-	wake    chan struct{} // the publisher has something to look at
-	lookDue chan struct{} // makes maintain run within lookEvery
-	ended   context.Context
-	end     context.CancelFunc
-	writing sync.WaitGroup // the writer
-	working sync.WaitGroup // everybody else
-	closing sync.RWMutex   // held to read while a request is queued
-	closed  bool           // guarded by closing
+	queue       chan *request
+	queuedBytes atomic.Int64 // bytes in queue
+	sealQueue   chan *memoryBlock
+	publishDue  chan struct{} // the publisher has something to look at
+	pollDue     chan struct{} // makes maintain run within pollInterval
+	closeCtx    context.Context
+	cancel      context.CancelFunc
+	writing     sync.WaitGroup // the writer
+	working     sync.WaitGroup // everybody else
+	closing     sync.RWMutex   // held to read while a request is queued
+	closed      bool           // guarded by closing
 
-	seen *seen  // used by the writer, and by the publisher under mu
-	next uint64 // number of the next line; used by the writer
-	tail uint64 // last slot; used by the writer
+	dedup    *dedupSet // used by the writer, and by the publisher under mu
+	nextLine uint64    // number of the next line; used by the writer
+	lastSlot uint64    // last slot; used by the writer
 
-	numbers uint64 // lines up to this one are in splits, if the manifest was rebuilt; else 0
+	lastPublishedLine uint64 // lines up to this one are in splits, if the manifest was rebuilt; else 0
 
 	untimed []uint64 // numbers of the lines in it that do not say their time; used by the writer
 
@@ -101,27 +101,27 @@ type Store struct {
 	recent      *generation       // what was published last, for tails; guarded by mu
 	manifest    *catalog.Manifest // that goes with generations; guarded by mu
 	changed     chan struct{}     // closed when lines come; guarded by mu
-	blocks      atomic.Uint64     // counts sealed blocks
+	lastBlockID atomic.Uint64     // counts sealed blocks
 
 	merging sync.Mutex
 	damaged map[string]bool // splits that are not merged; guarded by merging
 
-	stamps stamps    // of lines whose age is checked
-	lost   []Failure // what damaged journals had, and no answer can rest on
+	stampCache stampCache // of lines whose age is checked
+	lost       []Failure  // what damaged journals had, and no answer can rest on
 
 	active atomic.Pointer[activeDeletions] // of manifest; Check reads it without waiting for mu
 	// Lines that arrive before this time (Unix ns) may match a new deletion. Guarded by mu.
 	recheckUntil int64
 
-	cleaning sync.Mutex
-	expired  map[string]int // by split, how many rules of the retention have run out and were applied; guarded by cleaning
+	cleaning     sync.Mutex
+	appliedRules map[string]int // by split, how many rules of the retention have run out and were applied; guarded by cleaning
 
 	published atomic.Int64
 	merged    atomic.Int64
 	retained  atomic.Int64
 }
 
-func (o *Options) defaults() {
+func (o *Options) setDefaults() {
 	o.PublishAfter = cmp.Or(o.PublishAfter, 5*time.Minute)
 	o.PublishBytes = cmp.Or(o.PublishBytes, 128<<20)
 	o.CacheBytes = cmp.Or(o.CacheBytes, 96<<20)
@@ -139,7 +139,7 @@ func (o *Options) defaults() {
 
 // Open opens a store, and reads what its journal has that is in no split yet.
 func Open(ctx context.Context, options Options) (*Store, error) {
-	options.defaults()
+	options.setDefaults()
 	journal, report, err := openJournal(ctx, &options)
 	if err != nil {
 		return nil, fmt.Errorf("journal: %w", err)
@@ -149,17 +149,17 @@ func Open(ctx context.Context, options Options) (*Store, error) {
 		return nil, errors.Join(err, journal.Close())
 	}
 	s := &Store{
-		options: options, journal: journal, cache: split.NewCache(options.CacheBytes / 2), shared: split.NewCache(options.CacheBytes / 2), seed: maphash.MakeSeed(),
-		queue: make(chan *request, queueMax), sealing: make(chan *part, unsealedMax), wake: make(chan struct{}, 1),
-		seen: newSeen(), next: 1, builder: split.NewBuilder(), changed: make(chan struct{}), damaged: map[string]bool{}, expired: map[string]int{},
-		stamps: stamps{seed: maphash.MakeSeed()}, lost: lost,
-		lookDue: make(chan struct{}, 1),
+		options: options, journal: journal, blockCache: split.NewCache(options.CacheBytes / 2), splitCache: split.NewCache(options.CacheBytes / 2), seed: maphash.MakeSeed(),
+		queue: make(chan *request, maxQueuedRequests), sealQueue: make(chan *memoryBlock, maxUnsealedBlocks), publishDue: make(chan struct{}, 1),
+		dedup: newDedupSet(), nextLine: 1, builder: split.NewBuilder(), changed: make(chan struct{}), damaged: map[string]bool{}, appliedRules: map[string]int{},
+		stampCache: stampCache{seed: maphash.MakeSeed()}, lost: lost,
+		pollDue: make(chan struct{}, 1),
 	}
-	s.turns, s.far = newTurns(options.Remote)
-	s.ended, s.end = context.WithCancel(context.Background())
+	s.memoryScheduler, s.splitScheduler = newSchedulers(options.Remote)
+	s.closeCtx, s.cancel = context.WithCancel(context.Background())
 	if err := s.start(ctx, report); err != nil {
-		s.end()
-		close(s.sealing)
+		s.cancel()
+		close(s.sealQueue)
 		s.working.Wait()
 		return nil, errors.Join(err, journal.Close())
 	}
@@ -167,10 +167,10 @@ func Open(ctx context.Context, options Options) (*Store, error) {
 }
 
 func (s *Store) start(ctx context.Context, report filelog.Report) (err error) {
-	if s.writer, err = s.identity(report.Tail == 0); err != nil {
+	if s.writerID, err = s.loadWriterID(report.Tail == 0); err != nil {
 		return err
 	}
-	s.name = writerName(s.writer)
+	s.name = writerName(s.writerID)
 	if s.catalog, err = openCatalog(ctx, &s.options); err != nil {
 		return err
 	}
@@ -181,7 +181,7 @@ func (s *Store) start(ctx context.Context, report filelog.Report) (err error) {
 	}
 	s.manifest = s.catalog.Manifest()
 	s.activateDeletions()
-	s.working.Go(s.seal)
+	s.working.Go(s.sealLoop)
 	if err := s.replay(ctx, report.Tail); err != nil {
 		return fmt.Errorf("journal: %w", err)
 	}
@@ -190,26 +190,26 @@ func (s *Store) start(ctx context.Context, report filelog.Report) (err error) {
 			"truncated an incomplete write at the end of the journal; it was never acknowledged",
 			"report", report.String())
 	}
-	s.writing.Go(s.write)
-	wait.Wake(s.wake)
-	s.working.Go(s.publish)
+	s.writing.Go(s.writeLoop)
+	wait.Wake(s.publishDue)
+	s.working.Go(s.publishLoop)
 	s.working.Go(s.maintain)
 	return nil
 }
 
-// identity returns the number that tells this journal from all others. It is drawn before the first line is written.
-func (s *Store) identity(fresh bool) (uint64, error) {
+// loadWriterID returns the number that tells this journal from all others. It is drawn before the first line is written.
+func (s *Store) loadWriterID(isEmpty bool) (uint64, error) {
 	path := filepath.Join(s.options.Dir, "journal", "writer")
-	id, err := readWriter(path)
-	if err == nil || !fresh {
+	id, err := readWriterID(path)
+	if err == nil || !isEmpty {
 		return id, err
 	}
 	id = s.options.Random()
 	return id, WriteFile(path, binary.BigEndian.AppendUint64(nil, id))
 }
 
-// readWriter returns the number in the file that names a journal.
-func readWriter(path string) (uint64, error) {
+// readWriterID returns the number in the file that names a journal.
+func readWriterID(path string) (uint64, error) {
 	data, err := os.ReadFile(path)
 	if err != nil || len(data) != 8 {
 		return 0, fmt.Errorf(
@@ -240,28 +240,28 @@ func (s *Store) replay(ctx context.Context, tail uint64) error {
 		if err != nil {
 			return err
 		}
-		if s.seen, s.next, err = readState(snapshot.State); err != nil {
+		if s.dedup, s.nextLine, err = decodeState(snapshot.State); err != nil {
 			return err
 		}
 	} else if !errors.Is(err, sharedlog.ErrAbsent) {
 		return err
 	}
-	s.numbers = s.manifest.Numbers[s.name]
-	s.generations = []*generation{{after: published, first: s.next, next: s.next}}
-	for at := max(1, s.journal.First()); at <= tail && ctx.Err() == nil; at++ {
-		data, err := s.journal.Get(ctx, at)
+	s.lastPublishedLine = s.manifest.Numbers[s.name]
+	s.generations = []*generation{{after: published, first: s.nextLine, next: s.nextLine}}
+	for slotNumber := max(1, s.journal.First()); slotNumber <= tail && ctx.Err() == nil; slotNumber++ {
+		data, err := s.journal.Get(ctx, slotNumber)
 		if err != nil {
 			return err
 		}
-		s.tail = at
+		s.lastSlot = slotNumber
 		b, err := readSlot(data)
 		if err != nil {
-			return fmt.Errorf("slot %d: %w", at, err)
+			return fmt.Errorf("slot %d: %w", slotNumber, err)
 		}
-		s.takeIn(b, at > published)
+		s.applySlot(b, slotNumber > published)
 		s.publishWhenDue(nil, b.arrival, false)
 	}
-	s.tail = tail
+	s.lastSlot = tail
 	return ctx.Err()
 }
 
@@ -276,8 +276,8 @@ func (s *Store) Close() error {
 	}
 	close(s.queue)
 	s.writing.Wait()
-	s.end()
-	close(s.sealing)
+	s.cancel()
+	close(s.sealQueue)
 	s.working.Wait()
 	return s.journal.Close()
 }

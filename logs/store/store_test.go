@@ -28,7 +28,7 @@ func open(t testing.TB, dir string, change func(*Options)) *Store {
 	}
 	s, err := Open(t.Context(), options)
 	testcheck.NoError(t, err)
-	s.turns.within, s.far.within = time.Minute, time.Minute // of a busy machine
+	s.memoryScheduler.slotTimeout, s.splitScheduler.slotTimeout = time.Minute, time.Minute // of a busy machine
 	t.Cleanup(func() {
 		testcheck.NoError(t, s.Close())
 	})
@@ -106,7 +106,7 @@ func pages(t testing.TB, s *Store, q Search) (lines []string) {
 	}
 }
 
-func TestNothingIsKeptTwice(t *testing.T) {
+func TestDuplicateKeysAndIDsAreStoredOnce(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir, nil)
 	batch := entries(`{"n":1}`, `{"n":2}`, `{"n":3}`)
@@ -118,7 +118,7 @@ func TestNothingIsKeptTwice(t *testing.T) {
 			t.Errorf("Append(%q) = %v, want %v (-want +got):\n%s", key, err, wantErr, diff)
 		}
 	}
-	again := func() {
+	checkRetries := func() {
 		t.Helper()
 		check("k", batch, Appended{Replayed: true}, nil)
 		check("k", batch[:1], Appended{}, ErrKeyReused)
@@ -128,15 +128,15 @@ func TestNothingIsKeptTwice(t *testing.T) {
 		}
 	}
 	check("k", batch, Appended{Seen: []bool{false, false, true}, Untimed: 2}, nil)
-	again()
+	checkRetries()
 	testcheck.NoError(t, s.Close())
 	s = open(t, dir, nil)
-	again()
+	checkRetries()
 	testcheck.NoError(t, s.Compact(t.Context()))
-	again()
+	checkRetries()
 	testcheck.NoError(t, s.Close())
 	s = open(t, dir, nil)
-	again()
+	checkRetries()
 }
 
 func TestRetryOfUnmarkedBatch(t *testing.T) {
@@ -187,9 +187,9 @@ func TestKilledBetweenPublishingAndTrimming(t *testing.T) {
 func TestTail(t *testing.T) {
 	s := open(t, t.TempDir(), nil)
 	type event struct {
-		lines []string
-		at    string
-		reset bool
+		lines    []string
+		position string
+		reset    bool
 	}
 	follow := func(last string) (<-chan event, func()) {
 		ctx, stop := context.WithCancel(t.Context())
@@ -217,7 +217,7 @@ func TestTail(t *testing.T) {
 	stop()
 	appendLines(t, s, `{"level":"error","n":3}`)
 	testcheck.NoError(t, s.Compact(t.Context()))
-	events, stop = follow(e.at)
+	events, stop = follow(e.position)
 	if e = <-events; len(e.lines) != 1 || !strings.Contains(e.lines[0], `"n":3`) || e.reset {
 		t.Errorf("resumed behind a publication: %+v", e)
 	}
@@ -228,7 +228,7 @@ func TestTail(t *testing.T) {
 	}
 	stop()
 	events, stop = follow("")
-	if e = <-events; len(e.lines) != 0 || e.reset || e.at != fmt.Sprintf("%s-%d", s.name, 5) {
+	if e = <-events; len(e.lines) != 0 || e.reset || e.position != fmt.Sprintf("%s-%d", s.name, 5) {
 		t.Errorf("from now on, before a line came: %+v", e)
 	}
 	stop()

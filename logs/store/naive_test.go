@@ -37,39 +37,39 @@ var messageForms = []string{
 }
 
 // variable draws a part of a message that changes from line to line.
-func (l luck) variable() string {
-	switch l.IntN(8) {
+func (gen generator) variable() string {
+	switch gen.IntN(8) {
 	case 0, 1:
-		return l.pick("0", "0", "0", "1", "00", "007", "-0", "0.0", "0x0", "0.0.0.0", "137", "none", "")
+		return gen.pick("0", "0", "0", "1", "00", "007", "-0", "0.0", "0x0", "0.0.0.0", "137", "none", "")
 	case 2:
-		return fmt.Sprintf("10.0.%d.%d", l.IntN(3), l.IntN(200))
+		return fmt.Sprintf("10.0.%d.%d", gen.IntN(3), gen.IntN(200))
 	case 3:
-		return fmt.Sprintf(l.pick("%x", "0x%X", "%08x", "u%d", "%04d"), l.IntN(5000))
+		return fmt.Sprintf(gen.pick("%x", "0x%X", "%08x", "u%d", "%04d"), gen.IntN(5000))
 	}
-	return strconv.Itoa(l.IntN(3000))
+	return strconv.Itoa(gen.IntN(3000))
 }
 
-func (l luck) message() string {
-	parts := strings.Split(l.pick(messageForms...), "%")
+func (gen generator) message() string {
+	parts := strings.Split(gen.pick(messageForms...), "%")
 	text := parts[0]
 	for _, part := range parts[1:] {
-		text += l.variable() + part
+		text += gen.variable() + part
 	}
 	quoted, _ := json.Marshal(text) // a string always has an encoding
 	return string(quoted)
 }
 
 // programLine draws line number i.
-func (l luck) programLine(i int) string {
-	at := time.Unix(0, firstTime+int64(i)*1e9).UTC().Format(time.RFC3339)
-	level := l.pick(`"level":"info"`, `"level":"WARNING"`, `"level":0`, `"severity":"ERROR"`, `"ok":null`)
+func (gen generator) programLine(i int) string {
+	timestamp := time.Unix(0, firstTime+int64(i)*1e9).UTC().Format(time.RFC3339)
+	level := gen.pick(`"level":"info"`, `"level":"WARNING"`, `"level":0`, `"severity":"ERROR"`, `"ok":null`)
 	text := fmt.Sprintf(`{"time":%q,%s,"service":%q,"path":"/users/%d/profile","id":"%08x","ms":%d,"msg":%s`,
-		at, level, l.pick("pay", "chat", "0"), l.IntN(2)*i, i*7919, l.IntN(3)*l.IntN(300), l.message())
-	switch l.IntN(40) {
+		timestamp, level, gen.pick("pay", "chat", "0"), gen.IntN(2)*i, i*7919, gen.IntN(3)*gen.IntN(300), gen.message())
+	switch gen.IntN(40) {
 	case 0, 1, 2:
-		text += fmt.Sprintf(`,"extra":{"a":%s},"tags":[%s,%s]`, l.value(), l.message(), l.message())
+		text += fmt.Sprintf(`,"extra":{"a":%s},"tags":[%s,%s]`, gen.value(), gen.message(), gen.message())
 	case 3:
-		text += `,"extra":{"a":` + l.pick("[\n]", "{ }") + "}"
+		text += `,"extra":{"a":` + gen.pick("[\n]", "{ }") + "}"
 	case 4:
 		text += `,"many":[` + strings.Repeat("null,", 260) + "0]" // too wide for columns
 	}
@@ -77,61 +77,61 @@ func (l luck) programLine(i int) string {
 }
 
 var (
-	wordOrSign  = regexp.MustCompile(`(?s)[\pL\pN\pM_]+|.`)
-	quoteEscape = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+	wordOrCharacter = regexp.MustCompile(`(?s)[\pL\pN\pM_]+|.`)
+	quoteEscape     = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 )
 
 func quote(text string) string { return `"` + quoteEscape.Replace(text) + `"` }
 
 // cutTerm cuts a term from a value of one of the lines.
-func (l luck) cutTerm(rows []row) string {
-	r := &rows[l.IntN(len(rows))]
+func (gen generator) cutTerm(rows []row) string {
+	r := &rows[gen.IntN(len(rows))]
 	cells := slices.Concat(r.named, r.cells[:min(len(r.cells), 12)])
-	c := cells[l.IntN(len(cells))]
-	if i := slices.IndexFunc(cells, func(c query.Cell) bool { return c.Path == "msg" }); i >= 0 && l.IntN(2) == 0 {
+	c := cells[gen.IntN(len(cells))]
+	if i := slices.IndexFunc(cells, func(c query.Cell) bool { return c.Path == "msg" }); i >= 0 && gen.IntN(2) == 0 {
 		c = cells[i]
 	}
 	field, value := quote(c.Path)+":", string(c.Plain)
-	tokens := wordOrSign.FindAllString(value, -1)
-	if len(tokens) == 0 || l.IntN(8) == 0 {
-		return field + l.pick("=", "=", "=", "=", ">=", "<") + quote(value)
+	tokens := wordOrCharacter.FindAllString(value, -1)
+	if len(tokens) == 0 || gen.IntN(8) == 0 {
+		return field + gen.pick("=", "=", "=", "=", ">=", "<") + quote(value)
 	}
-	tokens = tokens[l.IntN(len(tokens)):]
-	piece := strings.Join(tokens[:1+l.IntN(min(len(tokens), 7))], "")
+	tokens = tokens[gen.IntN(len(tokens)):]
+	phrase := strings.Join(tokens[:1+gen.IntN(min(len(tokens), 7))], "")
 	runes := []rune(tokens[0])
-	prefix := string(runes[:1+l.IntN(len(runes))])
-	field = l.pick("", field)
-	switch l.IntN(12) {
+	prefix := string(runes[:1+gen.IntN(len(runes))])
+	field = gen.pick("", field)
+	switch gen.IntN(12) {
 	case 0:
-		return field + quote(piece) + "~" + l.pick("0", "2")
+		return field + quote(phrase) + "~" + gen.pick("0", "2")
 	case 1:
-		return field + l.pick("", "*") + prefix + l.pick("*", "?")
+		return field + gen.pick("", "*") + prefix + gen.pick("*", "?")
 	case 2:
 		return field + quote(prefix)
 	case 3:
-		return field + "IN [" + quote(piece) + " " + quote(l.variable()) + "]"
+		return field + "IN [" + quote(phrase) + " " + quote(gen.variable()) + "]"
 	case 4:
-		return field + `~"` + strings.ReplaceAll(regexp.QuoteMeta(piece), `"`, `\"`) + `"`
+		return field + `~"` + strings.ReplaceAll(regexp.QuoteMeta(phrase), `"`, `\"`) + `"`
 	case 5:
-		return field + piece // as it is pasted
+		return field + phrase // as it is pasted
 	case 6:
-		return field + quote(strings.ToUpper(piece))
+		return field + quote(strings.ToUpper(phrase))
 	case 7, 8:
 		return field + quote(tokens[0])
 	}
-	return field + quote(piece)
+	return field + quote(phrase)
 }
 
 // forSeeds runs a test for each seed with lines drawn from it, on a clock that stands still.
-func forSeeds(t *testing.T, test func(t *testing.T, l luck, rows []row)) {
+func forSeeds(t *testing.T, test func(t *testing.T, l generator, rows []row)) {
 	for _, seed := range testsize.Seeds(t, 1, 4) {
 		t.Run(fmt.Sprint("DONGNE_SEED=", seed), func(t *testing.T) {
-			l := luck{rand.New(rand.NewPCG(seed, 2))}
+			gen := generator{rand.New(rand.NewPCG(seed, 2))}
 			rows := make([]row, split.BlockRows+300)
 			for i := range rows {
-				rows[i] = rowOf(t, l.programLine(i), arrivedAt)
+				rows[i] = rowOf(t, gen.programLine(i), arrivedAt)
 			}
-			synctest.Test(t, func(t *testing.T) { test(t, l, rows) })
+			synctest.Test(t, func(t *testing.T) { test(t, gen, rows) })
 		})
 	}
 }
@@ -170,27 +170,27 @@ func rawLines(rows []row) (lines []string) {
 }
 
 // checkRemaining fails unless the store has exactly the lines that are not dropped.
-func checkRemaining(t *testing.T, s *Store, what string, rows []row, dropped func(*row) bool) {
+func checkRemaining(t *testing.T, s *Store, description string, rows []row, dropped func(*row) bool) {
 	t.Helper()
 	want := rawLines(slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return dropped(&r) }))
-	wantLines(t, s, what, want...)
+	wantLines(t, s, description, want...)
 }
 
 func TestSearchLikeNaive(t *testing.T) { forSeeds(t, searchLikeNaive) }
 
-func searchLikeNaive(t *testing.T, l luck, rows []row) {
-	questions := make([]asked, testsize.Fewer(640))
-	for i := range questions {
-		questions[i] = l.ask(rows, l.cutTerm)
+func searchLikeNaive(t *testing.T, gen generator, rows []row) {
+	cases := make([]queryCase, testsize.Fewer(640))
+	for i := range cases {
+		cases[i] = gen.randomCase(rows, gen.cutTerm)
 	}
-	built := make([]asked, testsize.Fewer(320))
+	built := make([]queryCase, testsize.Fewer(320))
 	for i := range built {
-		built[i] = l.askBuilt(rows)
+		built[i] = gen.builtCase(rows)
 	}
 	for _, layout := range layouts {
 		s := openWithRows(t, rows, layout, nil)
-		for i := range questions {
-			questions[i].check(t, s)
+		for i := range cases {
+			cases[i].check(t, s)
 		}
 		for i := range built {
 			built[i].checkScan(t, s)
@@ -204,46 +204,46 @@ func searchLikeNaive(t *testing.T, l luck, rows []row) {
 
 func TestDeletionLikeNaive(t *testing.T) { forSeeds(t, deletionLikeNaive) }
 
-func deletionLikeNaive(t *testing.T, l luck, rows []row) {
+func deletionLikeNaive(t *testing.T, gen generator, rows []row) {
 	for _, layout := range slices.Repeat(layouts, testsize.Fewer(8)) {
-		s, left := openWithRows(t, rows, layout, nil), rows
+		s, remaining := openWithRows(t, rows, layout, nil), rows
 		for range 4 {
-			a := l.ask(left, l.cutTerm)
-			if len(a.want) == len(left) {
+			a := gen.randomCase(remaining, gen.cutTerm)
+			if len(a.want) == len(remaining) {
 				continue // nothing would be left to compare
 			}
 			from, to := a.Search.From, a.Search.To
 			if to == 0 {
 				from, to = math.MinInt64, math.MaxInt64
 			}
-			what := fmt.Sprintf("%s: deleting %q from %d to %d", layout, a.text, from, to)
+			description := fmt.Sprintf("%s: deleting %q from %d to %d", layout, a.text, from, to)
 			preview, err := s.PreviewDelete(t.Context(), a.Search.Query, from, to)
 			testcheck.NoError(t, err)
 			if preview.Lines != int64(len(a.want)) || !preview.Complete {
-				t.Errorf("%s: the preview is %+v, want %d lines", what, preview, len(a.want))
+				t.Errorf("%s: the preview is %+v, want %d lines", description, preview, len(a.want))
 			}
 			_, err = s.Delete(t.Context(), a.Search.Query, from, to)
 			testcheck.NoError(t, err)
 			dropped := func(r *row) bool {
-				return from <= r.at && r.at < to && a.Search.Query.MatchRow(r.cells, r.named...)
+				return from <= r.time && r.time < to && a.Search.Query.MatchRow(r.cells, r.named...)
 			}
-			checkRemaining(t, s, what, left, dropped)
-			left = slices.DeleteFunc(slices.Clone(left), func(r row) bool { return dropped(&r) })
+			checkRemaining(t, s, description, remaining, dropped)
+			remaining = slices.DeleteFunc(slices.Clone(remaining), func(r row) bool { return dropped(&r) })
 		}
 	}
 }
 
 func TestRetentionLikeNaive(t *testing.T) { forSeeds(t, retentionLikeNaive) }
 
-func retentionLikeNaive(t *testing.T, l luck, rows []row) {
+func retentionLikeNaive(t *testing.T, gen generator, rows []row) {
 	const elapsed = 10 * time.Hour
 	ages := []time.Duration{time.Hour, time.Hour, 100 * time.Hour, 0}
 	for _, layout := range slices.Repeat(layouts, testsize.Fewer(32)) {
 		var rules Retention
-		for range 1 + l.IntN(3) {
-			rules = append(rules, Rule{l.ask(rows, l.cutTerm).Search.Query, ages[l.IntN(len(ages))]})
+		for range 1 + gen.IntN(3) {
+			rules = append(rules, Rule{gen.randomCase(rows, gen.cutTerm).Search.Query, ages[gen.IntN(len(ages))]})
 		}
-		rules = append(rules, Rule{parse(t, "*"), ages[l.IntN(len(ages))]})
+		rules = append(rules, Rule{parse(t, "*"), ages[gen.IntN(len(ages))]})
 		now := time.Unix(0, arrivedAt)
 		s := openWithRows(t, rows, layout, func(o *Options) {
 			o.Retention = rules
@@ -281,9 +281,9 @@ func TestReleasedSplitsLikeNaive(t *testing.T) {
 				rows[i].named = []query.Cell{{Path: "level", Kind: line.String, Plain: []byte("fatal")}}
 			}
 		}
-		l := luck{rand.New(rand.NewPCG(1, 4))}
+		gen := generator{rand.New(rand.NewPCG(1, 4))}
 		for range testsize.Fewer(800) {
-			a := l.ask(rows, l.cutTerm)
+			a := gen.randomCase(rows, gen.cutTerm)
 			a.check(t, s)
 		}
 		if t.Failed() {

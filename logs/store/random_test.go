@@ -20,7 +20,7 @@ import (
 // row is a line as one who has all the time in the world reads it.
 type row struct {
 	raw   string
-	at    int64
+	time  int64
 	cells []query.Cell
 	texts []string     // of the cells, as JSON
 	named []query.Cell // what only the field level finds
@@ -32,7 +32,7 @@ func rowOf(t testing.TB, raw string, arrival int64) row {
 	if err != nil {
 		t.Fatalf("%s: %v", raw, err)
 	}
-	r := row{raw: raw, at: arrival}
+	r := row{raw: raw, time: arrival}
 	paths := line.Paths([]byte(raw), cells)
 	for i, c := range cells {
 		text := raw[c.Start:c.End]
@@ -48,7 +48,7 @@ func rowOf(t testing.TB, raw string, arrival int64) row {
 		r.named = []query.Cell{{Path: "level", Kind: line.String, Plain: []byte(level)}}
 	}
 	if ns, ok := (line.Clock{Now: arrival}).Written([]byte(raw), cells, line.Stamps(paths)); ok && !line.Ahead(ns, arrival) {
-		r.at = ns
+		r.time = ns
 	}
 	return r
 }
@@ -64,92 +64,92 @@ func (r *row) first(path string) string {
 	return ""
 }
 
-// luck draws lines, and questions about them.
-type luck struct{ *rand.Rand }
+// generator draws lines, and questions about them.
+type generator struct{ *rand.Rand }
 
-func (l luck) pick(texts ...string) string { return texts[l.IntN(len(texts))] }
+func (gen generator) pick(texts ...string) string { return texts[gen.IntN(len(texts))] }
 
 const (
 	firstTime = int64(1766000000_000_000_000)
 	arrivedAt = firstTime + 900e9
 )
 
-func (l luck) word() string {
-	return l.pick("buyer", "seller", "Paid", "PAID", "refused", "timeout", "listing", "chat", "room_7", "동네", "당근", "Ünïcode", `tab\there`, `quo\"ted`,
+func (gen generator) word() string {
+	return gen.pick("buyer", "seller", "Paid", "PAID", "refused", "timeout", "listing", "chat", "room_7", "동네", "당근", "Ünïcode", `tab\there`, `quo\"ted`,
 		`\u00e9clair`, "a.b-c/d", "x", "", "10.0.0.7", "404", `\ud83e\udd55`, `\ud800`, "ſtraße")
 }
 
-func (l luck) value() string {
-	switch l.IntN(12) {
+func (gen generator) value() string {
+	switch gen.IntN(12) {
 	case 0:
-		return l.pick("true", "false", "null", "[]", "{}")
+		return gen.pick("true", "false", "null", "[]", "{}")
 	case 1:
-		return l.pick("0", "-0", "-0.0", "1e3", "1E-2", "9007199254740993", "123456789012345678901234567890", "1e400", "-1.50")
+		return gen.pick("0", "-0", "-0.0", "1e3", "1E-2", "9007199254740993", "123456789012345678901234567890", "1e400", "-1.50")
 	case 2, 3, 4:
-		return strconv.Itoa(l.IntN(500) - 50)
+		return strconv.Itoa(gen.IntN(500) - 50)
 	case 5:
-		return strconv.FormatFloat(l.ExpFloat64()*100, 'f', 3, 64)
+		return strconv.FormatFloat(gen.ExpFloat64()*100, 'f', 3, 64)
 	case 6:
-		return `"` + strconv.Itoa(l.IntN(50)) + `"`
+		return `"` + strconv.Itoa(gen.IntN(50)) + `"`
 	}
-	return `"` + l.word() + l.pick(" ", "-", ", ") + l.word() + `"`
+	return `"` + gen.word() + gen.pick(" ", "-", ", ") + gen.word() + `"`
 }
 
 // line draws line number i. Most look alike.
-func (l luck) line(i int) string {
-	at := time.Unix(0, firstTime+int64(i)*1e9-l.Int64N(5e9)).UTC()
-	when := fmt.Sprintf(`"time":%q`, at.Format(time.RFC3339Nano))
-	usual := fmt.Sprintf(`"level":%q,"service":%q,"ms":%d,"msg":"%s %s %s"`, l.pick("info", "info", "info", "warn", "error"), l.pick("pay", "chat", "geo"),
-		l.IntN(300), l.word(), l.word(), l.word())
-	switch l.IntN(16) {
+func (gen generator) line(i int) string {
+	timestamp := time.Unix(0, firstTime+int64(i)*1e9-gen.Int64N(5e9)).UTC()
+	timeField := fmt.Sprintf(`"time":%q`, timestamp.Format(time.RFC3339Nano))
+	commonFields := fmt.Sprintf(`"level":%q,"service":%q,"ms":%d,"msg":"%s %s %s"`, gen.pick("info", "info", "info", "warn", "error"), gen.pick("pay", "chat", "geo"),
+		gen.IntN(300), gen.word(), gen.word(), gen.word())
+	switch gen.IntN(16) {
 	case 0:
-		return fmt.Sprintf(`{%s,"ms":%s,"extra":{"a":%s,"b":[%s,{"c":%s}]},"level":%s}`, when, l.value(), l.value(), l.value(), l.value(), l.value())
+		return fmt.Sprintf(`{%s,"ms":%s,"extra":{"a":%s,"b":[%s,{"c":%s}]},"level":%s}`, timeField, gen.value(), gen.value(), gen.value(), gen.value(), gen.value())
 	case 1:
-		return fmt.Sprintf(`{ "ts" : %d , %s }`, at.UnixMilli(), usual)
+		return fmt.Sprintf(`{ "ts" : %d , %s }`, timestamp.UnixMilli(), commonFields)
 	case 2:
-		return fmt.Sprintf(`{"time":%s,"ts":%d,"odd %d":%s,%s}`, l.value(), at.Unix(), l.IntN(5), l.value(), usual)
+		return fmt.Sprintf(`{"time":%s,"ts":%d,"odd %d":%s,%s}`, gen.value(), timestamp.Unix(), gen.IntN(5), gen.value(), commonFields)
 	case 3:
-		return l.pick(`{}`, fmt.Sprintf(`{%s}`, usual), fmt.Sprintf(`{"":%s,"level":null}`, l.value()))
+		return gen.pick(`{}`, fmt.Sprintf(`{%s}`, commonFields), fmt.Sprintf(`{"":%s,"level":null}`, gen.value()))
 	case 4:
-		return fmt.Sprintf(`{%s,%s,"many":[%s%d]}`, when, usual, strings.Repeat("7,", 290*(l.IntN(8)/7)), i)
+		return fmt.Sprintf(`{%s,%s,"many":[%s%d]}`, timeField, commonFields, strings.Repeat("7,", 290*(gen.IntN(8)/7)), i)
 	case 5:
-		return fmt.Sprintf(`{%s,"ok":%s,"ok":%s,%s}`, when, l.value(), l.value(), usual)
+		return fmt.Sprintf(`{%s,"ok":%s,"ok":%s,%s}`, timeField, gen.value(), gen.value(), commonFields)
 	}
-	return fmt.Sprintf(`{%s,%s,"n":%d}`, when, usual, i)
+	return fmt.Sprintf(`{%s,%s,"n":%d}`, timeField, commonFields, i)
 }
 
 // term draws a term, mostly about what one of the lines has.
-func (l luck) term(rows []row) string {
-	r := &rows[l.IntN(len(rows))]
+func (gen generator) term(rows []row) string {
+	r := &rows[gen.IntN(len(rows))]
 	cells := slices.Concat(r.named, r.cells)
 	if len(cells) == 0 {
 		return "*"
 	}
-	c := cells[l.IntN(len(cells))]
+	c := cells[gen.IntN(len(cells))]
 	words := strings.FieldsFunc(string(c.Plain), func(r rune) bool { return strings.ContainsRune(" \t\"\\-/,.:(){}[]", r) })
-	word := l.pick(append(words, "refused")...)
-	field := l.pick("", "", "level:", "msg:", "service:", "ms:")
-	if c.Path != "" && !strings.Contains(c.Path, " ") && l.IntN(2) == 0 {
+	word := gen.pick(append(words, "refused")...)
+	field := gen.pick("", "", "level:", "msg:", "service:", "ms:")
+	if c.Path != "" && !strings.Contains(c.Path, " ") && gen.IntN(2) == 0 {
 		field = c.Path + ":"
 	}
 	quoted := strconv.Quote(strings.ToValidUTF8(string(c.Plain), ""))
-	number := strconv.Itoa(l.IntN(400) - 50)
-	switch l.IntN(10) {
+	number := strconv.Itoa(gen.IntN(400) - 50)
+	switch gen.IntN(10) {
 	case 0:
-		return l.pick("level", "ok", "extra.b.c", "many", "n", "time") + ":*"
+		return gen.pick("level", "ok", "extra.b.c", "many", "n", "time") + ":*"
 	case 1:
-		return l.pick("ms:", "n:", "extra.a:") + l.pick(">", ">=", "<", "<=") + number
+		return gen.pick("ms:", "n:", "extra.a:") + gen.pick(">", ">=", "<", "<=") + number
 	case 2:
-		return "ms:" + l.pick("[", "{") + number + " TO " + strconv.Itoa(l.IntN(400)) + l.pick("]", "}")
+		return "ms:" + gen.pick("[", "{") + number + " TO " + strconv.Itoa(gen.IntN(400)) + gen.pick("]", "}")
 	case 3:
-		return l.pick("level", "service") + ":IN [error pay " + strconv.Quote(word) + "]"
+		return gen.pick("level", "service") + ":IN [error pay " + strconv.Quote(word) + "]"
 	case 4:
 		return field + quoted
 	case 5:
-		return field + quoted + "~" + strconv.Itoa(l.IntN(3))
+		return field + quoted + "~" + strconv.Itoa(gen.IntN(3))
 	case 6:
 		if runes := []rune(word); len(runes) > 2 {
-			return field + l.pick(string(runes[:2])+"*", "*"+string(runes[1:]), string(runes[:1])+"?"+string(runes[2:]))
+			return field + gen.pick(string(runes[:2])+"*", "*"+string(runes[1:]), string(runes[:1])+"?"+string(runes[2:]))
 		}
 	case 7:
 		if c.Path != "" {
@@ -159,26 +159,26 @@ func (l luck) term(rows []row) string {
 	return field + strconv.Quote(word)
 }
 
-func (l luck) question(rows []row, term func([]row) string, depth int) string {
-	if depth == 0 || l.IntN(3) == 0 {
-		return l.pick("", "", "", "NOT ") + term(rows)
+func (gen generator) queryText(rows []row, term func([]row) string, depth int) string {
+	if depth == 0 || gen.IntN(3) == 0 {
+		return gen.pick("", "", "", "NOT ") + term(rows)
 	}
-	left, right := l.question(rows, term, depth-1), l.question(rows, term, depth-1)
-	return l.pick("", "", "NOT ") + "(" + left + l.pick(" ", " AND ", " OR ") + right + ")"
+	left, right := gen.queryText(rows, term, depth-1), gen.queryText(rows, term, depth-1)
+	return gen.pick("", "", "NOT ") + "(" + left + gen.pick(" ", " AND ", " OR ") + right + ")"
 }
 
-// asked is a question about lines and about numbers, and the lines that match, the newest first.
-type asked struct {
+// queryCase is a question about lines and about numbers, and the lines that match, the newest first.
+type queryCase struct {
 	Search
 	Aggregation
 	text string
 	want []*row
 }
 
-func (l luck) ask(rows []row, term func([]row) string) (a asked) {
+func (gen generator) randomCase(rows []row, term func([]row) string) (a queryCase) {
 	for {
-		a.text = l.question(rows, term, l.IntN(3))
-		if l.IntN(20) == 0 {
+		a.text = gen.queryText(rows, term, gen.IntN(3))
+		if gen.IntN(20) == 0 {
 			a.text = ""
 		}
 		var err error
@@ -186,41 +186,41 @@ func (l luck) ask(rows []row, term func([]row) string) (a asked) {
 			break
 		}
 	}
-	if l.IntN(2) == 0 {
-		a.Search.From = firstTime + l.Int64N(1400e9)
-		a.Search.To = a.Search.From + l.Int64N(1000e9)
+	if gen.IntN(2) == 0 {
+		a.Search.From = firstTime + gen.Int64N(1400e9)
+		a.Search.To = a.Search.From + gen.Int64N(1000e9)
 	}
-	a.Ascending = l.IntN(2) == 0
-	a.Aggregation = Aggregation{Query: a.Search.Query, From: a.Search.From, To: a.Search.To, Of: l.pick("", "ms", "n"), Limit: 1 << 20}
-	for range l.IntN(5) {
-		a.By = append(a.By, l.pick("level", "service", "extra.a", "nothing", "msg"))
+	a.Ascending = gen.IntN(2) == 0
+	a.Aggregation = Aggregation{Query: a.Search.Query, From: a.Search.From, To: a.Search.To, Of: gen.pick("", "ms", "n"), Limit: 1 << 20}
+	for range gen.IntN(5) {
+		a.By = append(a.By, gen.pick("level", "service", "extra.a", "nothing", "msg"))
 	}
-	if a.Search.To != 0 && l.IntN(3) > 0 { // some lines are of 1970: over all time there would be too many buckets
-		a.Interval = []int64{60e9, 7e9, 3600e9}[l.IntN(3)]
-		a.Origin = []int64{0, a.Search.From, -1}[l.IntN(3)]
+	if a.Search.To != 0 && gen.IntN(3) > 0 { // some lines are of 1970: over all time there would be too many buckets
+		a.Interval = []int64{60e9, 7e9, 3600e9}[gen.IntN(3)]
+		a.Origin = []int64{0, a.Search.From, -1}[gen.IntN(3)]
 	}
 	a.Percentiles = []float64{0, 50, 99, 100}
 	for i := range rows {
 		r := &rows[i]
-		if (a.Search.To == 0 || a.Search.From <= r.at && r.at < a.Search.To) && a.Search.Query.MatchRow(r.cells, r.named...) {
+		if (a.Search.To == 0 || a.Search.From <= r.time && r.time < a.Search.To) && a.Search.Query.MatchRow(r.cells, r.named...) {
 			a.want = append(a.want, r)
 		}
 	}
-	slices.SortStableFunc(a.want, func(a, b *row) int { return cmp.Compare(a.at, b.at) })
-	a.Search.Limit = 1 + len(a.want)/(1+l.IntN(3)) // a few pages
+	slices.SortStableFunc(a.want, func(a, b *row) int { return cmp.Compare(a.time, b.time) })
+	a.Search.Limit = 1 + len(a.want)/(1+gen.IntN(3)) // a few pages
 	return a
 }
 
 // check compares the results of the search and of the aggregation with the naive ones.
-func (a *asked) check(t testing.TB, s *Store) {
+func (a *queryCase) check(t testing.TB, s *Store) {
 	t.Helper()
 	a.checkLines(t, s)
 	a.checkScan(t, s)
-	a.checkNumbers(t, s)
+	a.checkGroups(t, s)
 }
 
 // checkLines compares all pages.
-func (a *asked) checkLines(t testing.TB, s *Store) {
+func (a *queryCase) checkLines(t testing.TB, s *Store) {
 	t.Helper()
 	got := pages(t, s, a.Search)
 	if !a.Ascending {
@@ -240,8 +240,8 @@ type groupKey struct {
 	by   string
 }
 
-// checkNumbers compares all groups; percentiles may be off by 1 %.
-func (a *asked) checkNumbers(t testing.TB, s *Store) {
+// checkGroups compares all groups; percentiles may be off by 1 %.
+func (a *queryCase) checkGroups(t testing.TB, s *Store) {
 	t.Helper()
 	got, err := s.Aggregate(t.Context(), a.Aggregation)
 	if err != nil || !got.Coverage.Complete {
@@ -251,7 +251,7 @@ func (a *asked) checkNumbers(t testing.TB, s *Store) {
 	for _, r := range a.want {
 		var key groupKey
 		if a.Interval > 0 {
-			key.time = a.Origin + (r.at-a.Origin)/a.Interval*a.Interval
+			key.time = a.Origin + (r.time-a.Origin)/a.Interval*a.Interval
 		}
 		for _, path := range a.By {
 			key.by += r.first(path) + "\n"
@@ -267,14 +267,14 @@ func (a *asked) checkNumbers(t testing.TB, s *Store) {
 		for _, text := range g.By {
 			key.by += text + "\n"
 		}
-		if fault := a.compare(&g, want[key]); fault != "" {
-			t.Errorf("%q by %q and %d: %q at %d of %q: %s", a.text, a.By, a.Interval, g.By, g.Time, a.Of, fault)
+		if problem := a.compareGroup(&g, want[key]); problem != "" {
+			t.Errorf("%q by %q and %d: %q at %d of %q: %s", a.text, a.By, a.Interval, g.By, g.Time, a.Of, problem)
 			return
 		}
 	}
 }
 
-func (a *asked) compare(g *Group, rows []*row) string {
+func (a *queryCase) compareGroup(g *Group, rows []*row) string {
 	if g.Count != int64(len(rows)) {
 		return fmt.Sprintf("%d lines, want %d", g.Count, len(rows))
 	}
@@ -303,7 +303,7 @@ func (a *asked) compare(g *Group, rows []*row) string {
 	for _, n := range numbers {
 		sum += n
 	}
-	near := func(a, b, share float64) bool { return math.Abs(a-b) <= share*math.Abs(b)+1e-9 }
+	near := func(a, b, tolerance float64) bool { return math.Abs(a-b) <= tolerance*math.Abs(b)+1e-9 }
 	if g.Min != numbers[0] || g.Max != numbers[len(numbers)-1] || !near(g.Sum, sum, 1e-9) {
 		return fmt.Sprintf("%v to %v, sum %v, want %v to %v, sum %v", g.Min, g.Max, g.Sum, numbers[0], numbers[len(numbers)-1], sum)
 	}
@@ -316,29 +316,29 @@ func (a *asked) compare(g *Group, rows []*row) string {
 	return ""
 }
 
-// questionsMax bounds what DONGNE_SEEDS wants: a question takes 20 ms.
-const questionsMax = 400
+// maxRandomQueries bounds what DONGNE_SEEDS wants: a question takes 20 ms.
+const maxRandomQueries = 400
 
-// TestQuestions asks random questions, and compares the answers with those of one who reads all lines, wherever those are.
+// TestRandomQueriesMatchFullScan asks random questions, and compares the answers with those of one who reads all lines, wherever those are.
 // DONGNE_SEEDS says how many (100), DONGNE_SEED which luck.
-func TestQuestions(t *testing.T) {
-	count := min(testsize.Number(t, "DONGNE_SEEDS", testsize.Fewer(100)), questionsMax)
-	l := luck{rand.New(rand.NewPCG(testsize.Seed(t), 1))}
+func TestRandomQueriesMatchFullScan(t *testing.T) {
+	count := min(testsize.Number(t, "DONGNE_SEEDS", testsize.Fewer(100)), maxRandomQueries)
+	gen := generator{rand.New(rand.NewPCG(testsize.Seed(t), 1))}
 	var rows []row
 	for i := range 1600 {
-		rows = append(rows, rowOf(t, l.line(i), arrivedAt))
+		rows = append(rows, rowOf(t, gen.line(i), arrivedAt))
 	}
-	var questions []asked
+	var cases []queryCase
 	for range count {
-		questions = append(questions, l.ask(rows, l.term))
+		cases = append(cases, gen.randomCase(rows, gen.term))
 	}
 	dir := t.TempDir()
-	fixed := func(o *Options) { o.Now = func() time.Time { return time.Unix(0, arrivedAt) } }
-	s := open(t, dir, fixed)
+	fixedClock := func(o *Options) { o.Now = func() time.Time { return time.Unix(0, arrivedAt) } }
+	s := open(t, dir, fixedClock)
 	check := func(when string) {
 		t.Run(when, func(t *testing.T) {
-			for i := range questions {
-				questions[i].check(t, s)
+			for i := range cases {
+				cases[i].check(t, s)
 			}
 		})
 	}
@@ -348,7 +348,7 @@ func TestQuestions(t *testing.T) {
 	}
 	check("one split and memory")
 	testcheck.NoError(t, s.Close())
-	s = open(t, dir, fixed)
+	s = open(t, dir, fixedClock)
 	check("restarted")
 	publish(t, s)
 	check("published")

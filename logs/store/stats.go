@@ -28,28 +28,28 @@ func (s *Store) Stats() Stats {
 
 // Splits returns what is published, the newest lines first.
 func (s *Store) Splits(context.Context) ([]SplitInfo, error) {
-	splits := s.installed().Splits
+	splits := s.currentManifest().Splits
 	out := make([]SplitInfo, 0, len(splits))
-	for _, o := range splits {
-		out = append(out, SplitInfo{ID: o.ID, Rows: o.Rows, Bytes: o.Bytes, RawBytes: o.RawBytes, Min: o.Min, Max: o.Max, Blocks: o.Blocks})
+	for _, info := range splits {
+		out = append(out, SplitInfo{ID: info.ID, Rows: info.Rows, Bytes: info.Bytes, RawBytes: info.RawBytes, Min: info.Min, Max: info.Max, Blocks: info.Blocks})
 	}
 	slices.SortFunc(out, func(a, b SplitInfo) int { return cmp.Or(cmp.Compare(b.Max, a.Max), cmp.Compare(a.ID, b.ID)) })
 	return out, nil
 }
 
 const (
-	fieldSplitsMax = 100    // that are asked for their fields, the newest
-	fieldsMax      = 10_000 // of an answer: with ids for names there is no end of them
+	maxFieldSplits = 100    // that are asked for their fields, the newest
+	maxFields      = 10_000 // of an answer: with ids for names there is no end of them
 )
 
-// Fields returns the fields that lines in memory and in the newest splits have, fieldsMax at most, those with most values first.
+// Fields returns the fields that lines in memory and in the newest splits have, maxFields at most, those with most values first.
 func (s *Store) Fields(ctx context.Context) ([]Field, error) {
-	l, ctx, end := s.ask(ctx, &query.Node{Op: query.All}, 0, 0)
-	defer end()
+	run, ctx, finish := s.startQuery(ctx, &query.Node{Op: query.All}, 0, 0)
+	defer finish()
 	found := map[string]*Field{}
-	note := func(path, kind string, cells int) {
+	addField := func(path, kind string, cells int) {
 		f := found[path]
-		if f == nil && len(found) == fieldsMax {
+		if f == nil && len(found) == maxFields {
 			return
 		}
 		if f == nil {
@@ -61,18 +61,18 @@ func (s *Store) Fields(ctx context.Context) ([]Field, error) {
 			f.Kinds = append(f.Kinds, kind)
 		}
 	}
-	sets := []split.Set{l.memory}
-	newest := newestFirst(l.splits)
-	for i := range newest[:min(len(newest), fieldSplitsMax)] {
-		l.do(ctx, newest[i].ID, func() {
-			if file, err := s.open(ctx, &newest[i]); err == nil { // one that cannot be read says so when it is searched
+	sets := []split.Set{run.memory}
+	newest := newestFirst(run.splits)
+	for i := range newest[:min(len(newest), maxFieldSplits)] {
+		run.runStep(ctx, newest[i].ID, func() {
+			if file, err := s.openSplit(ctx, &newest[i]); err == nil { // one that cannot be read says so when it is searched
 				sets = append(sets, file)
 			}
 		})
 	}
 	for _, set := range sets {
 		for i := range set.Len() {
-			set.Piece(i).Fields(note)
+			set.Piece(i).Fields(addField)
 		}
 	}
 	out := make([]Field, 0, len(found))

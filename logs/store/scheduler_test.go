@@ -1,0 +1,162 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dongne/internal/bucket"
+)
+
+// TestLongQueriesDoNotBlockShortOnes: questions without an end leave room for those that are quickly answered; few of them go on, and the others are refused.
+func TestLongQueriesDoNotBlockShortOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const stepTime, longSlots, longQueries = 10 * time.Millisecond, 8, maxRunningQueries - 1
+		scheduler := &queryScheduler{steps: make(semaphore, 2), longSlots: make(semaphore, longSlots), slotTimeout: longSlotTimeout}
+		runQuery := func(steps int, stepTime time.Duration) (elapsed time.Duration, err error) {
+			start := time.Now()
+			ctx, usage := scheduler.beginQuery(t.Context())
+			defer scheduler.endQuery(usage)
+			for ; steps > 0 && ctx.Err() == nil; steps-- {
+				if err := scheduler.runStep(ctx, usage, func() { time.Sleep(stepTime) }); errors.Is(err, ErrTooManyQueries) {
+					return 0, err
+				}
+			}
+			return time.Since(start), context.Cause(ctx)
+		}
+		results := make(chan error, longQueries)
+		for range longQueries {
+			go func() {
+				_, err := runQuery(1000, stepTime)
+				results <- err
+			}()
+		}
+		time.Sleep(time.Second) // all have had what makes a question a long one
+		for range 20 {
+			if elapsed, err := runQuery(3, stepTime/10); err != nil || elapsed > 3*(longSlots/2+1)*stepTime { // it waits for the long ones that go on, not for all
+				t.Errorf("a question that is quickly answered: %v after %v", err, elapsed)
+			}
+		}
+		_, lastAdmitted := scheduler.beginQuery(t.Context())
+		if _, err := runQuery(1, stepTime); !errors.Is(err, ErrTooManyQueries) {
+			t.Errorf("one question more than there may be: %v", err)
+		}
+		scheduler.endQuery(lastAdmitted)
+		rejected := 0
+		for range longQueries {
+			if err := <-results; errors.Is(err, ErrTooManyQueries) {
+				rejected++
+			} else if err != nil {
+				t.Error(err)
+			}
+		}
+		if rejected != longQueries-longSlots {
+			t.Errorf("of %d questions that take long %d were refused, want all but %d", longQueries, rejected, longSlots)
+		}
+		if left := len(scheduler.steps) + len(scheduler.longSlots) + int(scheduler.running.Load()); left != 0 {
+			t.Errorf("left behind: %d", left)
+		}
+	})
+}
+
+// slowBucket is a bucket that takes its time.
+type slowBucket struct {
+	bucket.Bucket
+	readDelay time.Duration
+}
+
+func (b *slowBucket) Get(ctx context.Context, name string, offset, length int64) ([]byte, string, error) {
+	time.Sleep(b.readDelay)
+	return b.Bucket.Get(ctx, name, offset, length)
+}
+
+// TestLongSearchIsNotStarved: a question that has to read for a while gets its answer beside a stream of others that read more.
+func TestLongSearchIsNotStarved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const splits, others = 30, 10
+		b := &slowBucket{}
+		s := open(t, t.TempDir(), func(o *Options) { b.Bucket, o.Bucket, o.CacheBytes = o.Bucket, b, 1 })
+		s.memoryScheduler.steps, s.memoryScheduler.longSlots = make(semaphore, 1), make(semaphore, 2) // whatever the machine has
+		for i := range splits {
+			line := fmt.Sprintf(`{"time":%d,"user":"u%d"}`, 1766000000+i, i)
+			publish(t, s, line, `{"time":1766000000,"user":"us"}`)
+		}
+		b.readDelay = 10 * time.Millisecond
+		ctx, cancel := context.WithCancel(t.Context())
+		var group sync.WaitGroup
+		for range others {
+			group.Go(func() {
+				for ctx.Err() == nil {
+					s.Aggregate(ctx, Aggregation{Query: parse(t, ""), By: []string{"user"}, Interval: 1e9, Limit: 10})
+				}
+			})
+		}
+		time.Sleep(time.Second)
+		start := time.Now()
+		found, err := s.Search(t.Context(), Search{Query: parse(t, "u1"), Limit: 10})
+		if elapsed := time.Since(start); err != nil || len(found.Hits) != 1 || elapsed > 30*time.Second {
+			t.Errorf("%d lines after %v, %v", len(found.Hits), elapsed, err)
+		}
+		cancel()
+		group.Wait()
+	})
+}
+
+// hangingBucket is a bucket that stops answering.
+type hangingBucket struct {
+	bucket.Bucket
+	hanging atomic.Bool
+}
+
+func (b *hangingBucket) Get(ctx context.Context, name string, offset, length int64) ([]byte, string, error) {
+	if b.hanging.Load() {
+		<-ctx.Done()
+		return nil, "", ctx.Err()
+	}
+	return b.Bucket.Get(ctx, name, offset, length)
+}
+
+// TestHangingBucketDoesNotBlockMemoryQueries: while questions wait for a bucket that does not answer, what is in memory is found, and followed.
+func TestHangingBucketDoesNotBlockMemoryQueries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		writer := open(t, t.TempDir(), nil)
+		for i := range remoteConcurrency {
+			publish(t, writer, fmt.Sprintf(`{"time":%d}`, 1766000000+i))
+		}
+		b := &hangingBucket{Bucket: writer.options.Bucket}
+		s := open(t, t.TempDir(), func(o *Options) { o.Bucket, o.Remote = b, true })
+		if splits, err := s.Splits(t.Context()); err != nil || len(splits) < remoteConcurrency {
+			t.Fatalf("%d splits, %v", len(splits), err)
+		}
+		b.hanging.Store(true)
+		defer b.hanging.Store(false)
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+		defer cancel()
+		go s.Search(ctx, Search{Query: parse(t, ""), Limit: 100})
+		synctest.Wait() // all its requests are under way
+
+		tailed := make(chan string, 1)
+		go s.Tail(t.Context(), parse(t, ""), "", func(hits []Hit, _ string, _ bool) error {
+			for _, hit := range hits {
+				tailed <- string(hit.Line)
+			}
+			return nil
+		})
+		synctest.Wait()
+		const line = `{"time":1767000000}`
+		appendLines(t, s, line)
+		start := time.Now()
+		found, err := s.Search(t.Context(), Search{Query: parse(t, ""), Limit: 100, From: 1767000000 * 1e9, To: 1767000001 * 1e9})
+		if err != nil || len(found.Hits) != 1 || !found.Coverage.Complete {
+			t.Errorf("what is in memory: %+v, %v", found, err)
+		}
+		if got := <-tailed; got != line || time.Since(start) > time.Second {
+			t.Errorf("followed: %s after %v", got, time.Since(start))
+		}
+	})
+}
