@@ -80,6 +80,8 @@ func sortGroups(t *split.Tally, q *Aggregation) Aggregated {
 	out := Aggregated{Total: t.Total, Groups: make([]Group, 0, len(t.Groups))}
 	for key, g := range t.Groups {
 		by := slices.Clone(key.By[:min(len(q.By), len(key.By))])
+		// A tally's key has room for two values. With more fields, the second value holds the rest,
+		// separated by newlines.
 		if len(q.By) > len(key.By) {
 			by = append(by[:1], strings.Split(key.By[1], "\n")...)
 		}

@@ -22,7 +22,7 @@ const slotHeadBytes = 20
 type slot struct {
 	first   uint64
 	arrival int64
-	count   int // of lines
+	count   int // the number of lines
 	lines   []byte
 	ids     []byte
 }

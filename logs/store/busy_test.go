@@ -13,12 +13,13 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// sentLines knows which lines were acknowledged.
+// sentLines records the lines that were sent, and whether they were acknowledged.
 type sentLines struct {
 	mu    sync.Mutex
 	lines map[string]bool // guarded by mu; true: acknowledged
 }
 
+// record stores the state of lines, and returns the total number of lines sent.
 func (l *sentLines) record(lines []string, acknowledged bool) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -39,7 +40,8 @@ func (l *sentLines) acknowledged() (lines []string) {
 	return lines
 }
 
-// checkExactlyOnce says what an answer lacks, or has twice.
+// checkExactlyOnce describes a line of want that got lacks, or a duplicate in got. It returns "" if
+// there is none.
 func checkExactlyOnce(want, got []string) string {
 	count := map[string]int{}
 	for _, line := range got {
@@ -55,8 +57,9 @@ func checkExactlyOnce(want, got []string) string {
 	return ""
 }
 
-// Lines are sent, published, merged, searched and followed all at once, and the store closes in the middle of that, again and again.
-// Every answer has each line that was acknowledged before the question, and once; whoever follows gets each once, in its order.
+// This test appends, publishes, merges, searches and tails concurrently, and repeatedly closes the
+// store in the middle of that. Every search must return each previously acknowledged line exactly
+// once, and Tail must return each line once and in order.
 func TestConcurrentUseLosesAndDuplicatesNoLines(t *testing.T) {
 	dir, sent := t.TempDir(), &sentLines{lines: map[string]bool{}}
 	for round := range 1 + testsize.Fewer(3) {
@@ -82,7 +85,8 @@ func TestConcurrentUseLosesAndDuplicatesNoLines(t *testing.T) {
 	}
 }
 
-// sendUntilClosed says that it is enough when there are so many lines, and goes on, or when it cannot.
+// sendUntilClosed appends lines until the store is closed. It calls signalEnough when all senders
+// together have sent wantTotal lines, and when it returns.
 func sendUntilClosed(t *testing.T, s *Store, sent *sentLines, name string, wantTotal int, signalEnough func()) {
 	defer signalEnough()
 	for n := 0; ; {
@@ -131,7 +135,7 @@ func searchUntil(t *testing.T, s *Store, sent *sentLines, enough chan struct{}) 
 func followUntilClosed(t *testing.T, s *Store) {
 	next := map[string]int{} // by sender
 	err := s.Tail(t.Context(), parse(t, "by:*"), "", func(hits []Hit, _ string, reset bool) error {
-		if reset { // lines were published faster than they were shown
+		if reset { // lines were published before Tail could read them
 			clear(next)
 		}
 		for _, hit := range hits {

@@ -12,7 +12,9 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// A byte of one split is wrong: searches and aggregations name it, or need nothing that it spoils; the others answer, and are merged without it.
+// This test corrupts one byte of one split. A query must either report that split and return the
+// lines of the others, or be complete because it does not read that byte. Merging must skip the
+// damaged split.
 func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir, nil)
@@ -29,7 +31,7 @@ func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 	if err != nil || len(splits) != 4 {
 		t.Fatalf("%d splits, %v", len(splits), err)
 	}
-	id := splits[1].ID // the third batch, as the newest is the first
+	id := splits[1].ID // the third batch, because the newest split is first
 	others := slices.DeleteFunc(slices.Clone(all), func(line string) bool { return strings.HasPrefix(line, `{"batch":2,`) })
 	path := filepath.Join(dir, "splits", "splits", id)
 	intact, err := os.ReadFile(path)
@@ -37,7 +39,7 @@ func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 	shared, reported := s.options.Bucket, 0
 	checkQueries := func(offset int) {
 		t.Helper()
-		s := open(t, t.TempDir(), func(o *Options) { o.Bucket = shared }) // which has read nothing yet
+		s := open(t, t.TempDir(), func(o *Options) { o.Bucket = shared }) // a new store has an empty cache
 		defer s.Close()
 		found, err := s.Search(t.Context(), Search{Query: parse(t, "word3 OR NOT word3"), Limit: 10_000, Ascending: true})
 		testcheck.NoError(t, err)
@@ -64,7 +66,7 @@ func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 		testcheck.NoError(t, os.WriteFile(path, damaged, 0o600))
 		checkQueries(offset)
 	}
-	if reported < offsets-2 { // the first bytes are read by nobody
+	if reported < offsets-2 { // no query reads the first bytes
 		t.Errorf("%d of %d damages were noticed", reported, offsets)
 	}
 	testcheck.NoError(t, s.Compact(t.Context()))
@@ -72,7 +74,7 @@ func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 		t.Errorf("after merging: %+v, want %s and another", splits, id)
 	}
 	checkQueries(-1)
-	if err := os.WriteFile(path, intact, 0o600); err != nil { // as from a backup
+	if err := os.WriteFile(path, intact, 0o600); err != nil { // restore the file
 		t.Fatal(err)
 	}
 	s = open(t, t.TempDir(), func(o *Options) { o.Bucket = shared })

@@ -10,25 +10,27 @@ import (
 )
 
 const (
-	// dedupGenerationSize is how many IDs and keys are remembered at the least, if they come fast.
+	// dedupGenerationSize is the minimum number of recent IDs and keys that are remembered when
+	// they arrive quickly.
 	dedupGenerationSize = 1_000_000
-	// dedupGenerationAge is how long they are remembered at the least, if they come slowly.
+	// dedupGenerationAge is the minimum time for which they are remembered when they arrive slowly.
 	dedupGenerationAge = 12 * time.Hour
 )
 
 // dedupID is the hash of a line's ID or of a batch's key.
 type dedupID [16]byte
 
+// hashID hashes a line's ID (kind 'i') or a batch's idempotency key (kind 'k').
 func hashID(kind byte, text string) dedupID {
 	sum := sha256.Sum256(append([]byte{kind}, text...))
 	return dedupID(sum[:16])
 }
 
-// dedupSet remembers IDs and keys, each with a sum of what came with it. There are two generations: when the younger is full, or old, the
-// older one is forgotten.
+// dedupSet maps recent IDs and keys to the checksums of their batches. It has two generations. When
+// the young one is full or too old, it replaces the old one.
 type dedupSet struct {
 	young, old map[dedupID]uint32
-	startTime  int64 // Unix ns of the young one's first
+	startTime  int64 // when the young generation was started, in Unix ns
 }
 
 func newDedupSet() *dedupSet {
@@ -52,12 +54,13 @@ func (s *dedupSet) add(r dedupEntry, now int64) {
 	s.young[r.id] = r.sum
 }
 
-// state is what a snapshot of the journal says: the number of the next line, and what was seen.
+// A snapshot of the journal holds the number of the next line and the dedupSet. Integers are
+// little-endian:
 //
 //	 0  8   number of the next line
-//	 8  8   Unix ns of the young generation's first
+//	 8  8   start time of the young generation in Unix ns
 //	16  8   number of IDs in the old generation
-//	24  …   each ID (16) and its sum (4), those of the old generation first
+//	24  …   each ID (16) and its checksum (4), the old generation first
 const stateHeadBytes = 24
 
 func (s *dedupSet) encodeState(next uint64) []byte {

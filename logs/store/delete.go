@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	maxDeletionQueryBytes = 4 << 10 // of a deletion's query
+	maxDeletionQueryBytes = 4 << 10
 
 	// deletionPropagationTime is how long a new deletion takes to reach the other processes, and the batches
 	// that had already passed Check.
@@ -25,12 +25,12 @@ const (
 type Deletion struct {
 	Number   uint64
 	Query    string
-	From, To int64 // Unix ns of the lines, To exclusive
-	At       int64 // when it was asked, Unix ns
-	Splits   int   // that have not been searched for such lines yet
+	From, To int64 // the time range of the lines in Unix ns, To exclusive
+	At       int64 // when it was requested, in Unix ns
+	Splits   int   // the number of splits that it has not been applied to yet
 }
 
-// Deletions returns those that are in force.
+// Deletions returns the active deletions.
 func (s *Store) Deletions() []Deletion {
 	m := s.currentManifest()
 	all := make([]Deletion, 0, len(m.Deletions))
@@ -50,15 +50,15 @@ func deletionOf(m *catalog.Manifest, d catalog.Deletion) Deletion {
 	return Deletion{d.Number, d.Query, d.From, d.To, d.At, pending}
 }
 
-// activeDeletions holds a manifest's deletions, and the question for each of them.
+// activeDeletions holds a manifest's deletions, and the filter for each of them.
 type activeDeletions struct {
 	deletions []catalog.Deletion
 	filters   []split.Question
 }
 
-// activateDeletions makes Check reject the lines that the manifest's deletions cover, and makes look
-// publish the lines that were accepted before. If a deletion is unreadable, new lines are accepted
-// and wait in the journal, and the publisher reports the error. The caller holds mu.
+// activateDeletions makes Check reject the lines that the manifest's deletions cover, and makes
+// poll publish the lines that were accepted before. If a deletion is unreadable, new lines are
+// accepted and wait in the journal, and the publisher reports the error. The caller must hold mu.
 func (s *Store) activateDeletions() {
 	filters, _ := deletionFilters(s.manifest, 0, math.MinInt64, math.MaxInt64)
 	s.active.Store(&activeDeletions{s.manifest.Deletions, filters})
@@ -124,7 +124,8 @@ func deletionText(q *query.Query) (string, error) {
 	return text, nil
 }
 
-// deletionFilters returns the questions of the deletions behind a number that are about lines from a time up to another one, that included.
+// deletionFilters returns the filters of the deletions with numbers greater than after that overlap
+// the inclusive time range [from, to].
 func deletionFilters(m *catalog.Manifest, after uint64, from, to int64) (all []split.Question, err error) {
 	for _, d := range m.Deletions {
 		if d.Number <= after || to < d.From || from >= d.To {
@@ -139,17 +140,19 @@ func deletionFilters(m *catalog.Manifest, after uint64, from, to int64) (all []s
 	return all, nil
 }
 
-// cleanSplits writes the splits anew that have lines which are to go: those of deletions, and those for which a rule of the retention has run out.
+// cleanSplits rewrites the splits that contain deleted or expired lines. It repeats until no split
+// changes, and records in the manifest which splits have no deleted lines.
 func (s *Store) cleanSplits(ctx context.Context) error {
 	s.cleaning.Lock()
 	defer s.cleaning.Unlock()
 	for again := true; again; {
 		m := s.currentManifest()
 		again = false
-		var cleanIDs []string // of deletions
+		var cleanIDs []string // splits that have no deleted lines
 		appliedRules := map[string]int{}
 		for i := range m.Splits {
-			info := &m.Splits[(uint64(i)+s.writerID)%uint64(len(m.Splits))] // each process begins elsewhere, and so they share the work
+			// Each process starts at a different split, so that they share the work.
+			info := &m.Splits[(uint64(i)+s.writerID)%uint64(len(m.Splits))]
 			filters, expiredRules, err := s.discardFilters(m, info)
 			if err != nil {
 				return err
@@ -178,8 +181,8 @@ func (s *Store) cleanSplits(ctx context.Context) error {
 	return nil
 }
 
-// discardFilters returns the questions for the lines that are to leave a split, and how many rules of the retention have run out for it. It needs
-// cleaning.
+// discardFilters returns the filters for the lines to remove from a split, and the number of
+// retention rules that have expired for it. The caller must hold s.cleaning.
 func (s *Store) discardFilters(m *catalog.Manifest, info *catalog.Split) (all []split.Question, expiredRules int, err error) {
 	if all, err = deletionFilters(m, info.Deletions, info.Min, info.Max); err != nil {
 		return nil, 0, err
@@ -191,7 +194,7 @@ func (s *Store) discardFilters(m *catalog.Manifest, info *catalog.Split) (all []
 	return all, expiredRules, nil
 }
 
-// splitHasDiscarded says whether a split has a line that one of the questions finds.
+// splitHasDiscarded reports whether a split has a line that matches one of the filters.
 func (s *Store) splitHasDiscarded(ctx context.Context, info *catalog.Split, filters []split.Question) (bool, error) {
 	if len(filters) == 0 {
 		return false, ctx.Err()
@@ -203,10 +206,11 @@ func (s *Store) splitHasDiscarded(ctx context.Context, info *catalog.Split, filt
 	return s.hasDiscarded(ctx, file, filters)
 }
 
-// errNothingToDelete: a split has none of the lines that were to go.
+// errNothingToDelete aborts the rewrite of a split that has no lines to remove.
 var errNothingToDelete = errors.New("nothing to delete")
 
-// rewriteWithout writes a split anew without what questions find, and says whether the splits are others now.
+// rewriteWithout rewrites a split without the lines that match the filters. It reports whether the
+// list of splits may have changed.
 func (s *Store) rewriteWithout(ctx context.Context, id string, filters []split.Question) (bool, error) {
 	if s.options.Remote {
 		m, err := s.catalog.Refresh(ctx)
@@ -214,7 +218,8 @@ func (s *Store) rewriteWithout(ctx context.Context, id string, filters []split.Q
 			return false, err
 		}
 		s.installManifest()
-		if !slices.ContainsFunc(m.Splits, func(o catalog.Split) bool { return o.ID == id }) { // another process did it
+		// Another process has replaced it.
+		if !slices.ContainsFunc(m.Splits, func(o catalog.Split) bool { return o.ID == id }) {
 			return true, nil
 		}
 	}
@@ -241,7 +246,8 @@ func (s *Store) rewriteWithout(ctx context.Context, id string, filters []split.Q
 	return changed, err
 }
 
-// applyDeletions returns the blocks without the lines that deletions match, and how many those are.
+// applyDeletions returns the blocks without the lines that the manifest's deletions match, and the
+// number of removed lines.
 func (s *Store) applyDeletions(ctx context.Context, m *catalog.Manifest, blocks []*split.Sealed) (rest []*split.Sealed, removed int, err error) {
 	info := newSplit(nil, 0, blocks)
 	filters, err := deletionFilters(m, 0, info.Min, info.Max)

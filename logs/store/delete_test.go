@@ -23,8 +23,9 @@ import (
 func TestDeleteRemovesLinesEverywhere(t *testing.T) { synctest.Test(t, deleteRemovesLinesEverywhere) }
 func TestRetentionByQuery(t *testing.T)             { synctest.Test(t, retentionByQuery) }
 
-// deleteRemovesLinesEverywhere: a person's lines are in a split, in the memory of two processes that share the splits, and come again. They go everywhere, from the
-// files, too, and no others do.
+// deleteRemovesLinesEverywhere deletes a user's lines from splits and from the memory of two
+// processes that share a bucket, including lines that arrive again. They must disappear from
+// results and from the files, and all other lines must remain.
 func deleteRemovesLinesEverywhere(t *testing.T) {
 	now := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
 	shared, dirs := t.TempDir(), []string{t.TempDir(), t.TempDir()}
@@ -39,6 +40,8 @@ func deleteRemovesLinesEverywhere(t *testing.T) {
 		return fmt.Sprintf(`{"time":%q,"user":%q,"n":%d}`, now.Add(-time.Minute).Format(time.RFC3339), user, n)
 	}
 	add := func(s *Store, user string, n int) { appendLines(t, s, line(user, n)) }
+	// checkCounts takes the expected line counts of kim and lee for the first process, and then for
+	// the second.
 	checkCounts := func(when string, counts ...int64) {
 		t.Helper()
 		for i, s := range stores {
@@ -57,14 +60,14 @@ func deleteRemovesLinesEverywhere(t *testing.T) {
 			}
 		}
 	}
-	var lines []string // blocks
+	var lines []string // enough for several blocks
 	for n := range 2100 {
 		lines = append(lines, line([]string{"kim", "lee"}[n%2], n))
 	}
 	publish(t, stores[0], lines...)
 	add(stores[0], "kim", -1)
 	add(stores[0], "kim", -2)
-	publish(t, stores[0]) // a split that has nobody else
+	publish(t, stores[0]) // a split with only kim's lines
 	add(stores[0], "kim", -3)
 	add(stores[1], "kim", -4)
 	add(stores[1], "lee", -5)
@@ -82,7 +85,7 @@ func deleteRemovesLinesEverywhere(t *testing.T) {
 
 	add(stores[0], "kim", -1) // a batch that passed Check just before the deletion
 	now = now.Add(2 * time.Minute)
-	add(stores[0], "kim", 9) // of later
+	add(stores[0], "kim", 9) // after the deletion's time range
 	for range 2 {
 		testcheck.NoError(t, stores[0].poll(t.Context()))
 		synctest.Wait()
@@ -124,7 +127,8 @@ func deleteRemovesLinesEverywhere(t *testing.T) {
 	}
 }
 
-// retentionByQuery: lines go at the age of the first rule that they match, those beside them stay; and what is too old is refused by name.
+// retentionByQuery checks that each line expires at the age of the first rule that it matches,
+// while other lines in its split remain. Check must reject an expired line with ErrOld.
 func retentionByQuery(t *testing.T) {
 	now := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
 	s := open(t, t.TempDir(), func(o *Options) {

@@ -11,19 +11,19 @@ import (
 	"dongne/logs/split"
 )
 
-// Deletions and retention describe the lines to discard as questions. The optimized search only
-// nominates candidates, and mustDiscard decides. If the search is wrong, a line may stay too long,
-// but no other line is lost. For this reason a retention rule that keeps lines is part of the
-// question, as a negation, and is never searched for separately.
+// Deletions and retention describe the lines to discard as filters. The optimized search only finds
+// candidates, and mustDiscard decides. If the search is wrong, a line may stay too long, but no
+// other line is lost. For this reason a retention rule that keeps lines is part of the filter, as a
+// negation, and is never searched for separately.
 
-// mustDiscard reports whether a line with the time t (Unix ns) matches one of the questions. It
-// uses only the full line and the plain matcher. It fails if the line is not a JSON object.
+// mustDiscard reports whether a line with the time t (Unix ns) matches one of the filters. It uses
+// only the full line and the plain matcher. It fails if the line is not a JSON object.
 func mustDiscard(filters []split.Question, raw []byte, t int64) (bool, error) {
 	i, err := firstMatch(filters, raw, t)
 	return i >= 0, err
 }
 
-// firstMatch is like mustDiscard, but returns the index of the first matching question, or -1.
+// firstMatch is like mustDiscard, but returns the index of the first matching filter, or -1.
 func firstMatch(filters []split.Question, raw []byte, t int64) (int, error) {
 	var values, named []query.Cell
 	for i, q := range filters {
@@ -64,8 +64,8 @@ func valuesOf(raw []byte) (values, named []query.Cell, err error) {
 
 type linesByID map[split.LineID][]byte
 
-// discardedLines returns the lines of a block that must be discarded. granules has the granules
-// to search for each question.
+// discardedLines returns the lines of a block that must be discarded. granules[i] is the bit mask
+// of the granules to search for filters[i].
 func (s *Store) discardedLines(ctx context.Context, p *split.Piece, filters []split.Question,
 	granules []uint8) (linesByID, error) {
 	discarded := linesByID{}
@@ -99,7 +99,7 @@ func (s *Store) discardedLines(ctx context.Context, p *split.Piece, filters []sp
 // returns false or an error.
 func (s *Store) eachBlock(ctx context.Context, set split.Set, filters []split.Question,
 	visit func(*split.Piece, linesByID) (bool, error)) error {
-	granules := make([][]uint8, set.Len()) // by block, then by question
+	granules := make([][]uint8, set.Len()) // by block, then by filter
 	for _, q := range filters {
 		candidates, err := split.Candidates(ctx, set, q.Root)
 		if err != nil {

@@ -19,7 +19,7 @@ import (
 	"dongne/logs/split"
 )
 
-// faultySearches are wrong search engines. Each searches for something else than it was asked for.
+// faultySearches each run a different query from the requested one.
 var faultySearches = []struct {
 	name     string
 	root     func(*query.Node) *query.Node

@@ -8,7 +8,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestHasField: a field is one that a line of the time in question has, in memory or in a split, and in a line that is kept as a whole.
+// TestHasField checks that HasField finds exactly the fields of the lines in the time range, in
+// memory and in a split. This includes a line that is too wide to be stored in columns.
 func TestHasField(t *testing.T) {
 	s := open(t, t.TempDir(), nil)
 	line := func(second int, rest string) Entry {
@@ -43,7 +44,7 @@ func TestHasField(t *testing.T) {
 	check("in a split")
 }
 
-// TestHasLevel checks that level is a field of every line that has a level, under whatever name.
+// TestHasLevel checks that every line with a level has the field level, whatever the line calls it.
 func TestHasLevel(t *testing.T) {
 	s := open(t, t.TempDir(), nil)
 	for _, step := range []struct {

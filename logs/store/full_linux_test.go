@@ -17,7 +17,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// smallDisk mounts a small disk for the test, with a file on it that takes a part of its room.
+// smallDisk mounts a tmpfs of the given size, with a filler file that uses part of it. free removes
+// that file.
 func smallDisk(t *testing.T, bytes, filler int) (dir string, free func()) {
 	t.Helper()
 	dir = t.TempDir()
@@ -39,7 +40,7 @@ func openBucket(t *testing.T, dir string) bucket.Bucket {
 	return b
 }
 
-// sender appends batches of lines that cannot be compressed, and knows which were acknowledged.
+// sender appends batches of incompressible lines, and records the acknowledged ones.
 type sender struct {
 	*testing.T
 	rng   *rand.Rand
@@ -63,7 +64,7 @@ func (s *sender) send(store *Store) error {
 	return err
 }
 
-// fill sends until that is refused, for this reason.
+// fill sends batches until one is rejected, and checks that the error is want.
 func (s *sender) fill(store *Store, want error) {
 	s.Helper()
 	for range 1000 {
@@ -77,8 +78,9 @@ func (s *sender) fill(store *Store, want error) {
 	s.Fatal("100 MB on a small disk")
 }
 
-// TestFullDisk: everything is on one small disk. When that is full, batches are refused, and what was acknowledged is found, after a restart
-// too. With room again, lines are taken again.
+// TestFullDisk puts the journal and the splits on one small disk. When it is full, batches are
+// rejected, and acknowledged lines are still found, also after a restart. When space is freed,
+// batches are accepted again.
 func TestFullDisk(t *testing.T) {
 	dir, free := smallDisk(t, 16<<20, 8<<20)
 	synctest.Test(t, func(t *testing.T) {
@@ -101,7 +103,8 @@ func TestFullDisk(t *testing.T) {
 	})
 }
 
-// TestFullJournal: what is published makes room in the journal, so that far more lines than its disk holds go through it.
+// TestFullJournal checks that publishing frees space in the journal, so that it can accept far more
+// lines than its disk holds.
 func TestFullJournal(t *testing.T) {
 	dir, _ := smallDisk(t, 6<<20, 0)
 	shared := openBucket(t, t.TempDir())
@@ -124,7 +127,8 @@ func TestFullJournal(t *testing.T) {
 	})
 }
 
-// TestFullBucket: the disk of the splits is full, and that of the journal is not. Lines are taken for as long as they may wait in memory.
+// TestFullBucket fills the disk of the splits, but not the journal's. Lines are accepted until the
+// limit on unpublished generations is reached.
 func TestFullBucket(t *testing.T) {
 	dir, free := smallDisk(t, 2<<20, 2<<20-64<<10)
 	shared := openBucket(t, dir)

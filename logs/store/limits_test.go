@@ -10,7 +10,8 @@ import (
 	"dongne/logs/split"
 )
 
-// TestAggregateOverOpenEndedRange: "since an hour ago" has as many buckets of time as there are lines for, however long time itself is.
+// An open-ended time range has only the time buckets that contain lines, so it does not exceed the
+// limit on buckets.
 func TestAggregateOverOpenEndedRange(t *testing.T) {
 	s := open(t, t.TempDir(), nil)
 	appendLines(t, s, `{"time":1766000000}`, `{"time":1766000030}`, `{"time":1766000070}`)
@@ -23,7 +24,7 @@ func TestAggregateOverOpenEndedRange(t *testing.T) {
 	}
 }
 
-// TestFieldsAreBounded: names that are ids do not make an answer without end.
+// TestFieldsAreBounded checks that Fields limits its result when lines use IDs as field names.
 func TestFieldsAreBounded(t *testing.T) {
 	s := open(t, t.TempDir(), nil)
 	var batch []Entry
@@ -33,7 +34,8 @@ func TestFieldsAreBounded(t *testing.T) {
 			fmt.Fprintf(&line, `,"u%d":1`, i+j)
 		}
 		batch = append(batch, entries("{"+line.String()[1:]+"}")...)
-		for i%1000 == 0 && len(batch)%split.BlockRows != split.BlockRows-4 { // five such lines are all that a block has columns for
+		// Pad the block, which has columns for only five such lines.
+		for i%1000 == 0 && len(batch)%split.BlockRows != split.BlockRows-4 {
 			batch = append(batch, entries("{}")...)
 		}
 	}
@@ -45,7 +47,7 @@ func TestFieldsAreBounded(t *testing.T) {
 	}
 }
 
-// TestLinesAreOverdueWhenClockIsSetBack: lines that came "later than now" are published all the same.
+// Lines that seem to have arrived in the future must still be published.
 func TestLinesAreOverdueWhenClockIsSetBack(t *testing.T) {
 	s := open(t, t.TempDir(), nil)
 	arrival := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC).UnixNano()

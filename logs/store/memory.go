@@ -9,28 +9,30 @@ import (
 	"dongne/logs/split"
 )
 
-// maxUnsealedBlocks is how many blocks may wait to be compressed before the writer does.
+// maxUnsealedBlocks is the number of blocks that can wait for compression before the writer blocks.
 const maxUnsealedBlocks = 16
 
-// generation is what will be published at once: the lines of the journal's slots after one and up to another.
+// generation holds the lines that will be published as one split.
 type generation struct {
+	// It covers the journal slots in (after, upto].
 	after, upto uint64
-	first, next uint64 // numbers of its first line, and of the one behind its last
+	first, next uint64 // it covers the line numbers in [first, next)
 	blocks      []*memoryBlock
 	lines       int64
 	bytes       int64
-	startTime   int64 // when its first line came, Unix ns
-	closed      bool  // it takes no more
+	startTime   int64 // arrival of its first line, in Unix ns
+	closed      bool  // it accepts no more lines
 }
 
-// memoryBlock is a block that takes no more lines: open until it is sealed.
+// memoryBlock is a block that accepts no more lines. open is set until it has been compressed, and
+// sealed afterwards.
 type memoryBlock struct {
 	generation *generation
 	open       *split.Open
 	sealed     *split.Sealed
 }
 
-// currentGeneration returns the generation that takes lines. It needs mu.
+// currentGeneration returns the generation that receives new lines. The caller must hold mu.
 func (s *Store) currentGeneration() *generation { return s.generations[len(s.generations)-1] }
 
 func (s *Store) closedGenerations() int {
@@ -39,7 +41,8 @@ func (s *Store) closedGenerations() int {
 	return len(s.generations) - 1
 }
 
-// applySlot makes a slot's IDs known, and its lines, unless they are in a split already, such that they can be found.
+// applySlot records a slot's IDs and keys. If the slot is unpublished, it also adds its lines to
+// memory, which makes them searchable.
 func (s *Store) applySlot(b *slot, unpublished bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -69,14 +72,15 @@ func (s *Store) applySlot(b *slot, unpublished bool) {
 	s.notifyChanged()
 }
 
-// notifyChanged wakes those who wait for lines, or for what is published. It needs mu.
+// notifyChanged wakes the goroutines that wait for new or published lines. The caller must hold mu.
 func (s *Store) notifyChanged() {
 	close(s.changed)
 	s.changed = make(chan struct{})
 }
 
-// addLine puts one line into the open block. It was checked before it was written; should this program ever be stricter than the one that
-// did that, the line is kept as text.
+// addLine adds a line to the open block. The line was validated before it was written to the
+// journal. If this version is stricter than the one that wrote it, the line is stored as the text
+// of a new line.
 func (s *Store) addLine(raw []byte, arrival int64) {
 	timed, err := s.builder.Add(s.writerID, s.nextLine, raw, arrival)
 	if !timed {
@@ -91,7 +95,8 @@ func (s *Store) addLine(raw []byte, arrival int64) {
 	}
 }
 
-// finishBlock ends the open block and has it compressed. It needs mu, and gives it back for as long as too many blocks wait.
+// finishBlock queues the open block for compression. The caller must hold mu, which finishBlock
+// releases while it waits for space in the queue.
 func (s *Store) finishBlock(g *generation) {
 	p := &memoryBlock{generation: g, open: s.builder.Take()}
 	g.blocks = append(g.blocks, p)
@@ -100,7 +105,7 @@ func (s *Store) finishBlock(g *generation) {
 	s.mu.Lock()
 }
 
-// sealLoop compresses blocks until there are no more.
+// sealLoop compresses the queued blocks until the queue is closed.
 func (s *Store) sealLoop() {
 	sealer := split.NewSealer()
 	var current *generation
@@ -118,14 +123,16 @@ func (s *Store) sealLoop() {
 	}
 }
 
-// isOverdue says whether a generation has waited for as long as a line may, or the clock was set back, so that nobody knows.
+// isOverdue reports whether a generation has waited for PublishAfter. It is also true if the clock
+// was set back, because the age is then unknown.
 func (s *Store) isOverdue(g *generation, now int64) bool {
 	return g.lines > 0 && (now-g.startTime >= int64(s.options.PublishAfter) || now < g.startTime)
 }
 
-// publishWhenDue closes the generation that takes lines if it is large enough, or somebody in the group asked for that. If no other waits
-// to be published, it is also due by its age, or when the journal has no room left, for then that makes some. Only the writer calls it,
-// between two slots.
+// publishWhenDue closes the current generation and wakes the publisher if the generation is large
+// enough, or if a request in group asks for it. If no other generation is waiting, it also does so
+// when the generation is overdue, or when the journal is full, because publishing frees space. Only
+// the writer calls it, between slots.
 func (s *Store) publishWhenDue(group []*request, now int64, full bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -36,7 +36,7 @@ var messageForms = []string{
 	"* * ? -- <%> {%} a\x00b %", "no variable here", "",
 }
 
-// variable draws a part of a message that changes from line to line.
+// variable returns a random part of a message that changes from line to line.
 func (gen generator) variable() string {
 	switch gen.IntN(8) {
 	case 0, 1:
@@ -59,7 +59,7 @@ func (gen generator) message() string {
 	return string(quoted)
 }
 
-// programLine draws line number i.
+// programLine returns a random line with the number i.
 func (gen generator) programLine(i int) string {
 	timestamp := time.Unix(0, firstTime+int64(i)*1e9).UTC().Format(time.RFC3339)
 	level := gen.pick(`"level":"info"`, `"level":"WARNING"`, `"level":0`, `"severity":"ERROR"`, `"ok":null`)
@@ -83,7 +83,7 @@ var (
 
 func quote(text string) string { return `"` + quoteEscape.Replace(text) + `"` }
 
-// cutTerm cuts a term from a value of one of the lines.
+// cutTerm returns a random query term that is built from part of a value in one of the rows.
 func (gen generator) cutTerm(rows []row) string {
 	r := &rows[gen.IntN(len(rows))]
 	cells := slices.Concat(r.named, r.cells[:min(len(r.cells), 12)])
@@ -113,7 +113,7 @@ func (gen generator) cutTerm(rows []row) string {
 	case 4:
 		return field + `~"` + strings.ReplaceAll(regexp.QuoteMeta(phrase), `"`, `\"`) + `"`
 	case 5:
-		return field + phrase // as it is pasted
+		return field + phrase // unquoted, as a user would paste it
 	case 6:
 		return field + quote(strings.ToUpper(phrase))
 	case 7, 8:
@@ -122,7 +122,7 @@ func (gen generator) cutTerm(rows []row) string {
 	return field + quote(phrase)
 }
 
-// forSeeds runs a test for each seed with lines drawn from it, on a clock that stands still.
+// forSeeds runs a test for each seed, with random lines generated from that seed and a fake clock.
 func forSeeds(t *testing.T, test func(t *testing.T, l generator, rows []row)) {
 	for _, seed := range testsize.Seeds(t, 1, 4) {
 		t.Run(fmt.Sprint("DONGNE_SEED=", seed), func(t *testing.T) {

@@ -18,20 +18,21 @@ import (
 )
 
 const (
-	pollInterval     = time.Second      // at the manifest, where others write it, and at the age of what is in memory
-	idlePollInterval = 5 * time.Second  // while needsFrequentPolls is false
-	mergeInterval    = 10 * time.Second // small splits, and drop old ones
+	// Between checks of a shared manifest and of the age of the lines in memory.
+	pollInterval     = time.Second
+	idlePollInterval = 5 * time.Second  // replaces pollInterval while needsFrequentPolls is false
+	mergeInterval    = 10 * time.Second // between runs of merging and retention
 	collectInterval  = 5 * time.Minute  // between deletions of unused files
-	purgeInterval    = time.Hour        // what was published, from the files of the journal
-	retryPause       = time.Second      // before the storage is tried again
+	purgeInterval    = time.Hour        // between purges of published lines from the journal's files
+	retryPause       = time.Second      // after a failure to publish
 
-	minMergeSplits = 8  // splits of about one size that are merged
-	maxMergeSplits = 64 // at once
+	minMergeSplits = 8  // a merge needs this many splits of similar size
+	maxMergeSplits = 64 // the most splits in one merge
 
-	retentionWindows = 8 // of RETENTION; lines of two of them are not merged
+	retentionWindows = 8 // a retention period has this many windows, and merges stay within one
 )
 
-// publishLoop publishes generations, oldest first, until the store ends.
+// publishLoop publishes generations, oldest first, until the store is closed.
 func (s *Store) publishLoop() {
 	for {
 		select {
@@ -58,7 +59,8 @@ func (s *Store) publishLoop() {
 	}
 }
 
-// publishOldest publishes the oldest generation if it is closed and compressed, and says whether it was.
+// publishOldest publishes the oldest generation if it is closed and compressed. It reports whether
+// it made progress.
 func (s *Store) publishOldest(ctx context.Context) (bool, error) {
 	s.mu.RLock()
 	g := s.generations[0]
@@ -116,7 +118,7 @@ func addBlock(s *catalog.Split, b *split.Block) {
 	s.Min, s.Max = min(s.Min, b.Min), max(s.Max, b.Max)
 }
 
-// currentManifest returns the manifest that install took over last.
+// currentManifest returns the manifest that installManifest last switched to.
 func (s *Store) currentManifest() *catalog.Manifest {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -133,7 +135,7 @@ func (s *Store) installManifest() {
 		return
 	}
 	if m.LastDeletion > s.manifest.LastDeletion {
-		s.recent = nil // it may have lines that are to go
+		s.recent = nil // it may contain deleted lines
 		wait.Wake(s.pollDue)
 	}
 	s.manifest = m
@@ -146,7 +148,8 @@ func (s *Store) installManifest() {
 	s.notifyChanged()
 }
 
-// trimJournal drops the slots whose lines are published, if there are any, and saves what they say beside lines.
+// trimJournal removes the published slots from the journal, if there are any. It first saves their
+// IDs and keys in a snapshot.
 func (s *Store) trimJournal() error {
 	s.mu.RLock()
 	g := s.generations[0]
@@ -197,7 +200,7 @@ func (s *Store) maintain() {
 	})
 }
 
-// needsFrequentPolls reports whether look may have work to do before idlePollInterval has passed.
+// needsFrequentPolls reports whether poll may have work to do before idlePollInterval has passed.
 func (s *Store) needsFrequentPolls() bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -224,7 +227,7 @@ func (s *Store) poll(ctx context.Context) (err error) {
 	return err
 }
 
-// Compact publishes what is in memory, and merges small splits as far as it goes.
+// Compact publishes the lines in memory, and then merges small splits until no more can be merged.
 func (s *Store) Compact(ctx context.Context) error {
 	if err := s.publishAll(ctx); err != nil {
 		return err
@@ -236,13 +239,13 @@ func (s *Store) Compact(ctx context.Context) error {
 	}
 }
 
-// publishAll publishes what is in memory, and returns when that has happened.
+// publishAll publishes the lines in memory, and waits until they are published.
 func (s *Store) publishAll(ctx context.Context) error {
 	if _, err := s.submit(&request{}); err != nil {
 		return err
 	}
 	s.mu.RLock()
-	upto := s.currentGeneration().after // lines that come from now on may have to wait
+	upto := s.currentGeneration().after // do not wait for lines that arrive later
 	s.mu.RUnlock()
 	for {
 		s.mu.RLock()
@@ -261,18 +264,20 @@ func (s *Store) publishAll(ctx context.Context) error {
 	}
 }
 
-// mergeOnce replaces some splits of about one size by one, if there are least of them. Another process may do the same and be first:
-// that is no error.
+// mergeOnce merges one group of at least minSplits splits of similar size, and reports whether it
+// found such a group. It is not an error if another process merges them first.
 func (s *Store) mergeOnce(ctx context.Context, minSplits int) (bool, error) {
 	return s.rewrite(ctx, split.Merge, func(intact []catalog.Split) []catalog.Split {
 		return chooseMerge(intact, s.options.PublishBytes, s.options.Retention, s.options.Now(), minSplits)
 	})
 }
 
-// fixFutureTimes rewrites the splits that have lines from ahead of all clocks, as an earlier version published them: they would be the newest for ever.
+// fixFutureTimes rewrites the splits that contain lines dated in the future, which earlier versions
+// published. Those lines would otherwise remain the newest forever.
 func (s *Store) fixFutureTimes(ctx context.Context) error {
 	for {
-		now := max(s.options.Now().UnixNano(), s.currentManifest().Mark.At) // this clock may be the one that is wrong
+		// In case this process's clock is behind.
+		now := max(s.options.Now().UnixNano(), s.currentManifest().Mark.At)
 		again, err := s.rewrite(ctx, func(ctx context.Context, files [][]byte) ([]byte, int64, []*split.Sealed, error) {
 			return split.Redate(ctx, files[0], now)
 		}, func(intact []catalog.Split) []catalog.Split {
@@ -285,10 +290,13 @@ func (s *Store) fixFutureTimes(ctx context.Context) error {
 	}
 }
 
-// rewriteFunc makes one split of some, as split.Merge does.
+// rewriteFunc builds one split from the contents of one or more splits. [split.Merge] is an
+// example.
 type rewriteFunc func(context.Context, [][]byte) (data []byte, footer int64, blocks []*split.Sealed, err error)
 
-// rewrite replaces the splits that are chosen from all that are sound, if any, by one.
+// rewrite passes all undamaged splits to choose, and replaces the chosen ones with the output of
+// write. It returns true if the caller should look for more work, because the splits have changed
+// or one turned out to be damaged.
 func (s *Store) rewrite(ctx context.Context, write rewriteFunc, choose func(intact []catalog.Split) []catalog.Split) (bool, error) {
 	s.merging.Lock()
 	defer s.merging.Unlock()
@@ -306,7 +314,7 @@ func (s *Store) rewrite(ctx context.Context, write rewriteFunc, choose func(inta
 			err = split.Verify(data)
 		}
 		if isDamage(err) {
-			s.damaged[info.ID] = true // every answer names it; the others are merged without it
+			s.damaged[info.ID] = true // searches report it, and later merges skip it
 			s.options.Logger.Error("a split is damaged", "split", info.ID, "error", err)
 			return true, nil
 		}
@@ -322,6 +330,7 @@ func (s *Store) rewrite(ctx context.Context, write rewriteFunc, choose func(inta
 	var written []catalog.New
 	if len(blocks) > 0 {
 		written = []catalog.New{newSplit(data, footer, blocks)}
+		// The new split has had only the deletions that were applied to all of its sources.
 		written[0].Deletions = slices.MinFunc(old, func(a, b catalog.Split) int { return cmp.Compare(a.Deletions, b.Deletions) }).Deletions
 	}
 	err = s.catalog.Replace(ctx, ids, written)
@@ -335,9 +344,13 @@ func (s *Store) rewrite(ctx context.Context, write rewriteFunc, choose func(inta
 	return true, err
 }
 
-// chooseMerge chooses neighbours in time among the splits whose sizes are within a factor of 8, such that together they are not much larger
-// than a split should be. With least 2 any small ones will do. With a retention their last lines are of one of retentionWindows of the next age
-// at which some have to go: a line stays as long as the youngest beside it, and would stay for ever where there are always new ones.
+// chooseMerge returns splits to merge, or nil. They are adjacent in time, their sizes are within a
+// factor of 8, and their total is not much more than targetBytes. If minSplits is 2, small splits
+// of any sizes can be merged.
+//
+// With retention, their newest lines must also be in the same time window, whose length is the next
+// retention age divided by retentionWindows. A line is kept as long as the newest line of its
+// split, so it would never expire if it were always merged with new lines.
 func chooseMerge(splits []catalog.Split, targetBytes int64, retention Retention, now time.Time, minSplits int) []catalog.Split {
 	type tier struct{ size, windowLength, window int64 }
 	tiers := map[tier][]catalog.Split{}
@@ -372,7 +385,8 @@ func chooseMerge(splits []catalog.Split, targetBytes int64, retention Retention,
 	return nil
 }
 
-// Retain deletes what is older, or more, than was asked to be kept, and what deletions match.
+// Retain deletes the lines that exceed the retention limits for age or size, and the lines that
+// deletions match.
 func (s *Store) Retain(ctx context.Context) error {
 	if err := s.fixFutureTimes(ctx); err != nil {
 		return err
@@ -380,9 +394,10 @@ func (s *Store) Retain(ctx context.Context) error {
 	return errors.Join(s.dropSplits(ctx), s.cleanSplits(ctx))
 }
 
-// dropSplits removes whole splits: those in which all lines have expired, and those that are entirely
-// outside the newest RetentionBytes. The split that crosses that limit stays, because it may hold
-// nearly all of the newest lines. drop runs before any rewrite, because it needs no free space.
+// dropSplits removes entire splits: those in which all lines have expired, and those that are
+// entirely outside the newest RetentionBytes. The split that crosses that limit stays, because it
+// may hold nearly all of the newest lines. dropSplits runs before any rewrite, because it needs no
+// free space.
 func (s *Store) dropSplits(ctx context.Context) error {
 	var errs []error
 	limit, newerBytes := s.options.RetentionBytes, int64(0)
@@ -398,8 +413,8 @@ func (s *Store) dropSplits(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// dropExpired removes a split if every line in it has expired; otherwise clean rewrites it. The
-// lines of a damaged split cannot be checked, so its time in the manifest decides.
+// dropExpired removes a split if every line in it has expired; otherwise cleanSplits rewrites it.
+// The lines of a damaged split cannot be checked, so its time in the manifest decides.
 func (s *Store) dropExpired(ctx context.Context, info *catalog.Split, expired split.Question) error {
 	all, err := s.hasOnlyDiscarded(ctx, info, []split.Question{expired})
 	if all || isDamage(err) {

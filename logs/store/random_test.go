@@ -17,13 +17,13 @@ import (
 	"dongne/logs/query"
 )
 
-// row is a line as one who has all the time in the world reads it.
+// row is a fully parsed line, for the naive implementation of queries.
 type row struct {
 	raw   string
 	time  int64
 	cells []query.Cell
-	texts []string     // of the cells, as JSON
-	named []query.Cell // what only the field level finds
+	texts []string     // the cells as JSON
+	named []query.Cell // the normalized level, which only the field level matches
 }
 
 func rowOf(t testing.TB, raw string, arrival int64) row {
@@ -44,7 +44,7 @@ func rowOf(t testing.TB, raw string, arrival int64) row {
 		}
 		r.texts = append(r.texts, text)
 	}
-	if level := line.LevelOf([]byte(raw)); level != "" { // which comes before what the line itself calls so
+	if level := line.LevelOf([]byte(raw)); level != "" { // it takes precedence over a field named level
 		r.named = []query.Cell{{Path: "level", Kind: line.String, Plain: []byte(level)}}
 	}
 	if ns, ok := (line.Clock{Now: arrival}).Written([]byte(raw), cells, line.Stamps(paths)); ok && !line.Ahead(ns, arrival) {
@@ -64,7 +64,7 @@ func (r *row) first(path string) string {
 	return ""
 }
 
-// generator draws lines, and questions about them.
+// generator generates random lines and queries.
 type generator struct{ *rand.Rand }
 
 func (gen generator) pick(texts ...string) string { return texts[gen.IntN(len(texts))] }
@@ -95,7 +95,7 @@ func (gen generator) value() string {
 	return `"` + gen.word() + gen.pick(" ", "-", ", ") + gen.word() + `"`
 }
 
-// line draws line number i. Most look alike.
+// line returns a random line with the number i. Most lines have the same shape.
 func (gen generator) line(i int) string {
 	timestamp := time.Unix(0, firstTime+int64(i)*1e9-gen.Int64N(5e9)).UTC()
 	timeField := fmt.Sprintf(`"time":%q`, timestamp.Format(time.RFC3339Nano))
@@ -118,7 +118,7 @@ func (gen generator) line(i int) string {
 	return fmt.Sprintf(`{%s,%s,"n":%d}`, timeField, commonFields, i)
 }
 
-// term draws a term, mostly about what one of the lines has.
+// term returns a random query term, usually for a value in one of the rows.
 func (gen generator) term(rows []row) string {
 	r := &rows[gen.IntN(len(rows))]
 	cells := slices.Concat(r.named, r.cells)
@@ -167,7 +167,8 @@ func (gen generator) queryText(rows []row, term func([]row) string, depth int) s
 	return gen.pick("", "", "NOT ") + "(" + left + gen.pick(" ", " AND ", " OR ") + right + ")"
 }
 
-// queryCase is a question about lines and about numbers, and the lines that match, the newest first.
+// queryCase is a search and an aggregation for the same query. want holds the matching rows, oldest
+// first.
 type queryCase struct {
 	Search
 	Aggregation
@@ -175,6 +176,7 @@ type queryCase struct {
 	want []*row
 }
 
+// randomCase returns a random valid query with its naive result.
 func (gen generator) randomCase(rows []row, term func([]row) string) (a queryCase) {
 	for {
 		a.text = gen.queryText(rows, term, gen.IntN(3))
@@ -182,7 +184,8 @@ func (gen generator) randomCase(rows []row, term func([]row) string) (a queryCas
 			a.text = ""
 		}
 		var err error
-		if a.Search.Query, err = query.Parse(a.text); err == nil { // a word of a line may be none of the language's
+		// A word from a line may be a syntax error.
+		if a.Search.Query, err = query.Parse(a.text); err == nil {
 			break
 		}
 	}
@@ -195,7 +198,8 @@ func (gen generator) randomCase(rows []row, term func([]row) string) (a queryCas
 	for range gen.IntN(5) {
 		a.By = append(a.By, gen.pick("level", "service", "extra.a", "nothing", "msg"))
 	}
-	if a.Search.To != 0 && gen.IntN(3) > 0 { // some lines are of 1970: over all time there would be too many buckets
+	// Some lines are dated 1970, so all time would have too many buckets.
+	if a.Search.To != 0 && gen.IntN(3) > 0 {
 		a.Interval = []int64{60e9, 7e9, 3600e9}[gen.IntN(3)]
 		a.Origin = []int64{0, a.Search.From, -1}[gen.IntN(3)]
 	}
@@ -274,6 +278,7 @@ func (a *queryCase) checkGroups(t testing.TB, s *Store) {
 	}
 }
 
+// compareGroup describes how a group differs from the statistics of its rows, or returns "".
 func (a *queryCase) compareGroup(g *Group, rows []*row) string {
 	if g.Count != int64(len(rows)) {
 		return fmt.Sprintf("%d lines, want %d", g.Count, len(rows))
@@ -316,11 +321,12 @@ func (a *queryCase) compareGroup(g *Group, rows []*row) string {
 	return ""
 }
 
-// maxRandomQueries bounds what DONGNE_SEEDS wants: a question takes 20 ms.
+// maxRandomQueries caps DONGNE_SEEDS, because each query takes about 20 ms.
 const maxRandomQueries = 400
 
-// TestRandomQueriesMatchFullScan asks random questions, and compares the answers with those of one who reads all lines, wherever those are.
-// DONGNE_SEEDS says how many (100), DONGNE_SEED which luck.
+// TestRandomQueriesMatchFullScan compares the results of random queries with a naive scan, for
+// lines in memory, in splits and in merged splits. DONGNE_SEEDS sets the number of queries (default
+// 100), and DONGNE_SEED sets the seed.
 func TestRandomQueriesMatchFullScan(t *testing.T) {
 	count := min(testsize.Number(t, "DONGNE_SEEDS", testsize.Fewer(100)), maxRandomQueries)
 	gen := generator{rand.New(rand.NewPCG(testsize.Seed(t), 1))}

@@ -14,9 +14,9 @@ import (
 	"dongne/logs/split"
 )
 
-const initialFooterBytes = 64 << 10 // bytes of a split's end that mostly have its footer
+const initialFooterBytes = 64 << 10 // usually enough to contain a split's footer
 
-// openCatalog opens the catalog, and makes its manifest anew if it is lost.
+// openCatalog opens the catalog, and rebuilds its manifest if that is missing or damaged.
 func openCatalog(ctx context.Context, o *Options) (*catalog.Catalog, error) {
 	c, err := catalog.Open(ctx, o.Bucket, o.Catalog)
 	if !errors.Is(err, catalog.ErrLost) {
@@ -31,8 +31,9 @@ func openCatalog(ctx context.Context, o *Options) (*catalog.Catalog, error) {
 	return catalog.Open(ctx, o.Bucket, o.Catalog)
 }
 
-// rebuildManifest makes a manifest of the splits that are there. A split may be there beside the one into which it was merged, or from which lines were
-// deleted: each line that is in any of them is kept once, as the latest has it. One that cannot be read is listed, so that answers name it.
+// rebuildManifest creates a manifest from the split files in the bucket. The bucket may contain
+// both a split and its merged or rewritten replacement, so each line is kept only once, from the
+// newest file that has it. Unreadable splits are listed too, so that searches report them.
 func rebuildManifest(ctx context.Context, o *Options) error {
 	files, err := catalog.Files(ctx, o.Bucket)
 	if err != nil {
@@ -62,7 +63,7 @@ func rebuildManifest(ctx context.Context, o *Options) error {
 			redundant = append(redundant, f.ID)
 		default:
 			rest, err := copyUnknownLines(ctx, o.Bucket, &info, known)
-			if errors.Is(err, split.ErrDamaged) { // twice is better than not at all
+			if errors.Is(err, split.ErrDamaged) { // duplicates are better than lost lines
 				splits = append(splits, info)
 				break
 			} else if err != nil {
@@ -79,7 +80,8 @@ func rebuildManifest(ctx context.Context, o *Options) error {
 	return catalog.Rebuild(ctx, o.Bucket, o.Catalog, splits, added, redundant, lastLines)
 }
 
-// readFooter reads the footer of a split, and completes what the manifest is to say of it.
+// readFooter reads a split's footer, and fills in info from it. The footer's size is unknown, so it
+// reads a longer suffix of the file until one can be decoded.
 func readFooter(ctx context.Context, from bucket.Bucket, info *catalog.Split) (footer *split.Split, err error) {
 	for info.Footer = min(initialFooterBytes, info.Bytes); ; info.Footer = min(8*info.Footer, info.Bytes) {
 		tail, _, err := from.Get(ctx, "splits/"+info.ID, -info.Footer, 0)
@@ -99,7 +101,7 @@ func readFooter(ctx context.Context, from bucket.Bucket, info *catalog.Split) (f
 	return footer, nil
 }
 
-// copyUnknownLines returns a new split with the lines of one that are not known.
+// copyUnknownLines returns a new split with those lines of a split that are not in known.
 func copyUnknownLines(ctx context.Context, from bucket.Bucket, info *catalog.Split, known lineSet) (catalog.New, error) {
 	data, _, err := from.Get(ctx, "splits/"+info.ID, 0, -1)
 	if err != nil {
@@ -120,9 +122,11 @@ func copyUnknownLines(ctx context.Context, from bucket.Bucket, info *catalog.Spl
 	return newSplit(data, footer, blocks), nil
 }
 
-// lineSet is a set of lines: by writer their numbers, as spans in order that do not touch.
+// lineSet is a set of lines. It maps a writer ID to sorted ranges of line numbers that neither
+// overlap nor touch.
 type lineSet map[uint64][]span
 
+// span is the range of line numbers [first, end).
 type span struct{ first, end uint64 }
 
 func (l lineSet) add(runs []split.Run) {

@@ -14,8 +14,10 @@ import (
 
 func TestLostManifestIsRebuilt(t *testing.T) { synctest.Test(t, lostManifest) }
 
-// lostManifest: the manifest is damaged, or gone, beside splits that were merged, cleaned and published twice, and journals that were published
-// in part. Every line is there once, also those of a process that was not started again, and a damaged split is named.
+// lostManifest damages or removes the manifest while the bucket has both merged splits and their
+// sources, and the journals are partly published. After the rebuild, every line must exist exactly
+// once, including the lines of a process that was not restarted. Searches must report a damaged
+// split.
 func lostManifest(t *testing.T) {
 	shared, dirs := t.TempDir(), []string{t.TempDir(), t.TempDir()}
 	start := func(i int) *Store {
@@ -42,7 +44,7 @@ func lostManifest(t *testing.T) {
 		publish(t, b)
 	}
 	testcheck.NoError(t, b.poll(t.Context()))
-	testcheck.NoError(t, b.Compact(t.Context())) // whose parts are still there
+	testcheck.NoError(t, b.Compact(t.Context())) // the merged splits' files remain
 	manifest := filepath.Join(shared, "splits", "manifest.json.gz")
 	splits := filepath.Join(shared, "splits", "splits")
 	for round, damage := range []func() error{
@@ -51,12 +53,12 @@ func lostManifest(t *testing.T) {
 	} {
 		add(a, 2)
 		publish(t, a)
-		add(a, 1) // in the journal alone
+		add(a, 1) // this line is only in the journal
 		testcheck.NoError(t, errors.Join(a.Close(), damage()))
 		a = start(0)
 		checkAllLines(fmt.Sprint("started again, round ", round), a)
 		add(b, 2)
-		publish(t, b) // which had published before
+		publish(t, b) // b published to the old manifest before
 		testcheck.NoError(t, errors.Join(a.publishAll(t.Context()), a.Compact(t.Context())))
 		checkAllLines("the others go on", a)
 		checkAllLines("the others go on, as they see it", b)

@@ -15,10 +15,11 @@ import (
 	"dongne/logs/split"
 )
 
-// Retention says how old lines get: as the first rule says whose query a line matches. Lines of no rule stay.
+// Retention sets the maximum age of lines. The first rule whose query matches a line applies. A
+// line that matches no rule is kept.
 type Retention []Rule
 
-// Rule is how old the lines of a query get; 0: any age.
+// Rule sets the maximum age of the lines that match a query. An Age of 0 means no limit.
 type Rule struct {
 	Query *query.Query
 	Age   time.Duration
@@ -27,7 +28,8 @@ type Rule struct {
 var errRetention = errors.New(
 	`want a duration such as 720h, optionally with QUERY=DURATION rules, as in "720h, level:debug=24h, service:chat=2160h"`)
 
-// ParseRetention reads rules with commas between them: each a query, = and a time, or a time alone for all other lines.
+// ParseRetention parses a comma-separated list of rules. Each is QUERY=DURATION, or just a DURATION
+// for all other lines.
 func ParseRetention(text string) (Retention, error) {
 	var rules Retention
 	defaultRule := Rule{Query: &query.Query{Root: &query.Node{Op: query.All}}}
@@ -67,8 +69,8 @@ func countQuotes(text string) int {
 	return strings.Count(text, `"`) - strings.Count(text, `\"`)
 }
 
-// expiredFilter returns how many rules have expired for lines of the time t, and the question for the lines
-// of these rules up to that time. If n is len(r), the lines of all rules have expired.
+// expiredFilter returns the number of rules that have expired for lines with the time t, and a
+// filter for the lines of these rules up to that time. If n is len(r), all rules have expired.
 func (r Retention) expiredFilter(t, now int64) (n int, expired split.Question) {
 	if !slices.ContainsFunc(r, func(rule Rule) bool { return rule.hasExpired(t, now) }) {
 		return 0, split.Question{}
@@ -92,7 +94,8 @@ func (r Retention) expiredFilter(t, now int64) (n int, expired split.Question) {
 // hasExpired reports whether lines of the time t are older than the rule allows.
 func (r Rule) hasExpired(t, now int64) bool { return r.Age > 0 && t < now-int64(r.Age) }
 
-// nextAge returns the shortest age that lines of a time have not reached; 0 if there is none.
+// nextAge returns the shortest age of a rule that lines with the time t have not exceeded, or 0 if
+// there is none.
 func (r Retention) nextAge(t, now int64) (shortest time.Duration) {
 	for _, rule := range r {
 		if rule.Age > 0 && t >= now-int64(rule.Age) && (shortest == 0 || rule.Age < shortest) {
@@ -102,15 +105,17 @@ func (r Retention) nextAge(t, now int64) (shortest time.Duration) {
 	return shortest
 }
 
-// stampCache remember where lines of one shape may say their time, for to find that takes longer than to read it.
+// stampCache caches which values may hold the timestamp for each shape of line. Finding these
+// values takes longer than parsing the timestamp.
 type stampCache struct {
 	seed    maphash.Seed
 	mu      sync.RWMutex
-	byShape map[uint64][]line.Stamp // by the hash of all that stands around the scalars; guarded by mu
+	byShape map[uint64][]line.Stamp // by a hash of the text around the scalars; guarded by mu
 }
 
 const maxCachedShapes = 4096
 
+// get returns the possible timestamps of a line. cells are its scalars.
 func (s *stampCache) get(raw []byte, cells []line.Cell) []line.Stamp {
 	hash, start := uint64(len(cells)), uint32(0)
 	for _, cell := range cells {

@@ -13,7 +13,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// Retention is tested in a time that stands still, in which a store does nothing by itself.
+// These tests use a fake clock, so the store does no maintenance in the background.
 func TestRetentionByAgeAndSize(t *testing.T)      { synctest.Test(t, retention) }
 func TestMergedLinesStillExpire(t *testing.T)     { synctest.Test(t, retentionOfMerged) }
 func TestFutureLineIsDatedByArrival(t *testing.T) { synctest.Test(t, wrongClock) }
@@ -25,7 +25,8 @@ func mustParseRetention(t *testing.T, text string) Retention {
 	return r
 }
 
-// retention: what is too old goes, and what is too much, the oldest first; nothing else does, nor does anything come back.
+// retention checks that splits are deleted when they are too old or exceed the size limit, oldest
+// first. No other split is deleted, and none reappears after a restart.
 func retention(t *testing.T) {
 	now := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
 	dir := t.TempDir()
@@ -69,7 +70,7 @@ func retention(t *testing.T) {
 	wantLines(t, s, "started again", fresh)
 }
 
-// retentionOfMerged: a line does not stay because new ones come, and are merged with it, again and again.
+// retentionOfMerged checks that a line expires even if it is repeatedly merged with new lines.
 func retentionOfMerged(t *testing.T) {
 	now := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
 	s := open(t, t.TempDir(), func(o *Options) { o.Now = func() time.Time { return now }; o.Retention = mustParseRetention(t, "8h") })
@@ -83,7 +84,7 @@ func retentionOfMerged(t *testing.T) {
 	}
 }
 
-// wrongClock: a line that says it is of 2099 is of the time at which it came, in the order of lines and for retention.
+// wrongClock checks that a line dated 2099 is sorted and expired by its arrival time.
 func wrongClock(t *testing.T) {
 	now := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
 	s := open(t, t.TempDir(), func(o *Options) { o.Now = func() time.Time { return now }; o.Retention = mustParseRetention(t, "1h") })

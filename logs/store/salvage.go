@@ -15,21 +15,24 @@ import (
 	"dongne/internal/wire"
 )
 
-// Beside the folder "journal" there may be others:
+// Two kinds of directory can exist next to the directory "journal":
 //
-//	journal.new            is being written, until it has its name in the file "writer"
-//	journal.damaged-TIME   was damaged, and replaced by what was whole in it. Its file "lost" says what was not; when that is nothing it goes
+//	journal.new           a replacement that is complete once it has a "writer" file
+//	journal.damaged-TIME  a damaged journal that was replaced; kept only if lines were
+//	                      lost, and its "lost" file describes the damage
 const (
 	newJournal     = "journal.new"
 	damagedJournal = "journal.damaged-"
 	lostFile       = "lost"
 )
 
-// openJournal opens the journal. If it is damaged, it is replaced by one with all that is whole in it.
+// openJournal opens the journal. If it is damaged, it is replaced with a journal of its intact
+// slots.
 func openJournal(ctx context.Context, o *Options) (*filelog.Log, filelog.Report, error) {
 	dir := filepath.Join(o.Dir, "journal")
 	options := filelog.Options{SegmentBytes: o.segmentBytes}
-	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) { // perhaps a process ended between the two renames
+	// If the process crashed between the two renames in salvage, finish the replacement.
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 		if _, err := os.Stat(filepath.Join(o.Dir, newJournal, "writer")); err == nil {
 			if err := os.Rename(filepath.Join(o.Dir, newJournal), dir); err != nil {
 				return nil, filelog.Report{}, err
@@ -63,7 +66,8 @@ func openVerified(ctx context.Context, dir string, options filelog.Options) (*fi
 	return journal, report, nil
 }
 
-// salvage replaces a damaged journal. The new one has another name, so what of the old one is in splits does not come along.
+// salvage replaces a damaged journal with a copy of its intact slots. The copy has a new writer ID,
+// so it must omit the lines that are already published.
 func salvage(ctx context.Context, o *Options, dir string) error {
 	c, err := openCatalog(ctx, o)
 	if err != nil {
@@ -83,7 +87,7 @@ func salvage(ctx context.Context, o *Options, dir string) error {
 	if err != nil {
 		return err
 	}
-	nextLine := uint64(1) // number of a line
+	nextLine := uint64(1)
 	appendSlot := func(data []byte) error {
 		outcome, err := journal.Create(ctx, journal.Tail()+1, data)
 		if outcome != sharedlog.Created {
@@ -92,9 +96,10 @@ func salvage(ctx context.Context, o *Options, dir string) error {
 		return nil
 	}
 	damage, err := filelog.Salvage(dir, func(slot uint64, data []byte) error {
+		// Salvage passes the snapshot as slot 0.
 		if slot == 0 {
 			snapshotSlot, data := snapshotToSlot(data)
-			published = max(published, snapshotSlot) // there are no lines to keep up to it
+			published = max(published, snapshotSlot) // all lines up to the snapshot are published
 			return appendSlot(data)
 		}
 		copied, lines, err := copySlot(data, nextLine, func(number uint64) bool { return slot > published && number > lastPublishedLine })
@@ -109,6 +114,7 @@ func salvage(ctx context.Context, o *Options, dir string) error {
 	}
 	var lost []string
 	for _, d := range damage {
+		// Damage matters only if it may include unpublished slots.
 		if d.Before == 0 || d.Before-1 > published {
 			lost = append(lost, d.String())
 		}
@@ -126,16 +132,19 @@ func salvage(ctx context.Context, o *Options, dir string) error {
 		return err
 	}
 	if len(lost) == 0 {
-		return os.RemoveAll(damagedDir) // all of it is in the new one, or in splits
+		return os.RemoveAll(damagedDir) // all of its lines are in the new journal or in splits
 	}
 	files, err := filepath.Glob(filepath.Join(damagedDir, "*.log"))
 	for _, file := range files {
-		err = errors.Join(err, os.Rename(file, file+".damaged")) // a backup would take it for a log, and refuse it
+		// Otherwise a backup would reject it as a damaged log.
+		err = errors.Join(err, os.Rename(file, file+".damaged"))
 	}
 	return err
 }
 
-// snapshotToSlot makes a slot of the IDs and keys in a snapshot, which says up to which slot all lines are in splits. Of a damaged one there are none.
+// snapshotToSlot encodes a snapshot's IDs and keys as a slot without lines. It also returns the
+// snapshot's slot number, up to which all lines are published. For a damaged snapshot, it returns 0
+// and an empty slot.
 func snapshotToSlot(snapshot []byte) (upto uint64, data []byte) {
 	var ids []dedupEntry
 	startTime := int64(0)
@@ -152,7 +161,8 @@ func snapshotToSlot(snapshot []byte) (upto uint64, data []byte) {
 	return upto, endSlot(beginSlot(nil, 1, startTime), ids)
 }
 
-// copySlot copies a slot with the lines that are wanted, which get new numbers.
+// copySlot returns a copy of a slot that has only the wanted lines, renumbered from first, and the
+// number of these lines.
 func copySlot(data []byte, first uint64, wanted func(number uint64) bool) (out []byte, lines uint64, err error) {
 	b, err := readSlot(data)
 	if err != nil {
@@ -170,7 +180,7 @@ func copySlot(data []byte, first uint64, wanted func(number uint64) bool) (out [
 	return append(endSlot(out, nil), b.ids...), lines, nil
 }
 
-// lostLines returns what damaged journals lost, as long as their folders are there.
+// lostLines returns a failure for each directory of a damaged journal that lost lines.
 func lostLines(dir string) (lost []Failure, err error) {
 	files, err := filepath.Glob(filepath.Join(dir, damagedJournal+"*", lostFile))
 	for _, file := range files {

@@ -18,8 +18,9 @@ import (
 
 func TestDamagedJournalIsSalvaged(t *testing.T) { synctest.Test(t, damagedJournalTest) }
 
-// damagedJournalTest: of a journal that is damaged in the middle everything else is served, once, and its keys are known. Answers name what is
-// missing if there is anything, until somebody has seen it.
+// damagedJournalTest damages a slot in the middle of the journal. All other lines must be found
+// exactly once, and their keys must still be known. If lines were lost, searches report that until
+// the damaged directory is removed.
 func damagedJournalTest(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir, nil)
@@ -43,7 +44,8 @@ func damagedJournalTest(t *testing.T) {
 			t.Errorf("%s: %+v (-want +got):\n%s", when, c, diff)
 		}
 	}
-	// damaged starts the store again with one bit changed where a text stands first in the journal.
+	// restartWithDamage flips one bit at the first occurrence of text in the journal, and reopens
+	// the store.
 	restartWithDamage := func(text string) {
 		t.Helper()
 		err := s.Close()
@@ -55,7 +57,7 @@ func damagedJournalTest(t *testing.T) {
 		}
 		data[offset] ^= 1
 		testcheck.NoError(t, os.WriteFile(files[0], data, 0o600))
-		time.Sleep(time.Minute) // of the bubble's clock
+		time.Sleep(time.Minute) // on the fake clock
 		s = open(t, dir, nil)
 	}
 	add("a")

@@ -32,8 +32,8 @@ type Scan struct {
 // raw, block, or call the store.
 //
 // Scan stops at the first error of a visitor and returns it. It also fails if ctx is canceled, and
-// with [ErrTooManyQueries] if too many queries are running. If a split is unreadable or the deadline of ctx
-// passes, lines are missing: the error is nil, and the coverage is incomplete.
+// with [ErrTooManyQueries] if too many queries are running. If a split is unreadable or the
+// deadline of ctx passes, lines are missing: the error is nil, and the coverage is incomplete.
 func (s *Store) Scan(
 	ctx context.Context, q Scan, newVisitor func() func(time int64, raw []byte) error,
 ) (Coverage, error) {
@@ -119,8 +119,8 @@ func (run *queryRun) eachBlock(ctx context.Context, newReader func() blockReader
 	return cancelCause(ctx)
 }
 
-// nextBlocks returns the blocks of the first few places, and the remaining places. It opens at most
-// one split per worker, so that a query does not hold the footers of all splits.
+// nextBlocks returns the blocks of the first few targets, and the remaining targets. It opens at
+// most one split per worker, so that a query does not hold the footers of all splits.
 func (run *queryRun) nextBlocks(ctx context.Context, targets []target) (blocks, rest []target) {
 	inMemory := 0
 	for inMemory < len(targets) && targets[inMemory].piece != nil {

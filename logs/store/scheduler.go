@@ -15,7 +15,7 @@ import (
 var ErrTooManyQueries = errors.New("too many concurrent searches; retry later")
 
 const (
-	maxRunningQueries  = 64                    // running queries
+	maxRunningQueries  = 64
 	longQueryThreshold = 20 * time.Millisecond // a query that has worked for this long is a long query
 	longSlotTimeout    = 5 * time.Second       // a long query is rejected if it waits longer for a slot
 )
@@ -34,21 +34,21 @@ func (s semaphore) acquire(ctx context.Context) error {
 
 func (s semaphore) release() { <-s }
 
-// queryScheduler schedules queries in small parts, with as many parts at a time as there are processors. A
-// long query may use a lot of memory, so it also needs one of a few slots, which it holds until it
-// finishes.
+// queryScheduler runs queries in small steps, with as many concurrent steps as there are
+// processors. A long query may use a lot of memory, so it also needs one of a few slots, which it
+// holds until it finishes.
 type queryScheduler struct {
 	steps, longSlots semaphore
 	slotTimeout      time.Duration
-	running          atomic.Int64 // running queries
+	running          atomic.Int64 // the number of running queries
 }
 
-// queryUsage records what a query has used.
+// queryUsage is the state of one query in a scheduler.
 type queryUsage struct {
 	reject      context.CancelCauseFunc
-	workTime    atomic.Int64 // ns of work
-	slotWaiter  semaphore    // lets only one of its parts wait for a slot
-	hasLongSlot atomic.Bool  // it holds a slot for long queries
+	workTime    atomic.Int64 // the total duration of its steps, in ns
+	slotWaiter  semaphore    // lets only one of its steps wait for a slot
+	hasLongSlot atomic.Bool
 }
 
 // newSchedulers returns the schedulers for blocks in memory and for splits. Remote splits have their
@@ -62,8 +62,8 @@ func newSchedulers(remote bool) (memory, splits *queryScheduler) {
 	return memory, &queryScheduler{steps: make(semaphore, remoteConcurrency), longSlots: make(semaphore, remoteConcurrency/4), slotTimeout: longSlotTimeout}
 }
 
-// beginQuery starts a query, which the caller must finish with end. If the query is rejected, the
-// context is canceled with the cause ErrTooManyQueries.
+// beginQuery starts a query, which the caller must finish with endQuery. If the query is rejected,
+// the context is canceled with the cause ErrTooManyQueries.
 func (qs *queryScheduler) beginQuery(ctx context.Context) (context.Context, *queryUsage) {
 	ctx, reject := context.WithCancelCause(ctx)
 	if qs.running.Add(1) > maxRunningQueries {
@@ -80,8 +80,8 @@ func (qs *queryScheduler) endQuery(usage *queryUsage) {
 	}
 }
 
-// runStep waits for a turn, and then runs one part of a query. It fails with ErrTooManyQueries if a long query
-// gets no slot, or with the error of ctx.
+// runStep waits for a turn, and then runs one step of a query. It fails with ErrTooManyQueries if a
+// long query gets no slot, or with the error of ctx.
 func (qs *queryScheduler) runStep(ctx context.Context, usage *queryUsage, step func()) error {
 	if usage.workTime.Load() > int64(longQueryThreshold) && !usage.hasLongSlot.Load() {
 		if err := qs.acquireLongSlot(ctx, usage); err != nil {
@@ -127,8 +127,8 @@ func (s *Store) startQuery(ctx context.Context, root *query.Node, from, to int64
 	return run, ctx, func() { s.memoryScheduler.endQuery(run.memoryUsage); s.splitScheduler.endQuery(run.splitUsage) }
 }
 
-// runStep waits for a turn, and then runs one part of the query. split is "" for a block in memory. If
-// there is no turn, the query is rejected.
+// runStep waits for a turn, and then runs one step of the query. splitID is "" for a block in
+// memory. If the step gets no turn, the query is rejected.
 func (run *queryRun) runStep(ctx context.Context, splitID string, step func()) error {
 	scheduler, usage := run.store.memoryScheduler, run.memoryUsage
 	if splitID != "" {

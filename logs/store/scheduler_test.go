@@ -13,7 +13,8 @@ import (
 	"dongne/internal/bucket"
 )
 
-// TestLongQueriesDoNotBlockShortOnes: questions without an end leave room for those that are quickly answered; few of them go on, and the others are refused.
+// Short queries must stay fast while many long ones run. A few long queries continue, and the
+// others are rejected.
 func TestLongQueriesDoNotBlockShortOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const stepTime, longSlots, longQueries = 10 * time.Millisecond, 8, maxRunningQueries - 1
@@ -36,9 +37,10 @@ func TestLongQueriesDoNotBlockShortOnes(t *testing.T) {
 				results <- err
 			}()
 		}
-		time.Sleep(time.Second) // all have had what makes a question a long one
+		time.Sleep(time.Second) // now they all count as long queries
 		for range 20 {
-			if elapsed, err := runQuery(3, stepTime/10); err != nil || elapsed > 3*(longSlots/2+1)*stepTime { // it waits for the long ones that go on, not for all
+			// It waits only for the long queries that have a slot.
+			if elapsed, err := runQuery(3, stepTime/10); err != nil || elapsed > 3*(longSlots/2+1)*stepTime {
 				t.Errorf("a question that is quickly answered: %v after %v", err, elapsed)
 			}
 		}
@@ -64,7 +66,7 @@ func TestLongQueriesDoNotBlockShortOnes(t *testing.T) {
 	})
 }
 
-// slowBucket is a bucket that takes its time.
+// slowBucket delays every read.
 type slowBucket struct {
 	bucket.Bucket
 	readDelay time.Duration
@@ -75,13 +77,14 @@ func (b *slowBucket) Get(ctx context.Context, name string, offset, length int64)
 	return b.Bucket.Get(ctx, name, offset, length)
 }
 
-// TestLongSearchIsNotStarved: a question that has to read for a while gets its answer beside a stream of others that read more.
+// A search that needs many reads must finish while larger aggregations run continuously.
 func TestLongSearchIsNotStarved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const splits, others = 30, 10
 		b := &slowBucket{}
 		s := open(t, t.TempDir(), func(o *Options) { b.Bucket, o.Bucket, o.CacheBytes = o.Bucket, b, 1 })
-		s.memoryScheduler.steps, s.memoryScheduler.longSlots = make(semaphore, 1), make(semaphore, 2) // whatever the machine has
+		// Independent of the number of CPUs.
+		s.memoryScheduler.steps, s.memoryScheduler.longSlots = make(semaphore, 1), make(semaphore, 2)
 		for i := range splits {
 			line := fmt.Sprintf(`{"time":%d,"user":"u%d"}`, 1766000000+i, i)
 			publish(t, s, line, `{"time":1766000000,"user":"us"}`)
@@ -107,7 +110,7 @@ func TestLongSearchIsNotStarved(t *testing.T) {
 	})
 }
 
-// hangingBucket is a bucket that stops answering.
+// hangingBucket blocks every read while hanging is set.
 type hangingBucket struct {
 	bucket.Bucket
 	hanging atomic.Bool
@@ -121,7 +124,7 @@ func (b *hangingBucket) Get(ctx context.Context, name string, offset, length int
 	return b.Bucket.Get(ctx, name, offset, length)
 }
 
-// TestHangingBucketDoesNotBlockMemoryQueries: while questions wait for a bucket that does not answer, what is in memory is found, and followed.
+// Search and Tail must work on lines in memory while other queries wait for an unresponsive bucket.
 func TestHangingBucketDoesNotBlockMemoryQueries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		writer := open(t, t.TempDir(), nil)
@@ -138,7 +141,7 @@ func TestHangingBucketDoesNotBlockMemoryQueries(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()
 		go s.Search(ctx, Search{Query: parse(t, ""), Limit: 100})
-		synctest.Wait() // all its requests are under way
+		synctest.Wait() // all its requests are in flight
 
 		tailed := make(chan string, 1)
 		go s.Tail(t.Context(), parse(t, ""), "", func(hits []Hit, _ string, _ bool) error {

@@ -21,7 +21,7 @@ import (
 const (
 	maxPageBytes = 32 << 20 // a page ends early after this many bytes
 
-	maxTargetsPerRound = 64      // places that a search reads in one round
+	maxTargetsPerRound = 64      // splits or blocks that a search reads in one round
 	remoteGapBytes     = 1 << 20 // unneeded bytes that may be read to save a network request
 	remoteConcurrency  = 32      // concurrent network requests for one query
 	localGapBytes      = 16 << 10
@@ -35,13 +35,15 @@ type queryRun struct {
 	cost        split.Cost
 	concurrency int
 	filter      split.Question
-	memoryUsage *queryUsage // the query's share of the turns for memory
-	splitUsage  *queryUsage // its share of the turns for splits
+	memoryUsage *queryUsage // the query's state in memoryScheduler
+	splitUsage  *queryUsage // the query's state in splitScheduler
 
 	mu       sync.Mutex
 	coverage Coverage // guarded by mu
 }
 
+// newRun returns a query run on a snapshot of the store. Unlike startQuery, it does not register
+// the query with the schedulers.
 func (s *Store) newRun(root *query.Node, from, to int64) *queryRun {
 	run := &queryRun{store: s, concurrency: runtime.GOMAXPROCS(0), filter: split.Question{Root: root, From: from, To: to}}
 	if from == 0 && to == 0 {
@@ -76,7 +78,8 @@ func (s *Store) inMemory(generations []*generation) *split.Memory {
 	return m
 }
 
-// openSplit opens a split.
+// openSplit opens a published split. Its cache ID has the top bit set, so that it differs from the
+// IDs of blocks in memory.
 func (s *Store) openSplit(ctx context.Context, info *catalog.Split) (*split.File, error) {
 	source := split.Source{Name: info.ID, ID: 1<<63 | maphash.String(s.seed, info.ID), Cache: s.blockCache, Shared: s.splitCache, Gap: localGapBytes,
 		Get: func(ctx context.Context, offset, length int64) ([]byte, error) {
@@ -221,7 +224,7 @@ type finder struct {
 	accept    func(time int64, raw []byte) bool // nil accepts all lines
 	after     *split.Row                        // the last line of the previous page, or nil
 	targets   []target                          // not read yet
-	sorted    bool                              // places is sorted by first
+	sorted    bool                              // targets is sorted by sortKey
 	rows      []split.Row
 	rounds    int
 }
@@ -234,7 +237,7 @@ func (f *finder) compare(a, b *split.Row) int {
 	return b.Compare(a)
 }
 
-// sortKey returns a sort key that puts places in the requested order.
+// sortKey returns a key that puts targets in the requested order.
 func (f *finder) sortKey(p *target) int64 {
 	if f.ascending {
 		return p.min
@@ -242,7 +245,8 @@ func (f *finder) sortKey(p *target) int64 {
 	return -p.max
 }
 
-// readRound reads the next few places concurrently. It returns false if the page cannot change any more.
+// readRound reads the next few targets concurrently. It returns false if the page cannot change any
+// more.
 func (f *finder) readRound(ctx context.Context) bool {
 	if len(f.targets) == 0 || ctx.Err() != nil {
 		return false
@@ -287,8 +291,8 @@ func (f *finder) readRound(ctx context.Context) bool {
 	return true
 }
 
-// roundSize returns how many places to read in this round. It starts small, because the page may fill
-// soon. Remote splits are opened together, because each round costs a round trip.
+// roundSize returns how many targets to read in this round. It starts small, because the page may
+// fill soon. Remote splits are opened together, because each round costs a round trip.
 func (f *finder) roundSize(p *target) int {
 	if p.piece == nil && f.store.options.Remote {
 		return maxTargetsPerRound
@@ -313,7 +317,7 @@ func runParallel(workers, n int, do func(worker, i int)) {
 	group.Wait()
 }
 
-// mayAffectPage reports whether a place may contain lines for the page.
+// mayAffectPage reports whether a target may contain lines for the page.
 func (f *finder) mayAffectPage(p *target) bool {
 	if len(f.rows) <= f.limit {
 		return true
@@ -336,7 +340,8 @@ func (f *finder) add(rows []split.Row) {
 	f.rows = f.rows[:min(len(f.rows), f.limit+1)]
 }
 
-// readPage reads the lines.
+// readPage reconstructs the lines of the rows that were found, and sets the cursor if there are
+// more.
 func (f *finder) readPage(ctx context.Context) (found Found) {
 	bytes := 0
 	for i := range f.rows {

@@ -11,7 +11,7 @@ import (
 	"dongne/logs/split"
 )
 
-// Stats returns the store's own figures.
+// Stats returns the store's sizes and counters.
 func (s *Store) Stats() Stats {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -26,7 +26,7 @@ func (s *Store) Stats() Stats {
 	return out
 }
 
-// Splits returns what is published, the newest lines first.
+// Splits lists the published splits, newest first.
 func (s *Store) Splits(context.Context) ([]SplitInfo, error) {
 	splits := s.currentManifest().Splits
 	out := make([]SplitInfo, 0, len(splits))
@@ -38,11 +38,12 @@ func (s *Store) Splits(context.Context) ([]SplitInfo, error) {
 }
 
 const (
-	maxFieldSplits = 100    // that are asked for their fields, the newest
-	maxFields      = 10_000 // of an answer: with ids for names there is no end of them
+	maxFieldSplits = 100    // Fields reads only this many of the newest splits
+	maxFields      = 10_000 // limits the result, because lines may use IDs as field names
 )
 
-// Fields returns the fields that lines in memory and in the newest splits have, maxFields at most, those with most values first.
+// Fields returns up to maxFields fields of the lines in memory and in the newest splits, sorted by
+// their number of values in descending order.
 func (s *Store) Fields(ctx context.Context) ([]Field, error) {
 	run, ctx, finish := s.startQuery(ctx, &query.Node{Op: query.All}, 0, 0)
 	defer finish()
@@ -65,7 +66,7 @@ func (s *Store) Fields(ctx context.Context) ([]Field, error) {
 	newest := newestFirst(run.splits)
 	for i := range newest[:min(len(newest), maxFieldSplits)] {
 		run.runStep(ctx, newest[i].ID, func() {
-			if file, err := s.openSplit(ctx, &newest[i]); err == nil { // one that cannot be read says so when it is searched
+			if file, err := s.openSplit(ctx, &newest[i]); err == nil { // searches report unreadable splits
 				sets = append(sets, file)
 			}
 		})
@@ -84,7 +85,7 @@ func (s *Store) Fields(ctx context.Context) ([]Field, error) {
 	return out, context.Cause(ctx)
 }
 
-// Metrics writes the store's figures as Prometheus text.
+// Metrics writes the store's statistics in the Prometheus text format.
 func (s *Store) Metrics(w io.Writer) {
 	stats := s.Stats()
 	metrics.Gauge(w, "logs_lines", "Number of searchable lines.").Sample(stats.Lines)

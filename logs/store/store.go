@@ -14,7 +14,7 @@
 // all published lines.
 //
 // If the same process receives a batch with a known idempotency key, or a line with a known ID, it
-// does not store it again. Keys and IDs are saved in the journal (see seen), so they survive
+// does not store it again. Keys and IDs are saved in the journal (see dedupSet), so they survive
 // restarts.
 package store
 
@@ -42,79 +42,81 @@ import (
 	"dongne/logs/split"
 )
 
-// Options of Open. The zero value of a field takes the default.
+// Options configures [Open]. Zero fields select the defaults.
 type Options struct {
-	Dir            string        // of the journal
-	Bucket         bucket.Bucket // of the splits
-	Remote         bool          // the bucket is behind a network: read much at a time, few times
-	PublishAfter   time.Duration // how long a line waits at the most to be published; 5 minutes
-	PublishBytes   int64         // of lines, that are published as one split; 128 MiB
-	Retention      Retention     // how old lines get; nil: any age
-	RetentionBytes int64         // of splits, beyond which the oldest go; 0: any number
-	CacheBytes     int           // of what is read and decoded; 96 MiB
+	Dir            string        // the directory that contains the journal
+	Bucket         bucket.Bucket // stores the splits and the manifest
+	Remote         bool          // the bucket is remote, so prefer few large reads
+	PublishAfter   time.Duration // the longest time that a line stays unpublished; default 5 minutes
+	PublishBytes   int64         // the size of the lines that are published as one split; default 128 MiB
+	Retention      Retention     // the maximum ages of lines; nil for no limit
+	RetentionBytes int64         // the total size of splits above which the oldest are deleted; 0 for no limit
+	CacheBytes     int           // the size of the caches of decoded data; default 96 MiB
 	Catalog        catalog.Options
 	Now            func() time.Time
-	Random         func() uint64 // names this journal
+	Random         func() uint64 // generates the writer ID of a new journal
 	Logger         *slog.Logger
 
-	segmentBytes int64 // of the journal; tests take less than usual
-	// findCandidates nominates lines for deletion and retention. Tests replace it with one that lies.
+	segmentBytes int64 // the size of the journal's files; tests reduce it
+	// findCandidates finds the candidates for deletion and retention. Tests replace it with a
+	// faulty search.
 	findCandidates func(*split.Piece, context.Context, *split.Question, uint8, bool) ([]split.Row, error)
 }
 
-// Store may be used by any number of goroutines.
+// Store stores and searches log lines. It is safe for concurrent use.
 type Store struct {
 	options         Options
 	journal         *filelog.Log
 	catalog         *catalog.Catalog
-	blockCache      *split.Cache // of blocks
-	splitCache      *split.Cache // of what whole splits share
-	writerID        uint64       // of this journal
-	name            string       // of the writer in the manifest
+	blockCache      *split.Cache // decoded data of single blocks
+	splitCache      *split.Cache // data that all blocks of a split share
+	writerID        uint64       // identifies this journal
+	name            string       // writerID as it appears in the manifest
 	seed            maphash.Seed
-	memoryScheduler *queryScheduler // of questions
-	splitScheduler  *queryScheduler // those at splits
+	memoryScheduler *queryScheduler // schedules queries on lines in memory
+	splitScheduler  *queryScheduler // schedules queries on splits
 
 	queue       chan *request
-	queuedBytes atomic.Int64 // bytes in queue
+	queuedBytes atomic.Int64 // total size of the requests in queue
 	sealQueue   chan *memoryBlock
-	publishDue  chan struct{} // the publisher has something to look at
+	publishDue  chan struct{} // wakes the publisher
 	pollDue     chan struct{} // makes maintain run within pollInterval
 	closeCtx    context.Context
 	cancel      context.CancelFunc
-	writing     sync.WaitGroup // the writer
-	working     sync.WaitGroup // everybody else
-	closing     sync.RWMutex   // held to read while a request is queued
+	writing     sync.WaitGroup // the writeLoop goroutine
+	working     sync.WaitGroup // all other background goroutines
+	closing     sync.RWMutex   // read-locked while a request is added to queue
 	closed      bool           // guarded by closing
 
 	dedup    *dedupSet // used by the writer, and by the publisher under mu
 	nextLine uint64    // number of the next line; used by the writer
-	lastSlot uint64    // last slot; used by the writer
+	lastSlot uint64    // the journal's last slot; used by the writer
 
-	lastPublishedLine uint64 // lines up to this one are in splits, if the manifest was rebuilt; else 0
+	lastPublishedLine uint64 // the last line number in a split, if the manifest was rebuilt; otherwise 0
 
-	untimed []uint64 // numbers of the lines in it that do not say their time; used by the writer
+	untimed []uint64 // numbers of the last slot's lines that have no timestamp; used by the writer
 
 	mu          sync.RWMutex
 	builder     *split.Builder    // guarded by mu
-	generations []*generation     // not published yet, the last one takes lines; guarded by mu
-	recent      *generation       // what was published last, for tails; guarded by mu
-	manifest    *catalog.Manifest // that goes with generations; guarded by mu
-	changed     chan struct{}     // closed when lines come; guarded by mu
-	lastBlockID atomic.Uint64     // counts sealed blocks
+	generations []*generation     // unpublished; new lines go to the last one; guarded by mu
+	recent      *generation       // the last published generation, retained for Tail; guarded by mu
+	manifest    *catalog.Manifest // consistent with generations; guarded by mu
+	changed     chan struct{}     // closed when lines are added or published; guarded by mu
+	lastBlockID atomic.Uint64     // the ID of the last sealed block
 
 	merging sync.Mutex
-	damaged map[string]bool // splits that are not merged; guarded by merging
+	damaged map[string]bool // IDs of damaged splits, which merges skip; guarded by merging
 
-	stampCache stampCache // of lines whose age is checked
-	lost       []Failure  // what damaged journals had, and no answer can rest on
+	stampCache stampCache // used by Check
+	lost       []Failure  // data lost from damaged journals; every result reports it
 
-	active atomic.Pointer[activeDeletions] // of manifest; Check reads it without waiting for mu
+	active atomic.Pointer[activeDeletions] // the manifest's deletions; Check reads them without locking mu
 	// Lines that arrive before this time (Unix ns) may match a new deletion. Guarded by mu.
 	recheckUntil int64
 
-	cleaning     sync.Mutex
-	appliedRules map[string]int // by split, how many rules of the retention have run out and were applied; guarded by cleaning
+	cleaning sync.Mutex
+	// By split ID, the number of expired retention rules already applied; guarded by cleaning.
+	appliedRules map[string]int
 
 	published atomic.Int64
 	merged    atomic.Int64
@@ -137,7 +139,8 @@ func (o *Options) setDefaults() {
 	}
 }
 
-// Open opens a store, and reads what its journal has that is in no split yet.
+// Open opens a store and loads the journal's unpublished lines into memory. It repairs a damaged
+// journal or manifest.
 func Open(ctx context.Context, options Options) (*Store, error) {
 	options.setDefaults()
 	journal, report, err := openJournal(ctx, &options)
@@ -166,6 +169,7 @@ func Open(ctx context.Context, options Options) (*Store, error) {
 	return s, nil
 }
 
+// start opens the catalog, replays the journal and starts the background goroutines.
 func (s *Store) start(ctx context.Context, report filelog.Report) (err error) {
 	if s.writerID, err = s.loadWriterID(report.Tail == 0); err != nil {
 		return err
@@ -174,7 +178,9 @@ func (s *Store) start(ctx context.Context, report filelog.Report) (err error) {
 	if s.catalog, err = openCatalog(ctx, &s.options); err != nil {
 		return err
 	}
-	if s.options.Remote { // what an earlier process left on its way now comes too late; in a directory nothing outlives its process
+	// Invalidate any manifest write that an earlier process still has in flight. Writes to a local
+	// directory cannot outlive their process.
+	if s.options.Remote {
 		if _, err := s.catalog.Resume(ctx, s.name); err != nil {
 			return err
 		}
@@ -197,7 +203,8 @@ func (s *Store) start(ctx context.Context, report filelog.Report) (err error) {
 	return nil
 }
 
-// loadWriterID returns the number that tells this journal from all others. It is drawn before the first line is written.
+// loadWriterID returns the random number that identifies this journal. If the journal is empty and
+// has no ID yet, it generates and saves one.
 func (s *Store) loadWriterID(isEmpty bool) (uint64, error) {
 	path := filepath.Join(s.options.Dir, "journal", "writer")
 	id, err := readWriterID(path)
@@ -208,7 +215,7 @@ func (s *Store) loadWriterID(isEmpty bool) (uint64, error) {
 	return id, WriteFile(path, binary.BigEndian.AppendUint64(nil, id))
 }
 
-// readWriterID returns the number in the file that names a journal.
+// readWriterID reads a journal's writer ID from a file.
 func readWriterID(path string) (uint64, error) {
 	data, err := os.ReadFile(path)
 	if err != nil || len(data) != 8 {
@@ -222,12 +229,12 @@ func readWriterID(path string) (uint64, error) {
 // writerName returns the name of a journal in the manifest.
 func writerName(id uint64) string { return fmt.Sprintf("%016x", id) }
 
-// WriteFile writes a small file, which this user alone may read, so that it is there whole and for good, or not at all.
+// WriteFile writes a small file atomically and durably. Only its owner can read it.
 func WriteFile(path string, data []byte) error {
 	return disk.WriteFile(path, data, disk.Options{Suffix: ".new"})
 }
 
-// replay takes in the slots that are in no split.
+// replay restores the deduplication state and loads the unpublished slots into memory.
 func (s *Store) replay(ctx context.Context, tail uint64) error {
 	published := s.manifest.Published[s.name]
 	if published > tail {
@@ -265,7 +272,7 @@ func (s *Store) replay(ctx context.Context, tail uint64) error {
 	return ctx.Err()
 }
 
-// Close ends the store. What was acknowledged is in the journal or in a split.
+// Close stops the store. All acknowledged lines are then in the journal or in a split.
 func (s *Store) Close() error {
 	s.closing.Lock()
 	closed := s.closed

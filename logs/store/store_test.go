@@ -17,7 +17,8 @@ import (
 	"dongne/logs/query"
 )
 
-// open opens a store over a directory; it ends with the test.
+// open opens a store in dir, and closes it when the test ends. change, if not nil, modifies the
+// options.
 func open(t testing.TB, dir string, change func(*Options)) *Store {
 	t.Helper()
 	b, err := bucket.Open("dir", dir+"/splits", nil)
@@ -28,7 +29,8 @@ func open(t testing.TB, dir string, change func(*Options)) *Store {
 	}
 	s, err := Open(t.Context(), options)
 	testcheck.NoError(t, err)
-	s.memoryScheduler.slotTimeout, s.splitScheduler.slotTimeout = time.Minute, time.Minute // of a busy machine
+	// Allow for a busy machine.
+	s.memoryScheduler.slotTimeout, s.splitScheduler.slotTimeout = time.Minute, time.Minute
 	t.Cleanup(func() {
 		testcheck.NoError(t, s.Close())
 	})
@@ -149,8 +151,8 @@ func TestRetryOfUnmarkedBatch(t *testing.T) {
 	}
 }
 
-// A process ends after its lines were published and before they left the journal: they are not taken in again, and what the journal says
-// beside lines still holds.
+// This test simulates a crash after lines were published and before the journal was trimmed. The
+// lines must not be loaded again, and their keys and IDs must still be known.
 func TestKilledBetweenPublishingAndTrimming(t *testing.T) {
 	dir := t.TempDir()
 	journal := filepath.Join(dir, "journal")

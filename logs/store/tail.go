@@ -15,17 +15,20 @@ import (
 )
 
 const (
-	tailPause    = 100 * time.Millisecond // between two looks, however fast lines come
-	maxTailHits  = 1000                   // lines that are handed over at once,
-	maxTailBytes = 1 << 20                // and bytes of them, but for the last
+	tailPause    = 100 * time.Millisecond // the minimum time between two reads
+	maxTailHits  = 1000                   // lines in one call of emit
+	maxTailBytes = 1 << 20                // bytes in one call of emit; its last line may exceed this
 )
 
-// Tail calls emit with lines of this process that match, in the order in which they came: those after the position last, or from now on if
-// that is "", until ctx or the store ends or emit fails. at is the position after them, and moves on without hits too; from now on begins
-// with a call that says no more than it. reset says that last was too long ago, or of another store: lines were skipped.
+// Tail calls emit with the matching lines that this process receives, in arrival order, until ctx
+// is canceled, the store is closed or emit fails. It starts after the position last. If last is "",
+// it starts with new lines, and first calls emit with only the current position.
+//
+// emit receives the position after the hits, which also advances when no line matches. reset is
+// true if lines were skipped, because last is too old or belongs to another store.
 func (s *Store) Tail(ctx context.Context, q *query.Query, last string, emit func(hits []Hit, position string, reset bool) error) error {
 	next, reset := s.resumeFrom(last)
-	if last == "" { // so that whoever is cut off before the first line comes can go on from here
+	if last == "" { // so that a client can resume even if it disconnects before the first line
 		if err := emit(nil, s.formatPosition(next), false); err != nil {
 			return err
 		}
@@ -37,7 +40,9 @@ func (s *Store) Tail(ctx context.Context, q *query.Query, last string, emit func
 		if next < end || reset {
 			var hits []Hit
 			var err error
-			after, skipped := next, false // and they stay so if no turn comes in time: then it is the next look that sees the lines
+			// If the scheduler gives the read no turn, these values stay, and the next iteration
+			// tries again.
+			after, skipped := next, false
 			s.memoryScheduler.runStep(ctx, new(queryUsage), func() { hits, after, skipped, err = s.readTail(ctx, q, next, end) })
 			if err != nil {
 				return err
@@ -58,10 +63,11 @@ func (s *Store) Tail(ctx context.Context, q *query.Query, last string, emit func
 	return cmp.Or(ctx.Err(), ErrStopped)
 }
 
-// formatPosition names the place before a line.
+// formatPosition returns the position just before the line with the given number.
 func (s *Store) formatPosition(number uint64) string { return fmt.Sprintf("%s-%d", s.name, number) }
 
-// resumeFrom reads where a tail goes on: the number of the next line. reset says that this is not where last was.
+// resumeFrom returns the number of the first line after the position last. If last is invalid or
+// too old, it returns the number of the next new line, and reset is true.
 func (s *Store) resumeFrom(last string) (next uint64, reset bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -77,7 +83,8 @@ func (s *Store) resumeFrom(last string) (next uint64, reset bool) {
 	return next, false
 }
 
-// oldestTailLine returns the number of the first line that a tail can still show. It needs mu.
+// oldestTailLine returns the number of the first line that Tail can still read. The caller must
+// hold mu.
 func (s *Store) oldestTailLine() uint64 {
 	if s.recent != nil {
 		return s.recent.first
@@ -85,8 +92,9 @@ func (s *Store) oldestTailLine() uint64 {
 	return s.generations[0].first
 }
 
-// readTail returns the lines from number next up to end that match, the first maxTailHits of them, and the number after what was looked at. It
-// looks at memory alone: the lines that were published last are still there. reset says that some had gone already.
+// readTail returns up to maxTailHits matching lines with numbers in [next, end), and the number at
+// which to continue. It reads only from memory, which includes the last published generation. reset
+// is true if some of the lines are no longer there.
 func (s *Store) readTail(ctx context.Context, q *query.Query, next, end uint64) (hits []Hit, after uint64, reset bool, err error) {
 	run := s.newRun(q.Root, 0, 0)
 	s.mu.RLock()
@@ -97,7 +105,7 @@ func (s *Store) readTail(ctx context.Context, q *query.Query, next, end uint64) 
 		run.memory = s.inMemory(append([]*generation{s.recent}, s.generations...))
 	}
 	s.mu.RUnlock()
-	// Of all that is in memory hardly anything is new, and there may be many who follow.
+	// Skip old blocks early, because few blocks have new lines, and many clients may be tailing.
 	run.memory.Blocks = slices.DeleteFunc(run.memory.Blocks, func(b *split.Sealed) bool { return !b.Has(s.writerID, next, end) })
 	targets, err := run.candidateBlocks(ctx, run.memory, nil)
 	if err != nil {

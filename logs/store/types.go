@@ -93,12 +93,12 @@ type Found struct {
 
 // Coverage reports how much of the store a query has read.
 type Coverage struct {
-	Splits    int       `json:"splits"`     // in the store
-	Searched  int       `json:"searched"`   // whose contents were read
-	Pruned    int       `json:"pruned"`     // that their time range or index ruled out
-	Failed    []Failure `json:"failed"`     // that are damaged or could not be read
-	BytesRead int64     `json:"bytes_read"` // from the storage
-	Gets      int64     `json:"gets"`       // reads of the storage
+	Splits    int       `json:"splits"`     // splits in the store
+	Searched  int       `json:"searched"`   // splits whose contents were read
+	Pruned    int       `json:"pruned"`     // splits ruled out by their time range or index
+	Failed    []Failure `json:"failed"`     // splits that are damaged or unreadable
+	BytesRead int64     `json:"bytes_read"` // bytes read from the bucket
+	Gets      int64     `json:"gets"`       // read requests to the bucket
 	Complete  bool      `json:"complete"`   // no split failed, and the deadline did not pass
 }
 
@@ -116,7 +116,7 @@ type Aggregation struct {
 	Origin      int64     // the start of any one bucket, in Unix ns
 	By          []string  // fields to group by
 	Of          string    // a field whose numbers are summarized, or ""
-	Percentiles []float64 // of Of, from 0 to 100
+	Percentiles []float64 // the percentiles of the field Of to compute, from 0 to 100
 	Limit       int       // the maximum number of groups: the largest, or with Interval the earliest
 }
 
@@ -150,7 +150,7 @@ type SplitInfo struct {
 	ID       string `json:"id"`
 	Rows     int64  `json:"rows"`
 	Bytes    int64  `json:"bytes"`
-	RawBytes int64  `json:"raw_bytes"` // of the lines as they were sent
+	RawBytes int64  `json:"raw_bytes"` // the original size of the lines
 	Min      int64  `json:"min"`       // Unix ns, as is Max
 	Max      int64  `json:"max"`
 	Blocks   int    `json:"blocks"`
@@ -159,12 +159,12 @@ type SplitInfo struct {
 // Stats holds the store's sizes and counters.
 type Stats struct {
 	Lines        int64 `json:"lines"`
-	Bytes        int64 `json:"bytes"`        // of the lines as they were sent
-	StoredBytes  int64 `json:"stored_bytes"` // of the published splits
+	Bytes        int64 `json:"bytes"`        // the original size of the lines
+	StoredBytes  int64 `json:"stored_bytes"` // the size of the published splits
 	Splits       int   `json:"splits"`
 	MemoryLines  int64 `json:"memory_lines"` // durable in the journal, not in a split yet
 	JournalBytes int64 `json:"journal_bytes"`
-	Published    int64 `json:"published"` // splits, since the start
+	Published    int64 `json:"published"` // splits published since the process started
 	Merged       int64 `json:"merged"`    // splits that were merged into larger ones, since the start
 	Retained     int64 `json:"retained"`  // splits that retention removed, since the start
 }

@@ -12,33 +12,36 @@ import (
 )
 
 const (
-	// BatchBytesMax is how many bytes one Append may take in the journal: those of its lines and entryOverheadBytes for each.
+	// BatchBytesMax limits the size of one Append in the journal. Each entry counts as the length
+	// of its line plus entryOverheadBytes.
 	BatchBytesMax = 48 << 20
 
-	entryOverheadBytes = binary.MaxVarintLen32 + dedupEntryBytes // that the journal has of an entry beside its line, at the most
+	// The most that a line's length and ID add to a slot.
+	entryOverheadBytes = binary.MaxVarintLen32 + dedupEntryBytes
 
 	maxQueuedRequests = 1024     // Appends that wait for the writer
-	maxQueuedBytes    = 64 << 20 // of theirs
-	maxSlotBytes      = 8 << 20  // from which on a slot takes no further Append
-	maxUnpublished    = 4        // generations that wait to be published, beyond which Appends are refused
+	maxQueuedBytes    = 64 << 20 // their total size
+	maxSlotBytes      = 8 << 20  // a slot of this size accepts no further Appends
+	maxUnpublished    = 4        // with more closed, unpublished generations, Append returns ErrBusy
 )
 
-// request is an Append that waits, or, without entries, the wish that what is in memory be published.
+// request is a queued Append. A request without entries makes the writer publish the lines in
+// memory.
 type request struct {
 	key     string
 	sum     uint32
 	entries []Entry
 	bytes   int64
-	first   uint64 // number of its first line that is new
-	lines   int    // that are
+	first   uint64 // the number of its first new line
+	lines   int    // how many of its lines are new
 
 	result Appended
 	err    error
-	done   chan struct{} // closed when the two above are there
+	done   chan struct{} // closed when result and err are set
 }
 
-// Append keeps lines, and returns when they are durable and can be found: the whole batch or nothing of it. With a key, the same batch is
-// kept once however often it comes.
+// Append stores a batch atomically, and returns when its lines are durable and searchable. If key
+// is not empty, a retry of the same batch is stored only once.
 func (s *Store) Append(ctx context.Context, key string, entries []Entry) (Appended, error) {
 	if ctx.Err() != nil || len(entries) == 0 {
 		return Appended{}, ctx.Err()
@@ -56,7 +59,8 @@ func (s *Store) Append(ctx context.Context, key string, entries []Entry) (Append
 	return s.submit(r)
 }
 
-// submit hands a request to the writer and waits for it, even if nobody wants the answer any more: the writer reads the entries.
+// submit queues a request and waits for its result. It cannot be canceled, because the writer reads
+// the caller's entries.
 func (s *Store) submit(r *request) (Appended, error) {
 	r.done = make(chan struct{})
 	if err := s.enqueue(r); err != nil {
@@ -84,7 +88,8 @@ func (s *Store) enqueue(r *request) error {
 	return ErrBusy
 }
 
-// writeLoop is the writer: it puts the Appends that wait into one slot, syncs it, takes it in, and answers them.
+// writeLoop is the writer goroutine. It writes all queued requests to one slot, and then completes
+// them.
 func (s *Store) writeLoop() {
 	var data []byte
 	for first := range s.queue {
@@ -100,7 +105,7 @@ func (s *Store) writeLoop() {
 	}
 }
 
-// gatherRequests returns first and what waits behind it, as much as one slot should hold.
+// gatherRequests returns first and the requests that are queued after it, up to about maxSlotBytes.
 func (s *Store) gatherRequests(first *request) []*request {
 	group, bytes := []*request{first}, first.bytes
 	for bytes < maxSlotBytes {
@@ -117,12 +122,13 @@ func (s *Store) gatherRequests(first *request) []*request {
 	return group
 }
 
-// writeGroup answers requests, with one slot for all that is new in them. It returns data, longer.
+// writeGroup writes the new lines of a group of requests to one slot, and sets each request's
+// result. It encodes the slot in data, and returns that buffer for reuse.
 func (s *Store) writeGroup(group []*request, data []byte) []byte {
 	now := s.options.Now().UnixNano()
 	data = beginSlot(data, s.nextLine, now)
 	var ids []dedupEntry
-	pending := map[dedupID]uint32{} // the same
+	pending := map[dedupID]uint32{} // the entries of ids, for lookups
 	lines := 0
 	for _, r := range group {
 		if r.key != "" {
@@ -178,6 +184,7 @@ func (s *Store) writeGroup(group []*request, data []byte) []byte {
 	return data
 }
 
+// lookUpID returns the checksum of an ID or key that is in pending or was stored earlier.
 func (s *Store) lookUpID(pending map[dedupID]uint32, key dedupID) (sum uint32, ok bool) {
 	if sum, ok = pending[key]; !ok {
 		sum, ok = s.dedup.lookUp(key)
@@ -185,7 +192,7 @@ func (s *Store) lookUpID(pending map[dedupID]uint32, key dedupID) (sum uint32, o
 	return sum, ok
 }
 
-// commit makes a slot durable and takes it in.
+// commit writes a slot to the journal, and then makes its lines searchable.
 func (s *Store) commit(data []byte) error {
 	outcome, err := s.journal.Create(context.Background(), s.lastSlot+1, data)
 	switch {
