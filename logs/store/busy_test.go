@@ -45,13 +45,14 @@ func (l *sentLines) acknowledged() (lines []string) {
 func checkExactlyOnce(want, got []string) string {
 	count := map[string]int{}
 	for _, line := range got {
-		if count[line]++; count[line] > 1 {
-			return "twice: " + line
+		count[line]++
+		if count[line] > 1 {
+			return "duplicate line: " + line
 		}
 	}
 	for _, line := range want {
 		if count[line] == 0 {
-			return fmt.Sprintf("one of %d is missing among %d: %s", len(want), len(got), line)
+			return fmt.Sprintf("want %d lines, got %d, and this one is missing: %s", len(want), len(got), line)
 		}
 	}
 	return ""
@@ -117,7 +118,7 @@ func searchUntil(t *testing.T, s *Store, sent *sentLines, enough chan struct{}) 
 		want := sent.acknowledged()
 		found, err := s.Search(t.Context(), Search{Query: parse(t, "by:*"), Limit: 100_000})
 		if err != nil || !found.Coverage.Complete {
-			t.Errorf("%v, %+v", err, found.Coverage)
+			t.Errorf("Search() error = %v, coverage = %+v, want a complete result", err, found.Coverage)
 			return
 		}
 		if problem := checkExactlyOnce(want, linesOf(found.Hits)); problem != "" {
@@ -142,13 +143,13 @@ func followUntilClosed(t *testing.T, s *Store) {
 			fields := strings.FieldsFunc(string(hit.Line), func(r rune) bool { return strings.ContainsRune(`{}":,`, r) })
 			n, err := strconv.Atoi(fields[3])
 			if want, known := next[fields[1]]; err != nil || known && n != want {
-				return fmt.Errorf("%s after line %d", hit.Line, want-1)
+				return fmt.Errorf("got %s after line %d, want the next line", hit.Line, want-1)
 			}
 			next[fields[1]] = n + 1
 		}
 		return nil
 	})
 	if !errors.Is(err, ErrStopped) {
-		t.Errorf("Tail: %v", err)
+		t.Errorf("Tail() = %v, want ErrStopped", err)
 	}
 }

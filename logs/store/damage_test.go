@@ -29,7 +29,7 @@ func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 	}
 	splits, err := s.Splits(t.Context())
 	if err != nil || len(splits) != 4 {
-		t.Fatalf("%d splits, %v", len(splits), err)
+		t.Fatalf("Splits() = %d splits, %v, want 4", len(splits), err)
 	}
 	id := splits[1].ID // the third batch, because the newest split is first
 	others := slices.DeleteFunc(slices.Clone(all), func(line string) bool { return strings.HasPrefix(line, `{"batch":2,`) })
@@ -52,10 +52,10 @@ func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 		case reportsDamage(found.Coverage) && slices.Equal(lines, others):
 			reported++
 		case !isComplete(found.Coverage) || !slices.Equal(lines, all):
-			t.Errorf("byte %d: search: %d lines, %+v", offset, len(lines), found.Coverage)
+			t.Errorf("damage at byte %d: Search() = %d lines, %+v, want all lines, or the other splits' lines and one failure", offset, len(lines), found.Coverage)
 		}
 		if c := counted.Coverage; !(reportsDamage(c) && counted.Total == int64(len(others)) || isComplete(c) && counted.Total == int64(len(all))) {
-			t.Errorf("byte %d: aggregation: %d lines, %+v", offset, counted.Total, c)
+			t.Errorf("damage at byte %d: Aggregate() = %d lines, %+v, want all lines, or the other splits' lines and one failure", offset, counted.Total, c)
 		}
 	}
 	const offsets = 20
@@ -67,11 +67,11 @@ func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 		checkQueries(offset)
 	}
 	if reported < offsets-2 { // no query reads the first bytes
-		t.Errorf("%d of %d damages were noticed", reported, offsets)
+		t.Errorf("searches reported %d of %d corruptions, want all but at most 2", reported, offsets)
 	}
 	testcheck.NoError(t, s.Compact(t.Context()))
 	if splits, _ := s.Splits(t.Context()); len(splits) != 2 || !slices.ContainsFunc(splits, func(s SplitInfo) bool { return s.ID == id }) {
-		t.Errorf("after merging: %+v, want %s and another", splits, id)
+		t.Errorf("Splits() after merging = %+v, want %s and one other split", splits, id)
 	}
 	checkQueries(-1)
 	if err := os.WriteFile(path, intact, 0o600); err != nil { // restore the file

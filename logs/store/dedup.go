@@ -38,9 +38,10 @@ func newDedupSet() *dedupSet {
 }
 
 func (s *dedupSet) lookUp(key dedupID) (sum uint32, ok bool) {
-	if sum, ok = s.young[key]; !ok {
-		sum, ok = s.old[key]
+	if sum, ok := s.young[key]; ok {
+		return sum, true
 	}
+	sum, ok = s.old[key]
 	return sum, ok
 }
 
@@ -49,7 +50,9 @@ func (s *dedupSet) add(r dedupEntry, now int64) {
 		s.startTime = now
 	}
 	if len(s.young) >= dedupGenerationSize || now-s.startTime > int64(dedupGenerationAge) {
-		s.old, s.young, s.startTime = s.young, map[dedupID]uint32{}, now
+		s.old = s.young
+		s.young = map[dedupID]uint32{}
+		s.startTime = now
 	}
 	s.young[r.id] = r.sum
 }

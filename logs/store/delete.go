@@ -157,7 +157,8 @@ func (s *Store) cleanSplits(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			if found, err := s.splitHasDiscarded(ctx, info, filters); found || err != nil { // and if it is damaged, rewrite says so
+			found, err := s.splitHasDiscarded(ctx, info, filters)
+			if found || err != nil { // if the split is damaged, the rewrite reports it
 				rewritten, err := s.rewriteWithout(ctx, info.ID, filters)
 				if err != nil {
 					return err

@@ -56,7 +56,7 @@ func deleteRemovesLinesEverywhere(t *testing.T) {
 				byUser[g.By[0]] = g.Count
 			}
 			if diff := cmp.Diff(counts[2*i:2*i+2], []int64{byUser[`"kim"`], byUser[`"lee"`]}); diff != "" {
-				t.Errorf("%s: process %d has of kim and lee (-want +got):\n%s", when, i, diff)
+				t.Errorf("%s: process %d: line counts of kim and lee (-want +got):\n%s", when, i, diff)
 			}
 		}
 	}
@@ -76,12 +76,12 @@ func deleteRemovesLinesEverywhere(t *testing.T) {
 
 	_, err := stores[0].Delete(t.Context(), parse(t, "user:kim"), math.MinInt64, now.UnixNano())
 	testcheck.NoError(t, err)
-	checkCounts("deleted by one", 0, 1050, 1053, 1051)
+	checkCounts("after Delete on the first process", 0, 1050, 1053, 1051)
 	testcheck.NoError(t, stores[1].poll(t.Context()))
 	publish(t, stores[1])
 	testcheck.NoError(t, stores[1].cleanSplits(t.Context()))
 	testcheck.NoError(t, stores[0].poll(t.Context()))
-	checkCounts("the other looked", 0, 1051, 0, 1051)
+	checkCounts("after the second process polled", 0, 1051, 0, 1051)
 
 	add(stores[0], "kim", -1) // a batch that passed Check just before the deletion
 	now = now.Add(2 * time.Minute)
@@ -91,10 +91,10 @@ func deleteRemovesLinesEverywhere(t *testing.T) {
 		synctest.Wait()
 		testcheck.NoError(t, stores[0].Compact(t.Context()))
 		testcheck.NoError(t, stores[1].poll(t.Context()))
-		checkCounts("came again", 1, 1051, 1, 1051)
+		checkCounts("after a deleted line arrived again", 1, 1051, 1, 1051)
 	}
 	if d := stores[1].Deletions(); len(d) != 1 || d[0].Query != "user:kim" || d[0].Splits != 0 {
-		t.Errorf("deletions: %+v", d)
+		t.Errorf("Deletions() = %+v, want only user:kim, with no pending splits", d)
 	}
 
 	add(stores[0], "lee", 9)
@@ -115,7 +115,7 @@ func deleteRemovesLinesEverywhere(t *testing.T) {
 			}
 			data, err := os.ReadFile(path)
 			if bytes.Contains(data, []byte("kim")) {
-				t.Errorf("%s still has kim", path)
+				t.Errorf("%s still contains the deleted user kim", path)
 			}
 			return err
 		}))
@@ -123,7 +123,7 @@ func deleteRemovesLinesEverywhere(t *testing.T) {
 	files, err := stores[0].options.Bucket.List(t.Context(), "splits/")
 	testcheck.NoError(t, err)
 	if len(files) != len(stores[0].catalog.Manifest().Splits) {
-		t.Errorf("%d files of %d splits", len(files), len(stores[0].catalog.Manifest().Splits))
+		t.Errorf("the bucket has %d split files, want %d as in the manifest", len(files), len(stores[0].catalog.Manifest().Splits))
 	}
 }
 
@@ -161,7 +161,7 @@ func retentionByQuery(t *testing.T) {
 		batch[0].Old = true
 	}
 	if _, err := s.Append(t.Context(), "", batch); err != nil || s.Stats().Lines != 3 {
-		t.Errorf("%d lines, %v, want two and one without the old", s.Stats().Lines, err)
+		t.Errorf("Append() of a batch with one old line: %d lines stored, error %v, want 3 lines", s.Stats().Lines, err)
 	}
 	for line, old := range map[string]bool{
 		`{"time":"%s"}`: true, `{"time":"%s","service":"pay"}`: false, `{"time":"%s","service":"pay","level":"debug"}`: true, `{"n":"%s"}`: false,
@@ -170,7 +170,7 @@ func retentionByQuery(t *testing.T) {
 		cells, err := logline.Scan(raw, nil)
 		testcheck.NoError(t, err)
 		if err := s.Check(raw, cells); errors.Is(err, ErrOld) != old {
-			t.Errorf("Check(%s) = %v, want that it is too old: %v", raw, err, old)
+			t.Errorf("Check(%s) = %v, want ErrOld: %v", raw, err, old)
 		}
 	}
 }

@@ -96,7 +96,7 @@ func retentionWithLyingIndex(t *testing.T) {
 				cells, err := line.Scan([]byte(r.raw), nil)
 				testcheck.NoError(t, err)
 				if err := s.Check([]byte(r.raw), cells); errors.Is(err, ErrOld) != (isPay(&r) == payExpires) {
-					t.Errorf("%s with %s: Check(%s) = %v", faulty.name, rules, r.raw, err)
+					t.Errorf("%s with %s: Check(%s) = %v, want ErrOld only if its rule has expired", faulty.name, rules, r.raw, err)
 				}
 			}
 		}
@@ -133,7 +133,7 @@ func damagedSplitsExpire(t *testing.T) {
 	s.options.Retention = mustParseRetention(t, "1s")
 	testcheck.NoError(t, s.Retain(t.Context()))
 	if stats := s.Stats(); stats.Splits != 0 || stats.Retained != 2 {
-		t.Errorf("%+v, want that both splits were dropped", stats)
+		t.Errorf("Stats() = %+v, want 0 splits and 2 removed by retention", stats)
 	}
 }
 

@@ -70,12 +70,12 @@ func (s *sender) fill(store *Store, want error) {
 	for range 1000 {
 		if err := s.send(store); err != nil {
 			if !errors.Is(err, want) {
-				s.Fatalf("refused: %v, want %v", err, want)
+				s.Fatalf("Append() = %v, want %v", err, want)
 			}
 			return
 		}
 	}
-	s.Fatal("100 MB on a small disk")
+	s.Fatal("Append() accepted 100 MB on a small disk, want an error")
 }
 
 // TestFullDisk puts the journal and the splits on one small disk. When it is full, batches are
@@ -99,7 +99,7 @@ func TestFullDisk(t *testing.T) {
 		free()
 		testcheck.NoError(t, logs.Compact(t.Context()))
 		testcheck.NoError(t, s.send(logs))
-		wantLines(t, logs, "with room", s.lines...)
+		wantLines(t, logs, "after freeing space", s.lines...)
 	})
 }
 
@@ -117,7 +117,7 @@ func TestFullJournal(t *testing.T) {
 				rejected++
 				time.Sleep(time.Second) // as a client does
 			} else if err != nil {
-				t.Fatalf("after %d lines, %d times refused: %v", len(s.lines), rejected, err)
+				t.Fatalf("Append() after %d lines and %d rejections = %v, want success", len(s.lines), rejected, err)
 			}
 		}
 		if rejected == 0 {
@@ -137,15 +137,15 @@ func TestFullBucket(t *testing.T) {
 		logs := open(t, t.TempDir(), func(o *Options) { o.Bucket, o.PublishBytes = shared, 250_000 })
 		s.fill(logs, ErrBusy)
 		if n := len(s.lines); n < 100 {
-			t.Errorf("busy after %d lines", n)
+			t.Errorf("Append() returned ErrBusy after %d lines, want at least 100", n)
 		}
 		wantLines(t, logs, "full", s.lines...)
 		free()
 		publish(t, logs)
 		testcheck.NoError(t, s.send(logs))
-		wantLines(t, logs, "with room", s.lines...)
+		wantLines(t, logs, "after freeing space", s.lines...)
 		if stats := logs.Stats(); stats.Published < 5 || stats.MemoryLines != 10 {
-			t.Errorf("%+v", stats)
+			t.Errorf("Stats() = %+v, want at least 5 published splits and 10 lines in memory", stats)
 		}
 	})
 }

@@ -55,7 +55,7 @@ func TestLinesAreOverdueWhenClockIsSetBack(t *testing.T) {
 	hour := int64(time.Hour)
 	for now, want := range map[int64]bool{arrival: false, arrival + hour - 1: false, arrival + hour: true, arrival - hour: true} {
 		if got := s.isOverdue(g, now); got != want {
-			t.Errorf("%v after the first line: old %v, want %v", time.Duration(now-arrival), got, want)
+			t.Errorf("isOverdue() %v after the first line = %v, want %v", time.Duration(now-arrival), got, want)
 		}
 	}
 }

@@ -53,7 +53,8 @@ func (s *Store) applySlot(b *slot, unpublished bool) {
 	if g.lines == 0 {
 		g.startTime = b.arrival
 	}
-	s.nextLine, s.untimed = b.first, s.untimed[:0]
+	s.nextLine = b.first
+	s.untimed = s.untimed[:0]
 	for lines := wire.NewReader(b.lines); lines.Len() > 0; {
 		raw := lines.Bytes()
 		if unpublished && s.nextLine > s.lastPublishedLine {
@@ -61,7 +62,8 @@ func (s *Store) applySlot(b *slot, unpublished bool) {
 				s.finishBlock(g)
 			}
 			s.addLine(raw, b.arrival)
-			g.lines, g.bytes = g.lines+1, g.bytes+int64(len(raw))
+			g.lines++
+			g.bytes += int64(len(raw))
 		}
 		s.nextLine++
 	}

@@ -86,8 +86,10 @@ func (s *Store) publishOldest(ctx context.Context) (bool, error) {
 		splits[0].Deletions = m.LastDeletion
 	}
 	err = s.catalog.Publish(ctx, s.name, g.after, g.upto, splits)
-	if now := s.catalog.Manifest(); errors.Is(err, catalog.ErrNotNext) && now.Published[s.name] == 0 && now.Numbers[s.name] < g.first {
-		return true, s.catalog.Adopt(ctx, s.name, g.after) // the manifest was rebuilt, and does not know how far this journal was published
+	latest := s.catalog.Manifest()
+	if errors.Is(err, catalog.ErrNotNext) && latest.Published[s.name] == 0 && latest.Numbers[s.name] < g.first {
+		// The manifest was rebuilt, so it lacks this journal's last published slot.
+		return true, s.catalog.Adopt(ctx, s.name, g.after)
 	}
 	if err != nil {
 		return false, err
@@ -321,7 +323,8 @@ func (s *Store) rewrite(ctx context.Context, write rewriteFunc, choose func(inta
 		if err != nil {
 			return false, err
 		}
-		ids, files = append(ids, info.ID), append(files, data)
+		ids = append(ids, info.ID)
+		files = append(files, data)
 	}
 	data, footer, blocks, err := write(ctx, files)
 	if err != nil {
@@ -362,7 +365,8 @@ func chooseMerge(splits []catalog.Split, targetBytes int64, retention Retention,
 		if minSplits > 2 {
 			t.size = int64(bits.Len64(uint64(split.RawBytes)) / 3)
 		}
-		if t.windowLength = int64(retention.nextAge(split.Max, now.UnixNano()) / retentionWindows); t.windowLength > 0 {
+		t.windowLength = int64(retention.nextAge(split.Max, now.UnixNano()) / retentionWindows)
+		if t.windowLength > 0 {
 			t.window = split.Max / t.windowLength
 		}
 		tiers[t] = append(tiers[t], split)
@@ -378,7 +382,8 @@ func chooseMerge(splits []catalog.Split, targetBytes int64, retention Retention,
 			bytes += candidates[n].RawBytes
 			n++
 		}
-		if n >= minSplits || n >= 2 && n < len(candidates) && n < maxMergeSplits {
+		reachedTarget := n >= 2 && n < len(candidates) && n < maxMergeSplits
+		if n >= minSplits || reachedTarget {
 			return candidates[:n]
 		}
 	}

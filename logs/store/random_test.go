@@ -232,7 +232,7 @@ func (a *queryCase) checkLines(t testing.TB, s *Store) {
 	}
 	for i := range max(len(got), len(a.want)) {
 		if i >= len(got) || i >= len(a.want) || got[i] != a.want[i].raw {
-			t.Errorf("%q from %d to %d, by %d: %d lines, want %d; number %d is wrong: %.300s", a.text, a.Search.From, a.Search.To,
+			t.Errorf("Search(%q) from %d to %d in pages of %d = %d lines, want %d; the first difference is line %d: %.300s", a.text, a.Search.From, a.Search.To,
 				a.Search.Limit, len(got), len(a.want), i, append(got, "(none)")[i])
 			return
 		}
@@ -249,7 +249,7 @@ func (a *queryCase) checkGroups(t testing.TB, s *Store) {
 	t.Helper()
 	got, err := s.Aggregate(t.Context(), a.Aggregation)
 	if err != nil || !got.Coverage.Complete {
-		t.Fatalf("%q: %v, %+v", a.text, err, got.Coverage)
+		t.Fatalf("Aggregate(%q) error = %v, coverage = %+v, want a complete result", a.text, err, got.Coverage)
 	}
 	want := map[groupKey][]*row{}
 	for _, r := range a.want {
@@ -263,7 +263,7 @@ func (a *queryCase) checkGroups(t testing.TB, s *Store) {
 		want[key] = append(want[key], r)
 	}
 	if got.Total != int64(len(a.want)) || len(got.Groups) != len(want) {
-		t.Errorf("%q by %q and %d: %d lines in %d groups, want %d in %d", a.text, a.By, a.Interval, got.Total, len(got.Groups), len(a.want), len(want))
+		t.Errorf("Aggregate(%q) by %q with interval %d = %d lines in %d groups, want %d in %d", a.text, a.By, a.Interval, got.Total, len(got.Groups), len(a.want), len(want))
 		return
 	}
 	for _, g := range got.Groups {
@@ -272,7 +272,7 @@ func (a *queryCase) checkGroups(t testing.TB, s *Store) {
 			key.by += text + "\n"
 		}
 		if problem := a.compareGroup(&g, want[key]); problem != "" {
-			t.Errorf("%q by %q and %d: %q at %d of %q: %s", a.text, a.By, a.Interval, g.By, g.Time, a.Of, problem)
+			t.Errorf("Aggregate(%q) by %q with interval %d: group %q at %d, field %q: %s", a.text, a.By, a.Interval, g.By, g.Time, a.Of, problem)
 			return
 		}
 	}
@@ -299,7 +299,7 @@ func (a *queryCase) compareGroup(g *Group, rows []*row) string {
 	}
 	if len(numbers) == 0 {
 		if !math.IsNaN(g.Min) || !math.IsNaN(g.Max) || !math.IsNaN(g.Sum) || !math.IsNaN(g.Percentiles[0]) {
-			return fmt.Sprintf("%+v without a number", g)
+			return fmt.Sprintf("got %+v, want NaN because the group has no numbers", g)
 		}
 		return ""
 	}

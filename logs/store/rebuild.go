@@ -69,7 +69,8 @@ func rebuildManifest(ctx context.Context, o *Options) error {
 			} else if err != nil {
 				return fmt.Errorf("%s: %w", f.ID, err)
 			}
-			added, redundant = append(added, rest), append(redundant, f.ID)
+			added = append(added, rest)
+			redundant = append(redundant, f.ID)
 		}
 		known.add(runs)
 	}

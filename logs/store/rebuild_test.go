@@ -56,22 +56,22 @@ func lostManifest(t *testing.T) {
 		add(a, 1) // this line is only in the journal
 		testcheck.NoError(t, errors.Join(a.Close(), damage()))
 		a = start(0)
-		checkAllLines(fmt.Sprint("started again, round ", round), a)
+		checkAllLines(fmt.Sprint("after restarting a, round ", round), a)
 		add(b, 2)
 		publish(t, b) // b published to the old manifest before
 		testcheck.NoError(t, errors.Join(a.publishAll(t.Context()), a.Compact(t.Context())))
-		checkAllLines("the others go on", a)
-		checkAllLines("the others go on, as they see it", b)
+		checkAllLines("on a, after b published without a restart", a)
+		checkAllLines("on b, after it published without a restart", b)
 		testcheck.NoError(t, b.Close())
 		b = start(1)
-		checkAllLines("all started again", b)
+		checkAllLines("after restarting both", b)
 	}
 
 	files, err := os.ReadDir(splits)
 	testcheck.NoError(t, err)
 	damagedID := a.catalog.Manifest().Splits[0].ID
 	if len(files) < 2 || !slices.ContainsFunc(files, func(f os.DirEntry) bool { return f.Name() == damagedID }) {
-		t.Fatalf("%d files, without %s", len(files), damagedID)
+		t.Fatalf("the bucket has %d split files, want at least 2, including %s", len(files), damagedID)
 	}
 	testcheck.NoError(t, errors.Join(
 		a.Close(),
@@ -82,6 +82,6 @@ func lostManifest(t *testing.T) {
 	found, err := start(0).Search(t.Context(), Search{Query: parse(t, ""), Limit: 1000})
 	testcheck.NoError(t, err)
 	if found.Coverage.Complete || len(found.Coverage.Failed) != 1 || found.Coverage.Failed[0].Split != damagedID {
-		t.Errorf("with a damaged split: %+v", found.Coverage)
+		t.Errorf("Search() coverage = %+v, want one failure, for the damaged split", found.Coverage)
 	}
 }

@@ -48,7 +48,7 @@ func retention(t *testing.T) {
 	wantLines(t, s, "by age", young, fresh)
 	s.options.RetentionBytes = s.Stats().StoredBytes
 	retain()
-	wantLines(t, s, "by bytes, all that may be", young, fresh)
+	wantLines(t, s, "by bytes, exactly at the limit", young, fresh)
 	s.options.RetentionBytes--
 	retain()
 	wantLines(t, s, "by bytes, the split that crosses the limit", young, fresh)
@@ -80,7 +80,7 @@ func retentionOfMerged(t *testing.T) {
 		now = now.Add(time.Hour)
 	}
 	if got := s.Stats().Lines; got < 8 || got > 10 {
-		t.Errorf("%d lines of the last 8 hours", got)
+		t.Errorf("Stats().Lines = %d, want 8 to 10 with a retention of 8 hours", got)
 	}
 }
 

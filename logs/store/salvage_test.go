@@ -41,7 +41,7 @@ func damagedJournalTest(t *testing.T) {
 		slices.Sort(got)
 		c := found.Coverage
 		if diff := cmp.Diff(keys, got); diff != "" || len(c.Failed) != wantFailures || c.Complete != (wantFailures == 0) {
-			t.Errorf("%s: %+v (-want +got):\n%s", when, c, diff)
+			t.Errorf("%s: coverage %+v, keys (-want +got):\n%s", when, c, diff)
 		}
 	}
 	// restartWithDamage flips one bit at the first occurrence of text in the journal, and reopens
@@ -53,7 +53,7 @@ func damagedJournalTest(t *testing.T) {
 		data, readErr := os.ReadFile(files[0])
 		offset := bytes.Index(data, []byte(text))
 		if err = errors.Join(err, readErr); err != nil || offset < 0 {
-			t.Fatal(offset, err)
+			t.Fatalf("looking for %q in the journal: offset %d, error %v", text, offset, err)
 		}
 		data[offset] ^= 1
 		testcheck.NoError(t, os.WriteFile(files[0], data, 0o600))
@@ -66,13 +66,13 @@ func damagedJournalTest(t *testing.T) {
 	add("b")
 	add("c")
 	restartWithDamage(`{"key":"a"}`)
-	checkKeys("what is in a split", 0, "a", "b", "c")
+	checkKeys("after damage to a published line", 0, "a", "b", "c")
 	add("d")
 	add("e")
 	restartWithDamage(`{"key":"d"}`)
-	checkKeys("what was nowhere else", 1, "a", "b", "c", "e")
+	checkKeys("after damage to an unpublished line", 1, "a", "b", "c", "e")
 	if !add("a") || !add("c") || !add("e") || add("d") {
-		t.Error("keys are forgotten, or one that was lost is not")
+		t.Error("Append() of keys a, c, e and d: want replays for all but the lost key d")
 	}
 	checkKeys("sent again", 1, "a", "b", "c", "d", "e")
 	lost, _ := filepath.Glob(filepath.Join(dir, damagedJournal+"*"))
@@ -81,5 +81,5 @@ func damagedJournalTest(t *testing.T) {
 	}
 	testcheck.NoError(t, s.Close())
 	s = open(t, dir, nil)
-	checkKeys("seen", 0, "a", "b", "c", "d", "e")
+	checkKeys("after removing the damaged journals", 0, "a", "b", "c", "d", "e")
 }

@@ -197,7 +197,7 @@ func TestScanStops(t *testing.T) {
 	errLimit := errors.New("too many series")
 	visited, _, err := scan(t.Context(), func() error { return errLimit })
 	if err != errLimit || visited > blocks {
-		t.Errorf("failing visitor: visited %d lines, error %v", visited, err)
+		t.Errorf("Scan() with a failing visitor visited %d lines and returned %v, want at most one line per block and the visitor's error", visited, err)
 	}
 
 	ctx, cancel := context.WithCancel(t.Context())
@@ -207,20 +207,20 @@ func TestScanStops(t *testing.T) {
 		return nil
 	})
 	if !errors.Is(err, context.Canceled) {
-		t.Errorf("canceled: got error %v", err)
+		t.Errorf("Scan() after cancel = %v, want context.Canceled", err)
 	}
 
 	ctx, cancel = context.WithDeadline(t.Context(), time.Unix(0, 0))
 	defer cancel()
 	visited, coverage, err := scan(ctx, func() error { return nil })
 	if err != nil || coverage.Complete || visited > 0 {
-		t.Errorf("after the deadline: visited %d lines, %+v, error %v", visited, coverage, err)
+		t.Errorf("Scan() after the deadline visited %d lines and returned %+v, %v, want no lines, incomplete coverage and no error", visited, coverage, err)
 	}
 
 	s.memoryScheduler.running.Add(maxRunningQueries)
 	visited, _, err = scan(t.Context(), func() error { return nil })
 	if !errors.Is(err, ErrTooManyQueries) || visited > 0 {
-		t.Errorf("too many queries: visited %d lines, error %v", visited, err)
+		t.Errorf("Scan() with too many queries visited %d lines and returned %v, want none and ErrTooManyQueries", visited, err)
 	}
 }
 
@@ -235,6 +235,6 @@ func TestSearchPagesCountAcceptedLines(t *testing.T) {
 	})
 	got := pages(t, s, Search{Query: parse(t, ""), Limit: 5, Ascending: true, Accept: accept})
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
+		t.Errorf("Search() with Accept (-want +got):\n%s", diff)
 	}
 }

@@ -41,12 +41,12 @@ func TestLongQueriesDoNotBlockShortOnes(t *testing.T) {
 		for range 20 {
 			// It waits only for the long queries that have a slot.
 			if elapsed, err := runQuery(3, stepTime/10); err != nil || elapsed > 3*(longSlots/2+1)*stepTime {
-				t.Errorf("a question that is quickly answered: %v after %v", err, elapsed)
+				t.Errorf("a short query returned %v after %v, want a quick success", err, elapsed)
 			}
 		}
 		_, lastAdmitted := scheduler.beginQuery(t.Context())
 		if _, err := runQuery(1, stepTime); !errors.Is(err, ErrTooManyQueries) {
-			t.Errorf("one question more than there may be: %v", err)
+			t.Errorf("a query above maxRunningQueries returned %v, want ErrTooManyQueries", err)
 		}
 		scheduler.endQuery(lastAdmitted)
 		rejected := 0
@@ -58,10 +58,10 @@ func TestLongQueriesDoNotBlockShortOnes(t *testing.T) {
 			}
 		}
 		if rejected != longQueries-longSlots {
-			t.Errorf("of %d questions that take long %d were refused, want all but %d", longQueries, rejected, longSlots)
+			t.Errorf("of %d long queries, %d were rejected, want all but %d", longQueries, rejected, longSlots)
 		}
 		if left := len(scheduler.steps) + len(scheduler.longSlots) + int(scheduler.running.Load()); left != 0 {
-			t.Errorf("left behind: %d", left)
+			t.Errorf("%d slots are still held after all queries ended, want 0", left)
 		}
 	})
 }
@@ -103,7 +103,7 @@ func TestLongSearchIsNotStarved(t *testing.T) {
 		start := time.Now()
 		found, err := s.Search(t.Context(), Search{Query: parse(t, "u1"), Limit: 10})
 		if elapsed := time.Since(start); err != nil || len(found.Hits) != 1 || elapsed > 30*time.Second {
-			t.Errorf("%d lines after %v, %v", len(found.Hits), elapsed, err)
+			t.Errorf("Search() = %d lines after %v, %v, want 1 line within 30s", len(found.Hits), elapsed, err)
 		}
 		cancel()
 		group.Wait()
@@ -134,7 +134,7 @@ func TestHangingBucketDoesNotBlockMemoryQueries(t *testing.T) {
 		b := &hangingBucket{Bucket: writer.options.Bucket}
 		s := open(t, t.TempDir(), func(o *Options) { o.Bucket, o.Remote = b, true })
 		if splits, err := s.Splits(t.Context()); err != nil || len(splits) < remoteConcurrency {
-			t.Fatalf("%d splits, %v", len(splits), err)
+			t.Fatalf("Splits() = %d splits, %v, want at least remoteConcurrency", len(splits), err)
 		}
 		b.hanging.Store(true)
 		defer b.hanging.Store(false)
@@ -156,10 +156,10 @@ func TestHangingBucketDoesNotBlockMemoryQueries(t *testing.T) {
 		start := time.Now()
 		found, err := s.Search(t.Context(), Search{Query: parse(t, ""), Limit: 100, From: 1767000000 * 1e9, To: 1767000001 * 1e9})
 		if err != nil || len(found.Hits) != 1 || !found.Coverage.Complete {
-			t.Errorf("what is in memory: %+v, %v", found, err)
+			t.Errorf("Search() of memory = %+v, %v, want one hit and complete coverage", found, err)
 		}
 		if got := <-tailed; got != line || time.Since(start) > time.Second {
-			t.Errorf("followed: %s after %v", got, time.Since(start))
+			t.Errorf("Tail() emitted %s after %v, want the new line within 1s", got, time.Since(start))
 		}
 	})
 }

@@ -17,12 +17,16 @@ func (s *Store) Stats() Stats {
 	defer s.mu.RUnlock()
 	out := Stats{Splits: len(s.manifest.Splits), Published: s.published.Load(), Merged: s.merged.Load(), Retained: s.retained.Load()}
 	for _, split := range s.manifest.Splits {
-		out.Lines, out.Bytes, out.StoredBytes = out.Lines+split.Rows, out.Bytes+split.RawBytes, out.StoredBytes+split.Bytes
+		out.Lines += split.Rows
+		out.Bytes += split.RawBytes
+		out.StoredBytes += split.Bytes
 	}
 	for _, g := range s.generations {
-		out.MemoryLines, out.JournalBytes = out.MemoryLines+g.lines, out.JournalBytes+g.bytes
+		out.MemoryLines += g.lines
+		out.JournalBytes += g.bytes
 	}
-	out.Lines, out.Bytes = out.Lines+out.MemoryLines, out.Bytes+out.JournalBytes
+	out.Lines += out.MemoryLines
+	out.Bytes += out.JournalBytes
 	return out
 }
 

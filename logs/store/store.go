@@ -152,11 +152,23 @@ func Open(ctx context.Context, options Options) (*Store, error) {
 		return nil, errors.Join(err, journal.Close())
 	}
 	s := &Store{
-		options: options, journal: journal, blockCache: split.NewCache(options.CacheBytes / 2), splitCache: split.NewCache(options.CacheBytes / 2), seed: maphash.MakeSeed(),
-		queue: make(chan *request, maxQueuedRequests), sealQueue: make(chan *memoryBlock, maxUnsealedBlocks), publishDue: make(chan struct{}, 1),
-		dedup: newDedupSet(), nextLine: 1, builder: split.NewBuilder(), changed: make(chan struct{}), damaged: map[string]bool{}, appliedRules: map[string]int{},
-		stampCache: stampCache{seed: maphash.MakeSeed()}, lost: lost,
-		pollDue: make(chan struct{}, 1),
+		options:      options,
+		journal:      journal,
+		blockCache:   split.NewCache(options.CacheBytes / 2),
+		splitCache:   split.NewCache(options.CacheBytes / 2),
+		seed:         maphash.MakeSeed(),
+		queue:        make(chan *request, maxQueuedRequests),
+		sealQueue:    make(chan *memoryBlock, maxUnsealedBlocks),
+		publishDue:   make(chan struct{}, 1),
+		pollDue:      make(chan struct{}, 1),
+		dedup:        newDedupSet(),
+		nextLine:     1,
+		builder:      split.NewBuilder(),
+		changed:      make(chan struct{}),
+		damaged:      map[string]bool{},
+		appliedRules: map[string]int{},
+		stampCache:   stampCache{seed: maphash.MakeSeed()},
+		lost:         lost,
 	}
 	s.memoryScheduler, s.splitScheduler = newSchedulers(options.Remote)
 	s.closeCtx, s.cancel = context.WithCancel(context.Background())

@@ -126,7 +126,7 @@ func TestDuplicateKeysAndIDsAreStoredOnce(t *testing.T) {
 		check("k", batch[:1], Appended{}, ErrKeyReused)
 		check("", batch[:1], Appended{Seen: []bool{true}}, nil)
 		if got := allLines(t, s); len(got) != 2 {
-			t.Errorf("%q, want two lines", got)
+			t.Errorf("the store has %q, want two lines", got)
 		}
 	}
 	check("k", batch, Appended{Seen: []bool{false, false, true}, Untimed: 2}, nil)
@@ -180,7 +180,7 @@ func TestKilledBetweenPublishingAndTrimming(t *testing.T) {
 	add("c", `{"n":3}`, "d", Appended{Untimed: 1})
 	for range 2 { // from a split and memory, and from splits
 		if got := pages(t, s, Search{Query: parse(t, "n:*"), Limit: 10}); len(got) != 3 {
-			t.Errorf("%q, want three lines", got)
+			t.Errorf("Search() = %q, want three lines", got)
 		}
 		publish(t, s)
 	}
@@ -209,29 +209,29 @@ func TestTail(t *testing.T) {
 	start := fmt.Sprintf("%s-%d", s.name, 1)
 	events, stop := follow(start)
 	if e := <-events; len(e.lines) != 1 || e.reset {
-		t.Errorf("from the start: %+v", e)
+		t.Errorf("Tail() from the start emitted %+v, want one line and no reset", e)
 	}
 	appendLines(t, s, `{"level":"info","n":1}`, `{"level":"error","n":2}`)
 	e := <-events
 	if len(e.lines) != 1 || !strings.Contains(e.lines[0], `"n":2`) {
-		t.Errorf("live: %+v", e)
+		t.Errorf("Tail() emitted %+v after an append, want only line 2", e)
 	}
 	stop()
 	appendLines(t, s, `{"level":"error","n":3}`)
 	testcheck.NoError(t, s.Compact(t.Context()))
 	events, stop = follow(e.position)
 	if e = <-events; len(e.lines) != 1 || !strings.Contains(e.lines[0], `"n":3`) || e.reset {
-		t.Errorf("resumed behind a publication: %+v", e)
+		t.Errorf("Tail() resumed after a publication emitted %+v, want only line 3 and no reset", e)
 	}
 	stop()
 	events, stop = follow("elsewhere-1")
 	if e = <-events; len(e.lines) != 0 || !e.reset {
-		t.Errorf("from elsewhere: %+v", e)
+		t.Errorf("Tail() from another store's position emitted %+v, want a reset without lines", e)
 	}
 	stop()
 	events, stop = follow("")
 	if e = <-events; len(e.lines) != 0 || e.reset || e.position != fmt.Sprintf("%s-%d", s.name, 5) {
-		t.Errorf("from now on, before a line came: %+v", e)
+		t.Errorf("Tail() without a position emitted %+v, want only the position of line 5", e)
 	}
 	stop()
 }

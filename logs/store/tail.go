@@ -131,7 +131,8 @@ func (s *Store) readTail(ctx context.Context, q *query.Query, next, end uint64) 
 				return nil, 0, reset, err
 			}
 			hits = append(hits, hitOf(row, raw))
-			if bytes += len(raw); len(hits) == maxTailHits || bytes > maxTailBytes {
+			bytes += len(raw)
+			if len(hits) == maxTailHits || bytes > maxTailBytes {
 				return hits, row.Number + 1, reset, nil
 			}
 		}

@@ -114,7 +114,8 @@ func (s *Store) gatherRequests(first *request) []*request {
 			if !ok {
 				return group
 			}
-			group, bytes = append(group, r), bytes+r.bytes
+			group = append(group, r)
+			bytes += r.bytes
 		default:
 			return group
 		}
@@ -143,7 +144,8 @@ func (s *Store) writeGroup(group []*request, data []byte) []byte {
 			if !slices.ContainsFunc(r.entries, func(e Entry) bool { return !e.Old }) {
 				continue // a batch that stores nothing does not use up its key
 			}
-			ids, pending[key.id] = append(ids, key), key.sum
+			ids = append(ids, key)
+			pending[key.id] = key.sum
 		}
 		r.first = s.nextLine + uint64(lines)
 		for i, e := range r.entries {
@@ -159,7 +161,8 @@ func (s *Store) writeGroup(group []*request, data []byte) []byte {
 					r.result.Seen[i] = true
 					continue
 				}
-				ids, pending[line.id] = append(ids, line), 0
+				ids = append(ids, line)
+				pending[line.id] = 0
 			}
 			data = wire.AppendString(data, e.Line)
 			lines++
@@ -186,10 +189,10 @@ func (s *Store) writeGroup(group []*request, data []byte) []byte {
 
 // lookUpID returns the checksum of an ID or key that is in pending or was stored earlier.
 func (s *Store) lookUpID(pending map[dedupID]uint32, key dedupID) (sum uint32, ok bool) {
-	if sum, ok = pending[key]; !ok {
-		sum, ok = s.dedup.lookUp(key)
+	if sum, ok := pending[key]; ok {
+		return sum, true
 	}
-	return sum, ok
+	return s.dedup.lookUp(key)
 }
 
 // commit writes a slot to the journal, and then makes its lines searchable.
