@@ -11,7 +11,7 @@ import (
 func (f form) blank() string { return [...]string{quoted: "", number: "0", literal: "null"}[f] }
 
 // blankLines returns the blank line of each shape. The shapes must be loaded.
-func (p *Piece) blankLines() [][]byte {
+func (p *BlockView) blankLines() [][]byte {
 	for i := len(p.blanks); i < len(p.content.shapes); i++ {
 		p.blanks = append(p.blanks, p.blankLine(&p.content.shapes[i]))
 	}
@@ -19,23 +19,23 @@ func (p *Piece) blankLines() [][]byte {
 }
 
 // blankLine returns the blank line of a shape, or nil for the shape of lines that are stored entire.
-func (p *Piece) blankLine(s *shape) []byte {
+func (p *BlockView) blankLine(s *shape) []byte {
 	blank := make([]byte, 0, 384)
 	for i, column := range s.columns {
 		form := p.Block.columns[column].form
-		if form == whole {
+		if form == wholeLine {
 			return nil
 		}
-		blank = append(blank, s.pieces.text(s.first+i, nil)...)
+		blank = append(blank, s.segments.text(s.first+i, nil)...)
 		blank = append(blank, form.blank()...)
 	}
-	return append(blank, s.pieces.text(s.first+len(s.columns), nil)...)
+	return append(blank, s.segments.text(s.first+len(s.columns), nil)...)
 }
 
 // matchShapes returns the lines of in that a term from query.Shape matches.
-func (p *Piece) matchShapes(ctx context.Context, leaf *query.Leaf, in lines) (out lines, err error) {
+func (p *BlockView) matchShapes(ctx context.Context, leaf *query.Leaf, candidates lineSet) (matched lineSet, err error) {
 	if err := p.load(ctx, []int{partShapes}); err != nil {
-		return out, err
+		return matched, err
 	}
 	verdicts := make([]uint64, len(p.content.shapes))
 	for i, blank := range p.blankLines() {
@@ -44,13 +44,13 @@ func (p *Piece) matchShapes(ctx context.Context, leaf *query.Leaf, in lines) (ou
 		}
 	}
 	if !slices.Contains(verdicts, 1) {
-		return out, nil
+		return matched, nil
 	}
 	for row, shape := range p.shapeOf {
-		out[uint(row)/64] |= verdicts[shape] << (uint(row) % 64)
+		matched[uint(row)/64] |= verdicts[shape] << (uint(row) % 64)
 	}
-	for i := range out {
-		out[i] &= in[i]
+	for i := range matched {
+		matched[i] &= candidates[i]
 	}
-	return out, nil
+	return matched, nil
 }

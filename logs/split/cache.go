@@ -6,26 +6,26 @@ import "sync"
 // methods may be called by any number of goroutines; nil keeps nothing.
 type Cache struct {
 	mu         sync.Mutex
-	young, old map[cacheKey]cached // guarded by mu
-	bytes      int                 // of young; guarded by mu
-	bytesMax   int
+	young, old map[cacheKey]cacheEntry // guarded by mu
+	bytes      int                     // of young; guarded by mu
+	maxBytes   int
 }
 
 // cacheKey is a part of a file or of a block in memory: a column of a block by its number, its times and shapes by negative ones, or a
 // page of the index in block -1.
 type cacheKey struct {
-	of          uint64
+	sourceID    uint64
 	block, part int
 }
 
-type cached struct {
+type cacheEntry struct {
 	value any
 	bytes int
 }
 
-// NewCache returns one for bytesMax bytes, about.
-func NewCache(bytesMax int) *Cache {
-	return &Cache{young: map[cacheKey]cached{}, bytesMax: bytesMax}
+// NewCache returns one for maxBytes bytes, about.
+func NewCache(maxBytes int) *Cache {
+	return &Cache{young: map[cacheKey]cacheEntry{}, maxBytes: maxBytes}
 }
 
 func (c *Cache) get(key cacheKey) any {
@@ -49,16 +49,16 @@ func (c *Cache) add(key cacheKey, value any, bytes int) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.put(key, cached{value, bytes})
+	c.put(key, cacheEntry{value, bytes})
 }
 
 // put needs mu. It keeps nothing that would drive out all the rest.
-func (c *Cache) put(key cacheKey, value cached) {
-	if value.bytes > c.bytesMax/8 {
+func (c *Cache) put(key cacheKey, value cacheEntry) {
+	if value.bytes > c.maxBytes/8 {
 		return
 	}
-	if c.bytes+value.bytes > c.bytesMax/2 {
-		c.old, c.young, c.bytes = c.young, map[cacheKey]cached{}, 0
+	if c.bytes+value.bytes > c.maxBytes/2 {
+		c.old, c.young, c.bytes = c.young, map[cacheKey]cacheEntry{}, 0
 	}
 	if _, ok := c.young[key]; !ok {
 		c.bytes += value.bytes

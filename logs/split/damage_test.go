@@ -14,10 +14,10 @@ import (
 	"dongne/logs/query"
 )
 
-// every asks a split for all lines, as a search would.
-func every(data []byte, footer int64, root *query.Node) ([][]byte, error) {
+// searchFile asks a split for all lines, as a search would.
+func searchFile(data []byte, footer int64, root *query.Node) ([][]byte, error) {
 	ctx := context.Background()
-	f, err := OpenFile(ctx, source(data, 1, nil), int64(len(data)), footer)
+	f, err := OpenFile(ctx, newSource(data, 1, nil), int64(len(data)), footer)
 	if err != nil {
 		return nil, err
 	}
@@ -26,8 +26,8 @@ func every(data []byte, footer int64, root *query.Node) ([][]byte, error) {
 		return nil, err
 	}
 	var found [][]byte
-	for i, in := range granules {
-		rows, err := f.Piece(i).Find(ctx, &Question{root, math.MinInt64, math.MaxInt64}, in, true)
+	for i, mask := range granules {
+		rows, err := f.View(i).Find(ctx, &Filter{root, math.MinInt64, math.MaxInt64}, mask, true)
 		if err != nil {
 			return nil, err
 		}
@@ -43,34 +43,34 @@ func every(data []byte, footer int64, root *query.Node) ([][]byte, error) {
 }
 
 // A byte that is not what it was is found out, wherever it is: nothing of what is read is wrong or missing without an error.
-func TestOneFlippedByte(t *testing.T) {
-	data, footer := write(build(t, sample(rand.New(rand.NewPCG(3, 1)), 70)))
+func TestFlippedBitIsDetected(t *testing.T) {
+	data, footer := writeFile(buildBlocks(t, sampleLines(rand.New(rand.NewPCG(3, 1)), 70)))
 	q, err := query.Parse("refused OR NOT refused")
 	testcheck.NoError(t, err)
-	want, err := every(data, footer, q.Root)
+	want, err := searchFile(data, footer, q.Root)
 	if err != nil || len(want) != 70 {
 		t.Fatalf("%d lines, %v", len(want), err)
 	}
 	testcheck.NoError(t, Verify(data))
 	step := len(data) / testsize.Fewer(len(data))
-	for at := 0; at < len(data); at += step {
+	for offset := 0; offset < len(data); offset += step {
 		damaged := bytes.Clone(data)
-		damaged[at] ^= 1 << (at / step % 8)
-		got, err := every(damaged, footer, q.Root)
+		damaged[offset] ^= 1 << (offset / step % 8)
+		got, err := searchFile(damaged, footer, q.Root)
 		if err == nil && !slices.EqualFunc(want, got, bytes.Equal) {
-			t.Fatalf("byte %d of %d: %d lines instead of %d, and no error", at, len(data), len(got), len(want))
+			t.Fatalf("byte %d of %d: %d lines instead of %d, and no error", offset, len(data), len(got), len(want))
 		}
 		if err != nil && !errors.Is(err, ErrDamaged) {
-			t.Fatalf("byte %d: %v", at, err)
+			t.Fatalf("byte %d: %v", offset, err)
 		}
-		if err := Verify(damaged); at >= len(magic) && !errors.Is(err, ErrDamaged) {
-			t.Fatalf("byte %d: Verify: %v", at, err)
+		if err := Verify(damaged); offset >= len(magic) && !errors.Is(err, ErrDamaged) {
+			t.Fatalf("byte %d: Verify: %v", offset, err)
 		}
 	}
 }
 
-func TestCutShort(t *testing.T) {
-	data, footer := write(build(t, sample(rand.New(rand.NewPCG(3, 1)), 300)))
+func TestTruncatedFileIsRejected(t *testing.T) {
+	data, footer := writeFile(buildBlocks(t, sampleLines(rand.New(rand.NewPCG(3, 1)), 300)))
 	for n := range len(data) {
 		if _, err := Read(data[:n]); !errors.Is(err, ErrDamaged) {
 			t.Fatalf("%d of %d bytes: %v", n, len(data), err)
@@ -82,9 +82,9 @@ func TestCutShort(t *testing.T) {
 }
 
 func TestMerge(t *testing.T) {
-	lines := sample(rand.New(rand.NewPCG(4, 1)), 3000)
+	lines := sampleLines(rand.New(rand.NewPCG(4, 1)), 3000)
 	var files [][]byte
-	at := 0
+	next := 0
 	for _, n := range []int{1, 700, 30, 1500, 769} {
 		b, s := NewBuilder(), NewSealer()
 		var blocks []*Sealed
@@ -92,12 +92,12 @@ func TestMerge(t *testing.T) {
 			if b.Full() {
 				blocks = append(blocks, s.Seal(b.Take()))
 			}
-			if _, err := b.Add(writer, uint64(at), lines[at], arrival); err != nil {
+			if _, err := b.Add(writer, uint64(next), lines[next], arrival); err != nil {
 				t.Fatal(err)
 			}
-			at++
+			next++
 		}
-		data, _ := write(blocks, b, s)
+		data, _ := writeFile(blocks, b, s)
 		files = append(files, data)
 	}
 	data, footer, blocks, err := Merge(t.Context(), files)
@@ -109,7 +109,7 @@ func TestMerge(t *testing.T) {
 	for _, raw := range lines {
 		count[string(raw)]++
 	}
-	merged, err := every(data, footer, &query.Node{Op: query.All})
+	merged, err := searchFile(data, footer, &query.Node{Op: query.All})
 	if err != nil || len(merged) != len(lines) {
 		t.Fatalf("%d lines, want %d: %v", len(merged), len(lines), err)
 	}

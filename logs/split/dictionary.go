@@ -8,8 +8,8 @@ import (
 	"dongne/logs/query"
 )
 
-// ids holds the position of each cell's value in a dictionary.
-type ids struct {
+// dictIndexes holds the position of each cell's value in a dictionary.
+type dictIndexes struct {
 	data   []byte // padded, so that at can always read four bytes
 	width  int    // of a position, in bits
 	n      int    // the number of cells
@@ -17,40 +17,40 @@ type ids struct {
 }
 
 // at returns the position of a cell's value. Scans call it for every line, so keep it inlinable.
-func (l *ids) at(cell int) int {
+func (l *dictIndexes) at(cell int) int {
 	bit := uint(cell * l.width)
 	word := binary.LittleEndian.Uint32(l.data[bit/8:]) >> (bit % 8)
 	return min(int(word&(1<<(l.width&31)-1)), l.values-1)
 }
 
-// linesPerValueMin is the number of lines per distinct value from which it is faster to test all
+// minLinesPerValue is the number of lines per distinct value from which it is faster to test all
 // values of a dictionary than to find out which ones the lines have.
-const linesPerValueMin = 8
+const minLinesPerValue = 8
 
 // matchDictionary is match for a column with few distinct values.
-func (c *column) matchDictionary(leaf *query.Leaf, in, out *lines, buf *scratch) {
+func (c *column) matchDictionary(leaf *query.Leaf, candidates, matched *lineSet, buf *scratch) {
 	verdicts := make([]uint64, c.len())
 	for value := range verdicts {
-		if c.fulfils(leaf, value, buf) {
+		if c.valueMatches(leaf, value, buf) {
 			verdicts[value] = 1
 		}
 	}
 	// The loop has no branch that depends on a value, and collects 64 lines in a register.
 	ids, rows := *c.ids, c.rows
-	var at uint
-	var found uint64
+	var word uint
+	var wordMatches uint64
 	for cell := range ids.n {
 		row := uint(cell)
 		if rows != nil {
 			row = uint(rows[cell])
 		}
-		if row/64 != at {
-			out[at] |= found & in[at]
-			at, found = row/64, 0
+		if row/64 != word {
+			matched[word] |= wordMatches & candidates[word]
+			word, wordMatches = row/64, 0
 		}
-		found |= verdicts[ids.at(cell)] << (row % 64)
+		wordMatches |= verdicts[ids.at(cell)] << (row % 64)
 	}
-	out[at] |= found & in[at]
+	matched[word] |= wordMatches & candidates[word]
 }
 
 // appendIDs appends the size of a dictionary and the position of each cell's value. The caller
@@ -65,7 +65,7 @@ func appendIDs(dst []byte, values int, ids []uint16) []byte {
 }
 
 // dictionary reads the distinct values and the positions of n cells.
-func (r *reader) dictionary(n int, l *lexicon) (texts, *ids) {
+func (r *reader) dictionary(n int, l *lexicon) (texts, *dictIndexes) {
 	distinct := r.upTo(n)
 	if distinct == 0 {
 		r.Failf("the dictionary is empty")
@@ -73,5 +73,5 @@ func (r *reader) dictionary(n int, l *lexicon) (texts, *ids) {
 	}
 	width := bits.Len(uint(distinct - 1))
 	padded := slices.Concat(r.Next((width*n+7)/8), make([]byte, 4))
-	return r.values(distinct, l), &ids{padded, width, n, distinct}
+	return r.values(distinct, l), &dictIndexes{padded, width, n, distinct}
 }

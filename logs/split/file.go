@@ -17,19 +17,19 @@ const (
 	oldMagic = "dongneS1"
 )
 
-// tailBytes is what ends a split: the footer's length (4 bytes) and the magic.
-const tailBytes = 4 + len(magic)
+// trailerBytes is what ends a split: the footer's length (4 bytes) and the magic.
+const trailerBytes = 4 + len(magic)
 
 // A Split is a file of blocks, of which its footer was read.
 type Split struct {
-	Blocks []Block
-	shared map[string]section // by field: where its lexicon is
-	pages  []page
-	index  int64 // where the pages begin
-	cut    int   // bits that the index leaves out of hashes
+	Blocks          []Block
+	lexiconSections map[string]section // by field: where its lexicon is
+	pages           []page
+	indexOffset     int64 // where the pages begin
+	droppedBits     int   // bits that the index leaves out of hashes
 
-	beginnings bool // the index has those of words, too
-	old        bool // it is of the first version
+	withPrefixes bool // the index has those of words, too
+	isV1         bool // it is of the first version
 }
 
 // section is a part of the file.
@@ -47,19 +47,19 @@ func Write(blocks []*Sealed) (data []byte, footer int64) {
 		tokens[i] = b.tokens
 	}
 	data = append(make([]byte, 0, size+size/4), magic...)
-	out := Split{Blocks: make([]Block, len(blocks)), shared: map[string]section{}, beginnings: true}
+	out := Split{Blocks: make([]Block, len(blocks)), lexiconSections: map[string]section{}, withPrefixes: true}
 	for _, path := range slices.Sorted(maps.Keys(blocks[0].templates)) {
 		start, t := len(data), blocks[0].templates[path]
 		data = wire.AppendChecksum(e.appendText(binary.AppendUvarint(data, uint64(t.texts.len())), &t.texts), start)
-		out.shared[path] = section{int64(start), len(data) - start}
+		out.lexiconSections[path] = section{int64(start), len(data) - start}
 	}
 	for i, b := range blocks {
 		out.Blocks[i] = b.Block
 		out.Blocks[i].offset = int64(len(data))
 		data = append(data, b.data...)
 	}
-	out.index = int64(len(data))
-	data, out.pages, out.cut = appendIndex(data, tokens)
+	out.indexOffset = int64(len(data))
+	data, out.pages, out.droppedBits = appendIndex(data, tokens)
 	start := len(data)
 	data = wire.AppendChecksum(out.appendFooter(data, &e), start)
 	data = binary.LittleEndian.AppendUint32(data, uint32(len(data)-start))
@@ -70,7 +70,7 @@ func Write(blocks []*Sealed) (data []byte, footer int64) {
 // Read reads the footer of a split: the last bytes of its file, as many as Write said or more.
 func Read(tail []byte) (*Split, error) {
 	version := string(tail[max(0, len(tail)-len(magic)):])
-	if len(tail) < tailBytes || version != magic && version != oldMagic {
+	if len(tail) < trailerBytes || version != magic && version != oldMagic {
 		return nil, fmt.Errorf("%w: the file does not end with a split trailer", ErrDamaged)
 	}
 	tail = tail[:len(tail)-len(magic)]
@@ -79,7 +79,7 @@ func Read(tail []byte) (*Split, error) {
 	if length > len(tail) {
 		return nil, fmt.Errorf("%w: the footer has %d bytes, but only %d are present", ErrDamaged, length, len(tail))
 	}
-	data, err := unseal(tail[len(tail)-length:])
+	data, err := verifyChecksum(tail[len(tail)-length:])
 	if err != nil {
 		return nil, fmt.Errorf("footer: %w", err)
 	}
@@ -92,20 +92,20 @@ func Read(tail []byte) (*Split, error) {
 	}
 	r := newReader(data)
 	s := r.footer()
-	s.old = version == oldMagic
-	if s.old {
+	s.isV1 = version == oldMagic
+	if s.isV1 {
 		s.distrustIndex()
 	}
-	return s, r.damage()
+	return s, r.damageError()
 }
 
-// names numbers texts by their first use.
-type names struct {
+// nameTable numbers texts by their first use.
+type nameTable struct {
 	ids  map[string]int
 	list []string
 }
 
-func (n *names) id(text string) uint64 {
+func (n *nameTable) id(text string) uint64 {
 	id, ok := n.ids[text]
 	if !ok {
 		id = len(n.ids)
@@ -117,45 +117,45 @@ func (n *names) id(text string) uint64 {
 
 // appendFooter writes, deflated and with its true length behind it: the blocks, the names that they refer to, the pages of the index.
 func (s *Split) appendFooter(dst []byte, e *encoder) []byte {
-	n := names{ids: map[string]int{}}
+	names := nameTable{ids: map[string]int{}}
 	var body []byte
 	put := func(v uint64) { body = binary.AppendUvarint(body, v) }
-	last := int64(0)
+	previousMin := int64(0)
 	put(uint64(len(s.Blocks)))
 	for _, b := range s.Blocks {
 		put(uint64(len(b.Runs)))
 		for _, run := range b.Runs {
-			put(n.id(string(binary.LittleEndian.AppendUint64(nil, run.Writer))))
+			put(names.id(string(binary.LittleEndian.AppendUint64(nil, run.Writer))))
 			put(run.First)
 			put(uint64(run.Lines))
 		}
-		body = binary.AppendVarint(body, b.Min-last)
-		last = b.Min
+		body = binary.AppendVarint(body, b.Min-previousMin)
+		previousMin = b.Min
 		put(uint64(b.Max - b.Min))
 		put(uint64(b.Bytes))
-		put(uint64(b.times))
-		put(uint64(b.shapes))
+		put(uint64(b.timesBytes))
+		put(uint64(b.shapesBytes))
 		put(uint64(len(b.columns)))
 		for i := range b.columns {
-			body = b.columns[i].append(body, &n)
+			body = b.columns[i].append(body, &names)
 		}
 	}
-	put(uint64(len(s.shared)))
-	for _, path := range slices.Sorted(maps.Keys(s.shared)) {
-		put(n.id(path))
-		put(uint64(s.shared[path].bytes))
+	put(uint64(len(s.lexiconSections)))
+	for _, path := range slices.Sorted(maps.Keys(s.lexiconSections)) {
+		put(names.id(path))
+		put(uint64(s.lexiconSections[path].bytes))
 	}
-	put(uint64(s.cut))
+	put(uint64(s.droppedBits))
 	put(uint64(len(s.pages)))
-	first := uint32(0)
+	previousHash := uint32(0)
 	for _, p := range s.pages {
-		put(uint64(p.first - first))
+		put(uint64(p.first - previousHash))
 		put(uint64(p.bytes))
-		first = p.first
+		previousHash = p.first
 	}
-	put(b2u(s.beginnings))
-	head := binary.AppendUvarint(nil, uint64(len(n.list)))
-	for _, name := range n.list {
+	put(b2u(s.withPrefixes))
+	head := binary.AppendUvarint(nil, uint64(len(names.list)))
+	for _, name := range names.list {
 		head = wire.AppendString(head, name)
 	}
 	head = append(head, body...)
@@ -163,15 +163,15 @@ func (s *Split) appendFooter(dst []byte, e *encoder) []byte {
 }
 
 // append writes a column's name and form, its bytes, and, where the lines do not say it, its cells; then how often each of few values is there.
-func (c *Column) append(dst []byte, n *names) []byte {
-	dst = binary.AppendUvarint(dst, n.id(c.path)<<4|b2u(c.shared)<<3|uint64(c.form)<<1|b2u(c.full))
-	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(c.bytes)), uint64(c.has))
+func (c *Column) append(dst []byte, names *nameTable) []byte {
+	dst = binary.AppendUvarint(dst, names.id(c.path)<<4|b2u(c.usesTemplates)<<3|uint64(c.form)<<1|b2u(c.full))
+	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(c.bytes)), uint64(c.letters))
 	if !c.full {
 		return binary.AppendUvarint(dst, uint64(c.cells))
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(c.counts)))
 	for _, count := range c.counts {
-		dst = binary.AppendUvarint(binary.AppendUvarint(dst, n.id(count.text)), uint64(count.lines))
+		dst = binary.AppendUvarint(binary.AppendUvarint(dst, names.id(count.text)), uint64(count.lines))
 	}
 	return dst
 }
@@ -184,19 +184,19 @@ func b2u(b bool) uint64 {
 }
 
 func (r *reader) footer() *Split {
-	list := make([]string, r.Count(1))
-	for i := range list {
-		list[i] = r.Text()
+	names := make([]string, r.Count(1))
+	for i := range names {
+		names[i] = r.Text()
 	}
 	name := func(id uint64) string {
-		if id >= uint64(len(list)) {
-			r.Failf("name %d is out of range (%d names)", id, len(list))
+		if id >= uint64(len(names)) {
+			r.Failf("name %d is out of range (%d names)", id, len(names))
 			return ""
 		}
-		return list[id]
+		return names[id]
 	}
 	s := &Split{Blocks: make([]Block, r.Count(1))}
-	last := int64(0)
+	previousMin := int64(0)
 	for i := range s.Blocks {
 		b := &s.Blocks[i]
 		b.Runs = make([]Run, r.Count(1))
@@ -212,53 +212,53 @@ func (r *reader) footer() *Split {
 		if b.Lines > BlockRows {
 			r.Failf("a block has too many lines (%d)", b.Lines)
 		}
-		last += r.Varint()
-		b.Min, b.Max = last, last+int64(r.Uvarint())
-		b.Bytes, b.times, b.shapes = int64(r.Uvarint()), r.upTo(math.MaxInt32), r.upTo(math.MaxInt32)
-		b.columns = make([]Column, r.upTo(columnsMax+1))
+		previousMin += r.Varint()
+		b.Min, b.Max = previousMin, previousMin+int64(r.Uvarint())
+		b.Bytes, b.timesBytes, b.shapesBytes = int64(r.Uvarint()), r.upTo(math.MaxInt32), r.upTo(math.MaxInt32)
+		b.columns = make([]Column, r.upTo(maxColumnsPerBlock+1))
 		for k := range b.columns {
-			b.columns[k] = r.columnOf(b.Lines, name)
+			b.columns[k] = r.columnEntry(b.Lines, name)
 		}
 		b.addLevelColumn()
 	}
-	s.shared = map[string]section{}
+	s.lexiconSections = map[string]section{}
 	offset := int64(len(magic))
 	for range r.Count(1) {
 		path, bytes := name(r.Uvarint()), r.upTo(math.MaxInt32)
-		s.shared[path] = section{offset, bytes}
+		s.lexiconSections[path] = section{offset, bytes}
 		offset += int64(bytes)
 	}
 	for i := range s.Blocks {
 		s.Blocks[i].offset = offset
 		offset += s.Blocks[i].size()
 	}
-	s.index = offset
-	s.cut = r.upTo(32)
+	s.indexOffset = offset
+	s.droppedBits = r.upTo(32)
 	s.pages = make([]page, r.Count(1))
 	first := uint32(0)
 	for i := range s.pages {
 		first += uint32(r.Uvarint())
 		s.pages[i] = page{first, r.upTo(math.MaxInt32)}
 	}
-	s.beginnings = r.Len() > 0 && r.Uvarint() == 1 // those who wrote none ended here
+	s.withPrefixes = r.Len() > 0 && r.Uvarint() == 1 // those who wrote none ended here
 	return s
 }
 
-func (r *reader) columnOf(lines int, name func(uint64) string) Column {
-	id := r.Uvarint()
+func (r *reader) columnEntry(lines int, name func(uint64) string) Column {
+	header := r.Uvarint()
 	c := Column{
-		field:  field{name(id >> 4), form(id >> 1 & 3)},
-		full:   id&1 == 1,
-		shared: id>>3&1 == 1,
-		cells:  lines,
-		bytes:  r.upTo(math.MaxInt32),
-		has:    uint32(r.Uvarint()),
+		field:         field{name(header >> 4), form(header >> 1 & 3)},
+		full:          header&1 == 1,
+		usesTemplates: header>>3&1 == 1,
+		cells:         lines,
+		bytes:         r.upTo(math.MaxInt32),
+		letters:       uint32(r.Uvarint()),
 	}
 	if !c.full {
-		c.cells = r.upTo(BlockRows * cellsMax)
+		c.cells = r.upTo(BlockRows * maxCellsPerLine)
 		return c
 	}
-	c.counts = make([]valueCount, r.upTo(countsMax))
+	c.counts = make([]valueCount, r.upTo(maxCountedValues))
 	for i := range c.counts {
 		c.counts[i] = valueCount{name(r.Uvarint()), r.upTo(lines)}
 	}
@@ -267,7 +267,7 @@ func (r *reader) columnOf(lines int, name func(uint64) string) Column {
 
 // OpenFile reads the footer of a split of size bytes, of which the last footer ones are it.
 func OpenFile(ctx context.Context, source Source, size, footer int64) (*File, error) {
-	key := cacheKey{of: source.ID, block: -2}
+	key := cacheKey{sourceID: source.ID, block: -2}
 	s, _ := source.Shared.get(key).(*Split)
 	if s == nil {
 		tail, err := source.get(ctx, size-footer, footer)
@@ -297,32 +297,32 @@ func Verify(data []byte) error {
 	if err != nil {
 		return err
 	}
-	at := int64(len(magic))
-	check := func(bytes int) {
+	offset := int64(len(magic))
+	checkChunk := func(bytes int) {
 		if err != nil {
 			return
 		}
-		if end := at + int64(bytes); end > int64(len(data)) {
+		if end := offset + int64(bytes); end > int64(len(data)) {
 			err = fmt.Errorf("%w: the file is truncated at byte %d", ErrDamaged, len(data))
-		} else if _, err = unseal(data[at:end]); err != nil {
-			err = fmt.Errorf("byte %d: %w", at, err)
+		} else if _, err = verifyChecksum(data[offset:end]); err != nil {
+			err = fmt.Errorf("byte %d: %w", offset, err)
 		}
-		at += int64(bytes)
+		offset += int64(bytes)
 	}
-	for _, path := range slices.Sorted(maps.Keys(s.shared)) {
-		check(s.shared[path].bytes)
+	for _, path := range slices.Sorted(maps.Keys(s.lexiconSections)) {
+		checkChunk(s.lexiconSections[path].bytes)
 	}
 	for _, b := range s.Blocks {
-		check(b.times)
-		check(b.shapes)
+		checkChunk(b.timesBytes)
+		checkChunk(b.shapesBytes)
 		for _, c := range b.columns {
 			if !c.derived {
-				check(c.bytes)
+				checkChunk(c.bytes)
 			}
 		}
 	}
 	for _, p := range s.pages {
-		check(p.bytes)
+		checkChunk(p.bytes)
 	}
 	return err
 }

@@ -8,8 +8,8 @@ import (
 	"dongne/logs/query"
 )
 
-// Question is what is asked of blocks.
-type Question struct {
+// Filter is what is asked of blocks.
+type Filter struct {
 	Root     *query.Node
 	From, To int64 // Unix ns, To exclusive
 }
@@ -18,7 +18,7 @@ type Question struct {
 type Row struct {
 	Time           int64
 	Writer, Number uint64
-	piece          *Piece
+	view           *BlockView
 	row            int
 }
 
@@ -28,41 +28,41 @@ func (r *Row) Compare(o *Row) int {
 }
 
 // Find returns the lines that match, of some granules, as they stand in the block. whole says that the lines themselves will be wanted.
-func (p *Piece) Find(ctx context.Context, q *Question, granules uint8, whole bool) ([]Row, error) {
-	found, err := p.find(ctx, q, granules, whole)
-	if err != nil || found == (lines{}) {
+func (p *BlockView) Find(ctx context.Context, q *Filter, granules uint8, prefetch bool) ([]Row, error) {
+	found, err := p.matchingLines(ctx, q, granules, prefetch)
+	if err != nil || found == (lineSet{}) {
 		return nil, err
 	}
 	if err := p.load(ctx, []int{partTimes}); err != nil {
 		return nil, err
 	}
 	rows := make([]Row, 0, found.count())
-	run, first := 0, 0
+	run, runStart := 0, 0
 	found.each(func(i int) {
-		for i >= first+p.Runs[run].Lines {
-			first += p.Runs[run].Lines
+		for i >= runStart+p.Runs[run].Lines {
+			runStart += p.Runs[run].Lines
 			run++
 		}
-		rows = append(rows, Row{p.content.times[i], p.Runs[run].Writer, p.Runs[run].First + uint64(i-first), p, i})
+		rows = append(rows, Row{p.content.times[i], p.Runs[run].Writer, p.Runs[run].First + uint64(i-runStart), p, i})
 	})
 	return rows, nil
 }
 
-func (p *Piece) find(ctx context.Context, q *Question, granules uint8, whole bool) (lines, error) {
-	if whole && p.source != nil && p.source.Gap >= networkGap {
-		if err := p.all(ctx); err != nil { // one Get for everything
-			return lines{}, err
+func (p *BlockView) matchingLines(ctx context.Context, q *Filter, granules uint8, prefetch bool) (lineSet, error) {
+	if prefetch && p.source != nil && p.source.Gap >= networkGap {
+		if err := p.loadAll(ctx); err != nil { // one Get for everything
+			return lineSet{}, err
 		}
 	}
-	in, err := p.between(ctx, q.From, q.To, granules)
+	candidates, err := p.linesInRange(ctx, q.From, q.To, granules)
 	if err != nil {
-		return in, err
+		return candidates, err
 	}
-	return p.match(ctx, q.Root, in)
+	return p.match(ctx, q.Root, candidates)
 }
 
-// all loads everything that is stored of the block.
-func (p *Piece) all(ctx context.Context) error {
+// loadAll loads everything that is stored of the block.
+func (p *BlockView) loadAll(ctx context.Context) error {
 	parts := append(make([]int, 0, len(p.Block.columns)+2), partTimes, partShapes)
 	for i := range p.Block.columns {
 		if !p.Block.columns[i].derived {
@@ -74,46 +74,46 @@ func (p *Piece) all(ctx context.Context) error {
 
 // Source returns the name of where the line is; "" for memory.
 func (r *Row) Source() string {
-	if r.piece.source == nil {
+	if r.view.source == nil {
 		return ""
 	}
-	return r.piece.source.Name
+	return r.view.source.Name
 }
 
 // Line returns the line as it was sent.
 func (r *Row) Line(ctx context.Context) ([]byte, error) {
-	if err := r.piece.all(ctx); err != nil {
+	if err := r.view.loadAll(ctx); err != nil {
 		return nil, err
 	}
-	return r.piece.line(nil, r.row), nil
+	return r.view.appendLine(nil, r.row), nil
 }
 
 // HasField says whether a line of the time in question has a field; the question is for it.
-func (p *Piece) HasField(ctx context.Context, q *Question, path string) (bool, error) {
-	has, may := false, path == levelPath // a line may have a level without a field of that name
+func (p *BlockView) HasField(ctx context.Context, q *Filter, path string) (bool, error) {
+	hasColumn, mayHave := false, path == levelPath // a line may have a level without a field of that name
 	for i := range p.Block.columns {
 		c := &p.Block.columns[i]
-		has = has || c.form != whole && c.path == path && c.cells > 0
-		may = may || c.form == whole
+		hasColumn = hasColumn || c.form != wholeLine && c.path == path && c.cells > 0
+		mayHave = mayHave || c.form == wholeLine
 	}
-	if has && q.From <= p.Min && p.Max < q.To || !has && !may {
-		return has, nil
+	if hasColumn && q.From <= p.Min && p.Max < q.To || !hasColumn && !mayHave {
+		return hasColumn, nil
 	}
-	found, err := p.find(ctx, q, everywhere, false)
-	return found != (lines{}), err
+	found, err := p.matchingLines(ctx, q, allGranules, false)
+	return found != (lineSet{}), err
 }
 
 // Each calls do with every line of the block, and what Builder.Add wants to know of it.
-func (p *Piece) Each(ctx context.Context, do func(writer, number uint64, raw []byte, t int64) error) error {
-	if err := p.all(ctx); err != nil {
+func (p *BlockView) Each(ctx context.Context, visit func(writer, number uint64, raw []byte, t int64) error) error {
+	if err := p.loadAll(ctx); err != nil {
 		return err
 	}
 	var buf []byte
 	row := 0
 	for _, run := range p.Runs {
 		for i := range run.Lines {
-			buf = p.line(buf[:0], row)
-			if err := do(run.Writer, run.First+uint64(i), buf, p.content.times[row]); err != nil {
+			buf = p.appendLine(buf[:0], row)
+			if err := visit(run.Writer, run.First+uint64(i), buf, p.content.times[row]); err != nil {
 				return err
 			}
 			row++
@@ -129,10 +129,10 @@ func (b *Block) Has(writer, first, end uint64) bool {
 
 // Fields calls do with each field of the block's lines: its values are strings, numbers, or literals, which are true, false, null, [] and
 // {}.
-func (p *Piece) Fields(do func(path, kind string, cells int)) {
+func (p *BlockView) Fields(visit func(path, kind string, cells int)) {
 	for _, c := range p.Block.columns {
-		if c.form != whole && c.field != levelField {
-			do(c.path, [...]string{"string", "number", "literal"}[c.form], c.cells)
+		if c.form != wholeLine && c.field != levelField {
+			visit(c.path, [...]string{"string", "number", "literal"}[c.form], c.cells)
 		}
 	}
 }

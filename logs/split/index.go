@@ -36,25 +36,25 @@ type posting struct {
 const spareBits = 3
 
 // appendIndex writes the pages of an index over blocks of sorted tokens. cut is how many of the lowest bits hashes have lost.
-func appendIndex(dst []byte, blocks [][]uint64) (out []byte, pages []page, cut int) {
+func appendIndex(dst []byte, blocks [][]uint64) (out []byte, pages []page, droppedBits int) {
 	total := 0
 	for _, tokens := range blocks {
 		total += len(tokens)
 	}
-	cut = max(0, 32-spareBits-bits.Len(uint(total)))
+	droppedBits = max(0, 32-spareBits-bits.Len(uint(total)))
 	entries := make([]uint64, 0, total) // hash << 32 | block << 8 | granules
 	for i, tokens := range blocks {
 		first := len(entries)
 		for _, token := range tokens {
-			e := token>>8>>cut<<32 | uint64(i)<<8 | token&0xff
-			if last := len(entries) - 1; last >= first && entries[last]>>8 == e>>8 {
-				entries[last] |= e // two words with one hash
+			entry := token>>8>>droppedBits<<32 | uint64(i)<<8 | token&0xff
+			if last := len(entries) - 1; last >= first && entries[last]>>8 == entry>>8 {
+				entries[last] |= entry // two words with one hash
 				continue
 			}
-			entries = append(entries, e)
+			entries = append(entries, entry)
 		}
 	}
-	sortBits(entries, 32)
+	radixSort(entries, 32)
 	for len(entries) > 0 {
 		n := min(pageEntries, len(entries))
 		for n < len(entries) && entries[n]>>32 == entries[n-1]>>32 {
@@ -65,25 +65,25 @@ func appendIndex(dst []byte, blocks [][]uint64) (out []byte, pages []page, cut i
 		pages = append(pages, page{uint32(entries[0] >> 32), len(dst) - start})
 		entries = entries[n:]
 	}
-	return dst, pages, cut
+	return dst, pages, droppedBits
 }
 
-// sortBits sorts by 33 bits from the lowest one given on; what is equal there stays in order. It is a radix sort with digits of 11 bits.
-func sortBits(entries []uint64, lowest int) {
-	const digit = 11
+// radixSort sorts by 33 bits from the lowest one given on; what is equal there stays in order. It is a radix sort with digits of 11 bits.
+func radixSort(entries []uint64, lowestBit int) {
+	const digitBits = 11
 	from, to := entries, make([]uint64, len(entries))
-	for shift := lowest; shift < lowest+3*digit; shift += digit {
-		var starts [1 << digit]int
+	for shift := lowestBit; shift < lowestBit+3*digitBits; shift += digitBits {
+		var starts [1 << digitBits]int
 		for _, e := range from {
-			starts[e>>shift&(1<<digit-1)]++
+			starts[e>>shift&(1<<digitBits-1)]++
 		}
-		at := 0
+		offset := 0
 		for i, n := range starts {
-			starts[i] = at
-			at += n
+			starts[i] = offset
+			offset += n
 		}
 		for _, e := range from {
-			d := e >> shift & (1<<digit - 1)
+			d := e >> shift & (1<<digitBits - 1)
 			to[starts[d]] = e
 			starts[d]++
 		}
@@ -92,8 +92,8 @@ func sortBits(entries []uint64, lowest int) {
 	copy(entries, from) // an odd number of passes
 }
 
-// riceFor returns the k that suits n numbers up to most in all.
-func riceFor(most uint64, n int) int { return max(0, bits.Len64(most/uint64(n))-1) }
+// riceParameter returns the k that suits n numbers up to most in all.
+func riceParameter(sum uint64, n int) int { return max(0, bits.Len64(sum/uint64(n))-1) }
 
 func appendPage(dst []byte, entries []uint64, blocks int) []byte {
 	hashes := 1
@@ -102,24 +102,24 @@ func appendPage(dst []byte, entries []uint64, blocks int) []byte {
 			hashes++
 		}
 	}
-	k := riceFor(entries[len(entries)-1]>>32-entries[0]>>32, hashes)
+	k := riceParameter(entries[len(entries)-1]>>32-entries[0]>>32, hashes)
 	dst = append(binary.AppendUvarint(dst, uint64(hashes)), byte(k))
-	w, last := bitWriter{dst: dst}, entries[0]>>32
+	w, previousHash := bitWriter{dst: dst}, entries[0]>>32
 	for len(entries) > 0 {
 		hash, n := entries[0]>>32, 1
 		for n < len(entries) && entries[n]>>32 == hash {
 			n++
 		}
-		w.rice(hash-last, k)
-		last = hash
+		w.rice(hash-previousHash, k)
+		previousHash = hash
 		w.gamma(uint64(n))
-		gap := riceFor(uint64(blocks), n)
+		blockK := riceParameter(uint64(blocks), n)
 		for i, e := range entries[:n] {
 			block := e >> 8 & 0xffffff
 			if i == 0 {
 				w.write(block, bits.Len(uint(blocks-1)))
 			} else {
-				w.rice(block-entries[i-1]>>8&0xffffff-1, gap)
+				w.rice(block-entries[i-1]>>8&0xffffff-1, blockK)
 			}
 			w.granules(uint8(e))
 		}
@@ -147,8 +147,8 @@ func (r *bitReader) granules() uint8 {
 	return uint8(r.read(8))
 }
 
-// pageOf returns the page that a hash is in if it is in any, and where it begins behind the first; -1: none.
-func pageOf(pages []page, hash uint32) (i int, offset int64) {
+// findPage returns the page that a hash is in if it is in any, and where it begins behind the first; -1: none.
+func findPage(pages []page, hash uint32) (i int, offset int64) {
 	i, found := slices.BinarySearchFunc(pages, hash, func(p page, hash uint32) int { return cmp.Compare(p.first, hash) })
 	if !found {
 		i--
@@ -160,8 +160,8 @@ func pageOf(pages []page, hash uint32) (i int, offset int64) {
 }
 
 // walkPage calls do with every word of a page, until it returns false. The postings are valid during the call.
-func walkPage(data []byte, first uint32, blocks int, do func(hash uint32, in []posting) bool) error {
-	data, err := unseal(data)
+func walkPage(data []byte, first uint32, blocks int, visit func(hash uint32, postings []posting) bool) error {
+	data, err := verifyChecksum(data)
 	if err != nil {
 		return err
 	}
@@ -169,7 +169,7 @@ func walkPage(data []byte, first uint32, blocks int, do func(hash uint32, in []p
 	hashes, k := r.upTo(math.MaxUint32), int(r.Byte())
 	b := bitReader{data: r.Next(r.Len())}
 	hash := uint64(first)
-	var in []posting
+	var postings []posting
 	for i := 0; i < hashes && r.Err() == nil; i++ {
 		hash += b.rice(k)
 		n := b.gamma()
@@ -177,31 +177,31 @@ func walkPage(data []byte, first uint32, blocks int, do func(hash uint32, in []p
 			r.Failf("invalid index entry: a word is in %d of %d blocks", n, blocks)
 			break
 		}
-		in = in[:0]
-		gap := riceFor(uint64(blocks), int(n))
+		postings = postings[:0]
+		blockK := riceParameter(uint64(blocks), int(n))
 		block := b.read(bits.Len(uint(blocks - 1)))
 		for j := range n {
 			if j > 0 {
-				block += b.rice(gap) + 1
+				block += b.rice(blockK) + 1
 			}
 			if block >= uint64(blocks) {
 				r.Failf("invalid index entry: block %d is out of range (%d blocks)", block, blocks)
 				break
 			}
-			in = append(in, posting{int(block), b.granules()})
+			postings = append(postings, posting{int(block), b.granules()})
 		}
-		if r.Err() == nil && !do(uint32(hash), in) {
+		if r.Err() == nil && !visit(uint32(hash), postings) {
 			break
 		}
 	}
-	return r.damage()
+	return r.damageError()
 }
 
 // lookup returns the blocks that may have a word, from its page.
 func lookup(data []byte, first, hash uint32, blocks int) (found []posting, err error) {
-	err = walkPage(data, first, blocks, func(h uint32, in []posting) bool {
+	err = walkPage(data, first, blocks, func(h uint32, postings []posting) bool {
 		if h == hash {
-			found = slices.Clone(in)
+			found = slices.Clone(postings)
 		}
 		return h < hash
 	})

@@ -7,18 +7,18 @@ import (
 	"sync/atomic"
 )
 
-// groupInts is the number of integers that share a base and a width.
-const groupInts = 128
+// intsPerGroup is the number of integers that share a base and a width.
+const intsPerGroup = 128
 
 // These are the encodings of a list of integers, which its first byte selects.
 const (
-	asNumbered    = iota // groups of integers; see packGroups
+	asGroups      = iota // groups of integers; see packGroups
 	asDifferences        // groups of the differences between consecutive integers
 	asVarints            // those differences as packed zigzag varints, for bursts of times
 )
 
-// packedFrom is the size in bytes from which asVarints is tried.
-const packedFrom = 128
+// minVarintsBytes is the size in bytes from which asVarints is tried.
+const minVarintsBytes = 128
 
 // appendInts appends integers in the shortest encoding. It does not store their count.
 func (e *encoder) appendInts(dst []byte, values []int64) []byte {
@@ -33,9 +33,9 @@ func (e *encoder) appendInts(dst []byte, values []int64) []byte {
 	if packedBits(differences) < packedBits(values) {
 		dst = packGroups(append(dst, asDifferences), differences)
 	} else {
-		dst = packGroups(append(dst, asNumbered), values)
+		dst = packGroups(append(dst, asGroups), values)
 	}
-	if len(dst)-start < packedFrom {
+	if len(dst)-start < minVarintsBytes {
 		return dst
 	}
 	e.varints = e.varints[:0]
@@ -48,35 +48,35 @@ func (e *encoder) appendInts(dst []byte, values []int64) []byte {
 	return dst
 }
 
-func frame(values []int64) (least int64, width int) {
-	least, most := values[0], values[0]
+func baseAndWidth(values []int64) (base int64, width int) {
+	base, highest := values[0], values[0]
 	for _, v := range values {
-		least, most = min(least, v), max(most, v)
+		base, highest = min(base, v), max(highest, v)
 	}
-	return least, bits.Len64(uint64(most - least))
+	return base, bits.Len64(uint64(highest - base))
 }
 
 func packedBits(values []int64) (n int) {
 	for len(values) > 0 {
-		group := values[:min(groupInts, len(values))]
+		group := values[:min(intsPerGroup, len(values))]
 		values = values[len(group):]
-		least, width := frame(group)
-		n += width*len(group) + bits.Len64(uint64(least<<1^least>>63))
+		base, width := baseAndWidth(group)
+		n += width*len(group) + bits.Len64(uint64(base<<1^base>>63))
 	}
 	return n
 }
 
-// packGroups encodes each group of groupInts integers as its minimum (a zigzag varint), a width in
+// packGroups encodes each group of intsPerGroup integers as its minimum (a zigzag varint), a width in
 // bits (one byte), and each integer's distance from the minimum.
 func packGroups(dst []byte, values []int64) []byte {
 	for len(values) > 0 {
-		group := values[:min(groupInts, len(values))]
+		group := values[:min(intsPerGroup, len(values))]
 		values = values[len(group):]
-		least, width := frame(group)
-		dst = append(binary.AppendVarint(dst, least), byte(width))
+		base, width := baseAndWidth(group)
+		dst = append(binary.AppendVarint(dst, base), byte(width))
 		w := bitWriter{dst: dst}
 		for _, v := range group {
-			w.write(uint64(v-least), width)
+			w.write(uint64(v-base), width)
 		}
 		dst = w.close()
 	}
@@ -85,35 +85,35 @@ func packGroups(dst []byte, values []int64) []byte {
 
 // ints is a list of integers that are decoded on demand. It is safe for concurrent use.
 type ints struct {
-	n      int
-	groups []intGroup
-	summed atomic.Pointer[[]int64] // the result of all
-	differ bool
+	n             int
+	groups        []intGroup
+	decoded       atomic.Pointer[[]int64] // the result of all
+	isDifferences bool
 }
 
 type intGroup struct {
-	least int64
+	base  int64
 	width int
 	data  []byte
 }
 
 // ints reads a list of n integers without decoding them.
 func (r *reader) ints(n int) *ints {
-	how := r.Byte()
-	if how == asVarints {
+	encoding := r.Byte()
+	if encoding == asVarints {
 		return r.varints(n)
 	}
-	l := &ints{n: n, differ: how == asDifferences, groups: make([]intGroup, 0, (n+groupInts-1)/groupInts)}
-	for at := 0; at < n; at += groupInts {
-		least, width := r.Varint(), int(r.Byte())
+	l := &ints{n: n, isDifferences: encoding == asDifferences, groups: make([]intGroup, 0, (n+intsPerGroup-1)/intsPerGroup)}
+	for start := 0; start < n; start += intsPerGroup {
+		base, width := r.Varint(), int(r.Byte())
 		if width > 64 {
 			r.Failf("invalid integer width of %d bits", width)
 		}
-		data := r.Next((width*min(groupInts, n-at) + 7) / 8)
+		data := r.Next((width*min(intsPerGroup, n-start) + 7) / 8)
 		if r.Err() != nil { // the caller needs only their number
-			return &ints{n: n, groups: make([]intGroup, (n+groupInts-1)/groupInts)}
+			return &ints{n: n, groups: make([]intGroup, (n+intsPerGroup-1)/intsPerGroup)}
 		}
-		l.groups = append(l.groups, intGroup{least, width, data})
+		l.groups = append(l.groups, intGroup{base, width, data})
 	}
 	return l
 }
@@ -121,7 +121,7 @@ func (r *reader) ints(n int) *ints {
 // varints decodes n integers from packed differences.
 func (r *reader) varints(n int) *ints {
 	l, all, packed := &ints{n: n}, make([]int64, n), r.packed()
-	l.summed.Store(&all)
+	l.decoded.Store(&all)
 	data, err := packed.open()
 	if err != nil {
 		r.Failf("decode integers: %v", err)
@@ -138,37 +138,37 @@ func (r *reader) varints(n int) *ints {
 	return l
 }
 
-func (l *ints) raw(i int) int64 {
-	g := &l.groups[i/groupInts]
-	return g.least + int64(bitsAt(g.data, i%groupInts*g.width, g.width))
+func (l *ints) stored(i int) int64 {
+	g := &l.groups[i/intsPerGroup]
+	return g.base + int64(bitsAt(g.data, i%intsPerGroup*g.width, g.width))
 }
 
 func (l *ints) at(i int) int64 {
-	if l.groups != nil && !l.differ {
-		return l.raw(i)
+	if l.groups != nil && !l.isDifferences {
+		return l.stored(i)
 	}
 	return l.all()[i]
 }
 
 // all returns all integers. The caller must not modify them.
 func (l *ints) all() []int64 {
-	if summed := l.summed.Load(); summed != nil {
-		return *summed
+	if decoded := l.decoded.Load(); decoded != nil {
+		return *decoded
 	}
 	values := make([]int64, l.n)
 	for i := range values {
-		values[i] = l.raw(i)
-		if l.differ && i > 0 {
+		values[i] = l.stored(i)
+		if l.isDifferences && i > 0 {
 			values[i] += values[i-1]
 		}
 	}
-	l.summed.Store(&values)
+	l.decoded.Store(&values)
 	return values
 }
 
 // bitsAt returns width bits from a bit offset. Bits beyond the end of data are zero.
-func bitsAt(data []byte, at, width int) uint64 {
-	r := bitReader{data, at}
+func bitsAt(data []byte, offset, width int) uint64 {
+	r := bitReader{data, offset}
 	return r.read(width)
 }
 
@@ -201,27 +201,27 @@ func (w *bitWriter) close() []byte {
 
 // bitReader reads the output of a bitWriter. Bits beyond the end are zero.
 type bitReader struct {
-	data []byte
-	at   int // in bits
+	data   []byte
+	offset int // in bits
 }
 
 func (r *bitReader) read(width int) uint64 {
 	if width == 0 {
 		return 0
 	}
-	at, shift := r.at/8, r.at%8
-	r.at += width
+	byteOffset, shift := r.offset/8, r.offset%8
+	r.offset += width
 	var v uint64
-	if at+8 <= len(r.data) {
-		v = binary.LittleEndian.Uint64(r.data[at:]) >> shift
+	if byteOffset+8 <= len(r.data) {
+		v = binary.LittleEndian.Uint64(r.data[byteOffset:]) >> shift
 	} else {
-		for i := at; i < len(r.data); i++ {
-			v |= uint64(r.data[i]) << (8 * (i - at))
+		for i := byteOffset; i < len(r.data); i++ {
+			v |= uint64(r.data[i]) << (8 * (i - byteOffset))
 		}
 		v >>= shift
 	}
-	if shift+width > 64 && at+8 < len(r.data) {
-		v |= uint64(r.data[at+8]) << (64 - shift)
+	if shift+width > 64 && byteOffset+8 < len(r.data) {
+		v |= uint64(r.data[byteOffset+8]) << (64 - shift)
 	}
 	return v & (1<<width - 1) // 1<<64 is 0, and 0-1 all ones
 }
@@ -239,13 +239,13 @@ func (w *bitWriter) rice(v uint64, k int) {
 
 func (r *bitReader) rice(k int) uint64 {
 	quotient := uint64(0)
-	for r.at < 8*len(r.data) {
+	for r.offset < 8*len(r.data) {
 		n := bits.TrailingZeros64(^r.peek())
 		if n < 32 {
-			r.at += n + 1
+			r.offset += n + 1
 			return (quotient+uint64(n))<<k | r.read(k)
 		}
-		r.at += 32
+		r.offset += 32
 		quotient += 32
 	}
 	return math.MaxUint32
@@ -253,8 +253,8 @@ func (r *bitReader) rice(k int) uint64 {
 
 // peek returns at least the next 57 bits without consuming them.
 func (r *bitReader) peek() uint64 {
-	if at := r.at / 8; at+8 <= len(r.data) {
-		return binary.LittleEndian.Uint64(r.data[at:]) >> (r.at % 8)
+	if byteOffset := r.offset / 8; byteOffset+8 <= len(r.data) {
+		return binary.LittleEndian.Uint64(r.data[byteOffset:]) >> (r.offset % 8)
 	}
 	ahead := *r
 	return ahead.read(57)

@@ -23,21 +23,21 @@ const (
 )
 
 // hasCurrentLevels reports whether the level column agrees with line.Level.
-func (p *Piece) hasCurrentLevels() bool {
+func (p *BlockView) hasCurrentLevels() bool {
 	columns := p.Block.columns
-	return p.source == nil || len(columns) > 0 && columns[levelColumn].has&currentLevels != 0
+	return p.source == nil || len(columns) > 0 && columns[levelColumn].letters&currentLevels != 0
 }
 
 // matchLevels returns the lines of in that a term from query.Level matches.
-func (p *Piece) matchLevels(ctx context.Context, leaf *query.Leaf, in lines) (out lines, err error) {
+func (p *BlockView) matchLevels(ctx context.Context, leaf *query.Leaf, candidates lineSet) (matched lineSet, err error) {
 	if !p.hasCurrentLevels() {
-		return in, nil
+		return candidates, nil
 	}
 	if err := p.load(ctx, []int{levelColumn}); err != nil {
-		return out, err
+		return matched, err
 	}
-	p.content.columns[levelColumn].match(leaf, &in, &out)
-	return out, nil
+	p.content.columns[levelColumn].match(leaf, &candidates, &matched)
+	return matched, nil
 }
 
 // levelName normalizes a value of the field level, like the level column. The value and the result
@@ -53,7 +53,7 @@ func levelName(text string) string {
 }
 
 // levelCounts returns the number of lines with each level, or nil if the footer lacks any of them.
-func (p *Piece) levelCounts() []valueCount {
+func (p *BlockView) levelCounts() []valueCount {
 	columns := p.columnsOf(levelPath)
 	c := &p.Block.columns[columns[0]]
 	counts := make([]valueCount, 0, len(c.counts))

@@ -23,38 +23,38 @@ type Needed func(blank []byte) (scalars []bool, level bool)
 type LineReader struct {
 	Needed Needed // if nil, all scalars are needed
 
-	uses    map[string][]use // by blank line
-	block   *content
-	matches lines
-	recipes []*recipe // by shape; nil if no match has the shape
-	line    []byte
-	groups  []lineGroup
-	table   [1 << slotBits]uint16 // 1 + a position in groups, by the hash of its key; 0 if free
+	uses     map[string][]scalarUse // by blank line
+	block    *content
+	matches  lineSet
+	decoders []*lineDecoder // by shape; nil if no match has the shape
+	line     []byte
+	groups   []lineGroup
+	table    [1 << slotBits]uint16 // 1 + a position in groups, by the hash of its key; 0 if free
 }
 
-// use is how a reader uses a scalar.
-type use uint8
+// scalarUse is how a reader uses a scalar.
+type scalarUse uint8
 
 const (
-	unused use = iota
+	unused scalarUse = iota
 	usedAsValue
 	usedAsLevel // the scalar is a message, of which only the level matters
 )
 
 // lineGroup is a line that several rows of a block may have in common.
 type lineGroup struct {
-	key    uint64
-	recipe *recipe
-	row    int
-	times  []int64
+	key     uint64
+	decoder *lineDecoder
+	row     int
+	times   []int64
 }
 
 // Open finds the lines that match q in some granules of a block, and loads their columns. It fails
 // if the block cannot be read.
-func (r *LineReader) Open(ctx context.Context, p *Piece, q *Question, granules uint8) error {
-	r.block, r.matches = nil, lines{}
-	matches, err := p.find(ctx, q, granules, r.Needed == nil)
-	if err != nil || matches == (lines{}) {
+func (r *LineReader) Open(ctx context.Context, p *BlockView, q *Filter, granules uint8) error {
+	r.block, r.matches = nil, lineSet{}
+	matches, err := p.matchingLines(ctx, q, granules, r.Needed == nil)
+	if err != nil || matches == (lineSet{}) {
 		return err
 	}
 	if err := p.load(ctx, []int{partTimes, partShapes}); err != nil {
@@ -76,10 +76,10 @@ func (r *LineReader) Open(ctx context.Context, p *Piece, q *Question, granules u
 	if err := p.load(ctx, columns); err != nil {
 		return err
 	}
-	r.recipes = make([]*recipe, len(used))
+	r.decoders = make([]*lineDecoder, len(used))
 	for id := range used {
 		if used[id] {
-			r.recipes[id] = newRecipe(p, &p.content.shapes[id], sources[id])
+			r.decoders[id] = newLineDecoder(p, &p.content.shapes[id], sources[id])
 		}
 	}
 	r.block, r.matches = &p.content, matches
@@ -87,7 +87,7 @@ func (r *LineReader) Open(ctx context.Context, p *Piece, q *Question, granules u
 }
 
 // sources returns the column to read for each scalar of a shape, or noColumn to leave it blank.
-func (r *LineReader) sources(p *Piece, shape int) []int {
+func (r *LineReader) sources(p *BlockView, shape int) []int {
 	columns := p.content.shapes[shape].columns
 	if r.Needed == nil || p.blankLines()[shape] == nil {
 		return columns
@@ -105,14 +105,14 @@ func (r *LineReader) sources(p *Piece, shape int) []int {
 }
 
 // usesOf returns the use of each scalar of a shape.
-func (r *LineReader) usesOf(p *Piece, shape int) []use {
+func (r *LineReader) usesOf(p *BlockView, shape int) []scalarUse {
 	blank := p.blankLines()[shape]
 	if uses, ok := r.uses[string(blank)]; ok {
 		return uses
 	}
 	columns := p.content.shapes[shape].columns
 	scalars, level := r.Needed(blank)
-	uses := make([]use, len(columns))
+	uses := make([]scalarUse, len(columns))
 	if level {
 		var paths []string
 		for _, column := range columns {
@@ -132,7 +132,7 @@ func (r *LineReader) usesOf(p *Piece, shape int) []use {
 		}
 	}
 	if r.uses == nil || len(r.uses) == maxNeededShapes {
-		r.uses = map[string][]use{}
+		r.uses = map[string][]scalarUse{}
 	}
 	r.uses[string(blank)] = uses
 	return uses
@@ -145,17 +145,17 @@ func (r *LineReader) Each(visit func(times []int64, raw []byte) error) (err erro
 	clear(r.table[:])
 	r.matches.each(func(row int) {
 		shape := r.block.shapeOf[row]
-		recipe := r.recipes[shape]
-		if recipe.hasKeys {
-			r.addToGroup(recipe.key(row)<<shapeBits|uint64(shape), recipe, row)
+		decoder := r.decoders[shape]
+		if decoder.hasKeys {
+			r.addToGroup(decoder.key(row)<<shapeBits|uint64(shape), decoder, row)
 		} else if err == nil {
-			r.line = recipe.appendLine(r.line[:0], row)
+			r.line = decoder.appendLine(r.line[:0], row)
 			err = visit(r.block.times[row:row+1], r.line)
 		}
 	})
 	for i := 0; i < len(r.groups) && err == nil; i++ {
 		group := &r.groups[i]
-		r.line = group.recipe.appendLine(r.line[:0], group.row)
+		r.line = group.decoder.appendLine(r.line[:0], group.row)
 		err = visit(group.times, r.line)
 	}
 	return err
@@ -163,43 +163,43 @@ func (r *LineReader) Each(visit func(times []int64, raw []byte) error) (err erro
 
 // addToGroup adds a row to the group with a key. It runs for every line, and a map would take about
 // as long as all other work on the line.
-func (r *LineReader) addToGroup(key uint64, recipe *recipe, row int) {
-	slot := scatter(key) >> (64 - slotBits)
+func (r *LineReader) addToGroup(key uint64, decoder *lineDecoder, row int) {
+	slot := fibonacciHash(key) >> (64 - slotBits)
 	for r.table[slot] != 0 && r.groups[r.table[slot]-1].key != key {
 		slot = (slot + 1) % uint64(len(r.table))
 	}
 	if r.table[slot] == 0 {
 		i := len(r.groups)
 		r.groups = slices.Grow(r.groups, 1)[:i+1]
-		r.groups[i] = lineGroup{key, recipe, row, r.groups[i].times[:0]} // reuses an earlier block's memory
+		r.groups[i] = lineGroup{key, decoder, row, r.groups[i].times[:0]} // reuses an earlier block's memory
 		r.table[slot] = uint16(i + 1)
 	}
 	group := &r.groups[r.table[slot]-1]
 	group.times = append(group.times, r.block.times[row])
 }
 
-// scatter returns a number whose high bits are a hash of n (Fibonacci hashing).
-func scatter(n uint64) uint64 { return n * 0x9e3779b97f4a7c15 }
+// fibonacciHash returns a number whose high bits are a hash of n (Fibonacci hashing).
+func fibonacciHash(n uint64) uint64 { return n * 0x9e3779b97f4a7c15 }
 
 // IsSampled reports whether a block belongs to a fixed sample of about one in n blocks.
 func (b *Block) IsSampled(n int) bool {
-	return scatter(scatter(uint64(b.Min))^uint64(b.Max)^uint64(b.Bytes))>>32%uint64(n) == 0
+	return fibonacciHash(fibonacciHash(uint64(b.Min))^uint64(b.Max)^uint64(b.Bytes))>>32%uint64(n) == 0
 }
 
-// Filter returns the rows whose lines are accepted, in the memory of rows. A line is valid only
+// FilterRows returns the rows whose lines are accepted, in the memory of rows. A line is valid only
 // until accept returns. Filter fails if a line cannot be read.
-func Filter(ctx context.Context, rows []Row, accept func(time int64, raw []byte) bool) ([]Row, error) {
+func FilterRows(ctx context.Context, rows []Row, accept func(time int64, raw []byte) bool) ([]Row, error) {
 	accepted := rows[:0]
-	var loaded *Piece
+	var loaded *BlockView
 	var raw []byte
 	for _, row := range rows {
-		if row.piece != loaded {
-			if err := row.piece.all(ctx); err != nil {
+		if row.view != loaded {
+			if err := row.view.loadAll(ctx); err != nil {
 				return nil, err
 			}
-			loaded = row.piece
+			loaded = row.view
 		}
-		raw = row.piece.line(raw[:0], row.row)
+		raw = row.view.appendLine(raw[:0], row.row)
 		if accept(row.Time, raw) {
 			accepted = append(accepted, row)
 		}

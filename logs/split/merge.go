@@ -22,31 +22,31 @@ func Redate(ctx context.Context, file []byte, now int64) (data []byte, footer in
 }
 
 func merge(ctx context.Context, files [][]byte, now int64) (data []byte, footer int64, blocks []*Sealed, err error) {
-	var pieces []*Piece
+	var views []*BlockView
 	for i, data := range files {
 		file, err := OpenBytes(data)
 		if err != nil {
 			return nil, 0, nil, fmt.Errorf("file %d: %w", i, err)
 		}
 		for i := range file.Len() {
-			pieces = append(pieces, file.Piece(i))
+			views = append(views, file.View(i))
 		}
 	}
-	slices.SortStableFunc(pieces, func(a, b *Piece) int { return cmp.Compare(a.Min, b.Min) })
+	slices.SortStableFunc(views, func(a, b *BlockView) int { return cmp.Compare(a.Min, b.Min) })
 	copier := NewCopier()
-	came := min(pieces[0].Min, now)
-	for i, p := range pieces {
+	latest := min(views[0].Min, now)
+	for i, p := range views {
 		err := p.Each(ctx, func(writer, number uint64, raw []byte, t int64) error {
 			if line.Ahead(t, now) {
-				t = came
+				t = latest
 			}
-			came = max(came, min(t, now))
+			latest = max(latest, min(t, now))
 			return copier.add(writer, number, raw, t)
 		})
 		if err != nil {
 			return nil, 0, nil, err
 		}
-		pieces[i] = nil // its columns are not needed any more
+		views[i] = nil // its columns are not needed any more
 	}
 	blocks = copier.Blocks()
 	data, footer = Write(blocks)
@@ -67,7 +67,7 @@ func NewCopier() *Copier { return &Copier{builder: NewBuilder(), sealer: NewSeal
 type LineID struct{ Writer, Number uint64 }
 
 // Copy adds the lines of a block for which keep returns true.
-func (c *Copier) Copy(ctx context.Context, p *Piece, keep func(LineID) bool) error {
+func (c *Copier) Copy(ctx context.Context, p *BlockView, keep func(LineID) bool) error {
 	return p.Each(ctx, func(writer, number uint64, raw []byte, t int64) error {
 		if !keep(LineID{writer, number}) {
 			return nil

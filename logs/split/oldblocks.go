@@ -17,16 +17,16 @@ import (
 // addLevelColumn lists a derived column of levels in a block that was written without one.
 func (b *Block) addLevelColumn() {
 	if !slices.ContainsFunc(b.columns, func(c Column) bool { return c.field == levelField }) {
-		level := Column{field: levelField, cells: b.Lines, full: true, has: anyLetter, derived: true}
+		level := Column{field: levelField, cells: b.Lines, full: true, letters: anyLetter, derived: true}
 		b.columns = append(b.columns, level)
 	}
 }
 
-func (p *Piece) isDerived(part int) bool { return part >= 0 && p.Block.columns[part].derived }
+func (p *BlockView) isDerived(part int) bool { return part >= 0 && p.Block.columns[part].derived }
 
 // deriveLevels computes the derived column with the given number. It reads only the columns that
 // decide the level of some line.
-func (p *Piece) deriveLevels(ctx context.Context, number int) error {
+func (p *BlockView) deriveLevels(ctx context.Context, number int) error {
 	if err := p.load(ctx, []int{partShapes}); err != nil {
 		return err
 	}
@@ -43,8 +43,8 @@ func (p *Piece) deriveLevels(ctx context.Context, number int) error {
 		levels.add([]byte(level))
 	}
 	c := &column{field: levelField, texts: levels}
-	p.source.Cache.add(cacheKey{p.source.ID, p.key, number}, c, c.bytes()+128)
-	p.set(number, c)
+	p.source.Cache.add(cacheKey{p.source.ID, p.number, number}, c, c.bytes()+128)
+	p.setPart(number, c)
 	return nil
 }
 
@@ -54,10 +54,10 @@ type levelSources struct {
 	cells   []line.LevelCell // for each column, unless the column has whole lines
 }
 
-func (p *Piece) levelSourcesOf(s shape) levelSources {
+func (p *BlockView) levelSourcesOf(s shape) levelSources {
 	var paths []string
 	for _, column := range s.columns {
-		if p.Block.columns[column].form == whole {
+		if p.Block.columns[column].form == wholeLine {
 			return levelSources{columns: []int{column}}
 		}
 		paths = append(paths, p.Block.columns[column].path)
@@ -71,7 +71,7 @@ func (p *Piece) levelSourcesOf(s shape) levelSources {
 }
 
 // levelOf returns the level of a line as line.Level does, without reconstructing the line.
-func (p *Piece) levelOf(ctx context.Context, row int, sources levelSources, buf *scratch) (string, error) {
+func (p *BlockView) levelOf(ctx context.Context, row int, sources levelSources, buf *scratch) (string, error) {
 	for i, number := range sources.columns {
 		if p.content.columns[number] == nil {
 			if err := p.load(ctx, []int{number}); err != nil {
@@ -80,7 +80,7 @@ func (p *Piece) levelOf(ctx context.Context, row int, sources levelSources, buf 
 		}
 		c := p.content.columns[number]
 		text := c.cell(c.cellOf(row), buf.text[:])
-		if c.form == whole {
+		if c.form == wholeLine {
 			return line.LevelOf(text), nil
 		}
 		cell := line.Cell{End: uint32(len(text)), Kind: c.form.kind(text)}
@@ -96,7 +96,7 @@ func (s *Split) distrustIndex() {
 	for _, b := range s.Blocks {
 		for i := range b.columns {
 			c := &b.columns[i]
-			if c.has == anyLetter && c.indexed() { // a column with an escape has all letters
+			if c.letters == anyLetter && c.indexed() { // a column with an escape has all letters
 				c.unindexed = new(atomic.Bool)
 				c.unindexed.Store(true)
 			}
@@ -104,9 +104,9 @@ func (s *Split) distrustIndex() {
 	}
 }
 
-// trustIndexUnlessColoured clears the mark of distrustIndex if the column, which has just been
+// trustIndexUnlessColored clears the mark of distrustIndex if the column, which has just been
 // decoded, has no color code. Only the first search of an old split has to read all of it.
-func (c *Column) trustIndexUnlessColoured(decoded texts) {
+func (c *Column) trustIndexUnlessColored(decoded texts) {
 	if c.unindexed == nil || !c.unindexed.Load() {
 		return
 	}
@@ -122,15 +122,15 @@ func (c *Column) trustIndexUnlessColoured(decoded texts) {
 
 // addUnindexed makes candidates of the blocks in which the index may lack words for a leaf.
 func (f *File) addUnindexed(leaf *query.Leaf, granules []uint8) {
-	if !f.old {
+	if !f.isV1 {
 		return
 	}
 	for block := range f.Blocks {
-		p := f.Piece(block)
+		p := f.View(block)
 		for _, number := range p.columnsOf(leaf.Path) {
 			c := &p.Block.columns[number]
 			if c.derived || c.unindexed != nil && c.unindexed.Load() {
-				granules[block] = everywhere
+				granules[block] = allGranules
 			}
 		}
 	}

@@ -6,16 +6,16 @@ import "math/bits"
 const (
 	tokenEnd    = 0 // of the text
 	tokenJoin   = 1 // there is no blank between the words before and after
-	tokenDigits = 2 // and the next ones: a number of digitsMin, digitsMin+1, … digits, whose value follows
-	tokenWords  = tokenDigits + digitsMax - digitsMin + 1
-	digitsMin   = 4
+	tokenDigits = 2 // and the next ones: a number of minDigits, minDigits+1, … digits, whose value follows
+	tokenWords  = tokenDigits + maxDigits - minDigits + 1
+	minDigits   = 4
 
-	oldWordsMax = 1 << 18
+	maxV1Words = 1 << 18
 )
 
 // oldLexicon reads the words of a field, and their code.
 func (r *reader) oldLexicon() *lexicon {
-	n := r.upTo(oldWordsMax)
+	n := r.upTo(maxV1Words)
 	r.Byte() // asText
 	words := r.texts(n)
 	r.Byte()
@@ -24,12 +24,12 @@ func (r *reader) oldLexicon() *lexicon {
 		r.Failf("found %d codes for %d words", len(lengths.data), n)
 		return nil
 	}
-	code, ok := newCode(lengths.data)
+	code, ok := newHuffmanCode(lengths.data)
 	if !ok {
 		r.Failf("invalid Huffman code for the words")
 		return nil
 	}
-	code.prepare()
+	code.buildTable()
 	return &lexicon{texts: values{words.data, append(make([]uint32, tokenWords), words.ends...)}, code: code}
 }
 
@@ -50,37 +50,37 @@ func (r *reader) oldWords(l *lexicon, n int) *values {
 
 // appendText reads a text; false: it does not end.
 func (l *lexicon) appendText(v *values, r *bitReader) bool {
-	word, join := false, false // the last token was a word; a join
+	afterWord, afterJoin := false, false // the last token was a word; a join
 	for {
 		token, ok := l.code.read(r)
 		if !ok || token == tokenEnd {
-			v.end()
+			v.endString()
 			return ok
 		}
 		if token == tokenJoin {
-			join = true
+			afterJoin = true
 			continue
 		}
 		text := l.texts.at(int(token))
 		isWord := token < tokenWords || len(text) > 0 && (inVariable[text[0]] || text[0] >= 0x80)
-		if word && !join && isWord {
+		if afterWord && !afterJoin && isWord {
 			v.data = append(v.data, ' ')
 		}
 		if token < tokenWords {
-			v.data = appendDigits(v.data, r, int(token)-tokenDigits+digitsMin)
+			v.data = appendDigits(v.data, r, int(token)-tokenDigits+minDigits)
 		}
 		v.data = append(v.data, text...)
-		word, join = isWord, false
+		afterWord, afterJoin = isWord, false
 	}
 }
 
 // appendDigits reads a number, which takes as many bits as the greatest with its digits needs.
 func appendDigits(dst []byte, r *bitReader, digits int) []byte {
-	greatest := uint64(1)
+	limit := uint64(1)
 	for range digits {
-		greatest *= 10
+		limit *= 10
 	}
-	n, start := r.read(bits.Len64(greatest-1)), len(dst)
+	n, start := r.read(bits.Len64(limit-1)), len(dst)
 	dst = append(dst, "000000000000000000"[:digits]...)
 	for i := start + digits - 1; i >= start; i-- {
 		dst[i] += byte(n % 10)

@@ -10,8 +10,8 @@ import (
 // ErrDamaged: what was read is not what was written.
 var ErrDamaged = errors.New("damaged")
 
-// unseal verifies the checksum that ends every chunk, page and footer, and returns the rest.
-func unseal(data []byte) ([]byte, error) {
+// verifyChecksum verifies the checksum that ends every chunk, page and footer, and returns the rest.
+func verifyChecksum(data []byte) ([]byte, error) {
 	body, ok := wire.CutChecksum(data)
 	if !ok {
 		return nil, fmt.Errorf("%w: checksum mismatch", ErrDamaged)
@@ -25,10 +25,10 @@ type reader struct{ wire.Reader }
 func newReader(data []byte) *reader { return &reader{*wire.NewReader(data)} }
 
 // upTo reads a number, and fails if it is greater than most.
-func (r *reader) upTo(most int) int { return r.Below(most + 1) }
+func (r *reader) upTo(limit int) int { return r.Below(limit + 1) }
 
-// damage returns the first failure wrapped in ErrDamaged, or nil.
-func (r *reader) damage() error {
+// damageError returns the first failure wrapped in ErrDamaged, or nil.
+func (r *reader) damageError() error {
 	if r.Err() != nil {
 		return fmt.Errorf("%w: %w", ErrDamaged, r.Err())
 	}

@@ -26,18 +26,18 @@ type Sealed struct {
 
 // encoder holds the buffers that sealing reuses.
 type encoder struct {
-	ints, behind []int64
-	varints      []byte
-	deflate      *flate.Writer
-	deflated     bytes.Buffer
-	seed         maphash.Seed
-	table        []uint16 // for distinct: 1 + a value's number, by hash; 0 if free
-	different    values
-	ids          []uint16
-	words        wordTable
-	cutText      []byte // the template that cut returns
-	spans        []span // the positions of the variables that cut finds
-	variables    []byte // of appendTemplated
+	ints, scales   []int64
+	varints        []byte
+	deflate        *flate.Writer
+	deflated       bytes.Buffer
+	seed           maphash.Seed
+	table          []uint16 // for distinct: 1 + a value's number, by hash; 0 if free
+	distinctValues values
+	ids            []uint16
+	words          wordTable
+	template       []byte // the template that cut returns
+	spans          []span // the positions of the variables that cut finds
+	variables      []byte // of appendTemplated
 }
 
 // Sealer compresses blocks, for one split after another. It is not safe for concurrent use.
@@ -65,36 +65,36 @@ func (s *Sealer) Next() { s.templates = map[string]*templates{} }
 
 // Open is an uncompressed block from a Builder. It need not be full.
 type Open struct {
-	content *content
-	runs    []Run
-	raw     int64
+	content  *content
+	runs     []Run
+	rawBytes int64
 }
 
 // Take returns the open block, and starts a new one.
 func (b *Builder) Take() *Open {
-	o := &Open{b.block, b.runs, b.raw}
-	b.begin()
+	o := &Open{b.block, b.runs, b.rawBytes}
+	b.startBlock()
 	return o
 }
 
 // Seal compresses a block of at least one line.
 func (s *Sealer) Seal(o *Open) *Sealed {
 	c := o.content
-	out := &Sealed{lexicons: map[string]*lexicon{}, templates: s.templates, Block: Block{Runs: o.runs, Lines: len(c.times), Min: slices.Min(c.times), Max: slices.Max(c.times), Bytes: o.raw}}
-	chunk := func(write func([]byte) []byte) int {
+	out := &Sealed{lexicons: map[string]*lexicon{}, templates: s.templates, Block: Block{Runs: o.runs, Lines: len(c.times), Min: slices.Min(c.times), Max: slices.Max(c.times), Bytes: o.rawBytes}}
+	appendChunk := func(write func([]byte) []byte) int {
 		start := len(out.data)
 		out.data = wire.AppendChecksum(write(out.data), start)
 		return len(out.data) - start
 	}
-	out.times = chunk(func(dst []byte) []byte { return s.e.appendTimes(dst, c.times) })
+	out.timesBytes = appendChunk(func(dst []byte) []byte { return s.e.appendTimes(dst, c.times) })
 	s.e.words.reset()
-	out.shapes = chunk(func(dst []byte) []byte { return s.appendShapes(dst, c) })
+	out.shapesBytes = appendChunk(func(dst []byte) []byte { return s.appendShapes(dst, c) })
 	for _, column := range c.columns {
-		part := Column{field: column.field, cells: column.cells(), full: column.rows == nil && column.len() == len(c.times)}
-		part.bytes = chunk(func(dst []byte) []byte { return s.appendColumn(dst, column, c.times, &part) })
-		out.columns = append(out.columns, part)
+		info := Column{field: column.field, cells: column.cells(), full: column.rows == nil && column.len() == len(c.times)}
+		info.bytes = appendChunk(func(dst []byte) []byte { return s.appendColumn(dst, column, c.times, &info) })
+		out.columns = append(out.columns, info)
 	}
-	out.columns[levelColumn].has |= currentLevels
+	out.columns[levelColumn].letters |= currentLevels
 	for path, t := range s.templates {
 		out.lexicons[path] = &lexicon{texts: t.texts}
 	}
@@ -136,22 +136,22 @@ const shapesField = "\xff"
 // appendShapes writes the columns of each shape's scalars, the shape of each line, and the text around the scalars.
 func (s *Sealer) appendShapes(dst []byte, c *content) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(c.shapes)))
-	var pieces values
+	var segments values
 	for _, s := range c.shapes {
 		dst = binary.AppendUvarint(dst, uint64(len(s.columns)))
 		for i, column := range s.columns {
 			dst = binary.AppendUvarint(dst, uint64(column))
-			pieces.add(s.pieces.text(i, nil))
+			segments.add(s.segments.text(i, nil))
 		}
-		pieces.add(s.pieces.text(len(s.columns), nil))
+		segments.add(s.segments.text(len(s.columns), nil))
 	}
-	of := s.e.ints[:0]
+	shapeOf := s.e.ints[:0]
 	for _, shape := range c.shapeOf {
-		of = append(of, int64(shape))
+		shapeOf = append(shapeOf, int64(shape))
 	}
-	s.e.ints = of
-	dst = s.e.appendInts(dst, of)
-	dst, _ = s.appendStrings(dst, shapesField, &pieces, nil)
+	s.e.ints = shapeOf
+	dst = s.e.appendInts(dst, shapeOf)
+	dst, _ = s.appendStrings(dst, shapesField, &segments, nil)
 	return dst
 }
 
@@ -159,29 +159,29 @@ func (r *reader) shapes(lines, columns int, l *lexicon) ([]shape, []uint16) {
 	shapes := make([]shape, r.upTo(lines))
 	total := 0
 	for i := range shapes {
-		shapes[i].columns = make([]int, r.upTo(cellsMax))
+		shapes[i].columns = make([]int, r.upTo(maxCellsPerLine))
 		for k := range shapes[i].columns {
 			shapes[i].columns[k] = r.upTo(columns - 1)
 		}
 		total += len(shapes[i].columns) + 1
 	}
-	of := make([]uint16, lines)
+	shapeOf := make([]uint16, lines)
 	for i, shape := range r.ints(lines).all() {
 		if shape < 0 || shape >= int64(len(shapes)) {
 			r.Failf("line %d refers to shape %d, but there are %d shapes", i, shape, len(shapes))
 			break
 		}
-		of[i] = uint16(shape)
+		shapeOf[i] = uint16(shape)
 	}
-	pieces, written := &values{}, r.values(total, l)
+	segments, written := &values{}, r.values(total, l)
 	for i := range total {
-		pieces.add(written.text(i, nil))
+		segments.add(written.text(i, nil))
 	}
 	for i, at := 0, 0; i < len(shapes); i++ {
-		shapes[i].pieces, shapes[i].first = pieces, at
+		shapes[i].segments, shapes[i].first = segments, at
 		at += len(shapes[i].columns) + 1
 	}
-	return shapes, of
+	return shapes, shapeOf
 }
 
 // These are the encodings of a column, which its first byte selects.
@@ -191,37 +191,37 @@ const (
 	asTime              // the lines' times in RFC 3339 and UTC, with a number of fractional digits
 )
 
-func (s *Sealer) appendColumn(dst []byte, c *column, times []int64, part *Column) []byte {
+func (s *Sealer) appendColumn(dst []byte, c *column, times []int64, info *Column) []byte {
 	e := &s.e
 	if digits, ok := timeDigits(c, times); ok {
-		part.has = anyLetter
+		info.letters = anyLetter
 		return append(dst, asTime, digits)
 	}
 	v := c.values()
 	distinct, ids := e.distinct(v)
 	if distinct == nil {
-		part.has = query.LettersOf(v.data)
+		info.letters = query.LettersOf(v.data)
 		if out, ok := e.appendPatterned(append(dst, asValues), v); ok {
 			e.addWords(c, v, nil)
 			return out
 		}
 		dst = append(dst, asValues)
 		if c.form == quoted {
-			dst, part.shared = s.appendStrings(dst, c.path, v, c)
+			dst, info.usesTemplates = s.appendStrings(dst, c.path, v, c)
 			return dst
 		}
 		e.addWords(c, v, nil)
 		return e.appendText(dst, v)
 	}
-	part.has = query.LettersOf(distinct.data)
+	info.letters = query.LettersOf(distinct.data)
 	e.addWords(c, distinct, ids)
-	if part.full && distinct.len() <= countsMax && len(distinct.data) <= countsBytesMax {
-		part.counts = make([]valueCount, distinct.len())
-		for i := range part.counts {
-			part.counts[i].text = string(jsonText(nil, c.form, distinct.at(i)))
+	if info.full && distinct.len() <= maxCountedValues && len(distinct.data) <= maxCountedBytes {
+		info.counts = make([]valueCount, distinct.len())
+		for i := range info.counts {
+			info.counts[i].text = string(jsonText(nil, c.form, distinct.at(i)))
 		}
 		for _, id := range ids {
-			part.counts[id].lines++
+			info.counts[id].lines++
 		}
 	}
 	dst = appendIDs(append(dst, asDictionary), distinct.len(), ids)
@@ -229,22 +229,22 @@ func (s *Sealer) appendColumn(dst []byte, c *column, times []int64, part *Column
 		return out
 	}
 	if c.form == quoted {
-		dst, part.shared = s.appendStrings(dst, c.path, distinct, nil)
+		dst, info.usesTemplates = s.appendStrings(dst, c.path, distinct, nil)
 		return dst
 	}
 	return e.appendText(dst, distinct)
 }
 
-// templatedMin is the total size in bytes from which strings are encoded by templates.
-const templatedMin = 256
+// minTemplatedBytes is the total size in bytes from which strings are encoded by templates.
+const minTemplatedBytes = 256
 
 // anyLetter is the set of all letters.
 const anyLetter = 1<<26 - 1
 
 // appendStrings appends the strings of a field, by templates unless they are short, and reports
 // whether it used templates. If cells is not nil, it also indexes their words.
-func (s *Sealer) appendStrings(dst []byte, path string, v *values, cells *column) (out []byte, shared bool) {
-	if len(v.data) < templatedMin || bytes.IndexByte(v.data, variableEnd) >= 0 {
+func (s *Sealer) appendStrings(dst []byte, path string, v *values, cells *column) (out []byte, usesTemplates bool) {
+	if len(v.data) < minTemplatedBytes || bytes.IndexByte(v.data, variableEnd) >= 0 {
 		if cells != nil {
 			s.e.addWords(cells, v, nil)
 		}
@@ -258,36 +258,36 @@ func (s *Sealer) appendStrings(dst []byte, path string, v *values, cells *column
 
 // column reads the cells of a column.
 func (r *reader) column(c *column, cells int, times []int64, l *lexicon) {
-	switch how := r.Byte(); how {
+	switch encoding := r.Byte(); encoding {
 	case asValues:
 		c.texts = r.values(cells, l)
 	case asDictionary:
 		c.texts, c.ids = r.dictionary(cells, l)
 	case asTime:
-		c.texts = &timeTexts{c.ofLines(times), r.Byte()}
+		c.texts = &timeTexts{c.cellTimes(times), r.Byte()}
 	default:
-		r.Failf("unknown column encoding %d", how)
+		r.Failf("unknown column encoding %d", encoding)
 	}
 	if r.Err() == nil && c.cells() != cells {
 		r.Failf("%d cells instead of %d", c.cells(), cells)
 	}
 }
 
-// ofLines returns the times of the lines that have the cells.
-func (c *column) ofLines(times []int64) []int64 {
+// cellTimes returns the times of the lines that have the cells.
+func (c *column) cellTimes(times []int64) []int64 {
 	if c.rows == nil {
 		return times
 	}
-	of := make([]int64, len(c.rows))
+	result := make([]int64, len(c.rows))
 	for i, row := range c.rows {
-		of[i] = times[row]
+		result[i] = times[row]
 	}
-	return of
+	return result
 }
 
-// shortest is the number of digits that stands for a fraction without trailing zeros, as in
+// trimmedFraction is the number of digits that stands for a fraction without trailing zeros, as in
 // time.RFC3339Nano.
-const shortest = 10
+const trimmedFraction = 10
 
 // timeTexts formats the lines' times as strings.
 type timeTexts struct {
@@ -300,17 +300,17 @@ func (t *timeTexts) bytes() int                    { return 0 }
 func (t *timeTexts) text(i int, buf []byte) []byte { return appendTime(buf[:0], t.times[i], t.digits) }
 
 func appendTime(dst []byte, t int64, digits byte) []byte {
-	at := time.Unix(0, t).UTC()
-	if digits >= shortest {
-		return at.AppendFormat(dst, time.RFC3339Nano)
+	utc := time.Unix(0, t).UTC()
+	if digits >= trimmedFraction {
+		return utc.AppendFormat(dst, time.RFC3339Nano)
 	}
-	dst = at.AppendFormat(dst, time.RFC3339)
+	dst = utc.AppendFormat(dst, time.RFC3339)
 	if digits == 0 {
 		return dst
 	}
 	dst[len(dst)-1] = '.' // instead of the Z
 	for unit := 100_000_000; digits > 0; digits, unit = digits-1, unit/10 {
-		dst = append(dst, byte('0'+at.Nanosecond()/unit%10))
+		dst = append(dst, byte('0'+utc.Nanosecond()/unit%10))
 	}
 	return append(dst, 'Z')
 }
@@ -322,7 +322,7 @@ func timeDigits(c *column, times []int64) (digits byte, ok bool) {
 		return 0, false
 	}
 	var buf [40]byte
-	all := func(digits byte) bool {
+	allMatch := func(digits byte) bool {
 		for i := range c.len() {
 			if !bytes.Equal(appendTime(buf[:0], times[c.row(i)], digits), c.cell(i, nil)) {
 				return false
@@ -331,17 +331,17 @@ func timeDigits(c *column, times []int64) (digits byte, ok bool) {
 		return true
 	}
 	digits = byte(max(0, min(9, len(c.cell(0, nil))-len("2006-01-02T15:04:05.Z"))))
-	if all(digits) {
+	if allMatch(digits) {
 		return digits, true
 	}
-	return shortest, all(shortest)
+	return trimmedFraction, allMatch(trimmedFraction)
 }
 
 // distinct returns the distinct strings in order of first appearance, and each string's position
 // among them. It returns nil if a dictionary would not save space. The results are valid until the
 // next call.
 func (e *encoder) distinct(v *values) (*values, []uint16) {
-	const glance = 256 // give up early if this many strings hardly repeat
+	const sampleSize = 256 // give up early if this many strings hardly repeat
 	if v.len() > math.MaxUint16/2 {
 		return nil, nil
 	}
@@ -350,7 +350,7 @@ func (e *encoder) distinct(v *values) (*values, []uint16) {
 	}
 	clear(e.table)
 	mask := uint64(len(e.table) - 1)
-	distinct, ids := &e.different, e.ids[:0]
+	distinct, ids := &e.distinctValues, e.ids[:0]
 	distinct.data, distinct.ends = distinct.data[:0], distinct.ends[:0]
 	for i := range v.ends {
 		text := v.at(i)
@@ -365,7 +365,7 @@ func (e *encoder) distinct(v *values) (*values, []uint16) {
 			e.table[slot] = uint16(distinct.len())
 		}
 		ids = append(ids, e.table[slot]-1)
-		if (i == glance || i == v.len()-1) && distinct.len() > 1 && distinct.len()*4 > 3*(i+1) {
+		if (i == sampleSize || i == v.len()-1) && distinct.len() > 1 && distinct.len()*4 > 3*(i+1) {
 			return nil, nil
 		}
 	}
@@ -375,25 +375,25 @@ func (e *encoder) distinct(v *values) (*values, []uint16) {
 
 // Block describes a sealed block and the sizes of its parts.
 type Block struct {
-	Runs     []Run
-	Lines    int
-	Min, Max int64 // times, Unix ns
-	Bytes    int64 // of the lines
-	offset   int64 // in its split
-	times    int   // bytes of the chunk of times
-	shapes   int   // bytes of the chunk of shapes
-	columns  []Column
+	Runs        []Run
+	Lines       int
+	Min, Max    int64 // times, Unix ns
+	Bytes       int64 // of the lines
+	offset      int64 // in its split
+	timesBytes  int   // bytes of the chunk of times
+	shapesBytes int   // bytes of the chunk of shapes
+	columns     []Column
 }
 
 // Column describes one column of a block.
 type Column struct {
 	field
-	cells  int
-	bytes  int          // of the chunk
-	full   bool         // each line has exactly one cell
-	shared bool         // it uses the split's templates; see lexicon
-	has    uint32       // the letters that its strings may contain; see query.LettersOf
-	counts []valueCount // the lines with each value, if there are few distinct values
+	cells         int
+	bytes         int          // of the chunk
+	full          bool         // each line has exactly one cell
+	usesTemplates bool         // it uses the split's templates; see lexicon
+	letters       uint32       // the letters that its strings may contain; see query.LettersOf
+	counts        []valueCount // the lines with each value, if there are few distinct values
 
 	derived   bool         // it is not in the file, but computed by deriveLevels
 	unindexed *atomic.Bool // the index of an old split may lack some of its words; nil means false
@@ -405,12 +405,12 @@ type valueCount struct {
 }
 
 const (
-	countsMax      = 12  // distinct values that are counted in the footer
-	countsBytesMax = 128 // their total length
+	maxCountedValues = 12  // distinct values that are counted in the footer
+	maxCountedBytes  = 128 // their total length
 )
 
 func (b *Block) size() int64 {
-	n := b.times + b.shapes
+	n := b.timesBytes + b.shapesBytes
 	for _, c := range b.columns {
 		n += c.bytes
 	}

@@ -52,13 +52,13 @@ func (s *Source) get(ctx context.Context, offset, length int64) ([]byte, error) 
 
 // A Set is a number of blocks that are asked together.
 type Set interface {
-	// Piece returns a block, from 0 to Len()-1.
-	Piece(i int) *Piece
+	// View returns a block, from 0 to Len()-1.
+	View(i int) *BlockView
 	Len() int
-	// find returns the blocks that may have a word.
-	find(ctx context.Context, hash uint32) ([]posting, error)
-	// hasBeginnings says whether find also knows query.Beginnings.
-	hasBeginnings() bool
+	// postings returns the blocks that may have a word.
+	postings(ctx context.Context, hash uint32) ([]posting, error)
+	// indexesPrefixes says whether find also knows query.Beginnings.
+	indexesPrefixes() bool
 }
 
 // File is a split in a storage.
@@ -70,48 +70,48 @@ type File struct {
 // Len implements Set.
 func (f *File) Len() int { return len(f.Blocks) }
 
-// Piece implements Set.
-func (f *File) Piece(i int) *Piece {
+// View implements Set.
+func (f *File) View(i int) *BlockView {
 	b := &f.Blocks[i]
-	return &Piece{Block: b, source: &f.Source, offset: b.offset, key: i, words: f.lexicon}
+	return &BlockView{Block: b, source: &f.Source, offset: b.offset, number: i, loadLexicon: f.lexicon}
 }
 
 // lexicon reads what the texts of a field have in common.
 func (f *File) lexicon(ctx context.Context, path string) (*lexicon, error) {
-	at, ok := f.Split.shared[path]
+	section, ok := f.Split.lexiconSections[path]
 	if !ok {
 		return nil, nil
 	}
-	key := cacheKey{f.ID, -3, int(at.offset)}
+	key := cacheKey{f.ID, -3, int(section.offset)}
 	l, _ := f.Shared.get(key).(*lexicon)
 	if l != nil {
 		return l, nil
 	}
-	data, err := f.get(ctx, at.offset, int64(at.bytes))
+	data, err := f.get(ctx, section.offset, int64(section.bytes))
 	if err == nil {
-		data, err = unseal(data)
+		data, err = verifyChecksum(data)
 	}
 	if err != nil {
 		return nil, err
 	}
 	r := newReader(data)
-	if f.old {
+	if f.isV1 {
 		l = r.oldLexicon()
 	} else {
 		l = r.lexicon()
 	}
 	if r.Err() != nil {
-		return nil, r.damage()
+		return nil, r.damageError()
 	}
 	f.Shared.add(key, l, len(l.texts.data)+12*l.texts.len())
 	return l, nil
 }
 
-func (f *File) hasBeginnings() bool { return f.beginnings }
+func (f *File) indexesPrefixes() bool { return f.withPrefixes }
 
-func (f *File) find(ctx context.Context, hash uint32) ([]posting, error) {
-	hash >>= f.cut
-	i, offset := pageOf(f.pages, hash)
+func (f *File) postings(ctx context.Context, hash uint32) ([]posting, error) {
+	hash >>= f.droppedBits
+	i, offset := findPage(f.pages, hash)
 	if i < 0 {
 		return nil, nil
 	}
@@ -119,7 +119,7 @@ func (f *File) find(ctx context.Context, hash uint32) ([]posting, error) {
 	data, _ := f.Shared.get(key).([]byte)
 	if data == nil {
 		var err error
-		if data, err = f.get(ctx, f.index+offset, int64(f.pages[i].bytes)); err != nil {
+		if data, err = f.get(ctx, f.indexOffset+offset, int64(f.pages[i].bytes)); err != nil {
 			return nil, err
 		}
 		f.Shared.add(key, data, len(data))
@@ -137,36 +137,36 @@ type Memory struct {
 // Len implements Set.
 func (m *Memory) Len() int { return len(m.Blocks) + len(m.Open) }
 
-// Piece implements Set.
-func (m *Memory) Piece(i int) *Piece {
+// View implements Set.
+func (m *Memory) View(i int) *BlockView {
 	if i >= len(m.Blocks) {
-		return m.Open[i-len(m.Blocks)].piece()
+		return m.Open[i-len(m.Blocks)].view()
 	}
 	b := m.Blocks[i]
-	words := func(_ context.Context, path string) (*lexicon, error) { return b.lexicons[path], nil }
-	return &Piece{Block: &b.Block, source: &Source{Get: getFrom(b.data), ID: b.ID, Cache: m.Cache}, words: words}
+	loadLexicon := func(_ context.Context, path string) (*lexicon, error) { return b.lexicons[path], nil }
+	return &BlockView{Block: &b.Block, source: &Source{Get: getFrom(b.data), ID: b.ID, Cache: m.Cache}, loadLexicon: loadLexicon}
 }
 
-func (m *Memory) hasBeginnings() bool { return true }
+func (m *Memory) indexesPrefixes() bool { return true }
 
-func (m *Memory) find(_ context.Context, hash uint32) (found []posting, err error) {
+func (m *Memory) postings(_ context.Context, hash uint32) (found []posting, err error) {
 	for i, b := range m.Blocks {
-		at, _ := slices.BinarySearch(b.tokens, uint64(hash)<<8)
-		if at < len(b.tokens) && uint32(b.tokens[at]>>8) == hash {
-			found = append(found, posting{i, uint8(b.tokens[at])})
+		j, _ := slices.BinarySearch(b.tokens, uint64(hash)<<8)
+		if j < len(b.tokens) && uint32(b.tokens[j]>>8) == hash {
+			found = append(found, posting{i, uint8(b.tokens[j])})
 		}
 	}
 	for i := range m.Open {
-		found = append(found, posting{len(m.Blocks) + i, everywhere})
+		found = append(found, posting{len(m.Blocks) + i, allGranules})
 	}
 	return found, nil
 }
 
-// everywhere are all granules of a block.
-const everywhere = 1<<(BlockRows/GranuleRows) - 1
+// allGranules are all granules of a block.
+const allGranules = 1<<(BlockRows/GranuleRows) - 1
 
-// together does what has to be read: at a time, if the storage is behind a network, else one after the other.
-func (s *Source) together(reads ...func() error) error {
+// runReads does what has to be read: at a time, if the storage is behind a network, else one after the other.
+func (s *Source) runReads(reads ...func() error) error {
 	errs := make([]error, len(reads))
 	if s.Gap < networkGap {
 		for i, read := range reads {
@@ -185,65 +185,65 @@ func (s *Source) together(reads ...func() error) error {
 // networkGap tells a storage behind a network from a disk.
 const networkGap = 64 << 10
 
-// warm reads the pages of all words of a question.
-func (f *File) warm(ctx context.Context, words []uint32) error {
+// prefetchPages reads the pages of all words of a question.
+func (f *File) prefetchPages(ctx context.Context, words []uint32) error {
 	var reads []func() error
 	for _, hash := range words {
-		reads = append(reads, func() error { _, err := f.find(ctx, hash); return err })
+		reads = append(reads, func() error { _, err := f.postings(ctx, hash); return err })
 	}
-	return f.together(reads...)
+	return f.runReads(reads...)
 }
 
 // Candidates returns for each block of a set the granules that may hold lines that match, a bit each, as far as the index knows.
 func Candidates(ctx context.Context, s Set, node *query.Node) ([]uint8, error) {
 	if f, ok := s.(*File); ok && f.Gap >= networkGap {
-		if err := f.warm(ctx, wordsOf(node, f.beginnings, nil)); err != nil {
+		if err := f.prefetchPages(ctx, appendWordHashes(node, f.withPrefixes, nil)); err != nil {
 			return nil, err
 		}
 	}
-	return candidates(ctx, s, node)
+	return candidateGranules(ctx, s, node)
 }
 
-// wordsOf appends the words that find will be asked for, each once.
-func wordsOf(node *query.Node, beginnings bool, words []uint32) []uint32 {
-	for _, hash := range slices.Concat(indexedWords(node, beginnings)...) {
+// appendWordHashes appends the words that find will be asked for, each once.
+func appendWordHashes(node *query.Node, withPrefixes bool, words []uint32) []uint32 {
+	for _, hash := range slices.Concat(indexedWords(node, withPrefixes)...) {
 		if !slices.Contains(words, hash) {
 			words = append(words, hash)
 		}
 	}
 	if node.Op != query.Not {
-		for _, kid := range node.Kids {
-			words = wordsOf(kid, beginnings, words)
+		for _, child := range node.Kids {
+			words = appendWordHashes(child, withPrefixes, words)
 		}
 	}
 	return words
 }
 
-func candidates(ctx context.Context, s Set, node *query.Node) ([]uint8, error) {
-	if words := indexedWords(node, s.hasBeginnings()); words != nil {
+func candidateGranules(ctx context.Context, s Set, node *query.Node) ([]uint8, error) {
+	if words := indexedWords(node, s.indexesPrefixes()); words != nil {
 		granules := make([]uint8, s.Len())
 		if f, ok := s.(*File); ok {
 			f.addUnindexed(node.Leaf, granules)
 		}
 		return granules, wordCandidates(ctx, s, words, granules)
 	}
-	granules := slices.Repeat([]uint8{everywhere}, s.Len())
+	granules := slices.Repeat([]uint8{allGranules}, s.Len())
 	if node.Op == query.Not {
 		return granules, nil
 	}
 	if node.Op == query.Or {
 		clear(granules)
 	}
-	for _, kid := range node.Kids {
-		of, err := candidates(ctx, s, kid)
+	for _, child := range node.Kids {
+		childGranules, err := candidateGranules(ctx, s, child)
 		if err != nil {
 			return nil, err
 		}
 		for i := range granules {
 			if node.Op == query.Or {
-				granules[i] |= of[i]
+				granules[i] |= childGranules[i]
 			} else {
-				granules[i] &= of[i]
+				granules[i] &= childGranules[i]
 			}
 		}
 	}
@@ -251,32 +251,32 @@ func candidates(ctx context.Context, s Set, node *query.Node) ([]uint8, error) {
 }
 
 // indexedWords returns the Words of a term, or nil if the index cannot narrow the search for a node.
-func indexedWords(node *query.Node, beginnings bool) [][]uint32 {
+func indexedWords(node *query.Node, withPrefixes bool) [][]uint32 {
 	if node.Op != query.Term || isTime(node.Leaf.Path) {
 		return nil
 	}
-	return node.Leaf.Words(beginnings)
+	return node.Leaf.Words(withPrefixes)
 }
 
 // wordCandidates adds the granules that have all words of one of the alternatives.
 func wordCandidates(ctx context.Context, s Set, alternatives [][]uint32, granules []uint8) error {
 	for _, words := range alternatives {
-		var all []posting
+		var common []posting
 		for i, hash := range words {
-			found, err := s.find(ctx, hash)
+			found, err := s.postings(ctx, hash)
 			if err != nil {
 				return err
 			}
 			if i == 0 {
-				all = found
+				common = found
 			} else {
-				all = intersect(all, found)
+				common = intersect(common, found)
 			}
-			if len(all) == 0 {
+			if len(common) == 0 {
 				break
 			}
 		}
-		for _, p := range all {
+		for _, p := range common {
 			granules[p.block] |= p.granules
 		}
 	}
@@ -297,14 +297,14 @@ func intersect(a, b []posting) []posting {
 	return out
 }
 
-// lines is a set of a block's lines, a bit each.
-type lines [BlockRows / 64]uint64
+// lineSet is a set of a block's lines, a bit each.
+type lineSet [BlockRows / 64]uint64
 
-func (l *lines) add(i int)      { l[i/64] |= 1 << (i % 64) }
-func (l *lines) has(i int) bool { return l[i/64]>>(i%64)&1 == 1 }
+func (l *lineSet) add(i int)      { l[i/64] |= 1 << (i % 64) }
+func (l *lineSet) has(i int) bool { return l[i/64]>>(i%64)&1 == 1 }
 
 // Count returns how many there are.
-func (l *lines) count() (n int) {
+func (l *lineSet) count() (n int) {
 	for _, word := range l {
 		n += bits.OnesCount64(word)
 	}
@@ -312,10 +312,10 @@ func (l *lines) count() (n int) {
 }
 
 // each calls do with each line in order.
-func (l *lines) each(do func(i int)) {
+func (l *lineSet) each(visit func(i int)) {
 	for w, word := range l {
 		for ; word != 0; word &= word - 1 {
-			do(64*w + bits.TrailingZeros64(word))
+			visit(64*w + bits.TrailingZeros64(word))
 		}
 	}
 }

@@ -19,8 +19,8 @@ import (
 	"dongne/logs/query"
 )
 
-// sample writes the lines of a small world, most of one shape, some of others, some odd.
-func sample(r *rand.Rand, n int) (lines [][]byte) {
+// sampleLines writes the lines of a small world, most of one shape, some of others, some odd.
+func sampleLines(r *rand.Rand, n int) (lines [][]byte) {
 	pick := func(texts ...string) string { return texts[r.IntN(len(texts))] }
 	words := strings.Fields("the listing was captured after buyer confirmed handover at station and refused connection timeout by upstream 동네 마켓 결제가 실패했습니다")
 	t := int64(1766021153_000_000_000)
@@ -30,9 +30,9 @@ func sample(r *rand.Rand, n int) (lines [][]byte) {
 		for range 3 + r.IntN(10) {
 			msg = append(msg, words[min(r.IntN(len(words)), r.IntN(len(words)))])
 		}
-		at := appendTime(nil, t/1000*1000, 6)
+		timestamp := appendTime(nil, t/1000*1000, 6)
 		text := fmt.Sprintf(`{"time":"%s","service":"%s","level":"%s","trace_id":"%016x%016x","user":"u%d","status":%d,"latency_ms":%.3f,"http":{"path":"/%s/%d"},"msg":"%s"}`,
-			at, pick("pay", "chat", "auth", "geo"), pick("info", "info", "info", "warn", "error"), r.Uint64(), r.Uint64(), r.IntN(1000), 200+r.IntN(5)*100, r.ExpFloat64()*20,
+			timestamp, pick("pay", "chat", "auth", "geo"), pick("info", "info", "info", "warn", "error"), r.Uint64(), r.Uint64(), r.IntN(1000), 200+r.IntN(5)*100, r.ExpFloat64()*20,
 			pick("rooms", "transfers"), r.IntN(50), strings.Join(msg, " "))
 		switch r.IntN(40) {
 		case 0:
@@ -42,7 +42,7 @@ func sample(r *rand.Rand, n int) (lines [][]byte) {
 		case 2:
 			text = `{}`
 		case 3:
-			text = `{"msg":"wide","n":[` + strings.Repeat("1,", cellsMax) + fmt.Sprint(i) + `],"level":"warn","time":"` + string(at) + `"}`
+			text = `{"msg":"wide","n":[` + strings.Repeat("1,", maxCellsPerLine) + fmt.Sprint(i) + `],"level":"warn","time":"` + string(timestamp) + `"}`
 		}
 		lines = append(lines, []byte(text))
 	}
@@ -54,8 +54,8 @@ const (
 	arrival = 1766021153_000_000_001
 )
 
-// build puts lines into blocks; open ones are left in the Builder.
-func build(t testing.TB, lines [][]byte) ([]*Sealed, *Builder, *Sealer) {
+// buildBlocks puts lines into blocks; open ones are left in the Builder.
+func buildBlocks(t testing.TB, lines [][]byte) ([]*Sealed, *Builder, *Sealer) {
 	t.Helper()
 	b, s := NewBuilder(), NewSealer()
 	var blocks []*Sealed
@@ -71,12 +71,12 @@ func build(t testing.TB, lines [][]byte) ([]*Sealed, *Builder, *Sealer) {
 	return blocks, b, s
 }
 
-// write ends the open block, and puts all into a file.
-func write(blocks []*Sealed, b *Builder, s *Sealer) (data []byte, footer int64) {
+// writeFile ends the open block, and puts all into a file.
+func writeFile(blocks []*Sealed, b *Builder, s *Sealer) (data []byte, footer int64) {
 	return Write(append(blocks, s.Seal(b.Take())))
 }
 
-func source(data []byte, id uint64, cache *Cache) Source {
+func newSource(data []byte, id uint64, cache *Cache) Source {
 	return Source{ID: id, Cache: cache, Shared: cache, Get: func(_ context.Context, offset, length int64) ([]byte, error) {
 		if offset+length > int64(len(data)) {
 			return nil, errors.New("beyond the end")
@@ -85,18 +85,18 @@ func source(data []byte, id uint64, cache *Cache) Source {
 	}}
 }
 
-func file(t testing.TB, data []byte, footer int64, cache *Cache) *File {
+func openTestFile(t testing.TB, data []byte, footer int64, cache *Cache) *File {
 	t.Helper()
 	s, err := Read(data[int64(len(data))-footer:])
 	testcheck.NoError(t, err)
-	return &File{s, source(data, 1000, cache)}
+	return &File{s, newSource(data, 1000, cache)}
 }
 
 func everyLine(t testing.TB, s Set) [][]byte {
 	t.Helper()
 	var found [][]byte
 	for i := range s.Len() {
-		err := s.Piece(i).Each(t.Context(), func(w, number uint64, raw []byte, at int64) error {
+		err := s.View(i).Each(t.Context(), func(w, number uint64, raw []byte, at int64) error {
 			if w != writer || number != uint64(len(found)) {
 				t.Errorf("line %d of writer %d, want %d of %d", number, w, len(found), writer)
 			}
@@ -108,12 +108,12 @@ func everyLine(t testing.TB, s Set) [][]byte {
 	return found
 }
 
-func TestLinesComeBackToTheByte(t *testing.T) {
-	want := sample(rand.New(rand.NewPCG(1, 1)), 3*BlockRows+77)
-	blocks, b, sealer := build(t, want)
+func TestLinesRoundTripExactly(t *testing.T) {
+	want := sampleLines(rand.New(rand.NewPCG(1, 1)), 3*BlockRows+77)
+	blocks, b, sealer := buildBlocks(t, want)
 	inMemory := &Memory{Blocks: blocks, Open: []*Open{b.Peek()}}
-	data, footer := write(blocks, b, sealer)
-	for name, set := range map[string]Set{"memory": inMemory, "file": file(t, data, footer, nil), "cached": file(t, data, footer, NewCache(1<<20))} {
+	data, footer := writeFile(blocks, b, sealer)
+	for name, set := range map[string]Set{"memory": inMemory, "file": openTestFile(t, data, footer, nil), "cached": openTestFile(t, data, footer, NewCache(1<<20))} {
 		if got := everyLine(t, set); !slices.EqualFunc(want, got, bytes.Equal) {
 			t.Errorf("%s: %s", name, cmp.Diff(want, got))
 		}
@@ -125,20 +125,20 @@ func TestLinesComeBackToTheByte(t *testing.T) {
 	t.Logf("%d lines of %d bytes take %.1f bytes each", len(want), raw/len(want), float64(len(data))/float64(len(want)))
 }
 
-// parsed is a line as the naive answers see it.
-type parsed struct {
+// parsedLine is a line as the naive answers see it.
+type parsedLine struct {
 	raw   string
-	at    int64
+	time  int64
 	row   []query.Cell
 	named []query.Cell
 }
 
-func parse(t testing.TB, lines [][]byte) (all []parsed) {
+func parse(t testing.TB, lines [][]byte) (all []parsedLine) {
 	t.Helper()
 	for _, raw := range lines {
 		cells, err := line.Scan(raw, nil)
 		testcheck.NoError(t, err)
-		p := parsed{raw: string(raw), at: arrival}
+		p := parsedLine{raw: string(raw), time: arrival}
 		paths := line.Paths(raw, cells)
 		for i, c := range cells {
 			p.row = append(p.row, query.Cell{Path: paths[i], Kind: c.Kind, Plain: line.Plain(raw[c.Start:c.End], nil)})
@@ -147,32 +147,32 @@ func parse(t testing.TB, lines [][]byte) (all []parsed) {
 			p.named = append(p.named, query.Cell{Path: "level", Kind: line.String, Plain: []byte(level)})
 		}
 		if ns, ok := (line.Clock{Now: arrival}).Written(raw, cells, line.Stamps(paths)); ok && !line.Ahead(ns, arrival) {
-			p.at = ns
+			p.time = ns
 		}
 		all = append(all, p)
 	}
 	return all
 }
 
-// naive answers a question from the lines alone.
-func naive(lines []parsed, q *query.Query, from, to int64) (found []string) {
+// naiveSearch answers a question from the lines alone.
+func naiveSearch(lines []parsedLine, q *query.Query, from, to int64) (found []string) {
 	for _, p := range lines {
-		if from <= p.at && p.at < to && q.MatchRow(p.row, p.named...) {
+		if from <= p.time && p.time < to && q.MatchRow(p.row, p.named...) {
 			found = append(found, p.raw)
 		}
 	}
 	return found
 }
 
-func ask(t testing.TB, s Set, q *query.Query, from, to int64) (found []string) {
+func search(t testing.TB, s Set, q *query.Query, from, to int64) (found []string) {
 	t.Helper()
 	granules, err := Candidates(t.Context(), s, q.Root)
 	testcheck.NoError(t, err)
-	for i, in := range granules {
-		if in == 0 {
+	for i, mask := range granules {
+		if mask == 0 {
 			continue
 		}
-		rows, err := s.Piece(i).Find(t.Context(), &Question{q.Root, from, to}, in, true)
+		rows, err := s.View(i).Find(t.Context(), &Filter{q.Root, from, to}, mask, true)
 		testcheck.NoError(t, err)
 		for _, row := range rows {
 			raw, err := row.Line(t.Context())
@@ -183,41 +183,41 @@ func ask(t testing.TB, s Set, q *query.Query, from, to int64) (found []string) {
 	return found
 }
 
-var questions = []string{
+var testQueries = []string{
 	"", "*", "error", "level:error", "connection refused", `"connection refused"`, `"refused connection"~2`, "service:pay level:error", "NOT level:info", "-level:info -service:ch*", "status:>=400",
 	"status:400", "latency_ms:[1 TO 2}", "http.path:/rooms/7", "path:x", "user:u1*", "ti*out", "tags:b", "tags:*", "deep.er.x:*", "ok:true", "k17:*", "n:1 level:warn", "동네", "마켓 OR odd", "결제", `"결제 실패"`, "결제가 -실", `"by upstream" *tream*`, "msg:~\"(refused|timeout) by\"", "service:IN [pay geo] NOT refused",
 	"(level:warn OR level:error) AND NOT (service:auth OR upstream)", "trace_id:0*", "wide", "n:300", "status:\"400\"", "ok:IN [true false]",
 }
 
 func TestQuestionsLikeNaive(t *testing.T) {
-	lines := sample(rand.New(rand.NewPCG(2, 1)), 2*BlockRows+300)
-	blocks, b, sealer := build(t, lines)
+	lines := sampleLines(rand.New(rand.NewPCG(2, 1)), 2*BlockRows+300)
+	blocks, b, sealer := buildBlocks(t, lines)
 	sets := map[string]Set{"memory": &Memory{Blocks: blocks, Open: []*Open{b.Peek()}, Cache: NewCache(1 << 20)}}
-	data, footer := write(blocks, b, sealer)
-	sets["file"] = file(t, data, footer, NewCache(200<<10))
-	remote := file(t, data, footer, NewCache(200<<10))
+	data, footer := writeFile(blocks, b, sealer)
+	sets["file"] = openTestFile(t, data, footer, NewCache(200<<10))
+	remote := openTestFile(t, data, footer, NewCache(200<<10))
 	remote.Gap = networkGap
 	sets["remote"] = remote
 	rows := parse(t, lines)
 	first := int64(1766021153_000_000_000)
-	asked := slices.Clone(questions)
+	queries := slices.Clone(testQueries)
 	for i := range testsize.Fewer(20) { // words that are there, and trace ids
 		cells, _ := line.Scan(lines[i*97], nil)
 		for _, c := range cells {
 			if text := lines[i*97][c.Start:c.End]; c.Kind == line.String && len(text) == 32 {
-				asked = append(asked, string(text), "trace_id:"+string(text))
+				queries = append(queries, string(text), "trace_id:"+string(text))
 			}
 		}
 	}
-	for _, text := range asked {
+	for _, text := range queries {
 		q, err := query.Parse(text)
 		if err != nil {
 			t.Fatalf("%s: %v", text, err)
 		}
 		for _, span := range [][2]int64{{math.MinInt64, math.MaxInt64}, {first + 3e9, first + 20e9}} {
-			want := naive(rows, q, span[0], span[1])
+			want := naiveSearch(rows, q, span[0], span[1])
 			for name, set := range sets {
-				got := ask(t, set, q, span[0], span[1])
+				got := search(t, set, q, span[0], span[1])
 				if slices.Equal(want, got) {
 					continue
 				}
@@ -230,14 +230,14 @@ func TestQuestionsLikeNaive(t *testing.T) {
 }
 
 func BenchmarkBuild(b *testing.B) {
-	lines := sample(rand.New(rand.NewPCG(2, 1)), 16*BlockRows)
+	lines := sampleLines(rand.New(rand.NewPCG(2, 1)), 16*BlockRows)
 	size := 0
 	for _, line := range lines {
 		size += len(line)
 	}
 	b.SetBytes(int64(size))
 	for b.Loop() {
-		write(build(b, lines))
+		writeFile(buildBlocks(b, lines))
 	}
 }
 
@@ -251,11 +251,11 @@ func TestRedate(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	data, _ := write(nil, b, s)
+	data, _ := writeFile(nil, b, s)
 	data, footer, _, err := Redate(t.Context(), data, now)
 	testcheck.NoError(t, err)
 	var got []int64
-	err = file(t, data, footer, nil).Piece(0).Each(t.Context(), func(_, _ uint64, _ []byte, at int64) error {
+	err = openTestFile(t, data, footer, nil).View(0).Each(t.Context(), func(_, _ uint64, _ []byte, at int64) error {
 		got = append(got, (at-now)/minute)
 		return nil
 	})

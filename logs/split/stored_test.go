@@ -12,8 +12,8 @@ import (
 	"dongne/logs/query"
 )
 
-// TestStored: splits of each version, which Write made when it was the newest, have all their lines, and answer as these do.
-func TestStored(t *testing.T) {
+// TestFilesOfEachVersionAreReadable: splits of each version, which Write made when it was the newest, have all their lines, and answer as these do.
+func TestFilesOfEachVersionAreReadable(t *testing.T) {
 	read := func(name string) []byte {
 		data, err := os.ReadFile("testdata/" + name)
 		testcheck.NoError(t, err)
@@ -25,31 +25,31 @@ func TestStored(t *testing.T) {
 		if !bytes.HasPrefix(data, []byte(version)) || Verify(data) != nil {
 			t.Errorf("%s: %v", version, Verify(data))
 		}
-		f := file(t, data, int64(len(data)), nil)
+		f := openTestFile(t, data, int64(len(data)), nil)
 		if got := everyLine(t, f); !slices.EqualFunc(lines, got, bytes.Equal) {
 			t.Errorf("%s: %s", version, cmp.Diff(lines, got))
 		}
 		all := parse(t, lines)
-		for _, text := range questions {
+		for _, text := range testQueries {
 			q, err := query.Parse(text)
 			testcheck.NoError(t, err)
-			if diff := cmp.Diff(naive(all, q, 0, 1<<62), ask(t, f, q, 0, 1<<62)); diff != "" {
+			if diff := cmp.Diff(naiveSearch(all, q, 0, 1<<62), search(t, f, q, 0, 1<<62)); diff != "" {
 				t.Errorf("%s: %q (-want +got):\n%.1000s", version, text, diff)
 			}
 		}
 	}
 }
 
-// TestStoredColours finds a word that follows a colour code in a split of the first version, whose
+// TestV1FileFindsWordAfterColorCode finds a word that follows a colour code in a split of the first version, whose
 // index does not have that word. Every other one of the 200 lines starts with a red FATAL.
-func TestStoredColours(t *testing.T) {
+func TestV1FileFindsWordAfterColorCode(t *testing.T) {
 	data, err := os.ReadFile("testdata/dongneS1-colours")
 	testcheck.NoError(t, err)
 	q, err := query.Parse("fatal")
 	testcheck.NoError(t, err)
-	f := file(t, data, int64(len(data)), nil)
+	f := openTestFile(t, data, int64(len(data)), nil)
 	for range 2 { // the second search knows which columns have colours
-		if got := ask(t, f, q, 0, 1<<62); len(got) != 100 {
+		if got := search(t, f, q, 0, 1<<62); len(got) != 100 {
 			t.Errorf("%d lines, want 100", len(got))
 		}
 	}

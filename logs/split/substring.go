@@ -10,12 +10,12 @@ import (
 // variable. Variables are complete words, so in the second case a variable contains one of the
 // substring's words.
 
-// askSubstring returns the verdict for the strings whose template has holes.
-func (m *matches) askSubstring(template []byte, buf *scratch) uint32 {
+// evaluateSubstring returns the verdict for the strings whose template has holes.
+func (m *templateVerdicts) evaluateSubstring(template []byte, buf *scratch) uint32 {
 	if strings.IndexByte(m.leaf.Substring(), hole) >= 0 {
 		return maybe
 	}
-	if fulfils(m.leaf, quoted, template, buf) {
+	if valueMatches(m.leaf, quoted, template, buf) {
 		return yes
 	}
 	return ifOverlaps

@@ -15,16 +15,16 @@ const (
 	// GroupsMax is the maximum number of groups in a Tally.
 	GroupsMax = 100_000
 
-	namesBytesMax = 32 << 20      // the total length of the groups' values
-	pairsMax      = 4 * BlockRows // value pairs of a block whose groups are cached
+	maxGroupValueBytes = 32 << 20      // the total length of the groups' values
+	maxCachedPairs     = 4 * BlockRows // value pairs of a block whose groups are cached
 )
 
 // ErrGroups means that a Tally has exceeded its limits.
-var ErrGroups = fmt.Errorf("more than %d groups, or more than %d MiB of group values", GroupsMax, namesBytesMax>>20)
+var ErrGroups = fmt.Errorf("more than %d groups, or more than %d MiB of group values", GroupsMax, maxGroupValueBytes>>20)
 
 // Count describes an aggregation.
 type Count struct {
-	Question
+	Filter
 	Interval int64    // the length of a time bucket in ns, or 0 for none
 	Origin   int64    // the start of any one bucket, in Unix ns
 	By       []string // fields
@@ -41,9 +41,9 @@ type Key struct {
 
 // Tally holds the counts of some blocks. It is not safe for concurrent use.
 type Tally struct {
-	Groups map[Key]*Group
-	Total  int64
-	names  int // bytes of the groups' values
+	Groups     map[Key]*Group
+	Total      int64
+	valueBytes int // bytes of the groups' values
 }
 
 // Group holds the count and the numbers of one group.
@@ -58,11 +58,11 @@ func NewTally() *Tally { return &Tally{Groups: map[Key]*Group{}} }
 func (t *Tally) group(key Key) (*Group, error) {
 	g := t.Groups[key]
 	if g == nil {
-		names := t.names + len(key.By[0]) + len(key.By[1])
-		if len(t.Groups) == GroupsMax || names > namesBytesMax {
+		valueBytes := t.valueBytes + len(key.By[0]) + len(key.By[1])
+		if len(t.Groups) == GroupsMax || valueBytes > maxGroupValueBytes {
 			return nil, ErrGroups
 		}
-		t.names = names
+		t.valueBytes = valueBytes
 		g = &Group{}
 		t.Groups[key] = g
 	}
@@ -93,12 +93,12 @@ func (c *Count) bucket(t int64) int64 {
 
 // Count adds the matching lines of some granules to t. It fails if the block cannot be read, or
 // with ErrGroups.
-func (p *Piece) Count(ctx context.Context, c *Count, granules uint8, t *Tally) error {
-	if done, err := p.countAhead(c, t); done || err != nil {
+func (p *BlockView) Count(ctx context.Context, c *Count, granules uint8, t *Tally) error {
+	if done, err := p.countFromFooter(c, t); done || err != nil {
 		return err
 	}
-	in, err := p.find(ctx, &c.Question, granules, false)
-	if err != nil || in == (lines{}) {
+	matched, err := p.matchingLines(ctx, &c.Filter, granules, false)
+	if err != nil || matched == (lineSet{}) {
 		return err
 	}
 	var labels [2]labels
@@ -115,28 +115,28 @@ func (p *Piece) Count(ctx context.Context, c *Count, granules uint8, t *Tally) e
 		if err != nil {
 			return err
 		}
-		labels[1] = labels[1].with(&more)
+		labels[1] = labels[1].combine(&more)
 	}
 	numbers, err := p.numbers(ctx, c.Of)
 	if err != nil {
 		return err
 	}
 	var groups []*Group // caches the current bucket's groups, if clearing it is cheap
-	if pairs := len(labels[0].names) * len(labels[1].names); pairs <= pairsMax {
+	if pairs := len(labels[0].names) * len(labels[1].names); pairs <= maxCachedPairs {
 		groups = make([]*Group, pairs)
 	}
-	bucket, several := c.bucket(p.Min), c.bucket(p.Min) != c.bucket(p.Max)
-	if several {
+	bucket, spansBuckets := c.bucket(p.Min), c.bucket(p.Min) != c.bucket(p.Max)
+	if spansBuckets {
 		if err := p.load(ctx, []int{partTimes}); err != nil {
 			return err
 		}
 	}
-	t.Total += int64(in.count()) // after all reads, so that an unreadable block adds nothing
-	in.each(func(row int) {
-		if several {
-			if at := c.bucket(p.content.times[row]); at != bucket {
+	t.Total += int64(matched.count()) // after all reads, so that an unreadable block adds nothing
+	matched.each(func(row int) {
+		if spansBuckets {
+			if rowBucket := c.bucket(p.content.times[row]); rowBucket != bucket {
 				clear(groups)
-				bucket = at
+				bucket = rowBucket
 			}
 		}
 		a, b := labels[0].at(row), labels[1].at(row)
@@ -162,9 +162,9 @@ func (p *Piece) Count(ctx context.Context, c *Count, granules uint8, t *Tally) e
 	return err
 }
 
-// countAhead counts a block without reading it. This is possible if all its lines match and the
+// countFromFooter counts a block without reading it. This is possible if all its lines match and the
 // footer has the necessary counts.
-func (p *Piece) countAhead(c *Count, t *Tally) (done bool, err error) {
+func (p *BlockView) countFromFooter(c *Count, t *Tally) (done bool, err error) {
 	if c.Root.Op != query.All || c.From > p.Min || p.Max >= c.To || c.Of != "" || len(c.By) > 1 || c.bucket(p.Min) != c.bucket(p.Max) || p.Lines == 0 {
 		return false, nil
 	}
@@ -207,37 +207,37 @@ func groupName(path, value string) string {
 
 // labels are the values of a field in a block's lines.
 type labels struct {
-	names []string // JSON; the first is "", for lines without a value
-	of    []uint16 // an index into names for each line; nil if all are 0
+	names   []string // JSON; the first is "", for lines without a value
+	indexes []uint16 // an index into names for each line; nil if all are 0
 }
 
 func (l *labels) at(row int) int {
-	if l.of == nil {
+	if l.indexes == nil {
 		return 0
 	}
-	return int(l.of[row])
+	return int(l.indexes[row])
 }
 
-// with combines the values of two fields into one name for each distinct pair.
-func (l *labels) with(o *labels) labels {
-	both, ids := labels{of: make([]uint16, len(l.of))}, map[[2]uint16]uint16{}
-	for row := range l.of {
-		pair := [2]uint16{l.of[row], o.of[row]}
+// combine combines the values of two fields into one name for each distinct pair.
+func (l *labels) combine(o *labels) labels {
+	combined, ids := labels{indexes: make([]uint16, len(l.indexes))}, map[[2]uint16]uint16{}
+	for row := range l.indexes {
+		pair := [2]uint16{l.indexes[row], o.indexes[row]}
 		id, ok := ids[pair]
 		if !ok {
-			id = uint16(len(both.names))
+			id = uint16(len(combined.names))
 			ids[pair] = id
-			both.names = append(both.names, l.names[pair[0]]+"\n"+o.names[pair[1]])
+			combined.names = append(combined.names, l.names[pair[0]]+"\n"+o.names[pair[1]])
 		}
-		both.of[row] = id
+		combined.indexes[row] = id
 	}
-	return both
+	return combined
 }
 
-func (p *Piece) labels(ctx context.Context, path string) (labels, error) {
+func (p *BlockView) labels(ctx context.Context, path string) (labels, error) {
 	l := labels{[]string{""}, make([]uint16, p.Lines)}
 	ids := map[string]uint16{}
-	name := func(f form, text []byte) uint16 {
+	intern := func(f form, text []byte) uint16 {
 		key := groupName(path, string(jsonText(nil, f, text)))
 		id, ok := ids[key]
 		if !ok {
@@ -247,27 +247,27 @@ func (p *Piece) labels(ctx context.Context, path string) (labels, error) {
 		}
 		return id
 	}
-	columns := p.byForm(path)
+	columns := p.columnsByPrecedence(path)
 	if err := p.load(ctx, columns); err != nil {
 		return l, err
 	}
 	for _, i := range columns {
 		c := p.content.columns[i]
-		known := make([]uint16, c.len()) // by value
+		labelOf := make([]uint16, c.len()) // by value
 		for cell := range c.cells() {
 			row, value := c.row(cell), cell
-			if l.of[row] != 0 {
+			if l.indexes[row] != 0 {
 				continue // a line counts once, with its first value
 			}
 			if c.ids != nil {
 				value = c.ids.at(cell)
 			}
-			if known[value] == 0 {
-				if f, text, ok := c.first(path, value); ok {
-					known[value] = name(f, text)
+			if labelOf[value] == 0 {
+				if f, text, ok := c.groupValue(path, value); ok {
+					labelOf[value] = intern(f, text)
 				}
 			}
-			l.of[row] = known[value]
+			l.indexes[row] = labelOf[value]
 		}
 	}
 	return l, nil
@@ -275,17 +275,17 @@ func (p *Piece) labels(ctx context.Context, path string) (labels, error) {
 
 // numbers returns each line's number in a field, or NaN if the line has none. It returns nil if
 // path is "".
-func (p *Piece) numbers(ctx context.Context, path string) ([]float64, error) {
+func (p *BlockView) numbers(ctx context.Context, path string) ([]float64, error) {
 	if path == "" {
 		return nil, nil
 	}
 	found := slices.Repeat([]float64{math.NaN()}, p.Lines)
-	note := func(row int, text []byte) { // only a line's first number counts
+	setNumber := func(row int, text []byte) { // only a line's first number counts
 		if n, err := strconv.ParseFloat(string(text), 64); err == nil && math.IsNaN(found[row]) {
 			found[row] = n
 		}
 	}
-	columns := slices.DeleteFunc(p.columnsOf(path), func(i int) bool { return p.Block.columns[i].form != number && p.Block.columns[i].form != whole })
+	columns := slices.DeleteFunc(p.columnsOf(path), func(i int) bool { return p.Block.columns[i].form != number && p.Block.columns[i].form != wholeLine })
 	if err := p.load(ctx, columns); err != nil {
 		return nil, err
 	}
@@ -294,10 +294,10 @@ func (p *Piece) numbers(ctx context.Context, path string) ([]float64, error) {
 		plain, _ := c.texts.(*numbers)
 		for cell := range c.cells() {
 			row := c.row(cell)
-			if c.form == whole {
+			if c.form == wholeLine {
 				eachCell(c.cell(cell, nil), func(f field, text []byte) {
 					if f == (field{path, number}) {
-						note(row, text)
+						setNumber(row, text)
 					}
 				})
 				continue
@@ -308,30 +308,30 @@ func (p *Piece) numbers(ctx context.Context, path string) ([]float64, error) {
 					continue
 				}
 			}
-			note(row, c.cell(cell, nil))
+			setNumber(row, c.cell(cell, nil))
 		}
 	}
 	return found, nil
 }
 
-// first returns a value of the column. For an entire line, it returns the scalar at path that takes
-// precedence (see byForm).
-func (c *column) first(path string, value int) (f form, text []byte, ok bool) {
-	if c.form != whole {
+// groupValue returns a value of the column. For an entire line, it returns the scalar at path that takes
+// precedence (see columnsByPrecedence).
+func (c *column) groupValue(path string, value int) (f form, text []byte, ok bool) {
+	if c.form != wholeLine {
 		text = c.text(value, nil)
 		return c.form, text, c.field != levelField || len(text) > 0
 	}
-	eachCell(c.text(value, nil), func(of field, scalar []byte) {
-		if of.path == path && (!ok || of.form < f) {
-			f, text, ok = of.form, scalar, true
+	eachCell(c.text(value, nil), func(scalarField field, scalar []byte) {
+		if scalarField.path == path && (!ok || scalarField.form < f) {
+			f, text, ok = scalarField.form, scalar, true
 		}
 	})
 	return f, text, ok
 }
 
-// byForm returns the columns of a field in order of precedence: strings, numbers, and then all
+// columnsByPrecedence returns the columns of a field in order of precedence: strings, numbers, and then all
 // other values.
-func (p *Piece) byForm(path string) []int {
+func (p *BlockView) columnsByPrecedence(path string) []int {
 	columns := p.columnsOf(path)
 	slices.SortStableFunc(columns, func(a, b int) int { return cmp.Compare(p.Block.columns[a].form, p.Block.columns[b].form) })
 	return columns

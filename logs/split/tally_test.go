@@ -9,7 +9,7 @@ import (
 
 // TestTallyIsBounded: by the number of its groups, and by what their names take.
 func TestTallyIsBounded(t *testing.T) {
-	for _, test := range []struct{ size, want int }{{1, GroupsMax}, {1 << 20, namesBytesMax>>20 - 1}} {
+	for _, test := range []struct{ size, want int }{{1, GroupsMax}, {1 << 20, maxGroupValueBytes>>20 - 1}} {
 		tally, long, n := NewTally(), strings.Repeat("x", test.size), 0
 		var err error
 		for ; err == nil; n++ {

@@ -13,37 +13,37 @@ import (
 	"dongne/logs/query"
 )
 
-// pieces are what texts of programs are made of, and what may be taken for a variable, or for a part of one.
-var pieces = strings.Split("user|User|u1|17|017|0x1F|3f2A|a_1|_|kelvin|K|1K|k1|K1|결제|결제가|결제12|12원|원|é9|é|error|[error]|\x1b[31m1|\x1b[0m|\n|\n1|C:\\new1|\\|\"1\"|=|: |, |-|.|/| | | | | | ", "|")
+// fragments are what texts of programs are made of, and what may be taken for a variable, or for a part of one.
+var fragments = strings.Split("user|User|u1|17|017|0x1F|3f2A|a_1|_|kelvin|K|1K|k1|K1|결제|결제가|결제12|12원|원|é9|é|error|[error]|\x1b[31m1|\x1b[0m|\n|\n1|C:\\new1|\\|\"1\"|=|: |, |-|.|/| | | | | | ", "|")
 
-// TestTemplates: texts come back to the byte, and any part of one finds the texts that it finds in plain view.
-func TestTemplates(t *testing.T) {
+// TestTemplatedStringsRoundTripAndMatch: texts come back to the byte, and any part of one finds the texts that it finds in plain view.
+func TestTemplatedStringsRoundTripAndMatch(t *testing.T) {
 	r := rand.New(rand.NewPCG(11, 1))
-	text := func(n int) (all []string) {
+	randomFragments := func(n int) (all []string) {
 		for range n {
-			all = append(all, pieces[r.IntN(len(pieces))])
+			all = append(all, fragments[r.IntN(len(fragments))])
 		}
 		return all
 	}
-	var kinds [][]string // of texts, which have some pieces changed
+	var patterns [][]string // of texts, which have some pieces changed
 	for range 60 {
-		kinds = append(kinds, text(3+r.IntN(12)))
+		patterns = append(patterns, randomFragments(3+r.IntN(12)))
 	}
 	var lines [][]byte
 	for range 2*BlockRows + 300 {
-		kind := kinds[r.IntN(len(kinds))]
-		said := append([]string{}, kind...)
+		pattern := patterns[r.IntN(len(patterns))]
+		message := append([]string{}, pattern...)
 		for range r.IntN(3) {
-			said[r.IntN(len(said))] = text(1)[0]
+			message[r.IntN(len(message))] = randomFragments(1)[0]
 		}
-		raw, err := json.Marshal(map[string]string{"msg": strings.Join(said, "")})
+		raw, err := json.Marshal(map[string]string{"msg": strings.Join(message, "")})
 		testcheck.NoError(t, err)
 		lines = append(lines, raw)
 	}
-	blocks, b, sealer := build(t, lines)
+	blocks, b, sealer := buildBlocks(t, lines)
 	inMemory := &Memory{Blocks: blocks, Open: []*Open{b.Peek()}}
-	data, footer := write(blocks, b, sealer)
-	inFile := file(t, data, footer, NewCache(1<<20))
+	data, footer := writeFile(blocks, b, sealer)
+	inFile := openTestFile(t, data, footer, NewCache(1<<20))
 	for name, s := range map[string]Set{"memory": inMemory, "file": inFile} {
 		if diff := cmp.Diff(lines, everyLine(t, s)); diff != "" {
 			t.Fatalf("%s: %.1000s", name, diff)
@@ -51,22 +51,22 @@ func TestTemplates(t *testing.T) {
 	}
 	rows := parse(t, lines)
 	for range max(40, testsize.Fewer(150)) {
-		kind := kinds[r.IntN(len(kinds))]
-		from := r.IntN(len(kind))
-		part := strings.Join(kind[from:from+1+r.IntN(min(4, len(kind)-from))], "")
+		pattern := patterns[r.IntN(len(patterns))]
+		from := r.IntN(len(pattern))
+		part := strings.Join(pattern[from:from+1+r.IntN(min(4, len(pattern)-from))], "")
 		if strings.Contains(part, "\x1b") || strings.TrimSpace(part) == "" { // nobody asks for that
 			continue
 		}
 		quoted := `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`).Replace(part) + `"`
-		asked := []string{quoted, "msg:" + quoted, quoted + "~1", "msg:=" + quoted, "msg:IN [" + quoted + ` "u1"]`, `msg:~"[a-z]1"`, "*" + "1*"}[r.IntN(7)]
-		q, err := query.Parse(asked)
+		queryText := []string{quoted, "msg:" + quoted, quoted + "~1", "msg:=" + quoted, "msg:IN [" + quoted + ` "u1"]`, `msg:~"[a-z]1"`, "*" + "1*"}[r.IntN(7)]
+		q, err := query.Parse(queryText)
 		if err != nil {
-			t.Fatalf("%s: %v", asked, err)
+			t.Fatalf("%s: %v", queryText, err)
 		}
-		want := naive(rows, q, 0, 1<<62)
+		want := naiveSearch(rows, q, 0, 1<<62)
 		for name, s := range map[string]Set{"memory": inMemory, "file": inFile} {
-			if got := ask(t, s, q, 0, 1<<62); !cmp.Equal(want, got) {
-				t.Fatalf("%s: %s: %d lines, want %d (-want +got):\n%.1000s", name, asked, len(got), len(want), cmp.Diff(want, got))
+			if got := search(t, s, q, 0, 1<<62); !cmp.Equal(want, got) {
+				t.Fatalf("%s: %s: %d lines, want %d (-want +got):\n%.1000s", name, queryText, len(got), len(want), cmp.Diff(want, got))
 			}
 		}
 	}

@@ -15,79 +15,79 @@ import (
 // version, it holds words and their code instead.
 type lexicon struct {
 	texts values
-	code  *code // nil for templates
+	code  *huffmanCode // nil for templates
 
 	mu      sync.Mutex
-	matched map[*query.Leaf]*matches // guarded by mu
+	matched map[*query.Leaf]*templateVerdicts // guarded by mu
 }
 
 func (r *reader) lexicon() *lexicon {
-	n := r.upTo(templatesMax)
+	n := r.upTo(maxTemplates)
 	r.Byte() // asText
 	return &lexicon{texts: *r.texts(n)}
 }
 
-// matchesMax is the number of leaves for which a lexicon remembers its verdicts.
-const matchesMax = 16
+// maxCachedLeaves is the number of leaves for which a lexicon remembers its verdicts.
+const maxCachedLeaves = 16
 
-// matches holds the verdicts of a leaf on the templates of a lexicon.
-type matches struct {
+// templateVerdicts holds the verdicts of a leaf on the templates of a lexicon.
+type templateVerdicts struct {
 	leaf       *query.Leaf
-	blurred    *query.Blurred
+	matcher    *query.Blurred
 	byTemplate []atomic.Uint32 // the constants below
 }
 
 const (
-	notAsked = iota
+	notEvaluated = iota
 	no
 	yes
-	maybe      // the result depends on the variables
-	ifGiven    // one of the variables must be the leaf's Word
-	ifOverlaps // a variable must overlap the leaf's substring
+	maybe         // the result depends on the variables
+	ifWordPresent // one of the variables must be the leaf's Word
+	ifOverlaps    // a variable must overlap the leaf's substring
 )
 
-func (l *lexicon) matches(leaf *query.Leaf) *matches {
+func (l *lexicon) verdictsFor(leaf *query.Leaf) *templateVerdicts {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	m := l.matched[leaf]
 	if m == nil {
-		if l.matched == nil || len(l.matched) == matchesMax {
-			l.matched = map[*query.Leaf]*matches{}
+		if l.matched == nil || len(l.matched) == maxCachedLeaves {
+			l.matched = map[*query.Leaf]*templateVerdicts{}
 		}
-		m = &matches{leaf, leaf.Blurred(blur), make([]atomic.Uint32, l.texts.len())}
+		m = &templateVerdicts{leaf, leaf.Blurred(maskVariables), make([]atomic.Uint32, l.texts.len())}
 		l.matched[leaf] = m
 	}
 	return m
 }
 
-// template returns the verdict for the strings that have a template.
-func (m *matches) template(number int, text []byte, buf *scratch) uint32 {
-	matches := m.byTemplate[number].Load()
-	if matches == notAsked {
-		matches = m.ask(text, buf)
-		m.byTemplate[number].Store(matches)
+// verdict returns the verdict for the strings that have a template.
+func (m *templateVerdicts) verdict(number int, text []byte, buf *scratch) uint32 {
+	verdict := m.byTemplate[number].Load()
+	if verdict == notEvaluated {
+		verdict = m.evaluate(text, buf)
+		m.byTemplate[number].Store(verdict)
 	}
-	return matches
+	return verdict
 }
 
-func (m *matches) ask(template []byte, buf *scratch) uint32 {
+func (m *templateVerdicts) evaluate(template []byte, buf *scratch) uint32 {
 	leaf := m.leaf
 	if bytes.IndexByte(template, hole) >= 0 {
 		if leaf.Substring() != "" {
-			return m.askSubstring(template, buf)
+			return m.evaluateSubstring(template, buf)
 		}
-		if m.blurred == nil || !m.blurred.Exact && !ascii(template) {
+		if m.matcher == nil || !m.matcher.Exact && !isASCII(template) {
 			return maybe
 		}
-		leaf, template = m.blurred.Leaf, bytes.ReplaceAll(template, []byte{hole}, []byte{placeholder})
+		leaf, template = m.matcher.Leaf, bytes.ReplaceAll(template, []byte{hole}, []byte{placeholder})
 	}
 	switch {
-	case !fulfils(leaf, quoted, template, buf):
+	case !valueMatches(leaf, quoted, template, buf):
 		return no
-	case leaf == m.leaf || m.blurred.Exact:
+	case leaf == m.leaf || m.matcher.Exact:
 		return yes
-	case m.blurred.Word != "":
-		return ifGiven
+	case m.matcher.Word != "":
+		return ifWordPresent
 	}
 	return maybe
 }
@@ -96,22 +96,22 @@ func (m *matches) ask(template []byte, buf *scratch) uint32 {
 // demand.
 type templated struct {
 	lexicon *lexicon
-	of      []uint16     // for each string, its template's position in numbers, or asItIs
+	slots   []uint16     // for each string, its template's position in numbers, or verbatim
 	numbers []int        // the lexicon's numbers of the templates that these strings use
 	filter  packed       // the words of the verbatim strings; empty if they are unknown
 	parts   []*variables // the first part holds the verbatim strings
 
-	once   sync.Once
-	order  []uint32 // the strings, sorted by template
-	nth    []uint32 // for each string, its position among the strings with its template
-	groups []group  // by position in numbers
+	once       sync.Once
+	byTemplate []uint32 // the strings, sorted by template
+	nth        []uint32 // for each string, its position among the strings with its template
+	groups     []group  // by position in numbers
 }
 
 // group locates the strings that have one template.
 type group struct {
-	texts, first int        // their number, and their start in order
-	in           *variables // the part that holds their variables
-	variable     int        // their first variable in that part
+	count, first  int        // their number, and their start in order
+	variables     *variables // the part that holds their variables
+	firstVariable int        // their first variable in that part
 }
 
 // variables is a compressed part with the variables of some templates.
@@ -119,54 +119,54 @@ type variables struct {
 	packed
 	first, end        int // the range of its templates, as positions in numbers
 	n                 int // the number of variables; set by group
-	inflated, divided sync.Once
+	inflated, indexed sync.Once
 	values
 }
 
 // templated decodes the output of appendTemplated.
 func (r *reader) templated(l *lexicon, n int) texts {
-	t := &templated{lexicon: l, numbers: make([]int, r.upTo(math.MaxUint16)+1), of: make([]uint16, n)}
+	t := &templated{lexicon: l, numbers: make([]int, r.upTo(math.MaxUint16)+1), slots: make([]uint16, n)}
 	for i := range t.numbers[1:] {
 		t.numbers[i+1] = t.numbers[i] + r.upTo(l.texts.len()-1-t.numbers[i])
 	}
-	places := r.packed()
-	of, err := places.open()
+	packedSlots := r.packed()
+	slotBytes, err := packedSlots.open()
 	width := 1
 	if len(t.numbers) > 1<<8 {
 		width = 2
 	}
-	if r.Err() == nil && (err != nil || len(of) != n*width) {
-		r.Failf("found %d bytes of template numbers for %d strings: %v", len(of), n, err)
+	if r.Err() == nil && (err != nil || len(slotBytes) != n*width) {
+		r.Failf("found %d bytes of template numbers for %d strings: %v", len(slotBytes), n, err)
 	}
-	for i := range t.of {
+	for i := range t.slots {
 		if r.Err() != nil {
 			break
 		}
-		place := int(of[i*width])
+		slot := int(slotBytes[i*width])
 		if width > 1 {
-			place |= int(of[i*width+1]) << 8
+			slot |= int(slotBytes[i*width+1]) << 8
 		}
-		if place >= len(t.numbers) {
-			r.Failf("template %d is out of range (%d templates)", place, len(t.numbers))
+		if slot >= len(t.numbers) {
+			r.Failf("template %d is out of range (%d templates)", slot, len(t.numbers))
 		}
-		t.of[i] = uint16(place)
+		t.slots[i] = uint16(slot)
 	}
 	t.filter = r.packed()
 	t.parts = []*variables{{end: 1, packed: r.packed()}}
-	for place := 1; place < len(t.numbers) && r.Err() == nil; {
-		v := &variables{first: place, end: place + r.upTo(len(t.numbers)-place), packed: r.packed()}
-		if t.parts = append(t.parts, v); v.end == place {
+	for slot := 1; slot < len(t.numbers) && r.Err() == nil; {
+		v := &variables{first: slot, end: slot + r.upTo(len(t.numbers)-slot), packed: r.packed()}
+		if t.parts = append(t.parts, v); v.end == slot {
 			r.Failf("a group of variables belongs to no template")
 		}
-		place = v.end
+		slot = v.end
 	}
 	return t
 }
 
-func (t *templated) len() int { return len(t.of) }
+func (t *templated) len() int { return len(t.slots) }
 
 func (t *templated) bytes() int {
-	n := 10 * len(t.of)
+	n := 10 * len(t.slots)
 	for _, v := range t.parts {
 		n += 2 * v.size
 	}
@@ -174,26 +174,26 @@ func (t *templated) bytes() int {
 }
 
 // template returns a template by its position in numbers.
-func (t *templated) template(place uint16) []byte { return t.lexicon.texts.at(t.numbers[place]) }
+func (t *templated) template(slot uint16) []byte { return t.lexicon.texts.at(t.numbers[slot]) }
 
-// group computes the position of each string's variables.
-func (t *templated) group() {
-	t.order, t.nth, t.groups = make([]uint32, len(t.of)), make([]uint32, len(t.of)), make([]group, len(t.numbers))
-	for i, place := range t.of {
-		t.nth[i] = uint32(t.groups[place].texts)
-		t.groups[place].texts++
+// locateVariables computes the position of each string's variables.
+func (t *templated) locateVariables() {
+	t.byTemplate, t.nth, t.groups = make([]uint32, len(t.slots)), make([]uint32, len(t.slots)), make([]group, len(t.numbers))
+	for i, slot := range t.slots {
+		t.nth[i] = uint32(t.groups[slot].count)
+		t.groups[slot].count++
 	}
 	first := 0
 	for _, v := range t.parts {
-		for place := v.first; place < v.end; place++ {
-			g := &t.groups[place]
-			g.first, g.in, g.variable = first, v, v.n
-			v.n += g.texts * bytes.Count(t.template(uint16(place)), []byte{hole})
-			first += g.texts
+		for slot := v.first; slot < v.end; slot++ {
+			g := &t.groups[slot]
+			g.first, g.variables, g.firstVariable = first, v, v.n
+			v.n += g.count * bytes.Count(t.template(uint16(slot)), []byte{hole})
+			first += g.count
 		}
 	}
-	for i, place := range t.of {
-		t.order[t.groups[place].first+int(t.nth[i])] = uint32(i)
+	for i, slot := range t.slots {
+		t.byTemplate[t.groups[slot].first+int(t.nth[i])] = uint32(i)
 	}
 }
 
@@ -208,15 +208,15 @@ func (v *variables) all() []byte {
 	return v.values.data
 }
 
-// divide decompresses the variables, and finds the end of each.
-func (v *variables) divide() {
+// findEnds decompresses the variables, and finds the end of each.
+func (v *variables) findEnds() {
 	data := v.all()
 	if data == nil {
 		return
 	}
 	ends, n := make([]uint32, v.n), 0
-	for at, c := range data { // all has checked the count. This form compiles to a loop without branches.
-		ends[n] = uint32(at + 1)
+	for i, c := range data { // all has checked the count. This form compiles to a loop without branches.
+		ends[n] = uint32(i + 1)
 		if c == variableEnd {
 			n++
 		}
@@ -234,17 +234,17 @@ func (v *variables) at(i int) []byte {
 }
 
 func (t *templated) text(i int, buf []byte) []byte {
-	place := t.of[i]
-	template := t.template(place)
+	slot := t.slots[i]
+	template := t.template(slot)
 	if bytes.IndexByte(template, hole) < 0 {
 		return template
 	}
-	t.once.Do(t.group)
-	g := &t.groups[place]
-	g.in.divided.Do(g.in.divide)
-	next := g.variable + int(t.nth[i])
-	if place == asItIs {
-		return g.in.at(next)
+	t.once.Do(t.locateVariables)
+	g := &t.groups[slot]
+	g.variables.indexed.Do(g.variables.findEnds)
+	next := g.firstVariable + int(t.nth[i])
+	if slot == verbatim {
+		return g.variables.at(next)
 	}
 	buf = buf[:0]
 	for _, c := range template { // The text between holes is too short for IndexByte to pay off.
@@ -252,15 +252,15 @@ func (t *templated) text(i int, buf []byte) []byte {
 			buf = append(buf, c)
 			continue
 		}
-		buf = append(buf, g.in.at(next)...)
-		next += g.texts
+		buf = append(buf, g.variables.at(next)...)
+		next += g.count
 	}
 	return buf
 }
 
-// matchesWhole returns no if the filter shows that no verbatim string matches a leaf, and maybe
+// verbatimVerdict returns no if the filter shows that no verbatim string matches a leaf, and maybe
 // otherwise.
-func (t *templated) matchesWhole(leaf *query.Leaf) uint32 {
+func (t *templated) verbatimVerdict(leaf *query.Leaf) uint32 {
 	alternatives := leaf.Words(true)
 	if t.filter.size != filterBytes || alternatives == nil {
 		return maybe
@@ -277,10 +277,10 @@ func (t *templated) matchesWhole(leaf *query.Leaf) uint32 {
 	return no
 }
 
-// having adds to the bit set found the strings that have word among the variables in v.
-func (t *templated) having(word string, v *variables, found []uint64) []uint64 {
+// markStringsWithWord adds to the bit set found the strings that have word among the variables in v.
+func (t *templated) markStringsWithWord(word string, v *variables, found []uint64) []uint64 {
 	if found == nil {
-		found = make([]uint64, (len(t.of)+63)/64)
+		found = make([]uint64, (len(t.slots)+63)/64)
 	}
 	data := v.all()
 	first := strings.IndexAny(word, "0123456789") // search for digits, which have no case
@@ -292,21 +292,21 @@ func (t *templated) having(word string, v *variables, found []uint64) []uint64 {
 	if end == len(word) {
 		digits = append(digits, variableEnd)
 	}
-	place, variable := v.first, 0
+	slot, variable := v.first, 0
 	for from := 0; ; { // from is the start of a variable
-		at := bytes.Index(data[from:], digits)
-		if at < 0 {
+		match := bytes.Index(data[from:], digits)
+		if match < 0 {
 			return found
 		}
-		begin := from + bytes.LastIndexByte(data[from:from+at], variableEnd) + 1
-		end := from + at + bytes.IndexByte(data[from+at:], variableEnd)
-		variable += bytes.Count(data[from:begin], []byte{variableEnd})
-		if end-begin == len(word) && bytes.EqualFold(data[begin:end], []byte(word)) {
-			for place+1 < v.end && variable >= t.groups[place+1].variable {
-				place++
+		start := from + bytes.LastIndexByte(data[from:from+match], variableEnd) + 1
+		end := from + match + bytes.IndexByte(data[from+match:], variableEnd)
+		variable += bytes.Count(data[from:start], []byte{variableEnd})
+		if end-start == len(word) && bytes.EqualFold(data[start:end], []byte(word)) {
+			for slot+1 < v.end && variable >= t.groups[slot+1].firstVariable {
+				slot++
 			}
-			g := &t.groups[place]
-			text := t.order[g.first+(variable-g.variable)%g.texts]
+			g := &t.groups[slot]
+			text := t.byTemplate[g.first+(variable-g.firstVariable)%g.count]
 			found[text/64] |= 1 << (text % 64)
 		}
 		from, variable = end+1, variable+1

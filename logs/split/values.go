@@ -45,11 +45,11 @@ func (v *values) bytes() int { return len(v.data) + 4*len(v.ends) }
 
 func (v *values) add(text []byte) {
 	v.data = append(v.data, text...)
-	v.end()
+	v.endString()
 }
 
-// end completes a string that was appended to data.
-func (v *values) end() { v.ends = append(v.ends, uint32(len(v.data))) }
+// endString completes a string that was appended to data.
+func (v *values) endString() { v.ends = append(v.ends, uint32(len(v.data))) }
 
 // These are the encodings of a list of strings, which its first byte selects. The package comment
 // describes them.
@@ -93,8 +93,8 @@ func (r *reader) values(n int, l *lexicon) texts {
 	}
 }
 
-// packMin is the size in bytes from which compression is tried.
-const packMin = 64
+// minCompressBytes is the size in bytes from which compression is tried.
+const minCompressBytes = 64
 
 func (e *encoder) appendText(dst []byte, v *values) []byte {
 	lengths, last := e.ints[:0], uint32(0)
@@ -110,7 +110,7 @@ func (e *encoder) appendText(dst []byte, v *values) []byte {
 // shorter.
 func (e *encoder) appendPacked(dst, data []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(data)))
-	if len(data) >= packMin {
+	if len(data) >= minCompressBytes {
 		deflated := e.compress(data)
 		if len(deflated) < len(data) {
 			return wire.AppendString(append(dst, 1), deflated)
@@ -188,22 +188,22 @@ func (r *reader) texts(n int) *values {
 	return v
 }
 
-// digitsMax is the number of decimal digits that always fit into an int64.
-const digitsMax = 18
+// maxDigits is the number of decimal digits that always fit into an int64.
+const maxDigits = 18
 
-// decimal parses [-]digits[.digits]. It returns the digits as an integer, and how many of them
+// parseDecimal parses [-]digits[.digits]. It returns the digits as an integer, and how many of them
 // follow the decimal point. It rejects leading zeros and negative zero.
-func decimal(text []byte) (n int64, behind int, ok bool) {
+func parseDecimal(text []byte) (n int64, scale int, ok bool) {
 	negative := len(text) > 0 && text[0] == '-'
 	if negative {
 		text = text[1:]
 	}
-	if len(text) == 0 || len(text) > digitsMax || text[0] == '0' && len(text) > 1 && text[1] != '.' {
+	if len(text) == 0 || len(text) > maxDigits || text[0] == '0' && len(text) > 1 && text[1] != '.' {
 		return 0, 0, false
 	}
 	for i, c := range text {
-		if c == '.' && behind == 0 && i > 0 && i < len(text)-1 {
-			behind = len(text) - 1 - i
+		if c == '.' && scale == 0 && i > 0 && i < len(text)-1 {
+			scale = len(text) - 1 - i
 			continue
 		}
 		if c -= '0'; c > 9 {
@@ -214,11 +214,11 @@ func decimal(text []byte) (n int64, behind int, ok bool) {
 	if negative {
 		n = -n
 	}
-	return n, behind, !negative || n != 0
+	return n, scale, !negative || n != 0
 }
 
-func appendDecimal(dst []byte, n int64, behind int) []byte {
-	if behind == 0 {
+func appendDecimal(dst []byte, n int64, scale int) []byte {
+	if scale == 0 {
 		return strconv.AppendInt(dst, n, 10)
 	}
 	if n < 0 {
@@ -226,10 +226,10 @@ func appendDecimal(dst []byte, n int64, behind int) []byte {
 	}
 	start := len(dst)
 	dst = strconv.AppendInt(dst, n, 10)
-	for len(dst)-start <= behind { // 0.05 is 5 with two decimal places
+	for len(dst)-start <= scale { // 0.05 is 5 with two decimal places
 		dst = slices.Insert(dst, start, '0')
 	}
-	return slices.Insert(dst, len(dst)-behind, '.')
+	return slices.Insert(dst, len(dst)-scale, '.')
 }
 
 // prefix returns the start of the first string, up to its first digit or minus sign.
@@ -243,27 +243,27 @@ func (v *values) prefix() []byte {
 
 func (e *encoder) appendNumbers(dst []byte, v *values) ([]byte, bool) {
 	prefix := v.prefix()
-	digits, behind := e.ints[:0], e.behind[:0]
+	digits, scales := e.ints[:0], e.scales[:0]
 	for i := range v.ends {
 		text, ok := bytes.CutPrefix(v.at(i), prefix)
 		if !ok {
 			return dst, false
 		}
-		n, after, ok := decimal(text)
+		n, scale, ok := parseDecimal(text)
 		if !ok {
 			return dst, false
 		}
-		digits, behind = append(digits, n), append(behind, int64(after))
+		digits, scales = append(digits, n), append(scales, int64(scale))
 	}
-	e.ints, e.behind = digits, behind
+	e.ints, e.scales = digits, scales
 	dst = wire.AppendString(append(dst, asNumbers), prefix)
-	return e.appendInts(e.appendInts(dst, behind), digits), true
+	return e.appendInts(e.appendInts(dst, scales), digits), true
 }
 
 // numbers is a list of strings that each consist of a common prefix and a number.
 type numbers struct {
 	prefix []byte
-	behind *ints // the number of decimal places
+	scales *ints // the number of decimal places
 	digits *ints // the numbers without their decimal point
 }
 
@@ -275,7 +275,7 @@ func (n *numbers) text(i int, buf []byte) []byte {
 }
 
 // scale returns the decimal places of a number.
-func (n *numbers) scale(i int) int { return int(min(uint64(n.behind.at(i)), digitsMax)) }
+func (n *numbers) scale(i int) int { return int(min(uint64(n.scales.at(i)), maxDigits)) }
 
 // float returns the same result as strconv.ParseFloat, if one exact division produces it.
 func (n *numbers) float(i int) (v float64, ok bool) {
@@ -284,22 +284,22 @@ func (n *numbers) float(i int) (v float64, ok bool) {
 	return float64(d) / math.Pow10(n.scale(i)), len(n.prefix) == 0 && -exact < d && d < exact
 }
 
-func hexDigit(c byte) bool { return c-'0' < 10 || c-'a' < 6 }
+func isHexDigit(c byte) bool { return c-'0' < 10 || c-'a' < 6 }
 
 // appendHex appends strings such as trace IDs, UUIDs and hashes. They must have the same length,
 // and consist of lowercase hexadecimal digits and of other characters that are identical in all of
 // them.
 func appendHex(dst []byte, v *values) ([]byte, bool) {
-	const shortest = 8
+	const minHexDigits = 8
 	mask := bytes.Clone(v.at(0))
 	digits := 0
 	for i, c := range mask {
-		if hexDigit(c) {
+		if isHexDigit(c) {
 			mask[i] = 0
 			digits++
 		}
 	}
-	if digits < shortest || digits%2 != 0 {
+	if digits < minHexDigits || digits%2 != 0 {
 		return dst, false
 	}
 	out := wire.AppendString(append(dst, asHex), mask)
@@ -312,7 +312,7 @@ func appendHex(dst []byte, v *values) ([]byte, bool) {
 		packed = packed[:0]
 		for k, c := range text {
 			switch {
-			case mask[k] == 0 && hexDigit(c):
+			case mask[k] == 0 && isHexDigit(c):
 				packed = append(packed, c)
 			case mask[k] != c || mask[k] == 0:
 				return dst, false
@@ -342,11 +342,11 @@ func (h *hexes) bytes() int { return len(h.packed) }
 
 func (h *hexes) text(i int, buf []byte) []byte {
 	buf = append(buf[:0], h.mask...)
-	packed, at := h.packed[i*h.digits/2:], 0
+	packed, digit := h.packed[i*h.digits/2:], 0
 	for k, c := range buf {
 		if c == 0 {
-			buf[k] = "0123456789abcdef"[packed[at/2]>>(4*(1-at%2))&15]
-			at++
+			buf[k] = "0123456789abcdef"[packed[digit/2]>>(4*(1-digit%2))&15]
+			digit++
 		}
 	}
 	return buf

@@ -27,9 +27,9 @@ func (s *Store) Aggregate(ctx context.Context, q Aggregation) (Aggregated, error
 	}
 	run, ctx, finish := s.startQuery(ctx, q.Query.Root, q.From, q.To)
 	defer finish()
-	count := split.Count{Question: run.filter, Interval: q.Interval, Origin: q.Origin, By: q.By, Of: q.Of}
+	count := split.Count{Filter: run.filter, Interval: q.Interval, Origin: q.Origin, By: q.By, Of: q.Of}
 	tally, err := run.countBlocks(ctx, func(p target, t *split.Tally) error {
-		return p.piece.Count(ctx, &count, p.granules, t)
+		return p.view.Count(ctx, &count, p.granules, t)
 	})
 	if errors.Is(err, split.ErrGroups) {
 		return Aggregated{}, fmt.Errorf("%w: %w", ErrTooMuch, err)

@@ -53,7 +53,7 @@ func deletionOf(m *catalog.Manifest, d catalog.Deletion) Deletion {
 // activeDeletions holds a manifest's deletions, and the filter for each of them.
 type activeDeletions struct {
 	deletions []catalog.Deletion
-	filters   []split.Question
+	filters   []split.Filter
 }
 
 // activateDeletions makes Check reject the lines that the manifest's deletions cover, and makes
@@ -126,7 +126,7 @@ func deletionText(q *query.Query) (string, error) {
 
 // deletionFilters returns the filters of the deletions with numbers greater than after that overlap
 // the inclusive time range [from, to].
-func deletionFilters(m *catalog.Manifest, after uint64, from, to int64) (all []split.Question, err error) {
+func deletionFilters(m *catalog.Manifest, after uint64, from, to int64) (all []split.Filter, err error) {
 	for _, d := range m.Deletions {
 		if d.Number <= after || to < d.From || from >= d.To {
 			continue
@@ -135,7 +135,7 @@ func deletionFilters(m *catalog.Manifest, after uint64, from, to int64) (all []s
 		if err != nil {
 			return nil, fmt.Errorf("cannot read deletion %d, which a newer version may have written: %w", d.Number, err)
 		}
-		all = append(all, split.Question{Root: q.Root, From: d.From, To: d.To})
+		all = append(all, split.Filter{Root: q.Root, From: d.From, To: d.To})
 	}
 	return all, nil
 }
@@ -184,7 +184,7 @@ func (s *Store) cleanSplits(ctx context.Context) error {
 
 // discardFilters returns the filters for the lines to remove from a split, and the number of
 // retention rules that have expired for it. The caller must hold s.cleaning.
-func (s *Store) discardFilters(m *catalog.Manifest, info *catalog.Split) (all []split.Question, expiredRules int, err error) {
+func (s *Store) discardFilters(m *catalog.Manifest, info *catalog.Split) (all []split.Filter, expiredRules int, err error) {
 	if all, err = deletionFilters(m, info.Deletions, info.Min, info.Max); err != nil {
 		return nil, 0, err
 	}
@@ -196,7 +196,7 @@ func (s *Store) discardFilters(m *catalog.Manifest, info *catalog.Split) (all []
 }
 
 // splitHasDiscarded reports whether a split has a line that matches one of the filters.
-func (s *Store) splitHasDiscarded(ctx context.Context, info *catalog.Split, filters []split.Question) (bool, error) {
+func (s *Store) splitHasDiscarded(ctx context.Context, info *catalog.Split, filters []split.Filter) (bool, error) {
 	if len(filters) == 0 {
 		return false, ctx.Err()
 	}
@@ -212,7 +212,7 @@ var errNothingToDelete = errors.New("nothing to delete")
 
 // rewriteWithout rewrites a split without the lines that match the filters. It reports whether the
 // list of splits may have changed.
-func (s *Store) rewriteWithout(ctx context.Context, id string, filters []split.Question) (bool, error) {
+func (s *Store) rewriteWithout(ctx context.Context, id string, filters []split.Filter) (bool, error) {
 	if s.options.Remote {
 		m, err := s.catalog.Refresh(ctx)
 		if err != nil {

@@ -18,13 +18,13 @@ import (
 
 // mustDiscard reports whether a line with the time t (Unix ns) matches one of the filters. It uses
 // only the full line and the plain matcher. It fails if the line is not a JSON object.
-func mustDiscard(filters []split.Question, raw []byte, t int64) (bool, error) {
+func mustDiscard(filters []split.Filter, raw []byte, t int64) (bool, error) {
 	i, err := firstMatch(filters, raw, t)
 	return i >= 0, err
 }
 
 // firstMatch is like mustDiscard, but returns the index of the first matching filter, or -1.
-func firstMatch(filters []split.Question, raw []byte, t int64) (int, error) {
+func firstMatch(filters []split.Filter, raw []byte, t int64) (int, error) {
 	var values, named []query.Cell
 	for i, q := range filters {
 		if t < q.From || t >= q.To {
@@ -66,7 +66,7 @@ type linesByID map[split.LineID][]byte
 
 // discardedLines returns the lines of a block that must be discarded. granules[i] is the bit mask
 // of the granules to search for filters[i].
-func (s *Store) discardedLines(ctx context.Context, p *split.Piece, filters []split.Question,
+func (s *Store) discardedLines(ctx context.Context, p *split.BlockView, filters []split.Filter,
 	granules []uint8) (linesByID, error) {
 	discarded := linesByID{}
 	for i := range filters {
@@ -97,8 +97,8 @@ func (s *Store) discardedLines(ctx context.Context, p *split.Piece, filters []sp
 
 // eachBlock calls visit with each block of a set and its lines that must be discarded, until visit
 // returns false or an error.
-func (s *Store) eachBlock(ctx context.Context, set split.Set, filters []split.Question,
-	visit func(*split.Piece, linesByID) (bool, error)) error {
+func (s *Store) eachBlock(ctx context.Context, set split.Set, filters []split.Filter,
+	visit func(*split.BlockView, linesByID) (bool, error)) error {
 	granules := make([][]uint8, set.Len()) // by block, then by filter
 	for _, q := range filters {
 		candidates, err := split.Candidates(ctx, set, q.Root)
@@ -110,7 +110,7 @@ func (s *Store) eachBlock(ctx context.Context, set split.Set, filters []split.Qu
 		}
 	}
 	for block := range granules {
-		p := set.Piece(block)
+		p := set.View(block)
 		discarded, err := s.discardedLines(ctx, p, filters, granules[block])
 		if err != nil {
 			return err
@@ -124,8 +124,8 @@ func (s *Store) eachBlock(ctx context.Context, set split.Set, filters []split.Qu
 }
 
 // hasDiscarded reports whether a set has a line that must be discarded.
-func (s *Store) hasDiscarded(ctx context.Context, set split.Set, filters []split.Question) (found bool, err error) {
-	err = s.eachBlock(ctx, set, filters, func(_ *split.Piece, discarded linesByID) (bool, error) {
+func (s *Store) hasDiscarded(ctx context.Context, set split.Set, filters []split.Filter) (found bool, err error) {
+	err = s.eachBlock(ctx, set, filters, func(_ *split.BlockView, discarded linesByID) (bool, error) {
 		found = len(discarded) > 0
 		return !found, nil
 	})
@@ -133,7 +133,7 @@ func (s *Store) hasDiscarded(ctx context.Context, set split.Set, filters []split
 }
 
 // hasOnlyDiscarded reports whether every line of a split must be discarded. It uses no index.
-func (s *Store) hasOnlyDiscarded(ctx context.Context, info *catalog.Split, filters []split.Question) (bool, error) {
+func (s *Store) hasOnlyDiscarded(ctx context.Context, info *catalog.Split, filters []split.Filter) (bool, error) {
 	data, err := s.catalog.Read(ctx, info.ID, 0, info.Bytes)
 	if err != nil {
 		return false, err
@@ -144,7 +144,7 @@ func (s *Store) hasOnlyDiscarded(ctx context.Context, info *catalog.Split, filte
 	}
 	all := true
 	for block := 0; block < file.Len() && all; block++ {
-		err := file.Piece(block).Each(ctx, func(_, _ uint64, raw []byte, t int64) error {
+		err := file.View(block).Each(ctx, func(_, _ uint64, raw []byte, t int64) error {
 			discard, err := mustDiscard(filters, raw, t)
 			all = all && discard
 			return err
@@ -157,9 +157,9 @@ func (s *Store) hasOnlyDiscarded(ctx context.Context, info *catalog.Split, filte
 }
 
 // discardFrom returns the remaining lines of a set as new blocks, and how many lines it left out.
-func (s *Store) discardFrom(ctx context.Context, set split.Set, filters []split.Question) ([]*split.Sealed, int, error) {
+func (s *Store) discardFrom(ctx context.Context, set split.Set, filters []split.Filter) ([]*split.Sealed, int, error) {
 	rest, removed := split.NewCopier(), 0
-	err := s.eachBlock(ctx, set, filters, func(p *split.Piece, discarded linesByID) (bool, error) {
+	err := s.eachBlock(ctx, set, filters, func(p *split.BlockView, discarded linesByID) (bool, error) {
 		removed += len(discarded)
 		return true, rest.Copy(ctx, p, func(id split.LineID) bool { return discarded[id] == nil })
 	})

@@ -37,9 +37,9 @@ func (s *Store) HasField(ctx context.Context, path string, from, to int64) (bool
 }
 
 func (run *queryRun) hasField(ctx context.Context, p target, path string) bool {
-	if p.piece == nil {
+	if p.view == nil {
 		return slices.ContainsFunc(run.expandSplit(ctx, p), func(inner target) bool { return run.hasField(ctx, inner, path) })
 	}
-	has, err := p.piece.HasField(ctx, &run.filter, path)
+	has, err := p.view.HasField(ctx, &run.filter, path)
 	return has && err == nil
 }

@@ -35,11 +35,11 @@ func (s *Store) PreviewDelete(ctx context.Context, q *query.Query, from, to int6
 	}
 	run, ctx, finish := s.startQuery(ctx, q.Root, from, to)
 	defer finish()
-	filters := []split.Question{{Root: q.Root, From: from, To: to}}
+	filters := []split.Filter{{Root: q.Root, From: from, To: to}}
 	preview := &Preview{Values: map[string]int64{}}
 	var mu sync.Mutex
 	_, err := run.countBlocks(ctx, func(p target, _ *split.Tally) error {
-		discarded, err := s.discardedLines(ctx, p.piece, filters, []uint8{p.granules})
+		discarded, err := s.discardedLines(ctx, p.view, filters, []uint8{p.granules})
 		mu.Lock()
 		defer mu.Unlock()
 		for _, raw := range discarded {

@@ -420,8 +420,8 @@ func (s *Store) dropSplits(ctx context.Context) error {
 
 // dropExpired removes a split if every line in it has expired; otherwise cleanSplits rewrites it.
 // The lines of a damaged split cannot be checked, so its time in the manifest decides.
-func (s *Store) dropExpired(ctx context.Context, info *catalog.Split, expired split.Question) error {
-	all, err := s.hasOnlyDiscarded(ctx, info, []split.Question{expired})
+func (s *Store) dropExpired(ctx context.Context, info *catalog.Split, expired split.Filter) error {
+	all, err := s.hasOnlyDiscarded(ctx, info, []split.Filter{expired})
 	if all || isDamage(err) {
 		return s.removeSplit(ctx, info, "RETENTION")
 	}

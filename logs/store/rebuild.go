@@ -114,7 +114,7 @@ func copyUnknownLines(ctx context.Context, from bucket.Bucket, info *catalog.Spl
 	}
 	unknown := split.NewCopier()
 	for i := range file.Len() {
-		if err := unknown.Copy(ctx, file.Piece(i), func(id split.LineID) bool { return !known.has(id) }); err != nil {
+		if err := unknown.Copy(ctx, file.View(i), func(id split.LineID) bool { return !known.has(id) }); err != nil {
 			return catalog.New{}, err
 		}
 	}

@@ -71,9 +71,9 @@ func countQuotes(text string) int {
 
 // expiredFilter returns the number of rules that have expired for lines with the time t, and a
 // filter for the lines of these rules up to that time. If n is len(r), all rules have expired.
-func (r Retention) expiredFilter(t, now int64) (n int, expired split.Question) {
+func (r Retention) expiredFilter(t, now int64) (n int, expired split.Filter) {
 	if !slices.ContainsFunc(r, func(rule Rule) bool { return rule.hasExpired(t, now) }) {
-		return 0, split.Question{}
+		return 0, split.Filter{}
 	}
 	var found []*query.Node
 	var notKept []*query.Node // the negations of the rules so far that keep their lines
@@ -88,7 +88,7 @@ func (r Retention) expiredFilter(t, now int64) (n int, expired split.Question) {
 	if last := found[len(found)-1]; last.Op == query.All {
 		root = last // it includes the others
 	}
-	return len(found), split.Question{Root: root, From: math.MinInt64, To: t + 1}
+	return len(found), split.Filter{Root: root, From: math.MinInt64, To: t + 1}
 }
 
 // hasExpired reports whether lines of the time t are older than the rule allows.
@@ -153,7 +153,7 @@ func (s *Store) Check(raw []byte, cells []line.Cell) error {
 			ErrDeleted, active.deletions[i].Number)
 	}
 	_, expired := r.expiredFilter(t, now) // matches nothing if no rule has expired
-	discard, err := mustDiscard([]split.Question{expired}, raw, t)
+	discard, err := mustDiscard([]split.Filter{expired}, raw, t)
 	if !discard || err != nil {
 		return err
 	}

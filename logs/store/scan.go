@@ -61,10 +61,10 @@ func (s *Store) ScanValues(
 		visit := newVisitor()
 		lines := split.LineReader{Needed: q.Needed}
 		return func(block target) error {
-			if q.OneIn > 1 && !block.piece.IsSampled(q.OneIn) {
+			if q.OneIn > 1 && !block.view.IsSampled(q.OneIn) {
 				return nil
 			}
-			if err := lines.Open(ctx, block.piece, &run.filter, block.granules); err != nil {
+			if err := lines.Open(ctx, block.view, &run.filter, block.granules); err != nil {
 				run.recordFailure(block.split.ID, err)
 				return nil
 			}
@@ -123,7 +123,7 @@ func (run *queryRun) eachBlock(ctx context.Context, newReader func() blockReader
 // most one split per worker, so that a query does not hold the footers of all splits.
 func (run *queryRun) nextBlocks(ctx context.Context, targets []target) (blocks, rest []target) {
 	inMemory := 0
-	for inMemory < len(targets) && targets[inMemory].piece != nil {
+	for inMemory < len(targets) && targets[inMemory].view != nil {
 		inMemory++
 	}
 	if inMemory > 0 {

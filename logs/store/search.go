@@ -34,7 +34,7 @@ type queryRun struct {
 	splits      []catalog.Split
 	cost        split.Cost
 	concurrency int
-	filter      split.Question
+	filter      split.Filter
 	memoryUsage *queryUsage // the query's state in memoryScheduler
 	splitUsage  *queryUsage // the query's state in splitScheduler
 
@@ -45,7 +45,7 @@ type queryRun struct {
 // newRun returns a query run on a snapshot of the store. Unlike startQuery, it does not register
 // the query with the schedulers.
 func (s *Store) newRun(root *query.Node, from, to int64) *queryRun {
-	run := &queryRun{store: s, concurrency: runtime.GOMAXPROCS(0), filter: split.Question{Root: root, From: from, To: to}}
+	run := &queryRun{store: s, concurrency: runtime.GOMAXPROCS(0), filter: split.Filter{Root: root, From: from, To: to}}
 	if from == 0 && to == 0 {
 		run.filter.From, run.filter.To = math.MinInt64, math.MaxInt64
 	}
@@ -123,8 +123,8 @@ func (run *queryRun) finalCoverage(ctx context.Context) Coverage {
 // target is an unopened split or a block that may contain matches.
 type target struct {
 	min, max int64
-	split    *catalog.Split // has no ID for a block in memory
-	piece    *split.Piece   // nil for an unopened split
+	split    *catalog.Split   // has no ID for a block in memory
+	view     *split.BlockView // nil for an unopened split
 	granules uint8
 }
 
@@ -155,7 +155,7 @@ func (run *queryRun) candidateBlocks(ctx context.Context, set split.Set, info *c
 		if granules == 0 {
 			continue
 		}
-		if p := set.Piece(i); p.Max >= run.filter.From && p.Min < run.filter.To {
+		if p := set.View(i); p.Max >= run.filter.From && p.Min < run.filter.To {
 			targets = append(targets, target{p.Min, p.Max, info, p, granules})
 		}
 	}
@@ -267,13 +267,13 @@ func (f *finder) readRound(ctx context.Context) bool {
 	found := make([][]split.Row, n)
 	inner := make([][]target, n)
 	readTarget := func(i int) {
-		if batch[i].piece == nil {
+		if batch[i].view == nil {
 			inner[i] = f.expandSplit(ctx, batch[i])
 			return
 		}
-		rows, err := batch[i].piece.Find(ctx, &f.filter, batch[i].granules, true)
+		rows, err := batch[i].view.Find(ctx, &f.filter, batch[i].granules, true)
 		if err == nil && f.accept != nil {
-			rows, err = split.Filter(ctx, rows, f.accept)
+			rows, err = split.FilterRows(ctx, rows, f.accept)
 		}
 		if err != nil {
 			f.recordFailure(batch[i].split.ID, err)
@@ -294,7 +294,7 @@ func (f *finder) readRound(ctx context.Context) bool {
 // roundSize returns how many targets to read in this round. It starts small, because the page may
 // fill soon. Remote splits are opened together, because each round costs a round trip.
 func (f *finder) roundSize(p *target) int {
-	if p.piece == nil && f.store.options.Remote {
+	if p.view == nil && f.store.options.Remote {
 		return maxTargetsPerRound
 	}
 	return min(maxTargetsPerRound, 2<<min(f.rounds, 8))

@@ -77,7 +77,7 @@ func (s *Store) Fields(ctx context.Context) ([]Field, error) {
 	}
 	for _, set := range sets {
 		for i := range set.Len() {
-			set.Piece(i).Fields(addField)
+			set.View(i).Fields(addField)
 		}
 	}
 	out := make([]Field, 0, len(found))

@@ -60,7 +60,7 @@ type Options struct {
 	segmentBytes int64 // the size of the journal's files; tests reduce it
 	// findCandidates finds the candidates for deletion and retention. Tests replace it with a
 	// faulty search.
-	findCandidates func(*split.Piece, context.Context, *split.Question, uint8, bool) ([]split.Row, error)
+	findCandidates func(*split.BlockView, context.Context, *split.Filter, uint8, bool) ([]split.Row, error)
 }
 
 // Store stores and searches log lines. It is safe for concurrent use.
@@ -131,7 +131,7 @@ func (o *Options) setDefaults() {
 		o.Now = time.Now
 	}
 	if o.findCandidates == nil {
-		o.findCandidates = (*split.Piece).Find
+		o.findCandidates = (*split.BlockView).Find
 	}
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Random == nil {

@@ -112,12 +112,12 @@ func (s *Store) readTail(ctx context.Context, q *query.Query, next, end uint64) 
 		return nil, 0, reset, err
 	}
 	bytes := 0
-	slices.SortFunc(targets, func(a, b target) int { return cmp.Compare(a.piece.Runs[0].First, b.piece.Runs[0].First) })
+	slices.SortFunc(targets, func(a, b target) int { return cmp.Compare(a.view.Runs[0].First, b.view.Runs[0].First) })
 	for _, p := range targets {
-		if !p.piece.Has(s.writerID, next, end) {
+		if !p.view.Has(s.writerID, next, end) {
 			continue
 		}
-		rows, err := p.piece.Find(ctx, &run.filter, p.granules, true)
+		rows, err := p.view.Find(ctx, &run.filter, p.granules, true)
 		if err != nil {
 			return nil, 0, reset, err
 		}

@@ -15,21 +15,21 @@ const (
 	BlockRows   = 1024
 	GranuleRows = 128
 
-	blockBytesMax  = 4 << 20 // of a block's lines, not counting the last line
-	cellsMax       = 256     // a line with more scalars is stored entire
-	shapesMax      = 128     // of the lines in a block
-	columnsMax     = 1024    // of a block
-	shapesKnownMax = 4096    // that a Builder remembers from block to block
+	maxBlockBytes      = 4 << 20 // of a block's lines, not counting the last line
+	maxCellsPerLine    = 256     // a line with more scalars is stored entire
+	maxShapesPerBlock  = 128     // of the lines in a block
+	maxColumnsPerBlock = 1024    // of a block
+	maxKnownShapes     = 4096    // that a Builder remembers from block to block
 )
 
 // form is the way in which a column's values appear in their lines.
 type form uint8
 
 const (
-	quoted  form = iota // strings, without their quotes
-	number              // numbers
-	literal             // true, false, null, [] and {}
-	whole               // entire lines that do not fit into columns
+	quoted    form = iota // strings, without their quotes
+	number                // numbers
+	literal               // true, false, null, [] and {}
+	wholeLine             // entire lines that do not fit into columns
 )
 
 // formOf returns the form of a scalar.
@@ -70,9 +70,9 @@ func (f form) kind(text []byte) line.Kind {
 // column is one field of a block's lines.
 type column struct {
 	field
-	texts          // its values
-	ids   *ids     // the value of each cell; if nil, cell i has value i
-	rows  []uint16 // the line of each cell; if nil, cell i belongs to line i
+	texts              // its values
+	ids   *dictIndexes // the value of each cell; if nil, cell i has value i
+	rows  []uint16     // the line of each cell; if nil, cell i belongs to line i
 }
 
 // values returns the values of a column that a Builder created.
@@ -110,13 +110,13 @@ func (c *column) cellOf(row int) int {
 
 // shape is the text around the scalars of a line.
 type shape struct {
-	pieces  texts // from index first: the text before each scalar, and after the last
-	first   int
-	columns []int // the block's column for each scalar
+	segments texts // from index first: the text before each scalar, and after the last
+	first    int
+	columns  []int // the block's column for each scalar
 }
 
-// known is a shape that a Builder has seen, with its position in the open block.
-type known struct {
+// knownShape is a shape that a Builder has seen, with its position in the open block.
+type knownShape struct {
 	shape
 	fields []field
 	times  []line.Stamp     // the scalars that may hold the line's time
@@ -143,85 +143,85 @@ type Run struct {
 // Builder collects lines into blocks. It is not safe for concurrent use, but other goroutines may
 // read the blocks that it has returned.
 type Builder struct {
-	shapes  map[uint64]*known
-	last    *known
-	odd     known         // the shape of lines that are stored entire
-	fields  map[field]int // the columns of the open block
-	block   *content
-	before  *content // the previous block
-	runs    []Run
-	raw     int64
-	scanned []line.Cell
+	shapes         map[uint64]*knownShape
+	last           *knownShape
+	wholeLineShape knownShape    // the shape of lines that are stored entire
+	fields         map[field]int // the columns of the open block
+	block          *content
+	previous       *content // the previous block
+	runs           []Run
+	rawBytes       int64
+	scanned        []line.Cell
 }
 
 // NewBuilder returns an empty Builder.
 func NewBuilder() *Builder {
-	b := &Builder{shapes: map[uint64]*known{}, odd: known{fields: []field{{"", whole}}}}
-	b.odd.pieces = &values{ends: []uint32{0, 0}}
-	b.begin()
+	b := &Builder{shapes: map[uint64]*knownShape{}, wholeLineShape: knownShape{fields: []field{{"", wholeLine}}}}
+	b.wholeLineShape.segments = &values{ends: []uint32{0, 0}}
+	b.startBlock()
 	return b
 }
 
-func (b *Builder) begin() {
-	b.before, b.fields, b.runs, b.raw = b.block, map[field]int{}, nil, 0
+func (b *Builder) startBlock() {
+	b.previous, b.fields, b.runs, b.rawBytes = b.block, map[field]int{}, nil, 0
 	b.block = &content{times: make([]int64, 0, BlockRows), shapeOf: make([]uint16, 0, BlockRows)}
 	b.addColumn(levelField)
 }
 
 // addColumn adds a column to the open block, and returns its number. It preallocates as much memory
 // as the column used in the previous block.
-func (b *Builder) addColumn(f field) (at int) {
-	at, v := len(b.block.columns), &values{}
-	if b.before != nil && at < len(b.before.columns) && b.before.columns[at].field == f {
-		old := b.before.columns[at].values()
+func (b *Builder) addColumn(f field) (index int) {
+	index, v := len(b.block.columns), &values{}
+	if b.previous != nil && index < len(b.previous.columns) && b.previous.columns[index].field == f {
+		old := b.previous.columns[index].values()
 		v.data, v.ends = make([]byte, 0, len(old.data)+len(old.data)/8), make([]uint32, 0, min(BlockRows, len(old.ends)+len(old.ends)/8))
 	}
 	b.block.columns = append(b.block.columns, &column{field: f, texts: v})
-	return at
+	return index
 }
 
 // Lines returns the number of lines in the open block.
 func (b *Builder) Lines() int { return len(b.block.times) }
 
 // Full reports whether the open block has no space for another line.
-func (b *Builder) Full() bool { return b.Lines() == BlockRows || b.raw >= blockBytesMax }
+func (b *Builder) Full() bool { return b.Lines() == BlockRows || b.rawBytes >= maxBlockBytes }
 
 // Add appends a writer's line with the given number to the open block. If the line has no usable
 // time, it gets the time arrival (Unix ns). timed reports whether the line contains a time. Add
 // fails if line.Scan rejects the line.
 func (b *Builder) Add(writer, number uint64, raw []byte, arrival int64) (timed bool, err error) {
-	err = b.add(writer, number, raw, func(cells []line.Cell, stamps []line.Stamp) (at int64) {
-		at, timed = TimeOf(raw, cells, stamps, arrival)
-		return at
+	err = b.add(writer, number, raw, func(cells []line.Cell, stamps []line.Stamp) (lineTime int64) {
+		lineTime, timed = TimeOf(raw, cells, stamps, arrival)
+		return lineTime
 	})
 	return timed, err
 }
 
 // AddAt appends a line whose time is known.
-func (b *Builder) AddAt(writer, number uint64, raw []byte, at int64) error {
-	return b.add(writer, number, raw, func([]line.Cell, []line.Stamp) int64 { return at })
+func (b *Builder) AddAt(writer, number uint64, raw []byte, lineTime int64) error {
+	return b.add(writer, number, raw, func([]line.Cell, []line.Stamp) int64 { return lineTime })
 }
 
-func (b *Builder) add(writer, number uint64, raw []byte, when func([]line.Cell, []line.Stamp) int64) error {
+func (b *Builder) add(writer, number uint64, raw []byte, timeOf func([]line.Cell, []line.Stamp) int64) error {
 	cells, err := line.Scan(raw, b.scanned[:0])
 	b.scanned = cells
 	if err != nil {
 		return err
 	}
-	k := b.shapeOf(raw, cells)
-	fits := k != nil && b.enter(k)
+	shape := b.shapeOf(raw, cells)
+	fits := shape != nil && b.addShape(shape)
 	if !fits {
-		k = &known{}
-		k.find(line.Paths(raw, cells))
+		shape = &knownShape{}
+		shape.locateTimeAndLevel(line.Paths(raw, cells))
 	}
-	row, block, at := len(b.block.times), b.block, when(cells, k.times)
-	block.columns[levelColumn].values().add([]byte(line.Level(raw, cells, k.levels)))
+	row, block, lineTime := len(b.block.times), b.block, timeOf(cells, shape.times)
+	block.columns[levelColumn].values().add([]byte(line.Level(raw, cells, shape.levels)))
 	if !fits {
-		k = b.whole()
+		shape = b.addWholeLineShape()
 		cells = append(cells[:0], line.Cell{End: uint32(len(raw))})
 	}
 	for i, cell := range cells {
-		c := block.columns[k.columns[i]]
+		c := block.columns[shape.columns[i]]
 		if c.rows == nil && c.len() != row {
 			c.rows = make([]uint16, c.len(), BlockRows)
 			for r := range c.rows {
@@ -233,9 +233,9 @@ func (b *Builder) add(writer, number uint64, raw []byte, when func([]line.Cell, 
 		}
 		c.values().add(raw[cell.Start:cell.End])
 	}
-	block.times = append(block.times, at)
-	block.shapeOf = append(block.shapeOf, k.id)
-	b.raw += int64(len(raw))
+	block.times = append(block.times, lineTime)
+	block.shapeOf = append(block.shapeOf, shape.id)
+	b.rawBytes += int64(len(raw))
 	if n := len(b.runs); n > 0 && b.runs[n-1].Writer == writer && b.runs[n-1].First+uint64(b.runs[n-1].Lines) == number {
 		b.runs[n-1].Lines++
 	} else {
@@ -245,7 +245,7 @@ func (b *Builder) add(writer, number uint64, raw []byte, when func([]line.Cell, 
 }
 
 // TimeOf returns the time in a line, or arrival if there is none or it is too far in the future.
-func TimeOf(raw []byte, cells []line.Cell, stamps []line.Stamp, arrival int64) (at int64, timed bool) {
+func TimeOf(raw []byte, cells []line.Cell, stamps []line.Stamp, arrival int64) (lineTime int64, timed bool) {
 	ns, ok := line.Clock{Now: arrival}.Written(raw, cells, stamps)
 	if !ok || line.Ahead(ns, arrival) {
 		return arrival, ok
@@ -254,115 +254,115 @@ func TimeOf(raw []byte, cells []line.Cell, stamps []line.Stamp, arrival int64) (
 }
 
 // shapeOf returns the shape of a line, or nil if the line must be stored entire.
-func (b *Builder) shapeOf(raw []byte, cells []line.Cell) *known {
-	if len(cells) > cellsMax {
+func (b *Builder) shapeOf(raw []byte, cells []line.Cell) *knownShape {
+	if len(cells) > maxCellsPerLine {
 		return nil
 	}
 	if b.last != nil && b.last.fits(raw, cells) {
 		return b.last
 	}
-	sum := skeleton(raw, cells)
-	k := b.shapes[sum]
+	hash := hashShape(raw, cells)
+	k := b.shapes[hash]
 	if k != nil && !k.fits(raw, cells) {
 		return nil // a hash collision
 	}
 	if k == nil {
-		if len(b.shapes) == shapesKnownMax {
+		if len(b.shapes) == maxKnownShapes {
 			clear(b.shapes)
 		}
 		k = newShape(raw, cells)
-		b.shapes[sum] = k
+		b.shapes[hash] = k
 	}
 	b.last = k
 	return k
 }
 
-func newShape(raw []byte, cells []line.Cell) *known {
-	k, pieces := &known{}, &values{}
+func newShape(raw []byte, cells []line.Cell) *knownShape {
+	k, segments := &knownShape{}, &values{}
 	start, paths := uint32(0), line.Paths(raw, cells)
-	k.find(paths)
+	k.locateTimeAndLevel(paths)
 	for i, path := range paths {
-		pieces.add(raw[start:cells[i].Start])
+		segments.add(raw[start:cells[i].Start])
 		start = cells[i].End
 		k.fields = append(k.fields, field{path, formOf(cells[i].Kind)})
 	}
-	pieces.add(raw[start:])
-	k.pieces = pieces
+	segments.add(raw[start:])
+	k.segments = segments
 	return k
 }
 
-// find records which of the paths may hold a line's time and level.
-func (k *known) find(paths []string) {
+// locateTimeAndLevel records which of the paths may hold a line's time and level.
+func (k *knownShape) locateTimeAndLevel(paths []string) {
 	k.times = line.Stamps(paths)
 	k.levels, _ = line.LevelCells(paths)
 }
 
 // fits reports whether a line has this shape.
-func (k *known) fits(raw []byte, cells []line.Cell) bool {
+func (k *knownShape) fits(raw []byte, cells []line.Cell) bool {
 	if len(cells) != len(k.fields) {
 		return false
 	}
-	start, pieces := uint32(0), k.pieces.(*values)
+	start, segments := uint32(0), k.segments.(*values)
 	for i, cell := range cells {
-		if k.fields[i].form != formOf(cell.Kind) || !bytes.Equal(pieces.at(i), raw[start:cell.Start]) {
+		if k.fields[i].form != formOf(cell.Kind) || !bytes.Equal(segments.at(i), raw[start:cell.Start]) {
 			return false
 		}
 		start = cell.End
 	}
-	return bytes.Equal(pieces.at(len(cells)), raw[start:])
+	return bytes.Equal(segments.at(len(cells)), raw[start:])
 }
 
-// skeleton hashes the text around the scalars, and the form of each scalar.
-func skeleton(raw []byte, cells []line.Cell) uint64 {
-	const k = 0x9e3779b97f4a7c15
-	sum, start := uint64(len(cells)), uint32(0)
-	mix := func(piece []byte, f form) {
-		for ; len(piece) >= 8; piece = piece[8:] {
-			high, low := bits.Mul64(sum^binary.LittleEndian.Uint64(piece), k)
-			sum = high ^ low
+// hashShape hashes the text around the scalars, and the form of each scalar.
+func hashShape(raw []byte, cells []line.Cell) uint64 {
+	const multiplier = 0x9e3779b97f4a7c15
+	hash, start := uint64(len(cells)), uint32(0)
+	mix := func(segment []byte, f form) {
+		for ; len(segment) >= 8; segment = segment[8:] {
+			high, low := bits.Mul64(hash^binary.LittleEndian.Uint64(segment), multiplier)
+			hash = high ^ low
 		}
-		last := uint64(len(piece))<<2 | uint64(f)
-		for _, c := range piece {
+		last := uint64(len(segment))<<2 | uint64(f)
+		for _, c := range segment {
 			last = last<<8 | uint64(c)
 		}
-		high, low := bits.Mul64(sum^last, k)
-		sum = high ^ low
+		high, low := bits.Mul64(hash^last, multiplier)
+		hash = high ^ low
 	}
 	for _, cell := range cells {
 		mix(raw[start:cell.Start], formOf(cell.Kind))
 		start = cell.End
 	}
-	mix(raw[start:], whole)
-	return sum
+	mix(raw[start:], wholeLine)
+	return hash
 }
 
-// enter adds a shape to the open block. It returns false if the block has too many shapes or
+// addShape adds a shape to the open block. It returns false if the block has too many shapes or
 // columns.
-func (b *Builder) enter(k *known) bool {
+func (b *Builder) addShape(k *knownShape) bool {
 	if k.block == b.block {
 		return true
 	}
-	if len(b.block.shapes) >= shapesMax || len(b.block.columns)+len(k.fields) > columnsMax {
+	if len(b.block.shapes) >= maxShapesPerBlock || len(b.block.columns)+len(k.fields) > maxColumnsPerBlock {
 		return false
 	}
 	k.columns = make([]int, len(k.fields)) // readers may still use the old slice
 	for i, f := range k.fields {
-		at, ok := b.fields[f]
+		index, ok := b.fields[f]
 		if !ok {
-			at = b.addColumn(f)
-			b.fields[f] = at
+			index = b.addColumn(f)
+			b.fields[f] = index
 		}
-		k.columns[i] = at
+		k.columns[i] = index
 	}
 	k.block, k.id = b.block, uint16(len(b.block.shapes))
 	b.block.shapes = append(b.block.shapes, k.shape)
 	return true
 }
 
-// whole returns the shape of lines that are stored entire. The limits of a block do not apply to
+// addWholeLineShape returns the shape of lines that are stored entire. The limits of a block do not apply to
 // it.
-func (b *Builder) whole() *known {
-	k := &b.odd
+func (b *Builder) addWholeLineShape() *knownShape {
+	k := &b.wholeLineShape
 	if k.block != b.block {
 		k.block, k.id, k.columns = b.block, uint16(len(b.block.shapes)), []int{b.addColumn(k.fields[0])}
 		b.block.shapes = append(b.block.shapes, k.shape)
@@ -382,18 +382,18 @@ func (c *content) snapshot() *content {
 	return &s
 }
 
-// line appends the original text of a line to dst.
-func (c *content) line(dst []byte, row int) []byte {
+// appendLine appends the original text of a line to dst.
+func (c *content) appendLine(dst []byte, row int) []byte {
 	s := &c.shapes[c.shapeOf[row]]
 	var buf [64]byte
 	for i, column := range s.columns {
 		cell := c.columns[column].cellOf(row)
-		for _, before := range s.columns[:i] {
-			if before == column {
+		for _, earlier := range s.columns[:i] {
+			if earlier == column {
 				cell++
 			}
 		}
-		dst = append(append(dst, s.pieces.text(s.first+i, nil)...), c.columns[column].cell(cell, buf[:])...)
+		dst = append(append(dst, s.segments.text(s.first+i, nil)...), c.columns[column].cell(cell, buf[:])...)
 	}
-	return append(dst, s.pieces.text(s.first+len(s.columns), nil)...)
+	return append(dst, s.segments.text(s.first+len(s.columns), nil)...)
 }

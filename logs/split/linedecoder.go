@@ -1,7 +1,7 @@
 package split
 
-// recipe reconstructs the lines of one shape in one block. It is not safe for concurrent use.
-type recipe struct {
+// lineDecoder reconstructs the lines of one shape in one block. It is not safe for concurrent use.
+type lineDecoder struct {
 	steps   []step
 	suffix  []byte
 	keyBits int
@@ -19,15 +19,15 @@ type step struct {
 // noColumn is the source of a scalar that is left blank.
 const noColumn = -1
 
-// newRecipe returns the recipe for a shape. sources has the column to read for each scalar, which
+// newLineDecoder returns the recipe for a shape. sources has the column to read for each scalar, which
 // must be loaded, or noColumn.
-func newRecipe(p *Piece, s *shape, sources []int) *recipe {
-	r := &recipe{hasKeys: true, suffix: make([]byte, 0, 512)}
+func newLineDecoder(p *BlockView, s *shape, sources []int) *lineDecoder {
+	d := &lineDecoder{hasKeys: true, suffix: make([]byte, 0, 512)}
 	for i, source := range sources {
-		r.suffix = append(r.suffix, s.pieces.text(s.first+i, nil)...)
+		d.suffix = append(d.suffix, s.segments.text(s.first+i, nil)...)
 		switch source {
 		case noColumn:
-			r.suffix = append(r.suffix, p.Block.columns[s.columns[i]].form.blank()...)
+			d.suffix = append(d.suffix, p.Block.columns[s.columns[i]].form.blank()...)
 		case s.columns[i]:
 			repeat := 0
 			for _, earlier := range s.columns[:i] {
@@ -35,44 +35,44 @@ func newRecipe(p *Piece, s *shape, sources []int) *recipe {
 					repeat++
 				}
 			}
-			r.addColumn(p.content.columns[source], repeat)
+			d.addColumn(p.content.columns[source], repeat)
 		default: // The level column replaces a message. line.LevelIn recognizes "error:".
-			r.addColumn(p.content.columns[source], 0)
-			r.suffix = append(r.suffix, ':')
+			d.addColumn(p.content.columns[source], 0)
+			d.suffix = append(d.suffix, ':')
 		}
 	}
-	r.suffix = append(r.suffix, s.pieces.text(s.first+len(s.columns), nil)...)
-	return r
+	d.suffix = append(d.suffix, s.segments.text(s.first+len(s.columns), nil)...)
+	return d
 }
 
 // addColumn adds a step, unless the column has only one value.
-func (r *recipe) addColumn(c *column, repeat int) {
+func (d *lineDecoder) addColumn(c *column, repeat int) {
 	if c.len() == 1 {
-		r.suffix = append(r.suffix, c.text(0, nil)...)
+		d.suffix = append(d.suffix, c.text(0, nil)...)
 		return
 	}
-	r.steps = append(r.steps, step{prefix: r.suffix, column: c, repeat: repeat})
-	r.suffix = r.suffix[len(r.suffix):]
+	d.steps = append(d.steps, step{prefix: d.suffix, column: c, repeat: repeat})
+	d.suffix = d.suffix[len(d.suffix):]
 	if c.ids != nil {
-		r.keyBits += c.ids.width
+		d.keyBits += c.ids.width
 	}
-	r.hasKeys = r.hasKeys && c.ids != nil && r.keyBits+shapeBits <= 64
+	d.hasKeys = d.hasKeys && c.ids != nil && d.keyBits+shapeBits <= 64
 }
 
 // appendLine appends the line in a row.
-func (r *recipe) appendLine(dst []byte, row int) []byte {
-	for i := range r.steps {
-		s := &r.steps[i]
+func (d *lineDecoder) appendLine(dst []byte, row int) []byte {
+	for i := range d.steps {
+		s := &d.steps[i]
 		dst = append(dst, s.prefix...)
 		dst = append(dst, s.column.cell(s.cell(row), dst[len(dst):])...)
 	}
-	return append(dst, r.suffix...)
+	return append(dst, d.suffix...)
 }
 
 // key returns a number that is the same for two rows only if their lines are. It requires hasKeys.
-func (r *recipe) key(row int) (key uint64) {
-	for i := range r.steps {
-		s := &r.steps[i]
+func (d *lineDecoder) key(row int) (key uint64) {
+	for i := range d.steps {
+		s := &d.steps[i]
 		key = key<<s.column.ids.width | uint64(s.column.ids.at(s.cell(row)))
 	}
 	return key

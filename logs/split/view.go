@@ -1,0 +1,481 @@
+package split
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"dongne/logs/line"
+	"dongne/logs/query"
+)
+
+// BlockView is a block that a query is reading. It is not safe for concurrent use.
+type BlockView struct {
+	*Block
+	source      *Source
+	offset      int64 // of the block in its source
+	number      int   // number of the block in its source
+	loadLexicon func(ctx context.Context, path string) (*lexicon, error)
+
+	content  // the parts that have been loaded; complete for an open block
+	isLoaded []bool
+	blanks   [][]byte // by shape; see blankLines
+}
+
+// view returns a snapshot of an open block.
+func (o *Open) view() *BlockView {
+	c := o.content.snapshot()
+	p := &BlockView{Block: &Block{Runs: slices.Clone(o.runs), Lines: len(c.times), Bytes: o.rawBytes}, content: *c}
+	if len(c.times) > 0 {
+		p.Min, p.Max = slices.Min(c.times), slices.Max(c.times)
+	}
+	for _, column := range c.columns {
+		p.Block.columns = append(p.Block.columns, Column{field: column.field, cells: column.cells(), letters: anyLetter})
+	}
+	return p
+}
+
+// Peek returns a snapshot of the open block, which does not change when lines are added. Peek and
+// Add must not run concurrently.
+func (b *Builder) Peek() *Open {
+	return &Open{b.block.snapshot(), slices.Clone(b.runs), b.rawBytes}
+}
+
+// These are the parts of a block that are not columns.
+const (
+	partTimes  = -2
+	partShapes = -1
+)
+
+// partRange returns the position of a part within the block.
+func (p *BlockView) partRange(i int) (offset int64, length int) {
+	switch i {
+	case partTimes:
+		return 0, p.Block.timesBytes
+	case partShapes:
+		return int64(p.Block.timesBytes), p.Block.shapesBytes
+	}
+	offset = int64(p.Block.timesBytes + p.Block.shapesBytes)
+	for _, c := range p.Block.columns[:i] {
+		offset += int64(c.bytes)
+	}
+	return offset, p.Block.columns[i].bytes
+}
+
+// load reads and decodes the parts that are not loaded yet. It also loads the times and shapes if a
+// column needs them.
+func (p *BlockView) load(ctx context.Context, parts []int) error {
+	if p.source == nil {
+		return nil
+	}
+	if p.isLoaded == nil {
+		p.isLoaded = make([]bool, len(p.Block.columns)+2)
+		p.content.columns = make([]*column, len(p.Block.columns))
+	}
+	var missing []int
+	if slices.ContainsFunc(parts, func(i int) bool { return i >= 0 && isTime(p.Block.columns[i].path) }) {
+		missing = p.appendIfMissing(partTimes, missing)
+	}
+	if slices.ContainsFunc(parts, func(i int) bool { return i >= 0 && !p.Block.columns[i].full }) {
+		missing = p.appendIfMissing(partShapes, missing)
+	}
+	for _, i := range parts {
+		missing = p.appendIfMissing(i, missing)
+	}
+	if i := slices.IndexFunc(missing, p.isDerived); i >= 0 {
+		if err := p.deriveLevels(ctx, missing[i]); err != nil {
+			return err
+		}
+		return p.load(ctx, parts) // the rest
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	slices.Sort(missing)
+	missing = slices.Compact(missing)
+	var lexicons map[string]*lexicon
+	readLexicons := func() (err error) { lexicons, err = p.lexicons(ctx, missing); return err }
+	var data [][]byte
+	readChunks := func() (err error) { data, err = p.readChunks(ctx, missing); return err }
+	if err := p.source.runReads(readLexicons, readChunks); err != nil {
+		return err
+	}
+	for i, part := range missing {
+		if err := p.decode(part, data[i], lexicons); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readChunks reads the chunks of some parts. It reads neighboring parts with one request.
+func (p *BlockView) readChunks(ctx context.Context, parts []int) (chunks [][]byte, err error) {
+	for len(parts) > 0 {
+		n := 1
+		start, length := p.partRange(parts[0])
+		end := start + int64(length)
+		for ; n < len(parts); n++ {
+			next, length := p.partRange(parts[n])
+			if next-end > p.source.Gap {
+				break
+			}
+			end = next + int64(length)
+		}
+		data, err := p.source.get(ctx, p.offset+start, end-start)
+		if err != nil {
+			return nil, err
+		}
+		if int64(len(data)) != end-start {
+			return nil, fmt.Errorf("%w: %d bytes instead of %d", ErrDamaged, len(data), end-start)
+		}
+		for _, i := range parts[:n] {
+			offset, length := p.partRange(i)
+			chunks = append(chunks, data[offset-start:offset-start+int64(length)])
+		}
+		parts = parts[n:]
+	}
+	return chunks, nil
+}
+
+// lexicons returns the templates that the parts share with other blocks, by field.
+func (p *BlockView) lexicons(ctx context.Context, parts []int) (map[string]*lexicon, error) {
+	var paths []string
+	for _, i := range parts {
+		if i == partShapes {
+			paths = append(paths, shapesField)
+		} else if i >= 0 && p.Block.columns[i].usesTemplates {
+			paths = append(paths, p.Block.columns[i].path)
+		}
+	}
+	found := make([]*lexicon, len(paths))
+	var reads []func() error
+	for i, path := range paths {
+		reads = append(reads, func() (err error) {
+			if found[i], err = p.loadLexicon(ctx, path); err != nil {
+				err = fmt.Errorf("words of %s: %w", path, err)
+			}
+			return err
+		})
+	}
+	err := p.source.runReads(reads...)
+	lexicons := map[string]*lexicon{}
+	for i, path := range paths {
+		lexicons[path] = found[i]
+	}
+	return lexicons, err
+}
+
+// appendIfMissing appends part i to parts, unless it is loaded or in the cache.
+func (p *BlockView) appendIfMissing(i int, parts []int) []int {
+	if p.isLoaded[i+2] {
+		return parts
+	}
+	if value := p.source.Cache.get(cacheKey{p.source.ID, p.number, i}); value != nil {
+		p.setPart(i, value)
+		return parts
+	}
+	return append(parts, i)
+}
+
+type shapesPart struct {
+	shapes  []shape
+	shapeOf []uint16
+}
+
+func (p *BlockView) setPart(i int, value any) {
+	p.isLoaded[i+2] = true
+	switch value := value.(type) {
+	case []int64:
+		p.content.times = value
+	case *shapesPart:
+		p.content.shapes, p.shapeOf = value.shapes, value.shapeOf
+	case *column:
+		p.content.columns[i] = value
+	}
+}
+
+func (p *BlockView) decode(i int, data []byte, lexicons map[string]*lexicon) error {
+	data, err := verifyChecksum(data)
+	if err != nil {
+		return err
+	}
+	r := newReader(data)
+	var value any
+	size := len(data)
+	switch i {
+	case partTimes:
+		value, size = r.times(p.Lines), 8*p.Lines
+	case partShapes:
+		shapes, shapeOf := r.shapes(p.Lines, len(p.Block.columns), lexicons[shapesField])
+		value, size = &shapesPart{shapes, shapeOf}, size*8+2*p.Lines
+	default:
+		info := &p.Block.columns[i]
+		c := &column{field: info.field}
+		if !info.full {
+			c.rows = p.rowsOf(i, info.cells)
+			if len(c.rows) != info.cells {
+				return fmt.Errorf("%w: %d lines have %d cells of %s", ErrDamaged, len(c.rows), info.cells, info.path)
+			}
+		}
+		r.column(c, info.cells, p.content.times, lexicons[info.path])
+		if r.Err() == nil {
+			info.trustIndexUnlessColored(c.texts)
+		}
+		value, size = c, len(data)+2*len(c.rows)
+		if c.texts != nil {
+			size += c.bytes()
+		}
+	}
+	if r.Err() != nil {
+		return r.damageError()
+	}
+	p.source.Cache.add(cacheKey{p.source.ID, p.number, i}, value, size+128)
+	p.setPart(i, value)
+	return nil
+}
+
+// rowsOf computes the line of each cell of a column from the lines' shapes.
+func (p *BlockView) rowsOf(column, cells int) []uint16 {
+	cellsPerLine := make([]int, len(p.content.shapes)) // by shape
+	for i := range p.content.shapes {
+		for _, c := range p.content.shapes[i].columns {
+			if c == column {
+				cellsPerLine[i]++
+			}
+		}
+	}
+	rows := make([]uint16, 0, cells)
+	for row, shape := range p.shapeOf {
+		for range cellsPerLine[shape] {
+			rows = append(rows, uint16(row))
+		}
+	}
+	return rows
+}
+
+// columnsOf returns the columns of a field, or of any field if path is "". The column of levels
+// comes first, because it takes precedence in groups.
+func (p *BlockView) columnsOf(path string) (found []int) {
+	if path == "" {
+		found = make([]int, 0, len(p.Block.columns))
+	}
+	for i := range p.Block.columns {
+		c := &p.Block.columns[i]
+		switch {
+		case c.field == levelField:
+			if path == levelPath {
+				found = slices.Insert(found, 0, i)
+			}
+		case c.form == wholeLine, path == "", c.path == path:
+			found = append(found, i)
+		}
+	}
+	return found
+}
+
+// linesInRange returns the lines of some granules whose times are in [from, to).
+func (p *BlockView) linesInRange(ctx context.Context, from, to int64, granules uint8) (selected lineSet, err error) {
+	allInRange := from <= p.Min && p.Max < to
+	if !allInRange {
+		if err := p.load(ctx, []int{partTimes}); err != nil {
+			return selected, err
+		}
+	}
+	if allInRange && granules == allGranules {
+		for i := 0; i < p.Lines; i += 64 {
+			selected[i/64] = 1<<min(64, p.Lines-i) - 1
+		}
+		return selected, nil
+	}
+	for i := range p.Lines {
+		if granules>>(i/GranuleRows)&1 == 1 && (allInRange || from <= p.content.times[i] && p.content.times[i] < to) {
+			selected.add(i)
+		}
+	}
+	return selected, nil
+}
+
+// match returns the subset of in that matches a node.
+func (p *BlockView) match(ctx context.Context, node *query.Node, candidates lineSet) (matched lineSet, err error) {
+	if candidates == (lineSet{}) {
+		return candidates, nil
+	}
+	switch node.Op {
+	case query.All:
+		return candidates, nil
+	case query.And:
+		for _, cheap := range []bool{true, false} { // cheap terms leave fewer lines for the others
+			for _, child := range node.Kids {
+				if isCheap(child) != cheap {
+					continue
+				}
+				if candidates, err = p.match(ctx, child, candidates); err != nil {
+					return candidates, err
+				}
+			}
+		}
+		return candidates, nil
+	case query.Or:
+		rest := candidates
+		for _, child := range node.Kids {
+			found, err := p.match(ctx, child, rest)
+			if err != nil {
+				return matched, err
+			}
+			for i := range matched {
+				matched[i] |= found[i]
+				rest[i] &^= found[i]
+			}
+		}
+		return matched, nil
+	case query.Not:
+		found, err := p.match(ctx, node.Kids[0], candidates)
+		for i := range candidates {
+			matched[i] = candidates[i] &^ found[i]
+		}
+		return matched, err
+	}
+	if node.Leaf.AcceptShape != nil {
+		return p.matchShapes(ctx, node.Leaf, candidates)
+	}
+	if node.Leaf.IsLevel {
+		return p.matchLevels(ctx, node.Leaf, candidates)
+	}
+	letters := node.Leaf.Letters()
+	columns := slices.DeleteFunc(p.columnsOf(node.Leaf.Path), func(i int) bool {
+		c := &p.Block.columns[i]
+		return letters&^c.letters != 0 || node.Leaf.Path == "" && c.form != wholeLine && !node.Leaf.About(c.path)
+	})
+	if err := p.load(ctx, columns); err != nil {
+		return matched, err
+	}
+	for _, i := range columns {
+		p.content.columns[i].match(node.Leaf, &candidates, &matched)
+	}
+	return matched, nil
+}
+
+// isCheap reports whether a node reads only one field, or no values at all.
+func isCheap(node *query.Node) bool {
+	return node.Op == query.Term && (node.Leaf.Path != "" || node.Leaf.AcceptShape != nil)
+}
+
+// match adds to out the lines of in that have a cell that matches a leaf.
+func (c *column) match(leaf *query.Leaf, candidates, matched *lineSet) {
+	if t, ok := c.texts.(*templated); ok && c.ids == nil {
+		c.matchTemplates(t, leaf, candidates, matched)
+		return
+	}
+	buf := scratches.Get().(*scratch)
+	defer scratches.Put(buf)
+	if c.ids != nil && c.len()*minLinesPerValue <= candidates.count() {
+		c.matchDictionary(leaf, candidates, matched, buf)
+		return
+	}
+	const unknown, no, yes = 0, 1, 2
+	var verdicts []uint8 // by value, if the column has a dictionary
+	if c.ids != nil {
+		verdicts = make([]uint8, c.len())
+	}
+	for i := range c.cells() {
+		row := c.row(i)
+		if !candidates.has(row) || matched.has(row) {
+			continue
+		}
+		if verdicts == nil {
+			if c.valueMatches(leaf, i, buf) {
+				matched.add(row)
+			}
+			continue
+		}
+		id := c.ids.at(i)
+		if verdicts[id] == unknown {
+			verdicts[id] = no
+			if c.valueMatches(leaf, id, buf) {
+				verdicts[id] = yes
+			}
+		}
+		if verdicts[id] == yes {
+			matched.add(row)
+		}
+	}
+}
+
+// matchTemplates is match for strings that are encoded by templates. The template usually decides
+// the result, so that the variables need not be decompressed.
+func (c *column) matchTemplates(t *templated, leaf *query.Leaf, candidates, matched *lineSet) {
+	buf, templates := new(scratch), t.lexicon.verdictsFor(leaf)
+	verbatimVerdict := uint32(notEvaluated) // the verdict for strings that are stored verbatim
+	var withWord []uint64                   // the strings that contain the leaf's word
+	var searched []*variables               // the groups of variables that having covers
+	overlaps := map[*variables]uint32{}
+	for i, slot := range t.slots {
+		row := c.row(i)
+		if !candidates.has(row) || matched.has(row) {
+			continue
+		}
+		verdict := verbatimVerdict
+		if slot != verbatim {
+			verdict = templates.verdict(t.numbers[slot], t.template(slot), buf)
+		} else if verbatimVerdict == notEvaluated {
+			verbatimVerdict = t.verbatimVerdict(leaf)
+			verdict = verbatimVerdict
+		}
+		if verdict == ifOverlaps {
+			t.once.Do(t.locateVariables)
+			group := t.groups[slot].variables
+			if _, ok := overlaps[group]; !ok {
+				overlaps[group] = group.mayOverlap(leaf.Substring())
+			}
+			verdict = overlaps[group]
+		}
+		if verdict == ifWordPresent {
+			t.once.Do(t.locateVariables)
+			if group := t.groups[slot].variables; !slices.Contains(searched, group) {
+				searched = append(searched, group)
+				withWord = t.markStringsWithWord(templates.matcher.Word, group, withWord)
+			}
+			switch {
+			case withWord[i/64]>>(i%64)&1 == 0:
+				verdict = no
+			case templates.matcher.Alone:
+				verdict = yes
+			}
+		}
+		if verdict == yes || verdict != no && c.valueMatches(leaf, i, buf) {
+			matched.add(row)
+		}
+	}
+}
+
+// scratch holds a value and its unescaped form.
+type scratch struct{ text, plain [512]byte }
+
+var scratches = sync.Pool{New: func() any { return new(scratch) }}
+
+// valueMatches reports whether a value of the column matches a leaf.
+func (c *column) valueMatches(leaf *query.Leaf, value int, buf *scratch) bool {
+	text := c.text(value, buf.text[:])
+	if c.field == levelField && len(text) == 0 {
+		return false
+	}
+	if c.form != wholeLine {
+		return valueMatches(leaf, c.form, text, buf)
+	}
+	found := false
+	eachCell(text, func(f field, text []byte) {
+		found = found || leaf.About(f.path) && valueMatches(leaf, f.form, text, buf)
+	})
+	return found
+}
+
+func valueMatches(leaf *query.Leaf, f form, text []byte, buf *scratch) bool {
+	if leaf.Exists() {
+		return true
+	}
+	if f == quoted {
+		return leaf.Match(line.String, line.Plain(text, buf.plain[:]))
+	}
+	return leaf.Match(f.kind(text), text)
+}
