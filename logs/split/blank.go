@@ -7,7 +7,8 @@ import (
 	"dongne/logs/query"
 )
 
-// blank returns the text that stands for any scalar of this form in a blank line.
+// blank returns the placeholder for a scalar of this form. A blank line is a line whose scalars are
+// all replaced by such placeholders.
 func (f form) blank() string { return [...]string{quoted: "", number: "0", literal: "null"}[f] }
 
 // blankLines returns the blank line of each shape. The shapes must be loaded.
@@ -18,7 +19,8 @@ func (p *BlockView) blankLines() [][]byte {
 	return p.blanks
 }
 
-// blankLine returns the blank line of a shape, or nil for the shape of lines that are stored entire.
+// blankLine returns the blank line of a shape, or nil for the shape of lines that are stored
+// verbatim.
 func (p *BlockView) blankLine(s *shape) []byte {
 	blank := make([]byte, 0, 384)
 	for i, column := range s.columns {
@@ -32,7 +34,7 @@ func (p *BlockView) blankLine(s *shape) []byte {
 	return append(blank, s.segments.text(s.first+len(s.columns), nil)...)
 }
 
-// matchShapes returns the lines of in that a term from query.Shape matches.
+// matchShapes returns the candidates that match a term from query.Shape.
 func (p *BlockView) matchShapes(ctx context.Context, leaf *query.Leaf, candidates lineSet) (matched lineSet, err error) {
 	if err := p.load(ctx, []int{partShapes}); err != nil {
 		return matched, err

@@ -15,11 +15,11 @@ const (
 	BlockRows   = 1024
 	GranuleRows = 128
 
-	maxBlockBytes      = 4 << 20 // of a block's lines, not counting the last line
-	maxCellsPerLine    = 256     // a line with more scalars is stored entire
-	maxShapesPerBlock  = 128     // of the lines in a block
-	maxColumnsPerBlock = 1024    // of a block
-	maxKnownShapes     = 4096    // that a Builder remembers from block to block
+	maxBlockBytes      = 4 << 20 // the size of a block's lines, not counting the last line
+	maxCellsPerLine    = 256     // a line with more scalars is stored verbatim
+	maxShapesPerBlock  = 128
+	maxColumnsPerBlock = 1024
+	maxKnownShapes     = 4096 // shapes that a Builder remembers from block to block
 )
 
 // form is the way in which a column's values appear in their lines.
@@ -110,7 +110,7 @@ func (c *column) cellOf(row int) int {
 
 // shape is the text around the scalars of a line.
 type shape struct {
-	segments texts // from index first: the text before each scalar, and after the last
+	segments texts // starting at index first: the text before each scalar, and after the last
 	first    int
 	columns  []int // the block's column for each scalar
 }
@@ -145,7 +145,7 @@ type Run struct {
 type Builder struct {
 	shapes         map[uint64]*knownShape
 	last           *knownShape
-	wholeLineShape knownShape    // the shape of lines that are stored entire
+	wholeLineShape knownShape    // the shape of lines that are stored verbatim
 	fields         map[field]int // the columns of the open block
 	block          *content
 	previous       *content // the previous block
@@ -211,6 +211,7 @@ func (b *Builder) add(writer, number uint64, raw []byte, timeOf func([]line.Cell
 	shape := b.shapeOf(raw, cells)
 	fits := shape != nil && b.addShape(shape)
 	if !fits {
+		// The line is stored verbatim, but its time and level still come from its fields.
 		shape = &knownShape{}
 		shape.locateTimeAndLevel(line.Paths(raw, cells))
 	}
@@ -223,6 +224,7 @@ func (b *Builder) add(writer, number uint64, raw []byte, timeOf func([]line.Cell
 	for i, cell := range cells {
 		c := block.columns[shape.columns[i]]
 		if c.rows == nil && c.len() != row {
+			// The column no longer has exactly one cell per line, so it needs explicit rows.
 			c.rows = make([]uint16, c.len(), BlockRows)
 			for r := range c.rows {
 				c.rows[r] = uint16(r)
@@ -253,7 +255,7 @@ func TimeOf(raw []byte, cells []line.Cell, stamps []line.Stamp, arrival int64) (
 	return ns, true
 }
 
-// shapeOf returns the shape of a line, or nil if the line must be stored entire.
+// shapeOf returns the shape of a line, or nil if the line must be stored verbatim.
 func (b *Builder) shapeOf(raw []byte, cells []line.Cell) *knownShape {
 	if len(cells) > maxCellsPerLine {
 		return nil
@@ -359,8 +361,8 @@ func (b *Builder) addShape(k *knownShape) bool {
 	return true
 }
 
-// addWholeLineShape returns the shape of lines that are stored entire. The limits of a block do not apply to
-// it.
+// addWholeLineShape returns the shape of lines that are stored verbatim, and adds it to the open
+// block if necessary. The limits of a block do not apply to it.
 func (b *Builder) addWholeLineShape() *knownShape {
 	k := &b.wholeLineShape
 	if k.block != b.block {
@@ -388,6 +390,7 @@ func (c *content) appendLine(dst []byte, row int) []byte {
 	var buf [64]byte
 	for i, column := range s.columns {
 		cell := c.columns[column].cellOf(row)
+		// A column can occur several times in a line, as for the elements of an array.
 		for _, earlier := range s.columns[:i] {
 			if earlier == column {
 				cell++

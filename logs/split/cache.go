@@ -2,17 +2,19 @@ package split
 
 import "sync"
 
-// Cache keeps what was read and decoded, up to a number of bytes. What was not used while half of that came in is forgotten. Its
-// methods may be called by any number of goroutines; nil keeps nothing.
+// Cache holds decoded data up to a size limit. It has two generations, and evicts the entries that
+// were not used while half of its capacity was filled. It is safe for concurrent use. A nil Cache
+// stores nothing.
 type Cache struct {
 	mu         sync.Mutex
 	young, old map[cacheKey]cacheEntry // guarded by mu
-	bytes      int                     // of young; guarded by mu
+	bytes      int                     // the size of young; guarded by mu
 	maxBytes   int
 }
 
-// cacheKey is a part of a file or of a block in memory: a column of a block by its number, its times and shapes by negative ones, or a
-// page of the index in block -1.
+// cacheKey identifies a part of a file, or of a sealed block in memory. Within a block, part is a
+// column number, partTimes or partShapes. Negative block numbers stand for data of the entire file:
+// -1 for index pages, -2 for the footer, and -3 for lexicons.
 type cacheKey struct {
 	sourceID    uint64
 	block, part int
@@ -23,7 +25,7 @@ type cacheEntry struct {
 	bytes int
 }
 
-// NewCache returns one for maxBytes bytes, about.
+// NewCache returns a Cache that holds about maxBytes bytes.
 func NewCache(maxBytes int) *Cache {
 	return &Cache{young: map[cacheKey]cacheEntry{}, maxBytes: maxBytes}
 }
@@ -52,7 +54,8 @@ func (c *Cache) add(key cacheKey, value any, bytes int) {
 	c.put(key, cacheEntry{value, bytes})
 }
 
-// put needs mu. It keeps nothing that would drive out all the rest.
+// put adds an entry to the young generation, unless it is so large that it would evict much of the
+// cache. The caller must hold mu.
 func (c *Cache) put(key cacheKey, value cacheEntry) {
 	if value.bytes > c.maxBytes/8 {
 		return

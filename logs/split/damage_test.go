@@ -14,7 +14,7 @@ import (
 	"dongne/logs/query"
 )
 
-// searchFile asks a split for all lines, as a search would.
+// searchFile opens a split and returns the lines that match root, in the same way as a search.
 func searchFile(data []byte, footer int64, root *query.Node) ([][]byte, error) {
 	ctx := context.Background()
 	f, err := OpenFile(ctx, newSource(data, 1, nil), int64(len(data)), footer)
@@ -42,7 +42,7 @@ func searchFile(data []byte, footer int64, root *query.Node) ([][]byte, error) {
 	return found, nil
 }
 
-// A byte that is not what it was is found out, wherever it is: nothing of what is read is wrong or missing without an error.
+// Wherever a bit is flipped, a search must either return the correct lines or fail with ErrDamaged.
 func TestFlippedBitIsDetected(t *testing.T) {
 	data, footer := writeFile(buildBlocks(t, sampleLines(rand.New(rand.NewPCG(3, 1)), 70)))
 	q, err := query.Parse("refused OR NOT refused")

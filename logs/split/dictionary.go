@@ -11,7 +11,7 @@ import (
 // dictIndexes holds the position of each cell's value in a dictionary.
 type dictIndexes struct {
 	data   []byte // padded, so that at can always read four bytes
-	width  int    // of a position, in bits
+	width  int    // bits per position
 	n      int    // the number of cells
 	values int    // the size of the dictionary
 }
@@ -23,7 +23,7 @@ func (l *dictIndexes) at(cell int) int {
 	return min(int(word&(1<<(l.width&31)-1)), l.values-1)
 }
 
-// minLinesPerValue is the number of lines per distinct value from which it is faster to test all
+// minLinesPerValue is the number of lines per distinct value above which it is faster to test all
 // values of a dictionary than to find out which ones the lines have.
 const minLinesPerValue = 8
 

@@ -2,14 +2,14 @@
 // which are immutable files of blocks with an index. It searches and counts lines in both, and
 // returns them byte for byte.
 //
-// A [Builder] collects lines into blocks, and [Write] encodes blocks as a split. A [Set] runs a
-// [Question] on blocks in memory or in a [File], and a [Tally] aggregates the matches.
+// A [Builder] collects lines into blocks, and [Write] encodes blocks as a split. A [Set] applies a
+// [Filter] to blocks in memory or in a [File], and a [Tally] aggregates the matches.
 //
 // A line is divided into its scalar values and its shape, which is the text around them. Similar
 // lines share a shape. A block holds up to 1,024 lines, and has a column for each field and form.
 // The forms are strings (without their quotes, and with escapes unchanged), numbers, literals
 // (true, false, null, [] and {}) and entire lines. A line that would need too many columns is
-// stored entire, as a single scalar with no field name and no surrounding text.
+// stored verbatim, as a single scalar with no field name and no surrounding text.
 //
 // The index maps each word of any field to the granules (groups of 128 lines) that may contain it.
 // It only selects candidates: a line's values decide whether it matches.

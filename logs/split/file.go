@@ -11,34 +11,35 @@ import (
 	"dongne/internal/wire"
 )
 
-// magic begins and ends a split; its last digit is the version.
+// A split starts and ends with a magic string, whose last digit is the format version.
 const (
 	magic    = "dongneS2"
 	oldMagic = "dongneS1"
 )
 
-// trailerBytes is what ends a split: the footer's length (4 bytes) and the magic.
+// trailerBytes is the size of a split's trailer: the footer's length (4 bytes) and the magic.
 const trailerBytes = 4 + len(magic)
 
-// A Split is a file of blocks, of which its footer was read.
+// A Split is the decoded footer of a split file.
 type Split struct {
 	Blocks          []Block
-	lexiconSections map[string]section // by field: where its lexicon is
+	lexiconSections map[string]section // the location of each field's lexicon
 	pages           []page
-	indexOffset     int64 // where the pages begin
-	droppedBits     int   // bits that the index leaves out of hashes
+	indexOffset     int64 // the file offset of the first index page
+	droppedBits     int   // the number of low bits that the index drops from hashes
 
-	withPrefixes bool // the index has those of words, too
-	isV1         bool // it is of the first version
+	withPrefixes bool // the index also contains word prefixes
+	isV1         bool // the file has format version 1
 }
 
-// section is a part of the file.
+// section is a byte range of the file.
 type section struct {
 	offset int64
 	bytes  int
 }
 
-// Write puts blocks, which one Sealer made since its last Next, into a file. footer is how many bytes at its end Read needs.
+// Write encodes blocks as a split file. One Sealer must have sealed all of them, with no call of
+// Next in between. footer is the number of bytes at the end of data that [Read] needs.
 func Write(blocks []*Sealed) (data []byte, footer int64) {
 	e := newEncoder()
 	size, tokens := len(magic), make([][]uint64, len(blocks))
@@ -67,7 +68,8 @@ func Write(blocks []*Sealed) (data []byte, footer int64) {
 	return data, int64(len(data) - start)
 }
 
-// Read reads the footer of a split: the last bytes of its file, as many as Write said or more.
+// Read decodes a split's footer from the end of its file. tail must have at least the footer size
+// that [Write] returned. Errors wrap [ErrDamaged].
 func Read(tail []byte) (*Split, error) {
 	version := string(tail[max(0, len(tail)-len(magic)):])
 	if len(tail) < trailerBytes || version != magic && version != oldMagic {
@@ -99,7 +101,7 @@ func Read(tail []byte) (*Split, error) {
 	return s, r.damageError()
 }
 
-// nameTable numbers texts by their first use.
+// nameTable numbers strings in the order of their first use.
 type nameTable struct {
 	ids  map[string]int
 	list []string
@@ -115,7 +117,8 @@ func (n *nameTable) id(text string) uint64 {
 	return uint64(id)
 }
 
-// appendFooter writes, deflated and with its true length behind it: the blocks, the names that they refer to, the pages of the index.
+// appendFooter appends the deflated footer, followed by its uncompressed length. The package
+// comment describes the format.
 func (s *Split) appendFooter(dst []byte, e *encoder) []byte {
 	names := nameTable{ids: map[string]int{}}
 	var body []byte
@@ -162,7 +165,8 @@ func (s *Split) appendFooter(dst []byte, e *encoder) []byte {
 	return binary.LittleEndian.AppendUint32(append(dst, e.compress(head)...), uint32(len(head)))
 }
 
-// append writes a column's name and form, its bytes, and, where the lines do not say it, its cells; then how often each of few values is there.
+// append appends a column's footer entry: its name, flags, size and letters. A full column then has
+// its value counts, and any other column has its number of cells.
 func (c *Column) append(dst []byte, names *nameTable) []byte {
 	dst = binary.AppendUvarint(dst, names.id(c.path)<<4|b2u(c.usesTemplates)<<3|uint64(c.form)<<1|b2u(c.full))
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(c.bytes)), uint64(c.letters))
@@ -183,6 +187,7 @@ func b2u(b bool) uint64 {
 	return 0
 }
 
+// footer decodes the uncompressed output of appendFooter.
 func (r *reader) footer() *Split {
 	names := make([]string, r.Count(1))
 	for i := range names {
@@ -240,10 +245,11 @@ func (r *reader) footer() *Split {
 		first += uint32(r.Uvarint())
 		s.pages[i] = page{first, r.upTo(math.MaxInt32)}
 	}
-	s.withPrefixes = r.Len() > 0 && r.Uvarint() == 1 // those who wrote none ended here
+	s.withPrefixes = r.Len() > 0 && r.Uvarint() == 1 // older files end before this flag
 	return s
 }
 
+// columnEntry decodes the output of Column.append, for a block with the given number of lines.
 func (r *reader) columnEntry(lines int, name func(uint64) string) Column {
 	header := r.Uvarint()
 	c := Column{
@@ -265,7 +271,8 @@ func (r *reader) columnEntry(lines int, name func(uint64) string) Column {
 	return c
 }
 
-// OpenFile reads the footer of a split of size bytes, of which the last footer ones are it.
+// OpenFile opens a split by reading its footer, unless that is cached. size is the length of the
+// file, and footer is the footer size that [Write] returned.
 func OpenFile(ctx context.Context, source Source, size, footer int64) (*File, error) {
 	key := cacheKey{sourceID: source.ID, block: -2}
 	s, _ := source.Shared.get(key).(*Split)
@@ -277,12 +284,12 @@ func OpenFile(ctx context.Context, source Source, size, footer int64) (*File, er
 		if s, err = Read(tail); err != nil {
 			return nil, err
 		}
-		source.Shared.add(key, s, 16*len(tail)) // about
+		source.Shared.add(key, s, 16*len(tail)) // an estimate of the decoded size
 	}
 	return &File{s, source}, nil
 }
 
-// lexiconCacheBytes is the size of the cache for what the blocks of a file in memory share.
+// lexiconCacheBytes is the size of the lexicon cache of a file that is opened with OpenBytes.
 const lexiconCacheBytes = 8 << 20
 
 // OpenBytes opens a split that is completely in memory. It fails if the footer is damaged.
@@ -291,7 +298,7 @@ func OpenBytes(data []byte) (*File, error) {
 	return &File{s, Source{Get: getFrom(data), Gap: int64(len(data)), Shared: NewCache(lexiconCacheBytes)}}, err
 }
 
-// Verify checks every sum of a split, given as its whole file.
+// Verify checks all checksums of a complete split file.
 func Verify(data []byte) error {
 	s, err := Read(data)
 	if err != nil {

@@ -8,13 +8,14 @@ import (
 	"dongne/logs/query"
 )
 
-// Filter is what is asked of blocks.
+// Filter selects lines by a query and a time range.
 type Filter struct {
 	Root     *query.Node
 	From, To int64 // Unix ns, To exclusive
 }
 
-// Row is a line that was found. Its place among all lines is by Time, then Writer, then Number, and never changes.
+// Row identifies a line that was found. Rows are ordered by Time, then Writer, then Number, and
+// this order never changes.
 type Row struct {
 	Time           int64
 	Writer, Number uint64
@@ -22,12 +23,13 @@ type Row struct {
 	row            int
 }
 
-// Compare orders rows.
+// Compare returns -1, 0 or 1 if r sorts before, equal to or after o.
 func (r *Row) Compare(o *Row) int {
 	return cmp.Or(cmp.Compare(r.Time, o.Time), cmp.Compare(r.Writer, o.Writer), cmp.Compare(r.Number, o.Number))
 }
 
-// Find returns the lines that match, of some granules, as they stand in the block. whole says that the lines themselves will be wanted.
+// Find returns the matching lines of the granules in a bit mask, in block order. Set prefetch if
+// you will read the lines, so that a remote block is fetched with one request.
 func (p *BlockView) Find(ctx context.Context, q *Filter, granules uint8, prefetch bool) ([]Row, error) {
 	found, err := p.matchingLines(ctx, q, granules, prefetch)
 	if err != nil || found == (lineSet{}) {
@@ -50,7 +52,7 @@ func (p *BlockView) Find(ctx context.Context, q *Filter, granules uint8, prefetc
 
 func (p *BlockView) matchingLines(ctx context.Context, q *Filter, granules uint8, prefetch bool) (lineSet, error) {
 	if prefetch && p.source != nil && p.source.Gap >= networkGap {
-		if err := p.loadAll(ctx); err != nil { // one Get for everything
+		if err := p.loadAll(ctx); err != nil { // one request for the entire block
 			return lineSet{}, err
 		}
 	}
@@ -61,7 +63,7 @@ func (p *BlockView) matchingLines(ctx context.Context, q *Filter, granules uint8
 	return p.match(ctx, q.Root, candidates)
 }
 
-// loadAll loads everything that is stored of the block.
+// loadAll loads all stored parts of the block.
 func (p *BlockView) loadAll(ctx context.Context) error {
 	parts := append(make([]int, 0, len(p.Block.columns)+2), partTimes, partShapes)
 	for i := range p.Block.columns {
@@ -72,7 +74,7 @@ func (p *BlockView) loadAll(ctx context.Context) error {
 	return p.load(ctx, parts)
 }
 
-// Source returns the name of where the line is; "" for memory.
+// Source returns the name of the split that contains the line, or "" if it is in memory.
 func (r *Row) Source() string {
 	if r.view.source == nil {
 		return ""
@@ -88,7 +90,8 @@ func (r *Row) Line(ctx context.Context) ([]byte, error) {
 	return r.view.appendLine(nil, r.row), nil
 }
 
-// HasField says whether a line of the time in question has a field; the question is for it.
+// HasField reports whether a line in the time range of q has a field. q.Root must be the query for
+// that field's existence.
 func (p *BlockView) HasField(ctx context.Context, q *Filter, path string) (bool, error) {
 	hasColumn, mayHave := false, path == levelPath // a line may have a level without a field of that name
 	for i := range p.Block.columns {
@@ -103,7 +106,8 @@ func (p *BlockView) HasField(ctx context.Context, q *Filter, path string) (bool,
 	return found != (lineSet{}), err
 }
 
-// Each calls do with every line of the block, and what Builder.Add wants to know of it.
+// Each calls visit with every line of the block, along with its writer, number and time. raw is
+// valid only until visit returns.
 func (p *BlockView) Each(ctx context.Context, visit func(writer, number uint64, raw []byte, t int64) error) error {
 	if err := p.loadAll(ctx); err != nil {
 		return err
@@ -122,13 +126,13 @@ func (p *BlockView) Each(ctx context.Context, visit func(writer, number uint64, 
 	return nil
 }
 
-// Has says whether any of the lines from number first up to end of a writer is in the block.
+// Has reports whether the block contains any of a writer's lines with numbers in [first, end).
 func (b *Block) Has(writer, first, end uint64) bool {
 	return slices.ContainsFunc(b.Runs, func(r Run) bool { return r.Writer == writer && r.First < end && first < r.First+uint64(r.Lines) })
 }
 
-// Fields calls do with each field of the block's lines: its values are strings, numbers, or literals, which are true, false, null, [] and
-// {}.
+// Fields calls visit with the path, kind and number of values of each column. The kinds are
+// "string", "number" and "literal" (true, false, null, [] and {}).
 func (p *BlockView) Fields(visit func(path, kind string, cells int)) {
 	for _, c := range p.Block.columns {
 		if c.form != wholeLine && c.field != levelField {

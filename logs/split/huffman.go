@@ -2,21 +2,24 @@ package split
 
 import "math/bits"
 
-// maxCodeBits is more than any code has: it would take more symbols than a split can hold.
+// maxCodeBits exceeds the length of any code, because a longer code would need more symbols than a
+// split can hold.
 const maxCodeBits = 48
 
-// huffmanCode is a canonical Huffman code: codes of one length are consecutive, in the order of their symbols.
+// huffmanCode is a canonical Huffman code. Codes of the same length are consecutive, in the order
+// of their symbols.
 type huffmanCode struct {
 	lengths []uint8
 	order   []uint32                // symbols by length, then by number
-	first   [maxCodeBits + 2]uint64 // code of the first symbol of a length
-	index   [maxCodeBits + 2]int    // its place in order
-	table   []uint32                // by the next tableBits bits: symbol << 6 | length; 0: the code is longer
+	first   [maxCodeBits + 2]uint64 // by length, the code of the first symbol
+	index   [maxCodeBits + 2]int    // by length, the position of that symbol in order
+	table   []uint32                // maps the next tableBits bits to symbol<<6 | length, or to 0 for a longer code
 }
 
 const tableBits = 13
 
-// newHuffmanCode makes the code for lengths; false if there is none.
+// newHuffmanCode builds the code in which each symbol has the given length. It returns false if no
+// such code exists.
 func newHuffmanCode(lengths []uint8) (*huffmanCode, bool) {
 	c := &huffmanCode{lengths: lengths}
 	var symbols [maxCodeBits + 2]int // by length
@@ -46,7 +49,8 @@ func newHuffmanCode(lengths []uint8) (*huffmanCode, bool) {
 	return c, total > 0
 }
 
-// buildTable makes the code ready to read. The first bit of a code is the lowest of a byte.
+// buildTable builds the lookup table that read needs. Codes are bit-reversed in the table, because
+// their first bit is the lowest bit of a byte.
 func (c *huffmanCode) buildTable() {
 	c.table = make([]uint32, 1<<tableBits)
 	for i, symbol := range c.order {
@@ -61,7 +65,7 @@ func (c *huffmanCode) buildTable() {
 	}
 }
 
-// read reads a symbol.
+// read decodes one symbol. It returns false if the input is invalid or truncated.
 func (c *huffmanCode) read(r *bitReader) (symbol uint32, ok bool) {
 	next := r.peek()
 	if found := c.table[next&(1<<tableBits-1)]; found != 0 {

@@ -10,32 +10,35 @@ import (
 	"dongne/internal/wire"
 )
 
-// The index of a split says for each word's hash in which granules of which blocks it is. What it says is a hint that can be wrong in
-// one way: two words may have one hash. Whoever looks for a word reads the lines.
+// A split's index maps the hash of each word to the blocks and granules that contain it. It can
+// have false positives, because two words may have the same hash, so a search always checks the
+// lines.
 //
-// It is cut into pages, sorted by hash. A page is a stream of bits, lowest first: for each hash the difference to the one before
-// (Rice code), how many blocks have the word less one (Rice, k 0), each block (the first as it is, then differences less one as Rice
-// code), and after each block its granules: 0 and a number of 3 bits for one; 1 0 for all; 1 1 and 8 bits for some.
+// The index is sorted by hash and divided into pages. A page is a bit stream. For each hash, it has
+// the difference from the previous hash, the number of blocks, and each block with its granules.
+// The package comment describes the codes.
 
-// pageEntries is from how many blocks of words on a page ends.
+// pageEntries is the number of postings after which a page ends at the next new hash.
 const pageEntries = 1024
 
-// page is where a page of the index stands; the next one begins where it ends.
+// page describes an index page. Pages are stored consecutively.
 type page struct {
-	first uint32 // hash
-	bytes int    // with the sum
+	first uint32 // its first hash
+	bytes int    // its size, including the checksum
 }
 
-// posting says that a block may have a word.
+// posting records that some granules of a block may contain a word.
 type posting struct {
 	block    int
 	granules uint8
 }
 
-// spareBits is how many more bits a hash has than it takes to count the words: a word that is nowhere is looked for in one of 1<<spareBits cases.
+// spareBits is the number of bits that a stored hash has in addition to those needed to number all
+// words. An absent word is a false positive with a probability of about 1/(1<<spareBits).
 const spareBits = 3
 
-// appendIndex writes the pages of an index over blocks of sorted tokens. cut is how many of the lowest bits hashes have lost.
+// appendIndex appends the index pages for the sorted tokens of each block (see Sealed.tokens). It
+// also returns the number of low bits that it dropped from the hashes.
 func appendIndex(dst []byte, blocks [][]uint64) (out []byte, pages []page, droppedBits int) {
 	total := 0
 	for _, tokens := range blocks {
@@ -55,6 +58,7 @@ func appendIndex(dst []byte, blocks [][]uint64) (out []byte, pages []page, dropp
 		}
 	}
 	radixSort(entries, 32)
+	// Divide the entries into pages, and keep all entries of a hash on the same page.
 	for len(entries) > 0 {
 		n := min(pageEntries, len(entries))
 		for n < len(entries) && entries[n]>>32 == entries[n-1]>>32 {
@@ -68,7 +72,8 @@ func appendIndex(dst []byte, blocks [][]uint64) (out []byte, pages []page, dropp
 	return dst, pages, droppedBits
 }
 
-// radixSort sorts by 33 bits from the lowest one given on; what is equal there stays in order. It is a radix sort with digits of 11 bits.
+// radixSort sorts entries stably by the 33 bits that start at lowestBit. It makes three passes of
+// 11 bits.
 func radixSort(entries []uint64, lowestBit int) {
 	const digitBits = 11
 	from, to := entries, make([]uint64, len(entries))
@@ -89,12 +94,14 @@ func radixSort(entries []uint64, lowestBit int) {
 		}
 		from, to = to, from
 	}
-	copy(entries, from) // an odd number of passes
+	copy(entries, from) // after an odd number of passes, the result is in the temporary slice
 }
 
-// riceParameter returns the k that suits n numbers up to most in all.
+// riceParameter returns a good Rice parameter for n numbers that add up to at most sum.
 func riceParameter(sum uint64, n int) int { return max(0, bits.Len64(sum/uint64(n))-1) }
 
+// appendPage encodes one page. Each entry is hash<<32 | block<<8 | granules, and blocks is the
+// number of blocks in the split.
 func appendPage(dst []byte, entries []uint64, blocks int) []byte {
 	hashes := 1
 	for i := range entries[1:] {
@@ -128,7 +135,8 @@ func appendPage(dst []byte, entries []uint64, blocks int) []byte {
 	return w.close()
 }
 
-// granules writes the one granule that a word is in, or else that it may be in all of the block: some would take more room than they spare time.
+// granules writes the granule of a word that is in only one. Otherwise it writes the code for all
+// granules, because an exact mask would cost more space than it saves time.
 func (w *bitWriter) granules(granules uint8) {
 	if bits.OnesCount8(granules) == 1 {
 		w.write(uint64(bits.TrailingZeros8(granules))<<1, 4)
@@ -147,7 +155,8 @@ func (r *bitReader) granules() uint8 {
 	return uint8(r.read(8))
 }
 
-// findPage returns the page that a hash is in if it is in any, and where it begins behind the first; -1: none.
+// findPage returns the number of the only page that can contain a hash, and its offset from the
+// first page. It returns -1 if the hash precedes all pages.
 func findPage(pages []page, hash uint32) (i int, offset int64) {
 	i, found := slices.BinarySearchFunc(pages, hash, func(p page, hash uint32) int { return cmp.Compare(p.first, hash) })
 	if !found {
@@ -159,7 +168,8 @@ func findPage(pages []page, hash uint32) (i int, offset int64) {
 	return i, offset
 }
 
-// walkPage calls do with every word of a page, until it returns false. The postings are valid during the call.
+// walkPage calls visit with each hash of a page and its postings, until visit returns false. The
+// postings are valid only during the call.
 func walkPage(data []byte, first uint32, blocks int, visit func(hash uint32, postings []posting) bool) error {
 	data, err := verifyChecksum(data)
 	if err != nil {
@@ -197,7 +207,7 @@ func walkPage(data []byte, first uint32, blocks int, visit func(hash uint32, pos
 	return r.damageError()
 }
 
-// lookup returns the blocks that may have a word, from its page.
+// lookup returns the postings of a hash from a page whose first hash is first.
 func lookup(data []byte, first, hash uint32, blocks int) (found []posting, err error) {
 	err = walkPage(data, first, blocks, func(h uint32, postings []posting) bool {
 		if h == hash {

@@ -17,7 +17,7 @@ const (
 	asVarints            // those differences as packed zigzag varints, for bursts of times
 )
 
-// minVarintsBytes is the size in bytes from which asVarints is tried.
+// minVarintsBytes is the smallest encoded size for which asVarints is tried.
 const minVarintsBytes = 128
 
 // appendInts appends integers in the shortest encoding. It does not store their count.
@@ -48,6 +48,8 @@ func (e *encoder) appendInts(dst []byte, values []int64) []byte {
 	return dst
 }
 
+// baseAndWidth returns the minimum of values, and the number of bits needed for their distances
+// from it.
 func baseAndWidth(values []int64) (base int64, width int) {
 	base, highest := values[0], values[0]
 	for _, v := range values {
@@ -56,6 +58,7 @@ func baseAndWidth(values []int64) (base int64, width int) {
 	return base, bits.Len64(uint64(highest - base))
 }
 
+// packedBits estimates the size of the output of packGroups, in bits.
 func packedBits(values []int64) (n int) {
 	for len(values) > 0 {
 		group := values[:min(intsPerGroup, len(values))]
@@ -87,7 +90,7 @@ func packGroups(dst []byte, values []int64) []byte {
 type ints struct {
 	n             int
 	groups        []intGroup
-	decoded       atomic.Pointer[[]int64] // the result of all
+	decoded       atomic.Pointer[[]int64] // caches the result of all
 	isDifferences bool
 }
 
@@ -138,6 +141,8 @@ func (r *reader) varints(n int) *ints {
 	return l
 }
 
+// stored returns the integer that is stored at a position, which is a difference if isDifferences
+// is set.
 func (l *ints) stored(i int) int64 {
 	g := &l.groups[i/intsPerGroup]
 	return g.base + int64(bitsAt(g.data, i%intsPerGroup*g.width, g.width))
@@ -223,7 +228,7 @@ func (r *bitReader) read(width int) uint64 {
 	if shift+width > 64 && byteOffset+8 < len(r.data) {
 		v |= uint64(r.data[byteOffset+8]) << (64 - shift)
 	}
-	return v & (1<<width - 1) // 1<<64 is 0, and 0-1 all ones
+	return v & (1<<width - 1) // for a width of 64, 1<<64 is 0, and 0-1 is all ones
 }
 
 // rice writes v>>k in unary, followed by the k low bits. This code is short for numbers around 1<<k

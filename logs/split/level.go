@@ -14,7 +14,7 @@ import (
 var levelField = field{"\xfe", quoted}
 
 const (
-	levelColumn = 0       // its number, unless it is derived
+	levelColumn = 0       // the level column's number, unless it is derived
 	levelPath   = "level" // the field name under which queries see it
 
 	// currentLevels is set in the letters of a level column that was filled by the current rules of
@@ -28,7 +28,7 @@ func (p *BlockView) hasCurrentLevels() bool {
 	return p.source == nil || len(columns) > 0 && columns[levelColumn].letters&currentLevels != 0
 }
 
-// matchLevels returns the lines of in that a term from query.Level matches.
+// matchLevels returns the candidates that match a term from query.Level.
 func (p *BlockView) matchLevels(ctx context.Context, leaf *query.Leaf, candidates lineSet) (matched lineSet, err error) {
 	if !p.hasCurrentLevels() {
 		return candidates, nil

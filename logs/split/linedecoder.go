@@ -19,8 +19,8 @@ type step struct {
 // noColumn is the source of a scalar that is left blank.
 const noColumn = -1
 
-// newLineDecoder returns the recipe for a shape. sources has the column to read for each scalar, which
-// must be loaded, or noColumn.
+// newLineDecoder returns the decoder for a shape. sources has the column to read for each scalar,
+// which must be loaded, or noColumn.
 func newLineDecoder(p *BlockView, s *shape, sources []int) *lineDecoder {
 	d := &lineDecoder{hasKeys: true, suffix: make([]byte, 0, 512)}
 	for i, source := range sources {

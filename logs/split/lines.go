@@ -8,14 +8,14 @@ import (
 )
 
 const (
-	maxNeededShapes = 256 // results of Needed that a LineReader remembers
-	shapeBits       = 16  // of a group's key
-	slotBits        = 12  // of a position in the hash table, which must have more slots than BlockRows
+	maxNeededShapes = 256 // the number of results of Needed that a LineReader caches
+	shapeBits       = 16  // bits of a group's key that hold the shape
+	slotBits        = 12  // bits of a hash table position; the table must have more slots than BlockRows
 )
 
 // Needed lets a reader skip columns. Given a blank line (see query.Shape), it returns whether each
 // scalar of such lines is needed, and whether their level is. Other scalars may be left blank. If
-// the level is needed, a message that is not may be replaced by a text with the same level.
+// only the level is needed, the message may be replaced by another text with the same level.
 type Needed func(blank []byte) (scalars []bool, level bool)
 
 // LineReader reconstructs the matching lines of one block after another. It is not safe for
@@ -32,7 +32,7 @@ type LineReader struct {
 	table    [1 << slotBits]uint16 // 1 + a position in groups, by the hash of its key; 0 if free
 }
 
-// scalarUse is how a reader uses a scalar.
+// scalarUse describes how a reader uses a scalar.
 type scalarUse uint8
 
 const (
@@ -178,7 +178,7 @@ func (r *LineReader) addToGroup(key uint64, decoder *lineDecoder, row int) {
 	group.times = append(group.times, r.block.times[row])
 }
 
-// fibonacciHash returns a number whose high bits are a hash of n (Fibonacci hashing).
+// fibonacciHash returns a number whose high bits are a hash of n.
 func fibonacciHash(n uint64) uint64 { return n * 0x9e3779b97f4a7c15 }
 
 // IsSampled reports whether a block belongs to a fixed sample of about one in n blocks.
@@ -186,8 +186,8 @@ func (b *Block) IsSampled(n int) bool {
 	return fibonacciHash(fibonacciHash(uint64(b.Min))^uint64(b.Max)^uint64(b.Bytes))>>32%uint64(n) == 0
 }
 
-// FilterRows returns the rows whose lines are accepted, in the memory of rows. A line is valid only
-// until accept returns. Filter fails if a line cannot be read.
+// FilterRows returns the rows whose lines are accepted. It reuses the memory of rows. A line is
+// valid only until accept returns. FilterRows fails if a line cannot be read.
 func FilterRows(ctx context.Context, rows []Row, accept func(time int64, raw []byte) bool) ([]Row, error) {
 	accepted := rows[:0]
 	var loaded *BlockView

@@ -10,13 +10,15 @@ import (
 	"dongne/logs/line"
 )
 
-// Merge writes the lines of several splits, given as whole files, into one, and returns its blocks too.
+// Merge combines the lines of several complete split files into a new one. It also returns the new
+// file's footer size and blocks.
 func Merge(ctx context.Context, files [][]byte) (data []byte, footer int64, blocks []*Sealed, err error) {
 	return merge(ctx, files, math.MaxInt64)
 }
 
-// Redate writes a split anew, as Merge does, with lines that are ahead of now: an earlier version believed them. They get the latest time
-// of those before them, for they came no earlier.
+// Redate rewrites a split whose lines have times too far after now, which earlier versions
+// accepted. Each such line gets the latest time of the lines before it, because it cannot have
+// arrived earlier.
 func Redate(ctx context.Context, file []byte, now int64) (data []byte, footer int64, blocks []*Sealed, err error) {
 	return merge(ctx, [][]byte{file}, now)
 }
@@ -46,7 +48,7 @@ func merge(ctx context.Context, files [][]byte, now int64) (data []byte, footer 
 		if err != nil {
 			return nil, 0, nil, err
 		}
-		views[i] = nil // its columns are not needed any more
+		views[i] = nil // release its decoded columns
 	}
 	blocks = copier.Blocks()
 	data, footer = Write(blocks)

@@ -10,9 +10,9 @@ import (
 	"dongne/logs/query"
 )
 
-// Splits of the first version lack two things that a search relies on. Their blocks have no column
-// of levels, so it is derived from the lines. Their index took the end of a color code for the
-// start of the next word, "31mfatal" for "fatal", so it cannot rule out a block that has colors.
+// Splits of version 1 lack two things that a search relies on. Their blocks have no level column,
+// so it is derived from the lines. Their index treats the end of a color code as part of the next
+// word ("31mfatal" instead of "fatal"), so it cannot rule out a block that has color codes.
 
 // addLevelColumn lists a derived column of levels in a block that was written without one.
 func (b *Block) addLevelColumn() {
@@ -120,7 +120,7 @@ func (c *Column) trustIndexUnlessColored(decoded texts) {
 	c.unindexed.Store(false)
 }
 
-// addUnindexed makes candidates of the blocks in which the index may lack words for a leaf.
+// addUnindexed adds to the candidates all blocks in which the index may lack words for a leaf.
 func (f *File) addUnindexed(leaf *query.Leaf, granules []uint8) {
 	if !f.isV1 {
 		return

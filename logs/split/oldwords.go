@@ -2,18 +2,20 @@ package split
 
 import "math/bits"
 
-// Splits of the first format keep texts in tokens: words, and what stands between them, numbered by field. See the package comment.
+// Version 1 splits store strings as tokens, which are words and the text between them. Each field
+// has its own numbering of tokens. The package comment describes the format.
 const (
-	tokenEnd    = 0 // of the text
-	tokenJoin   = 1 // there is no blank between the words before and after
-	tokenDigits = 2 // and the next ones: a number of minDigits, minDigits+1, … digits, whose value follows
+	tokenEnd  = 0 // ends a string
+	tokenJoin = 1 // omits the space between two words
+	// The first of the tokens for numbers of minDigits to maxDigits digits; the value follows.
+	tokenDigits = 2
 	tokenWords  = tokenDigits + maxDigits - minDigits + 1
 	minDigits   = 4
 
 	maxV1Words = 1 << 18
 )
 
-// oldLexicon reads the words of a field, and their code.
+// oldLexicon reads a field's word list and its Huffman code from a version 1 split.
 func (r *reader) oldLexicon() *lexicon {
 	n := r.upTo(maxV1Words)
 	r.Byte() // asText
@@ -33,7 +35,7 @@ func (r *reader) oldLexicon() *lexicon {
 	return &lexicon{texts: values{words.data, append(make([]uint32, tokenWords), words.ends...)}, code: code}
 }
 
-// oldWords reads n texts in tokens, which stand in pieces of 8 with their length.
+// oldWords reads n tokenized strings. They are stored in length-prefixed groups of 8.
 func (r *reader) oldWords(l *lexicon, n int) *values {
 	v := &values{data: make([]byte, 0, r.upTo(r.Len()<<10)), ends: make([]uint32, 0, n)}
 	for v.len() < n && r.Err() == nil {
@@ -48,9 +50,9 @@ func (r *reader) oldWords(l *lexicon, n int) *values {
 	return v
 }
 
-// appendText reads a text; false: it does not end.
+// appendText decodes one string and adds it to v. It returns false if the string is unterminated.
 func (l *lexicon) appendText(v *values, r *bitReader) bool {
-	afterWord, afterJoin := false, false // the last token was a word; a join
+	afterWord, afterJoin := false, false
 	for {
 		token, ok := l.code.read(r)
 		if !ok || token == tokenEnd {
@@ -74,7 +76,8 @@ func (l *lexicon) appendText(v *values, r *bitReader) bool {
 	}
 }
 
-// appendDigits reads a number, which takes as many bits as the greatest with its digits needs.
+// appendDigits reads a number with the given count of digits, and appends it with leading zeros. It
+// is stored in as many bits as the largest such number needs.
 func appendDigits(dst []byte, r *bitReader, digits int) []byte {
 	limit := uint64(1)
 	for range digits {

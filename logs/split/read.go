@@ -7,7 +7,7 @@ import (
 	"dongne/internal/wire"
 )
 
-// ErrDamaged: what was read is not what was written.
+// ErrDamaged means that a split is corrupt or truncated.
 var ErrDamaged = errors.New("damaged")
 
 // verifyChecksum verifies the checksum that ends every chunk, page and footer, and returns the rest.
@@ -24,7 +24,7 @@ type reader struct{ wire.Reader }
 
 func newReader(data []byte) *reader { return &reader{*wire.NewReader(data)} }
 
-// upTo reads a number, and fails if it is greater than most.
+// upTo reads a number, and fails if it is greater than limit.
 func (r *reader) upTo(limit int) int { return r.Below(limit + 1) }
 
 // damageError returns the first failure wrapped in ErrDamaged, or nil.

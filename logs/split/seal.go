@@ -21,7 +21,7 @@ type Sealed struct {
 	data      []byte                // chunks: the times, the shapes, each column
 	tokens    []uint64              // sorted; a word's hash << 8 | the set of granules that contain it
 	lexicons  map[string]*lexicon   // by field: the templates that existed when the block was sealed
-	templates map[string]*templates // by field, of all blocks of the split
+	templates map[string]*templates // by field, shared by all blocks of the split
 }
 
 // encoder holds the buffers that sealing reuses.
@@ -35,9 +35,9 @@ type encoder struct {
 	distinctValues values
 	ids            []uint16
 	words          wordTable
-	template       []byte // the template that cut returns
-	spans          []span // the positions of the variables that cut finds
-	variables      []byte // of appendTemplated
+	template       []byte // the result of extractTemplate
+	spans          []span // the positions of the variables that extractTemplate finds
+	variables      []byte // a buffer for appendTemplated
 }
 
 // Sealer compresses blocks, for one split after another. It is not safe for concurrent use.
@@ -81,6 +81,7 @@ func (b *Builder) Take() *Open {
 func (s *Sealer) Seal(o *Open) *Sealed {
 	c := o.content
 	out := &Sealed{lexicons: map[string]*lexicon{}, templates: s.templates, Block: Block{Runs: o.runs, Lines: len(c.times), Min: slices.Min(c.times), Max: slices.Max(c.times), Bytes: o.rawBytes}}
+	// appendChunk appends the output of write with a checksum, and returns the chunk's size.
 	appendChunk := func(write func([]byte) []byte) int {
 		start := len(out.data)
 		out.data = wire.AppendChecksum(write(out.data), start)
@@ -106,6 +107,7 @@ func (s *Sealer) Seal(o *Open) *Sealed {
 var units = []int64{1e9, 1e6, 1e3, 1}
 
 func (e *encoder) appendTimes(dst []byte, times []int64) []byte {
+	// Use the largest unit that divides all times.
 	unit := slices.IndexFunc(units, func(unit int64) bool {
 		return !slices.ContainsFunc(times, func(t int64) bool { return t%unit != 0 })
 	})
@@ -155,6 +157,7 @@ func (s *Sealer) appendShapes(dst []byte, c *content) []byte {
 	return dst
 }
 
+// shapes decodes the output of appendShapes. It returns the shapes, and each line's shape.
 func (r *reader) shapes(lines, columns int, l *lexicon) ([]shape, []uint16) {
 	shapes := make([]shape, r.upTo(lines))
 	total := 0
@@ -191,6 +194,8 @@ const (
 	asTime              // the lines' times in RFC 3339 and UTC, with a number of fractional digits
 )
 
+// appendColumn appends a column in the most suitable encoding, adds its words to the index, and
+// completes its description in info.
 func (s *Sealer) appendColumn(dst []byte, c *column, times []int64, info *Column) []byte {
 	e := &s.e
 	if digits, ok := timeDigits(c, times); ok {
@@ -235,7 +240,7 @@ func (s *Sealer) appendColumn(dst []byte, c *column, times []int64, info *Column
 	return e.appendText(dst, distinct)
 }
 
-// minTemplatedBytes is the total size in bytes from which strings are encoded by templates.
+// minTemplatedBytes is the smallest total size of strings that are encoded by templates.
 const minTemplatedBytes = 256
 
 // anyLetter is the set of all letters.
@@ -273,7 +278,7 @@ func (r *reader) column(c *column, cells int, times []int64, l *lexicon) {
 	}
 }
 
-// cellTimes returns the times of the lines that have the cells.
+// cellTimes returns the time of each cell's line.
 func (c *column) cellTimes(times []int64) []int64 {
 	if c.rows == nil {
 		return times
@@ -285,8 +290,8 @@ func (c *column) cellTimes(times []int64) []int64 {
 	return result
 }
 
-// trimmedFraction is the number of digits that stands for a fraction without trailing zeros, as in
-// time.RFC3339Nano.
+// trimmedFraction is a special number of digits. It stands for a fraction without trailing zeros,
+// as in time.RFC3339Nano.
 const trimmedFraction = 10
 
 // timeTexts formats the lines' times as strings.
@@ -378,10 +383,10 @@ type Block struct {
 	Runs        []Run
 	Lines       int
 	Min, Max    int64 // times, Unix ns
-	Bytes       int64 // of the lines
-	offset      int64 // in its split
-	timesBytes  int   // bytes of the chunk of times
-	shapesBytes int   // bytes of the chunk of shapes
+	Bytes       int64 // the original size of the lines
+	offset      int64 // the block's offset in its split
+	timesBytes  int   // the size of the chunk of times
+	shapesBytes int   // the size of the chunk of shapes
 	columns     []Column
 }
 
@@ -389,7 +394,7 @@ type Block struct {
 type Column struct {
 	field
 	cells         int
-	bytes         int          // of the chunk
+	bytes         int          // the size of its chunk
 	full          bool         // each line has exactly one cell
 	usesTemplates bool         // it uses the split's templates; see lexicon
 	letters       uint32       // the letters that its strings may contain; see query.LettersOf

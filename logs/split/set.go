@@ -11,17 +11,17 @@ import (
 	"dongne/logs/query"
 )
 
-// Source is where the bytes of a split are.
+// Source provides the bytes of a split.
 type Source struct {
 	// Get returns a part of the file.
 	Get func(ctx context.Context, offset, length int64) ([]byte, error)
-	// Gap is how many bytes may be read for nothing to spare another Get.
+	// Gap is the number of unneeded bytes that may be read to avoid another Get.
 	Gap int64
-	// Name is for people; ID is of this file alone, in the cache.
+	// Name identifies the file in messages. ID identifies it in the caches, and must be unique.
 	Name   string
 	ID     uint64
-	Cache  *Cache // of blocks
-	Shared *Cache // of what the whole file shares: its footer, words, and index
+	Cache  *Cache // decoded parts of blocks
+	Shared *Cache // the footer, lexicons and index pages
 }
 
 // getFrom returns a Get for a file that is in memory.
@@ -31,12 +31,12 @@ func getFrom(data []byte) func(context.Context, int64, int64) ([]byte, error) {
 	}
 }
 
-// Cost counts what a question made the storage do. Any number of goroutines may add to it.
+// Cost counts the reads that a query makes from storage. It is safe for concurrent use.
 type Cost struct{ Gets, Bytes atomic.Int64 }
 
 type costKey struct{}
 
-// WithCost returns a context whose reads are counted.
+// WithCost returns a context that adds the reads made with it to c.
 func WithCost(ctx context.Context, c *Cost) context.Context {
 	return context.WithValue(ctx, costKey{}, c)
 }
@@ -50,18 +50,18 @@ func (s *Source) get(ctx context.Context, offset, length int64) ([]byte, error) 
 	return data, err
 }
 
-// A Set is a number of blocks that are asked together.
+// A Set is a list of blocks that are searched together.
 type Set interface {
-	// View returns a block, from 0 to Len()-1.
+	// View returns block i, for i from 0 to Len()-1.
 	View(i int) *BlockView
 	Len() int
-	// postings returns the blocks that may have a word.
+	// postings returns the blocks that may contain the word with a hash.
 	postings(ctx context.Context, hash uint32) ([]posting, error)
-	// indexesPrefixes says whether find also knows query.Beginnings.
+	// indexesPrefixes reports whether the index also contains word prefixes (query.Beginnings).
 	indexesPrefixes() bool
 }
 
-// File is a split in a storage.
+// File is a stored split that is open for searching.
 type File struct {
 	*Split
 	Source
@@ -76,7 +76,7 @@ func (f *File) View(i int) *BlockView {
 	return &BlockView{Block: b, source: &f.Source, offset: b.offset, number: i, loadLexicon: f.lexicon}
 }
 
-// lexicon reads what the texts of a field have in common.
+// lexicon returns a field's lexicon from the cache or the file, or nil if it has none.
 func (f *File) lexicon(ctx context.Context, path string) (*lexicon, error) {
 	section, ok := f.Split.lexiconSections[path]
 	if !ok {
@@ -127,10 +127,10 @@ func (f *File) postings(ctx context.Context, hash uint32) ([]posting, error) {
 	return lookup(data, f.pages[i].first, hash, len(f.Blocks))
 }
 
-// Memory is a number of blocks that are in no file yet.
+// Memory is a Set of unpublished blocks.
 type Memory struct {
 	Blocks []*Sealed
-	Open   []*Open // not compressed yet: they follow the others, and are read as they are
+	Open   []*Open // uncompressed blocks, which follow Blocks and have no index
 	Cache  *Cache
 }
 
@@ -162,10 +162,10 @@ func (m *Memory) postings(_ context.Context, hash uint32) (found []posting, err 
 	return found, nil
 }
 
-// allGranules are all granules of a block.
+// allGranules is the bit mask of all granules of a block.
 const allGranules = 1<<(BlockRows/GranuleRows) - 1
 
-// runReads does what has to be read: at a time, if the storage is behind a network, else one after the other.
+// runReads runs reads concurrently if the storage is remote, and sequentially otherwise.
 func (s *Source) runReads(reads ...func() error) error {
 	errs := make([]error, len(reads))
 	if s.Gap < networkGap {
@@ -182,10 +182,10 @@ func (s *Source) runReads(reads ...func() error) error {
 	return errors.Join(errs...)
 }
 
-// networkGap tells a storage behind a network from a disk.
+// networkGap is the smallest Source.Gap that indicates remote storage.
 const networkGap = 64 << 10
 
-// prefetchPages reads the pages of all words of a question.
+// prefetchPages loads the index pages of the given word hashes into the cache.
 func (f *File) prefetchPages(ctx context.Context, words []uint32) error {
 	var reads []func() error
 	for _, hash := range words {
@@ -194,7 +194,8 @@ func (f *File) prefetchPages(ctx context.Context, words []uint32) error {
 	return f.runReads(reads...)
 }
 
-// Candidates returns for each block of a set the granules that may hold lines that match, a bit each, as far as the index knows.
+// Candidates uses the index to find the granules that may contain matches. It returns a bit mask
+// for each block of the set.
 func Candidates(ctx context.Context, s Set, node *query.Node) ([]uint8, error) {
 	if f, ok := s.(*File); ok && f.Gap >= networkGap {
 		if err := f.prefetchPages(ctx, appendWordHashes(node, f.withPrefixes, nil)); err != nil {
@@ -204,7 +205,7 @@ func Candidates(ctx context.Context, s Set, node *query.Node) ([]uint8, error) {
 	return candidateGranules(ctx, s, node)
 }
 
-// appendWordHashes appends the words that find will be asked for, each once.
+// appendWordHashes appends the distinct hashes that a search for node looks up in the index.
 func appendWordHashes(node *query.Node, withPrefixes bool, words []uint32) []uint32 {
 	for _, hash := range slices.Concat(indexedWords(node, withPrefixes)...) {
 		if !slices.Contains(words, hash) {
@@ -283,7 +284,8 @@ func wordCandidates(ctx context.Context, s Set, alternatives [][]uint32, granule
 	return nil
 }
 
-// intersect returns, in place of a, what both have; both are sorted by block.
+// intersect returns the granules that are in both a and b, which must be sorted by block. It reuses
+// the memory of a.
 func intersect(a, b []posting) []posting {
 	out := a[:0]
 	for _, p := range a {
@@ -297,13 +299,13 @@ func intersect(a, b []posting) []posting {
 	return out
 }
 
-// lineSet is a set of a block's lines, a bit each.
+// lineSet is a bit set of a block's lines.
 type lineSet [BlockRows / 64]uint64
 
 func (l *lineSet) add(i int)      { l[i/64] |= 1 << (i % 64) }
 func (l *lineSet) has(i int) bool { return l[i/64]>>(i%64)&1 == 1 }
 
-// Count returns how many there are.
+// count returns the number of lines in the set.
 func (l *lineSet) count() (n int) {
 	for _, word := range l {
 		n += bits.OnesCount64(word)
@@ -311,7 +313,7 @@ func (l *lineSet) count() (n int) {
 	return n
 }
 
-// each calls do with each line in order.
+// each calls visit with each line in ascending order.
 func (l *lineSet) each(visit func(i int)) {
 	for w, word := range l {
 		for ; word != 0; word &= word - 1 {

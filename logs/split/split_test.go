@@ -19,7 +19,7 @@ import (
 	"dongne/logs/query"
 )
 
-// sampleLines writes the lines of a small world, most of one shape, some of others, some odd.
+// sampleLines returns n random lines. Most have the same shape, and a few have unusual ones.
 func sampleLines(r *rand.Rand, n int) (lines [][]byte) {
 	pick := func(texts ...string) string { return texts[r.IntN(len(texts))] }
 	words := strings.Fields("the listing was captured after buyer confirmed handover at station and refused connection timeout by upstream 동네 마켓 결제가 실패했습니다")
@@ -54,7 +54,8 @@ const (
 	arrival = 1766021153_000_000_001
 )
 
-// buildBlocks puts lines into blocks; open ones are left in the Builder.
+// buildBlocks adds lines to a Builder and seals the full blocks. The last block stays open in the
+// Builder.
 func buildBlocks(t testing.TB, lines [][]byte) ([]*Sealed, *Builder, *Sealer) {
 	t.Helper()
 	b, s := NewBuilder(), NewSealer()
@@ -71,7 +72,7 @@ func buildBlocks(t testing.TB, lines [][]byte) ([]*Sealed, *Builder, *Sealer) {
 	return blocks, b, s
 }
 
-// writeFile ends the open block, and puts all into a file.
+// writeFile seals the open block, and encodes all blocks as a split.
 func writeFile(blocks []*Sealed, b *Builder, s *Sealer) (data []byte, footer int64) {
 	return Write(append(blocks, s.Seal(b.Take())))
 }
@@ -125,7 +126,7 @@ func TestLinesRoundTripExactly(t *testing.T) {
 	t.Logf("%d lines of %d bytes take %.1f bytes each", len(want), raw/len(want), float64(len(data))/float64(len(want)))
 }
 
-// parsedLine is a line as the naive answers see it.
+// parsedLine is a fully parsed line, for naiveSearch.
 type parsedLine struct {
 	raw   string
 	time  int64
@@ -154,7 +155,7 @@ func parse(t testing.TB, lines [][]byte) (all []parsedLine) {
 	return all
 }
 
-// naiveSearch answers a question from the lines alone.
+// naiveSearch returns the matching lines by testing each one.
 func naiveSearch(lines []parsedLine, q *query.Query, from, to int64) (found []string) {
 	for _, p := range lines {
 		if from <= p.time && p.time < to && q.MatchRow(p.row, p.named...) {
@@ -164,6 +165,7 @@ func naiveSearch(lines []parsedLine, q *query.Query, from, to int64) (found []st
 	return found
 }
 
+// search returns the matching lines of a set, using its index.
 func search(t testing.TB, s Set, q *query.Query, from, to int64) (found []string) {
 	t.Helper()
 	granules, err := Candidates(t.Context(), s, q.Root)
@@ -201,7 +203,7 @@ func TestQuestionsLikeNaive(t *testing.T) {
 	rows := parse(t, lines)
 	first := int64(1766021153_000_000_000)
 	queries := slices.Clone(testQueries)
-	for i := range testsize.Fewer(20) { // words that are there, and trace ids
+	for i := range testsize.Fewer(20) { // add queries for trace IDs that exist
 		cells, _ := line.Scan(lines[i*97], nil)
 		for _, c := range cells {
 			if text := lines[i*97][c.Start:c.End]; c.Kind == line.String && len(text) == 32 {
@@ -241,7 +243,8 @@ func BenchmarkBuild(b *testing.B) {
 	}
 }
 
-// TestRedate: lines that an earlier version believed to be from the future come behind those before them, and all others stay where they are.
+// TestRedate checks that each line dated in the future gets the latest time of the lines before it,
+// and that other lines keep their times.
 func TestRedate(t *testing.T) {
 	const minute, now = int64(60e9), int64(1800000000e9)
 	b, s := NewBuilder(), NewSealer()

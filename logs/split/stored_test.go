@@ -12,7 +12,8 @@ import (
 	"dongne/logs/query"
 )
 
-// TestFilesOfEachVersionAreReadable: splits of each version, which Write made when it was the newest, have all their lines, and answer as these do.
+// The test data has a split of each format version. Each must contain all lines and return the same
+// results as a naive search.
 func TestFilesOfEachVersionAreReadable(t *testing.T) {
 	read := func(name string) []byte {
 		data, err := os.ReadFile("testdata/" + name)
@@ -40,15 +41,15 @@ func TestFilesOfEachVersionAreReadable(t *testing.T) {
 	}
 }
 
-// TestV1FileFindsWordAfterColorCode finds a word that follows a colour code in a split of the first version, whose
-// index does not have that word. Every other one of the 200 lines starts with a red FATAL.
+// The index of a version 1 split lacks the words that follow a color code. Every second one of the
+// 200 lines starts with a red FATAL.
 func TestV1FileFindsWordAfterColorCode(t *testing.T) {
 	data, err := os.ReadFile("testdata/dongneS1-colours")
 	testcheck.NoError(t, err)
 	q, err := query.Parse("fatal")
 	testcheck.NoError(t, err)
 	f := openTestFile(t, data, int64(len(data)), nil)
-	for range 2 { // the second search knows which columns have colours
+	for range 2 { // the second search uses the record of which columns have color codes
 		if got := search(t, f, q, 0, 1<<62); len(got) != 100 {
 			t.Errorf("%d lines, want 100", len(got))
 		}

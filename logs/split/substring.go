@@ -10,7 +10,7 @@ import (
 // variable. Variables are complete words, so in the second case a variable contains one of the
 // substring's words.
 
-// evaluateSubstring returns the verdict for the strings whose template has holes.
+// evaluateSubstring returns the verdict for the strings of a template that has holes.
 func (m *templateVerdicts) evaluateSubstring(template []byte, buf *scratch) uint32 {
 	if strings.IndexByte(m.leaf.Substring(), hole) >= 0 {
 		return maybe

@@ -43,7 +43,7 @@ type Key struct {
 type Tally struct {
 	Groups     map[Key]*Group
 	Total      int64
-	valueBytes int // bytes of the groups' values
+	valueBytes int // the total length of the groups' values
 }
 
 // Group holds the count and the numbers of one group.
@@ -196,7 +196,7 @@ func (p *BlockView) countFromFooter(c *Count, t *Tally) (done bool, err error) {
 
 // groupName returns the form that a field's JSON value has in a Key.
 func groupName(path, value string) string {
-	if value[0] == '[' || value[0] == '{' { // it is empty, but may contain a newline
+	if value[0] == '[' || value[0] == '{' { // an empty array or object, which may contain a newline
 		return value[:1] + value[len(value)-1:]
 	}
 	if path == levelPath {
@@ -234,6 +234,7 @@ func (l *labels) combine(o *labels) labels {
 	return combined
 }
 
+// labels returns each line's first value of a field.
 func (p *BlockView) labels(ctx context.Context, path string) (labels, error) {
 	l := labels{[]string{""}, make([]uint16, p.Lines)}
 	ids := map[string]uint16{}

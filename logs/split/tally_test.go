@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestTallyIsBounded: by the number of its groups, and by what their names take.
+// TestTallyIsBounded checks the limits on the number of groups and on the size of their values.
 func TestTallyIsBounded(t *testing.T) {
 	for _, test := range []struct{ size, want int }{{1, GroupsMax}, {1 << 20, maxGroupValueBytes>>20 - 1}} {
 		tally, long, n := NewTally(), strings.Repeat("x", test.size), 0

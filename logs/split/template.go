@@ -11,39 +11,44 @@ import (
 	"dongne/logs/line"
 )
 
-// Texts that a program writes differ in few places: in numbers, addresses, ids. Such a text is kept as its template, which has a hole for each word with
-// a digit in it, and those words, its variables. The variables of one hole stand together, since they are alike. This is how CLP keeps logs (Rodrigues,
-// Luo and Yuan, "CLP: Efficient and Scalable Search on Compressed Text Logs", OSDI 2021). All blocks of a split share the templates of a field.
+// Messages from one program differ in only a few places, such as numbers, addresses and IDs. Each
+// is stored as a template and its variables. The variables are the words that contain a digit, and
+// the template has a hole in place of each. The variables of one hole are stored together, because
+// they are similar. All blocks of a split share a field's templates. CLP uses the same technique
+// (Rodrigues, Luo and Yuan, "CLP: Efficient and Scalable Search on Compressed Text Logs", OSDI
+// 2021).
 const (
-	hole        = 0    // stands in a template for a variable
-	placeholder = '0'  // replaces a variable in a blurred text; it is also a legal variable: see query.Blurred
-	variableEnd = '\n' // stands behind each variable
-	verbatim    = 0    // the template of texts that share theirs with no other: one hole, for all of it
+	hole = 0 // marks a variable in a template
+	// Replaces each variable when a template is matched; it is itself a valid variable (see
+	// query.Blurred).
+	placeholder = '0'
+	variableEnd = '\n' // terminates each stored variable
+	verbatim    = 0    // the template of strings that share none with others; it is a single hole
 
-	maxTemplates          = 1 << 16 // of a field in a split
-	maxTotalTemplateBytes = 2 << 20 // of these
-	maxTemplateBytes      = 4 << 10 // of one
-	minVariableGroupBytes = 8 << 10 // that are packed together: most questions need those of few templates
-	filterBytes           = 4 << 10 // of the filter that says which words whole texts have
-	minFilteredBytes      = 8 << 10 // bytes of these that have one
-	maxRareTemplates      = 4096    // templates that are remembered though only one text had them
+	maxTemplates          = 1 << 16 // per field and split
+	maxTotalTemplateBytes = 2 << 20 // per field and split
+	maxTemplateBytes      = 4 << 10 // longer strings are stored verbatim
+	minVariableGroupBytes = 8 << 10 // groups are small, because most queries need few templates
+	filterBytes           = 4 << 10 // the size of the filter of the words in verbatim strings
+	minFilteredBytes      = 8 << 10 // verbatim strings of this total size get a filter
+	maxRareTemplates      = 4096    // remembered templates that have occurred only once
 )
 
-// templates collects those of a field.
+// templates collects the templates of one field.
 type templates struct {
 	texts values // by number
 	known map[string]*template
-	rare  int // how many of these only one text had
-	block int // the block under way
+	rare  int // the number of known templates that have occurred only once
+	block int // the number of the block that is being encoded
 }
 
 type template struct {
-	number      int      // 0: only one text had it
-	words       []uint32 // hashes of those that stand in it
-	hasNonASCII bool     // there are letters beyond ASCII, so a variable may be a part of a word
+	number      int      // 0 until the template occurs a second time
+	words       []uint32 // the hashes of its constant words
+	hasNonASCII bool     // a variable may then be only part of a word
 
-	block int   // in which it was met last,
-	texts []int // and the texts there that have it
+	block int   // the last block in which it occurred
+	texts []int // the strings of that block that have it
 }
 
 func newTemplates() *templates {
@@ -52,7 +57,8 @@ func newTemplates() *templates {
 	return t
 }
 
-// get returns a template for another text that has it.
+// get records an occurrence of a template and returns it. A template gets a number at its second
+// occurrence, unless the limits are reached.
 func (t *templates) get(text []byte) *template {
 	found := t.known[string(text)]
 	switch {
@@ -76,7 +82,7 @@ func (t *templates) get(text []byte) *template {
 	return found
 }
 
-// hashWords notes the words of a template.
+// hashWords records the hashes of a template's constant words.
 func (t *template) hashWords(text []byte) {
 	plain := line.Plain(text, nil)
 	for start, end := line.NextWord(plain, 0); start < len(plain); start, end = line.NextWord(plain, end) {
@@ -85,10 +91,11 @@ func (t *template) hashWords(text []byte) {
 	}
 }
 
-// span is where a variable stands in the values of a column.
+// span is the byte range of a variable in a column's values.
 type span struct{ start, end int }
 
-// nextVariable returns the place of the first one at or after at; start is len(text) when there is none. With escapes, text is as in JSON.
+// nextVariable returns the byte range of the first variable at or after pos. start is len(text) if
+// there is none. If escapes is set, text may contain JSON escapes, which are skipped.
 func nextVariable[T string | []byte](text T, pos int, escapes bool) (start, end int) {
 	for pos < len(text) {
 		if !inVariable[text[pos]] {
@@ -108,7 +115,8 @@ func nextVariable[T string | []byte](text T, pos int, escapes bool) (start, end 
 	return len(text), len(text)
 }
 
-// extractTemplate returns the template of a text, which begins at start in its column; nil: it has none. The variables go to e.spans.
+// extractTemplate returns the template of a string, or nil if it must be stored verbatim. It
+// appends the ranges of the variables to e.spans. offset is the string's position in its column.
 func (e *encoder) extractTemplate(text []byte, offset int) []byte {
 	if len(text) > maxTemplateBytes || hasUnicodeEscape(text) {
 		return nil
@@ -126,7 +134,8 @@ func (e *encoder) extractTemplate(text []byte, offset int) []byte {
 	}
 }
 
-// hasUnicodeEscape says whether a JSON string has a \u: any character, such as the one that begins a colour.
+// hasUnicodeEscape reports whether a JSON string has a \u escape. That can stand for any character,
+// such as the start of a color code.
 func hasUnicodeEscape(text []byte) bool {
 	for {
 		i := bytes.IndexByte(text, '\\')
@@ -137,7 +146,7 @@ func hasUnicodeEscape(text []byte) bool {
 	}
 }
 
-// maskVariables replaces every variable by the placeholder.
+// maskVariables replaces every variable with the placeholder.
 func maskVariables(text string) string {
 	var b strings.Builder
 	for from := 0; ; {
@@ -151,7 +160,7 @@ func maskVariables(text string) string {
 	}
 }
 
-// inVariable are the characters of ASCII that belong to words.
+// inVariable is true for the bytes that a variable can contain: ASCII letters, digits and _.
 var inVariable = func() (table [256]bool) {
 	for c := range table {
 		table[c] = c == '_' || '0' <= c && c <= '9' || 'a' <= c|0x20 && c|0x20 <= 'z'
@@ -163,12 +172,13 @@ func isASCII(text []byte) bool {
 	return !slices.ContainsFunc(text, func(c byte) bool { return c >= 0x80 })
 }
 
-// appendTemplated writes texts by their templates: how many these are, their numbers, which of them each text has, whole texts, and the variables.
-// c is the column of which the texts are the cells, whose words the index is to know; nil: it is not.
+// appendTemplated appends strings in the template encoding that the package comment describes. If c
+// is not nil, the strings are its cells, and their words are added to the index.
 func (e *encoder) appendTemplated(dst []byte, t *templates, v *values, c *column) []byte {
 	used, verbatims, firstSpans := e.assignTemplates(t, v)
 	dst = binary.AppendUvarint(append(dst, asTemplates), uint64(len(used)))
-	slots := make([]int, v.len()) // by text, its place in used, from 1 on
+	// For each string, 1 + its template's position in used, or 0 if it is verbatim.
+	slots := make([]int, v.len())
 	last := 0
 	for i, t := range used {
 		dst = binary.AppendUvarint(dst, uint64(t.number-last))
@@ -180,12 +190,13 @@ func (e *encoder) appendTemplated(dst []byte, t *templates, v *values, c *column
 	out := e.variables[:0]
 	for _, slot := range slots {
 		out = append(out, byte(slot))
-		if len(used) >= 1<<8 { // or else one byte tells them apart, and verbatim
+		if len(used) >= 1<<8 { // one byte is enough for up to 255 templates and verbatim
 			out = append(out, byte(slot>>8))
 		}
 	}
 	dst = e.appendPacked(dst, out)
 
+	// Append the filter of the verbatim strings' words, and then these strings.
 	out = out[:0]
 	e.words.filter = make([]byte, filterBytes)
 	for _, i := range verbatims {
@@ -201,6 +212,7 @@ func (e *encoder) appendTemplated(dst []byte, t *templates, v *values, c *column
 	}
 	dst = e.appendPacked(e.appendPacked(dst, filter), out)
 
+	// Append the variables, in groups of templates.
 	out = out[:0]
 	first := 0
 	for i, t := range used {
@@ -217,7 +229,9 @@ func (e *encoder) appendTemplated(dst []byte, t *templates, v *values, c *column
 	return dst
 }
 
-// assignTemplates returns the templates that texts have, by number, the texts that are kept whole, and by text the place of its first variable in e.spans.
+// assignTemplates finds the template of each string. It returns the templates in use, sorted by
+// number, the strings to store verbatim, and for each string the position of its first variable in
+// e.spans.
 func (e *encoder) assignTemplates(t *templates, v *values) (used []*template, verbatims, firstSpans []int) {
 	t.block++
 	e.spans, firstSpans = e.spans[:0], make([]int, v.len()+1)
@@ -246,7 +260,7 @@ func (e *encoder) assignTemplates(t *templates, v *values) (used []*template, ve
 	return used, verbatims, firstSpans
 }
 
-// indexTemplate tells the index the words that a template gives to its texts.
+// indexTemplate adds a template's constant words to the index, for the granules of its strings.
 func (e *encoder) indexTemplate(t *template, v *values, c *column) {
 	granules := uint8(0)
 	for _, i := range t.texts {
@@ -260,12 +274,13 @@ func (e *encoder) indexTemplate(t *template, v *values, c *column) {
 	}
 }
 
-// appendVariables appends those of a template's texts, hole by hole, and tells the index of them; c is nil if that is not to know.
+// appendVariables appends the variables of a template's strings, hole by hole. If c is not nil, it
+// also adds them to the index.
 func (e *encoder) appendVariables(dst []byte, t *template, v *values, firstSpans []int, c *column) []byte {
 	first := t.texts[0]
 	for hole := range firstSpans[first+1] - firstSpans[first] {
 		var last []byte
-		indexed := uint8(0) // granules for which the index knows the last one
+		indexed := uint8(0) // the granules for which last is already in the index
 		for _, i := range t.texts {
 			span := e.spans[firstSpans[i]+hole]
 			variable := v.data[span.start:span.end]
@@ -285,5 +300,5 @@ func (e *encoder) appendVariables(dst []byte, t *template, v *values, firstSpans
 	return dst
 }
 
-// granule returns the granule that a cell is in, as a bit.
+// granule returns the bit of the granule that contains a cell.
 func (c *column) granule(cell int) uint8 { return 1 << (c.row(cell) / GranuleRows) }

@@ -13,10 +13,12 @@ import (
 	"dongne/logs/query"
 )
 
-// fragments are what texts of programs are made of, and what may be taken for a variable, or for a part of one.
+// fragments are typical parts of log messages, including some that could be mistaken for a variable
+// or part of one.
 var fragments = strings.Split("user|User|u1|17|017|0x1F|3f2A|a_1|_|kelvin|K|1K|k1|K1|결제|결제가|결제12|12원|원|é9|é|error|[error]|\x1b[31m1|\x1b[0m|\n|\n1|C:\\new1|\\|\"1\"|=|: |, |-|.|/| | | | | | ", "|")
 
-// TestTemplatedStringsRoundTripAndMatch: texts come back to the byte, and any part of one finds the texts that it finds in plain view.
+// Templated strings must be restored exactly, and a search for any part of one must return the same
+// lines as a naive search.
 func TestTemplatedStringsRoundTripAndMatch(t *testing.T) {
 	r := rand.New(rand.NewPCG(11, 1))
 	randomFragments := func(n int) (all []string) {
@@ -25,7 +27,7 @@ func TestTemplatedStringsRoundTripAndMatch(t *testing.T) {
 		}
 		return all
 	}
-	var patterns [][]string // of texts, which have some pieces changed
+	var patterns [][]string // each message is one of these, with a few fragments changed
 	for range 60 {
 		patterns = append(patterns, randomFragments(3+r.IntN(12)))
 	}
@@ -54,7 +56,7 @@ func TestTemplatedStringsRoundTripAndMatch(t *testing.T) {
 		pattern := patterns[r.IntN(len(patterns))]
 		from := r.IntN(len(pattern))
 		part := strings.Join(pattern[from:from+1+r.IntN(min(4, len(pattern)-from))], "")
-		if strings.Contains(part, "\x1b") || strings.TrimSpace(part) == "" { // nobody asks for that
+		if strings.Contains(part, "\x1b") || strings.TrimSpace(part) == "" { // not a realistic query
 			continue
 		}
 		quoted := `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`).Replace(part) + `"`

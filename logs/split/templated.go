@@ -70,6 +70,7 @@ func (m *templateVerdicts) verdict(number int, text []byte, buf *scratch) uint32
 	return verdict
 }
 
+// evaluate computes the leaf's verdict for the strings that have a template.
 func (m *templateVerdicts) evaluate(template []byte, buf *scratch) uint32 {
 	leaf := m.leaf
 	if bytes.IndexByte(template, hole) >= 0 {
@@ -109,7 +110,7 @@ type templated struct {
 
 // group locates the strings that have one template.
 type group struct {
-	count, first  int        // their number, and their start in order
+	count, first  int        // their number, and their start in byTemplate
 	variables     *variables // the part that holds their variables
 	firstVariable int        // their first variable in that part
 }
@@ -118,7 +119,7 @@ type group struct {
 type variables struct {
 	packed
 	first, end        int // the range of its templates, as positions in numbers
-	n                 int // the number of variables; set by group
+	n                 int // the number of variables; set by locateVariables
 	inflated, indexed sync.Once
 	values
 }
@@ -215,7 +216,7 @@ func (v *variables) findEnds() {
 		return
 	}
 	ends, n := make([]uint32, v.n), 0
-	for i, c := range data { // all has checked the count. This form compiles to a loop without branches.
+	for i, c := range data { // v.all has checked the count. This form compiles to a loop without branches.
 		ends[n] = uint32(i + 1)
 		if c == variableEnd {
 			n++
@@ -224,7 +225,7 @@ func (v *variables) findEnds() {
 	v.ends = ends
 }
 
-// at returns a variable, or nil if the variables are damaged. divide must have run.
+// at returns a variable, or nil if the variables are damaged. findEnds must have run.
 func (v *variables) at(i int) []byte {
 	if i >= len(v.ends) {
 		return nil
@@ -302,6 +303,7 @@ func (t *templated) markStringsWithWord(word string, v *variables, found []uint6
 		end := from + match + bytes.IndexByte(data[from+match:], variableEnd)
 		variable += bytes.Count(data[from:start], []byte{variableEnd})
 		if end-start == len(word) && bytes.EqualFold(data[start:end], []byte(word)) {
+			// Find the template that the variable belongs to, and from that its string.
 			for slot+1 < v.end && variable >= t.groups[slot+1].firstVariable {
 				slot++
 			}

@@ -26,7 +26,7 @@ type texts interface {
 // values is a list of strings that are stored consecutively.
 type values struct {
 	data []byte
-	ends []uint32 // of each text in data
+	ends []uint32 // the end of each string in data
 }
 
 func (v *values) len() int { return len(v.ends) }
@@ -57,7 +57,7 @@ const (
 	asText      = iota // lengths and packed bytes
 	asNumbers          // decimal numbers with a common prefix
 	asHex              // hexadecimal IDs with a common pattern
-	asWords            // by words: see oldWords
+	asWords            // tokens of version 1; see oldWords
 	asTemplates        // by templates
 )
 
@@ -93,7 +93,7 @@ func (r *reader) values(n int, l *lexicon) texts {
 	}
 }
 
-// minCompressBytes is the size in bytes from which compression is tried.
+// minCompressBytes is the smallest size for which compression is tried.
 const minCompressBytes = 64
 
 func (e *encoder) appendText(dst []byte, v *values) []byte {
@@ -326,7 +326,7 @@ func appendHex(dst []byte, v *values) ([]byte, bool) {
 // hexes is a list of strings that appendHex has encoded.
 type hexes struct {
 	mask   []byte // the text, with a zero for each digit
-	digits int    // of each text
+	digits int    // the number of digits in each string
 	packed []byte
 	n      int
 }

@@ -10,12 +10,13 @@ import (
 	"dongne/logs/query"
 )
 
-// BlockView is a block that a query is reading. It is not safe for concurrent use.
+// BlockView is a block that a query is reading. It loads the block's parts on demand, and is not
+// safe for concurrent use.
 type BlockView struct {
 	*Block
 	source      *Source
-	offset      int64 // of the block in its source
-	number      int   // number of the block in its source
+	offset      int64 // the block's offset in its source
+	number      int   // the block's number in its source
 	loadLexicon func(ctx context.Context, path string) (*lexicon, error)
 
 	content  // the parts that have been loaded; complete for an open block
@@ -48,7 +49,7 @@ const (
 	partShapes = -1
 )
 
-// partRange returns the position of a part within the block.
+// partRange returns the byte range of a part within the block.
 func (p *BlockView) partRange(i int) (offset int64, length int) {
 	switch i {
 	case partTimes:
@@ -87,7 +88,7 @@ func (p *BlockView) load(ctx context.Context, parts []int) error {
 		if err := p.deriveLevels(ctx, missing[i]); err != nil {
 			return err
 		}
-		return p.load(ctx, parts) // the rest
+		return p.load(ctx, parts) // load the remaining parts
 	}
 	if len(missing) == 0 {
 		return nil
@@ -195,6 +196,7 @@ func (p *BlockView) setPart(i int, value any) {
 	}
 }
 
+// decode decodes part i from its chunk, stores it in the view, and adds it to the cache.
 func (p *BlockView) decode(i int, data []byte, lexicons map[string]*lexicon) error {
 	data, err := verifyChecksum(data)
 	if err != nil {
@@ -296,7 +298,7 @@ func (p *BlockView) linesInRange(ctx context.Context, from, to int64, granules u
 	return selected, nil
 }
 
-// match returns the subset of in that matches a node.
+// match returns the candidates that match a node.
 func (p *BlockView) match(ctx context.Context, node *query.Node, candidates lineSet) (matched lineSet, err error) {
 	if candidates == (lineSet{}) {
 		return candidates, nil
@@ -342,6 +344,7 @@ func (p *BlockView) match(ctx context.Context, node *query.Node, candidates line
 	if node.Leaf.IsLevel {
 		return p.matchLevels(ctx, node.Leaf, candidates)
 	}
+	// Skip columns that lack one of the term's letters, or that the term does not apply to.
 	letters := node.Leaf.Letters()
 	columns := slices.DeleteFunc(p.columnsOf(node.Leaf.Path), func(i int) bool {
 		c := &p.Block.columns[i]
@@ -361,7 +364,7 @@ func isCheap(node *query.Node) bool {
 	return node.Op == query.Term && (node.Leaf.Path != "" || node.Leaf.AcceptShape != nil)
 }
 
-// match adds to out the lines of in that have a cell that matches a leaf.
+// match adds to matched the candidates that have a cell that matches a leaf.
 func (c *column) match(leaf *query.Leaf, candidates, matched *lineSet) {
 	if t, ok := c.texts.(*templated); ok && c.ids == nil {
 		c.matchTemplates(t, leaf, candidates, matched)
@@ -408,7 +411,7 @@ func (c *column) matchTemplates(t *templated, leaf *query.Leaf, candidates, matc
 	buf, templates := new(scratch), t.lexicon.verdictsFor(leaf)
 	verbatimVerdict := uint32(notEvaluated) // the verdict for strings that are stored verbatim
 	var withWord []uint64                   // the strings that contain the leaf's word
-	var searched []*variables               // the groups of variables that having covers
+	var searched []*variables               // the groups of variables that withWord covers
 	overlaps := map[*variables]uint32{}
 	for i, slot := range t.slots {
 		row := c.row(i)

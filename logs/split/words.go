@@ -7,21 +7,22 @@ import (
 	"dongne/logs/query"
 )
 
-// searchable says whether words are looked for in a column when no field is named.
+// searchable reports whether a term without a field name searches the column.
 func (f field) searchable() bool { return f.indexed() && f != levelField }
 
-// indexed says whether the index knows the words of a column: not those of fields that tell the line's time, which are as good as unique, and so
-// would be half of it.
+// indexed reports whether the index contains the column's words. Timestamp fields are left out,
+// because their values are nearly unique and would take half of the index.
 func (f field) indexed() bool { return f.form == wholeLine || !isTime(f.path) }
 
 func isTime(path string) bool { return slices.Contains(line.TimeFields, path) }
 
-// addWords notes the words of a column and the granules they are in. ids say which of the values each cell has; nil: its own.
+// addWords adds a column's words and their granules to the index. ids holds each cell's position in
+// v. If it is nil, cell i has value i.
 func (e *encoder) addWords(c *column, v *values, ids []uint16) {
 	if !c.indexed() {
 		return
 	}
-	granules := make([]uint8, v.len()) // by value: its granules
+	granules := make([]uint8, v.len()) // by value
 	for i := range max(len(ids), v.len()) {
 		value := i
 		if ids != nil {
@@ -42,25 +43,26 @@ func (e *encoder) addWords(c *column, v *values, ids []uint16) {
 	}
 }
 
-// eachCell calls do with each scalar of a line.
+// eachCell calls visit with each scalar of a line.
 func eachCell(raw []byte, visit func(f field, text []byte)) {
 	cells, err := line.Scan(raw, nil)
 	if err != nil {
-		return // it was checked when it came, and its sum when it was read
+		return // the line was validated on arrival, and its checksum on reading
 	}
 	for i, path := range line.Paths(raw, cells) {
 		visit(field{path, formOf(cells[i].Kind)}, raw[cells[i].Start:cells[i].End])
 	}
 }
 
-// wordTable is a set of words' hashes with the granules they are in: open addressing, hash << 8 | granules, 0 for a free place.
+// wordTable maps the hashes of words to their granules. It is a hash table with open addressing. A
+// slot is hash<<8 | granules, or 0 if it is free.
 type wordTable struct {
 	slots  []uint64
 	n      int
-	filter []byte // a filter in which what is added is noted; nil: in none
+	filter []byte // if not nil, add also records each word in this filter
 }
 
-// filterBit returns the place of a word in a filter: a byte, and a bit of it.
+// filterBit returns the index of a word's byte in a filter, and its bit in that byte.
 func filterBit(hash uint32) (index int, bit byte) { return int(hash/8) % filterBytes, 1 << (hash % 8) }
 
 func (t *wordTable) reset() {
