@@ -163,7 +163,10 @@ func NewBuilder() *Builder {
 }
 
 func (b *Builder) startBlock() {
-	b.previous, b.fields, b.runs, b.rawBytes = b.block, map[field]int{}, nil, 0
+	b.previous = b.block
+	b.fields = map[field]int{}
+	b.runs = nil
+	b.rawBytes = 0
 	b.block = &content{times: make([]int64, 0, BlockRows), shapeOf: make([]uint16, 0, BlockRows)}
 	b.addColumn(levelField)
 }
@@ -171,10 +174,12 @@ func (b *Builder) startBlock() {
 // addColumn adds a column to the open block, and returns its number. It preallocates as much memory
 // as the column used in the previous block.
 func (b *Builder) addColumn(f field) (index int) {
-	index, v := len(b.block.columns), &values{}
+	index = len(b.block.columns)
+	v := &values{}
 	if b.previous != nil && index < len(b.previous.columns) && b.previous.columns[index].field == f {
 		old := b.previous.columns[index].values()
-		v.data, v.ends = make([]byte, 0, len(old.data)+len(old.data)/8), make([]uint32, 0, min(BlockRows, len(old.ends)+len(old.ends)/8))
+		v.data = make([]byte, 0, len(old.data)+len(old.data)/8)
+		v.ends = make([]uint32, 0, min(BlockRows, len(old.ends)+len(old.ends)/8))
 	}
 	b.block.columns = append(b.block.columns, &column{field: f, texts: v})
 	return index
@@ -209,13 +214,18 @@ func (b *Builder) add(writer, number uint64, raw []byte, timeOf func([]line.Cell
 		return err
 	}
 	shape := b.shapeOf(raw, cells)
-	fits := shape != nil && b.addShape(shape)
+	fits := false
+	if shape != nil {
+		fits = b.addShape(shape)
+	}
 	if !fits {
 		// The line is stored verbatim, but its time and level still come from its fields.
 		shape = &knownShape{}
 		shape.locateTimeAndLevel(line.Paths(raw, cells))
 	}
-	row, block, lineTime := len(b.block.times), b.block, timeOf(cells, shape.times)
+	block := b.block
+	row := len(block.times)
+	lineTime := timeOf(cells, shape.times)
 	block.columns[levelColumn].values().add([]byte(line.Level(raw, cells, shape.levels)))
 	if !fits {
 		shape = b.addWholeLineShape()
@@ -238,7 +248,8 @@ func (b *Builder) add(writer, number uint64, raw []byte, timeOf func([]line.Cell
 	block.times = append(block.times, lineTime)
 	block.shapeOf = append(block.shapeOf, shape.id)
 	b.rawBytes += int64(len(raw))
-	if n := len(b.runs); n > 0 && b.runs[n-1].Writer == writer && b.runs[n-1].First+uint64(b.runs[n-1].Lines) == number {
+	n := len(b.runs)
+	if n > 0 && b.runs[n-1].Writer == writer && b.runs[n-1].First+uint64(b.runs[n-1].Lines) == number {
 		b.runs[n-1].Lines++
 	} else {
 		b.runs = append(b.runs, Run{writer, number, 1})
@@ -366,7 +377,9 @@ func (b *Builder) addShape(k *knownShape) bool {
 func (b *Builder) addWholeLineShape() *knownShape {
 	k := &b.wholeLineShape
 	if k.block != b.block {
-		k.block, k.id, k.columns = b.block, uint16(len(b.block.shapes)), []int{b.addColumn(k.fields[0])}
+		k.block = b.block
+		k.id = uint16(len(b.block.shapes))
+		k.columns = []int{b.addColumn(k.fields[0])}
 		b.block.shapes = append(b.block.shapes, k.shape)
 	}
 	return k
@@ -396,7 +409,8 @@ func (c *content) appendLine(dst []byte, row int) []byte {
 				cell++
 			}
 		}
-		dst = append(append(dst, s.segments.text(s.first+i, nil)...), c.columns[column].cell(cell, buf[:])...)
+		dst = append(dst, s.segments.text(s.first+i, nil)...)
+		dst = append(dst, c.columns[column].cell(cell, buf[:])...)
 	}
 	return append(dst, s.segments.text(s.first+len(s.columns), nil)...)
 }

@@ -36,13 +36,14 @@ func (c *Cache) get(key cacheKey) any {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	found, ok := c.young[key]
-	if !ok {
-		if found, ok = c.old[key]; ok {
-			c.put(key, found)
-		}
+	if entry, ok := c.young[key]; ok {
+		return entry.value
 	}
-	return found.value
+	entry, ok := c.old[key]
+	if ok {
+		c.put(key, entry) // promote it to the young generation
+	}
+	return entry.value
 }
 
 func (c *Cache) add(key cacheKey, value any, bytes int) {
@@ -61,7 +62,9 @@ func (c *Cache) put(key cacheKey, value cacheEntry) {
 		return
 	}
 	if c.bytes+value.bytes > c.maxBytes/2 {
-		c.old, c.young, c.bytes = c.young, map[cacheKey]cacheEntry{}, 0
+		c.old = c.young
+		c.young = map[cacheKey]cacheEntry{}
+		c.bytes = 0
 	}
 	if _, ok := c.young[key]; !ok {
 		c.bytes += value.bytes

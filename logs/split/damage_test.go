@@ -49,7 +49,7 @@ func TestFlippedBitIsDetected(t *testing.T) {
 	testcheck.NoError(t, err)
 	want, err := searchFile(data, footer, q.Root)
 	if err != nil || len(want) != 70 {
-		t.Fatalf("%d lines, %v", len(want), err)
+		t.Fatalf("searchFile() of the intact file = %d lines, %v, want 70", len(want), err)
 	}
 	testcheck.NoError(t, Verify(data))
 	step := len(data) / testsize.Fewer(len(data))
@@ -61,10 +61,10 @@ func TestFlippedBitIsDetected(t *testing.T) {
 			t.Fatalf("byte %d of %d: %d lines instead of %d, and no error", offset, len(data), len(got), len(want))
 		}
 		if err != nil && !errors.Is(err, ErrDamaged) {
-			t.Fatalf("byte %d: %v", offset, err)
+			t.Fatalf("damage at byte %d: searchFile() = %v, want ErrDamaged", offset, err)
 		}
 		if err := Verify(damaged); offset >= len(magic) && !errors.Is(err, ErrDamaged) {
-			t.Fatalf("byte %d: Verify: %v", offset, err)
+			t.Fatalf("damage at byte %d: Verify() = %v, want ErrDamaged", offset, err)
 		}
 	}
 }
@@ -73,7 +73,7 @@ func TestTruncatedFileIsRejected(t *testing.T) {
 	data, footer := writeFile(buildBlocks(t, sampleLines(rand.New(rand.NewPCG(3, 1)), 300)))
 	for n := range len(data) {
 		if _, err := Read(data[:n]); !errors.Is(err, ErrDamaged) {
-			t.Fatalf("%d of %d bytes: %v", n, len(data), err)
+			t.Fatalf("Read() of %d of %d bytes = %v, want ErrDamaged", n, len(data), err)
 		}
 	}
 	if _, err := Read(data[int64(len(data))-footer:]); err != nil {
@@ -114,8 +114,9 @@ func TestMerge(t *testing.T) {
 		t.Fatalf("%d lines, want %d: %v", len(merged), len(lines), err)
 	}
 	for _, raw := range merged {
-		if count[string(raw)]--; count[string(raw)] < 0 {
-			t.Errorf("twice: %s", raw)
+		count[string(raw)]--
+		if count[string(raw)] < 0 {
+			t.Errorf("the merged split has an extra copy of %s", raw)
 		}
 	}
 }

@@ -42,7 +42,8 @@ type section struct {
 // Next in between. footer is the number of bytes at the end of data that [Read] needs.
 func Write(blocks []*Sealed) (data []byte, footer int64) {
 	e := newEncoder()
-	size, tokens := len(magic), make([][]uint64, len(blocks))
+	size := len(magic)
+	tokens := make([][]uint64, len(blocks))
 	for i, b := range blocks {
 		size += len(b.data)
 		tokens[i] = b.tokens
@@ -50,8 +51,11 @@ func Write(blocks []*Sealed) (data []byte, footer int64) {
 	data = append(make([]byte, 0, size+size/4), magic...)
 	out := Split{Blocks: make([]Block, len(blocks)), lexiconSections: map[string]section{}, withPrefixes: true}
 	for _, path := range slices.Sorted(maps.Keys(blocks[0].templates)) {
-		start, t := len(data), blocks[0].templates[path]
-		data = wire.AppendChecksum(e.appendText(binary.AppendUvarint(data, uint64(t.texts.len())), &t.texts), start)
+		start := len(data)
+		t := blocks[0].templates[path]
+		data = binary.AppendUvarint(data, uint64(t.texts.len()))
+		data = e.appendText(data, &t.texts)
+		data = wire.AppendChecksum(data, start)
 		out.lexiconSections[path] = section{int64(start), len(data) - start}
 	}
 	for i, b := range blocks {
@@ -219,7 +223,9 @@ func (r *reader) footer() *Split {
 		}
 		previousMin += r.Varint()
 		b.Min, b.Max = previousMin, previousMin+int64(r.Uvarint())
-		b.Bytes, b.timesBytes, b.shapesBytes = int64(r.Uvarint()), r.upTo(math.MaxInt32), r.upTo(math.MaxInt32)
+		b.Bytes = int64(r.Uvarint())
+		b.timesBytes = r.upTo(math.MaxInt32)
+		b.shapesBytes = r.upTo(math.MaxInt32)
 		b.columns = make([]Column, r.upTo(maxColumnsPerBlock+1))
 		for k := range b.columns {
 			b.columns[k] = r.columnEntry(b.Lines, name)

@@ -93,13 +93,15 @@ func (r *Row) Line(ctx context.Context) ([]byte, error) {
 // HasField reports whether a line in the time range of q has a field. q.Root must be the query for
 // that field's existence.
 func (p *BlockView) HasField(ctx context.Context, q *Filter, path string) (bool, error) {
-	hasColumn, mayHave := false, path == levelPath // a line may have a level without a field of that name
+	hasColumn := false
+	mayHave := path == levelPath // a line may have a level without a field of that name
 	for i := range p.Block.columns {
 		c := &p.Block.columns[i]
 		hasColumn = hasColumn || c.form != wholeLine && c.path == path && c.cells > 0
 		mayHave = mayHave || c.form == wholeLine
 	}
-	if hasColumn && q.From <= p.Min && p.Max < q.To || !hasColumn && !mayHave {
+	allInRange := q.From <= p.Min && p.Max < q.To
+	if hasColumn && allInRange || !hasColumn && !mayHave {
 		return hasColumn, nil
 	}
 	found, err := p.matchingLines(ctx, q, allGranules, false)

@@ -33,7 +33,8 @@ func newHuffmanCode(lengths []uint8) (*huffmanCode, bool) {
 	for length := 1; length <= maxCodeBits+1; length++ {
 		nextCode <<= 1
 		c.first[length], c.index[length] = nextCode, total
-		nextCode, total = nextCode+uint64(symbols[length]), total+symbols[length]
+		nextCode += uint64(symbols[length])
+		total += symbols[length]
 		if nextCode > 1<<length {
 			return nil, false
 		}

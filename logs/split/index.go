@@ -49,7 +49,8 @@ func appendIndex(dst []byte, blocks [][]uint64) (out []byte, pages []page, dropp
 	for i, tokens := range blocks {
 		first := len(entries)
 		for _, token := range tokens {
-			entry := token>>8>>droppedBits<<32 | uint64(i)<<8 | token&0xff
+			hash, granules := token>>8>>droppedBits, token&0xff
+			entry := hash<<32 | uint64(i)<<8 | granules
 			if last := len(entries) - 1; last >= first && entries[last]>>8 == entry>>8 {
 				entries[last] |= entry // two words with one hash
 				continue
@@ -111,7 +112,8 @@ func appendPage(dst []byte, entries []uint64, blocks int) []byte {
 	}
 	k := riceParameter(entries[len(entries)-1]>>32-entries[0]>>32, hashes)
 	dst = append(binary.AppendUvarint(dst, uint64(hashes)), byte(k))
-	w, previousHash := bitWriter{dst: dst}, entries[0]>>32
+	w := bitWriter{dst: dst}
+	previousHash := entries[0] >> 32
 	for len(entries) > 0 {
 		hash, n := entries[0]>>32, 1
 		for n < len(entries) && entries[n]>>32 == hash {
@@ -126,7 +128,8 @@ func appendPage(dst []byte, entries []uint64, blocks int) []byte {
 			if i == 0 {
 				w.write(block, bits.Len(uint(blocks-1)))
 			} else {
-				w.rice(block-entries[i-1]>>8&0xffffff-1, blockK)
+				previousBlock := entries[i-1] >> 8 & 0xffffff
+				w.rice(block-previousBlock-1, blockK)
 			}
 			w.granules(uint8(e))
 		}

@@ -42,7 +42,9 @@ func (e *encoder) appendInts(dst []byte, values []int64) []byte {
 	for _, v := range differences {
 		e.varints = binary.AppendVarint(e.varints, v)
 	}
-	if out := e.appendPacked(append(dst, asVarints), e.varints); len(out)-len(dst) < (len(dst)-start)*7/8 { // a small saving is not worth the slower decoding
+	out := e.appendPacked(append(dst, asVarints), e.varints)
+	groupsBytes, varintsBytes := len(dst)-start, len(out)-len(dst)
+	if varintsBytes < groupsBytes*7/8 { // a small saving is not worth the slower decoding
 		return append(dst[:start], out[len(dst):]...)
 	}
 	return dst
@@ -64,7 +66,8 @@ func packedBits(values []int64) (n int) {
 		group := values[:min(intsPerGroup, len(values))]
 		values = values[len(group):]
 		base, width := baseAndWidth(group)
-		n += width*len(group) + bits.Len64(uint64(base<<1^base>>63))
+		zigzagBase := uint64(base<<1 ^ base>>63)
+		n += width*len(group) + bits.Len64(zigzagBase)
 	}
 	return n
 }
@@ -123,7 +126,9 @@ func (r *reader) ints(n int) *ints {
 
 // varints decodes n integers from packed differences.
 func (r *reader) varints(n int) *ints {
-	l, all, packed := &ints{n: n}, make([]int64, n), r.packed()
+	l := &ints{n: n}
+	all := make([]int64, n)
+	packed := r.packed()
 	l.decoded.Store(&all)
 	data, err := packed.open()
 	if err != nil {

@@ -58,7 +58,8 @@ func (p *BlockView) levelCounts() []valueCount {
 	c := &p.Block.columns[columns[0]]
 	counts := make([]valueCount, 0, len(c.counts))
 	for _, value := range c.counts {
-		if value.text = levelName(value.text); value.text == "" && len(columns) > 1 {
+		value.text = levelName(value.text)
+		if value.text == "" && len(columns) > 1 {
 			return nil // a field may hold a value that is not a known level
 		}
 		counts = append(counts, value)

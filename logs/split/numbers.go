@@ -84,7 +84,8 @@ func (n *Numbers) Percentiles(ps []float64) []float64 {
 	for i, p := range ps {
 		rank := max(1, int64(math.Ceil(p/100*float64(n.N))))
 		for _, bin := range bins {
-			if rank -= n.bins[bin]; rank <= 0 {
+			rank -= n.bins[bin]
+			if rank <= 0 {
 				out[i] = min(max(valueOf(bin), n.Min), n.Max)
 				break
 			}

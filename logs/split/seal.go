@@ -80,7 +80,17 @@ func (b *Builder) Take() *Open {
 // Seal compresses a block of at least one line.
 func (s *Sealer) Seal(o *Open) *Sealed {
 	c := o.content
-	out := &Sealed{lexicons: map[string]*lexicon{}, templates: s.templates, Block: Block{Runs: o.runs, Lines: len(c.times), Min: slices.Min(c.times), Max: slices.Max(c.times), Bytes: o.rawBytes}}
+	out := &Sealed{
+		lexicons:  map[string]*lexicon{},
+		templates: s.templates,
+		Block: Block{
+			Runs:  o.runs,
+			Lines: len(c.times),
+			Min:   slices.Min(c.times),
+			Max:   slices.Max(c.times),
+			Bytes: o.rawBytes,
+		},
+	}
 	// appendChunk appends the output of write with a checksum, and returns the chunk's size.
 	appendChunk := func(write func([]byte) []byte) int {
 		start := len(out.data)
@@ -180,9 +190,11 @@ func (r *reader) shapes(lines, columns int, l *lexicon) ([]shape, []uint16) {
 	for i := range total {
 		segments.add(written.text(i, nil))
 	}
-	for i, at := 0, 0; i < len(shapes); i++ {
-		shapes[i].segments, shapes[i].first = segments, at
-		at += len(shapes[i].columns) + 1
+	first := 0
+	for i := range shapes {
+		shapes[i].segments = segments
+		shapes[i].first = first
+		first += len(shapes[i].columns) + 1
 	}
 	return shapes, shapeOf
 }
@@ -370,7 +382,9 @@ func (e *encoder) distinct(v *values) (*values, []uint16) {
 			e.table[slot] = uint16(distinct.len())
 		}
 		ids = append(ids, e.table[slot]-1)
-		if (i == sampleSize || i == v.len()-1) && distinct.len() > 1 && distinct.len()*4 > 3*(i+1) {
+		isCheckpoint := i == sampleSize || i == v.len()-1
+		mostlyDistinct := distinct.len() > 1 && distinct.len()*4 > 3*(i+1)
+		if isCheckpoint && mostlyDistinct {
 			return nil, nil
 		}
 	}

@@ -116,7 +116,7 @@ func TestLinesRoundTripExactly(t *testing.T) {
 	data, footer := writeFile(blocks, b, sealer)
 	for name, set := range map[string]Set{"memory": inMemory, "file": openTestFile(t, data, footer, nil), "cached": openTestFile(t, data, footer, NewCache(1<<20))} {
 		if got := everyLine(t, set); !slices.EqualFunc(want, got, bytes.Equal) {
-			t.Errorf("%s: %s", name, cmp.Diff(want, got))
+			t.Errorf("%s: lines (-want +got):\n%s", name, cmp.Diff(want, got))
 		}
 	}
 	raw := 0

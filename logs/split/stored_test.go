@@ -24,11 +24,11 @@ func TestFilesOfEachVersionAreReadable(t *testing.T) {
 	for _, version := range []string{oldMagic, magic} {
 		data := read(version)
 		if !bytes.HasPrefix(data, []byte(version)) || Verify(data) != nil {
-			t.Errorf("%s: %v", version, Verify(data))
+			t.Errorf("%s: Verify() = %v, want nil and a file that starts with this magic", version, Verify(data))
 		}
 		f := openTestFile(t, data, int64(len(data)), nil)
 		if got := everyLine(t, f); !slices.EqualFunc(lines, got, bytes.Equal) {
-			t.Errorf("%s: %s", version, cmp.Diff(lines, got))
+			t.Errorf("%s: lines (-want +got):\n%s", version, cmp.Diff(lines, got))
 		}
 		all := parse(t, lines)
 		for _, text := range testQueries {

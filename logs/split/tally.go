@@ -88,7 +88,9 @@ func (c *Count) bucket(t int64) int64 {
 	if c.Interval == 0 {
 		return 0
 	}
-	return t - ((t-c.Origin%c.Interval)%c.Interval+c.Interval)%c.Interval
+	// Adding Interval keeps the offset positive for times before Origin.
+	offset := ((t-c.Origin%c.Interval)%c.Interval + c.Interval) % c.Interval
+	return t - offset
 }
 
 // Count adds the matching lines of some granules to t. It fails if the block cannot be read, or
@@ -140,14 +142,16 @@ func (p *BlockView) Count(ctx context.Context, c *Count, granules uint8, t *Tall
 			}
 		}
 		a, b := labels[0].at(row), labels[1].at(row)
-		pair, g := a*len(labels[1].names)+b, (*Group)(nil)
+		pair := a*len(labels[1].names) + b
+		var g *Group
 		if groups != nil {
 			g = groups[pair]
 		}
 		if g == nil {
-			var e error
-			if g, e = t.group(Key{bucket, [2]string{labels[0].names[a], labels[1].names[b]}}); e != nil {
-				err = e
+			var groupErr error
+			g, groupErr = t.group(Key{bucket, [2]string{labels[0].names[a], labels[1].names[b]}})
+			if groupErr != nil {
+				err = groupErr
 				return
 			}
 			if groups != nil {
@@ -165,12 +169,15 @@ func (p *BlockView) Count(ctx context.Context, c *Count, granules uint8, t *Tall
 // countFromFooter counts a block without reading it. This is possible if all its lines match and the
 // footer has the necessary counts.
 func (p *BlockView) countFromFooter(c *Count, t *Tally) (done bool, err error) {
-	if c.Root.Op != query.All || c.From > p.Min || p.Max >= c.To || c.Of != "" || len(c.By) > 1 || c.bucket(p.Min) != c.bucket(p.Max) || p.Lines == 0 {
+	allMatch := c.Root.Op == query.All && c.From <= p.Min && p.Max < c.To
+	oneBucket := c.bucket(p.Min) == c.bucket(p.Max)
+	if !allMatch || !oneBucket || c.Of != "" || len(c.By) > 1 || p.Lines == 0 {
 		return false, nil
 	}
 	counts := []valueCount{{"", p.Lines}}
 	if len(c.By) == 1 && c.By[0] == levelPath {
-		if counts = p.levelCounts(); len(counts) == 0 {
+		counts = p.levelCounts()
+		if len(counts) == 0 {
 			return false, nil
 		}
 	} else if len(c.By) == 1 {

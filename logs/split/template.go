@@ -99,9 +99,10 @@ type span struct{ start, end int }
 func nextVariable[T string | []byte](text T, pos int, escapes bool) (start, end int) {
 	for pos < len(text) {
 		if !inVariable[text[pos]] {
-			if pos++; escapes && text[pos-1] == '\\' {
+			if escapes && text[pos] == '\\' {
 				pos++
 			}
+			pos++
 			continue
 		}
 		hasDigit := false
@@ -234,7 +235,8 @@ func (e *encoder) appendTemplated(dst []byte, t *templates, v *values, c *column
 // e.spans.
 func (e *encoder) assignTemplates(t *templates, v *values) (used []*template, verbatims, firstSpans []int) {
 	t.block++
-	e.spans, firstSpans = e.spans[:0], make([]int, v.len()+1)
+	e.spans = e.spans[:0]
+	firstSpans = make([]int, v.len()+1)
 	for i := range v.ends {
 		text, first := v.at(i), len(e.spans)
 		firstSpans[i] = first
@@ -244,7 +246,8 @@ func (e *encoder) assignTemplates(t *templates, v *values) (used []*template, ve
 			continue
 		}
 		found := t.get(templateText)
-		if found.texts = append(found.texts, i); len(found.texts) == 1 {
+		found.texts = append(found.texts, i)
+		if len(found.texts) == 1 {
 			used = append(used, found)
 		}
 	}

@@ -48,7 +48,7 @@ func TestTemplatedStringsRoundTripAndMatch(t *testing.T) {
 	inFile := openTestFile(t, data, footer, NewCache(1<<20))
 	for name, s := range map[string]Set{"memory": inMemory, "file": inFile} {
 		if diff := cmp.Diff(lines, everyLine(t, s)); diff != "" {
-			t.Fatalf("%s: %.1000s", name, diff)
+			t.Fatalf("%s: lines (-want +got):\n%.1000s", name, diff)
 		}
 	}
 	rows := parse(t, lines)

@@ -156,7 +156,8 @@ func (r *reader) templated(l *lexicon, n int) texts {
 	t.parts = []*variables{{end: 1, packed: r.packed()}}
 	for slot := 1; slot < len(t.numbers) && r.Err() == nil; {
 		v := &variables{first: slot, end: slot + r.upTo(len(t.numbers)-slot), packed: r.packed()}
-		if t.parts = append(t.parts, v); v.end == slot {
+		t.parts = append(t.parts, v)
+		if v.end == slot {
 			r.Failf("a group of variables belongs to no template")
 		}
 		slot = v.end
@@ -179,7 +180,9 @@ func (t *templated) template(slot uint16) []byte { return t.lexicon.texts.at(t.n
 
 // locateVariables computes the position of each string's variables.
 func (t *templated) locateVariables() {
-	t.byTemplate, t.nth, t.groups = make([]uint32, len(t.slots)), make([]uint32, len(t.slots)), make([]group, len(t.numbers))
+	t.byTemplate = make([]uint32, len(t.slots))
+	t.nth = make([]uint32, len(t.slots))
+	t.groups = make([]group, len(t.numbers))
 	for i, slot := range t.slots {
 		t.nth[i] = uint32(t.groups[slot].count)
 		t.groups[slot].count++
@@ -188,7 +191,9 @@ func (t *templated) locateVariables() {
 	for _, v := range t.parts {
 		for slot := v.first; slot < v.end; slot++ {
 			g := &t.groups[slot]
-			g.first, g.variables, g.firstVariable = first, v, v.n
+			g.first = first
+			g.variables = v
+			g.firstVariable = v.n
 			v.n += g.count * bytes.Count(t.template(uint16(slot)), []byte{hole})
 			first += g.count
 		}
@@ -202,7 +207,8 @@ func (t *templated) locateVariables() {
 // despite a valid checksum.
 func (v *variables) all() []byte {
 	v.inflated.Do(func() {
-		if data, err := v.open(); err == nil && bytes.Count(data, []byte{variableEnd}) == v.n && bytes.HasSuffix(data, []byte{variableEnd}) {
+		data, err := v.open()
+		if err == nil && bytes.Count(data, []byte{variableEnd}) == v.n && bytes.HasSuffix(data, []byte{variableEnd}) {
 			v.values.data = data
 		}
 	})
@@ -267,11 +273,12 @@ func (t *templated) verbatimVerdict(leaf *query.Leaf) uint32 {
 		return maybe
 	}
 	filter, err := t.filter.open()
+	isAbsent := func(hash uint32) bool {
+		i, bit := filterBit(hash)
+		return filter[i]&bit == 0
+	}
 	for _, words := range alternatives {
-		if err != nil || !slices.ContainsFunc(words, func(hash uint32) bool {
-			at, bit := filterBit(hash)
-			return filter[at]&bit == 0
-		}) {
+		if err != nil || !slices.ContainsFunc(words, isAbsent) {
 			return maybe
 		}
 	}

@@ -137,7 +137,8 @@ type packed struct {
 
 func (r *reader) packed() packed {
 	p := packed{size: r.upTo(math.MaxInt32)}
-	if p.deflated = r.Byte() == 1; p.deflated {
+	p.deflated = r.Byte() == 1
+	if p.deflated {
 		p.data = r.Bytes()
 	} else {
 		p.data = r.Next(p.size)
@@ -170,7 +171,8 @@ func (r *reader) texts(n int) *values {
 	v := &values{ends: make([]uint32, n)}
 	end := int64(0)
 	for i, length := range r.ints(n).all() {
-		if end += length; length < 0 || end > math.MaxUint32 {
+		end += length
+		if length < 0 || end > math.MaxUint32 {
 			r.Failf("invalid string length %d", length)
 			return v
 		}
@@ -206,10 +208,11 @@ func parseDecimal(text []byte) (n int64, scale int, ok bool) {
 			scale = len(text) - 1 - i
 			continue
 		}
-		if c -= '0'; c > 9 {
+		digit := c - '0'
+		if digit > 9 {
 			return 0, 0, false
 		}
-		n = n*10 + int64(c)
+		n = n*10 + int64(digit)
 	}
 	if negative {
 		n = -n
@@ -253,7 +256,8 @@ func (e *encoder) appendNumbers(dst []byte, v *values) ([]byte, bool) {
 		if !ok {
 			return dst, false
 		}
-		digits, scales = append(digits, n), append(scales, int64(scale))
+		digits = append(digits, n)
+		scales = append(scales, int64(scale))
 	}
 	e.ints, e.scales = digits, scales
 	dst = wire.AppendString(append(dst, asNumbers), prefix)
@@ -345,7 +349,8 @@ func (h *hexes) text(i int, buf []byte) []byte {
 	packed, digit := h.packed[i*h.digits/2:], 0
 	for k, c := range buf {
 		if c == 0 {
-			buf[k] = "0123456789abcdef"[packed[digit/2]>>(4*(1-digit%2))&15]
+			shift := 4 * (1 - digit%2) // the high half of a byte comes first
+			buf[k] = "0123456789abcdef"[packed[digit/2]>>shift&15]
 			digit++
 		}
 	}

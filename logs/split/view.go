@@ -291,7 +291,8 @@ func (p *BlockView) linesInRange(ctx context.Context, from, to int64, granules u
 		return selected, nil
 	}
 	for i := range p.Lines {
-		if granules>>(i/GranuleRows)&1 == 1 && (allInRange || from <= p.content.times[i] && p.content.times[i] < to) {
+		inGranules := granules>>(i/GranuleRows)&1 == 1
+		if inGranules && (allInRange || from <= p.content.times[i] && p.content.times[i] < to) {
 			selected.add(i)
 		}
 	}
@@ -435,7 +436,8 @@ func (c *column) matchTemplates(t *templated, leaf *query.Leaf, candidates, matc
 		}
 		if verdict == ifWordPresent {
 			t.once.Do(t.locateVariables)
-			if group := t.groups[slot].variables; !slices.Contains(searched, group) {
+			group := t.groups[slot].variables
+			if !slices.Contains(searched, group) {
 				searched = append(searched, group)
 				withWord = t.markStringsWithWord(templates.matcher.Word, group, withWord)
 			}

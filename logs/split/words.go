@@ -93,7 +93,8 @@ func (t *wordTable) add(hash uint32, granules uint8) {
 		switch slot := t.slots[i]; {
 		case slot == 0:
 			t.slots[i] = uint64(hash)<<8 | uint64(granules)
-			if t.n++; t.n > len(t.slots)*3/4 {
+			t.n++
+			if t.n > len(t.slots)*3/4 {
 				t.grow()
 			}
 			return
@@ -106,7 +107,9 @@ func (t *wordTable) add(hash uint32, granules uint8) {
 
 func (t *wordTable) grow() {
 	old, filter := t.slots, t.filter
-	t.slots, t.n, t.filter = make([]uint64, 2*len(old)), 0, nil
+	t.slots = make([]uint64, 2*len(old))
+	t.n = 0
+	t.filter = nil
 	for _, slot := range old {
 		if slot != 0 {
 			t.add(uint32(slot>>8), uint8(slot))
