@@ -57,7 +57,7 @@ func (h handlers) nothing(ctx context.Context, text string, asked store.Search) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, likesWithin)
 	defer cancel()
-	likes := asked.Query.Like(text)
+	likes := asked.Query.Suggest(text)
 	for _, like := range likes[:min(len(likes), likesMax)] {
 		if n.Nearest != nil || ctx.Err() != nil {
 			break

@@ -11,26 +11,26 @@ import (
 // path of "" stands for every field except the timestamp fields, as in a term without a field.
 
 // Has returns a term that matches lines that have the field, whatever its value.
-func Has(path string) *Node { return newTerm(Leaf{Path: path, test: exists}) }
+func Has(path string) *Node { return newTerm(Leaf{Path: path, test: testExists}) }
 
 // Equals returns a term that matches a string, number, true, false or null whose text is
 // identical to text. It uses the index.
 func Equals(path, text string) *Node {
-	return newTerm(Leaf{Path: path, test: equals, low: bound{text: text}})
+	return newTerm(Leaf{Path: path, test: testEquals, low: bound{text: text}})
 }
 
 // Contains returns a term that matches a string, number, true, false or null whose text contains
 // text, case-sensitively and regardless of word boundaries. Escapes in a string are resolved first.
 // The term cannot use the index, but skips columns that lack one of its letters.
 func Contains(path, text string) *Node {
-	return newTerm(Leaf{Path: path, test: contains, low: bound{text: text}})
+	return newTerm(Leaf{Path: path, test: testContains, low: bound{text: text}})
 }
 
 // Satisfies returns a term that matches the values for which accept returns true. It has the same
 // arguments as [Leaf.Match], and is not called for [] and {}. It must be deterministic and safe
 // for concurrent use, and must not retain plain.
 func Satisfies(path string, accept func(kind line.Kind, plain []byte) bool) *Node {
-	return newTerm(Leaf{Path: path, test: satisfies, accept: accept})
+	return newTerm(Leaf{Path: path, test: testFunc, accept: accept})
 }
 
 // Shape returns a term that selects candidates by their keys and layout, without reading values. It
@@ -38,7 +38,7 @@ func Satisfies(path string, accept func(kind line.Kind, plain []byte) bool) *Nod
 // and {} are null. Where that is not available, the term matches every line, so never negate it.
 // accept must be deterministic and safe for concurrent use.
 func Shape(accept func(blank []byte) bool) *Node {
-	return newTerm(Leaf{test: satisfies, AcceptShape: accept})
+	return newTerm(Leaf{test: testFunc, AcceptShape: accept})
 }
 
 // Level returns a term that selects candidates by the level of their line (see line.Level). Where
@@ -52,7 +52,7 @@ func Level(accept func(level []byte) bool) *Node {
 
 // Matches returns a term that matches the values that contain a match of pattern.
 func Matches(path string, pattern *regexp.Regexp) *Node {
-	return newTerm(Leaf{Path: path, test: matches, pattern: pattern, low: bound{text: pattern.String()}})
+	return newTerm(Leaf{Path: path, test: testRegexp, pattern: pattern, low: bound{text: pattern.String()}})
 }
 
 // InFields returns a copy of a term that tests every stored field for which include returns true,
@@ -64,9 +64,9 @@ func InFields(term *Node, include func(path string) bool) *Node {
 	leaf.Path = ""
 	leaf.include = include
 	if slices.ContainsFunc(line.TimeFields, include) {
-		leaf.words, leaf.whole = nil, nil
+		leaf.words, leaf.wordsWithoutPrefixes = nil, nil
 	} else {
-		leaf.words, leaf.whole = leaf.necessary(true), leaf.necessary(false)
+		leaf.words, leaf.wordsWithoutPrefixes = leaf.requiredWords(true), leaf.requiredWords(false)
 	}
 	return &Node{Op: Term, Leaf: &leaf}
 }

@@ -18,15 +18,15 @@ func (n *Node) explain() string {
 	case Term:
 		return n.Leaf.explain()
 	}
-	var kids []string
-	for _, kid := range n.Kids {
-		if text := kid.explain(); kid.Op == Or {
-			kids = append(kids, "("+text+")")
+	var children []string
+	for _, child := range n.Kids {
+		if text := child.explain(); child.Op == Or {
+			children = append(children, "("+text+")")
 		} else {
-			kids = append(kids, text)
+			children = append(children, text)
 		}
 	}
-	return strings.Join(kids, map[Op]string{And: ", and ", Or: ", or "}[n.Op])
+	return strings.Join(children, map[Op]string{And: ", and ", Or: ", or "}[n.Op])
 }
 
 func (l *Leaf) explain() string {
@@ -36,115 +36,115 @@ func (l *Leaf) explain() string {
 	}
 	var b strings.Builder
 	switch l.test {
-	case exists:
+	case testExists:
 		return "any value in " + where
-	case equals:
+	case testEquals:
 		return fmt.Sprintf("exactly %s in %s", Quote(l.low.text), where)
-	case within:
+	case testRange:
 		l.writeRange(&b)
 		return fmt.Sprintf("a value %s in %s", b.String(), where)
-	case contains:
+	case testContains:
 		return fmt.Sprintf("the substring %s in %s", Quote(l.low.text), where)
-	case satisfies:
+	case testFunc:
 		return "a value that a function accepts in " + where
-	case matches:
+	case testRegexp:
 		return fmt.Sprintf("the regular expression %s in %s", l.low.text, where)
 	}
 	var texts []string
 	for i := range l.phrases {
-		f := &l.phrases[i]
+		ph := &l.phrases[i]
 		switch {
-		case f.twin:
-		case f.near:
+		case ph.isVariant:
+		case ph.near:
 			texts = append(texts,
-				fmt.Sprintf("the words of %s, with at most %d other words between them,", Quote(f.text), f.slop))
-		case wild(f.text):
-			texts = append(texts, "the pattern "+f.String())
+				fmt.Sprintf("the words of %s, with at most %d other words between them,", Quote(ph.text), ph.slop))
+		case hasWildcard(ph.text):
+			texts = append(texts, "the pattern "+ph.String())
 		default:
-			texts = append(texts, "the text "+Quote(f.text))
+			texts = append(texts, "the text "+Quote(ph.text))
 		}
 	}
 	return strings.Join(texts, " or ") + " in " + where
 }
 
-// Like returns broader queries that are similar to this one, the most similar first. text is the
+// Suggest returns broader queries that are similar to this one, the most similar first. text is the
 // query as it was typed.
-func (q *Query) Like(text string) (all []string) {
-	kids := []*Node{q.Root}
+func (q *Query) Suggest(text string) (all []string) {
+	children := []*Node{q.Root}
 	if q.Root.Op == And {
-		kids = q.Root.Kids
+		children = q.Root.Kids
 	}
 	add := func(terms ...string) {
-		if like := strings.Join(terms, " "); like != "" && like != q.String() && !slices.Contains(all, like) {
-			all = append(all, like)
+		if suggestion := strings.Join(terms, " "); suggestion != "" && suggestion != q.String() && !slices.Contains(all, suggestion) {
+			all = append(all, suggestion)
 		}
 	}
 	if text = Quote(strings.TrimSpace(text)); q.Root.Op != Term { // an operator may have been meant as text
 		add(text)
 		add(text + "~0")
 	}
-	var terms, wide []string
-	for _, kid := range kids {
+	var terms, broadened []string
+	for _, child := range children {
 		var b strings.Builder
-		kid.writeWithin(&b, And)
+		child.writeWithin(&b, And)
 		terms = append(terms, b.String())
 	}
-	for i, kid := range kids {
-		wide = append(wide, terms[i])
-		if kid.Op != Term {
+	for i, child := range children {
+		broadened = append(broadened, terms[i])
+		if child.Op != Term {
 			continue
 		}
-		for k, wider := range kid.Leaf.wider() {
+		for k, broader := range child.Leaf.broaderTerms() {
 			if k == 0 {
-				wide[i] = wider
+				broadened[i] = broader
 			}
-			add(slices.Concat(terms[:i], []string{wider}, terms[i+1:])...)
+			add(slices.Concat(terms[:i], []string{broader}, terms[i+1:])...)
 		}
 	}
-	add(wide...)
-	for i := range kids {
-		if rest := slices.Delete(slices.Clone(kids), i, i+1); slices.ContainsFunc(rest, func(n *Node) bool { return n.Op != Not }) {
+	add(broadened...)
+	for i := range children {
+		if rest := slices.Delete(slices.Clone(children), i, i+1); slices.ContainsFunc(rest, func(n *Node) bool { return n.Op != Not }) {
 			add(slices.Delete(slices.Clone(terms), i, i+1)...)
 		}
 	}
-	if !slices.ContainsFunc(kids, func(n *Node) bool { return n.Op == Not }) {
+	if !slices.ContainsFunc(children, func(n *Node) bool { return n.Op == Not }) {
 		add(strings.Join(terms, " OR "))
 	}
 	return all
 }
 
-// wider returns broader terms than the leaf. They ignore punctuation, match parts of words, or
+// broaderTerms returns broader terms than the leaf. They ignore punctuation, match parts of words, or
 // search all fields.
-func (l *Leaf) wider() (all []string) {
+func (l *Leaf) broaderTerms() (all []string) {
 	field := ""
 	if l.Path != "" {
 		field = bareOrQuoted(l.Path) + ":"
 	}
-	if l.test == equals {
+	if l.test == testEquals {
 		return []string{field + Quote(l.low.text), Quote(l.low.text)}
 	}
-	if l.test != finds || len(l.phrases) == 0 {
+	if l.test != testPhrase || len(l.phrases) == 0 {
 		return nil
 	}
-	f := &l.phrases[0]
+	ph := &l.phrases[0]
 	switch {
-	case wild(f.text):
-	case len(f.words) > 1 || len(f.words) == 1 && f.text != f.words[0].pattern:
+	case hasWildcard(ph.text):
+	case len(ph.words) > 1 || len(ph.words) == 1 && ph.text != ph.words[0].pattern:
 		var words []string
-		for _, w := range f.words {
+		for _, w := range ph.words {
 			words = append(words, w.pattern)
 		}
 		all = append(all,
-			field+Quote(f.text)+"~0",
+			field+Quote(ph.text)+"~0",
 			field+"("+strings.Join(words, " ")+")",
 			field+"("+strings.Join(words, " OR ")+")")
-	case len(f.words) == 1 && len(f.text) <= PatternBytesMax-2:
-		all = append(all, field+"*"+f.text+"*")
+	case len(ph.words) == 1 && len(ph.text) <= PatternBytesMax-2:
+		all = append(all, field+"*"+ph.text+"*")
 	}
 	if field != "" {
-		all = append(all, f.String())
-		for _, wider := range slices.Clone(all[:len(all)-1]) {
-			all = append(all, strings.TrimPrefix(wider, field))
+		all = append(all, ph.String())
+		for _, broader := range slices.Clone(all[:len(all)-1]) {
+			all = append(all, strings.TrimPrefix(broader, field))
 		}
 	}
 	return all

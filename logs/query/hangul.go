@@ -11,25 +11,25 @@ import (
 // NFD). People see no difference; keyboards write the first, and macOS names files by the second.
 
 func isSyllable(r rune) bool { return r >= '가' && r <= '힣' }
-func isLetter(r rune) bool   { return r >= 0x1100 && r <= 0x11ff }
-func isHangul(r rune) bool   { return isSyllable(r) || isLetter(r) || r >= 'ㄱ' && r <= 'ㆎ' }
+func isJamo(r rune) bool     { return r >= 0x1100 && r <= 0x11ff }
+func isHangul(r rune) bool   { return isSyllable(r) || isJamo(r) || r >= 'ㄱ' && r <= 'ㆎ' }
 
-// endsSyllable says whether a letter belongs to the syllable before it: a vowel or a final consonant.
-func endsSyllable(r rune) bool { return r >= 0x1160 && r <= 0x11ff }
+// continuesSyllable says whether a letter belongs to the syllable before it: a vowel or a final consonant.
+func continuesSyllable(r rune) bool { return r >= 0x1160 && r <= 0x11ff }
 
-// composed returns a text with whole syllables in the place of their letters.
-func composed(text string) string { return changed(text, isLetter, nfc.String) }
+// composeHangul returns a text with whole syllables in the place of their letters.
+func composeHangul(text string) string { return mapRuns(text, isJamo, nfc.String) }
 
-// divided returns a text with the letters of its syllables.
-func divided(text string) string { return changed(text, isSyllable, nfc.Divide) }
+// decomposeHangul returns a text with the letters of its syllables.
+func decomposeHangul(text string) string { return mapRuns(text, isSyllable, nfc.Divide) }
 
-// changed changes the parts of a text whose characters are such.
-func changed(text string, such func(rune) bool, change func(string) string) string {
+// mapRuns changes the parts of a text whose characters are such.
+func mapRuns(text string, inRun func(rune) bool, convert func(string) string) string {
 	var b strings.Builder
 	for len(text) > 0 {
-		rest := strings.TrimLeftFunc(text, such)
-		b.WriteString(change(text[:len(text)-len(rest)]))
-		next := strings.IndexFunc(rest, such)
+		rest := strings.TrimLeftFunc(text, inRun)
+		b.WriteString(convert(text[:len(text)-len(rest)]))
+		next := strings.IndexFunc(rest, inRun)
 		if next < 0 {
 			next = len(rest)
 		}
@@ -39,17 +39,17 @@ func changed(text string, such func(rune) bool, change func(string) string) stri
 	return b.String()
 }
 
-// beginningsMax is how many beginnings of a word an index has.
-const beginningsMax = 16
+// maxPrefixes is how many beginnings of a word an index has.
+const maxPrefixes = 16
 
-// Beginnings calls do with the beginnings of a word that find it, but for itself: Korean puts particles and endings behind its words, as in
-// 결제가, so those that end with a syllable of Hangul do. An index has the hashes of them, at most beginningsMax.
-func Beginnings(word []byte, do func(beginning []byte)) {
+// Prefixes calls do with the beginnings of a word that find it, but for itself: Korean puts particles and endings behind its words, as in
+// 결제가, so those that end with a syllable of Hangul do. An index has the hashes of them, at most maxPrefixes.
+func Prefixes(word []byte, visit func(prefix []byte)) {
 	var last rune
-	for i, found := 0, 0; i < len(word) && found < beginningsMax; {
+	for i, found := 0, 0; i < len(word) && found < maxPrefixes; {
 		r, n := utf8.DecodeRune(word[i:])
-		if isHangul(last) && !endsSyllable(r) {
-			do(word[:i])
+		if isHangul(last) && !continuesSyllable(r) {
+			visit(word[:i])
 			found++
 		}
 		last = r
@@ -57,18 +57,18 @@ func Beginnings(word []byte, do func(beginning []byte)) {
 	}
 }
 
-// findsLonger says whether a pattern also finds the words that begin with it.
-func findsLonger(pattern string) bool {
+// matchesAsPrefix says whether a pattern also finds the words that begin with it.
+func matchesAsPrefix(pattern string) bool {
 	r, _ := utf8.DecodeLastRuneInString(pattern)
-	return isHangul(r) && !wild(pattern)
+	return isHangul(r) && !hasWildcard(pattern)
 }
 
-// indexed returns what of a pattern that finds longer words is in an index for each word that it finds.
-func indexed(pattern string) []byte {
+// indexedPrefix returns what of a pattern that finds longer words is in an index for each word that it finds.
+func indexedPrefix(pattern string) []byte {
 	part, found := []byte(pattern), 0
-	Beginnings(part, func(beginning []byte) {
-		if found++; found == beginningsMax {
-			part = beginning
+	Prefixes(part, func(prefix []byte) {
+		if found++; found == maxPrefixes {
+			part = prefix
 		}
 	})
 	return part

@@ -12,37 +12,37 @@ import (
 // Leaf is a term of a query. It tests one value at a time.
 type Leaf struct {
 	Path string // the dotted path of the field, or "" for any field
-	test test
+	test testKind
 
 	// AcceptShape is set only by [Shape]. Such a leaf tests no values.
 	AcceptShape func(blank []byte) bool
 	// IsLevel is set only by [Level]. Such a leaf tests the line's level instead of its values.
 	IsLevel bool
 
-	phrases []phrase         // for finds; one of them must match
-	first   map[uint32][]int // for long lists: the phrases by the hash of their first word
-	rest    []int            // for long lists: the phrases that are not in first
-	words   [][]uint32
-	whole   [][]uint32 // replaces words if the index has no word prefixes
+	phrases              []phrase         // for finds; one of them must match
+	byFirstWord          map[uint32][]int // for long lists: the phrases by the hash of their first word
+	otherPhrases         []int            // for long lists: the phrases that are not in first
+	words                [][]uint32
+	wordsWithoutPrefixes [][]uint32 // replaces words if the index has no word prefixes
 
 	pattern *regexp.Regexp               // for matches
 	accept  func(line.Kind, []byte) bool // for satisfies
 	include func(path string) bool       // selects the fields instead of Path; see InFields
 
 	low, high bound // for within; equals and contains keep their text in low
-	numbers   bool  // the bounds are numbers
+	isNumeric bool  // the bounds are numbers
 }
 
-type test uint8
+type testKind uint8
 
 const (
-	finds test = iota
-	exists
-	equals
-	within
-	matches
-	contains
-	satisfies
+	testPhrase testKind = iota
+	testExists
+	testEquals
+	testRange
+	testRegexp
+	testContains
+	testFunc
 )
 
 // bound is one end of a range.
@@ -53,23 +53,23 @@ type bound struct {
 	number    decimal
 }
 
-// phrasesLinear is the maximum number of phrases that are tried one after another. Longer lists are
+// maxLinearPhrases is the maximum number of phrases that are tried one after another. Longer lists are
 // looked up by the words of the value.
-const phrasesLinear = 10
+const maxLinearPhrases = 10
 
 // Exists reports whether the leaf tests only that the field is present.
-func (l *Leaf) Exists() bool { return l.test == exists }
+func (l *Leaf) Exists() bool { return l.test == testExists }
 
 // Substring returns the text of a leaf from [Contains], and "" for any other leaf.
 func (l *Leaf) Substring() string {
-	if l.test != contains {
+	if l.test != testContains {
 		return ""
 	}
 	return l.low.text
 }
 
-// About reports whether the leaf applies to the values of a field.
-func (l *Leaf) About(path string) bool {
+// AppliesTo reports whether the leaf applies to the values of a field.
+func (l *Leaf) AppliesTo(path string) bool {
 	switch {
 	case l.include != nil:
 		return l.include(path)
@@ -82,33 +82,33 @@ func (l *Leaf) About(path string) bool {
 // Words returns alternative lists of word hashes. A matching line contains all words of at least
 // one list, in the fields that the leaf applies to. If the result is nil, any line may match. The
 // caller must not modify it. Set beginnings if the index has word prefixes (see [Beginnings]).
-func (l *Leaf) Words(beginnings bool) [][]uint32 {
-	if beginnings {
+func (l *Leaf) Words(withPrefixes bool) [][]uint32 {
+	if withPrefixes {
 		return l.words
 	}
-	return l.whole
+	return l.wordsWithoutPrefixes
 }
 
 // Match reports whether a value matches. plain is the result of line.Plain for a string, and the
 // JSON token for any other kind. Match allocates only to remove color codes.
 func (l *Leaf) Match(kind line.Kind, plain []byte) bool {
 	switch {
-	case l.test == exists:
+	case l.test == testExists:
 		return true
 	case kind == line.Empty:
 		return false
-	case l.test == equals:
+	case l.test == testEquals:
 		return string(plain) == l.low.text
-	case l.test == within:
-		return l.within(kind, plain)
-	case l.test == matches:
+	case l.test == testRange:
+		return l.inRange(kind, plain)
+	case l.test == testRegexp:
 		return l.pattern.Match(plain)
-	case l.test == contains:
+	case l.test == testContains:
 		return bytes.Contains(plain, []byte(l.low.text))
-	case l.test == satisfies:
+	case l.test == testFunc:
 		return l.accept(kind, plain)
-	case l.first != nil:
-		return l.lookUp(kind, plain)
+	case l.byFirstWord != nil:
+		return l.matchLongList(kind, plain)
 	}
 	for i := range l.phrases {
 		if l.phrases[i].matches(kind, plain) {
@@ -118,18 +118,18 @@ func (l *Leaf) Match(kind line.Kind, plain []byte) bool {
 	return false
 }
 
-// lookUp tries each phrase whose first word is in the value, at most once.
-func (l *Leaf) lookUp(kind line.Kind, plain []byte) bool {
-	var tried [spellingsMax*WordsMax/64 + 1]uint64
+// matchLongList tries each phrase whose first word is in the value, at most once.
+func (l *Leaf) matchLongList(kind line.Kind, plain []byte) bool {
+	var tried [maxSpellings*WordsMax/64 + 1]uint64
 	for start, end := line.NextWord(plain, 0); start < len(plain); start, end = line.NextWord(plain, end) {
-		for _, i := range l.first[line.Hash(plain[start:end])] {
+		for _, i := range l.byFirstWord[line.Hash(plain[start:end])] {
 			if tried[i/64]>>(i%64)&1 == 0 && l.phrases[i].matches(kind, plain) {
 				return true
 			}
 			tried[i/64] |= 1 << (i % 64)
 		}
 	}
-	for _, i := range l.rest {
+	for _, i := range l.otherPhrases {
 		if l.phrases[i].matches(kind, plain) {
 			return true
 		}
@@ -137,8 +137,8 @@ func (l *Leaf) lookUp(kind line.Kind, plain []byte) bool {
 	return false
 }
 
-func (l *Leaf) within(kind line.Kind, plain []byte) bool {
-	if !l.numbers {
+func (l *Leaf) inRange(kind line.Kind, plain []byte) bool {
+	if !l.isNumeric {
 		return kind == line.String &&
 			(!l.low.set || string(plain) > l.low.text || l.low.inclusive && string(plain) == l.low.text) &&
 			(!l.high.set || string(plain) < l.high.text || l.high.inclusive && string(plain) == l.high.text)
@@ -165,44 +165,44 @@ func (l *Leaf) within(kind line.Kind, plain []byte) bool {
 
 // prepare computes the fields that Match and Words use.
 func (l *Leaf) prepare() {
-	l.numbers = l.test == within
+	l.isNumeric = l.test == testRange
 	for _, b := range []*bound{&l.low, &l.high} {
 		if b.set {
 			var ok bool
 			b.number, ok = parseDecimal([]byte(b.text))
-			l.numbers = l.numbers && ok
+			l.isNumeric = l.isNumeric && ok
 		}
 	}
 	switch l.test {
-	case exists:
+	case testExists:
 		l.phrases = nil // left over from a list that contains *
-	case equals:
+	case testEquals:
 		l.phrases = []phrase{newPhrase(l.low.text)} // for its words
 	}
-	l.words, l.whole = l.necessary(true), l.necessary(false)
-	if len(l.phrases) <= phrasesLinear {
+	l.words, l.wordsWithoutPrefixes = l.requiredWords(true), l.requiredWords(false)
+	if len(l.phrases) <= maxLinearPhrases {
 		return
 	}
-	l.first = map[uint32][]int{}
-	for i, f := range l.phrases {
-		if len(f.words) == 0 || wild(f.words[0].pattern) || f.words[0].longer {
-			l.rest = append(l.rest, i)
+	l.byFirstWord = map[uint32][]int{}
+	for i, ph := range l.phrases {
+		if len(ph.words) == 0 || hasWildcard(ph.words[0].pattern) || ph.words[0].isPrefix {
+			l.otherPhrases = append(l.otherPhrases, i)
 		} else {
-			h := line.Hash([]byte(f.words[0].pattern))
-			l.first[h] = append(l.first[h], i)
+			h := line.Hash([]byte(ph.words[0].pattern))
+			l.byFirstWord[h] = append(l.byFirstWord[h], i)
 		}
 	}
 }
 
-// necessary returns the hashes for Words. It omits an alternative spelling that requires all words
+// requiredWords returns the hashes for Words. It omits an alternative spelling that requires all words
 // of the previous one.
-func (l *Leaf) necessary(beginnings bool) (all [][]uint32) {
+func (l *Leaf) requiredWords(withPrefixes bool) (all [][]uint32) {
 	for i := range l.phrases {
-		words := l.phrases[i].hashes(beginnings)
+		words := l.phrases[i].hashes(withPrefixes)
 		if len(words) == 0 {
 			return nil
 		}
-		if last := len(all) - 1; last >= 0 && l.phrases[i].twin && !slices.ContainsFunc(all[last], func(h uint32) bool { return !slices.Contains(words, h) }) {
+		if last := len(all) - 1; last >= 0 && l.phrases[i].isVariant && !slices.ContainsFunc(all[last], func(h uint32) bool { return !slices.Contains(words, h) }) {
 			continue
 		}
 		all = append(all, words)
@@ -213,21 +213,21 @@ func (l *Leaf) necessary(beginnings bool) (all [][]uint32) {
 func (l *Leaf) write(b *strings.Builder) {
 	if l.Path != "" {
 		b.WriteString(bareOrQuoted(l.Path) + ":")
-	} else if l.test == within {
+	} else if l.test == testRange {
 		b.WriteString("*:") // without a field, a comparison such as </ is read as text
 	}
 	switch {
-	case l.test == exists:
+	case l.test == testExists:
 		b.WriteByte('*')
-	case l.test == equals:
+	case l.test == testEquals:
 		b.WriteString("=" + bareOrQuoted(l.low.text))
-	case l.test == within:
+	case l.test == testRange:
 		l.writeRange(b)
-	case l.test == matches:
+	case l.test == testRegexp:
 		b.WriteString(`~"` + l.low.text + `"`)
-	case l.test == contains:
+	case l.test == testContains:
 		b.WriteString(`~` + Quote(regexp.QuoteMeta(l.low.text)))
-	case l.test == satisfies:
+	case l.test == testFunc:
 		b.WriteString("(function)")
 	default:
 		l.writePhrases(b)
@@ -237,7 +237,7 @@ func (l *Leaf) write(b *strings.Builder) {
 func (l *Leaf) writePhrases(b *strings.Builder) {
 	var texts []string
 	for i := range l.phrases {
-		if !l.phrases[i].twin {
+		if !l.phrases[i].isVariant {
 			texts = append(texts, l.phrases[i].String())
 		}
 	}
@@ -270,7 +270,7 @@ func bareOrQuoted(text string) string {
 		return Quote(text)
 	}
 	for i, r := range text {
-		if !plain(i, r) {
+		if !isBareRune(i, r) {
 			return Quote(text)
 		}
 	}
@@ -282,7 +282,7 @@ func Quote(text string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`, "\t", `\t`).Replace(text) + `"`
 }
 
-// plain reports whether a character can appear unescaped at an offset in a word.
-func plain(at int, r rune) bool {
-	return r == '.' || r == '/' || r == '@' || r == '-' && at > 0 || line.InWord(r)
+// isBareRune reports whether a character can appear unescaped at an offset in a word.
+func isBareRune(offset int, r rune) bool {
+	return r == '.' || r == '/' || r == '@' || r == '-' && offset > 0 || line.InWord(r)
 }

@@ -6,10 +6,10 @@ const allLetters = 1<<26 - 1
 // Letters returns the set of the letters a to z that every matching value contains, ignoring case.
 // A reader can skip a column that lacks one of them.
 func (l *Leaf) Letters() uint32 {
-	if l.test == contains {
+	if l.test == testContains {
 		return asciiLetters(l.low.text)
 	}
-	if l.test != finds && l.test != equals {
+	if l.test != testPhrase && l.test != testEquals {
 		return 0
 	}
 	common := uint32(allLetters)

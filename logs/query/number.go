@@ -2,8 +2,8 @@ package query
 
 import "cmp"
 
-// exponentMax is what exponents beyond it count as.
-const exponentMax = 100_000_000_000_000_000
+// maxExponent is what exponents beyond it count as.
+const maxExponent = 100_000_000_000_000_000
 
 // decimal is a number of any size: 0.digits × 10^magnitude.
 type decimal struct {
@@ -65,7 +65,7 @@ func parseExponent(text []byte) (n int64, ok bool) {
 		if c -= '0'; c > 9 {
 			return 0, false
 		}
-		n = min(n*10+int64(c), exponentMax)
+		n = min(n*10+int64(c), maxExponent)
 	}
 	if negative {
 		n = -n

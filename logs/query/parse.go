@@ -33,24 +33,24 @@ func Parse(text string) (*Query, error) {
 // Read reads a query as people type and paste it: a name before a colon is a field if isField says so, or if what follows can only be
 // asked of a field; else it is text. The error is an *Error.
 func Read(text string, isField func(name string) bool) (*Query, error) {
-	return read(text, parser{text: text, isField: isField})
+	return parseWith(text, parser{text: text, isField: isField})
 }
 
-func read(text string, p parser) (*Query, error) {
+func parseWith(text string, p parser) (*Query, error) {
 	if len(text) > TextBytesMax {
-		return nil, p.fail(TextBytesMax,
+		return nil, p.errorAt(TextBytesMax,
 			"a query may have at most %d bytes, but this query has %d", TextBytesMax, len(text))
 	}
 	for i, r := range text {
 		if _, n := utf8.DecodeRuneInString(text[i:]); r == utf8.RuneError && n == 1 {
-			return nil, p.fail(i, "the byte %#02x is not valid UTF-8", text[i])
+			return nil, p.errorAt(i, "the byte %#02x is not valid UTF-8", text[i])
 		}
 	}
-	if p.space(); p.at == len(text) {
+	if p.skipSpace(); p.pos == len(text) {
 		return &Query{&Node{Op: All}}, nil
 	}
-	p.pairs = pairsOf(text)
-	root, err := p.or("")
+	p.pairs = findPairs(text)
+	root, err := p.parseOr("")
 	if err != nil {
 		return nil, err
 	}
@@ -59,149 +59,149 @@ func read(text string, p parser) (*Query, error) {
 
 // Follow is Read for lines that are still to come: a name that no line has yet may be that of a field, too.
 func Follow(text string, isField func(name string) bool) (*Query, error) {
-	return read(text, parser{text: text, isField: isField, either: true})
+	return parseWith(text, parser{text: text, isField: isField, ambiguousFields: true})
 }
 
 // parser goes through the text once. Its methods take the field that terms without one of their own are about.
 type parser struct {
-	text    string // in parentheses, up to the one that closes them
-	at      int
-	pairs   map[int]pair
-	isField func(name string) bool
-	either  bool // a name that is not known is read both ways
-	words   int  // so far
-	depth   int
+	text            string // in parentheses, up to the one that closes them
+	pos             int
+	pairs           map[int]pair
+	isField         func(name string) bool
+	ambiguousFields bool // a name that is not known is read both ways
+	words           int  // so far
+	depth           int
 }
 
-func (p *parser) fail(at int, format string, args ...any) error {
-	return &Error{utf8.RuneCountInString(p.text[:at]) + 1, fmt.Sprintf(format, args...)}
+func (p *parser) errorAt(pos int, format string, args ...any) error {
+	return &Error{utf8.RuneCountInString(p.text[:pos]) + 1, fmt.Sprintf(format, args...)}
 }
 
 // endOfQuery is a byte that valid UTF-8, and therefore a query, never contains.
 const endOfQuery = 0xff
 
-// space skips white space and returns the next byte, or endOfQuery.
-func (p *parser) space() byte {
-	p.at = len(p.text) - len(strings.TrimLeftFunc(p.text[p.at:], unicode.IsSpace))
-	if p.at == len(p.text) {
+// skipSpace skips white space and returns the next byte, or endOfQuery.
+func (p *parser) skipSpace() byte {
+	p.pos = len(p.text) - len(strings.TrimLeftFunc(p.text[p.pos:], unicode.IsSpace))
+	if p.pos == len(p.text) {
 		return endOfQuery
 	}
-	return p.text[p.at]
+	return p.text[p.pos]
 }
 
-// sees says whether a keyword comes next.
-func (p *parser) sees(keyword string) bool {
-	p.space()
-	rest, ok := strings.CutPrefix(p.text[p.at:], keyword)
+// atKeyword says whether a keyword comes next.
+func (p *parser) atKeyword(keyword string) bool {
+	p.skipSpace()
+	rest, ok := strings.CutPrefix(p.text[p.pos:], keyword)
 	r, _ := utf8.DecodeRuneInString(rest)
 	return ok && (rest == "" || unicode.IsSpace(r) || strings.ContainsRune(`()["`, r))
 }
 
-// takes goes past a keyword if it comes next.
-func (p *parser) takes(keyword string) bool {
-	ok := p.sees(keyword)
+// acceptKeyword goes past a keyword if it comes next.
+func (p *parser) acceptKeyword(keyword string) bool {
+	ok := p.atKeyword(keyword)
 	if ok {
-		p.at += len(keyword)
+		p.pos += len(keyword)
 	}
 	return ok
 }
 
-// or reads up to the end.
-func (p *parser) or(field string) (*Node, error) {
-	var kids []*Node
+// parseOr reads up to the end.
+func (p *parser) parseOr(field string) (*Node, error) {
+	var children []*Node
 	for {
-		kid, err := p.and(field)
+		child, err := p.parseAnd(field)
 		if err != nil {
 			return nil, err
 		}
-		kids = append(kids, kid)
-		if !p.takes("OR") {
-			return join(Or, kids), nil
+		children = append(children, child)
+		if !p.acceptKeyword("OR") {
+			return join(Or, children), nil
 		}
 	}
 }
 
-func (p *parser) and(field string) (*Node, error) {
-	var kids []*Node
+func (p *parser) parseAnd(field string) (*Node, error) {
+	var children []*Node
 	for {
-		kid, err := p.not(field)
+		child, err := p.parseNot(field)
 		if err != nil {
 			return nil, err
 		}
-		kids = append(kids, kid)
-		if c := p.space(); !p.takes("AND") && (c == endOfQuery || p.sees("OR")) {
-			return join(And, kids), nil
+		children = append(children, child)
+		if c := p.skipSpace(); !p.acceptKeyword("AND") && (c == endOfQuery || p.atKeyword("OR")) {
+			return join(And, children), nil
 		}
 	}
 }
 
 // join makes one node of several, without nodes of the same kind in each other.
-func join(op Op, kids []*Node) *Node {
-	if len(kids) == 1 {
-		return kids[0]
+func join(op Op, children []*Node) *Node {
+	if len(children) == 1 {
+		return children[0]
 	}
 	n := &Node{Op: op}
-	for _, kid := range kids {
-		if kid.Op == op {
-			n.Kids = append(n.Kids, kid.Kids...)
+	for _, child := range children {
+		if child.Op == op {
+			n.Kids = append(n.Kids, child.Kids...)
 		} else {
-			n.Kids = append(n.Kids, kid)
+			n.Kids = append(n.Kids, child)
 		}
 	}
 	return n
 }
 
-func (p *parser) not(field string) (*Node, error) {
+func (p *parser) parseNot(field string) (*Node, error) {
 	negated := false
-	for p.negation() {
+	for p.acceptNegation() {
 		negated = !negated
 	}
-	kid, err := p.operand(field)
+	child, err := p.parseOperand(field)
 	if err != nil || !negated {
-		return kid, err
+		return child, err
 	}
-	return Negate(kid), nil
+	return Negate(child), nil
 }
 
-// negation goes past a NOT, or a - with something right after it that can be looked for: -> and -- are text.
-func (p *parser) negation() bool {
-	if p.space() != '-' {
-		return p.takes("NOT")
+// acceptNegation goes past a NOT, or a - with something right after it that can be looked for: -> and -- are text.
+func (p *parser) acceptNegation() bool {
+	if p.skipSpace() != '-' {
+		return p.acceptKeyword("NOT")
 	}
-	r, _ := utf8.DecodeRuneInString(strings.TrimLeft(p.text[p.at:], "-"))
+	r, _ := utf8.DecodeRuneInString(strings.TrimLeft(p.text[p.pos:], "-"))
 	ok := line.InWord(r) || strings.ContainsRune(`"(*?/@.\`, r)
 	if ok {
-		p.at++
+		p.pos++
 	}
 	return ok
 }
 
-// operand reads a term, or a query in parentheses.
-func (p *parser) operand(field string) (*Node, error) {
+// parseOperand reads a term, or a query in parentheses.
+func (p *parser) parseOperand(field string) (*Node, error) {
 	for _, keyword := range []string{"AND", "OR"} {
-		if p.sees(keyword) {
-			return nil, p.fail(p.at, "want a term before %s; to search for this word, write it in lower case", keyword)
+		if p.atKeyword(keyword) {
+			return nil, p.errorAt(p.pos, "want a term before %s; to search for this word, write it in lower case", keyword)
 		}
 	}
-	named, start := false, p.at
-	name, ok := p.field()
-	if ok && p.space() != endOfQuery && (p.isField(name) || p.text[p.at] != '=' && p.asks() || strings.HasPrefix(p.text[p.at:], `="`)) {
+	named, start := false, p.pos
+	name, ok := p.parseFieldName()
+	if ok && p.skipSpace() != endOfQuery && (p.isField(name) || p.text[p.pos] != '=' && p.atOperator() || strings.HasPrefix(p.text[p.pos:], `="`)) {
 		named, field = true, strings.TrimPrefix(name, star) // *: is any field
 	} else {
-		p.at = start
-		if ok && p.either {
-			return p.both(name)
+		p.pos = start
+		if ok && p.ambiguousFields {
+			return p.parseAmbiguous(name)
 		}
 	}
-	if group, ok := p.pairs[p.at]; ok && p.space() == '(' && group.full {
-		return p.group(field, group.end)
+	if group, ok := p.pairs[p.pos]; ok && p.skipSpace() == '(' && group.nonEmpty {
+		return p.parseGroup(field, group.end)
 	}
 	leaf := &Leaf{Path: field}
-	read := p.term
-	if !named && !p.asks() {
-		read = func(l *Leaf) error { return p.phrase(l, "") }
+	parse := p.parseTerm
+	if !named && !p.atOperator() {
+		parse = func(l *Leaf) error { return p.parsePhrase(l, "") }
 	}
-	if err := read(leaf); err != nil {
+	if err := parse(leaf); err != nil {
 		return nil, err
 	}
 	if leaf.prepare(); leaf.Exists() && field == "" {
@@ -210,77 +210,77 @@ func (p *parser) operand(field string) (*Node, error) {
 	return &Node{Op: Term, Leaf: leaf}, nil
 }
 
-// both reads a text that may also be a field's name and a term.
-func (p *parser) both(name string) (*Node, error) {
-	text, field, start := &Leaf{}, &Leaf{Path: name}, p.at
-	if err := p.phrase(text, ""); err != nil {
+// parseAmbiguous reads a text that may also be a field's name and a term.
+func (p *parser) parseAmbiguous(name string) (*Node, error) {
+	asText, asField, start := &Leaf{}, &Leaf{Path: name}, p.pos
+	if err := p.parsePhrase(asText, ""); err != nil {
 		return nil, err
 	}
-	text.prepare()
-	end := p.at
-	p.at = start
-	p.field()
-	if p.at < end && p.phrase(field, "") == nil && p.at == end {
-		field.prepare()
-		return &Node{Op: Or, Kids: []*Node{{Op: Term, Leaf: field}, {Op: Term, Leaf: text}}}, nil
+	asText.prepare()
+	end := p.pos
+	p.pos = start
+	p.parseFieldName()
+	if p.pos < end && p.parsePhrase(asField, "") == nil && p.pos == end {
+		asField.prepare()
+		return &Node{Op: Or, Kids: []*Node{{Op: Term, Leaf: asField}, {Op: Term, Leaf: asText}}}, nil
 	}
-	p.at = end
-	return &Node{Op: Term, Leaf: text}, nil
+	p.pos = end
+	return &Node{Op: Term, Leaf: asText}, nil
 }
 
-// group reads a query in parentheses, of which the second is at end.
-func (p *parser) group(field string, end int) (*Node, error) {
+// parseGroup reads a query in parentheses, of which the second is at end.
+func (p *parser) parseGroup(field string, end int) (*Node, error) {
 	if p.depth++; p.depth > DepthMax {
-		return nil, p.fail(p.at, "parentheses are nested more than %d levels deep", DepthMax)
+		return nil, p.errorAt(p.pos, "parentheses are nested more than %d levels deep", DepthMax)
 	}
 	text := p.text
 	p.text = text[:end]
-	p.at++
-	n, err := p.or(field)
+	p.pos++
+	n, err := p.parseOr(field)
 	p.text = text
-	p.at = end + 1
+	p.pos = end + 1
 	p.depth--
 	return n, err
 }
 
-// field reads a field's name and its colon, if that is what comes next.
-func (p *parser) field() (name string, ok bool) {
-	start := p.at
-	c := p.space()
-	switch quote, closed := p.pairs[p.at]; {
+// parseFieldName reads a field's name and its colon, if that is what comes next.
+func (p *parser) parseFieldName() (name string, ok bool) {
+	start := p.pos
+	c := p.skipSpace()
+	switch quote, closed := p.pairs[p.pos]; {
 	case strings.IndexByte("=<>[{~", c) >= 0 || c == '(' && closed: // a term, perhaps with a colon in a time
 		return "", false
 	case c == '"' && closed:
-		name = p.quoted(quote.end)
+		name = p.readQuoted(quote.end)
 	default:
-		name = p.word(":")
+		name = p.readWord(":")
 	}
-	rest := p.text[p.at:]
-	if !strings.HasPrefix(rest, ":") || strings.HasPrefix(rest, "://") || name == "" || name != star && wild(name) {
-		p.at = start
+	rest := p.text[p.pos:]
+	if !strings.HasPrefix(rest, ":") || strings.HasPrefix(rest, "://") || name == "" || name != star && hasWildcard(name) {
+		p.pos = start
 		return "", false
 	}
-	p.at++
+	p.pos++
 	return name, true
 }
 
-// asks says whether an operator comes next, and not a text that looks like one, such as <b>, => or [main].
-func (p *parser) asks() bool {
-	c, rest := p.space(), ""
+// atOperator says whether an operator comes next, and not a text that looks like one, such as <b>, => or [main].
+func (p *parser) atOperator() bool {
+	c, rest := p.skipSpace(), ""
 	if c != endOfQuery {
-		rest = p.text[p.at+1:]
+		rest = p.text[p.pos+1:]
 		if end := strings.IndexFunc(rest, unicode.IsSpace); end >= 0 {
 			rest = rest[:end]
 		}
 	}
-	_, closed := p.pairs[p.at]
+	_, closed := p.pairs[p.pos]
 	switch c {
 	case '"', '(':
 		return closed
 	case '*':
 		return rest == ""
 	case '~':
-		_, closed = p.pairs[p.at+1]
+		_, closed = p.pairs[p.pos+1]
 		return closed && rest[0] == '"'
 	case '=':
 		return rest != "" && rest[0] != '=' && rest[0] != '>'
@@ -289,39 +289,39 @@ func (p *parser) asks() bool {
 		return !strings.ContainsAny(bound, "<>") &&
 			(strings.HasPrefix(bound, "*") || strings.ContainsFunc(bound, line.InWord))
 	case '[', '{':
-		return p.succeeds(func() error { return p.span(&Leaf{}) })
+		return p.canParse(func() error { return p.parseRange(&Leaf{}) })
 	case 'I':
-		return p.succeeds(func() error {
-			if !p.takes("IN") || p.space() != '[' {
+		return p.canParse(func() error {
+			if !p.acceptKeyword("IN") || p.skipSpace() != '[' {
 				return errors.New("no list")
 			}
-			return p.list(&Leaf{})
+			return p.parseList(&Leaf{})
 		})
 	}
 	return false
 }
 
-// succeeds says whether something can be read here, and stays in front of it.
-func (p *parser) succeeds(read func() error) bool {
+// canParse says whether something can be read here, and stays in front of it.
+func (p *parser) canParse(parse func() error) bool {
 	before := *p
-	err := read()
+	err := parse()
 	*p = before
 	return err == nil
 }
 
-// word reads up to white space, a text in quotes, a group or one of stops.
-func (p *parser) word(stops string) string {
+// readWord reads up to white space, a text in quotes, a group or one of stops.
+func (p *parser) readWord(stops string) string {
 	var b strings.Builder
-	start := p.at
-	for p.at < len(p.text) {
-		r, n := utf8.DecodeRuneInString(p.text[p.at:])
-		pair, closed := p.pairs[p.at]
+	start := p.pos
+	for p.pos < len(p.text) {
+		r, n := utf8.DecodeRuneInString(p.text[p.pos:])
+		pair, closed := p.pairs[p.pos]
 		switch {
-		case unicode.IsSpace(r) || strings.ContainsRune(stops, r) || r == '"' && closed || r == '(' && pair.several && p.at > start:
+		case unicode.IsSpace(r) || strings.ContainsRune(stops, r) || r == '"' && closed || r == '(' && pair.hasSpace && p.pos > start:
 			return b.String()
-		case r == '\\' && escapes(p.text[p.at+1:]):
-			p.at++
-			r, n = utf8.DecodeRuneInString(p.text[p.at:])
+		case r == '\\' && isEscaped(p.text[p.pos+1:]):
+			p.pos++
+			r, n = utf8.DecodeRuneInString(p.text[p.pos:])
 			b.WriteRune(r)
 		case r == '*':
 			b.WriteByte(anyRun)
@@ -330,22 +330,22 @@ func (p *parser) word(stops string) string {
 		default:
 			b.WriteRune(r)
 		}
-		p.at += n
+		p.pos += n
 	}
 	return b.String()
 }
 
-// quoted reads a text in quotes, of which the second is at end.
-func (p *parser) quoted(end int) string {
+// readQuoted reads a text in quotes, of which the second is at end.
+func (p *parser) readQuoted(end int) string {
 	var b strings.Builder
-	for text := p.text[p.at+1 : end]; text != ""; {
+	for text := p.text[p.pos+1 : end]; text != ""; {
 		if text[0] == '\\' {
 			if control := strings.IndexByte("nrt", text[1]); control >= 0 {
 				b.WriteByte("\n\r\t"[control])
 				text = text[2:]
 				continue
 			}
-			if escapes(text[1:]) {
+			if isEscaped(text[1:]) {
 				text = text[1:]
 			}
 		}
@@ -353,38 +353,38 @@ func (p *parser) quoted(end int) string {
 		b.WriteString(text[:n])
 		text = text[n:]
 	}
-	p.at = end + 1
+	p.pos = end + 1
 	return b.String()
 }
 
-// value reads a text in quotes or a word: what terms are made of.
-func (p *parser) value(stops string) (string, error) {
-	c, start := p.space(), p.at
-	if err := p.count(start, 1); err != nil {
+// readValue reads a text in quotes or a word: what terms are made of.
+func (p *parser) readValue(stops string) (string, error) {
+	c, start := p.skipSpace(), p.pos
+	if err := p.countWords(start, 1); err != nil {
 		return "", err
 	}
 	if quote, ok := p.pairs[start]; ok && c == '"' {
-		return p.quoted(quote.end), nil
+		return p.readQuoted(quote.end), nil
 	}
-	text := p.word(stops)
+	text := p.readWord(stops)
 	switch {
-	case p.at > start:
+	case p.pos > start:
 		return text, nil
 	case start == len(p.text):
-		return "", p.fail(start, "unexpected end of the query; want a word or a quoted phrase")
+		return "", p.errorAt(start, "unexpected end of the query; want a word or a quoted phrase")
 	}
-	return "", p.fail(start, "want a word or a quoted phrase before %c", c)
+	return "", p.errorAt(start, "want a word or a quoted phrase before %c", c)
 }
 
-// count adds to the words of the query those of a term that stands at a place.
-func (p *parser) count(at, words int) error {
+// countWords adds to the words of the query those of a term that stands at a place.
+func (p *parser) countWords(pos, words int) error {
 	if p.words += words; p.words > WordsMax {
-		return p.fail(at, "the query exceeds the limit of %d words", WordsMax)
+		return p.errorAt(pos, "the query exceeds the limit of %d words", WordsMax)
 	}
 	return nil
 }
 
-// literal makes characters of wildcards again.
-func literal(text string) string { return wildcards.Replace(text) }
+// unwildcard makes characters of wildcards again.
+func unwildcard(text string) string { return wildcards.Replace(text) }
 
 var wildcards = strings.NewReplacer("\xff", "*", "\xfe", "?")

@@ -18,75 +18,75 @@ const (
 	star   = "\xff"
 )
 
-func wild(text string) bool {
+func hasWildcard(text string) bool {
 	return strings.IndexByte(text, anyRun) >= 0 || strings.IndexByte(text, anyOne) >= 0
 }
 
 // phrase is a text to find: words that follow each other, with the same signs between them as in the question.
 type phrase struct {
-	text   string   // small letters, with wildcards
-	words  []word   // none: it is signs alone
-	signs  []string // before the first word, between the words, and behind the last
-	near   bool     // any signs will do, and at most slop other words among them
-	slop   int
-	rarest int  // the word that is likely to be the rarest: the longest
-	twin   bool // it is another spelling of the one before it
+	text       string   // small letters, with wildcards
+	words      []word   // none: it is signs alone
+	separators []string // before the first word, between the words, and behind the last
+	near       bool     // any signs will do, and at most slop other words among them
+	slop       int
+	rarest     int  // the word that is likely to be the rarest: the longest
+	isVariant  bool // it is another spelling of the one before it
 }
 
 func newPhrase(text string) phrase {
-	f := phrase{text: lower(text)}
-	for at := 0; ; {
-		start, end := nextPattern(f.text, at)
-		f.signs = append(f.signs, f.text[at:start])
+	ph := phrase{text: toLower(text)}
+	for pos := 0; ; {
+		start, end := nextPattern(ph.text, pos)
+		ph.separators = append(ph.separators, ph.text[pos:start])
 		if start == end {
-			return f
+			return ph
 		}
-		f.words = append(f.words, newWord(f.text[start:end]))
-		if last := len(f.words) - 1; f.words[last].gap > f.words[f.rarest].gap {
-			f.rarest = last
+		ph.words = append(ph.words, newWord(ph.text[start:end]))
+		if last := len(ph.words) - 1; ph.words[last].gap > ph.words[ph.rarest].gap {
+			ph.rarest = last
 		}
-		at = end
+		pos = end
 	}
 }
 
 // newNear returns a phrase whose words may have any signs, and slop other words, among them.
 func newNear(text string, slop int) phrase {
-	f := newPhrase(text)
-	if len(f.words) > 1 || len(f.words) == 1 && len(f.signs[0])+len(f.signs[1]) > 0 {
-		f.near, f.slop = true, slop
+	ph := newPhrase(text)
+	if len(ph.words) > 1 || len(ph.words) == 1 && len(ph.separators[0])+len(ph.separators[1]) > 0 {
+		ph.near, ph.slop = true, slop
 	}
-	return f
+	return ph
 }
 
 var asTyped = strings.NewReplacer("\xff", "*", "\xfe", "?", "\n", `\n`, "\r", `\r`, "\t", `\t`)
 
-// spellingsMax is how many phrases spellings returns at most.
-const spellingsMax = 4
+// maxSpellings is how many phrases spellings returns at most.
+const maxSpellings = 4
 
 // spellings returns a phrase, and the other ways in which a text may have it: in the letters of its Hangul; with * and ? as characters;
 // with a \n that was meant as two, as in C:\new.
-func spellings(f phrase) []phrase {
-	texts := []string{f.text}
-	raw := asTyped.Replace(f.text)
-	if raw != f.text && !f.in([]byte(raw)) {
+func spellings(ph phrase) []phrase {
+	texts := []string{ph.text}
+	raw := asTyped.Replace(ph.text)
+	if raw != ph.text && !ph.occursIn([]byte(raw)) {
 		texts = append(texts, raw)
 	}
 	for _, text := range texts[:len(texts):len(texts)] {
-		if letters := divided(text); letters != text {
-			texts = append(texts, letters)
+		if decomposed := decomposeHangul(text); decomposed != text {
+			texts = append(texts, decomposed)
 		}
 	}
-	all := []phrase{f}
+	all := []phrase{ph}
 	for _, text := range texts[1:] {
-		twin := newPhrase(text)
-		twin.near, twin.slop, twin.twin = f.near, f.slop, true
-		all = append(all, twin)
+		variant := newPhrase(text)
+		variant.near, variant.slop, variant.isVariant = ph.near, ph.slop, true
+		all = append(all, variant)
 	}
 	return all
 }
 
-// lower makes small letters as line.Hash does, and leaves wildcards alone.
-func lower(text string) string {
+// toLower makes small letters as line.Hash does, and leaves wildcards alone.
+func toLower(text string) string {
 	folded := make([]byte, 0, len(text))
 	for i := 0; i < len(text); {
 		r, n := utf8.DecodeRuneInString(text[i:])
@@ -101,149 +101,149 @@ func lower(text string) string {
 }
 
 // nextPattern is line.NextWord for a text in which wildcards belong to words.
-func nextPattern(text string, at int) (start, end int) {
-	skip := func(at int, belonging bool) int {
-		for at < len(text) {
-			r, n := utf8.DecodeRuneInString(text[at:])
-			if (text[at] >= anyOne || line.InWord(r)) != belonging {
+func nextPattern(text string, pos int) (start, end int) {
+	skip := func(pos int, inWord bool) int {
+		for pos < len(text) {
+			r, n := utf8.DecodeRuneInString(text[pos:])
+			if (text[pos] >= anyOne || line.InWord(r)) != inWord {
 				break
 			}
-			at += n
+			pos += n
 		}
-		return at
+		return pos
 	}
-	start = skip(at, false)
+	start = skip(pos, false)
 	return start, skip(start, true)
 }
 
 // matches says whether a value that is not Empty has the phrase; of a Number that is its whole text.
-func (f *phrase) matches(kind line.Kind, plain []byte) bool {
+func (ph *phrase) matches(kind line.Kind, plain []byte) bool {
 	if kind == line.Number {
-		return like(f.text, plain)
+		return matchWildcards(ph.text, plain)
 	}
-	return f.in(plain)
+	return ph.occursIn(plain)
 }
 
-// in says whether the phrase stands in a text.
-func (f *phrase) in(text []byte) bool {
-	if len(f.words) == 0 {
-		return bytes.Contains(text, []byte(f.text))
+// occursIn says whether the phrase stands in a text.
+func (ph *phrase) occursIn(text []byte) bool {
+	if len(ph.words) == 0 {
+		return bytes.Contains(text, []byte(ph.text))
 	}
-	if f.rarest > 0 && f.words[f.rarest].candidate(text, 0) == len(text) {
+	if ph.rarest > 0 && ph.words[ph.rarest].candidate(text, 0) == len(text) {
 		return false
 	}
-	for at := 0; ; {
-		start, end := f.words[0].next(text, at)
+	for pos := 0; ; {
+		start, end := ph.words[0].next(text, pos)
 		if start == len(text) {
 			return false
 		}
-		if f.near && f.follows(text, end) || !f.near && f.stands(text, start, end) {
+		if ph.near && ph.restFollows(text, end) || !ph.near && ph.matchesAt(text, start, end) {
 			return true
 		}
-		if at == 0 && !f.near { // once, as it reads all of the text
-			if plain := withoutColours(text); len(plain) < len(text) {
-				return f.in(plain)
+		if pos == 0 && !ph.near { // once, as it reads all of the text
+			if plain := withoutColors(text); len(plain) < len(text) {
+				return ph.occursIn(plain)
 			}
 		}
-		at = end
+		pos = end
 	}
 }
 
 // escapeCode starts a colour code.
 const escapeCode = 0x1b
 
-// withoutColours removes the colour codes of a text, except those that are all that separates two
+// withoutColors removes the colour codes of a text, except those that are all that separates two
 // words. The result has the same words as the text, which are the words that an index knows.
-func withoutColours(text []byte) []byte {
+func withoutColors(text []byte) []byte {
 	if bytes.IndexByte(text, escapeCode) < 0 {
 		return text
 	}
 	plain := make([]byte, 0, len(text))
-	for at := 0; at < len(text); {
-		start, end := line.NextWord(text, at)
-		signs := line.Uncoloured(text[at:start])
-		if len(signs) == 0 && at > 0 {
-			signs = text[at:start]
+	for pos := 0; pos < len(text); {
+		start, end := line.NextWord(text, pos)
+		separators := line.Uncoloured(text[pos:start])
+		if len(separators) == 0 && pos > 0 {
+			separators = text[pos:start]
 		}
-		plain = append(append(plain, signs...), text[start:end]...)
-		at = end
+		plain = append(append(plain, separators...), text[start:end]...)
+		pos = end
 	}
 	return plain
 }
 
-// stands says whether all of the phrase is in text, given the place of its first word.
-func (f *phrase) stands(text []byte, start, end int) bool {
-	if !endsWith(text[:start], f.signs[0]) {
+// matchesAt says whether all of the phrase is in text, given the place of its first word.
+func (ph *phrase) matchesAt(text []byte, start, end int) bool {
+	if !endsWith(text[:start], ph.separators[0]) {
 		return false
 	}
-	for i, signs := range f.signs[1:] {
-		next := behind(text, end, signs)
-		if next < 0 || i+1 == len(f.words) {
+	for i, separators := range ph.separators[1:] {
+		next := skipSeparators(text, end, separators)
+		if next < 0 || i+1 == len(ph.words) {
 			return next >= 0
 		}
-		if start, end = line.NextWord(text, next); start != next || !f.words[i+1].fits(text[start:end]) {
+		if start, end = line.NextWord(text, next); start != next || !ph.words[i+1].matches(text[start:end]) {
 			return false
 		}
 	}
 	return true
 }
 
-// behind returns where signs end that stand at a place of a text; -1: they do not. White space is as good as any other, and more of it, or of
+// skipSeparators returns where signs end that stand at a place of a text; -1: they do not. White space is as good as any other, and more of it, or of
 // \, than was asked for does not matter: both change on the way from a line to the eye.
-func behind(text []byte, at int, signs string) int {
-	if next := at + len(signs); next < len(text) && string(text[at:next]) == signs && !many(rune(text[next])) {
+func skipSeparators(text []byte, pos int, separators string) int {
+	if next := pos + len(separators); next < len(text) && string(text[pos:next]) == separators && !mayRepeat(rune(text[next])) {
 		return next // as nearly always
 	}
-	for len(signs) > 0 {
-		want, n := utf8.DecodeRuneInString(signs)
-		r, m := utf8.DecodeRune(text[at:])
-		if m == 0 || !same(want, r) {
+	for len(separators) > 0 {
+		want, n := utf8.DecodeRuneInString(separators)
+		r, m := utf8.DecodeRune(text[pos:])
+		if m == 0 || !sameSeparator(want, r) {
 			return -1
 		}
-		signs, at = signs[n:], at+m
-		if next, _ := utf8.DecodeRuneInString(signs); many(want) && !same(want, next) {
-			at = len(text) - len(bytes.TrimLeftFunc(text[at:], func(r rune) bool { return same(want, r) }))
+		separators, pos = separators[n:], pos+m
+		if next, _ := utf8.DecodeRuneInString(separators); mayRepeat(want) && !sameSeparator(want, next) {
+			pos = len(text) - len(bytes.TrimLeftFunc(text[pos:], func(r rune) bool { return sameSeparator(want, r) }))
 		}
 	}
-	return at
+	return pos
 }
 
 // endsWith is behind for signs that a text ends with.
-func endsWith(text []byte, signs string) bool {
-	for len(signs) > 0 {
-		want, n := utf8.DecodeLastRuneInString(signs)
+func endsWith(text []byte, separators string) bool {
+	for len(separators) > 0 {
+		want, n := utf8.DecodeLastRuneInString(separators)
 		r, m := utf8.DecodeLastRune(text)
-		if m == 0 || !same(want, r) {
+		if m == 0 || !sameSeparator(want, r) {
 			return false
 		}
-		signs, text = signs[:len(signs)-n], text[:len(text)-m]
-		if next, _ := utf8.DecodeLastRuneInString(signs); many(want) && !same(want, next) {
-			text = bytes.TrimRightFunc(text, func(r rune) bool { return same(want, r) })
+		separators, text = separators[:len(separators)-n], text[:len(text)-m]
+		if next, _ := utf8.DecodeLastRuneInString(separators); mayRepeat(want) && !sameSeparator(want, next) {
+			text = bytes.TrimRightFunc(text, func(r rune) bool { return sameSeparator(want, r) })
 		}
 	}
 	return true
 }
 
-// many says whether more of a sign are as good.
-func many(r rune) bool { return r == '\\' || unicode.IsSpace(r) }
+// mayRepeat says whether more of a sign are as good.
+func mayRepeat(r rune) bool { return r == '\\' || unicode.IsSpace(r) }
 
-// same says whether a sign of a text is the one that is wanted.
-func same(want, r rune) bool {
+// sameSeparator says whether a sign of a text is the one that is wanted.
+func sameSeparator(want, r rune) bool {
 	return r == want || unicode.IsSpace(want) && unicode.IsSpace(r) || r >= utf8.RuneSelf && unicode.ToLower(r) == want
 }
 
-// follows says whether the words after the first one stand in text from at on. To take the next place of each is enough: it leaves the
+// restFollows says whether the words after the first one stand in text from at on. To take the next place of each is enough: it leaves the
 // most slop to those after it.
-func (f *phrase) follows(text []byte, at int) bool {
-	slop := f.slop
-	for i := range f.words[1:] {
+func (ph *phrase) restFollows(text []byte, pos int) bool {
+	slop := ph.slop
+	for i := range ph.words[1:] {
 		for {
-			start, end := line.NextWord(text, at)
+			start, end := line.NextWord(text, pos)
 			if start == len(text) {
 				return false
 			}
-			at = end
-			if f.words[i+1].fits(text[start:end]) {
+			pos = end
+			if ph.words[i+1].matches(text[start:end]) {
 				break
 			}
 			if slop--; slop < 0 {
@@ -256,17 +256,17 @@ func (f *phrase) follows(text []byte, at int) bool {
 
 // hashes returns those of the words without wildcards, each once; of a long text only the first ones. beginnings says that the index has
 // the beginnings of words, too; or else it does not help with a word that finds longer ones.
-func (f *phrase) hashes(beginnings bool) (all []uint32) {
-	if strings.IndexByte(f.text, escapeCode) >= 0 {
+func (ph *phrase) hashes(withPrefixes bool) (all []uint32) {
+	if strings.IndexByte(ph.text, escapeCode) >= 0 {
 		return nil // some of its words are parts of colour codes, which no index has
 	}
-	for _, w := range f.words[:min(len(f.words), PhraseWordsMax)] {
-		if wild(w.pattern) || w.longer && !beginnings {
+	for _, w := range ph.words[:min(len(ph.words), PhraseWordsMax)] {
+		if hasWildcard(w.pattern) || w.isPrefix && !withPrefixes {
 			continue
 		}
 		h := line.Hash([]byte(w.pattern))
-		if w.longer {
-			h = line.Hash(indexed(w.pattern))
+		if w.isPrefix {
+			h = line.Hash(indexedPrefix(w.pattern))
 		}
 		if !slices.Contains(all, h) {
 			all = append(all, h)
@@ -276,21 +276,21 @@ func (f *phrase) hashes(beginnings bool) (all []uint32) {
 }
 
 // String writes the phrase as in a query.
-func (f *phrase) String() string {
+func (ph *phrase) String() string {
 	switch {
-	case f.near:
-		return fmt.Sprintf("%s~%d", Quote(f.text), f.slop)
-	case !wild(f.text):
-		return bareOrQuoted(f.text)
+	case ph.near:
+		return fmt.Sprintf("%s~%d", Quote(ph.text), ph.slop)
+	case !hasWildcard(ph.text):
+		return bareOrQuoted(ph.text)
 	}
 	var b strings.Builder
-	for i, r := range f.text {
+	for i, r := range ph.text {
 		switch {
-		case f.text[i] == anyRun:
+		case ph.text[i] == anyRun:
 			b.WriteByte('*')
-		case f.text[i] == anyOne:
+		case ph.text[i] == anyOne:
 			b.WriteByte('?')
-		case plain(i, r):
+		case isBareRune(i, r):
 			b.WriteRune(r)
 		default:
 			b.WriteString(`\` + string(r))

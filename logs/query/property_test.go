@@ -16,10 +16,10 @@ import (
 	"dongne/logs/line"
 )
 
-// asked is a query and, written without regard to speed, what it means.
-type asked struct {
-	text  string
-	holds func(row []Cell) bool
+// queryCase is a query and, written without regard to speed, what it means.
+type queryCase struct {
+	text    string
+	matches func(row []Cell) bool
 }
 
 var (
@@ -29,8 +29,8 @@ var (
 	number     = regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?$`)
 )
 
-func draw(t *rapid.T, label string, most int, from ...[]string) string {
-	return strings.Join(rapid.SliceOfN(rapid.SampledFrom(slices.Concat(from...)), 1, most).Draw(t, label), "")
+func drawText(t *rapid.T, label string, maxParts int, from ...[]string) string {
+	return strings.Join(rapid.SliceOfN(rapid.SampledFrom(slices.Concat(from...)), 1, maxParts).Draw(t, label), "")
 }
 
 func drawNumber(t *rapid.T) string {
@@ -44,20 +44,20 @@ func naiveWords(text, wildcards string) []string {
 	})
 }
 
-func naiveLike(pattern, text []rune, wild bool) bool {
+func naiveMatchWord(pattern, text []rune, wild bool) bool {
 	switch {
 	case len(pattern) == 0:
 		return len(text) == 0
 	case !wild && unicode.Is(unicode.Hangul, pattern[len(pattern)-1]) && len(text) > len(pattern): // also a beginning
-		return naiveLike(pattern, text[:len(pattern)], wild)
-	case wild && pattern[0] == '*' && naiveLike(pattern[1:], text, wild):
+		return naiveMatchWord(pattern, text[:len(pattern)], wild)
+	case wild && pattern[0] == '*' && naiveMatchWord(pattern[1:], text, wild):
 		return true
 	case len(text) == 0:
 		return false
 	case wild && pattern[0] == '*':
-		return naiveLike(pattern, text[1:], wild)
+		return naiveMatchWord(pattern, text[1:], wild)
 	}
-	return (pattern[0] == text[0] || wild && pattern[0] == '?') && naiveLike(pattern[1:], text[1:], wild)
+	return (pattern[0] == text[0] || wild && pattern[0] == '?') && naiveMatchWord(pattern[1:], text[1:], wild)
 }
 
 // naivePhrase tries every choice of places.
@@ -66,15 +66,15 @@ func naivePhrase(pattern, text []string, slop int, wild bool) bool {
 		return true
 	}
 	for skip := 0; skip <= slop && skip < len(text); skip++ {
-		if naiveLike([]rune(pattern[0]), []rune(text[skip]), wild) && naivePhrase(pattern[1:], text[skip+1:], slop-skip, wild) {
+		if naiveMatchWord([]rune(pattern[0]), []rune(text[skip]), wild) && naivePhrase(pattern[1:], text[skip+1:], slop-skip, wild) {
 			return true
 		}
 	}
 	return false
 }
 
-// naivePieces returns the words of a text in small letters, and the signs between them one by one.
-func naivePieces(text, wildcards string) (pieces []string) {
+// naiveTokens returns the words of a text in small letters, and the signs between them one by one.
+func naiveTokens(text, wildcards string) (pieces []string) {
 	for text = strings.TrimSpace(strings.Map(unicode.ToLower, text)); text != ""; {
 		piece := text[:len(text)-len(strings.TrimLeftFunc(text, func(r rune) bool {
 			return unicode.In(r, unicode.L, unicode.N, unicode.M) || r == '_' || strings.ContainsRune(wildcards, r)
@@ -94,18 +94,18 @@ func naiveFinds(pattern string, slop int, wild bool, c Cell) bool {
 	case line.Empty:
 		return false
 	case line.Number:
-		return naiveLike([]rune(strings.Map(unicode.ToLower, pattern)), []rune(strings.ToLower(string(c.Plain))), wild)
+		return naiveMatchWord([]rune(strings.Map(unicode.ToLower, pattern)), []rune(strings.ToLower(string(c.Plain))), wild)
 	}
 	if wild && naiveFinds(pattern, slop, false, c) { // * and ? may be characters
 		return true
 	}
 	wildcards := map[bool]string{true: "*?"}[wild]
-	words, text := naivePieces(pattern, wildcards), naivePieces(string(c.Plain), "")
+	words, text := naiveTokens(pattern, wildcards), naiveTokens(string(c.Plain), "")
 	if slop >= 0 {
 		words, text = naiveWords(pattern, wildcards), naiveWords(string(c.Plain), "")
 	}
 	for i := range text {
-		if naiveLike([]rune(words[0]), []rune(text[i]), wild) && naivePhrase(words[1:], text[i+1:], max(0, slop), wild) {
+		if naiveMatchWord([]rune(words[0]), []rune(text[i]), wild) && naivePhrase(words[1:], text[i+1:], max(0, slop), wild) {
 			return true
 		}
 	}
@@ -113,22 +113,22 @@ func naiveFinds(pattern string, slop int, wild bool, c Cell) bool {
 }
 
 // drawFind draws a word or phrase.
-func drawFind(t *rapid.T) (text string, holds func(Cell) bool) {
+func drawFind(t *rapid.T) (text string, matches func(Cell) bool) {
 	if rapid.Bool().Draw(t, "quoted") {
 		slop := rapid.IntRange(-1, 3).Draw(t, "slop")
-		words := "a" + draw(t, "phrase", 6, letters, separators, []string{"*", `"`})
+		words := "a" + drawText(t, "phrase", 6, letters, separators, []string{"*", `"`})
 		quoted := Quote(words) + map[bool]string{true: fmt.Sprintf("~%d", slop)}[slop >= 0]
 		return quoted, func(c Cell) bool { return naiveFinds(words, slop, false, c) }
 	}
-	word := draw(t, "word", 2, letters) + draw(t, "rest", 4, letters, []string{"-", "/", "."})
+	word := drawText(t, "word", 2, letters) + drawText(t, "rest", 4, letters, []string{"-", "/", "."})
 	if rapid.Bool().Draw(t, "wild") {
 		word = rapid.SampledFrom([]string{"", "?", "*"}).Draw(t, "prefix") + word + rapid.SampledFrom([]string{"?", "*", "*b", "-*"}).Draw(t, "suffix")
 	}
-	meant := word
+	effective := word
 	if word[0] == '*' && strings.ContainsRune("-/.", rune(word[len(word)-2])) {
-		meant = strings.TrimSuffix(word, "*") // it need not be followed by a word
+		effective = strings.TrimSuffix(word, "*") // it need not be followed by a word
 	}
-	return word, func(c Cell) bool { return naiveFinds(meant, -1, true, c) }
+	return word, func(c Cell) bool { return naiveFinds(effective, -1, true, c) }
 }
 
 func rat(text string) *big.Rat {
@@ -140,10 +140,10 @@ func rat(text string) *big.Rat {
 }
 
 // drawTest draws a test of single values.
-func drawTest(t *rapid.T) (text string, holds func(Cell) bool) {
+func drawTest(t *rapid.T) (text string, matches func(Cell) bool) {
 	switch rapid.IntRange(0, 5).Draw(t, "test") {
 	case 0:
-		word := draw(t, "value", 3, letters, separators)
+		word := drawText(t, "value", 3, letters, separators)
 		return "=" + Quote(word), func(c Cell) bool { return c.Kind != line.Empty && string(c.Plain) == word }
 	case 1:
 		low, high := drawNumber(t), drawNumber(t)
@@ -151,42 +151,42 @@ func drawTest(t *rapid.T) (text string, holds func(Cell) bool) {
 			return number.Match(c.Plain) && rat(string(c.Plain)).Cmp(rat(low)) >= 0 && rat(string(c.Plain)).Cmp(rat(high)) < 0
 		}
 	case 2:
-		low := "a" + draw(t, "bound", 3, letters, separators)
+		low := "a" + drawText(t, "bound", 3, letters, separators)
 		return ">" + Quote(low), func(c Cell) bool { return c.Kind == line.String && string(c.Plain) > low }
 	case 3:
 		var texts []string
-		var any []func(Cell) bool
-		for range rapid.IntRange(1, phrasesLinear+5).Draw(t, "items") {
-			text, holds := drawFind(t)
-			texts, any = append(texts, text), append(any, holds)
+		var matchers []func(Cell) bool
+		for range rapid.IntRange(1, maxLinearPhrases+5).Draw(t, "items") {
+			text, matches := drawFind(t)
+			texts, matchers = append(texts, text), append(matchers, matches)
 		}
 		return "IN [" + strings.Join(texts, " ") + "]", func(c Cell) bool {
-			return slices.ContainsFunc(any, func(holds func(Cell) bool) bool { return holds(c) })
+			return slices.ContainsFunc(matchers, func(matches func(Cell) bool) bool { return matches(c) })
 		}
 	}
 	return drawFind(t)
 }
 
-func drawAsked(t *rapid.T, depth int) asked {
+func drawQuery(t *rapid.T, depth int) queryCase {
 	op := rapid.IntRange(0, 6).Draw(t, "op")
 	if depth == 0 || op > 2 {
-		text, holds := drawTest(t)
+		text, matches := drawTest(t)
 		path := rapid.SampledFrom(append([]string{""}, paths...)).Draw(t, "path")
 		if path != "" {
 			text = Quote(path) + ":" + text
 		}
-		return asked{text, func(row []Cell) bool {
-			return slices.ContainsFunc(row, func(c Cell) bool { return (path == "" || path == c.Path) && holds(c) })
+		return queryCase{text, func(row []Cell) bool {
+			return slices.ContainsFunc(row, func(c Cell) bool { return (path == "" || path == c.Path) && matches(c) })
 		}}
 	}
-	a, b := drawAsked(t, depth-1), drawAsked(t, depth-1)
+	a, b := drawQuery(t, depth-1), drawQuery(t, depth-1)
 	switch op {
 	case 0:
-		return asked{"(" + a.text + ") (" + b.text + ")", func(row []Cell) bool { return a.holds(row) && b.holds(row) }}
+		return queryCase{"(" + a.text + ") (" + b.text + ")", func(row []Cell) bool { return a.matches(row) && b.matches(row) }}
 	case 1:
-		return asked{"(" + a.text + ") OR (" + b.text + ")", func(row []Cell) bool { return a.holds(row) || b.holds(row) }}
+		return queryCase{"(" + a.text + ") OR (" + b.text + ")", func(row []Cell) bool { return a.matches(row) || b.matches(row) }}
 	}
-	return asked{"NOT (" + a.text + ")", func(row []Cell) bool { return !a.holds(row) }}
+	return queryCase{"NOT (" + a.text + ")", func(row []Cell) bool { return !a.matches(row) }}
 }
 
 // drawRow draws a line; some of its values are what the query has in quotes, so that there is something to find.
@@ -195,7 +195,7 @@ func drawRow(t *rapid.T, query string) (row []Cell) {
 		c := Cell{Path: path, Kind: line.Kind(rapid.IntRange(int(line.String), int(line.Empty)).Draw(t, "kind"))}
 		switch c.Kind {
 		case line.String:
-			c.Plain = []byte(draw(t, "text", rapid.SampledFrom([]int{1, 3, 30}).Draw(t, "pieces"), letters, separators, strings.Split(query, `"`)))
+			c.Plain = []byte(drawText(t, "text", rapid.SampledFrom([]int{1, 3, 30}).Draw(t, "pieces"), letters, separators, strings.Split(query, `"`)))
 		case line.Number:
 			c.Plain = []byte(drawNumber(t))
 		default:
@@ -206,18 +206,18 @@ func drawRow(t *rapid.T, query string) (row []Cell) {
 	return row
 }
 
-// TestMeaning compares queries with what they mean, said without regard to speed.
-func TestMeaning(t *testing.T) {
+// TestMatchRowAgreesWithNaiveMatcher compares queries with what they mean, said without regard to speed.
+func TestMatchRowAgreesWithNaiveMatcher(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		a := drawAsked(t, 3)
+		a := drawQuery(t, 3)
 		q, err := Parse(a.text)
 		if err != nil {
 			t.Fatalf("Parse(%q): %v", a.text, err)
 		}
-		checkWritten(t, q)
+		checkRoundTrip(t, q)
 		for range 5 {
 			row := drawRow(t, a.text)
-			if got, want := q.MatchRow(row), a.holds(row); got != want {
+			if got, want := q.MatchRow(row), a.matches(row); got != want {
 				t.Fatalf("%s matches %s: %v, want %v", a.text, row, got, want)
 			}
 			checkWords(t, q.Root, row)
@@ -225,8 +225,8 @@ func TestMeaning(t *testing.T) {
 	})
 }
 
-// checkWritten fails unless a query is written so that it reads as the same.
-func checkWritten(t rapid.TB, q *Query) {
+// checkRoundTrip fails unless a query is written so that it reads as the same.
+func checkRoundTrip(t rapid.TB, q *Query) {
 	t.Helper()
 	text := q.String()
 	if len(text) > TextBytesMax {
@@ -240,22 +240,22 @@ func checkWritten(t rapid.TB, q *Query) {
 // checkWords fails if a value matches without the words that Leaf.Words calls necessary.
 func checkWords(t rapid.TB, n *Node, row []Cell) {
 	t.Helper()
-	for _, kid := range n.Kids {
-		checkWords(t, kid, row)
+	for _, child := range n.Kids {
+		checkWords(t, child, row)
 	}
 	if n.Op != Term || n.Leaf.Words(true) == nil {
 		return
 	}
 	for _, c := range row {
-		var has []uint32
+		var present []uint32
 		for start, end := line.NextWord(c.Plain, 0); start < len(c.Plain); start, end = line.NextWord(c.Plain, end) {
-			has = append(has, line.Hash(c.Plain[start:end]))
-			Beginnings(c.Plain[start:end], func(beginning []byte) { has = append(has, line.Hash(beginning)) })
+			present = append(present, line.Hash(c.Plain[start:end]))
+			Prefixes(c.Plain[start:end], func(prefix []byte) { present = append(present, line.Hash(prefix)) })
 		}
-		fits := func(words []uint32) bool {
-			return !slices.ContainsFunc(words, func(h uint32) bool { return !slices.Contains(has, h) })
+		allPresent := func(words []uint32) bool {
+			return !slices.ContainsFunc(words, func(h uint32) bool { return !slices.Contains(present, h) })
 		}
-		if n.Leaf.Match(c.Kind, c.Plain) && !slices.ContainsFunc(n.Leaf.Words(true), fits) {
+		if n.Leaf.Match(c.Kind, c.Plain) && !slices.ContainsFunc(n.Leaf.Words(true), allPresent) {
 			t.Fatalf("%s matches %s without its words", &Query{n}, c)
 		}
 	}
@@ -271,26 +271,26 @@ func FuzzParse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		q, err := Parse(text)
 		if err != nil {
-			if at := err.(*Error); at.Column < 1 || at.Column > len(text)+1 {
+			if syntaxErr := err.(*Error); syntaxErr.Column < 1 || syntaxErr.Column > len(text)+1 {
 				t.Fatal(err)
 			}
 			return
 		}
-		checkWritten(t, q)
+		checkRoundTrip(t, q)
 		row := []Cell{{"a", line.String, []byte(text)}, {"b", line.Number, []byte("15.5e3")}, {"c", line.Null, []byte("null")}}
 		q.MatchRow(row)
 		checkWords(t, q.Root, row)
 	})
 }
 
-// TestLetters checks what the search for words takes for granted of Unicode.
-func TestLetters(t *testing.T) {
+// TestUnicodeCaseAssumptions checks what the search for words takes for granted of Unicode.
+func TestUnicodeCaseAssumptions(t *testing.T) {
 	for r := rune(0); r <= unicode.MaxRune; r++ {
-		small := unicode.ToLower(r)
-		if small != r && (r >= 0x80 || small >= 0x80) && !manyForms(small) {
-			t.Errorf("%c is %c in small letters, which is searched for by its bytes", r, small)
+		lower := unicode.ToLower(r)
+		if lower != r && (r >= 0x80 || lower >= 0x80) && !hasOtherEncodings(lower) {
+			t.Errorf("%c is %c in small letters, which is searched for by its bytes", r, lower)
 		}
-		if unicode.ToLower(small) != small || line.InWord(r) != line.InWord(small) {
+		if unicode.ToLower(lower) != lower || line.InWord(r) != line.InWord(lower) {
 			t.Errorf("%c changes when it is made small a second time, or is no letter then", r)
 		}
 	}

@@ -122,14 +122,14 @@ func (n *Node) match(row, named []Cell) bool {
 			return true
 		}
 		for i := range row {
-			if c := &row[i]; n.Leaf.About(c.Path) && n.Leaf.Match(c.Kind, c.Plain) {
+			if c := &row[i]; n.Leaf.AppliesTo(c.Path) && n.Leaf.Match(c.Kind, c.Plain) {
 				return true
 			}
 		}
 		return slices.ContainsFunc(named, func(c Cell) bool { return n.Leaf.Path == c.Path && n.Leaf.Match(c.Kind, c.Plain) })
 	}
-	for _, kid := range n.Kids {
-		if kid.match(row, named) == (n.Op == Or) {
+	for _, child := range n.Kids {
+		if child.match(row, named) == (n.Op == Or) {
 			return n.Op == Or
 		}
 	}
@@ -154,18 +154,18 @@ func (n *Node) write(b *strings.Builder) {
 	case Term:
 		n.Leaf.write(b)
 	default:
-		for i, kid := range n.Kids {
+		for i, child := range n.Kids {
 			if i > 0 {
 				b.WriteString(map[Op]string{And: " ", Or: " OR "}[n.Op])
 			}
-			kid.writeWithin(b, n.Op)
+			child.writeWithin(b, n.Op)
 		}
 	}
 }
 
 // writeWithin writes the node, in parentheses if the enclosing operator binds more tightly.
-func (n *Node) writeWithin(b *strings.Builder, around Op) {
-	if n.Op == Or || n.Op == And && around == Not {
+func (n *Node) writeWithin(b *strings.Builder, parent Op) {
+	if n.Op == Or || n.Op == And && parent == Not {
 		b.WriteByte('(')
 		defer b.WriteByte(')')
 	}

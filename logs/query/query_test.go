@@ -30,11 +30,11 @@ func tree(n *Node) string {
 	if n.Op == All || n.Op == Term {
 		return (&Query{n}).String()
 	}
-	var kids []string
-	for _, kid := range n.Kids {
-		kids = append(kids, tree(kid))
+	var children []string
+	for _, child := range n.Kids {
+		children = append(children, tree(child))
 	}
-	return fmt.Sprintf("%s(%s)", map[Op]string{And: "and", Or: "or", Not: "not"}[n.Op], strings.Join(kids, ", "))
+	return fmt.Sprintf("%s(%s)", map[Op]string{And: "and", Or: "or", Not: "not"}[n.Op], strings.Join(children, ", "))
 }
 
 func TestGrammar(t *testing.T) {
@@ -90,7 +90,7 @@ func TestGrammar(t *testing.T) {
 	}
 }
 
-func TestErrors(t *testing.T) {
+func TestParseErrors(t *testing.T) {
 	for _, c := range []struct {
 		text   string
 		column int
@@ -123,13 +123,13 @@ func TestErrors(t *testing.T) {
 		{strings.Repeat(`"`, TextBytesMax-1), 1, "empty search term"},
 		{strings.Repeat(`a:`, TextBytesMax/2), 3, "at most 100 words, but this phrase has 32767"},
 	} {
-		var at *Error
+		var syntaxErr *Error
 		q, err := Parse(c.text)
-		if !errors.As(err, &at) {
+		if !errors.As(err, &syntaxErr) {
 			t.Errorf("Parse(%.20q…) = %.100s; want column %d: %s", c.text, q, c.column, c.want)
 			continue
 		}
-		if at.Column != c.column || !strings.Contains(at.Text, c.want) {
+		if syntaxErr.Column != c.column || !strings.Contains(syntaxErr.Text, c.want) {
 			t.Errorf("Parse(%.20q…) = %v, %v; want column %d: %s", c.text, q, err, c.column, c.want)
 		}
 	}
@@ -157,8 +157,8 @@ func kindOf(value string) (line.Kind, []byte) {
 
 func TestMatch(t *testing.T) {
 	for _, c := range []struct {
-		query   string
-		yes, no []string
+		query                 string
+		matching, nonMatching []string
 	}{
 		{`refused`, []string{`"refused"`, `"Connection REFUSED."`, `"a/refused"`}, []string{`"refuse"`, `"refuseds"`, `"refused_2"`, `"unrefused"`, `"refusedé"`, `"refusede` + "\u0301" + `"`, `""`, `[]`}},
 		{`"connection refused"`, []string{`"connection refused"`, `"x: (Connection ` + "\t" + ` refused) y"`, `"connection connection refused"`}, []string{`"connection-refused"`, `"connection was refused"`, `"refused connection"`, `"connection"`}},
@@ -220,7 +220,7 @@ func TestMatch(t *testing.T) {
 		{`IN [a b c d e f g h i "j k" l m* 5 n?]`, []string{`"x a"`, `"j j k"`, `"j l"`, `"mm"`, `5`, `"no"`}, []string{`"j"`, `"k j"`, `"xm"`, `55`, `""`}},
 	} {
 		q := mustParse(t, c.query)
-		for want, values := range map[bool][]string{true: c.yes, false: c.no} {
+		for want, values := range map[bool][]string{true: c.matching, false: c.nonMatching} {
 			for _, value := range values {
 				kind, plain := kindOf(value)
 				if got := q.MatchRow([]Cell{{"x", kind, plain}}); got != want {
@@ -247,7 +247,7 @@ func TestMatchRow(t *testing.T) {
 	}
 }
 
-func TestBuild(t *testing.T) {
+func TestBuiltQueries(t *testing.T) {
 	a, b := mustParse(t, "a").Root, mustParse(t, "b OR c").Root
 	if got, want := tree(Join(Or, Negate(Negate(a)), b, Negate(Join(And)))), "or(a, b, c, not(*))"; got != want {
 		t.Errorf("%s, want %s", got, want)
@@ -291,7 +291,7 @@ func TestWords(t *testing.T) {
 // TestWordsOfHangul: an index without the beginnings of words does not help to find them, but for the other words.
 func TestWordsOfHangul(t *testing.T) {
 	hash := func(word string) uint32 { return line.Hash([]byte(word)) }
-	letters := divided("결제")
+	letters := decomposeHangul("결제")
 	leaf := mustParse(t, `"pay 결제"`).Root.Leaf
 	if diff := cmp.Diff([][]uint32{{hash("pay"), hash("결제")}, {hash("pay"), hash(letters)}}, leaf.Words(true)); diff != "" {
 		t.Errorf("with beginnings (-want +got):\n%s", diff)
@@ -300,26 +300,26 @@ func TestWordsOfHangul(t *testing.T) {
 		t.Errorf("without beginnings (-want +got):\n%s", diff)
 	}
 	long := strings.Repeat("가", 40)
-	if got := mustParse(t, long).Root.Leaf.Words(true)[0]; got[0] != hash(long[:3*beginningsMax]) {
+	if got := mustParse(t, long).Root.Leaf.Words(true)[0]; got[0] != hash(long[:3*maxPrefixes]) {
 		t.Error("a long word is looked for by more than the index has")
 	}
 }
 
-// TestHostileValues would take minutes if a search went back and forth in a long value.
-func TestHostileValues(t *testing.T) {
+// TestMatchIsFastOnLongValues would take minutes if a search went back and forth in a long value.
+func TestMatchIsFastOnLongValues(t *testing.T) {
 	size := testsize.Fewer(1 << 17)
-	long, many := []byte(strings.Repeat("a", size)), []byte(strings.Repeat("a ", size/2))
+	longWord, manyWords := []byte(strings.Repeat("a", size)), []byte(strings.Repeat("a ", size/2))
 	for _, text := range []string{
 		strings.Repeat("a", 30_000), strings.Repeat("a", 10_000) + "c" + strings.Repeat("a", 10_000), "*" + strings.Repeat("a", 90) + "b*a", "*" + strings.Repeat("?", 97) + "b",
 		`"` + strings.Repeat("a ", PhraseWordsMax-1) + `b"~100`, "IN [" + strings.Repeat("a-b ", 50) + "]",
 	} {
 		q := mustParse(t, text)
-		if q.Root.Leaf.Match(line.String, long) || q.Root.Leaf.Match(line.String, many) {
+		if q.Root.Leaf.Match(line.String, longWord) || q.Root.Leaf.Match(line.String, manyWords) {
 			t.Errorf("%.40s… matches", text)
 		}
 	}
-	coloured, near := append([]byte("b \x1b[0m"), many...), mustParse(t, `"a b"~1`).Root.Leaf
-	if copies := testing.AllocsPerRun(1, func() { near.Match(line.String, coloured[:2000]) }); copies > 1 {
+	colored, near := append([]byte("b \x1b[0m"), manyWords...), mustParse(t, `"a b"~1`).Root.Leaf
+	if copies := testing.AllocsPerRun(1, func() { near.Match(line.String, colored[:2000]) }); copies > 1 {
 		t.Errorf("a value was copied %v times to take its colours out", copies)
 	}
 	digits := append([]byte("1."), bytes.Repeat([]byte("0"), size)...)
@@ -328,8 +328,8 @@ func TestHostileValues(t *testing.T) {
 	}
 }
 
-// TestPasted: a piece of a line finds that line, wherever it was cut.
-func TestPasted(t *testing.T) {
+// TestPastedTextFindsItsLine: a piece of a line finds that line, wherever it was cut.
+func TestPastedTextFindsItsLine(t *testing.T) {
 	isField := func(name string) bool { return name == "level" || name == "msg" }
 	for text, pieces := range map[string][]string{
 		`Error: connect ECONNREFUSED 127.0.0.1:5432 at /api/users/17?page=2`:                {"127.0.0.1:5432", "Error: connect ECONNREFUSED", "Error:", ":5432", "/api/users/17?page=2", "users/17?page=2", "?page=2", "5432 at /api/"},
@@ -357,8 +357,8 @@ func TestPasted(t *testing.T) {
 	}
 }
 
-// TestColours: the colours of a terminal are no part of words.
-func TestColours(t *testing.T) {
+// TestColorCodesAreNotPartOfWords: the colours of a terminal are no part of words.
+func TestColorCodesAreNotPartOfWords(t *testing.T) {
 	text := []byte("\x1b[31mFATAL\x1b[0m bank \x1b[1;32mgone\x1b[0m \x1b[2 qcursor hit\x1b[0mrate")
 	for q, want := range map[string]bool{
 		"fatal": true, "gone": true, `"fatal bank gone"`: true, "cursor": true, "hit": true, "rate": true,
@@ -372,11 +372,11 @@ func TestColours(t *testing.T) {
 	}
 }
 
-// TestLike: what finds nothing is said, and leads to questions that may find something, the nearest first.
-func TestLike(t *testing.T) {
+// TestExplainAndSuggest: what finds nothing is said, and leads to questions that may find something, the nearest first.
+func TestExplainAndSuggest(t *testing.T) {
 	for _, c := range []struct {
 		text, explained string
-		like            []string
+		suggestions     []string
 	}{
 		{`level:err`, `the text "err" in the field level`, []string{`level:*err*`, `err`, `*err*`}},
 		{`rc -5`, `the text "rc" in any field, and not (the text "5" in any field)`, []string{`"rc -5"`, `"rc -5"~0`, `*rc* NOT 5`, `rc`}},
@@ -390,11 +390,11 @@ func TestLike(t *testing.T) {
 		if diff := cmp.Diff(c.explained, q.Explain()); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", c.text, diff)
 		}
-		like := q.Like(c.text)
-		if diff := cmp.Diff(c.like, like); c.like != nil && diff != "" {
+		suggestions := q.Suggest(c.text)
+		if diff := cmp.Diff(c.suggestions, suggestions); c.suggestions != nil && diff != "" {
 			t.Errorf("like %s (-want +got):\n%s", c.text, diff)
 		}
-		for _, text := range like {
+		for _, text := range suggestions {
 			mustParse(t, text)
 		}
 	}

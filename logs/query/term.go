@@ -10,86 +10,86 @@ import (
 	"dongne/logs/line"
 )
 
-// term reads what is asked of a field.
-func (p *parser) term(l *Leaf) (err error) {
-	c, start := p.space(), p.at
+// parseTerm reads what is asked of a field.
+func (p *parser) parseTerm(l *Leaf) (err error) {
+	c, start := p.skipSpace(), p.pos
 	_, closed := p.pairs[start+1]
 	switch {
-	case c == '~' && closed && p.text[p.at+1] == '"':
-		return p.pattern(l)
+	case c == '~' && closed && p.text[p.pos+1] == '"':
+		return p.parseRegexp(l)
 	case c == '=':
-		p.at++
-		l.test = equals
-		l.low.text, err = p.value("")
-		l.low.text = literal(l.low.text)
+		p.pos++
+		l.test = testEquals
+		l.low.text, err = p.readValue("")
+		l.low.text = unwildcard(l.low.text)
 		return err
 	case c == '<' || c == '>':
-		return p.comparison(l, c)
-	case (c == '[' || c == '{') && !p.bracketed():
-		return p.span(l)
-	case p.takes("IN") && p.space() == '[':
-		return p.list(l)
+		return p.parseComparison(l, c)
+	case (c == '[' || c == '{') && !p.atBracketedWord():
+		return p.parseRange(l)
+	case p.acceptKeyword("IN") && p.skipSpace() == '[':
+		return p.parseList(l)
 	}
-	p.at = start // IN without a list is a word
-	return p.phrase(l, "")
+	p.pos = start // IN without a list is a word
+	return p.parsePhrase(l, "")
 }
 
-// bracketed says whether there is one word in the brackets that begin here, as in [main]: a range has more.
-func (p *parser) bracketed() bool {
-	end := strings.IndexFunc(p.text[p.at:], func(r rune) bool { return r == ']' || r == '}' || unicode.IsSpace(r) })
-	return end > 0 && !unicode.IsSpace(rune(p.text[p.at+end]))
+// atBracketedWord says whether there is one word in the brackets that begin here, as in [main]: a range has more.
+func (p *parser) atBracketedWord() bool {
+	end := strings.IndexFunc(p.text[p.pos:], func(r rune) bool { return r == ']' || r == '}' || unicode.IsSpace(r) })
+	return end > 0 && !unicode.IsSpace(rune(p.text[p.pos+end]))
 }
 
-// pattern reads a regular expression in quotes, in which \" is a quote and all else is as it stands.
-func (p *parser) pattern(l *Leaf) (err error) {
-	start := p.at + 1
+// parseRegexp reads a regular expression in quotes, in which \" is a quote and all else is as it stands.
+func (p *parser) parseRegexp(l *Leaf) (err error) {
+	start := p.pos + 1
 	end := p.pairs[start].end
-	l.test, l.low.text = matches, p.text[start+1:end]
+	l.test, l.low.text = testRegexp, p.text[start+1:end]
 	if len(l.low.text) > RegexpBytesMax {
-		return p.fail(start,
+		return p.errorAt(start,
 			"a regular expression may have at most %d bytes, but it has %d",
 			RegexpBytesMax, len(l.low.text))
 	}
 	if l.pattern, err = regexp.Compile(l.low.text); err != nil {
-		return p.fail(start, "%s", strings.TrimPrefix(err.Error(), "error parsing regexp: "))
+		return p.errorAt(start, "%s", strings.TrimPrefix(err.Error(), "error parsing regexp: "))
 	}
-	p.at = end + 1
-	return p.count(start, 1)
+	p.pos = end + 1
+	return p.countWords(start, 1)
 }
 
-// phrase reads a word or a text in quotes, which has words of its own. * alone makes the leaf one that asks if the field exists.
-func (p *parser) phrase(l *Leaf, stops string) error {
-	c, start := p.space(), p.at
+// parsePhrase reads a word or a text in quotes, which has words of its own. * alone makes the leaf one that asks if the field exists.
+func (p *parser) parsePhrase(l *Leaf, stops string) error {
+	c, start := p.skipSpace(), p.pos
 	_, quoted := p.pairs[start]
 	quoted = quoted && c == '"'
-	text, err := p.value(stops)
+	text, err := p.readValue(stops)
 	if err != nil {
 		return err
 	}
 	if text == star {
-		l.test = exists
+		l.test = testExists
 		return nil
 	}
-	f := newPhrase(composed(withoutStars(strings.TrimSpace(text))))
-	if digits := strings.TrimPrefix(p.text[p.at:], "~"); quoted && digits != p.text[p.at:] && digits != "" && digits[0]-'0' < 10 {
-		p.at++
-		at := p.at
-		slop, err := strconv.Atoi(p.word(stops))
+	ph := newPhrase(composeHangul(trimStars(strings.TrimSpace(text))))
+	if digits := strings.TrimPrefix(p.text[p.pos:], "~"); quoted && digits != p.text[p.pos:] && digits != "" && digits[0]-'0' < 10 {
+		p.pos++
+		pos := p.pos
+		slop, err := strconv.Atoi(p.readWord(stops))
 		if err != nil || slop > SlopMax {
-			return p.fail(at, "want a number of words after ~, at most %d", SlopMax)
+			return p.errorAt(pos, "want a number of words after ~, at most %d", SlopMax)
 		}
-		f = newNear(f.text, slop)
+		ph = newNear(ph.text, slop)
 	}
-	if err := p.check(start, &f); err != nil {
+	if err := p.checkPhrase(start, &ph); err != nil {
 		return err
 	}
-	l.phrases = append(l.phrases, spellings(f)...)
-	return p.count(start, max(0, len(f.words)-1)+f.slop)
+	l.phrases = append(l.phrases, spellings(ph)...)
+	return p.countWords(start, max(0, len(ph.words)-1)+ph.slop)
 }
 
-// withoutStars drops the * at both ends of a text that are beside a sign, as in *[err]*: it stands anywhere without them. Nothing but several *
+// trimStars drops the * at both ends of a text that are beside a sign, as in *[err]*: it stands anywhere without them. Nothing but several *
 // is a text itself.
-func withoutStars(text string) string {
+func trimStars(text string) string {
 	start, end := 0, len(text)
 	for start < end && text[start] == anyRun {
 		start++
@@ -98,7 +98,7 @@ func withoutStars(text string) string {
 		end--
 	}
 	if start == end {
-		return literal(text)
+		return unwildcard(text)
 	}
 	if start == 0 || end == len(text) {
 		return text
@@ -112,20 +112,20 @@ func withoutStars(text string) string {
 	return text[start:end]
 }
 
-// check refuses a phrase that is empty, or for which there would be too much to do.
-func (p *parser) check(start int, f *phrase) error {
-	switch n := len(f.words); {
-	case f.text == "":
-		return p.fail(start, `empty search term; want a word, or ="" to match an empty value`)
+// checkPhrase refuses a phrase that is empty, or for which there would be too much to do.
+func (p *parser) checkPhrase(start int, ph *phrase) error {
+	switch n := len(ph.words); {
+	case ph.text == "":
+		return p.errorAt(start, `empty search term; want a word, or ="" to match an empty value`)
 	case n > PhraseWordsMax:
-		return p.fail(start, "a phrase may have at most %d words, but this phrase has %d", PhraseWordsMax, n)
+		return p.errorAt(start, "a phrase may have at most %d words, but this phrase has %d", PhraseWordsMax, n)
 	}
-	for _, w := range f.words {
+	for _, w := range ph.words {
 		if strings.Count(w.pattern, star) > StarsMax {
-			return p.fail(start, "a word may have at most %d * wildcards; quote it to search for * itself", StarsMax)
+			return p.errorAt(start, "a word may have at most %d * wildcards; quote it to search for * itself", StarsMax)
 		}
-		if wild(w.pattern) && len(w.pattern) > PatternBytesMax {
-			return p.fail(start,
+		if hasWildcard(w.pattern) && len(w.pattern) > PatternBytesMax {
+			return p.errorAt(start,
 				"a word with wildcards may have at most %d bytes, but this word has %d",
 				PatternBytesMax, len(w.pattern))
 		}
@@ -133,78 +133,78 @@ func (p *parser) check(start int, f *phrase) error {
 	return nil
 }
 
-// list reads phrases in brackets.
-func (p *parser) list(l *Leaf) error {
-	open := p.at
-	p.at++
+// parseList reads phrases in brackets.
+func (p *parser) parseList(l *Leaf) error {
+	open := p.pos
+	p.pos++
 	for {
-		switch c := p.space(); c {
+		switch c := p.skipSpace(); c {
 		case endOfQuery:
-			return p.fail(open, "unterminated list; want a closing ]")
+			return p.errorAt(open, "unterminated list; want a closing ]")
 		case ',':
-			p.at++
+			p.pos++
 		case ']':
-			p.at++
-			if len(l.phrases) == 0 && l.test != exists {
-				return p.fail(open, "want a word in the list")
+			p.pos++
+			if len(l.phrases) == 0 && l.test != testExists {
+				return p.errorAt(open, "want a word in the list")
 			}
 			return nil
 		default:
-			if err := p.phrase(l, ",]"); err != nil {
+			if err := p.parsePhrase(l, ",]"); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-// comparison reads >, >=, < or <= and the bound.
-func (p *parser) comparison(l *Leaf, operator byte) error {
+// parseComparison reads >, >=, < or <= and the bound.
+func (p *parser) parseComparison(l *Leaf, operator byte) error {
 	b := &l.high
 	if operator == '>' {
 		b = &l.low
 	}
-	p.at++
-	if strings.HasPrefix(p.text[p.at:], "=") {
-		p.at++
+	p.pos++
+	if strings.HasPrefix(p.text[p.pos:], "=") {
+		p.pos++
 		b.inclusive = true
 	}
-	return p.bound(l, b, "")
+	return p.parseBound(l, b, "")
 }
 
-// span reads a range in brackets.
-func (p *parser) span(l *Leaf) error {
+// parseRange reads a range in brackets.
+func (p *parser) parseRange(l *Leaf) error {
 	const want = `want a range such as [1 TO 5}, or quotes around the [ or {`
-	open := p.at
-	l.low.inclusive = p.text[p.at] == '['
-	p.at++
-	if err := p.bound(l, &l.low, "]}"); err != nil {
+	open := p.pos
+	l.low.inclusive = p.text[p.pos] == '['
+	p.pos++
+	if err := p.parseBound(l, &l.low, "]}"); err != nil {
 		return err
 	}
-	if !p.takes("TO") {
-		return p.fail(p.at, "missing TO: "+want)
+	if !p.acceptKeyword("TO") {
+		return p.errorAt(p.pos, "missing TO: "+want)
 	}
-	if err := p.bound(l, &l.high, "]}"); err != nil {
+	if err := p.parseBound(l, &l.high, "]}"); err != nil {
 		return err
 	}
-	c := p.space()
+	c := p.skipSpace()
 	if c != ']' && c != '}' {
-		return p.fail(open, "unterminated range: "+want)
+		return p.errorAt(open, "unterminated range: "+want)
 	}
-	p.at++
+	p.pos++
 	l.high.inclusive = l.high.set && c == ']'
 	return nil
 }
 
-// bound reads one end of a range, * being none.
-func (p *parser) bound(l *Leaf, b *bound, stops string) error {
-	text, err := p.value(stops)
+// parseBound reads one end of a range, * being none.
+func (p *parser) parseBound(l *Leaf, b *bound, stops string) error {
+	text, err := p.readValue(stops)
 	if text == star {
 		*b = bound{}
 	} else {
-		b.text, b.set = literal(text), true
+		b.text, b.set = unwildcard(text), true
 	}
-	if l.test = within; !l.low.set && !l.high.set {
-		l.test = exists
+	if l.test = testRange; !l.low.set && !l.high.set {
+		l.test = testExists
 	}
 	return err
 }

@@ -16,20 +16,20 @@ import (
 // of the pattern. (Wojciech Muła describes this search for vector instructions; here a vector is the eight bytes of a machine's
 // word.) Only the words around such places are compared.
 type word struct {
-	pattern string // small letters
-	longer  bool   // it finds the words that begin with it, too
-	bytes   [2]fit
-	gap     int // from the first to the last byte of the part; -1: there is none
+	pattern  string // small letters
+	isPrefix bool   // it finds the words that begin with it, too
+	probes   [2]byteProbe
+	gap      int // from the first to the last byte of the part; -1: there is none
 }
 
-// fit tells a byte from others, each eight times over: it is right when it equals want after the bits of fold are set.
-type fit struct{ fold, want uint64 }
+// byteProbe tells a byte from others, each eight times over: it is right when it equals want after the bits of fold are set.
+type byteProbe struct{ fold, want uint64 }
 
-func newFit(c byte) fit {
+func newByteProbe(c byte) byteProbe {
 	if 'a' <= c && c <= 'z' {
-		return fit{0x20 * ones, uint64(c) * ones}
+		return byteProbe{0x20 * ones, uint64(c) * ones}
 	}
-	return fit{0, uint64(c) * ones}
+	return byteProbe{0, uint64(c) * ones}
 }
 
 const (
@@ -39,45 +39,45 @@ const (
 
 func newWord(pattern string) word {
 	part := ""
-	for _, s := range strings.FieldsFunc(pattern, manyForms) {
+	for _, s := range strings.FieldsFunc(pattern, hasOtherEncodings) {
 		if len(s) > len(part) {
 			part = s
 		}
 	}
 	if part == "" {
-		return word{pattern: pattern, longer: findsLonger(pattern), gap: -1}
+		return word{pattern: pattern, isPrefix: matchesAsPrefix(pattern), gap: -1}
 	}
-	return word{pattern, findsLonger(pattern), [2]fit{newFit(part[0]), newFit(part[len(part)-1])}, len(part) - 1}
+	return word{pattern, matchesAsPrefix(pattern), [2]byteProbe{newByteProbe(part[0]), newByteProbe(part[len(part)-1])}, len(part) - 1}
 }
 
-// manyForms says whether a character of a pattern may have other bytes in a text, but for the case of an ASCII letter. İ and K (the
+// hasOtherEncodings says whether a character of a pattern may have other bytes in a text, but for the case of an ASCII letter. İ and K (the
 // sign of the Kelvin) have the small letters i and k.
-func manyForms(r rune) bool {
+func hasOtherEncodings(r rune) bool {
 	return r == utf8.RuneError /* a wildcard */ || r == 'i' || r == 'k' || r >= utf8.RuneSelf && unicode.SimpleFold(r) != r
 }
 
 // next returns the place of the first word at or after at that is this one; start is len(text) when there is none.
-func (w *word) next(text []byte, at int) (start, end int) {
+func (w *word) next(text []byte, pos int) (start, end int) {
 	for {
 		if w.gap >= 0 {
-			candidate := w.candidate(text, at)
+			candidate := w.candidate(text, pos)
 			if candidate == len(text) {
 				return len(text), len(text)
 			}
-			at = line.SkipTo(text, at, candidate)
+			pos = line.SkipTo(text, pos, candidate)
 		}
-		start, end = line.NextWord(text, at)
-		if start == len(text) || w.fits(text[start:end]) {
+		start, end = line.NextWord(text, pos)
+		if start == len(text) || w.matches(text[start:end]) {
 			return start, end
 		}
-		at = end
+		pos = end
 	}
 }
 
-// fits says whether a word of a text is this one.
-func (w *word) fits(text []byte) bool {
-	if !w.longer {
-		return like(w.pattern, text)
+// matches says whether a word of a text is this one.
+func (w *word) matches(text []byte) bool {
+	if !w.isPrefix {
+		return matchWildcards(w.pattern, text)
 	}
 	for _, want := range w.pattern {
 		r, n := utf8.DecodeRune(text)
@@ -87,16 +87,16 @@ func (w *word) fits(text []byte) bool {
 		text = text[n:]
 	}
 	r, _ := utf8.DecodeRune(text)
-	return !endsSyllable(r)
+	return !continuesSyllable(r)
 }
 
 // candidate returns the first place from at on where both bytes are right, or len(text).
-func (w *word) candidate(text []byte, at int) int {
-	if at+w.gap >= len(text) {
+func (w *word) candidate(text []byte, pos int) int {
+	if pos+w.gap >= len(text) {
 		return len(text)
 	}
-	first, last := w.bytes[0], w.bytes[1]
-	a, b := text[at:], text[at+w.gap:]
+	first, last := w.probes[0], w.probes[1]
+	a, b := text[pos:], text[pos+w.gap:]
 	for ; len(a) >= 8 && len(b) >= 8; a, b = a[8:], b[8:] {
 		x := (binary.LittleEndian.Uint64(a) | first.fold) ^ first.want
 		x |= (binary.LittleEndian.Uint64(b) | last.fold) ^ last.want
@@ -112,10 +112,10 @@ func (w *word) candidate(text []byte, at int) int {
 	return len(text)
 }
 
-// like says whether a text is as the pattern says, whatever the case of its letters. On a mismatch the last * takes one character
+// matchWildcards says whether a text is as the pattern says, whatever the case of its letters. On a mismatch the last * takes one character
 // more.
-func like(pattern string, text []byte) bool {
-	p, t, star, resume := 0, 0, -1, 0
+func matchWildcards(pattern string, text []byte) bool {
+	p, t, afterStar, resume := 0, 0, -1, 0
 	for t < len(text) {
 		r, n := rune(text[t]), 1
 		if r >= utf8.RuneSelf {
@@ -128,7 +128,7 @@ func like(pattern string, text []byte) bool {
 			switch c := pattern[p]; {
 			case c == anyRun:
 				p++
-				star, resume = p, t
+				afterStar, resume = p, t
 				continue
 			case c == anyOne, c < utf8.RuneSelf && rune(c) == r:
 				p, t = p+1, t+n
@@ -140,12 +140,12 @@ func like(pattern string, text []byte) bool {
 				}
 			}
 		}
-		if star < 0 {
+		if afterStar < 0 {
 			return false
 		}
 		_, n = utf8.DecodeRune(text[resume:])
 		resume += n
-		p, t = star, resume
+		p, t = afterStar, resume
 	}
 	for p < len(pattern) && pattern[p] == anyRun {
 		p++

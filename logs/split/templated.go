@@ -33,7 +33,7 @@ const maxCachedLeaves = 16
 // templateVerdicts holds the verdicts of a leaf on the templates of a lexicon.
 type templateVerdicts struct {
 	leaf       *query.Leaf
-	matcher    *query.Blurred
+	matcher    *query.TemplateMatcher
 	byTemplate []atomic.Uint32 // the constants below
 }
 
@@ -54,7 +54,7 @@ func (l *lexicon) verdictsFor(leaf *query.Leaf) *templateVerdicts {
 		if l.matched == nil || len(l.matched) == maxCachedLeaves {
 			l.matched = map[*query.Leaf]*templateVerdicts{}
 		}
-		m = &templateVerdicts{leaf, leaf.Blurred(maskVariables), make([]atomic.Uint32, l.texts.len())}
+		m = &templateVerdicts{leaf, leaf.TemplateMatcher(maskVariables), make([]atomic.Uint32, l.texts.len())}
 		l.matched[leaf] = m
 	}
 	return m

@@ -349,7 +349,7 @@ func (p *BlockView) match(ctx context.Context, node *query.Node, candidates line
 	letters := node.Leaf.Letters()
 	columns := slices.DeleteFunc(p.columnsOf(node.Leaf.Path), func(i int) bool {
 		c := &p.Block.columns[i]
-		return letters&^c.letters != 0 || node.Leaf.Path == "" && c.form != wholeLine && !node.Leaf.About(c.path)
+		return letters&^c.letters != 0 || node.Leaf.Path == "" && c.form != wholeLine && !node.Leaf.AppliesTo(c.path)
 	})
 	if err := p.load(ctx, columns); err != nil {
 		return matched, err
@@ -444,7 +444,7 @@ func (c *column) matchTemplates(t *templated, leaf *query.Leaf, candidates, matc
 			switch {
 			case withWord[i/64]>>(i%64)&1 == 0:
 				verdict = no
-			case templates.matcher.Alone:
+			case templates.matcher.WordSuffices:
 				verdict = yes
 			}
 		}
@@ -470,7 +470,7 @@ func (c *column) valueMatches(leaf *query.Leaf, value int, buf *scratch) bool {
 	}
 	found := false
 	eachCell(text, func(f field, text []byte) {
-		found = found || leaf.About(f.path) && valueMatches(leaf, f.form, text, buf)
+		found = found || leaf.AppliesTo(f.path) && valueMatches(leaf, f.form, text, buf)
 	})
 	return found
 }

@@ -78,7 +78,7 @@ func (t *wordTable) addText(text []byte, granules uint8) {
 		word := text[start:end]
 		t.add(line.Hash(word), granules)
 		if !isASCII(word) {
-			query.Beginnings(word, func(prefix []byte) { t.add(line.Hash(prefix), granules) })
+			query.Prefixes(word, func(prefix []byte) { t.add(line.Hash(prefix), granules) })
 		}
 	}
 }

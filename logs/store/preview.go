@@ -73,7 +73,7 @@ func (p *Preview) addLine(q *query.Query, raw []byte) {
 // matchesValue reports whether a value matches one of the terms that are not negated.
 func matchesValue(n *query.Node, cell query.Cell) bool {
 	if n.Op == query.Term {
-		return n.Leaf.About(cell.Path) && n.Leaf.Match(cell.Kind, cell.Plain)
+		return n.Leaf.AppliesTo(cell.Path) && n.Leaf.Match(cell.Kind, cell.Plain)
 	}
 	return n.Op != query.Not &&
 		slices.ContainsFunc(n.Kids, func(kid *query.Node) bool { return matchesValue(kid, cell) })

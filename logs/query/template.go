@@ -1,0 +1,47 @@
+package query
+
+import "strings"
+
+// TemplateMatcher is the part of a leaf that can be tested on a blurred text: one in which every variable,
+// an ASCII word with a digit in it, is replaced by the same placeholder. The placeholder is itself
+// such a word, so a match on a blurred text never proves that a variable has a certain value.
+type TemplateMatcher struct {
+	// Leaf matches the blurred form of every ASCII text that the original leaf matches.
+	*Leaf
+	// Exact is true if the original leaf has no variable. Leaf then matches the blurred form of a
+	// text if and only if the original matches the text.
+	Exact bool
+	// Word is a variable that every matching text contains, in lower case, or "" if there is none.
+	Word string
+	// WordSuffices is true if every text that contains Word matches.
+	WordSuffices bool
+}
+
+// TemplateMatcher applies blur, the function that blurs texts, to the leaf. It returns nil if a blurred
+// text reveals nothing about the leaf, as for ranges, wildcards and regular expressions.
+func (l *Leaf) TemplateMatcher(mask func(text string) string) *TemplateMatcher {
+	if l.test != testPhrase && l.test != testEquals {
+		return nil
+	}
+	m := &TemplateMatcher{Leaf: &Leaf{Path: l.Path, test: l.test, low: l.low}, Exact: true}
+	m.low.text = mask(l.low.text)
+	for i := range l.phrases {
+		ph := &l.phrases[i]
+		if hasWildcard(ph.text) {
+			return nil
+		}
+		masked := newPhrase(mask(ph.text))
+		masked.near, masked.slop, masked.isVariant = ph.near, ph.slop, ph.isVariant
+		m.phrases = append(m.phrases, masked)
+		if strings.ContainsAny(ph.text, "0123456789") {
+			m.Exact = false
+		}
+		for _, w := range ph.words {
+			if len(l.phrases) == 1 && len(w.pattern) > len(m.Word) && mask(w.pattern) == mask("0") {
+				m.Word, m.WordSuffices = w.pattern, l.test == testPhrase && w.pattern == ph.text
+			}
+		}
+	}
+	m.prepare()
+	return m
+}
