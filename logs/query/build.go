@@ -7,8 +7,9 @@ import (
 	"dongne/logs/line"
 )
 
-// The functions in this file build queries without Parse, for readers of other query languages. A
-// path of "" stands for every field except the timestamp fields, as in a term without a field.
+// The functions in this file build queries without Parse, for implementations of other query
+// languages. A path of "" stands for every field except the timestamp fields, as in a term without
+// a field.
 
 // Has returns a term that matches lines that have the field, whatever its value.
 func Has(path string) *Node { return newTerm(Leaf{Path: path, test: testExists}) }

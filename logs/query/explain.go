@@ -89,6 +89,7 @@ func (q *Query) Suggest(text string) (all []string) {
 		child.writeWithin(&b, And)
 		terms = append(terms, b.String())
 	}
+	// Broaden one term at a time, and then all of them.
 	for i, child := range children {
 		broadened = append(broadened, terms[i])
 		if child.Op != Term {
@@ -102,6 +103,7 @@ func (q *Query) Suggest(text string) (all []string) {
 		}
 	}
 	add(broadened...)
+	// Omit one term at a time, unless only negations would remain.
 	for i := range children {
 		if rest := slices.Delete(slices.Clone(children), i, i+1); slices.ContainsFunc(rest, func(n *Node) bool { return n.Op != Not }) {
 			add(slices.Delete(slices.Clone(terms), i, i+1)...)

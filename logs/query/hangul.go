@@ -7,23 +7,25 @@ import (
 	"dongne/internal/nfc"
 )
 
-// A syllable of Hangul is one character, or the two or three letters that it is made of: 한 is also ᄒ, ᅡ and ᆫ (Unicode's forms NFC and
-// NFD). People see no difference; keyboards write the first, and macOS names files by the second.
+// A Hangul syllable can be written as one character (NFC), or as the two or three jamo that it
+// consists of (NFD): 한 is also ᄒ, ᅡ and ᆫ. Both forms look the same. Keyboards produce NFC, and
+// macOS uses NFD in file names.
 
 func isSyllable(r rune) bool { return r >= '가' && r <= '힣' }
 func isJamo(r rune) bool     { return r >= 0x1100 && r <= 0x11ff }
 func isHangul(r rune) bool   { return isSyllable(r) || isJamo(r) || r >= 'ㄱ' && r <= 'ㆎ' }
 
-// continuesSyllable says whether a letter belongs to the syllable before it: a vowel or a final consonant.
+// continuesSyllable reports whether r is a vowel or final consonant jamo, which belongs to the
+// syllable before it.
 func continuesSyllable(r rune) bool { return r >= 0x1160 && r <= 0x11ff }
 
-// composeHangul returns a text with whole syllables in the place of their letters.
+// composeHangul replaces sequences of jamo with syllables.
 func composeHangul(text string) string { return mapRuns(text, isJamo, nfc.String) }
 
-// decomposeHangul returns a text with the letters of its syllables.
+// decomposeHangul replaces syllables with their jamo.
 func decomposeHangul(text string) string { return mapRuns(text, isSyllable, nfc.Divide) }
 
-// mapRuns changes the parts of a text whose characters are such.
+// mapRuns applies convert to each run of characters for which inRun is true.
 func mapRuns(text string, inRun func(rune) bool, convert func(string) string) string {
 	var b strings.Builder
 	for len(text) > 0 {
@@ -39,11 +41,12 @@ func mapRuns(text string, inRun func(rune) bool, convert func(string) string) st
 	return b.String()
 }
 
-// maxPrefixes is how many beginnings of a word an index has.
+// maxPrefixes is the number of prefixes of a word that an index contains.
 const maxPrefixes = 16
 
-// Prefixes calls do with the beginnings of a word that find it, but for itself: Korean puts particles and endings behind its words, as in
-// 결제가, so those that end with a syllable of Hangul do. An index has the hashes of them, at most maxPrefixes.
+// Prefixes calls visit with the first maxPrefixes proper prefixes of a word that end with a Hangul
+// syllable. Korean attaches particles and endings to its words, as in 결제가, so a search for such a
+// prefix also finds the word. An index contains the hashes of these prefixes.
 func Prefixes(word []byte, visit func(prefix []byte)) {
 	var last rune
 	for i, found := 0, 0; i < len(word) && found < maxPrefixes; {
@@ -57,13 +60,14 @@ func Prefixes(word []byte, visit func(prefix []byte)) {
 	}
 }
 
-// matchesAsPrefix says whether a pattern also finds the words that begin with it.
+// matchesAsPrefix reports whether a pattern also matches the words that start with it.
 func matchesAsPrefix(pattern string) bool {
 	r, _ := utf8.DecodeLastRuneInString(pattern)
 	return isHangul(r) && !hasWildcard(pattern)
 }
 
-// indexedPrefix returns what of a pattern that finds longer words is in an index for each word that it finds.
+// indexedPrefix returns the longest prefix of a pattern that an index contains for every word that
+// starts with the pattern.
 func indexedPrefix(pattern string) []byte {
 	part, found := []byte(pattern), 0
 	Prefixes(part, func(prefix []byte) {

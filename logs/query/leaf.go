@@ -19,20 +19,21 @@ type Leaf struct {
 	// IsLevel is set only by [Level]. Such a leaf tests the line's level instead of its values.
 	IsLevel bool
 
-	phrases              []phrase         // for finds; one of them must match
+	phrases              []phrase         // for testPhrase; one of them must match
 	byFirstWord          map[uint32][]int // for long lists: the phrases by the hash of their first word
-	otherPhrases         []int            // for long lists: the phrases that are not in first
+	otherPhrases         []int            // for long lists: the phrases that are not in byFirstWord
 	words                [][]uint32
 	wordsWithoutPrefixes [][]uint32 // replaces words if the index has no word prefixes
 
-	pattern *regexp.Regexp               // for matches
-	accept  func(line.Kind, []byte) bool // for satisfies
+	pattern *regexp.Regexp               // for testRegexp
+	accept  func(line.Kind, []byte) bool // for testFunc
 	include func(path string) bool       // selects the fields instead of Path; see InFields
 
-	low, high bound // for within; equals and contains keep their text in low
+	low, high bound // for testRange; testEquals and testContains keep their text in low
 	isNumeric bool  // the bounds are numbers
 }
 
+// testKind is the kind of test that a leaf applies to a value.
 type testKind uint8
 
 const (
@@ -81,7 +82,7 @@ func (l *Leaf) AppliesTo(path string) bool {
 
 // Words returns alternative lists of word hashes. A matching line contains all words of at least
 // one list, in the fields that the leaf applies to. If the result is nil, any line may match. The
-// caller must not modify it. Set beginnings if the index has word prefixes (see [Beginnings]).
+// caller must not modify it. Set withPrefixes if the index has word prefixes (see [Prefixes]).
 func (l *Leaf) Words(withPrefixes bool) [][]uint32 {
 	if withPrefixes {
 		return l.words

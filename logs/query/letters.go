@@ -44,6 +44,8 @@ func LettersOf(text []byte) uint32 {
 	return letters
 }
 
+// letterBits maps an ASCII letter to its bit in a set of letters. A byte that may stand for any
+// letter maps to bit 31.
 var letterBits = func() (table [256]uint32) {
 	for c := range table {
 		switch {

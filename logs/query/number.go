@@ -2,22 +2,23 @@ package query
 
 import "cmp"
 
-// maxExponent is what exponents beyond it count as.
+// maxExponent is the value at which exponents are capped.
 const maxExponent = 100_000_000_000_000_000
 
 // decimal is a number of any size: 0.digits × 10^magnitude.
 type decimal struct {
 	sign      int
 	magnitude int64
-	digits    []byte // the part of its text from the first digit to the last that is not 0; the point may stand among them
+	digits    []byte // the text from the first to the last nonzero digit; it may include the decimal point
 }
 
-// parseDecimal reads a number as JSON has them; zeros may lead it. The result shares text.
+// parseDecimal parses a JSON number, but also allows leading zeros. The result refers to text.
 func parseDecimal(text []byte) (d decimal, ok bool) {
 	i, sign := 0, 1
 	if len(text) > 0 && text[0] == '-' {
 		i, sign = 1, -1
 	}
+	// first and last are the positions of the first and last nonzero digit.
 	start, first, last, point := i, -1, -1, -1
 	for ; i < len(text); i++ {
 		if c := text[i]; c-'1' < 9 {
@@ -89,7 +90,7 @@ func (d *decimal) compare(e *decimal) int {
 			j++
 		}
 		switch {
-		case i == len(d.digits) || j == len(e.digits): // what goes on has a digit yet that is not 0
+		case i == len(d.digits) || j == len(e.digits): // the longer one still has a nonzero digit
 			return d.sign * cmp.Compare(len(d.digits)-i, len(e.digits)-j)
 		case d.digits[i] != e.digits[j]:
 			return d.sign * cmp.Compare(d.digits[i], e.digits[j])

@@ -7,20 +7,22 @@ import (
 	"dongne/logs/line"
 )
 
-// pair is a quote or a parenthesis that another closes. One that is alone is a character like others, as in a piece of a line.
+// pair describes a quote or parenthesis that has a matching closing one. An unmatched one is an
+// ordinary character, as it may be in a pasted part of a line.
 type pair struct {
-	end      int  // where the other is
-	hasSpace bool // there is white space between them: f(x) is one text, a(b OR c) is not
-	nonEmpty bool // there is anything between them
+	end      int  // the offset of the closing character
+	hasSpace bool // it encloses whitespace; f(x) is one word, but a(b OR c) is not
+	nonEmpty bool
 }
 
-// isEscaped says whether a \ takes the meaning from what follows it. Before a letter or digit, as in C:\Users, and at the end it is a character.
+// isEscaped reports whether a backslash before rest escapes its first character. Before a letter or
+// digit, as in C:\Users, and at the end of the text, a backslash is literal.
 func isEscaped(rest string) bool {
 	r, n := utf8.DecodeRuneInString(rest)
 	return n > 0 && !line.InWord(r)
 }
 
-// findPairs returns the pairs of a text by where they begin.
+// findPairs returns the pairs in a text, by the offset of their opening character.
 func findPairs(text string) map[int]pair {
 	type opened struct{ offset, spaces int }
 	var open []opened
@@ -32,7 +34,7 @@ func findPairs(text string) map[int]pair {
 		case r == '"':
 			if end := closingQuote(text, i); end > 0 {
 				pairs[i] = pair{end, true, end > i+1}
-				spaces++ // what has a text in quotes is not one word
+				spaces++ // a group that contains quoted text is not one word
 				i = end
 			}
 		case r == '(':
@@ -49,7 +51,7 @@ func findPairs(text string) map[int]pair {
 	return pairs
 }
 
-// closingQuote returns where the quote is that ends a text in quotes; 0: nowhere.
+// closingQuote returns the offset of the quote that closes the one at start, or 0 if there is none.
 func closingQuote(text string, start int) int {
 	for i := start + 1; i < len(text); i++ {
 		switch text[i] {

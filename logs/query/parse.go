@@ -10,28 +10,28 @@ import (
 	"dongne/logs/line"
 )
 
-// What a query may have at most. With this nobody's query makes Parse slow, or Match, which needs time for the words of the query
-// times those of the value at worst.
+// These are the limits of a query. They bound the time of Parse and Match. In the worst case, Match
+// takes time proportional to the number of words in the query times the number in the value.
 const (
 	TextBytesMax    = 64 << 10
-	WordsMax        = 1000 // in all of its terms, with their bounds and slop
+	WordsMax        = 1000 // in all terms, counting range bounds and slop
 	PhraseWordsMax  = 100
 	SlopMax         = 100
-	DepthMax        = 50  // of parentheses within each other
-	StarsMax        = 2   // of a word
-	PatternBytesMax = 100 // of a word with wildcards
+	DepthMax        = 50  // levels of nested parentheses
+	StarsMax        = 2   // * wildcards in one word
+	PatternBytesMax = 100 // the length of a word with wildcards
 	RegexpBytesMax  = 1000
 )
 
 var keywords = []string{"AND", "OR", "NOT", "TO", "IN"}
 
-// Parse reads a query in which every name before a colon is that of a field. The error is an *Error.
+// Parse parses a query in which every name before a colon is a field. The error is an *Error.
 func Parse(text string) (*Query, error) {
 	return Read(text, func(string) bool { return true })
 }
 
-// Read reads a query as people type and paste it: a name before a colon is a field if isField says so, or if what follows can only be
-// asked of a field; else it is text. The error is an *Error.
+// Read parses a query that a user typed or pasted. A name before a colon is a field if isField
+// returns true, or if an operator follows it. Otherwise it is text. The error is an *Error.
 func Read(text string, isField func(name string) bool) (*Query, error) {
 	return parseWith(text, parser{text: text, isField: isField})
 }
@@ -57,19 +57,21 @@ func parseWith(text string, p parser) (*Query, error) {
 	return &Query{root}, nil
 }
 
-// Follow is Read for lines that are still to come: a name that no line has yet may be that of a field, too.
+// Follow is like [Read], but for lines that have not arrived yet. An unknown name before a colon
+// matches both as a field and as text.
 func Follow(text string, isField func(name string) bool) (*Query, error) {
 	return parseWith(text, parser{text: text, isField: isField, ambiguousFields: true})
 }
 
-// parser goes through the text once. Its methods take the field that terms without one of their own are about.
+// parser is a recursive descent parser. The field parameter of its methods is the field for terms
+// that do not name one.
 type parser struct {
-	text            string // in parentheses, up to the one that closes them
+	text            string // inside a group, it ends at the closing parenthesis
 	pos             int
 	pairs           map[int]pair
 	isField         func(name string) bool
-	ambiguousFields bool // a name that is not known is read both ways
-	words           int  // so far
+	ambiguousFields bool // an unknown name is parsed both as a field and as text
+	words           int  // the number of words so far
 	depth           int
 }
 
@@ -89,7 +91,7 @@ func (p *parser) skipSpace() byte {
 	return p.text[p.pos]
 }
 
-// atKeyword says whether a keyword comes next.
+// atKeyword skips whitespace, and reports whether a keyword is next.
 func (p *parser) atKeyword(keyword string) bool {
 	p.skipSpace()
 	rest, ok := strings.CutPrefix(p.text[p.pos:], keyword)
@@ -97,7 +99,7 @@ func (p *parser) atKeyword(keyword string) bool {
 	return ok && (rest == "" || unicode.IsSpace(r) || strings.ContainsRune(`()["`, r))
 }
 
-// acceptKeyword goes past a keyword if it comes next.
+// acceptKeyword consumes a keyword if it is next, and reports whether it did.
 func (p *parser) acceptKeyword(keyword string) bool {
 	ok := p.atKeyword(keyword)
 	if ok {
@@ -106,7 +108,7 @@ func (p *parser) acceptKeyword(keyword string) bool {
 	return ok
 }
 
-// parseOr reads up to the end.
+// parseOr parses a list of alternatives, up to the end of the query or group.
 func (p *parser) parseOr(field string) (*Node, error) {
 	var children []*Node
 	for {
@@ -135,7 +137,7 @@ func (p *parser) parseAnd(field string) (*Node, error) {
 	}
 }
 
-// join makes one node of several, without nodes of the same kind in each other.
+// join combines nodes with an operator, and flattens children that have the same operator.
 func join(op Op, children []*Node) *Node {
 	if len(children) == 1 {
 		return children[0]
@@ -163,7 +165,8 @@ func (p *parser) parseNot(field string) (*Node, error) {
 	return Negate(child), nil
 }
 
-// acceptNegation goes past a NOT, or a - with something right after it that can be looked for: -> and -- are text.
+// acceptNegation consumes a NOT, or a - that is directly followed by a term, and reports whether it
+// did. -> and -- are text.
 func (p *parser) acceptNegation() bool {
 	if p.skipSpace() != '-' {
 		return p.acceptKeyword("NOT")
@@ -176,7 +179,7 @@ func (p *parser) acceptNegation() bool {
 	return ok
 }
 
-// parseOperand reads a term, or a query in parentheses.
+// parseOperand parses a term or a group in parentheses.
 func (p *parser) parseOperand(field string) (*Node, error) {
 	for _, keyword := range []string{"AND", "OR"} {
 		if p.atKeyword(keyword) {
@@ -210,7 +213,8 @@ func (p *parser) parseOperand(field string) (*Node, error) {
 	return &Node{Op: Term, Leaf: leaf}, nil
 }
 
-// parseAmbiguous reads a text that may also be a field's name and a term.
+// parseAmbiguous parses name:value with an unknown name. The result matches either the value in
+// that field, or the entire text in any field.
 func (p *parser) parseAmbiguous(name string) (*Node, error) {
 	asText, asField, start := &Leaf{}, &Leaf{Path: name}, p.pos
 	if err := p.parsePhrase(asText, ""); err != nil {
@@ -228,7 +232,7 @@ func (p *parser) parseAmbiguous(name string) (*Node, error) {
 	return &Node{Op: Term, Leaf: asText}, nil
 }
 
-// parseGroup reads a query in parentheses, of which the second is at end.
+// parseGroup parses a query in parentheses. end is the offset of the closing one.
 func (p *parser) parseGroup(field string, end int) (*Node, error) {
 	if p.depth++; p.depth > DepthMax {
 		return nil, p.errorAt(p.pos, "parentheses are nested more than %d levels deep", DepthMax)
@@ -243,12 +247,13 @@ func (p *parser) parseGroup(field string, end int) (*Node, error) {
 	return n, err
 }
 
-// parseFieldName reads a field's name and its colon, if that is what comes next.
+// parseFieldName consumes a field name and its colon, if they are next.
 func (p *parser) parseFieldName() (name string, ok bool) {
 	start := p.pos
 	c := p.skipSpace()
 	switch quote, closed := p.pairs[p.pos]; {
-	case strings.IndexByte("=<>[{~", c) >= 0 || c == '(' && closed: // a term, perhaps with a colon in a time
+	// A term, whose colon may be part of a time.
+	case strings.IndexByte("=<>[{~", c) >= 0 || c == '(' && closed:
 		return "", false
 	case c == '"' && closed:
 		name = p.readQuoted(quote.end)
@@ -264,7 +269,8 @@ func (p *parser) parseFieldName() (name string, ok bool) {
 	return name, true
 }
 
-// atOperator says whether an operator comes next, and not a text that looks like one, such as <b>, => or [main].
+// atOperator reports whether an operator is next, as opposed to text that looks like one, such as
+// <b>, => or [main].
 func (p *parser) atOperator() bool {
 	c, rest := p.skipSpace(), ""
 	if c != endOfQuery {
@@ -301,7 +307,7 @@ func (p *parser) atOperator() bool {
 	return false
 }
 
-// canParse says whether something can be read here, and stays in front of it.
+// canParse reports whether parse succeeds here, without consuming any input.
 func (p *parser) canParse(parse func() error) bool {
 	before := *p
 	err := parse()
@@ -309,7 +315,8 @@ func (p *parser) canParse(parse func() error) bool {
 	return err == nil
 }
 
-// readWord reads up to white space, a text in quotes, a group or one of stops.
+// readWord reads up to whitespace, a quoted phrase, a group or one of the characters in stops. It
+// resolves escapes and encodes wildcards.
 func (p *parser) readWord(stops string) string {
 	var b strings.Builder
 	start := p.pos
@@ -335,7 +342,8 @@ func (p *parser) readWord(stops string) string {
 	return b.String()
 }
 
-// readQuoted reads a text in quotes, of which the second is at end.
+// readQuoted reads a quoted phrase and resolves its escapes. end is the offset of the closing
+// quote.
 func (p *parser) readQuoted(end int) string {
 	var b strings.Builder
 	for text := p.text[p.pos+1 : end]; text != ""; {
@@ -357,7 +365,7 @@ func (p *parser) readQuoted(end int) string {
 	return b.String()
 }
 
-// readValue reads a text in quotes or a word: what terms are made of.
+// readValue reads a quoted phrase or a word.
 func (p *parser) readValue(stops string) (string, error) {
 	c, start := p.skipSpace(), p.pos
 	if err := p.countWords(start, 1); err != nil {
@@ -376,7 +384,7 @@ func (p *parser) readValue(stops string) (string, error) {
 	return "", p.errorAt(start, "want a word or a quoted phrase before %c", c)
 }
 
-// countWords adds to the words of the query those of a term that stands at a place.
+// countWords adds the words of the term at pos to the query's total, and fails above WordsMax.
 func (p *parser) countWords(pos, words int) error {
 	if p.words += words; p.words > WordsMax {
 		return p.errorAt(pos, "the query exceeds the limit of %d words", WordsMax)
@@ -384,7 +392,7 @@ func (p *parser) countWords(pos, words int) error {
 	return nil
 }
 
-// unwildcard makes characters of wildcards again.
+// unwildcard turns encoded wildcards back into the characters * and ?.
 func unwildcard(text string) string { return wildcards.Replace(text) }
 
 var wildcards = strings.NewReplacer("\xff", "*", "\xfe", "?")

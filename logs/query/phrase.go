@@ -11,7 +11,8 @@ import (
 	"dongne/logs/line"
 )
 
-// Wildcards are bytes that no UTF-8 has, so that they cannot be mistaken for a character.
+// Wildcards are encoded as bytes that never occur in UTF-8, so that they differ from a literal * or
+// ?.
 const (
 	anyRun = '\xff' // *
 	anyOne = '\xfe' // ?
@@ -22,15 +23,15 @@ func hasWildcard(text string) bool {
 	return strings.IndexByte(text, anyRun) >= 0 || strings.IndexByte(text, anyOne) >= 0
 }
 
-// phrase is a text to find: words that follow each other, with the same signs between them as in the question.
+// phrase is a sequence of words to find, with the same punctuation between them as in the query.
 type phrase struct {
-	text       string   // small letters, with wildcards
-	words      []word   // none: it is signs alone
-	separators []string // before the first word, between the words, and behind the last
-	near       bool     // any signs will do, and at most slop other words among them
+	text       string   // in lower case, with encoded wildcards
+	words      []word   // empty if the phrase has only punctuation
+	separators []string // the text before the first word, between the words, and after the last
+	near       bool     // any separators match, and up to slop other words may be in between
 	slop       int
-	rarest     int  // the word that is likely to be the rarest: the longest
-	isVariant  bool // it is another spelling of the one before it
+	rarest     int  // the index of the longest word, which is probably the rarest
+	isVariant  bool // it is another spelling of the phrase before it
 }
 
 func newPhrase(text string) phrase {
@@ -49,7 +50,8 @@ func newPhrase(text string) phrase {
 	}
 }
 
-// newNear returns a phrase whose words may have any signs, and slop other words, among them.
+// newNear returns a phrase whose words may be separated by any punctuation and up to slop other
+// words.
 func newNear(text string, slop int) phrase {
 	ph := newPhrase(text)
 	if len(ph.words) > 1 || len(ph.words) == 1 && len(ph.separators[0])+len(ph.separators[1]) > 0 {
@@ -60,11 +62,11 @@ func newNear(text string, slop int) phrase {
 
 var asTyped = strings.NewReplacer("\xff", "*", "\xfe", "?", "\n", `\n`, "\r", `\r`, "\t", `\t`)
 
-// maxSpellings is how many phrases spellings returns at most.
+// maxSpellings is the maximum number of phrases that spellings returns.
 const maxSpellings = 4
 
-// spellings returns a phrase, and the other ways in which a text may have it: in the letters of its Hangul; with * and ? as characters;
-// with a \n that was meant as two, as in C:\new.
+// spellings returns a phrase and its variants. A variant has decomposed Hangul, or has wildcards
+// and escapes as literal text, such as the \n in C:\new.
 func spellings(ph phrase) []phrase {
 	texts := []string{ph.text}
 	raw := asTyped.Replace(ph.text)
@@ -85,7 +87,7 @@ func spellings(ph phrase) []phrase {
 	return all
 }
 
-// toLower makes small letters as line.Hash does, and leaves wildcards alone.
+// toLower converts text to lower case in the same way as line.Hash, and preserves wildcards.
 func toLower(text string) string {
 	folded := make([]byte, 0, len(text))
 	for i := 0; i < len(text); {
@@ -100,7 +102,7 @@ func toLower(text string) string {
 	return string(folded)
 }
 
-// nextPattern is line.NextWord for a text in which wildcards belong to words.
+// nextPattern is like line.NextWord, but treats wildcards as parts of words.
 func nextPattern(text string, pos int) (start, end int) {
 	skip := func(pos int, inWord bool) int {
 		for pos < len(text) {
@@ -116,7 +118,8 @@ func nextPattern(text string, pos int) (start, end int) {
 	return start, skip(start, true)
 }
 
-// matches says whether a value that is not Empty has the phrase; of a Number that is its whole text.
+// matches reports whether a value, which must not be Empty, contains the phrase. A Number must
+// match as a whole.
 func (ph *phrase) matches(kind line.Kind, plain []byte) bool {
 	if kind == line.Number {
 		return matchWildcards(ph.text, plain)
@@ -124,7 +127,7 @@ func (ph *phrase) matches(kind line.Kind, plain []byte) bool {
 	return ph.occursIn(plain)
 }
 
-// occursIn says whether the phrase stands in a text.
+// occursIn reports whether text contains the phrase.
 func (ph *phrase) occursIn(text []byte) bool {
 	if len(ph.words) == 0 {
 		return bytes.Contains(text, []byte(ph.text))
@@ -140,7 +143,7 @@ func (ph *phrase) occursIn(text []byte) bool {
 		if ph.near && ph.restFollows(text, end) || !ph.near && ph.matchesAt(text, start, end) {
 			return true
 		}
-		if pos == 0 && !ph.near { // once, as it reads all of the text
+		if pos == 0 && !ph.near { // only once, because it reads the entire text
 			if plain := withoutColors(text); len(plain) < len(text) {
 				return ph.occursIn(plain)
 			}
@@ -149,11 +152,11 @@ func (ph *phrase) occursIn(text []byte) bool {
 	}
 }
 
-// escapeCode starts a colour code.
+// escapeCode starts a terminal color code.
 const escapeCode = 0x1b
 
-// withoutColors removes the colour codes of a text, except those that are all that separates two
-// words. The result has the same words as the text, which are the words that an index knows.
+// withoutColors removes the color codes from a text, except where they are the only separator
+// between two words. The result has the same words as the text, which are the words in the index.
 func withoutColors(text []byte) []byte {
 	if bytes.IndexByte(text, escapeCode) < 0 {
 		return text
@@ -171,7 +174,8 @@ func withoutColors(text []byte) []byte {
 	return plain
 }
 
-// matchesAt says whether all of the phrase is in text, given the place of its first word.
+// matchesAt reports whether the entire phrase matches, given that its first word is at
+// text[start:end].
 func (ph *phrase) matchesAt(text []byte, start, end int) bool {
 	if !endsWith(text[:start], ph.separators[0]) {
 		return false
@@ -188,11 +192,12 @@ func (ph *phrase) matchesAt(text []byte, start, end int) bool {
 	return true
 }
 
-// skipSeparators returns where signs end that stand at a place of a text; -1: they do not. White space is as good as any other, and more of it, or of
-// \, than was asked for does not matter: both change on the way from a line to the eye.
+// skipSeparators returns the position after separators if they occur in text at pos, and -1
+// otherwise. Any whitespace matches any other. The text may have more whitespace or backslashes
+// than the query, because both often change when a line is displayed.
 func skipSeparators(text []byte, pos int, separators string) int {
 	if next := pos + len(separators); next < len(text) && string(text[pos:next]) == separators && !mayRepeat(rune(text[next])) {
-		return next // as nearly always
+		return next // the common case
 	}
 	for len(separators) > 0 {
 		want, n := utf8.DecodeRuneInString(separators)
@@ -208,7 +213,7 @@ func skipSeparators(text []byte, pos int, separators string) int {
 	return pos
 }
 
-// endsWith is behind for signs that a text ends with.
+// endsWith reports whether text ends with separators, by the rules of skipSeparators.
 func endsWith(text []byte, separators string) bool {
 	for len(separators) > 0 {
 		want, n := utf8.DecodeLastRuneInString(separators)
@@ -224,16 +229,17 @@ func endsWith(text []byte, separators string) bool {
 	return true
 }
 
-// mayRepeat says whether more of a sign are as good.
+// mayRepeat reports whether a separator in a query also matches several of its kind.
 func mayRepeat(r rune) bool { return r == '\\' || unicode.IsSpace(r) }
 
-// sameSeparator says whether a sign of a text is the one that is wanted.
+// sameSeparator reports whether the character r of a text matches the separator want.
 func sameSeparator(want, r rune) bool {
 	return r == want || unicode.IsSpace(want) && unicode.IsSpace(r) || r >= utf8.RuneSelf && unicode.ToLower(r) == want
 }
 
-// restFollows says whether the words after the first one stand in text from at on. To take the next place of each is enough: it leaves the
-// most slop to those after it.
+// restFollows reports whether the words after the first occur in text from pos on, within the slop.
+// It is enough to take the nearest occurrence of each word, because that leaves the most slop for
+// the others.
 func (ph *phrase) restFollows(text []byte, pos int) bool {
 	slop := ph.slop
 	for i := range ph.words[1:] {
@@ -254,11 +260,12 @@ func (ph *phrase) restFollows(text []byte, pos int) bool {
 	return true
 }
 
-// hashes returns those of the words without wildcards, each once; of a long text only the first ones. beginnings says that the index has
-// the beginnings of words, too; or else it does not help with a word that finds longer ones.
+// hashes returns the distinct hashes of the first PhraseWordsMax words, except those with
+// wildcards. Unless the index has word prefixes (withPrefixes), it also omits the words that match
+// as a prefix.
 func (ph *phrase) hashes(withPrefixes bool) (all []uint32) {
 	if strings.IndexByte(ph.text, escapeCode) >= 0 {
-		return nil // some of its words are parts of colour codes, which no index has
+		return nil // some of its words are parts of color codes, which are not indexed
 	}
 	for _, w := range ph.words[:min(len(ph.words), PhraseWordsMax)] {
 		if hasWildcard(w.pattern) || w.isPrefix && !withPrefixes {
@@ -275,7 +282,7 @@ func (ph *phrase) hashes(withPrefixes bool) (all []uint32) {
 	return all
 }
 
-// String writes the phrase as in a query.
+// String returns the phrase in query syntax.
 func (ph *phrase) String() string {
 	switch {
 	case ph.near:

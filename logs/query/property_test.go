@@ -16,7 +16,7 @@ import (
 	"dongne/logs/line"
 )
 
-// queryCase is a query and, written without regard to speed, what it means.
+// queryCase is a query's text, and a naive implementation of its meaning.
 type queryCase struct {
 	text    string
 	matches func(row []Cell) bool
@@ -37,7 +37,8 @@ func drawNumber(t *rapid.T) string {
 	return rapid.StringMatching(`-?(0|[1-9][0-9]{0,3}|9007199254740993)(\.[05]{1,3})?([eE][+-]?[0-9])?`).Draw(t, "number")
 }
 
-// naiveWords returns the words of a text in small letters; * and ? belong to them if they are wildcards.
+// naiveWords returns the words of a text in lower case. The characters in wildcards count as parts
+// of words.
 func naiveWords(text, wildcards string) []string {
 	return strings.FieldsFunc(strings.Map(unicode.ToLower, text), func(r rune) bool {
 		return !unicode.In(r, unicode.L, unicode.N, unicode.M) && r != '_' && !strings.ContainsRune(wildcards, r)
@@ -48,7 +49,8 @@ func naiveMatchWord(pattern, text []rune, wild bool) bool {
 	switch {
 	case len(pattern) == 0:
 		return len(text) == 0
-	case !wild && unicode.Is(unicode.Hangul, pattern[len(pattern)-1]) && len(text) > len(pattern): // also a beginning
+	// Hangul also matches as a prefix.
+	case !wild && unicode.Is(unicode.Hangul, pattern[len(pattern)-1]) && len(text) > len(pattern):
 		return naiveMatchWord(pattern, text[:len(pattern)], wild)
 	case wild && pattern[0] == '*' && naiveMatchWord(pattern[1:], text, wild):
 		return true
@@ -60,7 +62,7 @@ func naiveMatchWord(pattern, text []rune, wild bool) bool {
 	return (pattern[0] == text[0] || wild && pattern[0] == '?') && naiveMatchWord(pattern[1:], text[1:], wild)
 }
 
-// naivePhrase tries every choice of places.
+// naivePhrase tries every way to match the words of pattern in order, skipping up to slop words.
 func naivePhrase(pattern, text []string, slop int, wild bool) bool {
 	if len(pattern) == 0 {
 		return true
@@ -73,7 +75,8 @@ func naivePhrase(pattern, text []string, slop int, wild bool) bool {
 	return false
 }
 
-// naiveTokens returns the words of a text in small letters, and the signs between them one by one.
+// naiveTokens returns the words of a text in lower case, and each character between them as a
+// separate token.
 func naiveTokens(text, wildcards string) (pieces []string) {
 	for text = strings.TrimSpace(strings.Map(unicode.ToLower, text)); text != ""; {
 		piece := text[:len(text)-len(strings.TrimLeftFunc(text, func(r rune) bool {
@@ -88,7 +91,8 @@ func naiveTokens(text, wildcards string) (pieces []string) {
 	return pieces
 }
 
-// naiveFinds says whether a value has a text as it stands, or, unless slop is -1, its words.
+// naiveFinds reports whether a value contains pattern exactly (if slop is -1), or contains its
+// words within slop.
 func naiveFinds(pattern string, slop int, wild bool, c Cell) bool {
 	switch c.Kind {
 	case line.Empty:
@@ -96,7 +100,7 @@ func naiveFinds(pattern string, slop int, wild bool, c Cell) bool {
 	case line.Number:
 		return naiveMatchWord([]rune(strings.Map(unicode.ToLower, pattern)), []rune(strings.ToLower(string(c.Plain))), wild)
 	}
-	if wild && naiveFinds(pattern, slop, false, c) { // * and ? may be characters
+	if wild && naiveFinds(pattern, slop, false, c) { // * and ? also match themselves
 		return true
 	}
 	wildcards := map[bool]string{true: "*?"}[wild]
@@ -112,7 +116,7 @@ func naiveFinds(pattern string, slop int, wild bool, c Cell) bool {
 	return false
 }
 
-// drawFind draws a word or phrase.
+// drawFind returns a random word or phrase, and its naive matcher.
 func drawFind(t *rapid.T) (text string, matches func(Cell) bool) {
 	if rapid.Bool().Draw(t, "quoted") {
 		slop := rapid.IntRange(-1, 3).Draw(t, "slop")
@@ -139,7 +143,7 @@ func rat(text string) *big.Rat {
 	return r
 }
 
-// drawTest draws a test of single values.
+// drawTest returns a random term without a field, and its naive matcher.
 func drawTest(t *rapid.T) (text string, matches func(Cell) bool) {
 	switch rapid.IntRange(0, 5).Draw(t, "test") {
 	case 0:
@@ -189,7 +193,8 @@ func drawQuery(t *rapid.T, depth int) queryCase {
 	return queryCase{"NOT (" + a.text + ")", func(row []Cell) bool { return !a.matches(row) }}
 }
 
-// drawRow draws a line; some of its values are what the query has in quotes, so that there is something to find.
+// drawRow returns a random line. Some of its values contain the query's quoted text, so that
+// matches are likely.
 func drawRow(t *rapid.T, query string) (row []Cell) {
 	for _, path := range append(paths, paths...) {
 		c := Cell{Path: path, Kind: line.Kind(rapid.IntRange(int(line.String), int(line.Empty)).Draw(t, "kind"))}
@@ -206,7 +211,6 @@ func drawRow(t *rapid.T, query string) (row []Cell) {
 	return row
 }
 
-// TestMatchRowAgreesWithNaiveMatcher compares queries with what they mean, said without regard to speed.
 func TestMatchRowAgreesWithNaiveMatcher(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a := drawQuery(t, 3)
@@ -225,7 +229,7 @@ func TestMatchRowAgreesWithNaiveMatcher(t *testing.T) {
 	})
 }
 
-// checkRoundTrip fails unless a query is written so that it reads as the same.
+// checkRoundTrip checks that Parse(q.String()) returns the same query.
 func checkRoundTrip(t rapid.TB, q *Query) {
 	t.Helper()
 	text := q.String()
@@ -237,7 +241,7 @@ func checkRoundTrip(t rapid.TB, q *Query) {
 	}
 }
 
-// checkWords fails if a value matches without the words that Leaf.Words calls necessary.
+// checkWords fails if a value matches although it lacks the words that Leaf.Words requires.
 func checkWords(t rapid.TB, n *Node, row []Cell) {
 	t.Helper()
 	for _, child := range n.Kids {
@@ -283,7 +287,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// TestUnicodeCaseAssumptions checks what the search for words takes for granted of Unicode.
+// The word search relies on these properties of Unicode's case mapping.
 func TestUnicodeCaseAssumptions(t *testing.T) {
 	for r := rune(0); r <= unicode.MaxRune; r++ {
 		lower := unicode.ToLower(r)

@@ -69,7 +69,7 @@ import (
 
 // Error is a syntax error in a query.
 type Error struct {
-	Column int // of the invalid character, starting at 1
+	Column int // the position of the invalid character, starting at 1
 	Text   string
 }
 
@@ -97,7 +97,7 @@ const (
 type Node struct {
 	Op   Op
 	Kids []*Node
-	Leaf *Leaf // of a Term
+	Leaf *Leaf // set only for a Term
 }
 
 // Cell is one value of a line.
@@ -128,6 +128,7 @@ func (n *Node) match(row, named []Cell) bool {
 		}
 		return slices.ContainsFunc(named, func(c Cell) bool { return n.Leaf.Path == c.Path && n.Leaf.Match(c.Kind, c.Plain) })
 	}
+	// An Or stops at the first match, and an And at the first mismatch.
 	for _, child := range n.Kids {
 		if child.match(row, named) == (n.Op == Or) {
 			return n.Op == Or

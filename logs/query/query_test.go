@@ -25,7 +25,7 @@ func mustParse(t testing.TB, text string) *Query {
 	return q
 }
 
-// tree writes a query with all of its parentheses.
+// tree prints a query with explicit operators and parentheses.
 func tree(n *Node) string {
 	if n.Op == All || n.Op == Term {
 		return (&Query{n}).String()
@@ -138,7 +138,8 @@ func TestParseErrors(t *testing.T) {
 	}
 }
 
-// kindOf reads a value as JSON writes it, but for strings, whose quotes hold what they say.
+// kindOf returns the kind and text of a value that is written like JSON, except that strings have
+// no escapes.
 func kindOf(value string) (line.Kind, []byte) {
 	switch value[0] {
 	case '"':
@@ -288,7 +289,8 @@ func TestWords(t *testing.T) {
 	}
 }
 
-// TestWordsOfHangul: an index without the beginnings of words does not help to find them, but for the other words.
+// Without word prefixes in the index, a Hangul word cannot narrow the search, but the other words
+// of its phrase can.
 func TestWordsOfHangul(t *testing.T) {
 	hash := func(word string) uint32 { return line.Hash([]byte(word)) }
 	letters := decomposeHangul("결제")
@@ -305,7 +307,7 @@ func TestWordsOfHangul(t *testing.T) {
 	}
 }
 
-// TestMatchIsFastOnLongValues would take minutes if a search went back and forth in a long value.
+// This test would take minutes if matching backtracked through a long value.
 func TestMatchIsFastOnLongValues(t *testing.T) {
 	size := testsize.Fewer(1 << 17)
 	longWord, manyWords := []byte(strings.Repeat("a", size)), []byte(strings.Repeat("a ", size/2))
@@ -328,7 +330,7 @@ func TestMatchIsFastOnLongValues(t *testing.T) {
 	}
 }
 
-// TestPastedTextFindsItsLine: a piece of a line finds that line, wherever it was cut.
+// Any pasted part of a line must find that line.
 func TestPastedTextFindsItsLine(t *testing.T) {
 	isField := func(name string) bool { return name == "level" || name == "msg" }
 	for text, pieces := range map[string][]string{
@@ -357,7 +359,6 @@ func TestPastedTextFindsItsLine(t *testing.T) {
 	}
 }
 
-// TestColorCodesAreNotPartOfWords: the colours of a terminal are no part of words.
 func TestColorCodesAreNotPartOfWords(t *testing.T) {
 	text := []byte("\x1b[31mFATAL\x1b[0m bank \x1b[1;32mgone\x1b[0m \x1b[2 qcursor hit\x1b[0mrate")
 	for q, want := range map[string]bool{
@@ -372,7 +373,6 @@ func TestColorCodesAreNotPartOfWords(t *testing.T) {
 	}
 }
 
-// TestExplainAndSuggest: what finds nothing is said, and leads to questions that may find something, the nearest first.
 func TestExplainAndSuggest(t *testing.T) {
 	for _, c := range []struct {
 		text, explained string
@@ -400,7 +400,8 @@ func TestExplainAndSuggest(t *testing.T) {
 	}
 }
 
-// TestLongestList finds the last word of a list in which every other word has all its spellings.
+// TestLongestList checks that the last word of a list is found when all others have the maximum
+// number of spellings.
 func TestLongestList(t *testing.T) {
 	q := mustParse(t, "IN ["+strings.Repeat("한? ", WordsMax-1)+"last]")
 	if !q.Root.Leaf.Match(line.String, []byte("the last")) {

@@ -2,13 +2,13 @@ package query
 
 import "strings"
 
-// TemplateMatcher is the part of a leaf that can be tested on a blurred text: one in which every variable,
-// an ASCII word with a digit in it, is replaced by the same placeholder. The placeholder is itself
-// such a word, so a match on a blurred text never proves that a variable has a certain value.
+// TemplateMatcher tests a leaf on a masked text, in which every variable (an ASCII word that
+// contains a digit) is replaced by the same placeholder. The placeholder is itself such a word, so
+// a match on a masked text never proves that a variable has a certain value.
 type TemplateMatcher struct {
-	// Leaf matches the blurred form of every ASCII text that the original leaf matches.
+	// Leaf matches the masked form of every ASCII text that the original leaf matches.
 	*Leaf
-	// Exact is true if the original leaf has no variable. Leaf then matches the blurred form of a
+	// Exact is true if the original leaf has no variable. Leaf then matches the masked form of a
 	// text if and only if the original matches the text.
 	Exact bool
 	// Word is a variable that every matching text contains, in lower case, or "" if there is none.
@@ -17,8 +17,8 @@ type TemplateMatcher struct {
 	WordSuffices bool
 }
 
-// TemplateMatcher applies blur, the function that blurs texts, to the leaf. It returns nil if a blurred
-// text reveals nothing about the leaf, as for ranges, wildcards and regular expressions.
+// TemplateMatcher returns the leaf's matcher for texts that are masked by mask. It returns nil if a
+// masked text reveals nothing about the leaf, as for ranges, wildcards and regular expressions.
 func (l *Leaf) TemplateMatcher(mask func(text string) string) *TemplateMatcher {
 	if l.test != testPhrase && l.test != testEquals {
 		return nil

@@ -10,7 +10,7 @@ import (
 	"dongne/logs/line"
 )
 
-// parseTerm reads what is asked of a field.
+// parseTerm parses the part of a term that follows the field name.
 func (p *parser) parseTerm(l *Leaf) (err error) {
 	c, start := p.skipSpace(), p.pos
 	_, closed := p.pairs[start+1]
@@ -34,13 +34,15 @@ func (p *parser) parseTerm(l *Leaf) (err error) {
 	return p.parsePhrase(l, "")
 }
 
-// atBracketedWord says whether there is one word in the brackets that begin here, as in [main]: a range has more.
+// atBracketedWord reports whether the brackets that start here contain a single word, as in [main].
+// A range has several.
 func (p *parser) atBracketedWord() bool {
 	end := strings.IndexFunc(p.text[p.pos:], func(r rune) bool { return r == ']' || r == '}' || unicode.IsSpace(r) })
 	return end > 0 && !unicode.IsSpace(rune(p.text[p.pos+end]))
 }
 
-// parseRegexp reads a regular expression in quotes, in which \" is a quote and all else is as it stands.
+// parseRegexp parses a quoted regular expression. \" stands for a quote, and all other text is
+// taken as it is.
 func (p *parser) parseRegexp(l *Leaf) (err error) {
 	start := p.pos + 1
 	end := p.pairs[start].end
@@ -57,7 +59,8 @@ func (p *parser) parseRegexp(l *Leaf) (err error) {
 	return p.countWords(start, 1)
 }
 
-// parsePhrase reads a word or a text in quotes, which has words of its own. * alone makes the leaf one that asks if the field exists.
+// parsePhrase parses a word or a quoted phrase, and adds it to the leaf. A lone * makes the leaf
+// test whether the field exists.
 func (p *parser) parsePhrase(l *Leaf, stops string) error {
 	c, start := p.skipSpace(), p.pos
 	_, quoted := p.pairs[start]
@@ -87,8 +90,9 @@ func (p *parser) parsePhrase(l *Leaf, stops string) error {
 	return p.countWords(start, max(0, len(ph.words)-1)+ph.slop)
 }
 
-// trimStars drops the * at both ends of a text that are beside a sign, as in *[err]*: it stands anywhere without them. Nothing but several *
-// is a text itself.
+// trimStars removes the stars that are next to punctuation from a text that both starts and ends
+// with *, as in *[err]*. Punctuation matches anywhere without them. A text that has only stars is
+// literal.
 func trimStars(text string) string {
 	start, end := 0, len(text)
 	for start < end && text[start] == anyRun {
@@ -112,7 +116,7 @@ func trimStars(text string) string {
 	return text[start:end]
 }
 
-// checkPhrase refuses a phrase that is empty, or for which there would be too much to do.
+// checkPhrase rejects a phrase that is empty or too expensive to match.
 func (p *parser) checkPhrase(start int, ph *phrase) error {
 	switch n := len(ph.words); {
 	case ph.text == "":
@@ -133,7 +137,7 @@ func (p *parser) checkPhrase(start int, ph *phrase) error {
 	return nil
 }
 
-// parseList reads phrases in brackets.
+// parseList parses a list of phrases in brackets.
 func (p *parser) parseList(l *Leaf) error {
 	open := p.pos
 	p.pos++
@@ -157,7 +161,7 @@ func (p *parser) parseList(l *Leaf) error {
 	}
 }
 
-// parseComparison reads >, >=, < or <= and the bound.
+// parseComparison parses >, >=, < or <=, and the bound.
 func (p *parser) parseComparison(l *Leaf, operator byte) error {
 	b := &l.high
 	if operator == '>' {
@@ -171,7 +175,7 @@ func (p *parser) parseComparison(l *Leaf, operator byte) error {
 	return p.parseBound(l, b, "")
 }
 
-// parseRange reads a range in brackets.
+// parseRange parses a range in brackets.
 func (p *parser) parseRange(l *Leaf) error {
 	const want = `want a range such as [1 TO 5}, or quotes around the [ or {`
 	open := p.pos
@@ -195,7 +199,7 @@ func (p *parser) parseRange(l *Leaf) error {
 	return nil
 }
 
-// parseBound reads one end of a range, * being none.
+// parseBound parses one end of a range. * means unbounded.
 func (p *parser) parseBound(l *Leaf, b *bound, stops string) error {
 	text, err := p.readValue(stops)
 	if text == star {

@@ -12,17 +12,19 @@ import (
 
 // word is a word to find, which may have wildcards.
 //
-// To pass over a text at a few bytes a nanosecond, next looks for places where two bytes are right: the first and the last of a part
-// of the pattern. (Wojciech Muła describes this search for vector instructions; here a vector is the eight bytes of a machine's
-// word.) Only the words around such places are compared.
+// To scan several bytes per nanosecond, next looks for positions at which two bytes match: the
+// first and the last byte of a literal part of the pattern. It then compares only the words at
+// these positions. Wojciech Muła describes this search for vector instructions. Here, a vector is
+// the eight bytes of a uint64.
 type word struct {
-	pattern  string // small letters
-	isPrefix bool   // it finds the words that begin with it, too
+	pattern  string // in lower case
+	isPrefix bool   // it also matches the words that start with it
 	probes   [2]byteProbe
-	gap      int // from the first to the last byte of the part; -1: there is none
+	gap      int // the distance from the first to the last byte of the literal part; -1 if there is none
 }
 
-// byteProbe tells a byte from others, each eight times over: it is right when it equals want after the bits of fold are set.
+// byteProbe tests eight bytes at a time. A byte matches if it equals want after the bits of fold
+// are set. Both fields repeat one byte eight times.
 type byteProbe struct{ fold, want uint64 }
 
 func newByteProbe(c byte) byteProbe {
@@ -50,13 +52,15 @@ func newWord(pattern string) word {
 	return word{pattern, matchesAsPrefix(pattern), [2]byteProbe{newByteProbe(part[0]), newByteProbe(part[len(part)-1])}, len(part) - 1}
 }
 
-// hasOtherEncodings says whether a character of a pattern may have other bytes in a text, but for the case of an ASCII letter. İ and K (the
-// sign of the Kelvin) have the small letters i and k.
+// hasOtherEncodings reports whether a character of a pattern can match different bytes in a text,
+// other than an ASCII letter in the other case. This includes i and k, which are the lower case of
+// İ and of the Kelvin sign.
 func hasOtherEncodings(r rune) bool {
 	return r == utf8.RuneError /* a wildcard */ || r == 'i' || r == 'k' || r >= utf8.RuneSelf && unicode.SimpleFold(r) != r
 }
 
-// next returns the place of the first word at or after at that is this one; start is len(text) when there is none.
+// next returns the range of the first matching word at or after pos. start is len(text) if there is
+// none.
 func (w *word) next(text []byte, pos int) (start, end int) {
 	for {
 		if w.gap >= 0 {
@@ -74,7 +78,7 @@ func (w *word) next(text []byte, pos int) (start, end int) {
 	}
 }
 
-// matches says whether a word of a text is this one.
+// matches reports whether a word of a text matches w.
 func (w *word) matches(text []byte) bool {
 	if !w.isPrefix {
 		return matchWildcards(w.pattern, text)
@@ -90,7 +94,7 @@ func (w *word) matches(text []byte) bool {
 	return !continuesSyllable(r)
 }
 
-// candidate returns the first place from at on where both bytes are right, or len(text).
+// candidate returns the first position at or after pos where both probes match, or len(text).
 func (w *word) candidate(text []byte, pos int) int {
 	if pos+w.gap >= len(text) {
 		return len(text)
@@ -100,7 +104,8 @@ func (w *word) candidate(text []byte, pos int) int {
 	for ; len(a) >= 8 && len(b) >= 8; a, b = a[8:], b[8:] {
 		x := (binary.LittleEndian.Uint64(a) | first.fold) ^ first.want
 		x |= (binary.LittleEndian.Uint64(b) | last.fold) ^ last.want
-		if zero := (x - ones) &^ x & highs; zero != 0 { // its lowest bit belongs to a byte of x that is 0; others may not
+		// A byte of x is 0 where both probes match. Only the lowest set bit of zero is reliable.
+		if zero := (x - ones) &^ x & highs; zero != 0 {
 			return len(text) - len(a) + bits.TrailingZeros64(zero)/8
 		}
 	}
@@ -112,9 +117,11 @@ func (w *word) candidate(text []byte, pos int) int {
 	return len(text)
 }
 
-// matchWildcards says whether a text is as the pattern says, whatever the case of its letters. On a mismatch the last * takes one character
-// more.
+// matchWildcards reports whether the entire text matches a pattern, ignoring case. After a
+// mismatch, it backtracks so that the last * consumes one more character.
 func matchWildcards(pattern string, text []byte) bool {
+	// p and t are positions in pattern and text. afterStar and resume are the positions to
+	// backtrack to.
 	p, t, afterStar, resume := 0, 0, -1, 0
 	for t < len(text) {
 		r, n := rune(text[t]), 1
