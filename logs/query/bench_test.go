@@ -39,7 +39,7 @@ func BenchmarkMatch(b *testing.B) {
 			plain := []byte(c.plain)
 			for b.Loop() {
 				if q.Root.Leaf.Match(c.kind, plain) != c.want {
-					b.Fatal("wrong answer")
+					b.Fatalf("Match() = %v, want %v", !c.want, c.want)
 				}
 			}
 		})

@@ -79,7 +79,8 @@ func (q *Query) Suggest(text string) (all []string) {
 			all = append(all, suggestion)
 		}
 	}
-	if text = Quote(strings.TrimSpace(text)); q.Root.Op != Term { // an operator may have been meant as text
+	if q.Root.Op != Term { // an operator may have been meant as text
+		text = Quote(strings.TrimSpace(text))
 		add(text)
 		add(text + "~0")
 	}
@@ -105,7 +106,8 @@ func (q *Query) Suggest(text string) (all []string) {
 	add(broadened...)
 	// Omit one term at a time, unless only negations would remain.
 	for i := range children {
-		if rest := slices.Delete(slices.Clone(children), i, i+1); slices.ContainsFunc(rest, func(n *Node) bool { return n.Op != Not }) {
+		rest := slices.Delete(slices.Clone(children), i, i+1)
+		if slices.ContainsFunc(rest, func(n *Node) bool { return n.Op != Not }) {
 			add(slices.Delete(slices.Clone(terms), i, i+1)...)
 		}
 	}

@@ -71,7 +71,8 @@ func matchesAsPrefix(pattern string) bool {
 func indexedPrefix(pattern string) []byte {
 	part, found := []byte(pattern), 0
 	Prefixes(part, func(prefix []byte) {
-		if found++; found == maxPrefixes {
+		found++
+		if found == maxPrefixes {
 			part = prefix
 		}
 	})

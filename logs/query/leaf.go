@@ -203,7 +203,9 @@ func (l *Leaf) requiredWords(withPrefixes bool) (all [][]uint32) {
 		if len(words) == 0 {
 			return nil
 		}
-		if last := len(all) - 1; last >= 0 && l.phrases[i].isVariant && !slices.ContainsFunc(all[last], func(h uint32) bool { return !slices.Contains(words, h) }) {
+		last := len(all) - 1
+		isMissing := func(h uint32) bool { return !slices.Contains(words, h) }
+		if last >= 0 && l.phrases[i].isVariant && !slices.ContainsFunc(all[last], isMissing) {
 			continue
 		}
 		all = append(all, words)

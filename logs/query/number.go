@@ -21,7 +21,7 @@ func parseDecimal(text []byte) (d decimal, ok bool) {
 	// first and last are the positions of the first and last nonzero digit.
 	start, first, last, point := i, -1, -1, -1
 	for ; i < len(text); i++ {
-		if c := text[i]; c-'1' < 9 {
+		if c := text[i]; '1' <= c && c <= '9' {
 			if first < 0 {
 				first = i
 			}
@@ -60,13 +60,15 @@ func parseDecimal(text []byte) (d decimal, ok bool) {
 func parseExponent(text []byte) (n int64, ok bool) {
 	negative := false
 	if len(text) > 0 && (text[0] == '-' || text[0] == '+') {
-		negative, text = text[0] == '-', text[1:]
+		negative = text[0] == '-'
+		text = text[1:]
 	}
 	for _, c := range text {
-		if c -= '0'; c > 9 {
+		digit := c - '0'
+		if digit > 9 {
 			return 0, false
 		}
-		n = min(n*10+int64(c), maxExponent)
+		n = min(n*10+int64(digit), maxExponent)
 	}
 	if negative {
 		n = -n

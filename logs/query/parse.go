@@ -46,7 +46,8 @@ func parseWith(text string, p parser) (*Query, error) {
 			return nil, p.errorAt(i, "the byte %#02x is not valid UTF-8", text[i])
 		}
 	}
-	if p.skipSpace(); p.pos == len(text) {
+	p.skipSpace()
+	if p.pos == len(text) {
 		return &Query{&Node{Op: All}}, nil
 	}
 	p.pairs = findPairs(text)
@@ -131,7 +132,10 @@ func (p *parser) parseAnd(field string) (*Node, error) {
 			return nil, err
 		}
 		children = append(children, child)
-		if c := p.skipSpace(); !p.acceptKeyword("AND") && (c == endOfQuery || p.atKeyword("OR")) {
+		if p.acceptKeyword("AND") {
+			continue
+		}
+		if p.skipSpace() == endOfQuery || p.atKeyword("OR") {
 			return join(And, children), nil
 		}
 	}
@@ -186,10 +190,11 @@ func (p *parser) parseOperand(field string) (*Node, error) {
 			return nil, p.errorAt(p.pos, "want a term before %s; to search for this word, write it in lower case", keyword)
 		}
 	}
-	named, start := false, p.pos
+	start := p.pos
 	name, ok := p.parseFieldName()
-	if ok && p.skipSpace() != endOfQuery && (p.isField(name) || p.text[p.pos] != '=' && p.atOperator() || strings.HasPrefix(p.text[p.pos:], `="`)) {
-		named, field = true, strings.TrimPrefix(name, star) // *: is any field
+	named := ok && p.isFieldName(name)
+	if named {
+		field = strings.TrimPrefix(name, star) // *: is any field
 	} else {
 		p.pos = start
 		if ok && p.ambiguousFields {
@@ -207,16 +212,29 @@ func (p *parser) parseOperand(field string) (*Node, error) {
 	if err := parse(leaf); err != nil {
 		return nil, err
 	}
-	if leaf.prepare(); leaf.Exists() && field == "" {
+	leaf.prepare()
+	if leaf.Exists() && field == "" {
 		return &Node{Op: All}, nil
 	}
 	return &Node{Op: Term, Leaf: leaf}, nil
 }
 
+// isFieldName reports whether a name, whose colon was just consumed, is a field and not text.
+// It skips whitespace.
+func (p *parser) isFieldName(name string) bool {
+	if p.skipSpace() == endOfQuery {
+		return false
+	}
+	return p.isField(name) ||
+		p.text[p.pos] != '=' && p.atOperator() ||
+		strings.HasPrefix(p.text[p.pos:], `="`)
+}
+
 // parseAmbiguous parses name:value with an unknown name. The result matches either the value in
 // that field, or the entire text in any field.
 func (p *parser) parseAmbiguous(name string) (*Node, error) {
-	asText, asField, start := &Leaf{}, &Leaf{Path: name}, p.pos
+	asText, asField := &Leaf{}, &Leaf{Path: name}
+	start := p.pos
 	if err := p.parsePhrase(asText, ""); err != nil {
 		return nil, err
 	}
@@ -234,7 +252,8 @@ func (p *parser) parseAmbiguous(name string) (*Node, error) {
 
 // parseGroup parses a query in parentheses. end is the offset of the closing one.
 func (p *parser) parseGroup(field string, end int) (*Node, error) {
-	if p.depth++; p.depth > DepthMax {
+	p.depth++
+	if p.depth > DepthMax {
 		return nil, p.errorAt(p.pos, "parentheses are nested more than %d levels deep", DepthMax)
 	}
 	text := p.text
@@ -323,8 +342,9 @@ func (p *parser) readWord(stops string) string {
 	for p.pos < len(p.text) {
 		r, n := utf8.DecodeRuneInString(p.text[p.pos:])
 		pair, closed := p.pairs[p.pos]
+		startsGroup := r == '(' && pair.hasSpace && p.pos > start
 		switch {
-		case unicode.IsSpace(r) || strings.ContainsRune(stops, r) || r == '"' && closed || r == '(' && pair.hasSpace && p.pos > start:
+		case unicode.IsSpace(r) || strings.ContainsRune(stops, r) || r == '"' && closed || startsGroup:
 			return b.String()
 		case r == '\\' && isEscaped(p.text[p.pos+1:]):
 			p.pos++
@@ -386,7 +406,8 @@ func (p *parser) readValue(stops string) (string, error) {
 
 // countWords adds the words of the term at pos to the query's total, and fails above WordsMax.
 func (p *parser) countWords(pos, words int) error {
-	if p.words += words; p.words > WordsMax {
+	p.words += words
+	if p.words > WordsMax {
 		return p.errorAt(pos, "the query exceeds the limit of %d words", WordsMax)
 	}
 	return nil

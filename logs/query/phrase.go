@@ -81,7 +81,9 @@ func spellings(ph phrase) []phrase {
 	all := []phrase{ph}
 	for _, text := range texts[1:] {
 		variant := newPhrase(text)
-		variant.near, variant.slop, variant.isVariant = ph.near, ph.slop, true
+		variant.near = ph.near
+		variant.slop = ph.slop
+		variant.isVariant = true
 		all = append(all, variant)
 	}
 	return all
@@ -185,7 +187,8 @@ func (ph *phrase) matchesAt(text []byte, start, end int) bool {
 		if next < 0 || i+1 == len(ph.words) {
 			return next >= 0
 		}
-		if start, end = line.NextWord(text, next); start != next || !ph.words[i+1].matches(text[start:end]) {
+		start, end = line.NextWord(text, next)
+		if start != next || !ph.words[i+1].matches(text[start:end]) {
 			return false
 		}
 	}
@@ -205,7 +208,9 @@ func skipSeparators(text []byte, pos int, separators string) int {
 		if m == 0 || !sameSeparator(want, r) {
 			return -1
 		}
-		separators, pos = separators[n:], pos+m
+		separators = separators[n:]
+		pos += m
+		// After the last of a run in the query, skip the rest of the run in the text.
 		if next, _ := utf8.DecodeRuneInString(separators); mayRepeat(want) && !sameSeparator(want, next) {
 			pos = len(text) - len(bytes.TrimLeftFunc(text[pos:], func(r rune) bool { return sameSeparator(want, r) }))
 		}
@@ -252,7 +257,8 @@ func (ph *phrase) restFollows(text []byte, pos int) bool {
 			if ph.words[i+1].matches(text[start:end]) {
 				break
 			}
-			if slop--; slop < 0 {
+			slop--
+			if slop < 0 {
 				return false
 			}
 		}

@@ -222,7 +222,7 @@ func TestMatchRowAgreesWithNaiveMatcher(t *testing.T) {
 		for range 5 {
 			row := drawRow(t, a.text)
 			if got, want := q.MatchRow(row), a.matches(row); got != want {
-				t.Fatalf("%s matches %s: %v, want %v", a.text, row, got, want)
+				t.Fatalf("query %s: MatchRow(%s) = %v, want %v", a.text, row, got, want)
 			}
 			checkWords(t, q.Root, row)
 		}
@@ -237,7 +237,7 @@ func checkRoundTrip(t rapid.TB, q *Query) {
 		return
 	}
 	if again, err := Parse(text); err != nil || !reflect.DeepEqual(again, q) {
-		t.Fatalf("%q reads as %v, %v", text, again, err)
+		t.Fatalf("Parse(%q) = %v, %v, want the query that it was printed from", text, again, err)
 	}
 }
 
@@ -260,7 +260,7 @@ func checkWords(t rapid.TB, n *Node, row []Cell) {
 			return !slices.ContainsFunc(words, func(h uint32) bool { return !slices.Contains(present, h) })
 		}
 		if n.Leaf.Match(c.Kind, c.Plain) && !slices.ContainsFunc(n.Leaf.Words(true), allPresent) {
-			t.Fatalf("%s matches %s without its words", &Query{n}, c)
+			t.Fatalf("%s matches %s, which lacks the words that Words() requires", &Query{n}, c)
 		}
 	}
 }
@@ -292,10 +292,10 @@ func TestUnicodeCaseAssumptions(t *testing.T) {
 	for r := rune(0); r <= unicode.MaxRune; r++ {
 		lower := unicode.ToLower(r)
 		if lower != r && (r >= 0x80 || lower >= 0x80) && !hasOtherEncodings(lower) {
-			t.Errorf("%c is %c in small letters, which is searched for by its bytes", r, lower)
+			t.Errorf("the lower case of %c is %c, but hasOtherEncodings is false for it", r, lower)
 		}
 		if unicode.ToLower(lower) != lower || line.InWord(r) != line.InWord(lower) {
-			t.Errorf("%c changes when it is made small a second time, or is no letter then", r)
+			t.Errorf("%c: want ToLower to be idempotent and to preserve InWord", r)
 		}
 	}
 }

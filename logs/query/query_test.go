@@ -85,7 +85,7 @@ func TestGrammar(t *testing.T) {
 			t.Errorf("Parse(%q) mismatch (-want +got):\n%s", c.text, diff)
 		}
 		if again := mustParse(t, q.String()); !reflect.DeepEqual(again, q) {
-			t.Errorf("Parse(%q) is written %q, which reads as %q", c.text, q, again)
+			t.Errorf("Parse(%q).String() = %q, which parses as %q, want the same query", c.text, q, again)
 		}
 	}
 }
@@ -134,7 +134,7 @@ func TestParseErrors(t *testing.T) {
 		}
 	}
 	if _, err := Parse("NOT"); err.Error() != "column 4: unexpected end of the query; want a word or a quoted phrase" {
-		t.Error(err)
+		t.Errorf("Parse(NOT) = %v, want an unexpected end at column 4", err)
 	}
 }
 
@@ -225,7 +225,7 @@ func TestMatch(t *testing.T) {
 			for _, value := range values {
 				kind, plain := kindOf(value)
 				if got := q.MatchRow([]Cell{{"x", kind, plain}}); got != want {
-					t.Errorf("%s matches %s: %v, want %v", c.query, value, got, want)
+					t.Errorf("query %s: MatchRow(%s) = %v, want %v", c.query, value, got, want)
 				}
 			}
 		}
@@ -243,7 +243,7 @@ func TestMatchRow(t *testing.T) {
 		"level:info OR msg:x": false, "level:error msg:x": false, "NOT (level:error msg:x)": true, "none:IN [a]": false,
 	} {
 		if got := mustParse(t, text).MatchRow(row); got != want {
-			t.Errorf("%q matches: %v, want %v", text, got, want)
+			t.Errorf("query %q: MatchRow() = %v, want %v", text, got, want)
 		}
 	}
 }
@@ -251,7 +251,7 @@ func TestMatchRow(t *testing.T) {
 func TestBuiltQueries(t *testing.T) {
 	a, b := mustParse(t, "a").Root, mustParse(t, "b OR c").Root
 	if got, want := tree(Join(Or, Negate(Negate(a)), b, Negate(Join(And)))), "or(a, b, c, not(*))"; got != want {
-		t.Errorf("%s, want %s", got, want)
+		t.Errorf("Join() = %s, want %s", got, want)
 	}
 	row := []Cell{{"app", line.String, []byte("pay")}, {"msg", line.String, []byte("Paid")}}
 	for _, test := range []struct {
@@ -262,7 +262,7 @@ func TestBuiltQueries(t *testing.T) {
 		{Matches("msg", regexp.MustCompile("pay")), false}, {Matches("app", regexp.MustCompile("pay")), true}, {Has("app"), true}, {Has("host"), false},
 	} {
 		if got := (&Query{test.node}).MatchRow(row); got != test.want {
-			t.Errorf("%s: %v, want %v", tree(test.node), got, test.want)
+			t.Errorf("query %s: MatchRow() = %v, want %v", tree(test.node), got, test.want)
 		}
 	}
 }
@@ -273,7 +273,7 @@ func TestWords(t *testing.T) {
 		`IN [a "b c"]`: {{"a"}, {"b", "c"}}, `IN [a b*]`: nil, `10.5`: {{"10", "5"}},
 	} {
 		if leaf := mustParse(t, text).Root.Leaf; !reflect.DeepEqual(leaf.Words(false), leaf.Words(true)) {
-			t.Errorf("%q needs the beginnings of words", text)
+			t.Errorf("%q: Words(false) differs from Words(true), want them equal", text)
 		}
 		var hashes [][]uint32
 		for _, words := range want {
@@ -296,14 +296,14 @@ func TestWordsOfHangul(t *testing.T) {
 	letters := decomposeHangul("결제")
 	leaf := mustParse(t, `"pay 결제"`).Root.Leaf
 	if diff := cmp.Diff([][]uint32{{hash("pay"), hash("결제")}, {hash("pay"), hash(letters)}}, leaf.Words(true)); diff != "" {
-		t.Errorf("with beginnings (-want +got):\n%s", diff)
+		t.Errorf("Words(true) (-want +got):\n%s", diff)
 	}
 	if diff := cmp.Diff([][]uint32{{hash("pay")}}, leaf.Words(false)); diff != "" {
-		t.Errorf("without beginnings (-want +got):\n%s", diff)
+		t.Errorf("Words(false) (-want +got):\n%s", diff)
 	}
 	long := strings.Repeat("가", 40)
 	if got := mustParse(t, long).Root.Leaf.Words(true)[0]; got[0] != hash(long[:3*maxPrefixes]) {
-		t.Error("a long word is looked for by more than the index has")
+		t.Error("Words() of a long Hangul word is not the hash of its longest indexed prefix")
 	}
 }
 
@@ -317,16 +317,16 @@ func TestMatchIsFastOnLongValues(t *testing.T) {
 	} {
 		q := mustParse(t, text)
 		if q.Root.Leaf.Match(line.String, longWord) || q.Root.Leaf.Match(line.String, manyWords) {
-			t.Errorf("%.40s… matches", text)
+			t.Errorf("%.40s… matches, want no match", text)
 		}
 	}
 	colored, near := append([]byte("b \x1b[0m"), manyWords...), mustParse(t, `"a b"~1`).Root.Leaf
 	if copies := testing.AllocsPerRun(1, func() { near.Match(line.String, colored[:2000]) }); copies > 1 {
-		t.Errorf("a value was copied %v times to take its colours out", copies)
+		t.Errorf("Match() made %v allocations to remove color codes, want at most 1", copies)
 	}
 	digits := append([]byte("1."), bytes.Repeat([]byte("0"), size)...)
 	if !mustParse(t, "[1 TO 1]").Root.Leaf.Match(line.Number, digits) || mustParse(t, "{1 TO 2]").Root.Leaf.Match(line.Number, digits) {
-		t.Error("1.000… is not 1")
+		t.Error("1.000… must match [1 TO 1] and not {1 TO 2]")
 	}
 }
 
@@ -344,7 +344,7 @@ func TestPastedTextFindsItsLine(t *testing.T) {
 		for _, piece := range pieces {
 			q, err := Read(piece, isField)
 			if err != nil || !q.MatchRow([]Cell{{"msg", line.String, []byte(text)}}) {
-				t.Errorf("%s reads as %v, %v, which does not find %s", piece, q, err, text)
+				t.Errorf("Read(%s) = %v, %v, want a query that matches %s", piece, q, err, text)
 			}
 		}
 	}
@@ -354,7 +354,7 @@ func TestPastedTextFindsItsLine(t *testing.T) {
 	} {
 		q, err := Read(text, isField)
 		if err != nil || "("+want+")" != "("+q.String()+")" && want != "("+q.String()+")" {
-			t.Errorf("%s reads as %v, %v; want %s", text, q, err, want)
+			t.Errorf("Read(%s) = %v, %v; want %s", text, q, err, want)
 		}
 	}
 }
@@ -368,7 +368,7 @@ func TestColorCodesAreNotPartOfWords(t *testing.T) {
 		parsed, err := Parse(q)
 		testcheck.NoError(t, err)
 		if got := parsed.MatchRow([]Cell{{"msg", line.String, text}}); got != want {
-			t.Errorf("%s: %t", q, got)
+			t.Errorf("query %s: MatchRow() = %t, want %t", q, got, want)
 		}
 	}
 }
@@ -388,11 +388,11 @@ func TestExplainAndSuggest(t *testing.T) {
 	} {
 		q := mustParse(t, c.text)
 		if diff := cmp.Diff(c.explained, q.Explain()); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", c.text, diff)
+			t.Errorf("Explain() of %s (-want +got):\n%s", c.text, diff)
 		}
 		suggestions := q.Suggest(c.text)
 		if diff := cmp.Diff(c.suggestions, suggestions); c.suggestions != nil && diff != "" {
-			t.Errorf("like %s (-want +got):\n%s", c.text, diff)
+			t.Errorf("Suggest() for %s (-want +got):\n%s", c.text, diff)
 		}
 		for _, text := range suggestions {
 			mustParse(t, text)

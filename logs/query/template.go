@@ -31,14 +31,18 @@ func (l *Leaf) TemplateMatcher(mask func(text string) string) *TemplateMatcher {
 			return nil
 		}
 		masked := newPhrase(mask(ph.text))
-		masked.near, masked.slop, masked.isVariant = ph.near, ph.slop, ph.isVariant
+		masked.near = ph.near
+		masked.slop = ph.slop
+		masked.isVariant = ph.isVariant
 		m.phrases = append(m.phrases, masked)
 		if strings.ContainsAny(ph.text, "0123456789") {
 			m.Exact = false
 		}
 		for _, w := range ph.words {
-			if len(l.phrases) == 1 && len(w.pattern) > len(m.Word) && mask(w.pattern) == mask("0") {
-				m.Word, m.WordSuffices = w.pattern, l.test == testPhrase && w.pattern == ph.text
+			isVariable := mask(w.pattern) == mask("0")
+			if len(l.phrases) == 1 && len(w.pattern) > len(m.Word) && isVariable {
+				m.Word = w.pattern
+				m.WordSuffices = l.test == testPhrase && w.pattern == ph.text
 			}
 		}
 	}

@@ -74,7 +74,8 @@ func (p *parser) parsePhrase(l *Leaf, stops string) error {
 		return nil
 	}
 	ph := newPhrase(composeHangul(trimStars(strings.TrimSpace(text))))
-	if digits := strings.TrimPrefix(p.text[p.pos:], "~"); quoted && digits != p.text[p.pos:] && digits != "" && digits[0]-'0' < 10 {
+	digits, hasTilde := strings.CutPrefix(p.text[p.pos:], "~")
+	if quoted && hasTilde && digits != "" && digits[0]-'0' < 10 {
 		p.pos++
 		pos := p.pos
 		slop, err := strconv.Atoi(p.readWord(stops))
@@ -207,7 +208,8 @@ func (p *parser) parseBound(l *Leaf, b *bound, stops string) error {
 	} else {
 		b.text, b.set = unwildcard(text), true
 	}
-	if l.test = testRange; !l.low.set && !l.high.set {
+	l.test = testRange
+	if !l.low.set && !l.high.set {
 		l.test = testExists
 	}
 	return err
