@@ -57,13 +57,13 @@ import (
 )
 
 const (
-	graceDefault = 15 * time.Minute
-	probeBytes   = 64 << 10 // read first of the manifest, and mostly all of it
-	readsMax     = 3        // of a manifest that arrives damaged
-	swapsMax     = 40       // attempts at one swap
-	pauseMin     = 10 * time.Millisecond
-	pauseMax     = time.Second
-	uploadsMax   = 5 // of the same splits, because Floor overtook them
+	defaultGrace      = 15 * time.Minute
+	probeBytes        = 64 << 10 // read first of the manifest, and mostly all of it
+	maxManifestReads  = 3        // of a manifest that arrives damaged
+	maxSwapAttempts   = 40       // attempts at one swap
+	minBackoff        = 10 * time.Millisecond
+	maxBackoff        = time.Second
+	maxUploadAttempts = 5 // of the same splits, because Floor overtook them
 )
 
 var (
@@ -72,8 +72,8 @@ var (
 	// ErrNotNext: the splits do not begin where the writer's last ones end. Published says where that is.
 	ErrNotNext = errors.New("catalog: the splits do not follow the writer's last published slot")
 
-	errSame  = errors.New("nothing to change")
-	errFloor = errors.New("an upload took too long")
+	errUnchanged  = errors.New("nothing to change")
+	errBelowFloor = errors.New("an upload took too long")
 )
 
 // Options may be zero.
@@ -88,25 +88,25 @@ type Options struct {
 
 // Catalog may be used by any number of goroutines.
 type Catalog struct {
-	bucket bucket.Bucket
-	grace  time.Duration
-	now    func() time.Time
-	random func() uint64
-	turn   chan struct{} // has room for one: that who swaps. Goroutines that could wait need not race.
+	bucket   bucket.Bucket
+	grace    time.Duration
+	now      func() time.Time
+	random   func() uint64
+	swapLock chan struct{} // has room for one: that who swaps. Goroutines that could wait need not race.
 
-	mu    sync.Mutex
-	known known // guarded by mu
+	mu     sync.Mutex
+	latest taggedManifest // guarded by mu
 }
 
-// known is a manifest and the tag of its object.
-type known struct {
+// taggedManifest is a manifest and the tag of its object.
+type taggedManifest struct {
 	manifest *Manifest
 	tag      string
 }
 
 func newCatalog(b bucket.Bucket, o Options) *Catalog {
-	c := &Catalog{bucket: b, grace: cmp.Or(o.Grace, graceDefault), now: o.Now, random: o.Random, turn: make(chan struct{}, 1),
-		known: known{manifest: &Manifest{}}}
+	c := &Catalog{bucket: b, grace: cmp.Or(o.Grace, defaultGrace), now: o.Now, random: o.Random, swapLock: make(chan struct{}, 1),
+		latest: taggedManifest{manifest: &Manifest{}}}
 	if c.now == nil {
 		c.now = time.Now
 	}
@@ -137,7 +137,7 @@ func (c *Catalog) create(ctx context.Context) error {
 	}
 	if len(files) == 0 {
 		first := &Manifest{Format: format, Published: map[string]uint64{}, Mark: Mark{Version: 1, At: c.now().UnixNano()}}
-		data, err := first.next(c.random()).encode()
+		data, err := first.nextVersion(c.random()).encode()
 		if err != nil {
 			return err
 		}
@@ -145,12 +145,12 @@ func (c *Catalog) create(ctx context.Context) error {
 		if err != nil && !errors.Is(err, bucket.ErrPrecondition) { // which says that another was faster
 			return err
 		}
-		for _, never := range []bucket.When{{Absent: true}, {Tag: `"never"`}} {
-			if _, err := c.bucket.Put(ctx, manifestName, data, never); err == nil {
+		for _, unmet := range []bucket.When{{Absent: true}, {Tag: `"never"`}} {
+			if _, err := c.bucket.Put(ctx, manifestName, data, unmet); err == nil {
 				c.bucket.Delete(ctx, manifestName)
 				return fmt.Errorf(
 					"catalog: the storage ignores the PUT condition %+v, so concurrent updates could be lost; "+
-						"use a server that supports If-Match and If-None-Match", never)
+						"use a server that supports If-Match and If-None-Match", unmet)
 			}
 		}
 	}
@@ -164,19 +164,19 @@ func (c *Catalog) create(ctx context.Context) error {
 }
 
 // Manifest returns the manifest as it was last read or written here.
-func (c *Catalog) Manifest() *Manifest { return c.last().manifest }
+func (c *Catalog) Manifest() *Manifest { return c.current().manifest }
 
-func (c *Catalog) last() known {
+func (c *Catalog) current() taggedManifest {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.known
+	return c.latest
 }
 
 // Refresh reads the manifest again. Unchanged it costs one small read.
 func (c *Catalog) Refresh(ctx context.Context) (*Manifest, error) {
-	before := c.last()
-	var failure error
-	for range readsMax {
+	before := c.current()
+	var lastErr error
+	for range maxManifestReads {
 		data, tag, err := c.bucket.Get(ctx, manifestName, -probeBytes, 0)
 		if err == nil && tag != "" && tag == before.tag {
 			return c.Manifest(), nil
@@ -189,7 +189,7 @@ func (c *Catalog) Refresh(ctx context.Context) (*Manifest, error) {
 		}
 		m, err := decode(data)
 		if err != nil { // perhaps only on its way here
-			failure = fmt.Errorf("catalog: cannot load %s: %w", manifestName, err)
+			lastErr = fmt.Errorf("catalog: cannot load %s: %w", manifestName, err)
 			continue
 		}
 		if m.Version < before.manifest.Version {
@@ -198,19 +198,19 @@ func (c *Catalog) Refresh(ctx context.Context) (*Manifest, error) {
 				manifestName,
 				before.manifest.Version, m.Version)
 		}
-		return c.keep(known{m, tag}), nil
+		return c.storeIfNewer(taggedManifest{m, tag}), nil
 	}
-	return nil, failure
+	return nil, lastErr
 }
 
-// keep remembers a manifest unless a newer one is known, and returns the newer.
-func (c *Catalog) keep(k known) *Manifest {
+// storeIfNewer remembers a manifest unless a newer one is known, and returns the newer.
+func (c *Catalog) storeIfNewer(k taggedManifest) *Manifest {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if k.manifest.Version >= c.known.manifest.Version {
-		c.known = k
+	if k.manifest.Version >= c.latest.manifest.Version {
+		c.latest = k
 	}
-	return c.known.manifest
+	return c.latest.manifest
 }
 
 // Read returns bytes of a split, as bucket.Bucket's Get does.

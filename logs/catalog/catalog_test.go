@@ -14,30 +14,30 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-func opened(t testing.TB, b bucket.Bucket, o Options) *Catalog {
+func mustOpen(t testing.TB, b bucket.Bucket, o Options) *Catalog {
 	t.Helper()
 	c, err := Open(t.Context(), b, o)
 	testcheck.NoError(t, err)
 	return c
 }
 
-func directory(t testing.TB) bucket.Bucket {
+func newDirBucket(t testing.TB) bucket.Bucket {
 	t.Helper()
 	b, err := bucket.Open("dir", t.TempDir(), nil)
 	testcheck.NoError(t, err)
 	return b
 }
 
-// ids returns the identifiers of the splits that there are.
-func ids(c *Catalog) (all []string) {
+// splitIDs returns the identifiers of the splits that there are.
+func splitIDs(c *Catalog) (all []string) {
 	for _, s := range c.Manifest().Splits {
 		all = append(all, s.ID)
 	}
 	return all
 }
 
-// rows returns what all splits hold, in the manifest's order.
-func rows(t *testing.T, c *Catalog) (all string) {
+// allContents returns what all splits hold, in the manifest's order.
+func allContents(t *testing.T, c *Catalog) (all string) {
 	t.Helper()
 	for _, s := range c.Manifest().Splits {
 		data, err := c.Read(t.Context(), s.ID, 0, s.Bytes)
@@ -48,8 +48,8 @@ func rows(t *testing.T, c *Catalog) (all string) {
 }
 
 func TestPublish(t *testing.T) {
-	b := directory(t)
-	c, other := opened(t, b, Options{}), opened(t, b, Options{})
+	b := newDirBucket(t)
+	c, other := mustOpen(t, b, Options{}), mustOpen(t, b, Options{})
 	for _, call := range []struct {
 		after, upto uint64
 		row         string
@@ -63,13 +63,13 @@ func TestPublish(t *testing.T) {
 		{4, 5, "5 ", ErrNotNext, "1-3 "},
 		{3, 5, "4-5 ", nil, "1-3 4-5 "},
 	} {
-		if err := c.Publish(t.Context(), "w", call.after, call.upto, []New{split(call.row)}); !errors.Is(err, call.err) {
+		if err := c.Publish(t.Context(), "w", call.after, call.upto, []New{splitOf(call.row)}); !errors.Is(err, call.err) {
 			t.Errorf("Publish(%d, %d) = %v, want %v", call.after, call.upto, err, call.err)
 		}
 		if _, err := other.Refresh(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if got := rows(t, other); got != call.want {
+		if got := allContents(t, other); got != call.want {
 			t.Errorf("after Publish(%d, %d) there is %q, want %q", call.after, call.upto, got, call.want)
 		}
 	}
@@ -79,32 +79,32 @@ func TestPublish(t *testing.T) {
 }
 
 func TestReplace(t *testing.T) {
-	b := directory(t)
-	c, other := opened(t, b, Options{}), opened(t, b, Options{})
-	testcheck.NoError(t, c.Publish(t.Context(), "w", 0, 3, []New{split("1 "), split("2 "), split("3 ")}))
-	old := ids(c)
-	testcheck.NoError(t, other.Replace(t.Context(), old[:2], []New{split("1 2 ")}))
-	if err := c.Replace(t.Context(), old[1:], []New{split("2 3 ")}); !errors.Is(err, ErrGone) {
+	b := newDirBucket(t)
+	c, other := mustOpen(t, b, Options{}), mustOpen(t, b, Options{})
+	testcheck.NoError(t, c.Publish(t.Context(), "w", 0, 3, []New{splitOf("1 "), splitOf("2 "), splitOf("3 ")}))
+	old := splitIDs(c)
+	testcheck.NoError(t, other.Replace(t.Context(), old[:2], []New{splitOf("1 2 ")}))
+	if err := c.Replace(t.Context(), old[1:], []New{splitOf("2 3 ")}); !errors.Is(err, ErrGone) {
 		t.Errorf("Replace of one that another replaced = %v, want ErrGone", err)
 	}
-	if got := rows(t, c); got != "3 1 2 " {
+	if got := allContents(t, c); got != "3 1 2 " {
 		t.Errorf("there is %q, want 3 1 2", got)
 	}
-	if err := c.Replace(t.Context(), ids(c)[:1], nil); err != nil {
+	if err := c.Replace(t.Context(), splitIDs(c)[:1], nil); err != nil {
 		t.Errorf("Replace by nothing: %v", err)
 	}
-	if got := rows(t, c); got != "1 2 " {
+	if got := allContents(t, c); got != "1 2 " {
 		t.Errorf("there is %q, want 1 2", got)
 	}
 }
 
 func TestCollect(t *testing.T) {
-	b := directory(t)
+	b := newDirBucket(t)
 	now := time.Unix(1e9, 0)
-	c := opened(t, b, Options{Grace: time.Minute, Now: func() time.Time { return now }})
-	testcheck.NoError(t, c.Publish(t.Context(), "w", 0, 1, []New{split("1 ")}))
-	old := ids(c)[0]
-	testcheck.NoError(t, c.Replace(t.Context(), []string{old}, []New{split("1 ")}))
+	c := mustOpen(t, b, Options{Grace: time.Minute, Now: func() time.Time { return now }})
+	testcheck.NoError(t, c.Publish(t.Context(), "w", 0, 1, []New{splitOf("1 ")}))
+	old := splitIDs(c)[0]
+	testcheck.NoError(t, c.Replace(t.Context(), []string{old}, []New{splitOf("1 ")}))
 	orphan := newID(c.Manifest().Version, 1)
 	for _, name := range []string{orphan, "foreign"} {
 		if _, err := b.Put(t.Context(), splitsPrefix+name, nil, bucket.When{}); err != nil {
@@ -112,10 +112,10 @@ func TestCollect(t *testing.T) {
 		}
 	}
 	for _, step := range []struct {
-		passes  time.Duration
+		elapsed time.Duration
 		deleted int // the replaced one after a period; the orphan when a version after it has been current for one
 	}{{0, 0}, {time.Minute - 1, 0}, {1, 1}, {time.Minute, 1}, {time.Hour, 0}} {
-		now = now.Add(step.passes)
+		now = now.Add(step.elapsed)
 		if n, err := c.Collect(t.Context()); n != step.deleted || err != nil {
 			t.Errorf("Collect at %v = %d, %v, want %d", now, n, err, step.deleted)
 		}
@@ -128,20 +128,20 @@ func TestCollect(t *testing.T) {
 	}
 }
 
-func TestDamage(t *testing.T) {
+func TestDecodeRejectsDamagedManifest(t *testing.T) {
 	m := &Manifest{Format: format, Version: 7, Splits: []Split{{ID: newID(1, 2), Rows: 3}}, Published: map[string]uint64{"w": 4}}
 	data, err := m.encode()
 	testcheck.NoError(t, err)
-	for at := range data {
+	for offset := range data {
 		for _, flip := range []byte{1, 0x80} {
 			bad := []byte(string(data))
-			bad[at] ^= flip
+			bad[offset] ^= flip
 			if got, err := decode(bad); err == nil && !cmp.Equal(got, m) {
-				t.Errorf("byte %d changed: the manifest is another without an error", at)
+				t.Errorf("byte %d changed: the manifest is another without an error", offset)
 			}
 		}
-		if _, err := decode(data[:at]); err == nil {
-			t.Errorf("the first %d of %d bytes are a manifest", at, len(data))
+		if _, err := decode(data[:offset]); err == nil {
+			t.Errorf("the first %d of %d bytes are a manifest", offset, len(data))
 		}
 	}
 	m.Format = "dongne-logs-3"
@@ -153,10 +153,10 @@ func TestDamage(t *testing.T) {
 }
 
 // What must not happen is that a lost or foreign manifest looks like an empty one: then Collect would delete everything.
-func TestOpenRefuses(t *testing.T) {
-	b := directory(t)
-	c := opened(t, b, Options{})
-	testcheck.NoError(t, c.Publish(t.Context(), "w", 0, 1, []New{split("1 ")}))
+func TestOpenRejectsLostManifest(t *testing.T) {
+	b := newDirBucket(t)
+	c := mustOpen(t, b, Options{})
+	testcheck.NoError(t, c.Publish(t.Context(), "w", 0, 1, []New{splitOf("1 ")}))
 	data, _, err := b.Get(t.Context(), manifestName, 0, -1)
 	testcheck.NoError(t, err)
 	for _, bad := range []string{"", "foreign", string(data[:len(data)-1])} {
@@ -171,20 +171,20 @@ func TestOpenRefuses(t *testing.T) {
 	if _, err := Open(t.Context(), b, Options{}); err == nil || !strings.Contains(err.Error(), "restore it") {
 		t.Errorf("Open without the manifest = %v", err)
 	}
-	if err := c.Publish(t.Context(), "w", 1, 2, []New{split("2 ")}); err == nil {
+	if err := c.Publish(t.Context(), "w", 1, 2, []New{splitOf("2 ")}); err == nil {
 		t.Error("Publish without the manifest succeeded")
 	}
 }
 
-// ignorant is a storage that takes any condition for granted, as some do.
-type ignorant struct{ bucket.Bucket }
+// unconditionalBucket is a storage that takes any condition for granted, as some do.
+type unconditionalBucket struct{ bucket.Bucket }
 
-func (i ignorant) Put(ctx context.Context, name string, data []byte, _ bucket.When) (string, error) {
-	return i.Bucket.Put(ctx, name, data, bucket.When{})
+func (b unconditionalBucket) Put(ctx context.Context, name string, data []byte, _ bucket.When) (string, error) {
+	return b.Bucket.Put(ctx, name, data, bucket.When{})
 }
 
-func TestConditionsAreTried(t *testing.T) {
-	b := ignorant{directory(t)}
+func TestOpenDetectsIgnoredConditions(t *testing.T) {
+	b := unconditionalBucket{newDirBucket(t)}
 	for range 2 { // the first time leaves nothing that would hide it
 		if _, err := Open(t.Context(), b, Options{}); err == nil || !strings.Contains(err.Error(), "ignores the PUT condition") {
 			t.Errorf("Open on a storage without conditions = %v", err)
@@ -192,38 +192,38 @@ func TestConditionsAreTried(t *testing.T) {
 	}
 }
 
-// large is a manifest of 10,000 splits.
-func large() *Manifest {
+// largeManifest is a manifest of 10,000 splits.
+func largeManifest() *Manifest {
 	m := &Manifest{Format: format, Version: 1, Published: map[string]uint64{"w": 1}}
-	chance := rand.New(rand.NewPCG(1, 1))
+	rng := rand.New(rand.NewPCG(1, 1))
 	for i := range int64(10_000) {
-		at := 1_700_000_000_000_000_000 + i*1e12 + chance.Int64N(1e9)
-		m.Splits = append(m.Splits, Split{ID: newID(uint64(i), chance.Uint64()),
-			Bytes: 1e7 + chance.Int64N(1e7), Footer: 1e4 + chance.Int64N(1e4), Rows: 1e5 + chance.Int64N(1e5), RawBytes: 1e8 + chance.Int64N(1e7), Min: at, Max: at + chance.Int64N(1e12), Blocks: 20})
+		start := 1_700_000_000_000_000_000 + i*1e12 + rng.Int64N(1e9)
+		m.Splits = append(m.Splits, Split{ID: newID(uint64(i), rng.Uint64()),
+			Bytes: 1e7 + rng.Int64N(1e7), Footer: 1e4 + rng.Int64N(1e4), Rows: 1e5 + rng.Int64N(1e5), RawBytes: 1e8 + rng.Int64N(1e7), Min: start, Max: start + rng.Int64N(1e12), Blocks: 20})
 	}
 	return m
 }
 
-func TestLarge(t *testing.T) {
-	b, want := directory(t), large()
+func TestLargeManifestRoundTrips(t *testing.T) {
+	b, want := newDirBucket(t), largeManifest()
 	data, err := want.encode()
 	testcheck.NoError(t, err)
 	if _, err := b.Put(t.Context(), manifestName, data, bucket.When{}); err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(want, opened(t, b, Options{}).Manifest()); diff != "" {
+	if diff := cmp.Diff(want, mustOpen(t, b, Options{}).Manifest()); diff != "" {
 		t.Errorf("the manifest of 10,000 splits mismatches (-want +got):\n%s", diff)
 	}
 }
 
 // The cost of a swap with 10,000 splits, and of learning about one.
 func BenchmarkManifest(b *testing.B) {
-	m := large()
+	m := largeManifest()
 	data, err := m.encode()
 	testcheck.NoError(b, err)
 	b.Run("encode", func(b *testing.B) {
 		for b.Loop() {
-			m.next(1).encode()
+			m.nextVersion(1).encode()
 		}
 		b.ReportMetric(float64(len(data)), "bytes")
 	})

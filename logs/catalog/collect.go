@@ -15,7 +15,7 @@ func (c *Catalog) Collect(ctx context.Context) (deleted int, err error) {
 	if _, err := c.Refresh(ctx); err != nil {
 		return 0, err
 	}
-	forgotten, err := c.forget(ctx)
+	expired, err := c.expireDropped(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -24,18 +24,18 @@ func (c *Catalog) Collect(ctx context.Context) (deleted int, err error) {
 		return 0, err
 	}
 	m := c.Manifest()
-	named := map[string]bool{}
+	listed := map[string]bool{}
 	for _, s := range m.Splits {
-		named[s.ID] = true
+		listed[s.ID] = true
 	}
 	for _, d := range m.Dropped {
-		named[d.ID] = true
+		listed[d.ID] = true
 	}
 	var failures []error
 	for _, f := range files {
 		id := strings.TrimPrefix(f.Name, splitsPrefix)
-		version, ours := began(id)
-		if !ours || named[id] || version >= m.Floor && !forgotten[id] {
+		version, isSplit := parseVersion(id)
+		if !isSplit || listed[id] || version >= m.Floor && !expired[id] {
 			continue
 		}
 		if err := c.bucket.Delete(ctx, f.Name); err != nil {
@@ -47,25 +47,25 @@ func (c *Catalog) Collect(ctx context.Context) (deleted int, err error) {
 	return deleted, errors.Join(failures...)
 }
 
-// forget raises Floor when it is time, and returns the dropped splits that the manifest has now ceased to name: they cannot come
+// expireDropped raises Floor when it is time, and returns the dropped splits that the manifest has now ceased to name: they cannot come
 // back, so they need not wait for Floor.
-func (c *Catalog) forget(ctx context.Context) (forgotten map[string]bool, err error) {
+func (c *Catalog) expireDropped(ctx context.Context) (expired map[string]bool, err error) {
 	err = c.swap(ctx, func(m *Manifest) error {
 		now := c.now().UnixNano()
-		due := func(at int64) bool { return time.Duration(now-at) >= c.grace }
-		forgotten = map[string]bool{}
+		graceIsOver := func(at int64) bool { return time.Duration(now-at) >= c.grace }
+		expired = map[string]bool{}
 		m.Dropped = slices.DeleteFunc(m.Dropped, func(d Dropped) bool {
-			if due(d.At) {
-				forgotten[d.ID] = true
+			if graceIsOver(d.At) {
+				expired[d.ID] = true
 			}
-			return due(d.At)
+			return graceIsOver(d.At)
 		})
-		if due(m.Mark.At) {
+		if graceIsOver(m.Mark.At) {
 			m.Floor, m.Mark = m.Mark.Version, Mark{Version: m.Version, At: now}
-		} else if len(forgotten) == 0 {
-			return errSame
+		} else if len(expired) == 0 {
+			return errUnchanged
 		}
 		return nil
 	})
-	return forgotten, err
+	return expired, err
 }

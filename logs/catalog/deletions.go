@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	deletionsMax = 1000 // in force
-	// deletionFor is how long a deletion is in force: for lines that come late, and writers that were away.
-	deletionFor = 30 * 24 * time.Hour
+	maxActiveDeletions = 1000 // in force
+	// deletionLifetime is how long a deletion is in force: for lines that come late, and writers that were away.
+	deletionLifetime = 30 * 24 * time.Hour
 )
 
 // ErrDeletions: there are as many deletions as there may be.
@@ -32,14 +32,14 @@ type Deletion struct {
 // Delete adds a deletion, durably, and returns it with its number. It takes the place of those of the same query that it includes.
 func (c *Catalog) Delete(ctx context.Context, d Deletion) (Deletion, error) {
 	err := c.swap(ctx, func(m *Manifest) error {
-		for _, o := range m.Deletions {
-			if d.Number = o.Number; d == o { // by an attempt without an answer
-				return errSame
+		for _, other := range m.Deletions {
+			if d.Number = other.Number; d == other { // by an attempt without an answer
+				return errUnchanged
 			}
 		}
-		m.Deletions = slices.DeleteFunc(m.Deletions, func(o Deletion) bool { return o.Query == d.Query && d.From <= o.From && o.To <= d.To })
-		if len(m.Deletions) >= deletionsMax {
-			return fmt.Errorf("%w (the limit is %d)", ErrDeletions, deletionsMax)
+		m.Deletions = slices.DeleteFunc(m.Deletions, func(other Deletion) bool { return other.Query == d.Query && d.From <= other.From && other.To <= d.To })
+		if len(m.Deletions) >= maxActiveDeletions {
+			return fmt.Errorf("%w (the limit is %d)", ErrDeletions, maxActiveDeletions)
 		}
 		m.LastDeletion++
 		d.Number, m.Format = m.LastDeletion, formatDeletions
@@ -60,28 +60,28 @@ func (c *Catalog) Withdraw(ctx context.Context, number uint64) error {
 	})
 }
 
-// Clean notes that nothing in some splits matches the deletions up to a number, and forgets the deletions that are too old, if all
+// MarkClean notes that nothing in some splits matches the deletions up to a number, and forgets the deletions that are too old, if all
 // splits are clean of them.
-func (c *Catalog) Clean(ctx context.Context, ids []string, upto uint64) error {
+func (c *Catalog) MarkClean(ctx context.Context, ids []string, upto uint64) error {
 	clean := map[string]bool{}
 	for _, id := range ids {
 		clean[id] = true
 	}
 	return c.swap(ctx, func(m *Manifest) error {
-		changed, least := false, m.LastDeletion
+		changed, appliedToAll := false, m.LastDeletion
 		for i := range m.Splits {
 			s := &m.Splits[i]
 			if s.Deletions < upto && clean[s.ID] {
 				s.Deletions, changed = upto, true
 			}
-			least = min(least, s.Deletions)
+			appliedToAll = min(appliedToAll, s.Deletions)
 		}
 		before := len(m.Deletions)
 		m.Deletions = slices.DeleteFunc(m.Deletions, func(d Deletion) bool {
-			return d.Number <= least && c.now().UnixNano()-d.At > int64(deletionFor)
+			return d.Number <= appliedToAll && c.now().UnixNano()-d.At > int64(deletionLifetime)
 		})
 		if !changed && len(m.Deletions) == before {
-			return errSame
+			return errUnchanged
 		}
 		return nil
 	})

@@ -28,8 +28,8 @@ func TestStoredManifests(t *testing.T) {
 		if diff := cmp.Diff(want, got); diff != "" || err != nil {
 			t.Errorf("%s: %v (-want +got):\n%s", file, err, diff)
 		}
-		now, _ := want.encode()
-		if again, err := decode(now); !cmp.Equal(again, want) || err != nil {
+		encoded, _ := want.encode()
+		if again, err := decode(encoded); !cmp.Equal(again, want) || err != nil {
 			t.Errorf("%s: written now it reads as %+v, %v", file, again, err)
 		}
 	}
@@ -37,55 +37,55 @@ func TestStoredManifests(t *testing.T) {
 
 func TestDeletions(t *testing.T) {
 	now := time.Unix(1e9, 0)
-	c := opened(t, directory(t), Options{Now: func() time.Time { return now }})
+	c := mustOpen(t, newDirBucket(t), Options{Now: func() time.Time { return now }})
 	publish := func(slot uint64) {
 		t.Helper()
-		testcheck.NoError(t, c.Publish(t.Context(), "w", slot-1, slot, []New{split("x ")}))
+		testcheck.NoError(t, c.Publish(t.Context(), "w", slot-1, slot, []New{splitOf("x ")}))
 	}
-	ask := func(query string, from, to int64, want uint64) {
+	checkDelete := func(query string, from, to int64, want uint64) {
 		t.Helper()
 		if d, err := c.Delete(t.Context(), Deletion{Query: query, From: from, To: to, At: now.UnixNano()}); d.Number != want || err != nil {
 			t.Errorf("Delete(%s, %d, %d) = %d, %v, want %d", query, from, to, d.Number, err, want)
 		}
 	}
-	state := func(when, want string) {
+	checkState := func(when, want string) {
 		t.Helper()
-		m, all := c.Manifest(), []uint64{}
+		m, active := c.Manifest(), []uint64{}
 		for _, d := range m.Deletions {
-			all = append(all, d.Number)
+			active = append(active, d.Number)
 		}
-		clean := []uint64{}
+		applied := []uint64{}
 		for _, s := range m.Splits {
-			clean = append(clean, s.Deletions)
+			applied = append(applied, s.Deletions)
 		}
-		if got, _ := json.Marshal([]any{m.Format, all, clean}); string(got) != want {
+		if got, _ := json.Marshal([]any{m.Format, active, applied}); string(got) != want {
 			t.Errorf("%s: %s, want %s", when, got, want)
 		}
 	}
-	clean := func(ids []string, upto uint64) {
+	markClean := func(ids []string, upto uint64) {
 		t.Helper()
-		testcheck.NoError(t, c.Clean(t.Context(), ids, upto))
+		testcheck.NoError(t, c.MarkClean(t.Context(), ids, upto))
 	}
 	publish(1)
-	state("none", `["dongne-logs-1",[],[0]]`)
-	ask("a", 0, 5, 1)
-	ask("a", 0, 5, 1) // again, as after an answer that was lost
-	ask("b", 0, 5, 2)
+	checkState("none", `["dongne-logs-1",[],[0]]`)
+	checkDelete("a", 0, 5, 1)
+	checkDelete("a", 0, 5, 1) // again, as after an answer that was lost
+	checkDelete("b", 0, 5, 2)
 	now = now.Add(time.Second)
-	ask("a", 1, 9, 3)
-	ask("a", 0, 9, 4) // includes two
+	checkDelete("a", 1, 9, 3)
+	checkDelete("a", 0, 9, 4) // includes two
 	publish(2)
-	state("asked", `["dongne-logs-2",[2,4],[0,0]]`)
-	clean(ids(c)[:1], 4)
-	now = now.Add(deletionFor)
-	clean(nil, 4)
-	state("one split is not clean", `["dongne-logs-2",[2,4],[4,0]]`)
+	checkState("asked", `["dongne-logs-2",[2,4],[0,0]]`)
+	markClean(splitIDs(c)[:1], 4)
+	now = now.Add(deletionLifetime)
+	markClean(nil, 4)
+	checkState("one split is not clean", `["dongne-logs-2",[2,4],[4,0]]`)
 	if err := c.Withdraw(t.Context(), 4); !errors.Is(err, ErrUnfinished) {
 		t.Errorf("Withdraw(4) = %v, want %v", err, ErrUnfinished)
 	}
-	clean(ids(c), 4)
-	state("clean, and one is old", `["dongne-logs-2",[4],[4,4]]`)
+	markClean(splitIDs(c), 4)
+	checkState("clean, and one is old", `["dongne-logs-2",[4],[4,4]]`)
 	testcheck.NoError(t, c.Withdraw(t.Context(), 4))
-	state("withdrawn", `["dongne-logs-2",[],[4,4]]`)
-	ask("a", 0, 9, 5) // the number is not reused
+	checkState("withdrawn", `["dongne-logs-2",[],[4,4]]`)
+	checkDelete("a", 0, 9, 5) // the number is not reused
 }

@@ -17,20 +17,20 @@ import (
 
 // Two writers, a merger and a collector on a real S3 server while one request in twenty fails.
 func TestS3(t *testing.T) {
-	const each = 25
+	const slotsPerWriter = 25
 	server := s3test.Run(t, 1)
-	process := func() *Catalog {
+	newProcess := func() *Catalog {
 		b, err := bucket.Open(server.Spec("&timeout=1s"), "", server.Getenv)
 		testcheck.NoError(t, err)
-		return opened(t, b, Options{Grace: 30 * time.Second})
+		return mustOpen(t, b, Options{Grace: 30 * time.Second})
 	}
-	processes := []*Catalog{process(), process(), process()}
+	processes := []*Catalog{newProcess(), newProcess(), newProcess()}
 	server.Fail(0.05)
 	var writers, merger sync.WaitGroup
 	for i, c := range processes[:2] {
 		writers.Go(func() {
-			for slot := uint64(0); slot < each; {
-				err := c.Publish(t.Context(), fmt.Sprint("w", i), slot, slot+1, []New{split(fmt.Sprintf("w%d:%d ", i, slot+1))})
+			for slot := uint64(0); slot < slotsPerWriter; {
+				err := c.Publish(t.Context(), fmt.Sprint("w", i), slot, slot+1, []New{splitOf(fmt.Sprintf("w%d:%d ", i, slot+1))})
 				if slot = c.Manifest().Published[fmt.Sprint("w", i)]; err != nil {
 					t.Logf("writer %d: %v", i, err)
 				}
@@ -39,9 +39,9 @@ func TestS3(t *testing.T) {
 	}
 	done := make(chan struct{})
 	merger.Go(func() {
-		chance := rand.New(rand.NewPCG(1, 1))
-		for !closed(done) {
-			mergeTwo(t, processes[2], chance)
+		rng := rand.New(rand.NewPCG(1, 1))
+		for !isClosed(done) {
+			mergeTwo(t, processes[2], rng)
 			if _, err := processes[2].Collect(t.Context()); err != nil {
 				t.Logf("collect: %v", err)
 			}
@@ -51,20 +51,20 @@ func TestS3(t *testing.T) {
 	close(done)
 	merger.Wait()
 	server.Fail(0)
-	c := process()
-	got := strings.Fields(rows(t, c))
-	if seen := unique(got); len(got) != 2*each || len(seen) != 2*each {
-		t.Errorf("%d rows, %d different ones, want %d: %v", len(got), len(seen), 2*each, got)
+	c := newProcess()
+	got := strings.Fields(allContents(t, c))
+	if seen := unique(got); len(got) != 2*slotsPerWriter || len(seen) != 2*slotsPerWriter {
+		t.Errorf("%d rows, %d different ones, want %d: %v", len(got), len(seen), 2*slotsPerWriter, got)
 	}
 	t.Logf("%d swaps, %d splits, %+v", c.Manifest().Version, len(c.Manifest().Splits), server.Counts())
 }
 
-func mergeTwo(t *testing.T, c *Catalog, chance *rand.Rand) {
+func mergeTwo(t *testing.T, c *Catalog, rng *rand.Rand) {
 	m, err := c.Refresh(t.Context())
 	if err != nil || len(m.Splits) < 2 {
 		return
 	}
-	from := chance.IntN(len(m.Splits) - 1)
+	from := rng.IntN(len(m.Splits) - 1)
 	var old []string
 	var all string
 	for _, s := range m.Splits[from : from+2] {
@@ -74,7 +74,7 @@ func mergeTwo(t *testing.T, c *Catalog, chance *rand.Rand) {
 		}
 		old, all = append(old, s.ID), all+string(data)
 	}
-	if err := c.Replace(t.Context(), old, []New{split(all)}); err != nil {
+	if err := c.Replace(t.Context(), old, []New{splitOf(all)}); err != nil {
 		t.Logf("merge: %v", err)
 	}
 }

@@ -18,7 +18,7 @@ const (
 	formatDeletions  = "dongne-logs-2"    // of one that has, or had, deletions, or was rebuilt: who does not know that must not publish
 	manifestName     = "manifest.json.gz" // zcat shows it
 	splitsPrefix     = "splits/"
-	manifestBytesMax = 256 << 20 // as JSON; a million splits
+	maxManifestBytes = 256 << 20 // as JSON; a million splits
 )
 
 // Split is an immutable file, as the manifest describes it.
@@ -66,8 +66,8 @@ type Mark struct {
 	At      int64  `json:"at"` // Unix ns
 }
 
-// next returns a copy to change.
-func (m *Manifest) next(random uint64) *Manifest {
+// nextVersion returns a copy to change.
+func (m *Manifest) nextVersion(random uint64) *Manifest {
 	n := *m
 	n.Version++
 	n.Swap = strconv.FormatUint(random, 36)
@@ -82,8 +82,8 @@ func (m *Manifest) encode() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(text) > manifestBytesMax {
-		return nil, fmt.Errorf("the manifest has %d bytes, which exceeds the limit of %d", len(text), manifestBytesMax)
+	if len(text) > maxManifestBytes {
+		return nil, fmt.Errorf("the manifest has %d bytes, which exceeds the limit of %d", len(text), maxManifestBytes)
 	}
 	var b bytes.Buffer
 	w, err := gzip.NewWriterLevel(&b, gzip.BestSpeed)
@@ -101,7 +101,7 @@ func decode(data []byte) (*Manifest, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrLost, err)
 	}
-	text, err := io.ReadAll(io.LimitReader(r, manifestBytesMax+1)) // to the end, where the checksum is
+	text, err := io.ReadAll(io.LimitReader(r, maxManifestBytes+1)) // to the end, where the checksum is
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrLost, err)
 	}
@@ -126,8 +126,8 @@ func decode(data []byte) (*Manifest, error) {
 // newID names a file whose upload begins while this version is current, or was a while ago.
 func newID(version, random uint64) string { return fmt.Sprintf("%08x-%016x", version, random) }
 
-// began returns the version in an identifier of newID.
-func began(id string) (version uint64, ok bool) {
+// parseVersion returns the version in an identifier of newID.
+func parseVersion(id string) (version uint64, ok bool) {
 	first, last, _ := strings.Cut(id, "-")
 	version, err := strconv.ParseUint(first, 16, 64)
 	return version, err == nil && len(last) == 16

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	damagedName = "manifest.damaged" // what stood in the place of a manifest that was rebuilt
-	rebuiltStep = 1 << 20            // versions that a rebuilt manifest leaves out: nobody knows how many there were
+	damagedName       = "manifest.damaged" // what stood in the place of a manifest that was rebuilt
+	rebuildVersionGap = 1 << 20            // versions that a rebuilt manifest leaves out: nobody knows how many there were
 )
 
 // ErrLost: the manifest is damaged, or missing where there are splits. Rebuild makes another.
@@ -32,27 +32,27 @@ func Files(ctx context.Context, b bucket.Bucket) ([]File, error) {
 	objects, err := b.List(ctx, splitsPrefix)
 	var files []File
 	for _, o := range objects {
-		if id := strings.TrimPrefix(o.Name, splitsPrefix); ours(id) {
+		if id := strings.TrimPrefix(o.Name, splitsPrefix); isSplitID(id) {
 			files = append(files, File{id, o.Bytes, o.Modified})
 		}
 	}
 	slices.SortFunc(files, func(a, b File) int {
-		va, _ := began(a.ID)
-		vb, _ := began(b.ID)
+		va, _ := parseVersion(a.ID)
+		vb, _ := parseVersion(b.ID)
 		return cmp.Or(cmp.Compare(vb, va), b.Modified.Compare(a.Modified), cmp.Compare(a.ID, b.ID))
 	})
 	return files, err
 }
 
-func ours(id string) bool {
-	_, ok := began(id)
+func isSplitID(id string) bool {
+	_, ok := parseVersion(id)
 	return ok
 }
 
 // Rebuild writes a manifest in the place of one that is lost: of splits that are there, of some that are new, and with files that are of no
 // use any more. numbers has by writer the last line that is in a split: what
 // its journal has up to there need not be published.
-func Rebuild(ctx context.Context, b bucket.Bucket, o Options, splits []Split, added []New, useless []string, numbers map[string]uint64) error {
+func Rebuild(ctx context.Context, b bucket.Bucket, o Options, splits []Split, added []New, redundant []string, lastLines map[string]uint64) error {
 	c := newCatalog(b, o)
 	old, tag, err := b.Get(ctx, manifestName, 0, -1)
 	when := bucket.When{Tag: tag}
@@ -66,24 +66,24 @@ func Rebuild(ctx context.Context, b bucket.Bucket, o Options, splits []Split, ad
 		return err
 	}
 	now, version := c.now().UnixNano(), uint64(0)
-	m := &Manifest{Format: formatDeletions, Splits: slices.Clone(splits), Published: map[string]uint64{}, Numbers: numbers}
+	m := &Manifest{Format: formatDeletions, Splits: slices.Clone(splits), Published: map[string]uint64{}, Numbers: lastLines}
 	for _, s := range splits {
-		v, _ := began(s.ID)
+		v, _ := parseVersion(s.ID)
 		version = max(version, v)
 	}
-	for _, id := range useless {
-		v, _ := began(id)
+	for _, id := range redundant {
+		v, _ := parseVersion(id)
 		version = max(version, v)
 		m.Dropped = append(m.Dropped, Dropped{ID: id, At: now})
 	}
-	m.Version = version + rebuiltStep
+	m.Version = version + rebuildVersionGap
 	m.Mark = Mark{Version: m.Version, At: now}
 	written, err := c.upload(ctx, m.Version, added)
 	if err != nil {
 		return err
 	}
 	m.Splits = append(m.Splits, written...)
-	data, err := m.next(c.random()).encode()
+	data, err := m.nextVersion(c.random()).encode()
 	if err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (c *Catalog) Adopt(ctx context.Context, writer string, upto uint64) error {
 		if last, ok := m.Published[writer]; ok && last != upto {
 			return fmt.Errorf("%w: writer %s has published up to slot %d, not %d", ErrNotNext, writer, last, upto)
 		} else if ok {
-			return errSame
+			return errUnchanged
 		}
 		m.Published[writer] = upto
 		return nil

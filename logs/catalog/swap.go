@@ -12,30 +12,30 @@ import (
 )
 
 // swap lets change work on a copy of the newest manifest and puts that in its place. Whenever the outcome is in doubt or another
-// was faster, it reads again and lets change judge anew, so change must recognise its own work. errSame ends it in peace.
+// was faster, it reads again and lets change judge anew, so change must recognise its own work. errUnchanged ends it in peace.
 func (c *Catalog) swap(ctx context.Context, change func(m *Manifest) error) error {
 	select {
-	case c.turn <- struct{}{}:
-		defer func() { <-c.turn }()
+	case c.swapLock <- struct{}{}:
+		defer func() { <-c.swapLock }()
 	case <-ctx.Done():
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	var failure error
-	for try := range swapsMax {
-		if try > 0 {
-			if err := c.pause(ctx, try); err != nil {
-				return errors.Join(err, failure)
+	var lastErr error
+	for attempt := range maxSwapAttempts {
+		if attempt > 0 {
+			if err := c.backOff(ctx, attempt); err != nil {
+				return errors.Join(err, lastErr)
 			}
 			if _, err := c.Refresh(ctx); err != nil {
-				failure = err
+				lastErr = err
 				continue
 			}
 		}
-		now := c.last()
-		next := now.manifest.next(c.random())
-		if err := change(next); errors.Is(err, errSame) {
+		current := c.current()
+		next := current.manifest.nextVersion(c.random())
+		if err := change(next); errors.Is(err, errUnchanged) {
 			return nil
 		} else if err != nil {
 			return err
@@ -44,20 +44,20 @@ func (c *Catalog) swap(ctx context.Context, change func(m *Manifest) error) erro
 		if err != nil {
 			return err
 		}
-		tag, err := c.bucket.Put(ctx, manifestName, data, bucket.When{Tag: now.tag})
+		tag, err := c.bucket.Put(ctx, manifestName, data, bucket.When{Tag: current.tag})
 		if err == nil {
-			c.keep(known{next, tag})
+			c.storeIfNewer(taggedManifest{next, tag})
 			return nil
 		}
-		failure = err
+		lastErr = err
 	}
-	return fmt.Errorf("catalog: gave up after %d attempts: %w", swapsMax, failure)
+	return fmt.Errorf("catalog: gave up after %d attempts: %w", maxSwapAttempts, lastErr)
 }
 
-// pause waits for a random time that grows with the attempts, so that of many who race each gets through.
-func (c *Catalog) pause(ctx context.Context, try int) error {
-	most := wait.Backoff{Min: pauseMin, Max: pauseMax}.Delay(try)
-	return wait.Sleep(ctx, time.Duration(c.random()%uint64(most)))
+// backOff waits for a random time that grows with the attempts, so that of many who race each gets through.
+func (c *Catalog) backOff(ctx context.Context, attempt int) error {
+	limit := wait.Backoff{Min: minBackoff, Max: maxBackoff}.Delay(attempt)
+	return wait.Sleep(ctx, time.Duration(c.random()%uint64(limit)))
 }
 
 // New is a split to be added. Its ID and Bytes are filled in here.
@@ -81,10 +81,10 @@ func (c *Catalog) Publish(ctx context.Context, writer string, after, upto uint64
 	if upto <= after {
 		panic(fmt.Sprintf("catalog: Publish called with an empty slot range: after %d, up to %d", after, upto))
 	}
-	return c.add(ctx, splits, func(m *Manifest, _ []Split) error {
+	return c.addSplits(ctx, splits, func(m *Manifest, _ []Split) error {
 		switch last := m.Published[writer]; {
 		case last >= upto:
-			return errSame
+			return errUnchanged
 		case last != after:
 			return fmt.Errorf(
 				"%w: writer %s has published up to slot %d, but these splits cover slots %d to %d",
@@ -99,9 +99,9 @@ func (c *Catalog) Publish(ctx context.Context, writer string, after, upto uint64
 // Replace puts merged splits in the place of old ones; none at all to drop the old ones. ErrGone says that one of those is no
 // longer there, and that nothing was changed.
 func (c *Catalog) Replace(ctx context.Context, old []string, merged []New) error {
-	return c.add(ctx, merged, func(m *Manifest, added []Split) error {
-		if len(added) > 0 && m.knows(added[0].ID) {
-			return errSame
+	return c.addSplits(ctx, merged, func(m *Manifest, added []Split) error {
+		if len(added) > 0 && m.lists(added[0].ID) {
+			return errUnchanged
 		}
 		for _, id := range old {
 			i := slices.IndexFunc(m.Splits, func(s Split) bool { return s.ID == id })
@@ -115,21 +115,21 @@ func (c *Catalog) Replace(ctx context.Context, old []string, merged []New) error
 	})
 }
 
-// knows says whether a split was added not long ago.
-func (m *Manifest) knows(id string) bool {
+// lists says whether a split was added not long ago.
+func (m *Manifest) lists(id string) bool {
 	return slices.ContainsFunc(m.Splits, func(s Split) bool { return s.ID == id }) ||
 		slices.ContainsFunc(m.Dropped, func(d Dropped) bool { return d.ID == id })
 }
 
-// add uploads splits and adds them in a swap together with a change. The change is first tried on what is known, for an upload is
+// addSplits uploads splits and adds them in a swap together with a change. The change is first tried on what is known, for an upload is
 // dear.
-func (c *Catalog) add(ctx context.Context, splits []New, change func(m *Manifest, added []Split) error) error {
-	for range uploadsMax {
+func (c *Catalog) addSplits(ctx context.Context, splits []New, change func(m *Manifest, added []Split) error) error {
+	for range maxUploadAttempts {
 		m, err := c.Refresh(ctx)
 		if err != nil {
 			return err
 		}
-		if err := change(m.next(0), nil); errors.Is(err, errSame) {
+		if err := change(m.nextVersion(0), nil); errors.Is(err, errUnchanged) {
 			return nil
 		} else if err != nil {
 			return err
@@ -143,18 +143,18 @@ func (c *Catalog) add(ctx context.Context, splits []New, change func(m *Manifest
 				return err
 			}
 			for _, s := range added {
-				if version, _ := began(s.ID); version < m.Floor {
-					return errFloor
+				if version, _ := parseVersion(s.ID); version < m.Floor {
+					return errBelowFloor
 				}
 			}
 			m.Splits = append(m.Splits, added...)
 			return nil
 		})
-		if !errors.Is(err, errFloor) {
+		if !errors.Is(err, errBelowFloor) {
 			return err
 		}
 	}
-	return fmt.Errorf("catalog: %w in each of %d attempts; the time limit is %v", errFloor, uploadsMax, c.grace)
+	return fmt.Errorf("catalog: %w in each of %d attempts; the time limit is %v", errBelowFloor, maxUploadAttempts, c.grace)
 }
 
 // upload stores files that no manifest names yet.

@@ -13,88 +13,88 @@ import (
 	"dongne/internal/bucket"
 )
 
-var errWorld = errors.New("no answer")
+var errNoResponse = errors.New("no answer")
 
 // world is a bucket in virtual time whose requests take long, are lost before or after they are carried out, or are carried out
 // an hour after their client gave up. It judges every change: what the manifest names must exist.
 type world struct {
-	mu       sync.Mutex // guards what follows
-	chance   *rand.Rand
-	rate     float64 // of requests that fail
-	writes   int
-	objects  map[string]object
-	current  *Manifest         // that which counts
-	lists    [][]bucket.Object // older ones
-	problems []string
-	trace    strings.Builder
-	late     sync.WaitGroup
+	mu          sync.Mutex // guards what follows
+	rng         *rand.Rand
+	failureRate float64 // of requests that fail
+	writes      int
+	objects     map[string]object
+	current     *Manifest         // that which counts
+	lists       [][]bucket.Object // older ones
+	problems    []string
+	trace       strings.Builder
+	late        sync.WaitGroup
 
 	unconditional bool // mutant: the conditions of a Put are ignored, but not at once, for Open finds out
-	careless      bool // mutant: a writer trusts what it reads when it begins
+	skipResume    bool // mutant: a writer trusts what it reads when it begins
 }
 
 type object struct{ data, tag string }
 
-// fate is what becomes of a request.
-type fate struct {
-	there, back time.Duration // how long it takes to the server, and the answer
-	fault       string        // "", "unseen", "unanswered" or "late"
+// requestPlan is what becomes of a request.
+type requestPlan struct {
+	requestDelay, responseDelay time.Duration // how long it takes to the server, and the answer
+	fault                       string        // "", "unseen", "unanswered" or "late"
 }
 
-func (w *world) draw(write bool) fate {
+func (w *world) planRequest(write bool) requestPlan {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	f := fate{there: time.Duration(w.chance.ExpFloat64() * float64(20*time.Millisecond)), back: time.Duration(w.chance.Int64N(1e7))}
-	if write && w.chance.Float64() < w.rate/2 {
-		f.there = time.Duration(w.chance.Int64N(int64(40 * time.Minute))) // a slow one
+	f := requestPlan{requestDelay: time.Duration(w.rng.ExpFloat64() * float64(20*time.Millisecond)), responseDelay: time.Duration(w.rng.Int64N(1e7))}
+	if write && w.rng.Float64() < w.failureRate/2 {
+		f.requestDelay = time.Duration(w.rng.Int64N(int64(40 * time.Minute))) // a slow one
 	}
-	if w.chance.Float64() < w.rate {
-		f.fault = []string{"unseen", "unanswered", "late"}[w.chance.IntN(3)]
+	if w.rng.Float64() < w.failureRate {
+		f.fault = []string{"unseen", "unanswered", "late"}[w.rng.IntN(3)]
 	}
 	return f
 }
 
-// do carries out what a request wants at some moment, or not.
-func (w *world) do(ctx context.Context, write bool, effect func()) error {
-	f := w.draw(write)
-	wait := time.NewTimer(f.there)
+// request carries out what a request wants at some moment, or not.
+func (w *world) request(ctx context.Context, write bool, effect func()) error {
+	f := w.planRequest(write)
+	wait := time.NewTimer(f.requestDelay)
 	defer wait.Stop()
 	select {
 	case <-wait.C:
 	case <-ctx.Done():
-		if f.fault = "late"; f.there%4 == 0 {
+		if f.fault = "late"; f.requestDelay%4 == 0 {
 			f.fault = "unseen"
 		}
 	}
 	switch f.fault {
 	case "unseen":
-		return errWorld
+		return errNoResponse
 	case "late":
 		if !write {
-			return errWorld
+			return errNoResponse
 		}
 		w.late.Go(func() {
-			time.Sleep(f.there * time.Duration(1+f.back%10))
-			w.act(effect)
+			time.Sleep(f.requestDelay * time.Duration(1+f.responseDelay%10))
+			w.apply(effect)
 		})
-		return errWorld
+		return errNoResponse
 	}
-	w.act(effect)
-	time.Sleep(f.back)
+	w.apply(effect)
+	time.Sleep(f.responseDelay)
 	if f.fault != "" {
-		return errWorld
+		return errNoResponse
 	}
 	return nil
 }
 
-func (w *world) act(effect func()) {
+func (w *world) apply(effect func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	effect()
 }
 
 func (w *world) Get(ctx context.Context, name string, offset, length int64) (data []byte, tag string, err error) {
-	failure := w.do(ctx, false, func() {
+	failure := w.request(ctx, false, func() {
 		o, ok := w.objects[name]
 		if !ok {
 			err = bucket.ErrAbsent
@@ -111,11 +111,11 @@ func (w *world) Get(ctx context.Context, name string, offset, length int64) (dat
 }
 
 func (w *world) Put(ctx context.Context, name string, data []byte, when bucket.When) (string, error) {
-	refused, tag := false, ""
-	failure := w.do(ctx, true, func() {
+	rejected, tag := false, ""
+	failure := w.request(ctx, true, func() {
 		old, exists := w.objects[name]
 		if (!w.unconditional || w.writes < 20) && (when.Absent && exists || when.Tag != "" && when.Tag != old.tag) {
-			refused = true
+			rejected = true
 			return
 		}
 		w.writes++
@@ -125,46 +125,46 @@ func (w *world) Put(ctx context.Context, name string, data []byte, when bucket.W
 			if w.current, err = decode(data); err != nil {
 				panic(err)
 			}
-			w.judge()
+			w.checkSplitsExist()
 		}
 		fmt.Fprintln(&w.trace, time.Now().UnixNano(), name)
 	})
 	if failure != nil {
 		return "", failure
 	}
-	if refused {
+	if rejected {
 		return "", bucket.ErrPrecondition
 	}
 	return tag, nil
 }
 
 func (w *world) Delete(ctx context.Context, name string) error {
-	return w.do(ctx, true, func() {
+	return w.request(ctx, true, func() {
 		if _, ok := w.objects[name]; ok {
 			delete(w.objects, name)
-			w.judge()
+			w.checkSplitsExist()
 		}
 	})
 }
 
 // List often returns an old list.
 func (w *world) List(ctx context.Context, prefix string) (all []bucket.Object, err error) {
-	failure := w.do(ctx, false, func() {
+	failure := w.request(ctx, false, func() {
 		for name := range w.objects {
 			if strings.HasPrefix(name, prefix) {
 				all = append(all, bucket.Object{Name: name})
 			}
 		}
 		slices.SortFunc(all, func(a, b bucket.Object) int { return strings.Compare(a.Name, b.Name) })
-		if w.lists = append(w.lists, all); w.rate > 0 {
-			all = w.lists[w.chance.IntN(len(w.lists))]
+		if w.lists = append(w.lists, all); w.failureRate > 0 {
+			all = w.lists[w.rng.IntN(len(w.lists))]
 		}
 	})
 	return all, failure
 }
 
-// judge notes splits that the manifest names and nobody has. The caller has locked mu.
-func (w *world) judge() {
+// checkSplitsExist notes splits that the manifest names and nobody has. The caller has locked mu.
+func (w *world) checkSplitsExist() {
 	for _, s := range w.current.Splits {
 		if _, ok := w.objects[splitsPrefix+s.ID]; !ok {
 			w.problems = append(w.problems, "the manifest names "+s.ID+", which does not exist")
@@ -172,13 +172,13 @@ func (w *world) judge() {
 	}
 }
 
-func (w *world) problem(format string, arguments ...any) {
+func (w *world) reportProblem(format string, arguments ...any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.problems = append(w.problems, fmt.Sprintf(format, arguments...))
 }
 
-func (w *world) broken() bool {
+func (w *world) hasProblems() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return len(w.problems) > 0

@@ -173,7 +173,7 @@ func (s *Store) cleanSplits(ctx context.Context) error {
 		}
 		s.appliedRules = appliedRules
 		if len(m.Deletions) > 0 {
-			if err := s.catalog.Clean(ctx, cleanIDs, m.LastDeletion); err != nil {
+			if err := s.catalog.MarkClean(ctx, cleanIDs, m.LastDeletion); err != nil {
 				return err
 			}
 			s.installManifest()
