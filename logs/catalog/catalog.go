@@ -58,47 +58,50 @@ import (
 
 const (
 	defaultGrace      = 15 * time.Minute
-	probeBytes        = 64 << 10 // read first of the manifest, and mostly all of it
-	maxManifestReads  = 3        // of a manifest that arrives damaged
-	maxSwapAttempts   = 40       // attempts at one swap
+	probeBytes        = 64 << 10 // the size of the first read of the manifest, which is usually all of it
+	maxManifestReads  = 3        // attempts to read a manifest that arrives damaged
+	maxSwapAttempts   = 40
 	minBackoff        = 10 * time.Millisecond
 	maxBackoff        = time.Second
-	maxUploadAttempts = 5 // of the same splits, because Floor overtook them
+	maxUploadAttempts = 5 // an upload is repeated if Floor passes its version
 )
 
 var (
-	// ErrGone: one of the splits to be replaced is no longer there.
+	// ErrGone means that a split to be replaced is no longer in the manifest.
 	ErrGone = errors.New("catalog: a split no longer exists")
-	// ErrNotNext: the splits do not begin where the writer's last ones end. Published says where that is.
+	// ErrNotNext means that the new splits do not start right after the writer's last published
+	// slot, which is in Manifest.Published.
 	ErrNotNext = errors.New("catalog: the splits do not follow the writer's last published slot")
 
 	errUnchanged  = errors.New("nothing to change")
 	errBelowFloor = errors.New("an upload took too long")
 )
 
-// Options may be zero.
+// Options configures a Catalog. Zero fields select the defaults.
 type Options struct {
-	// Grace is how long a query may read a split that was dropped, and an upload take before it is repeated; 0: 15 minutes.
+	// Grace is how long queries may read a dropped split, and how long an upload may take before it
+	// must be repeated. The default is 15 minutes.
 	Grace time.Duration
-	// Now is time.Now when nil.
+	// Now returns the current time. The default is time.Now.
 	Now func() time.Time
-	// Random is a good source when nil. Two catalogs with the same numbers would overwrite each other's files.
+	// Random generates file names. The default is rand.Uint64. Two catalogs with the same sequence
+	// would overwrite each other's files.
 	Random func() uint64
 }
 
-// Catalog may be used by any number of goroutines.
+// Catalog reads and updates the manifest in a bucket. It is safe for concurrent use.
 type Catalog struct {
 	bucket   bucket.Bucket
 	grace    time.Duration
 	now      func() time.Time
 	random   func() uint64
-	swapLock chan struct{} // has room for one: that who swaps. Goroutines that could wait need not race.
+	swapLock chan struct{} // held during a swap, so that this process's goroutines do not race
 
 	mu     sync.Mutex
 	latest taggedManifest // guarded by mu
 }
 
-// taggedManifest is a manifest and the tag of its object.
+// taggedManifest is a manifest with the ETag of its object.
 type taggedManifest struct {
 	manifest *Manifest
 	tag      string
@@ -116,7 +119,8 @@ func newCatalog(b bucket.Bucket, o Options) *Catalog {
 	return c
 }
 
-// Open reads the manifest, and creates it in an empty bucket. The error wraps ErrLost if Rebuild can help.
+// Open reads the manifest, or creates one if the bucket is empty. If the error wraps [ErrLost],
+// [Rebuild] can repair the bucket.
 func Open(ctx context.Context, b bucket.Bucket, o Options) (*Catalog, error) {
 	c := newCatalog(b, o)
 	_, err := c.Refresh(ctx)
@@ -129,7 +133,8 @@ func Open(ctx context.Context, b bucket.Bucket, o Options) (*Catalog, error) {
 	return c, nil
 }
 
-// create writes the first manifest, unless the bucket looks as if there had been one.
+// create writes the first manifest. It fails with ErrLost if the bucket has split files but no
+// manifest, and also fails if the storage ignores conditions.
 func (c *Catalog) create(ctx context.Context) error {
 	files, err := c.bucket.List(ctx, splitsPrefix)
 	if err != nil {
@@ -142,9 +147,11 @@ func (c *Catalog) create(ctx context.Context) error {
 			return err
 		}
 		_, err = c.bucket.Put(ctx, manifestName, data, bucket.When{Absent: true})
-		if err != nil && !errors.Is(err, bucket.ErrPrecondition) { // which says that another was faster
+		// ErrPrecondition means that another process was first.
+		if err != nil && !errors.Is(err, bucket.ErrPrecondition) {
 			return err
 		}
+		// Check that the storage enforces conditions. Both of these writes must fail.
 		for _, unmet := range []bucket.When{{Absent: true}, {Tag: `"never"`}} {
 			if _, err := c.bucket.Put(ctx, manifestName, data, unmet); err == nil {
 				c.bucket.Delete(ctx, manifestName)
@@ -154,7 +161,8 @@ func (c *Catalog) create(ctx context.Context) error {
 			}
 		}
 	}
-	// Files come after the manifest, so if there are some then one was created just now, or it was lost.
+	// Split files are written after the manifest. If there are any, the manifest was either just
+	// created by another process or lost.
 	if _, err = c.Refresh(ctx); errors.Is(err, bucket.ErrAbsent) {
 		return fmt.Errorf(
 			"%w: catalog: found %d split files but no %s; restore it, or empty the bucket",
@@ -163,7 +171,7 @@ func (c *Catalog) create(ctx context.Context) error {
 	return err
 }
 
-// Manifest returns the manifest as it was last read or written here.
+// Manifest returns the newest manifest that this Catalog has read or written.
 func (c *Catalog) Manifest() *Manifest { return c.current().manifest }
 
 func (c *Catalog) current() taggedManifest {
@@ -172,7 +180,7 @@ func (c *Catalog) current() taggedManifest {
 	return c.latest
 }
 
-// Refresh reads the manifest again. Unchanged it costs one small read.
+// Refresh reads the manifest again and returns it. If it is unchanged, this costs one small read.
 func (c *Catalog) Refresh(ctx context.Context) (*Manifest, error) {
 	before := c.current()
 	var lastErr error
@@ -188,7 +196,7 @@ func (c *Catalog) Refresh(ctx context.Context) (*Manifest, error) {
 			return nil, fmt.Errorf("catalog: read the manifest: %w", err)
 		}
 		m, err := decode(data)
-		if err != nil { // perhaps only on its way here
+		if err != nil { // it may only have been damaged in transit
 			lastErr = fmt.Errorf("catalog: cannot load %s: %w", manifestName, err)
 			continue
 		}
@@ -203,7 +211,7 @@ func (c *Catalog) Refresh(ctx context.Context) (*Manifest, error) {
 	return nil, lastErr
 }
 
-// storeIfNewer remembers a manifest unless a newer one is known, and returns the newer.
+// storeIfNewer caches a manifest unless a newer one is cached, and returns the newer of the two.
 func (c *Catalog) storeIfNewer(k taggedManifest) *Manifest {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -213,7 +221,7 @@ func (c *Catalog) storeIfNewer(k taggedManifest) *Manifest {
 	return c.latest.manifest
 }
 
-// Read returns bytes of a split, as bucket.Bucket's Get does.
+// Read returns a byte range of a split's file. offset and length are as for [bucket.Bucket.Get].
 func (c *Catalog) Read(ctx context.Context, id string, offset, length int64) ([]byte, error) {
 	data, _, err := c.bucket.Get(ctx, splitsPrefix+id, offset, length)
 	return data, err

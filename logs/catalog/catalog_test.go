@@ -28,7 +28,7 @@ func newDirBucket(t testing.TB) bucket.Bucket {
 	return b
 }
 
-// splitIDs returns the identifiers of the splits that there are.
+// splitIDs returns the IDs of the splits in the manifest.
 func splitIDs(c *Catalog) (all []string) {
 	for _, s := range c.Manifest().Splits {
 		all = append(all, s.ID)
@@ -36,7 +36,7 @@ func splitIDs(c *Catalog) (all []string) {
 	return all
 }
 
-// allContents returns what all splits hold, in the manifest's order.
+// allContents returns the concatenated contents of all splits, in the manifest's order.
 func allContents(t *testing.T, c *Catalog) (all string) {
 	t.Helper()
 	for _, s := range c.Manifest().Splits {
@@ -57,8 +57,8 @@ func TestPublish(t *testing.T) {
 		want        string
 	}{
 		{0, 3, "1-3 ", nil, "1-3 "},
-		{0, 3, "1-3 ", nil, "1-3 "}, // again
-		{0, 2, "1-2 ", nil, "1-3 "}, // as much as is needed was published
+		{0, 3, "1-3 ", nil, "1-3 "}, // a retry
+		{0, 2, "1-2 ", nil, "1-3 "}, // these slots are already published
 		{0, 5, "1-5 ", ErrNotNext, "1-3 "},
 		{4, 5, "5 ", ErrNotNext, "1-3 "},
 		{3, 5, "4-5 ", nil, "1-3 4-5 "},
@@ -113,7 +113,7 @@ func TestCollect(t *testing.T) {
 	}
 	for _, step := range []struct {
 		elapsed time.Duration
-		deleted int // the replaced one after a period; the orphan when a version after it has been current for one
+		deleted int // the replaced split after one grace period, and the orphan after two
 	}{{0, 0}, {time.Minute - 1, 0}, {1, 1}, {time.Minute, 1}, {time.Hour, 0}} {
 		now = now.Add(step.elapsed)
 		if n, err := c.Collect(t.Context()); n != step.deleted || err != nil {
@@ -152,7 +152,8 @@ func TestDecodeRejectsDamagedManifest(t *testing.T) {
 	}
 }
 
-// What must not happen is that a lost or foreign manifest looks like an empty one: then Collect would delete everything.
+// A lost or invalid manifest must never look like an empty one, because Collect would then delete
+// everything.
 func TestOpenRejectsLostManifest(t *testing.T) {
 	b := newDirBucket(t)
 	c := mustOpen(t, b, Options{})
@@ -176,7 +177,7 @@ func TestOpenRejectsLostManifest(t *testing.T) {
 	}
 }
 
-// unconditionalBucket is a storage that takes any condition for granted, as some do.
+// unconditionalBucket ignores the conditions of Put, as some S3 servers do.
 type unconditionalBucket struct{ bucket.Bucket }
 
 func (b unconditionalBucket) Put(ctx context.Context, name string, data []byte, _ bucket.When) (string, error) {
@@ -185,14 +186,14 @@ func (b unconditionalBucket) Put(ctx context.Context, name string, data []byte, 
 
 func TestOpenDetectsIgnoredConditions(t *testing.T) {
 	b := unconditionalBucket{newDirBucket(t)}
-	for range 2 { // the first time leaves nothing that would hide it
+	for range 2 { // the first attempt must not leave a manifest that hides the problem
 		if _, err := Open(t.Context(), b, Options{}); err == nil || !strings.Contains(err.Error(), "ignores the PUT condition") {
 			t.Errorf("Open on a storage without conditions = %v", err)
 		}
 	}
 }
 
-// largeManifest is a manifest of 10,000 splits.
+// largeManifest returns a manifest with 10,000 splits.
 func largeManifest() *Manifest {
 	m := &Manifest{Format: format, Version: 1, Published: map[string]uint64{"w": 1}}
 	rng := rand.New(rand.NewPCG(1, 1))
@@ -216,7 +217,7 @@ func TestLargeManifestRoundTrips(t *testing.T) {
 	}
 }
 
-// The cost of a swap with 10,000 splits, and of learning about one.
+// BenchmarkManifest measures writing and reading a manifest with 10,000 splits.
 func BenchmarkManifest(b *testing.B) {
 	m := largeManifest()
 	data, err := m.encode()

@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// Collect deletes files that nobody needs any more: those of splits that were dropped longer than the grace period ago, and those
-// of uploads that were given up, these after one or two periods. It is to be called now and then, by as many processes as like
-// to.
+// Collect deletes unused files and returns their number. These are the files of splits that were
+// dropped more than one grace period ago, and abandoned uploads, which take one or two periods.
+// Call it periodically. Any number of processes may do so.
 func (c *Catalog) Collect(ctx context.Context) (deleted int, err error) {
 	if _, err := c.Refresh(ctx); err != nil {
 		return 0, err
@@ -47,8 +47,9 @@ func (c *Catalog) Collect(ctx context.Context) (deleted int, err error) {
 	return deleted, errors.Join(failures...)
 }
 
-// expireDropped raises Floor when it is time, and returns the dropped splits that the manifest has now ceased to name: they cannot come
-// back, so they need not wait for Floor.
+// expireDropped removes the splits whose grace period is over from Dropped, and returns their IDs.
+// They cannot be added again, so their files need not wait for Floor. It also raises Floor when
+// that is due.
 func (c *Catalog) expireDropped(ctx context.Context) (expired map[string]bool, err error) {
 	err = c.swap(ctx, func(m *Manifest) error {
 		now := c.now().UnixNano()

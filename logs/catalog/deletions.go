@@ -9,27 +9,29 @@ import (
 )
 
 const (
-	maxActiveDeletions = 1000 // in force
-	// deletionLifetime is how long a deletion is in force: for lines that come late, and writers that were away.
+	maxActiveDeletions = 1000
+	// deletionLifetime is how long a deletion stays active, to cover late lines and writers that
+	// were down.
 	deletionLifetime = 30 * 24 * time.Hour
 )
 
-// ErrDeletions: there are as many deletions as there may be.
+// ErrDeletions means that the limit on active deletions is reached.
 var ErrDeletions = errors.New("catalog: too many active deletions")
 
 // ErrUnfinished means that a deletion has not been applied to every split yet.
 var ErrUnfinished = errors.New("the deletion has not been applied to every split yet; retry later")
 
-// Deletion says which lines are to go.
+// Deletion describes lines that must be removed.
 type Deletion struct {
 	Number uint64 `json:"number"`
 	Query  string `json:"query"`
-	From   int64  `json:"from"` // Unix ns of the lines
+	From   int64  `json:"from"` // the start of the lines' time range, in Unix ns
 	To     int64  `json:"to"`   // exclusive
-	At     int64  `json:"at"`   // when it was asked, Unix ns
+	At     int64  `json:"at"`   // when it was requested, in Unix ns
 }
 
-// Delete adds a deletion, durably, and returns it with its number. It takes the place of those of the same query that it includes.
+// Delete durably adds a deletion, and returns it with its number. It replaces deletions that have
+// the same query and a time range within its own.
 func (c *Catalog) Delete(ctx context.Context, d Deletion) (Deletion, error) {
 	err := c.swap(ctx, func(m *Manifest) error {
 		for _, other := range m.Deletions {
@@ -60,8 +62,8 @@ func (c *Catalog) Withdraw(ctx context.Context, number uint64) error {
 	})
 }
 
-// MarkClean notes that nothing in some splits matches the deletions up to a number, and forgets the deletions that are too old, if all
-// splits are clean of them.
+// MarkClean records that the given splits have no lines that match the deletions up to the number
+// upto. It also removes expired deletions that have been applied to all splits.
 func (c *Catalog) MarkClean(ctx context.Context, ids []string, upto uint64) error {
 	clean := map[string]bool{}
 	for _, id := range ids {

@@ -13,7 +13,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// What is in testdata was written by the versions that brought these formats, and reads as it did.
+// Each manifest in testdata was written by the version that introduced its format, and must still
+// be readable.
 func TestStoredManifests(t *testing.T) {
 	for file, want := range map[string]*Manifest{
 		"manifest-1.json.gz": {Format: "dongne-logs-1", Version: 3, Swap: "5", Published: map[string]uint64{"w": 9}, Mark: Mark{1, 2},
@@ -48,6 +49,8 @@ func TestDeletions(t *testing.T) {
 			t.Errorf("Delete(%s, %d, %d) = %d, %v, want %d", query, from, to, d.Number, err, want)
 		}
 	}
+	// checkState compares the format, the active deletions' numbers and each split's last applied
+	// deletion.
 	checkState := func(when, want string) {
 		t.Helper()
 		m, active := c.Manifest(), []uint64{}
@@ -69,11 +72,11 @@ func TestDeletions(t *testing.T) {
 	publish(1)
 	checkState("none", `["dongne-logs-1",[],[0]]`)
 	checkDelete("a", 0, 5, 1)
-	checkDelete("a", 0, 5, 1) // again, as after an answer that was lost
+	checkDelete("a", 0, 5, 1) // a retry after a lost response
 	checkDelete("b", 0, 5, 2)
 	now = now.Add(time.Second)
 	checkDelete("a", 1, 9, 3)
-	checkDelete("a", 0, 9, 4) // includes two
+	checkDelete("a", 0, 9, 4) // replaces deletions 1 and 3
 	publish(2)
 	checkState("asked", `["dongne-logs-2",[2,4],[0,0]]`)
 	markClean(splitIDs(c)[:1], 4)

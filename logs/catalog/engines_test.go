@@ -15,7 +15,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// Two writers, a merger and a collector on a real S3 server while one request in twenty fails.
+// TestS3 runs two writers, a merger and a collector on a real S3 server while one request in twenty
+// fails.
 func TestS3(t *testing.T) {
 	const slotsPerWriter = 25
 	server := s3test.Run(t, 1)
@@ -69,7 +70,8 @@ func mergeTwo(t *testing.T, c *Catalog, rng *rand.Rand) {
 	var all string
 	for _, s := range m.Splits[from : from+2] {
 		data, err := c.Read(t.Context(), s.ID, 0, -1)
-		if err != nil || int64(len(data)) != s.Bytes { // half a body that calls itself complete is for the reader to find out
+		// The reader must detect a truncated body that looks complete.
+		if err != nil || int64(len(data)) != s.Bytes {
 			return
 		}
 		old, all = append(old, s.ID), all+string(data)

@@ -14,59 +14,62 @@ import (
 )
 
 const (
-	format           = "dongne-logs-1"
-	formatDeletions  = "dongne-logs-2"    // of one that has, or had, deletions, or was rebuilt: who does not know that must not publish
-	manifestName     = "manifest.json.gz" // zcat shows it
+	format = "dongne-logs-1"
+	// Set after a deletion or rebuild, so that older versions stop publishing.
+	formatDeletions  = "dongne-logs-2"
+	manifestName     = "manifest.json.gz" // readable with zcat
 	splitsPrefix     = "splits/"
-	maxManifestBytes = 256 << 20 // as JSON; a million splits
+	maxManifestBytes = 256 << 20 // uncompressed; enough for a million splits
 )
 
-// Split is an immutable file, as the manifest describes it.
+// Split is the manifest's entry for an immutable file.
 type Split struct {
 	ID       string `json:"id"`
-	Bytes    int64  `json:"bytes"`     // of the file
-	Footer   int64  `json:"footer"`    // bytes at its end that locate everything
-	Rows     int64  `json:"rows"`      //
-	RawBytes int64  `json:"raw_bytes"` // of the lines in it
-	Min      int64  `json:"min"`       // Unix ns of the oldest line
-	Max      int64  `json:"max"`       // and of the newest
+	Bytes    int64  `json:"bytes"`     // the size of the file
+	Footer   int64  `json:"footer"`    // the size of the footer at its end
+	Rows     int64  `json:"rows"`      // the number of lines
+	RawBytes int64  `json:"raw_bytes"` // the original size of the lines
+	Min      int64  `json:"min"`       // the time of the oldest line, in Unix ns
+	Max      int64  `json:"max"`       // the time of the newest line
 	Blocks   int    `json:"blocks"`
 
-	Deletions uint64 `json:"deletions,omitempty"` // number of the last deletion that nothing in it matches any more
+	Deletions uint64 `json:"deletions,omitempty"` // the number of the last deletion that was applied to it
 }
 
-// Manifest is what there is at one moment. It never changes: a change makes the next one.
+// Manifest is the state of the catalog at one version. It is immutable, and each change creates the
+// next version.
 type Manifest struct {
 	Format    string            `json:"format"`
-	Version   uint64            `json:"version"` // one more with every swap
-	Swap      string            `json:"swap"`    // random, so that no two manifests are the same, whoever writes them
+	Version   uint64            `json:"version"` // incremented by every swap
+	Swap      string            `json:"swap"`    // random, so that no two manifests are identical
 	Splits    []Split           `json:"splits"`
 	Published map[string]uint64 `json:"published"` // by writer: the last slot of its journal that is in a split
 
 	Dropped []Dropped `json:"dropped"` // splits that running queries may still read
-	Floor   uint64    `json:"floor"`   // a file of an earlier version that the manifest does not name is never named again
-	Mark    Mark      `json:"mark"`    // what Floor becomes next
+	Floor   uint64    `json:"floor"`   // an unlisted file with a lower version can never be added
+	Mark    Mark      `json:"mark"`    // the next value of Floor
 
-	Deletions    []Deletion `json:"deletions,omitempty"` // in force, by number
+	Deletions    []Deletion `json:"deletions,omitempty"` // the active deletions, sorted by number
 	LastDeletion uint64     `json:"last_deletion,omitempty"`
 
-	// By writer the last line that is in a split, from a rebuilt manifest until the writer publishes again.
+	// Numbers has each writer's last line number that is in a split. Rebuild sets it, and a
+	// writer's entry is removed when it publishes again.
 	Numbers map[string]uint64 `json:"numbers,omitempty"`
 }
 
-// Dropped is a split that another has replaced, or that was too old.
+// Dropped is a split that was replaced or has expired.
 type Dropped struct {
 	ID string `json:"id"`
 	At int64  `json:"at"` // Unix ns
 }
 
-// Mark says when a version was current.
+// Mark records when a version was current.
 type Mark struct {
 	Version uint64 `json:"version"`
 	At      int64  `json:"at"` // Unix ns
 }
 
-// nextVersion returns a copy to change.
+// nextVersion returns a modifiable copy of the manifest with the next version number.
 func (m *Manifest) nextVersion(random uint64) *Manifest {
 	n := *m
 	n.Version++
@@ -76,7 +79,7 @@ func (m *Manifest) nextVersion(random uint64) *Manifest {
 	return &n
 }
 
-// encode gives the manifest as gzip of JSON: gzip brings the checksum.
+// encode returns the manifest as gzip-compressed JSON. gzip provides the checksum.
 func (m *Manifest) encode() ([]byte, error) {
 	text, err := json.Marshal(m)
 	if err != nil {
@@ -95,13 +98,15 @@ func (m *Manifest) encode() ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// decode refuses what encode did not write. A field that it does not know is an error too: the next swap would lose it.
+// decode parses the output of encode. An unknown field is an error, because the next swap would
+// lose it.
 func decode(data []byte) (*Manifest, error) {
 	r, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrLost, err)
 	}
-	text, err := io.ReadAll(io.LimitReader(r, maxManifestBytes+1)) // to the end, where the checksum is
+	// Read to the end, so that gzip verifies the checksum.
+	text, err := io.ReadAll(io.LimitReader(r, maxManifestBytes+1))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrLost, err)
 	}
@@ -109,7 +114,8 @@ func decode(data []byte) (*Manifest, error) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	err = d.Decode(m)
-	if m.Format != format && m.Format != formatDeletions { // it comes first, so it is there even when the rest is not as we know it
+	// The format is the first field, so it is set even if decoding failed later.
+	if m.Format != format && m.Format != formatDeletions {
 		return nil, fmt.Errorf(
 			"unsupported format %q; this version supports %q",
 			m.Format, []string{format, formatDeletions})
@@ -123,10 +129,11 @@ func decode(data []byte) (*Manifest, error) {
 	return m, nil
 }
 
-// newID names a file whose upload begins while this version is current, or was a while ago.
+// newID returns a file name for an upload. version is the manifest's version when the upload
+// starts, or an earlier one.
 func newID(version, random uint64) string { return fmt.Sprintf("%08x-%016x", version, random) }
 
-// parseVersion returns the version in an identifier of newID.
+// parseVersion returns the version in an ID from newID, or false if id has another form.
 func parseVersion(id string) (version uint64, ok bool) {
 	first, last, _ := strings.Cut(id, "-")
 	version, err := strconv.ParseUint(first, 16, 64)

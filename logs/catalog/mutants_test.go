@@ -32,7 +32,7 @@ func TestMutantsAreCaught(t *testing.T) {
 	}
 }
 
-// collectImmediately is a mutant of Collect: what the manifest does not name is deleted at once.
+// collectImmediately is a mutant of Collect that deletes every unlisted file without waiting.
 func collectImmediately(a *actor) error {
 	m, err := a.Refresh(context.Background())
 	if err != nil {

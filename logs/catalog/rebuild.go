@@ -13,21 +13,23 @@ import (
 )
 
 const (
-	damagedName       = "manifest.damaged" // what stood in the place of a manifest that was rebuilt
-	rebuildVersionGap = 1 << 20            // versions that a rebuilt manifest leaves out: nobody knows how many there were
+	damagedName = "manifest.damaged" // Rebuild saves a damaged manifest under this name
+	// Versions that Rebuild skips, because the lost manifest's version is unknown.
+	rebuildVersionGap = 1 << 20
 )
 
-// ErrLost: the manifest is damaged, or missing where there are splits. Rebuild makes another.
+// ErrLost means that the manifest is damaged, or is missing although there are splits. [Rebuild]
+// creates a new one.
 var ErrLost = errors.New("the manifest is missing or damaged")
 
-// File is what the storage says of a split.
+// File describes a split's file in the bucket.
 type File struct {
 	ID       string
 	Bytes    int64
 	Modified time.Time
 }
 
-// Files returns the files of splits, named or not, those that were written last first.
+// Files returns all split files, newest first, whether or not the manifest lists them.
 func Files(ctx context.Context, b bucket.Bucket) ([]File, error) {
 	objects, err := b.List(ctx, splitsPrefix)
 	var files []File
@@ -49,9 +51,9 @@ func isSplitID(id string) bool {
 	return ok
 }
 
-// Rebuild writes a manifest in the place of one that is lost: of splits that are there, of some that are new, and with files that are of no
-// use any more. numbers has by writer the last line that is in a split: what
-// its journal has up to there need not be published.
+// Rebuild replaces a lost manifest. The new one lists the existing splits and the added ones, which
+// Rebuild uploads, and marks the redundant files as dropped. lastLines has each writer's last line
+// number that is in a split. The writer need not publish its journal up to that line.
 func Rebuild(ctx context.Context, b bucket.Bucket, o Options, splits []Split, added []New, redundant []string, lastLines map[string]uint64) error {
 	c := newCatalog(b, o)
 	old, tag, err := b.Get(ctx, manifestName, 0, -1)
@@ -61,7 +63,7 @@ func Rebuild(ctx context.Context, b bucket.Bucket, o Options, splits []Split, ad
 	} else if err != nil {
 		return err
 	} else if _, err := decode(old); err == nil {
-		return nil // another was faster
+		return nil // another process has rebuilt it
 	} else if _, err := b.Put(ctx, damagedName, old, bucket.When{}); err != nil {
 		return err
 	}
@@ -93,7 +95,8 @@ func Rebuild(ctx context.Context, b bucket.Bucket, o Options, splits []Split, ad
 	return nil
 }
 
-// Adopt says up to which slot a writer has published, if it goes on behind a manifest that was rebuilt and does not know.
+// Adopt records a writer's last published slot in a rebuilt manifest, which lacks it. It fails with
+// [ErrNotNext] if the manifest has a different slot.
 func (c *Catalog) Adopt(ctx context.Context, writer string, upto uint64) error {
 	return c.swap(ctx, func(m *Manifest) error {
 		if last, ok := m.Published[writer]; ok && last != upto {

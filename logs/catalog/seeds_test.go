@@ -17,13 +17,13 @@ import (
 )
 
 const (
-	maxSeeds     = 250 // bounds what DONGNE_SEEDS wants: a seed takes a tenth of a second
-	slots        = 40  // of each writer's journal
+	maxSeeds     = 250 // caps DONGNE_SEEDS, because each seed takes about 0.1 s
+	slots        = 40  // in each writer's journal
 	maxQueryTime = 12 * time.Minute
 	maxWriteTime = 48 * time.Hour
 )
 
-// actor is a process that uses the bucket, with luck of its own.
+// actor is a simulated process that uses the bucket. It has its own random source.
 type actor struct {
 	*world
 	*Catalog
@@ -31,13 +31,14 @@ type actor struct {
 }
 
 func (w *world) newActor(seed, n uint64) *actor {
-	time.Sleep(time.Duration(n) * time.Millisecond) // two at the same moment would draw in any order
+	// Simultaneous actors would use the shared random source in any order.
+	time.Sleep(time.Duration(n) * time.Millisecond)
 	a := &actor{world: w, rng: rand.New(rand.NewPCG(seed, n))}
 	a.restart()
 	return a
 }
 
-// restart is a restart.
+// restart opens a new Catalog, and retries until that succeeds.
 func (a *actor) restart() {
 	for {
 		c, err := Open(context.Background(), a.world, Options{Random: a.rng.Uint64})
@@ -51,10 +52,10 @@ func (a *actor) restart() {
 
 func (a *actor) sleepUpTo(limit time.Duration) { time.Sleep(time.Duration(a.rng.Int64N(int64(limit)))) }
 
-// splitOf is a file of rows.
+// splitOf returns a split whose file contains the rows.
 func splitOf(rows ...string) New { return New{Data: []byte(strings.Join(rows, ""))} }
 
-// nextSplits returns the next slots of a journal to publish, and their rows in two splits.
+// nextSplits chooses the next slots of a journal to publish, and returns their rows in two splits.
 func (a *actor) nextSplits(name string, after uint64) (upto uint64, splits []New) {
 	upto = min(after+1+a.rng.Uint64N(4), slots)
 	var rows []string
@@ -65,7 +66,7 @@ func (a *actor) nextSplits(name string, after uint64) (upto uint64, splits []New
 	return upto, []New{splitOf(rows[:half]...), splitOf(rows[half:]...)}
 }
 
-// publishOrCrash is Publish by a process that now and then dies early.
+// publishOrCrash calls Publish, and sometimes simulates a crash by canceling it.
 func (a *actor) publishOrCrash(name string, after, upto uint64, splits []New) (err error, crashed bool) {
 	lifetime := 10 * time.Hour
 	if a.rng.IntN(3) == 0 {
@@ -77,7 +78,8 @@ func (a *actor) publishOrCrash(name string, after, upto uint64, splits []New) (e
 	return err, err != nil && ctx.Err() != nil
 }
 
-// writeWithoutResume publishes a journal. It cuts anew whenever something failed, so that it has to be told what became of the cut before.
+// writeWithoutResume publishes a journal. It builds new splits after every failure, so it relies on
+// ErrNotNext to learn whether the failed call took effect.
 func (a *actor) writeWithoutResume(name string) {
 	start := time.Now()
 	for after := uint64(0); after < slots && !a.hasProblems(); a.sleepUpTo(3 * time.Minute) {
@@ -97,7 +99,7 @@ func (a *actor) writeWithoutResume(name string) {
 	}
 }
 
-// writeWithResume publishes a journal as the store does, and must never be told ErrNotNext.
+// writeWithResume publishes a journal in the same way as the store, and must never get ErrNotNext.
 func (a *actor) writeWithResume(name string) {
 	for after := uint64(0); after < slots && !a.hasProblems(); {
 		upto, splits := a.nextSplits(name, after)
@@ -115,7 +117,7 @@ func (a *actor) writeWithResume(name string) {
 			a.sleepUpTo(3 * time.Minute)
 			continue
 		}
-		a.restart() // at once, while the last request may still be on its way
+		a.restart() // immediately, while the last request may still be in flight
 		if after = a.Manifest().Published[name]; a.skipResume {
 			continue
 		}
@@ -128,7 +130,7 @@ func (a *actor) writeWithResume(name string) {
 	}
 }
 
-// merge replaces random splits by one that holds all their rows.
+// merge repeatedly replaces random splits with one that contains all their rows.
 func (a *actor) merge(done <-chan struct{}) {
 	for !isClosed(done) && !a.hasProblems() {
 		a.sleepUpTo(5 * time.Minute)
@@ -144,7 +146,8 @@ func (a *actor) merge(done <-chan struct{}) {
 			}
 			old, rows = append(old, m.Splits[i].ID), append(rows, string(data))
 		}
-		if all := strings.Join(rows, ""); len(strings.Fields(all)) > 2*slots { // they would double for ever
+		// Stop duplicates from doubling forever.
+		if all := strings.Join(rows, ""); len(strings.Fields(all)) > 2*slots {
 			a.reportProblem("more rows than were written in one split")
 		} else if len(old) > 1 {
 			a.Replace(context.Background(), old, []New{splitOf(all)})
@@ -152,7 +155,7 @@ func (a *actor) merge(done <-chan struct{}) {
 	}
 }
 
-// search reads all splits of one manifest, slowly.
+// search repeatedly reads all splits of one manifest, slowly.
 func (a *actor) search(done <-chan struct{}) {
 	for !isClosed(done) {
 		a.sleepUpTo(time.Minute)
@@ -190,8 +193,8 @@ func isClosed(done <-chan struct{}) bool {
 	}
 }
 
-// simulate runs two writers, two mergers, two collectors and a searcher until all is published, waits until the last late request has
-// come, and returns what was wrong.
+// simulate runs two writers, two mergers, two collectors and a searcher until everything is
+// published and all delayed requests have arrived. It records violations in w.problems.
 func simulate(seed uint64, w *world, collect func(*actor) error) {
 	w.rng, w.objects = rand.New(rand.NewPCG(seed, 0)), map[string]object{}
 	done := make(chan struct{})
@@ -229,7 +232,8 @@ func simulate(seed uint64, w *world, collect func(*actor) error) {
 	w.checkFinalState()
 }
 
-// checkFinalState compares what is left with what was written.
+// checkFinalState checks that the splits contain every written row once, and that no other files
+// remain.
 func (w *world) checkFinalState() {
 	m := w.current
 	var rows, want []string
@@ -254,7 +258,7 @@ func collect(a *actor) error {
 	return err
 }
 
-// TestSimulationKeepsEveryRowOnce lets all actors work on one bucket while 5 to 30 % of the requests fail.
+// All actors work on one bucket while 5 to 30% of the requests fail.
 func TestSimulationKeepsEveryRowOnce(t *testing.T) {
 	for _, seed := range testsize.Seeds(t, 2, maxSeeds) {
 		synctest.Test(t, func(t *testing.T) {
@@ -268,7 +272,6 @@ func TestSimulationKeepsEveryRowOnce(t *testing.T) {
 	}
 }
 
-// A run must be replayable.
 func TestSimulationIsDeterministic(t *testing.T) {
 	for seed := range uint64(testsize.Fewer(5)) {
 		var traces [2]string

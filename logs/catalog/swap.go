@@ -11,8 +11,10 @@ import (
 	"dongne/internal/wait"
 )
 
-// swap lets change work on a copy of the newest manifest and puts that in its place. Whenever the outcome is in doubt or another
-// was faster, it reads again and lets change judge anew, so change must recognise its own work. errUnchanged ends it in peace.
+// swap applies change to a copy of the newest manifest, and writes the copy conditionally. If the
+// outcome is unknown or another process was first, it reads the manifest and calls change again, so
+// change must recognize its own earlier effect. If change returns errUnchanged, swap succeeds
+// without writing.
 func (c *Catalog) swap(ctx context.Context, change func(m *Manifest) error) error {
 	select {
 	case c.swapLock <- struct{}{}:
@@ -54,29 +56,34 @@ func (c *Catalog) swap(ctx context.Context, change func(m *Manifest) error) erro
 	return fmt.Errorf("catalog: gave up after %d attempts: %w", maxSwapAttempts, lastErr)
 }
 
-// backOff waits for a random time that grows with the attempts, so that of many who race each gets through.
+// backOff waits for a random time that grows with each attempt, so that all competing processes
+// eventually succeed.
 func (c *Catalog) backOff(ctx context.Context, attempt int) error {
 	limit := wait.Backoff{Min: minBackoff, Max: maxBackoff}.Delay(attempt)
 	return wait.Sleep(ctx, time.Duration(c.random()%uint64(limit)))
 }
 
-// New is a split to be added. Its ID and Bytes are filled in here.
+// New is a split to add. The catalog sets its ID and Bytes.
 type New struct {
 	Split
 	Data []byte
 }
 
-// Resume returns up to which slot a writer has published. Whoever opens a journal calls it before he cuts splits: it swaps the
-// manifest for an equal one, and with that any publication that an earlier process left on its way comes too late.
+// Resume returns a writer's last published slot. A process must call it after opening a journal and
+// before building splits. It swaps the manifest for an equivalent one, so that any publication that
+// an earlier process still has in flight fails.
 func (c *Catalog) Resume(ctx context.Context, writer string) (upto uint64, err error) {
 	err = c.swap(ctx, func(*Manifest) error { return nil })
 	return c.Manifest().Published[writer], err
 }
 
-// Publish adds splits that hold what the journal of a writer has after slot after and up to slot upto. If that was done before it
-// adds nothing. ErrNotNext says that the writer's last publication ended elsewhere: one of which it had no answer succeeded, and
-// what that one held must not be in these. It does not happen to who begins with Resume and repeats what failed unchanged. A
-// writer's name must belong to one journal for ever. No splits at all say that those slots hold nothing to keep.
+// Publish adds the splits that contain a writer's journal slots in (after, upto]. It does nothing
+// if these slots are already published. splits is empty if the slots have no lines to keep. A
+// writer's name must always refer to the same journal.
+//
+// It fails with [ErrNotNext] if the writer's last publication did not end at after. An earlier call
+// whose response was lost has then succeeded, and its lines must be left out. This cannot happen to
+// a writer that starts with Resume and retries failed calls unchanged.
 func (c *Catalog) Publish(ctx context.Context, writer string, after, upto uint64, splits []New) error {
 	if upto <= after {
 		panic(fmt.Sprintf("catalog: Publish called with an empty slot range: after %d, up to %d", after, upto))
@@ -96,8 +103,8 @@ func (c *Catalog) Publish(ctx context.Context, writer string, after, upto uint64
 	})
 }
 
-// Replace puts merged splits in the place of old ones; none at all to drop the old ones. ErrGone says that one of those is no
-// longer there, and that nothing was changed.
+// Replace replaces the old splits with merged ones, or just drops them if merged is empty. It fails
+// with [ErrGone], and changes nothing, if an old split is no longer in the manifest.
 func (c *Catalog) Replace(ctx context.Context, old []string, merged []New) error {
 	return c.addSplits(ctx, merged, func(m *Manifest, added []Split) error {
 		if len(added) > 0 && m.lists(added[0].ID) {
@@ -115,14 +122,14 @@ func (c *Catalog) Replace(ctx context.Context, old []string, merged []New) error
 	})
 }
 
-// lists says whether a split was added not long ago.
+// lists reports whether a split is in Splits or Dropped.
 func (m *Manifest) lists(id string) bool {
 	return slices.ContainsFunc(m.Splits, func(s Split) bool { return s.ID == id }) ||
 		slices.ContainsFunc(m.Dropped, func(d Dropped) bool { return d.ID == id })
 }
 
-// addSplits uploads splits and adds them in a swap together with a change. The change is first tried on what is known, for an upload is
-// dear.
+// addSplits uploads splits, and adds them in one swap together with a change. It first tries the
+// change on the current manifest, because an upload is expensive.
 func (c *Catalog) addSplits(ctx context.Context, splits []New, change func(m *Manifest, added []Split) error) error {
 	for range maxUploadAttempts {
 		m, err := c.Refresh(ctx)
@@ -157,7 +164,7 @@ func (c *Catalog) addSplits(ctx context.Context, splits []New, change func(m *Ma
 	return fmt.Errorf("catalog: %w in each of %d attempts; the time limit is %v", errBelowFloor, maxUploadAttempts, c.grace)
 }
 
-// upload stores files that no manifest names yet.
+// upload stores the splits' files under new IDs. It does not add them to the manifest.
 func (c *Catalog) upload(ctx context.Context, version uint64, splits []New) ([]Split, error) {
 	var added []Split
 	for _, n := range splits {

@@ -15,30 +15,31 @@ import (
 
 var errNoResponse = errors.New("no answer")
 
-// world is a bucket in virtual time whose requests take long, are lost before or after they are carried out, or are carried out
-// an hour after their client gave up. It judges every change: what the manifest names must exist.
+// world is a simulated bucket in virtual time. Its requests can be slow, be lost before or after
+// they take effect, or take effect long after the client gave up. After every change, it checks
+// that all splits in the manifest exist.
 type world struct {
-	mu          sync.Mutex // guards what follows
+	mu          sync.Mutex // guards the following fields
 	rng         *rand.Rand
-	failureRate float64 // of requests that fail
+	failureRate float64
 	writes      int
 	objects     map[string]object
-	current     *Manifest         // that which counts
-	lists       [][]bucket.Object // older ones
+	current     *Manifest         // the stored manifest
+	lists       [][]bucket.Object // earlier results of List
 	problems    []string
 	trace       strings.Builder
 	late        sync.WaitGroup
 
-	unconditional bool // mutant: the conditions of a Put are ignored, but not at once, for Open finds out
-	skipResume    bool // mutant: a writer trusts what it reads when it begins
+	unconditional bool // mutant: Put ignores conditions, but only after Open has checked them
+	skipResume    bool // mutant: a restarted writer does not call Resume
 }
 
 type object struct{ data, tag string }
 
-// requestPlan is what becomes of a request.
+// requestPlan describes the delays and the fault of one request.
 type requestPlan struct {
-	requestDelay, responseDelay time.Duration // how long it takes to the server, and the answer
-	fault                       string        // "", "unseen", "unanswered" or "late"
+	requestDelay, responseDelay time.Duration
+	fault                       string // "", "unseen" (request lost), "unanswered" (response lost) or "late"
 }
 
 func (w *world) planRequest(write bool) requestPlan {
@@ -46,7 +47,7 @@ func (w *world) planRequest(write bool) requestPlan {
 	defer w.mu.Unlock()
 	f := requestPlan{requestDelay: time.Duration(w.rng.ExpFloat64() * float64(20*time.Millisecond)), responseDelay: time.Duration(w.rng.Int64N(1e7))}
 	if write && w.rng.Float64() < w.failureRate/2 {
-		f.requestDelay = time.Duration(w.rng.Int64N(int64(40 * time.Minute))) // a slow one
+		f.requestDelay = time.Duration(w.rng.Int64N(int64(40 * time.Minute))) // a very slow write
 	}
 	if w.rng.Float64() < w.failureRate {
 		f.fault = []string{"unseen", "unanswered", "late"}[w.rng.IntN(3)]
@@ -54,7 +55,7 @@ func (w *world) planRequest(write bool) requestPlan {
 	return f
 }
 
-// request carries out what a request wants at some moment, or not.
+// request simulates one request. It applies effect on time, late or never.
 func (w *world) request(ctx context.Context, write bool, effect func()) error {
 	f := w.planRequest(write)
 	wait := time.NewTimer(f.requestDelay)
@@ -147,7 +148,7 @@ func (w *world) Delete(ctx context.Context, name string) error {
 	})
 }
 
-// List often returns an old list.
+// List often returns an outdated listing.
 func (w *world) List(ctx context.Context, prefix string) (all []bucket.Object, err error) {
 	failure := w.request(ctx, false, func() {
 		for name := range w.objects {
@@ -163,7 +164,8 @@ func (w *world) List(ctx context.Context, prefix string) (all []bucket.Object, e
 	return all, failure
 }
 
-// checkSplitsExist notes splits that the manifest names and nobody has. The caller has locked mu.
+// checkSplitsExist records a problem for each listed split that has no file. The caller must hold
+// mu.
 func (w *world) checkSplitsExist() {
 	for _, s := range w.current.Splits {
 		if _, ok := w.objects[splitsPrefix+s.ID]; !ok {
