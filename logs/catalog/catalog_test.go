@@ -70,7 +70,7 @@ func TestPublish(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := allContents(t, other); got != call.want {
-			t.Errorf("after Publish(%d, %d) there is %q, want %q", call.after, call.upto, got, call.want)
+			t.Errorf("after Publish(%d, %d), the splits contain %q, want %q", call.after, call.upto, got, call.want)
 		}
 	}
 	if diff := cmp.Diff(map[string]uint64{"w": 5}, other.Manifest().Published); diff != "" {
@@ -85,16 +85,16 @@ func TestReplace(t *testing.T) {
 	old := splitIDs(c)
 	testcheck.NoError(t, other.Replace(t.Context(), old[:2], []New{splitOf("1 2 ")}))
 	if err := c.Replace(t.Context(), old[1:], []New{splitOf("2 3 ")}); !errors.Is(err, ErrGone) {
-		t.Errorf("Replace of one that another replaced = %v, want ErrGone", err)
+		t.Errorf("Replace() of an already replaced split = %v, want ErrGone", err)
 	}
 	if got := allContents(t, c); got != "3 1 2 " {
-		t.Errorf("there is %q, want 3 1 2", got)
+		t.Errorf("the splits contain %q, want 3 1 2", got)
 	}
 	if err := c.Replace(t.Context(), splitIDs(c)[:1], nil); err != nil {
-		t.Errorf("Replace by nothing: %v", err)
+		t.Errorf("Replace() without new splits = %v, want nil", err)
 	}
 	if got := allContents(t, c); got != "1 2 " {
-		t.Errorf("there is %q, want 1 2", got)
+		t.Errorf("the splits contain %q, want 1 2", got)
 	}
 }
 
@@ -120,11 +120,11 @@ func TestCollect(t *testing.T) {
 			t.Errorf("Collect at %v = %d, %v, want %d", now, n, err, step.deleted)
 		}
 		if _, err := c.Read(t.Context(), old, 0, -1); (err == nil) != (now.Sub(time.Unix(1e9, 0)) < time.Minute) {
-			t.Errorf("Read of a replaced split at %v: %v", now, err)
+			t.Errorf("Read() of a replaced split at %v = %v, want success only during the grace period", now, err)
 		}
 	}
 	if files, err := b.List(t.Context(), splitsPrefix); len(files) != 2 || err != nil {
-		t.Errorf("%v is left, want the split and the foreign file", files)
+		t.Errorf("List() = %v, want the split and the foreign file", files)
 	}
 }
 
@@ -137,18 +137,18 @@ func TestDecodeRejectsDamagedManifest(t *testing.T) {
 			bad := []byte(string(data))
 			bad[offset] ^= flip
 			if got, err := decode(bad); err == nil && !cmp.Equal(got, m) {
-				t.Errorf("byte %d changed: the manifest is another without an error", offset)
+				t.Errorf("decode() with byte %d changed returned a different manifest, want an error", offset)
 			}
 		}
 		if _, err := decode(data[:offset]); err == nil {
-			t.Errorf("the first %d of %d bytes are a manifest", offset, len(data))
+			t.Errorf("decode() of the first %d of %d bytes succeeded, want an error", offset, len(data))
 		}
 	}
 	m.Format = "dongne-logs-3"
 	data, err = m.encode()
 	testcheck.NoError(t, err)
 	if _, err := decode(data); err == nil || !strings.Contains(err.Error(), "dongne-logs-3") {
-		t.Errorf("a manifest of another format: %v", err)
+		t.Errorf("decode() of an unknown format = %v, want an error that names it", err)
 	}
 }
 
@@ -165,12 +165,12 @@ func TestOpenRejectsLostManifest(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := Open(t.Context(), b, Options{}); err == nil || !strings.Contains(err.Error(), "cannot load manifest.json.gz: the manifest is missing or damaged") {
-			t.Errorf("Open with the manifest %q = %v", bad, err)
+			t.Errorf("Open() with the manifest %q = %v, want ErrLost", bad, err)
 		}
 	}
 	testcheck.NoError(t, b.Delete(t.Context(), manifestName))
 	if _, err := Open(t.Context(), b, Options{}); err == nil || !strings.Contains(err.Error(), "restore it") {
-		t.Errorf("Open without the manifest = %v", err)
+		t.Errorf("Open() without the manifest = %v, want advice to restore it", err)
 	}
 	if err := c.Publish(t.Context(), "w", 1, 2, []New{splitOf("2 ")}); err == nil {
 		t.Error("Publish without the manifest succeeded")
@@ -188,7 +188,7 @@ func TestOpenDetectsIgnoredConditions(t *testing.T) {
 	b := unconditionalBucket{newDirBucket(t)}
 	for range 2 { // the first attempt must not leave a manifest that hides the problem
 		if _, err := Open(t.Context(), b, Options{}); err == nil || !strings.Contains(err.Error(), "ignores the PUT condition") {
-			t.Errorf("Open on a storage without conditions = %v", err)
+			t.Errorf("Open() = %v, want an error about the ignored PUT condition", err)
 		}
 	}
 }

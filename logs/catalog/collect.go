@@ -62,7 +62,8 @@ func (c *Catalog) expireDropped(ctx context.Context) (expired map[string]bool, e
 			return graceIsOver(d.At)
 		})
 		if graceIsOver(m.Mark.At) {
-			m.Floor, m.Mark = m.Mark.Version, Mark{Version: m.Version, At: now}
+			m.Floor = m.Mark.Version
+			m.Mark = Mark{Version: m.Version, At: now}
 		} else if len(expired) == 0 {
 			return errUnchanged
 		}

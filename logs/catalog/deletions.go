@@ -35,7 +35,8 @@ type Deletion struct {
 func (c *Catalog) Delete(ctx context.Context, d Deletion) (Deletion, error) {
 	err := c.swap(ctx, func(m *Manifest) error {
 		for _, other := range m.Deletions {
-			if d.Number = other.Number; d == other { // by an attempt without an answer
+			d.Number = other.Number
+			if d == other { // an earlier attempt succeeded, but its response was lost
 				return errUnchanged
 			}
 		}
@@ -44,7 +45,8 @@ func (c *Catalog) Delete(ctx context.Context, d Deletion) (Deletion, error) {
 			return fmt.Errorf("%w (the limit is %d)", ErrDeletions, maxActiveDeletions)
 		}
 		m.LastDeletion++
-		d.Number, m.Format = m.LastDeletion, formatDeletions
+		d.Number = m.LastDeletion
+		m.Format = formatDeletions
 		m.Deletions = append(m.Deletions, d)
 		return nil
 	})
@@ -74,7 +76,8 @@ func (c *Catalog) MarkClean(ctx context.Context, ids []string, upto uint64) erro
 		for i := range m.Splits {
 			s := &m.Splits[i]
 			if s.Deletions < upto && clean[s.ID] {
-				s.Deletions, changed = upto, true
+				s.Deletions = upto
+				changed = true
 			}
 			appliedToAll = min(appliedToAll, s.Deletions)
 		}

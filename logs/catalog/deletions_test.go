@@ -31,7 +31,7 @@ func TestStoredManifests(t *testing.T) {
 		}
 		encoded, _ := want.encode()
 		if again, err := decode(encoded); !cmp.Equal(again, want) || err != nil {
-			t.Errorf("%s: written now it reads as %+v, %v", file, again, err)
+			t.Errorf("%s: decode(encode()) = %+v, %v, want the same manifest", file, again, err)
 		}
 	}
 }
@@ -78,7 +78,7 @@ func TestDeletions(t *testing.T) {
 	checkDelete("a", 1, 9, 3)
 	checkDelete("a", 0, 9, 4) // replaces deletions 1 and 3
 	publish(2)
-	checkState("asked", `["dongne-logs-2",[2,4],[0,0]]`)
+	checkState("after the deletions", `["dongne-logs-2",[2,4],[0,0]]`)
 	markClean(splitIDs(c)[:1], 4)
 	now = now.Add(deletionLifetime)
 	markClean(nil, 4)
@@ -87,7 +87,7 @@ func TestDeletions(t *testing.T) {
 		t.Errorf("Withdraw(4) = %v, want %v", err, ErrUnfinished)
 	}
 	markClean(splitIDs(c), 4)
-	checkState("clean, and one is old", `["dongne-logs-2",[4],[4,4]]`)
+	checkState("all splits are clean, and one deletion has expired", `["dongne-logs-2",[4],[4,4]]`)
 	testcheck.NoError(t, c.Withdraw(t.Context(), 4))
 	checkState("withdrawn", `["dongne-logs-2",[],[4,4]]`)
 	checkDelete("a", 0, 9, 5) // the number is not reused

@@ -32,7 +32,8 @@ func TestS3(t *testing.T) {
 		writers.Go(func() {
 			for slot := uint64(0); slot < slotsPerWriter; {
 				err := c.Publish(t.Context(), fmt.Sprint("w", i), slot, slot+1, []New{splitOf(fmt.Sprintf("w%d:%d ", i, slot+1))})
-				if slot = c.Manifest().Published[fmt.Sprint("w", i)]; err != nil {
+				slot = c.Manifest().Published[fmt.Sprint("w", i)]
+				if err != nil {
 					t.Logf("writer %d: %v", i, err)
 				}
 			}
@@ -74,7 +75,8 @@ func mergeTwo(t *testing.T, c *Catalog, rng *rand.Rand) {
 		if err != nil || int64(len(data)) != s.Bytes {
 			return
 		}
-		old, all = append(old, s.ID), all+string(data)
+		old = append(old, s.ID)
+		all += string(data)
 	}
 	if err := c.Replace(t.Context(), old, []New{splitOf(all)}); err != nil {
 		t.Logf("merge: %v", err)

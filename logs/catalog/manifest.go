@@ -74,8 +74,11 @@ func (m *Manifest) nextVersion(random uint64) *Manifest {
 	n := *m
 	n.Version++
 	n.Swap = strconv.FormatUint(random, 36)
-	n.Splits, n.Dropped, n.Published = slices.Clone(m.Splits), slices.Clone(m.Dropped), maps.Clone(m.Published)
-	n.Deletions, n.Numbers = slices.Clone(m.Deletions), maps.Clone(m.Numbers)
+	n.Splits = slices.Clone(m.Splits)
+	n.Dropped = slices.Clone(m.Dropped)
+	n.Published = maps.Clone(m.Published)
+	n.Deletions = slices.Clone(m.Deletions)
+	n.Numbers = maps.Clone(m.Numbers)
 	return &n
 }
 

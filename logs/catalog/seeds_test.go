@@ -118,7 +118,8 @@ func (a *actor) writeWithResume(name string) {
 			continue
 		}
 		a.restart() // immediately, while the last request may still be in flight
-		if after = a.Manifest().Published[name]; a.skipResume {
+		after = a.Manifest().Published[name]
+		if a.skipResume {
 			continue
 		}
 		for {
@@ -139,7 +140,9 @@ func (a *actor) merge(done <-chan struct{}) {
 			continue
 		}
 		var old, rows []string
-		for _, i := range a.rng.Perm(len(m.Splits))[:2+a.rng.IntN(min(3, len(m.Splits)-1))] {
+		order := a.rng.Perm(len(m.Splits))
+		count := 2 + a.rng.IntN(min(3, len(m.Splits)-1))
+		for _, i := range order[:count] {
 			data, err := a.read(m.Splits[i].ID)
 			if err != nil {
 				break
@@ -165,7 +168,8 @@ func (a *actor) search(done <-chan struct{}) {
 			continue
 		}
 		for _, s := range m.Splits {
-			if a.sleepUpTo(time.Minute); time.Since(start) > maxQueryTime {
+			a.sleepUpTo(time.Minute)
+			if time.Since(start) > maxQueryTime {
 				break
 			}
 			if _, err := a.read(s.ID); errors.Is(err, bucket.ErrAbsent) {
@@ -249,7 +253,7 @@ func (w *world) checkFinalState() {
 		w.problems = append(w.problems, fmt.Sprintf("%d rows, want %d: %v", len(rows), len(want), rows))
 	}
 	if extra := len(w.objects) - 1 - len(m.Splits); extra != 0 {
-		w.problems = append(w.problems, fmt.Sprintf("%d files that nobody needs were left", extra))
+		w.problems = append(w.problems, fmt.Sprintf("%d unused files were left", extra))
 	}
 }
 
@@ -283,7 +287,7 @@ func TestSimulationIsDeterministic(t *testing.T) {
 			})
 		}
 		if traces[0] != traces[1] {
-			t.Errorf("seed %d went another way the second time", seed)
+			t.Errorf("seed %d produced two different traces, want identical ones", seed)
 		}
 	}
 }

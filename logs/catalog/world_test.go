@@ -63,7 +63,8 @@ func (w *world) request(ctx context.Context, write bool, effect func()) error {
 	select {
 	case <-wait.C:
 	case <-ctx.Done():
-		if f.fault = "late"; f.requestDelay%4 == 0 {
+		f.fault = "late"
+		if f.requestDelay%4 == 0 {
 			f.fault = "unseen"
 		}
 	}
@@ -101,7 +102,8 @@ func (w *world) Get(ctx context.Context, name string, offset, length int64) (dat
 			err = bucket.ErrAbsent
 			return
 		}
-		if data, tag = []byte(o.data), o.tag; offset < 0 {
+		data, tag = []byte(o.data), o.tag
+		if offset < 0 {
 			data = data[max(0, len(data)+int(offset)):]
 		}
 	})
@@ -115,13 +117,16 @@ func (w *world) Put(ctx context.Context, name string, data []byte, when bucket.W
 	rejected, tag := false, ""
 	failure := w.request(ctx, true, func() {
 		old, exists := w.objects[name]
-		if (!w.unconditional || w.writes < 20) && (when.Absent && exists || when.Tag != "" && when.Tag != old.tag) {
+		enforced := !w.unconditional || w.writes < 20
+		violated := when.Absent && exists || when.Tag != "" && when.Tag != old.tag
+		if enforced && violated {
 			rejected = true
 			return
 		}
 		w.writes++
 		w.objects[name] = object{string(data), fmt.Sprint(w.writes)}
-		if tag = w.objects[name].tag; name == manifestName {
+		tag = w.objects[name].tag
+		if name == manifestName {
 			var err error
 			if w.current, err = decode(data); err != nil {
 				panic(err)
@@ -157,7 +162,8 @@ func (w *world) List(ctx context.Context, prefix string) (all []bucket.Object, e
 			}
 		}
 		slices.SortFunc(all, func(a, b bucket.Object) int { return strings.Compare(a.Name, b.Name) })
-		if w.lists = append(w.lists, all); w.failureRate > 0 {
+		w.lists = append(w.lists, all)
+		if w.failureRate > 0 {
 			all = w.lists[w.rng.IntN(len(w.lists))]
 		}
 	})
