@@ -16,8 +16,8 @@ const benchLine = `{"time":"2026-01-02T03:04:05.678Z","level":"info","service":"
 func BenchmarkSend(b *testing.B) {
 	for _, c := range []struct{ clients, messages int }{{1, 1}, {64, 1}, {8, 1000}} {
 		b.Run(fmt.Sprintf("clients=%d/messages=%d", c.clients, c.messages), func(b *testing.B) {
-			g := start(b)
-			g.Post("/queue/t", "x")
+			srv := startServer(b)
+			srv.Post("/queue/t", "x")
 			body := strings.TrimSpace(strings.Repeat(benchLine+"\n", c.messages))
 			b.SetBytes(int64(len(body)))
 			b.ResetTimer()
@@ -26,7 +26,7 @@ func BenchmarkSend(b *testing.B) {
 			for range c.clients {
 				group.Go(func() {
 					for done.Add(1) <= int64(b.N) {
-						if reply, err := g.Try("POST", "/queue/t", body); reply.Status != 200 {
+						if reply, err := srv.Try("POST", "/queue/t", body); reply.Status != 200 {
 							b.Error(reply, err)
 							return
 						}
@@ -42,13 +42,13 @@ func BenchmarkSend(b *testing.B) {
 func BenchmarkPoll(b *testing.B) {
 	for _, sent := range []int{1, 1000} {
 		b.Run(fmt.Sprintf("sent=%d", sent), func(b *testing.B) {
-			g := start(b)
+			srv := startServer(b)
 			for range 1000 / sent {
-				g.Post("/queue/t", strings.Repeat(benchLine+"\n", sent))
+				srv.Post("/queue/t", strings.Repeat(benchLine+"\n", sent))
 			}
 			b.SetBytes(int64(len(benchLine) * 1000))
 			for b.Loop() {
-				if reply := g.Get("/queue/t?limit=1000"); len(reply.Body) < 1000*len(benchLine) {
+				if reply := srv.Get("/queue/t?limit=1000"); len(reply.Body) < 1000*len(benchLine) {
 					b.Fatal(reply)
 				}
 			}

@@ -10,25 +10,25 @@ import (
 )
 
 // One topic is damaged: the others are served, and it is named instead of made anew.
-func TestDamagedTopic(t *testing.T) {
-	g := start(t)
+func TestDamagedTopicIsReportedAndOthersWork(t *testing.T) {
+	srv := startServer(t)
 	for _, topic := range []string{"sound", "bad"} {
 		for _, body := range []string{`{"m":"one"}`, `{"m":"two"}`, `{"m":"three"}`} {
-			g.Post("/queue/"+topic, body).Want(200)
+			srv.Post("/queue/"+topic, body).Want(200)
 		}
 	}
-	g.stop()
-	files, _ := filepath.Glob(filepath.Join(g.dir, "topics", "bad@*", "*.log"))
+	srv.stop()
+	files, _ := filepath.Glob(filepath.Join(srv.dir, "topics", "bad@*", "*.log"))
 	data, err := os.ReadFile(files[0])
-	at := bytes.Index(data, []byte("two"))
-	if err != nil || at < 0 {
-		t.Fatal(at, err)
+	offset := bytes.Index(data, []byte("two"))
+	if err != nil || offset < 0 {
+		t.Fatal(offset, err)
 	}
-	data[at] ^= 1
+	data[offset] ^= 1
 	testcheck.NoError(t, os.WriteFile(files[0], data, 0o600))
-	g.open()
-	g.wantValues("/queue/sound", `{"m":"one"}`, `{"m":"two"}`, `{"m":"three"}`)
-	g.Get("/queue/bad").WantProblem(503, "topic-damaged")
-	g.Post("/queue/bad", `{}`).WantProblem(503, "topic-damaged")
-	g.Put("/queue/bad", `{"partitions":2}`).WantProblem(503, "topic-damaged")
+	srv.open()
+	srv.wantValues("/queue/sound", `{"m":"one"}`, `{"m":"two"}`, `{"m":"three"}`)
+	srv.Get("/queue/bad").WantProblem(503, "topic-damaged")
+	srv.Post("/queue/bad", `{}`).WantProblem(503, "topic-damaged")
+	srv.Put("/queue/bad", `{"partitions":2}`).WantProblem(503, "topic-damaged")
 }

@@ -22,20 +22,20 @@ const (
 // Routes returns the queue's handlers.
 func (q *Queue) Routes() map[string]serve.Handler {
 	return map[string]serve.Handler{
-		"GET /queue":                 allowed(Read, q.listTopics),
-		"PUT /queue/{topic}":         allowed(Write, rejectElasticsearch(q.putTopic)),
-		"DELETE /queue/{topic}":      allowed(Write, q.dropTopic),
-		"POST /queue/{topic}":        allowed(Write, rejectElasticsearch(q.send)),
-		"GET /queue/{topic}":         allowed(Read, q.poll),
-		"POST /queue/{topic}/commit": allowed(Read, q.commit),
-		"GET /queue/{topic}/offsets": allowed(Read, q.offsets),
+		"GET /queue":                 withScope(Read, q.listTopics),
+		"PUT /queue/{topic}":         withScope(Write, rejectElasticsearch(q.putTopic)),
+		"DELETE /queue/{topic}":      withScope(Write, q.dropTopic),
+		"POST /queue/{topic}":        withScope(Write, rejectElasticsearch(q.send)),
+		"GET /queue/{topic}":         withScope(Read, q.poll),
+		"POST /queue/{topic}/commit": withScope(Read, q.commit),
+		"GET /queue/{topic}/offsets": withScope(Read, q.listOffsets),
 	}
 }
 
-// allowed wraps a handler so that it requires a scope, and converts its errors to problems.
-func allowed(scope string, handle serve.Handler) serve.Handler {
+// withScope wraps a handler so that it requires a scope, and converts its errors to problems.
+func withScope(scope string, handle serve.Handler) serve.Handler {
 	return serve.Scoped(scope, func(w http.ResponseWriter, r *http.Request) error {
-		return problemOf(handle(w, r))
+		return toProblem(handle(w, r))
 	})
 }
 
@@ -47,14 +47,14 @@ var failures = []live.Failure{
 		Detail: "too many writes are pending; retry later"},
 	{Err: sharedlog.ErrStopped, Status: http.StatusServiceUnavailable, Code: "stopped",
 		Detail: "the queue rejects writes until the service is restarted"},
-	{Err: sharedlog.ErrClosed, Status: http.StatusServiceUnavailable, Code: "closing", Detail: closing},
-	{Err: os.ErrClosed, Status: http.StatusServiceUnavailable, Code: "closing", Detail: closing},
+	{Err: sharedlog.ErrClosed, Status: http.StatusServiceUnavailable, Code: "closing", Detail: closingDetail},
+	{Err: os.ErrClosed, Status: http.StatusServiceUnavailable, Code: "closing", Detail: closingDetail},
 }
 
-const closing = "the topic is being deleted, or the service is shutting down"
+const closingDetail = "the topic is being deleted, or the service is shutting down"
 
-// problemOf converts a storage error to a problem, and returns any other error unchanged.
-func problemOf(err error) error {
+// toProblem converts a storage error to a problem, and returns any other error unchanged.
+func toProblem(err error) error {
 	if _, ok := errors.AsType[*serve.Error](err); ok {
 		return err
 	}
@@ -70,17 +70,17 @@ func problemOf(err error) error {
 	return err
 }
 
-// refused returns the problem for a request that the queue rejected.
-func refused(why queue.Refused) error {
-	switch why {
+// rejectionProblem returns the problem for a request that the queue rejected.
+func rejectionProblem(reason queue.Refused) error {
+	switch reason {
 	case queue.IDReused:
-		return serve.Problem(http.StatusUnprocessableEntity, string(why),
+		return serve.Problem(http.StatusUnprocessableEntity, string(reason),
 			"this Idempotency-Key was already used with different messages")
 	case queue.TooManyCommits:
-		return serve.Problem(http.StatusConflict, string(why),
+		return serve.Problem(http.StatusConflict, string(reason),
 			"too many groups and partitions have had a commit in the last month; "+
 				"the limit is %d pairs of group and partition",
 			queue.MaxCommits)
 	}
-	return serve.Problem(http.StatusConflict, string(why), "the topic has reached its partition limit")
+	return serve.Problem(http.StatusConflict, string(reason), "the topic has reached its partition limit")
 }

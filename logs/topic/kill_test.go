@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 
 // serveQueue has small files and tidies all the time, so that it is also killed while it trims.
 func serveQueue(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
-	q, err := Open(ctx, getenv("DATA_DIR"), Options{segmentBytes: 1 << 14, tidyEvery: time.Millisecond})
+	q, err := Open(ctx, getenv("DATA_DIR"), Options{segmentBytes: 1 << 14, retentionInterval: time.Millisecond})
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (s *sender) send(c servetest.Client) bool {
 // TestKilled kills the process at random moments while eight senders send, and retry what was not
 // acknowledged. In the end every message is there once, in the order of its sender.
 func TestKilled(t *testing.T) {
-	luck := rand.New(rand.NewPCG(testsize.Seed(t), 0))
+	rng := rand.New(rand.NewPCG(testsize.Seed(t), 0))
 	p := &servetest.Process{Binary: servetest.Build(t), Env: []string{"DATA_DIR=" + t.TempDir()}}
 	senders := make([]sender, 8)
 	for i := range senders {
@@ -64,20 +64,20 @@ func TestKilled(t *testing.T) {
 				}
 			})
 		}
-		time.Sleep(time.Duration(luck.IntN(200)) * time.Millisecond)
+		time.Sleep(time.Duration(rng.IntN(200)) * time.Millisecond)
 		p.Kill()
 		group.Wait()
 	}
 	p.Start(t)
-	g := rig{Client: p.Client(t)}
+	srv := testServer{Client: p.Client(t)}
 	for i := range senders { // this settles the last send, and creates the topic if nothing has
-		if !senders[i].send(g.Client) {
+		if !senders[i].send(srv.Client) {
 			t.Fatalf("sender %d is rejected after a start", i)
 		}
 	}
 	next := map[string]int{}
 	for offset := int64(0); ; {
-		page := g.poll(fmt.Sprint("/queue/t?limit=1000&offset=", offset))
+		page := srv.poll(fmt.Sprint("/queue/t?limit=1000&offset=", offset))
 		if len(page.Items) == 0 {
 			break
 		}

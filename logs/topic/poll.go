@@ -17,15 +17,15 @@ import (
 )
 
 const (
-	pollUsual, pollMax = 100, 10_000 // messages of an answer
-	pollBytesMax       = 4 << 20     // from which on an answer takes no more of them; a send may exceed that by itself
-	answersBytesMax    = 128 << 20   // of all answers that are not written yet
-	waitMax            = 30 * time.Second
-	readTries          = 5 // of messages that are let go while they are read
+	defaultPollMessages, maxPollMessages = 100, 10_000 // messages of an answer
+	maxPollBytes                         = 4 << 20     // from which on an answer takes no more of them; a send may exceed that by itself
+	maxPendingResponseBytes              = 128 << 20   // of all answers that are not written yet
+	maxWait                              = 30 * time.Second
+	maxReadAttempts                      = 5 // of messages that are let go while they are read
 )
 
-// reading is a partition of which messages are wanted.
-type reading struct {
+// partitionCursor is a partition of which messages are wanted.
+type partitionCursor struct {
 	name   string
 	offset int64 // of the next one; fromFirst: of the first that there is
 	runs   []queue.Run
@@ -39,40 +39,40 @@ func (q *Queue) poll(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	limit, err := serve.Limit(r, pollUsual, pollMax)
+	limit, err := serve.Limit(r, defaultPollMessages, maxPollMessages)
 	if err != nil {
 		return err
 	}
-	wait, err := waitOf(query)
+	wait, err := parseWait(query)
 	if err != nil {
 		return err
 	}
-	late := time.After(wait) // only its reader keeps it
+	timeout := time.After(wait) // only its reader keeps it
 	for {
-		t, err := q.find(r.PathValue("topic"))
+		t, err := q.findTopic(r.PathValue("topic"))
 		if err != nil {
 			return err
 		}
-		news := t.log.Changed()
-		wanted, err := q.wanted(t, query)
+		changed := t.log.Changed()
+		cursors, err := q.startCursors(t, query)
 		if err != nil {
 			return err
 		}
-		found, err := t.collect(wanted, limit, &q.answers)
+		found, err := t.readPage(cursors, limit, &q.responses)
 		if err != nil {
 			return err
 		}
 		if wait == 0 || found.messages > 0 {
-			defer q.answers.give(found.bytes)
+			defer q.responses.release(found.bytes)
 			return found.write(w)
 		}
 		if err := serve.Stream(r); err != nil {
 			return err
 		}
 		select {
-		case <-news:
+		case <-changed:
 		case <-t.closed.Done():
-		case <-late:
+		case <-timeout:
 			wait = 0
 		case <-serve.Draining(r.Context()):
 			wait = 0
@@ -82,19 +82,19 @@ func (q *Queue) poll(w http.ResponseWriter, r *http.Request) error {
 	}
 }
 
-func waitOf(query url.Values) (time.Duration, error) {
+func parseWait(query url.Values) (time.Duration, error) {
 	if !query.Has("wait") {
 		return 0, nil
 	}
 	wait, err := time.ParseDuration(query.Get("wait"))
-	if err != nil || wait < 0 || wait > waitMax {
-		return 0, serve.Invalid("wait", "%q is not a duration of at most %v, such as 10s", query.Get("wait"), waitMax)
+	if err != nil || wait < 0 || wait > maxWait {
+		return 0, serve.Invalid("wait", "%q is not a duration of at most %v, such as 10s", query.Get("wait"), maxWait)
 	}
 	return wait, nil
 }
 
-// wanted returns the partitions that a query names, or all, and from where on each is to be read.
-func (q *Queue) wanted(t *shelf, query url.Values) ([]reading, error) {
+// startCursors returns the partitions that a query names, or all, and from where on each is to be read.
+func (q *Queue) startCursors(t *topicLog, query url.Values) ([]partitionCursor, error) {
 	names := slices.Compact(slices.Sorted(slices.Values(query["partition"])))
 	if len(names) == 0 {
 		for n := range t.config().Partitions {
@@ -108,21 +108,21 @@ func (q *Queue) wanted(t *shelf, query url.Values) ([]reading, error) {
 			return nil, serve.Invalid("offset", "%q is not a valid offset", query.Get("offset"))
 		}
 	}
-	wanted, group := make([]reading, len(names)), t.group(query.Get("group"))
+	cursors, group := make([]partitionCursor, len(names)), t.groupKey(query.Get("group"))
 	q.commits.read(func(s *queue.State) {
 		for i, name := range names {
-			wanted[i] = reading{name: name, offset: from}
+			cursors[i] = partitionCursor{name: name, offset: from}
 			if offset, ok := s.Committed(group, name); ok && !query.Has("offset") {
-				wanted[i].offset = offset
+				cursors[i].offset = offset
 			}
 		}
 	})
-	for _, p := range wanted {
-		if err := t.check(p.name, max(0, p.offset)); err != nil {
+	for _, p := range cursors {
+		if err := t.checkOffset(p.name, max(0, p.offset)); err != nil {
 			return nil, err
 		}
 	}
-	return wanted, nil
+	return cursors, nil
 }
 
 // page is an answer to a poll.
@@ -131,37 +131,37 @@ type page struct {
 	messages int
 	bytes    int64 // that they have in the log
 	skipped  int64 // messages that were let go before they were read
-	next     []reading
+	next     []partitionCursor
 }
 
-// collect reads messages, and takes their bytes from the budget. What is let go at the same time is looked for again: then the partition
+// readPage reads messages, and takes their bytes from the budget. What is let go at the same time is looked for again: then the partition
 // begins later.
-func (t *shelf) collect(wanted []reading, limit int, answers *budget) (page, error) {
-	for try := 1; ; try++ {
-		found := t.locate(wanted, limit)
-		err := answers.take(found.bytes)
+func (t *topicLog) readPage(cursors []partitionCursor, limit int, responses *byteBudget) (page, error) {
+	for attempt := 1; ; attempt++ {
+		found := t.locateMessages(cursors, limit)
+		err := responses.reserve(found.bytes)
 		if err == nil {
-			err = t.fill(&found, limit)
+			err = t.readMessages(&found, limit)
 		}
 		if err == nil {
 			return found, nil
 		}
-		answers.give(found.bytes)
-		if try == readTries || !errors.Is(err, sharedlog.ErrTrimmed) && !errors.Is(err, os.ErrClosed) {
+		responses.release(found.bytes)
+		if attempt == maxReadAttempts || !errors.Is(err, sharedlog.ErrTrimmed) && !errors.Is(err, os.ErrClosed) {
 			return page{}, err
 		}
 	}
 }
 
-// locate finds out where the messages of a page stand. It begins with another partition each time, so that none that always has many
+// locateMessages finds out where the messages of a page stand. It begins with another partition each time, so that none that always has many
 // keeps a reader from the others: with which one follows from how far he has come.
-func (t *shelf) locate(wanted []reading, limit int) (found page) {
+func (t *topicLog) locateMessages(cursors []partitionCursor, limit int) (found page) {
 	var sum int64
-	for _, p := range wanted {
+	for _, p := range cursors {
 		sum += p.offset
 	}
-	start := queue.PartitionOf(strconv.AppendInt(nil, sum, 10), len(wanted))
-	found.next = slices.Concat(wanted[start:], wanted[:start])
+	start := queue.PartitionOf(strconv.AppendInt(nil, sum, 10), len(cursors))
+	found.next = slices.Concat(cursors[start:], cursors[:start])
 	t.read(func(s *queue.State) {
 		for i := range found.next {
 			p := &found.next[i]
@@ -170,7 +170,7 @@ func (t *shelf) locate(wanted []reading, limit int) (found page) {
 				found.skipped += max(0, first-p.offset)
 			}
 			p.offset = max(first, p.offset)
-			p.runs = s.Find(p.name, p.offset, limit, pollBytesMax-int(found.bytes))
+			p.runs = s.Find(p.name, p.offset, limit, maxPollBytes-int(found.bytes))
 			limit -= int(min(int64(limit), next-p.offset))
 			for _, run := range p.runs {
 				found.bytes += int64(run.Bytes)
@@ -180,8 +180,8 @@ func (t *shelf) locate(wanted []reading, limit int) (found page) {
 	return found
 }
 
-// fill reads the messages of a page.
-func (t *shelf) fill(found *page, limit int) error {
+// readMessages reads the messages of a page.
+func (t *topicLog) readMessages(found *page, limit int) error {
 	for i := range found.next {
 		p := &found.next[i]
 		messages, err := queue.Read(t.engine, p.runs, p.offset, limit-found.messages)
@@ -215,7 +215,7 @@ func appendMessage(b []byte, partition string, m *queue.Stored) []byte {
 // Messages go out as they came in: they are not decoded on the way.
 func (p *page) write(w http.ResponseWriter) error {
 	b := append([]byte(`{"items":[`), p.items[min(1, len(p.items)):]...)
-	slices.SortFunc(p.next, func(a, b reading) int { // as numbers
+	slices.SortFunc(p.next, func(a, b partitionCursor) int { // as numbers
 		return cmp.Or(len(a.name)-len(b.name), strings.Compare(a.name, b.name))
 	})
 	b = append(b, `],"offsets":{`...)

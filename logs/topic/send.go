@@ -21,11 +21,11 @@ import (
 )
 
 const (
-	sendBytesMax  = 4 << 20
-	sendsBytesMax = 32 << 20 // of all bodies that are not answered yet
-	messagesMax   = 10_000   // of a send
-	keyBytesMax   = 1000     // of a message's key
-	runBytes      = 64 << 10 // from which on messages are written down apart: a poll reads what was together
+	maxSendBytes        = 4 << 20
+	maxPendingSendBytes = 32 << 20 // of all bodies that are not answered yet
+	maxSendMessages     = 10_000   // of a send
+	maxKeyBytes         = 1000     // of a message's key
+	targetRunBytes      = 64 << 10 // from which on messages are written down apart: a poll reads what was together
 )
 
 // send takes messages: a body that is one JSON value is one, of any other every line is. What is no JSON is taken for a text.
@@ -38,97 +38,97 @@ func (q *Queue) send(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	serve.LimitBody(r, sendBytesMax)
-	body := intake{body: r.Body, sends: &q.sends}
-	defer func() { q.sends.give(body.bytes) }()
+	serve.LimitBody(r, maxSendBytes)
+	body := budgetedReader{body: r.Body, sends: &q.sends}
+	defer func() { q.sends.release(body.bytes) }()
 	data, err := io.ReadAll(&body)
 	if err != nil {
 		return err
 	}
-	keys := keysOf{always: query.Get("key"), field: query.Get("key_field")}
-	messages, err := messagesOf(data, keys)
+	keys := keySource{fixed: query.Get("key"), field: query.Get("key_field")}
+	messages, err := parseMessages(data, keys)
 	if err != nil {
 		return err
 	}
-	t, err := q.ensure(r.Context(), r.PathValue("topic"))
+	t, err := q.ensureTopic(r.Context(), r.PathValue("topic"))
 	if err != nil {
 		return err
 	}
-	request := queue.Request{Sends: t.spread(messages, q.options.Now().UnixNano())}
+	request := queue.Request{Sends: t.assignPartitions(messages, q.options.Now().UnixNano())}
 	if id != "" {
 		user, _ := serve.User(r) // is known: the caller was let in
-		name := sha256.Sum256([]byte(user + " " + id))
-		request.ID, request.Fingerprint = string(name[:16]), keys.print(data)
+		hash := sha256.Sum256([]byte(user + " " + id))
+		request.ID, request.Fingerprint = string(hash[:16]), keys.fingerprint(data)
 	}
-	result, err := t.do(r.Context(), &request)
+	result, err := t.propose(r.Context(), &request)
 	if err != nil {
 		return err
 	}
 	if result.Replayed {
 		w.Header().Set("Idempotency-Replayed", "true")
 	}
-	return serve.List(w, placesOf(result.Placed), "")
+	return serve.List(w, mergePlacements(result.Placed), "")
 }
 
-// place is where messages of a send stand.
-type place struct {
+// placement is where messages of a send stand.
+type placement struct {
 	Partition int   `json:"partition"`
 	Offset    int64 `json:"offset"` // of the first
 	Messages  int   `json:"messages"`
 }
 
-func placesOf(placed []queue.Placed) (places []place) {
+func mergePlacements(placed []queue.Placed) (placements []placement) {
 	for i, p := range placed {
 		if i > 0 && p.Partition == placed[i-1].Partition {
-			places[len(places)-1].Messages += p.Messages
+			placements[len(placements)-1].Messages += p.Messages
 			continue
 		}
 		n, _ := strconv.Atoi(p.Partition) // as spread wrote it
-		places = append(places, place{n, p.Offset, p.Messages})
+		placements = append(placements, placement{n, p.Offset, p.Messages})
 	}
-	return places
+	return placements
 }
 
-// budget bounds the bytes that requests have in memory together.
-type budget struct {
+// byteBudget bounds the bytes that requests have in memory together.
+type byteBudget struct {
 	used atomic.Int64
 	max  int64
 }
 
-// take returns ErrBusy beyond the bound. What was taken must be given back in any case.
-func (b *budget) take(bytes int64) error {
+// reserve returns ErrBusy beyond the bound. What was taken must be given back in any case.
+func (b *byteBudget) reserve(bytes int64) error {
 	if b.used.Add(bytes) > b.max {
 		return fmt.Errorf("%w: requests in progress hold more than %d bytes", sharedlog.ErrBusy, b.max)
 	}
 	return nil
 }
 
-func (b *budget) give(bytes int64) { b.used.Add(-bytes) }
+func (b *byteBudget) release(bytes int64) { b.used.Add(-bytes) }
 
-// intake reads a body, and takes for it from the budget.
-type intake struct {
+// budgetedReader reads a body, and takes for it from the budget.
+type budgetedReader struct {
 	body  io.Reader
-	sends *budget
+	sends *byteBudget
 	bytes int64
 }
 
-func (i *intake) Read(p []byte) (int, error) {
-	n, err := i.body.Read(p)
-	i.bytes += int64(n)
-	return n, cmp.Or(i.sends.take(int64(n)), err)
+func (r *budgetedReader) Read(p []byte) (int, error) {
+	n, err := r.body.Read(p)
+	r.bytes += int64(n)
+	return n, cmp.Or(r.sends.reserve(int64(n)), err)
 }
 
-// spread puts messages into the partitions of their keys; all without a key into one, each time into the next.
-func (t *shelf) spread(messages []queue.Message, now int64) []queue.Send {
+// assignPartitions puts messages into the partitions of their keys; all without a key into one, each time into the next.
+func (t *topicLog) assignPartitions(messages []queue.Message, now int64) []queue.Send {
 	partitions := t.config().Partitions
-	byPartition, other := make([][]queue.Message, partitions), -1
+	byPartition, keyless := make([][]queue.Message, partitions), -1
 	for _, m := range messages {
-		n := other
+		n := keyless
 		if len(m.Key) > 0 {
 			n = queue.PartitionOf(m.Key, partitions)
 		} else if n < 0 {
-			n = int(t.turn.Add(1)-1) % partitions
-			other = n
+			n = int(t.nextPartition.Add(1)-1) % partitions
+			keyless = n
 		}
 		byPartition[n] = append(byPartition[n], m)
 	}
@@ -136,7 +136,7 @@ func (t *shelf) spread(messages []queue.Message, now int64) []queue.Send {
 	for n, messages := range byPartition {
 		for len(messages) > 0 {
 			count, size := 0, 0
-			for ; count < len(messages) && size < runBytes; count++ {
+			for ; count < len(messages) && size < targetRunBytes; count++ {
 				size += len(messages[count].Value)
 			}
 			sends = append(sends, queue.Send{Partition: strconv.Itoa(n), Time: now, Messages: messages[:count]})
@@ -146,19 +146,19 @@ func (t *shelf) spread(messages []queue.Message, now int64) []queue.Send {
 	return sends
 }
 
-// keysOf says what the messages' keys are: always the same, or what stands in a field of each.
-type keysOf struct{ always, field string }
+// keySource says what the messages' keys are: always the same, or what stands in a field of each.
+type keySource struct{ fixed, field string }
 
-// print is the same for the same messages.
-func (k keysOf) print(body []byte) uint64 {
+// fingerprint is the same for the same messages.
+func (k keySource) fingerprint(body []byte) uint64 {
 	sum := sha256.New()
-	fmt.Fprintf(sum, "%q %q ", k.always, k.field)
+	fmt.Fprintf(sum, "%q %q ", k.fixed, k.field)
 	sum.Write(body)
 	return binary.LittleEndian.Uint64(sum.Sum(nil))
 }
 
-// messagesOf reads the body of a send. The error is a problem.
-func messagesOf(body []byte, keys keysOf) ([]queue.Message, error) {
+// parseMessages reads the body of a send. The error is a problem.
+func parseMessages(body []byte, keys keySource) ([]queue.Message, error) {
 	if body = bytes.TrimSpace(body); len(body) == 0 {
 		return nil, serve.Problem(http.StatusBadRequest, "messages-missing",
 			"the request body is empty; want one message per line")
@@ -167,24 +167,24 @@ func messagesOf(body []byte, keys keysOf) ([]queue.Message, error) {
 	if !json.Valid(body) { // which with several lines shows behind the first
 		lines = slices.DeleteFunc(bytes.Split(body, []byte("\n")), func(text []byte) bool { return len(bytes.TrimSpace(text)) == 0 })
 	}
-	if len(lines) > messagesMax {
+	if len(lines) > maxSendMessages {
 		return nil, serve.Problem(http.StatusRequestEntityTooLarge, "too-many-messages",
-			"the request has %d messages; the limit is %d", len(lines), messagesMax)
+			"the request has %d messages; the limit is %d", len(lines), maxSendMessages)
 	}
 	messages := make([]queue.Message, len(lines))
 	var cells []line.Cell
 	for i, text := range lines {
 		var err error
-		if messages[i], cells, err = messageOf(bytes.TrimSpace(text), keys, cells[:0]); err != nil {
+		if messages[i], cells, err = parseMessage(bytes.TrimSpace(text), keys, cells[:0]); err != nil {
 			return nil, serve.Problem(http.StatusBadRequest, "message-invalid", "message %d: %v", i+1, err)
 		}
 	}
 	return messages, nil
 }
 
-// messageOf makes a message of a text. cells are room to work in.
-func messageOf(text []byte, keys keysOf, cells []line.Cell) (m queue.Message, _ []line.Cell, err error) {
-	m = queue.Message{Key: []byte(keys.always), Value: text}
+// parseMessage makes a message of a text. cells are room to work in.
+func parseMessage(text []byte, keys keySource, cells []line.Cell) (m queue.Message, _ []line.Cell, err error) {
+	m = queue.Message{Key: []byte(keys.fixed), Value: text}
 	cells, err = line.Scan(text, cells)
 	switch {
 	case err == nil && keys.field != "":
@@ -206,8 +206,8 @@ func messageOf(text []byte, keys keysOf, cells []line.Cell) (m queue.Message, _ 
 			return m, cells, err
 		}
 	}
-	if len(m.Key) > keyBytesMax {
-		return m, cells, fmt.Errorf("the key has %d bytes; the limit is %d", len(m.Key), keyBytesMax)
+	if len(m.Key) > maxKeyBytes {
+		return m, cells, fmt.Errorf("the key has %d bytes; the limit is %d", len(m.Key), maxKeyBytes)
 	}
 	return m, cells, nil
 }

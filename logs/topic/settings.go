@@ -10,8 +10,8 @@ import (
 	"dongne/internal/serve"
 )
 
-// About is a topic as a list has it.
-type About struct {
+// Info is a topic as a list has it.
+type Info struct {
 	Topic          string `json:"topic"`
 	Partitions     int    `json:"partitions"`
 	RetentionBytes int64  `json:"retention_bytes"`
@@ -22,31 +22,31 @@ type About struct {
 	sent int64 // messages that it ever had
 }
 
-func aboutOf(name string, s *queue.State) About {
+func newInfo(name string, s *queue.State) Info {
 	c := s.Config()
-	a := About{Topic: name, Partitions: c.Partitions, RetentionBytes: c.RetainBytes, Retention: time.Duration(c.RetainFor).String()}
-	a.Bytes, _ = s.Size()
+	info := Info{Topic: name, Partitions: c.Partitions, RetentionBytes: c.RetainBytes, Retention: time.Duration(c.RetainFor).String()}
+	info.Bytes, _ = s.Size()
 	for _, partition := range s.Partitions() {
 		first, next := s.Bounds(partition)
-		a.Messages, a.sent = a.Messages+next-first, a.sent+next
+		info.Messages, info.sent = info.Messages+next-first, info.sent+next
 	}
-	return a
+	return info
 }
 
-// about returns the topics, by name.
-func (q *Queue) about() []About {
+// topicInfos returns the topics, by name.
+func (q *Queue) topicInfos() []Info {
 	q.mu.RLock()
 	topics := maps.Clone(q.topics)
 	q.mu.RUnlock()
-	all := make([]About, 0, len(topics))
+	all := make([]Info, 0, len(topics))
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
-		topics[name].read(func(s *queue.State) { all = append(all, aboutOf(name, s)) })
+		topics[name].read(func(s *queue.State) { all = append(all, newInfo(name, s)) })
 	}
 	return all
 }
 
 func (q *Queue) listTopics(w http.ResponseWriter, _ *http.Request) error {
-	return serve.List(w, q.about(), "")
+	return serve.List(w, q.topicInfos(), "")
 }
 
 // settings are what can be set of a topic; what is absent stays.
@@ -57,14 +57,14 @@ type settings struct {
 }
 
 const (
-	retentionBytesMin = 1 << 20
-	retentionMin      = time.Second
+	minRetentionBytes = 1 << 20
+	minRetention      = time.Second
 )
 
 func (s *settings) apply(c *queue.Config) error {
 	if s.Partitions != nil {
-		if *s.Partitions < 1 || *s.Partitions > partitionsMax {
-			return invalid("partitions: want an integer from 1 to %d", partitionsMax)
+		if *s.Partitions < 1 || *s.Partitions > maxPartitions {
+			return invalid("partitions: want an integer from 1 to %d", maxPartitions)
 		}
 		if *s.Partitions < c.Partitions {
 			return serve.Problem(http.StatusConflict, "partitions-fewer",
@@ -73,14 +73,14 @@ func (s *settings) apply(c *queue.Config) error {
 		c.Partitions = *s.Partitions
 	}
 	if s.RetentionBytes != nil {
-		if c.RetainBytes = *s.RetentionBytes; c.RetainBytes < retentionBytesMin {
-			return invalid("retention_bytes: want at least %d", retentionBytesMin)
+		if c.RetainBytes = *s.RetentionBytes; c.RetainBytes < minRetentionBytes {
+			return invalid("retention_bytes: want at least %d", minRetentionBytes)
 		}
 	}
 	if s.Retention != nil {
 		d, err := time.ParseDuration(*s.Retention)
-		if err != nil || d < retentionMin {
-			return invalid("retention: want a duration of at least %v, such as 72h", retentionMin)
+		if err != nil || d < minRetention {
+			return invalid("retention: want a duration of at least %v, such as 72h", minRetention)
 		}
 		c.RetainFor = int64(d)
 	}
@@ -99,21 +99,21 @@ func (q *Queue) putTopic(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	name := r.PathValue("topic")
-	t, made, err := q.set(r.Context(), name, body.apply)
+	t, created, err := q.configureTopic(r.Context(), name, body.apply)
 	if err != nil {
 		return err
 	}
-	var about About
-	t.read(func(s *queue.State) { about = aboutOf(name, s) })
+	var info Info
+	t.read(func(s *queue.State) { info = newInfo(name, s) })
 	status := http.StatusOK
-	if made {
+	if created {
 		status = http.StatusCreated
 	}
-	return serve.JSON(w, status, about)
+	return serve.JSON(w, status, info)
 }
 
 func (q *Queue) dropTopic(w http.ResponseWriter, r *http.Request) error {
-	if err := q.drop(r.PathValue("topic")); err != nil {
+	if err := q.deleteTopic(r.PathValue("topic")); err != nil {
 		return err
 	}
 	w.WriteHeader(http.StatusNoContent)

@@ -38,16 +38,16 @@ import (
 )
 
 const (
-	topicsMax     = 1000
-	partitionsMax = 1024
-	tidyEvery     = 2 * time.Second
-	goneName      = "gone" // of a topic's directory while it is removed
+	maxTopics         = 1000
+	maxPartitions     = 1024
+	retentionInterval = 2 * time.Second
+	trashName         = "gone" // of a topic's directory while it is removed
 )
 
-// defaults of a topic.
-var defaults = queue.Config{Partitions: 1, RetainBytes: 1 << 30, RetainFor: int64(7 * 24 * time.Hour)}
+// defaultConfig of a topic.
+var defaultConfig = queue.Config{Partitions: 1, RetainBytes: 1 << 30, RetainFor: int64(7 * 24 * time.Hour)}
 
-var nameForm = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]{0,99}$`)
+var validName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]{0,99}$`)
 
 // Options of Open. The zero value of a field takes the default.
 type Options struct {
@@ -55,26 +55,26 @@ type Options struct {
 	Logger *slog.Logger
 
 	// Tests take less of the first, and call tidy themselves.
-	segmentBytes int64 // of a log's files
-	tidyEvery    time.Duration
+	segmentBytes      int64 // of a log's files
+	retentionInterval time.Duration
 }
 
 // Queue may be used by any number of goroutines.
 type Queue struct {
-	dir     string
-	options Options
-	commits *shelf
-	sends   budget // bodies that are not answered yet
-	answers budget // of polls, that are not written yet
-	stop    context.CancelFunc
-	upkeep  sync.WaitGroup
+	dir         string
+	options     Options
+	commits     *topicLog
+	sends       byteBudget // bodies that are not answered yet
+	responses   byteBudget // of polls, that are not written yet
+	stop        context.CancelFunc
+	maintenance sync.WaitGroup
 
 	damaged map[string]error // topics that could not be opened, and the problem that says so; written by Open alone
 
 	changing sync.Mutex // held while a topic is made, changed or dropped, and taken before mu
 
 	mu     sync.RWMutex
-	topics map[string]*shelf // guarded by mu
+	topics map[string]*topicLog // guarded by mu
 }
 
 // Open opens the queue in a directory, which it makes if need be.
@@ -83,22 +83,22 @@ func Open(ctx context.Context, dir string, options Options) (*Queue, error) {
 		options.Now = time.Now
 	}
 	options.Logger = cmp.Or(options.Logger, slog.New(slog.DiscardHandler))
-	options.tidyEvery = cmp.Or(options.tidyEvery, tidyEvery)
-	q := &Queue{dir: dir, options: options, topics: map[string]*shelf{}, damaged: map[string]error{}, stop: func() {},
-		sends: budget{max: sendsBytesMax}, answers: budget{max: answersBytesMax}}
+	options.retentionInterval = cmp.Or(options.retentionInterval, retentionInterval)
+	q := &Queue{dir: dir, options: options, topics: map[string]*topicLog{}, damaged: map[string]error{}, stop: func() {},
+		sends: byteBudget{max: maxPendingSendBytes}, responses: byteBudget{max: maxPendingResponseBytes}}
 	if err := q.open(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("topic: %w", err), q.Close())
 	}
 	ctx, q.stop = context.WithCancel(context.Background())
-	q.upkeep.Go(func() { wait.Every(ctx, options.tidyEvery, q.tidy) })
+	q.maintenance.Go(func() { wait.Every(ctx, options.retentionInterval, q.applyRetention) })
 	return q, nil
 }
 
 func (q *Queue) open(ctx context.Context) (err error) {
-	if q.commits, err = openShelf(ctx, filepath.Join(q.dir, "commits"), q.options); err != nil {
+	if q.commits, err = openTopicLog(ctx, filepath.Join(q.dir, "commits"), q.options); err != nil {
 		return err
 	}
-	if err := os.RemoveAll(q.path(goneName)); err != nil {
+	if err := os.RemoveAll(q.path(trashName)); err != nil {
 		return err
 	}
 	entries, err := os.ReadDir(q.path(""))
@@ -110,7 +110,7 @@ func (q *Queue) open(ctx context.Context) (err error) {
 		if !ok {
 			continue
 		}
-		t, err := openShelf(ctx, q.path(entry.Name()), q.options)
+		t, err := openTopicLog(ctx, q.path(entry.Name()), q.options)
 		if errors.Is(err, sharedlog.ErrDamaged) || errors.Is(err, sharedlog.ErrAhead) { // the others are served
 			q.options.Logger.Error("a queue topic is damaged", "topic", name, "error", err)
 			q.damaged[name] = serve.Problem(http.StatusServiceUnavailable, "topic-damaged",
@@ -120,16 +120,16 @@ func (q *Queue) open(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		unwanted := q.topics[name] // one that was being dropped: the newer one comes later
+		stale := q.topics[name] // one that was being dropped: the newer one comes later
 		if t.config().Partitions == 0 {
-			unwanted = t // nobody was told that it had been made
+			stale = t // nobody was told that it had been made
 		} else {
 			q.topics[name] = t
 		}
-		if unwanted == nil {
+		if stale == nil {
 			continue
 		}
-		if err := q.discard(unwanted); err != nil {
+		if err := q.closeAndRemove(stale); err != nil {
 			return err
 		}
 	}
@@ -141,7 +141,7 @@ func (q *Queue) path(entry string) string { return filepath.Join(q.dir, "topics"
 // Close ends the queue when everything under way is answered.
 func (q *Queue) Close() error {
 	q.stop()
-	q.upkeep.Wait()
+	q.maintenance.Wait()
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	var errs []error
@@ -155,13 +155,13 @@ func (q *Queue) Close() error {
 	return errors.Join(errs...)
 }
 
-// tidy lets go what is too old, and gives its space back.
-func (q *Queue) tidy(ctx context.Context) {
+// applyRetention lets go what is too old, and gives its space back.
+func (q *Queue) applyRetention(ctx context.Context) {
 	q.mu.RLock()
 	logs := append(slices.Collect(maps.Values(q.topics)), q.commits)
 	q.mu.RUnlock()
 	for _, log := range logs {
-		if err := log.tidy(ctx, q.options.Now().UnixNano()); err != nil && ctx.Err() == nil && log.closed.Err() == nil {
+		if err := log.applyRetention(ctx, q.options.Now().UnixNano()); err != nil && ctx.Err() == nil && log.closed.Err() == nil {
 			q.options.Logger.Error("queue retention failed", "dir", filepath.Base(log.dir), "err", err)
 		}
 	}
@@ -170,8 +170,8 @@ func (q *Queue) tidy(ctx context.Context) {
 var errTopicUnknown = serve.Problem(http.StatusNotFound, "topic-unknown",
 	"the topic does not exist; send a message to create it")
 
-// find returns a topic; the error is a problem.
-func (q *Queue) find(name string) (*shelf, error) {
+// findTopic returns a topic; the error is a problem.
+func (q *Queue) findTopic(name string) (*topicLog, error) {
 	q.mu.RLock()
 	defer q.mu.RUnlock()
 	if t := q.topics[name]; t != nil {
@@ -180,21 +180,21 @@ func (q *Queue) find(name string) (*shelf, error) {
 	return nil, cmp.Or(q.damaged[name], error(errTopicUnknown))
 }
 
-// ensure returns a topic, which it makes if need be; the error may be a problem.
-func (q *Queue) ensure(ctx context.Context, name string) (*shelf, error) {
-	if t, err := q.find(name); err == nil {
+// ensureTopic returns a topic, which it makes if need be; the error may be a problem.
+func (q *Queue) ensureTopic(ctx context.Context, name string) (*topicLog, error) {
+	if t, err := q.findTopic(name); err == nil {
 		return t, nil
 	}
-	t, _, err := q.set(ctx, name, func(*queue.Config) error { return nil })
+	t, _, err := q.configureTopic(ctx, name, func(*queue.Config) error { return nil })
 	return t, err
 }
 
-// set changes what is set of a topic, which it makes if need be; the error may be a problem.
-func (q *Queue) set(ctx context.Context, name string, change func(*queue.Config) error) (t *shelf, made bool, err error) {
+// configureTopic changes what is set of a topic, which it makes if need be; the error may be a problem.
+func (q *Queue) configureTopic(ctx context.Context, name string, change func(*queue.Config) error) (t *topicLog, created bool, err error) {
 	q.changing.Lock()
 	defer q.changing.Unlock()
-	config := defaults
-	if t, err = q.find(name); err == nil {
+	config := defaultConfig
+	if t, err = q.findTopic(name); err == nil {
 		config = t.config()
 	} else if q.damaged[name] != nil {
 		return nil, false, err
@@ -205,15 +205,15 @@ func (q *Queue) set(ctx context.Context, name string, change func(*queue.Config)
 	}
 	if t != nil {
 		if config != before {
-			_, err = t.do(ctx, &queue.Request{Config: &config})
+			_, err = t.propose(ctx, &queue.Request{Config: &config})
 		}
 		return t, false, err
 	}
-	if t, err = q.create(ctx, name); err != nil {
+	if t, err = q.createLog(ctx, name); err != nil {
 		return nil, false, err
 	}
-	if _, err = t.do(ctx, &queue.Request{Config: &config}); err != nil {
-		return nil, false, errors.Join(err, q.discard(t))
+	if _, err = t.propose(ctx, &queue.Request{Config: &config}); err != nil {
+		return nil, false, errors.Join(err, q.closeAndRemove(t))
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -221,8 +221,8 @@ func (q *Queue) set(ctx context.Context, name string, change func(*queue.Config)
 	return t, true, nil
 }
 
-func (q *Queue) create(ctx context.Context, name string) (*shelf, error) {
-	if !nameForm.MatchString(name) {
+func (q *Queue) createLog(ctx context.Context, name string) (*topicLog, error) {
+	if !validName.MatchString(name) {
 		return nil, serve.Problem(http.StatusBadRequest, "topic-invalid",
 			"a topic name must have 1 to 100 characters from A-Z, a-z, 0-9, '.', '_' and '-', "+
 				"and must not start with '.' or '-'")
@@ -230,50 +230,50 @@ func (q *Queue) create(ctx context.Context, name string) (*shelf, error) {
 	q.mu.RLock()
 	n := len(q.topics)
 	q.mu.RUnlock()
-	if n >= topicsMax {
+	if n >= maxTopics {
 		return nil, serve.Problem(http.StatusConflict, "too-many-topics",
-			"the limit of %d topics is reached; delete one first", topicsMax)
+			"the limit of %d topics is reached; delete one first", maxTopics)
 	}
 	dir := q.path(name + "@" + strconv.FormatInt(q.options.Now().UnixNano(), 36))
-	t, err := openShelf(ctx, dir, q.options)
+	t, err := openTopicLog(ctx, dir, q.options)
 	if err != nil {
-		return nil, errors.Join(err, q.remove(dir))
+		return nil, errors.Join(err, q.removeDir(dir))
 	}
 	return t, nil
 }
 
-// drop removes a topic with all that is in it; the error may be a problem.
-func (q *Queue) drop(name string) error {
+// deleteTopic removes a topic with all that is in it; the error may be a problem.
+func (q *Queue) deleteTopic(name string) error {
 	q.changing.Lock()
 	defer q.changing.Unlock()
-	t, err := q.find(name)
+	t, err := q.findTopic(name)
 	if err != nil {
 		return err
 	}
 	q.mu.Lock()
 	delete(q.topics, name)
 	q.mu.Unlock()
-	return q.discard(t)
+	return q.closeAndRemove(t)
 }
 
-// discard closes a topic and deletes what it has on the disk.
-func (q *Queue) discard(t *shelf) error {
+// closeAndRemove closes a topic and deletes what it has on the disk.
+func (q *Queue) closeAndRemove(t *topicLog) error {
 	t.close() // an error is about what is not wanted any more
-	return q.remove(t.dir)
+	return q.removeDir(t.dir)
 }
 
-// remove deletes a topic's directory, durably. It gets another name first: half a log would be taken for a damaged one.
-func (q *Queue) remove(dir string) error {
-	gone := q.path(goneName)
-	if err := os.Rename(dir, gone); err != nil {
+// removeDir deletes a topic's directory, durably. It gets another name first: half a log would be taken for a damaged one.
+func (q *Queue) removeDir(dir string) error {
+	trash := q.path(trashName)
+	if err := os.Rename(dir, trash); err != nil {
 		return err
 	}
-	return errors.Join(disk.SyncDir(q.path("")), os.RemoveAll(gone))
+	return errors.Join(disk.SyncDir(q.path("")), os.RemoveAll(trash))
 }
 
 // Metrics writes what the topics hold as Prometheus text.
 func (q *Queue) Metrics(w io.Writer) {
-	topics := q.about()
+	topics := q.topicInfos()
 	messages := metrics.Gauge(w, "queue_messages", "Number of messages that a topic currently retains.")
 	for _, t := range topics {
 		messages.Sample(t.Messages, "topic", t.Topic)

@@ -1,0 +1,128 @@
+package topic
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"dongne/internal/queue"
+	"dongne/internal/serve"
+	"dongne/internal/sharedlog"
+	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
+)
+
+func diskBytes(t *testing.T, dir string) (total int64) {
+	err := filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		info, err := entry.Info()
+		total += info.Size()
+		return err
+	})
+	testcheck.NoError(t, err)
+	return total
+}
+
+// What is beyond the retention goes, also from the disk; readers are told how much they missed.
+func TestRetention(t *testing.T) {
+	srv := startServer(t)
+	srv.stop()
+	srv.segmentBytes = 1 << 20
+	srv.open()
+	srv.Put("/queue/t", `{"retention_bytes":1048576,"retention":"24h"}`)
+	srv.Post("/queue/idle", "x") // keeps nothing of the other's
+	line, peakBytes := strings.Repeat("x", 9_999)+"\n", int64(0)
+	rounds := max(10, testsize.Fewer(80))
+	next := int64(20 * rounds) // offset
+	for range rounds {
+		srv.Post("/queue/t", strings.Repeat(line, 20))
+		srv.Post("/queue/t/commit", `{"group":"g","offsets":{"0":10}}`)
+		srv.clock.Add(int64(time.Minute))
+		srv.queue.applyRetention(t.Context())
+		peakBytes = max(peakBytes, diskBytes(t, srv.dir))
+	}
+	if peakBytes > 8<<20 { // three logs with files of 1 MiB
+		t.Errorf("%d messages of 10 kB took %d bytes of disk, and 1 MiB is kept", next, peakBytes)
+	}
+	p := srv.poll("/queue/t?group=g&limit=1")
+	if first := p.Items[0].Offset; first < next-110 || first > next-60 || p.Skipped != first-10 {
+		t.Errorf("the first message is %d, and %d were skipped", first, p.Skipped)
+	}
+	srv.restart()
+	if again := srv.poll("/queue/t?limit=1"); again.Items[0].Offset != p.Items[0].Offset || again.Skipped != 0 {
+		t.Errorf("after a restart the first message is %d, before it %d", again.Items[0].Offset, p.Items[0].Offset)
+	}
+	for _, later := range []time.Duration{25 * time.Hour, 11 * time.Minute} { // a leap of the clock is waited out
+		srv.clock.Add(int64(later))
+		srv.queue.applyRetention(t.Context())
+	}
+	if p := srv.poll(fmt.Sprintf("/queue/t?offset=%d&partition=0", next-1)); len(p.Items) != 0 || p.Offsets["0"] != next || p.Skipped != 1 {
+		t.Errorf("after a day there are %d messages, up to %d, %d skipped", len(p.Items), p.Offsets["0"], p.Skipped)
+	}
+	if len(srv.poll("/queue/idle").Items) != 1 {
+		t.Error("the other topic, which keeps its messages for a week, has lost one")
+	}
+}
+
+// What a process left that ended while it made or dropped a topic is cleared away.
+func TestOpenRemovesInterruptedTopics(t *testing.T) {
+	srv := startServer(t)
+	for _, name := range []string{"unmade", "t"} {
+		log, err := srv.queue.createLog(t.Context(), name)
+		if err == nil && name == "t" {
+			_, err = log.propose(t.Context(), &queue.Request{Config: &queue.Config{Partitions: 7}})
+		}
+		testcheck.NoError(t, errors.Join(err, log.close()))
+	}
+	srv.clock.Add(1)
+	srv.Post("/queue/t", "x")
+	srv.stop()
+	testcheck.NoError(t, os.MkdirAll(srv.queue.path(trashName+"/half"), 0o755))
+	srv.open()
+	dirs, err := os.ReadDir(srv.queue.path(""))
+	if infos := srv.queue.topicInfos(); len(infos) != 1 || infos[0].Messages != 1 || len(dirs) != 1 || err != nil {
+		t.Errorf("%+v, and on the disk %v, %v", infos, dirs, err)
+	}
+}
+
+// Bodies that arrive are bounded together, and so are answers.
+func TestMemoryBudgetsRejectWithBusy(t *testing.T) {
+	srv := startServer(t)
+	srv.queue.sends.reserve(maxPendingSendBytes)
+	srv.Post("/queue/t", "x").WantProblem(429, "busy").WantHeader("Retry-After", "1")
+	srv.queue.sends.release(maxPendingSendBytes)
+	srv.Post("/queue/t", "x").WantBody(`{"items":[{"partition":0,"offset":0,"messages":1}]}`)
+	srv.queue.responses.reserve(maxPendingResponseBytes)
+	srv.Get("/queue/t").WantProblem(429, "busy")
+	srv.queue.responses.release(maxPendingResponseBytes)
+	srv.poll("/queue/t")
+	if sends, responses := srv.queue.sends.used.Load(), srv.queue.responses.used.Load(); sends != 0 || responses != 0 {
+		t.Errorf("%d bytes of sends and %d of answers are still counted", sends, responses)
+	}
+}
+
+// Errors of the log say what is known of the request.
+func TestLogErrorsMapToProblems(t *testing.T) {
+	for _, c := range []struct {
+		err    error
+		status int
+		code   string
+	}{
+		{&sharedlog.Error{Outcome: sharedlog.NotApplied, Err: sharedlog.ErrFull}, 507, "disk-full"},
+		{&sharedlog.Error{Outcome: sharedlog.NotApplied, Err: sharedlog.ErrStopped}, 503, "stopped"},
+		{&sharedlog.Error{Outcome: sharedlog.Unknown, Err: sharedlog.ErrStopped}, 503, "outcome-unknown"},
+		{&sharedlog.Error{Outcome: sharedlog.Unknown, Err: context.Canceled}, 503, "outcome-unknown"},
+	} {
+		if got, ok := errors.AsType[*serve.Error](toProblem(c.err)); !ok || got.Status() != c.status || got.Code() != c.code {
+			t.Errorf("%v: %v, want %d %s", c.err, got, c.status, c.code)
+		}
+	}
+}

@@ -1,0 +1,98 @@
+package topic
+
+import (
+	"cmp"
+	"context"
+	"sync/atomic"
+
+	"dongne/internal/queue"
+	"dongne/internal/sharedlog/filelog"
+	"dongne/internal/sharedlog/live"
+)
+
+const (
+	maxSlotBytes = 8 << 20 // so much the messages of a request may have when they are written down
+	// maxTurnoverBytes is how many bytes may come and be let go between two snapshots. It bounds what a log takes beyond what it keeps.
+	maxTurnoverBytes = 64 << 20
+)
+
+// topicLog is a log with the queue.State that it makes.
+type topicLog struct {
+	dir              string
+	engine           *filelog.Log
+	log              *live.Log[[]byte, queue.Result]
+	state            *queue.State  // use read
+	nextPartition    atomic.Uint32 // which partition gets the next messages without a key
+	snapshotTurnover int64         // turnover at the last snapshot; owned by tidy
+	maxTurnover      int64         // maxTurnoverBytes, or less in tests
+
+	closed    context.Context // done when close was called
+	setClosed context.CancelFunc
+}
+
+func openTopicLog(ctx context.Context, dir string, options Options) (*topicLog, error) {
+	engine, report, err := filelog.Open(dir, filelog.Options{SegmentBytes: options.segmentBytes})
+	if err != nil {
+		return nil, err
+	}
+	if report.Cut.Bytes > 0 {
+		options.Logger.Warn(
+			"truncated an incomplete write at the end of a queue log",
+			"dir", dir, "found", report.String())
+	}
+	t := &topicLog{dir: dir, engine: engine, state: queue.NewState(), maxTurnover: cmp.Or(options.segmentBytes, maxTurnoverBytes)}
+	t.closed, t.setClosed = context.WithCancel(context.Background())
+	t.log, err = live.Start(ctx, engine, queue.Machine{State: t.state},
+		live.Options{Name: dir, Now: options.Now, BatchBytesMax: maxSlotBytes, Logger: options.Logger})
+	if err != nil {
+		return nil, err
+	}
+	return t, nil
+}
+
+func (t *topicLog) close() error {
+	t.setClosed()
+	return t.log.Close()
+}
+
+// read looks at the state; f keeps nothing of it but runs.
+func (t *topicLog) read(f func(s *queue.State)) { t.log.Read(func() { f(t.state) }) }
+
+// config returns the settings of the topic.
+func (t *topicLog) config() (c queue.Config) {
+	t.log.Read(func() { c = t.state.Config() })
+	return c
+}
+
+// propose does a request, and returns when that is on the disk. The error is a problem or a *sharedlog.Error.
+func (t *topicLog) propose(ctx context.Context, request *queue.Request) (queue.Result, error) {
+	result, err := t.log.Propose(ctx, queue.Encode(request))
+	if err == nil && result.Refused != "" {
+		err = rejectionProblem(result.Refused)
+	}
+	return result, err
+}
+
+// applyRetention lets go messages that are too old at a time, and gives back the space of those that went.
+func (t *topicLog) applyRetention(ctx context.Context, now int64) error {
+	var due bool
+	t.read(func(s *queue.State) { due = s.Due(now) })
+	if due { // with any slot
+		if _, err := t.propose(ctx, &queue.Request{}); err != nil {
+			return err
+		}
+	}
+	var turnover int64
+	t.read(func(s *queue.State) { _, turnover = s.Size() })
+	if turnover-t.snapshotTurnover < t.maxTurnover {
+		return nil
+	}
+	slot, err := t.log.Snapshot(ctx)
+	if err != nil {
+		return err
+	}
+	t.snapshotTurnover = turnover
+	var floor uint64
+	t.read(func(s *queue.State) { floor = s.Floor() })
+	return t.engine.Trim(min(floor, slot+1))
+}
