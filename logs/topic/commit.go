@@ -11,7 +11,8 @@ import (
 	"dongne/internal/serve"
 )
 
-// groupOffsets is how far a group has come: by partition, the offset of the next message to read.
+// groupOffsets is the body of a commit and of its response. Offsets has the next offset to read in
+// each partition. Back allows a commit to lower an offset.
 type groupOffsets struct {
 	Group   string           `json:"group"`
 	Offsets map[string]int64 `json:"offsets"`
@@ -20,6 +21,7 @@ type groupOffsets struct {
 
 const maxGroupBytes = 100
 
+// commit stores a consumer group's offsets, and responds with the stored ones.
 func (q *Queue) commit(w http.ResponseWriter, r *http.Request) error {
 	t, err := q.findTopic(r.PathValue("topic"))
 	if err != nil {
@@ -53,7 +55,8 @@ func (q *Queue) commit(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, groupOffsets{Group: body.Group, Offsets: body.Offsets})
 }
 
-// checkOffset says what is wrong with an offset from which a partition is to be read.
+// checkOffset returns a problem if a partition does not exist, or if an offset is outside its
+// range.
 func (t *topicLog) checkOffset(partition string, offset int64) (err error) {
 	t.read(func(s *queue.State) {
 		n, parseErr := strconv.Atoi(partition)
@@ -69,10 +72,11 @@ func (t *topicLog) checkOffset(partition string, offset int64) (err error) {
 	return err
 }
 
-// groupKey is the name under which what a group noted of this topic stands in the log of commits.
+// groupKey returns the key of a consumer group's offsets for this topic in the commit log.
 func (t *topicLog) groupKey(name string) string { return filepath.Base(t.dir) + "/" + name }
 
-// partitionOffsets is a partition as a list has it: the offsets of its first message and of the next one, and what a group noted.
+// partitionOffsets has the offsets of a partition's first and next message, and the offset that a
+// group has committed.
 type partitionOffsets struct {
 	Partition int    `json:"partition"`
 	First     int64  `json:"first"`

@@ -9,7 +9,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// One topic is damaged: the others are served, and it is named instead of made anew.
+// A damaged topic must be reported instead of recreated, and the other topics must still work.
 func TestDamagedTopicIsReportedAndOthersWork(t *testing.T) {
 	srv := startServer(t)
 	for _, topic := range []string{"sound", "bad"} {

@@ -13,7 +13,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestFullDisk: without space a send is refused with 507, and nothing of it stays; reading goes on; with space again, so does sending.
+// TestFullDisk checks that a send to a full disk is rejected with 507 and stores nothing. Reading
+// still works, and sending works again when space is freed.
 func TestFullDisk(t *testing.T) {
 	srv := startServer(t)
 	srv.stop()

@@ -13,7 +13,7 @@ import (
 	"dongne/internal/sharedlog/live"
 )
 
-// The scopes that a token needs.
+// These are the scopes that the routes require.
 const (
 	Read  = "logs:read"  // to read messages, and to commit offsets
 	Write = "logs:write" // to send messages, and to change topics
@@ -39,7 +39,8 @@ func withScope(scope string, handle serve.Handler) serve.Handler {
 	})
 }
 
-// failures are the queue's additions to the common table of log errors, and its own codes.
+// failures maps the queue's errors to responses. It extends and overrides the common table of log
+// errors.
 var failures = []live.Failure{
 	{Err: syscall.ENOSPC, Status: http.StatusInsufficientStorage, Code: "disk-full",
 		Detail: "the disk is full"},

@@ -21,7 +21,8 @@ func TestMain(m *testing.M) {
 	servetest.Main(m, serve.Program{About: "a queue", Vars: serve.Common("logs", 8086), Run: serveQueue}.Main)
 }
 
-// serveQueue has small files and tidies all the time, so that it is also killed while it trims.
+// serveQueue uses small files and applies retention continuously, so that some kills happen during
+// a trim.
 func serveQueue(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
 	q, err := Open(ctx, getenv("DATA_DIR"), Options{segmentBytes: 1 << 14, retentionInterval: time.Millisecond})
 	if err != nil {
@@ -70,7 +71,7 @@ func TestKilled(t *testing.T) {
 	}
 	p.Start(t)
 	srv := testServer{Client: p.Client(t)}
-	for i := range senders { // this settles the last send, and creates the topic if nothing has
+	for i := range senders { // this resolves the last send, and creates the topic if it does not exist yet
 		if !senders[i].send(srv.Client) {
 			t.Fatalf("sender %d is rejected after a start", i)
 		}

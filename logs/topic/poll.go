@@ -17,23 +17,25 @@ import (
 )
 
 const (
-	defaultPollMessages, maxPollMessages = 100, 10_000 // messages of an answer
-	maxPollBytes                         = 4 << 20     // from which on an answer takes no more of them; a send may exceed that by itself
-	maxPendingResponseBytes              = 128 << 20   // of all answers that are not written yet
+	defaultPollMessages, maxPollMessages = 100, 10_000 // in one response
+	maxPollBytes                         = 4 << 20     // a soft limit, because a response includes entire runs of messages
+	maxPendingResponseBytes              = 128 << 20   // the total for all unwritten responses
 	maxWait                              = 30 * time.Second
-	maxReadAttempts                      = 5 // of messages that are let go while they are read
+	maxReadAttempts                      = 5 // when messages are deleted while they are being read
 )
 
-// partitionCursor is a partition of which messages are wanted.
+// partitionCursor is a read position in one partition.
 type partitionCursor struct {
 	name   string
-	offset int64 // of the next one; fromFirst: of the first that there is
+	offset int64 // the next offset to read, or fromFirst
 	runs   []queue.Run
 }
 
+// fromFirst is the offset that selects a partition's oldest retained message.
 const fromFirst = -1
 
-// poll answers with messages, from where the query says or a group has come to; if there are none it waits for some.
+// poll responds with messages from the requested offset, or from the group's committed offsets. If
+// there are none, it waits for up to the requested time.
 func (q *Queue) poll(w http.ResponseWriter, r *http.Request) error {
 	query, err := serve.Parameters(r, []string{"offset", "group", "limit", "wait"}, "partition")
 	if err != nil {
@@ -47,7 +49,7 @@ func (q *Queue) poll(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	timeout := time.After(wait) // only its reader keeps it
+	timeout := time.After(wait)
 	for {
 		t, err := q.findTopic(r.PathValue("topic"))
 		if err != nil {
@@ -93,7 +95,8 @@ func parseWait(query url.Values) (time.Duration, error) {
 	return wait, nil
 }
 
-// startCursors returns the partitions that a query names, or all, and from where on each is to be read.
+// startCursors returns the read position for each partition that the query names, or for all
+// partitions if it names none.
 func (q *Queue) startCursors(t *topicLog, query url.Values) ([]partitionCursor, error) {
 	names := slices.Compact(slices.Sorted(slices.Values(query["partition"])))
 	if len(names) == 0 {
@@ -125,17 +128,17 @@ func (q *Queue) startCursors(t *topicLog, query url.Values) ([]partitionCursor, 
 	return cursors, nil
 }
 
-// page is an answer to a poll.
+// page is the response to a poll.
 type page struct {
 	items    []byte // JSON, with a comma before each
 	messages int
-	bytes    int64 // that they have in the log
-	skipped  int64 // messages that were let go before they were read
+	bytes    int64 // the messages' size in the log
+	skipped  int64 // messages that were deleted before they could be read
 	next     []partitionCursor
 }
 
-// readPage reads messages, and takes their bytes from the budget. What is let go at the same time is looked for again: then the partition
-// begins later.
+// readPage reads messages, and reserves their size in the budget. If retention deletes messages
+// during the read, it retries from the partition's new start.
 func (t *topicLog) readPage(cursors []partitionCursor, limit int, responses *byteBudget) (page, error) {
 	for attempt := 1; ; attempt++ {
 		found := t.locateMessages(cursors, limit)
@@ -153,8 +156,8 @@ func (t *topicLog) readPage(cursors []partitionCursor, limit int, responses *byt
 	}
 }
 
-// locateMessages finds out where the messages of a page stand. It begins with another partition each time, so that none that always has many
-// keeps a reader from the others: with which one follows from how far he has come.
+// locateMessages finds a page's messages in the log. The first partition is chosen by a hash of the
+// offsets, so it changes from poll to poll, and a busy partition cannot starve the others.
 func (t *topicLog) locateMessages(cursors []partitionCursor, limit int) (found page) {
 	var sum int64
 	for _, p := range cursors {
@@ -180,7 +183,7 @@ func (t *topicLog) locateMessages(cursors []partitionCursor, limit int) (found p
 	return found
 }
 
-// readMessages reads the messages of a page.
+// readMessages reads the messages that locateMessages found, and advances the cursors.
 func (t *topicLog) readMessages(found *page, limit int) error {
 	for i := range found.next {
 		p := &found.next[i]
@@ -208,14 +211,15 @@ func appendMessage(b []byte, partition string, m *queue.Stored) []byte {
 	return append(append(append(b, `,"value":`...), m.Value...), '}')
 }
 
-// write answers with the page:
+// write sends the page as a response:
 //
 //	{"items":[{"partition":0,"offset":7,"time":"…","key":"…","value":…}],"offsets":{"0":8},"skipped":0}
 //
-// Messages go out as they came in: they are not decoded on the way.
+// The values are copied unchanged, without decoding them.
 func (p *page) write(w http.ResponseWriter) error {
+	// Skip the comma before the first item.
 	b := append([]byte(`{"items":[`), p.items[min(1, len(p.items)):]...)
-	slices.SortFunc(p.next, func(a, b partitionCursor) int { // as numbers
+	slices.SortFunc(p.next, func(a, b partitionCursor) int { // in numeric order
 		return cmp.Or(len(a.name)-len(b.name), strings.Compare(a.name, b.name))
 	})
 	b = append(b, `],"offsets":{`...)

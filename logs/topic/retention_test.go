@@ -31,17 +31,18 @@ func diskBytes(t *testing.T, dir string) (total int64) {
 	return total
 }
 
-// What is beyond the retention goes, also from the disk; readers are told how much they missed.
+// TestRetention checks that messages beyond the retention limits are deleted, also from the disk,
+// and that a poll reports how many it skipped.
 func TestRetention(t *testing.T) {
 	srv := startServer(t)
 	srv.stop()
 	srv.segmentBytes = 1 << 20
 	srv.open()
 	srv.Put("/queue/t", `{"retention_bytes":1048576,"retention":"24h"}`)
-	srv.Post("/queue/idle", "x") // keeps nothing of the other's
+	srv.Post("/queue/idle", "x") // must not delay freeing the other topic's space
 	line, peakBytes := strings.Repeat("x", 9_999)+"\n", int64(0)
 	rounds := max(10, testsize.Fewer(80))
-	next := int64(20 * rounds) // offset
+	next := int64(20 * rounds) // the next offset after all rounds
 	for range rounds {
 		srv.Post("/queue/t", strings.Repeat(line, 20))
 		srv.Post("/queue/t/commit", `{"group":"g","offsets":{"0":10}}`)
@@ -60,7 +61,8 @@ func TestRetention(t *testing.T) {
 	if again := srv.poll("/queue/t?limit=1"); again.Items[0].Offset != p.Items[0].Offset || again.Skipped != 0 {
 		t.Errorf("after a restart the first message is %d, before it %d", again.Items[0].Offset, p.Items[0].Offset)
 	}
-	for _, later := range []time.Duration{25 * time.Hour, 11 * time.Minute} { // a leap of the clock is waited out
+	// The queue waits for a while before it trusts a clock jump.
+	for _, later := range []time.Duration{25 * time.Hour, 11 * time.Minute} {
 		srv.clock.Add(int64(later))
 		srv.queue.applyRetention(t.Context())
 	}
@@ -72,7 +74,7 @@ func TestRetention(t *testing.T) {
 	}
 }
 
-// What a process left that ended while it made or dropped a topic is cleared away.
+// Open must remove the files of topics whose creation or deletion was interrupted.
 func TestOpenRemovesInterruptedTopics(t *testing.T) {
 	srv := startServer(t)
 	for _, name := range []string{"unmade", "t"} {
@@ -93,7 +95,7 @@ func TestOpenRemovesInterruptedTopics(t *testing.T) {
 	}
 }
 
-// Bodies that arrive are bounded together, and so are answers.
+// Request bodies and responses each have a shared memory budget.
 func TestMemoryBudgetsRejectWithBusy(t *testing.T) {
 	srv := startServer(t)
 	srv.queue.sends.reserve(maxPendingSendBytes)
@@ -109,7 +111,6 @@ func TestMemoryBudgetsRejectWithBusy(t *testing.T) {
 	}
 }
 
-// Errors of the log say what is known of the request.
 func TestLogErrorsMapToProblems(t *testing.T) {
 	for _, c := range []struct {
 		err    error

@@ -22,13 +22,16 @@ import (
 
 const (
 	maxSendBytes        = 4 << 20
-	maxPendingSendBytes = 32 << 20 // of all bodies that are not answered yet
-	maxSendMessages     = 10_000   // of a send
-	maxKeyBytes         = 1000     // of a message's key
-	targetRunBytes      = 64 << 10 // from which on messages are written down apart: a poll reads what was together
+	maxPendingSendBytes = 32 << 20 // the total for all unanswered requests
+	maxSendMessages     = 10_000
+	maxKeyBytes         = 1000
+	// Messages are stored in runs of about this size, and a poll reads entire runs.
+	targetRunBytes = 64 << 10
 )
 
-// send takes messages: a body that is one JSON value is one, of any other every line is. What is no JSON is taken for a text.
+// send appends messages to a topic, which it creates if necessary. A body that is a single JSON
+// value is one message. Otherwise each line is a message, and a line that is not JSON is stored as
+// a string.
 func (q *Queue) send(w http.ResponseWriter, r *http.Request) error {
 	id, err := serve.IdempotencyKey(r)
 	if err != nil {
@@ -56,7 +59,7 @@ func (q *Queue) send(w http.ResponseWriter, r *http.Request) error {
 	}
 	request := queue.Request{Sends: t.assignPartitions(messages, q.options.Now().UnixNano())}
 	if id != "" {
-		user, _ := serve.User(r) // is known: the caller was let in
+		user, _ := serve.User(r) // cannot fail, because the caller is authorized
 		hash := sha256.Sum256([]byte(user + " " + id))
 		request.ID, request.Fingerprint = string(hash[:16]), keys.fingerprint(data)
 	}
@@ -70,32 +73,34 @@ func (q *Queue) send(w http.ResponseWriter, r *http.Request) error {
 	return serve.List(w, mergePlacements(result.Placed), "")
 }
 
-// placement is where messages of a send stand.
+// placement tells the sender where its messages were stored in one partition.
 type placement struct {
 	Partition int   `json:"partition"`
-	Offset    int64 `json:"offset"` // of the first
+	Offset    int64 `json:"offset"` // the offset of the first message
 	Messages  int   `json:"messages"`
 }
 
+// mergePlacements combines the consecutive runs of each partition into one placement.
 func mergePlacements(placed []queue.Placed) (placements []placement) {
 	for i, p := range placed {
 		if i > 0 && p.Partition == placed[i-1].Partition {
 			placements[len(placements)-1].Messages += p.Messages
 			continue
 		}
-		n, _ := strconv.Atoi(p.Partition) // as spread wrote it
+		n, _ := strconv.Atoi(p.Partition) // assignPartitions formatted it, so it is valid
 		placements = append(placements, placement{n, p.Offset, p.Messages})
 	}
 	return placements
 }
 
-// byteBudget bounds the bytes that requests have in memory together.
+// byteBudget limits the total memory of concurrent requests.
 type byteBudget struct {
 	used atomic.Int64
 	max  int64
 }
 
-// reserve returns ErrBusy beyond the bound. What was taken must be given back in any case.
+// reserve adds bytes to the total, and returns ErrBusy if that exceeds the limit. The caller must
+// release them even after an error.
 func (b *byteBudget) reserve(bytes int64) error {
 	if b.used.Add(bytes) > b.max {
 		return fmt.Errorf("%w: requests in progress hold more than %d bytes", sharedlog.ErrBusy, b.max)
@@ -105,7 +110,7 @@ func (b *byteBudget) reserve(bytes int64) error {
 
 func (b *byteBudget) release(bytes int64) { b.used.Add(-bytes) }
 
-// budgetedReader reads a body, and takes for it from the budget.
+// budgetedReader reads a request body, and reserves the bytes that it reads in a budget.
 type budgetedReader struct {
 	body  io.Reader
 	sends *byteBudget
@@ -118,7 +123,8 @@ func (r *budgetedReader) Read(p []byte) (int, error) {
 	return n, cmp.Or(r.sends.reserve(int64(n)), err)
 }
 
-// assignPartitions puts messages into the partitions of their keys; all without a key into one, each time into the next.
+// assignPartitions groups messages into runs by the partition of their key. All messages without a
+// key go to one partition, which rotates from call to call.
 func (t *topicLog) assignPartitions(messages []queue.Message, now int64) []queue.Send {
 	partitions := t.config().Partitions
 	byPartition, keyless := make([][]queue.Message, partitions), -1
@@ -146,10 +152,11 @@ func (t *topicLog) assignPartitions(messages []queue.Message, now int64) []queue
 	return sends
 }
 
-// keySource says what the messages' keys are: always the same, or what stands in a field of each.
+// keySource determines the messages' keys. A key is the value of field if the message has it, and
+// fixed otherwise.
 type keySource struct{ fixed, field string }
 
-// fingerprint is the same for the same messages.
+// fingerprint returns a hash that is the same for requests with the same body and key settings.
 func (k keySource) fingerprint(body []byte) uint64 {
 	sum := sha256.New()
 	fmt.Fprintf(sum, "%q %q ", k.fixed, k.field)
@@ -157,14 +164,14 @@ func (k keySource) fingerprint(body []byte) uint64 {
 	return binary.LittleEndian.Uint64(sum.Sum(nil))
 }
 
-// parseMessages reads the body of a send. The error is a problem.
+// parseMessages parses the body of a send. Its errors are problems.
 func parseMessages(body []byte, keys keySource) ([]queue.Message, error) {
 	if body = bytes.TrimSpace(body); len(body) == 0 {
 		return nil, serve.Problem(http.StatusBadRequest, "messages-missing",
 			"the request body is empty; want one message per line")
 	}
 	lines := [][]byte{body}
-	if !json.Valid(body) { // which with several lines shows behind the first
+	if !json.Valid(body) { // with several lines, this fails right after the first
 		lines = slices.DeleteFunc(bytes.Split(body, []byte("\n")), func(text []byte) bool { return len(bytes.TrimSpace(text)) == 0 })
 	}
 	if len(lines) > maxSendMessages {
@@ -182,7 +189,7 @@ func parseMessages(body []byte, keys keySource) ([]queue.Message, error) {
 	return messages, nil
 }
 
-// parseMessage makes a message of a text. cells are room to work in.
+// parseMessage converts one text to a message. cells is scratch space, which it returns for reuse.
 func parseMessage(text []byte, keys keySource, cells []line.Cell) (m queue.Message, _ []line.Cell, err error) {
 	m = queue.Message{Key: []byte(keys.fixed), Value: text}
 	cells, err = line.Scan(text, cells)
@@ -200,7 +207,8 @@ func parseMessage(text []byte, keys keySource, cells []line.Cell) (m queue.Messa
 	case !json.Valid(text):
 		m.Value = quote(text)
 	case text[0] == '{' || text[0] == '[':
-		// A value goes into every answer that has it: one that is nested too deeply would keep readers from all others.
+		// Reject a value that is nested too deeply, because it would make every response that
+		// includes it unreadable.
 		_, err = line.Scan(slices.Concat([]byte(`{"":`), text, []byte("}")), cells[:0])
 		if err != nil {
 			return m, cells, err
@@ -212,11 +220,11 @@ func parseMessage(text []byte, keys keySource, cells []line.Cell) (m queue.Messa
 	return m, cells, nil
 }
 
-// quote returns a text as JSON.
+// quote returns text as a JSON string.
 func quote(text []byte) []byte {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
-	enc.Encode(string(text)) // a string always can be
+	enc.Encode(string(text)) // encoding a string cannot fail
 	return bytes.TrimSpace(b.Bytes())
 }

@@ -10,16 +10,16 @@ import (
 	"dongne/internal/serve"
 )
 
-// Info is a topic as a list has it.
+// Info describes a topic's settings and size.
 type Info struct {
 	Topic          string `json:"topic"`
 	Partitions     int    `json:"partitions"`
 	RetentionBytes int64  `json:"retention_bytes"`
 	Retention      string `json:"retention"`
-	Messages       int64  `json:"messages"` // that it has
-	Bytes          int64  `json:"bytes"`    // of the log that hold them
+	Messages       int64  `json:"messages"` // currently retained
+	Bytes          int64  `json:"bytes"`    // their size in the log
 
-	sent int64 // messages that it ever had
+	sent int64 // messages sent since the topic was created
 }
 
 func newInfo(name string, s *queue.State) Info {
@@ -33,7 +33,7 @@ func newInfo(name string, s *queue.State) Info {
 	return info
 }
 
-// topicInfos returns the topics, by name.
+// topicInfos describes all topics, sorted by name.
 func (q *Queue) topicInfos() []Info {
 	q.mu.RLock()
 	topics := maps.Clone(q.topics)
@@ -49,7 +49,7 @@ func (q *Queue) listTopics(w http.ResponseWriter, _ *http.Request) error {
 	return serve.List(w, q.topicInfos(), "")
 }
 
-// settings are what can be set of a topic; what is absent stays.
+// settings is the body of a request that configures a topic. Absent fields stay unchanged.
 type settings struct {
 	Partitions     *int    `json:"partitions"`
 	RetentionBytes *int64  `json:"retention_bytes"`

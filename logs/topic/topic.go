@@ -41,43 +41,43 @@ const (
 	maxTopics         = 1000
 	maxPartitions     = 1024
 	retentionInterval = 2 * time.Second
-	trashName         = "gone" // of a topic's directory while it is removed
+	trashName         = "gone" // the name of a topic's directory while it is being removed
 )
 
-// defaultConfig of a topic.
+// defaultConfig holds the settings of a new topic.
 var defaultConfig = queue.Config{Partitions: 1, RetainBytes: 1 << 30, RetainFor: int64(7 * 24 * time.Hour)}
 
 var validName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]{0,99}$`)
 
-// Options of Open. The zero value of a field takes the default.
+// Options configures [Open]. Zero fields select the defaults.
 type Options struct {
 	Now    func() time.Time
 	Logger *slog.Logger
 
-	// Tests take less of the first, and call tidy themselves.
-	segmentBytes      int64 // of a log's files
+	// Tests use smaller files, and call applyRetention themselves.
+	segmentBytes      int64 // the size of a log's files
 	retentionInterval time.Duration
 }
 
-// Queue may be used by any number of goroutines.
+// Queue is a set of topics and committed offsets. It is safe for concurrent use.
 type Queue struct {
 	dir         string
 	options     Options
 	commits     *topicLog
-	sends       byteBudget // bodies that are not answered yet
-	responses   byteBudget // of polls, that are not written yet
+	sends       byteBudget // the bodies of unanswered sends
+	responses   byteBudget // unwritten responses to polls
 	stop        context.CancelFunc
 	maintenance sync.WaitGroup
 
-	damaged map[string]error // topics that could not be opened, and the problem that says so; written by Open alone
+	damaged map[string]error // the problem for each topic that could not be opened; only Open writes it
 
-	changing sync.Mutex // held while a topic is made, changed or dropped, and taken before mu
+	changing sync.Mutex // held while a topic is created, changed or dropped; lock it before mu
 
 	mu     sync.RWMutex
 	topics map[string]*topicLog // guarded by mu
 }
 
-// Open opens the queue in a directory, which it makes if need be.
+// Open opens the queue in a directory, which it creates if necessary.
 func Open(ctx context.Context, dir string, options Options) (*Queue, error) {
 	if options.Now == nil {
 		options.Now = time.Now
@@ -94,6 +94,7 @@ func Open(ctx context.Context, dir string, options Options) (*Queue, error) {
 	return q, nil
 }
 
+// open opens all logs, and removes what an interrupted creation or deletion of a topic left behind.
 func (q *Queue) open(ctx context.Context) (err error) {
 	if q.commits, err = openTopicLog(ctx, filepath.Join(q.dir, "commits"), q.options); err != nil {
 		return err
@@ -111,7 +112,8 @@ func (q *Queue) open(ctx context.Context) (err error) {
 			continue
 		}
 		t, err := openTopicLog(ctx, q.path(entry.Name()), q.options)
-		if errors.Is(err, sharedlog.ErrDamaged) || errors.Is(err, sharedlog.ErrAhead) { // the others are served
+		// Continue to serve the other topics.
+		if errors.Is(err, sharedlog.ErrDamaged) || errors.Is(err, sharedlog.ErrAhead) {
 			q.options.Logger.Error("a queue topic is damaged", "topic", name, "error", err)
 			q.damaged[name] = serve.Problem(http.StatusServiceUnavailable, "topic-damaged",
 				"the topic is damaged; see this service's log for the file name").Because(err)
@@ -120,9 +122,9 @@ func (q *Queue) open(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		stale := q.topics[name] // one that was being dropped: the newer one comes later
+		stale := q.topics[name] // a topic with this name that was being dropped; the newer one sorts later
 		if t.config().Partitions == 0 {
-			stale = t // nobody was told that it had been made
+			stale = t // its creation was never acknowledged
 		} else {
 			q.topics[name] = t
 		}
@@ -138,7 +140,7 @@ func (q *Queue) open(ctx context.Context) (err error) {
 
 func (q *Queue) path(entry string) string { return filepath.Join(q.dir, "topics", entry) }
 
-// Close ends the queue when everything under way is answered.
+// Close waits for the requests in progress, and closes all logs.
 func (q *Queue) Close() error {
 	q.stop()
 	q.maintenance.Wait()
@@ -155,7 +157,7 @@ func (q *Queue) Close() error {
 	return errors.Join(errs...)
 }
 
-// applyRetention lets go what is too old, and gives its space back.
+// applyRetention deletes the expired messages of all logs, and frees their disk space.
 func (q *Queue) applyRetention(ctx context.Context) {
 	q.mu.RLock()
 	logs := append(slices.Collect(maps.Values(q.topics)), q.commits)
@@ -170,7 +172,7 @@ func (q *Queue) applyRetention(ctx context.Context) {
 var errTopicUnknown = serve.Problem(http.StatusNotFound, "topic-unknown",
 	"the topic does not exist; send a message to create it")
 
-// findTopic returns a topic; the error is a problem.
+// findTopic returns a topic, or a problem if it is unknown or damaged.
 func (q *Queue) findTopic(name string) (*topicLog, error) {
 	q.mu.RLock()
 	defer q.mu.RUnlock()
@@ -180,7 +182,7 @@ func (q *Queue) findTopic(name string) (*topicLog, error) {
 	return nil, cmp.Or(q.damaged[name], error(errTopicUnknown))
 }
 
-// ensureTopic returns a topic, which it makes if need be; the error may be a problem.
+// ensureTopic returns a topic, and creates it if necessary. The error may be a problem.
 func (q *Queue) ensureTopic(ctx context.Context, name string) (*topicLog, error) {
 	if t, err := q.findTopic(name); err == nil {
 		return t, nil
@@ -189,7 +191,8 @@ func (q *Queue) ensureTopic(ctx context.Context, name string) (*topicLog, error)
 	return t, err
 }
 
-// configureTopic changes what is set of a topic, which it makes if need be; the error may be a problem.
+// configureTopic applies change to a topic's settings, and creates the topic if necessary. The
+// error may be a problem.
 func (q *Queue) configureTopic(ctx context.Context, name string, change func(*queue.Config) error) (t *topicLog, created bool, err error) {
 	q.changing.Lock()
 	defer q.changing.Unlock()
@@ -242,7 +245,7 @@ func (q *Queue) createLog(ctx context.Context, name string) (*topicLog, error) {
 	return t, nil
 }
 
-// deleteTopic removes a topic with all that is in it; the error may be a problem.
+// deleteTopic removes a topic and all its messages. The error may be a problem.
 func (q *Queue) deleteTopic(name string) error {
 	q.changing.Lock()
 	defer q.changing.Unlock()
@@ -256,13 +259,14 @@ func (q *Queue) deleteTopic(name string) error {
 	return q.closeAndRemove(t)
 }
 
-// closeAndRemove closes a topic and deletes what it has on the disk.
+// closeAndRemove closes a topic's log and deletes its files.
 func (q *Queue) closeAndRemove(t *topicLog) error {
-	t.close() // an error is about what is not wanted any more
+	t.close() // an error does not matter, because the data is being deleted
 	return q.removeDir(t.dir)
 }
 
-// removeDir deletes a topic's directory, durably. It gets another name first: half a log would be taken for a damaged one.
+// removeDir durably deletes a topic's directory. It renames the directory first, because a partly
+// deleted log would look damaged.
 func (q *Queue) removeDir(dir string) error {
 	trash := q.path(trashName)
 	if err := os.Rename(dir, trash); err != nil {
@@ -271,7 +275,7 @@ func (q *Queue) removeDir(dir string) error {
 	return errors.Join(disk.SyncDir(q.path("")), os.RemoveAll(trash))
 }
 
-// Metrics writes what the topics hold as Prometheus text.
+// Metrics writes the topics' statistics in the Prometheus text format.
 func (q *Queue) Metrics(w io.Writer) {
 	topics := q.topicInfos()
 	messages := metrics.Gauge(w, "queue_messages", "Number of messages that a topic currently retains.")

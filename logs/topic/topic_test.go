@@ -20,15 +20,15 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// testServer is a queue behind HTTP.
+// testServer serves a queue over HTTP.
 type testServer struct {
 	servetest.Client
 	dir          string
 	queue        *Queue
 	drain        func()
 	stop         func()
-	clock        atomic.Int64 // of the queue, Unix ns
-	segmentBytes int64        // segmentBytes
+	clock        atomic.Int64 // the queue's time in Unix ns
+	segmentBytes int64
 }
 
 func startServer(t testing.TB) *testServer {
@@ -62,7 +62,6 @@ func (srv *testServer) restart() {
 	srv.open()
 }
 
-// pollResponse is the answer to a poll.
 type pollResponse struct {
 	Items []struct {
 		Partition int
@@ -115,7 +114,8 @@ func TestSendAndPoll(t *testing.T) {
 	srv.Get("/metrics").WantText(`queue_messages_total{topic="orders"} 5`)
 }
 
-// Messages of one key have one partition and their order; those without a key go to each in turn.
+// Messages with the same key stay in order in one partition. Sends without a key rotate through the
+// partitions.
 func TestPartitions(t *testing.T) {
 	srv := startServer(t)
 	srv.Put("/queue/t", `{"partitions":3}`).Want(201).
@@ -157,7 +157,7 @@ func TestPartitions(t *testing.T) {
 	}
 }
 
-// A send of many messages is written down in several runs, which nobody sees.
+// A large send is stored in several runs, which must be invisible to clients.
 func TestLargeSendLooksLikeOneRun(t *testing.T) {
 	srv := startServer(t)
 	var lines []string
@@ -239,10 +239,11 @@ func TestInvalidRequestsAreRejected(t *testing.T) {
 	} {
 		srv.Do(c.method, c.path, c.body).WantProblem(c.status, c.code)
 	}
-	srv.wantValues("/queue/t", `"x"`) // nothing that was rejected
+	srv.wantValues("/queue/t", `"x"`) // no rejected message was stored
 }
 
-// A poll that waits ends with a message, with its time, when the topic is dropped, and with the service.
+// A waiting poll ends when a message arrives, the wait time passes, the topic is dropped, or the
+// service shuts down.
 func TestLongPollEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		srv := startServer(t)

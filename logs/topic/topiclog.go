@@ -11,22 +11,23 @@ import (
 )
 
 const (
-	maxSlotBytes = 8 << 20 // so much the messages of a request may have when they are written down
-	// maxTurnoverBytes is how many bytes may come and be let go between two snapshots. It bounds what a log takes beyond what it keeps.
+	maxSlotBytes = 8 << 20 // the maximum encoded size of a request's messages
+	// maxTurnoverBytes is the number of bytes that may be added and deleted between two snapshots.
+	// It limits the disk space that a log uses in addition to its retained messages.
 	maxTurnoverBytes = 64 << 20
 )
 
-// topicLog is a log with the queue.State that it makes.
+// topicLog is the log of a topic or of the commits, with the queue.State that is built from it.
 type topicLog struct {
 	dir              string
 	engine           *filelog.Log
 	log              *live.Log[[]byte, queue.Result]
-	state            *queue.State  // use read
-	nextPartition    atomic.Uint32 // which partition gets the next messages without a key
-	snapshotTurnover int64         // turnover at the last snapshot; owned by tidy
+	state            *queue.State  // access it only through read
+	nextPartition    atomic.Uint32 // the partition for the next messages without a key
+	snapshotTurnover int64         // the turnover at the last snapshot; owned by applyRetention
 	maxTurnover      int64         // maxTurnoverBytes, or less in tests
 
-	closed    context.Context // done when close was called
+	closed    context.Context // done after close is called
 	setClosed context.CancelFunc
 }
 
@@ -55,7 +56,7 @@ func (t *topicLog) close() error {
 	return t.log.Close()
 }
 
-// read looks at the state; f keeps nothing of it but runs.
+// read calls f with the state, under the log's lock. f must not retain any of it except runs.
 func (t *topicLog) read(f func(s *queue.State)) { t.log.Read(func() { f(t.state) }) }
 
 // config returns the settings of the topic.
@@ -64,7 +65,8 @@ func (t *topicLog) config() (c queue.Config) {
 	return c
 }
 
-// propose does a request, and returns when that is on the disk. The error is a problem or a *sharedlog.Error.
+// propose applies a request, and returns when it is on disk. The error is a problem or a
+// *sharedlog.Error.
 func (t *topicLog) propose(ctx context.Context, request *queue.Request) (queue.Result, error) {
 	result, err := t.log.Propose(ctx, queue.Encode(request))
 	if err == nil && result.Refused != "" {
@@ -73,11 +75,12 @@ func (t *topicLog) propose(ctx context.Context, request *queue.Request) (queue.R
 	return result, err
 }
 
-// applyRetention lets go messages that are too old at a time, and gives back the space of those that went.
+// applyRetention deletes the messages that have expired at the time now, and frees the disk space
+// of deleted messages.
 func (t *topicLog) applyRetention(ctx context.Context, now int64) error {
 	var due bool
 	t.read(func(s *queue.State) { due = s.Due(now) })
-	if due { // with any slot
+	if due { // any new slot, even an empty one, expires messages
 		if _, err := t.propose(ctx, &queue.Request{}); err != nil {
 			return err
 		}
