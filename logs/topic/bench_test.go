@@ -28,7 +28,7 @@ func BenchmarkSend(b *testing.B) {
 				group.Go(func() {
 					for done.Add(1) <= int64(b.N) {
 						if reply, err := srv.Try("POST", "/queue/t", body); reply.Status != 200 {
-							b.Error(reply, err)
+							b.Errorf("POST /queue/t = %v, %v, want status 200", reply, err)
 							return
 						}
 					}
@@ -50,7 +50,7 @@ func BenchmarkPoll(b *testing.B) {
 			b.SetBytes(int64(len(benchLine) * 1000))
 			for b.Loop() {
 				if reply := srv.Get("/queue/t?limit=1000"); len(reply.Body) < 1000*len(benchLine) {
-					b.Fatal(reply)
+					b.Fatalf("GET /queue/t = %v, want 1000 messages", reply)
 				}
 			}
 			b.ReportMetric(float64(b.N*1000)/b.Elapsed().Seconds(), "messages/s")

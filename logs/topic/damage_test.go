@@ -22,7 +22,7 @@ func TestDamagedTopicIsReportedAndOthersWork(t *testing.T) {
 	data, err := os.ReadFile(files[0])
 	offset := bytes.Index(data, []byte("two"))
 	if err != nil || offset < 0 {
-		t.Fatal(offset, err)
+		t.Fatalf("looking for the second message in the log: offset %d, error %v", offset, err)
 	}
 	data[offset] ^= 1
 	testcheck.NoError(t, os.WriteFile(files[0], data, 0o600))

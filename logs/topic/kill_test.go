@@ -73,7 +73,7 @@ func TestKilled(t *testing.T) {
 	srv := testServer{Client: p.Client(t)}
 	for i := range senders { // this resolves the last send, and creates the topic if it does not exist yet
 		if !senders[i].send(srv.Client) {
-			t.Fatalf("sender %d is rejected after a start", i)
+			t.Fatalf("sender %d was rejected after a restart, want status 200", i)
 		}
 	}
 	next := map[string]int{}

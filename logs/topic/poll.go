@@ -107,11 +107,13 @@ func (q *Queue) startCursors(t *topicLog, query url.Values) ([]partitionCursor, 
 	from := int64(fromFirst)
 	if query.Has("offset") {
 		var err error
-		if from, err = strconv.ParseInt(query.Get("offset"), 10, 64); err != nil || from < 0 {
+		from, err = strconv.ParseInt(query.Get("offset"), 10, 64)
+		if err != nil || from < 0 {
 			return nil, serve.Invalid("offset", "%q is not a valid offset", query.Get("offset"))
 		}
 	}
-	cursors, group := make([]partitionCursor, len(names)), t.groupKey(query.Get("group"))
+	cursors := make([]partitionCursor, len(names))
+	group := t.groupKey(query.Get("group"))
 	q.commits.read(func(s *queue.State) {
 		for i, name := range names {
 			cursors[i] = partitionCursor{name: name, offset: from}
@@ -227,7 +229,9 @@ func (p *page) write(w http.ResponseWriter) error {
 		if i > 0 {
 			b = append(b, ',')
 		}
-		b = strconv.AppendInt(append(append(append(b, '"'), partition.name...), `":`...), partition.offset, 10)
+		b = append(b, '"')
+		b = append(b, partition.name...)
+		b = strconv.AppendInt(append(b, `":`...), partition.offset, 10)
 	}
 	b = strconv.AppendInt(append(b, `},"skipped":`...), p.skipped, 10)
 	b = append(b, "}\n"...)

@@ -51,15 +51,15 @@ func TestRetention(t *testing.T) {
 		peakBytes = max(peakBytes, diskBytes(t, srv.dir))
 	}
 	if peakBytes > 8<<20 { // three logs with files of 1 MiB
-		t.Errorf("%d messages of 10 kB took %d bytes of disk, and 1 MiB is kept", next, peakBytes)
+		t.Errorf("%d messages of 10 kB used %d bytes of disk, want at most 8 MiB with a retention of 1 MiB", next, peakBytes)
 	}
 	p := srv.poll("/queue/t?group=g&limit=1")
 	if first := p.Items[0].Offset; first < next-110 || first > next-60 || p.Skipped != first-10 {
-		t.Errorf("the first message is %d, and %d were skipped", first, p.Skipped)
+		t.Errorf("poll: first offset %d, skipped %d, want about 1 MiB retained, and all after offset 10 skipped", first, p.Skipped)
 	}
 	srv.restart()
 	if again := srv.poll("/queue/t?limit=1"); again.Items[0].Offset != p.Items[0].Offset || again.Skipped != 0 {
-		t.Errorf("after a restart the first message is %d, before it %d", again.Items[0].Offset, p.Items[0].Offset)
+		t.Errorf("after a restart, the first offset is %d, want %d and nothing skipped", again.Items[0].Offset, p.Items[0].Offset)
 	}
 	// The queue waits for a while before it trusts a clock jump.
 	for _, later := range []time.Duration{25 * time.Hour, 11 * time.Minute} {
@@ -67,7 +67,7 @@ func TestRetention(t *testing.T) {
 		srv.queue.applyRetention(t.Context())
 	}
 	if p := srv.poll(fmt.Sprintf("/queue/t?offset=%d&partition=0", next-1)); len(p.Items) != 0 || p.Offsets["0"] != next || p.Skipped != 1 {
-		t.Errorf("after a day there are %d messages, up to %d, %d skipped", len(p.Items), p.Offsets["0"], p.Skipped)
+		t.Errorf("after a day: %d messages, next offset %d, %d skipped, want no messages and 1 skipped", len(p.Items), p.Offsets["0"], p.Skipped)
 	}
 	if len(srv.poll("/queue/idle").Items) != 1 {
 		t.Error("the other topic, which keeps its messages for a week, has lost one")
@@ -91,7 +91,7 @@ func TestOpenRemovesInterruptedTopics(t *testing.T) {
 	srv.open()
 	dirs, err := os.ReadDir(srv.queue.path(""))
 	if infos := srv.queue.topicInfos(); len(infos) != 1 || infos[0].Messages != 1 || len(dirs) != 1 || err != nil {
-		t.Errorf("%+v, and on the disk %v, %v", infos, dirs, err)
+		t.Errorf("topics = %+v, directories = %v, %v, want one topic with one message in one directory", infos, dirs, err)
 	}
 }
 
@@ -107,7 +107,7 @@ func TestMemoryBudgetsRejectWithBusy(t *testing.T) {
 	srv.queue.responses.release(maxPendingResponseBytes)
 	srv.poll("/queue/t")
 	if sends, responses := srv.queue.sends.used.Load(), srv.queue.responses.used.Load(); sends != 0 || responses != 0 {
-		t.Errorf("%d bytes of sends and %d of answers are still counted", sends, responses)
+		t.Errorf("%d bytes of sends and %d of responses are still reserved, want 0", sends, responses)
 	}
 }
 
@@ -123,7 +123,7 @@ func TestLogErrorsMapToProblems(t *testing.T) {
 		{&sharedlog.Error{Outcome: sharedlog.Unknown, Err: context.Canceled}, 503, "outcome-unknown"},
 	} {
 		if got, ok := errors.AsType[*serve.Error](toProblem(c.err)); !ok || got.Status() != c.status || got.Code() != c.code {
-			t.Errorf("%v: %v, want %d %s", c.err, got, c.status, c.code)
+			t.Errorf("toProblem(%v) = %v, want %d %s", c.err, got, c.status, c.code)
 		}
 	}
 }

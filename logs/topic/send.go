@@ -61,7 +61,8 @@ func (q *Queue) send(w http.ResponseWriter, r *http.Request) error {
 	if id != "" {
 		user, _ := serve.User(r) // cannot fail, because the caller is authorized
 		hash := sha256.Sum256([]byte(user + " " + id))
-		request.ID, request.Fingerprint = string(hash[:16]), keys.fingerprint(data)
+		request.ID = string(hash[:16])
+		request.Fingerprint = keys.fingerprint(data)
 	}
 	result, err := t.propose(r.Context(), &request)
 	if err != nil {
@@ -127,7 +128,8 @@ func (r *budgetedReader) Read(p []byte) (int, error) {
 // key go to one partition, which rotates from call to call.
 func (t *topicLog) assignPartitions(messages []queue.Message, now int64) []queue.Send {
 	partitions := t.config().Partitions
-	byPartition, keyless := make([][]queue.Message, partitions), -1
+	byPartition := make([][]queue.Message, partitions)
+	keyless := -1 // the partition for messages without a key, once it is chosen
 	for _, m := range messages {
 		n := keyless
 		if len(m.Key) > 0 {
@@ -166,7 +168,8 @@ func (k keySource) fingerprint(body []byte) uint64 {
 
 // parseMessages parses the body of a send. Its errors are problems.
 func parseMessages(body []byte, keys keySource) ([]queue.Message, error) {
-	if body = bytes.TrimSpace(body); len(body) == 0 {
+	body = bytes.TrimSpace(body)
+	if len(body) == 0 {
 		return nil, serve.Problem(http.StatusBadRequest, "messages-missing",
 			"the request body is empty; want one message per line")
 	}

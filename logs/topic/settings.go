@@ -28,7 +28,8 @@ func newInfo(name string, s *queue.State) Info {
 	info.Bytes, _ = s.Size()
 	for _, partition := range s.Partitions() {
 		first, next := s.Bounds(partition)
-		info.Messages, info.sent = info.Messages+next-first, info.sent+next
+		info.Messages += next - first
+		info.sent += next
 	}
 	return info
 }
@@ -73,7 +74,8 @@ func (s *settings) apply(c *queue.Config) error {
 		c.Partitions = *s.Partitions
 	}
 	if s.RetentionBytes != nil {
-		if c.RetainBytes = *s.RetentionBytes; c.RetainBytes < minRetentionBytes {
+		c.RetainBytes = *s.RetentionBytes
+		if c.RetainBytes < minRetentionBytes {
 			return invalid("retention_bytes: want at least %d", minRetentionBytes)
 		}
 	}

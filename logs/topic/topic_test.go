@@ -133,27 +133,31 @@ func TestPartitions(t *testing.T) {
 			User struct{ ID json.Number }
 		}
 		json.Unmarshal(m.Value, &value)
-		if before, ok := partitionOf[m.Key]; m.Key != value.User.ID.String() || ok && (before != m.Partition || lastN[m.Key] >= value.N) {
-			t.Errorf("%+v in partition %d, behind %d in %d", value, m.Partition, lastN[m.Key], before)
+		before, seen := partitionOf[m.Key]
+		inOrder := !seen || before == m.Partition && lastN[m.Key] < value.N
+		if m.Key != value.User.ID.String() || !inOrder {
+			t.Errorf("got %+v in partition %d after n=%d in partition %d, want one partition per user, in order", value, m.Partition, lastN[m.Key], before)
 		}
-		partitionOf[m.Key], lastN[m.Key], total = m.Partition, value.N, total+1
+		partitionOf[m.Key] = m.Partition
+		lastN[m.Key] = value.N
+		total++
 	}
 	if total != 60 || len(partitionOf) != 7 {
-		t.Errorf("%d messages of %d keys", total, len(partitionOf))
+		t.Errorf("got %d messages with %d keys, want 60 with 7", total, len(partitionOf))
 	}
 	used := map[int]bool{}
 	for range 3 {
 		sent := servetest.Decode[struct{ Items []placement }](srv.Post("/queue/t", "a\nb"))
 		if len(sent.Items) != 1 || sent.Items[0].Messages != 2 {
-			t.Errorf("without a key: %+v", sent)
+			t.Errorf("send without a key = %+v, want both messages in one partition", sent)
 		}
 		used[sent.Items[0].Partition] = true
 	}
 	if len(used) != 3 {
-		t.Errorf("three sends used the partitions %v", used)
+		t.Errorf("three sends used the partitions %v, want all three", used)
 	}
 	if p := srv.poll("/queue/t?partition=1&partition=2&partition=1"); len(p.Offsets) != 2 {
-		t.Errorf("two partitions were wanted, and came: %v", p.Offsets)
+		t.Errorf("poll of two partitions returned the offsets %v, want two", p.Offsets)
 	}
 }
 
@@ -253,7 +257,7 @@ func TestLongPollEnds(t *testing.T) {
 			time.AfterFunc(time.Second, event)
 			reply := srv.Get("/queue/t?wait=30s&offset=0")
 			if elapsed := time.Since(start); elapsed != time.Second {
-				t.Errorf("%v after %v, want 1s", reply, elapsed)
+				t.Errorf("poll returned %v after %v, want 1s", reply, elapsed)
 			}
 			synctest.Wait()
 			return reply
