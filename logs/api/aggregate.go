@@ -15,18 +15,18 @@ import (
 )
 
 const (
-	groups, groupsMax = 1000, 10_000 // of one answer, unasked and at most
-	byMax             = 2            // fields to group by
-	percentilesMax    = 10
+	defaultGroups, maxGroups = 1000, 10_000 // of one answer, unasked and at most
+	maxGroupFields           = 2            // fields to group by
+	maxPercentiles           = 10
 )
 
-// aggregationOf reads what /aggregate is asked.
-func (h handlers) aggregationOf(ctx context.Context, values url.Values) (q store.Aggregation, err error) {
-	span, err := within(values.Get("from"), values.Get("to"), h.now())
+// parseAggregation reads what /aggregate is asked.
+func (h handlers) parseAggregation(ctx context.Context, values url.Values) (q store.Aggregation, err error) {
+	span, err := parseTimeRange(values.Get("from"), values.Get("to"), h.now())
 	if err != nil {
 		return q, err
 	}
-	if q.Query, err = h.read(ctx, query.Read, values.Get("q"), span); err != nil {
+	if q.Query, err = h.parseQuery(ctx, query.Read, values.Get("q"), span); err != nil {
 		return q, err
 	}
 	q.From, q.To, q.Of = span.from, span.to, values.Get("of")
@@ -37,13 +37,13 @@ func (h handlers) aggregationOf(ctx context.Context, values url.Values) (q store
 		}
 		q.Interval = int64(interval)
 	}
-	if q.By = list(values["by"]); len(q.By) > byMax {
-		return q, serve.Invalid("by", "want at most %d fields", byMax)
+	if q.By = splitList(values["by"]); len(q.By) > maxGroupFields {
+		return q, serve.Invalid("by", "want at most %d fields", maxGroupFields)
 	}
-	percentiles := list(values["p"])
-	if len(percentiles) > percentilesMax || len(percentiles) > 0 && q.Of == "" {
+	percentiles := splitList(values["p"])
+	if len(percentiles) > maxPercentiles || len(percentiles) > 0 && q.Of == "" {
 		return q, serve.Invalid("p",
-			"want at most %d percentiles, together with of=FIELD", percentilesMax)
+			"want at most %d percentiles, together with of=FIELD", maxPercentiles)
 	}
 	for _, text := range percentiles {
 		p, err := strconv.ParseFloat(text, 64)
@@ -55,20 +55,20 @@ func (h handlers) aggregationOf(ctx context.Context, values url.Values) (q store
 	return q, nil
 }
 
-// list reads a parameter that may come several times, each with several values that have commas between them.
-func list(values []string) (all []string) {
+// splitList reads a parameter that may come several times, each with several values that have commas between them.
+func splitList(values []string) (all []string) {
 	for _, value := range values {
-		for one := range strings.SplitSeq(value, ",") {
-			if one = strings.TrimSpace(one); one != "" {
-				all = append(all, one)
+		for item := range strings.SplitSeq(value, ",") {
+			if item = strings.TrimSpace(item); item != "" {
+				all = append(all, item)
 			}
 		}
 	}
 	return all
 }
 
-// group is a group as it is told. What it has no value of is absent.
-type group struct {
+// groupJSON is a group as it is told. What it has no value of is absent.
+type groupJSON struct {
 	Time  string                     `json:"time,omitempty"`
 	By    map[string]json.RawMessage `json:"by,omitempty"`
 	Count int64                      `json:"count"`
@@ -78,35 +78,35 @@ type group struct {
 	P     map[string]float64         `json:"p,omitempty"`
 }
 
-// groupOf makes g what a client reads who asked for q.
-func groupOf(q *store.Aggregation, g *store.Group) group {
-	t := group{Count: g.Count}
+// newGroupJSON makes g what a client reads who asked for q.
+func newGroupJSON(q *store.Aggregation, g *store.Group) groupJSON {
+	out := groupJSON{Count: g.Count}
 	if q.Interval > 0 {
-		t.Time = formatTime(g.Time)
+		out.Time = formatTime(g.Time)
 	}
 	for i, value := range g.By {
 		if value == "" {
 			continue
 		}
-		if t.By == nil {
-			t.By = map[string]json.RawMessage{}
+		if out.By == nil {
+			out.By = map[string]json.RawMessage{}
 		}
-		t.By[q.By[i]] = json.RawMessage(value)
+		out.By[q.By[i]] = json.RawMessage(value)
 	}
 	if q.Of == "" {
-		return t
+		return out
 	}
-	t.Min, t.Max, t.Sum = Finite(g.Min), Finite(g.Max), Finite(g.Sum)
+	out.Min, out.Max, out.Sum = Finite(g.Min), Finite(g.Max), Finite(g.Sum)
 	for i, value := range g.Percentiles {
 		if Finite(value) == nil {
 			continue
 		}
-		if t.P == nil {
-			t.P = map[string]float64{}
+		if out.P == nil {
+			out.P = map[string]float64{}
 		}
-		t.P[strconv.FormatFloat(q.Percentiles[i], 'f', -1, 64)] = value
+		out.P[strconv.FormatFloat(q.Percentiles[i], 'f', -1, 64)] = value
 	}
-	return t
+	return out
 }
 
 // Finite returns a number that JSON can say, or nil.
@@ -122,23 +122,23 @@ func (h handlers) aggregate(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	q, err := h.aggregationOf(r.Context(), values)
+	q, err := h.parseAggregation(r.Context(), values)
 	if err != nil {
 		return err
 	}
-	if q.Limit, err = serve.Limit(r, groups, groupsMax); err != nil {
+	if q.Limit, err = serve.Limit(r, defaultGroups, maxGroups); err != nil {
 		return err
 	}
 	found, err := h.engine.Aggregate(r.Context(), q)
 	if err != nil {
 		return err
 	}
-	items := make([]group, len(found.Groups))
+	items := make([]groupJSON, len(found.Groups))
 	for i := range found.Groups {
-		items[i] = groupOf(&q, &found.Groups[i])
+		items[i] = newGroupJSON(&q, &found.Groups[i])
 	}
 	return serve.JSON(w, http.StatusOK, struct {
-		Items    []group        `json:"items"`
+		Items    []groupJSON    `json:"items"`
 		Total    int64          `json:"total"`
 		Other    int64          `json:"other"`
 		Coverage store.Coverage `json:"coverage"`

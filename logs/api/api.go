@@ -24,9 +24,9 @@ const (
 )
 
 const (
-	answerWithin    = 30 * time.Second // for a search; the store then answers with what it has, and says so
-	answersBytesMax = 128 << 20        // of lines in answers that are not written yet
-	tailsMax        = 256              // at once
+	searchTimeout           = 30 * time.Second // for a search; the store then answers with what it has, and says so
+	maxPendingResponseBytes = 128 << 20        // of lines in answers that are not written yet
+	maxTails                = 256              // at once
 )
 
 // Engine is what this package needs of a store.
@@ -53,63 +53,63 @@ var Streams = []string{"GET /tail"}
 func Routes(engine Engine) map[string]serve.Handler {
 	h := newHandlers(engine, time.Now)
 	return map[string]serve.Handler{
-		"GET /search":           reads(h.search),
-		"POST /search":          reads(h.search),
-		"GET /aggregate":        reads(h.aggregate),
-		"GET /tail":             allowed(Read, h.tail),
-		"GET /splits":           reads(h.splits),
-		"GET /fields":           reads(h.fields),
-		"GET /stats":            reads(h.stats),
-		"POST /admin/compact":   allowed(Write, h.upkeep(Engine.Compact)),
-		"POST /admin/retention": allowed(Write, h.upkeep(Engine.Retain)),
-		"GET /admin/deletions":  allowed(serve.AdminScope, h.deletions),
-		"POST /admin/deletions": allowed(serve.AdminScope, h.delete),
+		"GET /search":           searchRoute(h.search),
+		"POST /search":          searchRoute(h.search),
+		"GET /aggregate":        searchRoute(h.aggregate),
+		"GET /tail":             withScope(Read, h.tail),
+		"GET /splits":           searchRoute(h.splits),
+		"GET /fields":           searchRoute(h.fields),
+		"GET /stats":            searchRoute(h.stats),
+		"POST /admin/compact":   withScope(Write, h.maintenance(Engine.Compact)),
+		"POST /admin/retention": withScope(Write, h.maintenance(Engine.Retain)),
+		"GET /admin/deletions":  withScope(serve.AdminScope, h.deletions),
+		"POST /admin/deletions": withScope(serve.AdminScope, h.delete),
 
-		"DELETE /admin/deletions/{number}": allowed(serve.AdminScope, h.withdraw),
+		"DELETE /admin/deletions/{number}": withScope(serve.AdminScope, h.withdraw),
 	}
 }
 
 type handlers struct {
-	engine  Engine
-	now     func() time.Time
-	answers *atomic.Int64 // bytes of lines that are not written yet
-	tails   *atomic.Int64
+	engine       Engine
+	now          func() time.Time
+	pendingBytes *atomic.Int64 // bytes of lines that are not written yet
+	tails        *atomic.Int64
 }
 
 func newHandlers(engine Engine, now func() time.Time) handlers {
 	return handlers{engine, now, new(atomic.Int64), new(atomic.Int64)}
 }
 
-// hold counts an answer's lines until release, or refuses them when too many wait for clients that read slowly.
-func (h handlers) hold(hits []store.Hit) (release func(), err error) {
+// reserveMemory counts an answer's lines until release, or refuses them when too many wait for clients that read slowly.
+func (h handlers) reserveMemory(hits []store.Hit) (release func(), err error) {
 	bytes := store.LineBytes(hits)
-	release = func() { h.answers.Add(-bytes) }
-	if h.answers.Add(bytes) > answersBytesMax {
+	release = func() { h.pendingBytes.Add(-bytes) }
+	if h.pendingBytes.Add(bytes) > maxPendingResponseBytes {
 		release()
 		return nil, store.ErrTooManyQueries
 	}
 	return release, nil
 }
 
-// reads is the handler of a search.
-func reads(handle serve.Handler) serve.Handler { return allowed(Read, WithTimeout(handle)) }
+// searchRoute is the handler of a search.
+func searchRoute(handle serve.Handler) serve.Handler { return withScope(Read, WithTimeout(handle)) }
 
 // WithTimeout limits how long a search may take. After that, the store returns what it has found.
 func WithTimeout(handle serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		ctx, cancel := context.WithTimeout(r.Context(), answerWithin)
+		ctx, cancel := context.WithTimeout(r.Context(), searchTimeout)
 		defer cancel()
 		return handle(w, r.WithContext(ctx))
 	}
 }
 
-// allowed is a handler for callers with a right.
-func allowed(right string, handle serve.Handler) serve.Handler {
-	return serve.Scoped(right, func(w http.ResponseWriter, r *http.Request) error { return Problem(handle(w, r)) })
+// withScope is a handler for callers with a right.
+func withScope(scope string, handle serve.Handler) serve.Handler {
+	return serve.Scoped(scope, func(w http.ResponseWriter, r *http.Request) error { return Problem(handle(w, r)) })
 }
 
-// refusals are what the store's errors are over HTTP.
-var refusals = []struct {
+// errorMappings are what the store's errors are over HTTP.
+var errorMappings = []struct {
 	err    error
 	status int
 	code   string
@@ -126,13 +126,13 @@ var refusals = []struct {
 
 // Problem maps an error of the store to a response. It returns other errors unchanged.
 func Problem(err error) error {
-	if fault, ok := errors.AsType[*query.Error](err); ok {
-		return serve.Problem(http.StatusBadRequest, "query-invalid", "q: %v", fault)
+	if syntaxErr, ok := errors.AsType[*query.Error](err); ok {
+		return serve.Problem(http.StatusBadRequest, "query-invalid", "q: %v", syntaxErr)
 	}
-	for _, refusal := range refusals {
-		if errors.Is(err, refusal.err) {
-			p := serve.Problem(refusal.status, refusal.code, "%v", err)
-			if refusal.status == http.StatusTooManyRequests || refusal.status == http.StatusServiceUnavailable {
+	for _, mapping := range errorMappings {
+		if errors.Is(err, mapping.err) {
+			p := serve.Problem(mapping.status, mapping.code, "%v", err)
+			if mapping.status == http.StatusTooManyRequests || mapping.status == http.StatusServiceUnavailable {
 				p = p.RetryAfter(time.Second)
 			}
 			return p
@@ -161,13 +161,13 @@ func (h handlers) stats(w http.ResponseWriter, _ *http.Request) error {
 	return serve.JSON(w, http.StatusOK, h.engine.Stats())
 }
 
-// upkeep does something that may take long, and answers with the store's figures after it.
-func (h handlers) upkeep(do func(Engine, context.Context) error) serve.Handler {
+// maintenance does something that may take long, and answers with the store's figures after it.
+func (h handlers) maintenance(run func(Engine, context.Context) error) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if err := serve.Stream(r); err != nil {
 			return err
 		}
-		if err := do(h.engine, r.Context()); err != nil {
+		if err := run(h.engine, r.Context()); err != nil {
 			return err
 		}
 		return h.stats(w, r)

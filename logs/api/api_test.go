@@ -24,8 +24,8 @@ import (
 	"dongne/logs/store"
 )
 
-// engine answers what the test says, and keeps what it was asked last.
-type engine struct {
+// fakeEngine answers what the test says, and keeps what it was asked last.
+type fakeEngine struct {
 	Engine
 	search      store.Search
 	aggregation store.Aggregation
@@ -35,34 +35,34 @@ type engine struct {
 	compacted   bool
 }
 
-func (e *engine) Search(_ context.Context, s store.Search) (store.Found, error) {
+func (e *fakeEngine) Search(_ context.Context, s store.Search) (store.Found, error) {
 	e.search = s
 	return e.found, e.err
 }
 
-func (e *engine) Aggregate(_ context.Context, q store.Aggregation) (store.Aggregated, error) {
+func (e *fakeEngine) Aggregate(_ context.Context, q store.Aggregation) (store.Aggregated, error) {
 	e.aggregation = q
 	return e.aggregated, e.err
 }
 
-func (e *engine) Tail(_ context.Context, _ *query.Query, last string, emit func([]store.Hit, string, bool) error) error {
+func (e *fakeEngine) Tail(_ context.Context, _ *query.Query, last string, emit func([]store.Hit, string, bool) error) error {
 	return emit(e.found.Hits, "7", last == "old")
 }
 
 // HasField knows the fields of one line.
-func (e *engine) HasField(_ context.Context, path string, _, _ int64) (bool, error) {
+func (e *fakeEngine) HasField(_ context.Context, path string, _, _ int64) (bool, error) {
 	return path == "level" || path == "msg", nil
 }
 
-func (e *engine) Fields(context.Context) ([]store.Field, error) {
+func (e *fakeEngine) Fields(context.Context) ([]store.Field, error) {
 	return []store.Field{{Path: "level", Rows: 9, Kinds: []string{"string"}}}, e.err
 }
-func (e *engine) Splits(context.Context) ([]store.SplitInfo, error) { return nil, e.err }
-func (e *engine) Stats() store.Stats                                { return store.Stats{Lines: 3} }
-func (e *engine) Compact(context.Context) error                     { e.compacted = true; return e.err }
-func (e *engine) Retain(context.Context) error                      { return e.err }
+func (e *fakeEngine) Splits(context.Context) ([]store.SplitInfo, error) { return nil, e.err }
+func (e *fakeEngine) Stats() store.Stats                                { return store.Stats{Lines: 3} }
+func (e *fakeEngine) Compact(context.Context) error                     { e.compacted = true; return e.err }
+func (e *fakeEngine) Retain(context.Context) error                      { return e.err }
 
-func (e *engine) Deletions() []store.Deletion { return nil }
+func (e *fakeEngine) Deletions() []store.Deletion { return nil }
 
 // now is when all tests run.
 var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -76,31 +76,31 @@ func open(t *testing.T, e Engine, env map[string]string) servetest.Client {
 	return servetest.Serve(t, servetest.Record(t, "logs", server))
 }
 
-// whole is an answer that rests on everything.
-var whole = store.Coverage{Splits: 3, Searched: 1, Pruned: 2, Failed: []store.Failure{}, BytesRead: 90, Gets: 2, Complete: true}
+// fullCoverage is an answer that rests on everything.
+var fullCoverage = store.Coverage{Splits: 3, Searched: 1, Pruned: 2, Failed: []store.Failure{}, BytesRead: 90, Gets: 2, Complete: true}
 
-const wholeJSON = `{"splits":3,"searched":1,"pruned":2,"failed":[],"bytes_read":90,"gets":2,"complete":true}`
+const fullCoverageJSON = `{"splits":3,"searched":1,"pruned":2,"failed":[],"bytes_read":90,"gets":2,"complete":true}`
 
-// TestLinesStay: a line goes out as it came, whatever another encoder would make of it.
-func TestLinesStay(t *testing.T) {
-	odd := `{ "a" : 1.0e+2,"a":12345678901234567890, "s":"<b>\u003c\/\ud800 ` + "\u2028" + `" }`
-	e := &engine{found: store.Found{Hits: []store.Hit{{Time: 5, ID: `i"1`, Line: []byte(odd)}, {Time: -1, ID: "i2", Line: []byte(`{}`)}}, Next: "n", Coverage: whole}}
+// TestLinesAreReturnedUnchanged: a line goes out as it came, whatever another encoder would make of it.
+func TestLinesAreReturnedUnchanged(t *testing.T) {
+	unusual := `{ "a" : 1.0e+2,"a":12345678901234567890, "s":"<b>\u003c\/\ud800 ` + "\u2028" + `" }`
+	e := &fakeEngine{found: store.Found{Hits: []store.Hit{{Time: 5, ID: `i"1`, Line: []byte(unusual)}, {Time: -1, ID: "i2", Line: []byte(`{}`)}}, Next: "n", Coverage: fullCoverage}}
 	c := open(t, e, nil)
-	want := `{"items":[` + "\n" + `{"time":"1970-01-01T00:00:00.000000005Z","id":"i\"1","line":` + odd + "},\n" +
-		`{"time":"1969-12-31T23:59:59.999999999Z","id":"i2","line":{}}` + "\n" + `],"next":"n","coverage":` + wholeJSON + "}\n"
+	want := `{"items":[` + "\n" + `{"time":"1970-01-01T00:00:00.000000005Z","id":"i\"1","line":` + unusual + "},\n" +
+		`{"time":"1969-12-31T23:59:59.999999999Z","id":"i2","line":{}}` + "\n" + `],"next":"n","coverage":` + fullCoverageJSON + "}\n"
 	if got := c.Get("/search").Want(200).Body; got != want {
 		t.Errorf("GET /search: %s\nwant %s", got, want)
 	}
 	got := c.Get("/tail").Body
-	if !strings.Contains(got, `"line":`+odd+"}\n\nid: 7\ndata: ") ||
+	if !strings.Contains(got, `"line":`+unusual+"}\n\nid: 7\ndata: ") ||
 		!strings.HasSuffix(got, "event: bye\ndata: {}\n\n") {
 		t.Errorf("GET /tail: %s", got)
 	}
 }
 
-// TestSearch: parameters and body say the same to the store.
-func TestSearch(t *testing.T) {
-	h := newHandlers(&engine{}, func() time.Time { return now })
+// TestGetAndPostBuildTheSameSearch: parameters and body say the same to the store.
+func TestGetAndPostBuildTheSameSearch(t *testing.T) {
+	h := newHandlers(&fakeEngine{}, func() time.Time { return now })
 	for name, r := range map[string]*http.Request{
 		"GET":  httptest.NewRequest("GET", "/search?q=level:error&from=-15m&to=2026-03-01T13:00:00%2B01:00&limit=7&cursor=c&order=asc", nil),
 		"POST": httptest.NewRequest("POST", "/search", strings.NewReader(`{"q":"level:error","from":"now-900s","to":1772366400000,"limit":7,"cursor":"c","order":"asc"}`)),
@@ -109,7 +109,7 @@ func TestSearch(t *testing.T) {
 		if err := h.search(httptest.NewRecorder(), r); err != nil {
 			t.Fatal(name, err)
 		}
-		got := h.engine.(*engine).search
+		got := h.engine.(*fakeEngine).search
 		if q := got.Query.String(); q != "level:error" {
 			t.Errorf("%s: query %s", name, q)
 		}
@@ -121,7 +121,7 @@ func TestSearch(t *testing.T) {
 	}
 }
 
-func TestMoment(t *testing.T) {
+func TestParseTime(t *testing.T) {
 	for text, want := range map[string]string{
 		"now": "2026-03-01T12:00:00Z", "-90s": "2026-03-01T11:58:30Z", "now-1d": "2026-02-28T12:00:00Z", "2026-03-01T21:00:00 09:00": "2026-03-01T12:00:00Z", "-2w": "2026-02-15T12:00:00Z", "+1h30m": "2026-03-01T13:30:00Z",
 		"2026-01-02T03:04:05.000000006Z": "2026-01-02T03:04:05.000000006Z", "1772366400": "2026-03-01T12:00:00Z", "1772366400000000000": "2026-03-01T12:00:00Z", "-1": "1969-12-31T23:59:59Z",
@@ -129,16 +129,16 @@ func TestMoment(t *testing.T) {
 		"2026-02-21 11:47:00.123": "2026-02-21T11:47:00.123Z", "21 Feb 11:47": "2026-02-21T11:47:00Z",
 		"": "", "now-": "", "nowish": "", "now1772366400": "", "yesterday": "", "-1y": "", "--1h": "", "-0h": "", "-d": "", "-99999d": "", "-99999999999999999999d": "", "-1.5d": "",
 	} {
-		ns, err := moment(text, now)
+		ns, err := parseTime(text, now)
 		if got := time.Unix(0, ns).UTC().Format(time.RFC3339Nano); (err == nil) != (want != "") || err == nil && got != want {
 			t.Errorf("moment(%q) = %s, %v; want %q", text, got, err, want)
 		}
 	}
 }
 
-// TestRefused: what is wrong with a question is said.
-func TestRefused(t *testing.T) {
-	e := &engine{}
+// TestErrorsMapToProblems: what is wrong with a question is said.
+func TestErrorsMapToProblems(t *testing.T) {
+	e := &fakeEngine{}
 	c := open(t, e, nil)
 	for path, want := range map[string]string{
 		"/search?q=" + url.QueryEscape(`동네 ""`): "query-invalid q: column 4:",
@@ -180,21 +180,21 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// TestBounds: answers that nobody reads, and tails, are refused when there are too many; room that was given back can be had again.
-func TestBounds(t *testing.T) {
-	h := newHandlers(&engine{}, time.Now)
-	large := []store.Hit{{Line: make([]byte, answersBytesMax)}}
+// TestPendingResponsesAndTailsAreLimited: answers that nobody reads, and tails, are refused when there are too many; room that was given back can be had again.
+func TestPendingResponsesAndTailsAreLimited(t *testing.T) {
+	h := newHandlers(&fakeEngine{}, time.Now)
+	large := []store.Hit{{Line: make([]byte, maxPendingResponseBytes)}}
 	for range 2 {
-		release, err := h.hold(large)
+		release, err := h.reserveMemory(large)
 		testcheck.NoError(t, err)
-		if _, err := h.hold([]store.Hit{{Line: []byte("{}")}}); !errors.Is(err, store.ErrTooManyQueries) {
+		if _, err := h.reserveMemory([]store.Hit{{Line: []byte("{}")}}); !errors.Is(err, store.ErrTooManyQueries) {
 			t.Errorf("one answer more: %v", err)
 		}
 		release()
 	}
-	h.tails.Store(tailsMax)
+	h.tails.Store(maxTails)
 	w := httptest.NewRecorder()
-	if err := h.tail(w, httptest.NewRequest("GET", "/tail", nil)); !errors.Is(err, store.ErrTooManyQueries) || w.Body.Len() > 0 || h.tails.Load() != tailsMax {
+	if err := h.tail(w, httptest.NewRequest("GET", "/tail", nil)); !errors.Is(err, store.ErrTooManyQueries) || w.Body.Len() > 0 || h.tails.Load() != maxTails {
 		t.Errorf("one tail more: %v, %d of them, %s", err, h.tails.Load(), w.Body)
 	}
 }
@@ -207,28 +207,28 @@ func problem(r *servetest.Reply) string {
 
 func TestAggregate(t *testing.T) {
 	nan := math.NaN()
-	e := &engine{aggregated: store.Aggregated{Total: 12, Other: 1, Coverage: whole, Groups: []store.Group{
+	e := &fakeEngine{aggregated: store.Aggregated{Total: 12, Other: 1, Coverage: fullCoverage, Groups: []store.Group{
 		{Time: now.UnixNano(), By: []string{`"error"`, "500"}, Count: 9, Min: 1, Max: 3.5, Sum: 12, Percentiles: []float64{2, 3.25}},
 		{Time: now.Add(time.Minute).UnixNano(), By: []string{"", "12345678901234567890"}, Count: 2, Min: nan, Max: nan, Sum: math.Inf(1), Percentiles: []float64{nan, nan}},
 	}}}
 	c := open(t, e, nil)
 	got := c.Get("/aggregate?q=x&by=level,status&interval=1m&of=ms&p=50&p=99.9&limit=2&to=2026-03-02T00:00:00Z").Body
 	want := `{"items":[{"time":"2026-03-01T12:00:00.000000000Z","by":{"level":"error","status":500},"count":9,"min":1,"max":3.5,"sum":12,"p":{"50":2,"99.9":3.25}},` +
-		`{"time":"2026-03-01T12:01:00.000000000Z","by":{"status":12345678901234567890},"count":2}],"total":12,"other":1,"coverage":` + wholeJSON + "}\n"
+		`{"time":"2026-03-01T12:01:00.000000000Z","by":{"status":12345678901234567890},"count":2}],"total":12,"other":1,"coverage":` + fullCoverageJSON + "}\n"
 	if got != want {
 		t.Errorf("answer\n%s\nwant\n%s", got, want)
 	}
 	e.aggregation.Query = nil
-	asked := store.Aggregation{From: math.MinInt64, To: now.Add(12 * time.Hour).UnixNano(), Interval: int64(time.Minute), By: []string{"level", "status"}, Of: "ms", Percentiles: []float64{50, 99.9}, Limit: 2}
-	if diff := cmp.Diff(asked, e.aggregation); diff != "" {
+	wantAggregation := store.Aggregation{From: math.MinInt64, To: now.Add(12 * time.Hour).UnixNano(), Interval: int64(time.Minute), By: []string{"level", "status"}, Of: "ms", Percentiles: []float64{50, 99.9}, Limit: 2}
+	if diff := cmp.Diff(wantAggregation, e.aggregation); diff != "" {
 		t.Errorf("question mismatch (-want +got):\n%s", diff)
 	}
 }
 
-// TestRights: with tokens, who reads needs one right and who tidies up another; without, everybody may do everything.
-func TestRights(t *testing.T) {
+// TestRoutesRequireScopes: with tokens, who reads needs one right and who tidies up another; without, everybody may do everything.
+func TestRoutesRequireScopes(t *testing.T) {
 	auth := servetest.NewAuth(t)
-	c := open(t, &engine{found: store.Found{Coverage: whole}}, map[string]string{"AUTH_URL": auth.URL})
+	c := open(t, &fakeEngine{found: store.Found{Coverage: fullCoverage}}, map[string]string{"AUTH_URL": auth.URL})
 	c.AwaitReady()
 	reader, writer := auth.Token("ana", Read), auth.Token("root", Write)
 	for _, test := range []struct {
@@ -242,19 +242,19 @@ func TestRights(t *testing.T) {
 	} {
 		c.Bearer(test.token).Do(test.method, test.path, nil).Want(test.want)
 	}
-	e := &engine{}
-	free := open(t, e, nil)
-	free.Post("/admin/compact", nil).Want(200).WantText(`"lines":3`)
+	e := &fakeEngine{}
+	noAuth := open(t, e, nil)
+	noAuth.Post("/admin/compact", nil).Want(200).WantText(`"lines":3`)
 	if !e.compacted {
 		t.Error("POST /admin/compact did not compact")
 	}
 	for _, path := range []string{"/splits", "/fields", "/stats"} {
-		free.Get(path).Want(200)
+		noAuth.Get(path).Want(200)
 	}
 }
 
 // quietEngine tells a line after 20 s, and that it was too late for the position; then nothing.
-type quietEngine struct{ engine }
+type quietEngine struct{ fakeEngine }
 
 func (e *quietEngine) Tail(ctx context.Context, _ *query.Query, last string, emit func([]store.Hit, string, bool) error) error {
 	if err := emit(nil, "1", false); err != nil {
@@ -289,9 +289,9 @@ func TestTail(t *testing.T) {
 	})
 }
 
-// TestNothing: an answer without lines says how the question was read, and the nearest one that finds something.
-func TestNothing(t *testing.T) {
-	e := &choosy{engine: engine{found: store.Found{Coverage: whole}}}
+// TestEmptyResultSuggestsQuery: an answer without lines says how the question was read, and the nearest one that finds something.
+func TestEmptyResultSuggestsQuery(t *testing.T) {
+	e := &singleQueryEngine{fakeEngine: fakeEngine{found: store.Found{Coverage: fullCoverage}}}
 	client := open(t, e, nil)
 	for _, c := range []struct{ finds, path, want string }{
 		{"", "?q=x", `{"read":"the text \"x\" in any field"}`},
@@ -308,13 +308,13 @@ func TestNothing(t *testing.T) {
 	}
 }
 
-// choosy is an engine that finds a line by one question alone, if it is about all time.
-type choosy struct {
-	engine
+// singleQueryEngine is an engine that finds a line by one question alone, if it is about all time.
+type singleQueryEngine struct {
+	fakeEngine
 	finds string
 }
 
-func (c *choosy) Search(_ context.Context, s store.Search) (store.Found, error) {
+func (c *singleQueryEngine) Search(_ context.Context, s store.Search) (store.Found, error) {
 	found := c.found
 	if strings.EqualFold(s.Query.String(), c.finds) && s.From == 0 && s.Cursor == "" {
 		found.Hits = []store.Hit{{Time: 5, ID: "i", Line: []byte(`{}`)}}

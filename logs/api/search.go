@@ -17,36 +17,36 @@ import (
 )
 
 const (
-	hits, hitsMax = 100, 10_000 // of one answer, unasked and at most
-	writeBytes    = 64 << 10    // written at once
+	defaultHits, maxHits = 100, 10_000 // of one answer, unasked and at most
+	writeBufferBytes     = 64 << 10    // written at once
 )
 
-// timeForm is how times are written: always with nine digits, so that they sort as text.
-const timeForm = "2006-01-02T15:04:05.000000000Z"
+// timeLayout is how times are written: always with nine digits, so that they sort as text.
+const timeLayout = "2006-01-02T15:04:05.000000000Z"
 
-// search is what /search is asked: parameters of a GET, or the body of a POST.
-type search struct {
-	Q      string `json:"q"`
-	From   when   `json:"from"`
-	To     when   `json:"to"`
-	Limit  int    `json:"limit"` // 0 is as absent
-	Cursor string `json:"cursor"`
-	Order  string `json:"order"`
+// searchRequest is what /search is asked: parameters of a GET, or the body of a POST.
+type searchRequest struct {
+	Q      string    `json:"q"`
+	From   timeParam `json:"from"`
+	To     timeParam `json:"to"`
+	Limit  int       `json:"limit"` // 0 is as absent
+	Cursor string    `json:"cursor"`
+	Order  string    `json:"order"`
 }
 
-// when is a time as a client writes it: a string, or a number.
-type when string
+// timeParam is a time as a client writes it: a string, or a number.
+type timeParam string
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (w *when) UnmarshalJSON(text []byte) error {
+func (t *timeParam) UnmarshalJSON(text []byte) error {
 	if text[0] == '"' {
-		return json.Unmarshal(text, (*string)(w))
+		return json.Unmarshal(text, (*string)(t))
 	}
-	*w = when(text)
+	*t = timeParam(text)
 	return nil
 }
 
-func searchOf(r *http.Request) (s search, err error) {
+func parseSearchRequest(r *http.Request) (s searchRequest, err error) {
 	if r.Method == http.MethodPost {
 		return s, serve.Decode(r, &s)
 	}
@@ -54,37 +54,37 @@ func searchOf(r *http.Request) (s search, err error) {
 	if err != nil {
 		return s, err
 	}
-	s = search{Q: values.Get("q"), From: when(values.Get("from")), To: when(values.Get("to")), Cursor: values.Get("cursor"), Order: values.Get("order")}
-	s.Limit, err = serve.Limit(r, hits, hitsMax)
+	s = searchRequest{Q: values.Get("q"), From: timeParam(values.Get("from")), To: timeParam(values.Get("to")), Cursor: values.Get("cursor"), Order: values.Get("order")}
+	s.Limit, err = serve.Limit(r, defaultHits, maxHits)
 	return s, err
 }
 
-// question makes what the store is asked of it.
-func (h handlers) question(ctx context.Context, s search) (q store.Search, err error) {
-	span, err := within(string(s.From), string(s.To), h.now())
+// buildSearch makes what the store is asked of it.
+func (h handlers) buildSearch(ctx context.Context, s searchRequest) (q store.Search, err error) {
+	span, err := parseTimeRange(string(s.From), string(s.To), h.now())
 	if err != nil {
 		return q, err
 	}
-	q.Query, err = h.read(ctx, query.Read, s.Q, span)
+	q.Query, err = h.parseQuery(ctx, query.Read, s.Q, span)
 	switch {
 	case err != nil:
 		return q, err
-	case s.Limit < 0 || s.Limit > hitsMax:
-		return q, serve.Invalid("limit", "want an integer from 1 to %d", hitsMax)
+	case s.Limit < 0 || s.Limit > maxHits:
+		return q, serve.Invalid("limit", "want an integer from 1 to %d", maxHits)
 	case s.Order != "" && s.Order != "asc" && s.Order != "desc":
 		return q, serve.Invalid("order", "want asc or desc")
 	}
 	q.From, q.To, q.Cursor, q.Ascending = span.from, span.to, s.Cursor, s.Order == "asc"
-	q.Limit = cmp.Or(s.Limit, hits)
+	q.Limit = cmp.Or(s.Limit, defaultHits)
 	return q, nil
 }
 
 func (h handlers) search(w http.ResponseWriter, r *http.Request) error {
-	asked, err := searchOf(r)
+	request, err := parseSearchRequest(r)
 	if err != nil {
 		return err
 	}
-	q, err := h.question(r.Context(), asked)
+	q, err := h.buildSearch(r.Context(), request)
 	if err != nil {
 		return err
 	}
@@ -92,20 +92,20 @@ func (h handlers) search(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	var empty *nothing
+	var hint *emptyHint
 	if len(found.Hits) == 0 && q.Cursor == "" && found.Coverage.Complete {
-		empty = h.nothing(r.Context(), asked.Q, q)
+		hint = h.explainEmpty(r.Context(), request.Q, q)
 	}
-	release, err := h.hold(found.Hits)
+	release, err := h.reserveMemory(found.Hits)
 	if err != nil {
 		return err
 	}
 	defer release()
-	end := AppendJSON(nil, struct {
+	trailer := AppendJSON(nil, struct {
 		Next     string         `json:"next,omitempty"`
 		Coverage store.Coverage `json:"coverage"`
-		Nothing  *nothing       `json:"nothing,omitempty"`
-	}{found.Next, found.Coverage, empty})
+		Nothing  *emptyHint     `json:"nothing,omitempty"`
+	}{found.Next, found.Coverage, hint})
 	out := Begin(w, "application/json")
 	out.WriteString(`{"items":[`)
 	var item []byte
@@ -118,22 +118,22 @@ func (h handlers) search(w http.ResponseWriter, r *http.Request) error {
 		out.Write(item)
 	}
 	out.WriteString("\n],")
-	out.Write(end[1:])
+	out.Write(trailer[1:])
 	out.WriteByte('\n')
 	return out.Flush() // has the first error of all writes
 }
 
 // Begin sets the headers of a response and returns a buffered writer for its body.
-func Begin(w http.ResponseWriter, kind string) *bufio.Writer {
-	w.Header().Set("Content-Type", kind)
+func Begin(w http.ResponseWriter, contentType string) *bufio.Writer {
+	w.Header().Set("Content-Type", contentType)
 	w.Header().Set("Cache-Control", "no-store")
-	return bufio.NewWriterSize(w, writeBytes)
+	return bufio.NewWriterSize(w, writeBufferBytes)
 }
 
 // appendItem appends a line with its time, id and level, as one line of JSON.
 func appendItem(b []byte, hit store.Hit) []byte {
 	b = append(b, `{"time":"`...)
-	b = time.Unix(0, hit.Time).UTC().AppendFormat(b, timeForm)
+	b = time.Unix(0, hit.Time).UTC().AppendFormat(b, timeLayout)
 	b = append(b, `","id":`...)
 	b = AppendJSON(b, hit.ID)
 	if level := line.LevelOf(hit.Line); level != "" {
@@ -158,13 +158,13 @@ func AppendJSON(b []byte, v any) []byte {
 func appendLine(b, line []byte) []byte {
 	start := len(b)
 	b = append(b, line...)
-	for _, end := range []byte("\r\n") {
-		for at := bytes.IndexByte(b[start:], end); at >= 0; at = bytes.IndexByte(b[start:], end) {
-			b[start+at] = ' '
+	for _, lineBreak := range []byte("\r\n") {
+		for i := bytes.IndexByte(b[start:], lineBreak); i >= 0; i = bytes.IndexByte(b[start:], lineBreak) {
+			b[start+i] = ' '
 		}
 	}
 	return b
 }
 
 // formatTime formats Unix nanoseconds for a response.
-func formatTime(ns int64) string { return time.Unix(0, ns).UTC().Format(timeForm) }
+func formatTime(ns int64) string { return time.Unix(0, ns).UTC().Format(timeLayout) }

@@ -20,23 +20,23 @@ var (
 	errOrder    = errors.New("must be earlier than the end of the range (to)")
 )
 
-// moment reads a time, as Unix ns: any that line.Clock.Typed reads, in UTC if it does not say its zone; a Unix time in s, ms, µs or ns by its
+// parseTime reads a time, as Unix ns: any that line.Clock.Typed reads, in UTC if it does not say its zone; a Unix time in s, ms, µs or ns by its
 // magnitude; or one relative to now, such as now, 15m and -15m, which are the same, and now-1d.
-func moment(text string, now time.Time) (int64, error) {
-	if at := len(text) - len("+09:00"); at >= len("2006-01-02T15:04:05") && text[at] == ' ' && text[at+3] == ':' {
-		text = text[:at] + "+" + text[at+1:] // which stood in a URL without an escape, where it is a blank
+func parseTime(text string, now time.Time) (int64, error) {
+	if zoneStart := len(text) - len("+09:00"); zoneStart >= len("2006-01-02T15:04:05") && text[zoneStart] == ' ' && text[zoneStart+3] == ':' {
+		text = text[:zoneStart] + "+" + text[zoneStart+1:] // which stood in a URL without an escape, where it is a blank
 	}
 	rest, fromNow := strings.CutPrefix(text, "now")
 	if fromNow && rest == "" {
 		return now.UnixNano(), nil
 	}
-	ahead := strings.HasPrefix(rest, "+")
-	if signed := ahead || strings.HasPrefix(rest, "-"); signed || !fromNow {
+	inFuture := strings.HasPrefix(rest, "+")
+	if signed := inFuture || strings.HasPrefix(rest, "-"); signed || !fromNow {
 		if signed {
 			rest = rest[1:]
 		}
 		if d, err := duration(rest); err == nil {
-			if !ahead {
+			if !inFuture {
 				d = -d
 			}
 			return now.Add(d).UnixNano(), nil
@@ -72,22 +72,22 @@ func duration(text string) (time.Duration, error) {
 	return d, nil
 }
 
-// span is a range of time in Unix ns, without its end; the zero value is all time.
-type span struct{ from, to int64 }
+// timeRange is a range of time in Unix ns, without its end; the zero value is all time.
+type timeRange struct{ from, to int64 }
 
-// within reads the two ends of a span, each of which may be "": open.
-func within(from, to string, now time.Time) (s span, err error) {
+// parseTimeRange reads the two ends of a span, each of which may be "": open.
+func parseTimeRange(from, to string, now time.Time) (s timeRange, err error) {
 	if from == "" && to == "" {
 		return s, nil
 	}
-	s = span{math.MinInt64, math.MaxInt64}
+	s = timeRange{math.MinInt64, math.MaxInt64}
 	if from != "" {
-		if s.from, err = moment(from, now); err != nil {
+		if s.from, err = parseTime(from, now); err != nil {
 			return s, serve.Invalid("from", "%v", err)
 		}
 	}
 	if to != "" {
-		if s.to, err = moment(to, now); err != nil {
+		if s.to, err = parseTime(to, now); err != nil {
 			return s, serve.Invalid("to", "%v", err)
 		}
 	}
