@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	defaultGroups, maxGroups = 1000, 10_000 // of one answer, unasked and at most
-	maxGroupFields           = 2            // fields to group by
+	defaultGroups, maxGroups = 1000, 10_000 // in one response
+	maxGroupFields           = 2
 	maxPercentiles           = 10
 )
 
-// parseAggregation reads what /aggregate is asked.
+// parseAggregation parses the parameters of /aggregate, except the limit.
 func (h handlers) parseAggregation(ctx context.Context, values url.Values) (q store.Aggregation, err error) {
 	span, err := parseTimeRange(values.Get("from"), values.Get("to"), h.now())
 	if err != nil {
@@ -55,7 +55,7 @@ func (h handlers) parseAggregation(ctx context.Context, values url.Values) (q st
 	return q, nil
 }
 
-// splitList reads a parameter that may come several times, each with several values that have commas between them.
+// splitList returns the items of a repeatable parameter whose values are comma-separated lists.
 func splitList(values []string) (all []string) {
 	for _, value := range values {
 		for item := range strings.SplitSeq(value, ",") {
@@ -67,7 +67,7 @@ func splitList(values []string) (all []string) {
 	return all
 }
 
-// groupJSON is a group as it is told. What it has no value of is absent.
+// groupJSON is a group in a response. Missing values are omitted.
 type groupJSON struct {
 	Time  string                     `json:"time,omitempty"`
 	By    map[string]json.RawMessage `json:"by,omitempty"`
@@ -78,7 +78,7 @@ type groupJSON struct {
 	P     map[string]float64         `json:"p,omitempty"`
 }
 
-// newGroupJSON makes g what a client reads who asked for q.
+// newGroupJSON converts a group of the aggregation q for the response.
 func newGroupJSON(q *store.Aggregation, g *store.Group) groupJSON {
 	out := groupJSON{Count: g.Count}
 	if q.Interval > 0 {
@@ -109,7 +109,7 @@ func newGroupJSON(q *store.Aggregation, g *store.Group) groupJSON {
 	return out
 }
 
-// Finite returns a number that JSON can say, or nil.
+// Finite returns a pointer to n, or nil if n is NaN or infinite, which JSON cannot represent.
 func Finite(n float64) *float64 {
 	if math.IsNaN(n) || math.IsInf(n, 0) {
 		return nil

@@ -17,19 +17,19 @@ import (
 	"dongne/logs/store"
 )
 
-// Rights that a token may have as scopes.
+// These are the scopes that the routes require.
 const (
 	Read  = "logs:read"  // to search
-	Write = "logs:write" // to send lines, and to compact and to forget them
+	Write = "logs:write" // to send lines, and to run compaction and retention
 )
 
 const (
-	searchTimeout           = 30 * time.Second // for a search; the store then answers with what it has, and says so
-	maxPendingResponseBytes = 128 << 20        // of lines in answers that are not written yet
-	maxTails                = 256              // at once
+	searchTimeout           = 30 * time.Second // after this, the store returns a partial result
+	maxPendingResponseBytes = 128 << 20        // the total size of the lines in unwritten responses
+	maxTails                = 256              // concurrent requests to /tail
 )
 
-// Engine is what this package needs of a store.
+// Engine is the part of [store.Store] that this package uses.
 type Engine interface {
 	Search(context.Context, store.Search) (store.Found, error)
 	Aggregate(context.Context, store.Aggregation) (store.Aggregated, error)
@@ -46,10 +46,10 @@ type Engine interface {
 	Deletions() []store.Deletion
 }
 
-// Streams are those of the Routes that are streams.
+// Streams lists the routes that respond with a long-lived stream.
 var Streams = []string{"GET /tail"}
 
-// Routes are the handlers of everything that searches.
+// Routes returns the handlers for searching and for administering the store.
 func Routes(engine Engine) map[string]serve.Handler {
 	h := newHandlers(engine, time.Now)
 	return map[string]serve.Handler{
@@ -72,7 +72,7 @@ func Routes(engine Engine) map[string]serve.Handler {
 type handlers struct {
 	engine       Engine
 	now          func() time.Time
-	pendingBytes *atomic.Int64 // bytes of lines that are not written yet
+	pendingBytes *atomic.Int64 // the size of the lines in unwritten responses
 	tails        *atomic.Int64
 }
 
@@ -80,7 +80,8 @@ func newHandlers(engine Engine, now func() time.Time) handlers {
 	return handlers{engine, now, new(atomic.Int64), new(atomic.Int64)}
 }
 
-// reserveMemory counts an answer's lines until release, or refuses them when too many wait for clients that read slowly.
+// reserveMemory counts the size of hits until release is called. It fails if too much data is
+// waiting for slow clients.
 func (h handlers) reserveMemory(hits []store.Hit) (release func(), err error) {
 	bytes := store.LineBytes(hits)
 	release = func() { h.pendingBytes.Add(-bytes) }
@@ -91,7 +92,7 @@ func (h handlers) reserveMemory(hits []store.Hit) (release func(), err error) {
 	return release, nil
 }
 
-// searchRoute is the handler of a search.
+// searchRoute wraps a handler so that it requires the Read scope and has the search timeout.
 func searchRoute(handle serve.Handler) serve.Handler { return withScope(Read, WithTimeout(handle)) }
 
 // WithTimeout limits how long a search may take. After that, the store returns what it has found.
@@ -103,12 +104,12 @@ func WithTimeout(handle serve.Handler) serve.Handler {
 	}
 }
 
-// withScope is a handler for callers with a right.
+// withScope wraps a handler so that it requires a scope, and converts its errors to problems.
 func withScope(scope string, handle serve.Handler) serve.Handler {
 	return serve.Scoped(scope, func(w http.ResponseWriter, r *http.Request) error { return Problem(handle(w, r)) })
 }
 
-// errorMappings are what the store's errors are over HTTP.
+// errorMappings maps the store's errors to HTTP responses.
 var errorMappings = []struct {
 	err    error
 	status int
@@ -121,7 +122,8 @@ var errorMappings = []struct {
 	{store.ErrBusy, http.StatusTooManyRequests, "busy"},
 	{store.ErrFull, http.StatusInsufficientStorage, "disk-full"},
 	{store.ErrStopped, http.StatusServiceUnavailable, "stopped"},
-	{context.DeadlineExceeded, http.StatusServiceUnavailable, "too-slow"}, // where the store has no part of an answer to give
+	// If the store has no partial result.
+	{context.DeadlineExceeded, http.StatusServiceUnavailable, "too-slow"},
 }
 
 // Problem maps an error of the store to a response. It returns other errors unchanged.
@@ -161,7 +163,8 @@ func (h handlers) stats(w http.ResponseWriter, _ *http.Request) error {
 	return serve.JSON(w, http.StatusOK, h.engine.Stats())
 }
 
-// maintenance does something that may take long, and answers with the store's figures after it.
+// maintenance returns a handler that runs a long operation, and then responds with the store's
+// statistics.
 func (h handlers) maintenance(run func(Engine, context.Context) error) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if err := serve.Stream(r); err != nil {

@@ -24,7 +24,7 @@ import (
 	"dongne/logs/store"
 )
 
-// fakeEngine answers what the test says, and keeps what it was asked last.
+// fakeEngine returns the results that the test sets, and records the last request.
 type fakeEngine struct {
 	Engine
 	search      store.Search
@@ -49,7 +49,7 @@ func (e *fakeEngine) Tail(_ context.Context, _ *query.Query, last string, emit f
 	return emit(e.found.Hits, "7", last == "old")
 }
 
-// HasField knows the fields of one line.
+// HasField reports only the fields level and msg.
 func (e *fakeEngine) HasField(_ context.Context, path string, _, _ int64) (bool, error) {
 	return path == "level" || path == "msg", nil
 }
@@ -64,7 +64,7 @@ func (e *fakeEngine) Retain(context.Context) error                      { return
 
 func (e *fakeEngine) Deletions() []store.Deletion { return nil }
 
-// now is when all tests run.
+// now is the fixed time of the tests.
 var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
 // open serves an engine and returns a client for it.
@@ -76,12 +76,12 @@ func open(t *testing.T, e Engine, env map[string]string) servetest.Client {
 	return servetest.Serve(t, servetest.Record(t, "logs", server))
 }
 
-// fullCoverage is an answer that rests on everything.
+// fullCoverage is the coverage of a complete result.
 var fullCoverage = store.Coverage{Splits: 3, Searched: 1, Pruned: 2, Failed: []store.Failure{}, BytesRead: 90, Gets: 2, Complete: true}
 
 const fullCoverageJSON = `{"splits":3,"searched":1,"pruned":2,"failed":[],"bytes_read":90,"gets":2,"complete":true}`
 
-// TestLinesAreReturnedUnchanged: a line goes out as it came, whatever another encoder would make of it.
+// A line must be returned exactly as it was stored, even where a JSON encoder would change it.
 func TestLinesAreReturnedUnchanged(t *testing.T) {
 	unusual := `{ "a" : 1.0e+2,"a":12345678901234567890, "s":"<b>\u003c\/\ud800 ` + "\u2028" + `" }`
 	e := &fakeEngine{found: store.Found{Hits: []store.Hit{{Time: 5, ID: `i"1`, Line: []byte(unusual)}, {Time: -1, ID: "i2", Line: []byte(`{}`)}}, Next: "n", Coverage: fullCoverage}}
@@ -98,7 +98,6 @@ func TestLinesAreReturnedUnchanged(t *testing.T) {
 	}
 }
 
-// TestGetAndPostBuildTheSameSearch: parameters and body say the same to the store.
 func TestGetAndPostBuildTheSameSearch(t *testing.T) {
 	h := newHandlers(&fakeEngine{}, func() time.Time { return now })
 	for name, r := range map[string]*http.Request{
@@ -136,7 +135,6 @@ func TestParseTime(t *testing.T) {
 	}
 }
 
-// TestErrorsMapToProblems: what is wrong with a question is said.
 func TestErrorsMapToProblems(t *testing.T) {
 	e := &fakeEngine{}
 	c := open(t, e, nil)
@@ -180,7 +178,8 @@ func TestErrorsMapToProblems(t *testing.T) {
 	}
 }
 
-// TestPendingResponsesAndTailsAreLimited: answers that nobody reads, and tails, are refused when there are too many; room that was given back can be had again.
+// Unread responses and tails are rejected above their limits, and released memory can be reserved
+// again.
 func TestPendingResponsesAndTailsAreLimited(t *testing.T) {
 	h := newHandlers(&fakeEngine{}, time.Now)
 	large := []store.Hit{{Line: make([]byte, maxPendingResponseBytes)}}
@@ -225,7 +224,8 @@ func TestAggregate(t *testing.T) {
 	}
 }
 
-// TestRoutesRequireScopes: with tokens, who reads needs one right and who tidies up another; without, everybody may do everything.
+// With authentication, reading and maintenance need different scopes. Without it, all routes are
+// open.
 func TestRoutesRequireScopes(t *testing.T) {
 	auth := servetest.NewAuth(t)
 	c := open(t, &fakeEngine{found: store.Found{Coverage: fullCoverage}}, map[string]string{"AUTH_URL": auth.URL})
@@ -253,7 +253,8 @@ func TestRoutesRequireScopes(t *testing.T) {
 	}
 }
 
-// quietEngine tells a line after 20 s, and that it was too late for the position; then nothing.
+// quietEngine emits a position, then two lines after 20 s, and then nothing. It reports a reset if
+// the last position is "0".
 type quietEngine struct{ fakeEngine }
 
 func (e *quietEngine) Tail(ctx context.Context, _ *query.Query, last string, emit func([]store.Hit, string, bool) error) error {
@@ -272,7 +273,8 @@ func (e *quietEngine) Tail(ctx context.Context, _ *query.Query, last string, emi
 	return ctx.Err()
 }
 
-// TestTail: positions, a comment every 15 s, and no line break that a line could begin a field with.
+// TestTail checks the event IDs and the keep-alive comment every 15 s, and that line breaks in a
+// line cannot start a new field.
 func TestTail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
@@ -289,7 +291,8 @@ func TestTail(t *testing.T) {
 	})
 }
 
-// TestEmptyResultSuggestsQuery: an answer without lines says how the question was read, and the nearest one that finds something.
+// A response without lines explains how the query was parsed, and suggests the most similar query
+// that has matches.
 func TestEmptyResultSuggestsQuery(t *testing.T) {
 	e := &singleQueryEngine{fakeEngine: fakeEngine{found: store.Found{Coverage: fullCoverage}}}
 	client := open(t, e, nil)
@@ -308,7 +311,8 @@ func TestEmptyResultSuggestsQuery(t *testing.T) {
 	}
 }
 
-// singleQueryEngine is an engine that finds a line by one question alone, if it is about all time.
+// singleQueryEngine finds a line only for the query in finds, and only without a start time or
+// cursor.
 type singleQueryEngine struct {
 	fakeEngine
 	finds string

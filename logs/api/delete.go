@@ -15,26 +15,27 @@ import (
 )
 
 const (
-	previewTimeout = 10 * time.Second // the lines that a deletion is about
-	deleteTimeout  = 20 * time.Second // them; what is left goes in the background
+	previewTimeout = 10 * time.Second // for counting the matching lines
+	deleteTimeout  = 20 * time.Second // after this, the deletion continues in the background
 )
 
-// deletionRequest is what POST /admin/deletions is asked.
+// deletionRequest is the body of POST /admin/deletions.
 type deletionRequest struct {
-	Q       string    `json:"q"`
-	From    timeParam `json:"from"`
-	To      timeParam `json:"to"` // half an hour from now if absent: also lines of clocks that are ahead, and what a sender repeats
+	Q    string    `json:"q"`
+	From timeParam `json:"from"`
+	// Defaults to half an hour from now, to cover fast clocks and senders' retries.
+	To      timeParam `json:"to"`
 	Preview bool      `json:"preview"`
 }
 
-// deletionResponse is a deletion as it is answered.
+// deletionResponse describes a deletion or its preview.
 type deletionResponse struct {
-	Number uint64 `json:"number,omitempty"` // of none for a preview
+	Number uint64 `json:"number,omitempty"` // omitted in a preview
 	Q      string `json:"q"`
 	From   string `json:"from,omitempty"`
 	To     string `json:"to"`
 	At     string `json:"asked_at,omitempty"`
-	Left   int    `json:"splits_left"` // that may still have such lines
+	Left   int    `json:"splits_left"` // splits that may still have matching lines
 
 	*store.Preview // the lines that matched before; nil in the list of deletions
 }

@@ -9,13 +9,14 @@ import (
 )
 
 const (
-	maxFieldLookups      = 32                     // of one query that are looked up; the others count as fields
-	maxSuggestions       = 16                     // questions like one that found nothing that are tried,
-	suggestionsTimeout   = 250 * time.Millisecond // for so long: most of them read many lines
-	allTimeSearchTimeout = time.Second            // for the same question about all time
+	maxFieldLookups      = 32                     // per query; further names count as fields
+	maxSuggestions       = 16                     // broader queries to try when a search finds nothing
+	suggestionsTimeout   = 250 * time.Millisecond // for all of them; it is short because most read many lines
+	allTimeSearchTimeout = time.Second            // for repeating the same query without a time range
 )
 
-// parseQuery reads a query about a span of time, whose lines say which names in it are fields.
+// parseQuery parses a query with parse, which is query.Read or query.Follow. A name in the query is
+// a field if a line in the time range has that field.
 func (h handlers) parseQuery(ctx context.Context, parse func(string, func(string) bool) (*query.Query, error), text string, s timeRange) (*query.Query, error) {
 	known := map[string]bool{}
 	var lookupErr error
@@ -33,19 +34,20 @@ func (h handlers) parseQuery(ctx context.Context, parse func(string, func(string
 	return q, err
 }
 
-// emptyHint is what an answer without lines says instead.
+// emptyHint helps the user when a search finds no lines.
 type emptyHint struct {
-	Read    string      `json:"read"` // how the question was read
+	Read    string      `json:"read"` // how the query was parsed
 	Nearest *suggestion `json:"nearest,omitempty"`
 }
 
-// suggestion is a question that finds something.
+// suggestion is a query that has matches.
 type suggestion struct {
 	Q    string `json:"q"`
-	Time string `json:"time"` // of the newest line that it finds; outside of the time in question if there is none within
+	Time string `json:"time"` // the time of its newest match, which may be outside the requested range
 }
 
-// explainEmpty explains why a question found nothing, and looks for the nearest one that does: the same at another time, or else one like it.
+// explainEmpty describes a search that found nothing, and looks for the most similar query that has
+// matches. It first tries the same query over all time, and then broader ones.
 func (h handlers) explainEmpty(ctx context.Context, text string, search store.Search) *emptyHint {
 	hint := &emptyHint{Read: search.Query.Explain()}
 	if search.From != 0 || search.To != 0 {
@@ -69,7 +71,7 @@ func (h handlers) explainEmpty(ctx context.Context, text string, search store.Se
 	return hint
 }
 
-// trySuggestion asks for one line, and returns nil if there is none.
+// trySuggestion runs a search, and returns its newest match as a suggestion, or nil if it has none.
 func (h handlers) trySuggestion(ctx context.Context, text string, q store.Search) *suggestion {
 	found, err := h.engine.Search(ctx, q)
 	if err != nil || len(found.Hits) == 0 {

@@ -17,24 +17,24 @@ import (
 )
 
 const (
-	defaultHits, maxHits = 100, 10_000 // of one answer, unasked and at most
-	writeBufferBytes     = 64 << 10    // written at once
+	defaultHits, maxHits = 100, 10_000 // in one response
+	writeBufferBytes     = 64 << 10
 )
 
-// timeLayout is how times are written: always with nine digits, so that they sort as text.
+// timeLayout always has nine fractional digits, so that times sort correctly as text.
 const timeLayout = "2006-01-02T15:04:05.000000000Z"
 
-// searchRequest is what /search is asked: parameters of a GET, or the body of a POST.
+// searchRequest holds the parameters of GET /search, or the body of POST /search.
 type searchRequest struct {
 	Q      string    `json:"q"`
 	From   timeParam `json:"from"`
 	To     timeParam `json:"to"`
-	Limit  int       `json:"limit"` // 0 is as absent
+	Limit  int       `json:"limit"` // 0 selects the default
 	Cursor string    `json:"cursor"`
 	Order  string    `json:"order"`
 }
 
-// timeParam is a time as a client writes it: a string, or a number.
+// timeParam is an unparsed time from a request. In JSON, it may be a string or a number.
 type timeParam string
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -59,7 +59,7 @@ func parseSearchRequest(r *http.Request) (s searchRequest, err error) {
 	return s, err
 }
 
-// buildSearch makes what the store is asked of it.
+// buildSearch validates a request, and converts it to a search of the store.
 func (h handlers) buildSearch(ctx context.Context, s searchRequest) (q store.Search, err error) {
 	span, err := parseTimeRange(string(s.From), string(s.To), h.now())
 	if err != nil {
@@ -113,14 +113,15 @@ func (h handlers) search(w http.ResponseWriter, r *http.Request) error {
 		if i > 0 {
 			out.WriteByte(',')
 		}
-		out.WriteByte('\n') // one line an item, for people and their tools
+		out.WriteByte('\n') // one item per line, for people and line-based tools
 		item = appendItem(item[:0], hit)
 		out.Write(item)
 	}
 	out.WriteString("\n],")
+	// Omit the trailer's opening brace, so that its members continue the object.
 	out.Write(trailer[1:])
 	out.WriteByte('\n')
-	return out.Flush() // has the first error of all writes
+	return out.Flush() // returns the first error of all writes
 }
 
 // Begin sets the headers of a response and returns a buffered writer for its body.
@@ -153,8 +154,8 @@ func AppendJSON(b []byte, v any) []byte {
 	return append(b, text...)
 }
 
-// appendLine appends a line as it is. A line break could only be white space between its tokens, and would end a field of an
-// event stream: it becomes a blank.
+// appendLine appends a line, and replaces its line breaks with spaces. They can only be whitespace
+// between tokens, and would end a field in an event stream.
 func appendLine(b, line []byte) []byte {
 	start := len(b)
 	b = append(b, line...)

@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	minReconnectDelay, reconnectJitter = 500 * time.Millisecond, 1500 * time.Millisecond // until a stream's client comes back
+	minReconnectDelay, reconnectJitter = 500 * time.Millisecond, 1500 * time.Millisecond
 	keepAliveInterval                  = 15 * time.Second
-	writeTimeout                       = 10 * time.Second // or the client is taken for gone
+	writeTimeout                       = 10 * time.Second // after this, the client is considered disconnected
 )
 
-// tail answers with a stream of Server-Sent Events: the lines that match as they arrive.
+// tail streams the matching lines as Server-Sent Events when they arrive.
 func (h handlers) tail(w http.ResponseWriter, r *http.Request) error {
 	values, err := serve.Parameters(r, []string{"q", "last_event_id"})
 	if err != nil {
@@ -46,22 +46,22 @@ func (h handlers) tail(w http.ResponseWriter, r *http.Request) error {
 		cancel()
 	})
 	err = h.engine.Tail(ctx, q, last, s.emit)
-	stoppedLocally := ctx.Err() != nil || s.writeErr != nil // not by the engine
+	stoppedLocally := ctx.Err() != nil || s.writeErr != nil // the engine did not cause the stop
 	cancel()
 	keepAlive.Wait()
 	if stoppedLocally || err == nil {
-		s.write(sse.Append(nil, "", "bye", []byte("{}"))) // to whoever is still there
+		s.write(sse.Append(nil, "", "bye", []byte("{}"))) // in case the client is still connected
 		return nil
 	}
 	return err
 }
 
-// eventStream is an answer under way. Once a write has failed nothing more is written.
+// eventStream writes the response of /tail. After a write fails, it writes nothing more.
 type eventStream struct {
-	mu        sync.Mutex // of all that follows
+	mu        sync.Mutex // guards the following fields
 	w         http.ResponseWriter
 	rc        *http.ResponseController
-	position  string // the position that the client knows
+	position  string // the last position that was sent to the client
 	buf, item []byte
 	writeErr  error
 }
@@ -89,19 +89,21 @@ func (s *eventStream) write(b []byte) error {
 	return s.writeLocked(b)
 }
 
-// writeLocked is write for who has the lock.
+// writeLocked writes and flushes b. The caller must hold mu.
 func (s *eventStream) writeLocked(b []byte) error {
 	if s.writeErr != nil || len(b) == 0 {
 		return s.writeErr
 	}
-	s.rc.SetWriteDeadline(time.Now().Add(writeTimeout)) // an error means a connection of a test, without time-outs
+	// Fails only for test connections, which have no deadlines.
+	s.rc.SetWriteDeadline(time.Now().Add(writeTimeout))
 	if _, s.writeErr = s.w.Write(b); s.writeErr == nil {
 		s.writeErr = s.rc.Flush()
 	}
 	return s.writeErr
 }
 
-// emit sends lines, an event each. Only the last has the position, which is behind them all: after a cut among them they come again.
+// emit sends each hit as an event. Only the last one has an ID, which is the position after all
+// hits. A client that disconnects in between therefore receives all of them again.
 func (s *eventStream) emit(hits []store.Hit, position string, reset bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

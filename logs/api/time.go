@@ -11,7 +11,7 @@ import (
 	"dongne/logs/line"
 )
 
-// durationMax keeps a time that is relative to now within what Unix ns can say.
+// durationMax keeps relative times within the range of Unix nanoseconds.
 const durationMax = 100 * 365 * 24 * time.Hour
 
 var (
@@ -20,11 +20,14 @@ var (
 	errOrder    = errors.New("must be earlier than the end of the range (to)")
 )
 
-// parseTime reads a time, as Unix ns: any that line.Clock.Typed reads, in UTC if it does not say its zone; a Unix time in s, ms, µs or ns by its
-// magnitude; or one relative to now, such as now, 15m and -15m, which are the same, and now-1d.
+// parseTime returns a time in Unix ns. It accepts:
+//
+//   - the formats of line.Clock.Typed, in UTC unless they have a zone
+//   - a Unix time in s, ms, µs or ns, depending on its magnitude
+//   - a time relative to now, such as now, now-1d or -15m; 15m is the same as -15m
 func parseTime(text string, now time.Time) (int64, error) {
 	if zoneStart := len(text) - len("+09:00"); zoneStart >= len("2006-01-02T15:04:05") && text[zoneStart] == ' ' && text[zoneStart+3] == ':' {
-		text = text[:zoneStart] + "+" + text[zoneStart+1:] // which stood in a URL without an escape, where it is a blank
+		text = text[:zoneStart] + "+" + text[zoneStart+1:] // an unescaped + in a URL is decoded as a space
 	}
 	rest, fromNow := strings.CutPrefix(text, "now")
 	if fromNow && rest == "" {
@@ -54,7 +57,7 @@ func parseTime(text string, now time.Time) (int64, error) {
 	return 0, errTime
 }
 
-// duration reads one in Go's notation, or in whole days (d) or weeks (w).
+// duration parses a positive duration in Go's notation, or in whole days (d) or weeks (w).
 func duration(text string) (time.Duration, error) {
 	if text == "" || text[0] == '-' || text[0] == '+' {
 		return 0, errDuration
@@ -72,10 +75,10 @@ func duration(text string) (time.Duration, error) {
 	return d, nil
 }
 
-// timeRange is a range of time in Unix ns, without its end; the zero value is all time.
+// timeRange is the range [from, to) in Unix ns. The zero value is all time.
 type timeRange struct{ from, to int64 }
 
-// parseTimeRange reads the two ends of a span, each of which may be "": open.
+// parseTimeRange parses both ends of a time range. An empty string leaves that end open.
 func parseTimeRange(from, to string, now time.Time) (s timeRange, err error) {
 	if from == "" && to == "" {
 		return s, nil
