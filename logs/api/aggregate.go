@@ -37,7 +37,8 @@ func (h handlers) parseAggregation(ctx context.Context, values url.Values) (q st
 		}
 		q.Interval = int64(interval)
 	}
-	if q.By = splitList(values["by"]); len(q.By) > maxGroupFields {
+	q.By = splitList(values["by"])
+	if len(q.By) > maxGroupFields {
 		return q, serve.Invalid("by", "want at most %d fields", maxGroupFields)
 	}
 	percentiles := splitList(values["p"])
@@ -59,7 +60,8 @@ func (h handlers) parseAggregation(ctx context.Context, values url.Values) (q st
 func splitList(values []string) (all []string) {
 	for _, value := range values {
 		for item := range strings.SplitSeq(value, ",") {
-			if item = strings.TrimSpace(item); item != "" {
+			item = strings.TrimSpace(item)
+			if item != "" {
 				all = append(all, item)
 			}
 		}

@@ -94,7 +94,7 @@ func TestLinesAreReturnedUnchanged(t *testing.T) {
 	got := c.Get("/tail").Body
 	if !strings.Contains(got, `"line":`+unusual+"}\n\nid: 7\ndata: ") ||
 		!strings.HasSuffix(got, "event: bye\ndata: {}\n\n") {
-		t.Errorf("GET /tail: %s", got)
+		t.Errorf("GET /tail = %s, want the unchanged line, the ID 7 and a final bye event", got)
 	}
 }
 
@@ -110,12 +110,12 @@ func TestGetAndPostBuildTheSameSearch(t *testing.T) {
 		}
 		got := h.engine.(*fakeEngine).search
 		if q := got.Query.String(); q != "level:error" {
-			t.Errorf("%s: query %s", name, q)
+			t.Errorf("%s: query = %s, want level:error", name, q)
 		}
 		got.Query = nil
 		want := store.Search{From: now.Add(-15 * time.Minute).UnixNano(), To: now.UnixNano(), Limit: 7, Ascending: true, Cursor: "c"}
 		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("%s: question mismatch (-want +got):\n%s", name, diff)
+			t.Errorf("%s: search (-want +got):\n%s", name, diff)
 		}
 	}
 }
@@ -130,7 +130,7 @@ func TestParseTime(t *testing.T) {
 	} {
 		ns, err := parseTime(text, now)
 		if got := time.Unix(0, ns).UTC().Format(time.RFC3339Nano); (err == nil) != (want != "") || err == nil && got != want {
-			t.Errorf("moment(%q) = %s, %v; want %q", text, got, err, want)
+			t.Errorf("parseTime(%q) = %s, %v; want %q", text, got, err, want)
 		}
 	}
 }
@@ -187,14 +187,14 @@ func TestPendingResponsesAndTailsAreLimited(t *testing.T) {
 		release, err := h.reserveMemory(large)
 		testcheck.NoError(t, err)
 		if _, err := h.reserveMemory([]store.Hit{{Line: []byte("{}")}}); !errors.Is(err, store.ErrTooManyQueries) {
-			t.Errorf("one answer more: %v", err)
+			t.Errorf("reserveMemory() above the limit = %v, want ErrTooManyQueries", err)
 		}
 		release()
 	}
 	h.tails.Store(maxTails)
 	w := httptest.NewRecorder()
 	if err := h.tail(w, httptest.NewRequest("GET", "/tail", nil)); !errors.Is(err, store.ErrTooManyQueries) || w.Body.Len() > 0 || h.tails.Load() != maxTails {
-		t.Errorf("one tail more: %v, %d of them, %s", err, h.tails.Load(), w.Body)
+		t.Errorf("tail() above the limit = %v with %d tails and the body %q, want ErrTooManyQueries, maxTails and no body", err, h.tails.Load(), w.Body)
 	}
 }
 
@@ -215,12 +215,12 @@ func TestAggregate(t *testing.T) {
 	want := `{"items":[{"time":"2026-03-01T12:00:00.000000000Z","by":{"level":"error","status":500},"count":9,"min":1,"max":3.5,"sum":12,"p":{"50":2,"99.9":3.25}},` +
 		`{"time":"2026-03-01T12:01:00.000000000Z","by":{"status":12345678901234567890},"count":2}],"total":12,"other":1,"coverage":` + fullCoverageJSON + "}\n"
 	if got != want {
-		t.Errorf("answer\n%s\nwant\n%s", got, want)
+		t.Errorf("GET /aggregate =\n%s\nwant\n%s", got, want)
 	}
 	e.aggregation.Query = nil
 	wantAggregation := store.Aggregation{From: math.MinInt64, To: now.Add(12 * time.Hour).UnixNano(), Interval: int64(time.Minute), By: []string{"level", "status"}, Of: "ms", Percentiles: []float64{50, 99.9}, Limit: 2}
 	if diff := cmp.Diff(wantAggregation, e.aggregation); diff != "" {
-		t.Errorf("question mismatch (-want +got):\n%s", diff)
+		t.Errorf("aggregation (-want +got):\n%s", diff)
 	}
 }
 
@@ -306,7 +306,7 @@ func TestEmptyResultSuggestsQuery(t *testing.T) {
 		e.finds = c.finds
 		got := servetest.Decode[struct{ Nothing json.RawMessage }](client.Get("/search" + c.path))
 		if string(got.Nothing) != c.want {
-			t.Errorf("%s: %s; want %s", c.path, got.Nothing, c.want)
+			t.Errorf("GET /search%s: nothing = %s; want %s", c.path, got.Nothing, c.want)
 		}
 	}
 }

@@ -87,7 +87,9 @@ func (h handlers) delete(w http.ResponseWriter, r *http.Request) error {
 		preview.Values, preview.Samples = nil, nil // the response must not repeat erased data
 		ctx, cancel := context.WithTimeout(r.Context(), deleteTimeout)
 		defer cancel()
-		if d, err = h.engine.Delete(ctx, q, span.from, span.to); err != nil && !(d.Number > 0 && errors.Is(err, context.DeadlineExceeded)) {
+		d, err = h.engine.Delete(ctx, q, span.from, span.to)
+		continuesInBackground := d.Number > 0 && errors.Is(err, context.DeadlineExceeded)
+		if err != nil && !continuesInBackground {
 			return err
 		}
 	}

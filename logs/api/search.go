@@ -74,7 +74,9 @@ func (h handlers) buildSearch(ctx context.Context, s searchRequest) (q store.Sea
 	case s.Order != "" && s.Order != "asc" && s.Order != "desc":
 		return q, serve.Invalid("order", "want asc or desc")
 	}
-	q.From, q.To, q.Cursor, q.Ascending = span.from, span.to, s.Cursor, s.Order == "asc"
+	q.From, q.To = span.from, span.to
+	q.Cursor = s.Cursor
+	q.Ascending = s.Order == "asc"
 	q.Limit = cmp.Or(s.Limit, defaultHits)
 	return q, nil
 }

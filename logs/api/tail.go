@@ -96,7 +96,8 @@ func (s *eventStream) writeLocked(b []byte) error {
 	}
 	// Fails only for test connections, which have no deadlines.
 	s.rc.SetWriteDeadline(time.Now().Add(writeTimeout))
-	if _, s.writeErr = s.w.Write(b); s.writeErr == nil {
+	_, s.writeErr = s.w.Write(b)
+	if s.writeErr == nil {
 		s.writeErr = s.rc.Flush()
 	}
 	return s.writeErr

@@ -26,7 +26,8 @@ var (
 //   - a Unix time in s, ms, µs or ns, depending on its magnitude
 //   - a time relative to now, such as now, now-1d or -15m; 15m is the same as -15m
 func parseTime(text string, now time.Time) (int64, error) {
-	if zoneStart := len(text) - len("+09:00"); zoneStart >= len("2006-01-02T15:04:05") && text[zoneStart] == ' ' && text[zoneStart+3] == ':' {
+	zoneStart := len(text) - len("+09:00")
+	if zoneStart >= len("2006-01-02T15:04:05") && text[zoneStart] == ' ' && text[zoneStart+3] == ':' {
 		text = text[:zoneStart] + "+" + text[zoneStart+1:] // an unescaped + in a URL is decoded as a space
 	}
 	rest, fromNow := strings.CutPrefix(text, "now")
