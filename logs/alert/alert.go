@@ -49,13 +49,13 @@ import (
 )
 
 const (
-	alertsMax = 100
-	eventsMax = 100 // of an alert that wait to be delivered; then the oldest go, by twos
-	fileName  = "alerts.json"
+	maxAlerts        = 100
+	maxPendingEvents = 100 // of an alert that wait to be delivered; then the oldest go, by twos
+	fileName         = "alerts.json"
 )
 
 // ErrLimit: there are too many alerts.
-var ErrLimit = fmt.Errorf("the limit of %d alerts is reached; delete one first", alertsMax)
+var ErrLimit = fmt.Errorf("the limit of %d alerts is reached; delete one first", maxAlerts)
 
 // Engine answers the questions.
 type Engine interface {
@@ -74,18 +74,18 @@ type Options struct {
 
 // Alerts may be used by any number of goroutines.
 type Alerts struct {
-	options Options
-	engine  Engine
-	path    string
-	client  *webhook.Client
-	asking  chan struct{} // has room for the one question that is asked at a time
-	ctx     context.Context
-	cancel  context.CancelFunc
-	working sync.WaitGroup
+	options   Options
+	engine    Engine
+	path      string
+	client    *webhook.Client
+	querySlot chan struct{} // has room for the one question that is asked at a time
+	ctx       context.Context
+	cancel    context.CancelFunc
+	watchers  sync.WaitGroup
 
 	mu                sync.Mutex
-	kept              []kept                   // by name; elements are replaced, never changed in place; guarded by mu
-	seen              map[string]seen          // guarded by mu
+	stored            []storedAlert            // by name; elements are replaced, never changed in place; guarded by mu
+	results           map[string]checkResult   // guarded by mu
 	wake              map[string]chan struct{} // of those that are watched; guarded by mu
 	delivered, failed atomic.Int64             // attempts to send a webhook
 }
@@ -98,8 +98,8 @@ type Alert struct {
 	URL    string `json:"url"`    // that is told
 }
 
-// kept is an alert as the file has it.
-type kept struct {
+// storedAlert is an alert as the file has it.
+type storedAlert struct {
 	Name string `json:"name"`
 	Alert
 	Secret   string    `json:"secret"`
@@ -118,15 +118,15 @@ type event struct {
 	Body string `json:"body"` // JSON, and the same bytes in each attempt
 }
 
-// seen is what a process knows of an alert, and forgets when it ends.
-type seen struct {
+// checkResult is what a process knows of an alert, and forgets when it ends.
+type checkResult struct {
 	count   int64
 	checked time.Time // when count was right; zero: never
 	due     time.Time // the next question
 	problem string    // why the last one has no answer
 }
 
-func (o *Options) defaults() {
+func (o *Options) setDefaults() {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -144,15 +144,15 @@ func (o *Options) defaults() {
 
 // Open reads the alerts of a data folder, and begins to ask.
 func Open(dir string, engine Engine, options Options) (*Alerts, error) {
-	options.defaults()
+	options.setDefaults()
 	a := &Alerts{options: options, engine: engine, path: filepath.Join(dir, fileName), client: webhook.NewClient(options.Transport, options.AllowPrivate),
-		asking: make(chan struct{}, 1), seen: map[string]seen{}, wake: map[string]chan struct{}{}}
+		querySlot: make(chan struct{}, 1), results: map[string]checkResult{}, wake: map[string]chan struct{}{}}
 	data, err := os.ReadFile(a.path)
 	if err == nil {
-		err = json.Unmarshal(data, &a.kept)
+		err = json.Unmarshal(data, &a.stored)
 	}
-	for i := 0; i < len(a.kept) && err == nil; i++ {
-		err = a.kept[i].check(a.kept[i].Name, true) // whether the URL is allowed now shows when it is used
+	for i := 0; i < len(a.stored) && err == nil; i++ {
+		err = a.stored[i].validate(a.stored[i].Name, true) // whether the URL is allowed now shows when it is used
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("alerts: %s: %w", a.path, err)
@@ -160,8 +160,8 @@ func Open(dir string, engine Engine, options Options) (*Alerts, error) {
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, k := range a.kept {
-		a.watch(k.Name)
+	for _, stored := range a.stored {
+		a.watch(stored.Name)
 	}
 	return a, nil
 }
@@ -169,17 +169,17 @@ func Open(dir string, engine Engine, options Options) (*Alerts, error) {
 // Close ends the questions and attempts under way. An attempt that it ends is made again by the next start.
 func (a *Alerts) Close() {
 	a.cancel()
-	a.working.Wait()
+	a.watchers.Wait()
 	a.client.CloseIdleConnections()
 }
 
 // find returns the place of an alert, or where it would be. It needs mu.
 func (a *Alerts) find(name string) (int, bool) {
-	return slices.BinarySearchFunc(a.kept, name, func(k kept, name string) int { return strings.Compare(k.Name, name) })
+	return slices.BinarySearchFunc(a.stored, name, func(stored storedAlert, name string) int { return strings.Compare(stored.Name, name) })
 }
 
 // save writes alerts to the file. It needs mu.
-func (a *Alerts) save(all []kept) error {
+func (a *Alerts) save(all []storedAlert) error {
 	var data bytes.Buffer
 	e := json.NewEncoder(&data)
 	e.SetEscapeHTML(false)
@@ -190,20 +190,20 @@ func (a *Alerts) save(all []kept) error {
 	return store.WriteFile(a.path, data.Bytes())
 }
 
-// change replaces an alert, unless it is gone.
-func (a *Alerts) change(name string, change func(k *kept)) {
+// update replaces an alert, unless it is gone.
+func (a *Alerts) update(name string, change func(stored *storedAlert)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	at, ok := a.find(name)
+	i, ok := a.find(name)
 	if !ok {
 		return
 	}
-	k := a.kept[at]
-	k.Events = slices.Clone(k.Events)
-	change(&k)
-	a.kept = slices.Clone(a.kept)
-	a.kept[at] = k
-	if err := a.save(a.kept); err != nil {
+	stored := a.stored[i]
+	stored.Events = slices.Clone(stored.Events)
+	change(&stored)
+	a.stored = slices.Clone(a.stored)
+	a.stored[i] = stored
+	if err := a.save(a.stored); err != nil {
 		a.options.Logger.Warn(
 			"cannot save the alerts; a webhook may be sent again after a restart",
 			"alert", name, "error", err)
@@ -212,7 +212,7 @@ func (a *Alerts) change(name string, change func(k *kept)) {
 
 // Put creates or changes an alert. A changed one goes on as it was, firing or not, with the same secret, and makes an attempt that waits at once.
 func (a *Alerts) Put(name string, alert Alert) (v View, created bool, err error) {
-	if err := alert.check(name, a.options.AllowPrivate); err != nil {
+	if err := alert.validate(name, a.options.AllowPrivate); err != nil {
 		return v, false, err
 	}
 	secret, err := webhook.NewSecret(a.options.Secret)
@@ -221,23 +221,23 @@ func (a *Alerts) Put(name string, alert Alert) (v View, created bool, err error)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	all := slices.Clone(a.kept)
-	at, ok := a.find(name)
+	all := slices.Clone(a.stored)
+	i, ok := a.find(name)
 	if !ok {
-		if len(all) == alertsMax {
+		if len(all) == maxAlerts {
 			return v, false, ErrLimit
 		}
-		all = slices.Insert(all, at, kept{Name: name, Secret: secret})
+		all = slices.Insert(all, i, storedAlert{Name: name, Secret: secret})
 	}
-	if all[at].GivenUp != "" { // whoever reads the webhooks again does not know of anything
-		all[at].Firing, all[at].Since = false, time.Time{}
+	if all[i].GivenUp != "" { // whoever reads the webhooks again does not know of anything
+		all[i].Firing, all[i].Since = false, time.Time{}
 	}
-	all[at].Alert, all[at].Attempts, all[at].Next, all[at].GivenUp = alert, 0, time.Time{}, ""
+	all[i].Alert, all[i].Attempts, all[i].Next, all[i].GivenUp = alert, 0, time.Time{}, ""
 	if err := a.replace(all, name); err != nil {
 		return v, false, err
 	}
-	v = a.view(&all[at])
-	v.Secret = all[at].Secret
+	v = a.view(&all[i])
+	v.Secret = all[i].Secret
 	return v, !ok, nil
 }
 
@@ -245,20 +245,20 @@ func (a *Alerts) Put(name string, alert Alert) (v View, created bool, err error)
 func (a *Alerts) Delete(name string) (found bool, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	at, ok := a.find(name)
+	i, ok := a.find(name)
 	if !ok {
 		return false, nil
 	}
-	return true, a.replace(slices.Delete(slices.Clone(a.kept), at, at+1), name)
+	return true, a.replace(slices.Delete(slices.Clone(a.stored), i, i+1), name)
 }
 
 // replace stores a list in which one alert has changed, and has that alert checked. It needs mu.
-func (a *Alerts) replace(all []kept, changed string) error {
+func (a *Alerts) replace(all []storedAlert, changed string) error {
 	if err := a.save(all); err != nil {
 		return err
 	}
-	a.kept = all
-	delete(a.seen, changed)
+	a.stored = all
+	delete(a.results, changed)
 	a.watch(changed)
 	return nil
 }
@@ -280,18 +280,18 @@ type View struct {
 }
 
 // view needs mu.
-func (a *Alerts) view(k *kept) View {
-	s := a.seen[k.Name]
-	v := View{Name: k.Name, Alert: k.Alert, State: "resolved", Since: k.Since, CheckedAt: s.checked, Problem: s.problem, Waiting: len(k.Events),
-		NextAt: k.Next, LastError: k.Failure, GivenUp: k.GivenUp}
+func (a *Alerts) view(stored *storedAlert) View {
+	result := a.results[stored.Name]
+	v := View{Name: stored.Name, Alert: stored.Alert, State: "resolved", Since: stored.Since, CheckedAt: result.checked, Problem: result.problem, Waiting: len(stored.Events),
+		NextAt: stored.Next, LastError: stored.Failure, GivenUp: stored.GivenUp}
 	switch {
-	case k.Firing:
+	case stored.Firing:
 		v.State = "firing"
-	case s.checked.IsZero():
+	case result.checked.IsZero():
 		v.State = "unknown"
 	}
-	if !s.checked.IsZero() {
-		v.Value = &s.count
+	if !result.checked.IsZero() {
+		v.Value = &result.count
 	}
 	return v
 }
@@ -301,8 +301,8 @@ func (a *Alerts) List() []View {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	all := []View{}
-	for i := range a.kept {
-		all = append(all, a.view(&a.kept[i]))
+	for i := range a.stored {
+		all = append(all, a.view(&a.stored[i]))
 	}
 	return all
 }

@@ -29,28 +29,28 @@ import (
 	"dongne/logs/store"
 )
 
-// engine answers every question with what the test says.
-type engine struct {
+// fakeEngine answers every question with what the test says.
+type fakeEngine struct {
 	mu     sync.Mutex
-	asked  int               // guarded by mu
+	calls  int               // guarded by mu
 	last   store.Aggregation // guarded by mu
-	answer store.Aggregated  // guarded by mu
+	result store.Aggregated  // guarded by mu
 	err    error             // guarded by mu
 }
 
-func (e *engine) Aggregate(_ context.Context, q store.Aggregation) (store.Aggregated, error) {
+func (e *fakeEngine) Aggregate(_ context.Context, q store.Aggregation) (store.Aggregated, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.asked++
+	e.calls++
 	e.last = q
-	return e.answer, e.err
+	return e.result, e.err
 }
 
-// says has the engine find so many lines, of all that there are if whole.
-func (e *engine) says(count int64, whole bool, err error) {
+// setResult has the engine find so many lines, of all that there are if whole.
+func (e *fakeEngine) setResult(count int64, complete bool, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.answer, e.err = store.Aggregated{Total: count, Coverage: store.Coverage{Complete: whole}}, err
+	e.result, e.err = store.Aggregated{Total: count, Coverage: store.Coverage{Complete: complete}}, err
 }
 
 // endpoint notes the events that it is sent, and answers with a status.
@@ -62,7 +62,7 @@ type endpoint struct {
 	ids    []string
 }
 
-func (p *endpoint) answers(status int) {
+func (p *endpoint) setStatus(status int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.status = status
@@ -70,7 +70,7 @@ func (p *endpoint) answers(status int) {
 
 // RoundTrip takes a request in place of a network, so that time can be virtual.
 func (p *endpoint) RoundTrip(r *http.Request) (*http.Response, error) {
-	var e webhook.CloudEvent[change]
+	var e webhook.CloudEvent[eventData]
 	if err := json.NewDecoder(r.Body).Decode(&e); err != nil {
 		return nil, err
 	}
@@ -81,7 +81,7 @@ func (p *endpoint) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: p.status, Body: http.NoBody, Header: http.Header{}}, nil
 }
 
-func (p *endpoint) want(t *testing.T, events ...string) {
+func (p *endpoint) wantEvents(t *testing.T, events ...string) {
 	t.Helper()
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -106,95 +106,95 @@ func put(t *testing.T, a *Alerts, name, count, within string) View {
 	return v
 }
 
-func after(d time.Duration) {
+func advance(d time.Duration) {
 	time.Sleep(d) // of virtual time
 	synctest.Wait()
 }
 
-// TestFires: an alert tells once that it fires, and once that it is resolved, across restarts, and whatever is not certain changes nothing.
-func TestFires(t *testing.T) {
+// TestAlertFiresAndResolvesOnce: an alert tells once that it fires, and once that it is resolved, across restarts, and whatever is not certain changes nothing.
+func TestAlertFiresAndResolvesOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, p, dir := &engine{}, &endpoint{status: 204}, t.TempDir()
+		e, p, dir := &fakeEngine{}, &endpoint{status: 204}, t.TempDir()
 		a := open(t, dir, e, Options{Transport: p})
-		e.says(10, true, nil)
+		e.setResult(10, true, nil)
 		put(t, a, "bank", ">10", "5m")
-		after(time.Hour)
-		p.want(t)
-		if e.asked < 119 || e.asked > 121 || e.last.To-e.last.From != int64(5*time.Minute)+1 || e.last.To != time.Now().UnixNano()+1 {
-			t.Errorf("in an hour it was asked %d times, last from %d to %d", e.asked, e.last.From, e.last.To)
+		advance(time.Hour)
+		p.wantEvents(t)
+		if e.calls < 119 || e.calls > 121 || e.last.To-e.last.From != int64(5*time.Minute)+1 || e.last.To != time.Now().UnixNano()+1 {
+			t.Errorf("in an hour it was asked %d times, last from %d to %d", e.calls, e.last.From, e.last.To)
 		}
-		e.says(11, false, nil) // a line more changes nothing
-		after(time.Minute)
-		p.want(t, "firing bank 11")
-		e.says(3, false, nil) // there may be more
-		after(time.Hour)
-		e.says(0, true, errors.New("no disk"))
-		after(time.Hour)
+		e.setResult(11, false, nil) // a line more changes nothing
+		advance(time.Minute)
+		p.wantEvents(t, "firing bank 11")
+		e.setResult(3, false, nil) // there may be more
+		advance(time.Hour)
+		e.setResult(0, true, errors.New("no disk"))
+		advance(time.Hour)
 		if v := a.List()[0]; v.State != "firing" || *v.Value != 11 || v.Problem != "no disk" {
 			t.Errorf("while nobody can tell: %+v", v)
 		}
 		a.Close()
-		e.says(12, true, nil)
+		e.setResult(12, true, nil)
 		a = open(t, dir, e, Options{Transport: p})
-		after(time.Hour)
-		p.want(t, "firing bank 11")
-		e.says(10, true, nil)
-		after(time.Minute)
-		p.want(t, "firing bank 11", "resolved bank 10")
+		advance(time.Hour)
+		p.wantEvents(t, "firing bank 11")
+		e.setResult(10, true, nil)
+		advance(time.Minute)
+		p.wantEvents(t, "firing bank 11", "resolved bank 10")
 
 		put(t, a, "bank", "<20", "1m") // it goes on, and holds
-		after(time.Second)
-		p.want(t, "firing bank 11", "resolved bank 10", "firing bank 10")
+		advance(time.Second)
+		p.wantEvents(t, "firing bank 11", "resolved bank 10", "firing bank 10")
 		if found, err := a.Delete("bank"); !found || err != nil {
 			t.Errorf("Delete: %v, %v", found, err)
 		}
-		e.says(50, true, nil)
-		asked := e.asked
-		after(time.Hour)
-		if p.want(t, "firing bank 11", "resolved bank 10", "firing bank 10"); e.asked != asked {
+		e.setResult(50, true, nil)
+		calls := e.calls
+		advance(time.Hour)
+		if p.wantEvents(t, "firing bank 11", "resolved bank 10", "firing bank 10"); e.calls != calls {
 			t.Error("an alert that is gone is asked")
 		}
 	})
 }
 
-// TestRetries: what is not taken is sent again by the schedule, in its order and with its id, until it is given up; whoever writes the alert again
+// TestFailedDeliveriesAreRetriedInOrder: what is not taken is sent again by the schedule, in its order and with its id, until it is given up; whoever writes the alert again
 // is told how it is.
-func TestRetries(t *testing.T) {
+func TestFailedDeliveriesAreRetriedInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, p, dir := &engine{}, &endpoint{status: 503}, t.TempDir()
+		e, p, dir := &fakeEngine{}, &endpoint{status: 503}, t.TempDir()
 		a := open(t, dir, e, Options{Transport: p})
-		e.says(1, true, nil)
+		e.setResult(1, true, nil)
 		put(t, a, "bank", ">0", "1m")
-		after(4 * time.Second)
-		e.says(0, true, nil)
-		after(time.Minute)
-		p.want(t, "firing bank 1", "firing bank 1")
+		advance(4 * time.Second)
+		e.setResult(0, true, nil)
+		advance(time.Minute)
+		p.wantEvents(t, "firing bank 1", "firing bank 1")
 		if v := a.List()[0]; v.State != "resolved" || v.Waiting != 2 || v.LastError != "responded with status 503" || v.NextAt.Sub(p.times[1]) != 5*time.Minute {
 			t.Errorf("after two attempts: %+v", v)
 		}
 		a.Close()
 		a = open(t, dir, e, Options{Transport: p})
-		after(time.Second)
-		p.want(t, "firing bank 1", "firing bank 1") // no sooner
-		p.answers(200)
-		after(5 * time.Minute)
-		p.want(t, "firing bank 1", "firing bank 1", "firing bank 1", "resolved bank 0")
+		advance(time.Second)
+		p.wantEvents(t, "firing bank 1", "firing bank 1") // no sooner
+		p.setStatus(200)
+		advance(5 * time.Minute)
+		p.wantEvents(t, "firing bank 1", "firing bank 1", "firing bank 1", "resolved bank 0")
 		if p.ids[0] != p.ids[2] || p.ids[0] == p.ids[3] {
 			t.Errorf("ids: %q", p.ids)
 		}
 
-		p.answers(500)
-		e.says(2, true, nil)
-		after(5 * 24 * time.Hour)
+		p.setStatus(500)
+		e.setResult(2, true, nil)
+		advance(5 * 24 * time.Hour)
 		if n := len(p.events) - 4; n != len(webhook.Schedule)+1 {
 			t.Errorf("%d attempts in five days, want %d", n, len(webhook.Schedule)+1)
 		}
 		if v := a.List()[0]; v.GivenUp != "10 attempts in a row failed" || v.Waiting != 0 || v.State != "firing" {
 			t.Errorf("after five days: %+v", v)
 		}
-		p.answers(410)
+		p.setStatus(410)
 		put(t, a, "bank", ">0", "1m")
-		after(time.Hour)
+		advance(time.Hour)
 		if v := a.List()[0]; v.GivenUp != "responded with status 410 Gone" || len(p.events) != 4+10+1 {
 			t.Errorf("after 410: %+v, %q", v, p.events)
 		}
@@ -208,24 +208,24 @@ func TestRetries(t *testing.T) {
 	})
 }
 
-// TestFlapping: what waits for an endpoint that is away has a bound, and tells no lies in the end.
-func TestFlapping(t *testing.T) {
-	k := kept{Name: "a"}
-	for i := range 3*eventsMax + 1 {
-		k.turn(i%2 == 0, int64(i), time.Unix(int64(i), 0))
+// TestPendingEventsAreBoundedAndAlternate: what waits for an endpoint that is away has a bound, and tells no lies in the end.
+func TestPendingEventsAreBoundedAndAlternate(t *testing.T) {
+	stored := storedAlert{Name: "a"}
+	for i := range 3*maxPendingEvents + 1 {
+		stored.setFiring(i%2 == 0, int64(i), time.Unix(int64(i), 0))
 	}
-	if len(k.Events) != eventsMax-1 {
-		t.Errorf("%d events wait", len(k.Events))
+	if len(stored.Events) != maxPendingEvents-1 {
+		t.Errorf("%d events wait", len(stored.Events))
 	}
-	for i, e := range k.Events {
+	for i, e := range stored.Events {
 		if firing := strings.Contains(e.Body, "alert.firing"); firing != (i%2 == 0) {
 			t.Fatalf("event %d is %s", i, e.Body)
 		}
 	}
 }
 
-// TestSigned: an endpoint on this machine gets the event at once, and can tell who sent it.
-func TestSigned(t *testing.T) {
+// TestWebhookIsSigned: an endpoint on this machine gets the event at once, and can tell who sent it.
+func TestWebhookIsSigned(t *testing.T) {
 	type request struct {
 		header http.Header
 		body   []byte
@@ -239,8 +239,8 @@ func TestSigned(t *testing.T) {
 		got <- request{r.Header, body}
 	}))
 	defer server.Close()
-	e := &engine{}
-	e.says(7, true, nil)
+	e := &fakeEngine{}
+	e.setResult(7, true, nil)
 	a := open(t, t.TempDir(), e, Options{})
 	v, _, err := a.Put("bank", Alert{Q: "x", Count: ">=7", Within: "1m", URL: server.URL})
 	testcheck.NoError(t, err)
@@ -248,23 +248,23 @@ func TestSigned(t *testing.T) {
 	if err := webhooktest.Verify(v.Secret, r.header, r.body); err != nil {
 		t.Error(err)
 	}
-	var event webhook.CloudEvent[change]
+	var event webhook.CloudEvent[eventData]
 	if err := json.Unmarshal(r.body, &event); err != nil || event.Subject != "bank" || event.ID != r.header.Get("webhook-id") || event.Data.Value != 7 {
 		t.Errorf("%v: %s", err, r.body)
 	}
 }
 
-// TestStored: the file is written as version 1 of it was, and read.
-func TestStored(t *testing.T) {
+// TestFileFormatIsStable: the file is written as version 1 of it was, and read.
+func TestFileFormatIsStable(t *testing.T) {
 	want, err := os.ReadFile("testdata/alerts.json")
 	testcheck.NoError(t, err)
 	dir := t.TempDir()
 	path := filepath.Join(dir, fileName)
 	testcheck.NoError(t, os.WriteFile(path, want, 0o600))
-	e := &engine{}
-	e.says(0, false, errors.New("nobody answers"))
+	e := &fakeEngine{}
+	e.setResult(0, false, errors.New("nobody answers"))
 	a := open(t, dir, e, Options{Now: func() time.Time { return time.Date(2026, 12, 22, 8, 5, 0, 0, time.UTC) }, Transport: &endpoint{}})
-	a.change("bank", func(*kept) {})
+	a.update("bank", func(*storedAlert) {})
 	got, err := os.ReadFile(path)
 	if diff := cmp.Diff(string(want), string(got)); diff != "" || err != nil {
 		t.Errorf("%v, written mismatch (-want +got):\n%s", err, diff)
@@ -281,11 +281,11 @@ func TestStored(t *testing.T) {
 	}
 }
 
-// TestHTTP: people create, list, change and delete alerts, if they may both read and write.
-func TestHTTP(t *testing.T) {
-	auth, e := servetest.NewAuth(t), &engine{}
+// TestRoutesManageAlerts: people create, list, change and delete alerts, if they may both read and write.
+func TestRoutesManageAlerts(t *testing.T) {
+	auth, e := servetest.NewAuth(t), &fakeEngine{}
 	a := open(t, t.TempDir(), e, Options{Transport: &endpoint{status: 200}})
-	e.says(0, true, nil)
+	e.setResult(0, true, nil)
 	handler, err := serve.New(t.Context(), serve.Env(nil, func(name string) string { return map[string]string{"AUTH_URL": auth.URL}[name] }), io.Discard,
 		serve.Service{Name: "logs", Routes: a.Routes(), RevocationCheckedRoutes: RevocationCheckedRoutes})
 	testcheck.NoError(t, err)
@@ -317,7 +317,7 @@ func TestHTTP(t *testing.T) {
 			t.Errorf("%s shows a secret", r)
 		}
 	}
-	for i := range alertsMax {
+	for i := range maxAlerts {
 		put(t, a, fmt.Sprint("a", i), ">1", "1m")
 	}
 	if _, _, err := a.Put("more", Alert{Count: ">1", Within: "1m", URL: "http://hooks.example/"}); !errors.Is(err, ErrLimit) {

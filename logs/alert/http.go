@@ -15,10 +15,10 @@ import (
 	"dongne/logs/query"
 )
 
-const queryBytesMax = 4096
+const maxQueryBytes = 4096
 
-// names are short enough for an id of an event, and need no escape in a URL.
-var names = regexp.MustCompile(`^[A-Za-z0-9_-]{1,40}$`)
+// validName are short enough for an id of an event, and need no escape in a URL.
+var validName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,40}$`)
 
 // comparison is what a count is compared with.
 type comparison struct {
@@ -26,7 +26,7 @@ type comparison struct {
 	number   int64
 }
 
-func (c comparison) less() bool { return c.operator[0] == '<' }
+func (c comparison) isUpperBound() bool { return c.operator[0] == '<' }
 
 func (c comparison) holds(count int64) bool {
 	switch c.operator {
@@ -40,7 +40,7 @@ func (c comparison) holds(count int64) bool {
 	return count <= c.number
 }
 
-func compare(text string) (c comparison, ok bool) {
+func parseComparison(text string) (c comparison, ok bool) {
 	digits := strings.TrimLeft(text, "<>=")
 	number, err := strconv.ParseInt(strings.TrimSpace(digits), 10, 64)
 	c = comparison{strings.TrimSuffix(text, digits), number}
@@ -51,31 +51,31 @@ func compare(text string) (c comparison, ok bool) {
 	return c, false
 }
 
-// parsed is what an alert that was checked waits for.
-func (a *Alert) parsed() (within time.Duration, c comparison) {
+// windowAndThreshold is what an alert that was checked waits for.
+func (a *Alert) windowAndThreshold() (within time.Duration, c comparison) {
 	within, _ = time.ParseDuration(a.Within)
-	c, _ = compare(a.Count)
+	c, _ = parseComparison(a.Count)
 	return within, c
 }
 
-// check returns what is wrong with an alert: a problem.
-func (a *Alert) check(name string, allowPrivate bool) error {
+// validate returns what is wrong with an alert: a problem.
+func (a *Alert) validate(name string, allowPrivate bool) error {
 	invalid := func(field, format string, args ...any) error {
 		return serve.Problem(http.StatusBadRequest, "alert-invalid", field+": "+format, args...)
 	}
-	if !names.MatchString(name) {
+	if !validName.MatchString(name) {
 		return invalid("name", "want 1 to 40 characters from A-Z, a-z, 0-9, _ and -")
 	}
-	if len(a.Q) > queryBytesMax {
-		return invalid("q", "the query exceeds the limit of %d bytes", queryBytesMax)
+	if len(a.Q) > maxQueryBytes {
+		return invalid("q", "the query exceeds the limit of %d bytes", maxQueryBytes)
 	}
-	if _, err := query.Follow(a.Q, neither); err != nil {
+	if _, err := query.Follow(a.Q, noKnownFields); err != nil {
 		return invalid("q", "%v", err)
 	}
-	if _, ok := compare(a.Count); !ok {
+	if _, ok := parseComparison(a.Count); !ok {
 		return invalid("count", "want a comparison such as >10 or <1, not %q", a.Count)
 	}
-	if within, err := time.ParseDuration(a.Within); err != nil || within < withinMin || within > withinMax {
+	if within, err := time.ParseDuration(a.Within); err != nil || within < minWindow || within > maxWindow {
 		return invalid("within", "want a duration from 1m to 168h, not %q", a.Within)
 	}
 	if err := webhook.CheckURL(a.URL, allowPrivate); err != nil {
@@ -91,13 +91,13 @@ var RevocationCheckedRoutes = []string{"PUT /alerts/{alert}", "DELETE /alerts/{a
 // the one to write.
 func (a *Alerts) Routes() map[string]serve.Handler {
 	return map[string]serve.Handler{
-		"GET /alerts":            allowed(a.list),
-		"PUT /alerts/{alert}":    allowed(a.put),
-		"DELETE /alerts/{alert}": allowed(a.drop),
+		"GET /alerts":            withScopes(a.list),
+		"PUT /alerts/{alert}":    withScopes(a.put),
+		"DELETE /alerts/{alert}": withScopes(a.drop),
 	}
 }
 
-func allowed(handle serve.Handler) serve.Handler {
+func withScopes(handle serve.Handler) serve.Handler {
 	return serve.Scoped(api.Read, serve.Scoped(api.Write, handle))
 }
 
@@ -112,7 +112,7 @@ func (a *Alerts) put(w http.ResponseWriter, r *http.Request) error {
 	}
 	v, created, err := a.Put(r.PathValue("alert"), alert)
 	if err != nil {
-		return problemOf(err)
+		return toProblem(err)
 	}
 	return serve.JSON(w, map[bool]int{true: http.StatusCreated, false: http.StatusOK}[created], v)
 }
@@ -125,11 +125,11 @@ func (a *Alerts) drop(w http.ResponseWriter, r *http.Request) error {
 	if err == nil {
 		w.WriteHeader(http.StatusNoContent)
 	}
-	return problemOf(err)
+	return toProblem(err)
 }
 
-// problemOf makes an error what the client may read of it.
-func problemOf(err error) error {
+// toProblem makes an error what the client may read of it.
+func toProblem(err error) error {
 	switch {
 	case errors.Is(err, ErrLimit):
 		return serve.Problem(http.StatusConflict, "limit-reached", "%v", err)
