@@ -18,8 +18,8 @@
 // # Storage
 //
 // All alerts and their signing secrets are in alerts.json in the data directory, as a JSON array of
-// the type kept. The file is replaced atomically before a change is acknowledged or an event is
-// sent. If that write fails, an event is still sent, and may be sent again after a restart.
+// storedAlert. The file is replaced atomically before a change is acknowledged or an event is sent.
+// If that write fails, an event is still sent, and may be sent again after a restart.
 package alert
 
 import (
@@ -50,80 +50,81 @@ import (
 
 const (
 	maxAlerts        = 100
-	maxPendingEvents = 100 // of an alert that wait to be delivered; then the oldest go, by twos
+	maxPendingEvents = 100 // per alert; above this, the oldest pair of events is dropped
 	fileName         = "alerts.json"
 )
 
-// ErrLimit: there are too many alerts.
+// ErrLimit means that the limit on the number of alerts is reached.
 var ErrLimit = fmt.Errorf("the limit of %d alerts is reached; delete one first", maxAlerts)
 
-// Engine answers the questions.
+// Engine counts the lines that match a query. [store.Store] implements it.
 type Engine interface {
 	Aggregate(context.Context, store.Aggregation) (store.Aggregated, error)
 }
 
-// Options of Open. The zero value of a field takes the default.
+// Options configures [Open]. Zero fields select the defaults.
 type Options struct {
-	AllowPrivate bool // webhooks may go to addresses that are not public, and without TLS
+	AllowPrivate bool // allow webhooks to private addresses, and without TLS
 	Now          func() time.Time
 	Logger       *slog.Logger
-	Secret       io.Reader         // of what signs
-	Jitter       func() float64    // of retries, from [0, 1)
-	Transport    http.RoundTripper // of webhooks; nil: one that AllowPrivate guards
+	Secret       io.Reader         // the source of random signing secrets
+	Jitter       func() float64    // randomizes retry delays; returns a number in [0, 1)
+	Transport    http.RoundTripper // sends webhooks; the default enforces AllowPrivate
 }
 
-// Alerts may be used by any number of goroutines.
+// Alerts stores alerts, checks them and delivers their events. It is safe for concurrent use.
 type Alerts struct {
 	options   Options
 	engine    Engine
 	path      string
 	client    *webhook.Client
-	querySlot chan struct{} // has room for the one question that is asked at a time
+	querySlot chan struct{} // a semaphore that allows one query at a time
 	ctx       context.Context
 	cancel    context.CancelFunc
 	watchers  sync.WaitGroup
 
-	mu                sync.Mutex
-	stored            []storedAlert            // by name; elements are replaced, never changed in place; guarded by mu
+	mu sync.Mutex
+	// Sorted by name; elements are replaced, never modified; guarded by mu.
+	stored            []storedAlert
 	results           map[string]checkResult   // guarded by mu
-	wake              map[string]chan struct{} // of those that are watched; guarded by mu
-	delivered, failed atomic.Int64             // attempts to send a webhook
+	wake              map[string]chan struct{} // wakes each alert's goroutine; guarded by mu
+	delivered, failed atomic.Int64             // counts of delivery attempts
 }
 
-// Alert is one as people write it.
+// Alert is the definition of an alert, as a client sends it.
 type Alert struct {
 	Q      string `json:"q"`      // in the language of package query
-	Count  string `json:"count"`  // of lines, such as ">10" or "<1"
-	Within string `json:"within"` // how long ago they are at most, such as "5m"
-	URL    string `json:"url"`    // that is told
+	Count  string `json:"count"`  // a comparison for the number of lines, such as ">10" or "<1"
+	Within string `json:"within"` // the length of the time window, such as "5m"
+	URL    string `json:"url"`    // the webhook endpoint
 }
 
-// storedAlert is an alert as the file has it.
+// storedAlert is an alert with its state, as it is saved in the file.
 type storedAlert struct {
 	Name string `json:"name"`
 	Alert
 	Secret   string    `json:"secret"`
 	Firing   bool      `json:"firing"`
-	Since    time.Time `json:"since,omitzero"`      // that it is so
-	Events   []event   `json:"events,omitempty"`    // that wait to be delivered, the oldest first
-	Attempts int       `json:"attempts,omitempty"`  // at the first of them that failed
-	Next     time.Time `json:"next,omitzero"`       // not before this
-	GivenUp  string    `json:"given_up,omitempty"`  // why there are no more attempts, until the alert is written anew
-	Failure  string    `json:"last_error,omitzero"` // of the last attempt that failed
+	Since    time.Time `json:"since,omitzero"`      // when Firing last changed
+	Events   []event   `json:"events,omitempty"`    // undelivered events, oldest first
+	Attempts int       `json:"attempts,omitempty"`  // failed attempts to deliver the first event
+	Next     time.Time `json:"next,omitzero"`       // the earliest time of the next attempt
+	GivenUp  string    `json:"given_up,omitempty"`  // why deliveries have stopped; Put clears it
+	Failure  string    `json:"last_error,omitzero"` // the error of the last failed attempt
 }
 
-// event is one that waits.
+// event is an undelivered webhook.
 type event struct {
 	ID   string `json:"id"`
-	Body string `json:"body"` // JSON, and the same bytes in each attempt
+	Body string `json:"body"` // JSON; identical in every attempt
 }
 
-// checkResult is what a process knows of an alert, and forgets when it ends.
+// checkResult is the outcome of an alert's last check. It is not saved.
 type checkResult struct {
 	count   int64
-	checked time.Time // when count was right; zero: never
-	due     time.Time // the next question
-	problem string    // why the last one has no answer
+	checked time.Time // when count was measured; zero if never
+	due     time.Time // the time of the next check
+	problem string    // why the last check failed, or ""
 }
 
 func (o *Options) setDefaults() {
@@ -142,7 +143,7 @@ func (o *Options) setDefaults() {
 	}
 }
 
-// Open reads the alerts of a data folder, and begins to ask.
+// Open loads the alerts from a data directory, and starts checking them.
 func Open(dir string, engine Engine, options Options) (*Alerts, error) {
 	options.setDefaults()
 	a := &Alerts{options: options, engine: engine, path: filepath.Join(dir, fileName), client: webhook.NewClient(options.Transport, options.AllowPrivate),
@@ -152,7 +153,7 @@ func Open(dir string, engine Engine, options Options) (*Alerts, error) {
 		err = json.Unmarshal(data, &a.stored)
 	}
 	for i := 0; i < len(a.stored) && err == nil; i++ {
-		err = a.stored[i].validate(a.stored[i].Name, true) // whether the URL is allowed now shows when it is used
+		err = a.stored[i].validate(a.stored[i].Name, true) // the URL's address is checked when it is used
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("alerts: %s: %w", a.path, err)
@@ -166,19 +167,20 @@ func Open(dir string, engine Engine, options Options) (*Alerts, error) {
 	return a, nil
 }
 
-// Close ends the questions and attempts under way. An attempt that it ends is made again by the next start.
+// Close cancels the checks and deliveries in progress, and waits for them. A canceled delivery is
+// repeated after the next start.
 func (a *Alerts) Close() {
 	a.cancel()
 	a.watchers.Wait()
 	a.client.CloseIdleConnections()
 }
 
-// find returns the place of an alert, or where it would be. It needs mu.
+// find returns the index of an alert, or the index at which to insert it. The caller must hold mu.
 func (a *Alerts) find(name string) (int, bool) {
 	return slices.BinarySearchFunc(a.stored, name, func(stored storedAlert, name string) int { return strings.Compare(stored.Name, name) })
 }
 
-// save writes alerts to the file. It needs mu.
+// save writes a list of alerts to the file. The caller must hold mu.
 func (a *Alerts) save(all []storedAlert) error {
 	var data bytes.Buffer
 	e := json.NewEncoder(&data)
@@ -190,7 +192,8 @@ func (a *Alerts) save(all []storedAlert) error {
 	return store.WriteFile(a.path, data.Bytes())
 }
 
-// update replaces an alert, unless it is gone.
+// update applies change to a copy of an alert, and saves the result. It does nothing if the alert
+// was deleted.
 func (a *Alerts) update(name string, change func(stored *storedAlert)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -210,7 +213,8 @@ func (a *Alerts) update(name string, change func(stored *storedAlert)) {
 	}
 }
 
-// Put creates or changes an alert. A changed one goes on as it was, firing or not, with the same secret, and makes an attempt that waits at once.
+// Put creates or changes an alert. A changed alert keeps its state and its secret, and a pending
+// delivery is retried immediately.
 func (a *Alerts) Put(name string, alert Alert) (v View, created bool, err error) {
 	if err := alert.validate(name, a.options.AllowPrivate); err != nil {
 		return v, false, err
@@ -229,7 +233,7 @@ func (a *Alerts) Put(name string, alert Alert) (v View, created bool, err error)
 		}
 		all = slices.Insert(all, i, storedAlert{Name: name, Secret: secret})
 	}
-	if all[i].GivenUp != "" { // whoever reads the webhooks again does not know of anything
+	if all[i].GivenUp != "" { // the endpoint has missed events, so start from the resolved state
 		all[i].Firing, all[i].Since = false, time.Time{}
 	}
 	all[i].Alert, all[i].Attempts, all[i].Next, all[i].GivenUp = alert, 0, time.Time{}, ""
@@ -241,7 +245,7 @@ func (a *Alerts) Put(name string, alert Alert) (v View, created bool, err error)
 	return v, !ok, nil
 }
 
-// Delete ends an alert, without an event.
+// Delete removes an alert without sending an event, and reports whether it existed.
 func (a *Alerts) Delete(name string) (found bool, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -252,7 +256,8 @@ func (a *Alerts) Delete(name string) (found bool, err error) {
 	return true, a.replace(slices.Delete(slices.Clone(a.stored), i, i+1), name)
 }
 
-// replace stores a list in which one alert has changed, and has that alert checked. It needs mu.
+// replace saves a list in which one alert has changed, and schedules a check of that alert. The
+// caller must hold mu.
 func (a *Alerts) replace(all []storedAlert, changed string) error {
 	if err := a.save(all); err != nil {
 		return err
@@ -263,23 +268,23 @@ func (a *Alerts) replace(all []storedAlert, changed string) error {
 	return nil
 }
 
-// View is an alert as people see it.
+// View is an alert with its current state, as the API returns it.
 type View struct {
 	Name string `json:"name"`
 	Alert
-	Secret    string    `json:"secret,omitempty"` // only in the answer to who writes it
-	State     string    `json:"state"`            // firing, resolved, or unknown: nobody has counted yet
-	Since     time.Time `json:"since,omitzero"`   // that it fires, or does not any more
+	Secret    string    `json:"secret,omitempty"` // only in the response to Put
+	State     string    `json:"state"`            // firing, resolved, or unknown before the first count
+	Since     time.Time `json:"since,omitzero"`   // when it last fired or was resolved
 	Value     *int64    `json:"value,omitempty"`  // the last count
 	CheckedAt time.Time `json:"checked_at,omitzero"`
-	Problem   string    `json:"problem,omitempty"` // why there is no newer count
-	Waiting   int       `json:"waiting,omitempty"` // events that are not delivered
+	Problem   string    `json:"problem,omitempty"` // why the last check failed
+	Waiting   int       `json:"waiting,omitempty"` // the number of undelivered events
 	NextAt    time.Time `json:"next_attempt_at,omitzero"`
 	LastError string    `json:"last_error,omitempty"`
-	GivenUp   string    `json:"given_up,omitempty"` // why there are no more attempts, until the alert is written anew
+	GivenUp   string    `json:"given_up,omitempty"` // why deliveries have stopped; Put clears it
 }
 
-// view needs mu.
+// view returns an alert's View without its secret. The caller must hold mu.
 func (a *Alerts) view(stored *storedAlert) View {
 	result := a.results[stored.Name]
 	v := View{Name: stored.Name, Alert: stored.Alert, State: "resolved", Since: stored.Since, CheckedAt: result.checked, Problem: result.problem, Waiting: len(stored.Events),
@@ -296,7 +301,7 @@ func (a *Alerts) view(stored *storedAlert) View {
 	return v
 }
 
-// List returns all alerts, by name, without their secrets.
+// List returns all alerts, sorted by name and without their secrets.
 func (a *Alerts) List() []View {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -307,7 +312,8 @@ func (a *Alerts) List() []View {
 	return all
 }
 
-// Metrics writes the counts, and what became of the webhooks, as Prometheus text. A count that could not be renewed is not there.
+// Metrics writes the alerts' counts and delivery outcomes in the Prometheus text format. It omits
+// the count of an alert whose last check failed.
 func (a *Alerts) Metrics(w io.Writer) {
 	all := a.List()
 	values := metrics.Gauge(w, "logs_alert_value", "Number of lines that matched an alert's query at its last check.")

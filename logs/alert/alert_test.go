@@ -29,7 +29,7 @@ import (
 	"dongne/logs/store"
 )
 
-// fakeEngine answers every question with what the test says.
+// fakeEngine returns the result that the test sets for every query.
 type fakeEngine struct {
 	mu     sync.Mutex
 	calls  int               // guarded by mu
@@ -46,14 +46,14 @@ func (e *fakeEngine) Aggregate(_ context.Context, q store.Aggregation) (store.Ag
 	return e.result, e.err
 }
 
-// setResult has the engine find so many lines, of all that there are if whole.
+// setResult sets the count, completeness and error of future results.
 func (e *fakeEngine) setResult(count int64, complete bool, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.result, e.err = store.Aggregated{Total: count, Coverage: store.Coverage{Complete: complete}}, err
 }
 
-// endpoint notes the events that it is sent, and answers with a status.
+// endpoint records the events that it receives, and responds with a fixed status.
 type endpoint struct {
 	mu     sync.Mutex
 	status int      // guarded by mu
@@ -68,7 +68,7 @@ func (p *endpoint) setStatus(status int) {
 	p.status = status
 }
 
-// RoundTrip takes a request in place of a network, so that time can be virtual.
+// RoundTrip handles a request without a network, so that tests can use a fake clock.
 func (p *endpoint) RoundTrip(r *http.Request) (*http.Response, error) {
 	var e webhook.CloudEvent[eventData]
 	if err := json.NewDecoder(r.Body).Decode(&e); err != nil {
@@ -107,11 +107,12 @@ func put(t *testing.T, a *Alerts, name, count, within string) View {
 }
 
 func advance(d time.Duration) {
-	time.Sleep(d) // of virtual time
+	time.Sleep(d) // on the fake clock
 	synctest.Wait()
 }
 
-// TestAlertFiresAndResolvesOnce: an alert tells once that it fires, and once that it is resolved, across restarts, and whatever is not certain changes nothing.
+// An alert sends one event when it fires and one when it is resolved, also across restarts. An
+// uncertain count does not change its state.
 func TestAlertFiresAndResolvesOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, p, dir := &fakeEngine{}, &endpoint{status: 204}, t.TempDir()
@@ -123,10 +124,10 @@ func TestAlertFiresAndResolvesOnce(t *testing.T) {
 		if e.calls < 119 || e.calls > 121 || e.last.To-e.last.From != int64(5*time.Minute)+1 || e.last.To != time.Now().UnixNano()+1 {
 			t.Errorf("in an hour it was asked %d times, last from %d to %d", e.calls, e.last.From, e.last.To)
 		}
-		e.setResult(11, false, nil) // a line more changes nothing
+		e.setResult(11, false, nil) // incomplete, but more lines would not change the result
 		advance(time.Minute)
 		p.wantEvents(t, "firing bank 11")
-		e.setResult(3, false, nil) // there may be more
+		e.setResult(3, false, nil) // incomplete, and more lines could change the result
 		advance(time.Hour)
 		e.setResult(0, true, errors.New("no disk"))
 		advance(time.Hour)
@@ -142,7 +143,7 @@ func TestAlertFiresAndResolvesOnce(t *testing.T) {
 		advance(time.Minute)
 		p.wantEvents(t, "firing bank 11", "resolved bank 10")
 
-		put(t, a, "bank", "<20", "1m") // it goes on, and holds
+		put(t, a, "bank", "<20", "1m") // the changed alert fires, because 10 < 20
 		advance(time.Second)
 		p.wantEvents(t, "firing bank 11", "resolved bank 10", "firing bank 10")
 		if found, err := a.Delete("bank"); !found || err != nil {
@@ -157,8 +158,8 @@ func TestAlertFiresAndResolvesOnce(t *testing.T) {
 	})
 }
 
-// TestFailedDeliveriesAreRetriedInOrder: what is not taken is sent again by the schedule, in its order and with its id, until it is given up; whoever writes the alert again
-// is told how it is.
+// Failed deliveries are retried on schedule, in order and with the same ID, until the attempts are
+// used up. After that, Put makes the alert send its current state again.
 func TestFailedDeliveriesAreRetriedInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, p, dir := &fakeEngine{}, &endpoint{status: 503}, t.TempDir()
@@ -175,7 +176,7 @@ func TestFailedDeliveriesAreRetriedInOrder(t *testing.T) {
 		a.Close()
 		a = open(t, dir, e, Options{Transport: p})
 		advance(time.Second)
-		p.wantEvents(t, "firing bank 1", "firing bank 1") // no sooner
+		p.wantEvents(t, "firing bank 1", "firing bank 1") // a restart does not retry early
 		p.setStatus(200)
 		advance(5 * time.Minute)
 		p.wantEvents(t, "firing bank 1", "firing bank 1", "firing bank 1", "resolved bank 0")
@@ -208,7 +209,8 @@ func TestFailedDeliveriesAreRetriedInOrder(t *testing.T) {
 	})
 }
 
-// TestPendingEventsAreBoundedAndAlternate: what waits for an endpoint that is away has a bound, and tells no lies in the end.
+// While an endpoint is down, the pending events are limited, and firing and resolved events still
+// alternate.
 func TestPendingEventsAreBoundedAndAlternate(t *testing.T) {
 	stored := storedAlert{Name: "a"}
 	for i := range 3*maxPendingEvents + 1 {
@@ -224,7 +226,7 @@ func TestPendingEventsAreBoundedAndAlternate(t *testing.T) {
 	}
 }
 
-// TestWebhookIsSigned: an endpoint on this machine gets the event at once, and can tell who sent it.
+// A local endpoint receives the event immediately, and can verify its signature.
 func TestWebhookIsSigned(t *testing.T) {
 	type request struct {
 		header http.Header
@@ -254,7 +256,7 @@ func TestWebhookIsSigned(t *testing.T) {
 	}
 }
 
-// TestFileFormatIsStable: the file is written as version 1 of it was, and read.
+// A file of the first version must be readable, and must be written back unchanged.
 func TestFileFormatIsStable(t *testing.T) {
 	want, err := os.ReadFile("testdata/alerts.json")
 	testcheck.NoError(t, err)
@@ -281,7 +283,7 @@ func TestFileFormatIsStable(t *testing.T) {
 	}
 }
 
-// TestRoutesManageAlerts: people create, list, change and delete alerts, if they may both read and write.
+// A caller with both scopes can create, list, change and delete alerts.
 func TestRoutesManageAlerts(t *testing.T) {
 	auth, e := servetest.NewAuth(t), &fakeEngine{}
 	a := open(t, t.TempDir(), e, Options{Transport: &endpoint{status: 200}})

@@ -17,10 +17,10 @@ import (
 
 const maxQueryBytes = 4096
 
-// validName are short enough for an id of an event, and need no escape in a URL.
+// validName matches names that are short enough for an event ID, and need no escaping in a URL.
 var validName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,40}$`)
 
-// comparison is what a count is compared with.
+// comparison is an alert's threshold, such as >10.
 type comparison struct {
 	operator string
 	number   int64
@@ -51,14 +51,14 @@ func parseComparison(text string) (c comparison, ok bool) {
 	return c, false
 }
 
-// windowAndThreshold is what an alert that was checked waits for.
+// windowAndThreshold returns the parsed Within and Count of a valid alert.
 func (a *Alert) windowAndThreshold() (within time.Duration, c comparison) {
 	within, _ = time.ParseDuration(a.Within)
 	c, _ = parseComparison(a.Count)
 	return within, c
 }
 
-// validate returns what is wrong with an alert: a problem.
+// validate returns a problem if the alert or its name is invalid.
 func (a *Alert) validate(name string, allowPrivate bool) error {
 	invalid := func(field, format string, args ...any) error {
 		return serve.Problem(http.StatusBadRequest, "alert-invalid", field+": "+format, args...)
@@ -87,8 +87,8 @@ func (a *Alert) validate(name string, allowPrivate bool) error {
 // RevocationCheckedRoutes lists the routes that a revoked token must never reach.
 var RevocationCheckedRoutes = []string{"PUT /alerts/{alert}", "DELETE /alerts/{alert}"}
 
-// Routes are the handlers. Whoever may use them learns what lines there are, and has this process tell others: that takes the right to read and
-// the one to write.
+// Routes returns the handlers. They require both the read and the write scope, because an alert
+// reveals which lines exist and makes this process send requests.
 func (a *Alerts) Routes() map[string]serve.Handler {
 	return map[string]serve.Handler{
 		"GET /alerts":            withScopes(a.list),
@@ -128,7 +128,7 @@ func (a *Alerts) drop(w http.ResponseWriter, r *http.Request) error {
 	return toProblem(err)
 }
 
-// toProblem makes an error what the client may read of it.
+// toProblem converts known errors to problems, and returns any other error unchanged.
 func toProblem(err error) error {
 	switch {
 	case errors.Is(err, ErrLimit):

@@ -14,17 +14,18 @@ import (
 )
 
 const (
-	queryTimeout                       = 30 * time.Second // for a question
+	queryTimeout                       = 30 * time.Second
 	minCheckInterval, maxCheckInterval = 15 * time.Second, 5 * time.Minute
 	minWindow, maxWindow               = time.Minute, 7 * 24 * time.Hour
 )
 
-// checkInterval is how often an alert about the last while is asked: ten times in it, within bounds.
+// checkInterval returns the time between checks of an alert. It is a tenth of its window, within
+// limits.
 func checkInterval(window time.Duration) time.Duration {
 	return min(max(window/10, minCheckInterval), maxCheckInterval)
 }
 
-// watch has an alert looked after, from now on. It needs mu.
+// watch starts the goroutine of an alert, or wakes it if it is running. The caller must hold mu.
 func (a *Alerts) watch(name string) {
 	if wake := a.wake[name]; wake != nil {
 		wait.Wake(wake)
@@ -47,7 +48,8 @@ func (a *Alerts) watch(name string) {
 	})
 }
 
-// runDueWork does what is due for an alert, and returns when to come again; !ok: never, as it is gone.
+// runDueWork checks an alert and delivers its next event, if these are due. It returns when to call
+// it again, or false if the alert was deleted or ctx is done.
 func (a *Alerts) runDueWork(ctx context.Context, name string) (next time.Time, ok bool) {
 	stored, result, ok := a.currentState(ctx, name)
 	if !ok {
@@ -68,7 +70,8 @@ func (a *Alerts) runDueWork(ctx context.Context, name string) (next time.Time, o
 	return result.due, ok
 }
 
-// currentState returns an alert as it is now. When it is gone, or ctx has ended, nobody watches it any more.
+// currentState returns an alert and its last result. If the alert was deleted or ctx is done, it
+// unregisters the alert's goroutine and returns false.
 func (a *Alerts) currentState(ctx context.Context, name string) (storedAlert, checkResult, bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -80,7 +83,7 @@ func (a *Alerts) currentState(ctx context.Context, name string) (storedAlert, ch
 	return a.stored[i], a.results[name], true
 }
 
-// check asks the question of an alert.
+// check counts an alert's lines, and fires or resolves it if the result has changed.
 func (a *Alerts) check(ctx context.Context, stored *storedAlert) {
 	window, threshold := stored.windowAndThreshold()
 	now := a.options.Now()
@@ -90,7 +93,8 @@ func (a *Alerts) check(ctx context.Context, stored *storedAlert) {
 	}
 	result := checkResult{count: count, checked: now, due: now.Add(checkInterval(window))}
 	holds := threshold.holds(count)
-	if err == nil && !complete && holds == threshold.isUpperBound() { // a line more could change that
+	// The missing lines could change the result.
+	if err == nil && !complete && holds == threshold.isUpperBound() {
 		err = fmt.Errorf(
 			"the count is incomplete: at least %d lines match, but some lines could not be searched",
 			count)
@@ -108,12 +112,14 @@ func (a *Alerts) check(ctx context.Context, stored *storedAlert) {
 		result.count, result.checked, result.problem = a.results[stored.Name].count, a.results[stored.Name].checked, err.Error()
 		a.options.Logger.Warn("cannot check an alert", "alert", stored.Name, "error", err)
 	}
-	if i, ok := a.find(stored.Name); ok && a.stored[i].Alert == stored.Alert { // or else it is asked again at once
+	// A changed alert is checked again immediately.
+	if i, ok := a.find(stored.Name); ok && a.stored[i].Alert == stored.Alert {
 		a.results[stored.Name] = result
 	}
 }
 
-// count counts the lines of a time that a question finds. A name before a colon may be that of a field or a text, as lines may come that say so.
+// count returns the number of lines in a time range that match a query. A name before a colon
+// matches both as a field and as text, because lines with that field may arrive later.
 func (a *Alerts) count(ctx context.Context, q string, from, to time.Time) (count int64, complete bool, err error) {
 	select {
 	case a.querySlot <- struct{}{}:
@@ -131,19 +137,19 @@ func (a *Alerts) count(ctx context.Context, q string, from, to time.Time) (count
 	return found.Total, found.Coverage.Complete, err
 }
 
-// noKnownFields says that it is not known whether a name is that of a field.
+// noKnownFields makes query.Follow treat every name as a possible field.
 func noKnownFields(string) bool { return false }
 
-// eventData is the data of an event.
+// eventData is the payload of a webhook.
 type eventData struct {
 	Q      string    `json:"q"`
 	Count  string    `json:"count"`
 	Within string    `json:"within"`
 	Value  int64     `json:"value"`
-	Since  time.Time `json:"since,omitzero"` // of what is resolved: that it fired
+	Since  time.Time `json:"since,omitzero"` // in a resolved event, when the alert fired
 }
 
-// setFiring makes an alert fire, or not any more, and adds the event that says so.
+// setFiring fires or resolves an alert, and queues the event for that change.
 func (s *storedAlert) setFiring(firing bool, value int64, now time.Time) {
 	now = now.UTC()
 	state, data := "firing", eventData{Q: s.Q, Count: s.Count, Within: s.Within, Value: value}
@@ -153,25 +159,25 @@ func (s *storedAlert) setFiring(firing bool, value int64, now time.Time) {
 	e := webhook.NewCloudEvent(fmt.Sprintf("%s-%d", s.Name, now.UnixNano()), "/logs/alerts", "dongne.logs.alert."+state, s.Name, now, data)
 	var body strings.Builder
 	encoder := json.NewEncoder(&body)
-	encoder.SetEscapeHTML(false) // ">10" is for people to read
+	encoder.SetEscapeHTML(false) // keep ">10" readable
 	if err := encoder.Encode(e); err != nil {
 		panic("alert: cannot encode an event: " + err.Error())
 	}
 	s.Firing, s.Since = firing, now
 	if s.GivenUp == "" {
 		if len(s.Events) == maxPendingEvents {
-			s.Events = s.Events[2:] // it fired, and was resolved
+			s.Events = s.Events[2:] // drop a pair, so that firing and resolved still alternate
 		}
 		s.Events = append(s.Events, event{e.ID, strings.TrimSpace(body.String())})
 	}
 }
 
-// deliver makes an attempt at the first event of an alert.
+// deliver makes one attempt to send an alert's first event, and records the outcome.
 func (a *Alerts) deliver(ctx context.Context, stored *storedAlert) {
 	e, now := stored.Events[0], a.options.Now()
 	outcome := a.client.Send(ctx, stored.URL, []string{stored.Secret}, webhook.Event{ID: e.ID, Body: []byte(e.Body)}, now)
 	if ctx.Err() != nil {
-		return // we ended it: that tells nothing of the endpoint
+		return // canceled by Close, so it is not the endpoint's failure
 	}
 	a.update(stored.Name, func(current *storedAlert) {
 		if len(current.Events) == 0 || current.Events[0].ID != e.ID || current.URL != stored.URL {
