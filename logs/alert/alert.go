@@ -236,7 +236,10 @@ func (a *Alerts) Put(name string, alert Alert) (v View, created bool, err error)
 	if all[i].GivenUp != "" { // the endpoint has missed events, so start from the resolved state
 		all[i].Firing, all[i].Since = false, time.Time{}
 	}
-	all[i].Alert, all[i].Attempts, all[i].Next, all[i].GivenUp = alert, 0, time.Time{}, ""
+	all[i].Alert = alert
+	all[i].Attempts = 0
+	all[i].Next = time.Time{}
+	all[i].GivenUp = ""
 	if err := a.replace(all, name); err != nil {
 		return v, false, err
 	}

@@ -122,7 +122,7 @@ func TestAlertFiresAndResolvesOnce(t *testing.T) {
 		advance(time.Hour)
 		p.wantEvents(t)
 		if e.calls < 119 || e.calls > 121 || e.last.To-e.last.From != int64(5*time.Minute)+1 || e.last.To != time.Now().UnixNano()+1 {
-			t.Errorf("in an hour it was asked %d times, last from %d to %d", e.calls, e.last.From, e.last.To)
+			t.Errorf("in one hour: %d queries, the last from %d to %d, want about 120, each for the last 5 minutes", e.calls, e.last.From, e.last.To)
 		}
 		e.setResult(11, false, nil) // incomplete, but more lines would not change the result
 		advance(time.Minute)
@@ -132,7 +132,7 @@ func TestAlertFiresAndResolvesOnce(t *testing.T) {
 		e.setResult(0, true, errors.New("no disk"))
 		advance(time.Hour)
 		if v := a.List()[0]; v.State != "firing" || *v.Value != 11 || v.Problem != "no disk" {
-			t.Errorf("while nobody can tell: %+v", v)
+			t.Errorf("List() after failed checks = %+v, want still firing with the value 11 and the problem", v)
 		}
 		a.Close()
 		e.setResult(12, true, nil)
@@ -147,13 +147,14 @@ func TestAlertFiresAndResolvesOnce(t *testing.T) {
 		advance(time.Second)
 		p.wantEvents(t, "firing bank 11", "resolved bank 10", "firing bank 10")
 		if found, err := a.Delete("bank"); !found || err != nil {
-			t.Errorf("Delete: %v, %v", found, err)
+			t.Errorf("Delete() = %v, %v, want true, nil", found, err)
 		}
 		e.setResult(50, true, nil)
 		calls := e.calls
 		advance(time.Hour)
-		if p.wantEvents(t, "firing bank 11", "resolved bank 10", "firing bank 10"); e.calls != calls {
-			t.Error("an alert that is gone is asked")
+		p.wantEvents(t, "firing bank 11", "resolved bank 10", "firing bank 10")
+		if e.calls != calls {
+			t.Error("a deleted alert is still being checked")
 		}
 	})
 }
@@ -171,7 +172,7 @@ func TestFailedDeliveriesAreRetriedInOrder(t *testing.T) {
 		advance(time.Minute)
 		p.wantEvents(t, "firing bank 1", "firing bank 1")
 		if v := a.List()[0]; v.State != "resolved" || v.Waiting != 2 || v.LastError != "responded with status 503" || v.NextAt.Sub(p.times[1]) != 5*time.Minute {
-			t.Errorf("after two attempts: %+v", v)
+			t.Errorf("List() after two attempts = %+v, want resolved, 2 waiting events, status 503 and a retry in 5 minutes", v)
 		}
 		a.Close()
 		a = open(t, dir, e, Options{Transport: p})
@@ -181,7 +182,7 @@ func TestFailedDeliveriesAreRetriedInOrder(t *testing.T) {
 		advance(5 * time.Minute)
 		p.wantEvents(t, "firing bank 1", "firing bank 1", "firing bank 1", "resolved bank 0")
 		if p.ids[0] != p.ids[2] || p.ids[0] == p.ids[3] {
-			t.Errorf("ids: %q", p.ids)
+			t.Errorf("webhook IDs = %q, want the same ID for retries, and a new one for the next event", p.ids)
 		}
 
 		p.setStatus(500)
@@ -191,13 +192,13 @@ func TestFailedDeliveriesAreRetriedInOrder(t *testing.T) {
 			t.Errorf("%d attempts in five days, want %d", n, len(webhook.Schedule)+1)
 		}
 		if v := a.List()[0]; v.GivenUp != "10 attempts in a row failed" || v.Waiting != 0 || v.State != "firing" {
-			t.Errorf("after five days: %+v", v)
+			t.Errorf("List() after five days = %+v, want firing, given up after 10 attempts, and no waiting events", v)
 		}
 		p.setStatus(410)
 		put(t, a, "bank", ">0", "1m")
 		advance(time.Hour)
 		if v := a.List()[0]; v.GivenUp != "responded with status 410 Gone" || len(p.events) != 4+10+1 {
-			t.Errorf("after 410: %+v, %q", v, p.events)
+			t.Errorf("List() after status 410 = %+v with the events %q, want given up after one more attempt", v, p.events)
 		}
 		var text bytes.Buffer
 		a.Metrics(&text)
@@ -217,11 +218,11 @@ func TestPendingEventsAreBoundedAndAlternate(t *testing.T) {
 		stored.setFiring(i%2 == 0, int64(i), time.Unix(int64(i), 0))
 	}
 	if len(stored.Events) != maxPendingEvents-1 {
-		t.Errorf("%d events wait", len(stored.Events))
+		t.Errorf("%d events are pending, want maxPendingEvents-1", len(stored.Events))
 	}
 	for i, e := range stored.Events {
 		if firing := strings.Contains(e.Body, "alert.firing"); firing != (i%2 == 0) {
-			t.Fatalf("event %d is %s", i, e.Body)
+			t.Fatalf("event %d = %s, want firing at even and resolved at odd positions", i, e.Body)
 		}
 	}
 }
@@ -252,7 +253,7 @@ func TestWebhookIsSigned(t *testing.T) {
 	}
 	var event webhook.CloudEvent[eventData]
 	if err := json.Unmarshal(r.body, &event); err != nil || event.Subject != "bank" || event.ID != r.header.Get("webhook-id") || event.Data.Value != 7 {
-		t.Errorf("%v: %s", err, r.body)
+		t.Errorf("decoding the event: %v; body = %s, want the subject bank, the value 7 and the header's ID", err, r.body)
 	}
 }
 
@@ -269,16 +270,16 @@ func TestFileFormatIsStable(t *testing.T) {
 	a.update("bank", func(*storedAlert) {})
 	got, err := os.ReadFile(path)
 	if diff := cmp.Diff(string(want), string(got)); diff != "" || err != nil {
-		t.Errorf("%v, written mismatch (-want +got):\n%s", err, diff)
+		t.Errorf("ReadFile() error = %v; contents (-want +got):\n%s", err, diff)
 	}
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("%v, %v: others may read the secrets", info.Mode(), err)
+		t.Errorf("Stat() = mode %v, %v, want 0600 because the file has secrets", info.Mode(), err)
 	}
 	a.Close()
 	for _, text := range []string{"[", `[{"name":"a","count":"?"}]`} {
 		testcheck.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 		if _, err := Open(dir, e, Options{}); err == nil || !strings.Contains(err.Error(), path) {
-			t.Errorf("%s: %v", text, err)
+			t.Errorf("Open() with the file %s = %v, want an error that names the file", text, err)
 		}
 	}
 }
@@ -323,7 +324,7 @@ func TestRoutesManageAlerts(t *testing.T) {
 		put(t, a, fmt.Sprint("a", i), ">1", "1m")
 	}
 	if _, _, err := a.Put("more", Alert{Count: ">1", Within: "1m", URL: "http://hooks.example/"}); !errors.Is(err, ErrLimit) {
-		t.Errorf("one alert more: %v", err)
+		t.Errorf("Put() above the limit = %v, want ErrLimit", err)
 	}
 	names := []string{}
 	for _, v := range a.List() {

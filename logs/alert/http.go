@@ -114,7 +114,11 @@ func (a *Alerts) put(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return toProblem(err)
 	}
-	return serve.JSON(w, map[bool]int{true: http.StatusCreated, false: http.StatusOK}[created], v)
+	status := http.StatusOK
+	if created {
+		status = http.StatusCreated
+	}
+	return serve.JSON(w, status, v)
 }
 
 func (a *Alerts) drop(w http.ResponseWriter, r *http.Request) error {

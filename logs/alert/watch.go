@@ -58,7 +58,8 @@ func (a *Alerts) runDueWork(ctx context.Context, name string) (next time.Time, o
 	if !a.options.Now().Before(result.due) {
 		a.check(ctx, &stored)
 	}
-	if stored, result, ok = a.currentState(ctx, name); ok && len(stored.Events) > 0 && stored.GivenUp == "" {
+	stored, result, ok = a.currentState(ctx, name)
+	if ok && len(stored.Events) > 0 && stored.GivenUp == "" {
 		if !a.options.Now().Before(stored.Next) {
 			a.deliver(ctx, &stored)
 			return a.options.Now(), ctx.Err() == nil
@@ -109,7 +110,9 @@ func (a *Alerts) check(ctx context.Context, stored *storedAlert) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if err != nil {
-		result.count, result.checked, result.problem = a.results[stored.Name].count, a.results[stored.Name].checked, err.Error()
+		previous := a.results[stored.Name]
+		result.count, result.checked = previous.count, previous.checked
+		result.problem = err.Error()
 		a.options.Logger.Warn("cannot check an alert", "alert", stored.Name, "error", err)
 	}
 	// A changed alert is checked again immediately.
@@ -184,7 +187,9 @@ func (a *Alerts) deliver(ctx context.Context, stored *storedAlert) {
 			return
 		}
 		if outcome.Delivered() {
-			current.Events, current.Attempts, current.Next = current.Events[1:], 0, time.Time{}
+			current.Events = current.Events[1:]
+			current.Attempts = 0
+			current.Next = time.Time{}
 			return
 		}
 		current.Attempts++
