@@ -25,9 +25,9 @@ func (clock Clock) Leading(text []byte) (Timestamp, bool) {
 	}
 	ns, ok := s.unixNano(clock)
 	if s.ambiguous {
-		return Timestamp{End: s.at, Ambiguous: true}, ok
+		return Timestamp{End: s.pos, Ambiguous: true}, ok
 	}
-	return Timestamp{End: s.at, Time: ns}, ok
+	return Timestamp{End: s.pos, Time: ns}, ok
 }
 
 // nameStarts has a bit for the second letter of each month and weekday, indexed by its first letter.
@@ -69,7 +69,7 @@ func (s *dateScanner) readISO() bool {
 	if !ok {
 		return false
 	}
-	s.moment, s.at = m, isoBytes
+	s.timeParts, s.pos = m, isoBytes
 	if !s.readFraction() {
 		s.readMilliseconds()
 	}
@@ -85,7 +85,7 @@ func (s *dateScanner) readDate() bool {
 	case digits == 4:
 		return s.readYearFirst()
 	case digits == 6:
-		s.at += digits
+		s.pos += digits
 		return s.markAmbiguous()
 	case digits == 8 || digits == 14 || digits == 17: // with the time, and milliseconds
 		s.compact = true
@@ -127,10 +127,10 @@ func (s *dateScanner) readMonthFirst() bool {
 
 // readYear reads a separator and a year of four digits, if they are present.
 func (s *dateScanner) readYear() bool {
-	start := s.at
+	start := s.pos
 	s.skipAny(", ", " ", "-", "/", ".")
 	if s.countDigits() != 4 || s.peek(0) == '0' {
-		s.at = start
+		s.pos = start
 		return false
 	}
 	return s.readNumber(4, 4, &s.year)
@@ -191,7 +191,7 @@ func (s *dateScanner) readSmallNumberFirst() bool {
 	switch {
 	case s.peek(0) != separator[0]:
 		// Without a year, only padded numbers are a date: 1.25 is more likely a version.
-		if s.at < len("01-02") || !isDigit(s.text[s.at-len("01-02")]) || !isDigit(s.text[s.at-2]) {
+		if s.pos < len("01-02") || !isDigit(s.text[s.pos-len("01-02")]) || !isDigit(s.text[s.pos-2]) {
 			return false
 		}
 	case s.readShortYear(separator):
@@ -206,9 +206,9 @@ func (s *dateScanner) readSmallNumberFirst() bool {
 
 // readShortYear reads a separator and a year of two digits, if they are present.
 func (s *dateScanner) readShortYear(separator string) bool {
-	start := s.at
+	start := s.pos
 	if !s.skip(separator) || s.countDigits() != 2 {
-		s.at = start
+		s.pos = start
 		return false
 	}
 	s.readNumber(2, 2, &s.year)
@@ -232,7 +232,7 @@ func (s *dateScanner) readTimeOfDay() bool {
 		}
 		return true
 	}
-	afterSpace := s.text[s.at-1] == ' '
+	afterSpace := s.text[s.pos-1] == ' '
 	if !separated || !s.readNumber(1, 2, &s.hour) {
 		return false
 	}
@@ -250,7 +250,7 @@ func (s *dateScanner) readTimeOfDay() bool {
 	if s.peek(0) != ':' || !isDigit(s.peek(1)) {
 		return s.year != 0 && padded
 	}
-	s.at++
+	s.pos++
 	s.readNumber(1, 2, &s.second)
 	if !s.readFraction() {
 		s.readMilliseconds()
@@ -263,28 +263,28 @@ func (s *dateScanner) readTimeOfDay() bool {
 func (s *dateScanner) readAfterHour(separator string, afterSpace bool) bool {
 	ok := s.skip(separator) && s.readNumber(2, 2, &s.minute) &&
 		s.skip(separator) && s.readNumber(2, 2, &s.second)
-	start := s.at
-	isAddress := s.readFraction() && afterSpace && separator == "." && s.at-start <= len(".255")
+	start := s.pos
+	isAddress := s.readFraction() && afterSpace && separator == "." && s.pos-start <= len(".255")
 	return ok && !isAddress
 }
 
 // readMilliseconds reads a colon and a number of milliseconds, if they are present.
 func (s *dateScanner) readMilliseconds() {
-	start := s.at
+	start := s.pos
 	var millis int
 	if s.skip(":") && s.countDigits() <= 3 && s.readNumber(1, 3, &millis) {
 		s.nanos = int64(millis) * 1e6
 		return
 	}
-	s.at = start
+	s.pos = start
 }
 
 // readTrailingYear reads the year of "Mar  4 09:00:01 2026", and a zone after it, if present.
 func (s *dateScanner) readTrailingYear(clock Clock) {
-	start := s.at
+	start := s.pos
 	var year int
 	if !s.skip(" ") || s.countDigits() != 4 || !s.readNumber(4, 4, &year) || !isRecentYear(year) {
-		s.at = start
+		s.pos = start
 		return
 	}
 	s.year = year

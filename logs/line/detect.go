@@ -35,37 +35,37 @@ func (clock Clock) Find(text []byte) (Timestamp, bool) {
 	}
 	var prefix, outside header
 	depth := 0
-	for at := 0; at < min(len(text), maxPrefixBytes); {
-		switch text[at] {
+	for pos := 0; pos < min(len(text), maxPrefixBytes); {
+		switch text[pos] {
 		case '[', '(', '{', '<':
-			prefix.inSentence = prefix.inSentence && text[at] == '('
+			prefix.inSentence = prefix.inSentence && text[pos] == '('
 			if depth == 0 {
 				outside = prefix
 			}
 			depth++
-			at++
+			pos++
 			continue
 		case ']', ')', '}', '>':
 			if depth == 1 {
 				prefix = outside
 			}
 			depth = max(depth-1, 0)
-			at++
+			pos++
 			continue
 		case '\t', '|':
 			prefix.inSentence = false
 			fallthrough
 		case ' ', ',':
-			at++
+			pos++
 			continue
 		}
 		if prefix.ended && depth == 0 {
 			break
 		}
-		field := text[at:]
+		field := text[pos:]
 		field = field[:measureField(field)]
 		if !prefix.ended {
-			start := at + measureTimeKey(field)
+			start := pos + measureTimeKey(field)
 			if found, ok := clock.Leading(text[start:]); ok {
 				found.Start, found.End = start, start+found.End
 				found.Labeled = prefix.labeled
@@ -76,7 +76,7 @@ func (clock Clock) Find(text []byte) (Timestamp, bool) {
 			}
 			prefix.add(field, depth > 0)
 		}
-		at += len(field)
+		pos += len(field)
 	}
 	return Timestamp{}, false
 }
@@ -134,7 +134,7 @@ func (h *header) accepts(text []byte, found Timestamp) bool {
 	case len(rest) > 1 && (rest[0] == '.' || rest[0] == '_') && isLetter(rest[1]): // a file name
 		return false
 	}
-	return found.Start <= len("[") || number(stamp) < 0 // a number within a line may be an ID
+	return found.Start <= len("[") || parseDigits(stamp) < 0 // a number within a line may be an ID
 }
 
 // isAbbreviation reports whether a word has only uppercase ASCII letters.

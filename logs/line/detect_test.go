@@ -94,7 +94,7 @@ func TestReadISO(t *testing.T) {
 			if !fast.readISO() {
 				continue
 			}
-			if !general.readDateAndTime() || fast.moment != general.moment || fast.at != general.at {
+			if !general.readDateAndTime() || fast.timeParts != general.timeParts || fast.pos != general.pos {
 				t.Errorf("%s: got %+v, want %+v", text, fast, general)
 			}
 		}

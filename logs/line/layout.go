@@ -103,12 +103,12 @@ func (clock Clock) FindLayout(text []byte) (Timestamp, bool) {
 	if clock.Layout == nil {
 		return Timestamp{}, false
 	}
-	for at := range min(len(text), maxLayoutPrefixBytes) {
-		if at > 0 && isDigit(text[at-1]) && isDigit(text[at]) {
+	for pos := range min(len(text), maxLayoutPrefixBytes) {
+		if pos > 0 && isDigit(text[pos-1]) && isDigit(text[pos]) {
 			continue
 		}
-		if ns, n := clock.Layout.read(text[at:], clock); n > 0 {
-			return Timestamp{Start: at, End: at + n, Time: ns}, true
+		if ns, n := clock.Layout.read(text[pos:], clock); n > 0 {
+			return Timestamp{Start: pos, End: pos + n, Time: ns}, true
 		}
 	}
 	return Timestamp{}, false
@@ -161,7 +161,7 @@ func (l *Layout) read(text []byte, clock Clock) (ns int64, length int) {
 	if !ok {
 		return 0, 0
 	}
-	return ns, s.at
+	return ns, s.pos
 }
 
 func (s *timeScanner) readStep(step layoutStep, clock Clock) bool {
@@ -198,17 +198,17 @@ func (s *timeScanner) readStep(step layoutStep, clock Clock) bool {
 	if step.literal == ' ' { // more spaces may pad the next number
 		return s.skipAny("  ", " ")
 	}
-	if s.at == len(s.text) || s.text[s.at] != step.literal {
+	if s.pos == len(s.text) || s.text[s.pos] != step.literal {
 		return false
 	}
-	s.at++
+	s.pos++
 	return true
 }
 
 // readUnix reads the digits of a Unix time since 1990, in any unit.
 func (s *timeScanner) readUnix() (int64, bool) {
-	digits := s.text[s.at : s.at+s.countDigits()]
-	s.at += len(digits)
+	digits := s.text[s.pos : s.pos+s.countDigits()]
+	s.pos += len(digits)
 	ns, ok := Unix(digits)
 	return ns, ok && ns >= minUnixTime
 }

@@ -8,9 +8,9 @@ import (
 // Levels are the normalized levels, from the least to the most severe.
 var Levels = []string{"trace", "debug", "info", "warn", "error", "fatal"}
 
-// levelOf maps lowercase words to levels. It has the words of common loggers, syslog (RFC 5424,
+// levelByWord maps lowercase words to levels. It has the words of common loggers, syslog (RFC 5424,
 // section 6.2.1), PostgreSQL and .NET's console, and the single letters of klog, Android and MongoDB.
-var levelOf = map[string]string{
+var levelByWord = map[string]string{
 	"trace": "trace", "verbose": "trace", "finest": "trace", "finer": "trace", "v": "trace",
 	"debug": "debug", "dbg": "debug", "fine": "debug", "d": "debug",
 	"debug1": "debug", "debug2": "debug", "debug3": "debug", "debug4": "debug", "debug5": "debug",
@@ -65,7 +65,7 @@ func (s scale) level(text string) string {
 	if text == "" || len(text) > maxLevelBytes {
 		return ""
 	}
-	n := number([]byte(text))
+	n := parseDigits([]byte(text))
 	switch {
 	case n < 0:
 		var lower [maxLevelBytes]byte // unlike strings.ToLower, this does not allocate
@@ -75,7 +75,7 @@ func (s scale) level(text string) string {
 				lower[i] |= 0x20
 			}
 		}
-		return levelOf[string(lower[:len(text)])]
+		return levelByWord[string(lower[:len(text)])]
 	case s == syslogScale && n < 8, s == priorityScale && n < 192:
 		return SyslogLevel(n)
 	case s == nextcloudScale && n <= 4:
@@ -88,17 +88,17 @@ func (s scale) level(text string) string {
 
 // These lists have lowercase field names. The first is in order of precedence.
 var (
-	levelRanks = ranks([]string{
+	levelRanks = rankNames([]string{
 		"level", "severity", "levelname", "level_name", "log.level", "loglevel", "log_level", "lvl",
 		"error_severity", "severity_text", "priority", "@l", "s",
 	})
 
-	syslogFields = ranks([]string{
+	syslogFields = rankNames([]string{
 		"facility", "syslog_facility", "syslogfacility", "syslog_identifier", "short_message",
 		"__realtime_timestamp",
 	})
 	// levelNameFields have the name of a level whose number may be in another field.
-	levelNameFields = ranks([]string{"levelname", "level_name"})
+	levelNameFields = rankNames([]string{"levelname", "level_name"})
 )
 
 // LevelCell is a scalar that may have the level of a line.
@@ -110,19 +110,19 @@ type LevelCell struct {
 // LevelCells returns the scalars that may have the level of a line, in order of precedence, and how
 // many of the first ones are level fields. The message may follow them.
 func LevelCells(paths []string) (cells []LevelCell, fields int) {
-	for _, at := range named(paths, levelRanks) {
-		cells = append(cells, LevelCell{at, scaleOf(paths[at], paths)})
+	for _, i := range findRanked(paths, levelRanks) {
+		cells = append(cells, LevelCell{i, scaleOf(paths[i], paths)})
 	}
 	fields = len(cells)
-	if at := MessageIndex(paths); at >= 0 {
-		cells = append(cells, LevelCell{at, messageScale})
+	if i := MessageIndex(paths); i >= 0 {
+		cells = append(cells, LevelCell{i, messageScale})
 	}
 	return cells, fields
 }
 
 // IsSyslog reports whether a line has the fields of syslog, GELF or the systemd journal.
 func IsSyslog(paths []string) bool {
-	return slices.Contains(paths, "PRIORITY") || len(named(paths, syslogFields)) > 0
+	return slices.Contains(paths, "PRIORITY") || len(findRanked(paths, syslogFields)) > 0
 }
 
 // scaleOf returns the scale of a level field, which depends on the other fields of its line.
@@ -132,7 +132,7 @@ func scaleOf(path string, paths []string) scale {
 	switch {
 	case isPriority && isSyslog:
 		return priorityScale
-	case isPriority, strings.EqualFold(path, "s"), len(named(paths, levelNameFields)) > 0:
+	case isPriority, strings.EqualFold(path, "s"), len(findRanked(paths, levelNameFields)) > 0:
 		return noScale
 	case isSyslog:
 		return syslogScale

@@ -17,8 +17,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// scalars lists path=text:kind of a line, as this package reads it.
-func scalars(raw []byte, cells []Cell) (all []string) {
+// describeScalars lists path=text:kind of a line, as this package reads it.
+func describeScalars(raw []byte, cells []Cell) (all []string) {
 	for i, path := range Paths(raw, cells) {
 		c := cells[i]
 		text := raw[c.Start:c.End]
@@ -30,23 +30,23 @@ func scalars(raw []byte, cells []Cell) (all []string) {
 	return all
 }
 
-// reference lists the same with encoding/json.
-func reference(d *json.Decoder, path string) (all []string) {
+// referenceScalars lists the same with encoding/json.
+func referenceScalars(d *json.Decoder, path string) (all []string) {
 	token, err := d.Token()
 	if err != nil {
 		panic(err)
 	}
 	if open, ok := token.(json.Delim); ok {
 		for d.More() {
-			at := path
+			childPath := path
 			if open == '{' {
 				key, _ := d.Token()
-				at = key.(string)
+				childPath = key.(string)
 				if path != "" {
-					at = path + "." + at
+					childPath = path + "." + childPath
 				}
 			}
-			all = append(all, reference(d, at)...)
+			all = append(all, referenceScalars(d, childPath)...)
 		}
 		d.Token()
 		return all
@@ -59,7 +59,7 @@ func reference(d *json.Decoder, path string) (all []string) {
 	return append(all, fmt.Sprintf("%s=%v:%v", path, token, kind))
 }
 
-func depth(raw []byte) (deepest int) {
+func nestingDepth(raw []byte) (deepest int) {
 	d := json.NewDecoder(bytes.NewReader(raw))
 	for n := 0; ; {
 		switch token, err := d.Token(); {
@@ -74,10 +74,10 @@ func depth(raw []byte) (deepest int) {
 	}
 }
 
-func compare(t *testing.T, raw []byte) {
+func compareWithEncodingJSON(t *testing.T, raw []byte) {
 	cells, err := Scan(raw, nil)
 	want := json.Valid(raw) && bytes.HasPrefix(bytes.TrimLeft(raw, " \t\r\n"), []byte("{")) && utf8.Valid(raw)
-	if want && depth(raw) > DepthMax {
+	if want && nestingDepth(raw) > DepthMax {
 		want = false
 	}
 	if (err == nil) != want {
@@ -90,17 +90,17 @@ func compare(t *testing.T, raw []byte) {
 		return
 	}
 	if bytes.Contains(raw, []byte("{}")) || bytes.Contains(raw, []byte("[]")) || bytes.ContainsAny(raw, "{[") && bytes.ContainsAny(raw, " \t\r\n") {
-		scalars(raw, cells) // what is empty is no token of encoding/json
+		describeScalars(raw, cells) // what is empty is no token of encoding/json
 		return
 	}
 	d := json.NewDecoder(bytes.NewReader(raw))
 	d.UseNumber()
-	if diff := cmp.Diff(reference(d, ""), scalars(raw, cells)); diff != "" {
+	if diff := cmp.Diff(referenceScalars(d, ""), describeScalars(raw, cells)); diff != "" {
 		t.Fatalf("%q (-encoding/json +ours):\n%s", raw, diff)
 	}
 }
 
-var lines = []string{
+var scanInputs = []string{
 	`{}`, `{"a":1}`, ` {"a" : 1 } `, `{"a":{"b":[1,2.5e-3,"x"],"c":true},"d":null,"e":false}`, `{"a":"é한글\n\u00e9\ud83d\ude00\ud800x\/"}`,
 	`{"a":[],"b":{},"c":[[],[1]]}`, `{"a":1,"a":2}`, `{"a.b":1,"a":{"b":2}}`, `{"":{"":1}}`, `{"long key and value":"` + strings.Repeat("0123456789", 20) + `"}`,
 	`[1]`, `1`, ``, `{`, `{"a"`, `{"a":`, `{"a":1`, `{"a":1,}`, `{"a":[1,]}`, `{,}`, `{"a":[}`, `{"a":1]`, `{"a" 1}`, `{a:1}`, `{"a":01}`, `{"a":-}`, `{"a":1.}`, `{"a":1e}`,
@@ -110,31 +110,31 @@ var lines = []string{
 }
 
 func TestScanLikeEncodingJSON(t *testing.T) {
-	for _, raw := range lines {
-		compare(t, []byte(raw))
+	for _, raw := range scanInputs {
+		compareWithEncodingJSON(t, []byte(raw))
 		for i := range raw { // every way to end too early
-			compare(t, []byte(raw[:i]))
+			compareWithEncodingJSON(t, []byte(raw[:i]))
 		}
 	}
 }
 
 func FuzzScan(f *testing.F) {
-	for _, raw := range lines {
+	for _, raw := range scanInputs {
 		f.Add([]byte(raw))
 	}
-	f.Fuzz(compare)
+	f.Fuzz(compareWithEncodingJSON)
 }
 
-func TestEmpty(t *testing.T) {
+func TestEmptyContainersAreScalars(t *testing.T) {
 	raw := []byte(`{"a":[],"b":{ },"c":[[],[1,{}]]}`)
 	cells, err := Scan(raw, nil)
 	want := []string{"a=[]:empty", "b={ }:empty", "c=[]:empty", "c=1:number", "c={}:empty"}
-	if diff := cmp.Diff(want, scalars(raw, cells)); diff != "" || err != nil {
+	if diff := cmp.Diff(want, describeScalars(raw, cells)); diff != "" || err != nil {
 		t.Error(err, diff)
 	}
 }
 
-func TestScanRefuses(t *testing.T) {
+func TestScanErrors(t *testing.T) {
 	for _, test := range []struct {
 		raw    string
 		offset int
@@ -160,7 +160,7 @@ func words(text string) (all []string) {
 	return all
 }
 
-func TestWords(t *testing.T) {
+func TestNextWord(t *testing.T) {
 	for text, want := range map[string][]string{
 		"": nil, " -": nil, "connection refused": {"connection", "refused"}, "/v1/user_id=42": {"v1", "user_id", "42"}, "동네에서 만나요!": {"동네에서", "만나요"}, "e\u0301t\xffx": {"e\u0301t", "x"},
 		"\x1b[31mFATAL\x1b[0m bank": {"FATAL", "bank"}, "\x1b[1;38;5;9mred\x1b[": {"red"}, "\x1bx \x1b[3": {"x", "3"},
@@ -231,7 +231,7 @@ func TestTime(t *testing.T) {
 	}
 }
 
-func TestEveryDay(t *testing.T) {
+func TestDaysSinceEpoch(t *testing.T) {
 	for day := time.Date(1678, 1, 1, 0, 0, 0, 0, time.UTC); day.Year() < 2262; day = day.AddDate(0, 0, 1) {
 		if got := daysSinceEpoch(day.Year(), int(day.Month()), day.Day()); got*86400 != day.Unix() {
 			t.Fatalf("%v: %d", day, got)
@@ -260,7 +260,7 @@ func BenchmarkWords(b *testing.B) {
 }
 
 func TestAhead(t *testing.T) {
-	at := func(text string) int64 {
+	parse := func(text string) int64 {
 		ns, ok := Time(String, []byte(text))
 		if !ok {
 			t.Fatal(text)
@@ -268,15 +268,15 @@ func TestAhead(t *testing.T) {
 		return ns
 	}
 	for _, test := range []struct {
-		written, came string
-		want          bool
+		written, arrival string
+		want             bool
 	}{
 		{"2027-03-01T09:30:00Z", "2027-03-01T09:00:00Z", false}, {"2027-03-01T09:30:00.000000001Z", "2027-03-01T09:00:00Z", true},
 		{"1678-01-01T00:00:00Z", "2027-03-01T09:00:00Z", false}, {"2261-12-31T00:00:00Z", "2027-03-01T09:00:00Z", true},
 		{"2025-12-29T09:00:00Z", "1970-01-01T00:00:10Z", false}, {"2099-01-01T00:00:00Z", "1970-01-01T00:00:10Z", true}, // here no clock is set
 	} {
-		if got := Ahead(at(test.written), at(test.came)); got != test.want {
-			t.Errorf("Ahead(%s, %s) = %t", test.written, test.came, got)
+		if got := Ahead(parse(test.written), parse(test.arrival)); got != test.want {
+			t.Errorf("Ahead(%s, %s) = %t", test.written, test.arrival, got)
 		}
 	}
 }

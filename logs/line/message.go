@@ -12,11 +12,11 @@ var MessageFields = []string{
 	"text.msg", "text.message", "msg", "message", "@m", "log", "body", "event",
 }
 
-var messageRanks = ranks(MessageFields)
+var messageRanks = rankNames(MessageFields)
 
 // MessageIndex returns the index of the path that has the message of a line, or -1 if there is none.
 func MessageIndex(paths []string) int {
-	if found := named(paths, messageRanks); len(found) > 0 {
+	if found := findRanked(paths, messageRanks); len(found) > 0 {
 		return found[0]
 	}
 	return -1

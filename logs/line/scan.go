@@ -58,24 +58,26 @@ type Error struct {
 // Error says where and what.
 func (e *Error) Error() string { return fmt.Sprintf("byte %d: %s", e.Offset+1, e.Text) }
 
-func fault(at int, format string, args ...any) error { return &Error{at, fmt.Sprintf(format, args...)} }
+func syntaxError(offset int, format string, args ...any) error {
+	return &Error{offset, fmt.Sprintf(format, args...)}
+}
 
 // Scan checks that raw is one JSON object, with nothing but white space around it, and appends its scalars in order. The error
 // is an *Error.
 func Scan(raw []byte, cells []Cell) ([]Cell, error) {
 	if len(raw) > BytesMax {
-		return cells, fault(BytesMax, "a line may have at most %d bytes, but this line has %d", BytesMax, len(raw))
+		return cells, syntaxError(BytesMax, "a line may have at most %d bytes, but this line has %d", BytesMax, len(raw))
 	}
 	s := scanner{raw: raw, cells: cells}
-	end, err := s.object()
+	end, err := s.scanObject()
 	if err != nil {
 		return s.cells, err
 	}
-	if end = s.space(end); end != len(raw) {
-		return s.cells, fault(end, "unexpected data after the object")
+	if end = s.skipSpace(end); end != len(raw) {
+		return s.cells, syntaxError(end, "unexpected data after the object")
 	}
-	if s.high&0x8080808080808080 != 0 && !utf8.Valid(raw) {
-		return s.cells, fault(invalid(raw), "invalid UTF-8")
+	if s.stringBits&0x8080808080808080 != 0 && !utf8.Valid(raw) {
+		return s.cells, syntaxError(invalidUTF8Offset(raw), "invalid UTF-8")
 	}
 	return s.cells, nil
 }
@@ -83,166 +85,166 @@ func Scan(raw []byte, cells []Cell) ([]Cell, error) {
 // Object returns the length of the JSON object that raw begins with, whatever follows it; 0: there is none that may be a line.
 func Object(raw []byte) int {
 	s := scanner{raw: raw[:min(len(raw), BytesMax)]}
-	end, err := s.object()
+	end, err := s.scanObject()
 	if err != nil {
 		return 0
 	}
 	return end
 }
 
-func invalid(raw []byte) int {
-	at := 0
-	for at < len(raw) {
-		r, n := utf8.DecodeRune(raw[at:])
+func invalidUTF8Offset(raw []byte) int {
+	offset := 0
+	for offset < len(raw) {
+		r, n := utf8.DecodeRune(raw[offset:])
 		if r == utf8.RuneError && n == 1 {
 			break
 		}
-		at += n
+		offset += n
 	}
-	return at
+	return offset
 }
 
 type scanner struct {
-	raw   []byte
-	cells []Cell
-	high  uint64 // bytes that were seen in strings, ored
+	raw        []byte
+	cells      []Cell
+	stringBits uint64 // bytes that were seen in strings, ored
 }
 
 // What may come next in an object or array.
 const (
-	first = iota // an item or the end
-	item         // an item
-	after        // a comma or the end
+	wantItemOrEnd  = iota // an item or the end
+	wantItem              // an item
+	wantCommaOrEnd        // a comma or the end
 )
 
-// object reads an object without recursion, and returns its end: a bit for each open level says whether it is an object.
-func (s *scanner) object() (int, error) {
-	i := s.space(0)
+// scanObject reads an object without recursion, and returns its end: a bit for each open level says whether it is an object.
+func (s *scanner) scanObject() (int, error) {
+	i := s.skipSpace(0)
 	if i == len(s.raw) || s.raw[i] != '{' {
-		return i, fault(i, "want a JSON object")
+		return i, syntaxError(i, "want a JSON object")
 	}
-	objects, depth, state, open := uint64(1), 1, first, -1 // open: where a nested level began that has nothing in it yet
+	isObject, depth, state, openedAt := uint64(1), 1, wantItemOrEnd, -1 // open: where a nested level began that has nothing in it yet
 	for i++; depth > 0; {
-		i = s.space(i)
+		i = s.skipSpace(i)
 		if i == len(s.raw) {
-			return i, fault(i, "unterminated object")
+			return i, syntaxError(i, "unterminated object")
 		}
-		c, inObject := s.raw[i], objects&1 == 1
+		c, inObject := s.raw[i], isObject&1 == 1
 		switch {
-		case state != item && (c == '}' && inObject || c == ']' && !inObject):
-			if state == first && open >= 0 {
-				s.cells = append(s.cells, Cell{uint32(open), uint32(i + 1), Empty})
+		case state != wantItem && (c == '}' && inObject || c == ']' && !inObject):
+			if state == wantItemOrEnd && openedAt >= 0 {
+				s.cells = append(s.cells, Cell{uint32(openedAt), uint32(i + 1), Empty})
 			}
-			i, depth, objects, state = i+1, depth-1, objects>>1, after
+			i, depth, isObject, state = i+1, depth-1, isObject>>1, wantCommaOrEnd
 			continue
-		case state == after && c == ',':
-			i, state = i+1, item
+		case state == wantCommaOrEnd && c == ',':
+			i, state = i+1, wantItem
 			continue
-		case state == after && inObject:
-			return i, fault(i, "want a comma or }")
-		case state == after:
-			return i, fault(i, "want a comma or ]")
+		case state == wantCommaOrEnd && inObject:
+			return i, syntaxError(i, "want a comma or }")
+		case state == wantCommaOrEnd:
+			return i, syntaxError(i, "want a comma or ]")
 		}
 		var err error
 		if inObject {
-			if i, err = s.key(i); err != nil {
+			if i, err = s.scanKey(i); err != nil {
 				return i, err
 			}
 		}
 		if i == len(s.raw) {
-			return i, fault(i, "unterminated object")
+			return i, syntaxError(i, "unterminated object")
 		}
 		if c = s.raw[i]; c != '{' && c != '[' {
-			if i, err = s.scalar(i); err != nil {
+			if i, err = s.scanScalar(i); err != nil {
 				return i, err
 			}
-			state = after
+			state = wantCommaOrEnd
 			continue
 		}
 		if depth == DepthMax {
-			return i, fault(i, "nested deeper than %d levels", DepthMax)
+			return i, syntaxError(i, "nested deeper than %d levels", DepthMax)
 		}
-		open, objects, depth, state = i, objects<<1, depth+1, first
+		openedAt, isObject, depth, state = i, isObject<<1, depth+1, wantItemOrEnd
 		if c == '{' {
-			objects |= 1
+			isObject |= 1
 		}
 		i++
 	}
 	return i, nil
 }
 
-func (s *scanner) space(i int) int {
+func (s *scanner) skipSpace(i int) int {
 	for i < len(s.raw) && (s.raw[i] == ' ' || s.raw[i] == '\t' || s.raw[i] == '\r' || s.raw[i] == '\n') {
 		i++
 	}
 	return i
 }
 
-// key reads a key and its colon, up to the value.
-func (s *scanner) key(i int) (int, error) {
+// scanKey reads a key and its colon, up to the value.
+func (s *scanner) scanKey(i int) (int, error) {
 	if s.raw[i] != '"' {
-		return i, fault(i, "want a quoted key")
+		return i, syntaxError(i, "want a quoted key")
 	}
-	i, err := s.text(i + 1)
+	i, err := s.scanString(i + 1)
 	if err != nil {
 		return i, err
 	}
-	if i = s.space(i + 1); i == len(s.raw) || s.raw[i] != ':' {
-		return i, fault(i, "want a colon")
+	if i = s.skipSpace(i + 1); i == len(s.raw) || s.raw[i] != ':' {
+		return i, syntaxError(i, "want a colon")
 	}
-	return s.space(i + 1), nil
+	return s.skipSpace(i + 1), nil
 }
 
-func (s *scanner) scalar(i int) (int, error) {
+func (s *scanner) scanScalar(i int) (int, error) {
 	start, kind := i, Number
 	switch s.raw[i] {
 	case '"':
-		end, err := s.text(i + 1)
+		end, err := s.scanString(i + 1)
 		s.cells = append(s.cells, Cell{uint32(i + 1), uint32(end), String})
 		return end + 1, err
 	case 't':
-		kind, i = True, s.word(i, "true")
+		kind, i = True, s.scanLiteral(i, "true")
 	case 'f':
-		kind, i = False, s.word(i, "false")
+		kind, i = False, s.scanLiteral(i, "false")
 	case 'n':
-		kind, i = Null, s.word(i, "null")
+		kind, i = Null, s.scanLiteral(i, "null")
 	default:
-		i = s.number(i)
+		i = s.scanNumber(i)
 	}
 	if i <= start {
-		return -i, fault(-i, "want a JSON value")
+		return -i, syntaxError(-i, "want a JSON value")
 	}
 	s.cells = append(s.cells, Cell{uint32(start), uint32(i), kind})
 	return i, nil
 }
 
-// word returns the end of want at i, or -i if something else stands there.
-func (s *scanner) word(i int, want string) int {
+// scanLiteral returns the end of want at i, or -i if something else stands there.
+func (s *scanner) scanLiteral(i int, want string) int {
 	if end := i + len(want); end <= len(s.raw) && string(s.raw[i:end]) == want {
 		return end
 	}
 	return -i
 }
 
-// number returns the end of the number at i, or minus the place that is wrong.
-func (s *scanner) number(i int) int {
+// scanNumber returns the end of the number at i, or minus the place that is wrong.
+func (s *scanner) scanNumber(i int) int {
 	if s.raw[i] == '-' {
 		i++
 	}
-	digits := func() bool {
-		begin := i
+	skipDigits := func() bool {
+		start := i
 		for i < len(s.raw) && s.raw[i]-'0' < 10 {
 			i++
 		}
-		return i > begin
+		return i > start
 	}
 	if i < len(s.raw) && s.raw[i] == '0' {
 		i++
-	} else if !digits() {
+	} else if !skipDigits() {
 		return -i
 	}
 	if i < len(s.raw) && s.raw[i] == '.' {
-		if i++; !digits() {
+		if i++; !skipDigits() {
 			return -i
 		}
 	}
@@ -250,7 +252,7 @@ func (s *scanner) number(i int) int {
 		if i++; i < len(s.raw) && (s.raw[i] == '+' || s.raw[i] == '-') {
 			i++
 		}
-		if !digits() {
+		if !skipDigits() {
 			return -i
 		}
 	}
@@ -262,13 +264,13 @@ const (
 	highs = 0x8080808080808080
 )
 
-// text returns where the string ends whose first byte is at i: the place of its closing quote. It looks at eight bytes at a time
+// scanString returns where the string ends whose first byte is at i: the place of its closing quote. It looks at eight bytes at a time
 // for one that is a quote, a backslash or a control character.
-func (s *scanner) text(i int) (int, error) {
+func (s *scanner) scanString(i int) (int, error) {
 	for {
 		for ; i+8 <= len(s.raw); i += 8 {
 			x := binary.LittleEndian.Uint64(s.raw[i:])
-			s.high |= x
+			s.stringBits |= x
 			quote, slash := x^'"'*ones, x^'\\'*ones
 			if stop := ((quote-ones)&^quote | (slash-ones)&^slash | (x-' '*ones)&^x) & highs; stop != 0 {
 				i += bits.TrailingZeros64(stop) / 8
@@ -276,27 +278,27 @@ func (s *scanner) text(i int) (int, error) {
 			}
 		}
 		for i < len(s.raw) && s.raw[i] != '"' && s.raw[i] != '\\' && s.raw[i] >= ' ' {
-			s.high |= uint64(s.raw[i])
+			s.stringBits |= uint64(s.raw[i])
 			i++
 		}
 		switch {
 		case i == len(s.raw):
-			return i, fault(i, "unterminated string")
+			return i, syntaxError(i, "unterminated string")
 		case s.raw[i] == '"':
 			return i, nil
 		case s.raw[i] < ' ':
-			return i, fault(i, "unescaped control character (%#02x) in a string", s.raw[i])
+			return i, syntaxError(i, "unescaped control character (%#02x) in a string", s.raw[i])
 		}
-		n := escape(s.raw[i:])
+		n := escapeLength(s.raw[i:])
 		if n == 0 {
-			return i, fault(i, "invalid escape sequence")
+			return i, syntaxError(i, "invalid escape sequence")
 		}
 		i += n
 	}
 }
 
-// escape returns the length of the escape that text begins with; 0: it is none.
-func escape(text []byte) int {
+// escapeLength returns the length of the escape that text begins with; 0: it is none.
+func escapeLength(text []byte) int {
 	if len(text) < 2 {
 		return 0
 	}

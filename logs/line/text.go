@@ -28,7 +28,7 @@ func Plain(text, buf []byte) []byte {
 		case 't':
 			out = append(out, '\t')
 		case 'u':
-			r, n := codepoint(text)
+			r, n := decodeUnicodeEscape(text)
 			out, text = utf8.AppendRune(out, r), text[n:]
 			continue
 		default:
@@ -39,8 +39,8 @@ func Plain(text, buf []byte) []byte {
 	return append(out, text...)
 }
 
-// codepoint reads \uXXXX, or a surrogate pair of two; half a pair is U+FFFD.
-func codepoint(text []byte) (r rune, n int) {
+// decodeUnicodeEscape reads \uXXXX, or a surrogate pair of two; half a pair is U+FFFD.
+func decodeUnicodeEscape(text []byte) (r rune, n int) {
 	r, _ = hex4(text)
 	if !utf16.IsSurrogate(r) {
 		return r, 6
@@ -73,41 +73,41 @@ func hex4(text []byte) (r rune, ok bool) {
 // Paths returns the dotted path of each scalar of a line that Scan accepted, in the order of its cells. The elements of an array have
 // the array's path. A dot within a key stays: {"a.b":1} and {"a":{"b":1}} both have a.b.
 func Paths(raw []byte, cells []Cell) []string {
-	w := walker{scanner: scanner{raw: raw}, paths: make([]string, 0, len(cells))}
-	w.level(w.space(0), "")
+	w := pathWalker{scanner: scanner{raw: raw}, paths: make([]string, 0, len(cells))}
+	w.walk(w.skipSpace(0), "")
 	return w.paths
 }
 
-// walker goes through a line again, which is known to be valid.
-type walker struct {
+// pathWalker goes through a line again, which is known to be valid.
+type pathWalker struct {
 	scanner
 	paths []string
 }
 
-// level reads the object or array at i, and returns its end.
-func (w *walker) level(i int, path string) int {
+// walk reads the object or array at i, and returns its end.
+func (w *pathWalker) walk(i int, path string) int {
 	inObject, start := w.raw[i] == '{', i
-	for i = w.space(i + 1); w.raw[i] != '}' && w.raw[i] != ']'; i = w.space(i) {
+	for i = w.skipSpace(i + 1); w.raw[i] != '}' && w.raw[i] != ']'; i = w.skipSpace(i) {
 		if w.raw[i] == ',' {
-			i = w.space(i + 1)
+			i = w.skipSpace(i + 1)
 		}
-		at := path
+		childPath := path
 		if inObject {
-			end, _ := w.text(i + 1)
-			at = string(Plain(w.raw[i+1:end], nil))
+			end, _ := w.scanString(i + 1)
+			childPath = string(Plain(w.raw[i+1:end], nil))
 			if path != "" {
-				at = path + "." + at
+				childPath = path + "." + childPath
 			}
-			i = w.space(w.space(end+1) + 1)
+			i = w.skipSpace(w.skipSpace(end+1) + 1)
 		}
 		if w.raw[i] == '{' || w.raw[i] == '[' {
-			i = w.level(i, at)
+			i = w.walk(i, childPath)
 			continue
 		}
-		i, _ = w.scalar(i)
-		w.paths = append(w.paths, at)
+		i, _ = w.scanScalar(i)
+		w.paths = append(w.paths, childPath)
 	}
-	if start > w.space(0) && w.space(start+1) == i {
+	if start > w.skipSpace(0) && w.skipSpace(start+1) == i {
 		w.paths = append(w.paths, path)
 	}
 	return i + 1

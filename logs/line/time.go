@@ -20,10 +20,10 @@ var timeNames = append(slices.Clone(TimeFields),
 	"timestamp.seconds", "time.seconds", "timeunixnano", "_source.@timestamp", "time_iso8601",
 	"time_local", "log_time", "logtime", "start_time")
 
-var timeRanks = ranks(timeNames)
+var timeRanks = rankNames(timeNames)
 
-// ranks maps each name to its index.
-func ranks(names []string) map[string]int {
+// rankNames maps each name to its index.
+func rankNames(names []string) map[string]int {
 	all := make(map[string]int, len(names))
 	for i, name := range names {
 		all[name] = i
@@ -31,11 +31,11 @@ func ranks(names []string) map[string]int {
 	return all
 }
 
-// named returns the indexes of the paths that are among names, ignoring case, ordered by rank. If a
+// findRanked returns the indexes of the paths that are among names, ignoring case, ordered by rank. If a
 // name occurs twice, only the first path is returned.
-func named(paths []string, names map[string]int) (found []int) {
+func findRanked(paths []string, names map[string]int) (found []int) {
 	var buf [32]byte
-	var at [32]int // for each rank, the path's index plus one
+	var byRank [32]int // for each rank, the path's index plus one
 	for i, path := range paths {
 		if len(path) > len(buf) {
 			continue
@@ -45,11 +45,11 @@ func named(paths []string, names map[string]int) (found []int) {
 				buf[k] |= 0x20
 			}
 		}
-		if rank, ok := names[string(buf[:len(path)])]; ok && at[rank] == 0 {
-			at[rank] = i + 1
+		if rank, ok := names[string(buf[:len(path)])]; ok && byRank[rank] == 0 {
+			byRank[rank] = i + 1
 		}
 	}
-	for _, i := range at {
+	for _, i := range byRank {
 		if i > 0 {
 			found = append(found, i-1)
 		}
@@ -63,11 +63,11 @@ type Stamp struct{ At, Nanos int }
 
 // Stamps returns the scalars that may have the time of a line, in order of precedence.
 func Stamps(paths []string) (all []Stamp) {
-	for _, at := range named(paths, timeRanks) {
-		s := Stamp{at, -1}
-		if whole, ok := strings.CutSuffix(strings.ToLower(paths[at]), ".seconds"); ok {
-			s.Nanos = indexFold(paths, whole+".nanos")
-		} else if strings.EqualFold(paths[at], "instant.epochSecond") {
+	for _, i := range findRanked(paths, timeRanks) {
+		s := Stamp{i, -1}
+		if parent, ok := strings.CutSuffix(strings.ToLower(paths[i]), ".seconds"); ok {
+			s.Nanos = indexFold(paths, parent+".nanos")
+		} else if strings.EqualFold(paths[i], "instant.epochSecond") {
 			s.Nanos = indexFold(paths, "instant.nanoOfSecond")
 		}
 		all = append(all, s)
@@ -89,7 +89,7 @@ func (clock Clock) Written(raw []byte, cells []Cell, stamps []Stamp) (ns int64, 
 			continue
 		}
 		if s.Nanos >= 0 {
-			if n := number(raw[cells[s.Nanos].Start:cells[s.Nanos].End]); n > 0 && n < int(time.Second) {
+			if n := parseDigits(raw[cells[s.Nanos].Start:cells[s.Nanos].End]); n > 0 && n < int(time.Second) {
 				ns += int64(n)
 			}
 		}
@@ -137,8 +137,8 @@ func (clock Clock) Time(kind Kind, plain []byte) (ns int64, ok bool) {
 	return found.Time, ok && !found.Ambiguous && found.End == len(plain)
 }
 
-// number parses a few decimal digits. It returns -1 if text has any other character.
-func number(text []byte) int {
+// parseDigits parses a few decimal digits. It returns -1 if text has any other character.
+func parseDigits(text []byte) int {
 	n := 0
 	for _, c := range text {
 		if !isDigit(c) {
@@ -152,13 +152,13 @@ func number(text []byte) int {
 const isoBytes = len("2006-01-02T15:04:05")
 
 // parseISO parses the first isoBytes of text as a date and a time, separated by T or a space.
-func parseISO(text []byte) (m moment, ok bool) {
+func parseISO(text []byte) (m timeParts, ok bool) {
 	if len(text) < isoBytes || text[4] != '-' || text[7] != '-' || text[10] != 'T' && text[10] != ' ' ||
 		text[13] != ':' || text[16] != ':' {
 		return m, false
 	}
-	m.year, m.month, m.day = number(text[:4]), number(text[5:7]), number(text[8:10])
-	m.hour, m.minute, m.second = number(text[11:13]), number(text[14:16]), number(text[17:19])
+	m.year, m.month, m.day = parseDigits(text[:4]), parseDigits(text[5:7]), parseDigits(text[8:10])
+	m.hour, m.minute, m.second = parseDigits(text[11:13]), parseDigits(text[14:16]), parseDigits(text[17:19])
 	return m, m.year > 0 && min(m.month, m.day, m.hour, m.minute, m.second) >= 0
 }
 
@@ -168,9 +168,9 @@ func parseRFC3339(text []byte) (int64, bool) {
 	if !ok {
 		return 0, false
 	}
-	s := timeScanner{moment: m, text: text, at: isoBytes}
+	s := timeScanner{timeParts: m, text: text, pos: isoBytes}
 	s.readFraction()
-	if !s.skip("Z") && !s.readOffset() || s.at < len(text) {
+	if !s.skip("Z") && !s.readOffset() || s.pos < len(text) {
 		return 0, false
 	}
 	return s.unixNano(Clock{})
@@ -183,15 +183,15 @@ func Unix(text []byte) (int64, bool) {
 	if negative {
 		text = text[1:]
 	}
-	whole := 0
-	for whole < len(text) && text[whole]-'0' < 10 {
-		whole++
+	intDigits := 0
+	for intDigits < len(text) && text[intDigits]-'0' < 10 {
+		intDigits++
 	}
-	if whole == 0 || whole > 19 {
+	if intDigits == 0 || intDigits > 19 {
 		return 0, false
 	}
 	n, unit := int64(0), int64(1)
-	for _, c := range text[:whole] {
+	for _, c := range text[:intDigits] {
 		if n > (math.MaxInt64-int64(c-'0'))/10 {
 			return 0, false
 		}
@@ -209,7 +209,7 @@ func Unix(text []byte) (int64, bool) {
 		return 0, false
 	}
 	ns := n * unit
-	if fraction := text[whole:]; len(fraction) > 0 {
+	if fraction := text[intDigits:]; len(fraction) > 0 {
 		if fraction[0] != '.' {
 			return 0, false
 		}

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// written are lines as loggers and services write them, and their times behind 2026-12-21T11:00.
-var written = map[string]string{
+// timestampLines are lines as loggers and services write them, and their times behind 2026-12-21T11:00.
+var timestampLines = map[string]string{
 	`{"time":"2026-12-21T20:00:00.123456789+09:00","msg":"slog"}`:                           "00.123456789",
 	`{"ts":1797850801.25,"msg":"zap"}`:                                                      "01.25",
 	`{"time":1797850802,"message":"zerolog"}`:                                               "02",
@@ -52,7 +52,7 @@ var written = map[string]string{
 
 func TestWritten(t *testing.T) {
 	now := time.Date(2026, 12, 21, 12, 0, 0, 0, time.UTC).UnixNano()
-	for raw, want := range written {
+	for raw, want := range timestampLines {
 		cells, err := Scan([]byte(raw), nil)
 		if err != nil {
 			t.Fatal(raw, err)
@@ -64,7 +64,7 @@ func TestWritten(t *testing.T) {
 	}
 }
 
-func TestClock(t *testing.T) {
+func TestClockSuppliesZoneAndYear(t *testing.T) {
 	seoul := time.FixedZone("KST", 9*3600)
 	newYear := time.Date(2027, 1, 1, 0, 30, 0, 0, time.UTC).UnixNano()
 	for text, want := range map[string]string{

@@ -24,8 +24,8 @@ func InWord(r rune) bool {
 // escapeCode is the character that begins a colour, or another order to a terminal.
 const escapeCode = 0x1b
 
-// order returns the length of the order to a terminal that text begins with (ECMA-48, section 5.4: CSI), 1 if it is none.
-func order(text []byte) int {
+// controlSequenceLength returns the length of the order to a terminal that text begins with (ECMA-48, section 5.4: CSI), 1 if it is none.
+func controlSequenceLength(text []byte) int {
 	if len(text) > 1 && text[1] == '[' {
 		for i, c := range text[2:] {
 			if c < ' ' || c > '~' {
@@ -41,29 +41,29 @@ func order(text []byte) int {
 
 // Uncoloured returns a text without its colours, and other orders to a terminal.
 func Uncoloured(text []byte) []byte {
-	at := bytes.IndexByte(text, escapeCode)
-	if at < 0 {
+	i := bytes.IndexByte(text, escapeCode)
+	if i < 0 {
 		return text
 	}
 	plain := make([]byte, 0, len(text))
-	for ; at >= 0; at = bytes.IndexByte(text, escapeCode) {
-		plain, text = append(plain, text[:at]...), text[at:]
-		text = text[order(text):]
+	for ; i >= 0; i = bytes.IndexByte(text, escapeCode) {
+		plain, text = append(plain, text[:i]...), text[i:]
+		text = text[controlSequenceLength(text):]
 	}
 	return append(plain, text...)
 }
 
 // NextWord returns the place of the first word at or after at: a run of letters, digits, marks and underscores. start is len(text)
 // when there is none. The colours of a terminal are no words, and no part of them.
-func NextWord(text []byte, at int) (start, end int) {
-	for start = at; start < len(text); {
+func NextWord(text []byte, pos int) (start, end int) {
+	for start = pos; start < len(text); {
 		c := text[start]
 		if c < utf8.RuneSelf {
 			if inWord[c] {
 				break
 			}
 			if c == escapeCode {
-				start += order(text[start:])
+				start += controlSequenceLength(text[start:])
 				continue
 			}
 			start++
@@ -113,35 +113,35 @@ func SkipTo(text []byte, from, i int) int {
 func Hash(word []byte) uint32 {
 	for _, c := range word {
 		if c >= utf8.RuneSelf {
-			return hashWide(word)
+			return hashNonASCII(word)
 		}
 	}
-	return hash(word)
+	return hashBytes(word)
 }
 
-func hashWide(word []byte) uint32 {
+func hashNonASCII(word []byte) uint32 {
 	var buf [64]byte
 	folded := buf[:0]
 	for len(word) > 0 {
 		r, n := utf8.DecodeRune(word)
 		folded, word = utf8.AppendRune(folded, unicode.ToLower(r)), word[n:]
 	}
-	return hash(folded)
+	return hashBytes(folded)
 }
 
-// hash takes eight bytes at a time, ASCII letters folded, and multiplies to 128 bits, whose halves it combines: the step of wyhash
+// hashBytes takes eight bytes at a time, ASCII letters folded, and multiplies to 128 bits, whose halves it combines: the step of wyhash
 // (Wang Yi). Its constants are the fractions of the square roots of 2 and 3.
-func hash(word []byte) uint32 {
+func hashBytes(word []byte) uint32 {
 	const k1, k2 = 0x6a09e667f3bcc909, 0xbb67ae8584caa73b
 	h := uint64(len(word)) ^ k2
 	for ; len(word) > 8; word = word[8:] {
-		h = mix(h^fold(binary.LittleEndian.Uint64(word)), k1)
+		h = mix(h^lowerASCII(binary.LittleEndian.Uint64(word)), k1)
 	}
 	var last uint64
 	for i, c := range word {
 		last |= uint64(c) << (8 * i)
 	}
-	h = mix(h^fold(last), k1)
+	h = mix(h^lowerASCII(last), k1)
 	return uint32(h ^ h>>32)
 }
 
@@ -150,8 +150,8 @@ func mix(a, b uint64) uint64 {
 	return high ^ low
 }
 
-// fold makes small letters of the capital ones of ASCII among eight bytes.
-func fold(x uint64) uint64 {
+// lowerASCII makes small letters of the capital ones of ASCII among eight bytes.
+func lowerASCII(x uint64) uint64 {
 	low := x &^ highs
 	capital := (low + (0x80-'A')*ones) ^ (low + (0x7f-'Z')*ones)
 	return x | capital&^x&highs>>2

@@ -17,8 +17,8 @@ type Clock struct {
 	Layout *Layout
 }
 
-// moment holds the parts of a timestamp while it is parsed.
-type moment struct {
+// timeParts holds the parts of a timestamp while it is parsed.
+type timeParts struct {
 	year, month, day     int // 0 if the timestamp has none
 	yearDay              int
 	hour, minute, second int
@@ -42,7 +42,7 @@ const (
 )
 
 // unixNano returns the time in Unix ns. It fails if the date or the time does not exist.
-func (m moment) unixNano(clock Clock) (int64, bool) {
+func (m timeParts) unixNano(clock Clock) (int64, bool) {
 	if m.meridiem != 0 {
 		if m.hour < 1 || m.hour > 12 {
 			return 0, false
@@ -73,12 +73,12 @@ func (m moment) unixNano(clock Clock) (int64, bool) {
 	return (daysSinceEpoch(m.year, m.month, m.day)*86400+int64(seconds))*1e9 + m.nanos, true
 }
 
-func (m moment) in(zone *time.Location) time.Time {
+func (m timeParts) in(zone *time.Location) time.Time {
 	return time.Date(m.year, time.Month(m.month), m.day, m.hour, m.minute, m.second, int(m.nanos), zone)
 }
 
 // inLatestYear is unixNano for a moment without a year.
-func (m moment) inLatestYear(clock Clock) (int64, bool) {
+func (m timeParts) inLatestYear(clock Clock) (int64, bool) {
 	if clock.Now == 0 {
 		return 0, false
 	}
@@ -94,7 +94,7 @@ func (m moment) inLatestYear(clock Clock) (int64, bool) {
 }
 
 // onLatestDay is unixNano for a time of day. It returns the latest such time up to clock.Now.
-func (m moment) onLatestDay(clock Clock) (int64, bool) {
+func (m timeParts) onLatestDay(clock Clock) (int64, bool) {
 	now := time.Unix(0, clock.Now).In(cmp.Or(clock.Zone, time.UTC))
 	for days := 1; days >= -1; days-- { // with an offset, the date may differ from the clock's
 		date := now.AddDate(0, 0, days)
@@ -137,25 +137,25 @@ func expandYear(year int) int {
 // timeScanner reads the parts of a timestamp into a moment. A method that reports false has
 // consumed nothing, unless its comment says otherwise.
 type timeScanner struct {
-	moment
+	timeParts
 	text []byte
-	at   int
+	pos  int
 }
 
 // peek returns the byte n places ahead, or 0 at the end of the text.
 func (s *timeScanner) peek(n int) byte {
-	if s.at+n >= len(s.text) {
+	if s.pos+n >= len(s.text) {
 		return 0
 	}
-	return s.text[s.at+n]
+	return s.text[s.pos+n]
 }
 
 func (s *timeScanner) skip(literal string) bool {
-	end := s.at + len(literal)
-	if end > len(s.text) || string(s.text[s.at:end]) != literal {
+	end := s.pos + len(literal)
+	if end > len(s.text) || string(s.text[s.pos:end]) != literal {
 		return false
 	}
-	s.at = end
+	s.pos = end
 	return true
 }
 
@@ -179,27 +179,27 @@ func (s *timeScanner) countDigits() int {
 }
 
 // readNumber reads as many digits as it can, up to most. It fails if there are fewer than least.
-func (s *timeScanner) readNumber(least, most int, into *int) bool {
+func (s *timeScanner) readNumber(minDigits, maxDigits int, into *int) bool {
 	n, value := 0, 0
-	for ; n < most && isDigit(s.peek(n)); n++ {
+	for ; n < maxDigits && isDigit(s.peek(n)); n++ {
 		value = value*10 + int(s.peek(n)-'0')
 	}
-	if n < least {
+	if n < minDigits {
 		return false
 	}
-	s.at += n
+	s.pos += n
 	*into = value
 	return true
 }
 
 // readDecimals reads the digits of a fraction of a second.
 func (s *timeScanner) readDecimals() bool {
-	start := s.at
+	start := s.pos
 	for scale := int64(1e8); isDigit(s.peek(0)); scale /= 10 {
 		s.nanos += int64(s.peek(0)-'0') * scale
-		s.at++
+		s.pos++
 	}
-	return s.at > start
+	return s.pos > start
 }
 
 // readFraction reads a decimal point or comma, and the digits after it.
@@ -207,17 +207,17 @@ func (s *timeScanner) readFraction() bool {
 	if s.peek(0) != '.' && s.peek(0) != ',' || !isDigit(s.peek(1)) {
 		return false
 	}
-	s.at++
+	s.pos++
 	return s.readDecimals()
 }
 
-// word returns the ASCII letters that follow.
-func (s *timeScanner) word() []byte {
+// peekWord returns the ASCII letters that follow.
+func (s *timeScanner) peekWord() []byte {
 	n := 0
 	for isLetter(s.peek(n)) {
 		n++
 	}
-	return s.text[s.at : s.at+n]
+	return s.text[s.pos : s.pos+n]
 }
 
 var (
@@ -239,9 +239,9 @@ func (s *timeScanner) readName(names []string, into *int) bool {
 		if first != name[0] || second != name[1] || third != name[2] {
 			continue
 		}
-		word := s.word()
+		word := s.peekWord()
 		if len(word) <= len(name) && bytes.EqualFold(word, []byte(name[:len(word)])) {
-			s.at += len(word)
+			s.pos += len(word)
 			*into = i + 1
 			return true
 		}
@@ -267,21 +267,21 @@ func (s *timeScanner) readMeridiem() bool {
 
 // readSuffix reads AM or PM and a zone after a time of day, if they are present.
 func (s *timeScanner) readSuffix(local *time.Location) {
-	start := s.at
+	start := s.pos
 	s.skipAny(" ", "\u00a0", "\u202f") // some locales have a no-break space before AM
 	// After an hour such as 15, "PM" is the start of the message, as in the kernel's "PM: suspend".
 	isHalfDay := s.meridiem == 0 && s.hour >= 1 && s.hour <= 12
 	if !isHalfDay || s.peek(2) == ':' || s.atLowercaseName() || !s.readMeridiem() {
-		s.at = start
+		s.pos = start
 	}
 	if s.hasOffset || s.skip("Z") || s.skip("z") {
 		s.hasOffset = true
 		return
 	}
-	start = s.at
+	start = s.pos
 	s.skip(" ")
 	if s.peek(0) == 'Z' || !s.readZone(local) {
-		s.at = start
+		s.pos = start
 	}
 }
 
@@ -306,17 +306,17 @@ var zoneHours = map[string]int{
 // abbreviation of the local zone takes precedence over zoneHours.
 func (s *timeScanner) readZone(local *time.Location) bool {
 	if s.readOffset() {
-		end := s.at
+		end := s.pos
 		s.skip(" ")
-		name := s.word()
+		name := s.peekWord()
 		hours, known := zoneHours[string(name)]
 		if known && len(name) >= 3 && hours*3600 == s.offset {
-			end = s.at + len(name)
+			end = s.pos + len(name)
 		}
-		s.at = end
+		s.pos = end
 		return true
 	}
-	name := s.word()
+	name := s.peekWord()
 	if len(name) == 0 || len(name) > 5 {
 		return false
 	}
@@ -330,7 +330,7 @@ func (s *timeScanner) readZone(local *time.Location) bool {
 	if !known {
 		return false
 	}
-	s.at += len(name)
+	s.pos += len(name)
 	s.offset, s.hasOffset = offset, true
 	if offset == 0 {
 		s.readOffset()
@@ -344,18 +344,18 @@ func (s *timeScanner) readOffset() bool {
 	if sign != '+' && sign != '-' {
 		return false
 	}
-	start := s.at
-	s.at++
+	start := s.pos
+	s.pos++
 	var hours, minutes int
 	ok := s.readNumber(2, 2, &hours)
 	if s.peek(0) == ':' && isDigit(s.peek(1)) {
-		s.at++
+		s.pos++
 	}
 	if isDigit(s.peek(0)) {
 		ok = ok && s.readNumber(2, 2, &minutes)
 	}
 	if !ok || isDigit(s.peek(0)) || hours > 23 || minutes > 59 {
-		s.at = start
+		s.pos = start
 		return false
 	}
 	s.offset, s.hasOffset = hours*3600+minutes*60, true
