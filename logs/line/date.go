@@ -97,7 +97,7 @@ func (s *dateScanner) readDate() bool {
 	return false
 }
 
-// isRecentYear tells years from other numbers, where the layout does not.
+// isRecentYear distinguishes years from other numbers, where the layout does not.
 func isRecentYear(year int) bool { return year >= 1970 && year < 2100 }
 
 func (s *dateScanner) markAmbiguous() bool {
@@ -150,7 +150,7 @@ func (s *dateScanner) readYearFirst() bool {
 	switch {
 	case s.readMonthName():
 		s.skip(separator)
-		s.skip(" ") // which pads the day
+		s.skip(" ") // the day may be padded
 	case separator == "" || separator == " " || !s.readNumber(1, 2, &s.month) || !s.skip(separator):
 		return false
 	}

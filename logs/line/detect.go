@@ -33,6 +33,8 @@ func (clock Clock) Find(text []byte) (Timestamp, bool) {
 	if found, ok := clock.FindLayout(text); ok {
 		return found, true
 	}
+	// Text in brackets does not affect the header around it, so outside saves the state at an
+	// opening bracket.
 	var prefix, outside header
 	depth := 0
 	for pos := 0; pos < min(len(text), maxPrefixBytes); {

@@ -10,7 +10,8 @@ import (
 
 var december = Clock{Now: time.Date(2026, 12, 21, 12, 0, 0, 0, time.UTC).UnixNano()}
 
-// describeFound returns the time that Find returns without this year, "ambiguous" or "none".
+// describeFound returns the time that Find returns, without the year if that is 2026, or
+// "ambiguous" or "none".
 func describeFound(clock Clock, text string) string {
 	found, ok := clock.Find([]byte(text))
 	switch {

@@ -49,7 +49,7 @@ var commonLevels = map[int]string{
 }
 
 // DefaultSyslogLevel is the level that systemd gives to all output of a service (SyslogLevel= in
-// systemd.exec(5)), so it says nothing about a line.
+// systemd.exec(5)), so it carries no information about a line.
 const DefaultSyslogLevel = "info"
 
 // SyslogLevel returns the level of a syslog priority, which is the facility times 8 plus the
@@ -107,8 +107,8 @@ type LevelCell struct {
 	scale scale
 }
 
-// LevelCells returns the scalars that may have the level of a line, in order of precedence, and how
-// many of the first ones are level fields. The message may follow them.
+// LevelCells returns the scalars that may have the level of a line, in order of precedence. The
+// level fields come first, and fields is their number. The message may follow them.
 func LevelCells(paths []string) (cells []LevelCell, fields int) {
 	for _, i := range findRanked(paths, levelRanks) {
 		cells = append(cells, LevelCell{i, scaleOf(paths[i], paths)})

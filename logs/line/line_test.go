@@ -17,7 +17,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// describeScalars lists path=text:kind of a line, as this package reads it.
+// describeScalars returns path=text:kind for each scalar of a line, as this package reads it.
 func describeScalars(raw []byte, cells []Cell) (all []string) {
 	for i, path := range Paths(raw, cells) {
 		c := cells[i]
@@ -30,7 +30,7 @@ func describeScalars(raw []byte, cells []Cell) (all []string) {
 	return all
 }
 
-// referenceScalars lists the same with encoding/json.
+// referenceScalars is like describeScalars, but uses encoding/json.
 func referenceScalars(d *json.Decoder, path string) (all []string) {
 	token, err := d.Token()
 	if err != nil {
@@ -90,7 +90,8 @@ func compareWithEncodingJSON(t *testing.T, raw []byte) {
 		return
 	}
 	if bytes.Contains(raw, []byte("{}")) || bytes.Contains(raw, []byte("[]")) || bytes.ContainsAny(raw, "{[") && bytes.ContainsAny(raw, " \t\r\n") {
-		describeScalars(raw, cells) // what is empty is no token of encoding/json
+		// Only check for panics, because encoding/json has no token for an empty value.
+		describeScalars(raw, cells)
 		return
 	}
 	d := json.NewDecoder(bytes.NewReader(raw))
@@ -112,7 +113,7 @@ var scanInputs = []string{
 func TestScanLikeEncodingJSON(t *testing.T) {
 	for _, raw := range scanInputs {
 		compareWithEncodingJSON(t, []byte(raw))
-		for i := range raw { // every way to end too early
+		for i := range raw { // every truncation
 			compareWithEncodingJSON(t, []byte(raw[:i]))
 		}
 	}
@@ -210,11 +211,13 @@ func TestTime(t *testing.T) {
 		}
 	}
 	const s = 1734485153
+	// A want of -1 means that the text is not a time.
 	for text, want := range map[string]int64{
 		"2026-12-18 01:25:53": 1797557153e9, "2026-12-18T01:25:53+0900": 1797557153e9 - 32400e9, "2026-12-18t01:25:53,": -1,
 		"1734485153": s * 1e9, "1734485153.25": s*1e9 + 25e7, "1734485153123": s*1e9 + 123e6, "1734485153123456": s*1e9 + 123456e3, "1734485153123456789": s*1e9 + 123456789,
 		"1734485153123.5": s*1e9 + 1235e5, "2026-12-18T01:25:53 GMT": 1797557153e9, "631152000": 631152000e9,
-		"-1": -1, "0": -1, "35": -1, "0.004": -1, "350000000": -1, "1734485153.": s * 1e9, // how long something took, and since when something runs
+		// Small numbers are durations or uptimes.
+		"-1": -1, "0": -1, "35": -1, "0.004": -1, "350000000": -1, "1734485153.": s * 1e9,
 		"": -1, "yesterday": -1, "2023-02-29T00:00:00Z": -1, "9999-12-31T23:59:59Z": -1, "1677-01-01T00:00:00Z": -1, "2026-13-01T00:00:00Z": -1, "2026-12-18T24:00:00Z": -1, "2026-12-18T01:25:53.Z": -1,
 		"99999999999999999999": -1, "1e9": -1, "1.x": -1, "9300000000": 9300000000 * 0, "-": -1,
 	} {
@@ -273,7 +276,8 @@ func TestAhead(t *testing.T) {
 	}{
 		{"2027-03-01T09:30:00Z", "2027-03-01T09:00:00Z", false}, {"2027-03-01T09:30:00.000000001Z", "2027-03-01T09:00:00Z", true},
 		{"1678-01-01T00:00:00Z", "2027-03-01T09:00:00Z", false}, {"2261-12-31T00:00:00Z", "2027-03-01T09:00:00Z", true},
-		{"2025-12-29T09:00:00Z", "1970-01-01T00:00:10Z", false}, {"2099-01-01T00:00:00Z", "1970-01-01T00:00:10Z", true}, // here no clock is set
+		// The server's clock is not set.
+		{"2025-12-29T09:00:00Z", "1970-01-01T00:00:10Z", false}, {"2099-01-01T00:00:00Z", "1970-01-01T00:00:10Z", true},
 	} {
 		if got := Ahead(parse(test.written), parse(test.arrival)); got != test.want {
 			t.Errorf("Ahead(%s, %s) = %t", test.written, test.arrival, got)

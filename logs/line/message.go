@@ -7,7 +7,8 @@ import (
 )
 
 // MessageFields are the lowercase names of the fields that may have the message of a line, in order
-// of precedence. The first two come from a JSON line that another object carries in a string.
+// of precedence. The first two come from a JSON line that is embedded as a string in another
+// object.
 var MessageFields = []string{
 	"text.msg", "text.message", "msg", "message", "@m", "log", "body", "event",
 }
@@ -22,8 +23,9 @@ func MessageIndex(paths []string) int {
 	return -1
 }
 
-// CarriesLine reports whether shippers pass on an entire line in a message field. The other message
-// fields must not be parsed, because a field such as body may have the request of a visitor.
+// CarriesLine reports whether shippers put an entire log line in the message field with this path.
+// The other message fields must not be parsed, because a field such as body may contain untrusted
+// request data.
 func CarriesLine(path string) bool {
 	return path == "msg" || path == "message" || path == "MESSAGE" || path == "log"
 }
@@ -54,7 +56,8 @@ var (
 	// only if it is a failure, because retention would delete a false debug line early.
 	twoWords = regexp.MustCompile(`(?:^| )[a-z]+ [a-z]+ `)
 
-	// accessTime matches the text after the user of an access line, whose name the visitor chooses.
+	// accessTime matches the text after the user name in an access log line. The visitor chooses
+	// that name.
 	accessTime = regexp.MustCompile(`^[^"\n]* \[\d\d/\w{3}/\d{4}:`)
 )
 

@@ -19,16 +19,17 @@ import (
 )
 
 const (
-	// BytesMax is the longest line.
+	// BytesMax is the maximum length of a line.
 	BytesMax = 1 << 20
-	// DepthMax is how deep a line may be nested; one bit of a word each.
+	// DepthMax is the maximum nesting depth of a line. The scanner uses one bit of a uint64 for
+	// each level.
 	DepthMax = 64
 )
 
-// Kind is what a scalar is.
+// Kind is the JSON type of a scalar.
 type Kind uint8
 
-// The kinds of scalars. Empty is an object or array without anything in it.
+// These are the kinds of scalars. Empty is an empty object or array.
 const (
 	String Kind = 1 + iota
 	Number
@@ -43,27 +44,28 @@ func (k Kind) String() string {
 	return [...]string{"", "string", "number", "bool", "bool", "null", "empty"}[k]
 }
 
-// Cell is a scalar's place in its line: of a String what is between the quotes, escapes as they stand.
+// Cell is the byte range of a scalar in its line. For a String, it is the text between the quotes,
+// with escapes unresolved.
 type Cell struct {
 	Start, End uint32
 	Kind       Kind
 }
 
-// Error is what is wrong with a line.
+// Error describes why a line is invalid.
 type Error struct {
-	Offset int // of the byte at fault
+	Offset int // the offset of the invalid byte
 	Text   string
 }
 
-// Error says where and what.
+// Error returns the position, counted from 1, and the message.
 func (e *Error) Error() string { return fmt.Sprintf("byte %d: %s", e.Offset+1, e.Text) }
 
 func syntaxError(offset int, format string, args ...any) error {
 	return &Error{offset, fmt.Sprintf(format, args...)}
 }
 
-// Scan checks that raw is one JSON object, with nothing but white space around it, and appends its scalars in order. The error
-// is an *Error.
+// Scan checks that raw is one JSON object with only whitespace around it, and appends its scalars
+// to cells in order. The error is an *Error.
 func Scan(raw []byte, cells []Cell) ([]Cell, error) {
 	if len(raw) > BytesMax {
 		return cells, syntaxError(BytesMax, "a line may have at most %d bytes, but this line has %d", BytesMax, len(raw))
@@ -82,7 +84,8 @@ func Scan(raw []byte, cells []Cell) ([]Cell, error) {
 	return s.cells, nil
 }
 
-// Object returns the length of the JSON object that raw begins with, whatever follows it; 0: there is none that may be a line.
+// Object returns the length of the JSON object at the start of raw, ignoring what follows. It
+// returns 0 if there is no object that could be a line.
 func Object(raw []byte) int {
 	s := scanner{raw: raw[:min(len(raw), BytesMax)]}
 	end, err := s.scanObject()
@@ -107,17 +110,18 @@ func invalidUTF8Offset(raw []byte) int {
 type scanner struct {
 	raw        []byte
 	cells      []Cell
-	stringBits uint64 // bytes that were seen in strings, ored
+	stringBits uint64 // the OR of all string bytes; a high bit means that they may not be ASCII
 }
 
-// What may come next in an object or array.
+// These are the states of scanObject. Each names the tokens that may come next in an object or
+// array.
 const (
-	wantItemOrEnd  = iota // an item or the end
-	wantItem              // an item
-	wantCommaOrEnd        // a comma or the end
+	wantItemOrEnd = iota
+	wantItem
+	wantCommaOrEnd
 )
 
-// scanObject reads an object without recursion, and returns its end: a bit for each open level says whether it is an object.
+// scanObject scans the top-level object without recursion, and returns its end.
 func (s *scanner) scanObject() (int, error) {
 	i := s.skipSpace(0)
 	if i == len(s.raw) || s.raw[i] != '{' {
@@ -180,7 +184,7 @@ func (s *scanner) skipSpace(i int) int {
 	return i
 }
 
-// scanKey reads a key and its colon, up to the value.
+// scanKey scans a key and its colon, and returns the start of the value.
 func (s *scanner) scanKey(i int) (int, error) {
 	if s.raw[i] != '"' {
 		return i, syntaxError(i, "want a quoted key")
@@ -195,6 +199,7 @@ func (s *scanner) scanKey(i int) (int, error) {
 	return s.skipSpace(i + 1), nil
 }
 
+// scanScalar appends the cell of the scalar at i, and returns its end.
 func (s *scanner) scanScalar(i int) (int, error) {
 	start, kind := i, Number
 	switch s.raw[i] {
@@ -211,6 +216,7 @@ func (s *scanner) scanScalar(i int) (int, error) {
 	default:
 		i = s.scanNumber(i)
 	}
+	// scanLiteral and scanNumber return the negated offset of an error.
 	if i <= start {
 		return -i, syntaxError(-i, "want a JSON value")
 	}
@@ -218,7 +224,7 @@ func (s *scanner) scanScalar(i int) (int, error) {
 	return i, nil
 }
 
-// scanLiteral returns the end of want at i, or -i if something else stands there.
+// scanLiteral returns the end of the literal want at i, or -i if the text differs.
 func (s *scanner) scanLiteral(i int, want string) int {
 	if end := i + len(want); end <= len(s.raw) && string(s.raw[i:end]) == want {
 		return end
@@ -226,7 +232,7 @@ func (s *scanner) scanLiteral(i int, want string) int {
 	return -i
 }
 
-// scanNumber returns the end of the number at i, or minus the place that is wrong.
+// scanNumber returns the end of the number at i, or the negated offset of an invalid byte.
 func (s *scanner) scanNumber(i int) int {
 	if s.raw[i] == '-' {
 		i++
@@ -259,18 +265,22 @@ func (s *scanner) scanNumber(i int) int {
 	return i
 }
 
+// ones has the lowest bit of each byte set, and highs the highest. They are used to test eight
+// bytes at a time.
 const (
 	ones  = 0x0101010101010101
 	highs = 0x8080808080808080
 )
 
-// scanString returns where the string ends whose first byte is at i: the place of its closing quote. It looks at eight bytes at a time
-// for one that is a quote, a backslash or a control character.
+// scanString returns the offset of the closing quote of the string whose content starts at i. It
+// tests eight bytes at a time for a quote, a backslash or a control character.
 func (s *scanner) scanString(i int) (int, error) {
 	for {
 		for ; i+8 <= len(s.raw); i += 8 {
 			x := binary.LittleEndian.Uint64(s.raw[i:])
 			s.stringBits |= x
+			// (v-ones)&^v sets the high bit of the first zero byte of v. The last term does the
+			// same for the first byte below a space.
 			quote, slash := x^'"'*ones, x^'\\'*ones
 			if stop := ((quote-ones)&^quote | (slash-ones)&^slash | (x-' '*ones)&^x) & highs; stop != 0 {
 				i += bits.TrailingZeros64(stop) / 8
@@ -297,7 +307,8 @@ func (s *scanner) scanString(i int) (int, error) {
 	}
 }
 
-// escapeLength returns the length of the escape that text begins with; 0: it is none.
+// escapeLength returns the length of the escape sequence at the start of text, or 0 if it is
+// invalid.
 func escapeLength(text []byte) int {
 	if len(text) < 2 {
 		return 0

@@ -6,7 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// Plain returns what the text of a String says: its escapes resolved, in buf if there is room. Without escapes that is text itself.
+// Plain returns the content of a String cell with its escapes resolved. It uses buf if that is
+// large enough. If text has no escapes, it returns text itself.
 func Plain(text, buf []byte) []byte {
 	i := bytes.IndexByte(text, '\\')
 	if i < 0 {
@@ -39,7 +40,8 @@ func Plain(text, buf []byte) []byte {
 	return append(out, text...)
 }
 
-// decodeUnicodeEscape reads \uXXXX, or a surrogate pair of two; half a pair is U+FFFD.
+// decodeUnicodeEscape decodes \uXXXX, or a surrogate pair of two such escapes, and returns the
+// length. A lone surrogate is U+FFFD.
 func decodeUnicodeEscape(text []byte) (r rune, n int) {
 	r, _ = hex4(text)
 	if !utf16.IsSurrogate(r) {
@@ -53,7 +55,7 @@ func decodeUnicodeEscape(text []byte) (r rune, n int) {
 	return utf8.RuneError, 6
 }
 
-// hex4 reads the four digits of the \uXXXX that text begins with.
+// hex4 parses the four digits of the \uXXXX at the start of text.
 func hex4(text []byte) (r rune, ok bool) {
 	if len(text) < 6 || text[0] != '\\' || text[1] != 'u' {
 		return 0, false
@@ -70,21 +72,22 @@ func hex4(text []byte) (r rune, ok bool) {
 	return r, true
 }
 
-// Paths returns the dotted path of each scalar of a line that Scan accepted, in the order of its cells. The elements of an array have
-// the array's path. A dot within a key stays: {"a.b":1} and {"a":{"b":1}} both have a.b.
+// Paths returns the dotted path of each scalar of a line that Scan accepted, in the order of its
+// cells. The elements of an array have the array's path. A dot within a key is not escaped, so
+// {"a.b":1} and {"a":{"b":1}} both have the path a.b.
 func Paths(raw []byte, cells []Cell) []string {
 	w := pathWalker{scanner: scanner{raw: raw}, paths: make([]string, 0, len(cells))}
 	w.walk(w.skipSpace(0), "")
 	return w.paths
 }
 
-// pathWalker goes through a line again, which is known to be valid.
+// pathWalker collects the paths of a line that is known to be valid.
 type pathWalker struct {
 	scanner
 	paths []string
 }
 
-// walk reads the object or array at i, and returns its end.
+// walk collects the paths in the object or array at i, and returns its end.
 func (w *pathWalker) walk(i int, path string) int {
 	inObject, start := w.raw[i] == '{', i
 	for i = w.skipSpace(i + 1); w.raw[i] != '}' && w.raw[i] != ']'; i = w.skipSpace(i) {
@@ -107,6 +110,7 @@ func (w *pathWalker) walk(i int, path string) int {
 		i, _ = w.scanScalar(i)
 		w.paths = append(w.paths, childPath)
 	}
+	// An empty object or array is a scalar, unless it is the line itself.
 	if start > w.skipSpace(0) && w.skipSpace(start+1) == i {
 		w.paths = append(w.paths, path)
 	}

@@ -79,7 +79,8 @@ func indexFold(paths []string, name string) int {
 	return slices.IndexFunc(paths, func(path string) bool { return strings.EqualFold(path, name) })
 }
 
-// Written returns the time in the first of a line's stamps that is a valid time.
+// Written returns the time that is written in a line. It uses the first of the stamps that holds a
+// valid time.
 func (clock Clock) Written(raw []byte, cells []Cell, stamps []Stamp) (ns int64, ok bool) {
 	var buf [64]byte
 	for _, s := range stamps {

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// timestampLines are lines as loggers and services write them, and their times behind 2026-12-21T11:00.
+// timestampLines maps lines from real loggers and services to their time, in seconds after
+// 2026-12-21T11:00 UTC. "" means that the line has no valid time.
 var timestampLines = map[string]string{
 	`{"time":"2026-12-21T20:00:00.123456789+09:00","msg":"slog"}`:                           "00.123456789",
 	`{"ts":1797850801.25,"msg":"zap"}`:                                                      "01.25",

@@ -77,7 +77,8 @@ func (m timeParts) in(zone *time.Location) time.Time {
 	return time.Date(m.year, time.Month(m.month), m.day, m.hour, m.minute, m.second, int(m.nanos), zone)
 }
 
-// inLatestYear is unixNano for a moment without a year.
+// inLatestYear is unixNano for a timestamp without a year. It chooses the latest year that puts the
+// time at most a day after clock.Now.
 func (m timeParts) inLatestYear(clock Clock) (int64, bool) {
 	if clock.Now == 0 {
 		return 0, false
@@ -126,7 +127,7 @@ func daysSinceEpoch(year, month, day int) int64 {
 	return int64(365*year + year/4 - year/100 + year/400 + (153*(month-3)+2)/5 + day - 1 - 719468)
 }
 
-// expandYear returns the year of two digits, as POSIX defines it for strptime.
+// expandYear converts a two-digit year to a full one, as POSIX defines it for strptime.
 func expandYear(year int) int {
 	if year >= 69 {
 		return 1900 + year
@@ -134,7 +135,7 @@ func expandYear(year int) int {
 	return 2000 + year
 }
 
-// timeScanner reads the parts of a timestamp into a moment. A method that reports false has
+// timeScanner reads the parts of a timestamp into its timeParts. A method that reports false has
 // consumed nothing, unless its comment says otherwise.
 type timeScanner struct {
 	timeParts
@@ -178,7 +179,7 @@ func (s *timeScanner) countDigits() int {
 	return n
 }
 
-// readNumber reads as many digits as it can, up to most. It fails if there are fewer than least.
+// readNumber reads up to maxDigits digits. It fails if there are fewer than minDigits.
 func (s *timeScanner) readNumber(minDigits, maxDigits int, into *int) bool {
 	n, value := 0, 0
 	for ; n < maxDigits && isDigit(s.peek(n)); n++ {

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// inWord says of each ASCII byte whether it belongs to words.
+// inWord is InWord as a table for ASCII.
 var inWord = func() (table [utf8.RuneSelf]bool) {
 	for c := range table {
 		table[c] = InWord(rune(c))
@@ -16,15 +16,16 @@ var inWord = func() (table [utf8.RuneSelf]bool) {
 	return table
 }()
 
-// InWord reports whether a character belongs to words.
+// InWord reports whether a character can be part of a word.
 func InWord(r rune) bool {
 	return r == '_' || unicode.IsLetter(r) || unicode.IsNumber(r) || unicode.IsMark(r)
 }
 
-// escapeCode is the character that begins a colour, or another order to a terminal.
+// escapeCode starts a terminal control sequence, such as a color code.
 const escapeCode = 0x1b
 
-// controlSequenceLength returns the length of the order to a terminal that text begins with (ECMA-48, section 5.4: CSI), 1 if it is none.
+// controlSequenceLength returns the length of the control sequence at the start of text (CSI in
+// ECMA-48, section 5.4). It returns 1 if the escape character starts none.
 func controlSequenceLength(text []byte) int {
 	if len(text) > 1 && text[1] == '[' {
 		for i, c := range text[2:] {
@@ -39,7 +40,7 @@ func controlSequenceLength(text []byte) int {
 	return 1
 }
 
-// Uncoloured returns a text without its colours, and other orders to a terminal.
+// Uncoloured returns text without color codes and other terminal control sequences.
 func Uncoloured(text []byte) []byte {
 	i := bytes.IndexByte(text, escapeCode)
 	if i < 0 {
@@ -53,8 +54,9 @@ func Uncoloured(text []byte) []byte {
 	return append(plain, text...)
 }
 
-// NextWord returns the place of the first word at or after at: a run of letters, digits, marks and underscores. start is len(text)
-// when there is none. The colours of a terminal are no words, and no part of them.
+// NextWord returns the range of the first word at or after pos. A word is a run of letters, digits,
+// marks and underscores. start is len(text) if there is none. Terminal control sequences are
+// skipped, and are never part of a word.
 func NextWord(text []byte, pos int) (start, end int) {
 	for start = pos; start < len(text); {
 		c := text[start]
@@ -94,9 +96,9 @@ func NextWord(text []byte, pos int) (start, end int) {
 }
 
 // SkipTo returns a position between from and i at which NextWord can resume without missing or
-// cutting the word at i. The position from must not be inside a word or a colour code.
+// cutting the word at i. The position from must not be inside a word or a color code.
 func SkipTo(text []byte, from, i int) int {
-	if bytes.IndexByte(text[from:i], escapeCode) >= 0 { // i may be inside a colour code
+	if bytes.IndexByte(text[from:i], escapeCode) >= 0 { // i may be inside a color code
 		return from + bytes.LastIndexByte(text[from:i], escapeCode)
 	}
 	for i > from {
@@ -109,7 +111,7 @@ func SkipTo(text []byte, from, i int) int {
 	return i
 }
 
-// Hash returns the hash of a word, the same whatever its letters' case. It goes into files: it never changes.
+// Hash returns a case-insensitive hash of a word. Splits store it, so it must never change.
 func Hash(word []byte) uint32 {
 	for _, c := range word {
 		if c >= utf8.RuneSelf {
@@ -129,8 +131,9 @@ func hashNonASCII(word []byte) uint32 {
 	return hashBytes(folded)
 }
 
-// hashBytes takes eight bytes at a time, ASCII letters folded, and multiplies to 128 bits, whose halves it combines: the step of wyhash
-// (Wang Yi). Its constants are the fractions of the square roots of 2 and 3.
+// hashBytes hashes eight bytes at a time, with ASCII letters in lower case. Each step multiplies to
+// 128 bits and combines the halves, as in wyhash (Wang Yi). The constants are the fractional parts
+// of the square roots of 2 and 3.
 func hashBytes(word []byte) uint32 {
 	const k1, k2 = 0x6a09e667f3bcc909, 0xbb67ae8584caa73b
 	h := uint64(len(word)) ^ k2
@@ -150,9 +153,12 @@ func mix(a, b uint64) uint64 {
 	return high ^ low
 }
 
-// lowerASCII makes small letters of the capital ones of ASCII among eight bytes.
+// lowerASCII converts the uppercase ASCII letters among eight bytes to lower case.
 func lowerASCII(x uint64) uint64 {
 	low := x &^ highs
+	// The high bit of a byte is set in the first sum if it is at least 'A', and in the second if it
+	// is above 'Z'.
 	capital := (low + (0x80-'A')*ones) ^ (low + (0x7f-'Z')*ones)
+	// Shifting that bit by 2 gives 0x20, the bit for lower case.
 	return x | capital&^x&highs>>2
 }
