@@ -77,7 +77,7 @@ func TestFind(t *testing.T) {
 	} {
 		for _, text := range texts {
 			if got := describeFound(december, text); got != want {
-				t.Errorf("%q: got %s, want %s", text, got, want)
+				t.Errorf("Find(%q) = %s, want %s", text, got, want)
 			}
 		}
 	}
@@ -96,7 +96,7 @@ func TestReadISO(t *testing.T) {
 				continue
 			}
 			if !general.readDateAndTime() || fast.timeParts != general.timeParts || fast.pos != general.pos {
-				t.Errorf("%s: got %+v, want %+v", text, fast, general)
+				t.Errorf("readISO(%s) = %+v, want %+v", text, fast, general)
 			}
 		}
 	}
@@ -122,7 +122,7 @@ func TestLayout(t *testing.T) {
 		testcheck.NoError(t, err)
 		clock := Clock{Now: december.Now, Layout: layout}
 		if got := describeFound(clock, test.text); got != test.want {
-			t.Errorf("%q in %q: got %s, want %s", test.layout, test.text, got, test.want)
+			t.Errorf("Find() with the layout %q in %q = %s, want %s", test.layout, test.text, got, test.want)
 		}
 	}
 	for layout, want := range map[string]string{
@@ -138,7 +138,7 @@ func TestLayout(t *testing.T) {
 		strings.Repeat("x", 101): "the limit is 100",
 	} {
 		if _, err := ParseLayout(layout); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: got %v, want %q", layout, err, want)
+			t.Errorf("ParseLayout(%q) = %v, want an error with %q", layout, err, want)
 		}
 	}
 }

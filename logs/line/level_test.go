@@ -23,7 +23,7 @@ func TestLevel(t *testing.T) {
 		`{"msg":"request","body":"DEBUG"}`: "", `{"msg":"{\"msg\":\"ERROR x\"}","text.msg":"ERROR x"}`: "error",
 	} {
 		if got := LevelOf([]byte(raw)); got != want {
-			t.Errorf("%s: %q, want %q", raw, got, want)
+			t.Errorf("LevelOf(%s) = %q, want %q", raw, got, want)
 		}
 	}
 }

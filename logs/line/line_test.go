@@ -81,11 +81,11 @@ func compareWithEncodingJSON(t *testing.T, raw []byte) {
 		want = false
 	}
 	if (err == nil) != want {
-		t.Fatalf("Scan(%q) = %v, valid: %v", raw, err, want)
+		t.Fatalf("Scan(%q) = %v, want valid: %v", raw, err, want)
 	}
 	if err != nil {
 		if e := new(Error); !errors.As(err, &e) || e.Offset < 0 || e.Offset > len(raw) {
-			t.Fatalf("Scan(%q) = %#v", raw, err)
+			t.Fatalf("Scan(%q) = %#v, want an *Error with an offset within the line", raw, err)
 		}
 		return
 	}
@@ -131,7 +131,7 @@ func TestEmptyContainersAreScalars(t *testing.T) {
 	cells, err := Scan(raw, nil)
 	want := []string{"a=[]:empty", "b={ }:empty", "c=[]:empty", "c=1:number", "c={}:empty"}
 	if diff := cmp.Diff(want, describeScalars(raw, cells)); diff != "" || err != nil {
-		t.Error(err, diff)
+		t.Errorf("Scan() error = %v; scalars (-want +got):\n%s", err, diff)
 	}
 }
 
@@ -167,7 +167,7 @@ func TestNextWord(t *testing.T) {
 		"\x1b[31mFATAL\x1b[0m bank": {"FATAL", "bank"}, "\x1b[1;38;5;9mred\x1b[": {"red"}, "\x1bx \x1b[3": {"x", "3"},
 	} {
 		if diff := cmp.Diff(want, words(text)); diff != "" {
-			t.Errorf("%q: %s", text, diff)
+			t.Errorf("words of %q (-want +got):\n%s", text, diff)
 		}
 	}
 }
@@ -177,15 +177,15 @@ func TestHashFoldsCase(t *testing.T) {
 	for _, word := range []string{"a", "b", "_", "\x7f", "0", "ab", "ba", "a_", "12345678", "123456789", "12345678a", "refused", "straße", "éa", "éb", "한국", "한글", "aaaaaaaa", "aaaaaaaaa"} {
 		h := Hash([]byte(word))
 		if Hash([]byte(strings.ToUpper(word))) != h && strings.ToLower(strings.ToUpper(word)) == word {
-			t.Errorf("%q has another hash in capitals", word)
+			t.Errorf("Hash(%q) differs from the hash in upper case, want them equal", word)
 		}
 		if seen[h] != "" {
-			t.Errorf("%q and %q have one hash", word, seen[h])
+			t.Errorf("%q and %q have the same hash, want different ones", word, seen[h])
 		}
 		seen[h] = word
 	}
 	if got := Hash([]byte("Refused")); got != 0x4d06e03 {
-		t.Errorf("the hash of a word has changed, but it stands in files: %#x", got)
+		t.Errorf("Hash(Refused) = %#x, want 0x4d06e03, because splits store it", got)
 	}
 }
 
@@ -194,7 +194,7 @@ func FuzzHash(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		lower := strings.Map(unicode.ToLower, text)
 		if Hash([]byte(text)) != Hash([]byte(lower)) && utf8.ValidString(text) {
-			t.Errorf("%q", text)
+			t.Errorf("Hash(%q) differs from the hash in lower case, want them equal", text)
 		}
 	})
 }
@@ -230,14 +230,14 @@ func TestTime(t *testing.T) {
 		}
 	}
 	if _, ok := Time(True, []byte("true")); ok {
-		t.Error("true is no time")
+		t.Error("Time(true) succeeded, want failure")
 	}
 }
 
 func TestDaysSinceEpoch(t *testing.T) {
 	for day := time.Date(1678, 1, 1, 0, 0, 0, 0, time.UTC); day.Year() < 2262; day = day.AddDate(0, 0, 1) {
 		if got := daysSinceEpoch(day.Year(), int(day.Month()), day.Day()); got*86400 != day.Unix() {
-			t.Fatalf("%v: %d", day, got)
+			t.Fatalf("daysSinceEpoch(%v) = %d, want %d", day, got, day.Unix()/86400)
 		}
 	}
 }
@@ -266,7 +266,7 @@ func TestAhead(t *testing.T) {
 	parse := func(text string) int64 {
 		ns, ok := Time(String, []byte(text))
 		if !ok {
-			t.Fatal(text)
+			t.Fatalf("Time(%q) failed, want a time", text)
 		}
 		return ns
 	}
@@ -280,7 +280,7 @@ func TestAhead(t *testing.T) {
 		{"2025-12-29T09:00:00Z", "1970-01-01T00:00:10Z", false}, {"2099-01-01T00:00:00Z", "1970-01-01T00:00:10Z", true},
 	} {
 		if got := Ahead(parse(test.written), parse(test.arrival)); got != test.want {
-			t.Errorf("Ahead(%s, %s) = %t", test.written, test.arrival, got)
+			t.Errorf("Ahead(%s, %s) = %t, want %t", test.written, test.arrival, got, test.want)
 		}
 	}
 }

@@ -75,10 +75,11 @@ func Scan(raw []byte, cells []Cell) ([]Cell, error) {
 	if err != nil {
 		return s.cells, err
 	}
-	if end = s.skipSpace(end); end != len(raw) {
+	end = s.skipSpace(end)
+	if end != len(raw) {
 		return s.cells, syntaxError(end, "unexpected data after the object")
 	}
-	if s.stringBits&0x8080808080808080 != 0 && !utf8.Valid(raw) {
+	if s.stringBits&highs != 0 && !utf8.Valid(raw) {
 		return s.cells, syntaxError(invalidUTF8Offset(raw), "invalid UTF-8")
 	}
 	return s.cells, nil
@@ -127,7 +128,10 @@ func (s *scanner) scanObject() (int, error) {
 	if i == len(s.raw) || s.raw[i] != '{' {
 		return i, syntaxError(i, "want a JSON object")
 	}
-	isObject, depth, state, openedAt := uint64(1), 1, wantItemOrEnd, -1 // open: where a nested level began that has nothing in it yet
+	isObject := uint64(1) // a stack with a bit for each open level: 1 for an object, 0 for an array
+	depth := 1
+	state := wantItemOrEnd
+	openedAt := -1 // the start of the last nested object or array
 	for i++; depth > 0; {
 		i = s.skipSpace(i)
 		if i == len(s.raw) {
@@ -139,10 +143,14 @@ func (s *scanner) scanObject() (int, error) {
 			if state == wantItemOrEnd && openedAt >= 0 {
 				s.cells = append(s.cells, Cell{uint32(openedAt), uint32(i + 1), Empty})
 			}
-			i, depth, isObject, state = i+1, depth-1, isObject>>1, wantCommaOrEnd
+			i++
+			depth--
+			isObject >>= 1
+			state = wantCommaOrEnd
 			continue
 		case state == wantCommaOrEnd && c == ',':
-			i, state = i+1, wantItem
+			i++
+			state = wantItem
 			continue
 		case state == wantCommaOrEnd && inObject:
 			return i, syntaxError(i, "want a comma or }")
@@ -158,7 +166,8 @@ func (s *scanner) scanObject() (int, error) {
 		if i == len(s.raw) {
 			return i, syntaxError(i, "unterminated object")
 		}
-		if c = s.raw[i]; c != '{' && c != '[' {
+		c = s.raw[i]
+		if c != '{' && c != '[' {
 			if i, err = s.scanScalar(i); err != nil {
 				return i, err
 			}
@@ -168,7 +177,10 @@ func (s *scanner) scanObject() (int, error) {
 		if depth == DepthMax {
 			return i, syntaxError(i, "nested deeper than %d levels", DepthMax)
 		}
-		openedAt, isObject, depth, state = i, isObject<<1, depth+1, wantItemOrEnd
+		openedAt = i
+		isObject <<= 1
+		depth++
+		state = wantItemOrEnd
 		if c == '{' {
 			isObject |= 1
 		}
@@ -193,7 +205,8 @@ func (s *scanner) scanKey(i int) (int, error) {
 	if err != nil {
 		return i, err
 	}
-	if i = s.skipSpace(i + 1); i == len(s.raw) || s.raw[i] != ':' {
+	i = s.skipSpace(i + 1)
+	if i == len(s.raw) || s.raw[i] != ':' {
 		return i, syntaxError(i, "want a colon")
 	}
 	return s.skipSpace(i + 1), nil
@@ -250,12 +263,14 @@ func (s *scanner) scanNumber(i int) int {
 		return -i
 	}
 	if i < len(s.raw) && s.raw[i] == '.' {
-		if i++; !skipDigits() {
+		i++
+		if !skipDigits() {
 			return -i
 		}
 	}
 	if i < len(s.raw) && s.raw[i]|0x20 == 'e' {
-		if i++; i < len(s.raw) && (s.raw[i] == '+' || s.raw[i] == '-') {
+		i++
+		if i < len(s.raw) && (s.raw[i] == '+' || s.raw[i] == '-') {
 			i++
 		}
 		if !skipDigits() {

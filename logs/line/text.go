@@ -63,7 +63,8 @@ func hex4(text []byte) (r rune, ok bool) {
 	for _, c := range text[2:6] {
 		digit := c - '0'
 		if digit >= 10 {
-			if digit = c | 0x20 - 'a' + 10; digit < 10 || digit >= 16 {
+			digit = (c | 0x20) - 'a' + 10
+			if digit < 10 || digit >= 16 {
 				return 0, false
 			}
 		}

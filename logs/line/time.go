@@ -41,7 +41,8 @@ func findRanked(paths []string, names map[string]int) (found []int) {
 			continue
 		}
 		for k := range len(path) {
-			if buf[k] = path[k]; path[k]-'A' < 26 {
+			buf[k] = path[k]
+			if path[k]-'A' < 26 { // an uppercase ASCII letter
 				buf[k] |= 0x20
 			}
 		}

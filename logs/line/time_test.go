@@ -60,7 +60,7 @@ func TestWritten(t *testing.T) {
 		}
 		ns, ok := Clock{Now: now}.Written([]byte(raw), cells, Stamps(Paths([]byte(raw), cells)))
 		if got := time.Unix(0, ns).UTC().Format("2006-01-02T15:04:05.999999999"); ok != (want != "") || ok && got != "2026-12-21T11:00:"+want {
-			t.Errorf("%s: %s, %t, want second %q", raw, got, ok, want)
+			t.Errorf("Written(%s) = %s, %t, want second %q", raw, got, ok, want)
 		}
 	}
 }
@@ -74,7 +74,7 @@ func TestClockSuppliesZoneAndYear(t *testing.T) {
 	} {
 		ns, ok := Clock{Zone: seoul, Now: newYear}.Time(String, []byte(text))
 		if got := time.Unix(0, ns).UTC().Format(time.RFC3339); !ok || got != want {
-			t.Errorf("%s: %s %t, want %s", text, got, ok, want)
+			t.Errorf("Time(%s) = %s, %t, want %s", text, got, ok, want)
 		}
 	}
 }
