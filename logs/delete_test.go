@@ -101,8 +101,8 @@ func TestDeletedSyslogIsRejected(t *testing.T) {
 	}
 }
 
-// TestTooOld: a line that is older than it may get is refused by name in every protocol, the others are kept.
-func TestTooOld(t *testing.T) {
+// TestExpiredLinesAreRejected: a line that is older than it may get is refused by name in every protocol, the others are kept.
+func TestExpiredLinesAreRejected(t *testing.T) {
 	client := start(t, "RETENTION", "48h, audit:yes=10000h")
 	now, old := time.Now().UTC().Format(time.RFC3339), time.Now().Add(-49*time.Hour).UTC().Format(time.RFC3339)
 	lines := fmt.Sprintf("{\"time\":%q}\n{\"time\":%q}\n{\"time\":%q,\"audit\":\"yes\"}\n%s too old, as a text\n", now, old, old, old)

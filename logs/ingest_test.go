@@ -2,8 +2,8 @@ package main
 
 import "testing"
 
-// TestPassedOnJSON sends JSON in a string, and searches its fields in memory and in a split.
-func TestPassedOnJSON(t *testing.T) {
+// TestEmbeddedJSONIsSearchable sends JSON in a string, and searches its fields in memory and in a split.
+func TestEmbeddedJSONIsSearchable(t *testing.T) {
 	c := start(t)
 	c.Post("/otlp/v1/logs", `{"resourceLogs":[{"scopeLogs":[{"logRecords":[
 		{"body":{"stringValue":"{\"severity\":\"ERROR\",\"n\":1}"}}]}]}]}`).Want(200)

@@ -16,8 +16,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// linesMax bounds a batch, and with it what hundreds of kills leave to be merged each time and counted in the end.
-const linesMax = 20
+// maxBatchLines bounds a batch, and with it what hundreds of kills leave to be merged each time and counted in the end.
+const maxBatchLines = 20
 
 // sender sends numbered lines in batches of its own, each under its own key until it is acknowledged.
 type sender struct {
@@ -29,11 +29,11 @@ type sender struct {
 	lines  int
 }
 
-func (s *sender) send(url string, luck *rand.Rand) bool {
+func (s *sender) send(url string, rng *rand.Rand) bool {
 	if s.body == nil {
-		s.lines = 1 + luck.IntN(linesMax)
+		s.lines = 1 + rng.IntN(maxBatchLines)
 		for i := range s.lines {
-			s.body = fmt.Appendf(s.body, `{"sender":%q,"n":%d,"time":%d,"msg":"line %d of a batch of %d"}`+"\n", s.name, s.sent+i, 1766000000+luck.IntN(1e6), i, s.lines)
+			s.body = fmt.Appendf(s.body, `{"sender":%q,"n":%d,"time":%d,"msg":"line %d of a batch of %d"}`+"\n", s.name, s.sent+i, 1766000000+rng.IntN(1e6), i, s.lines)
 		}
 	}
 	reply, err := s.client.Try("POST", url+"/ingest", s.body, "Idempotency-Key", fmt.Sprint(s.name, "-", s.batch))
@@ -68,23 +68,23 @@ func (s *sender) checkLines(c servetest.Client) {
 	}
 }
 
-// killsMax is how often TestKilled kills at the most: each time takes a quarter of a second.
-const killsMax = 200
+// maxKills is how often TestKilled kills at the most: each time takes a quarter of a second.
+const maxKills = 200
 
 // TestKilled: a logs is killed at random moments while clients send, and lines are published and merged without a pause. Whatever a client was not
 // told about it sends again. In the end every line is there once. DONGNE_KILLS says how often (1), DONGNE_SEED which luck.
 func TestKilled(t *testing.T) {
-	kills, seed := min(testsize.Kills(t), killsMax), testsize.Seed(t)
-	luck := rand.New(rand.NewPCG(seed, 0))
+	kills, seed := min(testsize.Kills(t), maxKills), testsize.Seed(t)
+	rng := rand.New(rand.NewPCG(seed, 0))
 	p := &servetest.Process{Binary: servetest.Build(t), Env: []string{"DATA_DIR=" + t.TempDir(), "PUBLISH_AFTER=1s"}}
 	senders := []*sender{newSender(t, 0), newSender(t, 1), newSender(t, 2), newSender(t, 3)}
 	for range kills {
 		p.Start(t)
 		var load sync.WaitGroup // each client stops at its first failure
 		for _, s := range senders {
-			own := rand.New(rand.NewPCG(seed, luck.Uint64()))
+			clientRNG := rand.New(rand.NewPCG(seed, rng.Uint64()))
 			load.Go(func() {
-				for s.send(p.URL(), own) {
+				for s.send(p.URL(), clientRNG) {
 				}
 			})
 		}
@@ -92,7 +92,7 @@ func TestKilled(t *testing.T) {
 			for compact(p.Client(t)) {
 			}
 		})
-		time.Sleep(time.Duration(luck.IntN(300)) * time.Millisecond) // at no moment in particular
+		time.Sleep(time.Duration(rng.IntN(300)) * time.Millisecond) // at no moment in particular
 		p.Kill()
 		load.Wait()
 	}

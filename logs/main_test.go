@@ -28,11 +28,11 @@ func TestContract(t *testing.T) {
 // start runs logs in this process until the test ends. env holds pairs of name and value.
 func start(t *testing.T, env ...string) servetest.Client {
 	t.Helper()
-	set := map[string]string{"DATA_DIR": t.TempDir()}
+	values := map[string]string{"DATA_DIR": t.TempDir()}
 	for i := 0; i < len(env); i += 2 {
-		set[env[i]] = env[i+1]
+		values[env[i]] = env[i+1]
 	}
-	getenv := serve.Env(vars, func(name string) string { return set[name] })
+	getenv := serve.Env(vars, func(name string) string { return values[name] })
 	s, err := readSettings(getenv, io.Discard)
 	testcheck.NoError(t, err)
 	lines, err := openStore(t.Context(), s.store)
@@ -53,15 +53,15 @@ func start(t *testing.T, env ...string) servetest.Client {
 }
 
 const (
-	vendor = "application/vnd.elasticsearch+json; compatible-with=8"
-	again  = `{"time":1766000001,"level":"error","ms":7}` + "\nplain\n"
-	create = `{"create":{"_id":"1"}}` + "\n" + `{"time":1766000002,"level":"info"}` + "\n"
-	spans  = `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"timeUnixNano":"1766000003000000000","body":{"stringValue":"from afar"}}]}]}]}`
-	push   = `{"streams":[{"stream":{"app":"shop"},"values":[["1766000004000000000","hello"]]}]}`
+	elasticMediaType = "application/vnd.elasticsearch+json; compatible-with=8"
+	retriedBatch     = `{"time":1766000001,"level":"error","ms":7}` + "\nplain\n"
+	bulkCreate       = `{"create":{"_id":"1"}}` + "\n" + `{"time":1766000002,"level":"info"}` + "\n"
+	otlpLogs         = `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"timeUnixNano":"1766000003000000000","body":{"stringValue":"from afar"}}]}]}]}`
+	lokiPush         = `{"streams":[{"stream":{"app":"shop"},"values":[["1766000004000000000","hello"]]}]}`
 )
 
-// TestStory sends lines in every way that there is, and then finds them in every way.
-func TestStory(t *testing.T) {
+// TestIngestAndSearchWithEveryProtocol sends lines in every way that there is, and then finds them in every way.
+func TestIngestAndSearchWithEveryProtocol(t *testing.T) {
 	c := start(t)
 	for _, step := range []struct {
 		method, path, body string
@@ -70,7 +70,7 @@ func TestStory(t *testing.T) {
 		want               string // is in the answer
 	}{
 		{"GET", "/", "", []string{"Accept", "text/html"}, 200, "<html"},
-		{"GET", "/", "", []string{"Accept", vendor}, 200, `"number":"8.`},
+		{"GET", "/", "", []string{"Accept", elasticMediaType}, 200, `"number":"8.`},
 		{"HEAD", "/", "", nil, 200, ""},
 		{"GET", "/_license", "", nil, 200, `"active"`},
 		{"GET", "/_cluster/health", "", nil, 200, `"green"`},
@@ -78,18 +78,18 @@ func TestStory(t *testing.T) {
 		{"PUT", "/_index_template/logs", "{}", nil, 200, `"acknowledged":true`},
 		{"GET", "/nothing/here", "", nil, 404, `"not-found"`},
 
-		{"POST", "/ingest", again, []string{"Idempotency-Key", "a"}, 200, `"accepted":2,"duplicates":0,"rejected":[]`},
-		{"POST", "/ingest", again, []string{"Idempotency-Key", "a"}, 200, `"accepted":2,"duplicates":2`},
+		{"POST", "/ingest", retriedBatch, []string{"Idempotency-Key", "a"}, 200, `"accepted":2,"duplicates":0,"rejected":[]`},
+		{"POST", "/ingest", retriedBatch, []string{"Idempotency-Key", "a"}, 200, `"accepted":2,"duplicates":2`},
 		{"POST", "/ingest", `{"other":1}`, []string{"Idempotency-Key", "a"}, 422, `"idempotency-key-reused"`},
 		{"POST", "/ingest", `[{"bad":}]`, nil, 400, `"no-lines"`},
 		{"POST", "/ingest", "\xb0\xe1", nil, 200, `"not_utf8":{"line":1`},
-		{"POST", "/_bulk", create, []string{"Accept", vendor, "Content-Type", vendor}, 200, `"errors":false`},
-		{"PUT", "/_bulk", create, nil, 200, `"status":409`},
+		{"POST", "/_bulk", bulkCreate, []string{"Accept", elasticMediaType, "Content-Type", elasticMediaType}, 200, `"errors":false`},
+		{"PUT", "/_bulk", bulkCreate, nil, 200, `"status":409`},
 		{"POST", "/shop/_bulk", `{"index":{}}` + "\n" + `{"time":1766000005,"level":"warn"}` + "\n", nil, 200, `"status":201`},
 		{"POST", "/_refresh", "", nil, 200, `"successful":1`},
-		{"POST", "/v1/logs", spans, nil, 200, `{}`},
+		{"POST", "/v1/logs", otlpLogs, nil, 200, `{}`},
 		{"POST", "/v1/logs", "\x01", []string{"Content-Type", "application/x-protobuf"}, 400, ""},
-		{"POST", "/loki/api/v1/push", push, nil, 204, ""},
+		{"POST", "/loki/api/v1/push", lokiPush, nil, 204, ""},
 		{"GET", "/loki/api/v1/query_range?query=%7Bapp%3D%22shop%22%7D&start=1766000000&end=1766000010", "", nil, 200, `"values":[["1766000004000000000","hello"]]`},
 		{"POST", "/queue/jobs", `{"job":1}`, nil, 200, `"offset":0`},
 		{"GET", "/queue/jobs", "", nil, 200, `"value":{"job":1}`},
@@ -106,10 +106,10 @@ func TestStory(t *testing.T) {
 		{"GET", "/fields", "", nil, 200, `"path":"ms"`},
 		{"GET", "/stats", "", nil, 200, `"memory_lines":0`},
 		{"GET", "/search?q=error", "", nil, 200, `"splits":1,"searched":1`},
-		{"POST", "/_search", `{"query":{"query_string":{"query":"level:info"}}}`, []string{"Accept", vendor, "Content-Type", vendor}, 200, `"level":"info"`},
-		{"POST", "/shop/_search", `{"size":5}`, []string{"Content-Type", vendor}, 200, `"level":"warn"`},
+		{"POST", "/_search", `{"query":{"query_string":{"query":"level:info"}}}`, []string{"Accept", elasticMediaType, "Content-Type", elasticMediaType}, 200, `"level":"info"`},
+		{"POST", "/shop/_search", `{"size":5}`, []string{"Content-Type", elasticMediaType}, 200, `"level":"warn"`},
 		{"GET", "/sh*/_count?q=level:warn", "", nil, 200, `{"count":1,`},
-		{"POST", "/shop/_search", `{"script":1}`, []string{"Content-Type", vendor}, 400, `"error"`},
+		{"POST", "/shop/_search", `{"script":1}`, []string{"Content-Type", elasticMediaType}, 400, `"error"`},
 		{"POST", "/admin/retention", "", nil, 200, `"retained":0`},
 		{"PUT", "/alerts/quiet", `{"q":"*","count":">1000000","within":"1h","url":"https://hooks.example/"}`, nil, 201, `"secret":"whsec_`},
 		{"GET", "/alerts", "", nil, 200, `"name":"quiet"`},
@@ -122,10 +122,10 @@ func TestStory(t *testing.T) {
 	}
 }
 
-// TestFollow: a client that is cut off goes on where it was, even if no line had come until then.
-func TestFollow(t *testing.T) {
+// TestTailResumesAfterDisconnect: a client that is cut off goes on where it was, even if no line had come until then.
+func TestTailResumesAfterDisconnect(t *testing.T) {
 	c := start(t)
-	first := func(last string) sse.Event {
+	firstEvent := func(last string) sse.Event {
 		stream := c.Stream("/tail?q=level:error", "Last-Event-ID", last)
 		defer stream.Close()
 		// Without no-transform, some proxies buffer the lines.
@@ -135,19 +135,19 @@ func TestFollow(t *testing.T) {
 		return stream.Next()
 	}
 	c.Post("/ingest", `{"level":"error","n":1}`).Want(200)
-	at := first("").ID
+	position := firstEvent("").ID
 	c.Post("/ingest", `{"level":"info","n":2}`).Want(200)
 	c.Post("/ingest", `{"level":"error","n":3}`).Want(200)
-	if got := first(at); !strings.Contains(got.Data, `"line":{"level":"error","n":3}`) {
-		t.Errorf("after %s comes %+v", at, got)
+	if got := firstEvent(position); !strings.Contains(got.Data, `"line":{"level":"error","n":3}`) {
+		t.Errorf("after %s comes %+v", position, got)
 	}
-	if got := first("another-1"); got.Name != "reset" {
+	if got := firstEvent("another-1"); got.Name != "reset" {
 		t.Errorf("from elsewhere: %+v, want reset", got)
 	}
 }
 
-// TestKeys: with tokens, a shipper may use a key instead, and may do nothing else with it.
-func TestKeys(t *testing.T) {
+// TestIngestKeysAllowOnlyIngestion: with tokens, a shipper may use a key instead, and may do nothing else with it.
+func TestIngestKeysAllowOnlyIngestion(t *testing.T) {
 	authority := servetest.NewAuth(t)
 	c := start(t, "AUTH_URL", authority.URL, "INGEST_KEYS", "0123456789abcdef")
 	basic := func(key string) string { return "Basic " + base64.StdEncoding.EncodeToString([]byte("any:"+key)) }
@@ -176,8 +176,8 @@ func TestLokiQueryByPost(t *testing.T) {
 	}
 }
 
-// TestSettings: what cannot be meant stops the start, and is named.
-func TestSettings(t *testing.T) {
+// TestInvalidSettingsAreNamed: what cannot be meant stops the start, and is named.
+func TestInvalidSettingsAreNamed(t *testing.T) {
 	for name, value := range map[string]string{
 		"STORAGE": "ftp://here", "DATA_DIR": "main.go", "PUBLISH_AFTER": "5", "RETENTION": "-1h", "RETENTION_BYTES": "much", "INGEST_KEYS": "short", "SYSLOG_ADDR": "5514",
 		"WEBHOOKS_PRIVATE": "x",

@@ -22,10 +22,10 @@ import (
 // pastedLines returns files of lines: those of the folder PUBLIC_LINES, such as logpai/loghub's, or else some that look like them.
 func pastedLines(t *testing.T) map[string][]string {
 	files := map[string][]string{}
-	if folder := os.Getenv("PUBLIC_LINES"); folder != "" {
-		names, err := filepath.Glob(filepath.Join(folder, "*.log"))
+	if dir := os.Getenv("PUBLIC_LINES"); dir != "" {
+		names, err := filepath.Glob(filepath.Join(dir, "*.log"))
 		if err != nil || len(names) == 0 {
-			t.Fatalf("no lines in %s: %v", folder, err)
+			t.Fatalf("no lines in %s: %v", dir, err)
 		}
 		for _, name := range names {
 			data, err := os.ReadFile(name)
@@ -72,10 +72,10 @@ func TestPastedLikeGrep(t *testing.T) {
 		name := names[r.IntN(len(names))]
 		lines := files[name]
 		text := lines[r.IntN(len(lines))]
-		places := words.FindAllStringIndex(text, -1)
-		first := r.IntN(len(places))
-		last := min(len(places)-1, first+r.IntN(6))
-		piece := text[places[first][0]:places[last][1]]
+		wordRanges := words.FindAllStringIndex(text, -1)
+		first := r.IntN(len(wordRanges))
+		last := min(len(wordRanges)-1, first+r.IntN(6))
+		piece := text[wordRanges[first][0]:wordRanges[last][1]]
 		if got, want := linesWith(c, name, piece), grep(lines, piece); got != want {
 			t.Errorf("%s: %q is in %d lines, want %d", name, piece, got, want)
 		}
@@ -95,17 +95,17 @@ func grep(lines []string, piece string) (n int) {
 	inWord := func(r rune) bool { return r == '_' || unicode.In(r, unicode.L, unicode.N, unicode.M) }
 	for _, text := range lines {
 		text = " " + strings.Map(unicode.ToLower, text) + " "
-		for at := strings.Index(text, piece); at >= 0; {
-			before, after := []rune(text[:at]), []rune(text[at+len(piece):])
+		for pos := strings.Index(text, piece); pos >= 0; {
+			before, after := []rune(text[:pos]), []rune(text[pos+len(piece):])
 			if !inWord(before[len(before)-1]) && !inWord(after[0]) {
 				n++
 				break
 			}
-			next := strings.Index(text[at+1:], piece)
+			next := strings.Index(text[pos+1:], piece)
 			if next < 0 {
 				break
 			}
-			at += 1 + next
+			pos += 1 + next
 		}
 	}
 	return n

@@ -28,17 +28,17 @@ const soakPause = 20 * time.Millisecond // between two requests of a client
 // client sends to one member, and knows how much of it was acknowledged.
 type client struct {
 	*sender
-	to           *servetest.Process
+	process      *servetest.Process
 	acknowledged atomic.Int64 // lines
 }
 
-// prefixes asks a member how many lines it finds of each client. A client numbers its lines and
+// countLinesBySender asks a member how many lines it finds of each client. A client numbers its lines and
 // sends them one batch after the other, and its member publishes them in that order. So whatever is
 // found is the first so many of them, each once, and the answer has enough to tell. It fails the
 // test if that is not so. ok is false if there was no complete result, which is allowed.
-func prefixes(c servetest.Client) (found map[string]int64, ok bool) {
+func countLinesBySender(c servetest.Client) (found map[string]int64, ok bool) {
 	reply, _ := c.Try("GET", "/aggregate?by=sender&of=n", nil)
-	var answer struct {
+	var response struct {
 		Items []struct {
 			By            struct{ Sender string }
 			Count         int64
@@ -46,11 +46,11 @@ func prefixes(c servetest.Client) (found map[string]int64, ok bool) {
 		}
 		Coverage struct{ Complete bool }
 	}
-	if json.Unmarshal([]byte(reply.Body), &answer) != nil || !answer.Coverage.Complete {
+	if json.Unmarshal([]byte(reply.Body), &response) != nil || !response.Coverage.Complete {
 		return nil, false
 	}
 	found = map[string]int64{}
-	for _, g := range answer.Items {
+	for _, g := range response.Items {
 		if g.Min != 0 || g.Max != float64(g.Count-1) || g.Sum != float64(g.Count*(g.Count-1)/2) {
 			c.T.Errorf("of %s there are %d lines, numbers %v to %v, sum %v: some are missing or there twice",
 				g.By.Sender, g.Count, g.Min, g.Max, g.Sum)
@@ -60,17 +60,17 @@ func prefixes(c servetest.Client) (found map[string]int64, ok bool) {
 	return found, true
 }
 
-// watch asks a member all the time. What it found once it finds again, and what its own clients were told is kept it finds at once.
-func watch(ctx context.Context, t *testing.T, m *servetest.Process, clients []*client) {
+// watchCounts asks a member all the time. What it found once it finds again, and what its own clients were told is kept it finds at once.
+func watchCounts(ctx context.Context, t *testing.T, m *servetest.Process, clients []*client) {
 	last := map[string]int64{}
 	wait.Every(ctx, soakPause, func(context.Context) {
 		want := maps.Clone(last)
 		for _, c := range clients {
-			if c.to == m {
+			if c.process == m {
 				want[c.name] = c.acknowledged.Load()
 			}
 		}
-		found, ok := prefixes(m.Client(t))
+		found, ok := countLinesBySender(m.Client(t))
 		if !ok {
 			return
 		}
@@ -91,38 +91,38 @@ func TestSoak(t *testing.T) {
 		t.Fatalf("DONGNE_SOAK: %v", err)
 	}
 	seed := testsize.Seed(t)
-	luck := rand.New(rand.NewPCG(seed, 0))
+	rng := rand.New(rand.NewPCG(seed, 0))
 	server := s3test.Run(t, seed)
 	server.Fail(0.05)
-	members := make([]*servetest.Process, 4) // the first two are written to
+	processes := make([]*servetest.Process, 4) // the first two are written to
 	var clients []*client
-	for i := range members {
+	for i := range processes {
 		env := append(server.Environ(),
 			"STORAGE="+server.Spec("&timeout=1s"), "PUBLISH_AFTER=500ms", "DATA_DIR="+t.TempDir())
-		members[i] = &servetest.Process{Binary: servetest.Build(t), Env: env}
-		members[i].Start(t)
-		clients = append(clients, &client{sender: newSender(t, i), to: members[i%2]})
+		processes[i] = &servetest.Process{Binary: servetest.Build(t), Env: env}
+		processes[i].Start(t)
+		clients = append(clients, &client{sender: newSender(t, i), process: processes[i%2]})
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	var group sync.WaitGroup
 	defer group.Wait()
 	defer stop()
 	for i, c := range clients {
-		own := rand.New(rand.NewPCG(seed, uint64(i+1)))
+		clientRNG := rand.New(rand.NewPCG(seed, uint64(i+1)))
 		group.Go(func() {
 			wait.Every(ctx, soakPause, func(context.Context) {
-				c.send(c.to.URL(), own)
+				c.send(c.process.URL(), clientRNG)
 				c.acknowledged.Store(int64(c.sent))
 			})
 		})
-		group.Go(func() { watch(ctx, t, members[i], clients) })
+		group.Go(func() { watchCounts(ctx, t, processes[i], clients) })
 	}
-	for _, m := range members[:2] { // far more often than they would by themselves
+	for _, m := range processes[:2] { // far more often than they would by themselves
 		group.Go(func() { wait.Every(ctx, 10*soakPause, func(context.Context) { compact(m.Client(t)) }) })
 	}
-	for began := time.Now(); time.Since(began) < length && !t.Failed(); {
-		time.Sleep(time.Duration(luck.IntN(1500)) * time.Millisecond) // at no moment in particular
-		m := members[luck.IntN(2)]
+	for start := time.Now(); time.Since(start) < length && !t.Failed(); {
+		time.Sleep(time.Duration(rng.IntN(1500)) * time.Millisecond) // at no moment in particular
+		m := processes[rng.IntN(2)]
 		m.Kill()
 		m.Start(t)
 	}
@@ -132,14 +132,14 @@ func TestSoak(t *testing.T) {
 	t.Logf("the bucket: %+v", server.Counts())
 
 	for _, c := range clients {
-		c.finish(c.to.URL())
+		c.finish(c.process.URL())
 	}
-	for _, m := range members[:2] {
+	for _, m := range processes[:2] {
 		testwait.Eventually(t, "everything is published", func() bool { return compact(m.Client(t)) })
 	}
-	for _, m := range members[2:] {
+	for _, m := range processes[2:] {
 		testwait.Eventually(t, "a searcher finds everything", func() bool {
-			found, _ := prefixes(m.Client(t))
+			found, _ := countLinesBySender(m.Client(t))
 			return !slices.ContainsFunc(clients, func(c *client) bool { return found[c.name] != int64(c.sent) })
 		})
 		for _, c := range clients {
