@@ -15,7 +15,8 @@ import (
 	"dongne/logs/store"
 )
 
-// TestDeleteCommand: it counts, and deletes only when it is told to; what is not said rightly deletes nothing.
+// TestDeleteCommand checks that the command only counts lines unless -yes is given, and that
+// invalid arguments delete nothing.
 func TestDeleteCommand(t *testing.T) {
 	client := start(t)
 	client.Post("/ingest", `{"user":"kim","n":1}`+"\n"+`{"user":"kim","n":2}`+"\n"+`{"user":"lee","n":3}`).Want(200)
@@ -101,7 +102,8 @@ func TestDeletedSyslogIsRejected(t *testing.T) {
 	}
 }
 
-// TestExpiredLinesAreRejected: a line that is older than it may get is refused by name in every protocol, the others are kept.
+// In every protocol, a line that is older than RETENTION is rejected with that reason, and the
+// other lines are stored.
 func TestExpiredLinesAreRejected(t *testing.T) {
 	client := start(t, "RETENTION", "48h, audit:yes=10000h")
 	now, old := time.Now().UTC().Format(time.RFC3339), time.Now().Add(-49*time.Hour).UTC().Format(time.RFC3339)

@@ -16,19 +16,22 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// maxBatchLines bounds a batch, and with it what hundreds of kills leave to be merged each time and counted in the end.
+// maxBatchLines keeps batches small, so that merging and counting stay fast after hundreds of
+// kills.
 const maxBatchLines = 20
 
-// sender sends numbered lines in batches of its own, each under its own key until it is acknowledged.
+// sender sends batches of numbered lines. It retries each batch with the same idempotency key until
+// it is acknowledged.
 type sender struct {
 	name   string
 	client servetest.Client
-	sent   int // lines, all acknowledged
+	sent   int // the number of acknowledged lines
 	batch  int
-	body   []byte // of the batch under way
+	body   []byte // the unacknowledged batch, or nil
 	lines  int
 }
 
+// send sends the pending batch, or else a new one, and reports whether it was acknowledged.
 func (s *sender) send(url string, rng *rand.Rand) bool {
 	if s.body == nil {
 		s.lines = 1 + rng.IntN(maxBatchLines)
@@ -68,11 +71,13 @@ func (s *sender) checkLines(c servetest.Client) {
 	}
 }
 
-// maxKills is how often TestKilled kills at the most: each time takes a quarter of a second.
+// maxKills caps the kills in TestKilled, because each takes about a quarter of a second.
 const maxKills = 200
 
-// TestKilled: a logs is killed at random moments while clients send, and lines are published and merged without a pause. Whatever a client was not
-// told about it sends again. In the end every line is there once. DONGNE_KILLS says how often (1), DONGNE_SEED which luck.
+// TestKilled kills the service at random moments while clients send lines, and while it
+// continuously publishes and merges. Clients retry unacknowledged batches. In the end, every line
+// must be stored exactly once. DONGNE_KILLS sets the number of kills (default 1), and DONGNE_SEED
+// sets the seed.
 func TestKilled(t *testing.T) {
 	kills, seed := min(testsize.Kills(t), maxKills), testsize.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -92,7 +97,7 @@ func TestKilled(t *testing.T) {
 			for compact(p.Client(t)) {
 			}
 		})
-		time.Sleep(time.Duration(rng.IntN(300)) * time.Millisecond) // at no moment in particular
+		time.Sleep(time.Duration(rng.IntN(300)) * time.Millisecond) // kill at a random moment
 		p.Kill()
 		load.Wait()
 	}

@@ -45,7 +45,8 @@ func TestIngestLabels(t *testing.T) {
 	}
 }
 
-// TestEmptyBatchChecksKey covers how the ingest command asks whether a key was used for lines.
+// TestEmptyBatchChecksKey checks that an empty batch reveals whether its key was already used. The
+// ingest command relies on this.
 func TestEmptyBatchChecksKey(t *testing.T) {
 	client := start(t)
 	client.Post("/ingest", "text", "Idempotency-Key", "used").Want(200)

@@ -60,14 +60,13 @@ const (
 	lokiPush         = `{"streams":[{"stream":{"app":"shop"},"values":[["1766000004000000000","hello"]]}]}`
 )
 
-// TestIngestAndSearchWithEveryProtocol sends lines in every way that there is, and then finds them in every way.
 func TestIngestAndSearchWithEveryProtocol(t *testing.T) {
 	c := start(t)
 	for _, step := range []struct {
 		method, path, body string
 		headers            []string
 		status             int
-		want               string // is in the answer
+		want               string // a part of the response body
 	}{
 		{"GET", "/", "", []string{"Accept", "text/html"}, 200, "<html"},
 		{"GET", "/", "", []string{"Accept", elasticMediaType}, 200, `"number":"8.`},
@@ -122,7 +121,7 @@ func TestIngestAndSearchWithEveryProtocol(t *testing.T) {
 	}
 }
 
-// TestTailResumesAfterDisconnect: a client that is cut off goes on where it was, even if no line had come until then.
+// A client that disconnects resumes at its position, even if it had not received a line yet.
 func TestTailResumesAfterDisconnect(t *testing.T) {
 	c := start(t)
 	firstEvent := func(last string) sse.Event {
@@ -146,7 +145,8 @@ func TestTailResumesAfterDisconnect(t *testing.T) {
 	}
 }
 
-// TestIngestKeysAllowOnlyIngestion: with tokens, a shipper may use a key instead, and may do nothing else with it.
+// With authentication enabled, a shipper may use an ingest key instead of a token, but only to send
+// lines.
 func TestIngestKeysAllowOnlyIngestion(t *testing.T) {
 	authority := servetest.NewAuth(t)
 	c := start(t, "AUTH_URL", authority.URL, "INGEST_KEYS", "0123456789abcdef")
@@ -176,7 +176,7 @@ func TestLokiQueryByPost(t *testing.T) {
 	}
 }
 
-// TestInvalidSettingsAreNamed: what cannot be meant stops the start, and is named.
+// An invalid setting must stop the start with an error that names it.
 func TestInvalidSettingsAreNamed(t *testing.T) {
 	for name, value := range map[string]string{
 		"STORAGE": "ftp://here", "DATA_DIR": "main.go", "PUBLISH_AFTER": "5", "RETENTION": "-1h", "RETENTION_BYTES": "much", "INGEST_KEYS": "short", "SYSLOG_ADDR": "5514",
@@ -189,12 +189,13 @@ func TestInvalidSettingsAreNamed(t *testing.T) {
 	}
 }
 
-// TestStored: what the released version stored is there, in its splits, its journal and its queue, and means the same. But a line of its that
-// claims to be of 2099 is no longer the newest for ever.
+// TestStored opens a data directory of a released version. The splits, the journal and the queue
+// must be readable and give the same results, except that a line dated 2099 is no longer always the
+// newest.
 func TestStored(t *testing.T) {
 	c := start(t, "DATA_DIR", servetest.Stored(t, "testdata/aa7bca6.tar.gz"))
 	c.Post("/admin/retention", nil).Want(200)
-	for range 2 { // from the split and the journal, and from one split
+	for range 2 { // first from the split and the journal, and then from one merged split
 		for query, want := range map[string][]int{
 			"": {7, 6, 5, 4, 3, 2, 1}, "q=refused": {5, 1}, "q=결제*": {2}, "q=http.status:503": {4}, "q=_index:app": {5}, "q=time:>=2098-01-01T00:00:00Z": {7, 3},
 			"from=2026-12-18T09:00:01Z&to=2026-12-18T09:06:00Z&order=asc": {2, 3, 4, 5},

@@ -19,7 +19,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// pastedLines returns files of lines: those of the folder PUBLIC_LINES, such as logpai/loghub's, or else some that look like them.
+// pastedLines returns log lines by file name. It reads the directory in PUBLIC_LINES, such as a
+// copy of logpai/loghub, or else generates similar lines.
 func pastedLines(t *testing.T) map[string][]string {
 	files := map[string][]string{}
 	if dir := os.Getenv("PUBLIC_LINES"); dir != "" {
@@ -50,7 +51,8 @@ func pastedLines(t *testing.T) map[string][]string {
 	return files
 }
 
-// TestPastedLikeGrep: a piece of a line, from the beginning of a word to the end of one, is in as many lines as grep -ciFw says.
+// TestPastedLikeGrep searches for random parts of lines that start and end at word boundaries. Each
+// must match as many lines as with grep -ciFw.
 func TestPastedLikeGrep(t *testing.T) {
 	files := pastedLines(t)
 	c := start(t)
@@ -82,14 +84,14 @@ func TestPastedLikeGrep(t *testing.T) {
 	}
 }
 
-// linesWith asks in how many lines of a file a piece is.
+// linesWith returns the service's count of the lines of a file that contain piece.
 func linesWith(c servetest.Client, file, piece string) int {
 	quote := func(text string) string { return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"` }
 	reply := c.Get("/aggregate?limit=1&q=" + url.QueryEscape("file:="+quote(file)+" said:"+quote(piece)))
 	return servetest.Decode[struct{ Total int }](reply.Want(200)).Total
 }
 
-// grep counts as grep -ciFw does.
+// grep counts the lines that contain piece, like grep -ciFw.
 func grep(lines []string, piece string) (n int) {
 	piece = strings.Map(unicode.ToLower, piece)
 	inWord := func(r rune) bool { return r == '_' || unicode.In(r, unicode.L, unicode.N, unicode.M) }

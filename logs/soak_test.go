@@ -25,17 +25,17 @@ import (
 
 const soakPause = 20 * time.Millisecond // between two requests of a client
 
-// client sends to one member, and knows how much of it was acknowledged.
+// client sends lines to one process, and records how many were acknowledged.
 type client struct {
 	*sender
 	process      *servetest.Process
 	acknowledged atomic.Int64 // lines
 }
 
-// countLinesBySender asks a member how many lines it finds of each client. A client numbers its lines and
-// sends them one batch after the other, and its member publishes them in that order. So whatever is
-// found is the first so many of them, each once, and the answer has enough to tell. It fails the
-// test if that is not so. ok is false if there was no complete result, which is allowed.
+// countLinesBySender returns how many lines of each client a process finds. A client numbers its
+// lines and sends one batch at a time, and they are published in that order. The lines found must
+// therefore be numbered from 0 without gaps or duplicates, which their count, minimum, maximum and
+// sum reveal. The test fails otherwise. ok is false if the result was incomplete, which is allowed.
 func countLinesBySender(c servetest.Client) (found map[string]int64, ok bool) {
 	reply, _ := c.Try("GET", "/aggregate?by=sender&of=n", nil)
 	var response struct {
@@ -60,7 +60,8 @@ func countLinesBySender(c servetest.Client) (found map[string]int64, ok bool) {
 	return found, true
 }
 
-// watchCounts asks a member all the time. What it found once it finds again, and what its own clients were told is kept it finds at once.
+// watchCounts polls a process. Its counts must never decrease, and must include all lines that it
+// has acknowledged.
 func watchCounts(ctx context.Context, t *testing.T, m *servetest.Process, clients []*client) {
 	last := map[string]int64{}
 	wait.Every(ctx, soakPause, func(context.Context) {
@@ -83,8 +84,9 @@ func watchCounts(ctx context.Context, t *testing.T, m *servetest.Process, client
 	})
 }
 
-// Two writers and two searchers share a bucket behind a bad network, while the writers are killed, publish, and merge each other's files.
-// DONGNE_SOAK says for how long, such as 5m (1s), DONGNE_SEED which luck.
+// TestSoak runs two writers and two searchers on one bucket behind an unreliable network. The
+// writers are killed while they publish and merge each other's files. DONGNE_SOAK sets the
+// duration, such as 5m (default 1s), and DONGNE_SEED sets the seed.
 func TestSoak(t *testing.T) {
 	length, err := time.ParseDuration(cmp.Or(os.Getenv("DONGNE_SOAK"), fmt.Sprint(testsize.Fewer(8), "s")))
 	if err != nil {
@@ -94,7 +96,7 @@ func TestSoak(t *testing.T) {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	server := s3test.Run(t, seed)
 	server.Fail(0.05)
-	processes := make([]*servetest.Process, 4) // the first two are written to
+	processes := make([]*servetest.Process, 4) // the first two are the writers
 	var clients []*client
 	for i := range processes {
 		env := append(server.Environ(),
@@ -117,11 +119,11 @@ func TestSoak(t *testing.T) {
 		})
 		group.Go(func() { watchCounts(ctx, t, processes[i], clients) })
 	}
-	for _, m := range processes[:2] { // far more often than they would by themselves
+	for _, m := range processes[:2] { // compact far more often than they would by themselves
 		group.Go(func() { wait.Every(ctx, 10*soakPause, func(context.Context) { compact(m.Client(t)) }) })
 	}
 	for start := time.Now(); time.Since(start) < length && !t.Failed(); {
-		time.Sleep(time.Duration(rng.IntN(1500)) * time.Millisecond) // at no moment in particular
+		time.Sleep(time.Duration(rng.IntN(1500)) * time.Millisecond) // kill at a random moment
 		m := processes[rng.IntN(2)]
 		m.Kill()
 		m.Start(t)
