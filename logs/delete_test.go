@@ -49,7 +49,7 @@ func TestDeleteCommand(t *testing.T) {
 			return map[string]string{"LOGS_URL": client.URL}[name]
 		}, strings.NewReader(`{"user":"kim"}`), &out, &out)
 		if code != step.code || !strings.Contains(out.String(), step.want) {
-			t.Errorf("logs %s: %d, %q, want %d, %q", step.args, code, out.String(), step.code, step.want)
+			t.Errorf("logs %s = exit code %d, output %q, want %d, %q", step.args, code, out.String(), step.code, step.want)
 		}
 	}
 	client.Get("/admin/deletions").WantText(`"number":2,"q":"n:9"`, `"splits_left":0`)

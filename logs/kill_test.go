@@ -42,11 +42,13 @@ func (s *sender) send(url string, rng *rand.Rand) bool {
 	reply, err := s.client.Try("POST", url+"/ingest", s.body, "Idempotency-Key", fmt.Sprint(s.name, "-", s.batch))
 	if reply.Status != http.StatusOK {
 		if err == nil && reply.Status < 500 && reply.Status != http.StatusTooManyRequests {
-			s.client.T.Errorf("%v", reply) // a retry would get the same response
+			s.client.T.Errorf("POST /ingest = %v, want success or a retryable error", reply) // a retry would get the same response
 		}
 		return false
 	}
-	s.batch, s.sent, s.body = s.batch+1, s.sent+s.lines, nil
+	s.batch++
+	s.sent += s.lines
+	s.body = nil
 	return true
 }
 

@@ -80,7 +80,7 @@ func TestIngestCommand(t *testing.T) {
 	for range 2 {
 		var output strings.Builder
 		if _, code := cli.Commands.Run(t.Context(), args, getenv, nil, &output, &output); code != 0 {
-			t.Fatalf("exit code %d: %s", code, &output)
+			t.Fatalf("logs ingest = exit code %d, want 0; output: %s", code, &output)
 		}
 	}
 	client.Get("/aggregate?q=file:till.log+host:web1&from=2026-03-04&to=2026-03-05").

@@ -129,7 +129,7 @@ func TestTailResumesAfterDisconnect(t *testing.T) {
 		defer stream.Close()
 		// Without no-transform, some proxies buffer the lines.
 		if control := stream.Header.Get("Cache-Control"); control != "no-store, no-transform" {
-			t.Errorf("Cache-Control of a stream: %s", control)
+			t.Errorf("Cache-Control = %s, want no-store, no-transform", control)
 		}
 		return stream.Next()
 	}
@@ -138,10 +138,10 @@ func TestTailResumesAfterDisconnect(t *testing.T) {
 	c.Post("/ingest", `{"level":"info","n":2}`).Want(200)
 	c.Post("/ingest", `{"level":"error","n":3}`).Want(200)
 	if got := firstEvent(position); !strings.Contains(got.Data, `"line":{"level":"error","n":3}`) {
-		t.Errorf("after %s comes %+v", position, got)
+		t.Errorf("the first event after %s = %+v, want line 3", position, got)
 	}
 	if got := firstEvent("another-1"); got.Name != "reset" {
-		t.Errorf("from elsewhere: %+v, want reset", got)
+		t.Errorf("the first event after another store's position = %+v, want reset", got)
 	}
 }
 
@@ -184,7 +184,7 @@ func TestInvalidSettingsAreNamed(t *testing.T) {
 	} {
 		getenv := serve.Env(vars, func(n string) string { return map[string]string{"DATA_DIR": t.TempDir(), name: value}[n] })
 		if err := run(t.Context(), getenv, io.Discard); err == nil || !strings.Contains(err.Error(), name) {
-			t.Errorf("%s=%s: %v", name, value, err)
+			t.Errorf("run() with %s=%s = %v, want an error that names the setting", name, value, err)
 		}
 	}
 }
@@ -201,7 +201,7 @@ func TestStored(t *testing.T) {
 			"from=2026-12-18T09:00:01Z&to=2026-12-18T09:06:00Z&order=asc": {2, 3, 4, 5},
 		} {
 			if got := searchNumbers(c, query); !slices.Equal(got, want) {
-				t.Errorf("%s: lines %d, want %d", query, got, want)
+				t.Errorf("GET /search?%s = lines %d, want %d", query, got, want)
 			}
 		}
 		c.Get("/aggregate?by=level&of=n").WantText(`{"items":[{"by":{"level":"error"},"count":4,"min":1,"max":6,"sum":15},` +

@@ -52,7 +52,7 @@ func countLinesBySender(c servetest.Client) (found map[string]int64, ok bool) {
 	found = map[string]int64{}
 	for _, g := range response.Items {
 		if g.Min != 0 || g.Max != float64(g.Count-1) || g.Sum != float64(g.Count*(g.Count-1)/2) {
-			c.T.Errorf("of %s there are %d lines, numbers %v to %v, sum %v: some are missing or there twice",
+			c.T.Errorf("sender %s has %d lines numbered %v to %v with the sum %v, want no gaps or duplicates",
 				g.By.Sender, g.Count, g.Min, g.Max, g.Sum)
 		}
 		found[g.By.Sender] = g.Count
@@ -77,7 +77,7 @@ func watchCounts(ctx context.Context, t *testing.T, m *servetest.Process, client
 		}
 		for name, n := range want {
 			if found[name] < n {
-				t.Errorf("%d lines of %s, and there were %d before", found[name], name, n)
+				t.Errorf("found %d lines of %s, want at least %d", found[name], name, n)
 			}
 		}
 		last = found
