@@ -12,19 +12,19 @@ import (
 func (f form) blank() string { return [...]string{quoted: "", number: "0", literal: "null"}[f] }
 
 // blankLines returns the blank line of each shape. The shapes must be loaded.
-func (p *BlockView) blankLines() [][]byte {
-	for i := len(p.blanks); i < len(p.content.shapes); i++ {
-		p.blanks = append(p.blanks, p.blankLine(&p.content.shapes[i]))
+func (view *BlockView) blankLines() [][]byte {
+	for i := len(view.blanks); i < len(view.content.shapes); i++ {
+		view.blanks = append(view.blanks, view.blankLine(&view.content.shapes[i]))
 	}
-	return p.blanks
+	return view.blanks
 }
 
 // blankLine returns the blank line of a shape, or nil for the shape of lines that are stored
 // verbatim.
-func (p *BlockView) blankLine(s *shape) []byte {
+func (view *BlockView) blankLine(s *shape) []byte {
 	blank := make([]byte, 0, 384)
 	for i, column := range s.columns {
-		form := p.Block.columns[column].form
+		form := view.Block.columns[column].form
 		if form == wholeLine {
 			return nil
 		}
@@ -35,12 +35,12 @@ func (p *BlockView) blankLine(s *shape) []byte {
 }
 
 // matchShapes returns the candidates that match a term from query.Shape.
-func (p *BlockView) matchShapes(ctx context.Context, leaf *query.Leaf, candidates lineSet) (matched lineSet, err error) {
-	if err := p.load(ctx, []int{partShapes}); err != nil {
+func (view *BlockView) matchShapes(ctx context.Context, leaf *query.Leaf, candidates lineSet) (matched lineSet, err error) {
+	if err := view.load(ctx, []int{partShapes}); err != nil {
 		return matched, err
 	}
-	verdicts := make([]uint64, len(p.content.shapes))
-	for i, blank := range p.blankLines() {
+	verdicts := make([]uint64, len(view.content.shapes))
+	for i, blank := range view.blankLines() {
 		if blank == nil || leaf.AcceptShape(blank) {
 			verdicts[i] = 1
 		}
@@ -48,7 +48,7 @@ func (p *BlockView) matchShapes(ctx context.Context, leaf *query.Leaf, candidate
 	if !slices.Contains(verdicts, 1) {
 		return matched, nil
 	}
-	for row, shape := range p.shapeOf {
+	for row, shape := range view.shapeOf {
 		matched[uint(row)/64] |= verdicts[shape] << (uint(row) % 64)
 	}
 	for i := range matched {

@@ -30,48 +30,48 @@ func (r *Row) Compare(o *Row) int {
 
 // Find returns the matching lines of the granules in a bit mask, in block order. Set prefetch if
 // you will read the lines, so that a remote block is fetched with one request.
-func (p *BlockView) Find(ctx context.Context, q *Filter, granules uint8, prefetch bool) ([]Row, error) {
-	found, err := p.matchingLines(ctx, q, granules, prefetch)
+func (view *BlockView) Find(ctx context.Context, q *Filter, granules uint8, prefetch bool) ([]Row, error) {
+	found, err := view.matchingLines(ctx, q, granules, prefetch)
 	if err != nil || found == (lineSet{}) {
 		return nil, err
 	}
-	if err := p.load(ctx, []int{partTimes}); err != nil {
+	if err := view.load(ctx, []int{partTimes}); err != nil {
 		return nil, err
 	}
 	rows := make([]Row, 0, found.count())
 	run, runStart := 0, 0
 	found.each(func(i int) {
-		for i >= runStart+p.Runs[run].Lines {
-			runStart += p.Runs[run].Lines
+		for i >= runStart+view.Runs[run].Lines {
+			runStart += view.Runs[run].Lines
 			run++
 		}
-		rows = append(rows, Row{p.content.times[i], p.Runs[run].Writer, p.Runs[run].First + uint64(i-runStart), p, i})
+		rows = append(rows, Row{view.content.times[i], view.Runs[run].Writer, view.Runs[run].First + uint64(i-runStart), view, i})
 	})
 	return rows, nil
 }
 
-func (p *BlockView) matchingLines(ctx context.Context, q *Filter, granules uint8, prefetch bool) (lineSet, error) {
-	if prefetch && p.source != nil && p.source.Gap >= networkGap {
-		if err := p.loadAll(ctx); err != nil { // one request for the entire block
+func (view *BlockView) matchingLines(ctx context.Context, q *Filter, granules uint8, prefetch bool) (lineSet, error) {
+	if prefetch && view.source != nil && view.source.Gap >= networkGap {
+		if err := view.loadAll(ctx); err != nil { // one request for the entire block
 			return lineSet{}, err
 		}
 	}
-	candidates, err := p.linesInRange(ctx, q.From, q.To, granules)
+	candidates, err := view.linesInRange(ctx, q.From, q.To, granules)
 	if err != nil {
 		return candidates, err
 	}
-	return p.match(ctx, q.Root, candidates)
+	return view.match(ctx, q.Root, candidates)
 }
 
 // loadAll loads all stored parts of the block.
-func (p *BlockView) loadAll(ctx context.Context) error {
-	parts := append(make([]int, 0, len(p.Block.columns)+2), partTimes, partShapes)
-	for i := range p.Block.columns {
-		if !p.Block.columns[i].derived {
+func (view *BlockView) loadAll(ctx context.Context) error {
+	parts := append(make([]int, 0, len(view.Block.columns)+2), partTimes, partShapes)
+	for i := range view.Block.columns {
+		if !view.Block.columns[i].derived {
 			parts = append(parts, i)
 		}
 	}
-	return p.load(ctx, parts)
+	return view.load(ctx, parts)
 }
 
 // Source returns the name of the split that contains the line, or "" if it is in memory.
@@ -92,34 +92,34 @@ func (r *Row) Line(ctx context.Context) ([]byte, error) {
 
 // HasField reports whether a line in the time range of q has a field. q.Root must be the query for
 // that field's existence.
-func (p *BlockView) HasField(ctx context.Context, q *Filter, path string) (bool, error) {
+func (view *BlockView) HasField(ctx context.Context, q *Filter, path string) (bool, error) {
 	hasColumn := false
 	mayHave := path == levelPath // a line may have a level without a field of that name
-	for i := range p.Block.columns {
-		c := &p.Block.columns[i]
+	for i := range view.Block.columns {
+		c := &view.Block.columns[i]
 		hasColumn = hasColumn || c.form != wholeLine && c.path == path && c.cells > 0
 		mayHave = mayHave || c.form == wholeLine
 	}
-	allInRange := q.From <= p.Min && p.Max < q.To
+	allInRange := q.From <= view.Min && view.Max < q.To
 	if hasColumn && allInRange || !hasColumn && !mayHave {
 		return hasColumn, nil
 	}
-	found, err := p.matchingLines(ctx, q, allGranules, false)
+	found, err := view.matchingLines(ctx, q, allGranules, false)
 	return found != (lineSet{}), err
 }
 
 // Each calls visit with every line of the block, along with its writer, number and time. raw is
 // valid only until visit returns.
-func (p *BlockView) Each(ctx context.Context, visit func(writer, number uint64, raw []byte, t int64) error) error {
-	if err := p.loadAll(ctx); err != nil {
+func (view *BlockView) Each(ctx context.Context, visit func(writer, number uint64, raw []byte, t int64) error) error {
+	if err := view.loadAll(ctx); err != nil {
 		return err
 	}
 	var buf []byte
 	row := 0
-	for _, run := range p.Runs {
+	for _, run := range view.Runs {
 		for i := range run.Lines {
-			buf = p.appendLine(buf[:0], row)
-			if err := visit(run.Writer, run.First+uint64(i), buf, p.content.times[row]); err != nil {
+			buf = view.appendLine(buf[:0], row)
+			if err := visit(run.Writer, run.First+uint64(i), buf, view.content.times[row]); err != nil {
 				return err
 			}
 			row++
@@ -135,8 +135,8 @@ func (b *Block) Has(writer, first, end uint64) bool {
 
 // Fields calls visit with the path, kind and number of values of each column. The kinds are
 // "string", "number" and "literal" (true, false, null, [] and {}).
-func (p *BlockView) Fields(visit func(path, kind string, cells int)) {
-	for _, c := range p.Block.columns {
+func (view *BlockView) Fields(visit func(path, kind string, cells int)) {
+	for _, c := range view.Block.columns {
 		if c.form != wholeLine && c.field != levelField {
 			visit(c.path, [...]string{"string", "number", "literal"}[c.form], c.cells)
 		}

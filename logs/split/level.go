@@ -23,20 +23,20 @@ const (
 )
 
 // hasCurrentLevels reports whether the level column agrees with line.Level.
-func (p *BlockView) hasCurrentLevels() bool {
-	columns := p.Block.columns
-	return p.source == nil || len(columns) > 0 && columns[levelColumn].letters&currentLevels != 0
+func (view *BlockView) hasCurrentLevels() bool {
+	columns := view.Block.columns
+	return view.source == nil || len(columns) > 0 && columns[levelColumn].letters&currentLevels != 0
 }
 
 // matchLevels returns the candidates that match a term from query.Level.
-func (p *BlockView) matchLevels(ctx context.Context, leaf *query.Leaf, candidates lineSet) (matched lineSet, err error) {
-	if !p.hasCurrentLevels() {
+func (view *BlockView) matchLevels(ctx context.Context, leaf *query.Leaf, candidates lineSet) (matched lineSet, err error) {
+	if !view.hasCurrentLevels() {
 		return candidates, nil
 	}
-	if err := p.load(ctx, []int{levelColumn}); err != nil {
+	if err := view.load(ctx, []int{levelColumn}); err != nil {
 		return matched, err
 	}
-	p.content.columns[levelColumn].match(leaf, &candidates, &matched)
+	view.content.columns[levelColumn].match(leaf, &candidates, &matched)
 	return matched, nil
 }
 
@@ -53,9 +53,9 @@ func levelName(text string) string {
 }
 
 // levelCounts returns the number of lines with each level, or nil if the footer lacks any of them.
-func (p *BlockView) levelCounts() []valueCount {
-	columns := p.columnsOf(levelPath)
-	c := &p.Block.columns[columns[0]]
+func (view *BlockView) levelCounts() []valueCount {
+	columns := view.columnsOf(levelPath)
+	c := &view.Block.columns[columns[0]]
 	counts := make([]valueCount, 0, len(c.counts))
 	for _, value := range c.counts {
 		value.text = levelName(value.text)

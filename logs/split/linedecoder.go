@@ -21,13 +21,13 @@ const noColumn = -1
 
 // newLineDecoder returns the decoder for a shape. sources has the column to read for each scalar,
 // which must be loaded, or noColumn.
-func newLineDecoder(p *BlockView, s *shape, sources []int) *lineDecoder {
+func newLineDecoder(view *BlockView, s *shape, sources []int) *lineDecoder {
 	d := &lineDecoder{hasKeys: true, suffix: make([]byte, 0, 512)}
 	for i, source := range sources {
 		d.suffix = append(d.suffix, s.segments.text(s.first+i, nil)...)
 		switch source {
 		case noColumn:
-			d.suffix = append(d.suffix, p.Block.columns[s.columns[i]].form.blank()...)
+			d.suffix = append(d.suffix, view.Block.columns[s.columns[i]].form.blank()...)
 		case s.columns[i]:
 			repeat := 0
 			for _, earlier := range s.columns[:i] {
@@ -35,9 +35,9 @@ func newLineDecoder(p *BlockView, s *shape, sources []int) *lineDecoder {
 					repeat++
 				}
 			}
-			d.addColumn(p.content.columns[source], repeat)
+			d.addColumn(view.content.columns[source], repeat)
 		default: // The level column replaces a message. line.LevelIn recognizes "error:".
-			d.addColumn(p.content.columns[source], 0)
+			d.addColumn(view.content.columns[source], 0)
 			d.suffix = append(d.suffix, ':')
 		}
 	}

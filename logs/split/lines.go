@@ -51,53 +51,53 @@ type lineGroup struct {
 
 // Open finds the lines that match q in some granules of a block, and loads their columns. It fails
 // if the block cannot be read.
-func (r *LineReader) Open(ctx context.Context, p *BlockView, q *Filter, granules uint8) error {
+func (r *LineReader) Open(ctx context.Context, view *BlockView, q *Filter, granules uint8) error {
 	r.block, r.matches = nil, lineSet{}
-	matches, err := p.matchingLines(ctx, q, granules, r.Needed == nil)
+	matches, err := view.matchingLines(ctx, q, granules, r.Needed == nil)
 	if err != nil || matches == (lineSet{}) {
 		return err
 	}
-	if err := p.load(ctx, []int{partTimes, partShapes}); err != nil {
+	if err := view.load(ctx, []int{partTimes, partShapes}); err != nil {
 		return err
 	}
-	used := make([]bool, len(p.content.shapes))
-	matches.each(func(row int) { used[p.shapeOf[row]] = true })
+	used := make([]bool, len(view.content.shapes))
+	matches.each(func(row int) { used[view.shapeOf[row]] = true })
 
 	sources := make([][]int, len(used))
 	var columns []int
 	for id := range used {
 		if used[id] {
-			sources[id] = r.sources(p, id)
+			sources[id] = r.sources(view, id)
 			columns = append(columns, sources[id]...)
 		}
 	}
 	slices.Sort(columns)
 	columns = slices.DeleteFunc(slices.Compact(columns), func(c int) bool { return c == noColumn })
-	if err := p.load(ctx, columns); err != nil {
+	if err := view.load(ctx, columns); err != nil {
 		return err
 	}
 	r.decoders = make([]*lineDecoder, len(used))
 	for id := range used {
 		if used[id] {
-			r.decoders[id] = newLineDecoder(p, &p.content.shapes[id], sources[id])
+			r.decoders[id] = newLineDecoder(view, &view.content.shapes[id], sources[id])
 		}
 	}
-	r.block, r.matches = &p.content, matches
+	r.block, r.matches = &view.content, matches
 	return nil
 }
 
 // sources returns the column to read for each scalar of a shape, or noColumn to leave it blank.
-func (r *LineReader) sources(p *BlockView, shape int) []int {
-	columns := p.content.shapes[shape].columns
-	if r.Needed == nil || p.blankLines()[shape] == nil {
+func (r *LineReader) sources(view *BlockView, shape int) []int {
+	columns := view.content.shapes[shape].columns
+	if r.Needed == nil || view.blankLines()[shape] == nil {
 		return columns
 	}
 	sources := slices.Clone(columns)
-	for i, use := range r.usesOf(p, shape) {
+	for i, use := range r.usesOf(view, shape) {
 		switch {
 		case use == unused:
 			sources[i] = noColumn
-		case use == usedAsLevel && p.hasCurrentLevels():
+		case use == usedAsLevel && view.hasCurrentLevels():
 			sources[i] = levelColumn
 		}
 	}
@@ -105,23 +105,23 @@ func (r *LineReader) sources(p *BlockView, shape int) []int {
 }
 
 // usesOf returns the use of each scalar of a shape.
-func (r *LineReader) usesOf(p *BlockView, shape int) []scalarUse {
-	blank := p.blankLines()[shape]
+func (r *LineReader) usesOf(view *BlockView, shape int) []scalarUse {
+	blank := view.blankLines()[shape]
 	if uses, ok := r.uses[string(blank)]; ok {
 		return uses
 	}
-	columns := p.content.shapes[shape].columns
+	columns := view.content.shapes[shape].columns
 	scalars, level := r.Needed(blank)
 	uses := make([]scalarUse, len(columns))
 	if level {
 		var paths []string
 		for _, column := range columns {
-			paths = append(paths, p.Block.columns[column].path)
+			paths = append(paths, view.Block.columns[column].path)
 		}
 		cells, levelFields := line.LevelCells(paths)
 		for i, cell := range cells {
 			uses[cell.At] = usedAsValue
-			if i >= levelFields && p.Block.columns[columns[cell.At]].form == quoted {
+			if i >= levelFields && view.Block.columns[columns[cell.At]].form == quoted {
 				uses[cell.At] = usedAsLevel
 			}
 		}

@@ -37,8 +37,8 @@ func merge(ctx context.Context, files [][]byte, now int64) (data []byte, footer 
 	slices.SortStableFunc(views, func(a, b *BlockView) int { return cmp.Compare(a.Min, b.Min) })
 	copier := NewCopier()
 	latest := min(views[0].Min, now)
-	for i, p := range views {
-		err := p.Each(ctx, func(writer, number uint64, raw []byte, t int64) error {
+	for i, view := range views {
+		err := view.Each(ctx, func(writer, number uint64, raw []byte, t int64) error {
 			if line.Ahead(t, now) {
 				t = latest
 			}
@@ -69,8 +69,8 @@ func NewCopier() *Copier { return &Copier{builder: NewBuilder(), sealer: NewSeal
 type LineID struct{ Writer, Number uint64 }
 
 // Copy adds the lines of a block for which keep returns true.
-func (c *Copier) Copy(ctx context.Context, p *BlockView, keep func(LineID) bool) error {
-	return p.Each(ctx, func(writer, number uint64, raw []byte, t int64) error {
+func (c *Copier) Copy(ctx context.Context, view *BlockView, keep func(LineID) bool) error {
+	return view.Each(ctx, func(writer, number uint64, raw []byte, t int64) error {
 		if !keep(LineID{writer, number}) {
 			return nil
 		}

@@ -22,29 +22,29 @@ func (b *Block) addLevelColumn() {
 	}
 }
 
-func (p *BlockView) isDerived(part int) bool { return part >= 0 && p.Block.columns[part].derived }
+func (view *BlockView) isDerived(part int) bool { return part >= 0 && view.Block.columns[part].derived }
 
 // deriveLevels computes the derived column with the given number. It reads only the columns that
 // decide the level of some line.
-func (p *BlockView) deriveLevels(ctx context.Context, number int) error {
-	if err := p.load(ctx, []int{partShapes}); err != nil {
+func (view *BlockView) deriveLevels(ctx context.Context, number int) error {
+	if err := view.load(ctx, []int{partShapes}); err != nil {
 		return err
 	}
-	sources := make([]levelSources, len(p.content.shapes))
-	for i, s := range p.content.shapes {
-		sources[i] = p.levelSourcesOf(s)
+	sources := make([]levelSources, len(view.content.shapes))
+	for i, s := range view.content.shapes {
+		sources[i] = view.levelSourcesOf(s)
 	}
 	levels, buf := &values{}, new(scratch)
-	for row, shape := range p.shapeOf {
-		level, err := p.levelOf(ctx, row, sources[shape], buf)
+	for row, shape := range view.shapeOf {
+		level, err := view.levelOf(ctx, row, sources[shape], buf)
 		if err != nil {
 			return err
 		}
 		levels.add([]byte(level))
 	}
 	c := &column{field: levelField, texts: levels}
-	p.source.Cache.add(cacheKey{p.source.ID, p.number, number}, c, c.bytes()+128)
-	p.setPart(number, c)
+	view.source.Cache.add(cacheKey{view.source.ID, view.number, number}, c, c.bytes()+128)
+	view.setPart(number, c)
 	return nil
 }
 
@@ -54,13 +54,13 @@ type levelSources struct {
 	cells   []line.LevelCell // for each column, unless the column has whole lines
 }
 
-func (p *BlockView) levelSourcesOf(s shape) levelSources {
+func (view *BlockView) levelSourcesOf(s shape) levelSources {
 	var paths []string
 	for _, column := range s.columns {
-		if p.Block.columns[column].form == wholeLine {
+		if view.Block.columns[column].form == wholeLine {
 			return levelSources{columns: []int{column}}
 		}
-		paths = append(paths, p.Block.columns[column].path)
+		paths = append(paths, view.Block.columns[column].path)
 	}
 	cells, _ := line.LevelCells(paths)
 	sources := levelSources{cells: cells}
@@ -71,14 +71,14 @@ func (p *BlockView) levelSourcesOf(s shape) levelSources {
 }
 
 // levelOf returns the level of a line as line.Level does, without reconstructing the line.
-func (p *BlockView) levelOf(ctx context.Context, row int, sources levelSources, buf *scratch) (string, error) {
+func (view *BlockView) levelOf(ctx context.Context, row int, sources levelSources, buf *scratch) (string, error) {
 	for i, number := range sources.columns {
-		if p.content.columns[number] == nil {
-			if err := p.load(ctx, []int{number}); err != nil {
+		if view.content.columns[number] == nil {
+			if err := view.load(ctx, []int{number}); err != nil {
 				return "", err
 			}
 		}
-		c := p.content.columns[number]
+		c := view.content.columns[number]
 		text := c.cell(c.cellOf(row), buf.text[:])
 		if c.form == wholeLine {
 			return line.LevelOf(text), nil
@@ -126,9 +126,9 @@ func (f *File) addUnindexed(leaf *query.Leaf, granules []uint8) {
 		return
 	}
 	for block := range f.Blocks {
-		p := f.View(block)
-		for _, number := range p.columnsOf(leaf.Path) {
-			c := &p.Block.columns[number]
+		view := f.View(block)
+		for _, number := range view.columnsOf(leaf.Path) {
+			c := &view.Block.columns[number]
 			if c.derived || c.unindexed != nil && c.unindexed.Load() {
 				granules[block] = allGranules
 			}

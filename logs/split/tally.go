@@ -95,11 +95,11 @@ func (c *Count) bucket(t int64) int64 {
 
 // Count adds the matching lines of some granules to t. It fails if the block cannot be read, or
 // with ErrGroups.
-func (p *BlockView) Count(ctx context.Context, c *Count, granules uint8, t *Tally) error {
-	if done, err := p.countFromFooter(c, t); done || err != nil {
+func (view *BlockView) Count(ctx context.Context, c *Count, granules uint8, t *Tally) error {
+	if done, err := view.countFromFooter(c, t); done || err != nil {
 		return err
 	}
-	matched, err := p.matchingLines(ctx, &c.Filter, granules, false)
+	matched, err := view.matchingLines(ctx, &c.Filter, granules, false)
 	if err != nil || matched == (lineSet{}) {
 		return err
 	}
@@ -107,19 +107,19 @@ func (p *BlockView) Count(ctx context.Context, c *Count, granules uint8, t *Tall
 	for i := range labels {
 		labels[i].names = []string{""}
 		if i < len(c.By) {
-			if labels[i], err = p.labels(ctx, c.By[i]); err != nil {
+			if labels[i], err = view.labels(ctx, c.By[i]); err != nil {
 				return err
 			}
 		}
 	}
 	for _, path := range c.By[min(len(c.By), len(labels)):] {
-		more, err := p.labels(ctx, path)
+		more, err := view.labels(ctx, path)
 		if err != nil {
 			return err
 		}
 		labels[1] = labels[1].combine(&more)
 	}
-	numbers, err := p.numbers(ctx, c.Of)
+	numbers, err := view.numbers(ctx, c.Of)
 	if err != nil {
 		return err
 	}
@@ -127,16 +127,16 @@ func (p *BlockView) Count(ctx context.Context, c *Count, granules uint8, t *Tall
 	if pairs := len(labels[0].names) * len(labels[1].names); pairs <= maxCachedPairs {
 		groups = make([]*Group, pairs)
 	}
-	bucket, spansBuckets := c.bucket(p.Min), c.bucket(p.Min) != c.bucket(p.Max)
+	bucket, spansBuckets := c.bucket(view.Min), c.bucket(view.Min) != c.bucket(view.Max)
 	if spansBuckets {
-		if err := p.load(ctx, []int{partTimes}); err != nil {
+		if err := view.load(ctx, []int{partTimes}); err != nil {
 			return err
 		}
 	}
 	t.Total += int64(matched.count()) // after all reads, so that an unreadable block adds nothing
 	matched.each(func(row int) {
 		if spansBuckets {
-			if rowBucket := c.bucket(p.content.times[row]); rowBucket != bucket {
+			if rowBucket := c.bucket(view.content.times[row]); rowBucket != bucket {
 				clear(groups)
 				bucket = rowBucket
 			}
@@ -168,36 +168,36 @@ func (p *BlockView) Count(ctx context.Context, c *Count, granules uint8, t *Tall
 
 // countFromFooter counts a block without reading it. This is possible if all its lines match and the
 // footer has the necessary counts.
-func (p *BlockView) countFromFooter(c *Count, t *Tally) (done bool, err error) {
-	allMatch := c.Root.Op == query.All && c.From <= p.Min && p.Max < c.To
-	oneBucket := c.bucket(p.Min) == c.bucket(p.Max)
-	if !allMatch || !oneBucket || c.Of != "" || len(c.By) > 1 || p.Lines == 0 {
+func (view *BlockView) countFromFooter(c *Count, t *Tally) (done bool, err error) {
+	allMatch := c.Root.Op == query.All && c.From <= view.Min && view.Max < c.To
+	oneBucket := c.bucket(view.Min) == c.bucket(view.Max)
+	if !allMatch || !oneBucket || c.Of != "" || len(c.By) > 1 || view.Lines == 0 {
 		return false, nil
 	}
-	counts := []valueCount{{"", p.Lines}}
+	counts := []valueCount{{"", view.Lines}}
 	if len(c.By) == 1 && c.By[0] == levelPath {
-		counts = p.levelCounts()
+		counts = view.levelCounts()
 		if len(counts) == 0 {
 			return false, nil
 		}
 	} else if len(c.By) == 1 {
-		columns := p.columnsOf(c.By[0])
-		if len(columns) != 1 || len(p.Block.columns[columns[0]].counts) == 0 {
+		columns := view.columnsOf(c.By[0])
+		if len(columns) != 1 || len(view.Block.columns[columns[0]].counts) == 0 {
 			return false, nil
 		}
-		counts = slices.Clone(p.Block.columns[columns[0]].counts)
+		counts = slices.Clone(view.Block.columns[columns[0]].counts)
 		for i := range counts {
 			counts[i].text = groupName(c.By[0], counts[i].text)
 		}
 	}
 	for _, value := range counts {
-		g, err := t.group(Key{c.bucket(p.Min), [2]string{value.text}})
+		g, err := t.group(Key{c.bucket(view.Min), [2]string{value.text}})
 		if err != nil {
 			return true, err
 		}
 		g.Count += int64(value.lines)
 	}
-	t.Total += int64(p.Lines)
+	t.Total += int64(view.Lines)
 	return true, nil
 }
 
@@ -242,8 +242,8 @@ func (l *labels) combine(o *labels) labels {
 }
 
 // labels returns each line's first value of a field.
-func (p *BlockView) labels(ctx context.Context, path string) (labels, error) {
-	l := labels{[]string{""}, make([]uint16, p.Lines)}
+func (view *BlockView) labels(ctx context.Context, path string) (labels, error) {
+	l := labels{[]string{""}, make([]uint16, view.Lines)}
 	ids := map[string]uint16{}
 	intern := func(f form, text []byte) uint16 {
 		key := groupName(path, string(jsonText(nil, f, text)))
@@ -255,12 +255,12 @@ func (p *BlockView) labels(ctx context.Context, path string) (labels, error) {
 		}
 		return id
 	}
-	columns := p.columnsByPrecedence(path)
-	if err := p.load(ctx, columns); err != nil {
+	columns := view.columnsByPrecedence(path)
+	if err := view.load(ctx, columns); err != nil {
 		return l, err
 	}
 	for _, i := range columns {
-		c := p.content.columns[i]
+		c := view.content.columns[i]
 		labelOf := make([]uint16, c.len()) // by value
 		for cell := range c.cells() {
 			row, value := c.row(cell), cell
@@ -283,22 +283,24 @@ func (p *BlockView) labels(ctx context.Context, path string) (labels, error) {
 
 // numbers returns each line's number in a field, or NaN if the line has none. It returns nil if
 // path is "".
-func (p *BlockView) numbers(ctx context.Context, path string) ([]float64, error) {
+func (view *BlockView) numbers(ctx context.Context, path string) ([]float64, error) {
 	if path == "" {
 		return nil, nil
 	}
-	found := slices.Repeat([]float64{math.NaN()}, p.Lines)
+	found := slices.Repeat([]float64{math.NaN()}, view.Lines)
 	setNumber := func(row int, text []byte) { // only a line's first number counts
 		if n, err := strconv.ParseFloat(string(text), 64); err == nil && math.IsNaN(found[row]) {
 			found[row] = n
 		}
 	}
-	columns := slices.DeleteFunc(p.columnsOf(path), func(i int) bool { return p.Block.columns[i].form != number && p.Block.columns[i].form != wholeLine })
-	if err := p.load(ctx, columns); err != nil {
+	columns := slices.DeleteFunc(view.columnsOf(path), func(i int) bool {
+		return view.Block.columns[i].form != number && view.Block.columns[i].form != wholeLine
+	})
+	if err := view.load(ctx, columns); err != nil {
 		return nil, err
 	}
 	for _, i := range columns {
-		c := p.content.columns[i]
+		c := view.content.columns[i]
 		plain, _ := c.texts.(*numbers)
 		for cell := range c.cells() {
 			row := c.row(cell)
@@ -339,8 +341,8 @@ func (c *column) groupValue(path string, value int) (f form, text []byte, ok boo
 
 // columnsByPrecedence returns the columns of a field in order of precedence: strings, numbers, and then all
 // other values.
-func (p *BlockView) columnsByPrecedence(path string) []int {
-	columns := p.columnsOf(path)
-	slices.SortStableFunc(columns, func(a, b int) int { return cmp.Compare(p.Block.columns[a].form, p.Block.columns[b].form) })
+func (view *BlockView) columnsByPrecedence(path string) []int {
+	columns := view.columnsOf(path)
+	slices.SortStableFunc(columns, func(a, b int) int { return cmp.Compare(view.Block.columns[a].form, view.Block.columns[b].form) })
 	return columns
 }

@@ -27,14 +27,14 @@ type BlockView struct {
 // view returns a snapshot of an open block.
 func (o *Open) view() *BlockView {
 	c := o.content.snapshot()
-	p := &BlockView{Block: &Block{Runs: slices.Clone(o.runs), Lines: len(c.times), Bytes: o.rawBytes}, content: *c}
+	view := &BlockView{Block: &Block{Runs: slices.Clone(o.runs), Lines: len(c.times), Bytes: o.rawBytes}, content: *c}
 	if len(c.times) > 0 {
-		p.Min, p.Max = slices.Min(c.times), slices.Max(c.times)
+		view.Min, view.Max = slices.Min(c.times), slices.Max(c.times)
 	}
 	for _, column := range c.columns {
-		p.Block.columns = append(p.Block.columns, Column{field: column.field, cells: column.cells(), letters: anyLetter})
+		view.Block.columns = append(view.Block.columns, Column{field: column.field, cells: column.cells(), letters: anyLetter})
 	}
-	return p
+	return view
 }
 
 // Peek returns a snapshot of the open block, which does not change when lines are added. Peek and
@@ -50,45 +50,45 @@ const (
 )
 
 // partRange returns the byte range of a part within the block.
-func (p *BlockView) partRange(i int) (offset int64, length int) {
+func (view *BlockView) partRange(i int) (offset int64, length int) {
 	switch i {
 	case partTimes:
-		return 0, p.Block.timesBytes
+		return 0, view.Block.timesBytes
 	case partShapes:
-		return int64(p.Block.timesBytes), p.Block.shapesBytes
+		return int64(view.Block.timesBytes), view.Block.shapesBytes
 	}
-	offset = int64(p.Block.timesBytes + p.Block.shapesBytes)
-	for _, c := range p.Block.columns[:i] {
+	offset = int64(view.Block.timesBytes + view.Block.shapesBytes)
+	for _, c := range view.Block.columns[:i] {
 		offset += int64(c.bytes)
 	}
-	return offset, p.Block.columns[i].bytes
+	return offset, view.Block.columns[i].bytes
 }
 
 // load reads and decodes the parts that are not loaded yet. It also loads the times and shapes if a
 // column needs them.
-func (p *BlockView) load(ctx context.Context, parts []int) error {
-	if p.source == nil {
+func (view *BlockView) load(ctx context.Context, parts []int) error {
+	if view.source == nil {
 		return nil
 	}
-	if p.isLoaded == nil {
-		p.isLoaded = make([]bool, len(p.Block.columns)+2)
-		p.content.columns = make([]*column, len(p.Block.columns))
+	if view.isLoaded == nil {
+		view.isLoaded = make([]bool, len(view.Block.columns)+2)
+		view.content.columns = make([]*column, len(view.Block.columns))
 	}
 	var missing []int
-	if slices.ContainsFunc(parts, func(i int) bool { return i >= 0 && isTime(p.Block.columns[i].path) }) {
-		missing = p.appendIfMissing(partTimes, missing)
+	if slices.ContainsFunc(parts, func(i int) bool { return i >= 0 && isTime(view.Block.columns[i].path) }) {
+		missing = view.appendIfMissing(partTimes, missing)
 	}
-	if slices.ContainsFunc(parts, func(i int) bool { return i >= 0 && !p.Block.columns[i].full }) {
-		missing = p.appendIfMissing(partShapes, missing)
+	if slices.ContainsFunc(parts, func(i int) bool { return i >= 0 && !view.Block.columns[i].full }) {
+		missing = view.appendIfMissing(partShapes, missing)
 	}
 	for _, i := range parts {
-		missing = p.appendIfMissing(i, missing)
+		missing = view.appendIfMissing(i, missing)
 	}
-	if i := slices.IndexFunc(missing, p.isDerived); i >= 0 {
-		if err := p.deriveLevels(ctx, missing[i]); err != nil {
+	if i := slices.IndexFunc(missing, view.isDerived); i >= 0 {
+		if err := view.deriveLevels(ctx, missing[i]); err != nil {
 			return err
 		}
-		return p.load(ctx, parts) // load the remaining parts
+		return view.load(ctx, parts) // load the remaining parts
 	}
 	if len(missing) == 0 {
 		return nil
@@ -96,14 +96,14 @@ func (p *BlockView) load(ctx context.Context, parts []int) error {
 	slices.Sort(missing)
 	missing = slices.Compact(missing)
 	var lexicons map[string]*lexicon
-	readLexicons := func() (err error) { lexicons, err = p.lexicons(ctx, missing); return err }
+	readLexicons := func() (err error) { lexicons, err = view.lexicons(ctx, missing); return err }
 	var data [][]byte
-	readChunks := func() (err error) { data, err = p.readChunks(ctx, missing); return err }
-	if err := p.source.runReads(readLexicons, readChunks); err != nil {
+	readChunks := func() (err error) { data, err = view.readChunks(ctx, missing); return err }
+	if err := view.source.runReads(readLexicons, readChunks); err != nil {
 		return err
 	}
 	for i, part := range missing {
-		if err := p.decode(part, data[i], lexicons); err != nil {
+		if err := view.decode(part, data[i], lexicons); err != nil {
 			return err
 		}
 	}
@@ -111,19 +111,19 @@ func (p *BlockView) load(ctx context.Context, parts []int) error {
 }
 
 // readChunks reads the chunks of some parts. It reads neighboring parts with one request.
-func (p *BlockView) readChunks(ctx context.Context, parts []int) (chunks [][]byte, err error) {
+func (view *BlockView) readChunks(ctx context.Context, parts []int) (chunks [][]byte, err error) {
 	for len(parts) > 0 {
 		n := 1
-		start, length := p.partRange(parts[0])
+		start, length := view.partRange(parts[0])
 		end := start + int64(length)
 		for ; n < len(parts); n++ {
-			next, length := p.partRange(parts[n])
-			if next-end > p.source.Gap {
+			next, length := view.partRange(parts[n])
+			if next-end > view.source.Gap {
 				break
 			}
 			end = next + int64(length)
 		}
-		data, err := p.source.get(ctx, p.offset+start, end-start)
+		data, err := view.source.get(ctx, view.offset+start, end-start)
 		if err != nil {
 			return nil, err
 		}
@@ -131,7 +131,7 @@ func (p *BlockView) readChunks(ctx context.Context, parts []int) (chunks [][]byt
 			return nil, fmt.Errorf("%w: %d bytes instead of %d", ErrDamaged, len(data), end-start)
 		}
 		for _, i := range parts[:n] {
-			offset, length := p.partRange(i)
+			offset, length := view.partRange(i)
 			chunks = append(chunks, data[offset-start:offset-start+int64(length)])
 		}
 		parts = parts[n:]
@@ -140,26 +140,26 @@ func (p *BlockView) readChunks(ctx context.Context, parts []int) (chunks [][]byt
 }
 
 // lexicons returns the templates that the parts share with other blocks, by field.
-func (p *BlockView) lexicons(ctx context.Context, parts []int) (map[string]*lexicon, error) {
+func (view *BlockView) lexicons(ctx context.Context, parts []int) (map[string]*lexicon, error) {
 	var paths []string
 	for _, i := range parts {
 		if i == partShapes {
 			paths = append(paths, shapesField)
-		} else if i >= 0 && p.Block.columns[i].usesTemplates {
-			paths = append(paths, p.Block.columns[i].path)
+		} else if i >= 0 && view.Block.columns[i].usesTemplates {
+			paths = append(paths, view.Block.columns[i].path)
 		}
 	}
 	found := make([]*lexicon, len(paths))
 	var reads []func() error
 	for i, path := range paths {
 		reads = append(reads, func() (err error) {
-			if found[i], err = p.loadLexicon(ctx, path); err != nil {
+			if found[i], err = view.loadLexicon(ctx, path); err != nil {
 				err = fmt.Errorf("words of %s: %w", path, err)
 			}
 			return err
 		})
 	}
-	err := p.source.runReads(reads...)
+	err := view.source.runReads(reads...)
 	lexicons := map[string]*lexicon{}
 	for i, path := range paths {
 		lexicons[path] = found[i]
@@ -168,12 +168,12 @@ func (p *BlockView) lexicons(ctx context.Context, parts []int) (map[string]*lexi
 }
 
 // appendIfMissing appends part i to parts, unless it is loaded or in the cache.
-func (p *BlockView) appendIfMissing(i int, parts []int) []int {
-	if p.isLoaded[i+2] {
+func (view *BlockView) appendIfMissing(i int, parts []int) []int {
+	if view.isLoaded[i+2] {
 		return parts
 	}
-	if value := p.source.Cache.get(cacheKey{p.source.ID, p.number, i}); value != nil {
-		p.setPart(i, value)
+	if value := view.source.Cache.get(cacheKey{view.source.ID, view.number, i}); value != nil {
+		view.setPart(i, value)
 		return parts
 	}
 	return append(parts, i)
@@ -184,20 +184,20 @@ type shapesPart struct {
 	shapeOf []uint16
 }
 
-func (p *BlockView) setPart(i int, value any) {
-	p.isLoaded[i+2] = true
+func (view *BlockView) setPart(i int, value any) {
+	view.isLoaded[i+2] = true
 	switch value := value.(type) {
 	case []int64:
-		p.content.times = value
+		view.content.times = value
 	case *shapesPart:
-		p.content.shapes, p.shapeOf = value.shapes, value.shapeOf
+		view.content.shapes, view.shapeOf = value.shapes, value.shapeOf
 	case *column:
-		p.content.columns[i] = value
+		view.content.columns[i] = value
 	}
 }
 
 // decode decodes part i from its chunk, stores it in the view, and adds it to the cache.
-func (p *BlockView) decode(i int, data []byte, lexicons map[string]*lexicon) error {
+func (view *BlockView) decode(i int, data []byte, lexicons map[string]*lexicon) error {
 	data, err := verifyChecksum(data)
 	if err != nil {
 		return err
@@ -207,20 +207,20 @@ func (p *BlockView) decode(i int, data []byte, lexicons map[string]*lexicon) err
 	size := len(data)
 	switch i {
 	case partTimes:
-		value, size = r.times(p.Lines), 8*p.Lines
+		value, size = r.times(view.Lines), 8*view.Lines
 	case partShapes:
-		shapes, shapeOf := r.shapes(p.Lines, len(p.Block.columns), lexicons[shapesField])
-		value, size = &shapesPart{shapes, shapeOf}, size*8+2*p.Lines
+		shapes, shapeOf := r.shapes(view.Lines, len(view.Block.columns), lexicons[shapesField])
+		value, size = &shapesPart{shapes, shapeOf}, size*8+2*view.Lines
 	default:
-		info := &p.Block.columns[i]
+		info := &view.Block.columns[i]
 		c := &column{field: info.field}
 		if !info.full {
-			c.rows = p.rowsOf(i, info.cells)
+			c.rows = view.rowsOf(i, info.cells)
 			if len(c.rows) != info.cells {
 				return fmt.Errorf("%w: %d lines have %d cells of %s", ErrDamaged, len(c.rows), info.cells, info.path)
 			}
 		}
-		r.column(c, info.cells, p.content.times, lexicons[info.path])
+		r.column(c, info.cells, view.content.times, lexicons[info.path])
 		if r.Err() == nil {
 			info.trustIndexUnlessColored(c.texts)
 		}
@@ -232,23 +232,23 @@ func (p *BlockView) decode(i int, data []byte, lexicons map[string]*lexicon) err
 	if r.Err() != nil {
 		return r.damageError()
 	}
-	p.source.Cache.add(cacheKey{p.source.ID, p.number, i}, value, size+128)
-	p.setPart(i, value)
+	view.source.Cache.add(cacheKey{view.source.ID, view.number, i}, value, size+128)
+	view.setPart(i, value)
 	return nil
 }
 
 // rowsOf computes the line of each cell of a column from the lines' shapes.
-func (p *BlockView) rowsOf(column, cells int) []uint16 {
-	cellsPerLine := make([]int, len(p.content.shapes)) // by shape
-	for i := range p.content.shapes {
-		for _, c := range p.content.shapes[i].columns {
+func (view *BlockView) rowsOf(column, cells int) []uint16 {
+	cellsPerLine := make([]int, len(view.content.shapes)) // by shape
+	for i := range view.content.shapes {
+		for _, c := range view.content.shapes[i].columns {
 			if c == column {
 				cellsPerLine[i]++
 			}
 		}
 	}
 	rows := make([]uint16, 0, cells)
-	for row, shape := range p.shapeOf {
+	for row, shape := range view.shapeOf {
 		for range cellsPerLine[shape] {
 			rows = append(rows, uint16(row))
 		}
@@ -258,12 +258,12 @@ func (p *BlockView) rowsOf(column, cells int) []uint16 {
 
 // columnsOf returns the columns of a field, or of any field if path is "". The column of levels
 // comes first, because it takes precedence in groups.
-func (p *BlockView) columnsOf(path string) (found []int) {
+func (view *BlockView) columnsOf(path string) (found []int) {
 	if path == "" {
-		found = make([]int, 0, len(p.Block.columns))
+		found = make([]int, 0, len(view.Block.columns))
 	}
-	for i := range p.Block.columns {
-		c := &p.Block.columns[i]
+	for i := range view.Block.columns {
+		c := &view.Block.columns[i]
 		switch {
 		case c.field == levelField:
 			if path == levelPath {
@@ -277,22 +277,22 @@ func (p *BlockView) columnsOf(path string) (found []int) {
 }
 
 // linesInRange returns the lines of some granules whose times are in [from, to).
-func (p *BlockView) linesInRange(ctx context.Context, from, to int64, granules uint8) (selected lineSet, err error) {
-	allInRange := from <= p.Min && p.Max < to
+func (view *BlockView) linesInRange(ctx context.Context, from, to int64, granules uint8) (selected lineSet, err error) {
+	allInRange := from <= view.Min && view.Max < to
 	if !allInRange {
-		if err := p.load(ctx, []int{partTimes}); err != nil {
+		if err := view.load(ctx, []int{partTimes}); err != nil {
 			return selected, err
 		}
 	}
 	if allInRange && granules == allGranules {
-		for i := 0; i < p.Lines; i += 64 {
-			selected[i/64] = 1<<min(64, p.Lines-i) - 1
+		for i := 0; i < view.Lines; i += 64 {
+			selected[i/64] = 1<<min(64, view.Lines-i) - 1
 		}
 		return selected, nil
 	}
-	for i := range p.Lines {
+	for i := range view.Lines {
 		inGranules := granules>>(i/GranuleRows)&1 == 1
-		if inGranules && (allInRange || from <= p.content.times[i] && p.content.times[i] < to) {
+		if inGranules && (allInRange || from <= view.content.times[i] && view.content.times[i] < to) {
 			selected.add(i)
 		}
 	}
@@ -300,7 +300,7 @@ func (p *BlockView) linesInRange(ctx context.Context, from, to int64, granules u
 }
 
 // match returns the candidates that match a node.
-func (p *BlockView) match(ctx context.Context, node *query.Node, candidates lineSet) (matched lineSet, err error) {
+func (view *BlockView) match(ctx context.Context, node *query.Node, candidates lineSet) (matched lineSet, err error) {
 	if candidates == (lineSet{}) {
 		return candidates, nil
 	}
@@ -313,7 +313,7 @@ func (p *BlockView) match(ctx context.Context, node *query.Node, candidates line
 				if isCheap(child) != cheap {
 					continue
 				}
-				if candidates, err = p.match(ctx, child, candidates); err != nil {
+				if candidates, err = view.match(ctx, child, candidates); err != nil {
 					return candidates, err
 				}
 			}
@@ -322,7 +322,7 @@ func (p *BlockView) match(ctx context.Context, node *query.Node, candidates line
 	case query.Or:
 		rest := candidates
 		for _, child := range node.Kids {
-			found, err := p.match(ctx, child, rest)
+			found, err := view.match(ctx, child, rest)
 			if err != nil {
 				return matched, err
 			}
@@ -333,29 +333,29 @@ func (p *BlockView) match(ctx context.Context, node *query.Node, candidates line
 		}
 		return matched, nil
 	case query.Not:
-		found, err := p.match(ctx, node.Kids[0], candidates)
+		found, err := view.match(ctx, node.Kids[0], candidates)
 		for i := range candidates {
 			matched[i] = candidates[i] &^ found[i]
 		}
 		return matched, err
 	}
 	if node.Leaf.AcceptShape != nil {
-		return p.matchShapes(ctx, node.Leaf, candidates)
+		return view.matchShapes(ctx, node.Leaf, candidates)
 	}
 	if node.Leaf.IsLevel {
-		return p.matchLevels(ctx, node.Leaf, candidates)
+		return view.matchLevels(ctx, node.Leaf, candidates)
 	}
 	// Skip columns that lack one of the term's letters, or that the term does not apply to.
 	letters := node.Leaf.Letters()
-	columns := slices.DeleteFunc(p.columnsOf(node.Leaf.Path), func(i int) bool {
-		c := &p.Block.columns[i]
+	columns := slices.DeleteFunc(view.columnsOf(node.Leaf.Path), func(i int) bool {
+		c := &view.Block.columns[i]
 		return letters&^c.letters != 0 || node.Leaf.Path == "" && c.form != wholeLine && !node.Leaf.AppliesTo(c.path)
 	})
-	if err := p.load(ctx, columns); err != nil {
+	if err := view.load(ctx, columns); err != nil {
 		return matched, err
 	}
 	for _, i := range columns {
-		p.content.columns[i].match(node.Leaf, &candidates, &matched)
+		view.content.columns[i].match(node.Leaf, &candidates, &matched)
 	}
 	return matched, nil
 }

@@ -28,8 +28,8 @@ func (s *Store) Aggregate(ctx context.Context, q Aggregation) (Aggregated, error
 	run, ctx, finish := s.startQuery(ctx, q.Query.Root, q.From, q.To)
 	defer finish()
 	count := split.Count{Filter: run.filter, Interval: q.Interval, Origin: q.Origin, By: q.By, Of: q.Of}
-	tally, err := run.countBlocks(ctx, func(p target, t *split.Tally) error {
-		return p.view.Count(ctx, &count, p.granules, t)
+	tally, err := run.countBlocks(ctx, func(tgt target, t *split.Tally) error {
+		return tgt.view.Count(ctx, &count, tgt.granules, t)
 	})
 	if errors.Is(err, split.ErrGroups) {
 		return Aggregated{}, fmt.Errorf("%w: %w", ErrTooMuch, err)

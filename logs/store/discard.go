@@ -66,15 +66,15 @@ type linesByID map[split.LineID][]byte
 
 // discardedLines returns the lines of a block that must be discarded. granules[i] is the bit mask
 // of the granules to search for filters[i].
-func (s *Store) discardedLines(ctx context.Context, p *split.BlockView, filters []split.Filter,
+func (s *Store) discardedLines(ctx context.Context, view *split.BlockView, filters []split.Filter,
 	granules []uint8) (linesByID, error) {
 	discarded := linesByID{}
 	for i := range filters {
 		q := &filters[i]
-		if granules[i] == 0 || p.Max < q.From || p.Min >= q.To {
+		if granules[i] == 0 || view.Max < q.From || view.Min >= q.To {
 			continue
 		}
-		candidates, err := s.options.findCandidates(p, ctx, q, granules[i], false)
+		candidates, err := s.options.findCandidates(view, ctx, q, granules[i], false)
 		if err != nil {
 			return nil, err
 		}
@@ -110,12 +110,12 @@ func (s *Store) eachBlock(ctx context.Context, set split.Set, filters []split.Fi
 		}
 	}
 	for block := range granules {
-		p := set.View(block)
-		discarded, err := s.discardedLines(ctx, p, filters, granules[block])
+		view := set.View(block)
+		discarded, err := s.discardedLines(ctx, view, filters, granules[block])
 		if err != nil {
 			return err
 		}
-		more, err := visit(p, discarded)
+		more, err := visit(view, discarded)
 		if !more || err != nil {
 			return err
 		}
@@ -159,9 +159,9 @@ func (s *Store) hasOnlyDiscarded(ctx context.Context, info *catalog.Split, filte
 // discardFrom returns the remaining lines of a set as new blocks, and how many lines it left out.
 func (s *Store) discardFrom(ctx context.Context, set split.Set, filters []split.Filter) ([]*split.Sealed, int, error) {
 	rest, removed := split.NewCopier(), 0
-	err := s.eachBlock(ctx, set, filters, func(p *split.BlockView, discarded linesByID) (bool, error) {
+	err := s.eachBlock(ctx, set, filters, func(view *split.BlockView, discarded linesByID) (bool, error) {
 		removed += len(discarded)
-		return true, rest.Copy(ctx, p, func(id split.LineID) bool { return discarded[id] == nil })
+		return true, rest.Copy(ctx, view, func(id split.LineID) bool { return discarded[id] == nil })
 	})
 	return rest.Blocks(), removed, err
 }

@@ -31,9 +31,9 @@ var faultySearches = []struct {
 
 func withFaultySearch(root func(*query.Node) *query.Node) func(*Options) {
 	return func(o *Options) {
-		o.findCandidates = func(p *split.BlockView, ctx context.Context, q *split.Filter, _ uint8, whole bool) ([]split.Row, error) {
+		o.findCandidates = func(view *split.BlockView, ctx context.Context, q *split.Filter, _ uint8, whole bool) ([]split.Row, error) {
 			wrong := split.Filter{Root: root(q.Root), From: math.MinInt64, To: math.MaxInt64}
-			return p.Find(ctx, &wrong, math.MaxUint8, whole)
+			return view.Find(ctx, &wrong, math.MaxUint8, whole)
 		}
 	}
 }

@@ -36,10 +36,10 @@ func (s *Store) HasField(ctx context.Context, path string, from, to int64) (bool
 	return found.Load(), cancelCause(ctx)
 }
 
-func (run *queryRun) hasField(ctx context.Context, p target, path string) bool {
-	if p.view == nil {
-		return slices.ContainsFunc(run.expandSplit(ctx, p), func(inner target) bool { return run.hasField(ctx, inner, path) })
+func (run *queryRun) hasField(ctx context.Context, tgt target, path string) bool {
+	if tgt.view == nil {
+		return slices.ContainsFunc(run.expandSplit(ctx, tgt), func(inner target) bool { return run.hasField(ctx, inner, path) })
 	}
-	has, err := p.view.HasField(ctx, &run.filter, path)
+	has, err := tgt.view.HasField(ctx, &run.filter, path)
 	return has && err == nil
 }

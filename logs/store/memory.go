@@ -43,25 +43,25 @@ func (s *Store) closedGenerations() int {
 
 // applySlot records a slot's IDs and keys. If the slot is unpublished, it also adds its lines to
 // memory, which makes them searchable.
-func (s *Store) applySlot(b *slot, unpublished bool) {
+func (s *Store) applySlot(decoded *slot, unpublished bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for ids := b.ids; len(ids) > 0; ids = ids[dedupEntryBytes:] {
-		s.dedup.add(readDedupEntry(ids), b.arrival)
+	for ids := decoded.ids; len(ids) > 0; ids = ids[dedupEntryBytes:] {
+		s.dedup.add(readDedupEntry(ids), decoded.arrival)
 	}
 	g := s.currentGeneration()
 	if g.lines == 0 {
-		g.startTime = b.arrival
+		g.startTime = decoded.arrival
 	}
-	s.nextLine = b.first
+	s.nextLine = decoded.first
 	s.untimed = s.untimed[:0]
-	for lines := wire.NewReader(b.lines); lines.Len() > 0; {
+	for lines := wire.NewReader(decoded.lines); lines.Len() > 0; {
 		raw := lines.Bytes()
 		if unpublished && s.nextLine > s.lastPublishedLine {
 			if s.builder.Full() {
 				s.finishBlock(g)
 			}
-			s.addLine(raw, b.arrival)
+			s.addLine(raw, decoded.arrival)
 			g.lines++
 			g.bytes += int64(len(raw))
 		}
@@ -100,10 +100,10 @@ func (s *Store) addLine(raw []byte, arrival int64) {
 // finishBlock queues the open block for compression. The caller must hold mu, which finishBlock
 // releases while it waits for space in the queue.
 func (s *Store) finishBlock(g *generation) {
-	p := &memoryBlock{generation: g, open: s.builder.Take()}
-	g.blocks = append(g.blocks, p)
+	block := &memoryBlock{generation: g, open: s.builder.Take()}
+	g.blocks = append(g.blocks, block)
 	s.mu.Unlock()
-	s.sealQueue <- p
+	s.sealQueue <- block
 	s.mu.Lock()
 }
 
@@ -111,15 +111,15 @@ func (s *Store) finishBlock(g *generation) {
 func (s *Store) sealLoop() {
 	sealer := split.NewSealer()
 	var current *generation
-	for p := range s.sealQueue {
-		if p.generation != current {
+	for block := range s.sealQueue {
+		if block.generation != current {
 			sealer.Next()
-			current = p.generation
+			current = block.generation
 		}
-		sealed := sealer.Seal(p.open)
+		sealed := sealer.Seal(block.open)
 		sealed.ID = s.lastBlockID.Add(1)
 		s.mu.Lock()
-		p.open, p.sealed = nil, sealed
+		block.open, block.sealed = nil, sealed
 		s.mu.Unlock()
 		wait.Wake(s.publishDue)
 	}

@@ -38,8 +38,8 @@ func (s *Store) PreviewDelete(ctx context.Context, q *query.Query, from, to int6
 	filters := []split.Filter{{Root: q.Root, From: from, To: to}}
 	preview := &Preview{Values: map[string]int64{}}
 	var mu sync.Mutex
-	_, err := run.countBlocks(ctx, func(p target, _ *split.Tally) error {
-		discarded, err := s.discardedLines(ctx, p.view, filters, []uint8{p.granules})
+	_, err := run.countBlocks(ctx, func(tgt target, _ *split.Tally) error {
+		discarded, err := s.discardedLines(ctx, tgt.view, filters, []uint8{tgt.granules})
 		mu.Lock()
 		defer mu.Unlock()
 		for _, raw := range discarded {

@@ -66,9 +66,9 @@ func (s *Store) publishOldest(ctx context.Context) (bool, error) {
 	g := s.generations[0]
 	ready := g.closed
 	var blocks []*split.Sealed
-	for _, p := range g.blocks {
-		ready = ready && p.sealed != nil
-		blocks = append(blocks, p.sealed)
+	for _, block := range g.blocks {
+		ready = ready && block.sealed != nil
+		blocks = append(blocks, block.sealed)
 	}
 	m := s.manifest
 	s.mu.RUnlock()

@@ -164,20 +164,20 @@ func snapshotToSlot(snapshot []byte) (upto uint64, data []byte) {
 // copySlot returns a copy of a slot that has only the wanted lines, renumbered from first, and the
 // number of these lines.
 func copySlot(data []byte, first uint64, wanted func(number uint64) bool) (out []byte, lines uint64, err error) {
-	b, err := readSlot(data)
+	decoded, err := readSlot(data)
 	if err != nil {
 		return nil, 0, err
 	}
-	out = beginSlot(nil, first, b.arrival)
-	r := wire.NewReader(b.lines)
-	for number := b.first; r.Len() > 0; number++ {
+	out = beginSlot(nil, first, decoded.arrival)
+	r := wire.NewReader(decoded.lines)
+	for number := decoded.first; r.Len() > 0; number++ {
 		raw := r.Bytes()
 		if wanted(number) {
 			out = wire.AppendString(out, raw)
 			lines++
 		}
 	}
-	return append(endSlot(out, nil), b.ids...), lines, nil
+	return append(endSlot(out, nil), decoded.ids...), lines, nil
 }
 
 // lostLines returns a failure for each directory of a damaged journal that lost lines.

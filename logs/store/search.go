@@ -64,11 +64,11 @@ func (s *Store) newRun(root *query.Node, from, to int64) *queryRun {
 func (s *Store) inMemory(generations []*generation) *split.Memory {
 	m := &split.Memory{Cache: s.blockCache}
 	for _, g := range generations {
-		for _, p := range g.blocks {
-			if p.sealed != nil {
-				m.Blocks = append(m.Blocks, p.sealed)
+		for _, block := range g.blocks {
+			if block.sealed != nil {
+				m.Blocks = append(m.Blocks, block.sealed)
 			} else {
-				m.Open = append(m.Open, p.open)
+				m.Open = append(m.Open, block.open)
 			}
 		}
 	}
@@ -129,15 +129,15 @@ type target struct {
 }
 
 // targets returns the blocks in memory and the splits that may contain matches.
-func (l *queryRun) targets(ctx context.Context) ([]target, error) {
+func (run *queryRun) targets(ctx context.Context) ([]target, error) {
 	if err := cancelCause(ctx); err != nil {
 		return nil, err
 	}
-	targets, err := l.candidateBlocks(ctx, l.memory, &catalog.Split{})
-	for i := range l.splits {
-		info := &l.splits[i]
-		if info.Max < l.filter.From || info.Min >= l.filter.To {
-			l.countSplit(true)
+	targets, err := run.candidateBlocks(ctx, run.memory, &catalog.Split{})
+	for i := range run.splits {
+		info := &run.splits[i]
+		if info.Max < run.filter.From || info.Min >= run.filter.To {
+			run.countSplit(true)
 			continue
 		}
 		targets = append(targets, target{min: info.Min, max: info.Max, split: info})
@@ -155,24 +155,24 @@ func (run *queryRun) candidateBlocks(ctx context.Context, set split.Set, info *c
 		if granules == 0 {
 			continue
 		}
-		if p := set.View(i); p.Max >= run.filter.From && p.Min < run.filter.To {
-			targets = append(targets, target{p.Min, p.Max, info, p, granules})
+		if view := set.View(i); view.Max >= run.filter.From && view.Min < run.filter.To {
+			targets = append(targets, target{view.Min, view.Max, info, view, granules})
 		}
 	}
 	return targets, nil
 }
 
 // expandSplit opens a split and returns its blocks.
-func (run *queryRun) expandSplit(ctx context.Context, p target) []target {
-	file, err := run.store.openSplit(ctx, p.split)
+func (run *queryRun) expandSplit(ctx context.Context, tgt target) []target {
+	file, err := run.store.openSplit(ctx, tgt.split)
 	if err == nil {
 		var targets []target
-		if targets, err = run.candidateBlocks(ctx, file, p.split); err == nil {
+		if targets, err = run.candidateBlocks(ctx, file, tgt.split); err == nil {
 			run.countSplit(len(targets) == 0)
 			return targets
 		}
 	}
-	run.recordFailure(p.split.ID, err)
+	run.recordFailure(tgt.split.ID, err)
 	return nil
 }
 
@@ -238,11 +238,11 @@ func (f *finder) compare(a, b *split.Row) int {
 }
 
 // sortKey returns a key that puts targets in the requested order.
-func (f *finder) sortKey(p *target) int64 {
+func (f *finder) sortKey(tgt *target) int64 {
 	if f.ascending {
-		return p.min
+		return tgt.min
 	}
-	return -p.max
+	return -tgt.max
 }
 
 // readRound reads the next few targets concurrently. It returns false if the page cannot change any
@@ -293,8 +293,8 @@ func (f *finder) readRound(ctx context.Context) bool {
 
 // roundSize returns how many targets to read in this round. It starts small, because the page may
 // fill soon. Remote splits are opened together, because each round costs a round trip.
-func (f *finder) roundSize(p *target) int {
-	if p.view == nil && f.store.options.Remote {
+func (f *finder) roundSize(tgt *target) int {
+	if tgt.view == nil && f.store.options.Remote {
 		return maxTargetsPerRound
 	}
 	return min(maxTargetsPerRound, 2<<min(f.rounds, 8))
@@ -318,15 +318,15 @@ func runParallel(workers, n int, do func(worker, i int)) {
 }
 
 // mayAffectPage reports whether a target may contain lines for the page.
-func (f *finder) mayAffectPage(p *target) bool {
+func (f *finder) mayAffectPage(tgt *target) bool {
 	if len(f.rows) <= f.limit {
 		return true
 	}
 	last := f.rows[f.limit].Time
 	if f.ascending {
-		return p.min <= last
+		return tgt.min <= last
 	}
-	return p.max >= last
+	return tgt.max >= last
 }
 
 // add adds rows to the page. It retains one extra row, which shows that there is a next page.

@@ -273,12 +273,12 @@ func (s *Store) replay(ctx context.Context, tail uint64) error {
 			return err
 		}
 		s.lastSlot = slotNumber
-		b, err := readSlot(data)
+		decoded, err := readSlot(data)
 		if err != nil {
 			return fmt.Errorf("slot %d: %w", slotNumber, err)
 		}
-		s.applySlot(b, slotNumber > published)
-		s.publishWhenDue(nil, b.arrival, false)
+		s.applySlot(decoded, slotNumber > published)
+		s.publishWhenDue(nil, decoded.arrival, false)
 	}
 	s.lastSlot = tail
 	return ctx.Err()

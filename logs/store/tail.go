@@ -113,11 +113,11 @@ func (s *Store) readTail(ctx context.Context, q *query.Query, next, end uint64) 
 	}
 	bytes := 0
 	slices.SortFunc(targets, func(a, b target) int { return cmp.Compare(a.view.Runs[0].First, b.view.Runs[0].First) })
-	for _, p := range targets {
-		if !p.view.Has(s.writerID, next, end) {
+	for _, tgt := range targets {
+		if !tgt.view.Has(s.writerID, next, end) {
 			continue
 		}
-		rows, err := p.view.Find(ctx, &run.filter, p.granules, true)
+		rows, err := tgt.view.Find(ctx, &run.filter, tgt.granules, true)
 		if err != nil {
 			return nil, 0, reset, err
 		}

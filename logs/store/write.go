@@ -205,10 +205,10 @@ func (s *Store) commit(data []byte) error {
 		return fmt.Errorf("%w: slot %d: %v: %v", ErrStopped, s.lastSlot+1, outcome, err)
 	}
 	s.lastSlot++
-	b, err := readSlot(data)
+	decoded, err := readSlot(data)
 	if err != nil {
 		panic("store: cannot decode a slot that was just written: " + err.Error())
 	}
-	s.applySlot(b, true)
+	s.applySlot(decoded, true)
 	return nil
 }
