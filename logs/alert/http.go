@@ -28,6 +28,7 @@ type comparison struct {
 
 func (c comparison) isUpperBound() bool { return c.operator[0] == '<' }
 
+// holds reports whether a count satisfies the comparison.
 func (c comparison) holds(count int64) bool {
 	switch c.operator {
 	case ">":
@@ -40,6 +41,7 @@ func (c comparison) holds(count int64) bool {
 	return count <= c.number
 }
 
+// parseComparison parses an operator and a non-negative number, such as >=10.
 func parseComparison(text string) (c comparison, ok bool) {
 	digits := strings.TrimLeft(text, "<>=")
 	number, err := strconv.ParseInt(strings.TrimSpace(digits), 10, 64)

@@ -61,6 +61,7 @@ func TestS3(t *testing.T) {
 	t.Logf("%d swaps, %d splits, %+v", c.Manifest().Version, len(c.Manifest().Splits), server.Counts())
 }
 
+// mergeTwo tries to merge two adjacent splits, and gives up on any error.
 func mergeTwo(t *testing.T, c *Catalog, rng *rand.Rand) {
 	m, err := c.Refresh(t.Context())
 	if err != nil || len(m.Splits) < 2 {

@@ -42,6 +42,7 @@ type requestPlan struct {
 	fault                       string // "", "unseen" (request lost), "unanswered" (response lost) or "late"
 }
 
+// planRequest chooses the delays and the fault of a request at random.
 func (w *world) planRequest(write bool) requestPlan {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -93,6 +93,7 @@ type header struct {
 	ended      bool // the message has started
 }
 
+// add updates the header's state with the next field of the line.
 func (h *header) add(field []byte, inBrackets bool) {
 	name, hasColon := bytes.CutSuffix(field, []byte(":"))
 	letters := 0

@@ -61,6 +61,7 @@ func SyslogLevel(priority int) string {
 // LevelNamed returns the level that a word or a number means, or "" if it has no common meaning.
 func LevelNamed(text string) string { return commonScale.level(text) }
 
+// level returns the level that a word or a number means on this scale, or "".
 func (s scale) level(text string) string {
 	if text == "" || len(text) > maxLevelBytes {
 		return ""

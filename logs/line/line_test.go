@@ -74,6 +74,8 @@ func nestingDepth(raw []byte) (deepest int) {
 	}
 }
 
+// compareWithEncodingJSON checks that Scan accepts the same objects as encoding/json, and finds the
+// same scalars.
 func compareWithEncodingJSON(t *testing.T, raw []byte) {
 	cells, err := Scan(raw, nil)
 	want := json.Valid(raw) && bytes.HasPrefix(bytes.TrimLeft(raw, " \t\r\n"), []byte("{")) && utf8.Valid(raw)

@@ -138,6 +138,8 @@ func (l *Leaf) matchLongList(kind line.Kind, plain []byte) bool {
 	return false
 }
 
+// inRange reports whether a value is within the leaf's bounds. Numeric bounds compare numbers, and
+// other bounds compare strings.
 func (l *Leaf) inRange(kind line.Kind, plain []byte) bool {
 	if !l.isNumeric {
 		return kind == line.String &&
@@ -213,6 +215,7 @@ func (l *Leaf) requiredWords(withPrefixes bool) (all [][]uint32) {
 	return all
 }
 
+// write prints the leaf in query syntax.
 func (l *Leaf) write(b *strings.Builder) {
 	if l.Path != "" {
 		b.WriteString(bareOrQuoted(l.Path) + ":")

@@ -57,6 +57,7 @@ func parseDecimal(text []byte) (d decimal, ok bool) {
 	return d, true
 }
 
+// parseExponent parses the signed integer after the e of a number, and caps it at maxExponent.
 func parseExponent(text []byte) (n int64, ok bool) {
 	negative := false
 	if len(text) > 0 && (text[0] == '-' || text[0] == '+') {

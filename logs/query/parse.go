@@ -124,6 +124,7 @@ func (p *parser) parseOr(field string) (*Node, error) {
 	}
 }
 
+// parseAnd parses a sequence of terms up to an OR or the end. AND between them is optional.
 func (p *parser) parseAnd(field string) (*Node, error) {
 	var children []*Node
 	for {
@@ -157,6 +158,7 @@ func join(op Op, children []*Node) *Node {
 	return n
 }
 
+// parseNot parses an operand with any number of negations before it.
 func (p *parser) parseNot(field string) (*Node, error) {
 	negated := false
 	for p.acceptNegation() {

@@ -34,6 +34,7 @@ type phrase struct {
 	isVariant  bool // it is another spelling of the phrase before it
 }
 
+// newPhrase divides a text into words and separators.
 func newPhrase(text string) phrase {
 	ph := phrase{text: toLower(text)}
 	for pos := 0; ; {

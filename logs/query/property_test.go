@@ -45,6 +45,7 @@ func naiveWords(text, wildcards string) []string {
 	})
 }
 
+// naiveMatchWord matches a word recursively. If wild is set, * and ? in pattern are wildcards.
 func naiveMatchWord(pattern, text []rune, wild bool) bool {
 	switch {
 	case len(pattern) == 0:
@@ -171,6 +172,7 @@ func drawTest(t *rapid.T) (text string, matches func(Cell) bool) {
 	return drawFind(t)
 }
 
+// drawQuery returns a random query that is nested at most depth levels.
 func drawQuery(t *rapid.T, depth int) queryCase {
 	op := rapid.IntRange(0, 6).Draw(t, "op")
 	if depth == 0 || op > 2 {

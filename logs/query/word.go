@@ -39,6 +39,8 @@ const (
 	highs = 0x8080808080808080
 )
 
+// newWord chooses the longest part of a pattern whose bytes are fixed, and builds the probes for
+// its ends.
 func newWord(pattern string) word {
 	part := ""
 	for _, s := range strings.FieldsFunc(pattern, hasOtherEncodings) {

@@ -207,6 +207,8 @@ func (b *Builder) AddAt(writer, number uint64, raw []byte, lineTime int64) error
 	return b.add(writer, number, raw, func([]line.Cell, []line.Stamp) int64 { return lineTime })
 }
 
+// add scans a line, and appends its scalars to the columns of the open block. timeOf returns the
+// line's time from its cells and possible timestamps.
 func (b *Builder) add(writer, number uint64, raw []byte, timeOf func([]line.Cell, []line.Stamp) int64) error {
 	cells, err := line.Scan(raw, b.scanned[:0])
 	b.scanned = cells
@@ -290,6 +292,7 @@ func (b *Builder) shapeOf(raw []byte, cells []line.Cell) *knownShape {
 	return k
 }
 
+// newShape extracts the shape of a line.
 func newShape(raw []byte, cells []line.Cell) *knownShape {
 	k, segments := &knownShape{}, &values{}
 	start, paths := uint32(0), line.Paths(raw, cells)

@@ -50,6 +50,7 @@ func (view *BlockView) Find(ctx context.Context, q *Filter, granules uint8, pref
 	return rows, nil
 }
 
+// matchingLines is like Find, but returns the matches as a bit set.
 func (view *BlockView) matchingLines(ctx context.Context, q *Filter, granules uint8, prefetch bool) (lineSet, error) {
 	if prefetch && view.source != nil && view.source.Gap >= networkGap {
 		if err := view.loadAll(ctx); err != nil { // one request for the entire block

@@ -189,6 +189,7 @@ type bitWriter struct {
 	n    int // bits in word; below 64
 }
 
+// write appends the low width bits of v. Its other bits must be zero.
 func (w *bitWriter) write(v uint64, width int) {
 	w.word |= v << w.n
 	if w.n+width < 64 {
@@ -215,6 +216,7 @@ type bitReader struct {
 	offset int // in bits
 }
 
+// read consumes and returns the next width bits.
 func (r *bitReader) read(width int) uint64 {
 	if width == 0 {
 		return 0
@@ -247,6 +249,7 @@ func (w *bitWriter) rice(v uint64, k int) {
 	w.write(v&(1<<k-1), k)
 }
 
+// rice reads a Rice code with the parameter k. It returns math.MaxUint32 if the data ends first.
 func (r *bitReader) rice(k int) uint64 {
 	quotient := uint64(0)
 	for r.offset < 8*len(r.data) {

@@ -23,6 +23,7 @@ func Redate(ctx context.Context, file []byte, now int64) (data []byte, footer in
 	return merge(ctx, [][]byte{file}, now)
 }
 
+// merge implements Merge and Redate. It redates the lines that are too far after now.
 func merge(ctx context.Context, files [][]byte, now int64) (data []byte, footer int64, blocks []*Sealed, err error) {
 	var views []*BlockView
 	for i, data := range files {

@@ -23,6 +23,7 @@ var logGamma = math.Log(gamma)
 // negative values. binZero keeps k positive for every nonzero float64.
 const binZero = 40_000
 
+// binOf returns the number of the bin that contains v.
 func binOf(v float64) int32 {
 	if v == 0 {
 		return 0

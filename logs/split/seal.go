@@ -116,6 +116,7 @@ func (s *Sealer) Seal(o *Open) *Sealed {
 // units lists the units in which times can be stored, in ns.
 var units = []int64{1e9, 1e6, 1e3, 1}
 
+// appendTimes appends a unit byte, and the times in that unit.
 func (e *encoder) appendTimes(dst []byte, times []int64) []byte {
 	// Use the largest unit that divides all times.
 	unit := slices.IndexFunc(units, func(unit int64) bool {
@@ -128,6 +129,7 @@ func (e *encoder) appendTimes(dst []byte, times []int64) []byte {
 	return e.appendInts(append(dst, byte(unit)), scaled)
 }
 
+// times decodes the output of appendTimes.
 func (r *reader) times(n int) []int64 {
 	unit := int(r.Byte())
 	if unit >= len(units) {
@@ -316,6 +318,8 @@ func (t *timeTexts) len() int                      { return len(t.times) }
 func (t *timeTexts) bytes() int                    { return 0 }
 func (t *timeTexts) text(i int, buf []byte) []byte { return appendTime(buf[:0], t.times[i], t.digits) }
 
+// appendTime formats Unix nanoseconds as RFC 3339 in UTC, with the given number of fractional
+// digits.
 func appendTime(dst []byte, t int64, digits byte) []byte {
 	utc := time.Unix(0, t).UTC()
 	if digits >= trimmedFraction {

@@ -220,6 +220,8 @@ func appendWordHashes(node *query.Node, withPrefixes bool, words []uint32) []uin
 	return words
 }
 
+// candidateGranules is the recursive part of Candidates. The index cannot rule out anything for a
+// negation.
 func candidateGranules(ctx context.Context, s Set, node *query.Node) ([]uint8, error) {
 	if words := indexedWords(node, s.indexesPrefixes()); words != nil {
 		granules := make([]uint8, s.Len())

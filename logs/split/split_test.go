@@ -93,6 +93,7 @@ func openTestFile(t testing.TB, data []byte, footer int64, cache *Cache) *File {
 	return &File{s, newSource(data, 1000, cache)}
 }
 
+// everyLine returns all lines of a set, and checks that they are numbered consecutively.
 func everyLine(t testing.TB, s Set) [][]byte {
 	t.Helper()
 	var found [][]byte

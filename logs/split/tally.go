@@ -55,6 +55,7 @@ type Group struct {
 // NewTally returns an empty Tally.
 func NewTally() *Tally { return &Tally{Groups: map[Key]*Group{}} }
 
+// group returns the group with a key, and creates it if necessary. It fails with ErrGroups.
 func (t *Tally) group(key Key) (*Group, error) {
 	g := t.Groups[key]
 	if g == nil {

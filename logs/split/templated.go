@@ -38,6 +38,7 @@ type templateVerdicts struct {
 }
 
 const (
+	// A verdict states whether the strings of a template match a leaf.
 	notEvaluated = iota
 	no
 	yes
@@ -46,6 +47,7 @@ const (
 	ifOverlaps    // a variable must overlap the leaf's substring
 )
 
+// verdictsFor returns the cached verdicts of a leaf, which are filled in on demand.
 func (l *lexicon) verdictsFor(leaf *query.Leaf) *templateVerdicts {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -168,6 +170,7 @@ func (r *reader) templated(l *lexicon, n int) texts {
 func (t *templated) len() int { return len(t.slots) }
 
 func (t *templated) bytes() int {
+	// This is an estimate that includes the tables and the variables that are decoded later.
 	n := 10 * len(t.slots)
 	for _, v := range t.parts {
 		n += 2 * v.size
@@ -240,6 +243,8 @@ func (v *variables) at(i int) []byte {
 	return text[:len(text)-1]
 }
 
+// text reconstructs string i by filling the holes of its template. The variables of one string are
+// g.count apart.
 func (t *templated) text(i int, buf []byte) []byte {
 	slot := t.slots[i]
 	template := t.template(slot)

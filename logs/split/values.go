@@ -70,6 +70,8 @@ func (e *encoder) appendPatterned(dst []byte, v *values) ([]byte, bool) {
 	return appendHex(dst, v)
 }
 
+// values reads a list of n strings in any encoding. l is the field's lexicon, or nil if it has
+// none.
 func (r *reader) values(n int, l *lexicon) texts {
 	switch form := r.Byte(); form {
 	case asText:
@@ -167,6 +169,7 @@ func inflate(data []byte, size int) ([]byte, error) {
 	return out, err
 }
 
+// texts reads n strings that appendText encoded, after the encoding byte.
 func (r *reader) texts(n int) *values {
 	v := &values{ends: make([]uint32, n)}
 	end := int64(0)
@@ -220,6 +223,7 @@ func parseDecimal(text []byte) (n int64, scale int, ok bool) {
 	return n, scale, !negative || n != 0
 }
 
+// appendDecimal is the inverse of parseDecimal.
 func appendDecimal(dst []byte, n int64, scale int) []byte {
 	if scale == 0 {
 		return strconv.AppendInt(dst, n, 10)
@@ -244,6 +248,8 @@ func (v *values) prefix() []byte {
 	return first
 }
 
+// appendNumbers appends strings that all consist of the same prefix and a decimal number. It
+// returns false if they do not.
 func (e *encoder) appendNumbers(dst []byte, v *values) ([]byte, bool) {
 	prefix := v.prefix()
 	digits, scales := e.ints[:0], e.scales[:0]
@@ -344,6 +350,7 @@ func (r *reader) hexes(n int) *hexes {
 func (h *hexes) len() int   { return h.n }
 func (h *hexes) bytes() int { return len(h.packed) }
 
+// text fills the mask with the hexadecimal digits of string i.
 func (h *hexes) text(i int, buf []byte) []byte {
 	buf = append(buf[:0], h.mask...)
 	packed, digit := h.packed[i*h.digits/2:], 0

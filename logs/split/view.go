@@ -19,7 +19,8 @@ type BlockView struct {
 	number      int   // the block's number in its source
 	loadLexicon func(ctx context.Context, path string) (*lexicon, error)
 
-	content  // the parts that have been loaded; complete for an open block
+	content // the parts that have been loaded; complete for an open block
+	// Indexed by part number + 2, because partTimes is -2.
 	isLoaded []bool
 	blanks   [][]byte // by shape; see blankLines
 }
@@ -184,6 +185,7 @@ type shapesPart struct {
 	shapeOf []uint16
 }
 
+// setPart stores the decoded form of part i, and marks it as loaded.
 func (view *BlockView) setPart(i int, value any) {
 	view.isLoaded[i+2] = true
 	switch value := value.(type) {

@@ -83,6 +83,7 @@ func (t *wordTable) addText(text []byte, granules uint8) {
 	}
 }
 
+// add records that some granules contain the word with a hash.
 func (t *wordTable) add(hash uint32, granules uint8) {
 	if t.filter != nil {
 		index, bit := filterBit(hash)
@@ -118,6 +119,7 @@ func (t *wordTable) grow() {
 	t.filter = filter
 }
 
+// sorted returns the occupied slots, sorted by hash.
 func (t *wordTable) sorted() []uint64 {
 	all := make([]uint64, 0, t.n)
 	for _, slot := range t.slots {

@@ -113,6 +113,8 @@ func sendUntilClosed(t *testing.T, s *Store, sent *sentLines, name string, wantT
 	}
 }
 
+// searchUntil searches repeatedly until enough is closed, and checks that each result has every
+// acknowledged line once.
 func searchUntil(t *testing.T, s *Store, sent *sentLines, enough chan struct{}) {
 	for {
 		want := sent.acknowledged()
@@ -133,6 +135,8 @@ func searchUntil(t *testing.T, s *Store, sent *sentLines, enough chan struct{}) 
 	}
 }
 
+// followUntilClosed tails the store until it is closed, and checks that each sender's lines arrive
+// in order.
 func followUntilClosed(t *testing.T, s *Store) {
 	next := map[string]int{} // by sender
 	err := s.Tail(t.Context(), parse(t, "by:*"), "", func(hits []Hit, _ string, reset bool) error {

@@ -45,6 +45,7 @@ func (s *dedupSet) lookUp(key dedupID) (sum uint32, ok bool) {
 	return sum, ok
 }
 
+// add records an entry. It first starts a new generation if the young one is full or too old.
 func (s *dedupSet) add(r dedupEntry, now int64) {
 	if len(s.young) == 0 {
 		s.startTime = now
@@ -79,6 +80,7 @@ func (s *dedupSet) encodeState(next uint64) []byte {
 	return out
 }
 
+// decodeState decodes the output of encodeState.
 func decodeState(data []byte) (s *dedupSet, next uint64, err error) {
 	s = newDedupSet()
 	r := wire.NewReader(data)

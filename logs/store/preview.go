@@ -51,6 +51,8 @@ func (s *Store) PreviewDelete(ctx context.Context, q *query.Query, from, to int6
 	return preview, err
 }
 
+// addLine counts a line that the deletion q would remove, along with the values that q matches in
+// it.
 func (p *Preview) addLine(q *query.Query, raw []byte) {
 	p.Lines++
 	if len(p.Samples) < maxPreviewSamples {

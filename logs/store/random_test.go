@@ -26,6 +26,7 @@ type row struct {
 	named []query.Cell // the normalized level, which only the field level matches
 }
 
+// rowOf parses a line. It uses arrival as the time if the line has no usable one.
 func rowOf(t testing.TB, raw string, arrival int64) row {
 	t.Helper()
 	cells, err := line.Scan([]byte(raw), nil)
@@ -79,6 +80,7 @@ func (gen generator) word() string {
 		`\u00e9clair`, "a.b-c/d", "x", "", "10.0.0.7", "404", `\ud83e\udd55`, `\ud800`, "ſtraße")
 }
 
+// value returns a random JSON value, often an unusual one.
 func (gen generator) value() string {
 	switch gen.IntN(12) {
 	case 0:

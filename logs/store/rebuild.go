@@ -130,6 +130,7 @@ type lineSet map[uint64][]span
 // span is the range of line numbers [first, end).
 type span struct{ first, end uint64 }
 
+// add adds the lines of runs to the set, and merges ranges that overlap or touch.
 func (l lineSet) add(runs []split.Run) {
 	changed := map[uint64]bool{}
 	for _, r := range runs {

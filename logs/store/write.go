@@ -70,6 +70,8 @@ func (s *Store) submit(r *request) (Appended, error) {
 	return r.result, r.err
 }
 
+// enqueue adds a request to the queue without blocking. It returns ErrBusy if too much is waiting.
+// A request to publish is exempt from the limits on bytes and generations.
 func (s *Store) enqueue(r *request) error {
 	s.closing.RLock()
 	defer s.closing.RUnlock()

@@ -84,6 +84,8 @@ type partitionOffsets struct {
 	Committed *int64 `json:"committed,omitempty"`
 }
 
+// listOffsets responds with each partition's range of offsets, and with the committed offsets of
+// the requested group.
 func (q *Queue) listOffsets(w http.ResponseWriter, r *http.Request) error {
 	t, err := q.findTopic(r.PathValue("topic"))
 	if err != nil {

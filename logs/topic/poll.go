@@ -202,6 +202,7 @@ func (t *topicLog) readMessages(found *page, limit int) error {
 	return nil
 }
 
+// appendMessage appends a comma and a message as JSON.
 func appendMessage(b []byte, partition string, m *queue.Stored) []byte {
 	b = append(append(b, `,{"partition":`...), partition...)
 	b = strconv.AppendInt(append(b, `,"offset":`...), m.Offset, 10)

@@ -62,6 +62,7 @@ const (
 	minRetention      = time.Second
 )
 
+// apply validates the settings that are present, and copies them to c. Its errors are problems.
 func (s *settings) apply(c *queue.Config) error {
 	if s.Partitions != nil {
 		if *s.Partitions < 1 || *s.Partitions > maxPartitions {

@@ -224,6 +224,8 @@ func (q *Queue) configureTopic(ctx context.Context, name string, change func(*qu
 	return t, true, nil
 }
 
+// createLog creates the log of a new topic. It fails if the name is invalid or there are too many
+// topics.
 func (q *Queue) createLog(ctx context.Context, name string) (*topicLog, error) {
 	if !validName.MatchString(name) {
 		return nil, serve.Problem(http.StatusBadRequest, "topic-invalid",
