@@ -106,7 +106,7 @@ func TestGetAndPostBuildTheSameSearch(t *testing.T) {
 	} {
 		r.Header.Set("Content-Type", "application/json")
 		if err := h.search(httptest.NewRecorder(), r); err != nil {
-			t.Fatal(name, err)
+			t.Fatalf("%s /search = %v, want no error", name, err)
 		}
 		got := h.engine.(*fakeEngine).search
 		if q := got.Query.String(); q != "level:error" {

@@ -56,7 +56,7 @@ func TestWritten(t *testing.T) {
 	for raw, want := range timestampLines {
 		cells, err := Scan([]byte(raw), nil)
 		if err != nil {
-			t.Fatal(raw, err)
+			t.Fatalf("Scan(%s) = %v, want no error", raw, err)
 		}
 		ns, ok := Clock{Now: now}.Written([]byte(raw), cells, Stamps(Paths([]byte(raw), cells)))
 		if got := time.Unix(0, ns).UTC().Format("2006-01-02T15:04:05.999999999"); ok != (want != "") || ok && got != "2026-12-21T11:00:"+want {

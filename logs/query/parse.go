@@ -244,9 +244,12 @@ func (p *parser) parseAmbiguous(name string) (*Node, error) {
 	end := p.pos
 	p.pos = start
 	p.parseFieldName()
-	if p.pos < end && p.parsePhrase(asField, "") == nil && p.pos == end {
-		asField.prepare()
-		return &Node{Op: Or, Kids: []*Node{{Op: Term, Leaf: asField}, {Op: Term, Leaf: asText}}}, nil
+	if p.pos < end {
+		err := p.parsePhrase(asField, "")
+		if err == nil && p.pos == end { // both readings cover the same text
+			asField.prepare()
+			return &Node{Op: Or, Kids: []*Node{{Op: Term, Leaf: asField}, {Op: Term, Leaf: asText}}}, nil
+		}
 	}
 	p.pos = end
 	return &Node{Op: Term, Leaf: asText}, nil

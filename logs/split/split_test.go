@@ -66,7 +66,7 @@ func buildBlocks(t testing.TB, lines [][]byte) ([]*Sealed, *Builder, *Sealer) {
 			blocks[len(blocks)-1].ID = uint64(len(blocks))
 		}
 		if _, err := b.Add(writer, uint64(i), raw, arrival); err != nil {
-			t.Fatalf("%s: %v", raw, err)
+			t.Fatalf("Add(%s) = %v, want no error", raw, err)
 		}
 	}
 	return blocks, b, s
@@ -215,7 +215,7 @@ func TestQuestionsLikeNaive(t *testing.T) {
 	for _, text := range queries {
 		q, err := query.Parse(text)
 		if err != nil {
-			t.Fatalf("%s: %v", text, err)
+			t.Fatalf("Parse(%s) = %v, want no error", text, err)
 		}
 		for _, span := range [][2]int64{{math.MinInt64, math.MaxInt64}, {first + 3e9, first + 20e9}} {
 			want := naiveSearch(rows, q, span[0], span[1])

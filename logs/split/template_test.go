@@ -63,7 +63,7 @@ func TestTemplatedStringsRoundTripAndMatch(t *testing.T) {
 		queryText := []string{quoted, "msg:" + quoted, quoted + "~1", "msg:=" + quoted, "msg:IN [" + quoted + ` "u1"]`, `msg:~"[a-z]1"`, "*" + "1*"}[r.IntN(7)]
 		q, err := query.Parse(queryText)
 		if err != nil {
-			t.Fatalf("%s: %v", queryText, err)
+			t.Fatalf("Parse(%s) = %v, want no error", queryText, err)
 		}
 		want := naiveSearch(rows, q, 0, 1<<62)
 		for name, s := range map[string]Set{"memory": inMemory, "file": inFile} {

@@ -97,9 +97,15 @@ func (view *BlockView) load(ctx context.Context, parts []int) error {
 	slices.Sort(missing)
 	missing = slices.Compact(missing)
 	var lexicons map[string]*lexicon
-	readLexicons := func() (err error) { lexicons, err = view.lexicons(ctx, missing); return err }
+	readLexicons := func() (err error) {
+		lexicons, err = view.lexicons(ctx, missing)
+		return err
+	}
 	var data [][]byte
-	readChunks := func() (err error) { data, err = view.readChunks(ctx, missing); return err }
+	readChunks := func() (err error) {
+		data, err = view.readChunks(ctx, missing)
+		return err
+	}
 	if err := view.source.runReads(readLexicons, readChunks); err != nil {
 		return err
 	}

@@ -31,7 +31,7 @@ func rowOf(t testing.TB, raw string, arrival int64) row {
 	t.Helper()
 	cells, err := line.Scan([]byte(raw), nil)
 	if err != nil {
-		t.Fatalf("%s: %v", raw, err)
+		t.Fatalf("Scan(%s) = %v, want no error", raw, err)
 	}
 	r := row{raw: raw, time: arrival}
 	paths := line.Paths([]byte(raw), cells)

@@ -165,15 +165,17 @@ func (run *queryRun) candidateBlocks(ctx context.Context, set split.Set, info *c
 // expandSplit opens a split and returns its blocks.
 func (run *queryRun) expandSplit(ctx context.Context, tgt target) []target {
 	file, err := run.store.openSplit(ctx, tgt.split)
-	if err == nil {
-		var targets []target
-		if targets, err = run.candidateBlocks(ctx, file, tgt.split); err == nil {
-			run.countSplit(len(targets) == 0)
-			return targets
-		}
+	if err != nil {
+		run.recordFailure(tgt.split.ID, err)
+		return nil
 	}
-	run.recordFailure(tgt.split.ID, err)
-	return nil
+	targets, err := run.candidateBlocks(ctx, file, tgt.split)
+	if err != nil {
+		run.recordFailure(tgt.split.ID, err)
+		return nil
+	}
+	run.countSplit(len(targets) == 0)
+	return targets
 }
 
 // Search returns a page of matching lines. It reads blocks in time order, and stops when the page
