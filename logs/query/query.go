@@ -47,7 +47,7 @@
 //   - A word is a run of letters, digits, marks and underscores (see package line). Matching
 //     ignores case, and treats composed and decomposed Hangul (NFC and NFD) as equal. true, false
 //     and null are matched as words.
-//   - A word that ends with a Hangul syllable also matches as a prefix. See [Beginnings].
+//   - A word that ends with a Hangul syllable also matches as a prefix. See [Prefixes].
 //   - Punctuation must match exactly, but whitespace matches any run of whitespace.
 //   - A number matches only as a complete value: status:200 matches 200 and "200", but not 200.5 or
 //     -200. 5* matches 503.

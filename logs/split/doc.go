@@ -91,7 +91,7 @@
 //	templates  u number of fields with templates; for each, the name and u length
 //	index      u number of low bits dropped from the hashes (line.Hash); u number of pages; for each,
 //	           u first hash minus the previous page's first hash, and u length; finally u 1 if word
-//	           prefixes (query.Beginnings) are indexed too, which older files omit
+//	           prefixes (query.Prefixes) are indexed too, which older files omit
 //
 // # Index pages
 //

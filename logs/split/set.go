@@ -57,7 +57,7 @@ type Set interface {
 	Len() int
 	// postings returns the blocks that may contain the word with a hash.
 	postings(ctx context.Context, hash uint32) ([]posting, error)
-	// indexesPrefixes reports whether the index also contains word prefixes (query.Beginnings).
+	// indexesPrefixes reports whether the index also contains word prefixes (query.Prefixes).
 	indexesPrefixes() bool
 }
 

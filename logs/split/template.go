@@ -20,7 +20,7 @@ import (
 const (
 	hole = 0 // marks a variable in a template
 	// Replaces each variable when a template is matched; it is itself a valid variable (see
-	// query.Blurred).
+	// query.TemplateMatcher).
 	placeholder = '0'
 	variableEnd = '\n' // terminates each stored variable
 	verbatim    = 0    // the template of strings that share none with others; it is a single hole
