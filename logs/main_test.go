@@ -179,7 +179,13 @@ func TestLokiQueryByPost(t *testing.T) {
 // An invalid setting must stop the start with an error that names it.
 func TestInvalidSettingsAreNamed(t *testing.T) {
 	for name, value := range map[string]string{
-		"STORAGE": "ftp://here", "DATA_DIR": "main.go", "PUBLISH_AFTER": "5", "RETENTION": "-1h", "RETENTION_BYTES": "much", "INGEST_KEYS": "short", "SYSLOG_ADDR": "5514",
+		"STORAGE":          "ftp://here",
+		"DATA_DIR":         "main.go",
+		"PUBLISH_AFTER":    "5",
+		"RETENTION":        "-1h",
+		"RETENTION_BYTES":  "much",
+		"INGEST_KEYS":      "short",
+		"SYSLOG_ADDR":      "5514",
 		"WEBHOOKS_PRIVATE": "x",
 	} {
 		getenv := serve.Env(vars, func(n string) string { return map[string]string{"DATA_DIR": t.TempDir(), name: value}[n] })
@@ -197,7 +203,12 @@ func TestStored(t *testing.T) {
 	c.Post("/admin/retention", nil).Want(200)
 	for range 2 { // first from the split and the journal, and then from one merged split
 		for query, want := range map[string][]int{
-			"": {7, 6, 5, 4, 3, 2, 1}, "q=refused": {5, 1}, "q=결제*": {2}, "q=http.status:503": {4}, "q=_index:app": {5}, "q=time:>=2098-01-01T00:00:00Z": {7, 3},
+			"":                              {7, 6, 5, 4, 3, 2, 1},
+			"q=refused":                     {5, 1},
+			"q=결제*":                         {2},
+			"q=http.status:503":             {4},
+			"q=_index:app":                  {5},
+			"q=time:>=2098-01-01T00:00:00Z": {7, 3},
 			"from=2026-12-18T09:00:01Z&to=2026-12-18T09:06:00Z&order=asc": {2, 3, 4, 5},
 		} {
 			if got := searchNumbers(c, query); !slices.Equal(got, want) {

@@ -122,11 +122,34 @@ func TestGetAndPostBuildTheSameSearch(t *testing.T) {
 
 func TestParseTime(t *testing.T) {
 	for text, want := range map[string]string{
-		"now": "2026-03-01T12:00:00Z", "-90s": "2026-03-01T11:58:30Z", "now-1d": "2026-02-28T12:00:00Z", "2026-03-01T21:00:00 09:00": "2026-03-01T12:00:00Z", "-2w": "2026-02-15T12:00:00Z", "+1h30m": "2026-03-01T13:30:00Z",
-		"2026-01-02T03:04:05.000000006Z": "2026-01-02T03:04:05.000000006Z", "1772366400": "2026-03-01T12:00:00Z", "1772366400000000000": "2026-03-01T12:00:00Z", "-1": "1969-12-31T23:59:59Z",
-		"15m": "2026-03-01T11:45:00Z", "11:47": "2026-03-01T11:47:00Z", "22:47:05.5": "2026-02-28T22:47:05.5Z", "2026-02-21": "2026-02-21T00:00:00Z",
-		"2026-02-21 11:47:00.123": "2026-02-21T11:47:00.123Z", "21 Feb 11:47": "2026-02-21T11:47:00Z",
-		"": "", "now-": "", "nowish": "", "now1772366400": "", "yesterday": "", "-1y": "", "--1h": "", "-0h": "", "-d": "", "-99999d": "", "-99999999999999999999d": "", "-1.5d": "",
+		"now":                            "2026-03-01T12:00:00Z",
+		"-90s":                           "2026-03-01T11:58:30Z",
+		"now-1d":                         "2026-02-28T12:00:00Z",
+		"2026-03-01T21:00:00 09:00":      "2026-03-01T12:00:00Z",
+		"-2w":                            "2026-02-15T12:00:00Z",
+		"+1h30m":                         "2026-03-01T13:30:00Z",
+		"2026-01-02T03:04:05.000000006Z": "2026-01-02T03:04:05.000000006Z",
+		"1772366400":                     "2026-03-01T12:00:00Z",
+		"1772366400000000000":            "2026-03-01T12:00:00Z",
+		"-1":                             "1969-12-31T23:59:59Z",
+		"15m":                            "2026-03-01T11:45:00Z",
+		"11:47":                          "2026-03-01T11:47:00Z",
+		"22:47:05.5":                     "2026-02-28T22:47:05.5Z",
+		"2026-02-21":                     "2026-02-21T00:00:00Z",
+		"2026-02-21 11:47:00.123":        "2026-02-21T11:47:00.123Z",
+		"21 Feb 11:47":                   "2026-02-21T11:47:00Z",
+		"":                               "",
+		"now-":                           "",
+		"nowish":                         "",
+		"now1772366400":                  "",
+		"yesterday":                      "",
+		"-1y":                            "",
+		"--1h":                           "",
+		"-0h":                            "",
+		"-d":                             "",
+		"-99999d":                        "",
+		"-99999999999999999999d":         "",
+		"-1.5d":                          "",
 	} {
 		ns, err := parseTime(text, now)
 		if got := time.Unix(0, ns).UTC().Format(time.RFC3339Nano); (err == nil) != (want != "") || err == nil && got != want {
@@ -235,10 +258,18 @@ func TestRoutesRequireScopes(t *testing.T) {
 		method, path, token string
 		want                int
 	}{
-		{"GET", "/search", "", 401}, {"GET", "/search", writer, 403}, {"GET", "/search", reader, 200}, {"GET", "/tail", writer, 403}, {"GET", "/fields", reader, 200},
-		{"POST", "/admin/compact", reader, 403}, {"POST", "/admin/compact", writer, 200}, {"POST", "/admin/retention", writer, 200},
+		{"GET", "/search", "", 401},
+		{"GET", "/search", writer, 403},
+		{"GET", "/search", reader, 200},
+		{"GET", "/tail", writer, 403},
+		{"GET", "/fields", reader, 200},
+		{"POST", "/admin/compact", reader, 403},
+		{"POST", "/admin/compact", writer, 200},
+		{"POST", "/admin/retention", writer, 200},
 		{"DELETE", "/admin/deletions/1", writer, 403},
-		{"GET", "/admin/deletions", writer, 403}, {"POST", "/admin/deletions", writer, 403}, {"GET", "/admin/deletions", auth.Token("ada", serve.AdminScope), 200},
+		{"GET", "/admin/deletions", writer, 403},
+		{"POST", "/admin/deletions", writer, 403},
+		{"GET", "/admin/deletions", auth.Token("ada", serve.AdminScope), 200},
 	} {
 		c.Bearer(test.token).Do(test.method, test.path, nil).Want(test.want)
 	}

@@ -143,10 +143,16 @@ func TestScanErrors(t *testing.T) {
 		offset int
 		want   string
 	}{
-		{`[]`, 0, "want a JSON object"}, {`{"a":nil}`, 5, "want a JSON value"}, {`{"a":1 "b":2}`, 7, "want a comma or }"}, {`{"a":[1 2]}`, 8, "want a comma or ]"},
-		{"{\"a\":\"\x01\"}", 6, "control character (0x01)"}, {"{\"a\":\"x\xffy\"}", 7, "invalid UTF-8"},
-		{`{"a":"\q"}`, 6, "invalid escape sequence"}, {`{"a":1}x`, 7, "unexpected data after"},
-		{`{"a":12.x}`, 8, "want a JSON value"}, {`{"a":"` + strings.Repeat("x", BytesMax) + `"}`, BytesMax, "at most 1048576 bytes"},
+		{`[]`, 0, "want a JSON object"},
+		{`{"a":nil}`, 5, "want a JSON value"},
+		{`{"a":1 "b":2}`, 7, "want a comma or }"},
+		{`{"a":[1 2]}`, 8, "want a comma or ]"},
+		{"{\"a\":\"\x01\"}", 6, "control character (0x01)"},
+		{"{\"a\":\"x\xffy\"}", 7, "invalid UTF-8"},
+		{`{"a":"\q"}`, 6, "invalid escape sequence"},
+		{`{"a":1}x`, 7, "unexpected data after"},
+		{`{"a":12.x}`, 8, "want a JSON value"},
+		{`{"a":"` + strings.Repeat("x", BytesMax) + `"}`, BytesMax, "at most 1048576 bytes"},
 	} {
 		_, err := Scan([]byte(test.raw), nil)
 		var e *Error
@@ -165,8 +171,15 @@ func words(text string) (all []string) {
 
 func TestNextWord(t *testing.T) {
 	for text, want := range map[string][]string{
-		"": nil, " -": nil, "connection refused": {"connection", "refused"}, "/v1/user_id=42": {"v1", "user_id", "42"}, "동네에서 만나요!": {"동네에서", "만나요"}, "e\u0301t\xffx": {"e\u0301t", "x"},
-		"\x1b[31mFATAL\x1b[0m bank": {"FATAL", "bank"}, "\x1b[1;38;5;9mred\x1b[": {"red"}, "\x1bx \x1b[3": {"x", "3"},
+		"":                          nil,
+		" -":                        nil,
+		"connection refused":        {"connection", "refused"},
+		"/v1/user_id=42":            {"v1", "user_id", "42"},
+		"동네에서 만나요!":                 {"동네에서", "만나요"},
+		"e\u0301t\xffx":             {"e\u0301t", "x"},
+		"\x1b[31mFATAL\x1b[0m bank": {"FATAL", "bank"},
+		"\x1b[1;38;5;9mred\x1b[":    {"red"},
+		"\x1bx \x1b[3":              {"x", "3"},
 	} {
 		if diff := cmp.Diff(want, words(text)); diff != "" {
 			t.Errorf("words of %q (-want +got):\n%s", text, diff)
@@ -215,18 +228,40 @@ func TestTime(t *testing.T) {
 	const s = 1734485153
 	// A want of -1 means that the text is not a time.
 	for text, want := range map[string]int64{
-		"2026-12-18 01:25:53": 1797557153e9, "2026-12-18T01:25:53+0900": 1797557153e9 - 32400e9, "2026-12-18t01:25:53,": -1,
-		"1734485153": s * 1e9, "1734485153.25": s*1e9 + 25e7, "1734485153123": s*1e9 + 123e6, "1734485153123456": s*1e9 + 123456e3, "1734485153123456789": s*1e9 + 123456789,
-		"1734485153123.5": s*1e9 + 1235e5, "2026-12-18T01:25:53 GMT": 1797557153e9, "631152000": 631152000e9,
+		"2026-12-18 01:25:53":      1797557153e9,
+		"2026-12-18T01:25:53+0900": 1797557153e9 - 32400e9,
+		"2026-12-18t01:25:53,":     -1,
+		"1734485153":               s * 1e9,
+		"1734485153.25":            s*1e9 + 25e7,
+		"1734485153123":            s*1e9 + 123e6,
+		"1734485153123456":         s*1e9 + 123456e3,
+		"1734485153123456789":      s*1e9 + 123456789,
+		"1734485153123.5":          s*1e9 + 1235e5,
+		"2026-12-18T01:25:53 GMT":  1797557153e9,
+		"631152000":                631152000e9,
 		// Small numbers are durations or uptimes.
-		"-1": -1, "0": -1, "35": -1, "0.004": -1, "350000000": -1, "1734485153.": s * 1e9,
-		"": -1, "yesterday": -1, "2023-02-29T00:00:00Z": -1, "9999-12-31T23:59:59Z": -1, "1677-01-01T00:00:00Z": -1, "2026-13-01T00:00:00Z": -1, "2026-12-18T24:00:00Z": -1, "2026-12-18T01:25:53.Z": -1,
-		"99999999999999999999": -1, "1e9": -1, "1.x": -1, "9300000000": 9300000000 * 0, "-": -1,
+		"-1":        -1,
+		"0":         -1,
+		"35":        -1,
+		"0.004":     -1,
+		"350000000": -1,
+
+		"1734485153.":           s * 1e9,
+		"":                      -1,
+		"yesterday":             -1,
+		"2023-02-29T00:00:00Z":  -1,
+		"9999-12-31T23:59:59Z":  -1,
+		"1677-01-01T00:00:00Z":  -1,
+		"2026-13-01T00:00:00Z":  -1,
+		"2026-12-18T24:00:00Z":  -1,
+		"2026-12-18T01:25:53.Z": -1,
+		"99999999999999999999":  -1,
+		"1e9":                   -1,
+		"1.x":                   -1,
+		"-":                     -1,
+		"9300000000":            -1, // the year 2264 does not fit in nanoseconds
 	} {
 		got, ok := Time(String, []byte(text))
-		if text == "9300000000" { // the year 2264: too far for nanoseconds
-			want = -1
-		}
 		if ok != (want != -1) || ok && got != want {
 			t.Errorf("Time(%q) = %d %v, want %d", text, got, ok, want)
 		}
@@ -276,10 +311,13 @@ func TestAhead(t *testing.T) {
 		written, arrival string
 		want             bool
 	}{
-		{"2027-03-01T09:30:00Z", "2027-03-01T09:00:00Z", false}, {"2027-03-01T09:30:00.000000001Z", "2027-03-01T09:00:00Z", true},
-		{"1678-01-01T00:00:00Z", "2027-03-01T09:00:00Z", false}, {"2261-12-31T00:00:00Z", "2027-03-01T09:00:00Z", true},
+		{"2027-03-01T09:30:00Z", "2027-03-01T09:00:00Z", false},
+		{"2027-03-01T09:30:00.000000001Z", "2027-03-01T09:00:00Z", true},
+		{"1678-01-01T00:00:00Z", "2027-03-01T09:00:00Z", false},
+		{"2261-12-31T00:00:00Z", "2027-03-01T09:00:00Z", true},
 		// The server's clock is not set.
-		{"2025-12-29T09:00:00Z", "1970-01-01T00:00:10Z", false}, {"2099-01-01T00:00:00Z", "1970-01-01T00:00:10Z", true},
+		{"2025-12-29T09:00:00Z", "1970-01-01T00:00:10Z", false},
+		{"2099-01-01T00:00:00Z", "1970-01-01T00:00:10Z", true},
 	} {
 		if got := Ahead(parse(test.written), parse(test.arrival)); got != test.want {
 			t.Errorf("Ahead(%s, %s) = %t, want %t", test.written, test.arrival, got, test.want)

@@ -69,8 +69,12 @@ func TestClockSuppliesZoneAndYear(t *testing.T) {
 	seoul := time.FixedZone("KST", 9*3600)
 	newYear := time.Date(2027, 1, 1, 0, 30, 0, 0, time.UTC).UnixNano()
 	for text, want := range map[string]string{
-		"2027-01-01 09:15:00": "2027-01-01T00:15:00Z", "2027-01-01 09:15:00 KST": "2027-01-01T00:15:00Z", "2027-01-01 00:15:00Z": "2027-01-01T00:15:00Z",
-		"Dec 31 23:00:00": "2026-12-31T14:00:00Z", "Jan  1 09:00:00": "2027-01-01T00:00:00Z", "Feb 29 09:00:00": "2024-02-29T00:00:00Z",
+		"2027-01-01 09:15:00":     "2027-01-01T00:15:00Z",
+		"2027-01-01 09:15:00 KST": "2027-01-01T00:15:00Z",
+		"2027-01-01 00:15:00Z":    "2027-01-01T00:15:00Z",
+		"Dec 31 23:00:00":         "2026-12-31T14:00:00Z",
+		"Jan  1 09:00:00":         "2027-01-01T00:00:00Z",
+		"Feb 29 09:00:00":         "2024-02-29T00:00:00Z",
 	} {
 		ns, ok := Clock{Zone: seoul, Now: newYear}.Time(String, []byte(text))
 		if got := time.Unix(0, ns).UTC().Format(time.RFC3339); !ok || got != want {

@@ -234,13 +234,34 @@ func TestMatch(t *testing.T) {
 
 func TestMatchRow(t *testing.T) {
 	row := []Cell{
-		{"level", line.String, []byte("error")}, {"tags", line.String, []byte("a")}, {"tags", line.String, []byte("b")},
-		{"http.status", line.Number, []byte("503")}, {"user", line.Null, []byte("null")}, {"none", line.Empty, []byte("{}")},
+		{"level", line.String, []byte("error")},
+		{"tags", line.String, []byte("a")},
+		{"tags", line.String, []byte("b")},
+		{"http.status", line.Number, []byte("503")},
+		{"user", line.Null, []byte("null")},
+		{"none", line.Empty, []byte("{}")},
 	}
 	for text, want := range map[string]bool{
-		"": true, "NOT *": false, "level:error": true, "error": true, "msg:error": false, "Level:error": false, "tags:a tags:b": true, "tags:c": false, `"a b"`: false,
-		"http.status:>=500": true, "http:503": false, "user:*": true, "none:*": true, "missing:*": false, "NOT missing:x": true, "level:info OR user:null": true,
-		"level:info OR msg:x": false, "level:error msg:x": false, "NOT (level:error msg:x)": true, "none:IN [a]": false,
+		"":                        true,
+		"NOT *":                   false,
+		"level:error":             true,
+		"error":                   true,
+		"msg:error":               false,
+		"Level:error":             false,
+		"tags:a tags:b":           true,
+		"tags:c":                  false,
+		`"a b"`:                   false,
+		"http.status:>=500":       true,
+		"http:503":                false,
+		"user:*":                  true,
+		"none:*":                  true,
+		"missing:*":               false,
+		"NOT missing:x":           true,
+		"level:info OR user:null": true,
+		"level:info OR msg:x":     false,
+		"level:error msg:x":       false,
+		"NOT (level:error msg:x)": true,
+		"none:IN [a]":             false,
 	} {
 		if got := mustParse(t, text).MatchRow(row); got != want {
 			t.Errorf("query %q: MatchRow() = %v, want %v", text, got, want)
@@ -258,8 +279,12 @@ func TestBuiltQueries(t *testing.T) {
 		node *Node
 		want bool
 	}{
-		{Matches("", regexp.MustCompile("^pay$")), true}, {Matches("", regexp.MustCompile("^paid")), false},
-		{Matches("msg", regexp.MustCompile("pay")), false}, {Matches("app", regexp.MustCompile("pay")), true}, {Has("app"), true}, {Has("host"), false},
+		{Matches("", regexp.MustCompile("^pay$")), true},
+		{Matches("", regexp.MustCompile("^paid")), false},
+		{Matches("msg", regexp.MustCompile("pay")), false},
+		{Matches("app", regexp.MustCompile("pay")), true},
+		{Has("app"), true},
+		{Has("host"), false},
 	} {
 		if got := (&Query{test.node}).MatchRow(row); got != test.want {
 			t.Errorf("query %s: MatchRow() = %v, want %v", tree(test.node), got, test.want)
@@ -269,8 +294,18 @@ func TestBuiltQueries(t *testing.T) {
 
 func TestWords(t *testing.T) {
 	for text, want := range map[string][][]string{
-		`Refused`: {{"refused"}}, `"a b a"~3`: {{"a", "b"}}, `/api/v*/x`: {{"api", "x"}}, `pay*`: nil, `x:*`: nil, `>5`: nil, `="A, b"`: {{"a", "b"}}, `="/"`: nil, `=""`: nil,
-		`IN [a "b c"]`: {{"a"}, {"b", "c"}}, `IN [a b*]`: nil, `10.5`: {{"10", "5"}},
+		`Refused`:      {{"refused"}},
+		`"a b a"~3`:    {{"a", "b"}},
+		`/api/v*/x`:    {{"api", "x"}},
+		`pay*`:         nil,
+		`x:*`:          nil,
+		`>5`:           nil,
+		`="A, b"`:      {{"a", "b"}},
+		`="/"`:         nil,
+		`=""`:          nil,
+		`IN [a "b c"]`: {{"a"}, {"b", "c"}},
+		`IN [a b*]`:    nil,
+		`10.5`:         {{"10", "5"}},
 	} {
 		if leaf := mustParse(t, text).Root.Leaf; !reflect.DeepEqual(leaf.Words(false), leaf.Words(true)) {
 			t.Errorf("%q: Words(false) differs from Words(true), want them equal", text)
@@ -349,8 +384,19 @@ func TestPastedTextFindsItsLine(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		`level:error`: `level:error`, `Level:error`: `"level:error"`, `x:*`: `x:*`, `x:>5`: `x:>5`, `x:(a OR b)`: `(x:a OR x:b)`, `x:IN [a b]`: `x:IN [a b]`, `x:[1 TO 5]`: `x:[1 TO 5]`,
-		`x:="a b"`: `x:="a b"`, `NOT x:"a b"`: `NOT x:"a b"`, `x: a`: `"x:" a`, `level: error`: `level:error`, `level:[info]`: `level:"[info]"`, `level:`: `"level:"`,
+		`level:error`:  `level:error`,
+		`Level:error`:  `"level:error"`,
+		`x:*`:          `x:*`,
+		`x:>5`:         `x:>5`,
+		`x:(a OR b)`:   `(x:a OR x:b)`,
+		`x:IN [a b]`:   `x:IN [a b]`,
+		`x:[1 TO 5]`:   `x:[1 TO 5]`,
+		`x:="a b"`:     `x:="a b"`,
+		`NOT x:"a b"`:  `NOT x:"a b"`,
+		`x: a`:         `"x:" a`,
+		`level: error`: `level:error`,
+		`level:[info]`: `level:"[info]"`,
+		`level:`:       `"level:"`,
 	} {
 		q, err := Read(text, isField)
 		if err != nil || "("+want+")" != "("+q.String()+")" && want != "("+q.String()+")" {
@@ -362,8 +408,19 @@ func TestPastedTextFindsItsLine(t *testing.T) {
 func TestColorCodesAreNotPartOfWords(t *testing.T) {
 	text := []byte("\x1b[31mFATAL\x1b[0m bank \x1b[1;32mgone\x1b[0m \x1b[2 qcursor hit\x1b[0mrate")
 	for q, want := range map[string]bool{
-		"fatal": true, "gone": true, `"fatal bank gone"`: true, "cursor": true, "hit": true, "rate": true,
-		"31mfatal": false, "0m": false, "m": false, "1": false, "32": false, "qcursor": false, `"cursor hitrate"`: false,
+		"fatal":             true,
+		"gone":              true,
+		`"fatal bank gone"`: true,
+		"cursor":            true,
+		"hit":               true,
+		"rate":              true,
+		"31mfatal":          false,
+		"0m":                false,
+		"m":                 false,
+		"1":                 false,
+		"32":                false,
+		"qcursor":           false,
+		`"cursor hitrate"`:  false,
 	} {
 		parsed, err := Parse(q)
 		testcheck.NoError(t, err)

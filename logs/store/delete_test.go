@@ -164,7 +164,10 @@ func retentionByQuery(t *testing.T) {
 		t.Errorf("Append() of a batch with one old line: %d lines stored, error %v, want 3 lines", s.Stats().Lines, err)
 	}
 	for line, old := range map[string]bool{
-		`{"time":"%s"}`: true, `{"time":"%s","service":"pay"}`: false, `{"time":"%s","service":"pay","level":"debug"}`: true, `{"n":"%s"}`: false,
+		`{"time":"%s"}`:                                 true,
+		`{"time":"%s","service":"pay"}`:                 false,
+		`{"time":"%s","service":"pay","level":"debug"}`: true,
+		`{"n":"%s"}`:                                    false,
 	} {
 		raw := fmt.Appendf(nil, line, now.Add(-11*time.Hour).Format(time.RFC3339))
 		cells, err := logline.Scan(raw, nil)
@@ -182,7 +185,13 @@ func TestParseRetention(t *testing.T) {
 		"level:debug=24h":                      "level:debug=24h0m0s *=0s",
 		` 720h, user:="Kim, J."=1h,a OR b=2h`:  `user:="Kim, J."=1h0m0s a OR b=2h0m0s *=720h0m0s`,
 		`"retries=0, giving up"=9h, 5"=2h, 1h`: `"retries=0, giving up"=9h0m0s "5\""=2h0m0s *=1h0m0s`,
-		"":                                     "", "1h,2h": "", "x=": "", "x=1h,": "", "-1h": "", `~"("=1h`: "", "1h,x": "",
+		"":                                     "",
+		"1h,2h":                                "",
+		"x=":                                   "",
+		"x=1h,":                                "",
+		"-1h":                                  "",
+		`~"("=1h`:                              "",
+		"1h,x":                                 "",
 	} {
 		r, err := ParseRetention(text)
 		got := ""

@@ -23,8 +23,18 @@ func TestHasField(t *testing.T) {
 			from, to int64 // seconds
 			want     bool
 		}{
-			{"a", 0, 0, true}, {"b.c", 0, 0, true}, {"b", 0, 0, false}, {"A", 0, 0, false}, {"127.0.0.1", 0, 0, false}, {"wide", 0, 0, true},
-			{"a", 1, 2, true}, {"a", 2, 9, false}, {"b.c", 1, 5, false}, {"b.c", 5, 6, true}, {"wide", 1, 7, false}, {"wide", 7, 8, true},
+			{"a", 0, 0, true},
+			{"b.c", 0, 0, true},
+			{"b", 0, 0, false},
+			{"A", 0, 0, false},
+			{"127.0.0.1", 0, 0, false},
+			{"wide", 0, 0, true},
+			{"a", 1, 2, true},
+			{"a", 2, 9, false},
+			{"b.c", 1, 5, false},
+			{"b.c", 5, 6, true},
+			{"wide", 1, 7, false},
+			{"wide", 7, 8, true},
 		} {
 			from, to := start+c.from*1e9, start+c.to*1e9
 			if c.to == 0 {
