@@ -130,7 +130,7 @@ func Problem(err error) error {
 	if err == nil {
 		return nil
 	}
-	if weak, ok := errors.AsType[*password.Weak](err); ok {
+	if weak, ok := errors.AsType[*password.WeakError](err); ok {
 		return badRequest(weak.Code, "%v", weak)
 	}
 	if wait, ok := errors.AsType[*node.Throttled](err); ok {

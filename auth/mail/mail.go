@@ -50,64 +50,64 @@ type Message struct {
 
 // Config says what can be sent.
 type Config struct {
-	SMTP    *Server // nil: e-mail goes to the webhook, too
-	Webhook string  // "": none
-	Secret  string  // that signs for the webhook
-	Log     bool    // what neither can send is written to the log: for development
-	Logger  *slog.Logger
-	Now     func() time.Time
-	Waits   []time.Duration // between attempts; nil: waits
-	Roots   *x509.CertPool  // that certificates are of; nil: the system's
+	SMTP        *Server // nil: e-mail goes to the webhook, too
+	Webhook     string  // "": none
+	Secret      string  // that signs for the webhook
+	Log         bool    // what neither can send is written to the log: for development
+	Logger      *slog.Logger
+	Now         func() time.Time
+	RetryDelays []time.Duration // between attempts; nil: waits
+	Roots       *x509.CertPool  // that certificates are of; nil: the system's
 }
 
 const (
-	attemptMax = 15 * time.Second
-	pendingMax = 1000 // messages at a time
-	atOnceMax  = 16   // that are being sent
-	closeMax   = 3 * time.Second
+	attemptTimeout     = 15 * time.Second
+	maxPendingMessages = 1000 // messages at a time
+	maxConcurrentSends = 16   // that are being sent
+	closeTimeout       = 3 * time.Second
 )
 
-var waits = []time.Duration{time.Second, 5 * time.Second, 20 * time.Second}
+var defaultRetryDelays = []time.Duration{time.Second, 5 * time.Second, 20 * time.Second}
 
 // Sender sends messages. Its methods may be called by any number of goroutines.
 type Sender struct {
-	config  Config
-	client  *webhook.Client
-	ctx     context.Context // ends with Close
-	stop    context.CancelFunc
-	under   sync.WaitGroup
-	pending atomic.Int64
-	slots   chan struct{}
+	config     Config
+	client     *webhook.Client
+	ctx        context.Context // ends with Close
+	stop       context.CancelFunc
+	deliveries sync.WaitGroup
+	pending    atomic.Int64
+	slots      chan struct{}
 
 	sent, failed, dropped atomic.Uint64
 }
 
 // New returns a Sender.
 func New(c Config) *Sender {
-	if c.Waits == nil {
-		c.Waits = waits
+	if c.RetryDelays == nil {
+		c.RetryDelays = defaultRetryDelays
 	}
-	s := &Sender{config: c, slots: make(chan struct{}, atOnceMax), client: webhook.NewClient(webhook.NewTransport(true), true)}
+	s := &Sender{config: c, slots: make(chan struct{}, maxConcurrentSends), client: webhook.NewClient(webhook.NewTransport(true), true)}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	return s
 }
 
-// Reaches says whether there is a way to send what goes by a channel.
-func (s *Sender) Reaches(c Channel) bool {
+// Supports says whether there is a way to send what goes by a channel.
+func (s *Sender) Supports(c Channel) bool {
 	return s.config.Log || s.config.Webhook != "" || c == Email && s.config.SMTP != nil
 }
 
-// Logs says whether messages are written to the log.
-func (s *Sender) Logs() bool { return s.config.Log }
+// LogsMessages says whether messages are written to the log.
+func (s *Sender) LogsMessages() bool { return s.config.Log }
 
 // Send sends a message when it can.
 func (s *Sender) Send(m Message) {
-	if s.pending.Add(1) > pendingMax {
+	if s.pending.Add(1) > maxPendingMessages {
 		s.pending.Add(-1)
 		s.drop(m, errors.New("the message queue is full"))
 		return
 	}
-	s.under.Go(func() {
+	s.deliveries.Go(func() {
 		defer s.pending.Add(-1)
 		s.deliver(m)
 	})
@@ -115,19 +115,19 @@ func (s *Sender) Send(m Message) {
 
 func (s *Sender) deliver(m Message) {
 	id := "msg_" + rand.Text() // for the webhook, and the first half of a mail's Message-ID
-	for try := 0; ; try++ {
-		err := s.attempt(id, m)
+	for attempt := 0; ; attempt++ {
+		err := s.sendOnce(id, m)
 		if err == nil {
 			s.sent.Add(1)
 			return
 		}
 		s.failed.Add(1)
 		_, permanent := errors.AsType[permanentError](err)
-		if permanent || try == len(s.config.Waits) {
+		if permanent || attempt == len(s.config.RetryDelays) {
 			s.drop(m, err)
 			return
 		}
-		if wait.Sleep(s.ctx, s.config.Waits[try]) != nil {
+		if wait.Sleep(s.ctx, s.config.RetryDelays[attempt]) != nil {
 			s.drop(m, err)
 			return
 		}
@@ -140,20 +140,20 @@ func (s *Sender) drop(m Message, err error) {
 	s.config.Logger.Warn("message not sent", "channel", m.Channel, "purpose", m.Purpose, "error", err.Error())
 }
 
-func (s *Sender) attempt(id string, m Message) error {
+func (s *Sender) sendOnce(id string, m Message) error {
 	select {
 	case s.slots <- struct{}{}:
 		defer func() { <-s.slots }()
 	case <-s.ctx.Done():
 		return s.ctx.Err()
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, attemptMax)
+	ctx, cancel := context.WithTimeout(s.ctx, attemptTimeout)
 	defer cancel()
 	switch {
 	case m.Channel == Email && s.config.SMTP != nil:
 		return s.config.SMTP.send(ctx, id, m, s.config.Now(), s.config.Roots)
 	case s.config.Webhook != "":
-		return s.post(ctx, id, m)
+		return s.postToWebhook(ctx, id, m)
 	case s.config.Log:
 		// Development scripts find their login codes by this message, so do not reword it.
 		s.config.Logger.Info("nothing sends messages (MAIL, MESSAGES_URL), so this one is here",
@@ -163,8 +163,8 @@ func (s *Sender) attempt(id string, m Message) error {
 	return permanentError{fmt.Errorf("no sender is configured for %s", m.Channel)}
 }
 
-// post tells the webhook, whose answer says whether it took the message.
-func (s *Sender) post(ctx context.Context, id string, m Message) error {
+// postToWebhook tells the webhook, whose answer says whether it took the message.
+func (s *Sender) postToWebhook(ctx context.Context, id string, m Message) error {
 	body, err := json.Marshal(webhook.NewCloudEvent(id, "/auth", "dongne.auth.message", string(m.Channel), s.config.Now(), m))
 	if err != nil {
 		return permanentError{err}
@@ -181,9 +181,9 @@ func (s *Sender) post(ctx context.Context, id string, m Message) error {
 
 // Close lets what is being sent finish, for a moment.
 func (s *Sender) Close() {
-	late := time.AfterFunc(closeMax, s.stop)
-	s.under.Wait()
-	late.Stop()
+	timer := time.AfterFunc(closeTimeout, s.stop)
+	s.deliveries.Wait()
+	timer.Stop()
 	s.stop()
 	s.client.CloseIdleConnections()
 }
@@ -199,18 +199,18 @@ func (s *Sender) Metrics(w io.Writer) {
 // permanentError is one that another attempt does not mend.
 type permanentError struct{ error }
 
-// ReadServer reads smtp://user:password@host:587/?from=…, or smtps:// for a port that speaks TLS from the start. The errors do not
+// ParseServer reads smtp://user:password@host:587/?from=…, or smtps:// for a port that speaks TLS from the start. The errors do not
 // repeat it, as it has a password.
-func ReadServer(text string) (*Server, error) {
+func ParseServer(text string) (*Server, error) {
 	u, err := serve.ParseAnyURL(text)
 	if err != nil {
 		return nil, errors.New(
 			"must have the form smtp://user:password@host:587/?from=name@example.com; " +
 				"percent-encode special characters, such as %40 for @")
 	}
-	s := &Server{host: u.Hostname(), port: u.Port(), tls: u.Scheme == "smtps", user: u.User.Username()}
+	s := &Server{host: u.Hostname(), port: u.Port(), implicitTLS: u.Scheme == "smtps", user: u.User.Username()}
 	s.password, _ = u.User.Password()
-	if s.tls {
+	if s.implicitTLS {
 		s.port = cmp.Or(s.port, "465") // RFC 8314, section 3.3
 	}
 	s.port = cmp.Or(s.port, "587")

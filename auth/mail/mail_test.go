@@ -22,8 +22,8 @@ const secret = "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 var message = Message{Channel: Email, To: "minji@example.com", Purpose: "log-in", Code: "042137", Subject: "동네 042137",
 	Text: "코드: 042137\n.\nA line that begins with a dot ends no mail.\n", Expires: time.Unix(1_790_000_300, 0).UTC()}
 
-func sender(c Config) *Sender {
-	c.Now, c.Waits = func() time.Time { return time.Unix(1_790_000_000, 0) }, []time.Duration{0, 0}
+func newTestSender(c Config) *Sender {
+	c.Now, c.RetryDelays = func() time.Time { return time.Unix(1_790_000_000, 0) }, []time.Duration{0, 0}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -31,28 +31,28 @@ func sender(c Config) *Sender {
 }
 
 // wantCounts waits for what is under way.
-func (s *Sender) wantCounts(t *testing.T, what string, sent, failed, dropped uint64) {
+func (s *Sender) wantCounts(t *testing.T, label string, sent, failed, dropped uint64) {
 	t.Helper()
-	s.under.Wait()
+	s.deliveries.Wait()
 	if a, b, c := s.sent.Load(), s.failed.Load(), s.dropped.Load(); a != sent || b != failed || c != dropped {
-		t.Errorf("%s: %d sent, %d failed, %d dropped, want %d, %d, %d", what, a, b, c, sent, failed, dropped)
+		t.Errorf("%s: %d sent, %d failed, %d dropped, want %d, %d, %d", label, a, b, c, sent, failed, dropped)
 	}
 }
 
-// TestSMTP sends a mail by each way of coming in that servers have.
-func TestSMTP(t *testing.T) {
+// TestSendBySMTP sends a mail by each way of coming in that servers have.
+func TestSendBySMTP(t *testing.T) {
 	for name, server := range map[string]*mailServer{
 		"STARTTLS, PLAIN": {mechanisms: "LOGIN PLAIN"}, "STARTTLS, LOGIN": {mechanisms: "LOGIN XOAUTH2"}, "TLS": {tls: true, mechanisms: "PLAIN"},
-		"busy at first": {mechanisms: "PLAIN", busy: 2}, "here, without TLS": {bare: true, mechanisms: "PLAIN"},
+		"busy at first": {mechanisms: "PLAIN", busy: 2}, "here, without TLS": {plaintext: true, mechanisms: "PLAIN"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			to := must(ReadServer(server.start(t) + "?from=%EB%8F%99%EB%84%A4+%3Cno-reply@dongne.example%3E"))
-			s := sender(Config{SMTP: to, Roots: server.roots})
+			smtpServer := must(ParseServer(server.start(t) + "?from=%EB%8F%99%EB%84%A4+%3Cno-reply@dongne.example%3E"))
+			s := newTestSender(Config{SMTP: smtpServer, Roots: server.roots})
 			defer s.Close()
 			s.Send(message)
 			s.wantCounts(t, name, 1, uint64(server.busy), 0)
-			got := must(mail.ReadMessage(strings.NewReader(server.taken())))
-			if text := server.text(t, got); text != message.Text {
+			got := must(mail.ReadMessage(strings.NewReader(server.receivedMail())))
+			if text := server.decodeBody(t, got); text != message.Text {
 				t.Errorf("the mail says %q, want %q", text, message.Text)
 			}
 			if from, err := got.Header.AddressList("From"); err != nil || from[0].Name != "동네" || from[0].Address != "no-reply@dongne.example" {
@@ -65,18 +65,18 @@ func TestSMTP(t *testing.T) {
 	}
 }
 
-// TestSMTPRefused: what is refused for good is not tried again, and no log line has a password or a code.
-func TestSMTPRefused(t *testing.T) {
+// TestRejectedMailIsDroppedWithoutLoggingSecrets: what is refused for good is not tried again, and no log line has a password or a code.
+func TestRejectedMailIsDroppedWithoutLoggingSecrets(t *testing.T) {
 	for name, c := range map[string]struct {
 		server mailServer
 		failed uint64
 	}{
-		"no such mailbox": {mailServer{mechanisms: "PLAIN", unknown: true}, 1},
+		"no such mailbox": {mailServer{mechanisms: "PLAIN", rejectRecipient: true}, 1},
 		"wrong password":  {mailServer{mechanisms: "PLAIN", password: "another"}, 3},
 	} {
 		var log bytes.Buffer
-		to := must(ReadServer(c.server.start(t)))
-		s := sender(Config{SMTP: to, Roots: c.server.roots, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		smtpServer := must(ParseServer(c.server.start(t)))
+		s := newTestSender(Config{SMTP: smtpServer, Roots: c.server.roots, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		s.Send(message)
 		s.wantCounts(t, name, 0, c.failed, 1)
 		s.Close()
@@ -86,8 +86,8 @@ func TestSMTPRefused(t *testing.T) {
 	}
 }
 
-// TestWebhook: a text message goes to the webhook, signed, until that takes it.
-func TestWebhook(t *testing.T) {
+// TestWebhookGetsSignedMessageWithRetries: a text message goes to the webhook, signed, until that takes it.
+func TestWebhookGetsSignedMessageWithRetries(t *testing.T) {
 	var calls atomic.Int32
 	ids := make(chan string, 3)
 	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -105,30 +105,30 @@ func TestWebhook(t *testing.T) {
 		}
 	}))
 	defer hook.Close()
-	s := sender(Config{Webhook: hook.URL, Secret: secret})
+	s := newTestSender(Config{Webhook: hook.URL, Secret: secret})
 	defer s.Close()
-	text := message
-	text.Channel, text.To = SMS, "+821012345678"
-	s.Send(text)
+	sms := message
+	sms.Channel, sms.To = SMS, "+821012345678"
+	s.Send(sms)
 	s.wantCounts(t, "a busy webhook", 1, 1, 0)
 	if a, b := <-ids, <-ids; a != b {
 		t.Errorf("the second attempt has the id %s, the first %s", b, a)
 	}
 }
 
-func TestReaches(t *testing.T) {
+func TestSupports(t *testing.T) {
 	server := &Server{}
 	for _, c := range []struct {
 		Config
 		email, sms bool
 	}{{Config{}, false, false}, {Config{SMTP: server}, true, false}, {Config{Webhook: "https://sms.example/", Secret: secret}, true, true}, {Config{Log: true}, true, true}} {
-		if s := sender(c.Config); s.Reaches(Email) != c.email || s.Reaches(SMS) != c.sms {
-			t.Errorf("%+v reaches e-mail: %v, phones: %v", c.Config, s.Reaches(Email), s.Reaches(SMS))
+		if s := newTestSender(c.Config); s.Supports(Email) != c.email || s.Supports(SMS) != c.sms {
+			t.Errorf("%+v reaches e-mail: %v, phones: %v", c.Config, s.Supports(Email), s.Supports(SMS))
 		}
 	}
 }
 
-func TestReadServer(t *testing.T) {
+func TestParseServer(t *testing.T) {
 	for text, want := range map[string]string{
 		"smtp://u@example.com:p@mail.example.com":                  "mail.example.com 587 u@example.com",
 		"smtps://u:p@mail.example.com/?from=a@example.com":         "mail.example.com 465 a@example.com",
@@ -139,7 +139,7 @@ func TestReadServer(t *testing.T) {
 		"smtp://?from=a@example.com":                               "",
 		"mail.example.com":                                         "",
 	} {
-		s, err := ReadServer(text)
+		s, err := ParseServer(text)
 		if got := ""; err == nil {
 			if got = s.host + " " + s.port + " " + s.from.Address; got != want {
 				t.Errorf("%s is read as %q, want %q", text, got, want)

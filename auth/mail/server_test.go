@@ -19,12 +19,12 @@ import (
 
 // mailServer is a small SMTP server (RFC 5321, 3207, 4954) for one mail.
 type mailServer struct {
-	tls, bare  bool // TLS from the start; none at all
-	mechanisms string
-	busy       int    // connections that are told to come later
-	unknown    bool   // no mailbox is known
-	password   string // "": s3cret
-	roots      *x509.CertPool
+	tls, plaintext  bool // TLS from the start; none at all
+	mechanisms      string
+	busy            int    // connections that are told to come later
+	rejectRecipient bool   // no mailbox is known
+	password        string // "": s3cret
+	roots           *x509.CertPool
 
 	config    *tls.Config
 	recipient string
@@ -34,20 +34,20 @@ type mailServer struct {
 // start returns its URL. It ends with the test.
 func (s *mailServer) start(t *testing.T) string {
 	t.Helper()
-	certified := httptest.NewTLSServer(nil)
-	s.config = &tls.Config{Certificates: certified.TLS.Certificates}
+	certSource := httptest.NewTLSServer(nil)
+	s.config = &tls.Config{Certificates: certSource.TLS.Certificates}
 	s.roots = x509.NewCertPool()
-	s.roots.AddCert(certified.Certificate())
-	certified.Close()
+	s.roots.AddCert(certSource.Certificate())
+	certSource.Close()
 	s.mails = make(chan string, 1)
 	if s.password == "" {
 		s.password = "s3cret"
 	}
 	l := must(net.Listen("tcp", "127.0.0.1:0"))
-	ended := make(chan struct{})
-	t.Cleanup(func() { l.Close(); <-ended })
+	done := make(chan struct{})
+	t.Cleanup(func() { l.Close(); <-done })
 	go func() {
-		defer close(ended)
+		defer close(done)
 		for n := 0; ; n++ {
 			conn, err := l.Accept()
 			if err != nil {
@@ -63,21 +63,21 @@ func (s *mailServer) start(t *testing.T) string {
 	return fmt.Sprintf("%s://me%%40example.com:s3cret@%s/", scheme, l.Addr())
 }
 
-func (s *mailServer) taken() string { return <-s.mails }
+func (s *mailServer) receivedMail() string { return <-s.mails }
 
-func (s *mailServer) serve(conn net.Conn, n int) {
+func (s *mailServer) serve(conn net.Conn, connIndex int) {
 	secure := s.tls
 	if s.tls {
 		conn = tls.Server(conn, s.config)
 	}
 	defer func() { conn.Close() }()
-	say := func(line string) { fmt.Fprintf(conn, "%s\r\n", line) }
+	reply := func(line string) { fmt.Fprintf(conn, "%s\r\n", line) }
 	in := textproto.NewReader(bufio.NewReader(conn))
-	if n < s.busy {
-		say("421 come later")
+	if connIndex < s.busy {
+		reply("421 come later")
 		return
 	}
-	say("220 here")
+	reply("220 here")
 	for {
 		line, err := in.ReadLine()
 		if err != nil {
@@ -86,61 +86,61 @@ func (s *mailServer) serve(conn net.Conn, n int) {
 		command, rest, _ := strings.Cut(line, " ")
 		switch strings.ToUpper(command) {
 		case "EHLO":
-			say("250-here")
-			if !secure && !s.bare {
-				say("250-STARTTLS")
+			reply("250-here")
+			if !secure && !s.plaintext {
+				reply("250-STARTTLS")
 			}
-			say("250 AUTH " + s.mechanisms)
+			reply("250 AUTH " + s.mechanisms)
 		case "STARTTLS":
-			say("220 go on")
+			reply("220 go on")
 			conn, secure = tls.Server(conn, s.config), true
 			in = textproto.NewReader(bufio.NewReader(conn))
 		case "AUTH":
-			if (secure || s.bare) && s.admits(rest, in, say) {
-				say("235 welcome")
+			if (secure || s.plaintext) && s.authenticate(rest, in, reply) {
+				reply("235 welcome")
 			} else {
-				say("535 no")
+				reply("535 no")
 			}
 		case "RCPT":
 			s.recipient = strings.TrimSuffix(strings.TrimPrefix(rest, "TO:<"), ">")
-			if s.unknown {
-				say("550 <" + s.recipient + "> is not known")
+			if s.rejectRecipient {
+				reply("550 <" + s.recipient + "> is not known")
 				continue
 			}
-			say("250 yes")
+			reply("250 yes")
 		case "DATA":
-			say("354 go on")
+			reply("354 go on")
 			text, err := io.ReadAll(in.DotReader())
 			if err != nil {
 				return
 			}
 			s.mails <- string(text)
-			say("250 taken")
+			reply("250 taken")
 		case "QUIT":
-			say("221 bye")
+			reply("221 bye")
 			return
 		default:
-			say("250 yes")
+			reply("250 yes")
 		}
 	}
 }
 
-func (s *mailServer) admits(how string, in *textproto.Reader, say func(string)) bool {
+func (s *mailServer) authenticate(authArgs string, in *textproto.Reader, reply func(string)) bool {
 	decode := func(text string) string { b, _ := base64.StdEncoding.DecodeString(text); return string(b) }
-	if plain, ok := strings.CutPrefix(how, "PLAIN "); ok {
+	if plain, ok := strings.CutPrefix(authArgs, "PLAIN "); ok {
 		return strings.Contains(s.mechanisms, "PLAIN") && decode(plain) == "\x00me@example.com\x00"+s.password
 	}
-	answers := ""
-	for _, question := range []string{"Username:", "Password:"} {
-		say("334 " + base64.StdEncoding.EncodeToString([]byte(question)))
+	credentials := ""
+	for _, challenge := range []string{"Username:", "Password:"} {
+		reply("334 " + base64.StdEncoding.EncodeToString([]byte(challenge)))
 		line, _ := in.ReadLine()
-		answers += decode(line) + " "
+		credentials += decode(line) + " "
 	}
-	return how == "LOGIN" && answers == "me@example.com "+s.password+" "
+	return authArgs == "LOGIN" && credentials == "me@example.com "+s.password+" "
 }
 
-// text is what people read of a mail.
-func (s *mailServer) text(t *testing.T, m *mail.Message) string {
+// decodeBody is what people read of a mail.
+func (s *mailServer) decodeBody(t *testing.T, m *mail.Message) string {
 	t.Helper()
 	if subject, err := new(mime.WordDecoder).DecodeHeader(m.Header.Get("Subject")); err != nil || subject != message.Subject {
 		t.Errorf("subject %q, %v", subject, err)

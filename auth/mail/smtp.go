@@ -22,7 +22,7 @@ import (
 // Server is an SMTP server that takes mail from us.
 type Server struct {
 	host, port     string
-	tls            bool // from the start; otherwise by STARTTLS
+	implicitTLS    bool // from the start; otherwise by STARTTLS
 	user, password string
 	from           *mail.Address
 }
@@ -38,12 +38,12 @@ func (s *Server) send(ctx context.Context, id string, m Message, now time.Time, 
 		err = client.Rcpt(m.To)
 	}
 	if err == nil {
-		err = write(client, s.compose(id, m, now))
+		err = writeData(client, s.compose(id, m, now))
 	}
-	var refused *textproto.Error
-	if errors.As(err, &refused) && refused.Code >= 500 {
+	var response *textproto.Error
+	if errors.As(err, &response) && response.Code >= 500 {
 		return permanentError{fmt.Errorf("the mail server responded with code %d",
-			refused.Code)} // its text may repeat the address
+			response.Code)} // its text may repeat the address
 	}
 	if err == nil {
 		_ = client.Quit() // the mail is taken, whatever comes
@@ -51,7 +51,7 @@ func (s *Server) send(ctx context.Context, id string, m Message, now time.Time, 
 	return err
 }
 
-func write(client *smtp.Client, text []byte) error {
+func writeData(client *smtp.Client, text []byte) error {
 	w, err := client.Data()
 	if err != nil {
 		return err
@@ -71,7 +71,7 @@ func (s *Server) connect(ctx context.Context, config *tls.Config) (*smtp.Client,
 	if deadline, ok := ctx.Deadline(); ok {
 		_ = conn.SetDeadline(deadline) // a connection that has none is closed at once
 	}
-	if s.tls {
+	if s.implicitTLS {
 		conn = tls.Client(conn, config)
 	}
 	client, err := smtp.NewClient(conn, s.host)
@@ -79,29 +79,29 @@ func (s *Server) connect(ctx context.Context, config *tls.Config) (*smtp.Client,
 		conn.Close()
 		return nil, err
 	}
-	if err := s.greet(client, config); err != nil {
+	if err := s.handshake(client, config); err != nil {
 		client.Close()
 		return nil, err
 	}
 	return client, nil
 }
 
-func (s *Server) greet(client *smtp.Client, config *tls.Config) error {
+func (s *Server) handshake(client *smtp.Client, config *tls.Config) error {
 	if err := client.Hello(s.domain()); err != nil {
 		return err
 	}
-	if offered, _ := client.Extension("STARTTLS"); offered && !s.tls {
+	if offered, _ := client.Extension("STARTTLS"); offered && !s.implicitTLS {
 		if err := client.StartTLS(config); err != nil {
 			return err
 		}
-	} else if !s.tls && !serve.IsLoopback(s.host) {
+	} else if !s.implicitTLS && !serve.IsLoopback(s.host) {
 		return errors.New("the mail server does not support STARTTLS")
 	}
 	if s.user == "" || s.password == "" {
 		return nil
 	}
-	var auth smtp.Auth = &login{s}
-	if _, ways := client.Extension("AUTH"); strings.Contains(" "+ways+" ", " PLAIN ") {
+	var auth smtp.Auth = &loginAuth{s}
+	if _, mechanisms := client.Extension("AUTH"); strings.Contains(" "+mechanisms+" ", " PLAIN ") {
 		auth = smtp.PlainAuth("", s.user, s.password, s.host)
 	}
 	if err := client.Auth(auth); err != nil {
@@ -110,11 +110,11 @@ func (s *Server) greet(client *smtp.Client, config *tls.Config) error {
 	return nil
 }
 
-// login is the mechanism LOGIN, the only one with a password that some servers have (draft-murchison-sasl-login).
-type login struct{ *Server }
+// loginAuth is the mechanism LOGIN, the only one with a password that some servers have (draft-murchison-sasl-login).
+type loginAuth struct{ *Server }
 
 // Start implements smtp.Auth.
-func (l *login) Start(server *smtp.ServerInfo) (string, []byte, error) {
+func (l *loginAuth) Start(server *smtp.ServerInfo) (string, []byte, error) {
 	if !server.TLS && !serve.IsLoopback(server.Name) {
 		return "", nil, errors.New("the connection to the mail server is not encrypted")
 	}
@@ -122,11 +122,11 @@ func (l *login) Start(server *smtp.ServerInfo) (string, []byte, error) {
 }
 
 // Next implements smtp.Auth: first the user is asked for, then the password.
-func (l *login) Next(question []byte, more bool) ([]byte, error) {
+func (l *loginAuth) Next(challenge []byte, more bool) ([]byte, error) {
 	switch {
 	case !more:
 		return nil, nil
-	case strings.HasPrefix(strings.ToLower(string(question)), "user"):
+	case strings.HasPrefix(strings.ToLower(string(challenge)), "user"):
 		return []byte(l.user), nil
 	}
 	return []byte(l.password), nil
@@ -147,8 +147,8 @@ func (s *Server) compose(id string, m Message, now time.Time) []byte {
 		fmt.Fprintf(&b, "%s: %s\r\n", h[0], h[1])
 	}
 	b.WriteString("\r\n")
-	text := quotedprintable.NewWriter(&b)
-	_, _ = text.Write([]byte(m.Text)) // a buffer takes everything
-	_ = text.Close()
+	body := quotedprintable.NewWriter(&b)
+	_, _ = body.Write([]byte(m.Text)) // a buffer takes everything
+	_ = body.Close()
 	return b.Bytes()
 }

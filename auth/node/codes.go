@@ -34,7 +34,7 @@ var codeLimits = throttle.Config{
 	Address: throttle.Limit{Free: 100, Base: time.Second, Cap: 15 * time.Minute},
 	User:    throttle.Limit{Free: 5, Base: 30 * time.Second, Cap: 15 * time.Minute},
 	Known:   throttle.Limit{Free: 5, Base: 30 * time.Second, Cap: 15 * time.Minute},
-	KeysMax: throttle.KeysMax,
+	MaxKeys: throttle.DefaultMaxKeys,
 }
 
 const (
@@ -61,7 +61,7 @@ func (n *Node) SendCode(
 		err = errors.New("this server is not configured to send codes to this kind of address")
 	}
 	if err != nil {
-		return Challenge{}, &password.Weak{Field: "to", Code: "address-invalid", Detail: err.Error()}
+		return Challenge{}, &password.WeakError{Field: "to", Code: "address-invalid", Detail: err.Error()}
 	}
 	secret := n.newSecret()
 	code, expires, err := n.addCode(ctx, to, secret, from)

@@ -26,7 +26,7 @@ var (
 func normalLogin(typed string) (string, error) {
 	login, err := realm.NormalLogin(strings.TrimSpace(typed))
 	if err != nil {
-		return "", &password.Weak{Field: "login", Code: "login-invalid", Detail: err.Error()}
+		return "", &password.WeakError{Field: "login", Code: "login-invalid", Detail: err.Error()}
 	}
 	return login, nil
 }
@@ -210,7 +210,7 @@ func (n *Node) verify(ctx context.Context, login, text string) (u realm.User, ri
 	if err != nil {
 		return u, false, err
 	}
-	if len(text) > password.BytesMax {
+	if len(text) > password.MaxBytes {
 		text = "" // it is still hashed, so that the rejection takes the usual time
 	}
 	if u.Password == "" || text == "" {

@@ -42,7 +42,7 @@ func TestSignUp(t *testing.T) {
 	} {
 		before := s.slots()
 		err := s.SignUp(t.Context(), test.q, at(i))
-		var weak *password.Weak
+		var weak *password.WeakError
 		if errors.As(err, &weak); (err == nil) != (test.code == "") || weak != nil && weak.Code != test.code {
 			t.Errorf("sign-up %d: %v, want %q", i, err, test.code)
 		}
@@ -100,7 +100,7 @@ func TestPasswordChange(t *testing.T) {
 		return s.SetPassword(t.Context(), ana, before, after, session, at(1))
 	}
 	wantError(t, "with a wrong password", change(other, "six white swans rest"), ErrCredentials)
-	var weak *password.Weak
+	var weak *password.WeakError
 	if err := change(passes, "short"); !errors.As(err, &weak) || weak.Field != "new_password" {
 		t.Errorf("to a short one: %v", err)
 	}

@@ -37,7 +37,7 @@ func TestReset(t *testing.T) {
 	}
 	s.reopen()
 	wantError(t, "a code that was replaced", reset(useless, other), ErrReset)
-	var weak *password.Weak
+	var weak *password.WeakError
 	if err := reset(code, "short"); !errors.As(err, &weak) || weak.Field != "new_password" {
 		t.Errorf("to a short password: %v", err)
 	}

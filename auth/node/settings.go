@@ -40,7 +40,7 @@ var Vars = []serve.Var{
 // ReadLoginMethods reads Vars into c, whose Issuer, Logger and Now must be set.
 func (c *Config) ReadLoginMethods(env *serve.Settings) {
 	c.SignUps = SignUps(env.OneOf("SIGNUP", "open", "invited", "off"))
-	c.Policy.RunesMin = env.Int("PASSWORD_MIN", password.RunesMinSecondFactor, 64)
+	c.Policy.MinRunes = env.Int("PASSWORD_MIN", password.MinRunesWithSecondFactor, 64)
 	c.Country = env.String("PHONE_COUNTRY")
 	if len(c.Country) > 3 || strings.Trim(c.Country, "0123456789") != "" || strings.HasPrefix(c.Country, "0") {
 		env.Reject("PHONE_COUNTRY", "must be a country calling code, such as 82")
@@ -61,7 +61,7 @@ func (c *Config) ReadLoginMethods(env *serve.Settings) {
 		env.Check("MESSAGES_SECRET", err)
 	}
 	if env.String("MAIL") != "" {
-		m.SMTP = serve.Parse(env, "MAIL", mail.ReadServer)
+		m.SMTP = serve.Parse(env, "MAIL", mail.ParseServer)
 	}
 	issuer, err := url.Parse(c.Issuer)
 	m.Log = m.SMTP == nil && m.Webhook == "" && err == nil && serve.IsLoopback(issuer.Hostname())

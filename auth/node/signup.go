@@ -84,9 +84,9 @@ func (n *Node) LoginMethods() LoginMethods {
 		buttons = append(buttons, ProviderButton{p.ID, p.Name})
 	}
 	return LoginMethods{
-		Email:       n.config.Sender.Reaches(mail.Email),
-		Phone:       n.config.Sender.Reaches(mail.SMS),
-		CodesLogged: n.config.Sender.Logs(),
+		Email:       n.config.Sender.Supports(mail.Email),
+		Phone:       n.config.Sender.Supports(mail.SMS),
+		CodesLogged: n.config.Sender.LogsMessages(),
 		SignUp:      cmp.Or(n.config.SignUps, SignUpsOpen),
 		PasswordMin: n.config.Policy.Min(false),
 		Providers:   buttons,

@@ -41,21 +41,21 @@ func TestTOTPVectors(t *testing.T) {
 
 func TestVerifyTOTP(t *testing.T) {
 	now := time.Unix(1111111109, 0)
-	present := TOTPStep(now)
-	for off := int64(-3); off <= 3; off++ {
-		step, right := VerifyTOTP(rfcSecret, TOTPCode(rfcSecret, present+off), now)
-		if want := -1 <= off && off <= 1; right != want || right && step != present+off {
-			t.Errorf("VerifyTOTP of step %+d: %d, %v; want %v", off, step-present, right, want)
+	current := TOTPStep(now)
+	for offset := int64(-3); offset <= 3; offset++ {
+		step, valid := VerifyTOTP(rfcSecret, TOTPCode(rfcSecret, current+offset), now)
+		if want := -1 <= offset && offset <= 1; valid != want || valid && step != current+offset {
+			t.Errorf("VerifyTOTP of step %+d: %d, %v; want %v", offset, step-current, valid, want)
 		}
 	}
-	code := TOTPCode(rfcSecret, present)
+	code := TOTPCode(rfcSecret, current)
 	for _, bad := range []string{"", code[1:], code + "0", " " + code, code[:3] + " " + code[3:], "+" + code[1:], "000000"} {
-		if step, right := VerifyTOTP(rfcSecret, bad, now); right {
+		if step, valid := VerifyTOTP(rfcSecret, bad, now); valid {
 			t.Errorf("VerifyTOTP(%q) is right, step %d", bad, step)
 		}
 	}
 	for _, early := range []time.Time{{}, time.Unix(-1, 0), time.Unix(0, 0)} {
-		if step, right := VerifyTOTP(rfcSecret, "000000", early); right {
+		if step, valid := VerifyTOTP(rfcSecret, "000000", early); valid {
 			t.Errorf("VerifyTOTP at %v: step %d", early, step)
 		}
 	}
@@ -76,9 +76,9 @@ func TestVerifyTOTPWindow(t *testing.T) {
 				want = append(want, step)
 			}
 		}
-		step, right := VerifyTOTP(secret, code, now)
-		if right != (len(want) > 0) || right && step != slices.Max(want) {
-			t.Errorf("VerifyTOTP = %d, %v; want the last of %v", step, right, want)
+		step, valid := VerifyTOTP(secret, code, now)
+		if valid != (len(want) > 0) || valid && step != slices.Max(want) {
+			t.Errorf("VerifyTOTP = %d, %v; want the last of %v", step, valid, want)
 		}
 	})
 }

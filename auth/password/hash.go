@@ -47,20 +47,20 @@ import (
 
 // Limits and sizes.
 const (
-	RoundsMax      = 10_000_000 // more would let one hash hold a worker for seconds
-	BytesMax       = 4 * RunesMax
-	PepperBytesMin = 16
-	PeppersMax     = 16
+	MaxRounds      = 10_000_000 // more would let one hash hold a worker for seconds
+	MaxBytes       = 4 * MaxRunes
+	MinPepperBytes = 16
+	MaxPeppers     = 16
 
 	saltBytes        = 16
 	keyBytes         = 32
-	pepperIDBytesMax = 32
+	maxPepperIDBytes = 32
 	prefix           = "$dongne1$pbkdf2-sha256$"
 )
 
 var (
-	// ErrTooLong: the password has more than BytesMax bytes. It was not hashed.
-	ErrTooLong = fmt.Errorf("password: longer than %d bytes", BytesMax)
+	// ErrTooLong: the password has more than MaxBytes bytes. It was not hashed.
+	ErrTooLong = fmt.Errorf("password: longer than %d bytes", MaxBytes)
 	// ErrHash: the stored hash is not one of this package's.
 	ErrHash = errors.New("password: unrecognized hash format")
 	// ErrPepper: the stored hash needs a pepper that the service was not given.
@@ -69,7 +69,7 @@ var (
 
 // Config is how new hashes are made.
 type Config struct {
-	Rounds  int               // of PBKDF2; 0: RoundsDefault. Fewer are for tests alone.
+	Rounds  int               // of PBKDF2; 0: DefaultRounds. Fewer are for tests alone.
 	Peppers map[string][]byte // all that stored hashes may need, by id: 1 to 32 of a-z, 0-9, '-' and '_'
 	Pepper  string            // id of the one for new hashes; "": none
 }
@@ -86,21 +86,21 @@ type Hasher struct {
 
 // New returns a Hasher. The error names the field of c that is wrong.
 func New(c Config) (*Hasher, error) {
-	h := &Hasher{rounds: cmp.Or(c.Rounds, RoundsDefault), pepper: c.Pepper, derive: derive,
+	h := &Hasher{rounds: cmp.Or(c.Rounds, DefaultRounds), pepper: c.Pepper, derive: derive,
 		peppers: map[string][]byte{}}
 
-	if h.rounds < 1 || h.rounds > RoundsMax {
-		return nil, fmt.Errorf("password: Rounds: %d is out of range; must be from 1 to %d", h.rounds, RoundsMax)
+	if h.rounds < 1 || h.rounds > MaxRounds {
+		return nil, fmt.Errorf("password: Rounds: %d is out of range; must be from 1 to %d", h.rounds, MaxRounds)
 	}
-	if len(c.Peppers) > PeppersMax {
+	if len(c.Peppers) > MaxPeppers {
 		return nil, fmt.Errorf("password: Peppers: there are %d; the maximum is %d",
-			len(c.Peppers), PeppersMax)
+			len(c.Peppers), MaxPeppers)
 	}
 	for id, secret := range c.Peppers {
-		if !validPepperID(id) || len(secret) < PepperBytesMin {
+		if !validPepperID(id) || len(secret) < MinPepperBytes {
 			return nil, fmt.Errorf(
 				"password: Peppers: %q needs an ID of at most %d characters from a-z, 0-9, '-' and '_', "+
-					"and a secret of at least %d bytes", id, pepperIDBytesMax, PepperBytesMin)
+					"and a secret of at least %d bytes", id, maxPepperIDBytes, MinPepperBytes)
 		}
 		h.peppers[id] = append([]byte(nil), secret...)
 	}
@@ -116,43 +116,43 @@ func New(c Config) (*Hasher, error) {
 
 // Hash returns the text to keep of a password. It does not judge it: see [Check]. The error is ErrTooLong.
 func (h *Hasher) Hash(password string) (string, error) {
-	if len(password) > BytesMax {
+	if len(password) > MaxBytes {
 		return "", ErrTooLong
 	}
-	s := hash{rounds: h.rounds, pepper: h.pepper, salt: make([]byte, saltBytes)}
-	rand.Read(s.salt)
-	s.key = h.derive(h.peppered(nfc.String(password), h.pepper), s.salt, s.rounds)
-	return s.String(), nil
+	hashed := hash{rounds: h.rounds, pepper: h.pepper, salt: make([]byte, saltBytes)}
+	rand.Read(hashed.salt)
+	hashed.key = h.derive(h.applyPepper(nfc.String(password), h.pepper), hashed.salt, hashed.rounds)
+	return hashed.String(), nil
 }
 
 // Verify says whether stored is the hash of the password. It compares in constant time, and does not return false before
 // the rounds of a new hash were spent. The errors are ErrTooLong, ErrHash and ErrPepper, all before any work.
 func (h *Hasher) Verify(stored, password string) (bool, error) {
-	if len(password) > BytesMax {
+	if len(password) > MaxBytes {
 		return false, ErrTooLong
 	}
-	composed := nfc.String(password)
-	right, err := h.verify(stored, composed)
-	if right || err != nil || composed == password {
-		return right, err
+	normalized := nfc.String(password)
+	valid, err := h.verifyExact(stored, normalized)
+	if valid || err != nil || normalized == password {
+		return valid, err
 	}
-	return h.verify(stored, password)
+	return h.verifyExact(stored, password)
 }
 
-func (h *Hasher) verify(stored, password string) (bool, error) {
-	s, ok := parse(stored)
+func (h *Hasher) verifyExact(stored, password string) (bool, error) {
+	parsed, ok := parse(stored)
 	if !ok {
 		return false, ErrHash
 	}
-	if _, known := h.peppers[s.pepper]; s.pepper != "" && !known {
-		return false, fmt.Errorf("%w: %q", ErrPepper, s.pepper)
+	if _, known := h.peppers[parsed.pepper]; parsed.pepper != "" && !known {
+		return false, fmt.Errorf("%w: %q", ErrPepper, parsed.pepper)
 	}
-	peppered := h.peppered(password, s.pepper)
-	if subtle.ConstantTimeCompare(h.derive(peppered, s.salt, s.rounds), s.key) == 1 {
+	peppered := h.applyPepper(password, parsed.pepper)
+	if subtle.ConstantTimeCompare(h.derive(peppered, parsed.salt, parsed.rounds), parsed.key) == 1 {
 		return true, nil
 	}
-	if missing := h.rounds - s.rounds; missing > 0 {
-		h.derive(peppered, s.salt, missing)
+	if missing := h.rounds - parsed.rounds; missing > 0 {
+		h.derive(peppered, parsed.salt, missing)
 	}
 	return false, nil
 }
@@ -160,12 +160,12 @@ func (h *Hasher) verify(stored, password string) (bool, error) {
 // NeedsRehash says whether a hash that Verify accepted was made with fewer rounds or another pepper than new ones are:
 // hash the password again while it is at hand. Of what is no hash it says false; Verify reports that.
 func (h *Hasher) NeedsRehash(stored string) bool {
-	s, ok := parse(stored)
-	return ok && (s.rounds < h.rounds || s.pepper != h.pepper)
+	parsed, ok := parse(stored)
+	return ok && (parsed.rounds < h.rounds || parsed.pepper != h.pepper)
 }
 
-// peppered is what PBKDF2 runs over.
-func (h *Hasher) peppered(password, pepper string) string {
+// applyPepper is what PBKDF2 runs over.
+func (h *Hasher) applyPepper(password, pepper string) string {
 	if pepper == "" {
 		return password
 	}
@@ -194,8 +194,8 @@ func (s hash) String() string {
 	if s.pepper != "" {
 		parameters += ",p=" + s.pepper
 	}
-	text := base64.RawURLEncoding
-	return prefix + parameters + "$" + text.EncodeToString(s.salt) + "$" + text.EncodeToString(s.key)
+	encoding := base64.RawURLEncoding
+	return prefix + parameters + "$" + encoding.EncodeToString(s.salt) + "$" + encoding.EncodeToString(s.key)
 }
 
 // parse is the inverse of String, and accepts nothing else.
@@ -205,9 +205,9 @@ func parse(stored string) (s hash, ok bool) {
 	if !found || len(stored) > 256 || len(parts) != 3 {
 		return hash{}, false
 	}
-	rounds, pepper, peppered := strings.Cut(parts[0], ",p=")
+	rounds, pepper, hasPepper := strings.Cut(parts[0], ",p=")
 	rounds, found = strings.CutPrefix(rounds, "i=")
-	if !found || peppered && !validPepperID(pepper) {
+	if !found || hasPepper && !validPepperID(pepper) {
 		return hash{}, false
 	}
 	// A part that cannot be decoded is not written back the same way, so the comparison rejects it.
@@ -215,14 +215,14 @@ func parse(stored string) (s hash, ok bool) {
 	s.rounds, _ = strconv.Atoi(rounds)
 	s.salt, _ = base64.RawURLEncoding.DecodeString(parts[1])
 	s.key, _ = base64.RawURLEncoding.DecodeString(parts[2])
-	sized := 1 <= s.rounds && s.rounds <= RoundsMax && len(s.salt) == saltBytes && len(s.key) == keyBytes
+	inRange := 1 <= s.rounds && s.rounds <= MaxRounds && len(s.salt) == saltBytes && len(s.key) == keyBytes
 	// Only the canonical form is valid: no sign, leading zero, line break or stray bits.
-	return s, sized && s.String() == stored
+	return s, inRange && s.String() == stored
 }
 
 func validPepperID(id string) bool {
 	const alphabet = "abcdefghijklmnopqrstuvwxyz0123456789-_"
-	return id != "" && len(id) <= pepperIDBytesMax && strings.Trim(id, alphabet) == ""
+	return id != "" && len(id) <= maxPepperIDBytes && strings.Trim(id, alphabet) == ""
 }
 
 // ParsePeppers reads a list of id:secret, separated by commas. New hashes use the first one. The

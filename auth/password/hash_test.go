@@ -11,7 +11,7 @@ import (
 	_ "dongne/internal/testsize" // fixes the seed of rapid
 )
 
-const cheap = 7 // rounds, where only the logic is tested
+const cheapRounds = 7 // rounds, where only the logic is tested
 
 // must is for setup that is not expected to fail.
 func must[T any](value T, err error) T {
@@ -21,23 +21,23 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func wantVerdict(t *testing.T, h *Hasher, stored, password string, want bool) {
+func checkVerify(t *testing.T, h *Hasher, stored, password string, want bool) {
 	t.Helper()
-	if right, err := h.Verify(stored, password); right != want || err != nil {
-		t.Errorf("Verify(%q, %q) = %v, %v; want %v", stored, password, right, err, want)
+	if valid, err := h.Verify(stored, password); valid != want || err != nil {
+		t.Errorf("Verify(%q, %q) = %v, %v; want %v", stored, password, valid, err, want)
 	}
 }
 
 var peppers = map[string][]byte{"2025": []byte("an old pepper of the service"), "2026": []byte("the pepper of the service")}
 
 func TestHashAndVerify(t *testing.T) {
-	for _, c := range []Config{{Rounds: cheap}, {Rounds: cheap, Peppers: peppers, Pepper: "2026"}} {
+	for _, c := range []Config{{Rounds: cheapRounds}, {Rounds: cheapRounds, Peppers: peppers, Pepper: "2026"}} {
 		h := must(New(c))
-		for _, password := range []string{"", "correct horse", "비밀번호 열다섯 글자는 되게", "\x00\xff", strings.Repeat("x", BytesMax)} {
+		for _, password := range []string{"", "correct horse", "비밀번호 열다섯 글자는 되게", "\x00\xff", strings.Repeat("x", MaxBytes)} {
 			stored := must(h.Hash(password))
-			wantVerdict(t, h, stored, password, true)
-			if len(password) < BytesMax {
-				wantVerdict(t, h, stored, password+"x", false)
+			checkVerify(t, h, stored, password, true)
+			if len(password) < MaxBytes {
+				checkVerify(t, h, stored, password+"x", false)
 			}
 			if again := must(h.Hash(password)); again == stored {
 				t.Errorf("two hashes of %q are the same: %q", password, again)
@@ -50,19 +50,19 @@ func TestHashAndVerify(t *testing.T) {
 }
 
 // The text of a hash is what stores keep: it may never change.
-func TestFormat(t *testing.T) {
+func TestStoredFormatIsStable(t *testing.T) {
 	h := must(New(Config{Rounds: 1000, Peppers: peppers, Pepper: "2026"}))
-	const start = "$dongne1$pbkdf2-sha256$i=1000,p=2026$"
-	if stored := must(h.Hash("pass")); !strings.HasPrefix(stored, start) {
+	const wantPrefix = "$dongne1$pbkdf2-sha256$i=1000,p=2026$"
+	if stored := must(h.Hash("pass")); !strings.HasPrefix(stored, wantPrefix) {
 		t.Errorf("Hash = %s", stored)
 	}
 	// Computed with Python's hashlib and hmac.
-	wantVerdict(t, h, start+"c2FsdHNhbHRzYWx0c2FsdA$HQiwJ7od33OX_JeChExlwJutmPPAKLQNIMvmSbmNRSU", "pass", true)
-	wantVerdict(t, h, "$dongne1$pbkdf2-sha256$i=2$c2FsdHNhbHRzYWx0c2FsdA$MUFvslNIaC2mB54ONGUsbzVrRtPjExx7WxH5Mczychk", "pass", true)
+	checkVerify(t, h, wantPrefix+"c2FsdHNhbHRzYWx0c2FsdA$HQiwJ7od33OX_JeChExlwJutmPPAKLQNIMvmSbmNRSU", "pass", true)
+	checkVerify(t, h, "$dongne1$pbkdf2-sha256$i=2$c2FsdHNhbHRzYWx0c2FsdA$MUFvslNIaC2mB54ONGUsbzVrRtPjExx7WxH5Mczychk", "pass", true)
 }
 
-func TestStrictFormat(t *testing.T) {
-	h := must(New(Config{Rounds: cheap, Peppers: peppers, Pepper: "2026"}))
+func TestMalformedHashIsRejected(t *testing.T) {
+	h := must(New(Config{Rounds: cheapRounds, Peppers: peppers, Pepper: "2026"}))
 	good := must(h.Hash("pass"))
 	salt, key := good[len(prefix)+len("i=7,p=2026$"):][:22], good[len(good)-43:]
 	for name, bad := range map[string]string{
@@ -91,8 +91,8 @@ func TestStrictFormat(t *testing.T) {
 		"one more part":      good + "$",
 		"space":              " " + good,
 	} {
-		if right, err := h.Verify(bad, "pass"); right || !errors.Is(err, ErrHash) {
-			t.Errorf("%s: Verify(%q) = %v, %v; want ErrHash", name, bad, right, err)
+		if valid, err := h.Verify(bad, "pass"); valid || !errors.Is(err, ErrHash) {
+			t.Errorf("%s: Verify(%q) = %v, %v; want ErrHash", name, bad, valid, err)
 		}
 		if h.NeedsRehash(bad) {
 			t.Errorf("%s: NeedsRehash(%q)", name, bad)
@@ -101,7 +101,7 @@ func TestStrictFormat(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	h := must(New(Config{Rounds: cheap, Peppers: peppers, Pepper: "2026"}))
+	h := must(New(Config{Rounds: cheapRounds, Peppers: peppers, Pepper: "2026"}))
 	f.Add(must(h.Hash("pass")))
 	f.Add(h.dummy)
 	f.Add(prefix + "i=7$$")
@@ -113,47 +113,47 @@ func FuzzParse(f *testing.F) {
 }
 
 // Every byte of a hash counts.
-func TestFlippedBits(t *testing.T) {
-	h := must(New(Config{Rounds: cheap}))
+func TestHashWithFlippedBitIsRejected(t *testing.T) {
+	h := must(New(Config{Rounds: cheapRounds}))
 	good := must(h.Hash("pass"))
 	for i := range len(good) {
 		for bit := range 8 {
 			bad := []byte(good)
 			bad[i] ^= 1 << bit
-			if right, _ := h.Verify(string(bad), "pass"); right {
+			if valid, _ := h.Verify(string(bad), "pass"); valid {
 				t.Errorf("Verify accepts %q for %q", bad, good)
 			}
 		}
 	}
 }
 
-func TestRotation(t *testing.T) {
-	bare := must(New(Config{Rounds: cheap}))
-	older := must(New(Config{Rounds: cheap, Peppers: peppers, Pepper: "2025"}))
-	now := must(New(Config{Rounds: cheap, Peppers: peppers, Pepper: "2026"}))
-	for _, stored := range []string{must(bare.Hash("pass")), must(older.Hash("pass"))} {
-		wantVerdict(t, now, stored, "pass", true)
-		wantVerdict(t, now, stored, "word", false)
-		if !now.NeedsRehash(stored) {
+func TestPepperAndRoundsRotation(t *testing.T) {
+	unpeppered := must(New(Config{Rounds: cheapRounds}))
+	older := must(New(Config{Rounds: cheapRounds, Peppers: peppers, Pepper: "2025"}))
+	current := must(New(Config{Rounds: cheapRounds, Peppers: peppers, Pepper: "2026"}))
+	for _, stored := range []string{must(unpeppered.Hash("pass")), must(older.Hash("pass"))} {
+		checkVerify(t, current, stored, "pass", true)
+		checkVerify(t, current, stored, "word", false)
+		if !current.NeedsRehash(stored) {
 			t.Errorf("NeedsRehash(%q) = false", stored)
 		}
 	}
-	if right, err := bare.Verify(must(now.Hash("pass")), "pass"); right || !errors.Is(err, ErrPepper) {
-		t.Errorf("Verify without the pepper: %v, %v; want ErrPepper", right, err)
+	if valid, err := unpeppered.Verify(must(current.Hash("pass")), "pass"); valid || !errors.Is(err, ErrPepper) {
+		t.Errorf("Verify without the pepper: %v, %v; want ErrPepper", valid, err)
 	}
-	more := must(New(Config{Rounds: cheap + 1}))
-	if stored := must(bare.Hash("pass")); !more.NeedsRehash(stored) || bare.NeedsRehash(must(more.Hash("pass"))) {
+	moreRounds := must(New(Config{Rounds: cheapRounds + 1}))
+	if stored := must(unpeppered.Hash("pass")); !moreRounds.NeedsRehash(stored) || unpeppered.NeedsRehash(must(moreRounds.Hash("pass"))) {
 		t.Error("NeedsRehash must ask for more rounds, and never for fewer")
 	}
 }
 
-func TestConfig(t *testing.T) {
+func TestNewRejectsInvalidConfig(t *testing.T) {
 	for want, c := range map[string]Config{
 		"Rounds":  {Rounds: -1},
-		"Rounds:": {Rounds: RoundsMax + 1},
+		"Rounds:": {Rounds: MaxRounds + 1},
 		"Pepper:": {Pepper: "none"},
 		"Peppers": {Peppers: map[string][]byte{"a": []byte("too short")}},
-		`"A"`:     {Peppers: map[string][]byte{"A": make([]byte, PepperBytesMin)}},
+		`"A"`:     {Peppers: map[string][]byte{"A": make([]byte, MinPepperBytes)}},
 	} {
 		if _, err := New(c); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("New(%+v): %v; want an error about %s", c, err, want)
@@ -162,14 +162,14 @@ func TestConfig(t *testing.T) {
 
 }
 
-// spender counts the rounds that a hasher spends.
-type spender struct {
+// countingHasher counts the rounds that a hasher spends.
+type countingHasher struct {
 	*Hasher
 	rounds int
 }
 
-func newSpender(c Config) *spender {
-	s := &spender{Hasher: must(New(c))}
+func newCountingHasher(c Config) *countingHasher {
+	s := &countingHasher{Hasher: must(New(c))}
 	s.derive = func(password string, salt []byte, rounds int) []byte {
 		s.rounds += rounds
 		sum := sha256.Sum256([]byte(password + string(salt)))
@@ -178,15 +178,15 @@ func newSpender(c Config) *spender {
 	return s
 }
 
-func (s *spender) spent(work func()) int {
+func (s *countingHasher) roundsUsedBy(work func()) int {
 	s.rounds = 0
 	work()
 	return s.rounds
 }
 
-// sameWork: every refusal costs as many rounds as a new hash. It returns what does not.
-func sameWork(s *spender) (problems []string) {
-	old := newSpender(Config{Rounds: cheap})
+// casesWithWrongCost: every refusal costs as many rounds as a new hash. It returns what does not.
+func casesWithWrongCost(s *countingHasher) (problems []string) {
+	old := newCountingHasher(Config{Rounds: cheapRounds})
 	for name, work := range map[string]func(){
 		"wrong":                   func() { s.Verify(must(s.Hash("pass")), "word"); s.rounds -= s.Hasher.rounds },
 		"wrong, of fewer rounds":  func() { s.Verify(must(old.Hash("pass")), "word") },
@@ -194,51 +194,51 @@ func sameWork(s *spender) (problems []string) {
 		"right, of today's hash":  func() { s.Verify(must(s.Hash("pass")), "pass"); s.rounds -= s.Hasher.rounds },
 		"unknown, empty password": func() { s.Verify(s.dummy, "") },
 	} {
-		if got := s.spent(work); got != s.Hasher.rounds {
+		if got := s.roundsUsedBy(work); got != s.Hasher.rounds {
 			problems = append(problems, name)
 		}
 	}
 	return problems
 }
 
-// TestForms: a password is the same however a keyboard writes it; one that was hashed as it came counts still.
-func TestForms(t *testing.T) {
-	h := must(New(Config{Rounds: cheap}))
-	const whole, parts = "café 동네", "cafe\u0301 \u1103\u1169\u11bc\u1102\u1166"
-	for _, chosen := range []string{whole, parts} {
+// TestUnicodeFormsAreEquivalent: a password is the same however a keyboard writes it; one that was hashed as it came counts still.
+func TestUnicodeFormsAreEquivalent(t *testing.T) {
+	h := must(New(Config{Rounds: cheapRounds}))
+	const composed, decomposed = "café 동네", "cafe\u0301 \u1103\u1169\u11bc\u1102\u1166"
+	for _, chosen := range []string{composed, decomposed} {
 		stored := must(h.Hash(chosen))
-		wantVerdict(t, h, stored, whole, true)
-		wantVerdict(t, h, stored, parts, true)
-		wantVerdict(t, h, stored, parts+"x", false)
+		checkVerify(t, h, stored, composed, true)
+		checkVerify(t, h, stored, decomposed, true)
+		checkVerify(t, h, stored, decomposed+"x", false)
 	}
-	old := hash{rounds: cheap, salt: make([]byte, saltBytes)}
-	old.key = derive(parts, old.salt, old.rounds)
-	wantVerdict(t, h, old.String(), parts, true)
-	s := newSpender(Config{})
-	stored := must(s.Hash(whole + "x"))
-	known := s.spent(func() { s.Verify(stored, parts) })
-	if unknown := s.spent(func() { s.Verify(s.dummy, parts) }); known != unknown {
+	old := hash{rounds: cheapRounds, salt: make([]byte, saltBytes)}
+	old.key = derive(decomposed, old.salt, old.rounds)
+	checkVerify(t, h, old.String(), decomposed, true)
+	s := newCountingHasher(Config{})
+	stored := must(s.Hash(composed + "x"))
+	known := s.roundsUsedBy(func() { s.Verify(stored, decomposed) })
+	if unknown := s.roundsUsedBy(func() { s.Verify(s.dummy, decomposed) }); known != unknown {
 		t.Errorf("%d rounds for a user, %d for nobody", known, unknown)
 	}
 }
 
-func TestSameWork(t *testing.T) {
-	if problems := sameWork(newSpender(Config{Peppers: peppers, Pepper: "2026"})); problems != nil {
+func TestEveryVerificationCostsTheSame(t *testing.T) {
+	if problems := casesWithWrongCost(newCountingHasher(Config{Peppers: peppers, Pepper: "2026"})); problems != nil {
 		t.Errorf("another number of rounds: %q", problems)
 	}
-	mutant := newSpender(Config{})
+	mutant := newCountingHasher(Config{})
 	mutant.dummy = strings.Replace(mutant.dummy, "i=600000", "i=600001", 1)
-	if problems := sameWork(mutant); len(problems) != 2 {
+	if problems := casesWithWrongCost(mutant); len(problems) != 2 {
 		t.Errorf("a dummy of other rounds is not caught: %q", problems)
 	}
 }
 
 // A megabyte is refused before it is hashed.
-func TestTooLong(t *testing.T) {
-	s := newSpender(Config{})
+func TestLongPasswordIsRejectedWithoutHashing(t *testing.T) {
+	s := newCountingHasher(Config{})
 	stored := must(s.Hash("pass"))
-	for _, long := range []string{strings.Repeat("x", BytesMax+1), strings.Repeat("x", 1<<20)} {
-		spent := s.spent(func() {
+	for _, long := range []string{strings.Repeat("x", MaxBytes+1), strings.Repeat("x", 1<<20)} {
+		rounds := s.roundsUsedBy(func() {
 			if _, err := s.Hash(long); !errors.Is(err, ErrTooLong) {
 				t.Errorf("Hash: %v", err)
 			}
@@ -247,17 +247,17 @@ func TestTooLong(t *testing.T) {
 			}
 
 		})
-		if spent != 0 {
-			t.Errorf("%d rounds for %d bytes", spent, len(long))
+		if rounds != 0 {
+			t.Errorf("%d rounds for %d bytes", rounds, len(long))
 		}
 	}
 }
 
-func TestNobodyHasTheDummy(t *testing.T) {
+func TestNoPasswordMatchesDummyHash(t *testing.T) {
 	h := must(New(Config{Rounds: 1}))
 	rapid.Check(t, func(t *rapid.T) {
-		if right, err := h.Verify(h.dummy, rapid.StringN(0, 64, BytesMax).Draw(t, "password")); right || err != nil {
-			t.Errorf("Verify of an unknown user: %v, %v", right, err)
+		if valid, err := h.Verify(h.dummy, rapid.StringN(0, 64, MaxBytes).Draw(t, "password")); valid || err != nil {
+			t.Errorf("Verify of an unknown user: %v, %v", valid, err)
 		}
 	})
 }

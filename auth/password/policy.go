@@ -14,11 +14,11 @@ import (
 
 // Lengths of a password in Unicode code points.
 const (
-	RunesMin             = 15 // alone
-	RunesMinSecondFactor = 8  // beside a second factor
-	RunesMax             = 256
+	MinRunes                 = 15 // alone
+	MinRunesWithSecondFactor = 8  // beside a second factor
+	MaxRunes                 = 256
 
-	loginRunesMin = 4 // a shorter login is too likely to stand in a password by chance
+	minLoginRunes = 4 // a shorter login is too likely to stand in a password by chance
 )
 
 // The codes of a [Weak].
@@ -30,28 +30,28 @@ const (
 	CodeLogin   = "password-has-login"
 )
 
-// Weak says why a password is not taken. Its text is for whoever chose it.
-type Weak struct {
+// WeakError says why a password is not taken. Its text is for whoever chose it.
+type WeakError struct {
 	Field  string // of the request
 	Code   string // one of the Code constants
 	Detail string
 }
 
 // Error is the field and the detail.
-func (w *Weak) Error() string { return w.Field + ": " + w.Detail }
+func (w *WeakError) Error() string { return w.Field + ": " + w.Detail }
 
 // Policy is what new passwords must be like. The zero value asks for what NIST SP 800-63B-4, section 3.1.1, does.
 type Policy struct {
-	RunesMin int // of a password alone; 0: RunesMin
+	MinRunes int // of a password alone; 0: MinRunes
 }
 
 // Min returns how many code points a password has at least.
 func (p Policy) Min(secondFactor bool) int {
-	alone := cmp.Or(p.RunesMin, RunesMin)
+	configured := cmp.Or(p.MinRunes, MinRunes)
 	if secondFactor {
-		return min(alone, RunesMinSecondFactor)
+		return min(configured, MinRunesWithSecondFactor)
 	}
-	return alone
+	return configured
 }
 
 // Check says whether a new password may be taken: nil, or a *[Weak] that names the field. It wants valid UTF-8 of Min to
@@ -65,48 +65,48 @@ func (p Policy) Min(secondFactor bool) int {
 // All comparisons ignore case. The cost is bounded: at most 1 KiB is looked at.
 func (p Policy) Check(field, login, password string, secondFactor bool) error {
 	weak := func(code, format string, args ...any) error {
-		return &Weak{Field: field, Code: code, Detail: fmt.Sprintf(format, args...)}
+		return &WeakError{Field: field, Code: code, Detail: fmt.Sprintf(format, args...)}
 	}
-	runesMin, alone := p.Min(secondFactor), ""
-	if runesMin > p.Min(true) {
-		alone = " without a second factor"
+	minRunes, condition := p.Min(secondFactor), ""
+	if minRunes > p.Min(true) {
+		condition = " without a second factor"
 	}
-	if len(password) > BytesMax {
-		return weak(CodeLong, "must have at most %d characters", RunesMax)
+	if len(password) > MaxBytes {
+		return weak(CodeLong, "must have at most %d characters", MaxRunes)
 	}
 	if !utf8.ValidString(password) {
 		return weak(CodeInvalid, "must be valid UTF-8")
 	}
 	password = nfc.String(password)
 	switch n := utf8.RuneCountInString(password); {
-	case n > RunesMax:
-		return weak(CodeLong, "must have at most %d characters", RunesMax)
-	case n < runesMin:
-		return weak(CodeShort, "must have at least %d characters%s", runesMin, alone)
+	case n > MaxRunes:
+		return weak(CodeLong, "must have at most %d characters", MaxRunes)
+	case n < minRunes:
+		return weak(CodeShort, "must have at least %d characters%s", minRunes, condition)
 	}
-	folded := fold(password)
-	if common(folded, runesMin) {
+	folded := foldCase(password)
+	if isCommon(folded, minRunes) {
 		return weak(CodeCommon, "too common; a few unrelated words are easier to remember and harder to guess")
 	}
-	login = fold(login)
+	login = foldCase(login)
 	name, _, _ := strings.Cut(login, "@")
-	if hasLogin(folded, login) || hasLogin(folded, name) {
+	if containsLogin(folded, login) || containsLogin(folded, name) {
 		return weak(CodeLogin, "must not contain the login")
 	}
 	return nil
 }
 
-// common: folded is one of the commonest, or one of them in disguise, or too short but for its repetition.
-func common(folded string, runesMin int) bool {
+// isCommon: folded is one of the commonest, or one of them in disguise, or too short but for its repetition.
+func isCommon(folded string, minRunes int) bool {
 	runes := []rune(folded)
 	if n := period(runes); n <= len(runes)/2 {
-		if n < runesMin {
+		if n < minRunes {
 			return true
 		}
 		runes = runes[:n]
 	}
-	once, list := string(runes), blocklist()
-	return list[folded] || list[once] || list[core(once)] || run(runes)
+	unit, list := string(runes), blocklist()
+	return list[folded] || list[unit] || list[trimToLetters(unit)] || isSequence(runes)
 }
 
 // period returns the length of the shortest beginning of runes that, repeated and cut off, gives all of them.
@@ -124,8 +124,8 @@ func period(runes []rune) int {
 	return len(runes) - border[len(runes)]
 }
 
-// run: each of runes follows the one before, all upwards or all downwards, and 0 follows 9.
-func run(runes []rune) bool {
+// isSequence: each of runes follows the one before, all upwards or all downwards, and 0 follows 9.
+func isSequence(runes []rune) bool {
 	up, down := true, true
 	follows := func(a, b rune) bool { return b == a+1 || a == '9' && b == '0' }
 	for i := 1; i < len(runes); i++ {
@@ -135,27 +135,27 @@ func run(runes []rune) bool {
 	return up || down
 }
 
-// core is a text without the digits, spaces and punctuation around its letters.
-func core(text string) string {
+// trimToLetters is a text without the digits, spaces and punctuation around its letters.
+func trimToLetters(text string) string {
 	return strings.TrimFunc(text, func(r rune) bool { return !unicode.IsLetter(r) })
 }
 
-// hasLogin: see Check. Both texts are folded.
-func hasLogin(password, login string) bool {
+// containsLogin: see Check. Both texts are folded.
+func containsLogin(password, login string) bool {
 	if login == "" || !strings.Contains(password, login) {
 		return false
 	}
-	return utf8.RuneCountInString(login) >= loginRunesMin || core(strings.ReplaceAll(password, login, "")) == ""
+	return utf8.RuneCountInString(login) >= minLoginRunes || trimToLetters(strings.ReplaceAll(password, login, "")) == ""
 }
 
-// fold maps texts that differ in case alone to one text (Unicode simple folding, as strings.EqualFold).
-func fold(text string) string {
+// foldCase maps texts that differ in case alone to one text (Unicode simple folding, as strings.EqualFold).
+func foldCase(text string) string {
 	return strings.Map(func(r rune) rune {
-		least := r
+		smallest := r
 		for next := unicode.SimpleFold(r); next != r; next = unicode.SimpleFold(next) {
-			least = min(least, next)
+			smallest = min(smallest, next)
 		}
-		return unicode.ToLower(least)
+		return unicode.ToLower(smallest)
 	}, text)
 }
 
@@ -168,7 +168,7 @@ var blocklist = sync.OnceValue(func() map[string]bool {
 	for line := range strings.Lines(blocklistText) {
 		line = strings.TrimSpace(line)
 		if line != "" && !strings.HasPrefix(line, "#") {
-			list[fold(line)] = true
+			list[foldCase(line)] = true
 		}
 	}
 	return list

@@ -10,7 +10,7 @@ import (
 )
 
 func codeOf(err error) string {
-	var weak *Weak
+	var weak *WeakError
 	if errors.As(err, &weak) {
 		return weak.Code
 	}
@@ -25,9 +25,9 @@ var policy Policy
 func TestCheck(t *testing.T) {
 	const login = "minsu.kim@example.com"
 	for _, c := range []struct {
-		password string
-		second   bool
-		want     string
+		password     string
+		secondFactor bool
+		want         string
 	}{
 		{"", false, CodeShort},
 		{"x9#kQv2!mZ7@wL", false, CodeShort}, // 14
@@ -67,13 +67,13 @@ func TestCheck(t *testing.T) {
 		{"river example.com cardboard", false, ""},
 		{"correct horse 7 staple", false, ""},
 	} {
-		if got := codeOf(policy.Check("password", login, c.password, c.second)); got != c.want {
-			t.Errorf("Check(%.40q, %v) = %q, want %q", c.password, c.second, got, c.want)
+		if got := codeOf(policy.Check("password", login, c.password, c.secondFactor)); got != c.want {
+			t.Errorf("Check(%.40q, %v) = %q, want %q", c.password, c.secondFactor, got, c.want)
 		}
 	}
 }
 
-func TestCheckLogin(t *testing.T) {
+func TestCheckRejectsPasswordContainingLogin(t *testing.T) {
 	for _, c := range []struct{ login, password, want string }{
 		{"kim", "kimkimkim-2026-12-31", CodeLogin},
 		{"kim", "2026-12-31-KIM-12345", CodeLogin},
@@ -101,21 +101,21 @@ func TestWeakNamesItsField(t *testing.T) {
 }
 
 // Whatever stands in the list is refused in any case, dressed up and repeated; and the list is as Check reads it.
-func TestBlocklist(t *testing.T) {
+func TestBlocklistEntriesAreRejected(t *testing.T) {
 	list := blocklist()
 	if len(list) < 1000 {
 		t.Fatalf("%d entries", len(list))
 	}
 	for entry := range list {
-		if entry != fold(entry) || strings.TrimSpace(entry) != entry || !utf8.ValidString(entry) {
+		if entry != foldCase(entry) || strings.TrimSpace(entry) != entry || !utf8.ValidString(entry) {
 			t.Errorf("%q is not folded, or has space around it, or is not UTF-8", entry)
 		}
 		padded := entry
-		if core(entry) == entry {
+		if trimToLetters(entry) == entry {
 			padded = "7" + strings.ToUpper(entry) + "20261231!"
 		}
 		for _, password := range []string{strings.ToUpper(entry), strings.Repeat(entry, 15/utf8.RuneCountInString(entry)+2), padded} {
-			if n := utf8.RuneCountInString(password); n < RunesMinSecondFactor || n > RunesMax {
+			if n := utf8.RuneCountInString(password); n < MinRunesWithSecondFactor || n > MaxRunes {
 				continue
 			}
 			if got := codeOf(policy.Check("password", "", password, true)); got != CodeCommon {
@@ -148,18 +148,18 @@ func repeats(runes []rune, unit int) bool {
 }
 
 // fold puts together exactly what strings.EqualFold does, of letters that people type.
-func TestFold(t *testing.T) {
+func TestFoldCaseAgreesWithEqualFold(t *testing.T) {
 	letters := rapid.SampledFrom([]rune("aAkK\u212AsSſßéÉσςΣяЯ가힣1!ıİ"))
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := string(rapid.SliceOfN(letters, 1, 3).Draw(t, "a")), string(rapid.SliceOfN(letters, 1, 3).Draw(t, "b"))
-		if strings.EqualFold(a, b) && fold(a) != fold(b) {
-			t.Errorf("fold(%q) = %q, fold(%q) = %q", a, fold(a), b, fold(b))
+		if strings.EqualFold(a, b) && foldCase(a) != foldCase(b) {
+			t.Errorf("fold(%q) = %q, fold(%q) = %q", a, foldCase(a), b, foldCase(b))
 		}
 	})
 }
 
 // A passphrase of words that have nothing to do with each other is never refused, whatever the case.
-func TestPassphrasesPass(t *testing.T) {
+func TestPassphrasesAreAccepted(t *testing.T) {
 	words := rapid.SampledFrom([]string{"river", "cardboard", "window", "ladder", "종이비행기", "산들바람", "Möbel", "quilt"})
 	rapid.Check(t, func(t *rapid.T) {
 		phrase := strings.Join(rapid.SliceOfNDistinct(words, 4, 6, rapid.ID[string]).Draw(t, "words"), " ")

@@ -15,15 +15,15 @@ import (
 // there can be none, and the test is skipped.
 func loweredThreads(t *testing.T) (n int) {
 	t.Helper()
-	own := must(syscall.Getpriority(syscall.PRIO_PROCESS, os.Getpid()))
-	if own == 20-nicenessMax {
+	mainPriority := must(syscall.Getpriority(syscall.PRIO_PROCESS, os.Getpid()))
+	if mainPriority == 20-maxNiceness {
 		t.Skip("this process has the lowest priority itself")
 	}
 	tasks := must(os.ReadDir("/proc/self/task"))
 	for _, task := range tasks {
 		id := must(strconv.Atoi(task.Name()))
 		// A thread that has just ended is none.
-		if priority, err := syscall.Getpriority(syscall.PRIO_PROCESS, id); err == nil && priority < own {
+		if priority, err := syscall.Getpriority(syscall.PRIO_PROCESS, id); err == nil && priority < mainPriority {
 			n++
 		}
 	}
@@ -32,9 +32,9 @@ func loweredThreads(t *testing.T) (n int) {
 
 // The threads of the workers, and no other, have a lower priority, also when the runtime makes new threads while they
 // work; and none outlives them.
-func TestThreadsOfWorkers(t *testing.T) {
+func TestOnlyWorkerThreadsHaveLowPriority(t *testing.T) {
 	before := loweredThreads(t) // a test that came before may still be losing its own
-	g := newGated(t)
+	g := newGatedHasher(t)
 	w := NewWorkers(g.Hasher, 3, 0)
 	if err := w.Priority(); err != nil {
 		t.Fatalf("Priority: %v", err)
@@ -52,7 +52,7 @@ func TestThreadsOfWorkers(t *testing.T) {
 	}
 	release()
 	for range 3 {
-		g.leave <- struct{}{}
+		g.proceed <- struct{}{}
 	}
 	w.Close()
 	testwait.Eventually(t, "the threads have ended", func() bool { return loweredThreads(t) == 0 })
@@ -65,12 +65,12 @@ func blockThreads(t *testing.T, n int) (release func()) {
 	if err := syscall.Pipe(pipe[:]); err != nil {
 		t.Fatal(err)
 	}
-	entering, left := make(chan struct{}), make(chan struct{})
+	entering, unblocked := make(chan struct{}), make(chan struct{})
 	for range n {
 		go func() {
 			entering <- struct{}{}
 			syscall.Read(pipe[0], make([]byte, 1))
-			left <- struct{}{}
+			unblocked <- struct{}{}
 		}()
 	}
 	for range n {
@@ -79,7 +79,7 @@ func blockThreads(t *testing.T, n int) (release func()) {
 	return func() {
 		syscall.Write(pipe[1], make([]byte, n))
 		for range n {
-			<-left
+			<-unblocked
 		}
 		syscall.Close(pipe[0])
 		syscall.Close(pipe[1])
@@ -87,12 +87,12 @@ func blockThreads(t *testing.T, n int) (release func()) {
 }
 
 // The checker sees a thread that has the priority and is no worker's.
-func TestThreadsOfWorkersMutant(t *testing.T) {
+func TestLoweredThreadsDetectsExtraThread(t *testing.T) {
 	testwait.Eventually(t, "no threads", func() bool { return loweredThreads(t) == 0 })
-	started, end, ended := make(chan error), make(chan struct{}), make(chan struct{})
+	started, stop, stopped := make(chan error), make(chan struct{}), make(chan struct{})
 	go func() {
-		onThread(started, func() { <-end })
-		close(ended)
+		runOnLowPriorityThread(started, func() { <-stop })
+		close(stopped)
 	}()
 	if err := <-started; err != nil {
 		t.Fatal(err)
@@ -100,7 +100,7 @@ func TestThreadsOfWorkersMutant(t *testing.T) {
 	if n := loweredThreads(t); n != 1 {
 		t.Errorf("%d threads have a lower priority, want 1", n)
 	}
-	close(end)
-	<-ended
+	close(stop)
+	<-stopped
 	testwait.Eventually(t, "the thread has ended", func() bool { return loweredThreads(t) == 0 })
 }

@@ -2,5 +2,5 @@
 
 package password
 
-// RoundsDefault is how many rounds of PBKDF2 new hashes have.
-const RoundsDefault = 600_000
+// DefaultRounds is how many rounds of PBKDF2 new hashes have.
+const DefaultRounds = 600_000

@@ -46,14 +46,14 @@ func TOTPCode(secret []byte, step int64) string {
 // VerifyTOTP says whether code is the one of the present step or of one beside it, and of which: the newest, should two
 // have the same code. Accept it only if step is greater than that of the last code accepted of this user; otherwise
 // somebody who watched it being typed could use it once more. It compares in constant time.
-func VerifyTOTP(secret []byte, code string, now time.Time) (step int64, right bool) {
-	present := TOTPStep(now)
-	for candidate := max(0, present-totpWindow); candidate <= present+totpWindow; candidate++ {
+func VerifyTOTP(secret []byte, code string, now time.Time) (step int64, valid bool) {
+	current := TOTPStep(now)
+	for candidate := max(0, current-totpWindow); candidate <= current+totpWindow; candidate++ {
 		if subtle.ConstantTimeCompare([]byte(TOTPCode(secret, candidate)), []byte(code)) == 1 {
-			step, right = candidate, true
+			step, valid = candidate, true
 		}
 	}
-	return step, right
+	return step, valid
 }
 
 // hotp returns the 31 bits of RFC 4226, section 5.3, of which a code is the last digits.

@@ -36,41 +36,41 @@ var (
 // processor. The thread belongs to its worker alone and ends with it, since a process without privileges cannot raise a
 // priority again; and Go starts no thread from a locked one, so that none inherits it.
 type Workers struct {
-	hasher   *Hasher
-	jobs     chan func()
-	closing  chan struct{}
-	close    func() // once
-	running  sync.WaitGroup
-	priority error // of the first worker that has none
+	hasher      *Hasher
+	jobs        chan func()
+	closing     chan struct{}
+	signalClose func() // once
+	running     sync.WaitGroup
+	priorityErr error // of the first worker that has none
 }
 
 // NewWorkers starts n workers (0: half of GOMAXPROCS, which knows the container's limit; at least one) in front of
 // which queue callers may wait (0: 32 for each worker).
-func NewWorkers(h *Hasher, n, queue int) *Workers {
+func NewWorkers(h *Hasher, n, queueSize int) *Workers {
 	n = cmp.Or(max(n, 0), max(1, runtime.GOMAXPROCS(0)/2))
-	w := &Workers{hasher: h, jobs: make(chan func(), cmp.Or(max(queue, 0), n*QueuePerWorker)),
+	w := &Workers{hasher: h, jobs: make(chan func(), cmp.Or(max(queueSize, 0), n*QueuePerWorker)),
 		closing: make(chan struct{})}
-	w.close = sync.OnceFunc(func() { close(w.closing) })
+	w.signalClose = sync.OnceFunc(func() { close(w.closing) })
 	started := make(chan error)
 	for range n {
-		w.running.Go(func() { onThread(started, w.work) })
+		w.running.Go(func() { runOnLowPriorityThread(started, w.runJobs) })
 	}
 	for range n {
-		w.priority = cmp.Or(w.priority, <-started)
+		w.priorityErr = cmp.Or(w.priorityErr, <-started)
 	}
 	return w
 }
 
-// onThread calls f on a thread that f's goroutine owns, that ends with it, and that has a lower priority if it can be;
+// runOnLowPriorityThread calls f on a thread that f's goroutine owns, that ends with it, and that has a lower priority if it can be;
 // what hinders it goes to started.
-func onThread(started chan<- error, f func()) {
+func runOnLowPriorityThread(started chan<- error, f func()) {
 	runtime.LockOSThread() // and never unlocked
 	if onMainThread() {
 		// The main thread does not end with its goroutine, and its priority is what people take for that of the process.
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			onThread(started, f)
+			runOnLowPriorityThread(started, f)
 		}()
 		<-done // until then this goroutine keeps the main thread, or the other one might land there, too
 		runtime.UnlockOSThread()
@@ -81,21 +81,21 @@ func onThread(started chan<- error, f func()) {
 }
 
 // Priority returns nil if every worker runs at a lower priority, and otherwise why not. They work all the same.
-func (w *Workers) Priority() error { return w.priority }
+func (w *Workers) Priority() error { return w.priorityErr }
 
 // Close ends the workers after what they have begun, and returns when they have ended. Who still waits gets ErrClosed.
 func (w *Workers) Close() {
-	w.close()
+	w.signalClose()
 	w.running.Wait()
 }
 
-func (w *Workers) work() {
+func (w *Workers) runJobs() {
 	for {
 		select {
 		case <-w.closing:
 			return
 		case job := <-w.jobs:
-			if w.closed() {
+			if w.isClosed() {
 				return // a select with two choices picks either
 			}
 			job()
@@ -103,7 +103,7 @@ func (w *Workers) work() {
 	}
 }
 
-func (w *Workers) closed() bool {
+func (w *Workers) isClosed() bool {
 	select {
 	case <-w.closing:
 		return true
@@ -115,10 +115,10 @@ func (w *Workers) closed() bool {
 // submit has a worker call work. The error is ErrTooLong, ErrBusy, ErrClosed, ctx's, or work's.
 func submit[T any](ctx context.Context, w *Workers, password string, work func() (T, error)) (T, error) {
 	var zero, result T
-	if len(password) > BytesMax {
+	if len(password) > MaxBytes {
 		return zero, ErrTooLong // before it takes a place in the queue
 	}
-	if w.closed() {
+	if w.isClosed() {
 		return zero, ErrClosed
 	}
 	done := make(chan error, 1)

@@ -10,32 +10,32 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// gated is a hasher whose derivations begin and end when the test says so.
-type gated struct {
+// gatedHasher is a hasher whose derivations begin and end when the test says so.
+type gatedHasher struct {
 	*Hasher
-	entered, leave  chan struct{}
-	inside, highest atomic.Int32
-	calls           atomic.Int32
+	entered, proceed chan struct{}
+	active, peak     atomic.Int32
+	calls            atomic.Int32
 }
 
-// newGated returns one that lets everything through when the test ends: a test that fails must not wait for its workers.
-func newGated(t *testing.T) *gated {
-	g := &gated{Hasher: must(New(Config{Rounds: 1})), entered: make(chan struct{}, 1000),
-		leave: make(chan struct{}, 1000)}
-	real := g.derive
+// newGatedHasher returns one that lets everything through when the test ends: a test that fails must not wait for its workers.
+func newGatedHasher(t *testing.T) *gatedHasher {
+	g := &gatedHasher{Hasher: must(New(Config{Rounds: 1})), entered: make(chan struct{}, 1000),
+		proceed: make(chan struct{}, 1000)}
+	realDerive := g.derive
 	g.derive = func(password string, salt []byte, rounds int) []byte {
 		g.calls.Add(1)
-		now := g.inside.Add(1)
-		defer g.inside.Add(-1)
-		for highest := g.highest.Load(); now > highest && !g.highest.CompareAndSwap(highest, now); {
-			highest = g.highest.Load()
+		active := g.active.Add(1)
+		defer g.active.Add(-1)
+		for peak := g.peak.Load(); active > peak && !g.peak.CompareAndSwap(peak, active); {
+			peak = g.peak.Load()
 		}
 		g.entered <- struct{}{}
 		select {
-		case <-g.leave:
+		case <-g.proceed:
 		case <-t.Context().Done():
 		}
-		return real(password, salt, rounds)
+		return realDerive(password, salt, rounds)
 	}
 	return g
 }
@@ -46,13 +46,13 @@ func newWorkers(t *testing.T, h *Hasher, n, queue int) *Workers {
 	return w
 }
 
-func TestWorkers(t *testing.T) {
-	h := must(New(Config{Rounds: cheap}))
+func TestWorkersHashAndVerify(t *testing.T) {
+	h := must(New(Config{Rounds: cheapRounds}))
 	w := newWorkers(t, h, 2, 0)
 	stored := must(w.Hash(t.Context(), "pass"))
 	for password, want := range map[string]bool{"pass": true, "word": false} {
-		if right, err := w.Verify(t.Context(), stored, password); right != want || err != nil {
-			t.Errorf("Verify(%q) = %v, %v; want %v", password, right, err, want)
+		if valid, err := w.Verify(t.Context(), stored, password); valid != want || err != nil {
+			t.Errorf("Verify(%q) = %v, %v; want %v", password, valid, err, want)
 		}
 	}
 	if err := w.VerifyUnknown(t.Context(), "pass"); err != nil {
@@ -66,8 +66,8 @@ func TestWorkers(t *testing.T) {
 	}
 }
 
-func TestFullQueue(t *testing.T) {
-	g := newGated(t)
+func TestFullQueueReturnsErrBusy(t *testing.T) {
+	g := newGatedHasher(t)
 	w := newWorkers(t, g.Hasher, 1, 2)
 	results := make(chan error, 3)
 	verify := func() { results <- w.VerifyUnknown(t.Context(), "pass") }
@@ -83,20 +83,20 @@ func TestFullQueue(t *testing.T) {
 		t.Errorf("Hash with a full queue: %v", err)
 	}
 	for range 3 {
-		g.leave <- struct{}{}
+		g.proceed <- struct{}{}
 		if err := <-results; err != nil {
 			t.Errorf("who waited: %v", err)
 		}
 	}
-	g.leave <- struct{}{}
+	g.proceed <- struct{}{}
 	if err := w.VerifyUnknown(t.Context(), "pass"); err != nil {
 		t.Errorf("after the queue was full: %v", err)
 	}
 }
 
 // What is too long is refused at once, when every worker is busy and the queue is full too.
-func TestTooLongTakesNoPlace(t *testing.T) {
-	g := newGated(t)
+func TestLongPasswordIsRejectedBeforeQueueing(t *testing.T) {
+	g := newGatedHasher(t)
 	w := newWorkers(t, g.Hasher, 1, 1)
 	go w.VerifyUnknown(t.Context(), "pass")
 	<-g.entered // or it might still be in the queue, which has room for one
@@ -112,13 +112,13 @@ func TestTooLongTakesNoPlace(t *testing.T) {
 	if err := w.VerifyUnknown(t.Context(), long); !errors.Is(err, ErrTooLong) {
 		t.Errorf("VerifyUnknown: %v", err)
 	}
-	g.leave <- struct{}{}
-	g.leave <- struct{}{}
+	g.proceed <- struct{}{}
+	g.proceed <- struct{}{}
 	<-g.entered
 }
 
-func TestBoundedAtATime(t *testing.T) {
-	g := newGated(t)
+func TestWorkersLimitConcurrency(t *testing.T) {
+	g := newGatedHasher(t)
 	w := newWorkers(t, g.Hasher, 3, 100)
 	results := make(chan error)
 	for range 20 {
@@ -129,19 +129,19 @@ func TestBoundedAtATime(t *testing.T) {
 	}
 	testwait.Eventually(t, "the others wait", func() bool { return len(w.jobs) == 17 })
 	for range 20 {
-		g.leave <- struct{}{}
+		g.proceed <- struct{}{}
 		if err := <-results; err != nil {
 			t.Error(err)
 		}
 	}
-	if highest := g.highest.Load(); highest != 3 {
-		t.Errorf("%d at a time, want 3", highest)
+	if peak := g.peak.Load(); peak != 3 {
+		t.Errorf("%d at a time, want 3", peak)
 	}
 }
 
 // Who stops waiting is answered at once; work that nobody waits for is not begun.
-func TestCancelled(t *testing.T) {
-	g := newGated(t)
+func TestCanceledJobsAreSkipped(t *testing.T) {
+	g := newGatedHasher(t)
 	w := newWorkers(t, g.Hasher, 1, 10)
 	ctx, cancel := context.WithCancel(t.Context())
 	results := make(chan error)
@@ -156,8 +156,8 @@ func TestCancelled(t *testing.T) {
 			t.Errorf("cancelled: %v", err)
 		}
 	}
-	g.leave <- struct{}{}
-	g.leave <- struct{}{}
+	g.proceed <- struct{}{}
+	g.proceed <- struct{}{}
 	if err := w.VerifyUnknown(t.Context(), "pass"); err != nil {
 		t.Errorf("after: %v", err)
 	}
@@ -166,8 +166,8 @@ func TestCancelled(t *testing.T) {
 	}
 }
 
-func TestClose(t *testing.T) {
-	g := newGated(t)
+func TestCloseFailsCallersAndWaitsForRunningJob(t *testing.T) {
+	g := newGatedHasher(t)
 	w := NewWorkers(g.Hasher, 1, 10)
 	results := make(chan error)
 	for range 3 {
@@ -190,7 +190,7 @@ func TestClose(t *testing.T) {
 		t.Error("Close returned before the work had ended")
 	default:
 	}
-	g.leave <- struct{}{}
+	g.proceed <- struct{}{}
 	<-closed
 	w.Close()
 	if _, err := w.Hash(t.Context(), "pass"); !errors.Is(err, ErrClosed) {

@@ -13,27 +13,27 @@ import (
 // mutant is a Throttle that does something else in one place.
 type mutant struct {
 	*Throttle
-	check     func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration
-	failed    func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration
-	succeeded func(t *Throttle, user string, address netip.Addr, now time.Time)
-	dropped   func(t *Throttle, user string, address netip.Addr, now time.Time)
-	where     func(netip.Addr) netip.Addr
-	when      func(m *mutant, now time.Time) time.Time
-	latest    time.Time
+	check      func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration
+	failed     func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration
+	succeeded  func(t *Throttle, user string, address netip.Addr, now time.Time)
+	dropped    func(t *Throttle, user string, address netip.Addr, now time.Time)
+	mapAddress func(netip.Addr) netip.Addr
+	mapTime    func(m *mutant, now time.Time) time.Time
+	latest     time.Time
 }
 
-func (m *mutant) see(address netip.Addr, now time.Time) (netip.Addr, time.Time) {
-	if m.where != nil {
-		address = m.where(address)
+func (m *mutant) mapInputs(address netip.Addr, now time.Time) (netip.Addr, time.Time) {
+	if m.mapAddress != nil {
+		address = m.mapAddress(address)
 	}
-	if m.when != nil {
-		now = m.when(m, now)
+	if m.mapTime != nil {
+		now = m.mapTime(m, now)
 	}
 	return address, now
 }
 
 func (m *mutant) Check(user string, address netip.Addr, now time.Time) time.Duration {
-	address, now = m.see(address, now)
+	address, now = m.mapInputs(address, now)
 	if m.check != nil {
 		return m.check(m.Throttle, user, address, now)
 	}
@@ -41,7 +41,7 @@ func (m *mutant) Check(user string, address netip.Addr, now time.Time) time.Dura
 }
 
 func (m *mutant) Failed(user string, address netip.Addr, now time.Time) time.Duration {
-	address, now = m.see(address, now)
+	address, now = m.mapInputs(address, now)
 	if m.failed != nil {
 		return m.failed(m.Throttle, user, address, now)
 	}
@@ -49,7 +49,7 @@ func (m *mutant) Failed(user string, address netip.Addr, now time.Time) time.Dur
 }
 
 func (m *mutant) Succeeded(user string, address netip.Addr, now time.Time) {
-	address, now = m.see(address, now)
+	address, now = m.mapInputs(address, now)
 	if m.succeeded != nil {
 		m.succeeded(m.Throttle, user, address, now)
 		return
@@ -58,7 +58,7 @@ func (m *mutant) Succeeded(user string, address netip.Addr, now time.Time) {
 }
 
 func (m *mutant) Dropped(user string, address netip.Addr, now time.Time) {
-	address, now = m.see(address, now)
+	address, now = m.mapInputs(address, now)
 	if m.dropped != nil {
 		m.dropped(m.Throttle, user, address, now)
 		return
@@ -69,24 +69,24 @@ func (m *mutant) Dropped(user string, address netip.Addr, now time.Time) {
 // Each mistake is found by the property named.
 func TestMutants(t *testing.T) {
 	for name, m := range map[string]struct {
-		mutant mutant
-		caught string
+		mutant   mutant
+		caughtBy string
 	}{
 		"a success forgives the address": {mutant{succeeded: func(t *Throttle, user string, address netip.Addr, now time.Time) {
 			t.Succeeded(user, address, now)
 			if b := t.addresses.find(keysOf(user, address).address); b != nil {
-				b.forget()
+				b.clearFailures()
 			}
 		}}, "one address"},
-		"each address of a household by itself": {mutant{where: func(a netip.Addr) netip.Addr {
-			sixteen := a.As16()
-			copy(sixteen[:], sixteen[8:])
-			return netip.AddrFrom16(sixteen)
+		"each address of a household by itself": {mutant{mapAddress: func(a netip.Addr) netip.Addr {
+			ipv6 := a.As16()
+			copy(ipv6[:], ipv6[8:])
+			return netip.AddrFrom16(ipv6)
 		}}, "one address"},
 		"strangers by address alone": {mutant{failed: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
 			wait := t.Failed(user, address, now)
 			if b := t.users.find(keysOf(user, address).user); b != nil {
-				b.forget()
+				b.clearFailures()
 			}
 			return wait
 		}}, "one user"},
@@ -99,7 +99,7 @@ func TestMutants(t *testing.T) {
 		"a wait twice as long": {mutant{check: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
 			return 2 * t.Check(user, address, now)
 		}}, "capped"},
-		"time that only goes forward": {mutant{when: func(m *mutant, now time.Time) time.Time {
+		"time that only goes forward": {mutant{mapTime: func(m *mutant, now time.Time) time.Time {
 			if now.After(m.latest) {
 				m.latest = now
 			}
@@ -121,23 +121,23 @@ func TestMutants(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			build := func() throttler {
 				c := m.mutant
-				c.Throttle = NewWith(small)
+				c.Throttle = NewWith(smallConfig)
 				return &c
 			}
 			for seed := range uint64(300) {
 				random := rand.New(rand.NewPCG(seed, 0))
-				if properties[m.caught](build, func(_ string, n int) int { return random.IntN(n) }) != nil {
+				if properties[m.caughtBy](build, func(_ string, n int) int { return random.IntN(n) }) != nil {
 					return
 				}
 			}
-			t.Errorf("property %q does not catch it", m.caught)
+			t.Errorf("property %q does not catch it", m.caughtBy)
 		})
 	}
 }
 
 func TestBoundedMemory(t *testing.T) {
 	th := New()
-	overfull(th, 300_000)
+	fillTables(th, 300_000)
 	var m runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&m)

@@ -4,10 +4,10 @@ import "time"
 
 // table keeps at most max buckets, and forgets the one that was touched least recently for a new one.
 type table struct {
-	max     int
-	index   map[key]int32
-	entries []entry // 0 is the ring's head: its next was touched most recently, its prev least
-	free    []int32 // entries that are out of use
+	capacity int
+	index    map[key]int32
+	entries  []entry // 0 is the ring's head: its next was touched most recently, its prev least
+	free     []int32 // entries that are out of use
 }
 
 type entry struct {
@@ -16,12 +16,12 @@ type entry struct {
 	bucket     bucket
 }
 
-// idlePerTouch is how many idle buckets at the old end a new bucket makes room of: more than one, so that a table shrinks
+// maxIdleEvictions is how many idle buckets at the old end a new bucket makes room of: more than one, so that a table shrinks
 // after an attack.
-const idlePerTouch = 2
+const maxIdleEvictions = 2
 
-func newTable(max int) table {
-	return table{max: max, index: map[key]int32{}, entries: make([]entry, 1)}
+func newTable(capacity int) table {
+	return table{capacity: capacity, index: map[key]int32{}, entries: make([]entry, 1)}
 }
 
 // find returns the bucket of a key, or nil. It is good until the next touch.
@@ -46,13 +46,13 @@ func (t *table) touch(k key, at int64) *bucket {
 	if ok {
 		t.unlink(i)
 	} else {
-		for n := 0; n < idlePerTouch && len(t.index) > 0 && t.entries[t.entries[0].prev].bucket.idle(at); n++ {
+		for n := 0; n < maxIdleEvictions && len(t.index) > 0 && t.entries[t.entries[0].prev].bucket.isIdle(at); n++ {
 			t.remove(t.entries[t.entries[0].prev].key)
 		}
-		if len(t.index) >= t.max {
+		if len(t.index) >= t.capacity {
 			t.remove(t.entries[t.entries[0].prev].key)
 		}
-		i = t.take()
+		i = t.allocateEntry()
 		t.entries[i] = entry{key: k}
 		t.index[k] = i
 	}
@@ -63,9 +63,9 @@ func (t *table) touch(k key, at int64) *bucket {
 	return &t.entries[i].bucket
 }
 
-// tidy removes the bucket of a key if it is idle.
-func (t *table) tidy(k key, at int64) {
-	if b := t.find(k); b != nil && b.idle(at) {
+// removeIfIdle removes the bucket of a key if it is idle.
+func (t *table) removeIfIdle(k key, at int64) {
+	if b := t.find(k); b != nil && b.isIdle(at) {
 		t.remove(k)
 	}
 }
@@ -78,8 +78,8 @@ func (t *table) remove(k key) {
 	t.free = append(t.free, i)
 }
 
-// take returns an entry that is out of use.
-func (t *table) take() int32 {
+// allocateEntry returns an entry that is out of use.
+func (t *table) allocateEntry() int32 {
 	if n := len(t.free); n > 0 {
 		i := t.free[n-1]
 		t.free = t.free[:n-1]

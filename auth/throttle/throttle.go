@@ -19,7 +19,7 @@
 //
 // # Guarantees
 //
-// These guarantees apply to each process separately, while no table is full (see [KeysMax]).
+// These guarantees apply to each process separately, while no table is full (see [MaxKeys]).
 //
 //   - As a stranger, one address gets a burst of at most Free + log2(Cap/Base) + 2 failures across
 //     all users, and two more per Cap. Logging in to its own account in between does not help,
@@ -48,15 +48,15 @@ import (
 )
 
 const (
-	// KeysMax is the default of how many counts of each kind are kept. The one that was used least recently is
+	// MaxKeys is the default of how many counts of each kind are kept. The one that was used least recently is
 	// forgotten for a new one, of the acquaintances the one that logged in least recently. An attacker who wants his
 	// failures forgotten needs as many others, and each of them is an attempt that he must be admitted to.
-	KeysMax = 1 << 17
+	DefaultMaxKeys = 1 << 17
 
-	// PendingMax is how long attempts whose end nobody tells count after the last of them began; they are dropped then.
-	PendingMax = time.Minute
+	// PendingTimeout is how long attempts whose end nobody tells count after the last of them began; they are dropped then.
+	PendingTimeout = time.Minute
 
-	freeMax = 10_000 // so that no sum of times overflows
+	maxFree = 10_000 // so that no sum of times overflows
 )
 
 // Limit bounds one count of failures.
@@ -71,7 +71,7 @@ type Config struct {
 	Address Limit // of one address, all users
 	User    Limit // of one user, all strangers
 	Known   Limit // of one user from one address where he has logged in
-	KeysMax int   // of each of four kinds: addresses, users, and twice pairs of both
+	MaxKeys int   // of each of four kinds: addresses, users, and twice pairs of both
 }
 
 // Default is the configuration of New.
@@ -80,14 +80,14 @@ func Default() Config {
 		Address: Limit{Free: 100, Base: time.Second, Cap: 15 * time.Minute}, // many people may share an address
 		User:    Limit{Free: 10, Base: time.Second, Cap: 15 * time.Minute},
 		Known:   Limit{Free: 10, Base: time.Second, Cap: 5 * time.Minute},
-		KeysMax: KeysMax,
+		MaxKeys: DefaultMaxKeys,
 	}
 }
 
 // Throttle counts failures; see the package.
 type Throttle struct {
 	config Config
-	began  time.Time // of the first call
+	epoch  time.Time // of the first call
 
 	addresses table // failures of all users
 	users     table // of all strangers
@@ -101,50 +101,50 @@ func New() *Throttle { return NewWith(Default()) }
 // NewWith returns a Throttle. It panics when a limit makes no sense: limits are constants of the program.
 func NewWith(c Config) *Throttle {
 	for _, l := range []Limit{c.Address, c.User, c.Known} {
-		if l.Free < 1 || l.Free > freeMax || l.Base <= 0 || l.Cap < l.Base || l.Cap > 24*time.Hour {
+		if l.Free < 1 || l.Free > maxFree || l.Base <= 0 || l.Cap < l.Base || l.Cap > 24*time.Hour {
 			panic(fmt.Sprintf("throttle: invalid limit %+v", l))
 		}
 	}
-	if c.KeysMax < 1 {
+	if c.MaxKeys < 1 {
 		panic("throttle: KeysMax is less than 1")
 	}
-	return &Throttle{config: c, addresses: newTable(c.KeysMax), users: newTable(c.KeysMax), pairs: newTable(c.KeysMax),
-		known: newTable(c.KeysMax)}
+	return &Throttle{config: c, addresses: newTable(c.MaxKeys), users: newTable(c.MaxKeys), pairs: newTable(c.MaxKeys),
+		known: newTable(c.MaxKeys)}
 }
 
 // Check says how long an attempt to log in as user (in one spelling: fold the case first) from an address must wait. 0
 // admits it: look at the password, then tell how it ended with the same user and address. Otherwise refuse it without
 // looking, or the answer would tell a guesser what he waits for. The zero Addr is an address like any other.
 func (t *Throttle) Check(user string, address netip.Addr, now time.Time) time.Duration {
-	at, keys := t.at(now), keysOf(user, address)
+	at, keys := t.nanos(now), keysOf(user, address)
 	if b := t.known.find(keys.pair); b != nil {
 		if wait := b.wait(t.config.Known, at); wait > 0 {
 			return wait
 		}
-		b.begin(at)
+		b.startAttempt(at)
 	} else {
 		wait := max(t.addresses.wait(keys.address, t.config.Address, at), t.users.wait(keys.user, t.config.User, at))
 		if wait > 0 {
 			return wait
 		}
 	}
-	t.addresses.touch(keys.address, at).begin(at)
-	t.users.touch(keys.user, at).begin(at)
+	t.addresses.touch(keys.address, at).startAttempt(at)
+	t.users.touch(keys.user, at).startAttempt(at)
 	return 0
 }
 
 // Failed tells that an admitted attempt had the wrong password, or the wrong second factor, and returns how long the next
 // one must wait.
 func (t *Throttle) Failed(user string, address netip.Addr, now time.Time) time.Duration {
-	at, keys := t.at(now), keysOf(user, address)
-	t.end(keys, at)
-	t.addresses.touch(keys.address, at).fail(t.config.Address, at)
-	t.pairs.touch(keys.pair, at).fail(t.config.Address, at)
+	at, keys := t.nanos(now), keysOf(user, address)
+	t.finishAttempt(keys, at)
+	t.addresses.touch(keys.address, at).recordFailure(t.config.Address, at)
+	t.pairs.touch(keys.pair, at).recordFailure(t.config.Address, at)
 	if b := t.known.find(keys.pair); b != nil {
-		b.fail(t.config.Known, at)
+		b.recordFailure(t.config.Known, at)
 		return b.wait(t.config.Known, at)
 	}
-	t.users.touch(keys.user, at).fail(t.config.User, at)
+	t.users.touch(keys.user, at).recordFailure(t.config.User, at)
 	return max(t.addresses.wait(keys.address, t.config.Address, at), t.users.wait(keys.user, t.config.User, at))
 }
 
@@ -152,20 +152,20 @@ func (t *Throttle) Failed(user string, address netip.Addr, now time.Time) time.D
 // when he was never here before, those of all strangers, since no guesser gets so far; and it makes him an acquaintance
 // here.
 func (t *Throttle) Succeeded(user string, address netip.Addr, now time.Time) {
-	at, keys := t.at(now), keysOf(user, address)
-	t.end(keys, at)
+	at, keys := t.nanos(now), keysOf(user, address)
+	t.finishAttempt(keys, at)
 	if b := t.pairs.find(keys.pair); b != nil {
-		if all := t.addresses.find(keys.address); all != nil {
-			all.takeBack(b, at)
+		if addressBucket := t.addresses.find(keys.address); addressBucket != nil {
+			addressBucket.subtractFailures(b, at)
 		}
 		t.pairs.remove(keys.pair)
-		t.addresses.tidy(keys.address, at)
+		t.addresses.removeIfIdle(keys.address, at)
 	}
 	if b := t.known.find(keys.pair); b != nil {
-		b.forget()
+		b.clearFailures()
 	} else if b := t.users.find(keys.user); b != nil {
-		b.forget()
-		t.users.tidy(keys.user, at)
+		b.clearFailures()
+		t.users.removeIfIdle(keys.user, at)
 	}
 	t.Remember(user, address, now)
 }
@@ -174,38 +174,38 @@ func (t *Throttle) Succeeded(user string, address netip.Addr, now time.Time) {
 // right and the second factor was not given. It is as if it had not been, so call it only when the client learned nothing
 // that he could not have learned twice; a client who went away while his password was being verified is no reason.
 func (t *Throttle) Dropped(user string, address netip.Addr, now time.Time) {
-	t.end(keysOf(user, address), t.at(now))
+	t.finishAttempt(keysOf(user, address), t.nanos(now))
 }
 
 // Remember makes a user an acquaintance of an address without a log-in, say because a session of his began there before
 // this process did.
 func (t *Throttle) Remember(user string, address netip.Addr, now time.Time) {
-	t.known.touch(keysOf(user, address).pair, t.at(now)).keep = true
+	t.known.touch(keysOf(user, address).pair, t.nanos(now)).pinned = true
 }
 
-// end ends a pending attempt in every count.
-func (t *Throttle) end(keys keys, at int64) {
+// finishAttempt ends a pending attempt in every count.
+func (t *Throttle) finishAttempt(keys keys, at int64) {
 	if b := t.known.find(keys.pair); b != nil {
-		b.end(at)
+		b.finishAttempt(at)
 	}
 	if b := t.users.find(keys.user); b != nil {
-		b.end(at)
-		t.users.tidy(keys.user, at)
+		b.finishAttempt(at)
+		t.users.removeIfIdle(keys.user, at)
 	}
 	if b := t.addresses.find(keys.address); b != nil {
-		b.end(at)
-		t.addresses.tidy(keys.address, at)
+		b.finishAttempt(at)
+		t.addresses.removeIfIdle(keys.address, at)
 	}
 }
 
-// at is now in nanoseconds since a century before the first call, so that it is positive whatever a clock does. Both
+// nanos is now in nanoseconds since a century before the first call, so that it is positive whatever a clock does. Both
 // clocks of Go's times serve; a monotonic one does not step.
-func (t *Throttle) at(now time.Time) int64 {
+func (t *Throttle) nanos(now time.Time) int64 {
 	const century = 100 * 365 * 24 * time.Hour
-	if t.began.IsZero() {
-		t.began = now
+	if t.epoch.IsZero() {
+		t.epoch = now
 	}
-	return int64(century + max(-century, min(century, now.Sub(t.began))))
+	return int64(century + max(-century, min(century, now.Sub(t.epoch))))
 }
 
 // key is a hash of what it stands for, so that it has a bounded length.
@@ -216,21 +216,21 @@ type keys struct{ user, address, pair key }
 func keysOf(user string, address netip.Addr) keys {
 	var k keys
 	if address = address.Unmap(); address.Is4() {
-		four := address.As4()
+		ipv4 := address.As4()
 		k.address[0] = 4
-		copy(k.address[1:], four[:])
+		copy(k.address[1:], ipv4[:])
 	} else if address.IsValid() {
-		sixteen := address.As16()
+		ipv6 := address.As16()
 		k.address[0] = 6
-		copy(k.address[1:], sixteen[:8]) // the half that a network gives to a household or a host
+		copy(k.address[1:], ipv6[:8]) // the half that a network gives to a household or a host
 	}
-	hashed := make([]byte, 0, len(k.address)+len(user))
-	hashed = append(append(hashed, k.address[:]...), user...)
-	pair := sha256.Sum256(hashed)
-	copy(hashed, make([]byte, len(k.address))) // no address begins with these bytes but the zero Addr
-	hashed[0] = 255
-	alone := sha256.Sum256(hashed)
-	copy(k.pair[:], pair[:])
-	copy(k.user[:], alone[:])
+	input := make([]byte, 0, len(k.address)+len(user))
+	input = append(append(input, k.address[:]...), user...)
+	pairHash := sha256.Sum256(input)
+	copy(input, make([]byte, len(k.address))) // no address begins with these bytes but the zero Addr
+	input[0] = 255
+	userHash := sha256.Sum256(input)
+	copy(k.pair[:], pairHash[:])
+	copy(k.user[:], userHash[:])
 	return k
 }
