@@ -27,19 +27,19 @@ import (
 	"dongne/internal/webhook"
 )
 
-// Channel is how a message goes.
+// A Channel is a way to deliver a message.
 type Channel string
 
-// Channels.
+// These are the supported channels.
 const (
 	Email Channel = "email"
 	SMS   Channel = "sms"
 )
 
-// Message is one for one person.
+// A Message is an e-mail or text message for one recipient.
 type Message struct {
 	Channel Channel   `json:"channel"`
-	To      string    `json:"to"`      // an e-mail address, or a number as E.164 has it
+	To      string    `json:"to"`      // an e-mail address, or a phone number in E.164 format
 	Purpose string    `json:"purpose"` // "log-in", "password-reset" or "notice"
 	Code    string    `json:"code"`
 	Link    string    `json:"link,omitempty"`
@@ -48,32 +48,32 @@ type Message struct {
 	Expires time.Time `json:"expires_at"`
 }
 
-// Config says what can be sent.
+// Config selects how messages are delivered.
 type Config struct {
-	SMTP        *Server // nil: e-mail goes to the webhook, too
-	Webhook     string  // "": none
-	Secret      string  // that signs for the webhook
-	Log         bool    // what neither can send is written to the log: for development
+	SMTP        *Server // if nil, e-mail also goes to the webhook
+	Webhook     string  // URL of the webhook, or "" for none
+	Secret      string  // signs the requests to the webhook
+	Log         bool    // log messages that have no other sender; for development
 	Logger      *slog.Logger
 	Now         func() time.Time
-	RetryDelays []time.Duration // between attempts; nil: waits
-	Roots       *x509.CertPool  // that certificates are of; nil: the system's
+	RetryDelays []time.Duration // delays between attempts; nil selects defaultRetryDelays
+	Roots       *x509.CertPool  // CAs for the SMTP server's certificate; nil selects the system's
 }
 
 const (
 	attemptTimeout     = 15 * time.Second
-	maxPendingMessages = 1000 // messages at a time
-	maxConcurrentSends = 16   // that are being sent
+	maxPendingMessages = 1000 // includes messages that wait for a retry
+	maxConcurrentSends = 16
 	closeTimeout       = 3 * time.Second
 )
 
 var defaultRetryDelays = []time.Duration{time.Second, 5 * time.Second, 20 * time.Second}
 
-// Sender sends messages. Its methods may be called by any number of goroutines.
+// A Sender delivers messages in the background. It is safe for concurrent use.
 type Sender struct {
 	config     Config
 	client     *webhook.Client
-	ctx        context.Context // ends with Close
+	ctx        context.Context // canceled by Close
 	stop       context.CancelFunc
 	deliveries sync.WaitGroup
 	pending    atomic.Int64
@@ -92,15 +92,15 @@ func New(c Config) *Sender {
 	return s
 }
 
-// Supports says whether there is a way to send what goes by a channel.
+// Supports reports whether messages on channel c can be sent or logged.
 func (s *Sender) Supports(c Channel) bool {
 	return s.config.Log || s.config.Webhook != "" || c == Email && s.config.SMTP != nil
 }
 
-// LogsMessages says whether messages are written to the log.
+// LogsMessages reports whether messages without a sender are written to the log.
 func (s *Sender) LogsMessages() bool { return s.config.Log }
 
-// Send sends a message when it can.
+// Send queues a message and returns immediately. It drops the message if the queue is full.
 func (s *Sender) Send(m Message) {
 	if s.pending.Add(1) > maxPendingMessages {
 		s.pending.Add(-1)
@@ -114,7 +114,7 @@ func (s *Sender) Send(m Message) {
 }
 
 func (s *Sender) deliver(m Message) {
-	id := "msg_" + rand.Text() // for the webhook, and the first half of a mail's Message-ID
+	id := "msg_" + rand.Text() // the webhook's event ID, or the local part of the Message-ID
 	for attempt := 0; ; attempt++ {
 		err := s.sendOnce(id, m)
 		if err == nil {
@@ -134,7 +134,7 @@ func (s *Sender) deliver(m Message) {
 	}
 }
 
-// drop tells of a message that is not sent, without its code, and to whom as far as it helps to find out why.
+// drop counts and logs an undelivered message. It omits the code and the recipient.
 func (s *Sender) drop(m Message, err error) {
 	s.dropped.Add(1)
 	s.config.Logger.Warn("message not sent", "channel", m.Channel, "purpose", m.Purpose, "error", err.Error())
@@ -163,7 +163,8 @@ func (s *Sender) sendOnce(id string, m Message) error {
 	return permanentError{fmt.Errorf("no sender is configured for %s", m.Channel)}
 }
 
-// postToWebhook tells the webhook, whose answer says whether it took the message.
+// postToWebhook sends m to the webhook as a CloudEvent. The error is permanent if the webhook
+// responds with 410 Gone.
 func (s *Sender) postToWebhook(ctx context.Context, id string, m Message) error {
 	body, err := json.Marshal(webhook.NewCloudEvent(id, "/auth", "dongne.auth.message", string(m.Channel), s.config.Now(), m))
 	if err != nil {
@@ -179,7 +180,7 @@ func (s *Sender) postToWebhook(ctx context.Context, id string, m Message) error 
 	return errors.New(outcome.Explain())
 }
 
-// Close lets what is being sent finish, for a moment.
+// Close waits up to closeTimeout for pending messages, and then cancels them.
 func (s *Sender) Close() {
 	timer := time.AfterFunc(closeTimeout, s.stop)
 	s.deliveries.Wait()
@@ -188,7 +189,7 @@ func (s *Sender) Close() {
 	s.client.CloseIdleConnections()
 }
 
-// Metrics writes what became of messages in Prometheus text.
+// Metrics writes the delivery counters in the Prometheus text format.
 func (s *Sender) Metrics(w io.Writer) {
 	messages := metrics.Counter(w, "auth_messages_total",
 		"Attempts to send a code by e-mail or SMS, and messages that were dropped.")
@@ -196,11 +197,11 @@ func (s *Sender) Metrics(w io.Writer) {
 		map[string]uint64{"sent": s.sent.Load(), "failed": s.failed.Load(), "dropped": s.dropped.Load()})
 }
 
-// permanentError is one that another attempt does not mend.
+// A permanentError is a failure that a retry cannot fix.
 type permanentError struct{ error }
 
-// ParseServer reads smtp://user:password@host:587/?from=…, or smtps:// for a port that speaks TLS from the start. The errors do not
-// repeat it, as it has a password.
+// ParseServer parses a URL of the form smtp://user:password@host:587/?from=ADDRESS. The scheme
+// smtps selects implicit TLS. The errors do not quote the URL, because it contains a password.
 func ParseServer(text string) (*Server, error) {
 	u, err := serve.ParseAnyURL(text)
 	if err != nil {

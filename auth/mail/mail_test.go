@@ -30,7 +30,7 @@ func newTestSender(c Config) *Sender {
 	return New(c)
 }
 
-// wantCounts waits for what is under way.
+// wantCounts waits for all deliveries to finish, and then checks the counters.
 func (s *Sender) wantCounts(t *testing.T, label string, sent, failed, dropped uint64) {
 	t.Helper()
 	s.deliveries.Wait()
@@ -39,7 +39,7 @@ func (s *Sender) wantCounts(t *testing.T, label string, sent, failed, dropped ui
 	}
 }
 
-// TestSendBySMTP sends a mail by each way of coming in that servers have.
+// The cases cover each kind of TLS and each authentication mechanism.
 func TestSendBySMTP(t *testing.T) {
 	for name, server := range map[string]*mailServer{
 		"STARTTLS, PLAIN": {mechanisms: "LOGIN PLAIN"}, "STARTTLS, LOGIN": {mechanisms: "LOGIN XOAUTH2"}, "TLS": {tls: true, mechanisms: "PLAIN"},
@@ -65,7 +65,7 @@ func TestSendBySMTP(t *testing.T) {
 	}
 }
 
-// TestRejectedMailIsDroppedWithoutLoggingSecrets: what is refused for good is not tried again, and no log line has a password or a code.
+// A permanent error is not retried. The log never contains the password, the code or the recipient.
 func TestRejectedMailIsDroppedWithoutLoggingSecrets(t *testing.T) {
 	for name, c := range map[string]struct {
 		server mailServer
@@ -86,7 +86,6 @@ func TestRejectedMailIsDroppedWithoutLoggingSecrets(t *testing.T) {
 	}
 }
 
-// TestWebhookGetsSignedMessageWithRetries: a text message goes to the webhook, signed, until that takes it.
 func TestWebhookGetsSignedMessageWithRetries(t *testing.T) {
 	var calls atomic.Int32
 	ids := make(chan string, 3)

@@ -19,11 +19,11 @@ import (
 
 // mailServer is a small SMTP server (RFC 5321, 3207, 4954) for one mail.
 type mailServer struct {
-	tls, plaintext  bool // TLS from the start; none at all
+	tls, plaintext  bool // use implicit TLS; offer no TLS at all
 	mechanisms      string
-	busy            int    // connections that are told to come later
-	rejectRecipient bool   // no mailbox is known
-	password        string // "": s3cret
+	busy            int    // number of initial connections that get a 421 reply
+	rejectRecipient bool   // reply 550 to RCPT
+	password        string // defaults to s3cret
 	roots           *x509.CertPool
 
 	config    *tls.Config
@@ -31,7 +31,7 @@ type mailServer struct {
 	mails     chan string
 }
 
-// start returns its URL. It ends with the test.
+// start runs the server until the test ends, and returns its URL.
 func (s *mailServer) start(t *testing.T) string {
 	t.Helper()
 	certSource := httptest.NewTLSServer(nil)
@@ -139,7 +139,7 @@ func (s *mailServer) authenticate(authArgs string, in *textproto.Reader, reply f
 	return authArgs == "LOGIN" && credentials == "me@example.com "+s.password+" "
 }
 
-// decodeBody is what people read of a mail.
+// decodeBody checks the subject of m and returns its decoded body.
 func (s *mailServer) decodeBody(t *testing.T, m *mail.Message) string {
 	t.Helper()
 	if subject, err := new(mime.WordDecoder).DecodeHeader(m.Header.Get("Subject")); err != nil || subject != message.Subject {

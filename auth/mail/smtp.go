@@ -19,15 +19,16 @@ import (
 	"dongne/internal/serve"
 )
 
-// Server is an SMTP server that takes mail from us.
+// A Server holds the address and credentials of an SMTP submission server.
 type Server struct {
 	host, port     string
-	implicitTLS    bool // from the start; otherwise by STARTTLS
+	implicitTLS    bool // if false, the connection is upgraded with STARTTLS
 	user, password string
 	from           *mail.Address
 }
 
-// send hands a mail over. An answer from 500 on is final (RFC 5321, section 4.2.1).
+// send submits one e-mail. A reply code of 500 or more is a permanent error (RFC 5321, section
+// 4.2.1).
 func (s *Server) send(ctx context.Context, id string, m Message, now time.Time, roots *x509.CertPool) error {
 	client, err := s.connect(ctx, &tls.Config{ServerName: s.host, RootCAs: roots, MinVersion: tls.VersionTLS12})
 	if err != nil {
@@ -43,10 +44,10 @@ func (s *Server) send(ctx context.Context, id string, m Message, now time.Time, 
 	var response *textproto.Error
 	if errors.As(err, &response) && response.Code >= 500 {
 		return permanentError{fmt.Errorf("the mail server responded with code %d",
-			response.Code)} // its text may repeat the address
+			response.Code)} // omit the reply's text, which may contain the address
 	}
 	if err == nil {
-		_ = client.Quit() // the mail is taken, whatever comes
+		_ = client.Quit() // the server has accepted the mail, so an error does not matter
 	}
 	return err
 }
@@ -62,14 +63,15 @@ func writeData(client *smtp.Client, text []byte) error {
 	return w.Close()
 }
 
-// connect logs in, over TLS. Without it a server is only believed on this machine.
+// connect opens an authenticated SMTP session. It requires TLS unless the server has a loopback
+// address.
 func (s *Server) connect(ctx context.Context, config *tls.Config) (*smtp.Client, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(s.host, s.port))
 	if err != nil {
 		return nil, err
 	}
 	if deadline, ok := ctx.Deadline(); ok {
-		_ = conn.SetDeadline(deadline) // a connection that has none is closed at once
+		_ = conn.SetDeadline(deadline) // fails only if the connection is closed
 	}
 	if s.implicitTLS {
 		conn = tls.Client(conn, config)
@@ -110,7 +112,8 @@ func (s *Server) handshake(client *smtp.Client, config *tls.Config) error {
 	return nil
 }
 
-// loginAuth is the mechanism LOGIN, the only one with a password that some servers have (draft-murchison-sasl-login).
+// loginAuth implements the SASL mechanism LOGIN (draft-murchison-sasl-login). Some servers support
+// no other password mechanism.
 type loginAuth struct{ *Server }
 
 // Start implements smtp.Auth.
@@ -121,7 +124,7 @@ func (l *loginAuth) Start(server *smtp.ServerInfo) (string, []byte, error) {
 	return "LOGIN", nil, nil
 }
 
-// Next implements smtp.Auth: first the user is asked for, then the password.
+// Next implements smtp.Auth. The server asks for the username first, and then for the password.
 func (l *loginAuth) Next(challenge []byte, more bool) ([]byte, error) {
 	switch {
 	case !more:
@@ -136,7 +139,8 @@ func (s *Server) domain() string {
 	return s.from.Address[strings.LastIndexByte(s.from.Address, '@')+1:]
 }
 
-// compose writes a mail as RFC 5322 has it. Programs do not answer it by themselves (RFC 3834).
+// compose formats an e-mail according to RFC 5322. The Auto-Submitted header prevents automatic
+// replies (RFC 3834).
 func (s *Server) compose(id string, m Message, now time.Time) []byte {
 	var b bytes.Buffer
 	for _, h := range [][2]string{
@@ -148,7 +152,7 @@ func (s *Server) compose(id string, m Message, now time.Time) []byte {
 	}
 	b.WriteString("\r\n")
 	body := quotedprintable.NewWriter(&b)
-	_, _ = body.Write([]byte(m.Text)) // a buffer takes everything
+	_, _ = body.Write([]byte(m.Text)) // writing to a bytes.Buffer cannot fail
 	_ = body.Close()
 	return b.Bytes()
 }

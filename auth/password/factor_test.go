@@ -13,9 +13,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-var rfcSecret = []byte("12345678901234567890") // of RFC 4226 and RFC 6238
+var rfcSecret = []byte("12345678901234567890") // the test secret in RFC 4226 and RFC 6238
 
-// RFC 4226, appendix D.
+// The vectors are from RFC 4226, appendix D.
 func TestHOTPVectors(t *testing.T) {
 	for counter, want := range []string{"755224", "287082", "359152", "969429", "338314", "254676", "287922", "162583", "399871", "520489"} {
 		if got := TOTPCode(rfcSecret, int64(counter)); got != want {
@@ -24,7 +24,7 @@ func TestHOTPVectors(t *testing.T) {
 	}
 }
 
-// RFC 6238, appendix B: 8 digits there, of which ours are the last 6.
+// The vectors are from RFC 6238, appendix B. They have 8 digits, and our codes are the last 6.
 func TestTOTPVectors(t *testing.T) {
 	for seconds, want := range map[int64]string{
 		59: "94287082", 1111111109: "07081804", 1111111111: "14050471", 1234567890: "89005924", 2000000000: "69279037", 20000000000: "65353130",
@@ -61,7 +61,8 @@ func TestVerifyTOTP(t *testing.T) {
 	}
 }
 
-// Nothing but the codes of three steps is right, and the step returned has that code.
+// Only the codes of three steps are valid, and VerifyTOTP returns the latest step that has the
+// code.
 func TestVerifyTOTPWindow(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		secret := rapid.SliceOfN(rapid.Byte(), TOTPSecretBytes, TOTPSecretBytes).Draw(t, "secret")

@@ -47,7 +47,7 @@ import (
 
 // Limits and sizes.
 const (
-	MaxRounds      = 10_000_000 // more would let one hash hold a worker for seconds
+	MaxRounds      = 10_000_000 // more rounds would let one hash occupy a worker for seconds
 	MaxBytes       = 4 * MaxRunes
 	MinPepperBytes = 16
 	MaxPeppers     = 16
@@ -59,32 +59,32 @@ const (
 )
 
 var (
-	// ErrTooLong: the password has more than MaxBytes bytes. It was not hashed.
+	// ErrTooLong means that the password has more than MaxBytes bytes. It was not hashed.
 	ErrTooLong = fmt.Errorf("password: longer than %d bytes", MaxBytes)
-	// ErrHash: the stored hash is not one of this package's.
+	// ErrHash means that the stored hash is not in this package's format.
 	ErrHash = errors.New("password: unrecognized hash format")
-	// ErrPepper: the stored hash needs a pepper that the service was not given.
+	// ErrPepper means that the stored hash needs a pepper that is not configured.
 	ErrPepper = errors.New("password: the hash needs a pepper that is not configured")
 )
 
-// Config is how new hashes are made.
+// Config sets the parameters of new hashes, and the peppers of stored ones.
 type Config struct {
-	Rounds  int               // of PBKDF2; 0: DefaultRounds. Fewer are for tests alone.
-	Peppers map[string][]byte // all that stored hashes may need, by id: 1 to 32 of a-z, 0-9, '-' and '_'
-	Pepper  string            // id of the one for new hashes; "": none
+	Rounds  int               // PBKDF2 iterations; 0 selects DefaultRounds; use fewer only in tests
+	Peppers map[string][]byte // all peppers by ID; an ID has 1 to 32 characters from a-z, 0-9, '-' and '_'
+	Pepper  string            // ID of the pepper for new hashes, or "" for none
 }
 
-// Hasher hashes and verifies in the caller's goroutine; see [Workers] for the bounded way. It is
-// safe for concurrent use.
+// A Hasher hashes and verifies passwords in the caller's goroutine. Use [Workers] to limit the CPU
+// usage. A Hasher is safe for concurrent use.
 type Hasher struct {
 	rounds  int
 	peppers map[string][]byte
 	pepper  string
-	dummy   string // what unknown users are verified against
+	dummy   string // the hash that passwords of unknown users are verified against
 	derive  func(password string, salt []byte, rounds int) []byte
 }
 
-// New returns a Hasher. The error names the field of c that is wrong.
+// New returns a Hasher, or an error that names the invalid field of c.
 func New(c Config) (*Hasher, error) {
 	h := &Hasher{rounds: cmp.Or(c.Rounds, DefaultRounds), pepper: c.Pepper, derive: derive,
 		peppers: map[string][]byte{}}
@@ -109,12 +109,13 @@ func New(c Config) (*Hasher, error) {
 	}
 	dummy := hash{rounds: h.rounds, pepper: h.pepper, salt: make([]byte, saltBytes), key: make([]byte, keyBytes)}
 	rand.Read(dummy.salt)
-	rand.Read(dummy.key) // no password is known for a key that was never derived
+	rand.Read(dummy.key) // the key is random, so no known password matches it
 	h.dummy = dummy.String()
 	return h, nil
 }
 
-// Hash returns the text to keep of a password. It does not judge it: see [Check]. The error is ErrTooLong.
+// Hash returns the encoded hash of a password, or ErrTooLong. It does not check the password's
+// strength; see [Policy.Check].
 func (h *Hasher) Hash(password string) (string, error) {
 	if len(password) > MaxBytes {
 		return "", ErrTooLong
@@ -125,8 +126,9 @@ func (h *Hasher) Hash(password string) (string, error) {
 	return hashed.String(), nil
 }
 
-// Verify says whether stored is the hash of the password. It compares in constant time, and does not return false before
-// the rounds of a new hash were spent. The errors are ErrTooLong, ErrHash and ErrPepper, all before any work.
+// Verify reports whether stored is the hash of password. It compares in constant time, and a wrong
+// password costs at least as many rounds as a new hash. It returns ErrTooLong, ErrHash or ErrPepper
+// without hashing anything.
 func (h *Hasher) Verify(stored, password string) (bool, error) {
 	if len(password) > MaxBytes {
 		return false, ErrTooLong
@@ -139,6 +141,7 @@ func (h *Hasher) Verify(stored, password string) (bool, error) {
 	return h.verifyExact(stored, password)
 }
 
+// verifyExact is like Verify, but does not normalize the password.
 func (h *Hasher) verifyExact(stored, password string) (bool, error) {
 	parsed, ok := parse(stored)
 	if !ok {
@@ -151,20 +154,23 @@ func (h *Hasher) verifyExact(stored, password string) (bool, error) {
 	if subtle.ConstantTimeCompare(h.derive(peppered, parsed.salt, parsed.rounds), parsed.key) == 1 {
 		return true, nil
 	}
+	// Run the missing rounds, so that an old hash is not rejected faster than an unknown user.
 	if missing := h.rounds - parsed.rounds; missing > 0 {
 		h.derive(peppered, parsed.salt, missing)
 	}
 	return false, nil
 }
 
-// NeedsRehash says whether a hash that Verify accepted was made with fewer rounds or another pepper than new ones are:
-// hash the password again while it is at hand. Of what is no hash it says false; Verify reports that.
+// NeedsRehash reports whether stored has fewer rounds than a new hash, or a different pepper. If
+// so, hash the password again after Verify has accepted it. NeedsRehash returns false for an
+// invalid hash, for which Verify returns an error.
 func (h *Hasher) NeedsRehash(stored string) bool {
 	parsed, ok := parse(stored)
 	return ok && (parsed.rounds < h.rounds || parsed.pepper != h.pepper)
 }
 
-// applyPepper is what PBKDF2 runs over.
+// applyPepper returns the input of PBKDF2, which is the password's HMAC if pepper is a pepper's ID,
+// and the password itself if pepper is empty.
 func (h *Hasher) applyPepper(password, pepper string) string {
 	if pepper == "" {
 		return password
@@ -182,10 +188,10 @@ func derive(password string, salt []byte, rounds int) []byte {
 	return key
 }
 
-// hash is a stored hash, taken apart.
+// A hash is the parsed form of a stored hash.
 type hash struct {
 	rounds    int
-	pepper    string // id; "": none
+	pepper    string // the pepper's ID, or "" for none
 	salt, key []byte
 }
 
@@ -198,7 +204,7 @@ func (s hash) String() string {
 	return prefix + parameters + "$" + encoding.EncodeToString(s.salt) + "$" + encoding.EncodeToString(s.key)
 }
 
-// parse is the inverse of String, and accepts nothing else.
+// parse is the inverse of [hash.String]. It rejects every other encoding.
 func parse(stored string) (s hash, ok bool) {
 	rest, found := strings.CutPrefix(stored, prefix)
 	parts := strings.Split(rest, "$")

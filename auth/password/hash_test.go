@@ -11,7 +11,7 @@ import (
 	_ "dongne/internal/testsize" // fixes the seed of rapid
 )
 
-const cheapRounds = 7 // rounds, where only the logic is tested
+const cheapRounds = 7 // for tests that check only the logic
 
 // must is for setup that is not expected to fail.
 func must[T any](value T, err error) T {
@@ -49,7 +49,7 @@ func TestHashAndVerify(t *testing.T) {
 	}
 }
 
-// The text of a hash is what stores keep: it may never change.
+// Hashes are stored, so their format must never change.
 func TestStoredFormatIsStable(t *testing.T) {
 	h := must(New(Config{Rounds: 1000, Peppers: peppers, Pepper: "2026"}))
 	const wantPrefix = "$dongne1$pbkdf2-sha256$i=1000,p=2026$"
@@ -112,7 +112,6 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// Every byte of a hash counts.
 func TestHashWithFlippedBitIsRejected(t *testing.T) {
 	h := must(New(Config{Rounds: cheapRounds}))
 	good := must(h.Hash("pass"))
@@ -162,7 +161,7 @@ func TestNewRejectsInvalidConfig(t *testing.T) {
 
 }
 
-// countingHasher counts the rounds that a hasher spends.
+// A countingHasher counts PBKDF2 rounds instead of running them.
 type countingHasher struct {
 	*Hasher
 	rounds int
@@ -184,7 +183,8 @@ func (s *countingHasher) roundsUsedBy(work func()) int {
 	return s.rounds
 }
 
-// casesWithWrongCost: every refusal costs as many rounds as a new hash. It returns what does not.
+// casesWithWrongCost returns the names of the cases in which Verify does not use exactly as many
+// rounds as a new hash.
 func casesWithWrongCost(s *countingHasher) (problems []string) {
 	old := newCountingHasher(Config{Rounds: cheapRounds})
 	for name, work := range map[string]func(){
@@ -201,7 +201,8 @@ func casesWithWrongCost(s *countingHasher) (problems []string) {
 	return problems
 }
 
-// TestUnicodeFormsAreEquivalent: a password is the same however a keyboard writes it; one that was hashed as it came counts still.
+// The composed and decomposed forms of a password verify against each other. A hash from an older
+// version, which did not normalize, still verifies.
 func TestUnicodeFormsAreEquivalent(t *testing.T) {
 	h := must(New(Config{Rounds: cheapRounds}))
 	const composed, decomposed = "café 동네", "cafe\u0301 \u1103\u1169\u11bc\u1102\u1166"
@@ -233,7 +234,6 @@ func TestEveryVerificationCostsTheSame(t *testing.T) {
 	}
 }
 
-// A megabyte is refused before it is hashed.
 func TestLongPasswordIsRejectedWithoutHashing(t *testing.T) {
 	s := newCountingHasher(Config{})
 	stored := must(s.Hash("pass"))

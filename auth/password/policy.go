@@ -12,16 +12,16 @@ import (
 	"dongne/internal/nfc"
 )
 
-// Lengths of a password in Unicode code points.
+// These are the limits on the length of a password, in Unicode code points.
 const (
-	MinRunes                 = 15 // alone
-	MinRunesWithSecondFactor = 8  // beside a second factor
+	MinRunes                 = 15 // if the password is the only factor
+	MinRunesWithSecondFactor = 8  // if the user has a second factor
 	MaxRunes                 = 256
 
-	minLoginRunes = 4 // a shorter login is too likely to stand in a password by chance
+	minLoginRunes = 4 // a shorter login is too likely to occur in a password by chance
 )
 
-// The codes of a [Weak].
+// These are the values of [WeakError.Code].
 const (
 	CodeInvalid = "password-invalid" // not UTF-8
 	CodeShort   = "password-short"
@@ -30,22 +30,23 @@ const (
 	CodeLogin   = "password-has-login"
 )
 
-// WeakError says why a password is not taken. Its text is for whoever chose it.
+// A WeakError explains why a new password is rejected. Its text is meant for the user.
 type WeakError struct {
-	Field  string // of the request
+	Field  string // the request field that contains the password
 	Code   string // one of the Code constants
 	Detail string
 }
 
-// Error is the field and the detail.
+// Error returns the field name and the detail.
 func (w *WeakError) Error() string { return w.Field + ": " + w.Detail }
 
-// Policy is what new passwords must be like. The zero value asks for what NIST SP 800-63B-4, section 3.1.1, does.
+// A Policy holds the requirements for new passwords. The zero value follows NIST SP 800-63B-4,
+// section 3.1.1.
 type Policy struct {
-	MinRunes int // of a password alone; 0: MinRunes
+	MinRunes int // minimum length without a second factor; 0 selects the constant MinRunes
 }
 
-// Min returns how many code points a password has at least.
+// Min returns the minimum length of a password in code points.
 func (p Policy) Min(secondFactor bool) int {
 	configured := cmp.Or(p.MinRunes, MinRunes)
 	if secondFactor {
@@ -54,15 +55,17 @@ func (p Policy) Min(secondFactor bool) int {
 	return configured
 }
 
-// Check says whether a new password may be taken: nil, or a *[Weak] that names the field. It wants valid UTF-8 of Min to
-// 256 code points; any characters will do. Refused are
+// Check returns nil if a new password is acceptable, and otherwise a *[WeakError] that names field.
+// A password must be valid UTF-8 and have from [Policy.Min] to 256 code points of any kind. Check
+// also rejects:
 //
-//   - the commonest passwords: those of the list in blocklist.txt, also with digits, spaces and punctuation before or
-//     after, and runs such as 123456789012345; what is a shorter text over and over is judged as that text, once;
-//   - those that contain the login, or the part of it before '@', when that has at least 4 characters, and those that
-//     are a shorter login, any number of times, with nothing but digits and punctuation beside it.
+//   - common passwords. These are the entries of blocklist.txt, with or without surrounding digits,
+//     spaces and punctuation, and sequences such as 123456789012345. A password that repeats a
+//     shorter string is checked as that string.
+//   - passwords that contain the login, or its part before '@'. If that has fewer than 4
+//     characters, a password is rejected only if it has no other letters.
 //
-// All comparisons ignore case. The cost is bounded: at most 1 KiB is looked at.
+// All comparisons ignore case. Check examines at most 1 KiB, so its cost is bounded.
 func (p Policy) Check(field, login, password string, secondFactor bool) error {
 	weak := func(code, format string, args ...any) error {
 		return &WeakError{Field: field, Code: code, Detail: fmt.Sprintf(format, args...)}
@@ -96,7 +99,8 @@ func (p Policy) Check(field, login, password string, secondFactor bool) error {
 	return nil
 }
 
-// isCommon: folded is one of the commonest, or one of them in disguise, or too short but for its repetition.
+// isCommon reports whether a case-folded password is on the blocklist (possibly repeated or padded
+// with non-letters), is a sequence, or repeats a string of fewer than minRunes characters.
 func isCommon(folded string, minRunes int) bool {
 	runes := []rune(folded)
 	if n := period(runes); n <= len(runes)/2 {
@@ -109,9 +113,11 @@ func isCommon(folded string, minRunes int) bool {
 	return list[folded] || list[unit] || list[trimToLetters(unit)] || isSequence(runes)
 }
 
-// period returns the length of the shortest beginning of runes that, repeated and cut off, gives all of them.
+// period returns the length of the shortest prefix whose repetition produces runes. The last
+// repetition may be incomplete. It uses the Knuth-Morris-Pratt failure function.
 func period(runes []rune) int {
-	border := make([]int, len(runes)+1) // border[n]: the longest proper beginning of runes[:n] that also ends it
+	// border[n] is the length of the longest proper prefix of runes[:n] that is also its suffix.
+	border := make([]int, len(runes)+1)
 	for n, b := 1, 0; n < len(runes); n++ {
 		for b > 0 && runes[n] != runes[b] {
 			b = border[b]
@@ -124,7 +130,8 @@ func period(runes []rune) int {
 	return len(runes) - border[len(runes)]
 }
 
-// isSequence: each of runes follows the one before, all upwards or all downwards, and 0 follows 9.
+// isSequence reports whether runes are consecutive, in ascending or descending order. The digit 0
+// counts as the successor of 9.
 func isSequence(runes []rune) bool {
 	up, down := true, true
 	follows := func(a, b rune) bool { return b == a+1 || a == '9' && b == '0' }
@@ -135,12 +142,13 @@ func isSequence(runes []rune) bool {
 	return up || down
 }
 
-// trimToLetters is a text without the digits, spaces and punctuation around its letters.
+// trimToLetters removes all leading and trailing characters that are not letters.
 func trimToLetters(text string) string {
 	return strings.TrimFunc(text, func(r rune) bool { return !unicode.IsLetter(r) })
 }
 
-// containsLogin: see Check. Both texts are folded.
+// containsLogin reports whether a password breaks the rule about logins in [Policy.Check]. Both
+// arguments must be case-folded.
 func containsLogin(password, login string) bool {
 	if login == "" || !strings.Contains(password, login) {
 		return false
@@ -148,7 +156,8 @@ func containsLogin(password, login string) bool {
 	return utf8.RuneCountInString(login) >= minLoginRunes || trimToLetters(strings.ReplaceAll(password, login, "")) == ""
 }
 
-// foldCase maps texts that differ in case alone to one text (Unicode simple folding, as strings.EqualFold).
+// foldCase maps strings that differ only in case to the same string. Like strings.EqualFold, it
+// uses Unicode simple folding.
 func foldCase(text string) string {
 	return strings.Map(func(r rune) rune {
 		smallest := r
@@ -162,7 +171,8 @@ func foldCase(text string) string {
 //go:embed blocklist.txt
 var blocklistText string
 
-// blocklist returns the folded passwords of blocklist.txt, one a line; '#' begins a line of comment.
+// blocklist returns the case-folded passwords in blocklist.txt. The file has one password per line,
+// and lines that start with '#' are comments.
 var blocklist = sync.OnceValue(func() map[string]bool {
 	list := map[string]bool{}
 	for line := range strings.Lines(blocklistText) {

@@ -30,14 +30,15 @@ func TestCheck(t *testing.T) {
 		want         string
 	}{
 		{"", false, CodeShort},
-		{"x9#kQv2!mZ7@wL", false, CodeShort}, // 14
-		{"x9#kQv2!mZ7@wLe", false, ""},       // 15
+		{"x9#kQv2!mZ7@wL", false, CodeShort}, // 14 characters
+		{"x9#kQv2!mZ7@wLe", false, ""},       // 15 characters
 		{"x9#kQv2", true, CodeShort},
 		{"x9#kQv2!", true, ""},
 		{"가나다라 산들바람 종이비행기", false, ""},     // 15 code points, 39 bytes
 		{"산들바람 종이비행기 셋", false, CodeShort}, // many bytes, 12 code points
-		{"\u1103\u1169\u11bc\u1102\u1166 \u1103\u1169\u11bc\u1102\u1166 \u1109\u1161\u11ab", false, CodeShort}, // 동네 동네 산, in 15 parts
-		{"quilt " + strings.Repeat("🙂🙃", 125), false, ""},                                                      // 256
+		// 동네 동네 산, decomposed into 15 code points.
+		{"\u1103\u1169\u11bc\u1102\u1166 \u1103\u1169\u11bc\u1102\u1166 \u1109\u1161\u11ab", false, CodeShort},
+		{"quilt " + strings.Repeat("🙂🙃", 125), false, ""}, // 256 characters
 		{"quilt  " + strings.Repeat("🙂🙃", 125), false, CodeLong},
 		{strings.Repeat("x", 1<<20), false, CodeLong},
 		{"river cardboard \xff window", false, CodeInvalid},
@@ -47,7 +48,7 @@ func TestCheck(t *testing.T) {
 		{"1234567890123456", false, CodeCommon},
 		{"9876543210987654", false, CodeCommon},
 		{"abcdefghijklmnopq", false, CodeCommon},
-		{"ladder-quilt.ladder-quilt.", false, CodeCommon}, // 13, twice
+		{"ladder-quilt.ladder-quilt.", false, CodeCommon}, // 13 characters, repeated
 		{"ladder-quilt.ladder-quilt.", true, ""},
 		{"PasswordPassword", false, CodeCommon},
 		{"password!password!", false, CodeCommon},
@@ -100,7 +101,8 @@ func TestWeakNamesItsField(t *testing.T) {
 	}
 }
 
-// Whatever stands in the list is refused in any case, dressed up and repeated; and the list is as Check reads it.
+// Every blocklist entry is normalized, and is rejected in upper case, repeated, and padded with
+// digits.
 func TestBlocklistEntriesAreRejected(t *testing.T) {
 	list := blocklist()
 	if len(list) < 1000 {
@@ -147,7 +149,7 @@ func repeats(runes []rune, unit int) bool {
 	return true
 }
 
-// fold puts together exactly what strings.EqualFold does, of letters that people type.
+// Strings that are equal under strings.EqualFold have the same folded form.
 func TestFoldCaseAgreesWithEqualFold(t *testing.T) {
 	letters := rapid.SampledFrom([]rune("aAkK\u212AsSſßéÉσςΣяЯ가힣1!ıİ"))
 	rapid.Check(t, func(t *rapid.T) {
@@ -158,7 +160,7 @@ func TestFoldCaseAgreesWithEqualFold(t *testing.T) {
 	})
 }
 
-// A passphrase of words that have nothing to do with each other is never refused, whatever the case.
+// A passphrase of unrelated words is never rejected.
 func TestPassphrasesAreAccepted(t *testing.T) {
 	words := rapid.SampledFrom([]string{"river", "cardboard", "window", "ladder", "종이비행기", "산들바람", "Möbel", "quilt"})
 	rapid.Check(t, func(t *rapid.T) {

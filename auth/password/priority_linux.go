@@ -7,8 +7,9 @@ import (
 	"syscall"
 )
 
-// A worker's thread is nicer than its process by this much. It then gets about a tenth of a processor that both want: little enough
-// not to be felt, and enough that a log-in ends when something else is busy for long. No thread is nicer than maxNiceness.
+// The niceness of a worker's thread is that of the process plus nicenessIncrement, up to
+// maxNiceness. The worker then gets about a tenth of a contended CPU. That hardly delays other
+// threads, but logins still finish under sustained load.
 const (
 	nicenessIncrement = 10
 	maxNiceness       = 19
@@ -16,8 +17,8 @@ const (
 
 func onMainThread() bool { return syscall.Gettid() == os.Getpid() }
 
-// lowerPriority lowers the priority of the calling thread: on Linux, in spite of the constant's name, the id of a thread
-// means that thread alone (setpriority(2)).
+// lowerPriority lowers the priority of the calling thread. On Linux, PRIO_PROCESS with a thread ID
+// affects only that thread; see setpriority(2).
 func lowerPriority() error {
 	thread := syscall.Gettid()
 	priority, err := syscall.Getpriority(syscall.PRIO_PROCESS, thread)

@@ -11,8 +11,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// loweredThreads returns how many threads have a lower priority than the main one, which is no worker's. Under nice -n 19
-// there can be none, and the test is skipped.
+// loweredThreads counts the threads with a lower priority than the main thread, which never runs a
+// worker. It skips the test under nice -n 19, where no lower priority exists.
 func loweredThreads(t *testing.T) (n int) {
 	t.Helper()
 	mainPriority := must(syscall.Getpriority(syscall.PRIO_PROCESS, os.Getpid()))
@@ -22,7 +22,7 @@ func loweredThreads(t *testing.T) (n int) {
 	tasks := must(os.ReadDir("/proc/self/task"))
 	for _, task := range tasks {
 		id := must(strconv.Atoi(task.Name()))
-		// A thread that has just ended is none.
+		// Getpriority fails for a thread that has just exited.
 		if priority, err := syscall.Getpriority(syscall.PRIO_PROCESS, id); err == nil && priority < mainPriority {
 			n++
 		}
@@ -30,10 +30,10 @@ func loweredThreads(t *testing.T) (n int) {
 	return n
 }
 
-// The threads of the workers, and no other, have a lower priority, also when the runtime makes new threads while they
-// work; and none outlives them.
+// Only the workers' threads have a lower priority, even if the runtime starts new threads while
+// they work. The threads exit with the workers.
 func TestOnlyWorkerThreadsHaveLowPriority(t *testing.T) {
-	before := loweredThreads(t) // a test that came before may still be losing its own
+	before := loweredThreads(t) // threads of an earlier test may still be exiting
 	g := newGatedHasher(t)
 	w := NewWorkers(g.Hasher, 3, 0)
 	if err := w.Priority(); err != nil {
@@ -58,7 +58,7 @@ func TestOnlyWorkerThreadsHaveLowPriority(t *testing.T) {
 	testwait.Eventually(t, "the threads have ended", func() bool { return loweredThreads(t) == 0 })
 }
 
-// blockThreads has n threads wait in a system call, so that the runtime needs new ones.
+// blockThreads blocks n threads in a system call, which forces the runtime to start new ones.
 func blockThreads(t *testing.T, n int) (release func()) {
 	t.Helper()
 	var pipe [2]int
@@ -86,7 +86,7 @@ func blockThreads(t *testing.T, n int) (release func()) {
 	}
 }
 
-// The checker sees a thread that has the priority and is no worker's.
+// This tests the helper loweredThreads, with a low-priority thread that is not a worker.
 func TestLoweredThreadsDetectsExtraThread(t *testing.T) {
 	testwait.Eventually(t, "no threads", func() bool { return loweredThreads(t) == 0 })
 	started, stop, stopped := make(chan error), make(chan struct{}), make(chan struct{})

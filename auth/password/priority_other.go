@@ -6,7 +6,8 @@ import "errors"
 
 func onMainThread() bool { return false }
 
-// lowerPriority cannot: elsewhere a priority belongs to the process as a whole.
+// lowerPriority always fails, because on systems other than Linux a priority applies to the entire
+// process.
 func lowerPriority() error {
 	return errors.New("password: this system does not support thread priorities")
 }

@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// RecoveryCodes is how many codes a user gets.
+// RecoveryCodes is the number of recovery codes that a user gets.
 const RecoveryCodes = 10
 
 // CodeRunes is the length of a code without its dashes.
-const CodeRunes = 16 // of 5 bits each; a plain hash of 80 random bits cannot be searched
+const CodeRunes = 16 // 5 bits each; 80 random bits are too many to brute-force, even with a fast hash
 
 const (
 	recoveryGroup    = 4

@@ -2,5 +2,5 @@
 
 package password
 
-// DefaultRounds is how many rounds of PBKDF2 new hashes have.
+// DefaultRounds is the default number of PBKDF2 iterations for new hashes.
 const DefaultRounds = 600_000

@@ -8,44 +8,48 @@ import (
 	"sync"
 )
 
-// QueuePerWorker is how many callers may wait for each worker when [NewWorkers] is not told.
+// QueuePerWorker is the default queue size per worker; see [NewWorkers].
 const QueuePerWorker = 32
 
 var (
-	// ErrBusy: the queue is full. Nothing was done; try again in a second.
+	// ErrBusy means that the queue is full. Nothing was hashed, and the caller can retry in a
+	// second.
 	ErrBusy = errors.New("password: too many passwords are being hashed")
-	// ErrClosed: the workers were closed before the answer was known.
+	// ErrClosed means that the workers were closed before the result was available.
 	ErrClosed = errors.New("password: the workers are closed")
 )
 
-// Workers hash and verify for a bounded number of callers at a time, in order of arrival. All methods may be called
-// concurrently.
+// Workers is a pool of goroutines that hash and verify passwords in order of arrival. It is safe
+// for concurrent use.
 //
-// A hash is a tenth of a second or more of pure computing, and a hundred people who log in at once must not slow those
-// who have logged in. Two things see to that.
+// A hash takes at least 100 ms of CPU time, and a burst of logins must not slow down other
+// requests. The pool prevents that in two ways.
 //
-// There are at most half as many workers as processors, so that Go's scheduler, which knows no priorities, always has
-// the other half for the rest of the process. A worker computes without a pause and keeps its P, so never let n reach
-// GOMAXPROCS: then the others would wait for the scheduler's 10 ms slices, and for the kernel's on top. On a machine
-// with one processor, where the single worker would be that, call runtime.GOMAXPROCS(2) first.
+// First, by default there are half as many workers as processors. Go's scheduler has no priorities,
+// and a worker keeps its P (a scheduler slot) while it hashes, so the rest of the process needs the
+// other half. Always use fewer workers than GOMAXPROCS. Otherwise, other goroutines wait for the 10
+// ms time slices of Go's scheduler, and also for the kernel's. On a machine with one processor,
+// call runtime.GOMAXPROCS(2) first.
 //
-// On Linux each worker also owns a thread of a lower priority (see [Workers.Priority]). When other threads want the
-// processor on which it computes, of this process or of the gateway and the services beside it, which verify tokens,
-// the kernel prefers them. The worker's P waits with it, which nobody misses: what is queued there is stolen by the Ps
-// that run, and the garbage collector, for which every worker must stop, stops the others first and so frees a
-// processor. The thread belongs to its worker alone and ends with it, since a process without privileges cannot raise a
-// priority again; and Go starts no thread from a locked one, so that none inherits it.
+// Second, on Linux each worker runs on its own low-priority thread (see [Workers.Priority]). The
+// kernel then prefers the other threads of this process, and other services on the machine. A
+// preempted worker keeps its P, which is harmless. The running Ps steal its queued goroutines, and
+// the garbage collector stops the other threads first, which frees a CPU for the worker.
+//
+// The thread exits with its worker, because an unprivileged process cannot raise a priority again.
+// Go never starts a thread from a locked one, so no other thread inherits the low priority.
 type Workers struct {
 	hasher      *Hasher
 	jobs        chan func()
 	closing     chan struct{}
-	signalClose func() // once
+	signalClose func() // closes the channel closing, at most once
 	running     sync.WaitGroup
-	priorityErr error // of the first worker that has none
+	priorityErr error // the first error from lowering a worker's priority
 }
 
-// NewWorkers starts n workers (0: half of GOMAXPROCS, which knows the container's limit; at least one) in front of
-// which queue callers may wait (0: 32 for each worker).
+// NewWorkers starts n workers with a queue for queueSize waiting callers. If n is 0, it starts half
+// of GOMAXPROCS (which respects a container's CPU limit), but at least one. If queueSize is 0, it
+// uses QueuePerWorker for each worker.
 func NewWorkers(h *Hasher, n, queueSize int) *Workers {
 	n = cmp.Or(max(n, 0), max(1, runtime.GOMAXPROCS(0)/2))
 	w := &Workers{hasher: h, jobs: make(chan func(), cmp.Or(max(queueSize, 0), n*QueuePerWorker)),
@@ -61,18 +65,19 @@ func NewWorkers(h *Hasher, n, queueSize int) *Workers {
 	return w
 }
 
-// runOnLowPriorityThread calls f on a thread that f's goroutine owns, that ends with it, and that has a lower priority if it can be;
-// what hinders it goes to started.
+// runOnLowPriorityThread locks the goroutine to its thread, tries to lower the thread's priority,
+// sends the result to started, and calls f. The thread exits with the goroutine.
 func runOnLowPriorityThread(started chan<- error, f func()) {
-	runtime.LockOSThread() // and never unlocked
+	runtime.LockOSThread() // not unlocked, so that the thread exits with the goroutine
 	if onMainThread() {
-		// The main thread does not end with its goroutine, and its priority is what people take for that of the process.
+		// Use a different thread. The main thread does not exit with its goroutine, and tools show
+		// its priority as the priority of the process.
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
 			runOnLowPriorityThread(started, f)
 		}()
-		<-done // until then this goroutine keeps the main thread, or the other one might land there, too
+		<-done // stay locked to the main thread, so that the new goroutine cannot run on it
 		runtime.UnlockOSThread()
 		return
 	}
@@ -80,10 +85,11 @@ func runOnLowPriorityThread(started chan<- error, f func()) {
 	f()
 }
 
-// Priority returns nil if every worker runs at a lower priority, and otherwise why not. They work all the same.
+// Priority returns nil if every worker runs at a lower priority, and otherwise the reason for the
+// failure. The workers run in either case.
 func (w *Workers) Priority() error { return w.priorityErr }
 
-// Close ends the workers after what they have begun, and returns when they have ended. Who still waits gets ErrClosed.
+// Close stops the workers and waits for running jobs to finish. Waiting callers get ErrClosed.
 func (w *Workers) Close() {
 	w.signalClose()
 	w.running.Wait()
@@ -96,7 +102,7 @@ func (w *Workers) runJobs() {
 			return
 		case job := <-w.jobs:
 			if w.isClosed() {
-				return // a select with two choices picks either
+				return // select picks at random if both channels are ready
 			}
 			job()
 		}
@@ -112,11 +118,12 @@ func (w *Workers) isClosed() bool {
 	}
 }
 
-// submit has a worker call work. The error is ErrTooLong, ErrBusy, ErrClosed, ctx's, or work's.
+// submit runs work on a worker and returns its result. It can also fail with ErrTooLong, ErrBusy,
+// ErrClosed or the context's error.
 func submit[T any](ctx context.Context, w *Workers, password string, work func() (T, error)) (T, error) {
 	var zero, result T
 	if len(password) > MaxBytes {
-		return zero, ErrTooLong // before it takes a place in the queue
+		return zero, ErrTooLong // reject it before it occupies the queue
 	}
 	if w.isClosed() {
 		return zero, ErrClosed
@@ -144,21 +151,24 @@ func submit[T any](ctx context.Context, w *Workers, password string, work func()
 	}
 }
 
-// Hash is [Hasher.Hash] by a worker. The error may also be ErrBusy, ErrClosed or ctx's.
+// Hash runs [Hasher.Hash] on a worker. It can also fail with ErrBusy, ErrClosed or the context's
+// error.
 func (w *Workers) Hash(ctx context.Context, password string) (string, error) {
 	return submit(ctx, w, password, func() (string, error) { return w.hasher.Hash(password) })
 }
 
-// Verify is [Hasher.Verify] by a worker. The error may also be ErrBusy, ErrClosed or ctx's.
+// Verify runs [Hasher.Verify] on a worker. It can also fail with ErrBusy, ErrClosed or the
+// context's error.
 func (w *Workers) Verify(ctx context.Context, stored, password string) (bool, error) {
 	return submit(ctx, w, password, func() (bool, error) { return w.hasher.Verify(stored, password) })
 }
 
-// VerifyUnknown does the work of Verify for a user who does not exist, and fails like it.
+// VerifyUnknown does the same work as Verify for a user who does not exist, and returns the same
+// errors.
 func (w *Workers) VerifyUnknown(ctx context.Context, password string) error {
 	_, err := w.Verify(ctx, w.hasher.dummy, password)
 	return err
 }
 
-// NeedsRehash is [Hasher.NeedsRehash].
+// NeedsRehash calls [Hasher.NeedsRehash].
 func (w *Workers) NeedsRehash(stored string) bool { return w.hasher.NeedsRehash(stored) }

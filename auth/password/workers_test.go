@@ -10,7 +10,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// gatedHasher is a hasher whose derivations begin and end when the test says so.
+// A gatedHasher sends to entered when a key derivation starts, and then blocks until it receives
+// from proceed.
 type gatedHasher struct {
 	*Hasher
 	entered, proceed chan struct{}
@@ -18,7 +19,8 @@ type gatedHasher struct {
 	calls            atomic.Int32
 }
 
-// newGatedHasher returns one that lets everything through when the test ends: a test that fails must not wait for its workers.
+// newGatedHasher returns a gatedHasher that stops blocking when the test ends, so that a failed
+// test does not hang.
 func newGatedHasher(t *testing.T) *gatedHasher {
 	g := &gatedHasher{Hasher: must(New(Config{Rounds: 1})), entered: make(chan struct{}, 1000),
 		proceed: make(chan struct{}, 1000)}
@@ -72,7 +74,7 @@ func TestFullQueueReturnsErrBusy(t *testing.T) {
 	results := make(chan error, 3)
 	verify := func() { results <- w.VerifyUnknown(t.Context(), "pass") }
 	go verify()
-	<-g.entered // or it might still be in the queue, which has room for two
+	<-g.entered // wait until the first job has left the queue
 	go verify()
 	go verify()
 	testwait.Eventually(t, "two wait", func() bool { return len(w.jobs) == 2 })
@@ -94,12 +96,12 @@ func TestFullQueueReturnsErrBusy(t *testing.T) {
 	}
 }
 
-// What is too long is refused at once, when every worker is busy and the queue is full too.
+// A password that is too long gets ErrTooLong, even if the worker is busy and the queue is full.
 func TestLongPasswordIsRejectedBeforeQueueing(t *testing.T) {
 	g := newGatedHasher(t)
 	w := newWorkers(t, g.Hasher, 1, 1)
 	go w.VerifyUnknown(t.Context(), "pass")
-	<-g.entered // or it might still be in the queue, which has room for one
+	<-g.entered // wait until the first job has left the queue
 	go w.VerifyUnknown(t.Context(), "pass")
 	testwait.Eventually(t, "one waits", func() bool { return len(w.jobs) == 1 })
 	long := strings.Repeat("x", 1<<20)
@@ -139,13 +141,13 @@ func TestWorkersLimitConcurrency(t *testing.T) {
 	}
 }
 
-// Who stops waiting is answered at once; work that nobody waits for is not begun.
+// A canceled call returns immediately, and its job is skipped if it has not started.
 func TestCanceledJobsAreSkipped(t *testing.T) {
 	g := newGatedHasher(t)
 	w := newWorkers(t, g.Hasher, 1, 10)
 	ctx, cancel := context.WithCancel(t.Context())
 	results := make(chan error)
-	for range 3 { // one begun, two waiting
+	for range 3 { // one running, two queued
 		go func() { results <- w.VerifyUnknown(ctx, "pass") }()
 	}
 	<-g.entered

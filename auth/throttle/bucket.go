@@ -7,23 +7,23 @@ import (
 	"dongne/internal/limit"
 )
 
-// bucket counts the failures of one key. The zero value has none. Times are those of Throttle.at, all
-// positive.
+// A bucket is a leaky bucket that counts the failures of one key. The zero value is empty. All
+// times come from [Throttle.nanos] and are positive.
 //
-// The count is kept as the time at which it will be zero: a failure moves it by the limit's Cap, so that one is forgotten
-// in each Cap by itself (see package limit).
+// The count is stored as the time at which the bucket will be empty. Each failure adds the limit's
+// Cap to that time, so one failure expires per Cap (see package limit).
 type bucket struct {
-	emptyAt      int64 // when the last failure is forgotten
-	blockedUntil int64 // when the next attempt may come
-	lastStart    int64 // when the newest pending attempt began
-	pending      int32 // attempts that have not ended
-	pinned       bool  // is not idle without failures
+	emptyAt      int64 // when the last failure expires
+	blockedUntil int64 // earliest time of the next attempt
+	lastStart    int64 // when the newest pending attempt started
+	pending      int32 // number of attempts in progress
+	pinned       bool  // prevents the bucket from becoming idle
 }
 
-// doublings is how many failures after the free ones make a difference: the wait of the last one is the cap.
+// doublings returns the number of failures beyond Free at which the wait reaches Cap.
 func (l Limit) doublings() int { return 1 + bits.Len64(uint64((l.Cap-1)/l.Base)) }
 
-// delay is the wait after a failure, the nth that is not forgotten.
+// delay returns the wait after a failure that brings the count to n.
 func (l Limit) delay(n int) time.Duration {
 	switch excess := n - l.Free; {
 	case excess <= 0:
@@ -35,14 +35,15 @@ func (l Limit) delay(n int) time.Duration {
 	}
 }
 
-// clamp forgets what time has settled. A clock that was set back leaves nothing further off than it can be.
+// clamp limits the bucket's times to the latest values that are possible at time at, in case the
+// clock was set back. It also expires pending attempts.
 func (b *bucket) clamp(l Limit, at int64) {
 	b.emptyAt = min(b.emptyAt, at+int64(l.Free+l.doublings())*int64(l.Cap))
 	b.blockedUntil = min(b.blockedUntil, at+int64(l.Cap))
 	b.expirePending(at)
 }
 
-// expirePending drops pending attempts that nobody ended.
+// expirePending drops the pending attempts if the newest one started at least PendingTimeout ago.
 func (b *bucket) expirePending(at int64) {
 	b.lastStart = min(b.lastStart, at)
 	if at-b.lastStart >= int64(PendingTimeout) {
@@ -50,12 +51,12 @@ func (b *bucket) expirePending(at int64) {
 	}
 }
 
-// failures is how many are not forgotten, a part of one being one.
+// failures returns the number of unexpired failures, rounded up.
 func (b *bucket) failures(l Limit, at int64) int {
 	return limit.Rate{Interval: l.Cap}.Used(b.emptyAt, at)
 }
 
-// wait says how long the next attempt must wait.
+// wait returns how long the next attempt must wait. Pending attempts count as failures.
 func (b *bucket) wait(l Limit, at int64) time.Duration {
 	b.clamp(l, at)
 	if b.blockedUntil > at {
@@ -67,36 +68,33 @@ func (b *bucket) wait(l Limit, at int64) time.Duration {
 	return 0
 }
 
-// startAttempt counts a pending attempt.
 func (b *bucket) startAttempt(at int64) {
 	b.expirePending(at)
 	b.pending++
 	b.lastStart = at
 }
 
-// finishAttempt uncounts one.
 func (b *bucket) finishAttempt(at int64) {
 	b.expirePending(at)
 	b.pending = max(0, b.pending-1)
 }
 
-// recordFailure counts a failure.
+// recordFailure counts a failure and blocks further attempts for the resulting delay.
 func (b *bucket) recordFailure(l Limit, at int64) {
 	b.emptyAt = limit.Rate{Interval: l.Cap}.Charge(b.emptyAt, at)
 	b.clamp(l, at)
 	b.blockedUntil = max(b.blockedUntil, at+int64(l.delay(b.failures(l, at))))
 }
 
-// subtractFailures takes back the failures of other, which were counted here too. Since each bucket forgets at the same pace, and
-// this one had every failure of the others, it never takes back more than was counted.
+// subtractFailures removes the failures of other, which must also have been counted in b. Both
+// buckets drain at the same rate, so it never removes more than b has counted.
 func (b *bucket) subtractFailures(other *bucket, at int64) {
 	b.emptyAt -= max(other.emptyAt-at, 0)
 }
 
-// clearFailures takes all failures back.
 func (b *bucket) clearFailures() { b.emptyAt, b.blockedUntil = 0, 0 }
 
-// isIdle: the bucket is as good as a new one.
+// isIdle reports whether the bucket is equivalent to a new one, and can be removed.
 func (b *bucket) isIdle(at int64) bool {
 	b.expirePending(at)
 	return !b.pinned && b.pending == 0 && b.emptyAt <= at && b.blockedUntil <= at

@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// mutant is a Throttle that does something else in one place.
+// A mutant is a Throttle with a deliberate bug. Each non-nil function replaces a method or changes
+// its arguments.
 type mutant struct {
 	*Throttle
 	check      func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration
@@ -66,7 +67,7 @@ func (m *mutant) Dropped(user string, address netip.Addr, now time.Time) {
 	m.Throttle.Dropped(user, address, now)
 }
 
-// Each mistake is found by the property named.
+// Each mutant must fail the property that its case names.
 func TestMutants(t *testing.T) {
 	for name, m := range map[string]struct {
 		mutant   mutant

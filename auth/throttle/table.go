@@ -2,12 +2,12 @@ package throttle
 
 import "time"
 
-// table keeps at most max buckets, and forgets the one that was touched least recently for a new one.
+// A table is an LRU cache of buckets. Its entries form a circular doubly linked list.
 type table struct {
 	capacity int
 	index    map[key]int32
-	entries  []entry // 0 is the ring's head: its next was touched most recently, its prev least
-	free     []int32 // entries that are out of use
+	entries  []entry // entry 0 is the list head; its next is the newest entry and its prev the oldest
+	free     []int32 // indexes of unused entries
 }
 
 type entry struct {
@@ -16,15 +16,15 @@ type entry struct {
 	bucket     bucket
 }
 
-// maxIdleEvictions is how many idle buckets at the old end a new bucket makes room of: more than one, so that a table shrinks
-// after an attack.
+// maxIdleEvictions is the number of idle buckets that may be evicted for each new one. It is more
+// than 1, so that a table shrinks after an attack.
 const maxIdleEvictions = 2
 
 func newTable(capacity int) table {
 	return table{capacity: capacity, index: map[key]int32{}, entries: make([]entry, 1)}
 }
 
-// find returns the bucket of a key, or nil. It is good until the next touch.
+// find returns the bucket for k, or nil. The pointer is valid until the next call of touch.
 func (t *table) find(k key) *bucket {
 	if i, ok := t.index[k]; ok {
 		return &t.entries[i].bucket
@@ -32,7 +32,7 @@ func (t *table) find(k key) *bucket {
 	return nil
 }
 
-// wait is the wait of a key's bucket, if it has one.
+// wait returns the wait of the bucket for k, or 0 if there is no such bucket.
 func (t *table) wait(k key, l Limit, at int64) time.Duration {
 	if b := t.find(k); b != nil {
 		return b.wait(l, at)
@@ -40,7 +40,8 @@ func (t *table) wait(k key, l Limit, at int64) time.Duration {
 	return 0
 }
 
-// touch returns the bucket of a key, a new one if need be, as the one that was touched most recently.
+// touch returns the bucket for k and marks it as the most recently used. It creates the bucket if
+// necessary, and evicts the oldest one if the table is full.
 func (t *table) touch(k key, at int64) *bucket {
 	i, ok := t.index[k]
 	if ok {
@@ -63,14 +64,13 @@ func (t *table) touch(k key, at int64) *bucket {
 	return &t.entries[i].bucket
 }
 
-// removeIfIdle removes the bucket of a key if it is idle.
 func (t *table) removeIfIdle(k key, at int64) {
 	if b := t.find(k); b != nil && b.isIdle(at) {
 		t.remove(k)
 	}
 }
 
-// remove removes the bucket of a key, which it has.
+// remove deletes the bucket for k, which must exist.
 func (t *table) remove(k key) {
 	i := t.index[k]
 	t.unlink(i)
@@ -78,7 +78,7 @@ func (t *table) remove(k key) {
 	t.free = append(t.free, i)
 }
 
-// allocateEntry returns an entry that is out of use.
+// allocateEntry returns the index of an unused entry.
 func (t *table) allocateEntry() int32 {
 	if n := len(t.free); n > 0 {
 		i := t.free[n-1]

@@ -5,30 +5,30 @@
 // Call [Throttle.Check] before you verify a password. Then report the outcome with
 // [Throttle.Failed], [Throttle.Succeeded] or [Throttle.Dropped].
 //
-// An attempt is from an acquaintance if the user has logged in from that IP address before, and
-// from a stranger otherwise. Failures are counted in three ways:
+// An IP address is known for a user who has logged in from it before, and unknown otherwise.
+// Failures are counted in three ways:
 //
 //   - per address (per /64 for IPv6), across all users;
-//   - per user, across all strangers;
-//   - per user and address, for acquaintances.
+//   - per user, across all unknown addresses;
+//   - per user and address, for known addresses.
 //
 // Each counter has a [Limit]. The first Free failures cause no wait. Each further failure doubles
 // the wait before the next attempt, up to Cap. The counter drops one failure each time that Cap
-// elapses. A stranger waits for both the address's and the user's counter. An acquaintance waits
-// only for its own counter.
+// elapses. An attempt from an unknown address waits for both the address's and the user's counter.
+// An attempt from a known address waits only for the third counter.
 //
 // # Guarantees
 //
-// These guarantees apply to each process separately, while no table is full (see [MaxKeys]).
+// These guarantees apply to each process separately, while no table is full (see [DefaultMaxKeys]).
 //
-//   - As a stranger, one address gets a burst of at most Free + log2(Cap/Base) + 2 failures across
-//     all users, and two more per Cap. Logging in to its own account in between does not help,
-//     because a success clears only the failures of the same user from the same address.
-//   - Between two of a user's logins from new addresses, the same bound applies to all strangers
-//     together, with the user's limit.
-//   - Failures from other addresses never delay an acquaintance. Only failures of the same user
-//     from the same address do, and a success clears them. An attacker can therefore lock out an
-//     owner only at addresses that the owner has never used.
+//   - An unknown address gets a burst of at most Free + log2(Cap/Base) + 2 failures across all
+//     users, and two more per Cap. Logging in to the attacker's own account in between does not
+//     help, because a success clears only the failures of the same user from the same address.
+//   - Between two of a user's logins from new addresses, the same bound applies to all unknown
+//     addresses together, with the user's limit.
+//   - Failures from other addresses never delay an attempt from a known address. Only failures of
+//     the same user from the same address do, and a success clears them. An attacker can therefore
+//     lock out an owner only at addresses that the owner has never used.
 //   - A wait is never longer than the longest Cap, however long an attack lasts.
 //   - Attempts in progress count as failures until they finish, so concurrent attempts cannot
 //     bypass the limit. After the free failures, only one attempt runs at a time.
@@ -48,33 +48,34 @@ import (
 )
 
 const (
-	// MaxKeys is the default of how many counts of each kind are kept. The one that was used least recently is
-	// forgotten for a new one, of the acquaintances the one that logged in least recently. An attacker who wants his
-	// failures forgotten needs as many others, and each of them is an attempt that he must be admitted to.
+	// DefaultMaxKeys is the default number of counters in each table. A full table evicts its least
+	// recently used counter. For known pairs, that is the one with the oldest login. To get a
+	// counter evicted, an attacker must make this many other attempts, which are throttled too.
 	DefaultMaxKeys = 1 << 17
 
-	// PendingTimeout is how long attempts whose end nobody tells count after the last of them began; they are dropped then.
+	// PendingTimeout limits how long attempts count as pending if their outcome is never reported.
+	// It is measured from the start of the newest one.
 	PendingTimeout = time.Minute
 
-	maxFree = 10_000 // so that no sum of times overflows
+	maxFree = 10_000 // prevents overflow in sums of times
 )
 
-// Limit bounds one count of failures.
+// A Limit sets the backoff for one counter of failures.
 type Limit struct {
 	Free int           // failures without a wait; 1 to 10,000
-	Base time.Duration // wait after the first that is not free; twice as long after each more
-	Cap  time.Duration // longest wait, Base to a day; and one failure is forgotten whenever as long has gone by
+	Base time.Duration // wait after the first failure beyond Free; doubles with each further one
+	Cap  time.Duration // longest wait, from Base to 24 hours; one failure expires per Cap
 }
 
-// Config is what a Throttle is made of.
+// Config holds the limits of a Throttle.
 type Config struct {
-	Address Limit // of one address, all users
-	User    Limit // of one user, all strangers
-	Known   Limit // of one user from one address where he has logged in
-	MaxKeys int   // of each of four kinds: addresses, users, and twice pairs of both
+	Address Limit // per address, across all users
+	User    Limit // per user, across all unknown addresses
+	Known   Limit // per user and address, if the user has logged in from there
+	MaxKeys int   // capacity of each of the Throttle's four tables
 }
 
-// Default is the configuration of New.
+// Default returns the configuration that New uses.
 func Default() Config {
 	return Config{
 		Address: Limit{Free: 100, Base: time.Second, Cap: 15 * time.Minute}, // many people may share an address
@@ -84,21 +85,22 @@ func Default() Config {
 	}
 }
 
-// Throttle counts failures; see the package.
+// A Throttle counts failed logins and delays further attempts. See the package documentation.
 type Throttle struct {
 	config Config
-	epoch  time.Time // of the first call
+	epoch  time.Time // time of the first call
 
-	addresses table // failures of all users
-	users     table // of all strangers
-	pairs     table // of one user from one address, for what a success takes back
-	known     table // acquaintances; their entries are never idle
+	addresses table // failures per address, across all users
+	users     table // failures per user, across all unknown addresses
+	pairs     table // failures per user and address, which a success subtracts from addresses
+	known     table // pairs of user and address with a successful login; never idle
 }
 
 // New returns a Throttle with the configuration of Default.
 func New() *Throttle { return NewWith(Default()) }
 
-// NewWith returns a Throttle. It panics when a limit makes no sense: limits are constants of the program.
+// NewWith returns a Throttle with the given configuration. It panics if c is invalid, because the
+// limits are constants in the program.
 func NewWith(c Config) *Throttle {
 	for _, l := range []Limit{c.Address, c.User, c.Known} {
 		if l.Free < 1 || l.Free > maxFree || l.Base <= 0 || l.Cap < l.Base || l.Cap > 24*time.Hour {
@@ -112,9 +114,12 @@ func NewWith(c Config) *Throttle {
 		known: newTable(c.MaxKeys)}
 }
 
-// Check says how long an attempt to log in as user (in one spelling: fold the case first) from an address must wait. 0
-// admits it: look at the password, then tell how it ended with the same user and address. Otherwise refuse it without
-// looking, or the answer would tell a guesser what he waits for. The zero Addr is an address like any other.
+// Check returns how long a login attempt must wait. The caller must case-fold user. The zero Addr
+// is treated like any other address.
+//
+// A result of 0 admits the attempt. Verify the password, and report the outcome with the same user
+// and address. For any other result, reject the attempt without verifying the password, because the
+// response would otherwise reveal whether a guess is correct.
 func (t *Throttle) Check(user string, address netip.Addr, now time.Time) time.Duration {
 	at, keys := t.nanos(now), keysOf(user, address)
 	if b := t.known.find(keys.pair); b != nil {
@@ -133,8 +138,8 @@ func (t *Throttle) Check(user string, address netip.Addr, now time.Time) time.Du
 	return 0
 }
 
-// Failed tells that an admitted attempt had the wrong password, or the wrong second factor, and returns how long the next
-// one must wait.
+// Failed records that an admitted attempt had the wrong password or second factor. It returns how
+// long the next attempt must wait.
 func (t *Throttle) Failed(user string, address netip.Addr, now time.Time) time.Duration {
 	at, keys := t.nanos(now), keysOf(user, address)
 	t.finishAttempt(keys, at)
@@ -148,9 +153,9 @@ func (t *Throttle) Failed(user string, address netip.Addr, now time.Time) time.D
 	return max(t.addresses.wait(keys.address, t.config.Address, at), t.users.wait(keys.user, t.config.User, at))
 }
 
-// Succeeded tells that an admitted attempt logged the user in. It forgets the failures of the user from this address and,
-// when he was never here before, those of all strangers, since no guesser gets so far; and it makes him an acquaintance
-// here.
+// Succeeded records that an admitted attempt logged the user in. It clears the user's failures from
+// this address, and marks the address as known. If the address was unknown, it also clears the
+// user's failures from all unknown addresses, because only the owner can succeed.
 func (t *Throttle) Succeeded(user string, address netip.Addr, now time.Time) {
 	at, keys := t.nanos(now), keysOf(user, address)
 	t.finishAttempt(keys, at)
@@ -170,20 +175,21 @@ func (t *Throttle) Succeeded(user string, address netip.Addr, now time.Time) {
 	t.Remember(user, address, now)
 }
 
-// Dropped tells that an admitted attempt ended without a verdict on the password: nobody had time to look at it, or it was
-// right and the second factor was not given. It is as if it had not been, so call it only when the client learned nothing
-// that he could not have learned twice; a client who went away while his password was being verified is no reason.
+// Dropped cancels an admitted attempt that neither failed nor succeeded, for example because the
+// workers were busy, or because the password was correct but the second factor was missing. The
+// attempt is not counted, so call Dropped only if repeating it would tell the client nothing new.
+// Do not call it just because the client disconnected during verification.
 func (t *Throttle) Dropped(user string, address netip.Addr, now time.Time) {
 	t.finishAttempt(keysOf(user, address), t.nanos(now))
 }
 
-// Remember makes a user an acquaintance of an address without a log-in, say because a session of his began there before
-// this process did.
+// Remember marks an address as known for a user without a login, for example because the user has a
+// session from there that is older than this process.
 func (t *Throttle) Remember(user string, address netip.Addr, now time.Time) {
 	t.known.touch(keysOf(user, address).pair, t.nanos(now)).pinned = true
 }
 
-// finishAttempt ends a pending attempt in every count.
+// finishAttempt removes a pending attempt from all of its counters.
 func (t *Throttle) finishAttempt(keys keys, at int64) {
 	if b := t.known.find(keys.pair); b != nil {
 		b.finishAttempt(at)
@@ -198,8 +204,9 @@ func (t *Throttle) finishAttempt(keys keys, at int64) {
 	}
 }
 
-// nanos is now in nanoseconds since a century before the first call, so that it is positive whatever a clock does. Both
-// clocks of Go's times serve; a monotonic one does not step.
+// nanos converts now to nanoseconds since a century before the first call, so that the result is
+// positive even if the clock is set back. It uses the monotonic clock if now has one, and the wall
+// clock otherwise.
 func (t *Throttle) nanos(now time.Time) int64 {
 	const century = 100 * 365 * 24 * time.Hour
 	if t.epoch.IsZero() {
@@ -208,7 +215,7 @@ func (t *Throttle) nanos(now time.Time) int64 {
 	return int64(century + max(-century, min(century, now.Sub(t.epoch))))
 }
 
-// key is a hash of what it stands for, so that it has a bounded length.
+// A key identifies a counter. It is an address prefix or a truncated hash, so it has a fixed size.
 type key [16]byte
 
 type keys struct{ user, address, pair key }
@@ -222,12 +229,13 @@ func keysOf(user string, address netip.Addr) keys {
 	} else if address.IsValid() {
 		ipv6 := address.As16()
 		k.address[0] = 6
-		copy(k.address[1:], ipv6[:8]) // the half that a network gives to a household or a host
+		copy(k.address[1:], ipv6[:8]) // the /64 prefix, which usually belongs to one household or host
 	}
 	input := make([]byte, 0, len(k.address)+len(user))
 	input = append(append(input, k.address[:]...), user...)
 	pairHash := sha256.Sum256(input)
-	copy(input, make([]byte, len(k.address))) // no address begins with these bytes but the zero Addr
+	// The user's key has a placeholder that differs from every address.
+	copy(input, make([]byte, len(k.address)))
 	input[0] = 255
 	userHash := sha256.Sum256(input)
 	copy(k.pair[:], pairHash[:])

@@ -13,7 +13,7 @@ import (
 	"dongne/internal/testsize"
 )
 
-// throttler is a Throttle, or one with a mistake.
+// A throttler is a Throttle or a mutant of one.
 type throttler interface {
 	Check(user string, address netip.Addr, now time.Time) time.Duration
 	Failed(user string, address netip.Addr, now time.Time) time.Duration
@@ -21,10 +21,10 @@ type throttler interface {
 	Dropped(user string, address netip.Addr, now time.Time)
 }
 
-// drawFunc draws a number below n. Its label is for whoever reads a failure.
+// A drawFunc returns a random number less than n. The label appears in failure reports.
 type drawFunc func(label string, n int) int
 
-// property says what is wrong with the throttlers that make returns.
+// A property runs a random scenario and returns an error if the throttler breaks a guarantee.
 type property func(newThrottler func() throttler, draw drawFunc) error
 
 var (
@@ -40,16 +40,18 @@ var (
 
 func newSmall() throttler { return NewWith(smallConfig) }
 
-// nthIPv4 returns the nth IPv4 address, household an address of the nth /64.
+// nthIPv4 returns the nth address in 10.0.0.0/8.
 func nthIPv4(n int) netip.Addr {
 	return netip.AddrFrom4([4]byte{10, byte(n >> 16), byte(n >> 8), byte(n)})
 }
 
+// ipv6InSubnet returns the address of a host in the nth /64.
 func ipv6InSubnet(n, host int) netip.Addr {
 	return netip.AddrFrom16([16]byte{0: 0x20, 1: 1, 6: byte(n >> 8), 7: byte(n), 14: byte(host >> 8), 15: byte(host)})
 }
 
-// checkFailureRate fails when any stretch of time had more failures than the package promises.
+// checkFailureRate returns an error if any interval has more failures than the package's guarantee
+// allows.
 func checkFailureRate(failures []time.Time, l Limit) error {
 	for i := range failures {
 		for j := i; j < len(failures); j++ {
@@ -63,7 +65,7 @@ func checkFailureRate(failures []time.Time, l Limit) error {
 	return nil
 }
 
-// attackerPause is how long an attacker waits, who was told to.
+// attackerPause returns a random pause for an attacker, who may ignore the required wait.
 func attackerPause(draw drawFunc, required time.Duration, l Limit) time.Duration {
 	switch draw("pause", 4) {
 	case 0:
@@ -75,7 +77,8 @@ func attackerPause(draw drawFunc, required time.Duration, l Limit) time.Duration
 	}
 }
 
-// checkAddressLimit: who tries many users from one household is slowed down, also when he logs in as himself between.
+// checkAddressLimit checks that guesses for many users from one /64 are throttled, even if the
+// attacker logs in to their own account in between.
 func checkAddressLimit(newThrottler func() throttler, draw drawFunc) error {
 	t, now := newThrottler(), start
 	var failures []time.Time
@@ -101,7 +104,7 @@ func checkAddressLimit(newThrottler func() throttler, draw drawFunc) error {
 	return checkFailureRate(failures, smallConfig.Address)
 }
 
-// checkUserLimit: who tries one user from many addresses is slowed down.
+// checkUserLimit checks that guesses for one user from many addresses are throttled.
 func checkUserLimit(newThrottler func() throttler, draw drawFunc) error {
 	t, now := newThrottler(), start
 	var failures []time.Time
@@ -117,7 +120,8 @@ func checkUserLimit(newThrottler func() throttler, draw drawFunc) error {
 	return checkFailureRate(failures, smallConfig.User)
 }
 
-// checkKnownAddressNeverWaits: an owner never waits where he has logged in, whatever others do elsewhere, or here with other users.
+// checkKnownAddressNeverWaits checks that an owner never waits at a known address, despite attacks
+// on the owner from other addresses and on other users from the same one.
 func checkKnownAddressNeverWaits(newThrottler func() throttler, draw drawFunc) error {
 	t, now := newThrottler(), start
 	t.Check("owner", ipv6InSubnet(1, 1), now)
@@ -146,7 +150,8 @@ func checkKnownAddressNeverWaits(newThrottler func() throttler, draw drawFunc) e
 	return nil
 }
 
-// checkWaitIsCapped: no wait is longer than the longest cap, and after one in silence everybody is admitted, though the clock steps.
+// checkWaitIsCapped checks that no wait exceeds the longest Cap, and that an attempt is admitted
+// after that long without attempts, even if the clock jumps.
 func checkWaitIsCapped(newThrottler func() throttler, draw drawFunc) error {
 	t, now, longest := newThrottler(), start, max(smallConfig.Address.Cap, smallConfig.User.Cap, smallConfig.Known.Cap)
 	for range 100 {
@@ -161,7 +166,7 @@ func checkWaitIsCapped(newThrottler func() throttler, draw drawFunc) error {
 				t.Succeeded(user, address, now)
 			case 1:
 				t.Dropped(user, address, now)
-			case 2: // never told
+			case 2: // the outcome is never reported
 			default:
 				t.Failed(user, address, now)
 			}
@@ -175,7 +180,7 @@ func checkWaitIsCapped(newThrottler func() throttler, draw drawFunc) error {
 			now = now.Add(time.Duration(draw("milliseconds", 2000)) * time.Millisecond)
 		}
 		if draw("silence", 10) == 0 {
-			t.Check("user 0", nthIPv4(0), now) // an attempt, or a refusal, after which the clock goes on as it should
+			t.Check("user 0", nthIPv4(0), now) // lets the throttle notice a clock jump before the pause
 			now = now.Add(max(longest, PendingTimeout))
 			if wait := t.Check("user 0", nthIPv4(0), now); wait > 0 {
 				return fmt.Errorf("a wait of %v after silence", wait)
@@ -186,14 +191,14 @@ func checkWaitIsCapped(newThrottler func() throttler, draw drawFunc) error {
 	return nil
 }
 
-// checkSuccessClearsFailures: after a success the user has all his free failures again.
+// checkSuccessClearsFailures checks that a successful login restores all free failures.
 func checkSuccessClearsFailures(newThrottler func() throttler, draw drawFunc) error {
 	t, now := newThrottler(), start
 	for range 20 {
 		for range draw("failures", 12) {
 			now = now.Add(t.Check("owner", nthIPv4(1), now))
 			if wait := t.Check("owner", nthIPv4(1), now); wait > 0 {
-				t.Dropped("owner", nthIPv4(1), now) // the attempt of the line above, if it was one
+				t.Dropped("owner", nthIPv4(1), now) // cancel the first Check's attempt, if it was admitted
 				continue
 			}
 			now = now.Add(t.Failed("owner", nthIPv4(1), now))
@@ -210,10 +215,10 @@ func checkSuccessClearsFailures(newThrottler func() throttler, draw drawFunc) er
 			}
 			t.Failed("owner", nthIPv4(1), now)
 		}
-		// Enough for what was left of the free ones, and no more.
+		// Wait just long enough for these failures to expire.
 		now = now.Add(time.Duration(smallConfig.Known.Free) * smallConfig.Known.Cap)
 	}
-	// The failures of somebody who got in count for nothing at his address.
+	// Once a user has logged in, their failures no longer count against the address.
 	for n := range 10 * smallConfig.Address.Free {
 		user := fmt.Sprintf("colleague %d", n)
 		for range 2 {
@@ -230,7 +235,8 @@ func checkSuccessClearsFailures(newThrottler func() throttler, draw drawFunc) er
 	return nil
 }
 
-// checkConcurrentAttempts: of attempts at the same time no more are admitted than are free, and one after that.
+// checkConcurrentAttempts checks that only as many concurrent attempts are admitted as there are
+// free failures left, but at least one.
 func checkConcurrentAttempts(newThrottler func() throttler, draw drawFunc) error {
 	t, admitted := newThrottler(), 0
 	before := draw("before", smallConfig.User.Free+1)
@@ -249,7 +255,7 @@ func checkConcurrentAttempts(newThrottler func() throttler, draw drawFunc) error
 	return nil
 }
 
-// checkDroppedHasNoEffect: an attempt that was dropped changes nothing.
+// checkDroppedHasNoEffect compares two throttlers, of which only the first gets dropped attempts.
 func checkDroppedHasNoEffect(newThrottler func() throttler, draw drawFunc) error {
 	a, b, now := newThrottler(), newThrottler(), start
 	for range 100 {
@@ -293,7 +299,8 @@ func TestProperties(t *testing.T) {
 					t.Fatal(err)
 				}
 			})
-			for seed := range uint64(testsize.Fewer(300)) { // rapid prefers small numbers, an attacker does not
+			// Rapid favors small numbers, so also draw uniformly.
+			for seed := range uint64(testsize.Fewer(300)) {
 				random := rand.New(rand.NewPCG(seed, 0))
 				if err := check(newSmall, func(_ string, n int) int { return random.IntN(n) }); err != nil {
 					t.Fatalf("seed %d: %v", seed, err)
@@ -303,7 +310,8 @@ func TestProperties(t *testing.T) {
 	}
 }
 
-// A script of one attacker, to see the waits. At the tenth failure the first one is forgotten.
+// The wait of 64 seconds occurs twice, because the first failure has expired by the time of the
+// tenth.
 func TestWaitDoublesUpToCap(t *testing.T) {
 	l := Limit{Free: 2, Base: time.Second, Cap: 100 * time.Second}
 	th := NewWith(Config{Address: Limit{Free: 100, Base: 1, Cap: 1}, User: l, Known: l, MaxKeys: 10})
@@ -332,7 +340,7 @@ func TestWaitDoublesUpToCap(t *testing.T) {
 	}
 }
 
-// An attempt whose end nobody tells counts for PendingTimeout.
+// An attempt whose outcome is never reported counts as pending until PendingTimeout.
 func TestUnreportedAttemptExpires(t *testing.T) {
 	th := NewWith(smallConfig)
 	for n := range smallConfig.User.Free {
@@ -346,14 +354,15 @@ func TestUnreportedAttemptExpires(t *testing.T) {
 	if wait := th.Check("ann", nthIPv4(9), start.Add(PendingTimeout)); wait != 0 {
 		t.Errorf("Check when they do not = %v", wait)
 	}
-	th.Dropped("ann", nthIPv4(1), start.Add(PendingTimeout)) // late, and not more than there is
+	// Late reports must not make the pending count negative.
+	th.Dropped("ann", nthIPv4(1), start.Add(PendingTimeout))
 	th.Dropped("ann", nthIPv4(1), start.Add(PendingTimeout))
 	if n := len(th.users.index); n != 0 {
 		t.Errorf("%d users are kept, want none", n)
 	}
 }
 
-// After a restart nobody is an acquaintance, until he is remembered.
+// After a restart, an address is unknown until it is passed to Remember.
 func TestRememberedAddressIsAdmittedDuringAttack(t *testing.T) {
 	th := NewWith(smallConfig)
 	attack := func() {
@@ -429,8 +438,8 @@ func TestNewWithPanicsOnInvalidConfig(t *testing.T) {
 	}
 }
 
-// fillTables returns the most keys that any table had after n users were tried from n
-// addresses, a quarter of them with success.
+// fillTables makes attempts for n users from n addresses, a quarter of which succeed. It returns
+// the largest size that any table reached.
 func fillTables(th *Throttle, n int) (maxKeys int) {
 	now := start
 	for n := range n {
@@ -457,7 +466,7 @@ func TestTableSizeIsBounded(t *testing.T) {
 	}
 }
 
-// When all is over and forgotten, new keys make room of the old ones, and the table shrinks.
+// New keys evict idle buckets, so the tables shrink after all failures have expired.
 func TestTableShrinks(t *testing.T) {
 	th, now := New(), start
 	for n := range 1000 {
