@@ -43,7 +43,7 @@ func (s *Sender) wantCounts(t *testing.T, label string, sent, failed, dropped ui
 func TestSendBySMTP(t *testing.T) {
 	for name, server := range map[string]*mailServer{
 		"STARTTLS, PLAIN": {mechanisms: "LOGIN PLAIN"}, "STARTTLS, LOGIN": {mechanisms: "LOGIN XOAUTH2"}, "TLS": {tls: true, mechanisms: "PLAIN"},
-		"busy at first": {mechanisms: "PLAIN", busy: 2}, "here, without TLS": {plaintext: true, mechanisms: "PLAIN"},
+		"busy at first": {mechanisms: "PLAIN", busy: 2}, "loopback without TLS": {plaintext: true, mechanisms: "PLAIN"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			smtpServer := must(ParseServer(server.start(t) + "?from=%EB%8F%99%EB%84%A4+%3Cno-reply@dongne.example%3E"))
@@ -53,13 +53,13 @@ func TestSendBySMTP(t *testing.T) {
 			s.wantCounts(t, name, 1, uint64(server.busy), 0)
 			got := must(mail.ReadMessage(strings.NewReader(server.receivedMail())))
 			if text := server.decodeBody(t, got); text != message.Text {
-				t.Errorf("the mail says %q, want %q", text, message.Text)
+				t.Errorf("body = %q, want %q", text, message.Text)
 			}
 			if from, err := got.Header.AddressList("From"); err != nil || from[0].Name != "동네" || from[0].Address != "no-reply@dongne.example" {
-				t.Errorf("it is from %v, %v", from, err)
+				t.Errorf("From = %v, %v; want 동네 <no-reply@dongne.example>", from, err)
 			}
 			if got.Header.Get("To") != "<minji@example.com>" || server.recipient != "minji@example.com" {
-				t.Errorf("it goes to %s, %s", got.Header.Get("To"), server.recipient)
+				t.Errorf("To = %s, RCPT = %s; want minji@example.com in both", got.Header.Get("To"), server.recipient)
 			}
 		})
 	}
@@ -81,7 +81,7 @@ func TestRejectedMailIsDroppedWithoutLoggingSecrets(t *testing.T) {
 		s.wantCounts(t, name, 0, c.failed, 1)
 		s.Close()
 		if line := log.String(); !strings.Contains(line, "message not sent") || strings.Contains(line, "s3cret") || strings.Contains(line, message.Code) || strings.Contains(line, "minji") {
-			t.Errorf("%s: the log says %s", name, line)
+			t.Errorf("%s: log = %s, want a warning without the password, the code or the recipient", name, line)
 		}
 	}
 }
@@ -96,7 +96,7 @@ func TestWebhookGetsSignedMessageWithRetries(t *testing.T) {
 		}
 		var event webhook.CloudEvent[Message]
 		if err := json.Unmarshal(body, &event); err != nil || event.Data.Code != message.Code || event.Data.To != "+821012345678" || event.Type != "dongne.auth.message" {
-			t.Errorf("it is told %s: %v", body, err)
+			t.Errorf("the webhook received %s (%v), want an event with the message's code and recipient", body, err)
 		}
 		ids <- r.Header.Get(webhook.HeaderID)
 		if calls.Add(1) == 1 {
@@ -111,7 +111,7 @@ func TestWebhookGetsSignedMessageWithRetries(t *testing.T) {
 	s.Send(sms)
 	s.wantCounts(t, "a busy webhook", 1, 1, 0)
 	if a, b := <-ids, <-ids; a != b {
-		t.Errorf("the second attempt has the id %s, the first %s", b, a)
+		t.Errorf("the retry has ID %s, want the first attempt's ID %s", b, a)
 	}
 }
 
@@ -122,7 +122,7 @@ func TestSupports(t *testing.T) {
 		email, sms bool
 	}{{Config{}, false, false}, {Config{SMTP: server}, true, false}, {Config{Webhook: "https://sms.example/", Secret: secret}, true, true}, {Config{Log: true}, true, true}} {
 		if s := newTestSender(c.Config); s.Supports(Email) != c.email || s.Supports(SMS) != c.sms {
-			t.Errorf("%+v reaches e-mail: %v, phones: %v", c.Config, s.Supports(Email), s.Supports(SMS))
+			t.Errorf("%+v: Supports(Email) = %v, Supports(SMS) = %v; want the values in the table", c.Config, s.Supports(Email), s.Supports(SMS))
 		}
 	}
 }
@@ -139,12 +139,12 @@ func TestParseServer(t *testing.T) {
 		"mail.example.com":                                         "",
 	} {
 		s, err := ParseServer(text)
-		if got := ""; err == nil {
-			if got = s.host + " " + s.port + " " + s.from.Address; got != want {
-				t.Errorf("%s is read as %q, want %q", text, got, want)
+		if err == nil {
+			if got := s.host + " " + s.port + " " + s.from.Address; got != want {
+				t.Errorf("ParseServer(%s) = %q, want %q", text, got, want)
 			}
 		} else if want != "" || strings.Contains(err.Error(), "s3cret") {
-			t.Errorf("%s: %v", text, err)
+			t.Errorf("ParseServer(%s): %v; want an error only for an invalid URL, and without the password", text, err)
 		}
 	}
 }

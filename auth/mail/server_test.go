@@ -143,7 +143,7 @@ func (s *mailServer) authenticate(authArgs string, in *textproto.Reader, reply f
 func (s *mailServer) decodeBody(t *testing.T, m *mail.Message) string {
 	t.Helper()
 	if subject, err := new(mime.WordDecoder).DecodeHeader(m.Header.Get("Subject")); err != nil || subject != message.Subject {
-		t.Errorf("subject %q, %v", subject, err)
+		t.Errorf("decoded subject = %q, %v; want the message's subject", subject, err)
 	}
 	text, err := io.ReadAll(quotedprintable.NewReader(m.Body))
 	if err != nil {

@@ -31,7 +31,7 @@ func TestTOTPVectors(t *testing.T) {
 	} {
 		step := TOTPStep(time.Unix(seconds, 0))
 		if got := fmt.Sprintf("%08d", hotp(rfcSecret, step)%100_000_000); got != want {
-			t.Errorf("at %d: %s, want %s", seconds, got, want)
+			t.Errorf("hotp at %d s = %s, want %s", seconds, got, want)
 		}
 		if got := TOTPCode(rfcSecret, step); got != want[2:] {
 			t.Errorf("TOTPCode at %d = %s, want %s", seconds, got, want[2:])
@@ -45,18 +45,18 @@ func TestVerifyTOTP(t *testing.T) {
 	for offset := int64(-3); offset <= 3; offset++ {
 		step, valid := VerifyTOTP(rfcSecret, TOTPCode(rfcSecret, current+offset), now)
 		if want := -1 <= offset && offset <= 1; valid != want || valid && step != current+offset {
-			t.Errorf("VerifyTOTP of step %+d: %d, %v; want %v", offset, step-current, valid, want)
+			t.Errorf("VerifyTOTP(code of step %+d) = step %+d, %v; want %v", offset, step-current, valid, want)
 		}
 	}
 	code := TOTPCode(rfcSecret, current)
 	for _, bad := range []string{"", code[1:], code + "0", " " + code, code[:3] + " " + code[3:], "+" + code[1:], "000000"} {
 		if step, valid := VerifyTOTP(rfcSecret, bad, now); valid {
-			t.Errorf("VerifyTOTP(%q) is right, step %d", bad, step)
+			t.Errorf("VerifyTOTP(%q) = %d, true; want false", bad, step)
 		}
 	}
 	for _, early := range []time.Time{{}, time.Unix(-1, 0), time.Unix(0, 0)} {
 		if step, valid := VerifyTOTP(rfcSecret, "000000", early); valid {
-			t.Errorf("VerifyTOTP at %v: step %d", early, step)
+			t.Errorf("VerifyTOTP(000000) at %v = %d, true; want false", early, step)
 		}
 	}
 }
@@ -93,7 +93,7 @@ func TestTOTPURI(t *testing.T) {
 	}
 	u := must(url.Parse(TOTPURI("a:b", "c?d&issuer=x/y#z", rfcSecret)))
 	if u.Path != "/ab:c?d&issuer=x/y#z" || u.Query().Get("issuer") != "a:b" || u.Fragment != "" {
-		t.Errorf("TOTPURI of odd names: path %q, query %v, fragment %q", u.Path, u.Query(), u.Fragment)
+		t.Errorf("TOTPURI with special characters has path %q, query %v, fragment %q; want the names preserved and no fragment", u.Path, u.Query(), u.Fragment)
 	}
 }
 
@@ -104,18 +104,18 @@ func TestRecoveryCodes(t *testing.T) {
 	}
 	code := NewCode(low)
 	if got := code + " " + NewCode(high); got != "0123-4567-89ab-cdef ghjk-mnpq-rstv-wxyz" {
-		t.Errorf("the codes are %s", got)
+		t.Errorf("NewCode(low), NewCode(high) = %s, want the alphabet in order", got)
 	}
 	hashes := [][32]byte{{}, sha256.Sum256([]byte("0123456789abcdef"))}
 	for _, typed := range []string{code, "0123456789abcdef", "Ol23 4567 89AB CDEF"} {
 		if !VerifyRecovery(hashes, typed) || VerifyRecovery(hashes[:1], typed) {
-			t.Errorf("%q is rejected, or accepted without its hash", typed)
+			t.Errorf("VerifyRecovery(%q): want true with its hash and false without it", typed)
 		}
 	}
 	for _, bad := range []string{"", "-", code[1:], code + "x", code + code, NewCode(high), strings.Repeat("x", 1<<20),
 		"uuuu-uuuu-uuuu-uuuu", strings.Repeat("-", 60), code[:15] + "ééé"} {
 		if VerifyRecovery(hashes, bad) {
-			t.Errorf("%.40q is accepted", bad)
+			t.Errorf("VerifyRecovery(%.40q) = true, want false", bad)
 		}
 	}
 }

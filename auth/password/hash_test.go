@@ -40,10 +40,10 @@ func TestHashAndVerify(t *testing.T) {
 				checkVerify(t, h, stored, password+"x", false)
 			}
 			if again := must(h.Hash(password)); again == stored {
-				t.Errorf("two hashes of %q are the same: %q", password, again)
+				t.Errorf("Hash(%q) returned %q twice, want different salts", password, again)
 			}
 			if h.NeedsRehash(stored) {
-				t.Errorf("NeedsRehash(%q) of a new hash", stored)
+				t.Errorf("NeedsRehash(%q) = true for a new hash, want false", stored)
 			}
 		}
 	}
@@ -54,7 +54,7 @@ func TestStoredFormatIsStable(t *testing.T) {
 	h := must(New(Config{Rounds: 1000, Peppers: peppers, Pepper: "2026"}))
 	const wantPrefix = "$dongne1$pbkdf2-sha256$i=1000,p=2026$"
 	if stored := must(h.Hash("pass")); !strings.HasPrefix(stored, wantPrefix) {
-		t.Errorf("Hash = %s", stored)
+		t.Errorf("Hash = %s, want the current rounds and pepper in its prefix", stored)
 	}
 	// Computed with Python's hashlib and hmac.
 	checkVerify(t, h, wantPrefix+"c2FsdHNhbHRzYWx0c2FsdA$HQiwJ7od33OX_JeChExlwJutmPPAKLQNIMvmSbmNRSU", "pass", true)
@@ -95,7 +95,7 @@ func TestMalformedHashIsRejected(t *testing.T) {
 			t.Errorf("%s: Verify(%q) = %v, %v; want ErrHash", name, bad, valid, err)
 		}
 		if h.NeedsRehash(bad) {
-			t.Errorf("%s: NeedsRehash(%q)", name, bad)
+			t.Errorf("%s: NeedsRehash(%q) = true, want false", name, bad)
 		}
 	}
 }
@@ -107,7 +107,7 @@ func FuzzParse(f *testing.F) {
 	f.Add(prefix + "i=7$$")
 	f.Fuzz(func(t *testing.T, stored string) {
 		if s, ok := parse(stored); ok && s.String() != stored {
-			t.Errorf("parse(%q) accepts another way to write %q", stored, s)
+			t.Errorf("parse(%q) accepted a non-canonical encoding of %q", stored, s)
 		}
 	})
 }
@@ -120,7 +120,7 @@ func TestHashWithFlippedBitIsRejected(t *testing.T) {
 			bad := []byte(good)
 			bad[i] ^= 1 << bit
 			if valid, _ := h.Verify(string(bad), "pass"); valid {
-				t.Errorf("Verify accepts %q for %q", bad, good)
+				t.Errorf("Verify(%q) = true, want false; the original hash is %q", bad, good)
 			}
 		}
 	}
@@ -134,7 +134,7 @@ func TestPepperAndRoundsRotation(t *testing.T) {
 		checkVerify(t, current, stored, "pass", true)
 		checkVerify(t, current, stored, "word", false)
 		if !current.NeedsRehash(stored) {
-			t.Errorf("NeedsRehash(%q) = false", stored)
+			t.Errorf("NeedsRehash(%q) = false, want true", stored)
 		}
 	}
 	if valid, err := unpeppered.Verify(must(current.Hash("pass")), "pass"); valid || !errors.Is(err, ErrPepper) {
@@ -142,7 +142,7 @@ func TestPepperAndRoundsRotation(t *testing.T) {
 	}
 	moreRounds := must(New(Config{Rounds: cheapRounds + 1}))
 	if stored := must(unpeppered.Hash("pass")); !moreRounds.NeedsRehash(stored) || unpeppered.NeedsRehash(must(moreRounds.Hash("pass"))) {
-		t.Error("NeedsRehash must ask for more rounds, and never for fewer")
+		t.Error("NeedsRehash must be true for a hash with fewer rounds, and false for one with more")
 	}
 }
 
@@ -188,11 +188,11 @@ func (s *countingHasher) roundsUsedBy(work func()) int {
 func casesWithWrongCost(s *countingHasher) (problems []string) {
 	old := newCountingHasher(Config{Rounds: cheapRounds})
 	for name, work := range map[string]func(){
-		"wrong":                   func() { s.Verify(must(s.Hash("pass")), "word"); s.rounds -= s.Hasher.rounds },
-		"wrong, of fewer rounds":  func() { s.Verify(must(old.Hash("pass")), "word") },
-		"unknown":                 func() { s.Verify(s.dummy, "word") },
-		"right, of today's hash":  func() { s.Verify(must(s.Hash("pass")), "pass"); s.rounds -= s.Hasher.rounds },
-		"unknown, empty password": func() { s.Verify(s.dummy, "") },
+		"wrong password":               func() { s.Verify(must(s.Hash("pass")), "word"); s.rounds -= s.Hasher.rounds },
+		"wrong password, old hash":     func() { s.Verify(must(old.Hash("pass")), "word") },
+		"unknown user":                 func() { s.Verify(s.dummy, "word") },
+		"correct password":             func() { s.Verify(must(s.Hash("pass")), "pass"); s.rounds -= s.Hasher.rounds },
+		"unknown user, empty password": func() { s.Verify(s.dummy, "") },
 	} {
 		if got := s.roundsUsedBy(work); got != s.Hasher.rounds {
 			problems = append(problems, name)
@@ -219,18 +219,18 @@ func TestUnicodeFormsAreEquivalent(t *testing.T) {
 	stored := must(s.Hash(composed + "x"))
 	known := s.roundsUsedBy(func() { s.Verify(stored, decomposed) })
 	if unknown := s.roundsUsedBy(func() { s.Verify(s.dummy, decomposed) }); known != unknown {
-		t.Errorf("%d rounds for a user, %d for nobody", known, unknown)
+		t.Errorf("Verify used %d rounds for a known user and %d for an unknown one, want the same", known, unknown)
 	}
 }
 
 func TestEveryVerificationCostsTheSame(t *testing.T) {
 	if problems := casesWithWrongCost(newCountingHasher(Config{Peppers: peppers, Pepper: "2026"})); problems != nil {
-		t.Errorf("another number of rounds: %q", problems)
+		t.Errorf("Verify used the wrong number of rounds in the cases %q", problems)
 	}
 	mutant := newCountingHasher(Config{})
 	mutant.dummy = strings.Replace(mutant.dummy, "i=600000", "i=600001", 1)
 	if problems := casesWithWrongCost(mutant); len(problems) != 2 {
-		t.Errorf("a dummy of other rounds is not caught: %q", problems)
+		t.Errorf("with a dummy hash of the wrong rounds, the failing cases are %q, want the two for unknown users", problems)
 	}
 }
 
@@ -240,15 +240,15 @@ func TestLongPasswordIsRejectedWithoutHashing(t *testing.T) {
 	for _, long := range []string{strings.Repeat("x", MaxBytes+1), strings.Repeat("x", 1<<20)} {
 		rounds := s.roundsUsedBy(func() {
 			if _, err := s.Hash(long); !errors.Is(err, ErrTooLong) {
-				t.Errorf("Hash: %v", err)
+				t.Errorf("Hash(long password) = %v, want ErrTooLong", err)
 			}
 			if _, err := s.Verify(stored, long); !errors.Is(err, ErrTooLong) {
-				t.Errorf("Verify: %v", err)
+				t.Errorf("Verify(long password) = %v, want ErrTooLong", err)
 			}
 
 		})
 		if rounds != 0 {
-			t.Errorf("%d rounds for %d bytes", rounds, len(long))
+			t.Errorf("used %d rounds for a password of %d bytes, want 0", rounds, len(long))
 		}
 	}
 }
@@ -257,7 +257,7 @@ func TestNoPasswordMatchesDummyHash(t *testing.T) {
 	h := must(New(Config{Rounds: 1}))
 	rapid.Check(t, func(t *rapid.T) {
 		if valid, err := h.Verify(h.dummy, rapid.StringN(0, 64, MaxBytes).Draw(t, "password")); valid || err != nil {
-			t.Errorf("Verify of an unknown user: %v, %v", valid, err)
+			t.Errorf("Verify(dummy hash) = %v, %v; want false, nil", valid, err)
 		}
 	})
 }

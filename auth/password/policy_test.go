@@ -94,10 +94,10 @@ func TestCheckRejectsPasswordContainingLogin(t *testing.T) {
 
 func TestWeakNamesItsField(t *testing.T) {
 	if err := policy.Check("new_password", "", "short", false); err == nil || err.Error() != "new_password: must have at least 15 characters without a second factor" {
-		t.Errorf("Check: %v", err)
+		t.Errorf("Check without a second factor = %v, want an error with the field name and a minimum of 15", err)
 	}
 	if err := policy.Check("new_password", "", "short", true); err == nil || err.Error() != "new_password: must have at least 8 characters" {
-		t.Errorf("Check: %v", err)
+		t.Errorf("Check with a second factor = %v, want an error with the field name and a minimum of 8", err)
 	}
 }
 
@@ -106,7 +106,7 @@ func TestWeakNamesItsField(t *testing.T) {
 func TestBlocklistEntriesAreRejected(t *testing.T) {
 	list := blocklist()
 	if len(list) < 1000 {
-		t.Fatalf("%d entries", len(list))
+		t.Fatalf("the blocklist has %d entries, want at least 1000", len(list))
 	}
 	for entry := range list {
 		if entry != foldCase(entry) || strings.TrimSpace(entry) != entry || !utf8.ValidString(entry) {
@@ -155,7 +155,7 @@ func TestFoldCaseAgreesWithEqualFold(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := string(rapid.SliceOfN(letters, 1, 3).Draw(t, "a")), string(rapid.SliceOfN(letters, 1, 3).Draw(t, "b"))
 		if strings.EqualFold(a, b) && foldCase(a) != foldCase(b) {
-			t.Errorf("fold(%q) = %q, fold(%q) = %q", a, foldCase(a), b, foldCase(b))
+			t.Errorf("foldCase(%q) = %q, foldCase(%q) = %q; want them equal", a, foldCase(a), b, foldCase(b))
 		}
 	})
 }
@@ -166,7 +166,7 @@ func TestPassphrasesAreAccepted(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		phrase := strings.Join(rapid.SliceOfNDistinct(words, 4, 6, rapid.ID[string]).Draw(t, "words"), " ")
 		if err := policy.Check("password", "minsu", phrase, false); err != nil {
-			t.Errorf("Check(%q): %v", phrase, err)
+			t.Errorf("Check(%q) = %v, want nil", phrase, err)
 		}
 	})
 }

@@ -66,5 +66,6 @@ func hotp(secret []byte, counter int64) uint32 {
 	mac := hmac.New(sha1.New, secret)
 	mac.Write(binary.BigEndian.AppendUint64(nil, uint64(counter)))
 	sum := mac.Sum(nil)
-	return binary.BigEndian.Uint32(sum[sum[len(sum)-1]&15:]) &^ (1 << 31)
+	offset := sum[len(sum)-1] & 15
+	return binary.BigEndian.Uint32(sum[offset:]) &^ (1 << 31)
 }

@@ -61,10 +61,10 @@ func TestWorkersHashAndVerify(t *testing.T) {
 		t.Errorf("VerifyUnknown: %v", err)
 	}
 	if _, err := w.Verify(t.Context(), "none", "pass"); !errors.Is(err, ErrHash) {
-		t.Errorf("Verify of no hash: %v", err)
+		t.Errorf("Verify(invalid hash) = %v, want ErrHash", err)
 	}
 	if w.NeedsRehash(stored) {
-		t.Error("NeedsRehash of a new hash")
+		t.Error("NeedsRehash(new hash) = true, want false")
 	}
 }
 
@@ -77,22 +77,22 @@ func TestFullQueueReturnsErrBusy(t *testing.T) {
 	<-g.entered // wait until the first job has left the queue
 	go verify()
 	go verify()
-	testwait.Eventually(t, "two wait", func() bool { return len(w.jobs) == 2 })
+	testwait.Eventually(t, "two jobs are queued", func() bool { return len(w.jobs) == 2 })
 	if err := w.VerifyUnknown(t.Context(), "pass"); !errors.Is(err, ErrBusy) {
-		t.Errorf("with a full queue: %v", err)
+		t.Errorf("VerifyUnknown with a full queue = %v, want ErrBusy", err)
 	}
 	if _, err := w.Hash(t.Context(), "pass"); !errors.Is(err, ErrBusy) {
-		t.Errorf("Hash with a full queue: %v", err)
+		t.Errorf("Hash with a full queue = %v, want ErrBusy", err)
 	}
 	for range 3 {
 		g.proceed <- struct{}{}
 		if err := <-results; err != nil {
-			t.Errorf("who waited: %v", err)
+			t.Errorf("queued VerifyUnknown = %v, want nil", err)
 		}
 	}
 	g.proceed <- struct{}{}
 	if err := w.VerifyUnknown(t.Context(), "pass"); err != nil {
-		t.Errorf("after the queue was full: %v", err)
+		t.Errorf("VerifyUnknown after the queue drained = %v, want nil", err)
 	}
 }
 
@@ -103,16 +103,16 @@ func TestLongPasswordIsRejectedBeforeQueueing(t *testing.T) {
 	go w.VerifyUnknown(t.Context(), "pass")
 	<-g.entered // wait until the first job has left the queue
 	go w.VerifyUnknown(t.Context(), "pass")
-	testwait.Eventually(t, "one waits", func() bool { return len(w.jobs) == 1 })
+	testwait.Eventually(t, "one job is queued", func() bool { return len(w.jobs) == 1 })
 	long := strings.Repeat("x", 1<<20)
 	if _, err := w.Hash(t.Context(), long); !errors.Is(err, ErrTooLong) {
-		t.Errorf("Hash: %v", err)
+		t.Errorf("Hash = %v, want ErrTooLong", err)
 	}
 	if _, err := w.Verify(t.Context(), "", long); !errors.Is(err, ErrTooLong) {
-		t.Errorf("Verify: %v", err)
+		t.Errorf("Verify = %v, want ErrTooLong", err)
 	}
 	if err := w.VerifyUnknown(t.Context(), long); !errors.Is(err, ErrTooLong) {
-		t.Errorf("VerifyUnknown: %v", err)
+		t.Errorf("VerifyUnknown = %v, want ErrTooLong", err)
 	}
 	g.proceed <- struct{}{}
 	g.proceed <- struct{}{}
@@ -129,7 +129,7 @@ func TestWorkersLimitConcurrency(t *testing.T) {
 	for range 3 {
 		<-g.entered
 	}
-	testwait.Eventually(t, "the others wait", func() bool { return len(w.jobs) == 17 })
+	testwait.Eventually(t, "the other jobs are queued", func() bool { return len(w.jobs) == 17 })
 	for range 20 {
 		g.proceed <- struct{}{}
 		if err := <-results; err != nil {
@@ -137,7 +137,7 @@ func TestWorkersLimitConcurrency(t *testing.T) {
 		}
 	}
 	if peak := g.peak.Load(); peak != 3 {
-		t.Errorf("%d at a time, want 3", peak)
+		t.Errorf("%d hashes ran concurrently, want 3", peak)
 	}
 }
 
@@ -151,17 +151,17 @@ func TestCanceledJobsAreSkipped(t *testing.T) {
 		go func() { results <- w.VerifyUnknown(ctx, "pass") }()
 	}
 	<-g.entered
-	testwait.Eventually(t, "two wait", func() bool { return len(w.jobs) == 2 })
+	testwait.Eventually(t, "two jobs are queued", func() bool { return len(w.jobs) == 2 })
 	cancel()
 	for range 3 {
 		if err := <-results; !errors.Is(err, context.Canceled) {
-			t.Errorf("cancelled: %v", err)
+			t.Errorf("canceled VerifyUnknown = %v, want context.Canceled", err)
 		}
 	}
 	g.proceed <- struct{}{}
 	g.proceed <- struct{}{}
 	if err := w.VerifyUnknown(t.Context(), "pass"); err != nil {
-		t.Errorf("after: %v", err)
+		t.Errorf("VerifyUnknown after the cancellation = %v, want nil", err)
 	}
 	if calls := g.calls.Load(); calls != 2 {
 		t.Errorf("%d passwords were hashed, want 2", calls)
@@ -176,7 +176,7 @@ func TestCloseFailsCallersAndWaitsForRunningJob(t *testing.T) {
 		go func() { results <- w.VerifyUnknown(t.Context(), "pass") }()
 	}
 	<-g.entered
-	testwait.Eventually(t, "two wait", func() bool { return len(w.jobs) == 2 })
+	testwait.Eventually(t, "two jobs are queued", func() bool { return len(w.jobs) == 2 })
 	closed := make(chan struct{})
 	go func() {
 		w.Close()
@@ -184,19 +184,19 @@ func TestCloseFailsCallersAndWaitsForRunningJob(t *testing.T) {
 	}()
 	for range 3 {
 		if err := <-results; !errors.Is(err, ErrClosed) {
-			t.Errorf("closed: %v", err)
+			t.Errorf("VerifyUnknown during Close = %v, want ErrClosed", err)
 		}
 	}
 	select {
 	case <-closed:
-		t.Error("Close returned before the work had ended")
+		t.Error("Close returned before the running job had finished")
 	default:
 	}
 	g.proceed <- struct{}{}
 	<-closed
 	w.Close()
 	if _, err := w.Hash(t.Context(), "pass"); !errors.Is(err, ErrClosed) {
-		t.Errorf("after Close: %v", err)
+		t.Errorf("Hash after Close = %v, want ErrClosed", err)
 	}
 	if calls := g.calls.Load(); calls != 1 {
 		t.Errorf("%d passwords were hashed, want 1", calls)

@@ -73,49 +73,49 @@ func TestMutants(t *testing.T) {
 		mutant   mutant
 		caughtBy string
 	}{
-		"a success forgives the address": {mutant{succeeded: func(t *Throttle, user string, address netip.Addr, now time.Time) {
+		"a success clears all failures of the address": {mutant{succeeded: func(t *Throttle, user string, address netip.Addr, now time.Time) {
 			t.Succeeded(user, address, now)
 			if b := t.addresses.find(keysOf(user, address).address); b != nil {
 				b.clearFailures()
 			}
 		}}, "one address"},
-		"each address of a household by itself": {mutant{mapAddress: func(a netip.Addr) netip.Addr {
+		"IPv6 addresses are not grouped by /64": {mutant{mapAddress: func(a netip.Addr) netip.Addr {
 			ipv6 := a.As16()
 			copy(ipv6[:], ipv6[8:])
 			return netip.AddrFrom16(ipv6)
 		}}, "one address"},
-		"strangers by address alone": {mutant{failed: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
+		"failures are not counted per user": {mutant{failed: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
 			wait := t.Failed(user, address, now)
 			if b := t.users.find(keysOf(user, address).user); b != nil {
 				b.clearFailures()
 			}
 			return wait
 		}}, "one user"},
-		"acquaintances are strangers": {mutant{check: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
+		"known addresses are treated as unknown": {mutant{check: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
 			if k := keysOf(user, address).pair; t.known.find(k) != nil {
 				t.known.remove(k)
 			}
 			return t.Check(user, address, now)
-		}}, "acquaintance"},
+		}}, "known address"},
 		"a wait twice as long": {mutant{check: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
 			return 2 * t.Check(user, address, now)
 		}}, "capped"},
-		"time that only goes forward": {mutant{mapTime: func(m *mutant, now time.Time) time.Time {
+		"a clock that is set back is ignored": {mutant{mapTime: func(m *mutant, now time.Time) time.Time {
 			if now.After(m.latest) {
 				m.latest = now
 			}
 			return m.latest
 		}}, "capped"},
-		"a success forgets nothing": {mutant{succeeded: func(t *Throttle, user string, address netip.Addr, now time.Time) {
+		"a success clears no failures": {mutant{succeeded: func(t *Throttle, user string, address netip.Addr, now time.Time) {
 			t.Dropped(user, address, now)
 			t.Remember(user, address, now)
 		}}, "reset"},
-		"what is under way does not count": {mutant{check: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
+		"pending attempts are not counted": {mutant{check: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
 			wait := t.Check(user, address, now)
 			t.Dropped(user, address, now)
 			return wait
 		}}, "parallel"},
-		"dropped is failed": {mutant{dropped: func(t *Throttle, user string, address netip.Addr, now time.Time) {
+		"a dropped attempt counts as a failure": {mutant{dropped: func(t *Throttle, user string, address netip.Addr, now time.Time) {
 			t.Failed(user, address, now)
 		}}, "dropped"},
 	} {
@@ -131,7 +131,7 @@ func TestMutants(t *testing.T) {
 					return
 				}
 			}
-			t.Errorf("property %q does not catch it", m.caughtBy)
+			t.Errorf("property %q did not catch the mutant", m.caughtBy)
 		})
 	}
 }

@@ -47,11 +47,11 @@ func (t *table) touch(k key, at int64) *bucket {
 	if ok {
 		t.unlink(i)
 	} else {
-		for n := 0; n < maxIdleEvictions && len(t.index) > 0 && t.entries[t.entries[0].prev].bucket.isIdle(at); n++ {
-			t.remove(t.entries[t.entries[0].prev].key)
+		for n := 0; n < maxIdleEvictions && len(t.index) > 0 && t.oldest().bucket.isIdle(at); n++ {
+			t.remove(t.oldest().key)
 		}
 		if len(t.index) >= t.capacity {
-			t.remove(t.entries[t.entries[0].prev].key)
+			t.remove(t.oldest().key)
 		}
 		i = t.allocateEntry()
 		t.entries[i] = entry{key: k}
@@ -63,6 +63,9 @@ func (t *table) touch(k key, at int64) *bucket {
 	head.next = i
 	return &t.entries[i].bucket
 }
+
+// oldest returns the least recently used entry.
+func (t *table) oldest() *entry { return &t.entries[t.entries[0].prev] }
 
 func (t *table) removeIfIdle(k key, at int64) {
 	if b := t.find(k); b != nil && b.isIdle(at) {

@@ -108,7 +108,7 @@ func NewWith(c Config) *Throttle {
 		}
 	}
 	if c.MaxKeys < 1 {
-		panic("throttle: KeysMax is less than 1")
+		panic("throttle: MaxKeys is less than 1")
 	}
 	return &Throttle{config: c, addresses: newTable(c.MaxKeys), users: newTable(c.MaxKeys), pairs: newTable(c.MaxKeys),
 		known: newTable(c.MaxKeys)}

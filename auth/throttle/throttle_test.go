@@ -58,7 +58,7 @@ func checkFailureRate(failures []time.Time, l Limit) error {
 			elapsed := failures[j].Sub(failures[i])
 			allowed := float64(l.Free) + math.Log2(float64(l.Cap)/float64(l.Base)) + 2 + 2*float64(elapsed)/float64(l.Cap)
 			if n := float64(j - i + 1); n > allowed {
-				return fmt.Errorf("%v failures in %v, at most %.1f", n, elapsed, allowed)
+				return fmt.Errorf("%v failures in %v, want at most %.1f", n, elapsed, allowed)
 			}
 		}
 	}
@@ -138,7 +138,7 @@ func checkKnownAddressNeverWaits(newThrottler func() throttler, draw drawFunc) e
 		}
 		home := ipv6InSubnet(1, draw("host of the owner", 1000))
 		if wait := t.Check("owner", home, now); wait > 0 {
-			return fmt.Errorf("the owner waits %v", wait)
+			return fmt.Errorf("Check at the owner's known address = %v, want 0", wait)
 		}
 		if draw("outcome", 2) == 0 {
 			t.Succeeded("owner", home, now)
@@ -158,7 +158,7 @@ func checkWaitIsCapped(newThrottler func() throttler, draw drawFunc) error {
 		user, address := fmt.Sprintf("user %d", draw("user", 3)), nthIPv4(draw("address", 3))
 		wait := t.Check(user, address, now)
 		if wait > longest {
-			return fmt.Errorf("a wait of %v", wait)
+			return fmt.Errorf("Check = %v, want at most the longest Cap", wait)
 		}
 		if wait == 0 {
 			switch draw("end", 6) {
@@ -183,7 +183,7 @@ func checkWaitIsCapped(newThrottler func() throttler, draw drawFunc) error {
 			t.Check("user 0", nthIPv4(0), now) // lets the throttle notice a clock jump before the pause
 			now = now.Add(max(longest, PendingTimeout))
 			if wait := t.Check("user 0", nthIPv4(0), now); wait > 0 {
-				return fmt.Errorf("a wait of %v after silence", wait)
+				return fmt.Errorf("Check after a long pause = %v, want 0", wait)
 			}
 			t.Dropped("user 0", nthIPv4(0), now)
 		}
@@ -205,13 +205,13 @@ func checkSuccessClearsFailures(newThrottler func() throttler, draw drawFunc) er
 		}
 		now = now.Add(PendingTimeout)
 		if wait := t.Check("owner", nthIPv4(1), now); wait > 0 {
-			return fmt.Errorf("a wait of %v, when the last one was over", wait)
+			return fmt.Errorf("Check after the last wait has passed = %v, want 0", wait)
 		}
 		t.Succeeded("owner", nthIPv4(1), now)
 		free := draw("free", min(smallConfig.Known.Free, smallConfig.User.Free)+1)
 		for range free {
 			if wait := t.Check("owner", nthIPv4(1), now); wait > 0 {
-				return fmt.Errorf("a wait of %v for a failure that is free", wait)
+				return fmt.Errorf("Check within the free failures = %v, want 0", wait)
 			}
 			t.Failed("owner", nthIPv4(1), now)
 		}
@@ -223,12 +223,12 @@ func checkSuccessClearsFailures(newThrottler func() throttler, draw drawFunc) er
 		user := fmt.Sprintf("colleague %d", n)
 		for range 2 {
 			if wait := t.Check(user, nthIPv4(2), now); wait > 0 {
-				return fmt.Errorf("%s waits %v for what others mistyped", user, wait)
+				return fmt.Errorf("Check(%s) = %v after other users' typos, want 0", user, wait)
 			}
 			t.Failed(user, nthIPv4(2), now)
 		}
 		if wait := t.Check(user, nthIPv4(2), now); wait > 0 {
-			return fmt.Errorf("%s waits %v after two failures", user, wait)
+			return fmt.Errorf("Check(%s) = %v after two failures, want 0", user, wait)
 		}
 		t.Succeeded(user, nthIPv4(2), now)
 	}
@@ -250,7 +250,7 @@ func checkConcurrentAttempts(newThrottler func() throttler, draw drawFunc) error
 		}
 	}
 	if want := max(1, smallConfig.User.Free-before); admitted != want {
-		return fmt.Errorf("%d at once after %d failures, want %d", admitted, before, want)
+		return fmt.Errorf("admitted %d concurrent attempts after %d failures, want %d", admitted, before, want)
 	}
 	return nil
 }
@@ -268,7 +268,7 @@ func checkDroppedHasNoEffect(newThrottler func() throttler, draw drawFunc) error
 		}
 		wait := a.Check(user, address, now)
 		if other := b.Check(user, address, now); wait != other {
-			return fmt.Errorf("a wait of %v with dropped attempts, of %v without", wait, other)
+			return fmt.Errorf("Check = %v with dropped attempts and %v without, want the same", wait, other)
 		}
 		if wait == 0 {
 			if draw("success", 4) == 0 {
@@ -276,7 +276,7 @@ func checkDroppedHasNoEffect(newThrottler func() throttler, draw drawFunc) error
 				b.Succeeded(user, address, now)
 			} else {
 				if x, y := a.Failed(user, address, now), b.Failed(user, address, now); x != y {
-					return fmt.Errorf("Failed = %v with dropped attempts, %v without", x, y)
+					return fmt.Errorf("Failed = %v with dropped attempts and %v without, want the same", x, y)
 				}
 			}
 		}
@@ -286,7 +286,7 @@ func checkDroppedHasNoEffect(newThrottler func() throttler, draw drawFunc) error
 }
 
 var properties = map[string]property{
-	"one address": checkAddressLimit, "one user": checkUserLimit, "acquaintance": checkKnownAddressNeverWaits, "capped": checkWaitIsCapped, "reset": checkSuccessClearsFailures,
+	"one address": checkAddressLimit, "one user": checkUserLimit, "known address": checkKnownAddressNeverWaits, "capped": checkWaitIsCapped, "reset": checkSuccessClearsFailures,
 	"parallel": checkConcurrentAttempts, "dropped": checkDroppedHasNoEffect,
 }
 
@@ -319,24 +319,24 @@ func TestWaitDoublesUpToCap(t *testing.T) {
 	for n, want := range []time.Duration{0, 0, 1, 2, 4, 8, 16, 32, 64, 64, 100, 100, 100} {
 		want *= time.Second
 		if wait := th.Check("ann", nthIPv4(n), now); wait != 0 {
-			t.Fatalf("Check before failure %d = %v", n+1, wait)
+			t.Fatalf("Check before failure %d = %v, want 0", n+1, wait)
 		}
 		if got := th.Failed("ann", nthIPv4(n), now); (got - want).Abs() > 0 {
-			t.Errorf("Failed, %d times = %v, want %v", n+1, got, want)
+			t.Errorf("failure %d: Failed = %v, want %v", n+1, got, want)
 		}
 		if want > 0 {
 			if got := th.Check("ann", nthIPv4(99), now.Add(want-1)); got != 1 {
-				t.Errorf("Check a nanosecond too early = %v", got)
+				t.Errorf("Check a nanosecond too early = %v, want 1ns", got)
 			}
 		}
 		now = now.Add(want)
 	}
 	now = now.Add(1000 * time.Second)
 	if wait := th.Check("ann", nthIPv4(1), now); wait != 0 {
-		t.Errorf("Check when all is forgotten = %v", wait)
+		t.Errorf("Check after all failures expired = %v, want 0", wait)
 	}
 	if wait := th.Failed("ann", nthIPv4(1), now); wait != 0 {
-		t.Errorf("Failed when all is forgotten = %v", wait)
+		t.Errorf("Failed after all failures expired = %v, want 0", wait)
 	}
 }
 
@@ -345,20 +345,20 @@ func TestUnreportedAttemptExpires(t *testing.T) {
 	th := NewWith(smallConfig)
 	for n := range smallConfig.User.Free {
 		if wait := th.Check("ann", nthIPv4(n), start); wait != 0 {
-			t.Fatalf("Check %d = %v", n, wait)
+			t.Fatalf("Check number %d = %v, want 0", n, wait)
 		}
 	}
 	if wait := th.Check("ann", nthIPv4(9), start.Add(PendingTimeout-1)); wait != smallConfig.User.Base {
-		t.Errorf("Check while they count = %v, want %v", wait, smallConfig.User.Base)
+		t.Errorf("Check before PendingTimeout = %v, want %v", wait, smallConfig.User.Base)
 	}
 	if wait := th.Check("ann", nthIPv4(9), start.Add(PendingTimeout)); wait != 0 {
-		t.Errorf("Check when they do not = %v", wait)
+		t.Errorf("Check at PendingTimeout = %v, want 0", wait)
 	}
 	// Late reports must not make the pending count negative.
 	th.Dropped("ann", nthIPv4(1), start.Add(PendingTimeout))
 	th.Dropped("ann", nthIPv4(1), start.Add(PendingTimeout))
 	if n := len(th.users.index); n != 0 {
-		t.Errorf("%d users are kept, want none", n)
+		t.Errorf("the table has %d users, want 0", n)
 	}
 }
 
@@ -374,14 +374,14 @@ func TestRememberedAddressIsAdmittedDuringAttack(t *testing.T) {
 	}
 	attack()
 	if th.Check("ann", ipv6InSubnet(1, 1), start) == 0 {
-		t.Error("a stranger is admitted under attack")
+		t.Error("Check from an unknown address during an attack = 0, want a wait")
 	}
 	th.Remember("ann", ipv6InSubnet(1, 1), start)
 	if wait := th.Check("ann", ipv6InSubnet(1, 2), start); wait != 0 {
-		t.Errorf("an acquaintance waits %v", wait)
+		t.Errorf("Check from a remembered address = %v, want 0", wait)
 	}
 	if th.Check("bob", ipv6InSubnet(1, 1), start) != 0 || th.Check("ann", ipv6InSubnet(2, 1), start) == 0 {
-		t.Error("somebody else is the acquaintance, or somewhere else")
+		t.Error("want no wait for another user at the remembered address, and a wait for the user at another address")
 	}
 }
 
@@ -393,12 +393,12 @@ func TestKeysGroupAddressesAndDoNotCollide(t *testing.T) {
 		{"192.0.2.1", "::ffff:192.0.2.1"}, {"2001:db8::1", "2001:db8::ffff:ffff:ffff:ffff"}, {"fe80::1%eth0", "fe80::1"},
 	} {
 		if !same(pair[0], pair[1]) {
-			t.Errorf("%s and %s are two", pair[0], pair[1])
+			t.Errorf("%s and %s have different keys, want the same", pair[0], pair[1])
 		}
 	}
 	for _, pair := range [][2]string{{"192.0.2.1", "192.0.2.2"}, {"2001:db8::1", "2001:db8:0:1::1"}, {"0.0.0.4", "::"}} {
 		if same(pair[0], pair[1]) {
-			t.Errorf("%s and %s are one", pair[0], pair[1])
+			t.Errorf("%s and %s have the same keys, want different ones", pair[0], pair[1])
 		}
 	}
 	seen := map[key]string{}
@@ -407,7 +407,7 @@ func TestKeysGroupAddressesAndDoNotCollide(t *testing.T) {
 			k := keysOf(user, address)
 			for key, description := range map[key]string{k.pair: fmt.Sprintf("%q at %v", user, address), k.user: fmt.Sprintf("%q", user)} {
 				if other, ok := seen[key]; ok && other != description {
-					t.Errorf("%s has the key of %s", description, other)
+					t.Errorf("%s has the same key as %s", description, other)
 				}
 				seen[key] = description
 			}
@@ -445,7 +445,7 @@ func fillTables(th *Throttle, n int) (maxKeys int) {
 	for n := range n {
 		user, address := fmt.Sprintf("user %d", n), nthIPv4(n)
 		if th.Check(user, address, now) != 0 {
-			panic("a first attempt must wait")
+			panic("a first attempt was not admitted")
 		}
 		if n%4 == 0 {
 			th.Succeeded(user, address, now)
@@ -462,7 +462,7 @@ func fillTables(th *Throttle, n int) (maxKeys int) {
 
 func TestTableSizeIsBounded(t *testing.T) {
 	if maxKeys := fillTables(NewWith(smallConfig), 3*smallConfig.MaxKeys); maxKeys != smallConfig.MaxKeys {
-		t.Errorf("up to %d keys in a table, want %d", maxKeys, smallConfig.MaxKeys)
+		t.Errorf("the largest table had %d keys, want %d", maxKeys, smallConfig.MaxKeys)
 	}
 }
 
@@ -482,7 +482,7 @@ func TestTableShrinks(t *testing.T) {
 	}
 	for name, table := range map[string]*table{"addresses": &th.addresses, "users": &th.users, "pairs": &th.pairs} {
 		if n := len(table.index); n > 2 {
-			t.Errorf("%d %s are kept, want the last ones", n, name)
+			t.Errorf("the table has %d %s, want at most 2", n, name)
 		}
 	}
 }
