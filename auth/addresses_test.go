@@ -73,7 +73,7 @@ func (b mailbox) userByCode(address string) string {
 	return tokens(b.Post("/login/by-code", proof)).User
 }
 
-func identityID(address string) string { return must(realm.ReadAddress(address, "82")).Key() }
+func identityID(address string) string { return must(realm.ParseAddress(address, "82")).Key() }
 
 func wantAddresses(c servetest.Client, email string, verified bool, pending, phone string) {
 	c.T.Helper()

@@ -115,7 +115,7 @@ func readConfig(env *serve.Settings, stdout io.Writer) node.Config {
 		Hasher:   serve.Parse(env, "PEPPERS", password.ParsePeppers),
 		Clients:  serve.Parse(env, "CLIENTS", node.ReadClients),
 		KeyCache: env.Duration("KEY_CACHE", time.Second, time.Hour),
-		NameKept: env.Duration("NAME_KEPT", 0, realm.ReservedMax),
+		NameKept: env.Duration("NAME_KEPT", 0, realm.MaxReservation),
 		Logger:   env.Logger(stdout),
 		Now:      time.Now,
 		Rand:     rand.Reader,

@@ -295,7 +295,7 @@ func (h Handlers) identify(r *http.Request, rule rule) (caller, error) {
 		c.kind = apiKey
 	case !slices.Contains(claims.Audience, serve.Audience):
 		c.kind = thirdPartyToken
-	case session.App() || claims.Client == node.NarrowedClient:
+	case session.IsApp() || claims.Client == node.NarrowedClient:
 		c.kind = appToken
 	default:
 		c.kind = loginSession

@@ -63,7 +63,7 @@ func (h Handlers) Users(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	var after realm.Place
+	var after realm.UserCursor
 	if cursor := query.Get("cursor"); cursor != "" {
 		created, id, _ := strings.Cut(cursor, ".")
 		if after.Created, err = strconv.ParseInt(created, 10, 64); err != nil || id == "" {
@@ -74,7 +74,7 @@ func (h Handlers) Users(w http.ResponseWriter, r *http.Request) error {
 	}
 	found, end := h.Node.Users(after, query.Get("query"), limit)
 	next := ""
-	if end != (realm.Place{}) {
+	if end != (realm.UserCursor{}) {
 		next = fmt.Sprintf("%d.%s", end.Created, end.ID)
 	}
 	return serve.List(w, viewsOf(found, userOf), next)
@@ -88,9 +88,9 @@ type Left struct {
 }
 
 func (h Handlers) departures(after uint64) (page feedPage[Left]) {
-	var left []realm.Departure
-	h.Node.Read(func(s *realm.State) { left, page.Seq, page.Reset = s.Departures(after) })
-	page.Items = viewsOf(left, func(x realm.Departure) Left { return Left{x.Seq, x.User, at(x.At)} })
+	var left []realm.Deletion
+	h.Node.Read(func(s *realm.State) { left, page.Seq, page.Reset = s.Deletions(after) })
+	page.Items = viewsOf(left, func(x realm.Deletion) Left { return Left{x.Seq, x.User, at(x.At)} })
 	return page
 }
 

@@ -89,7 +89,7 @@ func (h Handlers) authorize(w http.ResponseWriter, r *http.Request, query, answe
 		Nonce:     req.params.Get("nonce"),
 		Challenge: req.challenge,
 	}
-	storeConsent := answer == "yes" && !req.app.Own
+	storeConsent := answer == "yes" && !req.app.FirstParty
 	code, err := h.Node.Grant(r.Context(), grant, storeConsent, From(r))
 	if _, ok := errors.AsType[*node.Refused](err); ok {
 		return reject(newOAuthError("temporarily_unavailable", "auth could not issue a code; try again"))
@@ -146,11 +146,11 @@ func (h Handlers) needsConsent(req *authRequest, user string, scope []string) bo
 	if req.app.Public() && !strings.HasPrefix(req.redirectURI, "https://") {
 		return true
 	}
-	if req.app.Own {
+	if req.app.FirstParty {
 		return false
 	}
 	allowed := false
-	h.Node.Read(func(s *realm.State) { allowed = s.Allowed(user, req.app.ID, strings.Join(scope, " ")) })
+	h.Node.Read(func(s *realm.State) { allowed = s.HasConsent(user, req.app.ID, strings.Join(scope, " ")) })
 	return !allowed || req.hasPrompt("consent")
 }
 
@@ -185,7 +185,7 @@ func showConsentPage(
 			page.Items = append(page.Items, say(description))
 		}
 	}
-	if req.app.Own {
+	if req.app.FirstParty {
 		page.Items = append(page.Items, say("Act on your behalf"))
 	}
 	return page.write(w, r)

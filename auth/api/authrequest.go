@@ -99,8 +99,8 @@ func (req *authRequest) validate(n *node.Node) error {
 	case get("response_mode") != "" && get("response_mode") != "query" && !req.formPost:
 		return invalidRequest(
 			"response_mode: must be query, or form_post with an http or https redirect_uri")
-	case len(get("nonce")) > realm.NonceBytesMax:
-		return invalidRequest(fmt.Sprintf("nonce: must have at most %d bytes", realm.NonceBytesMax))
+	case len(get("nonce")) > realm.MaxNonceBytes:
+		return invalidRequest(fmt.Sprintf("nonce: must have at most %d bytes", realm.MaxNonceBytes))
 	case len(req.prompts) > 1 && req.hasPrompt("none"):
 		return invalidRequest("prompt: none cannot be combined with other values")
 	}

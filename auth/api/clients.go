@@ -23,9 +23,9 @@ func (h Handlers) clientView(c realm.Client) node.Registration {
 		Name:           c.Name,
 		Public:         "client_secret_basic",
 		Redirects:      c.Redirects,
-		Leaves:         c.Leaves,
+		Leaves:         c.PostLogoutRedirects,
 		Alg:            c.Alg,
-		Own:            c.Own,
+		Own:            c.FirstParty,
 		LogoutURI:      logout.URI,
 		LogoutNeedsSID: logout.SessionRequired,
 	}

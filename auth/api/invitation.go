@@ -36,7 +36,7 @@ type (
 
 const (
 	inviteDays    = 7
-	inviteDaysMax = int(realm.InvitationLifeMax / (24 * time.Hour))
+	inviteDaysMax = int(realm.MaxInvitationLife / (24 * time.Hour))
 )
 
 // invitationID names an invitation without its code.

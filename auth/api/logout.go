@@ -82,7 +82,7 @@ func (h Handlers) revokeSessions(r *http.Request, login realm.Session, hint node
 	sessions := []realm.Session{login}
 	if id, ok := realm.ParseSession(hint.Session); ok {
 		app, _ := h.Node.Session(id)
-		if app.App() && (hint.Verified || app.User == login.User) {
+		if app.IsApp() && (hint.Verified || app.User == login.User) {
 			sessions = append(sessions, app)
 		}
 	}
@@ -119,7 +119,7 @@ func (h Handlers) postLogoutURL(r *http.Request, params url.Values, hint node.Hi
 	if err != nil {
 		return "", err
 	}
-	if !slices.Contains(app.Leaves, target) {
+	if !slices.Contains(app.PostLogoutRedirects, target) {
 		return "", logoutProblem("redirect-unknown",
 			"the post_logout_redirect_uri %q is not registered for %q", target, clientID)
 	}

@@ -265,7 +265,7 @@ const IntrospectScope = "introspect"
 // Introspect is POST /oauth2/introspect (RFC 7662). A third-party app can introspect only its own
 // tokens (section 4).
 func (h Handlers) Introspect(r *http.Request, form url.Values) (any, error) {
-	app := realm.Client{Own: true}
+	app := realm.Client{FirstParty: true}
 	if callerOf(r).kind == noCredential {
 		id, secret, err := clientCredentials(r, form)
 		if err != nil {
@@ -283,7 +283,7 @@ func (h Handlers) Introspect(r *http.Request, form url.Values) (any, error) {
 		return nil, invalidRequest("token is missing")
 	}
 	result, err := h.Node.Introspect(r.Context(), form.Get("token"))
-	if !app.Own && result.Client != app.ID {
+	if !app.FirstParty && result.Client != app.ID {
 		result = node.Introspection{}
 	}
 	return result, err

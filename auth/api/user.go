@@ -101,7 +101,7 @@ func (h Handlers) UserInfo(w http.ResponseWriter, r *http.Request) error {
 	if err := h.Node.Fresh(r.Context()); err != nil {
 		return err
 	}
-	if x, _ := h.Node.Session(c.session); !x.App() {
+	if x, _ := h.Node.Session(c.session); !x.IsApp() {
 		return h.writeUser(w, c.user)
 	}
 	u := h.Node.User(c.user)

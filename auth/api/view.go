@@ -106,7 +106,7 @@ func userOf(u realm.User) User {
 func sessionOf(x realm.Session, current realm.SessionID) Session {
 	s := Session{ID: x.ID.String(), Agent: x.Agent, Address: x.Address, Current: x.ID == current,
 		Created: at(x.Created), Used: at(x.Used), Expires: at(x.Expires)}
-	if x.App() { // its Agent also has the time of the login; see node.appAgent
+	if x.IsApp() { // its Agent also has the time of the login; see node.appAgent
 		s.Agent, _, _ = strings.Cut(x.Agent, "\n")
 	}
 	if x.APIKey() {

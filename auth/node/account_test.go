@@ -41,9 +41,9 @@ func TestLeaveFromApp(t *testing.T) {
 	s := open(t, nil)
 	logIn := in(s.logIn(ana)).Session
 	s.clock.advance(recentMax + time.Second)
-	app := realm.Opening{Session: realm.GrantSession("code"), Token: realm.Hash{1}, Client: "shop"}
+	app := realm.SessionParams{Session: realm.GrantSession("code"), Token: realm.Hash{1}, Client: "shop"}
 	s.apply(&realm.AddGrant{Session: app.Session, Grant: realm.Grant{User: ana, LogIn: logIn, Client: "shop"}})
-	s.apply(&realm.UseGrant{Opening: app})
+	s.apply(&realm.UseGrant{SessionParams: app})
 	from := at(1)
 	from.Session = app.Session
 	wantError(t, "without the password", s.Leave(t.Context(), ana, "", from), ErrRecent)

@@ -25,7 +25,7 @@ func (n *Node) AddAPIKey(ctx context.Context, user string, q APIKey, from From) 
 	}
 	open, first := n.opening(realm.APIKeyClient, q.Scope, from)
 	open.Agent = q.Name
-	add := realm.AddAPIKey{User: user, Expires: n.config.Now().Add(q.Life).UnixMilli(), By: user, Opening: open}
+	add := realm.AddAPIKey{User: user, Expires: n.config.Now().Add(q.Life).UnixMilli(), By: user, SessionParams: open}
 	if q.Limited {
 		add.Client = realm.LimitedKeyClient
 		_, err = n.Do(ctx, &realm.AddLimitedKey{AddAPIKey: add})

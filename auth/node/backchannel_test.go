@@ -97,7 +97,7 @@ func (f *fakeApps) configure(c *Config) {
 	for _, id := range []string{"shop", "wiki"} {
 		c.Clients = append(c.Clients, Client{
 			ID:     id,
-			App:    realm.Client{Redirects: []string{"https://" + id + "/"}, Own: true},
+			App:    realm.Client{Redirects: []string{"https://" + id + "/"}, FirstParty: true},
 			Logout: realm.LogoutEndpoint{URI: "https://" + id + "/logout"},
 		})
 	}

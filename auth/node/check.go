@@ -25,10 +25,10 @@ func (n *Node) checkClients() (err error) {
 
 // checkName says what is wrong with a user's name; it may be empty.
 func checkName(name string) error {
-	if len(name) > realm.NameBytesMax || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) {
+	if len(name) > realm.MaxNameBytes || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) {
 		return &password.WeakError{Field: "name", Code: "name-invalid",
 			Detail: fmt.Sprintf("must be at most %d bytes of UTF-8 without control characters",
-				realm.NameBytesMax)}
+				realm.MaxNameBytes)}
 	}
 	return nil
 }
@@ -43,7 +43,7 @@ func checkEmail(email string) error {
 	case email == "":
 		return nil
 	case !both, local == "", len(local) > localBytesMax, domain == "", strings.Trim(domain, ".-") != domain,
-		len(email) > realm.EmailBytesMax, strings.ContainsFunc(local, odd), strings.ContainsFunc(domain, odd):
+		len(email) > realm.MaxEmailBytes, strings.ContainsFunc(local, odd), strings.ContainsFunc(domain, odd):
 		return &password.WeakError{Field: "email", Code: "email-invalid",
 			Detail: "must be an ASCII e-mail address, such as minji@example.com"}
 	}
@@ -55,17 +55,17 @@ func checkEmail(email string) error {
 func CheckGroups(groups []string) error {
 	odd := func(c rune) bool { return c <= ' ' || c >= 0x7f || c == '"' || c == '\\' }
 	for _, g := range groups {
-		if g == "" || len(g) > realm.GroupBytesMax || strings.ContainsFunc(g, odd) {
+		if g == "" || len(g) > realm.MaxGroupBytes || strings.ContainsFunc(g, odd) {
 			return &password.WeakError{Field: "groups", Code: "groups-invalid",
 				Detail: fmt.Sprintf(
 					"%q must have 1 to %d visible ASCII characters, without quotes or backslashes",
-					g, realm.GroupBytesMax)}
+					g, realm.MaxGroupBytes)}
 		}
 	}
-	if len(groups) > realm.GroupsMax || len(strings.Join(groups, " ")) > realm.ScopeBytesMax {
+	if len(groups) > realm.MaxGroups || len(strings.Join(groups, " ")) > realm.MaxScopeBytes {
 		return &password.WeakError{Field: "groups", Code: "groups-invalid",
 			Detail: fmt.Sprintf("a user can have at most %d groups, with at most %d bytes in total",
-				realm.GroupsMax, realm.ScopeBytesMax)}
+				realm.MaxGroups, realm.MaxScopeBytes)}
 	}
 	return nil
 }

@@ -116,12 +116,12 @@ const publicMethod = "none"
 // toClient validates a registration, and returns the app without its secret.
 func (r *Registration) toClient() (realm.Client, error) {
 	c := realm.Client{
-		ID:        r.ID,
-		Name:      r.Name,
-		Redirects: r.Redirects,
-		Leaves:    r.Leaves,
-		Own:       r.Own,
-		Alg:       r.Alg,
+		ID:                  r.ID,
+		Name:                r.Name,
+		Redirects:           r.Redirects,
+		PostLogoutRedirects: r.Leaves,
+		FirstParty:          r.Own,
+		Alg:                 r.Alg,
 	}
 	public := r.Public == publicMethod
 	methods := []string{"", publicMethod, "client_secret_basic", "client_secret_post"}
@@ -139,9 +139,9 @@ func (r *Registration) toClient() (realm.Client, error) {
 		return c, errors.New("client_secret: a public client cannot have a secret")
 	case len(r.Redirects) == 0:
 		return c, errors.New("redirect_uris: at least one URI is required")
-	case len(r.Redirects) > realm.URLsMax || len(r.Leaves) > realm.URLsMax:
+	case len(r.Redirects) > realm.MaxURLs || len(r.Leaves) > realm.MaxURLs:
 		return c, fmt.Errorf("redirect_uris and post_logout_redirect_uris can each have at most %d URIs",
-			realm.URLsMax)
+			realm.MaxURLs)
 	}
 	for _, to := range slices.Concat(r.Redirects, r.Leaves) {
 		if err := checkRedirect(to, public); err != nil {
@@ -157,7 +157,7 @@ func (r *Registration) toClient() (realm.Client, error) {
 func checkRedirect(to string, public bool) error {
 	u, err := url.Parse(to)
 	switch {
-	case err != nil || len(to) > realm.URLBytesMax:
+	case err != nil || len(to) > realm.MaxURLBytes:
 		return errors.New("the URI is malformed or too long")
 	case strings.Contains(to, "#"):
 		return errors.New("the URI must not have a fragment")

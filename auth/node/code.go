@@ -31,7 +31,7 @@ const UserInfoPath = "/userinfo"
 func Granted(app *realm.Client, u *realm.User, asked []string) []string {
 	var granted []string
 	for _, s := range asked {
-		if !slices.Contains(granted, s) && (slices.Contains(IdentityScopes, s) || app.Own && slices.Contains(u.Groups, s)) {
+		if !slices.Contains(granted, s) && (slices.Contains(IdentityScopes, s) || app.FirstParty && slices.Contains(u.Groups, s)) {
 			granted = append(granted, s)
 		}
 	}
@@ -67,20 +67,20 @@ func (n *Node) Redeem(ctx context.Context, app realm.Client, q Redemption, from 
 	if !waits && !used || waits && (g.Client != app.ID || g.Redirect != q.Redirect || !proves(q.Verifier, g.Challenge)) {
 		return Pair{}, ErrGrant // what anybody can make up does not reach the log
 	}
-	if waits && !app.Own && n.consentWithdrawn(&g) {
+	if waits && !app.FirstParty && n.consentWithdrawn(&g) {
 		return Pair{}, ErrGrant
 	}
 	open, _ := n.opening(app.ID, nil, from)
 	open.Session, open.Agent = id, appAgent(&app, &login)
 	refresh := realm.Successor(open.Key, id, 1, q.Code)
 	open.Token = refresh.Hash()
-	var use realm.Request = &realm.UseGrant{Opening: open}
+	var use realm.Request = &realm.UseGrant{SessionParams: open}
 	if !slices.Contains(strings.Fields(g.Scope), ScopeOffline) { // OpenID Connect Core, section 11
-		use = &realm.UseBoundGrant{UseGrant: realm.UseGrant{Opening: open}}
+		use = &realm.UseBoundGrant{UseGrant: realm.UseGrant{SessionParams: open}}
 	}
 	result, err := n.proposeGrant(ctx, use)
 	if errors.Is(err, ErrUnconfirmed) { // format 1 cannot bind the session to the login
-		result, err = n.proposeGrant(ctx, &realm.UseGrant{Opening: open})
+		result, err = n.proposeGrant(ctx, &realm.UseGrant{SessionParams: open})
 	}
 	if err != nil {
 		return Pair{}, err
@@ -91,8 +91,8 @@ func (n *Node) Redeem(ctx context.Context, app realm.Client, q Redemption, from 
 // consentWithdrawn reports whether the user has withdrawn their consent since a code was issued.
 func (n *Node) consentWithdrawn(g *realm.Grant) (withdrawn bool) {
 	n.Read(func(s *realm.State) {
-		recorded := len(s.Consents(g.User)) < realm.ConsentsMax // the realm stores no more than that
-		withdrawn = recorded && !s.Allowed(g.User, g.Client, g.Scope)
+		recorded := len(s.Consents(g.User)) < realm.MaxConsents // the realm stores no more than that
+		withdrawn = recorded && !s.HasConsent(g.User, g.Client, g.Scope)
 	})
 	return withdrawn
 }
@@ -125,7 +125,7 @@ func (n *Node) RefreshFor(ctx context.Context, q RefreshRequest, from From) (Pai
 	if err != nil {
 		return Pair{}, err
 	}
-	if known && x.App() {
+	if known && x.IsApp() {
 		app, err := n.Party(ctx, q.Client, q.Secret, from)
 		if err != nil {
 			return Pair{}, err
@@ -167,7 +167,7 @@ func (n *Node) appPair(result realm.Result, refresh realm.Token, g *realm.Grant,
 	})
 	scope := Granted(&c.App, &u, strings.Fields(x.Scope))
 	claims := token.Claims{Subject: u.ID, Session: x.ID.String(), Client: x.Client, Scope: scope, Audience: []string{n.config.Issuer + UserInfoPath}}
-	if c.App.Own {
+	if c.App.FirstParty {
 		claims.Audience = nil
 		claims.Groups = intersect(scope, u.Groups)
 	}

@@ -56,7 +56,7 @@ type Challenge struct {
 func (n *Node) SendCode(
 	ctx context.Context, address, user, invitation string, from From,
 ) (Challenge, error) {
-	to, err := realm.ReadAddress(address, n.config.Country)
+	to, err := realm.ParseAddress(address, n.config.Country)
 	if err == nil && !n.reaches(to) {
 		err = errors.New("this server is not configured to send codes to this kind of address")
 	}
@@ -171,7 +171,7 @@ func (n *Node) LogInByCode(ctx context.Context, q ByCode, from From) (Pair, erro
 	}
 
 	var refresh realm.Token
-	login.Opening, refresh = n.opening("", owner.user.Groups, from)
+	login.SessionParams, refresh = n.opening("", owner.user.Groups, from)
 	result, err := n.propose(ctx, login)
 	if err == nil && result.Code == realm.LoginTaken {
 		// The provider's username is in use or reserved. The code is still valid.
@@ -213,7 +213,7 @@ func (n *Node) findCodeOwner(proof realm.Proof) codeOwner {
 	var owner codeOwner
 	n.Read(func(s *realm.State) {
 		var sealed []byte
-		owner.identity, sealed, owner.verified = s.Proves(proof)
+		owner.identity, sealed, owner.verified = s.IdentityForProof(proof)
 		owner.user, owner.exists = s.UserByIdentity(owner.identity)
 		owner.profile = openSealed[provider.Profile](n, profileLabel, sealed)
 		address := owner.identity
@@ -240,7 +240,7 @@ func (n *Node) prepareSignUp(login *realm.LogInByCode, profile provider.Profile,
 	}
 	login.Name = profile.Name
 	login.Email = profile.Email
-	login.Also = verifiedEmail(profile)
+	login.ExtraIdentity = verifiedEmail(profile)
 	if invitation != "" {
 		login.Invite = password.HashCode(invitation)
 		if !n.isInvited(invitation) {

@@ -102,7 +102,7 @@ func (n *Node) identifyToken(ctx context.Context, credential string) (Caller, er
 func (n *Node) isLogin(caller Caller) bool {
 	id, _ := realm.ParseSession(caller.session)
 	x, known := n.Session(id)
-	return known && !caller.Upstream && !x.App() && !x.APIKey()
+	return known && !caller.Upstream && !x.IsApp() && !x.APIKey()
 }
 
 // identifyRefreshToken accepts the current refresh token of a login session. It also accepts the
@@ -189,7 +189,7 @@ func RouteOf(path string) string {
 	if first == "" {
 		return "root"
 	}
-	return strings.ToLower(trim(first, realm.RouteBytesMax))
+	return strings.ToLower(trim(first, realm.MaxRouteBytes))
 }
 
 // UserID returns the ID of the user with the given ID or, failing that, with the given login. It

@@ -64,7 +64,7 @@ func (n *Node) signerFor(alg string, at int64) (signer, error) {
 		return n.signing(at)
 	}
 	var k realm.Key
-	n.Read(func(s *realm.State) { k, _ = s.SigningID(at) })
+	n.Read(func(s *realm.State) { k, _ = s.SigningIDKey(at) })
 	return n.unsealed(k)
 }
 
@@ -78,7 +78,7 @@ func (n *Node) makeIDKey(ctx context.Context) error {
 }
 
 func (n *Node) hasIDKey() (known bool) {
-	n.Read(func(s *realm.State) { _, known = s.SigningID(0) })
+	n.Read(func(s *realm.State) { _, known = s.SigningIDKey(0) })
 	return known
 }
 

@@ -75,7 +75,7 @@ func (n *Node) unsealed(k realm.Key) (signer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("auth: key %s: %w", k.ID, err)
 	}
-	if len(n.signers) >= 2*realm.KeysMax { // so some of them are retired
+	if len(n.signers) >= 2*realm.MaxKeys { // so some of them are retired
 		clear(n.signers)
 	}
 	n.signers[k.ID] = key
@@ -86,7 +86,7 @@ func (n *Node) unsealed(k realm.Key) (signer, error) {
 func (n *Node) signing(at int64) (*token.Private, error) {
 	var k realm.Key
 	var known bool
-	n.Read(func(s *realm.State) { k, known = s.Signing(at) })
+	n.Read(func(s *realm.State) { k, known = s.SigningKey(at) })
 	if !known {
 		return nil, errors.New("auth: there is no signing key")
 	}
@@ -112,7 +112,7 @@ func (n *Node) seed(ctx context.Context) error {
 	q := &realm.Seed{By: "start"}
 	for _, s := range n.config.Seeds {
 		known := false
-		n.Read(func(st *realm.State) { known = !st.Free(s.Login) || st.Retired(s.Login) }) // or the user has left
+		n.Read(func(st *realm.State) { known = !st.IsLoginAvailable(s.Login) || st.Retired(s.Login) }) // or the user has left
 		if known {
 			continue
 		}

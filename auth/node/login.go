@@ -24,7 +24,7 @@ var (
 // normalLogin is like realm.NormalLogin, but first trims the space that phones add after a word. The
 // error is a *password.Weak.
 func normalLogin(typed string) (string, error) {
-	login, err := realm.NormalLogin(strings.TrimSpace(typed))
+	login, err := realm.NormalizeLogin(strings.TrimSpace(typed))
 	if err != nil {
 		return "", &password.WeakError{Field: "login", Code: "login-invalid", Detail: err.Error()}
 	}
@@ -36,7 +36,7 @@ func normalLogin(typed string) (string, error) {
 func anyLogin(typed string) string {
 	login, err := normalLogin(typed)
 	if err != nil {
-		return "?" + trim(typed, realm.LoginBytesMax)
+		return "?" + trim(typed, realm.MaxLoginBytes)
 	}
 	return login
 }
@@ -89,7 +89,7 @@ func (n *Node) SignUp(ctx context.Context, q SignUp, from From) error {
 // instead, which takes the same time.
 func (n *Node) createUser(ctx context.Context, q *realm.SignUp) (bool, error) {
 	free := false
-	n.Read(func(s *realm.State) { free = s.Free(q.Login) })
+	n.Read(func(s *realm.State) { free = s.IsLoginAvailable(q.Login) })
 	if free {
 		_, err := n.Do(ctx, q)
 		if err == nil || IgnoreRefusal(err, realm.LoginTaken, realm.UserExists) != nil {
@@ -161,7 +161,7 @@ func (n *Node) logIn(ctx context.Context, q LogIn, from From) (p Pair, open real
 // enter opens a session for a user whose credentials have been checked.
 func (n *Node) enter(ctx context.Context, open realm.LogIn, from From) (Pair, error) {
 	var refresh realm.Token
-	open.Opening, refresh = n.opening("", n.User(open.User).Groups, from)
+	open.SessionParams, refresh = n.opening("", n.User(open.User).Groups, from)
 	result, err := n.propose(ctx, &open)
 	switch {
 	case err != nil:
@@ -246,8 +246,8 @@ func (n *Node) second(u *realm.User, code string) (step uint64, recovery realm.H
 func unspaced(code string) string { return strings.ReplaceAll(code, " ", "") }
 
 // opening generates the ID, the key and the first refresh token of a new session.
-func (n *Node) opening(client string, scope []string, from From) (realm.Opening, realm.Token) {
-	o := realm.Opening{Client: client, Scope: strings.Join(scope, " "), Agent: from.agent(),
+func (n *Node) opening(client string, scope []string, from From) (realm.SessionParams, realm.Token) {
+	o := realm.SessionParams{Client: client, Scope: strings.Join(scope, " "), Agent: from.agent(),
 		Address: from.IP()}
 	var nonce [16]byte
 	n.random(o.Session[:])

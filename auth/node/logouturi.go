@@ -28,8 +28,8 @@ func (r *Registration) checkLogoutURI() error {
 	switch {
 	case len(r.Redirects) == 0:
 		return errors.New("only an app with redirect_uris can have one")
-	case len(r.LogoutURI) > realm.URLBytesMax:
-		return fmt.Errorf("has %d bytes; must have at most %d", len(r.LogoutURI), realm.URLBytesMax)
+	case len(r.LogoutURI) > realm.MaxURLBytes:
+		return fmt.Errorf("has %d bytes; must have at most %d", len(r.LogoutURI), realm.MaxURLBytes)
 	case !isHTTPS && r.Public == publicMethod:
 		return errors.New("must start with https:// for a public client")
 	case !isHTTPS && !strings.HasPrefix(r.LogoutURI, "http://"):

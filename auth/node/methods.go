@@ -19,7 +19,7 @@ func enteredChallenge(user string, address realm.Identity) string {
 // sendVerification sends a code to an e-mail address that a user has just entered. The address is
 // already saved, and the user can request another code, so a failure is only logged.
 func (n *Node) sendVerification(ctx context.Context, user, email string, from From) {
-	to, err := realm.ReadAddress(email, "")
+	to, err := realm.ParseAddress(email, "")
 	if err != nil || !n.reaches(to) {
 		return
 	}
@@ -46,7 +46,7 @@ func (n *Node) AddIdentity(ctx context.Context, user string, q ByCode, from From
 		return err
 	}
 	if q.Challenge == "" {
-		entered, _ := realm.ReadAddress(n.User(user).Methods.EnteredEmail(), "")
+		entered, _ := realm.ParseAddress(n.User(user).Methods.EnteredEmail(), "")
 		q.Challenge = enteredChallenge(user, entered)
 	} else if err := n.recent(from); err != nil {
 		return err
@@ -124,8 +124,8 @@ func (n *Node) SetEmail(ctx context.Context, user, email, by string, from From) 
 
 // Users returns a page of the users who match a query; see realm.State.Users. The query may be a phone
 // number in any notation.
-func (n *Node) Users(after realm.Place, query string, limit int) (found []realm.User, next realm.Place) {
-	address, _ := realm.ReadAddress(query, n.config.Country)
+func (n *Node) Users(after realm.UserCursor, query string, limit int) (found []realm.User, next realm.UserCursor) {
+	address, _ := realm.ParseAddress(query, n.config.Country)
 	n.Read(func(s *realm.State) { found, next = s.Users(after, query, address, limit) })
 	return found, next
 }
@@ -143,7 +143,7 @@ func (n *Node) loginOf(typed string) string {
 // findUser returns the user who has a text as their login, the user who has verified it as an address,
 // and that address. Either user may be zero. They can differ, because a login can look like an address.
 func (n *Node) findUser(typed string) (byLogin, byAddress realm.User, address realm.Identity) {
-	address, _ = realm.ReadAddress(typed, n.config.Country)
+	address, _ = realm.ParseAddress(typed, n.config.Country)
 	n.Read(func(s *realm.State) {
 		byLogin, _ = s.UserByLogin(anyLogin(typed))
 		byAddress, _ = s.UserByIdentity(address)

@@ -351,4 +351,4 @@ func (f From) IP() string {
 	return f.Address.String()
 }
 
-func (f From) agent() string { return trim(f.Agent, realm.AgentBytesMax) }
+func (f From) agent() string { return trim(f.Agent, realm.MaxAgentBytes) }

@@ -130,11 +130,11 @@ func (n *Node) FinishSocialLogin(ctx context.Context, params url.Values) (Social
 	profile := n.fetchProfile(ctx, p, login, identity)
 	code := n.newSecret()
 	_, err = n.Do(ctx, &realm.AddCode{
-		ID:       id,
-		Identity: identity,
-		Code:     providerProof(id, code).Code,
-		Sealed:   n.sealJSON(profileLabel, profile),
-		Second:   true,
+		ID:        id,
+		Identity:  identity,
+		Code:      providerProof(id, code).Code,
+		Sealed:    n.sealJSON(profileLabel, profile),
+		MustExist: true,
 	})
 	if err != nil {
 		return SocialLoginResult{}, err
@@ -155,7 +155,7 @@ func (n *Node) findPendingLogin(state string) (realm.Hash, pendingLogin) {
 	}
 	id := realm.Hash(decoded)
 	var sealed []byte
-	n.Read(func(s *realm.State) { sealed, _ = s.Waiting(id) })
+	n.Read(func(s *realm.State) { sealed, _ = s.PendingCode(id) })
 	return id, openSealed[pendingLogin](n, pendingLoginLabel, sealed)
 }
 
@@ -189,11 +189,11 @@ func (n *Node) fetchProfile(
 // usernameAsLogin returns a provider's username as a login, or "" if it is not a valid one. It also
 // rejects e-mail addresses and phone numbers, because their real owners could then not log in with them.
 func (n *Node) usernameAsLogin(username string) string {
-	login, err := realm.NormalLogin(username)
+	login, err := realm.NormalizeLogin(username)
 	if err != nil {
 		return ""
 	}
-	if _, err := realm.ReadAddress(login, n.config.Country); err == nil {
+	if _, err := realm.ParseAddress(login, n.config.Country); err == nil {
 		return ""
 	}
 	return login
@@ -201,7 +201,7 @@ func (n *Node) usernameAsLogin(username string) string {
 
 // verifiedEmail returns the profile's e-mail address as an identity, or "" if it is not verified.
 func verifiedEmail(profile provider.Profile) realm.Identity {
-	address, err := realm.ReadAddress(profile.Email, "")
+	address, err := realm.ParseAddress(profile.Email, "")
 	if err != nil || !profile.EmailVerified || address.Kind() != realm.Mail {
 		return ""
 	}

@@ -105,7 +105,7 @@ func race(t *testing.T, round func(ctx context.Context, luck *rand.Rand) error) 
 func (s *setting) session(ctx context.Context) (Pair, error) {
 
 	open, refresh := s.opening("", nil, at(1))
-	result, err := s.Do(ctx, &realm.LogIn{User: ana, Checked: s.User(ana).Version, Opening: open})
+	result, err := s.Do(ctx, &realm.LogIn{User: ana, Checked: s.User(ana).Version, SessionParams: open})
 	if err != nil {
 		return Pair{}, err
 	}

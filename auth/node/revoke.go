@@ -105,7 +105,7 @@ func (n *Node) issuedTo(ctx context.Context, text string) (clientID string, err 
 		id, _ := realm.ParseSession(claims.Session)
 		session, _ = n.Session(id)
 	}
-	if !session.App() {
+	if !session.IsApp() {
 		return "", nil
 	}
 	return session.Client, nil

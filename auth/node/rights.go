@@ -69,7 +69,7 @@ func (n *Node) isValidReset(s *realm.State, user realm.User, code realm.Hash) bo
 	creator, _ := s.User(recovery.By)
 	isBacked := creator.Version == recovery.Checked &&
 		MayReset(n.rights(s, recovery.By), user, removesFactor)
-	return s.GoodReset(user.ID, code) && (recovery.By == "" || isBacked)
+	return s.IsValidReset(user.ID, code) && (recovery.By == "" || isBacked)
 }
 
 // isValidInvitation reports whether an invitation is open, and its creator is still an administrator.

@@ -29,7 +29,7 @@ func (n *Node) ForClient(ctx context.Context, id, secret, scope string, from Fro
 	}
 	wanted := narrow(token.Claims{Scope: c.Scope}, requested).Scope // without duplicates
 	result, err := n.propose(ctx, &realm.Note{Kind: "client-token", By: id, Address: from.IP(),
-		Detail: trim(strings.Join(wanted, " "), realm.DetailBytesMax)})
+		Detail: trim(strings.Join(wanted, " "), realm.MaxDetailBytes)})
 	if err != nil {
 		return Pair{}, err
 	}
@@ -74,6 +74,6 @@ func (n *Node) Client(ctx context.Context, id, secret string, from From) (Client
 		return Client{}, ErrClient
 	}
 	_, err := n.propose(ctx, &realm.Note{Kind: "client-refused", Address: from.IP(),
-		Detail: printable(trim(id, realm.ClientBytesMax))})
+		Detail: printable(trim(id, realm.MaxClientBytes))})
 	return Client{}, errors.Join(ErrClient, err)
 }

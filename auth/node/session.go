@@ -30,7 +30,7 @@ func (n *Node) SessionStatus(ctx context.Context, id realm.SessionID) (SessionSt
 	var c Client
 	n.Read(func(s *realm.State) { c = n.client(s, x.Client) })
 	status := SessionStatus{Active: true}
-	if !x.App() || c.App.Own { // a third-party app's tokens have no groups
+	if !x.IsApp() || c.App.FirstParty { // a third-party app's tokens have no groups
 		status.Groups = intersect(n.User(x.User).Groups, n.grantedScope(&x))
 	}
 	return status, nil
@@ -46,7 +46,7 @@ func (n *Node) active(x *realm.Session) bool {
 // appRemoved reports whether a session belongs to an app that is no longer registered. The realm
 // does not end such a session if the app was removed from CLIENTS, or by an older version.
 func (n *Node) appRemoved(s *realm.State, x *realm.Session) bool {
-	if !x.App() {
+	if !x.IsApp() {
 		return false
 	}
 	c := n.client(s, x.Client)

@@ -75,7 +75,7 @@ func (c *Config) ReadSeeds(text string) (seeds []Seed, err error) {
 		return nil, errors.New(serve.Detail(err))
 	}
 	for i, s := range seeds {
-		login, err := realm.NormalLogin(s.Login)
+		login, err := realm.NormalizeLogin(s.Login)
 		err = cmp.Or(err, c.Policy.Check("password", login, s.Password, false),
 			checkName(s.Name), checkEmail(s.Email), CheckGroups(s.Groups))
 		if err != nil {

@@ -22,7 +22,7 @@ const (
 // snapshotPolicy asks for a snapshot after many slots, on Close, and soon after a user was deleted.
 func (n *Node) snapshotPolicy() live.Snapshots {
 	countDeleted := func() (count uint64) {
-		n.Read(func(s *realm.State) { _, count, _ = s.Departures(math.MaxUint64) })
+		n.Read(func(s *realm.State) { _, count, _ = s.Deletions(math.MaxUint64) })
 		return count
 	}
 	deleted, owed := countDeleted(), 0

@@ -47,7 +47,7 @@ const ownClient = serve.Audience
 // pair returns the tokens of a session that was opened or rotated. If scope is not empty, the access
 // token is narrowed to it.
 func (n *Node) pair(result realm.Result, refresh realm.Token, scope []string) (Pair, error) {
-	if x, _ := n.Session(result.Session); x.App() {
+	if x, _ := n.Session(result.Session); x.IsApp() {
 		return n.appPair(result, refresh, nil, scope)
 	}
 	groups := result.Groups // the user's current groups, and not those at the login
@@ -126,7 +126,7 @@ func (n *Node) refresh(ctx context.Context, text string, scope []string, from Fr
 	}
 	next := realm.Successor(session.Key, session.ID, old.Generation()+1, text)
 	agent := from.agent()
-	if session.App() {
+	if session.IsApp() {
 		agent = "" // an app's session keeps the app's name
 	}
 	result, err := n.proposeGrant(ctx, &realm.Refresh{
@@ -203,7 +203,7 @@ func (n *Node) Exchange(ctx context.Context, text string, from From) (Pair, erro
 	refresh := realm.Successor(open.Key, open.Session, 1, text)
 	open.Token = refresh.Hash()
 	result, err := n.proposeGrant(ctx,
-		&realm.ExchangeLegacy{Hash: realm.HashOf(text), Sealed: sealSuccessor(text, refresh), Opening: open})
+		&realm.ExchangeLegacy{Hash: realm.HashOf(text), Sealed: sealSuccessor(text, refresh), SessionParams: open})
 	if err != nil {
 		return Pair{}, err
 	}

@@ -180,9 +180,9 @@ func TestMigration(t *testing.T) {
 	s := open(t, nil)
 	old := func(i int) string { return fmt.Sprintf("%s-%08x", []string{"legacy", "a.j.wt"}[i%2], i) } // some have the form of a JWT
 	user := func(i int) string { return fmt.Sprint("m", i/2) }                                        // each has two
-	for i := 0; i < count; i += realm.RowsMax {
+	for i := 0; i < count; i += realm.MaxRows {
 		q, users := &realm.ImportLegacy{By: "root"}, &realm.Seed{By: "root"}
-		for j := i; j < min(count, i+realm.RowsMax); j++ {
+		for j := i; j < min(count, i+realm.MaxRows); j++ {
 			users.Users = append(users.Users, realm.SeedUser{User: user(j), Login: user(j)})
 			q.Tokens = append(q.Tokens, realm.LegacyToken{Hash: realm.HashOf(old(j)), User: user(j), Expires: start.Add(30 * 24 * time.Hour).UnixMilli()})
 		}

@@ -9,28 +9,28 @@ import (
 
 // Lengths of RFC 5321, section 4.5.3.1, and of ITU-T E.164, whose shortest numbers in use have 7 digits with their country's code.
 const (
-	localBytesMax  = 64
-	labelBytesMax  = 63
-	phoneDigitsMin = 7
-	phoneDigitsMax = 15
+	maxLocalBytes  = 64
+	maxLabelBytes  = 63
+	minPhoneDigits = 7
+	maxPhoneDigits = 15
 )
 
-// ReadAddress reads what people type where an e-mail address or a phone number is wanted. Two spellings of one address become one
+// ParseAddress reads what people type where an e-mail address or a phone number is wanted. Two spellings of one address become one
 // identity. A phone number without a country's code is of the country, as "82"; its leading 0 is dropped, as in Korea. The error is
 // for who typed it.
-func ReadAddress(typed, country string) (Identity, error) {
-	text := strings.TrimSpace(plain(typed))
+func ParseAddress(typed, country string) (Identity, error) {
+	text := strings.TrimSpace(normalizeWidth(typed))
 	if strings.Contains(text, "@") {
-		email, err := normalEmail(text)
+		email, err := normalizeEmail(text)
 		return Mail + ":" + Identity(email), err
 	}
-	phone, err := normalPhone(text, country)
+	phone, err := normalizePhone(text, country)
 	return Phone + ":" + Identity(phone), err
 }
 
-// plain is a text without what no one sees, and with the ASCII characters that those of full width stand for: keyboards for Korean
+// normalizeWidth is a text without what no one sees, and with the ASCII characters that those of full width stand for: keyboards for Korean
 // and Japanese type them.
-func plain(text string) string {
+func normalizeWidth(text string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
 		case unicode.Is(unicode.Cf, r):
@@ -44,40 +44,40 @@ func plain(text string) string {
 	}, text)
 }
 
-// normalEmail is an address in lower case: by RFC 5321 the part before '@' might differ by case, but nobody has two mailboxes that do.
-func normalEmail(text string) (string, error) {
+// normalizeEmail is an address in lower case: by RFC 5321 the part before '@' might differ by case, but nobody has two mailboxes that do.
+func normalizeEmail(text string) (string, error) {
 	text = strings.TrimSuffix(strings.ToLower(text), ".")
 	at := strings.LastIndexByte(text, '@')
 	local, domain := text[:at], text[at+1:]
 	labels := strings.Split(domain, ".")
 	switch {
-	case len(text) > EmailBytesMax || len(local) > localBytesMax:
+	case len(text) > MaxEmailBytes || len(local) > maxLocalBytes:
 		return "", errors.New("is too long for an e-mail address")
-	case !dotted(strings.Split(local, "."), "!#$%&'*+/=?^_`{|}~-"):
+	case !validParts(strings.Split(local, "."), "!#$%&'*+/=?^_`{|}~-"):
 		return "", fmt.Errorf("has an invalid part %q before the @", local)
-	case len(labels) < 2 || !dotted(labels, "-") || strings.Trim(labels[len(labels)-1], "0123456789") == "":
+	case len(labels) < 2 || !validParts(labels, "-") || strings.Trim(labels[len(labels)-1], "0123456789") == "":
 		return "", fmt.Errorf("has the invalid domain %q; use a domain such as example.com", domain)
 	}
 	for _, label := range labels {
-		if len(label) > labelBytesMax || strings.Trim(label, "-") != label {
+		if len(label) > maxLabelBytes || strings.Trim(label, "-") != label {
 			return "", fmt.Errorf("has the invalid domain %q", domain)
 		}
 	}
 	return text, nil
 }
 
-// dotted says whether each part has letters, digits, and characters of others.
-func dotted(parts []string, others string) bool {
+// validParts says whether each part has letters, digits, and characters of others.
+func validParts(parts []string, extraChars string) bool {
 	for _, part := range parts {
-		if part == "" || strings.Trim(part, lowerAndDigits+others) != "" {
+		if part == "" || strings.Trim(part, lowerAndDigits+extraChars) != "" {
 			return false
 		}
 	}
 	return true
 }
 
-// normalPhone is a number as E.164 has it: "+821012345678".
-func normalPhone(text, country string) (string, error) {
+// normalizePhone is a number as E.164 has it: "+821012345678".
+func normalizePhone(text, country string) (string, error) {
 	text = strings.Replace(text, "(0)", "", 1) // +82 (0)10 …
 	digits := strings.Map(func(r rune) rune {
 		if strings.ContainsRune(" -.()/‐‑‒–—−ー·", r) {
@@ -85,25 +85,25 @@ func normalPhone(text, country string) (string, error) {
 		}
 		return r
 	}, text)
-	digits, abroad := strings.CutPrefix(digits, "+")
-	if !abroad {
-		digits, abroad = strings.CutPrefix(digits, "00")
+	digits, international := strings.CutPrefix(digits, "+")
+	if !international {
+		digits, international = strings.CutPrefix(digits, "00")
 	}
 	if digits == "" || strings.Trim(digits, "0123456789") != "" {
 		return "", errors.New("is neither an e-mail address nor a phone number")
 	}
-	own, named := strings.CutPrefix(digits, country)
-	if national, zero := strings.CutPrefix(digits, "0"); !abroad && zero {
-		own, named = national, true
-	} else if !abroad && (!named || len(own) < phoneDigitsMin) { // neither 010 … nor 82 10 …
-		own, named = digits, true
+	subscriber, domestic := strings.CutPrefix(digits, country)
+	if national, hasTrunkPrefix := strings.CutPrefix(digits, "0"); !international && hasTrunkPrefix {
+		subscriber, domestic = national, true
+	} else if !international && (!domestic || len(subscriber) < minPhoneDigits) { // neither 010 … nor 82 10 …
+		subscriber, domestic = digits, true
 	}
-	if named && country != "" {
-		digits = country + strings.TrimPrefix(own, "0") // +82 010 … is how many write it
-	} else if !abroad {
+	if domestic && country != "" {
+		digits = country + strings.TrimPrefix(subscriber, "0") // +82 010 … is how many write it
+	} else if !international {
 		return "", errors.New("must start with + and a country code")
 	}
-	if len(digits) < phoneDigitsMin || len(digits) > phoneDigitsMax || digits[0] == '0' {
+	if len(digits) < minPhoneDigits || len(digits) > maxPhoneDigits || digits[0] == '0' {
 		return "", errors.New("has too few or too many digits for a phone number")
 	}
 	return "+" + digits, nil

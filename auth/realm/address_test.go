@@ -2,8 +2,8 @@ package realm
 
 import "testing"
 
-// TestReadAddress reads addresses as people type and paste them, in Korea.
-func TestReadAddress(t *testing.T) {
+// TestParseAddress reads addresses as people type and paste them, in Korea.
+func TestParseAddress(t *testing.T) {
 	for typed, want := range map[string]Identity{
 		"010-1234-5678":   "tel:+821012345678",
 		"010 1234 5678":   "tel:+821012345678",
@@ -26,21 +26,21 @@ func TestReadAddress(t *testing.T) {
 		"minji＠example．com":            "mailto:minji@example.com",
 		"min.ji+market@mail.co.kr":     "mailto:min.ji+market@mail.co.kr",
 	} {
-		if got, err := ReadAddress(typed, "82"); err != nil || got != want || !got.valid() {
+		if got, err := ParseAddress(typed, "82"); err != nil || got != want || !got.valid() {
 			t.Errorf("ReadAddress(%q) = %q, %v, want %q", typed, got, err, want)
 		}
 	}
 	for _, typed := range []string{"", " ", "minji", "@", "minji@", "@example.com", "minji@example", "minji@example..com", "minji@-a.com",
 		".minji@example.com", "min ji@example.com", "minji@example.com\r\nBcc: a@example.com", "minji@127.0.0.1", "a@b@example.com", "민지@example.com",
 		"minji@한글.한국", "010", "+", "00", "+0101234567", "010-1234-5678-9999-0000", "010-1234-567x", "+82+1012345678"} {
-		if got, err := ReadAddress(typed, "82"); err == nil {
+		if got, err := ParseAddress(typed, "82"); err == nil {
 			t.Errorf("ReadAddress(%q) = %q", typed, got)
 		}
 	}
-	if got, err := ReadAddress("010-1234-5678", ""); err == nil {
+	if got, err := ParseAddress("010-1234-5678", ""); err == nil {
 		t.Errorf("a number of no country is %q", got)
 	}
-	if got, err := ReadAddress("+82 10-1234-5678", ""); err != nil || got != "tel:+821012345678" {
+	if got, err := ParseAddress("+82 10-1234-5678", ""); err != nil || got != "tel:+821012345678" {
 		t.Errorf("a number with its country is %q, %v", got, err)
 	}
 }

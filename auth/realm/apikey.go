@@ -8,18 +8,18 @@ import (
 // AddAPIKey opens a session for programs: its first refresh token, the API key, is good until Expires and has no successor. Refused:
 // UserUnknown, UserDisabled, Full. The same again is Same. Result: User, Session, Scope, Groups.
 type AddAPIKey struct {
-	User    string
-	Expires int64 // Unix milliseconds
-	By      string
-	Opening // its Agent is the key's name
+	User          string
+	Expires       int64 // Unix milliseconds
+	By            string
+	SessionParams // its Agent is the key's name
 }
 
 // AddLimitedKey is AddAPIKey for a key that is limited to its scope. Its Client is LimitedKeyClient.
 // It is a separate command so that an older process stops at it and does not misread it.
 type AddLimitedKey struct{ AddAPIKey }
 
-// APIKeysMax is how many of a user's sessions may be API keys.
-const APIKeysMax = SessionsPerUserMax / 4
+// MaxAPIKeys is how many of a user's sessions may be API keys.
+const MaxAPIKeys = MaxSessionsPerUser / 4
 
 const apiKeyPrefix = "dk_"
 
@@ -30,18 +30,18 @@ const APIKeyClient = "API key"
 const LimitedKeyClient = "limited API key"
 
 // APIKey reports whether a session is an API key, limited or not.
-func (x *Session) APIKey() bool { return x.Client == APIKeyClient || x.LimitedKey() }
+func (sess *Session) APIKey() bool { return sess.Client == APIKeyClient || sess.LimitedKey() }
 
 // LimitedKey reports whether a session is an API key that is limited to its scope.
-func (x *Session) LimitedKey() bool { return x.Client == LimitedKeyClient }
+func (sess *Session) LimitedKey() bool { return sess.Client == LimitedKeyClient }
 
 // APIKeys returns the API keys of all users that are valid at the time now, ordered by id. It scans
 // all sessions.
 func (s *State) APIKeys(now int64) []Session {
 	var keys []Session
-	for _, x := range s.sessions {
-		if x.APIKey() && x.Alive(now) {
-			keys = append(keys, x.Session)
+	for _, sess := range s.sessions {
+		if sess.APIKey() && sess.Alive(now) {
+			keys = append(keys, sess.Session)
 		}
 	}
 	slices.SortFunc(keys, func(a, b Session) int { return slices.Compare(a.ID[:], b.ID[:]) })
@@ -60,45 +60,47 @@ func ParseAPIKey(text string) (t Token, ok bool) {
 	return ParseToken(refreshPrefix + rest)
 }
 
-func (q *AddAPIKey) fields(c *coder) {
-	c.user(&q.User)
-	number(c, &q.Expires)
-	c.by(&q.By)
-	q.Opening.fields(c)
+func (req *AddAPIKey) fields(c *coder) {
+	c.user(&req.User)
+	codeNumber(c, &req.Expires)
+	c.by(&req.By)
+	req.SessionParams.fields(c)
 }
 
-func (q *AddAPIKey) apply(s *State) Result     { return s.addAPIKey(q, APIKeyClient) }
-func (q *AddLimitedKey) apply(s *State) Result { return s.addAPIKey(&q.AddAPIKey, LimitedKeyClient) }
+func (req *AddAPIKey) apply(s *State) Result { return s.addAPIKey(req, APIKeyClient) }
+func (req *AddLimitedKey) apply(s *State) Result {
+	return s.addAPIKey(&req.AddAPIKey, LimitedKeyClient)
+}
 
-func (s *State) addAPIKey(q *AddAPIKey, client string) Result {
-	u := s.users[q.User]
+func (s *State) addAPIKey(req *AddAPIKey, client string) Result {
+	u := s.users[req.User]
 	if u == nil {
-		return refuse(UserUnknown)
+		return resultOf(UserUnknown)
 	}
-	if x := s.sessions[q.Session]; x != nil {
-		return s.opened(u, x, &q.Opening)
+	if sess := s.sessions[req.Session]; sess != nil {
+		return s.reopenResult(u, sess, &req.SessionParams)
 	}
-	code := s.room(&q.Opening)
+	code := s.checkNewSession(&req.SessionParams)
 	switch {
 	case code != Done:
 	case u.Disabled:
 		code = UserDisabled
-	case q.Expires <= s.now || q.Client != client:
+	case req.Expires <= s.now || req.Client != client:
 		code = Invalid
-	case u.apiKeys() >= APIKeysMax || len(u.alive) >= s.limits.perUser:
+	case u.countAPIKeys() >= MaxAPIKeys || len(u.alive) >= s.limits.perUser:
 		code = Full
 	}
 	if code != Done {
 		return u.result(code)
 	}
-	result := s.addSession(u, &q.Opening, nil, q.Expires, q.Expires)
-	s.event(Event{Kind: EventAPIKey, User: u.ID, By: q.By, Session: q.Session, Address: q.Address, Detail: q.Agent})
+	result := s.addSession(u, &req.SessionParams, nil, req.Expires, req.Expires)
+	s.addEvent(Event{Kind: EventAPIKey, User: u.ID, By: req.By, Session: req.Session, Address: req.Address, Detail: req.Agent})
 	return result
 }
 
-func (u *user) apiKeys() (n int) {
-	for _, x := range u.alive {
-		if x.APIKey() {
+func (u *user) countAPIKeys() (n int) {
+	for _, sess := range u.alive {
+		if sess.APIKey() {
 			n++
 		}
 	}

@@ -14,50 +14,50 @@ type UseBoundGrant struct{ UseGrant }
 // and the users' consents. Errors: Unknown. Result: Ended.
 type RevokeClient struct{ RemoveClient }
 
-func (q *UseBoundGrant) apply(s *State) Result {
-	grant := s.grants[q.Session]
-	result := q.UseGrant.apply(s)
+func (req *UseBoundGrant) apply(s *State) Result {
+	grant := s.grants[req.Session]
+	result := req.UseGrant.apply(s)
 	if result.Code == Done {
-		s.boundTo[q.Session] = grant.LogIn
+		s.boundTo[req.Session] = grant.LogIn
 	}
 	return result
 }
 
-func (q *RevokeClient) apply(s *State) Result {
-	result := q.RemoveClient.apply(s)
+func (req *RevokeClient) apply(s *State) Result {
+	result := req.RemoveClient.apply(s)
 	if result.Code != Done {
 		return result
 	}
 	var sessions []*session
-	for _, x := range s.sessions {
-		if x.Client == q.ID && x.Ended == 0 {
-			sessions = append(sessions, x)
+	for _, sess := range s.sessions {
+		if sess.Client == req.ID && sess.Ended == 0 {
+			sessions = append(sessions, sess)
 		}
 	}
 	slices.SortFunc(sessions, compareSessions)
-	for _, x := range sessions {
-		s.end(x, endedByClientRemoval, q.By, q.Address)
+	for _, sess := range sessions {
+		s.revokeSession(sess, endedByClientRemoval, req.By, req.Address)
 	}
-	delete(s.logoutEndpoints, q.ID)
-	maps.DeleteFunc(s.grants, func(_ SessionID, g *Grant) bool { return g.Client == q.ID })
+	delete(s.logoutEndpoints, req.ID)
+	maps.DeleteFunc(s.grants, func(_ SessionID, g *Grant) bool { return g.Client == req.ID })
 	for user := range s.consents {
-		s.forgetConsent(user, q.ID)
+		s.deleteConsent(user, req.ID)
 	}
 	result.Ended = len(sessions)
 	return result
 }
 
-// endBound ends the app sessions that are bound to a login session.
-func (s *State) endBound(login *session, by, address string) {
+// revokeBoundSessions ends the app sessions that are bound to a login session.
+func (s *State) revokeBoundSessions(login *session, by, address string) {
 	var bound []*session
-	for _, x := range s.users[login.User].alive {
-		if s.boundTo[x.ID] == login.ID {
-			bound = append(bound, x)
+	for _, sess := range s.users[login.User].alive {
+		if s.boundTo[sess.ID] == login.ID {
+			bound = append(bound, sess)
 		}
 	}
 	slices.SortFunc(bound, compareSessions)
-	for _, x := range bound {
-		s.end(x, endedWithLogIn, by, address)
+	for _, sess := range bound {
+		s.revokeSession(sess, endedWithLogIn, by, address)
 	}
 }
 
@@ -68,7 +68,7 @@ func (s *State) boundRows(c *coder) {
 		rows = append(rows, row{app, login})
 	}
 	slices.SortFunc(rows, func(a, b row) int { return slices.Compare(a.app[:], b.app[:]) })
-	list(c, &rows, "bound sessions", math.MaxInt32, 2*len(SessionID{}), func(c *coder, r *row) {
+	codeList(c, &rows, "bound sessions", math.MaxInt32, 2*len(SessionID{}), func(c *coder, r *row) {
 		c.fixed(r.app[:])
 		c.fixed(r.login[:])
 		if c.reading {

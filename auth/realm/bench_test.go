@@ -9,8 +9,8 @@ import (
 )
 
 // benchHash makes a hash of a number.
-func benchHash(what byte, n int) (h Hash) {
-	h[0] = what
+func benchHash(tag byte, n int) (h Hash) {
+	h[0] = tag
 	binary.BigEndian.PutUint64(h[8:], uint64(n))
 	return h
 }
@@ -25,7 +25,7 @@ func benchState(b *testing.B, users, sessions int) *State {
 		benchApply(b, s, signUp)
 		for i := range sessions {
 			id := benchHash(1, n*sessions+i)
-			benchApply(b, s, &LogIn{User: signUp.User, Checked: 1, Opening: Opening{Session: SessionID(id[:16]), Token: id,
+			benchApply(b, s, &LogIn{User: signUp.User, Checked: 1, SessionParams: SessionParams{Session: SessionID(id[:16]), Token: id,
 				Client: "web",
 				Agent:  strings.Repeat("Mozilla", 13)[:90], Address: fmt.Sprintf("192.0.2.%d", i)}})
 		}
@@ -34,10 +34,10 @@ func benchState(b *testing.B, users, sessions int) *State {
 }
 
 // benchApply applies a request as it comes from the log.
-func benchApply(b *testing.B, s *State, q Request) {
-	q = must(Decode(must(Encode(q))))
-	if result := s.Apply(at(0), q); result.Code != Done {
-		b.Fatalf("%T: %v", q, result.Code)
+func benchApply(b *testing.B, s *State, req Request) {
+	req = must(Decode(must(Encode(req))))
+	if result := s.Apply(positionAt(0), req); result.Code != Done {
+		b.Fatalf("%T: %v", req, result.Code)
 	}
 }
 
@@ -53,36 +53,36 @@ func BenchmarkMemory(b *testing.B) {
 	const users, sessions, tokens = 100_000, 3, 300_000
 	for b.Loop() {
 		before := heapBytes()
-		alone := benchState(b, users, 0)
-		alone.events = nil
+		usersOnly := benchState(b, users, 0)
+		usersOnly.events = nil
 		perUser := (heapBytes() - before) / users
-		runtime.KeepAlive(alone)
-		alone = nil
+		runtime.KeepAlive(usersOnly)
+		usersOnly = nil
 		before = heapBytes()
-		both := benchState(b, users, sessions)
-		both.events = nil
+		withSessions := benchState(b, users, sessions)
+		withSessions.events = nil
 		perSession := (heapBytes() - before - users*perUser) / (users * sessions)
 		before = heapBytes()
-		for n := range tokens / RowsMax {
-			q := &ImportLegacy{}
-			for i := range RowsMax {
-				q.Tokens = append(q.Tokens, LegacyToken{benchHash(2, n*RowsMax+i), benchUser(i), startTime + day, false})
+		for n := range tokens / MaxRows {
+			req := &ImportLegacy{}
+			for i := range MaxRows {
+				req.Tokens = append(req.Tokens, LegacyToken{benchHash(2, n*MaxRows+i), benchUser(i), startTime + day, false})
 			}
-			benchApply(b, both, q)
+			benchApply(b, withSessions, req)
 		}
 		perToken := (heapBytes() - before) / tokens
 		before = heapBytes()
-		for range EventsMax * 3 {
-			benchApply(b, both, &Note{Kind: "log-in-failed", User: benchUser(1), Address: "192.0.2.1", Detail: "password"})
+		for range MaxEvents * 3 {
+			benchApply(b, withSessions, &Note{Kind: "log-in-failed", User: benchUser(1), Address: "192.0.2.1", Detail: "password"})
 		}
-		perEvent := (heapBytes() - before) / EventsMax
-		whole := both.Snapshot()
+		perEvent := (heapBytes() - before) / MaxEvents
+		snapshot := withSessions.Snapshot()
 		b.ReportMetric(float64(perUser), "B/user")
 		b.ReportMetric(float64(perSession), "B/session")
 		b.ReportMetric(float64(perToken), "B/legacy-token")
 		b.ReportMetric(float64(perEvent), "B/event")
-		b.ReportMetric(float64(len(whole))/users, "snapshot-B/user")
-		runtime.KeepAlive(both)
+		b.ReportMetric(float64(len(snapshot))/users, "snapshot-B/user")
+		runtime.KeepAlive(withSessions)
 	}
 }
 
@@ -97,21 +97,21 @@ func BenchmarkRefresh(b *testing.B) {
 		if generation > 0 {
 			token = benchHash(3, i-users)
 		}
-		q := &Refresh{Session: SessionID(id[:16]), Generation: uint32(generation + 1), Token: token, Next: benchHash(3, i),
+		req := &Refresh{Session: SessionID(id[:16]), Generation: uint32(generation + 1), Token: token, Next: benchHash(3, i),
 			Sealed: make([]byte, 80), Address: "192.0.2.1"}
-		commands[i], _ = Encode(q)
+		commands[i], _ = Encode(req)
 	}
 	benchCommands(b, s, commands)
 }
 
-// BenchmarkLogIn opens sessions, from the command on; beyond SessionsPerUserMax each ends another.
+// BenchmarkLogIn opens sessions, from the command on; beyond MaxSessionsPerUser each ends another.
 func BenchmarkLogIn(b *testing.B) {
 	const users = 10_000
 	s := benchState(b, users, 0)
 	commands := make([][]byte, b.N)
 	for i := range commands {
 		id := benchHash(1, i)
-		commands[i], _ = Encode(&LogIn{User: benchUser(i % users), Checked: 1, Opening: Opening{Session: SessionID(id[:16]),
+		commands[i], _ = Encode(&LogIn{User: benchUser(i % users), Checked: 1, SessionParams: SessionParams{Session: SessionID(id[:16]),
 			Token: id}})
 	}
 	benchCommands(b, s, commands)
@@ -122,7 +122,7 @@ func benchCommands(b *testing.B, s *State, commands [][]byte) {
 	b.ReportAllocs()
 	b.ResetTimer()
 	for i, command := range commands {
-		if result := s.Apply(at(int64(i)), must(Decode(command))); result.Code != Done {
+		if result := s.Apply(positionAt(int64(i)), must(Decode(command))); result.Code != Done {
 			b.Fatalf("command %d: %v", i, result.Code)
 		}
 	}
@@ -131,17 +131,17 @@ func benchCommands(b *testing.B, s *State, commands [][]byte) {
 // BenchmarkSnapshot writes and restores 10,000 users with three sessions each.
 func BenchmarkSnapshot(b *testing.B) {
 	s := benchState(b, 10_000, 3)
-	whole := s.Snapshot()
+	snapshot := s.Snapshot()
 	b.Run("write", func(b *testing.B) {
-		b.SetBytes(int64(len(whole)))
+		b.SetBytes(int64(len(snapshot)))
 		for b.Loop() {
 			s.Snapshot()
 		}
 	})
 	b.Run("restore", func(b *testing.B) {
-		b.SetBytes(int64(len(whole)))
+		b.SetBytes(int64(len(snapshot)))
 		for b.Loop() {
-			if err := New().Restore(whole); err != nil {
+			if err := New().Restore(snapshot); err != nil {
 				b.Fatal(err)
 			}
 		}

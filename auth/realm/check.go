@@ -51,16 +51,16 @@ func (s *State) checkUsers() error {
 		case len(u.alive) > s.limits.perUser:
 			return fmt.Errorf("user %q has %d sessions; the maximum is %d",
 				id, len(u.alive), s.limits.perUser)
-		case u.reset.good(s.now + ResetLife.Milliseconds()):
+		case u.reset.isValid(s.now + ResetLife.Milliseconds()):
 			return fmt.Errorf("user %q has a reset code with the invalid expiry %d", id, u.reset.expires)
-		case u.cut > s.requests:
+		case u.legacyCutoff > s.requests:
 			return fmt.Errorf(
 				"user %q has a revocation cutoff at request %d, but there were only %d requests",
-				id, u.cut, s.requests)
+				id, u.legacyCutoff, s.requests)
 		}
-		for i, x := range u.alive {
-			if x.User != id || x.Ended != 0 || s.sessions[x.ID] != x || slices.Contains(u.alive[:i], x) {
-				return fmt.Errorf("user %q has a duplicate or stale entry for session %v", id, x.ID)
+		for i, sess := range u.alive {
+			if sess.User != id || sess.Ended != 0 || s.sessions[sess.ID] != sess || slices.Contains(u.alive[:i], sess) {
+				return fmt.Errorf("user %q has a duplicate or stale entry for session %v", id, sess.ID)
 			}
 		}
 	}
@@ -75,24 +75,24 @@ func (s *State) checkSessions() error {
 	for _, g := range s.grace {
 		sealed[g.session] = sealed[g.session] || g.session.Rotated == g.rotated
 	}
-	for id, x := range s.sessions {
-		if x.Ended == 0 {
+	for id, sess := range s.sessions {
+		if sess.Ended == 0 {
 			alive++
 		}
 		switch {
-		case x.ID != id:
-			return fmt.Errorf("session %v is indexed as %v", x.ID, id)
-		case s.users[x.User] == nil && x.Ended == 0:
-			return fmt.Errorf("session %v belongs to the unknown user %q", id, x.User)
-		case (x.Ended == 0) != s.due.has(x):
+		case sess.ID != id:
+			return fmt.Errorf("session %v is indexed as %v", sess.ID, id)
+		case s.users[sess.User] == nil && sess.Ended == 0:
+			return fmt.Errorf("session %v belongs to the unknown user %q", id, sess.User)
+		case (sess.Ended == 0) != s.due.has(sess):
 			return fmt.Errorf("session %v has the end time %d, which contradicts has-deadline=%v",
-				id, x.Ended, s.due.has(x))
-		case x.Generation == 0 || x.Expires > x.End || x.Rotated < x.Created || x.Used < x.Rotated || x.Used > s.now:
+				id, sess.Ended, s.due.has(sess))
+		case sess.Generation == 0 || sess.Expires > sess.End || sess.Rotated < sess.Created || sess.Used < sess.Rotated || sess.Used > s.now:
 			return fmt.Errorf("session %v has inconsistent times", id)
-		case (x.Generation == 1) != (x.Previous == Hash{}):
+		case (sess.Generation == 1) != (sess.Previous == Hash{}):
 			return fmt.Errorf("session %v has a previous token that does not match its generation %d",
-				id, x.Generation)
-		case x.Sealed != nil && (!sealed[x] || x.Ended != 0 || !s.inGrace(x)):
+				id, sess.Generation)
+		case sess.Sealed != nil && (!sealed[sess] || sess.Ended != 0 || !s.inGrace(sess)):
 			return fmt.Errorf("session %v retains its successor too long", id)
 		}
 	}
@@ -155,7 +155,7 @@ func (s *State) checkLegacy() error {
 		switch {
 		case l.hash != hash || !s.legacyDue.has(l):
 			return fmt.Errorf("legacy token %x is indexed incorrectly or has no deadline", hash[:4])
-		case (l.Exchanged != 0) != (l.Session != SessionID{}) || l.known > s.requests:
+		case (l.Exchanged != 0) != (l.Session != SessionID{}) || l.importedBy > s.requests:
 			return fmt.Errorf("legacy token %x has an inconsistent exchange: time %d, session %v",
 				hash[:4], l.Exchanged, l.Session)
 		}
@@ -164,13 +164,13 @@ func (s *State) checkLegacy() error {
 }
 
 func (s *State) checkClients() error {
-	for user, all := range s.consents {
-		if s.users[user] == nil || len(all) == 0 || len(all) > ConsentsMax {
-			return fmt.Errorf("invalid list of %d consents for user %q", len(all), user)
+	for user, consents := range s.consents {
+		if s.users[user] == nil || len(consents) == 0 || len(consents) > MaxConsents {
+			return fmt.Errorf("invalid list of %d consents for user %q", len(consents), user)
 		}
 	}
 	for id := range s.boundTo {
-		if x := s.sessions[id]; x == nil || x.Ended != 0 || !x.App() {
+		if sess := s.sessions[id]; sess == nil || sess.Ended != 0 || !sess.IsApp() {
 			return fmt.Errorf("session %v is bound to a login, but is not an app's open session", id)
 		}
 	}
@@ -195,7 +195,7 @@ func (s *State) checkIdentities() error {
 	for id, u := range s.users {
 		verified := u.Methods.Verified()
 		found += len(verified)
-		if len(verified) > IdentitiesMax {
+		if len(verified) > MaxIdentities {
 			return fmt.Errorf("user %q has %d identities", id, len(verified))
 		}
 		for _, m := range verified {
@@ -209,8 +209,8 @@ func (s *State) checkIdentities() error {
 			"users have %d identities, but %d are indexed; or there are %d codes, but %d deadlines",
 			found, len(s.byIdentity), len(s.codes), len(s.codesDue.heap))
 	}
-	for id, x := range s.codes {
-		if x.id != id || !s.codesDue.has(x) || x.identity.valid() == (x.hash == Hash{}) || x.tries >= CodeTriesMax || x.expires > s.now+ProviderLife.Milliseconds() {
+	for id, pending := range s.codes {
+		if pending.id != id || !s.codesDue.has(pending) || pending.identity.valid() == (pending.hash == Hash{}) || pending.tries >= MaxCodeTries || pending.expires > s.now+ProviderLife.Milliseconds() {
 			return fmt.Errorf("code %x is indexed incorrectly or expires too late", id[:4])
 		}
 	}

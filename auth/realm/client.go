@@ -11,27 +11,27 @@ import (
 
 // Limits of clients.
 const (
-	ClientsMax     = 10_000
-	URLBytesMax    = 1024 // of each address of a client
-	URLsMax        = 32   // of each kind, of a client
-	ConsentsMax    = 100  // of a user
-	clientBytesMin = 32 + 7
+	MaxClients     = 10_000
+	MaxURLBytes    = 1024 // of each address of a client
+	MaxURLs        = 32   // of each kind, of a client
+	MaxConsents    = 100  // of a user
+	minClientBytes = 32 + 7
 )
 
 // Client is a program to which people log in with their account here (RFC 6749, section 2).
 type Client struct {
-	ID        string
-	Name      string   // for people
-	Secret    Hash     // zero: a public one, such as an app on a telephone, which can keep none
-	Redirects []string // where codes may be sent
-	Leaves    []string // where browsers may be sent after a log-out
-	Own       bool     // one of ours: it may speak for its users everywhere, and nobody is asked whether it may
-	Alg       string   // of its ID tokens
-	Created   int64    // Unix milliseconds
+	ID                  string
+	Name                string   // for people
+	Secret              Hash     // zero: a public one, such as an app on a telephone, which can keep none
+	Redirects           []string // where codes may be sent
+	PostLogoutRedirects []string // where browsers may be sent after a log-out
+	FirstParty          bool     // one of ours: it may speak for its users everywhere, and nobody is asked whether it may
+	Alg                 string   // of its ID tokens
+	Created             int64    // Unix milliseconds
 }
 
-// App says whether a session was opened by a client, with a code.
-func (x *Session) App() bool { return x.Client != "" && !x.APIKey() }
+// IsApp says whether a session was opened by a client, with a code.
+func (sess *Session) IsApp() bool { return sess.Client != "" && !sess.APIKey() }
 
 // Public says whether the client has no secret.
 func (c *Client) Public() bool { return c.Secret == Hash{} }
@@ -61,105 +61,105 @@ type LeaveClient struct {
 // consents are the scopes, separated by spaces, that a user has allowed clients.
 type consents map[string]string
 
-func (x *Client) fields(c *coder) {
-	c.text(&x.ID, "client", ClientBytesMax)
-	c.text(&x.Name, "name", NameBytesMax)
-	c.fixed(x.Secret[:])
-	c.urls(&x.Redirects)
-	c.urls(&x.Leaves)
-	c.flag(&x.Own)
-	c.text(&x.Alg, "alg", AlgBytesMax)
+func (client *Client) fields(c *coder) {
+	c.text(&client.ID, "client", MaxClientBytes)
+	c.text(&client.Name, "name", MaxNameBytes)
+	c.fixed(client.Secret[:])
+	c.urls(&client.Redirects)
+	c.urls(&client.PostLogoutRedirects)
+	c.flag(&client.FirstParty)
+	c.text(&client.Alg, "alg", MaxAlgBytes)
 }
 
 func (c *coder) urls(p *[]string) {
-	list(c, p, "addresses", URLsMax, 1, func(c *coder, u *string) { c.text(u, "address", URLBytesMax) })
+	codeList(c, p, "addresses", MaxURLs, 1, func(c *coder, u *string) { c.text(u, "address", MaxURLBytes) })
 }
 
-func (q *PutClient) fields(c *coder) {
-	q.Client.fields(c)
-	number(c, &q.Created)
-	c.origin(&q.By, &q.Address)
+func (req *PutClient) fields(c *coder) {
+	req.Client.fields(c)
+	codeNumber(c, &req.Created)
+	c.byAndAddress(&req.By, &req.Address)
 }
 
-func (q *RemoveClient) fields(c *coder) {
-	c.text(&q.ID, "client", ClientBytesMax)
-	c.origin(&q.By, &q.Address)
+func (req *RemoveClient) fields(c *coder) {
+	c.text(&req.ID, "client", MaxClientBytes)
+	c.byAndAddress(&req.By, &req.Address)
 }
 
-func (q *LeaveClient) fields(c *coder) {
-	c.user(&q.User)
-	c.text(&q.Client, "client", ClientBytesMax)
-	c.address(&q.Address)
+func (req *LeaveClient) fields(c *coder) {
+	c.user(&req.User)
+	c.text(&req.Client, "client", MaxClientBytes)
+	c.address(&req.Address)
 }
 
-func (q *PutClient) apply(s *State) Result {
-	before, known := s.clients[q.ID]
+func (req *PutClient) apply(s *State) Result {
+	before, known := s.clients[req.ID]
 	switch {
-	case ValidClient(q.ID) != nil:
-		return refuse(Invalid)
-	case !known && len(s.clients) >= ClientsMax:
-		return refuse(Full)
+	case ValidClient(req.ID) != nil:
+		return resultOf(Invalid)
+	case !known && len(s.clients) >= MaxClients:
+		return resultOf(Full)
 	}
-	x := q.Client
-	x.Created = s.now
+	client := req.Client
+	client.Created = s.now
 	if known {
-		x.Created = before.Created
+		client.Created = before.Created
 	}
-	s.clients[q.ID] = x
-	s.event(Event{Kind: EventClient, By: q.By, Address: q.Address, Detail: q.ID})
+	s.clients[req.ID] = client
+	s.addEvent(Event{Kind: EventClient, By: req.By, Address: req.Address, Detail: req.ID})
 	return Result{}
 }
 
-func (q *RemoveClient) apply(s *State) Result {
-	if _, known := s.clients[q.ID]; !known {
-		return refuse(Unknown)
+func (req *RemoveClient) apply(s *State) Result {
+	if _, known := s.clients[req.ID]; !known {
+		return resultOf(Unknown)
 	}
-	delete(s.clients, q.ID)
-	s.event(Event{Kind: EventClientRemoved, By: q.By, Address: q.Address, Detail: q.ID})
+	delete(s.clients, req.ID)
+	s.addEvent(Event{Kind: EventClientRemoved, By: req.By, Address: req.Address, Detail: req.ID})
 	return Result{}
 }
 
-func (q *LeaveClient) apply(s *State) Result {
-	u := s.users[q.User]
+func (req *LeaveClient) apply(s *State) Result {
+	u := s.users[req.User]
 	if u == nil {
-		return refuse(UserUnknown)
+		return resultOf(UserUnknown)
 	}
-	_, allowed := s.consents[u.ID][q.Client]
-	s.forgetConsent(u.ID, q.Client)
+	_, allowed := s.consents[u.ID][req.Client]
+	s.deleteConsent(u.ID, req.Client)
 	result := Result{User: u.ID}
-	for _, x := range u.sessions() {
-		if x.App() && x.Client == q.Client {
-			s.end(x, endedByLogOut, u.ID, q.Address)
+	for _, sess := range u.sessions() {
+		if sess.IsApp() && sess.Client == req.Client {
+			s.revokeSession(sess, endedByLogOut, u.ID, req.Address)
 			result.Ended++
 		}
 	}
 	if !allowed && result.Ended == 0 {
-		return refuse(Unknown)
+		return resultOf(Unknown)
 	}
-	s.event(Event{Kind: EventConsentEnded, User: u.ID, Address: q.Address, Detail: q.Client})
+	s.addEvent(Event{Kind: EventConsentEnded, User: u.ID, Address: req.Address, Detail: req.Client})
 	return result
 }
 
-func (s *State) forgetConsent(user, client string) {
+func (s *State) deleteConsent(user, client string) {
 	delete(s.consents[user], client)
 	if len(s.consents[user]) == 0 {
 		delete(s.consents, user)
 	}
 }
 
-// consent remembers that a user allows a client a scope, beside what he has allowed it before. Of one who has allowed very many
+// addConsent remembers that a user allows a client a scope, beside what he has allowed it before. Of one who has allowed very many
 // clients it is not remembered, and he is asked again.
-func (s *State) consent(user, client, scope string) {
+func (s *State) addConsent(user, client, scope string) {
 	scopes := strings.Fields(s.consents[user][client] + " " + scope)
 	slices.Sort(scopes)
-	all := strings.Join(slices.Compact(scopes), " ")
-	if _, known := s.consents[user][client]; !known && len(s.consents[user]) >= ConsentsMax || len(all) > ScopeBytesMax {
+	merged := strings.Join(slices.Compact(scopes), " ")
+	if _, known := s.consents[user][client]; !known && len(s.consents[user]) >= MaxConsents || len(merged) > MaxScopeBytes {
 		return
 	}
 	if s.consents[user] == nil {
 		s.consents[user] = consents{}
 	}
-	s.consents[user][client] = all
+	s.consents[user][client] = merged
 }
 
 // Client returns a registered client; false: there is none of this id.
@@ -170,7 +170,7 @@ func (s *State) Client(id string) (Client, bool) {
 
 // Clients returns the registered clients by their ids.
 func (s *State) Clients() []Client {
-	return sorted(s.clients, func(a, b Client) int { return cmp.Compare(a.ID, b.ID) })
+	return sortedValues(s.clients, func(a, b Client) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 // Consent is what a user has allowed a client.
@@ -182,14 +182,14 @@ type Consent struct {
 // ClientUsers returns the sorted IDs of the users who have a consent for a client or a session with it.
 func (s *State) ClientUsers(client string) []string {
 	users := map[string]bool{}
-	for user, all := range s.consents {
-		if _, allowed := all[client]; allowed {
+	for user, consents := range s.consents {
+		if _, allowed := consents[client]; allowed {
 			users[user] = true
 		}
 	}
-	for _, x := range s.sessions {
-		if x.Client == client && x.Ended == 0 {
-			users[x.User] = true
+	for _, sess := range s.sessions {
+		if sess.Client == client && sess.Ended == 0 {
+			users[sess.User] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(users))
@@ -204,11 +204,11 @@ func (s *State) Consents(user string) []Consent {
 	return all
 }
 
-// Allowed says whether a user has allowed a client all of a scope.
-func (s *State) Allowed(user, client, scope string) bool {
-	had, known := s.consents[user][client]
-	scopes := strings.Fields(had)
-	return known && !slices.ContainsFunc(strings.Fields(scope), func(one string) bool { return !slices.Contains(scopes, one) })
+// HasConsent says whether a user has allowed a client all of a scope.
+func (s *State) HasConsent(user, client, scope string) bool {
+	granted, known := s.consents[user][client]
+	scopes := strings.Fields(granted)
+	return known && !slices.ContainsFunc(strings.Fields(scope), func(name string) bool { return !slices.Contains(scopes, name) })
 }
 
 // ValidClient says what is wrong with a client's id: it is as a user's, without ':'.
@@ -221,11 +221,11 @@ func ValidClient(id string) error {
 
 func (s *State) clientRows(c *coder) {
 	rows := s.Clients()
-	list(c, &rows, "clients", ClientsMax, clientBytesMin, func(c *coder, x *Client) {
-		x.fields(c)
-		number(c, &x.Created)
+	codeList(c, &rows, "clients", MaxClients, minClientBytes, func(c *coder, client *Client) {
+		client.fields(c)
+		codeNumber(c, &client.Created)
 		if c.reading {
-			s.clients[x.ID] = *x
+			s.clients[client.ID] = *client
 		}
 	})
 	if len(s.clients) != len(rows) {
@@ -241,10 +241,10 @@ func (s *State) consentRows(c *coder) {
 			rows = append(rows, row{user, consent.Client, consent.Scope})
 		}
 	}
-	list(c, &rows, "consents", math.MaxInt32, 3, func(c *coder, r *row) {
+	codeList(c, &rows, "consents", math.MaxInt32, 3, func(c *coder, r *row) {
 		c.user(&r.user)
-		c.text(&r.client, "client", ClientBytesMax)
-		c.text(&r.scope, "scope", ScopeBytesMax)
+		c.text(&r.client, "client", MaxClientBytes)
+		c.text(&r.scope, "scope", MaxScopeBytes)
 		if c.decoded() {
 			if s.consents[r.user] == nil {
 				s.consents[r.user] = consents{}

@@ -6,161 +6,161 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// shop is a story in which ana has logged in, and two codes wait that she gave the client shop.
-func shop(t *testing.T) story {
-	y := story{t, New()}
-	y.do(0, &Seed{Users: []SeedUser{{User: "ana", Login: "ana"}, {User: "bo", Login: "bo"}}}, Done)
-	y.do(0, &LogIn{User: "ana", Checked: 1, Opening: opens("browser")}, Done)
-	y.do(0, &PutClient{Client: Client{ID: "shop", Redirects: []string{"https://shop.example/back"}}}, Done)
-	y.do(0, allows("one", "openid email"), Done)
-	y.do(0, allows("two", "openid email"), Done)
-	return y
+// newShopScenario is a story in which ana has logged in, and two codes wait that she gave the client shop.
+func newShopScenario(t *testing.T) scenario {
+	sc := scenario{t, New()}
+	sc.mustApply(0, &Seed{Users: []SeedUser{{User: "ana", Login: "ana"}, {User: "bo", Login: "bo"}}}, Done)
+	sc.mustApply(0, &LogIn{User: "ana", Checked: 1, SessionParams: sessionNamed("browser")}, Done)
+	sc.mustApply(0, &PutClient{Client: Client{ID: "shop", Redirects: []string{"https://shop.example/back"}}}, Done)
+	sc.mustApply(0, addGrantRequest("one", "openid email"), Done)
+	sc.mustApply(0, addGrantRequest("two", "openid email"), Done)
+	return sc
 }
 
-// allows is a request by which ana gives the shop a code.
-func allows(code, scope string) *AddGrant {
-	return &AddGrant{Session: GrantSession(code), Grant: Grant{User: "ana", LogIn: opens("browser").Session, Client: "shop", Scope: scope}}
+// addGrantRequest is a request by which ana gives the shop a code.
+func addGrantRequest(code, scope string) *AddGrant {
+	return &AddGrant{Session: GrantSession(code), Grant: Grant{User: "ana", LogIn: sessionNamed("browser").Session, Client: "shop", Scope: scope}}
 }
 
-// uses is a request that brings a code; token is that of the session that it asks for.
-func uses(code, client, token string) *UseGrant {
-	o := opens(token)
-	o.Session, o.Client = GrantSession(code), client
-	return &UseGrant{o}
+// useGrantRequest is a request that brings a code; token is that of the session that it asks for.
+func useGrantRequest(code, client, token string) *UseGrant {
+	params := sessionNamed(token)
+	params.Session, params.Client = GrantSession(code), client
+	return &UseGrant{params}
 }
 
 func TestGrantWorksOnce(t *testing.T) {
-	y := shop(t)
-	y.do(0, uses("another", "shop", "a"), Unknown)
-	y.do(0, uses("one", "other", "a"), Unknown)
-	result := y.do(0, uses("one", "shop", "a"), Done)
+	sc := newShopScenario(t)
+	sc.mustApply(0, useGrantRequest("another", "shop", "a"), Unknown)
+	sc.mustApply(0, useGrantRequest("one", "other", "a"), Unknown)
+	result := sc.mustApply(0, useGrantRequest("one", "shop", "a"), Done)
 	if diff := cmp.Diff(Result{User: "ana", Session: GrantSession("one"), Generation: 1, Scope: "openid email", At: startTime}, result); diff != "" {
 		t.Errorf("result mismatch (-want +got):\n%s", diff)
 	}
-	y.do(0, uses("one", "shop", "a"), Same)
-	y.do(0, uses("one", "other", "b"), Unknown) // which cannot end it
-	if result := y.do(20*day, uses("one", "shop", "b"), Reuse); result.Ended != 1 || !y.s.RevokedSession(GrantSession("one")) {
+	sc.mustApply(0, useGrantRequest("one", "shop", "a"), Same)
+	sc.mustApply(0, useGrantRequest("one", "other", "b"), Unknown) // which cannot end it
+	if result := sc.mustApply(20*day, useGrantRequest("one", "shop", "b"), Reuse); result.Ended != 1 || !sc.state.RevokedSession(GrantSession("one")) {
 		t.Error("a code that came again did not end its session")
 	}
-	if result := y.do(20*day, uses("one", "shop", "a"), Reuse); result.Ended != 0 {
+	if result := sc.mustApply(20*day, useGrantRequest("one", "shop", "a"), Reuse); result.Ended != 0 {
 		t.Error("a session ended twice")
 	}
 }
 
-func TestGrantEnds(t *testing.T) {
-	y := shop(t)
-	y.do(minute-1, uses("one", "shop", "a"), Done)
-	y.do(minute, uses("two", "shop", "b"), Unknown)
-	for _, end := range []Request{&EndSession{Session: opens("browser").Session, By: "ana"}, &SetPassword{User: "ana", Password: "p"},
+func TestGrantExpiresAndEndsWithLogin(t *testing.T) {
+	sc := newShopScenario(t)
+	sc.mustApply(minute-1, useGrantRequest("one", "shop", "a"), Done)
+	sc.mustApply(minute, useGrantRequest("two", "shop", "b"), Unknown)
+	for _, endLogin := range []Request{&EndSession{Session: sessionNamed("browser").Session, By: "ana"}, &SetPassword{User: "ana", Password: "p"},
 		&SetDisabled{User: "ana", Disabled: true}} {
-		y := shop(t)
-		y.do(1, end, Done)
-		y.do(2, uses("one", "shop", "a"), Unknown)
+		sc := newShopScenario(t)
+		sc.mustApply(1, endLogin, Done)
+		sc.mustApply(2, useGrantRequest("one", "shop", "a"), Unknown)
 	}
 }
 
 func TestGrantNeedsSession(t *testing.T) {
-	y := shop(t)
-	bo, nobody := allows("three", ""), allows("three", "")
-	bo.User, nobody.LogIn = "bo", SessionID{2}
-	y.do(0, bo, Unknown)
-	y.do(0, nobody, Unknown)
-	y.do(0, allows("one", ""), Same)
+	sc := newShopScenario(t)
+	wrongUser, unknownLogin := addGrantRequest("three", ""), addGrantRequest("three", "")
+	wrongUser.User, unknownLogin.LogIn = "bo", SessionID{2}
+	sc.mustApply(0, wrongUser, Unknown)
+	sc.mustApply(0, unknownLogin, Unknown)
+	sc.mustApply(0, addGrantRequest("one", ""), Same)
 }
 
-func TestConsent(t *testing.T) {
-	y := shop(t)
+func TestConsentAccumulatesAndCanBeWithdrawn(t *testing.T) {
+	sc := newShopScenario(t)
 	allow := func(code, scope string) {
-		q := allows(code, scope)
-		q.Consented = true
-		y.do(0, q, Done)
+		req := addGrantRequest(code, scope)
+		req.Consented = true
+		sc.mustApply(0, req, Done)
 	}
-	if y.s.Allowed("ana", "shop", "") {
+	if sc.state.HasConsent("ana", "shop", "") {
 		t.Error("allowed without consent")
 	}
 	allow("three", "openid profile")
 	allow("four", "openid email")
-	if diff := cmp.Diff([]Consent{{"shop", "email openid profile"}}, y.s.Consents("ana")); diff != "" {
+	if diff := cmp.Diff([]Consent{{"shop", "email openid profile"}}, sc.state.Consents("ana")); diff != "" {
 		t.Errorf("consents mismatch (-want +got):\n%s", diff)
 	}
-	if !y.s.Allowed("ana", "shop", "email profile") || y.s.Allowed("ana", "shop", "openid groups") || y.s.Allowed("bo", "shop", "openid") {
+	if !sc.state.HasConsent("ana", "shop", "email profile") || sc.state.HasConsent("ana", "shop", "openid groups") || sc.state.HasConsent("bo", "shop", "openid") {
 		t.Error("another scope is allowed than was")
 	}
-	y.do(0, uses("three", "shop", "a"), Done)
-	if result := y.do(0, &LeaveClient{User: "ana", Client: "shop"}, Done); result.Ended != 1 || y.s.Consents("ana") != nil {
-		t.Errorf("left a client: %d sessions ended, still allowed: %v", result.Ended, y.s.Consents("ana"))
+	sc.mustApply(0, useGrantRequest("three", "shop", "a"), Done)
+	if result := sc.mustApply(0, &LeaveClient{User: "ana", Client: "shop"}, Done); result.Ended != 1 || sc.state.Consents("ana") != nil {
+		t.Errorf("left a client: %d sessions ended, still allowed: %v", result.Ended, sc.state.Consents("ana"))
 	}
-	y.do(0, &LeaveClient{User: "ana", Client: "shop"}, Unknown)
-	y.do(0, &LeaveClient{User: "ana"}, Unknown) // which is her own session
+	sc.mustApply(0, &LeaveClient{User: "ana", Client: "shop"}, Unknown)
+	sc.mustApply(0, &LeaveClient{User: "ana"}, Unknown) // which is her own session
 }
 
-func TestClients(t *testing.T) {
-	y := shop(t)
-	y.do(day, &PutClient{Client: Client{ID: "a b"}}, Invalid)
-	y.do(day, &PutClient{Client: Client{ID: "shop", Name: "Shop", Own: true}}, Done)
-	y.do(day, &PutClient{Client: Client{ID: "app"}}, Done)
-	if diff := cmp.Diff([]Client{{ID: "app", Created: startTime + day}, {ID: "shop", Name: "Shop", Own: true, Created: startTime}}, y.s.Clients()); diff != "" {
+func TestPutAndRemoveClient(t *testing.T) {
+	sc := newShopScenario(t)
+	sc.mustApply(day, &PutClient{Client: Client{ID: "a b"}}, Invalid)
+	sc.mustApply(day, &PutClient{Client: Client{ID: "shop", Name: "Shop", FirstParty: true}}, Done)
+	sc.mustApply(day, &PutClient{Client: Client{ID: "app"}}, Done)
+	if diff := cmp.Diff([]Client{{ID: "app", Created: startTime + day}, {ID: "shop", Name: "Shop", FirstParty: true, Created: startTime}}, sc.state.Clients()); diff != "" {
 		t.Errorf("clients mismatch (-want +got):\n%s", diff)
 	}
-	y.do(day, &RemoveClient{ID: "app"}, Done)
-	y.do(day, &RemoveClient{ID: "app"}, Unknown)
+	sc.mustApply(day, &RemoveClient{ID: "app"}, Done)
+	sc.mustApply(day, &RemoveClient{ID: "app"}, Unknown)
 }
 
-// TestKeysForID: keys of both kinds have their own order, and do not retire each other.
-func TestKeysForID(t *testing.T) {
-	y := shop(t)
+// TestIDKeysRotateIndependently: keys of both kinds have their own order, and do not retire each other.
+func TestIDKeysRotateIndependently(t *testing.T) {
+	sc := newShopScenario(t)
 	for _, alg := range []string{"ES256", IDAlg} {
-		y.do(0, &AddKey{ID: alg + "1", Alg: alg}, Done)
-		y.do(0, &AddKey{ID: alg + "2", Alg: alg, Cache: minute}, Done)
+		sc.mustApply(0, &AddKey{ID: alg + "1", Alg: alg}, Done)
+		sc.mustApply(0, &AddKey{ID: alg + "2", Alg: alg, Cache: minute}, Done)
 	}
 	for at, want := range map[int64]string{startTime: "1", startTime + minute: "2"} {
-		access, _ := y.s.Signing(at)
-		id, _ := y.s.SigningID(at)
+		access, _ := sc.state.SigningKey(at)
+		id, _ := sc.state.SigningIDKey(at)
 		if access.ID != "ES256"+want || id.ID != IDAlg+want {
 			t.Errorf("at %d sign %s and %s, want the keys %s", at, access.ID, id.ID, want)
 		}
 	}
-	if n := len(y.s.Keys(startTime)) + len(y.s.IDKeys(startTime+7*minute)); n != 3 {
+	if n := len(sc.state.Keys(startTime)) + len(sc.state.IDKeys(startTime+7*minute)); n != 3 {
 		t.Errorf("%d keys are published, want 2 now and 1 later", n)
 	}
 }
 
-// TestBoundGrant: a bound session ends with its login, however that ends. UseGrant, which older logs
+// TestBoundSessionEndsWithLogin: a bound session ends with its login, however that ends. UseGrant, which older logs
 // contain, binds nothing.
-func TestBoundGrant(t *testing.T) {
+func TestBoundSessionEndsWithLogin(t *testing.T) {
 	for _, test := range []struct {
-		end          Request
+		endLogin     Request
 		unboundEnded bool
 	}{
-		{&EndSession{Session: opens("browser").Session, By: "ana"}, false},
+		{&EndSession{Session: sessionNamed("browser").Session, By: "ana"}, false},
 		{&EndSessions{User: "ana"}, true},
 		{&RemoveUser{User: "ana"}, true},
 	} {
-		y := shop(t)
-		y.do(1, &UseBoundGrant{*uses("one", "shop", "a")}, Done)
-		y.do(1, uses("two", "shop", "b"), Done)
-		y.s = restored(t, y.s)
-		y.do(2, test.end, Done)
-		if !y.s.RevokedSession(GrantSession("one")) || y.s.RevokedSession(GrantSession("two")) != test.unboundEnded {
-			t.Errorf("%T ended the wrong sessions: %v", test.end, y.s.revocations)
+		sc := newShopScenario(t)
+		sc.mustApply(1, &UseBoundGrant{*useGrantRequest("one", "shop", "a")}, Done)
+		sc.mustApply(1, useGrantRequest("two", "shop", "b"), Done)
+		sc.state = restoreCopy(t, sc.state)
+		sc.mustApply(2, test.endLogin, Done)
+		if !sc.state.RevokedSession(GrantSession("one")) || sc.state.RevokedSession(GrantSession("two")) != test.unboundEnded {
+			t.Errorf("%T ended the wrong sessions: %v", test.endLogin, sc.state.revocations)
 		}
 	}
 }
 
-// TestRevokeClient: nothing of a removed client is left for another one with the same id.
+// TestRevokeClientRemovesSessionsAndConsents: nothing of a removed client is left for another one with the same id.
 // RemoveClient, which older logs contain, still leaves the sessions.
-func TestRevokeClient(t *testing.T) {
-	y := shop(t)
-	consented := allows("three", "openid")
+func TestRevokeClientRemovesSessionsAndConsents(t *testing.T) {
+	sc := newShopScenario(t)
+	consented := addGrantRequest("three", "openid")
 	consented.Consented = true
-	y.do(0, consented, Done)
-	y.do(0, uses("one", "shop", "a"), Done)
-	y.do(0, &RemoveClient{ID: "shop"}, Done)
-	y.do(0, &RevokeClient{RemoveClient{ID: "shop"}}, Unknown)
-	y.do(0, &PutClient{Client: Client{ID: "shop"}}, Done)
-	result := y.do(1, &RevokeClient{RemoveClient{ID: "shop"}}, Done)
-	if result.Ended != 1 || !y.s.RevokedSession(GrantSession("one")) || y.s.Consents("ana") != nil {
-		t.Errorf("%d sessions ended, consents %v", result.Ended, y.s.Consents("ana"))
+	sc.mustApply(0, consented, Done)
+	sc.mustApply(0, useGrantRequest("one", "shop", "a"), Done)
+	sc.mustApply(0, &RemoveClient{ID: "shop"}, Done)
+	sc.mustApply(0, &RevokeClient{RemoveClient{ID: "shop"}}, Unknown)
+	sc.mustApply(0, &PutClient{Client: Client{ID: "shop"}}, Done)
+	result := sc.mustApply(1, &RevokeClient{RemoveClient{ID: "shop"}}, Done)
+	if result.Ended != 1 || !sc.state.RevokedSession(GrantSession("one")) || sc.state.Consents("ana") != nil {
+		t.Errorf("%d sessions ended, consents %v", result.Ended, sc.state.Consents("ana"))
 	}
-	y.do(1, uses("two", "shop", "b"), Unknown)
+	sc.mustApply(1, useGrantRequest("two", "shop", "b"), Unknown)
 }

@@ -12,76 +12,76 @@ import (
 func (m Machine) SetClock(c sharedlog.Clock) { m.State.clock = c }
 
 // Correct implements sharedlog.Timed.
-func (m Machine) Correct(right, _ int64) {
-	m.State.correct(m.State.clock.TimeOfDay(right) / int64(time.Millisecond))
+func (m Machine) Correct(correctTime, _ int64) {
+	m.State.rewindClock(m.State.clock.TimeOfDay(correctTime) / int64(time.Millisecond))
 }
 
-// correct takes back what a clock that was ahead has put off: nothing is later than if it had been made now.
-func (s *State) correct(now int64) {
+// rewindClock takes back what a clock that was ahead has put off: nothing is later than if it had been made now.
+func (s *State) rewindClock(now int64) {
 	s.now = min(s.now, now)
-	cut := func(life time.Duration, times ...*int64) {
+	clamp := func(life time.Duration, times ...*int64) {
 		for _, t := range times {
 			*t = min(*t, now+life.Milliseconds())
 		}
 	}
 	for _, u := range s.users {
-		cut(0, &u.Created, &u.Changed, &u.LoggedIn)
+		clamp(0, &u.Created, &u.Changed, &u.LoggedIn)
 		u.Methods = slices.Clone(u.Methods) // readers may have the old list
 		for i := range u.Methods {
-			cut(0, &u.Methods[i].At)
+			clamp(0, &u.Methods[i].At)
 		}
 		if u.reset != nil {
-			cut(ResetLife, &u.reset.expires)
+			clamp(ResetLife, &u.reset.expires)
 		}
 	}
-	for _, x := range s.sessions {
-		cut(0, &x.Created, &x.Used, &x.Rotated, &x.Ended)
-		cut(IdleLife, &x.Expires)
-		cut(SessionLife, &x.End)
+	for _, sess := range s.sessions {
+		clamp(0, &sess.Created, &sess.Used, &sess.Rotated, &sess.Ended)
+		clamp(IdleLife, &sess.Expires)
+		clamp(SessionLife, &sess.End)
 	}
 	for i := range s.grace {
-		cut(0, &s.grace[i].rotated)
+		clamp(0, &s.grace[i].rotated)
 	}
 	for _, keys := range [][]Key{s.keys, s.idKeys} {
 		for i := range keys {
-			cut(0, &keys[i].Published)
-			cut(cacheMax, &keys[i].Signs)
+			clamp(0, &keys[i].Published)
+			clamp(maxKeyCacheTime, &keys[i].Signs)
 			if i > 0 {
-				keys[i-1].Retires = keys[i].retiresBefore()
+				keys[i-1].Retires = keys[i].predecessorRetirement()
 			}
 		}
 	}
 	for id, c := range s.clients {
-		cut(0, &c.Created)
+		clamp(0, &c.Created)
 		s.clients[id] = c
 	}
 	for _, c := range s.grants {
-		cut(GrantLife, &c.Expires)
+		clamp(GrantLife, &c.Expires)
 	}
 	s.revocations, s.events = slices.Clone(s.revocations), slices.Clone(s.events) // readers may have the old ones
 	for i := range s.revocations {
-		cut(TokenAheadMax+Skew, &s.revocations[i].Expires)
+		clamp(MaxRevokedTokenLife+Skew, &s.revocations[i].Expires)
 	}
 	for i := range s.events {
-		cut(0, &s.events[i].At)
+		clamp(0, &s.events[i].At)
 	}
 	for _, l := range s.legacy {
-		cut(0, &l.Exchanged)
-		cut(LegacyLifeMax, &l.Expires)
+		clamp(0, &l.Exchanged)
+		clamp(MaxLegacyLife, &l.Expires)
 	}
-	for _, x := range s.codes {
-		cut(ProviderLife, &x.expires)
+	for _, pending := range s.codes {
+		clamp(ProviderLife, &pending.expires)
 	}
-	s.codesDue.renew()
-	s.correctNames(cut)
-	s.due.renew()
-	s.legacyDue.renew()
+	s.codesDue.rebuild()
+	s.rewindNames(clamp)
+	s.due.rebuild()
+	s.legacyDue.rebuild()
 }
 
-// renew looks at all times anew: some have moved back.
-func (d *deadlines[T]) renew() {
+// rebuild looks at all times anew: some have moved back.
+func (d *deadlines[T]) rebuild() {
 	for i := range d.heap {
-		d.heap[i].time = d.heap[i].of.over()
+		d.heap[i].time = d.heap[i].value.deadline()
 	}
 	heap.Init(&d.heap)
 }

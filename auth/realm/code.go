@@ -9,8 +9,8 @@ import (
 const (
 	CodeLife     = 5 * time.Minute
 	ProviderLife = 15 * time.Minute // from when somebody is sent to another provider until he is back
-	CodeTriesMax = 5                // wrong ones; then another one must be asked for
-	CodesMax     = 200_000          // at a time
+	MaxCodeTries = 5                // wrong ones; then another one must be asked for
+	MaxCodes     = 200_000          // at a time
 )
 
 // AddCode keeps a code that was sent to somebody. Who has it, and the secret that whoever asked for it was given, proves by both that
@@ -20,11 +20,11 @@ const (
 // kept for ProviderLife; the second one, with the same ID, has both. The same again: Same. Refused: CodeUnknown if it was completed
 // otherwise, or used; Full, Invalid.
 type AddCode struct {
-	ID       Hash // of the secret
-	Identity Identity
-	Code     Hash   // of secret and code: see CodeHash
-	Sealed   []byte // what the service itself wants to know again
-	Second   bool   // the ID must be there
+	ID        Hash // of the secret
+	Identity  Identity
+	Code      Hash   // of secret and code: see CodeHash
+	Sealed    []byte // what the service itself wants to know again
+	MustExist bool   // the ID must be there
 }
 
 // CodeHash is what the state has of a code. Nobody finds the code by it who lacks the secret.
@@ -41,37 +41,37 @@ type Proof struct {
 // is Same. What is refused for the second factor does not use up the code. Result: as LogIn.
 type LogInByCode struct {
 	Proof
-	User     string // the id of who is made, which is his login, too
-	Name     string // of him
-	Email    string
-	Also     Identity // another one that is proven, for him alone who is made; "": none. It is not taken from anybody
-	Invite   Hash     // the code of an invitation, which is spent if it makes a user; zero: none
-	Checked  uint32   // as in LogIn, of who is there
-	Step     uint64
-	Recovery Hash
-	Opening
+	User          string // the id of who is made, which is his login, too
+	Name          string // of him
+	Email         string
+	ExtraIdentity Identity // another one that is proven, for him alone who is made; "": none. It is not taken from anybody
+	Invite        Hash     // the code of an invitation, which is spent if it makes a user; zero: none
+	Checked       uint32   // as in LogIn, of who is there
+	Step          uint64
+	Recovery      Hash
+	SessionParams
 }
 
-// code is one of AddCode.
-type code struct {
+// loginCode is one of AddCode.
+type loginCode struct {
 	id       Hash
 	identity Identity
 	hash     Hash
 	sealed   []byte
 	expires  int64 // Unix milliseconds
 	tries    uint32
-	place    int
+	index    int
 }
 
-func (x *code) over() int64 { return x.expires }
-func (x *code) at() *int    { return &x.place }
+func (lc *loginCode) deadline() int64 { return lc.expires }
+func (lc *loginCode) heapIndex() *int { return &lc.index }
 
-func (q *AddCode) fields(c *coder) {
-	c.fixed(q.ID[:])
-	c.identity(&q.Identity)
-	c.fixed(q.Code[:])
-	c.bytes(&q.Sealed, "sealed", KeyBytesMax)
-	c.flag(&q.Second)
+func (req *AddCode) fields(c *coder) {
+	c.fixed(req.ID[:])
+	c.identity(&req.Identity)
+	c.fixed(req.Code[:])
+	c.bytes(&req.Sealed, "sealed", MaxKeyBytes)
+	c.flag(&req.MustExist)
 }
 
 func (p *Proof) fields(c *coder) {
@@ -79,145 +79,145 @@ func (p *Proof) fields(c *coder) {
 	c.fixed(p.Code[:])
 }
 
-func (q *LogInByCode) fields(c *coder) {
-	q.Proof.fields(c)
-	c.user(&q.User)
-	c.text(&q.Name, "name", NameBytesMax)
-	c.text(&q.Email, "email", EmailBytesMax)
-	c.identity(&q.Also)
-	c.fixed(q.Invite[:])
-	number(c, &q.Checked)
-	number(c, &q.Step)
-	c.fixed(q.Recovery[:])
-	q.Opening.fields(c)
+func (req *LogInByCode) fields(c *coder) {
+	req.Proof.fields(c)
+	c.user(&req.User)
+	c.text(&req.Name, "name", MaxNameBytes)
+	c.text(&req.Email, "email", MaxEmailBytes)
+	c.identity(&req.ExtraIdentity)
+	c.fixed(req.Invite[:])
+	codeNumber(c, &req.Checked)
+	codeNumber(c, &req.Step)
+	c.fixed(req.Recovery[:])
+	req.SessionParams.fields(c)
 }
 
-func (q *AddCode) apply(s *State) Result {
-	waits, life := q.Code == Hash{}, CodeLife
-	if waits {
+func (req *AddCode) apply(s *State) Result {
+	isPlaceholder, life := req.Code == Hash{}, CodeLife
+	if isPlaceholder {
 		life = ProviderLife
 	}
-	x := s.codes[q.ID]
+	existing := s.codes[req.ID]
 	switch {
-	case q.ID == Hash{} || q.Identity.valid() == waits || waits && q.Second:
-		return refuse(Invalid)
-	case x != nil && x.hash == q.Code && x.identity == q.Identity:
-		return refuse(Same)
-	case x != nil && x.hash != Hash{}, x == nil && q.Second:
-		return refuse(CodeUnknown)
-	case x != nil:
-		s.forgetCode(x)
-	case len(s.codes) >= CodesMax:
-		return refuse(Full)
+	case req.ID == Hash{} || req.Identity.valid() == isPlaceholder || isPlaceholder && req.MustExist:
+		return resultOf(Invalid)
+	case existing != nil && existing.hash == req.Code && existing.identity == req.Identity:
+		return resultOf(Same)
+	case existing != nil && existing.hash != Hash{}, existing == nil && req.MustExist:
+		return resultOf(CodeUnknown)
+	case existing != nil:
+		s.deleteCode(existing)
+	case len(s.codes) >= MaxCodes:
+		return resultOf(Full)
 	}
-	s.keepCode(&code{id: q.ID, identity: q.Identity, hash: q.Code, sealed: q.Sealed, expires: s.now + life.Milliseconds()})
+	s.storeCode(&loginCode{id: req.ID, identity: req.Identity, hash: req.Code, sealed: req.Sealed, expires: s.now + life.Milliseconds()})
 	return Result{}
 }
 
-func (s *State) keepCode(x *code) {
-	s.codes[x.id] = x
-	s.codesDue.add(x)
+func (s *State) storeCode(lc *loginCode) {
+	s.codes[lc.id] = lc
+	s.codesDue.add(lc)
 }
 
-func (s *State) forgetCode(x *code) {
-	delete(s.codes, x.id)
-	s.codesDue.remove(x)
+func (s *State) deleteCode(lc *loginCode) {
+	delete(s.codes, lc.id)
+	s.codesDue.remove(lc)
 }
 
-// prove finds what a proof is about: a wrong code counts against it.
-func (s *State) prove(p Proof) (*code, Code) {
-	x := s.codes[p.ID]
+// checkProof finds what a proof is about: a wrong code counts against it.
+func (s *State) checkProof(p Proof) (*loginCode, Code) {
+	lc := s.codes[p.ID]
 	switch {
-	case x == nil || x.hash == Hash{}:
+	case lc == nil || lc.hash == Hash{}:
 		return nil, CodeUnknown
-	case x.hash == p.Code:
-		return x, Done
+	case lc.hash == p.Code:
+		return lc, Done
 	}
-	if x.tries++; x.tries >= CodeTriesMax {
-		s.forgetCode(x)
+	if lc.tries++; lc.tries >= MaxCodeTries {
+		s.deleteCode(lc)
 	}
 	return nil, CodeWrong
 }
 
-func (q *LogInByCode) apply(s *State) Result {
-	if x := s.sessions[q.Session]; x != nil {
-		return s.opened(s.users[x.User], x, &q.Opening)
+func (req *LogInByCode) apply(s *State) Result {
+	if sess := s.sessions[req.Session]; sess != nil {
+		return s.reopenResult(s.users[sess.User], sess, &req.SessionParams)
 	}
-	proof, code := s.prove(q.Proof)
+	verified, code := s.checkProof(req.Proof)
 	if code != Done {
-		s.event(Event{Kind: EventLogInRefused, Address: q.Address, Detail: code.String()})
-		return refuse(code)
+		s.addEvent(Event{Kind: EventLogInRefused, Address: req.Address, Detail: code.String()})
+		return resultOf(code)
 	}
-	u := s.byIdentity[proof.identity]
+	u := s.byIdentity[verified.identity]
 	switch {
 	case u != nil:
-		code = u.admits(q.Checked, q.Step, q.Recovery)
-	case q.User == "":
+		code = u.checkLogin(req.Checked, req.Step, req.Recovery)
+	case req.User == "":
 		code = UserUnknown
-	case q.Invite != Hash{} && !s.Invited(q.Invite):
+	case req.Invite != Hash{} && !s.Invited(req.Invite):
 		code = InviteUnknown
 	default:
-		code = s.newcomer(q.User, q.User)
+		code = s.checkNewUser(req.User, req.User)
 	}
 	if code == Done {
-		code = s.room(&q.Opening)
+		code = s.checkNewSession(&req.SessionParams)
 	}
 	if code != Done {
-		return refuse(code)
+		return resultOf(code)
 	}
-	s.forgetCode(proof)
+	s.deleteCode(verified)
 	if u == nil {
-		u = s.add(User{ID: q.User, Login: q.User, Name: q.Name, Groups: s.spend(q.Invite)})
-		s.enterEmail(u, q.Email, false)
-		s.addIdentity(u, proof.identity)
-		if q.Also.valid() && s.byIdentity[q.Also] == nil {
-			s.addIdentity(u, q.Also)
+		u = s.addUser(User{ID: req.User, Login: req.User, Name: req.Name, Groups: s.useInvitation(req.Invite)})
+		s.enterEmail(u, req.Email, false)
+		s.addIdentity(u, verified.identity)
+		if req.ExtraIdentity.valid() && s.byIdentity[req.ExtraIdentity] == nil {
+			s.addIdentity(u, req.ExtraIdentity)
 		}
-		s.event(Event{Kind: EventSignUp, User: u.ID, Address: q.Address, Detail: proof.identity.Kind()})
+		s.addEvent(Event{Kind: EventSignUp, User: u.ID, Address: req.Address, Detail: verified.identity.Kind()})
 	} else if u.TOTP.Secret != nil {
-		u.spend(q.Step, q.Recovery)
+		u.useSecondFactor(req.Step, req.Recovery)
 	}
 	u.LoggedIn = s.now
-	result := s.open(u, &q.Opening, nil)
-	s.event(Event{Kind: EventLogIn, User: u.ID, Session: q.Session, Address: q.Address, Detail: proof.identity.Kind()})
+	result := s.openSession(u, &req.SessionParams, nil)
+	s.addEvent(Event{Kind: EventLogIn, User: u.ID, Session: req.Session, Address: req.Address, Detail: verified.identity.Kind()})
 	return result
 }
 
-// Waiting returns what was sealed with an AddCode whose code is still to come; false: there is none.
-func (s *State) Waiting(id Hash) (sealed []byte, ok bool) {
-	x := s.codes[id]
-	if x == nil || x.hash != (Hash{}) {
+// PendingCode returns what was sealed with an AddCode whose code is still to come; false: there is none.
+func (s *State) PendingCode(id Hash) (sealed []byte, ok bool) {
+	lc := s.codes[id]
+	if lc == nil || lc.hash != (Hash{}) {
 		return nil, false
 	}
-	return x.sealed, true
+	return lc.sealed, true
 }
 
-// Proves returns the identity that a proof is about, and what was sealed with it; false: it proves nothing.
-func (s *State) Proves(p Proof) (i Identity, sealed []byte, ok bool) {
-	x := s.codes[p.ID]
-	if x == nil || x.hash == (Hash{}) || x.hash != p.Code {
+// IdentityForProof returns the identity that a proof is about, and what was sealed with it; false: it proves nothing.
+func (s *State) IdentityForProof(p Proof) (i Identity, sealed []byte, ok bool) {
+	lc := s.codes[p.ID]
+	if lc == nil || lc.hash == (Hash{}) || lc.hash != p.Code {
 		return "", nil, false
 	}
-	return x.identity, x.sealed, true
+	return lc.identity, lc.sealed, true
 }
 
 func (s *State) codeRows(c *coder) {
-	rows := sorted(s.codes, func(a, b *code) int { return slices.Compare(a.id[:], b.id[:]) })
-	pointerList(c, &rows, "codes", 2*len(Hash{})+4, func(c *coder, x *code) {
-		c.fixed(x.id[:])
-		c.identity(&x.identity)
-		c.fixed(x.hash[:])
-		c.bytes(&x.sealed, "sealed", KeyBytesMax)
-		number(c, &x.expires)
-		number(c, &x.tries)
+	rows := sortedValues(s.codes, func(a, b *loginCode) int { return slices.Compare(a.id[:], b.id[:]) })
+	codePointerList(c, &rows, "codes", 2*len(Hash{})+4, func(c *coder, lc *loginCode) {
+		c.fixed(lc.id[:])
+		c.identity(&lc.identity)
+		c.fixed(lc.hash[:])
+		c.bytes(&lc.sealed, "sealed", MaxKeyBytes)
+		codeNumber(c, &lc.expires)
+		codeNumber(c, &lc.tries)
 	})
 	if !c.decoded() {
 		return
 	}
-	for _, x := range rows {
-		s.keepCode(x)
+	for _, lc := range rows {
+		s.storeCode(lc)
 	}
-	if len(s.codes) != len(rows) || len(rows) > CodesMax {
+	if len(s.codes) != len(rows) || len(rows) > MaxCodes {
 		c.Failf("duplicate login code, or too many codes")
 	}
 }

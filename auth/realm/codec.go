@@ -18,14 +18,14 @@ import (
 const commandVersion = 1
 
 // Encode returns the command for a request. The error names the field that exceeds its limit, or is not UTF-8.
-func Encode(q Request) ([]byte, error) {
-	k, known := kindOf[reflect.TypeOf(q)]
+func Encode(req Request) ([]byte, error) {
+	k, known := kindOf[reflect.TypeOf(req)]
 	if !known {
-		panic(fmt.Sprintf("realm: %T is missing from requestTypes", q))
+		panic(fmt.Sprintf("realm: %T is missing from requestTypes", req))
 	}
 	c := &coder{out: append(make([]byte, 0, 256), commandVersion, byte(k))}
-	q.fields(c)
-	if err := c.end(); err != nil {
+	req.fields(c)
+	if err := c.finish(); err != nil {
 		return nil, err
 	}
 	return c.out, nil
@@ -37,16 +37,16 @@ func Decode(command []byte) (Request, error) {
 		return nil, fmt.Errorf("realm: the %d bytes are not a command of version %d",
 			len(command), commandVersion)
 	}
-	q := blank(kind(command[1]))
-	if q == nil {
+	req := emptyRequest(kind(command[1]))
+	if req == nil {
 		return nil, fmt.Errorf("realm: command of unknown kind %d", command[1])
 	}
 	c := newDecoder(command[2:])
-	q.fields(c)
-	if err := c.end(); err != nil {
+	req.fields(c)
+	if err := c.finish(); err != nil {
 		return nil, err
 	}
-	return q, nil
+	return req, nil
 }
 
 // coder writes or reads fields, so that one list of them serves both directions. After the first
@@ -64,8 +64,8 @@ func newDecoder(data []byte) *coder {
 // decoded reports whether the coder reads, and has found no error so far.
 func (c *coder) decoded() bool { return c.reading && c.Err() == nil }
 
-// end returns the first error. Input that is left over is an error too.
-func (c *coder) end() error {
+// finish returns the first error. Input that is left over is an error too.
+func (c *coder) finish() error {
 	err := c.Close()
 	if err == nil {
 		return nil
@@ -76,30 +76,30 @@ func (c *coder) end() error {
 	return fmt.Errorf("realm: %w", err)
 }
 
-// number codes a number. A negative one takes ten bytes.
-func number[T ~uint8 | ~uint32 | ~uint64 | ~int64](c *coder, p *T) {
+// codeNumber codes a number. A negative one takes ten bytes.
+func codeNumber[T ~uint8 | ~uint32 | ~uint64 | ~int64](c *coder, p *T) {
 	if !c.reading {
 		c.out = binary.AppendUvarint(c.out, uint64(*p))
 		return
 	}
-	x := c.Uvarint()
-	if uint64(T(x)) != x {
-		c.Failf("the number %d is too large", x)
+	value := c.Uvarint()
+	if uint64(T(value)) != value {
+		c.Failf("the number %d is too large", value)
 	}
-	*p = T(x)
+	*p = T(value)
 }
 
 func (c *coder) flag(p *bool) {
-	var x uint8
+	var value uint8
 	if *p {
-		x = 1
+		value = 1
 	}
-	number(c, &x)
+	codeNumber(c, &value)
 	if c.reading {
-		*p = x == 1
+		*p = value == 1
 	}
-	if x > 1 {
-		c.Failf("invalid boolean value %d", x)
+	if value > 1 {
+		c.Failf("invalid boolean value %d", value)
 	}
 }
 
@@ -113,35 +113,35 @@ func (c *coder) fixed(b []byte) {
 }
 
 // length codes how many bytes, or rows of a list, follow.
-func (c *coder) length(n int, what string, most int) int {
-	x := uint64(n)
+func (c *coder) length(n int, field string, limit int) int {
+	size := uint64(n)
 	if c.reading {
-		x = c.Uvarint()
+		size = c.Uvarint()
 	}
-	if x > uint64(most) {
-		c.Failf("%s has the size %d; the maximum is %d", what, x, most)
+	if size > uint64(limit) {
+		c.Failf("%s has the size %d; the maximum is %d", field, size, limit)
 		return 0
 	}
 	if !c.reading {
-		c.out = binary.AppendUvarint(c.out, x)
+		c.out = binary.AppendUvarint(c.out, size)
 	}
-	return int(x)
+	return int(size)
 }
 
-func (c *coder) text(p *string, what string, bytesMax int) {
-	n := c.length(len(*p), what, bytesMax)
+func (c *coder) text(p *string, field string, maxBytes int) {
+	n := c.length(len(*p), field, maxBytes)
 	if c.reading {
 		*p = string(c.Next(n))
 	} else {
 		c.out = append(c.out, *p...)
 	}
 	if !utf8.ValidString(*p) {
-		c.Failf("%s is not UTF-8", what)
+		c.Failf("%s is not UTF-8", field)
 	}
 }
 
-func (c *coder) bytes(p *[]byte, what string, bytesMax int) {
-	n := c.length(len(*p), what, bytesMax)
+func (c *coder) bytes(p *[]byte, field string, maxBytes int) {
+	n := c.length(len(*p), field, maxBytes)
 	if !c.reading {
 		c.out = append(c.out, *p...)
 	} else if n > 0 {
@@ -149,14 +149,14 @@ func (c *coder) bytes(p *[]byte, what string, bytesMax int) {
 	}
 }
 
-// list codes the rows of a slice, each of which takes at least so many bytes: a damaged number of them does not ask for
+// codeList codes the rows of a slice, each of which takes at least so many bytes: a damaged number of them does not ask for
 // much more memory than there are bytes.
-func list[T any](c *coder, p *[]T, what string, rowsMax, rowBytesMin int, row func(*coder, *T)) {
-	n := c.length(len(*p), what, rowsMax)
+func codeList[T any](c *coder, p *[]T, field string, maxRows, minRowBytes int, row func(*coder, *T)) {
+	n := c.length(len(*p), field, maxRows)
 	if c.reading {
 		*p = nil
-		if n > c.Len()/rowBytesMin {
-			c.Failf("%s has %d entries, more than the remaining bytes can hold", what, n)
+		if n > c.Len()/minRowBytes {
+			c.Failf("%s has %d entries, more than the remaining bytes can hold", field, n)
 		}
 		if c.Err() == nil && n > 0 {
 			*p = make([]T, n)
@@ -170,9 +170,9 @@ func list[T any](c *coder, p *[]T, what string, rowsMax, rowBytesMin int, row fu
 	}
 }
 
-// pointerList is list for a slice of pointers, with no limit but the size of the input.
-func pointerList[T any](c *coder, p *[]*T, what string, rowBytesMin int, row func(*coder, *T)) {
-	list(c, p, what, math.MaxInt32, rowBytesMin, func(c *coder, item **T) {
+// codePointerList is list for a slice of pointers, with no limit but the size of the input.
+func codePointerList[T any](c *coder, p *[]*T, field string, minRowBytes int, row func(*coder, *T)) {
+	codeList(c, p, field, math.MaxInt32, minRowBytes, func(c *coder, item **T) {
 		if c.reading {
 			*item = new(T)
 		}
@@ -181,19 +181,19 @@ func pointerList[T any](c *coder, p *[]*T, what string, rowBytesMin int, row fun
 }
 
 func (c *coder) groups(p *[]string) {
-	list(c, p, "groups", GroupsMax, 1, func(c *coder, g *string) { c.text(g, "group", GroupBytesMax) })
+	codeList(c, p, "groups", MaxGroups, 1, func(c *coder, g *string) { c.text(g, "group", MaxGroupBytes) })
 }
 
 func (c *coder) recovery(p *[]Hash) {
-	list(c, p, "recovery codes", RecoveryMax, len(Hash{}), func(c *coder, h *Hash) { c.fixed(h[:]) })
+	codeList(c, p, "recovery codes", MaxRecoveryCodes, len(Hash{}), func(c *coder, h *Hash) { c.fixed(h[:]) })
 }
 
-func (c *coder) user(p *string)    { c.text(p, "user", UserBytesMax) }
-func (c *coder) by(p *string)      { c.text(p, "by", UserBytesMax) }
-func (c *coder) address(p *string) { c.text(p, "address", AddressBytesMax) }
+func (c *coder) user(p *string)    { c.text(p, "user", MaxUserBytes) }
+func (c *coder) by(p *string)      { c.text(p, "by", MaxUserBytes) }
+func (c *coder) address(p *string) { c.text(p, "address", MaxAddressBytes) }
 
-// origin codes the last two fields of most requests: who sent it, and from where.
-func (c *coder) origin(by, address *string) {
+// byAndAddress codes the last two fields of most requests: who sent it, and from where.
+func (c *coder) byAndAddress(by, address *string) {
 	c.by(by)
 	c.address(address)
 }

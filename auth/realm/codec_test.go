@@ -20,59 +20,59 @@ import (
 	"dongne/internal/wire"
 )
 
-// filled fills every field of a request, or of a part of one, with something.
-func filled(v reflect.Value, rng *rand.Rand) {
-	switch v.Kind() {
+// fillRandomly fills every field of a request, or of a part of one, with something.
+func fillRandomly(fx reflect.Value, rng *rand.Rand) {
+	switch fx.Kind() {
 	case reflect.Struct:
-		for i := range v.NumField() {
-			filled(v.Field(i), rng)
+		for i := range fx.NumField() {
+			fillRandomly(fx.Field(i), rng)
 		}
 	case reflect.Array:
-		for i := range v.Len() {
-			filled(v.Index(i), rng)
+		for i := range fx.Len() {
+			fillRandomly(fx.Index(i), rng)
 		}
 	case reflect.Slice:
-		v.Set(reflect.MakeSlice(v.Type(), 1+rng.IntN(3), 3))
-		for i := range v.Len() {
-			filled(v.Index(i), rng)
+		fx.Set(reflect.MakeSlice(fx.Type(), 1+rng.IntN(3), 3))
+		for i := range fx.Len() {
+			fillRandomly(fx.Index(i), rng)
 		}
 	case reflect.String:
-		v.SetString(strings.Repeat(pick(func(_ string, n int) int { return rng.IntN(n) }, "", "a", "동", "\x00", "Z9"),
+		fx.SetString(strings.Repeat(pick(func(_ string, n int) int { return rng.IntN(n) }, "", "a", "동", "\x00", "Z9"),
 			1+rng.IntN(5)))
 	case reflect.Bool:
-		v.SetBool(true)
+		fx.SetBool(true)
 	case reflect.Int64:
-		v.SetInt(rng.Int64N(math.MaxInt64) * int64(1-2*rng.IntN(2)))
+		fx.SetInt(rng.Int64N(math.MaxInt64) * int64(1-2*rng.IntN(2)))
 	case reflect.Uint8:
-		v.SetUint(1 + rng.Uint64N(math.MaxUint8))
+		fx.SetUint(1 + rng.Uint64N(math.MaxUint8))
 	case reflect.Uint32:
-		v.SetUint(1 + rng.Uint64N(math.MaxUint32))
+		fx.SetUint(1 + rng.Uint64N(math.MaxUint32))
 	case reflect.Uint64:
-		v.SetUint(max(1, rng.Uint64()))
+		fx.SetUint(max(1, rng.Uint64()))
 	default:
-		panic("a field of kind " + v.Kind().String())
+		panic("a field of kind " + fx.Kind().String())
 	}
 }
 
-const kinds = kind(len(requestTypes))
+const numKinds = kind(len(requestTypes))
 
-// full returns a request of a kind with every field set.
-func full(k kind, rng *rand.Rand) Request {
-	q := blank(k)
-	filled(reflect.ValueOf(q).Elem(), rng)
-	return q
+// randomRequest returns a request of a kind with every field set.
+func randomRequest(k kind, rng *rand.Rand) Request {
+	req := emptyRequest(k)
+	fillRandomly(reflect.ValueOf(req).Elem(), rng)
+	return req
 }
 
-// TestEncoding reads back what it wrote: of each kind the zero request, full ones, and full ones without one field.
-func TestEncoding(t *testing.T) {
+// TestEncodeDecodeRoundTrip reads back what it wrote: of each kind the zero request, full ones, and full ones without one field.
+func TestEncodeDecodeRoundTrip(t *testing.T) {
 	for seed := range uint64(testsize.Fewer(200)) {
 		rng := rand.New(rand.NewPCG(seed, 1))
-		for k := kind(1); k < kinds; k++ {
-			requests := []Request{blank(k), full(k, rng)}
-			for field := range reflect.ValueOf(blank(k)).Elem().NumField() {
-				q := full(k, rng)
-				reflect.ValueOf(q).Elem().Field(field).SetZero()
-				requests = append(requests, q)
+		for k := kind(1); k < numKinds; k++ {
+			requests := []Request{emptyRequest(k), randomRequest(k, rng)}
+			for field := range reflect.ValueOf(emptyRequest(k)).Elem().NumField() {
+				req := randomRequest(k, rng)
+				reflect.ValueOf(req).Elem().Field(field).SetZero()
+				requests = append(requests, req)
 			}
 			for _, want := range requests {
 				got, err := Decode(must(Encode(want)))
@@ -82,7 +82,7 @@ func TestEncoding(t *testing.T) {
 			}
 		}
 	}
-	if blank(0) != nil || blank(kinds) != nil {
+	if emptyRequest(0) != nil || emptyRequest(numKinds) != nil {
 		t.Error("there is a request of no kind")
 	}
 }
@@ -92,11 +92,11 @@ func TestEncoding(t *testing.T) {
 func TestEncodingIsStable(t *testing.T) {
 	rng, sum := rand.New(rand.NewPCG(3, 1)), sha256.New()
 	for k := range kind(41) {
-		q := full(k+1, rng)
-		command, err := Encode(q)
-		fmt.Fprintf(sum, "%T %x %v", q, command, err)
+		req := randomRequest(k+1, rng)
+		command, err := Encode(req)
+		fmt.Fprintf(sum, "%T %x %v", req, command, err)
 	}
-	sum.Write(busy(t).Snapshot())
+	sum.Write(populatedState(t).Snapshot())
 	if got := hex.EncodeToString(sum.Sum(nil)[:8]); got != "3abf08bf3c9718e7" {
 		t.Errorf("the encoding has changed: its hash is %s", got)
 	}
@@ -106,18 +106,18 @@ func TestEncodingIsStable(t *testing.T) {
 func TestEncodeLimits(t *testing.T) {
 	long := func(n int) string { return strings.Repeat("a", n) }
 	for name, c := range map[string]struct {
-		at, beyond Request
+		atLimit, beyond Request
 	}{
-		"login":    {&SignUp{Login: long(LoginBytesMax)}, &SignUp{Login: long(LoginBytesMax + 1)}},
-		"password": {&SetPassword{Password: long(PasswordBytesMax)}, &SetPassword{Password: long(PasswordBytesMax + 1)}},
-		"agent":    {&LogIn{Opening: Opening{Agent: long(AgentBytesMax)}}, &Refresh{Agent: long(AgentBytesMax + 1)}},
-		"sealed":   {&Refresh{Sealed: make([]byte, SecretBytesMax)}, &Refresh{Sealed: make([]byte, SecretBytesMax+1)}},
-		"groups":   {&SetGroups{Groups: make([]string, GroupsMax)}, &SetGroups{Groups: make([]string, GroupsMax+1)}},
-		"tokens": {&ImportLegacy{Tokens: make([]LegacyToken, RowsMax)},
-			&ImportLegacy{Tokens: make([]LegacyToken, RowsMax+1)}},
-		"detail": {&Note{Detail: long(DetailBytesMax)}, &Note{Detail: "\xff"}},
+		"login":    {&SignUp{Login: long(MaxLoginBytes)}, &SignUp{Login: long(MaxLoginBytes + 1)}},
+		"password": {&SetPassword{Password: long(MaxPasswordBytes)}, &SetPassword{Password: long(MaxPasswordBytes + 1)}},
+		"agent":    {&LogIn{SessionParams: SessionParams{Agent: long(MaxAgentBytes)}}, &Refresh{Agent: long(MaxAgentBytes + 1)}},
+		"sealed":   {&Refresh{Sealed: make([]byte, MaxSecretBytes)}, &Refresh{Sealed: make([]byte, MaxSecretBytes+1)}},
+		"groups":   {&SetGroups{Groups: make([]string, MaxGroups)}, &SetGroups{Groups: make([]string, MaxGroups+1)}},
+		"tokens": {&ImportLegacy{Tokens: make([]LegacyToken, MaxRows)},
+			&ImportLegacy{Tokens: make([]LegacyToken, MaxRows+1)}},
+		"detail": {&Note{Detail: long(MaxDetailBytes)}, &Note{Detail: "\xff"}},
 	} {
-		if command, err := Encode(c.at); err != nil {
+		if command, err := Encode(c.atLimit); err != nil {
 			t.Errorf("Encode of %s at its limit: %v", name, err)
 		} else if _, err := Decode(command); err != nil {
 			t.Errorf("Decode of %s at its limit: %v", name, err)
@@ -128,11 +128,11 @@ func TestEncodeLimits(t *testing.T) {
 	}
 }
 
-// TestDecodeJunk cuts commands at every byte, puts bytes behind them, and makes them longer than need be.
-func TestDecodeJunk(t *testing.T) {
+// TestDecodeRejectsMalformedCommands cuts commands at every byte, puts bytes behind them, and makes them longer than need be.
+func TestDecodeRejectsMalformedCommands(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
-	for k := kind(1); k < kinds; k++ {
-		command := must(Encode(full(k, rng)))
+	for k := kind(1); k < numKinds; k++ {
+		command := must(Encode(randomRequest(k, rng)))
 		for n := range command {
 			if got, err := Decode(command[:n]); err == nil {
 				t.Fatalf("Decode of %d of %d bytes = %+v", n, len(command), got)
@@ -147,7 +147,7 @@ func TestDecodeJunk(t *testing.T) {
 	for name, junk := range map[string][]byte{
 		"another version":    {2, note},
 		"no kind":            {1, 0},
-		"an unknown kind":    {1, byte(kinds)},
+		"an unknown kind":    {1, byte(numKinds)},
 		"a long number":      bytes.Replace(rehash, []byte{'u', 1}, []byte{'u', 0x81, 0}, 1),
 		"a number too large": bytes.Replace(rehash, []byte{'u', 1}, []byte{'u', 0xff, 0xff, 0xff, 0xff, 0x1f}, 1),
 		"not UTF-8":          bytes.Replace(rehash, []byte{'u'}, []byte{0xff}, 1),
@@ -167,83 +167,83 @@ func TestDecodeJunk(t *testing.T) {
 // sound afterwards.
 func FuzzDecode(f *testing.F) {
 	rng := rand.New(rand.NewPCG(2, 1))
-	for k := kind(1); k < kinds; k++ {
-		f.Add(must(Encode(full(k, rng))))
+	for k := kind(1); k < numKinds; k++ {
+		f.Add(must(Encode(randomRequest(k, rng))))
 	}
-	for _, q := range raceStart() {
-		f.Add(must(Encode(q)))
+	for _, req := range raceStart() {
+		f.Add(must(Encode(req)))
 	}
 	f.Fuzz(func(t *testing.T, command []byte) {
-		q, err := Decode(command)
+		req, err := Decode(command)
 		if err != nil {
 			return
 		}
-		again, err := Encode(q)
+		again, err := Encode(req)
 		if err != nil || !bytes.Equal(again, command) {
-			t.Fatalf("read %+v, which is written %x (%v), not %x", q, again, err, command)
+			t.Fatalf("read %+v, which is written %x (%v), not %x", req, again, err, command)
 		}
-		s := started(t)
+		s := raceStartState(t)
 		for range 2 {
-			s.Apply(s.position, q)
+			s.Apply(s.position, req)
 			if err := s.Check(); err != nil {
-				t.Fatalf("after %T%+v: %v", q, q, err)
+				t.Fatalf("after %T%+v: %v", req, req, err)
 			}
 		}
 		if err := New().Restore(s.Snapshot()); err != nil {
-			t.Fatalf("after %T%+v: Restore: %v", q, q, err)
+			t.Fatalf("after %T%+v: Restore: %v", req, req, err)
 		}
 	})
 }
 
-// started is the state at the start of races.
-func started(t testing.TB) *State {
+// raceStartState is the state at the start of races.
+func raceStartState(t testing.TB) *State {
 	t.Helper()
 	s := New()
-	for i, q := range raceStart() {
-		if result := s.Apply(at(int64(i)*second), q); result.Code != Done {
-			t.Fatalf("%T: %v", q, result.Code)
+	for i, req := range raceStart() {
+		if result := s.Apply(positionAt(int64(i)*second), req); result.Code != Done {
+			t.Fatalf("%T: %v", req, result.Code)
 		}
 	}
 	return s
 }
 
-// busy is a state that has something of everything that a snapshot can have.
-func busy(t testing.TB) *State {
+// populatedState is a state that has something of everything that a snapshot can have.
+func populatedState(t testing.TB) *State {
 	t.Helper()
-	h := newHistory(seededDice(1), rightly)
+	h := newHistory(seededChooser(1), applyCorrectly)
 	if err := h.run(60); err != nil {
 		t.Fatal(err)
 	}
 	s := h.state
-	key := opens("key")
+	key := sessionNamed("key")
 	key.Client = APIKeyClient
-	for _, q := range []Request{
+	for _, req := range []Request{
 		&Seed{Users: []SeedUser{{"ana", "ana", "아나", "e@x", "p", []string{"a", "b"}}}},
 		&AddTOTP{User: "ana", Secret: []byte{1}},
 		&ConfirmTOTP{User: "ana", Secret: []byte{1}, Step: 5, Recovery: []Hash{{1}, {2}}},
-		&LogIn{User: "ana", Checked: 2, Step: 6, Opening: opens("kept")},
-		&LogIn{User: "ana", Checked: 2, Step: 7, Opening: opens("ended")},
-		&Refresh{Session: opens("kept").Session, Generation: 1, Token: opens("kept").Token, Next: Hash{3}, Sealed: []byte{4}},
-		&EndSession{Session: opens("ended").Session, By: "ana"}, &RevokeToken{ID: TokenID{5}, Expires: s.now + minute},
+		&LogIn{User: "ana", Checked: 2, Step: 6, SessionParams: sessionNamed("kept")},
+		&LogIn{User: "ana", Checked: 2, Step: 7, SessionParams: sessionNamed("ended")},
+		&Refresh{Session: sessionNamed("kept").Session, Generation: 1, Token: sessionNamed("kept").Token, Next: Hash{3}, Sealed: []byte{4}},
+		&EndSession{Session: sessionNamed("ended").Session, By: "ana"}, &RevokeToken{ID: TokenID{5}, Expires: s.now + minute},
 		&AddKey{ID: "k", Alg: "ES256", Public: []byte{6}, Sealed: []byte{7}}, &AddKey{ID: "l", Cache: 9},
 		&ImportLegacy{Tokens: []LegacyToken{{Hash: Hash{8}, User: "ana", Expires: s.now + day}}},
-		&ExchangeLegacy{Hash: Hash{8}, Sealed: []byte{9}, Opening: opens("legacy")},
+		&ExchangeLegacy{Hash: Hash{8}, Sealed: []byte{9}, SessionParams: sessionNamed("legacy")},
 		&SetStage{Route: "chat", Stage: StageDual}, &AddReset{User: "ana", Code: Hash{10}, RemoveTOTP: true},
-		&AddAPIKey{User: "ana", Expires: s.now + day, Opening: key},
+		&AddAPIKey{User: "ana", Expires: s.now + day, SessionParams: key},
 		&PutClient{Client: Client{ID: "shop", Name: "가게", Secret: Hash{11}, Redirects: []string{"https://shop.example/back"}, Alg: IDAlg}},
-		&PutClient{Client: Client{ID: "app", Leaves: []string{"app:/"}, Own: true}},
-		&AddGrant{Session: SessionID{12}, Grant: Grant{User: "ana", LogIn: opens("kept").Session, Client: "shop", Scope: "openid"}, Consented: true},
-		&AddGrant{Session: SessionID{13}, Grant: Grant{User: "ana", LogIn: opens("kept").Session, Client: "app", Challenge: Hash{14}}},
-		&AddGrant{Session: GrantSession("bound"), Grant: Grant{User: "ana", LogIn: opens("kept").Session, Client: "shop"}},
-		&UseBoundGrant{*uses("bound", "shop", "bound")},
+		&PutClient{Client: Client{ID: "app", PostLogoutRedirects: []string{"app:/"}, FirstParty: true}},
+		&AddGrant{Session: SessionID{12}, Grant: Grant{User: "ana", LogIn: sessionNamed("kept").Session, Client: "shop", Scope: "openid"}, Consented: true},
+		&AddGrant{Session: SessionID{13}, Grant: Grant{User: "ana", LogIn: sessionNamed("kept").Session, Client: "app", Challenge: Hash{14}}},
+		&AddGrant{Session: GrantSession("bound"), Grant: Grant{User: "ana", LogIn: sessionNamed("kept").Session, Client: "shop"}},
+		&UseBoundGrant{*useGrantRequest("bound", "shop", "bound")},
 		&Seed{Users: []SeedUser{{User: "bo", Login: "bo"}}}, &ChangeUser{User: "ana", Login: "anna", Reserved: 5}, &RemoveUser{User: "bo", Reserved: 5},
 		&Invite{Invitation: Invitation{Code: Hash{18}, Groups: []string{"a"}, By: "ana", Expires: s.now + day}},
 		&AddKey{ID: "i", Alg: IDAlg, Public: []byte{15}, Sealed: []byte{16}}, &AddKey{ID: "j", Alg: IDAlg, Cache: 17},
 		&AddCode{ID: Hash{11}, Identity: "tel:+8210", Code: Hash{12}}, &AddIdentity{User: "ana", Proof: Proof{Hash{11}, Hash{12}}},
 		&AddCode{ID: Hash{13}, Sealed: []byte{1}},
 	} {
-		if result := s.Apply(h.at, q); result.Code != Done {
-			t.Fatalf("%T%+v: %v", q, q, result.Code)
+		if result := s.Apply(h.at, req); result.Code != Done {
+			t.Fatalf("%T%+v: %v", req, req, result.Code)
 		}
 	}
 	s.limits.events = 30
@@ -253,7 +253,7 @@ func busy(t testing.TB) *State {
 
 // TestSnapshotOnlyReads needs the race detector: requests read the state during a snapshot.
 func TestSnapshotOnlyReads(t *testing.T) {
-	s := busy(t)
+	s := populatedState(t)
 	var snapshots sync.WaitGroup
 	for range 2 {
 		snapshots.Go(func() { s.Snapshot() })
@@ -261,49 +261,49 @@ func TestSnapshotOnlyReads(t *testing.T) {
 	snapshots.Wait()
 }
 
-// TestRestoreDamaged cuts a snapshot at every byte and flips every bit: none is taken, and the state stays as it was.
-func TestRestoreDamaged(t *testing.T) {
-	whole := busy(t).Snapshot()
+// TestRestoreRejectsDamagedSnapshot cuts a snapshot at every byte and flips every bit: none is taken, and the state stays as it was.
+func TestRestoreRejectsDamagedSnapshot(t *testing.T) {
+	snapshot := populatedState(t).Snapshot()
 	fresh := newTestState()
 	empty := fresh.Snapshot()
-	refused := func(what string, at int, damaged []byte) {
+	wantRejected := func(damage string, position int, damaged []byte) {
 		t.Helper()
 		if err := fresh.Restore(damaged); err == nil {
-			t.Fatalf("Restore took a snapshot %s %d", what, at)
+			t.Fatalf("Restore took a snapshot %s %d", damage, position)
 		}
 	}
-	for n := range whole {
-		refused("cut at byte", n, whole[:n])
+	for n := range snapshot {
+		wantRejected("cut at byte", n, snapshot[:n])
 	}
-	refused("with bytes behind", 1, append(slices.Clone(whole), 0))
-	for bit := range 8 * len(whole) {
-		damaged := slices.Clone(whole)
+	wantRejected("with bytes behind", 1, append(slices.Clone(snapshot), 0))
+	for bit := range 8 * len(snapshot) {
+		damaged := slices.Clone(snapshot)
 		damaged[bit/8] ^= 1 << (bit % 8)
-		refused("without bit", bit, damaged)
+		wantRejected("without bit", bit, damaged)
 	}
 	if !bytes.Equal(fresh.Snapshot(), empty) {
 		t.Fatal("a snapshot that was refused changed the state")
 	}
-	if err := fresh.Restore(whole); err != nil || !bytes.Equal(fresh.Snapshot(), whole) {
+	if err := fresh.Restore(snapshot); err != nil || !bytes.Equal(fresh.Snapshot(), snapshot) {
 		t.Errorf("Restore of the whole: %v", err)
 	}
 }
 
 // TestRestoreForged damages bytes and makes the checksum right again: no panic, and what is taken is sound.
 func TestRestoreForged(t *testing.T) {
-	whole := busy(t).Snapshot()
-	taken := 0
-	for at := len(snapshotMagic); at < len(whole)-wire.ChecksumBytes; at++ {
-		values := []byte{0, 0x7f, 0xff, whole[at] + 1}
+	snapshot := populatedState(t).Snapshot()
+	accepted := 0
+	for offset := len(snapshotMagic); offset < len(snapshot)-wire.ChecksumBytes; offset++ {
+		values := []byte{0, 0x7f, 0xff, snapshot[offset] + 1}
 		for i := range testsize.Fewer(len(values)) {
-			damaged := slices.Clone(whole)
-			damaged[at] = values[(at+i)%len(values)]
+			damaged := slices.Clone(snapshot)
+			damaged[offset] = values[(offset+i)%len(values)]
 			if restoreForged(t, damaged) {
-				taken++
+				accepted++
 			}
 		}
 	}
-	if taken == 0 {
+	if accepted == 0 {
 		t.Error("nothing was taken: the checksum was not made right")
 	}
 }
@@ -326,13 +326,13 @@ func restoreForged(t testing.TB, body []byte) bool {
 
 // FuzzRestore restores anything whose checksum is right.
 func FuzzRestore(f *testing.F) {
-	f.Add(busy(f).Snapshot())
+	f.Add(populatedState(f).Snapshot())
 	f.Add(New().Snapshot())
 	f.Fuzz(func(t *testing.T, snapshot []byte) { restoreForged(t, snapshot) })
 }
 
-// TestIDs writes ids and tokens as text and reads them.
-func TestIDs(t *testing.T) {
+// TestIDsAndTokensRoundTrip writes ids and tokens as text and reads them.
+func TestIDsAndTokensRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var b [16]byte
 		copy(b[:], rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "bytes"))

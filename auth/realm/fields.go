@@ -2,166 +2,166 @@ package realm
 
 // The fields of requests, in the order of their encoding.
 
-func (q *SignUp) fields(c *coder) {
-	c.user(&q.User)
-	c.text(&q.Login, "login", LoginBytesMax)
-	c.text(&q.Name, "name", NameBytesMax)
-	c.text(&q.Email, "email", EmailBytesMax)
-	c.text(&q.Password, "password", PasswordBytesMax)
-	c.flag(&q.Short)
-	c.origin(&q.By, &q.Address)
+func (req *SignUp) fields(c *coder) {
+	c.user(&req.User)
+	c.text(&req.Login, "login", MaxLoginBytes)
+	c.text(&req.Name, "name", MaxNameBytes)
+	c.text(&req.Email, "email", MaxEmailBytes)
+	c.text(&req.Password, "password", MaxPasswordBytes)
+	c.flag(&req.Short)
+	c.byAndAddress(&req.By, &req.Address)
 }
 
-func (o *Opening) fields(c *coder) {
-	c.fixed(o.Session[:])
-	c.fixed(o.Key[:])
-	c.fixed(o.Token[:])
-	c.text(&o.Client, "client", ClientBytesMax)
-	c.text(&o.Scope, "scope", ScopeBytesMax)
-	c.text(&o.Agent, "agent", AgentBytesMax)
-	c.address(&o.Address)
+func (params *SessionParams) fields(c *coder) {
+	c.fixed(params.Session[:])
+	c.fixed(params.Key[:])
+	c.fixed(params.Token[:])
+	c.text(&params.Client, "client", MaxClientBytes)
+	c.text(&params.Scope, "scope", MaxScopeBytes)
+	c.text(&params.Agent, "agent", MaxAgentBytes)
+	c.address(&params.Address)
 }
 
-func (q *LogIn) fields(c *coder) {
-	c.user(&q.User)
-	number(c, &q.Checked)
-	number(c, &q.Step)
-	c.fixed(q.Recovery[:])
-	c.text(&q.Rehash, "password", PasswordBytesMax)
-	q.Opening.fields(c)
+func (req *LogIn) fields(c *coder) {
+	c.user(&req.User)
+	codeNumber(c, &req.Checked)
+	codeNumber(c, &req.Step)
+	c.fixed(req.Recovery[:])
+	c.text(&req.Rehash, "password", MaxPasswordBytes)
+	req.SessionParams.fields(c)
 }
 
-func (q *Refresh) fields(c *coder) {
-	c.fixed(q.Session[:])
-	number(c, &q.Generation)
-	c.fixed(q.Token[:])
-	c.fixed(q.Next[:])
-	c.bytes(&q.Sealed, "sealed successor", SecretBytesMax)
-	c.text(&q.Agent, "agent", AgentBytesMax)
-	c.address(&q.Address)
+func (req *Refresh) fields(c *coder) {
+	c.fixed(req.Session[:])
+	codeNumber(c, &req.Generation)
+	c.fixed(req.Token[:])
+	c.fixed(req.Next[:])
+	c.bytes(&req.Sealed, "sealed successor", MaxSecretBytes)
+	c.text(&req.Agent, "agent", MaxAgentBytes)
+	c.address(&req.Address)
 }
 
-func (q *EndSession) fields(c *coder) {
-	c.fixed(q.Session[:])
-	c.flag(&q.Any)
-	c.origin(&q.By, &q.Address)
+func (req *EndSession) fields(c *coder) {
+	c.fixed(req.Session[:])
+	c.flag(&req.Any)
+	c.byAndAddress(&req.By, &req.Address)
 }
 
-func (q *EndSessions) fields(c *coder) {
-	c.user(&q.User)
-	c.fixed(q.Keep[:])
-	c.origin(&q.By, &q.Address)
+func (req *EndSessions) fields(c *coder) {
+	c.user(&req.User)
+	c.fixed(req.Keep[:])
+	c.byAndAddress(&req.By, &req.Address)
 }
 
-func (q *RevokeToken) fields(c *coder) {
-	c.fixed(q.ID[:])
-	number(c, &q.Expires)
-	c.user(&q.User)
-	c.origin(&q.By, &q.Address)
+func (req *RevokeToken) fields(c *coder) {
+	c.fixed(req.ID[:])
+	codeNumber(c, &req.Expires)
+	c.user(&req.User)
+	c.byAndAddress(&req.By, &req.Address)
 }
 
-func (q *SetPassword) fields(c *coder) {
-	c.user(&q.User)
-	number(c, &q.Checked)
-	c.text(&q.Password, "password", PasswordBytesMax)
-	c.flag(&q.Short)
-	c.fixed(q.Keep[:])
-	c.origin(&q.By, &q.Address)
+func (req *SetPassword) fields(c *coder) {
+	c.user(&req.User)
+	codeNumber(c, &req.Checked)
+	c.text(&req.Password, "password", MaxPasswordBytes)
+	c.flag(&req.Short)
+	c.fixed(req.Keep[:])
+	c.byAndAddress(&req.By, &req.Address)
 }
 
-func (q *Rehash) fields(c *coder) {
-	c.user(&q.User)
-	number(c, &q.Checked)
-	c.text(&q.Password, "password", PasswordBytesMax)
+func (req *Rehash) fields(c *coder) {
+	c.user(&req.User)
+	codeNumber(c, &req.Checked)
+	c.text(&req.Password, "password", MaxPasswordBytes)
 }
 
-func (q *SetDisabled) fields(c *coder) {
-	c.user(&q.User)
-	c.flag(&q.Disabled)
-	c.origin(&q.By, &q.Address)
+func (req *SetDisabled) fields(c *coder) {
+	c.user(&req.User)
+	c.flag(&req.Disabled)
+	c.byAndAddress(&req.By, &req.Address)
 }
 
-func (q *SetGroups) fields(c *coder) {
-	c.user(&q.User)
-	c.groups(&q.Groups)
-	c.origin(&q.By, &q.Address)
+func (req *SetGroups) fields(c *coder) {
+	c.user(&req.User)
+	c.groups(&req.Groups)
+	c.byAndAddress(&req.By, &req.Address)
 }
 
-func (q *AddTOTP) fields(c *coder) {
-	c.user(&q.User)
-	number(c, &q.Checked)
-	c.bytes(&q.Secret, "secret", SecretBytesMax)
-	c.origin(&q.By, &q.Address)
+func (req *AddTOTP) fields(c *coder) {
+	c.user(&req.User)
+	codeNumber(c, &req.Checked)
+	c.bytes(&req.Secret, "secret", MaxSecretBytes)
+	c.byAndAddress(&req.By, &req.Address)
 }
 
-func (q *ConfirmTOTP) fields(c *coder) {
-	c.user(&q.User)
-	c.bytes(&q.Secret, "secret", SecretBytesMax)
-	number(c, &q.Step)
-	c.recovery(&q.Recovery)
-	c.origin(&q.By, &q.Address)
+func (req *ConfirmTOTP) fields(c *coder) {
+	c.user(&req.User)
+	c.bytes(&req.Secret, "secret", MaxSecretBytes)
+	codeNumber(c, &req.Step)
+	c.recovery(&req.Recovery)
+	c.byAndAddress(&req.By, &req.Address)
 }
 
-func (q *RemoveTOTP) fields(c *coder) {
-	c.user(&q.User)
-	number(c, &q.Checked)
-	c.origin(&q.By, &q.Address)
+func (req *RemoveTOTP) fields(c *coder) {
+	c.user(&req.User)
+	codeNumber(c, &req.Checked)
+	c.byAndAddress(&req.By, &req.Address)
 }
 
-func (q *AddKey) fields(c *coder) {
-	c.text(&q.ID, "key id", KeyIDBytesMax)
-	c.text(&q.Alg, "alg", AlgBytesMax)
-	c.bytes(&q.Public, "public key", KeyBytesMax)
-	c.bytes(&q.Sealed, "sealed key", KeyBytesMax)
-	number(c, &q.Cache)
-	c.by(&q.By)
+func (req *AddKey) fields(c *coder) {
+	c.text(&req.ID, "key id", MaxKeyIDBytes)
+	c.text(&req.Alg, "alg", MaxAlgBytes)
+	c.bytes(&req.Public, "public key", MaxKeyBytes)
+	c.bytes(&req.Sealed, "sealed key", MaxKeyBytes)
+	codeNumber(c, &req.Cache)
+	c.by(&req.By)
 }
 
-func (q *ImportLegacy) fields(c *coder) {
-	list(c, &q.Tokens, "tokens", RowsMax, len(Hash{})+3, func(c *coder, row *LegacyToken) {
+func (req *ImportLegacy) fields(c *coder) {
+	codeList(c, &req.Tokens, "tokens", MaxRows, len(Hash{})+3, func(c *coder, row *LegacyToken) {
 		c.fixed(row.Hash[:])
 		c.user(&row.User)
-		number(c, &row.Expires)
+		codeNumber(c, &row.Expires)
 		c.flag(&row.Revoked)
 	})
-	c.by(&q.By)
+	c.by(&req.By)
 }
 
-func (q *RevokeLegacy) fields(c *coder) {
-	c.fixed(q.Hash[:])
-	number(c, &q.Expires)
-	c.origin(&q.By, &q.Address)
+func (req *RevokeLegacy) fields(c *coder) {
+	c.fixed(req.Hash[:])
+	codeNumber(c, &req.Expires)
+	c.byAndAddress(&req.By, &req.Address)
 }
 
-func (q *ExchangeLegacy) fields(c *coder) {
-	c.fixed(q.Hash[:])
-	c.bytes(&q.Sealed, "sealed successor", SecretBytesMax)
-	q.Opening.fields(c)
+func (req *ExchangeLegacy) fields(c *coder) {
+	c.fixed(req.Hash[:])
+	c.bytes(&req.Sealed, "sealed successor", MaxSecretBytes)
+	req.SessionParams.fields(c)
 }
 
-func (q *SetStage) fields(c *coder) {
-	c.text(&q.Route, "route", RouteBytesMax)
-	number(c, &q.Stage)
-	c.by(&q.By)
+func (req *SetStage) fields(c *coder) {
+	c.text(&req.Route, "route", MaxRouteBytes)
+	codeNumber(c, &req.Stage)
+	c.by(&req.By)
 }
 
-func (q *Seed) fields(c *coder) {
-	list(c, &q.Users, "users", RowsMax, 6, func(c *coder, row *SeedUser) {
+func (req *Seed) fields(c *coder) {
+	codeList(c, &req.Users, "users", MaxRows, 6, func(c *coder, row *SeedUser) {
 		c.user(&row.User)
-		c.text(&row.Login, "login", LoginBytesMax)
-		c.text(&row.Name, "name", NameBytesMax)
-		c.text(&row.Email, "email", EmailBytesMax)
-		c.text(&row.Password, "password", PasswordBytesMax)
+		c.text(&row.Login, "login", MaxLoginBytes)
+		c.text(&row.Name, "name", MaxNameBytes)
+		c.text(&row.Email, "email", MaxEmailBytes)
+		c.text(&row.Password, "password", MaxPasswordBytes)
 		c.groups(&row.Groups)
 	})
-	c.by(&q.By)
+	c.by(&req.By)
 }
 
-func (q *Note) fields(c *coder) {
-	c.text(&q.Kind, "kind", EventBytesMax)
-	c.user(&q.User)
-	c.by(&q.By)
-	c.fixed(q.Session[:])
-	c.address(&q.Address)
-	c.text(&q.Detail, "detail", DetailBytesMax)
+func (req *Note) fields(c *coder) {
+	c.text(&req.Kind, "kind", MaxEventKindBytes)
+	c.user(&req.User)
+	c.by(&req.By)
+	c.fixed(req.Session[:])
+	c.address(&req.Address)
+	c.text(&req.Detail, "detail", MaxDetailBytes)
 }

@@ -6,8 +6,8 @@ import "reflect"
 var lastKinds = [...]kind{1: 37, 2: 43, 3: 45}
 
 // FormatOf returns the oldest format that has this kind of request.
-func FormatOf(q Request) int {
-	k := kindOf[reflect.TypeOf(q)]
+func FormatOf(req Request) int {
+	k := kindOf[reflect.TypeOf(req)]
 	format := 1
 	for format < len(lastKinds) && k > lastKinds[format] {
 		format++

@@ -11,9 +11,9 @@ const GrantLife = time.Minute
 
 // Limits of authorization codes.
 const (
-	GrantsMax     = 100_000
-	NonceBytesMax = 512
-	grantBytesMin = 16 + 16 + 32 + 6
+	MaxGrants     = 100_000
+	MaxNonceBytes = 512
+	minGrantBytes = 16 + 16 + 32 + 6
 )
 
 // Grant is what an authorization code stands for (RFC 6749, sections 1.3.1 and 4.1.2): a session of a client's that waits to be opened,
@@ -47,95 +47,95 @@ type AddGrant struct {
 // UseGrant opens the session of a code, which is spent thereby. Whether the client knows what the code's Redirect and Challenge ask for was
 // looked at before. A code that comes again ends its session: Reuse (RFC 6749, section 4.1.2). Refused: Unknown, Full. Result: as of LogIn.
 type UseGrant struct {
-	Opening // Scope is the code's
+	SessionParams // Scope is the code's
 }
 
-func (x *Grant) fields(c *coder) {
-	c.user(&x.User)
-	c.fixed(x.LogIn[:])
-	c.text(&x.Client, "client", ClientBytesMax)
-	c.text(&x.Redirect, "address", URLBytesMax)
-	c.text(&x.Scope, "scope", ScopeBytesMax)
-	c.text(&x.Nonce, "nonce", NonceBytesMax)
-	c.fixed(x.Challenge[:])
-	number(c, &x.Expires)
+func (g *Grant) fields(c *coder) {
+	c.user(&g.User)
+	c.fixed(g.LogIn[:])
+	c.text(&g.Client, "client", MaxClientBytes)
+	c.text(&g.Redirect, "address", MaxURLBytes)
+	c.text(&g.Scope, "scope", MaxScopeBytes)
+	c.text(&g.Nonce, "nonce", MaxNonceBytes)
+	c.fixed(g.Challenge[:])
+	codeNumber(c, &g.Expires)
 }
 
-func (q *AddGrant) fields(c *coder) {
-	c.fixed(q.Session[:])
-	q.Grant.fields(c)
-	c.flag(&q.Consented)
-	c.address(&q.Address)
+func (req *AddGrant) fields(c *coder) {
+	c.fixed(req.Session[:])
+	req.Grant.fields(c)
+	c.flag(&req.Consented)
+	c.address(&req.Address)
 }
 
-func (q *UseGrant) fields(c *coder) { q.Opening.fields(c) }
+func (req *UseGrant) fields(c *coder) { req.SessionParams.fields(c) }
 
-func (q *AddGrant) apply(s *State) Result {
-	x := s.sessions[q.LogIn]
+func (req *AddGrant) apply(s *State) Result {
+	login := s.sessions[req.LogIn]
 	switch {
-	case x == nil || x.User != q.User || !x.Alive(s.now):
-		return refuse(Unknown)
-	case q.Session == SessionID{} || s.sessions[q.Session] != nil || ValidClient(q.Client) != nil:
-		return refuse(Invalid)
-	case s.grants[q.Session] != nil:
-		return Result{Code: Same, User: x.User}
-	case len(s.grants) >= GrantsMax:
-		return refuse(Full)
+	case login == nil || login.User != req.User || !login.Alive(s.now):
+		return resultOf(Unknown)
+	case req.Session == SessionID{} || s.sessions[req.Session] != nil || ValidClient(req.Client) != nil:
+		return resultOf(Invalid)
+	case s.grants[req.Session] != nil:
+		return Result{Code: Same, User: login.User}
+	case len(s.grants) >= MaxGrants:
+		return resultOf(Full)
 	}
-	code := q.Grant
-	code.User, code.Expires = x.User, s.now+GrantLife.Milliseconds()
-	s.grants[q.Session] = &code
-	s.grantsDue = append(s.grantsDue, q.Session)
-	if q.Consented {
-		s.consent(x.User, q.Client, q.Scope)
-		s.event(Event{Kind: EventConsent, User: x.User, Session: x.ID, Address: q.Address, Detail: q.Client})
+	grant := req.Grant
+	grant.User, grant.Expires = login.User, s.now+GrantLife.Milliseconds()
+	s.grants[req.Session] = &grant
+	s.grantsDue = append(s.grantsDue, req.Session)
+	if req.Consented {
+		s.addConsent(login.User, req.Client, req.Scope)
+		s.addEvent(Event{Kind: EventConsent, User: login.User, Session: login.ID, Address: req.Address, Detail: req.Client})
 	}
-	return Result{User: x.User}
+	return Result{User: login.User}
 }
 
-func (q *UseGrant) apply(s *State) Result {
-	if x := s.sessions[q.Session]; x != nil {
-		return s.grantAgain(x, q)
+func (req *UseGrant) apply(s *State) Result {
+	if sess := s.sessions[req.Session]; sess != nil {
+		return s.reuseGrant(sess, req)
 	}
-	code := s.grants[q.Session]
-	if code == nil || code.Client != q.Client {
-		return refuse(Unknown)
+	grant := s.grants[req.Session]
+	if grant == nil || grant.Client != req.Client {
+		return resultOf(Unknown)
 	}
-	by := s.sessions[code.LogIn]
-	if by == nil || by.User != code.User || !by.Alive(s.now) {
-		return refuse(Unknown)
+	login := s.sessions[grant.LogIn]
+	if login == nil || login.User != grant.User || !login.Alive(s.now) {
+		return resultOf(Unknown)
 	}
-	if no := s.room(&q.Opening); no != Done {
-		return Result{Code: no, User: by.User}
+	if code := s.checkNewSession(&req.SessionParams); code != Done {
+		return Result{Code: code, User: login.User}
 	}
-	delete(s.grants, q.Session)
-	o := q.Opening
-	o.Scope = code.Scope
-	result := s.open(s.users[by.User], &o, nil)
-	s.event(Event{Kind: EventLogIn, User: by.User, Session: q.Session, Address: q.Address, Detail: q.Client})
+	delete(s.grants, req.Session)
+	params := req.SessionParams
+	params.Scope = grant.Scope
+	result := s.openSession(s.users[login.User], &params, nil)
+	s.addEvent(Event{Kind: EventLogIn, User: login.User, Session: req.Session, Address: req.Address, Detail: req.Client})
 	return result
 }
 
-// grantAgain is UseGrant of a code that was used.
-func (s *State) grantAgain(x *session, q *UseGrant) Result {
-	if x.Client != q.Client || !x.App() {
-		return refuse(Unknown)
+// reuseGrant is UseGrant of a code that was used.
+func (s *State) reuseGrant(sess *session, req *UseGrant) Result {
+	if sess.Client != req.Client || !sess.IsApp() {
+		return resultOf(Unknown)
 	}
-	if x.Ended == 0 && x.Generation == 1 && x.Current == q.Token {
-		return s.about(Same, x) // the same request again
+	if sess.Ended == 0 && sess.Generation == 1 && sess.Current == req.Token {
+		return s.sessionResult(Same, sess) // the same request again
 	}
-	result := x.result(Reuse)
-	if x.Ended == 0 {
-		s.end(x, endedByReuse, "", q.Address)
+	result := sess.result(Reuse)
+	if sess.Ended == 0 {
+		s.revokeSession(sess, endedByReuse, "", req.Address)
 		result.Ended = 1
 	}
 	return result
 }
 
-// forgetGrants forgets those that are too old. All live as long, so they go in the order in which they came.
-func (s *State) forgetGrants() {
+// expireGrants forgets those that are too old. All live as long, so they go in the order in which they came.
+func (s *State) expireGrants() {
 	for len(s.grantsDue) > 0 {
-		if code := s.grants[s.grantsDue[0]]; code != nil && s.now < code.Expires {
+		if grant := s.grants[s.grantsDue[0]]; grant != nil && s.now < grant.Expires {
 			return
 		}
 		delete(s.grants, s.grantsDue[0])
@@ -145,8 +145,8 @@ func (s *State) forgetGrants() {
 
 // Grant returns what the code that names a session stands for; false: there is none, or it was used.
 func (s *State) Grant(session SessionID) (Grant, bool) {
-	if code := s.grants[session]; code != nil {
-		return *code, true
+	if grant := s.grants[session]; grant != nil {
+		return *grant, true
 	}
 	return Grant{}, false
 }
@@ -154,23 +154,23 @@ func (s *State) Grant(session SessionID) (Grant, bool) {
 func (s *State) grantRows(c *coder) {
 	type row struct {
 		session SessionID
-		code    *Grant
+		grant   *Grant
 	}
 	var rows []row
-	for id, code := range s.grants {
-		rows = append(rows, row{id, code})
+	for id, grant := range s.grants {
+		rows = append(rows, row{id, grant})
 	}
 	slices.SortFunc(rows, func(a, b row) int {
-		return cmp.Or(cmp.Compare(a.code.Expires, b.code.Expires), slices.Compare(a.session[:], b.session[:]))
+		return cmp.Or(cmp.Compare(a.grant.Expires, b.grant.Expires), slices.Compare(a.session[:], b.session[:]))
 	})
-	list(c, &rows, "codes", GrantsMax, grantBytesMin, func(c *coder, r *row) {
+	codeList(c, &rows, "codes", MaxGrants, minGrantBytes, func(c *coder, r *row) {
 		if c.reading {
-			r.code = new(Grant)
+			r.grant = new(Grant)
 		}
 		c.fixed(r.session[:])
-		r.code.fields(c)
+		r.grant.fields(c)
 		if c.decoded() {
-			s.grants[r.session] = r.code
+			s.grants[r.session] = r.grant
 			s.grantsDue = append(s.grantsDue, r.session)
 		}
 	})

@@ -66,31 +66,31 @@ func decodeExactly(b []byte, text string) bool {
 // Whoever lacks the key cannot make one whose tag is right, so a wrong tag says nothing about its session.
 type Token [52]byte
 
-const tagAt = 36
+const tagOffset = 36
 
 // MakeToken returns the token of a generation of a session.
 func MakeToken(key FamilyKey, session SessionID, generation uint32, random [16]byte) (t Token) {
 	copy(t[:], session[:])
 	binary.BigEndian.PutUint32(t[16:], generation)
 	copy(t[20:], random[:])
-	copy(t[tagAt:], t.tag(key))
+	copy(t[tagOffset:], t.tag(key))
 	return t
 }
 
 // Successor returns the token of a generation of a session that is given for another token, whose text is before. It follows
 // from that text and the key: whoever lost the answer and asks again gets the same, however late, and nothing has to be kept
 // for him.
-func Successor(key FamilyKey, session SessionID, generation uint32, before string) Token {
+func Successor(key FamilyKey, session SessionID, generation uint32, previous string) Token {
 	mac := hmac.New(sha256.New, key[:])
-	mac.Write([]byte("successor" + before)) // never fails
+	mac.Write([]byte("successor" + previous)) // never fails
 	return MakeToken(key, session, generation, [16]byte(mac.Sum(nil)))
 }
 
 func (t *Token) tag(key FamilyKey) []byte {
 	mac := hmac.New(sha256.New, key[:])
 	mac.Write([]byte("refresh")) // never fails
-	mac.Write(t[:tagAt])
-	return mac.Sum(nil)[:len(t)-tagAt]
+	mac.Write(t[:tagOffset])
+	return mac.Sum(nil)[:len(t)-tagOffset]
 }
 
 // ParseToken reads a refresh token's text; false if it cannot be one. It proves nothing: see Genuine.
@@ -100,7 +100,7 @@ func ParseToken(text string) (t Token, ok bool) {
 }
 
 // Genuine says whether the tag was made with the key; in constant time.
-func (t Token) Genuine(key FamilyKey) bool { return hmac.Equal(t[tagAt:], t.tag(key)) }
+func (t Token) Genuine(key FamilyKey) bool { return hmac.Equal(t[tagOffset:], t.tag(key)) }
 
 // Session returns the session that the token names.
 func (t Token) Session() SessionID { return SessionID(t[:16]) }
@@ -114,9 +114,9 @@ func (t Token) Hash() Hash { return HashOf(t.String()) }
 // String returns the token as clients have it.
 func (t Token) String() string { return refreshPrefix + base64.RawURLEncoding.EncodeToString(t[:]) }
 
-// NormalLogin returns a login as it is kept and looked up: lower case. The error says what is wrong with it: it has 1
-// to LoginBytesMax ASCII letters, digits, and characters of ".-_+@", so that no two look alike.
-func NormalLogin(login string) (string, error) {
+// NormalizeLogin returns a login as it is kept and looked up: lower case. The error says what is wrong with it: it has 1
+// to MaxLoginBytes ASCII letters, digits, and characters of ".-_+@", so that no two look alike.
+func NormalizeLogin(login string) (string, error) {
 	normal := strings.Map(func(c rune) rune {
 		if 'A' <= c && c <= 'Z' {
 			return c + 'a' - 'A'
@@ -130,8 +130,8 @@ func NormalLogin(login string) (string, error) {
 }
 
 func validLogin(login string) error {
-	if len(login) == 0 || len(login) > LoginBytesMax {
-		return fmt.Errorf("has %d characters; must have 1 to %d", len(login), LoginBytesMax)
+	if len(login) == 0 || len(login) > MaxLoginBytes {
+		return fmt.Errorf("has %d characters; must have 1 to %d", len(login), MaxLoginBytes)
 	}
 	if rest := strings.TrimLeft(login, lowerAndDigits+".-_+@"); rest != "" {
 		return fmt.Errorf("contains %q; use only a-z, digits and . - _ + @", []rune(rest)[0])
@@ -139,11 +139,11 @@ func validLogin(login string) error {
 	return nil
 }
 
-// ValidUser says what is wrong with a user's id; nil: nothing. It has 1 to UserBytesMax of A-Z, a-z, 0-9, '.', '_', ':'
+// ValidUser says what is wrong with a user's id; nil: nothing. It has 1 to MaxUserBytes of A-Z, a-z, 0-9, '.', '_', ':'
 // and '-'.
 func ValidUser(id string) error {
-	if len(id) == 0 || len(id) > UserBytesMax {
-		return fmt.Errorf("has %d characters; must have 1 to %d", len(id), UserBytesMax)
+	if len(id) == 0 || len(id) > MaxUserBytes {
+		return fmt.Errorf("has %d characters; must have 1 to %d", len(id), MaxUserBytes)
 	}
 	if strings.Trim(id, ".") == "" {
 		return errors.New("cannot be used as a URL path segment")
@@ -154,9 +154,9 @@ func ValidUser(id string) error {
 	return nil
 }
 
-// validWord says whether a text is 1 to bytesMax of a-z, 0-9, '-', '_', '.' and '/'.
-func validWord(text string, bytesMax int) bool {
-	return text != "" && len(text) <= bytesMax && strings.Trim(text, lowerAndDigits+"-_./") == ""
+// validWord says whether a text is 1 to maxBytes of a-z, 0-9, '-', '_', '.' and '/'.
+func validWord(text string, maxBytes int) bool {
+	return text != "" && len(text) <= maxBytes && strings.Trim(text, lowerAndDigits+"-_./") == ""
 }
 
 const lowerAndDigits = "abcdefghijklmnopqrstuvwxyz0123456789"

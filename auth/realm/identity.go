@@ -19,8 +19,8 @@ const (
 
 // Limits of identities.
 const (
-	IdentityBytesMax = 320 // a provider's ID, and a subject of 255 bytes (OpenID Connect Core, section 2)
-	IdentitiesMax    = 16  // verified identities per user
+	MaxIdentityBytes = 320 // a provider's ID, and a subject of 255 bytes (OpenID Connect Core, section 2)
+	MaxIdentities    = 16  // verified identities per user
 )
 
 // Kind returns Mail, Phone, or the ID of a provider.
@@ -44,7 +44,7 @@ func (i Identity) Key() string {
 	return base64.RawURLEncoding.EncodeToString(sum[:12])
 }
 
-func (i Identity) valid() bool { return validWord(i.Kind(), ClientBytesMax) && i.Value() != "" }
+func (i Identity) valid() bool { return validWord(i.Kind(), MaxClientBytes) && i.Value() != "" }
 
 // AddIdentity adds the identity that a code verifies to a user. The code is Same if they have it
 // already. Errors: UserUnknown, CodeUnknown, CodeWrong, UserDisabled, IdentityTaken, Full. Result:
@@ -79,50 +79,50 @@ type SetEmail struct {
 	Address string
 }
 
-func (q *AddIdentity) fields(c *coder) {
-	c.user(&q.User)
-	q.Proof.fields(c)
-	c.origin(&q.By, &q.Address)
+func (req *AddIdentity) fields(c *coder) {
+	c.user(&req.User)
+	req.Proof.fields(c)
+	c.byAndAddress(&req.By, &req.Address)
 }
 
-func (q *RemoveIdentity) fields(c *coder) {
-	c.user(&q.User)
-	c.identity(&q.Identity)
-	c.origin(&q.By, &q.Address)
+func (req *RemoveIdentity) fields(c *coder) {
+	c.user(&req.User)
+	c.identity(&req.Identity)
+	c.byAndAddress(&req.By, &req.Address)
 }
 
-func (q *SetPrimary) fields(c *coder) { (*RemoveIdentity)(q).fields(c) }
+func (req *SetPrimary) fields(c *coder) { (*RemoveIdentity)(req).fields(c) }
 
-func (q *SetEmail) fields(c *coder) {
-	c.user(&q.User)
-	c.text(&q.Email, "email", EmailBytesMax)
-	c.origin(&q.By, &q.Address)
+func (req *SetEmail) fields(c *coder) {
+	c.user(&req.User)
+	c.text(&req.Email, "email", MaxEmailBytes)
+	c.byAndAddress(&req.By, &req.Address)
 }
 
-func (c *coder) identity(i *Identity) { c.text((*string)(i), "identity", IdentityBytesMax) }
+func (c *coder) identity(i *Identity) { c.text((*string)(i), "identity", MaxIdentityBytes) }
 
-func (q *AddIdentity) apply(s *State) Result {
-	u := s.users[q.User]
+func (req *AddIdentity) apply(s *State) Result {
+	u := s.users[req.User]
 	if u == nil {
-		return refuse(UserUnknown)
+		return resultOf(UserUnknown)
 	}
-	proof, code := s.prove(q.Proof)
+	verified, code := s.checkProof(req.Proof)
 	if code == Done {
-		code = s.addable(u, proof.identity)
+		code = s.checkNewIdentity(u, verified.identity)
 	}
 	if !code.OK() {
 		return u.result(code)
 	}
-	s.forgetCode(proof)
+	s.deleteCode(verified)
 	if code == Done {
-		s.addIdentity(u, proof.identity)
-		s.event(Event{Kind: EventIdentityAdded, User: u.ID, By: q.By, Address: q.Address,
-			Detail: proof.identity.Kind()})
+		s.addIdentity(u, verified.identity)
+		s.addEvent(Event{Kind: EventIdentityAdded, User: u.ID, By: req.By, Address: req.Address,
+			Detail: verified.identity.Kind()})
 	}
 	return u.result(code)
 }
 
-func (s *State) addable(u *user, i Identity) Code {
+func (s *State) checkNewIdentity(u *user, i Identity) Code {
 	switch owner := s.byIdentity[i]; {
 	case u.Disabled:
 		return UserDisabled
@@ -130,7 +130,7 @@ func (s *State) addable(u *user, i Identity) Code {
 		return Same
 	case owner != nil:
 		return IdentityTaken
-	case len(u.Methods.Verified()) >= IdentitiesMax:
+	case len(u.Methods.Verified()) >= MaxIdentities:
 		return Full
 	}
 	return Done
@@ -140,17 +140,17 @@ func (s *State) addIdentity(u *user, i Identity) {
 	s.setMethods(u, append(u.Methods.Verified(), Method{Identity: i, At: s.now}), u.Methods.entered())
 }
 
-func (q *RemoveIdentity) apply(s *State) Result {
-	u := s.users[q.User]
+func (req *RemoveIdentity) apply(s *State) Result {
+	u := s.users[req.User]
 	switch {
 	case u == nil:
-		return refuse(UserUnknown)
-	case s.byIdentity[q.Identity] != u:
+		return resultOf(UserUnknown)
+	case s.byIdentity[req.Identity] != u:
 		return u.result(Unknown)
 	case u.Password == "" && len(u.Methods.Verified()) == 1:
 		return u.result(IdentityLast)
 	}
-	s.removeIdentity(u, q.Identity, q.By, q.Address)
+	s.removeIdentity(u, req.Identity, req.By, req.Address)
 	u.reset = nil // its code may be in that mailbox
 	return u.result(Done)
 }
@@ -159,36 +159,36 @@ func (s *State) removeIdentity(u *user, identity Identity, by, address string) {
 	verified := u.Methods.Verified()
 	i := verified.index(identity)
 	s.setMethods(u, slices.Concat(verified[:i], verified[i+1:]), u.Methods.entered())
-	s.event(Event{Kind: EventIdentityRemoved, User: u.ID, By: by, Address: address,
+	s.addEvent(Event{Kind: EventIdentityRemoved, User: u.ID, By: by, Address: address,
 		Detail: identity.Kind()})
 }
 
-func (q *SetPrimary) apply(s *State) Result {
-	u := s.users[q.User]
-	kind := q.Identity.Kind()
+func (req *SetPrimary) apply(s *State) Result {
+	u := s.users[req.User]
+	kind := req.Identity.Kind()
 	switch {
 	case u == nil:
-		return refuse(UserUnknown)
-	case s.byIdentity[q.Identity] != u || !q.Identity.Address():
+		return resultOf(UserUnknown)
+	case s.byIdentity[req.Identity] != u || !req.Identity.Address():
 		return u.result(Unknown)
-	case u.Methods.Primary(kind).Identity == q.Identity:
+	case u.Methods.Primary(kind).Identity == req.Identity:
 		return u.result(Same)
 	}
 	verified, entered := u.Methods.Verified(), u.Methods.entered()
 	if kind == Mail && entered.Verified {
 		entered = Method{} // otherwise it would stay the primary one
 	}
-	s.setMethods(u, verified.withFirst(verified.index(q.Identity)), entered)
-	s.event(Event{Kind: EventPrimarySet, User: u.ID, By: q.By, Address: q.Address, Detail: kind})
+	s.setMethods(u, verified.withFirst(verified.index(req.Identity)), entered)
+	s.addEvent(Event{Kind: EventPrimarySet, User: u.ID, By: req.By, Address: req.Address, Detail: kind})
 	return u.result(Done)
 }
 
-func (q *SetEmail) apply(s *State) Result {
-	u := s.users[q.User]
+func (req *SetEmail) apply(s *State) Result {
+	u := s.users[req.User]
 	if u == nil {
-		return refuse(UserUnknown)
+		return resultOf(UserUnknown)
 	}
-	s.enterEmail(u, q.Email, true)
-	s.event(Event{Kind: EventEmailSet, User: u.ID, By: q.By, Address: q.Address})
+	s.enterEmail(u, req.Email, true)
+	s.addEvent(Event{Kind: EventEmailSet, User: u.ID, By: req.By, Address: req.Address})
 	return u.result(Done)
 }

@@ -9,8 +9,8 @@ import (
 
 // Limits of invitations.
 const (
-	InvitationsMax    = 10_000
-	InvitationLifeMax = 90 * 24 * time.Hour
+	MaxInvitations    = 10_000
+	MaxInvitationLife = 90 * 24 * time.Hour
 )
 
 // Invitation lets one person sign up, until Expires.
@@ -44,64 +44,64 @@ func (i *Invitation) fields(c *coder) {
 	c.fixed(i.Code[:])
 	c.groups(&i.Groups)
 	c.by(&i.By)
-	number(c, &i.Expires)
+	codeNumber(c, &i.Expires)
 }
 
-func (q *Invite) fields(c *coder) {
-	q.Invitation.fields(c)
-	c.address(&q.Address)
+func (req *Invite) fields(c *coder) {
+	req.Invitation.fields(c)
+	c.address(&req.Address)
 }
 
-func (q *Uninvite) fields(c *coder) {
-	c.fixed(q.Code[:])
-	c.origin(&q.By, &q.Address)
+func (req *Uninvite) fields(c *coder) {
+	c.fixed(req.Code[:])
+	c.byAndAddress(&req.By, &req.Address)
 }
 
-func (q *AcceptInvite) fields(c *coder) {
-	c.fixed(q.Code[:])
-	q.SignUp.fields(c)
+func (req *AcceptInvite) fields(c *coder) {
+	c.fixed(req.Code[:])
+	req.SignUp.fields(c)
 }
 
-func (q *Invite) apply(s *State) Result {
+func (req *Invite) apply(s *State) Result {
 	maps.DeleteFunc(s.invitations, func(_ Hash, i *Invitation) bool { return i.Expires <= s.now })
 	switch {
-	case q.Code == Hash{} || q.Expires <= s.now || q.Expires > s.now+InvitationLifeMax.Milliseconds():
-		return refuse(Invalid)
-	case s.invitations[q.Code] != nil:
-		return refuse(Same)
-	case len(s.invitations) >= InvitationsMax:
-		return refuse(Full)
+	case req.Code == Hash{} || req.Expires <= s.now || req.Expires > s.now+MaxInvitationLife.Milliseconds():
+		return resultOf(Invalid)
+	case s.invitations[req.Code] != nil:
+		return resultOf(Same)
+	case len(s.invitations) >= MaxInvitations:
+		return resultOf(Full)
 	}
-	s.invitations[q.Code] = &q.Invitation
-	s.event(Event{Kind: EventInvited, By: q.By, Address: q.Address})
+	s.invitations[req.Code] = &req.Invitation
+	s.addEvent(Event{Kind: EventInvited, By: req.By, Address: req.Address})
 	return Result{}
 }
 
-func (q *Uninvite) apply(s *State) Result {
-	if s.invitations[q.Code] == nil {
-		return refuse(InviteUnknown)
+func (req *Uninvite) apply(s *State) Result {
+	if s.invitations[req.Code] == nil {
+		return resultOf(InviteUnknown)
 	}
-	delete(s.invitations, q.Code)
-	s.event(Event{Kind: EventUninvited, By: q.By, Address: q.Address})
+	delete(s.invitations, req.Code)
+	s.addEvent(Event{Kind: EventUninvited, By: req.By, Address: req.Address})
 	return Result{}
 }
 
-func (q *AcceptInvite) apply(s *State) Result {
-	if s.users[q.User] != nil {
-		return q.SignUp.apply(s) // the same again, or another's id
+func (req *AcceptInvite) apply(s *State) Result {
+	if s.users[req.User] != nil {
+		return req.SignUp.apply(s) // the same again, or another's id
 	}
-	if !s.Invited(q.Code) {
-		return refuse(InviteUnknown)
+	if !s.Invited(req.Code) {
+		return resultOf(InviteUnknown)
 	}
-	result := q.SignUp.apply(s)
+	result := req.SignUp.apply(s)
 	if result.Code == Done {
-		s.users[q.User].Groups = s.spend(q.Code)
+		s.users[req.User].Groups = s.useInvitation(req.Code)
 	}
 	return result
 }
 
-// spend uses up an invitation, if there is one, and returns the groups that it gives.
-func (s *State) spend(code Hash) []string {
+// useInvitation uses up an invitation, if there is one, and returns the groups that it gives.
+func (s *State) useInvitation(code Hash) []string {
 	i := s.invitations[code]
 	if i == nil {
 		return nil
@@ -127,7 +127,7 @@ func (s *State) Inviter(code Hash) string {
 // Invitations returns those that are good, the next to end first. Their Groups are not to be changed.
 func (s *State) Invitations() []Invitation {
 	var all []Invitation
-	for _, i := range sorted(s.invitations, compareInvitations) {
+	for _, i := range sortedValues(s.invitations, compareInvitations) {
 		if s.now < i.Expires {
 			all = append(all, *i)
 		}
@@ -141,10 +141,10 @@ func compareInvitations(a, b *Invitation) int {
 
 func (s *State) invitationRows(c *coder) {
 	var rows []Invitation
-	for _, i := range sorted(s.invitations, compareInvitations) {
+	for _, i := range sortedValues(s.invitations, compareInvitations) {
 		rows = append(rows, *i)
 	}
-	list(c, &rows, "invitations", InvitationsMax, len(Hash{})+3, func(c *coder, i *Invitation) {
+	codeList(c, &rows, "invitations", MaxInvitations, len(Hash{})+3, func(c *coder, i *Invitation) {
 		i.fields(c)
 		if c.decoded() {
 			s.invitations[i.Code] = i

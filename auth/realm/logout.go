@@ -9,9 +9,9 @@ import (
 // This file has the state of OpenID Connect Back-Channel Logout 1.0: the apps' endpoints, and the
 // logouts that are waiting for delivery. Package node delivers them.
 
-// LogoutsPerClientMax limits the logouts that wait for one app. Further logouts are not queued, and
+// MaxLogoutsPerClient limits the logouts that wait for one app. Further logouts are not queued, and
 // the audit log records each of them as EventLogoutDropped.
-const LogoutsPerClientMax = 100_000
+const MaxLogoutsPerClient = 100_000
 
 // EventLogoutDropped reports that an app's queue had no space for a logout. Detail is the client ID.
 const EventLogoutDropped = "logout-dropped"
@@ -48,78 +48,78 @@ type SetLogoutEndpoint struct {
 // FinishLogouts removes logouts from an app's queue, and ignores those that are not in it.
 type FinishLogouts struct {
 	Client   string
-	Sessions []SessionID // at most RowsMax
+	Sessions []SessionID // at most MaxRows
 }
 
 func (e *LogoutEndpoint) fields(c *coder) {
-	c.text(&e.URI, "address", URLBytesMax)
-	c.text(&e.Alg, "alg", AlgBytesMax)
+	c.text(&e.URI, "address", MaxURLBytes)
+	c.text(&e.Alg, "alg", MaxAlgBytes)
 	c.flag(&e.SessionRequired)
 }
 
-func (q *SetLogoutEndpoint) fields(c *coder) {
-	c.text(&q.Client, "client", ClientBytesMax)
-	q.LogoutEndpoint.fields(c)
+func (req *SetLogoutEndpoint) fields(c *coder) {
+	c.text(&req.Client, "client", MaxClientBytes)
+	req.LogoutEndpoint.fields(c)
 }
 
-func (q *FinishLogouts) fields(c *coder) {
-	c.text(&q.Client, "client", ClientBytesMax)
-	list(c, &q.Sessions, "sessions", RowsMax, len(SessionID{}), func(c *coder, id *SessionID) {
+func (req *FinishLogouts) fields(c *coder) {
+	c.text(&req.Client, "client", MaxClientBytes)
+	codeList(c, &req.Sessions, "sessions", MaxRows, len(SessionID{}), func(c *coder, id *SessionID) {
 		c.fixed(id[:])
 	})
 }
 
-func (q *SetLogoutEndpoint) apply(s *State) Result {
-	_, known := s.logoutEndpoints[q.Client]
+func (req *SetLogoutEndpoint) apply(s *State) Result {
+	_, known := s.logoutEndpoints[req.Client]
 	switch {
-	case ValidClient(q.Client) != nil:
-		return refuse(Invalid)
-	case q.URI == "":
-		delete(s.logoutEndpoints, q.Client)
-		delete(s.logoutQueues, q.Client)
+	case ValidClient(req.Client) != nil:
+		return resultOf(Invalid)
+	case req.URI == "":
+		delete(s.logoutEndpoints, req.Client)
+		delete(s.logoutQueues, req.Client)
 		return Result{}
-	case !known && len(s.logoutEndpoints) >= ClientsMax:
-		return refuse(Full)
+	case !known && len(s.logoutEndpoints) >= MaxClients:
+		return resultOf(Full)
 	}
-	s.logoutEndpoints[q.Client] = q.LogoutEndpoint
-	if queue := s.logoutQueues[q.Client]; queue != nil {
-		queue.endpoint = q.LogoutEndpoint
+	s.logoutEndpoints[req.Client] = req.LogoutEndpoint
+	if queue := s.logoutQueues[req.Client]; queue != nil {
+		queue.endpoint = req.LogoutEndpoint
 	}
 	return Result{}
 }
 
-func (q *FinishLogouts) apply(s *State) Result {
-	queue := s.logoutQueues[q.Client]
+func (req *FinishLogouts) apply(s *State) Result {
+	queue := s.logoutQueues[req.Client]
 	if queue == nil {
 		return Result{}
 	}
 	finished := map[SessionID]bool{}
-	for _, id := range q.Sessions {
+	for _, id := range req.Sessions {
 		finished[id] = true
 	}
 	queue.logouts = slices.DeleteFunc(queue.logouts, func(l Logout) bool { return finished[l.Session] })
 	if len(queue.logouts) == 0 {
-		delete(s.logoutQueues, q.Client)
+		delete(s.logoutQueues, req.Client)
 	}
 	return Result{}
 }
 
 // queueLogout queues a logout for the session's app, if that app has an endpoint.
-func (s *State) queueLogout(x *session) {
-	endpoint, known := s.logoutEndpoints[x.Client]
+func (s *State) queueLogout(sess *session) {
+	endpoint, known := s.logoutEndpoints[sess.Client]
 	if !known {
 		return
 	}
-	queue := s.logoutQueues[x.Client]
+	queue := s.logoutQueues[sess.Client]
 	if queue == nil {
 		queue = &logoutQueue{endpoint: endpoint}
-		s.logoutQueues[x.Client] = queue
+		s.logoutQueues[sess.Client] = queue
 	}
-	if len(queue.logouts) >= LogoutsPerClientMax {
-		s.event(Event{Kind: EventLogoutDropped, User: x.User, Session: x.ID, Detail: x.Client})
+	if len(queue.logouts) >= MaxLogoutsPerClient {
+		s.addEvent(Event{Kind: EventLogoutDropped, User: sess.User, Session: sess.ID, Detail: sess.Client})
 		return
 	}
-	queue.logouts = append(queue.logouts, Logout{Session: x.ID, User: x.User, At: s.now})
+	queue.logouts = append(queue.logouts, Logout{Session: sess.ID, User: sess.User, At: s.now})
 }
 
 // LogoutEndpoint returns an app's endpoint, or the zero value if it has none.
@@ -154,8 +154,8 @@ const (
 
 func (s *State) logoutEndpointRows(c *coder) {
 	clients := s.LogoutClients()
-	list(c, &clients, "logout endpoints", ClientsMax, minEndpointRowBytes, func(c *coder, id *string) {
-		c.text(id, "client", ClientBytesMax)
+	codeList(c, &clients, "logout endpoints", MaxClients, minEndpointRowBytes, func(c *coder, id *string) {
+		c.text(id, "client", MaxClientBytes)
 		endpoint := s.logoutEndpoints[*id]
 		endpoint.fields(c)
 		if c.decoded() {
@@ -169,14 +169,14 @@ func (s *State) logoutEndpointRows(c *coder) {
 
 func (s *State) logoutQueueRows(c *coder) {
 	clients := slices.Sorted(maps.Keys(s.logoutQueues))
-	list(c, &clients, "logout queues", math.MaxInt32, minEndpointRowBytes, func(c *coder, id *string) {
-		c.text(id, "client", ClientBytesMax)
+	codeList(c, &clients, "logout queues", math.MaxInt32, minEndpointRowBytes, func(c *coder, id *string) {
+		c.text(id, "client", MaxClientBytes)
 		if c.reading {
 			s.logoutQueues[*id] = &logoutQueue{}
 		}
 		queue := s.logoutQueues[*id]
 		queue.endpoint.fields(c)
-		list(c, &queue.logouts, "logouts", LogoutsPerClientMax, minLogoutRowBytes, logoutRow)
+		codeList(c, &queue.logouts, "logouts", MaxLogoutsPerClient, minLogoutRowBytes, logoutRow)
 		if len(queue.logouts) == 0 {
 			c.Failf("the logout queue of client %q is empty", *id)
 		}
@@ -189,5 +189,5 @@ func (s *State) logoutQueueRows(c *coder) {
 func logoutRow(c *coder, l *Logout) {
 	c.fixed(l.Session[:])
 	c.user(&l.User)
-	number(c, &l.At)
+	codeNumber(c, &l.At)
 }

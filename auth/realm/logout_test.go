@@ -14,19 +14,19 @@ var shopEndpoint = LogoutEndpoint{URI: "https://shop.example/logout", Alg: "ES25
 
 // shopWithEndpoint returns a story in which ana has the shop's session "one", which is bound to
 // their login. The shop sets its endpoint only after that session was opened.
-func shopWithEndpoint(t *testing.T) story {
-	y := shop(t)
-	y.do(0, &UseBoundGrant{*uses("one", "shop", "a")}, Done)
-	y.do(0, &SetLogoutEndpoint{"shop", shopEndpoint}, Done)
-	return y
+func shopWithEndpoint(t *testing.T) scenario {
+	sc := newShopScenario(t)
+	sc.mustApply(0, &UseBoundGrant{*useGrantRequest("one", "shop", "a")}, Done)
+	sc.mustApply(0, &SetLogoutEndpoint{"shop", shopEndpoint}, Done)
+	return sc
 }
 
 // wantLogouts checks the shop's queue in a state that was restored from a snapshot.
-func (y story) wantLogouts(wantEndpoint LogoutEndpoint, want ...Logout) {
-	y.t.Helper()
-	got, endpoint := restored(y.t, y.s).PendingLogouts("shop", RowsMax)
+func (sc scenario) wantLogouts(wantEndpoint LogoutEndpoint, want ...Logout) {
+	sc.t.Helper()
+	got, endpoint := restoreCopy(sc.t, sc.state).PendingLogouts("shop", MaxRows)
 	if diff := cmp.Diff(want, got); diff != "" || endpoint != wantEndpoint {
-		y.t.Errorf("the endpoint is %+v, want %+v; logouts (-want +got):\n%s", endpoint, wantEndpoint, diff)
+		sc.t.Errorf("the endpoint is %+v, want %+v; logouts (-want +got):\n%s", endpoint, wantEndpoint, diff)
 	}
 }
 
@@ -34,86 +34,86 @@ func (y story) wantLogouts(wantEndpoint LogoutEndpoint, want ...Logout) {
 func TestLogoutIsQueuedWhenSessionDisappears(t *testing.T) {
 	one := GrantSession("one")
 	t.Run("expiry", func(t *testing.T) {
-		y := shopWithEndpoint(t)
-		forgotten := (IdleLife + ExpiredKept).Milliseconds()
-		y.do(forgotten-1, &Note{Kind: "tick"}, Done)
-		y.wantLogouts(LogoutEndpoint{})
-		y.do(forgotten, &Note{Kind: "tick"}, Done)
-		y.wantLogouts(shopEndpoint, Logout{one, "ana", startTime + forgotten})
+		sc := shopWithEndpoint(t)
+		forgotten := (IdleLife + ExpiredRetention).Milliseconds()
+		sc.mustApply(forgotten-1, &Note{Kind: "tick"}, Done)
+		sc.wantLogouts(LogoutEndpoint{})
+		sc.mustApply(forgotten, &Note{Kind: "tick"}, Done)
+		sc.wantLogouts(shopEndpoint, Logout{one, "ana", startTime + forgotten})
 	})
 	t.Run("disabled after the expiry", func(t *testing.T) {
-		y := shopWithEndpoint(t)
+		sc := shopWithEndpoint(t)
 		expired := IdleLife.Milliseconds() + minute
-		y.do(expired, &SetDisabled{User: "ana", Disabled: true}, Done)
-		y.wantLogouts(shopEndpoint, Logout{one, "ana", startTime + expired})
+		sc.mustApply(expired, &SetDisabled{User: "ana", Disabled: true}, Done)
+		sc.wantLogouts(shopEndpoint, Logout{one, "ana", startTime + expired})
 	})
 	t.Run("eviction", func(t *testing.T) {
-		y := shopWithEndpoint(t)
-		y.s.limits.perUser = 2
-		y.do(1, &LogIn{User: "ana", Checked: 1, Opening: opens("phone")}, Done)
-		y.wantLogouts(shopEndpoint, Logout{one, "ana", startTime + 1})
+		sc := shopWithEndpoint(t)
+		sc.state.limits.perUser = 2
+		sc.mustApply(1, &LogIn{User: "ana", Checked: 1, SessionParams: sessionNamed("phone")}, Done)
+		sc.wantLogouts(shopEndpoint, Logout{one, "ana", startTime + 1})
 	})
 	t.Run("reused code", func(t *testing.T) {
-		y := shopWithEndpoint(t)
-		y.do(1, uses("one", "shop", "b"), Reuse)
-		y.do(2, uses("one", "shop", "b"), Reuse)
-		y.wantLogouts(shopEndpoint, Logout{one, "ana", startTime + 1})
+		sc := shopWithEndpoint(t)
+		sc.mustApply(1, useGrantRequest("one", "shop", "b"), Reuse)
+		sc.mustApply(2, useGrantRequest("one", "shop", "b"), Reuse)
+		sc.wantLogouts(shopEndpoint, Logout{one, "ana", startTime + 1})
 	})
 	t.Run("removed client", func(t *testing.T) {
-		y := shopWithEndpoint(t)
-		y.do(1, &RevokeClient{RemoveClient{ID: "shop"}}, Done)
-		y.wantLogouts(shopEndpoint, Logout{one, "ana", startTime + 1})
-		if got := y.s.LogoutClients(); len(got) != 0 {
+		sc := shopWithEndpoint(t)
+		sc.mustApply(1, &RevokeClient{RemoveClient{ID: "shop"}}, Done)
+		sc.wantLogouts(shopEndpoint, Logout{one, "ana", startTime + 1})
+		if got := sc.state.LogoutClients(); len(got) != 0 {
 			t.Errorf("%q still have an endpoint", got)
 		}
 	})
 }
 
 func TestLogoutQueue(t *testing.T) {
-	y := shopWithEndpoint(t)
-	y.do(0, uses("two", "shop", "b"), Done)
+	sc := shopWithEndpoint(t)
+	sc.mustApply(0, useGrantRequest("two", "shop", "b"), Done)
 	one, two := Logout{GrantSession("one"), "ana", startTime}, Logout{GrantSession("two"), "ana", startTime}
-	y.do(0, &EndSession{Session: one.Session, By: "ana"}, Done)
-	y.do(0, &RemoveUser{User: "ana"}, Done)
-	y.wantLogouts(shopEndpoint, one, two)
+	sc.mustApply(0, &EndSession{Session: one.Session, By: "ana"}, Done)
+	sc.mustApply(0, &RemoveUser{User: "ana"}, Done)
+	sc.wantLogouts(shopEndpoint, one, two)
 
 	corrected := LogoutEndpoint{URI: "https://shop.example/corrected"}
-	y.do(day, &SetLogoutEndpoint{"shop", corrected}, Done)
-	y.do(day, &SetLogoutEndpoint{"a b", corrected}, Invalid)
-	y.do(day, &FinishLogouts{"other", []SessionID{one.Session}}, Done)
-	y.do(day, &FinishLogouts{"shop", []SessionID{two.Session, {9}}}, Done)
-	y.wantLogouts(corrected, one)
-	y.do(day, &FinishLogouts{"shop", []SessionID{one.Session}}, Done)
-	if backlog := y.s.LogoutBacklog(); len(backlog) != 0 {
+	sc.mustApply(day, &SetLogoutEndpoint{"shop", corrected}, Done)
+	sc.mustApply(day, &SetLogoutEndpoint{"a b", corrected}, Invalid)
+	sc.mustApply(day, &FinishLogouts{"other", []SessionID{one.Session}}, Done)
+	sc.mustApply(day, &FinishLogouts{"shop", []SessionID{two.Session, {9}}}, Done)
+	sc.wantLogouts(corrected, one)
+	sc.mustApply(day, &FinishLogouts{"shop", []SessionID{one.Session}}, Done)
+	if backlog := sc.state.LogoutBacklog(); len(backlog) != 0 {
 		t.Errorf("the backlog is %v, want none", backlog)
 	}
 }
 
 func TestNoLogoutWithoutEndpoint(t *testing.T) {
-	y := shopWithEndpoint(t)
-	y.do(0, &SetLogoutEndpoint{Client: "shop"}, Done)
-	y.do(0, &EndSessions{User: "ana"}, Done)
-	y.wantLogouts(LogoutEndpoint{})
+	sc := shopWithEndpoint(t)
+	sc.mustApply(0, &SetLogoutEndpoint{Client: "shop"}, Done)
+	sc.mustApply(0, &EndSessions{User: "ana"}, Done)
+	sc.wantLogouts(LogoutEndpoint{})
 }
 
 // An administrator who removes a wrong URL must not have user IDs sent there for three more days.
 func TestRemovingEndpointCancelsLogouts(t *testing.T) {
-	y := shopWithEndpoint(t)
-	y.do(0, &EndSessions{User: "ana"}, Done)
-	y.do(0, &SetLogoutEndpoint{Client: "shop"}, Done)
-	y.wantLogouts(LogoutEndpoint{})
+	sc := shopWithEndpoint(t)
+	sc.mustApply(0, &EndSessions{User: "ana"}, Done)
+	sc.mustApply(0, &SetLogoutEndpoint{Client: "shop"}, Done)
+	sc.wantLogouts(LogoutEndpoint{})
 }
 
 func TestFullLogoutQueueIsAudited(t *testing.T) {
-	y := shopWithEndpoint(t)
-	y.s.logoutQueues["shop"] = &logoutQueue{shopEndpoint, make([]Logout, LogoutsPerClientMax)}
-	y.do(0, &EndSessions{User: "ana"}, Done)
-	events := y.s.EventsBefore(0, Filter{Kind: EventLogoutDropped}, 10)
+	sc := shopWithEndpoint(t)
+	sc.state.logoutQueues["shop"] = &logoutQueue{shopEndpoint, make([]Logout, MaxLogoutsPerClient)}
+	sc.mustApply(0, &EndSessions{User: "ana"}, Done)
+	events := sc.state.EventsBefore(0, Filter{Kind: EventLogoutDropped}, 10)
 	if len(events) != 1 || events[0].Session != GrantSession("one") || events[0].Detail != "shop" {
 		t.Errorf("the audit log has %+v, want one event for the shop's session", events)
 	}
-	if got := restored(t, y.s).LogoutBacklog()["shop"]; got != LogoutsPerClientMax {
-		t.Errorf("%d logouts are pending, want %d", got, LogoutsPerClientMax)
+	if got := restoreCopy(t, sc.state).LogoutBacklog()["shop"]; got != MaxLogoutsPerClient {
+		t.Errorf("%d logouts are pending, want %d", got, MaxLogoutsPerClient)
 	}
 }
 
@@ -121,18 +121,18 @@ func TestFullLogoutQueueIsAudited(t *testing.T) {
 // SetLogoutEndpoint, as format 2 stores them. The file has one of them per line, in hexadecimal.
 func TestStoredLogouts(t *testing.T) {
 	lines := strings.Fields(string(must(os.ReadFile("testdata/logouts.txt"))))
-	y := story{t, New()}
+	sc := scenario{t, New()}
 	snapshot := must(hex.DecodeString(lines[0]))
-	if err := y.s.Restore(snapshot); err != nil {
+	if err := sc.state.Restore(snapshot); err != nil {
 		t.Fatal(err)
 	}
-	if !bytes.Equal(y.s.SnapshotIn(1), snapshot) || y.s.format != 2 {
-		t.Errorf("the restored state has another snapshot, or the format %d instead of 2", y.s.format)
+	if !bytes.Equal(sc.state.SnapshotIn(1), snapshot) || sc.state.format != 2 {
+		t.Errorf("the restored state has another snapshot, or the format %d instead of 2", sc.state.format)
 	}
 	one, two := Logout{GrantSession("one"), "ana", startTime}, Logout{GrantSession("two"), "ana", startTime}
-	y.wantLogouts(shopEndpoint, one, two)
+	sc.wantLogouts(shopEndpoint, one, two)
 	for _, line := range lines[1:] {
-		y.do(0, must(Decode(must(hex.DecodeString(line)))), Done)
+		sc.mustApply(0, must(Decode(must(hex.DecodeString(line)))), Done)
 	}
-	y.wantLogouts(LogoutEndpoint{URI: "https://shop.example/new", Alg: IDAlg, SessionRequired: true}, two)
+	sc.wantLogouts(LogoutEndpoint{URI: "https://shop.example/new", Alg: IDAlg, SessionRequired: true}, two)
 }

@@ -18,29 +18,29 @@ type Guard struct {
 }
 
 // NewCall returns the call of a request. The error names the field that exceeds its limit.
-func NewCall(q Request) (*Call, error) {
-	command, err := Encode(q)
+func NewCall(req Request) (*Call, error) {
+	command, err := Encode(req)
 	if err != nil {
 		return nil, err
 	}
-	return &Call{Command: command, revokes: revokedUser(q)}, nil
+	return &Call{Command: command, revokes: revokedUser(req)}, nil
 }
 
 // revokedUser returns the user whose groups or sessions a request can remove, or "".
-func revokedUser(q Request) string {
-	switch q := q.(type) {
+func revokedUser(req Request) string {
+	switch req := req.(type) {
 	case *SetGroups:
-		return q.User
+		return req.User
 	case *SetDisabled:
-		return q.User
+		return req.User
 	case *RemoveUser:
-		return q.User
+		return req.User
 	case *SetPassword:
-		return q.User
+		return req.User
 	case *ResetPassword:
-		return q.User
+		return req.User
 	case *EndSessions:
-		return q.User
+		return req.User
 	}
 	return ""
 }
@@ -57,7 +57,7 @@ func (m Machine) Prepare(_ sharedlog.Position, calls []*Call) []sharedlog.Prepar
 		case guard != nil && revoked[guard.User]:
 			prepared[i].Later = true // the state does not show the earlier call's effect yet
 		case guard != nil && !guard.Holds(m.State):
-			prepared[i].Done, prepared[i].Result = true, refuse(RightsLost)
+			prepared[i].Done, prepared[i].Result = true, resultOf(RightsLost)
 		default:
 			prepared[i].Commands = [][]byte{call.Command}
 			revoked[call.revokes] = true
@@ -72,12 +72,12 @@ func (m Machine) Apply(b *sharedlog.Batch) []Result {
 	m.State.advance(at)
 	results := make([]Result, len(b.Commands))
 	for i, c := range b.Commands {
-		q, err := Decode(c.Data)
+		req, err := Decode(c.Data)
 		if err != nil {
 			b.Unreadable = err
 			return nil
 		}
-		results[i] = m.State.Apply(at, q)
+		results[i] = m.State.Apply(at, req)
 	}
 	return results
 }

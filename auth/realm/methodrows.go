@@ -24,10 +24,10 @@ func (s *State) identityRows(c *coder) {
 		}
 	}
 	slices.SortStableFunc(rows, func(a, b identityRow) int { return cmp.Compare(a.user, b.user) })
-	list(c, &rows, "identities", math.MaxInt32, 3, func(c *coder, r *identityRow) {
+	codeList(c, &rows, "identities", math.MaxInt32, 3, func(c *coder, r *identityRow) {
 		c.user(&r.user)
 		c.identity(&r.Identity)
-		number(c, &r.At)
+		codeNumber(c, &r.At)
 		if u := s.rowUser(c, r.user); u != nil {
 			s.setMethods(u, append(u.Methods.Verified(), r.Method), u.Methods.entered())
 		}
@@ -59,7 +59,7 @@ func (s *State) operatorEmails() []string {
 
 func (s *State) operatorEmailRows(c *coder) {
 	users := s.operatorEmails()
-	list(c, &users, "operators' addresses", math.MaxInt32, 2, func(c *coder, id *string) {
+	codeList(c, &users, "operators' addresses", math.MaxInt32, 2, func(c *coder, id *string) {
 		c.user(id)
 		if u := s.rowUser(c, *id); u != nil {
 			s.enterEmail(u, u.Methods.EnteredEmail(), true)

@@ -13,39 +13,39 @@ import (
 	"dongne/internal/testsize"
 )
 
-func (v *village) user(id string) User {
-	u, _ := v.state.User(id)
+func (fx *identityFixture) user(id string) User {
+	u, _ := fx.state.User(id)
 	return u
 }
 
-func (v *village) verify(user string, identities ...Identity) {
-	v.t.Helper()
+func (fx *identityFixture) verifyIdentities(user string, identities ...Identity) {
+	fx.t.Helper()
 	for _, i := range identities {
-		v.now++
-		v.do(&AddIdentity{User: user, Proof: v.sent(i)}, Done)
+		fx.now++
+		fx.mustApply(&AddIdentity{User: user, Proof: fx.sendCode(i)}, Done)
 	}
 }
 
-func (v *village) enter(user, email string) {
-	v.t.Helper()
-	v.do(&ChangeUser{User: user, Login: user, Email: email}, Done)
+func (fx *identityFixture) enterEmail(user, email string) {
+	fx.t.Helper()
+	fx.mustApply(&ChangeUser{User: user, Login: user, Email: email}, Done)
 }
 
-func (v *village) wantContact(user string, want Contact) {
-	v.t.Helper()
-	if diff := cmp.Diff(want, v.user(user).Methods.Contact()); diff != "" {
-		v.t.Errorf("Contact of %s mismatch (-want +got):\n%s", user, diff)
+func (fx *identityFixture) wantContact(user string, want Contact) {
+	fx.t.Helper()
+	if diff := cmp.Diff(want, fx.user(user).Methods.Contact()); diff != "" {
+		fx.t.Errorf("Contact of %s mismatch (-want +got):\n%s", user, diff)
 	}
 }
 
-func (v *village) wantMethods(user string, want ...Identity) {
-	v.t.Helper()
+func (fx *identityFixture) wantMethods(user string, want ...Identity) {
+	fx.t.Helper()
 	var got []Identity
-	for _, m := range v.user(user).Methods {
+	for _, m := range fx.user(user).Methods {
 		got = append(got, m.Identity)
 	}
 	if !slices.Equal(got, want) {
-		v.t.Errorf("%s has the methods %q, want %q", user, got, want)
+		fx.t.Errorf("%s has the methods %q, want %q", user, got, want)
 	}
 }
 
@@ -54,68 +54,68 @@ func verifiedContact(email, pending, phone string) Contact {
 }
 
 func TestPrimaryAddress(t *testing.T) {
-	v := newVillage(t)
-	v.enter("ana", "A@x")
-	v.wantContact("ana", Contact{Email: "A@x"})
-	v.verify("ana", "tel:+1", "mailto:a@x", "mailto:b@x", "tel:+2", "work:7")
-	v.wantContact("ana", verifiedContact("a@x", "", "+1"))
+	fx := newIdentityFixture(t)
+	fx.enterEmail("ana", "A@x")
+	fx.wantContact("ana", Contact{Email: "A@x"})
+	fx.verifyIdentities("ana", "tel:+1", "mailto:a@x", "mailto:b@x", "tel:+2", "work:7")
+	fx.wantContact("ana", verifiedContact("a@x", "", "+1"))
 
-	v.enter("ana", "b@x")
-	v.enter("ana", "c@x")
-	v.wantContact("ana", verifiedContact("b@x", "c@x", "+1"))
-	v.do(&SetPrimary{User: "ana", Identity: "mailto:c@x"}, Unknown)
-	v.verify("ana", "mailto:c@x")
-	v.wantContact("ana", verifiedContact("c@x", "", "+1"))
+	fx.enterEmail("ana", "b@x")
+	fx.enterEmail("ana", "c@x")
+	fx.wantContact("ana", verifiedContact("b@x", "c@x", "+1"))
+	fx.mustApply(&SetPrimary{User: "ana", Identity: "mailto:c@x"}, Unknown)
+	fx.verifyIdentities("ana", "mailto:c@x")
+	fx.wantContact("ana", verifiedContact("c@x", "", "+1"))
 
-	v.do(&SetPrimary{User: "ana", Identity: "tel:+2"}, Done)
-	v.do(&SetPrimary{User: "ana", Identity: "mailto:a@x"}, Done)
-	v.do(&SetPrimary{User: "ana", Identity: "mailto:a@x"}, Same)
-	v.do(&SetPrimary{User: "ana", Identity: "work:7"}, Unknown)
-	v.do(&SetPrimary{User: "bo", Identity: "mailto:b@x"}, Unknown)
-	v.wantContact("ana", verifiedContact("a@x", "", "+2"))
+	fx.mustApply(&SetPrimary{User: "ana", Identity: "tel:+2"}, Done)
+	fx.mustApply(&SetPrimary{User: "ana", Identity: "mailto:a@x"}, Done)
+	fx.mustApply(&SetPrimary{User: "ana", Identity: "mailto:a@x"}, Same)
+	fx.mustApply(&SetPrimary{User: "ana", Identity: "work:7"}, Unknown)
+	fx.mustApply(&SetPrimary{User: "bo", Identity: "mailto:b@x"}, Unknown)
+	fx.wantContact("ana", verifiedContact("a@x", "", "+2"))
 }
 
 func TestUnverifiedAddressBlocksNoOne(t *testing.T) {
-	v := newVillage(t)
-	v.enter("ana", "Minji@example.com")
-	v.enter("bo", "minji@example.com")
-	v.do(v.logIn(v.sent(minji), ""), UserUnknown)
-	v.verify("bo", minji)
-	if !v.state.Unverified(minji) || !restored(t, v.state).Unverified(minji) {
+	fx := newIdentityFixture(t)
+	fx.enterEmail("ana", "Minji@example.com")
+	fx.enterEmail("bo", "minji@example.com")
+	fx.mustApply(fx.logInRequest(fx.sendCode(minji), ""), UserUnknown)
+	fx.verifyIdentities("bo", minji)
+	if !fx.state.Unverified(minji) || !restoreCopy(t, fx.state).Unverified(minji) {
 		t.Error("ana's unverified address is not indexed")
 	}
-	v.do(&RemoveUser{User: "ana"}, Done)
-	if len(v.state.unverified) != 0 {
-		t.Errorf("the index still has %v", v.state.unverified)
+	fx.mustApply(&RemoveUser{User: "ana"}, Done)
+	if len(fx.state.unverified) != 0 {
+		t.Errorf("the index still has %v", fx.state.unverified)
 	}
 }
 
 func TestRecoveryRemovesRecentMethods(t *testing.T) {
-	v := newVillage(t)
-	v.do(v.logIn(v.sent("work:1"), "cho"), Done)
-	v.verify("ana", "tel:+1", "work:2")
-	v.now += RecentMethodAge.Milliseconds() - 2
-	v.do(v.logIn(v.sent("work:3"), "dan"), Done)
-	v.now += 2
-	v.verify("ana", "mailto:owner@x", "mailto:intruder@x", "tel:+2", "work:4")
-	v.verify("dan", "work:5")
-	v.enter("ana", "intruder@x")
+	fx := newIdentityFixture(t)
+	fx.mustApply(fx.logInRequest(fx.sendCode("work:1"), "cho"), Done)
+	fx.verifyIdentities("ana", "tel:+1", "work:2")
+	fx.now += RecentMethodAge.Milliseconds() - 2
+	fx.mustApply(fx.logInRequest(fx.sendCode("work:3"), "dan"), Done)
+	fx.now += 2
+	fx.verifyIdentities("ana", "mailto:owner@x", "mailto:intruder@x", "tel:+2", "work:4")
+	fx.verifyIdentities("dan", "work:5")
+	fx.enterEmail("ana", "intruder@x")
 	reset := func(user string, add Request) {
 		t.Helper()
-		v.do(add, Done)
-		v.state = restored(t, v.state)
-		v.do(&ResetPassword{User: user, Code: Hash{2}, Password: "new"}, ResetUnknown)
-		v.do(&ResetPassword{User: user, Code: Hash{1}, Password: "new"}, Done)
+		fx.mustApply(add, Done)
+		fx.state = restoreCopy(t, fx.state)
+		fx.mustApply(&ResetPassword{User: user, Code: Hash{2}, Password: "new"}, ResetUnknown)
+		fx.mustApply(&ResetPassword{User: user, Code: Hash{1}, Password: "new"}, Done)
 	}
 
 	// A released log must give the same state as before.
 	reset("ana", &AddReset{User: "ana", Code: Hash{1}})
-	v.wantMethods("ana", "mailto:intruder@x", "tel:+1", "work:2", "mailto:owner@x", "tel:+2", "work:4")
+	fx.wantMethods("ana", "mailto:intruder@x", "tel:+1", "work:2", "mailto:owner@x", "tel:+2", "work:4")
 
 	reset("ana", &AddRecovery{AddReset{User: "ana", Code: Hash{1}}, "mailto:owner@x"})
-	v.wantMethods("ana", "tel:+1", "work:2", "mailto:owner@x")
+	fx.wantMethods("ana", "tel:+1", "work:2", "mailto:owner@x")
 	reset("dan", &AddRecovery{AddReset: AddReset{User: "dan", Code: Hash{1}}})
-	v.wantMethods("dan", "work:3")
+	fx.wantMethods("dan", "work:3")
 }
 
 // releasedUser is how 99e0cae3 stored a user's addresses.
@@ -140,30 +140,30 @@ func TestMethodsAgreeWithRelease(t *testing.T) {
 	identities := []Identity{"mailto:a@x", "mailto:b@x", "tel:+1", "work:1"}
 	for seed := range uint64(testsize.Fewer(100)) {
 		rng := rand.New(rand.NewPCG(seed, 0))
-		v, want := newVillage(t), releasedUser{}
+		fx, want := newIdentityFixture(t), releasedUser{}
 		for range 30 {
 			email, identity := emails[rng.IntN(len(emails))], identities[rng.IntN(len(identities))]
 			switch step := rng.IntN(5); {
 			case step == 0:
-				v.enter("ana", email)
+				fx.enterEmail("ana", email)
 				want.enter(email, false)
 			case step == 1:
-				v.do(&SetEmail{User: "ana", Email: email}, Done)
+				fx.mustApply(&SetEmail{User: "ana", Email: email}, Done)
 				want.enter(email, true)
 			case step == 2:
-				v.do(&AddReset{User: "ana", Code: Hash{1}}, Done)
+				fx.mustApply(&AddReset{User: "ana", Code: Hash{1}}, Done)
 				want.hasReset = true
 			case slices.Contains(want.verified, identity):
-				v.do(&RemoveIdentity{User: "ana", Identity: identity}, Done)
+				fx.mustApply(&RemoveIdentity{User: "ana", Identity: identity}, Done)
 				want.verified = slices.DeleteFunc(want.verified, func(i Identity) bool { return i == identity })
 				want.hasReset = false
 			default:
-				v.verify("ana", identity)
+				fx.verifyIdentities("ana", identity)
 				want.verified = append(want.verified, identity)
 			}
-			methods := v.user("ana").Methods
+			methods := fx.user("ana").Methods
 			got := releasedUser{email: methods.EnteredEmail(), byOperator: methods.entered().byOperator,
-				hasReset: v.state.GoodReset("ana", Hash{1})}
+				hasReset: fx.state.IsValidReset("ana", Hash{1})}
 			for _, m := range methods.Verified() {
 				got.verified = append(got.verified, m.Identity)
 			}
@@ -182,20 +182,20 @@ func TestMethodsAgreeWithRelease(t *testing.T) {
 
 // A guard must see a revocation that is waiting in the same batch.
 func TestGuardWaitsForRevocation(t *testing.T) {
-	v := newVillage(t)
-	v.do(&SetGroups{User: "ana", Groups: []string{"admin"}}, Done)
+	fx := newIdentityFixture(t)
+	fx.mustApply(&SetGroups{User: "ana", Groups: []string{"admin"}}, Done)
 	demote := &SetGroups{User: "ana"}
 	first, _ := NewCall(demote)
 	guarded, _ := NewCall(&SetGroups{User: "ana", Groups: []string{"admin"}})
 	guarded.Guard = &Guard{User: "ana", Holds: func(s *State) bool { return s.users["ana"].Groups != nil }}
-	machine := Machine{v.state}
+	machine := Machine{fx.state}
 	if p := machine.Prepare(sharedlog.Position{}, []*Call{guarded, first}); p[0].Commands == nil || p[1].Commands == nil {
 		t.Errorf("before the demotion: %+v, want two commands", p)
 	}
 	if p := machine.Prepare(sharedlog.Position{}, []*Call{first, guarded}); !p[1].Later {
 		t.Errorf("in the demotion's batch: %+v, want Later", p[1])
 	}
-	v.do(demote, Done)
+	fx.mustApply(demote, Done)
 	if p := machine.Prepare(sharedlog.Position{}, []*Call{guarded}); !p[0].Done || p[0].Result.Code != RightsLost {
 		t.Errorf("after the demotion: %+v, want RightsLost", p[0])
 	}

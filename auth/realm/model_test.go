@@ -24,21 +24,21 @@ type model struct {
 
 type modelUser struct {
 	User
-	used []Hash   // recovery codes
-	cuts []int    // requests that ended everything
-	ages []uint64 // TOTP steps that were used, of the present secret
+	usedRecoveryCodes []Hash   // recovery codes
+	legacyCutoffs     []int    // requests that ended everything
+	usedSteps         []uint64 // TOTP steps that were used, of the present secret
 
 	resets       []modelReset // all there ever were
 	trustedEmail string
 }
 
 type modelSession struct {
-	Session               // but for what the tokens say
-	tokens  []modelToken  // by generation
-	rotated []int64       // when each became the current one
-	over    *Revocation   // that ended it
-	why     string        // it ended
-	login   *modelSession // with which it ends
+	Session                  // but for what the tokens say
+	tokens     []modelToken  // by generation
+	rotated    []int64       // when each became the current one
+	revocation *Revocation   // that ended it
+	reason     string        // it ended
+	login      *modelSession // with which it ends
 }
 
 type modelToken struct {
@@ -48,9 +48,9 @@ type modelToken struct {
 
 type modelLegacy struct {
 	LegacyToken
-	known   int
-	session *modelSession
-	at      int64
+	importedBy  int
+	session     *modelSession
+	exchangedAt int64
 }
 
 const (
@@ -79,28 +79,28 @@ func (m *model) byLogin(login string) *modelUser {
 	return nil
 }
 
-// known says whether the session is remembered.
-func (m *model) known(x *modelSession) bool {
-	if x.over != nil {
-		return m.now <= x.over.Expires
+// isRetained says whether the session is remembered.
+func (m *model) isRetained(sess *modelSession) bool {
+	if sess.revocation != nil {
+		return m.now <= sess.revocation.Expires
 	}
-	return m.now < x.Expires+day
+	return m.now < sess.Expires+day
 }
 
 func (m *model) session(id SessionID) *modelSession {
-	for _, x := range m.sessions {
-		if x.ID == id && m.known(x) {
-			return x
+	for _, sess := range m.sessions {
+		if sess.ID == id && m.isRetained(sess) {
+			return sess
 		}
 	}
 	return nil
 }
 
-// of returns what a user has that has not ended.
-func (m *model) of(user string) (all []*modelSession) {
-	for _, x := range m.sessions {
-		if x.User == user && x.over == nil && m.known(x) {
-			all = append(all, x)
+// sessionsOf returns what a user has that has not ended.
+func (m *model) sessionsOf(user string) (all []*modelSession) {
+	for _, sess := range m.sessions {
+		if sess.User == user && sess.revocation == nil && m.isRetained(sess) {
+			all = append(all, sess)
 		}
 	}
 	slices.SortStableFunc(all, func(a, b *modelSession) int {
@@ -112,26 +112,26 @@ func (m *model) of(user string) (all []*modelSession) {
 	return all
 }
 
-func (x *modelSession) inGrace(now int64) bool {
-	last := len(x.tokens) - 1
-	return x.over == nil && len(x.tokens[last].sealed) > 0 && now < x.rotated[last]+10*second
+func (sess *modelSession) inGrace(now int64) bool {
+	last := len(sess.tokens) - 1
+	return sess.revocation == nil && len(sess.tokens[last].sealed) > 0 && now < sess.rotated[last]+10*second
 }
 
-// show is the session as the state should show it.
-func (x *modelSession) show(now int64) Session {
-	shown, last := x.Session, len(x.tokens)-1
-	shown.Generation, shown.Current, shown.Rotated = uint32(len(x.tokens)), x.tokens[last].hash, x.rotated[last]
+// view is the session as the state should show it.
+func (sess *modelSession) view(now int64) Session {
+	view, last := sess.Session, len(sess.tokens)-1
+	view.Generation, view.Current, view.Rotated = uint32(len(sess.tokens)), sess.tokens[last].hash, sess.rotated[last]
 	if last > 0 {
-		shown.Previous = x.tokens[last-1].hash
+		view.Previous = sess.tokens[last-1].hash
 	}
-	if x.inGrace(now) {
-		shown.Sealed = x.tokens[last].sealed
+	if sess.inGrace(now) {
+		view.Sealed = sess.tokens[last].sealed
 	}
-	return shown
+	return view
 }
 
-// legacyOver says when a token of the older system is forgotten.
-func (m *model) legacyOver(l *modelLegacy) int64 {
+// legacyDeadline says when a token of the older system is forgotten.
+func (m *model) legacyDeadline(l *modelLegacy) int64 {
 	if m.legacyRevoked(l) || l.session != nil {
 		return l.Expires + 180*day
 	}
@@ -140,10 +140,10 @@ func (m *model) legacyOver(l *modelLegacy) int64 {
 
 func (m *model) legacyRevoked(l *modelLegacy) bool {
 	u := m.user(l.User)
-	return l.Revoked || u == nil || slices.ContainsFunc(u.cuts, func(cut int) bool { return cut > l.known })
+	return l.Revoked || u == nil || slices.ContainsFunc(u.legacyCutoffs, func(cut int) bool { return cut > l.importedBy })
 }
 
-func (m *model) token(hash Hash) *modelLegacy {
+func (m *model) findLegacy(hash Hash) *modelLegacy {
 	for _, l := range m.legacy {
 		if l.Hash == hash {
 			return l
@@ -152,147 +152,147 @@ func (m *model) token(hash Hash) *modelLegacy {
 	return nil
 }
 
-func (m *model) note(kind, user, by string, session SessionID, address, detail string) {
+func (m *model) addEvent(kind, user, by string, session SessionID, address, detail string) {
 	m.events = append(m.events, Event{uint64(len(m.events) + 1), m.now, kind, user, by, session, address, detail})
 }
 
-// follow does a request, and returns the result that is right.
-func (m *model) follow(now int64, q Request) Result {
+// apply does a request, and returns the result that is right.
+func (m *model) apply(now int64, req Request) Result {
 	m.now = now
 	m.requests++
-	m.legacy = slices.DeleteFunc(m.legacy, func(l *modelLegacy) bool { return m.legacyOver(l) <= now })
-	result := m.do(q)
+	m.legacy = slices.DeleteFunc(m.legacy, func(l *modelLegacy) bool { return m.legacyDeadline(l) <= now })
+	result := m.dispatch(req)
 	result.At, result.Seq = now, uint64(len(m.revoked))
 	return result
 }
 
-func (m *model) do(q Request) Result {
-	switch q := q.(type) {
+func (m *model) dispatch(req Request) Result {
+	switch req := req.(type) {
 	case *SignUp:
-		return m.signUp(q)
+		return m.signUp(req)
 	case *LogIn:
-		return m.logIn(q)
+		return m.logIn(req)
 	case *Refresh:
-		return m.refresh(q)
+		return m.refresh(req)
 	case *EndSession:
-		return m.endSession(q)
+		return m.endSession(req)
 	case *RevokeToken:
-		return m.revokeToken(q)
+		return m.revokeToken(req)
 	case *AddKey:
-		return m.addKey(q)
+		return m.addKey(req)
 	case *ImportLegacy:
-		return m.importLegacy(q)
+		return m.importLegacy(req)
 	case *RevokeLegacy:
-		return m.revokeLegacy(q)
+		return m.revokeLegacy(req)
 	case *ExchangeLegacy:
-		return m.exchangeLegacy(q)
+		return m.exchangeLegacy(req)
 	case *SetStage:
-		before := m.stages[q.Route]
-		if before == q.Stage {
+		before := m.stages[req.Route]
+		if before == req.Stage {
 			return Result{Code: Same}
 		}
-		m.stages[q.Route] = q.Stage
-		m.note("stage-set", "", q.By, SessionID{}, "", q.Route+": "+before.String()+" → "+q.Stage.String())
+		m.stages[req.Route] = req.Stage
+		m.addEvent("stage-set", "", req.By, SessionID{}, "", req.Route+": "+before.String()+" → "+req.Stage.String())
 		return Result{}
 	case *Seed:
-		return m.seed(q)
+		return m.seed(req)
 	case *AddReset:
-		return m.addReset(q)
+		return m.addReset(req)
 	case *ResetPassword:
-		return m.resetPassword(q)
+		return m.resetPassword(req)
 	case *SetEmail:
-		return m.setEmail(q)
+		return m.setEmail(req)
 	case *AddLimitedKey:
-		return m.addLimitedKey(q)
+		return m.addLimitedKey(req)
 	case *PutClient:
-		return m.putClient(q)
+		return m.putClient(req)
 	case *RevokeClient:
-		return m.revokeClient(q)
+		return m.revokeClient(req)
 	case *AddGrant:
-		return m.addGrant(q)
+		return m.addGrant(req)
 	case *UseBoundGrant:
-		return m.useBoundGrant(q)
+		return m.useBoundGrant(req)
 	case *Note:
-		m.note(q.Kind, q.User, q.By, q.Session, q.Address, q.Detail)
+		m.addEvent(req.Kind, req.User, req.By, req.Session, req.Address, req.Detail)
 		return Result{}
 	}
-	return m.change(q)
+	return m.changeUser(req)
 }
 
-func (m *model) add(u User) {
+func (m *model) addUser(u User) {
 	u.Version, u.Created, u.Changed = 1, m.now, m.now
 	m.users = append(m.users, &modelUser{User: u})
 }
 
-func (m *model) signUp(q *SignUp) Result {
-	if u := m.user(q.User); u != nil {
-		if u.Login == q.Login && u.Password == q.Password && u.Version == 1 {
-			return Result{Code: Same, User: q.User}
+func (m *model) signUp(req *SignUp) Result {
+	if u := m.user(req.User); u != nil {
+		if u.Login == req.Login && u.Password == req.Password && u.Version == 1 {
+			return Result{Code: Same, User: req.User}
 		}
 		return Result{Code: UserExists}
 	}
-	if m.byLogin(q.Login) != nil {
+	if m.byLogin(req.Login) != nil {
 		return Result{Code: LoginTaken}
 	}
-	if q.Short {
+	if req.Short {
 		return Result{Code: PasswordShort}
 	}
-	m.add(User{ID: q.User, Login: q.Login, Name: q.Name, Methods: unverifiedList(q.Email, false), Password: q.Password})
-	m.note("sign-up", q.User, q.By, SessionID{}, q.Address, "")
-	return Result{User: q.User}
+	m.addUser(User{ID: req.User, Login: req.Login, Name: req.Name, Methods: unverifiedList(req.Email, false), Password: req.Password})
+	m.addEvent("sign-up", req.User, req.By, SessionID{}, req.Address, "")
+	return Result{User: req.User}
 }
 
-func (m *model) seed(q *Seed) (result Result) {
-	for _, row := range q.Users {
+func (m *model) seed(req *Seed) (result Result) {
+	for _, row := range req.Users {
 		if m.user(row.User) != nil || m.byLogin(row.Login) != nil {
 			result.Kept++
 			continue
 		}
-		m.add(User{ID: row.User, Login: row.Login, Password: row.Password, Groups: row.Groups})
+		m.addUser(User{ID: row.User, Login: row.Login, Password: row.Password, Groups: row.Groups})
 		result.Added++
 	}
 	if result.Added > 0 {
-		m.note("users-seeded", "", q.By, SessionID{}, "", fmt.Sprintf("%d users", result.Added))
+		m.addEvent("users-seeded", "", req.By, SessionID{}, "", fmt.Sprintf("%d users", result.Added))
 	}
 	return result
 }
 
-// about is a result of a session.
-func (m *model) about(c Code, x *modelSession) Result {
-	return Result{Code: c, User: x.User, Session: x.ID, Generation: uint32(len(x.tokens)), Scope: x.Scope,
-		Groups: m.user(x.User).Groups}
+// sessionResult is a result of a session.
+func (m *model) sessionResult(c Code, sess *modelSession) Result {
+	return Result{Code: c, User: sess.User, Session: sess.ID, Generation: uint32(len(sess.tokens)), Scope: sess.Scope,
+		Groups: m.user(sess.User).Groups}
 }
 
-func (m *model) logIn(q *LogIn) Result {
-	u := m.user(q.User)
+func (m *model) logIn(req *LogIn) Result {
+	u := m.user(req.User)
 	if u == nil {
 		return Result{Code: UserUnknown}
 	}
-	if x := m.session(q.Session); x != nil {
-		if x.User != u.ID || x.over != nil || len(x.tokens) > 1 || x.tokens[0].hash != q.Token {
+	if sess := m.session(req.Session); sess != nil {
+		if sess.User != u.ID || sess.revocation != nil || len(sess.tokens) > 1 || sess.tokens[0].hash != req.Token {
 			return Result{Code: Invalid}
 		}
-		result := m.about(Same, x)
-		result.Sealed = x.show(m.now).Sealed
+		result := m.sessionResult(Same, sess)
+		result.Sealed = sess.view(m.now).Sealed
 		return result
 	}
-	if code := u.admit(q.Checked, q.Step, q.Recovery); code != Done {
-		m.note("log-in-refused", u.ID, "", SessionID{}, q.Address, code.String())
+	if code := u.checkLogin(req.Checked, req.Step, req.Recovery); code != Done {
+		m.addEvent("log-in-refused", u.ID, "", SessionID{}, req.Address, code.String())
 		return Result{Code: code, User: u.ID}
 	}
-	if q.Rehash != "" {
-		u.Password = q.Rehash
+	if req.Rehash != "" {
+		u.Password = req.Rehash
 	}
 	u.LoggedIn = m.now
-	x, ended := m.open(u, &q.Opening, nil)
-	m.note("log-in", u.ID, "", q.Session, q.Address, q.Client)
-	result := m.about(Done, x)
+	sess, ended := m.openSession(u, &req.SessionParams, nil)
+	m.addEvent("log-in", u.ID, "", req.Session, req.Address, req.Client)
+	result := m.sessionResult(Done, sess)
 	result.Ended = ended
 	return result
 }
 
-// admit says whether what was checked, and the second factor, let the user in, and uses that up.
-func (u *modelUser) admit(checked uint32, step uint64, recovery Hash) Code {
+// checkLogin says whether what was checked, and the second factor, let the user in, and uses that up.
+func (u *modelUser) checkLogin(checked uint32, step uint64, recovery Hash) Code {
 	switch {
 	case u.Disabled:
 		return UserDisabled
@@ -300,51 +300,51 @@ func (u *modelUser) admit(checked uint32, step uint64, recovery Hash) Code {
 		return Stale
 	case u.TOTP.Secret == nil:
 	case recovery != Hash{}:
-		if !slices.Contains(u.Recovery, recovery) || slices.Contains(u.used, recovery) {
+		if !slices.Contains(u.Recovery, recovery) || slices.Contains(u.usedRecoveryCodes, recovery) {
 			return RecoveryUnknown
 		}
-		u.used = append(u.used, recovery)
+		u.usedRecoveryCodes = append(u.usedRecoveryCodes, recovery)
 	case step == 0:
 		return FactorNeeded
-	case slices.ContainsFunc(u.ages, func(used uint64) bool { return used >= step }):
+	case slices.ContainsFunc(u.usedSteps, func(used uint64) bool { return used >= step }):
 		return StepUsed
 	default:
-		u.ages = append(u.ages, step)
+		u.usedSteps = append(u.usedSteps, step)
 	}
 	return Done
 }
 
-func (m *model) open(u *modelUser, o *Opening, sealed []byte) (x *modelSession, ended int) {
-	if has := m.of(u.ID); len(has) >= testPerUser {
-		has = slices.DeleteFunc(has, (*modelSession).LimitedKey)
-		oldest := has[0]
-		for _, other := range has {
+func (m *model) openSession(u *modelUser, params *SessionParams, sealed []byte) (sess *modelSession, ended int) {
+	if sessions := m.sessionsOf(u.ID); len(sessions) >= testPerUser {
+		sessions = slices.DeleteFunc(sessions, (*modelSession).LimitedKey)
+		oldest := sessions[0]
+		for _, other := range sessions {
 			if other.Used < oldest.Used {
 				oldest = other
 			}
 		}
-		m.end(oldest, "limit", u.ID, o.Address)
+		m.revokeSession(oldest, "limit", u.ID, params.Address)
 		ended = 1
 	}
-	x = &modelSession{Session: Session{ID: o.Session, User: u.ID, Client: o.Client, Scope: o.Scope, Agent: o.Agent,
-		Address: o.Address, Key: o.Key, Created: m.now, Used: m.now, Expires: m.now + 30*day, End: m.now + 180*day},
-		tokens: []modelToken{{o.Token, sealed}}, rotated: []int64{m.now}}
-	m.sessions = append(m.sessions, x)
-	return x, ended
+	sess = &modelSession{Session: Session{ID: params.Session, User: u.ID, Client: params.Client, Scope: params.Scope, Agent: params.Agent,
+		Address: params.Address, Key: params.Key, Created: m.now, Used: m.now, Expires: m.now + 30*day, End: m.now + 180*day},
+		tokens: []modelToken{{params.Token, sealed}}, rotated: []int64{m.now}}
+	m.sessions = append(m.sessions, sess)
+	return sess, ended
 }
 
-func (m *model) end(x *modelSession, why, by, address string) {
-	r := m.revoke(RevokedSession, x.ID, 0)
-	x.Ended, x.over, x.why = m.now, &r, why
-	m.note("session-ended", x.User, by, x.ID, address, why)
-	for _, app := range m.of(x.User) {
-		if app.login == x && app.over == nil {
-			m.end(app, "log-in-ended", by, address)
+func (m *model) revokeSession(sess *modelSession, reason, by, address string) {
+	r := m.addRevocation(RevokedSession, sess.ID, 0)
+	sess.Ended, sess.revocation, sess.reason = m.now, &r, reason
+	m.addEvent("session-ended", sess.User, by, sess.ID, address, reason)
+	for _, app := range m.sessionsOf(sess.User) {
+		if app.login == sess && app.revocation == nil {
+			m.revokeSession(app, "log-in-ended", by, address)
 		}
 	}
 }
 
-func (m *model) revoke(kind RevocationKind, id [16]byte, expires int64) Revocation {
+func (m *model) addRevocation(kind RevocationKind, id [16]byte, expires int64) Revocation {
 	until := max(m.now+6*minute, expires+minute)
 	for _, r := range m.revoked {
 		until = max(until, r.Expires)
@@ -354,83 +354,83 @@ func (m *model) revoke(kind RevocationKind, id [16]byte, expires int64) Revocati
 	return r
 }
 
-func (m *model) refresh(q *Refresh) Result {
-	x := m.session(q.Session)
-	if x == nil {
+func (m *model) refresh(req *Refresh) Result {
+	sess := m.session(req.Session)
+	if sess == nil {
 		return Result{Code: Unknown}
 	}
-	refused := func(c Code) Result { return Result{Code: c, User: x.User, Session: x.ID} }
+	reject := func(c Code) Result { return Result{Code: c, User: sess.User, Session: sess.ID} }
 	switch {
-	case m.user(x.User).Disabled:
-		return refused(UserDisabled)
-	case x.over != nil:
-		return refused(SessionEnded)
-	case x.LimitedKey():
+	case m.user(sess.User).Disabled:
+		return reject(UserDisabled)
+	case sess.revocation != nil:
+		return reject(SessionEnded)
+	case sess.LimitedKey():
 		return Result{Code: Invalid}
-	case m.now >= x.Expires:
-		return refused(SessionExpired)
+	case m.now >= sess.Expires:
+		return reject(SessionExpired)
 	}
-	last := len(x.tokens) - 1
-	which := slices.IndexFunc(x.tokens, func(token modelToken) bool { return token.hash == q.Token })
+	last := len(sess.tokens) - 1
+	tokenIndex := slices.IndexFunc(sess.tokens, func(token modelToken) bool { return token.hash == req.Token })
 	switch {
-	case which == last && q.Generation == uint32(last+1):
-		x.tokens, x.rotated = append(x.tokens, modelToken{q.Next, q.Sealed}), append(x.rotated, m.now)
-		x.Used, x.Expires = m.now, min(m.now+30*day, x.End)
-		if q.Agent != "" {
-			x.Agent = q.Agent
+	case tokenIndex == last && req.Generation == uint32(last+1):
+		sess.tokens, sess.rotated = append(sess.tokens, modelToken{req.Next, req.Sealed}), append(sess.rotated, m.now)
+		sess.Used, sess.Expires = m.now, min(m.now+30*day, sess.End)
+		if req.Agent != "" {
+			sess.Agent = req.Agent
 		}
-		if q.Address != "" {
-			x.Address = q.Address
+		if req.Address != "" {
+			sess.Address = req.Address
 		}
-		return m.about(Done, x)
-	case which == last-1 && last > 0 && q.Generation == uint32(last):
-		if q.Next == x.tokens[last].hash {
-			result := m.about(Done, x)
-			result.Sealed = x.show(m.now).Sealed
+		return m.sessionResult(Done, sess)
+	case tokenIndex == last-1 && last > 0 && req.Generation == uint32(last):
+		if req.Next == sess.tokens[last].hash {
+			result := m.sessionResult(Done, sess)
+			result.Sealed = sess.view(m.now).Sealed
 			return result
 		}
-		if x.inGrace(m.now) {
-			x.Used = m.now
-			result := m.about(Same, x)
-			result.Sealed = x.tokens[last].sealed
+		if sess.inGrace(m.now) {
+			sess.Used = m.now
+			result := m.sessionResult(Same, sess)
+			result.Sealed = sess.tokens[last].sealed
 			return result
 		}
-	case q.Generation >= uint32(last):
-		return refused(Unknown)
+	case req.Generation >= uint32(last):
+		return reject(Unknown)
 	}
-	m.note("refresh-reuse", x.User, "", x.ID, q.Address, "generation "+strconv.Itoa(int(q.Generation)))
-	m.end(x, "reuse", "", q.Address)
-	result := refused(Reuse)
+	m.addEvent("refresh-reuse", sess.User, "", sess.ID, req.Address, "generation "+strconv.Itoa(int(req.Generation)))
+	m.revokeSession(sess, "reuse", "", req.Address)
+	result := reject(Reuse)
 	result.Ended = 1
 	return result
 }
 
-func (m *model) endSession(q *EndSession) Result {
-	x := m.session(q.Session)
-	if x == nil || x.User != q.By && !q.Any {
+func (m *model) endSession(req *EndSession) Result {
+	sess := m.session(req.Session)
+	if sess == nil || sess.User != req.By && !req.Any {
 		return Result{Code: Unknown}
 	}
-	if x.over != nil {
-		return Result{Code: SessionEnded, User: x.User, Session: x.ID}
+	if sess.revocation != nil {
+		return Result{Code: SessionEnded, User: sess.User, Session: sess.ID}
 	}
-	why := "log-out"
-	if x.User != q.By {
-		why = "other"
+	reason := "log-out"
+	if sess.User != req.By {
+		reason = "other"
 	}
-	m.end(x, why, q.By, q.Address)
-	return Result{User: x.User, Session: x.ID, Ended: 1}
+	m.revokeSession(sess, reason, req.By, req.Address)
+	return Result{User: sess.User, Session: sess.ID, Ended: 1}
 }
 
-func (m *model) revokeToken(q *RevokeToken) Result {
-	if q.Expires > m.now+60*minute {
+func (m *model) revokeToken(req *RevokeToken) Result {
+	if req.Expires > m.now+60*minute {
 		return Result{Code: Invalid}
 	}
-	if m.tokenRevoked(q.ID) {
+	if m.tokenRevoked(req.ID) {
 		return Result{Code: Same}
 	}
-	m.revoke(RevokedToken, q.ID, q.Expires)
-	m.note("token-revoked", q.User, q.By, SessionID{}, q.Address, q.ID.String())
-	return Result{User: q.User}
+	m.addRevocation(RevokedToken, req.ID, req.Expires)
+	m.addEvent("token-revoked", req.User, req.By, SessionID{}, req.Address, req.ID.String())
+	return Result{User: req.User}
 }
 
 func (m *model) tokenRevoked(id TokenID) bool {
@@ -439,50 +439,50 @@ func (m *model) tokenRevoked(id TokenID) bool {
 	})
 }
 
-// change does what is about one user who must exist.
-func (m *model) change(q Request) Result {
-	u := m.user(userOf(q))
+// changeUser does what is about one user who must exist.
+func (m *model) changeUser(req Request) Result {
+	u := m.user(userOf(req))
 	if u == nil {
 		return Result{Code: UserUnknown}
 	}
-	refused := func(c Code) Result { return Result{Code: c, User: u.ID} }
+	reject := func(c Code) Result { return Result{Code: c, User: u.ID} }
 	stale := func(checked uint32) bool { return checked != 0 && checked != u.Version }
 	result := Result{User: u.ID}
-	switch q := q.(type) {
+	switch req := req.(type) {
 	case *EndSessions:
-		result.Ended = m.endAll(u, q.Keep, "everywhere", q.By, q.Address)
+		result.Ended = m.revokeAllSessions(u, req.Keep, "everywhere", req.By, req.Address)
 	case *SetPassword:
-		if stale(q.Checked) {
-			return refused(Stale)
+		if stale(req.Checked) {
+			return reject(Stale)
 		}
-		if q.Short && u.TOTP.Secret == nil {
-			return refused(PasswordShort)
+		if req.Short && u.TOTP.Secret == nil {
+			return reject(PasswordShort)
 		}
-		u.Password, u.Short, u.Changed, u.Version = q.Password, q.Short, m.now, u.Version+1
-		m.note("password-changed", u.ID, q.By, q.Keep, q.Address, "")
-		result.Ended = m.endAll(u, q.Keep, "password", q.By, q.Address)
+		u.Password, u.Short, u.Changed, u.Version = req.Password, req.Short, m.now, u.Version+1
+		m.addEvent("password-changed", u.ID, req.By, req.Keep, req.Address, "")
+		result.Ended = m.revokeAllSessions(u, req.Keep, "password", req.By, req.Address)
 	case *Rehash:
-		if q.Checked == 0 || stale(q.Checked) {
-			return refused(Stale)
+		if req.Checked == 0 || stale(req.Checked) {
+			return reject(Stale)
 		}
-		u.Password = q.Password
+		u.Password = req.Password
 	case *SetDisabled:
-		if u.Disabled == q.Disabled {
-			return refused(Same)
+		if u.Disabled == req.Disabled {
+			return reject(Same)
 		}
-		u.Disabled = q.Disabled
-		kind := map[bool]string{true: "user-disabled", false: "user-enabled"}[q.Disabled]
-		m.note(kind, u.ID, q.By, SessionID{}, q.Address, "")
-		if q.Disabled {
+		u.Disabled = req.Disabled
+		kind := map[bool]string{true: "user-disabled", false: "user-enabled"}[req.Disabled]
+		m.addEvent(kind, u.ID, req.By, SessionID{}, req.Address, "")
+		if req.Disabled {
 			u.voidResets()
-			result.Ended = m.endAll(u, SessionID{}, "disabled", q.By, q.Address)
+			result.Ended = m.revokeAllSessions(u, SessionID{}, "disabled", req.By, req.Address)
 		}
 	case *SetGroups:
-		u.Groups, result.Groups = q.Groups, q.Groups
+		u.Groups, result.Groups = req.Groups, req.Groups
 		u.voidResets()
-		m.note("groups-changed", u.ID, q.By, SessionID{}, q.Address, joined(q.Groups))
+		m.addEvent("groups-changed", u.ID, req.By, SessionID{}, req.Address, joined(req.Groups))
 	case *AddTOTP, *ConfirmTOTP, *RemoveTOTP:
-		return m.factor(u, q)
+		return m.changeTOTP(u, req)
 	}
 	return result
 }
@@ -497,60 +497,60 @@ func joined(groups []string) (text string) {
 	return text
 }
 
-func (m *model) factor(u *modelUser, q Request) Result {
-	refused := func(c Code) Result { return Result{Code: c, User: u.ID} }
-	switch q := q.(type) {
+func (m *model) changeTOTP(u *modelUser, req Request) Result {
+	reject := func(c Code) Result { return Result{Code: c, User: u.ID} }
+	switch req := req.(type) {
 	case *AddTOTP:
-		if q.Checked != 0 && q.Checked != u.Version {
-			return refused(Stale)
+		if req.Checked != 0 && req.Checked != u.Version {
+			return reject(Stale)
 		}
-		u.TOTP.Pending = q.Secret
-		m.note("totp-added", u.ID, q.By, SessionID{}, q.Address, "")
+		u.TOTP.Pending = req.Secret
+		m.addEvent("totp-added", u.ID, req.By, SessionID{}, req.Address, "")
 	case *ConfirmTOTP:
-		if u.TOTP.Pending == nil || string(u.TOTP.Pending) != string(q.Secret) {
-			return refused(NotPending)
+		if u.TOTP.Pending == nil || string(u.TOTP.Pending) != string(req.Secret) {
+			return reject(NotPending)
 		}
-		u.TOTP, u.Recovery = TOTP{Secret: u.TOTP.Pending}, q.Recovery
-		u.Version, u.used, u.ages = u.Version+1, nil, []uint64{q.Step}
-		m.note("totp-confirmed", u.ID, q.By, SessionID{}, q.Address, "")
+		u.TOTP, u.Recovery = TOTP{Secret: u.TOTP.Pending}, req.Recovery
+		u.Version, u.usedRecoveryCodes, u.usedSteps = u.Version+1, nil, []uint64{req.Step}
+		m.addEvent("totp-confirmed", u.ID, req.By, SessionID{}, req.Address, "")
 	case *RemoveTOTP:
 		switch {
-		case q.Checked != 0 && q.Checked != u.Version:
-			return refused(Stale)
+		case req.Checked != 0 && req.Checked != u.Version:
+			return reject(Stale)
 		case u.TOTP.Secret == nil && u.TOTP.Pending == nil:
-			return refused(NotPending)
+			return reject(NotPending)
 		case u.Short:
-			return refused(PasswordShort)
+			return reject(PasswordShort)
 		}
-		u.TOTP, u.Recovery, u.used, u.ages, u.Version = TOTP{}, nil, nil, nil, u.Version+1
-		m.note("totp-removed", u.ID, q.By, SessionID{}, q.Address, "")
+		u.TOTP, u.Recovery, u.usedRecoveryCodes, u.usedSteps, u.Version = TOTP{}, nil, nil, nil, u.Version+1
+		m.addEvent("totp-removed", u.ID, req.By, SessionID{}, req.Address, "")
 	}
 	return Result{User: u.ID}
 }
 
-// show is the user as the state should show him.
-func (u *modelUser) show() User {
-	shown := u.User
-	shown.Recovery = nil
+// view is the user as the state should show him.
+func (u *modelUser) view() User {
+	view := u.User
+	view.Recovery = nil
 	for _, code := range u.Recovery {
-		if !slices.Contains(u.used, code) {
-			shown.Recovery = append(shown.Recovery, code)
+		if !slices.Contains(u.usedRecoveryCodes, code) {
+			view.Recovery = append(view.Recovery, code)
 		}
 	}
-	if len(u.ages) > 0 {
-		shown.TOTP.Step = slices.Max(u.ages)
+	if len(u.usedSteps) > 0 {
+		view.TOTP.Step = slices.Max(u.usedSteps)
 	}
-	return shown
+	return view
 }
 
-func (m *model) endAll(u *modelUser, keep SessionID, why, by, address string) (ended int) {
-	u.cuts = append(u.cuts, m.requests)
-	for _, x := range m.of(u.ID) {
-		if x.ID == keep {
+func (m *model) revokeAllSessions(u *modelUser, keep SessionID, reason, by, address string) (ended int) {
+	u.legacyCutoffs = append(u.legacyCutoffs, m.requests)
+	for _, sess := range m.sessionsOf(u.ID) {
+		if sess.ID == keep {
 			continue
 		}
-		if x.over == nil {
-			m.end(x, why, by, address)
+		if sess.revocation == nil {
+			m.revokeSession(sess, reason, by, address)
 		}
 		ended++
 	}
@@ -558,7 +558,7 @@ func (m *model) endAll(u *modelUser, keep SessionID, why, by, address string) (e
 }
 
 // signs is when a key begins to sign; it retires when it has a successor that has for 6 minutes.
-func (m *model) published(now int64) (all []Key) {
+func (m *model) publishedKeys(now int64) (all []Key) {
 	for i, k := range m.keys {
 		if i+1 < len(m.keys) {
 			k.Retires = m.keys[i+1].Signs + 6*minute
@@ -570,26 +570,26 @@ func (m *model) published(now int64) (all []Key) {
 	return all
 }
 
-func (m *model) addKey(q *AddKey) Result {
-	all := m.published(m.now)
-	if slices.ContainsFunc(all, func(k Key) bool { return k.ID == q.ID }) {
+func (m *model) addKey(req *AddKey) Result {
+	all := m.publishedKeys(m.now)
+	if slices.ContainsFunc(all, func(k Key) bool { return k.ID == req.ID }) {
 		return Result{Code: Same}
 	}
 	if len(all) >= testKeys {
 		return Result{Code: Full}
 	}
-	k := Key{ID: q.ID, Alg: q.Alg, Public: q.Public, Sealed: q.Sealed, Published: m.now, Signs: m.now}
+	k := Key{ID: req.ID, Alg: req.Alg, Public: req.Public, Sealed: req.Sealed, Published: m.now, Signs: m.now}
 	if len(all) > 0 {
-		k.Signs = max(m.now+q.Cache, all[len(all)-1].Signs)
+		k.Signs = max(m.now+req.Cache, all[len(all)-1].Signs)
 	}
 	m.keys = append(m.keys, k)
-	m.note("key-added", "", q.By, SessionID{}, "", q.ID)
+	m.addEvent("key-added", "", req.By, SessionID{}, "", req.ID)
 	return Result{}
 }
 
-func (m *model) importLegacy(q *ImportLegacy) (result Result) {
-	for _, row := range q.Tokens {
-		l := m.token(row.Hash)
+func (m *model) importLegacy(req *ImportLegacy) (result Result) {
+	for _, row := range req.Tokens {
+		l := m.findLegacy(row.Hash)
 		if l != nil {
 			l.Revoked = l.Revoked || row.Revoked
 			if m.legacyRevoked(l) || l.User == row.User {
@@ -607,75 +607,75 @@ func (m *model) importLegacy(q *ImportLegacy) (result Result) {
 			continue
 		}
 		row.Expires = min(row.Expires, m.now+180*day)
-		m.legacy = append(m.legacy, &modelLegacy{LegacyToken: row, known: m.requests})
+		m.legacy = append(m.legacy, &modelLegacy{LegacyToken: row, importedBy: m.requests})
 		result.Added++
 	}
-	m.note("legacy-imported", "", q.By, SessionID{}, "",
+	m.addEvent("legacy-imported", "", req.By, SessionID{}, "",
 		fmt.Sprintf("%d added, %d kept, %d refused", result.Added, result.Kept, result.Refused))
 	return result
 }
 
-func (m *model) revokeLegacy(q *RevokeLegacy) Result {
-	l := m.token(q.Hash)
-	if l == nil && q.Expires <= m.now {
+func (m *model) revokeLegacy(req *RevokeLegacy) Result {
+	l := m.findLegacy(req.Hash)
+	if l == nil && req.Expires <= m.now {
 		return Result{Code: LegacyUnknown}
 	}
 	if l == nil {
-		l = &modelLegacy{LegacyToken: LegacyToken{Hash: q.Hash}, known: m.requests}
+		l = &modelLegacy{LegacyToken: LegacyToken{Hash: req.Hash}, importedBy: m.requests}
 		m.legacy = append(m.legacy, l)
 		l.Revoked = false
 	}
-	before := l.User != "" && m.legacyRevoked(l) || l.Revoked
-	l.Revoked, l.Expires = true, max(l.Expires, min(q.Expires, m.now+180*day))
-	if before {
+	wasRevoked := l.User != "" && m.legacyRevoked(l) || l.Revoked
+	l.Revoked, l.Expires = true, max(l.Expires, min(req.Expires, m.now+180*day))
+	if wasRevoked {
 		return Result{Code: Same, User: l.User}
 	}
-	m.note("legacy-revoked", l.User, q.By, SessionID{}, q.Address, "")
+	m.addEvent("legacy-revoked", l.User, req.By, SessionID{}, req.Address, "")
 	return Result{User: l.User}
 }
 
-func (m *model) exchangeLegacy(q *ExchangeLegacy) Result {
-	l := m.token(q.Hash)
+func (m *model) exchangeLegacy(req *ExchangeLegacy) Result {
+	l := m.findLegacy(req.Hash)
 	if l == nil {
 		return Result{Code: LegacyUnknown}
 	}
 	u := m.user(l.User)
-	refused := func(c Code) Result {
+	reject := func(c Code) Result {
 		session := SessionID{}
 		if l.session != nil {
 			session = l.session.ID
 		}
-		m.note("legacy-refused", l.User, "", session, q.Address, c.String())
+		m.addEvent("legacy-refused", l.User, "", session, req.Address, c.String())
 		return Result{Code: c, User: l.User}
 	}
 	switch {
 	case m.legacyRevoked(l):
-		return refused(LegacyRevoked)
+		return reject(LegacyRevoked)
 	case u.Disabled:
-		return refused(UserDisabled)
+		return reject(UserDisabled)
 	case l.session != nil:
-		x := l.session
-		if x.over == nil && len(x.tokens) == 1 && m.known(x) && x.tokens[0].hash == q.Token {
-			result := m.about(Done, x)
-			result.Sealed = x.show(m.now).Sealed
+		sess := l.session
+		if sess.revocation == nil && len(sess.tokens) == 1 && m.isRetained(sess) && sess.tokens[0].hash == req.Token {
+			result := m.sessionResult(Done, sess)
+			result.Sealed = sess.view(m.now).Sealed
 			return result
 		}
-		if len(x.tokens) == 1 && x.inGrace(m.now) {
-			x.Used = m.now
-			result := m.about(Same, x)
-			result.Sealed = x.tokens[0].sealed
+		if len(sess.tokens) == 1 && sess.inGrace(m.now) {
+			sess.Used = m.now
+			result := m.sessionResult(Same, sess)
+			result.Sealed = sess.tokens[0].sealed
 			return result
 		}
-		return refused(LegacyExchanged)
+		return reject(LegacyExchanged)
 	case m.now >= l.Expires:
-		return refused(LegacyExpired)
-	case m.session(q.Session) != nil:
-		return refused(Invalid)
+		return reject(LegacyExpired)
+	case m.session(req.Session) != nil:
+		return reject(Invalid)
 	}
-	x, ended := m.open(u, &q.Opening, q.Sealed)
-	l.session, l.at = x, m.now
-	m.note("legacy-exchanged", u.ID, "", q.Session, q.Address, q.Client)
-	result := m.about(Done, x)
+	sess, ended := m.openSession(u, &req.SessionParams, req.Sealed)
+	l.session, l.exchangedAt = sess, m.now
+	m.addEvent("legacy-exchanged", u.ID, "", req.Session, req.Address, req.Client)
+	result := m.sessionResult(Done, sess)
 	result.Ended = ended
 	return result
 }

@@ -9,44 +9,44 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// after is a realm with one mistake, made after requests that were done.
-func after(do func(s *State, q Request, result Result)) applier {
-	return func(s *State, at sharedlog.Position, q Request) Result {
-		result := s.Apply(at, q)
-		do(s, q, result)
+// mutateAfter is a realm with one mistake, made after requests that were done.
+func mutateAfter(mutate func(s *State, req Request, result Result)) applier {
+	return func(s *State, at sharedlog.Position, req Request) Result {
+		result := s.Apply(at, req)
+		mutate(s, req, result)
 		return result
 	}
 }
 
-// afterDone is one made after requests of one type that succeeded.
-func afterDone[Q Request](do func(s *State, q Q, result *Result)) applier {
-	return func(s *State, at sharedlog.Position, q Request) Result {
-		result := s.Apply(at, q)
-		if q, is := q.(Q); is && result.Code == Done {
-			do(s, q, &result)
+// mutateAfterSuccess is one made after requests of one type that succeeded.
+func mutateAfterSuccess[Q Request](mutate func(s *State, req Q, result *Result)) applier {
+	return func(s *State, at sharedlog.Position, req Request) Result {
+		result := s.Apply(at, req)
+		if req, ok := req.(Q); ok && result.Code == Done {
+			mutate(s, req, &result)
 		}
 		return result
 	}
 }
 
-// before is one made before requests of one type.
-func before[Q Request](do func(s *State, q Q)) applier {
-	return func(s *State, at sharedlog.Position, q Request) Result {
-		if q, is := q.(Q); is {
+// mutateBefore is one made before requests of one type.
+func mutateBefore[Q Request](mutate func(s *State, req Q)) applier {
+	return func(s *State, at sharedlog.Position, req Request) Result {
+		if req, ok := req.(Q); ok {
 			s.advance(at)
-			do(s, q)
+			mutate(s, req)
 		}
-		return s.Apply(at, q)
+		return s.Apply(at, req)
 	}
 }
 
-// unmade undoes what a request did, if its result says so, but answers the same.
-func unmade(when func(q Request, result Result) bool) applier {
-	return func(s *State, at sharedlog.Position, q Request) Result {
-		whole := s.Snapshot()
-		result := s.Apply(at, q)
-		if when(q, result) {
-			if err := s.Restore(whole); err != nil {
+// undoIf undoes what a request did, if its result says so, but answers the same.
+func undoIf(shouldUndo func(req Request, result Result) bool) applier {
+	return func(s *State, at sharedlog.Position, req Request) Result {
+		snapshot := s.Snapshot()
+		result := s.Apply(at, req)
+		if shouldUndo(req, result) {
+			if err := s.Restore(snapshot); err != nil {
 				panic(err)
 			}
 			s.advance(at)
@@ -56,176 +56,176 @@ func unmade(when func(q Request, result Result) bool) applier {
 }
 
 // reopen lets a session that ended go on.
-func reopen(s *State, x *session) {
-	if x != nil && x.Ended != 0 {
-		x.Ended = 0
-		s.users[x.User].alive = append(s.users[x.User].alive, x)
-		s.due.add(x)
+func reopen(s *State, sess *session) {
+	if sess != nil && sess.Ended != 0 {
+		sess.Ended = 0
+		s.users[sess.User].alive = append(s.users[sess.User].alive, sess)
+		s.due.add(sess)
 	}
 }
 
 // mutants are mistakes that a realm might have.
 func mutants() map[string]applier {
 	all := map[string]applier{
-		"reuse does not end the family": unmade(func(_ Request, result Result) bool { return result.Code == Reuse }),
-		"reuse of an old generation is merely unknown": before(func(s *State, q *Refresh) {
-			if x := s.sessions[q.Session]; x != nil && q.Generation+1 < x.Generation {
-				q.Generation = x.Generation + 1
+		"reuse does not end the family": undoIf(func(_ Request, result Result) bool { return result.Code == Reuse }),
+		"reuse of an old generation is merely unknown": mutateBefore(func(s *State, req *Refresh) {
+			if sess := s.sessions[req.Session]; sess != nil && req.Generation+1 < sess.Generation {
+				req.Generation = sess.Generation + 1
 			}
 		}),
-		"anything unknown ends the family": before(func(s *State, q *Refresh) {
-			if x := s.sessions[q.Session]; x != nil && q.Token != x.Current && q.Token != x.Previous {
-				q.Generation = 1
+		"anything unknown ends the family": mutateBefore(func(s *State, req *Refresh) {
+			if sess := s.sessions[req.Session]; sess != nil && req.Token != sess.Current && req.Token != sess.Previous {
+				req.Generation = 1
 			}
 		}),
 		"grace without limit": func() applier {
 			successors := map[Hash][]byte{}
-			return before(func(s *State, q *Refresh) {
-				successors[q.Next] = q.Sealed
-				if x := s.sessions[q.Session]; x != nil && x.Ended == 0 && q.Token == x.Previous {
-					x.Sealed, x.Rotated, x.Used = successors[x.Current], s.now, s.now
+			return mutateBefore(func(s *State, req *Refresh) {
+				successors[req.Next] = req.Sealed
+				if sess := s.sessions[req.Session]; sess != nil && sess.Ended == 0 && req.Token == sess.Previous {
+					sess.Sealed, sess.Rotated, sess.Used = successors[sess.Current], s.now, s.now
 				}
 			})
 		}(),
-		"no grace": before(func(s *State, q *Refresh) {
-			if x := s.sessions[q.Session]; x != nil {
-				x.Sealed = nil
+		"no grace": mutateBefore(func(s *State, req *Refresh) {
+			if sess := s.sessions[req.Session]; sess != nil {
+				sess.Sealed = nil
 			}
 		}),
-		"another successor": func(s *State, at sharedlog.Position, q Request) Result {
-			result := s.Apply(at, q)
-			if q, is := q.(*Refresh); is && result.Code == Same {
-				s.sessions[q.Session].Current, result.Sealed = q.Next, q.Sealed
+		"another successor": func(s *State, at sharedlog.Position, req Request) Result {
+			result := s.Apply(at, req)
+			if req, ok := req.(*Refresh); ok && result.Code == Same {
+				s.sessions[req.Session].Current, result.Sealed = req.Next, req.Sealed
 			}
 			return result
 		},
-		"a sealed successor kept": after(func(s *State, _ Request, _ Result) { s.grace = nil }),
-		"revocation lost when a user is disabled": afterDone(func(s *State, _ *SetDisabled, result *Result) {
+		"a sealed successor kept": mutateAfter(func(s *State, _ Request, _ Result) { s.grace = nil }),
+		"revocation lost when a user is disabled": mutateAfterSuccess(func(s *State, _ *SetDisabled, result *Result) {
 			for range result.Ended {
 				s.revocations[len(s.revocations)-1].ID = [16]byte{}
 			}
 		}),
-		"disabled users keep sessions": afterDone(func(s *State, q *SetDisabled, result *Result) {
+		"disabled users keep sessions": mutateAfterSuccess(func(s *State, req *SetDisabled, result *Result) {
 			for _, r := range s.revocations[len(s.revocations)-result.Ended:] {
 				reopen(s, s.sessions[r.ID])
 			}
 		}),
-		"disabled users log in": before(func(s *State, q *LogIn) {
-			if u := s.users[q.User]; u != nil {
+		"disabled users log in": mutateBefore(func(s *State, req *LogIn) {
+			if u := s.users[req.User]; u != nil {
 				u.Disabled = false
 			}
 		}),
-		"a TOTP step counts again": before(func(s *State, q *LogIn) {
-			if u := s.users[q.User]; u != nil {
+		"a TOTP step counts again": mutateBefore(func(s *State, req *LogIn) {
+			if u := s.users[req.User]; u != nil {
 				u.TOTP.Step = 0
 			}
 		}),
-		"a confirmed step counts again": afterDone(func(s *State, q *ConfirmTOTP, _ *Result) { s.users[q.User].TOTP.Step-- }),
-		"a recovery code counts again": func(s *State, at sharedlog.Position, q Request) Result {
+		"a confirmed step counts again": mutateAfterSuccess(func(s *State, req *ConfirmTOTP, _ *Result) { s.users[req.User].TOTP.Step-- }),
+		"a recovery code counts again": func(s *State, at sharedlog.Position, req Request) Result {
 			var codes []Hash
-			if q, is := q.(*LogIn); is && s.users[q.User] != nil {
-				codes = s.users[q.User].Recovery
+			if req, ok := req.(*LogIn); ok && s.users[req.User] != nil {
+				codes = s.users[req.User].Recovery
 			}
-			result := s.Apply(at, q)
+			result := s.Apply(at, req)
 			if codes != nil {
-				s.users[q.(*LogIn).User].Recovery = codes
+				s.users[req.(*LogIn).User].Recovery = codes
 			}
 			return result
 		},
-		"no second factor": before(func(s *State, q *LogIn) {
-			if u := s.users[q.User]; u != nil && q.Step == 0 && (q.Recovery == Hash{}) {
-				q.Step = u.TOTP.Step + 1
+		"no second factor": mutateBefore(func(s *State, req *LogIn) {
+			if u := s.users[req.User]; u != nil && req.Step == 0 && (req.Recovery == Hash{}) {
+				req.Step = u.TOTP.Step + 1
 			}
 		}),
-		"a log-in wins against a password change": before(func(s *State, q *LogIn) {
-			if u := s.users[q.User]; u != nil {
-				q.Checked = u.Version
+		"a log-in wins against a password change": mutateBefore(func(s *State, req *LogIn) {
+			if u := s.users[req.User]; u != nil {
+				req.Checked = u.Version
 			}
 		}),
-		"a log-in loses against a rehash": afterDone(func(s *State, q *Rehash, _ *Result) { s.users[q.User].Version++ }),
-		"a legacy token exchanged twice": before(func(s *State, q *ExchangeLegacy) {
-			if l := s.legacy[q.Hash]; l != nil {
+		"a log-in loses against a rehash": mutateAfterSuccess(func(s *State, req *Rehash, _ *Result) { s.users[req.User].Version++ }),
+		"a legacy token exchanged twice": mutateBefore(func(s *State, req *ExchangeLegacy) {
+			if l := s.legacy[req.Hash]; l != nil {
 				l.Exchanged, l.Session = 0, SessionID{}
 			}
 		}),
-		"a revoked legacy token exchanged": before(func(s *State, q *ExchangeLegacy) {
-			if l := s.legacy[q.Hash]; l != nil {
+		"a revoked legacy token exchanged": mutateBefore(func(s *State, req *ExchangeLegacy) {
+			if l := s.legacy[req.Hash]; l != nil {
 				l.Revoked = false
 			}
 		}),
-		"a legacy token revived by an import": before(func(s *State, q *ImportLegacy) {
-			for _, row := range q.Tokens {
+		"a legacy token revived by an import": mutateBefore(func(s *State, req *ImportLegacy) {
+			for _, row := range req.Tokens {
 				if l := s.legacy[row.Hash]; l != nil {
 					l.Revoked = row.Revoked
 				}
 			}
 		}),
-		"a used legacy token forgotten": before(func(s *State, q *ImportLegacy) {
-			for _, row := range q.Tokens {
+		"a used legacy token forgotten": mutateBefore(func(s *State, req *ImportLegacy) {
+			for _, row := range req.Tokens {
 				if l := s.legacy[row.Hash]; l != nil && l.Exchanged != 0 && l.Expires < s.now {
 					s.legacyDue.remove(l)
 					delete(s.legacy, row.Hash)
 				}
 			}
 		}),
-		"legacy tokens survive a password change": before(func(s *State, q *SetPassword) {
+		"legacy tokens survive a password change": mutateBefore(func(s *State, req *SetPassword) {
 			for _, l := range s.legacy {
-				if l.User == q.User {
-					l.known = s.requests + 1
+				if l.User == req.User {
+					l.importedBy = s.requests + 1
 				}
 			}
 		}),
-		"password change keeps sessions": afterDone(func(s *State, _ *SetPassword, result *Result) {
+		"password change keeps sessions": mutateAfterSuccess(func(s *State, _ *SetPassword, result *Result) {
 			for _, r := range s.revocations[len(s.revocations)-result.Ended:] {
 				reopen(s, s.sessions[r.ID])
 			}
 		}),
-		"password change ends the session that asks": before(func(s *State, q *SetPassword) { q.Keep = SessionID{} }),
-		"a short password without a second factor":   before(func(s *State, q *SetPassword) { q.Short = false }),
-		"a short password loses its second factor": before(func(s *State, q *RemoveTOTP) {
-			if u := s.users[q.User]; u != nil {
+		"password change ends the session that asks": mutateBefore(func(s *State, req *SetPassword) { req.Keep = SessionID{} }),
+		"a short password without a second factor":   mutateBefore(func(s *State, req *SetPassword) { req.Short = false }),
+		"a short password loses its second factor": mutateBefore(func(s *State, req *RemoveTOTP) {
+			if u := s.users[req.User]; u != nil {
 				u.Short = false
 			}
 		}),
-		"revocation forgotten too early": after(func(s *State, _ Request, _ Result) {
+		"revocation forgotten too early": mutateAfter(func(s *State, _ Request, _ Result) {
 			for len(s.revocations) > 0 && s.revocations[0].Expires-second < s.now {
 				delete(s.sessions, s.revocations[0].ID)
 				delete(s.revoked, s.revocations[0].ID)
 				s.revocations = s.revocations[1:]
 			}
 		}),
-		"revocation kept shorter than its token": before(func(s *State, q *RevokeToken) {
-			q.Expires = min(q.Expires, s.now+AccessLife.Milliseconds())
+		"revocation kept shorter than its token": mutateBefore(func(s *State, req *RevokeToken) {
+			req.Expires = min(req.Expires, s.now+AccessLife.Milliseconds())
 		}),
-		"a gap in the feed": after(func(s *State, q Request, result Result) {
+		"a gap in the feed": mutateAfter(func(s *State, req Request, result Result) {
 			if result.Code == Reuse {
 				s.seq++
 			}
 		}),
-		"anybody ends a session":        before(func(s *State, q *EndSession) { q.Any = true }),
-		"an ended session is refreshed": before(func(s *State, q *Refresh) { reopen(s, s.sessions[q.Session]) }),
-		"a session without an end": afterDone(func(s *State, q *Refresh, _ *Result) {
-			x := s.sessions[q.Session]
-			x.End += IdleLife.Milliseconds()
-			x.Expires = s.now + IdleLife.Milliseconds()
+		"anybody ends a session":        mutateBefore(func(s *State, req *EndSession) { req.Any = true }),
+		"an ended session is refreshed": mutateBefore(func(s *State, req *Refresh) { reopen(s, s.sessions[req.Session]) }),
+		"a session without an end": mutateAfterSuccess(func(s *State, req *Refresh, _ *Result) {
+			sess := s.sessions[req.Session]
+			sess.End += IdleLife.Milliseconds()
+			sess.Expires = s.now + IdleLife.Milliseconds()
 		}),
-		"the newest session makes room": before(func(s *State, q *LogIn) {
-			if u := s.users[q.User]; u != nil && len(u.alive) >= s.limits.perUser {
-				x := u.alive[len(u.alive)-1]
-				x.Used = x.Rotated - 1
+		"the newest session makes room": mutateBefore(func(s *State, req *LogIn) {
+			if u := s.users[req.User]; u != nil && len(u.alive) >= s.limits.perUser {
+				sess := u.alive[len(u.alive)-1]
+				sess.Used = sess.Rotated - 1
 			}
 		}),
-		"a key retired too early": afterDone(func(s *State, q *AddKey, _ *Result) {
+		"a key retired too early": mutateAfterSuccess(func(s *State, req *AddKey, _ *Result) {
 			if n := len(s.keys); n > 1 {
 				s.keys[n-2].Retires -= minute
 			}
 		}),
-		"a key that signs before it is known": before(func(s *State, q *AddKey) { q.Cache = 0 }),
-		"a stage that stays": unmade(func(q Request, result Result) bool {
-			q2, is := q.(*SetStage)
-			return is && q2.Stage == StageLegacy && result.Code == Done
+		"a key that signs before it is known": mutateBefore(func(s *State, req *AddKey) { req.Cache = 0 }),
+		"a stage that stays": undoIf(func(req Request, result Result) bool {
+			setStage, ok := req.(*SetStage)
+			return ok && setStage.Stage == StageLegacy && result.Code == Done
 		}),
-		"a note not taken": unmade(func(q Request, _ Result) bool { _, is := q.(*Note); return is }),
+		"a note not taken": undoIf(func(req Request, _ Result) bool { _, ok := req.(*Note); return ok }),
 	}
 	maps.Copy(all, resetMutants())
 	return all
@@ -238,7 +238,7 @@ func snapshotMutants() map[string]func(s *State) {
 		"forgets deadlines":      func(s *State) { s.due = deadlines[*session]{} },
 		"forgets cuts": func(s *State) {
 			for _, u := range s.users {
-				u.cut = 0
+				u.legacyCutoff = 0
 			}
 		},
 		"forgets reset codes": func(s *State) {
@@ -254,10 +254,10 @@ func snapshotMutants() map[string]func(s *State) {
 	}
 }
 
-const mutantSeedsMax = 300
+const maxMutantSeeds = 300
 
-// catchers are the seeds from which on mutants are tried that few seeds catch; the others begin at 0.
-func catchers() map[string]uint64 {
+// firstSeeds are the seeds from which on mutants are tried that few seeds catch; the others begin at 0.
+func firstSeeds() map[string]uint64 {
 	return map[string]uint64{"a reset always takes the second factor": 4, "a reset code outlives new groups": 4,
 		"a short password loses its second factor": 5, "a reset code without an end": 6, "no second factor": 6,
 		"a reset code does not use up a second factor": 8, "forgets revoked tokens": 16, "a reset keeps the second factor": 18,
@@ -268,13 +268,13 @@ func catchers() map[string]uint64 {
 func TestMutants(t *testing.T) {
 	for name := range ordered(mutants()) {
 		t.Run(name, func(t *testing.T) {
-			caught(t, catchers()[name], func(seed uint64) error { return newHistory(seededDice(seed), mutants()[name]).run(250) })
+			wantCaught(t, firstSeeds()[name], func(seed uint64) error { return newHistory(seededChooser(seed), mutants()[name]).run(250) })
 		})
 	}
 	for name, damage := range ordered(snapshotMutants()) {
 		t.Run("snapshot "+name, func(t *testing.T) {
-			caught(t, catchers()[name], func(seed uint64) error {
-				h := newHistory(seededDice(seed), rightly)
+			wantCaught(t, firstSeeds()[name], func(seed uint64) error {
+				h := newHistory(seededChooser(seed), applyCorrectly)
 				h.restore = func(s *State, snapshot []byte) error {
 					err := s.Restore(snapshot)
 					damage(s)
@@ -286,10 +286,10 @@ func TestMutants(t *testing.T) {
 	}
 }
 
-// caught runs seeds from the first on until one finds something, be it by a panic.
-func caught(t *testing.T, first uint64, run func(seed uint64) error) {
+// wantCaught runs seeds from the first on until one finds something, be it by a panic.
+func wantCaught(t *testing.T, first uint64, run func(seed uint64) error) {
 	t.Helper()
-	for seed := first; seed < first+mutantSeedsMax; seed++ {
+	for seed := first; seed < first+maxMutantSeeds; seed++ {
 		var err error
 		panicked := func() (p any) {
 			defer func() { p = recover() }()
@@ -305,34 +305,34 @@ func caught(t *testing.T, first uint64, run func(seed uint64) error) {
 			return
 		}
 	}
-	t.Errorf("not caught by %d seeds", mutantSeedsMax)
+	t.Errorf("not caught by %d seeds", maxMutantSeeds)
 }
 
-// TestMutantsAreMistakes sees to it that what the mutants wrap is right otherwise: a mutant of nothing is not caught.
-func TestMutantsAreMistakes(t *testing.T) {
+// TestMutantWrappersAloneAreNotCaught sees to it that what the mutants wrap is right otherwise: a mutant of nothing is not caught.
+func TestMutantWrappersAloneAreNotCaught(t *testing.T) {
 	for name, wrap := range ordered(map[string]applier{
-		"after":  after(func(*State, Request, Result) {}),
-		"done":   afterDone(func(*State, *LogIn, *Result) {}),
-		"before": before(func(*State, *Refresh) {}),
-		"unmade": unmade(func(Request, Result) bool { return false }),
-		"same":   func(s *State, at sharedlog.Position, q Request) Result { return rightly(s, at, q) },
+		"after":  mutateAfter(func(*State, Request, Result) {}),
+		"done":   mutateAfterSuccess(func(*State, *LogIn, *Result) {}),
+		"before": mutateBefore(func(*State, *Refresh) {}),
+		"unmade": undoIf(func(Request, Result) bool { return false }),
+		"same":   func(s *State, at sharedlog.Position, req Request) Result { return applyCorrectly(s, at, req) },
 	}) {
-		if err := newHistory(seededDice(7), wrap).run(150); err != nil {
+		if err := newHistory(seededChooser(7), wrap).run(150); err != nil {
 			t.Errorf("%s of nothing: %v", name, err)
 		}
 	}
 }
 
 // keepsReset is a realm in which a code of AddReset outlives requests of a type.
-func keepsReset[Q Request](user func(q Q) string) applier {
-	return func(s *State, at sharedlog.Position, q Request) Result {
-		typed, is := q.(Q)
-		if !is || s.users[user(typed)] == nil {
-			return s.Apply(at, q)
+func keepsReset[Q Request](user func(req Q) string) applier {
+	return func(s *State, at sharedlog.Position, req Request) Result {
+		typed, ok := req.(Q)
+		if !ok || s.users[user(typed)] == nil {
+			return s.Apply(at, req)
 		}
 		u := s.users[user(typed)]
 		before := u.reset
-		result := s.Apply(at, q)
+		result := s.Apply(at, req)
 		u.reset = before
 		return result
 	}
@@ -340,27 +340,27 @@ func keepsReset[Q Request](user func(q Q) string) applier {
 
 // resetMutants are mistakes with codes of AddReset.
 func resetMutants() map[string]applier {
-	change := func(f func(s *State, u *user, q *ResetPassword)) applier {
-		return before(func(s *State, q *ResetPassword) {
-			if u := s.users[q.User]; u != nil && u.reset != nil {
-				of := *u.reset
-				u.reset = &of
-				f(s, u, q)
+	change := func(f func(s *State, u *user, req *ResetPassword)) applier {
+		return mutateBefore(func(s *State, req *ResetPassword) {
+			if u := s.users[req.User]; u != nil && u.reset != nil {
+				copied := *u.reset
+				u.reset = &copied
+				f(s, u, req)
 			}
 		})
 	}
 	return map[string]applier{
-		"a reset code counts again":           keepsReset(func(q *ResetPassword) string { return q.User }),
-		"a reset code outlives other changes": keepsReset(func(q Request) string { return userOf(q) }),
-		"a reset code outlives new groups":    keepsReset(func(q *SetGroups) string { return q.User }),
-		"a reset code outlives a disabling":   keepsReset(func(q *SetDisabled) string { return q.User }),
+		"a reset code counts again":           keepsReset(func(req *ResetPassword) string { return req.User }),
+		"a reset code outlives other changes": keepsReset(func(req Request) string { return userOf(req) }),
+		"a reset code outlives new groups":    keepsReset(func(req *SetGroups) string { return req.User }),
+		"a reset code outlives a disabling":   keepsReset(func(req *SetDisabled) string { return req.User }),
 		"a reset code without an end": change(func(s *State, u *user,
 			_ *ResetPassword) {
 			u.reset.expires = s.now + 1
 		}),
 		"any reset code counts": change(func(_ *State, u *user,
-			q *ResetPassword) {
-			u.reset.code = q.Code
+			req *ResetPassword) {
+			u.reset.code = req.Code
 		}),
 		"a reset always takes the second factor": change(func(_ *State, u *user, _ *ResetPassword) {
 			u.reset.removeTOTP = true
@@ -369,73 +369,73 @@ func resetMutants() map[string]applier {
 			_ *ResetPassword) {
 			u.reset.removeTOTP = false
 		}),
-		"a reset keeps a second factor that waits": func(s *State, at sharedlog.Position, q Request) Result {
-			reset, is := q.(*ResetPassword)
-			if !is || s.users[reset.User] == nil {
-				return s.Apply(at, q)
+		"a reset keeps a second factor that waits": func(s *State, at sharedlog.Position, req Request) Result {
+			reset, ok := req.(*ResetPassword)
+			if !ok || s.users[reset.User] == nil {
+				return s.Apply(at, req)
 			}
 			u := s.users[reset.User]
-			waits := u.TOTP.Pending
-			result := s.Apply(at, q)
-			u.TOTP.Pending = waits
+			pending := u.TOTP.Pending
+			result := s.Apply(at, req)
+			u.TOTP.Pending = pending
 			return result
 		},
-		"a reset keeps sessions": afterDone(func(s *State, _ *ResetPassword, result *Result) {
+		"a reset keeps sessions": mutateAfterSuccess(func(s *State, _ *ResetPassword, result *Result) {
 			for _, r := range s.revocations[len(s.revocations)-result.Ended:] {
 				reopen(s, s.sessions[r.ID])
 			}
 		}),
-		"a reset code for any second factor": before(func(s *State, q *AddReset) {
-			if by := s.users[q.By]; by != nil {
-				q.Step, q.Recovery = by.TOTP.Step+1, Hash{}
+		"a reset code for any second factor": mutateBefore(func(s *State, req *AddReset) {
+			if by := s.users[req.By]; by != nil {
+				req.Step, req.Recovery = by.TOTP.Step+1, Hash{}
 			}
 		}),
-		"a reset code does not use up a second factor": func(s *State, at sharedlog.Position, q Request) Result {
-			add, is := q.(*AddReset)
-			if !is || s.users[add.By] == nil {
-				return s.Apply(at, q)
+		"a reset code does not use up a second factor": func(s *State, at sharedlog.Position, req Request) Result {
+			add, ok := req.(*AddReset)
+			if !ok || s.users[add.By] == nil {
+				return s.Apply(at, req)
 			}
 			by := s.users[add.By]
 			step, codes := by.TOTP.Step, by.Recovery
-			result := s.Apply(at, q)
+			result := s.Apply(at, req)
 			by.TOTP.Step, by.Recovery = step, codes
 			return result
 		},
 	}
 }
 
-// TestRacesMutants sees to it that races find mistakes.
-func TestRacesMutants(t *testing.T) {
+// TestRacesCatchMutants sees to it that races find mistakes.
+func TestRacesCatchMutants(t *testing.T) {
 	for _, name := range []string{"reuse does not end the family", "grace without limit",
 		"no grace", "another successor",
 		"disabled users log in", "a log-in wins against a password change", "an ended session is refreshed",
 		"password change keeps sessions", "disabled users keep sessions"} {
 		t.Run(name, func(t *testing.T) {
-			caught(t, 0, func(seed uint64) error { return newRace(seed, mutants()[name]).run() })
+			wantCaught(t, 0, func(seed uint64) error { return newRace(seed, mutants()[name]).run() })
 		})
 	}
 }
 
 func TestAppMutants(t *testing.T) {
 	for name, mutant := range ordered(map[string]applier{
-		"an operator's address is not trusted": afterDone(func(s *State, q *SetEmail, _ *Result) {
-			s.enterEmail(s.users[q.User], q.Email, false)
+		"an operator's address is not trusted": mutateAfterSuccess(func(s *State, req *SetEmail, _ *Result) {
+			s.enterEmail(s.users[req.User], req.Email, false)
 		}),
-		"a limited key is unlimited": afterDone(func(s *State, q *AddLimitedKey, _ *Result) {
-			s.sessions[q.Session].Client = APIKeyClient
+		"a limited key is unlimited": mutateAfterSuccess(func(s *State, req *AddLimitedKey, _ *Result) {
+			s.sessions[req.Session].Client = APIKeyClient
 		}),
-		"an app session outlives its login": afterDone(func(s *State, q *UseBoundGrant, _ *Result) {
-			delete(s.boundTo, q.Session)
+		"an app session outlives its login": mutateAfterSuccess(func(s *State, req *UseBoundGrant, _ *Result) {
+			delete(s.boundTo, req.Session)
 		}),
-		"a removed app keeps its sessions": func(s *State, at sharedlog.Position, q Request) Result {
-			if revoke, is := q.(*RevokeClient); is {
-				q = &revoke.RemoveClient
+		"a removed app keeps its sessions": func(s *State, at sharedlog.Position, req Request) Result {
+			if revoke, ok := req.(*RevokeClient); ok {
+				req = &revoke.RemoveClient
 			}
-			return s.Apply(at, q)
+			return s.Apply(at, req)
 		},
 	}) {
 		t.Run(name, func(t *testing.T) {
-			caught(t, 0, func(seed uint64) error { return runWithApps(seed, mutant) })
+			wantCaught(t, 0, func(seed uint64) error { return runWithApps(seed, mutant) })
 		})
 	}
 }

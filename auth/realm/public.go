@@ -12,7 +12,7 @@ import (
 const GeneratedIDPrefix = "u_"
 
 var (
-	// onlyPhone matches a text without letters that has at least phoneDigitsMin digits.
+	// onlyPhone matches a text without letters that has at least minPhoneDigits digits.
 	onlyPhone = regexp.MustCompile(`^[^\pL\d]*(\d[^\pL\d]*){7,}$`)
 	// innerPhone matches a trunk prefix or a plus sign that is followed by at least nine
 	// digits. The prefix tells it from the date in minji19900101, and from a timestamp.
@@ -22,7 +22,7 @@ var (
 
 // HasPhoneNumber reports whether a name, a login or an ID looks like a phone number, or contains one.
 func HasPhoneNumber(text string) bool {
-	text = plain(text)
+	text = normalizeWidth(text)
 	return onlyPhone.MatchString(text) || innerPhone.MatchString(text)
 }
 
@@ -44,7 +44,7 @@ func (u *User) PublicLogin() string {
 // PublicName returns the name that other users see. If the user's name is blank or contains an
 // address, as some providers send it, PublicName returns PublicLogin.
 func (u *User) PublicName() string {
-	hasAddress := innerEmail.MatchString(plain(u.Name)) || HasPhoneNumber(u.Name)
+	hasAddress := innerEmail.MatchString(normalizeWidth(u.Name)) || HasPhoneNumber(u.Name)
 	if hasAddress || !strings.ContainsFunc(u.Name, isVisible) {
 		return u.PublicLogin()
 	}

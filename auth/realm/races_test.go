@@ -17,25 +17,25 @@ import (
 // race is two nodes over one log, and a few clients that do something about one session of one user at once: slots that
 // are contended, creates whose answer is lost, nodes that die between the commit and the reply.
 type race struct {
-	rng   *rand.Rand
-	apply applier
-	slots map[uint64][]byte
-	nodes [2]*sharedlog.Replica[*Call, Result]
-	apps  [2]*raceMachine
-	alive int           // nodes that were started
-	now   time.Duration // since startTime
-	ops   []*raceOp
-	step  int
+	rng    *rand.Rand
+	apply  applier
+	slots  map[uint64][]byte
+	nodes  [2]*sharedlog.Replica[*Call, Result]
+	apps   [2]*raceMachine
+	starts int           // nodes that were started
+	now    time.Duration // since startTime
+	ops    []*raceOp
+	step   int
 }
 
 // raceOp is a request of a client.
 type raceOp struct {
-	q           Request
-	from        int // step before which it is not asked
-	node        int // that was asked last
-	asked, done int // steps
-	lost        bool
-	result      Result
+	req            Request
+	earliestStep   int // step before which it is not asked
+	node           int // that was asked last
+	sentAt, doneAt int // steps
+	lost           bool
+	result         Result
 }
 
 // raceMachine applies as mutants do.
@@ -47,8 +47,8 @@ type raceMachine struct {
 func (m *raceMachine) Apply(b *sharedlog.Batch) []Result {
 	results := make([]Result, len(b.Commands))
 	for i, c := range b.Commands {
-		q := must(Decode(c.Data))
-		results[i] = m.apply(m.State, sharedlog.Position{Slot: b.Slot, Time: b.Time}, q)
+		req := must(Decode(c.Data))
+		results[i] = m.apply(m.State, sharedlog.Position{Slot: b.Slot, Time: b.Time}, req)
 	}
 	return results
 }
@@ -62,7 +62,7 @@ var (
 func raceStart() []Request {
 	return []Request{
 		&SignUp{User: "ana", Login: "ana", Password: "p1"},
-		&LogIn{User: "ana", Checked: 1, Opening: Opening{Session: raceSession, Token: raceTokens[0]}},
+		&LogIn{User: "ana", Checked: 1, SessionParams: SessionParams{Session: raceSession, Token: raceTokens[0]}},
 		&Refresh{Session: raceSession, Generation: 1, Token: raceTokens[0], Next: raceTokens[1], Sealed: raceTokens[1][:]},
 		&Refresh{Session: raceSession, Generation: 2, Token: raceTokens[1], Next: raceTokens[2], Sealed: raceTokens[2][:]},
 	}
@@ -71,8 +71,8 @@ func raceStart() []Request {
 func newRace(seed uint64, apply applier) *race {
 	r := &race{rng: rand.New(rand.NewPCG(seed, 6)), apply: apply, slots: map[uint64][]byte{}}
 	var prev sharedlog.Hash
-	for i, q := range raceStart() {
-		command := must(Encode(q))
+	for i, req := range raceStart() {
+		command := must(Encode(req))
 		b := sharedlog.Batch{Slot: uint64(i + 1), Time: r.clock(), Prev: prev, Commands: []sharedlog.Command{{Data: command}}}
 		r.slots[b.Slot] = b.Encode()
 		prev = sharedlog.Sum(r.slots[b.Slot])
@@ -81,69 +81,69 @@ func newRace(seed uint64, apply applier) *race {
 	for node := range r.nodes {
 		r.start(node)
 	}
-	r.now += pick(r.roll, "pause", 0, 5*time.Second, 30*time.Second)
+	r.now += pick(r.choose, "pause", 0, 5*time.Second, 30*time.Second)
 	for n := range 2 + r.rng.IntN(4) {
-		r.ops = append(r.ops, &raceOp{q: r.request(n), from: r.rng.IntN(12)})
+		r.ops = append(r.ops, &raceOp{req: r.request(n), earliestStep: r.rng.IntN(12)})
 	}
 	return r
 }
 
-func (r *race) roll(_ string, n int) int { return r.rng.IntN(n) }
+func (r *race) choose(_ string, n int) int { return r.rng.IntN(n) }
 
 func (r *race) clock() int64 { return startTime*int64(time.Millisecond) + int64(r.now) }
 
 func (r *race) start(node int) {
-	r.alive++
+	r.starts++
 	r.apps[node] = &raceMachine{Machine{New()}, r.apply}
 	r.nodes[node] = sharedlog.NewReplica[*Call, Result](r.apps[node],
-		sharedlog.Config{Writer: sharedlog.Writer{byte(r.alive)}, BatchBytesMax: 1 << 16, BatchRequestsMax: 3})
+		sharedlog.Config{Writer: sharedlog.Writer{byte(r.starts)}, BatchBytesMax: 1 << 16, BatchRequestsMax: 3})
 }
 
 func (r *race) request(n int) Request {
 	mark := strconv.Itoa(n)
-	keep := pick(r.roll, "keep", SessionID{}, raceSession)
+	keep := pick(r.choose, "keep", SessionID{}, raceSession)
 	switch r.rng.IntN(12) {
 	case 0:
-		return marked(&EndSession{Session: raceSession, By: "ana"}, mark)
+		return uniqueCopy(&EndSession{Session: raceSession, By: "ana"}, mark)
 	case 1:
-		return marked(&EndSessions{User: "ana", Keep: keep}, mark)
+		return uniqueCopy(&EndSessions{User: "ana", Keep: keep}, mark)
 	case 2:
-		return marked(&SetPassword{User: "ana", Checked: 1, Password: "p2", Keep: keep}, mark)
+		return uniqueCopy(&SetPassword{User: "ana", Checked: 1, Password: "p2", Keep: keep}, mark)
 	case 3:
-		return marked(&SetDisabled{User: "ana", Disabled: true}, mark)
+		return uniqueCopy(&SetDisabled{User: "ana", Disabled: true}, mark)
 	case 4:
-		return marked(&LogIn{User: "ana", Checked: 1}, mark)
+		return uniqueCopy(&LogIn{User: "ana", Checked: 1}, mark)
 	}
-	which := pick(r.roll, "token", 2, 2, 2, 2, 2, 2, 1, 0)
-	return marked(&Refresh{Session: raceSession, Generation: uint32(which + 1), Token: raceTokens[which]}, mark)
+	tokenIndex := pick(r.choose, "token", 2, 2, 2, 2, 2, 2, 1, 0)
+	return uniqueCopy(&Refresh{Session: raceSession, Generation: uint32(tokenIndex + 1), Token: raceTokens[tokenIndex]}, mark)
 }
 
-// marked returns the request as one of a client's tries: with an address, a successor, a session of its own.
-func marked(q Request, mark string) Request {
-	switch q := q.(type) {
+// uniqueCopy returns the request as one of a client's tries: with an address, a successor, a session of its own.
+func uniqueCopy(req Request, mark string) Request {
+	switch req := req.(type) {
 	case *EndSession:
-		other := *q
+		other := *req
 		other.Address = mark
 		return &other
 	case *EndSessions:
-		other := *q
+		other := *req
 		other.Address = mark
 		return &other
 	case *SetPassword:
-		other := *q
+		other := *req
 		other.Address = mark
 		return &other
 	case *SetDisabled:
-		other := *q
+		other := *req
 		other.Address = mark
 		return &other
 	case *LogIn:
-		other := *q
+		other := *req
 		other.Token = HashOf(mark)
 		other.Session = SessionID(other.Token[:16])
 		return &other
 	case *Refresh:
-		other := *q
+		other := *req
 		other.Next = HashOf(mark)
 		other.Sealed = bytes.Clone(other.Next[:])
 		return &other
@@ -151,86 +151,86 @@ func marked(q Request, mark string) Request {
 	panic("a race has no such request")
 }
 
-const raceStepsMax = 2000
+const maxRaceSteps = 2000
 
 // run lets everything happen, in some order, until all clients have their answer.
 func (r *race) run() error {
-	pace := pick(r.roll, "pace", time.Millisecond, 100*time.Millisecond, 3*time.Second)
-	open := len(r.ops)
-	for r.step = 1; open > 0; r.step++ {
-		if r.step > raceStepsMax {
+	pace := pick(r.choose, "pace", time.Millisecond, 100*time.Millisecond, 3*time.Second)
+	pending := len(r.ops)
+	for r.step = 1; pending > 0; r.step++ {
+		if r.step > maxRaceSteps {
 			return errors.New("no end")
 		}
 		r.now += time.Duration(r.rng.Int64N(int64(pace)))
 		for _, op := range r.ops {
-			if op.asked == 0 && r.step >= op.from {
-				op.asked = r.step
-				r.ask(op)
+			if op.sentAt == 0 && r.step >= op.earliestStep {
+				op.sentAt = r.step
+				r.send(op)
 			}
 		}
 		node := r.rng.IntN(len(r.nodes))
 		if r.rng.IntN(40) == 0 {
-			r.kill(node)
+			r.restart(node)
 		}
-		if err := r.turn(node); err != nil {
+		if err := r.stepNode(node); err != nil {
 			return err
 		}
 		if r.rng.IntN(30) == 0 {
-			r.kill(node) // before it replies
+			r.restart(node) // before it replies
 		}
 		for _, a := range r.nodes[node].Responses() {
 			if a.Err != nil {
 				return a.Err
 			}
 			op := a.Tag.(*raceOp)
-			op.result, op.done = a.Result, r.step
-			open--
+			op.result, op.doneAt = a.Result, r.step
+			pending--
 		}
 	}
-	return r.judge()
+	return r.checkLinearizable()
 }
 
-func (r *race) ask(op *raceOp) {
+func (r *race) send(op *raceOp) {
 	op.node = r.rng.IntN(len(r.nodes))
-	call := must(NewCall(op.q))
+	call := must(NewCall(op.req))
 	r.nodes[op.node].Enqueue(op, call)
 }
 
-// kill ends a node, and starts it anew. Its clients do not know what became of their requests; they ask again,
+// restart ends a node, and starts it anew. Its clients do not know what became of their requests; they ask again,
 // anywhere, with the token that they have.
-func (r *race) kill(node int) {
+func (r *race) restart(node int) {
 	r.start(node)
 	for i, op := range r.ops {
-		if op.asked == 0 || op.done != 0 || op.node != node {
+		if op.sentAt == 0 || op.doneAt != 0 || op.node != node {
 			continue
 		}
-		again := *op
-		op.lost, op.done = true, r.step
-		again.q = marked(op.q, fmt.Sprint(i, ", again at ", r.step))
-		again.asked, again.lost = r.step, false
-		r.ops[i] = &again
+		retry := *op
+		op.lost, op.doneAt = true, r.step
+		retry.req = uniqueCopy(op.req, fmt.Sprint(i, ", again at ", r.step))
+		retry.sentAt, retry.lost = r.step, false
+		r.ops[i] = &retry
 		r.ops = append(r.ops, op)
-		r.ask(&again)
+		r.send(&retry)
 	}
 }
 
-// turn performs the next operation of a node.
-func (r *race) turn(node int) error {
+// stepNode performs the next operation of a node.
+func (r *race) stepNode(node int) error {
 	replica := r.nodes[node]
 	switch op := replica.Next(r.clock()); op.Kind {
 	case sharedlog.OpGet:
-		if data, there := r.slots[op.Slot]; there {
+		if data, exists := r.slots[op.Slot]; exists {
 			return replica.Got(data)
 		}
 		replica.Absent()
 	case sharedlog.OpCreate:
 		_, taken := r.slots[op.Slot]
-		how := r.rng.IntN(8)
-		if !taken && how != 1 {
+		outcome := r.rng.IntN(8)
+		if !taken && outcome != 1 {
 			r.slots[op.Slot] = op.Data
 		}
 		switch {
-		case how <= 1: // the answer was lost, or the request
+		case outcome <= 1: // the answer was lost, or the request
 			replica.Created(sharedlog.Unknown, nil)
 		case taken:
 			replica.Created(sharedlog.Taken, nil)
@@ -241,29 +241,29 @@ func (r *race) turn(node int) error {
 	return nil
 }
 
-// family is what a sequence of requests should do to the session, in the plainest words.
-type family struct {
+// sessionModel is what a sequence of requests should do to the session, in the plainest words.
+type sessionModel struct {
 	tokens          []Hash
 	rotated         int64
 	ended, disabled bool
-	passwords       int // that were set
+	passwordChanges int // that were set
 }
 
-// do says what comes of a request at a time, and which successor its client gets.
-func (f *family) do(q Request, at int64) (Code, Hash) {
+// apply says what comes of a request at a time, and which successor its client gets.
+func (f *sessionModel) apply(req Request, at int64) (Code, Hash) {
 	last := len(f.tokens) - 1
-	switch q := q.(type) {
+	switch req := req.(type) {
 	case *Refresh:
-		which := slices.Index(f.tokens, q.Token)
+		tokenIndex := slices.Index(f.tokens, req.Token)
 		switch {
 		case f.disabled:
 			return UserDisabled, Hash{}
 		case f.ended:
 			return SessionEnded, Hash{}
-		case which == last:
-			f.tokens, f.rotated = append(slices.Clone(f.tokens), q.Next), at
-			return Done, q.Next
-		case which == last-1 && at < f.rotated+10*second:
+		case tokenIndex == last:
+			f.tokens, f.rotated = append(slices.Clone(f.tokens), req.Next), at
+			return Done, req.Next
+		case tokenIndex == last-1 && at < f.rotated+10*second:
 			return Same, f.tokens[last]
 		}
 		f.ended = true
@@ -274,13 +274,13 @@ func (f *family) do(q Request, at int64) (Code, Hash) {
 		}
 		f.ended = true
 	case *EndSessions:
-		f.ended = f.ended || q.Keep != raceSession
+		f.ended = f.ended || req.Keep != raceSession
 	case *SetPassword:
-		if f.passwords > 0 {
+		if f.passwordChanges > 0 {
 			return Stale, Hash{}
 		}
-		f.passwords++
-		f.ended = f.ended || q.Keep != raceSession
+		f.passwordChanges++
+		f.ended = f.ended || req.Keep != raceSession
 	case *SetDisabled:
 		if f.disabled {
 			return Same, Hash{}
@@ -290,20 +290,20 @@ func (f *family) do(q Request, at int64) (Code, Hash) {
 		switch {
 		case f.disabled:
 			return UserDisabled, Hash{}
-		case f.passwords > 0:
+		case f.passwordChanges > 0:
 			return Stale, Hash{}
 		}
 	}
 	return Done, Hash{}
 }
 
-// judge looks for an order of what happened that explains all answers: of the log's times, and in which nothing comes
+// checkLinearizable looks for an order of what happened that explains all answers: of the log's times, and in which nothing comes
 // before what was answered before it was asked.
-func (r *race) judge() error {
+func (r *race) checkLinearizable() error {
 	var happened []*raceOp
-	times := r.times()
+	times := r.commitTimes()
 	for _, op := range r.ops {
-		at, logged := times[keyOf(op.q)]
+		at, logged := times[keyOf(op.req)]
 		switch {
 		case op.lost && !logged:
 			continue // it never was
@@ -312,25 +312,25 @@ func (r *race) judge() error {
 		}
 		happened = append(happened, op)
 	}
-	start := family{tokens: raceTokens, rotated: startTime + 3*second}
-	if !explains(start, happened) {
+	start := sessionModel{tokens: raceTokens, rotated: startTime + 3*second}
+	if !hasLinearization(start, happened) {
 		text := ""
 		for _, op := range happened {
-			text += fmt.Sprintf("\n  steps %d to %d, at %d, lost %v: %T%+v: %v", op.asked, op.done, op.result.At-startTime,
-				op.lost, op.q, op.q, op.result)
+			text += fmt.Sprintf("\n  steps %d to %d, at %d, lost %v: %T%+v: %v", op.sentAt, op.doneAt, op.result.At-startTime,
+				op.lost, op.req, op.req, op.result)
 		}
 		return fmt.Errorf("no order explains%s", text)
 	}
-	return r.agree()
+	return r.checkNodesAgree()
 }
 
 // keyOf tells requests apart.
-func keyOf(q Request) string {
-	return string(must(Encode(q)))
+func keyOf(req Request) string {
+	return string(must(Encode(req)))
 }
 
-// times is when each request of the log was done first, in milliseconds.
-func (r *race) times() map[string]int64 {
+// commitTimes is when each request of the log was done first, in milliseconds.
+func (r *race) commitTimes() map[string]int64 {
 	times := map[string]int64{}
 	for slot := uint64(1); r.slots[slot] != nil; slot++ {
 		b := must(sharedlog.DecodeBatch(r.slots[slot]))
@@ -343,47 +343,47 @@ func (r *race) times() map[string]int64 {
 	return times
 }
 
-// explains says whether some order of what is left explains all answers.
-func explains(f family, left []*raceOp) bool {
-	if len(left) == 0 {
+// hasLinearization says whether some order of what is left explains all answers.
+func hasLinearization(f sessionModel, remaining []*raceOp) bool {
+	if len(remaining) == 0 {
 		return true
 	}
-	for i, op := range left {
-		rest := slices.Concat(left[:i], left[i+1:])
+	for i, op := range remaining {
+		rest := slices.Concat(remaining[:i], remaining[i+1:])
 		if slices.ContainsFunc(rest, func(other *raceOp) bool {
-			return other.result.At < op.result.At || !other.lost && other.done < op.asked
+			return other.result.At < op.result.At || !other.lost && other.doneAt < op.sentAt
 		}) {
 			continue
 		}
 		next := f
-		code, successor := next.do(op.q, op.result.At)
-		if !op.lost && (code != op.result.Code || !gives(op, successor)) {
+		code, successor := next.apply(op.req, op.result.At)
+		if !op.lost && (code != op.result.Code || !gotSuccessor(op, successor)) {
 			continue
 		}
-		if explains(next, rest) {
+		if hasLinearization(next, rest) {
 			return true
 		}
 	}
 	return false
 }
 
-// gives says whether the client of a refresh gets this successor.
-func gives(op *raceOp, successor Hash) bool {
-	q, is := op.q.(*Refresh)
+// gotSuccessor says whether the client of a refresh gets this successor.
+func gotSuccessor(op *raceOp, successor Hash) bool {
+	req, ok := op.req.(*Refresh)
 	switch {
-	case !is:
+	case !ok:
 		return true
 	case op.result.Code == Done:
-		return q.Next == successor
+		return req.Next == successor
 	case op.result.Code == Same:
 		return bytes.Equal(op.result.Sealed, successor[:])
 	}
 	return true
 }
 
-// agree reads the log to its end on both nodes, which must be equal then, and sound.
-func (r *race) agree() error {
-	var whole [2][]byte
+// checkNodesAgree reads the log to its end on both nodes, which must be equal then, and sound.
+func (r *race) checkNodesAgree() error {
+	var snapshot [2][]byte
 	for node := range r.nodes {
 		r.start(node)
 		for slot := uint64(1); r.slots[slot] != nil; slot++ {
@@ -393,22 +393,22 @@ func (r *race) agree() error {
 			}
 			r.apps[node].Apply(b)
 		}
-		whole[node] = r.apps[node].State.Snapshot()
+		snapshot[node] = r.apps[node].State.Snapshot()
 		if err := r.apps[node].State.Check(); err != nil {
 			return err
 		}
 	}
-	if !bytes.Equal(whole[0], whole[1]) {
+	if !bytes.Equal(snapshot[0], snapshot[1]) {
 		return errors.New("the nodes disagree")
 	}
 	return nil
 }
 
-// TestRaces runs many interleavings of two to five clients; each has an order that explains it.
-func TestRaces(t *testing.T) {
+// TestConcurrentRequestsAreLinearizable runs many interleavings of two to five clients; each has an order that explains it.
+func TestConcurrentRequestsAreLinearizable(t *testing.T) {
 	codes, lost, seeds := map[Code]int{}, 0, testsize.Fewer(10_000)
 	for seed := range uint64(seeds) {
-		r := newRace(seed, rightly)
+		r := newRace(seed, applyCorrectly)
 		if err := r.run(); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}

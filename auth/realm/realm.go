@@ -40,10 +40,10 @@
 //
 // A session expires IdleLife after its last rotation, or SessionLife after it was created. It is
 // revoked by EndSession, EndSessions, SetPassword, ResetPassword, SetDisabled, RemoveUser and token
-// reuse. A login that exceeds SessionsPerUserMax revokes the least recently used session. An app's
+// reuse. A login that exceeds MaxSessionsPerUser revokes the least recently used session. An app's
 // session is also revoked by LeaveClient and RevokeClient and, if UseBoundGrant created it,
 // together with its login session. The state retains a revoked session as long as its revocation,
-// and an expired session for ExpiredKept.
+// and an expired session for ExpiredRetention.
 //
 // When an app's session is revoked, or deleted after its expiry, the state queues a [Logout] if the
 // app has a [LogoutEndpoint].
@@ -76,7 +76,7 @@
 //
 // BenchmarkMemory measures 519 bytes per user, 482 per session, 215 per legacy token and 218 per
 // event on amd64, with password hashes of 100 bytes, logins of 16 bytes and user agents of 90
-// bytes. The state retains the latest EventsMax audit events.
+// bytes. The state retains the latest MaxEvents audit events.
 package realm
 
 import (
@@ -88,55 +88,55 @@ import (
 
 // Lifetimes and retention periods.
 const (
-	AccessLife  = 5 * time.Minute      // lifetime of an access token
-	Skew        = time.Minute          // maximum difference between the servers' clocks
-	Grace       = 10 * time.Second     // how long an encrypted successor is retained
-	IdleLife    = 30 * 24 * time.Hour  // lifetime of a session that is not refreshed
-	SessionLife = 180 * 24 * time.Hour // maximum lifetime of any session
-	ExpiredKept = 24 * time.Hour       // retention of expired sessions and legacy tokens
-	// UsedKept is how long a revoked or exchanged legacy token is retained after it expires, in case
+	AccessLife       = 5 * time.Minute      // lifetime of an access token
+	Skew             = time.Minute          // maximum difference between the servers' clocks
+	Grace            = 10 * time.Second     // how long an encrypted successor is retained
+	IdleLife         = 30 * 24 * time.Hour  // lifetime of a session that is not refreshed
+	SessionLife      = 180 * 24 * time.Hour // maximum lifetime of any session
+	ExpiredRetention = 24 * time.Hour       // retention of expired sessions and legacy tokens
+	// UsedRetention is how long a revoked or exchanged legacy token is retained after it expires, in case
 	// it is imported again with a later expiry.
-	UsedKept = 180 * 24 * time.Hour
-	// LegacyLifeMax is how far in the future a legacy token can expire. Imports cap it to this.
-	LegacyLifeMax = 180 * 24 * time.Hour
-	// TokenAheadMax is how far in the future the token in RevokeToken can expire.
-	TokenAheadMax = time.Hour
+	UsedRetention = 180 * 24 * time.Hour
+	// MaxLegacyLife is how far in the future a legacy token can expire. Imports cap it to this.
+	MaxLegacyLife = 180 * 24 * time.Hour
+	// MaxRevokedTokenLife is how far in the future the token in RevokeToken can expire.
+	MaxRevokedTokenLife = time.Hour
 )
 
 // Limits of the state. A request that would exceed one fails with Full.
 const (
-	UsersMax           = 5_000_000
-	SessionsMax        = 20_000_000
-	SessionsPerUserMax = 100 // a further login revokes the least recently used session
-	KeysMax            = 16
-	RevocationsMax     = 1_000_000 // limits only RevokeToken; sessions can always be revoked
-	LegacyMax          = 5_000_000
-	RoutesMax          = 256     // routes that have a stage
-	EventsMax          = 100_000 // events in memory; older ones are dropped
+	MaxUsers           = 5_000_000
+	MaxSessions        = 20_000_000
+	MaxSessionsPerUser = 100 // a further login revokes the least recently used session
+	MaxKeys            = 16
+	MaxRevocations     = 1_000_000 // limits only RevokeToken; sessions can always be revoked
+	MaxLegacyTokens    = 5_000_000
+	MaxRoutes          = 256     // routes that have a stage
+	MaxEvents          = 100_000 // events in memory; older ones are dropped
 )
 
 // Limits of the fields of requests. Encode rejects a request that exceeds one.
 const (
-	UserBytesMax     = 64 // a user ID
-	LoginBytesMax    = 64
-	NameBytesMax     = 128
-	EmailBytesMax    = 254
-	PasswordBytesMax = 256 // a password hash
-	GroupBytesMax    = 64
-	GroupsMax        = 32  // groups per user
-	SecretBytesMax   = 256 // an encrypted TOTP secret or successor
-	RecoveryMax      = 16  // recovery codes per user
-	ClientBytesMax   = 64
-	ScopeBytesMax    = 256
-	AgentBytesMax    = 256
-	AddressBytesMax  = 64
-	KeyIDBytesMax    = 64
-	AlgBytesMax      = 16
-	KeyBytesMax      = 2048 // a public key, or an encrypted private key
-	RouteBytesMax    = 64
-	EventBytesMax    = 32  // an event's kind
-	DetailBytesMax   = 256 // an event's detail
-	RowsMax          = 1000
+	MaxUserBytes      = 64 // a user ID
+	MaxLoginBytes     = 64
+	MaxNameBytes      = 128
+	MaxEmailBytes     = 254
+	MaxPasswordBytes  = 256 // a password hash
+	MaxGroupBytes     = 64
+	MaxGroups         = 32  // groups per user
+	MaxSecretBytes    = 256 // an encrypted TOTP secret or successor
+	MaxRecoveryCodes  = 16  // recovery codes per user
+	MaxClientBytes    = 64
+	MaxScopeBytes     = 256
+	MaxAgentBytes     = 256
+	MaxAddressBytes   = 64
+	MaxKeyIDBytes     = 64
+	MaxAlgBytes       = 16
+	MaxKeyBytes       = 2048 // a public key, or an encrypted private key
+	MaxRouteBytes     = 64
+	MaxEventKindBytes = 32  // an event's kind
+	MaxDetailBytes    = 256 // an event's detail
+	MaxRows           = 1000
 )
 
 // A Code is the outcome of a request.
@@ -174,10 +174,10 @@ const (
 	IdentityLast  // the user would have no way to log in
 	InviteUnknown // the invitation is unknown, used, revoked or expired
 	RightsLost    // the Guard of the Call rejected it
-	codes
+	numCodes
 )
 
-var codeTexts = [codes]string{
+var codeTexts = [numCodes]string{
 	Done:            "done",
 	Same:            "same",
 	Reuse:           "refresh-reuse",
@@ -211,7 +211,7 @@ var codeTexts = [codes]string{
 
 // String returns the code's name in the API and the audit log, such as "second-factor-needed".
 func (c Code) String() string {
-	if c < codes {
+	if c < numCodes {
 		return codeTexts[c]
 	}
 	return "code-" + strconv.Itoa(int(c))
@@ -241,21 +241,21 @@ type Result struct {
 // A Stage determines which tokens are valid on a route during a migration from a legacy system.
 type Stage uint8
 
-// The stages are listed in the order of a migration, but any stage can follow any other.
+// The numStages are listed in the order of a migration, but any stage can follow any other.
 const (
 	StageUnset  Stage = iota // never set
 	StageLegacy              // only the legacy system decides
 	StageShadow              // the legacy system decides, and auth compares its own result
 	StageDual                // tokens of both systems are valid
 	StageNew                 // only auth decides
-	stages
+	numStages
 )
 
-var stageTexts = [stages]string{"", "legacy", "shadow", "dual", "new"}
+var stageTexts = [numStages]string{"", "legacy", "shadow", "dual", "new"}
 
 // String returns "legacy", "shadow", "dual" or "new", or "" for StageUnset.
 func (g Stage) String() string {
-	if g < stages {
+	if g < numStages {
 		return stageTexts[g]
 	}
 	return "stage-" + strconv.Itoa(int(g))
@@ -263,7 +263,7 @@ func (g Stage) String() string {
 
 // ParseStage is the inverse of Stage.String. It returns false for "" and for unknown names.
 func ParseStage(text string) (Stage, bool) {
-	for g := StageLegacy; g < stages; g++ {
+	for g := StageLegacy; g < numStages; g++ {
 		if stageTexts[g] == text {
 			return g, true
 		}
@@ -284,7 +284,7 @@ type State struct {
 	byLogin     map[string]*user
 	sessions    map[SessionID]*session // revoked ones are retained as long as their revocations
 	due         deadlines[*session]    // all sessions that are not revoked
-	grace       []graced               // sessions with an encrypted successor, oldest first
+	grace       []graceEntry           // sessions with an encrypted successor, oldest first
 	keys        []Key                  // in the order in which they sign
 	revocations []Revocation           // ordered by Seq, without gaps; entries never change
 	revoked     map[TokenID]bool       // the tokens in revocations
@@ -293,15 +293,15 @@ type State struct {
 	legacyDue   deadlines[*legacy]
 	byIdentity  map[Identity]*user // only verified identities
 	unverified  map[Identity]int   // how many users have entered an address and not verified it
-	codes       map[Hash]*code
-	codesDue    deadlines[*code]
+	codes       map[Hash]*loginCode
+	codesDue    deadlines[*loginCode]
 	stages      map[string]Stage
 	clients     map[string]Client
 	consents    map[string]consents // by user ID; no value is empty
 	grants      map[SessionID]*Grant
 	grantsDue   []SessionID // the IDs of grants, including used ones, oldest first
 	idKeys      []Key       // like keys, but for ID tokens
-	names       names
+	names       nameRegistry
 	invitations map[Hash]*Invitation // by code; may include expired ones
 	order       []*user              // sorted by compareUsers
 	events      []Event              // ordered by Seq, without gaps; only RemoveUser redacts them
@@ -319,27 +319,27 @@ type State struct {
 // user adds private fields to User.
 type user struct {
 	User
-	cut   uint64     // legacy tokens imported before this request number are revoked
-	reset *reset     // the latest reset code, or nil
-	alive []*session // the sessions that are not revoked, in any order
+	legacyCutoff uint64     // legacy tokens imported before this request number are revoked
+	reset        *reset     // the latest reset code, or nil
+	alive        []*session // the sessions that are not revoked, in any order
 }
 
 // session is a Session with its index in the heap of deadlines.
 type session struct {
 	Session
-	place int
+	index int
 }
 
 // legacy is a legacy token with its index in the heap of deadlines.
 type legacy struct {
 	Legacy
-	hash  Hash
-	known uint64 // the number of the request that imported it
-	place int
+	hash       Hash
+	importedBy uint64 // the number of the request that imported it
+	index      int
 }
 
-// graced is a session with an encrypted successor, and the time of that rotation.
-type graced struct {
+// graceEntry is a session with an encrypted successor, and the time of that rotation.
+type graceEntry struct {
 	session *session
 	rotated int64
 }
@@ -354,35 +354,35 @@ func New() *State {
 		legacy:          map[Hash]*legacy{},
 		unverified:      map[Identity]int{},
 		byIdentity:      map[Identity]*user{},
-		codes:           map[Hash]*code{},
+		codes:           map[Hash]*loginCode{},
 		stages:          map[string]Stage{},
 		clients:         map[string]Client{},
 		consents:        map[string]consents{},
 		grants:          map[SessionID]*Grant{},
-		names:           names{reserved: map[Hash]*reservation{}, retired: map[Hash]bool{}},
+		names:           nameRegistry{reserved: map[Hash]*reservation{}, retired: map[Hash]bool{}},
 		invitations:     map[Hash]*Invitation{},
 		boundTo:         map[SessionID]SessionID{},
 		logoutEndpoints: map[string]LogoutEndpoint{},
 		logoutQueues:    map[string]*logoutQueue{},
 		limits: limits{
-			users:       UsersMax,
-			sessions:    SessionsMax,
-			perUser:     SessionsPerUserMax,
-			keys:        KeysMax,
-			revocations: RevocationsMax,
-			legacy:      LegacyMax,
-			routes:      RoutesMax,
-			events:      EventsMax,
+			users:       MaxUsers,
+			sessions:    MaxSessions,
+			perUser:     MaxSessionsPerUser,
+			keys:        MaxKeys,
+			revocations: MaxRevocations,
+			legacy:      MaxLegacyTokens,
+			routes:      MaxRoutes,
+			events:      MaxEvents,
 		},
 	}
 }
 
 // Apply applies a request at a position in the log. The state's time never decreases.
-func (s *State) Apply(at sharedlog.Position, q Request) Result {
+func (s *State) Apply(at sharedlog.Position, req Request) Result {
 	s.advance(at)
 	s.requests++
-	s.format = max(s.format, FormatOf(q))
-	result := q.apply(s)
+	s.format = max(s.format, FormatOf(req))
+	result := req.apply(s)
 	result.At, result.Seq = s.now, s.seq
 	return result
 }
@@ -391,14 +391,14 @@ func (s *State) Apply(at sharedlog.Position, q Request) Result {
 func (s *State) advance(at sharedlog.Position) {
 	s.position, s.now = at, max(s.now, at.Time/int64(time.Millisecond))
 	s.dropSealedTokens()
-	s.forgetRevocations()
-	for s.due.until(s.now) {
+	s.expireRevocations()
+	for s.due.hasDue(s.now) {
 		s.dropExpired(s.due.pop())
 	}
-	for s.legacyDue.until(s.now) {
-		s.forgetLegacy(s.legacyDue.pop())
+	for s.legacyDue.hasDue(s.now) {
+		s.expireLegacy(s.legacyDue.pop())
 	}
-	for s.codesDue.until(s.now) {
+	for s.codesDue.hasDue(s.now) {
 		delete(s.codes, s.codesDue.pop().id)
 	}
 	for _, keys := range []*[]Key{&s.keys, &s.idKeys} {
@@ -406,9 +406,9 @@ func (s *State) advance(at sharedlog.Position) {
 			*keys = (*keys)[1:]
 		}
 	}
-	s.forgetGrants()
-	s.forgetNames()
+	s.expireGrants()
+	s.expireNames()
 }
 
-// refuse returns a result that has only an error code.
-func refuse(c Code) Result { return Result{Code: c} }
+// resultOf returns a result that has only an error code.
+func resultOf(c Code) Result { return Result{Code: c} }

@@ -17,7 +17,7 @@ type Request interface {
 // LoginTaken, PasswordShort, Full. Result: User.
 type SignUp struct {
 	User     string // the new user's ID; see ValidUser
-	Login    string // see NormalLogin
+	Login    string // see NormalizeLogin
 	Name     string
 	Email    string
 	Password string // the hash, or "" for a user without a password
@@ -26,8 +26,8 @@ type SignUp struct {
 	Address  string
 }
 
-// An Opening describes the session that a request opens.
-type Opening struct {
+// An SessionParams describes the session that a request opens.
+type SessionParams struct {
 	Session SessionID
 	Key     FamilyKey
 	Token   Hash // the hash of the first refresh token
@@ -49,7 +49,7 @@ type LogIn struct {
 	Step     uint64 // the TOTP step of a valid code, or 0
 	Recovery Hash   // the hash of a recovery code that replaces the TOTP code, or zero
 	Rehash   string // a new hash of the password, or "" to leave it unchanged
-	Opening
+	SessionParams
 }
 
 // Refresh replaces a refresh token whose tag was verified with its successor. The code is Done if
@@ -88,7 +88,7 @@ type EndSessions struct {
 }
 
 // RevokeToken revokes one access token. It accepts an expired token, because the caller's clock may
-// differ. A retry gets Same. Errors: Full, or Invalid if the token expires later than TokenAheadMax
+// differ. A retry gets Same. Errors: Full, or Invalid if the token expires later than MaxRevokedTokenLife
 // from now.
 type RevokeToken struct {
 	ID      TokenID
@@ -190,12 +190,12 @@ type LegacyToken struct {
 }
 
 // ImportLegacy imports legacy tokens. Importing a token again can only revoke it, or extend its
-// expiry up to LegacyLifeMax from now.
+// expiry up to MaxLegacyLife from now.
 //
 // Result: Added, Kept for tokens that exist or have expired, and Refused for tokens that have an
-// unknown user or exceed LegacyMax.
+// unknown user or exceed MaxLegacyTokens.
 type ImportLegacy struct {
-	Tokens []LegacyToken // at most RowsMax
+	Tokens []LegacyToken // at most MaxRows
 	By     string
 }
 
@@ -217,7 +217,7 @@ type RevokeLegacy struct {
 type ExchangeLegacy struct {
 	Hash   Hash
 	Sealed []byte // the session's first refresh token, encrypted with the legacy token
-	Opening
+	SessionParams
 }
 
 // SetStage sets a route's migration stage. Errors: Full, Invalid.
@@ -229,7 +229,7 @@ type SetStage struct {
 
 // Seed creates users, and skips those whose ID or login already exists. Result: Added, Kept.
 type Seed struct {
-	Users []SeedUser // at most RowsMax
+	Users []SeedUser // at most MaxRows
 	By    string
 }
 
@@ -245,7 +245,7 @@ type SeedUser struct {
 
 // Note adds an audit event that changes nothing else, such as a login with a wrong password.
 type Note struct {
-	Kind    string // 1 to EventBytesMax characters from a-z, 0-9 and "-_./"
+	Kind    string // 1 to MaxEventKindBytes characters from a-z, 0-9 and "-_./"
 	User    string
 	By      string
 	Session SessionID
@@ -310,14 +310,14 @@ func newRequest[T any]() Request { return any(new(T)).(Request) }
 // kindOf is the inverse of requestTypes.
 var kindOf = func() map[reflect.Type]kind {
 	kinds := map[reflect.Type]kind{}
-	for k := kind(1); blank(k) != nil; k++ {
-		kinds[reflect.TypeOf(blank(k))] = k
+	for k := kind(1); emptyRequest(k) != nil; k++ {
+		kinds[reflect.TypeOf(emptyRequest(k))] = k
 	}
 	return kinds
 }()
 
-// blank returns an empty request of a kind, or nil if the kind is unknown.
-func blank(k kind) Request {
+// emptyRequest returns an empty request of a kind, or nil if the kind is unknown.
+func emptyRequest(k kind) Request {
 	if k == 0 || int(k) >= len(requestTypes) {
 		return nil
 	}

@@ -65,89 +65,89 @@ type Recovery struct {
 	To      Identity
 }
 
-func (q *AddReset) fields(c *coder) {
-	c.user(&q.User)
-	c.fixed(q.Code[:])
-	c.flag(&q.RemoveTOTP)
-	number(c, &q.Checked)
-	number(c, &q.Step)
-	c.fixed(q.Recovery[:])
-	c.origin(&q.By, &q.Address)
+func (req *AddReset) fields(c *coder) {
+	c.user(&req.User)
+	c.fixed(req.Code[:])
+	c.flag(&req.RemoveTOTP)
+	codeNumber(c, &req.Checked)
+	codeNumber(c, &req.Step)
+	c.fixed(req.Recovery[:])
+	c.byAndAddress(&req.By, &req.Address)
 }
 
-func (q *AddRecovery) fields(c *coder) {
-	q.AddReset.fields(c)
-	c.identity(&q.To)
+func (req *AddRecovery) fields(c *coder) {
+	req.AddReset.fields(c)
+	c.identity(&req.To)
 }
 
-func (q *ResetPassword) fields(c *coder) {
-	c.user(&q.User)
-	c.fixed(q.Code[:])
-	c.text(&q.Password, "password", PasswordBytesMax)
-	c.address(&q.Address)
+func (req *ResetPassword) fields(c *coder) {
+	c.user(&req.User)
+	c.fixed(req.Code[:])
+	c.text(&req.Password, "password", MaxPasswordBytes)
+	c.address(&req.Address)
 }
 
-func (q *AddReset) apply(s *State) Result {
-	u, by := s.users[q.User], s.users[q.By]
+func (req *AddReset) apply(s *State) Result {
+	u, by := s.users[req.User], s.users[req.By]
 	code := Done
 	switch {
 	case u == nil:
-		return refuse(UserUnknown)
-	case q.Code == Hash{}:
-		return refuse(Invalid)
+		return resultOf(UserUnknown)
+	case req.Code == Hash{}:
+		return resultOf(Invalid)
 	case by != nil:
-		code = by.admits(q.Checked, q.Step, q.Recovery)
+		code = by.checkLogin(req.Checked, req.Step, req.Recovery)
 	}
 	if code != Done {
 		return u.result(code)
 	}
 	if by != nil && by.TOTP.Secret != nil {
-		by.spend(q.Step, q.Recovery)
+		by.useSecondFactor(req.Step, req.Recovery)
 	}
-	u.reset = &reset{code: q.Code, expires: s.now + ResetLife.Milliseconds(), removeTOTP: q.RemoveTOTP}
+	u.reset = &reset{code: req.Code, expires: s.now + ResetLife.Milliseconds(), removeTOTP: req.RemoveTOTP}
 	detail := ""
-	if q.RemoveTOTP {
+	if req.RemoveTOTP {
 		detail = "removes the second factor"
 	}
-	s.event(Event{Kind: EventResetAdded, User: u.ID, By: q.By, Address: q.Address, Detail: detail})
+	s.addEvent(Event{Kind: EventResetAdded, User: u.ID, By: req.By, Address: req.Address, Detail: detail})
 	return u.result(Done)
 }
 
-func (q *AddRecovery) apply(s *State) Result {
-	result := q.AddReset.apply(s)
+func (req *AddRecovery) apply(s *State) Result {
+	result := req.AddReset.apply(s)
 	if result.Code == Done {
-		s.users[q.User].reset.recovery = &Recovery{By: q.By, Checked: q.Checked, To: q.To}
+		s.users[req.User].reset.recovery = &Recovery{By: req.By, Checked: req.Checked, To: req.To}
 	}
 	return result
 }
 
-func (q *ResetPassword) apply(s *State) Result {
-	u := s.users[q.User]
+func (req *ResetPassword) apply(s *State) Result {
+	u := s.users[req.User]
 	code := Done
 	switch {
 	case u == nil:
 		code = UserUnknown
-	case !s.GoodReset(q.User, q.Code):
+	case !s.IsValidReset(req.User, req.Code):
 		code = ResetUnknown
 	}
 	if code != Done {
-		s.event(Event{Kind: EventResetRefused, User: q.User, Address: q.Address, Detail: code.String()})
-		return Result{Code: code, User: q.User}
+		s.addEvent(Event{Kind: EventResetRefused, User: req.User, Address: req.Address, Detail: code.String()})
+		return Result{Code: code, User: req.User}
 	}
 	if u.reset.removeTOTP && u.TOTP.Secret != nil {
-		s.event(Event{Kind: EventTOTPRemoved, User: u.ID, Address: q.Address})
+		s.addEvent(Event{Kind: EventTOTPRemoved, User: u.ID, Address: req.Address})
 	}
 	if u.reset.removeTOTP {
 		u.TOTP, u.Recovery = TOTP{}, nil
 	}
 	if recovery := u.reset.recovery; recovery != nil {
-		s.removeRecentMethods(u, recovery.To, q.Address)
+		s.removeRecentMethods(u, recovery.To, req.Address)
 	}
 	u.TOTP.Pending = nil // an intruder may have requested it
-	u.Password, u.Short, u.Changed = q.Password, false, s.now
-	u.renew()
-	s.event(Event{Kind: EventReset, User: u.ID, Address: q.Address})
-	return Result{User: u.ID, Ended: s.endAll(u, SessionID{}, endedByPassword, "", q.Address)}
+	u.Password, u.Short, u.Changed = req.Password, false, s.now
+	u.bumpVersion()
+	s.addEvent(Event{Kind: EventReset, User: u.ID, Address: req.Address})
+	return Result{User: u.ID, Ended: s.revokeAllSessions(u, SessionID{}, endedByPassword, "", req.Address)}
 }
 
 // removeRecentMethods removes the addresses and linked accounts that an intruder may have added,
@@ -197,10 +197,10 @@ func (s *State) revokeRecoveries(creator *user) {
 	}
 }
 
-// GoodReset reports whether a code is a user's valid reset code.
-func (s *State) GoodReset(id string, code Hash) bool {
+// IsValidReset reports whether a code is a user's valid reset code.
+func (s *State) IsValidReset(id string, code Hash) bool {
 	u := s.users[id]
-	return u != nil && u.reset.good(s.now) && u.reset.code == code
+	return u != nil && u.reset.isValid(s.now) && u.reset.code == code
 }
 
 // Recovery returns the details of a user's reset code, and whether it removes the second factor. The
@@ -213,14 +213,14 @@ func (s *State) Recovery(id string) (details Recovery, removesTOTP bool) {
 	return *u.reset.recovery, u.reset.removeTOTP
 }
 
-// good reports whether there is a code, and it has not expired.
-func (r *reset) good(now int64) bool { return r != nil && now < r.expires }
+// isValid reports whether there is a code, and it has not expired.
+func (r *reset) isValid(now int64) bool { return r != nil && now < r.expires }
 
 // recoveringUsers returns the IDs of the users who have a valid code from AddRecovery.
 func (s *State) recoveringUsers() []string {
 	var users []string
 	for _, u := range s.order {
-		if u.reset.good(s.now) && u.reset.recovery != nil {
+		if u.reset.isValid(s.now) && u.reset.recovery != nil {
 			users = append(users, u.ID)
 		}
 	}
@@ -229,7 +229,7 @@ func (s *State) recoveringUsers() []string {
 
 func (s *State) recoveryRows(c *coder) {
 	users := s.recoveringUsers()
-	list(c, &users, "recoveries", math.MaxInt32, 5, func(c *coder, id *string) {
+	codeList(c, &users, "recoveries", math.MaxInt32, 5, func(c *coder, id *string) {
 		c.user(id)
 		u := s.users[*id]
 		if u == nil || u.reset == nil {
@@ -240,7 +240,7 @@ func (s *State) recoveryRows(c *coder) {
 			u.reset.recovery = &Recovery{}
 		}
 		c.by(&u.reset.recovery.By)
-		number(c, &u.reset.recovery.Checked)
+		codeNumber(c, &u.reset.recovery.Checked)
 		c.identity(&u.reset.recovery.To)
 	})
 }

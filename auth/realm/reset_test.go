@@ -28,141 +28,141 @@ func (u *modelUser) voidResets() {
 	}
 }
 
-func (m *model) addReset(q *AddReset) Result {
-	u, by := m.user(q.User), m.user(q.By)
+func (m *model) addReset(req *AddReset) Result {
+	u, by := m.user(req.User), m.user(req.By)
 	code := Done
 	switch {
 	case u == nil:
 		return Result{Code: UserUnknown}
 	case by != nil:
-		code = by.admit(q.Checked, q.Step, q.Recovery)
+		code = by.checkLogin(req.Checked, req.Step, req.Recovery)
 	}
 	if code != Done {
 		return Result{Code: code, User: u.ID}
 	}
-	u.resets = append(u.resets, modelReset{q.Code, m.now, u.Version, q.RemoveTOTP})
-	m.note("reset-code-made", u.ID, q.By, SessionID{}, q.Address, map[bool]string{true: "removes the second factor"}[q.RemoveTOTP])
+	u.resets = append(u.resets, modelReset{req.Code, m.now, u.Version, req.RemoveTOTP})
+	m.addEvent("reset-code-made", u.ID, req.By, SessionID{}, req.Address, map[bool]string{true: "removes the second factor"}[req.RemoveTOTP])
 	return Result{User: u.ID}
 }
 
-func (m *model) resetPassword(q *ResetPassword) Result {
-	refused := func(c Code) Result {
-		m.note("password-reset-refused", q.User, "", SessionID{}, q.Address, c.String())
-		return Result{Code: c, User: q.User}
+func (m *model) resetPassword(req *ResetPassword) Result {
+	reject := func(c Code) Result {
+		m.addEvent("password-reset-refused", req.User, "", SessionID{}, req.Address, c.String())
+		return Result{Code: c, User: req.User}
 	}
-	u := m.user(q.User)
+	u := m.user(req.User)
 	switch {
 	case u == nil:
-		return refused(UserUnknown)
+		return reject(UserUnknown)
 	case len(u.resets) == 0:
-		return refused(ResetUnknown)
+		return reject(ResetUnknown)
 	}
 	r := u.resets[len(u.resets)-1]
-	if r.code != q.Code || r.version != u.Version || m.now >= r.at+60*minute {
-		return refused(ResetUnknown)
+	if r.code != req.Code || r.version != u.Version || m.now >= r.at+60*minute {
+		return reject(ResetUnknown)
 	}
 	if r.removeTOTP {
 		if u.TOTP.Secret != nil {
-			m.note("totp-removed", u.ID, "", SessionID{}, q.Address, "")
+			m.addEvent("totp-removed", u.ID, "", SessionID{}, req.Address, "")
 		}
-		u.TOTP, u.Recovery, u.used, u.ages = TOTP{}, nil, nil, nil
+		u.TOTP, u.Recovery, u.usedRecoveryCodes, u.usedSteps = TOTP{}, nil, nil, nil
 	}
 	u.TOTP.Pending = nil
-	u.Password, u.Short, u.Changed, u.Version = q.Password, false, m.now, u.Version+1
-	m.note("password-reset", u.ID, "", SessionID{}, q.Address, "")
-	return Result{User: u.ID, Ended: m.endAll(u, SessionID{}, "password", "", q.Address)}
+	u.Password, u.Short, u.Changed, u.Version = req.Password, false, m.now, u.Version+1
+	m.addEvent("password-reset", u.ID, "", SessionID{}, req.Address, "")
+	return Result{User: u.ID, Ended: m.revokeAllSessions(u, SessionID{}, "password", "", req.Address)}
 }
 
-// addReset makes a code for a user.
-func (h *history) addReset() Request {
-	q := &AddReset{User: h.user(), Code: h.freshHash(), RemoveTOTP: h.roll("factor too", 2) == 0, By: pick(h.roll, "by", "", "mailer"),
-		Address: h.address()}
-	if h.roll("by a user", 2) == 0 {
-		by := h.logIn()
-		q.By, q.Checked, q.Step, q.Recovery = by.User, by.Checked, by.Step, by.Recovery
+// randomAddReset makes a code for a user.
+func (h *history) randomAddReset() Request {
+	req := &AddReset{User: h.randomUser(), Code: h.uniqueHash(), RemoveTOTP: h.choose("factor too", 2) == 0, By: pick(h.choose, "by", "", "mailer"),
+		Address: h.randomAddress()}
+	if h.choose("by a user", 2) == 0 {
+		by := h.randomLogIn()
+		req.By, req.Checked, req.Step, req.Recovery = by.User, by.Checked, by.Step, by.Recovery
 	}
-	return q
+	return req
 }
 
-// useReset often uses a code soon after it was made or used, or sets the password otherwise; nil: something else is to come.
-func (h *history) useReset() Request {
+// randomResetFollowUp often uses a code soon after it was made or used, or sets the password otherwise; nil: something else is to come.
+func (h *history) randomResetFollowUp() Request {
 	user := ""
-	for _, q := range h.old[max(0, len(h.old)-3):] {
-		switch q := q.(type) {
+	for _, req := range h.requests[max(0, len(h.requests)-3):] {
+		switch req := req.(type) {
 		case *AddReset:
-			user = q.User
+			user = req.User
 		case *ResetPassword:
-			user = q.User
+			user = req.User
 		}
 	}
 	u := h.model.user(user)
-	if u == nil || len(u.resets) == 0 || h.roll("use", 2) == 0 {
+	if u == nil || len(u.resets) == 0 || h.choose("use", 2) == 0 {
 		return nil
 	}
-	r, password := u.resets[len(u.resets)-1], "p"+strconv.Itoa(h.roll("password", 100))
-	switch h.roll("how", 8) {
+	r, password := u.resets[len(u.resets)-1], "p"+strconv.Itoa(h.choose("password", 100))
+	switch h.choose("how", 8) {
 	case 0:
-		return &SetPassword{User: user, Password: password, By: "admin", Address: h.address()}
+		return &SetPassword{User: user, Password: password, By: "admin", Address: h.randomAddress()}
 	case 1:
-		r = pick(h.roll, "code", u.resets...)
+		r = pick(h.choose, "code", u.resets...)
 	case 2:
-		return &SetGroups{User: user, Groups: []string{"admin"}, By: "admin", Address: h.address()}
+		return &SetGroups{User: user, Groups: []string{"admin"}, By: "admin", Address: h.randomAddress()}
 	case 3:
-		return &SetDisabled{User: user, Disabled: !u.Disabled, By: "admin", Address: h.address()}
+		return &SetDisabled{User: user, Disabled: !u.Disabled, By: "admin", Address: h.randomAddress()}
 	case 4:
-		secret := h.fresh()
-		return &AddTOTP{User: user, Secret: secret[:], By: user, Address: h.address()}
+		secret := h.uniqueBytes()
+		return &AddTOTP{User: user, Secret: secret[:], By: user, Address: h.randomAddress()}
 	}
-	return &ResetPassword{User: user, Code: r.code, Password: password, Address: h.address()}
+	return &ResetPassword{User: user, Code: r.code, Password: password, Address: h.randomAddress()}
 }
 
-// TestResetLife: a code is good for an hour, to the millisecond, and once.
-func TestResetLife(t *testing.T) {
-	y := story{t, New()}
-	y.do(0, &SignUp{User: "u1", Login: "ana", Password: "p"}, Done)
+// TestResetCodeWorksOnceWithinAnHour: a code is good for an hour, to the millisecond, and once.
+func TestResetCodeWorksOnceWithinAnHour(t *testing.T) {
+	sc := scenario{t, New()}
+	sc.mustApply(0, &SignUp{User: "u1", Login: "ana", Password: "p"}, Done)
 	code, life := HashOf("code"), ResetLife.Milliseconds()
 	use := &ResetPassword{User: "u1", Code: code, Password: "q"}
-	y.do(0, use, ResetUnknown)
-	y.do(0, &AddReset{User: "u1"}, Invalid)
-	y.do(0, &AddReset{User: "u1", Code: code}, Done)
-	y.do(life, use, ResetUnknown)
-	y.do(life, &AddReset{User: "u1", Code: code}, Done)
-	y.do(2*life-1, use, Done)
-	y.do(2*life-1, use, ResetUnknown)
-	y.do(2*life, &AddReset{User: "u1", Code: code}, Done)
-	y.do(2*life, &SetPassword{User: "u1", Password: "q"}, Done)
-	y.do(2*life, use, ResetUnknown)
-	if u, _ := y.s.User("u1"); u.Password != "q" || u.Version != 3 {
+	sc.mustApply(0, use, ResetUnknown)
+	sc.mustApply(0, &AddReset{User: "u1"}, Invalid)
+	sc.mustApply(0, &AddReset{User: "u1", Code: code}, Done)
+	sc.mustApply(life, use, ResetUnknown)
+	sc.mustApply(life, &AddReset{User: "u1", Code: code}, Done)
+	sc.mustApply(2*life-1, use, Done)
+	sc.mustApply(2*life-1, use, ResetUnknown)
+	sc.mustApply(2*life, &AddReset{User: "u1", Code: code}, Done)
+	sc.mustApply(2*life, &SetPassword{User: "u1", Password: "q"}, Done)
+	sc.mustApply(2*life, use, ResetUnknown)
+	if u, _ := sc.state.User("u1"); u.Password != "q" || u.Version != 3 {
 		t.Errorf("after a reset: %+v", u)
 	}
 }
 
-// TestOldLog reads a log and its snapshot that were written before there were codes of AddReset: a line a slot, with its time in
+// TestLogFromBeforeResetCodesIsReadable reads a log and its snapshot that were written before there were codes of AddReset: a line a slot, with its time in
 // nanoseconds and its command.
-func TestOldLog(t *testing.T) {
+func TestLogFromBeforeResetCodesIsReadable(t *testing.T) {
 	text := must(os.ReadFile("testdata/log-without-resets.txt"))
 	s, kinds := newTestState(), map[kind]bool{}
-	var whole []byte
+	var snapshot []byte
 	for i, line := range strings.Split(strings.TrimSpace(string(text)), "\n") {
-		what, code, _ := strings.Cut(line, " ")
-		b := must(hex.DecodeString(code))
-		if what == "snapshot" {
-			whole = b
+		firstField, hexData, _ := strings.Cut(line, " ")
+		b := must(hex.DecodeString(hexData))
+		if firstField == "snapshot" {
+			snapshot = b
 			continue
 		}
-		q, nanoseconds := must(Decode(b)), must(strconv.ParseInt(what, 10, 64))
-		kinds[kindOf[reflect.TypeOf(q)]] = true
-		s.Apply(sharedlog.Position{Slot: uint64(i + 1), Time: nanoseconds}, q)
+		req, nanoseconds := must(Decode(b)), must(strconv.ParseInt(firstField, 10, 64))
+		kinds[kindOf[reflect.TypeOf(req)]] = true
+		s.Apply(sharedlog.Position{Slot: uint64(i + 1), Time: nanoseconds}, req)
 	}
 	if len(kinds) != 20 {
 		t.Errorf("%d kinds of requests, want the 20 that there were", len(kinds))
 	}
 	// The section with the seeded addresses follows the old rows.
-	if !bytes.HasPrefix(s.Snapshot(), whole[:len(whole)-wire.ChecksumBytes]) {
+	if !bytes.HasPrefix(s.Snapshot(), snapshot[:len(snapshot)-wire.ChecksumBytes]) {
 		t.Error("the old log ends otherwise than it did")
 	}
 	restored := newTestState()
-	if err := restored.Restore(whole); err != nil {
+	if err := restored.Restore(snapshot); err != nil {
 		t.Fatalf("Restore of the old snapshot: %v", err)
 	}
 	for _, id := range s.operatorEmails() { // its short audit trail no longer shows the seeding

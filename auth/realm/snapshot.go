@@ -27,14 +27,14 @@ const snapshotMagic = "dRM1"
 
 // The minimum and typical sizes of rows.
 const (
-	userBytesMin        = 19
-	sessionBytesMin     = 128
-	keyBytesMin         = 7
+	minUserBytes        = 19
+	minSessionBytes     = 128
+	minKeyBytes         = 7
 	revocationBytes     = 19
-	legacyBytesMin      = 53
-	stageBytesMin       = 2
-	eventBytesMin       = 23
-	resetBytesMin       = 35
+	minLegacyBytes      = 53
+	minStageBytes       = 2
+	minEventBytes       = 23
+	minResetBytes       = 35
 	userBytesTypical    = 256
 	sessionBytesTypical = 320
 )
@@ -69,7 +69,7 @@ func (s *State) Restore(snapshot []byte) error {
 	c := newDecoder(body)
 	c.Next(len(snapshotMagic))
 	fresh.rows(c, fresh.sections())
-	if err := c.end(); err != nil {
+	if err := c.finish(); err != nil {
 		return err
 	}
 	if slices.ContainsFunc(fresh.sections()[format1Sections:], section.hasRows) {
@@ -87,26 +87,26 @@ func (s *State) Restore(snapshot []byte) error {
 
 // rows encodes or decodes the entire state.
 func (s *State) rows(c *coder, sections []section) {
-	number(c, &s.position.Slot)
-	number(c, &s.position.Time)
-	number(c, &s.now)
-	number(c, &s.requests)
-	users := sorted(s.users, func(a, b *user) int { return cmp.Compare(a.ID, b.ID) })
-	pointerList(c, &users, "users", userBytesMin, userRow)
-	sessions := sorted(s.sessions, func(a, b *session) int { return slices.Compare(a.ID[:], b.ID[:]) })
-	pointerList(c, &sessions, "sessions", sessionBytesMin, sessionRow)
-	list(c, &s.keys, "keys", math.MaxInt32, keyBytesMin, keyRow)
-	number(c, &s.seq)
-	list(c, &s.revocations, "revocations", math.MaxInt32, revocationBytes, revocationRow)
-	legacies := sorted(s.legacy, func(a, b *legacy) int { return slices.Compare(a.hash[:], b.hash[:]) })
-	pointerList(c, &legacies, "tokens", legacyBytesMin, legacyRow)
+	codeNumber(c, &s.position.Slot)
+	codeNumber(c, &s.position.Time)
+	codeNumber(c, &s.now)
+	codeNumber(c, &s.requests)
+	users := sortedValues(s.users, func(a, b *user) int { return cmp.Compare(a.ID, b.ID) })
+	codePointerList(c, &users, "users", minUserBytes, userRow)
+	sessions := sortedValues(s.sessions, func(a, b *session) int { return slices.Compare(a.ID[:], b.ID[:]) })
+	codePointerList(c, &sessions, "sessions", minSessionBytes, sessionRow)
+	codeList(c, &s.keys, "keys", math.MaxInt32, minKeyBytes, keyRow)
+	codeNumber(c, &s.seq)
+	codeList(c, &s.revocations, "revocations", math.MaxInt32, revocationBytes, revocationRow)
+	legacies := sortedValues(s.legacy, func(a, b *legacy) int { return slices.Compare(a.hash[:], b.hash[:]) })
+	codePointerList(c, &legacies, "tokens", minLegacyBytes, legacyRow)
 	routes := s.Stages()
-	list(c, &routes, "stages", math.MaxInt32, stageBytesMin, stageRow)
-	number(c, &s.eventSeq)
-	list(c, &s.events, "events", math.MaxInt32, eventBytesMin, eventRow)
+	codeList(c, &routes, "stages", math.MaxInt32, minStageBytes, stageRow)
+	codeNumber(c, &s.eventSeq)
+	codeList(c, &s.events, "events", math.MaxInt32, minEventBytes, eventRow)
 	s.resetRows(c, users, slices.ContainsFunc(sections, section.hasRows))
 	if c.decoded() {
-		s.index(c, users, sessions, legacies, routes)
+		s.buildIndexes(c, users, sessions, legacies, routes)
 	}
 	sectionRows(c, sections)
 }
@@ -118,7 +118,7 @@ type section struct {
 	code func(c *coder)
 }
 
-func (x section) hasRows() bool { return x.rows > 0 }
+func (sec section) hasRows() bool { return sec.rows > 0 }
 
 // format1Sections is the number of sections that format 1 has.
 const format1Sections = 8
@@ -133,7 +133,7 @@ func (s *State) sections() []section {
 		{len(s.idKeys), s.idKeyRows},
 		{len(s.byIdentity), s.identityRows},
 		{len(s.codes), s.codeRows},
-		{len(s.names.reserved) + int(s.names.departure), s.nameRows},
+		{len(s.names.reserved) + int(s.names.deletionSeq), s.nameRows},
 		{len(s.invitations), s.invitationRows},
 		{len(s.operatorEmails()), s.operatorEmailRows},
 		{len(s.boundTo), s.boundRows},
@@ -144,7 +144,7 @@ func (s *State) sections() []section {
 }
 
 func (s *State) idKeyRows(c *coder) {
-	list(c, &s.idKeys, "keys", math.MaxInt32, keyBytesMin, keyRow)
+	codeList(c, &s.idKeys, "keys", math.MaxInt32, minKeyBytes, keyRow)
 }
 
 func sectionRows(c *coder, sections []section) {
@@ -156,7 +156,7 @@ func sectionRows(c *coder, sections []section) {
 			present = ahead.Len() > 0 && ahead.Byte() == n
 		}
 		if present {
-			number(c, &n)
+			codeNumber(c, &n)
 			section.code(c)
 		}
 	}
@@ -171,17 +171,17 @@ type resetRow struct {
 func (s *State) resetRows(c *coder, users []*user, sectionFollows bool) {
 	var rows []resetRow
 	for i, u := range users {
-		if !c.reading && u.reset.good(s.now) {
+		if !c.reading && u.reset.isValid(s.now) {
 			rows = append(rows, resetRow{uint32(i), *u.reset})
 		}
 	}
 	if len(rows) == 0 && c.Len() == 0 && !sectionFollows {
 		return // snapshots from before reset codes existed also end here
 	}
-	list(c, &rows, "reset codes", len(users), resetBytesMin, func(c *coder, r *resetRow) {
-		number(c, &r.user)
+	codeList(c, &rows, "reset codes", len(users), minResetBytes, func(c *coder, r *resetRow) {
+		codeNumber(c, &r.user)
 		c.fixed(r.code[:])
-		number(c, &r.expires)
+		codeNumber(c, &r.expires)
 		c.flag(&r.removeTOTP)
 	})
 	if !c.reading {
@@ -197,41 +197,41 @@ func (s *State) resetRows(c *coder, users []*user, sectionFollows bool) {
 	}
 }
 
-func sorted[K comparable, V any](m map[K]V, compare func(a, b V) int) []V {
+func sortedValues[K comparable, V any](m map[K]V, compare func(a, b V) int) []V {
 	all := make([]V, 0, len(m))
 	all = slices.AppendSeq(all, maps.Values(m))
 	slices.SortFunc(all, compare)
 	return all
 }
 
-// index builds the state's maps and deadlines from decoded rows.
-func (s *State) index(c *coder, users []*user, sessions []*session, legacies []*legacy,
+// buildIndexes builds the state's maps and deadlines from decoded rows.
+func (s *State) buildIndexes(c *coder, users []*user, sessions []*session, legacies []*legacy,
 	routes []RouteStage) {
 	for _, u := range users {
 		s.users[u.ID], s.byLogin[u.Login] = u, u
 		s.indexMethods(u)
 	}
 	s.order = slices.SortedFunc(slices.Values(users), compareUsers)
-	for _, x := range sessions {
-		u := s.users[x.User]
-		if u == nil && x.Ended == 0 {
-			c.Failf("session %v belongs to the unknown user %q", x.ID, x.User)
+	for _, sess := range sessions {
+		u := s.users[sess.User]
+		if u == nil && sess.Ended == 0 {
+			c.Failf("session %v belongs to the unknown user %q", sess.ID, sess.User)
 			return
 		}
 		if u != nil {
-			x.User = u.ID
+			sess.User = u.ID
 		}
-		x.place = -1
-		s.sessions[x.ID] = x
-		if x.Ended == 0 {
-			u.alive = append(u.alive, x)
-			s.due.add(x)
+		sess.index = -1
+		s.sessions[sess.ID] = sess
+		if sess.Ended == 0 {
+			u.alive = append(u.alive, sess)
+			s.due.add(sess)
 		}
-		if x.Sealed != nil {
-			s.grace = append(s.grace, graced{x, x.Rotated})
+		if sess.Sealed != nil {
+			s.grace = append(s.grace, graceEntry{sess, sess.Rotated})
 		}
 	}
-	slices.SortStableFunc(s.grace, func(a, b graced) int { return cmp.Compare(a.rotated, b.rotated) })
+	slices.SortStableFunc(s.grace, func(a, b graceEntry) int { return cmp.Compare(a.rotated, b.rotated) })
 	for _, r := range s.revocations {
 		if r.Kind == RevokedToken {
 			s.revoked[r.ID] = true
@@ -255,84 +255,84 @@ func (s *State) index(c *coder, users []*user, sessions []*session, legacies []*
 
 func userRow(c *coder, u *user) {
 	c.user(&u.ID)
-	c.text(&u.Login, "login", LoginBytesMax)
-	c.text(&u.Name, "name", NameBytesMax)
+	c.text(&u.Login, "login", MaxLoginBytes)
+	c.text(&u.Name, "name", MaxNameBytes)
 	email := u.Methods.EnteredEmail()
-	c.text(&email, "email", EmailBytesMax)
+	c.text(&email, "email", MaxEmailBytes)
 	if c.reading {
 		u.Methods = newMethods(nil, Method{typed: email})
 	}
-	c.text(&u.Password, "password", PasswordBytesMax)
+	c.text(&u.Password, "password", MaxPasswordBytes)
 	c.flag(&u.Short)
 	c.groups(&u.Groups)
-	c.bytes(&u.TOTP.Secret, "secret", SecretBytesMax)
-	c.bytes(&u.TOTP.Pending, "secret", SecretBytesMax)
-	number(c, &u.TOTP.Step)
+	c.bytes(&u.TOTP.Secret, "secret", MaxSecretBytes)
+	c.bytes(&u.TOTP.Pending, "secret", MaxSecretBytes)
+	codeNumber(c, &u.TOTP.Step)
 	c.recovery(&u.Recovery)
-	number(c, &u.Version)
+	codeNumber(c, &u.Version)
 	c.flag(&u.Disabled)
-	number(c, &u.Created)
-	number(c, &u.Changed)
-	number(c, &u.LoggedIn)
-	number(c, &u.cut)
+	codeNumber(c, &u.Created)
+	codeNumber(c, &u.Changed)
+	codeNumber(c, &u.LoggedIn)
+	codeNumber(c, &u.legacyCutoff)
 }
 
-func sessionRow(c *coder, x *session) {
-	c.fixed(x.ID[:])
-	c.user(&x.User)
-	c.text(&x.Client, "client", ClientBytesMax)
-	c.text(&x.Scope, "scope", ScopeBytesMax)
-	c.text(&x.Agent, "agent", AgentBytesMax)
-	c.address(&x.Address)
-	for _, time := range []*int64{&x.Created, &x.Used, &x.Rotated, &x.Expires, &x.End, &x.Ended} {
-		number(c, time)
+func sessionRow(c *coder, sess *session) {
+	c.fixed(sess.ID[:])
+	c.user(&sess.User)
+	c.text(&sess.Client, "client", MaxClientBytes)
+	c.text(&sess.Scope, "scope", MaxScopeBytes)
+	c.text(&sess.Agent, "agent", MaxAgentBytes)
+	c.address(&sess.Address)
+	for _, time := range []*int64{&sess.Created, &sess.Used, &sess.Rotated, &sess.Expires, &sess.End, &sess.Ended} {
+		codeNumber(c, time)
 	}
-	number(c, &x.Generation)
-	c.fixed(x.Key[:])
-	c.fixed(x.Current[:])
-	c.fixed(x.Previous[:])
-	c.bytes(&x.Sealed, "sealed successor", SecretBytesMax)
+	codeNumber(c, &sess.Generation)
+	c.fixed(sess.Key[:])
+	c.fixed(sess.Current[:])
+	c.fixed(sess.Previous[:])
+	c.bytes(&sess.Sealed, "sealed successor", MaxSecretBytes)
 }
 
 func keyRow(c *coder, k *Key) {
-	c.text(&k.ID, "key id", KeyIDBytesMax)
-	c.text(&k.Alg, "alg", AlgBytesMax)
-	c.bytes(&k.Public, "public key", KeyBytesMax)
-	c.bytes(&k.Sealed, "sealed key", KeyBytesMax)
-	number(c, &k.Published)
-	number(c, &k.Signs)
-	number(c, &k.Retires)
+	c.text(&k.ID, "key id", MaxKeyIDBytes)
+	c.text(&k.Alg, "alg", MaxAlgBytes)
+	c.bytes(&k.Public, "public key", MaxKeyBytes)
+	c.bytes(&k.Sealed, "sealed key", MaxKeyBytes)
+	codeNumber(c, &k.Published)
+	codeNumber(c, &k.Signs)
+	codeNumber(c, &k.Retires)
 }
 
 func revocationRow(c *coder, r *Revocation) {
-	number(c, &r.Seq)
-	number(c, &r.Kind)
+	codeNumber(c, &r.Seq)
+	codeNumber(c, &r.Kind)
 	c.fixed(r.ID[:])
-	number(c, &r.Expires)
+	codeNumber(c, &r.Expires)
 }
 
 func legacyRow(c *coder, l *legacy) {
 	c.fixed(l.hash[:])
 	c.user(&l.User)
-	number(c, &l.Expires)
+	codeNumber(c, &l.Expires)
 	c.flag(&l.Revoked)
-	number(c, &l.Exchanged)
+	codeNumber(c, &l.Exchanged)
 	c.fixed(l.Session[:])
-	number(c, &l.known)
+	codeNumber(c, &l.importedBy)
 }
 
 func stageRow(c *coder, r *RouteStage) {
-	c.text(&r.Route, "route", RouteBytesMax)
-	number(c, &r.Stage)
+	c.text(&r.Route, "route", MaxRouteBytes)
+	codeNumber(c, &r.Stage)
 }
 
 func eventRow(c *coder, e *Event) {
-	number(c, &e.Seq)
-	number(c, &e.At)
-	c.text(&e.Kind, "kind", EventBytesMax)
+	codeNumber(c, &e.Seq)
+	codeNumber(c, &e.At)
+	c.text(&e.Kind, "kind", MaxEventKindBytes)
 	c.user(&e.User)
 	c.by(&e.By)
 	c.fixed(e.Session[:])
 	c.address(&e.Address)
-	c.text(&e.Detail, "detail", DetailBytesMax)
+	c.text(&e.Detail, "detail", MaxDetailBytes)
 }

@@ -9,7 +9,7 @@ func TestStatusEventsAtTheLimit(t *testing.T) {
 	positions := []AuditPosition{s.AuditPosition()}
 	for _, kind := range []string{EventDisabled, EventLogIn, EventEnabled, EventLogIn, EventUserRemoved} {
 		s.now++
-		s.event(Event{Kind: kind, User: "ana"})
+		s.addEvent(Event{Kind: kind, User: "ana"})
 		positions = append(positions, s.AuditPosition())
 	}
 	for i, want := range []struct {

@@ -9,8 +9,8 @@ import (
 // maxScannedUsers limits the work of one call of Users, which blocks writes.
 const maxScannedUsers = 100_000
 
-// A Place is the position after a page of users. The zero Place is the start.
-type Place struct {
+// A UserCursor is the position after a page of users. The zero Place is the start.
+type UserCursor struct {
 	Created int64
 	ID      string
 }
@@ -18,11 +18,11 @@ type Place struct {
 // Users returns up to limit users after a place, newest first. A user matches if their ID, login,
 // name or one of their addresses contains text in any case, or if they have the normalized address.
 // The result next is zero after the last page. An earlier page may have fewer users than limit.
-func (s *State) Users(after Place, text string, address Identity, limit int) (found []User, next Place) {
+func (s *State) Users(after UserCursor, text string, address Identity, limit int) (found []User, next UserCursor) {
 	end := len(s.order)
-	if after != (Place{}) {
-		end, _ = slices.BinarySearchFunc(s.order, after, func(u *user, at Place) int {
-			return cmp.Or(cmp.Compare(u.Created, at.Created), cmp.Compare(u.ID, at.ID))
+	if after != (UserCursor{}) {
+		end, _ = slices.BinarySearchFunc(s.order, after, func(u *user, cursor UserCursor) int {
+			return cmp.Or(cmp.Compare(u.Created, cursor.Created), cmp.Compare(u.ID, cursor.ID))
 		})
 	}
 	text = strings.ToLower(text)
@@ -33,13 +33,13 @@ func (s *State) Users(after Place, text string, address Identity, limit int) (fo
 		u := s.order[i]
 		if len(found) == limit || end-i > maxScannedUsers {
 			last := s.order[i+1]
-			return found, Place{last.Created, last.ID}
+			return found, UserCursor{last.Created, last.ID}
 		}
 		if u.isNamed(text) || slices.ContainsFunc(u.Methods, hasAddress) {
 			found = append(found, u.User)
 		}
 	}
-	return found, Place{}
+	return found, UserCursor{}
 }
 
 // isNamed reports whether the user's ID, login or name contains a text in lower case.

@@ -55,7 +55,7 @@ type Session struct {
 }
 
 // Alive says whether the session counts at a time.
-func (x *Session) Alive(now int64) bool { return x.Ended == 0 && now < x.Expires }
+func (sess *Session) Alive(now int64) bool { return sess.Ended == 0 && now < sess.Expires }
 
 // Key is a signing key.
 type Key struct {
@@ -136,8 +136,8 @@ func (s *State) UserByLogin(login string) (User, bool) {
 
 // Session returns a session, alive or not; false: there is none, or it is long over.
 func (s *State) Session(id SessionID) (Session, bool) {
-	if x := s.sessions[id]; x != nil {
-		return x.Session, true
+	if sess := s.sessions[id]; sess != nil {
+		return sess.Session, true
 	}
 	return Session{}, false
 }
@@ -149,9 +149,9 @@ func (s *State) Sessions(user string, now int64) []Session {
 		return nil
 	}
 	var all []Session
-	for _, x := range u.sessions() {
-		if x.Alive(now) {
-			all = append(all, x.Session)
+	for _, sess := range u.sessions() {
+		if sess.Alive(now) {
+			all = append(all, sess.Session)
 		}
 	}
 	return all
@@ -161,12 +161,12 @@ func (s *State) Sessions(user string, now int64) []Session {
 const IDAlg = "RS256"
 
 // Keys returns the keys for access tokens that are published at a time, in the order in which they sign.
-func (s *State) Keys(now int64) []Key { return published(s.keys, now) }
+func (s *State) Keys(now int64) []Key { return publishedKeys(s.keys, now) }
 
 // IDKeys returns those for ID tokens alone.
-func (s *State) IDKeys(now int64) []Key { return published(s.idKeys, now) }
+func (s *State) IDKeys(now int64) []Key { return publishedKeys(s.idKeys, now) }
 
-func published(keys []Key, now int64) []Key {
+func publishedKeys(keys []Key, now int64) []Key {
 	var all []Key
 	for _, k := range keys {
 		if k.Retires == 0 || now < k.Retires {
@@ -176,24 +176,24 @@ func published(keys []Key, now int64) []Key {
 	return all
 }
 
-// Signing returns the key that signs access tokens at a time; false: there are no keys. By a clock behind the log's, it may be
+// SigningKey returns the key that signs access tokens at a time; false: there are no keys. By a clock behind the log's, it may be
 // that none does yet: then it is the first.
-func (s *State) Signing(now int64) (Key, bool) { return signing(s.keys, now) }
+func (s *State) SigningKey(now int64) (Key, bool) { return signingKey(s.keys, now) }
 
-// SigningID returns the key that signs ID tokens with IDAlg, in the same way.
-func (s *State) SigningID(now int64) (Key, bool) { return signing(s.idKeys, now) }
+// SigningIDKey returns the key that signs ID tokens with IDAlg, in the same way.
+func (s *State) SigningIDKey(now int64) (Key, bool) { return signingKey(s.idKeys, now) }
 
-func signing(keys []Key, now int64) (Key, bool) {
+func signingKey(keys []Key, now int64) (Key, bool) {
 	if len(keys) == 0 {
 		return Key{}, false
 	}
-	signing := keys[0]
+	current := keys[0]
 	for _, k := range keys[1:] {
 		if k.Signs <= now {
-			signing = k
+			current = k
 		}
 	}
-	return signing, true
+	return current, true
 }
 
 // Revocations returns the revocations after a sequence number, and the number of the newest ever. reset: what was
@@ -205,17 +205,17 @@ func (s *State) Revocations(after uint64) (items []Revocation, seq uint64, reset
 
 // itemsAfter implements Revocations for any list that is numbered without gaps up to newest.
 func itemsAfter[T any](all []T, newest, after uint64) (items []T, seq uint64, reset bool) {
-	forgotten := newest - uint64(len(all))
-	if after < forgotten || after > newest {
+	dropped := newest - uint64(len(all))
+	if after < dropped || after > newest {
 		return slices.Clip(all), newest, true
 	}
-	return slices.Clip(all[after-forgotten:]), newest, false
+	return slices.Clip(all[after-dropped:]), newest, false
 }
 
 // RevokedSession says whether a session is revoked, by what is known now.
 func (s *State) RevokedSession(id SessionID) bool {
-	x := s.sessions[id]
-	return x != nil && x.Ended != 0
+	sess := s.sessions[id]
+	return sess != nil && sess.Ended != 0
 }
 
 // RevokedToken says whether a token is revoked by its own id.
@@ -227,9 +227,9 @@ func (s *State) Legacy(hash Hash) (Legacy, bool) {
 	if l == nil {
 		return Legacy{}, false
 	}
-	of := l.Legacy
-	of.Revoked = s.revokedLegacy(l)
-	return of, true
+	token := l.Legacy
+	token.Revoked = s.isLegacyRevoked(l)
+	return token, true
 }
 
 // Stage returns the stage of a route; StageUnset: it was never set.
@@ -328,21 +328,21 @@ type Filter struct {
 	Until int64  // before this
 }
 
-func (f *Filter) selects(e *Event) bool {
+func (f *Filter) matches(e *Event) bool {
 	return (f.Kind == "" || f.Kind == e.Kind) && (f.User == "" || f.User == e.User || f.User == e.By) &&
 		e.At >= f.Since && (f.Until == 0 || e.At < f.Until)
 }
 
 // EventsBefore returns up to limit events before a sequence number, newest first. With 0 it starts at
-// the newest. Only the newest EventsMax events are in memory.
+// the newest. Only the newest MaxEvents events are in memory.
 func (s *State) EventsBefore(before uint64, f Filter, limit int) []Event {
-	at := len(s.events)
+	end := len(s.events)
 	if before > 0 {
-		at = sort.Search(at, func(i int) bool { return s.events[i].Seq >= before })
+		end = sort.Search(end, func(i int) bool { return s.events[i].Seq >= before })
 	}
 	var found []Event
-	for i := at - 1; i >= 0 && len(found) < limit; i-- {
-		if f.selects(&s.events[i]) {
+	for i := end - 1; i >= 0 && len(found) < limit; i-- {
+		if f.matches(&s.events[i]) {
 			found = append(found, s.events[i])
 		}
 	}
