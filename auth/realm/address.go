@@ -7,7 +7,8 @@ import (
 	"unicode"
 )
 
-// Lengths of RFC 5321, section 4.5.3.1, and of ITU-T E.164, whose shortest numbers in use have 7 digits with their country's code.
+// The limits for e-mail are from RFC 5321, section 4.5.3.1. Those for phone numbers are from ITU-T
+// E.164; the shortest numbers in use have 7 digits, including the country code.
 const (
 	maxLocalBytes  = 64
 	maxLabelBytes  = 63
@@ -15,9 +16,9 @@ const (
 	maxPhoneDigits = 15
 )
 
-// ParseAddress reads what people type where an e-mail address or a phone number is wanted. Two spellings of one address become one
-// identity. A phone number without a country's code is of the country, as "82"; its leading 0 is dropped, as in Korea. The error is
-// for who typed it.
+// ParseAddress converts an e-mail address or a phone number, as a user typed it, to its normalized
+// Identity. A phone number without a country code gets the code country, such as "82", and loses
+// its leading 0, as in Korea. The error is meant for the user.
 func ParseAddress(typed, country string) (Identity, error) {
 	text := strings.TrimSpace(normalizeWidth(typed))
 	if strings.Contains(text, "@") {
@@ -28,8 +29,9 @@ func ParseAddress(typed, country string) (Identity, error) {
 	return Phone + ":" + Identity(phone), err
 }
 
-// normalizeWidth is a text without what no one sees, and with the ASCII characters that those of full width stand for: keyboards for Korean
-// and Japanese type them.
+// normalizeWidth converts full-width characters, which Korean and Japanese keyboards produce, to
+// ASCII. It also removes invisible formatting characters, and converts all whitespace to plain
+// spaces.
 func normalizeWidth(text string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -44,7 +46,8 @@ func normalizeWidth(text string) string {
 	}, text)
 }
 
-// normalizeEmail is an address in lower case: by RFC 5321 the part before '@' might differ by case, but nobody has two mailboxes that do.
+// normalizeEmail validates an e-mail address and returns it in lower case. RFC 5321 allows a
+// case-sensitive local part, but in practice mailboxes do not differ only in case.
 func normalizeEmail(text string) (string, error) {
 	text = strings.TrimSuffix(strings.ToLower(text), ".")
 	at := strings.LastIndexByte(text, '@')
@@ -66,7 +69,7 @@ func normalizeEmail(text string) (string, error) {
 	return text, nil
 }
 
-// validParts says whether each part has letters, digits, and characters of others.
+// validParts reports whether every part is non-empty and consists of a-z, 0-9 and extraChars.
 func validParts(parts []string, extraChars string) bool {
 	for _, part := range parts {
 		if part == "" || strings.Trim(part, lowerAndDigits+extraChars) != "" {
@@ -76,7 +79,7 @@ func validParts(parts []string, extraChars string) bool {
 	return true
 }
 
-// normalizePhone is a number as E.164 has it: "+821012345678".
+// normalizePhone returns a phone number in E.164 format, such as "+821012345678".
 func normalizePhone(text, country string) (string, error) {
 	text = strings.Replace(text, "(0)", "", 1) // +82 (0)10 …
 	digits := strings.Map(func(r rune) rune {
@@ -92,10 +95,12 @@ func normalizePhone(text, country string) (string, error) {
 	if digits == "" || strings.Trim(digits, "0123456789") != "" {
 		return "", errors.New("is neither an e-mail address nor a phone number")
 	}
+	// Decide whether the number is in the default country, and if so, extract the digits after the
+	// country code or the trunk prefix 0.
 	subscriber, domestic := strings.CutPrefix(digits, country)
 	if national, hasTrunkPrefix := strings.CutPrefix(digits, "0"); !international && hasTrunkPrefix {
 		subscriber, domestic = national, true
-	} else if !international && (!domestic || len(subscriber) < minPhoneDigits) { // neither 010 … nor 82 10 …
+	} else if !international && (!domestic || len(subscriber) < minPhoneDigits) { // has neither prefix, as in 10 1234 5678
 		subscriber, domestic = digits, true
 	}
 	if domestic && country != "" {

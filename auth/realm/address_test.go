@@ -2,7 +2,7 @@ package realm
 
 import "testing"
 
-// TestParseAddress reads addresses as people type and paste them, in Korea.
+// The inputs are spellings that people in Korea type or paste.
 func TestParseAddress(t *testing.T) {
 	for typed, want := range map[string]Identity{
 		"010-1234-5678":   "tel:+821012345678",
@@ -19,7 +19,7 @@ func TestParseAddress(t *testing.T) {
 		"\u202a+82 10‑1234‑5678\u202c": "tel:+821012345678", // copied from a phone's contacts
 		"02-123-4567":                  "tel:+8221234567",
 		"+1 (415) 555-2671":            "tel:+14155552671",
-		"+39 06 6982":                  "tel:+39066982", // where the 0 stays
+		"+39 06 6982":                  "tel:+39066982", // Italian numbers keep their leading 0
 		"minji@example.com":            "mailto:minji@example.com",
 		" Minji@Example.COM ":          "mailto:minji@example.com",
 		"minji@example.com.":           "mailto:minji@example.com",

@@ -5,25 +5,27 @@ import (
 	"strings"
 )
 
-// AddAPIKey opens a session for programs: its first refresh token, the API key, is good until Expires and has no successor. Refused:
-// UserUnknown, UserDisabled, Full. The same again is Same. Result: User, Session, Scope, Groups.
+// AddAPIKey opens a session for an API client. The session's first refresh token is the API key,
+// which is valid until Expires and is never rotated. A retry gets Same. Errors: UserUnknown,
+// UserDisabled, Full. Result: User, Session, Scope, Groups.
 type AddAPIKey struct {
 	User          string
 	Expires       int64 // Unix milliseconds
 	By            string
-	SessionParams // its Agent is the key's name
+	SessionParams // Agent is the key's name
 }
 
 // AddLimitedKey is AddAPIKey for a key that is limited to its scope. Its Client is LimitedKeyClient.
 // It is a separate command so that an older process stops at it and does not misread it.
 type AddLimitedKey struct{ AddAPIKey }
 
-// MaxAPIKeys is how many of a user's sessions may be API keys.
+// MaxAPIKeys is the number of API keys that a user can have.
 const MaxAPIKeys = MaxSessionsPerUser / 4
 
 const apiKeyPrefix = "dk_"
 
-// APIKeyClient is the Client of an API key's session; no client's id has a blank.
+// APIKeyClient is the Client of an API key's session. It cannot collide with a client ID, because
+// it contains a space.
 const APIKeyClient = "API key"
 
 // LimitedKeyClient is the Client of a limited API key's session.
@@ -48,10 +50,12 @@ func (s *State) APIKeys(now int64) []Session {
 	return keys
 }
 
-// APIKey returns a first refresh token as an API key has it: with a prefix of its own, by which people and programs know it.
+// APIKey formats a session's first refresh token as an API key. API keys have their own prefix, so
+// that people and programs can recognize them.
 func (t Token) APIKey() string { return apiKeyPrefix + strings.TrimPrefix(t.String(), refreshPrefix) }
 
-// ParseAPIKey reads what Token.APIKey wrote; false if it cannot be one. It proves nothing: see Genuine.
+// ParseAPIKey is the inverse of [Token.APIKey]. It returns false for malformed input. It does not
+// authenticate the key; see [Token.Genuine].
 func ParseAPIKey(text string) (t Token, ok bool) {
 	rest, ok := strings.CutPrefix(text, apiKeyPrefix)
 	if !ok {

@@ -17,7 +17,7 @@ func (req *SignUp) apply(s *State) Result {
 	}
 	code := s.checkNewUser(req.User, req.Login)
 	if code == Done && req.Short {
-		code = PasswordShort // he has no second factor yet
+		code = PasswordShort // a new user has no second factor
 	}
 	if code != Done {
 		return resultOf(code)
@@ -28,7 +28,8 @@ func (req *SignUp) apply(s *State) Result {
 	return Result{User: req.User}
 }
 
-// checkNewUser says whether a user can be added.
+// checkNewUser returns Done if a user with this ID and login can be added, and otherwise the error
+// code.
 func (s *State) checkNewUser(id, login string) Code {
 	switch {
 	case ValidUser(id) != nil || validLogin(login) != nil:
@@ -71,13 +72,15 @@ func (req *Seed) apply(s *State) Result {
 	return result
 }
 
-// matchesVersion says whether what a request was checked against still holds: it was not checked, or nothing changed since.
+// matchesVersion reports whether the user's credentials are unchanged since version was read.
+// Version 0 means that the request did not check them, and always matches.
 func (u *user) matchesVersion(version uint32) bool { return version == 0 || version == u.Version }
 
 // result returns a result that names the user.
 func (u *user) result(c Code) Result { return Result{Code: c, User: u.ID} }
 
-// bumpVersion makes what was checked against the password or the second factor stale.
+// bumpVersion invalidates the user's reset code, and all requests that were checked against the old
+// password or second factor.
 func (u *user) bumpVersion() {
 	u.Version++
 	u.reset = nil
@@ -204,7 +207,7 @@ func (req *RemoveTOTP) apply(s *State) Result {
 	return u.result(Done)
 }
 
-// keysFor are the keys that sign what is signed with an algorithm.
+// keysFor returns the list to which a key with algorithm alg belongs.
 func (s *State) keysFor(alg string) *[]Key {
 	if alg == IDAlg {
 		return &s.idKeys
@@ -232,9 +235,10 @@ func (req *AddKey) apply(s *State) Result {
 	return Result{}
 }
 
-const maxKeyCacheTime = 24 * time.Hour // for which verifiers may keep a set of keys
+const maxKeyCacheTime = 24 * time.Hour // the longest time that verifiers may cache the key set
 
-// predecessorRetirement returns when the key before this one is needed no more.
+// predecessorRetirement returns the time at which the key before k is no longer needed, because all
+// of its tokens have expired.
 func (k *Key) predecessorRetirement() int64 { return k.Signs + (AccessLife + Skew).Milliseconds() }
 
 func (req *ImportLegacy) apply(s *State) Result {
@@ -264,7 +268,7 @@ func (req *ImportLegacy) apply(s *State) Result {
 
 func (s *State) addLegacy(token Legacy, hash Hash, expires int64) *legacy {
 	if u := s.users[token.User]; u != nil {
-		token.User = u.ID // one text for all
+		token.User = u.ID // share the string to save memory
 	}
 	l := &legacy{Legacy: token, hash: hash, importedBy: s.requests}
 	s.extendLegacy(l, expires)
@@ -273,13 +277,15 @@ func (s *State) addLegacy(token Legacy, hash Hash, expires int64) *legacy {
 	return l
 }
 
-// extendLegacy makes a token expire later, if it does.
+// extendLegacy moves a token's expiry forward to expires, but no further than MaxLegacyLife from
+// now. It never shortens the expiry.
 func (s *State) extendLegacy(l *legacy, expires int64) {
 	l.Expires = max(l.Expires, min(expires, s.now+MaxLegacyLife.Milliseconds()))
 }
 
-// expireLegacy forgets a token that is over, and that no deadline holds any more, unless it was revoked with all of its
-// user's: then it is marked, and kept as long as such.
+// expireLegacy deletes a token that has been popped from legacyDue. If the token was revoked only
+// through its user's cutoff, it is marked as revoked and rescheduled instead, because revoked
+// tokens are retained longer.
 func (s *State) expireLegacy(l *legacy) {
 	if !l.Revoked && s.isLegacyRevoked(l) {
 		l.Revoked = true
@@ -289,7 +295,8 @@ func (s *State) expireLegacy(l *legacy) {
 	delete(s.legacy, l.hash)
 }
 
-// isLegacyRevoked says whether a token of the older system was revoked, alone or with all of its user's.
+// isLegacyRevoked reports whether a legacy token was revoked, individually or together with all of
+// its user's tokens.
 func (s *State) isLegacyRevoked(l *legacy) bool {
 	u := s.users[l.User]
 	return l.Revoked || u == nil || l.importedBy < u.legacyCutoff
@@ -325,7 +332,7 @@ func (req *ExchangeLegacy) apply(s *State) Result {
 	if sess := s.sessions[l.Session]; code == LegacyExchanged && sess != nil && sess.Ended == 0 && sess.Generation == 1 {
 		switch {
 		case sess.Current == req.Token:
-			return s.sessionResult(Done, sess) // the same request again
+			return s.sessionResult(Done, sess) // a retry
 		case s.inGrace(sess):
 			sess.Used = s.now
 			return s.sessionResult(Same, sess)
@@ -347,7 +354,7 @@ func (req *ExchangeLegacy) apply(s *State) Result {
 	return result
 }
 
-// checkExchange says whether a token of the older system may be exchanged.
+// checkExchange returns Done if a legacy token can be exchanged, and otherwise the error code.
 func (s *State) checkExchange(l *legacy) Code {
 	switch {
 	case s.isLegacyRevoked(l):
@@ -388,7 +395,7 @@ func (req *Note) apply(s *State) Result {
 	return Result{}
 }
 
-// addEvent appends to the audit trail.
+// addEvent appends an event to the audit log, and drops the oldest events beyond the limit.
 func (s *State) addEvent(e Event) {
 	s.eventSeq++
 	e.Seq, e.At = s.eventSeq, s.now

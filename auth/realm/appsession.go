@@ -47,7 +47,7 @@ func (req *RevokeClient) apply(s *State) Result {
 	return result
 }
 
-// revokeBoundSessions ends the app sessions that are bound to a login session.
+// revokeBoundSessions revokes the app sessions that are bound to a login session.
 func (s *State) revokeBoundSessions(login *session, by, address string) {
 	var bound []*session
 	for _, sess := range s.users[login.User].alive {

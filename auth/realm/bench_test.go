@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// benchHash makes a hash of a number.
+// benchHash returns a distinct Hash for each tag and n.
 func benchHash(tag byte, n int) (h Hash) {
 	h[0] = tag
 	binary.BigEndian.PutUint64(h[8:], uint64(n))
@@ -17,7 +17,7 @@ func benchHash(tag byte, n int) (h Hash) {
 
 func benchUser(n int) string { return fmt.Sprintf("u_%020d", n) }
 
-// benchState is a realm of users with a number of sessions each.
+// benchState returns a state with the given number of users, and of sessions per user.
 func benchState(b *testing.B, users, sessions int) *State {
 	s := New()
 	for n := range users {
@@ -33,7 +33,7 @@ func benchState(b *testing.B, users, sessions int) *State {
 	return s
 }
 
-// benchApply applies a request as it comes from the log.
+// benchApply encodes, decodes and applies a request, so that it shares no memory with the caller.
 func benchApply(b *testing.B, s *State, req Request) {
 	req = must(Decode(must(Encode(req))))
 	if result := s.Apply(positionAt(0), req); result.Code != Done {
@@ -48,7 +48,7 @@ func heapBytes() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// BenchmarkMemory says what a user, a session, a token of the older system, and an event take.
+// BenchmarkMemory reports the heap bytes per user, session, legacy token and event.
 func BenchmarkMemory(b *testing.B) {
 	const users, sessions, tokens = 100_000, 3, 300_000
 	for b.Loop() {
@@ -86,7 +86,7 @@ func BenchmarkMemory(b *testing.B) {
 	}
 }
 
-// BenchmarkRefresh rotates sessions, from the command on.
+// BenchmarkRefresh measures decoding and applying Refresh commands.
 func BenchmarkRefresh(b *testing.B) {
 	const users = 10_000
 	s := benchState(b, users, 1)
@@ -104,7 +104,8 @@ func BenchmarkRefresh(b *testing.B) {
 	benchCommands(b, s, commands)
 }
 
-// BenchmarkLogIn opens sessions, from the command on; beyond MaxSessionsPerUser each ends another.
+// BenchmarkLogIn measures decoding and applying LogIn commands. Beyond MaxSessionsPerUser, each
+// also evicts a session.
 func BenchmarkLogIn(b *testing.B) {
 	const users = 10_000
 	s := benchState(b, users, 0)

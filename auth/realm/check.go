@@ -6,16 +6,19 @@ import (
 	"slices"
 )
 
-// Check verifies what must hold after any slot, in time linear in the state, and says what does not:
+// Check returns an error if the state violates an invariant. It runs in linear time. These
+// invariants hold after every slot:
 //
-//   - logins lead to their users; a short password has a second factor
-//   - a session is of a user; as long as it has not ended it is among his and has a deadline, and he is not disabled;
-//     once it has ended it is revoked, and has no deadline
-//   - revocations and events are numbered without gaps; no revocation is kept shorter than one before it
-//   - each key but the last retires after its successor signs
-//   - sealed successors are kept within Grace
-//   - codes are kept for GrantLife, and each has its place in their order; consents are of users
-//   - an identity is that of one user; codes that are sent end in time
+//   - The login index points to the right users. A user with a short password has a second factor.
+//   - An active session has a deadline, and is listed by its user, who is not disabled. An ended
+//     session has a revocation and no deadline.
+//   - Revocations and events are numbered without gaps. No revocation expires before an earlier
+//     one.
+//   - Every key except the last retires after its successor starts to sign.
+//   - Encrypted successors are retained only within Grace.
+//   - Authorization codes expire within GrantLife and are in the expiry queue. Consents belong to
+//     existing users.
+//   - Each identity belongs to one user. Login codes expire within ProviderLife.
 func (s *State) Check() error {
 	for _, check := range []func() error{s.checkUsers, s.checkSessions, s.checkRevocations, s.checkKeys, s.checkLegacy,
 		s.checkClients, s.checkIdentities, s.checkEvents} {

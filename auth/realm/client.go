@@ -12,53 +12,55 @@ import (
 // Limits of clients.
 const (
 	MaxClients     = 10_000
-	MaxURLBytes    = 1024 // of each address of a client
-	MaxURLs        = 32   // of each kind, of a client
-	MaxConsents    = 100  // of a user
+	MaxURLBytes    = 1024 // per URL
+	MaxURLs        = 32   // per client, in each of its two lists
+	MaxConsents    = 100  // per user
 	minClientBytes = 32 + 7
 )
 
-// Client is a program to which people log in with their account here (RFC 6749, section 2).
+// A Client is an app whose users log in through auth (RFC 6749, section 2).
 type Client struct {
 	ID                  string
-	Name                string   // for people
-	Secret              Hash     // zero: a public one, such as an app on a telephone, which can keep none
-	Redirects           []string // where codes may be sent
-	PostLogoutRedirects []string // where browsers may be sent after a log-out
-	FirstParty          bool     // one of ours: it may speak for its users everywhere, and nobody is asked whether it may
-	Alg                 string   // of its ID tokens
+	Name                string   // display name
+	Secret              Hash     // zero for a public client, such as a mobile app
+	Redirects           []string // allowed redirect URIs
+	PostLogoutRedirects []string // allowed post-logout redirect URIs
+	FirstParty          bool     // first-party app, whose tokens work for all services and need no consent
+	Alg                 string   // signing algorithm of its ID tokens
 	Created             int64    // Unix milliseconds
 }
 
-// IsApp says whether a session was opened by a client, with a code.
+// IsApp reports whether a client opened the session with an authorization code.
 func (sess *Session) IsApp() bool { return sess.Client != "" && !sess.APIKey() }
 
-// Public says whether the client has no secret.
+// Public reports whether the client has no secret.
 func (c *Client) Public() bool { return c.Secret == Hash{} }
 
-// PutClient adds a client, or changes the one of its id, whose Created stays. Refused: Full, Invalid.
+// PutClient adds a client, or replaces the client with the same ID and keeps its Created time.
+// Errors: Full, Invalid.
 type PutClient struct {
-	Client  // but for Created
+	Client  // Created is ignored
 	By      string
 	Address string
 }
 
-// RemoveClient forgets a client, but leaves its sessions. Format 2 has RevokeClient instead. Refused: Unknown.
+// RemoveClient deletes a client, but leaves its sessions. Format 2 uses RevokeClient instead.
+// Errors: Unknown.
 type RemoveClient struct {
 	ID      string
 	By      string
 	Address string
 }
 
-// LeaveClient takes back what a user has allowed a client, and ends his sessions with it. Refused: UserUnknown, Unknown if there is
-// neither. Result: User, Ended.
+// LeaveClient withdraws a user's consent for a client, and revokes their sessions with it. Errors:
+// UserUnknown, or Unknown if there is no consent and no session. Result: User, Ended.
 type LeaveClient struct {
 	User    string
 	Client  string
 	Address string
 }
 
-// consents are the scopes, separated by spaces, that a user has allowed clients.
+// consents maps client IDs to the space-separated scopes that a user has granted.
 type consents map[string]string
 
 func (client *Client) fields(c *coder) {
@@ -147,8 +149,8 @@ func (s *State) deleteConsent(user, client string) {
 	}
 }
 
-// addConsent remembers that a user allows a client a scope, beside what he has allowed it before. Of one who has allowed very many
-// clients it is not remembered, and he is asked again.
+// addConsent adds scope to a user's consent for a client. If that would exceed MaxConsents or
+// MaxScopeBytes, it stores nothing, and the user is asked again next time.
 func (s *State) addConsent(user, client, scope string) {
 	scopes := strings.Fields(s.consents[user][client] + " " + scope)
 	slices.Sort(scopes)
@@ -162,18 +164,18 @@ func (s *State) addConsent(user, client, scope string) {
 	s.consents[user][client] = merged
 }
 
-// Client returns a registered client; false: there is none of this id.
+// Client returns a registered client, or false if the ID is unknown.
 func (s *State) Client(id string) (Client, bool) {
 	c, known := s.clients[id]
 	return c, known
 }
 
-// Clients returns the registered clients by their ids.
+// Clients returns the registered clients, sorted by ID.
 func (s *State) Clients() []Client {
 	return sortedValues(s.clients, func(a, b Client) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-// Consent is what a user has allowed a client.
+// A Consent is the scope that a user has granted to a client.
 type Consent struct {
 	Client string
 	Scope  string
@@ -195,7 +197,7 @@ func (s *State) ClientUsers(client string) []string {
 	return slices.Sorted(maps.Keys(users))
 }
 
-// Consents returns what a user has allowed clients, by their ids.
+// Consents returns a user's consents, sorted by client ID.
 func (s *State) Consents(user string) []Consent {
 	var all []Consent
 	for _, client := range slices.Sorted(maps.Keys(s.consents[user])) {
@@ -204,14 +206,15 @@ func (s *State) Consents(user string) []Consent {
 	return all
 }
 
-// HasConsent says whether a user has allowed a client all of a scope.
+// HasConsent reports whether a user has granted every part of scope to a client.
 func (s *State) HasConsent(user, client, scope string) bool {
 	granted, known := s.consents[user][client]
 	scopes := strings.Fields(granted)
 	return known && !slices.ContainsFunc(strings.Fields(scope), func(name string) bool { return !slices.Contains(scopes, name) })
 }
 
-// ValidClient says what is wrong with a client's id: it is as a user's, without ':'.
+// ValidClient returns an error if id is not a valid client ID. The rules are those of [ValidUser],
+// except that ':' is not allowed.
 func ValidClient(id string) error {
 	if strings.Contains(id, ":") {
 		return errors.New("must not contain ':'")

@@ -6,7 +6,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// newShopScenario is a story in which ana has logged in, and two codes wait that she gave the client shop.
+// newShopScenario returns a scenario in which ana has logged in, and the client "shop" has two
+// unused authorization codes for her, "one" and "two".
 func newShopScenario(t *testing.T) scenario {
 	sc := scenario{t, New()}
 	sc.mustApply(0, &Seed{Users: []SeedUser{{User: "ana", Login: "ana"}, {User: "bo", Login: "bo"}}}, Done)
@@ -17,12 +18,13 @@ func newShopScenario(t *testing.T) scenario {
 	return sc
 }
 
-// addGrantRequest is a request by which ana gives the shop a code.
+// addGrantRequest returns a request that issues a code for ana to the shop.
 func addGrantRequest(code, scope string) *AddGrant {
 	return &AddGrant{Session: GrantSession(code), Grant: Grant{User: "ana", LogIn: sessionNamed("browser").Session, Client: "shop", Scope: scope}}
 }
 
-// useGrantRequest is a request that brings a code; token is that of the session that it asks for.
+// useGrantRequest returns a request that redeems a code. token names the new session's refresh
+// token.
 func useGrantRequest(code, client, token string) *UseGrant {
 	params := sessionNamed(token)
 	params.Session, params.Client = GrantSession(code), client
@@ -38,7 +40,8 @@ func TestGrantWorksOnce(t *testing.T) {
 		t.Errorf("result mismatch (-want +got):\n%s", diff)
 	}
 	sc.mustApply(0, useGrantRequest("one", "shop", "a"), Same)
-	sc.mustApply(0, useGrantRequest("one", "other", "b"), Unknown) // which cannot end it
+	// Another client cannot revoke the session.
+	sc.mustApply(0, useGrantRequest("one", "other", "b"), Unknown)
 	if result := sc.mustApply(20*day, useGrantRequest("one", "shop", "b"), Reuse); result.Ended != 1 || !sc.state.RevokedSession(GrantSession("one")) {
 		t.Error("a code that came again did not end its session")
 	}
@@ -91,7 +94,8 @@ func TestConsentAccumulatesAndCanBeWithdrawn(t *testing.T) {
 		t.Errorf("left a client: %d sessions ended, still allowed: %v", result.Ended, sc.state.Consents("ana"))
 	}
 	sc.mustApply(0, &LeaveClient{User: "ana", Client: "shop"}, Unknown)
-	sc.mustApply(0, &LeaveClient{User: "ana"}, Unknown) // which is her own session
+	// Must not match the login session, whose client is empty.
+	sc.mustApply(0, &LeaveClient{User: "ana"}, Unknown)
 }
 
 func TestPutAndRemoveClient(t *testing.T) {
@@ -106,7 +110,7 @@ func TestPutAndRemoveClient(t *testing.T) {
 	sc.mustApply(day, &RemoveClient{ID: "app"}, Unknown)
 }
 
-// TestIDKeysRotateIndependently: keys of both kinds have their own order, and do not retire each other.
+// The keys for access tokens and for ID tokens have separate schedules.
 func TestIDKeysRotateIndependently(t *testing.T) {
 	sc := newShopScenario(t)
 	for _, alg := range []string{"ES256", IDAlg} {
@@ -125,8 +129,8 @@ func TestIDKeysRotateIndependently(t *testing.T) {
 	}
 }
 
-// TestBoundSessionEndsWithLogin: a bound session ends with its login, however that ends. UseGrant, which older logs
-// contain, binds nothing.
+// A bound session ends with its login session, however that is revoked. UseGrant, which older logs
+// contain, does not bind the session.
 func TestBoundSessionEndsWithLogin(t *testing.T) {
 	for _, test := range []struct {
 		endLogin     Request
@@ -147,8 +151,8 @@ func TestBoundSessionEndsWithLogin(t *testing.T) {
 	}
 }
 
-// TestRevokeClientRemovesSessionsAndConsents: nothing of a removed client is left for another one with the same id.
-// RemoveClient, which older logs contain, still leaves the sessions.
+// RevokeClient leaves nothing that a new client with the same ID could inherit. RemoveClient, which
+// older logs contain, still leaves the sessions.
 func TestRevokeClientRemovesSessionsAndConsents(t *testing.T) {
 	sc := newShopScenario(t)
 	consented := addGrantRequest("three", "openid")

@@ -8,7 +8,7 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// SetClock implements sharedlog.Timed. All times of the state are times of day.
+// SetClock implements sharedlog.Timed. All times in the state are wall-clock times.
 func (m Machine) SetClock(c sharedlog.Clock) { m.State.clock = c }
 
 // Correct implements sharedlog.Timed.
@@ -16,9 +16,11 @@ func (m Machine) Correct(correctTime, _ int64) {
 	m.State.rewindClock(m.State.clock.TimeOfDay(correctTime) / int64(time.Millisecond))
 }
 
-// rewindClock takes back what a clock that was ahead has put off: nothing is later than if it had been made now.
+// rewindClock repairs the state after a clock was ahead. It limits every timestamp to the value
+// that it would have if its object had been created at now.
 func (s *State) rewindClock(now int64) {
 	s.now = min(s.now, now)
+	// clamp limits each time to now + life.
 	clamp := func(life time.Duration, times ...*int64) {
 		for _, t := range times {
 			*t = min(*t, now+life.Milliseconds())
@@ -78,7 +80,7 @@ func (s *State) rewindClock(now int64) {
 	s.legacyDue.rebuild()
 }
 
-// rebuild looks at all times anew: some have moved back.
+// rebuild recomputes all deadlines, after some of them have moved back.
 func (d *deadlines[T]) rebuild() {
 	for i := range d.heap {
 		d.heap[i].time = d.heap[i].value.deadline()

@@ -7,7 +7,7 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// A realm that was written to by a clock that was ahead is a whole one after the correction, and sessions end in their time.
+// After the correction, the invariants hold, and keys and sessions follow the correct time.
 func TestCorrectRepairsStateAfterClockWasAhead(t *testing.T) {
 	const day = 24 * time.Hour
 	start := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)

@@ -8,51 +8,59 @@ import (
 // Limits of codes.
 const (
 	CodeLife     = 5 * time.Minute
-	ProviderLife = 15 * time.Minute // from when somebody is sent to another provider until he is back
-	MaxCodeTries = 5                // wrong ones; then another one must be asked for
-	MaxCodes     = 200_000          // at a time
+	ProviderLife = 15 * time.Minute // time allowed for logging in at an external provider
+	MaxCodeTries = 5                // wrong attempts after which a code is deleted
+	MaxCodes     = 200_000          // outstanding codes
 )
 
-// AddCode keeps a code that was sent to somebody. Who has it, and the secret that whoever asked for it was given, proves by both that
-// the identity is his, once, within CodeLife. So a code is of no use to who did not ask for it, and who asked needs the code.
+// AddCode stores a login code that was sent to an identity. The client that requested the code
+// holds a secret. The code and the secret together verify the identity, once, within CodeLife.
+// Neither is of any use alone.
 //
-// What another provider will say is not known when somebody is sent there: then a first AddCode has neither Identity nor Code, and is
-// kept for ProviderLife; the second one, with the same ID, has both. The same again: Same. Refused: CodeUnknown if it was completed
-// otherwise, or used; Full, Invalid.
+// A social login needs two requests, because the identity is unknown when the user leaves for the
+// provider. The first has no Identity or Code, and stores a placeholder for ProviderLife. The
+// second has the same ID, and fills in both.
+//
+// A retry gets Same. Errors: Full, Invalid, or CodeUnknown if the code was used or the placeholder
+// was completed with other values.
 type AddCode struct {
-	ID        Hash // of the secret
+	ID        Hash // the hash of the secret
 	Identity  Identity
-	Code      Hash   // of secret and code: see CodeHash
-	Sealed    []byte // what the service itself wants to know again
-	MustExist bool   // the ID must be there
+	Code      Hash   // the result of CodeHash
+	Sealed    []byte // encrypted data that the caller gets back with the code
+	MustExist bool   // set in the second request of a social login
 }
 
-// CodeHash is what the state has of a code. Nobody finds the code by it who lacks the secret.
+// CodeHash returns the hash that the state stores for a code. It includes the secret, so the short
+// code cannot be brute-forced from the hash.
 func CodeHash(secret, code string) Hash { return HashOf(secret + " " + code) }
 
-// Proof is what whoever asked for a code says to prove that he got it.
+// A Proof shows that a client has both the secret and the login code.
 type Proof struct {
-	ID   Hash // of the secret
-	Code Hash // CodeHash
+	ID   Hash // the hash of the secret
+	Code Hash // the result of CodeHash
 }
 
-// LogInByCode opens a session for the user whose identity a code proves. If it is nobody's and User is not empty, he is made.
-// Refused: CodeUnknown, CodeWrong (with an event), UserUnknown, InviteUnknown, and as LogIn. The same again, while its session was not refreshed,
-// is Same. What is refused for the second factor does not use up the code. Result: as LogIn.
+// LogInByCode opens a session for the user whose identity a code verifies. If no user has that
+// identity and User is set, it creates the user. A retry gets Same until the session is refreshed.
+// A missing or wrong second factor does not use up the code.
+//
+// Errors: CodeUnknown and CodeWrong, both with an audit event; UserUnknown, InviteUnknown, and
+// those of LogIn. Result: the same as for LogIn.
 type LogInByCode struct {
 	Proof
-	User          string // the id of who is made, which is his login, too
-	Name          string // of him
+	User          string // the ID and login of a new user
+	Name          string // the name of a new user
 	Email         string
-	ExtraIdentity Identity // another one that is proven, for him alone who is made; "": none. It is not taken from anybody
-	Invite        Hash     // the code of an invitation, which is spent if it makes a user; zero: none
-	Checked       uint32   // as in LogIn, of who is there
+	ExtraIdentity Identity // another verified identity for a new user; ignored if it is empty or taken
+	Invite        Hash     // an optional invitation code, which is used up if a user is created
+	Checked       uint32   // as in LogIn, for an existing user
 	Step          uint64
 	Recovery      Hash
 	SessionParams
 }
 
-// loginCode is one of AddCode.
+// A loginCode is a code that AddCode has stored. A placeholder has no identity or hash.
 type loginCode struct {
 	id       Hash
 	identity Identity
@@ -124,7 +132,8 @@ func (s *State) deleteCode(lc *loginCode) {
 	s.codesDue.remove(lc)
 }
 
-// checkProof finds what a proof is about: a wrong code counts against it.
+// checkProof returns the login code that p matches. A wrong code counts as a failed attempt, and
+// MaxCodeTries failures delete the login code.
 func (s *State) checkProof(p Proof) (*loginCode, Code) {
 	lc := s.codes[p.ID]
 	switch {
@@ -183,7 +192,8 @@ func (req *LogInByCode) apply(s *State) Result {
 	return result
 }
 
-// PendingCode returns what was sealed with an AddCode whose code is still to come; false: there is none.
+// PendingCode returns the encrypted data of a social login's placeholder, or false if there is no
+// placeholder with this ID.
 func (s *State) PendingCode(id Hash) (sealed []byte, ok bool) {
 	lc := s.codes[id]
 	if lc == nil || lc.hash != (Hash{}) {
@@ -192,7 +202,8 @@ func (s *State) PendingCode(id Hash) (sealed []byte, ok bool) {
 	return lc.sealed, true
 }
 
-// IdentityForProof returns the identity that a proof is about, and what was sealed with it; false: it proves nothing.
+// IdentityForProof returns the identity that p verifies and the code's encrypted data, or false if
+// p is wrong. It does not count a failed attempt.
 func (s *State) IdentityForProof(p Proof) (i Identity, sealed []byte, ok bool) {
 	lc := s.codes[p.ID]
 	if lc == nil || lc.hash == (Hash{}) || lc.hash != p.Code {

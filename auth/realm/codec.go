@@ -12,12 +12,13 @@ import (
 	"dongne/internal/wire"
 )
 
-// commandVersion is the first byte of a command, the second its kind; its fields follow as its fields method lists
-// them. Numbers are uvarints in the shortest form; texts and bytes have their length before them, lists their number.
-// So every request has one encoding.
+// commandVersion is the first byte of a command. The second byte is the kind, and the fields follow
+// in the order of the request's fields method. Numbers are minimal uvarints. Strings, byte slices
+// and lists are prefixed with their length. Every request therefore has exactly one encoding.
 const commandVersion = 1
 
-// Encode returns the command for a request. The error names the field that exceeds its limit, or is not UTF-8.
+// Encode returns the command for a request. It fails if a field exceeds its limit or is not UTF-8,
+// and the error names that field.
 func Encode(req Request) ([]byte, error) {
 	k, known := kindOf[reflect.TypeOf(req)]
 	if !known {
@@ -31,7 +32,7 @@ func Encode(req Request) ([]byte, error) {
 	return c.out, nil
 }
 
-// Decode reads a command. The error says that it is none.
+// Decode is the inverse of Encode. It returns an error for a malformed command.
 func Decode(command []byte) (Request, error) {
 	if len(command) < 2 || command[0] != commandVersion {
 		return nil, fmt.Errorf("realm: the %d bytes are not a command of version %d",
@@ -49,8 +50,8 @@ func Decode(command []byte) (Request, error) {
 	return req, nil
 }
 
-// coder writes or reads fields, so that one list of them serves both directions. After the first
-// error, its results must not be used.
+// A coder either encodes or decodes, so one function can describe a format for both directions. "To
+// code" a value means to do whichever applies. After the first error, the results must not be used.
 type coder struct {
 	wire.Reader        // the input; it also holds the error while writing
 	out         []byte // the output
@@ -61,22 +62,22 @@ func newDecoder(data []byte) *coder {
 	return &coder{Reader: *wire.NewStrictReader(data), reading: true}
 }
 
-// decoded reports whether the coder reads, and has found no error so far.
+// decoded reports whether c is decoding and has had no error so far.
 func (c *coder) decoded() bool { return c.reading && c.Err() == nil }
 
-// finish returns the first error. Input that is left over is an error too.
+// finish returns the first error. Leftover input is an error too.
 func (c *coder) finish() error {
 	err := c.Close()
 	if err == nil {
 		return nil
 	}
 	if !c.reading {
-		err = errors.Unwrap(err) // an offset in the input means nothing
+		err = errors.Unwrap(err) // drop the input offset, which has no meaning when encoding
 	}
 	return fmt.Errorf("realm: %w", err)
 }
 
-// codeNumber codes a number. A negative one takes ten bytes.
+// codeNumber encodes or decodes a uvarint. A negative number takes ten bytes.
 func codeNumber[T ~uint8 | ~uint32 | ~uint64 | ~int64](c *coder, p *T) {
 	if !c.reading {
 		c.out = binary.AppendUvarint(c.out, uint64(*p))
@@ -103,7 +104,7 @@ func (c *coder) flag(p *bool) {
 	}
 }
 
-// fixed codes bytes of a known number.
+// fixed encodes or decodes a byte array of fixed length.
 func (c *coder) fixed(b []byte) {
 	if !c.reading {
 		c.out = append(c.out, b...)
@@ -112,7 +113,7 @@ func (c *coder) fixed(b []byte) {
 	copy(b, c.Next(len(b)))
 }
 
-// length codes how many bytes, or rows of a list, follow.
+// length encodes or decodes the length of a string or list, and fails if it exceeds limit.
 func (c *coder) length(n int, field string, limit int) int {
 	size := uint64(n)
 	if c.reading {
@@ -149,8 +150,8 @@ func (c *coder) bytes(p *[]byte, field string, maxBytes int) {
 	}
 }
 
-// codeList codes the rows of a slice, each of which takes at least so many bytes: a damaged number of them does not ask for
-// much more memory than there are bytes.
+// codeList encodes or decodes a slice, and calls row for each element. Each row takes at least
+// minRowBytes, which keeps a corrupt length from allocating much more memory than the input's size.
 func codeList[T any](c *coder, p *[]T, field string, maxRows, minRowBytes int, row func(*coder, *T)) {
 	n := c.length(len(*p), field, maxRows)
 	if c.reading {
@@ -170,7 +171,8 @@ func codeList[T any](c *coder, p *[]T, field string, maxRows, minRowBytes int, r
 	}
 }
 
-// codePointerList is list for a slice of pointers, with no limit but the size of the input.
+// codePointerList is codeList for a slice of pointers. Only the size of the input limits its
+// length.
 func codePointerList[T any](c *coder, p *[]*T, field string, minRowBytes int, row func(*coder, *T)) {
 	codeList(c, p, field, math.MaxInt32, minRowBytes, func(c *coder, item **T) {
 		if c.reading {
@@ -192,7 +194,7 @@ func (c *coder) user(p *string)    { c.text(p, "user", MaxUserBytes) }
 func (c *coder) by(p *string)      { c.text(p, "by", MaxUserBytes) }
 func (c *coder) address(p *string) { c.text(p, "address", MaxAddressBytes) }
 
-// byAndAddress codes the last two fields of most requests: who sent it, and from where.
+// byAndAddress encodes or decodes the sender and the IP address, which end most requests.
 func (c *coder) byAndAddress(by, address *string) {
 	c.by(by)
 	c.address(address)

@@ -20,7 +20,7 @@ import (
 	"dongne/internal/wire"
 )
 
-// fillRandomly fills every field of a request, or of a part of one, with something.
+// fillRandomly sets every field of v to a random value, recursively.
 func fillRandomly(fx reflect.Value, rng *rand.Rand) {
 	switch fx.Kind() {
 	case reflect.Struct:
@@ -56,14 +56,15 @@ func fillRandomly(fx reflect.Value, rng *rand.Rand) {
 
 const numKinds = kind(len(requestTypes))
 
-// randomRequest returns a request of a kind with every field set.
+// randomRequest returns a request of kind k with a random value in every field.
 func randomRequest(k kind, rng *rand.Rand) Request {
 	req := emptyRequest(k)
 	fillRandomly(reflect.ValueOf(req).Elem(), rng)
 	return req
 }
 
-// TestEncodeDecodeRoundTrip reads back what it wrote: of each kind the zero request, full ones, and full ones without one field.
+// For each kind, this encodes the zero request, a random one, and random ones with one field
+// cleared.
 func TestEncodeDecodeRoundTrip(t *testing.T) {
 	for seed := range uint64(testsize.Fewer(200)) {
 		rng := rand.New(rand.NewPCG(seed, 1))
@@ -102,7 +103,8 @@ func TestEncodingIsStable(t *testing.T) {
 	}
 }
 
-// TestEncodeLimits takes what is at a limit, and not what is beyond.
+// Encode accepts a field at its limit, and rejects one beyond it with an error that names the
+// field.
 func TestEncodeLimits(t *testing.T) {
 	long := func(n int) string { return strings.Repeat("a", n) }
 	for name, c := range map[string]struct {
@@ -128,7 +130,7 @@ func TestEncodeLimits(t *testing.T) {
 	}
 }
 
-// TestDecodeRejectsMalformedCommands cuts commands at every byte, puts bytes behind them, and makes them longer than need be.
+// This covers truncated commands, trailing bytes and non-canonical encodings.
 func TestDecodeRejectsMalformedCommands(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for k := kind(1); k < numKinds; k++ {
@@ -163,8 +165,8 @@ func TestDecodeRejectsMalformedCommands(t *testing.T) {
 	}
 }
 
-// FuzzDecode never panics; what it reads has one encoding; and whatever it reads can be applied, to a state that is
-// sound afterwards.
+// FuzzDecode checks that Decode never panics, that it accepts only canonical encodings, and that
+// applying the decoded request preserves the invariants.
 func FuzzDecode(f *testing.F) {
 	rng := rand.New(rand.NewPCG(2, 1))
 	for k := kind(1); k < numKinds; k++ {
@@ -195,7 +197,7 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// raceStartState is the state at the start of races.
+// raceStartState returns the state after the requests of raceStart.
 func raceStartState(t testing.TB) *State {
 	t.Helper()
 	s := New()
@@ -207,7 +209,7 @@ func raceStartState(t testing.TB) *State {
 	return s
 }
 
-// populatedState is a state that has something of everything that a snapshot can have.
+// populatedState returns a state with data for the snapshot's lists and sections.
 func populatedState(t testing.TB) *State {
 	t.Helper()
 	h := newHistory(seededChooser(1), applyCorrectly)
@@ -251,7 +253,8 @@ func populatedState(t testing.TB) *State {
 	return s
 }
 
-// TestSnapshotOnlyReads needs the race detector: requests read the state during a snapshot.
+// This test needs the race detector. Snapshot must not write to the state, because requests read it
+// concurrently.
 func TestSnapshotOnlyReads(t *testing.T) {
 	s := populatedState(t)
 	var snapshots sync.WaitGroup
@@ -261,7 +264,7 @@ func TestSnapshotOnlyReads(t *testing.T) {
 	snapshots.Wait()
 }
 
-// TestRestoreRejectsDamagedSnapshot cuts a snapshot at every byte and flips every bit: none is taken, and the state stays as it was.
+// Restore rejects every truncation and every flipped bit, and leaves the state unchanged.
 func TestRestoreRejectsDamagedSnapshot(t *testing.T) {
 	snapshot := populatedState(t).Snapshot()
 	fresh := newTestState()
@@ -289,7 +292,8 @@ func TestRestoreRejectsDamagedSnapshot(t *testing.T) {
 	}
 }
 
-// TestRestoreForged damages bytes and makes the checksum right again: no panic, and what is taken is sound.
+// This corrupts one byte and recomputes the checksum. Restore must not panic, and any state that it
+// accepts must satisfy the invariants.
 func TestRestoreForged(t *testing.T) {
 	snapshot := populatedState(t).Snapshot()
 	accepted := 0
@@ -308,6 +312,8 @@ func TestRestoreForged(t *testing.T) {
 	}
 }
 
+// restoreForged replaces the checksum of body with the correct one, and reports whether Restore
+// accepts the result.
 func restoreForged(t testing.TB, body []byte) bool {
 	t.Helper()
 	body = body[:max(0, len(body)-wire.ChecksumBytes)]
@@ -324,14 +330,13 @@ func restoreForged(t testing.TB, body []byte) bool {
 	return true
 }
 
-// FuzzRestore restores anything whose checksum is right.
+// FuzzRestore restores arbitrary bytes with a correct checksum.
 func FuzzRestore(f *testing.F) {
 	f.Add(populatedState(f).Snapshot())
 	f.Add(New().Snapshot())
 	f.Fuzz(func(t *testing.T, snapshot []byte) { restoreForged(t, snapshot) })
 }
 
-// TestIDsAndTokensRoundTrip writes ids and tokens as text and reads them.
 func TestIDsAndTokensRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var b [16]byte
@@ -360,7 +365,7 @@ func TestIDsAndTokensRoundTrip(t *testing.T) {
 	}
 }
 
-// TestTokenGenuine flips every bit of a token: its tag is then wrong; as under another key.
+// Genuine rejects a token with any flipped bit, and a token of another key.
 func TestTokenGenuine(t *testing.T) {
 	token := MakeToken(FamilyKey{1}, SessionID{2}, 3, [16]byte{4})
 	if !token.Genuine(FamilyKey{1}) || token.Genuine(FamilyKey{2}) {

@@ -2,14 +2,15 @@ package realm
 
 import "container/heap"
 
-// expiring is something that is over at a time, which may move, but never back, and that knows its place in deadlines.
+// An expiring value has a deadline, which may move forward but never back. It also stores its own
+// index in the heap.
 type expiring interface {
 	deadline() int64
 	heapIndex() *int
 }
 
-// deadlines are things by the time when they are over. Of one whose time moved on, they know an older time until it has
-// come: so moving costs nothing.
+// deadlines is a min-heap of values, ordered by deadline. Extending a deadline is free, because the
+// heap keeps the old time until that is reached, and only then looks up the new one.
 type deadlines[T expiring] struct{ heap dueHeap[T] }
 
 type dueItem[T expiring] struct {
@@ -19,7 +20,7 @@ type dueItem[T expiring] struct {
 
 func (d *deadlines[T]) add(value T) { heap.Push(&d.heap, dueItem[T]{value.deadline(), value}) }
 
-// hasDue says whether something is over at a time; pop returns it.
+// hasDue reports whether any deadline has been reached at now. If so, pop returns that value.
 func (d *deadlines[T]) hasDue(now int64) bool {
 	for len(d.heap) > 0 && d.heap[0].time <= now {
 		if deadline := d.heap[0].value.deadline(); deadline > now {
@@ -36,7 +37,7 @@ func (d *deadlines[T]) pop() T { return heap.Pop(&d.heap).(dueItem[T]).value }
 
 func (d *deadlines[T]) remove(value T) { heap.Remove(&d.heap, *value.heapIndex()) }
 
-// has says whether something is among them, at its place.
+// has reports whether value is in the heap, at the index that it has stored.
 func (d *deadlines[T]) has(value T) bool {
 	index := *value.heapIndex()
 	return index >= 0 && index < len(d.heap) && any(d.heap[index].value) == any(value)
@@ -68,7 +69,7 @@ func (h *dueHeap[T]) Pop() any {
 	return item
 }
 
-// When things are forgotten.
+// The deadline of a session or legacy token is the time at which the state deletes it.
 
 func (sess *session) deadline() int64 { return sess.Expires + ExpiredRetention.Milliseconds() }
 func (sess *session) heapIndex() *int { return &sess.index }

@@ -10,25 +10,26 @@ import (
 )
 
 const (
-	// DeletionRetention is how long it is told who has left.
+	// DeletionRetention is how long a deleted user stays in the list of deletions.
 	DeletionRetention = 30 * 24 * time.Hour
-	// MaxReservation is the longest time for which a login that was given up is nobody's.
+	// MaxReservation is the longest time for which a released login can be reserved.
 	MaxReservation = 10 * 365 * 24 * time.Hour
 )
 
-// RemoveUser forgets a user, and ends his sessions. What stays is his id: others are told it (Departures), and nobody gets it again, as
-// services know people by it. His login is nobody's for a while. In the audit trail he is his id alone. Refused: UserUnknown, Stale,
-// Invalid. Result: User, Ended.
+// RemoveUser deletes a user and revokes their sessions. Only the ID remains, in the audit log and
+// in [State.Deletions]. It is never reused, because other services identify users by it. The login
+// stays reserved for a while. Errors: UserUnknown, Stale, Invalid. Result: User, Ended.
 type RemoveUser struct {
 	User     string
 	Checked  uint32 // as in AddTOTP
-	Reserved int64  // milliseconds for which his login is nobody's; at most MaxReservation
+	Reserved int64  // how long the login stays reserved, in milliseconds; at most MaxReservation
 	By       string
 	Address  string
 }
 
-// ChangeUser changes what a user is called. A login that he gives up is nobody else's for a while, and as long as he is here if it is his
-// id. Refused: UserUnknown, Stale, LoginTaken, Invalid. Result: User.
+// ChangeUser sets a user's login, name and e-mail address. The old login stays reserved for the
+// user for a while. If it equals their ID, it stays reserved until they are deleted. Errors:
+// UserUnknown, Stale, LoginTaken, Invalid. Result: User.
 type ChangeUser struct {
 	User     string
 	Checked  uint32 // as in AddTOTP
@@ -40,27 +41,28 @@ type ChangeUser struct {
 	Address  string
 }
 
-// Deletion is that a user has left.
+// A Deletion records that a user was deleted.
 type Deletion struct {
 	Seq  uint64
 	User string
 	At   int64 // Unix milliseconds
 }
 
-// nameRegistry are those that nobody can take, as hashes: of logins for a while, of ids for ever; and who has left of late.
+// A nameRegistry holds the hashes of logins that are temporarily reserved and of IDs that are
+// permanently retired. It also lists the recent deletions.
 type nameRegistry struct {
-	reserved    map[Hash]*reservation // by the login
+	reserved    map[Hash]*reservation // by the hash of the login
 	reservedDue deadlines[*reservation]
 	retired     map[Hash]bool
-	deletions   []Deletion // by Seq, without gaps; what was appended never changes
-	deletionSeq uint64     // the newest Seq ever
+	deletions   []Deletion // ordered by Seq, without gaps; entries never change
+	deletionSeq uint64     // the sequence number of the newest deletion
 }
 
-// reservation is a login that is nobody's, or only somebody's who had it.
+// A reservation blocks a login for everyone except its previous owner.
 type reservation struct {
 	login Hash
 	until int64
-	user  string // his id; "": he has left
+	user  string // the previous owner's ID, or "" if that user was deleted
 	index int
 }
 
@@ -96,7 +98,7 @@ func (req *RemoveUser) apply(s *State) Result {
 	}
 	sessions := slices.Clone(u.alive)
 	ended := s.revokeAllSessions(u, SessionID{}, endedByRemoval, req.By, "")
-	for _, sess := range sessions { // which are known as long as their revocations
+	for _, sess := range sessions { // revoked sessions stay in the state until their revocations expire
 		sess.Agent, sess.Address = "", ""
 	}
 	s.redactEvents(u)
@@ -104,13 +106,13 @@ func (req *RemoveUser) apply(s *State) Result {
 	s.deleteUser(u)
 	s.names.retired[HashOf(u.ID)] = true
 	s.reserveLogin(u.Login, "", s.now+req.Reserved)
-	s.reserveLogin(u.ID, "", s.now+req.Reserved) // which may have been his login
+	s.reserveLogin(u.ID, "", s.now+req.Reserved) // the ID may have been an earlier login
 	s.names.deletionSeq++
 	s.names.deletions = append(s.names.deletions, Deletion{s.names.deletionSeq, u.ID, s.now})
 	return Result{User: u.ID, Ended: ended}
 }
 
-// deleteUser takes a user without sessions out of all that knows him.
+// deleteUser removes a user from all indexes. The user must have no active sessions.
 func (s *State) deleteUser(u *user) {
 	delete(s.users, u.ID)
 	delete(s.byLogin, u.Login)
@@ -120,11 +122,12 @@ func (s *State) deleteUser(u *user) {
 	s.order = slices.Delete(s.order, i, i+1)
 }
 
-// redactEvents takes out of the audit trail what it says of a user beside his id.
+// redactEvents removes a user's personal data, except the ID, from the audit log.
 func (s *State) redactEvents(u *user) {
 	for i := range s.events {
 		e := &s.events[i]
-		if e.User == u.ID || strings.HasPrefix(e.Detail, u.Login+": ") { // as that of a sign-up that was refused
+		// A rejected sign-up has the login in its detail.
+		if e.User == u.ID || strings.HasPrefix(e.Detail, u.Login+": ") {
 			e.Detail = ""
 		}
 		if e.User == u.ID || e.By == u.ID {
@@ -174,18 +177,18 @@ func (req *ChangeUser) apply(s *State) Result {
 	return u.result(Done)
 }
 
-// isLoginAvailable says whether somebody may have a login; "" is a newcomer.
+// isLoginAvailable reports whether a user may take a login. For a new user, user is "".
 func (s *State) isLoginAvailable(login, user string) bool {
 	for _, kind := range []Identity{Mail, Phone} {
 		if owner := s.byIdentity[kind+":"+Identity(login)]; owner != nil && owner.ID != user {
-			return false // he logs in by it
+			return false // another user logs in with this address
 		}
 	}
 	r := s.names.reserved[HashOf(login)]
 	return s.byLogin[login] == nil && (r == nil || user != "" && r.user == user)
 }
 
-// reserveLogin keeps a login for a user, or "" for nobody.
+// reserveLogin reserves a login for a user until the given time. If user is "", no one can take it.
 func (s *State) reserveLogin(login, user string, until int64) {
 	s.unreserveLogin(login)
 	if until > s.now {
@@ -202,7 +205,7 @@ func (s *State) unreserveLogin(login string) {
 	}
 }
 
-// expireNames forgets what is over.
+// expireNames deletes expired reservations and old deletions.
 func (s *State) expireNames() {
 	n := &s.names
 	for n.reservedDue.hasDue(s.now) {
@@ -213,7 +216,8 @@ func (s *State) expireNames() {
 	}
 }
 
-// rewindNames is correct for what is here.
+// rewindNames is the part of rewindClock for reservations, deletions, invitations and the order of
+// users.
 func (s *State) rewindNames(clamp func(life time.Duration, times ...*int64)) {
 	n := &s.names
 	for _, r := range n.reserved {
@@ -232,18 +236,18 @@ func (s *State) rewindNames(clamp func(life time.Duration, times ...*int64)) {
 	slices.SortFunc(s.order, compareUsers)
 }
 
-// IsLoginAvailable says whether a newcomer may have a login.
+// IsLoginAvailable reports whether a new user may take a login.
 func (s *State) IsLoginAvailable(login string) bool { return s.isLoginAvailable(login, "") }
 
-// Retired says whether an id was somebody's who has left.
+// Retired reports whether id belonged to a deleted user.
 func (s *State) Retired(id string) bool { return s.names.retired[HashOf(id)] }
 
-// Deletions is like Revocations, of users who have left.
+// Deletions is like [State.Revocations], but lists deleted users.
 func (s *State) Deletions(after uint64) (items []Deletion, seq uint64, reset bool) {
 	return itemsAfter(s.names.deletions, s.names.deletionSeq, after)
 }
 
-// nameRows codes the names, but for the departures, whose rows follow.
+// nameRows encodes or decodes the reserved logins, the retired IDs and the deletions.
 func (s *State) nameRows(c *coder) {
 	n := &s.names
 	reserved := sortedValues(n.reserved, func(a, b *reservation) int { return slices.Compare(a.login[:], b.login[:]) })
@@ -275,7 +279,7 @@ func (s *State) nameRows(c *coder) {
 	}
 }
 
-// compareUsers orders users by when they came.
+// compareUsers orders users by creation time, and then by ID.
 func compareUsers(a, b *user) int {
 	return cmp.Or(cmp.Compare(a.Created, b.Created), cmp.Compare(a.ID, b.ID))
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// newUsersScenario is a story with three users, of whom ana has logged in.
+// newUsersScenario returns a scenario with three users, in which ana has logged in.
 func newUsersScenario(t *testing.T) scenario {
 	sc := scenario{t, New()}
 	sc.mustApply(0, &Seed{Users: []SeedUser{{User: "ana", Login: "ana", Name: "Ana Kim", Email: "ana@example.com"}, {User: "bo", Login: "bo"},
@@ -17,7 +17,8 @@ func newUsersScenario(t *testing.T) scenario {
 	return sc
 }
 
-// TestRemoveUserErasesDataAndRetiresID: sessions end, nothing personal stays, the login is free after a while, and the id is nobody's ever again.
+// RemoveUser revokes sessions and erases personal data. The login becomes available after a while,
+// but the ID never does.
 func TestRemoveUserErasesDataAndRetiresID(t *testing.T) {
 	sc := newUsersScenario(t)
 	sc.mustApply(0, &Note{Kind: "sign-up-refused", Address: "192.0.2.8", Detail: "ana: login-taken"}, Done)
@@ -44,7 +45,8 @@ func TestRemoveUserErasesDataAndRetiresID(t *testing.T) {
 	if restored := New(); restored.Restore(snapshot) != nil || restored.IsLoginAvailable("ana") || !restored.Retired("ana") {
 		t.Error("a restored state gives the name away")
 	}
-	sc.mustApply(day+1, &SignUp{User: "ana", Login: "ana"}, LoginTaken) // whose messages would be taken for the other's
+	// The new user would inherit the old one's data in other services.
+	sc.mustApply(day+1, &SignUp{User: "ana", Login: "ana"}, LoginTaken)
 	sc.mustApply(day+1, &SignUp{User: "u_2", Login: "ana"}, Done)
 	sc.mustApply(day+1, &RemoveUser{User: "ana"}, UserUnknown)
 	sc.mustApply(31*day, &Note{Kind: "later"}, Done)
@@ -53,7 +55,7 @@ func TestRemoveUserErasesDataAndRetiresID(t *testing.T) {
 	}
 }
 
-// TestOldLoginStaysReserved: a login that was given up is kept for who had it, and for good where people know him by it.
+// An old login is reserved for its previous owner, and without a time limit if it is their ID.
 func TestOldLoginStaysReserved(t *testing.T) {
 	sc := newUsersScenario(t)
 	change := func(user, login string) *ChangeUser { return &ChangeUser{User: user, Login: login, Reserved: day} }
@@ -76,7 +78,6 @@ func TestOldLoginStaysReserved(t *testing.T) {
 	sc.mustApply(401*day, &SignUp{User: "u_4", Login: "anna"}, Done)
 }
 
-// TestInvitationWorksOnceUntilExpiry work once, and until they end.
 func TestInvitationWorksOnceUntilExpiry(t *testing.T) {
 	sc := newUsersScenario(t)
 	invite := func(code byte, until int64) *Invite {
@@ -106,7 +107,7 @@ func TestInvitationWorksOnceUntilExpiry(t *testing.T) {
 	sc.mustApply(day, accept(3, "eve"), InviteUnknown)
 }
 
-// TestUsersSearchAndStablePagination: pages hold still while users come and leave.
+// Pagination returns each user once, even if users are added and removed between pages.
 func TestUsersSearchAndStablePagination(t *testing.T) {
 	sc := scenario{t, New()}
 	const users = 30
@@ -130,7 +131,7 @@ func TestUsersSearchAndStablePagination(t *testing.T) {
 			seen[u.ID] = true
 		}
 		sc.mustApply(40, &SignUp{User: fmt.Sprintf("new%d", page), Login: fmt.Sprintf("new%d", page)}, Done)
-		sc.mustApply(40, &RemoveUser{User: found[len(found)-1].ID}, Done) // on whom the next page stands
+		sc.mustApply(40, &RemoveUser{User: found[len(found)-1].ID}, Done) // the user at the cursor
 	}
 	if len(seen) != users {
 		t.Errorf("%d users on all pages, want %d", len(seen), users)

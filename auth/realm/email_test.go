@@ -66,8 +66,8 @@ func TestTrustedEmail(t *testing.T) {
 	wantTrusted(t, restoreCopy(t, sc.state), want)
 }
 
-// TestTrustedEmailFromOldSnapshot: a snapshot without the section of operators' addresses gives the
-// same result while its audit trail is complete, and never trusts more when the trail is cut.
+// A snapshot without the section of operators' addresses gives the same result while its audit log
+// is complete. With a truncated audit log, it never trusts more addresses.
 func TestTrustedEmailFromOldSnapshot(t *testing.T) {
 	s := newAddressScenario(t).state
 	for _, u := range s.users {

@@ -1,6 +1,6 @@
 package realm
 
-// The fields of requests, in the order of their encoding.
+// These methods encode or decode the fields of each request, in their stored order.
 
 func (req *SignUp) fields(c *coder) {
 	c.user(&req.User)

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// GrantLife is how long an authorization code is good: RFC 6749, section 4.1.2, allows ten minutes at most.
+// GrantLife is how long an authorization code is valid. RFC 6749, section 4.1.2, recommends at most
+// ten minutes.
 const GrantLife = time.Minute
 
 // Limits of authorization codes.
@@ -16,38 +17,41 @@ const (
 	minGrantBytes = 16 + 16 + 32 + 6
 )
 
-// Grant is what an authorization code stands for (RFC 6749, sections 1.3.1 and 4.1.2): a session of a client's that waits to be opened,
-// and is named after the code. So whoever brings the code again names the session that it gave, however late.
+// A Grant holds the details of an unused authorization code (RFC 6749, sections 1.3.1 and 4.1.2).
+// It is stored under the ID of the session that it will open, which is derived from the code. A
+// reused code therefore always identifies the session that it opened.
 type Grant struct {
 	User      string
-	LogIn     SessionID // the user's own session, in which he was asked
+	LogIn     SessionID // the login session in which the user authorized the client
 	Client    string
-	Redirect  string // where it was sent; as the client asked for it
+	Redirect  string // the redirect URI, as the client sent it
 	Scope     string
 	Nonce     string
-	Challenge Hash // S256 of RFC 7636; zero: none
+	Challenge Hash // the S256 PKCE challenge (RFC 7636), or zero
 	Expires   int64
 }
 
-// GrantSession is the session that a code names.
+// GrantSession derives the session ID from an authorization code.
 func GrantSession(code string) SessionID {
 	hash := HashOf("session of " + code)
 	return SessionID(hash[:len(SessionID{})])
 }
 
-// AddGrant keeps what a code stands for, and remembers that the user has allowed the client the scope, if he did. Refused: Unknown if his session is over,
-// Full, Invalid. The same again is Same. Result: User.
+// AddGrant stores an authorization code. If Consented is set, it also records the user's consent to
+// the scope. A retry gets Same. Errors: Full, Invalid, or Unknown if the login session has ended.
+// Result: User.
 type AddGrant struct {
 	Session   SessionID // see GrantSession
-	Grant               // but for Expires
+	Grant               // Expires is ignored
 	Consented bool
 	Address   string
 }
 
-// UseGrant opens the session of a code, which is spent thereby. Whether the client knows what the code's Redirect and Challenge ask for was
-// looked at before. A code that comes again ends its session: Reuse (RFC 6749, section 4.1.2). Refused: Unknown, Full. Result: as of LogIn.
+// UseGrant redeems an authorization code and opens its session. The caller must have checked the
+// redirect URI and the PKCE verifier. Using a code again revokes its session and fails with Reuse
+// (RFC 6749, section 4.1.2). Other errors: Unknown, Full. Result: the same as for LogIn.
 type UseGrant struct {
-	SessionParams // Scope is the code's
+	SessionParams // Scope is ignored in favor of the grant's scope
 }
 
 func (g *Grant) fields(c *coder) {
@@ -116,13 +120,13 @@ func (req *UseGrant) apply(s *State) Result {
 	return result
 }
 
-// reuseGrant is UseGrant of a code that was used.
+// reuseGrant handles UseGrant for a code that has already opened the session sess.
 func (s *State) reuseGrant(sess *session, req *UseGrant) Result {
 	if sess.Client != req.Client || !sess.IsApp() {
 		return resultOf(Unknown)
 	}
 	if sess.Ended == 0 && sess.Generation == 1 && sess.Current == req.Token {
-		return s.sessionResult(Same, sess) // the same request again
+		return s.sessionResult(Same, sess) // a retry
 	}
 	result := sess.result(Reuse)
 	if sess.Ended == 0 {
@@ -132,7 +136,8 @@ func (s *State) reuseGrant(sess *session, req *UseGrant) Result {
 	return result
 }
 
-// expireGrants forgets those that are too old. All live as long, so they go in the order in which they came.
+// expireGrants deletes the expired grants. They all have the same lifetime, so they expire in the
+// order of their creation.
 func (s *State) expireGrants() {
 	for len(s.grantsDue) > 0 {
 		if grant := s.grants[s.grantsDue[0]]; grant != nil && s.now < grant.Expires {
@@ -143,7 +148,7 @@ func (s *State) expireGrants() {
 	}
 }
 
-// Grant returns what the code that names a session stands for; false: there is none, or it was used.
+// Grant returns the grant for a session ID, or false if it does not exist or was used.
 func (s *State) Grant(session SessionID) (Grant, bool) {
 	if grant := s.grants[session]; grant != nil {
 		return *grant, true

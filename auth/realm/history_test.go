@@ -20,7 +20,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// chooser makes all choices of a test: drawn by rapid, which shrinks them, or from a seed.
+// A chooser returns a random number less than n. It is backed by rapid, which can shrink failures,
+// or by a seed.
 type chooser func(label string, n int) int
 
 func rapidChooser(t *rapid.T) chooser {
@@ -42,7 +43,7 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// fastDiff is cmp.Diff, but fast when there is none.
+// fastDiff is cmp.Diff with a fast path for equal values.
 func fastDiff[T any](want, got T) string {
 	if reflect.DeepEqual(want, got) {
 		return ""
@@ -63,13 +64,13 @@ func ordered[K stdcmp.Ordered, V any](m map[K]V) iter.Seq2[K, V] {
 
 const startTime = int64(1_790_000_000_000) // milliseconds
 
-// Limits of histories.
+// Histories use low limits, so that they reach them.
 const (
 	testPerUser = 4
 	testKeys    = 4
 )
 
-// applier applies a request, as State.Apply does; mutants do it otherwise.
+// An applier is State.Apply or a mutant of it.
 type applier func(s *State, at sharedlog.Position, req Request) Result
 
 func applyCorrectly(s *State, at sharedlog.Position, req Request) Result { return s.Apply(at, req) }
@@ -80,19 +81,19 @@ func newTestState() *State {
 	return s
 }
 
-// history is a state, its model, and everything that was done.
+// A history applies random requests to both a State and the model, and compares them.
 type history struct {
 	choose        chooser
 	apply         applier
 	restore       func(s *State, snapshot []byte) error
 	state         *State
-	restoredState *State // goes on from a snapshot
+	restoredState *State // restored from a snapshot, and then given the same requests
 	model         *model
 	at            sharedlog.Position
 	log           []logEntry
-	idCounter     int // ids and secrets
+	idCounter     int // makes IDs and secrets unique
 	requests      []Request
-	apps          bool // half of the requests are those of model_apps_test.go
+	apps          bool // take half of the requests from model_apps_test.go
 }
 
 type logEntry struct {
@@ -105,7 +106,7 @@ func newHistory(choose chooser, apply applier) *history {
 		at: sharedlog.Position{Time: startTime * int64(time.Millisecond)}}
 }
 
-// run does so many requests of any kind, and returns the first thing that is wrong.
+// run applies the given number of random requests, and returns the first mismatch.
 func (h *history) run(requests int) error {
 	for _, req := range initialRequests {
 		if err := h.step(req); err != nil {
@@ -126,14 +127,14 @@ func (h *history) run(requests int) error {
 	return h.checkReplay()
 }
 
-// initialRequests is what histories begin with.
+// Every history starts with initialRequests.
 var initialRequests = []Request{
 	&Seed{Users: []SeedUser{{User: "u0", Login: "l0", Password: "p0"},
 		{User: "u1", Login: "l1", Password: "p1", Groups: []string{"admin"}}}},
 	&AddKey{ID: "k0", Alg: "ES256", Public: []byte{1}, Sealed: []byte{2}},
 }
 
-// advanceTime lets time pass before the next request.
+// advanceTime moves the clock forward by a random amount, often to the edge of a lifetime.
 func (h *history) advanceTime() {
 	ms := pick(h.choose, "pause", 0, 0, 0, 1, second, second, second, 3*second, 10*second-1, 10*second, minute, 5*minute,
 		6*minute, 6*minute+1, 60*minute)
@@ -144,7 +145,7 @@ func (h *history) advanceTime() {
 	h.model.now = h.at.Time / int64(time.Millisecond)
 }
 
-// step does a request, and compares the state with the model.
+// step applies a request, and compares the result and the state with the model's.
 func (h *history) step(req Request) error {
 	h.at.Slot++
 	command := must(Encode(req))
@@ -171,7 +172,7 @@ func (h *history) step(req Request) error {
 	return nil
 }
 
-// compare compares all views with the model.
+// compare checks the results of the state's read methods against the model.
 func (h *history) compare() error {
 	m, s := h.model, h.state
 	for _, u := range m.users {
@@ -289,7 +290,7 @@ func (h *history) compareLegacyStagesAndEvents() error {
 	return nil
 }
 
-// snapshot restores the state's snapshot into the twin.
+// snapshot sets restoredState from a snapshot of the state.
 func (h *history) snapshot() error {
 	snapshot := h.state.Snapshot()
 	h.restoredState = newTestState()
@@ -302,7 +303,7 @@ func (h *history) snapshot() error {
 	return nil
 }
 
-// checkReplay does everything again, from the commands.
+// checkReplay applies the logged commands to a new state, which must equal the original.
 func (h *history) checkReplay() error {
 	replay := newTestState()
 	for _, p := range h.log {
@@ -324,7 +325,7 @@ var (
 
 func legacyHash(n int) Hash { return HashOf("legacy " + strconv.Itoa(n)) }
 
-// userOf returns whom a request is about.
+// userOf returns the user that a request changes, or "" for other kinds of request.
 func userOf(req Request) string {
 	switch req := req.(type) {
 	case *EndSessions:
@@ -347,7 +348,7 @@ func userOf(req Request) string {
 	return ""
 }
 
-// sessionParamsOf returns the session that a request opens; nil: it opens none.
+// sessionParamsOf returns the session that a request opens, or nil.
 func sessionParamsOf(req Request) *SessionParams {
 	switch req := req.(type) {
 	case *LogIn:
@@ -362,7 +363,7 @@ func sessionParamsOf(req Request) *SessionParams {
 	return nil
 }
 
-// uniqueBytes returns bytes that were not drawn before.
+// uniqueBytes returns a different value on each call.
 func (h *history) uniqueBytes() (b [16]byte) {
 	h.idCounter++
 	copy(b[:], fmt.Sprintf("%016d", h.idCounter))
@@ -376,7 +377,8 @@ func (h *history) randomAddress() string {
 	return pick(h.choose, "address", "", "192.0.2.1", "2001:db8::1")
 }
 
-// randomVersion is the version of a user's credentials that a request claims.
+// randomVersion returns a value for a request's Checked field, which is usually the user's current
+// Version.
 func (h *history) randomVersion(user string, allowZero bool) uint32 {
 	u := h.model.user(user)
 	if u == nil || h.rarely() {
@@ -394,14 +396,15 @@ func (h *history) randomSessionParams() SessionParams {
 		Scope:  pick(h.choose, "scope", "", "chat pay"), Agent: pick(h.choose, "agent", "", "curl"), Address: h.randomAddress()}
 	if len(h.model.sessions) > 0 && h.rarely() {
 		sess := pick(h.choose, "session", h.model.sessions...)
-		if h.model.isRetained(sess) { // ids are drawn anew, but for a request that comes again
+		if h.model.isRetained(sess) { // reuse an ID, as a retry does
 			params.Session, params.Token = sess.ID, sess.tokens[0].hash
 		}
 	}
 	return params
 }
 
-// randomSession returns one that there was, mostly one that is alive.
+// randomSession returns an existing session, usually an active one. If there are none, it makes one
+// up.
 func (h *history) randomSession() *modelSession {
 	var alive []*modelSession
 	for _, sess := range h.model.sessions {
@@ -418,7 +421,7 @@ func (h *history) randomSession() *modelSession {
 	return pick(h.choose, "session", alive...)
 }
 
-// randomRequest makes one of any kind.
+// randomRequest returns a request of any kind, and sometimes repeats an earlier one.
 func (h *history) randomRequest() Request {
 	if h.apps && h.choose("apps", 2) == 0 {
 		return h.appRequest()
@@ -569,7 +572,7 @@ func (h *history) randomChange() Request {
 	return &Note{Kind: "log-in-failed", User: user, Address: address, Detail: "비밀번호"}
 }
 
-// TestModel does what the model does, through rapid.
+// TestModel compares State with the model on histories that rapid generates.
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		if err := newHistory(rapidChooser(t), applyCorrectly).run(60); err != nil {
@@ -578,7 +581,7 @@ func TestModel(t *testing.T) {
 	})
 }
 
-// TestModelSeeds does longer histories.
+// TestModelSeeds compares State with the model on longer, seeded histories.
 func TestModelSeeds(t *testing.T) {
 	for seed := range uint64(testsize.Fewer(60)) {
 		if err := newHistory(seededChooser(seed), applyCorrectly).run(400); err != nil {

@@ -13,16 +13,16 @@ import (
 // Hash is the SHA-256 of a secret.
 type Hash [sha256.Size]byte
 
-// HashOf returns the hash of a secret as text.
+// HashOf returns the SHA-256 of a secret.
 func HashOf(secret string) Hash { return sha256.Sum256([]byte(secret)) }
 
-// SessionID names a session, at random.
+// A SessionID is the random ID of a session.
 type SessionID [16]byte
 
-// TokenID is the jti of an access token, at random.
+// A TokenID is the random jti claim of an access token.
 type TokenID [16]byte
 
-// FamilyKey makes the tags of a session's refresh tokens.
+// A FamilyKey is the HMAC key that authenticates a session's refresh tokens.
 type FamilyKey [16]byte
 
 const (
@@ -30,7 +30,7 @@ const (
 	refreshPrefix = "dr_"
 )
 
-// String returns the id as tokens and the API have it: "s_" and 22 characters of base64url.
+// String returns the ID as it appears in tokens and the API: "s_" and 22 characters of base64url.
 func (id SessionID) String() string {
 	return sessionPrefix + base64.RawURLEncoding.EncodeToString(id[:])
 }
@@ -38,16 +38,17 @@ func (id SessionID) String() string {
 // String returns the jti: 22 characters of base64url.
 func (id TokenID) String() string { return base64.RawURLEncoding.EncodeToString(id[:]) }
 
-// ParseSession reads what SessionID.String wrote; false for anything else.
+// ParseSession is the inverse of [SessionID.String]. It returns false for any other string.
 func ParseSession(text string) (id SessionID, ok bool) {
 	rest, ok := strings.CutPrefix(text, sessionPrefix)
 	return id, ok && decodeExactly(id[:], rest)
 }
 
-// ParseTokenID reads what TokenID.String wrote; false for anything else.
+// ParseTokenID is the inverse of [TokenID.String]. It returns false for any other string.
 func ParseTokenID(text string) (id TokenID, ok bool) { ok = decodeExactly(id[:], text); return id, ok }
 
-// decodeExactly decodes base64url that encoding b would give again.
+// decodeExactly decodes text into b. It reports whether text is the canonical base64url encoding of
+// exactly len(b) bytes.
 func decodeExactly(b []byte, text string) bool {
 	if len(text) != base64.RawURLEncoding.EncodedLen(len(b)) {
 		return false
@@ -56,19 +57,22 @@ func decodeExactly(b []byte, text string) bool {
 	return err == nil && copy(b, decoded) == len(b) && base64.RawURLEncoding.EncodeToString(b) == text
 }
 
-// Token is a refresh token: "dr_" and the base64url of
+// A Token is a refresh token. Its text is "dr_" followed by the base64url of these bytes:
 //
-//	 0 16  session
-//	16  4  generation, big endian
-//	20 16  random
-//	36 16  tag: the first half of HMAC-SHA256, under the family's key, of "refresh" and the 36 bytes before
+//	offset  size  content
+//	0       16    session ID
+//	16      4     generation, big-endian
+//	20      16    random
+//	36      16    tag
 //
-// Whoever lacks the key cannot make one whose tag is right, so a wrong tag says nothing about its session.
+// The tag is the first half of the HMAC-SHA256 of "refresh" and the first 36 bytes, with the
+// family's key. Anyone can make up a token with a wrong tag, so such a token must not affect its
+// session.
 type Token [52]byte
 
 const tagOffset = 36
 
-// MakeToken returns the token of a generation of a session.
+// MakeToken returns a session's refresh token for the given generation.
 func MakeToken(key FamilyKey, session SessionID, generation uint32, random [16]byte) (t Token) {
 	copy(t[:], session[:])
 	binary.BigEndian.PutUint32(t[16:], generation)
@@ -77,9 +81,9 @@ func MakeToken(key FamilyKey, session SessionID, generation uint32, random [16]b
 	return t
 }
 
-// Successor returns the token of a generation of a session that is given for another token, whose text is before. It follows
-// from that text and the key: whoever lost the answer and asks again gets the same, however late, and nothing has to be kept
-// for him.
+// Successor returns the refresh token that replaces the token whose text is previous. It is derived
+// from that text and the key, so a client that lost the response gets the same successor on any
+// retry, and the server stores nothing for it.
 func Successor(key FamilyKey, session SessionID, generation uint32, previous string) Token {
 	mac := hmac.New(sha256.New, key[:])
 	mac.Write([]byte("successor" + previous)) // never fails
@@ -93,29 +97,31 @@ func (t *Token) tag(key FamilyKey) []byte {
 	return mac.Sum(nil)[:len(t)-tagOffset]
 }
 
-// ParseToken reads a refresh token's text; false if it cannot be one. It proves nothing: see Genuine.
+// ParseToken is the inverse of [Token.String]. It returns false for malformed input. It does not
+// authenticate the token; see [Token.Genuine].
 func ParseToken(text string) (t Token, ok bool) {
 	rest, ok := strings.CutPrefix(text, refreshPrefix)
 	return t, ok && decodeExactly(t[:], rest)
 }
 
-// Genuine says whether the tag was made with the key; in constant time.
+// Genuine reports whether the token's tag was computed with key. It compares in constant time.
 func (t Token) Genuine(key FamilyKey) bool { return hmac.Equal(t[tagOffset:], t.tag(key)) }
 
-// Session returns the session that the token names.
+// Session returns the ID of the token's session.
 func (t Token) Session() SessionID { return SessionID(t[:16]) }
 
-// Generation returns its number in the session.
+// Generation returns the token's position in its family, starting at 1.
 func (t Token) Generation() uint32 { return binary.BigEndian.Uint32(t[16:]) }
 
-// Hash returns what the state keeps of it: the hash of its text.
+// Hash returns the hash of the token's text, which is what the state stores.
 func (t Token) Hash() Hash { return HashOf(t.String()) }
 
-// String returns the token as clients have it.
+// String returns the token as it is sent to clients.
 func (t Token) String() string { return refreshPrefix + base64.RawURLEncoding.EncodeToString(t[:]) }
 
-// NormalizeLogin returns a login as it is kept and looked up: lower case. The error says what is wrong with it: it has 1
-// to MaxLoginBytes ASCII letters, digits, and characters of ".-_+@", so that no two look alike.
+// NormalizeLogin returns a login in lower case, as it is stored and looked up. It fails unless the
+// login has 1 to MaxLoginBytes ASCII letters, digits and characters from ".-_+@". The restriction
+// to ASCII prevents lookalike logins.
 func NormalizeLogin(login string) (string, error) {
 	normal := strings.Map(func(c rune) rune {
 		if 'A' <= c && c <= 'Z' {
@@ -139,8 +145,8 @@ func validLogin(login string) error {
 	return nil
 }
 
-// ValidUser says what is wrong with a user's id; nil: nothing. It has 1 to MaxUserBytes of A-Z, a-z, 0-9, '.', '_', ':'
-// and '-'.
+// ValidUser returns an error unless id has 1 to MaxUserBytes characters from A-Z, a-z, 0-9, '.',
+// '_', ':' and '-'. An ID that consists only of dots is invalid too.
 func ValidUser(id string) error {
 	if len(id) == 0 || len(id) > MaxUserBytes {
 		return fmt.Errorf("has %d characters; must have 1 to %d", len(id), MaxUserBytes)
@@ -154,7 +160,7 @@ func ValidUser(id string) error {
 	return nil
 }
 
-// validWord says whether a text is 1 to maxBytes of a-z, 0-9, '-', '_', '.' and '/'.
+// validWord reports whether text has 1 to maxBytes characters from a-z, 0-9, '-', '_', '.' and '/'.
 func validWord(text string, maxBytes int) bool {
 	return text != "" && len(text) <= maxBytes && strings.Trim(text, lowerAndDigits+"-_./") == ""
 }

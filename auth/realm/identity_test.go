@@ -9,7 +9,7 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// identityFixture is a realm in which people prove addresses.
+// An identityFixture is a state with two users, and helpers for verifying addresses.
 type identityFixture struct {
 	t         *testing.T
 	state     *State
@@ -23,6 +23,8 @@ func newIdentityFixture(t *testing.T) *identityFixture {
 	return fx
 }
 
+// mustApply applies a request, and checks the result's code, the invariants and a snapshot round
+// trip.
 func (fx *identityFixture) mustApply(req Request, want Code) Result {
 	fx.t.Helper()
 	result := fx.state.Apply(sharedlog.Position{Slot: fx.state.position.Slot + 1, Time: fx.now * int64(time.Millisecond)}, req)
@@ -38,7 +40,7 @@ func (fx *identityFixture) mustApply(req Request, want Code) Result {
 	return result
 }
 
-// sendCode is a code for an identity, and its proof.
+// sendCode stores a login code for an identity, and returns its proof.
 func (fx *identityFixture) sendCode(i Identity) Proof {
 	fx.t.Helper()
 	fx.idCounter++
@@ -47,7 +49,8 @@ func (fx *identityFixture) sendCode(i Identity) Proof {
 	return p
 }
 
-// logInRequest is a log-in with a proof; newcomer is made if the identity is nobody's.
+// logInRequest returns a login with proof p. It creates the user newUserID if no user has the
+// identity.
 func (fx *identityFixture) logInRequest(p Proof, newUserID string) *LogInByCode {
 	fx.idCounter++
 	return &LogInByCode{Proof: p, User: newUserID, Checked: 1, SessionParams: SessionParams{Session: SessionID{fx.idCounter}, Token: Hash{fx.idCounter, 2}}}
@@ -58,13 +61,13 @@ const minji = Identity("mailto:minji@example.com")
 func TestLogInByCode(t *testing.T) {
 	fx := newIdentityFixture(t)
 	p := fx.sendCode(minji)
-	fx.mustApply(fx.logInRequest(p, ""), UserUnknown) // nobody may sign up; the code is not used up
+	fx.mustApply(fx.logInRequest(p, ""), UserUnknown) // sign-up is not allowed; the code stays valid
 	first := fx.logInRequest(p, "u_1")
 	if r := fx.mustApply(first, Done); r.User != "u_1" || r.Session != first.Session {
 		t.Errorf("a sign-up by code: %+v", r)
 	}
 	fx.mustApply(first, Same)
-	fx.mustApply(fx.logInRequest(p, "u_2"), CodeUnknown) // used
+	fx.mustApply(fx.logInRequest(p, "u_2"), CodeUnknown) // already used
 	if r := fx.mustApply(fx.logInRequest(fx.sendCode(minji), "u_2"), Done); r.User != "u_1" {
 		t.Errorf("the second log-in by code is that of %q", r.User)
 	}
@@ -74,9 +77,10 @@ func TestLogInByCode(t *testing.T) {
 	for range MaxCodeTries {
 		fx.mustApply(fx.logInRequest(wrong, ""), CodeWrong)
 	}
-	fx.mustApply(fx.logInRequest(p, ""), CodeUnknown) // there were too many wrong ones
+	fx.mustApply(fx.logInRequest(p, ""), CodeUnknown) // deleted after too many wrong attempts
 	p = fx.sendCode(minji)
-	fx.mustApply(fx.logInRequest(Proof{Hash{8}, p.Code}, ""), CodeUnknown) // somebody else asked for it
+	// The right code with another client's secret.
+	fx.mustApply(fx.logInRequest(Proof{Hash{8}, p.Code}, ""), CodeUnknown)
 	fx.now += CodeLife.Milliseconds()
 	fx.mustApply(fx.logInRequest(p, ""), CodeUnknown)
 	if n := len(fx.state.codes); n != 0 {
@@ -87,7 +91,6 @@ func TestLogInByCode(t *testing.T) {
 	fx.mustApply(fx.logInRequest(fx.sendCode(minji), "u_3"), UserDisabled)
 }
 
-// TestLogInByCodeRequiresSecondFactor: the second factor is asked for after a code, too.
 func TestLogInByCodeRequiresSecondFactor(t *testing.T) {
 	fx := newIdentityFixture(t)
 	fx.mustApply(&AddIdentity{User: "ana", Proof: fx.sendCode(minji)}, Done)
@@ -127,7 +130,8 @@ func TestAddAndRemoveIdentity(t *testing.T) {
 	}
 	fx.mustApply(fx.logInRequest(fx.sendCode(minji), "u_1"), Done)
 	fx.mustApply(&RemoveIdentity{User: "u_1", Identity: minji}, IdentityLast)
-	fx.mustApply(&RemoveIdentity{User: "ana", Identity: "tel:+821012345678"}, Done) // he has a password
+	// Ana can still log in with a password.
+	fx.mustApply(&RemoveIdentity{User: "ana", Identity: "tel:+821012345678"}, Done)
 	if remaining := fx.user("ana").Methods; remaining != nil {
 		t.Errorf("ana has %v left", remaining)
 	}
@@ -137,7 +141,6 @@ func TestAddAndRemoveIdentity(t *testing.T) {
 	fx.mustApply(&AddIdentity{User: "bo", Proof: fx.sendCode("x:more")}, Full)
 }
 
-// TestSocialLoginCompletesPlaceholderOnce: what another provider says is filled in, once, where somebody waits for it.
 func TestSocialLoginCompletesPlaceholderOnce(t *testing.T) {
 	fx := newIdentityFixture(t)
 	id, callback := Hash{70}, AddCode{ID: Hash{70}, Identity: "google:1", Code: Hash{71}, Sealed: []byte{2}, MustExist: true}
@@ -147,7 +150,7 @@ func TestSocialLoginCompletesPlaceholderOnce(t *testing.T) {
 		t.Errorf("what waits is %v, %v", sealed, ok)
 	}
 	fx.mustApply(fx.logInRequest(Proof{ID: id}, "u_1"), CodeUnknown)
-	fx.now += CodeLife.Milliseconds() // he took his time there
+	fx.now += CodeLife.Milliseconds() // a placeholder outlives CodeLife
 	fx.mustApply(&callback, Done)
 	fx.mustApply(&callback, Same)
 	if _, ok := fx.state.PendingCode(id); ok {
@@ -175,7 +178,6 @@ func TestSocialLoginCompletesPlaceholderOnce(t *testing.T) {
 	}
 }
 
-// TestRewindClockLimitsIdentitiesAndCodes: after a clock that was ahead, nothing of theirs is of the future.
 func TestRewindClockLimitsIdentitiesAndCodes(t *testing.T) {
 	fx := newIdentityFixture(t)
 	correctTime := fx.now

@@ -13,28 +13,29 @@ const (
 	MaxInvitationLife = 90 * 24 * time.Hour
 )
 
-// Invitation lets one person sign up, until Expires.
+// An Invitation lets one person sign up before Expires.
 type Invitation struct {
 	Code    Hash
-	Groups  []string // that he gets
+	Groups  []string // the groups of the new user
 	By      string
 	Expires int64 // Unix milliseconds
 }
 
-// Invite keeps the hash of a code. Refused: Full, Invalid. The same again is Same.
+// Invite stores an invitation. A retry gets Same. Errors: Full, Invalid.
 type Invite struct {
 	Invitation
 	Address string
 }
 
-// Uninvite takes an invitation back. Refused: InviteUnknown.
+// Uninvite revokes an invitation. Errors: InviteUnknown.
 type Uninvite struct {
 	Code    Hash
 	By      string
 	Address string
 }
 
-// AcceptInvite is SignUp with a code, which is spent if it makes a user. Refused also: InviteUnknown.
+// AcceptInvite is SignUp with an invitation code, which is used up if a user is created. It can
+// also fail with InviteUnknown.
 type AcceptInvite struct {
 	Code Hash
 	SignUp
@@ -88,7 +89,7 @@ func (req *Uninvite) apply(s *State) Result {
 
 func (req *AcceptInvite) apply(s *State) Result {
 	if s.users[req.User] != nil {
-		return req.SignUp.apply(s) // the same again, or another's id
+		return req.SignUp.apply(s) // a retry, or the ID is taken
 	}
 	if !s.Invited(req.Code) {
 		return resultOf(InviteUnknown)
@@ -100,7 +101,7 @@ func (req *AcceptInvite) apply(s *State) Result {
 	return result
 }
 
-// useInvitation uses up an invitation, if there is one, and returns the groups that it gives.
+// useInvitation deletes an invitation and returns its groups, or nil if it does not exist.
 func (s *State) useInvitation(code Hash) []string {
 	i := s.invitations[code]
 	if i == nil {
@@ -124,7 +125,7 @@ func (s *State) Inviter(code Hash) string {
 	return s.invitations[code].By
 }
 
-// Invitations returns those that are good, the next to end first. Their Groups are not to be changed.
+// Invitations returns the unexpired invitations, sorted by expiry. Do not modify their Groups.
 func (s *State) Invitations() []Invitation {
 	var all []Invitation
 	for _, i := range sortedValues(s.invitations, compareInvitations) {

@@ -139,7 +139,7 @@ func (m *model) reuseGrant(sess *modelSession, req *UseBoundGrant) Result {
 	return result
 }
 
-// appRequest returns one of the requests of this file.
+// appRequest returns a random request of one of the kinds that this file models.
 func (h *history) appRequest() Request {
 	client, address := pick(h.choose, "client", "shop", "wiki"), h.randomAddress()
 	params := SessionParams{Session: h.uniqueBytes(), Key: h.uniqueBytes(), Token: h.uniqueHash(), Client: client, Address: address}

@@ -6,39 +6,39 @@ import (
 	"strconv"
 )
 
-// model is a realm as its documentation reads: lists that are searched, and nothing forgotten but by looking at the
-// time.
+// A model is a naive implementation of the package documentation. It searches lists instead of
+// indexing them, and mostly filters by time instead of deleting.
 type model struct {
 	now      int64
 	requests int
 	users    []*modelUser
 	sessions []*modelSession // in the order in which they were opened
 	keys     []Key
-	revoked  []Revocation // all there ever were
+	revoked  []Revocation // never deleted
 	legacy   []*modelLegacy
 	stages   map[string]Stage
-	events   []Event // all there ever were
+	events   []Event // never deleted
 	clients  []string
-	grants   []AddGrant // that were neither used nor revoked
+	grants   []AddGrant // only those that are neither used nor revoked
 }
 
 type modelUser struct {
 	User
-	usedRecoveryCodes []Hash   // recovery codes
-	legacyCutoffs     []int    // requests that ended everything
-	usedSteps         []uint64 // TOTP steps that were used, of the present secret
+	usedRecoveryCodes []Hash
+	legacyCutoffs     []int    // numbers of the requests that revoked all legacy tokens
+	usedSteps         []uint64 // TOTP steps used with the current secret
 
-	resets       []modelReset // all there ever were
+	resets       []modelReset // never deleted
 	trustedEmail string
 }
 
 type modelSession struct {
-	Session                  // but for what the tokens say
+	Session                  // view fills in the fields that depend on the tokens
 	tokens     []modelToken  // by generation
-	rotated    []int64       // when each became the current one
-	revocation *Revocation   // that ended it
-	reason     string        // it ended
-	login      *modelSession // with which it ends
+	rotated    []int64       // when each token became current
+	revocation *Revocation   // nil unless the session was revoked
+	reason     string        // the reason for the revocation
+	login      *modelSession // the login session to which it is bound, or nil
 }
 
 type modelToken struct {
@@ -79,7 +79,7 @@ func (m *model) byLogin(login string) *modelUser {
 	return nil
 }
 
-// isRetained says whether the session is remembered.
+// isRetained reports whether the state should still have the session.
 func (m *model) isRetained(sess *modelSession) bool {
 	if sess.revocation != nil {
 		return m.now <= sess.revocation.Expires
@@ -96,7 +96,7 @@ func (m *model) session(id SessionID) *modelSession {
 	return nil
 }
 
-// sessionsOf returns what a user has that has not ended.
+// sessionsOf returns a user's sessions that are not revoked, oldest first.
 func (m *model) sessionsOf(user string) (all []*modelSession) {
 	for _, sess := range m.sessions {
 		if sess.User == user && sess.revocation == nil && m.isRetained(sess) {
@@ -117,7 +117,7 @@ func (sess *modelSession) inGrace(now int64) bool {
 	return sess.revocation == nil && len(sess.tokens[last].sealed) > 0 && now < sess.rotated[last]+10*second
 }
 
-// view is the session as the state should show it.
+// view returns the Session that the state should return at now.
 func (sess *modelSession) view(now int64) Session {
 	view, last := sess.Session, len(sess.tokens)-1
 	view.Generation, view.Current, view.Rotated = uint32(len(sess.tokens)), sess.tokens[last].hash, sess.rotated[last]
@@ -130,7 +130,7 @@ func (sess *modelSession) view(now int64) Session {
 	return view
 }
 
-// legacyDeadline says when a token of the older system is forgotten.
+// legacyDeadline returns the time at which a legacy token is deleted.
 func (m *model) legacyDeadline(l *modelLegacy) int64 {
 	if m.legacyRevoked(l) || l.session != nil {
 		return l.Expires + 180*day
@@ -156,7 +156,7 @@ func (m *model) addEvent(kind, user, by string, session SessionID, address, deta
 	m.events = append(m.events, Event{uint64(len(m.events) + 1), m.now, kind, user, by, session, address, detail})
 }
 
-// apply does a request, and returns the result that is right.
+// apply applies a request, and returns the expected result.
 func (m *model) apply(now int64, req Request) Result {
 	m.now = now
 	m.requests++
@@ -257,7 +257,7 @@ func (m *model) seed(req *Seed) (result Result) {
 	return result
 }
 
-// sessionResult is a result of a session.
+// sessionResult returns a result with the details of a session.
 func (m *model) sessionResult(c Code, sess *modelSession) Result {
 	return Result{Code: c, User: sess.User, Session: sess.ID, Generation: uint32(len(sess.tokens)), Scope: sess.Scope,
 		Groups: m.user(sess.User).Groups}
@@ -291,7 +291,8 @@ func (m *model) logIn(req *LogIn) Result {
 	return result
 }
 
-// checkLogin says whether what was checked, and the second factor, let the user in, and uses that up.
+// checkLogin checks the user's status, version and second factor. On success, it uses up the second
+// factor.
 func (u *modelUser) checkLogin(checked uint32, step uint64, recovery Hash) Code {
 	switch {
 	case u.Disabled:
@@ -439,7 +440,7 @@ func (m *model) tokenRevoked(id TokenID) bool {
 	})
 }
 
-// changeUser does what is about one user who must exist.
+// changeUser applies the requests that change one existing user.
 func (m *model) changeUser(req Request) Result {
 	u := m.user(userOf(req))
 	if u == nil {
@@ -528,7 +529,7 @@ func (m *model) changeTOTP(u *modelUser, req Request) Result {
 	return Result{User: u.ID}
 }
 
-// view is the user as the state should show him.
+// view returns the User that the state should return.
 func (u *modelUser) view() User {
 	view := u.User
 	view.Recovery = nil
@@ -557,7 +558,8 @@ func (m *model) revokeAllSessions(u *modelUser, keep SessionID, reason, by, addr
 	return ended
 }
 
-// signs is when a key begins to sign; it retires when it has a successor that has for 6 minutes.
+// publishedKeys returns the keys that are published at now. A key retires 6 minutes after its
+// successor starts to sign.
 func (m *model) publishedKeys(now int64) (all []Key) {
 	for i, k := range m.keys {
 		if i+1 < len(m.keys) {

@@ -9,7 +9,7 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// mutateAfter is a realm with one mistake, made after requests that were done.
+// mutateAfter returns a mutant that calls mutate after every request.
 func mutateAfter(mutate func(s *State, req Request, result Result)) applier {
 	return func(s *State, at sharedlog.Position, req Request) Result {
 		result := s.Apply(at, req)
@@ -18,7 +18,7 @@ func mutateAfter(mutate func(s *State, req Request, result Result)) applier {
 	}
 }
 
-// mutateAfterSuccess is one made after requests of one type that succeeded.
+// mutateAfterSuccess returns a mutant that calls mutate after each successful request of type Q.
 func mutateAfterSuccess[Q Request](mutate func(s *State, req Q, result *Result)) applier {
 	return func(s *State, at sharedlog.Position, req Request) Result {
 		result := s.Apply(at, req)
@@ -29,7 +29,7 @@ func mutateAfterSuccess[Q Request](mutate func(s *State, req Q, result *Result))
 	}
 }
 
-// mutateBefore is one made before requests of one type.
+// mutateBefore returns a mutant that calls mutate before each request of type Q.
 func mutateBefore[Q Request](mutate func(s *State, req Q)) applier {
 	return func(s *State, at sharedlog.Position, req Request) Result {
 		if req, ok := req.(Q); ok {
@@ -40,7 +40,8 @@ func mutateBefore[Q Request](mutate func(s *State, req Q)) applier {
 	}
 }
 
-// undoIf undoes what a request did, if its result says so, but answers the same.
+// undoIf returns a mutant that rolls back the selected requests, but returns their original
+// results.
 func undoIf(shouldUndo func(req Request, result Result) bool) applier {
 	return func(s *State, at sharedlog.Position, req Request) Result {
 		snapshot := s.Snapshot()
@@ -55,7 +56,7 @@ func undoIf(shouldUndo func(req Request, result Result) bool) applier {
 	}
 }
 
-// reopen lets a session that ended go on.
+// reopen makes a revoked session active again.
 func reopen(s *State, sess *session) {
 	if sess != nil && sess.Ended != 0 {
 		sess.Ended = 0
@@ -64,7 +65,7 @@ func reopen(s *State, sess *session) {
 	}
 }
 
-// mutants are mistakes that a realm might have.
+// mutants returns variants of State.Apply with one deliberate bug each.
 func mutants() map[string]applier {
 	all := map[string]applier{
 		"reuse does not end the family": undoIf(func(_ Request, result Result) bool { return result.Code == Reuse }),
@@ -231,7 +232,7 @@ func mutants() map[string]applier {
 	return all
 }
 
-// snapshotMutants are mistakes of Restore.
+// snapshotMutants returns functions that damage a restored state, as a bug in Restore would.
 func snapshotMutants() map[string]func(s *State) {
 	return map[string]func(s *State){
 		"forgets what is sealed": func(s *State) { s.grace = nil },
@@ -256,7 +257,8 @@ func snapshotMutants() map[string]func(s *State) {
 
 const maxMutantSeeds = 300
 
-// firstSeeds are the seeds from which on mutants are tried that few seeds catch; the others begin at 0.
+// firstSeeds returns the seed to start from for mutants that few seeds catch, to save time. Other
+// mutants start at seed 0.
 func firstSeeds() map[string]uint64 {
 	return map[string]uint64{"a reset always takes the second factor": 4, "a reset code outlives new groups": 4,
 		"a short password loses its second factor": 5, "a reset code without an end": 6, "no second factor": 6,
@@ -286,7 +288,8 @@ func TestMutants(t *testing.T) {
 	}
 }
 
-// wantCaught runs seeds from the first on until one finds something, be it by a panic.
+// wantCaught tries seeds from first on, and fails the test unless one of them gives an error or a
+// panic.
 func wantCaught(t *testing.T, first uint64, run func(seed uint64) error) {
 	t.Helper()
 	for seed := first; seed < first+maxMutantSeeds; seed++ {
@@ -308,7 +311,8 @@ func wantCaught(t *testing.T, first uint64, run func(seed uint64) error) {
 	t.Errorf("not caught by %d seeds", maxMutantSeeds)
 }
 
-// TestMutantWrappersAloneAreNotCaught sees to it that what the mutants wrap is right otherwise: a mutant of nothing is not caught.
+// A wrapper that mutates nothing must pass. Otherwise, the wrappers themselves would make every
+// mutant fail.
 func TestMutantWrappersAloneAreNotCaught(t *testing.T) {
 	for name, wrap := range ordered(map[string]applier{
 		"after":  mutateAfter(func(*State, Request, Result) {}),
@@ -323,7 +327,7 @@ func TestMutantWrappersAloneAreNotCaught(t *testing.T) {
 	}
 }
 
-// keepsReset is a realm in which a code of AddReset outlives requests of a type.
+// keepsReset returns a mutant in which a user's reset code survives requests of type Q.
 func keepsReset[Q Request](user func(req Q) string) applier {
 	return func(s *State, at sharedlog.Position, req Request) Result {
 		typed, ok := req.(Q)
@@ -338,7 +342,7 @@ func keepsReset[Q Request](user func(req Q) string) applier {
 	}
 }
 
-// resetMutants are mistakes with codes of AddReset.
+// resetMutants returns mutants with bugs in the handling of reset codes.
 func resetMutants() map[string]applier {
 	change := func(f func(s *State, u *user, req *ResetPassword)) applier {
 		return mutateBefore(func(s *State, req *ResetPassword) {
@@ -404,7 +408,6 @@ func resetMutants() map[string]applier {
 	}
 }
 
-// TestRacesCatchMutants sees to it that races find mistakes.
 func TestRacesCatchMutants(t *testing.T) {
 	for _, name := range []string{"reuse does not end the family", "grace without limit",
 		"no grace", "another successor",

@@ -14,15 +14,16 @@ import (
 	"dongne/internal/testsize"
 )
 
-// race is two nodes over one log, and a few clients that do something about one session of one user at once: slots that
-// are contended, creates whose answer is lost, nodes that die between the commit and the reply.
+// A race simulates two nodes that share a log, and a few clients that concurrently use one user's
+// session. It includes contention for slots, lost responses from the store, and nodes that crash
+// between the commit and the reply.
 type race struct {
 	rng    *rand.Rand
 	apply  applier
 	slots  map[uint64][]byte
 	nodes  [2]*sharedlog.Replica[*Call, Result]
 	apps   [2]*raceMachine
-	starts int           // nodes that were started
+	starts int           // number of node starts, which gives each a unique writer ID
 	now    time.Duration // since startTime
 	ops    []*raceOp
 	step   int
@@ -31,14 +32,14 @@ type race struct {
 // raceOp is a request of a client.
 type raceOp struct {
 	req            Request
-	earliestStep   int // step before which it is not asked
-	node           int // that was asked last
-	sentAt, doneAt int // steps
+	earliestStep   int
+	node           int // the node that got the request
+	sentAt, doneAt int // step numbers
 	lost           bool
 	result         Result
 }
 
-// raceMachine applies as mutants do.
+// A raceMachine is a Machine that applies requests with a given applier, such as a mutant.
 type raceMachine struct {
 	Machine
 	apply applier
@@ -58,7 +59,7 @@ var (
 	raceTokens  = []Hash{HashOf("t1"), HashOf("t2"), HashOf("t3")} // of generations 1 to 3; the last is current
 )
 
-// raceStart is the log before the race: a user, a session at generation 3.
+// raceStart returns the log before a race. It creates a user with a session at generation 3.
 func raceStart() []Request {
 	return []Request{
 		&SignUp{User: "ana", Login: "ana", Password: "p1"},
@@ -118,7 +119,8 @@ func (r *race) request(n int) Request {
 	return uniqueCopy(&Refresh{Session: raceSession, Generation: uint32(tokenIndex + 1), Token: raceTokens[tokenIndex]}, mark)
 }
 
-// uniqueCopy returns the request as one of a client's tries: with an address, a successor, a session of its own.
+// uniqueCopy returns a copy of req that differs from all other attempts, by deriving its address,
+// session or successor from mark.
 func uniqueCopy(req Request, mark string) Request {
 	switch req := req.(type) {
 	case *EndSession:
@@ -153,7 +155,8 @@ func uniqueCopy(req Request, mark string) Request {
 
 const maxRaceSteps = 2000
 
-// run lets everything happen, in some order, until all clients have their answer.
+// run steps the nodes in random order until every client has a response, and then checks the
+// history.
 func (r *race) run() error {
 	pace := pick(r.choose, "pace", time.Millisecond, 100*time.Millisecond, 3*time.Second)
 	pending := len(r.ops)
@@ -196,8 +199,8 @@ func (r *race) send(op *raceOp) {
 	r.nodes[op.node].Enqueue(op, call)
 }
 
-// restart ends a node, and starts it anew. Its clients do not know what became of their requests; they ask again,
-// anywhere, with the token that they have.
+// restart crashes a node and starts it again. Its pending requests are marked as lost, and their
+// clients retry on a random node with the same token.
 func (r *race) restart(node int) {
 	r.start(node)
 	for i, op := range r.ops {
@@ -214,7 +217,7 @@ func (r *race) restart(node int) {
 	}
 }
 
-// stepNode performs the next operation of a node.
+// stepNode performs a node's next store operation.
 func (r *race) stepNode(node int) error {
 	replica := r.nodes[node]
 	switch op := replica.Next(r.clock()); op.Kind {
@@ -230,7 +233,7 @@ func (r *race) stepNode(node int) error {
 			r.slots[op.Slot] = op.Data
 		}
 		switch {
-		case outcome <= 1: // the answer was lost, or the request
+		case outcome <= 1: // 0 loses the response, and 1 loses the request
 			replica.Created(sharedlog.Unknown, nil)
 		case taken:
 			replica.Created(sharedlog.Taken, nil)
@@ -241,15 +244,16 @@ func (r *race) stepNode(node int) error {
 	return nil
 }
 
-// sessionModel is what a sequence of requests should do to the session, in the plainest words.
+// A sessionModel is the sequential specification of the race's session.
 type sessionModel struct {
 	tokens          []Hash
 	rotated         int64
 	ended, disabled bool
-	passwordChanges int // that were set
+	passwordChanges int
 }
 
-// apply says what comes of a request at a time, and which successor its client gets.
+// apply returns the expected code for a request at a time, and the successor that its client should
+// get.
 func (f *sessionModel) apply(req Request, at int64) (Code, Hash) {
 	last := len(f.tokens) - 1
 	switch req := req.(type) {
@@ -297,8 +301,9 @@ func (f *sessionModel) apply(req Request, at int64) (Code, Hash) {
 	return Done, Hash{}
 }
 
-// checkLinearizable looks for an order of what happened that explains all answers: of the log's times, and in which nothing comes
-// before what was answered before it was asked.
+// checkLinearizable searches for a sequential order of the requests that explains all responses.
+// The order must respect the log's times, and a request cannot precede one that finished before it
+// was sent.
 func (r *race) checkLinearizable() error {
 	var happened []*raceOp
 	times := r.commitTimes()
@@ -306,7 +311,7 @@ func (r *race) checkLinearizable() error {
 		at, logged := times[keyOf(op.req)]
 		switch {
 		case op.lost && !logged:
-			continue // it never was
+			continue // the request never reached the log
 		case op.lost:
 			op.result.At = at
 		}
@@ -324,12 +329,12 @@ func (r *race) checkLinearizable() error {
 	return r.checkNodesAgree()
 }
 
-// keyOf tells requests apart.
+// keyOf returns a string that identifies a request.
 func keyOf(req Request) string {
 	return string(must(Encode(req)))
 }
 
-// commitTimes is when each request of the log was done first, in milliseconds.
+// commitTimes returns the time in milliseconds at which each request first appears in the log.
 func (r *race) commitTimes() map[string]int64 {
 	times := map[string]int64{}
 	for slot := uint64(1); r.slots[slot] != nil; slot++ {
@@ -343,7 +348,8 @@ func (r *race) commitTimes() map[string]int64 {
 	return times
 }
 
-// hasLinearization says whether some order of what is left explains all answers.
+// hasLinearization reports whether some order of the remaining operations, starting from f,
+// explains their results.
 func hasLinearization(f sessionModel, remaining []*raceOp) bool {
 	if len(remaining) == 0 {
 		return true
@@ -367,7 +373,8 @@ func hasLinearization(f sessionModel, remaining []*raceOp) bool {
 	return false
 }
 
-// gotSuccessor says whether the client of a refresh gets this successor.
+// gotSuccessor reports whether a successful refresh returned this successor. It returns true for
+// all other operations.
 func gotSuccessor(op *raceOp, successor Hash) bool {
 	req, ok := op.req.(*Refresh)
 	switch {
@@ -381,7 +388,8 @@ func gotSuccessor(op *raceOp, successor Hash) bool {
 	return true
 }
 
-// checkNodesAgree reads the log to its end on both nodes, which must be equal then, and sound.
+// checkNodesAgree replays the log on both nodes. Their states must be equal and satisfy the
+// invariants.
 func (r *race) checkNodesAgree() error {
 	var snapshot [2][]byte
 	for node := range r.nodes {
@@ -404,7 +412,7 @@ func (r *race) checkNodesAgree() error {
 	return nil
 }
 
-// TestConcurrentRequestsAreLinearizable runs many interleavings of two to five clients; each has an order that explains it.
+// This runs many interleavings of two to five clients.
 func TestConcurrentRequestsAreLinearizable(t *testing.T) {
 	codes, lost, seeds := map[Code]int{}, 0, testsize.Fewer(10_000)
 	for seed := range uint64(seeds) {

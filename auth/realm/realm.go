@@ -410,5 +410,5 @@ func (s *State) advance(at sharedlog.Position) {
 	s.expireNames()
 }
 
-// resultOf returns a result that has only an error code.
+// resultOf returns a result that has only a code.
 func resultOf(c Code) Result { return Result{Code: c} }

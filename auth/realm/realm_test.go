@@ -11,18 +11,19 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// positionAt is a place in the log so many milliseconds after startTime.
+// positionAt returns a log position ms milliseconds after startTime.
 func positionAt(ms int64) sharedlog.Position {
 	return sharedlog.Position{Slot: 1, Time: (startTime + ms) * int64(time.Millisecond)}
 }
 
-// scenario is a state, to which things happen at times.
+// A scenario applies requests to a state at explicit times.
 type scenario struct {
 	t     *testing.T
 	state *State
 }
 
-// mustApply applies a request, which must be answered by code.
+// mustApply applies a request ms milliseconds after startTime. It checks the result's code and the
+// state's invariants.
 func (sc scenario) mustApply(ms int64, req Request, want Code) Result {
 	sc.t.Helper()
 	result := sc.state.Apply(positionAt(ms), req)
@@ -35,12 +36,13 @@ func (sc scenario) mustApply(ms int64, req Request, want Code) Result {
 	return result
 }
 
+// sessionNamed returns session parameters whose ID and first token are derived from name.
 func sessionNamed(name string) SessionParams {
 	hash := HashOf(name)
 	return SessionParams{Session: SessionID(hash[:16]), Token: hash, Client: "web", Address: "192.0.2.1"}
 }
 
-// TestRefreshGrace follows a client whose answer was lost, to the millisecond.
+// The first rotation is at 1000 ms, so its grace period ends at 11,000 ms.
 func TestRefreshGrace(t *testing.T) {
 	refresh := func(generation uint32, token, next string) *Refresh {
 		return &Refresh{Session: sessionNamed("one").Session, Generation: generation, Token: HashOf(token), Next: HashOf(next),
@@ -98,7 +100,7 @@ func TestRefreshGrace(t *testing.T) {
 	})
 }
 
-// TestSessionExpires follows a session to its ends.
+// An idle session expires after 30 days, and a refreshed one after 180 days.
 func TestSessionExpires(t *testing.T) {
 	sc := scenario{t, New()}
 	refresh := func(generation int) *Refresh {
@@ -127,7 +129,8 @@ func TestSessionExpires(t *testing.T) {
 	sc.mustApply(180*day, refresh(7), SessionExpired)
 }
 
-// TestKeyRotationSchedule rotates keys: published for the caches first, signing then, retired when the last token is gone.
+// A key is published first, signs once the caches have expired, and retires after its last token
+// has expired.
 func TestKeyRotationSchedule(t *testing.T) {
 	sc := scenario{t, New()}
 	if k, ok := sc.state.SigningKey(startTime); ok {
@@ -163,7 +166,6 @@ func TestKeyRotationSchedule(t *testing.T) {
 	sc.mustApply(3*day, &AddKey{ID: "then"}, Done)
 }
 
-// TestStateLimitsAreEnforced fills a small state.
 func TestStateLimitsAreEnforced(t *testing.T) {
 	sc := scenario{t, New()}
 	sc.state.limits = limits{users: 2, sessions: 4, perUser: 2, keys: 1, revocations: 3, legacy: 1, routes: 1, events: 5}
@@ -185,7 +187,7 @@ func TestStateLimitsAreEnforced(t *testing.T) {
 	sc.mustApply(3, &RevokeToken{ID: TokenID{1}, Expires: startTime + 1000}, Done)
 	sc.mustApply(3, &RevokeToken{ID: TokenID{2}, Expires: startTime + 1000}, Done)
 	sc.mustApply(3, &RevokeToken{ID: TokenID{3}, Expires: startTime + 1000}, Full)
-	sc.mustApply(4, &EndSessions{User: "u1"}, Done) // never refused
+	sc.mustApply(4, &EndSessions{User: "u1"}, Done) // the limit on revocations does not apply to sessions
 	sc.mustApply(10*minute, &LogIn{User: "u2", Checked: 1, SessionParams: sessionNamed("4")}, Done)
 	sc.mustApply(10*minute, &SetStage{Route: "chat", Stage: StageDual}, Done)
 	sc.mustApply(10*minute, &SetStage{Route: "pay", Stage: StageDual}, Full)
@@ -201,7 +203,6 @@ func TestStateLimitsAreEnforced(t *testing.T) {
 	}
 }
 
-// TestMalformedRequestsAreInvalid refuses what cannot be meant.
 func TestMalformedRequestsAreInvalid(t *testing.T) {
 	sc := scenario{t, raceStartState(t)}
 	for _, req := range []Request{
@@ -218,7 +219,6 @@ func TestMalformedRequestsAreInvalid(t *testing.T) {
 	}
 }
 
-// TestEventsFilter asks the audit trail.
 func TestEventsFilter(t *testing.T) {
 	sc := scenario{t, New()}
 	for n := range 20 {
@@ -248,7 +248,7 @@ func TestEventsFilter(t *testing.T) {
 	}
 }
 
-// TestViewsStay keeps what views returned, while the state goes on.
+// Values that the read methods have returned must not change when later requests are applied.
 func TestViewsStay(t *testing.T) {
 	h := newHistory(seededChooser(3), applyCorrectly)
 	type view struct {
@@ -279,7 +279,6 @@ func TestViewsStay(t *testing.T) {
 	}
 }
 
-// TestCodeAndStageNames names every code and stage, once.
 func TestCodeAndStageNames(t *testing.T) {
 	seen := map[string]bool{}
 	for c := range numCodes {
@@ -301,7 +300,7 @@ func TestCodeAndStageNames(t *testing.T) {
 	}
 }
 
-// TestNormalizeLogin folds ASCII letters, and takes nothing that looks like them.
+// NormalizeLogin converts ASCII letters to lower case, and rejects Unicode lookalikes.
 func TestNormalizeLogin(t *testing.T) {
 	for login, want := range map[string]string{"Ana": "ana", "a.b-c_d+e@F9": "a.b-c_d+e@f9",
 		strings.Repeat("A", MaxLoginBytes): strings.Repeat("a", MaxLoginBytes)} {

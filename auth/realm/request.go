@@ -26,7 +26,7 @@ type SignUp struct {
 	Address  string
 }
 
-// An SessionParams describes the session that a request opens.
+// SessionParams describes the session that a request opens.
 type SessionParams struct {
 	Session SessionID
 	Key     FamilyKey

@@ -213,7 +213,7 @@ func (s *State) Recovery(id string) (details Recovery, removesTOTP bool) {
 	return *u.reset.recovery, u.reset.removeTOTP
 }
 
-// isValid reports whether there is a code, and it has not expired.
+// isValid reports whether r exists and has not expired.
 func (r *reset) isValid(now int64) bool { return r != nil && now < r.expires }
 
 // recoveringUsers returns the IDs of the users who have a valid code from AddRecovery.

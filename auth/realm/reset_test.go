@@ -13,18 +13,18 @@ import (
 	"dongne/internal/wire"
 )
 
-// modelReset is a code of AddReset.
+// A modelReset is a reset code in the model.
 type modelReset struct {
 	code       Hash
 	at         int64
-	version    uint32 // of the user when it was made
+	version    uint32 // the user's Version when the code was created
 	removeTOTP bool
 }
 
-// voidResets makes the codes that there are useless.
+// voidResets invalidates all of the user's reset codes.
 func (u *modelUser) voidResets() {
 	for i := range u.resets {
-		u.resets[i].version = 0 // which nobody has
+		u.resets[i].version = 0 // versions start at 1
 	}
 }
 
@@ -73,7 +73,6 @@ func (m *model) resetPassword(req *ResetPassword) Result {
 	return Result{User: u.ID, Ended: m.revokeAllSessions(u, SessionID{}, "password", "", req.Address)}
 }
 
-// randomAddReset makes a code for a user.
 func (h *history) randomAddReset() Request {
 	req := &AddReset{User: h.randomUser(), Code: h.uniqueHash(), RemoveTOTP: h.choose("factor too", 2) == 0, By: pick(h.choose, "by", "", "mailer"),
 		Address: h.randomAddress()}
@@ -84,7 +83,8 @@ func (h *history) randomAddReset() Request {
 	return req
 }
 
-// randomResetFollowUp often uses a code soon after it was made or used, or sets the password otherwise; nil: something else is to come.
+// randomResetFollowUp often returns a request that uses or invalidates a recent reset code.
+// Otherwise, it returns nil.
 func (h *history) randomResetFollowUp() Request {
 	user := ""
 	for _, req := range h.requests[max(0, len(h.requests)-3):] {
@@ -116,7 +116,6 @@ func (h *history) randomResetFollowUp() Request {
 	return &ResetPassword{User: user, Code: r.code, Password: password, Address: h.randomAddress()}
 }
 
-// TestResetCodeWorksOnceWithinAnHour: a code is good for an hour, to the millisecond, and once.
 func TestResetCodeWorksOnceWithinAnHour(t *testing.T) {
 	sc := scenario{t, New()}
 	sc.mustApply(0, &SignUp{User: "u1", Login: "ana", Password: "p"}, Done)
@@ -137,8 +136,8 @@ func TestResetCodeWorksOnceWithinAnHour(t *testing.T) {
 	}
 }
 
-// TestLogFromBeforeResetCodesIsReadable reads a log and its snapshot that were written before there were codes of AddReset: a line a slot, with its time in
-// nanoseconds and its command.
+// The file has one line per slot, with its time in nanoseconds and its command in hexadecimal, and
+// a line with the resulting snapshot.
 func TestLogFromBeforeResetCodesIsReadable(t *testing.T) {
 	text := must(os.ReadFile("testdata/log-without-resets.txt"))
 	s, kinds := newTestState(), map[kind]bool{}

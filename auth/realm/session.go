@@ -117,8 +117,9 @@ func (s *State) sessionResult(c Code, sess *session) Result {
 		Groups: s.users[sess.User].Groups, Sealed: sess.Sealed}
 }
 
-// openSession opens a session that room has accepted. If the user is at the limit, it first revokes their
-// least recently used session. sealed is the encrypted first refresh token, or nil.
+// openSession opens a session that checkNewSession has accepted. If the user is at the limit, it
+// first revokes their least recently used session. sealed is the encrypted first refresh token, or
+// nil.
 func (s *State) openSession(u *user, params *SessionParams, sealed []byte) Result {
 	ended := 0
 	if len(u.alive) >= s.limits.perUser {

@@ -2,7 +2,7 @@ package realm
 
 import "testing"
 
-// TestStatusEventsAtTheLimit: a position works until its event is dropped from the audit trail.
+// A position is usable until its event is dropped from the audit log.
 func TestStatusEventsAtTheLimit(t *testing.T) {
 	s := New()
 	s.limits.events = 3

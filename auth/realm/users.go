@@ -9,13 +9,13 @@ import (
 // maxScannedUsers limits the work of one call of Users, which blocks writes.
 const maxScannedUsers = 100_000
 
-// A UserCursor is the position after a page of users. The zero Place is the start.
+// A UserCursor is the position after a page of users. The zero value is the start.
 type UserCursor struct {
 	Created int64
 	ID      string
 }
 
-// Users returns up to limit users after a place, newest first. A user matches if their ID, login,
+// Users returns up to limit users after a cursor, newest first. A user matches if their ID, login,
 // name or one of their addresses contains text in any case, or if they have the normalized address.
 // The result next is zero after the last page. An earlier page may have fewer users than limit.
 func (s *State) Users(after UserCursor, text string, address Identity, limit int) (found []User, next UserCursor) {

@@ -8,29 +8,29 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// User is what is known of a user. Its slices are not to be changed.
+// A User is a copy of a user's record. Do not modify its slices.
 type User struct {
 	ID       string
 	Login    string
 	Name     string
 	Methods  Methods // addresses and linked accounts
-	Password string  // its hash; "": none
+	Password string  // the hash, or "" for a user without a password
 	Groups   []string
 	TOTP     TOTP
-	Recovery []Hash // of the recovery codes that were not used
-	Version  uint32 // counts, from 1, what the password and the second factor have been
+	Recovery []Hash // hashes of the unused recovery codes
+	Version  uint32 // starts at 1, and increases when the password or the second factor changes
 	Disabled bool
 	Short    bool  // the password is too short without a second factor
-	Created  int64 // Unix milliseconds, as all times
-	Changed  int64 // the password
-	LoggedIn int64 // last; 0: never
+	Created  int64 // Unix milliseconds, like all times
+	Changed  int64 // when the password was last set
+	LoggedIn int64 // time of the last login, or 0
 }
 
 // TOTP is a user's second factor.
 type TOTP struct {
-	Secret  []byte // sealed; nil: he has none
-	Pending []byte // sealed, waits to be confirmed; nil: none
-	Step    uint64 // the last that was used
+	Secret  []byte // encrypted; nil if the user has no second factor
+	Pending []byte // an encrypted secret that awaits confirmation, or nil
+	Step    uint64 // the last time step that was used
 }
 
 // Session is a family of refresh tokens.
@@ -41,20 +41,20 @@ type Session struct {
 	Scope      string
 	Agent      string
 	Address    string
-	Created    int64 // Unix milliseconds, as all times
-	Used       int64 // the last log-in or refresh
-	Rotated    int64 // since the current token is
-	Expires    int64 // unless it is rotated
-	End        int64 // whatever is done
-	Ended      int64 // 0: it has not
+	Created    int64 // Unix milliseconds, like all times
+	Used       int64 // time of the last login or refresh
+	Rotated    int64 // when the current token was issued
+	Expires    int64 // when the session expires unless it is refreshed
+	End        int64 // the latest possible expiry
+	Ended      int64 // when the session was revoked, or 0
 	Generation uint32
 	Key        FamilyKey
 	Current    Hash
-	Previous   Hash   // zero: none
-	Sealed     []byte // the current token, sealed under the one before, within Grace
+	Previous   Hash   // zero in generation 1
+	Sealed     []byte // the current token, encrypted with the previous one; retained for Grace
 }
 
-// Alive says whether the session counts at a time.
+// Alive reports whether the session is neither revoked nor expired at now.
 func (sess *Session) Alive(now int64) bool { return sess.Ended == 0 && now < sess.Expires }
 
 // Key is a signing key.
@@ -62,13 +62,13 @@ type Key struct {
 	ID        string // kid
 	Alg       string
 	Public    []byte // JWK
-	Sealed    []byte // the private key
-	Published int64  // Unix milliseconds, as all times
-	Signs     int64  // from when it does
-	Retires   int64  // from when it is not published; 0: it has no successor
+	Sealed    []byte // the encrypted private key
+	Published int64  // Unix milliseconds, like all times
+	Signs     int64  // when the key starts to sign
+	Retires   int64  // when the key stops being published; 0 while it has no successor
 }
 
-// RevocationKind says what a revocation is about.
+// A RevocationKind distinguishes revoked sessions from revoked tokens.
 type RevocationKind uint8
 
 // Kinds of revocations.
@@ -85,12 +85,13 @@ func (k RevocationKind) String() string {
 	return "session"
 }
 
-// Revocation is something that verifiers must not accept, as long as a token of it may live.
+// A Revocation identifies a session or token that verifiers must reject. It is retained until all
+// affected tokens have expired.
 type Revocation struct {
 	Seq     uint64
 	Kind    RevocationKind
 	ID      [16]byte
-	Expires int64 // Unix milliseconds: after it, it is forgotten
+	Expires int64 // when the revocation is deleted, in Unix milliseconds
 }
 
 // Text returns the sid or jti that the tokens carry.
@@ -101,19 +102,19 @@ func (r Revocation) Text() string {
 	return SessionID(r.ID).String()
 }
 
-// Legacy is a token of the older system.
+// A Legacy describes a token that was imported from a legacy system.
 type Legacy struct {
 	User      string
-	Expires   int64     // Unix milliseconds, as all times
-	Revoked   bool      // alone, or with all of its user's
-	Exchanged int64     // 0: it was not
-	Session   SessionID // that it was exchanged for
+	Expires   int64     // Unix milliseconds, like all times
+	Revoked   bool      // individually, or together with all of the user's tokens
+	Exchanged int64     // time of the exchange, or 0
+	Session   SessionID // the session that the exchange opened
 }
 
-// Position returns the place of the last slot.
+// Position returns the log position of the last applied slot.
 func (s *State) Position() sharedlog.Position { return s.position }
 
-// Now returns its time in Unix milliseconds.
+// Now returns the state's time in Unix milliseconds.
 func (s *State) Now() int64 { return s.now }
 
 // view returns a copy of the user, or false if u is nil.
@@ -124,17 +125,18 @@ func (u *user) view() (User, bool) {
 	return u.User, true
 }
 
-// User returns a user; false: there is none of this id.
+// User returns the user with an ID, or false if there is none.
 func (s *State) User(id string) (User, bool) {
 	return s.users[id].view()
 }
 
-// UserByLogin returns the user of a normal login; false: there is none.
+// UserByLogin returns the user with a normalized login, or false if there is none.
 func (s *State) UserByLogin(login string) (User, bool) {
 	return s.byLogin[login].view()
 }
 
-// Session returns a session, alive or not; false: there is none, or it is long over.
+// Session returns a session, even if it is revoked or expired. It returns false if the session
+// never existed or has been deleted.
 func (s *State) Session(id SessionID) (Session, bool) {
 	if sess := s.sessions[id]; sess != nil {
 		return sess.Session, true
@@ -142,7 +144,7 @@ func (s *State) Session(id SessionID) (Session, bool) {
 	return Session{}, false
 }
 
-// Sessions returns the sessions of a user that are alive at a time, in the order in which they were opened.
+// Sessions returns the user's sessions that are alive at now, oldest first.
 func (s *State) Sessions(user string, now int64) []Session {
 	u := s.users[user]
 	if u == nil {
@@ -160,10 +162,11 @@ func (s *State) Sessions(user string, now int64) []Session {
 // IDAlg is the algorithm of ID tokens, unless a client asks for another.
 const IDAlg = "RS256"
 
-// Keys returns the keys for access tokens that are published at a time, in the order in which they sign.
+// Keys returns the keys for access tokens that are published at now, in the order in which they
+// sign.
 func (s *State) Keys(now int64) []Key { return publishedKeys(s.keys, now) }
 
-// IDKeys returns those for ID tokens alone.
+// IDKeys is like Keys, for the keys that sign only ID tokens.
 func (s *State) IDKeys(now int64) []Key { return publishedKeys(s.idKeys, now) }
 
 func publishedKeys(keys []Key, now int64) []Key {
@@ -176,11 +179,11 @@ func publishedKeys(keys []Key, now int64) []Key {
 	return all
 }
 
-// SigningKey returns the key that signs access tokens at a time; false: there are no keys. By a clock behind the log's, it may be
-// that none does yet: then it is the first.
+// SigningKey returns the key that signs access tokens at now, or false if there are no keys. If the
+// caller's clock lags the log's and no key has started to sign, it returns the first key.
 func (s *State) SigningKey(now int64) (Key, bool) { return signingKey(s.keys, now) }
 
-// SigningIDKey returns the key that signs ID tokens with IDAlg, in the same way.
+// SigningIDKey is like SigningKey, for ID tokens that use IDAlg.
 func (s *State) SigningIDKey(now int64) (Key, bool) { return signingKey(s.idKeys, now) }
 
 func signingKey(keys []Key, now int64) (Key, bool) {
@@ -196,9 +199,9 @@ func signingKey(keys []Key, now int64) (Key, bool) {
 	return current, true
 }
 
-// Revocations returns the revocations after a sequence number, and the number of the newest ever. reset: what was
-// between is no longer known, or never was here: then items are all that there are, and whoever asks must forget the
-// others.
+// Revocations returns the revocations after a sequence number, and the newest sequence number. If
+// after is too old or too new, reset is true and items is the complete list, which replaces the
+// caller's list.
 func (s *State) Revocations(after uint64) (items []Revocation, seq uint64, reset bool) {
 	return itemsAfter(s.revocations, s.seq, after)
 }
@@ -212,16 +215,16 @@ func itemsAfter[T any](all []T, newest, after uint64) (items []T, seq uint64, re
 	return slices.Clip(all[after-dropped:]), newest, false
 }
 
-// RevokedSession says whether a session is revoked, by what is known now.
+// RevokedSession reports whether the state has a revocation for the session.
 func (s *State) RevokedSession(id SessionID) bool {
 	sess := s.sessions[id]
 	return sess != nil && sess.Ended != 0
 }
 
-// RevokedToken says whether a token is revoked by its own id.
+// RevokedToken reports whether an access token was revoked individually.
 func (s *State) RevokedToken(id TokenID) bool { return s.revoked[id] }
 
-// Legacy returns a token of the older system by its hash; false: it is unknown.
+// Legacy returns the legacy token with a hash, or false if it is unknown.
 func (s *State) Legacy(hash Hash) (Legacy, bool) {
 	l := s.legacy[hash]
 	if l == nil {
@@ -232,7 +235,7 @@ func (s *State) Legacy(hash Hash) (Legacy, bool) {
 	return token, true
 }
 
-// Stage returns the stage of a route; StageUnset: it was never set.
+// Stage returns the stage of a route, or StageUnset if it has none.
 func (s *State) Stage(route string) Stage { return s.stages[route] }
 
 // RouteStage is a route with its stage.
@@ -250,31 +253,31 @@ func (s *State) Stages() []RouteStage {
 	return all
 }
 
-// Counts says how much there is.
+// Counts holds the number of objects in the state.
 type Counts struct {
 	Users       int
-	Sessions    int // that have not ended, though they may have expired
-	Ended       int // that are still known
+	Sessions    int // not revoked, but possibly expired
+	Ended       int // revoked sessions that are still retained
 	Keys        int
 	Revocations int
 	Legacy      int
 	Events      int // in memory
 }
 
-// Counts returns how much there is.
+// Counts returns the number of objects of each kind.
 func (s *State) Counts() Counts {
 	alive := len(s.due.heap)
 	return Counts{len(s.users), alive, len(s.sessions) - alive, len(s.keys), len(s.revocations), len(s.legacy),
 		len(s.events)}
 }
 
-// Kinds of events, beside those of Note.
+// These are the kinds of audit events. A [Note] can add other kinds.
 const (
 	EventSignUp          = "sign-up"
 	EventLogIn           = "log-in"
 	EventLogInRefused    = "log-in-refused" // Detail: the Code
-	EventReuse           = "refresh-reuse"  // Detail: which generation
-	EventSessionEnded    = "session-ended"  // Detail: why
+	EventReuse           = "refresh-reuse"  // Detail: the generation
+	EventSessionEnded    = "session-ended"  // Detail: the reason
 	EventTokenRevoked    = "token-revoked"  // Detail: its jti
 	EventPassword        = "password-changed"
 	EventDisabled        = "user-disabled"
@@ -284,12 +287,12 @@ const (
 	EventTOTPConfirmed   = "totp-confirmed"
 	EventTOTPRemoved     = "totp-removed"
 	EventKeyAdded        = "key-added"       // Detail: its id
-	EventLegacyImported  = "legacy-imported" // Detail: how many
+	EventLegacyImported  = "legacy-imported" // Detail: the counts
 	EventLegacyRevoked   = "legacy-revoked"
 	EventLegacyExchanged = "legacy-exchanged" // Detail: the client
 	EventLegacyRefused   = "legacy-refused"   // Detail: the Code
-	EventStage           = "stage-set"        // Detail: the route, from what, to what
-	EventSeeded          = "users-seeded"     // Detail: how many
+	EventStage           = "stage-set"        // Detail: the route, its old stage and its new stage
+	EventSeeded          = "users-seeded"     // Detail: the number of users
 	EventResetAdded      = "reset-code-made"  // Detail: whether it removes the second factor
 	EventAPIKey          = "api-key-made"     // Detail: its name
 	EventClient          = "client-set"       // Detail: its id
@@ -302,7 +305,7 @@ const (
 	EventPrimarySet      = "primary-address-set"    // Detail: its kind
 	EventResetRefused    = "password-reset-refused" // Detail: the Code
 	EventUserRemoved     = "user-removed"
-	EventUserChanged     = "user-changed" // Detail: what of him
+	EventUserChanged     = "user-changed" // Detail: the names of the changed fields
 	EventEmailSet        = "email-set"
 	EventInvited         = "invitation-made"
 	EventUninvited       = "invitation-removed"
@@ -313,19 +316,19 @@ type Event struct {
 	Seq     uint64
 	At      int64 // Unix milliseconds
 	Kind    string
-	User    string    // whom it is about
-	By      string    // who did it; "": the user himself, or the service
-	Session SessionID // zero: none
+	User    string    // the affected user
+	By      string    // the actor, or "" for the user or auth itself
+	Session SessionID // optional
 	Address string
 	Detail  string
 }
 
-// Filter selects events. Its zero fields select all.
+// A Filter selects events. A zero field matches every event.
 type Filter struct {
 	Kind  string
-	User  string // whom they are about, or who did it
+	User  string // matches the affected user or the actor
 	Since int64  // Unix milliseconds
-	Until int64  // before this
+	Until int64  // exclusive
 }
 
 func (f *Filter) matches(e *Event) bool {
