@@ -104,7 +104,7 @@ func normalizePhone(text, country string) (string, error) {
 		subscriber, domestic = digits, true
 	}
 	if domestic && country != "" {
-		digits = country + strings.TrimPrefix(subscriber, "0") // +82 010 … is how many write it
+		digits = country + strings.TrimPrefix(subscriber, "0") // many people write +82 010 …
 	} else if !international {
 		return "", errors.New("must start with + and a country code")
 	}

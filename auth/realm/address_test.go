@@ -34,13 +34,13 @@ func TestParseAddress(t *testing.T) {
 		".minji@example.com", "min ji@example.com", "minji@example.com\r\nBcc: a@example.com", "minji@127.0.0.1", "a@b@example.com", "민지@example.com",
 		"minji@한글.한국", "010", "+", "00", "+0101234567", "010-1234-5678-9999-0000", "010-1234-567x", "+82+1012345678"} {
 		if got, err := ParseAddress(typed, "82"); err == nil {
-			t.Errorf("ReadAddress(%q) = %q", typed, got)
+			t.Errorf("ParseAddress(%q) = %q, want an error", typed, got)
 		}
 	}
 	if got, err := ParseAddress("010-1234-5678", ""); err == nil {
-		t.Errorf("a number of no country is %q", got)
+		t.Errorf("ParseAddress(national number) without a default country = %q, want an error", got)
 	}
 	if got, err := ParseAddress("+82 10-1234-5678", ""); err != nil || got != "tel:+821012345678" {
-		t.Errorf("a number with its country is %q, %v", got, err)
+		t.Errorf("ParseAddress(international number) without a default country = %q, %v; want tel:+821012345678", got, err)
 	}
 }

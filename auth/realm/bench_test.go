@@ -37,7 +37,7 @@ func benchState(b *testing.B, users, sessions int) *State {
 func benchApply(b *testing.B, s *State, req Request) {
 	req = must(Decode(must(Encode(req))))
 	if result := s.Apply(positionAt(0), req); result.Code != Done {
-		b.Fatalf("%T: %v", req, result.Code)
+		b.Fatalf("Apply(%T) = %v, want Done", req, result.Code)
 	}
 }
 
@@ -124,7 +124,7 @@ func benchCommands(b *testing.B, s *State, commands [][]byte) {
 	b.ResetTimer()
 	for i, command := range commands {
 		if result := s.Apply(positionAt(int64(i)), must(Decode(command))); result.Code != Done {
-			b.Fatalf("command %d: %v", i, result.Code)
+			b.Fatalf("Apply(command %d) = %v, want Done", i, result.Code)
 		}
 	}
 }

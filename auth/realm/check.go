@@ -213,7 +213,11 @@ func (s *State) checkIdentities() error {
 			found, len(s.byIdentity), len(s.codes), len(s.codesDue.heap))
 	}
 	for id, pending := range s.codes {
-		if pending.id != id || !s.codesDue.has(pending) || pending.identity.valid() == (pending.hash == Hash{}) || pending.tries >= MaxCodeTries || pending.expires > s.now+ProviderLife.Milliseconds() {
+		isIndexed := pending.id == id && s.codesDue.has(pending)
+		// A code has an identity if and only if it has a hash.
+		isConsistent := pending.identity.valid() == (pending.hash != Hash{})
+		expiresLate := pending.expires > s.now+ProviderLife.Milliseconds()
+		if !isIndexed || !isConsistent || pending.tries >= MaxCodeTries || expiresLate {
 			return fmt.Errorf("code %x is indexed incorrectly or expires too late", id[:4])
 		}
 	}

@@ -155,7 +155,9 @@ func (s *State) addConsent(user, client, scope string) {
 	scopes := strings.Fields(s.consents[user][client] + " " + scope)
 	slices.Sort(scopes)
 	merged := strings.Join(slices.Compact(scopes), " ")
-	if _, known := s.consents[user][client]; !known && len(s.consents[user]) >= MaxConsents || len(merged) > MaxScopeBytes {
+	_, known := s.consents[user][client]
+	tooMany := !known && len(s.consents[user]) >= MaxConsents
+	if tooMany || len(merged) > MaxScopeBytes {
 		return
 	}
 	if s.consents[user] == nil {

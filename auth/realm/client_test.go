@@ -43,10 +43,10 @@ func TestGrantWorksOnce(t *testing.T) {
 	// Another client cannot revoke the session.
 	sc.mustApply(0, useGrantRequest("one", "other", "b"), Unknown)
 	if result := sc.mustApply(20*day, useGrantRequest("one", "shop", "b"), Reuse); result.Ended != 1 || !sc.state.RevokedSession(GrantSession("one")) {
-		t.Error("a code that came again did not end its session")
+		t.Error("reusing a code did not revoke its session")
 	}
 	if result := sc.mustApply(20*day, useGrantRequest("one", "shop", "a"), Reuse); result.Ended != 0 {
-		t.Error("a session ended twice")
+		t.Error("reusing a code again revoked its session a second time")
 	}
 }
 
@@ -79,7 +79,7 @@ func TestConsentAccumulatesAndCanBeWithdrawn(t *testing.T) {
 		sc.mustApply(0, req, Done)
 	}
 	if sc.state.HasConsent("ana", "shop", "") {
-		t.Error("allowed without consent")
+		t.Error("HasConsent before any consent = true, want false")
 	}
 	allow("three", "openid profile")
 	allow("four", "openid email")
@@ -87,11 +87,11 @@ func TestConsentAccumulatesAndCanBeWithdrawn(t *testing.T) {
 		t.Errorf("consents mismatch (-want +got):\n%s", diff)
 	}
 	if !sc.state.HasConsent("ana", "shop", "email profile") || sc.state.HasConsent("ana", "shop", "openid groups") || sc.state.HasConsent("bo", "shop", "openid") {
-		t.Error("another scope is allowed than was")
+		t.Error("HasConsent must be true for ana's granted scopes, and false for other scopes and users")
 	}
 	sc.mustApply(0, useGrantRequest("three", "shop", "a"), Done)
 	if result := sc.mustApply(0, &LeaveClient{User: "ana", Client: "shop"}, Done); result.Ended != 1 || sc.state.Consents("ana") != nil {
-		t.Errorf("left a client: %d sessions ended, still allowed: %v", result.Ended, sc.state.Consents("ana"))
+		t.Errorf("LeaveClient ended %d sessions and left the consents %v, want 1 and none", result.Ended, sc.state.Consents("ana"))
 	}
 	sc.mustApply(0, &LeaveClient{User: "ana", Client: "shop"}, Unknown)
 	// Must not match the login session, whose client is empty.
@@ -121,7 +121,7 @@ func TestIDKeysRotateIndependently(t *testing.T) {
 		access, _ := sc.state.SigningKey(at)
 		id, _ := sc.state.SigningIDKey(at)
 		if access.ID != "ES256"+want || id.ID != IDAlg+want {
-			t.Errorf("at %d sign %s and %s, want the keys %s", at, access.ID, id.ID, want)
+			t.Errorf("at %d, the signing keys are %s and %s, want key %s of each kind", at, access.ID, id.ID, want)
 		}
 	}
 	if n := len(sc.state.Keys(startTime)) + len(sc.state.IDKeys(startTime+7*minute)); n != 3 {
@@ -164,7 +164,7 @@ func TestRevokeClientRemovesSessionsAndConsents(t *testing.T) {
 	sc.mustApply(0, &PutClient{Client: Client{ID: "shop"}}, Done)
 	result := sc.mustApply(1, &RevokeClient{RemoveClient{ID: "shop"}}, Done)
 	if result.Ended != 1 || !sc.state.RevokedSession(GrantSession("one")) || sc.state.Consents("ana") != nil {
-		t.Errorf("%d sessions ended, consents %v", result.Ended, sc.state.Consents("ana"))
+		t.Errorf("RevokeClient ended %d sessions and left the consents %v, want 1 and none", result.Ended, sc.state.Consents("ana"))
 	}
 	sc.mustApply(1, useGrantRequest("two", "shop", "b"), Unknown)
 }

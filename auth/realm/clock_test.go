@@ -25,7 +25,7 @@ func TestCorrectRepairsStateAfterClockWasAhead(t *testing.T) {
 	logIn := func(at time.Duration, id byte) {
 		t.Helper()
 		if r := apply(at, &LogIn{User: "u0", Checked: 1, SessionParams: SessionParams{Session: SessionID{id}, Key: FamilyKey{id}, Token: Hash{id}, Client: "web"}}); r.Code != Done {
-			t.Fatalf("log-in %d: %v", id, r.Code)
+			t.Fatalf("LogIn(session %d) = %v, want Done", id, r.Code)
 		}
 	}
 	apply(0, &Seed{Users: []SeedUser{{User: "u0", Login: "u0", Password: "p"}}})
@@ -45,10 +45,10 @@ func TestCorrectRepairsStateAfterClockWasAhead(t *testing.T) {
 		t.Fatalf("after the correction: %v", err)
 	}
 	if got, want := m.State.Now(), correctTime.UnixMilli(); got != want {
-		t.Errorf("it is %d ms, want %d", got, want)
+		t.Errorf("Now() = %d, want %d", got, want)
 	}
 	if key, known := m.State.SigningKey(correctTime.Add(day + time.Hour).UnixMilli()); !known || key.ID != "two" {
-		t.Errorf("a day later %q signs", key.ID)
+		t.Errorf("SigningKey a day later = %q, want \"two\"", key.ID)
 	}
 	for id, expiry := range map[byte]time.Duration{1: IdleLife + time.Second, 3: IdleLife + time.Minute} {
 		sess, known := m.State.Session(SessionID{id})

@@ -142,7 +142,8 @@ func (s *State) checkProof(p Proof) (*loginCode, Code) {
 	case lc.hash == p.Code:
 		return lc, Done
 	}
-	if lc.tries++; lc.tries >= MaxCodeTries {
+	lc.tries++
+	if lc.tries >= MaxCodeTries {
 		s.deleteCode(lc)
 	}
 	return nil, CodeWrong

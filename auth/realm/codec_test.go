@@ -84,7 +84,7 @@ func TestEncodeDecodeRoundTrip(t *testing.T) {
 		}
 	}
 	if emptyRequest(0) != nil || emptyRequest(numKinds) != nil {
-		t.Error("there is a request of no kind")
+		t.Error("emptyRequest returned a request for an invalid kind, want nil")
 	}
 }
 
@@ -125,7 +125,7 @@ func TestEncodeLimits(t *testing.T) {
 			t.Errorf("Decode of %s at its limit: %v", name, err)
 		}
 		if _, err := Encode(c.beyond); err == nil || !strings.Contains(err.Error(), name) {
-			t.Errorf("Encode of %s beyond its limit: %v", name, err)
+			t.Errorf("Encode of %s beyond its limit = %v, want an error that names the field", name, err)
 		}
 	}
 }
@@ -137,11 +137,11 @@ func TestDecodeRejectsMalformedCommands(t *testing.T) {
 		command := must(Encode(randomRequest(k, rng)))
 		for n := range command {
 			if got, err := Decode(command[:n]); err == nil {
-				t.Fatalf("Decode of %d of %d bytes = %+v", n, len(command), got)
+				t.Fatalf("Decode(first %d of %d bytes) = %+v, want an error", n, len(command), got)
 			}
 		}
 		if got, err := Decode(append(slices.Clone(command), 0)); err == nil {
-			t.Fatalf("Decode with a byte behind = %+v", got)
+			t.Fatalf("Decode with a trailing byte = %+v, want an error", got)
 		}
 	}
 	rehash := must(Encode(&Rehash{User: "u", Checked: 1, Password: "p"}))
@@ -160,7 +160,7 @@ func TestDecodeRejectsMalformedCommands(t *testing.T) {
 		"endless number":     append([]byte{1, note}, bytes.Repeat([]byte{0xff}, 20)...),
 	} {
 		if got, err := Decode(junk); err == nil {
-			t.Errorf("Decode of %s = %+v", name, got)
+			t.Errorf("Decode(%s) = %+v, want an error", name, got)
 		}
 	}
 }
@@ -182,7 +182,7 @@ func FuzzDecode(f *testing.F) {
 		}
 		again, err := Encode(req)
 		if err != nil || !bytes.Equal(again, command) {
-			t.Fatalf("read %+v, which is written %x (%v), not %x", req, again, err, command)
+			t.Fatalf("Encode(%+v) = %x, %v; want the input %x", req, again, err, command)
 		}
 		s := raceStartState(t)
 		for range 2 {
@@ -203,7 +203,7 @@ func raceStartState(t testing.TB) *State {
 	s := New()
 	for i, req := range raceStart() {
 		if result := s.Apply(positionAt(int64(i)*second), req); result.Code != Done {
-			t.Fatalf("%T: %v", req, result.Code)
+			t.Fatalf("Apply(%T) = %v, want Done", req, result.Code)
 		}
 	}
 	return s
@@ -245,7 +245,7 @@ func populatedState(t testing.TB) *State {
 		&AddCode{ID: Hash{13}, Sealed: []byte{1}},
 	} {
 		if result := s.Apply(h.at, req); result.Code != Done {
-			t.Fatalf("%T%+v: %v", req, req, result.Code)
+			t.Fatalf("Apply(%T%+v) = %v, want Done", req, req, result.Code)
 		}
 	}
 	s.limits.events = 30
@@ -272,23 +272,23 @@ func TestRestoreRejectsDamagedSnapshot(t *testing.T) {
 	wantRejected := func(damage string, position int, damaged []byte) {
 		t.Helper()
 		if err := fresh.Restore(damaged); err == nil {
-			t.Fatalf("Restore took a snapshot %s %d", damage, position)
+			t.Fatalf("Restore accepted a snapshot %s %d", damage, position)
 		}
 	}
 	for n := range snapshot {
 		wantRejected("cut at byte", n, snapshot[:n])
 	}
-	wantRejected("with bytes behind", 1, append(slices.Clone(snapshot), 0))
+	wantRejected("with trailing bytes:", 1, append(slices.Clone(snapshot), 0))
 	for bit := range 8 * len(snapshot) {
 		damaged := slices.Clone(snapshot)
 		damaged[bit/8] ^= 1 << (bit % 8)
-		wantRejected("without bit", bit, damaged)
+		wantRejected("with a flip of bit", bit, damaged)
 	}
 	if !bytes.Equal(fresh.Snapshot(), empty) {
-		t.Fatal("a snapshot that was refused changed the state")
+		t.Fatal("a rejected snapshot changed the state")
 	}
 	if err := fresh.Restore(snapshot); err != nil || !bytes.Equal(fresh.Snapshot(), snapshot) {
-		t.Errorf("Restore of the whole: %v", err)
+		t.Errorf("Restore(intact snapshot) = %v, want nil and an identical state", err)
 	}
 }
 
@@ -308,7 +308,7 @@ func TestRestoreForged(t *testing.T) {
 		}
 	}
 	if accepted == 0 {
-		t.Error("nothing was taken: the checksum was not made right")
+		t.Error("Restore accepted no forged snapshot, so the test probably computes the wrong checksum")
 	}
 }
 
@@ -322,10 +322,10 @@ func restoreForged(t testing.TB, body []byte) bool {
 		return false
 	}
 	if err := s.Check(); err != nil {
-		t.Fatalf("Restore took what is not sound: %v", err)
+		t.Fatalf("Restore accepted a state that fails Check: %v", err)
 	}
 	if err := newTestState().Restore(s.Snapshot()); err != nil {
-		t.Fatalf("Restore took what is not taken again: %v", err)
+		t.Fatalf("Restore accepted a state whose own snapshot it rejects: %v", err)
 	}
 	return true
 }
@@ -342,17 +342,17 @@ func TestIDsAndTokensRoundTrip(t *testing.T) {
 		var b [16]byte
 		copy(b[:], rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "bytes"))
 		if got, ok := ParseSession(SessionID(b).String()); !ok || got != b {
-			t.Fatalf("ParseSession(%v) = %v, %v", SessionID(b), got, ok)
+			t.Fatalf("ParseSession(%v) = %v, %v; want the same ID, true", SessionID(b), got, ok)
 		}
 		if got, ok := ParseTokenID(TokenID(b).String()); !ok || got != b {
-			t.Fatalf("ParseTokenID(%v) = %v, %v", TokenID(b), got, ok)
+			t.Fatalf("ParseTokenID(%v) = %v, %v; want the same ID, true", TokenID(b), got, ok)
 		}
 		generation := rapid.Uint32().Draw(t, "generation")
 		token := MakeToken(FamilyKey{1}, b, generation, [16]byte{3})
 		got, ok := ParseToken(token.String())
 		if !ok || got != token || got.Session() != b || got.Generation() != generation ||
 			got.Hash() != HashOf(token.String()) {
-			t.Fatalf("ParseToken(%v) = %v, %v", token, got, ok)
+			t.Fatalf("ParseToken(%v) = %v, %v; want the same token, true", token, got, ok)
 		}
 	})
 	good := SessionID{9}.String()
@@ -360,7 +360,7 @@ func TestIDsAndTokensRoundTrip(t *testing.T) {
 		"S_" + good[2:],
 		good[:22] + "=" + good[23:], good[:20] + "\r\n" + good[22:], good[:10] + "+" + good[11:]} {
 		if id, ok := ParseSession(text); ok {
-			t.Errorf("ParseSession(%q) = %v", text, id)
+			t.Errorf("ParseSession(%q) = %v, true; want false", text, id)
 		}
 	}
 }
@@ -369,13 +369,13 @@ func TestIDsAndTokensRoundTrip(t *testing.T) {
 func TestTokenGenuine(t *testing.T) {
 	token := MakeToken(FamilyKey{1}, SessionID{2}, 3, [16]byte{4})
 	if !token.Genuine(FamilyKey{1}) || token.Genuine(FamilyKey{2}) {
-		t.Error("a token is not genuine, or with any key")
+		t.Error("Genuine must be true for the token's key, and false for another key")
 	}
 	for bit := range 8 * len(token) {
 		other := token
 		other[bit/8] ^= 1 << (bit % 8)
 		if other.Genuine(FamilyKey{1}) {
-			t.Errorf("genuine without bit %d", bit)
+			t.Errorf("Genuine = true after flipping bit %d, want false", bit)
 		}
 	}
 	// Made with another implementation of HMAC-SHA256.

@@ -28,22 +28,22 @@ func TestRemoveUserErasesDataAndRetiresID(t *testing.T) {
 	sc.mustApply(1, &RemoveUser{User: "ana", Checked: 9, Reserved: day}, Stale)
 	result := sc.mustApply(1, &RemoveUser{User: "ana", Checked: 1, Reserved: day, By: "ana", Address: "192.0.2.7"}, Done)
 	if result.Ended != 1 || !sc.state.RevokedSession(SessionID{1}) {
-		t.Errorf("%d sessions ended", result.Ended)
+		t.Errorf("RemoveUser ended %d sessions, want 1 revoked session", result.Ended)
 	}
 	sc.mustApply(2, &Refresh{Session: SessionID{1}, Generation: 1, Token: Hash{1}, Next: Hash{2}}, SessionEnded)
 	snapshot := sc.state.Snapshot()
 	for _, personal := range []string{"Ana Kim", "ana@example.com", "ana's phone", "192.0.2.7", "ana: login-taken", "proven@example.com"} {
 		if bytes.Contains(snapshot, []byte(personal)) {
-			t.Errorf("the snapshot has %q", personal)
+			t.Errorf("the snapshot still contains %q", personal)
 		}
 	}
 	deletions, seq, reset := sc.state.Deletions(0)
 	if diff := cmp.Diff([]Deletion{{1, "ana", startTime + 1}}, deletions); diff != "" || seq != 1 || reset {
-		t.Errorf("departures up to %d, reset %v, mismatch (-want +got):\n%s", seq, reset, diff)
+		t.Errorf("Deletions(0) has seq %d and reset %v, want 1 and false; items (-want +got):\n%s", seq, reset, diff)
 	}
 	sc.mustApply(day, &SignUp{User: "u_2", Login: "ana"}, LoginTaken)
 	if restored := New(); restored.Restore(snapshot) != nil || restored.IsLoginAvailable("ana") || !restored.Retired("ana") {
-		t.Error("a restored state gives the name away")
+		t.Error("after a restore, ana's login must be reserved and her ID retired")
 	}
 	// The new user would inherit the old one's data in other services.
 	sc.mustApply(day+1, &SignUp{User: "ana", Login: "ana"}, LoginTaken)
@@ -51,7 +51,7 @@ func TestRemoveUserErasesDataAndRetiresID(t *testing.T) {
 	sc.mustApply(day+1, &RemoveUser{User: "ana"}, UserUnknown)
 	sc.mustApply(31*day, &Note{Kind: "later"}, Done)
 	if deletions, seq, reset := sc.state.Deletions(0); len(deletions) != 0 || seq != 1 || !reset {
-		t.Errorf("a month later: %v up to %d, reset %v", deletions, seq, reset)
+		t.Errorf("Deletions(0) a month later = %v, %d, %v; want none, 1, true", deletions, seq, reset)
 	}
 }
 
@@ -64,7 +64,7 @@ func TestOldLoginStaysReserved(t *testing.T) {
 	sc.mustApply(0, change("ana", "anna"), Done)
 	sc.mustApply(0, change("u_1", "cho"), Done)
 	if u, _ := sc.state.UserByLogin("anna"); u.ID != "ana" {
-		t.Errorf("anna is %q", u.ID)
+		t.Errorf("UserByLogin(anna) has ID %q, want ana", u.ID)
 	}
 	sc.mustApply(1, change("bo", "ana"), LoginTaken)
 	sc.mustApply(1, change("bo", "cho@example.com"), LoginTaken)
@@ -97,7 +97,7 @@ func TestInvitationWorksOnceUntilExpiry(t *testing.T) {
 	sc.mustApply(0, accept(1, "dee"), Same)
 	sc.mustApply(0, accept(1, "eve"), InviteUnknown)
 	if u, _ := sc.state.User("dee"); !cmp.Equal(u.Groups, []string{"pay:read"}) {
-		t.Errorf("dee is in %v", u.Groups)
+		t.Errorf("dee's groups = %v, want [pay:read]", u.Groups)
 	}
 	sc.mustApply(0, &Uninvite{Code: Hash{2}}, Done)
 	sc.mustApply(0, accept(2, "eve"), InviteUnknown)
@@ -117,7 +117,7 @@ func TestUsersSearchAndStablePagination(t *testing.T) {
 	}
 	for text, want := range map[string]int{"name 1": users / 2, "USER29": 1, "example.com": users, "nobody": 0} {
 		if found, next := sc.state.Users(UserCursor{}, text, "", users); len(found) != want || next != (UserCursor{}) {
-			t.Errorf("%d users have %q, want %d", len(found), text, want)
+			t.Errorf("found %d users for %q, want %d", len(found), text, want)
 		}
 	}
 	seen, cursor := map[string]bool{}, UserCursor{}
@@ -126,7 +126,7 @@ func TestUsersSearchAndStablePagination(t *testing.T) {
 		found, cursor = sc.state.Users(cursor, "", "", 4)
 		for _, u := range found {
 			if seen[u.ID] {
-				t.Errorf("%s twice", u.ID)
+				t.Errorf("%s appears on two pages", u.ID)
 			}
 			seen[u.ID] = true
 		}

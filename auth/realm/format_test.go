@@ -35,7 +35,7 @@ func TestOldSnapshotOmitsOnlyWhatCanBeRecovered(t *testing.T) {
 		t.Error("the snapshot in format 1 lists the trusted address")
 	}
 	if got := restore().users["anna"].Methods.Contact().TrustedEmail; got != "anna@example.com" {
-		t.Errorf("the seeded address is %q after a restore", got)
+		t.Errorf("TrustedEmail after a restore = %q, want the seeded address", got)
 	}
 
 	s.Apply(at, &SetEmail{User: "anna", Email: "other@example.com"})

@@ -166,7 +166,7 @@ func (h *history) step(req Request) error {
 	if h.restoredState != nil {
 		h.apply(h.restoredState, h.at, decoded)
 		if !bytes.Equal(h.restoredState.Snapshot(), h.state.Snapshot()) {
-			return fmt.Errorf("after %T%+v: what goes on from a snapshot is otherwise", req, req)
+			return fmt.Errorf("after %T%+v: the state that was restored from a snapshot has diverged", req, req)
 		}
 	}
 	return nil
@@ -190,7 +190,7 @@ func (h *history) compare() error {
 	for _, sess := range m.sessions {
 		got, known := s.Session(sess.ID)
 		if known != m.isRetained(sess) {
-			return fmt.Errorf("Session(%v): known is %v", sess.ID, known)
+			return fmt.Errorf("Session(%v) reports known = %v, but the model disagrees", sess.ID, known)
 		}
 		if !known {
 			continue
@@ -251,7 +251,7 @@ func (h *history) compareRevocations() error {
 	}
 	for _, r := range m.revoked {
 		if r.Kind == RevokedToken && s.RevokedToken(r.ID) != m.tokenRevoked(r.ID) {
-			return fmt.Errorf("RevokedToken(%v) = %v at %d", r.Text(), s.RevokedToken(r.ID), m.now)
+			return fmt.Errorf("RevokedToken(%v) = %v at %d, but the model disagrees", r.Text(), s.RevokedToken(r.ID), m.now)
 		}
 	}
 	return nil
@@ -298,7 +298,7 @@ func (h *history) snapshot() error {
 		return err
 	}
 	if !bytes.Equal(h.restoredState.Snapshot(), snapshot) {
-		return errors.New("the snapshot of what was restored is otherwise")
+		return errors.New("the restored state has a different snapshot")
 	}
 	return nil
 }
@@ -310,7 +310,7 @@ func (h *history) checkReplay() error {
 		h.apply(replay, p.at, must(Decode(p.command)))
 	}
 	if !bytes.Equal(replay.Snapshot(), h.state.Snapshot()) {
-		return errors.New("a replay ends otherwise")
+		return errors.New("replaying the log gives a different state")
 	}
 	return nil
 }

@@ -45,7 +45,10 @@ func ParseSession(text string) (id SessionID, ok bool) {
 }
 
 // ParseTokenID is the inverse of [TokenID.String]. It returns false for any other string.
-func ParseTokenID(text string) (id TokenID, ok bool) { ok = decodeExactly(id[:], text); return id, ok }
+func ParseTokenID(text string) (id TokenID, ok bool) {
+	ok = decodeExactly(id[:], text)
+	return id, ok
+}
 
 // decodeExactly decodes text into b. It reports whether text is the canonical base64url encoding of
 // exactly len(b) bytes.
@@ -54,7 +57,11 @@ func decodeExactly(b []byte, text string) bool {
 		return false
 	}
 	decoded, err := base64.RawURLEncoding.Strict().DecodeString(text)
-	return err == nil && copy(b, decoded) == len(b) && base64.RawURLEncoding.EncodeToString(b) == text
+	if err != nil {
+		return false
+	}
+	n := copy(b, decoded)
+	return n == len(b) && base64.RawURLEncoding.EncodeToString(b) == text
 }
 
 // A Token is a refresh token. Its text is "dr_" followed by the base64url of these bytes:

@@ -29,13 +29,13 @@ func (fx *identityFixture) mustApply(req Request, want Code) Result {
 	fx.t.Helper()
 	result := fx.state.Apply(sharedlog.Position{Slot: fx.state.position.Slot + 1, Time: fx.now * int64(time.Millisecond)}, req)
 	if result.Code != want {
-		fx.t.Errorf("%T%+v: %v, want %v", req, req, result.Code, want)
+		fx.t.Errorf("Apply(%T%+v) = %v, want %v", req, req, result.Code, want)
 	}
 	if err := fx.state.Check(); err != nil {
 		fx.t.Fatalf("after %T: %v", req, err)
 	}
 	if !bytes.Equal(restoreCopy(fx.t, fx.state).Snapshot(), fx.state.Snapshot()) {
-		fx.t.Fatalf("after %T: a snapshot is read as something else", req)
+		fx.t.Fatalf("after %T: the restored state has a different snapshot", req)
 	}
 	return result
 }
@@ -64,12 +64,12 @@ func TestLogInByCode(t *testing.T) {
 	fx.mustApply(fx.logInRequest(p, ""), UserUnknown) // sign-up is not allowed; the code stays valid
 	first := fx.logInRequest(p, "u_1")
 	if r := fx.mustApply(first, Done); r.User != "u_1" || r.Session != first.Session {
-		t.Errorf("a sign-up by code: %+v", r)
+		t.Errorf("sign-up by code = %+v, want user u_1 and the requested session", r)
 	}
 	fx.mustApply(first, Same)
 	fx.mustApply(fx.logInRequest(p, "u_2"), CodeUnknown) // already used
 	if r := fx.mustApply(fx.logInRequest(fx.sendCode(minji), "u_2"), Done); r.User != "u_1" {
-		t.Errorf("the second log-in by code is that of %q", r.User)
+		t.Errorf("the second login by code has user %q, want u_1", r.User)
 	}
 
 	p = fx.sendCode(minji)
@@ -84,7 +84,7 @@ func TestLogInByCode(t *testing.T) {
 	fx.now += CodeLife.Milliseconds()
 	fx.mustApply(fx.logInRequest(p, ""), CodeUnknown)
 	if n := len(fx.state.codes); n != 0 {
-		t.Errorf("%d codes are kept when all are used or too old", n)
+		t.Errorf("%d codes are stored after all were used or expired, want 0", n)
 	}
 
 	fx.mustApply(&SetDisabled{User: "u_1", Disabled: true}, Done)
@@ -126,14 +126,14 @@ func TestAddAndRemoveIdentity(t *testing.T) {
 	fx.mustApply(&RemoveIdentity{User: "bo", Identity: minji}, Unknown)
 	fx.mustApply(&RemoveIdentity{User: "ana", Identity: minji}, Done)
 	if fx.state.IsValidReset("ana", Hash{1}) {
-		t.Error("a code that may have been sent to an address outlives it")
+		t.Error("the reset code is still valid after an address was removed")
 	}
 	fx.mustApply(fx.logInRequest(fx.sendCode(minji), "u_1"), Done)
 	fx.mustApply(&RemoveIdentity{User: "u_1", Identity: minji}, IdentityLast)
 	// Ana can still log in with a password.
 	fx.mustApply(&RemoveIdentity{User: "ana", Identity: "tel:+821012345678"}, Done)
 	if remaining := fx.user("ana").Methods; remaining != nil {
-		t.Errorf("ana has %v left", remaining)
+		t.Errorf("ana's methods = %v, want none", remaining)
 	}
 	for n := range byte(MaxIdentities) {
 		fx.mustApply(&AddIdentity{User: "bo", Proof: fx.sendCode(Identity([]byte{'x', ':', 'a' + n}))}, Done)
@@ -147,34 +147,34 @@ func TestSocialLoginCompletesPlaceholderOnce(t *testing.T) {
 	fx.mustApply(&callback, CodeUnknown)
 	fx.mustApply(&AddCode{ID: id, Sealed: []byte{1}}, Done)
 	if sealed, ok := fx.state.PendingCode(id); !ok || !slices.Equal(sealed, []byte{1}) {
-		t.Errorf("what waits is %v, %v", sealed, ok)
+		t.Errorf("PendingCode = %v, %v; want [1], true", sealed, ok)
 	}
 	fx.mustApply(fx.logInRequest(Proof{ID: id}, "u_1"), CodeUnknown)
 	fx.now += CodeLife.Milliseconds() // a placeholder outlives CodeLife
 	fx.mustApply(&callback, Done)
 	fx.mustApply(&callback, Same)
 	if _, ok := fx.state.PendingCode(id); ok {
-		t.Error("it still waits")
+		t.Error("PendingCode = true after the callback, want false")
 	}
 	other := callback
 	other.Identity = "google:2"
 	fx.mustApply(&other, CodeUnknown)
 	fx.mustApply(&AddCode{ID: id, MustExist: true}, Invalid)
 	if i, sealed, ok := fx.state.IdentityForProof(Proof{id, callback.Code}); !ok || i != callback.Identity || !slices.Equal(sealed, callback.Sealed) {
-		t.Errorf("it proves %v, %v, %v", i, sealed, ok)
+		t.Errorf("IdentityForProof = %v, %v, %v; want the callback's identity and data", i, sealed, ok)
 	}
 	req := fx.logInRequest(Proof{id, callback.Code}, "u_1")
 	req.ExtraIdentity = minji
 	fx.mustApply(req, Done)
 	if u, _ := fx.state.UserByIdentity(minji); u.ID != "u_1" {
-		t.Errorf("an address that the provider has proven is that of %q", u.ID)
+		t.Errorf("the address that the provider verified belongs to %q, want u_1", u.ID)
 	}
 	fx.mustApply(&AddIdentity{User: "ana", Proof: fx.sendCode("tel:+821012345678")}, Done)
 	req = fx.logInRequest(fx.sendCode("google:2"), "u_2")
 	req.ExtraIdentity = "tel:+821012345678"
 	fx.mustApply(req, Done)
 	if u, _ := fx.state.UserByIdentity(req.ExtraIdentity); u.ID != "ana" || len(fx.user("u_2").Methods) != 1 {
-		t.Errorf("a number of ana's is that of %q", u.ID)
+		t.Errorf("ana's phone number belongs to %q, want ana, and only one method for the new user", u.ID)
 	}
 }
 
@@ -189,10 +189,10 @@ func TestRewindClockLimitsIdentitiesAndCodes(t *testing.T) {
 		t.Error(err)
 	}
 	if at := fx.user("ana").Methods[0].At; at != correctTime {
-		t.Errorf("an identity is of %d, want %d", at, correctTime)
+		t.Errorf("the identity was verified at %d, want %d", at, correctTime)
 	}
 	fx.state.advance(sharedlog.Position{Slot: fx.state.position.Slot, Time: (correctTime + ProviderLife.Milliseconds()) * int64(time.Millisecond)})
 	if n := len(fx.state.codes); n != 0 {
-		t.Errorf("%d codes outlive their time", n)
+		t.Errorf("%d codes remain after ProviderLife, want 0", n)
 	}
 }

@@ -86,7 +86,7 @@ func TestUnverifiedAddressBlocksNoOne(t *testing.T) {
 	}
 	fx.mustApply(&RemoveUser{User: "ana"}, Done)
 	if len(fx.state.unverified) != 0 {
-		t.Errorf("the index still has %v", fx.state.unverified)
+		t.Errorf("the index of unverified addresses = %v, want it empty", fx.state.unverified)
 	}
 }
 

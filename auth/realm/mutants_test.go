@@ -68,13 +68,13 @@ func reopen(s *State, sess *session) {
 // mutants returns variants of State.Apply with one deliberate bug each.
 func mutants() map[string]applier {
 	all := map[string]applier{
-		"reuse does not end the family": undoIf(func(_ Request, result Result) bool { return result.Code == Reuse }),
+		"reuse does not revoke the session": undoIf(func(_ Request, result Result) bool { return result.Code == Reuse }),
 		"reuse of an old generation is merely unknown": mutateBefore(func(s *State, req *Refresh) {
 			if sess := s.sessions[req.Session]; sess != nil && req.Generation+1 < sess.Generation {
 				req.Generation = sess.Generation + 1
 			}
 		}),
-		"anything unknown ends the family": mutateBefore(func(s *State, req *Refresh) {
+		"an unknown token revokes the session": mutateBefore(func(s *State, req *Refresh) {
 			if sess := s.sessions[req.Session]; sess != nil && req.Token != sess.Current && req.Token != sess.Previous {
 				req.Generation = 1
 			}
@@ -93,14 +93,14 @@ func mutants() map[string]applier {
 				sess.Sealed = nil
 			}
 		}),
-		"another successor": func(s *State, at sharedlog.Position, req Request) Result {
+		"a retry replaces the successor": func(s *State, at sharedlog.Position, req Request) Result {
 			result := s.Apply(at, req)
 			if req, ok := req.(*Refresh); ok && result.Code == Same {
 				s.sessions[req.Session].Current, result.Sealed = req.Next, req.Sealed
 			}
 			return result
 		},
-		"a sealed successor kept": mutateAfter(func(s *State, _ Request, _ Result) { s.grace = nil }),
+		"an encrypted successor is never dropped": mutateAfter(func(s *State, _ Request, _ Result) { s.grace = nil }),
 		"revocation lost when a user is disabled": mutateAfterSuccess(func(s *State, _ *SetDisabled, result *Result) {
 			for range result.Ended {
 				s.revocations[len(s.revocations)-1].ID = [16]byte{}
@@ -116,13 +116,13 @@ func mutants() map[string]applier {
 				u.Disabled = false
 			}
 		}),
-		"a TOTP step counts again": mutateBefore(func(s *State, req *LogIn) {
+		"a TOTP step can be reused": mutateBefore(func(s *State, req *LogIn) {
 			if u := s.users[req.User]; u != nil {
 				u.TOTP.Step = 0
 			}
 		}),
-		"a confirmed step counts again": mutateAfterSuccess(func(s *State, req *ConfirmTOTP, _ *Result) { s.users[req.User].TOTP.Step-- }),
-		"a recovery code counts again": func(s *State, at sharedlog.Position, req Request) Result {
+		"the confirmed step can be reused": mutateAfterSuccess(func(s *State, req *ConfirmTOTP, _ *Result) { s.users[req.User].TOTP.Step-- }),
+		"a recovery code can be reused": func(s *State, at sharedlog.Position, req Request) Result {
 			var codes []Hash
 			if req, ok := req.(*LogIn); ok && s.users[req.User] != nil {
 				codes = s.users[req.User].Recovery
@@ -138,12 +138,12 @@ func mutants() map[string]applier {
 				req.Step = u.TOTP.Step + 1
 			}
 		}),
-		"a log-in wins against a password change": mutateBefore(func(s *State, req *LogIn) {
+		"a login ignores a password change": mutateBefore(func(s *State, req *LogIn) {
 			if u := s.users[req.User]; u != nil {
 				req.Checked = u.Version
 			}
 		}),
-		"a log-in loses against a rehash": mutateAfterSuccess(func(s *State, req *Rehash, _ *Result) { s.users[req.User].Version++ }),
+		"a rehash makes a login stale": mutateAfterSuccess(func(s *State, req *Rehash, _ *Result) { s.users[req.User].Version++ }),
 		"a legacy token exchanged twice": mutateBefore(func(s *State, req *ExchangeLegacy) {
 			if l := s.legacy[req.Hash]; l != nil {
 				l.Exchanged, l.Session = 0, SessionID{}
@@ -181,8 +181,8 @@ func mutants() map[string]applier {
 				reopen(s, s.sessions[r.ID])
 			}
 		}),
-		"password change ends the session that asks": mutateBefore(func(s *State, req *SetPassword) { req.Keep = SessionID{} }),
-		"a short password without a second factor":   mutateBefore(func(s *State, req *SetPassword) { req.Short = false }),
+		"a password change revokes the caller's session": mutateBefore(func(s *State, req *SetPassword) { req.Keep = SessionID{} }),
+		"a short password without a second factor":       mutateBefore(func(s *State, req *SetPassword) { req.Short = false }),
 		"a short password loses its second factor": mutateBefore(func(s *State, req *RemoveTOTP) {
 			if u := s.users[req.User]; u != nil {
 				u.Short = false
@@ -203,14 +203,14 @@ func mutants() map[string]applier {
 				s.seq++
 			}
 		}),
-		"anybody ends a session":        mutateBefore(func(s *State, req *EndSession) { req.Any = true }),
+		"any user can revoke a session": mutateBefore(func(s *State, req *EndSession) { req.Any = true }),
 		"an ended session is refreshed": mutateBefore(func(s *State, req *Refresh) { reopen(s, s.sessions[req.Session]) }),
-		"a session without an end": mutateAfterSuccess(func(s *State, req *Refresh, _ *Result) {
+		"a session has no maximum lifetime": mutateAfterSuccess(func(s *State, req *Refresh, _ *Result) {
 			sess := s.sessions[req.Session]
 			sess.End += IdleLife.Milliseconds()
 			sess.Expires = s.now + IdleLife.Milliseconds()
 		}),
-		"the newest session makes room": mutateBefore(func(s *State, req *LogIn) {
+		"the newest session is evicted": mutateBefore(func(s *State, req *LogIn) {
 			if u := s.users[req.User]; u != nil && len(u.alive) >= s.limits.perUser {
 				sess := u.alive[len(u.alive)-1]
 				sess.Used = sess.Rotated - 1
@@ -221,12 +221,12 @@ func mutants() map[string]applier {
 				s.keys[n-2].Retires -= minute
 			}
 		}),
-		"a key that signs before it is known": mutateBefore(func(s *State, req *AddKey) { req.Cache = 0 }),
-		"a stage that stays": undoIf(func(req Request, result Result) bool {
+		"a key signs before verifiers have it": mutateBefore(func(s *State, req *AddKey) { req.Cache = 0 }),
+		"a stage change is lost": undoIf(func(req Request, result Result) bool {
 			setStage, ok := req.(*SetStage)
 			return ok && setStage.Stage == StageLegacy && result.Code == Done
 		}),
-		"a note not taken": undoIf(func(req Request, _ Result) bool { _, ok := req.(*Note); return ok }),
+		"a note is lost": undoIf(func(req Request, _ Result) bool { _, ok := req.(*Note); return ok }),
 	}
 	maps.Copy(all, resetMutants())
 	return all
@@ -235,9 +235,9 @@ func mutants() map[string]applier {
 // snapshotMutants returns functions that damage a restored state, as a bug in Restore would.
 func snapshotMutants() map[string]func(s *State) {
 	return map[string]func(s *State){
-		"forgets what is sealed": func(s *State) { s.grace = nil },
-		"forgets deadlines":      func(s *State) { s.due = deadlines[*session]{} },
-		"forgets cuts": func(s *State) {
+		"forgets encrypted successors": func(s *State) { s.grace = nil },
+		"forgets deadlines":            func(s *State) { s.due = deadlines[*session]{} },
+		"forgets legacy cutoffs": func(s *State) {
 			for _, u := range s.users {
 				u.legacyCutoff = 0
 			}
@@ -247,11 +247,11 @@ func snapshotMutants() map[string]func(s *State) {
 				u.reset = nil
 			}
 		},
-		"forgets revoked tokens":   func(s *State) { clear(s.revoked) },
-		"forgets the last number":  func(s *State) { s.eventSeq, s.events = 0, nil },
-		"forgets how many came":    func(s *State) { s.requests = 0 },
-		"forgets legacy deadlines": func(s *State) { s.legacyDue = deadlines[*legacy]{} },
-		"forgets logins":           func(s *State) { clear(s.byLogin) },
+		"forgets revoked tokens":    func(s *State) { clear(s.revoked) },
+		"forgets events":            func(s *State) { s.eventSeq, s.events = 0, nil },
+		"forgets the request count": func(s *State) { s.requests = 0 },
+		"forgets legacy deadlines":  func(s *State) { s.legacyDue = deadlines[*legacy]{} },
+		"forgets logins":            func(s *State) { clear(s.byLogin) },
 	}
 }
 
@@ -260,10 +260,10 @@ const maxMutantSeeds = 300
 // firstSeeds returns the seed to start from for mutants that few seeds catch, to save time. Other
 // mutants start at seed 0.
 func firstSeeds() map[string]uint64 {
-	return map[string]uint64{"a reset always takes the second factor": 4, "a reset code outlives new groups": 4,
-		"a short password loses its second factor": 5, "a reset code without an end": 6, "no second factor": 6,
+	return map[string]uint64{"a reset always removes the second factor": 4, "a reset code outlives new groups": 4,
+		"a short password loses its second factor": 5, "a reset code never expires": 6, "no second factor": 6,
 		"a reset code does not use up a second factor": 8, "forgets revoked tokens": 16, "a reset keeps the second factor": 18,
-		"a reset code outlives a disabling": 42}
+		"a reset code survives disabling the user": 42}
 }
 
 // TestMutants runs the model's histories against every mutant, which must be caught by one of the seeds.
@@ -322,7 +322,7 @@ func TestMutantWrappersAloneAreNotCaught(t *testing.T) {
 		"same":   func(s *State, at sharedlog.Position, req Request) Result { return applyCorrectly(s, at, req) },
 	}) {
 		if err := newHistory(seededChooser(7), wrap).run(150); err != nil {
-			t.Errorf("%s of nothing: %v", name, err)
+			t.Errorf("wrapper %s without a mutation failed: %v", name, err)
 		}
 	}
 }
@@ -354,26 +354,26 @@ func resetMutants() map[string]applier {
 		})
 	}
 	return map[string]applier{
-		"a reset code counts again":           keepsReset(func(req *ResetPassword) string { return req.User }),
-		"a reset code outlives other changes": keepsReset(func(req Request) string { return userOf(req) }),
-		"a reset code outlives new groups":    keepsReset(func(req *SetGroups) string { return req.User }),
-		"a reset code outlives a disabling":   keepsReset(func(req *SetDisabled) string { return req.User }),
-		"a reset code without an end": change(func(s *State, u *user,
+		"a reset code can be reused":               keepsReset(func(req *ResetPassword) string { return req.User }),
+		"a reset code outlives other changes":      keepsReset(func(req Request) string { return userOf(req) }),
+		"a reset code outlives new groups":         keepsReset(func(req *SetGroups) string { return req.User }),
+		"a reset code survives disabling the user": keepsReset(func(req *SetDisabled) string { return req.User }),
+		"a reset code never expires": change(func(s *State, u *user,
 			_ *ResetPassword) {
 			u.reset.expires = s.now + 1
 		}),
-		"any reset code counts": change(func(_ *State, u *user,
+		"any reset code is accepted": change(func(_ *State, u *user,
 			req *ResetPassword) {
 			u.reset.code = req.Code
 		}),
-		"a reset always takes the second factor": change(func(_ *State, u *user, _ *ResetPassword) {
+		"a reset always removes the second factor": change(func(_ *State, u *user, _ *ResetPassword) {
 			u.reset.removeTOTP = true
 		}),
 		"a reset keeps the second factor": change(func(_ *State, u *user,
 			_ *ResetPassword) {
 			u.reset.removeTOTP = false
 		}),
-		"a reset keeps a second factor that waits": func(s *State, at sharedlog.Position, req Request) Result {
+		"a reset keeps a pending second factor": func(s *State, at sharedlog.Position, req Request) Result {
 			reset, ok := req.(*ResetPassword)
 			if !ok || s.users[reset.User] == nil {
 				return s.Apply(at, req)
@@ -389,7 +389,7 @@ func resetMutants() map[string]applier {
 				reopen(s, s.sessions[r.ID])
 			}
 		}),
-		"a reset code for any second factor": mutateBefore(func(s *State, req *AddReset) {
+		"AddReset accepts any second factor": mutateBefore(func(s *State, req *AddReset) {
 			if by := s.users[req.By]; by != nil {
 				req.Step, req.Recovery = by.TOTP.Step+1, Hash{}
 			}
@@ -409,9 +409,9 @@ func resetMutants() map[string]applier {
 }
 
 func TestRacesCatchMutants(t *testing.T) {
-	for _, name := range []string{"reuse does not end the family", "grace without limit",
-		"no grace", "another successor",
-		"disabled users log in", "a log-in wins against a password change", "an ended session is refreshed",
+	for _, name := range []string{"reuse does not revoke the session", "grace without limit",
+		"no grace", "a retry replaces the successor",
+		"disabled users log in", "a login ignores a password change", "an ended session is refreshed",
 		"password change keeps sessions", "disabled users keep sessions"} {
 		t.Run(name, func(t *testing.T) {
 			wantCaught(t, 0, func(seed uint64) error { return newRace(seed, mutants()[name]).run() })

@@ -13,7 +13,7 @@ func TestPublicLogin(t *testing.T) {
 		"sujin01012345678": false, "02-1234-5678.shop": false, "tel+14155550123": false,
 	} {
 		if got := IsPublicLogin(login); got != want {
-			t.Errorf("IsPublicLogin(%q) = %v", login, got)
+			t.Errorf("IsPublicLogin(%q) = %v, want the opposite", login, got)
 		}
 	}
 }
@@ -22,7 +22,7 @@ func TestPublicName(t *testing.T) {
 	for _, name := range []string{"수진", "Anna Kim", "DJ@home", "수진 @망원동", "🥕", "101동 1203호", "1990"} {
 		user := User{Login: "sujin", Name: " " + name}
 		if got := user.PublicName(); got != name {
-			t.Errorf("the name %q is shown as %q", name, got)
+			t.Errorf("PublicName of %q = %q, want the name", name, got)
 		}
 	}
 	for _, name := range []string{
@@ -33,7 +33,7 @@ func TestPublicName(t *testing.T) {
 	} {
 		withHandle, without := User{Login: "sujin", Name: name}, User{Login: "01012345678", Name: name}
 		if withHandle.PublicName() != "sujin" || without.PublicName() != "" {
-			t.Errorf("the name %q is shown as %q and %q", name, withHandle.PublicName(), without.PublicName())
+			t.Errorf("PublicName of %q = %q with a public login and %q without; want \"sujin\" and \"\"", name, withHandle.PublicName(), without.PublicName())
 		}
 	}
 }

@@ -150,7 +150,7 @@ func uniqueCopy(req Request, mark string) Request {
 		other.Sealed = bytes.Clone(other.Next[:])
 		return &other
 	}
-	panic("a race has no such request")
+	panic("unsupported request type in a race")
 }
 
 const maxRaceSteps = 2000
@@ -162,7 +162,7 @@ func (r *race) run() error {
 	pending := len(r.ops)
 	for r.step = 1; pending > 0; r.step++ {
 		if r.step > maxRaceSteps {
-			return errors.New("no end")
+			return errors.New("the race did not finish within the step limit")
 		}
 		r.now += time.Duration(r.rng.Int64N(int64(pace)))
 		for _, op := range r.ops {
@@ -324,7 +324,7 @@ func (r *race) checkLinearizable() error {
 			text += fmt.Sprintf("\n  steps %d to %d, at %d, lost %v: %T%+v: %v", op.sentAt, op.doneAt, op.result.At-startTime,
 				op.lost, op.req, op.req, op.result)
 		}
-		return fmt.Errorf("no order explains%s", text)
+		return fmt.Errorf("no sequential order explains these results:%s", text)
 	}
 	return r.checkNodesAgree()
 }
@@ -430,11 +430,11 @@ func TestConcurrentRequestsAreLinearizable(t *testing.T) {
 	}
 	for _, code := range []Code{Done, Same, Reuse, SessionEnded, UserDisabled, Stale} {
 		if codes[code] < seeds/50 {
-			t.Errorf("%d of %d seeds' answers are %v: too few to mean much", codes[code], seeds, code)
+			t.Errorf("only %d responses in %d seeds were %v, want at least one per 50 seeds", codes[code], seeds, code)
 		}
 	}
 	if lost < seeds/50 {
-		t.Errorf("%d answers were lost with their node", lost)
+		t.Errorf("only %d responses were lost in crashes, want at least one per 50 seeds", lost)
 	}
 	t.Logf("answers: %v; %d lost", codes, lost)
 }

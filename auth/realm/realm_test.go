@@ -28,7 +28,7 @@ func (sc scenario) mustApply(ms int64, req Request, want Code) Result {
 	sc.t.Helper()
 	result := sc.state.Apply(positionAt(ms), req)
 	if result.Code != want {
-		sc.t.Errorf("at %d ms: %T%+v: %v, want %v", ms, req, req, result.Code, want)
+		sc.t.Errorf("at %d ms: Apply(%T%+v) = %v, want %v", ms, req, req, result.Code, want)
 	}
 	if err := sc.state.Check(); err != nil {
 		sc.t.Errorf("at %d ms: after %T: %v", ms, req, err)
@@ -55,37 +55,37 @@ func TestRefreshGrace(t *testing.T) {
 		sc.mustApply(1000, refresh(1, "one", "two"), Done)
 		return sc
 	}
-	t.Run("within", func(t *testing.T) {
+	t.Run("within the grace period", func(t *testing.T) {
 		sc := setUp(t)
 		for _, next := range []string{"other", "another"} {
 			if got := sc.mustApply(10_999, refresh(1, "one", next), Same); string(got.Sealed) != "two" || got.Generation != 2 {
-				t.Errorf("the second client gets %q, generation %d", got.Sealed, got.Generation)
+				t.Errorf("the retry got successor %q and generation %d, want \"two\" and 2", got.Sealed, got.Generation)
 			}
 		}
 		sc.mustApply(10_999, refresh(2, "two", "three"), Done)
 		if got := sc.mustApply(10_999, refresh(2, "two", "four"), Same); string(got.Sealed) != "three" {
-			t.Errorf("the second client gets %q", got.Sealed)
+			t.Errorf("the retry got successor %q, want \"three\"", got.Sealed)
 		}
 		sc.mustApply(10_999, refresh(1, "one", "other"), Reuse)
 	})
-	t.Run("after", func(t *testing.T) {
+	t.Run("after the grace period", func(t *testing.T) {
 		sc := setUp(t)
 		sc.mustApply(11_000, &Note{Kind: "tick"}, Done)
 		if sess, _ := sc.state.Session(sessionNamed("one").Session); sess.Sealed != nil {
-			t.Error("the successor is kept when nobody may ask for it")
+			t.Error("the encrypted successor is still stored after the grace period")
 		}
 		sc.mustApply(11_000, refresh(1, "one", "other"), Reuse)
 		sc.mustApply(11_000, refresh(2, "two", "three"), SessionEnded)
 		items, seq, reset := sc.state.Revocations(0)
 		if len(items) != 1 || seq != 1 || reset || items[0].Text() != sessionNamed("one").Session.String() ||
 			items[0].Kind.String() != "session" {
-			t.Errorf("Revocations(0) = %v, %d, %v", items, seq, reset)
+			t.Errorf("Revocations(0) = %v, %d, %v; want only the session's revocation, 1, false", items, seq, reset)
 		}
 		if events := sc.state.EventsBefore(0, Filter{Kind: EventReuse}, 9); len(events) != 1 || events[0].User != "u1" {
-			t.Errorf("events of the reuse: %+v", events)
+			t.Errorf("reuse events = %+v, want one for u1", events)
 		}
 	})
-	t.Run("made up", func(t *testing.T) {
+	t.Run("unknown token", func(t *testing.T) {
 		sc := setUp(t)
 		sc.mustApply(1000, refresh(2, "guess", "other"), Unknown)
 		sc.mustApply(1000, refresh(1, "guess", "other"), Unknown)
@@ -93,7 +93,7 @@ func TestRefreshGrace(t *testing.T) {
 		sc.mustApply(1000, refresh(0, "guess", "other"), Invalid)
 		sc.mustApply(1000, refresh(2, "two", "three"), Done)
 	})
-	t.Run("the same request again", func(t *testing.T) {
+	t.Run("identical retry", func(t *testing.T) {
 		sc := setUp(t)
 		sc.mustApply(60_000, refresh(1, "one", "two"), Done)
 		sc.mustApply(60_000, refresh(2, "two", "three"), Done)
@@ -121,10 +121,10 @@ func TestSessionExpires(t *testing.T) {
 		sc.mustApply(int64(n)*29*day, refresh(n), Done)
 	}
 	if got := sc.state.Sessions("u1", startTime+180*day-1); len(got) != 1 || got[0].Expires != startTime+180*day {
-		t.Errorf("sessions before the end: %+v", got)
+		t.Errorf("Sessions just before day 180 = %+v, want one that expires on day 180", got)
 	}
 	if got := sc.state.Sessions("u1", startTime+180*day); got != nil {
-		t.Errorf("sessions at the end: %+v", got)
+		t.Errorf("Sessions on day 180 = %+v, want none", got)
 	}
 	sc.mustApply(180*day, refresh(7), SessionExpired)
 }
@@ -134,7 +134,7 @@ func TestSessionExpires(t *testing.T) {
 func TestKeyRotationSchedule(t *testing.T) {
 	sc := scenario{t, New()}
 	if k, ok := sc.state.SigningKey(startTime); ok {
-		t.Errorf("Signing without keys = %+v", k)
+		t.Errorf("SigningKey without keys = %+v, true; want false", k)
 	}
 	sc.mustApply(0, &AddKey{ID: "a", Cache: 10 * minute}, Done)
 	sc.mustApply(day, &AddKey{ID: "b", Cache: 10 * minute}, Done)
@@ -152,12 +152,12 @@ func TestKeyRotationSchedule(t *testing.T) {
 	}{{-minute, "ab, a signs"}, {day, "ab, a signs"}, {day + 10*minute - 1, "ab, a signs"},
 		{day + 10*minute, "ab, b signs"}, {day + 16*minute - 1, "ab, b signs"}, {day + 16*minute, "b, b signs"}} {
 		if got := describeKeys(c.ms); got != c.want {
-			t.Errorf("at %d: %s, want %s", c.ms, got, c.want)
+			t.Errorf("keys at %d ms = %s, want %s", c.ms, got, c.want)
 		}
 	}
 	sc.mustApply(day+16*minute, &Note{Kind: "tick"}, Done)
 	if n := sc.state.Counts().Keys; n != 1 {
-		t.Errorf("%d keys are left", n)
+		t.Errorf("Counts().Keys = %d after the retirement, want 1", n)
 	}
 	for n := range MaxKeys - 1 {
 		sc.mustApply(2*day, &AddKey{ID: strconv.Itoa(n)}, Done)
@@ -176,11 +176,11 @@ func TestStateLimitsAreEnforced(t *testing.T) {
 	for n := range 3 {
 		result := sc.mustApply(int64(n), &LogIn{User: "u1", Checked: 1, SessionParams: sessionNamed(strconv.Itoa(n))}, Done)
 		if want := n / 2; result.Ended != want {
-			t.Errorf("log-in %d ended %d, want %d", n, result.Ended, want)
+			t.Errorf("login %d evicted %d sessions, want %d", n, result.Ended, want)
 		}
 	}
 	if _, known := sc.state.Session(sessionNamed("0").Session); !known || !sc.state.RevokedSession(sessionNamed("0").Session) {
-		t.Error("the oldest session made room, and is not revoked")
+		t.Error("the oldest session was not revoked to make space for a new one")
 	}
 	sc.mustApply(3, &LogIn{User: "u2", Checked: 1, SessionParams: sessionNamed("3")}, Done)
 	sc.mustApply(3, &LogIn{User: "u2", Checked: 1, SessionParams: sessionNamed("4")}, Full)
@@ -195,7 +195,7 @@ func TestStateLimitsAreEnforced(t *testing.T) {
 	sc.mustApply(10*minute, &SetStage{Route: "pay", Stage: StageNew}, Done)
 	tokens := []LegacyToken{{Hash{1}, "u1", startTime + day, false}, {Hash{2}, "u1", startTime + day, false}}
 	if got := sc.mustApply(10*minute, &ImportLegacy{Tokens: tokens}, Done); got.Added != 1 || got.Refused != 1 {
-		t.Errorf("import beyond the limit: %+v", got)
+		t.Errorf("ImportLegacy beyond the limit = %+v, want 1 added and 1 refused", got)
 	}
 	sc.mustApply(10*minute, &RevokeLegacy{Hash: Hash{3}, Expires: startTime + day}, Full)
 	if c := sc.state.Counts(); c.Events != 5 {
@@ -274,7 +274,7 @@ func TestViewsStay(t *testing.T) {
 	}
 	for _, fx := range views {
 		if diff := cmp.Diff(fx.copied, fx.returned, cmp.AllowUnexported(Method{})); diff != "" {
-			t.Fatalf("what a view returned has changed (-was +is):\n%s", diff)
+			t.Fatalf("a value that a read method returned has changed (-before +after):\n%s", diff)
 		}
 	}
 }
@@ -284,18 +284,18 @@ func TestCodeAndStageNames(t *testing.T) {
 	for c := range numCodes {
 		text := c.String()
 		if text == "" || seen[text] || strings.HasPrefix(text, "code-") {
-			t.Errorf("code %d is %q", c, text)
+			t.Errorf("Code(%d).String() = %q, want a unique name", c, text)
 		}
 		seen[text] = true
 	}
 	for g := StageLegacy; g < numStages; g++ {
 		if got, ok := ParseStage(g.String()); !ok || got != g {
-			t.Errorf("ParseStage(%q) = %v, %v", g.String(), got, ok)
+			t.Errorf("ParseStage(%q) = %v, %v; want that stage, true", g.String(), got, ok)
 		}
 	}
 	for _, text := range []string{"", "New", "stage-9"} {
 		if got, ok := ParseStage(text); ok {
-			t.Errorf("ParseStage(%q) = %v", text, got)
+			t.Errorf("ParseStage(%q) = %v, true; want false", text, got)
 		}
 	}
 }
@@ -310,7 +310,7 @@ func TestNormalizeLogin(t *testing.T) {
 	}
 	for _, login := range []string{"", "a b", "\u212Ab", "аna", "a\n", "동네", strings.Repeat("a", MaxLoginBytes+1)} {
 		if got, err := NormalizeLogin(login); err == nil {
-			t.Errorf("NormalLogin(%q) = %q", login, got)
+			t.Errorf("NormalizeLogin(%q) = %q, want an error", login, got)
 		}
 	}
 }

@@ -132,7 +132,7 @@ func TestResetCodeWorksOnceWithinAnHour(t *testing.T) {
 	sc.mustApply(2*life, &SetPassword{User: "u1", Password: "q"}, Done)
 	sc.mustApply(2*life, use, ResetUnknown)
 	if u, _ := sc.state.User("u1"); u.Password != "q" || u.Version != 3 {
-		t.Errorf("after a reset: %+v", u)
+		t.Errorf("user = %+v, want password q and version 3", u)
 	}
 }
 
@@ -158,7 +158,7 @@ func TestLogFromBeforeResetCodesIsReadable(t *testing.T) {
 	}
 	// The section with the seeded addresses follows the old rows.
 	if !bytes.HasPrefix(s.Snapshot(), snapshot[:len(snapshot)-wire.ChecksumBytes]) {
-		t.Error("the old log ends otherwise than it did")
+		t.Error("replaying the old log does not produce the old snapshot")
 	}
 	restored := newTestState()
 	if err := restored.Restore(snapshot); err != nil {

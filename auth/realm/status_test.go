@@ -18,7 +18,7 @@ func TestStatusEventsAtTheLimit(t *testing.T) {
 	}{{0, false}, {0, false}, {0, false}, {1, true}, {1, true}, {0, true}} {
 		events, ok := s.StatusEvents(positions[i])
 		if len(events) != want.events || ok != want.ok {
-			t.Errorf("after event %d: %d events, %v; want %+v", i, len(events), ok, want)
+			t.Errorf("StatusEvents(after event %d) = %d events, %v; want %+v", i, len(events), ok, want)
 		}
 	}
 }
