@@ -83,7 +83,7 @@ func TestRevocationIsPushed(t *testing.T) {
 	} {
 		access, ended := a.logIn("ana").Access, make(chan struct{})
 		defer v.AfterRevoked(v.want("a new token", access, true), sync.OnceFunc(func() { close(ended) }))()
-		more := a.node.News(0).More
+		more := a.node.RevocationsAfter(0).More
 		revoke(access)
 		testwait.Receive(t, name+" wakes the feed", more)
 		testwait.Receive(t, name+" reaches the verifier", ended)

@@ -107,18 +107,18 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 func readConfig(env *serve.Settings, stdout io.Writer) node.Config {
 	env.AnyHost = true // auth verifies its own tokens, so it has no development mode
 	c := node.Config{
-		Store:    store.Read(env),
-		Dir:      env.String("DATA_DIR"),
-		Issuer:   fmt.Sprint("http://127.0.0.1:", env.Int("PORT", 0, 65535)),
-		Domain:   session.ReadDomain(env),
-		Alg:      token.Alg(env.OneOf("TOKEN_ALG", "ES256", "EdDSA")),
-		Hasher:   serve.Parse(env, "PEPPERS", password.ParsePeppers),
-		Clients:  serve.Parse(env, "CLIENTS", node.ReadClients),
-		KeyCache: env.Duration("KEY_CACHE", time.Second, time.Hour),
-		NameKept: env.Duration("NAME_KEPT", 0, realm.MaxReservation),
-		Logger:   env.Logger(stdout),
-		Now:      time.Now,
-		Rand:     rand.Reader,
+		Store:            store.Read(env),
+		Dir:              env.String("DATA_DIR"),
+		Issuer:           fmt.Sprint("http://127.0.0.1:", env.Int("PORT", 0, 65535)),
+		Domain:           session.ReadDomain(env),
+		Alg:              token.Alg(env.OneOf("TOKEN_ALG", "ES256", "EdDSA")),
+		Hasher:           serve.Parse(env, "PEPPERS", password.ParsePeppers),
+		Clients:          serve.Parse(env, "CLIENTS", node.ParseClients),
+		KeyCache:         env.Duration("KEY_CACHE", time.Second, time.Hour),
+		LoginReservation: env.Duration("NAME_KEPT", 0, realm.MaxReservation),
+		Logger:           env.Logger(stdout),
+		Now:              time.Now,
+		Rand:             rand.Reader,
 	}
 	c.Issuer = strings.TrimSuffix(cmp.Or(env.String("ISSUER"), c.Issuer), "/")
 	env.URL("ISSUER") // only validates it

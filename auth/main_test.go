@@ -111,7 +111,7 @@ func (a *auth) open() {
 	if err != nil {
 		a.T.Fatal(err)
 	}
-	config.Now, config.Hasher.Rounds, config.RSAKeyBits, config.AnswerMax = a.now, 10, 1024, testwait.Timeout
+	config.Now, config.Hasher.Rounds, config.RSAKeyBits, config.WriteTimeout = a.now, 10, 1024, testwait.Timeout
 	config.Logger = slog.New(slog.NewTextHandler(a.T.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	if a.adjust != nil {
 		a.adjust(&config)

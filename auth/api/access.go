@@ -248,7 +248,7 @@ func (h Handlers) checkAccess(r *http.Request, rule rule) (caller, error) {
 	// Another process may have changed the groups. The handlers of these routes rely on this step too.
 	// Health checks and introspection must work while the store is down.
 	if len(rule.scopes) > 0 && !rule.oauth && r.URL.Path != serve.ProcessPath {
-		if err := h.Node.Fresh(r.Context()); err != nil {
+		if err := h.Node.CatchUp(r.Context()); err != nil {
 			return caller{}, err
 		}
 	}
@@ -268,9 +268,9 @@ func (h Handlers) identify(r *http.Request, rule rule) (caller, error) {
 	authenticated, err := serve.Authenticate(r)
 	claims := authenticated.Claims
 	if err == nil {
-		err = h.Node.Good(r.Context(), claims)
+		err = h.Node.CheckRevocation(r.Context(), claims)
 	} else if rule.allow&thirdPartyToken != 0 {
-		userInfoClaims, userInfoErr := h.Node.ForUserInfo(r.Context(), identity.Bearer(r.Header))
+		userInfoClaims, userInfoErr := h.Node.VerifyUserInfoToken(r.Context(), identity.Bearer(r.Header))
 		if userInfoErr == nil || errors.Is(userInfoErr, verify.ErrRevoked) {
 			claims, err = userInfoClaims, userInfoErr
 		}

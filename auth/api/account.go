@@ -40,7 +40,7 @@ func (h Handlers) DeleteAccount(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	return noContent(w, h.Node.Leave(r.Context(), callerOf(r).user, body.Password, From(r)))
+	return noContent(w, h.Node.DeleteAccount(r.Context(), callerOf(r).user, body.Password, From(r)))
 }
 
 // RemoveUser is DELETE /users/{user}.
@@ -124,7 +124,7 @@ func (h Handlers) followDepartures(w http.ResponseWriter, r *http.Request, after
 			return err
 		}
 		after = news.Seq
-		if !awaitNews(r, h.Node.News(0).Alive, nil) {
+		if !awaitNews(r, h.Node.RevocationsAfter(0).Alive, nil) {
 			return nil
 		}
 	}

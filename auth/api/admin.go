@@ -13,7 +13,7 @@ import (
 func (h Handlers) userInPath(r *http.Request) (string, error) {
 	id := h.Node.UserID(r.PathValue("user"))
 	if id == "" {
-		return "", &node.Refused{Code: realm.UserUnknown}
+		return "", &node.RejectedError{Code: realm.UserUnknown}
 	}
 	return id, nil
 }

@@ -71,8 +71,8 @@ func Handle(handle serve.Handler) serve.Handler {
 }
 
 // From returns the address, user agent and session of a request's sender.
-func From(r *http.Request) node.From {
-	return node.From{Address: serve.Address(r), Agent: r.UserAgent(), Session: callerOf(r).session}
+func From(r *http.Request) node.Requester {
+	return node.Requester{Address: serve.Address(r), Agent: r.UserAgent(), Session: callerOf(r).session}
 }
 
 // rejectionStatuses maps the realm's rejections to HTTP statuses. The default is 409.
@@ -103,9 +103,9 @@ var nodeProblems = []struct {
 	{node.ErrFactor, http.StatusUnauthorized, "second-factor-wrong"},
 	{node.ErrCode, http.StatusUnauthorized, "login-code-wrong"},
 	{node.ErrNoProvider, http.StatusNotFound, "provider-unknown"},
-	{node.ErrElsewhere, http.StatusConflict, "address-elsewhere"},
+	{node.ErrAddressInUse, http.StatusConflict, "address-elsewhere"},
 	{node.ErrSignUp, http.StatusForbidden, "sign-up-closed"},
-	{node.ErrRecent, http.StatusForbidden, "log-in-again"},
+	{node.ErrLoginNotRecent, http.StatusForbidden, "log-in-again"},
 	{node.ErrReset, http.StatusUnauthorized, "reset-code-wrong"},
 	{node.ErrNoIdentity, http.StatusNotFound, "unknown"},
 	{node.ErrRightsLost, http.StatusForbidden, "scope-missing"},
@@ -133,7 +133,7 @@ func Problem(err error) error {
 	if weak, ok := errors.AsType[*password.WeakError](err); ok {
 		return badRequest(weak.Code, "%v", weak)
 	}
-	if wait, ok := errors.AsType[*node.Throttled](err); ok {
+	if wait, ok := errors.AsType[*node.ThrottledError](err); ok {
 		return serve.Problem(http.StatusTooManyRequests, "throttled", "%v", wait).RetryAfter(wait.Wait)
 	}
 	if failure, ok := errors.AsType[*sharedlog.Error](err); ok {
@@ -157,7 +157,7 @@ func Problem(err error) error {
 			return serve.Problem(p.status, p.code, "%v", p.err)
 		}
 	}
-	if rejection, ok := errors.AsType[*node.Refused](err); ok {
+	if rejection, ok := errors.AsType[*node.RejectedError](err); ok {
 		status := cmp.Or(rejectionStatuses[rejection.Code], http.StatusConflict)
 		return serve.Problem(status, rejection.Code.String(), "%s", details[rejection.Code])
 	}

@@ -69,7 +69,7 @@ func (h Handlers) authorize(w http.ResponseWriter, r *http.Request, query, answe
 		return h.redirectToLogin(w, r, req, session.ID)
 	}
 
-	scope := node.Granted(&req.app, &user, strings.Fields(req.params.Get("scope")))
+	scope := node.GrantableScope(&req.app, &user, strings.Fields(req.params.Get("scope")))
 	if answer == "" && h.needsConsent(req, user.ID, scope) {
 		if req.hasPrompt("none") {
 			return reject(newOAuthError("consent_required", "the user has not given consent"))
@@ -91,7 +91,7 @@ func (h Handlers) authorize(w http.ResponseWriter, r *http.Request, query, answe
 	}
 	storeConsent := answer == "yes" && !req.app.FirstParty
 	code, err := h.Node.Grant(r.Context(), grant, storeConsent, From(r))
-	if _, ok := errors.AsType[*node.Refused](err); ok {
+	if _, ok := errors.AsType[*node.RejectedError](err); ok {
 		return reject(newOAuthError("temporarily_unavailable", "auth could not issue a code; try again"))
 	}
 	if err != nil {

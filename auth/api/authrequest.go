@@ -61,7 +61,7 @@ func (h Handlers) parseAuthRequest(r *http.Request, query string) (*authRequest,
 	if req.redirectURI == "" && len(app.Redirects) == 1 {
 		req.redirectURI = app.Redirects[0]
 	}
-	if !node.Redirects(&app, req.redirectURI) || len(params["redirect_uri"]) > 1 {
+	if !node.AllowsRedirect(&app, req.redirectURI) || len(params["redirect_uri"]) > 1 {
 		return nil, badRequest("redirect-unknown",
 			"you cannot log in to %s because it asked to send you to an unknown address; "+
 				"tell its administrator that the redirect_uri %q is not registered",

@@ -19,18 +19,18 @@ type registration struct {
 func (h Handlers) clientView(c realm.Client) node.Registration {
 	logout := h.Node.LogoutEndpoint(c.ID)
 	r := node.Registration{
-		ID:             c.ID,
-		Name:           c.Name,
-		Public:         "client_secret_basic",
-		Redirects:      c.Redirects,
-		Leaves:         c.PostLogoutRedirects,
-		Alg:            c.Alg,
-		Own:            c.FirstParty,
-		LogoutURI:      logout.URI,
-		LogoutNeedsSID: logout.SessionRequired,
+		ID:                  c.ID,
+		Name:                c.Name,
+		AuthMethod:          "client_secret_basic",
+		Redirects:           c.Redirects,
+		PostLogoutRedirects: c.PostLogoutRedirects,
+		Alg:                 c.Alg,
+		FirstParty:          c.FirstParty,
+		LogoutURI:           logout.URI,
+		LogoutNeedsSID:      logout.SessionRequired,
 	}
 	if c.Public() {
-		r.Public = "none"
+		r.AuthMethod = "none"
 	}
 	return r
 }
@@ -72,7 +72,7 @@ func (h Handlers) SetClient(w http.ResponseWriter, r *http.Request) error {
 func (h Handlers) RemoveClient(w http.ResponseWriter, r *http.Request) error {
 	remove := realm.RemoveClient{ID: r.PathValue("client"), By: callerOf(r).user, Address: From(r).IP()}
 	err := h.Node.RemoveClient(r.Context(), remove)
-	if refusal, ok := errors.AsType[*node.Refused](err); ok && refusal.Code == realm.Unknown {
+	if refusal, ok := errors.AsType[*node.RejectedError](err); ok && refusal.Code == realm.Unknown {
 		err = serve.Problem(http.StatusNotFound, "client-unknown", "the client is not registered")
 	}
 	return noContent(w, err)

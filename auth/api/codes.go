@@ -32,7 +32,7 @@ func (h Handlers) SendLoginCode(w http.ResponseWriter, r *http.Request) error {
 
 // LogInByCode is POST /login/by-code.
 func (h Handlers) LogInByCode(w http.ResponseWriter, r *http.Request) error {
-	var body node.ByCode
+	var body node.CodeLogin
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (h Handlers) SendResetCode(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	if err := h.Node.Forgotten(r.Context(), body.Login, From(r)); err != nil {
+	if err := h.Node.SendResetCode(r.Context(), body.Login, From(r)); err != nil {
 		return err
 	}
 	return serve.JSON(w, http.StatusAccepted, map[string]string{"status": "accepted"})

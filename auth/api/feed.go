@@ -32,10 +32,10 @@ func (h Handlers) Revocations(w http.ResponseWriter, r *http.Request) error {
 	if stream {
 		return h.followRevocations(w, r, after)
 	}
-	if err := h.Node.Fresh(r.Context()); err != nil {
+	if err := h.Node.CatchUp(r.Context()); err != nil {
 		return err
 	}
-	news := h.Node.News(after)
+	news := h.Node.RevocationsAfter(after)
 	if len(news.Items) > feedItemsMax {
 		news.Items = news.Items[:feedItemsMax]
 		news.Seq = news.Items[feedItemsMax-1].Seq
@@ -93,7 +93,7 @@ func (h Handlers) followRevocations(w http.ResponseWriter, r *http.Request, afte
 		return err
 	}
 	for {
-		news := h.Node.News(after)
+		news := h.Node.RevocationsAfter(after)
 		if err := writeRevocations(w, news); err != nil {
 			return err
 		}
@@ -126,7 +126,7 @@ func awaitNews(r *http.Request, alive, more <-chan struct{}) bool {
 	return true
 }
 
-func writeRevocations(w http.ResponseWriter, news node.News) error {
+func writeRevocations(w http.ResponseWriter, news node.RevocationDelta) error {
 	if news.Reset {
 		// Without an id, so that a client that is cut off before the last item gets a reset again.
 		writeEvent(w, "", "reset", feedPosition{news.Seq})

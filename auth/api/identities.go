@@ -23,7 +23,7 @@ func (h Handlers) accountOf(r *http.Request) (string, error) {
 	if r.PathValue("user") != "" {
 		return h.userInPath(r)
 	}
-	return callerOf(r).user, h.Node.Fresh(r.Context())
+	return callerOf(r).user, h.Node.CatchUp(r.Context())
 }
 
 // Identities is GET /identities and GET /users/{user}/identities. It lists the oldest first.
@@ -48,7 +48,7 @@ func (h Handlers) AddIdentity(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	proof := node.ByCode{Challenge: body.Challenge, Code: body.Code}
+	proof := node.CodeLogin{Challenge: body.Challenge, Code: body.Code}
 	return noContent(w, h.Node.AddIdentity(r.Context(), callerOf(r).user, proof, From(r)))
 }
 

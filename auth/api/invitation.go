@@ -85,7 +85,7 @@ func (h Handlers) RemoveInvitation(w http.ResponseWriter, r *http.Request) error
 			return h.submit(w, r, &realm.Uninvite{Code: x.Code, By: callerOf(r).user, Address: From(r).IP()})
 		}
 	}
-	return &node.Refused{Code: realm.InviteUnknown}
+	return &node.RejectedError{Code: realm.InviteUnknown}
 }
 
 // AcceptInvitation is POST /invitations/accept.
@@ -94,7 +94,7 @@ func (h Handlers) AcceptInvitation(w http.ResponseWriter, r *http.Request) error
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	user, err := h.Node.Accept(r.Context(), body.Code, body.SignUp, From(r))
+	user, err := h.Node.AcceptInvitation(r.Context(), body.Code, body.SignUp, From(r))
 	if err != nil {
 		return err
 	}

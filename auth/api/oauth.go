@@ -168,7 +168,7 @@ func (h Handlers) redeemCode(r *http.Request, form url.Values) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	app, err := h.Node.Party(r.Context(), id, secret, From(r))
+	app, err := h.Node.AuthenticateApp(r.Context(), id, secret, From(r))
 	if err != nil {
 		return nil, err
 	}
@@ -236,7 +236,7 @@ func (h Handlers) Token(r *http.Request, form url.Values) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		return h.Node.ForClient(r.Context(), id, secret, form.Get("scope"), From(r))
+		return h.Node.IssueServiceToken(r.Context(), id, secret, form.Get("scope"), From(r))
 	case exchangeGrant:
 		return h.exchangeToken(r, form)
 	case "":
@@ -271,7 +271,7 @@ func (h Handlers) Introspect(r *http.Request, form url.Values) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		c, err := h.Node.Client(r.Context(), id, secret, From(r))
+		c, err := h.Node.AuthenticateClient(r.Context(), id, secret, From(r))
 		if err != nil {
 			return nil, err
 		}

@@ -95,7 +95,7 @@ func (h Handlers) PeopleEvents(w http.ResponseWriter, r *http.Request) error {
 // followStatuses writes the changes after a position until the stream must end.
 func (h Handlers) followStatuses(w http.ResponseWriter, r *http.Request, position realm.AuditPosition) error {
 	for proofs := 0; ; {
-		news := h.Node.StatusNews(position)
+		news := h.Node.StatusChangesAfter(position)
 		if err := writeStatuses(w, news); err != nil {
 			return err
 		}
@@ -123,7 +123,7 @@ var statusAfter = map[string]string{
 	realm.EventUserRemoved: people.Deleted,
 }
 
-func writeStatuses(w http.ResponseWriter, news node.StatusNews) error {
+func writeStatuses(w http.ResponseWriter, news node.StatusDelta) error {
 	if news.Reset {
 		writeEvent(w, formatPosition(news.Position), "reset", struct{}{})
 	}

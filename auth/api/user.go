@@ -98,7 +98,7 @@ func (h Handlers) EndSessions(w http.ResponseWriter, r *http.Request) error {
 func (h Handlers) UserInfo(w http.ResponseWriter, r *http.Request) error {
 	c := callerOf(r)
 	claims := c.claims
-	if err := h.Node.Fresh(r.Context()); err != nil {
+	if err := h.Node.CatchUp(r.Context()); err != nil {
 		return err
 	}
 	if x, _ := h.Node.Session(c.session); !x.IsApp() {
@@ -106,7 +106,7 @@ func (h Handlers) UserInfo(w http.ResponseWriter, r *http.Request) error {
 	}
 	u := h.Node.User(c.user)
 	trustedEmail := u.Methods.Contact().TrustedEmail
-	info := h.Node.Known(&u, claims.Scope)
+	info := h.Node.UserClaims(&u, claims.Scope)
 	// The gateway reads trusted_email, and only the tokens of first-party apps pass the gateway.
 	if c.kind != thirdPartyToken && claims.Has(node.ScopeEmail) && trustedEmail != "" {
 		info["trusted_email"] = trustedEmail
@@ -125,7 +125,7 @@ func (h Handlers) AddSecondFactor(w http.ResponseWriter, r *http.Request) error 
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	enrollment, err := h.Node.Enrol(r.Context(), callerOf(r).user, body.Password, From(r))
+	enrollment, err := h.Node.EnrollTOTP(r.Context(), callerOf(r).user, body.Password, From(r))
 	if err != nil {
 		return err
 	}
@@ -138,7 +138,7 @@ func (h Handlers) ConfirmSecondFactor(w http.ResponseWriter, r *http.Request) er
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	codes, err := h.Node.Confirm(r.Context(), callerOf(r).user, body.Code, From(r))
+	codes, err := h.Node.ConfirmTOTP(r.Context(), callerOf(r).user, body.Code, From(r))
 	if err != nil {
 		return err
 	}
@@ -151,5 +151,5 @@ func (h Handlers) RemoveSecondFactor(w http.ResponseWriter, r *http.Request) err
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	return noContent(w, h.Node.Unenrol(r.Context(), callerOf(r).user, body.Password, From(r)))
+	return noContent(w, h.Node.RemoveTOTP(r.Context(), callerOf(r).user, body.Password, From(r)))
 }

@@ -11,29 +11,29 @@ import (
 
 // reauthenticate checks that a request comes from the user, and not from someone who found an open
 // session. It checks the password text or, if that is empty, requires a recent login.
-func (n *Node) reauthenticate(ctx context.Context, user, text string, from From) (realm.User, error) {
-	if text != "" {
-		return n.confirm(ctx, user, text, from)
+func (n *Node) reauthenticate(ctx context.Context, user, typedPassword string, from Requester) (realm.User, error) {
+	if typedPassword != "" {
+		return n.confirmPassword(ctx, user, typedPassword, from)
 	}
-	if err := n.Fresh(ctx); err != nil {
+	if err := n.CatchUp(ctx); err != nil {
 		return realm.User{}, err
 	}
-	return n.User(user), n.recent(from)
+	return n.User(user), n.requireRecentLogin(from)
 }
 
-// Leave deletes the caller's own account.
-func (n *Node) Leave(ctx context.Context, user, text string, from From) error {
-	u, err := n.reauthenticate(ctx, user, text, from)
+// DeleteAccount deletes the caller's own account.
+func (n *Node) DeleteAccount(ctx context.Context, user, typedPassword string, from Requester) error {
+	u, err := n.reauthenticate(ctx, user, typedPassword, from)
 	if err != nil {
 		return err
 	}
 	return n.RemoveUser(ctx, &realm.RemoveUser{User: user, Checked: u.Version, By: user, Address: from.IP()})
 }
 
-// RemoveUser deletes a user, and reserves their login for Config.NameKept.
-func (n *Node) RemoveUser(ctx context.Context, q *realm.RemoveUser) error {
-	q.Reserved = n.config.NameKept.Milliseconds()
-	_, err := n.Do(ctx, q)
+// RemoveUser deletes a user, and reserves their login for Config.LoginReservation.
+func (n *Node) RemoveUser(ctx context.Context, req *realm.RemoveUser) error {
+	req.Reserved = n.config.LoginReservation.Milliseconds()
+	_, err := n.Do(ctx, req)
 	return err
 }
 
@@ -46,46 +46,46 @@ type Profile struct {
 
 // ChangeProfile changes a user's profile. A new login or e-mail address needs the password text or a
 // recent login. An address that is not verified yet gets a code.
-func (n *Node) ChangeProfile(ctx context.Context, user string, p Profile, text string, from From) error {
-	if err := n.Fresh(ctx); err != nil {
+func (n *Node) ChangeProfile(ctx context.Context, user string, p Profile, typedPassword string, from Requester) error {
+	if err := n.CatchUp(ctx); err != nil {
 		return err
 	}
 	u := n.User(user)
 	email := u.Methods.EnteredEmail()
-	q := &realm.ChangeUser{User: user, Login: u.Login, Name: u.Name, Email: email,
-		Reserved: n.config.NameKept.Milliseconds(), By: user, Address: from.IP()}
+	req := &realm.ChangeUser{User: user, Login: u.Login, Name: u.Name, Email: email,
+		Reserved: n.config.LoginReservation.Milliseconds(), By: user, Address: from.IP()}
 	if p.Login != nil {
-		login, err := normalLogin(*p.Login)
+		login, err := normalizeLogin(*p.Login)
 		if err != nil {
 			return err
 		}
-		q.Login = login
+		req.Login = login
 	}
 	if p.Name != nil {
-		q.Name = *p.Name
+		req.Name = *p.Name
 	}
 	if p.Email != nil {
-		q.Email = *p.Email
+		req.Email = *p.Email
 	}
-	if err := errors.Join(checkName(q.Name), checkEmail(q.Email)); err != nil {
+	if err := errors.Join(checkName(req.Name), checkEmail(req.Email)); err != nil {
 		return err
 	}
-	if q.Login != u.Login || q.Email != email {
-		checked, err := n.reauthenticate(ctx, user, text, from)
+	if req.Login != u.Login || req.Email != email {
+		checked, err := n.reauthenticate(ctx, user, typedPassword, from)
 		if err != nil {
 			return err
 		}
-		q.Checked = checked.Version
+		req.Checked = checked.Version
 	}
-	if _, err := n.Do(ctx, q); err != nil {
+	if _, err := n.Do(ctx, req); err != nil {
 		return err
 	}
-	if q.Login != u.Login {
+	if req.Login != u.Login {
 		n.notify(u.Methods, usernameNotice)
 	}
 	before, after := u.Methods.Contact(), n.User(user).Methods.Contact()
 	if p.Email != nil && (after.TrustedEmail == "" || after.PendingEmail != "") {
-		n.sendVerification(ctx, user, q.Email, from)
+		n.sendVerification(ctx, user, req.Email, from)
 	} else if after.Email != before.Email {
 		n.notify(u.Methods, primaryNotice)
 	}
@@ -94,7 +94,7 @@ func (n *Node) ChangeProfile(ctx context.Context, user string, p Profile, text s
 
 // Invite returns a code with which one person can sign up and get these groups, and its expiry.
 func (n *Node) Invite(
-	ctx context.Context, groups []string, life time.Duration, by string, from From,
+	ctx context.Context, groups []string, life time.Duration, by string, from Requester,
 ) (code string, until time.Time, err error) {
 	code, hash := n.newOneTimeCode()
 	until = n.config.Now().Add(life)
@@ -103,38 +103,38 @@ func (n *Node) Invite(
 	return code, until, err
 }
 
-// Accept creates an invited user, and returns their ID. Unlike SignUp, it fails if the login is taken.
-func (n *Node) Accept(ctx context.Context, code string, q SignUp, from From) (user string, err error) {
+// AcceptInvitation creates an invited user, and returns their ID. Unlike SignUp, it fails if the login is taken.
+func (n *Node) AcceptInvitation(ctx context.Context, code string, req SignUp, from Requester) (user string, err error) {
 	if n.config.SignUps == SignUpsOff {
 		return "", ErrSignUp
 	}
-	login, err := n.checkSignUp(q)
+	login, err := n.checkSignUp(req)
 	if err != nil {
 		return "", err
 	}
-	try, err := n.admit("invitation "+from.IP(), from)
+	attempt, err := n.startAttempt("invitation "+from.IP(), from)
 	if err != nil {
 		return "", err
 	}
-	defer try.end()
-	if err := n.Fresh(ctx); err != nil {
+	defer attempt.release()
+	if err := n.CatchUp(ctx); err != nil {
 		return "", err
 	}
 	if !n.isInvited(code) {
-		try.failed()
-		return "", &Refused{realm.InviteUnknown}
+		attempt.failed()
+		return "", &RejectedError{realm.InviteUnknown}
 	}
 	accept := &realm.AcceptInvite{Code: password.HashCode(code), SignUp: realm.SignUp{User: n.userID(login),
-		Login: login, Name: q.Name, Email: q.Email, Address: from.IP()}}
-	if accept.Password, err = n.workers.Hash(ctx, q.Password); err != nil {
+		Login: login, Name: req.Name, Email: req.Email, Address: from.IP()}}
+	if accept.Password, err = n.workers.Hash(ctx, req.Password); err != nil {
 		return "", err
 	}
 	result, err := n.Do(ctx, accept)
 	if result.Code == realm.UserExists { // the login is another user's ID
-		err = &Refused{realm.LoginTaken}
+		err = &RejectedError{realm.LoginTaken}
 	}
 	if err == nil {
-		n.sendVerification(ctx, result.User, q.Email, from)
+		n.sendVerification(ctx, result.User, req.Email, from)
 	}
 	return result.User, err
 }

@@ -19,14 +19,14 @@ type APIKey struct {
 }
 
 // AddAPIKey gives a user a key by which programs speak for him. It is told this once. The error is ErrScope, a *Refused, or that of the log.
-func (n *Node) AddAPIKey(ctx context.Context, user string, q APIKey, from From) (key string, session realm.Session, err error) {
-	if err := checkScope(q.Scope, n.User(user).Groups); err != nil {
+func (n *Node) AddAPIKey(ctx context.Context, user string, req APIKey, from Requester) (key string, session realm.Session, err error) {
+	if err := checkScope(req.Scope, n.User(user).Groups); err != nil {
 		return "", session, err
 	}
-	open, first := n.opening(realm.APIKeyClient, q.Scope, from)
-	open.Agent = q.Name
-	add := realm.AddAPIKey{User: user, Expires: n.config.Now().Add(q.Life).UnixMilli(), By: user, SessionParams: open}
-	if q.Limited {
+	params, first := n.newSessionParams(realm.APIKeyClient, req.Scope, from)
+	params.Agent = req.Name
+	add := realm.AddAPIKey{User: user, Expires: n.config.Now().Add(req.Life).UnixMilli(), By: user, SessionParams: params}
+	if req.Limited {
 		add.Client = realm.LimitedKeyClient
 		_, err = n.Do(ctx, &realm.AddLimitedKey{AddAPIKey: add})
 	} else {
@@ -35,29 +35,29 @@ func (n *Node) AddAPIKey(ctx context.Context, user string, q APIKey, from From) 
 	if err != nil {
 		return "", session, err
 	}
-	session, _ = n.Session(open.Session)
+	session, _ = n.Session(params.Session)
 	return first.APIKey(), session, nil
 }
 
-// byAPIKey gives an access token for an API key; the key stays as it is.
-func (n *Node) byAPIKey(ctx context.Context, key realm.Token, scope []string) (Pair, error) {
-	x, known, err := n.genuine(ctx, key)
+// tokenForAPIKey gives an access token for an API key; the key stays as it is.
+func (n *Node) tokenForAPIKey(ctx context.Context, key realm.Token, scope []string) (Pair, error) {
+	sess, known, err := n.sessionOfToken(ctx, key)
 	if err != nil {
 		return Pair{}, err
 	}
 	now := n.config.Now().UnixMilli()
-	if !known || !x.APIKey() || x.Current != key.Hash() || !x.Alive(now) {
+	if !known || !sess.APIKey() || sess.Current != key.Hash() || !sess.Alive(now) {
 		return Pair{}, ErrGrant
 	}
-	if err := n.checkRefreshScope(&x, scope); err != nil {
+	if err := n.checkRefreshScope(&sess, scope); err != nil {
 		return Pair{}, err
 	}
-	rights := intersect(strings.Fields(x.Scope), n.User(x.User).Groups)
-	claims := token.Claims{Subject: x.User, Session: x.ID.String(), Client: ownClient, Scope: rights, Groups: rights}
-	if x.LimitedKey() {
+	rights := intersect(strings.Fields(sess.Scope), n.User(sess.User).Groups)
+	claims := token.Claims{Subject: sess.User, Session: sess.ID.String(), Client: ownClient, Scope: rights, Groups: rights}
+	if sess.LimitedKey() {
 		claims.Audience = []string{token.LimitedAudience}
 	}
-	p, err := n.access(narrow(claims, scope), now)
-	p.Refresh, p.Session, p.User = key.APIKey(), x.ID.String(), x.User
+	p, err := n.issueAccessToken(narrow(claims, scope), now)
+	p.Refresh, p.Session, p.User = key.APIKey(), sess.ID.String(), sess.User
 	return p, err
 }

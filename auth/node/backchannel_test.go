@@ -104,25 +104,25 @@ func (f *fakeApps) configure(c *Config) {
 }
 
 // testDelivery runs a test in virtual time, with a node that sends its logouts to fake apps.
-func testDelivery(t *testing.T, test func(t *testing.T, s *setting, apps *fakeApps)) {
+func testDelivery(t *testing.T, test func(t *testing.T, s *testNode, apps *fakeApps)) {
 	synctest.Test(t, func(t *testing.T) {
 		apps := &fakeApps{status: map[string]int{}}
-		test(t, open(t, apps.configure), apps)
+		test(t, openTestNode(t, apps.configure), apps)
 	})
 }
 
 // logInToApp opens a session of ana with an app, and returns its ID.
-func (s *setting) logInToApp(client string) string {
-	grant := realm.Grant{User: ana, LogIn: in(s.logIn(ana)).Session, Client: client}
-	code := must(s.Grant(s.t.Context(), grant, false, at(1)))
-	must(s.Redeem(s.t.Context(), s.clients[client].App, Redemption{Code: code}, at(1)))
+func (s *testNode) logInToApp(client string) string {
+	grant := realm.Grant{User: ana, LogIn: fromSession(s.logIn(ana)).Session, Client: client}
+	code := must(s.Grant(s.t.Context(), grant, false, fromIP(1)))
+	must(s.Redeem(s.t.Context(), s.clients[client].App, Redemption{Code: code}, fromIP(1)))
 	return realm.GrantSession(code).String()
 }
 
-func (s *setting) endSessions() { s.apply(&realm.EndSessions{User: ana}) }
+func (s *testNode) endSessions() { s.apply(&realm.EndSessions{User: ana}) }
 
 // wantLogoutMetric checks a line of the metrics, without its prefix.
-func (s *setting) wantLogoutMetric(line string) {
+func (s *testNode) wantLogoutMetric(line string) {
 	s.t.Helper()
 	var text strings.Builder
 	s.logouts.writeMetrics(&text)
@@ -133,7 +133,7 @@ func (s *setting) wantLogoutMetric(line string) {
 
 func TestLogoutIsRetriedWithBackoff(t *testing.T) {
 	for _, status := range []int{307, 404, 429, 503} {
-		testDelivery(t, func(t *testing.T, s *setting, apps *fakeApps) {
+		testDelivery(t, func(t *testing.T, s *testNode, apps *fakeApps) {
 			apps.respond("shop", status)
 			s.logInToApp("shop")
 			s.endSessions()
@@ -164,7 +164,7 @@ func TestLogoutIsRetriedWithBackoff(t *testing.T) {
 }
 
 func TestHangingAppDelaysNoOther(t *testing.T) {
-	testDelivery(t, func(t *testing.T, s *setting, apps *fakeApps) {
+	testDelivery(t, func(t *testing.T, s *testNode, apps *fakeApps) {
 		apps.respond("shop", noResponse)
 		for range 3 {
 			s.logInToApp("shop")
@@ -184,7 +184,7 @@ func TestHangingAppDelaysNoOther(t *testing.T) {
 }
 
 func TestFailingLogoutBlocksNoOther(t *testing.T) {
-	testDelivery(t, func(t *testing.T, s *setting, apps *fakeApps) {
+	testDelivery(t, func(t *testing.T, s *testNode, apps *fakeApps) {
 		failing := s.logInToApp("shop")
 		apps.respond(failing, 500)
 		s.endSessions()
@@ -210,7 +210,7 @@ func TestFailingLogoutBlocksNoOther(t *testing.T) {
 
 // Even an overdue logout gets an attempt after a restart, and a finished one is not sent again.
 func TestLogoutSurvivesRestart(t *testing.T) {
-	testDelivery(t, func(t *testing.T, s *setting, apps *fakeApps) {
+	testDelivery(t, func(t *testing.T, s *testNode, apps *fakeApps) {
 		apps.respond("shop", noResponse)
 		session := s.logInToApp("shop")
 		s.endSessions()
@@ -229,12 +229,12 @@ func TestLogoutSurvivesRestart(t *testing.T) {
 }
 
 func TestLogoutEndpointsFollowClients(t *testing.T) {
-	testDelivery(t, func(t *testing.T, s *setting, apps *fakeApps) {
+	testDelivery(t, func(t *testing.T, s *testNode, apps *fakeApps) {
 		blog := Registration{ID: "blog", Redirects: []string{"https://blog/"}, LogoutURI: "https://blog/out"}
-		must(s.Register(t.Context(), blog, false, "root", at(1)))
-		slots := s.slots()
+		must(s.Register(t.Context(), blog, false, "root", fromIP(1)))
+		slots := s.slotCount()
 		s.restart()
-		if s.slots() != slots {
+		if s.slotCount() != slots {
 			t.Error("a restart with the same CLIENTS wrote to the log")
 		}
 		s.config.Clients = s.config.Clients[:1]
@@ -249,14 +249,14 @@ func TestLogoutEndpointsFollowClients(t *testing.T) {
 	})
 }
 
-// TestSharedLogout stops the process that ended the session before the app is up.
-func TestSharedLogout(t *testing.T) {
+// TestAnotherProcessDeliversLogout stops the process that ended the session before the app is up.
+func TestAnotherProcessDeliversLogout(t *testing.T) {
 	apps := &fakeApps{status: map[string]int{"shop": 503}}
-	n := three(t, apps.configure)
+	n := openThreeNodes(t, apps.configure)
 	n[0].logInToApp("shop")
 	n[0].endSessions()
 	n[0].close()
-	wantError(t, "fresh", n[1].Fresh(t.Context()), nil)
+	wantError(t, "fresh", n[1].CatchUp(t.Context()), nil)
 	apps.respond("shop", 200)
 	testwait.Eventually(t, "another process delivers the logout", func() bool {
 		delivered := n[1].logouts.delivered.Load() + n[2].logouts.delivered.Load()

@@ -31,30 +31,30 @@ const minSecretBytes = 32
 // A Registration describes a client in the API and in CLIENTS. The JSON names are from RFC 7591,
 // section 2, and from the OpenID Connect specifications.
 type Registration struct {
-	ID        string   `json:"client_id"`
-	Name      string   `json:"client_name"`
-	Secret    string   `json:"client_secret,omitempty"`
-	Public    string   `json:"token_endpoint_auth_method,omitempty"` // "none" for a public client
-	Redirects []string `json:"redirect_uris"`
-	Leaves    []string `json:"post_logout_redirect_uris,omitempty"`
-	Alg       string   `json:"id_token_signed_response_alg,omitempty"`
-	Scope     string   `json:"scope,omitempty"` // for service tokens; only in CLIENTS
-	Own       bool     `json:"first_party"`
+	ID                  string   `json:"client_id"`
+	Name                string   `json:"client_name"`
+	Secret              string   `json:"client_secret,omitempty"`
+	AuthMethod          string   `json:"token_endpoint_auth_method,omitempty"` // "none" for a public client
+	Redirects           []string `json:"redirect_uris"`
+	PostLogoutRedirects []string `json:"post_logout_redirect_uris,omitempty"`
+	Alg                 string   `json:"id_token_signed_response_alg,omitempty"`
+	Scope               string   `json:"scope,omitempty"` // for service tokens; only in CLIENTS
+	FirstParty          bool     `json:"first_party"`
 
 	LogoutURI      string `json:"backchannel_logout_uri,omitempty"`
 	LogoutNeedsSID bool   `json:"backchannel_logout_session_required,omitempty"`
 }
 
-// ReadClients parses CLIENTS, which is either a comma-separated list of id:secret:scopes or a JSON
+// ParseClients parses CLIENTS, which is either a comma-separated list of id:secret:scopes or a JSON
 // array of registrations. Its errors never contain a secret.
-func ReadClients(text string) (all []Client, err error) {
+func ParseClients(text string) (all []Client, err error) {
 	if text == "" {
 		return nil, nil
 	}
 	if strings.HasPrefix(strings.TrimSpace(text), "[") {
-		all, err = readRegistrations(text)
+		all, err = parseRegistrations(text)
 	} else {
-		all, err = readServices(text)
+		all, err = parseServices(text)
 	}
 	if err != nil {
 		return nil, err
@@ -70,7 +70,7 @@ func ReadClients(text string) (all []Client, err error) {
 	return all, nil
 }
 
-func readServices(text string) (all []Client, err error) {
+func parseServices(text string) (all []Client, err error) {
 	for i, item := range strings.Split(text, ",") {
 		parts := strings.SplitN(item, ":", 3)
 		if len(parts) != 3 || realm.ValidUser(parts[0]) != nil || len(parts[1]) < minSecretBytes {
@@ -83,14 +83,14 @@ func readServices(text string) (all []Client, err error) {
 	return all, nil
 }
 
-func readRegistrations(text string) (all []Client, err error) {
+func parseRegistrations(text string) (all []Client, err error) {
 	var rows []Registration
 	if err := serve.Unmarshal([]byte(text), &rows); err != nil {
 		return nil, errors.New(serve.Detail(err))
 	}
 	for i, row := range rows {
 		c := Client{ID: row.ID, Secret: row.Secret, Scope: strings.Fields(row.Scope)}
-		isService := len(row.Redirects) == 0 && row.Public != publicMethod
+		isService := len(row.Redirects) == 0 && row.AuthMethod != publicMethod
 		if isService {
 			err = realm.ValidClient(row.ID)
 		} else {
@@ -99,7 +99,7 @@ func readRegistrations(text string) (all []Client, err error) {
 		if err == nil {
 			c.Logout, err = row.logoutEndpoint()
 		}
-		if err == nil && row.Public != publicMethod && len(row.Secret) < minSecretBytes {
+		if err == nil && row.AuthMethod != publicMethod && len(row.Secret) < minSecretBytes {
 			err = fmt.Errorf("client_secret: must have at least %d bytes", minSecretBytes)
 		}
 		if err != nil {
@@ -119,11 +119,11 @@ func (r *Registration) toClient() (realm.Client, error) {
 		ID:                  r.ID,
 		Name:                r.Name,
 		Redirects:           r.Redirects,
-		PostLogoutRedirects: r.Leaves,
-		FirstParty:          r.Own,
+		PostLogoutRedirects: r.PostLogoutRedirects,
+		FirstParty:          r.FirstParty,
 		Alg:                 r.Alg,
 	}
-	public := r.Public == publicMethod
+	public := r.AuthMethod == publicMethod
 	methods := []string{"", publicMethod, "client_secret_basic", "client_secret_post"}
 	switch {
 	case realm.ValidClient(r.ID) != nil || r.ID == serve.Audience:
@@ -132,20 +132,20 @@ func (r *Registration) toClient() (realm.Client, error) {
 				"and must not be " + serve.Audience)
 	case checkName(r.Name) != nil:
 		return c, checkName(r.Name)
-	case !slices.Contains(methods, r.Public):
+	case !slices.Contains(methods, r.AuthMethod):
 		return c, errors.New(
 			"token_endpoint_auth_method: must be client_secret_basic, client_secret_post or none")
 	case public && r.Secret != "":
 		return c, errors.New("client_secret: a public client cannot have a secret")
 	case len(r.Redirects) == 0:
 		return c, errors.New("redirect_uris: at least one URI is required")
-	case len(r.Redirects) > realm.MaxURLs || len(r.Leaves) > realm.MaxURLs:
+	case len(r.Redirects) > realm.MaxURLs || len(r.PostLogoutRedirects) > realm.MaxURLs:
 		return c, fmt.Errorf("redirect_uris and post_logout_redirect_uris can each have at most %d URIs",
 			realm.MaxURLs)
 	}
-	for _, to := range slices.Concat(r.Redirects, r.Leaves) {
-		if err := checkRedirect(to, public); err != nil {
-			return c, fmt.Errorf("%q: %w", to, err)
+	for _, uri := range slices.Concat(r.Redirects, r.PostLogoutRedirects) {
+		if err := checkRedirect(uri, public); err != nil {
+			return c, fmt.Errorf("%q: %w", uri, err)
 		}
 	}
 	return c, nil
@@ -154,12 +154,12 @@ func (r *Registration) toClient() (realm.Client, error) {
 // checkRedirect returns an error if auth must not redirect browsers to a URI. It allows http on
 // loopback, and for a confidential client, whose codes are useless without its secret. A
 // private-use scheme must be a reversed domain name (RFC 8252, section 7.1).
-func checkRedirect(to string, public bool) error {
-	u, err := url.Parse(to)
+func checkRedirect(uri string, public bool) error {
+	u, err := url.Parse(uri)
 	switch {
-	case err != nil || len(to) > realm.MaxURLBytes:
+	case err != nil || len(uri) > realm.MaxURLBytes:
 		return errors.New("the URI is malformed or too long")
-	case strings.Contains(to, "#"):
+	case strings.Contains(uri, "#"):
 		return errors.New("the URI must not have a fragment")
 	case u.Scheme == "https" && u.Host != "",
 		u.Scheme == "http" && (isLoopback(u) || !public && u.Host != ""),
@@ -176,13 +176,13 @@ func isLoopback(u *url.URL) bool {
 	return u.Hostname() == "localhost" || err == nil && address.IsLoopback()
 }
 
-// Redirects reports whether a client has registered a redirect URI. The match is exact, except that
+// AllowsRedirect reports whether a client has registered a redirect URI. The match is exact, except that
 // a public client can use any port on a loopback address (RFC 8252, section 7.3).
-func Redirects(c *realm.Client, to string) bool {
-	if slices.Contains(c.Redirects, to) {
+func AllowsRedirect(c *realm.Client, uri string) bool {
+	if slices.Contains(c.Redirects, uri) {
 		return true
 	}
-	loopback := withoutPort(to)
+	loopback := withoutPort(uri)
 	if !c.Public() || loopback == "" {
 		return false
 	}
@@ -202,9 +202,9 @@ func withoutPort(text string) string {
 	return u.Hostname() + " " + rest
 }
 
-// client returns a client from CLIENTS, or one that an administrator has registered. For an unknown
+// findClient returns a client from CLIENTS, or one that an administrator has registered. For an unknown
 // client, only ID is set.
-func (n *Node) client(s *realm.State, id string) Client {
+func (n *Node) findClient(s *realm.State, id string) Client {
 	if c, known := n.clients[id]; known {
 		return c
 	}
@@ -215,8 +215,8 @@ func (n *Node) client(s *realm.State, id string) Client {
 // App returns a client that users can log in to, and whether it exists.
 func (n *Node) App(ctx context.Context, id string) (realm.Client, bool, error) {
 	var c Client
-	err := n.find(ctx, func(s *realm.State) bool {
-		c = n.client(s, id)
+	err := n.readOrCatchUp(ctx, func(s *realm.State) bool {
+		c = n.findClient(s, id)
 		return c.App.Redirects != nil
 	})
 	return c.App, c.App.Redirects != nil, err
@@ -234,14 +234,14 @@ func (n *Node) Apps(ctx context.Context) ([]realm.Client, error) {
 	return all, err
 }
 
-// Party authenticates an app that redeems a code or refreshes its tokens. A public client sends no
+// AuthenticateApp authenticates an app that redeems a code or refreshes its tokens. A public client sends no
 // secret. The error is ErrClient, or the log's error.
-func (n *Node) Party(ctx context.Context, id, secret string, from From) (realm.Client, error) {
+func (n *Node) AuthenticateApp(ctx context.Context, id, secret string, from Requester) (realm.Client, error) {
 	app, known, err := n.App(ctx, id)
 	if err != nil || known && app.Public() && secret == "" {
 		return app, err
 	}
-	c, err := n.Client(ctx, id, secret, from)
+	c, err := n.AuthenticateClient(ctx, id, secret, from)
 	if err == nil && c.App.Redirects == nil {
 		err = ErrClient
 	}
@@ -255,7 +255,7 @@ type ErrRegistration struct{ error }
 // set, it creates and returns one. Only the secret's hash is stored. It returns an ErrRegistration
 // if r is invalid. After any other error, r may be partly applied, and the call can be repeated.
 func (n *Node) Register(ctx context.Context, r Registration, replaceSecret bool, by string,
-	from From) (secret string, err error) {
+	from Requester) (secret string, err error) {
 	app, endpoint, err := n.checkRegistration(&r)
 	if err != nil {
 		return "", ErrRegistration{err}
@@ -272,13 +272,13 @@ func (n *Node) Register(ctx context.Context, r Registration, replaceSecret bool,
 	if err != nil {
 		return "", err
 	}
-	if r.Public == publicMethod {
+	if r.AuthMethod == publicMethod {
 		app.Secret = realm.Hash{}
 	} else if replaceSecret || app.Public() {
 		secret = n.newSecret()
 		app.Secret = realm.HashOf(secret)
 	}
-	if err := n.makeIDKey(ctx); err != nil {
+	if err := n.ensureIDKey(ctx); err != nil {
 		return "", err
 	}
 	_, err = n.Do(ctx, &realm.PutClient{Client: app, By: by, Address: from.IP()})
@@ -313,6 +313,6 @@ func (n *Node) newSecret() string {
 
 // AppName returns an app's display name, or its ID if it has none.
 func (n *Node) AppName(id string) (name string) {
-	n.Read(func(s *realm.State) { name = cmp.Or(n.client(s, id).App.Name, id) })
+	n.Read(func(s *realm.State) { name = cmp.Or(n.findClient(s, id).App.Name, id) })
 	return name
 }

@@ -20,9 +20,9 @@ var (
 	// ErrCode means that a code is not valid. Clients are not told why.
 	ErrCode = errors.New(
 		"the code is wrong, was already used or has expired; after five wrong attempts, request a new code")
-	// ErrElsewhere means that a new user has verified an address that an existing account uses, as its
+	// ErrAddressInUse means that a new user has verified an address that an existing account uses, as its
 	// login, as another login method or as an unverified address.
-	ErrElsewhere = errors.New(
+	ErrAddressInUse = errors.New(
 		"another account uses this address; " +
 			"log in to that account and add this login method there, or create a new account")
 )
@@ -54,10 +54,10 @@ type Challenge struct {
 // is sent, but the result and its timing are the same. SendCode fails with a *password.Weak for an
 // invalid address, a *Throttled or an error of the log.
 func (n *Node) SendCode(
-	ctx context.Context, address, user, invitation string, from From,
+	ctx context.Context, address, user, invitation string, from Requester,
 ) (Challenge, error) {
 	to, err := realm.ParseAddress(address, n.config.Country)
-	if err == nil && !n.reaches(to) {
+	if err == nil && !n.canSendTo(to) {
 		err = errors.New("this server is not configured to send codes to this kind of address")
 	}
 	if err != nil {
@@ -81,7 +81,7 @@ func (n *Node) SendCode(
 // addCode stores a new code for an address and a challenge, and returns the code and its expiry.
 // The state is fresh afterwards.
 func (n *Node) addCode(
-	ctx context.Context, to realm.Identity, challenge string, from From,
+	ctx context.Context, to realm.Identity, challenge string, from Requester,
 ) (code string, expires time.Time, err error) {
 	if err := n.admitCode(codeThrottleKey(to, realm.Hash{}), from); err != nil {
 		return "", expires, err
@@ -98,19 +98,19 @@ func (n *Node) newCode() string {
 }
 
 // admitCode counts a request for a code. It returns a *Throttled if there were too many.
-func (n *Node) admitCode(key string, from From) error {
+func (n *Node) admitCode(key string, from Requester) error {
 	n.throttleMu.Lock()
 	defer n.throttleMu.Unlock()
 	now := n.config.Now()
 	if wait := n.codes.Check(key, from.Address, now); wait > 0 {
-		return &Throttled{wait}
+		return &ThrottledError{wait}
 	}
 	n.codes.Failed(key, from.Address, now)
 	return nil
 }
 
 // resetCodeThrottle forgets the requests for codes that led to a successful login.
-func (n *Node) resetCodeThrottle(key string, from From) {
+func (n *Node) resetCodeThrottle(key string, from Requester) {
 	n.throttleMu.Lock()
 	defer n.throttleMu.Unlock()
 	n.codes.Succeeded(key, from.Address, n.config.Now())
@@ -125,8 +125,8 @@ func codeThrottleKey(identity realm.Identity, id realm.Hash) string {
 	return string(id[:])
 }
 
-// ByCode is a request to log in with a code.
-type ByCode struct {
+// CodeLogin is a request to log in with a code.
+type CodeLogin struct {
 	Challenge  string `json:"challenge"`
 	Code       string `json:"code"`
 	Factor     string `json:"second_factor"`
@@ -134,44 +134,44 @@ type ByCode struct {
 	Invitation string `json:"invitation"`
 }
 
-func (q *ByCode) proof() realm.Proof {
-	if len(q.Code) > maxTypedCodeBytes {
-		return providerProof(realm.HashOf(q.Challenge), q.Code)
+func (req *CodeLogin) proof() realm.Proof {
+	if len(req.Code) > maxTypedCodeBytes {
+		return providerProof(realm.HashOf(req.Challenge), req.Code)
 	}
-	code := strings.ReplaceAll(unspaced(q.Code), "-", "")
-	return realm.Proof{ID: realm.HashOf(q.Challenge), Code: realm.CodeHash(q.Challenge, code)}
+	code := strings.ReplaceAll(removeSpaces(req.Code), "-", "")
+	return realm.Proof{ID: realm.HashOf(req.Challenge), Code: realm.CodeHash(req.Challenge, code)}
 }
 
 // LogInByCode opens a session for the user whose identity the code verifies, and creates the user if
-// they are new. It fails with ErrCode, ErrElsewhere, ErrFactorNeeded, ErrFactor, ErrSignUp, a
+// they are new. It fails with ErrCode, ErrAddressInUse, ErrFactorNeeded, ErrFactor, ErrSignUp, a
 // *Refused, a *Throttled or an error of the log.
-func (n *Node) LogInByCode(ctx context.Context, q ByCode, from From) (Pair, error) {
-	try, err := n.admit("code "+from.IP(), from)
+func (n *Node) LogInByCode(ctx context.Context, req CodeLogin, from Requester) (Pair, error) {
+	attempt, err := n.startAttempt("code "+from.IP(), from)
 	if err != nil {
 		return Pair{}, err
 	}
-	defer try.end()
-	if err := n.Fresh(ctx); err != nil {
+	defer attempt.release()
+	if err := n.CatchUp(ctx); err != nil {
 		return Pair{}, err
 	}
-	login := &realm.LogInByCode{Proof: q.proof()}
+	login := &realm.LogInByCode{Proof: req.proof()}
 	owner := n.findCodeOwner(login.Proof)
 	switch {
 	case !owner.verified: // the realm counts the wrong attempt, and rejects it
 	case owner.exists:
 		login.Checked = owner.user.Version
-		login.Step, login.Recovery, err = n.confirmFactor(ctx, &owner.user, q.Factor, from)
-	case owner.addressTaken && !q.New:
-		err = ErrElsewhere
+		login.Step, login.Recovery, err = n.confirmFactor(ctx, &owner.user, req.Factor, from)
+	case owner.addressTaken && !req.New:
+		err = ErrAddressInUse
 	default:
-		err = n.prepareSignUp(login, owner.profile, q.Invitation)
+		err = n.prepareSignUp(login, owner.profile, req.Invitation)
 	}
 	if err != nil {
 		return Pair{}, err
 	}
 
 	var refresh realm.Token
-	login.SessionParams, refresh = n.opening("", owner.user.Groups, from)
+	login.SessionParams, refresh = n.newSessionParams("", owner.user.Groups, from)
 	result, err := n.propose(ctx, login)
 	if err == nil && result.Code == realm.LoginTaken {
 		// The provider's username is in use or reserved. The code is still valid.
@@ -181,19 +181,19 @@ func (n *Node) LogInByCode(ctx context.Context, q ByCode, from From) (Pair, erro
 	switch {
 	case err != nil:
 		return Pair{}, err
-	case wrongFactor(result.Code):
+	case isWrongFactor(result.Code):
 		return Pair{}, ErrFactor
 	case result.Code == realm.Full, result.Code == realm.InviteUnknown:
-		return Pair{}, &Refused{result.Code}
+		return Pair{}, &RejectedError{result.Code}
 	case result.Code == realm.UserDisabled && owner.verified: // only the account's owner sees this
-		return Pair{}, &Refused{result.Code}
+		return Pair{}, &RejectedError{result.Code}
 	case !result.Code.OK():
-		try.failed()
+		attempt.failed()
 		return Pair{}, ErrCode
 	}
-	try.succeeded()
+	attempt.succeeded()
 	n.resetCodeThrottle(codeThrottleKey(owner.identity, login.ID), from)
-	return n.pair(result, refresh, nil)
+	return n.sessionTokens(result, refresh, nil)
 }
 
 // A codeOwner is the person whose identity a code verifies.
@@ -244,7 +244,7 @@ func (n *Node) prepareSignUp(login *realm.LogInByCode, profile provider.Profile,
 	if invitation != "" {
 		login.Invite = password.HashCode(invitation)
 		if !n.isInvited(invitation) {
-			return &Refused{realm.InviteUnknown}
+			return &RejectedError{realm.InviteUnknown}
 		}
 	}
 	return nil

@@ -14,11 +14,11 @@ import (
 // feed is what those who follow the revocations share: one proof each second, however many they are, that nothing is
 // missing here.
 type feed struct {
-	mu     sync.Mutex
-	proven time.Time     // when the newest proof was asked for; guarded by mu
-	alive  chan struct{} // closed at the next; guarded by mu
-	more   chan struct{} // closed at the next revocation; guarded by mu
-	seq    uint64        // of the newest revocation; guarded by mu
+	mu          sync.Mutex
+	confirmedAt time.Time     // when the newest proof was asked for; guarded by mu
+	alive       chan struct{} // closed at the next; guarded by mu
+	more        chan struct{} // closed at the next revocation; guarded by mu
+	seq         uint64        // of the newest revocation; guarded by mu
 
 	audited      chan struct{}       // closed at the next audit event; guarded by mu
 	auditedUntil realm.AuditPosition // guarded by mu
@@ -28,10 +28,10 @@ func newFeed() feed {
 	return feed{alive: make(chan struct{}), more: make(chan struct{}), audited: make(chan struct{})}
 }
 
-// announce wakes the followers if a slot added revocations or audit events, or if a snapshot was
+// wakeSubscribers wakes the followers if a slot added revocations or audit events, or if a snapshot was
 // restored (b is nil). It runs on the log's goroutine, so it reads the state without the lock.
 // It also makes the logout sender check its queues.
-func (n *Node) announce(b *sharedlog.Batch) {
+func (n *Node) wakeSubscribers(b *sharedlog.Batch) {
 	wait.Wake(n.logouts.wake)
 	_, seq, _ := n.state.Revocations(math.MaxUint64)
 	n.feed.mu.Lock()
@@ -46,21 +46,21 @@ func (n *Node) announce(b *sharedlog.Batch) {
 	}
 }
 
-// prove makes sure that memory holds what was acknowledged anywhere, and wakes those who follow.
-func (n *Node) prove(ctx context.Context) {
-	asked := n.config.Now()
-	if err := n.Fresh(ctx); err != nil {
+// confirmComplete makes sure that memory holds what was acknowledged anywhere, and wakes those who follow.
+func (n *Node) confirmComplete(ctx context.Context) {
+	start := n.config.Now()
+	if err := n.CatchUp(ctx); err != nil {
 		return // they learn it by the silence
 	}
 	n.feed.mu.Lock()
 	defer n.feed.mu.Unlock()
-	n.feed.proven = asked
+	n.feed.confirmedAt = start
 	close(n.feed.alive)
 	n.feed.alive = make(chan struct{})
 }
 
-// News is what whoever knows the revocations up to some sequence number has to learn.
-type News struct {
+// RevocationDelta is what whoever knows the revocations up to some sequence number has to learn.
+type RevocationDelta struct {
 	Items []realm.Revocation // in order; not to be changed
 	Seq   uint64             // of the newest ever: the next question is after it
 	Reset bool               // what was known is of no use any more: Items are all that there are
@@ -70,19 +70,19 @@ type News struct {
 	Alive    <-chan struct{} // closes when it was made sure again that nothing is missing
 }
 
-// News returns the revocations after a sequence number.
-func (n *Node) News(after uint64) (news News) {
+// RevocationsAfter returns the revocations after a sequence number.
+func (n *Node) RevocationsAfter(after uint64) (delta RevocationDelta) {
 	n.feed.mu.Lock()
-	age := n.config.Now().Sub(n.feed.proven)
-	news.Complete = !n.store.Shared() || 0 <= age && age <= provenMax
-	news.Alive, news.More = n.feed.alive, n.feed.more // before the read, so that nothing is missed
+	age := n.config.Now().Sub(n.feed.confirmedAt)
+	delta.Complete = !n.store.Shared() || 0 <= age && age <= maxConfirmationAge
+	delta.Alive, delta.More = n.feed.alive, n.feed.more // before the read, so that nothing is missed
 	n.feed.mu.Unlock()
-	n.Read(func(s *realm.State) { news.Items, news.Seq, news.Reset = s.Revocations(after) })
-	return news
+	n.Read(func(s *realm.State) { delta.Items, delta.Seq, delta.Reset = s.Revocations(after) })
+	return delta
 }
 
-// StatusNews has the changes of account status after a position in the audit trail.
-type StatusNews struct {
+// StatusDelta has the changes of account status after a position in the audit trail.
+type StatusDelta struct {
 	Events   []realm.Event       // see realm.State.StatusEvents
 	Position realm.AuditPosition // the end of the audit trail
 	Reset    bool                // the position was unknown, so changes may have been missed
@@ -90,14 +90,14 @@ type StatusNews struct {
 	Alive    <-chan struct{}     // as in News
 }
 
-// StatusNews returns the changes of account status after a position.
-func (n *Node) StatusNews(after realm.AuditPosition) (news StatusNews) {
+// StatusDelta returns the changes of account status after a position.
+func (n *Node) StatusChangesAfter(after realm.AuditPosition) (delta StatusDelta) {
 	n.feed.mu.Lock()
-	news.Alive, news.More = n.feed.alive, n.feed.audited // before the read, so that nothing is missed
+	delta.Alive, delta.More = n.feed.alive, n.feed.audited // before the read, so that nothing is missed
 	n.feed.mu.Unlock()
 	n.Read(func(s *realm.State) {
 		events, known := s.StatusEvents(after)
-		news.Events, news.Position, news.Reset = events, s.AuditPosition(), !known
+		delta.Events, delta.Position, delta.Reset = events, s.AuditPosition(), !known
 	})
-	return news
+	return delta
 }

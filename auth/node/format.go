@@ -29,8 +29,8 @@ type machine struct {
 func (m machine) Snapshot() ([]byte, bool) { return m.State.SnapshotIn(m.store.Format()), true }
 
 // checkFormat fails with ErrUnconfirmed if the store does not allow this kind of request yet.
-func (n *Node) checkFormat(ctx context.Context, q realm.Request) error {
-	allowed, err := n.store.AllowsFormat(ctx, realm.FormatOf(q))
+func (n *Node) checkFormat(ctx context.Context, req realm.Request) error {
+	allowed, err := n.store.AllowsFormat(ctx, realm.FormatOf(req))
 	if err == nil && !allowed {
 		return ErrUnconfirmed
 	}
@@ -39,10 +39,10 @@ func (n *Node) checkFormat(ctx context.Context, q realm.Request) error {
 
 // addRecovery stores a reset code that is sent to an address, which may be "". Before format 3, the
 // code does not remove login methods, and does not depend on its creator.
-func (n *Node) addRecovery(ctx context.Context, q realm.AddReset, to realm.Identity) (realm.Result, error) {
-	result, err := n.propose(ctx, &realm.AddRecovery{AddReset: q, To: to})
+func (n *Node) addRecovery(ctx context.Context, req realm.AddReset, to realm.Identity) (realm.Result, error) {
+	result, err := n.propose(ctx, &realm.AddRecovery{AddReset: req, To: to})
 	if errors.Is(err, ErrUnconfirmed) {
-		return n.propose(ctx, &q)
+		return n.propose(ctx, &req)
 	}
 	return result, err
 }
@@ -61,7 +61,7 @@ func (n *Node) RemoveClient(ctx context.Context, remove realm.RemoveClient) erro
 		return err
 	}
 	if !registered {
-		return &Refused{realm.Unknown}
+		return &RejectedError{realm.Unknown}
 	}
 	if err := n.leaveClient(ctx, remove); err != nil {
 		return err
@@ -79,8 +79,8 @@ func (n *Node) leaveClient(ctx context.Context, remove realm.RemoveClient) error
 	for chunk := range slices.Chunk(users, maxQueuedLeaves) {
 		var waits []func(context.Context) (realm.Result, error)
 		for _, user := range chunk {
-			leave := &realm.LeaveClient{User: user, Client: remove.ID, Address: remove.Address}
-			call, err := realm.NewCall(leave)
+			cancel := &realm.LeaveClient{User: user, Client: remove.ID, Address: remove.Address}
+			call, err := realm.NewCall(cancel)
 			if err != nil {
 				return fmt.Errorf("auth: revoke the sessions of user %q: %w", user, err)
 			}

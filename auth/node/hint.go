@@ -47,7 +47,7 @@ func (n *Node) findPublicKey(id string) *token.Key {
 	if i < 0 {
 		return nil
 	}
-	key, err := n.unsealed(keys[i])
+	key, err := n.loadSigner(keys[i])
 	if err != nil {
 		return nil
 	}

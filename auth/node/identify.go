@@ -77,7 +77,7 @@ func (n *Node) identifyOwn(ctx context.Context, c Credentials) (Caller, error) {
 
 func (n *Node) identifyToken(ctx context.Context, credential string) (Caller, error) {
 	claims, err := n.Verify(ctx, credential)
-	if undecided(err) {
+	if isUnavailable(err) {
 		return Caller{}, err
 	}
 	if err != nil {
@@ -101,8 +101,8 @@ func (n *Node) identifyToken(ctx context.Context, credential string) (Caller, er
 // isLogin reports whether a caller has a login session's token. A cookie may hold no other kind.
 func (n *Node) isLogin(caller Caller) bool {
 	id, _ := realm.ParseSession(caller.session)
-	x, known := n.Session(id)
-	return known && !caller.Upstream && !x.IsApp() && !x.APIKey()
+	sess, known := n.Session(id)
+	return known && !caller.Upstream && !sess.IsApp() && !sess.APIKey()
 }
 
 // identifyRefreshToken accepts the current refresh token of a login session. It also accepts the
@@ -112,12 +112,12 @@ func (n *Node) identifyRefreshToken(ctx context.Context, text string) (Caller, e
 	if !ok {
 		return Caller{}, ErrUnidentified
 	}
-	var x realm.Session
+	var sess realm.Session
 	valid := false
-	err := n.find(ctx, func(s *realm.State) bool {
-		x, _ = s.Session(t.Session())
-		recent := t.Hash() == x.Current || t.Hash() == x.Previous
-		valid = recent && t.Genuine(x.Key) && x.Alive(n.Now().UnixMilli()) && x.Client == ""
+	err := n.readOrCatchUp(ctx, func(s *realm.State) bool {
+		sess, _ = s.Session(t.Session())
+		recent := t.Hash() == sess.Current || t.Hash() == sess.Previous
+		valid = recent && t.Genuine(sess.Key) && sess.Alive(n.Now().UnixMilli()) && sess.Client == ""
 		return valid
 	})
 	if err != nil {
@@ -126,7 +126,7 @@ func (n *Node) identifyRefreshToken(ctx context.Context, text string) (Caller, e
 	if !valid {
 		return Caller{}, ErrUnidentified
 	}
-	return n.identifyUser(x.User)
+	return n.identifyUser(sess.User)
 }
 
 func (n *Node) identifyLegacy(text string) (Caller, error) {
@@ -189,7 +189,7 @@ func RouteOf(path string) string {
 	if first == "" {
 		return "root"
 	}
-	return strings.ToLower(trim(first, realm.MaxRouteBytes))
+	return strings.ToLower(truncate(first, realm.MaxRouteBytes))
 }
 
 // UserID returns the ID of the user with the given ID or, failing that, with the given login. It
@@ -197,7 +197,7 @@ func RouteOf(path string) string {
 func (n *Node) UserID(name string) (id string) {
 	n.Read(func(s *realm.State) {
 		user, known := s.User(name)
-		if login, err := normalLogin(name); !known && err == nil {
+		if login, err := normalizeLogin(name); !known && err == nil {
 			user, _ = s.UserByLogin(login)
 		}
 		id = user.ID

@@ -11,7 +11,7 @@ import (
 func TestIdleRate(t *testing.T) {
 	etcd := etcdtest.StartVirtual(t)
 	synctest.Test(t, func(t *testing.T) {
-		open(t, func(c *Config) { c.Store = etcd.Store })
+		openTestNode(t, func(c *Config) { c.Store = etcd.Store })
 		etcd.WantIdleRate(t, 5.2)
 	})
 }
@@ -20,17 +20,17 @@ func TestIdleRate(t *testing.T) {
 func TestRevocationDelay(t *testing.T) {
 	etcd := etcdtest.StartVirtual(t)
 	synctest.Test(t, func(t *testing.T) {
-		a := open(t, func(c *Config) { c.Store = etcd.Store })
-		b := open(t, func(c *Config) { c.Store, c.Rand = etcd.Store, newLuck(2) })
+		a := openTestNode(t, func(c *Config) { c.Store = etcd.Store })
+		b := openTestNode(t, func(c *Config) { c.Store, c.Rand = etcd.Store, newLockedRand(2) })
 		first, second := a.logIn(ana), a.logIn(ana)
 		time.Sleep(10*time.Second + time.Millisecond) // until just after a poll
 		revoke := func(p Pair, delay time.Duration) {
 			t.Helper()
-			b.wantGood("before the revocation", p.Access, true)
+			b.wantValid("before the revocation", p.Access, true)
 			a.revoke(p.Refresh)
 			time.Sleep(delay)
 			synctest.Wait()
-			b.wantGood(delay.String()+" after the revocation", p.Access, false)
+			b.wantValid(delay.String()+" after the revocation", p.Access, false)
 		}
 		revoke(first, 250*time.Millisecond)
 		revoke(second, 25*time.Millisecond)

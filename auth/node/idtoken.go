@@ -37,7 +37,7 @@ func (n *Node) idToken(
 	result realm.Result, grant *realm.Grant, agent string,
 ) (string, error) {
 	issued := time.UnixMilli(min(result.At, n.config.Now().UnixMilli()))
-	claims := n.Known(user, scope)
+	claims := n.UserClaims(user, scope)
 	claims["iss"] = n.config.Issuer
 	claims["aud"] = app.ID
 	claims["sid"] = result.Session.String()
@@ -61,16 +61,16 @@ func (n *Node) idToken(
 // signerFor returns the key that signs ID tokens with alg at a time of the log, in milliseconds.
 func (n *Node) signerFor(alg string, at int64) (signer, error) {
 	if alg != realm.IDAlg {
-		return n.signing(at)
+		return n.signingKey(at)
 	}
 	var k realm.Key
 	n.Read(func(s *realm.State) { k, _ = s.SigningIDKey(at) })
-	return n.unsealed(k)
+	return n.loadSigner(k)
 }
 
-// makeIDKey generates the first RS256 key, unless there is one. Generating it is slow, so this waits
+// ensureIDKey generates the first RS256 key, unless there is one. Generating it is slow, so this waits
 // until an app is registered.
-func (n *Node) makeIDKey(ctx context.Context) error {
+func (n *Node) ensureIDKey(ctx context.Context) error {
 	if n.hasIDKey() {
 		return nil
 	}
@@ -103,11 +103,11 @@ func (n *Node) KeySet() ([]byte, error) {
 	}
 	all := set{[]json.RawMessage{}}
 	for _, k := range keys {
-		var one set
-		if err := json.Unmarshal(k.Public, &one); err != nil {
+		var keySet set
+		if err := json.Unmarshal(k.Public, &keySet); err != nil {
 			return nil, err
 		}
-		all.Keys = append(all.Keys, one.Keys...)
+		all.Keys = append(all.Keys, keySet.Keys...)
 	}
 	return json.Marshal(all)
 }

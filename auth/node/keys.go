@@ -9,12 +9,12 @@ import (
 	"dongne/internal/token"
 )
 
-// checkKeys makes sure that the keys that there are can be used, and makes one if there is none, or the newest is for another
+// ensureSigningKey makes sure that the keys that there are can be used, and makes one if there is none, or the newest is for another
 // algorithm than the configuration says.
-func (n *Node) checkKeys(ctx context.Context) error {
-	keys := n.published()
+func (n *Node) ensureSigningKey(ctx context.Context) error {
+	keys := n.publishedKeys()
 	for _, k := range keys {
-		if _, err := n.unsealed(k); err != nil {
+		if _, err := n.loadSigner(k); err != nil {
 			return err
 		}
 	}
@@ -42,21 +42,21 @@ func (n *Node) RotateKey(ctx context.Context, by string) (string, error) {
 }
 
 // addKey completes q with the encrypted private key and the cache time, and writes it to the log.
-func (n *Node) addKey(ctx context.Context, q *realm.AddKey, private []byte) error {
-	q.Sealed = n.sealer.seal("key "+q.ID, private)
-	q.Cache = n.config.KeyCache.Milliseconds()
-	_, err := n.Do(ctx, q)
+func (n *Node) addKey(ctx context.Context, req *realm.AddKey, private []byte) error {
+	req.Sealed = n.sealer.seal("key "+req.ID, private)
+	req.Cache = n.config.KeyCache.Milliseconds()
+	_, err := n.Do(ctx, req)
 	return err
 }
 
-// published returns the keys for access tokens that are published now.
-func (n *Node) published() (keys []realm.Key) {
+// publishedKeys returns the keys for access tokens that are published now.
+func (n *Node) publishedKeys() (keys []realm.Key) {
 	n.Read(func(s *realm.State) { keys = s.Keys(n.config.Now().UnixMilli()) })
 	return keys
 }
 
-// unsealed returns a key that can sign: an *rsaKey for realm.IDAlg, and otherwise a *token.Private.
-func (n *Node) unsealed(k realm.Key) (signer, error) {
+// loadSigner returns a key that can sign: an *rsaKey for realm.IDAlg, and otherwise a *token.Private.
+func (n *Node) loadSigner(k realm.Key) (signer, error) {
 	n.keysMu.Lock()
 	defer n.keysMu.Unlock()
 	if key := n.signers[k.ID]; key != nil {
@@ -82,50 +82,50 @@ func (n *Node) unsealed(k realm.Key) (signer, error) {
 	return key, nil
 }
 
-// signing returns the key that signs at a time of the log, in milliseconds.
-func (n *Node) signing(at int64) (*token.Private, error) {
+// signingKey returns the key that signs at a time of the log, in milliseconds.
+func (n *Node) signingKey(at int64) (*token.Private, error) {
 	var k realm.Key
 	var known bool
 	n.Read(func(s *realm.State) { k, known = s.SigningKey(at) })
 	if !known {
 		return nil, errors.New("auth: there is no signing key")
 	}
-	key, err := n.unsealed(k)
+	key, err := n.loadSigner(k)
 	private, _ := key.(*token.Private)
 	return private, err
 }
 
 // Keys returns the public keys that are published now.
 func (n *Node) Keys() (set token.Set, err error) {
-	for _, k := range n.published() {
-		one, err := token.ParseSet(k.Public)
+	for _, k := range n.publishedKeys() {
+		keySet, err := token.ParseSet(k.Public)
 		if err != nil {
 			return nil, fmt.Errorf("auth: key %s: %w", k.ID, err)
 		}
-		set = append(set, one...)
+		set = append(set, keySet...)
 	}
 	return set, nil
 }
 
-// seed makes the users that are to be there from the start.
-func (n *Node) seed(ctx context.Context) error {
-	q := &realm.Seed{By: "start"}
+// createSeedUsers makes the users that are to be there from the start.
+func (n *Node) createSeedUsers(ctx context.Context) error {
+	req := &realm.Seed{By: "start"}
 	for _, s := range n.config.Seeds {
-		known := false
-		n.Read(func(st *realm.State) { known = !st.IsLoginAvailable(s.Login) || st.Retired(s.Login) }) // or the user has left
-		if known {
+		exists := false
+		n.Read(func(st *realm.State) { exists = !st.IsLoginAvailable(s.Login) || st.Retired(s.Login) }) // or the user has left
+		if exists {
 			continue
 		}
 		hash, err := n.workers.Hash(ctx, s.Password)
 		if err != nil {
 			return err
 		}
-		q.Users = append(q.Users, realm.SeedUser{User: n.userID(s.Login), Login: s.Login,
+		req.Users = append(req.Users, realm.SeedUser{User: n.userID(s.Login), Login: s.Login,
 			Name: s.Name, Email: s.Email, Password: hash, Groups: s.Groups})
 	}
-	if len(q.Users) == 0 {
+	if len(req.Users) == 0 {
 		return nil
 	}
-	_, err := n.Do(ctx, q)
+	_, err := n.Do(ctx, req)
 	return err
 }

@@ -21,9 +21,9 @@ var (
 	ErrFactor = errors.New("the two-factor code is wrong or was already used")
 )
 
-// normalLogin is like realm.NormalLogin, but first trims the space that phones add after a word. The
+// normalizeLogin is like realm.NormalLogin, but first trims the space that phones add after a word. The
 // error is a *password.Weak.
-func normalLogin(typed string) (string, error) {
+func normalizeLogin(typed string) (string, error) {
 	login, err := realm.NormalizeLogin(strings.TrimSpace(typed))
 	if err != nil {
 		return "", &password.WeakError{Field: "login", Code: "login-invalid", Detail: err.Error()}
@@ -31,12 +31,12 @@ func normalLogin(typed string) (string, error) {
 	return login, nil
 }
 
-// anyLogin is like normalLogin, but maps an invalid login to one that no user can have. Rejecting it
+// normalizeLoginOrPlaceholder is like normalizeLogin, but maps an invalid login to one that no user can have. Rejecting it
 // then takes as long as rejecting any other.
-func anyLogin(typed string) string {
-	login, err := normalLogin(typed)
+func normalizeLoginOrPlaceholder(typed string) string {
+	login, err := normalizeLogin(typed)
 	if err != nil {
-		return "?" + trim(typed, realm.MaxLoginBytes)
+		return "?" + truncate(typed, realm.MaxLoginBytes)
 	}
 	return login
 }
@@ -52,63 +52,63 @@ type SignUp struct {
 // SignUp creates a user and sends a code to their e-mail address, unless the login is taken. Both
 // cases return nil. If the login is private, they also take the same time and send the same message.
 // It fails for an invalid field, with a *Throttled, or with an error of the log.
-func (n *Node) SignUp(ctx context.Context, q SignUp, from From) error {
+func (n *Node) SignUp(ctx context.Context, req SignUp, from Requester) error {
 	if err := n.maySignUp(""); err != nil {
 		return err
 	}
-	login, err := n.checkSignUp(q)
+	login, err := n.checkSignUp(req)
 	if err != nil {
 		return err
 	}
 	// Sign-ups are throttled like wrong passwords, because they could be used to probe for logins.
-	try, err := n.admit("sign-up "+from.IP(), from)
+	attempt, err := n.startAttempt("sign-up "+from.IP(), from)
 	if err != nil {
 		return err
 	}
-	defer try.end()
-	hash, err := n.workers.Hash(ctx, q.Password)
+	defer attempt.release()
+	hash, err := n.workers.Hash(ctx, req.Password)
 	if err == nil || ctx.Err() != nil {
-		try.failed()
+		attempt.failed()
 	}
 	if err == nil {
-		err = n.Fresh(ctx)
+		err = n.CatchUp(ctx)
 	}
 	if err != nil {
 		return err
 	}
-	signUp := &realm.SignUp{User: n.userID(login), Login: login, Name: q.Name, Email: q.Email,
+	signUp := &realm.SignUp{User: n.userID(login), Login: login, Name: req.Name, Email: req.Email,
 		Password: hash, Address: from.IP()}
 	created, err := n.createUser(ctx, signUp)
 	if err == nil && (created || !realm.IsPublicLogin(login)) {
-		n.sendVerification(ctx, signUp.User, q.Email, from)
+		n.sendVerification(ctx, signUp.User, req.Email, from)
 	}
 	return err
 }
 
 // createUser reports whether it has created a user. If the login is taken, it writes an audit event
 // instead, which takes the same time.
-func (n *Node) createUser(ctx context.Context, q *realm.SignUp) (bool, error) {
+func (n *Node) createUser(ctx context.Context, req *realm.SignUp) (bool, error) {
 	free := false
-	n.Read(func(s *realm.State) { free = s.IsLoginAvailable(q.Login) })
+	n.Read(func(s *realm.State) { free = s.IsLoginAvailable(req.Login) })
 	if free {
-		_, err := n.Do(ctx, q)
+		_, err := n.Do(ctx, req)
 		if err == nil || IgnoreRefusal(err, realm.LoginTaken, realm.UserExists) != nil {
 			return err == nil, err
 		}
 	}
-	_, err := n.propose(ctx, &realm.Note{Kind: "sign-up-refused", Address: q.Address,
-		Detail: q.Login + ": " + realm.LoginTaken.String()})
+	_, err := n.propose(ctx, &realm.Note{Kind: "sign-up-refused", Address: req.Address,
+		Detail: req.Login + ": " + realm.LoginTaken.String()})
 	return false, err
 }
 
 // checkSignUp returns the normalized login, or the error for the first invalid field.
-func (n *Node) checkSignUp(q SignUp) (login string, err error) {
-	login, err = normalLogin(q.Login)
+func (n *Node) checkSignUp(req SignUp) (login string, err error) {
+	login, err = normalizeLogin(req.Login)
 	if err != nil {
 		return "", err
 	}
-	passwordErr := n.config.Policy.Check("password", login, q.Password, false)
-	return login, cmp.Or(passwordErr, checkName(q.Name), checkEmail(q.Email))
+	passwordErr := n.config.Policy.Check("password", login, req.Password, false)
+	return login, cmp.Or(passwordErr, checkName(req.Name), checkEmail(req.Email))
 }
 
 // LogIn is a request to log in with a password.
@@ -118,111 +118,111 @@ type LogIn struct {
 	Code     string `json:"code"`
 }
 
-// logIn checks the credentials for the first of several identical concurrent logins. It also returns
+// checkAndLogIn checks the credentials for the first of several identical concurrent logins. It also returns
 // the request that opened the session, so that the others can open theirs without another check.
-func (n *Node) logIn(ctx context.Context, q LogIn, from From) (p Pair, open realm.LogIn, err error) {
-	login := n.loginOf(q.Login)
-	try, err := n.admit(login, from)
+func (n *Node) checkAndLogIn(ctx context.Context, req LogIn, from Requester) (p Pair, request realm.LogIn, err error) {
+	login := n.loginOf(req.Login)
+	attempt, err := n.startAttempt(login, from)
 	if err != nil {
-		return p, open, err
+		return p, request, err
 	}
-	defer try.end()
-	u, right, err := n.verify(ctx, login, q.Password)
+	defer attempt.release()
+	u, valid, err := n.verifyPassword(ctx, login, req.Password)
 	if err != nil {
-		try.left(ctx)
-		return p, open, err
+		attempt.failIfCanceled(ctx)
+		return p, request, err
 	}
-	if !right {
-		return p, open, n.refuseLogIn(ctx, try, u.ID, "password", ErrCredentials)
+	if !valid {
+		return p, request, n.rejectLogIn(ctx, attempt, u.ID, "password", ErrCredentials)
 	}
-	open = realm.LogIn{User: u.ID, Checked: u.Version}
-	open.Step, open.Recovery, err = n.second(&u, q.Code)
+	request = realm.LogIn{User: u.ID, Checked: u.Version}
+	request.Step, request.Recovery, err = n.verifySecondFactor(&u, req.Code)
 	if errors.Is(err, ErrFactor) {
-		return p, open, n.refuseLogIn(ctx, try, u.ID, "second factor", err)
+		return p, request, n.rejectLogIn(ctx, attempt, u.ID, "second factor", err)
 	}
 	if err != nil {
-		return p, open, err
+		return p, request, err
 	}
 	if n.workers.NeedsRehash(u.Password) {
-		open.Rehash, err = n.workers.Hash(ctx, q.Password)
+		request.Rehash, err = n.workers.Hash(ctx, req.Password)
 		if err != nil {
-			return p, open, err
+			return p, request, err
 		}
 	}
-	p, err = n.enter(ctx, open, from)
+	p, err = n.openSession(ctx, request, from)
 	if errors.Is(err, ErrFactor) || errors.Is(err, ErrCredentials) {
-		try.failed()
+		attempt.failed()
 	} else if err == nil {
-		try.succeeded()
+		attempt.succeeded()
 	}
-	return p, open, err
+	return p, request, err
 }
 
-// enter opens a session for a user whose credentials have been checked.
-func (n *Node) enter(ctx context.Context, open realm.LogIn, from From) (Pair, error) {
+// openSession opens a session for a user whose credentials have been checked.
+func (n *Node) openSession(ctx context.Context, request realm.LogIn, from Requester) (Pair, error) {
 	var refresh realm.Token
-	open.SessionParams, refresh = n.opening("", n.User(open.User).Groups, from)
-	result, err := n.propose(ctx, &open)
+	request.SessionParams, refresh = n.newSessionParams("", n.User(request.User).Groups, from)
+	result, err := n.propose(ctx, &request)
 	switch {
 	case err != nil:
 		return Pair{}, err
-	case wrongFactor(result.Code):
+	case isWrongFactor(result.Code):
 		return Pair{}, ErrFactor
 	case result.Code == realm.UserDisabled, result.Code == realm.Stale, result.Code == realm.UserUnknown:
 		return Pair{}, ErrCredentials
 	case !result.Code.OK():
-		return Pair{}, &Refused{result.Code}
+		return Pair{}, &RejectedError{result.Code}
 	}
-	return n.pair(result, refresh, nil)
+	return n.sessionTokens(result, refresh, nil)
 }
 
-// wrongFactor reports whether the realm rejected a login because of its second factor.
-func wrongFactor(c realm.Code) bool {
+// isWrongFactor reports whether the realm rejected a login because of its second factor.
+func isWrongFactor(c realm.Code) bool {
 	return c == realm.StepUsed || c == realm.RecoveryUnknown || c == realm.FactorNeeded
 }
 
-// refuseLogIn counts a failure and records it in the audit trail. It omits an unknown login, because
+// rejectLogIn counts a failure and records it in the audit trail. It omits an unknown login, because
 // users sometimes type their password there.
-func (n *Node) refuseLogIn(ctx context.Context, try *attempt, user, what string, err error) error {
-	try.failed()
+func (n *Node) rejectLogIn(ctx context.Context, attempt *loginAttempt, user, detail string, err error) error {
+	attempt.failed()
 	if user == "" {
-		what = "unknown login"
+		detail = "unknown login"
 	}
-	_, failed := n.propose(ctx, &realm.Note{Kind: "log-in-refused", User: user,
-		Address: try.from.IP(), Detail: what})
-	return errors.Join(err, failed)
+	_, noteErr := n.propose(ctx, &realm.Note{Kind: "log-in-refused", User: user,
+		Address: attempt.from.IP(), Detail: detail})
+	return errors.Join(err, noteErr)
 }
 
 // printable replaces the control characters in a text for the audit trail.
-func printable(login string) string {
+func printable(text string) string {
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0x7f {
 			return '?'
 		}
 		return r
-	}, login)
+	}, text)
 }
 
-// verify reports whether text is the password of a login. If there is no such user, u is zero.
-func (n *Node) verify(ctx context.Context, login, text string) (u realm.User, right bool, err error) {
+// verifyPassword reports whether text is the password of a login. If there is no such user, u is zero.
+func (n *Node) verifyPassword(ctx context.Context, login, typedPassword string) (u realm.User, valid bool, err error) {
 	// The user may have just signed up or changed their password at another process.
 	err = n.ReadFresh(ctx, func(s *realm.State) { u, _ = s.UserByLogin(login) })
 	if err != nil {
 		return u, false, err
 	}
-	if len(text) > password.MaxBytes {
-		text = "" // it is still hashed, so that the rejection takes the usual time
+	if len(typedPassword) > password.MaxBytes {
+		typedPassword = "" // it is still hashed, so that the rejection takes the usual time
 	}
-	if u.Password == "" || text == "" {
-		return u, false, n.workers.VerifyUnknown(ctx, text)
+	if u.Password == "" || typedPassword == "" {
+		return u, false, n.workers.VerifyUnknown(ctx, typedPassword)
 	}
-	right, err = n.workers.Verify(ctx, u.Password, text)
-	return u, right, err
+	valid, err = n.workers.Verify(ctx, u.Password, typedPassword)
+	return u, valid, err
 }
 
-// second checks a user's second factor, if they have one. It returns the TOTP step or the hash of the
+// verifySecondFactor checks a user's second factor, if they have one. It returns the TOTP step or the hash of the
 // recovery code that matched.
-func (n *Node) second(u *realm.User, code string) (step uint64, recovery realm.Hash, err error) {
+func (n *Node) verifySecondFactor(u *realm.User, code string) (step uint64, recovery realm.Hash, err error) {
 	if u.TOTP.Secret == nil {
 		return 0, recovery, nil
 	}
@@ -233,7 +233,7 @@ func (n *Node) second(u *realm.User, code string) (step uint64, recovery realm.H
 	if err != nil {
 		return 0, recovery, err
 	}
-	if step, right := password.VerifyTOTP(secret, unspaced(code), n.config.Now()); right {
+	if step, valid := password.VerifyTOTP(secret, removeSpaces(code), n.config.Now()); valid {
 		return uint64(step), recovery, nil
 	}
 	if password.VerifyRecovery(u.Recovery, code) {
@@ -242,67 +242,67 @@ func (n *Node) second(u *realm.User, code string) (step uint64, recovery realm.H
 	return 0, recovery, ErrFactor
 }
 
-// unspaced removes the space that authenticator apps show in the middle of a code.
-func unspaced(code string) string { return strings.ReplaceAll(code, " ", "") }
+// removeSpaces removes the space that authenticator apps show in the middle of a code.
+func removeSpaces(code string) string { return strings.ReplaceAll(code, " ", "") }
 
-// opening generates the ID, the key and the first refresh token of a new session.
-func (n *Node) opening(client string, scope []string, from From) (realm.SessionParams, realm.Token) {
-	o := realm.SessionParams{Client: client, Scope: strings.Join(scope, " "), Agent: from.agent(),
+// newSessionParams generates the ID, the key and the first refresh token of a new session.
+func (n *Node) newSessionParams(client string, scope []string, from Requester) (realm.SessionParams, realm.Token) {
+	params := realm.SessionParams{Client: client, Scope: strings.Join(scope, " "), Agent: from.agent(),
 		Address: from.IP()}
 	var nonce [16]byte
-	n.random(o.Session[:])
-	n.random(o.Key[:])
+	n.random(params.Session[:])
+	n.random(params.Key[:])
 	n.random(nonce[:])
-	refresh := realm.MakeToken(o.Key, o.Session, 1, nonce)
-	o.Token = refresh.Hash()
-	return o, refresh
+	refresh := realm.MakeToken(params.Key, params.Session, 1, nonce)
+	params.Token = refresh.Hash()
+	return params, refresh
 }
 
 // SetPassword changes a user's password from before to after, and revokes all their sessions except
 // keep.
-func (n *Node) SetPassword(ctx context.Context, user, before, after string, keep realm.SessionID,
-	from From) error {
-	u, err := n.confirm(ctx, user, before, from)
+func (n *Node) SetPassword(ctx context.Context, user, oldPassword, newPassword string, keep realm.SessionID,
+	from Requester) error {
+	u, err := n.confirmPassword(ctx, user, oldPassword, from)
 	if err != nil {
 		return err
 	}
-	if err := n.config.Policy.Check("new_password", u.Login, after, u.TOTP.Secret != nil); err != nil {
+	if err := n.config.Policy.Check("new_password", u.Login, newPassword, u.TOTP.Secret != nil); err != nil {
 		return err
 	}
-	hash, err := n.workers.Hash(ctx, after)
+	hash, err := n.workers.Hash(ctx, newPassword)
 	if err != nil {
 		return err
 	}
-	isShort := n.config.Policy.Check("", u.Login, after, false) != nil
+	isShort := n.config.Policy.Check("", u.Login, newPassword, false) != nil
 	set := &realm.SetPassword{User: user, Checked: u.Version, Password: hash, Short: isShort,
 		Keep: keep, By: user, Address: from.IP()}
 	return n.doAndNotify(ctx, user, set, passwordNotice)
 }
 
-// confirm checks the password of a user who is already logged in. A user without a password must have
+// confirmPassword checks the password of a user who is already logged in. A user without a password must have
 // logged in recently.
-func (n *Node) confirm(ctx context.Context, user, text string, from From) (realm.User, error) {
-	if err := n.Fresh(ctx); err != nil {
+func (n *Node) confirmPassword(ctx context.Context, user, typedPassword string, from Requester) (realm.User, error) {
+	if err := n.CatchUp(ctx); err != nil {
 		return realm.User{}, err
 	}
 	u := n.User(user)
 	if u.Password == "" {
-		return u, n.recent(from)
+		return u, n.requireRecentLogin(from)
 	}
-	try, err := n.admit(u.Login, from)
+	attempt, err := n.startAttempt(u.Login, from)
 	if err != nil {
 		return realm.User{}, err
 	}
-	defer try.end()
-	u, right, err := n.verify(ctx, u.Login, text)
+	defer attempt.release()
+	u, valid, err := n.verifyPassword(ctx, u.Login, typedPassword)
 	if err != nil {
-		try.left(ctx)
+		attempt.failIfCanceled(ctx)
 		return u, err
 	}
-	if right {
-		try.succeeded()
+	if valid {
+		attempt.succeeded()
 	} else {
-		try.failed()
+		attempt.failed()
 		_, err = n.propose(ctx, &realm.Note{Kind: "password-refused", User: user, By: user, Address: from.IP()})
 		err = errors.Join(ErrCredentials, err)
 	}

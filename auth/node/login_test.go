@@ -13,40 +13,40 @@ import (
 	"dongne/auth/realm"
 )
 
-// TestSignUp: whether a login was free is not told, neither by the answer nor by what is done for it; what cannot be is.
-func TestSignUp(t *testing.T) {
-	s := open(t, withMailer)
+// TestSignUpValidatesAndHidesTakenLogins: whether a login was free is not told, neither by the answer nor by what is done for it; what cannot be is.
+func TestSignUpValidatesAndHidesTakenLogins(t *testing.T) {
+	s := openTestNode(t, withMailer)
 	for i, test := range []struct {
-		q    SignUp
+		req  SignUp
 		code string
 	}{
-		{SignUp{Login: "New", Password: passes, Name: "새 이웃", Email: "new+x@example.co.kr"}, ""},
-		{SignUp{Login: "new", Password: other}, ""},
-		{SignUp{Login: ana, Password: other}, ""},
-		{SignUp{Login: "mail@example.com", Password: passes}, ""},
-		{SignUp{Login: "mailer", Password: passes}, ""},
-		{SignUp{Login: "a b", Password: passes}, "login-invalid"},
-		{SignUp{Login: "", Password: passes}, "login-invalid"},
-		{SignUp{Login: strings.Repeat("a", 65), Password: passes}, "login-invalid"},
+		{SignUp{Login: "New", Password: testPassword, Name: "새 이웃", Email: "new+x@example.co.kr"}, ""},
+		{SignUp{Login: "new", Password: otherPassword}, ""},
+		{SignUp{Login: ana, Password: otherPassword}, ""},
+		{SignUp{Login: "mail@example.com", Password: testPassword}, ""},
+		{SignUp{Login: "mailer", Password: testPassword}, ""},
+		{SignUp{Login: "a b", Password: testPassword}, "login-invalid"},
+		{SignUp{Login: "", Password: testPassword}, "login-invalid"},
+		{SignUp{Login: strings.Repeat("a", 65), Password: testPassword}, "login-invalid"},
 		{SignUp{Login: "k", Password: "fourteen chars"}, password.CodeShort},
 		{SignUp{Login: "k", Password: strings.Repeat("a long one ", 100)}, password.CodeLong},
 		{SignUp{Login: "k", Password: strings.Repeat("x", 1<<20)}, password.CodeLong},
 		{SignUp{Login: "k", Password: "passwordpassword"}, password.CodeCommon},
 		{SignUp{Login: "minji", Password: "my name is minji"}, password.CodeLogin},
-		{SignUp{Login: "k", Password: passes, Name: "a\nb"}, "name-invalid"},
-		{SignUp{Login: "k", Password: passes, Name: strings.Repeat("n", 129)}, "name-invalid"},
-		{SignUp{Login: "k", Password: passes, Email: "k"}, "email-invalid"},
-		{SignUp{Login: "k", Password: passes, Email: "k@example.com, x@example.com"}, "email-invalid"},
-		{SignUp{Login: "k", Password: passes, Email: "k@"}, "email-invalid"},
-		{SignUp{Login: "k", Password: passes, Email: strings.Repeat("k", 60) + "@" + strings.Repeat("e", 200)}, "email-invalid"},
+		{SignUp{Login: "k", Password: testPassword, Name: "a\nb"}, "name-invalid"},
+		{SignUp{Login: "k", Password: testPassword, Name: strings.Repeat("n", 129)}, "name-invalid"},
+		{SignUp{Login: "k", Password: testPassword, Email: "k"}, "email-invalid"},
+		{SignUp{Login: "k", Password: testPassword, Email: "k@example.com, x@example.com"}, "email-invalid"},
+		{SignUp{Login: "k", Password: testPassword, Email: "k@"}, "email-invalid"},
+		{SignUp{Login: "k", Password: testPassword, Email: strings.Repeat("k", 60) + "@" + strings.Repeat("e", 200)}, "email-invalid"},
 	} {
-		before := s.slots()
-		err := s.SignUp(t.Context(), test.q, at(i))
+		before := s.slotCount()
+		err := s.SignUp(t.Context(), test.req, fromIP(i))
 		var weak *password.WeakError
 		if errors.As(err, &weak); (err == nil) != (test.code == "") || weak != nil && weak.Code != test.code {
 			t.Errorf("sign-up %d: %v, want %q", i, err, test.code)
 		}
-		if n := s.slots() - before; test.code == "" && n != 1 || test.code != "" && n != 0 {
+		if n := s.slotCount() - before; test.code == "" && n != 1 || test.code != "" && n != 0 {
 			t.Errorf("sign-up %d wrote %d slots", i, n)
 		}
 	}
@@ -58,23 +58,23 @@ func TestSignUp(t *testing.T) {
 			t.Errorf("%s has the id %q", login, id)
 		}
 	}
-	wantError(t, "the password of a later sign-up", s.tryLogIn(ana, other, 2), ErrCredentials)
+	wantError(t, "the password of a later sign-up", s.tryLogIn(ana, otherPassword, 2), ErrCredentials)
 }
 
-// TestLogInRefused: a wrong password, an unknown login, a disabled user and what cannot be a login are one to the client and
+// TestRejectedLoginsAreIndistinguishable: a wrong password, an unknown login, a disabled user and what cannot be a login are one to the client and
 // cost the same: one hash and one entry of the log; and what was sent is not in the audit trail.
-func TestLogInRefused(t *testing.T) {
-	s := open(t, nil)
+func TestRejectedLoginsAreIndistinguishable(t *testing.T) {
+	s := openTestNode(t, nil)
 	s.apply(&realm.SetDisabled{User: "bo", Disabled: true, By: "root"})
-	for i, q := range []LogIn{{Login: ana, Password: other}, {Login: "nobody", Password: passes}, {Login: "bo", Password: passes}, {Login: "bo", Password: other},
-		{Login: ana, Password: strings.Repeat("x", 1<<20)}, {Login: ana}, {Login: passes, Password: passes}, {Login: strings.Repeat("ㅋ", 100_000), Password: passes}, {}} {
-		before := s.slots()
-		_, err := s.LogIn(t.Context(), q, at(100+i))
+	for i, req := range []LogIn{{Login: ana, Password: otherPassword}, {Login: "nobody", Password: testPassword}, {Login: "bo", Password: testPassword}, {Login: "bo", Password: otherPassword},
+		{Login: ana, Password: strings.Repeat("x", 1<<20)}, {Login: ana}, {Login: testPassword, Password: testPassword}, {Login: strings.Repeat("ㅋ", 100_000), Password: testPassword}, {}} {
+		before := s.slotCount()
+		_, err := s.LogIn(t.Context(), req, fromIP(100+i))
 		wantError(t, fmt.Sprint("log-in ", i), err, ErrCredentials)
 		if err == nil || err.Error() != ErrCredentials.Error() {
 			t.Errorf("log-in %d says %v", i, err)
 		}
-		if n := s.slots() - before; n != 1 {
+		if n := s.slotCount() - before; n != 1 {
 			t.Errorf("log-in %d wrote %d slots", i, n)
 		}
 	}
@@ -92,27 +92,27 @@ func TestLogInRefused(t *testing.T) {
 // TestPasswordChange ends the other sessions and the tokens of the older system, needs the password, and loses to another one
 // at the same time.
 func TestPasswordChange(t *testing.T) {
-	s := open(t, nil)
-	p, elsewhere := s.logIn(ana), s.logIn(ana)
-	session := in(p).Session
-	s.importLegacy("an old session", ana, start.Add(time.Hour))
-	change := func(before, after string) error {
-		return s.SetPassword(t.Context(), ana, before, after, session, at(1))
+	s := openTestNode(t, nil)
+	p, otherSession := s.logIn(ana), s.logIn(ana)
+	session := fromSession(p).Session
+	s.importLegacy("an old session", ana, testStart.Add(time.Hour))
+	change := func(oldPassword, newPassword string) error {
+		return s.SetPassword(t.Context(), ana, oldPassword, newPassword, session, fromIP(1))
 	}
-	wantError(t, "with a wrong password", change(other, "six white swans rest"), ErrCredentials)
+	wantError(t, "with a wrong password", change(otherPassword, "six white swans rest"), ErrCredentials)
 	var weak *password.WeakError
-	if err := change(passes, "short"); !errors.As(err, &weak) || weak.Field != "new_password" {
+	if err := change(testPassword, "short"); !errors.As(err, &weak) || weak.Field != "new_password" {
 		t.Errorf("to a short one: %v", err)
 	}
-	wantError(t, "change", change(passes, other), nil)
-	s.wantGood("the session that changed it", p.Access, true)
-	s.wantGood("another session", elsewhere.Access, false)
-	wantError(t, "another session's refresh", s.tryRefresh(elsewhere.Refresh), ErrGrant)
-	_, err := s.Exchange(t.Context(), "an old session", at(1))
+	wantError(t, "change", change(testPassword, otherPassword), nil)
+	s.wantValid("the session that changed it", p.Access, true)
+	s.wantValid("another session", otherSession.Access, false)
+	wantError(t, "another session's refresh", s.tryRefresh(otherSession.Refresh), ErrGrant)
+	_, err := s.Exchange(t.Context(), "an old session", fromIP(1))
 	wantError(t, "a token of the older system", err, ErrGrant)
-	wantError(t, "the password of before", s.tryLogIn(ana, passes, 1), ErrCredentials)
-	wantOne(t, "changes from one password", 8, ErrCredentials, func(i int) error {
-		err := change(other, fmt.Sprintf("%d more birds by the lake", i))
+	wantError(t, "the password of before", s.tryLogIn(ana, testPassword, 1), ErrCredentials)
+	wantOneSuccess(t, "changes from one password", 8, ErrCredentials, func(i int) error {
+		err := change(otherPassword, fmt.Sprintf("%d more birds by the lake", i))
 		if err != nil && IgnoreRefusal(err, realm.Stale) == nil { // it lost after the check
 			return ErrCredentials
 		}
@@ -120,38 +120,38 @@ func TestPasswordChange(t *testing.T) {
 	})
 }
 
-// TestSecondFactor: a second factor counts once it is confirmed, and each of its codes counts once.
-func TestSecondFactor(t *testing.T) {
-	s := open(t, nil)
+// TestSecondFactorCodesWorkOnce: a second factor counts once it is confirmed, and each of its codes counts once.
+func TestSecondFactorCodesWorkOnce(t *testing.T) {
+	s := openTestNode(t, nil)
 	logIn := func(code string) error {
-		_, err := s.LogIn(t.Context(), LogIn{Login: ana, Password: passes, Code: code}, at(1))
+		_, err := s.LogIn(t.Context(), LogIn{Login: ana, Password: testPassword, Code: code}, fromIP(1))
 		return err
 	}
-	_, err := s.Enrol(t.Context(), ana, other, at(1))
+	_, err := s.EnrollTOTP(t.Context(), ana, otherPassword, fromIP(1))
 	wantError(t, "to enrol with a wrong password", err, ErrCredentials)
-	must(s.Enrol(t.Context(), ana, passes, at(1)))
+	must(s.EnrollTOTP(t.Context(), ana, testPassword, fromIP(1)))
 	wantError(t, "before it is confirmed", logIn(""), nil)
-	secret, codes := s.enrolled(ana)
+	secret, codes := s.enrollSecondFactor(ana)
 
-	wantError(t, "the code that confirmed it", logIn(s.code(secret)), ErrFactor)
+	wantError(t, "the code that confirmed it", logIn(s.totpCode(secret)), ErrFactor)
 	s.clock.advance(30 * time.Second)
-	wantError(t, "with a code", logIn(s.code(secret)), nil)
-	wantError(t, "with the same code", logIn(s.code(secret)), ErrFactor)
+	wantError(t, "with a code", logIn(s.totpCode(secret)), nil)
+	wantError(t, "with the same code", logIn(s.totpCode(secret)), ErrFactor)
 	s.clock.advance(time.Hour)
-	for _, code := range []string{s.code(secret), codes[4]} { // at the same time, each counts once
-		wantOne(t, "log-ins with one code", 4, ErrFactor, func(int) error { return logIn(code) })
+	for _, code := range []string{s.totpCode(secret), codes[4]} { // at the same time, each counts once
+		wantOneSuccess(t, "log-ins with one code", 4, ErrFactor, func(int) error { return logIn(code) })
 	}
-	s.check()
+	s.checkInvariants()
 }
 
-// TestGuessing: one address that tries many users, and many addresses that try one, are slowed down; the owner gets in from
+// TestPasswordGuessingIsThrottled: one address that tries many users, and many addresses that try one, are slowed down; the owner gets in from
 // where he has been all the while, also in the life of another process, and from elsewhere when the attack is over.
-func TestGuessing(t *testing.T) {
-	s := open(t, nil)
+func TestPasswordGuessingIsThrottled(t *testing.T) {
+	s := openTestNode(t, nil)
 	s.logIn(ana) // from address 1
-	guess := func(login string, from int) (refused bool) {
-		err := s.tryLogIn(login, other, from)
-		var wait *Throttled
+	guess := func(login string, from int) (throttled bool) {
+		err := s.tryLogIn(login, otherPassword, from)
+		var wait *ThrottledError
 		if errors.As(err, &wait) {
 			if wait.Wait <= 0 || wait.Wait > 15*time.Minute {
 				t.Fatalf("a wait of %v", wait.Wait)
@@ -161,27 +161,27 @@ func TestGuessing(t *testing.T) {
 		wantError(t, "a guess", err, ErrCredentials)
 		return false
 	}
-	tried := 0
+	admitted := 0
 	for i := range 1000 {
 		if !guess(fmt.Sprint("user", i), 2) {
-			tried++
+			admitted++
 		}
 	}
-	if tried < 50 || tried > 120 {
-		t.Errorf("one address tried %d users at once", tried)
+	if admitted < 50 || admitted > 120 {
+		t.Errorf("one address tried %d users at once", admitted)
 	}
-	tried = 0
+	admitted = 0
 	for i := range 1000 {
 		if !guess(ana, 1000+i) {
-			tried++
+			admitted++
 		}
 	}
-	if tried < 5 || tried > 20 {
-		t.Errorf("a thousand addresses tried one user %d times at once", tried)
+	if admitted < 5 || admitted > 20 {
+		t.Errorf("a thousand addresses tried one user %d times at once", admitted)
 	}
 	s.logIn(ana)
-	err := s.tryLogIn(ana, passes, 3)
-	var wait *Throttled
+	err := s.tryLogIn(ana, testPassword, 3)
+	var wait *ThrottledError
 	if !errors.As(err, &wait) {
 		t.Errorf("from a new address in the middle of an attack: %v", err)
 	}
@@ -191,18 +191,18 @@ func TestGuessing(t *testing.T) {
 	}
 	s.logIn(ana)
 	s.clock.advance(15 * time.Minute)
-	wantError(t, "from a new address when it is over", s.tryLogIn(ana, passes, 3), nil)
+	wantError(t, "from a new address when it is over", s.tryLogIn(ana, testPassword, 3), nil)
 }
 
-// TestTogether: a program that logs in many times at once is no guesser.
-func TestTogether(t *testing.T) {
-	s := open(t, nil)
+// TestIdenticalConcurrentLoginsAreNotThrottled: a program that logs in many times at once is no guesser.
+func TestIdenticalConcurrentLoginsAreNotThrottled(t *testing.T) {
+	s := openTestNode(t, nil)
 	const workers = 64
 	var wg sync.WaitGroup
 	sessions := make(chan string, workers)
 	for range workers {
 		wg.Go(func() {
-			p, err := s.LogIn(t.Context(), LogIn{Login: ana, Password: passes}, at(5))
+			p, err := s.LogIn(t.Context(), LogIn{Login: ana, Password: testPassword}, fromIP(5))
 			if err != nil {
 				t.Errorf("one of %d log-ins: %v", workers, err)
 			}
@@ -211,36 +211,36 @@ func TestTogether(t *testing.T) {
 	}
 	wg.Wait()
 	close(sessions)
-	different := map[string]bool{}
+	distinct := map[string]bool{}
 	for id := range sessions {
-		different[id] = true
+		distinct[id] = true
 	}
-	if len(different) != workers {
-		t.Errorf("%d sessions of %d log-ins", len(different), workers)
+	if len(distinct) != workers {
+		t.Errorf("%d sessions of %d log-ins", len(distinct), workers)
 	}
 }
 
-// TestHangingUp: who goes away while his password is looked at has tried it.
-func TestHangingUp(t *testing.T) {
-	s := open(t, nil)
-	gone, hangUp := context.WithCancel(t.Context())
-	hangUp()
+// TestDisconnectCountsAsFailedLogin: who goes away while his password is looked at has tried it.
+func TestDisconnectCountsAsFailedLogin(t *testing.T) {
+	s := openTestNode(t, nil)
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
 	attemptsUntilThrottled(t, func(i int) error {
-		_, err := s.LogIn(gone, LogIn{Login: ana, Password: other}, at(i))
+		_, err := s.LogIn(canceled, LogIn{Login: ana, Password: otherPassword}, fromIP(i))
 		return err
 	})
 }
 
-// TestSignUpsAreSlowed: nobody signs up, or finds out who is here, without end.
-func TestSignUpsAreSlowed(t *testing.T) {
-	s := open(t, nil)
+// TestSignUpsAreThrottled: nobody signs up, or finds out who is here, without end.
+func TestSignUpsAreThrottled(t *testing.T) {
+	s := openTestNode(t, nil)
 	n := attemptsUntilThrottled(t, func(i int) error {
-		return s.SignUp(t.Context(), SignUp{Login: fmt.Sprint("n", i), Password: passes}, at(7))
+		return s.SignUp(t.Context(), SignUp{Login: fmt.Sprint("n", i), Password: testPassword}, fromIP(7))
 	})
 	if n > 20 {
 		t.Errorf("%d sign-ups at once from one address", n)
 	}
-	if text := (&Throttled{time.Millisecond}).Error(); !strings.HasSuffix(text, "in 1s") {
+	if text := (&ThrottledError{time.Millisecond}).Error(); !strings.HasSuffix(text, "in 1s") {
 		t.Errorf("who must wait a little is told: %s", text)
 	}
 }

@@ -39,7 +39,7 @@ func (n *Node) LoggedInAfter(prompt, request string, session realm.Session) bool
 // signLoginPrompt returns "TIME.SESSION.MAC". The MAC's key is the private key that signs tokens at
 // that time, because all processes have it even without AUTH_KEY.
 func (n *Node) signLoginPrompt(request string, at int64, session string) (string, error) {
-	key, err := n.signing(at)
+	key, err := n.signingKey(at)
 	if err != nil {
 		return "", err
 	}

@@ -30,7 +30,7 @@ func (r *Registration) checkLogoutURI() error {
 		return errors.New("only an app with redirect_uris can have one")
 	case len(r.LogoutURI) > realm.MaxURLBytes:
 		return fmt.Errorf("has %d bytes; must have at most %d", len(r.LogoutURI), realm.MaxURLBytes)
-	case !isHTTPS && r.Public == publicMethod:
+	case !isHTTPS && r.AuthMethod == publicMethod:
 		return errors.New("must start with https:// for a public client")
 	case !isHTTPS && !strings.HasPrefix(r.LogoutURI, "http://"):
 		return errors.New("must start with https:// or http://")

@@ -96,8 +96,8 @@ func channelOf(address realm.Identity) mail.Channel {
 	return mail.Email
 }
 
-// reaches reports whether an identity is an address for which a sender is configured.
-func (n *Node) reaches(identity realm.Identity) bool {
+// canSendTo reports whether an identity is an address for which a sender is configured.
+func (n *Node) canSendTo(identity realm.Identity) bool {
 	return identity.Address() && n.config.Sender.Supports(channelOf(identity))
 }
 
@@ -117,7 +117,7 @@ func (n *Node) notify(methods realm.Methods, t template) {
 	defer n.notices.mu.Unlock()
 	now := n.config.Now()
 	for _, m := range methods {
-		if m.Trusted() && n.reaches(m.Identity) && n.notices.addresses.Take(string(m.Identity), now) {
+		if m.Trusted() && n.canSendTo(m.Identity) && n.notices.addresses.Take(string(m.Identity), now) {
 			n.send(t, m.Identity, "", n.config.Issuer+"/", now.Add(noticeLife))
 		}
 	}
@@ -125,9 +125,9 @@ func (n *Node) notify(methods realm.Methods, t template) {
 
 // doAndNotify is Do for a request that changes how a user logs in. It notifies the addresses that
 // the user had before, so an address also learns that it was removed.
-func (n *Node) doAndNotify(ctx context.Context, user string, q realm.Request, t template) error {
+func (n *Node) doAndNotify(ctx context.Context, user string, req realm.Request, t template) error {
 	before := n.User(user).Methods
-	result, err := n.Do(ctx, q)
+	result, err := n.Do(ctx, req)
 	if err == nil && result.Code == realm.Done {
 		n.notify(before, t)
 	}

@@ -18,9 +18,9 @@ func enteredChallenge(user string, address realm.Identity) string {
 
 // sendVerification sends a code to an e-mail address that a user has just entered. The address is
 // already saved, and the user can request another code, so a failure is only logged.
-func (n *Node) sendVerification(ctx context.Context, user, email string, from From) {
+func (n *Node) sendVerification(ctx context.Context, user, email string, from Requester) {
 	to, err := realm.ParseAddress(email, "")
-	if err != nil || !n.reaches(to) {
+	if err != nil || !n.canSendTo(to) {
 		return
 	}
 	code, expires, err := n.addCode(ctx, to, enteredChallenge(user, to), from)
@@ -36,38 +36,38 @@ func (n *Node) sendVerification(ctx context.Context, user, email string, from Fr
 // AddIdentity adds the identity that a code verifies to a user, who must have logged in recently.
 // Without a challenge, the code verifies the e-mail address that the user has just entered, and any
 // session will do, because entering it needed the password or a recent login.
-func (n *Node) AddIdentity(ctx context.Context, user string, q ByCode, from From) error {
-	try, err := n.admit("code "+from.IP(), from)
+func (n *Node) AddIdentity(ctx context.Context, user string, req CodeLogin, from Requester) error {
+	attempt, err := n.startAttempt("code "+from.IP(), from)
 	if err != nil {
 		return err
 	}
-	defer try.end()
-	if err := n.Fresh(ctx); err != nil {
+	defer attempt.release()
+	if err := n.CatchUp(ctx); err != nil {
 		return err
 	}
-	if q.Challenge == "" {
+	if req.Challenge == "" {
 		entered, _ := realm.ParseAddress(n.User(user).Methods.EnteredEmail(), "")
-		q.Challenge = enteredChallenge(user, entered)
-	} else if err := n.recent(from); err != nil {
+		req.Challenge = enteredChallenge(user, entered)
+	} else if err := n.requireRecentLogin(from); err != nil {
 		return err
 	}
-	add := &realm.AddIdentity{User: user, Proof: q.proof(), By: user, Address: from.IP()}
+	add := &realm.AddIdentity{User: user, Proof: req.proof(), By: user, Address: from.IP()}
 	err = n.doAndNotify(ctx, user, add, addedNotice)
-	if refused, ok := errors.AsType[*Refused](err); ok {
+	if refused, ok := errors.AsType[*RejectedError](err); ok {
 		if refused.Code == realm.CodeUnknown || refused.Code == realm.CodeWrong {
-			try.failed()
+			attempt.failed()
 			return ErrCode
 		}
 	}
 	if err == nil {
-		try.succeeded()
+		attempt.succeeded()
 	}
 	return err
 }
 
 // RemoveIdentity removes a user's verified identity with this key. The argument by is that user, who
 // must have logged in recently, or an administrator.
-func (n *Node) RemoveIdentity(ctx context.Context, user, key, by string, from From) error {
+func (n *Node) RemoveIdentity(ctx context.Context, user, key, by string, from Requester) error {
 	identity, err := n.findIdentity(ctx, user, key, by, from)
 	if err != nil {
 		return err
@@ -85,7 +85,7 @@ func (n *Node) RemoveIdentity(ctx context.Context, user, key, by string, from Fr
 
 // SetPrimary makes a user's verified address with this key the primary one of its kind. The user must
 // have logged in recently.
-func (n *Node) SetPrimary(ctx context.Context, user, key string, from From) error {
+func (n *Node) SetPrimary(ctx context.Context, user, key string, from Requester) error {
 	identity, err := n.findIdentity(ctx, user, key, user, from)
 	if err != nil {
 		return err
@@ -97,12 +97,12 @@ func (n *Node) SetPrimary(ctx context.Context, user, key string, from From) erro
 // ErrNoIdentity means that a user has no login method with the given ID.
 var ErrNoIdentity = errors.New("the login method does not exist")
 
-// findIdentity returns the verified identity that by wants to change, or ErrNoIdentity or ErrRecent.
-func (n *Node) findIdentity(ctx context.Context, user, key, by string, from From) (realm.Identity, error) {
-	if err := n.Fresh(ctx); err != nil {
+// findIdentity returns the verified identity that by wants to change, or ErrNoIdentity or ErrLoginNotRecent.
+func (n *Node) findIdentity(ctx context.Context, user, key, by string, from Requester) (realm.Identity, error) {
+	if err := n.CatchUp(ctx); err != nil {
 		return "", err
 	}
-	if err := n.recent(from); err != nil && by == user {
+	if err := n.requireRecentLogin(from); err != nil && by == user {
 		return "", err
 	}
 	for _, m := range n.User(user).Methods.Verified() {
@@ -114,7 +114,7 @@ func (n *Node) findIdentity(ctx context.Context, user, key, by string, from From
 }
 
 // SetEmail sets a user's address on behalf of the administrator by, which makes it trusted.
-func (n *Node) SetEmail(ctx context.Context, user, email, by string, from From) error {
+func (n *Node) SetEmail(ctx context.Context, user, email, by string, from Requester) error {
 	if err := checkEmail(email); err != nil {
 		return err
 	}
@@ -137,7 +137,7 @@ func (n *Node) loginOf(typed string) string {
 	if byLogin.ID == "" && byAddress.ID != "" {
 		return byAddress.Login
 	}
-	return anyLogin(typed)
+	return normalizeLoginOrPlaceholder(typed)
 }
 
 // findUser returns the user who has a text as their login, the user who has verified it as an address,
@@ -145,7 +145,7 @@ func (n *Node) loginOf(typed string) string {
 func (n *Node) findUser(typed string) (byLogin, byAddress realm.User, address realm.Identity) {
 	address, _ = realm.ParseAddress(typed, n.config.Country)
 	n.Read(func(s *realm.State) {
-		byLogin, _ = s.UserByLogin(anyLogin(typed))
+		byLogin, _ = s.UserByLogin(normalizeLoginOrPlaceholder(typed))
 		byAddress, _ = s.UserByIdentity(address)
 	})
 	return byLogin, byAddress, address

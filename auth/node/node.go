@@ -43,31 +43,31 @@ import (
 
 // Config holds a node's settings and dependencies.
 type Config struct {
-	Store    string // the value of STORE, such as "file"
-	Dir      string
-	Issuer   string
-	Domain   string // the domain whose hosts share one login; optional
-	Alg      token.Alg
-	Secret   []byte // encrypts secrets at rest; if nil, they are stored unencrypted
-	Hasher   password.Config
-	Workers  int // the number of password hashers; if 0, half of the CPUs
-	Clients  []Client
-	Seeds    []Seed
-	KeyCache time.Duration // how long verifiers cache the key set
-	Policy   password.Policy
-	SignUps  SignUps
-	Country  string        // the default country calling code, such as "82"
-	Sender   *mail.Sender  // if nil, no messages are sent
-	NameKept time.Duration // how long a deleted or renamed user's login stays reserved
-	Now      func() time.Time
-	Rand     io.Reader
-	Logger   *slog.Logger
+	Store            string // the value of STORE, such as "file"
+	Dir              string
+	Issuer           string
+	Domain           string // the domain whose hosts share one login; optional
+	Alg              token.Alg
+	Secret           []byte // encrypts secrets at rest; if nil, they are stored unencrypted
+	Hasher           password.Config
+	Workers          int // the number of password hashers; if 0, half of the CPUs
+	Clients          []Client
+	Seeds            []Seed
+	KeyCache         time.Duration // how long verifiers cache the key set
+	Policy           password.Policy
+	SignUps          SignUps
+	Country          string        // the default country calling code, such as "82"
+	Sender           *mail.Sender  // if nil, no messages are sent
+	LoginReservation time.Duration // how long a deleted or renamed user's login stays reserved
+	Now              func() time.Time
+	Rand             io.Reader
+	Logger           *slog.Logger
 
 	Providers  []*provider.Provider // for social login
 	LoginHosts []string             // host names, besides ISSUER's, to which a social login may return
 
-	RSAKeyBits int           // the size of keys for ID tokens; if 0, 2048; only tests use fewer
-	AnswerMax  time.Duration // the timeout of a write, whose outcome is then unknown; if 0, 5 s
+	RSAKeyBits   int           // the size of keys for ID tokens; if 0, 2048; only tests use fewer
+	WriteTimeout time.Duration // the timeout of a write, whose outcome is then unknown; if 0, 5 s
 
 	LogoutTransport http.RoundTripper // sends logout tokens; if nil, the network is used
 }
@@ -81,17 +81,17 @@ type Seed struct {
 	Groups   []string `json:"groups"`
 }
 
-// From describes the sender of a request.
-type From struct {
+// Requester describes the sender of a request.
+type Requester struct {
 	Address netip.Addr
 	Agent   string
 	Session realm.SessionID // the caller's session; optional
 }
 
 const (
-	defaultTimeout = 5 * time.Second // see Config.AnswerMax
-	aliveEvery     = time.Second     // how often a node confirms that its revocations are complete
-	provenMax      = 3 * aliveEvery / 2
+	defaultTimeout     = 5 * time.Second // see Config.WriteTimeout
+	confirmInterval    = time.Second     // how often a node confirms that its revocations are complete
+	maxConfirmationAge = 3 * confirmInterval / 2
 
 	// These limit how long a revocation takes to reach another process with the same store.
 	pollInterval      = 25 * time.Millisecond
@@ -117,17 +117,17 @@ type Node struct {
 	throttle   *throttle.Throttle // guarded by throttleMu
 	codes      *throttle.Throttle // limits the sending of codes; guarded by throttleMu
 
-	together together
+	logins loginGroup
 
 	keysMu  sync.Mutex
 	signers map[string]signer // by kid; guarded by keysMu
 
-	logouts  *logoutSender
-	feed     feed
-	lookups  lookupLimit
-	notices  noticeLimit
-	refusals refusals
-	shadow   shadowCounts
+	logouts        *logoutSender
+	feed           feed
+	lookups        lookupLimit
+	notices        noticeLimit
+	clientFailures clientFailures
+	shadow         shadowCounts
 }
 
 // Open reads the log and starts a node. It creates the first signing key if there is none, and the
@@ -142,7 +142,7 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("PEPPERS: %w", err)
 	}
-	config.AnswerMax = cmp.Or(config.AnswerMax, defaultTimeout)
+	config.WriteTimeout = cmp.Or(config.WriteTimeout, defaultTimeout)
 	if config.Sender == nil {
 		config.Sender = mail.New(mail.Config{Logger: config.Logger})
 	}
@@ -168,14 +168,14 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 		}
 		n.clients[c.ID] = c
 	}
-	if err := n.open(ctx); err != nil {
+	if err := n.start(ctx); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
 	return n, nil
 }
 
-// open reads the log, applies the configuration to it, and starts the background work.
-func (n *Node) open(ctx context.Context) error {
+// start reads the log, applies the configuration to it, and starts the background work.
+func (n *Node) start(ctx context.Context) error {
 	if err := n.store.Await(ctx, n.config.Logger); err != nil {
 		return err
 	}
@@ -189,7 +189,7 @@ func (n *Node) open(ctx context.Context) error {
 		Now:           n.config.Now,
 		BatchBytesMax: live.LargeBatchBytes,
 		Logger:        n.config.Logger,
-		OnChange:      n.announce,
+		OnChange:      n.wakeSubscribers,
 	})
 	if err != nil {
 		return fmt.Errorf("auth: read the log: %w", err)
@@ -207,12 +207,12 @@ func (n *Node) open(ctx context.Context) error {
 	}
 	loops, stop := context.WithCancel(context.WithoutCancel(ctx))
 	n.stop = stop
-	n.prove(ctx)
+	n.confirmComplete(ctx)
 	options := verify.Options{Audience: serve.Audience, Limited: true, Now: n.config.Now}
 	n.verifier = verify.Start(loops, source{n}, options)
 	n.log.KeepSnapshots(snapshots)
 	n.log.PollAdaptively(pollInterval, quietPollInterval)
-	n.loops.Go(func() { wait.Every(loops, aliveEvery, n.prove) })
+	n.loops.Go(func() { wait.Every(loops, confirmInterval, n.confirmComplete) })
 	n.loops.Go(func() { n.store.Watch(loops, n.config.Logger) })
 	n.loops.Go(func() { n.logouts.run(loops) })
 	return nil
@@ -224,18 +224,18 @@ func (n *Node) applyConfig(ctx context.Context) error {
 	if err := n.checkClients(); err != nil {
 		return err
 	}
-	if err := n.checkKeys(ctx); err != nil {
+	if err := n.ensureSigningKey(ctx); err != nil {
 		return err
 	}
 	if slices.ContainsFunc(n.config.Clients, func(c Client) bool { return c.App.Redirects != nil }) {
-		if err := n.makeIDKey(ctx); err != nil {
+		if err := n.ensureIDKey(ctx); err != nil {
 			return err
 		}
 	}
 	if err := n.storeLogoutEndpoints(ctx); err != nil {
 		return err
 	}
-	if err := n.seed(ctx); err != nil {
+	if err := n.createSeedUsers(ctx); err != nil {
 		return fmt.Errorf("SEED: %w", err)
 	}
 	return nil
@@ -264,16 +264,16 @@ func (n *Node) Read(f func(s *realm.State)) {
 
 // ReadFresh calls Fresh and then Read.
 func (n *Node) ReadFresh(ctx context.Context, f func(s *realm.State)) error {
-	err := n.Fresh(ctx)
+	err := n.CatchUp(ctx)
 	if err == nil {
 		n.Read(f)
 	}
 	return err
 }
 
-// find calls lookUp as Read does. If lookUp returns false, another process may have just written
+// readOrCatchUp calls lookUp as Read does. If lookUp returns false, another process may have just written
 // the data, so find catches up with a shared log and calls it once more.
-func (n *Node) find(ctx context.Context, lookUp func(s *realm.State) bool) error {
+func (n *Node) readOrCatchUp(ctx context.Context, lookUp func(s *realm.State) bool) error {
 	found := false
 	n.Read(func(s *realm.State) { found = lookUp(s) })
 	if found || !n.store.Shared() {
@@ -288,29 +288,29 @@ func (n *Node) User(id string) (u realm.User) {
 	return u
 }
 
-// Fresh returns once the state has every write that any process acknowledged before the call.
-func (n *Node) Fresh(ctx context.Context) error {
+// CatchUp returns once the state has every write that any process acknowledged before the call.
+func (n *Node) CatchUp(ctx context.Context) error {
 	if !n.store.Shared() {
 		return nil // this process has applied every acknowledged write
 	}
-	ctx, cancel := context.WithTimeout(ctx, n.config.AnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, n.config.WriteTimeout)
 	defer cancel()
 	return n.log.Fresh(ctx)
 }
 
 // propose appends a request to the log, and returns its result once it is durable. It applies the
 // context's Guard.
-func (n *Node) propose(ctx context.Context, q realm.Request) (realm.Result, error) {
-	call, err := realm.NewCall(q)
+func (n *Node) propose(ctx context.Context, req realm.Request) (realm.Result, error) {
+	call, err := realm.NewCall(req)
 	if err != nil {
 		return realm.Result{}, serve.Problem(400, "request-invalid", "%v", err)
 	}
 	if n.stop != nil { // there is no timeout during startup, so that a slow log cannot prevent it
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, n.config.AnswerMax)
+		ctx, cancel = context.WithTimeout(ctx, n.config.WriteTimeout)
 		defer cancel()
 	}
-	if err := n.checkFormat(ctx, q); err != nil {
+	if err := n.checkFormat(ctx, req); err != nil {
 		return realm.Result{}, err
 	}
 	call.Guard, _ = ctx.Value(guardKey{}).(*realm.Guard)
@@ -322,33 +322,33 @@ func (n *Node) propose(ctx context.Context, q realm.Request) (realm.Result, erro
 }
 
 // Do is like propose, but returns a *Refused if the realm rejects the request.
-func (n *Node) Do(ctx context.Context, q realm.Request) (realm.Result, error) {
-	result, err := n.propose(ctx, q)
+func (n *Node) Do(ctx context.Context, req realm.Request) (realm.Result, error) {
+	result, err := n.propose(ctx, req)
 	if err == nil && !result.Code.OK() {
-		err = &Refused{result.Code}
+		err = &RejectedError{result.Code}
 	}
 	return result, err
 }
 
-// Refused is the error for a request that the realm rejected.
-type Refused struct{ Code realm.Code }
+// RejectedError is the error for a request that the realm rejected.
+type RejectedError struct{ Code realm.Code }
 
 // Error returns the name of the code.
-func (e *Refused) Error() string { return e.Code.String() }
+func (e *RejectedError) Error() string { return e.Code.String() }
 
 func (n *Node) random(b []byte) { must(io.ReadFull(n.config.Rand, b)) }
 
-// trim shortens a string from a client to at most maxBytes of valid UTF-8.
-func trim(text string, maxBytes int) string {
+// truncate shortens a string from a client to at most maxBytes of valid UTF-8.
+func truncate(text string, maxBytes int) string {
 	return strings.ToValidUTF8(text[:min(len(text), maxBytes)], "")
 }
 
 // IP returns the address as text, or "" if it is unknown.
-func (f From) IP() string {
+func (f Requester) IP() string {
 	if !f.Address.IsValid() {
 		return ""
 	}
 	return f.Address.String()
 }
 
-func (f From) agent() string { return trim(f.Agent, realm.MaxAgentBytes) }
+func (f Requester) agent() string { return truncate(f.Agent, realm.MaxAgentBytes) }

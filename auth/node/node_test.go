@@ -19,53 +19,55 @@ import (
 	"dongne/internal/token"
 )
 
-// start is the time at which the clocks of tests begin.
-var start = time.Date(2026, 11, 24, 9, 0, 0, 0, time.UTC)
+// testStart is the time at which the clocks of tests begin.
+var testStart = time.Date(2026, 11, 24, 9, 0, 0, 0, time.UTC)
 
 // clock stands still unless it is told otherwise.
 type clock struct{ ahead atomic.Int64 }
 
-func (c *clock) now() time.Time          { return start.Add(time.Duration(c.ahead.Load())) }
+func (c *clock) now() time.Time          { return testStart.Add(time.Duration(c.ahead.Load())) }
 func (c *clock) advance(d time.Duration) { c.ahead.Add(int64(d)) }
 
-// luck is seeded randomness for many goroutines.
-type luck struct {
+// lockedRand is seeded randomness for many goroutines.
+type lockedRand struct {
 	mu     sync.Mutex
 	stream *rand.ChaCha8
 }
 
-func newLuck(seed byte) *luck { return &luck{stream: rand.NewChaCha8([32]byte{seed})} }
+func newLockedRand(seed byte) *lockedRand {
+	return &lockedRand{stream: rand.NewChaCha8([32]byte{seed})}
+}
 
-func (l *luck) Read(p []byte) (int, error) {
+func (l *lockedRand) Read(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.stream.Read(p)
 }
 
 const (
-	ana    = "ana"
-	passes = "five grey herons wade" // the password of everybody
-	other  = "nine loud magpies sing"
-	rounds = 10 // of PBKDF2
+	ana           = "ana"
+	testPassword  = "five grey herons wade" // the password of everybody
+	otherPassword = "nine loud magpies sing"
+	rounds        = 10 // of PBKDF2
 )
 
-// setting is a node on a folder of its own, which can be closed and opened again.
-type setting struct {
+// testNode is a node on a folder of its own, which can be closed and opened again.
+type testNode struct {
 	*Node
 	t      testing.TB
 	clock  *clock
 	config Config
 }
 
-// open brings up a node with the users ana, bo and, an administrator, root. It is closed at the test's end.
-func open(t testing.TB, change func(c *Config)) *setting {
+// openTestNode brings up a node with the users ana, bo and, an administrator, root. It is closed at the test's end.
+func openTestNode(t testing.TB, change func(c *Config)) *testNode {
 	t.Helper()
-	s := &setting{t: t, clock: &clock{}}
+	s := &testNode{t: t, clock: &clock{}}
 	s.config = Config{Store: "file", Dir: t.TempDir(), Issuer: "http://auth.test", Alg: token.ES256, Hasher: password.Config{Rounds: rounds},
-		Workers: 2, KeyCache: time.Minute, RSAKeyBits: 1024, AnswerMax: testwait.Timeout,
-		Now: s.clock.now, Rand: newLuck(1), Logger: slog.New(slog.DiscardHandler)}
+		Workers: 2, KeyCache: time.Minute, RSAKeyBits: 1024, WriteTimeout: testwait.Timeout,
+		Now: s.clock.now, Rand: newLockedRand(1), Logger: slog.New(slog.DiscardHandler)}
 	for _, login := range []string{ana, "bo", "root"} {
-		s.config.Seeds = append(s.config.Seeds, Seed{Login: login, Password: passes, Email: login + "@example.com"})
+		s.config.Seeds = append(s.config.Seeds, Seed{Login: login, Password: testPassword, Email: login + "@example.com"})
 	}
 	s.config.Seeds[2].Groups = []string{"admin"}
 	if change != nil {
@@ -76,13 +78,13 @@ func open(t testing.TB, change func(c *Config)) *setting {
 	return s
 }
 
-func (s *setting) reopen() {
+func (s *testNode) reopen() {
 	s.t.Helper()
 	s.Node = must(Open(context.Background(), s.config))
 	testwait.Eventually(s.t, "the verifier is ready", func() bool { return s.verifier.Ready() == nil })
 }
 
-func (s *setting) close() {
+func (s *testNode) close() {
 	s.t.Helper()
 	if s.Node == nil {
 		return
@@ -93,14 +95,14 @@ func (s *setting) close() {
 	s.Node = nil
 }
 
-func (s *setting) restart() {
+func (s *testNode) restart() {
 	s.close()
 	s.reopen()
 }
 
-// wantNoStart closes the node, and checks that its configuration now fails with an error that
+// wantOpenError closes the node, and checks that its configuration now fails with an error that
 // contains text.
-func (s *setting) wantNoStart(text string) {
+func (s *testNode) wantOpenError(text string) {
 	s.t.Helper()
 	s.close()
 	n, err := Open(s.t.Context(), s.config)
@@ -112,53 +114,53 @@ func (s *setting) wantNoStart(text string) {
 	}
 }
 
-// at is an address by its number.
-func at(n int) From {
-	return From{Address: netip.AddrFrom4([4]byte{10, byte(n >> 16), byte(n >> 8), byte(n)}), Agent: "test"}
+// fromIP is an address by its number.
+func fromIP(n int) Requester {
+	return Requester{Address: netip.AddrFrom4([4]byte{10, byte(n >> 16), byte(n >> 8), byte(n)}), Agent: "test"}
 }
 
-func (s *setting) logIn(login string) Pair {
-	return must(s.LogIn(s.t.Context(), LogIn{Login: login, Password: passes}, at(1)))
+func (s *testNode) logIn(login string) Pair {
+	return must(s.LogIn(s.t.Context(), LogIn{Login: login, Password: testPassword}, fromIP(1)))
 }
 
 // tryLogIn logs in from an address, which is a number for at.
-func (s *setting) tryLogIn(login, password string, address int) error {
-	_, err := s.LogIn(s.t.Context(), LogIn{Login: login, Password: password}, at(address))
+func (s *testNode) tryLogIn(login, password string, address int) error {
+	_, err := s.LogIn(s.t.Context(), LogIn{Login: login, Password: password}, fromIP(address))
 	return err
 }
 
 // rotate refreshes, and checks that the new access token is valid.
-func (s *setting) rotate(token string) Pair {
+func (s *testNode) rotate(token string) Pair {
 	s.t.Helper()
-	p := must(s.Refresh(s.t.Context(), token, at(1)))
-	s.wantGood("a refreshed token", p.Access, true)
+	p := must(s.Refresh(s.t.Context(), token, fromIP(1)))
+	s.wantValid("a refreshed token", p.Access, true)
 	return p
 }
 
-func (s *setting) tryRefresh(token string) error {
-	_, err := s.Refresh(s.t.Context(), token, at(1))
+func (s *testNode) tryRefresh(token string) error {
+	_, err := s.Refresh(s.t.Context(), token, fromIP(1))
 	return err
 }
 
-func (s *setting) revoke(token string) {
+func (s *testNode) revoke(token string) {
 	s.t.Helper()
-	wantError(s.t, "revoke", s.Revoke(s.t.Context(), token, at(1)), nil)
+	wantError(s.t, "revoke", s.Revoke(s.t.Context(), token, fromIP(1)), nil)
 }
 
 // apply writes a request that must succeed.
-func (s *setting) apply(q realm.Request) realm.Result { return must(s.Do(s.t.Context(), q)) }
+func (s *testNode) apply(req realm.Request) realm.Result { return must(s.Do(s.t.Context(), req)) }
 
 // events returns the audit trail, newest first.
-func (s *setting) events(kind string) (all []realm.Event) {
+func (s *testNode) events(kind string) (all []realm.Event) {
 	s.Read(func(st *realm.State) { all = st.EventsBefore(0, realm.Filter{Kind: kind}, 1000) })
 	return all
 }
 
 // attemptsUntilThrottled calls try until it returns a *Throttled, and returns how many calls did not.
-func attemptsUntilThrottled(t *testing.T, try func(i int) error) int {
+func attemptsUntilThrottled(t *testing.T, attempt func(i int) error) int {
 	t.Helper()
 	for i := range 200 {
-		if _, throttled := errors.AsType[*Throttled](try(i)); throttled {
+		if _, throttled := errors.AsType[*ThrottledError](attempt(i)); throttled {
 			return i
 		}
 	}
@@ -166,58 +168,58 @@ func attemptsUntilThrottled(t *testing.T, try func(i int) error) int {
 	return 0
 }
 
-// in returns where the requests of a session come from.
-func in(p Pair) From {
-	from := at(1)
+// fromSession returns where the requests of a session come from.
+func fromSession(p Pair) Requester {
+	from := fromIP(1)
 	from.Session, _ = realm.ParseSession(p.Session)
 	return from
 }
 
-// wantGood says whether an access token counts here.
-func (s *setting) wantGood(what string, access string, good bool) {
+// wantValid says whether an access token counts here.
+func (s *testNode) wantValid(label string, access string, valid bool) {
 	s.t.Helper()
-	if _, err := s.Verify(s.t.Context(), access); (err == nil) != good {
-		s.t.Errorf("%s: Verify = %v, want a good token: %v", what, err, good)
+	if _, err := s.Verify(s.t.Context(), access); (err == nil) != valid {
+		s.t.Errorf("%s: Verify = %v, want a good token: %v", label, err, valid)
 	}
 }
 
-func wantError(t testing.TB, what string, got, want error) {
+func wantError(t testing.TB, label string, got, want error) {
 	t.Helper()
 	if !errors.Is(got, want) || want == nil && got != nil {
-		t.Errorf("%s: error %v, want %v", what, got, want)
+		t.Errorf("%s: error %v, want %v", label, got, want)
 	}
 }
 
-// wantOne does something so many times at once: one is done, and the others get an error.
-func wantOne(t *testing.T, what string, times int, others error, do func(i int) error) {
+// wantOneSuccess does something so many times at once: one is done, and the others get an error.
+func wantOneSuccess(t *testing.T, label string, times int, loserErr error, call func(i int) error) {
 	t.Helper()
 	results := make(chan error, times)
 	for i := range times {
-		go func() { results <- do(i) }()
+		go func() { results <- call(i) }()
 	}
-	done := 0
+	succeeded := 0
 	for range times {
 		if err := <-results; err == nil {
-			done++
-		} else if !errors.Is(err, others) {
-			t.Errorf("%s: %v, want %v", what, err, others)
+			succeeded++
+		} else if !errors.Is(err, loserErr) {
+			t.Errorf("%s: %v, want %v", label, err, loserErr)
 		}
 	}
-	if done != 1 {
-		t.Errorf("%s: %d of %d were done, want 1", what, done, times)
+	if succeeded != 1 {
+		t.Errorf("%s: %d of %d were done, want 1", label, succeeded, times)
 	}
 }
 
-func wantRefused(t testing.TB, what string, got error, want realm.Code) {
+func wantRejected(t testing.TB, label string, got error, want realm.Code) {
 	t.Helper()
-	var refused *Refused
+	var refused *RejectedError
 	if !errors.As(got, &refused) || refused.Code != want {
-		t.Errorf("%s: error %v, want %v", what, got, want)
+		t.Errorf("%s: error %v, want %v", label, got, want)
 	}
 }
 
-// slots is how many slots the log has.
-func (s *setting) slots() (slot uint64) {
+// slotCount is how many slots the log has.
+func (s *testNode) slotCount() (slot uint64) {
 	s.Read(func(st *realm.State) { slot = st.Position().Slot })
 	return slot
 }

@@ -18,7 +18,7 @@ func (n *Node) IsAppOrigin(ctx context.Context, origin string) (bool, error) {
 		}
 	}
 	found := false
-	err := n.find(ctx, func(s *realm.State) bool {
+	err := n.readOrCatchUp(ctx, func(s *realm.State) bool {
 		found = slices.ContainsFunc(s.Clients(), matches)
 		return found
 	})

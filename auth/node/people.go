@@ -37,29 +37,29 @@ type Lookup struct {
 
 // People returns the public profiles that a lookup finds. It fails with *Throttled if the caller has
 // exceeded the rate limit.
-func (n *Node) People(ctx context.Context, q Lookup) ([]people.Person, error) {
-	if err := n.Fresh(ctx); err != nil {
+func (n *Node) People(ctx context.Context, req Lookup) ([]people.Person, error) {
+	if err := n.CatchUp(ctx); err != nil {
 		return nil, err
 	}
-	if q.Unlimited {
-		return n.findPeople(q), nil
+	if req.Unlimited {
+		return n.findPeople(req), nil
 	}
 	// The lock is held until the cost is known, so that concurrent requests cannot exceed the limit.
 	n.lookups.mu.Lock()
 	defer n.lookups.mu.Unlock()
 	now := n.config.Now()
-	if !n.lookups.users.Take(q.Caller, now) {
-		return nil, &Throttled{Wait: n.lookups.users.Wait(q.Caller, now)}
+	if !n.lookups.users.Take(req.Caller, now) {
+		return nil, &ThrottledError{Wait: n.lookups.users.Wait(req.Caller, now)}
 	}
-	found := n.findPeople(q)
-	unknown := max(len(q.IDs), 1) - len(found)
-	n.lookups.users.Charge(q.Caller, len(found)+unknown*unknownLookupCost)
+	found := n.findPeople(req)
+	unknown := max(len(req.IDs), 1) - len(found)
+	n.lookups.users.Charge(req.Caller, len(found)+unknown*unknownLookupCost)
 	return found, nil
 }
 
-func (n *Node) findPeople(q Lookup) []people.Person {
-	ids := q.IDs
-	if login, err := normalLogin(q.Login); err == nil && realm.IsPublicLogin(login) {
+func (n *Node) findPeople(req Lookup) []people.Person {
+	ids := req.IDs
+	if login, err := normalizeLogin(req.Login); err == nil && realm.IsPublicLogin(login) {
 		n.Read(func(s *realm.State) {
 			if user, exists := s.UserByLogin(login); exists {
 				ids = []string{user.ID}
@@ -68,11 +68,11 @@ func (n *Node) findPeople(q Lookup) []people.Person {
 	}
 	var found []people.Person
 	for _, id := range ids {
-		if !q.WithStatus && id != q.Caller && isPrivateID(id) {
+		if !req.WithStatus && id != req.Caller && isPrivateID(id) {
 			continue
 		}
 		person, known := n.publicProfile(id)
-		if !q.WithStatus {
+		if !req.WithStatus {
 			person.Status = ""
 		}
 		if known {

@@ -44,7 +44,7 @@ type pendingLogin struct {
 // StartSocialLogin starts a login at the provider with this ID. The page must be a result of
 // ParseReturnPage. It fails with ErrNoProvider, ErrProvider, a *Throttled or an error of the log.
 func (n *Node) StartSocialLogin(
-	ctx context.Context, id string, page ReturnPage, from From,
+	ctx context.Context, id string, page ReturnPage, from Requester,
 ) (SocialLogin, error) {
 	p := n.findProvider(id)
 	if p == nil {
@@ -111,7 +111,7 @@ type SocialLoginResult struct {
 // FinishSocialLogin handles the parameters of a provider's callback. A login that the user or the
 // provider rejects is a result, and only errors of the log are returned as errors.
 func (n *Node) FinishSocialLogin(ctx context.Context, params url.Values) (SocialLoginResult, error) {
-	if err := n.Fresh(ctx); err != nil {
+	if err := n.CatchUp(ctx); err != nil {
 		return SocialLoginResult{}, err
 	}
 	id, pending := n.findPendingLogin(params.Get("state"))

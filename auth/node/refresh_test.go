@@ -16,11 +16,11 @@ import (
 // TestRefreshReplay: a retry gets the same successor; after the successor was used, it ends the session, with every token of it.
 // A token that only looks like one ends nothing.
 func TestRefreshReplay(t *testing.T) {
-	s := open(t, nil)
+	s := openTestNode(t, nil)
 	first := s.logIn(ana)
 	second := s.rotate(first.Refresh)
 	s.clock.advance(9 * time.Second)
-	if again := s.rotate(first.Refresh); again.Refresh != second.Refresh || again.Session != second.Session {
+	if retry := s.rotate(first.Refresh); retry.Refresh != second.Refresh || retry.Session != second.Session {
 		t.Error("a retry got another successor")
 	}
 	forged, _ := realm.ParseToken(second.Refresh)
@@ -29,32 +29,32 @@ func TestRefreshReplay(t *testing.T) {
 	third := s.rotate(second.Refresh) // within the grace of the first
 	err := s.tryRefresh(first.Refresh)
 	wantError(t, "a token two generations old", err, ErrGrant)
-	wantRefused(t, "a token two generations old", err, realm.Reuse)
+	wantRejected(t, "a token two generations old", err, realm.Reuse)
 	wantError(t, "the successor after a reuse", s.tryRefresh(third.Refresh), ErrGrant)
-	s.wantGood("after a reuse", third.Access, false)
+	s.wantValid("after a reuse", third.Access, false)
 
 	idle := s.logIn(ana)
 	s.clock.advance(realm.IdleLife)
-	wantRefused(t, "a session that was idle too long", s.tryRefresh(idle.Refresh), realm.SessionExpired)
+	wantRejected(t, "a session that was idle too long", s.tryRefresh(idle.Refresh), realm.SessionExpired)
 }
 
-// TestRefreshAnswerLost: a client that never saw the answer comes back with its old token, at any time while the session lives,
+// TestRefreshRetryGetsSameSuccessor: a client that never saw the answer comes back with its old token, at any time while the session lives,
 // also in another process, and goes on; so do two tabs of which each has the other's old token. When a successor was used, the
 // token before it ends the session.
-func TestRefreshAnswerLost(t *testing.T) {
-	s := open(t, nil)
+func TestRefreshRetryGetsSameSuccessor(t *testing.T) {
+	s := openTestNode(t, nil)
 	first := s.logIn(ana)
 	lost := s.rotate(first.Refresh)
 	for _, later := range []time.Duration{realm.Grace, time.Hour, 29 * 24 * time.Hour} {
 		s.clock.advance(later - realm.Grace/2)
 		s.restart()
-		if again := s.rotate(first.Refresh); again.Refresh != lost.Refresh {
+		if retry := s.rotate(first.Refresh); retry.Refresh != lost.Refresh {
 			t.Errorf("back after %v: another successor", later)
 		}
 	}
 	second := s.rotate(lost.Refresh)
 	s.clock.advance(time.Hour)
-	if again := s.rotate(lost.Refresh); again.Refresh != second.Refresh {
+	if retry := s.rotate(lost.Refresh); retry.Refresh != second.Refresh {
 		t.Error("the second answer was lost, too: another successor")
 	}
 	for range 3 { // two tabs
@@ -66,18 +66,18 @@ func TestRefreshAnswerLost(t *testing.T) {
 		second = next
 	}
 	late := s.events("refresh-late")
-	if want := 2 + 1 + 3; len(late) != want || late[want-1].User != ana || late[want-1].Address != at(1).IP() ||
+	if want := 2 + 1 + 3; len(late) != want || late[want-1].User != ana || late[want-1].Address != fromIP(1).IP() ||
 		late[want-1].Detail != "generation 1" {
 		t.Errorf("the audit trail has %+v, want %d", late, want)
 	}
-	wantRefused(t, "a token whose successor was used", s.tryRefresh(lost.Refresh), realm.Reuse)
-	s.wantGood("after a reuse", second.Access, false)
+	wantRejected(t, "a token whose successor was used", s.tryRefresh(lost.Refresh), realm.Reuse)
+	s.wantValid("after a reuse", second.Access, false)
 }
 
 const racers = 32 // sessions at a time, which share the log's slots
 
-// race runs rounds of a race on many sessions at a time, each with luck of its own. DONGNE_SEEDS says how many in all, in fours (25).
-func race(t *testing.T, round func(ctx context.Context, luck *rand.Rand) error) {
+// runRaces runs rounds of a race on many sessions at a time, each with luck of its own. DONGNE_SEEDS says how many in all, in fours (25).
+func runRaces(t *testing.T, round func(ctx context.Context, rng *rand.Rand) error) {
 	t.Helper()
 	seed := testsize.Seed(t)
 	races := max(1, 4*testsize.Number(t, "DONGNE_SEEDS", 25)/racers)
@@ -86,9 +86,9 @@ func race(t *testing.T, round func(ctx context.Context, luck *rand.Rand) error) 
 	var group sync.WaitGroup
 	for i := range racers {
 		group.Go(func() {
-			luck := rand.New(rand.NewPCG(seed, uint64(i)))
+			rng := rand.New(rand.NewPCG(seed, uint64(i)))
 			for n := range races {
-				if err := round(ctx, luck); err != nil {
+				if err := round(ctx, rng); err != nil {
 					cancel(fmt.Errorf("racer %d, round %d: %w", i, n, err))
 					return
 				}
@@ -101,30 +101,30 @@ func race(t *testing.T, round func(ctx context.Context, luck *rand.Rand) error) 
 	}
 }
 
-// session opens one for ana without a password, past the limit of sessions for one user.
-func (s *setting) session(ctx context.Context) (Pair, error) {
+// openSessionDirectly opens one for ana without a password, past the limit of sessions for one user.
+func (s *testNode) openSessionDirectly(ctx context.Context) (Pair, error) {
 
-	open, refresh := s.opening("", nil, at(1))
-	result, err := s.Do(ctx, &realm.LogIn{User: ana, Checked: s.User(ana).Version, SessionParams: open})
+	params, refresh := s.newSessionParams("", nil, fromIP(1))
+	result, err := s.Do(ctx, &realm.LogIn{User: ana, Checked: s.User(ana).Version, SessionParams: params})
 	if err != nil {
 		return Pair{}, err
 	}
-	return s.pair(result, refresh, nil)
+	return s.sessionTokens(result, refresh, nil)
 }
 
-// TestRefreshRaces: of several refreshes of one token at once all get the same successor, which is good, and there is no
+// TestConcurrentRefreshesGetSameSuccessor: of several refreshes of one token at once all get the same successor, which is good, and there is no
 // other. DONGNE_SEEDS says in how many rounds.
-func TestRefreshRaces(t *testing.T) {
-	s := open(t, nil)
-	race(t, func(ctx context.Context, luck *rand.Rand) error {
-		p, err := s.session(ctx)
+func TestConcurrentRefreshesGetSameSuccessor(t *testing.T) {
+	s := openTestNode(t, nil)
+	runRaces(t, func(ctx context.Context, rng *rand.Rand) error {
+		p, err := s.openSessionDirectly(ctx)
 		if err != nil {
 			return err
 		}
-		pairs, errs := make([]Pair, 2+luck.IntN(3)), make([]error, 5)
+		pairs, errs := make([]Pair, 2+rng.IntN(3)), make([]error, 5)
 		var group sync.WaitGroup
 		for i := range pairs {
-			group.Go(func() { pairs[i], errs[i] = s.Refresh(ctx, p.Refresh, at(1)) })
+			group.Go(func() { pairs[i], errs[i] = s.Refresh(ctx, p.Refresh, fromIP(1)) })
 		}
 		group.Wait()
 		for i := range pairs {
@@ -135,40 +135,40 @@ func TestRefreshRaces(t *testing.T) {
 				return err
 			}
 		}
-		next, err := s.Refresh(ctx, pairs[0].Refresh, at(1))
+		next, err := s.Refresh(ctx, pairs[0].Refresh, fromIP(1))
 		if err != nil {
 			return fmt.Errorf("the successor of all: %w", err)
 		}
-		return s.Revoke(ctx, next.Refresh, at(1))
+		return s.Revoke(ctx, next.Refresh, fromIP(1))
 	})
-	s.check()
+	s.checkInvariants()
 }
 
-// TestRefreshRevokeRaces: a refresh and the session's end at once, in either order: what is over stays over, and no
+// TestRevocationWinsOverConcurrentRefresh: a refresh and the session's end at once, in either order: what is over stays over, and no
 // successor lives on. DONGNE_SEEDS says in how many rounds.
-func TestRefreshRevokeRaces(t *testing.T) {
-	s := open(t, nil)
+func TestRevocationWinsOverConcurrentRefresh(t *testing.T) {
+	s := openTestNode(t, nil)
 
-	race(t, func(ctx context.Context, luck *rand.Rand) error {
-		p, err := s.session(ctx)
+	runRaces(t, func(ctx context.Context, rng *rand.Rand) error {
+		p, err := s.openSessionDirectly(ctx)
 		if err != nil {
 			return err
 		}
 		var next Pair
-		var failed, ended error
+		var refreshErr, revokeErr error
 		var group sync.WaitGroup
-		refresh := func() { next, failed = s.Refresh(ctx, p.Refresh, at(1)) }
-		end := func() { ended = s.Revoke(ctx, p.Refresh, at(1)) }
-		both := []func(){refresh, end}
-		luck.Shuffle(2, func(i, j int) { both[i], both[j] = both[j], both[i] })
-		group.Go(both[0])
-		if luck.IntN(4) == 0 { // so that both orders happen, whatever the scheduler does
+		refresh := func() { next, refreshErr = s.Refresh(ctx, p.Refresh, fromIP(1)) }
+		revoke := func() { revokeErr = s.Revoke(ctx, p.Refresh, fromIP(1)) }
+		calls := []func(){refresh, revoke}
+		rng.Shuffle(2, func(i, j int) { calls[i], calls[j] = calls[j], calls[i] })
+		group.Go(calls[0])
+		if rng.IntN(4) == 0 { // so that both orders happen, whatever the scheduler does
 			group.Wait()
 		}
-		group.Go(both[1])
+		group.Go(calls[1])
 		group.Wait()
-		if ended != nil || failed != nil && !errors.Is(failed, ErrGrant) {
-			return fmt.Errorf("end: %w, refresh: %w", ended, failed)
+		if revokeErr != nil || refreshErr != nil && !errors.Is(refreshErr, ErrGrant) {
+			return fmt.Errorf("end: %w, refresh: %w", revokeErr, refreshErr)
 		}
 
 		for _, pair := range []Pair{p, next} {
@@ -178,16 +178,16 @@ func TestRefreshRevokeRaces(t *testing.T) {
 			if _, err := s.Verify(ctx, pair.Access); err == nil {
 				return errors.New("an access token of a session that has ended is good")
 			}
-			if _, err := s.Refresh(ctx, pair.Refresh, at(1)); !errors.Is(err, ErrGrant) {
+			if _, err := s.Refresh(ctx, pair.Refresh, fromIP(1)); !errors.Is(err, ErrGrant) {
 				return fmt.Errorf("a refresh token of a session that has ended: %w", err)
 			}
 		}
 		return nil
 	})
-	s.check()
+	s.checkInvariants()
 }
 
-func (s *setting) check() {
+func (s *testNode) checkInvariants() {
 	s.t.Helper()
 	s.Read(func(st *realm.State) {
 		if err := st.Check(); err != nil {

@@ -15,14 +15,14 @@ import (
 var ErrReset = errors.New(
 	"the login or the reset code is wrong, or the code was used, was replaced or has expired")
 
-// Forgotten sends a reset code to the verified address that was typed, or to the primary address of
+// SendResetCode sends a reset code to the verified address that was typed, or to the primary address of
 // the user whose login was typed. Neither its result nor its timing shows whether it sent one. It
 // fails with a *Throttled or an error of the log.
-func (n *Node) Forgotten(ctx context.Context, typed string, from From) error {
+func (n *Node) SendResetCode(ctx context.Context, typed string, from Requester) error {
 	if err := n.admitCode("forgotten "+n.loginOf(typed), from); err != nil {
 		return err
 	}
-	if err := n.Fresh(ctx); err != nil {
+	if err := n.CatchUp(ctx); err != nil {
 		return err
 	}
 	u, to := n.resetAddress(typed)
@@ -44,14 +44,14 @@ func (n *Node) Forgotten(ctx context.Context, typed string, from From) error {
 // receives their reset code, or "". A verified address takes precedence over another user's login.
 func (n *Node) resetAddress(typed string) (realm.User, realm.Identity) {
 	u, owner, address := n.findUser(typed)
-	if owner.ID != "" && n.reaches(address) {
+	if owner.ID != "" && n.canSendTo(address) {
 		return owner, address
 	}
 	if u.ID == "" {
 		u = owner
 	}
 	for _, kind := range []string{realm.Mail, realm.Phone} {
-		if m := u.Methods.Primary(kind); m.Verified && n.reaches(m.Identity) {
+		if m := u.Methods.Primary(kind); m.Verified && n.canSendTo(m.Identity) {
 			return u, m.Identity
 		}
 	}
@@ -69,19 +69,19 @@ type AddReset struct {
 
 // AddReset returns a new reset code and its expiry. It fails with ErrFactorNeeded or ErrFactor for
 // the administrator's second factor, a *Throttled, a *Refused or an error of the log.
-func (n *Node) AddReset(ctx context.Context, q AddReset, from From) (code string, until time.Time, err error) {
-	if err := n.Fresh(ctx); err != nil {
+func (n *Node) AddReset(ctx context.Context, req AddReset, from Requester) (code string, until time.Time, err error) {
+	if err := n.CatchUp(ctx); err != nil {
 		return "", until, err
 	}
-	by := n.User(q.By) // zero for a service
-	add := realm.AddReset{User: q.User, RemoveTOTP: q.RemoveFactor, Checked: by.Version, By: q.By,
+	by := n.User(req.By) // zero for a service
+	add := realm.AddReset{User: req.User, RemoveTOTP: req.RemoveFactor, Checked: by.Version, By: req.By,
 		Address: from.IP()}
-	if add.Step, add.Recovery, err = n.confirmFactor(ctx, &by, q.Code, from); err != nil {
+	if add.Step, add.Recovery, err = n.confirmFactor(ctx, &by, req.Code, from); err != nil {
 		return "", until, err
 	}
 	var to realm.Identity
-	if !slices.Contains(q.Scope, AdminScope) { // a service sends the code to this address
-		to = n.User(q.User).Methods.Primary(realm.Mail).Identity
+	if !slices.Contains(req.Scope, AdminScope) { // a service sends the code to this address
+		to = n.User(req.User).Methods.Primary(realm.Mail).Identity
 	}
 	code, add.Code = n.newOneTimeCode()
 	result, err := n.addRecovery(ctx, add, to)
@@ -90,29 +90,29 @@ func (n *Node) AddReset(ctx context.Context, q AddReset, from From) (code string
 	case result.Code == realm.StepUsed, result.Code == realm.RecoveryUnknown:
 		err = ErrFactor
 	case !result.Code.OK():
-		err = &Refused{result.Code}
+		err = &RejectedError{result.Code}
 	}
 	return code, time.UnixMilli(result.At).Add(realm.ResetLife), err
 }
 
 // confirmFactor checks the second factor of a user who is already logged in, if they have one.
 func (n *Node) confirmFactor(
-	ctx context.Context, u *realm.User, code string, from From,
+	ctx context.Context, u *realm.User, code string, from Requester,
 ) (step uint64, recovery realm.Hash, err error) {
 	if u.TOTP.Secret == nil {
 		return 0, recovery, nil
 	}
-	try, err := n.admit(u.Login, from)
+	attempt, err := n.startAttempt(u.Login, from)
 	if err != nil {
 		return 0, recovery, err
 	}
-	defer try.end()
-	step, recovery, err = n.second(u, code)
+	defer attempt.release()
+	step, recovery, err = n.verifySecondFactor(u, code)
 	if errors.Is(err, ErrFactor) {
-		try.failed()
-		_, failed := n.propose(ctx,
+		attempt.failed()
+		_, noteErr := n.propose(ctx,
 			&realm.Note{Kind: "second-factor-refused", User: u.ID, By: u.ID, Address: from.IP()})
-		err = errors.Join(err, failed)
+		err = errors.Join(err, noteErr)
 	}
 	return step, recovery, err
 }
@@ -128,29 +128,29 @@ type ResetPassword struct {
 // methods. It fails with a *password.Weak, ErrReset, a *Throttled, password.ErrBusy or an error of the
 // log. To hide which users exist, it always costs one hash and one log entry, and requires a password
 // that is long enough without a second factor.
-func (n *Node) ResetPassword(ctx context.Context, q ResetPassword, from From) error {
-	if err := n.Fresh(ctx); err != nil {
+func (n *Node) ResetPassword(ctx context.Context, req ResetPassword, from Requester) error {
+	if err := n.CatchUp(ctx); err != nil {
 		return err
 	}
-	reset := &realm.ResetPassword{Code: password.HashCode(q.Code), Address: from.IP()}
-	u, valid := n.findReset(q.Login, reset.Code)
-	login := n.loginOf(q.Login)
+	reset := &realm.ResetPassword{Code: password.HashCode(req.Code), Address: from.IP()}
+	u, valid := n.findReset(req.Login, reset.Code)
+	login := n.loginOf(req.Login)
 	if valid {
 		login = u.Login
 	}
-	if err := n.config.Policy.Check("new_password", login, q.NewPassword, false); err != nil {
+	if err := n.config.Policy.Check("new_password", login, req.NewPassword, false); err != nil {
 		return err
 	}
 	if valid && u.TOTP.Secret == nil {
 		n.trustAddress(login, from) // otherwise an attacker's wrong guesses would lock the user out
 	}
-	try, err := n.admit(login, from)
+	attempt, err := n.startAttempt(login, from)
 	if err != nil {
 		return err
 	}
-	defer try.end()
-	if reset.Password, err = n.workers.Hash(ctx, q.NewPassword); err != nil {
-		try.left(ctx)
+	defer attempt.release()
+	if reset.Password, err = n.workers.Hash(ctx, req.NewPassword); err != nil {
+		attempt.failIfCanceled(ctx)
 		return err
 	}
 	reset.User = u.ID
@@ -159,16 +159,16 @@ func (n *Node) ResetPassword(ctx context.Context, q ResetPassword, from From) er
 	}
 	result, err := n.propose(ctx, reset)
 	if err != nil {
-		try.left(ctx)
+		attempt.failIfCanceled(ctx)
 		return err
 	}
 	if !result.Code.OK() {
-		try.failed()
+		attempt.failed()
 		return ErrReset
 	}
 	n.notify(u.Methods, resetNotice)
 	if n.User(u.ID).TOTP.Secret == nil { // otherwise the second factor is still to be checked
-		try.succeeded()
+		attempt.succeeded()
 	}
 	return nil
 }
@@ -186,7 +186,7 @@ func (n *Node) findReset(typed string, code realm.Hash) (u realm.User, valid boo
 }
 
 // trustAddress throttles the sender's IP address like one from which the user has logged in before.
-func (n *Node) trustAddress(login string, from From) {
+func (n *Node) trustAddress(login string, from Requester) {
 	n.throttleMu.Lock()
 	defer n.throttleMu.Unlock()
 	n.throttle.Remember(login, from.Address, n.config.Now())

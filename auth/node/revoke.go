@@ -10,20 +10,20 @@ import (
 // ErrOtherClient means that a client tried to revoke another client's token.
 var ErrOtherClient = errors.New("the token was issued to another client")
 
-// revocationsMax is the number of revocations at which Revoke rejects access tokens. Any user can
+// maxTokenRevocations is the number of revocations at which Revoke rejects access tokens. Any user can
 // revoke thousands of them per second, and verifiers store only 262,144 revocations, which must
 // always have space for revoked sessions.
-const revocationsMax = 1 << 16
+const maxTokenRevocations = 1 << 16
 
 // Revoke revokes an access token, or the session of a refresh token or API key. It does nothing for
 // an unknown or invalid token (RFC 7009, section 2.2).
-func (n *Node) Revoke(ctx context.Context, text string, from From) error {
-	old, ok := realm.ParseToken(text)
+func (n *Node) Revoke(ctx context.Context, text string, from Requester) error {
+	sessionToken, ok := realm.ParseToken(text)
 	if !ok {
-		old, ok = realm.ParseAPIKey(text)
+		sessionToken, ok = realm.ParseAPIKey(text)
 	}
 	if ok {
-		session, known, err := n.genuine(ctx, old)
+		session, known, err := n.sessionOfToken(ctx, sessionToken)
 		if err != nil || !known || session.Ended != 0 {
 			return err
 		}
@@ -31,7 +31,7 @@ func (n *Node) Revoke(ctx context.Context, text string, from From) error {
 		return IgnoreRefusal(err, realm.SessionEnded, realm.Unknown)
 	}
 	claims, err := n.verifyAny(ctx, text)
-	if undecided(err) {
+	if isUnavailable(err) {
 		return err
 	}
 	if err != nil {
@@ -46,10 +46,10 @@ func (n *Node) Revoke(ctx context.Context, text string, from From) error {
 	}
 	full := false
 	n.Read(func(s *realm.State) {
-		full = s.Counts().Revocations >= revocationsMax && !s.RevokedToken(id)
+		full = s.Counts().Revocations >= maxTokenRevocations && !s.RevokedToken(id)
 	})
 	if full {
-		return &Refused{realm.Full}
+		return &RejectedError{realm.Full}
 	}
 	_, err = n.Do(ctx, &realm.RevokeToken{ID: id, Expires: claims.Expires.UnixMilli(),
 		User: claims.Subject, By: claims.Subject, Address: from.IP()})
@@ -62,14 +62,14 @@ func (n *Node) Revoke(ctx context.Context, text string, from From) error {
 //
 // A request without a secret is anonymous, whatever its client ID. Login sessions and API keys have
 // no client, and anyone who finds a leaked token must be able to revoke it.
-func (n *Node) RevokeFor(ctx context.Context, text, clientID, secret string, from From) error {
+func (n *Node) RevokeFor(ctx context.Context, text, clientID, secret string, from Requester) error {
 	if secret == "" {
 		return n.Revoke(ctx, text, from)
 	}
-	if err := n.Fresh(ctx); err != nil {
+	if err := n.CatchUp(ctx); err != nil {
 		return err
 	}
-	if _, err := n.Client(ctx, clientID, secret, from); err != nil {
+	if _, err := n.AuthenticateClient(ctx, clientID, secret, from); err != nil {
 		return err
 	}
 	owner, err := n.issuedTo(ctx, text)
@@ -87,13 +87,13 @@ func (n *Node) RevokeFor(ctx context.Context, text, clientID, secret string, fro
 func (n *Node) issuedTo(ctx context.Context, text string) (clientID string, err error) {
 	var session realm.Session
 	if refresh, ok := realm.ParseToken(text); ok {
-		session, ok, err = n.genuine(ctx, refresh)
+		session, ok, err = n.sessionOfToken(ctx, refresh)
 		if err != nil || !ok {
 			return "", err
 		}
 	} else {
 		claims, err := n.verifyAny(ctx, text)
-		if undecided(err) {
+		if isUnavailable(err) {
 			return "", err
 		}
 		if err != nil {

@@ -47,8 +47,8 @@ func (n *Node) Guard(
 	ctx context.Context, id string, session realm.SessionID, scopes []string,
 ) context.Context {
 	holds := func(s *realm.State) bool {
-		x, known := s.Session(session)
-		isActive := session == realm.SessionID{} || known && x.Ended == 0
+		sess, known := s.Session(session)
+		isActive := session == realm.SessionID{} || known && sess.Ended == 0
 		return isActive && (len(scopes) == 0 || len(intersect(scopes, n.rights(s, id))) > 0)
 	}
 	return context.WithValue(ctx, guardKey{}, &realm.Guard{User: id, Holds: holds})
@@ -67,9 +67,9 @@ func MayReset(scope []string, user realm.User, removeFactor bool) bool {
 func (n *Node) isValidReset(s *realm.State, user realm.User, code realm.Hash) bool {
 	recovery, removesFactor := s.Recovery(user.ID)
 	creator, _ := s.User(recovery.By)
-	isBacked := creator.Version == recovery.Checked &&
+	creatorStillMay := creator.Version == recovery.Checked &&
 		MayReset(n.rights(s, recovery.By), user, removesFactor)
-	return s.IsValidReset(user.ID, code) && (recovery.By == "" || isBacked)
+	return s.IsValidReset(user.ID, code) && (recovery.By == "" || creatorStillMay)
 }
 
 // isValidInvitation reports whether an invitation is open, and its creator is still an administrator.
@@ -89,7 +89,7 @@ func (n *Node) Invitations() (valid []realm.Invitation) {
 
 // ChangeRights applies a request that sets a user's groups, or disables or enables them. It first
 // deletes their invalid invitations, which the request could make valid again.
-func (n *Node) ChangeRights(ctx context.Context, user string, q realm.Request) error {
+func (n *Node) ChangeRights(ctx context.Context, user string, req realm.Request) error {
 	var invalid []realm.Invitation
 	n.Read(func(s *realm.State) {
 		invalid = slices.DeleteFunc(s.Invitations(), func(i realm.Invitation) bool {
@@ -102,6 +102,6 @@ func (n *Node) ChangeRights(ctx context.Context, user string, q realm.Request) e
 			return err
 		}
 	}
-	_, err := n.Do(ctx, q)
+	_, err := n.Do(ctx, req)
 	return err
 }

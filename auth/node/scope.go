@@ -16,10 +16,10 @@ const NarrowedClient = "dongne:narrowed"
 
 // grantedScope returns the scopes that were granted to a session. It includes groups that the user
 // has lost since, which a new token omits.
-func (n *Node) grantedScope(x *realm.Session) []string {
-	granted := strings.Fields(x.Scope)
-	if x.Client == "" { // a login session follows the user's groups
-		granted = append(granted, n.User(x.User).Groups...)
+func (n *Node) grantedScope(sess *realm.Session) []string {
+	granted := strings.Fields(sess.Scope)
+	if sess.Client == "" { // a login session follows the user's groups
+		granted = append(granted, n.User(sess.User).Groups...)
 	}
 	return granted
 }
@@ -27,8 +27,8 @@ func (n *Node) grantedScope(x *realm.Session) []string {
 // checkRefreshScope returns an error that wraps ErrScope if a refresh would drop all of a session's
 // scopes. Other scopes that were not granted are left out of the token, as at /authorize (RFC 6749,
 // section 3.3), because many libraries repeat the scope that they requested there.
-func (n *Node) checkRefreshScope(x *realm.Session, requested []string) error {
-	granted := n.grantedScope(x)
+func (n *Node) checkRefreshScope(sess *realm.Session, requested []string) error {
+	granted := n.grantedScope(sess)
 	if len(granted) == 0 || len(intersect(requested, granted)) > 0 {
 		return nil
 	}

@@ -13,8 +13,8 @@ import (
 
 // A sealed secret begins with one of these.
 const (
-	openMark   = 0 // the secret itself follows
-	sealedMark = 1 // a nonce and the AES-256-GCM ciphertext follow, with the label as additional data
+	plaintextMark = 0 // the secret itself follows
+	sealedMark    = 1 // a nonce and the AES-256-GCM ciphertext follow, with the label as additional data
 )
 
 // sealer encrypts the node's own secrets.
@@ -46,14 +46,14 @@ func must[T any](value T, err error) T {
 
 func (s sealer) seal(label string, secret []byte) []byte {
 	if s.aead == nil {
-		return append([]byte{openMark}, secret...)
+		return append([]byte{plaintextMark}, secret...)
 	}
 	return s.aead.Seal([]byte{sealedMark}, nil, secret, []byte(label))
 }
 
 func (s sealer) open(label string, sealed []byte) ([]byte, error) {
 	switch {
-	case len(sealed) > 0 && sealed[0] == openMark:
+	case len(sealed) > 0 && sealed[0] == plaintextMark:
 		return sealed[1:], nil
 	case len(sealed) < 1 || sealed[0] != sealedMark:
 		return nil, fmt.Errorf("auth: %s: the stored secret is malformed", label)
@@ -70,10 +70,10 @@ func (s sealer) open(label string, sealed []byte) ([]byte, error) {
 }
 
 // successorCipher encrypts a refresh token under the token that it replaces.
-func successorCipher(before string) cipher.AEAD {
-	return newCipher([]byte(before), "dongne auth successor 1")
+func successorCipher(previous string) cipher.AEAD {
+	return newCipher([]byte(previous), "dongne auth successor 1")
 }
 
-func sealSuccessor(before string, successor realm.Token) []byte {
-	return successorCipher(before).Seal(nil, nil, successor[:], nil)
+func sealSuccessor(previous string, successor realm.Token) []byte {
+	return successorCipher(previous).Seal(nil, nil, successor[:], nil)
 }

@@ -13,10 +13,10 @@ import (
 	"dongne/internal/token"
 )
 
-// ForClient issues a service token (RFC 6749, section 4.4). An empty scope requests all of the
+// IssueServiceToken issues a service token (RFC 6749, section 4.4). An empty scope requests all of the
 // client's scopes. The error is ErrClient, ErrNotService or ErrScope, or comes from the log.
-func (n *Node) ForClient(ctx context.Context, id, secret, scope string, from From) (Pair, error) {
-	c, err := n.Client(ctx, id, secret, from)
+func (n *Node) IssueServiceToken(ctx context.Context, id, secret, scope string, from Requester) (Pair, error) {
+	c, err := n.AuthenticateClient(ctx, id, secret, from)
 	if err == nil && c.App.Redirects != nil && len(c.Scope) == 0 {
 		err = ErrNotService
 	}
@@ -29,26 +29,26 @@ func (n *Node) ForClient(ctx context.Context, id, secret, scope string, from Fro
 	}
 	wanted := narrow(token.Claims{Scope: c.Scope}, requested).Scope // without duplicates
 	result, err := n.propose(ctx, &realm.Note{Kind: "client-token", By: id, Address: from.IP(),
-		Detail: trim(strings.Join(wanted, " "), realm.MaxDetailBytes)})
+		Detail: truncate(strings.Join(wanted, " "), realm.MaxDetailBytes)})
 	if err != nil {
 		return Pair{}, err
 	}
-	return n.access(token.Claims{Subject: c.ID, Client: c.ID, Scope: wanted}, result.At)
+	return n.issueAccessToken(token.Claims{Subject: c.ID, Client: c.ID, Scope: wanted}, result.At)
 }
 
-// refusals counts failed client authentications. Anyone can cause them at any rate, so only the
+// clientFailures counts failed client authentications. Anyone can cause them at any rate, so only the
 // first few of each minute are written to the audit trail. The metric counts all of them.
-type refusals struct {
+type clientFailures struct {
 	mu          sync.Mutex
 	minuteStart time.Time // guarded by mu
 	inMinute    int       // guarded by mu
 	total       atomic.Uint64
 }
 
-const refusalsNotedMax = 60 // per minute
+const maxAuditedClientFailures = 60 // per minute
 
 // count adds a failure, and reports whether to write it to the audit trail.
-func (r *refusals) count(now time.Time) bool {
+func (r *clientFailures) count(now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.total.Add(1)
@@ -57,23 +57,23 @@ func (r *refusals) count(now time.Time) bool {
 		r.inMinute = 0
 	}
 	r.inMinute++
-	return r.inMinute <= refusalsNotedMax
+	return r.inMinute <= maxAuditedClientFailures
 }
 
-// Client authenticates a client by its secret, or returns ErrClient. Failures are not throttled,
+// AuthenticateClient authenticates a client by its secret, or returns ErrClient. Failures are not throttled,
 // because a secret of 32 bytes cannot be guessed.
-func (n *Node) Client(ctx context.Context, id, secret string, from From) (Client, error) {
+func (n *Node) AuthenticateClient(ctx context.Context, id, secret string, from Requester) (Client, error) {
 	var c Client
-	n.Read(func(s *realm.State) { c = n.client(s, id) })
+	n.Read(func(s *realm.State) { c = n.findClient(s, id) })
 	got := realm.HashOf(secret)
 	// A public or unknown client has the zero hash, which no secret matches.
 	if subtle.ConstantTimeCompare(c.App.Secret[:], got[:]) == 1 {
 		return c, nil
 	}
-	if !n.refusals.count(n.config.Now()) {
+	if !n.clientFailures.count(n.config.Now()) {
 		return Client{}, ErrClient
 	}
 	_, err := n.propose(ctx, &realm.Note{Kind: "client-refused", Address: from.IP(),
-		Detail: printable(trim(id, realm.MaxClientBytes))})
+		Detail: printable(truncate(id, realm.MaxClientBytes))})
 	return Client{}, errors.Join(ErrClient, err)
 }

@@ -7,9 +7,9 @@ import (
 )
 
 // Session returns a session, alive or not, and whether it is known.
-func (n *Node) Session(id realm.SessionID) (x realm.Session, known bool) {
-	n.Read(func(s *realm.State) { x, known = s.Session(id) })
-	return x, known
+func (n *Node) Session(id realm.SessionID) (sess realm.Session, known bool) {
+	n.Read(func(s *realm.State) { sess, known = s.Session(id) })
+	return sess, known
 }
 
 // SessionStatus is the current state of a session or API key.
@@ -20,35 +20,35 @@ type SessionStatus struct {
 
 // SessionStatus returns the status after everything that was acknowledged anywhere before the call.
 func (n *Node) SessionStatus(ctx context.Context, id realm.SessionID) (SessionStatus, error) {
-	if err := n.Fresh(ctx); err != nil {
+	if err := n.CatchUp(ctx); err != nil {
 		return SessionStatus{}, err
 	}
-	x, known := n.Session(id)
-	if !known || !n.active(&x) {
+	sess, known := n.Session(id)
+	if !known || !n.isActive(&sess) {
 		return SessionStatus{}, nil
 	}
 	var c Client
-	n.Read(func(s *realm.State) { c = n.client(s, x.Client) })
+	n.Read(func(s *realm.State) { c = n.findClient(s, sess.Client) })
 	status := SessionStatus{Active: true}
-	if !x.IsApp() || c.App.FirstParty { // a third-party app's tokens have no groups
-		status.Groups = intersect(n.User(x.User).Groups, n.grantedScope(&x))
+	if !sess.IsApp() || c.App.FirstParty { // a third-party app's tokens have no groups
+		status.Groups = intersect(n.User(sess.User).Groups, n.grantedScope(&sess))
 	}
 	return status, nil
 }
 
-// active reports whether a session has neither ended nor expired, and its app, if any, still exists.
-func (n *Node) active(x *realm.Session) bool {
+// isActive reports whether a session has neither ended nor expired, and its app, if any, still exists.
+func (n *Node) isActive(sess *realm.Session) bool {
 	removed := false
-	n.Read(func(s *realm.State) { removed = n.appRemoved(s, x) })
-	return !removed && x.Alive(n.config.Now().UnixMilli())
+	n.Read(func(s *realm.State) { removed = n.appRemoved(s, sess) })
+	return !removed && sess.Alive(n.config.Now().UnixMilli())
 }
 
 // appRemoved reports whether a session belongs to an app that is no longer registered. The realm
 // does not end such a session if the app was removed from CLIENTS, or by an older version.
-func (n *Node) appRemoved(s *realm.State, x *realm.Session) bool {
-	if !x.IsApp() {
+func (n *Node) appRemoved(s *realm.State, sess *realm.Session) bool {
+	if !sess.IsApp() {
 		return false
 	}
-	c := n.client(s, x.Client)
-	return c.App.Redirects == nil || x.Created < c.App.Created
+	c := n.findClient(s, sess.Client)
+	return c.App.Redirects == nil || sess.Created < c.App.Created
 }

@@ -25,23 +25,23 @@ func (n *Node) snapshotPolicy() live.Snapshots {
 		n.Read(func(s *realm.State) { _, count, _ = s.Deletions(math.MaxUint64) })
 		return count
 	}
-	deleted, owed := countDeleted(), 0
+	deleted, pendingSnapshots := countDeleted(), 0
 	if deleted > 0 {
-		owed = 1 // the previous process may have stopped between the two
+		pendingSnapshots = 1 // the previous process may have stopped between the two
 	}
 	due := func(slots uint64, closing bool) bool {
 		if count := countDeleted(); count != deleted {
-			deleted, owed = count, erasingSnapshots
+			deleted, pendingSnapshots = count, erasingSnapshots
 		}
-		return slots >= snapshotSlots || slots > 0 && (closing || owed > 0)
+		return slots >= snapshotSlots || slots > 0 && (closing || pendingSnapshots > 0)
 	}
 	saved := func(uint64) error {
-		if files, ok := n.engine.(*filelog.Log); ok && owed == erasingSnapshots {
+		if files, ok := n.engine.(*filelog.Log); ok && pendingSnapshots == erasingSnapshots {
 			if err := files.Purge(); err != nil {
 				return err
 			}
 		}
-		owed = max(0, owed-1)
+		pendingSnapshots = max(0, pendingSnapshots-1)
 		return nil
 	}
 	return live.Snapshots{Every: snapshotEvery, Due: due, Trim: true, Saved: saved}

@@ -26,7 +26,7 @@ func (s source) Keys(context.Context) (token.Set, time.Duration, error) {
 
 // Access implements verify.APIKeys.
 func (s source) Access(ctx context.Context, apiKey string) (string, time.Duration, error) {
-	pair, err := s.Refresh(ctx, apiKey, From{})
+	pair, err := s.Refresh(ctx, apiKey, Requester{})
 	if errors.Is(err, ErrGrant) {
 		err = verify.ErrAPIKey
 	}
@@ -34,26 +34,26 @@ func (s source) Access(ctx context.Context, apiKey string) (string, time.Duratio
 }
 
 // Follow implements verify.Source.
-func (s source) Follow(ctx context.Context, after uint64, on func(verify.Event)) error {
+func (s source) Follow(ctx context.Context, after uint64, emit func(verify.Event)) error {
 	for {
-		news := s.News(after)
-		if news.Reset {
-			on(verify.Event{Kind: verify.Reset})
+		delta := s.RevocationsAfter(after)
+		if delta.Reset {
+			emit(verify.Event{Kind: verify.Reset})
 		}
-		for _, x := range news.Items {
+		for _, revocation := range delta.Items {
 			kind := verify.SessionRevoked
-			if x.Kind == realm.RevokedToken {
+			if revocation.Kind == realm.RevokedToken {
 				kind = verify.TokenRevoked
 			}
-			on(verify.Event{Kind: kind, Seq: x.Seq, ID: x.Text(), Expires: time.UnixMilli(x.Expires)})
+			emit(verify.Event{Kind: kind, Seq: revocation.Seq, ID: revocation.Text(), Expires: time.UnixMilli(revocation.Expires)})
 		}
-		after = news.Seq
-		if news.Complete {
-			on(verify.Event{Kind: verify.Alive, Seq: after})
+		after = delta.Seq
+		if delta.Complete {
+			emit(verify.Event{Kind: verify.Alive, Seq: after})
 		}
 		select {
-		case <-news.More:
-		case <-news.Alive:
+		case <-delta.More:
+		case <-delta.Alive:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -72,7 +72,7 @@ func (n *Node) Metrics(w io.Writer) {
 	metrics.Gauge(w, "auth_legacy_tokens", "Imported legacy tokens.").Sample(c.Legacy)
 	refused := metrics.Counter(w, "auth_clients_refused_total",
 		"Client authentications that failed because of a wrong ID or secret.")
-	refused.Sample(n.refusals.total.Load())
+	refused.Sample(n.clientFailures.total.Load())
 	s := n.Shadow()
 	shadow := metrics.Counter(w, "auth_shadow_total",
 		"Token comparisons in the shadow stage of a migration, by outcome.")

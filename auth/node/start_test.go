@@ -13,17 +13,17 @@ import (
 	"dongne/internal/token"
 )
 
-// TestClientsAreNobodyElse: a client cannot get the id of a user who was there before it, or its tokens would speak for him.
-func TestClientsAreNobodyElse(t *testing.T) {
-	s := open(t, nil)
-	wantError(t, "sign up", s.SignUp(t.Context(), SignUp{Login: "mailer", Password: passes}, at(1)), nil)
+// TestClientCannotHaveUserID: a client cannot get the id of a user who was there before it, or its tokens would speak for him.
+func TestClientCannotHaveUserID(t *testing.T) {
+	s := openTestNode(t, nil)
+	wantError(t, "sign up", s.SignUp(t.Context(), SignUp{Login: "mailer", Password: testPassword}, fromIP(1)), nil)
 	withMailer(&s.config)
-	s.wantNoStart(`CLIENTS: "mailer"`)
+	s.wantOpenError(`CLIENTS: "mailer"`)
 }
 
-// TestAlgorithmChanges: TOKEN_ALG also counts in a folder that has keys, as soon as verifiers have the new one.
-func TestAlgorithmChanges(t *testing.T) {
-	s := open(t, nil)
+// TestChangingAlgorithmRotatesKey: TOKEN_ALG also counts in a folder that has keys, as soon as verifiers have the new one.
+func TestChangingAlgorithmRotatesKey(t *testing.T) {
+	s := openTestNode(t, nil)
 	old := s.logIn(ana)
 	for range 2 {
 		s.config.Alg = token.EdDSA
@@ -32,17 +32,17 @@ func TestAlgorithmChanges(t *testing.T) {
 	if set, err := s.Keys(); err != nil || len(set) != 2 {
 		t.Errorf("%d keys after a change of the algorithm and a restart, %v", len(set), err)
 	}
-	s.wantGood("of the old key", old.Access, true)
+	s.wantValid("of the old key", old.Access, true)
 	s.clock.advance(s.config.KeyCache)
-	if head := header(s.logIn(ana).Access); !strings.Contains(head, "EdDSA") {
+	if head := joseHeader(s.logIn(ana).Access); !strings.Contains(head, "EdDSA") {
 		t.Errorf("signed by %s", head)
 	}
 }
 
-// TestClockBehindLog: a log whose time is ahead, since some clock was, is told of: nothing expires in it.
-func TestClockBehindLog(t *testing.T) {
+// TestClockBehindLogIsReported: a log whose time is ahead, since some clock was, is told of: nothing expires in it.
+func TestClockBehindLogIsReported(t *testing.T) {
 	var lines bytes.Buffer
-	s := open(t, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&lines, nil)) })
+	s := openTestNode(t, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&lines, nil)) })
 	s.clock.advance(time.Hour)
 	s.logIn(ana)
 	s.restart()
@@ -56,29 +56,29 @@ func TestClockBehindLog(t *testing.T) {
 	}
 }
 
-// TestRevocationsLeaveRoom: however many access tokens are revoked, log-outs find room, here and at the verifiers.
-func TestRevocationsLeaveRoom(t *testing.T) {
-	s := open(t, nil)
+// TestTokenRevocationsLeaveSpaceForLogouts: however many access tokens are revoked, log-outs find room, here and at the verifiers.
+func TestTokenRevocationsLeaveSpaceForLogouts(t *testing.T) {
+	s := openTestNode(t, nil)
 	p, last := s.logIn(ana), s.logIn(ana)
 	s.revoke(last.Access)
 	var requests sync.WaitGroup
 	for worker := range 512 { // concurrent requests share slots
 		requests.Go(func() {
-			for i := range revocationsMax / 512 {
+			for i := range maxTokenRevocations / 512 {
 				s.apply(&realm.RevokeToken{ID: realm.TokenID{byte(worker), byte(worker >> 8), byte(i)}})
 			}
 		})
 	}
 	requests.Wait()
-	wantRefused(t, "one more", s.Revoke(t.Context(), p.Access, at(1)), realm.Full)
+	wantRejected(t, "one more", s.Revoke(t.Context(), p.Access, fromIP(1)), realm.Full)
 	s.revoke(last.Access)
 	s.revoke(p.Refresh)
-	s.wantGood("logged out", p.Access, false)
+	s.wantValid("logged out", p.Access, false)
 }
 
-// TestTrimmed: a log in files does not grow for ever, and what people had is there without its beginning.
-func TestTrimmed(t *testing.T) {
-	s := open(t, nil)
+// TestFileLogIsTrimmed: a log in files does not grow for ever, and what people had is there without its beginning.
+func TestFileLogIsTrimmed(t *testing.T) {
+	s := openTestNode(t, nil)
 	p := s.logIn(ana)
 	for range 2 {
 		s.restart()

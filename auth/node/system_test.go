@@ -12,19 +12,19 @@ import (
 	"dongne/internal/verify"
 )
 
-// TestLogInCost: a log-in costs as much processor time for a user that there is not as for one that there is. What decides it is
+// TestLoginCostHidesUnknownUser: a log-in costs as much processor time for a user that there is not as for one that there is. What decides it is
 // that both do the same; the bounds are wide, and see a hash that is left out. The time itself would be that of whoever else uses
 // the machine.
-func TestLogInCost(t *testing.T) {
+func TestLoginCostHidesUnknownUser(t *testing.T) {
 
-	s := open(t, func(c *Config) { c.Hasher.Rounds = 10_000 })
+	s := openTestNode(t, func(c *Config) { c.Hasher.Rounds = 10_000 })
 	var known, unknown time.Duration
 	for i := range 20 {
 		for login, cost := range map[string]*time.Duration{ana: &known, "nobody": &unknown} {
 			s.clock.advance(time.Hour) // so that nobody has to wait
-			before := processorTime(t)
-			_, err := s.LogIn(t.Context(), LogIn{Login: login, Password: other}, at(1000+i))
-			*cost += processorTime(t) - before
+			before := cpuTime(t)
+			_, err := s.LogIn(t.Context(), LogIn{Login: login, Password: otherPassword}, fromIP(1000+i))
+			*cost += cpuTime(t) - before
 			wantError(t, login, err, ErrCredentials)
 		}
 	}
@@ -34,8 +34,8 @@ func TestLogInCost(t *testing.T) {
 	}
 }
 
-// processorTime is what this process has used.
-func processorTime(t *testing.T) time.Duration {
+// cpuTime is what this process has used.
+func cpuTime(t *testing.T) time.Duration {
 	t.Helper()
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -48,13 +48,13 @@ func processorTime(t *testing.T) time.Duration {
 // complete, also to a verifier that reconnects. That takes 7 seconds of real time.
 func TestFeedWithoutLog(t *testing.T) {
 	cluster := etcdtest.Start(t, 1)
-	s := open(t, func(c *Config) { c.Store, c.Now = storeOf(cluster), time.Now })
+	s := openTestNode(t, func(c *Config) { c.Store, c.Now = storeOf(cluster), time.Now })
 	v := verify.Start(t.Context(), source{s.Node}, verify.Options{Audience: "dongne"})
 	t.Cleanup(v.Close)
-	testwait.Eventually(t, "the feed is complete", func() bool { return v.Ready() == nil && s.News(0).Complete })
+	testwait.Eventually(t, "the feed is complete", func() bool { return v.Ready() == nil && s.RevocationsAfter(0).Complete })
 	wantError(t, "pause", cluster.Pause(0), nil)
 	t.Cleanup(func() { cluster.Resume(0) })
-	testwait.Eventually(t, "the feed is incomplete", func() bool { return !s.News(0).Complete })
+	testwait.Eventually(t, "the feed is incomplete", func() bool { return !s.RevocationsAfter(0).Complete })
 	// After 5 s of silence a verifier reconnects, and must not hear then that nothing is missing.
 	testwait.Eventually(t, "the verifier notices", func() bool { return v.Age() > 7*time.Second })
 	wantError(t, "resume", cluster.Resume(0), nil)

@@ -44,11 +44,11 @@ type Pair struct {
 // ownClient is the client_id in a login session's tokens. RFC 9068, section 2.2, requires the claim.
 const ownClient = serve.Audience
 
-// pair returns the tokens of a session that was opened or rotated. If scope is not empty, the access
+// sessionTokens returns the tokens of a session that was opened or rotated. If scope is not empty, the access
 // token is narrowed to it.
-func (n *Node) pair(result realm.Result, refresh realm.Token, scope []string) (Pair, error) {
-	if x, _ := n.Session(result.Session); x.IsApp() {
-		return n.appPair(result, refresh, nil, scope)
+func (n *Node) sessionTokens(result realm.Result, refresh realm.Token, scope []string) (Pair, error) {
+	if sess, _ := n.Session(result.Session); sess.IsApp() {
+		return n.appTokens(result, refresh, nil, scope)
 	}
 	groups := result.Groups // the user's current groups, and not those at the login
 	claims := token.Claims{
@@ -62,16 +62,16 @@ func (n *Node) pair(result realm.Result, refresh realm.Token, scope []string) (P
 	if len(claims.Scope) < len(groups) {
 		claims.Client = NarrowedClient
 	}
-	p, err := n.access(claims, result.At)
+	p, err := n.issueAccessToken(claims, result.At)
 	p.Refresh = refresh.String()
 	p.Session = result.Session.String()
 	p.User = result.User
 	return p, err
 }
 
-// access signs an access token that is issued at the log's time at, in Unix milliseconds. If a wrong
+// issueAccessToken signs an access token that is issued at the log's time at, in Unix milliseconds. If a wrong
 // clock has moved the log's time ahead, it uses the local time, so that verifiers accept the token.
-func (n *Node) access(claims token.Claims, at int64) (Pair, error) {
+func (n *Node) issueAccessToken(claims token.Claims, at int64) (Pair, error) {
 	issued := time.UnixMilli(min(at, n.config.Now().UnixMilli()))
 	var id realm.TokenID
 	n.random(id[:])
@@ -85,7 +85,7 @@ func (n *Node) access(claims token.Claims, at int64) (Pair, error) {
 
 // sign returns an access token that is valid for life, signed by the key of the log's time at.
 func (n *Node) sign(claims token.Claims, at int64, life time.Duration) (Pair, error) {
-	key, err := n.signing(at)
+	key, err := n.signingKey(at)
 	if err != nil {
 		return Pair{}, err
 	}
@@ -100,21 +100,21 @@ func (n *Node) sign(claims token.Claims, at int64, life time.Duration) (Pair, er
 // that successor is used. Supabase does the same (supabase.com/docs/guides/auth/sessions, on reuse
 // detection). A stolen token is therefore detected (RFC 9700, section 4.14.2) once the thief or the
 // client is two refreshes ahead. A retry after realm.Grace is recorded in the audit trail.
-func (n *Node) Refresh(ctx context.Context, text string, from From) (Pair, error) {
+func (n *Node) Refresh(ctx context.Context, text string, from Requester) (Pair, error) {
 	return n.refresh(ctx, text, nil, from)
 }
 
 // refresh is Refresh with the scope that the client requested. A narrower scope applies only to this
 // access token (RFC 6749, section 6).
-func (n *Node) refresh(ctx context.Context, text string, scope []string, from From) (Pair, error) {
+func (n *Node) refresh(ctx context.Context, text string, scope []string, from Requester) (Pair, error) {
 	if key, ok := realm.ParseAPIKey(text); ok {
-		return n.byAPIKey(ctx, key, scope)
+		return n.tokenForAPIKey(ctx, key, scope)
 	}
 	old, ok := realm.ParseToken(text)
 	if !ok {
 		return Pair{}, ErrGrant
 	}
-	session, known, err := n.genuine(ctx, old)
+	session, known, err := n.sessionOfToken(ctx, old)
 	if err != nil {
 		return Pair{}, err
 	}
@@ -143,51 +143,51 @@ func (n *Node) refresh(ctx context.Context, text string, scope []string, from Fr
 	if err != nil {
 		return Pair{}, err
 	}
-	return n.nextPair(result, text, next, scope)
+	return n.successorTokens(result, text, next, scope)
 }
 
 // proposeGrant is Do for a request that issues tokens. A rejection also wraps ErrGrant.
-func (n *Node) proposeGrant(ctx context.Context, q realm.Request) (realm.Result, error) {
-	result, err := n.Do(ctx, q)
+func (n *Node) proposeGrant(ctx context.Context, req realm.Request) (realm.Result, error) {
+	result, err := n.Do(ctx, req)
 	if !result.Code.OK() {
 		err = fmt.Errorf("%w: %w", ErrGrant, err)
 	}
 	return result, err
 }
 
-// nextPair returns the tokens that replace the token before. The refresh token is next, unless an
+// successorTokens returns the tokens that replace the token before. The refresh token is next, unless an
 // earlier request has already stored another successor.
-func (n *Node) nextPair(result realm.Result, before string, next realm.Token,
+func (n *Node) successorTokens(result realm.Result, previous string, next realm.Token,
 	scope []string) (Pair, error) {
 	if result.Code == realm.Same {
-		stored, err := successorCipher(before).Open(nil, nil, result.Sealed, nil)
+		stored, err := successorCipher(previous).Open(nil, nil, result.Sealed, nil)
 		if err != nil || len(stored) != len(next) {
 			return Pair{}, errors.New("auth: cannot decrypt the stored successor of a refresh token")
 		}
 		next = realm.Token(stored)
 	}
-	return n.pair(result, next, scope)
+	return n.sessionTokens(result, next, scope)
 }
 
-// genuine returns the session that a refresh token names. known is false if there is no such
+// sessionOfToken returns the session that a refresh token names. known is false if there is no such
 // session, or if the token was not derived from its key.
-func (n *Node) genuine(ctx context.Context, t realm.Token) (x realm.Session, known bool, err error) {
-	err = n.find(ctx, func(s *realm.State) bool {
-		x, known = s.Session(t.Session())
+func (n *Node) sessionOfToken(ctx context.Context, t realm.Token) (sess realm.Session, known bool, err error) {
+	err = n.readOrCatchUp(ctx, func(s *realm.State) bool {
+		sess, known = s.Session(t.Session())
 		return known
 	})
-	return x, known && t.Genuine(x.Key), err
+	return sess, known && t.Genuine(sess.Key), err
 }
 
 // Exchange creates a session for a token of the legacy system, or returns ErrGrant. A retry gets the
 // same session, until that session's refresh token has been used.
-func (n *Node) Exchange(ctx context.Context, text string, from From) (Pair, error) {
+func (n *Node) Exchange(ctx context.Context, text string, from Requester) (Pair, error) {
 	var known bool
-	var x realm.Session // from an earlier exchange, if there was one
-	err := n.find(ctx, func(s *realm.State) bool {
+	var sess realm.Session // from an earlier exchange, if there was one
+	err := n.readOrCatchUp(ctx, func(s *realm.State) bool {
 		var l realm.Legacy
 		l, known = s.Legacy(realm.HashOf(text))
-		x, _ = s.Session(l.Session)
+		sess, _ = s.Session(l.Session)
 		return known
 	})
 	if err != nil {
@@ -196,23 +196,23 @@ func (n *Node) Exchange(ctx context.Context, text string, from From) (Pair, erro
 	if !known { // a guessed token must not cause a log entry
 		return Pair{}, ErrGrant
 	}
-	open, _ := n.opening("", nil, from)
-	if x.Alive(n.config.Now().UnixMilli()) { // the client may have lost the response
-		open.Session, open.Key = x.ID, x.Key
+	params, _ := n.newSessionParams("", nil, from)
+	if sess.Alive(n.config.Now().UnixMilli()) { // the client may have lost the response
+		params.Session, params.Key = sess.ID, sess.Key
 	}
-	refresh := realm.Successor(open.Key, open.Session, 1, text)
-	open.Token = refresh.Hash()
+	refresh := realm.Successor(params.Key, params.Session, 1, text)
+	params.Token = refresh.Hash()
 	result, err := n.proposeGrant(ctx,
-		&realm.ExchangeLegacy{Hash: realm.HashOf(text), Sealed: sealSuccessor(text, refresh), SessionParams: open})
+		&realm.ExchangeLegacy{Hash: realm.HashOf(text), Sealed: sealSuccessor(text, refresh), SessionParams: params})
 	if err != nil {
 		return Pair{}, err
 	}
-	return n.nextPair(result, text, refresh, nil)
+	return n.successorTokens(result, text, refresh, nil)
 }
 
 // IgnoreRefusal returns nil if err is a *Refused with one of the codes, and otherwise err.
 func IgnoreRefusal(err error, codes ...realm.Code) error {
-	if refused, ok := errors.AsType[*Refused](err); ok && slices.Contains(codes, refused.Code) {
+	if refused, ok := errors.AsType[*RejectedError](err); ok && slices.Contains(codes, refused.Code) {
 		return nil
 	}
 	return err

@@ -23,7 +23,7 @@ const upstreamActor = "dongne/upstream"
 func (n *Node) UpstreamToken(ctx context.Context, subjectToken string,
 	scope, audience []string) (Pair, error) {
 	subject, err := n.Verify(ctx, subjectToken)
-	if undecided(err) {
+	if isUnavailable(err) {
 		return Pair{}, err
 	}
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 func (n *Node) Verify(ctx context.Context, text string) (*token.Claims, error) {
 	claims, err := n.verifier.Verify(text)
 	if err == nil {
-		err = n.Good(ctx, claims)
+		err = n.CheckRevocation(ctx, claims)
 	}
 	if err != nil {
 		return nil, err
@@ -28,30 +28,30 @@ func (n *Node) Verify(ctx context.Context, text string) (*token.Claims, error) {
 func (n *Node) verifyAny(ctx context.Context, text string) (*token.Claims, error) {
 	claims, err := n.Verify(ctx, text)
 	if errors.Is(err, token.ErrAudience) {
-		return n.ForUserInfo(ctx, text)
+		return n.VerifyUserInfoToken(ctx, text)
 	}
 	return claims, err
 }
 
-// undecided reports whether an error from Verify means that the token could not be checked.
-func undecided(err error) bool {
-	var log *sharedlog.Error
-	return errors.Is(err, verify.ErrUnavailable) || errors.As(err, &log)
+// isUnavailable reports whether an error from Verify means that the token could not be checked.
+func isUnavailable(err error) bool {
+	var logErr *sharedlog.Error
+	return errors.Is(err, verify.ErrUnavailable) || errors.As(err, &logErr)
 }
 
-// Good returns verify.ErrRevoked if a verified token, its session or its app has been revoked or
+// CheckRevocation returns verify.ErrRevoked if a verified token, its session or its app has been revoked or
 // removed. Any other error comes from the log.
-func (n *Node) Good(ctx context.Context, claims *token.Claims) error {
+func (n *Node) CheckRevocation(ctx context.Context, claims *token.Claims) error {
 	tokenID, hasID := realm.ParseTokenID(claims.ID)
 	sessionID, wellFormed := realm.ParseSession(claims.Session)
 	revoked := false
-	err := n.find(ctx, func(s *realm.State) bool {
+	err := n.readOrCatchUp(ctx, func(s *realm.State) bool {
 		revoked = hasID && s.RevokedToken(tokenID)
 		if claims.Session == "" {
 			return true
 		}
-		x, known := s.Session(sessionID)
-		revoked = revoked || !wellFormed || !known || x.Ended != 0 || n.appRemoved(s, &x)
+		sess, known := s.Session(sessionID)
+		revoked = revoked || !wellFormed || !known || sess.Ended != 0 || n.appRemoved(s, &sess)
 		return known
 	})
 	if err == nil && revoked {
@@ -83,11 +83,11 @@ type Introspection struct {
 // It may miss what another process wrote in the last few hundredths of a second. An error means that
 // the token could not be checked.
 func (n *Node) Introspect(ctx context.Context, text string) (Introspection, error) {
-	if old, ok := realm.ParseToken(text); ok {
-		return n.introspectRefresh(ctx, old)
+	if refresh, ok := realm.ParseToken(text); ok {
+		return n.introspectRefresh(ctx, refresh)
 	}
 	c, err := n.verifyAny(ctx, text)
-	if undecided(err) {
+	if isUnavailable(err) {
 		return Introspection{}, err
 	}
 	if err != nil {
@@ -100,16 +100,16 @@ func (n *Node) Introspect(ctx context.Context, text string) (Introspection, erro
 }
 
 func (n *Node) introspectRefresh(ctx context.Context, t realm.Token) (Introspection, error) {
-	var x realm.Session
-	err := n.find(ctx, func(s *realm.State) bool {
-		x, _ = s.Session(t.Session())
-		return x.Current == t.Hash()
+	var sess realm.Session
+	err := n.readOrCatchUp(ctx, func(s *realm.State) bool {
+		sess, _ = s.Session(t.Session())
+		return sess.Current == t.Hash()
 	})
-	if err != nil || x.Current != t.Hash() || !t.Genuine(x.Key) || !n.active(&x) {
+	if err != nil || sess.Current != t.Hash() || !t.Genuine(sess.Key) || !n.isActive(&sess) {
 		return Introspection{}, err
 	}
-	return Introspection{Active: true, Type: "refresh_token", Subject: x.User,
-		Username: n.User(x.User).Login, Scope: x.Scope, Client: x.Client,
-		Expires: x.Expires / 1000, Issued: x.Rotated / 1000, Issuer: n.config.Issuer,
-		Session: x.ID.String()}, nil
+	return Introspection{Active: true, Type: "refresh_token", Subject: sess.User,
+		Username: n.User(sess.User).Login, Scope: sess.Scope, Client: sess.Client,
+		Expires: sess.Expires / 1000, Issued: sess.Rotated / 1000, Issuer: n.config.Issuer,
+		Session: sess.ID.String()}, nil
 }

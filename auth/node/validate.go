@@ -36,14 +36,14 @@ func checkName(name string) error {
 // checkEmail rejects an e-mail address unless it is empty, or is local@domain in visible ASCII that
 // needs no quotes. An address that receives a code must also pass realm.ReadAddress.
 func checkEmail(email string) error {
-	local, domain, both := strings.Cut(email, "@")
-	odd := func(c rune) bool { return c <= ' ' || c >= 0x7f || strings.ContainsRune(`"(),:;<>@[\]`, c) }
-	const localBytesMax = 64 // RFC 5321, section 4.5.3.1.1
+	local, domain, hasAt := strings.Cut(email, "@")
+	isForbidden := func(c rune) bool { return c <= ' ' || c >= 0x7f || strings.ContainsRune(`"(),:;<>@[\]`, c) }
+	const maxLocalBytes = 64 // RFC 5321, section 4.5.3.1.1
 	switch {
 	case email == "":
 		return nil
-	case !both, local == "", len(local) > localBytesMax, domain == "", strings.Trim(domain, ".-") != domain,
-		len(email) > realm.MaxEmailBytes, strings.ContainsFunc(local, odd), strings.ContainsFunc(domain, odd):
+	case !hasAt, local == "", len(local) > maxLocalBytes, domain == "", strings.Trim(domain, ".-") != domain,
+		len(email) > realm.MaxEmailBytes, strings.ContainsFunc(local, isForbidden), strings.ContainsFunc(domain, isForbidden):
 		return &password.WeakError{Field: "email", Code: "email-invalid",
 			Detail: "must be an ASCII e-mail address, such as minji@example.com"}
 	}
@@ -53,9 +53,9 @@ func checkEmail(email string) error {
 // CheckGroups says what is wrong with the groups of a user. As they become the scope of tokens, each is a scope-token of
 // RFC 6749, and all of them with spaces between are at most realm.ScopeBytesMax bytes.
 func CheckGroups(groups []string) error {
-	odd := func(c rune) bool { return c <= ' ' || c >= 0x7f || c == '"' || c == '\\' }
+	isForbidden := func(c rune) bool { return c <= ' ' || c >= 0x7f || c == '"' || c == '\\' }
 	for _, g := range groups {
-		if g == "" || len(g) > realm.MaxGroupBytes || strings.ContainsFunc(g, odd) {
+		if g == "" || len(g) > realm.MaxGroupBytes || strings.ContainsFunc(g, isForbidden) {
 			return &password.WeakError{Field: "groups", Code: "groups-invalid",
 				Detail: fmt.Sprintf(
 					"%q must have 1 to %d visible ASCII characters, without quotes or backslashes",

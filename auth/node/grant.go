@@ -27,10 +27,10 @@ var IdentityScopes = []string{ScopeOpenID, ScopeProfile, ScopeEmail, ScopePhone,
 // UserInfoPath is where a client is told of who has logged in. A token that is good for nothing else is made out to this address.
 const UserInfoPath = "/userinfo"
 
-// Granted is what a client gets of the scope that it asks for: what it may know of the user, and if it is one of ours, his rights.
-func Granted(app *realm.Client, u *realm.User, asked []string) []string {
+// GrantableScope is what a client gets of the scope that it asks for: what it may know of the user, and if it is one of ours, his rights.
+func GrantableScope(app *realm.Client, u *realm.User, requested []string) []string {
 	var granted []string
-	for _, s := range asked {
+	for _, s := range requested {
 		if !slices.Contains(granted, s) && (slices.Contains(IdentityScopes, s) || app.FirstParty && slices.Contains(u.Groups, s)) {
 			granted = append(granted, s)
 		}
@@ -39,7 +39,7 @@ func Granted(app *realm.Client, u *realm.User, asked []string) []string {
 }
 
 // Grant makes a code with which a client gets the tokens of a user who has logged in. The error is a *Refused, or that of the log.
-func (n *Node) Grant(ctx context.Context, g realm.Grant, consented bool, from From) (code string, err error) {
+func (n *Node) Grant(ctx context.Context, g realm.Grant, consented bool, from Requester) (code string, err error) {
 	code = n.newSecret()
 	_, err = n.Do(ctx, &realm.AddGrant{Session: realm.GrantSession(code), Grant: g,
 		Consented: consented, Address: from.IP()})
@@ -50,42 +50,42 @@ func (n *Node) Grant(ctx context.Context, g realm.Grant, consented bool, from Fr
 type Redemption struct{ Code, Redirect, Verifier string }
 
 // Redeem gives a client the tokens of a code, once. The error is ErrGrant, or that of the log.
-func (n *Node) Redeem(ctx context.Context, app realm.Client, q Redemption, from From) (Pair, error) {
-	id := realm.GrantSession(q.Code)
+func (n *Node) Redeem(ctx context.Context, app realm.Client, req Redemption, from Requester) (Pair, error) {
+	id := realm.GrantSession(req.Code)
 	var g realm.Grant
 	var login realm.Session
-	var waits, used bool
-	err := n.find(ctx, func(s *realm.State) bool {
-		g, waits = s.Grant(id)
+	var unused, used bool
+	err := n.readOrCatchUp(ctx, func(s *realm.State) bool {
+		g, unused = s.Grant(id)
 		login, _ = s.Session(g.LogIn)
 		_, used = s.Session(id)
-		return waits
+		return unused
 	})
 	if err != nil {
 		return Pair{}, err
 	}
-	if !waits && !used || waits && (g.Client != app.ID || g.Redirect != q.Redirect || !proves(q.Verifier, g.Challenge)) {
+	if !unused && !used || unused && (g.Client != app.ID || g.Redirect != req.Redirect || !verifyPKCE(req.Verifier, g.Challenge)) {
 		return Pair{}, ErrGrant // what anybody can make up does not reach the log
 	}
-	if waits && !app.FirstParty && n.consentWithdrawn(&g) {
+	if unused && !app.FirstParty && n.consentWithdrawn(&g) {
 		return Pair{}, ErrGrant
 	}
-	open, _ := n.opening(app.ID, nil, from)
-	open.Session, open.Agent = id, appAgent(&app, &login)
-	refresh := realm.Successor(open.Key, id, 1, q.Code)
-	open.Token = refresh.Hash()
-	var use realm.Request = &realm.UseGrant{SessionParams: open}
+	params, _ := n.newSessionParams(app.ID, nil, from)
+	params.Session, params.Agent = id, appAgent(&app, &login)
+	refresh := realm.Successor(params.Key, id, 1, req.Code)
+	params.Token = refresh.Hash()
+	var use realm.Request = &realm.UseGrant{SessionParams: params}
 	if !slices.Contains(strings.Fields(g.Scope), ScopeOffline) { // OpenID Connect Core, section 11
-		use = &realm.UseBoundGrant{UseGrant: realm.UseGrant{SessionParams: open}}
+		use = &realm.UseBoundGrant{UseGrant: realm.UseGrant{SessionParams: params}}
 	}
 	result, err := n.proposeGrant(ctx, use)
 	if errors.Is(err, ErrUnconfirmed) { // format 1 cannot bind the session to the login
-		result, err = n.proposeGrant(ctx, &realm.UseGrant{SessionParams: open})
+		result, err = n.proposeGrant(ctx, &realm.UseGrant{SessionParams: params})
 	}
 	if err != nil {
 		return Pair{}, err
 	}
-	return n.appPair(result, refresh, &g, nil)
+	return n.appTokens(result, refresh, &g, nil)
 }
 
 // consentWithdrawn reports whether the user has withdrawn their consent since a code was issued.
@@ -97,14 +97,14 @@ func (n *Node) consentWithdrawn(g *realm.Grant) (withdrawn bool) {
 	return withdrawn
 }
 
-// proves says whether a verifier is the one of a challenge (RFC 7636, section 4.6). One that comes without a challenge is refused
+// verifyPKCE says whether a verifier is the one of a challenge (RFC 7636, section 4.6). One that comes without a challenge is refused
 // (RFC 9700, section 2.1.1): somebody has taken the challenge out of the request.
-func proves(verifier string, challenge realm.Hash) bool {
-	const bytesMin, bytesMax = 43, 128 // RFC 7636, section 4.1
+func verifyPKCE(verifier string, challenge realm.Hash) bool {
+	const minBytes, maxBytes = 43, 128 // RFC 7636, section 4.1
 	if challenge == (realm.Hash{}) {
 		return verifier == ""
 	}
-	return bytesMin <= len(verifier) && len(verifier) <= bytesMax && realm.HashOf(verifier) == challenge
+	return minBytes <= len(verifier) && len(verifier) <= maxBytes && realm.HashOf(verifier) == challenge
 }
 
 // A RefreshRequest is the request of RFC 6749, section 6.
@@ -116,91 +116,91 @@ type RefreshRequest struct {
 
 // RefreshFor returns the next pair. Only the app that opened a session may refresh it, and only
 // while it is registered. The error is ErrGrant, ErrClient, ErrScope, or the log's.
-func (n *Node) RefreshFor(ctx context.Context, q RefreshRequest, from From) (Pair, error) {
-	old, ok := realm.ParseToken(q.Token)
+func (n *Node) RefreshFor(ctx context.Context, req RefreshRequest, from Requester) (Pair, error) {
+	old, ok := realm.ParseToken(req.Token)
 	if !ok {
-		return n.refresh(ctx, q.Token, q.Scope, from)
+		return n.refresh(ctx, req.Token, req.Scope, from)
 	}
-	x, known, err := n.genuine(ctx, old)
+	sess, known, err := n.sessionOfToken(ctx, old)
 	if err != nil {
 		return Pair{}, err
 	}
-	if known && x.IsApp() {
-		app, err := n.Party(ctx, q.Client, q.Secret, from)
+	if known && sess.IsApp() {
+		app, err := n.AuthenticateApp(ctx, req.Client, req.Secret, from)
 		if err != nil {
 			return Pair{}, err
 		}
-		if app.ID != x.Client || x.Created < app.Created {
+		if app.ID != sess.Client || sess.Created < app.Created {
 			return Pair{}, ErrGrant
 		}
 	}
-	return n.refresh(ctx, q.Token, q.Scope, from)
+	return n.refresh(ctx, req.Token, req.Scope, from)
 }
 
 // RefreshLogin returns the next pair of a login session, which is all that a browser's cookies may
 // hold. For an API key or an app's refresh token the error is ErrGrant.
-func (n *Node) RefreshLogin(ctx context.Context, text string, from From) (Pair, error) {
+func (n *Node) RefreshLogin(ctx context.Context, text string, from Requester) (Pair, error) {
 	old, ok := realm.ParseToken(text)
 	if !ok {
 		return Pair{}, ErrGrant
 	}
-	x, _, err := n.genuine(ctx, old)
+	sess, _, err := n.sessionOfToken(ctx, old)
 	if err != nil {
 		return Pair{}, err
 	}
-	if x.Client != "" {
+	if sess.Client != "" {
 		return Pair{}, ErrGrant
 	}
 	return n.refresh(ctx, text, nil, from)
 }
 
-// appPair returns the tokens of an app's session. g is its authorization code, or nil for a refresh.
+// appTokens returns the tokens of an app's session. g is its authorization code, or nil for a refresh.
 // If requested is not empty, the tokens are narrowed to that scope.
-func (n *Node) appPair(result realm.Result, refresh realm.Token, g *realm.Grant, requested []string) (Pair, error) {
-	var x realm.Session
+func (n *Node) appTokens(result realm.Result, refresh realm.Token, g *realm.Grant, requested []string) (Pair, error) {
+	var sess realm.Session
 	var u realm.User
 	var c Client
 	n.Read(func(s *realm.State) {
-		x, _ = s.Session(result.Session)
+		sess, _ = s.Session(result.Session)
 		u, _ = s.User(result.User)
-		c = n.client(s, x.Client)
+		c = n.findClient(s, sess.Client)
 	})
-	scope := Granted(&c.App, &u, strings.Fields(x.Scope))
-	claims := token.Claims{Subject: u.ID, Session: x.ID.String(), Client: x.Client, Scope: scope, Audience: []string{n.config.Issuer + UserInfoPath}}
+	scope := GrantableScope(&c.App, &u, strings.Fields(sess.Scope))
+	claims := token.Claims{Subject: u.ID, Session: sess.ID.String(), Client: sess.Client, Scope: scope, Audience: []string{n.config.Issuer + UserInfoPath}}
 	if c.App.FirstParty {
 		claims.Audience = nil
 		claims.Groups = intersect(scope, u.Groups)
 	}
 	claims = narrow(claims, requested)
-	p, err := n.access(claims, result.At)
+	p, err := n.issueAccessToken(claims, result.At)
 	p.Refresh = refresh.String()
 	if err == nil && claims.Has(ScopeOpenID) {
-		p.ID, err = n.idToken(&c.App, &u, claims.Scope, result, g, x.Agent)
+		p.ID, err = n.idToken(&c.App, &u, claims.Scope, result, g, sess.Agent)
 	}
 	return p, err
 }
 
-// Known is what a scope lets a client know of a user, by the names of OpenID Connect Core, section 5.1.
-func (n *Node) Known(u *realm.User, scope []string) map[string]any {
+// UserClaims is what a scope lets a client know of a user, by the names of OpenID Connect Core, section 5.1.
+func (n *Node) UserClaims(u *realm.User, scope []string) map[string]any {
 	c := u.Methods.Contact()
-	known := map[string]any{"sub": u.ID}
+	claims := map[string]any{"sub": u.ID}
 	if slices.Contains(scope, ScopeProfile) {
-		known["preferred_username"] = u.Login
+		claims["preferred_username"] = u.Login
 		if u.Name != "" {
-			known["name"] = u.Name
+			claims["name"] = u.Name
 		}
 	}
 	if slices.Contains(scope, ScopeEmail) && c.Email != "" {
 		// Some clients treat an address as verified if the claim is missing.
-		known["email"], known["email_verified"] = c.Email, c.EmailVerified
+		claims["email"], claims["email_verified"] = c.Email, c.EmailVerified
 	}
 	if slices.Contains(scope, ScopePhone) && c.Phone != "" {
-		known["phone_number"], known["phone_number_verified"] = c.Phone, true
+		claims["phone_number"], claims["phone_number_verified"] = c.Phone, true
 	}
 	if slices.Contains(scope, ScopeGroups) {
-		known["groups"] = append([]string{}, u.Groups...)
+		claims["groups"] = append([]string{}, u.Groups...)
 	}
-	return known
+	return claims
 }
 
 // Issuer is the URL by which clients know this service.
@@ -209,9 +209,9 @@ func (n *Node) Issuer() string { return n.config.Issuer }
 // Now is the time by this node's clock.
 func (n *Node) Now() time.Time { return n.config.Now() }
 
-// ForUserInfo returns the claims of an access token that is made out to userinfo alone, if it is good now. The error is one of package
+// VerifyUserInfoToken returns the claims of an access token that is made out to userinfo alone, if it is good now. The error is one of package
 // token, verify.ErrRevoked, or the log's.
-func (n *Node) ForUserInfo(ctx context.Context, text string) (*token.Claims, error) {
+func (n *Node) VerifyUserInfoToken(ctx context.Context, text string) (*token.Claims, error) {
 	keys, err := n.Keys()
 	if err != nil {
 		return nil, err
@@ -219,7 +219,7 @@ func (n *Node) ForUserInfo(ctx context.Context, text string) (*token.Claims, err
 	expect := token.Expect{Issuer: n.config.Issuer, Audience: n.config.Issuer + UserInfoPath, Skew: realm.Skew}
 	claims, err := token.Verify(text, keys.Find, expect, n.config.Now())
 	if err == nil {
-		err = n.Good(ctx, claims)
+		err = n.CheckRevocation(ctx, claims)
 	}
 	return claims, err
 }

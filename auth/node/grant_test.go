@@ -1,0 +1,43 @@
+package node
+
+import (
+	"sync/atomic"
+	"testing"
+
+	"dongne/auth/realm"
+)
+
+// TestAuthorizationCodeWorksOnceAcrossProcesses checks that processes agree about an app and its codes. If several requests redeem
+// one code concurrently, one gets tokens, and the reuse revokes them.
+func TestAuthorizationCodeWorksOnceAcrossProcesses(t *testing.T) {
+	n := openThreeNodes(t, nil)
+	secret := must(n[0].Register(t.Context(),
+		Registration{ID: "shop", Redirects: []string{"https://shop.example/"}}, false, "root", fromIP(1)))
+	app := must(n[1].AuthenticateApp(t.Context(), "shop", secret, fromIP(1)))
+	session, _ := realm.ParseSession(n[1].logIn(ana).Session)
+	grant := realm.Grant{User: ana, LogIn: session, Client: "shop", Scope: "openid"}
+	code := must(n[1].Grant(t.Context(), grant, true, fromIP(1)))
+	redeemed := must(n[2].Redeem(t.Context(), app, Redemption{Code: code}, fromIP(1)))
+	if hint, _ := n[0].ParseHint(redeemed.ID); !hint.Verified || hint.User != ana || hint.Client != "shop" {
+		t.Errorf("ParseHint returned %+v", hint)
+	}
+	next := must(n[0].RefreshFor(t.Context(),
+		RefreshRequest{Token: redeemed.Refresh, Client: "shop", Secret: secret}, fromIP(1)))
+	if next.ID == "" || next.Scope != "openid" {
+		t.Errorf("refreshed: %+v", next)
+	}
+
+	code = must(n[1].Grant(t.Context(), grant, false, fromIP(1)))
+	var winner atomic.Pointer[Pair]
+	wantOneSuccess(t, "redeem", 9, ErrGrant, func(i int) error {
+		p, err := n[i%3].Redeem(t.Context(), app, Redemption{Code: code}, fromIP(i))
+		if err == nil {
+			winner.Store(&p)
+		}
+		return err
+	})
+	_, err := n[0].RefreshFor(t.Context(),
+		RefreshRequest{Token: winner.Load().Refresh, Client: "shop", Secret: secret}, fromIP(1))
+	wantError(t, "refresh of a code that was reused", err, ErrGrant)
+	n[0].checkInvariants()
+}
