@@ -10,7 +10,7 @@ import (
 )
 
 // reauthenticate checks that a request comes from the user, and not from someone who found an open
-// session. It checks the password text or, if that is empty, requires a recent login.
+// session. It checks typedPassword or, if that is empty, requires a recent login.
 func (n *Node) reauthenticate(ctx context.Context, user, typedPassword string, from Requester) (realm.User, error) {
 	if typedPassword != "" {
 		return n.confirmPassword(ctx, user, typedPassword, from)
@@ -44,7 +44,7 @@ type Profile struct {
 	Email *string `json:"email"`
 }
 
-// ChangeProfile changes a user's profile. A new login or e-mail address needs the password text or a
+// ChangeProfile changes a user's profile. A new login or e-mail address needs typedPassword or a
 // recent login. An address that is not verified yet gets a code.
 func (n *Node) ChangeProfile(ctx context.Context, user string, p Profile, typedPassword string, from Requester) error {
 	if err := n.CatchUp(ctx); err != nil {

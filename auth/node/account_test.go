@@ -8,7 +8,8 @@ import (
 	"dongne/auth/realm"
 )
 
-// TestDeleteAccountReauthenticatesAndErasesData: who leaves says his password, unless he logged in just now; what was known of him goes from the disk, too.
+// Deleting an account needs the password or a recent login, and removes the user's data from the
+// disk.
 func TestDeleteAccountReauthenticatesAndErasesData(t *testing.T) {
 	s := openTestNode(t, func(c *Config) { c.LoginReservation = time.Hour })
 
@@ -21,12 +22,12 @@ func TestDeleteAccountReauthenticatesAndErasesData(t *testing.T) {
 	wantError(t, "bo, with his password", s.DeleteAccount(t.Context(), "bo", testPassword, fromIP(1)), nil)
 
 	s.restart()
-	s.logIn("root") // a slot more
+	s.logIn("root") // writes another slot, so that a second snapshot is due
 	s.close()
 	if bytes.Contains(readAllFiles(t, s.config.Dir), []byte(ana+"@example.com")) {
 		t.Error("the address of a deleted user is on the disk")
 	}
-	s.reopen() // SEED names them still
+	s.reopen() // SEED still lists the deleted users
 	s.clock.advance(time.Hour)
 	s.logIn("root")
 	wantError(t, "somebody else signs up", s.SignUp(t.Context(), SignUp{Login: ana, Password: testPassword}, fromIP(2)), nil)
@@ -36,7 +37,7 @@ func TestDeleteAccountReauthenticatesAndErasesData(t *testing.T) {
 	s.checkInvariants()
 }
 
-// TestAppSessionIsNotARecentLogin: an app gets a new session wherever its user is logged in, also if that was long ago.
+// An app can get a new session at any time, even if the user logged in long ago.
 func TestAppSessionIsNotARecentLogin(t *testing.T) {
 	s := openTestNode(t, nil)
 	logIn := fromSession(s.logIn(ana)).Session
@@ -50,7 +51,7 @@ func TestAppSessionIsNotARecentLogin(t *testing.T) {
 	wantError(t, "with it", s.DeleteAccount(t.Context(), ana, testPassword, from), nil)
 }
 
-// TestLegacySessionIsNotARecentLogin: nor is a token of an older system a log-in, which may be as old as that.
+// The login behind a legacy token can be as old as the token.
 func TestLegacySessionIsNotARecentLogin(t *testing.T) {
 	s := openTestNode(t, nil)
 	s.importLegacy("old", ana, testStart.Add(time.Hour))
@@ -58,7 +59,6 @@ func TestLegacySessionIsNotARecentLogin(t *testing.T) {
 	wantError(t, "to leave with it", s.DeleteAccount(t.Context(), ana, "", fromSession(p)), ErrLoginNotRecent)
 }
 
-// TestChangingLoginOrEmailNeedsReauthentication: a name is changed at once; a login and an e-mail address by who is sure.
 func TestChangingLoginOrEmailNeedsReauthentication(t *testing.T) {
 	s := openTestNode(t, func(c *Config) { c.LoginReservation = time.Hour })
 	change := func(p Profile, typedPassword string) error {

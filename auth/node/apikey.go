@@ -9,7 +9,8 @@ import (
 	"dongne/internal/token"
 )
 
-// APIKey is what a user wants an API key to be: with some of his rights, for some time.
+// APIKey describes a requested API key, which has some of the user's permissions for a limited
+// time.
 type APIKey struct {
 	Name  string
 	Scope []string
@@ -18,7 +19,8 @@ type APIKey struct {
 	Limited bool // the key has only the rights of its scope, and never acts as the user
 }
 
-// AddAPIKey gives a user a key by which programs speak for him. It is told this once. The error is ErrScope, a *Refused, or that of the log.
+// AddAPIKey creates an API key for a user. The key cannot be retrieved again, because only its hash
+// is stored. It fails with ErrScope, a *RejectedError or an error of the log.
 func (n *Node) AddAPIKey(ctx context.Context, user string, req APIKey, from Requester) (key string, session realm.Session, err error) {
 	if err := checkScope(req.Scope, n.User(user).Groups); err != nil {
 		return "", session, err
@@ -39,7 +41,8 @@ func (n *Node) AddAPIKey(ctx context.Context, user string, req APIKey, from Requ
 	return first.APIKey(), session, nil
 }
 
-// tokenForAPIKey gives an access token for an API key; the key stays as it is.
+// tokenForAPIKey returns an access token for an API key. Unlike a refresh token, the key is not
+// rotated.
 func (n *Node) tokenForAPIKey(ctx context.Context, key realm.Token, scope []string) (Pair, error) {
 	sess, known, err := n.sessionOfToken(ctx, key)
 	if err != nil {

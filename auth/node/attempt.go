@@ -20,7 +20,8 @@ func (t *ThrottledError) Error() string {
 	return fmt.Sprintf("too many attempts; try again in %v", wait)
 }
 
-// An loginAttempt is a check of credentials that the throttle has admitted. Only its first result counts.
+// A loginAttempt is a check of credentials that the throttle has admitted. Only its first result
+// counts.
 type loginAttempt struct {
 	node     *Node
 	login    string
@@ -28,7 +29,8 @@ type loginAttempt struct {
 	finished bool
 }
 
-// startAttempt starts an attempt, or returns a *Throttled. The caller must call the attempt's end method.
+// startAttempt starts an attempt, or returns a *ThrottledError. The caller must call the attempt's
+// release method.
 func (n *Node) startAttempt(login string, from Requester) (*loginAttempt, error) {
 	now := n.config.Now()
 	knownAddress := false // the sessions also show logins that another process has handled
@@ -48,6 +50,7 @@ func (n *Node) startAttempt(login string, from Requester) (*loginAttempt, error)
 	return &loginAttempt{node: n, login: login, from: from}, nil
 }
 
+// finish reports the outcome to the throttle, unless one has already been reported.
 func (a *loginAttempt) finish(report func(t *throttle.Throttle, login string, address netip.Addr, now time.Time)) {
 	a.node.throttleMu.Lock()
 	defer a.node.throttleMu.Unlock()
@@ -75,5 +78,5 @@ func (a *loginAttempt) failIfCanceled(ctx context.Context) {
 	}
 }
 
-// release releases an attempt, and does not count it if it has no result.
+// release ends an attempt. An attempt without a result is not counted.
 func (a *loginAttempt) release() { a.finish((*throttle.Throttle).Dropped) }

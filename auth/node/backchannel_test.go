@@ -249,7 +249,7 @@ func TestLogoutEndpointsFollowClients(t *testing.T) {
 	})
 }
 
-// TestAnotherProcessDeliversLogout stops the process that ended the session before the app is up.
+// The process that revoked the session stops before the app is available.
 func TestAnotherProcessDeliversLogout(t *testing.T) {
 	apps := &fakeApps{status: map[string]int{"shop": 503}}
 	n := openThreeNodes(t, apps.configure)

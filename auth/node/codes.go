@@ -125,7 +125,7 @@ func codeThrottleKey(identity realm.Identity, id realm.Hash) string {
 	return string(id[:])
 }
 
-// CodeLogin is a request to log in with a code.
+// A CodeLogin is a request to log in with a code.
 type CodeLogin struct {
 	Challenge  string `json:"challenge"`
 	Code       string `json:"code"`

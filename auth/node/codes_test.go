@@ -9,7 +9,7 @@ import (
 	"dongne/internal/testsize"
 )
 
-// loggedCodes are the codes that nodes write to their log, as nothing sends them.
+// loggedCodes is a log writer that receives the codes of a node without a sender.
 type loggedCodes chan string
 
 func (l loggedCodes) Write(line []byte) (int, error) {
@@ -21,7 +21,6 @@ func (l loggedCodes) configure(c *Config) {
 	c.Sender = mail.New(mail.Config{Log: true, Logger: slog.New(slog.NewTextHandler(l, nil)), Now: c.Now})
 }
 
-// TestLoginCodeWorksOnceAtAnyProcess: a code that one process sent is good at another, once.
 func TestLoginCodeWorksOnceAtAnyProcess(t *testing.T) {
 	codes := make(loggedCodes, 10)
 	n := openThreeNodes(t, codes.configure)
@@ -42,7 +41,6 @@ func TestLoginCodeWorksOnceAtAnyProcess(t *testing.T) {
 	}
 }
 
-// TestConcurrentLoginsWithOneCode: of many who use one code at once, one comes in.
 func TestConcurrentLoginsWithOneCode(t *testing.T) {
 	codes := make(loggedCodes, 1)
 	s := openTestNode(t, codes.configure)

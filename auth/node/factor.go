@@ -13,7 +13,7 @@ type Enrollment struct {
 	URI    string `json:"uri"`    // the secret as an otpauth:// URI
 }
 
-// EnrollTOTP generates a TOTP secret, which becomes the user's second factor after Confirm.
+// EnrollTOTP generates a TOTP secret, which becomes the user's second factor after ConfirmTOTP.
 func (n *Node) EnrollTOTP(ctx context.Context, user, typedPassword string, from Requester) (Enrollment, error) {
 	u, err := n.confirmPassword(ctx, user, typedPassword, from)
 	if err != nil {

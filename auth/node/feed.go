@@ -11,14 +11,14 @@ import (
 	"dongne/internal/wait"
 )
 
-// feed is what those who follow the revocations share: one proof each second, however many they are, that nothing is
-// missing here.
+// A feed notifies the subscribers to revocations and audit events. Once per second, the node
+// confirms for all of them that it has not missed a revocation.
 type feed struct {
 	mu          sync.Mutex
-	confirmedAt time.Time     // when the newest proof was asked for; guarded by mu
-	alive       chan struct{} // closed at the next; guarded by mu
+	confirmedAt time.Time     // when the latest confirmation started; guarded by mu
+	alive       chan struct{} // closed at the next confirmation; guarded by mu
 	more        chan struct{} // closed at the next revocation; guarded by mu
-	seq         uint64        // of the newest revocation; guarded by mu
+	seq         uint64        // sequence number of the newest revocation; guarded by mu
 
 	audited      chan struct{}       // closed at the next audit event; guarded by mu
 	auditedUntil realm.AuditPosition // guarded by mu
@@ -28,9 +28,9 @@ func newFeed() feed {
 	return feed{alive: make(chan struct{}), more: make(chan struct{}), audited: make(chan struct{})}
 }
 
-// wakeSubscribers wakes the followers if a slot added revocations or audit events, or if a snapshot was
-// restored (b is nil). It runs on the log's goroutine, so it reads the state without the lock.
-// It also makes the logout sender check its queues.
+// wakeSubscribers wakes the subscribers if a slot added revocations or audit events, or if a
+// snapshot was restored (b is nil). It runs on the log's goroutine, so it reads the state without
+// the lock. It also makes the logout sender check its queues.
 func (n *Node) wakeSubscribers(b *sharedlog.Batch) {
 	wait.Wake(n.logouts.wake)
 	_, seq, _ := n.state.Revocations(math.MaxUint64)
@@ -46,11 +46,12 @@ func (n *Node) wakeSubscribers(b *sharedlog.Batch) {
 	}
 }
 
-// confirmComplete makes sure that memory holds what was acknowledged anywhere, and wakes those who follow.
+// confirmComplete catches up with the writes of all processes, and then signals to the subscribers
+// that no revocation is missing.
 func (n *Node) confirmComplete(ctx context.Context) {
 	start := n.config.Now()
 	if err := n.CatchUp(ctx); err != nil {
-		return // they learn it by the silence
+		return // subscribers notice that the confirmation is missing
 	}
 	n.feed.mu.Lock()
 	defer n.feed.mu.Unlock()
@@ -59,15 +60,16 @@ func (n *Node) confirmComplete(ctx context.Context) {
 	n.feed.alive = make(chan struct{})
 }
 
-// RevocationDelta is what whoever knows the revocations up to some sequence number has to learn.
+// A RevocationDelta lists the revocations after a sequence number.
 type RevocationDelta struct {
-	Items []realm.Revocation // in order; not to be changed
-	Seq   uint64             // of the newest ever: the next question is after it
-	Reset bool               // what was known is of no use any more: Items are all that there are
-	// Complete: no revocation that was acknowledged anywhere, up to a second and a half ago, is missing.
+	Items []realm.Revocation // in order; do not modify
+	Seq   uint64             // the newest sequence number, to pass to the next call
+	Reset bool               // Items is the complete list, and replaces the caller's
+	// Complete is true if the list has every revocation that any process acknowledged more than 1.5
+	// seconds ago.
 	Complete bool
-	More     <-chan struct{} // closes when there are more
-	Alive    <-chan struct{} // closes when it was made sure again that nothing is missing
+	More     <-chan struct{} // closed at the next revocation
+	Alive    <-chan struct{} // closed at the next confirmation that the list is complete
 }
 
 // RevocationsAfter returns the revocations after a sequence number.
@@ -81,13 +83,13 @@ func (n *Node) RevocationsAfter(after uint64) (delta RevocationDelta) {
 	return delta
 }
 
-// StatusDelta has the changes of account status after a position in the audit trail.
+// A StatusDelta lists the changes of account status after a position in the audit log.
 type StatusDelta struct {
 	Events   []realm.Event       // see realm.State.StatusEvents
 	Position realm.AuditPosition // the end of the audit trail
 	Reset    bool                // the position was unknown, so changes may have been missed
-	More     <-chan struct{}     // closes when there may be more
-	Alive    <-chan struct{}     // as in News
+	More     <-chan struct{}     // closed when there may be more changes
+	Alive    <-chan struct{}     // as in RevocationDelta
 }
 
 // StatusDelta returns the changes of account status after a position.

@@ -11,7 +11,8 @@ import (
 	"dongne/internal/token"
 )
 
-// What a client may ask to know of who logs in (OpenID Connect Core, section 5.4), and groups, which many others have, too.
+// These scopes give a client information about the user (OpenID Connect Core, section 5.4). The
+// scope groups is not in the standard, but many providers support it.
 const (
 	ScopeOpenID  = "openid"
 	ScopeProfile = "profile"
@@ -21,13 +22,15 @@ const (
 	ScopeOffline = "offline_access" // the app's session outlives the user's logout
 )
 
-// IdentityScopes are those.
+// IdentityScopes lists the scopes that any app may request.
 var IdentityScopes = []string{ScopeOpenID, ScopeProfile, ScopeEmail, ScopePhone, ScopeGroups, ScopeOffline}
 
-// UserInfoPath is where a client is told of who has logged in. A token that is good for nothing else is made out to this address.
+// UserInfoPath is the path of the userinfo endpoint. Its URL is also the audience of tokens that
+// are valid only there.
 const UserInfoPath = "/userinfo"
 
-// GrantableScope is what a client gets of the scope that it asks for: what it may know of the user, and if it is one of ours, his rights.
+// GrantableScope returns the requested scopes that an app can get. Those are the identity scopes
+// and, for a first-party app, the user's groups.
 func GrantableScope(app *realm.Client, u *realm.User, requested []string) []string {
 	var granted []string
 	for _, s := range requested {
@@ -38,7 +41,8 @@ func GrantableScope(app *realm.Client, u *realm.User, requested []string) []stri
 	return granted
 }
 
-// Grant makes a code with which a client gets the tokens of a user who has logged in. The error is a *Refused, or that of the log.
+// Grant issues an authorization code for a user who is logged in. It fails with a *RejectedError or
+// an error of the log.
 func (n *Node) Grant(ctx context.Context, g realm.Grant, consented bool, from Requester) (code string, err error) {
 	code = n.newSecret()
 	_, err = n.Do(ctx, &realm.AddGrant{Session: realm.GrantSession(code), Grant: g,
@@ -46,10 +50,11 @@ func (n *Node) Grant(ctx context.Context, g realm.Grant, consented bool, from Re
 	return code, err
 }
 
-// Redemption is what a client says to have the tokens of a code.
+// A Redemption holds the parameters with which a client redeems an authorization code.
 type Redemption struct{ Code, Redirect, Verifier string }
 
-// Redeem gives a client the tokens of a code, once. The error is ErrGrant, or that of the log.
+// Redeem exchanges an authorization code for tokens, once. It fails with ErrGrant or an error of
+// the log.
 func (n *Node) Redeem(ctx context.Context, app realm.Client, req Redemption, from Requester) (Pair, error) {
 	id := realm.GrantSession(req.Code)
 	var g realm.Grant
@@ -97,8 +102,9 @@ func (n *Node) consentWithdrawn(g *realm.Grant) (withdrawn bool) {
 	return withdrawn
 }
 
-// verifyPKCE says whether a verifier is the one of a challenge (RFC 7636, section 4.6). One that comes without a challenge is refused
-// (RFC 9700, section 2.1.1): somebody has taken the challenge out of the request.
+// verifyPKCE reports whether verifier matches challenge (RFC 7636, section 4.6). It rejects a
+// verifier without a challenge, because that indicates a downgrade attack (RFC 9700, section
+// 2.1.1).
 func verifyPKCE(verifier string, challenge realm.Hash) bool {
 	const minBytes, maxBytes = 43, 128 // RFC 7636, section 4.1
 	if challenge == (realm.Hash{}) {
@@ -180,7 +186,7 @@ func (n *Node) appTokens(result realm.Result, refresh realm.Token, g *realm.Gran
 	return p, err
 }
 
-// UserClaims is what a scope lets a client know of a user, by the names of OpenID Connect Core, section 5.1.
+// UserClaims returns the claims about a user that scope reveals (OpenID Connect Core, section 5.1).
 func (n *Node) UserClaims(u *realm.User, scope []string) map[string]any {
 	c := u.Methods.Contact()
 	claims := map[string]any{"sub": u.ID}
@@ -203,14 +209,14 @@ func (n *Node) UserClaims(u *realm.User, scope []string) map[string]any {
 	return claims
 }
 
-// Issuer is the URL by which clients know this service.
+// Issuer returns the public URL of auth.
 func (n *Node) Issuer() string { return n.config.Issuer }
 
-// Now is the time by this node's clock.
+// Now returns the time on this node's clock.
 func (n *Node) Now() time.Time { return n.config.Now() }
 
-// VerifyUserInfoToken returns the claims of an access token that is made out to userinfo alone, if it is good now. The error is one of package
-// token, verify.ErrRevoked, or the log's.
+// VerifyUserInfoToken returns the claims of a valid access token whose audience is the userinfo
+// endpoint. It fails with an error of package token, verify.ErrRevoked or an error of the log.
 func (n *Node) VerifyUserInfoToken(ctx context.Context, text string) (*token.Claims, error) {
 	keys, err := n.Keys()
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 	"dongne/auth/realm"
 )
 
-// TestAuthorizationCodeWorksOnceAcrossProcesses checks that processes agree about an app and its codes. If several requests redeem
-// one code concurrently, one gets tokens, and the reuse revokes them.
+// All processes agree about an app and its codes. If several requests redeem one code concurrently,
+// one gets tokens, and the reuse revokes them.
 func TestAuthorizationCodeWorksOnceAcrossProcesses(t *testing.T) {
 	n := openThreeNodes(t, nil)
 	secret := must(n[0].Register(t.Context(),

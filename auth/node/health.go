@@ -8,8 +8,9 @@ import (
 
 func (n *Node) logs() store.Logs { return store.Logs{"realm": n.log.Stats()} }
 
-// Ready says why this process cannot answer. One that cannot reach its etcd for a while still vouches for tokens; one whose log has
-// stopped would go on with what was true then, while others know better.
+// Ready returns an error if this process must not serve requests. A process that temporarily cannot
+// reach a shared store is still ready, because it can verify tokens. One whose shared log has
+// stopped is not, because its state falls behind the other processes.
 func (n *Node) Ready(context.Context) error {
 	if !n.store.Shared() || n.log.Stats().Stopped == nil {
 		return nil
@@ -17,5 +18,5 @@ func (n *Node) Ready(context.Context) error {
 	return n.logs().Readable()
 }
 
-// WriteFailure says why writes are lost; "" if they are not.
+// WriteFailure returns the reason why writes are failing, or "" if they are not.
 func (n *Node) WriteFailure() string { return n.logs().Lost() }

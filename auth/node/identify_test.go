@@ -8,8 +8,8 @@ import (
 	"dongne/internal/session"
 )
 
-// TestIdentifyBrowser: a proxy cannot refresh a browser's tokens, so its cookies identify the user
-// for as long as the session is active, and checking them does not change the session.
+// A proxy cannot refresh a browser's tokens, so its cookies identify the user for as long as the
+// session is active. Checking them does not change the session.
 func TestIdentifyBrowser(t *testing.T) {
 	s := openTestNode(t, nil)
 	wantUser := func(label string, cookies session.Tokens, user string) {

@@ -9,8 +9,8 @@ import (
 	"dongne/internal/token"
 )
 
-// ensureSigningKey makes sure that the keys that there are can be used, and makes one if there is none, or the newest is for another
-// algorithm than the configuration says.
+// ensureSigningKey checks that the published keys can be decrypted. It creates a key if there is
+// none, or if the newest one does not use the configured algorithm.
 func (n *Node) ensureSigningKey(ctx context.Context) error {
 	keys := n.publishedKeys()
 	for _, k := range keys {
@@ -25,7 +25,8 @@ func (n *Node) ensureSigningKey(ctx context.Context) error {
 	return err
 }
 
-// RotateKey publishes a new key, which signs once every verifier has it, and returns its id. So it does for RS256, if there is one.
+// RotateKey publishes a new key for access tokens and returns its ID. The key starts to sign once
+// all verifiers have it. If there is an RS256 key for ID tokens, that is rotated too.
 func (n *Node) RotateKey(ctx context.Context, by string) (string, error) {
 	if n.hasIDKey() {
 		if err := n.rotateIDKey(ctx, by); err != nil {
@@ -55,7 +56,8 @@ func (n *Node) publishedKeys() (keys []realm.Key) {
 	return keys
 }
 
-// loadSigner returns a key that can sign: an *rsaKey for realm.IDAlg, and otherwise a *token.Private.
+// loadSigner decrypts a key and caches it. It returns an *rsaKey for realm.IDAlg, and otherwise a
+// *token.Private.
 func (n *Node) loadSigner(k realm.Key) (signer, error) {
 	n.keysMu.Lock()
 	defer n.keysMu.Unlock()
@@ -75,7 +77,7 @@ func (n *Node) loadSigner(k realm.Key) (signer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("auth: key %s: %w", k.ID, err)
 	}
-	if len(n.signers) >= 2*realm.MaxKeys { // so some of them are retired
+	if len(n.signers) >= 2*realm.MaxKeys { // the cache must contain retired keys by now
 		clear(n.signers)
 	}
 	n.signers[k.ID] = key
@@ -107,12 +109,13 @@ func (n *Node) Keys() (set token.Set, err error) {
 	return set, nil
 }
 
-// createSeedUsers makes the users that are to be there from the start.
+// createSeedUsers creates the users in SEED that do not exist.
 func (n *Node) createSeedUsers(ctx context.Context) error {
 	req := &realm.Seed{By: "start"}
 	for _, s := range n.config.Seeds {
 		exists := false
-		n.Read(func(st *realm.State) { exists = !st.IsLoginAvailable(s.Login) || st.Retired(s.Login) }) // or the user has left
+		// Do not recreate a deleted user.
+		n.Read(func(st *realm.State) { exists = !st.IsLoginAvailable(s.Login) || st.Retired(s.Login) })
 		if exists {
 			continue
 		}

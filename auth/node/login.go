@@ -203,7 +203,8 @@ func printable(text string) string {
 	}, text)
 }
 
-// verifyPassword reports whether text is the password of a login. If there is no such user, u is zero.
+// verifyPassword reports whether typedPassword is the password of a login. If there is no such
+// user, u is zero.
 func (n *Node) verifyPassword(ctx context.Context, login, typedPassword string) (u realm.User, valid bool, err error) {
 	// The user may have just signed up or changed their password at another process.
 	err = n.ReadFresh(ctx, func(s *realm.State) { u, _ = s.UserByLogin(login) })
@@ -258,7 +259,7 @@ func (n *Node) newSessionParams(client string, scope []string, from Requester) (
 	return params, refresh
 }
 
-// SetPassword changes a user's password from before to after, and revokes all their sessions except
+// SetPassword checks a user's old password and sets a new one. It revokes all their sessions except
 // keep.
 func (n *Node) SetPassword(ctx context.Context, user, oldPassword, newPassword string, keep realm.SessionID,
 	from Requester) error {

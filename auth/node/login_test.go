@@ -13,7 +13,8 @@ import (
 	"dongne/auth/realm"
 )
 
-// TestSignUpValidatesAndHidesTakenLogins: whether a login was free is not told, neither by the answer nor by what is done for it; what cannot be is.
+// A taken login gives the same result and the same number of log entries as a free one. Invalid
+// fields are reported, and write nothing.
 func TestSignUpValidatesAndHidesTakenLogins(t *testing.T) {
 	s := openTestNode(t, withMailer)
 	for i, test := range []struct {
@@ -61,8 +62,8 @@ func TestSignUpValidatesAndHidesTakenLogins(t *testing.T) {
 	wantError(t, "the password of a later sign-up", s.tryLogIn(ana, otherPassword, 2), ErrCredentials)
 }
 
-// TestRejectedLoginsAreIndistinguishable: a wrong password, an unknown login, a disabled user and what cannot be a login are one to the client and
-// cost the same: one hash and one entry of the log; and what was sent is not in the audit trail.
+// A wrong password, an unknown login, a disabled user and a malformed login all give the same
+// error, and write one log entry. The audit log does not contain the input.
 func TestRejectedLoginsAreIndistinguishable(t *testing.T) {
 	s := openTestNode(t, nil)
 	s.apply(&realm.SetDisabled{User: "bo", Disabled: true, By: "root"})
@@ -89,8 +90,8 @@ func TestRejectedLoginsAreIndistinguishable(t *testing.T) {
 	}
 }
 
-// TestPasswordChange ends the other sessions and the tokens of the older system, needs the password, and loses to another one
-// at the same time.
+// Changing a password requires the old one, and revokes the other sessions and the legacy tokens.
+// Only one of several concurrent changes succeeds.
 func TestPasswordChange(t *testing.T) {
 	s := openTestNode(t, nil)
 	p, otherSession := s.logIn(ana), s.logIn(ana)
@@ -113,14 +114,15 @@ func TestPasswordChange(t *testing.T) {
 	wantError(t, "the password of before", s.tryLogIn(ana, testPassword, 1), ErrCredentials)
 	wantOneSuccess(t, "changes from one password", 8, ErrCredentials, func(i int) error {
 		err := change(otherPassword, fmt.Sprintf("%d more birds by the lake", i))
-		if err != nil && IgnoreRefusal(err, realm.Stale) == nil { // it lost after the check
+		// Another change won after this one checked the password.
+		if err != nil && IgnoreRefusal(err, realm.Stale) == nil {
 			return ErrCredentials
 		}
 		return err
 	})
 }
 
-// TestSecondFactorCodesWorkOnce: a second factor counts once it is confirmed, and each of its codes counts once.
+// A second factor is required once it is confirmed, and each TOTP or recovery code works once.
 func TestSecondFactorCodesWorkOnce(t *testing.T) {
 	s := openTestNode(t, nil)
 	logIn := func(code string) error {
@@ -138,14 +140,14 @@ func TestSecondFactorCodesWorkOnce(t *testing.T) {
 	wantError(t, "with a code", logIn(s.totpCode(secret)), nil)
 	wantError(t, "with the same code", logIn(s.totpCode(secret)), ErrFactor)
 	s.clock.advance(time.Hour)
-	for _, code := range []string{s.totpCode(secret), codes[4]} { // at the same time, each counts once
+	for _, code := range []string{s.totpCode(secret), codes[4]} { // a TOTP code and a recovery code
 		wantOneSuccess(t, "log-ins with one code", 4, ErrFactor, func(int) error { return logIn(code) })
 	}
 	s.checkInvariants()
 }
 
-// TestPasswordGuessingIsThrottled: one address that tries many users, and many addresses that try one, are slowed down; the owner gets in from
-// where he has been all the while, also in the life of another process, and from elsewhere when the attack is over.
+// Guesses are throttled per address and per user. The owner can always log in from a known address,
+// even after a restart, and from a new address once the attack has ended.
 func TestPasswordGuessingIsThrottled(t *testing.T) {
 	s := openTestNode(t, nil)
 	s.logIn(ana) // from address 1
@@ -194,7 +196,6 @@ func TestPasswordGuessingIsThrottled(t *testing.T) {
 	wantError(t, "from a new address when it is over", s.tryLogIn(ana, testPassword, 3), nil)
 }
 
-// TestIdenticalConcurrentLoginsAreNotThrottled: a program that logs in many times at once is no guesser.
 func TestIdenticalConcurrentLoginsAreNotThrottled(t *testing.T) {
 	s := openTestNode(t, nil)
 	const workers = 64
@@ -220,7 +221,6 @@ func TestIdenticalConcurrentLoginsAreNotThrottled(t *testing.T) {
 	}
 }
 
-// TestDisconnectCountsAsFailedLogin: who goes away while his password is looked at has tried it.
 func TestDisconnectCountsAsFailedLogin(t *testing.T) {
 	s := openTestNode(t, nil)
 	canceled, cancel := context.WithCancel(t.Context())
@@ -231,7 +231,7 @@ func TestDisconnectCountsAsFailedLogin(t *testing.T) {
 	})
 }
 
-// TestSignUpsAreThrottled: nobody signs up, or finds out who is here, without end.
+// The throttle also limits probing for existing logins.
 func TestSignUpsAreThrottled(t *testing.T) {
 	s := openTestNode(t, nil)
 	n := attemptsUntilThrottled(t, func(i int) error {

@@ -10,21 +10,23 @@ import (
 	"dongne/auth/realm"
 )
 
-// loginGroup are the log-ins under way. Those that say the same from the same address are one attempt, however many they are, as when a
-// program starts all its workers at once: the password is hashed once, and who says it often learns no more than who says it once.
+// A loginGroup merges concurrent logins with the same credentials and IP address into one attempt,
+// as singleflight does. A client that starts many workers at once is therefore not throttled, and
+// its password is hashed once. Repeating a guess tells an attacker nothing new.
 type loginGroup struct {
 	mu       sync.Mutex
-	attempts map[[sha256.Size]byte]*sharedLogin // by what is said; guarded by mu
+	attempts map[[sha256.Size]byte]*sharedLogin // by a hash of the credentials and address; guarded by mu
 }
 
-// sharedLogin is what came of the first log-in of several.
+// A sharedLogin holds the result of the first of several identical logins.
 type sharedLogin struct {
-	done    chan struct{} // closed when the rest is there
+	done    chan struct{} // closed when request and err are set
 	request realm.LogIn
 	err     error
 }
 
-// join returns the attempt at which this is said; first: it has to be made, and to end.
+// join returns the attempt for key. If first is true, the attempt is new, and the caller must run
+// it and then call finish.
 func (t *loginGroup) join(key [sha256.Size]byte) (shared *sharedLogin, first bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -34,7 +36,7 @@ func (t *loginGroup) join(key [sha256.Size]byte) (shared *sharedLogin, first boo
 	if t.attempts == nil {
 		t.attempts = map[[sha256.Size]byte]*sharedLogin{}
 	}
-	shared = &sharedLogin{done: make(chan struct{}), err: context.Canceled} // unless it ends otherwise
+	shared = &sharedLogin{done: make(chan struct{}), err: context.Canceled} // replaced by the real result
 	t.attempts[key] = shared
 	return shared, true
 }
@@ -46,8 +48,9 @@ func (t *loginGroup) finish(key [sha256.Size]byte, shared *sharedLogin) {
 	close(shared.done)
 }
 
-// LogIn opens a session. The error is ErrCredentials, ErrFactorNeeded, ErrFactor, a *Throttled, password.ErrBusy, or that
-// of the log. It takes the same time for users that there are and that there are not.
+// LogIn checks a password and opens a session. It takes the same time whether or not the user
+// exists. It fails with ErrCredentials, ErrFactorNeeded, ErrFactor, a *ThrottledError,
+// password.ErrBusy or an error of the log.
 func (n *Node) LogIn(ctx context.Context, req LogIn, from Requester) (Pair, error) {
 	key := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %s", normalizeLoginOrPlaceholder(req.Login), req.Password, req.Code, from.IP()))
 	for {

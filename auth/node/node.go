@@ -81,7 +81,7 @@ type Seed struct {
 	Groups   []string `json:"groups"`
 }
 
-// Requester describes the sender of a request.
+// A Requester describes the sender of a request.
 type Requester struct {
 	Address netip.Addr
 	Agent   string
@@ -111,7 +111,7 @@ type Node struct {
 	stop     context.CancelFunc
 	loops    sync.WaitGroup
 
-	state *realm.State // use Read
+	state *realm.State // access it only through Read
 
 	throttleMu sync.Mutex
 	throttle   *throttle.Throttle // guarded by throttleMu
@@ -262,7 +262,7 @@ func (n *Node) Read(f func(s *realm.State)) {
 	n.log.Read(func() { f(n.state) })
 }
 
-// ReadFresh calls Fresh and then Read.
+// ReadFresh calls CatchUp and then Read.
 func (n *Node) ReadFresh(ctx context.Context, f func(s *realm.State)) error {
 	err := n.CatchUp(ctx)
 	if err == nil {
@@ -271,8 +271,8 @@ func (n *Node) ReadFresh(ctx context.Context, f func(s *realm.State)) error {
 	return err
 }
 
-// readOrCatchUp calls lookUp as Read does. If lookUp returns false, another process may have just written
-// the data, so find catches up with a shared log and calls it once more.
+// readOrCatchUp calls lookUp as Read does. If lookUp returns false, another process may have just
+// written the data, so it catches up with a shared log and calls lookUp once more.
 func (n *Node) readOrCatchUp(ctx context.Context, lookUp func(s *realm.State) bool) error {
 	found := false
 	n.Read(func(s *realm.State) { found = lookUp(s) })
@@ -330,7 +330,7 @@ func (n *Node) Do(ctx context.Context, req realm.Request) (realm.Result, error) 
 	return result, err
 }
 
-// RejectedError is the error for a request that the realm rejected.
+// A RejectedError is the error for a request that the realm rejected.
 type RejectedError struct{ Code realm.Code }
 
 // Error returns the name of the code.

@@ -19,16 +19,16 @@ import (
 	"dongne/internal/token"
 )
 
-// testStart is the time at which the clocks of tests begin.
+// testStart is the initial time of the fake clock.
 var testStart = time.Date(2026, 11, 24, 9, 0, 0, 0, time.UTC)
 
-// clock stands still unless it is told otherwise.
+// A clock is a fake clock that moves only when advance is called.
 type clock struct{ ahead atomic.Int64 }
 
 func (c *clock) now() time.Time          { return testStart.Add(time.Duration(c.ahead.Load())) }
 func (c *clock) advance(d time.Duration) { c.ahead.Add(int64(d)) }
 
-// lockedRand is seeded randomness for many goroutines.
+// A lockedRand is a seeded random source that is safe for concurrent use.
 type lockedRand struct {
 	mu     sync.Mutex
 	stream *rand.ChaCha8
@@ -46,12 +46,12 @@ func (l *lockedRand) Read(p []byte) (int, error) {
 
 const (
 	ana           = "ana"
-	testPassword  = "five grey herons wade" // the password of everybody
+	testPassword  = "five grey herons wade" // the password of every seeded user
 	otherPassword = "nine loud magpies sing"
-	rounds        = 10 // of PBKDF2
+	rounds        = 10 // PBKDF2 iterations
 )
 
-// testNode is a node on a folder of its own, which can be closed and opened again.
+// A testNode is a node with its own directory and a fake clock. It can be closed and reopened.
 type testNode struct {
 	*Node
 	t      testing.TB
@@ -59,7 +59,8 @@ type testNode struct {
 	config Config
 }
 
-// openTestNode brings up a node with the users ana, bo and, an administrator, root. It is closed at the test's end.
+// openTestNode starts a node with the users ana and bo and the administrator root. If change is not
+// nil, it adjusts the configuration first. The node is closed when the test ends.
 func openTestNode(t testing.TB, change func(c *Config)) *testNode {
 	t.Helper()
 	s := &testNode{t: t, clock: &clock{}}
@@ -114,7 +115,7 @@ func (s *testNode) wantOpenError(text string) {
 	}
 }
 
-// fromIP is an address by its number.
+// fromIP returns a Requester with the nth address in 10.0.0.0/8.
 func fromIP(n int) Requester {
 	return Requester{Address: netip.AddrFrom4([4]byte{10, byte(n >> 16), byte(n >> 8), byte(n)}), Agent: "test"}
 }
@@ -123,7 +124,7 @@ func (s *testNode) logIn(login string) Pair {
 	return must(s.LogIn(s.t.Context(), LogIn{Login: login, Password: testPassword}, fromIP(1)))
 }
 
-// tryLogIn logs in from an address, which is a number for at.
+// tryLogIn logs in from the address fromIP(address).
 func (s *testNode) tryLogIn(login, password string, address int) error {
 	_, err := s.LogIn(s.t.Context(), LogIn{Login: login, Password: password}, fromIP(address))
 	return err
@@ -168,14 +169,14 @@ func attemptsUntilThrottled(t *testing.T, attempt func(i int) error) int {
 	return 0
 }
 
-// fromSession returns where the requests of a session come from.
+// fromSession returns a Requester with the session of p.
 func fromSession(p Pair) Requester {
 	from := fromIP(1)
 	from.Session, _ = realm.ParseSession(p.Session)
 	return from
 }
 
-// wantValid says whether an access token counts here.
+// wantValid checks whether this node accepts an access token.
 func (s *testNode) wantValid(label string, access string, valid bool) {
 	s.t.Helper()
 	if _, err := s.Verify(s.t.Context(), access); (err == nil) != valid {
@@ -190,7 +191,8 @@ func wantError(t testing.TB, label string, got, want error) {
 	}
 }
 
-// wantOneSuccess does something so many times at once: one is done, and the others get an error.
+// wantOneSuccess runs call the given number of times concurrently. Exactly one call must succeed,
+// and the others must fail with loserErr.
 func wantOneSuccess(t *testing.T, label string, times int, loserErr error, call func(i int) error) {
 	t.Helper()
 	results := make(chan error, times)
@@ -218,7 +220,7 @@ func wantRejected(t testing.TB, label string, got error, want realm.Code) {
 	}
 }
 
-// slotCount is how many slots the log has.
+// slotCount returns the number of slots in the log.
 func (s *testNode) slotCount() (slot uint64) {
 	s.Read(func(st *realm.State) { slot = st.Position().Slot })
 	return slot

@@ -13,8 +13,8 @@ import (
 	"dongne/internal/testsize"
 )
 
-// TestRefreshReplay: a retry gets the same successor; after the successor was used, it ends the session, with every token of it.
-// A token that only looks like one ends nothing.
+// A retry gets the same successor. Once the successor has been used, a replay revokes the session
+// and all of its tokens. A forged token revokes nothing.
 func TestRefreshReplay(t *testing.T) {
 	s := openTestNode(t, nil)
 	first := s.logIn(ana)
@@ -26,7 +26,7 @@ func TestRefreshReplay(t *testing.T) {
 	forged, _ := realm.ParseToken(second.Refresh)
 	forged[len(forged)-1] ^= 1
 	wantError(t, "a token whose tag is wrong", s.tryRefresh(forged.String()), ErrGrant)
-	third := s.rotate(second.Refresh) // within the grace of the first
+	third := s.rotate(second.Refresh) // still within the first token's grace period
 	err := s.tryRefresh(first.Refresh)
 	wantError(t, "a token two generations old", err, ErrGrant)
 	wantRejected(t, "a token two generations old", err, realm.Reuse)
@@ -38,9 +38,9 @@ func TestRefreshReplay(t *testing.T) {
 	wantRejected(t, "a session that was idle too long", s.tryRefresh(idle.Refresh), realm.SessionExpired)
 }
 
-// TestRefreshRetryGetsSameSuccessor: a client that never saw the answer comes back with its old token, at any time while the session lives,
-// also in another process, and goes on; so do two tabs of which each has the other's old token. When a successor was used, the
-// token before it ends the session.
+// A client that lost a response can retry with its old token while the session lives, even after a
+// restart. Two tabs that share a token also get the same successor. Once the successor has been
+// used, the old token revokes the session.
 func TestRefreshRetryGetsSameSuccessor(t *testing.T) {
 	s := openTestNode(t, nil)
 	first := s.logIn(ana)
@@ -74,9 +74,10 @@ func TestRefreshRetryGetsSameSuccessor(t *testing.T) {
 	s.wantValid("after a reuse", second.Access, false)
 }
 
-const racers = 32 // sessions at a time, which share the log's slots
+const racers = 32 // concurrent sessions, which share the log's slots
 
-// runRaces runs rounds of a race on many sessions at a time, each with luck of its own. DONGNE_SEEDS says how many in all, in fours (25).
+// runRaces calls round repeatedly in many goroutines, each with its own random source. The total
+// number of rounds is about four times DONGNE_SEEDS, which defaults to 25.
 func runRaces(t *testing.T, round func(ctx context.Context, rng *rand.Rand) error) {
 	t.Helper()
 	seed := testsize.Seed(t)
@@ -101,7 +102,7 @@ func runRaces(t *testing.T, round func(ctx context.Context, rng *rand.Rand) erro
 	}
 }
 
-// openSessionDirectly opens one for ana without a password, past the limit of sessions for one user.
+// openSessionDirectly opens a session for ana without checking a password.
 func (s *testNode) openSessionDirectly(ctx context.Context) (Pair, error) {
 
 	params, refresh := s.newSessionParams("", nil, fromIP(1))
@@ -112,8 +113,6 @@ func (s *testNode) openSessionDirectly(ctx context.Context) (Pair, error) {
 	return s.sessionTokens(result, refresh, nil)
 }
 
-// TestConcurrentRefreshesGetSameSuccessor: of several refreshes of one token at once all get the same successor, which is good, and there is no
-// other. DONGNE_SEEDS says in how many rounds.
 func TestConcurrentRefreshesGetSameSuccessor(t *testing.T) {
 	s := openTestNode(t, nil)
 	runRaces(t, func(ctx context.Context, rng *rand.Rand) error {
@@ -144,8 +143,8 @@ func TestConcurrentRefreshesGetSameSuccessor(t *testing.T) {
 	s.checkInvariants()
 }
 
-// TestRevocationWinsOverConcurrentRefresh: a refresh and the session's end at once, in either order: what is over stays over, and no
-// successor lives on. DONGNE_SEEDS says in how many rounds.
+// A refresh races with the revocation of its session. In either order, no token of the session is
+// valid afterwards.
 func TestRevocationWinsOverConcurrentRefresh(t *testing.T) {
 	s := openTestNode(t, nil)
 

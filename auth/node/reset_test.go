@@ -13,7 +13,7 @@ import (
 	"dongne/auth/realm"
 )
 
-// resetCode has root make a code for a user.
+// resetCode returns a reset code that the administrator root creates for a user.
 func (s *testNode) resetCode(user string, removeFactor bool) string {
 	s.t.Helper()
 	code, until, err := s.AddReset(s.t.Context(), AddReset{User: user, RemoveFactor: removeFactor, By: "root"}, fromIP(9))
@@ -23,7 +23,7 @@ func (s *testNode) resetCode(user string, removeFactor bool) string {
 	return code
 }
 
-// TestResetCodeSetsPasswordOnce: a code sets one password, ends all sessions, survives a restart, and is not in the log.
+// A code survives a restart, and is not stored in plain text. Using it revokes all sessions.
 func TestResetCodeSetsPasswordOnce(t *testing.T) {
 	s := openTestNode(t, nil)
 	before := s.logIn(ana)
@@ -55,8 +55,8 @@ func TestResetCodeSetsPasswordOnce(t *testing.T) {
 	s.checkInvariants()
 }
 
-// TestRejectedResetsAreIndistinguishable: all that can be wrong is one to the client, and costs the same: one hash and one entry of the log, in whose
-// audit trail is nothing of what was sent.
+// Every failure gives the same error and writes one log entry. The audit log does not contain the
+// input.
 func TestRejectedResetsAreIndistinguishable(t *testing.T) {
 	s := openTestNode(t, nil)
 	code := s.resetCode("bo", false)
@@ -79,7 +79,6 @@ func TestRejectedResetsAreIndistinguishable(t *testing.T) {
 	}
 }
 
-// TestConcurrentResetsWithOneCode: of many who use a code at once, one sets the password.
 func TestConcurrentResetsWithOneCode(t *testing.T) {
 	s := openTestNode(t, nil)
 	code := s.resetCode(ana, false)
@@ -88,7 +87,8 @@ func TestConcurrentResetsWithOneCode(t *testing.T) {
 	})
 }
 
-// TestResetAndSecondFactors: a second factor stays unless the code removes it, and who has one needs it to make codes, each of its codes once.
+// A reset keeps the second factor unless the code was created to remove it. An administrator with a
+// second factor needs an unused TOTP code to create a reset code.
 func TestResetAndSecondFactors(t *testing.T) {
 	s := openTestNode(t, nil)
 	s.enrollSecondFactor(ana)
@@ -115,7 +115,6 @@ func TestResetAndSecondFactors(t *testing.T) {
 	s.checkInvariants()
 }
 
-// TestWrongResetCodesAreThrottled: wrong codes are slowed like wrong passwords.
 func TestWrongResetCodesAreThrottled(t *testing.T) {
 	s := openTestNode(t, nil)
 	attemptsUntilThrottled(t, func(i int) error {
@@ -123,7 +122,7 @@ func TestWrongResetCodesAreThrottled(t *testing.T) {
 	})
 }
 
-// TestResetWorksWhileLoginIsThrottled: those who guess a password do not keep out who has a code, wherever he is.
+// Password guesses do not lock out a user who has a reset code, even at a new address.
 func TestResetWorksWhileLoginIsThrottled(t *testing.T) {
 	s := openTestNode(t, nil)
 	code := s.resetCode(ana, false)
@@ -132,7 +131,8 @@ func TestResetWorksWhileLoginIsThrottled(t *testing.T) {
 	wantError(t, "a log-in after it", s.tryLogIn(ana, otherPassword, 2), nil)
 }
 
-// cancelOnDeadline is the context of a client who goes away when his request is about to be written down: its deadline is asked for then.
+// A cancelOnDeadline is a context that cancels itself when its Deadline method is called. That
+// simulates a client that disconnects just before its request is written to the log.
 type cancelOnDeadline struct {
 	context.Context
 	cancel context.CancelFunc
@@ -143,7 +143,6 @@ func (l cancelOnDeadline) Deadline() (time.Time, bool) {
 	return l.Context.Deadline()
 }
 
-// TestDisconnectCountsAsFailedReset: who goes away before he is answered has tried a code.
 func TestDisconnectCountsAsFailedReset(t *testing.T) {
 	s := openTestNode(t, nil)
 	attemptsUntilThrottled(t, func(i int) error {
@@ -152,11 +151,12 @@ func TestDisconnectCountsAsFailedReset(t *testing.T) {
 	})
 }
 
-// TestAddResetWorksFromThrottledAddress: an administrator can help when many others have failed to log in from where he is.
+// An administrator can create a code from an address at which many other users have failed to log
+// in.
 func TestAddResetWorksFromThrottledAddress(t *testing.T) {
 	s := openTestNode(t, nil)
 	secret, _ := s.enrollSecondFactor("root")
-	s.clock.advance(30 * time.Second) // to the next code of the second factor
+	s.clock.advance(30 * time.Second) // advance to the next TOTP code
 	attemptsUntilThrottled(t, func(i int) error { return s.tryLogIn(fmt.Sprint("n", i), otherPassword, 1) })
 	_, _, err := s.AddReset(t.Context(), AddReset{User: ana, By: "root", Code: s.totpCode(secret)}, fromIP(1))
 	wantError(t, "a code, at an address that must wait", err, nil)

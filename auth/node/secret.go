@@ -11,7 +11,7 @@ import (
 	"dongne/auth/realm"
 )
 
-// A sealed secret begins with one of these.
+// The first byte of a stored secret is one of these marks.
 const (
 	plaintextMark = 0 // the secret itself follows
 	sealedMark    = 1 // a nonce and the AES-256-GCM ciphertext follow, with the label as additional data
@@ -19,7 +19,7 @@ const (
 
 // sealer encrypts the node's own secrets.
 type sealer struct {
-	aead cipher.AEAD // nil: they are stored unencrypted
+	aead cipher.AEAD // nil if secrets are stored unencrypted
 }
 
 func newSealer(secret []byte) sealer {

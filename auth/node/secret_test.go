@@ -16,7 +16,7 @@ import (
 	"dongne/internal/token"
 )
 
-// readAllFiles is everything under a folder.
+// readAllFiles returns the concatenated contents of all files under dir.
 func readAllFiles(t *testing.T, dir string) (all []byte) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(path string, d os.DirEntry, err error) error {
@@ -33,7 +33,7 @@ func readAllFiles(t *testing.T, dir string) (all []byte) {
 	return all
 }
 
-// privateKeys are the secrets of the node's own: its signing keys.
+// privateKeys returns the node's published signing keys in DER form.
 func (s *testNode) privateKeys() (secrets [][]byte) {
 	for _, k := range s.publishedKeys() {
 		der := must(must(s.loadSigner(k)).(*token.Private).Marshal())
@@ -50,19 +50,19 @@ func (s *testNode) enrollSecondFactor(user string) (secret []byte, codes []strin
 	return secret, must(s.ConfirmTOTP(s.t.Context(), user, s.totpCode(secret), fromIP(1)))
 }
 
-// totpCode is what an authenticator shows now.
+// totpCode returns the code that an authenticator app shows now.
 func (s *testNode) totpCode(secret []byte) string {
 	return password.TOTPCode(secret, password.TOTPStep(s.clock.now()))
 }
 
-// joseHeader is the JOSE header of a token.
+// joseHeader returns the decoded header of a token.
 func joseHeader(raw string) string {
 	head, _, _ := strings.Cut(raw, ".")
 	return string(must(base64.RawURLEncoding.DecodeString(head)))
 }
 
-// TestSecretsAtRest: passwords and tokens are never in the log or in a snapshot; private keys and secrets of second factors
-// are not with AUTH_KEY, and are without it, which shows that the test would find them.
+// Passwords and tokens are never stored. Private keys and TOTP secrets are stored in plain text
+// only without AUTH_KEY, which also shows that the test can find them.
 func TestSecretsAtRest(t *testing.T) {
 	for _, key := range []string{"", "a key of thirty-two bytes or more"} {
 		s := openTestNode(t, func(c *Config) {
@@ -102,7 +102,7 @@ func TestSecretsAtRest(t *testing.T) {
 	}
 }
 
-// TestOpenFailsWithWrongAuthKey: without the AUTH_KEY under which its keys were sealed a node does not start, and says which variable it is.
+// The error names the variable AUTH_KEY.
 func TestOpenFailsWithWrongAuthKey(t *testing.T) {
 	correctKey := []byte("the right key, which is long enough")
 	s := openTestNode(t, func(c *Config) { c.Secret = correctKey })
@@ -116,7 +116,7 @@ func TestOpenFailsWithWrongAuthKey(t *testing.T) {
 	s.wantValid("with the right key", p.Access, true)
 }
 
-// TestAuthKeyCanBeSetLater: AUTH_KEY can be set later; what lay open before still does.
+// Keys that were stored unencrypted stay usable, and new keys are encrypted.
 func TestAuthKeyCanBeSetLater(t *testing.T) {
 	s := openTestNode(t, nil)
 	p := s.logIn(ana)
@@ -128,8 +128,8 @@ func TestAuthKeyCanBeSetLater(t *testing.T) {
 	s.wantOpenError("AUTH_KEY")
 }
 
-// TestLoginRehashesWithCurrentPepper: a log-in moves a password from an old pepper to the first one; one whose pepper is gone does not count, and
-// tells nobody but the log.
+// A login moves a hash to the current pepper. If a hash's pepper is no longer configured, the login
+// fails with ErrPepper.
 func TestLoginRehashesWithCurrentPepper(t *testing.T) {
 	s := openTestNode(t, nil)
 	first := map[string][]byte{"p1": []byte("a pepper of enough bytes")}
@@ -157,7 +157,8 @@ func TestLoginRehashesWithCurrentPepper(t *testing.T) {
 	s.wantOpenError("PEPPERS")
 }
 
-// TestKeyRotation: a new key is published before it signs, and the one before until its last token has expired.
+// A new key is published before it signs. The old key stays published until its last token has
+// expired.
 func TestKeyRotation(t *testing.T) {
 	for _, alg := range []token.Alg{token.ES256, token.EdDSA} {
 		s := openTestNode(t, func(c *Config) { c.Alg = alg })
@@ -167,7 +168,7 @@ func TestKeyRotation(t *testing.T) {
 			}
 			return ids
 		}
-		// signed says by the set of keys alone whose key signed.
+		// signingKeyID returns the ID of the published key that signed p.
 		signingKeyID := func(p Pair) string {
 			for _, k := range must(s.Keys()) {
 				if strings.Contains(joseHeader(p.Access), k.ID) {
@@ -192,7 +193,7 @@ func TestKeyRotation(t *testing.T) {
 		if signingKeyID(s.logIn(ana)) != second {
 			t.Error("the new key does not sign after the verifiers' cache has expired")
 		}
-		s.clock.advance(realm.AccessLife - 2*time.Second) // tokens count in whole seconds
+		s.clock.advance(realm.AccessLife - 2*time.Second) // token times are whole seconds
 		s.wantValid("the last one of the old key", last.Access, true)
 		s.clock.advance(realm.Skew + 2*time.Second)
 		if got := kids(); len(got) != 1 || got[0] != second {

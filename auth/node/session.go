@@ -15,10 +15,11 @@ func (n *Node) Session(id realm.SessionID) (sess realm.Session, known bool) {
 // SessionStatus is the current state of a session or API key.
 type SessionStatus struct {
 	Active bool     // disabling or deleting a user ends all their sessions
-	Groups []string // that a new access token would have; none if it is not active
+	Groups []string // the groups that a new access token would have; nil if not active
 }
 
-// SessionStatus returns the status after everything that was acknowledged anywhere before the call.
+// SessionStatus returns a session's status. It reflects every write that any process acknowledged
+// before the call.
 func (n *Node) SessionStatus(ctx context.Context, id realm.SessionID) (SessionStatus, error) {
 	if err := n.CatchUp(ctx); err != nil {
 		return SessionStatus{}, err

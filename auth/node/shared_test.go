@@ -18,7 +18,7 @@ import (
 
 func storeOf(c etcdtest.Cluster) string { return "etcd://" + strings.Join(c.Endpoints(), ",") }
 
-// openThreeNodes brings up three nodes on one etcd, whose clocks stand still.
+// openThreeNodes starts three nodes with fake clocks on one etcd.
 func openThreeNodes(t *testing.T, configure func(c *Config)) []*testNode {
 	t.Helper()
 	cluster := etcdtest.Start(t, 1)
@@ -34,8 +34,8 @@ func openThreeNodes(t *testing.T, configure func(c *Config)) []*testNode {
 	return nodes
 }
 
-// TestWritesAreVisibleAtOtherProcesses: what is done at one process counts at once at the others: a log-in, a refresh, a revocation, a changed password,
-// a second factor, a sign-up.
+// Logins, refreshes, revocations, password changes and sign-ups at one process take effect
+// immediately at the others.
 func TestWritesAreVisibleAtOtherProcesses(t *testing.T) {
 	n := openThreeNodes(t, withMailer)
 	for i := range testsize.Fewer(20) {
@@ -72,7 +72,6 @@ func TestWritesAreVisibleAtOtherProcesses(t *testing.T) {
 	}
 }
 
-// TestRefreshAndRevokeAreOrderedAcrossProcesses: refreshes and ends of one session at different processes are in one order. DONGNE_SEEDS says in how many rounds.
 func TestRefreshAndRevokeAreOrderedAcrossProcesses(t *testing.T) {
 	n := openThreeNodes(t, nil)
 	runRaces(t, func(ctx context.Context, rng *rand.Rand) error {
@@ -82,7 +81,7 @@ func TestRefreshAndRevokeAreOrderedAcrossProcesses(t *testing.T) {
 		}
 		var pairs [3]Pair
 		var errs [3]error
-		revoker := rng.IntN(4) // one of them ends it instead, or none
+		revoker := rng.IntN(4) // this node revokes instead of refreshing; 3 means none
 		var group sync.WaitGroup
 		for i := range n {
 			group.Go(func() {
@@ -99,7 +98,8 @@ func TestRefreshAndRevokeAreOrderedAcrossProcesses(t *testing.T) {
 			switch {
 			case errs[i] == nil && i != revoker && (successor == "" || successor == pairs[i].Refresh):
 				successor = pairs[i].Refresh
-			case i != revoker && errors.Is(errs[i], ErrGrant) && revoker < len(n): // it came later
+			// The refresh came after the revocation.
+			case i != revoker && errors.Is(errs[i], ErrGrant) && revoker < len(n):
 			case i != revoker || errs[i] != nil:
 				return fmt.Errorf("process %d, end at %d: %q, %w", i, revoker, pairs[i].Refresh, errs[i])
 			}
@@ -121,7 +121,6 @@ func TestRefreshAndRevokeAreOrderedAcrossProcesses(t *testing.T) {
 	}
 }
 
-// TestRevocationReachesOtherVerifier: a revocation at one process reaches the verifier of another one.
 func TestRevocationReachesOtherVerifier(t *testing.T) {
 	n := openThreeNodes(t, nil)
 	p := n[0].logIn(ana)
@@ -133,8 +132,8 @@ func TestRevocationReachesOtherVerifier(t *testing.T) {
 	})
 }
 
-// TestStatusChangesAreShared: a position from one process is valid at the others, and a change at one
-// process wakes the followers of another.
+// A position from one process is valid at the others, and a change at one process wakes the
+// subscribers of another.
 func TestStatusChangesAreShared(t *testing.T) {
 	n := openThreeNodes(t, nil)
 	n[0].logIn(ana)

@@ -27,7 +27,7 @@ func (n *Node) snapshotPolicy() live.Snapshots {
 	}
 	deleted, pendingSnapshots := countDeleted(), 0
 	if deleted > 0 {
-		pendingSnapshots = 1 // the previous process may have stopped between the two
+		pendingSnapshots = 1 // the previous process may have stopped before the second snapshot
 	}
 	due := func(slots uint64, closing bool) bool {
 		if count := countDeleted(); count != deleted {

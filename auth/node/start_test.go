@@ -13,7 +13,7 @@ import (
 	"dongne/internal/token"
 )
 
-// TestClientCannotHaveUserID: a client cannot get the id of a user who was there before it, or its tokens would speak for him.
+// Otherwise, the client's tokens would act as the existing user.
 func TestClientCannotHaveUserID(t *testing.T) {
 	s := openTestNode(t, nil)
 	wantError(t, "sign up", s.SignUp(t.Context(), SignUp{Login: "mailer", Password: testPassword}, fromIP(1)), nil)
@@ -21,7 +21,7 @@ func TestClientCannotHaveUserID(t *testing.T) {
 	s.wantOpenError(`CLIENTS: "mailer"`)
 }
 
-// TestChangingAlgorithmRotatesKey: TOKEN_ALG also counts in a folder that has keys, as soon as verifiers have the new one.
+// A new TOKEN_ALG also applies to an existing store, once verifiers have the new key.
 func TestChangingAlgorithmRotatesKey(t *testing.T) {
 	s := openTestNode(t, nil)
 	old := s.logIn(ana)
@@ -39,7 +39,7 @@ func TestChangingAlgorithmRotatesKey(t *testing.T) {
 	}
 }
 
-// TestClockBehindLogIsReported: a log whose time is ahead, since some clock was, is told of: nothing expires in it.
+// Nothing expires while the log's time is ahead of the clock, so the node warns at startup.
 func TestClockBehindLogIsReported(t *testing.T) {
 	var lines bytes.Buffer
 	s := openTestNode(t, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&lines, nil)) })
@@ -56,7 +56,7 @@ func TestClockBehindLogIsReported(t *testing.T) {
 	}
 }
 
-// TestTokenRevocationsLeaveSpaceForLogouts: however many access tokens are revoked, log-outs find room, here and at the verifiers.
+// Revoked access tokens cannot fill the list of revocations, so sessions can always be revoked.
 func TestTokenRevocationsLeaveSpaceForLogouts(t *testing.T) {
 	s := openTestNode(t, nil)
 	p, last := s.logIn(ana), s.logIn(ana)
@@ -76,7 +76,7 @@ func TestTokenRevocationsLeaveSpaceForLogouts(t *testing.T) {
 	s.wantValid("logged out", p.Access, false)
 }
 
-// TestFileLogIsTrimmed: a log in files does not grow for ever, and what people had is there without its beginning.
+// Restarts trim the start of the log, and sessions survive that.
 func TestFileLogIsTrimmed(t *testing.T) {
 	s := openTestNode(t, nil)
 	p := s.logIn(ana)

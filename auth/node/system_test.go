@@ -12,16 +12,15 @@ import (
 	"dongne/internal/verify"
 )
 
-// TestLoginCostHidesUnknownUser: a log-in costs as much processor time for a user that there is not as for one that there is. What decides it is
-// that both do the same; the bounds are wide, and see a hash that is left out. The time itself would be that of whoever else uses
-// the machine.
+// A login takes about as much CPU time for an unknown user as for a known one. The bounds are wide,
+// but detect a skipped hash. Wall time would depend on the machine's load.
 func TestLoginCostHidesUnknownUser(t *testing.T) {
 
 	s := openTestNode(t, func(c *Config) { c.Hasher.Rounds = 10_000 })
 	var known, unknown time.Duration
 	for i := range 20 {
 		for login, cost := range map[string]*time.Duration{ana: &known, "nobody": &unknown} {
-			s.clock.advance(time.Hour) // so that nobody has to wait
+			s.clock.advance(time.Hour) // avoid the throttle
 			before := cpuTime(t)
 			_, err := s.LogIn(t.Context(), LogIn{Login: login, Password: otherPassword}, fromIP(1000+i))
 			*cost += cpuTime(t) - before
@@ -34,7 +33,7 @@ func TestLoginCostHidesUnknownUser(t *testing.T) {
 	}
 }
 
-// cpuTime is what this process has used.
+// cpuTime returns the CPU time that this process has used.
 func cpuTime(t *testing.T) time.Duration {
 	t.Helper()
 	var u syscall.Rusage
@@ -44,8 +43,8 @@ func cpuTime(t *testing.T) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// TestFeedWithoutLog: a process that cannot reach the shared log stops claiming that its feed is
-// complete, also to a verifier that reconnects. That takes 7 seconds of real time.
+// A process that cannot reach the shared log stops claiming that its feed is complete, also to a
+// verifier that reconnects. The test takes 7 seconds of real time.
 func TestFeedWithoutLog(t *testing.T) {
 	cluster := etcdtest.Start(t, 1)
 	s := openTestNode(t, func(c *Config) { c.Store, c.Now = storeOf(cluster), time.Now })
@@ -55,7 +54,7 @@ func TestFeedWithoutLog(t *testing.T) {
 	wantError(t, "pause", cluster.Pause(0), nil)
 	t.Cleanup(func() { cluster.Resume(0) })
 	testwait.Eventually(t, "the feed is incomplete", func() bool { return !s.RevocationsAfter(0).Complete })
-	// After 5 s of silence a verifier reconnects, and must not hear then that nothing is missing.
+	// A verifier reconnects after 5 seconds of silence, and must not get a confirmation then.
 	testwait.Eventually(t, "the verifier notices", func() bool { return v.Age() > 7*time.Second })
 	wantError(t, "resume", cluster.Resume(0), nil)
 	testwait.Eventually(t, "the feed is complete again", func() bool { return v.Age() < 2*time.Second })

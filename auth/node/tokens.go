@@ -155,8 +155,8 @@ func (n *Node) proposeGrant(ctx context.Context, req realm.Request) (realm.Resul
 	return result, err
 }
 
-// successorTokens returns the tokens that replace the token before. The refresh token is next, unless an
-// earlier request has already stored another successor.
+// successorTokens returns the tokens that replace the token previous. The refresh token is next,
+// unless an earlier request has already stored another successor.
 func (n *Node) successorTokens(result realm.Result, previous string, next realm.Token,
 	scope []string) (Pair, error) {
 	if result.Code == realm.Same {

@@ -15,8 +15,8 @@ var mailer = Client{ID: "mailer", Secret: strings.Repeat("m", 32), Scope: []stri
 
 func withMailer(c *Config) { c.Clients = []Client{mailer} }
 
-// TestServiceTokenScopeAndClientFailures: a client's token has the scope that it asked for, at most its own, and no session; the refusals of strangers
-// do not fill the log.
+// A service token has the requested scope, which must be within the client's, and no session.
+// Failed client authentications do not fill the log.
 func TestServiceTokenScopeAndClientFailures(t *testing.T) {
 	s := openTestNode(t, withMailer)
 	p := must(s.IssueServiceToken(t.Context(), "mailer", mailer.Secret, "mail", fromIP(1)))
@@ -46,7 +46,6 @@ func TestServiceTokenScopeAndClientFailures(t *testing.T) {
 	s.wantValid("revoked", p.Access, false)
 }
 
-// TestInvalidTokensWriteNothing: what anybody can make up does not reach the log.
 func TestInvalidTokensWriteNothing(t *testing.T) {
 	s := openTestNode(t, nil)
 	p := s.logIn(ana)
@@ -67,7 +66,6 @@ func TestInvalidTokensWriteNothing(t *testing.T) {
 	}
 }
 
-// TestIntrospection of an access token and a refresh token, as long as they count.
 func TestIntrospection(t *testing.T) {
 	s := openTestNode(t, withMailer)
 	p := s.logIn("root")
@@ -97,8 +95,8 @@ func TestIntrospection(t *testing.T) {
 	}
 }
 
-// TestClockJumpsKeepSessionsAndRevocations: when the clock is set, ahead and back, tokens that are given out from then on count by it, sessions go on,
-// and nothing that was revoked counts again.
+// After the clock jumps in either direction, new tokens are valid, sessions continue, and revoked
+// tokens stay revoked.
 func TestClockJumpsKeepSessionsAndRevocations(t *testing.T) {
 	s := openTestNode(t, nil)
 	p, untouched, loggedOut, revoked := s.logIn(ana), s.logIn("bo"), s.logIn("bo"), s.logIn("bo")
@@ -129,14 +127,14 @@ func TestClockJumpsKeepSessionsAndRevocations(t *testing.T) {
 	step(-time.Hour)
 }
 
-// importLegacy makes a token of the older system known.
+// importLegacy imports one legacy token.
 func (s *testNode) importLegacy(text, user string, expires time.Time) {
 	s.t.Helper()
 	s.apply(&realm.ImportLegacy{Tokens: []realm.LegacyToken{{Hash: realm.HashOf(text), User: user,
 		Expires: expires.UnixMilli()}}, By: "root"})
 }
 
-// TestLegacyTokenIsExchangedOnce: a token of the older system is exchanged once, though a retry gets the same; one that was revoked never is.
+// A retry gets the same refresh token. A revoked legacy token can never be exchanged.
 func TestLegacyTokenIsExchangedOnce(t *testing.T) {
 	s := openTestNode(t, nil)
 	const old = "0123456789abcdef"
@@ -174,12 +172,13 @@ func TestLegacyTokenIsExchangedOnce(t *testing.T) {
 	}
 }
 
-// TestMigrationKeepsUsersLoggedIn moves sessions of the older system through all stages and back: nobody has to log in again. DONGNE_SEEDS says how many, in tens (40).
+// This moves legacy sessions through all stages and back. The number of sessions is ten times
+// DONGNE_SEEDS, which defaults to 40.
 func TestMigrationKeepsUsersLoggedIn(t *testing.T) {
 	count := min(10*testsize.Number(t, "DONGNE_SEEDS", 40), 100_000)
 	s := openTestNode(t, nil)
 	legacyToken := func(i int) string { return fmt.Sprintf("%s-%08x", []string{"legacy", "a.j.wt"}[i%2], i) } // some have the form of a JWT
-	user := func(i int) string { return fmt.Sprint("m", i/2) }                                                // each has two
+	user := func(i int) string { return fmt.Sprint("m", i/2) }                                                // two tokens per user
 	for i := 0; i < count; i += realm.MaxRows {
 		req, users := &realm.ImportLegacy{By: "root"}, &realm.Seed{By: "root"}
 		for j := i; j < min(count, i+realm.MaxRows); j++ {
@@ -205,7 +204,7 @@ func TestMigrationKeepsUsersLoggedIn(t *testing.T) {
 	}
 	legacy := func(i int) Credentials { return Credentials{Legacy: legacyToken(i)} }
 	both := func(i int) Credentials { return Credentials{Legacy: legacyToken(i), Bearer: pairs[i].Access} }
-	half := func(i int) Credentials { // those who came back have a new token
+	half := func(i int) Credentials { // every second client has exchanged its token
 		if i%2 == 0 {
 			return both(i)
 		}
@@ -237,7 +236,7 @@ func TestMigrationKeepsUsersLoggedIn(t *testing.T) {
 	checkStage(realm.StageDual, 1, half)
 	exchange(1, 2)
 	checkStage(realm.StageNew, 1, both)
-	checkStage(realm.StageDual, 1, legacy) // back, at once
+	checkStage(realm.StageDual, 1, legacy) // roll back
 	checkStage(realm.StageLegacy, 1, legacy)
 	s.restart()
 	checkStage(realm.StageNew, 10, both)

@@ -10,7 +10,8 @@ import (
 	"dongne/auth/realm"
 )
 
-// checkClients refuses a client whose id is a user's: its tokens would speak for him everywhere.
+// checkClients fails if a client in CLIENTS has the ID of a user, because its tokens would then act
+// as that user.
 func (n *Node) checkClients() (err error) {
 	n.Read(func(s *realm.State) {
 		for _, c := range n.config.Clients {
@@ -23,7 +24,7 @@ func (n *Node) checkClients() (err error) {
 	return err
 }
 
-// checkName says what is wrong with a user's name; it may be empty.
+// checkName returns an error if a user's display name is invalid. The name may be empty.
 func checkName(name string) error {
 	if len(name) > realm.MaxNameBytes || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) {
 		return &password.WeakError{Field: "name", Code: "name-invalid",
@@ -50,8 +51,9 @@ func checkEmail(email string) error {
 	return nil
 }
 
-// CheckGroups says what is wrong with the groups of a user. As they become the scope of tokens, each is a scope-token of
-// RFC 6749, and all of them with spaces between are at most realm.ScopeBytesMax bytes.
+// CheckGroups returns an error if a user's groups are invalid. Groups become the scope of tokens,
+// so each must be a scope-token as in RFC 6749, and the space-separated list must fit in
+// realm.MaxScopeBytes.
 func CheckGroups(groups []string) error {
 	isForbidden := func(c rune) bool { return c <= ' ' || c >= 0x7f || c == '"' || c == '\\' }
 	for _, g := range groups {
