@@ -16,9 +16,9 @@ func TestDeleteAccountReauthenticatesAndErasesData(t *testing.T) {
 	old := s.logIn(ana)
 	s.clock.advance(maxRecentLoginAge + time.Second)
 	wantError(t, "without the password", s.DeleteAccount(t.Context(), ana, "", fromSession(old)), ErrLoginNotRecent)
-	wantError(t, "with a wrong one", s.DeleteAccount(t.Context(), ana, otherPassword, fromSession(old)), ErrCredentials)
-	wantError(t, "after a log-in", s.DeleteAccount(t.Context(), ana, "", fromSession(s.logIn(ana))), nil)
-	wantError(t, "to refresh her session", s.tryRefresh(old.Refresh), ErrGrant)
+	wantError(t, "with a wrong password", s.DeleteAccount(t.Context(), ana, otherPassword, fromSession(old)), ErrCredentials)
+	wantError(t, "after a recent login", s.DeleteAccount(t.Context(), ana, "", fromSession(s.logIn(ana))), nil)
+	wantError(t, "refresh after the deletion", s.tryRefresh(old.Refresh), ErrGrant)
 	wantError(t, "bo, with his password", s.DeleteAccount(t.Context(), "bo", testPassword, fromIP(1)), nil)
 
 	s.restart()
@@ -30,9 +30,9 @@ func TestDeleteAccountReauthenticatesAndErasesData(t *testing.T) {
 	s.reopen() // SEED still lists the deleted users
 	s.clock.advance(time.Hour)
 	s.logIn("root")
-	wantError(t, "somebody else signs up", s.SignUp(t.Context(), SignUp{Login: ana, Password: testPassword}, fromIP(2)), nil)
+	wantError(t, "a new user signs up with the login", s.SignUp(t.Context(), SignUp{Login: ana, Password: testPassword}, fromIP(2)), nil)
 	if id := s.UserID(ana); id == ana || id == "" {
-		t.Errorf("who has the login now has the id %q", id)
+		t.Errorf("the new user has the ID %q, want a generated one", id)
 	}
 	s.checkInvariants()
 }
@@ -48,7 +48,7 @@ func TestAppSessionIsNotARecentLogin(t *testing.T) {
 	from := fromIP(1)
 	from.Session = app.Session
 	wantError(t, "without the password", s.DeleteAccount(t.Context(), ana, "", from), ErrLoginNotRecent)
-	wantError(t, "with it", s.DeleteAccount(t.Context(), ana, testPassword, from), nil)
+	wantError(t, "with the password", s.DeleteAccount(t.Context(), ana, testPassword, from), nil)
 }
 
 // The login behind a legacy token can be as old as the token.
@@ -56,7 +56,7 @@ func TestLegacySessionIsNotARecentLogin(t *testing.T) {
 	s := openTestNode(t, nil)
 	s.importLegacy("old", ana, testStart.Add(time.Hour))
 	p := must(s.Exchange(t.Context(), "old", fromIP(1)))
-	wantError(t, "to leave with it", s.DeleteAccount(t.Context(), ana, "", fromSession(p)), ErrLoginNotRecent)
+	wantError(t, "DeleteAccount without the password", s.DeleteAccount(t.Context(), ana, "", fromSession(p)), ErrLoginNotRecent)
 }
 
 func TestChangingLoginOrEmailNeedsReauthentication(t *testing.T) {
@@ -68,10 +68,10 @@ func TestChangingLoginOrEmailNeedsReauthentication(t *testing.T) {
 	wantError(t, "a name", change(Profile{Name: &name}, ""), nil)
 	wantError(t, "a login without the password", change(Profile{Login: &login}, ""), ErrLoginNotRecent)
 	wantError(t, "an address without the password", change(Profile{Email: &email}, ""), ErrLoginNotRecent)
-	wantError(t, "both with it", change(Profile{Login: &login, Email: &email}, testPassword), nil)
-	wantRejected(t, "another's login", change(Profile{Login: &taken}, testPassword), realm.LoginTaken)
+	wantError(t, "a login and an address with the password", change(Profile{Login: &login, Email: &email}, testPassword), nil)
+	wantRejected(t, "another user's login", change(Profile{Login: &taken}, testPassword), realm.LoginTaken)
 	s.logIn("anna")
 	if u := s.User(ana); u.Name != name || u.Login != "anna" || u.Methods.EnteredEmail() != email {
-		t.Errorf("she is %+v", u)
+		t.Errorf("user = %+v, want the new name, login and e-mail address", u)
 	}
 }

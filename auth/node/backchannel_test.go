@@ -140,7 +140,7 @@ func TestLogoutIsRetriedWithBackoff(t *testing.T) {
 			time.Sleep(5 * time.Minute)
 			attempts := apps.received("shop")
 			if len(attempts) < 9 || len(apps.received("elsewhere")) > 0 {
-				t.Fatalf("status %d: %d attempts, or a redirect was followed", status, len(attempts))
+				t.Fatalf("status %d: got %d attempts, want at least 9 and no redirect followed", status, len(attempts))
 			}
 			for i, next := range attempts[1:] {
 				delay, longest := next.at.Sub(attempts[i].at), min(time.Second<<i, time.Minute)
@@ -157,7 +157,7 @@ func TestLogoutIsRetriedWithBackoff(t *testing.T) {
 			s.wantLogoutMetric(`total{outcome="delivered"} 1`)
 			last := apps.received("shop")[len(apps.received("shop"))-1]
 			if last.Expires != s.Now().Add(2*time.Minute).Unix() {
-				t.Errorf("the last token expires at %d, but it is %d", last.Expires, s.Now().Unix())
+				t.Errorf("the last token expires at %d, want 2 minutes after %d", last.Expires, s.Now().Unix())
 			}
 		})
 	}
@@ -256,7 +256,7 @@ func TestAnotherProcessDeliversLogout(t *testing.T) {
 	n[0].logInToApp("shop")
 	n[0].endSessions()
 	n[0].close()
-	wantError(t, "fresh", n[1].CatchUp(t.Context()), nil)
+	wantError(t, "CatchUp", n[1].CatchUp(t.Context()), nil)
 	apps.respond("shop", 200)
 	testwait.Eventually(t, "another process delivers the logout", func() bool {
 		delivered := n[1].logouts.delivered.Load() + n[2].logouts.delivered.Load()

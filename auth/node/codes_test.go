@@ -34,7 +34,7 @@ func TestLoginCodeWorksOnceAtAnyProcess(t *testing.T) {
 			firstUser = p.User
 		}
 		if p.User != firstUser {
-			t.Errorf("log-in %d is that of %s, the first that of %s", i, p.User, firstUser)
+			t.Errorf("login %d has user %s, want %s as in the first login", i, p.User, firstUser)
 		}
 		_, err := c.LogInByCode(t.Context(), proof, fromIP(1))
 		wantError(t, "log in again with the same code", err, ErrCode)

@@ -34,7 +34,8 @@ const UserInfoPath = "/userinfo"
 func GrantableScope(app *realm.Client, u *realm.User, requested []string) []string {
 	var granted []string
 	for _, s := range requested {
-		if !slices.Contains(granted, s) && (slices.Contains(IdentityScopes, s) || app.FirstParty && slices.Contains(u.Groups, s)) {
+		allowed := slices.Contains(IdentityScopes, s) || app.FirstParty && slices.Contains(u.Groups, s)
+		if allowed && !slices.Contains(granted, s) {
 			granted = append(granted, s)
 		}
 	}
@@ -69,8 +70,9 @@ func (n *Node) Redeem(ctx context.Context, app realm.Client, req Redemption, fro
 	if err != nil {
 		return Pair{}, err
 	}
-	if !unused && !used || unused && (g.Client != app.ID || g.Redirect != req.Redirect || !verifyPKCE(req.Verifier, g.Challenge)) {
-		return Pair{}, ErrGrant // what anybody can make up does not reach the log
+	matches := g.Client == app.ID && g.Redirect == req.Redirect && verifyPKCE(req.Verifier, g.Challenge)
+	if !unused && !used || unused && !matches {
+		return Pair{}, ErrGrant // a guessed code must not cause a log entry
 	}
 	if unused && !app.FirstParty && n.consentWithdrawn(&g) {
 		return Pair{}, ErrGrant

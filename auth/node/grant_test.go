@@ -19,12 +19,12 @@ func TestAuthorizationCodeWorksOnceAcrossProcesses(t *testing.T) {
 	code := must(n[1].Grant(t.Context(), grant, true, fromIP(1)))
 	redeemed := must(n[2].Redeem(t.Context(), app, Redemption{Code: code}, fromIP(1)))
 	if hint, _ := n[0].ParseHint(redeemed.ID); !hint.Verified || hint.User != ana || hint.Client != "shop" {
-		t.Errorf("ParseHint returned %+v", hint)
+		t.Errorf("ParseHint = %+v, want a verified hint for ana and shop", hint)
 	}
 	next := must(n[0].RefreshFor(t.Context(),
 		RefreshRequest{Token: redeemed.Refresh, Client: "shop", Secret: secret}, fromIP(1)))
 	if next.ID == "" || next.Scope != "openid" {
-		t.Errorf("refreshed: %+v", next)
+		t.Errorf("RefreshFor = %+v, want an ID token and the scope openid", next)
 	}
 
 	code = must(n[1].Grant(t.Context(), grant, false, fromIP(1)))

@@ -16,7 +16,7 @@ func TestIdentifyBrowser(t *testing.T) {
 		t.Helper()
 		caller, err := s.Identify(t.Context(), "shop", Credentials{Cookie: cookies})
 		if caller.User != user || (err == nil) != (user != "") {
-			t.Errorf("%s: %+v, %v; want %q", label, caller, err, user)
+			t.Errorf("%s: Identify = %+v, %v; want user %q", label, caller, err, user)
 		}
 		if err != nil {
 			wantError(t, label, err, ErrUnidentified)
@@ -30,18 +30,18 @@ func TestIdentifyBrowser(t *testing.T) {
 	wantUser("weeks later", session.Tokens{Access: first.Access, Refresh: first.Refresh}, ana)
 	wantUser("weeks later, without the refresh token", session.Tokens{Access: first.Access}, "")
 	second := s.rotate(first.Refresh) // the checks have not rotated it
-	wantUser("the token before", session.Tokens{Refresh: first.Refresh}, ana)
+	wantUser("the previous token", session.Tokens{Refresh: first.Refresh}, ana)
 	third := s.rotate(second.Refresh)
-	wantUser("one that is older", session.Tokens{Refresh: first.Refresh}, "")
-	wantUser("the current one, after that", session.Tokens{Refresh: third.Refresh}, ana)
+	wantUser("an older token", session.Tokens{Refresh: first.Refresh}, "")
+	wantUser("the current token, after an older one was checked", session.Tokens{Refresh: third.Refresh}, ana)
 	forged, _ := realm.ParseToken(third.Refresh)
 	forged[len(forged)-1] ^= 1
-	wantUser("a forged one", session.Tokens{Refresh: forged.String()}, "")
+	wantUser("a forged token", session.Tokens{Refresh: forged.String()}, "")
 	wantUser("nonsense", session.Tokens{Access: "x", Refresh: "x"}, "")
 	wantUser("nothing", session.Tokens{}, "")
 	both := Credentials{Bearer: "x", Cookie: session.Tokens{Refresh: third.Refresh}}
 	if caller, err := s.Identify(t.Context(), "shop", both); err == nil {
-		t.Errorf("a bad token beside a good session: %+v", caller)
+		t.Errorf("Identify with an invalid bearer token and valid cookies = %+v, want an error", caller)
 	}
 	s.revoke(third.Refresh)
 	wantUser("after the logout", session.Tokens{Access: third.Access, Refresh: third.Refresh}, "")

@@ -44,19 +44,20 @@ func TestSignUpValidatesAndHidesTakenLogins(t *testing.T) {
 		before := s.slotCount()
 		err := s.SignUp(t.Context(), test.req, fromIP(i))
 		var weak *password.WeakError
-		if errors.As(err, &weak); (err == nil) != (test.code == "") || weak != nil && weak.Code != test.code {
-			t.Errorf("sign-up %d: %v, want %q", i, err, test.code)
+		errors.As(err, &weak)
+		if (err == nil) != (test.code == "") || weak != nil && weak.Code != test.code {
+			t.Errorf("case %d: SignUp = %v, want the error code %q", i, err, test.code)
 		}
 		if n := s.slotCount() - before; test.code == "" && n != 1 || test.code != "" && n != 0 {
-			t.Errorf("sign-up %d wrote %d slots", i, n)
+			t.Errorf("case %d: SignUp wrote %d slots, want 1 for a valid request and 0 otherwise", i, n)
 		}
 	}
 	if id := s.logIn("new").User; id != "new" {
-		t.Errorf("new has the id %q", id)
+		t.Errorf("the user new has the ID %q, want the login", id)
 	}
 	for _, login := range []string{"mail@example.com", " Mailer "} {
 		if id := s.logIn(login).User; !strings.HasPrefix(id, "u_") {
-			t.Errorf("%s has the id %q", login, id)
+			t.Errorf("%s has the ID %q, want a generated one", login, id)
 		}
 	}
 	wantError(t, "the password of a later sign-up", s.tryLogIn(ana, otherPassword, 2), ErrCredentials)
@@ -73,19 +74,19 @@ func TestRejectedLoginsAreIndistinguishable(t *testing.T) {
 		_, err := s.LogIn(t.Context(), req, fromIP(100+i))
 		wantError(t, fmt.Sprint("log-in ", i), err, ErrCredentials)
 		if err == nil || err.Error() != ErrCredentials.Error() {
-			t.Errorf("log-in %d says %v", i, err)
+			t.Errorf("case %d: LogIn = %v, want exactly the text of ErrCredentials", i, err)
 		}
 		if n := s.slotCount() - before; n != 1 {
-			t.Errorf("log-in %d wrote %d slots", i, n)
+			t.Errorf("case %d: LogIn wrote %d slots, want 1", i, n)
 		}
 	}
 	events := s.events("")
 	if len(events) < 9 {
-		t.Errorf("%d events", len(events))
+		t.Errorf("got %d audit events, want at least 9", len(events))
 	}
 	for _, e := range events {
 		if text := fmt.Sprintf("%+v", e); strings.Contains(text, "heron") || strings.Contains(text, "magpie") || strings.Contains(text, "nobody") {
-			t.Errorf("the audit trail has what was typed: %s", text)
+			t.Errorf("an audit event contains the typed login or password: %s", text)
 		}
 	}
 }
@@ -103,15 +104,15 @@ func TestPasswordChange(t *testing.T) {
 	wantError(t, "with a wrong password", change(otherPassword, "six white swans rest"), ErrCredentials)
 	var weak *password.WeakError
 	if err := change(testPassword, "short"); !errors.As(err, &weak) || weak.Field != "new_password" {
-		t.Errorf("to a short one: %v", err)
+		t.Errorf("SetPassword with a short password = %v, want a WeakError for new_password", err)
 	}
 	wantError(t, "change", change(testPassword, otherPassword), nil)
 	s.wantValid("the session that changed it", p.Access, true)
 	s.wantValid("another session", otherSession.Access, false)
 	wantError(t, "another session's refresh", s.tryRefresh(otherSession.Refresh), ErrGrant)
 	_, err := s.Exchange(t.Context(), "an old session", fromIP(1))
-	wantError(t, "a token of the older system", err, ErrGrant)
-	wantError(t, "the password of before", s.tryLogIn(ana, testPassword, 1), ErrCredentials)
+	wantError(t, "a legacy token", err, ErrGrant)
+	wantError(t, "the old password", s.tryLogIn(ana, testPassword, 1), ErrCredentials)
 	wantOneSuccess(t, "changes from one password", 8, ErrCredentials, func(i int) error {
 		err := change(otherPassword, fmt.Sprintf("%d more birds by the lake", i))
 		// Another change won after this one checked the password.
@@ -156,7 +157,7 @@ func TestPasswordGuessingIsThrottled(t *testing.T) {
 		var wait *ThrottledError
 		if errors.As(err, &wait) {
 			if wait.Wait <= 0 || wait.Wait > 15*time.Minute {
-				t.Fatalf("a wait of %v", wait.Wait)
+				t.Fatalf("Wait = %v, want more than 0 and at most 15 minutes", wait.Wait)
 			}
 			return true
 		}
@@ -170,7 +171,7 @@ func TestPasswordGuessingIsThrottled(t *testing.T) {
 		}
 	}
 	if admitted < 50 || admitted > 120 {
-		t.Errorf("one address tried %d users at once", admitted)
+		t.Errorf("%d guesses from one address were admitted, want 50 to 120", admitted)
 	}
 	admitted = 0
 	for i := range 1000 {
@@ -179,13 +180,13 @@ func TestPasswordGuessingIsThrottled(t *testing.T) {
 		}
 	}
 	if admitted < 5 || admitted > 20 {
-		t.Errorf("a thousand addresses tried one user %d times at once", admitted)
+		t.Errorf("%d guesses for one user were admitted, want 5 to 20", admitted)
 	}
 	s.logIn(ana)
 	err := s.tryLogIn(ana, testPassword, 3)
 	var wait *ThrottledError
 	if !errors.As(err, &wait) {
-		t.Errorf("from a new address in the middle of an attack: %v", err)
+		t.Errorf("LogIn from a new address during the attack = %v, want a ThrottledError", err)
 	}
 	s.restart()
 	for i := range 1000 {
@@ -193,7 +194,7 @@ func TestPasswordGuessingIsThrottled(t *testing.T) {
 	}
 	s.logIn(ana)
 	s.clock.advance(15 * time.Minute)
-	wantError(t, "from a new address when it is over", s.tryLogIn(ana, testPassword, 3), nil)
+	wantError(t, "from a new address after the attack", s.tryLogIn(ana, testPassword, 3), nil)
 }
 
 func TestIdenticalConcurrentLoginsAreNotThrottled(t *testing.T) {
@@ -205,7 +206,7 @@ func TestIdenticalConcurrentLoginsAreNotThrottled(t *testing.T) {
 		wg.Go(func() {
 			p, err := s.LogIn(t.Context(), LogIn{Login: ana, Password: testPassword}, fromIP(5))
 			if err != nil {
-				t.Errorf("one of %d log-ins: %v", workers, err)
+				t.Errorf("one of %d concurrent logins failed: %v", workers, err)
 			}
 			sessions <- p.Session
 		})
@@ -217,7 +218,7 @@ func TestIdenticalConcurrentLoginsAreNotThrottled(t *testing.T) {
 		distinct[id] = true
 	}
 	if len(distinct) != workers {
-		t.Errorf("%d sessions of %d log-ins", len(distinct), workers)
+		t.Errorf("got %d distinct sessions, want %d", len(distinct), workers)
 	}
 }
 
@@ -238,9 +239,9 @@ func TestSignUpsAreThrottled(t *testing.T) {
 		return s.SignUp(t.Context(), SignUp{Login: fmt.Sprint("n", i), Password: testPassword}, fromIP(7))
 	})
 	if n > 20 {
-		t.Errorf("%d sign-ups at once from one address", n)
+		t.Errorf("%d sign-ups from one address were admitted, want at most 20", n)
 	}
 	if text := (&ThrottledError{time.Millisecond}).Error(); !strings.HasSuffix(text, "in 1s") {
-		t.Errorf("who must wait a little is told: %s", text)
+		t.Errorf("the error for a wait of 1 ms is %q, want it rounded up to 1s", text)
 	}
 }

@@ -30,8 +30,8 @@ type sharedLogin struct {
 func (t *loginGroup) join(key [sha256.Size]byte) (shared *sharedLogin, first bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if shared = t.attempts[key]; shared != nil {
-		return shared, false
+	if running := t.attempts[key]; running != nil {
+		return running, false
 	}
 	if t.attempts == nil {
 		t.attempts = map[[sha256.Size]byte]*sharedLogin{}
@@ -69,8 +69,9 @@ func (n *Node) LogIn(ctx context.Context, req LogIn, from Requester) (Pair, erro
 		switch {
 		case shared.err == nil:
 			return n.openSession(ctx, shared.request, from)
-		case !errors.Is(shared.err, context.Canceled) && !errors.Is(shared.err, context.DeadlineExceeded): // or its client has gone, and this one has not
+		case !errors.Is(shared.err, context.Canceled) && !errors.Is(shared.err, context.DeadlineExceeded):
 			return Pair{}, shared.err
 		}
+		// The first login's client has disconnected, but this one has not, so try again.
 	}
 }

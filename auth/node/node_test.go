@@ -180,7 +180,7 @@ func fromSession(p Pair) Requester {
 func (s *testNode) wantValid(label string, access string, valid bool) {
 	s.t.Helper()
 	if _, err := s.Verify(s.t.Context(), access); (err == nil) != valid {
-		s.t.Errorf("%s: Verify = %v, want a good token: %v", label, err, valid)
+		s.t.Errorf("%s: Verify = %v, want valid = %v", label, err, valid)
 	}
 }
 
@@ -208,7 +208,7 @@ func wantOneSuccess(t *testing.T, label string, times int, loserErr error, call 
 		}
 	}
 	if succeeded != 1 {
-		t.Errorf("%s: %d of %d were done, want 1", label, succeeded, times)
+		t.Errorf("%s: %d of %d calls succeeded, want 1", label, succeeded, times)
 	}
 }
 

@@ -26,7 +26,7 @@ func TestStoredSocialLogin(t *testing.T) {
 			`{"Name":"Kim","Username":"kim","Email":"k@example.com","Proven":true}`},
 	} {
 		if got := string(must(json.Marshal(test.value))); got != test.want {
-			t.Errorf("got %s, want %s", got, test.want)
+			t.Errorf("json.Marshal = %s, want %s", got, test.want)
 		}
 	}
 }

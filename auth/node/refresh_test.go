@@ -49,26 +49,26 @@ func TestRefreshRetryGetsSameSuccessor(t *testing.T) {
 		s.clock.advance(later - realm.Grace/2)
 		s.restart()
 		if retry := s.rotate(first.Refresh); retry.Refresh != lost.Refresh {
-			t.Errorf("back after %v: another successor", later)
+			t.Errorf("a retry after %v got a different successor, want the same", later)
 		}
 	}
 	second := s.rotate(lost.Refresh)
 	s.clock.advance(time.Hour)
 	if retry := s.rotate(lost.Refresh); retry.Refresh != second.Refresh {
-		t.Error("the second answer was lost, too: another successor")
+		t.Error("a retry of the second refresh got a different successor, want the same")
 	}
 	for range 3 { // two tabs
 		next := s.rotate(second.Refresh)
 		s.clock.advance(time.Hour)
 		if other := s.rotate(second.Refresh); other.Refresh != next.Refresh {
-			t.Error("two tabs have two successors")
+			t.Error("two tabs got different successors, want the same")
 		}
 		second = next
 	}
 	late := s.events("refresh-late")
 	if want := 2 + 1 + 3; len(late) != want || late[want-1].User != ana || late[want-1].Address != fromIP(1).IP() ||
 		late[want-1].Detail != "generation 1" {
-		t.Errorf("the audit trail has %+v, want %d", late, want)
+		t.Errorf("refresh-late events = %+v, want %d", late, want)
 	}
 	wantRejected(t, "a token whose successor was used", s.tryRefresh(lost.Refresh), realm.Reuse)
 	s.wantValid("after a reuse", second.Access, false)
@@ -128,7 +128,7 @@ func TestConcurrentRefreshesGetSameSuccessor(t *testing.T) {
 		group.Wait()
 		for i := range pairs {
 			if errs[i] != nil || pairs[i].Refresh != pairs[0].Refresh {
-				return fmt.Errorf("%d refreshes at once: %q and %q, %w", len(pairs), pairs[0].Refresh, pairs[i].Refresh, errs[i])
+				return fmt.Errorf("%d concurrent refreshes returned %q and %q, want the same successor: %w", len(pairs), pairs[0].Refresh, pairs[i].Refresh, errs[i])
 			}
 			if _, err := s.Verify(ctx, pairs[i].Access); err != nil {
 				return err
@@ -136,7 +136,7 @@ func TestConcurrentRefreshesGetSameSuccessor(t *testing.T) {
 		}
 		next, err := s.Refresh(ctx, pairs[0].Refresh, fromIP(1))
 		if err != nil {
-			return fmt.Errorf("the successor of all: %w", err)
+			return fmt.Errorf("refresh with the shared successor: %w", err)
 		}
 		return s.Revoke(ctx, next.Refresh, fromIP(1))
 	})
@@ -167,7 +167,7 @@ func TestRevocationWinsOverConcurrentRefresh(t *testing.T) {
 		group.Go(calls[1])
 		group.Wait()
 		if revokeErr != nil || refreshErr != nil && !errors.Is(refreshErr, ErrGrant) {
-			return fmt.Errorf("end: %w, refresh: %w", revokeErr, refreshErr)
+			return fmt.Errorf("Revoke = %w, Refresh = %w; want nil, and nil or ErrGrant", revokeErr, refreshErr)
 		}
 
 		for _, pair := range []Pair{p, next} {
@@ -175,10 +175,10 @@ func TestRevocationWinsOverConcurrentRefresh(t *testing.T) {
 				continue
 			}
 			if _, err := s.Verify(ctx, pair.Access); err == nil {
-				return errors.New("an access token of a session that has ended is good")
+				return errors.New("an access token of the revoked session is still valid")
 			}
 			if _, err := s.Refresh(ctx, pair.Refresh, fromIP(1)); !errors.Is(err, ErrGrant) {
-				return fmt.Errorf("a refresh token of a session that has ended: %w", err)
+				return fmt.Errorf("Refresh of the revoked session = %w, want ErrGrant", err)
 			}
 		}
 		return nil

@@ -18,7 +18,7 @@ func (s *testNode) resetCode(user string, removeFactor bool) string {
 	s.t.Helper()
 	code, until, err := s.AddReset(s.t.Context(), AddReset{User: user, RemoveFactor: removeFactor, By: "root"}, fromIP(9))
 	if err != nil || !until.Equal(s.clock.now().Add(time.Hour)) {
-		s.t.Fatalf("a code for %s is good until %v, %v", user, until, err)
+		s.t.Fatalf("AddReset(%s) expires at %v with error %v, want an hour from now and nil", user, until, err)
 	}
 	return code
 }
@@ -33,25 +33,25 @@ func TestResetCodeSetsPasswordOnce(t *testing.T) {
 	replaced, code := s.resetCode(ana, false), s.resetCode(ana, false)
 	s.close()
 	if all := readAllFiles(t, s.config.Dir); !bytes.Contains(all, []byte(ana)) || bytes.Contains(all, []byte(code)) {
-		t.Error("the code is in the log, or this test finds nothing there")
+		t.Error("the stored files must contain the login, but not the reset code")
 	}
 	s.reopen()
 	wantError(t, "a code that was replaced", reset(replaced, otherPassword), ErrReset)
 	var weak *password.WeakError
 	if err := reset(code, "short"); !errors.As(err, &weak) || weak.Field != "new_password" {
-		t.Errorf("to a short password: %v", err)
+		t.Errorf("ResetPassword with a short password = %v, want a WeakError for new_password", err)
 	}
 	wantError(t, "a code, as people type it", reset(strings.ToUpper(strings.ReplaceAll(code, "-", " ")), otherPassword), nil)
 	wantError(t, "a code that was used", reset(code, testPassword), ErrReset)
-	s.wantValid("a session of before", before.Access, false)
-	wantError(t, "the password of before", s.tryLogIn(ana, testPassword, 1), ErrCredentials)
+	s.wantValid("a session from before the reset", before.Access, false)
+	wantError(t, "the old password", s.tryLogIn(ana, testPassword, 1), ErrCredentials)
 	wantError(t, "the new password", s.tryLogIn(ana, otherPassword, 1), nil)
 
 	code = s.resetCode(ana, false)
 	s.clock.advance(time.Hour)
-	wantError(t, "a code of an hour ago", reset(code, testPassword), ErrReset)
+	wantError(t, "an expired code", reset(code, testPassword), ErrReset)
 	_, _, err := s.AddReset(t.Context(), AddReset{User: "nobody", By: "root"}, fromIP(9))
-	wantRejected(t, "a code for nobody", err, realm.UserUnknown)
+	wantRejected(t, "a code for an unknown user", err, realm.UserUnknown)
 	s.checkInvariants()
 }
 
@@ -67,15 +67,15 @@ func TestRejectedResetsAreIndistinguishable(t *testing.T) {
 		before := s.slotCount()
 		err := s.ResetPassword(t.Context(), req, fromIP(100+i))
 		if !errors.Is(err, ErrReset) || err.Error() != ErrReset.Error() {
-			t.Errorf("reset %d: %v", i, err)
+			t.Errorf("case %d: ResetPassword = %v, want exactly ErrReset", i, err)
 		}
 		if n := s.slotCount() - before; n != 1 {
-			t.Errorf("reset %d wrote %d slots", i, n)
+			t.Errorf("case %d: ResetPassword wrote %d slots, want 1", i, n)
 		}
 	}
 	events := s.events(realm.EventResetRefused)
 	if text := fmt.Sprintf("%+v", events); len(events) != 8 || strings.Contains(text, code) || strings.Contains(text, "nobody") {
-		t.Errorf("the audit trail: %s", text)
+		t.Errorf("audit events = %s, want 8 without the code or the unknown login", text)
 	}
 }
 
@@ -159,5 +159,5 @@ func TestAddResetWorksFromThrottledAddress(t *testing.T) {
 	s.clock.advance(30 * time.Second) // advance to the next TOTP code
 	attemptsUntilThrottled(t, func(i int) error { return s.tryLogIn(fmt.Sprint("n", i), otherPassword, 1) })
 	_, _, err := s.AddReset(t.Context(), AddReset{User: ana, By: "root", Code: s.totpCode(secret)}, fromIP(1))
-	wantError(t, "a code, at an address that must wait", err, nil)
+	wantError(t, "AddReset from a throttled address", err, nil)
 }

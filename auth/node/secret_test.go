@@ -78,11 +78,11 @@ func TestSecretsAtRest(t *testing.T) {
 		s.close() // stores a snapshot too
 		all := readAllFiles(t, s.config.Dir)
 		if !bytes.Contains(all, []byte(ana)) {
-			t.Fatal("the log is written in a way in which this test finds nothing")
+			t.Fatal("the stored files do not contain the login, so this test cannot find secrets in them")
 		}
 		for i, secret := range nodeSecrets {
 			if found := bytes.Contains(all, secret); found != (key == "") {
-				t.Errorf("AUTH_KEY %q: secret %d is in the log: %v", key, i, found)
+				t.Errorf("AUTH_KEY %q: secret %d is stored in plain text = %v, want that only without a key", key, i, found)
 			}
 		}
 		neverStored := map[string][]byte{"password": []byte(testPassword), "key": []byte("a key of thirty-two bytes or more"), "recovery code": []byte(codes[0]),
@@ -90,7 +90,7 @@ func TestSecretsAtRest(t *testing.T) {
 		for _, text := range []string{p.Refresh, next.Refresh} {
 			raw, ok := realm.ParseToken(text)
 			if !ok {
-				t.Fatalf("no refresh token: %q", text)
+				t.Fatalf("ParseToken(%q) = false, want true", text)
 			}
 			neverStored["refresh token "+text[:12]], neverStored["raw refresh token "+text[:12]] = []byte(text), raw[20:36]
 		}
@@ -122,7 +122,7 @@ func TestAuthKeyCanBeSetLater(t *testing.T) {
 	p := s.logIn(ana)
 	s.config.Secret = []byte("a key of thirty-two bytes or more")
 	s.restart()
-	s.wantValid("from before", p.Access, true)
+	s.wantValid("a token from before AUTH_KEY was set", p.Access, true)
 	must(s.RotateKey(t.Context(), "root"))
 	s.config.Secret = nil
 	s.wantOpenError("AUTH_KEY")
@@ -139,14 +139,14 @@ func TestLoginRehashesWithCurrentPepper(t *testing.T) {
 	before := s.User(ana).Password
 	s.logIn(ana)
 	if after := s.User(ana).Password; before == after || !strings.Contains(after, "p=p1") {
-		t.Errorf("a log-in left the hash as %q", after)
+		t.Errorf("hash after the login = %q, want a new one with pepper p1", after)
 	}
 	s.config.Hasher.Pepper = "p2"
 	s.config.Hasher.Peppers = map[string][]byte{"p1": first["p1"], "p2": []byte("another pepper, long enough")}
 	s.restart()
 	s.logIn(ana)
 	if after := s.User(ana).Password; !strings.Contains(after, "p=p2") {
-		t.Errorf("a log-in left the hash as %q", after)
+		t.Errorf("hash after the login = %q, want one with pepper p2", after)
 	}
 	s.logIn(ana)
 	s.config.Hasher = password.Config{Rounds: rounds, Peppers: first, Pepper: "p1"}
@@ -182,7 +182,7 @@ func TestKeyRotation(t *testing.T) {
 		first := signingKeyID(old)
 		second, err := s.RotateKey(t.Context(), "root")
 		if err != nil || len(kids()) != 2 {
-			t.Fatalf("rotate: %v, keys %v", err, kids())
+			t.Fatalf("RotateKey = %v and the keys are %v, want nil and two keys", err, kids())
 		}
 		s.clock.advance(s.config.KeyCache - time.Millisecond)
 		last := s.logIn(ana)
@@ -194,12 +194,12 @@ func TestKeyRotation(t *testing.T) {
 			t.Error("the new key does not sign after the verifiers' cache has expired")
 		}
 		s.clock.advance(realm.AccessLife - 2*time.Second) // token times are whole seconds
-		s.wantValid("the last one of the old key", last.Access, true)
+		s.wantValid("the old key's last token", last.Access, true)
 		s.clock.advance(realm.Skew + 2*time.Second)
 		if got := kids(); len(got) != 1 || got[0] != second {
 			t.Errorf("keys %v after the last token of the old one, want %s", got, second)
 		}
-		s.wantValid("the last one of the old key, after its time", last.Access, false)
+		s.wantValid("the old key's last token, after its expiry", last.Access, false)
 		if signingKeyID(s.logIn(ana)) != second {
 			t.Error("the new key does not sign any more")
 		}

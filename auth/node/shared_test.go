@@ -41,24 +41,24 @@ func TestWritesAreVisibleAtOtherProcesses(t *testing.T) {
 	for i := range testsize.Fewer(20) {
 		a, b, c := n[i%3], n[(i+1)%3], n[(i+2)%3]
 		p := a.logIn(ana)
-		b.wantValid("from elsewhere", p.Access, true)
+		b.wantValid("a token from another process", p.Access, true)
 		if caller, err := c.Identify(t.Context(), "chat", Credentials{Bearer: p.Access}); err != nil || caller.User != ana {
-			t.Errorf("judged elsewhere: %+v, %v", caller, err)
+			t.Errorf("Identify at another process = %+v, %v; want ana", caller, err)
 		}
 		next := b.rotate(p.Refresh)
 		if retry, err := c.Refresh(t.Context(), p.Refresh, fromIP(1)); err != nil || retry.Refresh != next.Refresh {
-			t.Errorf("a retry elsewhere: %v, or another successor", err)
+			t.Errorf("a retry at another process returned %v, want nil and the same successor", err)
 		}
 		for _, other := range n {
 			if info, err := other.Introspect(t.Context(), next.Refresh); err != nil || !info.Active {
-				t.Errorf("introspected elsewhere: %+v, %v", info, err)
+				t.Errorf("Introspect at another process = %+v, %v; want an active token", info, err)
 			}
 		}
 		last := a.logIn(ana)
 		c.revoke(last.Refresh)
 		c.revoke(next.Refresh)
-		wantError(t, "refresh of what was revoked elsewhere", a.tryRefresh(next.Refresh), ErrGrant)
-		wantError(t, "fresh", b.CatchUp(t.Context()), nil)
+		wantError(t, "refresh of a token that another process revoked", a.tryRefresh(next.Refresh), ErrGrant)
+		wantError(t, "CatchUp", b.CatchUp(t.Context()), nil)
 		b.wantValid("revoked elsewhere", next.Access, false)
 		oldPassword, newPassword := testPassword, otherPassword
 		if i%2 == 1 {
@@ -101,7 +101,7 @@ func TestRefreshAndRevokeAreOrderedAcrossProcesses(t *testing.T) {
 			// The refresh came after the revocation.
 			case i != revoker && errors.Is(errs[i], ErrGrant) && revoker < len(n):
 			case i != revoker || errs[i] != nil:
-				return fmt.Errorf("process %d, end at %d: %q, %w", i, revoker, pairs[i].Refresh, errs[i])
+				return fmt.Errorf("process %d, with process %d revoking: got %q and an unexpected successor or error: %w", i, revoker, pairs[i].Refresh, errs[i])
 			}
 		}
 		if revoker == len(n) {
@@ -111,12 +111,12 @@ func TestRefreshAndRevokeAreOrderedAcrossProcesses(t *testing.T) {
 			return nil
 		}
 		if _, err := n[rng.IntN(3)].Refresh(ctx, successor, fromIP(1)); !errors.Is(err, ErrGrant) {
-			return fmt.Errorf("the successor of a session that ended: %w", err)
+			return fmt.Errorf("Refresh with the successor of a revoked session = %w, want ErrGrant", err)
 		}
 		return nil
 	})
 	for _, s := range n {
-		wantError(t, "fresh", s.CatchUp(t.Context()), nil)
+		wantError(t, "CatchUp", s.CatchUp(t.Context()), nil)
 		s.checkInvariants()
 	}
 }
@@ -148,6 +148,6 @@ func TestStatusChangesAreShared(t *testing.T) {
 	<-before.More
 	after := n[1].StatusChangesAfter(position)
 	if before.Reset || len(before.Events) != 0 || len(after.Events) != 1 || after.Events[0].User != ana {
-		t.Errorf("before the change: %+v; after it: %+v", before, after)
+		t.Errorf("StatusChangesAfter = %+v before the change and %+v after it, want no event and then one for ana", before, after)
 	}
 }

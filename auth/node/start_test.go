@@ -30,12 +30,12 @@ func TestChangingAlgorithmRotatesKey(t *testing.T) {
 		s.restart()
 	}
 	if set, err := s.Keys(); err != nil || len(set) != 2 {
-		t.Errorf("%d keys after a change of the algorithm and a restart, %v", len(set), err)
+		t.Errorf("Keys after changing the algorithm and restarting twice has %d keys and error %v, want 2 and nil", len(set), err)
 	}
-	s.wantValid("of the old key", old.Access, true)
+	s.wantValid("a token of the old key", old.Access, true)
 	s.clock.advance(s.config.KeyCache)
 	if head := joseHeader(s.logIn(ana).Access); !strings.Contains(head, "EdDSA") {
-		t.Errorf("signed by %s", head)
+		t.Errorf("token header = %s, want EdDSA", head)
 	}
 }
 
@@ -47,12 +47,12 @@ func TestClockBehindLogIsReported(t *testing.T) {
 	s.logIn(ana)
 	s.restart()
 	if strings.Contains(lines.String(), "behind") {
-		t.Error("a clock that is right is told of")
+		t.Error("the node warned about a correct clock")
 	}
 	s.clock.advance(-time.Hour)
 	s.restart()
 	if !strings.Contains(lines.String(), "the clock is behind the log") || !strings.Contains(lines.String(), "by=1h0m0s") {
-		t.Errorf("log lines:\n%s", &lines)
+		t.Errorf("want a warning that the clock is behind by 1h, got:\n%s", &lines)
 	}
 }
 
@@ -70,7 +70,7 @@ func TestTokenRevocationsLeaveSpaceForLogouts(t *testing.T) {
 		})
 	}
 	requests.Wait()
-	wantRejected(t, "one more", s.Revoke(t.Context(), p.Access, fromIP(1)), realm.Full)
+	wantRejected(t, "revoking one more access token", s.Revoke(t.Context(), p.Access, fromIP(1)), realm.Full)
 	s.revoke(last.Access)
 	s.revoke(p.Refresh)
 	s.wantValid("logged out", p.Access, false)
@@ -83,7 +83,7 @@ func TestFileLogIsTrimmed(t *testing.T) {
 	for range 2 {
 		s.restart()
 		if first, slot := s.engine.(*filelog.Log).First(), s.state.Position().Slot; first < 2 || first > slot {
-			t.Errorf("the log begins with slot %d, and ends with %d", first, slot)
+			t.Errorf("the log has slots %d to %d, want it to start after slot 1", first, slot)
 		}
 		p = s.rotate(p.Refresh)
 	}

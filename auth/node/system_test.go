@@ -27,9 +27,9 @@ func TestLoginCostHidesUnknownUser(t *testing.T) {
 			wantError(t, login, err, ErrCredentials)
 		}
 	}
-	t.Logf("20 log-ins of a user that there is cost %v, of one that there is not %v", known, unknown)
+	t.Logf("20 logins cost %v for a known user and %v for an unknown one", known, unknown)
 	if known > 4*unknown || unknown > 4*known {
-		t.Errorf("20 log-ins cost %v and %v: that tells whether there is such a user", known, unknown)
+		t.Errorf("20 logins cost %v for a known user and %v for an unknown one, want them within a factor of 4", known, unknown)
 	}
 }
 

@@ -22,11 +22,11 @@ func TestServiceTokenScopeAndClientFailures(t *testing.T) {
 	p := must(s.IssueServiceToken(t.Context(), "mailer", mailer.Secret, "mail", fromIP(1)))
 	claims, err := s.Verify(t.Context(), p.Access)
 	if err != nil || claims.Subject != "mailer" || claims.Client != "mailer" || claims.Session != "" || p.Refresh != "" || len(claims.Scope) != 1 || !claims.Has("mail") {
-		t.Errorf("a client's token: %+v, %v", claims, err)
+		t.Errorf("Verify(service token) = %+v, %v; want client mailer, scope mail and no session", claims, err)
 	}
 	p, err = s.IssueServiceToken(t.Context(), "mailer", mailer.Secret, strings.Repeat("mail ", 1000), fromIP(1))
 	if err != nil || p.Scope != "mail" {
-		t.Errorf("a scope that comes often: %q, %v", p.Scope, err)
+		t.Errorf("a repeated scope gave %q, %v; want \"mail\", nil", p.Scope, err)
 	}
 	_, err = s.IssueServiceToken(t.Context(), "mailer", mailer.Secret, "mail admin", fromIP(1))
 	wantError(t, "more than its scope", err, ErrScope)
@@ -40,7 +40,7 @@ func TestServiceTokenScopeAndClientFailures(t *testing.T) {
 		wantError(t, "a guess", err, ErrClient)
 	}
 	if n := s.slotCount() - before; n > maxAuditedClientFailures {
-		t.Errorf("1000 wrong secrets wrote %d slots", n)
+		t.Errorf("1000 wrong secrets wrote %d slots, want at most maxAuditedClientFailures", n)
 	}
 	s.revoke(p.Access)
 	s.wantValid("revoked", p.Access, false)
@@ -58,11 +58,11 @@ func TestInvalidTokensWriteNothing(t *testing.T) {
 		s.revoke(text)
 		got, err := s.Introspect(t.Context(), text)
 		if err != nil || got.Active {
-			t.Errorf("introspect %q: %+v, %v", text, got, err)
+			t.Errorf("Introspect(%q) = %+v, %v; want an inactive token", text, got, err)
 		}
 	}
 	if n := s.slotCount() - before; n != 0 {
-		t.Errorf("it wrote %d slots", n)
+		t.Errorf("invalid tokens wrote %d slots, want 0", n)
 	}
 }
 
@@ -72,26 +72,26 @@ func TestIntrospection(t *testing.T) {
 	introspect := func(text string) Introspection { return must(s.Introspect(t.Context(), text)) }
 	if i := introspect(p.Access); !i.Active || i.Username != "root" || i.Subject != "root" || i.Type != "Bearer" || i.Scope != "admin" || i.Session != p.Session ||
 		i.Expires-i.Issued != 300 || i.Issuer != s.config.Issuer || i.ID == "" {
-		t.Errorf("an access token: %+v", i)
+		t.Errorf("Introspect(access token) = %+v, want root's active token with a life of 300 s", i)
 	}
 	if i := introspect(p.Refresh); !i.Active || i.Username != "root" || i.Type != "refresh_token" || i.Session != p.Session || i.Expires-i.Issued != 30*24*3600 {
-		t.Errorf("a refresh token: %+v", i)
+		t.Errorf("Introspect(refresh token) = %+v, want root's active token with a life of 30 days", i)
 	}
 	next := s.rotate(p.Refresh)
 	if introspect(p.Refresh).Active || !introspect(next.Refresh).Active || !introspect(p.Access).Active {
-		t.Error("after a refresh: want the old refresh token alone to be over")
+		t.Error("after a refresh, want only the old refresh token to be inactive")
 	}
 	s.revoke(p.Access)
 	if introspect(p.Access).Active || !introspect(next.Access).Active || !introspect(next.Refresh).Active {
-		t.Error("after one access token was revoked: want it alone to be over")
+		t.Error("after revoking an access token, want only that token to be inactive")
 	}
 	s.clock.advance(realm.AccessLife)
 	if introspect(next.Access).Active || !introspect(next.Refresh).Active {
-		t.Error("after five minutes: want the access token alone to be over")
+		t.Error("after five minutes, want only the access token to be inactive")
 	}
 	s.revoke(p.Refresh)
 	if introspect(next.Refresh).Active {
-		t.Error("the session goes on")
+		t.Error("the refresh token is active after its session was revoked")
 	}
 }
 
@@ -105,12 +105,12 @@ func TestClockJumpsKeepSessionsAndRevocations(t *testing.T) {
 	step := func(delta time.Duration) {
 		s.clock.advance(delta)
 		p = s.rotate(p.Refresh)
-		s.wantValid("of a session that ended", loggedOut.Access, false)
+		s.wantValid("a token of a revoked session", loggedOut.Access, false)
 		s.wantValid("revoked", revoked.Access, false)
 		fresh := s.logIn(ana)
 		s.wantValid("after a log-in", fresh.Access, true)
 		s.revoke(fresh.Access)
-		s.wantValid("revoked at once", fresh.Access, false)
+		s.wantValid("a token that was just revoked", fresh.Access, false)
 		fresh = s.logIn(ana)
 		s.revoke(fresh.Refresh)
 		s.wantValid("logged out", fresh.Access, false)
@@ -118,10 +118,10 @@ func TestClockJumpsKeepSessionsAndRevocations(t *testing.T) {
 	for _, delta := range []time.Duration{5 * time.Minute, -5 * time.Minute, -5 * time.Minute, 5 * time.Minute} {
 		step(delta)
 	}
-	s.wantValid("of before, as the clock is what it was", untouched.Access, true)
+	s.wantValid("an earlier token, with the clock back at its start", untouched.Access, true)
 	s.restart()
-	s.wantValid("of before, after a restart", untouched.Access, true)
-	s.wantValid("of a session that ended, after a restart", loggedOut.Access, false)
+	s.wantValid("an earlier token, after a restart", untouched.Access, true)
+	s.wantValid("a token of a revoked session, after a restart", loggedOut.Access, false)
 	s.wantValid("revoked, after a restart", revoked.Access, false)
 	step(time.Hour)
 	step(-time.Hour)
@@ -142,17 +142,17 @@ func TestLegacyTokenIsExchangedOnce(t *testing.T) {
 	first := must(s.Exchange(t.Context(), old, fromIP(1)))
 	retry, err := s.Exchange(t.Context(), old, fromIP(1))
 	if err != nil || retry.Refresh != first.Refresh {
-		t.Errorf("a retry: %v, or another refresh token", err)
+		t.Errorf("a retry returned %v, want nil and the same refresh token", err)
 	}
 	s.clock.advance(20 * time.Hour)
 	retry, err = s.Exchange(t.Context(), old, fromIP(1))
 	if err != nil || retry.Refresh != first.Refresh {
-		t.Errorf("a retry hours later: %v, or another refresh token", err)
+		t.Errorf("a retry hours later returned %v, want nil and the same refresh token", err)
 	}
 	next := s.rotate(first.Refresh)
 	_, err = s.Exchange(t.Context(), old, fromIP(1))
 	wantRejected(t, "again, after a refresh", err, realm.LegacyExchanged)
-	s.wantValid("what it was exchanged for", next.Access, true)
+	s.wantValid("a token of the exchanged session", next.Access, true)
 	s.apply(&realm.RevokeLegacy{Hash: realm.HashOf("dead"), Expires: testStart.Add(48 * time.Hour).UnixMilli(), By: "root"})
 	s.importLegacy("dead", ana, testStart.Add(24*time.Hour))
 	_, err = s.Exchange(t.Context(), "dead", fromIP(1))
@@ -167,7 +167,7 @@ func TestLegacyTokenIsExchangedOnce(t *testing.T) {
 	group.Wait()
 	for _, p := range pairs {
 		if p.Refresh != pairs[0].Refresh {
-			t.Error("two sessions for one token")
+			t.Error("concurrent exchanges returned different refresh tokens, want the same")
 		}
 	}
 }
@@ -187,7 +187,7 @@ func TestMigrationKeepsUsersLoggedIn(t *testing.T) {
 		}
 		s.apply(users)
 		if result := s.apply(req); result.Added != len(req.Tokens) {
-			t.Fatalf("import: %+v", result)
+			t.Fatalf("ImportLegacy = %+v, want all tokens added", result)
 		}
 	}
 	pairs := make([]Pair, count)
@@ -198,7 +198,7 @@ func TestMigrationKeepsUsersLoggedIn(t *testing.T) {
 		for i := 0; i < count; i += step {
 			caller, err := s.Identify(t.Context(), "chat", credentials(i))
 			if err != nil || caller.User != user(i) {
-				t.Fatalf("stage %v, session %d: %+v, %v", stage, i, caller, err)
+				t.Fatalf("stage %v, session %d: Identify = %+v, %v; want the session's user", stage, i, caller, err)
 			}
 		}
 	}
@@ -213,7 +213,7 @@ func TestMigrationKeepsUsersLoggedIn(t *testing.T) {
 	checkStage(realm.StageLegacy, 1, legacy)
 	checkStage(realm.StageShadow, 1, legacy)
 	if c := s.Shadow(); c != (ShadowCounts{OnlyLegacy: uint64(count)}) {
-		t.Errorf("shadow counts %+v before anybody has a new token", c)
+		t.Errorf("Shadow() = %+v before any exchange, want only OnlyLegacy", c)
 	}
 	exchange := func(from, step int) {
 		t.Helper()
@@ -231,7 +231,7 @@ func TestMigrationKeepsUsersLoggedIn(t *testing.T) {
 	exchange(0, 2)
 	checkStage(realm.StageShadow, 1, both)
 	if c := s.Shadow(); c.OtherUser != 0 || c.OnlyNew != 0 || c.Same != uint64(count+1)/2 {
-		t.Errorf("shadow counts %+v, want %d the same", c, (count+1)/2)
+		t.Errorf("Shadow() = %+v, want Same = %d and no mismatches", c, (count+1)/2)
 	}
 	checkStage(realm.StageDual, 1, half)
 	exchange(1, 2)
@@ -241,6 +241,6 @@ func TestMigrationKeepsUsersLoggedIn(t *testing.T) {
 	s.restart()
 	checkStage(realm.StageNew, 10, both)
 	_, err := s.Identify(t.Context(), "chat", legacy(0))
-	wantError(t, "an old token alone, at the last stage", err, ErrUnidentified)
+	wantError(t, "only a legacy token, at the last stage", err, ErrUnidentified)
 	s.checkInvariants()
 }
