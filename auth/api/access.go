@@ -54,21 +54,21 @@ type rule struct {
 }
 
 var (
-	public      = rule{public: true}
-	browser     = rule{allow: noCredential | loginSession, page: true}
-	ownAccount  = rule{allow: loginSession}
-	userInfo    = rule{allow: loginSession | appToken | thirdPartyToken | apiKey | upstreamToken}
-	admin       = rule{allow: operators, scopes: []string{node.AdminScope}}
-	adminOfUser = rule{allow: operators, scopes: []string{node.AdminScope}, changesUser: true}
-	resetUser   = rule{allow: operators, scopes: resetScopes, changesUser: true}
-	departures  = rule{allow: operators, scopes: departureScopes}
+	public         = rule{public: true}
+	browser        = rule{allow: noCredential | loginSession, page: true}
+	ownAccount     = rule{allow: loginSession}
+	userInfo       = rule{allow: loginSession | appToken | thirdPartyToken | apiKey | upstreamToken}
+	admin          = rule{allow: operators, scopes: []string{node.AdminScope}}
+	adminOfUser    = rule{allow: operators, scopes: []string{node.AdminScope}, changesUser: true}
+	resetUser      = rule{allow: operators, scopes: resetScopes, changesUser: true}
+	watchDeletions = rule{allow: operators, scopes: deletionScopes}
 
-	resetScopes     = []string{node.ResetScope, node.AdminScope}
-	departureScopes = []string{DeparturesScope, node.AdminScope}
+	resetScopes    = []string{node.ResetScope, node.AdminScope}
+	deletionScopes = []string{DeparturesScope, node.AdminScope}
 )
 
-// access has a row for every route.
-var access = map[string]rule{
+// accessRules has a row for every route.
+var accessRules = map[string]rule{
 	"GET /{$}":                                              public,
 	"GET /.well-known/jwks.json":                            public,
 	"GET /.well-known/openid-configuration":                 public,
@@ -152,8 +152,8 @@ var access = map[string]rule{
 	"PUT /users/{user}/email":          adminOfUser,
 
 	"POST /users/{user}/reset-code": resetUser,
-	"GET /departures":               departures,
-	"GET /people/events":            departures,
+	"GET /departures":               watchDeletions,
+	"GET /people/events":            watchDeletions,
 	"GET /people":                   {allow: loginSession | appToken | apiKey | serviceToken | upstreamToken},
 	"POST /oauth2/introspect":       {allow: operators | noCredential, scopes: []string{IntrospectScope}, oauth: true},
 }
@@ -198,7 +198,7 @@ var (
 // route without a row rejects every request.
 func (h Handlers) Protect(pattern string, handle serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		rule := access[pattern]
+		rule := accessRules[pattern]
 		if rule.public {
 			return handle(w, r)
 		}

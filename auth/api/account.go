@@ -28,7 +28,7 @@ func (h Handlers) ChangeProfile(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	user := callerOf(r).user
-	if err := h.Node.ChangeProfile(r.Context(), user, body.Profile, body.Password, From(r)); err != nil {
+	if err := h.Node.ChangeProfile(r.Context(), user, body.Profile, body.Password, requesterOf(r)); err != nil {
 		return err
 	}
 	return h.writeUser(w, user)
@@ -40,7 +40,7 @@ func (h Handlers) DeleteAccount(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	return noContent(w, h.Node.DeleteAccount(r.Context(), callerOf(r).user, body.Password, From(r)))
+	return noContent(w, h.Node.DeleteAccount(r.Context(), callerOf(r).user, body.Password, requesterOf(r)))
 }
 
 // RemoveUser is DELETE /users/{user}.
@@ -50,7 +50,7 @@ func (h Handlers) RemoveUser(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return noContent(w, h.Node.RemoveUser(r.Context(),
-		&realm.RemoveUser{User: id, By: callerOf(r).user, Address: From(r).IP()}))
+		&realm.RemoveUser{User: id, By: callerOf(r).user, Address: requesterOf(r).IP()}))
 }
 
 // Users is GET /users, newest first.
@@ -72,59 +72,59 @@ func (h Handlers) Users(w http.ResponseWriter, r *http.Request) error {
 		}
 		after.ID = id
 	}
-	found, end := h.Node.Users(after, query.Get("query"), limit)
+	found, last := h.Node.Users(after, query.Get("query"), limit)
 	next := ""
-	if end != (realm.UserCursor{}) {
-		next = fmt.Sprintf("%d.%s", end.Created, end.ID)
+	if last != (realm.UserCursor{}) {
+		next = fmt.Sprintf("%d.%s", last.Created, last.ID)
 	}
 	return serve.List(w, viewsOf(found, userOf), next)
 }
 
-// Left is an item of GET /departures.
-type Left struct {
+// DeletedUser is an item of GET /departures.
+type DeletedUser struct {
 	Seq  uint64 `json:"seq"`
 	User string `json:"user"`
 	At   string `json:"left_at"`
 }
 
-func (h Handlers) departures(after uint64) (page feedPage[Left]) {
-	var left []realm.Deletion
-	h.Node.Read(func(s *realm.State) { left, page.Seq, page.Reset = s.Deletions(after) })
-	page.Items = viewsOf(left, func(x realm.Deletion) Left { return Left{x.Seq, x.User, at(x.At)} })
+func (h Handlers) deletionsAfter(after uint64) (page feedPage[DeletedUser]) {
+	var deletions []realm.Deletion
+	h.Node.Read(func(s *realm.State) { deletions, page.Seq, page.Reset = s.Deletions(after) })
+	page.Items = viewsOf(deletions, func(d realm.Deletion) DeletedUser { return DeletedUser{d.Seq, d.User, formatTime(d.At)} })
 	return page
 }
 
 // Departures is GET /departures. It returns the deleted users as a list or as an event stream.
 func (h Handlers) Departures(w http.ResponseWriter, r *http.Request) error {
-	after, stream, err := following(r)
+	after, stream, err := parseFeedRequest(r)
 	if err != nil {
 		return err
 	}
 	if stream {
-		return h.followDepartures(w, r, after)
+		return h.streamDeletions(w, r, after)
 	}
-	return serve.JSON(w, http.StatusOK, h.departures(after))
+	return serve.JSON(w, http.StatusOK, h.deletionsAfter(after))
 }
 
-// followDepartures streams the deleted users. It polls once a second, because they are not urgent.
-func (h Handlers) followDepartures(w http.ResponseWriter, r *http.Request, after uint64) error {
+// streamDeletions streams the deleted users. It polls once a second, because they are not urgent.
+func (h Handlers) streamDeletions(w http.ResponseWriter, r *http.Request, after uint64) error {
 	if err := startStream(w, r); err != nil {
 		return err
 	}
 	for {
-		news := h.departures(after)
-		if news.Reset {
-			writeEvent(w, "", "reset", feedPosition{news.Seq})
+		page := h.deletionsAfter(after)
+		if page.Reset {
+			writeEvent(w, "", "reset", feedPosition{page.Seq})
 		}
-		for _, item := range news.Items {
+		for _, item := range page.Items {
 			writeEvent(w, fmt.Sprint(item.Seq), "departure", item)
 		}
 		fmt.Fprint(w, ": \n\n") // a write is the only way to notice that the client has gone
 		if err := flush(w); err != nil {
 			return err
 		}
-		after = news.Seq
-		if !awaitNews(r, h.Node.RevocationsAfter(0).Alive, nil) {
+		after = page.Seq
+		if !awaitUpdate(r, h.Node.RevocationsAfter(0).Alive, nil) {
 			return nil
 		}
 	}

@@ -34,7 +34,7 @@ func (h Handlers) Disable(disabled bool) serve.Handler {
 		if err != nil {
 			return err
 		}
-		set := &realm.SetDisabled{User: id, Disabled: disabled, By: callerOf(r).user, Address: From(r).IP()}
+		set := &realm.SetDisabled{User: id, Disabled: disabled, By: callerOf(r).user, Address: requesterOf(r).IP()}
 		return noContent(w, h.Node.ChangeRights(r.Context(), id, set))
 	}
 }
@@ -57,7 +57,7 @@ func (h Handlers) SetGroups(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	set := &realm.SetGroups{User: id, Groups: slices.Compact(body.Groups), By: callerOf(r).user,
-		Address: From(r).IP()}
+		Address: requesterOf(r).IP()}
 	return noContent(w, h.Node.ChangeRights(r.Context(), id, set))
 }
 
@@ -77,7 +77,7 @@ func (h Handlers) SetEmail(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return noContent(w, h.Node.SetEmail(r.Context(), id, *body.Email, callerOf(r).user, From(r)))
+	return noContent(w, h.Node.SetEmail(r.Context(), id, *body.Email, callerOf(r).user, requesterOf(r)))
 }
 
 // RotateKey is POST /keys/rotate.

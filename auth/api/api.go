@@ -70,8 +70,8 @@ func Handle(handle serve.Handler) serve.Handler {
 	}
 }
 
-// From returns the address, user agent and session of a request's sender.
-func From(r *http.Request) node.Requester {
+// requesterOf returns the address, user agent and session of a request's sender.
+func requesterOf(r *http.Request) node.Requester {
 	return node.Requester{Address: serve.Address(r), Agent: r.UserAgent(), Session: callerOf(r).session}
 }
 
@@ -159,7 +159,7 @@ func Problem(err error) error {
 	}
 	if rejection, ok := errors.AsType[*node.RejectedError](err); ok {
 		status := cmp.Or(rejectionStatuses[rejection.Code], http.StatusConflict)
-		return serve.Problem(status, rejection.Code.String(), "%s", details[rejection.Code])
+		return serve.Problem(status, rejection.Code.String(), "%s", rejectionDetails[rejection.Code])
 	}
 	return err
 }
@@ -186,8 +186,8 @@ func noContent(w http.ResponseWriter, err error) error {
 	return err
 }
 
-// details are the problem details for the realm's rejections that can reach a client.
-var details = map[realm.Code]string{
+// rejectionDetails are the problem details for the realm's rejections that can reach a client.
+var rejectionDetails = map[realm.Code]string{
 	realm.UserUnknown:   "the user does not exist",
 	realm.Unknown:       "the session does not exist",
 	realm.SessionEnded:  "the session was revoked",

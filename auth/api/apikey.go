@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	apiKeyDays    = 90 // if the request does not say it
-	apiKeyDaysMax = 5 * 366
-	apiKeyNameMax = 40 // characters
+	defaultAPIKeyDays  = 90 // if the request does not say it
+	maxAPIKeyDays      = 5 * 366
+	maxAPIKeyNameRunes = 40 // characters
 )
 
 type (
-	// APIKeyAsked is the body of POST /api-keys.
-	APIKeyAsked struct {
+	// APIKeyRequest is the body of POST /api-keys.
+	APIKeyRequest struct {
 		Name    string   `json:"name"`
 		Scope   []string `json:"scope"`
 		Days    int      `json:"days"`
@@ -47,19 +47,19 @@ type (
 
 // AddAPIKey is POST /api-keys.
 func (h Handlers) AddAPIKey(w http.ResponseWriter, r *http.Request) error {
-	var body APIKeyAsked
+	var body APIKeyRequest
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	if n := utf8.RuneCountInString(body.Name); n == 0 || n > apiKeyNameMax || strings.ContainsFunc(body.Name, unicode.IsControl) {
-		return badRequest("name-invalid", "name: must have 1 to %d characters", apiKeyNameMax)
+	if n := utf8.RuneCountInString(body.Name); n == 0 || n > maxAPIKeyNameRunes || strings.ContainsFunc(body.Name, unicode.IsControl) {
+		return badRequest("name-invalid", "name: must have 1 to %d characters", maxAPIKeyNameRunes)
 	}
-	life := time.Duration(cmp.Or(body.Days, apiKeyDays)) * 24 * time.Hour
-	if body.Days < 0 || body.Days > apiKeyDaysMax {
-		return badRequest("days-invalid", "days: must be from 1 to %d", apiKeyDaysMax)
+	life := time.Duration(cmp.Or(body.Days, defaultAPIKeyDays)) * 24 * time.Hour
+	if body.Days < 0 || body.Days > maxAPIKeyDays {
+		return badRequest("days-invalid", "days: must be from 1 to %d", maxAPIKeyDays)
 	}
 	request := node.APIKey{Name: body.Name, Scope: body.Scope, Life: life, Limited: body.Limited}
-	key, session, err := h.Node.AddAPIKey(r.Context(), callerOf(r).user, request, From(r))
+	key, session, err := h.Node.AddAPIKey(r.Context(), callerOf(r).user, request, requesterOf(r))
 	if err != nil {
 		return err
 	}
@@ -84,14 +84,14 @@ func (h Handlers) APIKeys(w http.ResponseWriter, r *http.Request) error {
 	}
 	var keys []realm.Session
 	h.Node.Read(func(s *realm.State) { keys = s.APIKeys(h.Node.Now().UnixMilli()) })
-	keys = slices.DeleteFunc(keys, func(x realm.Session) bool { return slices.Compare(x.ID[:], after[:]) <= 0 })
+	keys = slices.DeleteFunc(keys, func(key realm.Session) bool { return slices.Compare(key.ID[:], after[:]) <= 0 })
 	next := ""
 	if len(keys) > limit {
 		keys = keys[:limit]
 		next = keys[limit-1].ID.String()
 	}
-	items := viewsOf(keys, func(x realm.Session) ListedKey {
-		return ListedKey{x.ID.String(), x.User, x.Agent, x.Scope, x.LimitedKey(), at(x.Created), at(x.Expires)}
+	items := viewsOf(keys, func(key realm.Session) ListedKey {
+		return ListedKey{key.ID.String(), key.User, key.Agent, key.Scope, key.LimitedKey(), formatTime(key.Created), formatTime(key.Expires)}
 	})
 	return serve.List(w, items, next)
 }
@@ -109,6 +109,6 @@ func (h Handlers) RevokeAPIKey(w http.ResponseWriter, r *http.Request) error {
 	if !c.mayChange(key.User) {
 		return errOwnAccount
 	}
-	_, err := h.Node.Do(r.Context(), &realm.EndSession{Session: id, Any: true, By: c.user, Address: From(r).IP()})
+	_, err := h.Node.Do(r.Context(), &realm.EndSession{Session: id, Any: true, By: c.user, Address: requesterOf(r).IP()})
 	return noContent(w, node.IgnoreRefusal(err, realm.SessionEnded))
 }

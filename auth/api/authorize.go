@@ -74,7 +74,7 @@ func (h Handlers) authorize(w http.ResponseWriter, r *http.Request, query, answe
 		if req.hasPrompt("none") {
 			return reject(newOAuthError("consent_required", "the user has not given consent"))
 		}
-		return showConsentPage(w, r, req, h.ownName(user), scope, query)
+		return showConsentPage(w, r, req, h.displayName(user), scope, query)
 	}
 	if answer != "" && answer != "yes" {
 		return reject(newOAuthError("access_denied", "the user denied the request"))
@@ -90,7 +90,7 @@ func (h Handlers) authorize(w http.ResponseWriter, r *http.Request, query, answe
 		Challenge: req.challenge,
 	}
 	storeConsent := answer == "yes" && !req.app.FirstParty
-	code, err := h.Node.Grant(r.Context(), grant, storeConsent, From(r))
+	code, err := h.Node.Grant(r.Context(), grant, storeConsent, requesterOf(r))
 	if _, ok := errors.AsType[*node.RejectedError](err); ok {
 		return reject(newOAuthError("temporarily_unavailable", "auth could not issue a code; try again"))
 	}

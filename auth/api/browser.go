@@ -29,7 +29,7 @@ func NewHandlers(n *node.Node, config node.Config) Handlers {
 		return issuer.Host
 	}
 	browser.Refresh = func(r *http.Request, refreshToken string) (session.Tokens, error) {
-		pair, err := n.RefreshLogin(r.Context(), refreshToken, From(r))
+		pair, err := n.RefreshLogin(r.Context(), refreshToken, requesterOf(r))
 		if errors.Is(err, node.ErrGrant) {
 			return session.Tokens{}, session.ErrInvalid
 		}

@@ -52,7 +52,7 @@ func (h Handlers) SetClient(w http.ResponseWriter, r *http.Request) error {
 	}
 	body.ID = r.PathValue("client")
 	admin := callerOf(r).user
-	secret, err := h.Node.Register(r.Context(), body.Registration, body.NewSecret, admin, From(r))
+	secret, err := h.Node.Register(r.Context(), body.Registration, body.NewSecret, admin, requesterOf(r))
 	if invalid, ok := errors.AsType[node.ErrRegistration](err); ok {
 		return badRequest("client-invalid", "%v", invalid)
 	}
@@ -70,7 +70,7 @@ func (h Handlers) SetClient(w http.ResponseWriter, r *http.Request) error {
 
 // RemoveClient is DELETE /clients/{client}.
 func (h Handlers) RemoveClient(w http.ResponseWriter, r *http.Request) error {
-	remove := realm.RemoveClient{ID: r.PathValue("client"), By: callerOf(r).user, Address: From(r).IP()}
+	remove := realm.RemoveClient{ID: r.PathValue("client"), By: callerOf(r).user, Address: requesterOf(r).IP()}
 	err := h.Node.RemoveClient(r.Context(), remove)
 	if refusal, ok := errors.AsType[*node.RejectedError](err); ok && refusal.Code == realm.Unknown {
 		err = serve.Problem(http.StatusNotFound, "client-unknown", "the client is not registered")
@@ -102,6 +102,6 @@ func (h Handlers) Consents(w http.ResponseWriter, r *http.Request) error {
 func (h Handlers) RevokeConsent(w http.ResponseWriter, r *http.Request) error {
 	user := callerOf(r).user
 	_, err := h.Node.Do(r.Context(),
-		&realm.LeaveClient{User: user, Client: r.PathValue("client"), Address: From(r).IP()})
+		&realm.LeaveClient{User: user, Client: r.PathValue("client"), Address: requesterOf(r).IP()})
 	return noContent(w, node.IgnoreRefusal(err, realm.Unknown))
 }

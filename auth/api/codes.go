@@ -23,7 +23,7 @@ func (h Handlers) SendLoginCode(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	challenge, err := h.Node.SendCode(r.Context(), body.To, callerOf(r).user, body.Invitation, From(r))
+	challenge, err := h.Node.SendCode(r.Context(), body.To, callerOf(r).user, body.Invitation, requesterOf(r))
 	if err != nil {
 		return err
 	}
@@ -36,7 +36,7 @@ func (h Handlers) LogInByCode(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	pair, err := h.Node.LogInByCode(r.Context(), body, From(r))
+	pair, err := h.Node.LogInByCode(r.Context(), body, requesterOf(r))
 	if err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (h Handlers) SendResetCode(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	if err := h.Node.SendResetCode(r.Context(), body.Login, From(r)); err != nil {
+	if err := h.Node.SendResetCode(r.Context(), body.Login, requesterOf(r)); err != nil {
 		return err
 	}
 	return serve.JSON(w, http.StatusAccepted, map[string]string{"status": "accepted"})

@@ -28,14 +28,14 @@ func (h Handlers) Events(w http.ResponseWriter, r *http.Request) error {
 				"cursor: %q is not a valid cursor; use the next value of the previous page", text)
 		}
 	}
-	for name, to := range map[string]*int64{"since": &filter.Since, "until": &filter.Until} {
+	for name, bound := range map[string]*int64{"since": &filter.Since, "until": &filter.Until} {
 		if text := query.Get(name); text != "" {
 			t, err := time.Parse(time.RFC3339, text)
 			if err != nil {
 				return badRequest("query-invalid",
 					"%s: %q is not an RFC 3339 time, such as 2026-01-02T15:04:05Z", name, text)
 			}
-			*to = cmp.Or(t.UnixMilli(), -1) // 0 is no limit
+			*bound = cmp.Or(t.UnixMilli(), -1) // 0 is no limit
 		}
 	}
 	filter.User = cmp.Or(h.Node.UserID(filter.User), filter.User) // which may be a client's

@@ -17,30 +17,30 @@ import (
 )
 
 const (
-	writeWithin   = 10 * time.Second // for a part of a stream to be taken
-	feedItemsMax  = 10_000           // of an answer
-	feedWritesMax = 500              // items between two flushes of a stream
+	streamWriteTimeout = 10 * time.Second // for a part of a stream to be taken
+	maxFeedItems       = 10_000           // of an answer
+	maxEventsPerFlush  = 500              // items between two flushes of a stream
 )
 
 // Revocations is GET /revocations: what verifiers must forget, after the sequence number that they know; and as a stream
 // with Accept: text/event-stream. It is public: ids of sessions that are over are of no use.
 func (h Handlers) Revocations(w http.ResponseWriter, r *http.Request) error {
-	after, stream, err := following(r)
+	after, stream, err := parseFeedRequest(r)
 	if err != nil {
 		return err
 	}
 	if stream {
-		return h.followRevocations(w, r, after)
+		return h.streamRevocations(w, r, after)
 	}
 	if err := h.Node.CatchUp(r.Context()); err != nil {
 		return err
 	}
-	news := h.Node.RevocationsAfter(after)
-	if len(news.Items) > feedItemsMax {
-		news.Items = news.Items[:feedItemsMax]
-		news.Seq = news.Items[feedItemsMax-1].Seq
+	delta := h.Node.RevocationsAfter(after)
+	if len(delta.Items) > maxFeedItems {
+		delta.Items = delta.Items[:maxFeedItems]
+		delta.Seq = delta.Items[maxFeedItems-1].Seq
 	}
-	return serve.JSON(w, http.StatusOK, feedPage[Revocation]{viewsOf(news.Items, revocationOf), news.Seq, news.Reset})
+	return serve.JSON(w, http.StatusOK, feedPage[Revocation]{viewsOf(delta.Items, revocationOf), delta.Seq, delta.Reset})
 }
 
 // feedPage is a feed as a list: the items after a sequence number.
@@ -74,8 +74,8 @@ func (h Handlers) SessionStatus(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, response)
 }
 
-// following reads after which sequence number a list is asked for, and whether it is to go on as a stream.
-func following(r *http.Request) (after uint64, stream bool, err error) {
+// parseFeedRequest reads after which sequence number a list is asked for, and whether it is to go on as a stream.
+func parseFeedRequest(r *http.Request) (after uint64, stream bool, err error) {
 	stream = strings.Contains(r.Header.Get("Accept"), "text/event-stream")
 	text := r.URL.Query().Get("after")
 	if last := r.Header.Get("Last-Event-ID"); stream && last != "" {
@@ -87,18 +87,18 @@ func following(r *http.Request) (after uint64, stream bool, err error) {
 	return after, stream, nil
 }
 
-// followRevocations streams revocations until the client disconnects or the service shuts down.
-func (h Handlers) followRevocations(w http.ResponseWriter, r *http.Request, after uint64) error {
+// streamRevocations streams revocations until the client disconnects or the service shuts down.
+func (h Handlers) streamRevocations(w http.ResponseWriter, r *http.Request, after uint64) error {
 	if err := startStream(w, r); err != nil {
 		return err
 	}
 	for {
-		news := h.Node.RevocationsAfter(after)
-		if err := writeRevocations(w, news); err != nil {
+		delta := h.Node.RevocationsAfter(after)
+		if err := writeRevocations(w, delta); err != nil {
 			return err
 		}
-		after = news.Seq
-		if !awaitNews(r, news.Alive, news.More) {
+		after = delta.Seq
+		if !awaitUpdate(r, delta.Alive, delta.More) {
 			return nil
 		}
 	}
@@ -113,8 +113,8 @@ func startStream(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// awaitNews waits for one of two channels. It returns false if the stream must end instead.
-func awaitNews(r *http.Request, alive, more <-chan struct{}) bool {
+// awaitUpdate waits for one of two channels. It returns false if the stream must end instead.
+func awaitUpdate(r *http.Request, alive, more <-chan struct{}) bool {
 	select {
 	case <-alive:
 	case <-more:
@@ -126,18 +126,18 @@ func awaitNews(r *http.Request, alive, more <-chan struct{}) bool {
 	return true
 }
 
-func writeRevocations(w http.ResponseWriter, news node.RevocationDelta) error {
-	if news.Reset {
+func writeRevocations(w http.ResponseWriter, delta node.RevocationDelta) error {
+	if delta.Reset {
 		// Without an id, so that a client that is cut off before the last item gets a reset again.
-		writeEvent(w, "", "reset", feedPosition{news.Seq})
+		writeEvent(w, "", "reset", feedPosition{delta.Seq})
 	}
-	err := writeInParts(w, news.Items, func(x realm.Revocation) {
-		writeEvent(w, fmt.Sprint(x.Seq), "revocation", revocationOf(x))
+	err := writeInParts(w, delta.Items, func(revocation realm.Revocation) {
+		writeEvent(w, fmt.Sprint(revocation.Seq), "revocation", revocationOf(revocation))
 	})
-	if err != nil || !news.Complete {
+	if err != nil || !delta.Complete {
 		return err
 	}
-	writeEvent(w, fmt.Sprint(news.Seq), "alive", feedPosition{news.Seq})
+	writeEvent(w, fmt.Sprint(delta.Seq), "alive", feedPosition{delta.Seq})
 	return flush(w)
 }
 
@@ -145,7 +145,7 @@ func writeRevocations(w http.ResponseWriter, news node.RevocationDelta) error {
 // that the write timeout applies to each part.
 func writeInParts[T any](w http.ResponseWriter, items []T, write func(T)) error {
 	for i, item := range items {
-		if i%feedWritesMax == 0 {
+		if i%maxEventsPerFlush == 0 {
 			if err := flush(w); err != nil {
 				return err
 			}
@@ -163,6 +163,6 @@ func writeEvent(w io.Writer, id, name string, value any) {
 
 func flush(w http.ResponseWriter) error {
 	rc := http.NewResponseController(w)
-	rc.SetWriteDeadline(time.Now().Add(writeWithin)) // fails only for a test's recorder
+	rc.SetWriteDeadline(time.Now().Add(streamWriteTimeout)) // fails only for a test's recorder
 	return rc.Flush()
 }

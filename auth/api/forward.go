@@ -85,9 +85,9 @@ func problemForNginx(w http.ResponseWriter, err error) error {
 	return serve.Problem(http.StatusForbidden, problem.Code(), "%s", problem.Detail()).Because(err)
 }
 
-// keepPath reports whether a request is for forward auth. It hides the client's path that Envoy
+// hideForwardedPath reports whether a request is for forward auth. It hides the client's path that Envoy
 // appends from http.ServeMux, which would respond to "//" or ".." with a redirect.
-func keepPath(r *http.Request) bool {
+func hideForwardedPath(r *http.Request) bool {
 	endpoint, ok := forward.FindEndpoint(r)
 	if ok && endpoint.Dialect == forward.ExtAuthz {
 		r.URL.Path = endpoint.Path + "/"
@@ -97,17 +97,17 @@ func keepPath(r *http.Request) bool {
 }
 
 func (f *forwardAuth) authorize(w http.ResponseWriter, r *http.Request, e forward.Endpoint) error {
-	q, err := e.Parse(r)
+	original, err := e.Parse(r)
 	if err != nil {
 		return err
 	}
 	// The slashes keep a host apart from a route of the gateway with the same name.
-	audience := identity.AppAudience + "//" + q.Host
+	audience := identity.AppAudience + "//" + original.Host
 	if identity.IsForOtherApp(r.Header, audience) {
 		return identity.ErrOtherApp
 	}
-	site := f.Browser.SiteAt(q.Host, q.Scheme == "https")
-	if q.Scheme == "" { // Envoy does not report it, so assume that it is the login page's
+	site := f.Browser.SiteAt(original.Host, original.Scheme == "https")
+	if original.Scheme == "" { // Envoy does not report it, so assume that it is the login page's
 		site.Secure = f.loginURL().Scheme == "https"
 	}
 	credentials := node.Credentials{Bearer: identity.Credential(r.Header)}
@@ -117,10 +117,10 @@ func (f *forwardAuth) authorize(w http.ResponseWriter, r *http.Request, e forwar
 	}
 	credentials.Cookie = f.Browser.CookiesAt(site).Take(r.Header)
 
-	caller, err := f.Node.Identify(r.Context(), node.RouteOf(q.Path), credentials)
+	caller, err := f.Node.Identify(r.Context(), node.RouteOf(original.Path), credentials)
 	if errors.Is(err, node.ErrUnidentified) {
 		if identity.NeedsLogin(r.Header) {
-			return f.redirectToLogin(w, r, e.Dialect, site, q.Target)
+			return f.redirectToLogin(w, r, e.Dialect, site, original.Target)
 		}
 		return identity.Unauthenticated(w, r.Header)
 	}
@@ -129,11 +129,11 @@ func (f *forwardAuth) authorize(w http.ResponseWriter, r *http.Request, e forwar
 	}
 	byCookie := credentials.Bearer == "" && !caller.Legacy
 	_, _, byPassword := r.BasicAuth() // a browser adds a saved API key to any page's requests
-	if (byCookie || byPassword) && identity.IsCrossOriginWrite(q.Method, q.Host, r.Header) {
+	if (byCookie || byPassword) && identity.IsCrossOriginWrite(original.Method, original.Host, r.Header) {
 		return serve.Problem(http.StatusForbidden, "cross-origin",
 			"this origin may not send this request with a cookie or a password; use a bearer token")
 	}
-	if err := caller.Admit(q.Groups, f.Node.Issuer()+"/logout"); err != nil {
+	if err := caller.Admit(original.Groups, f.Node.Issuer()+"/logout"); err != nil {
 		return err
 	}
 	return f.allow(w, r, caller, credentials.Bearer, audience)

@@ -10,7 +10,7 @@ import (
 // turns the session cookies into a bearer token. It skips forward auth subrequests, because their
 // headers and cookies belong to the proxy's client.
 func (h Handlers) Guard(w http.ResponseWriter, r *http.Request) error {
-	if keepPath(r) {
+	if hideForwardedPath(r) {
 		return nil
 	}
 	allowed, err := h.applyCORS(w, r)

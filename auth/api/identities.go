@@ -33,7 +33,7 @@ func (h Handlers) Identities(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	items := viewsOf(h.Node.User(user).Methods.Verified(), func(m realm.Method) Identity {
-		return Identity{m.Key(), m.Kind(), m.Value(), at(m.At)}
+		return Identity{m.Key(), m.Kind(), m.Value(), formatTime(m.At)}
 	})
 	slices.SortStableFunc(items, func(a, b Identity) int { return cmp.Compare(a.Since, b.Since) })
 	return serve.List(w, items, "")
@@ -49,7 +49,7 @@ func (h Handlers) AddIdentity(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	proof := node.CodeLogin{Challenge: body.Challenge, Code: body.Code}
-	return noContent(w, h.Node.AddIdentity(r.Context(), callerOf(r).user, proof, From(r)))
+	return noContent(w, h.Node.AddIdentity(r.Context(), callerOf(r).user, proof, requesterOf(r)))
 }
 
 // RemoveIdentity is DELETE /identities/{identity} and DELETE /users/{user}/identities/{identity}.
@@ -58,11 +58,11 @@ func (h Handlers) RemoveIdentity(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	err = h.Node.RemoveIdentity(r.Context(), user, r.PathValue("identity"), callerOf(r).user, From(r))
+	err = h.Node.RemoveIdentity(r.Context(), user, r.PathValue("identity"), callerOf(r).user, requesterOf(r))
 	return noContent(w, err)
 }
 
 // SetPrimary is PUT /identities/{identity}/primary.
 func (h Handlers) SetPrimary(w http.ResponseWriter, r *http.Request) error {
-	return noContent(w, h.Node.SetPrimary(r.Context(), callerOf(r).user, r.PathValue("identity"), From(r)))
+	return noContent(w, h.Node.SetPrimary(r.Context(), callerOf(r).user, r.PathValue("identity"), requesterOf(r)))
 }

@@ -35,8 +35,8 @@ type (
 )
 
 const (
-	inviteDays    = 7
-	inviteDaysMax = int(realm.MaxInvitationLife / (24 * time.Hour))
+	defaultInvitationDays = 7
+	maxInvitationDays     = int(realm.MaxInvitationLife / (24 * time.Hour))
 )
 
 // invitationID names an invitation without its code.
@@ -48,41 +48,41 @@ func (h Handlers) Invite(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	days := inviteDays
+	days := defaultInvitationDays
 	if body.Days != nil {
 		days = *body.Days
 	}
-	if days < 1 || days > inviteDaysMax {
+	if days < 1 || days > maxInvitationDays {
 		return badRequest("days-invalid", "days: %d is out of range; must be from 1 to %d",
-			days, inviteDaysMax)
+			days, maxInvitationDays)
 	}
 	if err := node.CheckGroups(body.Groups); err != nil {
 		return err
 	}
 	slices.Sort(body.Groups)
 	life := time.Duration(days) * 24 * time.Hour
-	code, until, err := h.Node.Invite(r.Context(), slices.Compact(body.Groups), life, callerOf(r).user, From(r))
+	code, until, err := h.Node.Invite(r.Context(), slices.Compact(body.Groups), life, callerOf(r).user, requesterOf(r))
 	if err != nil {
 		return err
 	}
 	return serve.JSON(w, http.StatusCreated, map[string]string{
 		"code": code, "url": h.Node.Issuer() + "/#" + url.Values{"invitation": {code}}.Encode(),
-		"expires_at": at(until.UnixMilli())})
+		"expires_at": formatTime(until.UnixMilli())})
 }
 
 // Invitations is GET /invitations.
 func (h Handlers) Invitations(w http.ResponseWriter, _ *http.Request) error {
-	items := viewsOf(h.Node.Invitations(), func(x realm.Invitation) Invitation {
-		return Invitation{invitationID(x), append([]string{}, x.Groups...), x.By, at(x.Expires)}
+	items := viewsOf(h.Node.Invitations(), func(invitation realm.Invitation) Invitation {
+		return Invitation{invitationID(invitation), append([]string{}, invitation.Groups...), invitation.By, formatTime(invitation.Expires)}
 	})
 	return serve.List(w, items, "")
 }
 
 // RemoveInvitation is DELETE /invitations/{invitation}.
 func (h Handlers) RemoveInvitation(w http.ResponseWriter, r *http.Request) error {
-	for _, x := range h.Node.Invitations() {
-		if invitationID(x) == strings.ToLower(r.PathValue("invitation")) {
-			return h.submit(w, r, &realm.Uninvite{Code: x.Code, By: callerOf(r).user, Address: From(r).IP()})
+	for _, invitation := range h.Node.Invitations() {
+		if invitationID(invitation) == strings.ToLower(r.PathValue("invitation")) {
+			return h.submit(w, r, &realm.Uninvite{Code: invitation.Code, By: callerOf(r).user, Address: requesterOf(r).IP()})
 		}
 	}
 	return &node.RejectedError{Code: realm.InviteUnknown}
@@ -94,7 +94,7 @@ func (h Handlers) AcceptInvitation(w http.ResponseWriter, r *http.Request) error
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	user, err := h.Node.AcceptInvitation(r.Context(), body.Code, body.SignUp, From(r))
+	user, err := h.Node.AcceptInvitation(r.Context(), body.Code, body.SignUp, requesterOf(r))
 	if err != nil {
 		return err
 	}

@@ -54,7 +54,7 @@ func (h Handlers) logOutBrowser(w http.ResponseWriter, r *http.Request, query, a
 	if user.ID != "" && answer == "" && !isOwnHint {
 		return dialog{
 			Title:   say("Log out?"),
-			Text:    say("You are logged in as %s.", h.ownName(user)),
+			Text:    say("You are logged in as %s.", h.displayName(user)),
 			Yes:     say("Log out"),
 			No:      say("Cancel"),
 			Action:  "logout",

@@ -20,14 +20,14 @@ import (
 //
 // or with "token", the token itself, of which only the hash is kept. The user is named by id or login.
 func (h Handlers) Migrate(w http.ResponseWriter, r *http.Request) error {
-	serve.LimitBody(r, migrateBytesMax)
+	serve.LimitBody(r, maxMigrateBytes)
 	if err := serve.Stream(r); err != nil { // the upload may take minutes
 		return err
 	}
 	return h.importLines(w, r)
 }
 
-const migrateBytesMax = 256 << 20
+const maxMigrateBytes = 256 << 20
 
 type legacyRow struct {
 	Token   string    `json:"token"`
@@ -45,7 +45,7 @@ func (h Handlers) importLines(w http.ResponseWriter, r *http.Request) error {
 		Refused int `json:"refused"`
 	}
 	rows := &realm.ImportLegacy{By: c.user}
-	send := func() error {
+	flushRows := func() error {
 		if len(rows.Tokens) == 0 {
 			return nil
 		}
@@ -57,20 +57,20 @@ func (h Handlers) importLines(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	line := 1
-	bad := func(err error) error {
+	lineProblem := func(err error) error {
 		return badRequest("line-invalid",
 			"line %d: %s; the earlier lines were imported, except for the last %d",
 			line, serve.Detail(err), len(rows.Tokens)).Outcome("unknown")
 	}
 	lines := bufio.NewScanner(r.Body)
-	lines.Buffer(nil, lineBytesMax)
+	lines.Buffer(nil, maxLineBytes)
 	for ; lines.Scan(); line++ {
 		if len(lines.Bytes()) == 0 {
 			continue
 		}
-		row, err := legacyToken(lines.Bytes())
+		row, err := parseLegacyToken(lines.Bytes())
 		if err != nil {
-			return bad(err)
+			return lineProblem(err)
 		}
 		row.User = h.Node.UserID(row.User) // for an unknown user, only a revoked token is imported
 		// An imported token can be exchanged for a login session, so it is a credential.
@@ -80,47 +80,47 @@ func (h Handlers) importLines(w http.ResponseWriter, r *http.Request) error {
 		}
 		rows.Tokens = append(rows.Tokens, row)
 		if len(rows.Tokens) == realm.MaxRows {
-			if err := send(); err != nil {
+			if err := flushRows(); err != nil {
 				return err
 			}
 		}
 	}
 	if err := lines.Err(); errors.Is(err, bufio.ErrTooLong) {
-		return bad(fmt.Errorf("the line is longer than %d bytes", lineBytesMax))
+		return lineProblem(fmt.Errorf("the line is longer than %d bytes", maxLineBytes))
 	} else if err != nil {
 		return err
 	}
-	if err := send(); err != nil {
+	if err := flushRows(); err != nil {
 		return err
 	}
 	return serve.JSON(w, http.StatusOK, counts)
 }
 
-const lineBytesMax = 16 << 10
+const maxLineBytes = 16 << 10
 
-// legacyToken reads a line of POST /migrate.
-func legacyToken(line []byte) (row realm.LegacyToken, err error) {
-	var j legacyRow
-	if err := serve.Unmarshal(line, &j); err != nil {
+// parseLegacyToken reads a line of POST /migrate.
+func parseLegacyToken(line []byte) (row realm.LegacyToken, err error) {
+	var parsed legacyRow
+	if err := serve.Unmarshal(line, &parsed); err != nil {
 		return row, err
 	}
 	switch {
-	case (j.Token == "") == (j.Hash == ""):
+	case (parsed.Token == "") == (parsed.Hash == ""):
 		return row, errors.New("set exactly one of token and token_sha256")
-	case j.User == "":
+	case parsed.User == "":
 		return row, errors.New("user is missing")
-	case j.Expires.IsZero():
+	case parsed.Expires.IsZero():
 		return row, errors.New("expires_at is missing")
-	case j.Token != "":
-		row.Hash = realm.HashOf(j.Token)
+	case parsed.Token != "":
+		row.Hash = realm.HashOf(parsed.Token)
 	default:
-		sum, err := hex.DecodeString(j.Hash)
+		sum, err := hex.DecodeString(parsed.Hash)
 		if err != nil || len(sum) != len(row.Hash) {
 			return row, fmt.Errorf("token_sha256 must have %d hexadecimal digits", 2*len(row.Hash))
 		}
 		row.Hash = realm.Hash(sum)
 	}
-	row.User, row.Expires, row.Revoked = j.User, j.Expires.UnixMilli(), j.Revoked
+	row.User, row.Expires, row.Revoked = parsed.User, parsed.Expires.UnixMilli(), parsed.Revoked
 	return row, nil
 }
 
@@ -128,8 +128,8 @@ func legacyToken(line []byte) (row realm.LegacyToken, err error) {
 func (h Handlers) Migration(w http.ResponseWriter, r *http.Request) error {
 	stages, tokens := map[string]string{}, 0
 	err := h.Node.ReadFresh(r.Context(), func(s *realm.State) {
-		for _, x := range s.Stages() {
-			stages[x.Route] = x.Stage.String()
+		for _, route := range s.Stages() {
+			stages[route.Route] = route.Stage.String()
 		}
 		tokens = s.Counts().Legacy
 	})

@@ -168,7 +168,7 @@ func (h Handlers) redeemCode(r *http.Request, form url.Values) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	app, err := h.Node.AuthenticateApp(r.Context(), id, secret, From(r))
+	app, err := h.Node.AuthenticateApp(r.Context(), id, secret, requesterOf(r))
 	if err != nil {
 		return nil, err
 	}
@@ -180,7 +180,7 @@ func (h Handlers) redeemCode(r *http.Request, form url.Values) (any, error) {
 		Redirect: form.Get("redirect_uri"),
 		Verifier: form.Get("code_verifier"),
 	}
-	return h.Node.Redeem(r.Context(), app, redemption, From(r))
+	return h.Node.Redeem(r.Context(), app, redemption, requesterOf(r))
 }
 
 // appAudience matches the audiences that a client may add to an upstream token. Any other one could
@@ -205,7 +205,7 @@ func (h Handlers) exchangeToken(r *http.Request, form url.Values) (any, error) {
 			"audience must be dongne, or one dongne:app:NAME for an upstream token")
 	}
 	if subjectType == LegacyTokenType {
-		return h.Node.Exchange(r.Context(), subject, From(r))
+		return h.Node.Exchange(r.Context(), subject, requesterOf(r))
 	}
 	pair, err := h.Node.UpstreamToken(r.Context(), subject, strings.Fields(form.Get("scope")), audience)
 	return struct {
@@ -228,7 +228,7 @@ func (h Handlers) Token(r *http.Request, form url.Values) (any, error) {
 		}
 		request := node.RefreshRequest{Token: form.Get("refresh_token"), Client: id, Secret: secret,
 			Scope: strings.Fields(form.Get("scope"))}
-		return h.Node.RefreshFor(r.Context(), request, From(r))
+		return h.Node.RefreshFor(r.Context(), request, requesterOf(r))
 	case "authorization_code":
 		return h.redeemCode(r, form)
 	case "client_credentials":
@@ -236,7 +236,7 @@ func (h Handlers) Token(r *http.Request, form url.Values) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		return h.Node.IssueServiceToken(r.Context(), id, secret, form.Get("scope"), From(r))
+		return h.Node.IssueServiceToken(r.Context(), id, secret, form.Get("scope"), requesterOf(r))
 	case exchangeGrant:
 		return h.exchangeToken(r, form)
 	case "":
@@ -256,7 +256,7 @@ func (h Handlers) Revoke(r *http.Request, form url.Values) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, h.Node.RevokeFor(r.Context(), form.Get("token"), id, secret, From(r))
+	return nil, h.Node.RevokeFor(r.Context(), form.Get("token"), id, secret, requesterOf(r))
 }
 
 // IntrospectScope is the scope that a caller without a client secret needs to introspect tokens.
@@ -271,7 +271,7 @@ func (h Handlers) Introspect(r *http.Request, form url.Values) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		c, err := h.Node.AuthenticateClient(r.Context(), id, secret, From(r))
+		c, err := h.Node.AuthenticateClient(r.Context(), id, secret, requesterOf(r))
 		if err != nil {
 			return nil, err
 		}

@@ -15,9 +15,9 @@ import (
 	"dongne/internal/sse"
 )
 
-// proofsPerHeartbeat is how often an idle stream repeats its position. The node proves once a second
+// confirmationsPerHeartbeat is how often an idle stream repeats its position. The node proves once a second
 // that it is up to date, so a node that has lost its store falls silent, and clients reconnect.
-const proofsPerHeartbeat = 5
+const confirmationsPerHeartbeat = 5
 
 // People is GET /people. It returns public profiles by ID or by login.
 func (h Handlers) People(w http.ResponseWriter, r *http.Request) error {
@@ -31,7 +31,7 @@ func (h Handlers) People(w http.ResponseWriter, r *http.Request) error {
 	}
 	c := callerOf(r)
 	lookup.Caller = c.user
-	lookup.WithStatus = c.kind&upstreamToken == 0 && len(c.scopesIn(departureScopes)) > 0
+	lookup.WithStatus = c.kind&upstreamToken == 0 && len(c.scopesIn(deletionScopes)) > 0
 	lookup.Unlimited = lookup.WithStatus || c.kind == serviceToken
 	found, err := h.Node.People(r.Context(), lookup)
 	if err != nil {
@@ -89,22 +89,22 @@ func (h Handlers) PeopleEvents(w http.ResponseWriter, r *http.Request) error {
 	} else {
 		writeEvent(w, formatPosition(position), "reset", struct{}{})
 	}
-	return h.followStatuses(w, r, position)
+	return h.streamStatuses(w, r, position)
 }
 
-// followStatuses writes the changes after a position until the stream must end.
-func (h Handlers) followStatuses(w http.ResponseWriter, r *http.Request, position realm.AuditPosition) error {
-	for proofs := 0; ; {
-		news := h.Node.StatusChangesAfter(position)
-		if err := writeStatuses(w, news); err != nil {
+// streamStatuses writes the changes after a position until the stream must end.
+func (h Handlers) streamStatuses(w http.ResponseWriter, r *http.Request, position realm.AuditPosition) error {
+	for confirmations := 0; ; {
+		delta := h.Node.StatusChangesAfter(position)
+		if err := writeStatuses(w, delta); err != nil {
 			return err
 		}
-		position = news.Position
+		position = delta.Position
 		select {
-		case <-news.More:
-		case <-news.Alive:
-			proofs++
-			if proofs%proofsPerHeartbeat == 0 {
+		case <-delta.More:
+		case <-delta.Alive:
+			confirmations++
+			if confirmations%confirmationsPerHeartbeat == 0 {
 				w.Write(sse.AppendID(nil, formatPosition(position)))
 			}
 		case <-r.Context().Done():
@@ -123,11 +123,11 @@ var statusAfter = map[string]string{
 	realm.EventUserRemoved: people.Deleted,
 }
 
-func writeStatuses(w http.ResponseWriter, news node.StatusDelta) error {
-	if news.Reset {
-		writeEvent(w, formatPosition(news.Position), "reset", struct{}{})
+func writeStatuses(w http.ResponseWriter, delta node.StatusDelta) error {
+	if delta.Reset {
+		writeEvent(w, formatPosition(delta.Position), "reset", struct{}{})
 	}
-	return writeInParts(w, news.Events, func(e realm.Event) {
+	return writeInParts(w, delta.Events, func(e realm.Event) {
 		event := people.Event{User: e.User, Status: statusAfter[e.Kind]}
 		writeEvent(w, formatPosition(e.Position()), "", event)
 	})
@@ -141,9 +141,9 @@ func parsePosition(text string) (p realm.AuditPosition, ok bool) {
 	return p, err == nil && formatPosition(p) == text
 }
 
-// ownName returns what a page calls a user who is logged in. It may be private. That is their login,
+// displayName returns what a page calls a user who is logged in. It may be private. That is their login,
 // unless auth generated it and the user has a name or an address.
-func (h Handlers) ownName(user realm.User) string {
+func (h Handlers) displayName(user realm.User) string {
 	if !strings.HasPrefix(user.Login, realm.GeneratedIDPrefix) {
 		return user.Login
 	}

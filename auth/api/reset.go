@@ -36,7 +36,7 @@ func (h Handlers) AddResetCode(w http.ResponseWriter, r *http.Request) error {
 	}
 	request := node.AddReset{User: id, RemoveFactor: body.RemoveFactor, By: c.user, Scope: c.scope,
 		Code: body.Code}
-	code, until, err := h.Node.AddReset(r.Context(), request, From(r))
+	code, until, err := h.Node.AddReset(r.Context(), request, requesterOf(r))
 	if err == nil {
 		err = check() // the groups may have changed meanwhile; a later change invalidates the code
 	}
@@ -52,7 +52,7 @@ func (h Handlers) AddResetCode(w http.ResponseWriter, r *http.Request) error {
 		Expires string `json:"expires_at"`
 		Login   string `json:"preferred_username"`
 		Email   string `json:"email,omitempty"`
-	}{code, at(until.UnixMilli()), u.Login, email})
+	}{code, formatTime(until.UnixMilli()), u.Login, email})
 }
 
 // ResetPassword is POST /password/reset.
@@ -61,5 +61,5 @@ func (h Handlers) ResetPassword(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	return noContent(w, h.Node.ResetPassword(r.Context(), body, From(r)))
+	return noContent(w, h.Node.ResetPassword(r.Context(), body, requesterOf(r)))
 }

@@ -19,7 +19,7 @@ func (h Handlers) StartSocialLogin(w http.ResponseWriter, r *http.Request) error
 	if err != nil {
 		return badRequest("return-invalid", "return: %v", err)
 	}
-	login, err := h.Node.StartSocialLogin(r.Context(), r.PathValue("provider"), page, From(r))
+	login, err := h.Node.StartSocialLogin(r.Context(), r.PathValue("provider"), page, requesterOf(r))
 	if err != nil {
 		return err
 	}

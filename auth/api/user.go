@@ -14,7 +14,7 @@ func (h Handlers) SignUp(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	if err := h.Node.SignUp(r.Context(), body, From(r)); err != nil {
+	if err := h.Node.SignUp(r.Context(), body, requesterOf(r)); err != nil {
 		return err
 	}
 	return serve.JSON(w, http.StatusAccepted, map[string]string{"status": "accepted"})
@@ -26,7 +26,7 @@ func (h Handlers) LogIn(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	pair, err := h.Node.LogIn(r.Context(), body, From(r))
+	pair, err := h.Node.LogIn(r.Context(), body, requesterOf(r))
 	if err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func (h Handlers) ChangePassword(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	c := callerOf(r)
-	err := h.Node.SetPassword(r.Context(), c.user, body.Password, body.NewPassword, c.session, From(r))
+	err := h.Node.SetPassword(r.Context(), c.user, body.Password, body.NewPassword, c.session, requesterOf(r))
 	return noContent(w, err)
 }
 
@@ -62,8 +62,8 @@ func (h Handlers) Sessions(w http.ResponseWriter, r *http.Request) error {
 	c := callerOf(r)
 	var items []Session
 	err := h.Node.ReadFresh(r.Context(), func(s *realm.State) {
-		for _, x := range s.Sessions(c.user, h.Node.Now().UnixMilli()) {
-			items = append(items, sessionOf(x, c.session))
+		for _, sess := range s.Sessions(c.user, h.Node.Now().UnixMilli()) {
+			items = append(items, sessionOf(sess, c.session))
 		}
 	})
 	if err != nil {
@@ -83,14 +83,14 @@ func (h Handlers) EndSession(w http.ResponseWriter, r *http.Request) error {
 
 // revokeSession revokes one of a user's sessions. It succeeds if the session is already revoked.
 func (h Handlers) revokeSession(r *http.Request, id realm.SessionID, user string) error {
-	_, err := h.Node.Do(r.Context(), &realm.EndSession{Session: id, By: user, Address: From(r).IP()})
+	_, err := h.Node.Do(r.Context(), &realm.EndSession{Session: id, By: user, Address: requesterOf(r).IP()})
 	return node.IgnoreRefusal(err, realm.SessionEnded)
 }
 
 // EndSessions is DELETE /sessions.
 func (h Handlers) EndSessions(w http.ResponseWriter, r *http.Request) error {
 	user := callerOf(r).user
-	return h.submit(w, r, &realm.EndSessions{User: user, By: user, Address: From(r).IP()})
+	return h.submit(w, r, &realm.EndSessions{User: user, By: user, Address: requesterOf(r).IP()})
 }
 
 // UserInfo is GET and POST /userinfo. An app gets only the claims that its scope allows (OpenID
@@ -101,7 +101,7 @@ func (h Handlers) UserInfo(w http.ResponseWriter, r *http.Request) error {
 	if err := h.Node.CatchUp(r.Context()); err != nil {
 		return err
 	}
-	if x, _ := h.Node.Session(c.session); !x.IsApp() {
+	if sess, _ := h.Node.Session(c.session); !sess.IsApp() {
 		return h.writeUser(w, c.user)
 	}
 	u := h.Node.User(c.user)
@@ -125,7 +125,7 @@ func (h Handlers) AddSecondFactor(w http.ResponseWriter, r *http.Request) error 
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	enrollment, err := h.Node.EnrollTOTP(r.Context(), callerOf(r).user, body.Password, From(r))
+	enrollment, err := h.Node.EnrollTOTP(r.Context(), callerOf(r).user, body.Password, requesterOf(r))
 	if err != nil {
 		return err
 	}
@@ -138,7 +138,7 @@ func (h Handlers) ConfirmSecondFactor(w http.ResponseWriter, r *http.Request) er
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	codes, err := h.Node.ConfirmTOTP(r.Context(), callerOf(r).user, body.Code, From(r))
+	codes, err := h.Node.ConfirmTOTP(r.Context(), callerOf(r).user, body.Code, requesterOf(r))
 	if err != nil {
 		return err
 	}
@@ -151,5 +151,5 @@ func (h Handlers) RemoveSecondFactor(w http.ResponseWriter, r *http.Request) err
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	return noContent(w, h.Node.RemoveTOTP(r.Context(), callerOf(r).user, body.Password, From(r)))
+	return noContent(w, h.Node.RemoveTOTP(r.Context(), callerOf(r).user, body.Password, requesterOf(r)))
 }

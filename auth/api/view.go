@@ -68,8 +68,8 @@ type (
 	}
 )
 
-// at is a time of the realm, RFC 3339; "" for never.
-func at(ms int64) string {
+// formatTime is a time of the realm, RFC 3339; "" for never.
+func formatTime(ms int64) string {
 	if ms == 0 {
 		return ""
 	}
@@ -88,8 +88,8 @@ func userOf(u realm.User) User {
 		SecondFactor:  u.TOTP.Secret != nil,
 		Recovery:      len(u.Recovery),
 		Disabled:      u.Disabled,
-		Created:       at(u.Created),
-		LoggedIn:      at(u.LoggedIn),
+		Created:       formatTime(u.Created),
+		LoggedIn:      formatTime(u.LoggedIn),
 		TrustedEmail:  contact.TrustedEmail,
 		PendingEmail:  contact.PendingEmail,
 		Phone:         contact.Phone,
@@ -103,21 +103,21 @@ func userOf(u realm.User) User {
 }
 
 // sessionOf returns the view of a session. current is the session of the request.
-func sessionOf(x realm.Session, current realm.SessionID) Session {
-	s := Session{ID: x.ID.String(), Agent: x.Agent, Address: x.Address, Current: x.ID == current,
-		Created: at(x.Created), Used: at(x.Used), Expires: at(x.Expires)}
-	if x.IsApp() { // its Agent also has the time of the login; see node.appAgent
-		s.Agent, _, _ = strings.Cut(x.Agent, "\n")
+func sessionOf(sess realm.Session, current realm.SessionID) Session {
+	s := Session{ID: sess.ID.String(), Agent: sess.Agent, Address: sess.Address, Current: sess.ID == current,
+		Created: formatTime(sess.Created), Used: formatTime(sess.Used), Expires: formatTime(sess.Expires)}
+	if sess.IsApp() { // its Agent also has the time of the login; see node.appAgent
+		s.Agent, _, _ = strings.Cut(sess.Agent, "\n")
 	}
-	if x.APIKey() {
-		s.APIKey, s.Scope, s.Limited = true, x.Scope, x.LimitedKey()
+	if sess.APIKey() {
+		s.APIKey, s.Scope, s.Limited = true, sess.Scope, sess.LimitedKey()
 	}
 	return s
 }
 
 // revocationOf returns the view of a revocation.
-func revocationOf(x realm.Revocation) Revocation {
-	return Revocation{x.Seq, x.Kind.String(), x.Text(), at(x.Expires)}
+func revocationOf(revocation realm.Revocation) Revocation {
+	return Revocation{revocation.Seq, revocation.Kind.String(), revocation.Text(), formatTime(revocation.Expires)}
 }
 
 // eventOf returns the view of an entry of the audit trail.
@@ -126,7 +126,7 @@ func eventOf(e realm.Event) Event {
 	if e.Session != (realm.SessionID{}) {
 		session = e.Session.String()
 	}
-	return Event{e.Seq, at(e.At), e.Kind, e.User, e.By, session, e.Address, e.Detail}
+	return Event{e.Seq, formatTime(e.At), e.Kind, e.User, e.By, session, e.Address, e.Detail}
 }
 
 // viewsOf returns the view of each item. The result is never nil, so it is an array in JSON.

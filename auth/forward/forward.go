@@ -68,8 +68,8 @@ func FindEndpoint(r *http.Request) (Endpoint, bool) {
 	}
 	e := Endpoint{Path: match[0], groups: match[1], Dialect: Dialect(match[2])}
 	e.rest = r.RequestURI[len(e.Path):]
-	ends := e.rest == "" || e.rest[0] == '?' || e.rest[0] == '/' && e.Dialect == ExtAuthz
-	return e, ends
+	atBoundary := e.rest == "" || e.rest[0] == '?' || e.rest[0] == '/' && e.Dialect == ExtAuthz
+	return e, atBoundary
 }
 
 // A Request describes the client's request that a proxy wants to have authorized.
@@ -85,23 +85,23 @@ type Request struct {
 // Parse returns the client's request that r describes. It returns a 400 problem if r is incomplete
 // or ambiguous, or has an identity header that would reach the app.
 func (e Endpoint) Parse(r *http.Request) (Request, error) {
-	q, err := e.read(r)
+	req, err := e.read(r)
 	if err != nil {
 		return Request{}, err
 	}
-	q.Host = strings.ToLower(q.Host)
-	if err := cmp.Or(q.validate(), e.checkHeaders(r.Header)); err != nil {
+	req.Host = strings.ToLower(req.Host)
+	if err := cmp.Or(req.validate(), e.checkHeaders(r.Header)); err != nil {
 		return Request{}, err
 	}
-	q.Path, err = edge.RawPath(q.Target)
+	req.Path, err = edge.RawPath(req.Target)
 	if err != nil {
 		return Request{}, badRequest("%v", err)
 	}
-	q.Groups, err = e.parseGroups(r, q.Target)
+	req.Groups, err = e.parseGroups(r, req.Target)
 	if err != nil {
 		return Request{}, err
 	}
-	return q, nil
+	return req, nil
 }
 
 // read returns the method, scheme, host and target of the client's request, without validating them.
@@ -115,32 +115,32 @@ func (e Endpoint) read(r *http.Request) (Request, error) {
 		}
 		return values[0]
 	}
-	var q Request
+	var req Request
 	switch e.Dialect {
 	case ExtAuthz:
 		target := "/" + strings.TrimPrefix(e.rest, "/")
 		return Request{Method: r.Method, Host: r.Host, Target: target}, nil
 	case AuthRequest:
-		q = splitURL(header("X-Original-URL"))
-		q.Method = header("X-Original-Method")
+		req = splitURL(header("X-Original-URL"))
+		req.Method = header("X-Original-Method")
 	default:
-		q.Method = header("X-Forwarded-Method")
-		q.Scheme = header("X-Forwarded-Proto")
-		q.Host = header("X-Forwarded-Host")
-		q.Target = header("X-Forwarded-Uri")
+		req.Method = header("X-Forwarded-Method")
+		req.Scheme = header("X-Forwarded-Proto")
+		req.Host = header("X-Forwarded-Host")
+		req.Target = header("X-Forwarded-Uri")
 	}
 	if missing != "" {
-		return q, badRequest("the proxy must send %s exactly once", missing)
+		return req, badRequest("the proxy must send %s exactly once", missing)
 	}
-	switch q.Scheme { // Traefik reports ws or wss for a WebSocket
+	switch req.Scheme { // Traefik reports ws or wss for a WebSocket
 	case "http", "ws":
-		q.Scheme = "http"
+		req.Scheme = "http"
 	case "https", "wss":
-		q.Scheme = "https"
+		req.Scheme = "https"
 	default:
-		return q, badRequest("the scheme %.16q is not http or https", q.Scheme)
+		return req, badRequest("the scheme %.16q is not http or https", req.Scheme)
 	}
-	return q, nil
+	return req, nil
 }
 
 // splitURL splits a URL without decoding it. Only a slash ends the host, because nginx lets a client
@@ -151,17 +151,17 @@ func splitURL(text string) Request {
 	return Request{Scheme: scheme, Host: host, Target: "/" + target}
 }
 
-func (q Request) validate() error {
+func (req Request) validate() error {
 	invalidInTarget := func(c rune) bool { return c <= ' ' || c == 0x7f || c == '#' }
 	switch {
-	case !methodPattern.MatchString(q.Method):
-		return badRequest("the method %.64q is malformed", q.Method)
-	case !hostPattern.MatchString(q.Host):
-		return badRequest("the host %.64q is malformed", q.Host)
-	case len(q.Target) > maxTargetBytes:
+	case !methodPattern.MatchString(req.Method):
+		return badRequest("the method %.64q is malformed", req.Method)
+	case !hostPattern.MatchString(req.Host):
+		return badRequest("the host %.64q is malformed", req.Host)
+	case len(req.Target) > maxTargetBytes:
 		return serve.Problem(http.StatusRequestURITooLong, "uri-too-long",
 			"the path and query exceed the limit of %d bytes", maxTargetBytes)
-	case !strings.HasPrefix(q.Target, "/") || strings.ContainsFunc(q.Target, invalidInTarget):
+	case !strings.HasPrefix(req.Target, "/") || strings.ContainsFunc(req.Target, invalidInTarget):
 		return badRequest("the path or query is malformed")
 	}
 	return nil

@@ -16,24 +16,24 @@ import (
 
 var dialects = []Dialect{ExtAuthz, AuthRequest, Traefik, Caddy}
 
-var ordinary = Request{Method: "PUT", Scheme: "https", Host: "shop.example:8443",
+var sampleRequest = Request{Method: "PUT", Scheme: "https", Host: "shop.example:8443",
 	Target: "/rooms/%EB%8F%99?after=%2F", Path: "/rooms/동"}
 
 // encode returns the request that a proxy sends for q.
-func encode(d Dialect, q Request) *http.Request {
+func encode(d Dialect, req Request) *http.Request {
 	r := httptest.NewRequest(http.MethodGet, "/authz/"+string(d), nil)
 	switch d {
 	case ExtAuthz:
-		r.Method, r.Host = q.Method, q.Host
-		r.RequestURI += q.Target
+		r.Method, r.Host = req.Method, req.Host
+		r.RequestURI += req.Target
 	case AuthRequest:
-		r.Header.Set("X-Original-Method", q.Method)
-		r.Header.Set("X-Original-URL", q.Scheme+"://"+q.Host+q.Target)
+		r.Header.Set("X-Original-Method", req.Method)
+		r.Header.Set("X-Original-URL", req.Scheme+"://"+req.Host+req.Target)
 	default:
-		r.Header.Set("X-Forwarded-Method", q.Method)
-		r.Header.Set("X-Forwarded-Proto", q.Scheme)
-		r.Header.Set("X-Forwarded-Host", q.Host)
-		r.Header.Set("X-Forwarded-Uri", q.Target)
+		r.Header.Set("X-Forwarded-Method", req.Method)
+		r.Header.Set("X-Forwarded-Proto", req.Scheme)
+		r.Header.Set("X-Forwarded-Host", req.Host)
+		r.Header.Set("X-Forwarded-Uri", req.Target)
 	}
 	return r
 }
@@ -44,35 +44,35 @@ func parse(r *http.Request) (Request, int) {
 	if !ok {
 		return Request{}, http.StatusNotFound
 	}
-	q, err := endpoint.Parse(r)
+	req, err := endpoint.Parse(r)
 	if problem, ok := errors.AsType[*serve.Error](err); ok {
-		return q, problem.Status()
+		return req, problem.Status()
 	}
-	return q, http.StatusOK
+	return req, http.StatusOK
 }
 
 func wantStatus(t *testing.T, r *http.Request, want int) Request {
 	t.Helper()
-	q, status := parse(r)
+	req, status := parse(r)
 	if status != want {
 		t.Errorf("%s %.100q at %.100q with %.100q: status %d, want %d",
 			r.Method, r.RequestURI, r.Host, r.Header, status, want)
 	}
-	return q
+	return req
 }
 
 // A dialect reads its own headers, and ignores the headers of the other dialects.
 func TestParse(t *testing.T) {
 	forged := Request{Method: "DELETE", Scheme: "http", Host: "evil.example", Target: "/admin"}
 	for _, d := range dialects {
-		r := encode(d, ordinary)
+		r := encode(d, sampleRequest)
 		own := r.Header
 		r.Header = http.Header{"Forwarded": {"host=evil.example"}, "X-Envoy-Original-Path": {"/admin"}}
 		for _, other := range dialects {
 			maps.Copy(r.Header, encode(other, forged).Header)
 		}
 		maps.Copy(r.Header, own)
-		want := ordinary
+		want := sampleRequest
 		if d == ExtAuthz {
 			want.Scheme = ""
 		}
@@ -81,7 +81,7 @@ func TestParse(t *testing.T) {
 		}
 		for name, values := range own {
 			for _, invalid := range [][]string{nil, {""}, {values[0], values[0]}} {
-				r := encode(d, ordinary)
+				r := encode(d, sampleRequest)
 				r.Header[name] = invalid
 				wantStatus(t, r, 400)
 			}
@@ -89,7 +89,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-func TestEndpoints(t *testing.T) {
+func TestEndpointAndGroupParsing(t *testing.T) {
 	for _, c := range []struct {
 		uri    string
 		status int
@@ -116,47 +116,47 @@ func TestEndpoints(t *testing.T) {
 		{"http://auth.test/authz/ext-authz/a", 404, ""},
 	} {
 		r := httptest.NewRequest(http.MethodGet, c.uri, nil)
-		r.Header = encode(Traefik, ordinary).Header
+		r.Header = encode(Traefik, sampleRequest).Header
 		r.Header.Set("X-Forwarded-Uri", "/?groups=client")
-		if q := wantStatus(t, r, c.status); !slices.Equal(q.Groups, strings.Fields(c.groups)) {
-			t.Errorf("%s requires the groups %q, want %q", c.uri, q.Groups, c.groups)
+		if req := wantStatus(t, r, c.status); !slices.Equal(req.Groups, strings.Fields(c.groups)) {
+			t.Errorf("%s requires the groups %q, want %q", c.uri, req.Groups, c.groups)
 		}
 	}
 }
 
-func TestFields(t *testing.T) {
-	var q Request
+func TestMethodHostAndTargetValidation(t *testing.T) {
+	var req Request
 	for _, c := range []struct {
 		field    *string
 		result   func(Request) string
 		accepted map[string]string
 		rejected []string
 	}{
-		{&q.Method, func(q Request) string { return q.Method },
+		{&req.Method, func(req Request) string { return req.Method },
 			map[string]string{"VERSION-CONTROL": "VERSION-CONTROL"},
 			[]string{"get", "GET /", "GET\n", strings.Repeat("A", 33)}},
-		{&q.Host, func(q Request) string { return q.Host },
+		{&req.Host, func(req Request) string { return req.Host },
 			map[string]string{"SHOP.Example": "shop.example", "[2001:db8::1]:80": "[2001:db8::1]:80", "[::1]": "[::1]"},
 			[]string{"[fe80::1%eth0]", "[::1", "::1", "[192.0.2.1]", "", ":80", "shop.example:", "shop.example:8a",
 				"shop.example:000080", "ann@shop.example", "a.example,b.example", "동네.example",
 				strings.Repeat("a", 256)}},
-		{&q.Target, func(q Request) string { return q.Path },
+		{&req.Target, func(req Request) string { return req.Path },
 			map[string]string{"/": "/", "/?": "/", "/a?b=c?d": "/a", "/a%20b/%ED%95%9C": "/a b/한", "/100%25": "/100%",
 				"/a/?x=../..%2f%00": "/a/", "/@scope%2Fname": "/@scope/name", "//a": "/a", "/a%5Cb": "/a/b"},
 			[]string{`/a\b`, "/a/../b", "/a/%2e%2E/b", "/a%2f..%2fb", "/a/%252e%252e", "/./a", "/a/..;x=1/b", "/a%00",
 				"/a%0d%0ab", "/a%7f", "/a#b", "/a?b#c", "/a b", "/a?b c", "/a\x01", "/a?\x7f"}},
 	} {
-		q = ordinary
+		req = sampleRequest
 		for _, d := range dialects {
 			for value, want := range c.accepted {
 				*c.field = value
-				if got := c.result(wantStatus(t, encode(d, q), 200)); got != want {
+				if got := c.result(wantStatus(t, encode(d, req), 200)); got != want {
 					t.Errorf("%s reads %q as %q, want %q", d, value, got, want)
 				}
 			}
 			for _, value := range c.rejected {
 				*c.field = value
-				wantStatus(t, encode(d, q), 400)
+				wantStatus(t, encode(d, req), 400)
 			}
 		}
 	}
@@ -179,9 +179,9 @@ func TestSchemeAndTarget(t *testing.T) {
 		{Caddy, "http", "http://x/a", 400, ""},
 		{Caddy, "http", "/" + strings.Repeat("a", maxTargetBytes), 414, ""},
 	} {
-		q := ordinary
-		q.Scheme, q.Target = c.scheme, c.target
-		if got := wantStatus(t, encode(c.dialect, q), c.status); got.Scheme+got.Target != c.want {
+		req := sampleRequest
+		req.Scheme, req.Target = c.scheme, c.target
+		if got := wantStatus(t, encode(c.dialect, req), c.status); got.Scheme+got.Target != c.want {
 			t.Errorf("%s: got %+v, want %q", c.dialect, got, c.want)
 		}
 	}
@@ -198,11 +198,11 @@ func TestIdentityHeaders(t *testing.T) {
 	} {
 		for _, d := range dialects {
 			for _, name := range names {
-				r := encode(d, ordinary)
+				r := encode(d, sampleRequest)
 				r.Header[name] = []string{"root"}
 				wantStatus(t, r, status)
 			}
-			r := encode(d, ordinary)
+			r := encode(d, sampleRequest)
 			r.Header["Authorization"] = []string{"Basic YTpi", "Bearer a"}
 			wantStatus(t, r, 400)
 		}
@@ -216,11 +216,11 @@ func FuzzParse(f *testing.F) {
 	f.Add("X", "http", "a/..", "//%2e/?#")
 	f.Fuzz(func(t *testing.T, method, scheme, host, target string) {
 		for _, d := range dialects {
-			q, status := parse(encode(d, Request{Method: method, Scheme: scheme, Host: host, Target: target}))
-			safe := q.Host != "" && !strings.ContainsAny(q.Host, "/?#@\\ ,") && strings.HasPrefix(q.Target, "/") &&
-				!strings.ContainsAny(q.Target, "# \x00\r\n") && !strings.Contains(q.Path+"/", "/../")
+			req, status := parse(encode(d, Request{Method: method, Scheme: scheme, Host: host, Target: target}))
+			safe := req.Host != "" && !strings.ContainsAny(req.Host, "/?#@\\ ,") && strings.HasPrefix(req.Target, "/") &&
+				!strings.ContainsAny(req.Target, "# \x00\r\n") && !strings.Contains(req.Path+"/", "/../")
 			if status == http.StatusOK && !safe {
-				t.Errorf("%s accepts %+v", d, q)
+				t.Errorf("%s accepts %+v", d, req)
 			}
 		}
 	})

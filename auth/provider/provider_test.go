@@ -31,8 +31,8 @@ var flow = Flow{
 	Redirect: "http://127.0.0.1:1/login/callback",
 }
 
-// start starts an upstream provider whose user is kim, and returns it with a client for it.
-func start(t *testing.T) (*providertest.Provider, *Provider) {
+// startProvider starts an upstream provider whose user is kim, and returns it with a client for it.
+func startProvider(t *testing.T) (*providertest.Provider, *Provider) {
 	upstream := providertest.Start(t, clock)
 	upstream.Claims = object{"sub": "kim"}
 	return upstream, must(New(Config{
@@ -57,7 +57,7 @@ func logIn(t *testing.T, p *Provider) (Login, error) {
 }
 
 func TestCodeIsBoundToFlow(t *testing.T) {
-	_, p := start(t)
+	_, p := startProvider(t)
 	other := flow
 	other.Verifier = "x"
 	if login, err := p.HandleCallback(t.Context(), other, authorize(t, p)); err == nil {
@@ -72,7 +72,7 @@ func TestCodeIsBoundToFlow(t *testing.T) {
 	}
 }
 
-func TestIDToken(t *testing.T) {
+func TestIDTokenValidation(t *testing.T) {
 	twoClients := []string{"dongne", "another"}
 	for name, test := range map[string]struct {
 		header, claims object
@@ -96,7 +96,7 @@ func TestIDToken(t *testing.T) {
 		"alg none":             {object{"alg": "none"}, nil, token.ErrAlgorithm.Error()},
 		"alg HS256":            {object{"alg": "HS256"}, nil, token.ErrAlgorithm.Error()},
 	} {
-		upstream, p := start(t)
+		upstream, p := startProvider(t)
 		upstream.Header = test.header
 		maps.Copy(upstream.Claims, test.claims)
 		if _, err := logIn(t, p); !matchesError(err, test.wantErr) {
@@ -105,8 +105,8 @@ func TestIDToken(t *testing.T) {
 	}
 }
 
-func TestKeyRotation(t *testing.T) {
-	upstream, p := start(t)
+func TestLoginWorksAfterKeyRotation(t *testing.T) {
+	upstream, p := startProvider(t)
 	must(logIn(t, p))
 	upstream.KeyID = "2"
 	if _, err := logIn(t, p); err != nil {
@@ -136,7 +136,7 @@ func TestClientAuthentication(t *testing.T) {
 		{both, secretPost, 2},
 		{both, secretBasic, 3},
 	} {
-		upstream, p := start(t)
+		upstream, p := startProvider(t)
 		upstream.Metadata = object{"token_endpoint_auth_methods_supported": test.listed}
 		upstream.SecretPost = test.registered == secretPost
 		for range 2 {
@@ -148,7 +148,7 @@ func TestClientAuthentication(t *testing.T) {
 			t.Errorf("%v: got %d requests", test, got)
 		}
 	}
-	_, p := start(t)
+	_, p := startProvider(t)
 	p.Secret = "wrong"
 	if _, err := logIn(t, p); !matchesError(err, "invalid_client; check the client's ID and secret") {
 		t.Errorf("with a wrong secret: %v", err)
@@ -157,7 +157,7 @@ func TestClientAuthentication(t *testing.T) {
 
 // A provider that invalidates the code together with a rejected client must cost only one login.
 func TestClientAuthenticationIsRememberedAfterInvalidCode(t *testing.T) {
-	upstream, p := start(t)
+	upstream, p := startProvider(t)
 	upstream.SecretPost = true
 	_, err := p.HandleCallback(t.Context(), flow, url.Values{"code": {"invalidated"}})
 	if !matchesError(err, "invalid_grant") {
@@ -169,7 +169,7 @@ func TestClientAuthenticationIsRememberedAfterInvalidCode(t *testing.T) {
 	}
 }
 
-func TestProfile(t *testing.T) {
+func TestCompleteProfile(t *testing.T) {
 	const a, b = "a@example.com", "b@example.com"
 	full := object{"name": "Kim", "preferred_username": "k", "email": a, "email_verified": true}
 	fullProfile := Profile{"Kim", "k", a, true}
@@ -201,7 +201,7 @@ func TestProfile(t *testing.T) {
 		"error": {object{"name": "Kim"}, object{"error": "server_error"},
 			Profile{Name: "Kim"}, "server_error"},
 	} {
-		upstream, p := start(t)
+		upstream, p := startProvider(t)
 		maps.Copy(upstream.Claims, test.idToken)
 		if test.userInfo != nil {
 			userInfo := object{"sub": "kim"}
@@ -215,8 +215,8 @@ func TestProfile(t *testing.T) {
 	}
 }
 
-func TestUntrustedEmail(t *testing.T) {
-	upstream, p := start(t)
+func TestEmailIsUnverifiedWithoutTrustEmail(t *testing.T) {
+	upstream, p := startProvider(t)
 	p.TrustEmail = false
 	upstream.Claims = object{"sub": "kim", "email": "a@example.com", "email_verified": true}
 	if got := must(logIn(t, p)).Profile; got != (Profile{Email: "a@example.com"}) {
@@ -225,7 +225,7 @@ func TestUntrustedEmail(t *testing.T) {
 }
 
 func TestSignedUserInfo(t *testing.T) {
-	upstream, p := start(t)
+	upstream, p := startProvider(t)
 	valid := upstream.Sign(object{"sub": "kim", "name": "Kim"})
 	other := upstream.Sign(object{"sub": "kim", "name": "Kim", "aud": "another"})
 	forged := valid[:strings.LastIndex(valid, ".")] + other[strings.LastIndex(other, "."):]
@@ -242,7 +242,7 @@ func TestSignedUserInfo(t *testing.T) {
 
 // The subject of userinfo is compared with the claim sub, even if another claim identifies users.
 func TestMappedSubject(t *testing.T) {
-	upstream, p := start(t)
+	upstream, p := startProvider(t)
 	p.Claims = map[string]string{"sub": "oid"}
 	upstream.Claims["oid"] = "7"
 	upstream.UserInfo = object{"sub": "kim", "name": "Kim"}
@@ -282,8 +282,8 @@ func TestPlainOAuth(t *testing.T) {
 	}
 }
 
-func TestDiscovery(t *testing.T) {
-	upstream, p := start(t)
+func TestDiscoveryValidatesAndCaches(t *testing.T) {
+	upstream, p := startProvider(t)
 	now := clock()
 	p.now = func() time.Time { return now }
 	for _, step := range []struct {
