@@ -287,7 +287,7 @@ func (h Handlers) identify(r *http.Request, rule rule) (caller, error) {
 	switch {
 	case claims.Session == "":
 		c.kind = serviceToken
-	case !known: // it was forgotten after Good checked it
+	case !known: // it was deleted after CheckRevocation saw it
 		return caller{}, errRevoked
 	case session.LimitedKey():
 		c.kind = limitedKey

@@ -63,7 +63,8 @@ func Handle(handle serve.Handler) serve.Handler {
 		problem, ok := errors.AsType[*serve.Error](err)
 		unauthorized := ok && problem.Status() == http.StatusUnauthorized
 		if unauthorized && w.Header().Get("WWW-Authenticate") == "" {
-			// RFC 9110, section 15.5.2, requires a challenge. The problem's own replaces this one.
+			// RFC 9110, section 15.5.2, requires a challenge. A challenge in the problem replaces
+			// this one.
 			w.Header().Set("WWW-Authenticate", "Bearer")
 		}
 		return err
@@ -91,8 +92,8 @@ var rejectionStatuses = map[realm.Code]int{
 	realm.Full:            http.StatusInsufficientStorage,
 }
 
-// nodeProblems are the node's errors that have a fixed response. The detail is the text of the error
-// here, not of what wraps it.
+// nodeProblems lists the node's errors that have a fixed response. The detail is the text of the
+// listed error, without the text of any error that wraps it.
 var nodeProblems = []struct {
 	err    error
 	status int

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	defaultAPIKeyDays  = 90 // if the request does not say it
+	defaultAPIKeyDays  = 90
 	maxAPIKeyDays      = 5 * 366
-	maxAPIKeyNameRunes = 40 // characters
+	maxAPIKeyNameRunes = 40
 )
 
 type (
@@ -28,7 +28,7 @@ type (
 		Days    int      `json:"days"`
 		Limited bool     `json:"limited"`
 	}
-	// APIKey is the answer. Nobody can tell the key later.
+	// APIKey is the response of POST /api-keys. The key cannot be retrieved again.
 	APIKey struct {
 		Key     string  `json:"key"`
 		Session Session `json:"session"`
@@ -66,7 +66,7 @@ func (h Handlers) AddAPIKey(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusCreated, APIKey{key, sessionOf(session, realm.SessionID{})})
 }
 
-// APIKeys is GET /api-keys: the valid keys of all users.
+// APIKeys is GET /api-keys. It lists the valid keys of all users.
 func (h Handlers) APIKeys(w http.ResponseWriter, r *http.Request) error {
 	limit, err := serve.Limit(r, 500, 500)
 	if err != nil {
@@ -96,7 +96,7 @@ func (h Handlers) APIKeys(w http.ResponseWriter, r *http.Request) error {
 	return serve.List(w, items, next)
 }
 
-// RevokeAPIKey is DELETE /api-keys/{key}: an administrator revokes any user's key.
+// RevokeAPIKey is DELETE /api-keys/{key}, with which an administrator revokes any user's key.
 func (h Handlers) RevokeAPIKey(w http.ResponseWriter, r *http.Request) error {
 	id, ok := realm.ParseSession(r.PathValue("key"))
 	key, _ := h.Node.Session(id)

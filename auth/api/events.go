@@ -35,10 +35,10 @@ func (h Handlers) Events(w http.ResponseWriter, r *http.Request) error {
 				return badRequest("query-invalid",
 					"%s: %q is not an RFC 3339 time, such as 2026-01-02T15:04:05Z", name, text)
 			}
-			*bound = cmp.Or(t.UnixMilli(), -1) // 0 is no limit
+			*bound = cmp.Or(t.UnixMilli(), -1) // 0 would disable the filter
 		}
 	}
-	filter.User = cmp.Or(h.Node.UserID(filter.User), filter.User) // which may be a client's
+	filter.User = cmp.Or(h.Node.UserID(filter.User), filter.User) // an unknown name may be a client ID
 	var events []realm.Event
 	h.Node.Read(func(s *realm.State) { events = s.EventsBefore(before, filter, limit) })
 	next := ""

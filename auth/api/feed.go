@@ -17,13 +17,14 @@ import (
 )
 
 const (
-	streamWriteTimeout = 10 * time.Second // for a part of a stream to be taken
-	maxFeedItems       = 10_000           // of an answer
-	maxEventsPerFlush  = 500              // items between two flushes of a stream
+	streamWriteTimeout = 10 * time.Second // for each flush
+	maxFeedItems       = 10_000           // in one JSON response
+	maxEventsPerFlush  = 500
 )
 
-// Revocations is GET /revocations: what verifiers must forget, after the sequence number that they know; and as a stream
-// with Accept: text/event-stream. It is public: ids of sessions that are over are of no use.
+// Revocations is GET /revocations. It returns the revocations after a sequence number, as a list
+// or, with Accept: text/event-stream, as a stream. It is public, because the ID of a revoked
+// session or token grants nothing.
 func (h Handlers) Revocations(w http.ResponseWriter, r *http.Request) error {
 	after, stream, err := parseFeedRequest(r)
 	if err != nil {
@@ -43,7 +44,7 @@ func (h Handlers) Revocations(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, feedPage[Revocation]{viewsOf(delta.Items, revocationOf), delta.Seq, delta.Reset})
 }
 
-// feedPage is a feed as a list: the items after a sequence number.
+// A feedPage is the JSON response of a feed. It has the items after a sequence number.
 type feedPage[T any] struct {
 	Items []T    `json:"items"`
 	Seq   uint64 `json:"seq"`
@@ -74,7 +75,8 @@ func (h Handlers) SessionStatus(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, response)
 }
 
-// parseFeedRequest reads after which sequence number a list is asked for, and whether it is to go on as a stream.
+// parseFeedRequest returns the sequence number after which the client wants items, and whether it
+// wants an event stream. For a stream, Last-Event-ID overrides the parameter after.
 func parseFeedRequest(r *http.Request) (after uint64, stream bool, err error) {
 	stream = strings.Contains(r.Header.Get("Accept"), "text/event-stream")
 	text := r.URL.Query().Get("after")

@@ -85,8 +85,8 @@ func problemForNginx(w http.ResponseWriter, err error) error {
 	return serve.Problem(http.StatusForbidden, problem.Code(), "%s", problem.Detail()).Because(err)
 }
 
-// hideForwardedPath reports whether a request is for forward auth. It hides the client's path that Envoy
-// appends from http.ServeMux, which would respond to "//" or ".." with a redirect.
+// hideForwardedPath reports whether a request is for forward auth. It hides the client's path that
+// Envoy appends from http.ServeMux, which would respond to "//" or ".." with a redirect.
 func hideForwardedPath(r *http.Request) bool {
 	endpoint, ok := forward.FindEndpoint(r)
 	if ok && endpoint.Dialect == forward.ExtAuthz {
@@ -157,7 +157,9 @@ func (f *forwardAuth) allow(w http.ResponseWriter, r *http.Request, caller node.
 			authorization = []string{"Bearer " + upstreamToken}
 		case !errors.Is(err, node.ErrGrant):
 			return err
-		case !caller.Legacy: // otherwise the credential did not decide, and the app cannot misuse it
+		// For a legacy caller, the invalid credential is passed on, because the app cannot misuse
+		// it.
+		case !caller.Legacy:
 			return identity.Unauthenticated(w, r.Header)
 		}
 	}

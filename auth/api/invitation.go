@@ -13,7 +13,7 @@ import (
 	"dongne/internal/serve"
 )
 
-// The bodies of what is about invitations.
+// The request and response bodies of the invitation routes.
 type (
 	// Invite is the body of POST /invitations.
 	Invite struct {
@@ -39,7 +39,7 @@ const (
 	maxInvitationDays     = int(realm.MaxInvitationLife / (24 * time.Hour))
 )
 
-// invitationID names an invitation without its code.
+// invitationID returns an ID for an invitation that does not reveal its code.
 func invitationID(i realm.Invitation) string { return hex.EncodeToString(i.Code[:8]) }
 
 // Invite is POST /invitations.

@@ -14,11 +14,13 @@ import (
 	"dongne/internal/serve"
 )
 
-// Migrate is POST /migrate: the older system's sessions, a JSON object a line:
+// Migrate is POST /migrate. It imports the legacy system's tokens. The body has one JSON object per
+// line:
 //
 //	{"token_sha256":"<64 hexadecimal digits>","user":"minji","expires_at":"2026-12-01T00:00:00Z","revoked":false}
 //
-// or with "token", the token itself, of which only the hash is kept. The user is named by id or login.
+// A line may have the token itself in "token" instead of its hash. Only the hash is stored. The
+// user is an ID or a login.
 func (h Handlers) Migrate(w http.ResponseWriter, r *http.Request) error {
 	serve.LimitBody(r, maxMigrateBytes)
 	if err := serve.Stream(r); err != nil { // the upload may take minutes

@@ -15,8 +15,9 @@ import (
 	"dongne/internal/sse"
 )
 
-// confirmationsPerHeartbeat is how often an idle stream repeats its position. The node proves once a second
-// that it is up to date, so a node that has lost its store falls silent, and clients reconnect.
+// confirmationsPerHeartbeat sets how often an idle stream repeats its position. The node confirms
+// once a second that it is up to date. A node that has lost its store sends no heartbeats, so its
+// clients reconnect.
 const confirmationsPerHeartbeat = 5
 
 // People is GET /people. It returns public profiles by ID or by login.
@@ -141,8 +142,8 @@ func parsePosition(text string) (p realm.AuditPosition, ok bool) {
 	return p, err == nil && formatPosition(p) == text
 }
 
-// displayName returns what a page calls a user who is logged in. It may be private. That is their login,
-// unless auth generated it and the user has a name or an address.
+// displayName returns the name that a page shows to the logged-in user, so it may be private. It is
+// their login, unless auth generated that and the user has a name or an address.
 func (h Handlers) displayName(user realm.User) string {
 	if !strings.HasPrefix(user.Login, realm.GeneratedIDPrefix) {
 		return user.Login

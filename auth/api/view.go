@@ -45,8 +45,8 @@ type (
 		Expires string `json:"expires_at"`
 		Current bool   `json:"current"`
 		APIKey  bool   `json:"api_key,omitempty"`
-		Scope   string `json:"scope,omitempty"`   // of an API key
-		Limited bool   `json:"limited,omitempty"` // of an API key
+		Scope   string `json:"scope,omitempty"`   // only for an API key
+		Limited bool   `json:"limited,omitempty"` // only for an API key
 	}
 	// Revocation is an item of GET /revocations.
 	Revocation struct {
@@ -68,7 +68,7 @@ type (
 	}
 )
 
-// formatTime is a time of the realm, RFC 3339; "" for never.
+// formatTime formats Unix milliseconds in RFC 3339. It returns "" for 0, which means never.
 func formatTime(ms int64) string {
 	if ms == 0 {
 		return ""

@@ -54,7 +54,7 @@ type Endpoint struct {
 	Dialect Dialect
 	Path    string
 	groups  string // comma-separated and percent-encoded
-	rest    string // of the URI
+	rest    string // the part of the URI after Path
 }
 
 // FindEndpoint returns the endpoint of a request, and false if it is not for one of the endpoints.

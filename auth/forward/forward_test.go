@@ -19,7 +19,7 @@ var dialects = []Dialect{ExtAuthz, AuthRequest, Traefik, Caddy}
 var sampleRequest = Request{Method: "PUT", Scheme: "https", Host: "shop.example:8443",
 	Target: "/rooms/%EB%8F%99?after=%2F", Path: "/rooms/동"}
 
-// encode returns the request that a proxy sends for q.
+// encode returns the subrequest that a proxy sends for req.
 func encode(d Dialect, req Request) *http.Request {
 	r := httptest.NewRequest(http.MethodGet, "/authz/"+string(d), nil)
 	switch d {

@@ -38,7 +38,7 @@ type Provider struct {
 
 	mu           sync.Mutex // guards the fields below
 	metadata     metadata
-	discoveredAt time.Time // of the last attempt
+	discoveredAt time.Time // time of the last attempt
 	discoveryErr error     // set while no attempt has succeeded
 }
 
