@@ -66,7 +66,8 @@ func (h Handlers) Users(w http.ResponseWriter, r *http.Request) error {
 	var after realm.UserCursor
 	if cursor := query.Get("cursor"); cursor != "" {
 		created, id, _ := strings.Cut(cursor, ".")
-		if after.Created, err = strconv.ParseInt(created, 10, 64); err != nil || id == "" {
+		after.Created, err = strconv.ParseInt(created, 10, 64)
+		if err != nil || id == "" {
 			return serve.Invalid("cursor",
 				"%q is not a valid cursor; use the next value of the previous page", cursor)
 		}

@@ -23,7 +23,8 @@ func (h Handlers) Events(w http.ResponseWriter, r *http.Request) error {
 	filter := realm.Filter{Kind: query.Get("kind"), User: query.Get("user")}
 	var before uint64
 	if text := query.Get("cursor"); text != "" {
-		if before, err = strconv.ParseUint(text, 10, 64); err != nil || before == 0 {
+		before, err = strconv.ParseUint(text, 10, 64)
+		if err != nil || before == 0 {
 			return badRequest("query-invalid",
 				"cursor: %q is not a valid cursor; use the next value of the previous page", text)
 		}

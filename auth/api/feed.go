@@ -83,7 +83,8 @@ func parseFeedRequest(r *http.Request) (after uint64, stream bool, err error) {
 	if last := r.Header.Get("Last-Event-ID"); stream && last != "" {
 		text = last
 	}
-	if after, err = strconv.ParseUint(text, 10, 64); text != "" && err != nil {
+	after, err = strconv.ParseUint(text, 10, 64)
+	if text != "" && err != nil {
 		return 0, false, badRequest("query-invalid", "after: %q is not a sequence number", text)
 	}
 	return after, stream, nil

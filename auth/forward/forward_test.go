@@ -220,7 +220,7 @@ func FuzzParse(f *testing.F) {
 			safe := req.Host != "" && !strings.ContainsAny(req.Host, "/?#@\\ ,") && strings.HasPrefix(req.Target, "/") &&
 				!strings.ContainsAny(req.Target, "# \x00\r\n") && !strings.Contains(req.Path+"/", "/../")
 			if status == http.StatusOK && !safe {
-				t.Errorf("%s accepts %+v", d, req)
+				t.Errorf("%s accepted the unsafe request %+v", d, req)
 			}
 		}
 	})

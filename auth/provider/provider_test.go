@@ -61,14 +61,14 @@ func TestCodeIsBoundToFlow(t *testing.T) {
 	other := flow
 	other.Verifier = "x"
 	if login, err := p.HandleCallback(t.Context(), other, authorize(t, p)); err == nil {
-		t.Errorf("with another verifier: got %+v", login)
+		t.Errorf("HandleCallback with another verifier = %+v, want an error", login)
 	}
 	params := authorize(t, p)
 	if login, err := p.HandleCallback(t.Context(), flow, params); login.Subject != "kim" {
-		t.Errorf("got %+v, %v", login, err)
+		t.Errorf("HandleCallback = %+v, %v; want the subject kim", login, err)
 	}
 	if login, err := p.HandleCallback(t.Context(), flow, params); err == nil {
-		t.Errorf("with a used code: got %+v", login)
+		t.Errorf("HandleCallback with a used code = %+v, want an error", login)
 	}
 }
 
@@ -141,17 +141,17 @@ func TestClientAuthentication(t *testing.T) {
 		upstream.SecretPost = test.registered == secretPost
 		for range 2 {
 			if _, err := logIn(t, p); err != nil {
-				t.Errorf("%v: %v", test, err)
+				t.Errorf("%v: login failed: %v", test, err)
 			}
 		}
 		if got := upstream.Requests.Load(); got != test.wantRequests {
-			t.Errorf("%v: got %d requests", test, got)
+			t.Errorf("%v: got %d requests, want the number in the case", test, got)
 		}
 	}
 	_, p := startProvider(t)
 	p.Secret = "wrong"
 	if _, err := logIn(t, p); !matchesError(err, "invalid_client; check the client's ID and secret") {
-		t.Errorf("with a wrong secret: %v", err)
+		t.Errorf("login with a wrong secret = %v, want invalid_client and a hint", err)
 	}
 }
 
@@ -220,7 +220,7 @@ func TestEmailIsUnverifiedWithoutTrustEmail(t *testing.T) {
 	p.TrustEmail = false
 	upstream.Claims = object{"sub": "kim", "email": "a@example.com", "email_verified": true}
 	if got := must(logIn(t, p)).Profile; got != (Profile{Email: "a@example.com"}) {
-		t.Errorf("got %+v", got)
+		t.Errorf("Profile = %+v, want only an unverified address", got)
 	}
 }
 
@@ -235,7 +235,7 @@ func TestSignedUserInfo(t *testing.T) {
 		upstream.UserInfo = jwt
 		got, err := p.CompleteProfile(t.Context(), must(logIn(t, p)))
 		if !matchesError(err, wantErr) || (got.Name == "Kim") != (wantErr == "") {
-			t.Errorf("got %+v, %v; want error %q", got, err, wantErr)
+			t.Errorf("CompleteProfile = %+v, %v; want error %q", got, err, wantErr)
 		}
 	}
 }
@@ -248,7 +248,7 @@ func TestMappedSubject(t *testing.T) {
 	upstream.UserInfo = object{"sub": "kim", "name": "Kim"}
 	login := must(logIn(t, p))
 	if got, err := p.CompleteProfile(t.Context(), login); login.Subject != "7" || got.Name != "Kim" {
-		t.Errorf("got %q, %+v, %v", login.Subject, got, err)
+		t.Errorf("got subject %q and profile %+v, %v; want subject 7 and name Kim", login.Subject, got, err)
 	}
 }
 
@@ -269,13 +269,13 @@ func TestPlainOAuth(t *testing.T) {
 	params := authorize(t, p)
 	params.Set("iss", "https://other.example")
 	if _, err := p.HandleCallback(t.Context(), flow, params); !matchesError(err, "another issuer") {
-		t.Errorf("with another issuer: %v", err)
+		t.Errorf("HandleCallback with another issuer = %v, want an error about the issuer", err)
 	}
 	params.Set("iss", upstream.URL+"/oauth")
 	login := must(p.HandleCallback(t.Context(), flow, params))
 	got := must(p.CompleteProfile(t.Context(), login))
 	if login.Subject != "12345678901234567" || got != (Profile{Name: "민지", Email: "minji@example.com"}) {
-		t.Errorf("got %q, %+v", login.Subject, got)
+		t.Errorf("got subject %q and profile %+v, want the values in the userinfo response", login.Subject, got)
 	}
 	if got := upstream.Requests.Load(); got != 2 {
 		t.Errorf("got %d requests, want one for tokens and one for userinfo", got)
@@ -300,7 +300,7 @@ func TestDiscoveryValidatesAndCaches(t *testing.T) {
 		upstream.Metadata = step.metadata
 		now = now.Add(step.advance)
 		if _, err := p.LoginURL(t.Context(), flow); !matchesError(err, step.wantErr) {
-			t.Errorf("%v: got error %v", step, err)
+			t.Errorf("step %v: LoginURL = %v, want the step's error", step, err)
 		}
 	}
 }
@@ -314,7 +314,7 @@ func TestAppleProfile(t *testing.T) {
 	loginURL := must(p.LoginURL(t.Context(), flow))
 	if !strings.Contains(loginURL, "&scope=name%20email&") ||
 		!strings.Contains(loginURL, "&response_mode=form_post&") {
-		t.Errorf("got %s", loginURL)
+		t.Errorf("LoginURL = %s, want the scopes name and email and response_mode=form_post", loginURL)
 	}
 	for user, wantName := range map[string]string{
 		`{"name":{"firstName":"Ana","lastName":"Lee"},"email":"forged@example.com"}`: "Ana Lee",
@@ -324,7 +324,7 @@ func TestAppleProfile(t *testing.T) {
 		params.Set("user", user)
 		got := must(p.HandleCallback(t.Context(), flow, params)).Profile
 		if got != (Profile{Name: wantName, Email: "relay@example.com"}) {
-			t.Errorf("user %s: got %+v", user, got)
+			t.Errorf("user %s: Profile = %+v, want only the name from the parameter, and the ID token's address", user, got)
 		}
 	}
 }
@@ -361,7 +361,7 @@ func TestParse(t *testing.T) {
 		{"id":"work","issuer":"https://sso.example","client_id":"w"}]`, clock))
 	if all[0].Issuer != googleIssuer || all[1].Name != "카카오" || all[2].Scope != "" ||
 		all[3].Scope != defaultScope {
-		t.Errorf("got %+v", all)
+		t.Errorf("Parse = %+v, want the presets and the default scope applied", all)
 	}
 	for _, text := range []string{
 		`{}`,
@@ -378,7 +378,7 @@ func TestParse(t *testing.T) {
 		`[{"id":"apple","client_id":"x","key":"s3cret","team_id":"t","key_id":"k"}]`,
 	} {
 		if all, err := Parse(text, clock); err == nil || strings.Contains(err.Error(), "s3cret") {
-			t.Errorf("%s: got %+v, %v", text, all, err)
+			t.Errorf("Parse(%s) = %+v, %v; want an error without the secret", text, all, err)
 		}
 	}
 }
