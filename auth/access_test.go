@@ -72,61 +72,61 @@ var routePrivileges = map[privilege][]string{
 // A testCredential is one kind of credential, and the privileges that it has besides anyone.
 type testCredential struct {
 	name       string
-	create     func(a *auth) string
+	create     func(a *testServer) string
 	privileges []privilege
 }
 
 const allScopes = "admin introspect auth:reset auth:departures"
 
 // startWithAllScopes starts a service in which root and the client robot have every scope of auth.
-func startWithAllScopes(t *testing.T) *auth {
-	robot := fmt.Sprintf(`[{"client_id":"robot","client_secret":%q,"scope":%q},`, secret, allScopes)
-	a := start(t, "CLIENTS", robot+apps[1:])
+func startWithAllScopes(t *testing.T) *testServer {
+	robot := fmt.Sprintf(`[{"client_id":"robot","client_secret":%q,"scope":%q},`, clientSecret, allScopes)
+	a := startAuth(t, "CLIENTS", robot+appClients[1:])
 	groups := strings.Fields(allScopes + " pay:write")
-	a.as("root").Put("/users/root/groups", object{"groups": groups}).Want(204)
+	a.clientOf("root").Put("/users/root/groups", object{"groups": groups}).Want(204)
 	return a
 }
 
 // appTokens logs a user's browser in to an app that has the common secret.
-func (b *browser) appTokens(client, scope string) pair {
+func (b *browser) appTokens(client, scope string) tokenResponse {
 	b.T.Helper()
-	to := b.answer("/consent", authQuery(client, "scope", scope), "yes")
-	return tokens(b.auth.redeem(client, to.Query().Get("code"), ""))
+	to := b.submitDialog("/consent", authQuery(client, "scope", scope), "yes")
+	return decodeTokens(b.server.redeem(client, to.Query().Get("code"), ""))
 }
 
 // refreshAs refreshes as a client ("" for none) with a scope ("" for all).
-func (a *auth) refreshAs(client, token, scope string) reply {
-	return a.refresh(token, "client_id", client, "client_secret", secret, "scope", scope)
+func (a *testServer) refreshAs(client, token, scope string) reply {
+	return a.refresh(token, "client_id", client, "client_secret", clientSecret, "scope", scope)
 }
 
 // testCredentials returns root's and robot's credentials.
 func testCredentials() []testCredential {
-	type create = func(*auth) string
-	login := func(a *auth) string { return a.logIn("root").Access }
-	narrowed := func(a *auth) string {
-		return tokens(a.refreshAs("", a.logIn("root").Refresh, "pay:write")).Access
+	type create = func(*testServer) string
+	login := func(a *testServer) string { return a.logIn("root").Access }
+	narrowed := func(a *testServer) string {
+		return decodeTokens(a.refreshAs("", a.logIn("root").Refresh, "pay:write")).Access
 	}
 	app := func(client, scope string) create {
-		return func(a *auth) string {
+		return func(a *testServer) string {
 			b := a.browserOf("root")
 			return b.appTokens(client, scope).Access
 		}
 	}
 	key := func(scope string, limited bool) create {
-		return func(a *auth) string {
-			return createKey(a.as("root"), object{"scope": strings.Fields(scope), "limited": limited}).Key
+		return func(a *testServer) string {
+			return createKey(a.clientOf("root"), object{"scope": strings.Fields(scope), "limited": limited}).Key
 		}
 	}
 	service := func(scope string) create {
-		return func(a *auth) string { return a.serviceToken("robot", scope) }
+		return func(a *testServer) string { return a.serviceToken("robot", scope) }
 	}
 	upstream := func(subject create) create {
-		return func(a *auth) string { return a.upstreamToken(subject(a)) }
+		return func(a *testServer) string { return a.upstreamToken(subject(a)) }
 	}
 	// former returns a credential that ana created as an administrator, before root changed her account.
-	former := func(create func(a *auth, ana pair) string, path string, body any) create {
-		return func(a *auth) string {
-			root := a.as("root")
+	formerAdmin := func(create func(a *testServer, ana tokenResponse) string, path string, body any) create {
+		return func(a *testServer) string {
+			root := a.clientOf("root")
 			root.Delete("/users/ana/disabled").Want(204)
 			setGroups(root, "ana", strings.Fields(allScopes)...)
 			token := create(a, a.logIn("ana"))
@@ -134,23 +134,23 @@ func testCredentials() []testCredential {
 			return token
 		}
 	}
-	ownLogin := func(_ *auth, ana pair) string { return ana.Access }
-	keyToken := func(a *auth, ana pair) string {
+	ownLogin := func(_ *testServer, ana tokenResponse) string { return ana.Access }
+	keyToken := func(a *testServer, ana tokenResponse) string {
 		key := createKey(a.Bearer(ana.Access), object{"scope": strings.Fields(allScopes)})
-		return tokens(a.refresh(key.Key)).Access
+		return decodeTokens(a.refresh(key.Key)).Access
 	}
 	noGroups := object{"groups": []string{}}
 	operate := func(more ...privilege) []privilege {
 		return append(more, administer, resetPasswords, readDepartures, lookUpPeople, introspect)
 	}
 	return []testCredential{
-		{"none", func(*auth) string { return "" }, []privilege{loginOrNobody}},
+		{"none", func(*testServer) string { return "" }, []privilege{loginOrNobody}},
 		{"login", login, operate(loginOrNobody, loginOnly, logOut, identifyUser)},
-		{"demoted administrator", former(ownLogin, "groups", noGroups),
+		{"demoted administrator", formerAdmin(ownLogin, "groups", noGroups),
 			[]privilege{loginOrNobody, loginOnly, logOut, identifyUser, lookUpPeople}},
-		{"key of a demoted administrator", former(keyToken, "groups", noGroups),
+		{"key of a demoted administrator", formerAdmin(keyToken, "groups", noGroups),
 			[]privilege{identifyUser, lookUpPeople}},
-		{"disabled administrator", former(ownLogin, "disabled", nil), nil},
+		{"disabled administrator", formerAdmin(ownLogin, "disabled", nil), nil},
 		{"narrowed login", narrowed, []privilege{logOut, identifyUser, lookUpPeople}},
 		{"app with openid", app("board", "openid"), []privilege{logOut, identifyUser, lookUpPeople}},
 		{"app with all scopes", app("board", allScopes), operate(logOut, identifyUser)},
@@ -171,8 +171,8 @@ func testCredentials() []testCredential {
 	}
 }
 
-// probe calls a route with placeholders in its path and an empty body.
-func probe(c servetest.Client, pattern string, headers ...string) reply {
+// callRoute calls a route with placeholders in its path and an empty body.
+func callRoute(c servetest.Client, pattern string, headers ...string) reply {
 	method, path, found := strings.Cut(pattern, " ")
 	if !found {
 		method, path = "GET", pattern
@@ -191,10 +191,10 @@ func probe(c servetest.Client, pattern string, headers ...string) reply {
 }
 
 // cookies returns the Cookie header of a browser that holds tokens, for a domain or for one host.
-func (a *auth) cookies(held session.Tokens, domain string, secure bool) string {
+func (a *testServer) cookies(cookieTokens session.Tokens, domain string, secure bool) string {
 	w := httptest.NewRecorder()
 	browser := session.Manager{Issuer: func() string { return a.URL }, Domain: domain}
-	browser.CookiesAt(session.Site{Host: domain, Secure: secure}).Set(w, held)
+	browser.CookiesAt(session.Site{Host: domain, Secure: secure}).Set(w, cookieTokens)
 	var pairs []string
 	for _, c := range w.Result().Cookies() {
 		pairs = append(pairs, c.Name+"="+c.Value)
@@ -208,8 +208,8 @@ func denied(r reply) bool {
 	return slices.Contains(codes, errorCode(r))
 }
 
-// TestAccess calls every route with every kind of credential, as a header and as a cookie.
-func TestAccess(t *testing.T) {
+// TestEveryRouteWithEveryCredential calls every route with every kind of credential, as a header and as a cookie.
+func TestEveryRouteWithEveryCredential(t *testing.T) {
 	needs := map[string]privilege{}
 	for needed, patterns := range routePrivileges {
 		for _, pattern := range patterns {
@@ -226,7 +226,7 @@ func TestAccess(t *testing.T) {
 			a := startWithAllScopes(t)
 			token := credential.create(a)
 			if credential.name == "login" { // or the checks with cookies would prove nothing
-				probe(a.Client, "GET /sessions", "Cookie",
+				callRoute(a.Client, "GET /sessions", "Cookie",
 					a.cookies(session.Tokens{Access: token}, "", false)).Want(200)
 			}
 			for _, pattern := range slices.Sorted(maps.Keys(needs)) {
@@ -234,7 +234,7 @@ func TestAccess(t *testing.T) {
 					continue // their response is about the proxy's client; see forward_test.go
 				}
 				allowed := needs[pattern] == anyone || slices.Contains(credential.privileges, needs[pattern])
-				got := probe(a.Bearer(token), pattern)
+				got := callRoute(a.Bearer(token), pattern)
 				if denied(got) == allowed || got.Status >= 500 {
 					t.Errorf("%v; want allowed = %v", got, allowed)
 				}
@@ -244,7 +244,7 @@ func TestAccess(t *testing.T) {
 				if allowed || needs[pattern] == loginOrNobody { // an invalid cookie is no credential
 					continue
 				}
-				if got := probe(a.Client, pattern, "Cookie",
+				if got := callRoute(a.Client, pattern, "Cookie",
 					a.cookies(session.Tokens{Access: token}, "", false)); !denied(got) {
 					t.Errorf("with the token as a cookie: %v", got)
 				}
@@ -253,9 +253,9 @@ func TestAccess(t *testing.T) {
 	}
 }
 
-// TestRouteWithoutRow: a route that is missing from the table rejects even an administrator's login.
-func TestRouteWithoutRow(t *testing.T) {
-	a := start(t)
+// TestRouteWithoutRuleRejectsEveryone: a route that is missing from the table rejects even an administrator's login.
+func TestRouteWithoutRuleRejectsEveryone(t *testing.T) {
+	a := startAuth(t)
 	handler := api.Handlers{Node: a.node}.Protect("GET /new", func(http.ResponseWriter, *http.Request) error { return nil })
 	server := must(serve.New(t.Context(), getenv(nil), t.Output(),
 		serve.Service{Name: "auth", Verifier: a.node.Verifier(),
@@ -271,17 +271,17 @@ func TestOnlyLoginAuthorizesApps(t *testing.T) {
 		token, isLogin := credential.create(a), slices.Contains(credential.privileges, loginOnly)
 		b := a.browser()
 		b.Client = b.Bearer(token)
-		to := b.authorize("board")
-		if to.Query().Has("code") != isLogin {
-			t.Errorf("%s: /authorize leads to %v", credential.name, to)
+		redirect := b.authorize("board")
+		if redirect.Query().Has("code") != isLogin {
+			t.Errorf("%s: /authorize leads to %v", credential.name, redirect)
 		}
-		to = b.answer("/consent", authQuery("shop"), "yes")
-		if to.Query().Has("code") != isLogin {
-			t.Errorf("%s: /consent leads to %v", credential.name, to)
+		redirect = b.submitDialog("/consent", authQuery("shop"), "yes")
+		if redirect.Query().Has("code") != isLogin {
+			t.Errorf("%s: /consent leads to %v", credential.name, redirect)
 		}
 		a.Post("/session", object{"refresh_token": token}).WantProblem(400, "refresh-token-invalid")
 		before := a.lastSlot()
-		b.answer("/logout", "", "yes")
+		b.submitDialog("/logout", "", "yes")
 		if ended := a.lastSlot() != before; ended != isLogin {
 			t.Errorf("%s: the logout page ended a session: %v", credential.name, ended)
 		}
@@ -291,12 +291,12 @@ func TestOnlyLoginAuthorizesApps(t *testing.T) {
 	a.Post("/session", object{"refresh_token": appRefresh}).WantProblem(400, "refresh-token-invalid")
 }
 
-// TestAdminCredentialAndItsOwner: with the scope admin, a key or an app manages other users. It
+// TestAdminCredentialCannotChangeItsOwner: with the scope admin, a key or an app manages other users. It
 // cannot get a login of its owner or change that account, even with the owner's password.
-func TestAdminCredentialAndItsOwner(t *testing.T) {
+func TestAdminCredentialCannotChangeItsOwner(t *testing.T) {
 	a := startWithAllScopes(t)
-	a.as("root").Patch("/account", object{"login": "boss"}).Want(200)
-	login := tokens(a.tryLogIn("boss", passes))
+	a.clientOf("root").Patch("/account", object{"login": "boss"}).Want(200)
+	login := decodeTokens(a.tryLogIn("boss", testPassword))
 	root, b := a.Bearer(login.Access), a.browser()
 	b.Client = b.Bearer(login.Access)
 	key := createKey(root, object{"scope": []string{"admin"}})
@@ -305,7 +305,7 @@ func TestAdminCredentialAndItsOwner(t *testing.T) {
 		script := a.Bearer(token)
 		script.Post("/users/ana/reset-code", object{}).Want(201)
 		script.Put("/users/ana/groups", object{"groups": []string{"staff"}}).Want(204)
-		script.Post("/password", object{"password": passes, "new_password": other}).WantProblem(403, "not-a-session")
+		script.Post("/password", object{"password": testPassword, "new_password": otherPassword}).WantProblem(403, "not-a-session")
 		script.Delete("/api-keys/"+key.Session.ID).WantProblem(403, "not-a-session")
 		for _, owner := range []string{"root", "Boss"} { // by id and by login
 			for _, route := range []string{"POST /reset-code", "PUT /groups", "PUT /email", "PUT /disabled", "DELETE ",

@@ -5,18 +5,18 @@ import (
 	"testing"
 )
 
-// TestAccount: people change how they are called, and leave; a service hears of it.
-func TestAccount(t *testing.T) {
-	a := start(t, "CLIENTS", "shop:"+secret+":auth:departures introspect")
+// TestChangeProfileAndDeleteAccount: people change how they are called, and leave; a service hears of it.
+func TestChangeProfileAndDeleteAccount(t *testing.T) {
+	a := startAuth(t, "CLIENTS", "shop:"+clientSecret+":auth:departures introspect")
 	a.signUp("minji").Want(202)
-	minji := a.as("minji")
+	minji := a.clientOf("minji")
 	got := decode[object](minji.Patch("/account", object{"name": "민지", "login": "Minji.Kim"}))
 	if got["name"] != "민지" || got["preferred_username"] != "minji.kim" || got["sub"] != "minji" {
 		t.Errorf("she is %v", got)
 	}
 	minji.Patch("/account", object{"login": "root"}).WantProblem(409, "login-taken")
 	minji.Patch("/account", object{"email": "no address"}).WantProblem(400, "email-invalid")
-	minji.Do("DELETE", "/account", object{"password": other}).WantProblem(401, "credentials-wrong")
+	minji.Do("DELETE", "/account", object{"password": otherPassword}).WantProblem(401, "credentials-wrong")
 
 	shop := a.Bearer(a.serviceToken("shop", "auth:departures"))
 	a.Bearer(a.serviceToken("shop", "introspect")).Get("/departures").WantProblem(403, "scope-missing")
@@ -24,31 +24,33 @@ func TestAccount(t *testing.T) {
 
 	minji.Do("DELETE", "/account", object{}).Want(204) // she has logged in just now
 	minji.Get("/userinfo").WantProblem(401, "token-invalid")
-	a.tryLogIn("minji.kim", passes).WantProblem(401, "credentials-wrong")
-	if e := next(stream, "departure"); !strings.Contains(e.Data, `"seq":1,"user":"minji"`) {
+	a.tryLogIn("minji.kim", testPassword).WantProblem(401, "credentials-wrong")
+	if e := nextNamedEvent(stream, "departure"); !strings.Contains(e.Data, `"seq":1,"user":"minji"`) {
 		t.Errorf("the stream has %+v", e)
 	}
-	if left := decode[pageOf[object]](shop.Get("/departures?after=0")); len(left.Items) != 1 {
-		t.Errorf("%d have left", len(left.Items))
+	if deletions := decode[pageOf[object]](shop.Get("/departures?after=0")); len(deletions.Items) != 1 {
+		t.Errorf("%d have left", len(deletions.Items))
 	}
 	shop.Get("/departures?after=x").WantProblem(400, "query-invalid")
 }
 
-// TestAdministration: administrators see who there is, invite people, and remove them.
-func TestAdministration(t *testing.T) {
-	a := start(t)
-	root := a.as("root")
-	made := created[map[string]string](root.Post("/invitations", object{"groups": []string{"pay:read"}, "days": 2}))
-	if !strings.HasSuffix(made["url"], "/#invitation="+made["code"]) {
-		t.Errorf("an invitation is %v", made)
+// TestAdminInvitesListsAndDeletesUsers: administrators see who there is, invite people, and remove them.
+func TestAdminInvitesListsAndDeletesUsers(t *testing.T) {
+	a := startAuth(t)
+	root := a.clientOf("root")
+	invitation := created[map[string]string](root.Post("/invitations", object{"groups": []string{"pay:read"}, "days": 2}))
+	if !strings.HasSuffix(invitation["url"], "/#invitation="+invitation["code"]) {
+		t.Errorf("an invitation is %v", invitation)
 	}
 	root.Post("/invitations", object{"days": 0}).WantProblem(400, "days-invalid")
 	root.Post("/invitations", object{}).Want(201)
-	join := func(login string) object { return object{"code": made["code"], "login": login, "password": passes} }
+	join := func(login string) object {
+		return object{"code": invitation["code"], "login": login, "password": testPassword}
+	}
 	a.Post("/invitations/accept", join("root")).WantProblem(409, "login-taken")
 	a.Post("/invitations/accept", join("junho")).Want(201)
 	a.Post("/invitations/accept", join("other")).WantProblem(404, "invitation-unknown")
-	junho := a.as("junho")
+	junho := a.clientOf("junho")
 	junho.Get("/users").WantProblem(403, "scope-missing")
 
 	open := decode[pageOf[object]](root.Get("/invitations"))
@@ -63,15 +65,15 @@ func TestAdministration(t *testing.T) {
 	if len(found.Items) != 1 || found.Items[0]["sub"] != "junho" || found.Next != "" {
 		t.Errorf("a search finds %v", found)
 	}
-	seen := 0
-	for page := (pageOf[object]{Next: "?limit=1"}); page.Next != ""; seen++ {
+	pages := 0
+	for page := (pageOf[object]{Next: "?limit=1"}); page.Next != ""; pages++ {
 		page = decode[pageOf[object]](root.Get("/users" + page.Next))
 		if page.Next != "" {
 			page.Next = "?limit=1&cursor=" + page.Next
 		}
 	}
-	if seen < 2 {
-		t.Errorf("%d pages of one user", seen)
+	if pages < 2 {
+		t.Errorf("%d pages of one user", pages)
 	}
 	root.Get("/users?cursor=x").WantProblem(400, "query-invalid")
 	root.Delete("/users/junho").Want(204)

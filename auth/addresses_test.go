@@ -18,18 +18,18 @@ import (
 
 // A mailbox is a service with the messages that it sends.
 type mailbox struct {
-	*auth
+	*testServer
 	codes   <-chan mail.Message
 	notices <-chan mail.Message
 }
 
 func startWithMailbox(t *testing.T, env ...string) mailbox {
-	a, codes, notices := postWithNotices(t, env...)
+	a, codes, notices := startWithMessagesAndNotices(t, env...)
 	return mailbox{a, codes, notices}
 }
 
-// code returns the next code, which must have been sent to an address.
-func (b mailbox) code(to string) string {
+// nextCode returns the next code, which must have been sent to an address.
+func (b mailbox) nextCode(to string) string {
 	b.T.Helper()
 	m := testwait.Receive(b.T, "a code for "+to, b.codes)
 	if m.To != to {
@@ -58,7 +58,7 @@ func (b mailbox) wantNotices(subject string, to ...string) {
 func (b mailbox) addAddress(c servetest.Client, address string) {
 	b.T.Helper()
 	b.advance(time.Second)
-	proof, m := b.askCode(c, address, b.codes)
+	proof, m := b.requestCode(c, address, b.codes)
 	if strings.Contains(m.Text, "로그인") || strings.Contains(m.Text, "login") {
 		b.T.Errorf("the code for a new address is called a login code: %q", m.Text)
 	}
@@ -68,9 +68,9 @@ func (b mailbox) addAddress(c servetest.Client, address string) {
 // userByCode logs in with a code, and creates an account if the address has none.
 func (b mailbox) userByCode(address string) string {
 	b.T.Helper()
-	proof, _ := b.askCode(b.Client, address, b.codes)
+	proof, _ := b.requestCode(b.Client, address, b.codes)
 	proof["new"] = true
-	return tokens(b.Post("/login/by-code", proof)).User
+	return decodeTokens(b.Post("/login/by-code", proof)).User
 }
 
 func identityID(address string) string { return must(realm.ParseAddress(address, "82")).Key() }
@@ -86,16 +86,16 @@ func wantAddresses(c servetest.Client, email string, verified bool, pending, pho
 
 func TestChangeAddress(t *testing.T) {
 	b := startWithMailbox(t)
-	b.addAddress(b.as("ana"), "ana@job.example")
+	b.addAddress(b.clientOf("ana"), "ana@job.example")
 	login := b.logIn("ana")
 	b.advance(time.Hour)
-	ana := b.Bearer(tokens(b.refresh(login.Refresh)).Access)
+	ana := b.Bearer(decodeTokens(b.refresh(login.Refresh)).Access)
 
 	ana.Patch("/account", object{"email": "Ana@home.example"}).WantProblem(403, "log-in-again")
-	ana.Patch("/account", object{"email": "Ana@home.example", "password": passes}).Want(200)
-	code := b.code("ana@home.example")
+	ana.Patch("/account", object{"email": "Ana@home.example", "password": testPassword}).Want(200)
+	code := b.nextCode("ana@home.example")
 	wantAddresses(ana, "ana@job.example", true, "Ana@home.example", "")
-	b.as("bo").Post("/identities", object{"code": code}).WantProblem(401, "login-code-wrong")
+	b.clientOf("bo").Post("/identities", object{"code": code}).WantProblem(401, "login-code-wrong")
 	ana.Post("/identities", object{"code": "x"}).WantProblem(401, "login-code-wrong")
 	b.restart()
 	ana.Post("/identities", object{"code": code}).Want(204)
@@ -103,8 +103,8 @@ func TestChangeAddress(t *testing.T) {
 	wantAddresses(ana, "ana@home.example", true, "", "")
 
 	b.Post("/password/forgotten", object{"login": "ana"}).Want(202)
-	b.code("ana@home.example")
-	ana = b.as("ana")
+	b.nextCode("ana@home.example")
+	ana = b.clientOf("ana")
 	ana.Delete("/identities/" + identityID("ana@home.example")).Want(204)
 	b.wantNotices("A login method was removed", "ana@home.example", "ana@job.example")
 	wantAddresses(ana, "ana@job.example", true, "", "")
@@ -113,7 +113,7 @@ func TestChangeAddress(t *testing.T) {
 
 func TestPrimaryPhoneAndSearch(t *testing.T) {
 	b := startWithMailbox(t)
-	ana, root := b.as("ana"), b.as("root")
+	ana, root := b.clientOf("ana"), b.clientOf("root")
 	b.addAddress(ana, "010-1111-2222")
 	b.addAddress(ana, "010-3333-4444")
 	b.wantNotices("was added", "+821011112222")
@@ -121,7 +121,7 @@ func TestPrimaryPhoneAndSearch(t *testing.T) {
 	ana.Put("/identities/"+identityID("010-3333-4444")+"/primary", nil).Want(204)
 	b.wantNotices("primary address", "+821011112222", "+821033334444")
 	wantAddresses(ana, "", false, "", "+821033334444")
-	b.as("bo").Put("/identities/"+identityID("010-3333-4444")+"/primary", nil).WantProblem(404, "unknown")
+	b.clientOf("bo").Put("/identities/"+identityID("010-3333-4444")+"/primary", nil).WantProblem(404, "unknown")
 
 	b.addAddress(ana, "first@example.org")
 	b.addAddress(ana, "second@example.org")
@@ -136,23 +136,23 @@ func TestPrimaryPhoneAndSearch(t *testing.T) {
 func TestSignUpAddress(t *testing.T) {
 	b := startWithMailbox(t)
 	signUp := func(login, email string) {
-		b.Post("/signup", object{"login": login, "password": passes, "email": email}).Want(202)
+		b.Post("/signup", object{"login": login, "password": testPassword, "email": email}).Want(202)
 	}
 	signUp("ana", "taken@example.com") // the next code shows that this sends none
 	signUp("juno", "juno@example.com")
-	code := b.code("juno@example.com")
-	juno := b.as("juno")
+	code := b.nextCode("juno@example.com")
+	juno := b.clientOf("juno")
 	wantAddresses(juno, "juno@example.com", false, "", "")
 
 	// The unverified address gives no access, and a login with it creates no second account by accident.
-	b.tryLogIn("juno@example.com", passes).WantProblem(401, "credentials-wrong")
+	b.tryLogIn("juno@example.com", testPassword).WantProblem(401, "credentials-wrong")
 	b.Post("/password/forgotten", object{"login": "juno"}).Want(202)
 	for _, challenge := range []string{"", "\xffjuno mailto:juno@example.com"} {
 		if r := b.Post("/login/by-code", object{"challenge": challenge, "code": code}); r.Status == 200 {
 			t.Errorf("the verification code logs in: %v", r)
 		}
 	}
-	proof, _ := b.askCode(b.Client, "juno@example.com", b.codes)
+	proof, _ := b.requestCode(b.Client, "juno@example.com", b.codes)
 	b.Post("/login/by-code", proof).WantProblem(409, "address-elsewhere")
 
 	juno.Post("/identities", object{"code": code}).Want(204)
@@ -162,21 +162,21 @@ func TestSignUpAddress(t *testing.T) {
 
 	// The message does not reveal whether a private login is taken, and its code is then useless.
 	signUp("kim@example.com", "one@example.com")
-	b.code("one@example.com")
+	b.nextCode("one@example.com")
 	signUp("kim@example.com", "two@example.com")
-	b.as("kim@example.com").Post("/identities", object{"code": b.code("two@example.com")}).Want(401)
+	b.clientOf("kim@example.com").Post("/identities", object{"code": b.nextCode("two@example.com")}).Want(401)
 }
 
 // Another user has entered the owner's address, both as their address and as their login.
 func TestSquatterDoesNotBlockOwner(t *testing.T) {
 	b := startWithMailbox(t)
 	const address = "owner@example.com"
-	b.Post("/signup", object{"login": address, "password": passes, "email": address}).Want(202)
-	b.code(address)
-	b.addAddress(b.as("ana"), address)
+	b.Post("/signup", object{"login": address, "password": testPassword, "email": address}).Want(202)
+	b.nextCode(address)
+	b.addAddress(b.clientOf("ana"), address)
 	b.Post("/password/forgotten", object{"login": address}).Want(202)
-	b.reset(address, b.code(address), other).Want(204)
-	b.tryLogIn("ana", other).Want(200)
+	b.reset(address, b.nextCode(address), otherPassword).Want(204)
+	b.tryLogIn("ana", otherPassword).Want(200)
 	if user := b.userByCode(address); user != "ana" {
 		t.Errorf("the address logs in as %s, want ana", user)
 	}
@@ -184,30 +184,30 @@ func TestSquatterDoesNotBlockOwner(t *testing.T) {
 
 func TestResetLocksOutIntruder(t *testing.T) {
 	b := startWithMailbox(t)
-	b.addAddress(b.as("ana"), "010-1111-2222")
+	b.addAddress(b.clientOf("ana"), "010-1111-2222")
 	b.advance(realm.RecentMethodAge)
-	b.addAddress(b.as("ana"), "ana@example.com")
+	b.addAddress(b.clientOf("ana"), "ana@example.com")
 	b.wantNotices("was added", "+821011112222")
 
-	intruder := b.as("ana")
+	intruder := b.clientOf("ana")
 	b.addAddress(intruder, "intruder@example.com")
 	b.wantNotices("was added", "+821011112222", "ana@example.com")
 	all := []string{"+821011112222", "ana@example.com", "intruder@example.com"}
 	intruder.Patch("/account", object{"email": "intruder@example.com"}).Want(200)
 	b.wantNotices("primary address", all...)
-	intruder.Post("/password", object{"password": passes, "new_password": other}).Want(204)
+	intruder.Post("/password", object{"password": testPassword, "new_password": otherPassword}).Want(204)
 	b.wantNotices("password was changed", all...)
 	key := createKey(intruder, object{}).Key
 
 	b.Post("/password/forgotten", object{"login": "ana@example.com"}).Want(202)
-	code := b.code("ana@example.com")
+	code := b.nextCode("ana@example.com")
 	b.restart()
-	b.reset("ana", code, passes).Want(204)
+	b.reset("ana", code, testPassword).Want(204)
 	b.wantNotices("password was reset", all...)
 	b.Bearer(key).Get("/userinfo").Want(401)
-	wantAddresses(b.as("ana"), "ana@example.com", true, "", "+821011112222")
-	for address, isOwners := range map[string]bool{all[0]: true, all[1]: true, all[2]: false} {
-		if user := b.userByCode(address); (user == "ana") != isOwners {
+	wantAddresses(b.clientOf("ana"), "ana@example.com", true, "", "+821011112222")
+	for address, belongsToOwner := range map[string]bool{all[0]: true, all[1]: true, all[2]: false} {
+		if user := b.userByCode(address); (user == "ana") != belongsToOwner {
 			t.Errorf("after the reset, %s logs in as %s", address, user)
 		}
 	}
@@ -216,48 +216,48 @@ func TestResetLocksOutIntruder(t *testing.T) {
 func TestResetKeepsOnlyTheOwnersEnteredAddress(t *testing.T) {
 	b := startWithMailbox(t)
 	reset := func() {
-		b.reset("juno", createResetCode(b.as("root"), "juno").Code, passes).Want(204)
+		b.reset("juno", createResetCode(b.clientOf("root"), "juno").Code, testPassword).Want(204)
 	}
-	b.Post("/signup", object{"login": "juno", "password": passes, "email": "juno@example.com"}).Want(202)
-	b.code("juno@example.com")
+	b.Post("/signup", object{"login": "juno", "password": testPassword, "email": "juno@example.com"}).Want(202)
+	b.nextCode("juno@example.com")
 	reset()
-	wantAddresses(b.as("juno"), "juno@example.com", false, "", "")
+	wantAddresses(b.clientOf("juno"), "juno@example.com", false, "", "")
 
 	b.advance(time.Hour) // the first code has expired, and entering the address again sends another
-	b.as("juno").Patch("/account", object{"email": "juno@example.com"}).Want(200)
-	b.as("juno").Post("/identities", object{"code": b.code("juno@example.com")}).Want(204)
+	b.clientOf("juno").Patch("/account", object{"email": "juno@example.com"}).Want(200)
+	b.clientOf("juno").Post("/identities", object{"code": b.nextCode("juno@example.com")}).Want(204)
 	reset()
 	b.wantNotices("password was reset", "juno@example.com")
-	wantAddresses(b.as("juno"), "juno@example.com", true, "", "")
+	wantAddresses(b.clientOf("juno"), "juno@example.com", true, "", "")
 
 	b.advance(realm.RecentMethodAge)
-	b.as("juno").Patch("/account", object{"email": "intruder@example.com"}).Want(200)
-	b.code("intruder@example.com")
+	b.clientOf("juno").Patch("/account", object{"email": "intruder@example.com"}).Want(200)
+	b.nextCode("intruder@example.com")
 	reset()
 	b.wantNotices("password was reset", "juno@example.com")
-	wantAddresses(b.as("juno"), "juno@example.com", true, "", "")
+	wantAddresses(b.clientOf("juno"), "juno@example.com", true, "", "")
 
-	b.as("juno").Patch("/account", object{"login": "juno.kim"}).Want(200)
+	b.clientOf("juno").Patch("/account", object{"login": "juno.kim"}).Want(200)
 	b.wantNotices("username was changed", "juno@example.com")
 }
 
 // A service sends the code to the address in the response, so the reset must not remove that one.
 func TestResetByServiceOrAdministrator(t *testing.T) {
-	b := startWithMailbox(t, "CLIENTS", "mailer:"+secret+":auth:reset")
-	b.addAddress(b.as("ana"), "ana@example.com")
-	b.addAddress(b.as("ana"), "010-1111-2222")
-	made := createResetCode(b.mailer(), "ana")
-	b.reset("ana", made.Code, passes).Want(204)
-	wantAddresses(b.as("ana"), made.Email, true, "", "")
-	b.reset("ana", createResetCode(b.as("root"), "ana").Code, passes).Want(204)
-	wantAddresses(b.as("ana"), "", false, "", "")
+	b := startWithMailbox(t, "CLIENTS", "mailer:"+clientSecret+":auth:reset")
+	b.addAddress(b.clientOf("ana"), "ana@example.com")
+	b.addAddress(b.clientOf("ana"), "010-1111-2222")
+	resetCode := createResetCode(b.mailer(), "ana")
+	b.reset("ana", resetCode.Code, testPassword).Want(204)
+	wantAddresses(b.clientOf("ana"), resetCode.Email, true, "", "")
+	b.reset("ana", createResetCode(b.clientOf("root"), "ana").Code, testPassword).Want(204)
+	wantAddresses(b.clientOf("ana"), "", false, "", "")
 }
 
 func TestAdministratorRemovesLoginMethod(t *testing.T) {
 	b := startWithMailbox(t)
-	b.addAddress(b.as("ana"), "ana@example.com")
+	b.addAddress(b.clientOf("ana"), "ana@example.com")
 	phoneUser := b.userByCode("010-1111-2222")
-	root := b.as("root")
+	root := b.clientOf("root")
 	items := decode[pageOf[api.Identity]](root.Get("/users/ana/identities")).Items
 	if len(items) != 1 || items[0].Value != "ana@example.com" {
 		t.Fatalf("ana's identities are %+v", items)
@@ -266,15 +266,15 @@ func TestAdministratorRemovesLoginMethod(t *testing.T) {
 	root.Get("/users/unknown/identities").WantProblem(404, "user-unknown")
 	root.Delete("/users/ana/identities/" + items[0].ID).Want(204)
 	b.wantNotices("was removed", "ana@example.com")
-	b.tryLogIn("ana@example.com", passes).Want(401)
+	b.tryLogIn("ana@example.com", testPassword).Want(401)
 	root.Delete("/users/"+phoneUser+"/identities/"+identityID("010-1111-2222")).WantProblem(409, "identity-last")
 }
 
 func TestNoticesAreLimited(t *testing.T) {
 	b := startWithMailbox(t)
-	bo := b.as("bo") // an operator entered this address
+	bo := b.clientOf("bo") // an operator entered this address
 	for range 12 {
-		bo.Post("/password", object{"password": passes, "new_password": passes}).Want(204)
+		bo.Post("/password", object{"password": testPassword, "new_password": testPassword}).Want(204)
 	}
 	b.wantNotices("password was changed", slices.Repeat([]string{"bo@example.com"}, 10)...)
 	b.stop() // it waits for queued messages

@@ -13,50 +13,50 @@ import (
 	"dongne/internal/token"
 )
 
-// TestAPIKey: a key is good for months with the rights that it was given, everywhere, and ends at once.
-func TestAPIKey(t *testing.T) {
-	a := start(t)
-	v := a.verifier()
-	root := a.as("root")
+// TestAPIKeyLifecycle: a key is good for months with the rights that it was given, everywhere, and ends at once.
+func TestAPIKeyLifecycle(t *testing.T) {
+	a := startAuth(t)
+	v := a.startVerifier()
+	root := a.clientOf("root")
 	body := object{"name": "대시보드", "scope": []string{"admin"}, "days": 365}
 	key := created[createdKey](root.Post("/api-keys", body))
 	if !strings.HasPrefix(key.Key, "dk_") || key.Session.Name != "대시보드" || key.Session.Scope != "admin" {
 		t.Errorf("made %+v", key)
 	}
-	bare := created[createdKey](root.Post("/api-keys", object{"name": "bare"}))
-	program := a.Bearer(key.Key)
+	unscoped := created[createdKey](root.Post("/api-keys", object{"name": "bare"}))
+	keyClient := a.Bearer(key.Key)
 	for _, days := range []time.Duration{0, 200, 364} {
-		a.advance(days*24*time.Hour - a.now().Sub(a.began))
-		program.Get("/userinfo").Want(200)
-		claims := v.want("an API key", key.Key, true)
+		a.advance(days*24*time.Hour - a.now().Sub(a.clockStart))
+		keyClient.Get("/userinfo").Want(200)
+		claims := v.wantValid("an API key", key.Key, true)
 		if !slices.Equal(claims.Scope, []string{"admin"}) || claims.Subject != "root" {
 			t.Errorf("it has the claims %+v", claims)
 		}
 		if days == 0 {
-			if claims := v.want("a bare API key", bare.Key, true); len(claims.Scope)+len(claims.Groups) > 0 {
+			if claims := v.wantValid("a bare API key", unscoped.Key, true); len(claims.Scope)+len(claims.Groups) > 0 {
 				t.Errorf("without a scope it has %+v", claims)
 			}
 		}
 	}
-	v.want("one of 90 days", bare.Key, false)
+	v.wantValid("one of 90 days", unscoped.Key, false)
 	basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("whoever:"+key.Key))
 	a.Get("/userinfo", "Authorization", basic).Want(200)
-	program.Post("/api-keys", body).WantProblem(403, "not-a-session")
-	program.Delete("/sessions").WantProblem(403, "not-a-session")
-	if tokens(a.refresh(key.Key)).Refresh != key.Key {
+	keyClient.Post("/api-keys", body).WantProblem(403, "not-a-session")
+	keyClient.Delete("/sessions").WantProblem(403, "not-a-session")
+	if decodeTokens(a.refresh(key.Key)).Refresh != key.Key {
 		t.Errorf("refreshed it is another one")
 	}
-	root = a.as("root")
+	root = a.clientOf("root")
 	root.Delete("/sessions/" + key.Session.ID).Want(204)
 	v.awaitRevoked(key.Key)
-	program.Get("/userinfo").WantProblem(401, "token-invalid")
-	v.want("what is none", "dk_nonsense", false)
+	keyClient.Get("/userinfo").WantProblem(401, "token-invalid")
+	v.wantValid("what is none", "dk_nonsense", false)
 
 	lost := created[createdKey](root.Post("/api-keys", object{"name": "lost"}))
 	a.revoke(lost.Key).Want(200)
 	wantOAuthError(a.refresh(lost.Key), "invalid_grant")
 
-	ana := a.as("ana")
+	ana := a.clientOf("ana")
 	ana.Post("/api-keys", body).WantProblem(403, "scope-missing")
 	for name, want := range map[string]string{"": "name-invalid", "a\nb": "name-invalid", strings.Repeat("가", 41): "name-invalid", "x": "days-invalid"} {
 		ana.Post("/api-keys", object{"name": name, "days": 2000}).WantProblem(400, want)
@@ -64,18 +64,18 @@ func TestAPIKey(t *testing.T) {
 	ana.Post("/api-keys", object{"name": strings.Repeat("가", 40)}).Want(201)
 }
 
-// TestLimitedKey: verifiers that do not know limited keys reject them, and so does forward
+// TestLimitedKeyIsRejectedByDefault: verifiers that do not know limited keys reject them, and so does forward
 // authentication.
-func TestLimitedKey(t *testing.T) {
-	a := start(t)
-	root := a.as("root")
+func TestLimitedKeyIsRejectedByDefault(t *testing.T) {
+	a := startAuth(t)
+	root := a.clientOf("root")
 	limited := createKey(root, object{"scope": []string{"pay:write"}, "limited": true}).Key
 	unlimited := createKey(root, object{"scope": []string{"pay:write"}}).Key
 	a.restart()
-	older := a.verifier()
-	older.want("an unlimited key", unlimited, true)
+	older := a.startVerifier()
+	older.wantValid("an unlimited key", unlimited, true)
 	a.Bearer(unlimited).Get("/authz/ext-authz/wiki").Want(200)
-	access := tokens(a.refresh(limited)).Access
+	access := decodeTokens(a.refresh(limited)).Access
 	for _, credential := range []string{limited, access, a.upstreamToken(limited)} {
 		if _, err := older.Verify(credential); !errors.Is(err, token.ErrAudience) {
 			t.Errorf("an older verifier returns %v, want ErrAudience", err)
@@ -84,10 +84,10 @@ func TestLimitedKey(t *testing.T) {
 	}
 }
 
-// TestReviewKeys: an administrator pages through all users' keys and revokes one.
-func TestReviewKeys(t *testing.T) {
-	a := start(t)
-	root, ana := a.as("root"), a.logIn("ana")
+// TestAdminListsAndRevokesKeys: an administrator pages through all users' keys and revokes one.
+func TestAdminListsAndRevokesKeys(t *testing.T) {
+	a := startAuth(t)
+	root, ana := a.clientOf("root"), a.logIn("ana")
 	anaKey := createKey(a.Bearer(ana.Access), object{})
 	rootKey := createKey(root, object{"scope": []string{"admin"}, "limited": true})
 	type listed struct {

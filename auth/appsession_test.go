@@ -8,16 +8,16 @@ import (
 // TestLogoutEndsAppSessions: a logout ends the app sessions of that login, unless they have
 // offline_access. The link between them survives a restart.
 func TestLogoutEndsAppSessions(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
+	a := startAuth(t, "CLIENTS", appClients)
 	laptop, phone := a.browser(), a.browser()
 	laptop.logIn("ana")
 	phone.logIn("ana")
 	bound, offline := laptop.appTokens("board", "openid"), laptop.appTokens("board", "openid offline_access")
 	otherLogin := phone.appTokens("board", "openid")
 	a.restart()
-	v := a.verifier()
-	v.want("before the logout", bound.Access, true)
-	laptop.answer("/logout", "", "yes")
+	v := a.startVerifier()
+	v.wantValid("before the logout", bound.Access, true)
+	laptop.submitDialog("/logout", "", "yes")
 	wantOAuthError(a.refreshAs("board", bound.Refresh, ""), "invalid_grant")
 	v.awaitRevoked(bound.Access)
 	a.refreshAs("board", offline.Refresh, "").Want(200)
@@ -27,16 +27,16 @@ func TestLogoutEndsAppSessions(t *testing.T) {
 // TestRemovingAppRevokesTokens: this holds for every user, in other services too, and for an app
 // that is registered again under the same id.
 func TestRemovingAppRevokesTokens(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
-	v, root := a.verifier(), a.as("root")
-	registration := object{"redirect_uris": []string{shopBack}, "token_endpoint_auth_method": "none", "first_party": true}
+	a := startAuth(t, "CLIENTS", appClients)
+	v, root := a.startVerifier(), a.clientOf("root")
+	registration := object{"redirect_uris": []string{shopRedirectURI}, "token_endpoint_auth_method": "none", "first_party": true}
 	root.Put("/clients/wiki", registration).Want(200)
-	var removed, kept []pair
+	var removed, kept []tokenResponse
 	for _, user := range []string{"ana", "bo"} {
 		b := a.browserOf(user)
 		to := b.authorize("wiki", "scope", "openid offline_access")
 		response := a.redeem("wiki", to.Query().Get("code"), "", "client_secret", "")
-		removed = append(removed, tokens(response))
+		removed = append(removed, decodeTokens(response))
 		kept = append(kept, b.appTokens("board", "openid"))
 	}
 	root.Delete("/clients/wiki").Want(204)
@@ -44,7 +44,7 @@ func TestRemovingAppRevokesTokens(t *testing.T) {
 	for i, p := range removed {
 		v.awaitRevoked(p.Access)
 		wantOAuthError(a.refresh(p.Refresh, "client_id", "wiki"), "invalid_grant")
-		v.want("another app's token", kept[i].Access, true)
+		v.wantValid("another app's token", kept[i].Access, true)
 	}
 
 	a.stop()
@@ -56,16 +56,16 @@ func TestRemovingAppRevokesTokens(t *testing.T) {
 // TestWithdrawingConsentRevokesTokens: this includes offline_access, other services, and a code that
 // the app has not redeemed yet.
 func TestWithdrawingConsentRevokesTokens(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
+	a := startAuth(t, "CLIENTS", appClients)
 	b, revocations := a.browser(), a.Stream("/revocations")
 	b.logIn("ana")
 	p := b.appTokens("shop", "openid email offline_access")
 	to := b.authorize("shop")
-	a.as("ana").Delete("/consents/shop").Want(204)
+	a.clientOf("ana").Delete("/consents/shop").Want(204)
 	wantOAuthError(a.refreshAs("shop", p.Refresh, ""), "invalid_grant")
 	wantOAuthError(a.redeem("shop", to.Query().Get("code"), ""), "invalid_grant")
 	sid := claimsOf(p.Access)["sid"].(string)
-	if e := next(revocations, "revocation"); !strings.Contains(e.Data, sid) {
+	if e := nextNamedEvent(revocations, "revocation"); !strings.Contains(e.Data, sid) {
 		t.Errorf("the feed reports %s, want the session %s", e.Data, sid)
 	}
 }

@@ -19,24 +19,24 @@ import (
 )
 
 const (
-	proof    = "a verifier of forty-three characters or more"
-	shopBack = "https://shop.example/back"
+	pkceVerifier    = "a verifier of forty-three characters or more"
+	shopRedirectURI = "https://shop.example/back"
 )
 
-// apps is CLIENTS with a third-party app, a first-party app and a public client.
-const apps = `[{"client_id":"shop","client_name":"Shop","client_secret":"` + secret + `",
-		"redirect_uris":["` + shopBack + `"],"post_logout_redirect_uris":["https://shop.example/"]},
-	{"client_id":"board","client_secret":"` + secret + `",
+// appClients is CLIENTS with a third-party app, a first-party app and a public client.
+const appClients = `[{"client_id":"shop","client_name":"Shop","client_secret":"` + clientSecret + `",
+		"redirect_uris":["` + shopRedirectURI + `"],"post_logout_redirect_uris":["https://shop.example/"]},
+	{"client_id":"board","client_secret":"` + clientSecret + `",
 		"redirect_uris":["https://board.example/in?a=b"],"first_party":true},
 	{"client_id":"cli","token_endpoint_auth_method":"none","redirect_uris":["http://127.0.0.1/back"]}]`
 
 // A browser stores cookies, and does not follow redirects.
 type browser struct {
 	servetest.Client
-	auth *auth
+	server *testServer
 }
 
-func (a *auth) browser() *browser {
+func (a *testServer) browser() *browser {
 	b := &browser{a.Client, a}
 	b.HTTP = &http.Client{Transport: a.HTTP.Transport, CheckRedirect: a.HTTP.CheckRedirect,
 		Jar: must(cookiejar.New(nil))}
@@ -44,7 +44,7 @@ func (a *auth) browser() *browser {
 }
 
 // browserOf returns a browser in which a user has logged in.
-func (a *auth) browserOf(login string) *browser {
+func (a *testServer) browserOf(login string) *browser {
 	b := a.browser()
 	b.logIn(login)
 	return b
@@ -52,12 +52,12 @@ func (a *auth) browserOf(login string) *browser {
 
 // logIn stores a new session of a user in the browser.
 func (b *browser) logIn(login string) {
-	b.auth.advance(time.Second)
-	b.Post("/session", object{"refresh_token": b.auth.logIn(login).Refresh}).Want(204)
+	b.server.advance(time.Second)
+	b.Post("/session", object{"refresh_token": b.server.logIn(login).Refresh}).Want(204)
 }
 
-// destination returns the target of a response's redirect or refresh tag, or nil.
-func destination(r reply) *url.URL {
+// redirectTarget returns the target of a response's redirect or refresh tag, or nil.
+func redirectTarget(r reply) *url.URL {
 	to := r.Header.Get("Location")
 	if found := refreshTag.FindStringSubmatch(r.Body); found != nil {
 		to = html.UnescapeString(found[1])
@@ -71,22 +71,22 @@ func destination(r reply) *url.URL {
 var refreshTag = regexp.MustCompile(`http-equiv="refresh" content="0; url=([^"]*)"`)
 
 // open requests a page, and returns its destination.
-func (b *browser) open(path string) *url.URL { return destination(b.Get(path)) }
+func (b *browser) open(path string) *url.URL { return redirectTarget(b.Get(path)) }
 
 // authorize sends a client's authorization request, and returns its destination.
 func (b *browser) authorize(client string, more ...string) *url.URL {
 	return b.open("/authorize?" + authQuery(client, more...))
 }
 
-// answer posts a dialog's form to path, and returns the destination.
-func (b *browser) answer(path, request, answer string) *url.URL {
-	return destination(b.Post(path, form("request", request, "answer", answer)))
+// submitDialog posts a dialog's form to path, and returns the destination.
+func (b *browser) submitDialog(path, request, answer string) *url.URL {
+	return redirectTarget(b.Post(path, form("request", request, "answer", answer)))
 }
 
 // authQuery returns the query of an authorization request. The names and values in more override the
 // defaults, and an empty value removes the parameter.
 func authQuery(client string, more ...string) string {
-	sum := sha256.Sum256([]byte(proof))
+	sum := sha256.Sum256([]byte(pkceVerifier))
 	q := form("client_id", client, "response_type", "code", "scope", "openid email", "state", "x y", "nonce",
 		"n", "code_challenge", base64.RawURLEncoding.EncodeToString(sum[:]), "code_challenge_method", "S256")
 	for i := 0; i < len(more); i += 2 {
@@ -99,9 +99,9 @@ func authQuery(client string, more ...string) string {
 }
 
 // redeem requests the tokens for a code.
-func (a *auth) redeem(client, code, redirect string, more ...string) reply {
-	fields := []string{"code", code, "code_verifier", proof, "redirect_uri", redirect,
-		"client_id", client, "client_secret", secret}
+func (a *testServer) redeem(client, code, redirect string, more ...string) reply {
+	fields := []string{"code", code, "code_verifier", pkceVerifier, "redirect_uri", redirect,
+		"client_id", client, "client_secret", clientSecret}
 	return a.grant("authorization_code", append(fields, more...)...)
 }
 
@@ -113,8 +113,8 @@ func claimsOf(token string) (claims object) {
 
 // TestAuthorize logs in to a third-party app, which receives only the claims that the user allows.
 func TestAuthorize(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
-	bo, request := a.browser(), "/authorize?"+authQuery("shop", "redirect_uri", shopBack)
+	a := startAuth(t, "CLIENTS", appClients)
+	bo, request := a.browser(), "/authorize?"+authQuery("shop", "redirect_uri", shopRedirectURI)
 	to := bo.open(request)
 	if to.Path != "/login" || !strings.HasPrefix(to.Query().Get("next"), "/authorize?") || to.Query().Get("app") != "Shop" {
 		t.Fatalf("without a session, redirected to %v", to)
@@ -122,20 +122,20 @@ func TestAuthorize(t *testing.T) {
 	bo.logIn("bo")
 	next := to.Query().Get("next")
 	page := bo.Get(next).Want(200).WantText("Shop wants to access your account", "e-mail address")
-	if destination(page) != nil || strings.Contains(page.Body, "your username and name") {
+	if redirectTarget(page) != nil || strings.Contains(page.Body, "your username and name") {
 		t.Fatalf("wrong consent page: %v", page)
 	}
 	_, query, _ := strings.Cut(next, "?")
-	to = bo.answer("/consent", query, "no")
+	to = bo.submitDialog("/consent", query, "no")
 	if to.Query().Get("error") != "access_denied" || to.Query().Get("state") != "x y" || to.Host != "shop.example" {
 		t.Errorf("after Deny, redirected to %v", to)
 	}
-	to = bo.answer("/consent", query, "yes")
+	to = bo.submitDialog("/consent", query, "yes")
 	code := to.Query().Get("code")
 	if diff := cmp.Diff(form("code", code, "state", "x y", "iss", a.URL), to.Query()); diff != "" || code == "" {
 		t.Errorf("response mismatch (-want +got):\n%s", diff)
 	}
-	got := tokens(a.redeem("shop", code, shopBack))
+	got := decodeTokens(a.redeem("shop", code, shopRedirectURI))
 	id := claimsOf(got.ID)
 	for _, name := range []string{"iat", "exp", "sid", "auth_time"} {
 		if id[name] == nil {
@@ -156,19 +156,19 @@ func TestAuthorize(t *testing.T) {
 		t.Errorf("with a stored consent, redirected to %v", to)
 	}
 	wantOAuthError(a.refresh(got.Refresh), "invalid_client")
-	next2 := tokens(a.refreshAs("shop", got.Refresh, ""))
-	wantOAuthError(a.redeem("shop", code, shopBack), "invalid_grant") // reuse revokes the code's session
-	a.wantRejected(next2.Access)
+	refreshed := decodeTokens(a.refreshAs("shop", got.Refresh, ""))
+	wantOAuthError(a.redeem("shop", code, shopRedirectURI), "invalid_grant") // reuse revokes the code's session
+	a.wantRejected(refreshed.Access)
 }
 
 // TestAuthorizeErrors checks that an error is sent to the app only if its redirect URI is registered.
 func TestAuthorizeErrors(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
+	a := startAuth(t, "CLIENTS", appClients)
 	for _, q := range []struct{ query, code string }{
 		{authQuery("nobody"), "client-unknown"},
 		{authQuery("mailer"), "client-unknown"},
 		{"%", "query-invalid"},
-		{authQuery("shop", "redirect_uri", shopBack+"/"), "redirect-unknown"},
+		{authQuery("shop", "redirect_uri", shopRedirectURI+"/"), "redirect-unknown"},
 		{authQuery("shop", "redirect_uri", "https://shop.example:8443/back"), "redirect-unknown"},
 		{authQuery("cli", "redirect_uri", "http://localhost/back"), "redirect-unknown"},
 		{authQuery("cli", "redirect_uri", "http://127.0.0.1:x/back"), "redirect-unknown"},
@@ -203,7 +203,7 @@ func TestAuthorizeErrors(t *testing.T) {
 		}
 	}
 	cli := authQuery("cli", "redirect_uri", "http://127.0.0.1:5000/back")
-	if to := bo.answer("/consent", cli, "yes"); to.Query().Get("code") == "" || to.Port() != "5000" {
+	if to := bo.submitDialog("/consent", cli, "yes"); to.Query().Get("code") == "" || to.Port() != "5000" {
 		t.Errorf("after consent for a loopback client, redirected to %v", to)
 	}
 	if to := bo.open("/authorize?" + cli + "&prompt=none"); to.Query().Get("error") != "consent_required" {
@@ -215,9 +215,9 @@ func TestAuthorizeErrors(t *testing.T) {
 	}
 }
 
-// TestForeignForm checks that another site can post an app's request, but not the user's answer.
-func TestForeignForm(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
+// TestCrossSiteFormCannotAnswerDialog checks that another site can post an app's request, but not the user's answer.
+func TestCrossSiteFormCannotAnswerDialog(t *testing.T) {
+	a := startAuth(t, "CLIENTS", appClients)
 	for _, q := range []struct {
 		path, form string
 		status     int
@@ -237,7 +237,7 @@ func TestForeignForm(t *testing.T) {
 
 // TestReauthentication checks that an app can require one new login per request, and gets its time.
 func TestReauthentication(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
+	a := startAuth(t, "CLIENTS", appClients)
 	ana := a.browserOf("ana")
 	for _, more := range [][]string{
 		{"prompt", "login"}, {"max_age", "60"}, {"max_age", "0"}, {"prompt", "select_account"},
@@ -251,7 +251,7 @@ func TestReauthentication(t *testing.T) {
 		}
 		ana.logIn("ana")
 		back := ana.open(next)
-		got := tokens(a.redeem("board", back.Query().Get("code"), ""))
+		got := decodeTokens(a.redeem("board", back.Query().Get("code"), ""))
 		if at := claimsOf(got.ID)["auth_time"].(float64); a.now().Unix()-int64(at) > 5 {
 			t.Errorf("%s: auth_time is %v, want about %v", more, at, a.now().Unix())
 		}
@@ -267,21 +267,21 @@ func TestReauthentication(t *testing.T) {
 	}
 }
 
-// TestCode checks that a code is bound to its request, and that a first-party app gets only the groups
+// TestAuthorizationCodeIsBoundToRequest checks that a code is bound to its request, and that a first-party app gets only the groups
 // that it requests.
-func TestCode(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
+func TestAuthorizationCodeIsBoundToRequest(t *testing.T) {
+	a := startAuth(t, "CLIENTS", appClients)
 	root := a.browserOf("root")
 	code := func(client string, more ...string) string {
 		return root.authorize(client, more...).Query().Get("code")
 	}
-	wantOAuthError(a.redeem("board", code("board"), shopBack), "invalid_grant")
+	wantOAuthError(a.redeem("board", code("board"), shopRedirectURI), "invalid_grant")
 	wantOAuthError(a.redeem("shop", code("board"), ""), "invalid_grant")
-	wantOAuthError(a.redeem("board", code("board"), "", "code_verifier", strings.ToUpper(proof)), "invalid_grant")
+	wantOAuthError(a.redeem("board", code("board"), "", "code_verifier", strings.ToUpper(pkceVerifier)), "invalid_grant")
 	wantOAuthError(a.redeem("board", code("board"), "", "code_verifier", ""), "invalid_grant")
 	wantOAuthError(a.redeem("board", code("board", "code_challenge", "", "code_challenge_method", ""), ""),
 		"invalid_grant")
-	wantOAuthError(a.redeem("board", code("board"), "", "client_secret", strings.ToUpper(secret)), "invalid_client")
+	wantOAuthError(a.redeem("board", code("board"), "", "client_secret", strings.ToUpper(clientSecret)), "invalid_client")
 	wantOAuthError(a.redeem("nobody", code("board"), ""), "invalid_client")
 	wantOAuthError(a.redeem("board", "", ""), "invalid_request")
 	wantOAuthError(a.redeem("board", "made up", ""), "invalid_grant")
@@ -289,7 +289,7 @@ func TestCode(t *testing.T) {
 	a.advance(time.Minute)
 	wantOAuthError(a.redeem("board", old, ""), "invalid_grant")
 
-	got := tokens(a.redeem("board", code("board", "scope", "openid pay:write nonsense"), ""))
+	got := decodeTokens(a.redeem("board", code("board", "scope", "openid pay:write nonsense"), ""))
 	board := a.Bearer(got.Access)
 	if claims := claimsOf(got.Access); claims["client_id"] != "board" ||
 		claims["aud"] != "dongne" || got.Scope != "openid pay:write" {
@@ -301,19 +301,19 @@ func TestCode(t *testing.T) {
 		t.Errorf("a login session's client_id is %v", client)
 	}
 	// This must fail, or the token would belong to the user "shop".
-	wantOAuthError(a.grant("client_credentials", "client_id", "shop", "client_secret", secret), "unauthorized_client")
+	wantOAuthError(a.grant("client_credentials", "client_id", "shop", "client_secret", clientSecret), "unauthorized_client")
 }
 
 // TestLogoutFromApp checks that a logout needs the user's ID token or their confirmation.
 func TestLogoutFromApp(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
+	a := startAuth(t, "CLIENTS", appClients)
 	bo := a.browserOf("bo")
-	bo.answer("/consent", authQuery("shop"), "yes")
+	bo.submitDialog("/consent", authQuery("shop"), "yes")
 	to := bo.authorize("shop")
-	got := tokens(a.redeem("shop", to.Query().Get("code"), ""))
+	got := decodeTokens(a.redeem("shop", to.Query().Get("code"), ""))
 	request := form("post_logout_redirect_uri", "https://shop.example/", "client_id", "shop", "state", "s")
 	bo.Get("/logout?" + request.Encode()).Want(200).WantText("Log out?")
-	if to := bo.answer("/logout", request.Encode(), "no"); to.Host != "shop.example" {
+	if to := bo.submitDialog("/logout", request.Encode(), "no"); to.Host != "shop.example" {
 		t.Errorf("after Cancel, redirected to %v", to)
 	}
 	a.Get("/logout?client_id=shop&post_logout_redirect_uri=https://evil.example/").WantProblem(400, "redirect-unknown")
@@ -334,10 +334,10 @@ func TestLogoutFromApp(t *testing.T) {
 	}
 }
 
-// TestRegister registers, changes and removes an app.
-func TestRegister(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
-	root, bo := a.as("root"), a.browser()
+// TestRegisterChangeAndRemoveApp registers, changes and removes an app.
+func TestRegisterChangeAndRemoveApp(t *testing.T) {
+	a := startAuth(t, "CLIENTS", appClients)
+	root, bo := a.clientOf("root"), a.browser()
 	type client struct {
 		Secret    string   `json:"client_secret"`
 		Redirects []string `json:"redirect_uris"`
@@ -349,15 +349,15 @@ func TestRegister(t *testing.T) {
 		{"redirect_uris": []string{"https://a.example/#b"}},
 		{"redirect_uris": []string{"/back"}},
 		{"redirect_uris": []string{"http://a.example/"}, "token_endpoint_auth_method": "none"},
-		{"redirect_uris": []string{shopBack}, "scope": "admin"},
-		{"redirect_uris": []string{shopBack}, "id_token_signed_response_alg": "HS256"},
+		{"redirect_uris": []string{shopRedirectURI}, "scope": "admin"},
+		{"redirect_uris": []string{shopRedirectURI}, "id_token_signed_response_alg": "HS256"},
 	} {
 		root.Put("/clients/new", body).WantProblem(400, "client-invalid")
 	}
 	// This client is defined in CLIENTS.
-	root.Put("/clients/shop", object{"redirect_uris": []string{shopBack}}).WantProblem(400, "client-invalid")
-	root.Put("/clients/dongne", object{"redirect_uris": []string{shopBack}}).WantProblem(400, "client-invalid")
-	a.as("bo").Put("/clients/new", object{"redirect_uris": []string{shopBack}}).WantProblem(403, "scope-missing")
+	root.Put("/clients/shop", object{"redirect_uris": []string{shopRedirectURI}}).WantProblem(400, "client-invalid")
+	root.Put("/clients/dongne", object{"redirect_uris": []string{shopRedirectURI}}).WantProblem(400, "client-invalid")
+	a.clientOf("bo").Put("/clients/new", object{"redirect_uris": []string{shopRedirectURI}}).WantProblem(403, "scope-missing")
 
 	body := object{"redirect_uris": []string{"com.example.app:/back"}, "first_party": true}
 	first := decode[client](root.Put("/clients/new", body))
@@ -369,14 +369,14 @@ func TestRegister(t *testing.T) {
 	if to.Scheme != "com.example.app" {
 		t.Fatalf("redirected to %v", to)
 	}
-	got := tokens(a.redeem("new", to.Query().Get("code"), "", "client_secret", first.Secret))
+	got := decodeTokens(a.redeem("new", to.Query().Get("code"), "", "client_secret", first.Secret))
 	body["new_secret"] = true
 	second := decode[client](root.Put("/clients/new", body))
 	refresh := func(secret string) reply {
 		return a.refresh(got.Refresh, "client_id", "new", "client_secret", secret)
 	}
 	wantOAuthError(refresh(first.Secret), "invalid_client")
-	got = tokens(refresh(second.Secret))
+	got = decodeTokens(refresh(second.Secret))
 	if n := len(decode[pageOf[client]](root.Get("/clients")).Items); n != 4 {
 		t.Errorf("%d clients, want 4", n)
 	}
@@ -390,7 +390,7 @@ func TestRegister(t *testing.T) {
 
 // TestDialogsInKorean checks that the Korean pages contain no English except names.
 func TestDialogsInKorean(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
+	a := startAuth(t, "CLIENTS", appClients)
 	bo := a.browserOf("bo")
 	bo.Client = bo.With("Accept-Language", "ko-KR,ko;q=0.9,en;q=0.8")
 	ignored := regexp.MustCompile(`(?s)<style>.*</style>|<[^>]*>|Shop|shop\.example|bo\b`)
@@ -409,13 +409,13 @@ func TestDialogsInKorean(t *testing.T) {
 	}
 }
 
-// TestConsents lists and withdraws a user's consent.
-func TestConsents(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
-	browser, bo := a.browser(), a.as("bo")
+// TestListAndWithdrawConsent lists and withdraws a user's consent.
+func TestListAndWithdrawConsent(t *testing.T) {
+	a := startAuth(t, "CLIENTS", appClients)
+	browser, bo := a.browser(), a.clientOf("bo")
 	browser.logIn("bo")
-	to := browser.answer("/consent", authQuery("shop"), "yes")
-	got := tokens(a.redeem("shop", to.Query().Get("code"), ""))
+	to := browser.submitDialog("/consent", authQuery("shop"), "yes")
+	got := decodeTokens(a.redeem("shop", to.Query().Get("code"), ""))
 	bo.Get("/consents").Want(200).WantText(`[{"client_id":"shop","client_name":"Shop","scope":"email openid"}]`)
 	bo.Delete("/consents/shop").Want(204)
 	bo.Delete("/consents/shop").Want(204)

@@ -15,9 +15,9 @@ import (
 
 // A relyingParty is the app shop, at which ana has logged in.
 type relyingParty struct {
-	*auth
+	*testServer
 	ana          *browser
-	tokens       pair
+	tokens       tokenResponse
 	logoutTokens chan string
 }
 
@@ -28,10 +28,10 @@ func startRelyingParty(t *testing.T, alg string) *relyingParty {
 		rp.logoutTokens <- r.PostFormValue("logout_token")
 	}))
 	t.Cleanup(app.Close)
-	rp.auth = start(t, "CLIENTS", fmt.Sprintf(`[{"client_id":"shop","client_secret":%q,
+	rp.testServer = startAuth(t, "CLIENTS", fmt.Sprintf(`[{"client_id":"shop","client_secret":%q,
 		"redirect_uris":[%q],"post_logout_redirect_uris":[%[2]q],"id_token_signed_response_alg":%q,
 		"backchannel_logout_uri":%q,"backchannel_logout_session_required":true}]`,
-		secret, shopBack, alg, app.URL))
+		clientSecret, shopRedirectURI, alg, app.URL))
 	rp.ana = rp.browserOf("ana")
 	rp.tokens = rp.ana.appTokens("shop", "openid")
 	return rp
@@ -41,25 +41,25 @@ func (rp *relyingParty) sid() string { return claimsOf(rp.tokens.ID)["sid"].(str
 
 func TestEverySessionEndSendsLogout(t *testing.T) {
 	for name, endSession := range map[string]func(rp *relyingParty){
-		"logout":            func(rp *relyingParty) { rp.ana.answer("/logout", "", "yes") },
-		"logout everywhere": func(rp *relyingParty) { rp.as("ana").Delete("/sessions") },
-		"revoked session":   func(rp *relyingParty) { rp.as("ana").Delete("/sessions/" + rp.sid()) },
+		"logout":            func(rp *relyingParty) { rp.ana.submitDialog("/logout", "", "yes") },
+		"logout everywhere": func(rp *relyingParty) { rp.clientOf("ana").Delete("/sessions") },
+		"revoked session":   func(rp *relyingParty) { rp.clientOf("ana").Delete("/sessions/" + rp.sid()) },
 		"revoked token": func(rp *relyingParty) {
 			rp.Post("/oauth2/revoke",
-				form("token", rp.tokens.Refresh, "client_id", "shop", "client_secret", secret))
+				form("token", rp.tokens.Refresh, "client_id", "shop", "client_secret", clientSecret))
 		},
 		"password change": func(rp *relyingParty) {
-			rp.as("ana").Post("/password", object{"password": passes, "new_password": other})
+			rp.clientOf("ana").Post("/password", object{"password": testPassword, "new_password": otherPassword})
 		},
 		"password reset": func(rp *relyingParty) {
-			code := created[object](rp.as("root").Post("/users/ana/reset-code", object{}))["code"]
-			rp.Post("/password/reset", object{"login": "ana", "code": code, "new_password": other}).Want(204)
+			code := created[object](rp.clientOf("root").Post("/users/ana/reset-code", object{}))["code"]
+			rp.Post("/password/reset", object{"login": "ana", "code": code, "new_password": otherPassword}).Want(204)
 		},
-		"disabled user":     func(rp *relyingParty) { rp.as("root").Put("/users/ana/disabled", nil) },
-		"deleted user":      func(rp *relyingParty) { rp.as("root").Delete("/users/ana") },
-		"withdrawn consent": func(rp *relyingParty) { rp.as("ana").Delete("/consents/shop") },
+		"disabled user":     func(rp *relyingParty) { rp.clientOf("root").Put("/users/ana/disabled", nil) },
+		"deleted user":      func(rp *relyingParty) { rp.clientOf("root").Delete("/users/ana") },
+		"withdrawn consent": func(rp *relyingParty) { rp.clientOf("ana").Delete("/consents/shop") },
 		"refresh token reuse": func(rp *relyingParty) {
-			second := tokens(rp.refreshAs("shop", rp.tokens.Refresh, ""))
+			second := decodeTokens(rp.refreshAs("shop", rp.tokens.Refresh, ""))
 			rp.refreshAs("shop", second.Refresh, "").Want(200)
 			wantOAuthError(rp.refreshAs("shop", rp.tokens.Refresh, ""), "invalid_grant")
 		},
@@ -82,7 +82,7 @@ func TestLogoutToken(t *testing.T) {
 		t.Run(alg, func(t *testing.T) {
 			t.Parallel()
 			rp := startRelyingParty(t, alg)
-			rp.as("ana").Delete("/sessions/" + rp.sid()).Want(204)
+			rp.clientOf("ana").Delete("/sessions/" + rp.sid()).Want(204)
 			token := testwait.Receive(t, "a logout token", rp.logoutTokens)
 
 			want := strings.Replace(headerOf(rp.tokens.ID), `"JWT"`, `"logout+jwt"`, 1)
@@ -100,7 +100,7 @@ func TestLogoutToken(t *testing.T) {
 			}
 
 			rp.wantRejected(token)
-			rp.verifier().want("a logout token", token, false)
+			rp.startVerifier().wantValid("a logout token", token, false)
 			rp.ana.Get("/logout?" + form("id_token_hint", token).Encode())
 			rp.ana.Get("/userinfo").Want(200)
 			rp.ana.Get("/logout?" + form("id_token_hint", rp.tokens.ID).Encode())
@@ -116,13 +116,13 @@ func headerOf(token string) string {
 
 func TestRegisterLogoutURI(t *testing.T) {
 	const uri = "http://wiki.test/logout?a=b"
-	a := start(t)
+	a := startAuth(t)
 	a.Get("/.well-known/openid-configuration").WantText(
 		`"backchannel_logout_supported":true`, `"backchannel_logout_session_supported":true`)
-	root := a.as("root")
+	root := a.clientOf("root")
 	register := func(uri, method string) reply {
 		return root.Put("/clients/wiki", object{
-			"redirect_uris":                       []string{shopBack},
+			"redirect_uris":                       []string{shopRedirectURI},
 			"token_endpoint_auth_method":          method,
 			"backchannel_logout_uri":              uri,
 			"backchannel_logout_session_required": true,
@@ -145,7 +145,7 @@ func TestRegisterLogoutURI(t *testing.T) {
 	if body := register("", "client_secret_basic").Want(200).Body; strings.Contains(body, "backchannel") {
 		t.Errorf("the URI was not removed: %s", body)
 	}
-	service := `[{"client_id":"job","client_secret":"` + secret + `","backchannel_logout_uri":"` + uri + `"}]`
+	service := `[{"client_id":"job","client_secret":"` + clientSecret + `","backchannel_logout_uri":"` + uri + `"}]`
 	_, _, err := configure(map[string]string{"CLIENTS": service})
 	if !strings.Contains(fmt.Sprint(err), "backchannel_logout_uri: only an app") {
 		t.Errorf("a service account with a logout URI: %v", err)

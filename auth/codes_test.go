@@ -19,14 +19,14 @@ import (
 
 const hookSecret = "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 
-// post starts a service whose codes arrive in a channel.
-func post(t *testing.T, env ...string) (*auth, <-chan mail.Message) {
+// startWithMessages starts a service whose codes arrive in a channel.
+func startWithMessages(t *testing.T, env ...string) (*testServer, <-chan mail.Message) {
 	t.Helper()
-	a, codes, _ := postWithNotices(t, env...)
+	a, codes, _ := startWithMessagesAndNotices(t, env...)
 	return a, codes
 }
 
-func postWithNotices(t *testing.T, env ...string) (a *auth, codes, notices chan mail.Message) {
+func startWithMessagesAndNotices(t *testing.T, env ...string) (a *testServer, codes, notices chan mail.Message) {
 	t.Helper()
 	codes, notices = make(chan mail.Message, 100), make(chan mail.Message, 100)
 	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -43,62 +43,62 @@ func postWithNotices(t *testing.T, env ...string) (a *auth, codes, notices chan 
 	}))
 	t.Cleanup(hook.Close)
 	env = append([]string{"MESSAGES_URL", hook.URL, "MESSAGES_SECRET", hookSecret}, env...)
-	return start(t, env...), codes, notices
+	return startAuth(t, env...), codes, notices
 }
 
-type challenge struct {
+type codeChallenge struct {
 	Challenge string
 	Expires   int `json:"expires_in"`
 }
 
-// askCode has a code sent for a caller, and returns the body with which to use it.
-func (a *auth) askCode(c servetest.Client, to string, messages <-chan mail.Message) (object, mail.Message) {
+// requestCode has a code sent for a caller, and returns the body with which to use it.
+func (a *testServer) requestCode(c servetest.Client, to string, messages <-chan mail.Message) (object, mail.Message) {
 	a.T.Helper()
-	asked := servetest.Decode[challenge](c.Post("/login/code", object{"to": to}).Want(202))
+	issued := servetest.Decode[codeChallenge](c.Post("/login/code", object{"to": to}).Want(202))
 	m := testwait.Receive(a.T, "a code for "+to, messages)
-	if left := m.Expires.Sub(a.now()); left <= 0 || left > 5*time.Minute || asked.Expires != 300 ||
+	if remaining := m.Expires.Sub(a.now()); remaining <= 0 || remaining > 5*time.Minute || issued.Expires != 300 ||
 		!strings.Contains(m.Text, m.Code) {
-		a.T.Errorf("a code for %s: %+v, %+v", to, asked, m)
+		a.T.Errorf("a code for %s: %+v, %+v", to, issued, m)
 	}
-	return object{"challenge": asked.Challenge, "code": m.Code}, m
+	return object{"challenge": issued.Challenge, "code": m.Code}, m
 }
 
-type person struct {
-	Sub, Email string
-	Login      string `json:"preferred_username"`
-	Proven     bool   `json:"email_verified"`
-	Phone      string `json:"phone_number"`
-	NoPassword bool   `json:"no_password"`
+type userInfo struct {
+	Sub, Email    string
+	Login         string `json:"preferred_username"`
+	EmailVerified bool   `json:"email_verified"`
+	Phone         string `json:"phone_number"`
+	NoPassword    bool   `json:"no_password"`
 }
 
-// TestLogInByPhone: the first log-in with a code makes a user, however the number is typed the next time.
-func TestLogInByPhone(t *testing.T) {
-	a, messages := post(t)
-	proof, m := a.askCode(a.Client, "010-1234-5678", messages)
+// TestLogInByPhoneCreatesUser: the first log-in with a code makes a user, however the number is typed the next time.
+func TestLogInByPhoneCreatesUser(t *testing.T) {
+	a, messages := startWithMessages(t)
+	proof, m := a.requestCode(a.Client, "010-1234-5678", messages)
 	if m.Channel != mail.SMS || m.To != "+821012345678" || len(m.Code) != 6 {
 		t.Errorf("the message is %+v", m)
 	}
-	first := tokens(a.Post("/login/by-code", proof))
+	first := decodeTokens(a.Post("/login/by-code", proof))
 	a.Post("/login/by-code", proof).WantProblem(401, "login-code-wrong")
 	minji := a.Bearer(first.Access)
-	if info := decode[person](minji.Get("/userinfo")); info.Phone != "+821012345678" ||
+	if info := decode[userInfo](minji.Get("/userinfo")); info.Phone != "+821012345678" ||
 		!info.NoPassword || info.Sub != first.User || strings.Contains(info.Login, "1234") {
 		t.Errorf("who came by phone is %+v", info)
 	}
-	proof, _ = a.askCode(a.Client, "+82 (0)10 1234 5678", messages)
-	if again := tokens(a.Post("/login/by-code", proof)); again.User != first.User {
+	proof, _ = a.requestCode(a.Client, "+82 (0)10 1234 5678", messages)
+	if again := decodeTokens(a.Post("/login/by-code", proof)); again.User != first.User {
 		t.Errorf("the second time it is %s, not %s", again.User, first.User)
 	}
 
 	// The user has no password yet, and logged in a moment ago.
-	minji.Post("/password", object{"password": "", "new_password": other}).Want(204)
-	minji.Post("/password", object{"password": "", "new_password": passes}).WantProblem(401, "credentials-wrong")
+	minji.Post("/password", object{"password": "", "new_password": otherPassword}).Want(204)
+	minji.Post("/password", object{"password": "", "new_password": testPassword}).WantProblem(401, "credentials-wrong")
 
 	// He proves an address, and sets a password by a link that comes there.
-	proof, m = a.askCode(minji, "Minji@Example.com", messages)
+	proof, m = a.requestCode(minji, "Minji@Example.com", messages)
 	minji.Post("/identities", proof).Want(204)
-	if info := decode[person](minji.Get("/userinfo")); info.Email != "minji@example.com" ||
-		!info.Proven || m.Channel != mail.Email {
+	if info := decode[userInfo](minji.Get("/userinfo")); info.Email != "minji@example.com" ||
+		!info.EmailVerified || m.Channel != mail.Email {
 		t.Errorf("with an address he is %+v", info)
 	}
 	a.Post("/password/forgotten", object{"login": "minji@example.com "}).Want(202)
@@ -109,27 +109,27 @@ func TestLogInByPhone(t *testing.T) {
 	}
 	fragment := must(url.ParseQuery(link.Fragment))
 	a.Post("/password/reset", object{"login": fragment.Get("login"), "code": fragment.Get("reset"),
-		"new_password": passes}).Want(204)
+		"new_password": testPassword}).Want(204)
 	for _, login := range []string{"minji@example.com", "010 1234 5678"} {
-		if by := tokens(a.tryLogIn(login, passes)); by.User != first.User {
-			t.Errorf("%s and the password log %s in", login, by.User)
+		if loggedIn := decodeTokens(a.tryLogIn(login, testPassword)); loggedIn.User != first.User {
+			t.Errorf("%s and the password log %s in", login, loggedIn.User)
 		}
 	}
 }
 
-// TestCodeGuesses: a code is good for who asked, for five minutes, and for few guesses.
-func TestCodeGuesses(t *testing.T) {
-	a, messages := post(t)
-	proof, m := a.askCode(a.Client, "a@example.com", messages)
-	mine, _ := a.askCode(a.Client, "b@example.com", messages)
-	a.Post("/login/by-code", object{"challenge": mine["challenge"], "code": m.Code}).WantProblem(401,
+// TestLoginCodeLimits: a code is good for who asked, for five minutes, and for few guesses.
+func TestLoginCodeLimits(t *testing.T) {
+	a, messages := startWithMessages(t)
+	proof, m := a.requestCode(a.Client, "a@example.com", messages)
+	otherProof, _ := a.requestCode(a.Client, "b@example.com", messages)
+	a.Post("/login/by-code", object{"challenge": otherProof["challenge"], "code": m.Code}).WantProblem(401,
 		"login-code-wrong")
 	guess := object{"challenge": proof["challenge"], "code": "x"}
 	for range 5 {
 		a.Post("/login/by-code", guess).WantProblem(401, "login-code-wrong")
 	}
 	a.Post("/login/by-code", proof).WantProblem(401, "login-code-wrong")
-	proof, _ = a.askCode(a.Client, "a@example.com", messages)
+	proof, _ = a.requestCode(a.Client, "a@example.com", messages)
 	a.advance(5 * time.Minute)
 	a.Post("/login/by-code", proof).WantProblem(401, "login-code-wrong")
 
@@ -143,82 +143,82 @@ func TestCodeGuesses(t *testing.T) {
 	a.Post("/login/code", object{"to": "somebody"}).WantProblem(400, "address-invalid")
 }
 
-// TestElsewhere: an address that is somebody's login, but that he has not proven, leads nowhere by itself.
-func TestElsewhere(t *testing.T) {
-	a, messages := post(t)
+// TestUnverifiedAddressAsLoginGivesNoAccess: an address that is somebody's login, but that he has not proven, leads nowhere by itself.
+func TestUnverifiedAddressAsLoginGivesNoAccess(t *testing.T) {
+	a, messages := startWithMessages(t)
 	a.signUp("minji@example.com").Want(202)
-	proof, _ := a.askCode(a.Client, "minji@example.com", messages)
+	proof, _ := a.requestCode(a.Client, "minji@example.com", messages)
 	a.Post("/login/by-code", proof).WantProblem(409, "address-elsewhere")
-	minji := a.as("minji@example.com")
+	minji := a.clientOf("minji@example.com")
 	minji.Post("/identities", proof).Want(204) // the code was not used up
-	proof, _ = a.askCode(a.Client, "minji@example.com", messages)
+	proof, _ = a.requestCode(a.Client, "minji@example.com", messages)
 	a.Post("/login/by-code", proof).Want(200)
-	ana := a.as("ana")
-	proof, _ = a.askCode(ana, "minji@example.com", messages)
+	ana := a.clientOf("ana")
+	proof, _ = a.requestCode(ana, "minji@example.com", messages)
 	ana.Post("/identities", proof).WantProblem(409, "identity-taken")
 
-	own := decode[pageOf[struct{ ID, Kind, Value string }]](minji.Get("/identities")).Items
-	if len(own) != 1 || own[0].Kind != "mailto" || own[0].Value != "minji@example.com" {
-		t.Fatalf("his ways to log in are %+v", own)
+	identities := decode[pageOf[struct{ ID, Kind, Value string }]](minji.Get("/identities")).Items
+	if len(identities) != 1 || identities[0].Kind != "mailto" || identities[0].Value != "minji@example.com" {
+		t.Fatalf("his ways to log in are %+v", identities)
 	}
 	minji.Delete("/identities/nothing").WantProblem(404, "unknown")
-	minji.Delete("/identities/" + own[0].ID).Want(204)
+	minji.Delete("/identities/" + identities[0].ID).Want(204)
 }
 
-// TestOldSession: a session that was opened long ago does not change how its user logs in.
-func TestOldSession(t *testing.T) {
-	a, messages := post(t)
+// TestAddingIdentityNeedsRecentLogin: a session that was opened long ago does not change how its user logs in.
+func TestAddingIdentityNeedsRecentLogin(t *testing.T) {
+	a, messages := startWithMessages(t)
 	old := a.logIn("ana")
 	a.advance(16 * time.Minute)
-	ana := a.Bearer(tokens(a.refresh(old.Refresh)).Access)
-	proof, _ := a.askCode(ana, "ana@example.com", messages)
+	ana := a.Bearer(decodeTokens(a.refresh(old.Refresh)).Access)
+	proof, _ := a.requestCode(ana, "ana@example.com", messages)
 	ana.Post("/identities", proof).WantProblem(403, "log-in-again")
-	a.as("ana").Post("/identities", proof).Want(204)
+	a.clientOf("ana").Post("/identities", proof).Want(204)
 }
 
-// TestNoSignUp: where nobody may sign up, strangers get the same answer as users, and no message.
-func TestNoSignUp(t *testing.T) {
-	a, messages := post(t, "SIGNUP", "off", "PASSWORD_MIN", "10")
+// TestClosedSignUpHidesUnknownAddresses: where nobody may sign up, strangers get the same answer as users, and no message.
+func TestClosedSignUpHidesUnknownAddresses(t *testing.T) {
+	a, messages := startWithMessages(t, "SIGNUP", "off", "PASSWORD_MIN", "10")
 	a.signUp("minji").WantProblem(403, "sign-up-closed")
-	ana := a.as("ana")
-	proof, _ := a.askCode(ana, "ana@example.com", messages)
+	ana := a.clientOf("ana")
+	proof, _ := a.requestCode(ana, "ana@example.com", messages)
 	ana.Post("/identities", proof).Want(204)
-	stranger := a.Post("/login/code", object{"to": "minji@example.com"}).Want(202)
+	unknown := a.Post("/login/code", object{"to": "minji@example.com"}).Want(202)
 	if known := a.Post("/login/code",
-		object{"to": "ana@example.com"}).Want(202); len(known.Body) != len(stranger.Body) {
-		t.Errorf("a stranger is answered %s, a user %s", stranger.Body, known.Body)
+		object{"to": "ana@example.com"}).Want(202); len(known.Body) != len(unknown.Body) {
+		t.Errorf("a stranger is answered %s, a user %s", unknown.Body, known.Body)
 	}
 	if m := <-messages; m.To != "ana@example.com" {
 		t.Errorf("a message goes to %s", m.To)
 	}
-	ana.Post("/password", object{"password": passes, "new_password": "ten grey h"}).Want(204)
+	ana.Post("/password", object{"password": testPassword, "new_password": "ten grey h"}).Want(204)
 	a.Get("/login/ways").Want(200).
 		WantBody(`{"email":true,"phone":true,"codes_logged":false,"sign_up":"off","password_min":10,"providers":[]}`)
 }
 
-// TestInvitedByCode: where sign-up takes an invitation, it lets one person in, by whatever way, with its groups.
-func TestInvitedByCode(t *testing.T) {
-	a, messages := post(t, "SIGNUP", "invited")
-	made := created[struct{ Code string }](a.as("root").Post("/invitations", object{"groups": []string{"pay:read"}}))
+// TestInvitationWorksWithLoginCode: where sign-up takes an invitation, it lets one person in, by whatever way, with its groups.
+func TestInvitationWorksWithLoginCode(t *testing.T) {
+	a, messages := startWithMessages(t, "SIGNUP", "invited")
+	invitation := created[struct{ Code string }](a.clientOf("root").Post("/invitations", object{"groups": []string{"pay:read"}}))
 	a.signUp("minji").WantProblem(403, "sign-up-closed")
-	asked := servetest.Decode[challenge](a.Post("/login/code",
-		object{"to": "minji@example.com", "invitation": made.Code}).Want(202))
-	proof := object{"challenge": asked.Challenge, "code": (<-messages).Code}
+	issued := servetest.Decode[codeChallenge](a.Post("/login/code",
+		object{"to": "minji@example.com", "invitation": invitation.Code}).Want(202))
+	proof := object{"challenge": issued.Challenge, "code": (<-messages).Code}
 	a.Post("/login/by-code", proof).WantProblem(403, "sign-up-closed")
-	proof["invitation"] = made.Code
-	if p := tokens(a.Post("/login/by-code", proof)); p.Scope != "pay:read" {
+	proof["invitation"] = invitation.Code
+	if p := decodeTokens(a.Post("/login/by-code", proof)); p.Scope != "pay:read" {
 		t.Errorf("who was invited may %q", p.Scope)
 	}
-	a.Post("/login/code", object{"to": "junho@example.com", "invitation": made.Code}).Want(202)
+	a.Post("/login/code", object{"to": "junho@example.com", "invitation": invitation.Code}).Want(202)
 	a.Post("/login/code", object{"to": "minji@example.com"}).Want(202)
 	if m := <-messages; m.To != "minji@example.com" {
 		t.Errorf("a code goes to %s, whose invitation was used", m.To)
 	}
 }
 
-// TestCodeInLog: on loopback, without anything that sends, the log has the code; elsewhere there are no codes.
-func TestCodeInLog(t *testing.T) {
-	a := start(t)
+// TestCodesAreLoggedOnlyOnLoopback: on loopback, without anything that sends, the log has the code; elsewhere there are no codes.
+func TestCodesAreLoggedOnlyOnLoopback(t *testing.T) {
+	a := startAuth(t)
 	a.Get("/login/ways").Want(200).WantText(`"codes_logged":true`)
 	a.env["ISSUER"] = "https://dongne.example/auth"
 	a.restart()

@@ -18,7 +18,7 @@ func preflight(c servetest.Client, path string) reply {
 }
 
 func TestCORSForDocuments(t *testing.T) {
-	page := fromOrigin(start(t).Client, "https://any.example")
+	page := fromOrigin(startAuth(t).Client, "https://any.example")
 	for _, name := range []string{"openid-configuration", "oauth-authorization-server", "jwks.json"} {
 		page.Get("/.well-known/"+name).Want(200).WantHeader(allowOrigin, "*")
 		preflight(page, "/.well-known/"+name).Want(204).WantHeader(allowOrigin, "*")
@@ -26,8 +26,8 @@ func TestCORSForDocuments(t *testing.T) {
 }
 
 func TestCORSForApps(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
-	root := a.as("root")
+	a := startAuth(t, "CLIENTS", appClients)
+	root := a.clientOf("root")
 	uris := []string{"https://Notes.example:443?back", "com.example.notes://back"}
 	root.Put("/clients/notes", object{"redirect_uris": uris}).Want(200)
 	for origin, allowed := range map[string]bool{
@@ -62,7 +62,7 @@ func TestCORSForApps(t *testing.T) {
 }
 
 func TestCORSIgnoresCookies(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
+	a := startAuth(t, "CLIENTS", appClients)
 	bo := a.browserOf("bo")
 	page := fromOrigin(bo.Client, "https://shop.example")
 	page.Get("/userinfo").Want(401)

@@ -4,9 +4,9 @@ import "testing"
 
 // TestTrustedEmail: /userinfo reports a seeded or confirmed address as trusted, but never as verified.
 func TestTrustedEmail(t *testing.T) {
-	a := start(t)
-	root, access := a.as("root"), a.logIn("bo").Access
-	want := func(trusted any) {
+	a := startAuth(t)
+	root, access := a.clientOf("root"), a.logIn("bo").Access
+	wantTrustedEmail := func(trusted any) {
 		t.Helper()
 		for _, token := range []string{access, a.upstreamToken(access)} {
 			info := decode[object](a.Bearer(token).Get("/userinfo"))
@@ -15,13 +15,13 @@ func TestTrustedEmail(t *testing.T) {
 			}
 		}
 	}
-	want("bo@example.com")
+	wantTrustedEmail("bo@example.com")
 	a.Bearer(access).Patch("/account", object{"email": "boss@example.com"}).Want(200)
-	want(nil)
+	wantTrustedEmail(nil)
 	root.Put("/users/bo/email", object{}).WantProblem(400, "email-invalid")
 	root.Put("/users/bo/email", object{"email": "boss"}).WantProblem(400, "email-invalid")
 	root.Put("/users/nobody/email", object{"email": "a@example.com"}).WantProblem(404, "user-unknown")
 	root.Put("/users/bo/email", object{"email": "boss@example.com"}).Want(204)
 	a.restart()
-	want("boss@example.com")
+	wantTrustedEmail("boss@example.com")
 }

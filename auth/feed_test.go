@@ -18,34 +18,34 @@ import (
 	"dongne/internal/verify"
 )
 
-// verifier is what every service has: a verifier that asks over HTTP.
-type verifier struct {
+// remoteVerifier is what every service has: a verifier that asks over HTTP.
+type remoteVerifier struct {
 	*verify.Verifier
-	t   testing.TB
-	mu  sync.RWMutex // held for reading by every request
-	off bool         // it does not reach auth; guarded by mu
+	t           testing.TB
+	mu          sync.RWMutex // held for reading by every request
+	partitioned bool         // it does not reach auth; guarded by mu
 }
 
-// cut keeps it from auth, or no longer. No request is on its way when it returns.
-func (v *verifier) cut(off bool) {
+// setPartitioned keeps it from auth, or no longer. No request is on its way when it returns.
+func (v *remoteVerifier) setPartitioned(partitioned bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.off = off
+	v.partitioned = partitioned
 }
 
 // RoundTrip implements http.RoundTripper.
-func (v *verifier) RoundTrip(r *http.Request) (*http.Response, error) {
+func (v *remoteVerifier) RoundTrip(r *http.Request) (*http.Response, error) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	if v.off {
+	if v.partitioned {
 		return nil, errors.New("cut off")
 	}
 	return http.DefaultTransport.RoundTrip(r)
 }
 
-func (a *auth) verifier() *verifier {
+func (a *testServer) startVerifier() *remoteVerifier {
 	a.T.Helper()
-	v := &verifier{t: a.T}
+	v := &remoteVerifier{t: a.T}
 	v.Verifier = verify.Start(a.T.Context(), verify.HTTP(must(url.Parse(a.URL)), v),
 		verify.Options{Audience: "dongne", Now: a.now})
 	a.T.Cleanup(v.Close)
@@ -53,17 +53,17 @@ func (a *auth) verifier() *verifier {
 	return v
 }
 
-// want checks whether a token is valid, and returns its claims.
-func (v *verifier) want(what, raw string, valid bool) *token.Claims {
+// wantValid checks whether a token is valid, and returns its claims.
+func (v *remoteVerifier) wantValid(label, raw string, valid bool) *token.Claims {
 	v.t.Helper()
 	claims, err := v.Verify(raw)
 	if (err == nil) != valid {
-		v.t.Fatalf("%s: Verify = %v, want a valid token: %v", what, err, valid)
+		v.t.Fatalf("%s: Verify = %v, want a valid token: %v", label, err, valid)
 	}
 	return claims
 }
 
-func (v *verifier) awaitRevoked(raw string) {
+func (v *remoteVerifier) awaitRevoked(raw string) {
 	v.t.Helper()
 	testwait.Eventually(v.t, "the verifier rejects the token", func() bool {
 		_, err := v.Verify(raw)
@@ -73,54 +73,54 @@ func (v *verifier) awaitRevoked(raw string) {
 
 // TestRevocationIsPushed: every way to end a session or a token wakes a verifier elsewhere.
 func TestRevocationIsPushed(t *testing.T) {
-	a := start(t)
-	v := a.verifier()
+	a := startAuth(t)
+	v := a.startVerifier()
 	for name, revoke := range map[string]func(token string){
 		"logout":            func(token string) { a.Bearer(token).Post("/logout", nil).Want(204) },
 		"logout everywhere": func(token string) { a.Bearer(token).Delete("/sessions").Want(204) },
 		"revocation":        func(token string) { a.revoke(token).Want(200) },
-		"disabling":         func(string) { a.as("root").Put("/users/ana/disabled", nil).Want(204) },
+		"disabling":         func(string) { a.clientOf("root").Put("/users/ana/disabled", nil).Want(204) },
 	} {
-		access, ended := a.logIn("ana").Access, make(chan struct{})
-		defer v.AfterRevoked(v.want("a new token", access, true), sync.OnceFunc(func() { close(ended) }))()
+		access, revoked := a.logIn("ana").Access, make(chan struct{})
+		defer v.AfterRevoked(v.wantValid("a new token", access, true), sync.OnceFunc(func() { close(revoked) }))()
 		more := a.node.RevocationsAfter(0).More
 		revoke(access)
 		testwait.Receive(t, name+" wakes the feed", more)
-		testwait.Receive(t, name+" reaches the verifier", ended)
-		v.want(name, access, false)
-		a.as("root").Delete("/users/ana/disabled").Want(204)
+		testwait.Receive(t, name+" reaches the verifier", revoked)
+		v.wantValid(name, access, false)
+		a.clientOf("root").Delete("/users/ana/disabled").Want(204)
 	}
 }
 
 // TestRevocationAfterRestart: a verifier that was away, and an auth that was restarted, make up for it.
 func TestRevocationAfterRestart(t *testing.T) {
-	a := start(t)
-	v := a.verifier()
+	a := startAuth(t)
+	v := a.startVerifier()
 	ana, bo, root := a.logIn("ana"), a.logIn("bo"), a.logIn("root")
-	for _, p := range []pair{ana, bo, root} {
-		v.want("a new token", p.Access, true)
+	for _, p := range []tokenResponse{ana, bo, root} {
+		v.wantValid("a new token", p.Access, true)
 	}
 	a.stop()
-	v.cut(true)
+	v.setPartitioned(true)
 	a.open()
 	a.Bearer(ana.Access).Post("/logout", nil).Want(204)
-	v.want("revoked while the verifier was cut off", ana.Access, true)
+	v.wantValid("revoked while the verifier was cut off", ana.Access, true)
 	a.stop()
-	v.cut(false)
+	v.setPartitioned(false)
 	a.open()
 	v.awaitRevoked(ana.Access)
 	a.Bearer(bo.Access).Post("/logout", nil).Want(204)
 	v.awaitRevoked(bo.Access)
-	v.want("a session that goes on", root.Access, true)
-	late := a.verifier()
-	late.want("revoked before this verifier was there", ana.Access, false)
-	late.want("a session that goes on", root.Access, true)
+	v.wantValid("a session that goes on", root.Access, true)
+	newVerifier := a.startVerifier()
+	newVerifier.wantValid("revoked before this verifier was there", ana.Access, false)
+	newVerifier.wantValid("a session that goes on", root.Access, true)
 }
 
-// TestFeed: the list and the stream have the same, in order, from any number on; a number that cannot be is a reset; and what
+// TestRevocationListAndStream: the list and the stream have the same, in order, from any number on; a number that cannot be is a reset; and what
 // no token can be of any more is forgotten.
-func TestFeed(t *testing.T) {
-	a := start(t)
+func TestRevocationListAndStream(t *testing.T) {
+	a := startAuth(t)
 	type revocation struct {
 		Seq      uint64
 		Kind, ID string
@@ -146,19 +146,19 @@ func TestFeed(t *testing.T) {
 		t.Errorf("after a number of another history: %+v", got)
 	}
 	for _, r := range want {
-		if e := next(events, "revocation"); e.ID != fmt.Sprint(r.Seq) || !strings.Contains(e.Data, r.ID) {
+		if e := nextNamedEvent(events, "revocation"); e.ID != fmt.Sprint(r.Seq) || !strings.Contains(e.Data, r.ID) {
 			t.Errorf("the stream has %+v, want %+v", e, r)
 		}
 	}
-	next(events, "alive")
+	nextNamedEvent(events, "alive")
 	for _, from := range []string{"?after=3", "?after=100"} {
-		more := a.Stream("/revocations" + from)
+		stream := a.Stream("/revocations" + from)
 		if from == "?after=100" {
-			next(more, "reset")
-		} else if e := next(more, "revocation"); e.ID != "4" {
+			nextNamedEvent(stream, "reset")
+		} else if e := nextNamedEvent(stream, "revocation"); e.ID != "4" {
 			t.Errorf("a stream after 3 begins with %+v", e)
 		}
-		if e := next(more, "alive"); e.Data != `{"seq":5}` {
+		if e := nextNamedEvent(stream, "alive"); e.Data != `{"seq":5}` {
 			t.Errorf("alive says %s", e.Data)
 		}
 	}
@@ -174,32 +174,32 @@ func TestFeed(t *testing.T) {
 	events.Rest() // it ends
 }
 
-// decide is Verify, again where a new key did not come in the second that Verify waits for it.
-func (v *verifier) decide(raw string) error {
-	for began := time.Now(); ; {
-		if _, err := v.Verify(raw); !errors.Is(err, verify.ErrUnavailable) || time.Since(began) > testwait.Timeout {
+// verifyWithRetry is Verify, again where a new key did not come in the second that Verify waits for it.
+func (v *remoteVerifier) verifyWithRetry(raw string) error {
+	for clockStart := time.Now(); ; {
+		if _, err := v.Verify(raw); !errors.Is(err, verify.ErrUnavailable) || time.Since(clockStart) > testwait.Timeout {
 			return err
 		}
 	}
 }
 
-// TestRotationUnderLoad: keys change under tokens that are made and verified all the while, here and elsewhere, and no
+// TestKeyRotationUnderLoad: keys change under tokens that are made and verified all the while, here and elsewhere, and no
 // verification fails.
-func TestRotationUnderLoad(t *testing.T) {
-	a := start(t)
-	verifiers := []*verifier{a.verifier(), a.verifier()}
+func TestKeyRotationUnderLoad(t *testing.T) {
+	a := startAuth(t)
+	verifiers := []*remoteVerifier{a.startVerifier(), a.startVerifier()}
 	first := a.logIn("ana")
 	var done atomic.Bool
 
-	kids := sync.Map{}
+	headers := sync.Map{}
 	var load sync.WaitGroup
 	for range 4 {
 		load.Go(func() {
 			for p := a.logIn("ana"); !done.Load(); {
-				kids.Store(strings.SplitN(p.Access, ".", 2)[0], true)
+				headers.Store(strings.SplitN(p.Access, ".", 2)[0], true)
 				for _, v := range verifiers {
 					for _, raw := range []string{p.Access, first.Access} {
-						if err := v.decide(raw); err != nil {
+						if err := v.verifyWithRetry(raw); err != nil {
 							t.Errorf("a verification failed: %v", err)
 							return
 						}
@@ -210,15 +210,15 @@ func TestRotationUnderLoad(t *testing.T) {
 					t.Error(r)
 					return
 				}
-				p = tokens(r)
+				p = decodeTokens(r)
 			}
 		})
 	}
 	count := func() (n int) {
-		kids.Range(func(any, any) bool { n++; return true })
+		headers.Range(func(any, any) bool { n++; return true })
 		return n
 	}
-	root := a.as("root")
+	root := a.clientOf("root")
 	for n := 1; n <= 3; n++ {
 		testwait.Eventually(t, "a new key signs", func() bool { return count() >= n || t.Failed() })
 		if n < 3 {

@@ -15,39 +15,39 @@ import (
 // TestForwardBrowser: cookies identify a browser on the hosts that share its session, and a browser
 // without them is sent to the login page.
 func TestForwardBrowser(t *testing.T) {
-	a := start(t, "COOKIE_DOMAIN", "example.com", "LOGIN_URL", "https://dongne.example.com/gateway/login")
+	a := startAuth(t, "COOKIE_DOMAIN", "example.com", "LOGIN_URL", "https://dongne.example.com/gateway/login")
 	p := a.logIn("bo")
-	ask := func(method, host string, header ...string) reply {
+	subrequest := func(method, host string, header ...string) reply {
 		return a.Get("/authz/auth-request",
 			append(header, "X-Original-URL", "https://"+host+"/rooms?a=b", "X-Original-Method", method)...)
 	}
-	held := session.Tokens{Access: p.Access, Refresh: p.Refresh}
-	shared, own := a.cookies(held, "example.com", true), a.cookies(held, "", true)
+	cookieTokens := session.Tokens{Access: p.Access, Refresh: p.Refresh}
+	domainCookie, hostCookie := a.cookies(cookieTokens, "example.com", true), a.cookies(cookieTokens, "", true)
 	a.advance(time.Hour) // so long that the access token is over
 	for _, c := range []struct {
 		host, cookie string
 		status       int
 	}{
-		{"shop.example.com", shared, 200},      // a host of the domain
-		{"shop.example.com:8443", shared, 200}, // its port does not matter
-		{"shop.example.com", own, 401},         // the cookie of one host alone
-		{"localhost", own, 200},                // another host
-		{"localhost", shared, 401},             // another host, with the domain's
+		{"shop.example.com", domainCookie, 200},      // a host of the domain
+		{"shop.example.com:8443", domainCookie, 200}, // its port does not matter
+		{"shop.example.com", hostCookie, 401},        // the cookie of one host alone
+		{"localhost", hostCookie, 200},               // another host
+		{"localhost", domainCookie, 401},             // another host, with the domain's
 	} {
-		r := ask("GET", c.host, "Cookie", "theme=dark; "+c.cookie+"; a=b").Want(c.status)
+		r := subrequest("GET", c.host, "Cookie", "theme=dark; "+c.cookie+"; a=b").Want(c.status)
 		if c.status == 200 {
 			r.WantHeader("X-Auth-Request-User", "bo").WantHeader("Cookie", "theme=dark; a=b")
 		}
 	}
-	ask("POST", "shop.example.com", "Cookie", shared, "Origin", "https://shop.example.com").Want(200)
-	ask("POST", "shop.example.com", "Cookie", shared, "Origin", "https://blog.example.com").Want(403)
-	ask("POST", "shop.example.com", "Authorization", "Bearer "+a.logIn("bo").Access, "Origin",
+	subrequest("POST", "shop.example.com", "Cookie", domainCookie, "Origin", "https://shop.example.com").Want(200)
+	subrequest("POST", "shop.example.com", "Cookie", domainCookie, "Origin", "https://blog.example.com").Want(403)
+	subrequest("POST", "shop.example.com", "Authorization", "Bearer "+a.logIn("bo").Access, "Origin",
 		"https://blog.example.com").Want(200)
 	const page = "https://dongne.example.com/gateway/login?next=https%3A%2F%2Fshop.example.com%2Frooms%3Fa%3Db"
-	ask("GET", "shop.example.com", "Sec-Fetch-Mode", "navigate").Want(401).WantHeader("Location", page)
-	ask("GET", "shop.example.com").Want(401).WantHeader("Location", "") // a program is not redirected
+	subrequest("GET", "shop.example.com", "Sec-Fetch-Mode", "navigate").Want(401).WantHeader("Location", page)
+	subrequest("GET", "shop.example.com").Want(401).WantHeader("Location", "") // a program is not redirected
 	a.Bearer(a.logIn("bo").Access).Delete("/sessions").Want(204)
-	ask("GET", "shop.example.com", "Cookie", shared).Want(401)
+	subrequest("GET", "shop.example.com", "Cookie", domainCookie).Want(401)
 }
 
 // TestForwardLoginPage: a browser is redirected only if the login will count on the app's host.
@@ -64,7 +64,7 @@ func TestForwardLoginPage(t *testing.T) {
 		{issuer: "https://id.example.com/auth", scheme: "https", problem: "COOKIE_DOMAIN"},
 		{issuer: "http://shop.example.com:8080/auth", scheme: "https", problem: "ISSUER and the app"},
 	} {
-		a := start(t, "ISSUER", c.issuer, "COOKIE_DOMAIN", c.domain, "LOGIN_URL", c.loginURL)
+		a := startAuth(t, "ISSUER", c.issuer, "COOKIE_DOMAIN", c.domain, "LOGIN_URL", c.loginURL)
 		reply := a.Get("/authz/traefik", "X-Forwarded-Method", "GET", "X-Forwarded-Proto", c.scheme,
 			"X-Forwarded-Host", "shop.example.com", "X-Forwarded-Uri", "/", "Sec-Fetch-Mode", "navigate")
 		reply.WantHeader("Location", c.location)
@@ -75,8 +75,8 @@ func TestForwardLoginPage(t *testing.T) {
 }
 
 func TestForwardGroups(t *testing.T) {
-	a := start(t)
-	root, bo := a.as("root"), a.as("bo")
+	a := startAuth(t)
+	root, bo := a.clientOf("root"), a.clientOf("bo")
 	key := a.Bearer(createKey(root, object{"scope": []string{"admin"}, "limited": true}).Key)
 	root.Get("/authz/groups/staff,admin/ext-authz//a%2Fb").Want(200)
 	root.Get("/authz/groups/staff/ext-authz/").WantProblem(403, "group-missing")
@@ -93,20 +93,20 @@ func TestForwardGroups(t *testing.T) {
 func forwardAuth(c servetest.Client, header ...string) (all []http.Header) {
 	forwarded := []string{"X-Forwarded-Method", "GET", "X-Forwarded-Proto", "https",
 		"X-Forwarded-Host", "shop.example", "X-Forwarded-Uri", "/rooms"}
-	for path, own := range map[string][]string{
+	for path, dialectHeaders := range map[string][]string{
 		"ext-authz/rooms": nil, "traefik": forwarded, "caddy": forwarded,
 		"auth-request": {"X-Original-Method", "GET", "X-Original-URL", "https://shop.example/rooms"},
 	} {
-		sent := slices.Concat(own, header, []string{"Host", "shop.example"})
+		sent := slices.Concat(dialectHeaders, header, []string{"Host", "shop.example"})
 		all = append(all, c.Get("/authz/"+path, sent...).Want(200).Header)
 	}
 	return all
 }
 
 func TestForwardPassesOnlyTrustedNames(t *testing.T) {
-	a := start(t, "LOGIN_URL", "https://shop.example/login")
+	a := startAuth(t, "LOGIN_URL", "https://shop.example/login")
 	for _, login := range []string{"eve", "boss@corp.example"} {
-		body := map[string]string{"login": login, "password": passes, "name": "bo", "email": "boss@corp.example"}
+		body := map[string]string{"login": login, "password": testPassword, "name": "bo", "email": "boss@corp.example"}
 		a.Post("/signup", body).Want(202)
 	}
 	for login, want := range map[string][2]string{
@@ -126,7 +126,7 @@ func TestForwardPassesOnlyTrustedNames(t *testing.T) {
 }
 
 func TestForwardPassesOnlyUpstreamTokens(t *testing.T) {
-	a := start(t, "LOGIN_URL", "https://shop.example/login")
+	a := startAuth(t, "LOGIN_URL", "https://shop.example/login")
 	p := a.logIn("bo")
 	upstream := forwardAuth(a.Bearer(p.Access))[0].Get("Authorization")
 	raw := strings.TrimPrefix(upstream, "Bearer ")
@@ -154,24 +154,24 @@ func TestForwardPassesOnlyUpstreamTokens(t *testing.T) {
 // TestForwardBindsTokenToHost: an app's token opens no other host, and one that the gateway gave to
 // an app opens none at all.
 func TestForwardBindsTokenToHost(t *testing.T) {
-	a := start(t)
+	a := startAuth(t)
 	login := a.logIn("bo").Access
-	ask := func(host, authorization string) reply {
+	subrequest := func(host, authorization string) reply {
 		return a.Get("/authz/auth-request", "X-Original-Method", "GET",
 			"X-Original-URL", "https://"+host+"/", "Authorization", authorization)
 	}
-	ask("hr", "Bearer "+login).Want(200) // the blog must not get this token from the cache
-	blog := ask("blog", "Bearer "+login).Want(200).Header.Get("Authorization")
-	ask("BLOG", blog).Want(200).WantHeader("Authorization", blog)
-	ask("hr", blog).WantProblem(403, "scope-missing")
+	subrequest("hr", "Bearer "+login).Want(200) // the blog must not get this token from the cache
+	blog := subrequest("blog", "Bearer "+login).Want(200).Header.Get("Authorization")
+	subrequest("BLOG", blog).Want(200).WantHeader("Authorization", blog)
+	subrequest("hr", blog).WantProblem(403, "scope-missing")
 	a.Get("/userinfo", "Authorization", blog).Want(200)
-	ofRoute := tokens(a.exchange(login, "audience", "dongne:app:blog")).Access
-	ask("blog", "Bearer "+ofRoute).WantProblem(403, "scope-missing")
+	gatewayToken := decodeTokens(a.exchange(login, "audience", "dongne:app:blog")).Access
+	subrequest("blog", "Bearer "+gatewayToken).WantProblem(403, "scope-missing")
 }
 
 func TestForwardWithAPIKeys(t *testing.T) {
-	a := start(t, "LOGIN_URL", "https://shop.example/login")
-	key := createKey(a.as("root"), object{"scope": []string{"admin"}, "limited": false}).Key
+	a := startAuth(t, "LOGIN_URL", "https://shop.example/login")
+	key := createKey(a.clientOf("root"), object{"scope": []string{"admin"}, "limited": false}).Key
 	basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("x:"+key))
 	for _, authorization := range []string{"Bearer " + key, basic} {
 		for _, h := range forwardAuth(a.Client, "Authorization", authorization) {

@@ -15,16 +15,16 @@ import (
 	"dongne/auth/password"
 )
 
-// TestPeople is a user's way: sign up, log in, see who one is and where one has logged in, refresh, end sessions, log out.
-func TestPeople(t *testing.T) {
-	a := start(t)
+// TestSignUpLogInRefreshAndLogOut is a user's way: sign up, log in, see who one is and where one has logged in, refresh, end sessions, log out.
+func TestSignUpLogInRefreshAndLogOut(t *testing.T) {
+	a := startAuth(t)
 	first := a.Post("/signup",
-		object{"login": "Minji", "password": passes, "name": "민지", "email": "minji@example.com"}).Want(202)
-	again := a.Post("/signup", object{"login": "minji", "password": other}).Want(202)
+		object{"login": "Minji", "password": testPassword, "name": "민지", "email": "minji@example.com"}).Want(202)
+	again := a.Post("/signup", object{"login": "minji", "password": otherPassword}).Want(202)
 	if first.Body != again.Body {
 		t.Errorf("a taken login is answered %s, a free one %s", again.Body, first.Body)
 	}
-	p := tokens(a.Post("/login", object{"login": "minji", "password": passes}, "User-Agent", "a browser"))
+	p := decodeTokens(a.Post("/login", object{"login": "minji", "password": testPassword}, "User-Agent", "a browser"))
 	if p.Type != "Bearer" || p.Expires != 300 || p.User != "minji" || p.Session == "" || p.Scope != "" {
 		t.Errorf("log-in answers %+v", p)
 	}
@@ -36,26 +36,26 @@ func TestPeople(t *testing.T) {
 		"recovery_codes_left": 0.0, "disabled": false}, info); diff != "" {
 		t.Errorf("userinfo mismatch (-want +got):\n%s", diff)
 	}
-	elsewhere := a.logIn("minji")
+	otherLogin := a.logIn("minji")
 	type session struct {
 		ID, Address string
 		Agent       string `json:"user_agent"`
 		Current     bool
 	}
 	sessions := decode[pageOf[session]](minji.Get("/sessions")).Items
-	if diff := cmp.Diff([]session{{p.Session, "192.0.2.1", "a browser", true}, {elsewhere.Session, "192.0.2.1", "Go-http-client/1.1", false}}, sessions); diff != "" {
+	if diff := cmp.Diff([]session{{p.Session, "192.0.2.1", "a browser", true}, {otherLogin.Session, "192.0.2.1", "Go-http-client/1.1", false}}, sessions); diff != "" {
 		t.Errorf("sessions mismatch (-want +got):\n%s", diff)
 	}
-	minji.Delete("/sessions/" + elsewhere.Session).Want(204)
-	minji.Delete("/sessions/" + elsewhere.Session).Want(204)
+	minji.Delete("/sessions/" + otherLogin.Session).Want(204)
+	minji.Delete("/sessions/" + otherLogin.Session).Want(204)
 	minji.Delete("/sessions/s_AAAAAAAAAAAAAAAAAAAAAA").WantProblem(404, "unknown")
 	minji.Delete("/sessions/x").WantProblem(404, "unknown")
-	a.as("bo").Delete("/sessions/"+p.Session).WantProblem(404, "unknown")
-	a.wantRejected(elsewhere.Access)
-	wantOAuthError(a.refresh(elsewhere.Refresh), "invalid_grant")
+	a.clientOf("bo").Delete("/sessions/"+p.Session).WantProblem(404, "unknown")
+	a.wantRejected(otherLogin.Access)
+	wantOAuthError(a.refresh(otherLogin.Refresh), "invalid_grant")
 
-	next := tokens(a.refresh(p.Refresh).WantHeader("Cache-Control", "no-store"))
-	if retry := tokens(a.refresh(p.Refresh)); retry.Refresh != next.Refresh {
+	next := decodeTokens(a.refresh(p.Refresh).WantHeader("Cache-Control", "no-store"))
+	if retry := decodeTokens(a.refresh(p.Refresh)); retry.Refresh != next.Refresh {
 		t.Error("a retry got another successor")
 	}
 	minji = a.Bearer(next.Access)
@@ -76,27 +76,27 @@ func TestPeople(t *testing.T) {
 
 // TestBadRequests: what cannot be read, or cannot be, is refused, whatever its size.
 func TestBadRequests(t *testing.T) {
-	a := start(t)
-	root := a.as("root")
+	a := startAuth(t)
+	root := a.clientOf("root")
 	for _, test := range []struct {
 		method, path string
 		body         any
 		status       int
 		code         string
 	}{
-		{"POST", "/signup", object{"login": "a b", "password": passes}, 400, "login-invalid"},
+		{"POST", "/signup", object{"login": "a b", "password": testPassword}, 400, "login-invalid"},
 		{"POST", "/signup", object{"login": "minji", "password": "short"}, 400, "password-short"},
 		{"POST", "/signup", object{"login": "minji", "password": strings.Repeat("x", 1<<20-100)}, 400, "password-long"},
 		{"POST", "/signup", object{"login": "minji", "password": strings.Repeat("x", 1<<20)}, 413, "body-too-large"},
-		{"POST", "/signup", object{"login": "minji", "password": passes, "email": "no"}, 400, "email-invalid"},
-		{"POST", "/signup", object{"login": "minji", "password": passes, "admin": true}, 400, "json-unknown-field"},
+		{"POST", "/signup", object{"login": "minji", "password": testPassword, "email": "no"}, 400, "email-invalid"},
+		{"POST", "/signup", object{"login": "minji", "password": testPassword, "admin": true}, 400, "json-unknown-field"},
 		{"POST", "/login", object{"login": "ana", "password": strings.Repeat("x", 1<<20-100)}, 401, "credentials-wrong"},
 		{"POST", "/login", object{"login": "ana", "password": strings.Repeat("x", 1<<20)}, 413, "body-too-large"},
 		{"POST", "/login", object{"login": strings.Repeat("x", 1<<19), "password": "x"}, 401, "credentials-wrong"},
 		{"POST", "/login", `{"login":"ana","password":"x","password":"y"}`, 400, "json-duplicate"},
 		{"POST", "/oauth2/token", `{}`, 400, "invalid_request"},
 		{"POST", "/oauth2/token", form(), 400, "invalid_request"},
-		{"POST", "/oauth2/token", form("grant_type", "password", "username", "ana", "password", passes),
+		{"POST", "/oauth2/token", form("grant_type", "password", "username", "ana", "password", testPassword),
 			400, "unsupported_grant_type"},
 		{"POST", "/oauth2/token", form("grant_type", "refresh_token"), 400, "invalid_request"},
 		{"POST", "/oauth2/token", form("grant_type", "refresh_token", "refresh_token", "dr_x"), 400, "invalid_grant"},
@@ -128,53 +128,53 @@ func TestBadRequests(t *testing.T) {
 
 }
 
-// TestPasswordAndFactor over HTTP: the answers of each step.
-func TestPasswordAndFactor(t *testing.T) {
-	a := start(t)
-	ana := a.as("ana")
+// TestChangePasswordAndSecondFactor over HTTP: the answers of each step.
+func TestChangePasswordAndSecondFactor(t *testing.T) {
+	a := startAuth(t)
+	ana := a.clientOf("ana")
 	logIn := func(password, code string) reply {
 		return a.Post("/login", object{"login": "ana", "password": password, "code": code})
 	}
-	ana.Post("/password", object{"password": other, "new_password": other}).WantProblem(401, "credentials-wrong")
-	ana.Post("/password", object{"password": passes, "new_password": "short"}).WantProblem(400, "password-short")
-	ana.Post("/password", object{"password": passes, "new_password": other}).Want(204)
+	ana.Post("/password", object{"password": otherPassword, "new_password": otherPassword}).WantProblem(401, "credentials-wrong")
+	ana.Post("/password", object{"password": testPassword, "new_password": "short"}).WantProblem(400, "password-short")
+	ana.Post("/password", object{"password": testPassword, "new_password": otherPassword}).Want(204)
 	ana.Get("/userinfo").Want(200)
-	logIn(passes, "").WantProblem(401, "credentials-wrong")
+	logIn(testPassword, "").WantProblem(401, "credentials-wrong")
 
 	ana.Post("/second-factor/confirm", object{"code": "000000"}).WantProblem(409, "not-pending")
-	ana.Do("DELETE", "/second-factor", object{"password": other}).WantProblem(409, "not-pending")
-	e := created[struct{ Secret, URI string }](ana.Post("/second-factor", object{"password": other}))
-	key, err := base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(e.Secret)
-	if uri, bad := url.Parse(e.URI); err != nil || bad != nil || uri.Scheme != "otpauth" || uri.Query().Get("secret") != e.Secret {
-		t.Fatalf("enrolment %+v: %v", e, err)
+	ana.Do("DELETE", "/second-factor", object{"password": otherPassword}).WantProblem(409, "not-pending")
+	enrollment := created[struct{ Secret, URI string }](ana.Post("/second-factor", object{"password": otherPassword}))
+	key, err := base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(enrollment.Secret)
+	if uri, parseErr := url.Parse(enrollment.URI); err != nil || parseErr != nil || uri.Scheme != "otpauth" || uri.Query().Get("secret") != enrollment.Secret {
+		t.Fatalf("enrolment %+v: %v", enrollment, err)
 	}
 	code := func() string { return password.TOTPCode(key, password.TOTPStep(a.now())) }
 	ana.Post("/second-factor/confirm", object{"code": "x"}).WantProblem(401, "second-factor-wrong")
 	codes := decode[map[string][]string](ana.Post("/second-factor/confirm", object{"code": code()}))["recovery_codes"]
-	logIn(other, "").WantProblem(401, "second-factor-needed")
-	logIn(passes, "").WantProblem(401, "credentials-wrong")
-	logIn(other, "123").WantProblem(401, "second-factor-wrong")
+	logIn(otherPassword, "").WantProblem(401, "second-factor-needed")
+	logIn(testPassword, "").WantProblem(401, "credentials-wrong")
+	logIn(otherPassword, "123").WantProblem(401, "second-factor-wrong")
 	a.advance(30 * time.Second)
-	logIn(other, code()[:3]+" "+code()[3:]).Want(200) // as authenticators show it
-	logIn(other, codes[0]).Want(200)
-	logIn(other, codes[0]).WantProblem(401, "second-factor-wrong")
-	if left := decode[object](ana.Get("/userinfo"))["recovery_codes_left"]; left != float64(len(codes)-1) {
-		t.Errorf("%v recovery codes left of %d", left, len(codes))
+	logIn(otherPassword, code()[:3]+" "+code()[3:]).Want(200) // as authenticators show it
+	logIn(otherPassword, codes[0]).Want(200)
+	logIn(otherPassword, codes[0]).WantProblem(401, "second-factor-wrong")
+	if remaining := decode[object](ana.Get("/userinfo"))["recovery_codes_left"]; remaining != float64(len(codes)-1) {
+		t.Errorf("%v recovery codes left of %d", remaining, len(codes))
 	}
-	ana.Post("/password", object{"password": other, "new_password": "ten birds"}).Want(204)
+	ana.Post("/password", object{"password": otherPassword, "new_password": "ten birds"}).Want(204)
 	ana.Do("DELETE", "/second-factor", object{"password": "ten birds"}).WantProblem(400, "password-short")
-	ana.Post("/password", object{"password": "ten birds", "new_password": passes}).Want(204)
-	ana.Do("DELETE", "/second-factor", object{"password": passes}).Want(204)
-	logIn(passes, "").Want(200)
+	ana.Post("/password", object{"password": "ten birds", "new_password": testPassword}).Want(204)
+	ana.Do("DELETE", "/second-factor", object{"password": testPassword}).Want(204)
+	logIn(testPassword, "").Want(200)
 }
 
-// TestThrottled: guessing is answered 429 with Retry-After, which an owner does not meet where he has been.
-func TestThrottled(t *testing.T) {
-	a := start(t)
+// TestGuessingGets429ExceptAtKnownAddress: guessing is answered 429 with Retry-After, which an owner does not meet where he has been.
+func TestGuessingGets429ExceptAtKnownAddress(t *testing.T) {
+	a := startAuth(t)
 	a.logIn("ana")
 	var last reply
 	for i := range 30 {
-		last = a.Post("/login", object{"login": "ana", "password": other}, "X-Forwarded-For",
+		last = a.Post("/login", object{"login": "ana", "password": otherPassword}, "X-Forwarded-For",
 			fmt.Sprint("198.51.100.", i))
 		if last.Status == 429 {
 			break
@@ -187,15 +187,15 @@ func TestThrottled(t *testing.T) {
 	a.logIn("ana")
 }
 
-// TestAdministrators: groups, disabling, the audit trail, and no secrets in it or in the logs.
-func TestAdministrators(t *testing.T) {
-	a := start(t)
-	root, p := a.as("root"), a.logIn("ana")
+// TestGroupsDisablingAndAuditLog: groups, disabling, the audit trail, and no secrets in it or in the logs.
+func TestGroupsDisablingAndAuditLog(t *testing.T) {
+	a := startAuth(t)
+	root, p := a.clientOf("root"), a.logIn("ana")
 	root.Put("/users/ana/groups", object{"groups": []string{"z", "pay:write", "z"}}).Want(204)
 	if got := decode[object](root.Get("/users/ana"))["groups"]; !cmp.Equal(got, []any{"pay:write", "z"}) {
 		t.Errorf("groups %v", got)
 	}
-	next := tokens(a.refresh(p.Refresh))
+	next := decodeTokens(a.refresh(p.Refresh))
 	if next.Scope != "pay:write z" {
 		t.Errorf("scope %q after a refresh", next.Scope)
 	}
@@ -204,10 +204,10 @@ func TestAdministrators(t *testing.T) {
 	}
 	a.wantRejected(next.Access)
 	wantOAuthError(a.refresh(next.Refresh), "invalid_grant")
-	a.tryLogIn("ana", passes).WantProblem(401, "credentials-wrong")
+	a.tryLogIn("ana", testPassword).WantProblem(401, "credentials-wrong")
 	root.Delete("/users/ana/disabled").Want(204)
 	ana := a.logIn("ana")
-	a.tryLogIn(passes, other).WantProblem(401, "credentials-wrong")
+	a.tryLogIn(testPassword, otherPassword).WantProblem(401, "credentials-wrong")
 
 	type entry struct {
 		Seq                                 int
@@ -227,14 +227,14 @@ func TestAdministrators(t *testing.T) {
 			t.Errorf("event %d follows event %d", e.Seq, all[i-1].Seq)
 		}
 	}
-	ofAna := decode[pageOf[entry]](
+	anaEvents := decode[pageOf[entry]](
 		root.Get("/events?user=ana&kind=user-disabled&since=2020-01-01T00:00:00Z&until=2100-01-01T00:00:00Z")).Items
-	if len(ofAna) != 1 || ofAna[0].By != "root" || ofAna[0].Address != "192.0.2.1" {
-		t.Errorf("the event of disabling ana: %+v", ofAna)
+	if len(anaEvents) != 1 || anaEvents[0].By != "root" || anaEvents[0].Address != "192.0.2.1" {
+		t.Errorf("the event of disabling ana: %+v", anaEvents)
 	}
 	a.stop()
 	text := must(json.Marshal(all))
-	for _, hidden := range []string{"heron", "magpie", ana.Access, ana.Refresh, p.Refresh, secret} {
+	for _, hidden := range []string{"heron", "magpie", ana.Access, ana.Refresh, p.Refresh, clientSecret} {
 		if strings.Contains(string(text), hidden) || strings.Contains(a.logs.String(), hidden) {
 			t.Errorf("%q is in the audit trail or in the logs", hidden)
 		}
@@ -244,10 +244,10 @@ func TestAdministrators(t *testing.T) {
 	}
 }
 
-// TestUsersByLogin: whoever logs in with an e-mail address has an id that nobody knows, and is found by what he logs in with.
-func TestUsersByLogin(t *testing.T) {
-	a := start(t)
-	root, login := a.as("root"), "minji@example.com"
+// TestAdminRoutesAcceptLoginInsteadOfID: whoever logs in with an e-mail address has an id that nobody knows, and is found by what he logs in with.
+func TestAdminRoutesAcceptLoginInsteadOfID(t *testing.T) {
+	a := startAuth(t)
+	root, login := a.clientOf("root"), "minji@example.com"
 	a.signUp(login).Want(202)
 	id, _ := decode[object](root.Get("/users/Minji@example.com"))["sub"].(string)
 	if !strings.HasPrefix(id, "u_") {
@@ -267,35 +267,35 @@ func TestUsersByLogin(t *testing.T) {
 	rows := fmt.Sprintf(row+row, "old", login, "odd", strings.Repeat("x", 65)+"@example.com")
 	root.Post("/migrate", rows, "Content-Type",
 		"application/x-ndjson").Want(200).WantText(`"added":1,"kept":0,"refused":1`)
-	for what, line := range map[string]string{"set exactly one of token": `{"user":"ana"}`, "bytes": strings.Repeat("x", 20_000), "invalid character": "x"} {
+	for wantText, line := range map[string]string{"set exactly one of token": `{"user":"ana"}`, "bytes": strings.Repeat("x", 20_000), "invalid character": "x"} {
 		got := root.Post("/migrate", rows+line, "Content-Type",
 			"application/x-ndjson").WantProblem(400, "line-invalid").Body
-		if !strings.Contains(got, `"line 3: `) || !strings.Contains(got, what) || strings.Contains(got, "400 ") {
+		if !strings.Contains(got, `"line 3: `) || !strings.Contains(got, wantText) || strings.Contains(got, "400 ") {
 			t.Errorf("%.20s is answered %s", line, got)
 		}
 	}
 }
 
-// TestClients: client_credentials, introspection (RFC 7662) and revocation (RFC 7009).
-func TestClients(t *testing.T) {
-	a := start(t)
+// TestClientCredentialsIntrospectionAndRevocation: client_credentials, introspection (RFC 7662) and revocation (RFC 7009).
+func TestClientCredentialsIntrospectionAndRevocation(t *testing.T) {
+	a := startAuth(t)
 	grant := form("grant_type", "client_credentials")
 	withForm := form("grant_type", "client_credentials", "client_id", "mailer", "client_secret",
-		secret, "scope", "mail")
+		clientSecret, "scope", "mail")
 	basic := func(id, secret string) string {
 		return "Basic " + base64.StdEncoding.EncodeToString([]byte(id+":"+url.QueryEscape(secret)))
 	}
-	token := tokens(a.Post("/oauth2/token", withForm))
+	token := decodeTokens(a.Post("/oauth2/token", withForm))
 	if token.Scope != "mail" || token.Refresh != "" || token.Session != "" {
 		t.Errorf("client's token: %+v", token)
 	}
-	token = tokens(a.Post("/oauth2/token", grant, "Authorization", basic("mailer", secret)))
+	token = decodeTokens(a.Post("/oauth2/token", grant, "Authorization", basic("mailer", clientSecret)))
 	if token.Scope != "introspect mail" {
 		t.Errorf("client's token: %+v", token)
 	}
 	wantOAuthError(a.Post("/oauth2/token", grant), "invalid_client")
 	wantOAuthError(a.Post("/oauth2/token", grant, "Authorization", basic("mailer", "x")), "invalid_client")
-	wantOAuthError(a.Post("/oauth2/token", withForm, "Authorization", basic("mailer", secret)), "invalid_request")
+	wantOAuthError(a.Post("/oauth2/token", withForm, "Authorization", basic("mailer", clientSecret)), "invalid_request")
 	withForm.Set("scope", "admin")
 	wantOAuthError(a.Post("/oauth2/token", withForm), "invalid_scope")
 	client := a.Bearer(token.Access)
@@ -304,7 +304,7 @@ func TestClients(t *testing.T) {
 	p := a.logIn("root")
 	introspect := func(text string) object {
 		t.Helper()
-		byBasic := a.Post("/oauth2/introspect", form("token", text), "Authorization", basic("mailer", secret)).Want(200)
+		byBasic := a.Post("/oauth2/introspect", form("token", text), "Authorization", basic("mailer", clientSecret)).Want(200)
 		byToken := client.Post("/oauth2/introspect", form("token", text, "token_type_hint", "access_token")).Want(200)
 		if byBasic.Body != byToken.Body {
 			t.Errorf("a client is told %s, a token %s", byBasic.Body, byToken.Body)
@@ -333,7 +333,7 @@ func TestClients(t *testing.T) {
 	if got := introspect(p.Access); !cmp.Equal(got, inactive) {
 		t.Errorf("introspection of a revoked token: %v", got)
 	}
-	next := tokens(a.refresh(p.Refresh))
+	next := decodeTokens(a.refresh(p.Refresh))
 	a.revoke(next.Refresh).Want(200)
 	if got := introspect(next.Access); !cmp.Equal(got, inactive) {
 		t.Errorf("introspection of a token of a revoked session: %v", got)
@@ -341,10 +341,10 @@ func TestClients(t *testing.T) {
 	wantOAuthError(a.refresh(next.Refresh), "invalid_grant")
 }
 
-// TestMetadata: the documents agree with each other and with the tokens.
-func TestMetadata(t *testing.T) {
+// TestDiscoveryDocumentsAndKeySet: the documents agree with each other and with the tokens.
+func TestDiscoveryDocumentsAndKeySet(t *testing.T) {
 	for _, alg := range []string{"ES256", "EdDSA"} {
-		a := start(t, "TOKEN_ALG", alg)
+		a := startAuth(t, "TOKEN_ALG", alg)
 		oauth := a.Get("/.well-known/oauth-authorization-server").Want(200)
 		openID := a.Get("/.well-known/openid-configuration").Want(200)
 		if oauth.Body != openID.Body {
@@ -363,7 +363,7 @@ func TestMetadata(t *testing.T) {
 		if len(set) != 1 || set[0]["alg"] != alg || set[0]["d"] != "" {
 			t.Errorf("keys: %v", set)
 		}
-		kid := created[map[string]string](a.as("root").Post("/keys/rotate", nil))["kid"]
+		kid := created[map[string]string](a.clientOf("root").Post("/keys/rotate", nil))["kid"]
 		set = decode[struct{ Keys []map[string]string }](a.Get("/.well-known/jwks.json")).Keys
 		if len(set) != 2 || set[1]["kid"] != kid {
 			t.Errorf("keys after a rotation: %v", set)
@@ -371,9 +371,9 @@ func TestMetadata(t *testing.T) {
 	}
 }
 
-// TestForward: each dialect's question with and without a token, by its own headers alone.
-func TestForward(t *testing.T) {
-	a := start(t)
+// TestForwardAuthInEachDialect: each dialect's question with and without a token, by its own headers alone.
+func TestForwardAuthInEachDialect(t *testing.T) {
+	a := startAuth(t)
 	p := a.logIn("bo")
 	for _, dialect := range []struct {
 		path    string
@@ -389,17 +389,17 @@ func TestForward(t *testing.T) {
 			methods = []string{"GET", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"}
 		}
 		for _, method := range methods {
-			yes := a.Bearer(p.Access).Do(method, dialect.path, nil, dialect.headers...).Want(200)
+			allowed := a.Bearer(p.Access).Do(method, dialect.path, nil, dialect.headers...).Want(200)
 			for name, want := range map[string]string{"X-Auth-Request-User": "bo", "X-Auth-Request-Email": "bo@example.com", "X-Auth-Request-Groups": ""} {
-				if got, there := yes.Header[name]; !there || len(got) != 1 || got[0] != want {
+				if got, present := allowed.Header[name]; !present || len(got) != 1 || got[0] != want {
 					t.Errorf("%s %s: %s is %q", method, dialect.path, name, got)
 				}
 			}
-			no := a.Do(method, dialect.path, nil, dialect.headers...).Want(401)
-			bad := a.Bearer(p.Access+"x").Do(method, dialect.path, nil, dialect.headers...).Want(401)
-			if no.Header.Get("X-Auth-Request-User")+bad.Header.Get("X-Auth-Request-User") != "" ||
-				!strings.Contains(bad.Header.Get("WWW-Authenticate"), "invalid_token") {
-				t.Errorf("%s %s: a denial says %v, and %v", method, dialect.path, no.Header, bad.Header)
+			anonymous := a.Do(method, dialect.path, nil, dialect.headers...).Want(401)
+			invalid := a.Bearer(p.Access+"x").Do(method, dialect.path, nil, dialect.headers...).Want(401)
+			if anonymous.Header.Get("X-Auth-Request-User")+invalid.Header.Get("X-Auth-Request-User") != "" ||
+				!strings.Contains(invalid.Header.Get("WWW-Authenticate"), "invalid_token") {
+				t.Errorf("%s %s: a denial says %v, and %v", method, dialect.path, anonymous.Header, invalid.Header)
 			}
 		}
 	}
@@ -412,10 +412,10 @@ func TestForward(t *testing.T) {
 	bo.Get("/authz/ext-authz/rooms").Want(401)
 }
 
-// TestMigration over HTTP: import, stages, cookies, exchange, and back.
-func TestMigration(t *testing.T) {
-	a := start(t, "LEGACY_COOKIE", "SESSID")
-	root := a.as("root")
+// TestLegacyMigrationOverHTTP over HTTP: import, stages, cookies, exchange, and back.
+func TestLegacyMigrationOverHTTP(t *testing.T) {
+	a := startAuth(t, "LEGACY_COOKIE", "SESSID")
+	root := a.clientOf("root")
 	var rows strings.Builder
 	const count = 2500
 	for i := range count {
@@ -446,13 +446,13 @@ func TestMigration(t *testing.T) {
 		t.Errorf("migration: %+v", got)
 	}
 
-	first := tokens(a.exchangeLegacy("old-1"))
-	if again := tokens(a.exchangeLegacy("old-1")); again.Refresh != first.Refresh || first.User != "bo" {
+	first := decodeTokens(a.exchangeLegacy("old-1"))
+	if again := decodeTokens(a.exchangeLegacy("old-1")); again.Refresh != first.Refresh || first.User != "bo" {
 		t.Errorf("exchange: %+v, then %+v", first, again)
 	}
 	wantOAuthError(a.exchangeLegacy("old-none"), "invalid_grant")
 	a.advance(2 * time.Minute)
-	if late := tokens(a.exchangeLegacy("old-1")); late.Refresh != first.Refresh {
+	if late := decodeTokens(a.exchangeLegacy("old-1")); late.Refresh != first.Refresh {
 		t.Error("whoever lost the answer, and comes back after minutes, gets another session")
 	}
 	a.refresh(first.Refresh).Want(200)

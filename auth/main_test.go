@@ -49,35 +49,35 @@ func TestContract(t *testing.T) {
 }
 
 const (
-	passes = "five grey herons wade"
-	other  = "nine loud magpies sing"
-	secret = "a client's secret of thirty-two bytes"
+	testPassword  = "five grey herons wade"
+	otherPassword = "nine loud magpies sing"
+	clientSecret  = "a client's secret of thirty-two bytes"
 )
 
-// auth is a service in this process, on a real log. Its client has no credentials.
-type auth struct {
+// testServer is a service in this process, on a real log. Its client has no credentials.
+type testServer struct {
 	servetest.Client
-	env    map[string]string
-	adjust func(*node.Config) // optional; applies from the next open
-	began  time.Time          // its clock stands still, unless a test moves it ahead
-	ahead  atomic.Int64
-	node   *node.Node
-	front  *httptest.Server
-	logs   bytes.Buffer // read it when the service is down
-	stop   func()
+	env        map[string]string
+	adjust     func(*node.Config) // optional; applies from the next open
+	clockStart time.Time          // its clock stands still, unless a test moves it ahead
+	ahead      atomic.Int64
+	node       *node.Node
+	front      *httptest.Server
+	logs       bytes.Buffer // read it when the service is down
+	stop       func()
 
 	mu      sync.RWMutex // held for reading by every request
 	handler http.Handler // nil while it is down; guarded by mu
 }
 
-// start brings up a service, with variables as pairs; it stops when the test ends. There are the users ana, bo and, an
+// startAuth brings up a service, with variables as pairs; it stops when the test ends. There are the users ana, bo and, an
 // administrator, root, and the client mailer.
-func start(t *testing.T, env ...string) *auth {
+func startAuth(t *testing.T, env ...string) *testServer {
 	t.Helper()
-	a := &auth{began: time.Now(), env: map[string]string{"DATA_DIR": t.TempDir(),
-		"TRUSTED_PROXIES": "127.0.0.1", "CLIENTS": "mailer:" + secret + ":introspect mail",
+	a := &testServer{clockStart: time.Now(), env: map[string]string{"DATA_DIR": t.TempDir(),
+		"TRUSTED_PROXIES": "127.0.0.1", "CLIENTS": "mailer:" + clientSecret + ":introspect mail",
 		"SEED": fmt.Sprintf(`[{"login":"ana","password":%q,"name":"Ana"},{"login":"bo","password":%[1]q,"email":"bo@example.com"},
-			{"login":"root","password":%[1]q,"groups":["admin","pay:write"]}]`, passes)}}
+			{"login":"root","password":%[1]q,"groups":["admin","pay:write"]}]`, testPassword)}}
 	for i := 0; i < len(env); i += 2 {
 		a.env[env[i]] = env[i+1]
 	}
@@ -100,11 +100,11 @@ func start(t *testing.T, env ...string) *auth {
 	return a
 }
 
-func (a *auth) now() time.Time          { return a.began.Add(time.Duration(a.ahead.Load())) }
-func (a *auth) advance(d time.Duration) { a.ahead.Add(int64(d)) }
+func (a *testServer) now() time.Time          { return a.clockStart.Add(time.Duration(a.ahead.Load())) }
+func (a *testServer) advance(d time.Duration) { a.ahead.Add(int64(d)) }
 
 // open starts it on the folder, and at the URL, that it has.
-func (a *auth) open() {
+func (a *testServer) open() {
 	a.T.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	config, proxies, err := configure(a.env)
@@ -119,12 +119,12 @@ func (a *auth) open() {
 	a.node = must(node.Open(ctx, config))
 	testwait.Eventually(a.T, "it is ready", func() bool { return a.node.Verifier().Ready() == nil })
 	server := must(serve.New(ctx, getenv(a.env), &a.logs, service(a.node, config, proxies)))
-	a.serve(servetest.Record(a.T, "auth", server))
+	a.setHandler(servetest.Record(a.T, "auth", server))
 	a.stop = func() {
 		cancel()
 		a.front.CloseClientConnections()
 		a.HTTP.CloseIdleConnections() // or the next request might go into one of them
-		a.serve(nil)
+		a.setHandler(nil)
 		if err := a.node.Close(); err != nil {
 			a.T.Errorf("close: %v", err)
 		}
@@ -132,7 +132,7 @@ func (a *auth) open() {
 	}
 }
 
-func (a *auth) restart() {
+func (a *testServer) restart() {
 	a.stop()
 	a.open()
 }
@@ -148,15 +148,15 @@ func configure(values map[string]string) (node.Config, api.Proxies, error) {
 	return config, api.ReadProxies(env), env.Err()
 }
 
-// serve changes the handler, when no request is with the one before any more.
-func (a *auth) serve(handler http.Handler) {
+// setHandler changes the handler, when no request is with the one before any more.
+func (a *testServer) setHandler(handler http.Handler) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.handler = handler
 }
 
-// pair is what a log-in or a refresh gives.
-type pair struct {
+// tokenResponse is what a log-in or a refresh gives.
+type tokenResponse struct {
 	Access  string `json:"access_token"`
 	Refresh string `json:"refresh_token"`
 	Type    string `json:"token_type"`
@@ -219,7 +219,7 @@ func created[T any](r reply) T {
 	return servetest.Decode[T](r.Want(201))
 }
 
-var tokens = decode[pair]
+var decodeTokens = decode[tokenResponse]
 
 // must is for setup that is not expected to fail.
 func must[T any](value T, err error) T {
@@ -229,21 +229,21 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// as returns a client of a user who has just logged in.
-func (a *auth) as(login string) servetest.Client { return a.Bearer(a.logIn(login).Access) }
+// clientOf returns a client of a user who has just logged in.
+func (a *testServer) clientOf(login string) servetest.Client { return a.Bearer(a.logIn(login).Access) }
 
-func (a *auth) logIn(login string) pair {
+func (a *testServer) logIn(login string) tokenResponse {
 	a.T.Helper()
 	a.advance(time.Millisecond) // sessions are listed by when they began
-	return tokens(a.tryLogIn(login, passes))
+	return decodeTokens(a.tryLogIn(login, testPassword))
 }
 
-func (a *auth) tryLogIn(login, password string) reply {
+func (a *testServer) tryLogIn(login, password string) reply {
 	return a.Post("/login", object{"login": login, "password": password})
 }
 
-func (a *auth) signUp(login string) reply {
-	return a.Post("/signup", object{"login": login, "password": passes})
+func (a *testServer) signUp(login string) reply {
+	return a.Post("/signup", object{"login": login, "password": testPassword})
 }
 
 // form returns a form with pairs of name and value.
@@ -256,29 +256,31 @@ func form(pairs ...string) url.Values {
 }
 
 // grant calls the token endpoint. The fields are pairs of name and value.
-func (a *auth) grant(grantType string, fields ...string) reply {
+func (a *testServer) grant(grantType string, fields ...string) reply {
 	return a.Post("/oauth2/token", form(append(fields, "grant_type", grantType)...))
 }
 
-func (a *auth) refresh(token string, fields ...string) reply {
+func (a *testServer) refresh(token string, fields ...string) reply {
 	return a.grant("refresh_token", append(fields, "refresh_token", token)...)
 }
 
 // serviceToken returns the token of a client that has the common secret.
-func (a *auth) serviceToken(client, scope string) string {
-	return tokens(a.grant("client_credentials", "client_id", client, "client_secret", secret, "scope", scope)).Access
+func (a *testServer) serviceToken(client, scope string) string {
+	return decodeTokens(a.grant("client_credentials", "client_id", client, "client_secret", clientSecret, "scope", scope)).Access
 }
 
-func (a *auth) revoke(token string) reply { return a.Post("/oauth2/revoke", form("token", token)) }
+func (a *testServer) revoke(token string) reply {
+	return a.Post("/oauth2/revoke", form("token", token))
+}
 
 // wantRejected checks that an access token or an API key is no longer valid.
-func (a *auth) wantRejected(token string) {
+func (a *testServer) wantRejected(token string) {
 	a.T.Helper()
 	a.Bearer(token).Get("/userinfo").WantProblem(401, "token-invalid")
 }
 
-// next returns the next event of a name, and skips the others.
-func next(stream *servetest.Stream, name string) sse.Event {
+// nextNamedEvent returns the next event of a name, and skips the others.
+func nextNamedEvent(stream *servetest.Stream, name string) sse.Event {
 	for {
 		if e := stream.Next(); e.Name == name {
 			return e
@@ -286,39 +288,39 @@ func next(stream *servetest.Stream, name string) sse.Event {
 	}
 }
 
-// TestBadConfiguration: an invalid value stops the start. The error names it, but shows no secret.
-func TestBadConfiguration(t *testing.T) {
-	seed := func(more string) string { return `[{"login":"k","password":"` + passes + `",` + more + `}]` }
+// TestInvalidSettingIsReportedWithoutSecrets: an invalid value stops the start. The error names it, but shows no secret.
+func TestInvalidSettingIsReportedWithoutSecrets(t *testing.T) {
+	seed := func(more string) string { return `[{"login":"k","password":"` + testPassword + `",` + more + `}]` }
 	for name, values := range map[string][]string{
 		"PORT": {"x"}, "STORE": {"paper"}, "TOKEN_ALG": {"none", "HS256"}, "KEY_CACHE": {"0s", "soon"},
 		"SIGNUP": {"maybe"}, "PASSWORD_MIN": {"7"}, "PHONE_COUNTRY": {"KR"}, "MESSAGES_URL": {"sms"},
 		"AUTH_KEY": {"secret, too short"}, "LOGIN_URL": {"/login"}, "NAME_KEPT": {"-1h"}, "PROVIDERS": {"[1]"},
 		"ISSUER":  {"auth", "ftp://auth", "http://auth?x=1"},
 		"MAIL":    {"smtp://u:secret, with a space@mail.example.com", "mail.example.com"},
-		"PEPPERS": {"secret, without an id", "p:" + secret + ",p:" + secret, "p:secret,"},
-		"CLIENTS": {"mailer:secret, too short:mail", "mailer", ":" + secret + ":mail",
-			"a:" + secret + ":x,a:" + secret + ":y", `a:` + secret + `:"`},
+		"PEPPERS": {"secret, without an id", "p:" + clientSecret + ",p:" + clientSecret, "p:secret,"},
+		"CLIENTS": {"mailer:secret, too short:mail", "mailer", ":" + clientSecret + ":mail",
+			"a:" + clientSecret + ":x,a:" + clientSecret + ":y", `a:` + clientSecret + `:"`},
 		"SEED": {"{}", `[{"login":"a","secret":"b"}]`, `[{"login":"a","password":"secret,"}]`,
 			seed(`"groups":["two words"]`), seed(`"email":"nowhere"`)},
 	} {
 		for _, value := range values {
 			_, _, err := configure(map[string]string{name: value})
 			text := fmt.Sprint(err)
-			if !strings.HasPrefix(text, name) || strings.Contains(text, "secret,") || strings.Contains(text, secret) {
+			if !strings.HasPrefix(text, name) || strings.Contains(text, "secret,") || strings.Contains(text, clientSecret) {
 				t.Errorf("%s=%q: error %v", name, value, err)
 			}
 		}
 	}
-	c, _, err := configure(map[string]string{"PEPPERS": "new:" + secret + ",old:another " + secret,
-		"CLIENTS": "a:" + secret + ":x y,b:" + secret + ":", "ISSUER": "https://dongne.example/auth/"})
+	c, _, err := configure(map[string]string{"PEPPERS": "new:" + clientSecret + ",old:another " + clientSecret,
+		"CLIENTS": "a:" + clientSecret + ":x y,b:" + clientSecret + ":", "ISSUER": "https://dongne.example/auth/"})
 	if err != nil || c.Hasher.Pepper != "new" || len(c.Hasher.Peppers) != 2 || len(c.Clients) != 2 ||
 		c.Issuer != "https://dongne.example/auth" {
 		t.Errorf("configuration %+v, %v", c, err)
 	}
 }
 
-// TestLogProblems: a failed write says why it failed.
-func TestLogProblems(t *testing.T) {
+// TestFailedWriteReportsCause: a failed write says why it failed.
+func TestFailedWriteReportsCause(t *testing.T) {
 	for cause, want := range map[error]string{
 		sharedlog.ErrFull:    "507 store-full: the store is full",
 		sharedlog.ErrStopped: "503 store-unavailable: the store accepts no more writes",

@@ -27,8 +27,8 @@ func postedForm(page reply) (action string, fields url.Values) {
 }
 
 // boardTokens logs the browser's user in to the first-party app board.
-func (b *browser) boardTokens(more ...string) pair {
-	return tokens(b.auth.redeem("board", b.authorize("board", more...).Query().Get("code"), ""))
+func (b *browser) boardTokens(more ...string) tokenResponse {
+	return decodeTokens(b.server.redeem("board", b.authorize("board", more...).Query().Get("code"), ""))
 }
 
 // wantOutcome checks whether a redirect leads to the login page ("login"), or to the app with a code
@@ -47,7 +47,7 @@ func wantOutcome(t *testing.T, to *url.URL, want string) {
 }
 
 func TestFormPost(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
+	a := startAuth(t, "CLIENTS", appClients)
 	a.Get("/.well-known/openid-configuration").WantText(`"response_modes_supported":["query","form_post"]`)
 	bo := a.browserOf("bo")
 	const state = `"><script>&`
@@ -59,7 +59,7 @@ func TestFormPost(t *testing.T) {
 	if diff := cmp.Diff(want, fields); diff != "" || action != "https://board.example/in?a=b" {
 		t.Errorf("the form posts to %s (-want +got):\n%s", action, diff)
 	}
-	tokens(a.redeem("board", fields.Get("code"), ""))
+	decodeTokens(a.redeem("board", fields.Get("code"), ""))
 	if policy := page.Header.Get("Content-Security-Policy"); strings.Contains(policy, "form-action") {
 		t.Errorf("the policy %q restricts the app's redirects", policy)
 	}
@@ -74,24 +74,24 @@ func TestFormPost(t *testing.T) {
 		}
 	}
 
-	a.as("root").Put("/clients/native", object{"redirect_uris": []string{"com.example.app:/back"}}).Want(200)
+	a.clientOf("root").Put("/clients/native", object{"redirect_uris": []string{"com.example.app:/back"}}).Want(200)
 	wantOutcome(t, bo.authorize("native", "response_mode", "form_post"), "invalid_request")
 }
 
 func TestSeveralResources(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
+	a := startAuth(t, "CLIENTS", appClients)
 	request := must(url.ParseQuery(authQuery("board")))
 	request["resource"] = []string{"https://a.example", "https://b.example"}
 	a.Post("/authorize", request).Want(303)
 	code := a.browserOf("bo").open("/authorize?" + request.Encode()).Query().Get("code")
-	redemption := form("grant_type", "authorization_code", "code", code, "code_verifier", proof,
-		"client_id", "board", "client_secret", secret)
+	redemption := form("grant_type", "authorization_code", "code", code, "code_verifier", pkceVerifier,
+		"client_id", "board", "client_secret", clientSecret)
 	redemption["resource"] = request["resource"]
-	tokens(a.Post("/oauth2/token", redemption))
+	decodeTokens(a.Post("/oauth2/token", redemption))
 }
 
 func TestErrorDescriptionIsASCII(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
+	a := startAuth(t, "CLIENTS", appClients)
 	name := url.QueryEscape("\"é\n")
 	to := a.browser().open("/authorize?" + authQuery("board") + "&" + name + "=1&" + name + "=2")
 	if got, want := to.Query().Get("error_description"), "'?? must not be repeated"; got != want {
@@ -101,13 +101,13 @@ func TestErrorDescriptionIsASCII(t *testing.T) {
 
 // TestAuthTimeAfterRefresh: the claim stays the time of the login, even after that session is gone.
 func TestAuthTimeAfterRefresh(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
+	a := startAuth(t, "CLIENTS", appClients)
 	login := a.logIn("bo")
 	want := claimsOf(login.Access)["iat"]
 	a.advance(time.Minute)
 	bo := a.Bearer(login.Access)
-	to := destination(bo.Get("/authorize?" + authQuery("board", "scope", "openid offline_access")))
-	got := tokens(a.redeem("board", to.Query().Get("code"), ""))
+	to := redirectTarget(bo.Get("/authorize?" + authQuery("board", "scope", "openid offline_access")))
+	got := decodeTokens(a.redeem("board", to.Query().Get("code"), ""))
 	bo.Get("/sessions").WantText(`"user_agent":"board"`)
 	bo.Post("/logout", nil).Want(204)
 	for refreshes := range 3 {
@@ -115,21 +115,21 @@ func TestAuthTimeAfterRefresh(t *testing.T) {
 			t.Errorf("auth_time after %d refreshes = %v, want %v", refreshes, at, want)
 		}
 		a.advance(time.Hour)
-		got = tokens(a.refreshAs("board", got.Refresh, ""))
+		got = decodeTokens(a.refreshAs("board", got.Refresh, ""))
 	}
 }
 
 func TestRevokedTokenAtUserInfo(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
-	to := a.browserOf("bo").answer("/consent", authQuery("shop"), "yes")
-	access := tokens(a.redeem("shop", to.Query().Get("code"), "")).Access
+	a := startAuth(t, "CLIENTS", appClients)
+	to := a.browserOf("bo").submitDialog("/consent", authQuery("shop"), "yes")
+	access := decodeTokens(a.redeem("shop", to.Query().Get("code"), "")).Access
 	a.revoke(access).Want(200)
 	a.Bearer(access).Get("/userinfo").WantProblem(401, "token-invalid").WantText("token: revoked").
 		WantHeader("WWW-Authenticate", `Bearer error="invalid_token"`)
 }
 
 func TestIDTokenHint(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
+	a := startAuth(t, "CLIENTS", appClients)
 	bo, ana := a.browserOf("bo"), a.browserOf("ana")
 	got := bo.boardTokens()
 	wantOutcome(t, bo.authorize("board", "id_token_hint", got.ID, "prompt", "none"), "code")
@@ -149,7 +149,7 @@ func TestIDTokenHint(t *testing.T) {
 // TestLoginPromptCannotBeSkipped checks that after_log_in counts only for the request that it was
 // issued for, and only after a new login.
 func TestLoginPromptCannotBeSkipped(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
+	a := startAuth(t, "CLIENTS", appClients)
 	for _, param := range [][]string{{"prompt", "login"}, {"max_age", "0"}} {
 		promptFor := func(state string) string {
 			to := a.browser().authorize("board", param[0], param[1], "state", state)
@@ -175,12 +175,12 @@ func TestLoginPromptCannotBeSkipped(t *testing.T) {
 
 // TestHintAfterKeyRotation uses an ID token whose key auth has deleted.
 func TestHintAfterKeyRotation(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
+	a := startAuth(t, "CLIENTS", appClients)
 	bo := a.browserOf("bo")
-	to := bo.answer("/consent", authQuery("shop", "scope", "openid offline_access"), "yes")
-	old := tokens(a.redeem("shop", to.Query().Get("code"), ""))
+	to := bo.submitDialog("/consent", authQuery("shop", "scope", "openid offline_access"), "yes")
+	old := decodeTokens(a.redeem("shop", to.Query().Get("code"), ""))
 	for range 2 {
-		a.as("root").Post("/keys/rotate", nil)
+		a.clientOf("root").Post("/keys/rotate", nil)
 		a.advance(time.Hour)
 	}
 	ana := a.browserOf("ana")
@@ -194,10 +194,10 @@ func TestHintAfterKeyRotation(t *testing.T) {
 	const home = "https://shop.example/"
 	request := form("id_token_hint", old.ID, "post_logout_redirect_uri", home).Encode()
 	a.browser().Get("/logout?"+request).Want(303).WantHeader("Location", home)
-	ana.answer("/logout", request, "yes")
+	ana.submitDialog("/logout", request, "yes")
 	bo.Get("/logout?" + request).Want(200).WantText("Log out?")
-	refreshed := tokens(a.refreshAs("shop", old.Refresh, ""))
-	if to := bo.answer("/logout", request, "yes"); to.String() != home {
+	refreshed := decodeTokens(a.refreshAs("shop", old.Refresh, ""))
+	if to := bo.submitDialog("/logout", request, "yes"); to.String() != home {
 		t.Errorf("redirected to %v, want %s", to, home)
 	}
 	wantOAuthError(a.refreshAs("shop", refreshed.Refresh, ""), "invalid_grant")
@@ -205,7 +205,7 @@ func TestHintAfterKeyRotation(t *testing.T) {
 }
 
 func TestRevocationChecksClient(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
+	a := startAuth(t, "CLIENTS", appClients)
 	bo := a.browserOf("bo")
 	revoke := func(token, client, secret string) reply {
 		return a.Post("/oauth2/revoke", form("token", token, "client_id", client, "client_secret", secret))
@@ -213,21 +213,21 @@ func TestRevocationChecksClient(t *testing.T) {
 	got := bo.boardTokens()
 	for _, token := range []string{got.Access, got.Refresh} {
 		wantOAuthError(revoke(token, "board", "wrong"), "invalid_client")
-		wantOAuthError(revoke(token, "shop", secret), "invalid_grant")
+		wantOAuthError(revoke(token, "shop", clientSecret), "invalid_grant")
 	}
 	wantOAuthError(revoke("unknown", "board", "wrong"), "invalid_client")
-	revoke("unknown", "board", secret).Want(200)
+	revoke("unknown", "board", clientSecret).Want(200)
 	a.Bearer(got.Access).Get("/userinfo").Want(200)
 
 	for _, c := range []struct {
-		tokens         pair
+		tokens         tokenResponse
 		client, secret string
 	}{
-		{got, "board", secret},
+		{got, "board", clientSecret},
 		{bo.boardTokens(), "", ""},
 		{bo.boardTokens(), "board", ""}, // released versions accept this
 		{a.logIn("ana"), "dongne", ""},  // the client_id claim of a login session
-		{a.logIn("ana"), "shop", secret},
+		{a.logIn("ana"), "shop", clientSecret},
 	} {
 		revoke(c.tokens.Refresh, c.client, c.secret).Want(200)
 		a.wantRejected(c.tokens.Access)
@@ -236,7 +236,7 @@ func TestRevocationChecksClient(t *testing.T) {
 
 // TestErrorPages checks that a browser gets a page that tells the user what to do.
 func TestErrorPages(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
+	a := startAuth(t, "CLIENTS", appClients)
 	bo := a.browserOf("bo")
 	hint := bo.boardTokens().ID
 	tab := bo.With("Sec-Fetch-Mode", "navigate")

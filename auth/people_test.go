@@ -18,8 +18,8 @@ import (
 )
 
 // startWithShop starts a service with the client shop, which may follow the status of accounts.
-func startWithShop(t *testing.T) (a *auth, shop servetest.Client) {
-	a = start(t, "CLIENTS", "shop:"+secret+":auth:departures introspect")
+func startWithShop(t *testing.T) (a *testServer, shop servetest.Client) {
+	a = startAuth(t, "CLIENTS", "shop:"+clientSecret+":auth:departures introspect")
 	return a, a.Bearer(a.serviceToken("shop", people.Scope))
 }
 
@@ -35,8 +35,8 @@ func TestPublicProfiles(t *testing.T) {
 	a, shop := startWithShop(t)
 	a.signUp("minji").Want(202)
 	a.signUp("junho").Want(202)
-	bo, root := a.as("bo"), a.as("root")
-	a.as("ana").Patch("/account", object{"login": "ana.kim"}).Want(200)
+	bo, root := a.clientOf("bo"), a.clientOf("root")
+	a.clientOf("ana").Patch("/account", object{"login": "ana.kim"}).Want(200)
 	root.Put("/users/minji/disabled", nil).Want(204)
 	root.Delete("/users/junho").Want(204)
 
@@ -62,11 +62,11 @@ func TestPublicProfiles(t *testing.T) {
 }
 
 func TestPeopleClient(t *testing.T) {
-	a := start(t)
+	a := startAuth(t)
 	a.signUp("sujin@example.com").Want(202)
-	sujin := a.as("sujin@example.com")
+	sujin := a.clientOf("sujin@example.com")
 	id := decode[object](sujin.Patch("/account", object{"login": "sujin"}))["sub"].(string)
-	a.as("root").Delete("/users/ana").Want(204)
+	a.clientOf("root").Delete("/users/ana").Want(204)
 
 	client := people.NewClient(must(url.Parse(a.URL)), a.HTTP)
 	authorization := "Bearer " + a.logIn("bo").Access
@@ -83,37 +83,37 @@ func TestPeopleClient(t *testing.T) {
 func TestAddressesStayPrivate(t *testing.T) {
 	for _, login := range []string{"sujin@example.com", "010-1234-5678", "01012345678", "+821012345678"} {
 		a, shop := startWithShop(t)
-		a.Post("/signup", object{"login": login, "name": login, "password": passes}).Want(202)
+		a.Post("/signup", object{"login": login, "name": login, "password": testPassword}).Want(202)
 		id := a.logIn(login).User
 		if !strings.HasPrefix(id, realm.GeneratedIDPrefix) {
 			t.Errorf("the login %s has the ID %s", login, id)
 		}
-		wantPeople(a.as("bo"), "ids="+id, people.Person{ID: id})
+		wantPeople(a.clientOf("bo"), "ids="+id, people.Person{ID: id})
 		wantPeople(shop, "ids="+url.QueryEscape(login))
 		wantPeople(shop, "login="+url.QueryEscape(login))
 	}
 }
 
-// TestPhoneNumberAsID: earlier releases made such a login the user's ID.
-func TestPhoneNumberAsID(t *testing.T) {
+// TestPhoneNumberIDIsHiddenFromOtherUsers: earlier releases made such a login the user's ID.
+func TestPhoneNumberIDIsHiddenFromOtherUsers(t *testing.T) {
 	const id = "01012345678"
 	a, shop := startWithShop(t)
 	must(a.node.Do(t.Context(), &realm.SignUp{User: id, Login: "sujin", Password: a.node.User("bo").Password}))
 
-	wantPeople(a.as("bo"), "ids="+id)
-	wantPeople(a.as("bo"), "login=sujin")
-	wantPeople(a.as("sujin"), "ids="+id, people.Person{ID: id, Name: "sujin", Login: "sujin"})
-	a.as("root").Delete("/users/sujin").Want(204)
-	wantPeople(a.as("bo"), "ids="+id)
+	wantPeople(a.clientOf("bo"), "ids="+id)
+	wantPeople(a.clientOf("bo"), "login=sujin")
+	wantPeople(a.clientOf("sujin"), "ids="+id, people.Person{ID: id, Name: "sujin", Login: "sujin"})
+	a.clientOf("root").Delete("/users/sujin").Want(204)
+	wantPeople(a.clientOf("bo"), "ids="+id)
 	wantPeople(shop, "ids="+id, people.Person{ID: id, Gone: true, Status: people.Deleted})
 }
 
 // TestGeneratedIDWithDigits: a random ID may happen to look as if it contained a phone number.
 func TestGeneratedIDWithDigits(t *testing.T) {
 	const id = "u_06hb1bsdb0123456789g"
-	a := start(t)
+	a := startAuth(t)
 	must(a.node.Do(t.Context(), &realm.SignUp{User: id, Login: "sujin", Password: a.node.User("bo").Password}))
-	wantPeople(a.as("bo"), "ids="+id, people.Person{ID: id, Name: "sujin", Login: "sujin"})
+	wantPeople(a.clientOf("bo"), "ids="+id, people.Person{ID: id, Name: "sujin", Login: "sujin"})
 }
 
 func TestGuessingIsThrottled(t *testing.T) {
@@ -122,17 +122,17 @@ func TestGuessingIsThrottled(t *testing.T) {
 	for i := 1; i < people.MaxIDs; i++ {
 		guesses += fmt.Sprint(",guess", i)
 	}
-	bo := a.as("bo")
+	bo := a.clientOf("bo")
 	for range 6 {
 		bo.Get(guesses).Want(200)
 	}
 	// An existing user must not be distinguishable now, and a new session must not help.
-	a.as("bo").Get("/people?login=ana").WantProblem(429, "throttled")
+	a.clientOf("bo").Get("/people?login=ana").WantProblem(429, "throttled")
 	a.advance(time.Second)
 	bo.Get(guesses).Want(200)
 	bo.Get(guesses).WantProblem(429, "throttled").WantHeader("Retry-After", "100")
 
-	ana, otherService := a.as("ana"), a.Bearer(a.serviceToken("shop", "introspect"))
+	ana, otherService := a.clientOf("ana"), a.Bearer(a.serviceToken("shop", "introspect"))
 	for range 250 { // 750 users, if those that are found cost as much as guesses
 		ana.Get("/people?ids=ana,bo,root").Want(200)
 	}
@@ -163,7 +163,7 @@ func wantStatus(t *testing.T, stream *servetest.Stream, user, status string) str
 
 func TestPeopleEvents(t *testing.T) {
 	a, shop := startWithShop(t)
-	root := a.as("root")
+	root := a.clientOf("root")
 	root.Put("/users/bo/disabled", nil).Want(204) // before the stream starts
 
 	stream := shop.Stream("/people/events")
@@ -194,7 +194,7 @@ func TestPeopleEvents(t *testing.T) {
 
 func TestPeopleEventsAfterRestore(t *testing.T) {
 	a, shop := startWithShop(t)
-	root := a.as("root")
+	root := a.clientOf("root")
 	backup := t.TempDir()
 	a.stop()
 	if err := os.CopyFS(backup, os.DirFS(a.env["DATA_DIR"])); err != nil {

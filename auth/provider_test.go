@@ -13,7 +13,7 @@ import (
 )
 
 // startWithProvider starts auth with one social login provider, whose ID is work.
-func startWithProvider(t *testing.T, env ...string) (*auth, *providertest.Provider) {
+func startWithProvider(t *testing.T, env ...string) (*testServer, *providertest.Provider) {
 	t.Helper()
 	upstream := providertest.Start(t, time.Now)
 	setting := must(json.Marshal([]object{{
@@ -23,15 +23,15 @@ func startWithProvider(t *testing.T, env ...string) (*auth, *providertest.Provid
 		"client_id":     providertest.ClientID,
 		"client_secret": providertest.Secret,
 	}}))
-	return start(t, append(env, "PROVIDERS", string(setting))...), upstream
+	return startAuth(t, append(env, "PROVIDERS", string(setting))...), upstream
 }
 
 // visitProvider logs in at the provider, and returns the body for POST /login/by-code.
-func (a *auth) visitProvider(returnPath string) object {
+func (a *testServer) visitProvider(returnPath string) object {
 	a.T.Helper()
 	login := created[node.SocialLogin](a.Post("/login/providers/work", object{"return": returnPath}))
-	callback := destination(a.Get(login.URL))
-	page := destination(a.Get(callback.String()))
+	callback := redirectTarget(a.Get(login.URL))
+	page := redirectTarget(a.Get(callback.String()))
 	if !strings.HasPrefix(page.String(), a.URL+returnPath+"#") {
 		a.T.Errorf("the browser returns to %s", page)
 	}
@@ -46,13 +46,13 @@ func TestSocialLogin(t *testing.T) {
 		"sub": "1158", "name": "민지", "email": "Minji@example.com", "email_verified": true,
 	}
 	proof := a.visitProvider("/")
-	first := tokens(a.Post("/login/by-code", proof))
+	first := decodeTokens(a.Post("/login/by-code", proof))
 	a.Bearer(first.Access).Get("/userinfo").
 		WantText(`"sub":"u_`, `"name":"민지"`, `"email":"minji@example.com"`, `"email_verified":true`)
 	a.Post("/login/by-code", proof).WantProblem(401, "login-code-wrong")
 
 	upstream.Requests.Store(0)
-	if again := tokens(a.Post("/login/by-code", a.visitProvider("/somewhere/"))); again.User != first.User {
+	if again := decodeTokens(a.Post("/login/by-code", a.visitProvider("/somewhere/"))); again.User != first.User {
 		t.Errorf("the second login is for %s, want %s", again.User, first.User)
 	}
 	if got := upstream.Requests.Load(); got != 1 {
@@ -65,7 +65,7 @@ func TestSocialLogin(t *testing.T) {
 	proof = a.visitProvider("/")
 	a.Post("/login/by-code", proof).WantProblem(409, "address-elsewhere")
 	proof["new"] = true
-	second := tokens(a.Post("/login/by-code", proof))
+	second := decodeTokens(a.Post("/login/by-code", proof))
 	a.Bearer(second.Access).Get("/userinfo").WantText(`"email_verified":false`)
 	if second.User == first.User {
 		t.Error("the second user got the first user's account")
@@ -73,18 +73,18 @@ func TestSocialLogin(t *testing.T) {
 
 	// Unusable userinfo does not prevent a login.
 	upstream.Claims = object{"sub": "7", "name": "Junho"}
-	third := tokens(a.Post("/login/by-code", a.visitProvider("/")))
+	third := decodeTokens(a.Post("/login/by-code", a.visitProvider("/")))
 	a.Bearer(third.Access).Get("/userinfo").WantText(`"name":"Junho"`)
 }
 
 // A provider's username becomes the user ID only if anyone could have signed up with it.
 func TestSocialLoginUsername(t *testing.T) {
 	a, upstream := startWithProvider(t)
-	a.as("ana").Patch("/account", object{"login": "anna"}).Want(200)
-	a.as("root").Delete("/users/bo").Want(204)
+	a.clientOf("ana").Patch("/account", object{"login": "anna"}).Want(200)
+	a.clientOf("root").Delete("/users/bo").Want(204)
 	logIn := func(subject, username string) string {
 		upstream.Claims = object{"sub": subject, "preferred_username": username}
-		return tokens(a.Post("/login/by-code", a.visitProvider("/"))).User
+		return decodeTokens(a.Post("/login/by-code", a.visitProvider("/"))).User
 	}
 	if got := logIn("1", "Kim.Lee"); got != "kim.lee" {
 		t.Errorf("got the user %q, want kim.lee", got)
@@ -116,12 +116,12 @@ func TestSocialLoginFormPost(t *testing.T) {
 	a, upstream := startWithProvider(t)
 	upstream.Claims = object{"sub": "1158"}
 	login := created[node.SocialLogin](a.Post("/login/providers/work", object{}))
-	form := destination(a.Get(login.URL)).Query()
+	form := redirectTarget(a.Get(login.URL)).Query()
 	form.Set("user", `{"name":{"firstName":"민지","lastName":"김"}}`)
 	browser := a.With("Origin", "https://provider.example", "Sec-Fetch-Site", "cross-site")
-	page := destination(browser.Post("/login/callback", form).Want(303))
+	page := redirectTarget(browser.Post("/login/callback", form).Want(303))
 	proof := object{"challenge": login.Secret, "code": must(url.ParseQuery(page.Fragment)).Get("code")}
-	a.Bearer(tokens(a.Post("/login/by-code", proof)).Access).Get("/userinfo").WantText(`"name":"김민지"`)
+	a.Bearer(decodeTokens(a.Post("/login/by-code", proof)).Access).Get("/userinfo").WantText(`"name":"김민지"`)
 
 	browser.Post("/login/callback", form).WantHeader("Location", a.URL+"/#refused=login-code-wrong")
 	form.Add("state", "another")
@@ -131,7 +131,7 @@ func TestSocialLoginFormPost(t *testing.T) {
 // A user can link a provider's account, but cannot be tricked into linking another user's.
 func TestLinkProvider(t *testing.T) {
 	a, upstream := startWithProvider(t)
-	ana := a.as("ana")
+	ana := a.clientOf("ana")
 	upstream.Claims = object{"sub": "666"}
 	forged := a.visitProvider("/")
 	forged["challenge"] = created[node.SocialLogin](ana.Post("/login/providers/work", object{})).Secret
@@ -139,7 +139,7 @@ func TestLinkProvider(t *testing.T) {
 
 	upstream.Claims = object{"sub": "1158"}
 	ana.Post("/identities", a.visitProvider("/")).Want(204)
-	if got := tokens(a.Post("/login/by-code", a.visitProvider("/"))).User; got != "ana" {
+	if got := decodeTokens(a.Post("/login/by-code", a.visitProvider("/"))).User; got != "ana" {
 		t.Errorf("the linked account logs in %s, want ana", got)
 	}
 }
@@ -148,7 +148,7 @@ func TestSocialLoginFailures(t *testing.T) {
 	a, upstream := startWithProvider(t)
 	a.Post("/login/providers/google", object{}).WantProblem(404, "provider-unknown")
 	login := created[node.SocialLogin](a.Post("/login/providers/work", object{"return": "/x"}))
-	valid := destination(a.Get(login.URL)).Query()
+	valid := redirectTarget(a.Get(login.URL)).Query()
 	state := "&state=" + valid.Get("state")
 	for query, want := range map[string]string{
 		"error=access_denied" + state:                 "/x#refused=provider-refused",
@@ -166,25 +166,25 @@ func TestSocialLoginFailures(t *testing.T) {
 
 // Another auth can be the provider, with a client that has no secret.
 func TestAuthAsProvider(t *testing.T) {
-	upstream := start(t)
+	upstream := startAuth(t)
 	upstream.adjust = func(c *node.Config) { c.RSAKeyBits = 0 } // a smaller key is rejected
 	upstream.restart()
-	a := start(t, "PROVIDERS", `[{"id":"work","issuer":"`+upstream.URL+`","client_id":"app"}]`)
-	upstream.as("root").Put("/clients/app", object{
+	a := startAuth(t, "PROVIDERS", `[{"id":"work","issuer":"`+upstream.URL+`","client_id":"app"}]`)
+	upstream.clientOf("root").Put("/clients/app", object{
 		"redirect_uris":              []string{a.URL + "/login/callback"},
 		"token_endpoint_auth_method": "none",
 		"first_party":                true,
 	}).Want(200)
 	login := created[node.SocialLogin](a.Post("/login/providers/work", object{}))
 	_, query, _ := strings.Cut(login.URL, "?")
-	callback := upstream.browserOf("bo").answer("/consent", query, "yes")
+	callback := upstream.browserOf("bo").submitDialog("/consent", query, "yes")
 	if callback == nil || !strings.HasPrefix(callback.String(), a.URL+"/login/callback?") {
 		t.Fatalf("the browser is redirected to %v", callback)
 	}
 	page := a.browser().open(callback.RequestURI())
 	proof := object{"challenge": login.Secret, "code": must(url.ParseQuery(page.Fragment)).Get("code")}
 	// This auth has its own user bo, so the new user gets a generated ID.
-	a.Bearer(tokens(a.Post("/login/by-code", proof)).Access).Get("/userinfo").
+	a.Bearer(decodeTokens(a.Post("/login/by-code", proof)).Access).Get("/userinfo").
 		WantText(`"sub":"u_`, `"email":"bo@example.com"`, `"email_verified":false`)
 }
 
@@ -224,8 +224,8 @@ func TestSocialLoginReturnHosts(t *testing.T) {
 func TestSocialLoginOfDisabledUser(t *testing.T) {
 	a, upstream := startWithProvider(t)
 	upstream.Claims = object{"sub": "1158"}
-	user := tokens(a.Post("/login/by-code", a.visitProvider("/"))).User
-	a.as("root").Put("/users/"+user+"/disabled", nil).Want(204)
+	user := decodeTokens(a.Post("/login/by-code", a.visitProvider("/"))).User
+	a.clientOf("root").Put("/users/"+user+"/disabled", nil).Want(204)
 	proof := a.visitProvider("/")
 	guess := object{"challenge": proof["challenge"], "code": "123456"}
 	a.Post("/login/by-code", guess).WantProblem(401, "login-code-wrong")
@@ -238,9 +238,9 @@ func TestSocialLoginOnAnotherHost(t *testing.T) {
 	upstream.Claims = object{"sub": "1158"}
 	body := object{"return": "https://shop.example/login"}
 	login := created[node.SocialLogin](a.Post("/login/providers/work", body))
-	page := a.Get(destination(a.Get(login.URL)).String()).Want(200)
+	page := a.Get(redirectTarget(a.Get(login.URL)).String()).Want(200)
 	page.WantText("Continue to shop.example?").WantHeader("Cache-Control", "no-store")
-	if to := destination(page); to != nil {
+	if to := redirectTarget(page); to != nil {
 		t.Errorf("the browser goes to %s without a click", to)
 	}
 	policy := page.Header.Get("Content-Security-Policy")

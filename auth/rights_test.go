@@ -17,8 +17,8 @@ func setGroups(c servetest.Client, user string, groups ...string) {
 	c.Put("/users/"+user+"/groups", object{"groups": append([]string{}, groups...)}).Want(204)
 }
 
-func (a *auth) accept(code, login string) reply {
-	return a.Post("/invitations/accept", object{"code": code, "login": login, "password": passes})
+func (a *testServer) accept(code, login string) reply {
+	return a.Post("/invitations/accept", object{"code": code, "login": login, "password": testPassword})
 }
 
 func TestCodesEndWithTheirCreatorsRight(t *testing.T) {
@@ -29,9 +29,9 @@ func TestCodesEndWithTheirCreatorsRight(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := startWithMailbox(t)
-			root := b.as("root")
+			root := b.clientOf("root")
 			setGroups(root, "ana", "admin")
-			ana := b.as("ana")
+			ana := b.clientOf("ana")
 			invite := func(c servetest.Client) string {
 				return created[object](c.Post("/invitations", object{"groups": []string{"admin"}}))["code"].(string)
 			}
@@ -40,9 +40,9 @@ func TestCodesEndWithTheirCreatorsRight(t *testing.T) {
 			revoke(root)
 			b.restart()
 
-			b.reset("root", reset, other).WantProblem(401, "reset-code-wrong")
+			b.reset("root", reset, otherPassword).WantProblem(401, "reset-code-wrong")
 			b.accept(invitation, "back").WantProblem(404, "invitation-unknown")
-			proof, _ := b.askCode(b.Client, "back@example.com", b.codes)
+			proof, _ := b.requestCode(b.Client, "back@example.com", b.codes)
 			proof["invitation"] = invitation
 			b.Post("/login/by-code", proof).WantProblem(404, "invitation-unknown")
 			if open := decode[pageOf[api.Invitation]](root.Get("/invitations")).Items; len(open) != 1 {
@@ -51,7 +51,7 @@ func TestCodesEndWithTheirCreatorsRight(t *testing.T) {
 			if name != "deleted" { // the codes do not return with the right
 				root.Delete("/users/ana/disabled").Want(204)
 				setGroups(root, "ana", "admin")
-				b.reset("root", reset, other).WantProblem(401, "reset-code-wrong")
+				b.reset("root", reset, otherPassword).WantProblem(401, "reset-code-wrong")
 				b.accept(invitation, "back").WantProblem(404, "invitation-unknown")
 			}
 			b.accept(unaffected, "welcome").Want(201)
@@ -61,30 +61,30 @@ func TestCodesEndWithTheirCreatorsRight(t *testing.T) {
 
 // An intruder in an administrator's account has created a reset code for another administrator.
 func TestResetCodeEndsWithItsCreatorsPassword(t *testing.T) {
-	a := start(t)
-	root := a.as("root")
+	a := startAuth(t)
+	root := a.clientOf("root")
 	setGroups(root, "ana", "admin")
-	planted := createResetCode(a.as("ana"), "root").Code
-	a.reset("ana", createResetCode(root, "ana").Code, other).Want(204)
-	a.reset("root", planted, other).WantProblem(401, "reset-code-wrong")
+	planted := createResetCode(a.clientOf("ana"), "root").Code
+	a.reset("ana", createResetCode(root, "ana").Code, otherPassword).Want(204)
+	a.reset("root", planted, otherPassword).WantProblem(401, "reset-code-wrong")
 }
 
 func TestServiceLosesScope(t *testing.T) {
-	a := start(t, "CLIENTS", "mailer:"+secret+":admin")
+	a := startAuth(t, "CLIENTS", "mailer:"+clientSecret+":admin")
 	service := a.mailer()
 	invitation := created[object](service.Post("/invitations", object{}))["code"].(string)
 	reset := createResetCode(service, "ana").Code
-	a.env["CLIENTS"] = "mailer:" + secret + ":introspect"
+	a.env["CLIENTS"] = "mailer:" + clientSecret + ":introspect"
 	a.restart()
 	service.Put("/users/bo/groups", object{"groups": []string{"admin"}}).WantProblem(403, "scope-missing")
 	a.accept(invitation, "back").WantProblem(404, "invitation-unknown")
-	a.reset("ana", reset, other).WantProblem(401, "reset-code-wrong")
+	a.reset("ana", reset, otherPassword).WantProblem(401, "reset-code-wrong")
 }
 
 // holdRequest sends a request's header, and waits until the handler reads the body. The result sends
 // the body, and returns the status.
-func (a *auth) holdRequest(token, method, path, body string) func() int {
-	reading, status := make(chan bool), make(chan int, 1)
+func (a *testServer) holdRequest(token, method, path, body string) func() int {
+	reading, statuses := make(chan bool), make(chan int, 1)
 	trace := &httptrace.ClientTrace{Got100Continue: func() { close(reading) }}
 	content, send := io.Pipe()
 	r := must(http.NewRequestWithContext(httptrace.WithClientTrace(a.T.Context(), trace), method, a.URL+path, content))
@@ -94,19 +94,19 @@ func (a *auth) holdRequest(token, method, path, body string) func() int {
 	go func() {
 		response := must(transport.RoundTrip(r))
 		response.Body.Close()
-		status <- response.StatusCode
+		statuses <- response.StatusCode
 	}()
 	testwait.Receive(a.T, "the handler reads the body", reading)
 	return func() int {
 		must(io.Copy(send, strings.NewReader(body)))
 		send.Close()
-		return testwait.Receive(a.T, "the response", status)
+		return testwait.Receive(a.T, "the response", statuses)
 	}
 }
 
 func TestDelayedBodyDoesNotOutlastRevocation(t *testing.T) {
-	a := start(t)
-	root := a.as("root")
+	a := startAuth(t)
+	root := a.clientOf("root")
 	setGroups(root, "ana", "admin")
 	token := a.logIn("ana").Access
 	promote := a.holdRequest(token, "PUT", "/users/ana/groups", `{"groups":["admin"]}`)
@@ -120,7 +120,7 @@ func TestDelayedBodyDoesNotOutlastRevocation(t *testing.T) {
 	if status := rename(); status != 200 {
 		t.Errorf("a delayed request that is still allowed got %d, want 200", status)
 	}
-	a.reset("ana", createResetCode(root, "ana").Code, other).Want(204)
+	a.reset("ana", createResetCode(root, "ana").Code, otherPassword).Want(204)
 	if status := createKey(); status != 403 {
 		t.Errorf("the intruder's delayed request got %d after the reset, want 403", status)
 	}

@@ -9,8 +9,8 @@ import (
 // TestRefreshScope: a narrower scope narrows one access token and its groups. A scope that has
 // nothing in common with the session's is rejected and does not use up the refresh token.
 func TestRefreshScope(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
-	b, root := a.browser(), a.as("root")
+	a := startAuth(t, "CLIENTS", appClients)
+	b, root := a.browser(), a.clientOf("root")
 	b.logIn("root")
 	for _, test := range []struct{ name, client, token string }{
 		{"login", "", a.logIn("root").Refresh},
@@ -22,13 +22,13 @@ func TestRefreshScope(t *testing.T) {
 		if a.lastSlot() != slot {
 			t.Errorf("%s: the rejected refresh was written to the log", test.name)
 		}
-		narrow := tokens(a.refreshAs(test.client, test.token, "pay:write logs:read"))
+		narrow := decodeTokens(a.refreshAs(test.client, test.token, "pay:write logs:read"))
 		claims := claimsOf(narrow.Access)
 		if narrow.Scope != "pay:write" || claims["scope"] != "pay:write" || !cmp.Equal(claims["groups"], []any{"pay:write"}) {
 			t.Errorf("%s: scope %q, claims %v; want only pay:write", test.name, narrow.Scope, claims)
 		}
 		a.Bearer(narrow.Access).Get("/users").WantProblem(403, "scope-missing")
-		if full := tokens(a.refreshAs(test.client, narrow.Refresh, "")); full.Scope != "admin pay:write" {
+		if full := decodeTokens(a.refreshAs(test.client, narrow.Refresh, "")); full.Scope != "admin pay:write" {
 			t.Errorf("%s: the next refresh has the scope %q", test.name, full.Scope)
 		}
 	}
@@ -38,10 +38,10 @@ func TestRefreshScope(t *testing.T) {
 // TestRefreshRepeatsScope: a client that repeats its scope keeps its login session, also after the
 // user has lost a group.
 func TestRefreshRepeatsScope(t *testing.T) {
-	a := start(t)
+	a := startAuth(t)
 	login := a.logIn("root")
-	a.as("root").Put("/users/root/groups", object{"groups": []string{"admin"}}).Want(204)
-	next := tokens(a.refreshAs("", login.Refresh, login.Scope))
+	a.clientOf("root").Put("/users/root/groups", object{"groups": []string{"admin"}}).Want(204)
+	next := decodeTokens(a.refreshAs("", login.Refresh, login.Scope))
 	if next.Scope != "admin" {
 		t.Errorf("scope %q, want admin", next.Scope)
 	}
@@ -51,7 +51,7 @@ func TestRefreshRepeatsScope(t *testing.T) {
 // TestRefreshRepeatsRequestedScope: many libraries refresh with the scope that they sent to
 // /authorize, although only a part of it was granted.
 func TestRefreshRepeatsRequestedScope(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
+	a := startAuth(t, "CLIENTS", appClients)
 	b := a.browserOf("ana")
 	for _, test := range []struct{ client, requested, granted string }{
 		{"board", "openid email admin", "openid email"},
@@ -59,7 +59,7 @@ func TestRefreshRepeatsRequestedScope(t *testing.T) {
 		{"shop", "openid roles", "openid"},
 	} {
 		first := b.appTokens(test.client, test.requested)
-		next := tokens(a.refreshAs(test.client, first.Refresh, test.requested))
+		next := decodeTokens(a.refreshAs(test.client, first.Refresh, test.requested))
 		if first.Scope != test.granted || next.Scope != test.granted {
 			t.Errorf("%+v: scope %q, and %q after the refresh", test, first.Scope, next.Scope)
 		}
@@ -68,7 +68,7 @@ func TestRefreshRepeatsRequestedScope(t *testing.T) {
 
 // TestUpstreamTokenObtainsNothing: the token endpoints accept an upstream token in no role.
 func TestUpstreamTokenObtainsNothing(t *testing.T) {
-	a := start(t)
+	a := startAuth(t)
 	access := a.logIn("root").Access
 	upstream := a.upstreamToken(access)
 	wantOAuthError(a.refresh(upstream), "invalid_grant")

@@ -9,38 +9,38 @@ import (
 
 // TestSessionStatus queries the route as a service does.
 func TestSessionStatus(t *testing.T) {
-	a := start(t)
+	a := startAuth(t)
 	env := map[string]string{"AUTH_URL": a.URL}
 	sessions := serve.NewSettings(serve.Env(serve.Common("chat", 0),
 		func(name string) string { return env[name] })).Sessions()
-	want := func(what, sid string, active bool) {
+	wantActive := func(label, sid string, active bool) {
 		t.Helper()
 		if got, err := sessions.SessionActive(t.Context(), sid); got != active || err != nil {
-			t.Errorf("%s: SessionActive(%q) = %v, %v; want %v", what, sid, got, err, active)
+			t.Errorf("%s: SessionActive(%q) = %v, %v; want %v", label, sid, got, err, active)
 		}
 	}
-	root, ana, bo, loggedOut := a.as("root"), a.logIn("ana"), a.logIn("bo"), a.logIn("root")
+	root, ana, bo, loggedOut := a.clientOf("root"), a.logIn("ana"), a.logIn("bo"), a.logIn("root")
 	key := createKey(root, object{"days": 1}).Session.ID
 	for _, sid := range []string{ana.Session, bo.Session, loggedOut.Session, key} {
-		want("new", sid, true)
+		wantActive("new", sid, true)
 	}
 	a.revoke(loggedOut.Refresh).Want(200)
 	root.Put("/users/ana/disabled", nil).Want(204)
 	root.Delete("/users/bo").Want(204)
-	want("logged out", loggedOut.Session, false)
-	want("disabled", ana.Session, false)
-	want("deleted", bo.Session, false)
-	want("malformed", "nonsense", false)
-	want("unknown", "s_AAAAAAAAAAAAAAAAAAAAAA", false)
+	wantActive("logged out", loggedOut.Session, false)
+	wantActive("disabled", ana.Session, false)
+	wantActive("deleted", bo.Session, false)
+	wantActive("malformed", "nonsense", false)
+	wantActive("unknown", "s_AAAAAAAAAAAAAAAAAAAAAA", false)
 	a.advance(24 * time.Hour)
-	want("expired", key, false)
+	wantActive("expired", key, false)
 }
 
 // TestSessionInGroup: in_group follows the groups of the session's next token. It therefore reveals
 // nothing beyond the scope of a key or an app.
 func TestSessionInGroup(t *testing.T) {
-	a := start(t, "CLIENTS", apps)
-	b, root := a.browser(), a.as("root")
+	a := startAuth(t, "CLIENTS", appClients)
+	b, root := a.browser(), a.clientOf("root")
 	b.logIn("root")
 	appSession := func(client, scope string) string {
 		return claimsOf(b.appTokens(client, scope).Access)["sid"].(string)

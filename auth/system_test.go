@@ -19,29 +19,29 @@ import (
 // startProcess starts the program with the user ana.
 func startProcess(t *testing.T, env ...string) *servetest.Process {
 	p := &servetest.Process{Binary: servetest.Build(t), Env: append(env, "DATA_DIR="+t.TempDir(),
-		"ISSUER=http://auth.test", "AUTH_KEY="+secret, fmt.Sprintf(`SEED=[{"login":"ana","password":%q}]`, passes))}
+		"ISSUER=http://auth.test", "AUTH_KEY="+clientSecret, fmt.Sprintf(`SEED=[{"login":"ana","password":%q}]`, testPassword))}
 	p.Start(t)
 	return p
 }
 
 // connect waits until a process is ready. Only the result's methods that send requests work.
-func connect(t *testing.T, p *servetest.Process) *auth {
+func connect(t *testing.T, p *servetest.Process) *testServer {
 	p.Client(t).AwaitReady()
-	return &auth{Client: p.Client(t)}
+	return &testServer{Client: p.Client(t)}
 }
 
-// chain is what a client knows of its session.
-type chain struct {
-	given   []pair // every pair that it received, the newest last
-	ending  bool   // a logout was sent
-	ended   bool   // and acknowledged
-	unknown bool   // the last request got no response
+// sessionChain is what a client knows of its session.
+type sessionChain struct {
+	received []tokenResponse // every pair that it received, the newest last
+	ending   bool            // a logout was sent
+	ended    bool            // and acknowledged
+	unknown  bool            // the last request got no response
 }
 
-func (c *chain) last() pair { return c.given[len(c.given)-1] }
+func (c *sessionChain) last() tokenResponse { return c.received[len(c.received)-1] }
 
 // step sends the chain's next request, or the last one again.
-func (c *chain) step(a *auth) {
+func (c *sessionChain) step(a *testServer) {
 	var r reply
 	if c.ending {
 		r, _ = a.Bearer(c.last().Access).Try("POST", "/logout", nil)
@@ -53,16 +53,16 @@ func (c *chain) step(a *auth) {
 	case c.unknown:
 	case c.ending && (r.Status == 204 || r.Status == 401): // a logout without a response may have ended it
 		c.ended = true
-	case !c.ending && r.Status == 200 && tokens(r).Session == c.last().Session:
-		c.given = append(c.given, tokens(r))
+	case !c.ending && r.Status == 200 && decodeTokens(r).Session == c.last().Session:
+		c.received = append(c.received, decodeTokens(r))
 	default:
 		a.T.Error(r)
 		c.ended = true
 	}
 }
 
-// audit checks that the newest access token is valid unless the session has ended.
-func (c *chain) audit(a *auth) {
+// checkLatestToken checks that the newest access token is valid unless the session has ended.
+func (c *sessionChain) checkLatestToken(a *testServer) {
 	if c.ended {
 		a.wantRejected(c.last().Access)
 	} else {
@@ -77,31 +77,31 @@ func TestKilled(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testsize.Seed(t), 0))
 	p := startProcess(t)
 	a := connect(t, p)
-	var all []*chain
-	live := make([]*chain, 6)
+	var all []*sessionChain
+	live := make([]*sessionChain, 6)
 	for n := range min(testsize.Kills(t), 50) { // each costs a second, mostly for passwords
 		var load sync.WaitGroup
 		var steps atomic.Int64
 		var signUp reply
-		guest, leaving := fmt.Sprint("guest", n), rng.IntN(len(live))
+		guest, logoutIndex := fmt.Sprint("guest", n), rng.IntN(len(live))
 		for i, c := range live {
 			if c == nil || c.ending {
-				live[i] = &chain{given: []pair{a.logIn("ana")}}
+				live[i] = &sessionChain{received: []tokenResponse{a.logIn("ana")}}
 				all = append(all, live[i])
 			}
 		}
-		load.Go(func() { signUp, _ = a.Try("POST", "/signup", object{"login": guest, "password": passes}) })
+		load.Go(func() { signUp, _ = a.Try("POST", "/signup", object{"login": guest, "password": testPassword}) })
 		for i, c := range live {
-			last := len(c.given) + 20 + rng.IntN(200)
+			logoutAfter := len(c.received) + 20 + rng.IntN(200)
 			load.Go(func() {
 				for ; !c.unknown && !c.ended; steps.Add(1) {
-					c.ending = i == leaving && len(c.given) >= last
+					c.ending = i == logoutIndex && len(c.received) >= logoutAfter
 					c.step(a)
 				}
 			})
 		}
-		enough := 100 + rng.Int64N(1500)
-		testwait.Eventually(t, "the load runs", func() bool { return steps.Load() >= enough || t.Failed() })
+		stepsBeforeKill := 100 + rng.Int64N(1500)
+		testwait.Eventually(t, "the load runs", func() bool { return steps.Load() >= stepsBeforeKill || t.Failed() })
 		p.Kill()
 		load.Wait()
 
@@ -116,23 +116,23 @@ func TestKilled(t *testing.T) {
 			})
 		}
 		for _, c := range all {
-			c.audit(a)
+			c.checkLatestToken(a)
 		}
 		if signUp.Status == 202 {
 			a.logIn(guest)
 		}
 	}
 	for _, c := range live {
-		if n := len(c.given); n > 2 && !c.ended {
-			wantOAuthError(a.refresh(c.given[n-3].Refresh), "invalid_grant")
+		if n := len(c.received); n > 2 && !c.ended {
+			wantOAuthError(a.refresh(c.received[n-3].Refresh), "invalid_grant")
 			a.wantRejected(c.last().Access)
 		}
 	}
 }
 
-// TestEmptyDisk: a process loses its disk, and its etcd no longer has the start of the log. It
+// TestEmptyDiskRecoversFromSharedSnapshot: a process loses its disk, and its etcd no longer has the start of the log. It
 // continues from the snapshot that it stored there.
-func TestEmptyDisk(t *testing.T) {
+func TestEmptyDiskRecoversFromSharedSnapshot(t *testing.T) {
 	endpoints := etcdtest.Start(t, 1).Endpoints()
 	p := startProcess(t, "STORE=etcd://"+endpoints[0])
 	login := connect(t, p).logIn("ana")
@@ -160,7 +160,7 @@ func TestEmptyDisk(t *testing.T) {
 // TestStoredPasswords logs in with a password hash and a recovery code that aa7bca6 stored. Each
 // hash has all of its 600,000 rounds.
 func TestStoredPasswords(t *testing.T) {
-	a, had := openStored(t, "aa7bca6", false)
+	a, record := openStored(t, "aa7bca6", false)
 	a.logIn("ana")
-	a.Post("/login", object{"login": "bo", "password": passes, "code": had.Secrets["recovery"]}).Want(200)
+	a.Post("/login", object{"login": "bo", "password": testPassword, "code": record.Secrets["recovery"]}).Want(200)
 }

@@ -12,18 +12,18 @@ import (
 )
 
 // exchange requests an upstream token; more are pairs of form fields.
-func (a *auth) exchange(subject string, more ...string) reply {
+func (a *testServer) exchange(subject string, more ...string) reply {
 	fields := []string{"subject_token", subject, "subject_token_type", "urn:ietf:params:oauth:token-type:access_token"}
 	return a.grant("urn:ietf:params:oauth:grant-type:token-exchange", append(fields, more...)...)
 }
 
-func (a *auth) exchangeLegacy(token string) reply {
+func (a *testServer) exchangeLegacy(token string) reply {
 	return a.exchange(token, "subject_token_type", "urn:dongne:params:oauth:token-type:legacy-session")
 }
 
-func (a *auth) upstreamToken(subject string) string {
+func (a *testServer) upstreamToken(subject string) string {
 	a.T.Helper()
-	return tokens(a.exchange(subject)).Access
+	return decodeTokens(a.exchange(subject)).Access
 }
 
 // createdKey is the response of POST /api-keys.
@@ -42,18 +42,18 @@ func createKey(c servetest.Client, body object) createdKey {
 	return created[createdKey](c.Post("/api-keys", body))
 }
 
-func (a *auth) lastSlot() (slot uint64) {
+func (a *testServer) lastSlot() (slot uint64) {
 	a.node.Read(func(s *realm.State) { slot = s.Position().Slot })
 	return slot
 }
 
 // TestUpstreamToken: an upstream token has its subject's claims plus act, and costs no log entry.
 func TestUpstreamToken(t *testing.T) {
-	a := start(t)
-	v, login := a.verifier(), a.logIn("root")
+	a := startAuth(t)
+	v, login := a.startVerifier(), a.logIn("root")
 	a.advance(2 * time.Minute)
 	slot := a.lastSlot()
-	got := tokens(a.exchange(login.Access))
+	got := decodeTokens(a.exchange(login.Access))
 	if got.Refresh != "" || got.Expires < 179 || got.Expires > 180 || a.lastSlot() != slot {
 		t.Errorf("response %+v; the log grew by %d slots", got, a.lastSlot()-slot)
 	}
@@ -62,12 +62,12 @@ func TestUpstreamToken(t *testing.T) {
 	if diff := cmp.Diff(want, claimsOf(got.Access)); diff != "" {
 		t.Errorf("claims mismatch (-want +got):\n%s", diff)
 	}
-	if claims := v.want("an upstream token", got.Access, true); claims.Actor == "" {
+	if claims := v.wantValid("an upstream token", got.Access, true); claims.Actor == "" {
 		t.Error("the verifier does not report the actor")
 	}
 	a.Bearer(got.Access).Get("/userinfo").Want(200)
 
-	narrowed := claimsOf(tokens(a.exchange(login.Access, "scope", "pay:write")).Access)
+	narrowed := claimsOf(decodeTokens(a.exchange(login.Access, "scope", "pay:write")).Access)
 	if narrowed["scope"] != "pay:write" || !cmp.Equal(narrowed["groups"], []any{"pay:write"}) {
 		t.Errorf("with a narrower scope the claims are %v", narrowed)
 	}
@@ -81,7 +81,7 @@ func TestUpstreamToken(t *testing.T) {
 
 // TestUpstreamTokenAudience: an audience binds the token to one app, and never widens it.
 func TestUpstreamTokenAudience(t *testing.T) {
-	a := start(t)
+	a := startAuth(t)
 	login := a.logIn("root").Access
 	key := createKey(a.Bearer(login), object{"scope": []string{"admin"}, "limited": true}).Key
 	for _, c := range []struct {
@@ -94,7 +94,7 @@ func TestUpstreamTokenAudience(t *testing.T) {
 		{key, "dongne:app:blog", []any{"dongne:limited", "dongne:app:blog"}},
 		{key, "dongne", "dongne:limited"},
 	} {
-		access := tokens(a.exchange(c.subject, "audience", c.audience)).Access
+		access := decodeTokens(a.exchange(c.subject, "audience", c.audience)).Access
 		if got := claimsOf(access)["aud"]; !cmp.Equal(got, c.want) {
 			t.Errorf("audience=%s: aud = %v, want %v", c.audience, got, c.want)
 		}
@@ -110,22 +110,22 @@ func TestUpstreamTokenAudience(t *testing.T) {
 // TestUpstreamTokenEndsWithSubject covers logout, revocation of the subject token alone, and an API
 // key that expires.
 func TestUpstreamTokenEndsWithSubject(t *testing.T) {
-	a := start(t)
-	v := a.verifier()
+	a := startAuth(t)
+	v := a.startVerifier()
 	for name, revoke := range map[string]func(string){
 		"logout": func(token string) { a.Bearer(token).Post("/logout", nil).Want(204) },
 		"revoke": func(token string) { a.revoke(token).Want(200) },
 	} {
 		ana := a.logIn("ana").Access
 		upstream := a.upstreamToken(ana)
-		v.want(name, upstream, true)
+		v.wantValid(name, upstream, true)
 		revoke(ana)
 		v.awaitRevoked(upstream)
 		wantOAuthError(a.exchange(ana), "invalid_grant")
 	}
-	key := createKey(a.as("ana"), object{"days": 1}).Key
+	key := createKey(a.clientOf("ana"), object{"days": 1}).Key
 	a.advance(24*time.Hour - time.Minute)
-	if got := tokens(a.exchange(key)); got.Expires > 60 {
+	if got := decodeTokens(a.exchange(key)); got.Expires > 60 {
 		t.Errorf("the key expires in 60 s, its upstream token in %d s", got.Expires)
 	}
 	a.advance(time.Minute)
