@@ -69,7 +69,7 @@ var routePrivileges = map[privilege][]string{
 	introspect:     {"POST /oauth2/introspect"},
 }
 
-// A testCredential is one kind of credential, and the privileges that it has besides anyone.
+// A testCredential is one kind of credential, with its privileges other than the privilege anyone.
 type testCredential struct {
 	name       string
 	create     func(a *testServer) string
@@ -123,7 +123,8 @@ func testCredentials() []testCredential {
 	upstream := func(subject create) create {
 		return func(a *testServer) string { return a.upstreamToken(subject(a)) }
 	}
-	// former returns a credential that ana created as an administrator, before root changed her account.
+	// formerAdmin returns a credential that ana created as an administrator, before root changed
+	// her account.
 	formerAdmin := func(create func(a *testServer, ana tokenResponse) string, path string, body any) create {
 		return func(a *testServer) string {
 			root := a.clientOf("root")
@@ -208,7 +209,7 @@ func denied(r reply) bool {
 	return slices.Contains(codes, errorCode(r))
 }
 
-// TestEveryRouteWithEveryCredential calls every route with every kind of credential, as a header and as a cookie.
+// Each credential is sent both as a header and as a cookie.
 func TestEveryRouteWithEveryCredential(t *testing.T) {
 	needs := map[string]privilege{}
 	for needed, patterns := range routePrivileges {
@@ -225,7 +226,8 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 		t.Run(credential.name, func(t *testing.T) {
 			a := startWithAllScopes(t)
 			token := credential.create(a)
-			if credential.name == "login" { // or the checks with cookies would prove nothing
+			// Confirm that a valid cookie works, or the cookie checks below would prove nothing.
+			if credential.name == "login" {
 				callRoute(a.Client, "GET /sessions", "Cookie",
 					a.cookies(session.Tokens{Access: token}, "", false)).Want(200)
 			}
@@ -253,7 +255,7 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 	}
 }
 
-// TestRouteWithoutRuleRejectsEveryone: a route that is missing from the table rejects even an administrator's login.
+// A route that is missing from the table rejects even an administrator's login.
 func TestRouteWithoutRuleRejectsEveryone(t *testing.T) {
 	a := startAuth(t)
 	handler := api.Handlers{Node: a.node}.Protect("GET /new", func(http.ResponseWriter, *http.Request) error { return nil })
@@ -263,8 +265,8 @@ func TestRouteWithoutRuleRejectsEveryone(t *testing.T) {
 	servetest.Serve(t, server).Bearer(a.logIn("root").Access).Get("/new").Want(403)
 }
 
-// TestOnlyLoginAuthorizesApps: the pages for browsers treat any other credential as not logged in,
-// and no other credential becomes a browser's session.
+// The pages for browsers treat any credential but a login session as not logged in. No other
+// credential can become a browser's session.
 func TestOnlyLoginAuthorizesApps(t *testing.T) {
 	a := startWithAllScopes(t)
 	for _, credential := range testCredentials() {
@@ -291,8 +293,8 @@ func TestOnlyLoginAuthorizesApps(t *testing.T) {
 	a.Post("/session", object{"refresh_token": appRefresh}).WantProblem(400, "refresh-token-invalid")
 }
 
-// TestAdminCredentialCannotChangeItsOwner: with the scope admin, a key or an app manages other users. It
-// cannot get a login of its owner or change that account, even with the owner's password.
+// With the scope admin, a key or an app can manage other users. It cannot get a login of its owner
+// or change that account, even with the owner's password.
 func TestAdminCredentialCannotChangeItsOwner(t *testing.T) {
 	a := startWithAllScopes(t)
 	a.clientOf("root").Patch("/account", object{"login": "boss"}).Want(200)

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestChangeProfileAndDeleteAccount: people change how they are called, and leave; a service hears of it.
+// A service that follows /departures is notified of the deletion.
 func TestChangeProfileAndDeleteAccount(t *testing.T) {
 	a := startAuth(t, "CLIENTS", "shop:"+clientSecret+":auth:departures introspect")
 	a.signUp("minji").Want(202)
@@ -22,7 +22,7 @@ func TestChangeProfileAndDeleteAccount(t *testing.T) {
 	a.Bearer(a.serviceToken("shop", "introspect")).Get("/departures").WantProblem(403, "scope-missing")
 	stream := shop.Stream("/departures")
 
-	minji.Do("DELETE", "/account", object{}).Want(204) // she has logged in just now
+	minji.Do("DELETE", "/account", object{}).Want(204) // a recent login needs no password
 	minji.Get("/userinfo").WantProblem(401, "token-invalid")
 	a.tryLogIn("minji.kim", testPassword).WantProblem(401, "credentials-wrong")
 	if e := nextNamedEvent(stream, "departure"); !strings.Contains(e.Data, `"seq":1,"user":"minji"`) {
@@ -34,7 +34,6 @@ func TestChangeProfileAndDeleteAccount(t *testing.T) {
 	shop.Get("/departures?after=x").WantProblem(400, "query-invalid")
 }
 
-// TestAdminInvitesListsAndDeletesUsers: administrators see who there is, invite people, and remove them.
 func TestAdminInvitesListsAndDeletesUsers(t *testing.T) {
 	a := startAuth(t)
 	root := a.clientOf("root")

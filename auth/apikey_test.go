@@ -13,7 +13,8 @@ import (
 	"dongne/internal/token"
 )
 
-// TestAPIKeyLifecycle: a key is good for months with the rights that it was given, everywhere, and ends at once.
+// A key keeps its scope for months, at auth and at other services. Revoking it takes effect
+// immediately.
 func TestAPIKeyLifecycle(t *testing.T) {
 	a := startAuth(t)
 	v := a.startVerifier()
@@ -64,8 +65,7 @@ func TestAPIKeyLifecycle(t *testing.T) {
 	ana.Post("/api-keys", object{"name": strings.Repeat("가", 40)}).Want(201)
 }
 
-// TestLimitedKeyIsRejectedByDefault: verifiers that do not know limited keys reject them, and so does forward
-// authentication.
+// Verifiers that do not support limited keys reject them, and so does forward auth.
 func TestLimitedKeyIsRejectedByDefault(t *testing.T) {
 	a := startAuth(t)
 	root := a.clientOf("root")
@@ -84,7 +84,6 @@ func TestLimitedKeyIsRejectedByDefault(t *testing.T) {
 	}
 }
 
-// TestAdminListsAndRevokesKeys: an administrator pages through all users' keys and revokes one.
 func TestAdminListsAndRevokesKeys(t *testing.T) {
 	a := startAuth(t)
 	root, ana := a.clientOf("root"), a.logIn("ana")

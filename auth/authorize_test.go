@@ -70,15 +70,15 @@ func redirectTarget(r reply) *url.URL {
 
 var refreshTag = regexp.MustCompile(`http-equiv="refresh" content="0; url=([^"]*)"`)
 
-// open requests a page, and returns its destination.
+// open requests a page, and returns the URL to which it redirects, or nil.
 func (b *browser) open(path string) *url.URL { return redirectTarget(b.Get(path)) }
 
-// authorize sends a client's authorization request, and returns its destination.
+// authorize sends a client's authorization request, and returns the URL to which it redirects.
 func (b *browser) authorize(client string, more ...string) *url.URL {
 	return b.open("/authorize?" + authQuery(client, more...))
 }
 
-// submitDialog posts a dialog's form to path, and returns the destination.
+// submitDialog posts a dialog's form to path, and returns the URL to which it redirects.
 func (b *browser) submitDialog(path, request, answer string) *url.URL {
 	return redirectTarget(b.Post(path, form("request", request, "answer", answer)))
 }
@@ -334,7 +334,6 @@ func TestLogoutFromApp(t *testing.T) {
 	}
 }
 
-// TestRegisterChangeAndRemoveApp registers, changes and removes an app.
 func TestRegisterChangeAndRemoveApp(t *testing.T) {
 	a := startAuth(t, "CLIENTS", appClients)
 	root, bo := a.clientOf("root"), a.browser()
@@ -385,7 +384,8 @@ func TestRegisterChangeAndRemoveApp(t *testing.T) {
 	wantOAuthError(refresh(second.Secret), "invalid_client")
 	a.advance(time.Second)
 	third := decode[client](root.Put("/clients/new", body))
-	wantOAuthError(refresh(third.Secret), "invalid_grant") // it is another app now
+	// A new registration does not inherit the old sessions.
+	wantOAuthError(refresh(third.Secret), "invalid_grant")
 }
 
 // TestDialogsInKorean checks that the Korean pages contain no English except names.
@@ -409,7 +409,6 @@ func TestDialogsInKorean(t *testing.T) {
 	}
 }
 
-// TestListAndWithdrawConsent lists and withdraws a user's consent.
 func TestListAndWithdrawConsent(t *testing.T) {
 	a := startAuth(t, "CLIENTS", appClients)
 	browser, bo := a.browser(), a.clientOf("bo")

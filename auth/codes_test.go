@@ -19,7 +19,7 @@ import (
 
 const hookSecret = "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 
-// startWithMessages starts a service whose codes arrive in a channel.
+// startWithMessages starts a service, and returns a channel that receives the codes that it sends.
 func startWithMessages(t *testing.T, env ...string) (*testServer, <-chan mail.Message) {
 	t.Helper()
 	a, codes, _ := startWithMessagesAndNotices(t, env...)
@@ -51,7 +51,8 @@ type codeChallenge struct {
 	Expires   int `json:"expires_in"`
 }
 
-// requestCode has a code sent for a caller, and returns the body with which to use it.
+// requestCode requests a code for an address. It returns the request body that uses the code, and
+// the message that was sent.
 func (a *testServer) requestCode(c servetest.Client, to string, messages <-chan mail.Message) (object, mail.Message) {
 	a.T.Helper()
 	issued := servetest.Decode[codeChallenge](c.Post("/login/code", object{"to": to}).Want(202))
@@ -71,7 +72,7 @@ type userInfo struct {
 	NoPassword    bool   `json:"no_password"`
 }
 
-// TestLogInByPhoneCreatesUser: the first log-in with a code makes a user, however the number is typed the next time.
+// The first login creates a user. Later logins find that user, however the number is typed.
 func TestLogInByPhoneCreatesUser(t *testing.T) {
 	a, messages := startWithMessages(t)
 	proof, m := a.requestCode(a.Client, "010-1234-5678", messages)
@@ -94,7 +95,8 @@ func TestLogInByPhoneCreatesUser(t *testing.T) {
 	minji.Post("/password", object{"password": "", "new_password": otherPassword}).Want(204)
 	minji.Post("/password", object{"password": "", "new_password": testPassword}).WantProblem(401, "credentials-wrong")
 
-	// He proves an address, and sets a password by a link that comes there.
+	// The user verifies an e-mail address, and resets the password with the link that is sent
+	// there.
 	proof, m = a.requestCode(minji, "Minji@Example.com", messages)
 	minji.Post("/identities", proof).Want(204)
 	if info := decode[userInfo](minji.Get("/userinfo")); info.Email != "minji@example.com" ||
@@ -117,7 +119,8 @@ func TestLogInByPhoneCreatesUser(t *testing.T) {
 	}
 }
 
-// TestLoginCodeLimits: a code is good for who asked, for five minutes, and for few guesses.
+// A code works only with its own challenge, for five minutes, and until five wrong guesses.
+// Requests for codes are throttled.
 func TestLoginCodeLimits(t *testing.T) {
 	a, messages := startWithMessages(t)
 	proof, m := a.requestCode(a.Client, "a@example.com", messages)
@@ -133,7 +136,7 @@ func TestLoginCodeLimits(t *testing.T) {
 	a.advance(5 * time.Minute)
 	a.Post("/login/by-code", proof).WantProblem(401, "login-code-wrong")
 
-	for range 4 { // two were sent above, and at most one of them is forgotten
+	for range 4 { // two codes were sent above, and the throttle has forgotten at most one
 		a.Post("/login/code", object{"to": "a@example.com"})
 	}
 	if r := a.Post("/login/code", object{"to": "A@example.com"}).WantProblem(429,
@@ -143,7 +146,8 @@ func TestLoginCodeLimits(t *testing.T) {
 	a.Post("/login/code", object{"to": "somebody"}).WantProblem(400, "address-invalid")
 }
 
-// TestUnverifiedAddressAsLoginGivesNoAccess: an address that is somebody's login, but that he has not proven, leads nowhere by itself.
+// A code for an address does not log in to an account that merely has the address as its login,
+// until that account has verified it.
 func TestUnverifiedAddressAsLoginGivesNoAccess(t *testing.T) {
 	a, messages := startWithMessages(t)
 	a.signUp("minji@example.com").Want(202)
@@ -165,7 +169,6 @@ func TestUnverifiedAddressAsLoginGivesNoAccess(t *testing.T) {
 	minji.Delete("/identities/" + identities[0].ID).Want(204)
 }
 
-// TestAddingIdentityNeedsRecentLogin: a session that was opened long ago does not change how its user logs in.
 func TestAddingIdentityNeedsRecentLogin(t *testing.T) {
 	a, messages := startWithMessages(t)
 	old := a.logIn("ana")
@@ -176,7 +179,7 @@ func TestAddingIdentityNeedsRecentLogin(t *testing.T) {
 	a.clientOf("ana").Post("/identities", proof).Want(204)
 }
 
-// TestClosedSignUpHidesUnknownAddresses: where nobody may sign up, strangers get the same answer as users, and no message.
+// With SIGNUP=off, an unknown address gets the same response as a known one, but no message.
 func TestClosedSignUpHidesUnknownAddresses(t *testing.T) {
 	a, messages := startWithMessages(t, "SIGNUP", "off", "PASSWORD_MIN", "10")
 	a.signUp("minji").WantProblem(403, "sign-up-closed")
@@ -196,7 +199,8 @@ func TestClosedSignUpHidesUnknownAddresses(t *testing.T) {
 		WantBody(`{"email":true,"phone":true,"codes_logged":false,"sign_up":"off","password_min":10,"providers":[]}`)
 }
 
-// TestInvitationWorksWithLoginCode: where sign-up takes an invitation, it lets one person in, by whatever way, with its groups.
+// With SIGNUP=invited, an invitation lets one person sign up with a login code, and gives them its
+// groups.
 func TestInvitationWorksWithLoginCode(t *testing.T) {
 	a, messages := startWithMessages(t, "SIGNUP", "invited")
 	invitation := created[struct{ Code string }](a.clientOf("root").Post("/invitations", object{"groups": []string{"pay:read"}}))
@@ -216,7 +220,8 @@ func TestInvitationWorksWithLoginCode(t *testing.T) {
 	}
 }
 
-// TestCodesAreLoggedOnlyOnLoopback: on loopback, without anything that sends, the log has the code; elsewhere there are no codes.
+// Without a sender, codes are logged if ISSUER is a loopback URL. Otherwise, login codes are
+// unavailable.
 func TestCodesAreLoggedOnlyOnLoopback(t *testing.T) {
 	a := startAuth(t)
 	a.Get("/login/ways").Want(200).WantText(`"codes_logged":true`)

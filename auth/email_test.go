@@ -2,7 +2,7 @@ package main
 
 import "testing"
 
-// TestTrustedEmail: /userinfo reports a seeded or confirmed address as trusted, but never as verified.
+// /userinfo reports an address that SEED or an administrator set as trusted, but not as verified.
 func TestTrustedEmail(t *testing.T) {
 	a := startAuth(t)
 	root, access := a.clientOf("root"), a.logIn("bo").Access

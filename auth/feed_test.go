@@ -18,15 +18,15 @@ import (
 	"dongne/internal/verify"
 )
 
-// remoteVerifier is what every service has: a verifier that asks over HTTP.
+// A remoteVerifier fetches keys and revocations over HTTP, as other services do.
 type remoteVerifier struct {
 	*verify.Verifier
 	t           testing.TB
 	mu          sync.RWMutex // held for reading by every request
-	partitioned bool         // it does not reach auth; guarded by mu
+	partitioned bool         // requests to auth fail; guarded by mu
 }
 
-// setPartitioned keeps it from auth, or no longer. No request is on its way when it returns.
+// setPartitioned blocks or unblocks the requests to auth. It waits for running requests to return.
 func (v *remoteVerifier) setPartitioned(partitioned bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -71,7 +71,7 @@ func (v *remoteVerifier) awaitRevoked(raw string) {
 	})
 }
 
-// TestRevocationIsPushed: every way to end a session or a token wakes a verifier elsewhere.
+// Every way to revoke a session or a token reaches a remote verifier.
 func TestRevocationIsPushed(t *testing.T) {
 	a := startAuth(t)
 	v := a.startVerifier()
@@ -92,7 +92,8 @@ func TestRevocationIsPushed(t *testing.T) {
 	}
 }
 
-// TestRevocationAfterRestart: a verifier that was away, and an auth that was restarted, make up for it.
+// A verifier catches up on the revocations that it missed while it was disconnected or auth was
+// restarting.
 func TestRevocationAfterRestart(t *testing.T) {
 	a := startAuth(t)
 	v := a.startVerifier()
@@ -117,8 +118,8 @@ func TestRevocationAfterRestart(t *testing.T) {
 	newVerifier.wantValid("a session that goes on", root.Access, true)
 }
 
-// TestRevocationListAndStream: the list and the stream have the same, in order, from any number on; a number that cannot be is a reset; and what
-// no token can be of any more is forgotten.
+// The list and the stream return the same revocations in order, from any sequence number. An
+// unknown number causes a reset. Revocations are dropped once their tokens have expired.
 func TestRevocationListAndStream(t *testing.T) {
 	a := startAuth(t)
 	type revocation struct {
@@ -163,7 +164,7 @@ func TestRevocationListAndStream(t *testing.T) {
 		}
 	}
 	a.advance(6*time.Minute + time.Second)
-	a.logIn("bo") // time comes from the log
+	a.logIn("bo") // a write advances the realm's time
 	if got := list("?after=2"); !got.Reset || len(got.Items) != 0 || got.Seq != 5 {
 		t.Errorf("after they are over: %+v", got)
 	}
@@ -171,10 +172,11 @@ func TestRevocationListAndStream(t *testing.T) {
 		t.Errorf("for who knows all: %+v", got)
 	}
 	a.stop()
-	events.Rest() // it ends
+	events.Rest() // waits for the stream to end
 }
 
-// verifyWithRetry is Verify, again where a new key did not come in the second that Verify waits for it.
+// verifyWithRetry calls Verify, and retries while it is unavailable. Verify waits only a second for
+// a new key.
 func (v *remoteVerifier) verifyWithRetry(raw string) error {
 	for clockStart := time.Now(); ; {
 		if _, err := v.Verify(raw); !errors.Is(err, verify.ErrUnavailable) || time.Since(clockStart) > testwait.Timeout {
@@ -183,8 +185,7 @@ func (v *remoteVerifier) verifyWithRetry(raw string) error {
 	}
 }
 
-// TestKeyRotationUnderLoad: keys change under tokens that are made and verified all the while, here and elsewhere, and no
-// verification fails.
+// No verification fails while keys are rotated and tokens are continuously issued and verified.
 func TestKeyRotationUnderLoad(t *testing.T) {
 	a := startAuth(t)
 	verifiers := []*remoteVerifier{a.startVerifier(), a.startVerifier()}
@@ -223,7 +224,7 @@ func TestKeyRotationUnderLoad(t *testing.T) {
 		testwait.Eventually(t, "a new key signs", func() bool { return count() >= n || t.Failed() })
 		if n < 3 {
 			root.Post("/keys/rotate", nil).Want(201)
-			a.advance(time.Minute) // KEY_CACHE, after which it signs
+			a.advance(time.Minute) // a new key signs after KEY_CACHE
 		}
 	}
 	done.Store(true)

@@ -12,8 +12,8 @@ import (
 	"dongne/internal/session"
 )
 
-// TestForwardBrowser: cookies identify a browser on the hosts that share its session, and a browser
-// without them is sent to the login page.
+// Cookies identify a browser on the hosts that share its session. A browser without them is sent to
+// the login page.
 func TestForwardBrowser(t *testing.T) {
 	a := startAuth(t, "COOKIE_DOMAIN", "example.com", "LOGIN_URL", "https://dongne.example.com/gateway/login")
 	p := a.logIn("bo")
@@ -23,16 +23,16 @@ func TestForwardBrowser(t *testing.T) {
 	}
 	cookieTokens := session.Tokens{Access: p.Access, Refresh: p.Refresh}
 	domainCookie, hostCookie := a.cookies(cookieTokens, "example.com", true), a.cookies(cookieTokens, "", true)
-	a.advance(time.Hour) // so long that the access token is over
+	a.advance(time.Hour) // the access token expires
 	for _, c := range []struct {
 		host, cookie string
 		status       int
 	}{
 		{"shop.example.com", domainCookie, 200},      // a host of the domain
 		{"shop.example.com:8443", domainCookie, 200}, // its port does not matter
-		{"shop.example.com", hostCookie, 401},        // the cookie of one host alone
-		{"localhost", hostCookie, 200},               // another host
-		{"localhost", domainCookie, 401},             // another host, with the domain's
+		{"shop.example.com", hostCookie, 401},        // a host-only cookie within the domain
+		{"localhost", hostCookie, 200},               // a host-only cookie outside the domain
+		{"localhost", domainCookie, 401},             // the domain's cookie outside the domain
 	} {
 		r := subrequest("GET", c.host, "Cookie", "theme=dark; "+c.cookie+"; a=b").Want(c.status)
 		if c.status == 200 {
@@ -45,12 +45,13 @@ func TestForwardBrowser(t *testing.T) {
 		"https://blog.example.com").Want(200)
 	const page = "https://dongne.example.com/gateway/login?next=https%3A%2F%2Fshop.example.com%2Frooms%3Fa%3Db"
 	subrequest("GET", "shop.example.com", "Sec-Fetch-Mode", "navigate").Want(401).WantHeader("Location", page)
-	subrequest("GET", "shop.example.com").Want(401).WantHeader("Location", "") // a program is not redirected
+	// An API client is not redirected.
+	subrequest("GET", "shop.example.com").Want(401).WantHeader("Location", "")
 	a.Bearer(a.logIn("bo").Access).Delete("/sessions").Want(204)
 	subrequest("GET", "shop.example.com", "Cookie", domainCookie).Want(401)
 }
 
-// TestForwardLoginPage: a browser is redirected only if the login will count on the app's host.
+// A browser is redirected only if the login will be valid on the app's host.
 func TestForwardLoginPage(t *testing.T) {
 	const back = "?next=https%3A%2F%2Fshop.example.com%2F"
 	for _, c := range []struct{ issuer, domain, loginURL, scheme, location, problem string }{
@@ -151,8 +152,8 @@ func TestForwardPassesOnlyUpstreamTokens(t *testing.T) {
 	a.Get("/authz/ext-authz/rooms", "Cookie", a.cookies(session.Tokens{Access: raw}, "", true)).Want(401)
 }
 
-// TestForwardBindsTokenToHost: an app's token opens no other host, and one that the gateway gave to
-// an app opens none at all.
+// A token that was passed to one app is rejected for other hosts. One that the gateway passed to an
+// app is rejected for all hosts.
 func TestForwardBindsTokenToHost(t *testing.T) {
 	a := startAuth(t)
 	login := a.logIn("bo").Access

@@ -15,7 +15,6 @@ import (
 	"dongne/auth/password"
 )
 
-// TestSignUpLogInRefreshAndLogOut is a user's way: sign up, log in, see who one is and where one has logged in, refresh, end sessions, log out.
 func TestSignUpLogInRefreshAndLogOut(t *testing.T) {
 	a := startAuth(t)
 	first := a.Post("/signup",
@@ -74,7 +73,7 @@ func TestSignUpLogInRefreshAndLogOut(t *testing.T) {
 	a.Get("/").Want(200)
 }
 
-// TestBadRequests: what cannot be read, or cannot be, is refused, whatever its size.
+// Malformed and invalid requests are rejected, whatever their size.
 func TestBadRequests(t *testing.T) {
 	a := startAuth(t)
 	root := a.clientOf("root")
@@ -128,7 +127,6 @@ func TestBadRequests(t *testing.T) {
 
 }
 
-// TestChangePasswordAndSecondFactor over HTTP: the answers of each step.
 func TestChangePasswordAndSecondFactor(t *testing.T) {
 	a := startAuth(t)
 	ana := a.clientOf("ana")
@@ -168,7 +166,6 @@ func TestChangePasswordAndSecondFactor(t *testing.T) {
 	logIn(testPassword, "").Want(200)
 }
 
-// TestGuessingGets429ExceptAtKnownAddress: guessing is answered 429 with Retry-After, which an owner does not meet where he has been.
 func TestGuessingGets429ExceptAtKnownAddress(t *testing.T) {
 	a := startAuth(t)
 	a.logIn("ana")
@@ -187,7 +184,7 @@ func TestGuessingGets429ExceptAtKnownAddress(t *testing.T) {
 	a.logIn("ana")
 }
 
-// TestGroupsDisablingAndAuditLog: groups, disabling, the audit trail, and no secrets in it or in the logs.
+// Neither the audit log nor the service's log may contain a secret.
 func TestGroupsDisablingAndAuditLog(t *testing.T) {
 	a := startAuth(t)
 	root, p := a.clientOf("root"), a.logIn("ana")
@@ -244,7 +241,8 @@ func TestGroupsDisablingAndAuditLog(t *testing.T) {
 	}
 }
 
-// TestAdminRoutesAcceptLoginInsteadOfID: whoever logs in with an e-mail address has an id that nobody knows, and is found by what he logs in with.
+// A user whose login is an e-mail address has a generated ID, so administrators need to find them
+// by login.
 func TestAdminRoutesAcceptLoginInsteadOfID(t *testing.T) {
 	a := startAuth(t)
 	root, login := a.clientOf("root"), "minji@example.com"
@@ -276,7 +274,7 @@ func TestAdminRoutesAcceptLoginInsteadOfID(t *testing.T) {
 	}
 }
 
-// TestClientCredentialsIntrospectionAndRevocation: client_credentials, introspection (RFC 7662) and revocation (RFC 7009).
+// Introspection follows RFC 7662, and revocation follows RFC 7009.
 func TestClientCredentialsIntrospectionAndRevocation(t *testing.T) {
 	a := startAuth(t)
 	grant := form("grant_type", "client_credentials")
@@ -341,7 +339,6 @@ func TestClientCredentialsIntrospectionAndRevocation(t *testing.T) {
 	wantOAuthError(a.refresh(next.Refresh), "invalid_grant")
 }
 
-// TestDiscoveryDocumentsAndKeySet: the documents agree with each other and with the tokens.
 func TestDiscoveryDocumentsAndKeySet(t *testing.T) {
 	for _, alg := range []string{"ES256", "EdDSA"} {
 		a := startAuth(t, "TOKEN_ALG", alg)
@@ -350,7 +347,8 @@ func TestDiscoveryDocumentsAndKeySet(t *testing.T) {
 		if oauth.Body != openID.Body {
 			t.Error("the two documents differ")
 		}
-		a.Get("/.well-known/oauth-authorization-server/auth").WantProblem(404, "issuer-unknown") // this one has no path
+		// This issuer has no path.
+		a.Get("/.well-known/oauth-authorization-server/auth").WantProblem(404, "issuer-unknown")
 		doc := decode[object](oauth)
 		for _, name := range []string{"issuer", "jwks_uri", "token_endpoint", "revocation_endpoint", "introspection_endpoint", "userinfo_endpoint"} {
 			if text, _ := doc[name].(string); !strings.HasPrefix(text, a.URL) {
@@ -371,7 +369,7 @@ func TestDiscoveryDocumentsAndKeySet(t *testing.T) {
 	}
 }
 
-// TestForwardAuthInEachDialect: each dialect's question with and without a token, by its own headers alone.
+// Each dialect's subrequest is sent with a valid token, without a token and with an invalid one.
 func TestForwardAuthInEachDialect(t *testing.T) {
 	a := startAuth(t)
 	p := a.logIn("bo")
@@ -404,15 +402,16 @@ func TestForwardAuthInEachDialect(t *testing.T) {
 		}
 	}
 	bo := a.Bearer(p.Access)
-	bo.Get("/authz/auth-request", "X-Forwarded-Uri", "/chat/rooms").Want(403) // of another dialect
+	// The header belongs to another dialect.
+	bo.Get("/authz/auth-request", "X-Forwarded-Uri", "/chat/rooms").Want(403)
 	for _, path := range []string{"//../rooms", "/chat/../rooms", "/%2e/rooms"} {
-		bo.Get("/authz/ext-authz" + path).Want(400) // and no redirect, which a proxy would pass on
+		bo.Get("/authz/ext-authz" + path).Want(400) // not a redirect, which a proxy would pass on
 	}
 	bo.Post("/logout", nil).Want(204)
 	bo.Get("/authz/ext-authz/rooms").Want(401)
 }
 
-// TestLegacyMigrationOverHTTP over HTTP: import, stages, cookies, exchange, and back.
+// This covers the import, the stages, legacy cookies and the token exchange.
 func TestLegacyMigrationOverHTTP(t *testing.T) {
 	a := startAuth(t, "LEGACY_COOKIE", "SESSID")
 	root := a.clientOf("root")

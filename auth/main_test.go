@@ -29,7 +29,7 @@ import (
 
 func TestMain(m *testing.M) { servetest.Main(m, main) }
 
-// TestContract: the routes that take any method are described by those that a client of their kind has.
+// openapi.yaml describes the routes that accept any method with the methods that their proxies use.
 func TestContract(t *testing.T) {
 	routes := maps.Clone(service(&node.Node{}, node.Config{}, api.Proxies{}).Routes)
 	for pattern, methods := range map[string][]string{
@@ -54,24 +54,24 @@ const (
 	clientSecret  = "a client's secret of thirty-two bytes"
 )
 
-// testServer is a service in this process, on a real log. Its client has no credentials.
+// A testServer runs auth in this process, on a file log. Its embedded client has no credentials.
 type testServer struct {
 	servetest.Client
 	env        map[string]string
 	adjust     func(*node.Config) // optional; applies from the next open
-	clockStart time.Time          // its clock stands still, unless a test moves it ahead
+	clockStart time.Time          // the fake clock starts here, and moves only with advance
 	ahead      atomic.Int64
 	node       *node.Node
 	front      *httptest.Server
-	logs       bytes.Buffer // read it when the service is down
+	logs       bytes.Buffer // read it only while the service is stopped
 	stop       func()
 
 	mu      sync.RWMutex // held for reading by every request
 	handler http.Handler // nil while it is down; guarded by mu
 }
 
-// startAuth brings up a service, with variables as pairs; it stops when the test ends. There are the users ana, bo and, an
-// administrator, root, and the client mailer.
+// startAuth starts a service that stops when the test ends. env has pairs of setting name and
+// value. The service has the users ana and bo, the administrator root, and the client mailer.
 func startAuth(t *testing.T, env ...string) *testServer {
 	t.Helper()
 	a := &testServer{clockStart: time.Now(), env: map[string]string{"DATA_DIR": t.TempDir(),
@@ -85,7 +85,7 @@ func startAuth(t *testing.T, env ...string) *testServer {
 		a.mu.RLock()
 		defer a.mu.RUnlock()
 		if a.handler == nil {
-			panic(http.ErrAbortHandler) // nobody listens
+			panic(http.ErrAbortHandler) // simulate a server that is down
 		}
 		a.handler.ServeHTTP(w, r)
 	}))
@@ -103,7 +103,7 @@ func startAuth(t *testing.T, env ...string) *testServer {
 func (a *testServer) now() time.Time          { return a.clockStart.Add(time.Duration(a.ahead.Load())) }
 func (a *testServer) advance(d time.Duration) { a.ahead.Add(int64(d)) }
 
-// open starts it on the folder, and at the URL, that it has.
+// open starts the service with its current settings, at its existing URL.
 func (a *testServer) open() {
 	a.T.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -123,7 +123,7 @@ func (a *testServer) open() {
 	a.stop = func() {
 		cancel()
 		a.front.CloseClientConnections()
-		a.HTTP.CloseIdleConnections() // or the next request might go into one of them
+		a.HTTP.CloseIdleConnections() // the next request must not reuse a closed connection
 		a.setHandler(nil)
 		if err := a.node.Close(); err != nil {
 			a.T.Errorf("close: %v", err)
@@ -148,14 +148,14 @@ func configure(values map[string]string) (node.Config, api.Proxies, error) {
 	return config, api.ReadProxies(env), env.Err()
 }
 
-// setHandler changes the handler, when no request is with the one before any more.
+// setHandler waits for running requests to finish, and then replaces the handler.
 func (a *testServer) setHandler(handler http.Handler) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.handler = handler
 }
 
-// tokenResponse is what a log-in or a refresh gives.
+// A tokenResponse is the response to a login or a refresh.
 type tokenResponse struct {
 	Access  string `json:"access_token"`
 	Refresh string `json:"refresh_token"`
@@ -229,12 +229,12 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// clientOf returns a client of a user who has just logged in.
+// clientOf logs a user in, and returns a client with their access token.
 func (a *testServer) clientOf(login string) servetest.Client { return a.Bearer(a.logIn(login).Access) }
 
 func (a *testServer) logIn(login string) tokenResponse {
 	a.T.Helper()
-	a.advance(time.Millisecond) // sessions are listed by when they began
+	a.advance(time.Millisecond) // give each session a distinct creation time, by which they are listed
 	return decodeTokens(a.tryLogIn(login, testPassword))
 }
 
@@ -288,7 +288,7 @@ func nextNamedEvent(stream *servetest.Stream, name string) sse.Event {
 	}
 }
 
-// TestInvalidSettingIsReportedWithoutSecrets: an invalid value stops the start. The error names it, but shows no secret.
+// An invalid value prevents the start. The error names the setting, but does not contain a secret.
 func TestInvalidSettingIsReportedWithoutSecrets(t *testing.T) {
 	seed := func(more string) string { return `[{"login":"k","password":"` + testPassword + `",` + more + `}]` }
 	for name, values := range map[string][]string{
@@ -319,7 +319,6 @@ func TestInvalidSettingIsReportedWithoutSecrets(t *testing.T) {
 	}
 }
 
-// TestFailedWriteReportsCause: a failed write says why it failed.
 func TestFailedWriteReportsCause(t *testing.T) {
 	for cause, want := range map[error]string{
 		sharedlog.ErrFull:    "507 store-full: the store is full",

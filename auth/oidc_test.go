@@ -99,7 +99,7 @@ func TestErrorDescriptionIsASCII(t *testing.T) {
 	}
 }
 
-// TestAuthTimeAfterRefresh: the claim stays the time of the login, even after that session is gone.
+// The claim auth_time stays the time of the login, even after the login session has ended.
 func TestAuthTimeAfterRefresh(t *testing.T) {
 	a := startAuth(t, "CLIENTS", appClients)
 	login := a.logIn("bo")

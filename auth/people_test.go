@@ -79,7 +79,7 @@ func TestPeopleClient(t *testing.T) {
 	}
 }
 
-// TestAddressesStayPrivate: an address that serves as a login is not an ID, a name or a lookup key.
+// An address that serves as a login is not exposed as an ID or a name, and cannot be looked up.
 func TestAddressesStayPrivate(t *testing.T) {
 	for _, login := range []string{"sujin@example.com", "010-1234-5678", "01012345678", "+821012345678"} {
 		a, shop := startWithShop(t)
@@ -94,7 +94,7 @@ func TestAddressesStayPrivate(t *testing.T) {
 	}
 }
 
-// TestPhoneNumberIDIsHiddenFromOtherUsers: earlier releases made such a login the user's ID.
+// Earlier releases used a phone number login as the user's ID. Such an ID must stay private.
 func TestPhoneNumberIDIsHiddenFromOtherUsers(t *testing.T) {
 	const id = "01012345678"
 	a, shop := startWithShop(t)
@@ -108,7 +108,7 @@ func TestPhoneNumberIDIsHiddenFromOtherUsers(t *testing.T) {
 	wantPeople(shop, "ids="+id, people.Person{ID: id, Gone: true, Status: people.Deleted})
 }
 
-// TestGeneratedIDWithDigits: a random ID may happen to look as if it contained a phone number.
+// A generated ID stays public even if its digits happen to look like a phone number.
 func TestGeneratedIDWithDigits(t *testing.T) {
 	const id = "u_06hb1bsdb0123456789g"
 	a := startAuth(t)
@@ -133,7 +133,7 @@ func TestGuessingIsThrottled(t *testing.T) {
 	bo.Get(guesses).WantProblem(429, "throttled").WantHeader("Retry-After", "100")
 
 	ana, otherService := a.clientOf("ana"), a.Bearer(a.serviceToken("shop", "introspect"))
-	for range 250 { // 750 users, if those that are found cost as much as guesses
+	for range 250 { // 750 lookups, which would be throttled if hits cost as much as misses
 		ana.Get("/people?ids=ana,bo,root").Want(200)
 	}
 	for range 10 {

@@ -19,7 +19,7 @@ type resetCodeResponse struct {
 	Email   string
 }
 
-// TestForgottenPassword: an administrator makes a code, and the user sets a new password with it.
+// An administrator creates a reset code, and the user sets a new password with it.
 func TestForgottenPassword(t *testing.T) {
 	a := startAuth(t)
 	root, before := a.clientOf("root"), a.logIn("bo")
@@ -49,13 +49,13 @@ func TestForgottenPassword(t *testing.T) {
 	}
 }
 
-// problemOf is what a problem says, but for its trace id.
+// problemOf returns the text of a problem, without its trace ID.
 func problemOf(r reply) string {
 	p := servetest.Decode[struct{ Title, Detail, Code string }](r)
 	return p.Title + p.Detail + p.Code
 }
 
-// mailer is the client of that name.
+// mailer returns a client with a service token of the OAuth client mailer.
 func (a *testServer) mailer() servetest.Client { return a.Bearer(a.serviceToken("mailer", "")) }
 
 func createResetCode(c servetest.Client, user string) resetCodeResponse {
@@ -67,7 +67,8 @@ func (a *testServer) reset(login, code, password string) reply {
 	return a.Post("/password/reset", object{"login": login, "code": code, "new_password": password})
 }
 
-// TestResetScopeIsLimitedToOrdinaryUsers: a service that mails codes has a scope for it, which gives it no rights that it has not.
+// A service with auth:reset can create codes only for enabled users whose groups are within its own
+// scope.
 func TestResetScopeIsLimitedToOrdinaryUsers(t *testing.T) {
 	a := startAuth(t, "CLIENTS", "mailer:"+clientSecret+":auth:reset sellers")
 	mailer := a.mailer()
@@ -91,7 +92,6 @@ func TestResetScopeIsLimitedToOrdinaryUsers(t *testing.T) {
 	a.Post("/users/bo/reset-code", object{}).WantProblem(401, "unauthenticated")
 }
 
-// TestResetCodeEndsWithDisablingOrNewGroups: a code gives nobody rights that came later, and does not outlive a disabling.
 func TestResetCodeEndsWithDisablingOrNewGroups(t *testing.T) {
 	a := startAuth(t, "CLIENTS", "mailer:"+clientSecret+":auth:reset")
 	mailer, root := a.mailer(), a.clientOf("root")
@@ -107,8 +107,8 @@ func TestResetCodeEndsWithDisablingOrNewGroups(t *testing.T) {
 	wantInvalidatedBy("bo", func() { root.Put("/users/bo/groups", object{"groups": []string{"admin"}}).Want(204) })
 }
 
-// TestDisabledUserRecoversStolenAccount: whoever stole a password can change it, and so make codes useless, until the user is disabled; meanwhile the
-// user sets a new one.
+// A thief who has the password can change it, which invalidates reset codes. Disabling the user
+// stops that, and the user can still set a new password.
 func TestDisabledUserRecoversStolenAccount(t *testing.T) {
 	a := startAuth(t)
 	root, thief := a.clientOf("root"), a.clientOf("ana")
@@ -124,7 +124,7 @@ func TestDisabledUserRecoversStolenAccount(t *testing.T) {
 	a.tryLogIn("ana", otherPassword).Want(200)
 }
 
-// hookedRand is crypto/rand, and calls something before.
+// A hookedRand calls itself and then reads from crypto/rand.
 type hookedRand func()
 
 func (l hookedRand) Read(p []byte) (int, error) {
@@ -132,11 +132,11 @@ func (l hookedRand) Read(p []byte) (int, error) {
 	return rand.Read(p)
 }
 
-// TestResetCodeIsWithheldAfterConcurrentPromotion: nor does a code that is made while the user is given rights.
+// A service must not get a code for a user who becomes an administrator during the request.
 func TestResetCodeIsWithheldAfterConcurrentPromotion(t *testing.T) {
 	a := startAuth(t, "CLIENTS", "mailer:"+clientSecret+":auth:reset")
 	var armed atomic.Bool
-	random := hookedRand(func() { // the code is drawn after the user was looked at
+	random := hookedRand(func() { // the code is generated after the first permission check
 		if armed.Load() {
 			if _, err := a.node.Do(t.Context(), &realm.SetGroups{User: "bo", Groups: []string{"admin"}}); err != nil {
 				t.Error(err)

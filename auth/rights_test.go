@@ -48,7 +48,7 @@ func TestCodesEndWithTheirCreatorsRight(t *testing.T) {
 			if open := decode[pageOf[api.Invitation]](root.Get("/invitations")).Items; len(open) != 1 {
 				t.Errorf("the invitations are %+v, want only root's", open)
 			}
-			if name != "deleted" { // the codes do not return with the right
+			if name != "deleted" { // restoring the right does not make the codes valid again
 				root.Delete("/users/ana/disabled").Want(204)
 				setGroups(root, "ana", "admin")
 				b.reset("root", reset, otherPassword).WantProblem(401, "reset-code-wrong")
@@ -81,8 +81,8 @@ func TestServiceLosesScope(t *testing.T) {
 	a.reset("ana", reset, otherPassword).WantProblem(401, "reset-code-wrong")
 }
 
-// holdRequest sends a request's header, and waits until the handler reads the body. The result sends
-// the body, and returns the status.
+// holdRequest sends a request's headers, and waits until the handler reads the body. The returned
+// function sends the body, and returns the response's status.
 func (a *testServer) holdRequest(token, method, path, body string) func() int {
 	reading, statuses := make(chan bool), make(chan int, 1)
 	trace := &httptrace.ClientTrace{Got100Continue: func() { close(reading) }}

@@ -6,8 +6,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestRefreshScope: a narrower scope narrows one access token and its groups. A scope that has
-// nothing in common with the session's is rejected and does not use up the refresh token.
+// A narrower scope narrows one access token and its groups. A scope that has nothing in common with
+// the session's is rejected, and does not use up the refresh token.
 func TestRefreshScope(t *testing.T) {
 	a := startAuth(t, "CLIENTS", appClients)
 	b, root := a.browser(), a.clientOf("root")
@@ -35,8 +35,7 @@ func TestRefreshScope(t *testing.T) {
 	wantOAuthError(a.refreshAs("board", b.appTokens("board", "openid").Refresh, "admin"), "invalid_scope")
 }
 
-// TestRefreshRepeatsScope: a client that repeats its scope keeps its login session, also after the
-// user has lost a group.
+// A client that repeats its scope keeps its login session, even after the user has lost a group.
 func TestRefreshRepeatsScope(t *testing.T) {
 	a := startAuth(t)
 	login := a.logIn("root")
@@ -48,8 +47,8 @@ func TestRefreshRepeatsScope(t *testing.T) {
 	a.Bearer(next.Access).Get("/sessions").Want(200)
 }
 
-// TestRefreshRepeatsRequestedScope: many libraries refresh with the scope that they sent to
-// /authorize, although only a part of it was granted.
+// Many libraries refresh with the scope that they sent to /authorize, although only a part of it
+// was granted.
 func TestRefreshRepeatsRequestedScope(t *testing.T) {
 	a := startAuth(t, "CLIENTS", appClients)
 	b := a.browserOf("ana")
@@ -66,7 +65,7 @@ func TestRefreshRepeatsRequestedScope(t *testing.T) {
 	}
 }
 
-// TestUpstreamTokenObtainsNothing: the token endpoints accept an upstream token in no role.
+// An upstream token cannot be refreshed, exchanged or revoked.
 func TestUpstreamTokenObtainsNothing(t *testing.T) {
 	a := startAuth(t)
 	access := a.logIn("root").Access

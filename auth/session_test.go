@@ -36,8 +36,8 @@ func TestSessionStatus(t *testing.T) {
 	wantActive("expired", key, false)
 }
 
-// TestSessionInGroup: in_group follows the groups of the session's next token. It therefore reveals
-// nothing beyond the scope of a key or an app.
+// The field in_group follows the groups of the session's next token, so it reveals nothing beyond
+// the scope of a key or an app.
 func TestSessionInGroup(t *testing.T) {
 	a := startAuth(t, "CLIENTS", appClients)
 	b, root := a.browser(), a.clientOf("root")

@@ -16,13 +16,15 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// storedRecord is answers.json in an archive: what the version that wrote the data gave its users, and what it answered in the end.
+// A storedRecord is the file answers.json in an archive. It has the secrets that the earlier
+// version issued, and its responses to some final requests.
 type storedRecord struct {
 	Secrets map[string]string
 	Answers []struct{ Token, Path, Answer string }
 }
 
-// openStored brings up a service on data of an earlier version, a second after that was stopped.
+// openStored starts a service on an earlier version's data, with the clock a second after that
+// version stopped. If fromLog is set, it deletes the snapshot first.
 func openStored(t *testing.T, version string, fromLog bool) (*testServer, storedRecord) {
 	t.Helper()
 	dir := servetest.Stored(t, "testdata/"+version+".tar.gz")
@@ -48,15 +50,15 @@ func openStored(t *testing.T, version string, fromLog bool) (*testServer, stored
 	return a, record
 }
 
-// TestStored: users, sessions, keys and the audit trail that an earlier version wrote are what they were, read from its snapshot or
-// from its log alone; and its users get in with what they have: tokens, also one whose successor got lost.
+// Data of an earlier version gives the same responses, whether it is read from the snapshot or from
+// the log. Its tokens still work, including one whose successor was lost.
 func TestStored(t *testing.T) {
 
 	for _, fromLog := range []bool{false, true} {
 		a, record := openStored(t, "aa7bca6", fromLog)
 		for _, answer := range record.Answers {
 			got := a.Bearer(record.Secrets[answer.Token]).Get(answer.Path).Want(200).Body
-			got = strings.Replace(got, `,"email_verified":false`, "", 1) // which is said since
+			got = strings.Replace(got, `,"email_verified":false`, "", 1) // a field that was added later
 			got = regexp.MustCompile(`,"trusted_email":"[^"]*"`).ReplaceAllString(got, "")
 			if diff := cmp.Diff(answer.Answer, strings.TrimSpace(got)); diff != "" {
 				t.Errorf("from the log %v: GET %s mismatch (-want +got):\n%s", fromLog, answer.Path, diff)

@@ -30,11 +30,11 @@ func connect(t *testing.T, p *servetest.Process) *testServer {
 	return &testServer{Client: p.Client(t)}
 }
 
-// sessionChain is what a client knows of its session.
+// A sessionChain is a client's view of its session.
 type sessionChain struct {
-	received []tokenResponse // every pair that it received, the newest last
+	received []tokenResponse // all token responses, oldest first
 	ending   bool            // a logout was sent
-	ended    bool            // and acknowledged
+	ended    bool            // the logout was acknowledged
 	unknown  bool            // the last request got no response
 }
 
@@ -70,9 +70,10 @@ func (c *sessionChain) checkLatestToken(a *testServer) {
 	}
 }
 
-// TestKilled kills a process under load, as often as DONGNE_KILLS says. After each restart it repeats
-// the requests that got no response. Nothing that was acknowledged is lost: tokens, logouts, users.
-// In the end, an old token of a session must end it, so there was only one line of successors.
+// TestKilled kills a process under load, DONGNE_KILLS times. After each restart, it repeats the
+// requests that got no response, and checks that no acknowledged token, logout or user is lost. At
+// the end, reusing an old token must revoke its session, which shows that the chain of successors
+// never forked.
 func TestKilled(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testsize.Seed(t), 0))
 	p := startProcess(t)
@@ -130,13 +131,13 @@ func TestKilled(t *testing.T) {
 	}
 }
 
-// TestEmptyDiskRecoversFromSharedSnapshot: a process loses its disk, and its etcd no longer has the start of the log. It
-// continues from the snapshot that it stored there.
+// A process loses its disk, and etcd no longer has the start of the log. The process continues from
+// the snapshot that it stored in etcd.
 func TestEmptyDiskRecoversFromSharedSnapshot(t *testing.T) {
 	endpoints := etcdtest.Start(t, 1).Endpoints()
 	p := startProcess(t, "STORE=etcd://"+endpoints[0])
 	login := connect(t, p).logIn("ana")
-	p.End(t) // with a snapshot, which it shares once it runs again
+	p.End(t) // saves a snapshot, which the process uploads after its restart
 	p.Start(t)
 	cluster := must(etcdlog.Connect(etcdlog.Config{Endpoints: endpoints}))
 	var names []string

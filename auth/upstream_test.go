@@ -47,7 +47,7 @@ func (a *testServer) lastSlot() (slot uint64) {
 	return slot
 }
 
-// TestUpstreamToken: an upstream token has its subject's claims plus act, and costs no log entry.
+// An upstream token has its subject token's claims plus act, and writes no log entry.
 func TestUpstreamToken(t *testing.T) {
 	a := startAuth(t)
 	v, login := a.startVerifier(), a.logIn("root")
@@ -79,7 +79,7 @@ func TestUpstreamToken(t *testing.T) {
 	}
 }
 
-// TestUpstreamTokenAudience: an audience binds the token to one app, and never widens it.
+// An audience binds the token to one app, and never makes it valid in more places.
 func TestUpstreamTokenAudience(t *testing.T) {
 	a := startAuth(t)
 	login := a.logIn("root").Access
