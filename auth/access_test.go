@@ -248,7 +248,7 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 				}
 				if got := callRoute(a.Client, pattern, "Cookie",
 					a.cookies(session.Tokens{Access: token}, "", false)); !denied(got) {
-					t.Errorf("with the token as a cookie: %v", got)
+					t.Errorf("with the token as a cookie: %v; want a denial", got)
 				}
 			}
 		})
@@ -275,17 +275,17 @@ func TestOnlyLoginAuthorizesApps(t *testing.T) {
 		b.Client = b.Bearer(token)
 		redirect := b.authorize("board")
 		if redirect.Query().Has("code") != isLogin {
-			t.Errorf("%s: /authorize leads to %v", credential.name, redirect)
+			t.Errorf("%s: /authorize redirects to %v, want a code only for a login session", credential.name, redirect)
 		}
 		redirect = b.submitDialog("/consent", authQuery("shop"), "yes")
 		if redirect.Query().Has("code") != isLogin {
-			t.Errorf("%s: /consent leads to %v", credential.name, redirect)
+			t.Errorf("%s: /consent redirects to %v, want a code only for a login session", credential.name, redirect)
 		}
 		a.Post("/session", object{"refresh_token": token}).WantProblem(400, "refresh-token-invalid")
 		before := a.lastSlot()
 		b.submitDialog("/logout", "", "yes")
 		if ended := a.lastSlot() != before; ended != isLogin {
-			t.Errorf("%s: the logout page ended a session: %v", credential.name, ended)
+			t.Errorf("%s: the logout page ended a session = %v, want that only for a login session", credential.name, ended)
 		}
 	}
 	b := a.browserOf("root")

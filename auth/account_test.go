@@ -12,7 +12,7 @@ func TestChangeProfileAndDeleteAccount(t *testing.T) {
 	minji := a.clientOf("minji")
 	got := decode[object](minji.Patch("/account", object{"name": "민지", "login": "Minji.Kim"}))
 	if got["name"] != "민지" || got["preferred_username"] != "minji.kim" || got["sub"] != "minji" {
-		t.Errorf("she is %v", got)
+		t.Errorf("PATCH /account = %v, want the new name and login with the same sub", got)
 	}
 	minji.Patch("/account", object{"login": "root"}).WantProblem(409, "login-taken")
 	minji.Patch("/account", object{"email": "no address"}).WantProblem(400, "email-invalid")
@@ -26,10 +26,10 @@ func TestChangeProfileAndDeleteAccount(t *testing.T) {
 	minji.Get("/userinfo").WantProblem(401, "token-invalid")
 	a.tryLogIn("minji.kim", testPassword).WantProblem(401, "credentials-wrong")
 	if e := nextNamedEvent(stream, "departure"); !strings.Contains(e.Data, `"seq":1,"user":"minji"`) {
-		t.Errorf("the stream has %+v", e)
+		t.Errorf("departure event = %+v, want seq 1 for minji", e)
 	}
 	if deletions := decode[pageOf[object]](shop.Get("/departures?after=0")); len(deletions.Items) != 1 {
-		t.Errorf("%d have left", len(deletions.Items))
+		t.Errorf("GET /departures has %d items, want 1", len(deletions.Items))
 	}
 	shop.Get("/departures?after=x").WantProblem(400, "query-invalid")
 }
@@ -39,7 +39,7 @@ func TestAdminInvitesListsAndDeletesUsers(t *testing.T) {
 	root := a.clientOf("root")
 	invitation := created[map[string]string](root.Post("/invitations", object{"groups": []string{"pay:read"}, "days": 2}))
 	if !strings.HasSuffix(invitation["url"], "/#invitation="+invitation["code"]) {
-		t.Errorf("an invitation is %v", invitation)
+		t.Errorf("POST /invitations = %v, want a URL that ends with the code", invitation)
 	}
 	root.Post("/invitations", object{"days": 0}).WantProblem(400, "days-invalid")
 	root.Post("/invitations", object{}).Want(201)
@@ -54,7 +54,7 @@ func TestAdminInvitesListsAndDeletesUsers(t *testing.T) {
 
 	open := decode[pageOf[object]](root.Get("/invitations"))
 	if len(open.Items) != 1 {
-		t.Fatalf("%d invitations are open", len(open.Items))
+		t.Fatalf("GET /invitations has %d items, want 1", len(open.Items))
 	}
 	path := "/invitations/" + open.Items[0]["id"].(string)
 	root.Delete(path).Want(204)
@@ -62,7 +62,7 @@ func TestAdminInvitesListsAndDeletesUsers(t *testing.T) {
 
 	found := decode[pageOf[object]](root.Get("/users?query=JUN&limit=5"))
 	if len(found.Items) != 1 || found.Items[0]["sub"] != "junho" || found.Next != "" {
-		t.Errorf("a search finds %v", found)
+		t.Errorf("GET /users?query=JUN = %v, want only junho", found)
 	}
 	pages := 0
 	for page := (pageOf[object]{Next: "?limit=1"}); page.Next != ""; pages++ {
@@ -72,7 +72,7 @@ func TestAdminInvitesListsAndDeletesUsers(t *testing.T) {
 		}
 	}
 	if pages < 2 {
-		t.Errorf("%d pages of one user", pages)
+		t.Errorf("GET /users?limit=1 gave %d pages, want at least 2", pages)
 	}
 	root.Get("/users?cursor=x").WantProblem(400, "query-invalid")
 	root.Delete("/users/junho").Want(204)

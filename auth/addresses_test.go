@@ -149,7 +149,7 @@ func TestSignUpAddress(t *testing.T) {
 	b.Post("/password/forgotten", object{"login": "juno"}).Want(202)
 	for _, challenge := range []string{"", "\xffjuno mailto:juno@example.com"} {
 		if r := b.Post("/login/by-code", object{"challenge": challenge, "code": code}); r.Status == 200 {
-			t.Errorf("the verification code logs in: %v", r)
+			t.Errorf("logging in with the verification code = %v, want an error", r)
 		}
 	}
 	proof, _ := b.requestCode(b.Client, "juno@example.com", b.codes)
@@ -157,7 +157,7 @@ func TestSignUpAddress(t *testing.T) {
 
 	juno.Post("/identities", object{"code": code}).Want(204)
 	if user := b.userByCode("juno@example.com"); user != "juno" {
-		t.Errorf("the verified address logs in as %s", user)
+		t.Errorf("the verified address logs in as %s, want juno", user)
 	}
 
 	// The message does not reveal whether a private login is taken, and its code is then useless.
@@ -208,7 +208,7 @@ func TestResetLocksOutIntruder(t *testing.T) {
 	wantAddresses(b.clientOf("ana"), "ana@example.com", true, "", "+821011112222")
 	for address, belongsToOwner := range map[string]bool{all[0]: true, all[1]: true, all[2]: false} {
 		if user := b.userByCode(address); (user == "ana") != belongsToOwner {
-			t.Errorf("after the reset, %s logs in as %s", address, user)
+			t.Errorf("after the reset, %s logs in as %s; want ana only for her own addresses", address, user)
 		}
 	}
 }
@@ -260,7 +260,7 @@ func TestAdministratorRemovesLoginMethod(t *testing.T) {
 	root := b.clientOf("root")
 	items := decode[pageOf[api.Identity]](root.Get("/users/ana/identities")).Items
 	if len(items) != 1 || items[0].Value != "ana@example.com" {
-		t.Fatalf("ana's identities are %+v", items)
+		t.Fatalf("ana's identities = %+v, want only ana@example.com", items)
 	}
 	root.Delete("/users/bo/identities/"+items[0].ID).WantProblem(404, "unknown")
 	root.Get("/users/unknown/identities").WantProblem(404, "user-unknown")

@@ -22,7 +22,7 @@ func TestAPIKeyLifecycle(t *testing.T) {
 	body := object{"name": "대시보드", "scope": []string{"admin"}, "days": 365}
 	key := created[createdKey](root.Post("/api-keys", body))
 	if !strings.HasPrefix(key.Key, "dk_") || key.Session.Name != "대시보드" || key.Session.Scope != "admin" {
-		t.Errorf("made %+v", key)
+		t.Errorf("POST /api-keys = %+v, want a dk_ key with the requested name and scope", key)
 	}
 	unscoped := created[createdKey](root.Post("/api-keys", object{"name": "bare"}))
 	keyClient := a.Bearer(key.Key)
@@ -31,27 +31,27 @@ func TestAPIKeyLifecycle(t *testing.T) {
 		keyClient.Get("/userinfo").Want(200)
 		claims := v.wantValid("an API key", key.Key, true)
 		if !slices.Equal(claims.Scope, []string{"admin"}) || claims.Subject != "root" {
-			t.Errorf("it has the claims %+v", claims)
+			t.Errorf("the key's claims = %+v, want subject root and scope admin", claims)
 		}
 		if days == 0 {
-			if claims := v.wantValid("a bare API key", unscoped.Key, true); len(claims.Scope)+len(claims.Groups) > 0 {
-				t.Errorf("without a scope it has %+v", claims)
+			if claims := v.wantValid("a key without a scope", unscoped.Key, true); len(claims.Scope)+len(claims.Groups) > 0 {
+				t.Errorf("the claims of a key without a scope = %+v, want no scope or groups", claims)
 			}
 		}
 	}
-	v.wantValid("one of 90 days", unscoped.Key, false)
+	v.wantValid("a key with the default life of 90 days", unscoped.Key, false)
 	basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("whoever:"+key.Key))
 	a.Get("/userinfo", "Authorization", basic).Want(200)
 	keyClient.Post("/api-keys", body).WantProblem(403, "not-a-session")
 	keyClient.Delete("/sessions").WantProblem(403, "not-a-session")
 	if decodeTokens(a.refresh(key.Key)).Refresh != key.Key {
-		t.Errorf("refreshed it is another one")
+		t.Errorf("refreshing an API key returned a different key, want the same")
 	}
 	root = a.clientOf("root")
 	root.Delete("/sessions/" + key.Session.ID).Want(204)
 	v.awaitRevoked(key.Key)
 	keyClient.Get("/userinfo").WantProblem(401, "token-invalid")
-	v.wantValid("what is none", "dk_nonsense", false)
+	v.wantValid("a malformed key", "dk_nonsense", false)
 
 	lost := created[createdKey](root.Post("/api-keys", object{"name": "lost"}))
 	a.revoke(lost.Key).Want(200)

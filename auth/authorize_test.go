@@ -117,18 +117,18 @@ func TestAuthorize(t *testing.T) {
 	bo, request := a.browser(), "/authorize?"+authQuery("shop", "redirect_uri", shopRedirectURI)
 	to := bo.open(request)
 	if to.Path != "/login" || !strings.HasPrefix(to.Query().Get("next"), "/authorize?") || to.Query().Get("app") != "Shop" {
-		t.Fatalf("without a session, redirected to %v", to)
+		t.Fatalf("without a session, redirected to %v, want the login page", to)
 	}
 	bo.logIn("bo")
 	next := to.Query().Get("next")
 	page := bo.Get(next).Want(200).WantText("Shop wants to access your account", "e-mail address")
 	if redirectTarget(page) != nil || strings.Contains(page.Body, "your username and name") {
-		t.Fatalf("wrong consent page: %v", page)
+		t.Fatalf("got %v, want a consent page without the scope profile", page)
 	}
 	_, query, _ := strings.Cut(next, "?")
 	to = bo.submitDialog("/consent", query, "no")
 	if to.Query().Get("error") != "access_denied" || to.Query().Get("state") != "x y" || to.Host != "shop.example" {
-		t.Errorf("after Deny, redirected to %v", to)
+		t.Errorf("after Deny, redirected to %v, want the shop with access_denied and the state", to)
 	}
 	to = bo.submitDialog("/consent", query, "yes")
 	code := to.Query().Get("code")
@@ -153,7 +153,7 @@ func TestAuthorize(t *testing.T) {
 
 	to = bo.open(request) // the consent is stored
 	if to == nil || to.Query().Get("code") == "" {
-		t.Errorf("with a stored consent, redirected to %v", to)
+		t.Errorf("with a stored consent, redirected to %v, want a code", to)
 	}
 	wantOAuthError(a.refresh(got.Refresh), "invalid_client")
 	refreshed := decodeTokens(a.refreshAs("shop", got.Refresh, ""))
@@ -204,14 +204,14 @@ func TestAuthorizeErrors(t *testing.T) {
 	}
 	cli := authQuery("cli", "redirect_uri", "http://127.0.0.1:5000/back")
 	if to := bo.submitDialog("/consent", cli, "yes"); to.Query().Get("code") == "" || to.Port() != "5000" {
-		t.Errorf("after consent for a loopback client, redirected to %v", to)
+		t.Errorf("after consent for a loopback client, redirected to %v, want a code at port 5000", to)
 	}
 	if to := bo.open("/authorize?" + cli + "&prompt=none"); to.Query().Get("error") != "consent_required" {
 		t.Errorf("a loopback client needs consent every time, but redirected to %v", to)
 	}
 	if to := a.browser().authorize("board", "prompt", "none"); to.Query().Get("error") != "login_required" ||
 		to.Query().Get("a") != "b" {
-		t.Errorf("without a session, redirected to %v", to)
+		t.Errorf("without a session, redirected to %v, want login_required and the registered query", to)
 	}
 }
 
@@ -247,7 +247,7 @@ func TestReauthentication(t *testing.T) {
 		to := ana.open(request)
 		next := to.Query().Get("next")
 		if again := ana.open(next); again.Path != "/login" {
-			t.Errorf("%s: without a new login, redirected to %v", more, again)
+			t.Errorf("%s: without a new login, redirected to %v, want the login page", more, again)
 		}
 		ana.logIn("ana")
 		back := ana.open(next)
@@ -258,12 +258,12 @@ func TestReauthentication(t *testing.T) {
 		a.advance(2 * time.Minute)
 		if more[0] == "prompt" {
 			if to := ana.open(request); to.Path != "/login" {
-				t.Errorf("%s: for a second request, redirected to %v", more, to)
+				t.Errorf("%s: for a second request, redirected to %v, want the login page", more, to)
 			}
 		}
 	}
 	if to := ana.authorize("board", "max_age", "3600"); to.Query().Get("code") == "" {
-		t.Errorf("after a recent login, redirected to %v", to)
+		t.Errorf("after a recent login, redirected to %v, want a code", to)
 	}
 }
 
@@ -293,12 +293,12 @@ func TestAuthorizationCodeIsBoundToRequest(t *testing.T) {
 	board := a.Bearer(got.Access)
 	if claims := claimsOf(got.Access); claims["client_id"] != "board" ||
 		claims["aud"] != "dongne" || got.Scope != "openid pay:write" {
-		t.Errorf("the access token has the claims %v and the scope %q", claims, got.Scope)
+		t.Errorf("the access token has the claims %v and the scope %q, want client board and \"openid pay:write\"", claims, got.Scope)
 	}
 	board.Get("/events").WantProblem(403, "scope-missing") // the app did not request admin
 	board.Get("/userinfo").Want(200).WantBody(`{"sub":"root"}`)
 	if client := claimsOf(a.logIn("root").Access)["client_id"]; client != "dongne" {
-		t.Errorf("a login session's client_id is %v", client)
+		t.Errorf("a login session's client_id is %v, want dongne", client)
 	}
 	// This must fail, or the token would belong to the user "shop".
 	wantOAuthError(a.grant("client_credentials", "client_id", "shop", "client_secret", clientSecret), "unauthorized_client")
@@ -314,23 +314,23 @@ func TestLogoutFromApp(t *testing.T) {
 	request := form("post_logout_redirect_uri", "https://shop.example/", "client_id", "shop", "state", "s")
 	bo.Get("/logout?" + request.Encode()).Want(200).WantText("Log out?")
 	if to := bo.submitDialog("/logout", request.Encode(), "no"); to.Host != "shop.example" {
-		t.Errorf("after Cancel, redirected to %v", to)
+		t.Errorf("after Cancel, redirected to %v, want the shop", to)
 	}
 	a.Get("/logout?client_id=shop&post_logout_redirect_uri=https://evil.example/").WantProblem(400, "redirect-unknown")
 	forged := got.ID[:len(got.ID)-9] + "AAAAAAAAA"
 	if to := bo.open("/logout?id_token_hint=" + forged); to != nil {
-		t.Errorf("with a forged hint, redirected to %v", to)
+		t.Errorf("with a forged hint, redirected to %v, want no redirect", to)
 	}
 	shop := a.Bearer(got.Access)
 	shop.Get("/userinfo").Want(200)
 	request.Set("id_token_hint", got.ID)
 	a.advance(time.Hour) // an expired hint is accepted
 	if to := bo.open("/logout?" + request.Encode()); to == nil || to.String() != "https://shop.example/?state=s" {
-		t.Errorf("with a valid hint, redirected to %v", to)
+		t.Errorf("with a valid hint, redirected to %v, want the shop with the state", to)
 	}
 	shop.Get("/userinfo").WantProblem(401, "token-invalid")
 	if to := bo.authorize("shop"); to == nil || to.Path != "/login" {
-		t.Errorf("after the logout, redirected to %v", to)
+		t.Errorf("after the logout, redirected to %v, want the login page", to)
 	}
 }
 
@@ -361,12 +361,12 @@ func TestRegisterChangeAndRemoveApp(t *testing.T) {
 	body := object{"redirect_uris": []string{"com.example.app:/back"}, "first_party": true}
 	first := decode[client](root.Put("/clients/new", body))
 	if again := decode[client](root.Put("/clients/new", body)); first.Secret == "" || again.Secret != "" {
-		t.Errorf("the secrets are %q, and then %q", first.Secret, again.Secret)
+		t.Errorf("the secrets are %q and then %q, want one only in the first response", first.Secret, again.Secret)
 	}
 	bo.logIn("bo")
 	to := bo.authorize("new")
 	if to.Scheme != "com.example.app" {
-		t.Fatalf("redirected to %v", to)
+		t.Fatalf("redirected to %v, want the scheme com.example.app", to)
 	}
 	got := decodeTokens(a.redeem("new", to.Query().Get("code"), "", "client_secret", first.Secret))
 	body["new_secret"] = true

@@ -148,6 +148,6 @@ func TestRegisterLogoutURI(t *testing.T) {
 	service := `[{"client_id":"job","client_secret":"` + clientSecret + `","backchannel_logout_uri":"` + uri + `"}]`
 	_, _, err := configure(map[string]string{"CLIENTS": service})
 	if !strings.Contains(fmt.Sprint(err), "backchannel_logout_uri: only an app") {
-		t.Errorf("a service account with a logout URI: %v", err)
+		t.Errorf("configure with a logout URI for a service account = %v, want an error", err)
 	}
 }

@@ -33,7 +33,7 @@ func startWithMessagesAndNotices(t *testing.T, env ...string) (a *testServer, co
 		body, _ := io.ReadAll(r.Body)
 		var event webhook.CloudEvent[mail.Message]
 		if err := json.Unmarshal(body, &event); err != nil || webhooktest.Verify(hookSecret, r.Header, body) != nil {
-			t.Errorf("a message %s: %v", body, err)
+			t.Errorf("the webhook received %s (%v), want a signed CloudEvent", body, err)
 		}
 		if event.Data.Purpose == "notice" {
 			notices <- event.Data
@@ -59,7 +59,7 @@ func (a *testServer) requestCode(c servetest.Client, to string, messages <-chan 
 	m := testwait.Receive(a.T, "a code for "+to, messages)
 	if remaining := m.Expires.Sub(a.now()); remaining <= 0 || remaining > 5*time.Minute || issued.Expires != 300 ||
 		!strings.Contains(m.Text, m.Code) {
-		a.T.Errorf("a code for %s: %+v, %+v", to, issued, m)
+		a.T.Errorf("code for %s: got challenge %+v and message %+v, want a life of 5 minutes and the code in the text", to, issued, m)
 	}
 	return object{"challenge": issued.Challenge, "code": m.Code}, m
 }
@@ -77,18 +77,18 @@ func TestLogInByPhoneCreatesUser(t *testing.T) {
 	a, messages := startWithMessages(t)
 	proof, m := a.requestCode(a.Client, "010-1234-5678", messages)
 	if m.Channel != mail.SMS || m.To != "+821012345678" || len(m.Code) != 6 {
-		t.Errorf("the message is %+v", m)
+		t.Errorf("message = %+v, want an SMS with 6 digits to +821012345678", m)
 	}
 	first := decodeTokens(a.Post("/login/by-code", proof))
 	a.Post("/login/by-code", proof).WantProblem(401, "login-code-wrong")
 	minji := a.Bearer(first.Access)
 	if info := decode[userInfo](minji.Get("/userinfo")); info.Phone != "+821012345678" ||
 		!info.NoPassword || info.Sub != first.User || strings.Contains(info.Login, "1234") {
-		t.Errorf("who came by phone is %+v", info)
+		t.Errorf("GET /userinfo = %+v, want the phone number, no password, and a login without the number", info)
 	}
 	proof, _ = a.requestCode(a.Client, "+82 (0)10 1234 5678", messages)
 	if again := decodeTokens(a.Post("/login/by-code", proof)); again.User != first.User {
-		t.Errorf("the second time it is %s, not %s", again.User, first.User)
+		t.Errorf("the second login has user %s, want %s", again.User, first.User)
 	}
 
 	// The user has no password yet, and logged in a moment ago.
@@ -101,20 +101,20 @@ func TestLogInByPhoneCreatesUser(t *testing.T) {
 	minji.Post("/identities", proof).Want(204)
 	if info := decode[userInfo](minji.Get("/userinfo")); info.Email != "minji@example.com" ||
 		!info.EmailVerified || m.Channel != mail.Email {
-		t.Errorf("with an address he is %+v", info)
+		t.Errorf("GET /userinfo = %+v, want the verified e-mail address", info)
 	}
 	a.Post("/password/forgotten", object{"login": "minji@example.com "}).Want(202)
 	m = <-messages
 	link, err := url.Parse(m.Link)
 	if err != nil || !strings.Contains(m.Text, m.Link) || !strings.HasPrefix(m.Link, a.URL+"/#") {
-		t.Errorf("the mail is %+v", m)
+		t.Errorf("reset message = %+v, want a link to auth in its text", m)
 	}
 	fragment := must(url.ParseQuery(link.Fragment))
 	a.Post("/password/reset", object{"login": fragment.Get("login"), "code": fragment.Get("reset"),
 		"new_password": testPassword}).Want(204)
 	for _, login := range []string{"minji@example.com", "010 1234 5678"} {
 		if loggedIn := decodeTokens(a.tryLogIn(login, testPassword)); loggedIn.User != first.User {
-			t.Errorf("%s and the password log %s in", login, loggedIn.User)
+			t.Errorf("logging in as %s gave user %s, want the first login's user", login, loggedIn.User)
 		}
 	}
 }
@@ -141,7 +141,7 @@ func TestLoginCodeLimits(t *testing.T) {
 	}
 	if r := a.Post("/login/code", object{"to": "A@example.com"}).WantProblem(429,
 		"throttled"); r.Header.Get("Retry-After") == "" {
-		t.Error("nobody says when to ask again")
+		t.Error("the 429 response has no Retry-After")
 	}
 	a.Post("/login/code", object{"to": "somebody"}).WantProblem(400, "address-invalid")
 }
@@ -163,7 +163,7 @@ func TestUnverifiedAddressAsLoginGivesNoAccess(t *testing.T) {
 
 	identities := decode[pageOf[struct{ ID, Kind, Value string }]](minji.Get("/identities")).Items
 	if len(identities) != 1 || identities[0].Kind != "mailto" || identities[0].Value != "minji@example.com" {
-		t.Fatalf("his ways to log in are %+v", identities)
+		t.Fatalf("GET /identities = %+v, want only minji@example.com", identities)
 	}
 	minji.Delete("/identities/nothing").WantProblem(404, "unknown")
 	minji.Delete("/identities/" + identities[0].ID).Want(204)
@@ -189,10 +189,10 @@ func TestClosedSignUpHidesUnknownAddresses(t *testing.T) {
 	unknown := a.Post("/login/code", object{"to": "minji@example.com"}).Want(202)
 	if known := a.Post("/login/code",
 		object{"to": "ana@example.com"}).Want(202); len(known.Body) != len(unknown.Body) {
-		t.Errorf("a stranger is answered %s, a user %s", unknown.Body, known.Body)
+		t.Errorf("an unknown address got %s and a known one %s, want the same length", unknown.Body, known.Body)
 	}
 	if m := <-messages; m.To != "ana@example.com" {
-		t.Errorf("a message goes to %s", m.To)
+		t.Errorf("the next message went to %s, want ana@example.com", m.To)
 	}
 	ana.Post("/password", object{"password": testPassword, "new_password": "ten grey h"}).Want(204)
 	a.Get("/login/ways").Want(200).
@@ -211,12 +211,12 @@ func TestInvitationWorksWithLoginCode(t *testing.T) {
 	a.Post("/login/by-code", proof).WantProblem(403, "sign-up-closed")
 	proof["invitation"] = invitation.Code
 	if p := decodeTokens(a.Post("/login/by-code", proof)); p.Scope != "pay:read" {
-		t.Errorf("who was invited may %q", p.Scope)
+		t.Errorf("the invited user has the scope %q, want pay:read", p.Scope)
 	}
 	a.Post("/login/code", object{"to": "junho@example.com", "invitation": invitation.Code}).Want(202)
 	a.Post("/login/code", object{"to": "minji@example.com"}).Want(202)
 	if m := <-messages; m.To != "minji@example.com" {
-		t.Errorf("a code goes to %s, whose invitation was used", m.To)
+		t.Errorf("the next code went to %s, want none for a used invitation", m.To)
 	}
 }
 

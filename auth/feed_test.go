@@ -58,7 +58,7 @@ func (v *remoteVerifier) wantValid(label, raw string, valid bool) *token.Claims 
 	v.t.Helper()
 	claims, err := v.Verify(raw)
 	if (err == nil) != valid {
-		v.t.Fatalf("%s: Verify = %v, want a valid token: %v", label, err, valid)
+		v.t.Fatalf("%s: Verify = %v, want valid = %v", label, err, valid)
 	}
 	return claims
 }
@@ -112,10 +112,10 @@ func TestRevocationAfterRestart(t *testing.T) {
 	v.awaitRevoked(ana.Access)
 	a.Bearer(bo.Access).Post("/logout", nil).Want(204)
 	v.awaitRevoked(bo.Access)
-	v.wantValid("a session that goes on", root.Access, true)
+	v.wantValid("an active session", root.Access, true)
 	newVerifier := a.startVerifier()
-	newVerifier.wantValid("revoked before this verifier was there", ana.Access, false)
-	newVerifier.wantValid("a session that goes on", root.Access, true)
+	newVerifier.wantValid("revoked before this verifier started", ana.Access, false)
+	newVerifier.wantValid("an active session", root.Access, true)
 }
 
 // The list and the stream return the same revocations in order, from any sequence number. An
@@ -144,7 +144,7 @@ func TestRevocationListAndStream(t *testing.T) {
 		}
 	}
 	if got := list("?after=6"); !got.Reset || len(got.Items) != 5 || got.Seq != 5 {
-		t.Errorf("after a number of another history: %+v", got)
+		t.Errorf("after=6 gave %+v, want a reset with all 5 items", got)
 	}
 	for _, r := range want {
 		if e := nextNamedEvent(events, "revocation"); e.ID != fmt.Sprint(r.Seq) || !strings.Contains(e.Data, r.ID) {
@@ -157,19 +157,19 @@ func TestRevocationListAndStream(t *testing.T) {
 		if from == "?after=100" {
 			nextNamedEvent(stream, "reset")
 		} else if e := nextNamedEvent(stream, "revocation"); e.ID != "4" {
-			t.Errorf("a stream after 3 begins with %+v", e)
+			t.Errorf("the stream after 3 starts with %+v, want ID 4", e)
 		}
 		if e := nextNamedEvent(stream, "alive"); e.Data != `{"seq":5}` {
-			t.Errorf("alive says %s", e.Data)
+			t.Errorf("the alive event has %s, want seq 5", e.Data)
 		}
 	}
 	a.advance(6*time.Minute + time.Second)
 	a.logIn("bo") // a write advances the realm's time
 	if got := list("?after=2"); !got.Reset || len(got.Items) != 0 || got.Seq != 5 {
-		t.Errorf("after they are over: %+v", got)
+		t.Errorf("after=2 gave %+v once the revocations expired, want a reset without items", got)
 	}
 	if got := list("?after=5"); got.Reset || got.Seq != 5 {
-		t.Errorf("for who knows all: %+v", got)
+		t.Errorf("after=5 gave %+v, want seq 5 and no reset", got)
 	}
 	a.stop()
 	events.Rest() // waits for the stream to end

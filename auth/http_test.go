@@ -21,11 +21,11 @@ func TestSignUpLogInRefreshAndLogOut(t *testing.T) {
 		object{"login": "Minji", "password": testPassword, "name": "민지", "email": "minji@example.com"}).Want(202)
 	again := a.Post("/signup", object{"login": "minji", "password": otherPassword}).Want(202)
 	if first.Body != again.Body {
-		t.Errorf("a taken login is answered %s, a free one %s", again.Body, first.Body)
+		t.Errorf("a taken login got %s and a free one %s, want the same response", again.Body, first.Body)
 	}
 	p := decodeTokens(a.Post("/login", object{"login": "minji", "password": testPassword}, "User-Agent", "a browser"))
 	if p.Type != "Bearer" || p.Expires != 300 || p.User != "minji" || p.Session == "" || p.Scope != "" {
-		t.Errorf("log-in answers %+v", p)
+		t.Errorf("POST /login = %+v, want a 300 s bearer token for minji with a session and no scope", p)
 	}
 	minji := a.Bearer(p.Access)
 	info := decode[object](minji.Get("/userinfo"))
@@ -144,7 +144,7 @@ func TestChangePasswordAndSecondFactor(t *testing.T) {
 	enrollment := created[struct{ Secret, URI string }](ana.Post("/second-factor", object{"password": otherPassword}))
 	key, err := base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(enrollment.Secret)
 	if uri, parseErr := url.Parse(enrollment.URI); err != nil || parseErr != nil || uri.Scheme != "otpauth" || uri.Query().Get("secret") != enrollment.Secret {
-		t.Fatalf("enrolment %+v: %v", enrollment, err)
+		t.Fatalf("POST /second-factor = %+v (%v), want a base32 secret and its otpauth URI", enrollment, err)
 	}
 	code := func() string { return password.TOTPCode(key, password.TOTPStep(a.now())) }
 	ana.Post("/second-factor/confirm", object{"code": "x"}).WantProblem(401, "second-factor-wrong")
@@ -157,7 +157,7 @@ func TestChangePasswordAndSecondFactor(t *testing.T) {
 	logIn(otherPassword, codes[0]).Want(200)
 	logIn(otherPassword, codes[0]).WantProblem(401, "second-factor-wrong")
 	if remaining := decode[object](ana.Get("/userinfo"))["recovery_codes_left"]; remaining != float64(len(codes)-1) {
-		t.Errorf("%v recovery codes left of %d", remaining, len(codes))
+		t.Errorf("recovery_codes_left = %v, want one less than %d", remaining, len(codes))
 	}
 	ana.Post("/password", object{"password": otherPassword, "new_password": "ten birds"}).Want(204)
 	ana.Do("DELETE", "/second-factor", object{"password": "ten birds"}).WantProblem(400, "password-short")
@@ -190,11 +190,11 @@ func TestGroupsDisablingAndAuditLog(t *testing.T) {
 	root, p := a.clientOf("root"), a.logIn("ana")
 	root.Put("/users/ana/groups", object{"groups": []string{"z", "pay:write", "z"}}).Want(204)
 	if got := decode[object](root.Get("/users/ana"))["groups"]; !cmp.Equal(got, []any{"pay:write", "z"}) {
-		t.Errorf("groups %v", got)
+		t.Errorf("groups = %v, want [pay:write z]", got)
 	}
 	next := decodeTokens(a.refresh(p.Refresh))
 	if next.Scope != "pay:write z" {
-		t.Errorf("scope %q after a refresh", next.Scope)
+		t.Errorf("scope after a refresh = %q, want the new groups", next.Scope)
 	}
 	for range 2 {
 		root.Put("/users/ana/disabled", nil).Want(204)
@@ -215,19 +215,20 @@ func TestGroupsDisablingAndAuditLog(t *testing.T) {
 	for cursor := ""; ; {
 		list := decode[pageOf[entry]](root.Get("/events?limit=3" + cursor))
 		all = append(all, list.Items...)
-		if cursor = "&cursor=" + list.Next; list.Next == "" {
+		cursor = "&cursor=" + list.Next
+		if list.Next == "" {
 			break
 		}
 	}
 	for i, e := range all {
 		if i > 0 && e.Seq != all[i-1].Seq-1 {
-			t.Errorf("event %d follows event %d", e.Seq, all[i-1].Seq)
+			t.Errorf("event %d follows event %d, want consecutive numbers", e.Seq, all[i-1].Seq)
 		}
 	}
 	anaEvents := decode[pageOf[entry]](
 		root.Get("/events?user=ana&kind=user-disabled&since=2020-01-01T00:00:00Z&until=2100-01-01T00:00:00Z")).Items
 	if len(anaEvents) != 1 || anaEvents[0].By != "root" || anaEvents[0].Address != "192.0.2.1" {
-		t.Errorf("the event of disabling ana: %+v", anaEvents)
+		t.Errorf("ana's user-disabled events = %+v, want one by root from 192.0.2.1", anaEvents)
 	}
 	a.stop()
 	text := must(json.Marshal(all))
@@ -237,7 +238,7 @@ func TestGroupsDisablingAndAuditLog(t *testing.T) {
 		}
 	}
 	if !strings.Contains(a.logs.String(), "/login") {
-		t.Error("there are no logs")
+		t.Error("the log has no line for /login, so the check for secrets proves nothing")
 	}
 }
 
@@ -249,17 +250,17 @@ func TestAdminRoutesAcceptLoginInsteadOfID(t *testing.T) {
 	a.signUp(login).Want(202)
 	id, _ := decode[object](root.Get("/users/Minji@example.com"))["sub"].(string)
 	if !strings.HasPrefix(id, "u_") {
-		t.Errorf("%s has the id %q", login, id)
+		t.Errorf("%s has the ID %q, want a generated one", login, id)
 	}
 	root.Put("/users/"+login+"/groups", object{"groups": []string{"a"}}).Want(204)
 	root.Put("/users/"+login+"/disabled", nil).Want(204)
 	root.Delete("/users/" + id + "/disabled").Want(204)
 	if events := decode[pageOf[object]](root.Get("/events?user=" + login)).Items; len(events) != 4 ||
 		events[0]["user"] != id {
-		t.Errorf("events of %s: %v", login, events)
+		t.Errorf("events of %s = %v, want 4 with the user's ID", login, events)
 	}
 	if events := decode[pageOf[object]](root.Get("/events?until=1970-01-01T00:00:00Z")).Items; len(events) != 0 {
-		t.Errorf("%d events before 1970", len(events))
+		t.Errorf("got %d events before 1970, want 0", len(events))
 	}
 	row := `{"token":"%s","user":"%s","expires_at":"2099-01-01T00:00:00Z"}` + "\n"
 	rows := fmt.Sprintf(row+row, "old", login, "odd", strings.Repeat("x", 65)+"@example.com")
@@ -269,7 +270,7 @@ func TestAdminRoutesAcceptLoginInsteadOfID(t *testing.T) {
 		got := root.Post("/migrate", rows+line, "Content-Type",
 			"application/x-ndjson").WantProblem(400, "line-invalid").Body
 		if !strings.Contains(got, `"line 3: `) || !strings.Contains(got, wantText) || strings.Contains(got, "400 ") {
-			t.Errorf("%.20s is answered %s", line, got)
+			t.Errorf("importing the line %.20s gave %s, want a problem about line 3", line, got)
 		}
 	}
 }
@@ -285,11 +286,11 @@ func TestClientCredentialsIntrospectionAndRevocation(t *testing.T) {
 	}
 	token := decodeTokens(a.Post("/oauth2/token", withForm))
 	if token.Scope != "mail" || token.Refresh != "" || token.Session != "" {
-		t.Errorf("client's token: %+v", token)
+		t.Errorf("service token = %+v, want scope mail, and no refresh token or session", token)
 	}
 	token = decodeTokens(a.Post("/oauth2/token", grant, "Authorization", basic("mailer", clientSecret)))
 	if token.Scope != "introspect mail" {
-		t.Errorf("client's token: %+v", token)
+		t.Errorf("service token = %+v, want all of the client's scopes", token)
 	}
 	wantOAuthError(a.Post("/oauth2/token", grant), "invalid_client")
 	wantOAuthError(a.Post("/oauth2/token", grant, "Authorization", basic("mailer", "x")), "invalid_client")
@@ -305,21 +306,21 @@ func TestClientCredentialsIntrospectionAndRevocation(t *testing.T) {
 		byBasic := a.Post("/oauth2/introspect", form("token", text), "Authorization", basic("mailer", clientSecret)).Want(200)
 		byToken := client.Post("/oauth2/introspect", form("token", text, "token_type_hint", "access_token")).Want(200)
 		if byBasic.Body != byToken.Body {
-			t.Errorf("a client is told %s, a token %s", byBasic.Body, byToken.Body)
+			t.Errorf("introspection gave %s with a client secret and %s with a token, want the same", byBasic.Body, byToken.Body)
 		}
 		return decode[object](byBasic)
 	}
 	if got := introspect(p.Access); got["active"] != true || got["sub"] != "root" ||
 		got["username"] != "root" || got["scope"] != "admin pay:write" || got["iss"] != a.URL ||
 		got["exp"].(float64)-got["iat"].(float64) != 300 || got["sid"] != p.Session || got["token_type"] != "Bearer" {
-		t.Errorf("introspection of an access token: %v", got)
+		t.Errorf("introspection of an access token = %v, want root's active token", got)
 	}
 	if got := introspect(p.Refresh); got["active"] != true || got["token_type"] != "refresh_token" {
-		t.Errorf("introspection of a refresh token: %v", got)
+		t.Errorf("introspection of a refresh token = %v, want an active refresh_token", got)
 	}
 	inactive := object{"active": false}
 	if got := introspect("x"); !cmp.Equal(got, inactive) {
-		t.Errorf("introspection of nothing: %v", got)
+		t.Errorf("introspection of an invalid token = %v, want inactive", got)
 	}
 	wantOAuthError(a.Post("/oauth2/introspect", form("token", p.Access)), "invalid_client")
 	wantOAuthError(a.Bearer(p.Access).Post("/oauth2/introspect", form("token", p.Access)), "invalid_client")
@@ -329,12 +330,12 @@ func TestClientCredentialsIntrospectionAndRevocation(t *testing.T) {
 	a.revoke("nonsense").Want(200)
 	a.Post("/oauth2/revoke", form("token", p.Access, "token_type_hint", "access_token")).Want(200)
 	if got := introspect(p.Access); !cmp.Equal(got, inactive) {
-		t.Errorf("introspection of a revoked token: %v", got)
+		t.Errorf("introspection of a revoked token = %v, want inactive", got)
 	}
 	next := decodeTokens(a.refresh(p.Refresh))
 	a.revoke(next.Refresh).Want(200)
 	if got := introspect(next.Access); !cmp.Equal(got, inactive) {
-		t.Errorf("introspection of a token of a revoked session: %v", got)
+		t.Errorf("introspection of a token of a revoked session = %v, want inactive", got)
 	}
 	wantOAuthError(a.refresh(next.Refresh), "invalid_grant")
 }
@@ -345,26 +346,26 @@ func TestDiscoveryDocumentsAndKeySet(t *testing.T) {
 		oauth := a.Get("/.well-known/oauth-authorization-server").Want(200)
 		openID := a.Get("/.well-known/openid-configuration").Want(200)
 		if oauth.Body != openID.Body {
-			t.Error("the two documents differ")
+			t.Error("the OAuth and OpenID Connect discovery documents differ, want the same")
 		}
 		// This issuer has no path.
 		a.Get("/.well-known/oauth-authorization-server/auth").WantProblem(404, "issuer-unknown")
 		doc := decode[object](oauth)
 		for _, name := range []string{"issuer", "jwks_uri", "token_endpoint", "revocation_endpoint", "introspection_endpoint", "userinfo_endpoint"} {
 			if text, _ := doc[name].(string); !strings.HasPrefix(text, a.URL) {
-				t.Errorf("%s is %v", name, doc[name])
+				t.Errorf("%s = %v, want a URL under the issuer", name, doc[name])
 			}
 		}
 		keys := a.Get(strings.TrimPrefix(doc["jwks_uri"].(string), a.URL)).Want(200)
 		keys.WantHeader("Cache-Control", "public, max-age=60")
 		set := decode[struct{ Keys []map[string]string }](keys).Keys
 		if len(set) != 1 || set[0]["alg"] != alg || set[0]["d"] != "" {
-			t.Errorf("keys: %v", set)
+			t.Errorf("JWKS = %v, want one public key with the configured algorithm", set)
 		}
 		kid := created[map[string]string](a.clientOf("root").Post("/keys/rotate", nil))["kid"]
 		set = decode[struct{ Keys []map[string]string }](a.Get("/.well-known/jwks.json")).Keys
 		if len(set) != 2 || set[1]["kid"] != kid {
-			t.Errorf("keys after a rotation: %v", set)
+			t.Errorf("JWKS after a rotation = %v, want the old key and the new one", set)
 		}
 	}
 }
@@ -390,14 +391,14 @@ func TestForwardAuthInEachDialect(t *testing.T) {
 			allowed := a.Bearer(p.Access).Do(method, dialect.path, nil, dialect.headers...).Want(200)
 			for name, want := range map[string]string{"X-Auth-Request-User": "bo", "X-Auth-Request-Email": "bo@example.com", "X-Auth-Request-Groups": ""} {
 				if got, present := allowed.Header[name]; !present || len(got) != 1 || got[0] != want {
-					t.Errorf("%s %s: %s is %q", method, dialect.path, name, got)
+					t.Errorf("%s %s: %s = %q, want exactly bo's value", method, dialect.path, name, got)
 				}
 			}
 			anonymous := a.Do(method, dialect.path, nil, dialect.headers...).Want(401)
 			invalid := a.Bearer(p.Access+"x").Do(method, dialect.path, nil, dialect.headers...).Want(401)
 			if anonymous.Header.Get("X-Auth-Request-User")+invalid.Header.Get("X-Auth-Request-User") != "" ||
 				!strings.Contains(invalid.Header.Get("WWW-Authenticate"), "invalid_token") {
-				t.Errorf("%s %s: a denial says %v, and %v", method, dialect.path, anonymous.Header, invalid.Header)
+				t.Errorf("%s %s: the denials have the headers %v and %v, want no user, and invalid_token in the second", method, dialect.path, anonymous.Header, invalid.Header)
 			}
 		}
 	}
@@ -442,17 +443,17 @@ func TestLegacyMigrationOverHTTP(t *testing.T) {
 		Shadow map[string]int
 	}](root.Get("/migrate"))
 	if got.Stages["rooms"] != "legacy" || got.Tokens != count || got.Shadow["only_legacy"] != 1 {
-		t.Errorf("migration: %+v", got)
+		t.Errorf("GET /migrate = %+v, want the stage legacy, all tokens and one only_legacy result", got)
 	}
 
 	first := decodeTokens(a.exchangeLegacy("old-1"))
 	if again := decodeTokens(a.exchangeLegacy("old-1")); again.Refresh != first.Refresh || first.User != "bo" {
-		t.Errorf("exchange: %+v, then %+v", first, again)
+		t.Errorf("exchanging twice gave %+v and %+v, want the same session for bo", first, again)
 	}
 	wantOAuthError(a.exchangeLegacy("old-none"), "invalid_grant")
 	a.advance(2 * time.Minute)
 	if late := decodeTokens(a.exchangeLegacy("old-1")); late.Refresh != first.Refresh {
-		t.Error("whoever lost the answer, and comes back after minutes, gets another session")
+		t.Error("a retry of the exchange minutes later got a different session, want the same")
 	}
 	a.refresh(first.Refresh).Want(200)
 	wantOAuthError(a.exchangeLegacy("old-1"), "invalid_grant")

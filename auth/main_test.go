@@ -117,7 +117,7 @@ func (a *testServer) open() {
 		a.adjust(&config)
 	}
 	a.node = must(node.Open(ctx, config))
-	testwait.Eventually(a.T, "it is ready", func() bool { return a.node.Verifier().Ready() == nil })
+	testwait.Eventually(a.T, "the verifier is ready", func() bool { return a.node.Verifier().Ready() == nil })
 	server := must(serve.New(ctx, getenv(a.env), &a.logs, service(a.node, config, proxies)))
 	a.setHandler(servetest.Record(a.T, "auth", server))
 	a.stop = func() {
@@ -307,7 +307,7 @@ func TestInvalidSettingIsReportedWithoutSecrets(t *testing.T) {
 			_, _, err := configure(map[string]string{name: value})
 			text := fmt.Sprint(err)
 			if !strings.HasPrefix(text, name) || strings.Contains(text, "secret,") || strings.Contains(text, clientSecret) {
-				t.Errorf("%s=%q: error %v", name, value, err)
+				t.Errorf("%s=%q: got error %v, want one that starts with the name and has no secret", name, value, err)
 			}
 		}
 	}
@@ -315,7 +315,7 @@ func TestInvalidSettingIsReportedWithoutSecrets(t *testing.T) {
 		"CLIENTS": "a:" + clientSecret + ":x y,b:" + clientSecret + ":", "ISSUER": "https://dongne.example/auth/"})
 	if err != nil || c.Hasher.Pepper != "new" || len(c.Hasher.Peppers) != 2 || len(c.Clients) != 2 ||
 		c.Issuer != "https://dongne.example/auth" {
-		t.Errorf("configuration %+v, %v", c, err)
+		t.Errorf("configure with valid settings = %+v, %v; want two peppers, two clients and the trimmed issuer", c, err)
 	}
 }
 
@@ -328,7 +328,7 @@ func TestFailedWriteReportsCause(t *testing.T) {
 		err := api.Problem(errors.Join(node.ErrCredentials,
 			&sharedlog.Error{Outcome: sharedlog.NotApplied, Err: cause}))
 		if !strings.HasPrefix(err.Error(), want) {
-			t.Errorf("%v becomes %v", cause, err)
+			t.Errorf("Problem(%v) = %v, want the status and detail in the table", cause, err)
 		}
 	}
 }

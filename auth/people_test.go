@@ -86,7 +86,7 @@ func TestAddressesStayPrivate(t *testing.T) {
 		a.Post("/signup", object{"login": login, "name": login, "password": testPassword}).Want(202)
 		id := a.logIn(login).User
 		if !strings.HasPrefix(id, realm.GeneratedIDPrefix) {
-			t.Errorf("the login %s has the ID %s", login, id)
+			t.Errorf("the login %s has the ID %s, want a generated one", login, id)
 		}
 		wantPeople(a.clientOf("bo"), "ids="+id, people.Person{ID: id})
 		wantPeople(shop, "ids="+url.QueryEscape(login))
@@ -188,7 +188,7 @@ func TestPeopleEvents(t *testing.T) {
 	stream = a.Bearer(token).Stream("/people/events")
 	a.revoke(token).Want(200)
 	if last := nextEvent(stream); last.Name != "bye" {
-		t.Errorf("after the token was revoked, the stream has %+v", last)
+		t.Errorf("after the token was revoked, the stream has %+v, want bye", last)
 	}
 }
 
@@ -212,7 +212,7 @@ func TestPeopleEventsAfterRestore(t *testing.T) {
 		t.Helper()
 		stream := shop.Stream("/people/events", "Last-Event-ID", position)
 		if got := stream.Next(); got.Name != "reset" || got.ID == "" {
-			t.Errorf("after %q, the stream starts with %+v", position, got)
+			t.Errorf("after %q, the stream starts with %+v, want a reset with an ID", position, got)
 		}
 		return stream
 	}

@@ -33,7 +33,7 @@ func (a *testServer) visitProvider(returnPath string) object {
 	callback := redirectTarget(a.Get(login.URL))
 	page := redirectTarget(a.Get(callback.String()))
 	if !strings.HasPrefix(page.String(), a.URL+returnPath+"#") {
-		a.T.Errorf("the browser returns to %s", page)
+		a.T.Errorf("the browser returns to %s, want the requested page", page)
 	}
 	return object{"challenge": login.Secret, "code": must(url.ParseQuery(page.Fragment)).Get("code")}
 }
@@ -179,7 +179,7 @@ func TestAuthAsProvider(t *testing.T) {
 	_, query, _ := strings.Cut(login.URL, "?")
 	callback := upstream.browserOf("bo").submitDialog("/consent", query, "yes")
 	if callback == nil || !strings.HasPrefix(callback.String(), a.URL+"/login/callback?") {
-		t.Fatalf("the browser is redirected to %v", callback)
+		t.Fatalf("the browser is redirected to %v, want the callback", callback)
 	}
 	page := a.browser().open(callback.RequestURI())
 	proof := object{"challenge": login.Secret, "code": must(url.ParseQuery(page.Fragment)).Get("code")}

@@ -25,13 +25,13 @@ func TestForgottenPassword(t *testing.T) {
 	root, before := a.clientOf("root"), a.logIn("bo")
 	issued := createResetCode(root, "bo")
 	if remaining := issued.Expires.Sub(a.now()); issued.Login != "bo" || issued.Email != "bo@example.com" || remaining <= 0 || remaining > time.Hour {
-		t.Errorf("a code for bo: %+v", issued)
+		t.Errorf("reset code = %+v, want bo's login and address, and an expiry within an hour", issued)
 	}
 
 	wrong := a.reset("bo", "x4k7-0m2p-9tqw-3bnd", otherPassword).WantProblem(401, "reset-code-wrong")
 	if unknown := a.reset("nobody", issued.Code, otherPassword).WantProblem(401,
 		"reset-code-wrong"); problemOf(unknown) != problemOf(wrong) {
-		t.Errorf("a wrong code is answered %s, an unknown login %s", wrong.Body, unknown.Body)
+		t.Errorf("a wrong code got %s and an unknown login %s, want the same problem", wrong.Body, unknown.Body)
 	}
 	a.reset("bo", issued.Code, "short").WantProblem(400, "password-short")
 	a.reset("bo", issued.Code, otherPassword).Want(204)
@@ -75,7 +75,7 @@ func TestResetScopeIsLimitedToOrdinaryUsers(t *testing.T) {
 	a.signUp("minji@example.com").Want(202)
 	issued := createResetCode(mailer, "Minji@example.com%20")
 	if issued.Email != "minji@example.com" || strings.Count(issued.Code, "-") != 3 {
-		t.Errorf("a code for a login that is an address: %+v", issued)
+		t.Errorf("reset code = %+v, want the login as the e-mail address and a code in four groups", issued)
 	}
 	for login, body := range map[string]object{"ana": {"remove_second_factor": true}, "root": {}} {
 		mailer.Post("/users/"+login+"/reset-code", body).WantProblem(403, "scope-missing")

@@ -29,7 +29,7 @@ func TestRefreshScope(t *testing.T) {
 		}
 		a.Bearer(narrow.Access).Get("/users").WantProblem(403, "scope-missing")
 		if full := decodeTokens(a.refreshAs(test.client, narrow.Refresh, "")); full.Scope != "admin pay:write" {
-			t.Errorf("%s: the next refresh has the scope %q", test.name, full.Scope)
+			t.Errorf("%s: the next refresh has the scope %q, want the full scope again", test.name, full.Scope)
 		}
 	}
 	wantOAuthError(a.refreshAs("board", b.appTokens("board", "openid").Refresh, "admin"), "invalid_scope")
@@ -60,7 +60,7 @@ func TestRefreshRepeatsRequestedScope(t *testing.T) {
 		first := b.appTokens(test.client, test.requested)
 		next := decodeTokens(a.refreshAs(test.client, first.Refresh, test.requested))
 		if first.Scope != test.granted || next.Scope != test.granted {
-			t.Errorf("%+v: scope %q, and %q after the refresh", test, first.Scope, next.Scope)
+			t.Errorf("%+v: scope %q, and %q after the refresh; want the granted scope both times", test, first.Scope, next.Scope)
 		}
 	}
 }

@@ -67,12 +67,12 @@ func TestStored(t *testing.T) {
 		secrets := record.Secrets
 		a.wantRejected(secrets["revoked"])
 		if again := decodeTokens(a.refresh(secrets["lost"])); again.Refresh != secrets["successor"] {
-			t.Error("a retry gets another successor than before")
+			t.Error("a retry got a different successor than in the earlier version")
 		}
 		next := decodeTokens(a.refresh(secrets["current"]))
 		a.advance(time.Hour)
 		if again := decodeTokens(a.refresh(secrets["current"])); again.Refresh != next.Refresh {
-			t.Error("a late retry gets another successor")
+			t.Error("a late retry got a different successor, want the same")
 		}
 		wantOAuthError(a.refresh(secrets["older"]), "invalid_grant")
 		wantOAuthError(a.refresh(next.Refresh), "invalid_grant")

@@ -148,7 +148,7 @@ func TestEmptyDiskRecoversFromSharedSnapshot(t *testing.T) {
 	p.Kill()
 	var slot uint64
 	if _, err := fmt.Sscanf(names[0], "head/%d-", &slot); err != nil || slot < 2 {
-		t.Fatal(names, err)
+		t.Fatalf("snapshot names = %q (%v), want one of slot 2 or later", names, err)
 	}
 	if err := must(cluster.Log("dongne/auth/realm")).Trim(t.Context(), slot); err != nil {
 		t.Fatal(err)

@@ -55,7 +55,7 @@ func TestUpstreamToken(t *testing.T) {
 	slot := a.lastSlot()
 	got := decodeTokens(a.exchange(login.Access))
 	if got.Refresh != "" || got.Expires < 179 || got.Expires > 180 || a.lastSlot() != slot {
-		t.Errorf("response %+v; the log grew by %d slots", got, a.lastSlot()-slot)
+		t.Errorf("exchange = %+v and wrote %d slots, want the remaining 180 s, no refresh token and no slot", got, a.lastSlot()-slot)
 	}
 	want := claimsOf(login.Access)
 	want["act"] = object{"sub": "dongne/upstream"}
@@ -69,7 +69,7 @@ func TestUpstreamToken(t *testing.T) {
 
 	narrowed := claimsOf(decodeTokens(a.exchange(login.Access, "scope", "pay:write")).Access)
 	if narrowed["scope"] != "pay:write" || !cmp.Equal(narrowed["groups"], []any{"pay:write"}) {
-		t.Errorf("with a narrower scope the claims are %v", narrowed)
+		t.Errorf("with a narrower scope the claims are %v, want only pay:write", narrowed)
 	}
 	wantOAuthError(a.exchange(login.Access, "scope", "logs:read"), "invalid_scope")
 	wantOAuthError(a.exchange(login.Access, "subject_token_type", "jwt"), "invalid_request")
