@@ -51,8 +51,8 @@ type Challenge struct {
 
 // SendCode sends a code to an e-mail address or a phone number. The argument user is the user who
 // wants to add the address, or "" for a login. If the address is unknown and may not sign up, nothing
-// is sent, but the result and its timing are the same. SendCode fails with a *password.Weak for an
-// invalid address, a *Throttled or an error of the log.
+// is sent, but the result and its timing are the same. SendCode fails with a *password.WeakError for an
+// invalid address, a *ThrottledError or an error of the log.
 func (n *Node) SendCode(
 	ctx context.Context, address, user, invitation string, from Requester,
 ) (Challenge, error) {
@@ -97,7 +97,7 @@ func (n *Node) newCode() string {
 	return fmt.Sprintf("%0*d", codeDigits, must(rand.Int(n.config.Rand, big.NewInt(1_000_000))))
 }
 
-// admitCode counts a request for a code. It returns a *Throttled if there were too many.
+// admitCode counts a request for a code. It returns a *ThrottledError if there were too many.
 func (n *Node) admitCode(key string, from Requester) error {
 	n.throttleMu.Lock()
 	defer n.throttleMu.Unlock()
@@ -144,7 +144,7 @@ func (req *CodeLogin) proof() realm.Proof {
 
 // LogInByCode opens a session for the user whose identity the code verifies, and creates the user if
 // they are new. It fails with ErrCode, ErrAddressInUse, ErrFactorNeeded, ErrFactor, ErrSignUp, a
-// *Refused, a *Throttled or an error of the log.
+// *RejectedError, a *ThrottledError or an error of the log.
 func (n *Node) LogInByCode(ctx context.Context, req CodeLogin, from Requester) (Pair, error) {
 	attempt, err := n.startAttempt("code "+from.IP(), from)
 	if err != nil {

@@ -48,7 +48,7 @@ func (n *Node) addRecovery(ctx context.Context, req realm.AddReset, to realm.Ide
 }
 
 // RemoveClient removes a registered client, and revokes its sessions and the users' consents. It
-// returns a *Refused if the client is not registered.
+// returns a *RejectedError if the client is not registered.
 func (n *Node) RemoveClient(ctx context.Context, remove realm.RemoveClient) error {
 	_, err := n.Do(ctx, &realm.RevokeClient{RemoveClient: remove})
 	if !errors.Is(err, ErrUnconfirmed) {

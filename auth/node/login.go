@@ -21,8 +21,8 @@ var (
 	ErrFactor = errors.New("the two-factor code is wrong or was already used")
 )
 
-// normalizeLogin is like realm.NormalLogin, but first trims the space that phones add after a word. The
-// error is a *password.Weak.
+// normalizeLogin is like realm.NormalizeLogin, but first trims the space that phones add after a word. The
+// error is a *password.WeakError.
 func normalizeLogin(typed string) (string, error) {
 	login, err := realm.NormalizeLogin(strings.TrimSpace(typed))
 	if err != nil {
@@ -51,7 +51,7 @@ type SignUp struct {
 
 // SignUp creates a user and sends a code to their e-mail address, unless the login is taken. Both
 // cases return nil. If the login is private, they also take the same time and send the same message.
-// It fails for an invalid field, with a *Throttled, or with an error of the log.
+// It fails for an invalid field, with a *ThrottledError, or with an error of the log.
 func (n *Node) SignUp(ctx context.Context, req SignUp, from Requester) error {
 	if err := n.maySignUp(""); err != nil {
 		return err

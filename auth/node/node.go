@@ -321,7 +321,7 @@ func (n *Node) propose(ctx context.Context, req realm.Request) (realm.Result, er
 	return result, err
 }
 
-// Do is like propose, but returns a *Refused if the realm rejects the request.
+// Do is like propose, but returns a *RejectedError if the realm rejects the request.
 func (n *Node) Do(ctx context.Context, req realm.Request) (realm.Result, error) {
 	result, err := n.propose(ctx, req)
 	if err == nil && !result.Code.OK() {

@@ -157,7 +157,7 @@ func (s *testNode) events(kind string) (all []realm.Event) {
 	return all
 }
 
-// attemptsUntilThrottled calls try until it returns a *Throttled, and returns how many calls did not.
+// attemptsUntilThrottled calls try until it returns a *ThrottledError, and returns how many calls did not.
 func attemptsUntilThrottled(t *testing.T, attempt func(i int) error) int {
 	t.Helper()
 	for i := range 200 {

@@ -25,7 +25,7 @@ func (n *Node) IsAppOrigin(ctx context.Context, origin string) (bool, error) {
 	return found, err
 }
 
-// hasOrigin reports whether one of an app's redirect URIs has an origin. As in [Redirects], a public
+// hasOrigin reports whether one of an app's redirect URIs has an origin. As in [AllowsRedirect], a public
 // client's loopback URI matches any port.
 func hasOrigin(app *realm.Client, origin string) bool {
 	loopback := ""

@@ -35,7 +35,7 @@ type Lookup struct {
 	WithStatus bool // the caller may see the status of every account
 }
 
-// People returns the public profiles that a lookup finds. It fails with *Throttled if the caller has
+// People returns the public profiles that a lookup finds. It fails with *ThrottledError if the caller has
 // exceeded the rate limit.
 func (n *Node) People(ctx context.Context, req Lookup) ([]people.Person, error) {
 	if err := n.CatchUp(ctx); err != nil {

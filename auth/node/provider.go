@@ -42,7 +42,7 @@ type pendingLogin struct {
 }
 
 // StartSocialLogin starts a login at the provider with this ID. The page must be a result of
-// ParseReturnPage. It fails with ErrNoProvider, ErrProvider, a *Throttled or an error of the log.
+// ParseReturnPage. It fails with ErrNoProvider, ErrProvider, a *ThrottledError or an error of the log.
 func (n *Node) StartSocialLogin(
 	ctx context.Context, id string, page ReturnPage, from Requester,
 ) (SocialLogin, error) {

@@ -17,7 +17,7 @@ var ErrReset = errors.New(
 
 // SendResetCode sends a reset code to the verified address that was typed, or to the primary address of
 // the user whose login was typed. Neither its result nor its timing shows whether it sent one. It
-// fails with a *Throttled or an error of the log.
+// fails with a *ThrottledError or an error of the log.
 func (n *Node) SendResetCode(ctx context.Context, typed string, from Requester) error {
 	if err := n.admitCode("forgotten "+n.loginOf(typed), from); err != nil {
 		return err
@@ -68,7 +68,7 @@ type AddReset struct {
 }
 
 // AddReset returns a new reset code and its expiry. It fails with ErrFactorNeeded or ErrFactor for
-// the administrator's second factor, a *Throttled, a *Refused or an error of the log.
+// the administrator's second factor, a *ThrottledError, a *RejectedError or an error of the log.
 func (n *Node) AddReset(ctx context.Context, req AddReset, from Requester) (code string, until time.Time, err error) {
 	if err := n.CatchUp(ctx); err != nil {
 		return "", until, err
@@ -125,7 +125,7 @@ type ResetPassword struct {
 }
 
 // ResetPassword sets a new password, revokes the user's sessions, and removes their recent login
-// methods. It fails with a *password.Weak, ErrReset, a *Throttled, password.ErrBusy or an error of the
+// methods. It fails with a *password.WeakError, ErrReset, a *ThrottledError, password.ErrBusy or an error of the
 // log. To hide which users exist, it always costs one hash and one log entry, and requires a password
 // that is long enough without a second factor.
 func (n *Node) ResetPassword(ctx context.Context, req ResetPassword, from Requester) error {

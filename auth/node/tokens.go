@@ -210,7 +210,7 @@ func (n *Node) Exchange(ctx context.Context, text string, from Requester) (Pair,
 	return n.successorTokens(result, text, refresh, nil)
 }
 
-// IgnoreRefusal returns nil if err is a *Refused with one of the codes, and otherwise err.
+// IgnoreRefusal returns nil if err is a *RejectedError with one of the codes, and otherwise err.
 func IgnoreRefusal(err error, codes ...realm.Code) error {
 	if refused, ok := errors.AsType[*RejectedError](err); ok && slices.Contains(codes, refused.Code) {
 		return nil

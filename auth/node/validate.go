@@ -35,7 +35,7 @@ func checkName(name string) error {
 }
 
 // checkEmail rejects an e-mail address unless it is empty, or is local@domain in visible ASCII that
-// needs no quotes. An address that receives a code must also pass realm.ReadAddress.
+// needs no quotes. An address that receives a code must also pass realm.ParseAddress.
 func checkEmail(email string) error {
 	local, domain, hasAt := strings.Cut(email, "@")
 	isForbidden := func(c rune) bool { return c <= ' ' || c >= 0x7f || strings.ContainsRune(`"(),:;<>@[\]`, c) }
