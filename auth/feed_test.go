@@ -208,7 +208,7 @@ func TestKeyRotationUnderLoad(t *testing.T) {
 				}
 				r := a.refresh(p.Refresh)
 				if r.Status != 200 {
-					t.Error(r)
+					t.Errorf("refresh: %v, want status 200", r)
 					return
 				}
 				p = decodeTokens(r)

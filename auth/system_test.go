@@ -56,7 +56,7 @@ func (c *sessionChain) step(a *testServer) {
 	case !c.ending && r.Status == 200 && decodeTokens(r).Session == c.last().Session:
 		c.received = append(c.received, decodeTokens(r))
 	default:
-		a.T.Error(r)
+		a.T.Errorf("%v; want a successful refresh or logout, or an unknown outcome", r)
 		c.ended = true
 	}
 }

@@ -218,7 +218,8 @@ func ParseServer(text string) (*Server, error) {
 	if s.host == "" || u.Scheme != "smtp" && u.Scheme != "smtps" {
 		return nil, errors.New("must start with smtp:// or smtps:// and have a host")
 	}
-	if s.from, err = mail.ParseAddress(cmp.Or(u.Query().Get("from"), s.user)); err != nil {
+	s.from, err = mail.ParseAddress(cmp.Or(u.Query().Get("from"), s.user))
+	if err != nil {
 		return nil, errors.New("?from= must be a valid e-mail address")
 	}
 	return s, nil

@@ -43,8 +43,8 @@ func (s *Server) send(ctx context.Context, id string, m Message, now time.Time, 
 	}
 	var response *textproto.Error
 	if errors.As(err, &response) && response.Code >= 500 {
-		return permanentError{fmt.Errorf("the mail server responded with code %d",
-			response.Code)} // omit the reply's text, which may contain the address
+		// Omit the reply's text, which may contain the address.
+		return permanentError{fmt.Errorf("the mail server responded with code %d", response.Code)}
 	}
 	if err == nil {
 		_ = client.Quit() // the server has accepted the mail, so an error does not matter

@@ -126,7 +126,8 @@ func (n *Node) AcceptInvitation(ctx context.Context, code string, req SignUp, fr
 	}
 	accept := &realm.AcceptInvite{Code: password.HashCode(code), SignUp: realm.SignUp{User: n.userID(login),
 		Login: login, Name: req.Name, Email: req.Email, Address: from.IP()}}
-	if accept.Password, err = n.workers.Hash(ctx, req.Password); err != nil {
+	accept.Password, err = n.workers.Hash(ctx, req.Password)
+	if err != nil {
 		return "", err
 	}
 	result, err := n.Do(ctx, accept)

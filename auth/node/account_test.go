@@ -19,7 +19,7 @@ func TestDeleteAccountReauthenticatesAndErasesData(t *testing.T) {
 	wantError(t, "with a wrong password", s.DeleteAccount(t.Context(), ana, otherPassword, fromSession(old)), ErrCredentials)
 	wantError(t, "after a recent login", s.DeleteAccount(t.Context(), ana, "", fromSession(s.logIn(ana))), nil)
 	wantError(t, "refresh after the deletion", s.tryRefresh(old.Refresh), ErrGrant)
-	wantError(t, "bo, with his password", s.DeleteAccount(t.Context(), "bo", testPassword, fromIP(1)), nil)
+	wantError(t, "another user, with the password", s.DeleteAccount(t.Context(), "bo", testPassword, fromIP(1)), nil)
 
 	s.restart()
 	s.logIn("root") // writes another slot, so that a second snapshot is due

@@ -76,7 +76,8 @@ func (n *Node) AddReset(ctx context.Context, req AddReset, from Requester) (code
 	by := n.User(req.By) // zero for a service
 	add := realm.AddReset{User: req.User, RemoveTOTP: req.RemoveFactor, Checked: by.Version, By: req.By,
 		Address: from.IP()}
-	if add.Step, add.Recovery, err = n.confirmFactor(ctx, &by, req.Code, from); err != nil {
+	add.Step, add.Recovery, err = n.confirmFactor(ctx, &by, req.Code, from)
+	if err != nil {
 		return "", until, err
 	}
 	var to realm.Identity
@@ -149,7 +150,8 @@ func (n *Node) ResetPassword(ctx context.Context, req ResetPassword, from Reques
 		return err
 	}
 	defer attempt.release()
-	if reset.Password, err = n.workers.Hash(ctx, req.NewPassword); err != nil {
+	reset.Password, err = n.workers.Hash(ctx, req.NewPassword)
+	if err != nil {
 		attempt.failIfCanceled(ctx)
 		return err
 	}

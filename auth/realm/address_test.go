@@ -27,7 +27,7 @@ func TestParseAddress(t *testing.T) {
 		"min.ji+market@mail.co.kr":     "mailto:min.ji+market@mail.co.kr",
 	} {
 		if got, err := ParseAddress(typed, "82"); err != nil || got != want || !got.valid() {
-			t.Errorf("ReadAddress(%q) = %q, %v, want %q", typed, got, err, want)
+			t.Errorf("ParseAddress(%q) = %q, %v, want %q", typed, got, err, want)
 		}
 	}
 	for _, typed := range []string{"", " ", "minji", "@", "minji@", "@example.com", "minji@example", "minji@example..com", "minji@-a.com",

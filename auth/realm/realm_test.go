@@ -305,7 +305,7 @@ func TestNormalizeLogin(t *testing.T) {
 	for login, want := range map[string]string{"Ana": "ana", "a.b-c_d+e@F9": "a.b-c_d+e@f9",
 		strings.Repeat("A", MaxLoginBytes): strings.Repeat("a", MaxLoginBytes)} {
 		if got, err := NormalizeLogin(login); err != nil || got != want {
-			t.Errorf("NormalLogin(%q) = %q, %v, want %q", login, got, err, want)
+			t.Errorf("NormalizeLogin(%q) = %q, %v, want %q", login, got, err, want)
 		}
 	}
 	for _, login := range []string{"", "a b", "\u212Ab", "аna", "a\n", "동네", strings.Repeat("a", MaxLoginBytes+1)} {

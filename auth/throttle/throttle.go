@@ -222,7 +222,8 @@ type keys struct{ user, address, pair key }
 
 func keysOf(user string, address netip.Addr) keys {
 	var k keys
-	if address = address.Unmap(); address.Is4() {
+	address = address.Unmap()
+	if address.Is4() {
 		ipv4 := address.As4()
 		k.address[0] = 4
 		copy(k.address[1:], ipv4[:])
