@@ -155,9 +155,9 @@ func (s *Sender) sendOnce(id string, m Message) error {
 	case s.config.Webhook != "":
 		return s.postToWebhook(ctx, id, m)
 	case s.config.Log:
-		// Development scripts find their login codes by this message, so do not reword it.
-		s.config.Logger.Info("nothing sends messages (MAIL, MESSAGES_URL), so this one is here",
-			"to", m.To, "subject", m.Subject, "code", m.Code, "link", m.Link)
+		// Scripts find this line by the attribute event, which docs/auth.md documents.
+		s.config.Logger.Info("no sender is configured; logging the code instead",
+			"event", "message-logged", "to", m.To, "subject", m.Subject, "code", m.Code, "link", m.Link)
 		return nil
 	}
 	return permanentError{fmt.Errorf("no sender is configured for %s", m.Channel)}

@@ -115,6 +115,19 @@ func TestWebhookGetsSignedMessageWithRetries(t *testing.T) {
 	}
 }
 
+// Scripts select the line by its attribute event, so the attributes must not change.
+func TestLoggedMessageHasStableAttributes(t *testing.T) {
+	var log bytes.Buffer
+	s := newTestSender(Config{Log: true, Logger: slog.New(slog.NewJSONHandler(&log, nil))})
+	s.Send(message)
+	s.Close()
+	for _, want := range []string{`"event":"message-logged"`, `"to":"minji@example.com"`, `"code":"042137"`} {
+		if !strings.Contains(log.String(), want) {
+			t.Errorf("Send logged %s, want the attribute %s", &log, want)
+		}
+	}
+}
+
 func TestSupports(t *testing.T) {
 	server := &Server{}
 	for _, c := range []struct {
