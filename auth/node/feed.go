@@ -92,7 +92,7 @@ type StatusDelta struct {
 	Alive    <-chan struct{}     // as in RevocationDelta
 }
 
-// StatusDelta returns the changes of account status after a position.
+// StatusChangesAfter returns the changes of account status after a position.
 func (n *Node) StatusChangesAfter(after realm.AuditPosition) (delta StatusDelta) {
 	n.feed.mu.Lock()
 	delta.Alive, delta.More = n.feed.alive, n.feed.audited // before the read, so that nothing is missed

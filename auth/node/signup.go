@@ -54,7 +54,7 @@ func (n *Node) userID(login string) string {
 
 // newUserID returns a random user ID that sorts by time.
 func (n *Node) newUserID() string {
-	var id [12]byte
+	var id [12]byte // a timestamp of 6 bytes, and 6 random bytes
 	binary.BigEndian.PutUint64(id[:], uint64(n.config.Now().UnixMilli())<<16)
 	n.random(id[6:])
 	encoding := base32.HexEncoding.WithPadding(base32.NoPadding)

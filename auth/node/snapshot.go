@@ -25,6 +25,7 @@ func (n *Node) snapshotPolicy() live.Snapshots {
 		n.Read(func(s *realm.State) { _, count, _ = s.Deletions(math.MaxUint64) })
 		return count
 	}
+	// pendingSnapshots counts the snapshots that are still needed to erase the last deleted user.
 	deleted, pendingSnapshots := countDeleted(), 0
 	if deleted > 0 {
 		pendingSnapshots = 1 // the previous process may have stopped before the second snapshot

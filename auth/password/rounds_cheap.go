@@ -2,6 +2,7 @@
 
 package password
 
-// DefaultRounds protects nothing with the tag cheaphash, which is for tests that log in to a built auth. Beside a dozen busy programs a
-// worker, with its low priority, needs longer for 600,000 rounds than the gateway waits.
+// DefaultRounds is insecurely low with the build tag cheaphash, which is only for tests that log in
+// to a built auth. On a busy machine, a low-priority worker can take longer for 600,000 rounds than
+// the gateway's timeout.
 const DefaultRounds = 10

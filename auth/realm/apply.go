@@ -148,6 +148,7 @@ func (req *SetGroups) apply(s *State) Result {
 	}
 	u.Groups = req.Groups
 	u.reset = nil // its creator may have no right to reset a user with these groups
+	// List as many groups in the audit event as fit.
 	detail := ""
 	for _, g := range req.Groups {
 		if len(detail)+1+len(g) > MaxDetailBytes {
@@ -227,6 +228,7 @@ func (req *AddKey) apply(s *State) Result {
 	}
 	k := Key{ID: req.ID, Alg: req.Alg, Public: req.Public, Sealed: req.Sealed, Published: s.now, Signs: s.now}
 	if n := len(*keys); n > 0 {
+		// Start signing once verifiers have the key, but not before the previous key does.
 		k.Signs = max(s.now+req.Cache, (*keys)[n-1].Signs)
 		(*keys)[n-1].Retires = k.predecessorRetirement()
 	}
@@ -246,7 +248,7 @@ func (req *ImportLegacy) apply(s *State) Result {
 	for _, row := range req.Tokens {
 		l := s.legacy[row.Hash]
 		switch {
-		case l != nil:
+		case l != nil: // a repeated import can only revoke or extend the token
 			l.Revoked = l.Revoked || row.Revoked
 			if s.isLegacyRevoked(l) || l.User == row.User {
 				s.extendLegacy(l, row.Expires)
@@ -329,6 +331,7 @@ func (req *ExchangeLegacy) apply(s *State) Result {
 		return resultOf(LegacyUnknown)
 	}
 	code := s.checkExchange(l)
+	// A repeated exchange succeeds only as a retry, before the session has been refreshed.
 	if sess := s.sessions[l.Session]; code == LegacyExchanged && sess != nil && sess.Ended == 0 && sess.Generation == 1 {
 		switch {
 		case sess.Current == req.Token:

@@ -60,7 +60,8 @@ func (s *State) rewindClock(now int64) {
 	for _, c := range s.grants {
 		clamp(GrantLife, &c.Expires)
 	}
-	s.revocations, s.events = slices.Clone(s.revocations), slices.Clone(s.events) // readers may have the old ones
+	// Modify copies, because readers may still hold the old slices.
+	s.revocations, s.events = slices.Clone(s.revocations), slices.Clone(s.events)
 	for i := range s.revocations {
 		clamp(MaxRevokedTokenLife+Skew, &s.revocations[i].Expires)
 	}

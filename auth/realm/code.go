@@ -107,14 +107,15 @@ func (req *AddCode) apply(s *State) Result {
 	}
 	existing := s.codes[req.ID]
 	switch {
+	// A placeholder must not have an identity, and a real code must have one.
 	case req.ID == Hash{} || req.Identity.valid() == isPlaceholder || isPlaceholder && req.MustExist:
 		return resultOf(Invalid)
 	case existing != nil && existing.hash == req.Code && existing.identity == req.Identity:
 		return resultOf(Same)
 	case existing != nil && existing.hash != Hash{}, existing == nil && req.MustExist:
-		return resultOf(CodeUnknown)
+		return resultOf(CodeUnknown) // already completed, or the placeholder is gone
 	case existing != nil:
-		s.deleteCode(existing)
+		s.deleteCode(existing) // replace the placeholder
 	case len(s.codes) >= MaxCodes:
 		return resultOf(Full)
 	}

@@ -378,7 +378,7 @@ func TestTokenGenuine(t *testing.T) {
 			t.Errorf("Genuine = true after flipping bit %d, want false", bit)
 		}
 	}
-	// Made with another implementation of HMAC-SHA256.
+	// The expected token was computed with another implementation of HMAC-SHA256.
 	if want := "dr_AgAAAAAAAAAAAAAAAAAAAAAAAAMEAAAAAAAAAAAAAAAAAAAAGnccA_jOKXUOxtla89c3Rg"; token.String() != want {
 		t.Errorf("token is %v, want %s", token, want)
 	}

@@ -167,7 +167,7 @@ func (req *ChangeUser) apply(s *State) Result {
 		s.reserveLogin(u.Login, u.ID, until)
 		s.unreserveLogin(req.Login)
 		s.byLogin[req.Login] = u
-		u.reset = nil // the login may be an address, and the code may be in that mailbox
+		u.reset = nil // the old login may be the address that received the reset code
 	}
 	if req.Email != email {
 		s.enterEmail(u, req.Email, false)
@@ -225,7 +225,7 @@ func (s *State) rewindNames(clamp func(life time.Duration, times ...*int64)) {
 			clamp(MaxReservation, &r.until)
 		}
 	}
-	n.deletions = slices.Clone(n.deletions) // readers may have the old ones
+	n.deletions = slices.Clone(n.deletions) // readers may still hold the old slice
 	for i := range n.deletions {
 		clamp(0, &n.deletions[i].At)
 	}

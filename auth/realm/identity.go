@@ -151,7 +151,7 @@ func (req *RemoveIdentity) apply(s *State) Result {
 		return u.result(IdentityLast)
 	}
 	s.removeIdentity(u, req.Identity, req.By, req.Address)
-	u.reset = nil // its code may be in that mailbox
+	u.reset = nil // the reset code may have been sent to the removed address
 	return u.result(Done)
 }
 

@@ -141,7 +141,7 @@ func (s *State) indexMethods(u *user) {
 // enterEmail replaces the e-mail address that was entered last. If text is "", there is none.
 func (s *State) enterEmail(u *user, text string, byOperator bool) {
 	if text != u.Methods.EnteredEmail() {
-		u.reset = nil // its code may be in the old mailbox
+		u.reset = nil // the reset code may have been sent to the old address
 	}
 	s.setMethods(u, u.Methods.Verified(), Method{typed: text, byOperator: byOperator})
 }

@@ -373,6 +373,8 @@ func (m *model) refresh(req *Refresh) Result {
 	}
 	last := len(sess.tokens) - 1
 	tokenIndex := slices.IndexFunc(sess.tokens, func(token modelToken) bool { return token.hash == req.Token })
+	// The current token rotates, and the previous one may be a retry. Anything that falls out of the
+	// switch is a reuse.
 	switch {
 	case tokenIndex == last && req.Generation == uint32(last+1):
 		sess.tokens, sess.rotated = append(sess.tokens, modelToken{req.Next, req.Sealed}), append(sess.rotated, m.now)

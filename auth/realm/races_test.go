@@ -179,7 +179,7 @@ func (r *race) run() error {
 			return err
 		}
 		if r.rng.IntN(30) == 0 {
-			r.restart(node) // before it replies
+			r.restart(node) // crash after the commit, but before the reply
 		}
 		for _, a := range r.nodes[node].Responses() {
 			if a.Err != nil {
@@ -356,6 +356,7 @@ func hasLinearization(f sessionModel, remaining []*raceOp) bool {
 	}
 	for i, op := range remaining {
 		rest := slices.Concat(remaining[:i], remaining[i+1:])
+		// Skip op if another operation must come before it.
 		if slices.ContainsFunc(rest, func(other *raceOp) bool {
 			return other.result.At < op.result.At || !other.lost && other.doneAt < op.sentAt
 		}) {

@@ -225,14 +225,16 @@ func (req *Refresh) apply(s *State) Result {
 		return resultOf(Invalid)
 	case s.now >= sess.Expires || sess.Generation == math.MaxUint32:
 		return sess.result(SessionExpired)
+	// The current token is rotated. The package documentation explains the other cases.
 	case req.Generation == sess.Generation && req.Token == sess.Current:
 		return s.rotate(sess, req)
 	case req.Generation == sess.Generation-1 && req.Token == sess.Previous && req.Next == sess.Current:
 		return s.sessionResult(Done, sess) // a retry
 	case req.Generation == sess.Generation-1 && req.Token == sess.Previous && s.inGrace(sess):
 		sess.Used = s.now
-		return s.sessionResult(Same, sess)
+		return s.sessionResult(Same, sess) // a retry with another successor gets the stored one
 	case req.Generation == sess.Generation-1 && req.Token == sess.Previous, req.Generation < sess.Generation-1:
+		// An old token was reused, so it may have been stolen.
 		s.addEvent(Event{Kind: EventReuse, User: sess.User, Session: sess.ID, Address: req.Address,
 			Detail: "generation " + strconv.FormatUint(uint64(req.Generation), 10)})
 		s.revokeSession(sess, endedByReuse, "", req.Address)

@@ -220,6 +220,7 @@ type key [16]byte
 
 type keys struct{ user, address, pair key }
 
+// keysOf returns the keys of the counters for a user, an address, and their pair.
 func keysOf(user string, address netip.Addr) keys {
 	var k keys
 	address = address.Unmap()
