@@ -120,49 +120,49 @@ type LogIn struct {
 
 // checkAndLogIn checks the credentials for the first of several identical concurrent logins. It also returns
 // the request that opened the session, so that the others can open theirs without another check.
-func (n *Node) checkAndLogIn(ctx context.Context, req LogIn, from Requester) (p Pair, request realm.LogIn, err error) {
+func (n *Node) checkAndLogIn(ctx context.Context, req LogIn, from Requester) (p Pair, command realm.LogIn, err error) {
 	login := n.loginOf(req.Login)
 	attempt, err := n.startAttempt(login, from)
 	if err != nil {
-		return p, request, err
+		return p, command, err
 	}
 	defer attempt.release()
 	u, valid, err := n.verifyPassword(ctx, login, req.Password)
 	if err != nil {
 		attempt.failIfCanceled(ctx)
-		return p, request, err
+		return p, command, err
 	}
 	if !valid {
-		return p, request, n.rejectLogIn(ctx, attempt, u.ID, "password", ErrCredentials)
+		return p, command, n.rejectLogIn(ctx, attempt, u.ID, "password", ErrCredentials)
 	}
-	request = realm.LogIn{User: u.ID, Checked: u.Version}
-	request.Step, request.Recovery, err = n.verifySecondFactor(&u, req.Code)
+	command = realm.LogIn{User: u.ID, Checked: u.Version}
+	command.Step, command.Recovery, err = n.verifySecondFactor(&u, req.Code)
 	if errors.Is(err, ErrFactor) {
-		return p, request, n.rejectLogIn(ctx, attempt, u.ID, "second factor", err)
+		return p, command, n.rejectLogIn(ctx, attempt, u.ID, "second factor", err)
 	}
 	if err != nil {
-		return p, request, err
+		return p, command, err
 	}
 	if n.workers.NeedsRehash(u.Password) {
-		request.Rehash, err = n.workers.Hash(ctx, req.Password)
+		command.Rehash, err = n.workers.Hash(ctx, req.Password)
 		if err != nil {
-			return p, request, err
+			return p, command, err
 		}
 	}
-	p, err = n.openSession(ctx, request, from)
+	p, err = n.openSession(ctx, command, from)
 	if errors.Is(err, ErrFactor) || errors.Is(err, ErrCredentials) {
 		attempt.failed()
 	} else if err == nil {
 		attempt.succeeded()
 	}
-	return p, request, err
+	return p, command, err
 }
 
 // openSession opens a session for a user whose credentials have been checked.
-func (n *Node) openSession(ctx context.Context, request realm.LogIn, from Requester) (Pair, error) {
+func (n *Node) openSession(ctx context.Context, command realm.LogIn, from Requester) (Pair, error) {
 	var refresh realm.Token
-	request.SessionParams, refresh = n.newSessionParams("", n.User(request.User).Groups, from)
-	result, err := n.propose(ctx, &request)
+	command.SessionParams, refresh = n.newSessionParams("", n.User(command.User).Groups, from)
+	result, err := n.propose(ctx, &command)
 	switch {
 	case err != nil:
 		return Pair{}, err

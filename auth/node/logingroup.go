@@ -21,7 +21,7 @@ type loginGroup struct {
 // A sharedLogin holds the result of the first of several identical logins.
 type sharedLogin struct {
 	done    chan struct{} // closed when request and err are set
-	request realm.LogIn
+	command realm.LogIn
 	err     error
 }
 
@@ -58,7 +58,7 @@ func (n *Node) LogIn(ctx context.Context, req LogIn, from Requester) (Pair, erro
 		if first {
 			defer n.logins.finish(key, shared)
 			var p Pair
-			p, shared.request, shared.err = n.checkAndLogIn(ctx, req, from)
+			p, shared.command, shared.err = n.checkAndLogIn(ctx, req, from)
 			return p, shared.err
 		}
 		select {
@@ -68,7 +68,7 @@ func (n *Node) LogIn(ctx context.Context, req LogIn, from Requester) (Pair, erro
 		}
 		switch {
 		case shared.err == nil:
-			return n.openSession(ctx, shared.request, from)
+			return n.openSession(ctx, shared.command, from)
 		case !errors.Is(shared.err, context.Canceled) && !errors.Is(shared.err, context.DeadlineExceeded):
 			return Pair{}, shared.err
 		}

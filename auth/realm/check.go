@@ -67,8 +67,8 @@ func (s *State) checkUsers() error {
 			}
 		}
 	}
-	if alive != len(s.due.heap) {
-		return fmt.Errorf("users have %d sessions, but %d sessions have a deadline", alive, len(s.due.heap))
+	if alive != len(s.sessionsDue.heap) {
+		return fmt.Errorf("users have %d sessions, but %d sessions have a deadline", alive, len(s.sessionsDue.heap))
 	}
 	return nil
 }
@@ -87,9 +87,9 @@ func (s *State) checkSessions() error {
 			return fmt.Errorf("session %v is indexed as %v", sess.ID, id)
 		case s.users[sess.User] == nil && sess.Ended == 0:
 			return fmt.Errorf("session %v belongs to the unknown user %q", id, sess.User)
-		case (sess.Ended == 0) != s.due.has(sess):
+		case (sess.Ended == 0) != s.sessionsDue.has(sess):
 			return fmt.Errorf("session %v has the end time %d, which contradicts has-deadline=%v",
-				id, sess.Ended, s.due.has(sess))
+				id, sess.Ended, s.sessionsDue.has(sess))
 		case sess.Generation == 0 || sess.Expires > sess.End || sess.Rotated < sess.Created || sess.Used < sess.Rotated || sess.Used > s.now:
 			return fmt.Errorf("session %v has inconsistent times", id)
 		case (sess.Generation == 1) != (sess.Previous == Hash{}):
@@ -99,8 +99,8 @@ func (s *State) checkSessions() error {
 			return fmt.Errorf("session %v retains its successor too long", id)
 		}
 	}
-	if alive != len(s.due.heap) {
-		return fmt.Errorf("there are %d active sessions, but %d deadlines for them", alive, len(s.due.heap))
+	if alive != len(s.sessionsDue.heap) {
+		return fmt.Errorf("there are %d active sessions, but %d deadlines for them", alive, len(s.sessionsDue.heap))
 	}
 	return nil
 }
@@ -126,9 +126,9 @@ func (s *State) checkRevocations() error {
 			return fmt.Errorf("revocation %d refers to %v, which is not revoked", r.Seq, r.Text())
 		}
 	}
-	if tokens != len(s.revoked) || ended != len(s.sessions)-len(s.due.heap) {
+	if tokens != len(s.revoked) || ended != len(s.sessions)-len(s.sessionsDue.heap) {
 		return fmt.Errorf("%d tokens and %d sessions are revoked, want %d and %d", len(s.revoked),
-			len(s.sessions)-len(s.due.heap), tokens, ended)
+			len(s.sessions)-len(s.sessionsDue.heap), tokens, ended)
 	}
 	return nil
 }

@@ -77,7 +77,7 @@ func (s *State) rewindClock(now int64) {
 	}
 	s.codesDue.rebuild()
 	s.rewindNames(clamp)
-	s.due.rebuild()
+	s.sessionsDue.rebuild()
 	s.legacyDue.rebuild()
 }
 

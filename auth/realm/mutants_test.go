@@ -61,7 +61,7 @@ func reopen(s *State, sess *session) {
 	if sess != nil && sess.Ended != 0 {
 		sess.Ended = 0
 		s.users[sess.User].alive = append(s.users[sess.User].alive, sess)
-		s.due.add(sess)
+		s.sessionsDue.add(sess)
 	}
 }
 
@@ -236,7 +236,7 @@ func mutants() map[string]applier {
 func snapshotMutants() map[string]func(s *State) {
 	return map[string]func(s *State){
 		"forgets encrypted successors": func(s *State) { s.grace = nil },
-		"forgets deadlines":            func(s *State) { s.due = deadlines[*session]{} },
+		"forgets deadlines":            func(s *State) { s.sessionsDue = deadlines[*session]{} },
 		"forgets legacy cutoffs": func(s *State) {
 			for _, u := range s.users {
 				u.legacyCutoff = 0

@@ -283,7 +283,7 @@ type State struct {
 	users       map[string]*user
 	byLogin     map[string]*user
 	sessions    map[SessionID]*session // revoked ones are retained as long as their revocations
-	due         deadlines[*session]    // all sessions that are not revoked
+	sessionsDue deadlines[*session]    // all sessions that are not revoked
 	grace       []graceEntry           // sessions with an encrypted successor, oldest first
 	keys        []Key                  // in the order in which they sign
 	revocations []Revocation           // ordered by Seq, without gaps; entries never change
@@ -392,8 +392,8 @@ func (s *State) advance(at sharedlog.Position) {
 	s.position, s.now = at, max(s.now, at.Time/int64(time.Millisecond))
 	s.dropSealedTokens()
 	s.expireRevocations()
-	for s.due.hasDue(s.now) {
-		s.dropExpired(s.due.pop())
+	for s.sessionsDue.hasDue(s.now) {
+		s.dropExpired(s.sessionsDue.pop())
 	}
 	for s.legacyDue.hasDue(s.now) {
 		s.expireLegacy(s.legacyDue.pop())

@@ -155,7 +155,7 @@ func (s *State) addSession(u *user, params *SessionParams, sealed []byte, expire
 	}}
 	s.sessions[sess.ID] = sess
 	u.alive = append(u.alive, sess)
-	s.due.add(sess)
+	s.sessionsDue.add(sess)
 	s.storeSuccessor(sess, sealed)
 	result := s.sessionResult(Done, sess)
 	result.Sealed = nil
@@ -265,7 +265,7 @@ func (s *State) rotate(sess *session, req *Refresh) Result {
 // revocation of a session goes through here.
 func (s *State) revokeSession(sess *session, reason, by, address string) {
 	s.users[sess.User].removeSession(sess)
-	s.due.remove(sess)
+	s.sessionsDue.remove(sess)
 	sess.Ended, sess.Sealed = max(1, s.now), nil
 	s.addRevocation(RevokedSession, sess.ID, 0)
 	s.addEvent(Event{Kind: EventSessionEnded, User: sess.User, By: by, Session: sess.ID,

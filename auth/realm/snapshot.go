@@ -225,7 +225,7 @@ func (s *State) buildIndexes(c *coder, users []*user, sessions []*session, legac
 		s.sessions[sess.ID] = sess
 		if sess.Ended == 0 {
 			u.alive = append(u.alive, sess)
-			s.due.add(sess)
+			s.sessionsDue.add(sess)
 		}
 		if sess.Sealed != nil {
 			s.grace = append(s.grace, graceEntry{sess, sess.Rotated})
