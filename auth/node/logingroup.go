@@ -20,7 +20,7 @@ type loginGroup struct {
 
 // A sharedLogin holds the result of the first of several identical logins.
 type sharedLogin struct {
-	done    chan struct{} // closed when request and err are set
+	done    chan struct{} // closed when command and err are set
 	command realm.LogIn
 	err     error
 }
