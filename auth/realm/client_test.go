@@ -146,7 +146,7 @@ func TestBoundSessionEndsWithLogin(t *testing.T) {
 		sc.state = restoreCopy(t, sc.state)
 		sc.mustApply(2, test.endLogin, Done)
 		if !sc.state.RevokedSession(GrantSession("one")) || sc.state.RevokedSession(GrantSession("two")) != test.unboundEnded {
-			t.Errorf("%T ended the wrong sessions: %v", test.endLogin, sc.state.revocations)
+			t.Errorf("after %T, the revocations are %v; want the bound session, and the unbound one only if all sessions end", test.endLogin, sc.state.revocations)
 		}
 	}
 }
