@@ -78,7 +78,7 @@ func (o *ours) total(q question) (int, error) {
 func (o *ours) close() error { return o.Close() }
 
 // search does what a node does for a question: it reads its text, and asks the shards one after the other.
-func search(shards []*index.Index, l *segment.Lexicon, q question, limit int, count bool) (*segment.Found, error) {
+func search(shards []*index.Index, l *segment.Lexicon, q question, limit int, count bool) (*segment.Collector, error) {
 	joint := " "
 	if q.Any {
 		joint = " OR "
@@ -94,7 +94,7 @@ func search(shards []*index.Index, l *segment.Lexicon, q question, limit int, co
 	for _, x := range shards {
 		r.At = min(r.At, x.Position())
 	}
-	f, err := segment.NewFound(r)
+	f, err := segment.NewCollector(r)
 	for _, x := range shards {
 		if err == nil {
 			err = x.Search(context.Background(), f)
@@ -104,7 +104,7 @@ func search(shards []*index.Index, l *segment.Lexicon, q question, limit int, co
 }
 
 // numbered returns the hits with the numbers that stand in their ids.
-func numbered(f *segment.Found, hits []hit) ([]hit, error) {
+func numbered(f *segment.Collector, hits []hit) ([]hit, error) {
 	found, err := f.Hits()
 	for _, h := range found {
 		number, err := strconv.Atoi(h.Document.ID)

@@ -59,7 +59,7 @@ var ErrorMappings = []serve.ErrorMapping{
 	serve.MapError(node.ErrPlanUnknown, http.StatusNotFound, "plan-unknown"),
 	serve.MapError(node.ErrRegions, http.StatusBadRequest, "regions-invalid"),
 	serve.MapError(node.ErrSynonyms, http.StatusBadRequest, "synonyms-invalid"),
-	serve.MapError(segment.ErrTooMuch, http.StatusBadRequest, "too-much"),
+	serve.MapError(segment.ErrTooExpensive, http.StatusBadRequest, "too-much"),
 	serve.MapError(errors.ErrUnsupported, http.StatusNotImplemented, "not-supported"),
 }
 

@@ -31,7 +31,7 @@ const (
 
 var (
 	sorts = map[string]segment.Sort{"": segment.Relevance, "relevance": segment.Relevance, "newest": segment.Newest,
-		"cheapest": segment.Cheapest, "dearest": segment.Dearest, "nearest": segment.Nearest}
+		"cheapest": segment.Cheapest, "dearest": segment.MostExpensive, "nearest": segment.Nearest}
 	modes = map[string]text.Mode{"": text.Parts, "parts": text.Parts, "words": text.Whole}
 )
 

@@ -78,8 +78,8 @@ func TestInexactFacetIsRejected(t *testing.T) {
 	for _, field := range []string{"sum_other_doc_count", "doc_count_error_upper_bound"} {
 		e := stubEngine(t, 200, `{"aggregations":{"0":{"`+field+`":1}}}`)
 		_, err := e.Search(t.Context(), node.Search{Facets: []string{"category"}})
-		if !errors.Is(err, segment.ErrTooMuch) {
-			t.Errorf("%s: got %v, want %v", field, err, segment.ErrTooMuch)
+		if !errors.Is(err, segment.ErrTooExpensive) {
+			t.Errorf("%s: got %v, want %v", field, err, segment.ErrTooExpensive)
 		}
 	}
 }
@@ -156,8 +156,8 @@ func TestTooManyMatchingWords(t *testing.T) {
 	parsed, err := query.Parse(strings.Repeat("part* ", query.PatternsMax), text.Parts)
 	testcheck.NoError(t, err)
 	_, err = translateQuery(interpret.Query{Parsed: parsed}, vocabularyOf(counts), true)
-	if !errors.Is(err, segment.ErrTooMuch) {
-		t.Errorf("got %v, want %v", err, segment.ErrTooMuch)
+	if !errors.Is(err, segment.ErrTooExpensive) {
+		t.Errorf("got %v, want %v", err, segment.ErrTooExpensive)
 	}
 }
 

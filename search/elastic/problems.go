@@ -69,7 +69,7 @@ func itemProblem(status int, errorObject []byte) error {
 	// These types are nested at different depths, depending on the phase that failed.
 	for _, limit := range []string{"too_many_buckets", "too_many_clauses", "too_many_nested_clauses"} {
 		if bytes.Contains(errorObject, []byte(`"type":"`+limit)) {
-			return segment.ErrTooMuch
+			return segment.ErrTooExpensive
 		}
 	}
 	problem := classify(cause)

@@ -162,7 +162,7 @@ func readFacets(r *searchResponse, attributes []string) (map[string][]segment.Fa
 	for i, attribute := range attributes {
 		values := r.Aggregations[strconv.Itoa(i)]
 		if values.OtherCount != 0 || values.ErrorBound != 0 {
-			return nil, segment.ErrTooMuch
+			return nil, segment.ErrTooExpensive
 		}
 		_, prefix := locateAttribute(attribute)
 		counts := map[string]int64{}

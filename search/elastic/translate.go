@@ -59,7 +59,7 @@ func translateQuery(q interpret.Query, words vocabulary, ranked bool) (object, e
 		total += count
 	}
 	if total > maxWordsPerQuery {
-		return nil, segment.ErrTooMuch
+		return nil, segment.ErrTooExpensive
 	}
 	clause := t.translateNode(root, ranked)
 	if t.clauses > maxClauses {
@@ -245,7 +245,7 @@ func translateSort(s segment.Sort, near *segment.Near) []object {
 		first = object{"created_at": "desc"}
 	case segment.Cheapest:
 		first = object{"price": object{"order": "asc", "missing": "_last"}}
-	case segment.Dearest:
+	case segment.MostExpensive:
 		first = object{"price": object{"order": "desc", "missing": "_last"}}
 	case segment.Nearest:
 		origin := place{Lat: near.Lat, Lon: near.Lon}
@@ -258,7 +258,7 @@ func translateSort(s segment.Sort, near *segment.Near) []object {
 // there are more than segment.FacetsMax.
 func translateFacet(attribute string) object {
 	field, prefix := locateAttribute(attribute)
-	terms := object{"field": field, "size": segment.FacetsMax, "shard_size": segment.FacetsMax + 1}
+	terms := object{"field": field, "size": segment.MaxFacetValues, "shard_size": segment.MaxFacetValues + 1}
 	if prefix != "" {
 		terms["include"] = quoteRegexp(prefix) + ".*"
 	}

@@ -67,7 +67,7 @@ func (x *Index) add(writes []Write) (changed bool) {
 	}
 	p := newPart(segment.Build(versions))
 	for _, d := range deaths {
-		p.deaths.Kill(uint32(len(versions)-1-d.version), d.seq)
+		p.deaths.MarkDeleted(uint32(len(versions)-1-d.version), d.seq)
 	}
 	x.replace(0, 0, p)
 	return true
@@ -82,8 +82,8 @@ func (x *Index) kill(parts []*part, w *Write) bool {
 			p.busy = true
 			x.damage(p, err)
 		} else if ok {
-			alive := p.deaths.Died(n) == 0
-			p.deaths.Kill(n, w.Seq)
+			alive := p.deaths.DeletedAt(n) == 0
+			p.deaths.MarkDeleted(n, w.Seq)
 			return alive
 		}
 	}

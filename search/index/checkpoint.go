@@ -154,7 +154,7 @@ func (x *Index) read(f *os.File, l listed, position uint64) (*part, error) {
 		if deaths.Err() != nil {
 			return nil, fmt.Errorf("decode the list of deleted versions: %w", deaths.Err())
 		}
-		p.deaths.Kill(uint32(n), position-before)
+		p.deaths.MarkDeleted(uint32(n), position-before)
 	}
 	return p, nil
 }

@@ -139,7 +139,7 @@ func sizeOf(w *Write) int64 {
 }
 
 // Search adds the index's matches to f. It returns ErrForgotten if f's position is too old.
-func (x *Index) Search(ctx context.Context, f *segment.Found) error {
+func (x *Index) Search(ctx context.Context, f *segment.Collector) error {
 	at := f.At()
 	if position := x.Position(); at > position {
 		return fmt.Errorf("index: cannot search at position %d; the index is only at position %d", at, position)
@@ -175,7 +175,7 @@ func (x *Index) Document(id string) (v *segment.Version, left uint64, err error)
 		if !ok {
 			continue
 		}
-		if died := p.deaths.Died(n); died != 0 && died <= position { // after a later death, the successor may be in a newer segment
+		if died := p.deaths.DeletedAt(n); died != 0 && died <= position { // after a later death, the successor may be in a newer segment
 			return nil, died, nil
 		}
 		v, err := p.Version(n)
@@ -193,7 +193,7 @@ func (x *Index) Newest(seq uint64) bool {
 	for _, p := range *x.parts.Load() {
 		n := sort.Search(p.Len(), func(n int) bool { return p.Seq(uint32(n)) <= seq }) // the newest are first
 		if n < p.Len() && p.Seq(uint32(n)) == seq {
-			return p.doubt.Load() == nil && p.deaths.Died(uint32(n)) == 0
+			return p.doubt.Load() == nil && p.deaths.DeletedAt(uint32(n)) == 0
 		}
 	}
 	return false
@@ -228,7 +228,7 @@ func (x *Index) Lexicon() (*segment.Lexicon, error) {
 		}
 		lexicons = append(lexicons, l)
 	}
-	x.lexicon, x.counted = segment.Unite(lexicons), changes
+	x.lexicon, x.counted = segment.MergeLexicons(lexicons), changes
 	return x.lexicon, nil
 }
 

@@ -29,9 +29,9 @@ func checkpoint(t testing.TB, x *Index) {
 }
 
 // at asks for all documents, as they are seen at a position.
-func at(t testing.TB, position uint64) *segment.Found {
+func at(t testing.TB, position uint64) *segment.Collector {
 	t.Helper()
-	f, err := segment.NewFound(&segment.Request{Query: &query.Query{}, Limit: 100_000, Count: true, At: position})
+	f, err := segment.NewCollector(&segment.Request{Query: &query.Query{}, Limit: 100_000, Count: true, At: position})
 	testcheck.NoError(t, err)
 	return f
 }

@@ -82,8 +82,8 @@ func (x *Index) merged(parts []*part) merge {
 	for i, p := range parts {
 		moved := make([]uint32, p.Len())
 		for n := range moved {
-			if died := p.deaths.Died(uint32(n)); died != 0 && died <= forgotten {
-				moved[n] = segment.None
+			if died := p.deaths.DeletedAt(uint32(n)); died != 0 && died <= forgotten {
+				moved[n] = segment.Dropped
 				continue
 			}
 			moved[n] = left
@@ -131,8 +131,8 @@ func (x *Index) finish(m merge) {
 	}
 	for i, p := range m.parts {
 		for n, died := range p.deaths.All {
-			if to := m.moved[i][n]; to != segment.None {
-				m.made.deaths.Kill(to, died)
+			if to := m.moved[i][n]; to != segment.Dropped {
+				m.made.deaths.MarkDeleted(to, died)
 			}
 		}
 	}

@@ -13,7 +13,7 @@ import (
 // part is a segment of the index, and where its bytes are.
 type part struct {
 	*segment.Segment
-	deaths *segment.Deaths
+	deaths *segment.Tombstones
 	bytes  int64
 	place  atomic.Pointer[place]
 	busy   bool                  // is being merged, or cannot be; guarded by Index.work
@@ -37,7 +37,7 @@ func openPart(from place, size int64) (*part, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.Segment, p.deaths = s, segment.NewDeaths(s)
+	p.Segment, p.deaths = s, segment.NewTombstones(s)
 	return p, nil
 }
 

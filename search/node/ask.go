@@ -132,7 +132,7 @@ func (n *Node) complete(ctx context.Context, q *question, f *findings, spots []s
 }
 
 // Refusals that go from node to node.
-var refusals = map[string]error{"too-much": segment.ErrTooMuch, "forgotten": ErrForgotten}
+var refusals = map[string]error{"too-much": segment.ErrTooExpensive, "forgotten": ErrForgotten}
 
 // told is an answer, or a key of refusals.
 type told struct {

@@ -14,8 +14,8 @@ func (n *Node) offered(ctx context.Context, q *question, f *findings, spots []sp
 		asked := *q
 		asked.After, asked.Count, asked.Facets = nil, false, nil
 		for _, h := range f.Hits {
-			if h.Offer != 0 {
-				asked.Others = append(asked.Others, segment.Offer{Number: h.Offer, Seller: sellerOf(&h.Document), Seq: h.Seq})
+			if h.CollapseKey != 0 {
+				asked.Others = append(asked.Others, segment.CollapseGroup{Number: h.CollapseKey, Seller: sellerOf(&h.Document), Seq: h.Seq})
 			}
 		}
 		if asked.Others == nil {
@@ -30,8 +30,8 @@ func (n *Node) offered(ctx context.Context, q *question, f *findings, spots []sp
 		next := *q
 		next.Count, next.Facets = false, nil
 		for _, h := range f.Hits {
-			if others, ok := told.Others[h.Offer]; ok && others.First.Compare(h.Key) < 0 {
-				next.Except = append(next.Except, h.Offer)
+			if others, ok := told.Others[h.CollapseKey]; ok && others.First.Compare(h.Key) < 0 {
+				next.Except = append(next.Except, h.CollapseKey)
 			}
 		}
 		if len(next.Except) == len(q.Except) {
@@ -61,7 +61,7 @@ func (f *findings) lose(o *findings) {
 func once(hits []segment.Hit) (left []segment.Hit) {
 	left = hits[:0]
 	for _, h := range hits {
-		if h.Offer == 0 || !slices.ContainsFunc(left, func(l segment.Hit) bool { return l.Offer == h.Offer }) {
+		if h.CollapseKey == 0 || !slices.ContainsFunc(left, func(l segment.Hit) bool { return l.CollapseKey == h.CollapseKey }) {
 			left = append(left, h)
 		}
 	}

@@ -30,11 +30,11 @@ type question struct {
 	Count   bool
 	Facets  []string
 	At      uint64
-	Repeats bool            `json:",omitempty"` // a seller's listings with the same title are all returned
-	Except  []uint64        `json:",omitempty"` // see segment.Request
-	Others  []segment.Offer `json:",omitempty"`
-	ID      string          // if set, the current version of this listing is looked up
-	Shards  []string        // the keys of the shards to search
+	Repeats bool                    `json:",omitempty"` // a seller's listings with the same title are all returned
+	Except  []uint64                `json:",omitempty"` // see segment.Request
+	Others  []segment.CollapseGroup `json:",omitempty"`
+	ID      string                  // if set, the current version of this listing is looked up
+	Shards  []string                // the keys of the shards to search
 
 	query   *query.Query
 	filter  query.Filter
@@ -52,7 +52,7 @@ func (q *question) parse() (err error) {
 
 func (q *question) request() *segment.Request {
 	return &segment.Request{Query: q.query, Filter: q.filter, Regions: q.Regions, Near: q.Near, Sort: q.Sort, Scoring: q.Scoring, Limit: q.Limit,
-		After: q.After, Count: q.Count, Facets: q.Facets, At: q.At, Once: q.Scoring.Now != 0 && !q.Repeats, Except: q.Except, Others: q.Others}
+		After: q.After, Count: q.Count, Facets: q.Facets, At: q.At, Collapse: q.Scoring.Now != 0 && !q.Repeats, SkipGroups: q.Except, Groups: q.Others}
 }
 
 // findings are the combined results of some shards.
@@ -60,10 +60,10 @@ type findings struct {
 	Hits    []segment.Hit
 	Total   int64
 	Facets  map[string][]segment.Facet
-	Others  map[uint64]segment.Others `json:",omitempty"`
-	Left    uint64                    `json:",omitempty"` // the last position at which the requested listing left one of the shards
-	Missing []string                  // the keys of the shards that did not respond
-	Busy    bool                      // some of them were running too many searches
+	Others  map[uint64]segment.GroupMatches `json:",omitempty"`
+	Left    uint64                          `json:",omitempty"` // the last position at which the requested listing left one of the shards
+	Missing []string                        // the keys of the shards that did not respond
+	Busy    bool                            // some of them were running too many searches
 }
 
 // join adds the results of other shards.
@@ -74,9 +74,9 @@ func (f *findings) join(q *question, o *findings) {
 	f.Hits = f.Hits[:min(len(f.Hits), q.Limit)]
 	for offer, more := range o.Others {
 		if f.Others == nil {
-			f.Others = map[uint64]segment.Others{}
+			f.Others = map[uint64]segment.GroupMatches{}
 		}
-		f.Others[offer] = f.Others[offer].Join(more)
+		f.Others[offer] = f.Others[offer].Merge(more)
 	}
 	f.Total, f.Left = f.Total+o.Total, max(f.Left, o.Left)
 	f.Missing, f.Busy = append(f.Missing, o.Missing...), f.Busy || o.Busy
@@ -133,7 +133,7 @@ func (f *findings) gather(ctx context.Context, q *question, shards []*held) erro
 	if q.ID != "" {
 		return f.lookUp(q.ID, shards)
 	}
-	found, err := segment.NewFound(q.request())
+	found, err := segment.NewCollector(q.request())
 	if err != nil {
 		return err
 	}
@@ -148,7 +148,7 @@ func (f *findings) gather(ctx context.Context, q *question, shards []*held) erro
 		}
 	}
 	f.Hits, err = found.Hits()
-	f.Total, f.Facets, f.Others = found.Total(), found.Facets(), found.Others()
+	f.Total, f.Facets, f.Others = found.Total(), found.Facets(), found.GroupMatches()
 	return err
 }
 

@@ -72,7 +72,7 @@ func (n *Node) derived(ctx context.Context, key string, after *segment.Key) ([]s
 		return nil, fmt.Errorf("%w: shard %s is not ready", ErrIncomplete, key)
 	}
 	defer h.using.RUnlock()
-	found, err := segment.NewFound(&segment.Request{Query: &query.Query{}, Filter: query.Filter{{Field: segment.DerivedField, Values: []string{"region"}}},
+	found, err := segment.NewCollector(&segment.Request{Query: &query.Query{}, Filter: query.Filter{{Field: segment.DerivedField, Values: []string{"region"}}},
 		Sort: segment.Newest, Limit: relocatedMax, After: after, At: h.index.Position()})
 	if err == nil {
 		err = h.index.Search(ctx, found)

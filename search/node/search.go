@@ -155,7 +155,7 @@ func (n *Node) show(s *Search, q *question, f *findings, coverage Coverage) Foun
 	lacks := interpret.Query{Match: q.Match, Reading: q.reading}.CompileLacks()
 	for _, h := range f.Hits {
 		item := NewItem(h.Document, s, q.query)
-		item.Lacks, item.MoreBySeller = lacks(&h.Document), f.Others[h.Offer].Count
+		item.Lacks, item.MoreBySeller = lacks(&h.Document), f.Others[h.CollapseKey].Count
 		item.Guess = q.reading.Guess
 		if q.Sort == segment.Relevance {
 			item.Score = float64(-h.Value) / rank.Unit

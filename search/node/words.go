@@ -96,7 +96,7 @@ func (n *Node) unite() error {
 		for i, p := range all {
 			lexicons[i] = p.lexicon
 		}
-		whole := segment.Unite(lexicons)
+		whole := segment.MergeLexicons(lexicons)
 		whole.Prepare()
 		w.whole.Store(whole)
 		w.united, w.known = all, known

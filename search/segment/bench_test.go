@@ -17,10 +17,10 @@ import (
 
 const benchDocuments = 200_000
 
-// processor returns a function that reports the CPU time since, by operation: what else runs on the machine says little there.
-func processor(b *testing.B, unit string, each int) func() {
-	began := testsize.CPUTime(b)
-	return func() { b.ReportMetric(float64(testsize.CPUTime(b)-began)/float64(b.N*each), unit) }
+// measureCPU returns a function that reports the CPU time since, by operation: what else runs on the machine says little there.
+func measureCPU(b *testing.B, unit string, itemsPerOp int) func() {
+	start := testsize.CPUTime(b)
+	return func() { b.ReportMetric(float64(testsize.CPUTime(b)-start)/float64(b.N*itemsPerOp), unit) }
 }
 
 // market is listings without bodies, as a segment with its lexicon.
@@ -38,29 +38,29 @@ var market = sync.OnceValue(func() (m struct {
 	}
 	m.data = segment.Build(m.versions)
 	m.Segment, _ = segment.Open(bytes.NewReader(m.data), int64(len(m.data)))
-	m.lexicon, _ = m.Lexicon(segment.NewDeaths(m.Segment))
+	m.lexicon, _ = m.Lexicon(segment.NewTombstones(m.Segment))
 	return m
 })
 
 func BenchmarkBuild(b *testing.B) {
 	versions := market().versions[:20_000]
-	text := 0
+	titleBytes := 0
 	for _, v := range versions {
-		text += len(v.Document.Title)
+		titleBytes += len(v.Document.Title)
 	}
 	size := 0
-	report := processor(b, "cpu-ns/document", len(versions))
+	report := measureCPU(b, "cpu-ns/document", len(versions))
 	for b.Loop() {
 		size = len(segment.Build(versions))
 	}
 	report()
 	b.ReportMetric(float64(size)/float64(len(versions)), "B/document")
-	b.ReportMetric(float64(text)/float64(len(versions)), "B/title")
+	b.ReportMetric(float64(titleBytes)/float64(len(versions)), "B/title")
 }
 
 func BenchmarkOpen(b *testing.B) {
 	m := market()
-	defer processor(b, "cpu-ns/document", benchDocuments)()
+	defer measureCPU(b, "cpu-ns/document", benchDocuments)()
 	for b.Loop() {
 		if _, err := segment.Open(bytes.NewReader(m.data), int64(len(m.data))); err != nil {
 			b.Fatal(err)
@@ -76,12 +76,12 @@ func BenchmarkSearch(b *testing.B) {
 		mode text.Mode
 	}{{"and", query.And, text.Whole}, {"or", query.Or, text.Whole}, {"parts-and", query.And, text.Parts}, {"parts-or", query.Or, text.Parts}} {
 		b.Run(c.name, func(b *testing.B) {
-			m, r := market(), rand.New(rand.NewPCG(1, 2))
-			deaths := segment.NewDeaths(m.Segment)
+			m, rng := market(), rand.New(rand.NewPCG(1, 2))
+			tombstones := segment.NewTombstones(m.Segment)
 			requests := make([]*segment.Request, 1000)
 			for i := range requests {
 				q := &query.Query{Root: &query.Node{Op: c.op}}
-				title := text.Fold(nil, m.versions[r.IntN(len(m.versions))].Document.Title)
+				title := text.Fold(nil, m.versions[rng.IntN(len(m.versions))].Document.Title)
 				for at := 0; len(q.Patterns) < 2; {
 					start, end := text.Next(title, at)
 					if start == len(title) {
@@ -94,14 +94,14 @@ func BenchmarkSearch(b *testing.B) {
 				}
 				requests[i] = &segment.Request{Query: q, Limit: 10, At: 1 << 40, Scoring: m.lexicon.Scoring(q)}
 				if c.mode == text.Parts { // as people type
-					requests[i].Scoring.Now, requests[i].Once = demo.Now.UnixMilli(), true
+					requests[i].Scoring.Now, requests[i].Collapse = demo.Now.UnixMilli(), true
 				}
 			}
-			defer processor(b, "cpu-ns/op", 1)()
+			defer measureCPU(b, "cpu-ns/op", 1)()
 			for i := 0; b.Loop(); i++ {
-				f, err := segment.NewFound(requests[i%len(requests)])
+				f, err := segment.NewCollector(requests[i%len(requests)])
 				if err == nil {
-					err = m.Search(context.Background(), f, deaths)
+					err = m.Search(context.Background(), f, tombstones)
 				}
 				testcheck.NoError(b, err)
 			}

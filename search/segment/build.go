@@ -19,23 +19,23 @@ type Version struct {
 
 // builder builds a segment from versions that are added one at a time.
 type builder struct {
-	words, keywords terms
-	columns
+	words, keywords termCollector
+	rowWriter
 	out             writer
 	folded, keyword []byte
 }
 
-// terms collects the occurrences of terms.
-type terms struct {
+// termCollector collects the occurrences of terms.
+type termCollector struct {
 	dictionary
-	found []occurrence
+	occurrences []occurrence
 }
 
 type occurrence struct{ term, doc, word uint32 } // word is the position in the title or, with inBody, in the body
 
-// place has the document of an occurrence in its upper half, and the word position in its lower
+// docPosition has the document of an occurrence in its upper half, and the word position in its lower
 // half.
-type place uint64
+type docPosition uint64
 
 const inBody = 1 << 31
 
@@ -52,11 +52,11 @@ func Build(versions []Version) []byte {
 	for _, v := range order {
 		b.add(v)
 	}
-	documents := b.out.length()
+	documentBytes := b.out.length()
 	b.out.buffer = binary.AppendUvarint(b.out.buffer, uint64(len(b.lengths)))
 	b.out.write(b.rows)
 	b.writeTerms()
-	b.out.end(documents) // cannot fail, because it writes to memory
+	b.out.finish(documentBytes) // cannot fail, because it writes to memory
 	return data.Bytes()
 }
 
@@ -70,52 +70,52 @@ func (b *builder) add(v *Version) {
 	b.out.buffer = d.Append(b.out.buffer)
 	size := int(b.out.length() - start)
 	b.out.flush()
-	lengths := [rank.Fields]uint16{b.text(n, d.Title, 0), b.text(n, d.Body, inBody)}
-	b.key(n, "", "category", d.Category)
-	b.key(n, "", "region", d.Region)
+	lengths := [rank.Fields]uint16{b.addText(n, d.Title, 0), b.addText(n, d.Body, inBody)}
+	b.addKeyword(n, "", "category", d.Category)
+	b.addKeyword(n, "", "region", d.Region)
 	if d.Derived {
-		b.key(n, "", DerivedField, "region")
+		b.addKeyword(n, "", DerivedField, "region")
 	}
 	for _, f := range d.Fields {
-		b.key(n, "fields.", f.Name, f.Term())
+		b.addKeyword(n, "fields.", f.Name, f.Term())
 	}
-	b.columns.add(row{size, v.Seq, lengths, d.Price, d.Created, sumOf(d.ID), pointOf(d)})
+	b.rowWriter.add(row{size, v.Seq, lengths, d.Price, d.Created, hashID(d.ID), pointOf(d)})
 }
 
-// text records the words of a field, and returns their number.
-func (b *builder) text(n uint32, s string, field uint32) uint16 {
+// addText records the words of a field, and returns their number.
+func (b *builder) addText(n uint32, s string, field uint32) uint16 {
 	if s == "" {
 		return 0
 	}
 	b.folded = text.Fold(b.folded[:0], s)
 	count := uint32(0)
 	for start, end := text.Next(b.folded, 0); start < len(b.folded) && count < rank.LengthMax; start, end = text.Next(b.folded, end) {
-		b.words.found = append(b.words.found, occurrence{b.words.add(b.folded[start:end]), n, field | count})
+		b.words.occurrences = append(b.words.occurrences, occurrence{b.words.add(b.folded[start:end]), n, field | count})
 		count++
 	}
 	return uint16(count)
 }
 
-func (b *builder) key(n uint32, group, field, value string) {
+func (b *builder) addKeyword(n uint32, prefix, field, value string) {
 	if value != "" {
-		b.keyword = append(append(b.keyword[:0], 1), group...)
+		b.keyword = append(append(b.keyword[:0], 1), prefix...)
 		b.keyword = append(append(append(b.keyword, field...), 1), value...)
-		b.keywords.found = append(b.keywords.found, occurrence{b.keywords.add(b.keyword), n, 0})
+		b.keywords.occurrences = append(b.keywords.occurrences, occurrence{b.keywords.add(b.keyword), n, 0})
 	}
 }
 
 // writeTerms writes the dictionaries, then the lists.
 func (b *builder) writeTerms() {
 	writeDictionaries(&b.out, &b.words.dictionary, &b.keywords.dictionary)
-	var l lists
-	for _, t := range []*terms{&b.words, &b.keywords} {
-		for found := range t.grouped() {
-			for len(found) > 0 {
+	var l postingsWriter
+	for _, t := range []*termCollector{&b.words, &b.keywords} {
+		for occurrences := range t.groupByTerm() {
+			for len(occurrences) > 0 {
 				var p posting
-				p, l.positions, found = next(found, l.positions, t == &b.words)
+				p, l.positions, occurrences = nextPosting(occurrences, l.positions, t == &b.words)
 				l.add(p)
 			}
-			l.end(b.lengths)
+			l.finishTerm(b.lengths)
 		}
 	}
 	l.write(&b.out)
@@ -135,8 +135,8 @@ func writeDictionaries(out *writer, words, keywords *dictionary) {
 	}
 }
 
-// lists collects the postings of terms, one term at a time.
-type lists struct {
+// postingsWriter collects the postings of terms, one term at a time.
+type postingsWriter struct {
 	heads, postings, positions []byte
 
 	list  []posting // the postings of the current term
@@ -145,12 +145,12 @@ type lists struct {
 }
 
 // add adds the next posting of the current term. Its positions must already be appended.
-func (l *lists) add(p posting) {
+func (l *postingsWriter) add(p posting) {
 	l.list, l.ends = append(l.list, p), append(l.ends, uint32(len(l.positions)-l.start))
 }
 
-// end finishes the current term.
-func (l *lists) end(lengths [][rank.Fields]uint16) {
+// finishTerm finishes the current term.
+func (l *postingsWriter) finishTerm(lengths [][rank.Fields]uint16) {
 	start := len(l.postings)
 	l.postings = appendList(l.postings, l.list, l.ends, lengths)
 	l.heads = binary.AppendUvarint(l.heads, uint64(len(l.list)))
@@ -161,23 +161,23 @@ func (l *lists) end(lengths [][rank.Fields]uint16) {
 
 // write writes each term's number of postings, and the sizes of its postings and positions. Then it
 // writes all postings and all positions.
-func (l *lists) write(out *writer) {
+func (l *postingsWriter) write(out *writer) {
 	for _, data := range [][]byte{l.heads, l.postings, make([]byte, readAhead), l.positions} {
 		out.write(data)
 	}
 }
 
-// next removes the first document's occurrences from found, and returns its posting. It appends the
+// nextPosting removes the first document's occurrences from found, and returns its posting. It appends the
 // gaps between the occurrences to positions, first for the title and then for the body.
-func next(found []place, positions []byte, placed bool) (posting, []byte, []place) {
-	p := posting{doc: uint32(found[0] >> 32)}
-	if !placed {
+func nextPosting(occurrences []docPosition, positions []byte, withPositions bool) (posting, []byte, []docPosition) {
+	p := posting{doc: uint32(occurrences[0] >> 32)}
+	if !withPositions {
 		p.counts[0] = 1
-		return p, positions, found[1:]
+		return p, positions, occurrences[1:]
 	}
 	last, field := uint32(0), rank.Title
-	for len(found) > 0 && uint32(found[0]>>32) == p.doc {
-		word := uint32(found[0])
+	for len(occurrences) > 0 && uint32(occurrences[0]>>32) == p.doc {
+		word := uint32(occurrences[0])
 		if word&inBody != 0 && field == rank.Title {
 			last, field = 0, rank.Body
 		}
@@ -186,27 +186,27 @@ func next(found []place, positions []byte, placed bool) (posting, []byte, []plac
 			p.counts[field]++
 			last = word
 		}
-		found = found[1:]
+		occurrences = occurrences[1:]
 	}
-	return p, positions, found
+	return p, positions, occurrences
 }
 
-// grouped yields the places of each term in term order. A term's places are in document order.
-func (t *terms) grouped() iter.Seq[[]place] {
+// groupByTerm yields the places of each term in term order. A term's places are in document order.
+func (t *termCollector) groupByTerm() iter.Seq[[]docPosition] {
 	start := make([]uint32, t.len()+1)
-	for _, o := range t.found {
+	for _, o := range t.occurrences {
 		start[o.term+1]++
 	}
 	for n := range t.len() {
 		start[n+1] += start[n]
 	}
-	sorted, next := make([]place, len(t.found)), slices.Clone(start)
-	for _, o := range t.found {
-		sorted[next[o.term]] = place(o.doc)<<32 | place(o.word)
+	sorted, next := make([]docPosition, len(t.occurrences)), slices.Clone(start)
+	for _, o := range t.occurrences {
+		sorted[next[o.term]] = docPosition(o.doc)<<32 | docPosition(o.word)
 		next[o.term]++
 	}
-	t.found = nil
-	return func(yield func([]place) bool) {
+	t.occurrences = nil
+	return func(yield func([]docPosition) bool) {
 		for n := range t.len() {
 			if !yield(sorted[start[n]:start[n+1]]) {
 				return

@@ -7,18 +7,18 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestColumn: numbers are kept as they are, however many bytes they need, and in no more than the largest needs.
-func TestColumn(t *testing.T) {
+// TestColumnStoresNumbersInMinimalWidth: numbers are kept as they are, however many bytes they need, and in no more than the largest needs.
+func TestColumnStoresNumbersInMinimalWidth(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		most := rapid.Uint64().Draw(t, "most") >> rapid.IntRange(0, 64).Draw(t, "shift")
-		want := rapid.SliceOf(rapid.Uint64Max(most)).Draw(t, "numbers")
+		largest := rapid.Uint64().Draw(t, "most") >> rapid.IntRange(0, 64).Draw(t, "shift")
+		want := rapid.SliceOf(rapid.Uint64Max(largest)).Draw(t, "numbers")
 		c := newColumn(len(want))
 		for i, v := range want {
 			c.set(i, v)
 		}
 		got := make([]uint64, len(want))
 		for i := range got {
-			got[i] = c.at(uint32(i))
+			got[i] = c.get(uint32(i))
 		}
 		if !slices.Equal(got, want) || c.width > 0 && slices.Max(want)>>(8*(c.width-1)) == 0 {
 			t.Fatalf("%d, each in %d bytes, want %d", got, c.width, want)

@@ -8,61 +8,61 @@ import (
 
 // A cursor goes through the postings of a term, or through postings that were put together from several terms.
 type cursor struct {
-	list
-	*run    // or, if it is nil, the list
-	*dense  // the same as the list, if that is long
-	search  *search
-	pattern int    // of the question, whose scores it adds; -1: none
-	eighths int    // what one occurrence counts
-	doc     uint32 // where it stands; none: behind the last
+	postingList
+	*mergedPostings // or, if it is nil, the list
+	*bitmap         // the same as the list, if that is long
+	search          *search
+	pattern         int    // of the question, whose scores it adds; -1: none
+	weight          int    // what one occurrence counts
+	doc             uint32 // where it stands; none: behind the last
 
-	number int // of the block; -1: none yet
-	block  block
-	at     int    // in the block, or in the run
-	last   uint32 // document of the block
+	blockIndex   int // of the block; -1: none yet
+	block        block
+	index        int    // in the block, or in the run
+	blockLastDoc uint32 // document of the block
 
-	top   int64  // the most that any posting adds, see highest; -1: not known yet
-	ahead int    // the block that the bound below is of; -1: none yet
-	most  int64  // that a posting of it adds
-	upto  uint32 // its last document
+	cachedMax    int64  // the most that any posting adds, see highest; -1: not known yet
+	boundBlock   int    // the block that the bound below is of; -1: none yet
+	blockMax     int64  // that a posting of it adds
+	blockMaxUpTo uint32 // its last document
 
-	placed        uint32 // where the positions of the block begin
-	counted, read int    // positions: how many postings of the block were passed, in how many bytes
+	positionsStart                uint32 // where the positions of the block begin
+	skippedPostings, skippedBytes int    // positions: how many postings of the block were passed, in how many bytes
 }
 
 // open begins at the first posting of a list.
-func (c *cursor) open(s *search, l list, pattern, eighths int) {
-	c.list, c.search, c.pattern, c.eighths, c.number, c.ahead = l, s, pattern, eighths, -1, -1
-	c.dense = s.denses.of(s.Segment, l.term, &l)
+func (c *cursor) open(s *search, l postingList, pattern, weight int) {
+	c.postingList, c.search, c.pattern, c.weight, c.blockIndex, c.boundBlock = l, s, pattern, weight, -1, -1
+	c.bitmap = s.bitmaps.get(s.Segment, l.term, &l)
 	c.doc = c.next(0)
-	if c.top = -1; l.count > blockLen {
-		c.top = c.bounded(l.bound())
+	if c.cachedMax = -1; l.count > blockLen {
+		c.cachedMax = c.maxScoreFor(l.impact())
 	}
 }
 
-// highest returns the most that any posting adds. Of a short list few ask.
-func (c *cursor) highest() int64 {
-	if c.top >= 0 {
-		return c.top
+// maxScore returns the most that any posting adds. Of a short list few ask.
+func (c *cursor) maxScore() int64 {
+	if c.cachedMax >= 0 {
+		return c.cachedMax
 	}
-	if c.top = 0; c.pattern >= 0 {
-		for doc, n := range c.list.all() {
-			c.top = max(c.top, c.search.add(c.pattern, n.tally(c.eighths), doc))
+	if c.cachedMax = 0; c.pattern >= 0 {
+		for doc, counts := range c.postingList.all() {
+			c.cachedMax = max(c.cachedMax, c.search.scoreDoc(c.pattern, counts.termFreq(c.weight), doc))
 		}
 	}
-	return c.top
+	return c.cachedMax
 }
 
-// openRun begins at the first document of a run.
-func (c *cursor) openRun(s *search, r *run, pattern int) {
-	c.run, c.search, c.pattern, c.eighths, c.doc = r, s, pattern, 1, none
+// openMerged begins at the first document of a run.
+func (c *cursor) openMerged(s *search, r *mergedPostings, pattern int) {
+	c.mergedPostings, c.search, c.pattern, c.weight, c.doc = r, s, pattern, 1, noDoc
 	if len(r.docs) > 0 {
-		c.doc, c.top = r.docs[0], c.bounded(r.bound)
+		c.doc, c.cachedMax = r.docs[0], c.maxScoreFor(r.impact)
 	}
 }
 
 func (c *cursor) size() int {
-	if c.run != nil {
+	if c.mergedPostings != nil {
 		return len(c.docs)
 	}
 	return c.count
@@ -78,15 +78,15 @@ func (c *cursor) seek(target uint32) uint32 {
 
 func (c *cursor) next(target uint32) uint32 {
 	switch {
-	case c.run != nil:
-		if c.at = gallop(c.docs, c.at, target); c.at == len(c.docs) {
-			return none
+	case c.mergedPostings != nil:
+		if c.index = gallop(c.docs, c.index, target); c.index == len(c.docs) {
+			return noDoc
 		}
-		return c.docs[c.at]
-	case c.dense != nil:
-		return c.has.next(target)
+		return c.docs[c.index]
+	case c.bitmap != nil:
+		return c.bits.next(target)
 	}
-	return c.find(target)
+	return c.seekInList(target)
 }
 
 // gallop returns the place from at on of the first document at or behind target.
@@ -107,23 +107,23 @@ func gallop(docs []uint32, at int, target uint32) int {
 	return low
 }
 
-// find goes to the place in the list of the first posting at or behind target, which is not before the last one, and returns its document.
-func (c *cursor) find(target uint32) uint32 {
-	if c.number < 0 || c.last < target {
-		number := c.number + 1
+// seekInList goes to the place in the list of the first posting at or behind target, which is not before the last one, and returns its document.
+func (c *cursor) seekInList(target uint32) uint32 {
+	if c.blockIndex < 0 || c.blockLastDoc < target {
+		index := c.blockIndex + 1
 		if c.count > blockLen {
-			for number < c.blocks() && c.list.last(number) < target {
-				number++
+			for index < c.blocks() && c.postingList.lastDoc(index) < target {
+				index++
 			}
 		}
-		if !c.load(number) || c.last < target {
-			return none
+		if !c.loadBlock(index) || c.blockLastDoc < target {
+			return noDoc
 		}
 	}
-	if doc := c.block.doc(c.at); doc >= target {
+	if doc := c.block.doc(c.index); doc >= target {
 		return doc
 	}
-	low, high := c.at+1, c.block.len-1 // the last one is not before target
+	low, high := c.index+1, c.block.len-1 // the last one is not before target
 	if doc := c.block.doc(low); doc >= target {
 		high = low
 	}
@@ -134,100 +134,100 @@ func (c *cursor) find(target uint32) uint32 {
 			high = middle
 		}
 	}
-	c.at = low
+	c.index = low
 	return c.block.doc(low)
 }
 
-// load opens a block; false: there is none.
-func (c *cursor) load(number int) bool {
-	if number >= c.blocks() {
+// loadBlock opens a block; false: there is none.
+func (c *cursor) loadBlock(index int) bool {
+	if index >= c.blocks() {
 		return false
 	}
-	c.search.spend(blockLen)
-	c.number, c.at, c.counted, c.read = number, 0, 0, 0
-	c.block, c.placed = c.list.open(number)
-	c.last = c.block.doc(c.block.len - 1)
+	c.search.countSteps(blockLen)
+	c.blockIndex, c.index, c.skippedPostings, c.skippedBytes = index, 0, 0, 0
+	c.block, c.positionsStart = c.postingList.openBlock(index)
+	c.blockLastDoc = c.block.doc(c.block.len - 1)
 	return true
 }
 
-// tally is that of doc.
-func (c *cursor) tally() tally {
+// termFreq is that of doc.
+func (c *cursor) termFreq() termFreq {
 	switch {
-	case c.run != nil:
-		return c.tallies[c.at]
-	case c.dense != nil && c.once(c.doc):
-		return tallied(c.eighths, 0)
+	case c.mergedPostings != nil:
+		return c.freqs[c.index]
+	case c.bitmap != nil && c.onlyInTitle(c.doc):
+		return newTermFreq(c.weight, 0)
 	}
-	c.find(c.doc)
-	return c.block.occurrences(c.at).tally(c.eighths)
+	c.seekInList(c.doc)
+	return c.block.occurrences(c.index).termFreq(c.weight)
 }
 
-// bound returns the most that a posting from the document on can add, up to which document that holds.
-func (c *cursor) bound(from uint32) (int64, uint32) {
-	if c.run != nil || c.count <= blockLen {
-		return c.highest(), none
+// blockMaxScore returns the most that a posting from the document on can add, up to which document that holds.
+func (c *cursor) blockMaxScore(from uint32) (int64, uint32) {
+	if c.mergedPostings != nil || c.count <= blockLen {
+		return c.maxScore(), noDoc
 	}
-	if c.ahead >= 0 && from <= c.upto {
-		return c.most, c.upto
+	if c.boundBlock >= 0 && from <= c.blockMaxUpTo {
+		return c.blockMax, c.blockMaxUpTo
 	}
-	block := max(c.ahead, 0)
-	for block < c.blocks() && c.list.last(block) < from {
+	block := max(c.boundBlock, 0)
+	for block < c.blocks() && c.postingList.lastDoc(block) < from {
 		block++
 	}
-	if c.ahead, c.most, c.upto = block, 0, none; block < c.blocks() {
-		c.most, c.upto = c.bounded(readBound(c.skip(block)[12:])), c.list.last(block)
+	if c.boundBlock, c.blockMax, c.blockMaxUpTo = block, 0, noDoc; block < c.blocks() {
+		c.blockMax, c.blockMaxUpTo = c.maxScoreFor(readImpact(c.skipEntry(block)[12:])), c.postingList.lastDoc(block)
 	}
-	return c.most, c.upto
+	return c.blockMax, c.blockMaxUpTo
 }
 
-// longer returns the most that a document adds whose title has at least so many words.
-func (c *cursor) longer(length int) int64 {
-	var b bound
+// maxScoreForLength returns the most that a document adds whose title has at least so many words.
+func (c *cursor) maxScoreForLength(length int) int64 {
+	var b impact
 	switch {
-	case c.run != nil:
-		b = c.run.bound
+	case c.mergedPostings != nil:
+		b = c.mergedPostings.impact
 	case c.count <= blockLen:
-		return c.highest()
+		return c.maxScore()
 	default:
-		b = c.list.bound()
+		b = c.postingList.impact()
 	}
-	b.least[rank.Title] = max(b.least[rank.Title], length)
-	return c.bounded(b)
+	b.minLength[rank.Title] = max(b.minLength[rank.Title], length)
+	return c.maxScoreFor(b)
 }
 
-func (c *cursor) bounded(b bound) int64 {
+func (c *cursor) maxScoreFor(b impact) int64 {
 	if c.pattern < 0 {
 		return 0
 	}
-	if c.run == nil {
-		b.most[rank.Title] = min(b.most[rank.Title], 1) // see tally
+	if c.mergedPostings == nil {
+		b.maxFreq[rank.Title] = min(b.maxFreq[rank.Title], 1) // see tally
 	}
-	for f := range b.most {
-		b.most[f] *= c.eighths
+	for f := range b.maxFreq {
+		b.maxFreq[f] *= c.weight
 	}
-	return c.search.worth(c.pattern, b.most, b.least)
+	return c.search.scoreFreq(c.pattern, b.maxFreq, b.minLength)
 }
 
 // positions reads into buf where the word stands in the title and in the body of the document.
 func (c *cursor) positions(buf []uint32) (title, body []uint32) {
-	c.find(c.doc)
-	data := c.list.positions[c.placed:]
-	for ; ; c.counted++ {
-		n := c.block.occurrences(c.counted)
-		at := c.read
+	c.seekInList(c.doc)
+	data := c.postingList.positions[c.positionsStart:]
+	for ; ; c.skippedPostings++ {
+		counts := c.block.occurrences(c.skippedPostings)
+		offset := c.skippedBytes
 		buf = buf[:0]
-		for _, count := range n {
+		for _, count := range counts {
 			last := uint32(0)
 			for range count {
-				gap, size := binary.Uvarint(data[at:])
-				at += size
+				gap, size := binary.Uvarint(data[offset:])
+				offset += size
 				last += uint32(gap)
 				buf = append(buf, last)
 			}
 		}
-		if c.counted == c.at {
-			return buf[:n[0]], buf[n[0]:]
+		if c.skippedPostings == c.index {
+			return buf[:counts[0]], buf[counts[0]:]
 		}
-		c.read = at
+		c.skippedBytes = offset
 	}
 }

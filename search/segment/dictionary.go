@@ -15,9 +15,9 @@ type dictionary struct {
 	ends  []uint32 // of each term in text
 	table []entry  // open addressing; a power of two; at most half full
 
-	list  sync.Once // makes what follows, see prepare
-	start []uint32  // of the numbers of each bucket of keys
-	terms []uint32
+	indexOnce sync.Once // makes what follows, see prepare
+	start     []uint32  // of the numbers of each bucket of keys
+	terms     []uint32
 }
 
 type entry struct {
@@ -45,8 +45,8 @@ func (d *dictionary) find(term []byte) (uint32, bool) {
 		return 0, false
 	}
 	hash := hashOf(term)
-	for at := int(hash) & (len(d.table) - 1); ; at = (at + 1) & (len(d.table) - 1) {
-		switch e := d.table[at]; {
+	for slot := int(hash) & (len(d.table) - 1); ; slot = (slot + 1) & (len(d.table) - 1) {
+		switch e := d.table[slot]; {
 		case e.term == 0:
 			return 0, false
 		case e.hash == hash && string(d.term(e.term-1)) == string(term):
@@ -61,15 +61,15 @@ func (d *dictionary) add(term []byte) uint32 {
 		d.grow(2 * (len(d.ends) + 1))
 	}
 	hash := hashOf(term)
-	at := int(hash) & (len(d.table) - 1)
-	for ; d.table[at].term != 0; at = (at + 1) & (len(d.table) - 1) {
-		if e := d.table[at]; e.hash == hash && string(d.term(e.term-1)) == string(term) {
+	slot := int(hash) & (len(d.table) - 1)
+	for ; d.table[slot].term != 0; slot = (slot + 1) & (len(d.table) - 1) {
+		if e := d.table[slot]; e.hash == hash && string(d.term(e.term-1)) == string(term) {
 			return e.term - 1
 		}
 	}
 	d.text = append(d.text, term...)
 	d.ends = append(d.ends, uint32(len(d.text)))
-	d.table[at] = entry{hash, uint32(len(d.ends))}
+	d.table[slot] = entry{hash, uint32(len(d.ends))}
 	return uint32(len(d.ends) - 1)
 }
 
@@ -78,31 +78,31 @@ func (d *dictionary) grow(size int) {
 	d.table = make([]entry, max(16, 1<<bits.Len(uint(size-1))))
 	for n := range d.ends {
 		hash := hashOf(d.term(uint32(n)))
-		at := int(hash) & (len(d.table) - 1)
-		for d.table[at].term != 0 {
-			at = (at + 1) & (len(d.table) - 1)
+		slot := int(hash) & (len(d.table) - 1)
+		for d.table[slot].term != 0 {
+			slot = (slot + 1) & (len(d.table) - 1)
 		}
-		d.table[at] = entry{hash, uint32(n + 1)}
+		d.table[slot] = entry{hash, uint32(n + 1)}
 	}
 }
 
-// answer is a word that answers a pattern, and how well.
-type answer struct {
+// wordMatch is a word that answers a pattern, and how well.
+type wordMatch struct {
 	term  uint32
 	class text.Class
 }
 
-// answers appends the words that answer a pattern, in the order of their numbers. words is how many of the terms are words: they are the first.
-func (d *dictionary) answers(found []answer, p *text.Pattern, words int) []answer {
+// appendMatches appends the words that answer a pattern, in the order of their numbers. words is how many of the terms are words: they are the first.
+func (d *dictionary) appendMatches(found []wordMatch, p *text.Pattern, words int) []wordMatch {
 	if p.Mode == text.Whole {
 		if n, ok := d.find([]byte(p.Word)); ok && int(n) < words {
-			found = append(found, answer{n, text.Exact})
+			found = append(found, wordMatch{n, text.Exact})
 		}
 		return found
 	}
 	check := func(n uint32) {
 		if class := p.Match(d.term(n)); class != text.None {
-			found = append(found, answer{n, class})
+			found = append(found, wordMatch{n, class})
 		}
 	}
 	alternatives := p.Keys()
@@ -114,22 +114,22 @@ func (d *dictionary) answers(found []answer, p *text.Pattern, words int) []answe
 	}
 	d.prepare(words)
 	for _, keys := range alternatives {
-		for _, n := range d.rarest(keys) {
+		for _, n := range d.smallestBucket(keys) {
 			check(n)
 		}
 	}
 	if len(alternatives) > 1 {
-		slices.SortFunc(found, func(a, b answer) int { return int(a.term) - int(b.term) })
+		slices.SortFunc(found, func(a, b wordMatch) int { return int(a.term) - int(b.term) })
 		found = slices.Compact(found)
 	}
 	return found
 }
 
 // prepare makes what finds more than whole words. Of a large dictionary that takes longer than a search may: so it is done before anybody searches there.
-func (d *dictionary) prepare(words int) { d.list.Do(func() { d.index(words) }) }
+func (d *dictionary) prepare(words int) { d.indexOnce.Do(func() { d.buildIndex(words) }) }
 
-// rarest returns the words in the smallest bucket of keys.
-func (d *dictionary) rarest(keys []uint32) []uint32 {
+// smallestBucket returns the words in the smallest bucket of keys.
+func (d *dictionary) smallestBucket(keys []uint32) []uint32 {
 	var best []uint32
 	for i, key := range keys {
 		bucket := key & uint32(len(d.start)-2)
@@ -140,12 +140,12 @@ func (d *dictionary) rarest(keys []uint32) []uint32 {
 	return best
 }
 
-// index lists the words under their keys, in as many buckets as there are words or more.
-func (d *dictionary) index(words int) {
+// buildIndex lists the words under their keys, in as many buckets as there are words or more.
+func (d *dictionary) buildIndex(words int) {
 	buckets := 1 << bits.Len(uint(2*words))
 	d.start = make([]uint32, buckets+1)
-	type listed struct{ bucket, term uint32 }
-	all := make([]listed, 0, len(d.text)+3*words) // about right for Korean: three bytes a syllable, which has as many keys
+	type bucketEntry struct{ bucket, term uint32 }
+	all := make([]bucketEntry, 0, len(d.text)+3*words) // about right for Korean: three bytes a syllable, which has as many keys
 	var keys []uint32
 	for n := range words {
 		keys = text.AppendKeys(keys[:0], d.term(uint32(n)))
@@ -154,7 +154,7 @@ func (d *dictionary) index(words int) {
 		}
 		slices.Sort(keys)
 		for _, bucket := range slices.Compact(keys) {
-			all = append(all, listed{bucket, uint32(n)})
+			all = append(all, bucketEntry{bucket, uint32(n)})
 			d.start[bucket+1]++
 		}
 	}

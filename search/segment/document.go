@@ -85,12 +85,12 @@ const (
 // Decode returns the document that Append encoded, or ErrDocument. All of its strings share one
 // copy of data.
 func Decode(data []byte) (Document, error) {
-	r, all := wire.NewReader(data), string(data)
-	text := func() string {
+	r, encoded := wire.NewReader(data), string(data)
+	readString := func() string {
 		length := len(r.Bytes())
-		return all[r.Offset()-length : r.Offset()]
+		return encoded[r.Offset()-length : r.Offset()]
 	}
-	d := Document{ID: text(), Title: text(), Body: text(), Category: text(), Region: text()}
+	d := Document{ID: readString(), Title: readString(), Body: readString(), Category: readString(), Region: readString()}
 	d.Price = int64(r.Uvarint()) - 1
 	kind := r.Byte()
 	d.Placed, d.Derived = kind == placed || kind == derived, kind == derived
@@ -99,7 +99,7 @@ func Decode(data []byte) (Document, error) {
 	}
 	d.Created = r.Varint()
 	for range r.Count(2) {
-		d.Fields = append(d.Fields, Field{text(), text()})
+		d.Fields = append(d.Fields, Field{readString(), readString()})
 	}
 	if r.Close() != nil {
 		return Document{}, ErrDocument

@@ -2,14 +2,14 @@ package segment
 
 import "math/bits"
 
-// ids finds versions by the sums of their documents' IDs.
-type ids struct {
-	sums  []uint32 // by version
-	table []uint32 // of versions, + 1; 0: free. Open addressing; a power of two, at most half full
+// idIndex finds versions by the sums of their documents' IDs.
+type idIndex struct {
+	hashes []uint32 // by version
+	table  []uint32 // of versions, + 1; 0: free. Open addressing; a power of two, at most half full
 }
 
-// sumOf is FNV-1a.
-func sumOf(id string) uint32 {
+// hashID is FNV-1a.
+func hashID(id string) uint32 {
 	sum := uint32(2166136261)
 	for i := range len(id) {
 		sum = (sum ^ uint32(id[i])) * 16777619
@@ -17,25 +17,25 @@ func sumOf(id string) uint32 {
 	return sum
 }
 
-// newIDs lists versions by their sums. Of one document the newest, which has the lowest number, is found first.
-func newIDs(sums []uint32) ids {
-	t := make([]uint32, 1<<bits.Len(uint(2*len(sums))))
-	for n, sum := range sums {
-		at := int(sum) & (len(t) - 1)
-		for t[at] != 0 {
-			at = (at + 1) & (len(t) - 1)
+// newIDIndex lists versions by their sums. Of one document the newest, which has the lowest number, is found first.
+func newIDIndex(hashes []uint32) idIndex {
+	table := make([]uint32, 1<<bits.Len(uint(2*len(hashes))))
+	for n, hash := range hashes {
+		slot := int(hash) & (len(table) - 1)
+		for table[slot] != 0 {
+			slot = (slot + 1) & (len(table) - 1)
 		}
-		t[at] = uint32(n + 1)
+		table[slot] = uint32(n + 1)
 	}
-	return ids{sums, t}
+	return idIndex{hashes, table}
 }
 
 // Find returns the newest version of a document.
 func (s *Segment) Find(id string) (n uint32, ok bool, err error) {
-	sum, table := sumOf(id), s.ids.table
-	for at := int(sum) & (len(table) - 1); table[at] != 0; at = (at + 1) & (len(table) - 1) {
-		n := table[at] - 1
-		if s.ids.sums[n] != sum {
+	hash, table := hashID(id), s.ids.table
+	for slot := int(hash) & (len(table) - 1); table[slot] != 0; slot = (slot + 1) & (len(table) - 1) {
+		n := table[slot] - 1
+		if s.ids.hashes[n] != hash {
 			continue
 		}
 		v, err := s.Version(n)

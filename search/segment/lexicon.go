@@ -20,11 +20,11 @@ type Lexicon struct {
 	documents   int64
 	words       [rank.Fields]int64
 
-	mu    sync.Mutex
-	known map[groupKey]int64 // frequencies that somebody asked for; guarded by mu
+	mu          sync.Mutex
+	frequencies map[patternKey]int64 // frequencies that somebody asked for; guarded by mu
 }
 
-const knownMax = 10_000
+const maxCachedFrequencies = 10_000
 
 // len is that of the words alone.
 func (l *Lexicon) len() int { return len(l.counts) }
@@ -37,8 +37,8 @@ func (l *Lexicon) add(word []byte, count int64) {
 	}
 }
 
-// Unite returns the lexicon of several collections without common documents.
-func Unite(parts []*Lexicon) *Lexicon {
+// MergeLexicons returns the lexicon of several collections without common documents.
+func MergeLexicons(parts []*Lexicon) *Lexicon {
 	if len(parts) == 1 {
 		return parts[0]
 	}
@@ -78,29 +78,29 @@ func (l *Lexicon) Scoring(q *query.Query) rank.Scoring {
 
 // Frequency returns how many documents match a pattern. One with two matching words counts twice.
 func (l *Lexicon) Frequency(p *text.Pattern) (sum int64) {
-	key := groupKey{p.Word, p.Mode}
+	key := patternKey{p.Word, p.Mode}
 	l.mu.Lock()
-	sum, ok := l.known[key]
+	sum, ok := l.frequencies[key]
 	l.mu.Unlock()
 	if ok {
 		return sum
 	}
-	for _, a := range l.answers(nil, p, l.len()) {
+	for _, a := range l.appendMatches(nil, p, l.len()) {
 		sum += l.counts[a.term]
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.known == nil || len(l.known) >= knownMax {
-		l.known = map[groupKey]int64{} // forgets all at once, and begins anew
+	if l.frequencies == nil || len(l.frequencies) >= maxCachedFrequencies {
+		l.frequencies = map[patternKey]int64{} // forgets all at once, and begins anew
 	}
-	l.known[key] = sum
+	l.frequencies[key] = sum
 	return sum
 }
 
 // Suggest returns words that answer a pattern, with the number of their documents, the most frequent first.
 func (l *Lexicon) Suggest(p *text.Pattern, limit int) []Facet {
-	found := slices.DeleteFunc(l.answers(nil, p, l.len()), func(a answer) bool { return l.counts[a.term] == 0 })
-	slices.SortFunc(found, func(a, b answer) int {
+	found := slices.DeleteFunc(l.appendMatches(nil, p, l.len()), func(a wordMatch) bool { return l.counts[a.term] == 0 })
+	slices.SortFunc(found, func(a, b wordMatch) int {
 		return cmp.Or(cmp.Compare(l.counts[b.term], l.counts[a.term]), slices.Compare(l.term(a.term), l.term(b.term)))
 	})
 	words := make([]Facet, min(limit, len(found)))

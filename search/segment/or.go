@@ -5,112 +5,112 @@ import (
 	"slices"
 )
 
-// or is the documents that any of its kids has. Once a document must add more than the weakest kids can add together, these lead nowhere
+// orIterator is the documents that any of its kids has. Once a document must add more than the weakest kids can add together, these lead nowhere
 // by themselves: the others are gone through, and these asked about what was found (MAXSCORE: Turtle and Flood 1995). Of few words
 // with long lists only the documents are looked at that have enough of them for their length, see ways.
-type or struct {
-	kids   []iterator // that which can add least first
-	sets   []set      // of the kids; nil: it has none
-	sums   []int64    // the most that this kid and those before it add together
-	first  int        // of the kids that lead
-	wanted int64
-	at     uint32
+type orIterator struct {
+	children       []iterator // that which can add least first
+	sets           []bitset   // of the kids; nil: it has none
+	maxScoreSums   []int64    // the most that this kid and those before it add together
+	firstEssential int        // of the kids that lead
+	minScore       int64
+	current        uint32
 
-	ways *ways      // nil: the kids are others than words, or too many
-	rare []iterator // the words that have no set
+	filter *wordFilter // nil: the kids are others than words, or too many
+	rare   []iterator  // the words that have no set
 }
 
-func newOr(s *Segment, kids []iterator) iterator {
-	slices.SortStableFunc(kids, func(a, b iterator) int { return cmp.Compare(a.top(), b.top()) })
-	o := &or{kids: kids, sets: make([]set, len(kids)), sums: make([]int64, len(kids))}
+func newOr(s *Segment, children []iterator) iterator {
+	slices.SortStableFunc(children, func(a, b iterator) int { return cmp.Compare(a.maxScore(), b.maxScore()) })
+	o := &orIterator{children: children, sets: make([]bitset, len(children)), maxScoreSums: make([]int64, len(children))}
 	sum := int64(0)
-	var frequent []*word
-	for i, k := range kids {
-		sum += k.top()
-		o.sums[i] = sum
-		if w, ok := k.(*word); ok && w.has != nil {
-			frequent, o.sets[i] = append(frequent, w), w.has
+	var frequent []*wordIterator
+	for i, k := range children {
+		sum += k.maxScore()
+		o.maxScoreSums[i] = sum
+		if w, ok := k.(*wordIterator); ok && w.bits != nil {
+			frequent, o.sets[i] = append(frequent, w), w.bits
 		} else if ok {
 			o.rare = append(o.rare, k)
 		}
 	}
-	if len(frequent) > 0 && len(frequent) <= waysWordsMax && len(frequent)+len(o.rare) == len(kids) {
-		o.ways = newWays(s, frequent)
+	if len(frequent) > 0 && len(frequent) <= maxFilterWords && len(frequent)+len(o.rare) == len(children) {
+		o.filter = newWordFilter(s, frequent)
 	}
-	o.at = o.next(0)
+	o.current = o.next(0)
 	return o
 }
 
-func (o *or) doc() uint32 { return o.at }
+func (o *orIterator) doc() uint32 { return o.current }
 
-func (o *or) seek(target uint32) uint32 {
-	if o.at < target {
-		o.at = o.next(target)
+func (o *orIterator) seek(target uint32) uint32 {
+	if o.current < target {
+		o.current = o.next(target)
 	}
-	return o.at
+	return o.current
 }
 
-func (o *or) next(target uint32) uint32 {
-	doc, lead := none, o.kids[o.first:]
-	if o.ways != nil {
-		doc, lead = o.ways.seek(target), o.rare
+func (o *orIterator) next(target uint32) uint32 {
+	doc, essential := noDoc, o.children[o.firstEssential:]
+	if o.filter != nil {
+		doc, essential = o.filter.seek(target), o.rare
 	}
-	for _, k := range lead {
-		doc = min(doc, reach(k, target))
+	for _, k := range essential {
+		doc = min(doc, seekIfBefore(k, target))
 	}
 	return doc
 }
 
-// reach seeks, unless the kid stands there or behind.
-func reach(k iterator, target uint32) uint32 {
+// seekIfBefore seeks, unless the kid stands there or behind.
+func seekIfBefore(k iterator, target uint32) uint32 {
 	if doc := k.doc(); doc >= target {
 		return doc
 	}
 	return k.seek(target)
 }
 
-func (o *or) score() (sum int64) {
-	for i := len(o.kids) - 1; i >= 0 && sum+o.sums[i] >= o.wanted; i-- {
-		if has := o.sets[i]; has != nil && !has.has(o.at) {
+func (o *orIterator) score() (sum int64) {
+	for i := len(o.children) - 1; i >= 0 && sum+o.maxScoreSums[i] >= o.minScore; i-- {
+		if bits := o.sets[i]; bits != nil && !bits.has(o.current) {
 			continue
 		}
-		if k := o.kids[i]; reach(k, o.at) == o.at {
+		if k := o.children[i]; seekIfBefore(k, o.current) == o.current {
 			sum += k.score()
 		}
 	}
 	return sum
 }
 
-// bound takes those that do not lead as they are at most, as there is little to gain from their blocks.
-func (o *or) bound(from uint32) (sum int64, upto uint32) {
-	if o.ways != nil {
-		return o.top(), none
+// blockMaxScore takes those that do not lead as they are at most, as there is little to gain from their blocks.
+func (o *orIterator) blockMaxScore(from uint32) (sum int64, upTo uint32) {
+	if o.filter != nil {
+		return o.maxScore(), noDoc
 	}
-	if upto = none; o.first > 0 {
-		sum = o.sums[o.first-1]
+	if upTo = noDoc; o.firstEssential > 0 {
+		sum = o.maxScoreSums[o.firstEssential-1]
 	}
-	for _, k := range o.kids[o.first:] {
-		most, until := k.bound(from)
-		sum, upto = sum+most, min(upto, until)
+	for _, k := range o.children[o.firstEssential:] {
+		maxScore, until := k.blockMaxScore(from)
+		sum, upTo = sum+maxScore, min(upTo, until)
 	}
-	return sum, upto
+	return sum, upTo
 }
 
-func (o *or) top() int64 { return o.sums[len(o.sums)-1] }
+func (o *orIterator) maxScore() int64 { return o.maxScoreSums[len(o.maxScoreSums)-1] }
 
-func (o *or) need(score int64) {
-	o.wanted = score
-	if o.ways != nil {
-		o.ways.need(score)
+func (o *orIterator) setMinScore(score int64) {
+	o.minScore = score
+	if o.filter != nil {
+		o.filter.setMinScore(score)
 		return
 	}
-	for o.first < len(o.kids)-1 && o.sums[o.first] < score {
-		o.first++
+	for o.firstEssential < len(o.children)-1 && o.maxScoreSums[o.firstEssential] < score {
+		o.firstEssential++
 	}
 }
 
-func (o *or) size() (sum int) {
-	for _, k := range o.kids {
+func (o *orIterator) size() (sum int) {
+	for _, k := range o.children {
 		sum += k.size()
 	}
 	return sum

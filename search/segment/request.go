@@ -13,7 +13,7 @@ const (
 	Relevance Sort = iota // the highest score first
 	Newest                // by Document.Created
 	Cheapest              // by price; those without one last
-	Dearest
+	MostExpensive
 	Nearest // by distance from Near; those without a place are not found
 )
 
@@ -37,9 +37,9 @@ type Request struct {
 	Facets  []string
 	At      uint64 // the position at which the documents are seen
 
-	Once   bool     // of each offer only the first document is a hit
-	Except []uint64 // offers of which none is
-	Others []Offer  // not nil: the other documents of these are counted, and nothing else is done
+	Collapse   bool            // of each offer only the first document is a hit
+	SkipGroups []uint64        // offers of which none is
+	Groups     []CollapseGroup // not nil: the other documents of these are counted, and nothing else is done
 }
 
 // Key is the place of a hit in its order: by Value, the lowest first, then by Seq, the highest first.
@@ -51,8 +51,8 @@ type Key struct {
 // Hit is a document that was found.
 type Hit struct {
 	Key
-	Document Document
-	Offer    uint64 `json:",omitempty"` // if the request wants each once
+	Document    Document
+	CollapseKey uint64 `json:",omitempty"` // if the request wants each once
 }
 
 // Facet is a value of a field, and how many of the matches have it.
@@ -61,5 +61,5 @@ type Facet struct {
 	Count int64  `json:"count"`
 }
 
-// FacetsMax is the most different values that a field may have for a facet over it.
-const FacetsMax = 10_000
+// MaxFacetValues is the most different values that a field may have for a facet over it.
+const MaxFacetValues = 10_000

@@ -22,37 +22,37 @@ import (
 var vocabulary = strings.Fields("자전거 자전거를 전기자전거 중고 중고로 새 팝니다 아이폰14 아이폰 iPhone 14 2014 책상 책 의자 의자가 삼천리 거울 겨울 겨울옷 급처 무료 나눔 a b c")
 
 // randomVersions makes documents of few different words, so that questions meet many of them. Some versions are of one document.
-func randomVersions(r *rand.Rand, n int) []segment.Version {
+func randomVersions(rng *rand.Rand, n int) []segment.Version {
 	versions := make([]segment.Version, n)
 	for i := range versions {
-		d := segment.Document{ID: fmt.Sprint("d", r.IntN(2*n)), Title: randomText(r, 1+r.IntN(6)*r.IntN(5)), Category: fmt.Sprint("c", r.IntN(4)), Region: fmt.Sprint("r", r.IntN(8)),
-			Price: int64(r.IntN(20)) - 1, Created: int64(r.IntN(1000))}
-		if r.IntN(3) == 0 {
-			d.Body = randomText(r, r.IntN(40))
+		d := segment.Document{ID: fmt.Sprint("d", rng.IntN(2*n)), Title: randomText(rng, 1+rng.IntN(6)*rng.IntN(5)), Category: fmt.Sprint("c", rng.IntN(4)), Region: fmt.Sprint("r", rng.IntN(8)),
+			Price: int64(rng.IntN(20)) - 1, Created: int64(rng.IntN(1000))}
+		if rng.IntN(3) == 0 {
+			d.Body = randomText(rng, rng.IntN(40))
 		}
-		if r.IntN(4) > 0 {
-			d.Placed, d.Lon, d.Lat = true, 127+r.Float64(), 37+r.Float64()
+		if rng.IntN(4) > 0 {
+			d.Placed, d.Lon, d.Lat = true, 127+rng.Float64(), 37+rng.Float64()
 		}
-		if r.IntN(2) == 0 {
-			d.Fields = []segment.Field{{Name: "size", Value: fmt.Sprint(r.IntN(3))}}
+		if rng.IntN(2) == 0 {
+			d.Fields = []segment.Field{{Name: "size", Value: fmt.Sprint(rng.IntN(3))}}
 		}
-		if r.IntN(2) == 0 {
-			d.Fields = slices.Insert(d.Fields, 0, segment.Field{Name: segment.SellerField, Value: fmt.Sprint("s", r.IntN(3))})
+		if rng.IntN(2) == 0 {
+			d.Fields = slices.Insert(d.Fields, 0, segment.Field{Name: segment.SellerField, Value: fmt.Sprint("s", rng.IntN(3))})
 		}
 		versions[i] = segment.Version{Seq: uint64(1 + 3*i), Document: d}
 	}
 	return versions
 }
 
-func randomText(r *rand.Rand, words int) string {
+func randomText(rng *rand.Rand, words int) string {
 	text := make([]string, words)
 	for i := range text {
-		text[i] = vocabulary[min(r.IntN(len(vocabulary)), r.IntN(len(vocabulary)))]
+		text[i] = vocabulary[min(rng.IntN(len(vocabulary)), rng.IntN(len(vocabulary)))]
 	}
 	return strings.Join(text, " ")
 }
 
-func open(t testing.TB, versions []segment.Version) *segment.Segment {
+func buildSegment(t testing.TB, versions []segment.Version) *segment.Segment {
 	t.Helper()
 	data := segment.Build(versions)
 	s, err := segment.Open(bytes.NewReader(data), int64(len(data)))
@@ -60,30 +60,30 @@ func open(t testing.TB, versions []segment.Version) *segment.Segment {
 	return s
 }
 
-// merged returns the segment of some versions, made of two segments that have others besides.
-func merged(t testing.TB, r *rand.Rand, versions []segment.Version) *segment.Segment {
+// buildByMerging returns the segment of some versions, made of two segments that have others besides.
+func buildByMerging(t testing.TB, rng *rand.Rand, versions []segment.Version) *segment.Segment {
 	t.Helper()
 	var parts []*segment.Segment
-	var moved [][]uint32
-	cut, left := r.IntN(len(versions)+1), uint32(0)
+	var docMap [][]uint32
+	cut, kept := rng.IntN(len(versions)+1), uint32(0)
 	for _, piece := range [][]segment.Version{versions[cut:], versions[:cut]} {
-		others := randomVersions(r, r.IntN(len(piece)+1))
-		for i := range others {
-			others[i].Seq = piece[i].Seq + 1
+		dropped := randomVersions(rng, rng.IntN(len(piece)+1))
+		for i := range dropped {
+			dropped[i].Seq = piece[i].Seq + 1
 		}
-		s := open(t, slices.Concat(piece, others))
-		numbers := make([]uint32, s.Len())
-		for n := range numbers {
-			if numbers[n] = left; s.Seq(uint32(n))%3 == 2 { // see randomVersions
-				numbers[n] = segment.None
+		s := buildSegment(t, slices.Concat(piece, dropped))
+		newNumbers := make([]uint32, s.Len())
+		for n := range newNumbers {
+			if newNumbers[n] = kept; s.Seq(uint32(n))%3 == 2 { // see randomVersions
+				newNumbers[n] = segment.Dropped
 				continue
 			}
-			left++
+			kept++
 		}
-		parts, moved = append(parts, s), append(moved, numbers)
+		parts, docMap = append(parts, s), append(docMap, newNumbers)
 	}
 	var merged bytes.Buffer
-	if _, err := segment.Merge(&merged, parts, moved); err != nil {
+	if _, err := segment.Merge(&merged, parts, docMap); err != nil {
 		t.Fatal(err)
 	}
 	data := merged.Bytes()
@@ -96,81 +96,81 @@ func merged(t testing.TB, r *rand.Rand, versions []segment.Version) *segment.Seg
 }
 
 // randomNode makes a part of a question.
-func randomNode(r *rand.Rand, q *query.Query, depth int) *query.Node {
-	if depth == 0 || r.IntN(3) == 0 {
+func randomNode(rng *rand.Rand, q *query.Query, depth int) *query.Node {
+	if depth == 0 || rng.IntN(3) == 0 {
 		words := 1
-		if r.IntN(4) == 0 {
+		if rng.IntN(4) == 0 {
 			words = 2
 		}
 		l := &query.Leaf{First: len(q.Patterns)}
 		for range words {
 			mode := text.Whole
 			if words == 1 {
-				mode = []text.Mode{text.Whole, text.Parts, text.Prefix, text.Similar}[r.IntN(4)]
+				mode = []text.Mode{text.Whole, text.Parts, text.Prefix, text.Similar}[rng.IntN(4)]
 			}
-			folded := text.Fold(nil, vocabulary[r.IntN(len(vocabulary))])
+			folded := text.Fold(nil, vocabulary[rng.IntN(len(vocabulary))])
 			p := text.Compile(string(folded), mode)
 			l.Patterns, q.Patterns = append(l.Patterns, p), append(q.Patterns, p)
 		}
 		return &query.Node{Op: query.Match, Leaf: l}
 	}
-	n := &query.Node{Op: []query.Op{query.And, query.Or, query.Or, query.Not}[r.IntN(4)]}
-	kids := 2 + r.IntN(2)
+	n := &query.Node{Op: []query.Op{query.And, query.Or, query.Or, query.Not}[rng.IntN(4)]}
+	children := 2 + rng.IntN(2)
 	if n.Op == query.Not {
-		kids = 1
+		children = 1
 	}
-	for range kids {
-		n.Kids = append(n.Kids, randomNode(r, q, depth-1))
+	for range children {
+		n.Kids = append(n.Kids, randomNode(rng, q, depth-1))
 	}
 	return n
 }
 
-// TestQuestions compares random questions with what the texts alone say.
-func TestQuestions(t *testing.T) {
+// TestSearchMatchesBruteForce compares random questions with what the texts alone say.
+func TestSearchMatchesBruteForce(t *testing.T) {
 	for _, seed := range testsize.Seeds(t, 6, 1500) {
-		r := rand.New(rand.NewPCG(seed, 7))
-		versions := randomVersions(r, 1+r.IntN(200))
+		rng := rand.New(rand.NewPCG(seed, 7))
+		versions := randomVersions(rng, 1+rng.IntN(200))
 		if seed%5 == 0 { // so that lists have several blocks
-			versions = randomVersions(r, 1000+r.IntN(1000))
+			versions = randomVersions(rng, 1000+rng.IntN(1000))
 		}
-		cuts := []int{0, r.IntN(len(versions) + 1), len(versions)}
+		cuts := []int{0, rng.IntN(len(versions) + 1), len(versions)}
 		var segments []*segment.Segment
-		var deaths []*segment.Deaths
-		died := map[uint64]uint64{} // by Seq
+		var tombstones []*segment.Tombstones
+		deletedAt := map[uint64]uint64{} // by Seq
 		for i := range 2 {
-			s := merged(t, r, versions[cuts[i]:cuts[i+1]])
-			d := segment.NewDeaths(s)
+			s := buildByMerging(t, rng, versions[cuts[i]:cuts[i+1]])
+			d := segment.NewTombstones(s)
 			for n := range s.Len() {
-				if r.IntN(5) == 0 {
-					at := s.Seq(uint32(n)) + 1 + uint64(r.IntN(500))
-					d.Kill(uint32(n), at)
-					died[s.Seq(uint32(n))] = at
+				if rng.IntN(5) == 0 {
+					at := s.Seq(uint32(n)) + 1 + uint64(rng.IntN(500))
+					d.MarkDeleted(uint32(n), at)
+					deletedAt[s.Seq(uint32(n))] = at
 				}
 			}
-			segments, deaths = append(segments, s), append(deaths, d)
+			segments, tombstones = append(segments, s), append(tombstones, d)
 		}
 		for i := range 10 {
-			request := randomRequest(r, len(versions))
+			request := randomRequest(rng, len(versions))
 			if i >= 5 { // one common word with several forms, and nothing else: that has a way of its own
 				p := []*text.Pattern{text.Compile([]string{"자전거", "중고"}[i%2], text.Parts)}
 				request.Query = &query.Query{Root: &query.Node{Op: query.Match, Leaf: &query.Leaf{Patterns: p}}, Patterns: p}
 				request.Scoring.Frequencies, request.Regions, request.Filter = []int64{int64(len(versions) / 4)}, nil, nil
 			}
-			want, wantTotal, wantFacets := brute(request, versions, died)
-			f, err := segment.NewFound(request)
+			want, wantTotal, wantFacets := bruteForceSearch(request, versions, deletedAt)
+			f, err := segment.NewCollector(request)
 			testcheck.NoError(t, err)
-			for _, i := range r.Perm(2) {
-				if err := segments[i].Search(context.Background(), f, deaths[i]); err != nil {
+			for _, i := range rng.Perm(2) {
+				if err := segments[i].Search(context.Background(), f, tombstones[i]); err != nil {
 					t.Fatalf("seed %d: %v", seed, err)
 				}
 			}
 			got, err := f.Hits()
 			testcheck.NoError(t, err)
 			for i := range got {
-				got[i].Offer = 0 // see TestOffers
+				got[i].CollapseKey = 0 // see TestCollapseGroupsMatchBruteForce
 			}
 			if diff := cmp.Diff(want, got); diff != "" {
-				t.Fatalf("seed %d: %+v %s: hits (-want +got):\n%.3000s", seed, request, question(request.Query.Root), diff)
+				t.Fatalf("seed %d: %+v %s: hits (-want +got):\n%.3000s", seed, request, formatQuery(request.Query.Root), diff)
 			}
 			if !request.Count {
 				continue
@@ -182,7 +182,7 @@ func TestQuestions(t *testing.T) {
 	}
 }
 
-func question(n *query.Node) string {
+func formatQuery(n *query.Node) string {
 	if n == nil {
 		return "everything"
 	}
@@ -193,73 +193,73 @@ func question(n *query.Node) string {
 		}
 		return words
 	}
-	kids := ""
+	children := ""
 	for _, k := range n.Kids {
-		kids += question(k)
+		children += formatQuery(k)
 	}
-	return fmt.Sprint([]string{"", "AND", "OR", "NOT"}[n.Op], "(", kids, ") ")
+	return fmt.Sprint([]string{"", "AND", "OR", "NOT"}[n.Op], "(", children, ") ")
 }
 
-func randomRequest(r *rand.Rand, writes int) *segment.Request {
+func randomRequest(rng *rand.Rand, writes int) *segment.Request {
 	q := &query.Query{}
-	if r.IntN(8) > 0 {
-		q.Root = randomNode(r, q, r.IntN(4))
+	if rng.IntN(8) > 0 {
+		q.Root = randomNode(rng, q, rng.IntN(4))
 	}
-	request := &segment.Request{Query: q, Limit: 1 + r.IntN(30), At: uint64(r.IntN(4 * writes)), Scoring: rank.Scoring{Documents: int64(writes), Words: [...]int64{int64(3 * writes), int64(5 * writes)}}}
+	request := &segment.Request{Query: q, Limit: 1 + rng.IntN(30), At: uint64(rng.IntN(4 * writes)), Scoring: rank.Scoring{Documents: int64(writes), Words: [...]int64{int64(3 * writes), int64(5 * writes)}}}
 	for range q.Patterns {
-		request.Scoring.Frequencies = append(request.Scoring.Frequencies, r.Int64N(int64(writes)+2))
+		request.Scoring.Frequencies = append(request.Scoring.Frequencies, rng.Int64N(int64(writes)+2))
 	}
-	if r.IntN(2) == 0 {
-		request.Scoring.Now = r.Int64N(6)*7*24*3600_000 + r.Int64N(1000) // so that some listings are a week older than others
+	if rng.IntN(2) == 0 {
+		request.Scoring.Now = rng.Int64N(6)*7*24*3600_000 + rng.Int64N(1000) // so that some listings are a week older than others
 	}
-	request.Once = r.IntN(2) == 0
-	if r.IntN(3) == 0 {
-		request.Regions = []string{"r1", fmt.Sprint("r", r.IntN(9))}[:1+r.IntN(2)]
+	request.Collapse = rng.IntN(2) == 0
+	if rng.IntN(3) == 0 {
+		request.Regions = []string{"r1", fmt.Sprint("r", rng.IntN(9))}[:1+rng.IntN(2)]
 		request.Regions = slices.Compact(request.Regions)
 	}
-	if r.IntN(3) == 0 {
-		request.Sort = segment.Sort(r.IntN(5))
+	if rng.IntN(3) == 0 {
+		request.Sort = segment.Sort(rng.IntN(5))
 	}
-	if request.Sort == segment.Nearest || r.IntN(4) == 0 {
+	if request.Sort == segment.Nearest || rng.IntN(4) == 0 {
 		request.Near = &segment.Near{Lon: 127.5, Lat: 37.5, Km: 40}
 	}
-	if r.IntN(3) == 0 {
+	if rng.IntN(3) == 0 {
 		request.Count, request.Facets = true, []string{"category"}
 	}
-	for range r.IntN(3) {
+	for range rng.IntN(3) {
 		request.Filter = append(request.Filter, []query.Condition{
-			{Field: "category", Values: []string{"c1", "c2"}, Not: r.IntN(2) == 0},
-			{Field: "fields.size", Values: []string{"1"}, Not: r.IntN(2) == 0},
-			{Field: "price", Min: 3, Max: 12, Not: r.IntN(2) == 0},
+			{Field: "category", Values: []string{"c1", "c2"}, Not: rng.IntN(2) == 0},
+			{Field: "fields.size", Values: []string{"1"}, Not: rng.IntN(2) == 0},
+			{Field: "price", Min: 3, Max: 12, Not: rng.IntN(2) == 0},
 			{Field: "created_at", Min: 100, Max: 800},
-		}[r.IntN(4)])
+		}[rng.IntN(4)])
 	}
 	return request
 }
 
-// brute answers a request by looking at every version.
-func brute(request *segment.Request, versions []segment.Version, died map[uint64]uint64) (hits []segment.Hit, total int64, facets []segment.Facet) {
+// bruteForceSearch answers a request by looking at every version.
+func bruteForceSearch(request *segment.Request, versions []segment.Version, deletedAt map[uint64]uint64) (hits []segment.Hit, total int64, facets []segment.Facet) {
 	scorer := rank.New(request.Scoring)
 	hits = []segment.Hit{}
 	counts := map[string]int64{}
 	for _, v := range versions {
 		d := v.Document
 		matches, score, _ := scorer.Explain(request.Query, rank.Document{Title: d.Title, Body: d.Body, Created: d.Created, Price: d.Price})
-		if at := died[v.Seq]; !matches || v.Seq > request.At || at != 0 && at <= request.At || !passes(request, d) {
+		if at := deletedAt[v.Seq]; !matches || v.Seq > request.At || at != 0 && at <= request.At || !passesFilters(request, d) {
 			continue
 		}
 		total++
 		counts[d.Category]++
-		hits = append(hits, segment.Hit{Key: segment.Key{Value: value(request, d, score), Seq: v.Seq}, Document: d})
+		hits = append(hits, segment.Hit{Key: segment.Key{Value: sortValue(request, d, score), Seq: v.Seq}, Document: d})
 	}
 	slices.SortFunc(hits, func(a, b segment.Hit) int { return a.Compare(b.Key) })
-	if request.Once {
+	if request.Collapse {
 		seen := map[string]bool{"": true}
 		hits = slices.DeleteFunc(hits, func(h segment.Hit) bool {
-			offer := offerOf(&h.Document)
-			again := offer != "" && seen[offer]
-			seen[offer] = true
-			return again
+			group := collapseGroupOf(&h.Document)
+			duplicate := group != "" && seen[group]
+			seen[group] = true
+			return duplicate
 		})
 	}
 	for c, n := range counts {
@@ -277,8 +277,8 @@ func brute(request *segment.Request, versions []segment.Version, died map[uint64
 	return hits[:min(len(hits), request.Limit)], total, facets
 }
 
-// offerOf returns the seller and the words of the title; "": there is no seller.
-func offerOf(d *segment.Document) string {
+// collapseKeyOf returns the seller and the words of the title; "": there is no seller.
+func collapseGroupOf(d *segment.Document) string {
 	if seller := attribute(d, segment.SellerField); seller != "" {
 		return seller + ": " + string(text.Fold(nil, d.Title))
 	}
@@ -294,7 +294,7 @@ func attribute(d *segment.Document, name string) string {
 	return ""
 }
 
-func passes(request *segment.Request, d segment.Document) bool {
+func passesFilters(request *segment.Request, d segment.Document) bool {
 	if request.Regions != nil && !slices.Contains(request.Regions, d.Region) {
 		return false
 	}
@@ -325,7 +325,7 @@ func distance(request *segment.Request, d segment.Document) float64 {
 	return segment.Distance(request.Near.Lon, request.Near.Lat, round(d.Lon), round(d.Lat))
 }
 
-func value(request *segment.Request, d segment.Document, score int64) int64 {
+func sortValue(request *segment.Request, d segment.Document, score int64) int64 {
 	switch request.Sort {
 	case segment.Newest:
 		return -d.Created
@@ -334,7 +334,7 @@ func value(request *segment.Request, d segment.Document, score int64) int64 {
 			return 1<<63 - 1
 		}
 		return d.Price
-	case segment.Dearest:
+	case segment.MostExpensive:
 		return -d.Price
 	case segment.Nearest:
 		return int64(distance(request, d) * 1000)

@@ -43,30 +43,30 @@ const readAhead = 8
 
 // Segment is an open segment. It does not change, and may be used by any number of goroutines.
 type Segment struct {
-	pages *pages
-	rows
-	ids      ids
-	heads    []head // of terms
-	postings []byte
-	placed   []byte // positions
+	pages *pageReader
+	docValues
+	ids       idIndex
+	termInfos []termInfo // of terms
+	postings  []byte
+	positions []byte // positions
 
 	*dictionary
-	words  int                 // of the terms; those behind them are keywords
-	fields map[string][]uint32 // the keywords of each
-	denses denses
-	short  struct {
+	words       int                 // of the terms; those behind them are keywords
+	fields      map[string][]uint32 // the keywords of each
+	bitmaps     bitmapCache
+	shortTitles struct {
 		sync.Once
-		than *[titlesMax + 1]set
+		byLength *[titleLengthCap + 1]bitset
 	}
-	offered struct {
+	collapse struct {
 		sync.Once
-		of []uint64 // see offers
+		keys []uint64 // see offers
 	}
-	recent recent
-	groups groups
+	recent     versionCache
+	expansions expansionCache
 }
 
-type head struct{ count, postings, positions uint32 } // the latter two: where they begin
+type termInfo struct{ count, postings, positions uint32 } // the latter two: where they begin
 
 // Open reads a segment. The file is used for as long as the segment is. Errors wrap ErrDamaged if it is not what Build made.
 func Open(from io.ReaderAt, size int64) (*Segment, error) {
@@ -75,15 +75,15 @@ func Open(from io.ReaderAt, size int64) (*Segment, error) {
 		return nil, err
 	}
 	s := &Segment{pages: p, dictionary: &dictionary{}, fields: map[string][]uint32{}}
-	r := &numbers{pages: p, next: p.documents}
-	rows, sums := readRows(r)
-	s.rows, s.ids, s.recent.most = rows, newIDs(sums), recentMin+len(sums)/recentShare
+	r := &decoder{pages: p, next: p.documentBytes}
+	rows, idHashes := readRows(r)
+	s.docValues, s.ids, s.recent.maxYoung = rows, newIDIndex(idHashes), minCachedVersions+len(idHashes)/versionsPerCacheEntry
 	s.readTerms(r)
-	if r.failed != nil {
-		return nil, r.failed
+	if r.err != nil {
+		return nil, r.err
 	}
-	if r.bad || s.Len() > 0 && int64(s.rows.ends.at(uint32(s.Len()-1))) != p.documents {
-		return nil, fmt.Errorf("%w: invalid index at byte %d", ErrDamaged, p.documents)
+	if r.invalid || s.Len() > 0 && int64(s.docValues.ends.get(uint32(s.Len()-1))) != p.documentBytes {
+		return nil, fmt.Errorf("%w: invalid index at byte %d", ErrDamaged, p.documentBytes)
 	}
 	return s, nil
 }
@@ -91,10 +91,10 @@ func Open(from io.ReaderAt, size int64) (*Segment, error) {
 // Prepare makes ready for questions, which otherwise the first one does: that of a large segment would take too long.
 func (s *Segment) Prepare() {
 	s.prepare(s.words)
-	s.offers()
+	s.collapseKeys()
 }
 
-func (s *Segment) readTerms(r *numbers) {
+func (s *Segment) readTerms(r *decoder) {
 	words, keywords := r.count(), r.count()
 	s.words = words
 	s.dictionary.ends = make([]uint32, 0, words+keywords)
@@ -105,9 +105,9 @@ func (s *Segment) readTerms(r *numbers) {
 			end += uint32(r.uvarint())
 			s.dictionary.ends = append(s.dictionary.ends, end)
 		}
-		s.dictionary.text = r.append(s.dictionary.text, int(end-start))
+		s.dictionary.text = r.appendBytes(s.dictionary.text, int(end-start))
 	}
-	if r.bad {
+	if r.invalid {
 		return
 	}
 	s.dictionary.grow(2 * (words + keywords))
@@ -115,36 +115,36 @@ func (s *Segment) readTerms(r *numbers) {
 		field := fieldOf(s.term(uint32(n)))
 		s.fields[field] = append(s.fields[field], uint32(n))
 	}
-	s.heads = make([]head, words+keywords+1)
-	var h head
-	for i := range s.heads {
-		if s.heads[i] = h; i < words+keywords {
-			s.heads[i].count = uint32(r.uvarint())
+	s.termInfos = make([]termInfo, words+keywords+1)
+	var h termInfo
+	for i := range s.termInfos {
+		if s.termInfos[i] = h; i < words+keywords {
+			s.termInfos[i].count = uint32(r.uvarint())
 			h.postings += uint32(r.uvarint())
 			h.positions += uint32(r.uvarint())
 		}
 	}
-	s.postings = r.append(nil, int(h.postings)+readAhead)
-	s.placed = r.append(nil, int(h.positions))
+	s.postings = r.appendBytes(nil, int(h.postings)+readAhead)
+	s.positions = r.appendBytes(nil, int(h.positions))
 }
 
-func (s *Segment) list(term uint32) list {
-	h, next := s.heads[term], s.heads[term+1]
-	return list{s.postings[h.postings : next.postings+readAhead], s.placed[h.positions:next.positions], int(h.count), term}
+func (s *Segment) postingList(term uint32) postingList {
+	h, next := s.termInfos[term], s.termInfos[term+1]
+	return postingList{s.postings[h.postings : next.postings+readAhead], s.positions[h.positions:next.positions], int(h.count), term}
 }
 
 // Len returns how many versions there are.
 func (s *Segment) Len() int { return len(s.lengths) }
 
 // Seq returns the write of a version.
-func (s *Segment) Seq(n uint32) uint64 { return s.seqs.at(n) }
+func (s *Segment) Seq(n uint32) uint64 { return s.seqs.get(n) }
 
 // Version reads a version.
 func (s *Segment) Version(n uint32) (Version, error) {
-	if v, known := s.recent.get(n); known {
+	if v, ok := s.recent.get(n); ok {
 		return v, nil
 	}
-	data, err := (&documents{Segment: s}).bytes(n, 0)
+	data, err := (&documentReader{Segment: s}).read(n, 0)
 	if err != nil {
 		return Version{}, err
 	}
@@ -155,55 +155,55 @@ func (s *Segment) Version(n uint32) (Version, error) {
 	v := Version{s.Seq(n), d}
 	s.recent.Lock()
 	defer s.recent.Unlock()
-	s.recent.keep(n, v)
+	s.recent.putLocked(n, v)
 	return v, nil
 }
 
-// recent is the versions that were read of late: the best of what many look for are often the same.
-type recent struct {
+// versionCache is the versions that were read of late: the best of what many look for are often the same.
+type versionCache struct {
 	sync.Mutex
-	most       int                // that may be young
+	maxYoung   int                // that may be young
 	young, old map[uint32]Version // when there are too many young ones, they become the old ones
 }
 
 const (
-	recentMin   = 64
-	recentShare = 32 // of so many versions, one more may be young
+	minCachedVersions     = 64
+	versionsPerCacheEntry = 32 // of so many versions, one more may be young
 )
 
-func (r *recent) get(n uint32) (v Version, known bool) {
+func (r *versionCache) get(n uint32) (v Version, ok bool) {
 	r.Lock()
 	defer r.Unlock()
-	if v, known = r.young[n]; known {
+	if v, ok = r.young[n]; ok {
 		return v, true
 	}
-	if v, known = r.old[n]; known {
-		r.keep(n, v)
+	if v, ok = r.old[n]; ok {
+		r.putLocked(n, v)
 	}
-	return v, known
+	return v, ok
 }
 
-// keep makes a version young. The lock is held.
-func (r *recent) keep(n uint32, v Version) {
-	if r.young == nil || len(r.young) >= r.most {
+// putLocked makes a version young. The lock is held.
+func (r *versionCache) putLocked(n uint32, v Version) {
+	if r.young == nil || len(r.young) >= r.maxYoung {
 		r.young, r.old = map[uint32]Version{}, r.young
 	}
 	r.young[n] = v
 }
 
-// documents reads documents in their order, many at a time.
-type documents struct {
+// documentReader reads documents in their order, many at a time.
+type documentReader struct {
 	*Segment
 	buffer, data []byte
 	from         uint32 // where data begins
 }
 
-// bytes returns a document, and reads so much ahead.
-func (d *documents) bytes(n, ahead uint32) ([]byte, error) {
-	start, end := d.document(n)
+// read returns a document, and reads so much ahead.
+func (d *documentReader) read(n, prefetchBytes uint32) ([]byte, error) {
+	start, end := d.documentRange(n)
 	if start < d.from || end > d.from+uint32(len(d.data)) {
 		var err error
-		d.buffer, d.data, err = d.pages.read(d.buffer, int64(start), min(max(int64(end), int64(start)+int64(ahead)), d.pages.documents))
+		d.buffer, d.data, err = d.pages.read(d.buffer, int64(start), min(max(int64(end), int64(start)+int64(prefetchBytes)), d.pages.documentBytes))
 		if err != nil {
 			return nil, err
 		}

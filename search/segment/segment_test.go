@@ -44,19 +44,19 @@ func TestDocumentRoundTrip(t *testing.T) {
 	})
 }
 
-// TestStoredDocuments: logs and segments have documents as these bytes; the first is of release aa7bca6, which knew no derived regions.
-func TestStoredDocuments(t *testing.T) {
+// TestDocumentEncodingIsStable: logs and segments have documents as these bytes; the first is of release aa7bca6, which knew no derived regions.
+func TestDocumentEncodingIsStable(t *testing.T) {
 	d := segment.Document{ID: "a", Title: "b", Region: "c", Price: 4, Placed: true, Lon: 127, Lat: 37.5, Created: 5, Fields: []segment.Field{{Name: "d", Value: "e"}}}
-	for _, how := range []string{"01", "02"} {
-		stored := "0161" + "0162" + "00" + "00" + "0163" + "05" + how + "0000000000c05f40" + "0000000000c04240" + "0a" + "01" + "0164" + "0165"
+	for _, locationKind := range []string{"01", "02"} {
+		stored := "0161" + "0162" + "00" + "00" + "0163" + "05" + locationKind + "0000000000c05f40" + "0000000000c04240" + "0a" + "01" + "0164" + "0165"
 		data, err := hex.DecodeString(stored)
 		testcheck.NoError(t, err)
 		got, err := segment.Decode(data)
 		if diff := cmp.Diff(d, got); diff != "" || err != nil {
 			t.Errorf("%s is %v (-want +got):\n%s", stored, err, diff)
 		}
-		if again := hex.EncodeToString(d.Append(nil)); again != stored {
-			t.Errorf("written as %s, want %s", again, stored)
+		if encoded := hex.EncodeToString(d.Append(nil)); encoded != stored {
+			t.Errorf("written as %s, want %s", encoded, stored)
 		}
 		d.Derived = true
 	}
@@ -67,7 +67,7 @@ func TestDamage(t *testing.T) {
 	versions := randomVersions(rand.New(rand.NewPCG(1, 1)), 60)
 	data := segment.Build(versions)
 	slices.SortFunc(versions, func(a, b segment.Version) int { return int(b.Seq) - int(a.Seq) })
-	whole := func(data []byte) error {
+	readAll := func(data []byte) error {
 		s, err := segment.Open(bytes.NewReader(data), int64(len(data)))
 		if err != nil {
 			return err
@@ -83,15 +83,15 @@ func TestDamage(t *testing.T) {
 		}
 		return nil
 	}
-	testcheck.NoError(t, whole(data))
+	testcheck.NoError(t, readAll(data))
 	step := 1 + 16/testsize.Fewer(32) // 9, or 1 in long runs
 	for at := 0; at < len(data); at += step {
 		data[at] ^= 1 << (at % 8)
-		if err := whole(data); !errors.Is(err, segment.ErrDamaged) {
+		if err := readAll(data); !errors.Is(err, segment.ErrDamaged) {
 			t.Fatalf("byte %d of %d flipped: %v", at, len(data), err)
 		}
 		data[at] ^= 1 << (at % 8)
-		if err := whole(data[:at]); !errors.Is(err, segment.ErrDamaged) {
+		if err := readAll(data[:at]); !errors.Is(err, segment.ErrDamaged) {
 			t.Fatalf("cut to %d of %d bytes: %v", at, len(data), err)
 		}
 	}
@@ -99,7 +99,7 @@ func TestDamage(t *testing.T) {
 
 func TestFind(t *testing.T) {
 	versions := randomVersions(rand.New(rand.NewPCG(2, 1)), 500)
-	s := open(t, versions)
+	s := buildSegment(t, versions)
 	newest := map[string]uint64{}
 	for _, v := range versions {
 		newest[v.Document.ID] = v.Seq
@@ -113,27 +113,27 @@ func TestFind(t *testing.T) {
 	}
 }
 
-// TestLexicon counts words anew, without the versions that died, and in parts.
-func TestLexicon(t *testing.T) {
-	r := rand.New(rand.NewPCG(3, 1))
-	versions := randomVersions(r, 400)
+// TestMergedLexiconExcludesDeletedVersions counts words anew, without the versions that died, and in parts.
+func TestMergedLexiconExcludesDeletedVersions(t *testing.T) {
+	rng := rand.New(rand.NewPCG(3, 1))
+	versions := randomVersions(rng, 400)
 	var parts []*segment.Lexicon
-	var living []segment.Version
+	var live []segment.Version
 	for _, part := range [][]segment.Version{versions[:100], versions[100:]} {
-		s := open(t, part)
-		d := segment.NewDeaths(s)
+		s := buildSegment(t, part)
+		d := segment.NewTombstones(s)
 		for range 2 { // the second time it only looks at what died since
 			for range 50 {
-				d.Kill(uint32(r.IntN(s.Len())), 5000)
+				d.MarkDeleted(uint32(rng.IntN(s.Len())), 5000)
 			}
 			if _, err := s.Lexicon(d); err != nil {
 				t.Fatal(err)
 			}
 		}
 		for n := range s.Len() {
-			if d.Died(uint32(n)) == 0 {
+			if d.DeletedAt(uint32(n)) == 0 {
 				v, _ := s.Version(uint32(n))
-				living = append(living, v)
+				live = append(live, v)
 			}
 		}
 		l, err := s.Lexicon(d)
@@ -142,10 +142,10 @@ func TestLexicon(t *testing.T) {
 		testcheck.NoError(t, err)
 		parts = append(parts, l)
 	}
-	s := open(t, living)
-	want, err := s.Lexicon(segment.NewDeaths(s))
+	s := buildSegment(t, live)
+	want, err := s.Lexicon(segment.NewTombstones(s))
 	testcheck.NoError(t, err)
-	got := segment.Unite(parts)
+	got := segment.MergeLexicons(parts)
 	q := &query.Query{}
 	for _, word := range vocabulary {
 		folded := string(text.Fold(nil, word))
@@ -159,13 +159,13 @@ func TestLexicon(t *testing.T) {
 	}
 }
 
-func TestTooMuch(t *testing.T) {
-	s := open(t, randomVersions(rand.New(rand.NewPCG(4, 1)), 100))
+func TestSearchStopsWhenContextIsCanceled(t *testing.T) {
+	s := buildSegment(t, randomVersions(rand.New(rand.NewPCG(4, 1)), 100))
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	f, err := segment.NewFound(&segment.Request{Query: &query.Query{}, Limit: 1, At: 1 << 60})
+	f, err := segment.NewCollector(&segment.Request{Query: &query.Query{}, Limit: 1, At: 1 << 60})
 	testcheck.NoError(t, err)
-	if err := s.Search(ctx, f, segment.NewDeaths(s)); !errors.Is(err, context.Canceled) {
+	if err := s.Search(ctx, f, segment.NewTombstones(s)); !errors.Is(err, context.Canceled) {
 		t.Errorf("a search whose time is up: %v", err)
 	}
 }

@@ -5,7 +5,7 @@ package segment
 func (s *Segment) MainSeller() (key string, versions int) {
 	var main uint32
 	for _, seller := range s.fields["fields."+SellerField] {
-		count := int(s.heads[seller].count)
+		count := int(s.termInfos[seller].count)
 		if count > versions {
 			main, versions = seller, count
 		}

@@ -1,0 +1,70 @@
+package segment_test
+
+import (
+	"context"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/testutil/testcheck"
+	"dongne/search/segment"
+)
+
+// TestCollapseGroupsMatchBruteForce asks for offers that were found, and compares what is told of them, and what is found without them, with what all matches say.
+func TestCollapseGroupsMatchBruteForce(t *testing.T) {
+	for seed := range uint64(60) {
+		rng := rand.New(rand.NewPCG(seed, 8))
+		versions := randomVersions(rng, 1+rng.IntN(300))
+		cut := rng.IntN(len(versions) + 1)
+		segments := []*segment.Segment{buildSegment(t, versions[:cut]), buildByMerging(t, rng, versions[cut:])}
+		search := func(request *segment.Request) *segment.Collector {
+			f, err := segment.NewCollector(request)
+			for _, s := range segments {
+				if err == nil {
+					err = s.Search(context.Background(), f, segment.NewTombstones(s))
+				}
+			}
+			testcheck.NoError(t, err)
+			return f
+		}
+		request := randomRequest(rng, len(versions))
+		request.Collapse, request.Limit = true, 5
+		hits, _ := search(request).Hits()
+		all := *request
+		all.Collapse, all.Limit = false, len(versions)
+		matches, _, _ := bruteForceSearch(&all, versions, nil)
+		request.Groups = []segment.CollapseGroup{}
+		want, keyByGroup, isHit := map[uint64]segment.GroupMatches{}, map[string]uint64{}, map[uint64]bool{}
+		for _, h := range hits {
+			if group := collapseGroupOf(&h.Document); group != "" {
+				request.Groups = append(request.Groups, segment.CollapseGroup{Number: h.CollapseKey, Seller: attribute(&h.Document, segment.SellerField), Seq: h.Seq})
+				all.SkipGroups = append(all.SkipGroups, h.CollapseKey)
+				keyByGroup[group], isHit[h.Seq] = h.CollapseKey, true
+			} else if h.CollapseKey != 0 {
+				t.Errorf("seed %d: %s has no seller, and offer %x", seed, h.Document.ID, h.CollapseKey)
+			}
+		}
+		rest := []uint64{}
+		for _, m := range matches {
+			if key, requested := keyByGroup[collapseGroupOf(&m.Document)]; requested && !isHit[m.Seq] {
+				want[key] = want[key].Merge(segment.GroupMatches{Count: 1, First: m.Key})
+			} else if !requested {
+				rest = append(rest, m.Seq)
+			}
+		}
+		if diff := cmp.Diff(want, search(request).GroupMatches()); diff != "" {
+			t.Errorf("seed %d: others (-want +got):\n%s", seed, diff)
+		}
+		all.Collapse = true
+		without, _ := search(&all).Hits()
+		for _, h := range without {
+			if _, skipped := keyByGroup[collapseGroupOf(&h.Document)]; skipped {
+				t.Errorf("seed %d: %s is of an offer that was not wanted", seed, h.Document.ID)
+			}
+		}
+		if len(rest) > 0 && (len(without) == 0 || without[0].Seq != rest[0]) {
+			t.Errorf("seed %d: without them, write %d is not the first", seed, rest[0])
+		}
+	}
+}

@@ -1,0 +1,126 @@
+package segment
+
+import (
+	"slices"
+
+	"dongne/internal/text"
+	"dongne/internal/wire"
+	"dongne/search/query"
+)
+
+// buildIterator puts the request together: the question, then the conditions that have lists.
+func (r *search) buildIterator() iterator {
+	var parts []iterator
+	if root := r.request.Query.Root; root != nil {
+		parts = append(parts, r.nodeIterator(root))
+	}
+	if r.request.Regions != nil {
+		parts = append(parts, r.keywordIterator("region", r.request.Regions))
+	}
+	for _, c := range r.request.Filter {
+		if c.Values == nil {
+			continue // see within
+		}
+		if it := r.keywordIterator(c.Field, c.Values); c.Not {
+			parts = append(parts, newNot(it, uint32(r.Len())))
+		} else {
+			parts = append(parts, it)
+		}
+	}
+	if len(parts) == 0 {
+		return &allIterator{0, uint32(r.Len())}
+	}
+	if w, ok := parts[0].(*wordIterator); ok && len(parts) == 1 && w.second != nil && w.bits != nil {
+		return newOr(r.Segment, parts) // a common word with many forms: that looks only at titles that are short enough
+	}
+	return newAnd(parts)
+}
+
+func (r *search) nodeIterator(n *query.Node) iterator {
+	if n.Op == query.Match {
+		return r.leafIterator(n.Leaf)
+	}
+	children := make([]iterator, len(n.Kids))
+	for i, k := range n.Kids {
+		children[i] = r.nodeIterator(k)
+		if n.Op == query.And && children[i].doc() == noDoc {
+			return children[i] // nothing matches, so the other lists need not be opened
+		}
+	}
+	switch n.Op {
+	case query.And:
+		return newAnd(children)
+	case query.Or:
+		return newOr(r.Segment, children)
+	}
+	return newNot(children[0], uint32(r.Len()))
+}
+
+func (r *search) leafIterator(l *query.Leaf) iterator {
+	words := make([]*wordIterator, len(l.Patterns))
+	for i, p := range l.Patterns {
+		words[i] = r.patternIterator(p, l.First+i)
+	}
+	if len(words) == 1 {
+		return words[0]
+	}
+	return newPhrase(words)
+}
+
+// patternIterator opens the lists of the words that answer a pattern.
+func (r *search) patternIterator(p *text.Pattern, pattern int) *wordIterator {
+	w := &wordIterator{}
+	if p.Mode == text.Whole {
+		if n, ok := r.dictionary.find([]byte(p.Word)); ok && int(n) < r.words {
+			w.open(r, r.postingList(n), pattern, text.Exact.Eighths())
+		} else {
+			w.first.openMerged(r, &mergedPostings{}, pattern)
+		}
+		return w
+	}
+	g := r.expansions.get(r.Segment, patternKey{p.Word, p.Mode}, func() *expansion { return r.expand(p) })
+	if g.weight == 0 {
+		w.first.openMerged(r, &g.rest, pattern)
+		return w
+	}
+	w.open(r, g.longest, pattern, g.weight)
+	if len(g.rest.docs) > 0 {
+		r.countSteps(len(g.rest.docs))
+		w.second, w.bits = &cursor{}, g.bits
+		w.second.openMerged(r, &g.rest, pattern)
+	}
+	return w
+}
+
+// keywordIterator is the documents that have one of these values.
+func (r *search) keywordIterator(field string, values []string) iterator {
+	w := &wordIterator{}
+	if len(values) == 1 {
+		if n, ok := r.dictionary.find(keywordTerm(field, values[0])); ok {
+			w.open(r, r.postingList(n), -1, 8)
+			return w
+		}
+	}
+	key := wire.AppendString(nil, field)
+	for _, v := range values {
+		key = wire.AppendString(key, v)
+	}
+	g := r.expansions.get(r.Segment, patternKey{word: string(key)}, func() *expansion { return &expansion{rest: r.mergeKeywordPostings(field, values)} })
+	w.first.openMerged(r, &g.rest, -1)
+	return w
+}
+
+func (r *search) mergeKeywordPostings(field string, values []string) mergedPostings {
+	var lists []postingList
+	total := 0
+	for _, v := range values {
+		if n, ok := r.dictionary.find(keywordTerm(field, v)); ok {
+			lists = append(lists, r.postingList(n))
+			total += lists[len(lists)-1].count
+		}
+	}
+	r.countSteps(total)
+	return mergePostings(lists, slices.Repeat([]int{8}, len(lists)))
+}
+
+func keywordTerm(field, value string) []byte { return []byte("\x01" + field + "\x01" + value) } // see builder.key
