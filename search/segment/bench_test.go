@@ -17,13 +17,14 @@ import (
 
 const benchDocuments = 200_000
 
-// measureCPU returns a function that reports the CPU time since, by operation: what else runs on the machine says little there.
+// measureCPU returns a function that reports the CPU time per item since this call. Unlike wall
+// time, CPU time hardly depends on other load on the machine.
 func measureCPU(b *testing.B, unit string, itemsPerOp int) func() {
 	start := testsize.CPUTime(b)
 	return func() { b.ReportMetric(float64(testsize.CPUTime(b)-start)/float64(b.N*itemsPerOp), unit) }
 }
 
-// market is listings without bodies, as a segment with its lexicon.
+// market returns a segment of sample listings without bodies, and its lexicon.
 var market = sync.OnceValue(func() (m struct {
 	versions []segment.Version
 	data     []byte
@@ -68,7 +69,7 @@ func BenchmarkOpen(b *testing.B) {
 	}
 }
 
-// BenchmarkSearch asks for two words of a random title.
+// BenchmarkSearch searches for the first two words of a random title.
 func BenchmarkSearch(b *testing.B) {
 	for _, c := range []struct {
 		name string
@@ -93,7 +94,7 @@ func BenchmarkSearch(b *testing.B) {
 					at = end
 				}
 				requests[i] = &segment.Request{Query: q, Limit: 10, At: 1 << 40, Scoring: m.lexicon.Scoring(q)}
-				if c.mode == text.Parts { // as people type
+				if c.mode == text.Parts { // the settings of a real user's search
 					requests[i].Scoring.Now, requests[i].Collapse = demo.Now.UnixMilli(), true
 				}
 			}

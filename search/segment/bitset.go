@@ -6,13 +6,14 @@ import (
 	"sync"
 )
 
-// bitset is documents, as bits.
+// A bitset is a set of document numbers, with one bit per document.
 type bitset []uint64
 
-// window is a part of a set.
+// A window is a section of a bitset that covers 1024 documents.
 type window [16]uint64
 
-// newBitset has room for so many documents, and for whole windows.
+// newBitset returns an empty set for n documents. Its length is rounded up to a multiple of the
+// window size.
 func newBitset(n int) bitset { return make(bitset, (n/64+len(window{}))/len(window{})*len(window{})) }
 
 func (s bitset) window(at int) *window { return (*window)(s[at:]) }
@@ -20,12 +21,13 @@ func (s bitset) window(at int) *window { return (*window)(s[at:]) }
 func (s bitset) add(doc uint32)      { s[doc/64] |= 1 << (doc % 64) }
 func (s bitset) has(doc uint32) bool { return s[doc/64]>>(doc%64)&1 != 0 }
 
-// next returns the first document at or behind from, or none.
+// next returns the first document at or after from, or noDoc.
 func (s bitset) next(from uint32) uint32 {
 	at := int(from / 64)
 	if at >= len(s) {
 		return noDoc
 	}
+	// Clear the bits of the documents before from.
 	word := s[at] >> (from % 64) << (from % 64)
 	for word == 0 {
 		if at++; at == len(s) {
@@ -36,7 +38,8 @@ func (s bitset) next(from uint32) uint32 {
 	return uint32(at*64 + bits.TrailingZeros64(word))
 }
 
-// firstInAll returns the first document at or behind from that all sets have, or none; without sets, from. It is quickest if the first has few.
+// firstInAll returns the first document at or after from that is in all sets, or noDoc. Without
+// sets, it returns from. It is fastest if the first set is the smallest.
 func firstInAll(sets []bitset, from uint32) uint32 {
 	if len(sets) == 0 {
 		return from
@@ -57,19 +60,22 @@ func firstInAll(sets []bitset, from uint32) uint32 {
 	return noDoc
 }
 
-// bitmap is a list as a set: of many documents, it is quicker to look one up there.
+// A bitmap is a posting list in the form of a bitset, which makes lookups in long lists faster.
 type bitmap struct {
 	bits              bitset
-	exceptions        []uint32 // ascending: those that do not have the term in the title alone
-	tooManyExceptions bool     // those are so many that they are not listed
+	exceptions        []uint32 // the sorted documents that have the term in the body
+	tooManyExceptions bool     // exceptions is incomplete, and must not be used
 }
 
-// A list is worth a set if it has so many documents, and one of so many of the segment. Sets take so many bytes for each document of it.
 const (
+	// A list gets a bitmap if it has at least minBitmapDocs documents, and at least one in
+	// maxBitmapSparsity of the segment's documents.
 	minBitmapDocs     = 2 * blockLen
 	maxBitmapSparsity = 512
+	// bitmapBytesPerDoc is the size limit of the bitmap cache for each document of the segment.
 	bitmapBytesPerDoc = 32
-	docsPerException  = 16
+	// A bitmap lists at most one exception for every docsPerException documents.
+	docsPerException = 16
 )
 
 func (s *Segment) worthBitmap(count int) bool {
@@ -88,7 +94,8 @@ func newBitmap(l *postingList, n int) *bitmap {
 	return d
 }
 
-// onlyInTitle: the document, which is in the set, has the term in the title alone, where it counts once.
+// onlyInTitle reports whether doc, which must be in the bitmap, is known to have the term only in
+// its title. Its counts then need not be read.
 func (d *bitmap) onlyInTitle(doc uint32) bool {
 	if d.tooManyExceptions {
 		return false
@@ -97,12 +104,14 @@ func (d *bitmap) onlyInTitle(doc uint32) bool {
 	return !isException
 }
 
-// bitmapCache are the sets of the lists that somebody looked at of late.
+// A bitmapCache holds the bitmaps of recently used posting lists.
 type bitmapCache struct {
 	mu      sync.Mutex
 	entries map[uint32]*bitmap
 }
 
+// get returns the bitmap of a term's posting list, and builds it if necessary. It returns nil if
+// the list is too short.
 func (d *bitmapCache) get(s *Segment, term uint32, l *postingList) *bitmap {
 	if !s.worthBitmap(l.count) {
 		return nil
@@ -116,8 +125,8 @@ func (d *bitmapCache) get(s *Segment, term uint32, l *postingList) *bitmap {
 	built := newBitmap(l, s.Len())
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.entries == nil || len(d.entries) >= 8*bitmapBytesPerDoc { // a set has a bit for each document
-		d.entries = map[uint32]*bitmap{} // forgets all at once, and begins anew
+	if d.entries == nil || len(d.entries) >= 8*bitmapBytesPerDoc { // a bitmap has one bit per document
+		d.entries = map[uint32]*bitmap{} // a full cache is emptied completely
 	}
 	d.entries[term] = built
 	return built

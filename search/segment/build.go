@@ -33,10 +33,11 @@ type termCollector struct {
 
 type occurrence struct{ term, doc, word uint32 } // word is the position in the title or, with inBody, in the body
 
-// docPosition has the document of an occurrence in its upper half, and the word position in its lower
-// half.
+// A docPosition has the document number of an occurrence in its upper 32 bits, and the word
+// position in its lower 32 bits.
 type docPosition uint64
 
+// inBody marks a word position as being in the body instead of the title.
 const inBody = 1 << 31
 
 // Build returns an encoded segment. The versions may be in any order, and several may belong to the
@@ -96,6 +97,8 @@ func (b *builder) addText(n uint32, s string, field uint32) uint16 {
 	return uint16(count)
 }
 
+// addKeyword records that document n has the given value in the field prefix+field. It ignores an
+// empty value.
 func (b *builder) addKeyword(n uint32, prefix, field, value string) {
 	if value != "" {
 		b.keyword = append(append(b.keyword[:0], 1), prefix...)
@@ -167,8 +170,9 @@ func (l *postingsWriter) write(out *writer) {
 	}
 }
 
-// nextPosting removes the first document's occurrences from found, and returns its posting. It appends the
-// gaps between the occurrences to positions, first for the title and then for the body.
+// nextPosting removes the first document's entries from occurrences, and returns its posting. If
+// withPositions is set, it appends the gaps between the word positions to positions, first for the
+// title and then for the body.
 func nextPosting(occurrences []docPosition, positions []byte, withPositions bool) (posting, []byte, []docPosition) {
 	p := posting{doc: uint32(occurrences[0] >> 32)}
 	if !withPositions {
@@ -191,7 +195,8 @@ func nextPosting(occurrences []docPosition, positions []byte, withPositions bool
 	return p, positions, occurrences
 }
 
-// groupByTerm yields the places of each term in term order. A term's places are in document order.
+// groupByTerm yields the occurrences of each term, in term order. It uses a counting sort, so a
+// term's occurrences stay in document order.
 func (t *termCollector) groupByTerm() iter.Seq[[]docPosition] {
 	start := make([]uint32, t.len()+1)
 	for _, o := range t.occurrences {

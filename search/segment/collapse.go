@@ -7,28 +7,30 @@ import (
 	"dongne/search/rank"
 )
 
-// An offer is the documents of one seller whose titles have the same words in the same order, however often that was written. It is known by a number,
-// the same in every segment; 0: the document names no seller.
+// Duplicate listings are collapsed into one hit. A collapse group consists of the documents of one
+// seller whose titles have the same words in the same order. Its collapse key is a number that is
+// the same in every segment. The key is 0 for a document without a seller.
 //
-// That number is the sum of what stands in the index, so no document is read for it.
+// The key is a sum of hashes of indexed terms, so computing it reads no documents.
 
-// SellerField is the attribute that names who sells.
+// SellerField is the attribute that identifies the seller.
 const SellerField = "seller"
 
-// CollapseGroup is an offer of which a hit is known.
+// A CollapseGroup identifies a group of duplicates, and the hit that represents it.
 type CollapseGroup struct {
+	// Number is the collapse key.
 	Number uint64
 	Seller string
-	Seq    uint64 // of the hit
+	Seq    uint64 // the log position of the hit
 }
 
-// GroupMatches is what a request finds of an offer besides the hit.
+// GroupMatches describes the matches in a collapse group other than its hit.
 type GroupMatches struct {
-	Count int64 // of the matches
-	First Key   // of them
+	Count int64 // the number of matches
+	First Key   // the sort key of the best match
 }
 
-// Merge is what two collections have of an offer.
+// Merge combines the matches of one group from two disjoint collections.
 func (o GroupMatches) Merge(p GroupMatches) GroupMatches {
 	if o.Count == 0 || p.Count > 0 && p.First.before(o.First) {
 		o.First = p.First
@@ -37,7 +39,7 @@ func (o GroupMatches) Merge(p GroupMatches) GroupMatches {
 	return o
 }
 
-// collapseKeys returns the offer of each version; nil: none names a seller.
+// collapseKeys returns the collapse key of each version, or nil if no version has a seller.
 func (s *Segment) collapseKeys() []uint64 {
 	s.collapse.Do(func() {
 		sellers := s.fields["fields."+SellerField]
@@ -60,7 +62,7 @@ func (s *Segment) collapseKeys() []uint64 {
 	return s.collapse.keys
 }
 
-// addWordToKeys adds a word to the offers whose titles have it, for each place where it stands.
+// addWordToKeys adds a hash to a document's collapse key for each occurrence of word in its title.
 func (s *Segment) addWordToKeys(keys []uint64, word uint32) {
 	l, text := s.postingList(word), s.term(word)
 	positions := l.positions
@@ -76,7 +78,8 @@ func (s *Segment) addWordToKeys(keys []uint64, word uint32) {
 	}
 }
 
-// hashAtPosition returns a number for a text at a place: FNV-1a, then the last step of SplitMix64, so that sums of such numbers seldom are the same.
+// hashAtPosition hashes a term together with its position. It applies FNV-1a and then the finalizer
+// of SplitMix64, so that sums of these hashes rarely collide.
 func hashAtPosition(text []byte, position uint64) uint64 {
 	sum := uint64(14695981039346656037)
 	for _, b := range text {
@@ -88,7 +91,7 @@ func hashAtPosition(text []byte, position uint64) uint64 {
 	return sum ^ sum>>31
 }
 
-// collapseKeyOf returns the offer of a document if the request wants each once.
+// collapseKeyOf returns the collapse key of doc, or 0 if the request does not collapse duplicates.
 func (r *search) collapseKeyOf(doc uint32) uint64 {
 	if !r.request.Collapse {
 		return 0
@@ -99,7 +102,8 @@ func (r *search) collapseKeyOf(doc uint32) uint64 {
 	return 0
 }
 
-// countGroupMatches counts the other documents of the offers of which the request asks. Most have none: then the question is not even read.
+// countGroupMatches counts the other matches in each of the request's Groups. Most groups have no
+// other documents, and then the query is not evaluated at all.
 func (r *search) countGroupMatches() {
 	keys, others := r.collapseKeys(), mergedPostings{}
 	for _, group := range r.request.Groups {

@@ -11,7 +11,9 @@ import (
 	"dongne/search/segment"
 )
 
-// TestCollapseGroupsMatchBruteForce asks for offers that were found, and compares what is told of them, and what is found without them, with what all matches say.
+// TestCollapseGroupsMatchBruteForce takes the collapse groups of a search's hits. It checks the
+// counts of their other matches, and the results of a search that skips these groups, against a
+// brute-force search.
 func TestCollapseGroupsMatchBruteForce(t *testing.T) {
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 8))

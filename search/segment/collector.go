@@ -9,12 +9,15 @@ import (
 	"dongne/search/rank"
 )
 
-// Collector gathers what a request finds in any number of segments, of one shard or of several. It is for one goroutine.
+// A Collector gathers the results of one request from any number of segments, which may belong to
+// different shards. It is not safe for concurrent use.
 type Collector struct {
-	request      *Request
-	scorer       *rank.Scorer
-	titleScores  [][maxCachedTitleWords]int64 // by pattern and words of the title, what one exact occurrence there adds; 0: not known yet
-	hits         []hit                        // a heap: that which comes last in the order is first
+	request *Request
+	scorer  *rank.Scorer
+	// Caches the score of one exact title match, by pattern and title length; 0 if not computed
+	// yet.
+	titleScores  [][maxCachedTitleWords]int64
+	hits         []hit // a heap with the worst hit at the root
 	total        int64
 	facets       map[string]map[string]int64
 	groupMatches map[uint64]GroupMatches
@@ -22,7 +25,7 @@ type Collector struct {
 	phraseBuffers [2][2 * rank.OccurrencesMax]uint32 // scratch space that all phrases share
 }
 
-const maxCachedTitleWords = 64 // words of a title
+const maxCachedTitleWords = 64
 
 type hit struct {
 	Key
@@ -31,15 +34,17 @@ type hit struct {
 	collapseKey uint64
 }
 
-// before: the order of hits.
+// before reports whether k sorts before o in the results.
 func (k Key) before(o Key) bool { return k.Value < o.Value || k.Value == o.Value && k.Seq > o.Seq }
 
-// Compare returns -1 when k comes before o in the order of hits.
+// Compare returns -1 if k sorts before o in the results, 1 if it sorts after o, and 0 if they are
+// equal.
 func (k Key) Compare(o Key) int {
 	return cmp.Or(cmp.Compare(k.Value, o.Value), cmp.Compare(o.Seq, k.Seq))
 }
 
-// NewCollector begins to gather. The request's scoring must have a frequency for each pattern.
+// NewCollector returns an empty collector for r. It fails unless r.Scoring has one frequency for
+// each pattern.
 func NewCollector(r *Request) (*Collector, error) {
 	if len(r.Scoring.Frequencies) != len(r.Query.Patterns) {
 		return nil, fmt.Errorf("segment: got %d frequencies for %d patterns",
@@ -51,12 +56,14 @@ func NewCollector(r *Request) (*Collector, error) {
 	}, nil
 }
 
-// At returns the position at which the documents are seen.
+// At returns the log position at which the request is evaluated.
 func (f *Collector) At() uint64 { return f.request.At }
 
 func (f *Collector) isFull() bool { return len(f.hits) >= f.request.Limit }
 
-// minCompetitiveScore is the least score with which a document of this write is still among the best. It may differ for older writes unless settled.
+// minCompetitiveScore returns the lowest score with which a document written at seq would enter the
+// full heap. Ties go to the newer write, so mayRise reports that older documents may need a higher
+// score.
 func (f *Collector) minCompetitiveScore(seq uint64) (score int64, mayRise bool) {
 	if len(f.hits) == 0 {
 		return math.MaxInt64, false
@@ -68,7 +75,8 @@ func (f *Collector) minCompetitiveScore(seq uint64) (score int64, mayRise bool) 
 	return -worst.Value + 1, false
 }
 
-// collect takes a document if it is among the best so far, and says whether it did.
+// collect adds a document to the hits if it is among the best so far, and reports whether it did.
+// It keeps at most one hit per collapse key.
 func (r *search) collect(value int64, doc uint32) bool {
 	f, key := r.Collector, Key{value, r.Seq(doc)}
 	if f.request.After != nil && !f.request.After.before(key) {
@@ -90,6 +98,7 @@ func (r *search) collect(value int64, doc uint32) bool {
 		return f.replace(0, h)
 	}
 	f.hits = append(f.hits, h)
+	// Sift the new hit up.
 	for at := len(f.hits) - 1; at > 0; {
 		parent := (at - 1) / 2
 		if !f.hits[parent].before(f.hits[at].Key) {
@@ -101,7 +110,8 @@ func (r *search) collect(value int64, doc uint32) bool {
 	return true
 }
 
-// replace puts a better hit in the place of one, and from there where it belongs.
+// replace overwrites the hit at the given index with the better hit h, and sifts h down the heap.
+// It always returns true.
 func (f *Collector) replace(at int, h hit) bool {
 	f.hits[at] = h
 	for {
@@ -119,7 +129,7 @@ func (f *Collector) replace(at int, h hit) bool {
 	}
 }
 
-// Hits returns the best, in order, with their documents.
+// Hits returns the best hits in order, with their documents. It fails if a document cannot be read.
 func (f *Collector) Hits() ([]Hit, error) {
 	slices.SortFunc(f.hits, func(a, b hit) int { return a.Compare(b.Key) })
 	hits := make([]Hit, len(f.hits))
@@ -133,13 +143,14 @@ func (f *Collector) Hits() ([]Hit, error) {
 	return hits, nil
 }
 
-// GroupMatches returns what was found of the offers of which the request asks, by number.
+// GroupMatches returns the other matches of each group in Request.Groups, by collapse key.
 func (f *Collector) GroupMatches() map[uint64]GroupMatches { return f.groupMatches }
 
-// Total returns how many documents matched, if the request counts.
+// Total returns the number of matches. It is valid only if the request has Count or Facets.
 func (f *Collector) Total() int64 { return f.total }
 
-// Facets returns the values of each field that was asked for, most frequent first, then by value.
+// Facets returns the values of each requested facet field, ordered by descending count and then by
+// value.
 func (f *Collector) Facets() map[string][]Facet {
 	facets := make(map[string][]Facet, len(f.request.Facets))
 	for _, field := range f.request.Facets {

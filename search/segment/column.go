@@ -8,17 +8,17 @@ import (
 	"dongne/search/rank"
 )
 
-// row is what is known of a version besides its texts.
+// A row holds the numeric attributes of one version.
 type row struct {
-	size           int // of the document
+	size           int // length of the encoded document in bytes
 	seq            uint64
 	lengths        [rank.Fields]uint16
 	price, created int64
-	idHash         uint32 // its sum
+	idHash         uint32 // see hashID
 	location       point
 }
 
-// rowWriter writes rows, see the package comment.
+// A rowWriter encodes the rows of the columns section. The package comment describes the format.
 type rowWriter struct {
 	lengths [][rank.Fields]uint16
 	rows    []byte
@@ -27,7 +27,7 @@ type rowWriter struct {
 
 func (c *rowWriter) add(r row) {
 	data := binary.AppendUvarint(c.rows, uint64(r.size))
-	data = binary.AppendUvarint(data, c.last.seq-r.seq) // of the first: its negative
+	data = binary.AppendUvarint(data, c.last.seq-r.seq) // wraps around for the first row
 	data = binary.AppendUvarint(data, uint64(r.lengths[rank.Title]))
 	data = binary.AppendUvarint(data, uint64(r.lengths[rank.Body]))
 	data = binary.AppendUvarint(data, uint64(r.price+1))
@@ -43,9 +43,9 @@ func (c *rowWriter) add(r row) {
 	c.rows, c.last, c.lengths = data, r, append(c.lengths, r.lengths)
 }
 
-// docValues is what columns wrote, by version.
+// docValues holds the decoded columns section. Each column is indexed by version number.
 type docValues struct {
-	ends      column // of the documents
+	ends      column // the offset at which each encoded document ends
 	seqs      column
 	lengths   [][rank.Fields]uint16
 	prices    column // + 1
@@ -53,7 +53,7 @@ type docValues struct {
 	locations column
 }
 
-// readRows also returns the sums of the documents' IDs.
+// readRows decodes the columns section. It also returns the hash of each version's ID.
 func readRows(r *decoder) (s docValues, idHashes []uint32) {
 	n := r.count()
 	s = docValues{newColumn(n), newColumn(n), make([][rank.Fields]uint16, n), newColumn(n), newColumn(n), newColumn(n)}
@@ -80,7 +80,7 @@ func readRows(r *decoder) (s docValues, idHashes []uint32) {
 	return s, idHashes
 }
 
-// documentRange is where a document begins and ends.
+// documentRange returns the start and end offsets of version n's encoded document.
 func (s *docValues) documentRange(n uint32) (start, end uint32) {
 	if n > 0 {
 		start = uint32(s.ends.get(n - 1))
@@ -88,17 +88,18 @@ func (s *docValues) documentRange(n uint32) (start, end uint32) {
 	return start, uint32(s.ends.get(n))
 }
 
-// price is -1 if there is none.
+// price returns the price of version n, or -1 if it has none.
 func (s *docValues) price(n uint32) int64 { return int64(s.prices.get(n)) - 1 }
 
 func (s *docValues) createdAt(n uint32) int64 { return int64(s.created.get(n)) }
 
-// column is a number of each version, in as few whole bytes as the largest needs: in none if all are 0.
+// A column stores one number per version. All numbers have the same width, which is the fewest
+// bytes that fit the largest number. The width is 0 if all numbers are 0.
 type column struct {
-	data  []byte // and readAhead bytes
+	data  []byte // followed by readAhead bytes of padding
 	count int
-	width int    // bytes of each
-	mask  uint64 // that so many bytes hold
+	width int    // bytes per number
+	mask  uint64 // the largest number that fits in width bytes
 }
 
 func newColumn(count int) column { return column{data: make([]byte, readAhead), count: count} }
@@ -107,7 +108,8 @@ func (c *column) get(n uint32) uint64 {
 	return binary.LittleEndian.Uint64(c.data[int(n)*c.width:]) & c.mask
 }
 
-// set is called for each version in turn.
+// set stores the number of version n. It must be called in ascending order of n, because it
+// overwrites the following bytes.
 func (c *column) set(n int, v uint64) {
 	if v > c.mask {
 		c.widen(n, (bits.Len64(v)+7)/8)
@@ -115,7 +117,7 @@ func (c *column) set(n int, v uint64) {
 	binary.LittleEndian.PutUint64(c.data[n*c.width:], v)
 }
 
-// widen makes room for numbers of so many bytes, and keeps the first n.
+// widen changes the width of the column, and preserves its first n numbers.
 func (c *column) widen(n, width int) {
 	wide := column{make([]byte, c.count*width+readAhead), c.count, width, 1<<(8*width) - 1}
 	for i := range n {
@@ -124,7 +126,9 @@ func (c *column) widen(n, width int) {
 	*c = wide
 }
 
-// point is a longitude (the upper half) and a latitude, each in units of 1/pointUnits degree, about a centimetre, and moved by 1<<31.
+// A point packs a longitude (upper 32 bits) and a latitude (lower 32 bits). Each is in units of
+// 1/pointUnits degree, which is about a centimeter. Both are offset by 1<<31, so that zero is not a
+// valid point.
 type point uint64
 
 const (

@@ -7,7 +7,6 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestColumnStoresNumbersInMinimalWidth: numbers are kept as they are, however many bytes they need, and in no more than the largest needs.
 func TestColumnStoresNumbersInMinimalWidth(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		largest := rapid.Uint64().Draw(t, "most") >> rapid.IntRange(0, 64).Draw(t, "shift")

@@ -8,7 +8,8 @@ import (
 	"dongne/search/query"
 )
 
-// buildIterator puts the request together: the question, then the conditions that have lists.
+// buildIterator returns an iterator over the documents that match the query, the regions and the
+// filter's keyword conditions.
 func (r *search) buildIterator() iterator {
 	var parts []iterator
 	if root := r.request.Query.Root; root != nil {
@@ -19,7 +20,7 @@ func (r *search) buildIterator() iterator {
 	}
 	for _, c := range r.request.Filter {
 		if c.Values == nil {
-			continue // see within
+			continue // matchesRanges checks numeric conditions
 		}
 		if it := r.keywordIterator(c.Field, c.Values); c.Not {
 			parts = append(parts, newNot(it, uint32(r.Len())))
@@ -31,7 +32,9 @@ func (r *search) buildIterator() iterator {
 		return &allIterator{0, uint32(r.Len())}
 	}
 	if w, ok := parts[0].(*wordIterator); ok && len(parts) == 1 && w.second != nil && w.bits != nil {
-		return newOr(r.Segment, parts) // a common word with many forms: that looks only at titles that are short enough
+		// This is a single common word with several forms. The wordFilter of an orIterator skips
+		// the titles that are too long to be competitive.
+		return newOr(r.Segment, parts)
 	}
 	return newAnd(parts)
 }
@@ -67,7 +70,8 @@ func (r *search) leafIterator(l *query.Leaf) iterator {
 	return newPhrase(words)
 }
 
-// patternIterator opens the lists of the words that answer a pattern.
+// patternIterator returns an iterator over the documents with a word that matches p. pattern is the
+// index of p in the query.
 func (r *search) patternIterator(p *text.Pattern, pattern int) *wordIterator {
 	w := &wordIterator{}
 	if p.Mode == text.Whole {
@@ -92,7 +96,8 @@ func (r *search) patternIterator(p *text.Pattern, pattern int) *wordIterator {
 	return w
 }
 
-// keywordIterator is the documents that have one of these values.
+// keywordIterator returns an iterator over the documents whose field has one of the values. It does
+// not score them.
 func (r *search) keywordIterator(field string, values []string) iterator {
 	w := &wordIterator{}
 	if len(values) == 1 {
@@ -123,4 +128,5 @@ func (r *search) mergeKeywordPostings(field string, values []string) mergedPosti
 	return mergePostings(lists, slices.Repeat([]int{8}, len(lists)))
 }
 
-func keywordTerm(field, value string) []byte { return []byte("\x01" + field + "\x01" + value) } // see builder.key
+// keywordTerm returns the term under which builder.addKeyword indexes a field's value.
+func keywordTerm(field, value string) []byte { return []byte("\x01" + field + "\x01" + value) }

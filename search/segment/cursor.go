@@ -6,31 +6,32 @@ import (
 	"dongne/search/rank"
 )
 
-// A cursor goes through the postings of a term, or through postings that were put together from several terms.
+// A cursor iterates over the posting list of one term, or over the merged postings of several
+// terms.
 type cursor struct {
 	postingList
-	*mergedPostings // or, if it is nil, the list
-	*bitmap         // the same as the list, if that is long
+	*mergedPostings // if not nil, the cursor reads these postings instead of the list
+	*bitmap         // the list as a bitmap; nil if the list is short
 	search          *search
-	pattern         int    // of the question, whose scores it adds; -1: none
-	weight          int    // what one occurrence counts
-	doc             uint32 // where it stands; none: behind the last
+	pattern         int    // index of the query pattern to score; -1 if the cursor only filters
+	weight          int    // weight of one occurrence, in eighths
+	doc             uint32 // the current document, or noDoc at the end
 
-	blockIndex   int // of the block; -1: none yet
+	blockIndex   int // index of the loaded block; -1 before the first
 	block        block
-	index        int    // in the block, or in the run
-	blockLastDoc uint32 // document of the block
+	index        int    // index of the current posting in the block or in the merged postings
+	blockLastDoc uint32 // the last document of the loaded block
 
-	cachedMax    int64  // the most that any posting adds, see highest; -1: not known yet
-	boundBlock   int    // the block that the bound below is of; -1: none yet
-	blockMax     int64  // that a posting of it adds
-	blockMaxUpTo uint32 // its last document
+	cachedMax    int64  // the result of maxScore; -1 if not computed yet
+	boundBlock   int    // the block that blockMax describes; -1 before the first
+	blockMax     int64  // the highest score that a posting of boundBlock can have
+	blockMaxUpTo uint32 // the last document of boundBlock
 
-	positionsStart                uint32 // where the positions of the block begin
-	skippedPostings, skippedBytes int    // positions: how many postings of the block were passed, in how many bytes
+	positionsStart                uint32 // offset of the loaded block's word positions
+	skippedPostings, skippedBytes int    // how far the positions method has advanced in the loaded block
 }
 
-// open begins at the first posting of a list.
+// open positions the cursor at the first posting of l.
 func (c *cursor) open(s *search, l postingList, pattern, weight int) {
 	c.postingList, c.search, c.pattern, c.weight, c.blockIndex, c.boundBlock = l, s, pattern, weight, -1, -1
 	c.bitmap = s.bitmaps.get(s.Segment, l.term, &l)
@@ -40,7 +41,8 @@ func (c *cursor) open(s *search, l postingList, pattern, weight int) {
 	}
 }
 
-// maxScore returns the most that any posting adds. Of a short list few ask.
+// maxScore returns an upper bound for the score of any posting. A list with a single block has no
+// stored bound, so its bound is computed on first use.
 func (c *cursor) maxScore() int64 {
 	if c.cachedMax >= 0 {
 		return c.cachedMax
@@ -53,7 +55,7 @@ func (c *cursor) maxScore() int64 {
 	return c.cachedMax
 }
 
-// openMerged begins at the first document of a run.
+// openMerged positions the cursor at the first document of r.
 func (c *cursor) openMerged(s *search, r *mergedPostings, pattern int) {
 	c.mergedPostings, c.search, c.pattern, c.weight, c.doc = r, s, pattern, 1, noDoc
 	if len(r.docs) > 0 {
@@ -68,7 +70,7 @@ func (c *cursor) size() int {
 	return c.count
 }
 
-// seek goes to the first posting at or behind target.
+// seek advances to the first document at or after target, and returns it.
 func (c *cursor) seek(target uint32) uint32 {
 	if c.doc < target {
 		c.doc = c.next(target)
@@ -89,7 +91,8 @@ func (c *cursor) next(target uint32) uint32 {
 	return c.seekInList(target)
 }
 
-// gallop returns the place from at on of the first document at or behind target.
+// gallop returns the index of the first document that is at least target, or len(docs). It searches
+// from index at, first with doubling steps and then by bisection.
 func gallop(docs []uint32, at int, target uint32) int {
 	low, step := at, 1
 	for at < len(docs) && docs[at] < target {
@@ -107,7 +110,8 @@ func gallop(docs []uint32, at int, target uint32) int {
 	return low
 }
 
-// seekInList goes to the place in the list of the first posting at or behind target, which is not before the last one, and returns its document.
+// seekInList advances to the first posting at or after target in the encoded list, and returns its
+// document or noDoc. Targets must not decrease between calls.
 func (c *cursor) seekInList(target uint32) uint32 {
 	if c.blockIndex < 0 || c.blockLastDoc < target {
 		index := c.blockIndex + 1
@@ -123,7 +127,7 @@ func (c *cursor) seekInList(target uint32) uint32 {
 	if doc := c.block.doc(c.index); doc >= target {
 		return doc
 	}
-	low, high := c.index+1, c.block.len-1 // the last one is not before target
+	low, high := c.index+1, c.block.len-1 // the block's last document is at least target
 	if doc := c.block.doc(low); doc >= target {
 		high = low
 	}
@@ -138,7 +142,8 @@ func (c *cursor) seekInList(target uint32) uint32 {
 	return c.block.doc(low)
 }
 
-// loadBlock opens a block; false: there is none.
+// loadBlock makes the block with the given index current. It returns false if there is no such
+// block.
 func (c *cursor) loadBlock(index int) bool {
 	if index >= c.blocks() {
 		return false
@@ -150,7 +155,7 @@ func (c *cursor) loadBlock(index int) bool {
 	return true
 }
 
-// termFreq is that of doc.
+// termFreq returns the term frequency in the current document.
 func (c *cursor) termFreq() termFreq {
 	switch {
 	case c.mergedPostings != nil:
@@ -162,7 +167,8 @@ func (c *cursor) termFreq() termFreq {
 	return c.block.occurrences(c.index).termFreq(c.weight)
 }
 
-// blockMaxScore returns the most that a posting from the document on can add, up to which document that holds.
+// blockMaxScore returns an upper bound for the scores of the documents starting at from, and the
+// last document for which the bound holds.
 func (c *cursor) blockMaxScore(from uint32) (int64, uint32) {
 	if c.mergedPostings != nil || c.count <= blockLen {
 		return c.maxScore(), noDoc
@@ -180,7 +186,8 @@ func (c *cursor) blockMaxScore(from uint32) (int64, uint32) {
 	return c.blockMax, c.blockMaxUpTo
 }
 
-// maxScoreForLength returns the most that a document adds whose title has at least so many words.
+// maxScoreForLength returns an upper bound for the score of a document whose title has at least
+// length words.
 func (c *cursor) maxScoreForLength(length int) int64 {
 	var b impact
 	switch {
@@ -195,12 +202,14 @@ func (c *cursor) maxScoreForLength(length int) int64 {
 	return c.maxScoreFor(b)
 }
 
+// maxScoreFor returns the highest score that is possible within the limits of b.
 func (c *cursor) maxScoreFor(b impact) int64 {
 	if c.pattern < 0 {
 		return 0
 	}
 	if c.mergedPostings == nil {
-		b.maxFreq[rank.Title] = min(b.maxFreq[rank.Title], 1) // see tally
+		// A word counts only once in a title; see termFreq.
+		b.maxFreq[rank.Title] = min(b.maxFreq[rank.Title], 1)
 	}
 	for f := range b.maxFreq {
 		b.maxFreq[f] *= c.weight
@@ -208,7 +217,8 @@ func (c *cursor) maxScoreFor(b impact) int64 {
 	return c.search.scoreFreq(c.pattern, b.maxFreq, b.minLength)
 }
 
-// positions reads into buf where the word stands in the title and in the body of the document.
+// positions returns the word's positions in the title and in the body of the current document. The
+// results are stored in buf.
 func (c *cursor) positions(buf []uint32) (title, body []uint32) {
 	c.seekInList(c.doc)
 	data := c.postingList.positions[c.positionsStart:]

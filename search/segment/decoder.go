@@ -6,18 +6,19 @@ import (
 	"slices"
 )
 
-// decoder reads off the front of bytes. After the first that is not there it is bad, and everything is zero.
+// A decoder reads numbers and bytes from the content of a segment. After the first read that fails,
+// it is invalid and all reads return zeros.
 type decoder struct {
 	data    []byte
 	invalid bool
 
-	pages  *pageReader // where more is read, from next on; nil: data is all
+	pages  *pageReader // supplies more data, starting at offset next; nil if data is the entire input
 	next   int64
 	buffer []byte
-	err    error // why that could not be read
+	err    error // the error from pages, if any
 }
 
-// remaining is how many bytes there are.
+// remaining returns the number of unread bytes.
 func (r *decoder) remaining() int64 {
 	if r.pages == nil || r.invalid {
 		return int64(len(r.data))
@@ -25,7 +26,7 @@ func (r *decoder) remaining() int64 {
 	return int64(len(r.data)) + r.pages.length - r.next
 }
 
-// fill sees to it that data has so many bytes, if so many are left.
+// fill reads more input until data has n bytes or the input is exhausted.
 func (r *decoder) fill(n int) {
 	if len(r.data) >= n || int64(len(r.data)) == r.remaining() {
 		return
@@ -37,7 +38,7 @@ func (r *decoder) fill(n int) {
 	}
 }
 
-// fail makes it bad.
+// fail marks the decoder as invalid.
 func (r *decoder) fail() { r.invalid, r.data = true, nil }
 
 func (r *decoder) uvarint() uint64 {
@@ -56,7 +57,8 @@ func (r *decoder) uvarint() uint64 {
 	return v
 }
 
-// count is a number of things that take a byte each, or more.
+// count reads the length of a sequence whose elements have at least one byte each. It fails if the
+// remaining input is too short for that.
 func (r *decoder) count() int {
 	n := r.uvarint()
 	if n > uint64(r.remaining()) {
@@ -66,7 +68,7 @@ func (r *decoder) count() int {
 	return int(n)
 }
 
-// readBytes returns bytes that stay as they are until more is read.
+// readBytes returns the next n bytes, which are valid until the next read.
 func (r *decoder) readBytes(n int) []byte {
 	r.fill(n)
 	if n < 0 || n > len(r.data) {
@@ -78,7 +80,7 @@ func (r *decoder) readBytes(n int) []byte {
 	return result
 }
 
-// appendBytes copies the next n bytes.
+// appendBytes appends the next n bytes to the given slice.
 func (r *decoder) appendBytes(to []byte, n int) []byte {
 	if n < 0 || int64(n) > r.remaining() {
 		r.fail()

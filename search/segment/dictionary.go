@@ -9,14 +9,15 @@ import (
 	"dongne/internal/text"
 )
 
-// A dictionary numbers different terms from 0 on, in the order in which they were added.
+// A dictionary assigns consecutive numbers to distinct terms, starting at 0.
 type dictionary struct {
-	text  []byte
-	ends  []uint32 // of each term in text
-	table []entry  // open addressing; a power of two; at most half full
+	text []byte
+	ends []uint32 // the offset in text at which each term ends
+	// A hash table with open addressing; its size is a power of two, and it is at most half full.
+	table []entry
 
-	indexOnce sync.Once // makes what follows, see prepare
-	start     []uint32  // of the numbers of each bucket of keys
+	indexOnce sync.Once // guards building the index for partial matches, which is start and terms
+	start     []uint32  // the offset in terms at which each bucket starts
 	terms     []uint32
 }
 
@@ -55,7 +56,7 @@ func (d *dictionary) find(term []byte) (uint32, bool) {
 	}
 }
 
-// add returns the term's number, a new one if need be.
+// add returns the term's number. It adds the term if it is new.
 func (d *dictionary) add(term []byte) uint32 {
 	if 2*(len(d.ends)+1) > len(d.table) {
 		d.grow(2 * (len(d.ends) + 1))
@@ -73,7 +74,7 @@ func (d *dictionary) add(term []byte) uint32 {
 	return uint32(len(d.ends) - 1)
 }
 
-// grow makes the table at least so large, and fills it.
+// grow rebuilds the hash table with at least size slots.
 func (d *dictionary) grow(size int) {
 	d.table = make([]entry, max(16, 1<<bits.Len(uint(size-1))))
 	for n := range d.ends {
@@ -86,13 +87,14 @@ func (d *dictionary) grow(size int) {
 	}
 }
 
-// wordMatch is a word that answers a pattern, and how well.
+// A wordMatch is a word that matches a pattern, with the kind of match.
 type wordMatch struct {
 	term  uint32
 	class text.Class
 }
 
-// appendMatches appends the words that answer a pattern, in the order of their numbers. words is how many of the terms are words: they are the first.
+// appendMatches appends the words that match p to found, in ascending order of their numbers. It
+// considers only the first words terms, because the remaining terms are keywords.
 func (d *dictionary) appendMatches(found []wordMatch, p *text.Pattern, words int) []wordMatch {
 	if p.Mode == text.Whole {
 		if n, ok := d.find([]byte(p.Word)); ok && int(n) < words {
@@ -125,10 +127,11 @@ func (d *dictionary) appendMatches(found []wordMatch, p *text.Pattern, words int
 	return found
 }
 
-// prepare makes what finds more than whole words. Of a large dictionary that takes longer than a search may: so it is done before anybody searches there.
+// prepare builds the index for partial matches once. For a large dictionary this takes longer than
+// a search is allowed to, so callers do it before the first search.
 func (d *dictionary) prepare(words int) { d.indexOnce.Do(func() { d.buildIndex(words) }) }
 
-// smallestBucket returns the words in the smallest bucket of keys.
+// smallestBucket returns the words in the smallest of the keys' buckets.
 func (d *dictionary) smallestBucket(keys []uint32) []uint32 {
 	var best []uint32
 	for i, key := range keys {
@@ -140,12 +143,14 @@ func (d *dictionary) smallestBucket(keys []uint32) []uint32 {
 	return best
 }
 
-// buildIndex lists the words under their keys, in as many buckets as there are words or more.
+// buildIndex puts each word into the buckets of its keys (see text.AppendKeys). There are at least
+// as many buckets as words.
 func (d *dictionary) buildIndex(words int) {
 	buckets := 1 << bits.Len(uint(2*words))
 	d.start = make([]uint32, buckets+1)
 	type bucketEntry struct{ bucket, term uint32 }
-	all := make([]bucketEntry, 0, len(d.text)+3*words) // about right for Korean: three bytes a syllable, which has as many keys
+	// An estimate for Korean, which has about three bytes and three keys per syllable.
+	all := make([]bucketEntry, 0, len(d.text)+3*words)
 	var keys []uint32
 	for n := range words {
 		keys = text.AppendKeys(keys[:0], d.term(uint32(n)))

@@ -7,40 +7,43 @@ import (
 	"dongne/internal/text"
 )
 
-// mergedPostings is ascending documents with their tallies, put together from several lists.
+// mergedPostings is the decoded union of several posting lists, in ascending document order.
 type mergedPostings struct {
 	docs   []uint32
 	freqs  []termFreq
-	impact impact // in eighths; zero where it adds to no score
+	impact impact // frequencies in eighths; zero if the postings are not scored
 }
 
-// expansion is the documents of the words that answer a pattern: the longest list as it is, the others as a run. For a document that is in both, the
-// run has the tally of both.
+// An expansion holds the postings of all words that match a pattern. The longest list stays
+// encoded, and the other lists are merged into rest. If a document is in both, rest has its
+// combined frequency.
 type expansion struct {
 	longest postingList
-	weight  int // what an occurrence in longest counts; 0: no word answers
+	weight  int // weight of an occurrence in longest, in eighths; 0 if no word matches
 	rest    mergedPostings
-	bits    bitset // all of these; nil: there are few
+	bits    bitset // the documents of longest and rest; nil if there are only a few
 }
 
-// expansionCache remembers groups: people look for the same words, for the same again with another filter, and always around the same neighbourhood.
+// An expansionCache holds recent expansions. Users often search for the same words, repeat a search
+// with another filter, and search in the same regions.
 type expansionCache struct {
 	mu      sync.Mutex
 	entries map[patternKey]*expansion
-	size    int // bytes of the runs and sets, and some for each group
+	size    int // the approximate memory use of all entries, in bytes
 }
 
 type patternKey struct {
-	word string // or a field and values, see search.keyword
+	word string // a word, or a field with its values (see search.keywordIterator)
 	mode text.Mode
 }
 
 const (
-	expansionOverheadBytes = 512 // counted for a group besides its documents
-	expansionBytesPerDoc   = 64  // that all groups may take for each document of the segment
+	expansionOverheadBytes = 512 // the assumed size of an expansion without its documents
+	expansionBytesPerDoc   = 64  // the cache's size limit for each document of the segment
 )
 
-// get returns the group of a key, which find finds if nobody asked for it of late.
+// get returns the cached expansion for key. On a miss, it calls build and caches the result. A full
+// cache is emptied completely.
 func (g *expansionCache) get(s *Segment, key patternKey, build func() *expansion) *expansion {
 	g.mu.Lock()
 	cached := g.entries[key]
@@ -59,6 +62,7 @@ func (g *expansionCache) get(s *Segment, key patternKey, build func() *expansion
 	return built
 }
 
+// expand finds the words that match p, and combines their posting lists.
 func (s *Segment) expand(p *text.Pattern) *expansion {
 	matches := s.dictionary.appendMatches(nil, p, s.words)
 	if len(matches) == 0 {
@@ -82,6 +86,7 @@ func (s *Segment) expand(p *text.Pattern) *expansion {
 			g.bits.add(doc)
 		}
 	}
+	// Add the frequencies in the longest list to the documents that are also in rest.
 	at := 0
 	for doc, counts := range g.longest.all() {
 		if at = gallop(g.rest.docs, at, doc); at < len(g.rest.docs) && g.rest.docs[at] == doc {
@@ -97,7 +102,8 @@ func (s *Segment) expand(p *text.Pattern) *expansion {
 	return g
 }
 
-// mergePostings puts the postings of several terms together, each with what one of its occurrences counts.
+// mergePostings returns the union of the lists. weights has the weight of one occurrence for each
+// list, in eighths.
 func mergePostings(lists []postingList, weights []int) mergedPostings {
 	total := 0
 	for _, l := range lists {
@@ -121,7 +127,8 @@ func mergePostings(lists []postingList, weights []int) mergedPostings {
 	return r
 }
 
-// sortByUpperHalf sorts by the upper halves: by counting, 11 bits at a time, if there are many.
+// sortByUpperHalf sorts numbers by their upper 32 bits. For long slices it uses a radix sort with
+// 11-bit digits.
 func sortByUpperHalf(all []uint64) []uint64 {
 	if len(all) < 256 {
 		slices.Sort(all)

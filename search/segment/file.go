@@ -10,7 +10,7 @@ import (
 	"dongne/internal/wire"
 )
 
-// The end of a file: see the package comment.
+// Constants of the file format, which the package comment describes.
 const (
 	magic       = "dongneSI"
 	version     = 1
@@ -18,21 +18,21 @@ const (
 	footerBytes = 8 + 4 + 8 + 8 + 4
 )
 
-// ErrDamaged: what was read is not what was written.
+// ErrDamaged means that a segment or lexicon is corrupt.
 var ErrDamaged = errors.New("segment damaged")
 
-// writer writes content, then the sums of its pages and the footer.
+// A writer writes a segment's content, followed by the page checksums and the footer.
 type writer struct {
 	to        io.Writer
-	buffer    []byte // what comes next; who appends to it calls flush from time to time
+	buffer    []byte // unwritten content; code that appends to it must call flush regularly
 	written   int64
 	checksums []byte
-	err       error // the first error of to; after it, nothing is written
+	err       error // the first write error; nothing is written after it
 }
 
 const bufferBytes = 64 << 10
 
-// length is that of the content so far.
+// length returns the length of the content so far, including buffered bytes.
 func (w *writer) length() int64 { return w.written + int64(len(w.buffer)) }
 
 func (w *writer) write(data []byte) {
@@ -42,13 +42,14 @@ func (w *writer) write(data []byte) {
 	}
 }
 
-// flush writes whole pages, if there are many.
+// flush writes the complete pages in the buffer once it holds at least bufferBytes.
 func (w *writer) flush() {
 	if len(w.buffer) >= bufferBytes {
 		w.writePages(len(w.buffer) / pageBytes * pageBytes)
 	}
 }
 
+// writePages writes the first n bytes of the buffer, and records their checksums.
 func (w *writer) writePages(n int) {
 	for page := range slices.Chunk(w.buffer[:n], pageBytes) {
 		w.checksums = binary.LittleEndian.AppendUint32(w.checksums, wire.Checksum(page))
@@ -60,7 +61,8 @@ func (w *writer) writePages(n int) {
 	w.buffer = append(w.buffer[:0], w.buffer[n:]...)
 }
 
-// finish ends a file whose content begins with so many bytes of documents.
+// finish writes the remaining content, the checksums and the footer. documentBytes is the length of
+// the documents section. It returns the first write error.
 func (w *writer) finish(documentBytes int64) error {
 	w.writePages(len(w.buffer))
 	trailer := append(w.checksums, magic...)
@@ -74,14 +76,15 @@ func (w *writer) finish(documentBytes int64) error {
 	return w.err
 }
 
-// pageReader reads content whose pages are verified.
+// A pageReader reads a segment's content, and verifies the checksum of each page that it reads.
 type pageReader struct {
 	from          io.ReaderAt
-	length        int64 // of the content
+	length        int64 // of the content, without checksums and footer
 	documentBytes int64
 	checksums     []byte
 }
 
+// openPages reads and verifies the footer and the checksum table of a file of the given size.
 func openPages(from io.ReaderAt, size int64) (*pageReader, error) {
 	if size < footerBytes {
 		return nil, fmt.Errorf("%w: the file has %d bytes, too few for a footer", ErrDamaged, size)
@@ -107,7 +110,8 @@ func openPages(from io.ReaderAt, size int64) (*pageReader, error) {
 	return p, nil
 }
 
-// read returns bytes [from, to) of the content. They are in the buffer, or in a larger one.
+// read returns the bytes [from, to) of the content in data. It reads them into buffer, or into a
+// new buffer if that is too small, and returns the buffer that it used in grown.
 func (p *pageReader) read(buffer []byte, from, to int64) (grown, data []byte, err error) {
 	start := from / pageBytes * pageBytes
 	end := min((to+pageBytes-1)/pageBytes*pageBytes, p.length)

@@ -2,13 +2,15 @@ package segment
 
 import "math/bits"
 
-// idIndex finds versions by the sums of their documents' IDs.
+// An idIndex finds versions by the hash of their listing's ID.
 type idIndex struct {
-	hashes []uint32 // by version
-	table  []uint32 // of versions, + 1; 0: free. Open addressing; a power of two, at most half full
+	hashes []uint32 // indexed by version number
+	// Version numbers plus 1, or 0 for a free slot; open addressing, sized to a power of two, at
+	// most half full.
+	table []uint32
 }
 
-// hashID is FNV-1a.
+// hashID returns the 32-bit FNV-1a hash of id.
 func hashID(id string) uint32 {
 	sum := uint32(2166136261)
 	for i := range len(id) {
@@ -17,7 +19,8 @@ func hashID(id string) uint32 {
 	return sum
 }
 
-// newIDIndex lists versions by their sums. Of one document the newest, which has the lowest number, is found first.
+// newIDIndex indexes versions by their ID hashes. A listing's newest version has the lowest number,
+// so it is inserted first and found first.
 func newIDIndex(hashes []uint32) idIndex {
 	table := make([]uint32, 1<<bits.Len(uint(2*len(hashes))))
 	for n, hash := range hashes {
@@ -30,7 +33,8 @@ func newIDIndex(hashes []uint32) idIndex {
 	return idIndex{hashes, table}
 }
 
-// Find returns the newest version of a document.
+// Find returns the number of the newest version of the listing with the given ID. It fails if a
+// document cannot be read.
 func (s *Segment) Find(id string) (n uint32, ok bool, err error) {
 	hash, table := hashID(id), s.ids.table
 	for slot := int(hash) & (len(table) - 1); table[slot] != 0; slot = (slot + 1) & (len(table) - 1) {

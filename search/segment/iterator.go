@@ -5,25 +5,36 @@ import (
 	"slices"
 )
 
-// An iterator goes through documents that match a part of a question, in ascending order, and knows what they score.
+// An iterator visits the documents that match one part of a query in ascending order, and scores
+// them.
 type iterator interface {
-	doc() uint32                                             // where it stands; none: behind the last
-	seek(target uint32) uint32                               // goes to the first match at or behind target
-	score() int64                                            // what doc adds to the score. Less than the truth if all together cannot reach what is needed
-	blockMaxScore(from uint32) (maxScore int64, upTo uint32) // what matches from there on can add, and up to which document that holds
-	maxScore() int64                                         // what any match can add
-	setMinScore(score int64)                                 // documents that add less need not be found any more
-	size() int                                               // about how many matches there are
+	// doc returns the current document, or noDoc at the end.
+	doc() uint32
+	// seek advances to the first match at or after target, and returns it.
+	seek(target uint32) uint32
+	// score returns the current document's score. The result may be too low if the document cannot
+	// reach the minimum score.
+	score() int64
+	// blockMaxScore returns an upper bound for the scores of the matches from the document from
+	// through the document upTo.
+	blockMaxScore(from uint32) (maxScore int64, upTo uint32)
+	// maxScore returns an upper bound for the score of any match.
+	maxScore() int64
+	// setMinScore allows the iterator to skip documents that score less than score.
+	setMinScore(score int64)
+	// size estimates the number of matches.
+	size() int
 }
 
-// wordIterator is a pattern: the documents of a list, and of a run if there is one.
+// A wordIterator visits the documents that match one pattern. The first cursor reads the longest
+// posting list of the pattern's expansion, and the second reads the rest.
 type wordIterator struct {
 	first  cursor
-	second *cursor // nil: there is none
-	bits   bitset  // the documents of both; nil: there are few
+	second *cursor // nil if the first cursor covers all matches
+	bits   bitset  // the documents of both cursors; nil if there are only a few
 }
 
-// open begins at the first posting of a list.
+// open positions the iterator at the first posting of l.
 func (w *wordIterator) open(s *search, l postingList, pattern, eighths int) {
 	if w.first.open(s, l, pattern, eighths); w.first.bitmap != nil {
 		w.bits = w.first.bits
@@ -50,13 +61,14 @@ func (w *wordIterator) score() int64 {
 	if c.pattern < 0 {
 		return 0
 	}
-	if w.second != nil && w.second.doc <= c.doc { // it has the tally of both
+	if w.second != nil && w.second.doc <= c.doc { // the second cursor has the combined frequency
 		c = w.second
 	}
 	return c.search.scoreDoc(c.pattern, c.termFreq(), c.doc)
 }
 
-// blockMaxScore is that of the first cursor up to the next document of the second, which usually has few.
+// blockMaxScore uses the first cursor's bound up to the next document of the second cursor, which
+// usually has few documents.
 func (w *wordIterator) blockMaxScore(from uint32) (int64, uint32) {
 	maxScore, upTo := w.first.blockMaxScore(from)
 	if w.second == nil {
@@ -76,7 +88,8 @@ func (w *wordIterator) maxScore() int64 {
 	return w.first.maxScore()
 }
 
-// maxScoreForLength returns the most that a document adds whose title has at least so many words.
+// maxScoreForLength returns an upper bound for the score of a document whose title has at least
+// length words.
 func (w *wordIterator) maxScoreForLength(length int) int64 {
 	if w.second != nil {
 		return max(w.first.maxScoreForLength(length), w.second.maxScoreForLength(length))
@@ -94,7 +107,7 @@ func (w *wordIterator) size() int {
 	return n
 }
 
-// allIterator is every document.
+// An allIterator visits every document before end.
 type allIterator struct{ current, end uint32 }
 
 func (a *allIterator) doc() uint32 { return a.current }
@@ -112,7 +125,7 @@ func (a *allIterator) maxScore() int64                      { return 0 }
 func (a *allIterator) setMinScore(int64)                    {}
 func (a *allIterator) size() int                            { return int(a.end) }
 
-// notIterator is the documents that its kid has not.
+// A notIterator visits the documents that its child does not match.
 type notIterator struct {
 	allIterator
 	child iterator
@@ -131,10 +144,10 @@ func (n *notIterator) seek(target uint32) uint32 {
 	return n.current
 }
 
-// andIterator is the documents that all of its kids have.
+// An andIterator visits the documents that all of its children match.
 type andIterator struct {
-	children []iterator // the smallest first
-	sets     []bitset   // of the kids that have one
+	children []iterator // sorted by ascending size
+	sets     []bitset   // the bitsets of the children that have one
 	current  uint32
 }
 
@@ -162,7 +175,8 @@ func (a *andIterator) seek(target uint32) uint32 {
 	return a.current
 }
 
-// nextCommon returns the first document from doc on, where the first kid stands, that all have.
+// nextCommon returns the first document at or after doc that all children match. The first child
+// must be positioned at doc.
 func (a *andIterator) nextCommon(doc uint32) uint32 {
 	for doc != noDoc {
 		next := firstInAll(a.sets, doc)
@@ -200,6 +214,8 @@ func (a *andIterator) maxScore() (sum int64) {
 	return sum
 }
 
+// setMinScore gives each child the score that it must reach if all other children reach their
+// maximum.
 func (a *andIterator) setMinScore(score int64) {
 	slack := score - a.maxScore()
 	for _, k := range a.children {
@@ -209,9 +225,9 @@ func (a *andIterator) setMinScore(score int64) {
 
 func (a *andIterator) size() int { return a.children[0].size() }
 
-// phraseIterator is the documents in which words stand side by side, in one field.
+// A phraseIterator visits the documents that have its words consecutively in one field.
 type phraseIterator struct {
-	iterator // the documents that have them all
+	iterator // the documents that contain all of the words
 	words    []*wordIterator
 }
 
@@ -233,7 +249,7 @@ func (p *phraseIterator) seek(target uint32) uint32 {
 	return p.doc()
 }
 
-// skipToMatch goes on to the first document where the words stand side by side.
+// skipToMatch advances until the current document contains the phrase, and returns that document.
 func (p *phraseIterator) skipToMatch() uint32 {
 	for p.doc() != noDoc && !p.wordsAreAdjacent() {
 		p.iterator.seek(p.doc() + 1)
@@ -241,8 +257,9 @@ func (p *phraseIterator) skipToMatch() uint32 {
 	return p.doc()
 }
 
+// wordsAreAdjacent reports whether the current document contains the phrase.
 func (p *phraseIterator) wordsAreAdjacent() bool {
-	var starts [2][]uint32 // in each field, where the words so far may have begun
+	var starts [2][]uint32 // for each field, the positions at which the words so far occur in sequence
 	for i, w := range p.words {
 		var fields [2][]uint32
 		if i == 0 {
@@ -257,7 +274,8 @@ func (p *phraseIterator) wordsAreAdjacent() bool {
 	return len(starts[0])+len(starts[1]) > 0
 }
 
-// keepFollowed keeps the starts that have a position at this distance. Both are ascending.
+// keepFollowed filters starts in place, and keeps each start for which start+distance is in
+// positions. Both slices must be sorted.
 func keepFollowed(starts, positions []uint32, distance uint32) []uint32 {
 	kept := starts[:0]
 	for _, s := range starts {

@@ -13,20 +13,21 @@ import (
 	"dongne/search/rank"
 )
 
-// Lexicon is the words of a collection and in how many documents each stands. It does not change.
+// A Lexicon holds the words of a collection and the number of documents that contain each. It is
+// immutable.
 type Lexicon struct {
-	*dictionary         // also a segment's, which has keywords behind the words
-	counts      []int64 // by word; 0: all documents that had it died
+	*dictionary         // may be shared with a segment, and then has keywords after the words
+	counts      []int64 // indexed by word; 0 if all documents with the word were deleted
 	documents   int64
 	words       [rank.Fields]int64
 
 	mu          sync.Mutex
-	frequencies map[patternKey]int64 // frequencies that somebody asked for; guarded by mu
+	frequencies map[patternKey]int64 // caches the results of Frequency; guarded by mu
 }
 
 const maxCachedFrequencies = 10_000
 
-// len is that of the words alone.
+// len returns the number of words, excluding keywords.
 func (l *Lexicon) len() int { return len(l.counts) }
 
 func (l *Lexicon) add(word []byte, count int64) {
@@ -37,7 +38,7 @@ func (l *Lexicon) add(word []byte, count int64) {
 	}
 }
 
-// MergeLexicons returns the lexicon of several collections without common documents.
+// MergeLexicons returns the combined lexicon of collections that have no documents in common.
 func MergeLexicons(parts []*Lexicon) *Lexicon {
 	if len(parts) == 1 {
 		return parts[0]
@@ -61,13 +62,14 @@ func MergeLexicons(parts []*Lexicon) *Lexicon {
 	return l
 }
 
-// Prepare makes ready for questions, which otherwise the first one does.
+// Prepare builds the index for partial matches. Otherwise the first query that needs the index
+// builds it.
 func (l *Lexicon) Prepare() { l.prepare(l.len()) }
 
-// Documents returns how many there are.
+// Documents returns the number of documents in the collection.
 func (l *Lexicon) Documents() int64 { return l.documents }
 
-// Scoring returns the numbers on which a question's scores depend.
+// Scoring returns the collection statistics that are needed to score q.
 func (l *Lexicon) Scoring(q *query.Query) rank.Scoring {
 	s := rank.Scoring{Documents: l.documents, Words: l.words, Frequencies: make([]int64, len(q.Patterns))}
 	for i, p := range q.Patterns {
@@ -91,13 +93,14 @@ func (l *Lexicon) Frequency(p *text.Pattern) (sum int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.frequencies == nil || len(l.frequencies) >= maxCachedFrequencies {
-		l.frequencies = map[patternKey]int64{} // forgets all at once, and begins anew
+		l.frequencies = map[patternKey]int64{} // a full cache is emptied completely
 	}
 	l.frequencies[key] = sum
 	return sum
 }
 
-// Suggest returns words that answer a pattern, with the number of their documents, the most frequent first.
+// Suggest returns up to limit words that match p with their document counts, the most frequent
+// first.
 func (l *Lexicon) Suggest(p *text.Pattern, limit int) []Facet {
 	found := slices.DeleteFunc(l.appendMatches(nil, p, l.len()), func(a wordMatch) bool { return l.counts[a.term] == 0 })
 	slices.SortFunc(found, func(a, b wordMatch) int {
@@ -110,8 +113,12 @@ func (l *Lexicon) Suggest(p *text.Pattern, limit int) []Facet {
 	return words
 }
 
-// Encode returns the lexicon as bytes: documents, words of titles, words of bodies, number of words; of each word its length and its count; their
-// texts; CRC-32C of all that.
+// Encode returns the lexicon's binary form, which consists of:
+//
+//   - the number of documents, of title words, of body words and of distinct words (uvarints)
+//   - the length and the document count of each word (uvarints)
+//   - the text of all words
+//   - a CRC-32C of the above
 func (l *Lexicon) Encode() []byte {
 	var out []byte
 	for _, n := range []int64{l.documents, l.words[rank.Title], l.words[rank.Body], int64(l.len())} {
@@ -127,7 +134,7 @@ func (l *Lexicon) Encode() []byte {
 	return wire.AppendChecksum(out, 0)
 }
 
-// DecodeLexicon reads what Encode wrote. Errors wrap ErrDamaged.
+// DecodeLexicon decodes the result of Encode. Its errors wrap ErrDamaged.
 func DecodeLexicon(data []byte) (*Lexicon, error) {
 	body, ok := wire.CutChecksum(data)
 	if !ok {

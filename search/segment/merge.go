@@ -7,12 +7,14 @@ import (
 	"dongne/search/rank"
 )
 
-// Dropped is the new number of a version that a merge leaves out.
+// Dropped is the new number of a version that a merge omits.
 const Dropped = noDoc
 
-// Merge writes a segment of what others have, the newest first, as Build would of the same versions. moved is the new number of each version of
-// each part: they go up by one, but for those that are left out, which have None. After an error, bad is the number of the part that cannot be
-// read; -1: it is about what was to be written.
+// Merge combines parts, which must be ordered newest first, and writes the segment that Build would
+// create from the same versions. docMap[i][n] is the new number of version n of parts[i], or
+// Dropped. The new numbers must be consecutive.
+//
+// On error, badPart is the index of the part that could not be read, or -1 if writing failed.
 func Merge(to io.Writer, parts []*Segment, docMap [][]uint32) (badPart int, err error) {
 	out := &writer{to: to}
 	kept, postings, positions := 0, 0, 0
@@ -36,6 +38,7 @@ func Merge(to io.Writer, parts []*Segment, docMap [][]uint32) (badPart int, err 
 		for i, entry := range u.order {
 			source := u.sources[uint32(entry)]
 			l.addKept(parts[source.part].postingList(source.term), docMap[source.part])
+			// The term is complete unless the next entry has the same term number.
 			if i+1 == len(u.order) || u.order[i+1]>>32 != entry>>32 {
 				l.finishTerm(c.lengths)
 			}
@@ -45,7 +48,7 @@ func Merge(to io.Writer, parts []*Segment, docMap [][]uint32) (badPart int, err 
 	return -1, out.finish(documentBytes)
 }
 
-// writeDocuments copies the documents that are not left out, and returns how many these are.
+// writeDocuments copies the documents that docMap keeps, and returns their number.
 func (s *Segment) writeDocuments(out *writer, docMap []uint32) (kept int, err error) {
 	d := documentReader{Segment: s}
 	for n, to := range docMap {
@@ -73,17 +76,20 @@ func (s *Segment) writeRows(out *writer, c *rowWriter, docMap []uint32) {
 	}
 }
 
-// termUnion is the terms of several segments.
+// A termUnion holds the combined terms of several segments.
 type termUnion struct {
 	dictionary
 	sources []termSource
-	order   []uint64 // ascending: the number of a term, and a place in from
+	// sorted; a merged term number in the upper 32 bits, and an index into sources in the lower 32
+	// bits.
+	order []uint64
 }
 
-// termSource is where a term is listed.
+// A termSource identifies a term in one of the merged segments.
 type termSource struct{ part, term uint32 }
 
-// mergeTerms puts the words or the keywords together that stand in what is not left out.
+// mergeTerms collects the terms that occur in at least one kept document. It collects the words if
+// words is true, and otherwise the keywords.
 func mergeTerms(parts []*Segment, docMap [][]uint32, words bool) *termUnion {
 	u, maxTerms := &termUnion{}, 0
 	for _, p := range parts {
@@ -104,7 +110,7 @@ func mergeTerms(parts []*Segment, docMap [][]uint32, words bool) *termUnion {
 	return u
 }
 
-// termRange returns where the numbers of the words, or of the keywords, begin and end.
+// termRange returns the range of term numbers of the words, or of the keywords if words is false.
 func (s *Segment) termRange(words bool) (first, end uint32) {
 	if words {
 		return 0, uint32(s.words)
@@ -112,7 +118,7 @@ func (s *Segment) termRange(words bool) (first, end uint32) {
 	return uint32(s.words), uint32(s.dictionary.len())
 }
 
-// hasKeptDoc: not all documents are left out.
+// hasKeptDoc reports whether docMap keeps any document of the list.
 func (l postingList) hasKeptDoc(docMap []uint32) bool {
 	for doc := range l.all() {
 		if docMap[doc] != noDoc {
@@ -122,12 +128,14 @@ func (l postingList) hasKeptDoc(docMap []uint32) bool {
 	return false
 }
 
-// addKept adds the postings of a list that are not left out.
+// addKept adds the postings that docMap keeps to the current term, with their new numbers.
 func (l *postingsWriter) addKept(from postingList, docMap []uint32) {
 	positions := from.positions
 	for doc, counts := range from.all() {
+		// Measure the posting's positions. Each is a uvarint, whose last byte is below 0x80.
+		// Keywords have no positions.
 		size := 0
-		for remaining := int(counts[rank.Title]) + int(counts[rank.Body]); remaining > 0 && size < len(positions); size++ { // keywords have none
+		for remaining := int(counts[rank.Title]) + int(counts[rank.Body]); remaining > 0 && size < len(positions); size++ {
 			if positions[size] < 0x80 {
 				remaining--
 			}

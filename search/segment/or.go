@@ -5,19 +5,23 @@ import (
 	"slices"
 )
 
-// orIterator is the documents that any of its kids has. Once a document must add more than the weakest kids can add together, these lead nowhere
-// by themselves: the others are gone through, and these asked about what was found (MAXSCORE: Turtle and Flood 1995). Of few words
-// with long lists only the documents are looked at that have enough of them for their length, see ways.
+// An orIterator visits the documents that any of its children match. It implements MAXSCORE (Turtle
+// and Flood 1995). Once the weakest children together cannot reach the minimum score, they become
+// non-essential. Only the essential children then produce candidates, and the others are used only
+// to score those candidates.
+//
+// If the children are a few words with long posting lists, a wordFilter produces the candidates
+// instead.
 type orIterator struct {
-	children       []iterator // that which can add least first
-	sets           []bitset   // of the kids; nil: it has none
-	maxScoreSums   []int64    // the most that this kid and those before it add together
-	firstEssential int        // of the kids that lead
+	children       []iterator // sorted by ascending maxScore
+	sets           []bitset   // each child's bitset, or nil
+	maxScoreSums   []int64    // element i is the sum of maxScore over children[:i+1]
+	firstEssential int        // index of the first essential child
 	minScore       int64
 	current        uint32
 
-	filter *wordFilter // nil: the kids are others than words, or too many
-	rare   []iterator  // the words that have no set
+	filter *wordFilter // nil unless all children are words, and only a few are frequent
+	rare   []iterator  // the words without a bitset, which the filter does not cover
 }
 
 func newOr(s *Segment, children []iterator) iterator {
@@ -61,7 +65,7 @@ func (o *orIterator) next(target uint32) uint32 {
 	return doc
 }
 
-// seekIfBefore seeks, unless the kid stands there or behind.
+// seekIfBefore seeks to target unless k is already at or after it, and returns k's document.
 func seekIfBefore(k iterator, target uint32) uint32 {
 	if doc := k.doc(); doc >= target {
 		return doc
@@ -69,6 +73,8 @@ func seekIfBefore(k iterator, target uint32) uint32 {
 	return k.seek(target)
 }
 
+// score adds up the children's scores, strongest first. It stops as soon as the minimum score is
+// out of reach.
 func (o *orIterator) score() (sum int64) {
 	for i := len(o.children) - 1; i >= 0 && sum+o.maxScoreSums[i] >= o.minScore; i-- {
 		if bits := o.sets[i]; bits != nil && !bits.has(o.current) {
@@ -81,7 +87,8 @@ func (o *orIterator) score() (sum int64) {
 	return sum
 }
 
-// blockMaxScore takes those that do not lead as they are at most, as there is little to gain from their blocks.
+// blockMaxScore uses the overall maximum of the non-essential children, because their block bounds
+// would gain little.
 func (o *orIterator) blockMaxScore(from uint32) (sum int64, upTo uint32) {
 	if o.filter != nil {
 		return o.maxScore(), noDoc

@@ -10,30 +10,32 @@ import (
 )
 
 const (
-	blockLen = 128 // postings of a full block
-	noDoc    = ^uint32(0)
+	blockLen = 128 // the number of postings in a full block
+	// noDoc is the position of an iterator that has passed its last document.
+	noDoc = ^uint32(0)
 
 	impactBytes = 5 // see appendImpact
 	skipBytes   = 12 + impactBytes
 )
 
-// counts are how often a word occurs in the fields of a document.
+// counts holds the number of times that a word occurs in each field of a document.
 type counts [rank.Fields]uint8
 
-// Ways to write the counts of a block.
+// The encodings of a block's counts.
 const (
-	countsOmitted   = iota // each word once, in the title: nothing
-	countsInNibbles        // a byte for each posting: title, body
-	countsInBytes          // two
+	countsOmitted   = iota // every posting has one occurrence, in the title
+	countsInNibbles        // one byte per posting, with the title count in the upper four bits
+	countsInBytes          // two bytes per posting, for the title and the body
 )
 
-// posting is one document of a list.
+// A posting is the entry for one document in a posting list.
 type posting struct {
 	doc uint32
 	counts
 }
 
-// impact is what bounds the scores of several postings: the most occurrences in a field, and the fewest words of such a field.
+// An impact limits the scores of a set of postings. For each field, it has the highest term
+// frequency, and the shortest length in words among the documents that have the term in that field.
 type impact struct {
 	maxFreq   [rank.Fields]int
 	minLength [rank.Fields]int
@@ -50,7 +52,8 @@ func (b *impact) add(c [rank.Fields]int, lengths [rank.Fields]int) {
 	}
 }
 
-// appendImpact writes the occurrences in the title and in the body, a byte each, then the lengths: title up to 255 (1), body (2).
+// appendImpact appends the maximum frequencies in the title and in the body (1 byte each), the
+// minimum title length capped at 255 (1 byte), and the minimum body length (2 bytes).
 func appendImpact(buf []byte, b impact) []byte {
 	buf = append(buf, byte(b.maxFreq[rank.Title]), byte(b.maxFreq[rank.Body]), byte(min(b.minLength[rank.Title], 255)))
 	return binary.LittleEndian.AppendUint16(buf, uint16(b.minLength[rank.Body]))
@@ -63,11 +66,17 @@ func readImpact(data []byte) impact {
 	}
 }
 
-// appendList writes the postings of a term, in blocks of 128; the last one has what is left. ends are, for each posting, where its positions end;
-// lengths are those of the fields, by document.
+// appendList appends a term's postings in blocks of blockLen. The last block may be shorter. ends
+// has the offset at which each posting's positions end, and lengths has the field lengths of each
+// document.
 //
-// If there are several blocks, the bound of all postings comes first and, for each block, its last document (4), where it ends behind these heads (4),
-// where its positions end (4), and its bound.
+// If there are several blocks, they are preceded by the impact of the entire list and by one skip
+// entry per block. A skip entry has:
+//
+//   - the block's last document (4 bytes)
+//   - the offset at which the block ends, relative to the first block (4 bytes)
+//   - the offset at which the block's positions end (4 bytes)
+//   - the block's impact
 func appendList(buf []byte, list []posting, ends []uint32, lengths [][rank.Fields]uint16) []byte {
 	if len(list) <= blockLen {
 		return appendBlock(buf, 0, list)
@@ -81,6 +90,7 @@ func appendList(buf []byte, list []posting, ends []uint32, lengths [][rank.Field
 		done += len(block)
 		last := block[len(block)-1].doc
 		from = last + 1
+		// Appending to this empty slice fills in the skip entry that was reserved above.
 		entry := binary.LittleEndian.AppendUint32(buf[skipOffset:skipOffset], last)
 		entry = binary.LittleEndian.AppendUint32(entry, uint32(len(buf)-blocksStart))
 		entry = binary.LittleEndian.AppendUint32(entry, ends[done-1])
@@ -89,7 +99,7 @@ func appendList(buf []byte, list []posting, ends []uint32, lengths [][rank.Field
 	return buf
 }
 
-// toInts converts a number of each field to int.
+// toInts converts per-field numbers to ints.
 func toInts[T uint8 | uint16](n [rank.Fields]T) [rank.Fields]int {
 	return [...]int{int(n[rank.Title]), int(n[rank.Body])}
 }
@@ -101,8 +111,9 @@ func impactOf(list []posting, lengths [][rank.Fields]uint16) (b impact) {
 	return b
 }
 
-// appendBlock writes how the counts are written (1 byte), how many bits a document takes (1), how far each document is from the first that
-// could be there, in so many bits, and the counts. So each can be read without those before it.
+// appendBlock appends a block, which consists of the encoding of its counts (1 byte), the number of
+// bits per document (1 byte), each document minus from in that many bits, and the counts. All
+// widths are fixed, so any posting can be read without decoding the preceding ones.
 func appendBlock(buf []byte, from uint32, block []posting) []byte {
 	encoding, width := countsOmitted, bits.Len32(block[len(block)-1].doc-from)
 	for _, p := range block {
@@ -137,26 +148,28 @@ func appendBlock(buf []byte, from uint32, block []posting) []byte {
 	return buf
 }
 
-// termFreq is eighths in the title (the upper half) and in the body. A title that repeats a word says no more than one that has it once, so there the best of
-// the words that answer counts, and in the body all of them do.
+// A termFreq is a weighted term frequency in eighths of an occurrence, for the title (upper 16
+// bits) and the body (lower 16 bits). Repeating a word does not make a title more relevant, so only
+// the best match in the title counts. In the body, all matches add up.
 type termFreq uint32
 
-// exactTitleMatch is the tally of a word that stands in the title alone, and answers exactly.
+// exactTitleMatch is the frequency of a word that matches exactly, and occurs only in the title.
 const exactTitleMatch = termFreq(8 << 16)
 
 func newTermFreq(title, body int) termFreq { return termFreq(title<<16 | body) }
 
 func (t termFreq) eighths() [rank.Fields]int { return [...]int{int(t >> 16), int(t & 0xffff)} }
 
-// plus is the tally of two words; a field has at most rank.EighthsMax.
+// plus combines the frequencies of two words that match the same pattern. The body's frequency is
+// capped at rank.EighthsMax.
 func (t termFreq) plus(o termFreq) termFreq {
 	a, b := t.eighths(), o.eighths()
 	return newTermFreq(max(a[0], b[0]), min(a[1]+b[1], rank.EighthsMax))
 }
 
-// postingList is where the postings of a term are.
+// A postingList refers to the encoded postings and positions of a term.
 type postingList struct {
-	data      []byte // and the 8 bytes behind it
+	data      []byte // followed by readAhead bytes of padding
 	positions []byte
 	count     int
 	term      uint32
@@ -164,9 +177,10 @@ type postingList struct {
 
 func (l *postingList) blocks() int { return (l.count + blockLen - 1) / blockLen }
 
+// impact returns the impact of the entire list, which must have several blocks.
 func (l *postingList) impact() impact { return readImpact(l.data) }
 
-// skipEntry returns the head of a block, if there are several.
+// skipEntry returns a block's skip entry. The list must have several blocks.
 func (l *postingList) skipEntry(block int) []byte {
 	return l.data[impactBytes+block*skipBytes:][:skipBytes]
 }
@@ -175,7 +189,7 @@ func (l *postingList) lastDoc(block int) uint32 {
 	return binary.LittleEndian.Uint32(l.skipEntry(block))
 }
 
-// block is some postings of a list, each of which can be read by itself.
+// A block gives random access to up to blockLen postings of a list. See appendBlock for the format.
 type block struct {
 	docs     []byte
 	width    uint
@@ -185,7 +199,7 @@ type block struct {
 	len      int
 }
 
-// openBlock returns a block, and where its positions begin.
+// openBlock returns the block with the given index, and the offset of its positions.
 func (l *postingList) openBlock(index int) (b block, positions uint32) {
 	data := l.data
 	if b.len = min(l.count-index*blockLen, blockLen); l.count > blockLen {
@@ -202,12 +216,13 @@ func (l *postingList) openBlock(index int) (b block, positions uint32) {
 	return b, positions
 }
 
+// doc returns the document of posting i, by extracting its bit-packed offset.
 func (b *block) doc(i int) uint32 {
 	bit := uint(i) * b.width
 	return b.from + uint32(binary.LittleEndian.Uint64(b.docs[bit>>3:])>>(bit&7)&(1<<b.width-1))
 }
 
-// occurrences is how often the word stands in the title and in the body.
+// occurrences returns the counts of posting i.
 func (b *block) occurrences(i int) counts {
 	switch b.encoding {
 	case countsOmitted:
@@ -218,7 +233,8 @@ func (b *block) occurrences(i int) counts {
 	return counts{b.counts[2*i], b.counts[2*i+1]}
 }
 
-// termFreq is that of a word that counts so many eighths.
+// termFreq returns the weighted frequency of a word whose occurrences each weigh the given number
+// of eighths.
 func (c counts) termFreq(eighths int) termFreq {
 	return newTermFreq(min(int(c[rank.Title]), 1)*eighths, int(c[rank.Body])*eighths)
 }

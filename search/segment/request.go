@@ -5,54 +5,56 @@ import (
 	"dongne/search/rank"
 )
 
-// Sort is the order of hits. Among equals the newest write comes first.
+// Sort is the order of hits. Ties are broken by the newest write.
 type Sort uint8
 
-// Orders.
+// The sort orders.
 const (
 	Relevance Sort = iota // the highest score first
 	Newest                // by Document.Created
-	Cheapest              // by price; those without one last
+	Cheapest              // by price; listings without a price come last
 	MostExpensive
-	Nearest // by distance from Near; those without a place are not found
+	Nearest // by distance from Near; listings without coordinates do not match
 )
 
-// Near is a circle around a place.
+// Near is a circle around a point.
 type Near struct {
 	Lon, Lat float64 // degrees
 	Km       float64
 }
 
-// Request asks for documents. It does not change.
+// A Request describes a search. It must not be modified while it is in use.
 type Request struct {
 	Query   *query.Query
 	Filter  query.Filter
-	Regions []string // documents of these; nil: of all
-	Near    *Near    // and within this circle; nil: anywhere
+	Regions []string // restricts the search to these regions; nil means all
+	Near    *Near    // restricts the search to this circle; nil means anywhere
 	Sort    Sort
 	Scoring rank.Scoring
 	Limit   int
-	After   *Key // only what comes behind this; nil: from the first on
-	Count   bool // count all matches; without it and without Facets, Total says nothing
+	After   *Key // returns only hits that sort after this key; nil for the first page
+	Count   bool // counts all matches; Collector.Total is valid only with Count or Facets
 	Facets  []string
-	At      uint64 // the position at which the documents are seen
+	At      uint64 // the log position at which the search sees the listings
 
-	Collapse   bool            // of each offer only the first document is a hit
-	SkipGroups []uint64        // offers of which none is
-	Groups     []CollapseGroup // not nil: the other documents of these are counted, and nothing else is done
+	Collapse   bool            // returns only the best match of each collapse group
+	SkipGroups []uint64        // the collapse keys of groups to omit from the hits
+	Groups     []CollapseGroup // if not nil, the search only counts the other matches in these groups
 }
 
-// Key is the place of a hit in its order: by Value, the lowest first, then by Seq, the highest first.
+// A Key is the sort key of a hit. Hits are ordered by ascending Value, and then by descending Seq.
 type Key struct {
-	Value int64  // minus the score in units of package rank; Unix ms, negative; price or its negative; or meters
-	Seq   uint64 // of the write that made the document
+	// Depends on Sort: the negated score, the negated Unix time in ms, the price, the negated
+	// price, or meters.
+	Value int64
+	Seq   uint64 // the log position at which the document was written
 }
 
-// Hit is a document that was found.
+// A Hit is a document that a search found.
 type Hit struct {
 	Key
 	Document    Document
-	CollapseKey uint64 `json:",omitempty"` // if the request wants each once
+	CollapseKey uint64 `json:",omitempty"` // set only if Request.Collapse is
 }
 
 // Facet is a value of a field, and how many of the matches have it.
@@ -61,5 +63,5 @@ type Facet struct {
 	Count int64  `json:"count"`
 }
 
-// MaxFacetValues is the most different values that a field may have for a facet over it.
+// MaxFacetValues is the maximum number of distinct values in a facet.
 const MaxFacetValues = 10_000

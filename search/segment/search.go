@@ -11,29 +11,30 @@ import (
 	"dongne/search/rank"
 )
 
-// maxSteps is the most postings and documents that a search may look at in one segment, and checkEvery after how many it
-// looks whether its time is up.
+// maxSteps is the maximum number of postings and documents that a search may visit in one segment.
+// The search checks this limit and its context once every checkEvery steps.
 const (
 	maxSteps   = 200_000_000
 	checkEvery = 1 << 16
 )
 
-// ErrTooExpensive: the request would take too much work, or too many values.
+// ErrTooExpensive means that a search exceeds maxSteps or MaxFacetValues.
 var ErrTooExpensive = errors.New("the query needs too much work, or a facet has too many values; narrow the search")
 
-// search is a request on its way through one segment.
+// A search holds the state of one request in one segment.
 type search struct {
 	*Segment
 	*Collector
 	ctx                   context.Context
 	tombstones            *Tombstones
-	allWritten, hasRanges bool  // all versions were there at the request's position; within has to be asked
-	minTextScore          int64 // that words have to add to the score of a hit
+	allWritten, hasRanges bool
+	minTextScore          int64 // the lowest text score with which a document can still become a hit
 	steps                 int
 	err                   error
 }
 
-// Search adds what the segment has to what was found.
+// Search adds the segment's matches to f, except for those that d marks as deleted. It fails with
+// ErrTooExpensive or the context's error.
 func (s *Segment) Search(ctx context.Context, f *Collector, d *Tombstones) error {
 	if s.Len() == 0 || s.Seq(uint32(s.Len()-1)) > f.request.At {
 		return nil
@@ -57,7 +58,8 @@ func (s *Segment) Search(ctx context.Context, f *Collector, d *Tombstones) error
 	return r.err
 }
 
-// countSteps counts steps, and ends the search when there were too many or its time is up.
+// countSteps records work. It sets r.err if the search has exceeded maxSteps or its context is
+// done.
 func (r *search) countSteps(steps int) {
 	if before := r.steps; before/checkEvery != (before+steps)/checkEvery && r.err == nil {
 		if r.err = r.ctx.Err(); before+steps > maxSteps {
@@ -67,7 +69,7 @@ func (r *search) countSteps(steps int) {
 	r.steps += steps
 }
 
-// scoreDoc is what a pattern adds to the score of a document.
+// scoreDoc returns a pattern's contribution to the score of doc, in which it has the frequency t.
 func (r *search) scoreDoc(pattern int, t termFreq, doc uint32) int64 {
 	lengths := r.lengths[doc]
 	if t == exactTitleMatch && lengths[rank.Title] < maxCachedTitleWords {
@@ -78,7 +80,8 @@ func (r *search) scoreDoc(pattern int, t termFreq, doc uint32) int64 {
 	return r.scoreFreq(pattern, t.eighths(), toInts(lengths))
 }
 
-// scoreFreq is rank.Scorer.Add, and remembers what is asked most.
+// scoreFreq calls rank.Scorer.Add. It caches the most common case, which is one exact match in a
+// short title.
 func (r *search) scoreFreq(pattern int, eighths, lengths [rank.Fields]int) int64 {
 	if eighths != [...]int{8, 0} || lengths[rank.Title] >= maxCachedTitleWords {
 		return r.scorer.Add(pattern, eighths, lengths)
@@ -90,12 +93,14 @@ func (r *search) scoreFreq(pattern int, eighths, lengths [rank.Fields]int) int64
 	return *cached
 }
 
-// accepts: the document is seen at the request's position, and fulfils what no iterator knows.
+// accepts reports whether doc is live at the request's log position, and satisfies the conditions
+// that the iterators do not check.
 func (r *search) accepts(doc uint32) bool {
 	return (r.allWritten || r.Seq(doc) <= r.request.At) && r.tombstones.isLive(doc, r.request.At) && (!r.hasRanges || r.matchesRanges(doc))
 }
 
-// collectTop looks for the best hits, and passes over what cannot be among them.
+// collectTop collects the best hits. When sorting by relevance, it skips the documents that cannot
+// be among them.
 func (r *search) collectTop(it iterator) {
 	ranked := r.request.Sort == Relevance
 	minScore, stale, bound := int64(0), true, scoreBound{maxScore: math.MaxInt64}
@@ -117,13 +122,14 @@ func (r *search) collectTop(it iterator) {
 	}
 }
 
-// scoreBound is up to which document no match scores more than most.
+// A scoreBound states that no match through the document upTo scores more than maxScore.
 type scoreBound struct {
 	maxScore int64
 	upTo     uint32
 }
 
-// skipToCompetitive returns the first match from doc on that may score what is needed.
+// skipToCompetitive returns the first match at or after doc whose block can reach minScore, or
+// noDoc.
 func (h *scoreBound) skipToCompetitive(it iterator, doc uint32, minScore int64) uint32 {
 	for doc > h.upTo || h.maxScore < minScore {
 		if doc > h.upTo {
@@ -141,7 +147,7 @@ func (h *scoreBound) skipToCompetitive(it iterator, doc uint32, minScore int64) 
 	return doc
 }
 
-// collectAll looks at all matches, and counts them.
+// collectAll visits every match, and computes the total and the facets in addition to the hits.
 func (r *search) collectAll(it iterator) {
 	matches := newBitset(r.Len())
 	count := 0
@@ -159,7 +165,7 @@ func (r *search) collectAll(it iterator) {
 	}
 }
 
-// sortValue is where a document stands in the order.
+// sortValue returns the Key.Value of doc, at which the iterator must be positioned.
 func (r *search) sortValue(it iterator, doc uint32) int64 {
 	switch r.request.Sort {
 	case Newest:
@@ -181,7 +187,7 @@ func (r *search) sortValue(it iterator, doc uint32) int64 {
 	return -r.scorer.Total(textScore, r.createdAt(doc), r.price(doc))
 }
 
-// matchesRanges: the document fulfils the conditions that are about numbers.
+// matchesRanges reports whether doc satisfies the conditions on price, creation time and distance.
 func (r *search) matchesRanges(doc uint32) bool {
 	for i := range r.request.Filter {
 		c := &r.request.Filter[i]
@@ -200,7 +206,8 @@ func (r *search) matchesRanges(doc uint32) bool {
 	return r.request.Near == nil || r.distance(doc) <= r.request.Near.Km
 }
 
-// distance returns km between the document and the place that the request names, +Inf if the document has none.
+// distance returns the distance in km from doc to the center of Request.Near. It returns +Inf if
+// either is missing.
 func (r *search) distance(doc uint32) float64 {
 	p := point(r.locations.get(doc))
 	if p == noPoint || r.request.Near == nil {
@@ -218,7 +225,7 @@ func Distance(lon1, lat1, lon2, lat2 float64) float64 {
 	return 2 * radius * math.Asin(math.Sqrt(min(h, 1)))
 }
 
-// countFacet counts the matches by the values of a field.
+// countFacet adds the number of matches with each value of field to the facets.
 func (r *search) countFacet(field string, matches bitset, count int) {
 	terms := r.fields[field]
 	if count == 0 || len(terms) == 0 {

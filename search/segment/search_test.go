@@ -21,7 +21,8 @@ import (
 
 var vocabulary = strings.Fields("자전거 자전거를 전기자전거 중고 중고로 새 팝니다 아이폰14 아이폰 iPhone 14 2014 책상 책 의자 의자가 삼천리 거울 겨울 겨울옷 급처 무료 나눔 a b c")
 
-// randomVersions makes documents of few different words, so that questions meet many of them. Some versions are of one document.
+// randomVersions returns n versions with a small vocabulary, so that queries match many of them.
+// Some versions belong to the same listing.
 func randomVersions(rng *rand.Rand, n int) []segment.Version {
 	versions := make([]segment.Version, n)
 	for i := range versions {
@@ -60,7 +61,8 @@ func buildSegment(t testing.TB, versions []segment.Version) *segment.Segment {
 	return s
 }
 
-// buildByMerging returns the segment of some versions, made of two segments that have others besides.
+// buildByMerging returns a segment with the given versions. It merges two segments that also
+// contain extra versions, which the merge drops.
 func buildByMerging(t testing.TB, rng *rand.Rand, versions []segment.Version) *segment.Segment {
 	t.Helper()
 	var parts []*segment.Segment
@@ -74,7 +76,7 @@ func buildByMerging(t testing.TB, rng *rand.Rand, versions []segment.Version) *s
 		s := buildSegment(t, slices.Concat(piece, dropped))
 		newNumbers := make([]uint32, s.Len())
 		for n := range newNumbers {
-			if newNumbers[n] = kept; s.Seq(uint32(n))%3 == 2 { // see randomVersions
+			if newNumbers[n] = kept; s.Seq(uint32(n))%3 == 2 {
 				newNumbers[n] = segment.Dropped
 				continue
 			}
@@ -95,7 +97,7 @@ func buildByMerging(t testing.TB, rng *rand.Rand, versions []segment.Version) *s
 	return s
 }
 
-// randomNode makes a part of a question.
+// randomNode returns a random query tree, and adds its patterns to q.
 func randomNode(rng *rand.Rand, q *query.Query, depth int) *query.Node {
 	if depth == 0 || rng.IntN(3) == 0 {
 		words := 1
@@ -125,7 +127,7 @@ func randomNode(rng *rand.Rand, q *query.Query, depth int) *query.Node {
 	return n
 }
 
-// TestSearchMatchesBruteForce compares random questions with what the texts alone say.
+// TestSearchMatchesBruteForce compares the results of random requests with a scan of all versions.
 func TestSearchMatchesBruteForce(t *testing.T) {
 	for _, seed := range testsize.Seeds(t, 6, 1500) {
 		rng := rand.New(rand.NewPCG(seed, 7))
@@ -151,7 +153,7 @@ func TestSearchMatchesBruteForce(t *testing.T) {
 		}
 		for i := range 10 {
 			request := randomRequest(rng, len(versions))
-			if i >= 5 { // one common word with several forms, and nothing else: that has a way of its own
+			if i >= 5 { // a single common word with several forms has its own code path
 				p := []*text.Pattern{text.Compile([]string{"자전거", "중고"}[i%2], text.Parts)}
 				request.Query = &query.Query{Root: &query.Node{Op: query.Match, Leaf: &query.Leaf{Patterns: p}}, Patterns: p}
 				request.Scoring.Frequencies, request.Regions, request.Filter = []int64{int64(len(versions) / 4)}, nil, nil
@@ -167,7 +169,7 @@ func TestSearchMatchesBruteForce(t *testing.T) {
 			got, err := f.Hits()
 			testcheck.NoError(t, err)
 			for i := range got {
-				got[i].CollapseKey = 0 // see TestCollapseGroupsMatchBruteForce
+				got[i].CollapseKey = 0 // TestCollapseGroupsMatchBruteForce covers the keys
 			}
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Fatalf("seed %d: %+v %s: hits (-want +got):\n%.3000s", seed, request, formatQuery(request.Query.Root), diff)
@@ -237,7 +239,7 @@ func randomRequest(rng *rand.Rand, writes int) *segment.Request {
 	return request
 }
 
-// bruteForceSearch answers a request by looking at every version.
+// bruteForceSearch computes the expected result of a request by checking every version.
 func bruteForceSearch(request *segment.Request, versions []segment.Version, deletedAt map[uint64]uint64) (hits []segment.Hit, total int64, facets []segment.Facet) {
 	scorer := rank.New(request.Scoring)
 	hits = []segment.Hit{}
@@ -277,7 +279,7 @@ func bruteForceSearch(request *segment.Request, versions []segment.Version, dele
 	return hits[:min(len(hits), request.Limit)], total, facets
 }
 
-// collapseKeyOf returns the seller and the words of the title; "": there is no seller.
+// collapseGroupOf returns the seller and the folded title, or "" if there is no seller.
 func collapseGroupOf(d *segment.Document) string {
 	if seller := attribute(d, segment.SellerField); seller != "" {
 		return seller + ": " + string(text.Fold(nil, d.Title))

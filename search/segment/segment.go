@@ -1,6 +1,6 @@
 // Package segment stores listings in immutable, indexed files and searches them. A Document is a
 // listing. Build creates a segment, Merge combines several, and Open returns a Segment. A search is
-// described by a Request and collects its results in a Found. Start reading at Segment, then
+// described by a Request and gathers its results in a Collector. Start reading at Segment, then
 // search.go.
 //
 // # File format
@@ -38,21 +38,22 @@ import (
 	"sync"
 )
 
-// readAhead is how many bytes behind the postings can be read.
+// readAhead is the padding after packed numbers, which allows reading any of them with one 8-byte
+// load.
 const readAhead = 8
 
-// Segment is an open segment. It does not change, and may be used by any number of goroutines.
+// A Segment is an open segment file. It is immutable and safe for concurrent use.
 type Segment struct {
 	pages *pageReader
 	docValues
 	ids       idIndex
-	termInfos []termInfo // of terms
+	termInfos []termInfo // indexed by term, with one extra entry that marks the end
 	postings  []byte
-	positions []byte // positions
+	positions []byte
 
 	*dictionary
-	words       int                 // of the terms; those behind them are keywords
-	fields      map[string][]uint32 // the keywords of each
+	words       int                 // the number of terms that are words; the remaining terms are keywords
+	fields      map[string][]uint32 // the keyword terms of each field
 	bitmaps     bitmapCache
 	shortTitles struct {
 		sync.Once
@@ -60,15 +61,17 @@ type Segment struct {
 	}
 	collapse struct {
 		sync.Once
-		keys []uint64 // see offers
+		keys []uint64 // see collapseKeys
 	}
 	recent     versionCache
 	expansions expansionCache
 }
 
-type termInfo struct{ count, postings, positions uint32 } // the latter two: where they begin
+// A termInfo has a term's number of postings, and the offsets of its postings and positions.
+type termInfo struct{ count, postings, positions uint32 }
 
-// Open reads a segment. The file is used for as long as the segment is. Errors wrap ErrDamaged if it is not what Build made.
+// Open loads a segment's index into memory. The file must stay open for as long as the segment is
+// used. If the file is corrupt, the error wraps ErrDamaged.
 func Open(from io.ReaderAt, size int64) (*Segment, error) {
 	p, err := openPages(from, size)
 	if err != nil {
@@ -88,12 +91,14 @@ func Open(from io.ReaderAt, size int64) (*Segment, error) {
 	return s, nil
 }
 
-// Prepare makes ready for questions, which otherwise the first one does: that of a large segment would take too long.
+// Prepare builds the index for partial matches and the collapse keys. Otherwise the first query
+// builds them, which takes too long for a large segment.
 func (s *Segment) Prepare() {
 	s.prepare(s.words)
 	s.collapseKeys()
 }
 
+// readTerms decodes the terms section, which builder.writeTerms wrote.
 func (s *Segment) readTerms(r *decoder) {
 	words, keywords := r.count(), r.count()
 	s.words = words
@@ -133,13 +138,13 @@ func (s *Segment) postingList(term uint32) postingList {
 	return postingList{s.postings[h.postings : next.postings+readAhead], s.positions[h.positions:next.positions], int(h.count), term}
 }
 
-// Len returns how many versions there are.
+// Len returns the number of versions, including deleted ones.
 func (s *Segment) Len() int { return len(s.lengths) }
 
-// Seq returns the write of a version.
+// Seq returns the log position at which version n was written.
 func (s *Segment) Seq(n uint32) uint64 { return s.seqs.get(n) }
 
-// Version reads a version.
+// Version returns version n, from the cache or from the file.
 func (s *Segment) Version(n uint32) (Version, error) {
 	if v, ok := s.recent.get(n); ok {
 		return v, nil
@@ -159,16 +164,17 @@ func (s *Segment) Version(n uint32) (Version, error) {
 	return v, nil
 }
 
-// versionCache is the versions that were read of late: the best of what many look for are often the same.
+// A versionCache holds recently read versions, because popular queries often have the same top
+// hits. It has two generations.
 type versionCache struct {
 	sync.Mutex
-	maxYoung   int                // that may be young
-	young, old map[uint32]Version // when there are too many young ones, they become the old ones
+	maxYoung   int                // the capacity of young
+	young, old map[uint32]Version // when young is full, it replaces old
 }
 
 const (
 	minCachedVersions     = 64
-	versionsPerCacheEntry = 32 // of so many versions, one more may be young
+	versionsPerCacheEntry = 32 // the capacity grows by one for this many versions in the segment
 )
 
 func (r *versionCache) get(n uint32) (v Version, ok bool) {
@@ -183,7 +189,7 @@ func (r *versionCache) get(n uint32) (v Version, ok bool) {
 	return v, ok
 }
 
-// putLocked makes a version young. The lock is held.
+// putLocked adds a version to the young generation. The caller must hold the lock.
 func (r *versionCache) putLocked(n uint32, v Version) {
 	if r.young == nil || len(r.young) >= r.maxYoung {
 		r.young, r.old = map[uint32]Version{}, r.young
@@ -191,14 +197,15 @@ func (r *versionCache) putLocked(n uint32, v Version) {
 	r.young[n] = v
 }
 
-// documentReader reads documents in their order, many at a time.
+// A documentReader reads encoded documents through a buffer, which makes sequential reads cheap.
 type documentReader struct {
 	*Segment
 	buffer, data []byte
-	from         uint32 // where data begins
+	from         uint32 // the offset of data in the file
 }
 
-// read returns a document, and reads so much ahead.
+// read returns the encoded document n. If it has to read from the file, it reads at least
+// prefetchBytes.
 func (d *documentReader) read(n, prefetchBytes uint32) ([]byte, error) {
 	start, end := d.documentRange(n)
 	if start < d.from || end > d.from+uint32(len(d.data)) {

@@ -44,7 +44,8 @@ func TestDocumentRoundTrip(t *testing.T) {
 	})
 }
 
-// TestDocumentEncodingIsStable: logs and segments have documents as these bytes; the first is of release aa7bca6, which knew no derived regions.
+// TestDocumentEncodingIsStable pins the bytes that logs and segments store. The first case is from
+// release aa7bca6, which had no derived regions.
 func TestDocumentEncodingIsStable(t *testing.T) {
 	d := segment.Document{ID: "a", Title: "b", Region: "c", Price: 4, Placed: true, Lon: 127, Lat: 37.5, Created: 5, Fields: []segment.Field{{Name: "d", Value: "e"}}}
 	for _, locationKind := range []string{"01", "02"} {
@@ -62,7 +63,8 @@ func TestDocumentEncodingIsStable(t *testing.T) {
 	}
 }
 
-// TestDamage flips bytes of a file, and cuts it there: that is noticed at once, or when the document is read.
+// TestDamage flips a bit or truncates the file at many offsets. Either Open or reading a document
+// must report the damage.
 func TestDamage(t *testing.T) {
 	versions := randomVersions(rand.New(rand.NewPCG(1, 1)), 60)
 	data := segment.Build(versions)
@@ -113,7 +115,8 @@ func TestFind(t *testing.T) {
 	}
 }
 
-// TestMergedLexiconExcludesDeletedVersions counts words anew, without the versions that died, and in parts.
+// TestMergedLexiconExcludesDeletedVersions merges the lexicons of two segments with tombstones, and
+// compares the result with the lexicon of only their live versions.
 func TestMergedLexiconExcludesDeletedVersions(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 1))
 	versions := randomVersions(rng, 400)
@@ -122,7 +125,7 @@ func TestMergedLexiconExcludesDeletedVersions(t *testing.T) {
 	for _, part := range [][]segment.Version{versions[:100], versions[100:]} {
 		s := buildSegment(t, part)
 		d := segment.NewTombstones(s)
-		for range 2 { // the second time it only looks at what died since
+		for range 2 { // the second round counts only the new deletions
 			for range 50 {
 				d.MarkDeleted(uint32(rng.IntN(s.Len())), 5000)
 			}

@@ -7,23 +7,26 @@ import (
 	"dongne/internal/text"
 )
 
-// Tombstones is when versions of one segment died: were changed, moved away or deleted. It is safe for concurrent use.
+// Tombstones records which versions of one segment were replaced, moved to another shard or
+// deleted, and at which log position. It is safe for concurrent use.
 type Tombstones struct {
-	segment   *Segment
-	deletedAt atomic.Pointer[[]atomic.Uint64] // by version, the write from which on it is not seen; nil: none died
+	segment *Segment
+	// The log position at which each version was deleted, or 0; nil until the first deletion.
+	deletedAt atomic.Pointer[[]atomic.Uint64]
 
 	mu    sync.Mutex
-	order []uint32 // of those that died; guarded by mu
+	order []uint32 // the deleted versions in the order of marking; guarded by mu
 
-	countMu       sync.Mutex // held while words are counted
-	counted       int        // how many of order are in gone
-	deletedByWord []uint32   // by word, how many versions with it died
+	countMu       sync.Mutex // guards counted and deletedByWord
+	counted       int        // the number of entries of order that deletedByWord includes
+	deletedByWord []uint32   // for each word, the number of deleted versions that contain it
 }
 
-// NewTombstones returns that nothing in the segment has died.
+// NewTombstones returns an empty set of tombstones for s.
 func NewTombstones(s *Segment) *Tombstones { return &Tombstones{segment: s} }
 
-// MarkDeleted notes that a version is not seen at a write and later. The first time counts.
+// MarkDeleted hides version n from searches at log position seq and later. It does nothing if the
+// version is already marked.
 func (d *Tombstones) MarkDeleted(n uint32, seq uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -38,7 +41,7 @@ func (d *Tombstones) MarkDeleted(n uint32, seq uint64) {
 	}
 }
 
-// DeletedAt returns from which write on a version is not seen; 0: it is alive.
+// DeletedAt returns the log position at which version n was deleted, or 0 if it is live.
 func (d *Tombstones) DeletedAt(n uint32) uint64 {
 	if at := d.deletedAt.Load(); at != nil {
 		return (*at)[n].Load()
@@ -51,7 +54,7 @@ func (d *Tombstones) isLive(n uint32, position uint64) bool {
 	return deletedAt == 0 || deletedAt > position
 }
 
-// All yields the versions that died, in the order in which that was noted.
+// All yields each deleted version with the position of its deletion, in the order of marking.
 func (d *Tombstones) All(yield func(n uint32, seq uint64) bool) {
 	for _, n := range d.deletedVersions() {
 		if !yield(n, d.DeletedAt(n)) {
@@ -60,17 +63,19 @@ func (d *Tombstones) All(yield func(n uint32, seq uint64) bool) {
 	}
 }
 
-// Len returns how many died.
+// Len returns the number of deleted versions.
 func (d *Tombstones) Len() int { return len(d.deletedVersions()) }
 
-// deletedVersions returns those that died so far. Nobody changes it.
+// deletedVersions returns the versions that have been deleted so far. The caller must not modify
+// the slice.
 func (d *Tombstones) deletedVersions() []uint32 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.order[:len(d.order):len(d.order)]
 }
 
-// Lexicon returns the words of the versions that are alive.
+// Lexicon returns the word statistics of the segment's live versions. It fails if a deleted version
+// cannot be read.
 func (s *Segment) Lexicon(d *Tombstones) (*Lexicon, error) {
 	d.countMu.Lock()
 	defer d.countMu.Unlock()
@@ -98,7 +103,7 @@ func (s *Segment) Lexicon(d *Tombstones) (*Lexicon, error) {
 	return l, nil
 }
 
-// countWords looks which words those had that died since the last time.
+// countWords adds the words of the versions that were deleted since the last call to deletedByWord.
 func (d *Tombstones) countWords(deleted []uint32) error {
 	var folded []byte
 	for ; d.counted < len(deleted); d.counted++ {

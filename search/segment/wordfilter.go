@@ -6,22 +6,27 @@ import (
 	"dongne/search/rank"
 )
 
-// wordFilter finds the documents of frequent words that may have a score, without a look at each. Which of the words a document has is its way; that
-// adds enough only to a title that is short enough.
+// A wordFilter skips the documents that contain too few of the query's frequent words to reach the
+// minimum score. Longer titles score less, so each subset of the words has a limit on the title
+// length. The filter applies these limits to 64 documents at a time. A subset is a bit mask with
+// one bit per word.
 type wordFilter struct {
-	sets        []bitset                    // of each word
-	maxScores   [][titleLengthCap]int64     // by word and length, the most that it adds to a document whose title has at least so many words
-	shortTitles *[titleLengthCap + 1]bitset // by length, the documents whose titles have fewer words; at last, all
-	limits      [1 << maxFilterWords]int8   // by way, as bits: its titles have fewer words than this. More words never have a lower limit
-	doc         uint32                      // where it stands
-	windowStart int                         // of the window
-	window      window                      // documents that had enough when it was filled
-	scratch     [maxFilterWords]window      // for fill
+	sets []bitset // the documents of each word
+	// [word][n] is the word's highest score in a title of at least n words.
+	maxScores   [][titleLengthCap]int64
+	shortTitles *[titleLengthCap + 1]bitset // see shortTitleSets
+	// A title with this subset must have fewer words than the limit; a superset never has a lower
+	// limit.
+	limits      [1 << maxFilterWords]int8
+	doc         uint32                 // the current document
+	windowStart int                    // the index in the bitsets at which window starts; -1 if window is stale
+	window      window                 // the candidates at the time when the window was computed
+	scratch     [maxFilterWords]window // buffers for the recursion of candidates
 }
 
 const (
 	maxFilterWords = 5
-	titleLengthCap = 16 // from so many words on, lengths are not told apart
+	titleLengthCap = 16 // the filter does not distinguish longer titles
 )
 
 func newWordFilter(s *Segment, words []*wordIterator) *wordFilter {
@@ -39,7 +44,8 @@ func newWordFilter(s *Segment, words []*wordIterator) *wordFilter {
 	return w
 }
 
-// setMinScore says how much a document has to have. That never falls.
+// setMinScore lowers the title length limits for a new minimum score, which must not decrease
+// between calls.
 func (w *wordFilter) setMinScore(score int64) {
 	for subset := 1; subset < 1<<len(w.sets); subset++ {
 		for w.limits[subset] > 0 && w.maxScore(subset, int(w.limits[subset])-1) < score {
@@ -49,6 +55,7 @@ func (w *wordFilter) setMinScore(score int64) {
 	}
 }
 
+// maxScore returns the highest score of a subset of the words in a title of at least length words.
 func (w *wordFilter) maxScore(subset, length int) (sum int64) {
 	for ; subset != 0; subset &= subset - 1 {
 		sum += w.maxScores[bits.TrailingZeros(uint(subset))][length]
@@ -56,7 +63,7 @@ func (w *wordFilter) maxScore(subset, length int) (sum int64) {
 	return sum
 }
 
-// seek goes to the first document at or behind target that may have enough.
+// seek advances to the first candidate at or after target, and returns it.
 func (w *wordFilter) seek(target uint32) uint32 {
 	if w.doc < target {
 		w.doc = w.next(target)
@@ -79,14 +86,16 @@ func (w *wordFilter) next(from uint32) uint32 {
 	return noDoc
 }
 
-// candidates returns the documents of the window that have enough if they have the words of a way, and perhaps some from a number on. It may use out.
+// candidates returns the documents in the current window whose title is short enough. subset has
+// the words before index word that the documents are assumed to contain. The function recurses over
+// the presence and absence of each remaining word. It may store the result in out.
 func (w *wordFilter) candidates(subset, word int, out *window) *window {
 	if word == len(w.sets) {
 		return w.shortTitles[w.limits[subset]].window(w.windowStart)
 	}
 	withWord := subset | 1<<word
 	if withAllRemaining := subset | (1<<len(w.sets) - 1<<word); w.limits[withAllRemaining] == 0 {
-		return w.shortTitles[0].window(w.windowStart) // nothing
+		return w.shortTitles[0].window(w.windowStart) // the empty set
 	}
 	hasWord, ifPresent, ifAbsent := w.sets[word].window(w.windowStart), w.candidates(withWord, word+1, out), w.candidates(subset, word+1, &w.scratch[word])
 	for i := range out {
@@ -95,7 +104,8 @@ func (w *wordFilter) candidates(subset, word int, out *window) *window {
 	return out
 }
 
-// shortTitleSets returns the documents whose titles have fewer words than a number.
+// shortTitleSets returns bitsets in which element n has the documents whose title has fewer than n
+// words. The last element has all documents.
 func (s *Segment) shortTitleSets() *[titleLengthCap + 1]bitset {
 	s.shortTitles.Do(func() {
 		s.shortTitles.byLength = new([titleLengthCap + 1]bitset)
