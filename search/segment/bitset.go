@@ -30,7 +30,8 @@ func (s bitset) next(from uint32) uint32 {
 	// Clear the bits of the documents before from.
 	word := s[at] >> (from % 64) << (from % 64)
 	for word == 0 {
-		if at++; at == len(s) {
+		at++
+		if at == len(s) {
 			return noDoc
 		}
 		word = s[at]

@@ -67,7 +67,8 @@ const DerivedField = "derived"
 
 // add adds a version, which must be older than all earlier ones.
 func (b *builder) add(v *Version) {
-	n, d, start := uint32(len(b.lengths)), &v.Document, b.out.length()
+	n, d := uint32(len(b.lengths)), &v.Document
+	start := b.out.length()
 	b.out.buffer = d.Append(b.out.buffer)
 	size := int(b.out.length() - start)
 	b.out.flush()
@@ -185,7 +186,8 @@ func nextPosting(occurrences []docPosition, positions []byte, withPositions bool
 		if word&inBody != 0 && field == rank.Title {
 			last, field = 0, rank.Body
 		}
-		if word &^= inBody; p.counts[field] < rank.OccurrencesMax {
+		word &^= inBody
+		if p.counts[field] < rank.OccurrencesMax {
 			positions = binary.AppendUvarint(positions, uint64(word-last))
 			p.counts[field]++
 			last = word

@@ -71,7 +71,8 @@ func (s *Segment) addWordToKeys(keys []uint64, word uint32) {
 		for i := range int(counts[rank.Title]) + int(counts[rank.Body]) {
 			gap, size := binary.Uvarint(positions)
 			positions = positions[size:]
-			if position += gap; i < int(counts[rank.Title]) && keys[doc] != 0 {
+			position += gap
+			if i < int(counts[rank.Title]) && keys[doc] != 0 {
 				keys[doc] += hashAtPosition(text, position+1)
 			}
 		}
@@ -129,7 +130,8 @@ func (r *search) countGroupMatches() {
 	for doc := it.doc(); doc != noDoc && r.err == nil; doc = it.seek(doc + 1) {
 		r.countSteps(1)
 		if r.accepts(doc) {
-			r.groupMatches[keys[doc]] = r.groupMatches[keys[doc]].Merge(GroupMatches{1, Key{r.sortValue(it, doc), r.Seq(doc)}})
+			match := GroupMatches{Count: 1, First: Key{r.sortValue(it, doc), r.Seq(doc)}}
+			r.groupMatches[keys[doc]] = r.groupMatches[keys[doc]].Merge(match)
 		}
 	}
 }

@@ -44,7 +44,7 @@ func TestCollapseGroupsMatchBruteForce(t *testing.T) {
 				all.SkipGroups = append(all.SkipGroups, h.CollapseKey)
 				keyByGroup[group], isHit[h.Seq] = h.CollapseKey, true
 			} else if h.CollapseKey != 0 {
-				t.Errorf("seed %d: %s has no seller, and offer %x", seed, h.Document.ID, h.CollapseKey)
+				t.Errorf("seed %d: %s has no seller but the collapse key %x, want 0", seed, h.Document.ID, h.CollapseKey)
 			}
 		}
 		rest := []uint64{}
@@ -56,17 +56,17 @@ func TestCollapseGroupsMatchBruteForce(t *testing.T) {
 			}
 		}
 		if diff := cmp.Diff(want, search(request).GroupMatches()); diff != "" {
-			t.Errorf("seed %d: others (-want +got):\n%s", seed, diff)
+			t.Errorf("seed %d: GroupMatches() (-want +got):\n%s", seed, diff)
 		}
 		all.Collapse = true
 		without, _ := search(&all).Hits()
 		for _, h := range without {
 			if _, skipped := keyByGroup[collapseGroupOf(&h.Document)]; skipped {
-				t.Errorf("seed %d: %s is of an offer that was not wanted", seed, h.Document.ID)
+				t.Errorf("seed %d: got the hit %s, which belongs to one of SkipGroups", seed, h.Document.ID)
 			}
 		}
 		if len(rest) > 0 && (len(without) == 0 || without[0].Seq != rest[0]) {
-			t.Errorf("seed %d: without them, write %d is not the first", seed, rest[0])
+			t.Errorf("seed %d: with SkipGroups, the first hit is missing or wrong, want the version at position %d", seed, rest[0])
 		}
 	}
 }

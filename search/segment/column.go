@@ -40,7 +40,8 @@ func (c *rowWriter) add(r row) {
 		data = binary.LittleEndian.AppendUint32(append(data, 1), uint32(lon))
 		data = binary.LittleEndian.AppendUint32(data, uint32(lat))
 	}
-	c.rows, c.last, c.lengths = data, r, append(c.lengths, r.lengths)
+	c.rows, c.last = data, r
+	c.lengths = append(c.lengths, r.lengths)
 }
 
 // docValues holds the decoded columns section. Each column is indexed by version number.
@@ -48,7 +49,7 @@ type docValues struct {
 	ends      column // the offset at which each encoded document ends
 	seqs      column
 	lengths   [][rank.Fields]uint16
-	prices    column // + 1
+	prices    column // the price plus 1
 	created   column
 	locations column
 }

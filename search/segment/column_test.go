@@ -20,7 +20,7 @@ func TestColumnStoresNumbersInMinimalWidth(t *testing.T) {
 			got[i] = c.get(uint32(i))
 		}
 		if !slices.Equal(got, want) || c.width > 0 && slices.Max(want)>>(8*(c.width-1)) == 0 {
-			t.Fatalf("%d, each in %d bytes, want %d", got, c.width, want)
+			t.Fatalf("column has %d with a width of %d bytes, want %d with the smallest possible width", got, c.width, want)
 		}
 	})
 }

@@ -33,10 +33,13 @@ type cursor struct {
 
 // open positions the cursor at the first posting of l.
 func (c *cursor) open(s *search, l postingList, pattern, weight int) {
-	c.postingList, c.search, c.pattern, c.weight, c.blockIndex, c.boundBlock = l, s, pattern, weight, -1, -1
+	c.postingList, c.search = l, s
+	c.pattern, c.weight = pattern, weight
+	c.blockIndex, c.boundBlock = -1, -1
 	c.bitmap = s.bitmaps.get(s.Segment, l.term, &l)
 	c.doc = c.next(0)
-	if c.cachedMax = -1; l.count > blockLen {
+	c.cachedMax = -1
+	if l.count > blockLen {
 		c.cachedMax = c.maxScoreFor(l.impact())
 	}
 }
@@ -47,7 +50,8 @@ func (c *cursor) maxScore() int64 {
 	if c.cachedMax >= 0 {
 		return c.cachedMax
 	}
-	if c.cachedMax = 0; c.pattern >= 0 {
+	c.cachedMax = 0
+	if c.pattern >= 0 {
 		for doc, counts := range c.postingList.all() {
 			c.cachedMax = max(c.cachedMax, c.search.scoreDoc(c.pattern, counts.termFreq(c.weight), doc))
 		}
@@ -57,7 +61,9 @@ func (c *cursor) maxScore() int64 {
 
 // openMerged positions the cursor at the first document of r.
 func (c *cursor) openMerged(s *search, r *mergedPostings, pattern int) {
-	c.mergedPostings, c.search, c.pattern, c.weight, c.doc = r, s, pattern, 1, noDoc
+	c.mergedPostings, c.search = r, s
+	c.pattern, c.weight = pattern, 1
+	c.doc = noDoc
 	if len(r.docs) > 0 {
 		c.doc, c.cachedMax = r.docs[0], c.maxScoreFor(r.impact)
 	}
@@ -81,7 +87,8 @@ func (c *cursor) seek(target uint32) uint32 {
 func (c *cursor) next(target uint32) uint32 {
 	switch {
 	case c.mergedPostings != nil:
-		if c.index = gallop(c.docs, c.index, target); c.index == len(c.docs) {
+		c.index = gallop(c.docs, c.index, target)
+		if c.index == len(c.docs) {
 			return noDoc
 		}
 		return c.docs[c.index]
@@ -149,7 +156,8 @@ func (c *cursor) loadBlock(index int) bool {
 		return false
 	}
 	c.search.countSteps(blockLen)
-	c.blockIndex, c.index, c.skippedPostings, c.skippedBytes = index, 0, 0, 0
+	c.blockIndex, c.index = index, 0
+	c.skippedPostings, c.skippedBytes = 0, 0
 	c.block, c.positionsStart = c.postingList.openBlock(index)
 	c.blockLastDoc = c.block.doc(c.block.len - 1)
 	return true
@@ -180,8 +188,11 @@ func (c *cursor) blockMaxScore(from uint32) (int64, uint32) {
 	for block < c.blocks() && c.postingList.lastDoc(block) < from {
 		block++
 	}
-	if c.boundBlock, c.blockMax, c.blockMaxUpTo = block, 0, noDoc; block < c.blocks() {
-		c.blockMax, c.blockMaxUpTo = c.maxScoreFor(readImpact(c.skipEntry(block)[12:])), c.postingList.lastDoc(block)
+	c.boundBlock = block
+	c.blockMax, c.blockMaxUpTo = 0, noDoc
+	if block < c.blocks() {
+		c.blockMax = c.maxScoreFor(readImpact(c.skipEntry(block)[12:]))
+		c.blockMaxUpTo = c.postingList.lastDoc(block)
 	}
 	return c.blockMax, c.blockMaxUpTo
 }

@@ -33,7 +33,8 @@ func (r *decoder) fill(n int) {
 	}
 	start := r.next - int64(len(r.data))
 	r.next = min(start+int64(max(n, bufferBytes)), r.pages.length)
-	if r.buffer, r.data, r.err = r.pages.read(r.buffer, start, r.next); r.err != nil {
+	r.buffer, r.data, r.err = r.pages.read(r.buffer, start, r.next)
+	if r.err != nil {
 		r.fail()
 	}
 }

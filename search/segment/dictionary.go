@@ -23,7 +23,7 @@ type dictionary struct {
 
 type entry struct {
 	hash uint32
-	term uint32 // + 1; 0: free
+	term uint32 // the term number plus 1; 0 marks a free slot
 }
 
 var seed = maphash.MakeSeed()

@@ -55,7 +55,9 @@ func (g *expansionCache) get(s *Segment, key patternKey, build func() *expansion
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	size := expansionOverheadBytes + len(key.word) + 8*len(built.rest.docs) + 8*len(built.bits)
-	if g.size += size; g.entries == nil || g.size > expansionBytesPerDoc*s.Len()+64*expansionOverheadBytes { // forgets all at once, and begins anew
+	g.size += size
+	maxBytes := expansionBytesPerDoc*s.Len() + 64*expansionOverheadBytes
+	if g.entries == nil || g.size > maxBytes {
 		g.entries, g.size = map[patternKey]*expansion{}, size
 	}
 	g.entries[key] = built
@@ -71,7 +73,8 @@ func (s *Segment) expand(p *text.Pattern) *expansion {
 	lists, weights := make([]postingList, len(matches)), make([]int, len(matches))
 	longest := 0
 	for i, a := range matches {
-		if lists[i], weights[i] = s.postingList(a.term), a.class.Eighths(); lists[i].count > lists[longest].count {
+		lists[i], weights[i] = s.postingList(a.term), a.class.Eighths()
+		if lists[i].count > lists[longest].count {
 			longest = i
 		}
 	}
@@ -89,7 +92,8 @@ func (s *Segment) expand(p *text.Pattern) *expansion {
 	// Add the frequencies in the longest list to the documents that are also in rest.
 	at := 0
 	for doc, counts := range g.longest.all() {
-		if at = gallop(g.rest.docs, at, doc); at < len(g.rest.docs) && g.rest.docs[at] == doc {
+		at = gallop(g.rest.docs, at, doc)
+		if at < len(g.rest.docs) && g.rest.docs[at] == doc {
 			g.rest.freqs[at] = g.rest.freqs[at].plus(counts.termFreq(g.weight))
 		}
 		if g.bits != nil {

@@ -95,8 +95,9 @@ func openPages(from io.ReaderAt, size int64) (*pageReader, error) {
 	}
 	p := &pageReader{from: from, length: int64(binary.LittleEndian.Uint64(footer[12:])), documentBytes: int64(binary.LittleEndian.Uint64(footer[20:]))}
 	pageCount := (p.length + pageBytes - 1) / pageBytes
-	if string(footer[:8]) != magic || binary.LittleEndian.Uint32(footer[8:]) != version || p.length < 0 || p.length > size ||
-		p.length+4*pageCount+footerBytes != size || p.documentBytes < 0 || p.documentBytes > p.length {
+	knownFormat := string(footer[:8]) == magic && binary.LittleEndian.Uint32(footer[8:]) == version
+	validLength := p.length >= 0 && p.length <= size && p.length+4*pageCount+footerBytes == size
+	if !knownFormat || !validLength || p.documentBytes < 0 || p.documentBytes > p.length {
 		return nil, fmt.Errorf("%w: no valid footer at byte %d", ErrDamaged, size-footerBytes)
 	}
 	tail := make([]byte, 4*pageCount+footerBytes-4)

@@ -36,7 +36,8 @@ type wordIterator struct {
 
 // open positions the iterator at the first posting of l.
 func (w *wordIterator) open(s *search, l postingList, pattern, eighths int) {
-	if w.first.open(s, l, pattern, eighths); w.first.bitmap != nil {
+	w.first.open(s, l, pattern, eighths)
+	if w.first.bitmap != nil {
 		w.bits = w.first.bits
 	}
 }
@@ -113,7 +114,8 @@ type allIterator struct{ current, end uint32 }
 func (a *allIterator) doc() uint32 { return a.current }
 
 func (a *allIterator) seek(target uint32) uint32 {
-	if a.current = max(a.current, target); a.current >= a.end {
+	a.current = max(a.current, target)
+	if a.current >= a.end {
 		a.current = noDoc
 	}
 	return a.current

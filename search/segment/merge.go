@@ -23,7 +23,9 @@ func Merge(to io.Writer, parts []*Segment, docMap [][]uint32) (badPart int, err 
 		if err != nil {
 			return i, err
 		}
-		kept, postings, positions = kept+n, postings+len(p.postings), positions+len(p.positions)
+		kept += n
+		postings += len(p.postings)
+		positions += len(p.positions)
 	}
 	documentBytes := out.length()
 	out.buffer = binary.AppendUvarint(out.buffer, uint64(kept))
@@ -101,7 +103,8 @@ func mergeTerms(parts []*Segment, docMap [][]uint32, words bool) *termUnion {
 		first, end := p.termRange(words)
 		for term := first; term < end; term++ {
 			if p.postingList(term).hasKeptDoc(docMap[i]) {
-				u.order = append(u.order, uint64(u.add(p.term(term)))<<32|uint64(len(u.sources)))
+				merged := u.add(p.term(term))
+				u.order = append(u.order, uint64(merged)<<32|uint64(len(u.sources)))
 				u.sources = append(u.sources, termSource{uint32(i), term})
 			}
 		}

@@ -33,7 +33,8 @@ func newOr(s *Segment, children []iterator) iterator {
 		sum += k.maxScore()
 		o.maxScoreSums[i] = sum
 		if w, ok := k.(*wordIterator); ok && w.bits != nil {
-			frequent, o.sets[i] = append(frequent, w), w.bits
+			frequent = append(frequent, w)
+			o.sets[i] = w.bits
 		} else if ok {
 			o.rare = append(o.rare, k)
 		}
@@ -93,7 +94,8 @@ func (o *orIterator) blockMaxScore(from uint32) (sum int64, upTo uint32) {
 	if o.filter != nil {
 		return o.maxScore(), noDoc
 	}
-	if upTo = noDoc; o.firstEssential > 0 {
+	upTo = noDoc
+	if o.firstEssential > 0 {
 		sum = o.maxScoreSums[o.firstEssential-1]
 	}
 	for _, k := range o.children[o.firstEssential:] {

@@ -84,7 +84,8 @@ func appendList(buf []byte, list []posting, ends []uint32, lengths [][rank.Field
 	buf = appendImpact(buf, impactOf(list, lengths))
 	skipOffset := len(buf)
 	buf = append(buf, make([]byte, (len(list)+blockLen-1)/blockLen*skipBytes)...)
-	blocksStart, from, done := len(buf), uint32(0), 0
+	blocksStart := len(buf)
+	from, done := uint32(0), 0
 	for block := range slices.Chunk(list, blockLen) {
 		buf = appendBlock(buf, from, block)
 		done += len(block)
@@ -202,7 +203,8 @@ type block struct {
 // openBlock returns the block with the given index, and the offset of its positions.
 func (l *postingList) openBlock(index int) (b block, positions uint32) {
 	data := l.data
-	if b.len = min(l.count-index*blockLen, blockLen); l.count > blockLen {
+	b.len = min(l.count-index*blockLen, blockLen)
+	if l.count > blockLen {
 		data = data[impactBytes+l.blocks()*skipBytes:]
 	}
 	if index > 0 {

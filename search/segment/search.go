@@ -25,12 +25,13 @@ var ErrTooExpensive = errors.New("the query needs too much work, or a facet has 
 type search struct {
 	*Segment
 	*Collector
-	ctx                   context.Context
-	tombstones            *Tombstones
-	allWritten, hasRanges bool
-	minTextScore          int64 // the lowest text score with which a document can still become a hit
-	steps                 int
-	err                   error
+	ctx          context.Context
+	tombstones   *Tombstones
+	allWritten   bool  // every version was written at or before the request's position
+	hasRanges    bool  // the request has conditions that matchesRanges must check
+	minTextScore int64 // the lowest text score with which a document can still become a hit
+	steps        int
+	err          error
 }
 
 // Search adds the segment's matches to f, except for those that d marks as deleted. It fails with
@@ -62,7 +63,8 @@ func (s *Segment) Search(ctx context.Context, f *Collector, d *Tombstones) error
 // done.
 func (r *search) countSteps(steps int) {
 	if before := r.steps; before/checkEvery != (before+steps)/checkEvery && r.err == nil {
-		if r.err = r.ctx.Err(); before+steps > maxSteps {
+		r.err = r.ctx.Err()
+		if before+steps > maxSteps {
 			r.err = ErrTooExpensive
 		}
 	}
@@ -103,7 +105,9 @@ func (r *search) accepts(doc uint32) bool {
 // be among them.
 func (r *search) collectTop(it iterator) {
 	ranked := r.request.Sort == Relevance
-	minScore, stale, bound := int64(0), true, scoreBound{maxScore: math.MaxInt64}
+	minScore := int64(0)
+	stale := true // minScore must be recomputed
+	bound := scoreBound{maxScore: math.MaxInt64}
 	for doc := it.doc(); doc != noDoc && r.err == nil; doc = it.seek(doc + 1) {
 		if ranked && r.isFull() {
 			if stale {
@@ -111,13 +115,16 @@ func (r *search) collectTop(it iterator) {
 				r.minTextScore = r.scorer.Least(minScore)
 				it.setMinScore(r.minTextScore)
 			}
-			if doc = bound.skipToCompetitive(it, doc, r.minTextScore); doc == noDoc {
+			doc = bound.skipToCompetitive(it, doc, r.minTextScore)
+			if doc == noDoc {
 				return
 			}
 		}
 		r.countSteps(1)
-		if value := r.sortValue(it, doc); (!ranked || -value >= minScore) && r.accepts(doc) && r.collect(value, doc) {
-			stale = true
+		value := r.sortValue(it, doc)
+		competitive := !ranked || -value >= minScore
+		if competitive && r.accepts(doc) {
+			stale = r.collect(value, doc) || stale
 		}
 	}
 }
@@ -139,7 +146,8 @@ func (h *scoreBound) skipToCompetitive(it iterator, doc uint32, minScore int64) 
 			if h.upTo == noDoc {
 				return noDoc
 			}
-			if doc = it.seek(h.upTo + 1); doc == noDoc {
+			doc = it.seek(h.upTo + 1)
+			if doc == noDoc {
 				return noDoc
 			}
 		}
@@ -199,7 +207,8 @@ func (r *search) matchesRanges(doc uint32) bool {
 			value = r.price(doc)
 			known = value >= 0
 		}
-		if (known && value >= c.Min && value <= c.Max) == c.Not {
+		inRange := known && value >= c.Min && value <= c.Max
+		if inRange == c.Not {
 			return false
 		}
 	}

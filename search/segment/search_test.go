@@ -76,7 +76,8 @@ func buildByMerging(t testing.TB, rng *rand.Rand, versions []segment.Version) *s
 		s := buildSegment(t, slices.Concat(piece, dropped))
 		newNumbers := make([]uint32, s.Len())
 		for n := range newNumbers {
-			if newNumbers[n] = kept; s.Seq(uint32(n))%3 == 2 {
+			newNumbers[n] = kept
+			if s.Seq(uint32(n))%3 == 2 { // only the extra versions have such a Seq
 				newNumbers[n] = segment.Dropped
 				continue
 			}
@@ -90,7 +91,7 @@ func buildByMerging(t testing.TB, rng *rand.Rand, versions []segment.Version) *s
 	}
 	data := merged.Bytes()
 	if parts[0].Len()+parts[1].Len() == len(versions) && !bytes.Equal(data, segment.Build(versions)) {
-		t.Fatal("a merge that leaves nothing out is not what is built of the same versions")
+		t.Fatal("Merge dropped no versions, but its output differs from that of Build")
 	}
 	s, err := segment.Open(bytes.NewReader(data), int64(len(data)))
 	testcheck.NoError(t, err)
@@ -163,7 +164,7 @@ func TestSearchMatchesBruteForce(t *testing.T) {
 			testcheck.NoError(t, err)
 			for _, i := range rng.Perm(2) {
 				if err := segments[i].Search(context.Background(), f, tombstones[i]); err != nil {
-					t.Fatalf("seed %d: %v", seed, err)
+					t.Fatalf("seed %d: Search: %v", seed, err)
 				}
 			}
 			got, err := f.Hits()

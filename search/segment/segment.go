@@ -80,7 +80,8 @@ func Open(from io.ReaderAt, size int64) (*Segment, error) {
 	s := &Segment{pages: p, dictionary: &dictionary{}, fields: map[string][]uint32{}}
 	r := &decoder{pages: p, next: p.documentBytes}
 	rows, idHashes := readRows(r)
-	s.docValues, s.ids, s.recent.maxYoung = rows, newIDIndex(idHashes), minCachedVersions+len(idHashes)/versionsPerCacheEntry
+	s.docValues, s.ids = rows, newIDIndex(idHashes)
+	s.recent.maxYoung = minCachedVersions + len(idHashes)/versionsPerCacheEntry
 	s.readTerms(r)
 	if r.err != nil {
 		return nil, r.err
@@ -123,7 +124,8 @@ func (s *Segment) readTerms(r *decoder) {
 	s.termInfos = make([]termInfo, words+keywords+1)
 	var h termInfo
 	for i := range s.termInfos {
-		if s.termInfos[i] = h; i < words+keywords {
+		s.termInfos[i] = h
+		if i < words+keywords {
 			s.termInfos[i].count = uint32(r.uvarint())
 			h.postings += uint32(r.uvarint())
 			h.positions += uint32(r.uvarint())
@@ -210,7 +212,8 @@ func (d *documentReader) read(n, prefetchBytes uint32) ([]byte, error) {
 	start, end := d.documentRange(n)
 	if start < d.from || end > d.from+uint32(len(d.data)) {
 		var err error
-		d.buffer, d.data, err = d.pages.read(d.buffer, int64(start), min(max(int64(end), int64(start)+int64(prefetchBytes)), d.pages.documentBytes))
+		readEnd := max(int64(end), int64(start)+int64(prefetchBytes))
+		d.buffer, d.data, err = d.pages.read(d.buffer, int64(start), min(readEnd, d.pages.documentBytes))
 		if err != nil {
 			return nil, err
 		}

@@ -26,7 +26,8 @@ func TestDocumentRoundTrip(t *testing.T) {
 		d := segment.Document{ID: rapid.String().Draw(t, "id"), Title: rapid.String().Draw(t, "title"), Body: rapid.String().Draw(t, "body"),
 			Category: rapid.String().Draw(t, "category"), Region: rapid.String().Draw(t, "region"),
 			Price: rapid.Int64Min(-1).Draw(t, "price"), Created: rapid.Int64().Draw(t, "created")}
-		if d.Placed = rapid.Bool().Draw(t, "placed"); d.Placed {
+		d.Placed = rapid.Bool().Draw(t, "placed")
+		if d.Placed {
 			d.Lon, d.Lat = rapid.Float64().Draw(t, "lon"), rapid.Float64().Draw(t, "lat")
 			d.Derived = rapid.Bool().Draw(t, "derived")
 		}
@@ -39,7 +40,7 @@ func TestDocumentRoundTrip(t *testing.T) {
 			t.Fatalf("Decode(Append): %v (-want +got):\n%s", err, diff)
 		}
 		if _, err := segment.Decode(data[:rapid.IntRange(0, len(data)-1).Draw(t, "cut")]); !errors.Is(err, segment.ErrDocument) {
-			t.Fatalf("Decode of a part: %v", err)
+			t.Fatalf("Decode of a truncated document = %v, want ErrDocument", err)
 		}
 	})
 }
@@ -54,10 +55,10 @@ func TestDocumentEncodingIsStable(t *testing.T) {
 		testcheck.NoError(t, err)
 		got, err := segment.Decode(data)
 		if diff := cmp.Diff(d, got); diff != "" || err != nil {
-			t.Errorf("%s is %v (-want +got):\n%s", stored, err, diff)
+			t.Errorf("Decode(%s): error %v (-want +got):\n%s", stored, err, diff)
 		}
 		if encoded := hex.EncodeToString(d.Append(nil)); encoded != stored {
-			t.Errorf("written as %s, want %s", encoded, stored)
+			t.Errorf("Append wrote %s, want %s", encoded, stored)
 		}
 		d.Derived = true
 	}
@@ -80,7 +81,7 @@ func TestDamage(t *testing.T) {
 				return err
 			}
 			if !reflect.DeepEqual(versions[n], v) {
-				t.Fatalf("version %d is wrong:\n%s", n, cmp.Diff(versions[n], v))
+				t.Fatalf("Version(%d) (-want +got):\n%s", n, cmp.Diff(versions[n], v))
 			}
 		}
 		return nil
@@ -90,11 +91,11 @@ func TestDamage(t *testing.T) {
 	for at := 0; at < len(data); at += step {
 		data[at] ^= 1 << (at % 8)
 		if err := readAll(data); !errors.Is(err, segment.ErrDamaged) {
-			t.Fatalf("byte %d of %d flipped: %v", at, len(data), err)
+			t.Fatalf("reading with byte %d of %d flipped = %v, want ErrDamaged", at, len(data), err)
 		}
 		data[at] ^= 1 << (at % 8)
 		if err := readAll(data[:at]); !errors.Is(err, segment.ErrDamaged) {
-			t.Fatalf("cut to %d of %d bytes: %v", at, len(data), err)
+			t.Fatalf("reading a file truncated to %d of %d bytes = %v, want ErrDamaged", at, len(data), err)
 		}
 	}
 }
@@ -155,7 +156,7 @@ func TestMergedLexiconExcludesDeletedVersions(t *testing.T) {
 		q.Patterns = append(q.Patterns, text.Compile(folded, text.Whole), text.Compile(folded, text.Parts))
 	}
 	if diff := cmp.Diff(want.Scoring(q), got.Scoring(q)); diff != "" {
-		t.Errorf("Unite(parts).Scoring (-want +got):\n%s", diff)
+		t.Errorf("MergeLexicons(parts).Scoring (-want +got):\n%s", diff)
 	}
 	if diff := cmp.Diff(want.Suggest(q.Patterns[1], 5), got.Suggest(q.Patterns[1], 5)); diff != "" {
 		t.Errorf("Suggest (-want +got):\n%s", diff)
@@ -169,6 +170,6 @@ func TestSearchStopsWhenContextIsCanceled(t *testing.T) {
 	f, err := segment.NewCollector(&segment.Request{Query: &query.Query{}, Limit: 1, At: 1 << 60})
 	testcheck.NoError(t, err)
 	if err := s.Search(ctx, f, segment.NewTombstones(s)); !errors.Is(err, context.Canceled) {
-		t.Errorf("a search whose time is up: %v", err)
+		t.Errorf("Search with a canceled context = %v, want context.Canceled", err)
 	}
 }
