@@ -37,10 +37,10 @@ import (
 )
 
 const (
-	magic         = "dongneB1"
-	headBytes     = 16
-	blockBytes    = 1 << 20  // of a block, unless a single slot has more
-	blockBytesMax = 16 << 20 // even then
+	magic            = "dongneB1"
+	headerBytes      = 16
+	targetBlockBytes = 1 << 20  // of a block, unless a single slot has more
+	maxBlockBytes    = 16 << 20 // even then
 )
 
 // ErrDamaged: the file is not as it was written.
@@ -53,7 +53,7 @@ type Write struct {
 }
 
 // Reader returns the writes of the log from a slot on, in order, and up to which slot these go.
-type Reader func(slot uint64) (upto uint64, writes []Write, err error)
+type Reader func(slot uint64) (upTo uint64, writes []Write, err error)
 
 // File is an open file, which never changes. The zero value is the beginning of a log of which nothing was left out.
 type File struct {
@@ -64,13 +64,13 @@ type File struct {
 
 type block struct {
 	slot   uint64
-	at     int64 // of its payload
+	offset int64 // of its payload
 	length uint32
 }
 
-func sum(head, payload []byte) uint32 {
-	crc := crc32.Checksum(head[:4], wire.Castagnoli)
-	crc = crc32.Update(crc, wire.Castagnoli, head[8:headBytes])
+func blockChecksum(header, payload []byte) uint32 {
+	crc := crc32.Checksum(header[:4], wire.Castagnoli)
+	crc = crc32.Update(crc, wire.Castagnoli, header[8:headerBytes])
 	return crc32.Update(crc, wire.Castagnoli, payload)
 }
 
@@ -91,30 +91,30 @@ func Open(path string) (*File, error) {
 
 // load finds the blocks, and verifies them.
 func (f *File) load() error {
-	about, err := f.file.Stat()
+	info, err := f.file.Stat()
 	if err != nil {
 		return err
 	}
-	f.bytes = about.Size()
+	f.bytes = info.Size()
 	from := io.NewSectionReader(f.file, 0, f.bytes)
-	head, payload := make([]byte, headBytes), []byte(nil)
-	if n, err := io.ReadFull(from, head[:len(magic)]); err != nil || string(head[:n]) != magic {
+	header, payload := make([]byte, headerBytes), []byte(nil)
+	if n, err := io.ReadFull(from, header[:len(magic)]); err != nil || string(header[:n]) != magic {
 		return fmt.Errorf("%w: it does not start with %q", ErrDamaged, magic)
 	}
-	for at, ended := int64(len(magic)), false; !ended; {
-		if _, err := io.ReadFull(from, head); err != nil {
-			return fmt.Errorf("%w: cannot read the block at byte %d: %w", ErrDamaged, at, err)
+	for offset, ended := int64(len(magic)), false; !ended; {
+		if _, err := io.ReadFull(from, header); err != nil {
+			return fmt.Errorf("%w: cannot read the block at byte %d: %w", ErrDamaged, offset, err)
 		}
-		b := block{binary.LittleEndian.Uint64(head[8:]), at + headBytes, binary.LittleEndian.Uint32(head)}
-		size := min(int64(b.length), f.bytes-b.at) // less than its length: then the sum is wrong
+		b := block{binary.LittleEndian.Uint64(header[8:]), offset + headerBytes, binary.LittleEndian.Uint32(header)}
+		size := min(int64(b.length), f.bytes-b.offset) // less than its length: then the sum is wrong
 		payload = slices.Grow(payload[:0], int(size))[:size]
-		if _, err := io.ReadFull(from, payload); err != nil || sum(head, payload) != binary.LittleEndian.Uint32(head[4:]) {
-			return fmt.Errorf("%w: invalid block at byte %d", ErrDamaged, at)
+		if _, err := io.ReadFull(from, payload); err != nil || blockChecksum(header, payload) != binary.LittleEndian.Uint32(header[4:]) {
+			return fmt.Errorf("%w: invalid block at byte %d", ErrDamaged, offset)
 		}
 		f.blocks = append(f.blocks, b)
-		at, ended = b.at+int64(b.length), b.length == 0
-		if ended && at != f.bytes {
-			return fmt.Errorf("%w: unexpected data after the last block, at byte %d", ErrDamaged, at)
+		offset, ended = b.offset+int64(b.length), b.length == 0
+		if ended && offset != f.bytes {
+			return fmt.Errorf("%w: unexpected data after the last block, at byte %d", ErrDamaged, offset)
 		}
 	}
 	return nil
@@ -143,16 +143,16 @@ func (f *File) Close() error {
 }
 
 // Read is a Reader of the slots up to Slot. Where it ends, it goes on with the slot after that.
-func (f *File) Read(slot uint64) (upto uint64, writes []Write, err error) {
+func (f *File) Read(slot uint64) (upTo uint64, writes []Write, err error) {
 	i, _ := slices.BinarySearchFunc(f.blocks, slot, func(b block, slot uint64) int { return cmp.Compare(b.slot, slot) })
 	b := f.blocks[i]
-	data := make([]byte, headBytes+int(b.length))
-	if _, err := f.file.ReadAt(data, b.at-headBytes); err != nil {
+	data := make([]byte, headerBytes+int(b.length))
+	if _, err := f.file.ReadAt(data, b.offset-headerBytes); err != nil {
 		return 0, nil, err
 	}
-	payload := data[headBytes:]
-	if sum(data, payload) != binary.LittleEndian.Uint32(data[4:]) {
-		return 0, nil, fmt.Errorf("base: %w: checksum mismatch in the block at byte %d", ErrDamaged, b.at-headBytes)
+	payload := data[headerBytes:]
+	if blockChecksum(data, payload) != binary.LittleEndian.Uint32(data[4:]) {
+		return 0, nil, fmt.Errorf("base: %w: checksum mismatch in the block at byte %d", ErrDamaged, b.offset-headerBytes)
 	}
 	r := wire.NewReader(payload)
 	for seq := uint64(0); r.Len() > 0; {
@@ -160,7 +160,7 @@ func (f *File) Read(slot uint64) (upto uint64, writes []Write, err error) {
 		writes = append(writes, Write{seq, r.Bytes()})
 	}
 	if r.Err() != nil {
-		return 0, nil, fmt.Errorf("base: %w: invalid write in the block at byte %d", ErrDamaged, b.at-headBytes)
+		return 0, nil, fmt.Errorf("base: %w: invalid write in the block at byte %d", ErrDamaged, b.offset-headerBytes)
 	}
 	return b.slot, writes, nil
 }
@@ -169,7 +169,7 @@ func (f *File) Read(slot uint64) (upto uint64, writes []Write, err error) {
 func Create(path string, slot uint64, read Reader) (*File, error) {
 	f := &File{}
 	err := disk.Write(path, disk.Options{}, func(temporary *os.File) error {
-		if err := write(temporary, slot, read); err != nil {
+		if err := writeFile(temporary, slot, read); err != nil {
 			return err
 		}
 		f.file = temporary
@@ -182,27 +182,27 @@ func Create(path string, slot uint64, read Reader) (*File, error) {
 	return f, err
 }
 
-// write writes the file, and syncs each block: all at once would keep the disk from the log for as long as that takes.
-func write(to *os.File, slot uint64, read Reader) error {
+// writeFile writes the file, and syncs each block: all at once would keep the disk from the log for as long as that takes.
+func writeFile(to *os.File, slot uint64, read Reader) error {
 	if _, err := to.WriteString(magic); err != nil {
 		return err
 	}
-	data, seq := make([]byte, headBytes), uint64(0)
-	end := func(upto uint64) error {
-		if len(data) > blockBytesMax {
-			return fmt.Errorf("a block of %d bytes exceeds the limit of %d", len(data), blockBytesMax)
+	data, seq := make([]byte, headerBytes), uint64(0)
+	flushBlock := func(upTo uint64) error {
+		if len(data) > maxBlockBytes {
+			return fmt.Errorf("a block of %d bytes exceeds the limit of %d", len(data), maxBlockBytes)
 		}
-		binary.LittleEndian.PutUint32(data, uint32(len(data)-headBytes))
-		binary.LittleEndian.PutUint64(data[8:], upto)
-		binary.LittleEndian.PutUint32(data[4:], sum(data, data[headBytes:]))
+		binary.LittleEndian.PutUint32(data, uint32(len(data)-headerBytes))
+		binary.LittleEndian.PutUint64(data[8:], upTo)
+		binary.LittleEndian.PutUint32(data[4:], blockChecksum(data, data[headerBytes:]))
 		if _, err := to.Write(data); err != nil {
 			return err
 		}
-		data, seq = data[:headBytes], 0
+		data, seq = data[:headerBytes], 0
 		return to.Sync()
 	}
-	for upto := uint64(0); upto < slot; {
-		last, writes, err := read(upto + 1)
+	for upTo := uint64(0); upTo < slot; {
+		last, writes, err := read(upTo + 1)
 		if err != nil {
 			return err
 		}
@@ -210,8 +210,8 @@ func write(to *os.File, slot uint64, read Reader) error {
 		for _, w := range writes {
 			size += len(w.Data)
 		}
-		if len(data) > headBytes && len(data)+size > blockBytes { // or blocks would grow each time that they are copied
-			if err := end(upto); err != nil {
+		if len(data) > headerBytes && len(data)+size > targetBlockBytes { // or blocks would grow each time that they are copied
+			if err := flushBlock(upTo); err != nil {
 				return err
 			}
 		}
@@ -219,12 +219,12 @@ func write(to *os.File, slot uint64, read Reader) error {
 			data = wire.AppendString(binary.AppendUvarint(data, w.Seq-seq), w.Data)
 			seq = w.Seq
 		}
-		upto = last
+		upTo = last
 	}
-	if len(data) > headBytes {
-		if err := end(slot); err != nil {
+	if len(data) > headerBytes {
+		if err := flushBlock(slot); err != nil {
 			return err
 		}
 	}
-	return end(slot)
+	return flushBlock(slot)
 }

@@ -13,47 +13,47 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// logOf returns so many slots with some writes each, and what reads them.
-func logOf(luck *rand.Rand, slots, bytesMax int) ([]Write, Reader) {
+// randomLog returns so many slots with some writes each, and what reads them.
+func randomLog(rng *rand.Rand, slots, maxBytes int) ([]Write, Reader) {
 	var all []Write
-	from := []int{0} // of each slot, where its writes begin in all
+	slotStart := []int{0} // of each slot, where its writes begin in all
 	for slot := range slots {
-		for i := range luck.IntN(4) {
-			data := bytes.Repeat([]byte{byte(luck.Uint32())}, 1+luck.IntN(bytesMax))
+		for i := range rng.IntN(4) {
+			data := bytes.Repeat([]byte{byte(rng.Uint32())}, 1+rng.IntN(maxBytes))
 			all = append(all, Write{uint64(slot+1)<<16 | uint64(i), data})
 		}
-		from = append(from, len(all))
+		slotStart = append(slotStart, len(all))
 	}
-	return all, func(slot uint64) (uint64, []Write, error) { return slot, all[from[slot-1]:from[slot]], nil }
+	return all, func(slot uint64) (uint64, []Write, error) { return slot, all[slotStart[slot-1]:slotStart[slot]], nil }
 }
 
 // readAll reads a file from its beginning.
 func readAll(t *testing.T, f *File) (all []Write) {
 	t.Helper()
 	for slot := uint64(0); slot < f.Slot(); {
-		upto, writes, err := f.Read(slot + 1)
-		if err != nil || upto <= slot || upto > f.Slot() {
-			t.Fatalf("Read(%d): up to %d of %d, %v", slot+1, upto, f.Slot(), err)
+		upTo, writes, err := f.Read(slot + 1)
+		if err != nil || upTo <= slot || upTo > f.Slot() {
+			t.Fatalf("Read(%d): up to %d of %d, %v", slot+1, upTo, f.Slot(), err)
 		}
 		size := 0
 		for _, w := range writes {
 			size += len(w.Data)
-			if at := w.Seq >> 16; at <= slot || at > upto {
-				t.Fatalf("Read(%d) up to %d has a write of slot %d", slot+1, upto, at)
+			if at := w.Seq >> 16; at <= slot || at > upTo {
+				t.Fatalf("Read(%d) up to %d has a write of slot %d", slot+1, upTo, at)
 			}
 		}
-		if size > blockBytes {
-			t.Fatalf("Read(%d) returns %d bytes, want at most %d", slot+1, size, blockBytes)
+		if size > targetBlockBytes {
+			t.Fatalf("Read(%d) returns %d bytes, want at most %d", slot+1, size, targetBlockBytes)
 		}
-		all, slot = append(all, writes...), upto
+		all, slot = append(all, writes...), upTo
 	}
 	return all
 }
 
-// TestFile: a file has what the log said, also if it was made of the file before and what came since, again and again.
-func TestFile(t *testing.T) {
+// TestRepeatedCompactionKeepsAllWrites: a file has what the log said, also if it was made of the file before and what came since, again and again.
+func TestRepeatedCompactionKeepsAllWrites(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "base")
-	all, read := logOf(rand.New(rand.NewPCG(1, 0)), 100, 40_000) // several blocks
+	all, read := randomLog(rand.New(rand.NewPCG(1, 0)), 100, 40_000) // several blocks
 	f := &File{}
 	for slot := uint64(10); slot <= 100; slot += 10 {
 		next, err := Create(path, slot, func(slot uint64) (uint64, []Write, error) {
@@ -78,16 +78,16 @@ func TestFile(t *testing.T) {
 	}
 }
 
-// TestDamaged: a file that is cut off, or of which one bit is wrong, is not opened.
-func TestDamaged(t *testing.T) {
+// TestOpenRejectsDamagedFile: a file that is cut off, or of which one bit is wrong, is not opened.
+func TestOpenRejectsDamagedFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "base")
-	_, read := logOf(rand.New(rand.NewPCG(1, 0)), 10, 10)
+	_, read := randomLog(rand.New(rand.NewPCG(1, 0)), 10, 10)
 	f, err := Create(path, 10, read)
 	testcheck.NoError(t, err)
 	f.Close()
-	whole, err := os.ReadFile(path)
+	intact, err := os.ReadFile(path)
 	testcheck.NoError(t, err)
-	refuse := func(data []byte, how string, at int) {
+	wantRejected := func(data []byte, how string, at int) {
 		t.Helper()
 		other := fmt.Sprint(path, how, at)
 		testcheck.NoError(t, os.WriteFile(other, data, 0o600))
@@ -95,18 +95,18 @@ func TestDamaged(t *testing.T) {
 			t.Errorf("%s at byte %d: %v, want %v", how, at, err, ErrDamaged)
 		}
 	}
-	for at := range whole {
-		refuse(whole[:at], "cut off", at)
-		flipped := bytes.Clone(whole)
+	for at := range intact {
+		wantRejected(intact[:at], "cut off", at)
+		flipped := bytes.Clone(intact)
 		flipped[at] ^= 1 << (at % 8)
-		refuse(flipped, "a bit is wrong", at)
+		wantRejected(flipped, "a bit is wrong", at)
 	}
 }
 
-// TestCreateFails: a file that could not be made leaves the one before in its place, and nothing else.
-func TestCreateFails(t *testing.T) {
+// TestFailedCreateKeepsPreviousFile: a file that could not be made leaves the one before in its place, and nothing else.
+func TestFailedCreateKeepsPreviousFile(t *testing.T) {
 	path, broken := filepath.Join(t.TempDir(), "base"), errors.New("broken")
-	_, read := logOf(rand.New(rand.NewPCG(1, 0)), 20, 20)
+	_, read := randomLog(rand.New(rand.NewPCG(1, 0)), 20, 20)
 	f, err := Create(path, 20, read)
 	testcheck.NoError(t, err)
 	defer f.Close()
@@ -118,18 +118,18 @@ func TestCreateFails(t *testing.T) {
 	}); !errors.Is(err, broken) {
 		t.Errorf("Create: %v, want %v", err, broken)
 	}
-	again, err := Open(path)
-	if err != nil || again.Slot() != 20 {
+	previous, err := Open(path)
+	if err != nil || previous.Slot() != 20 {
 		t.Fatalf("the file before: %v", err)
 	}
-	defer again.Close()
+	defer previous.Close()
 	if files, err := os.ReadDir(filepath.Dir(path)); len(files) != 1 || err != nil {
 		t.Errorf("%d files, %v", len(files), err)
 	}
 }
 
-// TestStored reads a file that release 69627d4 wrote. Release aa7bca6 has the same format.
-func TestStored(t *testing.T) {
+// TestReadsReleasedFormat reads a file that release 69627d4 wrote. Release aa7bca6 has the same format.
+func TestReadsReleasedFormat(t *testing.T) {
 	f, err := Open("testdata/69627d4")
 	testcheck.NoError(t, err)
 	defer f.Close()

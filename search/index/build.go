@@ -7,36 +7,36 @@ import (
 	"dongne/search/segment"
 )
 
-// settle makes sure that everything up to a position is in parts.
-func (x *Index) settle(position uint64) {
+// flushUpTo makes sure that everything up to a position is in parts.
+func (x *Index) flushUpTo(position uint64) {
 	if x.built.Load() >= position {
 		return
 	}
-	x.work.Lock()
-	defer x.work.Unlock()
+	x.partsMu.Lock()
+	defer x.partsMu.Unlock()
 	if x.built.Load() < position {
-		x.build()
+		x.flushBuffer()
 	}
 }
 
-// build makes a part of the writes that were gathered. work is held.
-func (x *Index) build() {
+// flushBuffer makes a part of the writes that were gathered. work is held.
+func (x *Index) flushBuffer() {
 	x.mu.Lock()
-	writes, position := x.gathered, x.position.Load()
-	x.gathered, x.bytes = nil, 0
+	writes, position := x.buffered, x.position.Load()
+	x.buffered, x.bufferedBytes = nil, 0
 	x.mu.Unlock()
-	if len(writes) > 0 && x.add(writes) {
+	if len(writes) > 0 && x.addSegment(writes) {
 		x.changes.Add(1)
-		x.mergeSmall(smallMax)
-		if from, to := choose(*x.parts.Load(), segmentsMax, segmentBytesMax); from < to {
+		x.mergeSmall(maxSmallSegments)
+		if from, to := chooseMerge(*x.parts.Load(), maxSegments, maxSegmentBytes); from < to {
 			wait.Wake(x.wake)
 		}
 	}
 	x.built.Store(position)
 }
 
-// add notes whom the writes kill, puts a part of their documents in front, and says whether anything has changed.
-func (x *Index) add(writes []Write) (changed bool) {
+// addSegment notes whom the writes kill, puts a part of their documents in front, and says whether anything has changed.
+func (x *Index) addSegment(writes []Write) (changed bool) {
 	documents := 0 // often few: a shard hears of all documents, as they may have come from it
 	for _, w := range writes {
 		if w.Document != nil {
@@ -46,15 +46,15 @@ func (x *Index) add(writes []Write) (changed bool) {
 	parts := *x.parts.Load()
 	versions := make([]segment.Version, 0, documents)
 	newest := make(map[string]int, documents) // of versions, by ID
-	type death struct {
+	type tombstone struct {
 		version int
 		seq     uint64
 	}
-	var deaths []death
+	var tombstones []tombstone
 	for _, w := range writes {
-		if before, ok := newest[w.ID]; ok {
-			deaths = append(deaths, death{before, w.Seq})
-		} else if x.kill(parts, &w) {
+		if previous, ok := newest[w.ID]; ok {
+			tombstones = append(tombstones, tombstone{previous, w.Seq})
+		} else if x.deletePrevious(parts, &w) {
 			changed = true
 		}
 		if w.Document != nil {
@@ -66,32 +66,32 @@ func (x *Index) add(writes []Write) (changed bool) {
 		return changed
 	}
 	p := newPart(segment.Build(versions))
-	for _, d := range deaths {
-		p.deaths.MarkDeleted(uint32(len(versions)-1-d.version), d.seq)
+	for _, d := range tombstones {
+		p.tombstones.MarkDeleted(uint32(len(versions)-1-d.version), d.seq)
 	}
-	x.replace(0, 0, p)
+	x.replaceParts(0, 0, p)
 	return true
 }
 
-// kill notes that what a document was before a write is no longer seen; false: it was not there.
-func (x *Index) kill(parts []*part, w *Write) bool {
+// deletePrevious notes that what a document was before a write is no longer seen; false: it was not there.
+func (x *Index) deletePrevious(parts []*part, w *Write) bool {
 	for _, p := range parts {
 		n, ok, err := p.Find(w.ID)
 		if err != nil { // there may be a version that is alive and should not be: no answer is better than a wrong one
-			p.doubt.CompareAndSwap(nil, &err)
+			p.tombstoneErr.CompareAndSwap(nil, &err)
 			p.busy = true
-			x.damage(p, err)
+			x.reportDamage(p, err)
 		} else if ok {
-			alive := p.deaths.DeletedAt(n) == 0
-			p.deaths.MarkDeleted(n, w.Seq)
-			return alive
+			wasLive := p.tombstones.DeletedAt(n) == 0
+			p.tombstones.MarkDeleted(n, w.Seq)
+			return wasLive
 		}
 	}
 	return false
 }
 
-// replace puts a part, if any, in the place of others. work is held.
-func (x *Index) replace(from, to int, p *part) {
+// replaceParts puts a part, if any, in the place of others. work is held.
+func (x *Index) replaceParts(from, to int, p *part) {
 	parts := slices.Clone(*x.parts.Load())
 	if p == nil {
 		parts = slices.Delete(parts, from, to)

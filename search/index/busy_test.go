@@ -12,8 +12,8 @@ import (
 	"dongne/search/segment"
 )
 
-// TestBusy searches, saves, forgets and merges while documents change: at every position each is seen once, as it was.
-func TestBusy(t *testing.T) {
+// TestConcurrentUseSeesConsistentSnapshots searches, saves, forgets and merges while documents change: at every position each is seen once, as it was.
+func TestConcurrentUseSeesConsistentSnapshots(t *testing.T) {
 	const documents, changes = 200, 4000
 	x := open(t, t.TempDir(), Options{smallBytes: 1 << 12})
 	title := func(position uint64, i int) string { // of the newest write to document i up to a position
@@ -21,20 +21,20 @@ func TestBusy(t *testing.T) {
 	}
 	apply := func(seq uint64) {
 		id := int(seq % documents)
-		x.Apply(seq, []Write{write(seq, fmt.Sprint(id), title(seq, id))})
+		x.Apply(seq, []Write{newWrite(seq, fmt.Sprint(id), title(seq, id))})
 	}
 	for seq := uint64(documents); seq < 2*documents; seq++ {
 		apply(seq)
 	}
 	const last = 2*documents + changes
-	var others sync.WaitGroup
+	var workers sync.WaitGroup
 	for seed := range uint64(3) {
-		others.Go(func() {
-			r := rand.New(rand.NewPCG(seed, 1))
+		workers.Go(func() {
+			rng := rand.New(rand.NewPCG(seed, 1))
 			for x.Position() < last {
 				position := x.Position()
-				position -= min(r.Uint64N(50), position-2*documents+1)
-				titles, err := seen(t, x, position)
+				position -= min(rng.Uint64N(50), position-2*documents+1)
+				titles, err := titlesAt(t, x, position)
 				if errors.Is(err, ErrForgotten) { // it took so long to ask
 					continue
 				}
@@ -54,7 +54,7 @@ func TestBusy(t *testing.T) {
 			}
 		})
 	}
-	others.Go(func() {
+	workers.Go(func() {
 		for range 10 {
 			if _, err := x.Checkpoint(); err != nil {
 				t.Error(err)
@@ -68,7 +68,7 @@ func TestBusy(t *testing.T) {
 	for seq := uint64(2 * documents); seq <= last; seq++ {
 		apply(seq)
 	}
-	others.Wait()
+	workers.Wait()
 	testcheck.NoError(t, x.Close())
 }
 
@@ -79,30 +79,30 @@ func BenchmarkApply(b *testing.B) {
 	for i := range writes {
 		seq := uint64(i + 1)
 		id := fmt.Sprint("listing-", seq)
-		writes[i] = Write{seq, id, &segment.Document{ID: id, Title: words(seq), Region: fmt.Sprint("r", i%500),
+		writes[i] = Write{seq, id, &segment.Document{ID: id, Title: randomTitle(seq), Region: fmt.Sprint("r", i%500),
 			Category: fmt.Sprint("c", i%20), Price: int64(i % 1000), Created: int64(i)}}
 	}
-	began, stats := testsize.CPUTime(b), Stats{}
+	start, stats := testsize.CPUTime(b), Stats{}
 	for b.Loop() {
 		x := open(b, b.TempDir(), Options{})
 		for i := 0; i < documents; i += 100 {
 			x.Apply(writes[i+99].Seq, writes[i:i+100])
 		}
-		x.settle(x.Position())
+		x.flushUpTo(x.Position())
 		testcheck.NoError(b, x.Close())
 		stats = x.Stats()
 	}
-	b.ReportMetric(documents*float64(b.N)/(testsize.CPUTime(b)-began).Seconds(), "documents/cpu-s")
+	b.ReportMetric(documents*float64(b.N)/(testsize.CPUTime(b)-start).Seconds(), "documents/cpu-s")
 	b.ReportMetric(float64(stats.Segments), "segments")
 	b.ReportMetric(float64(stats.Merges), "merges")
 	b.ReportMetric(float64(stats.DiskBytes)/documents, "B/document")
 }
 
-// words returns a title of six words, of which few are frequent.
-func words(seed uint64) (title string) {
-	r := rand.New(rand.NewPCG(seed, 1))
+// randomTitle returns a title of six words, of which few are frequent.
+func randomTitle(seed uint64) (title string) {
+	rng := rand.New(rand.NewPCG(seed, 1))
 	for range 6 {
-		title += fmt.Sprintf("말%d ", min(r.IntN(30_000), r.IntN(30_000), r.IntN(30_000)))
+		title += fmt.Sprintf("말%d ", min(rng.IntN(30_000), rng.IntN(30_000), rng.IntN(30_000)))
 	}
 	return title
 }

@@ -28,16 +28,16 @@ const (
 
 // manifest says what an index is after it is opened.
 type manifest struct {
-	Position  uint64   `json:"position"`
-	Forgotten uint64   `json:"forgotten"`
-	Segments  []listed `json:"segments"` // the newest first
-	Damaged   []Damage `json:"damaged,omitempty"`
+	Position  uint64          `json:"position"`
+	Forgotten uint64          `json:"forgotten"`
+	Segments  []manifestEntry `json:"segments"` // the newest first
+	Damaged   []Damage        `json:"damaged,omitempty"`
 }
 
-type listed struct {
-	File   string `json:"file"`
-	Bytes  int64  `json:"bytes"`
-	Deaths []byte `json:"deaths,omitempty"` // uvarints: the number of a version, and how long before Position it died
+type manifestEntry struct {
+	File       string `json:"file"`
+	Bytes      int64  `json:"bytes"`
+	Tombstones []byte `json:"deaths,omitempty"` // uvarints: the number of a version, and how long before Position it died
 }
 
 func (m *manifest) encode() ([]byte, error) {
@@ -46,16 +46,16 @@ func (m *manifest) encode() ([]byte, error) {
 }
 
 func decodeManifest(data []byte) (*manifest, error) {
-	const head = 9
-	if len(data) < head || string(data[:head]) != fmt.Sprintf("%08x\n", wire.Checksum(data[head:])) {
+	const headerBytes = 9
+	if len(data) < headerBytes || string(data[:headerBytes]) != fmt.Sprintf("%08x\n", wire.Checksum(data[headerBytes:])) {
 		return nil, errors.New("the manifest does not match its checksum at byte 0")
 	}
 	m := &manifest{}
-	return m, json.Unmarshal(data[head:], m)
+	return m, json.Unmarshal(data[headerBytes:], m)
 }
 
-// saved is what the manifest was made of.
-type saved struct {
+// savedState is what the manifest was made of.
+type savedState struct {
 	position, changes uint64
 	parts             *[]*part
 }
@@ -65,8 +65,8 @@ func Open(dir string, o Options) (*Index, error) {
 	x := &Index{
 		dir:        dir,
 		logger:     cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
-		turn:       cmp.Or(o.Turn, &sync.Mutex{}),
-		smallBytes: cmp.Or(o.smallBytes, smallBytesMax),
+		diskMu:     cmp.Or(o.DiskLock, &sync.Mutex{}),
+		smallBytes: cmp.Or(o.smallBytes, maxSmallBytes),
 		wake:       make(chan struct{}, 1),
 	}
 	x.closed, x.setClosed = context.WithCancel(context.Background())
@@ -74,7 +74,7 @@ func Open(dir string, o Options) (*Index, error) {
 		return nil, fmt.Errorf("index: %w", err)
 	}
 	if !o.manual {
-		x.working.Go(x.run)
+		x.background.Go(x.run)
 		wait.Wake(x.wake)
 	}
 	return x, nil
@@ -88,7 +88,7 @@ func (x *Index) load() error {
 	data, err := os.ReadFile(path)
 	if err == nil {
 		if m, err = decodeManifest(data); err != nil {
-			x.note(Damage{manifestName, err.Error()})
+			x.recordDamage(Damage{manifestName, err.Error()})
 			m, err = &manifest{}, os.Rename(path, path+damagedSuffix)
 		}
 	}
@@ -98,7 +98,7 @@ func (x *Index) load() error {
 	x.damaged = append(x.damaged, m.Damaged...)
 	parts := []*part{}
 	for _, l := range m.Segments {
-		p, err := x.open(l, m.Position)
+		p, err := x.openSegment(l, m.Position)
 		if err != nil {
 			return err
 		}
@@ -110,51 +110,51 @@ func (x *Index) load() error {
 	x.position.Store(m.Position)
 	x.built.Store(m.Position)
 	x.forgotten.Store(m.Forgotten)
-	x.saved, x.listed = saved{position: m.Position}, m.Segments
-	return x.clean()
+	x.saved, x.savedSegments = savedState{position: m.Position}, m.Segments
+	return x.deleteUnusedFiles()
 }
 
-// open opens a segment; nil: it is damaged, and was put aside.
-func (x *Index) open(l listed, position uint64) (*part, error) {
+// openSegment opens a segment; nil: it is damaged, and was put aside.
+func (x *Index) openSegment(l manifestEntry, position uint64) (*part, error) {
 	path := filepath.Join(x.dir, l.File)
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		x.note(Damage{l.File, "the file is missing"})
+		x.recordDamage(Damage{l.File, "the file is missing"})
 		return nil, nil
 	} else if err != nil {
 		return nil, err
 	}
-	p, err := x.read(f, l, position)
+	p, err := x.readSegment(f, l, position)
 	if err != nil {
 		f.Close()
-		x.note(Damage{l.File, err.Error()})
+		x.recordDamage(Damage{l.File, err.Error()})
 		return nil, os.Rename(path, path+damagedSuffix)
 	}
 	return p, nil
 }
 
-func (x *Index) read(f *os.File, l listed, position uint64) (*part, error) {
+func (x *Index) readSegment(f *os.File, l manifestEntry, position uint64) (*part, error) {
 	if slices.ContainsFunc(x.damaged, func(d Damage) bool { return d.File == l.File }) {
 		return nil, errors.New("the file was already marked as damaged")
 	}
-	about, err := f.Stat()
+	info, err := f.Stat()
 	if err != nil {
 		return nil, err
 	}
-	if about.Size() != l.Bytes {
-		return nil, fmt.Errorf("the file has %d bytes, want %d", about.Size(), l.Bytes)
+	if info.Size() != l.Bytes {
+		return nil, fmt.Errorf("the file has %d bytes, want %d", info.Size(), l.Bytes)
 	}
-	p, err := openPart(place{f, l.File}, l.Bytes)
+	p, err := openPart(storage{f, l.File}, l.Bytes)
 	if err != nil {
 		return nil, err
 	}
 	p.Prepare()
-	for deaths := wire.NewReader(l.Deaths); deaths.Len() > 0; {
-		n, before := deaths.Below(p.Len()), deaths.Uvarint()
-		if deaths.Err() != nil {
-			return nil, fmt.Errorf("decode the list of deleted versions: %w", deaths.Err())
+	for tombstones := wire.NewReader(l.Tombstones); tombstones.Len() > 0; {
+		n, age := tombstones.Below(p.Len()), tombstones.Uvarint()
+		if tombstones.Err() != nil {
+			return nil, fmt.Errorf("decode the list of deleted versions: %w", tombstones.Err())
 		}
-		p.deaths.MarkDeleted(uint32(n), position-before)
+		p.tombstones.MarkDeleted(uint32(n), position-age)
 	}
 	return p, nil
 }
@@ -162,49 +162,49 @@ func (x *Index) read(f *os.File, l listed, position uint64) (*part, error) {
 // Checkpoint makes everything durable that was applied, and returns the position that the index will have when it is opened again. After an
 // error that is the one before; a later call tries again.
 func (x *Index) Checkpoint() (uint64, error) {
-	x.turn.Lock()
-	defer x.turn.Unlock()
-	x.work.Lock()
-	x.build()
+	x.diskMu.Lock()
+	defer x.diskMu.Unlock()
+	x.partsMu.Lock()
+	x.flushBuffer()
 	x.mergeSmall(1)
-	now := saved{x.built.Load(), x.changes.Load(), x.parts.Load()}
-	x.work.Unlock()
-	if x.quiet.Store(now.changes == x.saved.changes); x.quiet.Load() {
+	current := savedState{x.built.Load(), x.changes.Load(), x.parts.Load()}
+	x.partsMu.Unlock()
+	if x.quiet.Store(current.changes == x.saved.changes); x.quiet.Load() {
 		wait.Wake(x.wake)
 	}
-	if now == x.saved {
-		return now.position, nil
+	if current == x.saved {
+		return current.position, nil
 	}
-	m := &manifest{Position: now.position, Forgotten: min(x.forgotten.Load(), now.position)}
+	m := &manifest{Position: current.position, Forgotten: min(x.forgotten.Load(), current.position)}
 	m.Damaged = slices.DeleteFunc(x.Damaged(), func(d Damage) bool { return d.File == manifestName }) // without one, everything is applied anew
-	bytes, err := x.save(m, *now.parts)
+	bytes, err := x.save(m, *current.parts)
 	if err != nil {
 		return x.saved.position, fmt.Errorf("index: checkpoint: %w", err)
 	}
-	x.saved, x.listed = now, m.Segments
-	x.logger.Debug("index saved", "dir", x.dir, "position", now.position, "segments", len(m.Segments), "written_bytes", bytes)
-	x.tidy()
-	return now.position, nil
+	x.saved, x.savedSegments = current, m.Segments
+	x.logger.Debug("index saved", "dir", x.dir, "position", current.position, "segments", len(m.Segments), "written_bytes", bytes)
+	x.tryDeleteUnusedFiles()
+	return current.position, nil
 }
 
 // save writes the parts that are only in memory, and the manifest.
 func (x *Index) save(m *manifest, parts []*part) (written int64, err error) {
 	for _, p := range parts {
-		if p.place.Load().file == "" {
-			f, err := x.create(func(to io.Writer) error {
+		if p.storage.Load().file == "" {
+			f, err := x.createSegmentFile(func(to io.Writer) error {
 				_, err := io.Copy(to, io.NewSectionReader(p, 0, p.bytes))
 				return err
 			})
 			if err != nil {
 				return written, err
 			}
-			p.place.Store(placeOf(f))
+			p.storage.Store(fileStorage(f))
 			written += p.bytes
 		}
-		l := listed{File: p.place.Load().file, Bytes: p.bytes}
-		for n, died := range p.deaths.All {
-			if died <= m.Position { // the others will come again
-				l.Deaths = binary.AppendUvarint(binary.AppendUvarint(l.Deaths, uint64(n)), m.Position-died)
+		l := manifestEntry{File: p.storage.Load().file, Bytes: p.bytes}
+		for n, deletedAt := range p.tombstones.All {
+			if deletedAt <= m.Position { // the others will come again
+				l.Tombstones = binary.AppendUvarint(binary.AppendUvarint(l.Tombstones, uint64(n)), m.Position-deletedAt)
 			}
 		}
 		m.Segments = append(m.Segments, l)
@@ -220,7 +220,7 @@ func (x *Index) save(m *manifest, parts []*part) (written int64, err error) {
 // Close makes a Checkpoint, and ends what happens in the background.
 func (x *Index) Close() error {
 	x.setClosed()
-	x.working.Wait()
+	x.background.Wait()
 	_, err := x.Checkpoint()
 	return err
 }

@@ -16,22 +16,22 @@ import (
 	"dongne/search/segment"
 )
 
-// small returns the files of an index of a few segments, some of whose documents have changed, and what it holds.
-func small(t *testing.T) (files map[string][]byte, want map[string]string) {
+// smallIndexFiles returns the files of an index of a few segments, some of whose documents have changed, and what it holds.
+func smallIndexFiles(t *testing.T) (files map[string][]byte, want map[string]string) {
 	t.Helper()
 	dir := t.TempDir()
 	x := open(t, dir, Options{manual: true, smallBytes: 1})
 	for seq := uint64(1); seq <= 90; seq++ {
-		w := write(seq, fmt.Sprint("d", seq*seq%67), fmt.Sprint("title ", seq))
+		w := newWrite(seq, fmt.Sprint("d", seq*seq%67), fmt.Sprint("title ", seq))
 		if seq%10 == 0 {
 			w.Document = nil
 		}
 		x.Apply(seq, []Write{w})
 		if seq%30 == 0 {
-			x.settle(seq)
+			x.flushUpTo(seq)
 		}
 	}
-	want, err := seen(t, x, 90)
+	want, err := titlesAt(t, x, 90)
 	testcheck.NoError(t, err)
 	testcheck.NoError(t, x.Close())
 	files = map[string][]byte{}
@@ -47,67 +47,67 @@ func small(t *testing.T) (files map[string][]byte, want map[string]string) {
 
 // TestDamage flips bytes of all files, cuts them, and takes them away: that is noticed, and nothing is found that is not there.
 func TestDamage(t *testing.T) {
-	files, want := small(t)
+	files, want := smallIndexFiles(t)
 	dir := t.TempDir()
-	try := func(name, what string, data []byte) {
+	checkDetected := func(name, damage string, data []byte) {
 		testcheck.NoError(t, os.RemoveAll(dir))
 		os.Mkdir(dir, 0o700)
-		for file, whole := range files {
+		for file, content := range files {
 			if file == name {
-				whole = data
+				content = data
 			}
-			if whole != nil {
-				os.WriteFile(filepath.Join(dir, file), whole, 0o600)
+			if content != nil {
+				os.WriteFile(filepath.Join(dir, file), content, 0o600)
 			}
 		}
 		x, err := Open(dir, Options{manual: true})
 		if err != nil {
-			t.Fatalf("%s %s: %v", name, what, err)
+			t.Fatalf("%s %s: %v", name, damage, err)
 		}
-		noticed := len(x.Damaged()) > 0
-		got, err := seen(t, x, x.Position())
+		detected := len(x.Damaged()) > 0
+		got, err := titlesAt(t, x, x.Position())
 		if errors.Is(err, segment.ErrDamaged) {
-			noticed = len(x.Verify(t.Context())) > 0
+			detected = len(x.Verify(t.Context())) > 0
 		} else if err != nil {
-			t.Fatalf("%s %s: %v", name, what, err)
+			t.Fatalf("%s %s: %v", name, damage, err)
 		}
-		if !noticed && (data != nil || name != manifestName) {
-			t.Fatalf("%s %s: not noticed", name, what)
+		if !detected && (data != nil || name != manifestName) {
+			t.Fatalf("%s %s: not noticed", name, damage)
 		}
 		for id, title := range got {
 			if want[id] != title {
-				t.Fatalf("%s %s: %s is %q, want %q", name, what, id, title, want[id])
+				t.Fatalf("%s %s: %s is %q, want %q", name, damage, id, title, want[id])
 			}
 		}
 		if _, err := os.Stat(filepath.Join(dir, name)); len(x.Damaged()) > 0 && err != nil && data != nil {
 			if _, err := os.Stat(filepath.Join(dir, name+damagedSuffix)); err != nil {
-				t.Fatalf("%s %s: not put aside: %v", name, what, err)
+				t.Fatalf("%s %s: not put aside: %v", name, damage, err)
 			}
 		}
 	}
 	step := 13 * 8 / testsize.Fewer(8)
-	for name, whole := range files {
-		try(name, "missing", nil)
-		for at := 0; at < len(whole); at += step {
-			flipped := append([]byte{}, whole...)
+	for name, intact := range files {
+		checkDetected(name, "missing", nil)
+		for at := 0; at < len(intact); at += step {
+			flipped := append([]byte{}, intact...)
 			flipped[at] ^= 1 << (at % 8)
-			try(name, fmt.Sprint("with another byte ", at), flipped)
-			try(name, fmt.Sprint("cut at byte ", at), whole[:at])
+			checkDetected(name, fmt.Sprint("with another byte ", at), flipped)
+			checkDetected(name, fmt.Sprint("cut at byte ", at), intact[:at])
 		}
 	}
 }
 
-// TestDamagedLater: a document cannot be read any more, and is written anew. Nobody knows whether the old version is dead, so no search has an
+// TestDamageAfterOpenFailsSearchesAndIsRemembered: a document cannot be read any more, and is written anew. Nobody knows whether the old version is dead, so no search has an
 // answer; after a restart nothing of the damaged segment is found, and the damage is still known.
-func TestDamagedLater(t *testing.T) {
-	files, _ := small(t)
+func TestDamageAfterOpenFailsSearchesAndIsRemembered(t *testing.T) {
+	files, _ := smallIndexFiles(t)
 	dir := t.TempDir()
 	for name, data := range files {
 		os.WriteFile(filepath.Join(dir, name), data, 0o600)
 	}
 	x := open(t, dir, Options{manual: true})
 	newest := (*x.parts.Load())[0]
-	f, err := os.OpenFile(filepath.Join(dir, newest.place.Load().file), os.O_WRONLY, 0)
+	f, err := os.OpenFile(filepath.Join(dir, newest.storage.Load().file), os.O_WRONLY, 0)
 	testcheck.NoError(t, err)
 	f.WriteAt([]byte("?"), 3)
 	f.Close()
@@ -115,27 +115,27 @@ func TestDamagedLater(t *testing.T) {
 	if !errors.Is(err, segment.ErrDamaged) {
 		t.Fatalf("%v, %v", v, err)
 	}
-	x.Apply(100, []Write{write(100, "d1", "new")})
-	if err := x.Search(t.Context(), at(t, 100)); !errors.Is(err, segment.ErrDamaged) || len(x.Damaged()) != 1 {
+	x.Apply(100, []Write{newWrite(100, "d1", "new")})
+	if err := x.Search(t.Context(), collectorAt(t, 100)); !errors.Is(err, segment.ErrDamaged) || len(x.Damaged()) != 1 {
 		t.Errorf("a search: %v; damaged: %v", err, x.Damaged())
 	}
-	x.tend()
+	x.maintain()
 	testcheck.NoError(t, x.Close())
 	x = open(t, dir, Options{manual: true})
-	titles, err := seen(t, x, 100)
+	titles, err := titlesAt(t, x, 100)
 	if err != nil || titles["d1"] != "new" || len(x.Damaged()) != 1 {
 		t.Errorf("after a restart: %v, %v; damaged: %v", titles, err, x.Damaged())
 	}
 }
 
-// TestHitsOutlive: what a search found can be read after the segment was merged and its file deleted.
-func TestHitsOutlive(t *testing.T) {
+// TestHitsOutliveMergedSegment: what a search found can be read after the segment was merged and its file deleted.
+func TestHitsOutliveMergedSegment(t *testing.T) {
 	x := open(t, t.TempDir(), Options{manual: true})
-	x.Apply(1, []Write{write(1, "a", "one")})
+	x.Apply(1, []Write{newWrite(1, "a", "one")})
 	x.Checkpoint()
-	f := at(t, 1)
+	f := collectorAt(t, 1)
 	testcheck.NoError(t, x.Search(t.Context(), f))
-	x.Apply(2, []Write{write(2, "b", "two")})
+	x.Apply(2, []Write{newWrite(2, "b", "two")})
 	x.Checkpoint()
 	runtime.GC()
 	runtime.GC()
@@ -146,8 +146,8 @@ func TestHitsOutlive(t *testing.T) {
 	}
 }
 
-// TestLargeMerges: large merged segments are in files at once, and in memory while nothing can be written. No file stays that nobody reads.
-func TestLargeMerges(t *testing.T) {
+// TestLargeMergesGoToDiskOrFallBackToMemory: large merged segments are in files at once, and in memory while nothing can be written. No file stays that nobody reads.
+func TestLargeMergesGoToDiskOrFallBackToMemory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "index")
 	x := open(t, dir, Options{manual: true, smallBytes: 1})
 	want := map[string]string{}
@@ -156,17 +156,17 @@ func TestLargeMerges(t *testing.T) {
 			seq := x.Position() + 1
 			id := fmt.Sprint(seq)
 			want[id] = "title " + id
-			x.Apply(seq, []Write{write(seq, id, want[id])})
-			x.settle(seq)
-			x.tend()
+			x.Apply(seq, []Write{newWrite(seq, id, want[id])})
+			x.flushUpTo(seq)
+			x.maintain()
 		}
-		if titles, err := seen(t, x, x.Position()); err != nil || !maps.Equal(titles, want) || x.Stats().Segments > segmentsMax {
+		if titles, err := titlesAt(t, x, x.Position()); err != nil || !maps.Equal(titles, want) || x.Stats().Segments > maxSegments {
 			t.Errorf("at %d: %v, %v, %+v", x.Position(), titles, err, x.Stats())
 		}
 	}
-	count := func() (files int) {
+	countFileSegments := func() (files int) {
 		for _, p := range *x.parts.Load() {
-			if name := p.place.Load().file; name != "" {
+			if name := p.storage.Load().file; name != "" {
 				files++
 			}
 		}
@@ -174,7 +174,7 @@ func TestLargeMerges(t *testing.T) {
 	}
 	grow(40)
 	files, _ := filepath.Glob(filepath.Join(dir, "*"+segmentSuffix))
-	if inFiles := count(); inFiles == 0 || len(files) != inFiles {
+	if inFiles := countFileSegments(); inFiles == 0 || len(files) != inFiles {
 		t.Errorf("%d segments are read from files, there are %v", inFiles, files)
 	}
 	testcheck.NoError(t, os.Rename(dir, dir+".away"))
@@ -186,23 +186,23 @@ func TestLargeMerges(t *testing.T) {
 	grow(1)
 }
 
-// TestDamagedMerge: a segment that cannot be read stays as it is, while the others are merged.
-func TestDamagedMerge(t *testing.T) {
+// TestMergeSkipsDamagedSegment: a segment that cannot be read stays as it is, while the others are merged.
+func TestMergeSkipsDamagedSegment(t *testing.T) {
 	x := open(t, t.TempDir(), Options{manual: true, smallBytes: 1})
 	const segments = 4
 	for seq := uint64(1); seq <= segments; seq++ {
-		x.Apply(seq, []Write{write(seq, fmt.Sprint(seq), "title")})
-		x.settle(seq)
+		x.Apply(seq, []Write{newWrite(seq, fmt.Sprint(seq), "title")})
+		x.flushUpTo(seq)
 	}
 	for range 2 { // now it is quiet, and all could be merged
 		checkpoint(t, x)
 	}
-	path := filepath.Join(x.dir, (*x.parts.Load())[1].place.Load().file)
+	path := filepath.Join(x.dir, (*x.parts.Load())[1].storage.Load().file)
 	data, err := os.ReadFile(path)
 	testcheck.NoError(t, err)
 	data[3]++
 	testcheck.NoError(t, os.WriteFile(path, data, 0o600))
-	x.tend()
+	x.maintain()
 	checkpoint(t, x)
 	files, _ := filepath.Glob(filepath.Join(x.dir, "*"+segmentSuffix))
 	if damaged := x.Damaged(); len(damaged) != 1 || damaged[0].File != filepath.Base(path) || len(files) != x.Stats().Segments {
@@ -210,29 +210,29 @@ func TestDamagedMerge(t *testing.T) {
 	}
 }
 
-// TestNoDisk: while nothing can be written, documents are taken and found; afterwards they are saved.
-func TestNoDisk(t *testing.T) {
+// TestIndexWorksWhileDiskIsUnavailable: while nothing can be written, documents are taken and found; afterwards they are saved.
+func TestIndexWorksWhileDiskIsUnavailable(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "index")
 	x := open(t, dir, Options{manual: true})
-	x.Apply(1, []Write{write(1, "a", "one")})
+	x.Apply(1, []Write{newWrite(1, "a", "one")})
 	testcheck.NoError(t, os.Rename(dir, dir+".away"))
 	if position, err := x.Checkpoint(); position != 0 || err == nil || !strings.HasPrefix(err.Error(), "index: checkpoint: ") {
 		t.Errorf("Checkpoint without a directory: %d, %v", position, err)
 	}
-	x.Apply(2, []Write{write(2, "b", "two")})
+	x.Apply(2, []Write{newWrite(2, "b", "two")})
 	want := map[string]string{"a": "one", "b": "two"}
-	if titles, err := seen(t, x, 2); err != nil || !maps.Equal(titles, want) {
+	if titles, err := titlesAt(t, x, 2); err != nil || !maps.Equal(titles, want) {
 		t.Errorf("%v, %v", titles, err)
 	}
 	testcheck.NoError(t, os.Rename(dir+".away", dir))
 	testcheck.NoError(t, x.Close())
 	x = open(t, dir, Options{manual: true})
-	if titles, err := seen(t, x, 2); err != nil || !maps.Equal(titles, want) {
+	if titles, err := titlesAt(t, x, 2); err != nil || !maps.Equal(titles, want) {
 		t.Errorf("opened again: %v, %v", titles, err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := x.Search(ctx, at(t, 2)); !errors.Is(err, context.Canceled) || len(x.Damaged()) > 0 {
+	if err := x.Search(ctx, collectorAt(t, 2)); !errors.Is(err, context.Canceled) || len(x.Damaged()) > 0 {
 		t.Errorf("a search that nobody waits for: %v, damaged: %v", err, x.Damaged())
 	}
 }

@@ -11,10 +11,10 @@ import (
 	"dongne/internal/disk"
 )
 
-// create makes the next file of a segment, which is durable when that returns. turn is held.
-func (x *Index) create(write func(io.Writer) error) (*os.File, error) {
-	x.files++
-	path := filepath.Join(x.dir, fmt.Sprintf("%08d%s", x.files, segmentSuffix))
+// createSegmentFile makes the next file of a segment, which is durable when that returns. turn is held.
+func (x *Index) createSegmentFile(write func(io.Writer) error) (*os.File, error) {
+	x.lastFileNumber++
+	path := filepath.Join(x.dir, fmt.Sprintf("%08d%s", x.lastFileNumber, segmentSuffix))
 	f, err := os.Create(path)
 	if err != nil {
 		return nil, err
@@ -33,20 +33,20 @@ func (x *Index) create(write func(io.Writer) error) (*os.File, error) {
 	return f, nil
 }
 
-// clean deletes the segments that neither the manifest names nor a part reads, and learns which numbers are taken. turn is held.
-func (x *Index) clean() error {
+// deleteUnusedFiles deletes the segments that neither the manifest names nor a part reads, and learns which numbers are taken. turn is held.
+func (x *Index) deleteUnusedFiles() error {
 	used := map[string]bool{}
-	for _, l := range x.listed {
+	for _, l := range x.savedSegments {
 		used[l.File] = true
 	}
 	for _, p := range *x.parts.Load() {
-		used[p.place.Load().file] = true
+		used[p.storage.Load().file] = true
 	}
 	files, err := os.ReadDir(x.dir)
 	for _, f := range files {
 		var number uint64
 		fmt.Sscanf(f.Name(), "%d", &number)
-		x.files = max(x.files, number)
+		x.lastFileNumber = max(x.lastFileNumber, number)
 		if strings.HasSuffix(f.Name(), segmentSuffix) && !used[f.Name()] {
 			err = errors.Join(err, os.Remove(filepath.Join(x.dir, f.Name())))
 		}
@@ -54,9 +54,9 @@ func (x *Index) clean() error {
 	return err
 }
 
-// tidy cleans, if not now then the next time.
-func (x *Index) tidy() {
-	if err := x.clean(); err != nil {
+// tryDeleteUnusedFiles cleans, if not now then the next time.
+func (x *Index) tryDeleteUnusedFiles() {
+	if err := x.deleteUnusedFiles(); err != nil {
 		x.logger.Warn("cannot delete unused segments", "dir", x.dir, "error", err)
 	}
 }

@@ -38,8 +38,8 @@ import (
 // Buffered writes become a segment in the background when they reach one of these limits. At twice
 // the limit, Apply builds the segment itself.
 const (
-	gatheredWritesMax = 8192
-	gatheredBytesMax  = 4 << 20
+	maxBufferedWrites = 8192
+	maxBufferedBytes  = 4 << 20
 )
 
 // ErrForgotten means that the index no longer has the versions for the requested position.
@@ -54,11 +54,11 @@ type Write struct {
 
 // Options configures Open.
 type Options struct {
-	Logger *slog.Logger // nil: nothing is logged
-	Turn   *sync.Mutex  // if set, only one of the indexes that share it merges or writes at a time
+	Logger   *slog.Logger // nil: nothing is logged
+	DiskLock *sync.Mutex  // if set, only one of the indexes that share it merges or writes at a time
 
 	manual     bool  // turns off background work, for tests
-	smallBytes int64 // smallBytesMax, or less in tests
+	smallBytes int64 // maxSmallBytes, or less in tests
 }
 
 // Index is the live index of a shard. All methods except Apply are safe for concurrent use.
@@ -67,32 +67,32 @@ type Index struct {
 	logger     *slog.Logger
 	smallBytes int64
 
-	turn    *sync.Mutex // held to merge and to write files; taken before work
-	saved   saved       // the content of the manifest; guarded by turn
-	listed  []listed    // the segments in the manifest; guarded by turn
-	files   uint64      // the number of the newest file; guarded by turn
-	work    sync.Mutex  // held to change the list of parts and deaths; taken before mu
-	parts   atomic.Pointer[[]*part]
-	built   atomic.Uint64 // parts contains all writes up to this position
-	changes atomic.Uint64 // the number of segments that were built from writes
+	diskMu         *sync.Mutex     // held to merge and to write files; taken before work
+	saved          savedState      // the content of the manifest; guarded by turn
+	savedSegments  []manifestEntry // the segments in the manifest; guarded by turn
+	lastFileNumber uint64          // the number of the newest file; guarded by turn
+	partsMu        sync.Mutex      // held to change the list of parts and deaths; taken before mu
+	parts          atomic.Pointer[[]*part]
+	built          atomic.Uint64 // parts contains all writes up to this position
+	changes        atomic.Uint64 // the number of segments that were built from writes
 
-	forgotten atomic.Uint64
-	position  atomic.Uint64
-	mu        sync.Mutex
-	gathered  []Write  // the writes after built; guarded by mu
-	bytes     int64    // the size of gathered; guarded by mu
-	damaged   []Damage // guarded by mu
+	forgotten     atomic.Uint64
+	position      atomic.Uint64
+	mu            sync.Mutex
+	buffered      []Write  // the writes after built; guarded by mu
+	bufferedBytes int64    // the size of gathered; guarded by mu
+	damaged       []Damage // guarded by mu
 
-	counting sync.Mutex
-	lexicon  *segment.Lexicon // guarded by counting
-	counted  uint64           // the value of changes when lexicon was built; guarded by counting
+	lexiconMu      sync.Mutex
+	lexicon        *segment.Lexicon // guarded by counting
+	lexiconChanges uint64           // the value of changes when lexicon was built; guarded by counting
 
-	merges    atomic.Int64
-	quiet     atomic.Bool // nothing was written between the last two checkpoints
-	wake      chan struct{}
-	closed    context.Context
-	setClosed context.CancelFunc
-	working   sync.WaitGroup
+	merges     atomic.Int64
+	quiet      atomic.Bool // nothing was written between the last two checkpoints
+	wake       chan struct{}
+	closed     context.Context
+	setClosed  context.CancelFunc
+	background sync.WaitGroup
 }
 
 // Position returns the position up to which all writes were applied.
@@ -101,26 +101,26 @@ func (x *Index) Position() uint64 { return x.position.Load() }
 // Apply adds the log's writes up to a position, which must be in order. It ignores writes that were
 // already applied. It must not be called concurrently.
 func (x *Index) Apply(position uint64, writes []Write) {
-	known := x.position.Load()
-	if position <= known {
+	applied := x.position.Load()
+	if position <= applied {
 		return
 	}
 	x.mu.Lock()
 	for _, w := range writes {
-		if w.Seq > known {
-			x.gathered = append(x.gathered, w)
-			x.bytes += sizeOf(&w)
+		if w.Seq > applied {
+			x.buffered = append(x.buffered, w)
+			x.bufferedBytes += sizeOf(&w)
 		}
 	}
 	x.position.Store(position)
-	much := max(float64(len(x.gathered))/gatheredWritesMax, float64(x.bytes)/gatheredBytesMax)
+	fullness := max(float64(len(x.buffered))/maxBufferedWrites, float64(x.bufferedBytes)/maxBufferedBytes)
 	x.mu.Unlock()
-	if much >= 2 {
-		x.settle(position)
-		if len(*x.parts.Load()) > waitingMax {
-			x.tend()
+	if fullness >= 2 {
+		x.flushUpTo(position)
+		if len(*x.parts.Load()) > backpressureSegments {
+			x.maintain()
 		}
-	} else if much >= 1 {
+	} else if fullness >= 1 {
 		wait.Wake(x.wake)
 	}
 }
@@ -144,17 +144,17 @@ func (x *Index) Search(ctx context.Context, f *segment.Collector) error {
 	if position := x.Position(); at > position {
 		return fmt.Errorf("index: cannot search at position %d; the index is only at position %d", at, position)
 	}
-	x.settle(at)
+	x.flushUpTo(at)
 	parts := *x.parts.Load()
 	if at < x.forgotten.Load() { // checked after loading the parts, because a merge may have removed versions from them
 		return fmt.Errorf("position %d: %w", at, ErrForgotten)
 	}
 	for _, p := range parts {
-		if err := p.doubt.Load(); err != nil {
+		if err := p.tombstoneErr.Load(); err != nil {
 			return *err
 		}
-		if err := p.Search(ctx, f, p.deaths); errors.Is(err, segment.ErrDamaged) {
-			return x.damage(p, err)
+		if err := p.Search(ctx, f, p.tombstones); errors.Is(err, segment.ErrDamaged) {
+			return x.reportDamage(p, err)
 		} else if err != nil {
 			return err
 		}
@@ -164,36 +164,36 @@ func (x *Index) Search(ctx context.Context, f *segment.Collector) error {
 
 // Document returns the newest version of a listing, or nil. In that case, left is the position at
 // which the listing was deleted or moved to another shard, if that is still known.
-func (x *Index) Document(id string) (v *segment.Version, left uint64, err error) {
+func (x *Index) Document(id string) (v *segment.Version, leftAt uint64, err error) {
 	position := x.Position()
-	x.settle(position)
+	x.flushUpTo(position)
 	for _, p := range *x.parts.Load() {
 		n, ok, err := p.Find(id)
 		if err != nil {
-			return nil, 0, x.damage(p, err)
+			return nil, 0, x.reportDamage(p, err)
 		}
 		if !ok {
 			continue
 		}
-		if died := p.deaths.DeletedAt(n); died != 0 && died <= position { // after a later death, the successor may be in a newer segment
-			return nil, died, nil
+		if deletedAt := p.tombstones.DeletedAt(n); deletedAt != 0 && deletedAt <= position { // after a later death, the successor may be in a newer segment
+			return nil, deletedAt, nil
 		}
 		v, err := p.Version(n)
 		if err != nil {
-			return nil, 0, x.damage(p, err)
+			return nil, 0, x.reportDamage(p, err)
 		}
 		return &v, 0, nil
 	}
 	return nil, 0, nil
 }
 
-// Newest reports whether the version that a write created is in this index and is still current.
-func (x *Index) Newest(seq uint64) bool {
-	x.settle(x.Position())
+// IsCurrent reports whether the version that a write created is in this index and is still current.
+func (x *Index) IsCurrent(seq uint64) bool {
+	x.flushUpTo(x.Position())
 	for _, p := range *x.parts.Load() {
 		n := sort.Search(p.Len(), func(n int) bool { return p.Seq(uint32(n)) <= seq }) // the newest are first
 		if n < p.Len() && p.Seq(uint32(n)) == seq {
-			return p.doubt.Load() == nil && p.deaths.DeletedAt(uint32(n)) == 0
+			return p.tombstoneErr.Load() == nil && p.tombstones.DeletedAt(uint32(n)) == 0
 		}
 	}
 	return false
@@ -213,22 +213,22 @@ func (x *Index) Forget(before uint64) {
 // Lexicon returns the word counts of the listings at Position. The result is cached until they
 // change.
 func (x *Index) Lexicon() (*segment.Lexicon, error) {
-	x.counting.Lock()
-	defer x.counting.Unlock()
-	x.settle(x.Position())
+	x.lexiconMu.Lock()
+	defer x.lexiconMu.Unlock()
+	x.flushUpTo(x.Position())
 	changes := x.changes.Load()
-	if x.lexicon != nil && x.counted == changes {
+	if x.lexicon != nil && x.lexiconChanges == changes {
 		return x.lexicon, nil
 	}
 	var lexicons []*segment.Lexicon
 	for _, p := range *x.parts.Load() {
-		l, err := p.Lexicon(p.deaths)
+		l, err := p.Lexicon(p.tombstones)
 		if err != nil {
-			return nil, x.damage(p, err)
+			return nil, x.reportDamage(p, err)
 		}
 		lexicons = append(lexicons, l)
 	}
-	x.lexicon, x.counted = segment.MergeLexicons(lexicons), changes
+	x.lexicon, x.lexiconChanges = segment.MergeLexicons(lexicons), changes
 	return x.lexicon, nil
 }
 
@@ -247,13 +247,13 @@ func (x *Index) Damaged() []Damage {
 	return slices.Clone(x.damaged)
 }
 
-// damage records that a part cannot be read, and returns reason.
-func (x *Index) damage(p *part, reason error) error {
-	x.note(Damage{p.place.Load().file, reason.Error()})
+// reportDamage records that a part cannot be read, and returns reason.
+func (x *Index) reportDamage(p *part, reason error) error {
+	x.recordDamage(Damage{p.storage.Load().file, reason.Error()})
 	return reason
 }
 
-func (x *Index) note(d Damage) {
+func (x *Index) recordDamage(d Damage) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if !slices.ContainsFunc(x.damaged, func(known Damage) bool { return known.File == d.File }) {
@@ -271,7 +271,7 @@ func (x *Index) Verify(ctx context.Context) []Damage {
 				return x.Damaged()
 			}
 			if _, err := p.Version(uint32(n)); err != nil {
-				x.damage(p, err)
+				x.reportDamage(p, err)
 				break
 			}
 		}
@@ -283,7 +283,7 @@ func (x *Index) Verify(ctx context.Context) []Damage {
 type Stats struct {
 	Documents   int // excludes buffered writes
 	Versions    int
-	Waiting     int // the number of buffered writes
+	Buffered    int // the number of buffered writes
 	Segments    int
 	DiskBytes   int64
 	MemoryBytes int64 // the size of the data that is not on disk yet
@@ -296,8 +296,8 @@ func (x *Index) Stats() Stats {
 	for _, p := range *x.parts.Load() {
 		s.Segments++
 		s.Versions += p.Len()
-		s.Documents += p.Len() - p.deaths.Len()
-		if p.place.Load().file == "" {
+		s.Documents += p.Len() - p.tombstones.Len()
+		if p.storage.Load().file == "" {
 			s.MemoryBytes += p.bytes
 		} else {
 			s.DiskBytes += p.bytes
@@ -305,7 +305,7 @@ func (x *Index) Stats() Stats {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	s.Waiting = len(x.gathered)
-	s.MemoryBytes += x.bytes
+	s.Buffered = len(x.buffered)
+	s.MemoryBytes += x.bufferedBytes
 	return s
 }

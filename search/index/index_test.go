@@ -28,18 +28,18 @@ func checkpoint(t testing.TB, x *Index) {
 	testcheck.NoError(t, err)
 }
 
-// at asks for all documents, as they are seen at a position.
-func at(t testing.TB, position uint64) *segment.Collector {
+// collectorAt asks for all documents, as they are seen at a position.
+func collectorAt(t testing.TB, position uint64) *segment.Collector {
 	t.Helper()
 	f, err := segment.NewCollector(&segment.Request{Query: &query.Query{}, Limit: 100_000, Count: true, At: position})
 	testcheck.NoError(t, err)
 	return f
 }
 
-// seen returns the titles of all documents at a position, by ID.
-func seen(t testing.TB, x *Index, position uint64) (map[string]string, error) {
+// titlesAt returns the titles of all documents at a position, by ID.
+func titlesAt(t testing.TB, x *Index, position uint64) (map[string]string, error) {
 	t.Helper()
-	f := at(t, position)
+	f := collectorAt(t, position)
 	if err := x.Search(t.Context(), f); err != nil {
 		return nil, err
 	}
@@ -54,12 +54,12 @@ func seen(t testing.TB, x *Index, position uint64) (map[string]string, error) {
 	return titles, err
 }
 
-func write(seq uint64, id, title string) Write {
+func newWrite(seq uint64, id, title string) Write {
 	return Write{seq, id, &segment.Document{ID: id, Title: title, Region: "r", Price: -1}}
 }
 
-// world is an index, and the log of which it is made.
-type world struct {
+// simulation is an index, and the log of which it is made.
+type simulation struct {
 	*testing.T
 	*rand.Rand
 	dir      string
@@ -71,7 +71,7 @@ type world struct {
 	merging  []*part
 }
 
-func (w *world) open() {
+func (w *simulation) open() {
 	w.index = open(w, w.dir, w.options)
 	if d := w.index.Damaged(); len(d) > 0 {
 		w.Fatalf("damaged: %v", d)
@@ -81,7 +81,7 @@ func (w *world) open() {
 }
 
 // feed applies a part of the log in pieces of any size, and perhaps some that were there before.
-func (w *world) feed(writes []Write) {
+func (w *simulation) feed(writes []Write) {
 	for len(writes) > 0 {
 		n := 1 + w.IntN(len(writes))
 		w.index.Apply(writes[n-1].Seq, writes[:n])
@@ -90,11 +90,11 @@ func (w *world) feed(writes []Write) {
 	w.index.Apply(w.position, nil)
 }
 
-func (w *world) write() {
+func (w *simulation) writeRandom() {
 	from := len(w.log)
 	for range 1 + w.IntN(30) {
 		w.position += 1 + w.Uint64N(3)
-		next := write(w.position, fmt.Sprint("d", w.IntN(60)), fmt.Sprint("title ", w.position))
+		next := newWrite(w.position, fmt.Sprint("d", w.IntN(60)), fmt.Sprint("title ", w.position))
 		if w.IntN(4) == 0 {
 			next.Document = nil
 		}
@@ -104,8 +104,8 @@ func (w *world) write() {
 	w.feed(w.log[max(0, from-w.IntN(3)):])
 }
 
-// at returns what the log says of a position.
-func (w *world) at(position uint64) map[string]string {
+// wantTitles returns what the log says of a position.
+func (w *simulation) wantTitles(position uint64) map[string]string {
 	titles := map[string]string{}
 	for _, e := range w.log {
 		if e.Seq > position {
@@ -119,19 +119,19 @@ func (w *world) at(position uint64) map[string]string {
 }
 
 // check compares what is found at a position. What may be forgotten need not be.
-func (w *world) check(position uint64) {
-	got, err := seen(w, w.index, position)
+func (w *simulation) check(position uint64) {
+	got, err := titlesAt(w, w.index, position)
 	if position < w.earliest && errors.Is(err, ErrForgotten) {
 		return
 	}
-	if d := diff.Diff(w.at(position), got); err != nil || d != "" {
+	if d := diff.Diff(w.wantTitles(position), got); err != nil || d != "" {
 		w.Fatalf("at %d of %d: %v (-want +got):\n%s", position, w.position, err, d)
 	}
 }
 
-// newest compares what is known of the documents as they are now.
-func (w *world) newest() {
-	titles := w.at(w.position)
+// checkCurrent compares what is known of the documents as they are now.
+func (w *simulation) checkCurrent() {
+	titles := w.wantTitles(w.position)
 	id := fmt.Sprint("d", w.IntN(60))
 	v, left, err := w.index.Document(id)
 	if title, exists := titles[id]; err != nil || (v != nil) != exists || exists && v.Document.Title != title {
@@ -143,33 +143,33 @@ func (w *world) newest() {
 	}
 }
 
-func (w *world) act() {
+func (w *simulation) randomStep() {
 	x := w.index
 	switch k := w.IntN(100); {
 	case k < 40:
-		w.write()
+		w.writeRandom()
 	case k < 70:
 		w.check(w.Uint64N(w.position + 1))
 		w.check(w.earliest)
 	case k < 75:
-		w.newest()
+		w.checkCurrent()
 	case k < 82 && len(w.merging) == 0: // a merge that takes its time
-		w.merging = x.take()
+		w.merging = x.reserveMerge()
 	case k < 90 && len(w.merging) > 0:
-		m := x.merged(w.merging)
+		m := x.mergeParts(w.merging)
 		if w.IntN(2) == 0 {
-			w.write()
-			x.settle(w.position)
+			w.writeRandom()
+			x.flushUpTo(w.position)
 		}
-		x.work.Lock()
-		x.finish(m)
-		x.work.Unlock()
+		x.partsMu.Lock()
+		x.commitMerge(m)
+		x.partsMu.Unlock()
 		w.merging = nil
 	case k < 92:
 		w.earliest += w.Uint64N(w.position - w.earliest + 1)
 		x.Forget(w.earliest)
 	case k < 94 && len(w.merging) == 0:
-		x.tend()
+		x.maintain()
 	case k < 98:
 		if position, err := x.Checkpoint(); position != w.position || err != nil {
 			w.Fatalf("Checkpoint: %d, %v; want %d", position, err, w.position)
@@ -182,13 +182,13 @@ func (w *world) act() {
 	}
 }
 
-// TestHistory compares what is found at any position with what the log says of it, whatever happens to the index.
-func TestHistory(t *testing.T) {
+// TestSearchMatchesLogAtEveryPosition compares what is found at any position with what the log says of it, whatever happens to the index.
+func TestSearchMatchesLogAtEveryPosition(t *testing.T) {
 	seeds := testsize.Seeds(t, 2, 300)
 	merges := int64(0)
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint("DONGNE_SEED=", seed), func(t *testing.T) {
-			w := &world{
+			w := &simulation{
 				T:       t,
 				Rand:    rand.New(rand.NewPCG(seed, 1)),
 				dir:     t.TempDir(),
@@ -199,7 +199,7 @@ func TestHistory(t *testing.T) {
 			}
 			w.open()
 			for range 200 {
-				w.act()
+				w.randomStep()
 			}
 			w.check(w.position)
 			merges += w.index.merges.Load()
@@ -210,60 +210,60 @@ func TestHistory(t *testing.T) {
 	}
 }
 
-func TestForgotten(t *testing.T) {
+func TestSearchRejectsForgottenAndFuturePositions(t *testing.T) {
 	x := open(t, t.TempDir(), Options{manual: true})
-	x.Apply(10, []Write{write(1, "a", "one"), write(7, "a", "two")})
+	x.Apply(10, []Write{newWrite(1, "a", "one"), newWrite(7, "a", "two")})
 	x.Forget(5)
 	for position, want := range map[uint64]string{4: "", 5: "one", 7: "two", 10: "two", 11: ""} {
-		titles, err := seen(t, x, position)
+		titles, err := titlesAt(t, x, position)
 		if titles["a"] != want || (err == nil) != (want != "") || errors.Is(err, ErrForgotten) != (position < 5) {
 			t.Errorf("at %d: %v, %v", position, titles, err)
 		}
 	}
 }
 
-// TestMuch: many writes take little memory and few segments, and fewer still when nothing is written any more.
-func TestMuch(t *testing.T) {
+// TestManyWritesKeepBufferAndSegmentsBounded: many writes take little memory and few segments, and fewer still when nothing is written any more.
+func TestManyWritesKeepBufferAndSegmentsBounded(t *testing.T) {
 	x := open(t, t.TempDir(), Options{manual: true})
-	const documents = 3 * gatheredWritesMax
+	const documents = 3 * maxBufferedWrites
 	for i := uint64(1); i <= documents; i++ {
-		x.Apply(i, []Write{write(i, fmt.Sprint(i%(documents/2)), "bicycle")})
-		if s := x.Stats(); s.Waiting > 2*gatheredWritesMax {
+		x.Apply(i, []Write{newWrite(i, fmt.Sprint(i%(documents/2)), "bicycle")})
+		if s := x.Stats(); s.Buffered > 2*maxBufferedWrites {
 			t.Fatalf("after %d: %+v", i, s)
 		}
 	}
-	check := func(when string, most int) {
+	check := func(when string, maxCount int) {
 		t.Helper()
-		x.tend()
-		if s := x.Stats(); s.Documents != documents/2 || s.Segments > most {
-			t.Errorf("%s: %+v; want %d documents, at most %d segments", when, s, documents/2, most)
+		x.maintain()
+		if s := x.Stats(); s.Documents != documents/2 || s.Segments > maxCount {
+			t.Errorf("%s: %+v; want %d documents, at most %d segments", when, s, documents/2, maxCount)
 		}
 	}
-	check("after many writes", segmentsMax)
+	check("after many writes", maxSegments)
 	for range 2 {
 		checkpoint(t, x)
 	}
-	check("in a quiet time", quietMax)
+	check("in a quiet time", maxQuietSegments)
 	x.Forget(x.Position())
-	check("when the past is forgotten", quietMax)
+	check("when the past is forgotten", maxQuietSegments)
 	if s := x.Stats(); s.Versions > documents*3/4 {
 		t.Errorf("half of the versions are forgotten: %+v", s)
 	}
 }
 
-// TestMergedIsReady checks that the index for parts of words is built when a large segment is merged
+// TestLargeSegmentsArePrepared checks that the index for parts of words is built when a large segment is merged
 // or opened. Otherwise the first search would have to build it.
-func TestMergedIsReady(t *testing.T) {
+func TestLargeSegmentsArePrepared(t *testing.T) {
 	dir, options := t.TempDir(), Options{manual: true, smallBytes: 1} // then all segments are large
 	x := open(t, dir, options)
 	for i := uint64(1); i <= 5; i++ {
-		x.Apply(i, []Write{write(i, fmt.Sprint(i), "자전거")})
-		x.settle(i)
+		x.Apply(i, []Write{newWrite(i, fmt.Sprint(i), "자전거")})
+		x.flushUpTo(i)
 	}
 	for range 3 { // two without writes between them are a quiet time
 		checkpoint(t, x)
 	}
-	x.tend()
+	x.maintain()
 	testcheck.NoError(t, x.Close())
 	for when, x := range map[string]*Index{"merged": x, "opened": open(t, dir, options)} {
 		if parts := *x.parts.Load(); len(parts) != 1 || !parts[0].Prepared() {
@@ -272,8 +272,8 @@ func TestMergedIsReady(t *testing.T) {
 	}
 }
 
-// TestChoose: each document moves seldom, whether one comes at a time or thousands.
-func TestChoose(t *testing.T) {
+// TestMergePolicyLimitsWriteAmplification: each document moves seldom, whether one comes at a time or thousands.
+func TestMergePolicyLimitsWriteAmplification(t *testing.T) {
 	for _, c := range []struct {
 		writes int
 		bytes  int64
@@ -285,7 +285,7 @@ func TestChoose(t *testing.T) {
 		for range c.writes {
 			parts = slices.Insert(parts, 0, &part{Segment: empty.Segment, bytes: c.bytes})
 			for {
-				from, to := choose(parts, segmentsMax, segmentBytesMax)
+				from, to := chooseMerge(parts, maxSegments, maxSegmentBytes)
 				if from == to {
 					break
 				}
@@ -297,7 +297,7 @@ func TestChoose(t *testing.T) {
 				parts = slices.Replace(parts, from, to, made)
 			}
 		}
-		if cost := float64(moved) / float64(c.bytes) / float64(c.writes); cost > c.cost || len(parts) > segmentsMax {
+		if cost := float64(moved) / float64(c.bytes) / float64(c.writes); cost > c.cost || len(parts) > maxSegments {
 			t.Errorf("%d writes of %d bytes: each moved %.1f times, %d parts", c.writes, c.bytes, cost, len(parts))
 		}
 	}

@@ -13,37 +13,37 @@ import (
 // part is a segment of the index, and where its bytes are.
 type part struct {
 	*segment.Segment
-	deaths *segment.Tombstones
-	bytes  int64
-	place  atomic.Pointer[place]
-	busy   bool                  // is being merged, or cannot be; guarded by Index.work
-	doubt  atomic.Pointer[error] // why it is not known of all versions whether they died
+	tombstones   *segment.Tombstones
+	bytes        int64
+	storage      atomic.Pointer[storage]
+	busy         bool                  // is being merged, or cannot be; guarded by Index.work
+	tombstoneErr atomic.Pointer[error] // why it is not known of all versions whether they died
 }
 
-// place is where the bytes of a segment are read. Files are never closed here: a file closes itself when nothing refers to it any more, which
+// storage is where the bytes of a segment are read. Files are never closed here: a file closes itself when nothing refers to it any more, which
 // is when the last hit that somebody found in it is gone, even if it was merged and deleted long before.
-type place struct {
+type storage struct {
 	io.ReaderAt
 	file string // its name; "": in memory
 }
 
 // ReadAt is what the Segment reads with.
-func (p *part) ReadAt(data []byte, at int64) (int, error) { return p.place.Load().ReadAt(data, at) }
+func (p *part) ReadAt(data []byte, at int64) (int, error) { return p.storage.Load().ReadAt(data, at) }
 
-func openPart(from place, size int64) (*part, error) {
+func openPart(from storage, size int64) (*part, error) {
 	p := &part{bytes: size}
-	p.place.Store(&from)
+	p.storage.Store(&from)
 	s, err := segment.Open(p, size)
 	if err != nil {
 		return nil, err
 	}
-	p.Segment, p.deaths = s, segment.NewTombstones(s)
+	p.Segment, p.tombstones = s, segment.NewTombstones(s)
 	return p, nil
 }
 
 // newPart makes a part in memory of the bytes of a segment.
 func newPart(data []byte) *part {
-	p, err := openPart(place{ReaderAt: bytes.NewReader(data)}, int64(len(data)))
+	p, err := openPart(storage{ReaderAt: bytes.NewReader(data)}, int64(len(data)))
 	if err != nil {
 		panic("index: cannot open a newly built segment: " + err.Error())
 	}
@@ -52,15 +52,15 @@ func newPart(data []byte) *part {
 
 // openFile makes a part of a file that is whole, and large.
 func openFile(f *os.File) (*part, error) {
-	about, err := f.Stat()
+	info, err := f.Stat()
 	if err != nil {
 		return nil, err
 	}
-	p, err := openPart(*placeOf(f), about.Size())
+	p, err := openPart(*fileStorage(f), info.Size())
 	if err == nil {
 		p.Prepare()
 	}
 	return p, err
 }
 
-func placeOf(f *os.File) *place { return &place{f, filepath.Base(f.Name())} }
+func fileStorage(f *os.File) *storage { return &storage{f, filepath.Base(f.Name())} }

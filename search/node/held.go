@@ -198,7 +198,7 @@ func (n *Node) clean() error {
 // open opens the index of a shard. One that is damaged, ahead of the log, or behind what is left of it, is removed: the log makes another.
 func (n *Node) open(h *held) error {
 	for {
-		x, err := index.Open(n.dir(h.key), index.Options{Logger: n.config.Logger, Turn: &n.turn})
+		x, err := index.Open(n.dir(h.key), index.Options{Logger: n.config.Logger, DiskLock: &n.turn})
 		if err != nil {
 			return fmt.Errorf("search: open shard %s: %w", h.key, err)
 		}

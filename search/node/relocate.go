@@ -112,7 +112,7 @@ func (n *Node) replace(ctx context.Context, key string, writes [][]byte, seqs []
 		h := n.use(key)
 		if newest[write] = h != nil; h != nil { // otherwise the shard is not here any more
 			defer h.using.RUnlock()
-			newest[write] = h.index.Newest(seqs[write])
+			newest[write] = h.index.IsCurrent(seqs[write])
 		}
 		return newest[write]
 	}})
