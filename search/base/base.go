@@ -39,32 +39,34 @@ import (
 const (
 	magic            = "dongneB1"
 	headerBytes      = 16
-	targetBlockBytes = 1 << 20  // of a block, unless a single slot has more
-	maxBlockBytes    = 16 << 20 // even then
+	targetBlockBytes = 1 << 20 // a block is larger only if a single slot is
+	maxBlockBytes    = 16 << 20
 )
 
-// ErrDamaged: the file is not as it was written.
+// ErrDamaged means that the file is corrupt.
 var ErrDamaged = errors.New("the file is damaged")
 
-// Write is what the log says of a document, and the place in the log.
+// A Write is a log command with its log position.
 type Write struct {
 	Seq  uint64
 	Data []byte
 }
 
-// Reader returns the writes of the log from a slot on, in order, and up to which slot these go.
+// A Reader returns the log's writes from the given slot through slot upTo, in order. The Reader
+// chooses upTo.
 type Reader func(slot uint64) (upTo uint64, writes []Write, err error)
 
-// File is an open file, which never changes. The zero value is the beginning of a log of which nothing was left out.
+// A File is an open, immutable base. The zero value is the empty base of a log that has never been
+// trimmed.
 type File struct {
 	file   *os.File
-	blocks []block // in the order of their slots
+	blocks []block // ordered by slot
 	bytes  int64
 }
 
 type block struct {
 	slot   uint64
-	offset int64 // of its payload
+	offset int64 // the file offset of the payload
 	length uint32
 }
 
@@ -74,7 +76,8 @@ func blockChecksum(header, payload []byte) uint32 {
 	return crc32.Update(crc, wire.Castagnoli, payload)
 }
 
-// Open opens a file, and verifies all of it; if there is none that is the zero File. An error that wraps ErrDamaged names the byte.
+// Open opens a base and verifies all of it. If the file does not exist, it returns the zero File.
+// An error that wraps ErrDamaged includes the byte offset.
 func Open(path string) (*File, error) {
 	file, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -89,7 +92,7 @@ func Open(path string) (*File, error) {
 	return f, nil
 }
 
-// load finds the blocks, and verifies them.
+// load reads the list of blocks, and verifies their checksums.
 func (f *File) load() error {
 	info, err := f.file.Stat()
 	if err != nil {
@@ -106,7 +109,7 @@ func (f *File) load() error {
 			return fmt.Errorf("%w: cannot read the block at byte %d: %w", ErrDamaged, offset, err)
 		}
 		b := block{binary.LittleEndian.Uint64(header[8:]), offset + headerBytes, binary.LittleEndian.Uint32(header)}
-		size := min(int64(b.length), f.bytes-b.offset) // less than its length: then the sum is wrong
+		size := min(int64(b.length), f.bytes-b.offset) // a truncated block then fails the checksum
 		payload = slices.Grow(payload[:0], int(size))[:size]
 		if _, err := io.ReadFull(from, payload); err != nil || blockChecksum(header, payload) != binary.LittleEndian.Uint32(header[4:]) {
 			return fmt.Errorf("%w: invalid block at byte %d", ErrDamaged, offset)
@@ -120,7 +123,7 @@ func (f *File) load() error {
 	return nil
 }
 
-// Slot returns up to which slot the file goes.
+// Slot returns the last slot that the file covers.
 func (f *File) Slot() uint64 {
 	if len(f.blocks) == 0 {
 		return 0
@@ -131,7 +134,7 @@ func (f *File) Slot() uint64 {
 // Bytes returns the size of the file.
 func (f *File) Bytes() int64 { return f.bytes }
 
-// ReadAt implements io.ReaderAt, for who copies the file.
+// ReadAt implements io.ReaderAt, so that the file can be copied.
 func (f *File) ReadAt(p []byte, at int64) (int, error) { return f.file.ReadAt(p, at) }
 
 // Close closes the file.
@@ -142,7 +145,8 @@ func (f *File) Close() error {
 	return f.file.Close()
 }
 
-// Read is a Reader of the slots up to Slot. Where it ends, it goes on with the slot after that.
+// Read is a Reader that returns one block at a time. The slot must be 1, or the slot after the
+// previous result's upTo, and must not exceed Slot.
 func (f *File) Read(slot uint64) (upTo uint64, writes []Write, err error) {
 	i, _ := slices.BinarySearchFunc(f.blocks, slot, func(b block, slot uint64) int { return cmp.Compare(b.slot, slot) })
 	b := f.blocks[i]
@@ -165,7 +169,8 @@ func (f *File) Read(slot uint64) (upTo uint64, writes []Write, err error) {
 	return b.slot, writes, nil
 }
 
-// Create makes the file of what is read from slot 1 up to another. It appears whole and durable, in place of the one before, or not at all.
+// Create writes a base with the writes that read returns for slots 1 through slot. It replaces the
+// previous file atomically and durably.
 func Create(path string, slot uint64, read Reader) (*File, error) {
 	f := &File{}
 	err := disk.Write(path, disk.Options{}, func(temporary *os.File) error {
@@ -182,7 +187,8 @@ func Create(path string, slot uint64, read Reader) (*File, error) {
 	return f, err
 }
 
-// writeFile writes the file, and syncs each block: all at once would keep the disk from the log for as long as that takes.
+// writeFile writes the content of a base. It syncs after each block, because one large sync would
+// delay the log's writes to the same disk.
 func writeFile(to *os.File, slot uint64, read Reader) error {
 	if _, err := to.WriteString(magic); err != nil {
 		return err
@@ -210,7 +216,8 @@ func writeFile(to *os.File, slot uint64, read Reader) error {
 		for _, w := range writes {
 			size += len(w.Data)
 		}
-		if len(data) > headerBytes && len(data)+size > targetBlockBytes { // or blocks would grow each time that they are copied
+		// Otherwise blocks would grow with every compaction.
+		if len(data) > headerBytes && len(data)+size > targetBlockBytes {
 			if err := flushBlock(upTo); err != nil {
 				return err
 			}

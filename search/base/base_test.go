@@ -13,10 +13,10 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// randomLog returns so many slots with some writes each, and what reads them.
+// randomLog returns the writes of a log with the given number of slots, and a Reader for them.
 func randomLog(rng *rand.Rand, slots, maxBytes int) ([]Write, Reader) {
 	var all []Write
-	slotStart := []int{0} // of each slot, where its writes begin in all
+	slotStart := []int{0} // the index in all at which each slot's writes start
 	for slot := range slots {
 		for i := range rng.IntN(4) {
 			data := bytes.Repeat([]byte{byte(rng.Uint32())}, 1+rng.IntN(maxBytes))
@@ -50,7 +50,7 @@ func readAll(t *testing.T, f *File) (all []Write) {
 	return all
 }
 
-// TestRepeatedCompactionKeepsAllWrites: a file has what the log said, also if it was made of the file before and what came since, again and again.
+// TestRepeatedCompactionKeepsAllWrites builds each base from the previous base and ten new slots.
 func TestRepeatedCompactionKeepsAllWrites(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "base")
 	all, read := randomLog(rand.New(rand.NewPCG(1, 0)), 100, 40_000) // several blocks
@@ -78,7 +78,7 @@ func TestRepeatedCompactionKeepsAllWrites(t *testing.T) {
 	}
 }
 
-// TestOpenRejectsDamagedFile: a file that is cut off, or of which one bit is wrong, is not opened.
+// TestOpenRejectsDamagedFile truncates the file and flips a bit at every offset.
 func TestOpenRejectsDamagedFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "base")
 	_, read := randomLog(rand.New(rand.NewPCG(1, 0)), 10, 10)
@@ -103,7 +103,7 @@ func TestOpenRejectsDamagedFile(t *testing.T) {
 	}
 }
 
-// TestFailedCreateKeepsPreviousFile: a file that could not be made leaves the one before in its place, and nothing else.
+// TestFailedCreateKeepsPreviousFile also checks that no temporary file remains.
 func TestFailedCreateKeepsPreviousFile(t *testing.T) {
 	path, broken := filepath.Join(t.TempDir(), "base"), errors.New("broken")
 	_, read := randomLog(rand.New(rand.NewPCG(1, 0)), 20, 20)

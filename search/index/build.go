@@ -7,7 +7,7 @@ import (
 	"dongne/search/segment"
 )
 
-// flushUpTo makes sure that everything up to a position is in parts.
+// flushUpTo ensures that all writes up to position are in segments, where searches can see them.
 func (x *Index) flushUpTo(position uint64) {
 	if x.built.Load() >= position {
 		return
@@ -19,7 +19,7 @@ func (x *Index) flushUpTo(position uint64) {
 	}
 }
 
-// flushBuffer makes a part of the writes that were gathered. work is held.
+// flushBuffer turns the buffered writes into a segment. The caller must hold partsMu.
 func (x *Index) flushBuffer() {
 	x.mu.Lock()
 	writes, position := x.buffered, x.position.Load()
@@ -35,9 +35,12 @@ func (x *Index) flushBuffer() {
 	x.built.Store(position)
 }
 
-// addSegment notes whom the writes kill, puts a part of their documents in front, and says whether anything has changed.
+// addSegment marks the versions that the writes replace as deleted, and adds a segment with the new
+// versions at the front. It reports whether anything changed.
 func (x *Index) addSegment(writes []Write) (changed bool) {
-	documents := 0 // often few: a shard hears of all documents, as they may have come from it
+	// Often only a few, because a shard also receives writes to other shards, which may move a
+	// listing away.
+	documents := 0
 	for _, w := range writes {
 		if w.Document != nil {
 			documents++
@@ -45,7 +48,7 @@ func (x *Index) addSegment(writes []Write) (changed bool) {
 	}
 	parts := *x.parts.Load()
 	versions := make([]segment.Version, 0, documents)
-	newest := make(map[string]int, documents) // of versions, by ID
+	newest := make(map[string]int, documents) // the index in versions of each ID's newest version
 	type tombstone struct {
 		version int
 		seq     uint64
@@ -67,17 +70,19 @@ func (x *Index) addSegment(writes []Write) (changed bool) {
 	}
 	p := newPart(segment.Build(versions))
 	for _, d := range tombstones {
+		// The segment numbers its versions newest first.
 		p.tombstones.MarkDeleted(uint32(len(versions)-1-d.version), d.seq)
 	}
 	x.replaceParts(0, 0, p)
 	return true
 }
 
-// deletePrevious notes that what a document was before a write is no longer seen; false: it was not there.
+// deletePrevious marks the version that w replaces as deleted. It returns false if there was no
+// live version.
 func (x *Index) deletePrevious(parts []*part, w *Write) bool {
 	for _, p := range parts {
 		n, ok, err := p.Find(w.ID)
-		if err != nil { // there may be a version that is alive and should not be: no answer is better than a wrong one
+		if err != nil { // a stale version may now stay live, so searches of this part must fail
 			p.tombstoneErr.CompareAndSwap(nil, &err)
 			p.busy = true
 			x.reportDamage(p, err)
@@ -90,7 +95,8 @@ func (x *Index) deletePrevious(parts []*part, w *Write) bool {
 	return false
 }
 
-// replaceParts puts a part, if any, in the place of others. work is held.
+// replaceParts replaces parts[from:to] with p, or removes them if p is nil. The caller must hold
+// partsMu.
 func (x *Index) replaceParts(from, to int, p *part) {
 	parts := slices.Clone(*x.parts.Load())
 	if p == nil {

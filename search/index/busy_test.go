@@ -12,11 +12,14 @@ import (
 	"dongne/search/segment"
 )
 
-// TestConcurrentUseSeesConsistentSnapshots searches, saves, forgets and merges while documents change: at every position each is seen once, as it was.
+// TestConcurrentUseSeesConsistentSnapshots searches, checkpoints, forgets and merges while
+// documents change. At every position, a search must find each document once, with its title at
+// that position.
 func TestConcurrentUseSeesConsistentSnapshots(t *testing.T) {
 	const documents, changes = 200, 4000
 	x := open(t, t.TempDir(), Options{smallBytes: 1 << 12})
-	title := func(position uint64, i int) string { // of the newest write to document i up to a position
+	// The title of the newest write to document i at position.
+	title := func(position uint64, i int) string {
 		return fmt.Sprint("write ", (position-uint64(i))/documents*documents+uint64(i))
 	}
 	apply := func(seq uint64) {
@@ -35,7 +38,7 @@ func TestConcurrentUseSeesConsistentSnapshots(t *testing.T) {
 				position := x.Position()
 				position -= min(rng.Uint64N(50), position-2*documents+1)
 				titles, err := titlesAt(t, x, position)
-				if errors.Is(err, ErrForgotten) { // it took so long to ask
+				if errors.Is(err, ErrForgotten) { // the position expired before the search ran
 					continue
 				}
 				if err != nil || len(titles) != documents {
@@ -72,7 +75,7 @@ func TestConcurrentUseSeesConsistentSnapshots(t *testing.T) {
 	testcheck.NoError(t, x.Close())
 }
 
-// BenchmarkApply takes 200,000 listings, as they come from a log after a start.
+// BenchmarkApply indexes 200,000 listings in batches, as a replay of the log does.
 func BenchmarkApply(b *testing.B) {
 	const documents = 200_000
 	writes := make([]Write, documents)
@@ -98,7 +101,7 @@ func BenchmarkApply(b *testing.B) {
 	b.ReportMetric(float64(stats.DiskBytes)/documents, "B/document")
 }
 
-// randomTitle returns a title of six words, of which few are frequent.
+// randomTitle returns six words from a skewed distribution.
 func randomTitle(seed uint64) (title string) {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	for range 6 {

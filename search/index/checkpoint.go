@@ -26,18 +26,19 @@ const (
 	damagedSuffix = ".damaged"
 )
 
-// manifest says what an index is after it is opened.
+// A manifest describes the state of an index at its last checkpoint.
 type manifest struct {
 	Position  uint64          `json:"position"`
 	Forgotten uint64          `json:"forgotten"`
-	Segments  []manifestEntry `json:"segments"` // the newest first
+	Segments  []manifestEntry `json:"segments"` // newest first
 	Damaged   []Damage        `json:"damaged,omitempty"`
 }
 
 type manifestEntry struct {
-	File       string `json:"file"`
-	Bytes      int64  `json:"bytes"`
-	Tombstones []byte `json:"deaths,omitempty"` // uvarints: the number of a version, and how long before Position it died
+	File  string `json:"file"`
+	Bytes int64  `json:"bytes"`
+	// Pairs of uvarints: a version number, and Position minus the position of its deletion.
+	Tombstones []byte `json:"deaths,omitempty"`
 }
 
 func (m *manifest) encode() ([]byte, error) {
@@ -54,13 +55,13 @@ func decodeManifest(data []byte) (*manifest, error) {
 	return m, json.Unmarshal(data[headerBytes:], m)
 }
 
-// savedState is what the manifest was made of.
+// A savedState identifies the state of the index that the manifest was written from.
 type savedState struct {
 	position, changes uint64
 	parts             *[]*part
 }
 
-// Open opens an index, or makes one. What is damaged is left out, see Damaged.
+// Open opens the index in dir, or creates it. It skips damaged files, which Damaged then reports.
 func Open(dir string, o Options) (*Index, error) {
 	x := &Index{
 		dir:        dir,
@@ -114,7 +115,8 @@ func (x *Index) load() error {
 	return x.deleteUnusedFiles()
 }
 
-// openSegment opens a segment; nil: it is damaged, and was put aside.
+// openSegment opens a segment of the manifest. If the segment is missing or damaged, it records
+// that, renames a damaged file, and returns nil without an error.
 func (x *Index) openSegment(l manifestEntry, position uint64) (*part, error) {
 	path := filepath.Join(x.dir, l.File)
 	f, err := os.Open(path)
@@ -159,8 +161,9 @@ func (x *Index) readSegment(f *os.File, l manifestEntry, position uint64) (*part
 	return p, nil
 }
 
-// Checkpoint makes everything durable that was applied, and returns the position that the index will have when it is opened again. After an
-// error that is the one before; a later call tries again.
+// Checkpoint makes all applied writes durable, and returns the position that the index will have
+// when it is reopened. After an error, that is the position of the previous checkpoint, and a later
+// call tries again.
 func (x *Index) Checkpoint() (uint64, error) {
 	x.diskMu.Lock()
 	defer x.diskMu.Unlock()
@@ -176,7 +179,8 @@ func (x *Index) Checkpoint() (uint64, error) {
 		return current.position, nil
 	}
 	m := &manifest{Position: current.position, Forgotten: min(x.forgotten.Load(), current.position)}
-	m.Damaged = slices.DeleteFunc(x.Damaged(), func(d Damage) bool { return d.File == manifestName }) // without one, everything is applied anew
+	// A lost manifest needs no record, because the entire log is then replayed.
+	m.Damaged = slices.DeleteFunc(x.Damaged(), func(d Damage) bool { return d.File == manifestName })
 	bytes, err := x.save(m, *current.parts)
 	if err != nil {
 		return x.saved.position, fmt.Errorf("index: checkpoint: %w", err)
@@ -203,7 +207,7 @@ func (x *Index) save(m *manifest, parts []*part) (written int64, err error) {
 		}
 		l := manifestEntry{File: p.storage.Load().file, Bytes: p.bytes}
 		for n, deletedAt := range p.tombstones.All {
-			if deletedAt <= m.Position { // the others will come again
+			if deletedAt <= m.Position { // later deletions will be replayed from the log
 				l.Tombstones = binary.AppendUvarint(binary.AppendUvarint(l.Tombstones, uint64(n)), m.Position-deletedAt)
 			}
 		}
@@ -217,7 +221,7 @@ func (x *Index) save(m *manifest, parts []*part) (written int64, err error) {
 	return written + int64(len(data)), err
 }
 
-// Close makes a Checkpoint, and ends what happens in the background.
+// Close stops the background work and writes a checkpoint.
 func (x *Index) Close() error {
 	x.setClosed()
 	x.background.Wait()

@@ -16,7 +16,8 @@ import (
 	"dongne/search/segment"
 )
 
-// smallIndexFiles returns the files of an index of a few segments, some of whose documents have changed, and what it holds.
+// smallIndexFiles returns the files of an index with three segments and some replaced and deleted
+// documents. It also returns the current titles by ID.
 func smallIndexFiles(t *testing.T) (files map[string][]byte, want map[string]string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -45,7 +46,8 @@ func smallIndexFiles(t *testing.T) (files map[string][]byte, want map[string]str
 	return files, want
 }
 
-// TestDamage flips bytes of all files, cuts them, and takes them away: that is noticed, and nothing is found that is not there.
+// TestDamage corrupts, truncates and removes each file. The index must detect the damage, and must
+// never return a wrong document.
 func TestDamage(t *testing.T) {
 	files, want := smallIndexFiles(t)
 	dir := t.TempDir()
@@ -97,8 +99,9 @@ func TestDamage(t *testing.T) {
 	}
 }
 
-// TestDamageAfterOpenFailsSearchesAndIsRemembered: a document cannot be read any more, and is written anew. Nobody knows whether the old version is dead, so no search has an
-// answer; after a restart nothing of the damaged segment is found, and the damage is still known.
+// TestDamageAfterOpenFailsSearchesAndIsRemembered replaces a document whose old version is
+// unreadable. The old version cannot be marked as deleted, so searches must fail. After a restart,
+// the index skips the damaged segment and still reports the damage.
 func TestDamageAfterOpenFailsSearchesAndIsRemembered(t *testing.T) {
 	files, _ := smallIndexFiles(t)
 	dir := t.TempDir()
@@ -128,7 +131,7 @@ func TestDamageAfterOpenFailsSearchesAndIsRemembered(t *testing.T) {
 	}
 }
 
-// TestHitsOutliveMergedSegment: what a search found can be read after the segment was merged and its file deleted.
+// TestHitsOutliveMergedSegment reads hits after their segment was merged and its file was deleted.
 func TestHitsOutliveMergedSegment(t *testing.T) {
 	x := open(t, t.TempDir(), Options{manual: true})
 	x.Apply(1, []Write{newWrite(1, "a", "one")})
@@ -146,7 +149,8 @@ func TestHitsOutliveMergedSegment(t *testing.T) {
 	}
 }
 
-// TestLargeMergesGoToDiskOrFallBackToMemory: large merged segments are in files at once, and in memory while nothing can be written. No file stays that nobody reads.
+// TestLargeMergesGoToDiskOrFallBackToMemory checks that large merges write directly to files, and
+// stay in memory while the directory is unavailable. No unused file may remain.
 func TestLargeMergesGoToDiskOrFallBackToMemory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "index")
 	x := open(t, dir, Options{manual: true, smallBytes: 1})
@@ -186,7 +190,8 @@ func TestLargeMergesGoToDiskOrFallBackToMemory(t *testing.T) {
 	grow(1)
 }
 
-// TestMergeSkipsDamagedSegment: a segment that cannot be read stays as it is, while the others are merged.
+// TestMergeSkipsDamagedSegment checks that an unreadable segment is reported and left alone, while
+// the others are merged.
 func TestMergeSkipsDamagedSegment(t *testing.T) {
 	x := open(t, t.TempDir(), Options{manual: true, smallBytes: 1})
 	const segments = 4
@@ -194,7 +199,7 @@ func TestMergeSkipsDamagedSegment(t *testing.T) {
 		x.Apply(seq, []Write{newWrite(seq, fmt.Sprint(seq), "title")})
 		x.flushUpTo(seq)
 	}
-	for range 2 { // now it is quiet, and all could be merged
+	for range 2 { // two checkpoints without writes make the index merge all segments
 		checkpoint(t, x)
 	}
 	path := filepath.Join(x.dir, (*x.parts.Load())[1].storage.Load().file)
@@ -210,7 +215,8 @@ func TestMergeSkipsDamagedSegment(t *testing.T) {
 	}
 }
 
-// TestIndexWorksWhileDiskIsUnavailable: while nothing can be written, documents are taken and found; afterwards they are saved.
+// TestIndexWorksWhileDiskIsUnavailable applies and finds documents while the directory is missing,
+// and checks that they are saved afterwards.
 func TestIndexWorksWhileDiskIsUnavailable(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "index")
 	x := open(t, dir, Options{manual: true})

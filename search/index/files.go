@@ -11,7 +11,8 @@ import (
 	"dongne/internal/disk"
 )
 
-// createSegmentFile makes the next file of a segment, which is durable when that returns. turn is held.
+// createSegmentFile creates a segment file with the next number, calls write to fill it, and syncs
+// it. The caller must hold diskMu.
 func (x *Index) createSegmentFile(write func(io.Writer) error) (*os.File, error) {
 	x.lastFileNumber++
 	path := filepath.Join(x.dir, fmt.Sprintf("%08d%s", x.lastFileNumber, segmentSuffix))
@@ -33,7 +34,8 @@ func (x *Index) createSegmentFile(write func(io.Writer) error) (*os.File, error)
 	return f, nil
 }
 
-// deleteUnusedFiles deletes the segments that neither the manifest names nor a part reads, and learns which numbers are taken. turn is held.
+// deleteUnusedFiles deletes the segment files that are neither in the manifest nor in use. It also
+// advances lastFileNumber past all existing files. The caller must hold diskMu.
 func (x *Index) deleteUnusedFiles() error {
 	used := map[string]bool{}
 	for _, l := range x.savedSegments {
@@ -54,7 +56,8 @@ func (x *Index) deleteUnusedFiles() error {
 	return err
 }
 
-// tryDeleteUnusedFiles cleans, if not now then the next time.
+// tryDeleteUnusedFiles calls deleteUnusedFiles and only logs an error, because a later call will
+// try again.
 func (x *Index) tryDeleteUnusedFiles() {
 	if err := x.deleteUnusedFiles(); err != nil {
 		x.logger.Warn("cannot delete unused segments", "dir", x.dir, "error", err)

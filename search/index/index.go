@@ -6,9 +6,9 @@
 // or the buffer is full. Adjacent segments are merged to keep their number small.
 //
 // A version of a listing is visible from its own write until the next write with the same ID, which
-// is recorded as the version's death. A search at a given position therefore returns the same
-// listings on every node, regardless of how the nodes have merged their segments. Versions that
-// died before the position passed to Index.Forget are removed by the next merge.
+// is recorded as a tombstone. A search at a given position therefore returns the same listings on
+// every node, regardless of how the nodes have merged their segments. Versions that were deleted
+// before the position passed to Index.Forget are removed by the next merge.
 //
 // # Files
 //
@@ -67,11 +67,11 @@ type Index struct {
 	logger     *slog.Logger
 	smallBytes int64
 
-	diskMu         *sync.Mutex     // held to merge and to write files; taken before work
-	saved          savedState      // the content of the manifest; guarded by turn
-	savedSegments  []manifestEntry // the segments in the manifest; guarded by turn
-	lastFileNumber uint64          // the number of the newest file; guarded by turn
-	partsMu        sync.Mutex      // held to change the list of parts and deaths; taken before mu
+	diskMu         *sync.Mutex     // held to merge and to write files; locked before partsMu
+	saved          savedState      // the content of the manifest; guarded by diskMu
+	savedSegments  []manifestEntry // the segments in the manifest; guarded by diskMu
+	lastFileNumber uint64          // the number of the newest file; guarded by diskMu
+	partsMu        sync.Mutex      // held to change the list of parts and their tombstones; locked before mu
 	parts          atomic.Pointer[[]*part]
 	built          atomic.Uint64 // parts contains all writes up to this position
 	changes        atomic.Uint64 // the number of segments that were built from writes
@@ -80,12 +80,12 @@ type Index struct {
 	position      atomic.Uint64
 	mu            sync.Mutex
 	buffered      []Write  // the writes after built; guarded by mu
-	bufferedBytes int64    // the size of gathered; guarded by mu
+	bufferedBytes int64    // the size of buffered; guarded by mu
 	damaged       []Damage // guarded by mu
 
 	lexiconMu      sync.Mutex
-	lexicon        *segment.Lexicon // guarded by counting
-	lexiconChanges uint64           // the value of changes when lexicon was built; guarded by counting
+	lexicon        *segment.Lexicon // guarded by lexiconMu
+	lexiconChanges uint64           // the value of changes when lexicon was built; guarded by lexiconMu
 
 	merges     atomic.Int64
 	quiet      atomic.Bool // nothing was written between the last two checkpoints
@@ -162,7 +162,7 @@ func (x *Index) Search(ctx context.Context, f *segment.Collector) error {
 	return nil
 }
 
-// Document returns the newest version of a listing, or nil. In that case, left is the position at
+// Document returns the newest version of a listing, or nil. In that case, leftAt is the position at
 // which the listing was deleted or moved to another shard, if that is still known.
 func (x *Index) Document(id string) (v *segment.Version, leftAt uint64, err error) {
 	position := x.Position()
@@ -175,7 +175,9 @@ func (x *Index) Document(id string) (v *segment.Version, leftAt uint64, err erro
 		if !ok {
 			continue
 		}
-		if deletedAt := p.tombstones.DeletedAt(n); deletedAt != 0 && deletedAt <= position { // after a later death, the successor may be in a newer segment
+		// Ignore a deletion after position, because its replacement may be in a segment that this
+		// loop does not see.
+		if deletedAt := p.tombstones.DeletedAt(n); deletedAt != 0 && deletedAt <= position {
 			return nil, deletedAt, nil
 		}
 		v, err := p.Version(n)
@@ -263,7 +265,7 @@ func (x *Index) recordDamage(d Damage) {
 }
 
 // Verify reads all listings and returns the damaged files. Call it to locate the damage after
-// segment.Found.Hits returns ErrDamaged.
+// segment.Collector.Hits returns ErrDamaged.
 func (x *Index) Verify(ctx context.Context) []Damage {
 	for _, p := range *x.parts.Load() {
 		for n := range p.Len() {

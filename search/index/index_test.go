@@ -28,7 +28,7 @@ func checkpoint(t testing.TB, x *Index) {
 	testcheck.NoError(t, err)
 }
 
-// collectorAt asks for all documents, as they are seen at a position.
+// collectorAt returns a collector that matches all documents at a position.
 func collectorAt(t testing.TB, position uint64) *segment.Collector {
 	t.Helper()
 	f, err := segment.NewCollector(&segment.Request{Query: &query.Query{}, Limit: 100_000, Count: true, At: position})
@@ -58,7 +58,7 @@ func newWrite(seq uint64, id, title string) Write {
 	return Write{seq, id, &segment.Document{ID: id, Title: title, Region: "r", Price: -1}}
 }
 
-// simulation is an index, and the log of which it is made.
+// A simulation holds an index and the log that it was built from.
 type simulation struct {
 	*testing.T
 	*rand.Rand
@@ -67,7 +67,7 @@ type simulation struct {
 	index    *Index
 	log      []Write
 	position uint64
-	earliest uint64 // position that is not forgotten
+	earliest uint64 // the earliest position that has not been forgotten
 	merging  []*part
 }
 
@@ -80,7 +80,7 @@ func (w *simulation) open() {
 	w.feed(w.log)
 }
 
-// feed applies a part of the log in pieces of any size, and perhaps some that were there before.
+// feed applies writes in batches of random size. They may include writes that were already applied.
 func (w *simulation) feed(writes []Write) {
 	for len(writes) > 0 {
 		n := 1 + w.IntN(len(writes))
@@ -104,7 +104,7 @@ func (w *simulation) writeRandom() {
 	w.feed(w.log[max(0, from-w.IntN(3)):])
 }
 
-// wantTitles returns what the log says of a position.
+// wantTitles computes the titles at a position from the log.
 func (w *simulation) wantTitles(position uint64) map[string]string {
 	titles := map[string]string{}
 	for _, e := range w.log {
@@ -118,7 +118,8 @@ func (w *simulation) wantTitles(position uint64) map[string]string {
 	return titles
 }
 
-// check compares what is found at a position. What may be forgotten need not be.
+// check compares a search at a position with the log. A forgotten position may fail with
+// ErrForgotten.
 func (w *simulation) check(position uint64) {
 	got, err := titlesAt(w, w.index, position)
 	if position < w.earliest && errors.Is(err, ErrForgotten) {
@@ -129,7 +130,7 @@ func (w *simulation) check(position uint64) {
 	}
 }
 
-// checkCurrent compares what is known of the documents as they are now.
+// checkCurrent compares a lookup by ID and the document counts with the end of the log.
 func (w *simulation) checkCurrent() {
 	titles := w.wantTitles(w.position)
 	id := fmt.Sprint("d", w.IntN(60))
@@ -153,7 +154,7 @@ func (w *simulation) randomStep() {
 		w.check(w.earliest)
 	case k < 75:
 		w.checkCurrent()
-	case k < 82 && len(w.merging) == 0: // a merge that takes its time
+	case k < 82 && len(w.merging) == 0: // start a merge that a later step finishes
 		w.merging = x.reserveMerge()
 	case k < 90 && len(w.merging) > 0:
 		m := x.mergeParts(w.merging)
@@ -177,12 +178,13 @@ func (w *simulation) randomStep() {
 	case k < 99:
 		testcheck.NoError(w, x.Close())
 		w.open()
-	default: // the process dies
+	default: // simulate a crash
 		w.open()
 	}
 }
 
-// TestSearchMatchesLogAtEveryPosition compares what is found at any position with what the log says of it, whatever happens to the index.
+// TestSearchMatchesLogAtEveryPosition runs random writes, merges, checkpoints, restarts and
+// crashes, and compares searches with the log.
 func TestSearchMatchesLogAtEveryPosition(t *testing.T) {
 	seeds := testsize.Seeds(t, 2, 300)
 	merges := int64(0)
@@ -222,7 +224,8 @@ func TestSearchRejectsForgottenAndFuturePositions(t *testing.T) {
 	}
 }
 
-// TestManyWritesKeepBufferAndSegmentsBounded: many writes take little memory and few segments, and fewer still when nothing is written any more.
+// TestManyWritesKeepBufferAndSegmentsBounded also checks that the index merges further once the
+// writes stop.
 func TestManyWritesKeepBufferAndSegmentsBounded(t *testing.T) {
 	x := open(t, t.TempDir(), Options{manual: true})
 	const documents = 3 * maxBufferedWrites
@@ -260,7 +263,7 @@ func TestLargeSegmentsArePrepared(t *testing.T) {
 		x.Apply(i, []Write{newWrite(i, fmt.Sprint(i), "자전거")})
 		x.flushUpTo(i)
 	}
-	for range 3 { // two without writes between them are a quiet time
+	for range 3 { // two checkpoints without writes make the index merge all segments
 		checkpoint(t, x)
 	}
 	x.maintain()
@@ -272,12 +275,13 @@ func TestLargeSegmentsArePrepared(t *testing.T) {
 	}
 }
 
-// TestMergePolicyLimitsWriteAmplification: each document moves seldom, whether one comes at a time or thousands.
+// TestMergePolicyLimitsWriteAmplification checks that each document is copied only a few times,
+// with both small and large segments.
 func TestMergePolicyLimitsWriteAmplification(t *testing.T) {
 	for _, c := range []struct {
 		writes int
 		bytes  int64
-		cost   float64 // moves of a document
+		cost   float64 // the maximum average number of copies of a document
 	}{{25, 1 << 20, 2}, {5000, 100, 9}} {
 		var parts []*part
 		moved := int64(0)

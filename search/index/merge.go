@@ -9,22 +9,26 @@ import (
 	"dongne/search/segment"
 )
 
-// How many segments there may be that could be fewer, and how large they get.
+// The limits of the merge policy. The limits on the number of segments apply only to segments that
+// are small enough to be merged.
 const (
 	maxSegments          = 8
-	maxQuietSegments     = 1  // after a while without writes
-	maxSmallSegments     = 4  // of those that can be merged at once, while a search waits
-	backpressureSegments = 64 // beyond that, Apply waits for merges
+	maxQuietSegments     = 1  // the limit after a period without writes
+	maxSmallSegments     = 4  // the limit for small segments, which are merged while a search waits
+	backpressureSegments = 64 // with more segments than this, Apply waits for merges
 	maxSmallBytes        = 128 << 10
 	maxSegmentBytes      = 64 << 20
-	maxSegmentVersions   = 500_000 // of a segment
-	expungeDivisor       = 3
-	maxUnsavedBytes      = 16 << 20 // beyond that, a checkpoint comes by itself
-	largeFactor          = 8        // from so many times smallBytes on, a merged segment is written to a file at once
+	maxSegmentVersions   = 500_000
+	// A segment is rewritten when 1/expungeDivisor of its versions can be removed.
+	expungeDivisor  = 3
+	maxUnsavedBytes = 16 << 20 // more data in memory triggers a checkpoint
+	largeFactor     = 8        // a merge of at least largeFactor*smallBytes writes directly to a file
 )
 
-// chooseMerge returns neighbours to merge into a segment of at most so many bytes, if there are more than most that could be merged: those of which the
-// largest has the smallest share, so that every document moves to a much larger segment. Then it moves seldom.
+// chooseMerge returns a range of adjacent parts to merge into a segment of at most maxBytes. The
+// range is empty unless more than maxCount parts could be merged. It picks the range in which the
+// largest part has the smallest share of the bytes. Every document then moves to a much larger
+// segment, and so is rarely copied.
 func chooseMerge(parts []*part, maxCount int, maxBytes int64) (from, to int) {
 	mergeable, bestShare := 1, math.Inf(1)
 	for i := range parts {
@@ -48,7 +52,8 @@ func chooseMerge(parts []*part, maxCount int, maxBytes int64) (from, to int) {
 	return from, to
 }
 
-// chooseExpunge returns a part of which a third or more can be forgotten.
+// chooseExpunge returns the range of a single part in which at least a third of the versions were
+// deleted at or before the position forgotten. The range is empty if there is no such part.
 func chooseExpunge(parts []*part, forgotten uint64) (from, to int) {
 	for i, p := range parts {
 		if p.busy || expungeDivisor*p.tombstones.Len() < p.Len() {
@@ -67,15 +72,16 @@ func chooseExpunge(parts []*part, forgotten uint64) (from, to int) {
 	return 0, 0
 }
 
-// mergeResult is one segment that is made of several.
+// A mergeResult is a merge that has been computed, but not committed yet.
 type mergeResult struct {
 	parts      []*part
-	merged     *part      // nil: nothing is left
-	docMap     [][]uint32 // of each version of each part, its number in made, or segment.None
-	unreadable *part      // could not be read
+	merged     *part      // nil if no version remains
+	docMap     [][]uint32 // for each version of each part, its number in merged, or segment.Dropped
+	unreadable *part      // the part that could not be read, if any
 }
 
-// mergeParts makes one of several parts, without what can be forgotten. turn is held if they are large.
+// mergeParts merges the parts, and drops the versions that no search can see any more. If the parts
+// are large, the caller must hold diskMu.
 func (x *Index) mergeParts(parts []*part) mergeResult {
 	m, kept, size, forgotten := mergeResult{parts: parts}, uint32(0), int64(0), x.forgotten.Load()
 	segments := make([]*segment.Segment, len(parts))
@@ -119,11 +125,12 @@ func (x *Index) mergeParts(parts []*part) mergeResult {
 	return m
 }
 
-// commitMerge puts a merged part in the place of those of which it was made. Of these, some versions may have died meanwhile. work is held.
+// commitMerge replaces the source parts with the merged part. It copies their tombstones, including
+// those that were added during the merge. The caller must hold partsMu.
 func (x *Index) commitMerge(m mergeResult) {
 	failed := false
 	for _, p := range m.parts {
-		p.busy = p == m.unreadable || p.tombstoneErr.Load() != nil // for ever
+		p.busy = p == m.unreadable || p.tombstoneErr.Load() != nil // a damaged part stays busy forever
 		failed = failed || p.busy
 	}
 	if failed {
@@ -141,7 +148,8 @@ func (x *Index) commitMerge(m mergeResult) {
 	x.merges.Add(1)
 }
 
-// mergeSmall merges small parts while there are more than so many. work is held.
+// mergeSmall merges small parts until at most maxCount of them remain. The caller must hold
+// partsMu.
 func (x *Index) mergeSmall(maxCount int) {
 	for {
 		parts := *x.parts.Load()
@@ -153,7 +161,8 @@ func (x *Index) mergeSmall(maxCount int) {
 	}
 }
 
-// reserveMerge returns the neighbours that need a merge most, if any do. They are busy until finish.
+// reserveMerge returns the adjacent parts that most need to be merged, if any. They stay busy until
+// commitMerge.
 func (x *Index) reserveMerge() []*part {
 	x.partsMu.Lock()
 	defer x.partsMu.Unlock()
@@ -173,7 +182,7 @@ func (x *Index) reserveMerge() []*part {
 	return parts
 }
 
-// mergeNext merges what most needs it; false: nothing does.
+// mergeNext performs the most urgent merge. It returns false if no merge is needed.
 func (x *Index) mergeNext() bool {
 	x.diskMu.Lock()
 	defer x.diskMu.Unlock()
@@ -190,7 +199,8 @@ func (x *Index) mergeNext() bool {
 	return true
 }
 
-// maintain does what waits to be done.
+// maintain flushes a full buffer, performs all due merges, and writes a checkpoint if too much data
+// is only in memory.
 func (x *Index) maintain() {
 	x.mu.Lock()
 	full := len(x.buffered) >= maxBufferedWrites || x.bufferedBytes >= maxBufferedBytes
@@ -207,7 +217,7 @@ func (x *Index) maintain() {
 	}
 }
 
-// run tends when there may be something to do.
+// run calls maintain after each wake-up, until the index is closed.
 func (x *Index) run() {
 	for {
 		select {

@@ -10,24 +10,26 @@ import (
 	"dongne/search/segment"
 )
 
-// part is a segment of the index, and where its bytes are.
+// A part is a segment of the index, with its tombstones and its storage.
 type part struct {
 	*segment.Segment
 	tombstones   *segment.Tombstones
 	bytes        int64
 	storage      atomic.Pointer[storage]
-	busy         bool                  // is being merged, or cannot be; guarded by Index.work
-	tombstoneErr atomic.Pointer[error] // why it is not known of all versions whether they died
+	busy         bool                  // the part is being merged, or is too damaged to be merged; guarded by Index.partsMu
+	tombstoneErr atomic.Pointer[error] // if set, a read failed and some tombstones may be missing
 }
 
-// storage is where the bytes of a segment are read. Files are never closed here: a file closes itself when nothing refers to it any more, which
-// is when the last hit that somebody found in it is gone, even if it was merged and deleted long before.
+// A storage is the file or the memory that holds a segment. The index never closes these files. The
+// garbage collector closes a file when the last hit that refers to it is gone, which may be long
+// after the segment was merged and deleted.
 type storage struct {
 	io.ReaderAt
-	file string // its name; "": in memory
+	file string // the file's name, or "" if the segment is in memory
 }
 
-// ReadAt is what the Segment reads with.
+// ReadAt reads from the part's current storage. The Segment reads through it, so that a checkpoint
+// can move the data from memory to a file.
 func (p *part) ReadAt(data []byte, at int64) (int, error) { return p.storage.Load().ReadAt(data, at) }
 
 func openPart(from storage, size int64) (*part, error) {
@@ -41,7 +43,7 @@ func openPart(from storage, size int64) (*part, error) {
 	return p, nil
 }
 
-// newPart makes a part in memory of the bytes of a segment.
+// newPart returns an in-memory part for a newly encoded segment.
 func newPart(data []byte) *part {
 	p, err := openPart(storage{ReaderAt: bytes.NewReader(data)}, int64(len(data)))
 	if err != nil {
@@ -50,7 +52,7 @@ func newPart(data []byte) *part {
 	return p
 }
 
-// openFile makes a part of a file that is whole, and large.
+// openFile returns a part for a large, newly merged segment file, and prepares it for searches.
 func openFile(f *os.File) (*part, error) {
 	info, err := f.Stat()
 	if err != nil {
