@@ -33,13 +33,13 @@ func readAll(t *testing.T, f *File) (all []Write) {
 	for slot := uint64(0); slot < f.Slot(); {
 		upTo, writes, err := f.Read(slot + 1)
 		if err != nil || upTo <= slot || upTo > f.Slot() {
-			t.Fatalf("Read(%d): up to %d of %d, %v", slot+1, upTo, f.Slot(), err)
+			t.Fatalf("Read(%d) returned upTo %d in a file that ends at slot %d, error %v; want a slot in between", slot+1, upTo, f.Slot(), err)
 		}
 		size := 0
 		for _, w := range writes {
 			size += len(w.Data)
 			if at := w.Seq >> 16; at <= slot || at > upTo {
-				t.Fatalf("Read(%d) up to %d has a write of slot %d", slot+1, upTo, at)
+				t.Fatalf("Read(%d) returned upTo %d and a write of slot %d, which is outside that range", slot+1, upTo, at)
 			}
 		}
 		if size > targetBlockBytes {
@@ -73,7 +73,7 @@ func TestRepeatedCompactionKeepsAllWrites(t *testing.T) {
 	for _, f := range []*File{f, opened} {
 		got := readAll(t, f)
 		if !slices.EqualFunc(all, got, func(a, b Write) bool { return a.Seq == b.Seq && bytes.Equal(a.Data, b.Data) }) || f.Slot() != 100 {
-			t.Errorf("up to slot %d there are %d writes, of which some are not the %d of the log", f.Slot(), len(got), len(all))
+			t.Errorf("the base ends at slot %d and has %d writes, want slot 100 and the log's %d writes unchanged", f.Slot(), len(got), len(all))
 		}
 	}
 }
@@ -92,14 +92,14 @@ func TestOpenRejectsDamagedFile(t *testing.T) {
 		other := fmt.Sprint(path, how, at)
 		testcheck.NoError(t, os.WriteFile(other, data, 0o600))
 		if _, err := Open(other); !errors.Is(err, ErrDamaged) {
-			t.Errorf("%s at byte %d: %v, want %v", how, at, err, ErrDamaged)
+			t.Errorf("Open of a file %s at byte %d = %v, want %v", how, at, err, ErrDamaged)
 		}
 	}
 	for at := range intact {
-		wantRejected(intact[:at], "cut off", at)
+		wantRejected(intact[:at], "truncated", at)
 		flipped := bytes.Clone(intact)
 		flipped[at] ^= 1 << (at % 8)
-		wantRejected(flipped, "a bit is wrong", at)
+		wantRejected(flipped, "with a flipped bit", at)
 	}
 }
 
@@ -120,11 +120,11 @@ func TestFailedCreateKeepsPreviousFile(t *testing.T) {
 	}
 	previous, err := Open(path)
 	if err != nil || previous.Slot() != 20 {
-		t.Fatalf("the file before: %v", err)
+		t.Fatalf("Open after a failed Create: error %v, want the previous base with 20 slots", err)
 	}
 	defer previous.Close()
 	if files, err := os.ReadDir(filepath.Dir(path)); len(files) != 1 || err != nil {
-		t.Errorf("%d files, %v", len(files), err)
+		t.Errorf("the directory has %d files (error %v), want 1", len(files), err)
 	}
 }
 
@@ -135,6 +135,6 @@ func TestReadsReleasedFormat(t *testing.T) {
 	defer f.Close()
 	got := readAll(t, f)
 	if len(got) != 6 || got[5].Seq != 3<<16|1 || string(got[5].Data) != "second" {
-		t.Errorf("the writes are %v", got)
+		t.Errorf("read the writes %v, want 6 that end with \"second\" in slot 3", got)
 	}
 }

@@ -42,7 +42,7 @@ func TestConcurrentUseSeesConsistentSnapshots(t *testing.T) {
 					continue
 				}
 				if err != nil || len(titles) != documents {
-					t.Errorf("at %d: %d documents, %v", position, len(titles), err)
+					t.Errorf("search at position %d found %d documents, error %v; want all documents", position, len(titles), err)
 					return
 				}
 				for i := range documents {
@@ -52,7 +52,7 @@ func TestConcurrentUseSeesConsistentSnapshots(t *testing.T) {
 					}
 				}
 				if v, left, err := x.Document("7"); v == nil || err != nil {
-					t.Errorf("Document(7) = %v, %v, %v", v, left, err)
+					t.Errorf("Document(7) = %v, %v, %v, want a version", v, left, err)
 				}
 			}
 		})
@@ -63,7 +63,7 @@ func TestConcurrentUseSeesConsistentSnapshots(t *testing.T) {
 				t.Error(err)
 			}
 			if l, err := x.Lexicon(); err != nil {
-				t.Errorf("Lexicon: %v, %v", l, err)
+				t.Errorf("Lexicon() = %v, %v, want no error", l, err)
 			}
 			x.Forget(max(x.Position(), 2000) - 2000)
 		}

@@ -172,7 +172,9 @@ func (x *Index) Checkpoint() (uint64, error) {
 	x.mergeSmall(1)
 	current := savedState{x.built.Load(), x.changes.Load(), x.parts.Load()}
 	x.partsMu.Unlock()
-	if x.quiet.Store(current.changes == x.saved.changes); x.quiet.Load() {
+	unchanged := current.changes == x.saved.changes
+	x.quiet.Store(unchanged)
+	if unchanged {
 		wait.Wake(x.wake)
 	}
 	if current == x.saved {

@@ -64,17 +64,17 @@ func TestDamage(t *testing.T) {
 		}
 		x, err := Open(dir, Options{manual: true})
 		if err != nil {
-			t.Fatalf("%s %s: %v", name, damage, err)
+			t.Fatalf("%s %s: Open: %v", name, damage, err)
 		}
 		detected := len(x.Damaged()) > 0
 		got, err := titlesAt(t, x, x.Position())
 		if errors.Is(err, segment.ErrDamaged) {
 			detected = len(x.Verify(t.Context())) > 0
 		} else if err != nil {
-			t.Fatalf("%s %s: %v", name, damage, err)
+			t.Fatalf("%s %s: Search: %v", name, damage, err)
 		}
 		if !detected && (data != nil || name != manifestName) {
-			t.Fatalf("%s %s: not noticed", name, damage)
+			t.Fatalf("%s %s: the damage was not detected", name, damage)
 		}
 		for id, title := range got {
 			if want[id] != title {
@@ -83,7 +83,7 @@ func TestDamage(t *testing.T) {
 		}
 		if _, err := os.Stat(filepath.Join(dir, name)); len(x.Damaged()) > 0 && err != nil && data != nil {
 			if _, err := os.Stat(filepath.Join(dir, name+damagedSuffix)); err != nil {
-				t.Fatalf("%s %s: not put aside: %v", name, damage, err)
+				t.Fatalf("%s %s: the damaged file was not renamed: %v", name, damage, err)
 			}
 		}
 	}
@@ -93,7 +93,7 @@ func TestDamage(t *testing.T) {
 		for at := 0; at < len(intact); at += step {
 			flipped := append([]byte{}, intact...)
 			flipped[at] ^= 1 << (at % 8)
-			checkDetected(name, fmt.Sprint("with another byte ", at), flipped)
+			checkDetected(name, fmt.Sprint("with a flipped bit in byte ", at), flipped)
 			checkDetected(name, fmt.Sprint("cut at byte ", at), intact[:at])
 		}
 	}
@@ -116,18 +116,18 @@ func TestDamageAfterOpenFailsSearchesAndIsRemembered(t *testing.T) {
 	f.Close()
 	v, err := newest.Version(0)
 	if !errors.Is(err, segment.ErrDamaged) {
-		t.Fatalf("%v, %v", v, err)
+		t.Fatalf("Version(0) of a corrupted segment = %v, %v, want ErrDamaged", v, err)
 	}
 	x.Apply(100, []Write{newWrite(100, "d1", "new")})
 	if err := x.Search(t.Context(), collectorAt(t, 100)); !errors.Is(err, segment.ErrDamaged) || len(x.Damaged()) != 1 {
-		t.Errorf("a search: %v; damaged: %v", err, x.Damaged())
+		t.Errorf("Search() = %v and Damaged() = %v, want ErrDamaged and one damaged file", err, x.Damaged())
 	}
 	x.maintain()
 	testcheck.NoError(t, x.Close())
 	x = open(t, dir, Options{manual: true})
 	titles, err := titlesAt(t, x, 100)
 	if err != nil || titles["d1"] != "new" || len(x.Damaged()) != 1 {
-		t.Errorf("after a restart: %v, %v; damaged: %v", titles, err, x.Damaged())
+		t.Errorf("after a restart, got titles %v, error %v and damage %v; want the new d1 and one damaged file", titles, err, x.Damaged())
 	}
 }
 
@@ -145,7 +145,7 @@ func TestHitsOutliveMergedSegment(t *testing.T) {
 	files, _ := filepath.Glob(filepath.Join(x.dir, "*"+segmentSuffix))
 	hits, err := f.Hits()
 	if err != nil || len(hits) != 1 || len(files) != 1 {
-		t.Errorf("%v, %v, files %v", hits, err, files)
+		t.Errorf("Hits() = %v, %v with segment files %v, want one hit and one file", hits, err, files)
 	}
 }
 
@@ -165,7 +165,7 @@ func TestLargeMergesGoToDiskOrFallBackToMemory(t *testing.T) {
 			x.maintain()
 		}
 		if titles, err := titlesAt(t, x, x.Position()); err != nil || !maps.Equal(titles, want) || x.Stats().Segments > maxSegments {
-			t.Errorf("at %d: %v, %v, %+v", x.Position(), titles, err, x.Stats())
+			t.Errorf("at position %d, got titles %v, error %v and stats %+v; want all titles in at most maxSegments segments", x.Position(), titles, err, x.Stats())
 		}
 	}
 	countFileSegments := func() (files int) {
@@ -179,7 +179,7 @@ func TestLargeMergesGoToDiskOrFallBackToMemory(t *testing.T) {
 	grow(40)
 	files, _ := filepath.Glob(filepath.Join(dir, "*"+segmentSuffix))
 	if inFiles := countFileSegments(); inFiles == 0 || len(files) != inFiles {
-		t.Errorf("%d segments are read from files, there are %v", inFiles, files)
+		t.Errorf("%d segments are in files, and the directory has %v; want the same nonzero number", inFiles, files)
 	}
 	testcheck.NoError(t, os.Rename(dir, dir+".away"))
 	grow(40)
@@ -211,7 +211,7 @@ func TestMergeSkipsDamagedSegment(t *testing.T) {
 	checkpoint(t, x)
 	files, _ := filepath.Glob(filepath.Join(x.dir, "*"+segmentSuffix))
 	if damaged := x.Damaged(); len(damaged) != 1 || damaged[0].File != filepath.Base(path) || len(files) != x.Stats().Segments {
-		t.Errorf("damaged: %v; files: %v, %+v", damaged, files, x.Stats())
+		t.Errorf("got damage %v, files %v and stats %+v; want only the corrupted file reported, and one file per segment", damaged, files, x.Stats())
 	}
 }
 
@@ -223,22 +223,22 @@ func TestIndexWorksWhileDiskIsUnavailable(t *testing.T) {
 	x.Apply(1, []Write{newWrite(1, "a", "one")})
 	testcheck.NoError(t, os.Rename(dir, dir+".away"))
 	if position, err := x.Checkpoint(); position != 0 || err == nil || !strings.HasPrefix(err.Error(), "index: checkpoint: ") {
-		t.Errorf("Checkpoint without a directory: %d, %v", position, err)
+		t.Errorf("Checkpoint() without a directory = %d, %v, want 0 and a checkpoint error", position, err)
 	}
 	x.Apply(2, []Write{newWrite(2, "b", "two")})
 	want := map[string]string{"a": "one", "b": "two"}
 	if titles, err := titlesAt(t, x, 2); err != nil || !maps.Equal(titles, want) {
-		t.Errorf("%v, %v", titles, err)
+		t.Errorf("search without a directory = %v, %v, want a and b", titles, err)
 	}
 	testcheck.NoError(t, os.Rename(dir+".away", dir))
 	testcheck.NoError(t, x.Close())
 	x = open(t, dir, Options{manual: true})
 	if titles, err := titlesAt(t, x, 2); err != nil || !maps.Equal(titles, want) {
-		t.Errorf("opened again: %v, %v", titles, err)
+		t.Errorf("search after reopening = %v, %v, want a and b", titles, err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := x.Search(ctx, collectorAt(t, 2)); !errors.Is(err, context.Canceled) || len(x.Damaged()) > 0 {
-		t.Errorf("a search that nobody waits for: %v, damaged: %v", err, x.Damaged())
+		t.Errorf("Search with a canceled context = %v with damage %v, want context.Canceled and no damage", err, x.Damaged())
 	}
 }

@@ -49,7 +49,7 @@ func titlesAt(t testing.TB, x *Index, position uint64) (map[string]string, error
 		titles[h.Document.ID] = h.Document.Title
 	}
 	if err == nil && (len(titles) != len(hits) || f.Total() != int64(len(hits))) {
-		t.Fatalf("at %d: %d documents in %d hits, %d counted", position, len(titles), len(hits), f.Total())
+		t.Fatalf("search at position %d returned %d distinct documents in %d hits with total %d, want all three equal", position, len(titles), len(hits), f.Total())
 	}
 	return titles, err
 }
@@ -74,7 +74,7 @@ type simulation struct {
 func (w *simulation) open() {
 	w.index = open(w, w.dir, w.options)
 	if d := w.index.Damaged(); len(d) > 0 {
-		w.Fatalf("damaged: %v", d)
+		w.Fatalf("Damaged() = %v, want none", d)
 	}
 	w.merging = nil
 	w.feed(w.log)
@@ -111,7 +111,8 @@ func (w *simulation) wantTitles(position uint64) map[string]string {
 		if e.Seq > position {
 			break
 		}
-		if delete(titles, e.ID); e.Document != nil {
+		delete(titles, e.ID)
+		if e.Document != nil {
 			titles[e.ID] = e.Document.Title
 		}
 	}
@@ -126,7 +127,7 @@ func (w *simulation) check(position uint64) {
 		return
 	}
 	if d := diff.Diff(w.wantTitles(position), got); err != nil || d != "" {
-		w.Fatalf("at %d of %d: %v (-want +got):\n%s", position, w.position, err, d)
+		w.Fatalf("search at position %d of %d: error %v (-want +got):\n%s", position, w.position, err, d)
 	}
 }
 
@@ -208,7 +209,7 @@ func TestSearchMatchesLogAtEveryPosition(t *testing.T) {
 		})
 	}
 	if merges < int64(len(seeds)) {
-		t.Errorf("%d merges", merges)
+		t.Errorf("only %d merges happened, want at least one per seed", merges)
 	}
 }
 
@@ -219,7 +220,7 @@ func TestSearchRejectsForgottenAndFuturePositions(t *testing.T) {
 	for position, want := range map[uint64]string{4: "", 5: "one", 7: "two", 10: "two", 11: ""} {
 		titles, err := titlesAt(t, x, position)
 		if titles["a"] != want || (err == nil) != (want != "") || errors.Is(err, ErrForgotten) != (position < 5) {
-			t.Errorf("at %d: %v, %v", position, titles, err)
+			t.Errorf("search at position %d = %v, %v; want ErrForgotten before 5, an error after 10, and otherwise the title at that position", position, titles, err)
 		}
 	}
 }
@@ -232,7 +233,7 @@ func TestManyWritesKeepBufferAndSegmentsBounded(t *testing.T) {
 	for i := uint64(1); i <= documents; i++ {
 		x.Apply(i, []Write{newWrite(i, fmt.Sprint(i%(documents/2)), "bicycle")})
 		if s := x.Stats(); s.Buffered > 2*maxBufferedWrites {
-			t.Fatalf("after %d: %+v", i, s)
+			t.Fatalf("after %d writes, Stats() = %+v, want at most 2*maxBufferedWrites buffered", i, s)
 		}
 	}
 	check := func(when string, maxCount int) {
@@ -246,11 +247,11 @@ func TestManyWritesKeepBufferAndSegmentsBounded(t *testing.T) {
 	for range 2 {
 		checkpoint(t, x)
 	}
-	check("in a quiet time", maxQuietSegments)
+	check("after a quiet period", maxQuietSegments)
 	x.Forget(x.Position())
-	check("when the past is forgotten", maxQuietSegments)
+	check("after Forget", maxQuietSegments)
 	if s := x.Stats(); s.Versions > documents*3/4 {
-		t.Errorf("half of the versions are forgotten: %+v", s)
+		t.Errorf("after Forget, Stats() = %+v, want at least a quarter of the versions removed", s)
 	}
 }
 
@@ -302,7 +303,7 @@ func TestMergePolicyLimitsWriteAmplification(t *testing.T) {
 			}
 		}
 		if cost := float64(moved) / float64(c.bytes) / float64(c.writes); cost > c.cost || len(parts) > maxSegments {
-			t.Errorf("%d writes of %d bytes: each moved %.1f times, %d parts", c.writes, c.bytes, cost, len(parts))
+			t.Errorf("%d writes of %d bytes: each was copied %.1f times and %d parts remain, which exceeds the limits", c.writes, c.bytes, cost, len(parts))
 		}
 	}
 }

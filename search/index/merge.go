@@ -34,7 +34,9 @@ func chooseMerge(parts []*part, maxCount int, maxBytes int64) (from, to int) {
 	for i := range parts {
 		total, largest, versions := int64(0), int64(0), 0
 		for j := i; j < len(parts) && !parts[j].busy; j++ {
-			total, largest, versions = total+parts[j].bytes, max(largest, parts[j].bytes), versions+parts[j].Len()
+			total += parts[j].bytes
+			largest = max(largest, parts[j].bytes)
+			versions += parts[j].Len()
 			if total > maxBytes || versions > maxSegmentVersions {
 				break
 			}
@@ -83,7 +85,9 @@ type mergeResult struct {
 // mergeParts merges the parts, and drops the versions that no search can see any more. If the parts
 // are large, the caller must hold diskMu.
 func (x *Index) mergeParts(parts []*part) mergeResult {
-	m, kept, size, forgotten := mergeResult{parts: parts}, uint32(0), int64(0), x.forgotten.Load()
+	m := mergeResult{parts: parts}
+	forgotten := x.forgotten.Load()
+	kept, size := uint32(0), int64(0)
 	segments := make([]*segment.Segment, len(parts))
 	for i, p := range parts {
 		newNumbers := make([]uint32, p.Len())
@@ -95,7 +99,9 @@ func (x *Index) mergeParts(parts []*part) mergeResult {
 			newNumbers[n] = kept
 			kept++
 		}
-		segments[i], m.docMap, size = p.Segment, append(m.docMap, newNumbers), size+p.bytes
+		segments[i] = p.Segment
+		m.docMap = append(m.docMap, newNumbers)
+		size += p.bytes
 	}
 	if kept == 0 {
 		return m
