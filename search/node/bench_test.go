@@ -10,8 +10,8 @@ import (
 	"dongne/search/segment"
 )
 
-// filled returns a node with a country of listings, and its regions' centres.
-func filled(b *testing.B, documents int) (*node.Node, []segment.Near) {
+// nodeWithListings returns a node with a country of listings, and its regions' centres.
+func nodeWithListings(b *testing.B, documents int) (*node.Node, []segment.Near) {
 	b.Helper()
 	n := open(b, node.Config{Dir: b.TempDir()})
 	b.Cleanup(func() { n.Close() })
@@ -37,7 +37,7 @@ func filled(b *testing.B, documents int) (*node.Node, []segment.Near) {
 }
 
 func BenchmarkSearch(b *testing.B) {
-	n, places := filled(b, 50_000)
+	n, places := nodeWithListings(b, 50_000)
 	words := []string{"자전거", "아이폰", "원목 의자", "냉장고"}
 	for name, near := range map[string]bool{"near": true, "everywhere": false} {
 		b.Run(name, func(b *testing.B) {

@@ -17,24 +17,24 @@ import (
 
 // cluster is nodes on one etcd that ask each other by HTTP.
 type cluster struct {
-	nodes   []*node.Node
-	serving []atomic.Pointer[node.Node] // the same, for others
-	configs []node.Config
-	cut     []atomic.Bool // nobody reaches the node, nor it anybody but etcd
+	nodes       []*node.Node
+	serving     []atomic.Pointer[node.Node] // the same, for others
+	configs     []node.Config
+	partitioned []atomic.Bool // nobody reaches the node, nor it anybody but etcd
 }
 
 func startCluster(t *testing.T, count, shards, replicas int) *cluster {
 	c := &cluster{nodes: make([]*node.Node, count), serving: make([]atomic.Pointer[node.Node], count), configs: make([]node.Config, count),
-		cut: make([]atomic.Bool, count)}
+		partitioned: make([]atomic.Bool, count)}
 	store := startEtcd(t)
 	urls := map[string]string{}
 	for i := range count {
 		mux := http.NewServeMux()
 		mux.HandleFunc("POST /peer/{what}", func(w http.ResponseWriter, r *http.Request) {
 			n := c.serving[i].Load()
-			if c.cut[i].Load() || n == nil {
+			if c.partitioned[i].Load() || n == nil {
 				io.Copy(io.Discard, r.Body) // then the server sees when its client leaves
-				silence(r.Context())
+				hang(r.Context())
 				panic(http.ErrAbortHandler)
 			} else if err := n.Receive(w, r); err != nil {
 				http.Error(w, err.Error(), http.StatusInternalServerError)
@@ -48,7 +48,7 @@ func startCluster(t *testing.T, count, shards, replicas int) *cluster {
 		peers := maps.Clone(urls)
 		delete(peers, fmt.Sprint("n", i+1))
 		c.configs[i] = node.Config{Name: fmt.Sprint("n", i+1), Dir: t.TempDir(), Store: store, Peers: peers, Secret: []byte("0123456789abcdef"),
-			Shards: shards, Replicas: replicas, Client: &http.Client{Transport: wire{&c.cut[i]}}}
+			Shards: shards, Replicas: replicas, Client: &http.Client{Transport: partitionTransport{&c.partitioned[i]}}}
 		c.open(t, i)
 		t.Cleanup(func() { c.nodes[i].Close() })
 	}
@@ -61,20 +61,20 @@ func (c *cluster) open(t *testing.T, i int) {
 	c.serving[i].Store(c.nodes[i])
 }
 
-// silence is how long a node hears nothing of one that is cut off, before it is told that there is no connection. Others are asked sooner.
-func silence(ctx context.Context) {
+// hang is how long a node hears nothing of one that is cut off, before it is told that there is no connection. Others are asked sooner.
+func hang(ctx context.Context) {
 	select {
 	case <-ctx.Done():
 	case <-time.After(200 * time.Millisecond):
 	}
 }
 
-// wire is how a node reaches others, unless it is cut.
-type wire struct{ cut *atomic.Bool }
+// partitionTransport is how a node reaches others, unless it is cut.
+type partitionTransport struct{ partitioned *atomic.Bool }
 
-func (w wire) RoundTrip(r *http.Request) (*http.Response, error) {
-	if w.cut.Load() {
-		silence(r.Context())
+func (w partitionTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if w.partitioned.Load() {
+		hang(r.Context())
 		return nil, errors.New("cut off")
 	}
 	return http.DefaultTransport.RoundTrip(r)

@@ -16,12 +16,12 @@ import (
 )
 
 const (
-	compactEvery = time.Minute          // at most, also if it fails
-	compactFor   = 2 * time.Millisecond // at a time, if somebody searches; then it rests for as long
-	spareBytes   = 64 << 20             // of the log: less is never compacted
+	compactEvery     = time.Minute          // at most, also if it fails
+	compactTimeSlice = 2 * time.Millisecond // at a time, if somebody searches; then it rests for as long
+	minCompactBytes  = 64 << 20             // of the log: less is never compacted
 )
 
-var errLater = errors.New("compaction was postponed for more urgent work")
+var errPostponed = errors.New("compaction was postponed for more urgent work")
 
 // trimmable is a log that nobody else reads, and which can do without its first slots.
 type trimmable interface {
@@ -36,7 +36,7 @@ func (n *Node) basePath() string { return filepath.Join(n.config.Dir, "log", "ba
 func (n *Node) openBase(ctx context.Context, last uint64) error {
 	log, ok := n.engine.(trimmable)
 	if !ok {
-		return n.forgetShared()
+		return n.removeSharedBaseCopy()
 	}
 	f, err := base.Open(n.basePath())
 	if err != nil {
@@ -48,32 +48,32 @@ func (n *Node) openBase(ctx context.Context, last uint64) error {
 			"one of them is missing or outdated, so restore both from the same backup",
 			n.basePath(), f.Slot(), log.First(), last)
 	}
-	old, err := n.longAgo(ctx, log.First(), last)
+	expired, err := n.lastExpiredSlot(ctx, log.First(), last)
 	if err != nil {
 		return fmt.Errorf("search: %w", err)
 	}
-	n.earliest.Store(after(max(old, f.Slot())))
+	n.earliest.Store(endOfSlot(max(expired, f.Slot())))
 	return nil
 }
 
-// longAgo returns the last slot that may be forgotten: one written rememberFor before the newest, by the log's own time. Who began anew before it
+// lastExpiredSlot returns the last slot that may be forgotten: one written historyRetention before the newest, by the log's own time. Who began anew before it
 // remembered for so long would never forget anything otherwise.
-func (n *Node) longAgo(ctx context.Context, first, last uint64) (uint64, error) {
+func (n *Node) lastExpiredSlot(ctx context.Context, first, last uint64) (uint64, error) {
 	if first > last {
 		return last, nil
 	}
-	var failed error
-	written := func(slot uint64) int64 {
+	var firstErr error
+	slotTime := func(slot uint64) int64 {
 		data, err := n.engine.Get(ctx, slot)
-		b, damage := sharedlog.DecodeBatch(data)
-		if failed = cmp.Or(failed, err, damage); failed != nil {
+		b, decodeErr := sharedlog.DecodeBatch(data)
+		if firstErr = cmp.Or(firstErr, err, decodeErr); firstErr != nil {
 			return 0
 		}
 		return b.Time
 	}
-	newest := written(last)
-	kept := sort.Search(int(last-first), func(i int) bool { return newest-written(first+uint64(i)) <= int64(rememberFor) })
-	return first + uint64(kept) - 1, failed
+	newest := slotTime(last)
+	kept := sort.Search(int(last-first), func(i int) bool { return newest-slotTime(first+uint64(i)) <= int64(historyRetention) })
+	return first + uint64(kept) - 1, firstErr
 }
 
 // compact keeps the log short. Once its beginning takes as much as the base, a new base is made of both: of all documents that were there five
@@ -82,25 +82,25 @@ func (n *Node) longAgo(ctx context.Context, first, last uint64) (uint64, error) 
 //
 // Whoever tends the shards does this, when none is behind: so no shard ever has a part of a base that is replaced.
 func (n *Node) compact(ctx context.Context) error {
-	if n.config.Now().Sub(n.tried) < compactEvery {
+	if n.config.Now().Sub(n.lastCompaction) < compactEvery {
 		return nil
 	}
-	n.tried = n.config.Now()
+	n.lastCompaction = n.config.Now()
 	if log, ok := n.engine.(store.Based); ok {
-		return n.share(ctx, log)
+		return n.compactShared(ctx, log)
 	}
 	log := n.engine.(trimmable)
 	slot := n.earliest.Load() >> slotBits
-	since := log.Bytes(slot) - log.Bytes(n.base.Slot()) // what a process before did not live to trim does not count
-	if since >= max(n.base.Bytes(), cmp.Or(n.config.spareBytes, spareBytes)) {
+	newBytes := log.Bytes(slot) - log.Bytes(n.base.Slot()) // what a process before did not live to trim does not count
+	if newBytes >= max(n.base.Bytes(), cmp.Or(n.config.minCompactBytes, minCompactBytes)) {
 		f, _, err := n.newBase(ctx, n.basePath(), slot)
-		if errors.Is(err, errLater) {
+		if errors.Is(err, errPostponed) {
 			return nil
 		} else if err != nil {
 			return fmt.Errorf("search: compact the log up to slot %d: %w", slot, err)
 		}
-		n.config.Logger.Info("log compacted", "slot", slot, "bytes", n.base.Bytes()+since, "left", f.Bytes(),
-			"duration_ms", n.config.Now().Sub(n.tried).Milliseconds())
+		n.config.Logger.Info("log compacted", "slot", slot, "bytes", n.base.Bytes()+newBytes, "left", f.Bytes(),
+			"duration_ms", n.config.Now().Sub(n.lastCompaction).Milliseconds())
 		n.base.Close()
 		n.base = f
 	}
@@ -109,60 +109,60 @@ func (n *Node) compact(ctx context.Context) error {
 
 // newBase makes the base up to a slot: of the base before and the slots behind it, without the documents that a later one of these writes changed.
 // It also returns how many bytes the commands of these slots have.
-func (n *Node) newBase(ctx context.Context, path string, slot uint64) (f *base.File, took int64, err error) {
-	busy := n.config.Now()
-	read := func(from uint64) (upto uint64, writes []base.Write, err error) {
-		if took := n.config.Now().Sub(busy); took >= compactFor {
-			n.rest(ctx, min(took, catchUpRest))
-			busy = n.config.Now()
+func (n *Node) newBase(ctx context.Context, path string, slot uint64) (f *base.File, commandBytes int64, err error) {
+	sliceStart := n.config.Now()
+	read := func(from uint64) (upTo uint64, writes []base.Write, err error) {
+		if elapsed := n.config.Now().Sub(sliceStart); elapsed >= compactTimeSlice {
+			n.yieldToSearches(ctx, min(elapsed, maxCatchUpPause))
+			sliceStart = n.config.Now()
 		}
-		if n.urgent() {
-			return 0, nil, errLater
+		if n.hasUrgentWork() {
+			return 0, nil, errPostponed
 		}
 		if err := ctx.Err(); err != nil {
 			return 0, nil, err
 		}
-		return n.reread(ctx, from)
+		return n.readWrites(ctx, from)
 	}
 	latest := map[string]uint64{} // Seq of the last write to each document that the slots change
-	for upto := n.base.Slot(); upto < slot; {
-		last, writes, err := read(upto + 1)
+	for upTo := n.base.Slot(); upTo < slot; {
+		last, writes, err := read(upTo + 1)
 		if err != nil {
 			return nil, 0, err
 		}
 		for _, w := range writes {
-			took += int64(len(w.Data))
-			if id, err := idOf(w.Data); err != nil {
+			commandBytes += int64(len(w.Data))
+			if id, err := listingIDOf(w.Data); err != nil {
 				return nil, 0, err
 			} else if id != nil {
 				latest[string(id)] = w.Seq
 			}
 		}
-		upto = last
+		upTo = last
 	}
 	f, err = base.Create(path, slot, func(from uint64) (uint64, []base.Write, error) {
-		upto, writes, err := read(from)
-		return upto, slices.DeleteFunc(writes, func(w base.Write) bool {
-			id, _ := idOf(w.Data)
+		upTo, writes, err := read(from)
+		return upTo, slices.DeleteFunc(writes, func(w base.Write) bool {
+			id, _ := listingIDOf(w.Data)
 			seq, changed := latest[string(id)]
 			return w.Data[0] != documentCommand || changed && seq != w.Seq
 		}), err
 	})
-	return f, took, err
+	return f, commandBytes, err
 }
 
-// urgent: whoever tends the shards has to make one, which somebody waits for.
-func (n *Node) urgent() bool {
+// hasUrgentWork: whoever tends the shards has to make one, which somebody waits for.
+func (n *Node) hasUrgentWork() bool {
 	var next *table
-	n.log.Read(func() { next = n.state.in(preparing) })
-	return next != nil || slices.ContainsFunc(n.shards(), func(h *held) bool { return h.damaged.Load() })
+	n.log.Read(func() { next = n.state.tableInState(preparing) })
+	return next != nil || slices.ContainsFunc(n.shards(), func(h *localShard) bool { return h.damaged.Load() })
 }
 
-// idOf returns the document that a command changes; nil: none.
-func idOf(command []byte) ([]byte, error) {
+// listingIDOf returns the document that a command changes; nil: none.
+func listingIDOf(command []byte) ([]byte, error) {
 	switch command[0] {
 	case documentCommand:
-		p, err := placeOf(command[1:])
+		p, err := decodeHeader(command[1:])
 		return p.id, err
 	case deleteCommand:
 		return command[1:], nil
@@ -170,8 +170,8 @@ func idOf(command []byte) ([]byte, error) {
 	return nil, nil
 }
 
-// reread returns what the log says of documents from a slot on, and up to where that goes: one slot, or as many as are together in the base.
-func (n *Node) reread(ctx context.Context, slot uint64) (upto uint64, writes []base.Write, err error) {
+// readWrites returns what the log says of documents from a slot on, and up to where that goes: one slot, or as many as are together in the base.
+func (n *Node) readWrites(ctx context.Context, slot uint64) (upTo uint64, writes []base.Write, err error) {
 	if slot <= n.base.Slot() {
 		return n.base.Read(slot)
 	}

@@ -17,56 +17,56 @@ import (
 	"dongne/search/segment"
 )
 
-// TestCompact: the log loses its beginning, and nothing else is lost: at whichever step the process ends, with the indexes or without them, and when
+// TestCompactionLosesNoListings: the log loses its beginning, and nothing else is lost: at whichever step the process ends, with the indexes or without them, and when
 // there are other shards.
-func TestCompact(t *testing.T) {
+func TestCompactionLosesNoListings(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m, dir := newModel(1, regions(10)), t.TempDir()
-		config := node.Config{Dir: dir, Shards: 3}.Spare(1)
+		config := node.Config{Dir: dir, Shards: 3}.WithMinCompactBytes(1)
 		n := open(t, config)
 		defer n.Close()
 		testcheck.NoError(t, n.SetRegions(t.Context(), m.regions))
-		after := ""
+		compacted := ""
 		for round := range 2 {
 			m.writeTimes(t, n, 100)
-			written := len(m.where)
+			written := len(m.regionByID)
 			time.Sleep(2*time.Minute + 50*time.Millisecond) // between two ticks: then no file changes
 			_, cursor := page(t, n, "", 10)
 			want, _ := page(t, n, cursor, 1000)
 			m.writeTimes(t, n, 100)
 			time.Sleep(2 * time.Minute)
 			synctest.Wait()
-			torn, untrimmed := copyOf(t, dir), copyOf(t, dir)
+			torn, untrimmed := copyDir(t, dir), copyDir(t, dir)
 			time.Sleep(150 * time.Second)
 			synctest.Wait()
-			stale := copyOf(t, dir) // its indexes will be those of the round before
-			if after != "" {
-				copyShards(t, after, stale)
+			stale := copyDir(t, dir) // its indexes will be those of the round before
+			if compacted != "" {
+				copyShards(t, compacted, stale)
 			}
-			after = copyOf(t, dir)
-			if slots, documents := cutOff(t, after); slots < 100*(round+1) || documents != written {
+			compacted = copyDir(t, dir)
+			if slots, documents := trimmedCounts(t, compacted); slots < 100*(round+1) || documents != written {
 				t.Errorf("round %d: instead of %d slots there are %d documents, want %d", round, slots, documents, written)
 			}
-			copyFile(t, after, torn, "log/base", "log/base.tmp")
-			copyFile(t, after, untrimmed, "log/base", "log/base")
-			for _, left := range []string{torn, untrimmed, after, stale} {
+			copyFile(t, compacted, torn, "log/base", "log/base.tmp")
+			copyFile(t, compacted, untrimmed, "log/base", "log/base")
+			for _, crashDir := range []string{torn, untrimmed, compacted, stale} {
 				config := config
-				for _, config.Dir = range []string{left, withoutShards(t, left)} {
-					again := open(t, config)
-					m.check(t, again)
-					if got, _ := page(t, again, cursor, 1000); !slices.Equal(got, want) {
+				for _, config.Dir = range []string{crashDir, withoutShards(t, crashDir)} {
+					restarted := open(t, config)
+					m.check(t, restarted)
+					if got, _ := page(t, restarted, cursor, 1000); !slices.Equal(got, want) {
 						t.Errorf("round %d: the second page has %d documents, want the %d from before", round, len(got), len(want))
 					}
-					testcheck.NoError(t, again.Close())
+					testcheck.NoError(t, restarted.Close())
 				}
 			}
 		}
 		testcheck.NoError(t, reshard(t, n, n, 8))
 		m.check(t, n)
 
-		testcheck.NoError(t, os.Remove(filepath.Join(after, "log/base")))
-		config.Dir = after
+		testcheck.NoError(t, os.Remove(filepath.Join(compacted, "log/base")))
+		config.Dir = compacted
 		if _, err := node.Open(t.Context(), config); err == nil || !strings.Contains(err.Error(), "missing") {
 			t.Errorf("a log without its beginning: %v", err)
 		}
@@ -83,19 +83,19 @@ func page(t *testing.T, n *node.Node, cursor string, limit int) (ids []string, n
 	return ids, f.Next
 }
 
-// cutOff returns how many slots a node's log no longer has, and how many documents there are in their place.
-func cutOff(t *testing.T, dir string) (slots, documents int) {
+// trimmedCounts returns how many slots a node's log no longer has, and how many documents there are in their place.
+func trimmedCounts(t *testing.T, dir string) (slots, documents int) {
 	t.Helper()
-	log, report, err := filelog.Open(filepath.Join(copyOf(t, dir), "log"), filelog.Options{})
+	log, report, err := filelog.Open(filepath.Join(copyDir(t, dir), "log"), filelog.Options{})
 	testcheck.NoError(t, err)
 	defer log.Close()
 	f, err := base.Open(filepath.Join(dir, "log", "base"))
 	testcheck.NoError(t, err)
 	defer f.Close()
 	for slot := uint64(0); slot < f.Slot(); {
-		upto, writes, err := f.Read(slot + 1)
+		upTo, writes, err := f.Read(slot + 1)
 		testcheck.NoError(t, err)
-		slot, documents = upto, documents+len(writes)
+		slot, documents = upTo, documents+len(writes)
 	}
 	return int(report.First - 1), documents
 }
@@ -118,7 +118,7 @@ func copyShards(t *testing.T, from, to string) {
 // withoutShards copies the files of a node but for its indexes.
 func withoutShards(t *testing.T, dir string) string {
 	t.Helper()
-	to := copyOf(t, dir)
+	to := copyDir(t, dir)
 	testcheck.NoError(t, os.RemoveAll(filepath.Join(to, "shards")))
 	return to
 }

@@ -67,7 +67,7 @@ func (c *Counter) addBase(content io.Reader) error {
 }
 
 func (c *Counter) apply(command []byte) error {
-	id, err := idOf(command)
+	id, err := listingIDOf(command)
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ func TestCounter(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m, dir := newModel(1, regions(10)), t.TempDir()
-		n := open(t, node.Config{Dir: dir, Shards: 3}.Spare(1))
+		n := open(t, node.Config{Dir: dir, Shards: 3}.WithMinCompactBytes(1))
 		for range 6 {
 			m.writeTimes(t, n, 20)
 			time.Sleep(2 * time.Minute)
@@ -44,8 +44,8 @@ func TestCounter(t *testing.T) {
 			data, err := log.Get(t.Context(), slot)
 			add(backup.Slot, "log", data, err)
 		}
-		if got, _ := counter.Summary(); got != backup.Count(len(m.where), "listing") {
-			t.Errorf("Summary = %q, want %d listings", got, len(m.where))
+		if got, _ := counter.Summary(); got != backup.Count(len(m.regionByID), "listing") {
+			t.Errorf("Summary = %q, want %d listings", got, len(m.regionByID))
 		}
 
 		testcheck.NoError(t, errors.Join(log.Close(), os.RemoveAll(filepath.Join(dir, "shards"))))

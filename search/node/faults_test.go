@@ -34,9 +34,9 @@ import (
 	"dongne/search/node"
 )
 
-// TestCluster: any node takes writes and searches. When one is cut off the others answer for it;
+// TestClusterToleratesPartitions: any node takes writes and searches. When one is cut off the others answer for it;
 // when two are, answers say how much they rest on; and afterwards nothing is missing on any.
-func TestCluster(t *testing.T) {
+func TestClusterToleratesPartitions(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, 6, 2)
 	m := newModel(1, regions(30))
@@ -50,19 +50,19 @@ func TestCluster(t *testing.T) {
 		}
 	}
 	round(0, 1, 2)
-	c.cut[1].Store(true)
+	c.partitioned[1].Store(true)
 	round(0, 2)
 	for c.nodes[0].Count(t.Context()) != nil { // it may have asked the one that is cut off
 	}
-	c.cut[2].Store(true)
+	c.partitioned[2].Store(true)
 	f, err := c.nodes[0].Search(t.Context(), node.Search{Q: "자전거", Count: true, MinPosition: m.position})
 	if v := f.Coverage; err != nil || v.Complete || v.ShardsTotal != 6 || v.Answered != 4 || v.TimedOut+v.Failed != 2 ||
-		f.Total >= int64(len(m.where)) || int64(v.DocShare*float64(len(m.where))+.5) != f.Total {
+		f.Total >= int64(len(m.regionByID)) || int64(v.DocShare*float64(len(m.regionByID))+.5) != f.Total {
 		t.Errorf("two of three nodes are cut off: %d of %d found, coverage %+v, %v",
-			f.Total, len(m.where), f.Coverage, err)
+			f.Total, len(m.regionByID), f.Coverage, err)
 	}
-	var short []node.Search // of all that the shards have that answer, and of nothing
-	for _, s := range []node.Search{{Q: "자전거", Limit: len(m.where)}, {Q: "없는말"}} {
+	var partial []node.Search // of all that the shards have that answer, and of nothing
+	for _, s := range []node.Search{{Q: "자전거", Limit: len(m.regionByID)}, {Q: "없는말"}} {
 		f, err := c.nodes[0].Search(t.Context(), s)
 		if s.Cursor = f.Next; err != nil || f.Next == "" {
 			t.Fatalf("%q: a page that is not complete looks like the last one: %v", s.Q, err)
@@ -70,16 +70,16 @@ func TestCluster(t *testing.T) {
 		if f, err := c.nodes[0].Search(t.Context(), s); !errors.Is(err, node.ErrIncomplete) {
 			t.Errorf("%q: the page behind it: %+v, %v; want %v", s.Q, f, err, node.ErrIncomplete)
 		}
-		short = append(short, s)
+		partial = append(partial, s)
 	}
-	late, cancel := context.WithCancel(t.Context())
+	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
-	if f, err := c.nodes[0].Search(late, node.Search{}); !errors.Is(err, node.ErrIncomplete) {
+	if f, err := c.nodes[0].Search(canceled, node.Search{}); !errors.Is(err, node.ErrIncomplete) {
 		t.Errorf("its time is up before it begins: %+v, %v; want %v", f, err, node.ErrIncomplete)
 	}
-	c.cut[1].Store(false)
-	c.cut[2].Store(false)
-	for _, s := range short {
+	c.partitioned[1].Store(false)
+	c.partitioned[2].Store(false)
+	for _, s := range partial {
 		f, err := c.nodes[0].Search(t.Context(), s)
 		// A node that failed recently gets a short timeout.
 		for errors.Is(err, node.ErrIncomplete) || err == nil && !f.Coverage.Complete {
@@ -117,8 +117,8 @@ func TestCluster(t *testing.T) {
 		c.open(t, i)
 		m.check(t, c.nodes[i])
 	}
-	c.cut[1].Store(true)
-	c.cut[2].Store(true)
+	c.partitioned[1].Store(true)
+	c.partitioned[2].Store(true)
 	c.nodes[0].Close()
 	c.open(t, 0) // which has never heard how much the others have
 	f, err = c.nodes[0].Search(t.Context(), node.Search{})
@@ -126,15 +126,15 @@ func TestCluster(t *testing.T) {
 	if err != nil || v.Complete || math.Abs(v.DocShare-float64(v.Answered)/float64(v.ShardsTotal)) > 1e-9 {
 		t.Errorf("it knows two shards of three: coverage %+v, %v", v, err)
 	}
-	c.cut[1].Store(false)
-	c.cut[2].Store(false)
-	if d, err := c.nodes[0].Document(t.Context(), slices.Collect(maps.Keys(m.where))[0]); err != nil || d.Title == "" {
+	c.partitioned[1].Store(false)
+	c.partitioned[2].Store(false)
+	if d, err := c.nodes[0].Document(t.Context(), slices.Collect(maps.Keys(m.regionByID))[0]); err != nil || d.Title == "" {
 		t.Errorf("Document: %+v, %v", d, err)
 	}
 }
 
-// TestMoves: a document that goes from shard to shard is never gone, though the nodes hear of that one after the other.
-func TestMoves(t *testing.T) {
+// TestListingStaysVisibleWhileMovingBetweenShards: a document that goes from shard to shard is never gone, though the nodes hear of that one after the other.
+func TestListingStaysVisibleWhileMovingBetweenShards(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, 6, 1)
 	all := regions(30)
@@ -147,29 +147,29 @@ func TestMoves(t *testing.T) {
 	}
 	move(0)
 	search(t, c.nodes[1], node.Search{RequireComplete: true})
-	asked := 0
+	lookups := 0
 	during(t, func() error {
 		for i := range 100 {
 			move(i)
 		}
 		return nil
 	}, func() {
-		_, err := c.nodes[asked%3].Document(t.Context(), "d")
+		_, err := c.nodes[lookups%3].Document(t.Context(), "d")
 		testcheck.NoError(t, err)
-		asked++
+		lookups++
 	})
 }
 
-// TestRelocateTogether: nodes that do it at once move each document once.
-func TestRelocateTogether(t *testing.T) {
+// TestConcurrentRelocateMovesEachListingOnce: nodes that do it at once move each document once.
+func TestConcurrentRelocateMovesEachListingOnce(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2, 4, 2)
 	const count = 700
-	write(t, c.nodes[0], placed(count, "old")...)
+	write(t, c.nodes[0], derivedListings(count, "old")...)
 	var moved atomic.Int64
-	var all sync.WaitGroup
+	var wg sync.WaitGroup
 	for _, n := range c.nodes {
-		all.Go(func() {
+		wg.Go(func() {
 			for failed := true; failed && t.Context().Err() == nil; { // a shard may not be ready yet
 				more, err := n.Relocate(t.Context(), func(_ context.Context, places [][2]float64) ([]string, error) {
 					regions := make([]string, len(places))
@@ -183,48 +183,48 @@ func TestRelocateTogether(t *testing.T) {
 			}
 		})
 	}
-	all.Wait()
-	total := in(t, c.nodes[0], "new0", "new1", "new2", "new3", "new4", "new5", "new6")
+	wg.Wait()
+	total := countInRegions(t, c.nodes[0], "new0", "new1", "new2", "new3", "new4", "new5", "new6")
 	if total != count || moved.Load() != count {
 		t.Errorf("%d documents have new regions, after %d moves; want %d", total, moved.Load(), count)
 	}
 }
 
-// TestPlanWhileCompacting: a plan does not wait until the log is compacted.
-func TestPlanWhileCompacting(t *testing.T) {
+// TestPlanDoesNotWaitForCompaction: a plan does not wait until the log is compacted.
+func TestPlanDoesNotWaitForCompaction(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m, dir := newModel(1, regions(10)), t.TempDir()
-		compacts := func() bool { _, err := os.Stat(filepath.Join(dir, "log/base.tmp")); return err == nil }
+		isCompacting := func() bool { _, err := os.Stat(filepath.Join(dir, "log/base.tmp")); return err == nil }
 		n := open(t, node.Config{Dir: dir, Shards: 3, Now: func() time.Time {
-			if compacts() { // each slot takes a second
+			if isCompacting() { // each slot takes a second
 				time.Sleep(time.Second)
 			}
 			return time.Now()
-		}}.Spare(1))
+		}}.WithMinCompactBytes(1))
 		defer n.Close()
 		testcheck.NoError(t, n.SetRegions(t.Context(), m.regions))
 		m.writeTimes(t, n, 300)
-		for seconds := 0; !compacts(); seconds++ {
+		for seconds := 0; !isCompacting(); seconds++ {
 			if seconds == 1000 {
 				t.Fatal("the log is not compacted")
 			}
 			time.Sleep(time.Second)
 		}
-		began := time.Now()
+		start := time.Now()
 		err := reshard(t, n, n, 8)
-		if took := time.Since(began); err != nil || took > time.Minute {
+		if took := time.Since(start); err != nil || took > time.Minute {
 			t.Errorf("a plan took %v, %v", took, err)
 		}
 		m.check(t, n)
 	})
 }
 
-// TestRestless: log and indexes of a node that never runs for as long as it remembers do not grow for ever, either.
-func TestRestless(t *testing.T) {
+// TestFrequentRestartsStillCompact: log and indexes of a node that never runs for as long as it remembers do not grow for ever, either.
+func TestFrequentRestartsStillCompact(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		m, config := newModel(1, regions(10)), node.Config{Dir: t.TempDir(), Shards: 3}.Spare(1)
+		m, config := newModel(1, regions(10)), node.Config{Dir: t.TempDir(), Shards: 3}.WithMinCompactBytes(1)
 		var bytes []int64 // of the indexes, after each round
 		for range 12 {
 			n := open(t, config)
@@ -243,37 +243,37 @@ func TestRestless(t *testing.T) {
 		if bytes[11] > 2*bytes[3] {
 			t.Errorf("the indexes grow for ever: %d bytes", bytes)
 		}
-		if slots, _ := cutOff(t, config.Dir); slots < 100 {
+		if slots, _ := trimmedCounts(t, config.Dir); slots < 100 {
 			t.Errorf("%d slots were cut off, want 100 or more", slots)
 		}
 	})
 }
 
-// TestSharedBaseKilled: at whichever write to the store a node ends while it compacts the log, the
+// TestSharedCompactionSurvivesCrashAtEveryWrite: at whichever write to the store a node ends while it compacts the log, the
 // next one has everything, with its disk or without, and compacts it in the end.
-func TestSharedBaseKilled(t *testing.T) {
+func TestSharedCompactionSurvivesCrashAtEveryWrite(t *testing.T) {
 	t.Parallel()
 	etcd := etcdtest.Start(t, 1).Endpoints()[0]
 	var now clock
-	compacted, logger := listenFor("log compacted")
-	config := node.Config{Dir: t.TempDir(), Shards: 2, Now: now.now, Logger: logger}.Spare(1)
+	compacted, logger := watchLog("log compacted")
+	config := node.Config{Dir: t.TempDir(), Shards: 2, Now: now.now, Logger: logger}.WithMinCompactBytes(1)
 	m := newModel(1, regions(10))
-	var ending sync.WaitGroup // each takes its time, as it does not reach the store
-	defer ending.Wait()
+	var closing sync.WaitGroup // each takes its time, as it does not reach the store
+	defer closing.Wait()
 	for writes, done := int64(1), false; !done; writes += int64(8 / testsize.Fewer(8)) {
-		var left *atomic.Int64
-		config.Store, left = fragile(t, etcd)
+		var writesLeft *atomic.Int64
+		config.Store, writesLeft = failingEtcdProxy(t, etcd)
 		n := open(t, config)
 		m.writeTimes(t, n, 5)
-		now.pass(21 * time.Minute)
+		now.advance(21 * time.Minute)
 		m.write(t, n)
-		left.Store(writes)
-		for !done && left.Load() >= 0 {
-			done = now.soon(compacted)
+		writesLeft.Store(writes)
+		for !done && writesLeft.Load() >= 0 {
+			done = now.pollOrAdvance(compacted)
 		}
-		left.Store(-1)
-		disk := copyOf(t, config.Dir)
-		ending.Go(func() { n.Close() })
+		writesLeft.Store(-1)
+		disk := copyDir(t, config.Dir)
+		closing.Go(func() { n.Close() })
 		config.Store = "etcd://" + etcd
 		for _, config.Dir = range []string{t.TempDir(), disk} {
 			n := open(t, config)
@@ -283,60 +283,60 @@ func TestSharedBaseKilled(t *testing.T) {
 	}
 }
 
-// TestSharedBaseMissed: a node that runs, and does not reach the store until the log no longer has
+// TestDisconnectedNodeCatchesUpFromSharedBase: a node that runs, and does not reach the store until the log no longer has
 // what it lacks, has everything in the end.
-func TestSharedBaseMissed(t *testing.T) {
+func TestDisconnectedNodeCatchesUpFromSharedBase(t *testing.T) {
 	t.Parallel()
 	etcd := etcdtest.Start(t, 1).Endpoints()[0]
 	var now clock
-	compacted, logger := listenFor("log compacted")
-	config := node.Config{Dir: t.TempDir(), Shards: 3, Store: "etcd://" + etcd, Now: now.now, Logger: logger}.Spare(1)
+	compacted, logger := watchLog("log compacted")
+	config := node.Config{Dir: t.TempDir(), Shards: 3, Store: "etcd://" + etcd, Now: now.now, Logger: logger}.WithMinCompactBytes(1)
 	m := newModel(1, regions(10))
 	n := open(t, config)
 	defer n.Close()
 	m.write(t, n)
-	var left *atomic.Int64
+	var writesLeft *atomic.Int64
 	config.Dir, config.Logger = t.TempDir(), nil
-	config.Store, left = fragile(t, etcd)
-	missing := open(t, config.Spare(1<<40)) // it compacts nothing itself
-	defer missing.Close()
-	m.check(t, missing)
-	left.Store(-1)
+	config.Store, writesLeft = failingEtcdProxy(t, etcd)
+	lagging := open(t, config.WithMinCompactBytes(1<<40)) // it compacts nothing itself
+	defer lagging.Close()
+	m.check(t, lagging)
+	writesLeft.Store(-1)
 	for range 3 {
 		m.writeTimes(t, n, 50)
-		now.pass(21 * time.Minute)
+		now.advance(21 * time.Minute)
 		m.write(t, n)
 		now.await(compacted)
 	}
 	if first := firstSlot(t, "etcd://"+etcd); first < 50 {
 		t.Errorf("the log begins at slot %d", first)
 	}
-	left.Store(1 << 40)
+	writesLeft.Store(1 << 40)
 	testwait.Eventually(t, "the node has caught up", func() bool {
-		_, err := missing.Search(t.Context(), node.Search{MinPosition: m.position, RequireComplete: true})
+		_, err := lagging.Search(t.Context(), node.Search{MinPosition: m.position, RequireComplete: true})
 		return err == nil
 	})
-	m.check(t, missing)
-	m.write(t, missing)
+	m.check(t, lagging)
+	m.write(t, lagging)
 	m.check(t, n)
 }
 
-// fragile returns an etcd that answers no more once left is below zero, from which each write takes one.
-func fragile(t *testing.T, etcd string) (where string, left *atomic.Int64) {
+// failingEtcdProxy returns an etcd that answers no more once left is below zero, from which each write takes one.
+func failingEtcdProxy(t *testing.T, etcd string) (storeURL string, writesLeft *atomic.Int64) {
 	t.Helper()
-	left = &atomic.Int64{}
-	left.Store(1 << 40)
+	writesLeft = &atomic.Int64{}
+	writesLeft.Store(1 << 40)
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: etcd})
 	proxy.ErrorLog = log.New(io.Discard, "", 0)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // if that fails, etcd refuses the rest
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		if writes := bytes.Contains(body, []byte("request_put")) || bytes.Contains(body, []byte("request_delete")) ||
-			strings.HasSuffix(r.URL.Path, "deleterange"); writes && left.Add(-1) < 0 || left.Load() < 0 {
+			strings.HasSuffix(r.URL.Path, "deleterange"); writes && writesLeft.Add(-1) < 0 || writesLeft.Load() < 0 {
 			panic(http.ErrAbortHandler)
 		}
 		proxy.ServeHTTP(w, r)
 	}))
 	t.Cleanup(server.Close)
-	return "etcd://" + server.Listener.Addr().String(), left
+	return "etcd://" + server.Listener.Addr().String(), writesLeft
 }

@@ -11,7 +11,7 @@ func (n *Node) logs() store.Logs { return store.Logs{"log": n.log.Stats()} }
 
 // Ready says why this node answers no searches. Without its log it answers them as of the last write that it has.
 func (n *Node) Ready(context.Context) error {
-	if n.failed() != nil {
+	if n.fatalError() != nil {
 		return errors.New("the log has an entry that this version of search cannot read")
 	}
 	return nil

@@ -6,24 +6,24 @@ import (
 	"dongne/search/interpret"
 )
 
-// searched is the result of one rewritten query, with the shards that were needed for it.
-type searched struct {
-	question *question
-	spots    []spot
+// queryResult is the result of one rewritten query, with the shards that were needed for it.
+type queryResult struct {
+	request  *shardRequest
+	targets  []shardTarget
 	coverage Coverage
-	findings *findings
+	result   *shardResult
 }
 
 // runInterpreted has package interpret choose the meaning of a query. It returns the result for
 // the chosen version, followed by the result for its guesses, if there are any.
-func (n *Node) runInterpreted(ctx context.Context, base *question) ([]searched, error) {
+func (n *Node) runInterpreted(ctx context.Context, base *shardRequest) ([]queryResult, error) {
 	index := interpret.Index{Words: n.lexicon(ctx)}
 	n.log.Read(func() { index.Synonyms, index.Places = n.state.synonyms, n.state.places })
 	if base.After == nil {
 		base.Repeats = n.words.placeholderSeller.Load()
 	}
 
-	run := func(rewritten interpret.Query) (interpret.Result[searched], error) {
+	run := func(rewritten interpret.Query) (interpret.Result[queryResult], error) {
 		q := *base
 		q.Q, q.query, q.Scoring = rewritten.Text, rewritten.Parsed, rewritten.Scoring
 		q.Regions, q.Limit, q.Count = rewritten.Regions, rewritten.Limit, rewritten.Count
@@ -31,10 +31,10 @@ func (n *Node) runInterpreted(ctx context.Context, base *question) ([]searched, 
 		if rewritten.FromStart {
 			q.After = nil
 		}
-		spots, coverage := n.where(&Search{Regions: q.Regions, Near: q.Near})
-		f, err := n.spread(ctx, &q, spots, nil)
-		return interpret.Result[searched]{
-			Page:    searched{&q, spots, coverage, f},
+		targets, coverage := n.targetShards(&Search{Regions: q.Regions, Near: q.Near})
+		f, err := n.fanOut(ctx, &q, targets, nil)
+		return interpret.Result[queryResult]{
+			Page:    queryResult{&q, targets, coverage, f},
 			Hits:    len(f.Hits),
 			Total:   f.Total,
 			Facets:  f.Facets,
@@ -42,9 +42,9 @@ func (n *Node) runInterpreted(ctx context.Context, base *question) ([]searched, 
 		}, err
 	}
 
-	page := interpret.FirstPage[searched]
+	page := interpret.FirstPage[queryResult]
 	if base.After != nil {
-		page = interpret.NextPage[searched]
+		page = interpret.NextPage[queryResult]
 	}
 	results, err := page(index, interpret.Query{
 		Text: base.Q, Match: base.Match, Regions: base.Regions, Limit: base.Limit,
@@ -53,13 +53,13 @@ func (n *Node) runInterpreted(ctx context.Context, base *question) ([]searched, 
 	if err != nil {
 		return nil, err
 	}
-	var all []searched
+	var all []queryResult
 	for _, result := range results {
 		// A request to a slow replica may still be reading the original.
-		q := *result.Page.question
+		q := *result.Page.request
 		q.reading = result.Query.Reading
-		result.Page.question = &q
-		result.Page.findings.Total, result.Page.findings.Facets = result.Total, result.Facets
+		result.Page.request = &q
+		result.Page.result.Total, result.Page.result.Facets = result.Total, result.Facets
 		all = append(all, result.Page)
 	}
 	return all, nil

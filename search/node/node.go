@@ -65,43 +65,43 @@ type Config struct {
 	Client   *http.Client      // asks the other nodes
 	Logger   *slog.Logger
 
-	spareBytes int64 // spareBytes; tests take less
+	minCompactBytes int64 // minCompactBytes; tests take less
 }
 
 // Node is a running node. Its methods may be called by any number of goroutines.
 type Node struct {
 	config  Config
-	began   time.Time
+	start   time.Time
 	cluster *peer.Cluster
 	store   *store.Store
 	engine  store.Log
-	log     *live.Log[*request, answer]
+	log     *live.Log[*proposal, proposalResult]
 	stop    context.CancelFunc
 	loops   sync.WaitGroup
 
-	maintenanceDue chan struct{} // makes maintain run within tendEvery
+	maintenanceDue chan struct{} // makes maintain run within maintainEvery
 	recountDue     chan struct{} // makes recount run within countEvery
 
 	state *state // read it within log.Read
 
-	feeding  sync.Mutex              // held while shards are given a slot
-	fed      uint64                  // the last that those that are live have; guarded by feeding
-	held     atomic.Pointer[[]*held] // changed by the upkeep, with feeding held
-	position atomic.Uint64           // up to which the shards that are live have everything
+	feedMu      sync.Mutex                    // held while shards are given a slot
+	fedSlot     uint64                        // the last that those that are live have; guarded by feeding
+	localShards atomic.Pointer[[]*localShard] // changed by the upkeep, with feeding held
+	position    atomic.Uint64                 // up to which the shards that are live have everything
 
-	turn     sync.Mutex // of the indexes; see index.Options
-	asking   *asking
-	views    views
-	words    words
-	peers    peers
-	marks    []mark        // of the upkeep; see remember
-	base     *base.File    // what the log no longer has; of the upkeep
-	tried    time.Time     // when the log was to be compacted the last time; of the upkeep
-	kept     *shard.Table  // in table.json; of the upkeep
-	earliest atomic.Uint64 // position that searches may still name
-	faults   sync.Map      // what failed the last time, by what was attempted
-	broken   atomic.Pointer[error]
-	abort    func(error) // ends the service
+	diskLock       sync.Mutex // of the indexes; see index.Options
+	limiter        *searchLimiter
+	views          viewThrottle
+	words          wordCounts
+	peers          peerTracker
+	positionMarks  []positionMark // of the upkeep; see remember
+	base           *base.File     // what the log no longer has; of the upkeep
+	lastCompaction time.Time      // when the log was to be compacted the last time; of the upkeep
+	savedTable     *shard.Table   // in table.json; of the upkeep
+	earliest       atomic.Uint64  // position that searches may still name
+	lastErrors     sync.Map       // what failed the last time, by what was attempted
+	broken         atomic.Pointer[error]
+	abort          func(error) // ends the service
 }
 
 // Open brings the node up to the end of its log, or begins a new collection.
@@ -113,12 +113,12 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 		config.Now = time.Now
 	}
 	config.Logger = cmp.Or(config.Logger, slog.New(slog.DiscardHandler))
-	n := &Node{config: config, began: config.Now(), state: newState(), asking: newAsking(config.Patience), cluster: &peer.Cluster{
+	n := &Node{config: config, start: config.Now(), state: newState(), limiter: newSearchLimiter(config.Patience), cluster: &peer.Cluster{
 		Purpose: purpose, Self: config.Name, URLs: config.Peers, Secret: config.Secret, Now: config.Now, Client: config.Client}}
 	n.maintenanceDue = make(chan struct{}, 1)
 	n.recountDue = make(chan struct{}, 1)
-	n.held.Store(new([]*held))
-	n.peers.known = map[string]speed{}
+	n.localShards.Store(new([]*localShard))
+	n.peers.stats = map[string]peerStats{}
 	if err := n.cluster.Check(); err != nil {
 		return nil, err
 	}
@@ -127,18 +127,18 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n.cluster.Secret, err = secretOf(config)
+	n.cluster.Secret, err = loadSecret(config)
 	if err != nil {
 		return nil, err
 	}
-	if err := n.begin(ctx); err != nil {
+	if err := n.openLogAndShards(ctx); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
 	return n, nil
 }
 
-// secretOf is what signs tables and cursors. A single node needs none that others know, and keeps its own.
-func secretOf(config Config) ([]byte, error) {
+// loadSecret is what signs tables and cursors. A single node needs none that others know, and keeps its own.
+func loadSecret(config Config) ([]byte, error) {
 	if len(config.Secret) > 0 {
 		return config.Secret, nil
 	}
@@ -158,9 +158,9 @@ func secretOf(config Config) ([]byte, error) {
 	return secret, nil
 }
 
-// key is for one purpose alone.
-func (n *Node) key(what string) []byte {
-	sum := sha256.Sum256(append([]byte(purpose+" "+what+" "), n.cluster.Secret...))
+// deriveKey is for one purpose alone.
+func (n *Node) deriveKey(use string) []byte {
+	sum := sha256.Sum256(append([]byte(purpose+" "+use+" "), n.cluster.Secret...))
 	return sum[:]
 }
 
@@ -176,7 +176,7 @@ func openStore(ctx context.Context, config Config) (*store.Store, error) {
 	return s, s.Await(ctx, config.Logger)
 }
 
-func (n *Node) begin(ctx context.Context) error {
+func (n *Node) openLogAndShards(ctx context.Context) error {
 	engine, report, err := n.store.Log(ctx, "log", store.TrimBased)
 	if err != nil {
 		return fmt.Errorf("search: open log: %w", err)
@@ -203,16 +203,16 @@ func (n *Node) begin(ctx context.Context) error {
 		return err
 	}
 	if version == 0 {
-		if _, err := n.propose(ctx, &request{control: n.firstTable}); err != nil {
+		if _, err := n.propose(ctx, &proposal{control: n.firstTable}); err != nil {
 			return err
 		}
 	}
-	if err := n.awaken(ctx); err != nil {
+	if err := n.openShards(ctx); err != nil {
 		return err
 	}
 	loops, stop := context.WithCancel(context.WithoutCancel(ctx))
 	n.stop = stop
-	n.start(loops)
+	n.startLoops(loops)
 	return nil
 }
 
@@ -244,9 +244,9 @@ func (n *Node) Close() error {
 	return errors.Join(errs...)
 }
 
-// within bounds what usually takes no longer than that.
-func (n *Node) within(ctx context.Context, usual time.Duration) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, usual*time.Duration(n.config.Patience))
+// withTimeout bounds what usually takes no longer than that.
+func (n *Node) withTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, timeout*time.Duration(n.config.Patience))
 }
 
 // fail ends the service because a shard cannot decode a listing in a slot. Until the process exits,
@@ -258,7 +258,7 @@ func (n *Node) fail(slot uint64, cause error) {
 	}
 }
 
-func (n *Node) failed() error {
+func (n *Node) fatalError() error {
 	if err := n.broken.Load(); err != nil {
 		return *err
 	}

@@ -29,8 +29,8 @@ func open(t testing.TB, config node.Config) *node.Node {
 	return n
 }
 
-// start opens a node in a new directory, and closes it when the test ends.
-func start(t testing.TB, config node.Config) *node.Node {
+// startNode opens a node in a new directory, and closes it when the test ends.
+func startNode(t testing.TB, config node.Config) *node.Node {
 	t.Helper()
 	config.Dir = t.TempDir()
 	n := open(t, config)
@@ -64,7 +64,7 @@ func pages(t testing.TB, n *node.Node, s node.Search) iter.Seq[node.Found] {
 // wantFound fails the test unless a search finds exactly these IDs, in any order.
 func wantFound(t testing.TB, n *node.Node, s node.Search, want []string) {
 	t.Helper()
-	diff := cmp.Diff(slices.Sorted(slices.Values(want)), slices.Sorted(slices.Values(everything(t, n, s))))
+	diff := cmp.Diff(slices.Sorted(slices.Values(want)), slices.Sorted(slices.Values(allMatchIDs(t, n, s))))
 	if diff != "" {
 		t.Fatalf("Search(%+v) (-want +got)\n%s", s, diff)
 	}
@@ -101,8 +101,8 @@ func listing(id, region, title string) segment.Document {
 	return segment.Document{ID: id, Title: title, Region: region, Price: -1}
 }
 
-// everything asks page by page and returns the IDs of all that is found and has all words, in order: those come first, and are counted.
-func everything(t testing.TB, n *node.Node, s node.Search) (ids []string) {
+// allMatchIDs asks page by page and returns the IDs of all that is found and has all words, in order: those come first, and are counted.
+func allMatchIDs(t testing.TB, n *node.Node, s node.Search) (ids []string) {
 	t.Helper()
 	s.Count = true
 	lacking := false
@@ -131,10 +131,10 @@ func regions(count int) []shard.Region {
 	return all
 }
 
-// TestSearch goes through everything that one node answers.
-func TestSearch(t *testing.T) {
+// TestSingleNodeSearchFeatures goes through everything that one node answers.
+func TestSingleNodeSearchFeatures(t *testing.T) {
 	t.Parallel()
-	n := start(t, node.Config{Shards: 4})
+	n := startNode(t, node.Config{Shards: 4})
 	testcheck.NoError(t, n.SetRegions(t.Context(), regions(20)))
 	write(t, n, listing("a", "r0", "빨간 자전거"), listing("b", "r19", "파란 자전거 자전거"), listing("c", "r1", "빨간 의자"), listing("d", "elsewhere", "자전거"))
 	for _, c := range []struct {
@@ -148,7 +148,7 @@ func TestSearch(t *testing.T) {
 		{node.Search{Q: "자전거", Near: &segment.Near{Lon: 127, Lat: 37, Km: 1}}, []string{"a"}},
 		{node.Search{Sort: segment.Nearest, Near: &segment.Near{Lon: 127, Lat: 37, Km: 10}}, []string{"a", "c"}},
 	} {
-		if diff := cmp.Diff(c.want, everything(t, n, c.search)); diff != "" {
+		if diff := cmp.Diff(c.want, allMatchIDs(t, n, c.search)); diff != "" {
 			t.Errorf("Search(%+v) mismatch (-want +got)\n%s", c.search, diff)
 		}
 	}
@@ -176,10 +176,10 @@ func TestSearch(t *testing.T) {
 	}
 }
 
-// TestSuggest: the most frequent words come first, also before one that might be what was typed with a particle (작은).
-func TestSuggest(t *testing.T) {
+// TestSuggestOrdersByFrequency: the most frequent words come first, also before one that might be what was typed with a particle (작은).
+func TestSuggestOrdersByFrequency(t *testing.T) {
 	t.Parallel()
-	n := start(t, node.Config{})
+	n := startNode(t, node.Config{})
 	writeCounted(t, n, listing("a", "r0", "작은 의자"), listing("b", "r0", "작동 잘 됩니다"), listing("c", "r1", "작동 안 됩니다"))
 	words, err := n.Suggest(t.Context(), "의자 자", 2)
 	if diff := cmp.Diff([]segment.Facet{{Value: "작동", Count: 2}, {Value: "작은", Count: 1}}, words); diff != "" || err != nil {
@@ -187,28 +187,28 @@ func TestSuggest(t *testing.T) {
 	}
 }
 
-// TestCorrected: similar words are taken when nothing answers exactly, and all pages agree on that.
-func TestCorrected(t *testing.T) {
+// TestTypoIsCorrectedOnEveryPage: similar words are taken when nothing answers exactly, and all pages agree on that.
+func TestTypoIsCorrectedOnEveryPage(t *testing.T) {
 	t.Parallel()
-	n := start(t, node.Config{})
+	n := startNode(t, node.Config{})
 	write(t, n, listing("a", "r0", "bicycle"), listing("b", "r1", "red bicycle"), listing("c", "r1", "chair"))
 	s := node.Search{Q: "bicicle", Match: text.Parts, Limit: 1}
 	f, err := n.Search(t.Context(), s)
 	if err != nil || !f.Corrected || len(f.Items) != 1 {
 		t.Errorf("Search: %+v, %v", f, err)
 	}
-	if ids := everything(t, n, s); len(ids) != 2 {
+	if ids := allMatchIDs(t, n, s); len(ids) != 2 {
 		t.Errorf("it finds %q", ids)
 	}
-	if s.Match = text.Whole; len(everything(t, n, s)) > 0 {
+	if s.Match = text.Whole; len(allMatchIDs(t, n, s)) > 0 {
 		t.Error("words alone are corrected, too")
 	}
 }
 
-// TestRespelled: spaces that were left out, and a syllable that is still being typed, are made good for; all pages agree on that.
-func TestRespelled(t *testing.T) {
+// TestMissingSpacesAndPartialSyllablesMatch: spaces that were left out, and a syllable that is still being typed, are made good for; all pages agree on that.
+func TestMissingSpacesAndPartialSyllablesMatch(t *testing.T) {
 	t.Parallel()
-	n := start(t, node.Config{})
+	n := startNode(t, node.Config{})
 	writeCounted(t, n,
 		listing("a", "r0", "접이식 자전거"), listing("b", "r1", "미니 접이식 자전거를 팝니다"),
 		listing("c", "r1", "새 의자"), listing("d", "r1", "의자 팝니다"),
@@ -225,8 +225,8 @@ func TestRespelled(t *testing.T) {
 	}
 }
 
-// TestPages: later pages show the documents as they were on the first.
-func TestPages(t *testing.T) {
+// TestLaterPagesIgnoreNewWrites: later pages show the documents as they were on the first.
+func TestLaterPagesIgnoreNewWrites(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	n := open(t, node.Config{Dir: dir})
@@ -265,8 +265,8 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// TestRenamed: a node that has another name than before has nothing, and says why, until a plan gives it the shards.
-func TestRenamed(t *testing.T) {
+// TestRenamedNodeNeedsNewPlan: a node that has another name than before has nothing, and says why, until a plan gives it the shards.
+func TestRenamedNodeNeedsNewPlan(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer
 	config := node.Config{Dir: t.TempDir(), Shards: 2}
@@ -279,7 +279,7 @@ func TestRenamed(t *testing.T) {
 		t.Errorf("Search: %+v, %v; want %v", f, err, node.ErrIncomplete)
 	}
 	testcheck.NoError(t, n.SetRegions(t.Context(), regions(2)))
-	if ids := everything(t, n, node.Search{}); len(ids) != 1 {
+	if ids := allMatchIDs(t, n, node.Search{}); len(ids) != 1 {
 		t.Errorf("after a new plan there is %q", ids)
 	}
 	n.Close()
@@ -288,9 +288,9 @@ func TestRenamed(t *testing.T) {
 	}
 }
 
-// TestFirstSearch checks that a node builds its index for parts of words while it opens. For a large
+// TestOpenPreparesLexicon checks that a node builds its index for parts of words while it opens. For a large
 // collection, the first search would not have the time to do that.
-func TestFirstSearch(t *testing.T) {
+func TestOpenPreparesLexicon(t *testing.T) {
 	t.Parallel()
 	config := node.Config{Dir: t.TempDir(), Shards: 2}
 	n := open(t, config)
@@ -303,8 +303,8 @@ func TestFirstSearch(t *testing.T) {
 	}
 }
 
-// TestKeys: under one key there is one request, however often it is made; also after a restart.
-func TestKeys(t *testing.T) {
+// TestIdempotencyKeysSurviveRestart: under one key there is one request, however often it is made; also after a restart.
+func TestIdempotencyKeysSurviveRestart(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	n := open(t, node.Config{Dir: dir})
@@ -320,8 +320,8 @@ func TestKeys(t *testing.T) {
 	write(t, n, listing("d7", "r0", "의자"))
 	for range 2 {
 		writes[0].Document.Created++ // what its client left open
-		if again, err := n.Write(t.Context(), "k", writes); err != nil || !again.Replayed || again.Position != first.Position {
-			t.Errorf("again: %+v, %v; want %q", again, err, first.Position)
+		if retry, err := n.Write(t.Context(), "k", writes); err != nil || !retry.Replayed || retry.Position != first.Position {
+			t.Errorf("again: %+v, %v; want %q", retry, err, first.Position)
 		}
 		if _, err := n.Write(t.Context(), "k", writes[:9]); !errors.Is(err, node.ErrKeyReused) {
 			t.Errorf("another request: %v, want %v", err, node.ErrKeyReused)

@@ -12,8 +12,8 @@ import (
 	"dongne/search/segment"
 )
 
-// placed returns documents whose regions were derived from where they lie, one step apart.
-func placed(count int, region string) []segment.Document {
+// derivedListings returns documents whose regions were derived from where they lie, one step apart.
+func derivedListings(count int, region string) []segment.Document {
 	all := make([]segment.Document, count)
 	for i := range all {
 		all[i] = listing(fmt.Sprint("d", i), region, "자전거")
@@ -22,29 +22,29 @@ func placed(count int, region string) []segment.Document {
 	return all
 }
 
-// in counts the documents of some regions.
-func in(t *testing.T, n *node.Node, regions ...string) int64 {
+// countInRegions counts the documents of some regions.
+func countInRegions(t *testing.T, n *node.Node, regions ...string) int64 {
 	t.Helper()
 	return search(t, n, node.Search{Regions: regions, Count: true, RequireComplete: true}).Total
 }
 
-// TestRelocate: derived regions follow the borders, and nothing else does; whoever starts later knows them without asking.
-func TestRelocate(t *testing.T) {
+// TestRelocateUpdatesOnlyDerivedRegions: derived regions follow the borders, and nothing else does; whoever starts later knows them without asking.
+func TestRelocateUpdatesOnlyDerivedRegions(t *testing.T) {
 	t.Parallel()
 	config := node.Config{Dir: t.TempDir(), Shards: 4}
 	n := open(t, config)
 	const count = 1300 // more than are looked at together
-	write(t, n, placed(count, "old")...)
+	write(t, n, derivedListings(count, "old")...)
 	write(t, n, listing("named", "old", "의자"))
-	busy := sync.OnceFunc(func() { // somebody writes what was just read
-		d := placed(count, "old")
+	writeConcurrently := sync.OnceFunc(func() { // somebody writes what was just read
+		d := derivedListings(count, "old")
 		d[count-1].Derived, d[count-1].Title = false, "팔렸어요"
 		if _, err := n.Write(t.Context(), "", []node.Write{{ID: d[count-1].ID, Document: &d[count-1]}, {ID: d[count-2].ID}}); err != nil {
 			t.Error(err)
 		}
 	})
-	east := func(_ context.Context, places [][2]float64) ([]string, error) {
-		busy()
+	newBorders := func(_ context.Context, places [][2]float64) ([]string, error) {
+		writeConcurrently()
 		regions := make([]string, len(places))
 		for i, p := range places {
 			if regions[i] = "west"; p[0] >= 127.1 {
@@ -56,24 +56,24 @@ func TestRelocate(t *testing.T) {
 		}
 		return regions, nil
 	}
-	asked := 0
+	calls := 0
 	first, err := n.Relocate(t.Context(), func(ctx context.Context, places [][2]float64) ([]string, error) {
-		if asked++; asked == 2 { // as if the process ended here
+		if calls++; calls == 2 { // as if the process ended here
 			return nil, errors.New("away")
 		}
-		return east(ctx, places)
+		return newBorders(ctx, places)
 	}, false)
 	if err == nil || first != 500-2 {
 		t.Errorf("cut short: moved %d, want 498; %v", first, err)
 	}
-	if moved, err := n.Relocate(t.Context(), east, false); first+moved != count-50-2 || err != nil {
+	if moved, err := n.Relocate(t.Context(), newBorders, false); first+moved != count-50-2 || err != nil {
 		t.Errorf("moved %d, then %d, want %d; %v", first, moved, count-50-2, err)
 	}
-	if moved, err := n.Relocate(t.Context(), east, true); moved != 0 || err != nil {
+	if moved, err := n.Relocate(t.Context(), newBorders, true); moved != 0 || err != nil {
 		t.Errorf("again: moved %d, %v", moved, err)
 	}
 	for range 2 {
-		if east, west, old := in(t, n, "east"), in(t, n, "west"), in(t, n, "old"); east != count-1000-2 || west != 950 || old != 50+2 {
+		if east, west, old := countInRegions(t, n, "east"), countInRegions(t, n, "west"), countInRegions(t, n, "old"); east != count-1000-2 || west != 950 || old != 50+2 {
 			t.Errorf("east %d, west %d, old %d; want 298, 950, 52", east, west, old)
 		}
 		if d, err := n.Document(t.Context(), fmt.Sprint("d", count-1)); err != nil || d.Title != "팔렸어요" || d.Region != "old" {

@@ -11,8 +11,8 @@ import (
 	"dongne/search/node"
 )
 
-// TestOtherStore: a node rejects a STORE that its directory does not belong to, and loses nothing.
-func TestOtherStore(t *testing.T) {
+// TestOpenRejectsDifferentStore: a node rejects a STORE that its directory does not belong to, and loses nothing.
+func TestOpenRejectsDifferentStore(t *testing.T) {
 	t.Parallel()
 	files := node.Config{Dir: t.TempDir(), Shards: 3}
 	etcd := node.Config{Dir: t.TempDir(), Shards: 3, Store: startEtcd(t)}
@@ -32,36 +32,36 @@ func TestOtherStore(t *testing.T) {
 	}
 }
 
-// once says when a line with some words comes into a log.
-type once struct {
-	words string
-	said  chan struct{}
+// logWatcher says when a line with some words comes into a log.
+type logWatcher struct {
+	text string
+	seen chan struct{}
 }
 
-// listenFor returns a once for some words, and the logger that it watches.
-func listenFor(words string) (*once, *slog.Logger) {
-	o := &once{words, make(chan struct{}, 1)}
+// watchLog returns a once for some words, and the logger that it watches.
+func watchLog(text string) (*logWatcher, *slog.Logger) {
+	o := &logWatcher{text, make(chan struct{}, 1)}
 	return o, slog.New(slog.NewTextHandler(o, nil))
 }
 
-func (o *once) Write(p []byte) (int, error) {
-	if strings.Contains(string(p), o.words) {
-		wait.Wake(o.said)
+func (o *logWatcher) Write(p []byte) (int, error) {
+	if strings.Contains(string(p), o.text) {
+		wait.Wake(o.seen)
 	}
 	return len(p), nil
 }
 
-// TestEmptyDisk: a node without a disk of its own has all documents, also where it goes on from the snapshot of another.
-func TestEmptyDisk(t *testing.T) {
+// TestNodeWithEmptyDiskRebuildsFromStore: a node without a disk of its own has all documents, also where it goes on from the snapshot of another.
+func TestNodeWithEmptyDiskRebuildsFromStore(t *testing.T) {
 	t.Parallel()
-	shared, logger := listenFor("snapshot shared")
+	shared, logger := watchLog("snapshot shared")
 	config := node.Config{Dir: t.TempDir(), Shards: 3, Store: startEtcd(t), Logger: logger}
 	m := newModel(1, regions(10))
 	for i := range 2 {
 		n := open(t, config)
 		m.writeTimes(t, n, 20)
 		if i > 0 { // it has the snapshot with which the one before ended
-			testwait.Receive(t, "the shared snapshot", shared.said)
+			testwait.Receive(t, "the shared snapshot", shared.seen)
 		}
 		testcheck.NoError(t, n.Close())
 	}

@@ -26,15 +26,15 @@ import (
 // Search searches the listings as of one log position. It queries one replica of each shard that
 // may have matches, and reports the shards that did not respond.
 func (n *Node) Search(ctx context.Context, s Search) (Found, error) {
-	if err := n.failed(); err != nil {
+	if err := n.fatalError(); err != nil {
 		return Found{}, err
 	}
-	ctx, cancel := n.within(ctx, answerMax)
+	ctx, cancel := n.withTimeout(ctx, searchTimeout)
 	defer cancel()
 	s.Limit = max(s.Limit, 1)
-	q := &question{Q: s.Q, Match: s.Match, Filter: s.Filter, Regions: s.Regions, Near: s.Near, Sort: s.Sort, Limit: s.Limit + 1,
+	q := &shardRequest{Q: s.Q, Match: s.Match, Filter: s.Filter, Regions: s.Regions, Near: s.Near, Sort: s.Sort, Limit: s.Limit + 1,
 		Count: s.Count, Facets: s.Facets}
-	if err := n.begun(ctx, &s, q); err != nil {
+	if err := n.setStart(ctx, &s, q); err != nil {
 		return Found{}, err
 	}
 	typed, err := query.Parse(s.Q, text.Whole) // the fastest mode, which has the same errors
@@ -60,38 +60,38 @@ func (n *Node) Search(ctx context.Context, s Search) (Found, error) {
 	if err != nil {
 		return Found{}, err
 	}
-	return FillPage(&s, results, func(a searched) (Found, error) { return n.finish(ctx, &s, a) })
+	return FillPage(&s, results, func(a queryResult) (Found, error) { return n.finishPage(ctx, &s, a) })
 }
 
-// finish returns a page of results. It fails if too few shards responded.
-func (n *Node) finish(ctx context.Context, s *Search, a searched) (_ Found, err error) {
-	q, f, spots, coverage := a.question, a.findings, a.spots, a.coverage
-	if len(f.Missing) < len(spots) {
+// finishPage returns a page of results. It fails if too few shards responded.
+func (n *Node) finishPage(ctx context.Context, s *Search, a queryResult) (_ Found, err error) {
+	q, f, targets, coverage := a.request, a.result, a.targets, a.coverage
+	if len(f.Missing) < len(targets) {
 		f.Hits = f.Hits[:min(len(f.Hits), s.Limit+1)]
-		if f, err = n.offered(ctx, q, f, spots); err != nil {
+		if f, err = n.resolveGroups(ctx, q, f, targets); err != nil {
 			return Found{}, err
 		}
 	}
-	if f.Busy && len(f.Missing) == len(spots) {
+	if f.Busy && len(f.Missing) == len(targets) {
 		return Found{}, ErrBusy
 	}
-	n.cover(&coverage, spots, f.Missing, ctx.Err() != nil)
+	n.fillCoverage(&coverage, targets, f.Missing, ctx.Err() != nil)
 	stuck := s.Cursor != "" && len(f.Hits) == 0 // otherwise Next would return empty pages while a shard is down
 	if !coverage.Complete && (coverage.Answered == 0 || stuck || s.RequireComplete) {
 		return Found{}, fmt.Errorf("%w: %d of %d responded", ErrIncomplete, coverage.Answered, coverage.ShardsTotal)
 	}
-	return n.show(s, q, f, coverage), nil
+	return n.buildPage(s, q, f, coverage), nil
 }
 
 // Document returns the current version of a listing, or ErrUnknown. It sees all writes that this
 // node has acknowledged, regardless of their shard.
 func (n *Node) Document(ctx context.Context, id string) (segment.Document, error) {
-	ctx, cancel := n.within(ctx, answerMax)
+	ctx, cancel := n.withTimeout(ctx, searchTimeout)
 	defer cancel()
-	spots, _ := n.where(&Search{})
+	targets, _ := n.targetShards(&Search{})
 	for position := n.position.Load(); ; {
-		f, err := n.spread(ctx, &question{ID: id, At: position, Limit: 1, query: &query.Query{}}, spots, nil)
-		err = errors.Join(err, n.failed())
+		f, err := n.fanOut(ctx, &shardRequest{ID: id, At: position, Limit: 1, query: &query.Query{}}, targets, nil)
+		err = errors.Join(err, n.fatalError())
 		switch {
 		case err != nil:
 			return segment.Document{}, err
@@ -99,16 +99,16 @@ func (n *Node) Document(ctx context.Context, id string) (segment.Document, error
 			return f.Hits[0].Document, nil
 		case len(f.Missing) > 0:
 			return segment.Document{}, fmt.Errorf("%w: %d of %d responded",
-				ErrIncomplete, len(spots)-len(f.Missing), len(spots))
-		case f.Left <= position:
+				ErrIncomplete, len(targets)-len(f.Missing), len(targets))
+		case f.LeftAt <= position:
 			return segment.Document{}, ErrUnknown
 		}
-		position = f.Left // it may have moved to a shard that had not yet applied the move
+		position = f.LeftAt // it may have moved to a shard that had not yet applied the move
 	}
 }
 
-// begun sets where a request starts: after its cursor, or at the first hit of a recent position.
-func (n *Node) begun(ctx context.Context, s *Search, q *question) (err error) {
+// setStart sets where a request starts: after its cursor, or at the first hit of a recent position.
+func (n *Node) setStart(ctx context.Context, s *Search, q *shardRequest) (err error) {
 	c := cursor{First: true}
 	if s.Cursor != "" {
 		c, err = n.readCursor(s)
@@ -116,7 +116,7 @@ func (n *Node) begun(ctx context.Context, s *Search, q *question) (err error) {
 	switch {
 	case err != nil:
 	case c.First:
-		q.At, err = n.view(ctx, s.MinPosition)
+		q.At, err = n.choosePosition(ctx, s.MinPosition)
 	case c.At < n.earliest.Load():
 		err = ErrForgotten
 	default:
@@ -126,14 +126,14 @@ func (n *Node) begun(ctx context.Context, s *Search, q *question) (err error) {
 	return err
 }
 
-// show converts the results of the shards to a page.
-func (n *Node) show(s *Search, q *question, f *findings, coverage Coverage) Found {
+// buildPage converts the results of the shards to a page.
+func (n *Node) buildPage(s *Search, q *shardRequest, f *shardResult, coverage Coverage) Found {
 	found := Found{Items: []Item{}, Total: -1, Facets: f.Facets, Coverage: coverage, Corrected: q.reading.Corrected && len(f.Hits) > 0, Places: q.reading.Places}
 	if s.Count {
 		found.Total = f.Total
 	}
 	if len(f.Hits) > s.Limit || !coverage.Complete { // the shards that did not respond may have more
-		next := cursor{First: true, Search: s.print()}
+		next := cursor{First: true, Search: s.fingerprint()}
 		f.Hits = f.Hits[:min(len(f.Hits), s.Limit)]
 		after := segment.Key{Value: math.MinInt64} // before the first guess
 		if len(f.Hits) > 0 {
@@ -155,7 +155,7 @@ func (n *Node) show(s *Search, q *question, f *findings, coverage Coverage) Foun
 	lacks := interpret.Query{Match: q.Match, Reading: q.reading}.CompileLacks()
 	for _, h := range f.Hits {
 		item := NewItem(h.Document, s, q.query)
-		item.Lacks, item.MoreBySeller = lacks(&h.Document), f.Others[h.CollapseKey].Count
+		item.Lacks, item.MoreBySeller = lacks(&h.Document), f.GroupMatches[h.CollapseKey].Count
 		item.Guess = q.reading.Guess
 		if q.Sort == segment.Relevance {
 			item.Score = float64(-h.Value) / rank.Unit
@@ -171,19 +171,19 @@ func (n *Node) show(s *Search, q *question, f *findings, coverage Coverage) Foun
 }
 
 const (
-	boxKmMax    = 300  // the largest radius for which the Earth is treated as flat
+	maxFlatKm   = 300  // the largest radius for which the Earth is treated as flat
 	boxSlack    = 1.01 // covers the error of that approximation
 	kmPerDegree = 111  // a lower bound for one degree of latitude
 )
 
-// where returns the shards that may have matches.
-func (n *Node) where(s *Search) ([]spot, Coverage) {
+// targetShards returns the shards that may have matches.
+func (n *Node) targetShards(s *Search) ([]shardTarget, Coverage) {
 	t, regions := n.activeTable(), s.Regions
-	if s.Near != nil && s.Near.Km <= boxKmMax && regions == nil {
+	if s.Near != nil && s.Near.Km <= maxFlatKm && regions == nil {
 		regions = []string{}
 		n.log.Read(func() {
 			for _, e := range n.state.Extents {
-				if e.near(s.Near) {
+				if e.overlaps(s.Near) {
 					regions = append(regions, e.Region)
 				}
 			}
@@ -193,36 +193,36 @@ func (n *Node) where(s *Search) ([]spot, Coverage) {
 	for _, r := range regions {
 		needed[t.Table.Shard(r)] = true
 	}
-	var spots []spot
+	var targets []shardTarget
 	for i, key := range t.keys {
 		if needed[i] || regions == nil {
-			spots = append(spots, spot{key, t.Table.Shards[i].Nodes})
+			targets = append(targets, shardTarget{key, t.Table.Shards[i].Nodes})
 		}
 	}
-	return spots, Coverage{Regions: len(regions), ShardsTotal: len(spots), Table: t.Table.Version}
+	return targets, Coverage{Regions: len(regions), ShardsTotal: len(targets), Table: t.Table.Version}
 }
 
-// near reports whether the box and the circle may overlap.
-func (e *extent) near(p *segment.Near) bool {
+// overlaps reports whether the box and the circle may overlap.
+func (e *extent) overlaps(p *segment.Near) bool {
 	km := p.Km * boxSlack
-	if high := km / kmPerDegree; e.South > p.Lat+high || e.North < p.Lat-high { // a cheap test that excludes most boxes
+	if latDegrees := km / kmPerDegree; e.South > p.Lat+latDegrees || e.North < p.Lat-latDegrees { // a cheap test that excludes most boxes
 		return false
 	}
 	return segment.Distance(p.Lon, p.Lat, min(max(p.Lon, e.West), e.East), min(max(p.Lat, e.South), e.North)) <= km
 }
 
-// cover records in c how many shards and listings were searched.
-func (n *Node) cover(c *Coverage, spots []spot, missing []string, late bool) {
+// fillCoverage records in c how many shards and listings were searched.
+func (n *Node) fillCoverage(c *Coverage, targets []shardTarget, missing []string, timedOut bool) {
 	c.Answered = c.ShardsTotal - len(missing)
 	c.Complete = len(missing) == 0
-	if late {
+	if timedOut {
 		c.TimedOut = len(missing)
 	} else {
 		c.Failed = len(missing)
 	}
 	c.DocShare = 1
 	if !c.Complete {
-		c.DocShare = n.words.share(keysOf(spots), missing)
+		c.DocShare = n.words.searchedShare(keysOf(targets), missing)
 	}
 }
 
@@ -236,18 +236,18 @@ type cursor struct {
 	Repeats bool   `json:",omitempty"` // see question
 	Search  digest // identifies the search parameters
 	interpret.Reading
-	released
+	legacyCursor
 }
 
-// released has the fields that only the first release wrote to cursors. Similar has the indexes of
+// legacyCursor has the fields that only the first release wrote to cursors. Similar has the indexes of
 // the patterns that also match similar words.
-type released struct {
+type legacyCursor struct {
 	Similar []int `json:",omitempty"`
 	Exact   bool  `json:",omitempty"`
 }
 
-// convert rewrites a cursor of the first release in the current form.
-func (c *cursor) convert(s *Search) error {
+// upgradeLegacy rewrites a cursor of the first release in the current form.
+func (c *cursor) upgradeLegacy(s *Search) error {
 	if len(c.Similar) == 0 {
 		return nil
 	}
@@ -266,8 +266,8 @@ func (c *cursor) convert(s *Search) error {
 	return nil
 }
 
-// print returns a digest of the parameters that determine the hits and their order.
-func (s *Search) print() digest {
+// fingerprint returns a digest of the parameters that determine the hits and their order.
+func (s *Search) fingerprint() digest {
 	c := *s
 	c.Limit, c.Cursor, c.MinPosition, c.Highlight, c.Explain, c.Count, c.RequireComplete, c.Facets = 0, "", "", false, false, false, false, nil
 	data, _ := json.Marshal(&c) // fails only for NaN and infinity, which match nothing
@@ -276,7 +276,7 @@ func (s *Search) print() digest {
 }
 
 func (n *Node) signCursor(data []byte) []byte {
-	mac := hmac.New(sha256.New, n.key("cursor"))
+	mac := hmac.New(sha256.New, n.deriveKey("cursor"))
 	mac.Write(data)
 	return mac.Sum(nil)[:16]
 }
@@ -289,31 +289,31 @@ func (n *Node) writeCursor(c *cursor) string {
 func (n *Node) readCursor(s *Search) (c cursor, err error) {
 	data, err := base64.RawURLEncoding.Strict().DecodeString(s.Cursor)
 	if err != nil || len(data) < 16 || !hmac.Equal(data[:16], n.signCursor(data[16:])) ||
-		json.Unmarshal(data[16:], &c) != nil || c.Search != s.print() {
+		json.Unmarshal(data[16:], &c) != nil || c.Search != s.fingerprint() {
 		return cursor{}, ErrCursor
 	}
-	return c, c.convert(s)
+	return c, c.upgradeLegacy(s)
 }
 
-// views chooses the log positions that searches read. Each new position creates a small segment
+// viewThrottle chooses the log positions that searches read. Each new position creates a small segment
 // from the recent writes, so new positions are limited to 20 per second, with a burst of 20.
-type views struct {
-	mu   sync.Mutex
-	at   uint64
-	made limit.Bucket
+type viewThrottle struct {
+	mu      sync.Mutex
+	current uint64
+	budget  limit.Bucket
 }
 
 var viewRate = limit.Rate{Interval: time.Second / 20, Burst: 20}
 
-// view returns the position for a new search. It is not before least, which a write returned.
-func (n *Node) view(ctx context.Context, least string) (uint64, error) {
+// choosePosition returns the position for a new search. It is not before least, which a write returned.
+func (n *Node) choosePosition(ctx context.Context, minPosition string) (uint64, error) {
 	want := uint64(0)
-	if least != "" {
+	if minPosition != "" {
 		var err error
-		if want, err = strconv.ParseUint(least, 36, 64); err != nil || !n.log.Shared() && want > n.position.Load() {
-			return 0, fmt.Errorf("%w: %.20q", ErrPosition, least)
+		if want, err = strconv.ParseUint(minPosition, 36, 64); err != nil || !n.log.Shared() && want > n.position.Load() {
+			return 0, fmt.Errorf("%w: %.20q", ErrPosition, minPosition)
 		}
-		if err := n.reach(ctx, want); err != nil {
+		if err := n.awaitPosition(ctx, want); err != nil {
 			return 0, fmt.Errorf("%w: this node has not reached min_position yet", ErrIncomplete)
 		}
 	}
@@ -321,14 +321,14 @@ func (n *Node) view(ctx context.Context, least string) (uint64, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	position := n.position.Load()
-	if position == v.at {
+	if position == v.current {
 		return position, nil
 	}
-	allowed := v.made.Take(viewRate, n.config.Now())
-	if allowed || v.at < want {
-		v.at = position
+	allowed := v.budget.Take(viewRate, n.config.Now())
+	if allowed || v.current < want {
+		v.current = position
 	}
-	return v.at, nil
+	return v.current, nil
 }
 
 // Shards returns the shard tables and the state of each shard.
@@ -342,18 +342,18 @@ func (n *Node) Shards(context.Context) (Shards, error) {
 		}
 	})
 	s := Shards{t.Table, make([]Shard, len(t.keys)), states}
-	all := n.words.documents()
+	totalDocuments := n.words.documents()
 	for i, key := range t.keys {
-		one := &s.Shards[i]
-		one.State, one.Documents = "elsewhere", n.words.documentsOf(key)
-		if all > 0 {
-			one.Load = float64(one.Documents) * float64(len(t.keys)) / float64(all)
+		status := &s.Shards[i]
+		status.State, status.Documents = "elsewhere", n.words.documentsOf(key)
+		if totalDocuments > 0 {
+			status.Load = float64(status.Documents) * float64(len(t.keys)) / float64(totalDocuments)
 		}
-		if h := n.use(key); h != nil {
-			one.State, one.Bytes, one.Searches = "live", h.index.Stats().DiskBytes, h.searches.Load()
-			h.using.RUnlock()
+		if h := n.acquireShard(key); h != nil {
+			status.State, status.Bytes, status.Searches = "live", h.index.Stats().DiskBytes, h.searches.Load()
+			h.indexMu.RUnlock()
 		} else if slices.Contains(t.Table.Shards[i].Nodes, n.config.Name) {
-			one.State = "building"
+			status.State = "building"
 		}
 	}
 	return s, nil

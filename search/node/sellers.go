@@ -9,15 +9,15 @@ const (
 // hasPlaceholderSeller reports whether nearly all listings in this node's shards have the same
 // seller. Such a value, for example "private", does not identify anyone, so listings with the same
 // title are not duplicates.
-func (n *Node) hasPlaceholderSeller(spots []spot) bool {
+func (n *Node) hasPlaceholderSeller(targets []shardTarget) bool {
 	counts, total := map[string]int{}, 0
-	for _, s := range spots {
-		h := n.use(s.key)
+	for _, s := range targets {
+		h := n.acquireShard(s.key)
 		if h == nil {
 			continue
 		}
 		total += h.index.CountMainSellers(counts)
-		h.using.RUnlock()
+		h.indexMu.RUnlock()
 	}
 	for _, count := range counts {
 		if count >= minPlaceholderListings && 100*count >= placeholderPercent*total {

@@ -13,7 +13,7 @@ import (
 // only as long as it is not the value of nearly all listings.
 func TestPlaceholderSeller(t *testing.T) {
 	t.Parallel()
-	n := start(t, node.Config{Shards: 4})
+	n := startNode(t, node.Config{Shards: 4})
 	add := func(count int, title, seller string) {
 		var documents []segment.Document
 		for i := range count {

@@ -22,29 +22,29 @@ import (
 
 // model is what a collection has to hold.
 type model struct {
-	luck     *rand.Rand
-	regions  []shard.Region
-	where    map[string]string // ID → region
-	position string
+	rng        *rand.Rand
+	regions    []shard.Region
+	regionByID map[string]string // ID → region
+	position   string
 }
 
 func newModel(seed uint64, regions []shard.Region) *model {
-	return &model{luck: rand.New(rand.NewPCG(seed, 0)), regions: regions, where: map[string]string{}}
+	return &model{rng: rand.New(rand.NewPCG(seed, 0)), regions: regions, regionByID: map[string]string{}}
 }
 
 // write writes, moves and deletes some documents.
 func (m *model) write(t testing.TB, n *node.Node) {
 	t.Helper()
-	writes := make([]node.Write, 1+m.luck.IntN(20))
+	writes := make([]node.Write, 1+m.rng.IntN(20))
 	for i := range writes {
-		id := fmt.Sprint("d", m.luck.IntN(500))
+		id := fmt.Sprint("d", m.rng.IntN(500))
 		writes[i].ID = id
-		if m.luck.IntN(5) == 0 {
-			delete(m.where, id)
+		if m.rng.IntN(5) == 0 {
+			delete(m.regionByID, id)
 			continue
 		}
-		m.where[id] = m.regions[m.luck.IntN(len(m.regions))].ID
-		d := listing(id, m.where[id], "자전거 "+m.where[id])
+		m.regionByID[id] = m.regions[m.rng.IntN(len(m.regions))].ID
+		d := listing(id, m.regionByID[id], "자전거 "+m.regionByID[id])
 		writes[i].Document = &d
 	}
 	written, err := n.Write(t.Context(), "", writes)
@@ -62,10 +62,10 @@ func (m *model) writeTimes(t testing.TB, n *node.Node, times int) {
 // check compares all documents, and those of one region.
 func (m *model) check(t testing.TB, n *node.Node) {
 	t.Helper()
-	wantFound(t, n, node.Search{Q: "자전거", Limit: 500, MinPosition: m.position}, slices.Collect(maps.Keys(m.where)))
-	region := m.regions[m.luck.IntN(len(m.regions))].ID
+	wantFound(t, n, node.Search{Q: "자전거", Limit: 500, MinPosition: m.position}, slices.Collect(maps.Keys(m.regionByID)))
+	region := m.regions[m.rng.IntN(len(m.regions))].ID
 	var want []string
-	for id, r := range m.where {
+	for id, r := range m.regionByID {
 		if r == region {
 			want = append(want, id)
 		}
@@ -85,8 +85,8 @@ func during(t testing.TB, change func() error, work func()) {
 	testcheck.NoError(t, <-done)
 }
 
-// TestPlans goes from 4 shards to 8, 16 and back, while documents are written and searched: at no moment is one missing or there twice.
-func TestPlans(t *testing.T) {
+// TestReshardingLosesAndDuplicatesNothing goes from 4 shards to 8, 16 and back, while documents are written and searched: at no moment is one missing or there twice.
+func TestReshardingLosesAndDuplicatesNothing(t *testing.T) {
 	t.Parallel()
 	for _, seed := range testsize.Seeds(t, 1, 20) {
 		m := newModel(seed, regions(40))
@@ -111,8 +111,8 @@ func TestPlans(t *testing.T) {
 	}
 }
 
-// copyOf copies the files of a node that runs: what is left when the power fails.
-func copyOf(t testing.TB, dir string) string {
+// copyDir copies the files of a node that runs: what is left when the power fails.
+func copyDir(t testing.TB, dir string) string {
 	t.Helper()
 	to := t.TempDir()
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -125,31 +125,31 @@ func copyOf(t testing.TB, dir string) string {
 		} else if err != nil {
 			return err
 		}
-		there := filepath.Join(to, strings.TrimPrefix(path, dir))
-		os.MkdirAll(filepath.Dir(there), 0o755)
-		return os.WriteFile(there, data, 0o600)
+		target := filepath.Join(to, strings.TrimPrefix(path, dir))
+		os.MkdirAll(filepath.Dir(target), 0o755)
+		return os.WriteFile(target, data, 0o600)
 	})
 	testcheck.NoError(t, err)
 	return to
 }
 
-// TestCrash: whatever was acknowledged is there after a start from the files as they were at that moment, and from a start on damaged files
+// TestAcknowledgedWritesSurviveCrash: whatever was acknowledged is there after a start from the files as they were at that moment, and from a start on damaged files
 // once those are made anew.
-func TestCrash(t *testing.T) {
+func TestAcknowledgedWritesSurviveCrash(t *testing.T) {
 	t.Parallel()
 	m := newModel(1, regions(10))
 	dir := t.TempDir()
 	n := open(t, node.Config{Dir: dir, Shards: 3})
 	for round := range 6 {
 		m.writeTimes(t, n, 10)
-		after := copyOf(t, dir)
+		crashDir := copyDir(t, dir)
 		if round > 2 {
-			damage(t, after, m.luck)
+			corruptShards(t, crashDir, m.rng)
 		}
-		again := open(t, node.Config{Dir: after, Shards: 3})
-		whole(t, again)
-		m.check(t, again)
-		testcheck.NoError(t, again.Close())
+		restarted := open(t, node.Config{Dir: crashDir, Shards: 3})
+		awaitAllShards(t, restarted)
+		m.check(t, restarted)
+		testcheck.NoError(t, restarted.Close())
 		if round%2 == 0 { // with segments and a snapshot
 			n.Close()
 			n = open(t, node.Config{Dir: dir, Shards: 3})
@@ -158,8 +158,8 @@ func TestCrash(t *testing.T) {
 	n.Close()
 }
 
-// whole waits until every shard is there.
-func whole(t testing.TB, n *node.Node) {
+// awaitAllShards waits until every shard is there.
+func awaitAllShards(t testing.TB, n *node.Node) {
 	t.Helper()
 	testwait.Eventually(t, "every shard answers", func() bool {
 		_, err := n.Search(t.Context(), node.Search{RequireComplete: true})
@@ -167,8 +167,8 @@ func whole(t testing.TB, n *node.Node) {
 	})
 }
 
-// damage flips a byte in one file of each shard.
-func damage(t testing.TB, dir string, luck *rand.Rand) {
+// corruptShards flips a byte in one file of each shard.
+func corruptShards(t testing.TB, dir string, rng *rand.Rand) {
 	t.Helper()
 	files, _ := filepath.Glob(filepath.Join(dir, "shards", "*", "*"))
 	if len(files) == 0 {
@@ -176,16 +176,16 @@ func damage(t testing.TB, dir string, luck *rand.Rand) {
 	}
 	for _, file := range files {
 		data, err := os.ReadFile(file)
-		if err != nil || len(data) == 0 || luck.IntN(2) == 0 {
+		if err != nil || len(data) == 0 || rng.IntN(2) == 0 {
 			continue
 		}
-		data[luck.IntN(len(data))] ^= 1
+		data[rng.IntN(len(data))] ^= 1
 		testcheck.NoError(t, os.WriteFile(file, data, 0o600))
 	}
 }
 
-// TestDamage: a shard of which a document cannot be read is left out, the answer says so, and soon it is whole again.
-func TestDamage(t *testing.T) {
+// TestDamagedShardIsReportedAndRebuilt: a shard of which a document cannot be read is left out, the answer says so, and soon it is whole again.
+func TestDamagedShardIsReportedAndRebuilt(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	config := node.Config{Dir: dir, Shards: 2}
@@ -209,7 +209,7 @@ func TestDamage(t *testing.T) {
 	if c := f.Coverage; err != nil || c.Complete || c.Failed != 1 || c.Answered != 1 || f.Total == 0 || f.Total != int64(c.DocShare*200+.5) {
 		t.Errorf("with a damaged shard: %d found, coverage %+v, %v", f.Total, c, err)
 	}
-	whole(t, n)
+	awaitAllShards(t, n)
 	if f, err = n.Search(t.Context(), s); f.Total != 200 || err != nil {
 		t.Errorf("made anew: %d found, %v", f.Total, err)
 	}

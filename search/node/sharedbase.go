@@ -18,8 +18,8 @@ import (
 // into the store, for nodes whose shards lack slots that the log no longer has.
 
 const (
-	baseEvery = 20 * time.Minute // at most, also if the node that makes it ends or fails
-	slotBytes = 256              // that a slot has at least, as a rule
+	sharedCompactEvery = 20 * time.Minute // at most, also if the node that makes it ends or fails
+	assumedSlotBytes   = 256              // that a slot has at least, as a rule
 )
 
 // sharedBase is what the log says of its base.
@@ -32,41 +32,41 @@ type sharedBase struct {
 
 // baseChange says that a node begins to make a base, or has made one.
 type baseChange struct {
-	Began int64  `json:"began,omitempty"`
-	Slot  uint64 `json:"slot,omitempty"`
-	Bytes int64  `json:"bytes,omitempty"`
-	Took  int64  `json:"took,omitempty"` // bytes of the commands that are in it, and were not in the one before
+	Began        int64  `json:"began,omitempty"`
+	Slot         uint64 `json:"slot,omitempty"`
+	Bytes        int64  `json:"bytes,omitempty"`
+	CommandBytes int64  `json:"took,omitempty"` // bytes of the commands that are in it, and were not in the one before
 }
 
-func (s *sharedBase) change(c *baseChange) {
+func (s *sharedBase) applyChange(c *baseChange) {
 	if c.Began != 0 {
 		s.Began = c.Began
 	} else if c.Slot > s.Slot {
-		s.Slot, s.Bytes, s.Since = c.Slot, c.Bytes, max(0, s.Since-c.Took)
+		s.Slot, s.Bytes, s.Since = c.Slot, c.Bytes, max(0, s.Since-c.CommandBytes)
 	}
 }
 
-// guess fills in how much was written up to a slot, where a version of this program wrote that did not count.
-func (s *sharedBase) guess(slot uint64) {
+// estimateSince fills in how much was written up to a slot, where a version of this program wrote that did not count.
+func (s *sharedBase) estimateSince(slot uint64) {
 	if *s == (sharedBase{}) {
-		s.Since = int64(slot) * slotBytes
+		s.Since = int64(slot) * assumedSlotBytes
 	}
 }
 
 // due says whether it is time for another base.
-func (s *sharedBase) due(now time.Time, spare int64) bool {
-	return s.Since >= max(s.Bytes, spare) && now.Sub(time.Unix(0, s.Began)) >= baseEvery
+func (s *sharedBase) due(now time.Time, minBytes int64) bool {
+	return s.Since >= max(s.Bytes, minBytes) && now.Sub(time.Unix(0, s.Began)) >= sharedCompactEvery
 }
 
-// sharedPath is not that of a log in files, which the node may have had before.
-func (n *Node) sharedPath() string { return filepath.Join(n.config.Dir, "log", "base-shared") }
+// sharedBasePath is not that of a log in files, which the node may have had before.
+func (n *Node) sharedBasePath() string { return filepath.Join(n.config.Dir, "log", "base-shared") }
 
-// share makes the log that nodes share shorter, if it is time for that.
-func (n *Node) share(ctx context.Context, log store.Based) error {
-	spare := cmp.Or(n.config.spareBytes, spareBytes)
+// compactShared makes the log that nodes share shorter, if it is time for that.
+func (n *Node) compactShared(ctx context.Context, log store.Based) error {
+	minBytes := cmp.Or(n.config.minCompactBytes, minCompactBytes)
 	var s sharedBase
 	n.log.Read(func() { s = n.state.Base })
-	if !s.due(n.config.Now(), spare) {
+	if !s.due(n.config.Now(), minBytes) {
 		return nil
 	}
 	// A log that was moved from files has a base that none of its slots announces.
@@ -76,34 +76,34 @@ func (n *Node) share(ctx context.Context, log store.Based) error {
 			return err
 		}
 	}
-	slot, err := n.longAgo(ctx, n.base.Slot()+1, n.position.Load()>>slotBits)
+	slot, err := n.lastExpiredSlot(ctx, n.base.Slot()+1, n.position.Load()>>slotBits)
 	if err != nil || slot <= n.base.Slot() {
 		return err
 	}
-	mine := &baseChange{Began: n.config.Now().UnixNano()}
-	_, err = n.propose(ctx, &request{control: func(s *state) ([]*change, error) {
-		if !s.Base.due(n.config.Now(), spare) { // another was quicker
+	claim := &baseChange{Began: n.config.Now().UnixNano()}
+	_, err = n.propose(ctx, &proposal{control: func(s *state) ([]*change, error) {
+		if !s.Base.due(n.config.Now(), minBytes) { // another was quicker
 			return nil, nil
 		}
-		return []*change{{Base: mine}}, nil
+		return []*change{{Base: claim}}, nil
 	}})
 	n.log.Read(func() { s = n.state.Base })
-	if err != nil || s.Began != mine.Began {
+	if err != nil || s.Began != claim.Began {
 		return err
 	}
-	if err := n.shareBase(ctx, log, slot); err != nil && !errors.Is(err, errLater) {
+	if err := n.publishBase(ctx, log, slot); err != nil && !errors.Is(err, errPostponed) {
 		return fmt.Errorf("search: compact the shared log up to slot %d: %w", slot, err)
 	}
 	return nil
 }
 
-// shareBase makes a base of the one before and the slots behind it up to one, and tells all nodes.
-func (n *Node) shareBase(ctx context.Context, log store.Based, slot uint64) error {
-	f, took, err := n.newBase(ctx, n.sharedPath(), slot)
+// publishBase makes a base of the one before and the slots behind it up to one, and tells all nodes.
+func (n *Node) publishBase(ctx context.Context, log store.Based, slot uint64) error {
+	f, commandBytes, err := n.newBase(ctx, n.sharedBasePath(), slot)
 	if err != nil {
 		return err
 	}
-	before := n.base.Slot()
+	previousSlot := n.base.Slot()
 	n.base.Close()
 	n.base = f
 	if _, err := n.log.Snapshot(ctx); err != nil {
@@ -112,16 +112,16 @@ func (n *Node) shareBase(ctx context.Context, log store.Based, slot uint64) erro
 	if err := log.ShareBase(ctx, n.config.Logger, slot, f, f.Bytes()); err != nil {
 		return err
 	}
-	n.config.Logger.Info("log compacted", "slots", slot-before, "slot", slot, "bytes", took, "left", f.Bytes())
-	return n.proposeChange(ctx, &change{Base: &baseChange{Slot: slot, Bytes: f.Bytes(), Took: took}})
+	n.config.Logger.Info("log compacted", "slots", slot-previousSlot, "slot", slot, "bytes", commandBytes, "left", f.Bytes())
+	return n.proposeChange(ctx, &change{Base: &baseChange{Slot: slot, Bytes: f.Bytes(), CommandBytes: commandBytes}})
 }
 
 // fetchBase takes the newest base from the store, in place of the one that this node has.
 func (n *Node) fetchBase(ctx context.Context, log store.Based) error {
-	if err := log.FetchBase(ctx, n.sharedPath()); err != nil {
+	if err := log.FetchBase(ctx, n.sharedBasePath()); err != nil {
 		return fmt.Errorf("fetch the base of the log: %w", err)
 	}
-	f, err := base.Open(n.sharedPath())
+	f, err := base.Open(n.sharedBasePath())
 	if err != nil {
 		return err
 	}
@@ -130,8 +130,8 @@ func (n *Node) fetchBase(ctx context.Context, log store.Based) error {
 	return nil
 }
 
-// beginAnew lets shards begin with the newest base, since the log no longer has a slot that they lack.
-func (n *Node) beginAnew(ctx context.Context, slot uint64) error {
+// restartFromBase lets shards begin with the newest base, since the log no longer has a slot that they lack.
+func (n *Node) restartFromBase(ctx context.Context, slot uint64) error {
 	log, ok := n.engine.(store.Based)
 	if !ok {
 		return sharedlog.ErrTrimmed
@@ -145,9 +145,9 @@ func (n *Node) beginAnew(ctx context.Context, slot uint64) error {
 	if err := n.log.Fresh(ctx); err != nil { // then this node has what the base has
 		return err
 	}
-	n.earliest.Store(max(n.earliest.Load(), after(n.base.Slot())))
-	n.feeding.Lock()
-	defer n.feeding.Unlock()
+	n.earliest.Store(max(n.earliest.Load(), endOfSlot(n.base.Slot())))
+	n.feedMu.Lock()
+	defer n.feedMu.Unlock()
 	for _, h := range n.shards() {
 		if h.slot > 0 && h.slot < n.base.Slot() {
 			h.damaged.Store(true)
@@ -158,10 +158,10 @@ func (n *Node) beginAnew(ctx context.Context, slot uint64) error {
 	return nil
 }
 
-// forgetShared removes the base of another run: the store may have been restored from a backup since.
-func (n *Node) forgetShared() error {
+// removeSharedBaseCopy removes the base of another run: the store may have been restored from a backup since.
+func (n *Node) removeSharedBaseCopy() error {
 	n.base = &base.File{}
-	if err := os.Remove(n.sharedPath()); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := os.Remove(n.sharedBasePath()); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	return nil

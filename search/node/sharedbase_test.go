@@ -13,42 +13,42 @@ import (
 )
 
 // clock is the present, and as much time as has passed in a test.
-type clock struct{ passed atomic.Int64 }
+type clock struct{ offset atomic.Int64 }
 
-func (c *clock) now() time.Time          { return time.Now().Add(time.Duration(c.passed.Load())) }
-func (c *clock) pass(more time.Duration) { c.passed.Add(int64(more)) }
+func (c *clock) now() time.Time             { return time.Now().Add(time.Duration(c.offset.Load())) }
+func (c *clock) advance(more time.Duration) { c.offset.Add(int64(more)) }
 
-// soon says whether something is said before another minute has passed.
-func (c *clock) soon(o *once) bool {
+// pollOrAdvance says whether something is said before another minute has passed.
+func (c *clock) pollOrAdvance(o *logWatcher) bool {
 	select {
-	case <-o.said:
+	case <-o.seen:
 		return true
 	case <-time.After(10 * time.Millisecond):
-		c.pass(time.Minute)
+		c.advance(time.Minute)
 		return false
 	}
 }
 
-func (c *clock) await(o *once) {
-	for !c.soon(o) {
+func (c *clock) await(o *logWatcher) {
+	for !c.pollOrAdvance(o) {
 	}
 }
 
-// TestSharedBase: a log that nodes share loses its beginning, and nothing else is lost: neither on a node with an empty disk, nor on one that was
+// TestSharedCompactionLosesNoListings: a log that nodes share loses its beginning, and nothing else is lost: neither on a node with an empty disk, nor on one that was
 // away for longer than the log goes back.
-func TestSharedBase(t *testing.T) {
+func TestSharedCompactionLosesNoListings(t *testing.T) {
 	t.Parallel()
 	var now clock
-	compacted, logger := listenFor("log compacted")
-	config := node.Config{Dir: t.TempDir(), Shards: 3, Store: startEtcd(t), Now: now.now, Logger: logger}.Spare(1)
+	compacted, logger := watchLog("log compacted")
+	config := node.Config{Dir: t.TempDir(), Shards: 3, Store: startEtcd(t), Now: now.now, Logger: logger}.WithMinCompactBytes(1)
 	m := newModel(1, regions(10))
 	n := open(t, config)
 	testcheck.NoError(t, n.SetRegions(t.Context(), m.regions))
 	var disks []string
 	for range 4 {
 		m.writeTimes(t, n, 50)
-		disks = append(disks, copyOf(t, config.Dir))
-		now.pass(21 * time.Minute)
+		disks = append(disks, copyDir(t, config.Dir))
+		now.advance(21 * time.Minute)
 		m.write(t, n)
 		now.await(compacted)
 	}
@@ -70,13 +70,13 @@ func TestSharedBase(t *testing.T) {
 func TestBaseMovedFromFiles(t *testing.T) {
 	t.Parallel()
 	var now clock
-	compacted, logger := listenFor("log compacted")
-	config := node.Config{Dir: t.TempDir(), Shards: 3, Now: now.now, Logger: logger}.Spare(1)
+	compacted, logger := watchLog("log compacted")
+	config := node.Config{Dir: t.TempDir(), Shards: 3, Now: now.now, Logger: logger}.WithMinCompactBytes(1)
 	m := newModel(1, regions(10))
 	n := open(t, config)
 	testcheck.NoError(t, n.SetRegions(t.Context(), m.regions))
 	m.writeTimes(t, n, 20)
-	now.pass(21 * time.Minute)
+	now.advance(21 * time.Minute)
 	m.write(t, n)
 	testcheck.NoError(t, n.Close())
 	n = open(t, config)
@@ -98,7 +98,7 @@ func TestBaseMovedFromFiles(t *testing.T) {
 	n = open(t, config) // it has its indexes, so only the compaction needs the base
 	for range 2 {
 		m.writeTimes(t, n, 10)
-		now.pass(21 * time.Minute)
+		now.advance(21 * time.Minute)
 		m.write(t, n)
 		now.await(compacted)
 	}
@@ -108,9 +108,9 @@ func TestBaseMovedFromFiles(t *testing.T) {
 }
 
 // moveToStore does what the command move does with the files of search.
-func moveToStore(t *testing.T, dir, where string) {
+func moveToStore(t *testing.T, dir, storeURL string) {
 	t.Helper()
-	m, err := store.PlanMove(t.Context(), "file", where, dir, "search", nil)
+	m, err := store.PlanMove(t.Context(), "file", storeURL, dir, "search", nil)
 	testcheck.NoError(t, err)
 	defer m.Close()
 	testcheck.NoError(t, m.Begin(t.Context()))
@@ -120,9 +120,9 @@ func moveToStore(t *testing.T, dir, where string) {
 }
 
 // firstSlot returns where a shared log begins.
-func firstSlot(t *testing.T, where string) uint64 {
+func firstSlot(t *testing.T, storeURL string) uint64 {
 	t.Helper()
-	s, err := store.Open(where, t.TempDir(), "search")
+	s, err := store.Open(storeURL, t.TempDir(), "search")
 	testcheck.NoError(t, err)
 	log, _, err := s.Log(t.Context(), "log")
 	testcheck.NoError(t, err)
@@ -137,12 +137,12 @@ func firstSlot(t *testing.T, where string) uint64 {
 }
 
 // An etcd that an older version has filled is compacted soon, and not only when as much was written again.
-func TestSharedBaseOfOldLog(t *testing.T) {
+func TestOldSnapshotGetsEstimatedLogSize(t *testing.T) {
 	for snapshot, want := range map[string]int64{
 		`{"Slot":1000000,"Keys":""}`: 256_000_000,
 		`{"Slot":1000000,"Keys":"","Base":{"Slot":999999,"Bytes":5,"Since":7,"Began":0}}`: 7,
 	} {
-		if got, err := node.Since([]byte(snapshot)); got != want || err != nil {
+		if got, err := node.BytesSinceBase([]byte(snapshot)); got != want || err != nil {
 			t.Errorf("%s: %d bytes, want %d; %v", snapshot, got, want, err)
 		}
 	}

@@ -33,9 +33,9 @@ const (
 
 // These constants limit the size of the state.
 const (
-	keysMax        = 100_000
-	plansMax       = 16
-	changeBytesMax = 64 << 20 // after decompression
+	maxIdempotencyKeys = 100_000
+	maxPlans           = 16
+	maxChangeBytes     = 64 << 20 // after decompression
 )
 
 // change is a command that modifies the state. It does only one of these things.
@@ -52,13 +52,13 @@ type change struct {
 }
 
 func (c *change) encode() []byte {
-	var packed bytes.Buffer
-	packed.WriteByte(changeCommand)
-	w := gzip.NewWriter(&packed)
+	var compressed bytes.Buffer
+	compressed.WriteByte(changeCommand)
+	w := gzip.NewWriter(&compressed)
 	if err := errors.Join(json.NewEncoder(w).Encode(c), w.Close()); err != nil {
 		panic("search: cannot encode a change as JSON: " + err.Error())
 	}
-	return packed.Bytes()
+	return compressed.Bytes()
 }
 
 func decodeChange(data []byte) (*change, error) {
@@ -67,7 +67,7 @@ func decodeChange(data []byte) (*change, error) {
 		return nil, err
 	}
 	c := &change{}
-	return c, json.NewDecoder(io.LimitReader(r, changeBytesMax)).Decode(c)
+	return c, json.NewDecoder(io.LimitReader(r, maxChangeBytes)).Decode(c)
 }
 
 // States of a table.
@@ -97,16 +97,16 @@ type state struct {
 	Tables  []*table      // ordered by version; at most one is preparing, and at most one is active
 	Before  *shard.Table  // the previously active table
 	Version uint64        // the highest table version so far
-	Keys    keys
+	Keys    idempotencyKeys
 	Base    sharedBase
 
 	Synonyms [][]string `json:",omitempty"` // the custom groups
 
-	clock    sharedlog.Clock
-	centres  map[string]*shard.Region // by ID
-	places   interpret.Places
-	extents  map[string]*extent // by region
-	synonyms interpret.Synonyms // Synonyms and the built-in groups
+	clock       sharedlog.Clock
+	regionsByID map[string]*shard.Region // by ID
+	places      interpret.Places
+	extents     map[string]*extent // by region
+	synonyms    interpret.Synonyms // Synonyms and the built-in groups
 }
 
 // extent is the bounding box, in degrees, of all locations that a region's listings ever had.
@@ -116,7 +116,7 @@ type extent struct {
 }
 
 func newState() *state {
-	return &state{extents: map[string]*extent{}, Keys: keys{by: map[digest]keyUse{}}, synonyms: interpret.NewSynonyms(nil)}
+	return &state{extents: map[string]*extent{}, Keys: idempotencyKeys{uses: map[digest]keyUse{}}, synonyms: interpret.NewSynonyms(nil)}
 }
 
 // apply applies the commands of a slot. It fails at the first one that it cannot decode.
@@ -140,11 +140,11 @@ func (s *state) applyCommand(b *sharedlog.Batch, command []byte) error {
 	s.Base.Since += int64(len(command))
 	switch body := command[1:]; command[0] {
 	case documentCommand:
-		p, err := placeOf(body)
+		p, err := decodeHeader(body)
 		if err != nil {
 			return err
 		}
-		s.extend(p)
+		s.extendRegion(p)
 	case deleteCommand:
 	case keyCommand:
 		if len(body) != 2*len(digest{}) {
@@ -156,18 +156,18 @@ func (s *state) applyCommand(b *sharedlog.Batch, command []byte) error {
 		if err != nil {
 			return err
 		}
-		s.change(c, s.clock.TimeOfDay(b.Time))
+		s.applyChange(c, s.clock.TimeOfDay(b.Time))
 	default:
 		return fmt.Errorf("unknown command type %q", command[0])
 	}
 	return nil
 }
 
-// index rebuilds the fields that a snapshot does not store.
-func (s *state) index() {
-	s.centres = make(map[string]*shard.Region, len(s.Regions))
+// rebuildDerived rebuilds the fields that a snapshot does not store.
+func (s *state) rebuildDerived() {
+	s.regionsByID = make(map[string]*shard.Region, len(s.Regions))
 	for i := range s.Regions {
-		s.centres[s.Regions[i].ID] = &s.Regions[i]
+		s.regionsByID[s.Regions[i].ID] = &s.Regions[i]
 	}
 	s.places = interpret.NewPlaces(s.Regions)
 	for _, e := range s.Extents {
@@ -181,7 +181,7 @@ func (s *state) index() {
 	}
 }
 
-func (s *state) extend(p place) {
+func (s *state) extendRegion(p listingHeader) {
 	if !p.placed {
 		return
 	}
@@ -195,15 +195,15 @@ func (s *state) extend(p place) {
 	e.South, e.North = min(e.South, p.lat), max(e.North, p.lat)
 }
 
-// place has the ID, the region and the location of an encoded listing.
-type place struct {
+// listingHeader has the ID, the region and the location of an encoded listing.
+type listingHeader struct {
 	id, region []byte
 	placed     bool
 	lon, lat   float64
 }
 
-// placeOf reads the place of an encoded listing, and skips its other fields.
-func placeOf(data []byte) (p place, err error) {
+// decodeHeader reads the place of an encoded listing, and skips its other fields.
+func decodeHeader(data []byte) (p listingHeader, err error) {
 	r := wire.NewReader(data)
 	p.id = r.Bytes()
 	for range 3 { // title, body, category
@@ -221,34 +221,34 @@ func placeOf(data []byte) (p place, err error) {
 	return p, nil
 }
 
-// change applies a change. It ignores a change that another node's change has made obsolete.
-func (s *state) change(c *change, now int64) {
+// applyChange applies a change. It ignores a change that another node's change has made obsolete.
+func (s *state) applyChange(c *change, now int64) {
 	t := s.table(c.Version)
 	switch {
 	case c.Base != nil:
-		s.Base.change(c.Base)
+		s.Base.applyChange(c.Base)
 	case c.Regions != nil:
 		s.Regions = *c.Regions
-		s.index()
+		s.rebuildDerived()
 	case c.Synonyms != nil:
 		s.Synonyms = *c.Synonyms
-		s.index()
+		s.rebuildDerived()
 	case c.Plan != nil:
 		s.Plans = slices.DeleteFunc(s.Plans, func(p *shard.Plan) bool { return p.ID == c.Plan.ID })
 		s.Plans = append(s.Plans, c.Plan)
-		s.Plans = s.Plans[max(0, len(s.Plans)-plansMax):]
+		s.Plans = s.Plans[max(0, len(s.Plans)-maxPlans):]
 	case c.Table != nil:
 		s.Version = c.Table.Version
 		s.Tables = slices.DeleteFunc(s.Tables, func(t *table) bool { return t.State == preparing })
 		s.Tables = append(s.Tables, &table{Table: c.Table, State: preparing, Since: now})
-		s.index()
+		s.rebuildDerived()
 	case t == nil:
 	case c.Holds != "" && !slices.Contains(t.Ready, c.Holds):
 		t.Ready, t.Since = append(slices.Clone(t.Ready), c.Holds), now
 		slices.Sort(t.Ready)
 	case c.Activate && t.State == preparing:
-		if was := s.active(); was != nil {
-			was.State, was.Since, s.Before = old, now, was.Table
+		if previous := s.active(); previous != nil {
+			previous.State, previous.Since, s.Before = old, now, previous.Table
 		}
 		t.State, t.Since = active, now
 	case c.Drop && t.State == old:
@@ -265,9 +265,9 @@ func (s *state) table(version uint64) *table {
 	return nil
 }
 
-func (s *state) in(which string) *table {
+func (s *state) tableInState(tableState string) *table {
 	for _, t := range s.Tables {
-		if t.State == which {
+		if t.State == tableState {
 			return t
 		}
 	}
@@ -275,15 +275,15 @@ func (s *state) in(which string) *table {
 }
 
 // active returns the table that searches use, or nil if there is none yet.
-func (s *state) active() *table { return s.in(active) }
+func (s *state) active() *table { return s.tableInState(active) }
 
 // digest is the first half of a SHA-256.
 type digest [16]byte
 
-// keys are the recent idempotency keys.
-type keys struct {
+// idempotencyKeys are the recent idempotency keys.
+type idempotencyKeys struct {
 	order []digest // the oldest first
-	by    map[digest]keyUse
+	uses  map[digest]keyUse
 }
 
 type keyUse struct {
@@ -291,20 +291,20 @@ type keyUse struct {
 	slot    uint64
 }
 
-func (k *keys) add(key digest, use keyUse) {
-	if len(k.order) == keysMax {
-		delete(k.by, k.order[0])
+func (k *idempotencyKeys) add(key digest, use keyUse) {
+	if len(k.order) == maxIdempotencyKeys {
+		delete(k.uses, k.order[0])
 		k.order = k.order[1:]
 	}
 	k.order = append(k.order, key)
-	k.by[key] = use
+	k.uses[key] = use
 }
 
 // MarshalJSON encodes the key, request and slot of each entry as one base64 string.
-func (k keys) MarshalJSON() ([]byte, error) {
+func (k idempotencyKeys) MarshalJSON() ([]byte, error) {
 	var data []byte
 	for _, key := range k.order {
-		use := k.by[key]
+		use := k.uses[key]
 		data = append(append(data, key[:]...), use.request[:]...)
 		data = binary.LittleEndian.AppendUint64(data, use.slot)
 	}
@@ -312,14 +312,14 @@ func (k keys) MarshalJSON() ([]byte, error) {
 }
 
 // UnmarshalJSON decodes the output of MarshalJSON.
-func (k *keys) UnmarshalJSON(text []byte) error {
+func (k *idempotencyKeys) UnmarshalJSON(text []byte) error {
 	var data []byte
 	if err := json.Unmarshal(text, &data); err != nil || len(data)%40 != 0 {
 		return errors.Join(errors.New("search: invalid idempotency keys in the snapshot"), err)
 	}
-	*k = keys{by: map[digest]keyUse{}}
-	for one := range slices.Chunk(data, 40) {
-		k.add(digest(one[:16]), keyUse{digest(one[16:32]), binary.LittleEndian.Uint64(one[32:])})
+	*k = idempotencyKeys{uses: map[digest]keyUse{}}
+	for entry := range slices.Chunk(data, 40) {
+		k.add(digest(entry[:16]), keyUse{digest(entry[16:32]), binary.LittleEndian.Uint64(entry[32:])})
 	}
 	return nil
 }

@@ -8,17 +8,17 @@ import (
 )
 
 // Logs have what these functions return: a retry must be known after an update.
-func TestStoredHashes(t *testing.T) {
+func TestIdempotencyDigestsAreStable(t *testing.T) {
 	writes := []Write{{ID: "a", Document: &segment.Document{Title: "자전거", Body: "거의 새 것", Region: "1", Price: 5000, Created: 7, Placed: true, Lon: 1, Lat: 2}}, {ID: "b"}}
 	n := &Node{}
-	q := n.requests("k", writes)[0]
-	if got, want := hex.EncodeToString(q.key[:])+" "+hex.EncodeToString(q.print[:]), "27def429a31da03f1609321db90512ee d1f579ee35652a505fbd4e97af4999d2"; got != want {
+	q := n.splitIntoProposals("k", writes)[0]
+	if got, want := hex.EncodeToString(q.key[:])+" "+hex.EncodeToString(q.fingerprint[:]), "27def429a31da03f1609321db90512ee d1f579ee35652a505fbd4e97af4999d2"; got != want {
 		t.Errorf("key and print %s, want %s", got, want)
 	}
 	derived := func(region string) *segment.Document {
 		return &segment.Document{Title: "자전거", Region: region, Price: -1, Placed: true, Lon: 1, Lat: 2, Derived: true}
 	}
-	before, after := printOf([]Write{{ID: "a", Document: derived("1")}}), printOf([]Write{{ID: "a", Document: derived("2")}})
+	before, after := fingerprintOf([]Write{{ID: "a", Document: derived("1")}}), fingerprintOf([]Write{{ID: "a", Document: derived("2")}})
 	if got, want := hex.EncodeToString(before[:]), "7004e1555d6261eea31c9a4f14d1af6d"; got != want || before != after {
 		t.Errorf("print %s, want %s; with another region %x", got, want, after)
 	}

@@ -17,17 +17,17 @@ import (
 )
 
 const (
-	requestBytesMax  = 1 << 20 // for one log slot; a larger batch uses several slots
-	requestWritesMax = 10_000
-	lengthBytesMax   = 3                // the log's overhead for each command
-	writeMax         = 10 * time.Second // after this timeout, the outcome of a write is unknown
-	activateWait     = 10 * time.Second
-	regionField      = "region"
+	maxProposalBytes     = 1 << 20 // for one log slot; a larger batch uses several slots
+	maxProposalWrites    = 10_000
+	commandOverheadBytes = 3                // the log's overhead for each command
+	writeTimeout         = 10 * time.Second // after this timeout, the outcome of a write is unknown
+	activateWait         = 10 * time.Second
+	regionField          = "region"
 )
 
 // propose appends a request to the log and returns its result.
-func (n *Node) propose(ctx context.Context, q *request) (answer, error) {
-	ctx, cancel := n.within(ctx, writeMax)
+func (n *Node) propose(ctx context.Context, q *proposal) (proposalResult, error) {
+	ctx, cancel := n.withTimeout(ctx, writeTimeout)
 	defer cancel()
 	a, err := n.log.Propose(ctx, q)
 	if err != nil {
@@ -38,7 +38,7 @@ func (n *Node) propose(ctx context.Context, q *request) (answer, error) {
 
 // proposeChange writes a change that does not depend on the current state.
 func (n *Node) proposeChange(ctx context.Context, c *change) error {
-	_, err := n.propose(ctx, &request{control: func(*state) ([]*change, error) { return []*change{c}, nil }})
+	_, err := n.propose(ctx, &proposal{control: func(*state) ([]*change, error) { return []*change{c}, nil }})
 	return err
 }
 
@@ -47,15 +47,15 @@ func (n *Node) proposeChange(ctx context.Context, c *change) error {
 // with the same key applies only the rest. If the key was used for other writes, Write returns
 // ErrKeyReused.
 func (n *Node) Write(ctx context.Context, key string, writes []Write) (Written, error) {
-	if err := n.failed(); err != nil {
+	if err := n.fatalError(); err != nil {
 		return Written{}, err
 	}
-	ctx, cancel := n.within(ctx, writeMax)
+	ctx, cancel := n.withTimeout(ctx, writeTimeout)
 	defer cancel()
-	requests := n.requests(key, writes)
-	var waits []func(context.Context) (answer, error)
+	proposals := n.splitIntoProposals(key, writes)
+	var waits []func(context.Context) (proposalResult, error)
 	var failed error
-	for _, q := range requests {
+	for _, q := range proposals {
 		wait, err := n.log.Enqueue(q)
 		if failed = err; err != nil {
 			break
@@ -74,31 +74,31 @@ func (n *Node) Write(ctx context.Context, key string, writes []Write) (Written, 
 	if failed != nil {
 		return Written{}, failed
 	}
-	return Written{strconv.FormatUint(after(last), 36), replayed}, nil
+	return Written{strconv.FormatUint(endOfSlot(last), 36), replayed}, nil
 }
 
-// requests encodes writes, and divides them into as many requests as necessary.
-func (n *Node) requests(key string, writes []Write) []*request {
-	var requests []*request
-	var q *request
+// splitIntoProposals encodes writes, and divides them into as many requests as necessary.
+func (n *Node) splitIntoProposals(key string, writes []Write) []*proposal {
+	var proposals []*proposal
+	var q *proposal
 	var buf []byte
 	size := 0
 	for i := range writes {
 		buf = n.encode(buf[:0], &writes[i])
-		if q == nil || size+len(buf) > requestBytesMax || len(q.writes) == requestWritesMax {
-			q, size = &request{}, 0
-			requests = append(requests, q)
+		if q == nil || size+len(buf) > maxProposalBytes || len(q.writes) == maxProposalWrites {
+			q, size = &proposal{}, 0
+			proposals = append(proposals, q)
 		}
-		q.writes, size = append(q.writes, bytes.Clone(buf)), size+len(buf)+lengthBytesMax
+		q.writes, size = append(q.writes, bytes.Clone(buf)), size+len(buf)+commandOverheadBytes
 	}
 	if key != "" {
-		print := printOf(writes)
-		for i, q := range requests {
+		fingerprint := fingerprintOf(writes)
+		for i, q := range proposals {
 			sum := sha256.Sum256(fmt.Appendf(nil, "%d %s", i, key))
-			q.key, q.print = new(digest(sum[:16])), print
+			q.key, q.fingerprint = new(digest(sum[:16])), fingerprint
 		}
 	}
-	return requests
+	return proposals
 }
 
 // encode appends the command for a write. A listing without a location gets the center of its
@@ -111,7 +111,7 @@ func (n *Node) encode(buf []byte, w *Write) []byte {
 	d.ID = w.ID
 	if !d.Placed {
 		var r *shard.Region
-		n.log.Read(func() { r = n.state.centres[d.Region] })
+		n.log.Read(func() { r = n.state.regionsByID[d.Region] })
 		if r != nil {
 			d.Placed, d.Lon, d.Lat = true, r.Lon, r.Lat
 		}
@@ -119,10 +119,10 @@ func (n *Node) encode(buf []byte, w *Write) []byte {
 	return d.Append(append(buf, documentCommand))
 }
 
-// printOf returns a digest that identifies a batch of writes. It ignores creation times and derived
+// fingerprintOf returns a digest that identifies a batch of writes. It ignores creation times and derived
 // regions, because they can differ in a retry. The digest is stored with the idempotency key, so
 // its format must not change.
-func printOf(writes []Write) digest {
+func fingerprintOf(writes []Write) digest {
 	sum := sha256.New()
 	var buf []byte
 	for _, w := range writes {
@@ -146,12 +146,12 @@ func (n *Node) SetRegions(ctx context.Context, regions []shard.Region) error {
 	if err := shard.Check(regions); err != nil {
 		return fmt.Errorf("%w: %w", ErrRegions, err)
 	}
-	named := false
-	_, err := n.propose(ctx, &request{control: func(s *state) ([]*change, error) {
-		named = slices.ContainsFunc(s.active().Table.Shards, func(p shard.Placed) bool { return len(p.Regions) > 0 })
+	hasPlan := false
+	_, err := n.propose(ctx, &proposal{control: func(s *state) ([]*change, error) {
+		hasPlan = slices.ContainsFunc(s.active().Table.Shards, func(p shard.Placed) bool { return len(p.Regions) > 0 })
 		return []*change{{Regions: &regions}}, nil
 	}})
-	if err != nil || named || len(regions) < n.config.Shards {
+	if err != nil || hasPlan || len(regions) < n.config.Shards {
 		return err
 	}
 	p, err := n.Plan(ctx, n.config.Shards, shard.Weights{})
@@ -188,12 +188,12 @@ func (n *Node) Plan(ctx context.Context, k int, w shard.Weights) (*shard.Plan, e
 	regions := slices.Clone(n.Regions())
 	counted, err := n.Search(ctx, Search{Facets: []string{regionField}, Limit: 1, Count: true, RequireComplete: true})
 	if err == nil && counted.Total > 0 { // counting fails if there are too many regions, or a shard is down
-		of := map[string]int64{}
+		countByRegion := map[string]int64{}
 		for _, f := range counted.Facets[regionField] {
-			of[f.Value] = f.Count
+			countByRegion[f.Value] = f.Count
 		}
 		for i := range regions {
-			regions[i].Documents = float64(of[regions[i].ID])
+			regions[i].Documents = float64(countByRegion[regions[i].ID])
 		}
 	}
 	p, err := shard.Compute(regions, k, w, n.activeTable().Table)
@@ -226,7 +226,7 @@ func (n *Node) newTable(s *state, p *shard.Plan) *shard.Table {
 }
 
 func (n *Node) signed(t *shard.Table) *shard.Table {
-	t.Sign(n.key("table"))
+	t.Sign(n.deriveKey("table"))
 	return t
 }
 
@@ -253,10 +253,10 @@ func (n *Node) Rollback(ctx context.Context) error {
 	})
 }
 
-func (n *Node) activate(ctx context.Context, make func(*state) (*shard.Table, error)) error {
+func (n *Node) activate(ctx context.Context, buildTable func(*state) (*shard.Table, error)) error {
 	var t *shard.Table
-	_, err := n.propose(ctx, &request{control: func(s *state) (changes []*change, err error) {
-		if t, err = make(s); err != nil {
+	_, err := n.propose(ctx, &proposal{control: func(s *state) (changes []*change, err error) {
+		if t, err = buildTable(s); err != nil {
 			return nil, err
 		}
 		return []*change{{Table: t}}, nil
@@ -264,11 +264,11 @@ func (n *Node) activate(ctx context.Context, make func(*state) (*shard.Table, er
 	if err != nil {
 		return err
 	}
-	waiting, cancel := n.within(ctx, activateWait)
+	waitCtx, cancel := n.withTimeout(ctx, activateWait)
 	defer cancel()
-	n.await(waiting, func() bool {
-		now := n.state.table(t.Version)
-		return now == nil || now.State != preparing
+	n.await(waitCtx, func() bool {
+		current := n.state.table(t.Version)
+		return current == nil || current.State != preparing
 	})
 	return ctx.Err()
 }

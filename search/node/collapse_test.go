@@ -13,70 +13,70 @@ import (
 	"dongne/search/segment"
 )
 
-// TestSellersRepeat: whoever writes a listing ten times, in as many neighbourhoods, has one place among the hits, however many stand on a page, and the
+// TestDuplicateListingsAreCollapsed: whoever writes a listing ten times, in as many neighbourhoods, has one place among the hits, however many stand on a page, and the
 // answer says how many there are. What is counted, and what is sorted in another way, has them all.
-func TestSellersRepeat(t *testing.T) {
+func TestDuplicateListingsAreCollapsed(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 7, 1, 0, 0, 0, 0, time.UTC)
-	n := start(t, node.Config{Shards: 4, Now: func() time.Time { return now }})
-	luck := rand.New(rand.NewPCG(1, 2))
+	n := startNode(t, node.Config{Shards: 4, Now: func() time.Time { return now }})
+	rng := rand.New(rand.NewPCG(1, 2))
 	var documents []segment.Document
 	for i := range 200 {
-		title := []string{"자전거 팝니다", "자전거, 팝니다!", "새 자전거 팝니다", "팝니다 자전거"}[luck.IntN(4)]
-		d := listing(fmt.Sprint("d", i), fmt.Sprint("r", luck.IntN(20)), title)
-		d.Created, d.Price = now.Add(-time.Duration(luck.IntN(40*24))*time.Hour).UnixMilli(), []int64{1, 5000, 0, 99999}[luck.IntN(4)]
-		if seller := luck.IntN(12); seller > 0 {
+		title := []string{"자전거 팝니다", "자전거, 팝니다!", "새 자전거 팝니다", "팝니다 자전거"}[rng.IntN(4)]
+		d := listing(fmt.Sprint("d", i), fmt.Sprint("r", rng.IntN(20)), title)
+		d.Created, d.Price = now.Add(-time.Duration(rng.IntN(40*24))*time.Hour).UnixMilli(), []int64{1, 5000, 0, 99999}[rng.IntN(4)]
+		if seller := rng.IntN(12); seller > 0 {
 			d.Fields = []segment.Field{{Name: "seller", Value: fmt.Sprint("s", seller)}}
 		}
 		documents = append(documents, d)
 	}
 	writeCounted(t, n, documents...)
-	offer := func(d *segment.Document) string {
+	groupOf := func(d *segment.Document) string {
 		if len(d.Fields) == 0 {
 			return d.ID
 		}
 		return d.Fields[0].Value + string(text.Fold(nil, d.Title))
 	}
 	for _, s := range []node.Search{{Q: "자전거"}, {Q: "새 자전거"}, {Q: "자전거", Filter: "price:100.."}, {Q: "자전거", Regions: []string{"r1", "r2", "r3", "r4"}}} {
-		var whole []string
+		var firstRun []string
 		for _, s.Limit = range []int{100, 30, 7, 1} {
 			s.Match, s.Count = text.Parts, true
-			seen, ids, all, total := map[string]bool{}, []string{}, int64(0), int64(-1)
+			seen, ids, accounted, total := map[string]bool{}, []string{}, int64(0), int64(-1)
 			for f := range pages(t, n, s) {
 				if len(f.Items) < s.Limit && f.Next != "" {
 					t.Errorf("Search(%+v): %d on a page that is not the last", s, len(f.Items))
 				}
 				for _, item := range f.Items {
-					if seen[offer(&item.Document)] {
-						t.Errorf("Search(%+v): %q of one seller was returned twice", s, offer(&item.Document))
+					if seen[groupOf(&item.Document)] {
+						t.Errorf("Search(%+v): %q of one seller was returned twice", s, groupOf(&item.Document))
 					}
-					seen[offer(&item.Document)] = true
+					seen[groupOf(&item.Document)] = true
 					if len(item.Lacks) == 0 {
-						all += 1 + item.MoreBySeller
+						accounted += 1 + item.MoreBySeller
 					}
 					ids = append(ids, item.Document.ID)
 				}
 				total = f.Total
 			}
-			if all != total {
-				t.Errorf("Search(%+v): %d are there or named as more, and %d were counted", s, all, total)
+			if accounted != total {
+				t.Errorf("Search(%+v): %d are there or named as more, and %d were counted", s, accounted, total)
 			}
-			if whole == nil {
-				whole = ids
-			} else if !slices.Equal(ids, whole) {
-				t.Errorf("Search(%+v) finds %q, on one page %q", s, ids, whole)
+			if firstRun == nil {
+				firstRun = ids
+			} else if !slices.Equal(ids, firstRun) {
+				t.Errorf("Search(%+v) finds %q, on one page %q", s, ids, firstRun)
 			}
 		}
 	}
 	for _, s := range []node.Search{{Limit: 9}, {Q: "자전거", Sort: segment.Newest, Limit: 9}, {Q: "자전거", Match: text.Whole, Limit: 9}} {
-		if found := everything(t, n, s); len(found) != len(documents) {
+		if found := allMatchIDs(t, n, s); len(found) != len(documents) {
 			t.Errorf("Search(%+v) finds %d of %d", s, len(found), len(documents))
 		}
 	}
 }
 
-// TestSellersRepeatOnNodes: every node shows the same, page by page, though what a seller repeats is on the shards of others.
-func TestSellersRepeatOnNodes(t *testing.T) {
+// TestDuplicatesAreCollapsedAcrossNodes: every node shows the same, page by page, though what a seller repeats is on the shards of others.
+func TestDuplicatesAreCollapsedAcrossNodes(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, 6, 1)
 	all := regions(30)
@@ -106,27 +106,27 @@ func TestSellersRepeatOnNodes(t *testing.T) {
 	}
 }
 
-// TestBesidesWords: what is new comes a little before what says the same, and what has a price that nobody means behind it, unless others answer worse.
-func TestBesidesWords(t *testing.T) {
+// TestAgeAndPriceAdjustRanking: what is new comes a little before what says the same, and what has a price that nobody means behind it, unless others answer worse.
+func TestAgeAndPriceAdjustRanking(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 7, 1, 0, 0, 0, 0, time.UTC)
-	n := start(t, node.Config{Now: func() time.Time { return now }})
+	n := startNode(t, node.Config{Now: func() time.Time { return now }})
 	var documents []segment.Document
 	for _, d := range []struct {
 		id, title string
 		days      int
 		price     int64
 	}{{"new", "자전거 팝니다", 1, 50_000}, {"worse", "아주 좋은 새 전기자전거 팝니다", 0, 50_000}, {"bait", "자전거 팝니다", 2, 99_999_999}, {"old", "자전거 팝니다", 60, 50_000}, {"free", "자전거 팝니다", 9, 0}} {
-		one := listing(d.id, "r1", d.title)
-		one.Created, one.Price = now.AddDate(0, 0, -d.days).UnixMilli(), d.price
-		documents = append(documents, one)
+		document := listing(d.id, "r1", d.title)
+		document.Created, document.Price = now.AddDate(0, 0, -d.days).UnixMilli(), d.price
+		documents = append(documents, document)
 	}
 	for i := range 20 {
 		documents = append(documents, listing(fmt.Sprint(i), "r1", "의자 팝니다"))
 	}
 	writeCounted(t, n, documents...)
 	s := node.Search{Q: "자전거", Match: text.Parts, Limit: 2}
-	if found, want := everything(t, n, s), []string{"new", "free", "old", "bait", "worse"}; !slices.Equal(found, want) {
+	if found, want := allMatchIDs(t, n, s), []string{"new", "free", "old", "bait", "worse"}; !slices.Equal(found, want) {
 		t.Errorf("found %q, want %q", found, want)
 	}
 	s.Limit, s.Explain = 9, true

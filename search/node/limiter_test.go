@@ -9,16 +9,16 @@ import (
 	"time"
 )
 
-// TestAsking: searches that never end leave room for others, and end when their time is up.
-func TestAsking(t *testing.T) {
+// TestSlowSearchesDoNotBlockFastOnes: searches that never end leave room for others, and end when their time is up.
+func TestSlowSearchesDoNotBlockFastOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithTimeout(t.Context(), answerMax)
+		ctx, cancel := context.WithTimeout(t.Context(), searchTimeout)
 		defer cancel()
-		a, endless := newAsking(1), 4*runtime.GOMAXPROCS(0)
-		ended := make(chan error, endless)
+		a, endless := newSearchLimiter(1), 4*runtime.GOMAXPROCS(0)
+		results := make(chan error, endless)
 		for range endless {
 			go func() {
-				ended <- a.run(ctx, func(ctx context.Context) error {
+				results <- a.run(ctx, func(ctx context.Context) error {
 					<-ctx.Done()
 					return ctx.Err()
 				})
@@ -26,14 +26,14 @@ func TestAsking(t *testing.T) {
 		}
 		synctest.Wait()
 		for range 20 {
-			began := time.Now()
-			if err := a.run(ctx, func(context.Context) error { return nil }); err != nil || time.Since(began) > 2*lightMax {
-				t.Errorf("a search that takes no time: %v after %v", err, time.Since(began))
+			start := time.Now()
+			if err := a.run(ctx, func(context.Context) error { return nil }); err != nil || time.Since(start) > 2*maxLightDuration {
+				t.Errorf("a search that takes no time: %v after %v", err, time.Since(start))
 			}
 		}
 		busy := 0
 		for range endless {
-			if err := <-ended; errors.Is(err, ErrBusy) {
+			if err := <-results; errors.Is(err, ErrBusy) {
 				busy++
 			} else if !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("an endless search: %v", err)

@@ -1,0 +1,78 @@
+package node
+
+import (
+	"context"
+	"slices"
+
+	"dongne/search/segment"
+)
+
+// resolveGroups counts how many other documents answer of each offer that was found. The first of all belongs on the page, so an offer whose first document was
+// on an earlier page is left out, and others take its place.
+func (n *Node) resolveGroups(ctx context.Context, q *shardRequest, f *shardResult, targets []shardTarget) (*shardResult, error) {
+	for {
+		groupRequest := *q
+		groupRequest.After, groupRequest.Count, groupRequest.Facets = nil, false, nil
+		for _, h := range f.Hits {
+			if h.CollapseKey != 0 {
+				groupRequest.Groups = append(groupRequest.Groups, segment.CollapseGroup{Number: h.CollapseKey, Seller: sellerOf(&h.Document), Seq: h.Seq})
+			}
+		}
+		if groupRequest.Groups == nil {
+			return f, nil
+		}
+		counts, err := n.fanOut(ctx, &groupRequest, targets, nil)
+		if err != nil {
+			return nil, err
+		}
+		f.GroupMatches = counts.GroupMatches
+		f.addMissing(counts)
+		next := *q
+		next.Count, next.Facets = false, nil
+		for _, h := range f.Hits {
+			if others, ok := counts.GroupMatches[h.CollapseKey]; ok && others.First.Compare(h.Key) < 0 {
+				next.SkipGroups = append(next.SkipGroups, h.CollapseKey)
+			}
+		}
+		if len(next.SkipGroups) == len(q.SkipGroups) {
+			return f, nil
+		}
+		q = &next
+		more, err := n.fanOut(ctx, q, targets, nil)
+		if err != nil {
+			return nil, err
+		}
+		f.addMissing(more)
+		f.Hits = more.Hits
+	}
+}
+
+// addMissing notes which shards did not answer a later question, either.
+func (f *shardResult) addMissing(o *shardResult) {
+	f.Busy = f.Busy || o.Busy
+	for _, key := range o.Missing {
+		if !slices.Contains(f.Missing, key) {
+			f.Missing = append(f.Missing, key)
+		}
+	}
+}
+
+// collapseHits leaves the first hit of each offer.
+func collapseHits(hits []segment.Hit) (kept []segment.Hit) {
+	kept = hits[:0]
+	for _, h := range hits {
+		if h.CollapseKey == 0 || !slices.ContainsFunc(kept, func(l segment.Hit) bool { return l.CollapseKey == h.CollapseKey }) {
+			kept = append(kept, h)
+		}
+	}
+	return kept
+}
+
+func sellerOf(d *segment.Document) string {
+	for _, f := range d.Fields {
+		if f.Name == segment.SellerField {
+			return f.Value
+		}
+	}
+	return ""
+}

@@ -1,0 +1,287 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"dongne/internal/serve"
+	"dongne/search/segment"
+)
+
+const (
+	minHedgeDelay       = 20 * time.Millisecond  // before another node is asked, too
+	failurePenalty      = 5 * time.Second        // a node that did not answer is asked last, and
+	failedPeerTimeout   = 200 * time.Millisecond // has this long to answer
+	maxPeerRequestBytes = 1 << 20                // bytes
+	searchTimeout       = 2 * time.Second        // for a search in all
+	kindSearch          = "search"
+	kindWords           = "words"
+)
+
+// errSlower ends a question that another node has answered meanwhile.
+var errSlower = errors.New("another node responded first")
+
+// shardTarget is a shard and the nodes that hold it.
+type shardTarget struct {
+	key   string
+	nodes []string
+}
+
+func keysOf(targets []shardTarget) []string {
+	keys := make([]string, len(targets))
+	for i, s := range targets {
+		keys[i] = s.key
+	}
+	return keys
+}
+
+// outcome is what came of a question.
+type outcome struct {
+	*shardResult
+	err error
+}
+
+// fanOut has shards answered by whoever holds them, but for the nodes that were tried. What nobody answers is missing.
+func (n *Node) fanOut(ctx context.Context, q *shardRequest, targets []shardTarget, tried []string) (*shardResult, error) {
+	byNode, all := map[string][]shardTarget{}, &shardResult{}
+	for _, s := range targets {
+		if node := n.pickReplica(s.nodes, tried); node != "" {
+			byNode[node] = append(byNode[node], s)
+		} else {
+			all.Missing = append(all.Missing, s.key)
+		}
+	}
+	outcomes := make(chan outcome, len(byNode))
+	for node, group := range byNode {
+		send := func() {
+			f, err := n.searchHedged(ctx, q, node, group, append(slices.Clip(tried), node))
+			outcomes <- outcome{f, err}
+		}
+		if len(byNode) == 1 {
+			send()
+		} else {
+			go send()
+		}
+	}
+	var firstErr error
+	for range byNode {
+		r := <-outcomes
+		if firstErr = cmp.Or(firstErr, r.err); r.err == nil {
+			all.merge(q, r.shardResult)
+		}
+	}
+	return all, firstErr
+}
+
+// searchHedged asks one node for shards. When it takes longer than usual the others that hold them are asked as well, and the first
+// complete answer counts; when it lacks some, these are asked elsewhere.
+func (n *Node) searchHedged(ctx context.Context, q *shardRequest, node string, targets []shardTarget, tried []string) (*shardResult, error) {
+	if !slices.ContainsFunc(targets, func(s shardTarget) bool { return n.pickReplica(s.nodes, tried) != "" }) {
+		return n.searchNode(ctx, q, node, targets)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(errSlower)
+	outcomes := make(chan outcome, 2)
+	run := func(search func() (*shardResult, error)) {
+		go func() {
+			f, err := search()
+			outcomes <- outcome{f, err}
+		}()
+	}
+	run(func() (*shardResult, error) { return n.searchNode(ctx, q, node, targets) })
+	hedge := time.NewTimer(max(n.statsOf(node).p95, minHedgeDelay))
+	defer hedge.Stop()
+	var best outcome
+	for pending := 1; pending > 0; {
+		select {
+		case <-hedge.C:
+			pending++
+			run(func() (*shardResult, error) { return n.fanOut(ctx, q, targets, tried) })
+		case r := <-outcomes:
+			pending--
+			if r.err == nil && len(r.Missing) > 0 && hedge.Stop() {
+				return n.retryMissing(ctx, q, r.shardResult, targets, tried)
+			}
+			if r.err != nil || len(r.Missing) == 0 {
+				return r.shardResult, r.err
+			}
+			if best.shardResult == nil || len(r.Missing) < len(best.Missing) {
+				best = r
+			}
+		}
+	}
+	return best.shardResult, best.err
+}
+
+// retryMissing asks others for the shards that are missing.
+func (n *Node) retryMissing(ctx context.Context, q *shardRequest, f *shardResult, targets []shardTarget, tried []string) (*shardResult, error) {
+	missing := slices.DeleteFunc(slices.Clone(targets), func(s shardTarget) bool { return !slices.Contains(f.Missing, s.key) })
+	f.Missing = nil
+	rest, err := n.fanOut(ctx, q, missing, tried)
+	if err == nil {
+		f.merge(q, rest)
+	}
+	return f, err
+}
+
+// Refusals that go from node to node.
+var peerErrors = map[string]error{"too-much": segment.ErrTooExpensive, "forgotten": ErrForgotten}
+
+// peerResponse is an answer, or a key of refusals.
+type peerResponse struct {
+	Found   *shardResult
+	Refused string
+}
+
+// searchNode asks one node. If it does not answer all shards are missing.
+func (n *Node) searchNode(ctx context.Context, q *shardRequest, node string, targets []shardTarget) (*shardResult, error) {
+	subrequest := *q
+	subrequest.Shards = keysOf(targets)
+	if node == n.config.Name {
+		return n.searchLocal(ctx, &subrequest)
+	}
+	var response peerResponse
+	err := n.callPeer(ctx, node, kindSearch, &subrequest, &response)
+	if err != nil || response.Found == nil && peerErrors[response.Refused] == nil {
+		return &shardResult{Missing: subrequest.Shards}, nil
+	}
+	return response.Found, peerErrors[response.Refused]
+}
+
+// callPeer asks another node. One that failed of late gets less time.
+func (n *Node) callPeer(ctx context.Context, node, kind string, request, response any) error {
+	start := n.config.Now()
+	if start.Sub(n.statsOf(node).lastFailure) < failurePenalty {
+		var cancel context.CancelFunc
+		ctx, cancel = n.withTimeout(ctx, failedPeerTimeout)
+		defer cancel()
+	}
+	body, err := json.Marshal(request)
+	if err == nil {
+		body, err = n.cluster.Ask(ctx, node, kind, body)
+	}
+	if err == nil {
+		err = json.Unmarshal(body, response)
+	}
+	if err == nil && kind == kindSearch || err != nil && context.Cause(ctx) != context.Canceled { // then it was nobody's fault
+		n.recordLatency(node, start, err != nil)
+	}
+	return err
+}
+
+// Receive answers POST /peer/{what}: what nodes ask each other.
+func (n *Node) Receive(w http.ResponseWriter, r *http.Request) error {
+	body, err := io.ReadAll(io.LimitReader(r.Body, maxPeerRequestBytes))
+	if err != nil {
+		return err
+	}
+	kind := r.PathValue("what")
+	if _, err := n.cluster.VerifyAsk(r.Header, kind, body); err != nil {
+		return serve.Problem(http.StatusForbidden, "signature-invalid", "%v", err).Because(err)
+	}
+	var response any
+	switch kind {
+	case kindSearch:
+		response, err = n.handlePeerSearch(r.Context(), body)
+	case kindWords:
+		response, err = n.handlePeerWords(body)
+	default:
+		return serve.Problem(http.StatusNotFound, "question-unknown", "unknown kind of peer request %q", kind)
+	}
+	if err != nil {
+		return err
+	}
+	data, err := json.Marshal(response)
+	if err != nil {
+		return err
+	}
+	_, err = w.Write(data)
+	return err
+}
+
+func (n *Node) handlePeerSearch(ctx context.Context, body []byte) (any, error) {
+	q := &shardRequest{}
+	if err := errors.Join(json.Unmarshal(body, q), n.fatalError()); err != nil {
+		return nil, err
+	}
+	if err := q.parse(); err != nil {
+		return nil, err
+	}
+	ctx, cancel := n.withTimeout(ctx, searchTimeout)
+	defer cancel()
+	f, err := n.searchLocal(ctx, q)
+	for code, peerErr := range peerErrors {
+		if errors.Is(err, peerErr) {
+			return peerResponse{Refused: code}, nil
+		}
+	}
+	return peerResponse{Found: f}, err
+}
+
+// peerTracker is how quickly the nodes answer.
+type peerTracker struct {
+	mu    sync.Mutex
+	stats map[string]peerStats // guarded by mu
+}
+
+type peerStats struct {
+	p95         time.Duration // 19 of 20 answers take no longer
+	lastCall    time.Time
+	lastFailure time.Time
+}
+
+func (n *Node) statsOf(node string) peerStats {
+	n.peers.mu.Lock()
+	defer n.peers.mu.Unlock()
+	return n.peers.stats[node]
+}
+
+// recordLatency learns from an answer. Each that took longer moves the estimate as much as 19 that did not, so it comes to rest at the
+// 95th percentile.
+func (n *Node) recordLatency(node string, start time.Time, failed bool) {
+	n.peers.mu.Lock()
+	defer n.peers.mu.Unlock()
+	s := n.peers.stats[node]
+	s.lastCall = n.config.Now()
+	switch latency := s.lastCall.Sub(start); {
+	case failed:
+		s.lastFailure = s.lastCall
+	case latency > s.p95:
+		s.p95 = max(s.p95+s.p95*19/100, minHedgeDelay/100)
+	default:
+		s.p95 -= s.p95 / 100
+	}
+	n.peers.stats[node] = s
+}
+
+// pickReplica returns which of nodes to ask, but for those that were tried: this one, or else the quickest of those that did not fail of
+// late. One that was not asked for a while gets another chance. None: "".
+func (n *Node) pickReplica(nodes, tried []string) (best string) {
+	var bestLatency time.Duration
+	for _, node := range nodes {
+		if slices.Contains(tried, node) {
+			continue
+		}
+		if node == n.config.Name {
+			return node
+		}
+		s, now := n.statsOf(node), n.config.Now()
+		switch {
+		case now.Sub(s.lastFailure) < failurePenalty:
+			s.p95 = time.Hour
+		case now.Sub(s.lastCall) > failurePenalty:
+			s.p95 = 0
+		}
+		if best == "" || s.p95 < bestLatency {
+			best, bestLatency = node, s.p95
+		}
+	}
+	return best
+}

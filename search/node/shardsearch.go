@@ -1,0 +1,273 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"dongne/internal/text"
+	"dongne/internal/wait"
+	"dongne/search/interpret"
+	"dongne/search/query"
+	"dongne/search/rank"
+	"dongne/search/segment"
+)
+
+// shardRequest is a search request that nodes send to each other.
+type shardRequest struct {
+	Q          string // the rewritten query
+	Match      text.Mode
+	Filter     string // has absolute times, because nodes may be in different time zones
+	Regions    []string
+	Near       *segment.Near
+	Sort       segment.Sort
+	Scoring    rank.Scoring
+	Limit      int
+	After      *segment.Key
+	Count      bool
+	Facets     []string
+	At         uint64
+	Repeats    bool                    `json:",omitempty"` // a seller's listings with the same title are all returned
+	SkipGroups []uint64                `json:",omitempty"` // see segment.Request
+	Groups     []segment.CollapseGroup `json:",omitempty"`
+	ID         string                  // if set, the current version of this listing is looked up
+	Shards     []string                // the keys of the shards to search
+
+	query   *query.Query
+	filter  query.Filter
+	reading interpret.Reading
+}
+
+// parse parses the query and the filter. It returns the errors of package query.
+func (q *shardRequest) parse() (err error) {
+	if q.query, err = query.ParseReworded(q.Q, q.Match); err != nil {
+		return err
+	}
+	q.filter, err = query.ParseFilter(q.Filter, time.UTC)
+	return err
+}
+
+func (q *shardRequest) segmentRequest() *segment.Request {
+	return &segment.Request{Query: q.query, Filter: q.filter, Regions: q.Regions, Near: q.Near, Sort: q.Sort, Scoring: q.Scoring, Limit: q.Limit,
+		After: q.After, Count: q.Count, Facets: q.Facets, At: q.At, Collapse: q.Scoring.Now != 0 && !q.Repeats, SkipGroups: q.SkipGroups, Groups: q.Groups}
+}
+
+// shardResult are the combined results of some shards.
+type shardResult struct {
+	Hits         []segment.Hit
+	Total        int64
+	Facets       map[string][]segment.Facet
+	GroupMatches map[uint64]segment.GroupMatches `json:",omitempty"`
+	LeftAt       uint64                          `json:",omitempty"` // the last position at which the requested listing left one of the shards
+	Missing      []string                        // the keys of the shards that did not respond
+	Busy         bool                            // some of them were running too many searches
+}
+
+// merge adds the results of other shards.
+func (f *shardResult) merge(q *shardRequest, o *shardResult) {
+	f.Hits = append(f.Hits, o.Hits...)
+	slices.SortFunc(f.Hits, func(a, b segment.Hit) int { return a.Compare(b.Key) })
+	f.Hits = collapseHits(f.Hits)
+	f.Hits = f.Hits[:min(len(f.Hits), q.Limit)]
+	for key, more := range o.GroupMatches {
+		if f.GroupMatches == nil {
+			f.GroupMatches = map[uint64]segment.GroupMatches{}
+		}
+		f.GroupMatches[key] = f.GroupMatches[key].Merge(more)
+	}
+	f.Total, f.LeftAt = f.Total+o.Total, max(f.LeftAt, o.LeftAt)
+	f.Missing, f.Busy = append(f.Missing, o.Missing...), f.Busy || o.Busy
+	for _, field := range q.Facets {
+		counts := map[string]int64{}
+		for _, v := range slices.Concat(f.Facets[field], o.Facets[field]) {
+			counts[v.Value] += v.Count
+		}
+		if f.Facets == nil {
+			f.Facets = map[string][]segment.Facet{}
+		}
+		f.Facets[field] = segment.SortedFacets(counts)
+	}
+}
+
+// searchLocal runs a request on this node's shards. It reports a shard as missing if it is not here, is
+// not ready or is damaged. It fails only if the request is at fault.
+func (n *Node) searchLocal(ctx context.Context, q *shardRequest) (*shardResult, error) {
+	if n.awaitPosition(ctx, q.At) != nil {
+		return &shardResult{Missing: q.Shards}, nil
+	}
+	f, shards := &shardResult{}, []*localShard{}
+	for _, key := range q.Shards {
+		if h := n.acquireShard(key); h != nil {
+			h.searches.Add(1)
+			defer h.indexMu.RUnlock()
+			shards = append(shards, h)
+		}
+	}
+	err := n.limiter.run(ctx, func(ctx context.Context) error {
+		for {
+			err := f.collect(ctx, q, shards)
+			if !errors.Is(err, segment.ErrDamaged) {
+				return err
+			}
+			intact := slices.DeleteFunc(slices.Clone(shards), func(h *localShard) bool { return h.checkDamaged(ctx) })
+			if len(intact) == len(shards) {
+				return err
+			}
+			wait.Wake(n.maintenanceDue)
+			shards = intact
+		}
+	})
+	if ctx.Err() != nil || errors.Is(err, ErrBusy) {
+		return &shardResult{Missing: q.Shards, Busy: ctx.Err() == nil}, nil
+	}
+	f.Missing = slices.DeleteFunc(slices.Clone(q.Shards), func(key string) bool {
+		return slices.ContainsFunc(shards, func(h *localShard) bool { return h.key == key })
+	})
+	return f, err
+}
+
+func (f *shardResult) collect(ctx context.Context, q *shardRequest, shards []*localShard) error {
+	if q.ID != "" {
+		return f.lookUp(q.ID, shards)
+	}
+	collector, err := segment.NewCollector(q.segmentRequest())
+	if err != nil {
+		return err
+	}
+	start := time.Now()
+	for _, h := range shards {
+		if err := h.index.Search(ctx, collector); err != nil {
+			return err
+		}
+		if time.Since(start) > searchTimeSlice { // sleep, because only an idle processor polls for new requests
+			time.Sleep(searchPause)
+			start = time.Now()
+		}
+	}
+	f.Hits, err = collector.Hits()
+	f.Total, f.Facets, f.GroupMatches = collector.Total(), collector.Facets(), collector.GroupMatches()
+	return err
+}
+
+func (f *shardResult) lookUp(id string, shards []*localShard) error {
+	for _, h := range shards {
+		v, leftAt, err := h.index.Document(id)
+		if err != nil {
+			return err
+		}
+		f.LeftAt = max(f.LeftAt, leftAt)
+		if v != nil {
+			f.Hits = []segment.Hit{{Key: segment.Key{Seq: v.Seq}, Document: v.Document}}
+		}
+	}
+	return nil
+}
+
+// acquireShard returns a local shard that is up to date, or nil. The caller must call using.RUnlock on it.
+func (n *Node) acquireShard(key string) *localShard {
+	for _, h := range n.shards() {
+		if h.key != key || !h.live.Load() || h.damaged.Load() || !h.indexMu.TryRLock() {
+			continue
+		}
+		if h.index != nil {
+			return h
+		}
+		h.indexMu.RUnlock()
+	}
+	return nil
+}
+
+// checkDamaged reports whether the shard is damaged. If so, it marks the shard to be rebuilt.
+func (h *localShard) checkDamaged(ctx context.Context) bool {
+	if len(h.index.Damaged()) > 0 || len(h.index.Verify(ctx)) > 0 {
+		h.damaged.Store(true)
+	}
+	return h.damaged.Load()
+}
+
+// awaitPosition waits until the local shards have applied the log up to a position.
+func (n *Node) awaitPosition(ctx context.Context, position uint64) error {
+	if n.position.Load() >= position {
+		return nil
+	}
+	if n.log.Shared() {
+		n.log.Poll()
+	}
+	return n.await(ctx, func() bool { return n.position.Load() >= position })
+}
+
+const (
+	searchTimeSlice    = 500 * time.Microsecond // a search pauses after running this long
+	searchPause        = 100 * time.Microsecond
+	maxQueuedSearches  = 256 // the number of searches that may wait for their turn
+	maxQueueWait       = 500 * time.Millisecond
+	maxLightDuration   = 50 * time.Millisecond
+	recentSearchWindow = time.Second
+)
+
+// searchLimiter limits the number of concurrent searches, because more would only slow each other down. A
+// slow search restarts in a smaller pool, so that it does not block fast searches.
+type searchLimiter struct {
+	light, heavy chan struct{}
+	waiting      atomic.Int64
+	lastStart    atomic.Int64 // when the last search started, in Unix ns
+	maxWait      time.Duration
+}
+
+func newSearchLimiter(patience int) *searchLimiter {
+	processors := runtime.GOMAXPROCS(0)
+	return &searchLimiter{light: make(chan struct{}, 2*processors), heavy: make(chan struct{}, (processors+1)/2), maxWait: maxQueueWait * time.Duration(patience)}
+}
+
+// run waits for a free slot and runs a search. It runs a slow search a second time.
+func (a *searchLimiter) run(ctx context.Context, search func(context.Context) error) error {
+	a.lastStart.Store(time.Now().UnixNano())
+	lightCtx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	err := a.runInPool(lightCtx, a.light, func(short context.Context) error {
+		timer := time.AfterFunc(maxLightDuration, cancel)
+		defer timer.Stop()
+		return search(short)
+	})
+	if err == nil || lightCtx.Err() == nil || ctx.Err() != nil {
+		return err
+	}
+	return a.runInPool(ctx, a.heavy, search)
+}
+
+func (a *searchLimiter) runInPool(ctx context.Context, pool chan struct{}, search func(context.Context) error) error {
+	if err := a.acquire(ctx, pool); err != nil {
+		return err
+	}
+	defer func() { <-pool }()
+	return search(ctx)
+}
+
+func (a *searchLimiter) acquire(ctx context.Context, pool chan struct{}) error {
+	select {
+	case pool <- struct{}{}:
+		return nil
+	default:
+	}
+	defer a.waiting.Add(-1)
+	if a.waiting.Add(1) > maxQueuedSearches {
+		return ErrBusy
+	}
+	select {
+	case pool <- struct{}{}:
+		return nil
+	case <-time.After(a.maxWait):
+	case <-ctx.Done():
+	}
+	return ErrBusy
+}
+
+// yieldToSearches pauses background work if there was a recent search.
+func (n *Node) yieldToSearches(ctx context.Context, d time.Duration) {
+	if d > 0 && time.Now().UnixNano()-n.limiter.lastStart.Load() <= int64(recentSearchWindow) {
+		wait.Sleep(ctx, d)
+	}
+}
