@@ -10,7 +10,8 @@ import (
 	"dongne/search/segment"
 )
 
-// nodeWithListings returns a node with a country of listings, and its regions' centres.
+// nodeWithListings returns a node with sample listings, and a circle around the center of each
+// region.
 func nodeWithListings(b *testing.B, documents int) (*node.Node, []segment.Near) {
 	b.Helper()
 	n := open(b, node.Config{Dir: b.TempDir()})

@@ -15,12 +15,13 @@ import (
 	"dongne/search/node"
 )
 
-// cluster is nodes on one etcd that ask each other by HTTP.
+// A cluster is a group of nodes that share one etcd and call each other over HTTP.
 type cluster struct {
-	nodes       []*node.Node
-	serving     []atomic.Pointer[node.Node] // the same, for others
-	configs     []node.Config
-	partitioned []atomic.Bool // nobody reaches the node, nor it anybody but etcd
+	nodes   []*node.Node
+	serving []atomic.Pointer[node.Node] // the same nodes, for the HTTP handlers
+	configs []node.Config
+	// The node cannot reach or be reached by other nodes, but still reaches etcd.
+	partitioned []atomic.Bool
 }
 
 func startCluster(t *testing.T, count, shards, replicas int) *cluster {
@@ -33,7 +34,7 @@ func startCluster(t *testing.T, count, shards, replicas int) *cluster {
 		mux.HandleFunc("POST /peer/{what}", func(w http.ResponseWriter, r *http.Request) {
 			n := c.serving[i].Load()
 			if c.partitioned[i].Load() || n == nil {
-				io.Copy(io.Discard, r.Body) // then the server sees when its client leaves
+				io.Copy(io.Discard, r.Body) // lets the server notice when the client disconnects
 				hang(r.Context())
 				panic(http.ErrAbortHandler)
 			} else if err := n.Receive(w, r); err != nil {
@@ -61,7 +62,8 @@ func (c *cluster) open(t *testing.T, i int) {
 	c.serving[i].Store(c.nodes[i])
 }
 
-// hang is how long a node hears nothing of one that is cut off, before it is told that there is no connection. Others are asked sooner.
+// hang delays the failure of a request across a partition, for long enough that the caller tries
+// another replica first.
 func hang(ctx context.Context) {
 	select {
 	case <-ctx.Done():
@@ -69,7 +71,7 @@ func hang(ctx context.Context) {
 	}
 }
 
-// partitionTransport is how a node reaches others, unless it is cut.
+// A partitionTransport fails all of a node's requests while the node is partitioned.
 type partitionTransport struct{ partitioned *atomic.Bool }
 
 func (w partitionTransport) RoundTrip(r *http.Request) (*http.Response, error) {

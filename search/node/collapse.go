@@ -7,8 +7,9 @@ import (
 	"dongne/search/segment"
 )
 
-// resolveGroups counts how many other documents answer of each offer that was found. The first of all belongs on the page, so an offer whose first document was
-// on an earlier page is left out, and others take its place.
+// resolveGroups counts the other matches in each hit's collapse group. A group belongs on the page
+// of its best match. If that match was on an earlier page, resolveGroups repeats the search without
+// the group, so that other hits take its place.
 func (n *Node) resolveGroups(ctx context.Context, q *shardRequest, f *shardResult, targets []shardTarget) (*shardResult, error) {
 	for {
 		groupRequest := *q
@@ -47,7 +48,7 @@ func (n *Node) resolveGroups(ctx context.Context, q *shardRequest, f *shardResul
 	}
 }
 
-// addMissing notes which shards did not answer a later question, either.
+// addMissing adds the shards that did not respond to a follow-up request, whose result is o.
 func (f *shardResult) addMissing(o *shardResult) {
 	f.Busy = f.Busy || o.Busy
 	for _, key := range o.Missing {
@@ -57,7 +58,7 @@ func (f *shardResult) addMissing(o *shardResult) {
 	}
 }
 
-// collapseHits leaves the first hit of each offer.
+// collapseHits keeps only the first hit of each collapse group. It modifies hits in place.
 func collapseHits(hits []segment.Hit) (kept []segment.Hit) {
 	kept = hits[:0]
 	for _, h := range hits {

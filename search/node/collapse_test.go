@@ -13,8 +13,9 @@ import (
 	"dongne/search/segment"
 )
 
-// TestDuplicateListingsAreCollapsed: whoever writes a listing ten times, in as many neighbourhoods, has one place among the hits, however many stand on a page, and the
-// answer says how many there are. What is counted, and what is sorted in another way, has them all.
+// TestDuplicateListingsAreCollapsed checks that a seller's listings with the same title appear as
+// one hit with a count, across regions and for any page size. Totals and other sort orders include
+// all duplicates.
 func TestDuplicateListingsAreCollapsed(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 7, 1, 0, 0, 0, 0, time.UTC)
@@ -75,7 +76,8 @@ func TestDuplicateListingsAreCollapsed(t *testing.T) {
 	}
 }
 
-// TestDuplicatesAreCollapsedAcrossNodes: every node shows the same, page by page, though what a seller repeats is on the shards of others.
+// TestDuplicatesAreCollapsedAcrossNodes checks that every node returns the same hits when the
+// duplicates are on other nodes' shards.
 func TestDuplicatesAreCollapsedAcrossNodes(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, 6, 1)
@@ -96,7 +98,7 @@ func TestDuplicatesAreCollapsedAcrossNodes(t *testing.T) {
 				found = append(found, fmt.Sprint(item.Document.ID, "+", item.MoreBySeller))
 			}
 		}
-		slices.Sort(found) // nodes may know more or less of the words yet
+		slices.Sort(found) // the order may differ, because word counts can lag
 		if first == nil {
 			first = found
 		}
@@ -106,7 +108,8 @@ func TestDuplicatesAreCollapsedAcrossNodes(t *testing.T) {
 	}
 }
 
-// TestAgeAndPriceAdjustRanking: what is new comes a little before what says the same, and what has a price that nobody means behind it, unless others answer worse.
+// TestAgeAndPriceAdjustRanking checks that among equal titles, newer listings rank higher and
+// placeholder prices rank lower. A worse text match still comes last.
 func TestAgeAndPriceAdjustRanking(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 7, 1, 0, 0, 0, 0, time.UTC)

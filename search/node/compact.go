@@ -16,23 +16,25 @@ import (
 )
 
 const (
-	compactEvery     = time.Minute          // at most, also if it fails
-	compactTimeSlice = 2 * time.Millisecond // at a time, if somebody searches; then it rests for as long
-	minCompactBytes  = 64 << 20             // of the log: less is never compacted
+	compactEvery = time.Minute // the minimum interval between attempts, including failed ones
+	// While searches run, compaction alternates between working and pausing this long.
+	compactTimeSlice = 2 * time.Millisecond
+	minCompactBytes  = 64 << 20 // a log with fewer new bytes is never compacted
 )
 
 var errPostponed = errors.New("compaction was postponed for more urgent work")
 
-// trimmable is a log that nobody else reads, and which can do without its first slots.
+// A trimmable is a log that only this node reads, and whose first slots can be removed.
 type trimmable interface {
 	First() uint64
-	Bytes(slot uint64) int64 // of the slots up to this one
+	Bytes(slot uint64) int64 // the total size of the slots up to this one
 	Trim(slot uint64) error
 }
 
 func (n *Node) basePath() string { return filepath.Join(n.config.Dir, "log", "base") }
 
-// openBase opens the base of a log that was read up to a slot.
+// openBase opens the base of a log that ends at slot last, and sets the earliest position that
+// searches may use.
 func (n *Node) openBase(ctx context.Context, last uint64) error {
 	log, ok := n.engine.(trimmable)
 	if !ok {
@@ -56,8 +58,9 @@ func (n *Node) openBase(ctx context.Context, last uint64) error {
 	return nil
 }
 
-// lastExpiredSlot returns the last slot that may be forgotten: one written historyRetention before the newest, by the log's own time. Who began anew before it
-// remembered for so long would never forget anything otherwise.
+// lastExpiredSlot returns the last slot that was written more than historyRetention before the
+// newest slot, according to the log's timestamps. Without it, a node that is always restarted
+// within historyRetention would never discard anything.
 func (n *Node) lastExpiredSlot(ctx context.Context, first, last uint64) (uint64, error) {
 	if first > last {
 		return last, nil
@@ -76,11 +79,12 @@ func (n *Node) lastExpiredSlot(ctx context.Context, first, last uint64) (uint64,
 	return first + uint64(kept) - 1, firstErr
 }
 
-// compact keeps the log short. Once its beginning takes as much as the base, a new base is made of both: of all documents that were there five
-// minutes ago. No search asks for what was before, and the log lets go of it. A process that ends in between leaves the one base or the other, and
-// all slots behind it.
+// compact shortens the log. When the expired slots are as large as the base, it combines both into
+// a new base with the listings that existed five minutes ago, and trims those slots. No search can
+// use an earlier position. A crash leaves either the old or the new base, and all slots after it.
 //
-// Whoever tends the shards does this, when none is behind: so no shard ever has a part of a base that is replaced.
+// It runs on the maintenance goroutine, and only when no shard is catching up. A shard therefore
+// never reads parts of two different bases.
 func (n *Node) compact(ctx context.Context) error {
 	if n.config.Now().Sub(n.lastCompaction) < compactEvery {
 		return nil
@@ -91,7 +95,8 @@ func (n *Node) compact(ctx context.Context) error {
 	}
 	log := n.engine.(trimmable)
 	slot := n.earliest.Load() >> slotBits
-	newBytes := log.Bytes(slot) - log.Bytes(n.base.Slot()) // what a process before did not live to trim does not count
+	// Excludes slots that a crashed process left untrimmed.
+	newBytes := log.Bytes(slot) - log.Bytes(n.base.Slot())
 	if newBytes >= max(n.base.Bytes(), cmp.Or(n.config.minCompactBytes, minCompactBytes)) {
 		f, _, err := n.newBase(ctx, n.basePath(), slot)
 		if errors.Is(err, errPostponed) {
@@ -107,8 +112,9 @@ func (n *Node) compact(ctx context.Context) error {
 	return log.Trim(n.base.Slot() + 1)
 }
 
-// newBase makes the base up to a slot: of the base before and the slots behind it, without the documents that a later one of these writes changed.
-// It also returns how many bytes the commands of these slots have.
+// newBase writes a base that ends at slot, from the current base and the slots after it. It keeps
+// only the last write of each listing that still exists. It also returns the total size of the
+// commands in the new slots.
 func (n *Node) newBase(ctx context.Context, path string, slot uint64) (f *base.File, commandBytes int64, err error) {
 	sliceStart := n.config.Now()
 	read := func(from uint64) (upTo uint64, writes []base.Write, err error) {
@@ -124,7 +130,7 @@ func (n *Node) newBase(ctx context.Context, path string, slot uint64) (f *base.F
 		}
 		return n.readWrites(ctx, from)
 	}
-	latest := map[string]uint64{} // Seq of the last write to each document that the slots change
+	latest := map[string]uint64{} // the Seq of the last write to each listing in the new slots
 	for upTo := n.base.Slot(); upTo < slot; {
 		last, writes, err := read(upTo + 1)
 		if err != nil {
@@ -151,14 +157,16 @@ func (n *Node) newBase(ctx context.Context, path string, slot uint64) (f *base.F
 	return f, commandBytes, err
 }
 
-// hasUrgentWork: whoever tends the shards has to make one, which somebody waits for.
+// hasUrgentWork reports whether the maintenance goroutine has to build a shard, for a new table or
+// to replace a damaged one.
 func (n *Node) hasUrgentWork() bool {
 	var next *table
 	n.log.Read(func() { next = n.state.tableInState(preparing) })
 	return next != nil || slices.ContainsFunc(n.shards(), func(h *localShard) bool { return h.damaged.Load() })
 }
 
-// listingIDOf returns the document that a command changes; nil: none.
+// listingIDOf returns the ID of the listing that a command writes or deletes, or nil for other
+// commands.
 func listingIDOf(command []byte) ([]byte, error) {
 	switch command[0] {
 	case documentCommand:
@@ -170,7 +178,8 @@ func listingIDOf(command []byte) ([]byte, error) {
 	return nil, nil
 }
 
-// readWrites returns what the log says of documents from a slot on, and up to where that goes: one slot, or as many as are together in the base.
+// readWrites returns the commands from slot through upTo. It reads one slot from the log, or one
+// block from the base.
 func (n *Node) readWrites(ctx context.Context, slot uint64) (upTo uint64, writes []base.Write, err error) {
 	if slot <= n.base.Slot() {
 		return n.base.Read(slot)

@@ -17,8 +17,9 @@ import (
 	"dongne/search/segment"
 )
 
-// TestCompactionLosesNoListings: the log loses its beginning, and nothing else is lost: at whichever step the process ends, with the indexes or without them, and when
-// there are other shards.
+// TestCompactionLosesNoListings restarts a node from the files that a crash at each step of a
+// compaction would leave, both with and without its indexes. Finally, it reshards the compacted
+// log.
 func TestCompactionLosesNoListings(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -31,7 +32,8 @@ func TestCompactionLosesNoListings(t *testing.T) {
 		for round := range 2 {
 			m.writeTimes(t, n, 100)
 			written := len(m.regionByID)
-			time.Sleep(2*time.Minute + 50*time.Millisecond) // between two ticks: then no file changes
+			// Stop between two ticks, when no file is changing.
+			time.Sleep(2*time.Minute + 50*time.Millisecond)
 			_, cursor := page(t, n, "", 10)
 			want, _ := page(t, n, cursor, 1000)
 			m.writeTimes(t, n, 100)
@@ -40,7 +42,7 @@ func TestCompactionLosesNoListings(t *testing.T) {
 			torn, untrimmed := copyDir(t, dir), copyDir(t, dir)
 			time.Sleep(150 * time.Second)
 			synctest.Wait()
-			stale := copyDir(t, dir) // its indexes will be those of the round before
+			stale := copyDir(t, dir) // gets the indexes of the previous round
 			if compacted != "" {
 				copyShards(t, compacted, stale)
 			}
@@ -73,7 +75,7 @@ func TestCompactionLosesNoListings(t *testing.T) {
 	})
 }
 
-// page returns the IDs of a page.
+// page returns the IDs on one page of the newest listings, and the next cursor.
 func page(t *testing.T, n *node.Node, cursor string, limit int) (ids []string, next string) {
 	t.Helper()
 	f := search(t, n, node.Search{Sort: segment.Newest, Limit: limit, Cursor: cursor})
@@ -83,7 +85,8 @@ func page(t *testing.T, n *node.Node, cursor string, limit int) (ids []string, n
 	return ids, f.Next
 }
 
-// trimmedCounts returns how many slots a node's log no longer has, and how many documents there are in their place.
+// trimmedCounts returns the number of slots that were trimmed from a node's log, and the number of
+// documents in its base.
 func trimmedCounts(t *testing.T, dir string) (slots, documents int) {
 	t.Helper()
 	log, report, err := filelog.Open(filepath.Join(copyDir(t, dir), "log"), filelog.Options{})
@@ -115,7 +118,7 @@ func copyShards(t *testing.T, from, to string) {
 	testcheck.NoError(t, errors.Join(os.RemoveAll(shards), os.CopyFS(shards, os.DirFS(filepath.Join(from, "shards")))))
 }
 
-// withoutShards copies the files of a node but for its indexes.
+// withoutShards copies a node's directory without its indexes.
 func withoutShards(t *testing.T, dir string) string {
 	t.Helper()
 	to := copyDir(t, dir)

@@ -1,13 +1,15 @@
 package node
 
-// BytesSinceBase returns how many bytes a node counts behind the base of a shared log after it was restored from a snapshot.
+// BytesSinceBase restores a snapshot, and returns its count of the bytes written after the shared
+// base.
 func BytesSinceBase(snapshot []byte) (int64, error) {
 	n := &Node{}
 	err := machine{n}.Restore(snapshot)
 	return n.state.Base.Since, err
 }
 
-// WithMinCompactBytes returns c with a log that is compacted once its beginning takes so many bytes.
+// WithMinCompactBytes returns a copy of c that compacts the log once its expired slots have the
+// given size.
 func (c Config) WithMinCompactBytes(bytes int64) Config {
 	c.minCompactBytes = bytes
 	return c

@@ -16,19 +16,19 @@ import (
 )
 
 const (
-	minHedgeDelay       = 20 * time.Millisecond  // before another node is asked, too
-	failurePenalty      = 5 * time.Second        // a node that did not answer is asked last, and
-	failedPeerTimeout   = 200 * time.Millisecond // has this long to answer
-	maxPeerRequestBytes = 1 << 20                // bytes
-	searchTimeout       = 2 * time.Second        // for a search in all
+	minHedgeDelay       = 20 * time.Millisecond  // the minimum wait before a second replica is queried
+	failurePenalty      = 5 * time.Second        // for this long after a failure, a node is tried last
+	failedPeerTimeout   = 200 * time.Millisecond // the timeout for a node that failed recently
+	maxPeerRequestBytes = 1 << 20
+	searchTimeout       = 2 * time.Second // for an entire search
 	kindSearch          = "search"
 	kindWords           = "words"
 )
 
-// errSlower ends a question that another node has answered meanwhile.
+// errSlower cancels a request after another node has responded to it.
 var errSlower = errors.New("another node responded first")
 
-// shardTarget is a shard and the nodes that hold it.
+// A shardTarget is a shard to search, with the nodes that hold it.
 type shardTarget struct {
 	key   string
 	nodes []string
@@ -42,13 +42,14 @@ func keysOf(targets []shardTarget) []string {
 	return keys
 }
 
-// outcome is what came of a question.
+// An outcome is the result or the error of a shardRequest.
 type outcome struct {
 	*shardResult
 	err error
 }
 
-// fanOut has shards answered by whoever holds them, but for the nodes that were tried. What nobody answers is missing.
+// fanOut sends q to one replica of each target that is not in tried, and merges the results. It
+// lists a shard as missing if none of its replicas responds.
 func (n *Node) fanOut(ctx context.Context, q *shardRequest, targets []shardTarget, tried []string) (*shardResult, error) {
 	byNode, all := map[string][]shardTarget{}, &shardResult{}
 	for _, s := range targets {
@@ -80,8 +81,9 @@ func (n *Node) fanOut(ctx context.Context, q *shardRequest, targets []shardTarge
 	return all, firstErr
 }
 
-// searchHedged asks one node for shards. When it takes longer than usual the others that hold them are asked as well, and the first
-// complete answer counts; when it lacks some, these are asked elsewhere.
+// searchHedged sends q for some shards to one node. If the node takes longer than usual, it also
+// queries other replicas, and uses the first complete response. If the response lacks some shards,
+// it requests those from other replicas.
 func (n *Node) searchHedged(ctx context.Context, q *shardRequest, node string, targets []shardTarget, tried []string) (*shardResult, error) {
 	if !slices.ContainsFunc(targets, func(s shardTarget) bool { return n.pickReplica(s.nodes, tried) != "" }) {
 		return n.searchNode(ctx, q, node, targets)
@@ -106,6 +108,7 @@ func (n *Node) searchHedged(ctx context.Context, q *shardRequest, node string, t
 			run(func() (*shardResult, error) { return n.fanOut(ctx, q, targets, tried) })
 		case r := <-outcomes:
 			pending--
+			// If the hedge timer can still be stopped, no other replica has been queried yet.
 			if r.err == nil && len(r.Missing) > 0 && hedge.Stop() {
 				return n.retryMissing(ctx, q, r.shardResult, targets, tried)
 			}
@@ -120,7 +123,7 @@ func (n *Node) searchHedged(ctx context.Context, q *shardRequest, node string, t
 	return best.shardResult, best.err
 }
 
-// retryMissing asks others for the shards that are missing.
+// retryMissing requests the shards in f.Missing from other replicas, and adds the results to f.
 func (n *Node) retryMissing(ctx context.Context, q *shardRequest, f *shardResult, targets []shardTarget, tried []string) (*shardResult, error) {
 	missing := slices.DeleteFunc(slices.Clone(targets), func(s shardTarget) bool { return !slices.Contains(f.Missing, s.key) })
 	f.Missing = nil
@@ -131,16 +134,19 @@ func (n *Node) retryMissing(ctx context.Context, q *shardRequest, f *shardResult
 	return f, err
 }
 
-// Refusals that go from node to node.
+// peerErrors has the errors that a node can return to another node, by their code in a
+// peerResponse.
 var peerErrors = map[string]error{"too-much": segment.ErrTooExpensive, "forgotten": ErrForgotten}
 
-// peerResponse is an answer, or a key of refusals.
+// A peerResponse is the JSON response to a shardRequest. It has either a result or a key of
+// peerErrors.
 type peerResponse struct {
 	Found   *shardResult
 	Refused string
 }
 
-// searchNode asks one node. If it does not answer all shards are missing.
+// searchNode sends q for some shards to one node, which may be this one. If the node does not
+// respond, the result lists all of these shards as missing.
 func (n *Node) searchNode(ctx context.Context, q *shardRequest, node string, targets []shardTarget) (*shardResult, error) {
 	subrequest := *q
 	subrequest.Shards = keysOf(targets)
@@ -155,7 +161,8 @@ func (n *Node) searchNode(ctx context.Context, q *shardRequest, node string, tar
 	return response.Found, peerErrors[response.Refused]
 }
 
-// callPeer asks another node. One that failed of late gets less time.
+// callPeer sends a JSON request to another node, and decodes the response. A node that failed
+// recently gets a shorter timeout.
 func (n *Node) callPeer(ctx context.Context, node, kind string, request, response any) error {
 	start := n.config.Now()
 	if start.Sub(n.statsOf(node).lastFailure) < failurePenalty {
@@ -170,13 +177,13 @@ func (n *Node) callPeer(ctx context.Context, node, kind string, request, respons
 	if err == nil {
 		err = json.Unmarshal(body, response)
 	}
-	if err == nil && kind == kindSearch || err != nil && context.Cause(ctx) != context.Canceled { // then it was nobody's fault
+	if err == nil && kind == kindSearch || err != nil && context.Cause(ctx) != context.Canceled {
 		n.recordLatency(node, start, err != nil)
 	}
 	return err
 }
 
-// Receive answers POST /peer/{what}: what nodes ask each other.
+// Receive serves POST /peer/{what}, the route for requests between nodes.
 func (n *Node) Receive(w http.ResponseWriter, r *http.Request) error {
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxPeerRequestBytes))
 	if err != nil {
@@ -225,14 +232,14 @@ func (n *Node) handlePeerSearch(ctx context.Context, body []byte) (any, error) {
 	return peerResponse{Found: f}, err
 }
 
-// peerTracker is how quickly the nodes answer.
+// A peerTracker records the latency and the failures of the other nodes.
 type peerTracker struct {
 	mu    sync.Mutex
 	stats map[string]peerStats // guarded by mu
 }
 
 type peerStats struct {
-	p95         time.Duration // 19 of 20 answers take no longer
+	p95         time.Duration // the estimated 95th percentile of the latency
 	lastCall    time.Time
 	lastFailure time.Time
 }
@@ -243,8 +250,8 @@ func (n *Node) statsOf(node string) peerStats {
 	return n.peers.stats[node]
 }
 
-// recordLatency learns from an answer. Each that took longer moves the estimate as much as 19 that did not, so it comes to rest at the
-// 95th percentile.
+// recordLatency updates a node's statistics after a call. A response slower than the estimate moves
+// it 19 times as far as a faster one, so the estimate converges to the 95th percentile.
 func (n *Node) recordLatency(node string, start time.Time, failed bool) {
 	n.peers.mu.Lock()
 	defer n.peers.mu.Unlock()
@@ -261,8 +268,9 @@ func (n *Node) recordLatency(node string, start time.Time, failed bool) {
 	n.peers.stats[node] = s
 }
 
-// pickReplica returns which of nodes to ask, but for those that were tried: this one, or else the quickest of those that did not fail of
-// late. One that was not asked for a while gets another chance. None: "".
+// pickReplica chooses one of nodes that is not in tried, or returns "" if there is none. It prefers
+// this node, and then the fastest node that has not failed recently. A node that has not been
+// called for a while is assumed to be fast, so that it is measured again.
 func (n *Node) pickReplica(nodes, tried []string) (best string) {
 	var bestLatency time.Duration
 	for _, node := range nodes {

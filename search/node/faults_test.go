@@ -34,8 +34,9 @@ import (
 	"dongne/search/node"
 )
 
-// TestClusterToleratesPartitions: any node takes writes and searches. When one is cut off the others answer for it;
-// when two are, answers say how much they rest on; and afterwards nothing is missing on any.
+// TestClusterToleratesPartitions writes and searches on every node. With one node partitioned, the
+// other replicas cover its shards. With two, searches report their partial coverage. After the
+// partition heals, every node finds everything.
 func TestClusterToleratesPartitions(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, 6, 2)
@@ -52,7 +53,7 @@ func TestClusterToleratesPartitions(t *testing.T) {
 	round(0, 1, 2)
 	c.partitioned[1].Store(true)
 	round(0, 2)
-	for c.nodes[0].Count(t.Context()) != nil { // it may have asked the one that is cut off
+	for c.nodes[0].Count(t.Context()) != nil { // it may have called the partitioned node
 	}
 	c.partitioned[2].Store(true)
 	f, err := c.nodes[0].Search(t.Context(), node.Search{Q: "자전거", Count: true, MinPosition: m.position})
@@ -61,7 +62,7 @@ func TestClusterToleratesPartitions(t *testing.T) {
 		t.Errorf("two of three nodes are cut off: %d of %d found, coverage %+v, %v",
 			f.Total, len(m.regionByID), f.Coverage, err)
 	}
-	var partial []node.Search // of all that the shards have that answer, and of nothing
+	var partial []node.Search // second pages of a search with all available hits, and of one with no hits
 	for _, s := range []node.Search{{Q: "자전거", Limit: len(m.regionByID)}, {Q: "없는말"}} {
 		f, err := c.nodes[0].Search(t.Context(), s)
 		if s.Cursor = f.Next; err != nil || f.Next == "" {
@@ -90,17 +91,17 @@ func TestClusterToleratesPartitions(t *testing.T) {
 		}
 	}
 	during(t, func() error { return reshard(t, c.nodes[2], c.nodes[0], 12) }, func() { round(0, 1, 2) })
-	m.write(t, c.nodes[0]) // who hears of that knows the new plan, too
+	m.write(t, c.nodes[0]) // a node that has applied this write also has the new table
 	f, err = c.nodes[1].Search(t.Context(), node.Search{MinPosition: m.position})
 	if err != nil || f.Coverage.ShardsTotal != 12 {
 		t.Errorf("by the new plan: coverage %+v, %v", f.Coverage, err)
 	}
-	for _, n := range c.nodes { // then all have heard of all words
+	for _, n := range c.nodes { // afterwards, every node has applied all writes
 		m.check(t, n)
 	}
 	scores := make([][]float64, len(c.nodes))
 	for i, n := range c.nodes {
-		for n.Count(t.Context()) != nil { // one that failed of late gets little time
+		for n.Count(t.Context()) != nil { // a node that failed recently gets a short timeout
 		}
 		f := search(t, n, node.Search{Q: "자전거 OR r1 OR r2", Limit: 50, MinPosition: m.position})
 		for _, item := range f.Items {
@@ -120,7 +121,7 @@ func TestClusterToleratesPartitions(t *testing.T) {
 	c.partitioned[1].Store(true)
 	c.partitioned[2].Store(true)
 	c.nodes[0].Close()
-	c.open(t, 0) // which has never heard how much the others have
+	c.open(t, 0) // after the restart, it does not know the sizes of the remote shards
 	f, err = c.nodes[0].Search(t.Context(), node.Search{})
 	v := f.Coverage
 	if err != nil || v.Complete || math.Abs(v.DocShare-float64(v.Answered)/float64(v.ShardsTotal)) > 1e-9 {
@@ -133,7 +134,8 @@ func TestClusterToleratesPartitions(t *testing.T) {
 	}
 }
 
-// TestListingStaysVisibleWhileMovingBetweenShards: a document that goes from shard to shard is never gone, though the nodes hear of that one after the other.
+// TestListingStaysVisibleWhileMovingBetweenShards looks up a listing while it moves, although the
+// nodes apply each move at different times.
 func TestListingStaysVisibleWhileMovingBetweenShards(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, 6, 1)
@@ -160,7 +162,6 @@ func TestListingStaysVisibleWhileMovingBetweenShards(t *testing.T) {
 	})
 }
 
-// TestConcurrentRelocateMovesEachListingOnce: nodes that do it at once move each document once.
 func TestConcurrentRelocateMovesEachListingOnce(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2, 4, 2)
@@ -190,7 +191,6 @@ func TestConcurrentRelocateMovesEachListingOnce(t *testing.T) {
 	}
 }
 
-// TestPlanDoesNotWaitForCompaction: a plan does not wait until the log is compacted.
 func TestPlanDoesNotWaitForCompaction(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -220,12 +220,13 @@ func TestPlanDoesNotWaitForCompaction(t *testing.T) {
 	})
 }
 
-// TestFrequentRestartsStillCompact: log and indexes of a node that never runs for as long as it remembers do not grow for ever, either.
+// TestFrequentRestartsStillCompact checks that the log and the indexes stay bounded if the node is
+// always restarted before its history expires.
 func TestFrequentRestartsStillCompact(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m, config := newModel(1, regions(10)), node.Config{Dir: t.TempDir(), Shards: 3}.WithMinCompactBytes(1)
-		var bytes []int64 // of the indexes, after each round
+		var bytes []int64 // the size of the indexes after each round
 		for range 12 {
 			n := open(t, config)
 			m.writeTimes(t, n, 20)
@@ -249,8 +250,9 @@ func TestFrequentRestartsStillCompact(t *testing.T) {
 	})
 }
 
-// TestSharedCompactionSurvivesCrashAtEveryWrite: at whichever write to the store a node ends while it compacts the log, the
-// next one has everything, with its disk or without, and compacts it in the end.
+// TestSharedCompactionSurvivesCrashAtEveryWrite disconnects a compacting node after each possible
+// number of writes to the store. A new node must then find everything, with or without the old
+// disk, and a compaction must eventually succeed.
 func TestSharedCompactionSurvivesCrashAtEveryWrite(t *testing.T) {
 	t.Parallel()
 	etcd := etcdtest.Start(t, 1).Endpoints()[0]
@@ -258,7 +260,7 @@ func TestSharedCompactionSurvivesCrashAtEveryWrite(t *testing.T) {
 	compacted, logger := watchLog("log compacted")
 	config := node.Config{Dir: t.TempDir(), Shards: 2, Now: now.now, Logger: logger}.WithMinCompactBytes(1)
 	m := newModel(1, regions(10))
-	var closing sync.WaitGroup // each takes its time, as it does not reach the store
+	var closing sync.WaitGroup // closing is slow, because the node cannot reach the store
 	defer closing.Wait()
 	for writes, done := int64(1), false; !done; writes += int64(8 / testsize.Fewer(8)) {
 		var writesLeft *atomic.Int64
@@ -283,8 +285,8 @@ func TestSharedCompactionSurvivesCrashAtEveryWrite(t *testing.T) {
 	}
 }
 
-// TestDisconnectedNodeCatchesUpFromSharedBase: a node that runs, and does not reach the store until the log no longer has
-// what it lacks, has everything in the end.
+// TestDisconnectedNodeCatchesUpFromSharedBase cuts a running node off from the store until the
+// slots that it needs have been trimmed.
 func TestDisconnectedNodeCatchesUpFromSharedBase(t *testing.T) {
 	t.Parallel()
 	etcd := etcdtest.Start(t, 1).Endpoints()[0]
@@ -298,7 +300,7 @@ func TestDisconnectedNodeCatchesUpFromSharedBase(t *testing.T) {
 	var writesLeft *atomic.Int64
 	config.Dir, config.Logger = t.TempDir(), nil
 	config.Store, writesLeft = failingEtcdProxy(t, etcd)
-	lagging := open(t, config.WithMinCompactBytes(1<<40)) // it compacts nothing itself
+	lagging := open(t, config.WithMinCompactBytes(1<<40)) // this node never compacts
 	defer lagging.Close()
 	m.check(t, lagging)
 	writesLeft.Store(-1)
@@ -321,7 +323,8 @@ func TestDisconnectedNodeCatchesUpFromSharedBase(t *testing.T) {
 	m.check(t, n)
 }
 
-// failingEtcdProxy returns an etcd that answers no more once left is below zero, from which each write takes one.
+// failingEtcdProxy starts a proxy for etcd. Each write decrements writesLeft, and all requests fail
+// once it is negative.
 func failingEtcdProxy(t *testing.T, etcd string) (storeURL string, writesLeft *atomic.Int64) {
 	t.Helper()
 	writesLeft = &atomic.Int64{}
@@ -329,7 +332,7 @@ func failingEtcdProxy(t *testing.T, etcd string) (storeURL string, writesLeft *a
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: etcd})
 	proxy.ErrorLog = log.New(io.Discard, "", 0)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body) // if that fails, etcd refuses the rest
+		body, _ := io.ReadAll(r.Body) // after an error, etcd rejects the truncated body
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		if writes := bytes.Contains(body, []byte("request_put")) || bytes.Contains(body, []byte("request_delete")) ||
 			strings.HasSuffix(r.URL.Path, "deleterange"); writes && writesLeft.Add(-1) < 0 || writesLeft.Load() < 0 {

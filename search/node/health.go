@@ -9,7 +9,8 @@ import (
 
 func (n *Node) logs() store.Logs { return store.Logs{"log": n.log.Stats()} }
 
-// Ready says why this node answers no searches. Without its log it answers them as of the last write that it has.
+// Ready returns an error if this node cannot serve searches. An unreachable log is not an error,
+// because the node then searches the writes that it already has.
 func (n *Node) Ready(context.Context) error {
 	if n.fatalError() != nil {
 		return errors.New("the log has an entry that this version of search cannot read")
@@ -17,5 +18,5 @@ func (n *Node) Ready(context.Context) error {
 	return nil
 }
 
-// WriteFailure says why writes are lost; "" if they are not.
+// WriteFailure returns the reason why writes are failing, or "" if they are not.
 func (n *Node) WriteFailure() string { return n.logs().Lost() }

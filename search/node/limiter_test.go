@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// TestSlowSearchesDoNotBlockFastOnes: searches that never end leave room for others, and end when their time is up.
+// TestSlowSearchesDoNotBlockFastOnes also checks that endless searches are rejected or time out,
+// and release their slots.
 func TestSlowSearchesDoNotBlockFastOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), searchTimeout)

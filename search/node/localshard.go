@@ -21,29 +21,34 @@ import (
 )
 
 const (
-	catchUpTimeSlice   = 200 * time.Millisecond // at a time; then the node looks what else there is to do
-	maxCatchUpPause    = 20 * time.Millisecond  // at most, after a slot: as long as that slot took
-	catchUpFlushWrites = 4000                   // writes that a shard catches up with before it makes a segment of them
-	seenBits           = 1 << 21                // of each shard
+	// catchUp returns after this long, so that other maintenance can run.
+	catchUpTimeSlice = 200 * time.Millisecond
+	// After a slot, catchUp pauses as long as the slot took, up to this limit.
+	maxCatchUpPause    = 20 * time.Millisecond
+	catchUpFlushWrites = 4000    // a shard that is catching up builds a segment after this many writes
+	seenBits           = 1 << 21 // the size of localShard.seen
 )
 
-// localShard is a shard that this node has. Its documents follow from the log alone: it is given every slot, from the first on, or what the base has of
-// them.
+// A localShard is a shard that this node stores. Its content depends only on the log. It receives
+// every slot in order, or the base in place of the slots that were trimmed.
 type localShard struct {
 	key         string // see shard.Table.Keys
 	table       *shard.Table
-	number      int // of the shard in the table
+	number      int // the shard's index in the table
 	index       *index.Index
-	preexisting bool // it has had documents before this start, which waits until it has caught up
+	preexisting bool // the index had data when it was opened, so startup waits for it to catch up
 
-	indexMu   sync.RWMutex // held for reading by who uses the index, for writing by who closes it
-	slot      uint64       // the last that it was given; of whoever gives them, as what follows
-	unflushed int          // writes since it made a segment, while it catches up
-	seen      []uint64     // a bit for the hash of each ID that it ever had; nil: not known, since it is older than this start
-	live      atomic.Bool  // it is given what comes, as it comes; changed with Node.feeding held
-	damaged   atomic.Bool
-	searches  atomic.Int64
-	lexicon   atomic.Pointer[shardLexicon]
+	indexMu sync.RWMutex // read-locked to use the index, and write-locked to close it
+	// The last slot applied; only the goroutine that applies slots may use this and the next two
+	// fields.
+	slot      uint64
+	unflushed int      // the number of writes since the last segment, while catching up
+	seen      []uint64 // a bit for the hash of each ID that the shard ever had; nil for a preexisting shard
+	// The shard has caught up and receives each new slot; changed with Node.feedMu held.
+	live     atomic.Bool
+	damaged  atomic.Bool
+	searches atomic.Int64
+	lexicon  atomic.Pointer[shardLexicon]
 }
 
 // feed gives a new slot to the shards that have all earlier ones. The log calls it after each slot,
@@ -70,7 +75,8 @@ func (n *Node) feed(b *sharedlog.Batch) {
 	wait.Wake(n.recountDue)
 }
 
-// applyToShards tells shards what the log says of their documents up to a slot.
+// applyToShards applies the commands that end at slot to the shards. A write of a listing that
+// belongs to another shard is applied as a deletion.
 func applyToShards(slot uint64, commands []base.Write, shards []*localShard) error {
 	writes, ownersByRegion := make([][]index.Write, len(shards)), map[string][]bool{}
 	for _, c := range commands {
@@ -101,8 +107,9 @@ func applyToShards(slot uint64, commands []base.Write, shards []*localShard) err
 	return nil
 }
 
-// decodeWrite returns what a command does to a document, if it does anything, and which of the shards have that from now on. homes are
-// these by region, as far as they are known.
+// decodeWrite converts a command to a write, whose ID is empty if the command does not affect a
+// listing. owners[i] reports whether shards[i] holds the listing from now on; owners is nil for a
+// deletion. ownersByRegion caches these slices.
 func decodeWrite(command []byte, shards []*localShard, ownersByRegion map[string][]bool) (w index.Write, owners []bool, err error) {
 	body := command[1:]
 	if command[0] == deleteCommand {
@@ -132,7 +139,8 @@ func decodeWrite(command []byte, shards []*localShard, ownersByRegion map[string
 	return w, owners, nil
 }
 
-// trackWrite says whether a write matters to the shard: the document belongs here, or it may have been here before.
+// trackWrite reports whether the shard needs a write, because the listing belongs here or may have
+// been here before. It records the ID of a listing that belongs here.
 func (h *localShard) trackWrite(idHash uint32, belongsHere bool) bool {
 	if h.seen == nil {
 		return true
@@ -144,8 +152,9 @@ func (h *localShard) trackWrite(idHash uint32, belongsHere bool) bool {
 	return *word&bit != 0
 }
 
-// reconcileShards brings what this node has in line with the tables: it opens shards that are missing, and removes those that no table gives
-// it any more, or that are damaged: these begin anew.
+// reconcileShards makes the local shards match the tables. It removes the shards that are damaged
+// or no longer assigned to this node. It then opens the missing shards, which recreates the damaged
+// ones.
 func (n *Node) reconcileShards() error {
 	wanted := map[string]*localShard{}
 	n.log.Read(func() {
@@ -178,13 +187,15 @@ func (n *Node) reconcileShards() error {
 	return nil
 }
 
-// shardDir is where the index of a shard is. One that was made of another log, before STORE was changed, has another place.
+// shardDir returns the directory of a shard's index. The name includes the log's ID, so an index is
+// not reused with a different log after STORE changes.
 func (n *Node) shardDir(key string) string {
 	n.log.Read(func() { key += n.state.Log })
 	return filepath.Join(n.config.Dir, "shards", key)
 }
 
-// removeStaleShardDirs removes shards that no table has any more: it was dropped while this node was away. Those of another log go, too.
+// removeStaleShardDirs deletes the directories of shards that were dropped while this node was
+// down, or that belong to another log.
 func (n *Node) removeStaleShardDirs() error {
 	dirs, err := filepath.Glob(filepath.Join(n.config.Dir, "shards", "*"))
 	for _, dir := range dirs {
@@ -195,7 +206,9 @@ func (n *Node) removeStaleShardDirs() error {
 	return err
 }
 
-// openShard opens the index of a shard. One that is damaged, ahead of the log, or behind what is left of it, is removed: the log makes another.
+// openShard opens a shard's index, and adds the shard to the node. It discards an index that is
+// damaged, is ahead of the log, or ends before the base does. The shard is then rebuilt from the
+// log.
 func (n *Node) openShard(h *localShard) error {
 	for {
 		x, err := index.Open(n.shardDir(h.key), index.Options{Logger: n.config.Logger, DiskLock: &n.diskLock})
@@ -233,11 +246,11 @@ func (h *localShard) close() error {
 	return x.Close()
 }
 
-// shards returns what this node holds. The slice does not change.
+// shards returns the local shards. The slice is never modified.
 func (n *Node) shards() []*localShard { return *n.localShards.Load() }
 
-// catchUp gives slots of the log to the shards that lack them, for a while, and says whether some still do. It takes half of the
-// time, so that searches hardly notice.
+// catchUp replays the log to the lagging shards for up to catchUpTimeSlice, and reports whether any
+// may still lag. While searches are running, it pauses half of the time.
 func (n *Node) catchUp(ctx context.Context) (more bool, err error) {
 	for start := n.config.Now(); ctx.Err() == nil; {
 		slot, lagging := n.mostLagging()
@@ -263,8 +276,8 @@ func (n *Node) catchUp(ctx context.Context) (more bool, err error) {
 	return true, ctx.Err()
 }
 
-// replayToShards gives old slots. No shard merges meanwhile, and segments are made here: searches share the processors with one of all
-// these alone.
+// replayToShards applies old slots to lagging shards. It blocks merges and builds the segments
+// itself, so that searches compete for the CPU with only one background task.
 func (n *Node) replayToShards(upTo uint64, writes []base.Write, lagging []*localShard) error {
 	n.diskLock.Lock()
 	defer n.diskLock.Unlock()
@@ -272,14 +285,14 @@ func (n *Node) replayToShards(upTo uint64, writes []base.Write, lagging []*local
 	for _, h := range lagging {
 		if h.unflushed >= catchUpFlushWrites {
 			h.unflushed = 0
-			h.index.Document("") // there is none, but whoever looks makes a segment
+			h.index.Document("") // any lookup flushes the buffered writes to a segment
 		}
 	}
 	return err
 }
 
-// mostLagging returns the shards that lack the most slots, and the first of these; those that were there before this start come first.
-// Those that lack none are live from now on.
+// mostLagging returns the shards that lag the most, and the next slot that they need. Preexisting
+// shards take priority. It also marks the shards that have caught up as live.
 func (n *Node) mostLagging() (slot uint64, behind []*localShard) {
 	n.feedMu.Lock()
 	defer n.feedMu.Unlock()

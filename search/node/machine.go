@@ -9,32 +9,36 @@ import (
 
 const (
 	slotBits        = 16
-	maxSlotCommands = 1<<slotBits - 2 // of a slot: each has a Seq of its own
+	maxSlotCommands = 1<<slotBits - 2 // each command of a slot needs its own Seq
 )
 
-// seqOf is the Seq of a command of a slot.
+// seqOf returns the log position of a command, given its slot and its index in the slot.
 func seqOf(slot uint64, command int) uint64 { return slot<<slotBits | uint64(command) }
 
-// endOfSlot is the position at which a slot has had its effect.
+// endOfSlot returns the log position that follows all commands of a slot.
 func endOfSlot(slot uint64) uint64 { return slot<<slotBits | (1<<slotBits - 1) }
 
-// proposal is what somebody wants in the log.
+// A proposal is a request to append writes or state changes to the log.
 type proposal struct {
-	key         *digest // of the idempotency key, if it has one
-	fingerprint digest  // of the whole request
+	key         *digest // the digest of the idempotency key, or nil
+	fingerprint digest  // the digest of the entire client request
 	writes      [][]byte
-	stillWanted func(write int) bool            // nil: always; whether a write is still wanted, given all slots before
-	control     func(*state) ([]*change, error) // instead of writes: the changes to make in this state; none: it is done
+	// stillWanted, if set, filters the writes. It is called after all earlier slots have been
+	// applied.
+	stillWanted func(write int) bool
+	// control, if set, replaces writes. It returns the changes to make in the given state, or none
+	// if nothing is left to do.
+	control func(*state) ([]*change, error)
 }
 
-// proposalResult is what came of a request.
+// A proposalResult is the outcome of a proposal.
 type proposalResult struct {
 	slot     uint64
 	replayed bool
 	err      error
 }
 
-// machine is what the log drives: it is the node, without showing these methods to its users.
+// machine adapts a Node to the shared log's interfaces, without adding their methods to Node's API.
 type machine struct{ *Node }
 
 // Prepare implements sharedlog.StateMachine.
@@ -45,7 +49,7 @@ func (m machine) Prepare(_ sharedlog.Position, proposals []*proposal) []sharedlo
 		p := &prepared[i]
 		if q.control != nil {
 			if i > 0 {
-				return postponeFrom(prepared, i) // it may rest on what is before it
+				return postponeFrom(prepared, i) // it may depend on the earlier proposals
 			}
 			changes, err := q.control(m.state)
 			for _, c := range changes {
@@ -55,7 +59,7 @@ func (m machine) Prepare(_ sharedlog.Position, proposals []*proposal) []sharedlo
 			continue
 		}
 		if q.stillWanted != nil {
-			if i > 0 { // what is before it may be about the same documents
+			if i > 0 { // the earlier proposals may write the same listings
 				return postponeFrom(prepared, i)
 			}
 			for write, command := range q.writes {
@@ -89,7 +93,7 @@ func (m machine) Prepare(_ sharedlog.Position, proposals []*proposal) []sharedlo
 	return prepared
 }
 
-// postponeFrom puts requests off to the next slot, from one on.
+// postponeFrom defers prepared[from:] to the next slot.
 func postponeFrom(prepared []sharedlog.Prepared[proposalResult], from int) []sharedlog.Prepared[proposalResult] {
 	for i := from; i < len(prepared); i++ {
 		prepared[i] = sharedlog.Prepared[proposalResult]{Later: true}
@@ -113,7 +117,7 @@ func (m machine) Apply(b *sharedlog.Batch) []proposalResult {
 // Snapshot implements sharedlog.StateMachine.
 func (m machine) Snapshot() ([]byte, bool) { return mustMarshal(m.state), true }
 
-// mustMarshal returns the JSON of a value. It panics if there is none, which is a bug.
+// mustMarshal returns the JSON encoding of v. It panics on an error, which would be a bug.
 func mustMarshal(v any) []byte {
 	data, err := json.Marshal(v)
 	if err != nil {
@@ -122,12 +126,14 @@ func mustMarshal(v any) []byte {
 	return data
 }
 
-// SetClock implements sharedlog.Timed: all times of the state are times of day.
+// SetClock implements sharedlog.Timed. The state uses the clock to store all its times as
+// wall-clock times.
 func (m machine) SetClock(c sharedlog.Clock) {
 	m.state.clock = c
 }
 
-// Correct implements sharedlog.Timed: nobody waits for a table until a clock has caught up that was ahead.
+// Correct implements sharedlog.Timed. It moves the tables' timestamps back after a clock was ahead,
+// so that table changes do not wait for real time to catch up.
 func (m machine) Correct(correctTime, _ int64) {
 	for _, t := range m.state.Tables {
 		t.Since = min(t.Since, m.state.clock.TimeOfDay(correctTime))

@@ -18,20 +18,22 @@ import (
 
 const (
 	maintainEvery = 100 * time.Millisecond
-	pollEvery     = 50 * time.Millisecond // for what other nodes have written
-	countEvery    = time.Second           // words of the collection, if there is news
+	pollEvery     = 50 * time.Millisecond // for the writes of other nodes
+	countEvery    = time.Second           // recounts the collection's words, if they have changed
 	snapshotEvery = time.Minute
 	markEvery     = 10 * time.Second
 
 	quietPollEvery = 2 * time.Second // while the node has no requests and no new slots
 
-	historyRetention  = 5 * time.Minute  // how documents were: as old as a cursor may get
-	readyTimeout      = 10 * time.Second // a table waits for nodes that do not say that they are ready, if the others have all shards
-	oldTableRetention = time.Minute      // a table that was replaced stays live, for searches under way
-	maxStartupWait    = time.Minute      // a start waits for shards to catch up
+	// How long replaced versions stay searchable, which limits the age of a cursor.
+	historyRetention = 5 * time.Minute
+	// How long a new table waits for slow replicas, once every shard has a ready one.
+	readyTimeout      = 10 * time.Second
+	oldTableRetention = time.Minute // how long a replaced table stays live, for searches in progress
+	maxStartupWait    = time.Minute // how long startup waits for shards to catch up
 )
 
-// startLoops starts what happens in the background.
+// startLoops starts the background goroutines.
 func (n *Node) startLoops(ctx context.Context) {
 	wait.Wake(n.maintenanceDue)
 	n.loops.Go(func() { wait.Lazily(ctx, maintainEvery, markEvery, n.maintenanceDue, n.maintain) })
@@ -39,7 +41,8 @@ func (n *Node) startLoops(ctx context.Context) {
 	n.runEvery(ctx, snapshotEvery, func(ctx context.Context) { n.attempt(ctx, "snapshot", n.checkpoint) })
 	n.runEvery(ctx, markEvery, n.expireHistory)
 	if len(n.config.Peers) > 0 {
-		n.runEvery(ctx, countEvery, func(ctx context.Context) { n.fetchRemoteWords(ctx) }) // who does not answer is asked again; coverage tells
+		// The next round retries after an error.
+		n.runEvery(ctx, countEvery, func(ctx context.Context) { n.fetchRemoteWords(ctx) })
 	}
 	n.log.KeepSnapshots(live.Snapshots{
 		Every: snapshotEvery,
@@ -55,7 +58,8 @@ func (n *Node) startLoops(ctx context.Context) {
 // the node for a client. See [live.Log.CatchUp].
 func (n *Node) CatchUp(ctx context.Context) { n.log.CatchUp(ctx) }
 
-// maintain calls tend, and schedules another call if that fails or a table is being replaced.
+// maintain calls runMaintenance, and schedules another call if that fails or a table is being
+// replaced.
 func (n *Node) maintain(ctx context.Context) {
 	ok := n.attempt(ctx, "cannot maintain the shards", n.runMaintenance)
 	var replacing bool
@@ -65,7 +69,7 @@ func (n *Node) maintain(ctx context.Context) {
 	}
 }
 
-// recount calls count, and schedules another call if the counts are still out of date.
+// recount calls recountIfDue, and schedules another call if the counts are still out of date.
 func (n *Node) recount(ctx context.Context) {
 	n.attempt(ctx, "cannot count words", n.recountIfDue)
 	if n.words.position.Load() != n.position.Load() {
@@ -79,13 +83,14 @@ func (n *Node) invalidateCounts() {
 	wait.Wake(n.recountDue)
 }
 
-// runEvery calls f every so often until ctx ends.
+// runEvery starts a goroutine that calls f periodically until ctx is done.
 func (n *Node) runEvery(ctx context.Context, every time.Duration, f func(context.Context)) {
 	n.loops.Go(func() { wait.Every(ctx, every, f) })
 }
 
-// attempt does what will be tried again anyway, perhaps ten times a second: what fails in the same way as before is not told again.
-// It reports whether f succeeded.
+// attempt runs a background task and reports whether it succeeded. It logs an error with the given
+// message. Tasks are retried up to ten times a second, so it does not log the same error twice in a
+// row.
 func (n *Node) attempt(ctx context.Context, message string, f func(context.Context) error) bool {
 	err := f(ctx)
 	if err == nil {
@@ -98,7 +103,8 @@ func (n *Node) attempt(ctx context.Context, message string, f func(context.Conte
 	return err == nil
 }
 
-// openShards opens the shards, and waits until those that were there before have caught up.
+// openShards opens the local shards, and waits for the preexisting ones to catch up. A node without
+// peers waits for all shards.
 func (n *Node) openShards(ctx context.Context) error {
 	if err := errors.Join(n.reconcileShards(), n.removeStaleShardDirs()); err != nil {
 		return err
@@ -107,7 +113,7 @@ func (n *Node) openShards(ctx context.Context) error {
 		if _, err := n.catchUp(ctx); err != nil {
 			return err
 		}
-		if err := n.reconcileShards(); err != nil { // some may have to begin anew
+		if err := n.reconcileShards(); err != nil { // catchUp may have marked some shards to be rebuilt
 			return err
 		}
 		lagging = slices.ContainsFunc(n.shards(), func(h *localShard) bool { return (h.preexisting || len(n.config.Peers) == 0) && !h.live.Load() })
@@ -117,7 +123,8 @@ func (n *Node) openShards(ctx context.Context) error {
 	return nil
 }
 
-// runMaintenance brings what is here in line with the tables, and the tables forward, until there is nothing to do.
+// runMaintenance reconciles the local shards with the tables, lets them catch up, and advances
+// table changes. When nothing is left to do, it compacts the log.
 func (n *Node) runMaintenance(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if err := errors.Join(n.reconcileShards(), n.saveTable()); err != nil {
@@ -135,7 +142,7 @@ func (n *Node) runMaintenance(ctx context.Context) error {
 		}
 		var steps []*change
 		n.log.Read(func() { steps, _ = n.nextTableSteps(n.state) })
-		if len(steps) == 0 { // a request that needs nothing would still cost a shared log a slot
+		if len(steps) == 0 { // even an empty proposal would use a slot of a shared log
 			return n.compact(ctx)
 		}
 		if _, err := n.propose(ctx, &proposal{control: n.nextTableSteps}); err != nil {
@@ -145,7 +152,8 @@ func (n *Node) runMaintenance(ctx context.Context) error {
 	return nil
 }
 
-// warmNewShards counts the words of shards that are new, before anybody searches them: then all their documents are in segments.
+// warmNewShards counts the words of new shards before they are searched, which also flushes their
+// writes to segments.
 func (n *Node) warmNewShards() error {
 	for _, h := range n.shards() {
 		if h.lexicon.Load() == nil {
@@ -157,7 +165,7 @@ func (n *Node) warmNewShards() error {
 	return nil
 }
 
-// saveTable writes the table in force to a file, signed, for whoever routes writes or searches by himself.
+// saveTable writes the signed active table to table.json, for clients that do their own routing.
 func (n *Node) saveTable() error {
 	t := n.activeTable().Table
 	if t == n.savedTable {
@@ -180,7 +188,7 @@ func (n *Node) saveTable() error {
 	return nil
 }
 
-// unknownNodes returns the nodes of a table that are neither this one nor its peers.
+// unknownNodes returns the nodes in a table that are neither this node nor its peers.
 func (n *Node) unknownNodes(t *shard.Table) []string {
 	var all []string
 	for _, s := range t.Shards {
@@ -192,8 +200,8 @@ func (n *Node) unknownNodes(t *shard.Table) []string {
 	})
 }
 
-// nextTableSteps returns the steps that tables can take: this node says that it is ready, a table that is ready takes over, an old one
-// goes.
+// nextTableSteps returns the table changes that are due: reporting this node as ready, activating a
+// ready table, and dropping an old one.
 func (n *Node) nextTableSteps(s *state) (steps []*change, err error) {
 	since := func(t *table) time.Duration { return n.config.Now().Sub(time.Unix(0, t.Since)) }
 	for _, t := range s.Tables {
@@ -210,7 +218,8 @@ func (n *Node) nextTableSteps(s *state) (steps []*change, err error) {
 	return steps, nil
 }
 
-// shouldReportReady: this node has all that a table gives it, which the log does not know yet.
+// shouldReportReady reports whether this node has built all its shards of t, and has not yet
+// recorded that in the log.
 func (n *Node) shouldReportReady(t *table) bool {
 	live := map[string]bool{}
 	for _, h := range n.shards() {
@@ -227,7 +236,8 @@ func (n *Node) shouldReportReady(t *table) bool {
 	return assigned > 0 && !slices.Contains(t.Ready, n.config.Name)
 }
 
-// canActivate: all nodes of a table are ready; or, if that is enough, one of each shard is.
+// canActivate reports whether all replicas of every shard are ready, or at least one of each if
+// oneReplicaSuffices is set.
 func (t *table) canActivate(oneReplicaSuffices bool) bool {
 	for _, s := range t.Table.Shards {
 		missing := slices.DeleteFunc(slices.Clone(s.Nodes), func(node string) bool { return slices.Contains(t.Ready, node) })
@@ -238,13 +248,14 @@ func (t *table) canActivate(oneReplicaSuffices bool) bool {
 	return true
 }
 
-// positionMark is where the log stood at some time.
+// A positionMark records the log's position at a point in time.
 type positionMark struct {
 	at       time.Time
 	position uint64
 }
 
-// expireHistory lets the indexes forget what nobody may ask for any more.
+// expireHistory lets the indexes discard the versions that were replaced more than historyRetention
+// ago.
 func (n *Node) expireHistory(context.Context) {
 	now := n.config.Now()
 	n.positionMarks = append(n.positionMarks, positionMark{now, n.position.Load()})
@@ -260,7 +271,7 @@ func (n *Node) expireHistory(context.Context) {
 	}
 }
 
-// checkpoint makes the shards durable, so that the next start has few slots to read.
+// checkpoint makes the shards durable, so that the next startup has fewer slots to replay.
 func (n *Node) checkpoint(context.Context) error {
 	var errs []error
 	for _, h := range n.shards() {
@@ -272,7 +283,7 @@ func (n *Node) checkpoint(context.Context) error {
 	return errors.Join(errs...)
 }
 
-// withIndex calls f with the index of the shard, unless that is closed.
+// withIndex calls f with the shard's index, unless the index is closed.
 func (h *localShard) withIndex(f func(*index.Index)) {
 	h.indexMu.RLock()
 	defer h.indexMu.RUnlock()
@@ -281,7 +292,7 @@ func (h *localShard) withIndex(f func(*index.Index)) {
 	}
 }
 
-// Metrics writes what the node holds as Prometheus text.
+// Metrics writes the node's metrics in the Prometheus text format.
 func (n *Node) Metrics(w io.Writer) {
 	shards, live, searches := n.shards(), 0, int64(0)
 	for _, h := range shards {

@@ -47,28 +47,28 @@ import (
 )
 
 const (
-	purpose   = "dongne-search-1" // of what nodes sign; the digit is the version
+	purpose   = "dongne-search-1" // is included in everything that nodes sign; the digit is the version
 	secretLen = 32
 )
 
-// Config is what a node is told at the start.
+// Config configures a node.
 type Config struct {
-	Name     string // of this node
+	Name     string // this node's name; default "n1"
 	Dir      string
 	Store    string            // "file" or "etcd://host:port,…"
 	Peers    map[string]string // the other nodes' URLs, by name
-	Secret   []byte            // which all nodes know; a single one makes its own
-	Shards   int               // of a new collection; 8
-	Replicas int               // nodes that hold each shard; 2
-	Patience int               // by which time-outs are multiplied; 1
-	Now      func() time.Time  // time.Now
-	Client   *http.Client      // asks the other nodes
+	Secret   []byte            // shared by all nodes; a single node generates one if this is empty
+	Shards   int               // the number of shards of a new collection; default 8
+	Replicas int               // the number of nodes that hold each shard; default 2
+	Patience int               // multiplies the timeouts; default 1
+	Now      func() time.Time  // default time.Now
+	Client   *http.Client      // for requests to the other nodes
 	Logger   *slog.Logger
 
-	minCompactBytes int64 // minCompactBytes; tests take less
+	minCompactBytes int64 // overrides the constant of the same name in tests
 }
 
-// Node is a running node. Its methods may be called by any number of goroutines.
+// A Node is a running search node. It is safe for concurrent use.
 type Node struct {
 	config  Config
 	start   time.Time
@@ -84,27 +84,27 @@ type Node struct {
 
 	state *state // read it within log.Read
 
-	feedMu      sync.Mutex                    // held while shards are given a slot
-	fedSlot     uint64                        // the last that those that are live have; guarded by feeding
-	localShards atomic.Pointer[[]*localShard] // changed by the upkeep, with feeding held
-	position    atomic.Uint64                 // up to which the shards that are live have everything
+	feedMu      sync.Mutex                    // held while a new slot is applied to the shards
+	fedSlot     uint64                        // the last slot that the live shards have; guarded by feedMu
+	localShards atomic.Pointer[[]*localShard] // changed only by maintenance, with feedMu held
+	position    atomic.Uint64                 // the live shards have all writes up to this position
 
-	diskLock       sync.Mutex // of the indexes; see index.Options
+	diskLock       sync.Mutex // shared by all indexes; see index.Options
 	limiter        *searchLimiter
 	views          viewThrottle
 	words          wordCounts
 	peers          peerTracker
-	positionMarks  []positionMark // of the upkeep; see remember
-	base           *base.File     // what the log no longer has; of the upkeep
-	lastCompaction time.Time      // when the log was to be compacted the last time; of the upkeep
-	savedTable     *shard.Table   // in table.json; of the upkeep
-	earliest       atomic.Uint64  // position that searches may still name
-	lastErrors     sync.Map       // what failed the last time, by what was attempted
+	positionMarks  []positionMark // used only by expireHistory
+	base           *base.File     // replaces the trimmed slots of the log; used only by maintenance
+	lastCompaction time.Time      // the time of the last attempt; used only by maintenance
+	savedTable     *shard.Table   // the content of table.json; used only by maintenance
+	earliest       atomic.Uint64  // the earliest position that searches may still use
+	lastErrors     sync.Map       // the last error text of each background task; see attempt
 	broken         atomic.Pointer[error]
-	abort          func(error) // ends the service
+	abort          func(error) // stops the service
 }
 
-// Open brings the node up to the end of its log, or begins a new collection.
+// Open starts a node and replays its log. If the log is empty, it creates a new collection.
 func Open(ctx context.Context, config Config) (*Node, error) {
 	config.Name, config.Shards, config.Replicas = cmp.Or(config.Name, "n1"), cmp.Or(config.Shards, 8), cmp.Or(config.Replicas, 2)
 	config.Patience = cmp.Or(config.Patience, 1)
@@ -137,7 +137,8 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	return n, nil
 }
 
-// loadSecret is what signs tables and cursors. A single node needs none that others know, and keeps its own.
+// loadSecret returns the secret that signs tables and cursors. If none is configured, it generates
+// one and stores it in the data directory, which is enough for a single node.
 func loadSecret(config Config) ([]byte, error) {
 	if len(config.Secret) > 0 {
 		return config.Secret, nil
@@ -158,7 +159,7 @@ func loadSecret(config Config) ([]byte, error) {
 	return secret, nil
 }
 
-// deriveKey is for one purpose alone.
+// deriveKey derives a separate key for one use from the secret.
 func (n *Node) deriveKey(use string) []byte {
 	sum := sha256.Sum256(append([]byte(purpose+" "+use+" "), n.cluster.Secret...))
 	return sum[:]
@@ -216,7 +217,8 @@ func (n *Node) openLogAndShards(ctx context.Context) error {
 	return nil
 }
 
-// firstTable spreads a new collection over its shards, by the hashes of its regions, as none are known.
+// firstTable returns the changes that give a new collection its first table. No regions are known
+// yet, so the table assigns all of them by hash.
 func (n *Node) firstTable(s *state) ([]*change, error) {
 	if s.Version > 0 {
 		return nil, nil
@@ -225,7 +227,8 @@ func (n *Node) firstTable(s *state) ([]*change, error) {
 	return []*change{{Table: t}, {Activate: true, Version: t.Version}}, nil
 }
 
-// Close lets what is under way finish, makes the shards durable and closes everything.
+// Close waits for the background work to stop, makes the shards durable, and closes the log and the
+// files.
 func (n *Node) Close() error {
 	var errs []error
 	if n.stop != nil {
@@ -244,13 +247,13 @@ func (n *Node) Close() error {
 	return errors.Join(errs...)
 }
 
-// withTimeout bounds what usually takes no longer than that.
+// withTimeout returns a context that expires after timeout multiplied by Config.Patience.
 func (n *Node) withTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, timeout*time.Duration(n.config.Patience))
 }
 
-// fail ends the service because a shard cannot decode a listing in a slot. Until the process exits,
-// the node rejects all requests, because their results would be incomplete.
+// fail stops the service because a shard cannot decode a listing in a slot. Until the process
+// exits, the node rejects all requests, because their results would be incomplete.
 func (n *Node) fail(slot uint64, cause error) {
 	err := fmt.Errorf("search: %w", &sharedlog.UnreadableError{Slot: slot, Err: cause})
 	if n.broken.CompareAndSwap(nil, &err) {
@@ -258,6 +261,7 @@ func (n *Node) fail(slot uint64, cause error) {
 	}
 }
 
+// fatalError returns the error that fail recorded, if any.
 func (n *Node) fatalError() error {
 	if err := n.broken.Load(); err != nil {
 		return *err

@@ -20,7 +20,7 @@ import (
 	"dongne/search/shard"
 )
 
-// open opens a node that is patient: a busy machine may take long for anything.
+// open opens a node with long timeouts, because the test machine may be busy.
 func open(t testing.TB, config node.Config) *node.Node {
 	t.Helper()
 	config.Patience = 30
@@ -101,7 +101,9 @@ func listing(id, region, title string) segment.Document {
 	return segment.Document{ID: id, Title: title, Region: region, Price: -1}
 }
 
-// allMatchIDs asks page by page and returns the IDs of all that is found and has all words, in order: those come first, and are counted.
+// allMatchIDs pages through a search, and returns the IDs of the listings that have all query
+// words, in order. It checks that these come before any partial matches, and that Total counts
+// exactly them.
 func allMatchIDs(t testing.TB, n *node.Node, s node.Search) (ids []string) {
 	t.Helper()
 	s.Count = true
@@ -131,7 +133,6 @@ func regions(count int) []shard.Region {
 	return all
 }
 
-// TestSingleNodeSearchFeatures goes through everything that one node answers.
 func TestSingleNodeSearchFeatures(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, node.Config{Shards: 4})
@@ -160,7 +161,8 @@ func TestSingleNodeSearchFeatures(t *testing.T) {
 	testcheck.NoError(t, n.Count(t.Context()))
 	plain := search(t, n, node.Search{Q: "빨간 OR 자전거", Limit: 9})
 	explained := search(t, n, node.Search{Q: "빨간 OR 자전거", Limit: 9, Explain: true})
-	for i := range plain.Items { // the one from four indexes, the other from the text alone
+	// The first score comes from the indexes, and the second from the listing's text.
+	for i := range plain.Items {
 		if a, b := plain.Items[i], explained.Items[i]; a.Document.ID != b.Document.ID || a.Score != b.Score {
 			t.Errorf("%s has score %v, explained as %v of %s", a.Document.ID, a.Score, b.Score, b.Document.ID)
 		}
@@ -176,7 +178,8 @@ func TestSingleNodeSearchFeatures(t *testing.T) {
 	}
 }
 
-// TestSuggestOrdersByFrequency: the most frequent words come first, also before one that might be what was typed with a particle (작은).
+// TestSuggestOrdersByFrequency checks that the most frequent word comes first, even before a word
+// that could be the typed text with a particle (작은).
 func TestSuggestOrdersByFrequency(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, node.Config{})
@@ -187,7 +190,7 @@ func TestSuggestOrdersByFrequency(t *testing.T) {
 	}
 }
 
-// TestTypoIsCorrectedOnEveryPage: similar words are taken when nothing answers exactly, and all pages agree on that.
+// TestTypoIsCorrectedOnEveryPage checks that a search without exact matches uses similar words.
 func TestTypoIsCorrectedOnEveryPage(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, node.Config{})
@@ -205,7 +208,8 @@ func TestTypoIsCorrectedOnEveryPage(t *testing.T) {
 	}
 }
 
-// TestMissingSpacesAndPartialSyllablesMatch: spaces that were left out, and a syllable that is still being typed, are made good for; all pages agree on that.
+// TestMissingSpacesAndPartialSyllablesMatch checks all pages of queries with omitted spaces or an
+// unfinished last syllable.
 func TestMissingSpacesAndPartialSyllablesMatch(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, node.Config{})
@@ -225,7 +229,8 @@ func TestMissingSpacesAndPartialSyllablesMatch(t *testing.T) {
 	}
 }
 
-// TestLaterPagesIgnoreNewWrites: later pages show the documents as they were on the first.
+// TestLaterPagesIgnoreNewWrites checks that all pages see the listings as of the first page, even
+// after a restart.
 func TestLaterPagesIgnoreNewWrites(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -265,7 +270,8 @@ func TestLaterPagesIgnoreNewWrites(t *testing.T) {
 	}
 }
 
-// TestRenamedNodeNeedsNewPlan: a node that has another name than before has nothing, and says why, until a plan gives it the shards.
+// TestRenamedNodeNeedsNewPlan restarts a node under another name. It has no shards, and logs the
+// reason, until a new plan assigns them to it.
 func TestRenamedNodeNeedsNewPlan(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer
@@ -303,12 +309,13 @@ func TestOpenPreparesLexicon(t *testing.T) {
 	}
 }
 
-// TestIdempotencyKeysSurviveRestart: under one key there is one request, however often it is made; also after a restart.
+// TestIdempotencyKeysSurviveRestart checks that a retry with the same key is replayed, and that a
+// different request with that key is rejected.
 func TestIdempotencyKeysSurviveRestart(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	n := open(t, node.Config{Dir: dir})
-	writes := make([]node.Write, 10_001) // in several slots
+	writes := make([]node.Write, 10_001) // needs several slots
 	for i := range writes {
 		d := listing(fmt.Sprint("d", i), "r0", "자전거")
 		writes[i] = node.Write{ID: d.ID, Document: &d}
@@ -319,7 +326,7 @@ func TestIdempotencyKeysSurviveRestart(t *testing.T) {
 	}
 	write(t, n, listing("d7", "r0", "의자"))
 	for range 2 {
-		writes[0].Document.Created++ // what its client left open
+		writes[0].Document.Created++ // a default creation time differs in a retry
 		if retry, err := n.Write(t.Context(), "k", writes); err != nil || !retry.Replayed || retry.Position != first.Position {
 			t.Errorf("again: %+v, %v; want %q", retry, err, first.Position)
 		}

@@ -9,15 +9,19 @@ import (
 	"dongne/search/segment"
 )
 
-const relocateBatchSize = 500 // documents looked at together
+const relocateBatchSize = 500 // the number of listings that are looked up at a time
 
-// Places returns the regions in which places lie, each as longitude and latitude; "" where there is none.
+// Places returns the region that contains each point, or "" for a point outside all regions. A
+// point is a longitude and a latitude.
 type Places func(ctx context.Context, points [][2]float64) (regions []string, err error)
 
-// Relocate gives documents whose regions were derived from their places the regions of today, and returns how many have another now. A document that
-// somebody writes meanwhile stays as it was written. So any number of nodes may do this at once, and it may end at any moment and begin anew.
+// Relocate looks up the derived regions of listings again, rewrites the listings whose region has
+// changed, and returns their number. It does not overwrite a listing that was written in the
+// meantime. Several nodes may therefore run it concurrently, and it can be interrupted and
+// restarted at any time.
 //
-// A node does it for the shards of which it is the first holder, or with all for whatever it holds: the others may have been away.
+// It covers the shards for which this node is the first replica. If all is set, it covers all local
+// shards, in case their first replica was down.
 func (n *Node) Relocate(ctx context.Context, lookUp Places, all bool) (moved int, err error) {
 	for _, key := range n.ownShardKeys(all) {
 		count, err := n.relocateShard(ctx, key, lookUp)
@@ -29,7 +33,8 @@ func (n *Node) Relocate(ctx context.Context, lookUp Places, all bool) (moved int
 	return moved, nil
 }
 
-// ownShardKeys returns the shards in force that this node holds, or of which it is the first holder.
+// ownShardKeys returns the shards of the active table for which this node is the first replica, or
+// any replica if all is set.
 func (n *Node) ownShardKeys(all bool) (keys []string) {
 	t := n.activeTable()
 	for i, s := range t.Table.Shards {
@@ -40,7 +45,8 @@ func (n *Node) ownShardKeys(all bool) (keys []string) {
 	return keys
 }
 
-// relocateShard does that for a shard, from the newest document to the oldest. One that it writes is in front of those that it has yet to see.
+// relocateShard relocates the listings of one shard, newest first. A rewritten listing sorts before
+// the cursor, so it is not visited again.
 func (n *Node) relocateShard(ctx context.Context, key string, lookUp Places) (moved int, err error) {
 	var after *segment.Key
 	for {
@@ -65,7 +71,7 @@ func (n *Node) relocateShard(ctx context.Context, key string, lookUp Places) (mo
 	}
 }
 
-// nextDerived returns the next documents of a shard whose regions were derived.
+// nextDerived returns the next batch of a shard's listings that have a derived region.
 func (n *Node) nextDerived(ctx context.Context, key string, after *segment.Key) ([]segment.Hit, error) {
 	h := n.acquireShard(key)
 	if h == nil {
@@ -83,7 +89,8 @@ func (n *Node) nextDerived(ctx context.Context, key string, after *segment.Key) 
 	return collector.Hits()
 }
 
-// writeChangedRegions writes those documents that have another region now, unless somebody has written them since.
+// writeChangedRegions rewrites each hit whose new region in regions differs from its current one,
+// unless the listing has been written since. It returns the number of rewritten listings.
 func (n *Node) writeChangedRegions(ctx context.Context, key string, hits []segment.Hit, regions []string) (moved int, err error) {
 	var writes [][]byte
 	var seqs []uint64
@@ -105,12 +112,13 @@ func (n *Node) writeChangedRegions(ctx context.Context, key string, hits []segme
 	return moved, nil
 }
 
-// writeIfCurrent writes documents in place of versions in a shard that these writes made, unless there are newer ones, and returns how many it wrote.
+// writeIfCurrent appends each writes[i] to the log only if the version at seqs[i] is still the
+// current one in the shard. It returns the number of appended writes.
 func (n *Node) writeIfCurrent(ctx context.Context, key string, writes [][]byte, seqs []uint64) (written int, err error) {
-	current := make([]bool, len(writes)) // as the log asked last
+	current := make([]bool, len(writes)) // the last result of stillWanted for each write
 	_, err = n.propose(ctx, &proposal{writes: writes, stillWanted: func(write int) bool {
 		h := n.acquireShard(key)
-		if current[write] = h != nil; h != nil { // otherwise the shard is not here any more
+		if current[write] = h != nil; h != nil {
 			defer h.indexMu.RUnlock()
 			current[write] = h.index.IsCurrent(seqs[write])
 		}

@@ -12,7 +12,7 @@ import (
 	"dongne/search/segment"
 )
 
-// derivedListings returns documents whose regions were derived from where they lie, one step apart.
+// derivedListings returns listings with a derived region, at evenly spaced longitudes.
 func derivedListings(count int, region string) []segment.Document {
 	all := make([]segment.Document, count)
 	for i := range all {
@@ -22,21 +22,22 @@ func derivedListings(count int, region string) []segment.Document {
 	return all
 }
 
-// countInRegions counts the documents of some regions.
+// countInRegions returns the number of listings in the regions.
 func countInRegions(t *testing.T, n *node.Node, regions ...string) int64 {
 	t.Helper()
 	return search(t, n, node.Search{Regions: regions, Count: true, RequireComplete: true}).Total
 }
 
-// TestRelocateUpdatesOnlyDerivedRegions: derived regions follow the borders, and nothing else does; whoever starts later knows them without asking.
+// TestRelocateUpdatesOnlyDerivedRegions interrupts and resumes a relocation, during which two
+// listings are written. The new regions must survive a restart without any lookup.
 func TestRelocateUpdatesOnlyDerivedRegions(t *testing.T) {
 	t.Parallel()
 	config := node.Config{Dir: t.TempDir(), Shards: 4}
 	n := open(t, config)
-	const count = 1300 // more than are looked at together
+	const count = 1300 // more than one batch
 	write(t, n, derivedListings(count, "old")...)
 	write(t, n, listing("named", "old", "의자"))
-	writeConcurrently := sync.OnceFunc(func() { // somebody writes what was just read
+	writeConcurrently := sync.OnceFunc(func() { // writes two listings that Relocate has just read
 		d := derivedListings(count, "old")
 		d[count-1].Derived, d[count-1].Title = false, "팔렸어요"
 		if _, err := n.Write(t.Context(), "", []node.Write{{ID: d[count-1].ID, Document: &d[count-1]}, {ID: d[count-2].ID}}); err != nil {
@@ -51,14 +52,14 @@ func TestRelocateUpdatesOnlyDerivedRegions(t *testing.T) {
 				regions[i] = "east"
 			}
 			if p[0] < 127.005 {
-				regions[i] = "" // there is no region any more
+				regions[i] = "" // the point is now outside all regions
 			}
 		}
 		return regions, nil
 	}
 	calls := 0
 	first, err := n.Relocate(t.Context(), func(ctx context.Context, places [][2]float64) ([]string, error) {
-		if calls++; calls == 2 { // as if the process ended here
+		if calls++; calls == 2 {
 			return nil, errors.New("away")
 		}
 		return newBorders(ctx, places)

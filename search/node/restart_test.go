@@ -11,7 +11,8 @@ import (
 	"dongne/search/node"
 )
 
-// TestOpenRejectsDifferentStore: a node rejects a STORE that its directory does not belong to, and loses nothing.
+// TestOpenRejectsDifferentStore checks that a node rejects a STORE that its directory does not
+// belong to, and loses no data.
 func TestOpenRejectsDifferentStore(t *testing.T) {
 	t.Parallel()
 	files := node.Config{Dir: t.TempDir(), Shards: 3}
@@ -32,13 +33,13 @@ func TestOpenRejectsDifferentStore(t *testing.T) {
 	}
 }
 
-// logWatcher says when a line with some words comes into a log.
+// A logWatcher signals on seen when a log line contains text.
 type logWatcher struct {
 	text string
 	seen chan struct{}
 }
 
-// watchLog returns a once for some words, and the logger that it watches.
+// watchLog returns a logWatcher for text, and the logger that it watches.
 func watchLog(text string) (*logWatcher, *slog.Logger) {
 	o := &logWatcher{text, make(chan struct{}, 1)}
 	return o, slog.New(slog.NewTextHandler(o, nil))
@@ -51,7 +52,8 @@ func (o *logWatcher) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// TestNodeWithEmptyDiskRebuildsFromStore: a node without a disk of its own has all documents, also where it goes on from the snapshot of another.
+// TestNodeWithEmptyDiskRebuildsFromStore checks that a new node finds all listings, even though it
+// starts from another node's snapshot.
 func TestNodeWithEmptyDiskRebuildsFromStore(t *testing.T) {
 	t.Parallel()
 	shared, logger := watchLog("snapshot shared")
@@ -60,7 +62,7 @@ func TestNodeWithEmptyDiskRebuildsFromStore(t *testing.T) {
 	for i := range 2 {
 		n := open(t, config)
 		m.writeTimes(t, n, 20)
-		if i > 0 { // it has the snapshot with which the one before ended
+		if i > 0 { // the second run shares the snapshot that the first run wrote on closing
 			testwait.Receive(t, "the shared snapshot", shared.seen)
 		}
 		testcheck.NoError(t, n.Close())

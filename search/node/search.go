@@ -233,7 +233,7 @@ type cursor struct {
 	After   segment.Key
 	Scoring rank.Scoring
 	Q       string `json:",omitempty"` // set if the query was rewritten
-	Repeats bool   `json:",omitempty"` // see question
+	Repeats bool   `json:",omitempty"` // see shardRequest
 	Search  digest // identifies the search parameters
 	interpret.Reading
 	legacyCursor
@@ -305,7 +305,8 @@ type viewThrottle struct {
 
 var viewRate = limit.Rate{Interval: time.Second / 20, Burst: 20}
 
-// choosePosition returns the position for a new search. It is not before least, which a write returned.
+// choosePosition returns the log position for a new search. It is at least minPosition, which is
+// empty or a position that a write returned.
 func (n *Node) choosePosition(ctx context.Context, minPosition string) (uint64, error) {
 	want := uint64(0)
 	if minPosition != "" {

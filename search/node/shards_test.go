@@ -20,11 +20,11 @@ import (
 	"dongne/search/shard"
 )
 
-// model is what a collection has to hold.
+// A model tracks the listings that the collection must contain.
 type model struct {
 	rng        *rand.Rand
 	regions    []shard.Region
-	regionByID map[string]string // ID → region
+	regionByID map[string]string
 	position   string
 }
 
@@ -59,7 +59,7 @@ func (m *model) writeTimes(t testing.TB, n *node.Node, times int) {
 	}
 }
 
-// check compares all documents, and those of one region.
+// check compares a search for all listings, and a search in one random region, with the model.
 func (m *model) check(t testing.TB, n *node.Node) {
 	t.Helper()
 	wantFound(t, n, node.Search{Q: "자전거", Limit: 500, MinPosition: m.position}, slices.Collect(maps.Keys(m.regionByID)))
@@ -85,7 +85,8 @@ func during(t testing.TB, change func() error, work func()) {
 	testcheck.NoError(t, <-done)
 }
 
-// TestReshardingLosesAndDuplicatesNothing goes from 4 shards to 8, 16 and back, while documents are written and searched: at no moment is one missing or there twice.
+// TestReshardingLosesAndDuplicatesNothing goes from 4 shards to 8, to 16 and back to 8, while
+// listings are written and searched.
 func TestReshardingLosesAndDuplicatesNothing(t *testing.T) {
 	t.Parallel()
 	for _, seed := range testsize.Seeds(t, 1, 20) {
@@ -111,7 +112,7 @@ func TestReshardingLosesAndDuplicatesNothing(t *testing.T) {
 	}
 }
 
-// copyDir copies the files of a node that runs: what is left when the power fails.
+// copyDir copies the files of a running node, which simulates a crash.
 func copyDir(t testing.TB, dir string) string {
 	t.Helper()
 	to := t.TempDir()
@@ -133,8 +134,8 @@ func copyDir(t testing.TB, dir string) string {
 	return to
 }
 
-// TestAcknowledgedWritesSurviveCrash: whatever was acknowledged is there after a start from the files as they were at that moment, and from a start on damaged files
-// once those are made anew.
+// TestAcknowledgedWritesSurviveCrash starts nodes from copies of a running node's files. In later
+// rounds, it also corrupts the indexes, which the node must rebuild.
 func TestAcknowledgedWritesSurviveCrash(t *testing.T) {
 	t.Parallel()
 	m := newModel(1, regions(10))
@@ -150,7 +151,7 @@ func TestAcknowledgedWritesSurviveCrash(t *testing.T) {
 		awaitAllShards(t, restarted)
 		m.check(t, restarted)
 		testcheck.NoError(t, restarted.Close())
-		if round%2 == 0 { // with segments and a snapshot
+		if round%2 == 0 { // a clean restart writes segments and a snapshot
 			n.Close()
 			n = open(t, node.Config{Dir: dir, Shards: 3})
 		}
@@ -158,7 +159,7 @@ func TestAcknowledgedWritesSurviveCrash(t *testing.T) {
 	n.Close()
 }
 
-// awaitAllShards waits until every shard is there.
+// awaitAllShards waits until every shard can be searched.
 func awaitAllShards(t testing.TB, n *node.Node) {
 	t.Helper()
 	testwait.Eventually(t, "every shard answers", func() bool {
@@ -167,7 +168,7 @@ func awaitAllShards(t testing.TB, n *node.Node) {
 	})
 }
 
-// corruptShards flips a byte in one file of each shard.
+// corruptShards flips one bit in about half of the shards' files.
 func corruptShards(t testing.TB, dir string, rng *rand.Rand) {
 	t.Helper()
 	files, _ := filepath.Glob(filepath.Join(dir, "shards", "*", "*"))
@@ -184,7 +185,8 @@ func corruptShards(t testing.TB, dir string, rng *rand.Rand) {
 	}
 }
 
-// TestDamagedShardIsReportedAndRebuilt: a shard of which a document cannot be read is left out, the answer says so, and soon it is whole again.
+// TestDamagedShardIsReportedAndRebuilt corrupts a document. A search must skip its shard and report
+// that in its coverage, and the shard must then recover.
 func TestDamagedShardIsReportedAndRebuilt(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -200,7 +202,7 @@ func TestDamagedShardIsReportedAndRebuilt(t *testing.T) {
 	files, _ := filepath.Glob(filepath.Join(dir, "shards", "*", "*.segment"))
 	data, err := os.ReadFile(files[0])
 	testcheck.NoError(t, err)
-	data[1000] ^= 1 // in the text of a document, which is read when it is shown
+	data[1000] ^= 1 // in a document's text, which is read only for a hit
 	testcheck.NoError(t, os.WriteFile(files[0], data, 0o600))
 	n = open(t, config)
 	defer n.Close()

@@ -16,7 +16,7 @@ import (
 	"dongne/search/segment"
 )
 
-// shardRequest is a search request that nodes send to each other.
+// A shardRequest is a search of specific shards. Nodes send it to each other as JSON.
 type shardRequest struct {
 	Q          string // the rewritten query
 	Match      text.Mode
@@ -55,7 +55,7 @@ func (q *shardRequest) segmentRequest() *segment.Request {
 		After: q.After, Count: q.Count, Facets: q.Facets, At: q.At, Collapse: q.Scoring.Now != 0 && !q.Repeats, SkipGroups: q.SkipGroups, Groups: q.Groups}
 }
 
-// shardResult are the combined results of some shards.
+// A shardResult has the combined results of one or more shards.
 type shardResult struct {
 	Hits         []segment.Hit
 	Total        int64
@@ -107,6 +107,7 @@ func (n *Node) searchLocal(ctx context.Context, q *shardRequest) (*shardResult, 
 		}
 	}
 	err := n.limiter.run(ctx, func(ctx context.Context) error {
+		// Retry without the damaged shards until the search succeeds.
 		for {
 			err := f.collect(ctx, q, shards)
 			if !errors.Is(err, segment.ErrDamaged) {
@@ -166,7 +167,8 @@ func (f *shardResult) lookUp(id string, shards []*localShard) error {
 	return nil
 }
 
-// acquireShard returns a local shard that is up to date, or nil. The caller must call using.RUnlock on it.
+// acquireShard returns a local shard that is up to date, or nil. The caller must call
+// indexMu.RUnlock on it.
 func (n *Node) acquireShard(key string) *localShard {
 	for _, h := range n.shards() {
 		if h.key != key || !h.live.Load() || h.damaged.Load() || !h.indexMu.TryRLock() {
@@ -200,10 +202,11 @@ func (n *Node) awaitPosition(ctx context.Context, position uint64) error {
 }
 
 const (
-	searchTimeSlice    = 500 * time.Microsecond // a search pauses after running this long
-	searchPause        = 100 * time.Microsecond
-	maxQueuedSearches  = 256 // the number of searches that may wait for their turn
-	maxQueueWait       = 500 * time.Millisecond
+	searchTimeSlice   = 500 * time.Microsecond // a search pauses after running this long
+	searchPause       = 100 * time.Microsecond
+	maxQueuedSearches = 256 // the number of searches that may wait for their turn
+	maxQueueWait      = 500 * time.Millisecond
+	// A search that runs longer than this is restarted in the heavy pool.
 	maxLightDuration   = 50 * time.Millisecond
 	recentSearchWindow = time.Second
 )

@@ -14,28 +14,31 @@ import (
 	"dongne/search/base"
 )
 
-// A log that nodes share is compacted by one of them, which first says so in the log: all of them know how much there is to compact. The base goes
-// into the store, for nodes whose shards lack slots that the log no longer has.
+// One node at a time compacts a shared log. Every node counts the bytes that were written since the
+// last base, and the first node that finds a compaction due claims it with a log entry. It uploads
+// the new base to the store, for the nodes whose shards need slots that have been trimmed.
 
 const (
-	sharedCompactEvery = 20 * time.Minute // at most, also if the node that makes it ends or fails
-	assumedSlotBytes   = 256              // that a slot has at least, as a rule
+	// The minimum interval between attempts, even if a node crashed or failed.
+	sharedCompactEvery = 20 * time.Minute
+	assumedSlotBytes   = 256 // a low estimate of a slot's size
 )
 
-// sharedBase is what the log says of its base.
+// sharedBase is the replicated state of a shared log's compaction. Snapshots store it as JSON.
 type sharedBase struct {
-	Slot  uint64 // up to which there is a base; 0: there is none
-	Bytes int64  // of it
-	Since int64  // bytes of the commands behind Slot
-	Began int64  // when a node last began to make one; Unix ns
+	Slot  uint64 // the last slot of the base, or 0 if there is no base
+	Bytes int64  // the size of the base
+	Since int64  // the size of the commands after Slot
+	Began int64  // when a node last claimed a compaction, in Unix ns
 }
 
-// baseChange says that a node begins to make a base, or has made one.
+// A baseChange either claims a compaction (Began) or announces a finished base (the other fields).
 type baseChange struct {
-	Began        int64  `json:"began,omitempty"`
-	Slot         uint64 `json:"slot,omitempty"`
-	Bytes        int64  `json:"bytes,omitempty"`
-	CommandBytes int64  `json:"took,omitempty"` // bytes of the commands that are in it, and were not in the one before
+	Began int64  `json:"began,omitempty"`
+	Slot  uint64 `json:"slot,omitempty"`
+	Bytes int64  `json:"bytes,omitempty"`
+	// The size of the commands that were compacted since the previous base.
+	CommandBytes int64 `json:"took,omitempty"`
 }
 
 func (s *sharedBase) applyChange(c *baseChange) {
@@ -46,22 +49,24 @@ func (s *sharedBase) applyChange(c *baseChange) {
 	}
 }
 
-// estimateSince fills in how much was written up to a slot, where a version of this program wrote that did not count.
+// estimateSince estimates Since for a snapshot from a release that did not count it.
 func (s *sharedBase) estimateSince(slot uint64) {
 	if *s == (sharedBase{}) {
 		s.Since = int64(slot) * assumedSlotBytes
 	}
 }
 
-// due says whether it is time for another base.
+// due reports whether it is time to compact. At least minBytes must have been written since the
+// last base.
 func (s *sharedBase) due(now time.Time, minBytes int64) bool {
 	return s.Since >= max(s.Bytes, minBytes) && now.Sub(time.Unix(0, s.Began)) >= sharedCompactEvery
 }
 
-// sharedBasePath is not that of a log in files, which the node may have had before.
+// sharedBasePath returns the path of the local copy of a shared base. It differs from basePath,
+// because the node may have used a file store before.
 func (n *Node) sharedBasePath() string { return filepath.Join(n.config.Dir, "log", "base-shared") }
 
-// compactShared makes the log that nodes share shorter, if it is time for that.
+// compactShared compacts a shared log if that is due and no other node claims the compaction first.
 func (n *Node) compactShared(ctx context.Context, log store.Based) error {
 	minBytes := cmp.Or(n.config.minCompactBytes, minCompactBytes)
 	var s sharedBase
@@ -82,7 +87,7 @@ func (n *Node) compactShared(ctx context.Context, log store.Based) error {
 	}
 	claim := &baseChange{Began: n.config.Now().UnixNano()}
 	_, err = n.propose(ctx, &proposal{control: func(s *state) ([]*change, error) {
-		if !s.Base.due(n.config.Now(), minBytes) { // another was quicker
+		if !s.Base.due(n.config.Now(), minBytes) { // another node claimed it first
 			return nil, nil
 		}
 		return []*change{{Base: claim}}, nil
@@ -97,7 +102,8 @@ func (n *Node) compactShared(ctx context.Context, log store.Based) error {
 	return nil
 }
 
-// publishBase makes a base of the one before and the slots behind it up to one, and tells all nodes.
+// publishBase builds a base that ends at slot, uploads it to the store, and announces it in the
+// log.
 func (n *Node) publishBase(ctx context.Context, log store.Based, slot uint64) error {
 	f, commandBytes, err := n.newBase(ctx, n.sharedBasePath(), slot)
 	if err != nil {
@@ -116,7 +122,7 @@ func (n *Node) publishBase(ctx context.Context, log store.Based, slot uint64) er
 	return n.proposeChange(ctx, &change{Base: &baseChange{Slot: slot, Bytes: f.Bytes(), CommandBytes: commandBytes}})
 }
 
-// fetchBase takes the newest base from the store, in place of the one that this node has.
+// fetchBase replaces this node's base with the newest one from the store.
 func (n *Node) fetchBase(ctx context.Context, log store.Based) error {
 	if err := log.FetchBase(ctx, n.sharedBasePath()); err != nil {
 		return fmt.Errorf("fetch the base of the log: %w", err)
@@ -130,7 +136,8 @@ func (n *Node) fetchBase(ctx context.Context, log store.Based) error {
 	return nil
 }
 
-// restartFromBase lets shards begin with the newest base, since the log no longer has a slot that they lack.
+// restartFromBase handles shards that need a slot that has been trimmed. It fetches the newest
+// base, and marks the shards that end within it to be rebuilt.
 func (n *Node) restartFromBase(ctx context.Context, slot uint64) error {
 	log, ok := n.engine.(store.Based)
 	if !ok {
@@ -142,7 +149,8 @@ func (n *Node) restartFromBase(ctx context.Context, slot uint64) error {
 	if n.base.Slot() < slot {
 		return fmt.Errorf("%w, and the base ends at slot %d", sharedlog.ErrTrimmed, n.base.Slot())
 	}
-	if err := n.log.Fresh(ctx); err != nil { // then this node has what the base has
+	// Ensures that this node has applied all slots that the base covers.
+	if err := n.log.Fresh(ctx); err != nil {
 		return err
 	}
 	n.earliest.Store(max(n.earliest.Load(), endOfSlot(n.base.Slot())))
@@ -158,7 +166,8 @@ func (n *Node) restartFromBase(ctx context.Context, slot uint64) error {
 	return nil
 }
 
-// removeSharedBaseCopy removes the base of another run: the store may have been restored from a backup since.
+// removeSharedBaseCopy deletes the copy of the base from an earlier run, because the store may have
+// been restored from a backup since.
 func (n *Node) removeSharedBaseCopy() error {
 	n.base = &base.File{}
 	if err := os.Remove(n.sharedBasePath()); err != nil && !errors.Is(err, os.ErrNotExist) {

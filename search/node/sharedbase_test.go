@@ -12,13 +12,14 @@ import (
 	"dongne/search/node"
 )
 
-// clock is the present, and as much time as has passed in a test.
+// A clock is the real time plus an offset that the test advances.
 type clock struct{ offset atomic.Int64 }
 
 func (c *clock) now() time.Time             { return time.Now().Add(time.Duration(c.offset.Load())) }
 func (c *clock) advance(more time.Duration) { c.offset.Add(int64(more)) }
 
-// pollOrAdvance says whether something is said before another minute has passed.
+// pollOrAdvance reports whether o sees its log line within 10 ms. If not, it advances the clock by
+// a minute.
 func (c *clock) pollOrAdvance(o *logWatcher) bool {
 	select {
 	case <-o.seen:
@@ -34,8 +35,8 @@ func (c *clock) await(o *logWatcher) {
 	}
 }
 
-// TestSharedCompactionLosesNoListings: a log that nodes share loses its beginning, and nothing else is lost: neither on a node with an empty disk, nor on one that was
-// away for longer than the log goes back.
+// TestSharedCompactionLosesNoListings compacts a shared log several times. It then starts nodes
+// from an empty disk, and from disks that are older than the log's first slot.
 func TestSharedCompactionLosesNoListings(t *testing.T) {
 	t.Parallel()
 	var now clock
@@ -107,7 +108,7 @@ func TestBaseMovedFromFiles(t *testing.T) {
 	checkEmptyDisk()
 }
 
-// moveToStore does what the command move does with the files of search.
+// moveToStore moves a node's log from files to a store, like the move command.
 func moveToStore(t *testing.T, dir, storeURL string) {
 	t.Helper()
 	m, err := store.PlanMove(t.Context(), "file", storeURL, dir, "search", nil)
@@ -119,7 +120,7 @@ func moveToStore(t *testing.T, dir, storeURL string) {
 	testcheck.NoError(t, m.Finish(t.Context()))
 }
 
-// firstSlot returns where a shared log begins.
+// firstSlot returns the first slot of a shared log that has not been trimmed.
 func firstSlot(t *testing.T, storeURL string) uint64 {
 	t.Helper()
 	s, err := store.Open(storeURL, t.TempDir(), "search")
@@ -136,7 +137,7 @@ func firstSlot(t *testing.T, storeURL string) uint64 {
 	}
 }
 
-// An etcd that an older version has filled is compacted soon, and not only when as much was written again.
+// A log from a release that did not count its bytes gets an estimate, so that it is compacted soon.
 func TestOldSnapshotGetsEstimatedLogSize(t *testing.T) {
 	for snapshot, want := range map[string]int64{
 		`{"Slot":1000000,"Keys":""}`: 256_000_000,

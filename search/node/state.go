@@ -103,7 +103,7 @@ type state struct {
 	Synonyms [][]string `json:",omitempty"` // the custom groups
 
 	clock       sharedlog.Clock
-	regionsByID map[string]*shard.Region // by ID
+	regionsByID map[string]*shard.Region
 	places      interpret.Places
 	extents     map[string]*extent // by region
 	synonyms    interpret.Synonyms // Synonyms and the built-in groups
@@ -181,6 +181,7 @@ func (s *state) rebuildDerived() {
 	}
 }
 
+// extendRegion grows the bounding box of a listing's region to include the listing.
 func (s *state) extendRegion(p listingHeader) {
 	if !p.placed {
 		return
@@ -202,7 +203,7 @@ type listingHeader struct {
 	lon, lat   float64
 }
 
-// decodeHeader reads the place of an encoded listing, and skips its other fields.
+// decodeHeader reads the header fields of an encoded listing, and skips the other fields.
 func decodeHeader(data []byte) (p listingHeader, err error) {
 	r := wire.NewReader(data)
 	p.id = r.Bytes()
@@ -280,7 +281,7 @@ func (s *state) active() *table { return s.tableInState(active) }
 // digest is the first half of a SHA-256.
 type digest [16]byte
 
-// idempotencyKeys are the recent idempotency keys.
+// idempotencyKeys holds the most recent idempotency keys.
 type idempotencyKeys struct {
 	order []digest // the oldest first
 	uses  map[digest]keyUse

@@ -7,7 +7,8 @@ import (
 	"dongne/search/segment"
 )
 
-// Logs have what these functions return: a retry must be known after an update.
+// Logs store these digests, so they must not change. Otherwise a retry would not be recognized
+// after an upgrade.
 func TestIdempotencyDigestsAreStable(t *testing.T) {
 	writes := []Write{{ID: "a", Document: &segment.Document{Title: "자전거", Body: "거의 새 것", Region: "1", Price: 5000, Created: 7, Placed: true, Lon: 1, Lat: 2}}, {ID: "b"}}
 	n := &Node{}

@@ -12,7 +12,7 @@ import (
 )
 
 // These are the errors of a node. A node also returns the errors of package query for an invalid
-// query, segment.ErrTooMuch for an expensive one, and a *sharedlog.Error for a failed write.
+// query, segment.ErrTooExpensive for an expensive one, and a *sharedlog.Error for a failed write.
 var (
 	ErrUnknown     = errors.New("no such listing")
 	ErrKeyReused   = errors.New("this idempotency key was already used for a different request")

@@ -35,7 +35,7 @@ type shardLexicon struct {
 // shards are the ones that their nodes last reported.
 type wordCounts struct {
 	merged      atomic.Pointer[segment.Lexicon]
-	position    atomic.Uint64 // the position up to which whole includes the local shards
+	position    atomic.Uint64 // the position up to which merged includes the local shards
 	nextCount   atomic.Int64  // the earliest time of the next count, in ns since the start, because the clock may be set back
 	countInline atomic.Bool   // counting is fast enough to do during a search
 
@@ -43,7 +43,7 @@ type wordCounts struct {
 
 	mu          sync.Mutex
 	parts       map[string]*shardLexicon // by shard key; guarded by mu
-	mergedParts []*shardLexicon          // the parts that whole was built from; guarded by mu
+	mergedParts []*shardLexicon          // the parts that merged was built from; guarded by mu
 	knownShare  float64                  // their share of all shards; guarded by mu
 }
 
@@ -185,6 +185,8 @@ func (n *Node) fetchWordsFrom(ctx context.Context, node string, versions map[str
 	return nil
 }
 
+// handlePeerWords returns the word counts of the requested local shards whose version differs from
+// the caller's.
 func (n *Node) handlePeerWords(body []byte) (any, error) {
 	var versions map[string]int64
 	if err := json.Unmarshal(body, &versions); err != nil {

@@ -25,7 +25,7 @@ const (
 	regionField          = "region"
 )
 
-// propose appends a request to the log and returns its result.
+// propose appends a proposal to the log and returns its result.
 func (n *Node) propose(ctx context.Context, q *proposal) (proposalResult, error) {
 	ctx, cancel := n.withTimeout(ctx, writeTimeout)
 	defer cancel()
@@ -77,7 +77,7 @@ func (n *Node) Write(ctx context.Context, key string, writes []Write) (Written, 
 	return Written{strconv.FormatUint(endOfSlot(last), 36), replayed}, nil
 }
 
-// splitIntoProposals encodes writes, and divides them into as many requests as necessary.
+// splitIntoProposals encodes writes, and divides them into as many proposals as necessary.
 func (n *Node) splitIntoProposals(key string, writes []Write) []*proposal {
 	var proposals []*proposal
 	var q *proposal
