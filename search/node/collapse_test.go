@@ -25,7 +25,8 @@ func TestDuplicateListingsAreCollapsed(t *testing.T) {
 	for i := range 200 {
 		title := []string{"자전거 팝니다", "자전거, 팝니다!", "새 자전거 팝니다", "팝니다 자전거"}[rng.IntN(4)]
 		d := listing(fmt.Sprint("d", i), fmt.Sprint("r", rng.IntN(20)), title)
-		d.Created, d.Price = now.Add(-time.Duration(rng.IntN(40*24))*time.Hour).UnixMilli(), []int64{1, 5000, 0, 99999}[rng.IntN(4)]
+		d.Created = now.Add(-time.Duration(rng.IntN(40*24)) * time.Hour).UnixMilli()
+		d.Price = []int64{1, 5000, 0, 99999}[rng.IntN(4)]
 		if seller := rng.IntN(12); seller > 0 {
 			d.Fields = []segment.Field{{Name: "seller", Value: fmt.Sprint("s", seller)}}
 		}
@@ -42,10 +43,11 @@ func TestDuplicateListingsAreCollapsed(t *testing.T) {
 		var firstRun []string
 		for _, s.Limit = range []int{100, 30, 7, 1} {
 			s.Match, s.Count = text.Parts, true
-			seen, ids, accounted, total := map[string]bool{}, []string{}, int64(0), int64(-1)
+			seen, ids := map[string]bool{}, []string{}
+			accounted, total := int64(0), int64(-1)
 			for f := range pages(t, n, s) {
 				if len(f.Items) < s.Limit && f.Next != "" {
-					t.Errorf("Search(%+v): %d on a page that is not the last", s, len(f.Items))
+					t.Errorf("Search(%+v) returned %d hits on a page before the last, want a full page", s, len(f.Items))
 				}
 				for _, item := range f.Items {
 					if seen[groupOf(&item.Document)] {
@@ -60,18 +62,18 @@ func TestDuplicateListingsAreCollapsed(t *testing.T) {
 				total = f.Total
 			}
 			if accounted != total {
-				t.Errorf("Search(%+v): %d are there or named as more, and %d were counted", s, accounted, total)
+				t.Errorf("Search(%+v): hits plus MoreBySeller = %d, want the total %d", s, accounted, total)
 			}
 			if firstRun == nil {
 				firstRun = ids
 			} else if !slices.Equal(ids, firstRun) {
-				t.Errorf("Search(%+v) finds %q, on one page %q", s, ids, firstRun)
+				t.Errorf("Search(%+v) = %q, want %q as with the largest page size", s, ids, firstRun)
 			}
 		}
 	}
 	for _, s := range []node.Search{{Limit: 9}, {Q: "자전거", Sort: segment.Newest, Limit: 9}, {Q: "자전거", Match: text.Whole, Limit: 9}} {
 		if found := allMatchIDs(t, n, s); len(found) != len(documents) {
-			t.Errorf("Search(%+v) finds %d of %d", s, len(found), len(documents))
+			t.Errorf("Search(%+v) found %d listings, want all %d", s, len(found), len(documents))
 		}
 	}
 }
@@ -137,12 +139,13 @@ func TestAgeAndPriceAdjustRanking(t *testing.T) {
 	for i, want := range []string{"+age", "+age", "", "+age-price", "+age"} {
 		got, sum := "", 0.0
 		for _, p := range f.Items[i].Explanation {
-			if sum += p.Score; p.Besides != "" {
+			sum += p.Score
+			if p.Besides != "" {
 				got += map[bool]string{true: "+", false: "-"}[p.Score > 0] + p.Besides
 			}
 		}
 		if item := f.Items[i]; got != want || sum < item.Score-1e-6 || sum > item.Score+1e-6 {
-			t.Errorf("%s: parts %+v of %v, want %q besides the words", item.Document.ID, item.Explanation, item.Score, want)
+			t.Errorf("%s has explanation %+v and score %v, want parts that sum to the score, with the adjustments %q", item.Document.ID, item.Explanation, item.Score, want)
 		}
 	}
 }

@@ -69,7 +69,8 @@ func (n *Node) lastExpiredSlot(ctx context.Context, first, last uint64) (uint64,
 	slotTime := func(slot uint64) int64 {
 		data, err := n.engine.Get(ctx, slot)
 		b, decodeErr := sharedlog.DecodeBatch(data)
-		if firstErr = cmp.Or(firstErr, err, decodeErr); firstErr != nil {
+		firstErr = cmp.Or(firstErr, err, decodeErr)
+		if firstErr != nil {
 			return 0
 		}
 		return b.Time

@@ -48,7 +48,7 @@ func TestCompactionLosesNoListings(t *testing.T) {
 			}
 			compacted = copyDir(t, dir)
 			if slots, documents := trimmedCounts(t, compacted); slots < 100*(round+1) || documents != written {
-				t.Errorf("round %d: instead of %d slots there are %d documents, want %d", round, slots, documents, written)
+				t.Errorf("round %d: %d slots were trimmed and the base has %d documents, want at least 100 slots per round and %d documents", round, slots, documents, written)
 			}
 			copyFile(t, compacted, torn, "log/base", "log/base.tmp")
 			copyFile(t, compacted, untrimmed, "log/base", "log/base")
@@ -70,7 +70,7 @@ func TestCompactionLosesNoListings(t *testing.T) {
 		testcheck.NoError(t, os.Remove(filepath.Join(compacted, "log/base")))
 		config.Dir = compacted
 		if _, err := node.Open(t.Context(), config); err == nil || !strings.Contains(err.Error(), "missing") {
-			t.Errorf("a log without its beginning: %v", err)
+			t.Errorf("Open of a trimmed log without its base = %v, want an error that says \"missing\"", err)
 		}
 	})
 }

@@ -74,7 +74,8 @@ func (n *Node) fanOut(ctx context.Context, q *shardRequest, targets []shardTarge
 	var firstErr error
 	for range byNode {
 		r := <-outcomes
-		if firstErr = cmp.Or(firstErr, r.err); r.err == nil {
+		firstErr = cmp.Or(firstErr, r.err)
+		if r.err == nil {
 			all.merge(q, r.shardResult)
 		}
 	}
@@ -177,7 +178,9 @@ func (n *Node) callPeer(ctx context.Context, node, kind string, request, respons
 	if err == nil {
 		err = json.Unmarshal(body, response)
 	}
-	if err == nil && kind == kindSearch || err != nil && context.Cause(ctx) != context.Canceled {
+	searchSucceeded := err == nil && kind == kindSearch
+	peerFailed := err != nil && context.Cause(ctx) != context.Canceled // a cancellation is not the peer's fault
+	if searchSucceeded || peerFailed {
 		n.recordLatency(node, start, err != nil)
 	}
 	return err

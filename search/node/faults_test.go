@@ -59,24 +59,25 @@ func TestClusterToleratesPartitions(t *testing.T) {
 	f, err := c.nodes[0].Search(t.Context(), node.Search{Q: "자전거", Count: true, MinPosition: m.position})
 	if v := f.Coverage; err != nil || v.Complete || v.ShardsTotal != 6 || v.Answered != 4 || v.TimedOut+v.Failed != 2 ||
 		f.Total >= int64(len(m.regionByID)) || int64(v.DocShare*float64(len(m.regionByID))+.5) != f.Total {
-		t.Errorf("two of three nodes are cut off: %d of %d found, coverage %+v, %v",
+		t.Errorf("with two of three nodes partitioned: found %d of %d, coverage %+v, error %v; want 4 of 6 shards and a matching DocShare",
 			f.Total, len(m.regionByID), f.Coverage, err)
 	}
 	var partial []node.Search // second pages of a search with all available hits, and of one with no hits
 	for _, s := range []node.Search{{Q: "자전거", Limit: len(m.regionByID)}, {Q: "없는말"}} {
 		f, err := c.nodes[0].Search(t.Context(), s)
-		if s.Cursor = f.Next; err != nil || f.Next == "" {
-			t.Fatalf("%q: a page that is not complete looks like the last one: %v", s.Q, err)
+		s.Cursor = f.Next
+		if err != nil || f.Next == "" {
+			t.Fatalf("Search(%q) with missing shards returned no cursor (error %v), want one", s.Q, err)
 		}
 		if f, err := c.nodes[0].Search(t.Context(), s); !errors.Is(err, node.ErrIncomplete) {
-			t.Errorf("%q: the page behind it: %+v, %v; want %v", s.Q, f, err, node.ErrIncomplete)
+			t.Errorf("Search(%q) for the next page = %+v, %v; want %v", s.Q, f, err, node.ErrIncomplete)
 		}
 		partial = append(partial, s)
 	}
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 	if f, err := c.nodes[0].Search(canceled, node.Search{}); !errors.Is(err, node.ErrIncomplete) {
-		t.Errorf("its time is up before it begins: %+v, %v; want %v", f, err, node.ErrIncomplete)
+		t.Errorf("Search with a canceled context = %+v, %v; want %v", f, err, node.ErrIncomplete)
 	}
 	c.partitioned[1].Store(false)
 	c.partitioned[2].Store(false)
@@ -87,14 +88,14 @@ func TestClusterToleratesPartitions(t *testing.T) {
 			f, err = c.nodes[0].Search(t.Context(), s)
 		}
 		if err != nil || f.Next != "" {
-			t.Errorf("%q: with all shards back, the next page is not the last: %v", s.Q, err)
+			t.Errorf("Search(%q) with all shards back returned a cursor or the error %v, want the last page", s.Q, err)
 		}
 	}
 	during(t, func() error { return reshard(t, c.nodes[2], c.nodes[0], 12) }, func() { round(0, 1, 2) })
 	m.write(t, c.nodes[0]) // a node that has applied this write also has the new table
 	f, err = c.nodes[1].Search(t.Context(), node.Search{MinPosition: m.position})
 	if err != nil || f.Coverage.ShardsTotal != 12 {
-		t.Errorf("by the new plan: coverage %+v, %v", f.Coverage, err)
+		t.Errorf("Search after resharding: coverage %+v, error %v; want 12 shards", f.Coverage, err)
 	}
 	for _, n := range c.nodes { // afterwards, every node has applied all writes
 		m.check(t, n)
@@ -125,12 +126,12 @@ func TestClusterToleratesPartitions(t *testing.T) {
 	f, err = c.nodes[0].Search(t.Context(), node.Search{})
 	v := f.Coverage
 	if err != nil || v.Complete || math.Abs(v.DocShare-float64(v.Answered)/float64(v.ShardsTotal)) > 1e-9 {
-		t.Errorf("it knows two shards of three: coverage %+v, %v", v, err)
+		t.Errorf("Search with unknown shard sizes: coverage %+v, error %v; want a DocShare equal to the share of shards", v, err)
 	}
 	c.partitioned[1].Store(false)
 	c.partitioned[2].Store(false)
 	if d, err := c.nodes[0].Document(t.Context(), slices.Collect(maps.Keys(m.regionByID))[0]); err != nil || d.Title == "" {
-		t.Errorf("Document: %+v, %v", d, err)
+		t.Errorf("Document() = %+v, %v, want a listing", d, err)
 	}
 }
 
@@ -207,14 +208,14 @@ func TestPlanDoesNotWaitForCompaction(t *testing.T) {
 		m.writeTimes(t, n, 300)
 		for seconds := 0; !isCompacting(); seconds++ {
 			if seconds == 1000 {
-				t.Fatal("the log is not compacted")
+				t.Fatal("compaction did not start within 1000 s")
 			}
 			time.Sleep(time.Second)
 		}
 		start := time.Now()
 		err := reshard(t, n, n, 8)
 		if took := time.Since(start); err != nil || took > time.Minute {
-			t.Errorf("a plan took %v, %v", took, err)
+			t.Errorf("resharding took %v with error %v, want success within a minute", took, err)
 		}
 		m.check(t, n)
 	})
@@ -242,10 +243,10 @@ func TestFrequentRestartsStillCompact(t *testing.T) {
 			testcheck.NoError(t, n.Close())
 		}
 		if bytes[11] > 2*bytes[3] {
-			t.Errorf("the indexes grow for ever: %d bytes", bytes)
+			t.Errorf("index sizes per round = %d, want the last at most twice the fourth", bytes)
 		}
 		if slots, _ := trimmedCounts(t, config.Dir); slots < 100 {
-			t.Errorf("%d slots were cut off, want 100 or more", slots)
+			t.Errorf("%d slots were trimmed, want at least 100", slots)
 		}
 	})
 }
@@ -311,7 +312,7 @@ func TestDisconnectedNodeCatchesUpFromSharedBase(t *testing.T) {
 		now.await(compacted)
 	}
 	if first := firstSlot(t, "etcd://"+etcd); first < 50 {
-		t.Errorf("the log begins at slot %d", first)
+		t.Errorf("the log starts at slot %d, want at least 50", first)
 	}
 	writesLeft.Store(1 << 40)
 	testwait.Eventually(t, "the node has caught up", func() bool {
@@ -334,8 +335,11 @@ func failingEtcdProxy(t *testing.T, etcd string) (storeURL string, writesLeft *a
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // after an error, etcd rejects the truncated body
 		r.Body = io.NopCloser(bytes.NewReader(body))
-		if writes := bytes.Contains(body, []byte("request_put")) || bytes.Contains(body, []byte("request_delete")) ||
-			strings.HasSuffix(r.URL.Path, "deleterange"); writes && writesLeft.Add(-1) < 0 || writesLeft.Load() < 0 {
+		isWrite := bytes.Contains(body, []byte("request_put")) || bytes.Contains(body, []byte("request_delete")) || strings.HasSuffix(r.URL.Path, "deleterange")
+		if isWrite && writesLeft.Add(-1) < 0 {
+			panic(http.ErrAbortHandler)
+		}
+		if writesLeft.Load() < 0 {
 			panic(http.ErrAbortHandler)
 		}
 		proxy.ServeHTTP(w, r)

@@ -29,7 +29,7 @@ func TestSlowSearchesDoNotBlockFastOnes(t *testing.T) {
 		for range 20 {
 			start := time.Now()
 			if err := a.run(ctx, func(context.Context) error { return nil }); err != nil || time.Since(start) > 2*maxLightDuration {
-				t.Errorf("a search that takes no time: %v after %v", err, time.Since(start))
+				t.Errorf("run of an instant search = %v after %v, want nil within 2*maxLightDuration", err, time.Since(start))
 			}
 		}
 		busy := 0
@@ -37,11 +37,11 @@ func TestSlowSearchesDoNotBlockFastOnes(t *testing.T) {
 			if err := <-results; errors.Is(err, ErrBusy) {
 				busy++
 			} else if !errors.Is(err, context.DeadlineExceeded) {
-				t.Errorf("an endless search: %v", err)
+				t.Errorf("run of an endless search = %v, want ErrBusy or DeadlineExceeded", err)
 			}
 		}
 		if want := endless - cap(a.heavy); busy != want || len(a.light)+len(a.heavy) > 0 || a.waiting.Load() != 0 {
-			t.Errorf("%d endless searches were refused, want %d; left: %d, %d, %d", busy, want, len(a.light), len(a.heavy), a.waiting.Load())
+			t.Errorf("%d endless searches were rejected, want %d; %d light, %d heavy and %d waiting remain, want none", busy, want, len(a.light), len(a.heavy), a.waiting.Load())
 		}
 	})
 }

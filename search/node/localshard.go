@@ -78,7 +78,8 @@ func (n *Node) feed(b *sharedlog.Batch) {
 // applyToShards applies the commands that end at slot to the shards. A write of a listing that
 // belongs to another shard is applied as a deletion.
 func applyToShards(slot uint64, commands []base.Write, shards []*localShard) error {
-	writes, ownersByRegion := make([][]index.Write, len(shards)), map[string][]bool{}
+	writes := make([][]index.Write, len(shards))
+	ownersByRegion := map[string][]bool{}
 	for _, c := range commands {
 		w, owners, err := decodeWrite(c.Data, shards, ownersByRegion)
 		if err != nil {
@@ -122,7 +123,8 @@ func decodeWrite(command []byte, shards []*localShard, ownersByRegion map[string
 	if err != nil {
 		return w, nil, err
 	}
-	if owners = ownersByRegion[string(p.region)]; owners == nil {
+	owners = ownersByRegion[string(p.region)]
+	if owners == nil {
 		for _, h := range shards {
 			owners = append(owners, h.table.Shard(string(p.region)) == h.number)
 		}
@@ -216,10 +218,14 @@ func (n *Node) openShard(h *localShard) error {
 			return fmt.Errorf("search: open shard %s: %w", h.key, err)
 		}
 		n.feedMu.Lock()
-		damage, ahead, behind := x.Damaged(), x.Position() > endOfSlot(n.fedSlot), x.Position() > 0 && x.Position() < endOfSlot(n.base.Slot())
+		damage := x.Damaged()
+		ahead := x.Position() > endOfSlot(n.fedSlot)
+		behind := x.Position() > 0 && x.Position() < endOfSlot(n.base.Slot())
 		if len(damage) == 0 && !ahead && !behind {
 			x.Forget(n.earliest.Load())
-			h.index, h.slot, h.preexisting = x, x.Position()>>slotBits, x.Position() > 0
+			h.index = x
+			h.slot = x.Position() >> slotBits
+			h.preexisting = x.Position() > 0
 			h.live.Store(h.slot == n.fedSlot)
 			if !h.preexisting {
 				h.seen = make([]uint64, seenBits/64)
@@ -293,7 +299,7 @@ func (n *Node) replayToShards(upTo uint64, writes []base.Write, lagging []*local
 
 // mostLagging returns the shards that lag the most, and the next slot that they need. Preexisting
 // shards take priority. It also marks the shards that have caught up as live.
-func (n *Node) mostLagging() (slot uint64, behind []*localShard) {
+func (n *Node) mostLagging() (slot uint64, lagging []*localShard) {
 	n.feedMu.Lock()
 	defer n.feedMu.Unlock()
 	for _, h := range n.shards() {
@@ -302,11 +308,13 @@ func (n *Node) mostLagging() (slot uint64, behind []*localShard) {
 		case h.slot == n.fedSlot:
 			h.live.Store(true)
 			n.invalidateCounts()
-		case len(behind) == 0 || h.preexisting && !behind[0].preexisting || h.preexisting == behind[0].preexisting && h.slot+1 < slot:
-			slot, behind = h.slot+1, []*localShard{h}
-		case h.preexisting == behind[0].preexisting && h.slot+1 == slot:
-			behind = append(behind, h)
+		case len(lagging) == 0,
+			h.preexisting && !lagging[0].preexisting,
+			h.preexisting == lagging[0].preexisting && h.slot+1 < slot:
+			slot, lagging = h.slot+1, []*localShard{h}
+		case h.preexisting == lagging[0].preexisting && h.slot+1 == slot:
+			lagging = append(lagging, h)
 		}
 	}
-	return slot, behind
+	return slot, lagging
 }

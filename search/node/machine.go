@@ -83,10 +83,13 @@ func (m machine) Prepare(_ sharedlog.Position, proposals []*proposal) []sharedlo
 				return postponeFrom(prepared, i)
 			}
 			used[*q.key] = true
-			p.Commands = append(p.Commands, append(append([]byte{keyCommand}, q.key[:]...), q.fingerprint[:]...))
+			keyRecord := append([]byte{keyCommand}, q.key[:]...)
+			keyRecord = append(keyRecord, q.fingerprint[:]...)
+			p.Commands = append(p.Commands, keyRecord)
 		}
 		p.Commands = append(p.Commands, q.writes...)
-		if commands += len(p.Commands); commands > maxSlotCommands && i > 0 {
+		commands += len(p.Commands)
+		if commands > maxSlotCommands && i > 0 {
 			return postponeFrom(prepared, i)
 		}
 	}

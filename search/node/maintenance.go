@@ -228,7 +228,8 @@ func (n *Node) shouldReportReady(t *table) bool {
 	assigned := 0
 	for i, s := range t.Table.Shards {
 		if slices.Contains(s.Nodes, n.config.Name) {
-			if assigned++; !live[t.keys[i]] {
+			assigned++
+			if !live[t.keys[i]] {
 				return false
 			}
 		}

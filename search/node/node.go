@@ -106,7 +106,9 @@ type Node struct {
 
 // Open starts a node and replays its log. If the log is empty, it creates a new collection.
 func Open(ctx context.Context, config Config) (*Node, error) {
-	config.Name, config.Shards, config.Replicas = cmp.Or(config.Name, "n1"), cmp.Or(config.Shards, 8), cmp.Or(config.Replicas, 2)
+	config.Name = cmp.Or(config.Name, "n1")
+	config.Shards = cmp.Or(config.Shards, 8)
+	config.Replicas = cmp.Or(config.Replicas, 2)
 	config.Patience = cmp.Or(config.Patience, 1)
 	config.Client = cmp.Or(config.Client, &http.Client{})
 	if config.Now == nil {

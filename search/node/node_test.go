@@ -114,12 +114,13 @@ func allMatchIDs(t testing.TB, n *node.Node, s node.Search) (ids []string) {
 				lacking = true
 				continue
 			}
-			if ids = append(ids, item.Document.ID); lacking {
-				t.Errorf("Search(%+v): %s has all words, and comes behind one that has not", s, item.Document.ID)
+			ids = append(ids, item.Document.ID)
+			if lacking {
+				t.Errorf("Search(%+v): %s has all words, but comes after a listing that lacks some", s, item.Document.ID)
 			}
 		}
 		if f.Next == "" && f.Total != int64(len(ids)) {
-			t.Errorf("Search(%+v) counts %d and shows %d", s, f.Total, len(ids))
+			t.Errorf("Search(%+v) has Total %d, want the %d returned matches", s, f.Total, len(ids))
 		}
 	}
 	return ids
@@ -156,7 +157,7 @@ func TestSingleNodeSearchFeatures(t *testing.T) {
 	f, err := n.Search(t.Context(), node.Search{Q: "자전거", Regions: []string{"r0"}, Limit: 9, Highlight: true, Explain: true, Facets: []string{"region"}})
 	if err != nil || len(f.Items) != 1 || len(f.Items[0].Highlights["title"]) != 1 || len(f.Items[0].Explanation) != 1 || f.Items[0].Score <= 0 ||
 		f.Coverage.ShardsTotal != 1 || f.Coverage.DocShare != 1 || f.Total != -1 || cmp.Diff([]segment.Facet{{Value: "r0", Count: 1}}, f.Facets["region"]) != "" {
-		t.Errorf("Search: %+v, %v", f, err)
+		t.Errorf("Search() = %+v, %v; want one uncounted hit from one shard, with a highlight, an explanation, a score and a facet", f, err)
 	}
 	testcheck.NoError(t, n.Count(t.Context()))
 	plain := search(t, n, node.Search{Q: "빨간 OR 자전거", Limit: 9})
@@ -164,17 +165,17 @@ func TestSingleNodeSearchFeatures(t *testing.T) {
 	// The first score comes from the indexes, and the second from the listing's text.
 	for i := range plain.Items {
 		if a, b := plain.Items[i], explained.Items[i]; a.Document.ID != b.Document.ID || a.Score != b.Score {
-			t.Errorf("%s has score %v, explained as %v of %s", a.Document.ID, a.Score, b.Score, b.Document.ID)
+			t.Errorf("hit %s has score %v, but with Explain the score is %v for hit %s; want the same", a.Document.ID, a.Score, b.Score, b.Document.ID)
 		}
 	}
 	if len(plain.Items) != 4 {
 		t.Errorf("%d found, want 4", len(plain.Items))
 	}
 	if words, err := n.Suggest(t.Context(), "빨간 자", 5); err != nil || cmp.Diff([]segment.Facet{{Value: "자전거", Count: 3}}, words) != "" {
-		t.Errorf("Suggest: %v, %v", words, err)
+		t.Errorf("Suggest() = %v, %v, want 자전거 with count 3", words, err)
 	}
 	if d, err := n.Document(t.Context(), "c"); err != nil || d.Title != "빨간 의자" || !d.Placed {
-		t.Errorf("Document: %+v, %v", d, err)
+		t.Errorf("Document(c) = %+v, %v, want 빨간 의자 with coordinates", d, err)
 	}
 }
 
@@ -198,13 +199,14 @@ func TestTypoIsCorrectedOnEveryPage(t *testing.T) {
 	s := node.Search{Q: "bicicle", Match: text.Parts, Limit: 1}
 	f, err := n.Search(t.Context(), s)
 	if err != nil || !f.Corrected || len(f.Items) != 1 {
-		t.Errorf("Search: %+v, %v", f, err)
+		t.Errorf("Search(bicicle) = %+v, %v, want one corrected hit", f, err)
 	}
 	if ids := allMatchIDs(t, n, s); len(ids) != 2 {
-		t.Errorf("it finds %q", ids)
+		t.Errorf("all pages of Search(bicicle) have %q, want two listings", ids)
 	}
-	if s.Match = text.Whole; len(allMatchIDs(t, n, s)) > 0 {
-		t.Error("words alone are corrected, too")
+	s.Match = text.Whole
+	if len(allMatchIDs(t, n, s)) > 0 {
+		t.Error("Search(bicicle) for whole words has hits, want no correction")
 	}
 }
 
@@ -224,7 +226,7 @@ func TestMissingSpacesAndPartialSyllablesMatch(t *testing.T) {
 		s := node.Search{Q: q, Match: text.Parts, Sort: segment.Newest, Limit: 1, Regions: []string{"r0", "r1", "r3"}}
 		wantFound(t, n, s, want)
 		if f, err := n.Search(t.Context(), s); err != nil || f.Corrected {
-			t.Errorf("%q: corrected %t, %v", q, f.Corrected, err)
+			t.Errorf("Search(%q): Corrected = %t, error %v; want false", q, f.Corrected, err)
 		}
 	}
 }
@@ -249,7 +251,8 @@ func TestLaterPagesIgnoreNewWrites(t *testing.T) {
 		for _, item := range f.Items {
 			got = append(got, item.Document.ID)
 		}
-		if s.Cursor = f.Next; f.Next == "" {
+		s.Cursor = f.Next
+		if f.Next == "" {
 			break
 		}
 		write(t, n, listing(got[len(got)-1], "r1", "의자"), listing("d0", "r9", "자전거"), listing(fmt.Sprint("new", len(got)), "r2", "자전거"))
@@ -286,11 +289,11 @@ func TestRenamedNodeNeedsNewPlan(t *testing.T) {
 	}
 	testcheck.NoError(t, n.SetRegions(t.Context(), regions(2)))
 	if ids := allMatchIDs(t, n, node.Search{}); len(ids) != 1 {
-		t.Errorf("after a new plan there is %q", ids)
+		t.Errorf("Search after a new plan found %q, want one listing", ids)
 	}
 	n.Close()
 	if !strings.Contains(log.String(), "nodes=[n1]") {
-		t.Errorf("log:\n%s", &log)
+		t.Errorf("the log does not name the unknown node n1:\n%s", &log)
 	}
 }
 
@@ -322,30 +325,30 @@ func TestIdempotencyKeysSurviveRestart(t *testing.T) {
 	}
 	first, err := n.Write(t.Context(), "k", writes)
 	if err != nil || first.Replayed {
-		t.Fatalf("Write: %+v, %v", first, err)
+		t.Fatalf("first Write() = %+v, %v, want success without a replay", first, err)
 	}
 	write(t, n, listing("d7", "r0", "의자"))
 	for range 2 {
 		writes[0].Document.Created++ // a default creation time differs in a retry
 		if retry, err := n.Write(t.Context(), "k", writes); err != nil || !retry.Replayed || retry.Position != first.Position {
-			t.Errorf("again: %+v, %v; want %q", retry, err, first.Position)
+			t.Errorf("retried Write() = %+v, %v; want a replay with position %q", retry, err, first.Position)
 		}
 		if _, err := n.Write(t.Context(), "k", writes[:9]); !errors.Is(err, node.ErrKeyReused) {
-			t.Errorf("another request: %v, want %v", err, node.ErrKeyReused)
+			t.Errorf("Write of other listings with the same key = %v, want %v", err, node.ErrKeyReused)
 		}
 		n.Close()
 		n = open(t, node.Config{Dir: dir})
 	}
 	defer n.Close()
 	if f, err := n.Search(t.Context(), node.Search{Q: "자전거", Count: true}); err != nil || f.Total != int64(len(writes)-1) {
-		t.Errorf("%d documents, %v", f.Total, err)
+		t.Errorf("Search found %d documents (error %v), want all but the overwritten one", f.Total, err)
 	}
 	if _, err := n.Document(t.Context(), "none"); !errors.Is(err, node.ErrUnknown) {
-		t.Errorf("no document: %v, want %v", err, node.ErrUnknown)
+		t.Errorf("Document(none) = %v, want %v", err, node.ErrUnknown)
 	}
 	for _, position := range []string{"?", "zzzzzzzzz"} {
 		if _, err := n.Search(context.Background(), node.Search{MinPosition: position}); !errors.Is(err, node.ErrPosition) {
-			t.Errorf("position %q: %v, want %v", position, err, node.ErrPosition)
+			t.Errorf("Search with MinPosition %q = %v, want %v", position, err, node.ErrPosition)
 		}
 	}
 }

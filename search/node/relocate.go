@@ -63,7 +63,8 @@ func (n *Node) relocateShard(ctx context.Context, key string, lookUp Places) (mo
 			return moved, err
 		}
 		count, err := n.writeChangedRegions(ctx, key, hits, regions)
-		if moved += count; err != nil {
+		moved += count
+		if err != nil {
 			return moved, err
 		}
 		after = &hits[len(hits)-1].Key
@@ -98,12 +99,14 @@ func (n *Node) writeChangedRegions(ctx context.Context, key string, hits []segme
 	for i, h := range hits {
 		if d := h.Document; regions[i] != "" && regions[i] != d.Region {
 			d.Region = regions[i]
-			writes, seqs = append(writes, n.encode(nil, &Write{ID: d.ID, Document: &d})), append(seqs, h.Seq)
+			writes = append(writes, n.encode(nil, &Write{ID: d.ID, Document: &d}))
+			seqs = append(seqs, h.Seq)
 			size += len(writes[len(writes)-1])
 		}
 		if last := i == len(hits)-1; len(writes) > 0 && (last || size > maxProposalBytes/2) {
 			count, err := n.writeIfCurrent(ctx, key, writes, seqs)
-			if moved += count; err != nil {
+			moved += count
+			if err != nil {
 				return moved, err
 			}
 			writes, seqs, size = nil, nil, 0
@@ -118,7 +121,8 @@ func (n *Node) writeIfCurrent(ctx context.Context, key string, writes [][]byte, 
 	current := make([]bool, len(writes)) // the last result of stillWanted for each write
 	_, err = n.propose(ctx, &proposal{writes: writes, stillWanted: func(write int) bool {
 		h := n.acquireShard(key)
-		if current[write] = h != nil; h != nil {
+		current[write] = false
+		if h != nil { // nil if the shard is no longer on this node
 			defer h.indexMu.RUnlock()
 			current[write] = h.index.IsCurrent(seqs[write])
 		}

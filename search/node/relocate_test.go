@@ -48,7 +48,8 @@ func TestRelocateUpdatesOnlyDerivedRegions(t *testing.T) {
 		writeConcurrently()
 		regions := make([]string, len(places))
 		for i, p := range places {
-			if regions[i] = "west"; p[0] >= 127.1 {
+			regions[i] = "west"
+			if p[0] >= 127.1 {
 				regions[i] = "east"
 			}
 			if p[0] < 127.005 {
@@ -59,26 +60,27 @@ func TestRelocateUpdatesOnlyDerivedRegions(t *testing.T) {
 	}
 	calls := 0
 	first, err := n.Relocate(t.Context(), func(ctx context.Context, places [][2]float64) ([]string, error) {
-		if calls++; calls == 2 {
+		calls++
+		if calls == 2 { // simulates a crash
 			return nil, errors.New("away")
 		}
 		return newBorders(ctx, places)
 	}, false)
 	if err == nil || first != 500-2 {
-		t.Errorf("cut short: moved %d, want 498; %v", first, err)
+		t.Errorf("interrupted Relocate() = %d, %v, want 498 and an error", first, err)
 	}
 	if moved, err := n.Relocate(t.Context(), newBorders, false); first+moved != count-50-2 || err != nil {
-		t.Errorf("moved %d, then %d, want %d; %v", first, moved, count-50-2, err)
+		t.Errorf("Relocate moved %d and then %d listings, want %d in total; error %v", first, moved, count-50-2, err)
 	}
 	if moved, err := n.Relocate(t.Context(), newBorders, true); moved != 0 || err != nil {
-		t.Errorf("again: moved %d, %v", moved, err)
+		t.Errorf("third Relocate() = %d, %v, want 0", moved, err)
 	}
 	for range 2 {
 		if east, west, old := countInRegions(t, n, "east"), countInRegions(t, n, "west"), countInRegions(t, n, "old"); east != count-1000-2 || west != 950 || old != 50+2 {
 			t.Errorf("east %d, west %d, old %d; want 298, 950, 52", east, west, old)
 		}
 		if d, err := n.Document(t.Context(), fmt.Sprint("d", count-1)); err != nil || d.Title != "팔렸어요" || d.Region != "old" {
-			t.Errorf("written meanwhile: %+v, %v", d, err)
+			t.Errorf("Document of the concurrently written listing = %+v, %v, want its new title and its old region", d, err)
 		}
 		testcheck.NoError(t, n.Close())
 		n = open(t, config)

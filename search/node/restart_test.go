@@ -27,7 +27,7 @@ func TestOpenRejectsDifferentStore(t *testing.T) {
 			m.writeTimes(t, n, 20)
 			testcheck.NoError(t, n.Close())
 			if _, err := node.Open(t.Context(), wrong); err == nil || !strings.HasPrefix(err.Error(), "STORE:") {
-				t.Fatalf("Open with STORE=%q: %v", wrong.Store, err)
+				t.Fatalf("Open with STORE=%q = %v, want an error about STORE", wrong.Store, err)
 			}
 		}
 	}

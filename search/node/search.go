@@ -65,7 +65,8 @@ func (n *Node) Search(ctx context.Context, s Search) (Found, error) {
 
 // finishPage returns a page of results. It fails if too few shards responded.
 func (n *Node) finishPage(ctx context.Context, s *Search, a queryResult) (_ Found, err error) {
-	q, f, targets, coverage := a.request, a.result, a.targets, a.coverage
+	q, f := a.request, a.result
+	targets, coverage := a.targets, a.coverage
 	if len(f.Missing) < len(targets) {
 		f.Hits = f.Hits[:min(len(f.Hits), s.Limit+1)]
 		if f, err = n.resolveGroups(ctx, q, f, targets); err != nil {
@@ -120,7 +121,9 @@ func (n *Node) setStart(ctx context.Context, s *Search, q *shardRequest) (err er
 	case c.At < n.earliest.Load():
 		err = ErrForgotten
 	default:
-		q.At, q.After, q.Scoring, q.Q, q.reading = c.At, &c.After, c.Scoring, cmp.Or(c.Q, s.Q), c.Reading
+		q.At, q.After = c.At, &c.After
+		q.Scoring, q.reading = c.Scoring, c.Reading
+		q.Q = cmp.Or(c.Q, s.Q)
 		q.Repeats = c.Repeats
 	}
 	return err
@@ -208,7 +211,9 @@ func (e *extent) overlaps(p *segment.Near) bool {
 	if latDegrees := km / kmPerDegree; e.South > p.Lat+latDegrees || e.North < p.Lat-latDegrees { // a cheap test that excludes most boxes
 		return false
 	}
-	return segment.Distance(p.Lon, p.Lat, min(max(p.Lon, e.West), e.East), min(max(p.Lat, e.South), e.North)) <= km
+	nearestLon := min(max(p.Lon, e.West), e.East)
+	nearestLat := min(max(p.Lat, e.South), e.North)
+	return segment.Distance(p.Lon, p.Lat, nearestLon, nearestLat) <= km
 }
 
 // fillCoverage records in c how many shards and listings were searched.
@@ -269,7 +274,9 @@ func (c *cursor) upgradeLegacy(s *Search) error {
 // fingerprint returns a digest of the parameters that determine the hits and their order.
 func (s *Search) fingerprint() digest {
 	c := *s
-	c.Limit, c.Cursor, c.MinPosition, c.Highlight, c.Explain, c.Count, c.RequireComplete, c.Facets = 0, "", "", false, false, false, false, nil
+	c.Limit, c.Cursor, c.MinPosition = 0, "", ""
+	c.Highlight, c.Explain, c.Count, c.RequireComplete = false, false, false, false
+	c.Facets = nil
 	data, _ := json.Marshal(&c) // fails only for NaN and infinity, which match nothing
 	sum := sha256.Sum256(data)
 	return digest(sum[:16])
@@ -311,7 +318,8 @@ func (n *Node) choosePosition(ctx context.Context, minPosition string) (uint64, 
 	want := uint64(0)
 	if minPosition != "" {
 		var err error
-		if want, err = strconv.ParseUint(minPosition, 36, 64); err != nil || !n.log.Shared() && want > n.position.Load() {
+		want, err = strconv.ParseUint(minPosition, 36, 64)
+		if err != nil || !n.log.Shared() && want > n.position.Load() {
 			return 0, fmt.Errorf("%w: %.20q", ErrPosition, minPosition)
 		}
 		if err := n.awaitPosition(ctx, want); err != nil {

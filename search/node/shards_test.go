@@ -173,7 +173,7 @@ func corruptShards(t testing.TB, dir string, rng *rand.Rand) {
 	t.Helper()
 	files, _ := filepath.Glob(filepath.Join(dir, "shards", "*", "*"))
 	if len(files) == 0 {
-		t.Fatal("there is nothing to damage")
+		t.Fatal("found no shard files to corrupt")
 	}
 	for _, file := range files {
 		data, err := os.ReadFile(file)
@@ -209,10 +209,10 @@ func TestDamagedShardIsReportedAndRebuilt(t *testing.T) {
 	s := node.Search{Q: "자전거", Count: true, Limit: 200}
 	f, err := n.Search(t.Context(), s)
 	if c := f.Coverage; err != nil || c.Complete || c.Failed != 1 || c.Answered != 1 || f.Total == 0 || f.Total != int64(c.DocShare*200+.5) {
-		t.Errorf("with a damaged shard: %d found, coverage %+v, %v", f.Total, c, err)
+		t.Errorf("Search with a damaged shard: total %d, coverage %+v, error %v; want one of two shards and a matching DocShare", f.Total, c, err)
 	}
 	awaitAllShards(t, n)
 	if f, err = n.Search(t.Context(), s); f.Total != 200 || err != nil {
-		t.Errorf("made anew: %d found, %v", f.Total, err)
+		t.Errorf("Search after the rebuild: total %d, error %v; want 200", f.Total, err)
 	}
 }

@@ -30,9 +30,9 @@ type shardRequest struct {
 	Count      bool
 	Facets     []string
 	At         uint64
-	Repeats    bool                    `json:",omitempty"` // a seller's listings with the same title are all returned
-	SkipGroups []uint64                `json:",omitempty"` // see segment.Request
-	Groups     []segment.CollapseGroup `json:",omitempty"`
+	Repeats    bool                    `json:",omitempty"`       // a seller's listings with the same title are all returned
+	SkipGroups []uint64                `json:"Except,omitempty"` // see segment.Request
+	Groups     []segment.CollapseGroup `json:"Others,omitempty"`
 	ID         string                  // if set, the current version of this listing is looked up
 	Shards     []string                // the keys of the shards to search
 
@@ -60,8 +60,8 @@ type shardResult struct {
 	Hits         []segment.Hit
 	Total        int64
 	Facets       map[string][]segment.Facet
-	GroupMatches map[uint64]segment.GroupMatches `json:",omitempty"`
-	LeftAt       uint64                          `json:",omitempty"` // the last position at which the requested listing left one of the shards
+	GroupMatches map[uint64]segment.GroupMatches `json:"Others,omitempty"`
+	LeftAt       uint64                          `json:"Left,omitempty"` // the last position at which the requested listing left one of the shards
 	Missing      []string                        // the keys of the shards that did not respond
 	Busy         bool                            // some of them were running too many searches
 }
@@ -78,8 +78,10 @@ func (f *shardResult) merge(q *shardRequest, o *shardResult) {
 		}
 		f.GroupMatches[key] = f.GroupMatches[key].Merge(more)
 	}
-	f.Total, f.LeftAt = f.Total+o.Total, max(f.LeftAt, o.LeftAt)
-	f.Missing, f.Busy = append(f.Missing, o.Missing...), f.Busy || o.Busy
+	f.Total += o.Total
+	f.LeftAt = max(f.LeftAt, o.LeftAt)
+	f.Missing = append(f.Missing, o.Missing...)
+	f.Busy = f.Busy || o.Busy
 	for _, field := range q.Facets {
 		counts := map[string]int64{}
 		for _, v := range slices.Concat(f.Facets[field], o.Facets[field]) {
@@ -256,7 +258,8 @@ func (a *searchLimiter) acquire(ctx context.Context, pool chan struct{}) error {
 	default:
 	}
 	defer a.waiting.Add(-1)
-	if a.waiting.Add(1) > maxQueuedSearches {
+	queued := a.waiting.Add(1)
+	if queued > maxQueuedSearches {
 		return ErrBusy
 	}
 	select {

@@ -56,7 +56,7 @@ func TestSharedCompactionLosesNoListings(t *testing.T) {
 	m.check(t, n)
 	testcheck.NoError(t, n.Close())
 	if first := firstSlot(t, config.Store); first < 100 {
-		t.Errorf("the log begins at slot %d", first)
+		t.Errorf("the log starts at slot %d, want at least 100", first)
 	}
 	for _, config.Dir = range append(disks, t.TempDir()) {
 		n := open(t, config)
@@ -88,7 +88,7 @@ func TestBaseMovedFromFiles(t *testing.T) {
 	moveToStore(t, config.Dir, config.Store)
 	moved := firstSlot(t, config.Store)
 	if moved < 20 {
-		t.Fatalf("the log begins at slot %d", moved)
+		t.Fatalf("the moved log starts at slot %d, want at least 20", moved)
 	}
 	checkEmptyDisk := func() {
 		other := open(t, node.Config{Dir: t.TempDir(), Store: config.Store, Now: now.now})
@@ -144,7 +144,7 @@ func TestOldSnapshotGetsEstimatedLogSize(t *testing.T) {
 		`{"Slot":1000000,"Keys":"","Base":{"Slot":999999,"Bytes":5,"Since":7,"Began":0}}`: 7,
 	} {
 		if got, err := node.BytesSinceBase([]byte(snapshot)); got != want || err != nil {
-			t.Errorf("%s: %d bytes, want %d; %v", snapshot, got, want, err)
+			t.Errorf("BytesSinceBase(%s) = %d, want %d; error %v", snapshot, got, want, err)
 		}
 	}
 }

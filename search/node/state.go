@@ -121,7 +121,8 @@ func newState() *state {
 
 // apply applies the commands of a slot. It fails at the first one that it cannot decode.
 func (s *state) apply(b *sharedlog.Batch) error {
-	if s.Slot = b.Slot; b.Slot == 1 {
+	s.Slot = b.Slot
+	if b.Slot == 1 {
 		s.Log = fmt.Sprintf("-%x", b.Writer[:8])
 	}
 	for i, c := range b.Commands {
@@ -249,7 +250,8 @@ func (s *state) applyChange(c *change, now int64) {
 		slices.Sort(t.Ready)
 	case c.Activate && t.State == preparing:
 		if previous := s.active(); previous != nil {
-			previous.State, previous.Since, s.Before = old, now, previous.Table
+			previous.State, previous.Since = old, now
+			s.Before = previous.Table
 		}
 		t.State, t.Since = active, now
 	case c.Drop && t.State == old:

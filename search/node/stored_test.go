@@ -14,13 +14,13 @@ func TestIdempotencyDigestsAreStable(t *testing.T) {
 	n := &Node{}
 	q := n.splitIntoProposals("k", writes)[0]
 	if got, want := hex.EncodeToString(q.key[:])+" "+hex.EncodeToString(q.fingerprint[:]), "27def429a31da03f1609321db90512ee d1f579ee35652a505fbd4e97af4999d2"; got != want {
-		t.Errorf("key and print %s, want %s", got, want)
+		t.Errorf("key and fingerprint = %s, want %s", got, want)
 	}
 	derived := func(region string) *segment.Document {
 		return &segment.Document{Title: "자전거", Region: region, Price: -1, Placed: true, Lon: 1, Lat: 2, Derived: true}
 	}
 	before, after := fingerprintOf([]Write{{ID: "a", Document: derived("1")}}), fingerprintOf([]Write{{ID: "a", Document: derived("2")}})
 	if got, want := hex.EncodeToString(before[:]), "7004e1555d6261eea31c9a4f14d1af6d"; got != want || before != after {
-		t.Errorf("print %s, want %s; with another region %x", got, want, after)
+		t.Errorf("fingerprint = %s, want %s; with another derived region it is %x, want the same", got, want, after)
 	}
 }

@@ -58,7 +58,10 @@ func (n *Node) lexicon(ctx context.Context) *segment.Lexicon {
 // recountIfDue recounts the words if something has changed and enough time has passed.
 func (n *Node) recountIfDue(context.Context) error {
 	now, next := int64(n.config.Now().Sub(n.start)), n.words.nextCount.Load()
-	if n.words.position.Load() == n.position.Load() || now < next || !n.words.nextCount.CompareAndSwap(next, math.MaxInt64) {
+	if n.words.position.Load() == n.position.Load() || now < next {
+		return nil
+	}
+	if !n.words.nextCount.CompareAndSwap(next, math.MaxInt64) { // another goroutine is counting
 		return nil
 	}
 	return n.mergeWordCounts()
@@ -87,13 +90,15 @@ func (n *Node) mergeWordCounts() error {
 			p = cmp.Or(current, p)
 		}
 		if p != nil {
-			parts[s.key], all = p, append(all, p)
+			parts[s.key] = p
+			all = append(all, p)
 		}
 	}
 	w.parts = parts
 	w.placeholderSeller.Store(n.hasPlaceholderSeller(targets))
 	// If fewer shards are known than before, the previous counts are more accurate.
-	if knownShare := float64(len(all)) / float64(len(targets)); w.merged.Load() == nil || knownShare >= w.knownShare && !slices.Equal(all, w.mergedParts) {
+	knownShare := float64(len(all)) / float64(len(targets))
+	if w.merged.Load() == nil || knownShare >= w.knownShare && !slices.Equal(all, w.mergedParts) {
 		lexicons := make([]*segment.Lexicon, len(all))
 		for i, p := range all {
 			lexicons[i] = p.lexicon
@@ -228,7 +233,8 @@ func (w *wordCounts) searchedShare(keys, missing []string) float64 {
 	sum, known := 0.0, 0.0
 	for _, key := range keys {
 		if p := w.parts[key]; p != nil {
-			sum, known = sum+float64(p.lexicon.Documents()), known+1
+			sum += float64(p.lexicon.Documents())
+			known++
 		}
 	}
 	total, unsearched := 0.0, 0.0
@@ -237,7 +243,8 @@ func (w *wordCounts) searchedShare(keys, missing []string) float64 {
 		if p := w.parts[key]; p != nil {
 			documents = float64(p.lexicon.Documents())
 		}
-		if total += documents; slices.Contains(missing, key) {
+		total += documents
+		if slices.Contains(missing, key) {
 			unsearched += documents
 		}
 	}

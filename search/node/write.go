@@ -57,7 +57,8 @@ func (n *Node) Write(ctx context.Context, key string, writes []Write) (Written, 
 	var failed error
 	for _, q := range proposals {
 		wait, err := n.log.Enqueue(q)
-		if failed = err; err != nil {
+		failed = err
+		if err != nil {
 			break
 		}
 		waits = append(waits, wait)
@@ -66,7 +67,8 @@ func (n *Node) Write(ctx context.Context, key string, writes []Write) (Written, 
 	for _, wait := range waits {
 		a, err := wait(ctx)
 		failed = errors.Join(failed, err, a.err)
-		last, replayed = max(last, a.slot), replayed && a.replayed
+		last = max(last, a.slot)
+		replayed = replayed && a.replayed
 	}
 	if failed != nil && last > 0 { // only some of the requests were written
 		failed = &sharedlog.Error{Outcome: sharedlog.Unknown, Err: failed}
@@ -89,7 +91,8 @@ func (n *Node) splitIntoProposals(key string, writes []Write) []*proposal {
 			q, size = &proposal{}, 0
 			proposals = append(proposals, q)
 		}
-		q.writes, size = append(q.writes, bytes.Clone(buf)), size+len(buf)+commandOverheadBytes
+		q.writes = append(q.writes, bytes.Clone(buf))
+		size += len(buf) + commandOverheadBytes
 	}
 	if key != "" {
 		fingerprint := fingerprintOf(writes)
