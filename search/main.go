@@ -151,7 +151,7 @@ func readSettings(getenv func(string) string, stdout io.Writer) (node.Config, *g
 		Dir:      env.String("DATA_DIR"),
 		Store:    store.Read(env),
 		Secret:   []byte(env.String("PEER_SECRET")),
-		Shards:   env.Int("SHARDS", 1, shard.KMax),
+		Shards:   env.Int("SHARDS", 1, shard.MaxShards),
 		Replicas: env.Int("REPLICAS", 1, maxReplicas),
 		Patience: env.Int("PATIENCE", 1, maxPatience),
 		Logger:   env.Logger(stdout),

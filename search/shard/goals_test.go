@@ -12,13 +12,13 @@ import (
 	"dongne/search/shard"
 )
 
-// TestGoals checks the balance and fan-out of full-size plans. With -v it compares three methods.
-func TestGoals(t *testing.T) {
+// TestPlansMeetBalanceAndFanOutGoals checks the balance and fan-out of full-size plans. With -v it compares three methods.
+func TestPlansMeetBalanceAndFanOutGoals(t *testing.T) {
 	t.Parallel()
 	const k, maxOverMean, perQuery = 16, 1.15, 1.35
 	countries := map[string][]shard.Region{"demo": demo.Regions(1, demo.RegionsUsual)}
 	for _, seed := range testsize.Seeds(t, 1, 20) {
-		countries[fmt.Sprint("made up ", seed)] = madeUp(seed, 2000)
+		countries[fmt.Sprint("made up ", seed)] = syntheticRegions(seed, 2000)
 	}
 	for name, regions := range countries {
 		p := compute(t, regions, k, shard.Weights{}, nil)
@@ -26,7 +26,7 @@ func TestGoals(t *testing.T) {
 		for _, other := range []struct {
 			method string
 			shards [][]string
-		}{{"K-means", clustered(regions, k)}, {"bisection", bisected(regions, k)}, {"Compute", p.Shards}} {
+		}{{"K-means", kMeans(regions, k)}, {"bisection", bisected(regions, k)}, {"Compute", p.Shards}} {
 			table := shard.NewTable(0, &shard.Plan{K: k, Shards: other.shards}, nil, 0, nil)
 			m := table.Plan(regions, shard.Weights{}).Measures
 			t.Logf("%20s %14.2f %17.2f", other.method, m.MaxOverMean, m.ShardsPerQuery)
@@ -37,26 +37,26 @@ func TestGoals(t *testing.T) {
 	}
 }
 
-// clustered is weighted K-means (S. P. Lloyd, Least squares quantization in PCM, 1982), from
+// kMeans is weighted K-means (S. P. Lloyd, Least squares quantization in PCM, 1982), from
 // regions that are drawn by their documents.
-func clustered(regions []shard.Region, k int) [][]string {
-	luck, centres := rand.New(rand.NewPCG(1, 1)), make([][2]float64, k)
-	for c := range centres {
+func kMeans(regions []shard.Region, k int) [][]string {
+	rng, centers := rand.New(rand.NewPCG(1, 1)), make([][2]float64, k)
+	for c := range centers {
 		for {
-			if r := regions[luck.IntN(len(regions))]; r.Documents > 1500*luck.Float64() {
-				centres[c] = [2]float64{r.Lon * 0.81, r.Lat}
+			if r := regions[rng.IntN(len(regions))]; r.Documents > 1500*rng.Float64() {
+				centers[c] = [2]float64{r.Lon * 0.81, r.Lat}
 				break
 			}
 		}
 	}
-	far, shards := func(x, y float64) float64 { return x*x + y*y }, make([][]string, k)
+	squaredLength, shards := func(x, y float64) float64 { return x*x + y*y }, make([][]string, k)
 	for range 50 {
 		clear(shards)
 		sums := make([][3]float64, k)
 		for _, r := range regions {
 			x, y, best := r.Lon*0.81, r.Lat, 0
-			for c, at := range centres {
-				if far(x-at[0], y-at[1]) < far(x-centres[best][0], y-centres[best][1]) {
+			for c, at := range centers {
+				if squaredLength(x-at[0], y-at[1]) < squaredLength(x-centers[best][0], y-centers[best][1]) {
 					best = c
 				}
 			}
@@ -69,7 +69,7 @@ func clustered(regions []shard.Region, k int) [][]string {
 		}
 		for c, s := range sums {
 			if s[2] > 0 {
-				centres[c] = [2]float64{s[0] / s[2], s[1] / s[2]}
+				centers[c] = [2]float64{s[0] / s[2], s[1] / s[2]}
 			}
 		}
 	}

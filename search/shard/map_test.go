@@ -13,10 +13,10 @@ import (
 	"dongne/search/shard"
 )
 
-const svgBytesMax = 1 << 20
+const maxSVGBytes = 1 << 20
 
-// texts returns what stands in the elements of an SVG with this name.
-func texts(t *testing.T, svg []byte, name string) (all []string) {
+// elementTexts returns what stands in the elements of an SVG with this name.
+func elementTexts(t *testing.T, svg []byte, name string) (all []string) {
 	t.Helper()
 	inside := false
 	for d := xml.NewDecoder(bytes.NewReader(svg)); ; {
@@ -45,25 +45,25 @@ func TestSVG(t *testing.T) {
 	p := shard.NewTable(1, &shard.Plan{K: 32, Shards: bisected(regions[2:], 32)}, nil, 0, nil).Plan(regions[2:], shard.Weights{})
 	regions[0].Name, regions[1].Name = "<script>&\x00\x1b\"\uffff\xff", "새 동네"
 	svg := shard.SVG(regions, p)
-	names := texts(t, svg, "title") // those without a shard come last
+	names := elementTexts(t, svg, "title") // those without a shard come last
 	want := []string{"<script>&\ufffd\ufffd\"\ufffd\ufffd: no shard", "새 동네: no shard"}
 	if got := names[len(names)-2:]; len(names) != len(regions) || !slices.Equal(got, want) {
 		t.Errorf("the SVG has %d of %d regions, the last are %q, want %q", len(names), len(regions), got, want)
 	}
-	if got := len(texts(t, svg, "text")); got != 2*p.K {
+	if got := len(elementTexts(t, svg, "text")); got != 2*p.K {
 		t.Errorf("the SVG has %d texts, want 2 of each of %d shards", got, p.K)
 	}
-	if len(svg) > svgBytesMax {
-		t.Errorf("the SVG has %d bytes, want at most %d", len(svg), svgBytesMax)
+	if len(svg) > maxSVGBytes {
+		t.Errorf("the SVG has %d bytes, want at most %d", len(svg), maxSVGBytes)
 	}
-	none := shard.NewTable(1, &shard.Plan{K: 3}, nil, 0, nil).Plan(nil, shard.Weights{})
-	if got := len(texts(t, shard.SVG(nil, none), "text")); got != 3 {
+	empty := shard.NewTable(1, &shard.Plan{K: 3}, nil, 0, nil).Plan(nil, shard.Weights{})
+	if got := len(elementTexts(t, shard.SVG(nil, empty), "text")); got != 3 {
 		t.Errorf("without regions the SVG has %d texts, want 3", got)
 	}
 }
 
 func TestGeoJSON(t *testing.T) {
-	regions := madeUp(1, 150)
+	regions := syntheticRegions(1, 150)
 	p := compute(t, regions, 4, shard.Weights{}, nil)
 	var collection struct {
 		Type     string

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	KMax       = 256 // shards
-	RegionsMax = 20_000
+	MaxShards  = 256 // shards
+	MaxRegions = 20_000
 )
 
 // Region is a neighbourhood, and what the planner knows of it.
@@ -62,8 +62,8 @@ type Measures struct {
 
 // Check says what is wrong with regions.
 func Check(regions []Region) error {
-	if len(regions) > RegionsMax {
-		return fmt.Errorf("%d regions exceed the limit of %d", len(regions), RegionsMax)
+	if len(regions) > MaxRegions {
+		return fmt.Errorf("%d regions exceed the limit of %d", len(regions), MaxRegions)
 	}
 	known := map[string]bool{}
 	for i, r := range regions {
@@ -74,7 +74,7 @@ func Check(regions []Region) error {
 			return fmt.Errorf("region %q appears more than once", r.ID)
 		case !(math.Abs(r.Lon) <= 180 && math.Abs(r.Lat) <= 90): // also when it is no number
 			return fmt.Errorf("region %q has invalid coordinates: lon %g, lat %g", r.ID, r.Lon, r.Lat)
-		case !sound(r.Documents, r.Queries, r.Users):
+		case !validWeights(r.Documents, r.Queries, r.Users):
 			return fmt.Errorf("region %q has a negative or too large value for documents, queries or users", r.ID)
 		}
 		known[r.ID] = true
@@ -82,8 +82,8 @@ func Check(regions []Region) error {
 	return nil
 }
 
-// sound: such numbers can be summed and divided.
-func sound(weights ...float64) bool {
+// validWeights: such numbers can be summed and divided.
+func validWeights(weights ...float64) bool {
 	return !slices.ContainsFunc(weights, func(w float64) bool { return !(w >= 0 && w < 1e18) })
 }
 
@@ -93,18 +93,18 @@ func Compute(regions []Region, k int, w Weights, before *Table) (*Plan, error) {
 	if err := Check(regions); err != nil {
 		return nil, err
 	}
-	if k < 1 || k > min(KMax, len(regions)) {
+	if k < 1 || k > min(MaxShards, len(regions)) {
 		return nil, fmt.Errorf("cannot divide %d regions into %d shards; "+
-			"k must be between 1 and %d, and at most the number of regions", len(regions), k, KMax)
+			"k must be between 1 and %d, and at most the number of regions", len(regions), k, MaxShards)
 	}
-	if !sound(w.Documents, w.Queries, w.Users) {
+	if !validWeights(w.Documents, w.Queries, w.Users) {
 		return nil, errors.New("a weight is negative or too large")
 	}
-	c := survey(regions, w)
-	best := c.plan(c.renumber(c.cut(k), k, before), k, before)
-	if start := c.as(before, k); start != nil {
-		if kept := c.plan(c.adapted(start, k), k, before); kept.Measures.Islands <= best.Measures.Islands && kept.cost() <= best.cost() {
-			best = kept
+	c := newRegionGraph(regions, w)
+	best := c.buildPlan(c.renumber(c.partition(k), k, before), k, before)
+	if start := c.partitionFrom(before, k); start != nil {
+		if refined := c.buildPlan(c.refine(start, k), k, before); refined.Measures.Islands <= best.Measures.Islands && refined.cost() <= best.cost() {
+			best = refined
 		}
 	}
 	return best, nil
@@ -112,7 +112,7 @@ func Compute(regions []Region, k int, w Weights, before *Table) (*Plan, error) {
 
 // cost is what Compute keeps low.
 func (p *Plan) cost() float64 {
-	cost := p.Measures.ShardsPerQuery + moving*p.Measures.DocumentsMoved
+	cost := p.Measures.ShardsPerQuery + moveCost*p.Measures.DocumentsMoved
 	for _, load := range p.Loads {
 		cost += (load - 1) * (load - 1)
 	}
@@ -121,15 +121,15 @@ func (p *Plan) cost() float64 {
 
 // Plan returns a table as a plan: what it is worth with these regions and their loads of today.
 func (t *Table) Plan(regions []Region, w Weights) *Plan {
-	c := survey(regions, w)
-	return c.plan(c.of(t), len(t.Shards), nil)
+	c := newRegionGraph(regions, w)
+	return c.buildPlan(c.shardsIn(t), len(t.Shards), nil)
 }
 
-// plan describes a cut, which gives each region its shard: from what its words mean, not from what the planner believed on its way.
-func (c *country) plan(shard []int32, k int, before *Table) *Plan {
+// buildPlan describes a cut, which gives each region its shard: from what its words mean, not from what the planner believed on its way.
+func (c *regionGraph) buildPlan(shard []int32, k int, before *Table) *Plan {
 	p := &Plan{K: k, Weights: c.weights, Shards: make([][]string, k), Loads: make([]float64, k), FanOut: make([]float64, k)}
 	queries := make([]float64, k)
-	pieces := newSets(len(shard))
+	components := newUnionFind(len(shard))
 	seen := make([]int, k) // the last query, from 1, that needed it
 	for i, s := range shard {
 		p.Shards[s] = append(p.Shards[s], c.regions[i].ID)
@@ -141,9 +141,9 @@ func (c *country) plan(shard []int32, k int, before *Table) *Plan {
 			}
 		}
 		queries[s] += c.queries[i]
-		for _, o := range c.next[i] {
+		for _, o := range c.neighbors[i] {
 			if shard[o] == s {
-				pieces.join(int32(i), o)
+				components.union(int32(i), o)
 			}
 		}
 		if before != nil && before.Shard(c.regions[i].ID) != int(s) {
@@ -151,7 +151,7 @@ func (c *country) plan(shard []int32, k int, before *Table) *Plan {
 		}
 	}
 	p.Measures.MaxOverMean = slices.Max(p.Loads)
-	p.Measures.Islands = pieces.count
+	p.Measures.Islands = components.count
 	for s, ids := range p.Shards {
 		p.Measures.ShardsPerQuery += p.FanOut[s]
 		p.FanOut[s] /= cmp.Or(queries[s], 1)
@@ -161,7 +161,7 @@ func (c *country) plan(shard []int32, k int, before *Table) *Plan {
 			p.Measures.Islands--
 		}
 	}
-	sum := sha256.Sum256(encode(p.Shards))
+	sum := sha256.Sum256(mustMarshal(p.Shards))
 	p.ID = fmt.Sprintf("k%d-%s", k, hex.EncodeToString(sum[:6]))
 	return p
 }

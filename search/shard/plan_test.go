@@ -24,15 +24,15 @@ func compute(t rapid.TB, regions []shard.Region, k int, w shard.Weights, before 
 	return p
 }
 
-// genCountry makes fields of a chess board, some of which are missing, that know their neighbours.
-var genCountry = rapid.Custom(func(t *rapid.T) []shard.Region {
+// genGrid makes fields of a chess board, some of which are missing, that know their neighbours.
+var genGrid = rapid.Custom(func(t *rapid.T) []shard.Region {
 	const side = 7
 	weight := rapid.Float64Range(0, 100)
 	var regions []shard.Region
 	id := func(x, y int) string { return fmt.Sprint("region ", x, " ", y) }
-	for field := range side * side {
-		x, y := field%side, field/side
-		if rapid.IntRange(0, 3).Draw(t, "sea") == 0 && field > 0 {
+	for square := range side * side {
+		x, y := square%side, square/side
+		if rapid.IntRange(0, 3).Draw(t, "sea") == 0 && square > 0 {
 			continue
 		}
 		regions = append(regions, shard.Region{ID: id(x, y), Lon: 127 + 0.04*float64(x), Lat: 37 + 0.03*float64(y),
@@ -50,18 +50,18 @@ var genWeights = rapid.Custom(func(t *rapid.T) shard.Weights {
 func TestCompute(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		regions, w := genCountry.Draw(t, "regions"), genWeights.Draw(t, "weights")
+		regions, w := genGrid.Draw(t, "regions"), genWeights.Draw(t, "weights")
 		k := rapid.IntRange(1, min(6, len(regions))).Draw(t, "k")
 		var before *shard.Table
 		if old := rapid.IntRange(0, min(6, len(regions))).Draw(t, "k before"); old > 0 {
 			before = shard.NewTable(1, compute(t, regions, old, shard.Weights{}, nil), nil, 0, nil)
 		}
 		p := compute(t, regions, k, w, before)
-		if diff := cmp.Diff(measured(regions, p, before), p, cmpopts.EquateApprox(0, 1e-9)); diff != "" {
+		if diff := cmp.Diff(remeasure(regions, p, before), p, cmpopts.EquateApprox(0, 1e-9)); diff != "" {
 			t.Errorf("by definition, and as Compute says (-want +got):\n%s", diff)
 		}
-		if p.Measures.Islands > pieces(regions, nil)-1 {
-			t.Errorf("%d islands in a country of %d pieces", p.Measures.Islands, pieces(regions, nil))
+		if p.Measures.Islands > countComponents(regions, nil)-1 {
+			t.Errorf("%d islands in a country of %d pieces", p.Measures.Islands, countComponents(regions, nil))
 		}
 		shuffled := rapid.Permutation(regions).Draw(t, "shuffled")
 		if diff := cmp.Diff(p, compute(t, shuffled, k, w, before)); diff != "" {
@@ -70,43 +70,43 @@ func TestCompute(t *testing.T) {
 	})
 }
 
-// measured returns a plan with the loads and measures that follow from its shards, by definition.
-func measured(regions []shard.Region, p *shard.Plan, before *shard.Table) *shard.Plan {
+// remeasure returns a plan with the loads and measures that follow from its shards, by definition.
+func remeasure(regions []shard.Region, p *shard.Plan, before *shard.Table) *shard.Plan {
 	q := &shard.Plan{ID: p.ID, K: p.K, Weights: p.Weights, Shards: make([][]string, p.K), Loads: make([]float64, p.K), FanOut: make([]float64, p.K)}
-	of, all, queries := map[string]int{}, shard.Region{}, make([]float64, p.K)
+	shardByID, total, queries := map[string]int{}, shard.Region{}, make([]float64, p.K)
 	for s, ids := range p.Shards {
 		for _, id := range ids {
-			of[id] = s
+			shardByID[id] = s
 		}
 	}
 	for _, r := range regions {
-		all.Documents, all.Queries, all.Users = all.Documents+r.Documents, all.Queries+r.Queries, all.Users+r.Users
+		total.Documents, total.Queries, total.Users = total.Documents+r.Documents, total.Queries+r.Queries, total.Users+r.Users
 	}
-	share := func(a, all float64) float64 {
-		if all == 0 {
+	share := func(a, total float64) float64 {
+		if total == 0 {
 			return 1 / float64(len(regions))
 		}
-		return a / all
+		return a / total
 	}
 	w := p.Weights
 	if w == (shard.Weights{}) {
 		w.Documents = 1
 	}
 	for _, r := range regions {
-		s := of[r.ID]
+		s := shardByID[r.ID]
 		q.Shards[s] = append(q.Shards[s], r.ID)
-		load := w.Documents*share(r.Documents, all.Documents) + w.Queries*share(r.Queries, all.Queries) + w.Users*share(r.Users, all.Users)
+		load := w.Documents*share(r.Documents, total.Documents) + w.Queries*share(r.Queries, total.Queries) + w.Users*share(r.Users, total.Users)
 		q.Loads[s] += float64(p.K) * load / (w.Documents + w.Queries + w.Users)
 		needs := map[int]bool{}
 		for _, o := range regions {
 			if haversine(r, o) <= 6 {
-				needs[of[o.ID]] = true
+				needs[shardByID[o.ID]] = true
 			}
 		}
-		queries[s] += share(r.Queries, all.Queries)
-		q.FanOut[s] += share(r.Queries, all.Queries) * float64(len(needs))
+		queries[s] += share(r.Queries, total.Queries)
+		q.FanOut[s] += share(r.Queries, total.Queries) * float64(len(needs))
 		if before != nil && before.Shard(r.ID) != s {
-			q.Measures.DocumentsMoved += share(r.Documents, all.Documents)
+			q.Measures.DocumentsMoved += share(r.Documents, total.Documents)
 		}
 	}
 	for s, ids := range q.Shards {
@@ -117,7 +117,7 @@ func measured(regions []shard.Region, p *shard.Plan, before *shard.Table) *shard
 		}
 	}
 	q.Measures.MaxOverMean = slices.Max(q.Loads)
-	q.Measures.Islands = pieces(regions, of) - p.K
+	q.Measures.Islands = countComponents(regions, shardByID) - p.K
 	return q
 }
 
@@ -126,23 +126,23 @@ func haversine(a, b shard.Region) float64 {
 	return 2 * 6371.009 * math.Asin(math.Sqrt(half(a.Lat, b.Lat)+math.Cos(a.Lat*math.Pi/180)*math.Cos(b.Lat*math.Pi/180)*half(a.Lon, b.Lon)))
 }
 
-// pieces counts what hangs together, within shards.
-func pieces(regions []shard.Region, of map[string]int) int {
-	next, seen, count := map[string][]string{}, map[string]bool{}, 0
+// countComponents counts what hangs together, within shards.
+func countComponents(regions []shard.Region, shardByID map[string]int) int {
+	neighbors, seen, count := map[string][]string{}, map[string]bool{}, 0
 	for _, r := range regions {
-		next[r.ID] = nil
+		neighbors[r.ID] = nil
 	}
 	for _, r := range regions {
 		for _, o := range r.Neighbors {
-			if _, ok := next[o]; ok && of[r.ID] == of[o] {
-				next[r.ID], next[o] = append(next[r.ID], o), append(next[o], r.ID)
+			if _, ok := neighbors[o]; ok && shardByID[r.ID] == shardByID[o] {
+				neighbors[r.ID], neighbors[o] = append(neighbors[r.ID], o), append(neighbors[o], r.ID)
 			}
 		}
 	}
 	var visit func(id string)
 	visit = func(id string) {
 		seen[id] = true
-		for _, o := range next[id] {
+		for _, o := range neighbors[id] {
 			if !seen[o] {
 				visit(o)
 			}
@@ -158,16 +158,16 @@ func pieces(regions []shard.Region, of map[string]int) int {
 }
 
 // Who plans again some weeks later wants the same shards, a little adapted.
-func TestReplan(t *testing.T) {
+func TestReplanningMovesFewDocuments(t *testing.T) {
 	t.Parallel()
-	regions := madeUp(3, 1000)
+	regions := syntheticRegions(3, 1000)
 	table := shard.NewTable(1, compute(t, regions, 8, shard.Weights{}, nil), nil, 0, nil)
 	if again := compute(t, regions, 8, shard.Weights{}, table); again.Measures.DocumentsMoved > 0.02 {
 		t.Errorf("with the same loads: %+v", again.Measures)
 	}
-	luck := rand.New(rand.NewPCG(1, 2))
+	rng := rand.New(rand.NewPCG(1, 2))
 	for i := range regions {
-		regions[i].Documents *= math.Exp(0.3 * luck.NormFloat64())
+		regions[i].Documents *= math.Exp(0.3 * rng.NormFloat64())
 	}
 	regions = regions[5:]
 	later := compute(t, regions, 8, shard.Weights{}, table)
@@ -181,7 +181,7 @@ func TestReplan(t *testing.T) {
 	t.Log(later.Measures, more.Measures)
 }
 
-func TestComputeRefuses(t *testing.T) {
+func TestComputeRejectsInvalidInput(t *testing.T) {
 	good := []shard.Region{{ID: "a"}, {ID: "b"}}
 	with := func(r shard.Region) []shard.Region { return append(slices.Clone(good), r) }
 	for _, test := range []struct {
@@ -200,7 +200,7 @@ func TestComputeRefuses(t *testing.T) {
 		{with(shard.Region{ID: "c", Lon: math.NaN()}), 1, shard.Weights{}, "lon NaN"},
 		{with(shard.Region{ID: "c", Queries: math.Inf(1)}), 1, shard.Weights{},
 			`"c" has a negative or too large value`},
-		{make([]shard.Region, shard.RegionsMax+1), 1, shard.Weights{}, "exceed the limit of 20000"},
+		{make([]shard.Region, shard.MaxRegions+1), 1, shard.Weights{}, "exceed the limit of 20000"},
 	} {
 		if _, err := shard.Compute(test.regions, test.k, test.w, nil); err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("Compute(%d regions, %d) = %v, want %q", len(test.regions), test.k, err, test.want)

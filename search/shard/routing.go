@@ -14,16 +14,16 @@ func RoutingValue(shard, shards int) string {
 		panic(fmt.Sprintf("shard: shard %d is out of range for %d shards", shard, shards))
 	}
 	for n := 0; ; n++ {
-		if value := strconv.Itoa(n); routed(value, shards) == shard {
+		if value := strconv.Itoa(n); shardForRouting(value, shards) == shard {
 			return value
 		}
 	}
 }
 
-// routed returns the shard that they choose for a routing: its hash modulo the routing shards, of which each shard has equally many.
-func routed(routing string, shards int) int {
-	all := routingShards(shards)
-	return (int(int32(murmur3(routing)))%all + all) % all / (all / shards)
+// shardForRouting returns the shard that they choose for a routing: its hash modulo the routing shards, of which each shard has equally many.
+func shardForRouting(routing string, shards int) int {
+	total := routingShards(shards)
+	return (int(int32(murmur3(routing)))%total + total) % total / (total / shards)
 }
 
 // routingShards is the usual index.number_of_routing_shards: the shards, doubled as often as they stay at most 1024, and at least once
@@ -34,13 +34,13 @@ func routingShards(shards int) int { return shards << max(1, 10-bits.Len(uint(sh
 func murmur3(s string) uint32 {
 	const c1, c2 = 0xcc9e2d51, 0x1b873593
 	units := utf16.Encode([]rune(s))
-	mixed := func(k uint32) uint32 { return bits.RotateLeft32(k*c1, 15) * c2 }
+	mix := func(k uint32) uint32 { return bits.RotateLeft32(k*c1, 15) * c2 }
 	h := uint32(0)
 	for i := 0; i+1 < len(units); i += 2 {
-		h = bits.RotateLeft32(h^mixed(uint32(units[i])|uint32(units[i+1])<<16), 13)*5 + 0xe6546b64
+		h = bits.RotateLeft32(h^mix(uint32(units[i])|uint32(units[i+1])<<16), 13)*5 + 0xe6546b64
 	}
 	if len(units)%2 == 1 {
-		h ^= mixed(uint32(units[len(units)-1]))
+		h ^= mix(uint32(units[len(units)-1]))
 	}
 	h ^= uint32(2 * len(units))
 	h = (h ^ h>>16) * 0x85ebca6b

@@ -38,15 +38,15 @@ func TestRoutingShards(t *testing.T) {
 }
 
 func TestRoutingValue(t *testing.T) {
-	for _, shards := range []int{1, 5, 16, 32, KMax} {
+	for _, shards := range []int{1, 5, 16, 32, MaxShards} {
 		for shard := range shards {
-			if value := RoutingValue(shard, shards); routed(value, shards) != shard || len(value) > 4 {
-				t.Errorf("RoutingValue(%d, %d) = %q, which falls on shard %d", shard, shards, value, routed(value, shards))
+			if value := RoutingValue(shard, shards); shardForRouting(value, shards) != shard || len(value) > 4 {
+				t.Errorf("RoutingValue(%d, %d) = %q, which falls on shard %d", shard, shards, value, shardForRouting(value, shards))
 			}
 		}
 	}
 	// By hand: "hello" is 0xd7c31989, below 0 as a signed number, and -675079799 = 640·(-1054813) + 521; a shard has 128.
-	if got := routed("hello", 5); got != 4 {
+	if got := shardForRouting("hello", 5); got != 4 {
 		t.Errorf("routed(hello, 5) = %d, want 4", got)
 	}
 }

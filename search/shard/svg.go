@@ -10,12 +10,12 @@ import (
 )
 
 const (
-	mapWidth   = 900 // pixels; what has paths is drawn in tenths of them
-	mapHeight  = 1200
-	lineWidth  = 310 // of the list beside the map
-	lineHeight = 22
-	colors     = 16 // hues
-	apartMost  = 3  // steps between hues that are different enough
+	mapWidth          = 900 // pixels; what has paths is drawn in tenths of them
+	mapHeight         = 1200
+	legendWidth       = 310 // of the list beside the map
+	legendLineHeight  = 22
+	hueCount          = 16 // hues
+	enoughHueDistance = 3  // steps between hues that are different enough
 )
 
 const style = `<style>.shards{color:#222;font:14px system-ui,sans-serif}@media(prefers-color-scheme:dark){.shards{color:#ddd}}` +
@@ -24,36 +24,36 @@ const style = `<style>.shards{color:#222;font:14px system-ui,sans-serif}@media(p
 // SVG draws a plan: each region's land in the color of its shard, the numbers of the shards, and beside it a line for each. It can be
 // read on light and dark ground.
 func SVG(regions []Region, p *Plan) []byte {
-	a := newAtlas(regions, p)
+	a := newPlanMap(regions, p)
 	west, north, perKm, height := a.frame()
-	lines := height/lineHeight - 1 // in each column of the list
+	lines := height/legendLineHeight - 1 // in each column of the list
 	var svg strings.Builder
 	fmt.Fprintf(&svg, `<svg xmlns="http://www.w3.org/2000/svg" class="shards" viewBox="0 0 %d %d">%s`+"\n",
-		mapWidth+20+lineWidth*((p.K+lines-1)/lines), height, style)
-	place := func(s spot) (x, y int) {
+		mapWidth+20+legendWidth*((p.K+lines-1)/lines), height, style)
+	toPixels := func(s planePoint) (x, y int) {
 		return int(math.Round(10 * perKm * (s.x - west))), int(math.Round(10 * perKm * (north - s.y)))
 	}
-	colored := append(a.colors(p.K), "#888") // the last is for regions without a shard
-	for s, color := range colored {
-		where := strconv.Itoa(s)
+	fills := append(a.shardColors(p.K), "#888") // the last is for regions without a shard
+	for s, color := range fills {
+		label := strconv.Itoa(s)
 		if s == p.K {
-			where = "no shard"
+			label = "no shard"
 		}
 		fmt.Fprintf(&svg, `<g transform="scale(.1)" fill="%s" stroke="%s" stroke-width="3">`, color, color)
-		for i, of := range a.shard {
-			if int(of) == s {
-				fmt.Fprintf(&svg, `<path d="%sz"><title>%s: %s</title></path>`, path(a.cells[i], place), plain(a.regions[i].Name), where)
+		for i, regionShard := range a.shard {
+			if int(regionShard) == s {
+				fmt.Fprintf(&svg, `<path d="%sz"><title>%s: %s</title></path>`, svgPath(a.cells[i], toPixels), escapeXML(a.regions[i].Name), label)
 			}
 		}
 		svg.WriteString("</g>\n")
 	}
-	for s, middle := range a.middles(p.K) {
-		x, y := mapWidth+20+lineWidth*(s/lines), lineHeight*(s%lines+1)
-		fmt.Fprintf(&svg, `<rect x="%d" y="%d" width="14" height="14" fill="%s"/>`, x, y-12, colored[s])
+	for s, middle := range a.labelRegions(p.K) {
+		x, y := mapWidth+20+legendWidth*(s/lines), legendLineHeight*(s%lines+1)
+		fmt.Fprintf(&svg, `<rect x="%d" y="%d" width="14" height="14" fill="%s"/>`, x, y-12, fills[s])
 		fmt.Fprintf(&svg, `<text x="%d" y="%d" fill="currentColor">%d: load %.2f, regions %d, fan-out %.2f</text>`, x+20, y, s, p.Loads[s],
 			len(p.Shards[s]), p.FanOut[s])
 		if middle >= 0 {
-			x, y := place(a.spots[middle])
+			x, y := toPixels(a.centers[middle])
 			fmt.Fprintf(&svg, `<text class="number" x="%d" y="%d">%d</text>`, x/10, y/10+5, s)
 		}
 		svg.WriteString("\n")
@@ -63,7 +63,7 @@ func SVG(regions []Region, p *Plan) []byte {
 }
 
 // frame returns where the map begins, how large a km is so that everything is on it, and its height.
-func (a *atlas) frame() (west, north, perKm float64, height int) {
+func (a *planMap) frame() (west, north, perKm float64, height int) {
 	if len(a.cells) == 0 {
 		return 0, 0, 1, mapHeight / 3
 	}
@@ -76,76 +76,76 @@ func (a *atlas) frame() (west, north, perKm float64, height int) {
 	return west, north, perKm, max(int(perKm*(north-south)), mapHeight/3)
 }
 
-// path returns a way around land, in steps: they are shorter than places.
-func path(land []spot, place func(spot) (x, y int)) string {
-	x, y := place(land[0])
+// svgPath returns a way around land, in steps: they are shorter than places.
+func svgPath(polygon []planePoint, toPixels func(planePoint) (x, y int)) string {
+	x, y := toPixels(polygon[0])
 	b := fmt.Appendf(nil, "M%d %dl", x, y)
-	for _, corner := range land[1:] {
-		nextX, nextY := place(corner)
+	for _, corner := range polygon[1:] {
+		nextX, nextY := toPixels(corner)
 		b = fmt.Appendf(b, "%d %d ", nextX-x, nextY-y)
 		x, y = nextX, nextY
 	}
 	return string(b)
 }
 
-// colors gives each shard one of few colors: one that differs enough from those of the shards beside it, and of these the rarest.
-func (a *atlas) colors(k int) []string {
-	beside := make([][colors]bool, k) // shard → hues beside it
-	hues, used := make([]int, k), [colors]int{}
+// shardColors gives each shard one of few colors: one that differs enough from those of the shards beside it, and of these the rarest.
+func (a *planMap) shardColors(k int) []string {
+	adjacentHues := make([][hueCount]bool, k) // shard → hues beside it
+	hues, used := make([]int, k), [hueCount]int{}
 	for s := range k {
-		best, most := 0, -1
-		for hue := range colors {
-			apart := apartMost
-			for other, is := range beside[s] {
-				if d := (hue - other + colors) % colors; is {
-					apart = min(apart, d, colors-d)
+		best, bestScore := 0, -1
+		for hue := range hueCount {
+			distance := enoughHueDistance
+			for other, adjacent := range adjacentHues[s] {
+				if d := (hue - other + hueCount) % hueCount; adjacent {
+					distance = min(distance, d, hueCount-d)
 				}
 			}
-			if worth := apart*KMax - used[hue]; worth > most {
-				best, most = hue, worth
+			if score := distance*MaxShards - used[hue]; score > bestScore {
+				best, bestScore = hue, score
 			}
 		}
 		hues[s] = best
 		used[best]++
-		for i, others := range a.next {
+		for i, others := range a.neighbors {
 			for _, o := range others {
 				if int(a.shard[i]) == s && int(a.shard[o]) < k {
-					beside[a.shard[o]][best] = true
+					adjacentHues[a.shard[o]][best] = true
 				}
 			}
 		}
 	}
-	named := make([]string, k)
+	cssColors := make([]string, k)
 	for s, hue := range hues {
-		named[s] = fmt.Sprintf("hsl(%d 60%% %d%%)", hue*360/colors, 50+hue%2*15)
+		cssColors[s] = fmt.Sprintf("hsl(%d 60%% %d%%)", hue*360/hueCount, 50+hue%2*15)
 	}
-	return named
+	return cssColors
 }
 
-// middles returns of each shard the region that is nearest to the middle of its land, where its number has room; -1: it has none.
-func (a *atlas) middles(k int) []int {
-	sums, areas, best := make([]spot, k), make([]float64, k), slices.Repeat([]int{-1}, k)
+// labelRegions returns of each shard the region that is nearest to the middle of its land, where its number has room; -1: it has none.
+func (a *planMap) labelRegions(k int) []int {
+	sums, areas, best := make([]planePoint, k), make([]float64, k), slices.Repeat([]int{-1}, k)
 	for i, s := range a.shard {
 		if int(s) < k {
 			area := 1 / float64(len(a.near[i])) // the more regions are near, the smaller they are
-			sums[s].x += area * a.spots[i].x
-			sums[s].y += area * a.spots[i].y
+			sums[s].x += area * a.centers[i].x
+			sums[s].y += area * a.centers[i].y
 			areas[s] += area
 		}
 	}
-	off := func(i int, s int32) float64 {
-		return math.Hypot(a.spots[i].x-sums[s].x/areas[s], a.spots[i].y-sums[s].y/areas[s])
+	distanceToCentroid := func(i int, s int32) float64 {
+		return math.Hypot(a.centers[i].x-sums[s].x/areas[s], a.centers[i].y-sums[s].y/areas[s])
 	}
 	for i, s := range a.shard {
-		if int(s) < k && (best[s] < 0 || off(i, s) < off(best[s], s)) {
+		if int(s) < k && (best[s] < 0 || distanceToCentroid(i, s) < distanceToCentroid(best[s], s)) {
 			best[s] = i
 		}
 	}
 	return best
 }
 
-// plain returns a text as it may stand in XML.
-func plain(s string) string {
+// escapeXML returns a text as it may stand in XML.
+func escapeXML(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || r == 0xfffe || r == 0xffff {
 			return unicode.ReplacementChar

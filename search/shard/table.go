@@ -20,7 +20,7 @@ type Table struct {
 	Shards    []Placed `json:"shards"`
 	Signature string   `json:"signature,omitempty"`
 
-	named map[string]int // region → its number in Shards
+	shardByRegion map[string]int // region → its number in Shards
 }
 
 // Placed is a shard and where it is.
@@ -34,37 +34,37 @@ type Placed struct {
 func NewTable(version uint64, p *Plan, nodes []string, replicas int, before *Table) *Table {
 	loads := slices.Repeat([]float64{1}, p.K)
 	copy(loads, p.Loads)
-	t := &Table{Version: version, Shards: place(loads, nodes, replicas, before)}
+	t := &Table{Version: version, Shards: placeShards(loads, nodes, replicas, before)}
 	for i, regions := range p.Shards {
 		t.Shards[i].Regions = append(t.Shards[i].Regions, regions...)
 	}
-	t.named = t.names()
+	t.shardByRegion = t.indexRegions()
 	return t
 }
 
-func (t *Table) names() map[string]int {
-	named := map[string]int{}
+func (t *Table) indexRegions() map[string]int {
+	shardByRegion := map[string]int{}
 	for i, s := range t.Shards {
 		for _, region := range s.Regions {
-			named[region] = i
+			shardByRegion[region] = i
 		}
 	}
-	return named
+	return shardByRegion
 }
 
 // Shard returns the number of a region's shard. A region that the table does not name goes by its hash.
 func (t *Table) Shard(region string) int {
-	i, _ := t.shard(region)
+	i, _ := t.lookup(region)
 	return i
 }
 
-// shard also says whether the table names the region.
-func (t *Table) shard(region string) (int, bool) {
-	named := t.named
-	if named == nil { // somebody put the table together: slow, but right
-		named = t.names()
+// lookup also says whether the table names the region.
+func (t *Table) lookup(region string) (int, bool) {
+	shardByRegion := t.shardByRegion
+	if shardByRegion == nil { // somebody put the table together: slow, but right
+		shardByRegion = t.indexRegions()
 	}
-	if i, ok := named[region]; ok {
+	if i, ok := shardByRegion[region]; ok {
 		return i, true
 	}
 	return t.byHash(region), false
@@ -80,19 +80,19 @@ func (t *Table) byHash(region string) int {
 // the shards, and the other way round. If no region were named, a shard would have those whose hash is its number. So its key says how
 // many shards there are, its number, which regions it has besides, and which of those another shard has.
 func (t *Table) Keys() []string {
-	besides, without := make([][]string, len(t.Shards)), make([][]string, len(t.Shards))
+	added, removed := make([][]string, len(t.Shards)), make([][]string, len(t.Shards))
 	for i, s := range t.Shards {
 		for _, region := range s.Regions {
 			if h := t.byHash(region); h != i {
-				besides[i], without[h] = append(besides[i], region), append(without[h], region)
+				added[i], removed[h] = append(added[i], region), append(removed[h], region)
 			}
 		}
 	}
 	keys := make([]string, len(t.Shards))
 	for i := range t.Shards {
-		slices.Sort(besides[i])
-		slices.Sort(without[i])
-		sum := sha256.Sum256(encode([]any{len(t.Shards), i, besides[i], without[i]}))
+		slices.Sort(added[i])
+		slices.Sort(removed[i])
+		sum := sha256.Sum256(mustMarshal([]any{len(t.Shards), i, added[i], removed[i]}))
 		keys[i] = hex.EncodeToString(sum[:16])
 	}
 	return keys
@@ -112,7 +112,7 @@ func (t *Table) Verify(key []byte) error {
 
 func (t *Table) mac(key []byte) []byte {
 	mac := hmac.New(sha256.New, key)
-	mac.Write(encode([]any{"search table", t.Version, t.Shards})) // with what it is, so that nothing else that the key signs passes for it
+	mac.Write(mustMarshal([]any{"search table", t.Version, t.Shards})) // with what it is, so that nothing else that the key signs passes for it
 	return mac.Sum(nil)
 }
 
@@ -127,12 +127,12 @@ func (t *Table) UnmarshalJSON(data []byte) error {
 		return errors.New("shard: the table has no shards")
 	}
 	*t = Table(p)
-	t.named = t.names()
+	t.shardByRegion = t.indexRegions()
 	return nil
 }
 
-// encode returns the one JSON text of something that has one.
-func encode(v any) []byte {
+// mustMarshal returns the one JSON text of something that has one.
+func mustMarshal(v any) []byte {
 	data, err := json.Marshal(v)
 	if err != nil {
 		panic("shard: " + err.Error())

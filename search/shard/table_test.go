@@ -33,42 +33,42 @@ var genTable = rapid.Custom(func(t *rapid.T) *shard.Table {
 	return shard.NewTable(rapid.Uint64().Draw(t, "version"), p, []string{"n1", "n2"}, 2, nil)
 })
 
-func TestTable(t *testing.T) {
+func TestTableSurvivesJSONRoundTrip(t *testing.T) {
 	key := []byte("key")
 	rapid.Check(t, func(t *rapid.T) {
 		table := genTable.Draw(t, "table")
 		table.Sign(key)
 		data, err := json.Marshal(table)
 		testcheck.NoError(t, err)
-		var read shard.Table
-		testcheck.NoError(t, json.Unmarshal(data, &read))
-		if err := read.Verify(key); err != nil {
+		var decoded shard.Table
+		testcheck.NoError(t, json.Unmarshal(data, &decoded))
+		if err := decoded.Verify(key); err != nil {
 			t.Errorf("after JSON: %v", err)
 		}
-		again, _ := json.Marshal(&read)
+		again, _ := json.Marshal(&decoded)
 		if diff := cmp.Diff(string(data), string(again)); diff != "" {
 			t.Errorf("JSON of what was read from JSON (-want +got):\n%s", diff)
 		}
-		bare := shard.Table{Shards: table.Shards}
+		literal := shard.Table{Shards: table.Shards}
 		for _, id := range universe {
 			got := table.Shard(id)
 			if s := slices.IndexFunc(table.Shards, func(p shard.Placed) bool { return slices.Contains(p.Regions, id) }); s >= 0 && s != got {
 				t.Errorf("Shard(%q) = %d, want %d", id, got, s)
 			}
-			if got != read.Shard(id) || got != bare.Shard(id) || got >= len(table.Shards) {
-				t.Errorf("Shard(%q) = %d, from JSON %d, put together %d", id, got, read.Shard(id), bare.Shard(id))
+			if got != decoded.Shard(id) || got != literal.Shard(id) || got >= len(table.Shards) {
+				t.Errorf("Shard(%q) = %d, from JSON %d, put together %d", id, got, decoded.Shard(id), literal.Shard(id))
 			}
 		}
 	})
 }
 
 // Two shards with the same key have the same regions; and two that have the same regions, whichever there may ever be, have the same key.
-func TestKeys(t *testing.T) {
+func TestKeysAreEqualExactlyForEqualShards(t *testing.T) {
 	equal := 0
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := genTable.Draw(t, "a"), genTable.Draw(t, "b")
 		if rapid.Bool().Draw(t, "one region moves") { // otherwise equal shards would be rare
-			b = shard.NewTable(2, &shard.Plan{K: len(a.Shards), Shards: moved(a, rapid.SampledFrom(universe).Draw(t, "region"))}, nil, 0, nil)
+			b = shard.NewTable(2, &shard.Plan{K: len(a.Shards), Shards: withRegionMoved(a, rapid.SampledFrom(universe).Draw(t, "region"))}, nil, 0, nil)
 		}
 		all := slices.Clone(universe)
 		for i := range 100 { // which no table names
@@ -91,8 +91,8 @@ func TestKeys(t *testing.T) {
 	}
 }
 
-// moved returns the shards of a table when a region is in the next.
-func moved(t *shard.Table, region string) [][]string {
+// withRegionMoved returns the shards of a table when a region is in the next.
+func withRegionMoved(t *shard.Table, region string) [][]string {
 	shards := make([][]string, len(t.Shards))
 	for i, s := range t.Shards {
 		for _, id := range s.Regions {
@@ -107,7 +107,7 @@ func moved(t *shard.Table, region string) [][]string {
 	return shards
 }
 
-func TestSignature(t *testing.T) {
+func TestVerifyRejectsModifiedTable(t *testing.T) {
 	key := []byte("key")
 	signed := func() *shard.Table {
 		table := shard.NewTable(7, &shard.Plan{K: 2, Shards: [][]string{{"a", "b"}, {"c"}}}, []string{"n1", "n2"}, 1, nil)
@@ -145,7 +145,7 @@ func TestSignature(t *testing.T) {
 }
 
 // Shards stand on as many nodes as they should, which are evenly busy, and stay where they are when it makes no difference.
-func TestPlacement(t *testing.T) {
+func TestPlacementIsBalancedAndStable(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var table *shard.Table
 		for version := range uint64(4) {
@@ -156,21 +156,21 @@ func TestPlacement(t *testing.T) {
 			nodes := universe[:rapid.IntRange(1, 6).Draw(t, "nodes")]
 			replicas := rapid.IntRange(1, 3).Draw(t, "replicas")
 			table = shard.NewTable(version, p, nodes, replicas, table)
-			busy := map[string]float64{}
+			nodeLoads := map[string]float64{}
 			for i, s := range table.Shards {
 				if got := len(slices.Compact(slices.Sorted(slices.Values(s.Nodes)))); got != min(replicas, len(nodes)) || got != len(s.Nodes) {
 					t.Fatalf("shard %d of %d replicas is on %q of %q", i, replicas, s.Nodes, nodes)
 				}
 				for _, node := range s.Nodes {
-					busy[node] += p.Loads[i]
+					nodeLoads[node] += p.Loads[i]
 				}
 			}
-			least, most := busy[nodes[0]], busy[nodes[0]]
+			least, most := nodeLoads[nodes[0]], nodeLoads[nodes[0]]
 			for _, node := range nodes {
-				least, most = min(least, busy[node]), max(most, busy[node])
+				least, most = min(least, nodeLoads[node]), max(most, nodeLoads[node])
 			}
 			if most-least > 1.2+0.5+1e-9 {
-				t.Errorf("nodes are busy: %v", busy)
+				t.Errorf("nodes are busy: %v", nodeLoads)
 			}
 			if again := shard.NewTable(version, p, nodes, replicas, table); !cmp.Equal(again.Shards, table.Shards) {
 				t.Errorf("the same again moves shards:\n%s", cmp.Diff(table.Shards, again.Shards))
@@ -180,7 +180,7 @@ func TestPlacement(t *testing.T) {
 }
 
 // A shard more or less is all the difference between how often nodes stand first.
-func TestFirstNodes(t *testing.T) {
+func TestFirstReplicasAreBalanced(t *testing.T) {
 	for nodes := 1; nodes <= 6; nodes++ {
 		first := map[string]int{}
 		for _, s := range shard.NewTable(1, &shard.Plan{K: 6 * nodes}, universe[:nodes], 2, nil).Shards {

@@ -7,31 +7,31 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestAssign(t *testing.T) {
+func TestMaxAssignmentIsOptimal(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 6).Draw(t, "n")
 		row := rapid.SliceOfN(rapid.Float64Range(0, 10), n, n)
 		values := rapid.SliceOfN(row, n, n).Draw(t, "values")
 		sum, taken := 0.0, make([]bool, n)
-		for r, col := range assign(values) {
+		for r, col := range maxAssignment(values) {
 			if taken[col] {
 				t.Fatalf("column %d is taken twice", col)
 			}
 			taken[col] = true
 			sum += values[r][col]
 		}
-		if best := most(values, make([]bool, n)); math.Abs(sum-best) > 1e-9 {
+		if best := bruteForceMax(values, make([]bool, n)); math.Abs(sum-best) > 1e-9 {
 			t.Errorf("assign(%v) is worth %v; %v is possible", values, sum, best)
 		}
 	})
 }
 
-// most tries all.
-func most(values [][]float64, taken []bool) (best float64) {
+// bruteForceMax tries all.
+func bruteForceMax(values [][]float64, taken []bool) (best float64) {
 	for col := range taken {
 		if len(values) > 0 && !taken[col] {
 			taken[col] = true
-			best = max(best, values[0][col]+most(values[1:], taken))
+			best = max(best, values[0][col]+bruteForceMax(values[1:], taken))
 			taken[col] = false
 		}
 	}

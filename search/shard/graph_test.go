@@ -1,0 +1,79 @@
+package shard_test
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+
+	"dongne/search/shard"
+)
+
+// syntheticRegions returns n regions without neighbours: cities whose sizes follow Zipf's law, as do the weights, which are higher in cities; an
+// empty country between them, and three islands.
+func syntheticRegions(seed uint64, n int) []shard.Region {
+	const cities, width, height, islandsKm, kmPerLat, kmPerLon = 30, 300, 400, 100, 111.2, 90
+	rng := rand.New(rand.NewPCG(seed, 0))
+	centers := make([][2]float64, cities)
+	for c := range centers {
+		centers[c] = [2]float64{width * rng.Float64(), height * rng.Float64()}
+	}
+	city := rand.NewZipf(rng, 1.2, 2, cities-1)
+	regions, popularity, order := make([]shard.Region, n), make([]float64, n), make([]int, n)
+	for i := range regions {
+		x, y := width*rng.Float64(), height*rng.Float64()
+		switch {
+		case i%100 == 0:
+			x, y = islandsKm*float64(i/100%3)+10*rng.Float64(), -islandsKm+10*rng.Float64()
+		case i%10 < 7:
+			c := city.Uint64()
+			radius := 17 / math.Sqrt(float64(c+2))
+			x, y, popularity[i] = centers[c][0]+radius*rng.NormFloat64(), centers[c][1]+radius*rng.NormFloat64(), 2
+		}
+		popularity[i] += rng.NormFloat64()
+		regions[i] = shard.Region{ID: fmt.Sprintf("r%04d", i), Lat: 34 + y/kmPerLat, Lon: 126 + x/kmPerLon}
+		order[i] = i
+	}
+	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(popularity[b], popularity[a]) })
+	for rank, i := range order {
+		weight := func(scale float64) float64 {
+			return math.Ceil(scale / math.Pow(float64(rank+20), 0.7) * math.Exp(0.3*rng.NormFloat64()))
+		}
+		regions[i].Documents, regions[i].Queries, regions[i].Users = weight(10000), weight(40000), weight(8000)
+	}
+	return regions
+}
+
+// The two usual ways to cut a country, to compare with.
+
+// bisected cuts it across its longer side into two of equal load, and so on.
+func bisected(regions []shard.Region, k int) [][]string {
+	if k == 1 {
+		var ids []string
+		for _, r := range regions {
+			ids = append(ids, r.ID)
+		}
+		slices.Sort(ids)
+		return [][]string{ids}
+	}
+	lon := func(r shard.Region) float64 { return r.Lon * 0.81 }
+	lat := func(r shard.Region) float64 { return r.Lat }
+	extent := func(coordinate func(shard.Region) float64) float64 {
+		by := func(a, b shard.Region) int { return cmp.Compare(coordinate(a), coordinate(b)) }
+		return coordinate(slices.MaxFunc(regions, by)) - coordinate(slices.MinFunc(regions, by))
+	}
+	along := lat
+	if extent(lon) > extent(lat) {
+		along = lon
+	}
+	regions = slices.SortedFunc(slices.Values(regions), func(a, b shard.Region) int { return cmp.Compare(along(a), along(b)) })
+	total, sum, at := 0.0, 0.0, 0
+	for _, r := range regions {
+		total += r.Documents
+	}
+	for ; sum < total*float64(k/2)/float64(k); at++ {
+		sum += regions[at].Documents
+	}
+	return append(bisected(regions[:at], k/2), bisected(regions[at:], k-k/2)...)
+}
