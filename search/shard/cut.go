@@ -7,39 +7,47 @@ import (
 	"slices"
 )
 
-// The country is cut in several rounds, from coarse to fine, as graph partitioners do (G. Karypis, V. Kumar, A fast and high quality
-// multilevel scheme for partitioning irregular graphs, 1998). First regions that queries need together are joined to larger and larger
-// pieces, until each shard is one. Then, from the largest pieces to single regions, pieces at the borders change their shard: at random, but
-// the rarer the more it costs, and the rarer the later it is (S. Kirkpatrick, C. D. Gelatt, M. P. Vecchi, Optimization by simulated
-// annealing, 1983). So whole towns move before the borders between single regions are drawn, and no shard ever falls apart.
+// The regions are partitioned on several levels, as in graph partitioners (G. Karypis, V. Kumar, A
+// fast and high quality multilevel scheme for partitioning irregular graphs, 1998). First, regions
+// that the same queries need are merged into larger and larger pieces, until there is one piece per
+// shard. Then each level is refined, from the largest pieces to single regions, by moving pieces to
+// an adjacent shard at random. A move becomes less likely with its cost and with time (S.
+// Kirkpatrick, C. D. Gelatt, M. P. Vecchi, Optimization by simulated annealing, 1983). Entire towns
+// therefore move before single regions do. No move may disconnect a shard.
 //
-// The cost is how many shards a query needs, and of each shard the square of how far its load is from the mean.
+// The cost is the average number of shards per query, plus each shard's squared deviation from the
+// mean load.
 
 const (
-	movesPerPiece     = 200 // of each piece in a round: to change its shard
-	startTemperature  = 3.0 // a move that costs so much, divided by the number of pieces, is made with probability 1/e at first
-	endTemperature    = 0.1 // and at last
-	moveCost          = 0.1 // the cost of moving all documents: so many more shards a query may need
-	uniformQueryShare = 0.1 // share of the queries that come from everywhere alike: without them, borders wander where nobody asks
+	movesPerPiece = 200 // the number of attempted moves per piece on each level
+	// At first, a move that costs this much divided by the number of pieces has probability 1/e.
+	startTemperature = 3.0
+	endTemperature   = 0.1 // the same at the end of a level
+	moveCost         = 0.1 // the cost of moving all documents, in shards per query
+	// This share of queries is spread evenly, so that borders do not drift in areas without
+	// queries.
+	uniformQueryShare = 0.1
 )
 
-// level are what changes its shard as a whole.
+// A level is the region graph at one granularity. It consists of pieces, which are groups of
+// regions that move between shards together.
 type level struct {
-	loads       []float64 // together the number of shards
-	edges       [][]int32 // piece → those beside it
-	neededBy    [][]int32 // piece → the regions around which queries need it
-	queryShares []float64 // region → share of the queries
+	loads       []float64 // each piece's load; the sum is the number of shards
+	edges       [][]int32 // for each piece, the adjacent pieces
+	neededBy    [][]int32 // for each piece, the regions whose queries need it
+	queryShares []float64 // each region's share of the queries
 }
 
-// partition returns of each region its shard.
+// partition divides the regions into k shards, and returns the shard of each region.
 func (c *regionGraph) partition(k int) []int32 {
+	// parents[i] maps each piece of levels[i] to its piece in levels[i+1].
 	levels, parents := []*level{c.finestLevel(k)}, [][]int32{}
 	for p := levels[0]; len(p.edges) > k; {
 		parent, n := p.matchPieces(k)
 		p = p.coarsen(parent, n)
 		levels, parents = append(levels, p), append(parents, parent)
 	}
-	rng := rand.New(rand.NewPCG(1, 1)) // always the same
+	rng := rand.New(rand.NewPCG(1, 1)) // a fixed seed makes plans reproducible
 	shard := sequence(k)
 	for i, parent := range slices.Backward(parents) {
 		finer := make([]int32, len(parent))
@@ -52,7 +60,8 @@ func (c *regionGraph) partition(k int) []int32 {
 	return shard
 }
 
-// refine returns what becomes of a cut when it may change where that is worth moving documents.
+// refine improves an existing partition. It moves a region only if the gain outweighs the cost of
+// moving its documents.
 func (c *regionGraph) refine(start []int32, k int) []int32 {
 	b := newAnnealer(c, c.finestLevel(k), slices.Clone(start), k)
 	b.previous = start
@@ -60,7 +69,8 @@ func (c *regionGraph) refine(start []int32, k int) []int32 {
 	return b.shard
 }
 
-// finestLevel returns the regions. Queries here also need the neighbours, who may be farther away.
+// finestLevel returns the level on which each piece is one region. It assumes that a query also
+// needs the region's neighbors, even beyond queryKm.
 func (c *regionGraph) finestLevel(k int) *level {
 	n := len(c.regions)
 	p := &level{make([]float64, n), c.edges, make([][]int32, n), make([]float64, n)}
@@ -73,15 +83,17 @@ func (c *regionGraph) finestLevel(k int) *level {
 	return p
 }
 
-// matchPieces pairs pieces that queries need together, light ones first, and adds those that stay alone to a pair beside them; at least k stay.
-// It returns of each piece to which whole it belongs, and how many there are.
+// matchPieces pairs adjacent pieces that the same queries need, preferring light pieces. It then
+// attaches each unpaired piece to an adjacent pair. At least k groups remain. It returns the group
+// of each piece, and the number of groups.
 func (p *level) matchPieces(k int) ([]int32, int) {
 	type pair struct {
 		affinity float64
 		a, b     int32
 	}
 	var pairs []pair
-	last := make([]int32, len(p.queryShares)) // the last piece, from 1, that a query needed
+	// For each region, 1 plus the last piece a that its queries need.
+	last := make([]int32, len(p.queryShares))
 	for a := range p.edges {
 		for _, q := range p.neededBy[a] {
 			last[q] = int32(a) + 1
@@ -113,7 +125,7 @@ func (p *level) matchPieces(k int) ([]int32, int) {
 	return s.setNumbers(), s.count
 }
 
-// coarsen returns the larger pieces.
+// coarsen returns the next level, which has n pieces. parent maps each piece of p to one of them.
 func (p *level) coarsen(parent []int32, n int) *level {
 	coarse := &level{make([]float64, n), make([][]int32, n), make([][]int32, n), p.queryShares}
 	for i, w := range parent {
@@ -130,17 +142,18 @@ func (p *level) coarsen(parent []int32, n int) *level {
 	return coarse
 }
 
-// annealer are those between the shards, while they change.
+// An annealer holds the assignment of one level's pieces to shards while it is being refined.
 type annealer struct {
 	*level
 	graph    *regionGraph
 	k        int
-	shard    []int32   // of each piece
-	previous []int32   // of each piece, where its documents are; nil: nowhere yet
-	loads    []float64 // of the shards
-	needs    []uint16  // region·k + shard → pieces of the shard that a query around the region needs
+	shard    []int32   // the current shard of each piece
+	previous []int32   // the shard that has each piece's documents now; nil if there is none
+	loads    []float64 // the load of each shard
+	// At region*k+shard, the number of the shard's pieces that a query around the region needs.
+	needs []uint16
 
-	visit int32 // of holds
+	visit int32 // identifies the current call of staysConnected in seen
 	seen  []int32
 	queue []int32
 }
@@ -157,7 +170,8 @@ func newAnnealer(c *regionGraph, p *level, shard []int32, k int) *annealer {
 	return b
 }
 
-// anneal draws the borders anew: beginning with a heat, it cools down to cold.
+// anneal moves pieces at random while the temperature falls exponentially, by the factor
+// endTemperature/startTemperature in total.
 func (b *annealer) anneal(rng *rand.Rand, temperature float64) {
 	temperature /= float64(len(b.shard))
 	steps := movesPerPiece * len(b.shard)
@@ -167,7 +181,7 @@ func (b *annealer) anneal(rng *rand.Rand, temperature float64) {
 		piece := int32(rng.IntN(len(b.shard)))
 		adjacent := b.edges[piece]
 		if len(adjacent) == 0 {
-			return // it is the only one
+			return // there is only one piece
 		}
 		to := b.shard[adjacent[rng.IntN(len(adjacent))]]
 		if to == b.shard[piece] {
@@ -179,10 +193,10 @@ func (b *annealer) anneal(rng *rand.Rand, temperature float64) {
 	}
 }
 
-// moveDelta returns what it costs to move a piece.
+// moveDelta returns the change in cost if piece moves to the shard to.
 func (b *annealer) moveDelta(piece, to int32) float64 {
 	from, load := b.shard[piece], b.level.loads[piece]
-	cost := 2 * load * (b.loads[to] + load - b.loads[from]) // of the squares
+	cost := 2 * load * (b.loads[to] + load - b.loads[from]) // the change in the sum of the squared loads
 	for _, q := range b.neededBy[piece] {
 		needs := b.needs[int(q)*b.k:][:b.k]
 		if needs[from] == 1 {
@@ -212,8 +226,9 @@ func (b *annealer) move(piece, to int32) {
 	b.shard[piece] = to
 }
 
-// staysConnected says whether the shard of a piece is in one without it: from one of the pieces beside it that are in the shard, there is a way to
-// all others. Without any, the shard would be empty.
+// staysConnected reports whether the piece's shard stays connected and non-empty without it. It
+// searches breadth-first from one of the piece's neighbors in that shard, until it has reached all
+// of them.
 func (b *annealer) staysConnected(piece int32) bool {
 	from, unreached := b.shard[piece], 0
 	for _, o := range b.edges[piece] {

@@ -37,8 +37,8 @@ func TestPlansMeetBalanceAndFanOutGoals(t *testing.T) {
 	}
 }
 
-// kMeans is weighted K-means (S. P. Lloyd, Least squares quantization in PCM, 1982), from
-// regions that are drawn by their documents.
+// kMeans is a baseline for Compute. It is weighted k-means (S. P. Lloyd, Least squares quantization
+// in PCM, 1982), starting from random regions that are weighted by their documents.
 func kMeans(regions []shard.Region, k int) [][]string {
 	rng, centers := rand.New(rand.NewPCG(1, 1)), make([][2]float64, k)
 	for c := range centers {

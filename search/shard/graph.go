@@ -7,21 +7,24 @@ import (
 )
 
 const (
-	queryKm            = 6  // a query is about a circle of this radius
-	neighborCandidates = 24 // among so many nearest regions neighbours are looked for
-	seaKm              = 25 // what is farther away, and seaFactor as far as the nearest region, lies beyond the sea
-	seaFactor          = 4
+	queryKm            = 6  // the planner assumes that a query covers a circle of this radius
+	neighborCandidates = 24 // derived neighbors are chosen from this many nearest regions
+	// Regions are not neighbors if they are farther apart than this, and more than seaFactor times
+	// as far apart as from their nearest regions.
+	seaKm     = 25
+	seaFactor = 4
 )
 
-// regionGraph is what the planner knows. Regions are numbers, in the order of their ids.
+// A regionGraph is the planner's input. It refers to regions by their index in ID order.
 type regionGraph struct {
 	*spatialIndex
 	regions                   []Region
 	weights                   Weights
-	loads, documents, queries []float64 // shares, together 1
-	near                      [][]int32 // region → those within queryKm, and itself
-	neighbors                 [][]int32 // region → its neighbours
-	edges                     [][]int32 // the same, and the shortest ways over the sea, so that all hang together
+	loads, documents, queries []float64 // each region's share; each slice sums to 1
+	near                      [][]int32 // for each region, the regions within queryKm, including itself
+	neighbors                 [][]int32 // for each region, its neighbors
+	// Neighbors, plus the shortest bridges that connect islands to the rest.
+	edges [][]int32
 }
 
 func newRegionGraph(regions []Region, w Weights) *regionGraph {
@@ -50,7 +53,8 @@ func newRegionGraph(regions []Region, w Weights) *regionGraph {
 	return c
 }
 
-// shares returns what each region has of all; when none has any, all have the same.
+// shares returns each region's share of the total weight. If the total is zero, all shares are
+// equal.
 func shares(regions []Region, weight func(*Region) float64) []float64 {
 	result := make([]float64, len(regions))
 	sum := 0.0
@@ -68,7 +72,8 @@ func shares(regions []Region, weight func(*Region) float64) []float64 {
 	return result
 }
 
-// declaredNeighbors returns the neighbours that the regions name; nil when they name none.
+// declaredNeighbors returns the symmetric adjacency lists from Region.Neighbors, or nil if no
+// region has neighbors. The regions must be sorted by ID.
 func declaredNeighbors(regions []Region) [][]int32 {
 	neighbors, none := make([][]int32, len(regions)), true
 	for i, r := range regions {
@@ -94,8 +99,9 @@ func sortAndDedupe(lists [][]int32) [][]int32 {
 	return lists
 }
 
-// gabrielNeighbors returns which regions are neighbours: no other lies in the circle around the middle between them (K. R. Gabriel, R. R. Sokal,
-// A new statistical approach to geographic variation analysis, 1969).
+// gabrielNeighbors derives adjacency lists from the regions' centers. Two regions are neighbors if
+// no other region is inside the circle that has them as its diameter (K. R. Gabriel, R. R. Sokal, A
+// new statistical approach to geographic variation analysis, 1969).
 func (c *regionGraph) gabrielNeighbors() [][]int32 {
 	nearest, neighbors := make([][]edge, len(c.regions)), make([][]int32, len(c.regions))
 	for i := range nearest {
@@ -113,8 +119,9 @@ func (c *regionGraph) gabrielNeighbors() [][]int32 {
 	return sortAndDedupe(neighbors)
 }
 
-// connectComponents returns next and the shortest ways between the pieces that do not hang together: from each but the largest, small ones first, to
-// what is nearest to it and to all that was joined to it.
+// connectComponents returns the neighbor lists with extra edges that make the graph connected. It
+// connects each component except the largest, smallest first, to the nearest region outside it, and
+// then treats the two components as one.
 func (c *regionGraph) connectComponents() [][]int32 {
 	edges, sets := make([][]int32, len(c.neighbors)), newUnionFind(len(c.neighbors))
 	for i, others := range c.neighbors {
@@ -140,7 +147,8 @@ func (c *regionGraph) connectComponents() [][]int32 {
 	return edges
 }
 
-// shortestBridge returns the shortest way out of a piece. There is one.
+// shortestBridge returns the closest pair of a region in regions and a region in another component.
+// Another component must exist.
 func (c *regionGraph) shortestBridge(regions, componentOf []int32) (from, to int32) {
 	shortest := math.Inf(1)
 	for _, i := range regions {
@@ -155,9 +163,9 @@ func (c *regionGraph) shortestBridge(regions, componentOf []int32) (from, to int
 	return from, to
 }
 
-// unionFind are disjoint sets of numbers.
+// A unionFind partitions the numbers from 0 to n-1 into disjoint sets.
 type unionFind struct {
-	parent []int32 // towards the number that stands for the set
+	parent []int32 // leads to the set's representative
 	count  int
 }
 
@@ -182,7 +190,7 @@ func (s *unionFind) find(i int32) int32 {
 	return i
 }
 
-// union says whether they were apart.
+// union merges the sets of i and j, and reports whether they were different.
 func (s *unionFind) union(i, j int32) bool {
 	i, j = s.find(i), s.find(j)
 	if i == j {
@@ -193,7 +201,7 @@ func (s *unionFind) union(i, j int32) bool {
 	return true
 }
 
-// setNumbers returns of each the number of its set.
+// setNumbers returns the set of each element. The sets are numbered from 0.
 func (s *unionFind) setNumbers() []int32 {
 	roots := make([]int32, len(s.parent))
 	for i := range roots {
@@ -202,7 +210,7 @@ func (s *unionFind) setNumbers() []int32 {
 	return compactLabels(roots)
 }
 
-// compactLabels replaces labels by numbers from 0, in the order in which they first stand there.
+// compactLabels replaces labels with numbers from 0, in order of first appearance.
 func compactLabels(labels []int32) []int32 {
 	numbers, known := make([]int32, len(labels)), map[int32]int32{}
 	for i, label := range labels {

@@ -10,8 +10,9 @@ import (
 	"dongne/search/shard"
 )
 
-// syntheticRegions returns n regions without neighbours: cities whose sizes follow Zipf's law, as do the weights, which are higher in cities; an
-// empty country between them, and three islands.
+// syntheticRegions returns n regions without neighbor lists. They form cities, a sparse countryside
+// and three islands. City sizes and region weights follow Zipf's law, and weights are higher in
+// cities.
 func syntheticRegions(seed uint64, n int) []shard.Region {
 	const cities, width, height, islandsKm, kmPerLat, kmPerLon = 30, 300, 400, 100, 111.2, 90
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -45,9 +46,8 @@ func syntheticRegions(seed uint64, n int) []shard.Region {
 	return regions
 }
 
-// The two usual ways to cut a country, to compare with.
-
-// bisected cuts it across its longer side into two of equal load, and so on.
+// bisected is a baseline for Compute. It recursively splits the regions across their longer side,
+// into parts of proportional load.
 func bisected(regions []shard.Region, k int) [][]string {
 	if k == 1 {
 		var ids []string

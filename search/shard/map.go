@@ -6,21 +6,21 @@ import (
 )
 
 const (
-	maxCellKm   = 8  // how far the land of a region goes where there is no other
-	cellCorners = 12 // of that land
+	maxCellKm   = 8  // the radius of a cell that no other region limits
+	cellCorners = 12 // the number of corners of such a cell
 	kmPerLat    = 111.2
 )
 
-// planePoint is a place on a map, in km to the east and north.
+// A planePoint is a position on a map, in km to the east and to the north.
 type planePoint struct{ x, y float64 }
 
-// planMap is a plan on a plane.
+// A planMap is a plan projected onto a plane.
 type planMap struct {
 	*regionGraph
 	kmPerLon float64
 	centers  []planePoint
-	cells    [][]planePoint // region → the corners of its land, against the clock
-	shard    []int32        // of each region; K: none, as the plan is older than the region
+	cells    [][]planePoint // each region's polygon, counterclockwise
+	shard    []int32        // each region's shard, or K if the plan does not include the region
 }
 
 func newPlanMap(regions []Region, p *Plan) *planMap {
@@ -43,7 +43,8 @@ func newPlanMap(regions []Region, p *Plan) *planMap {
 	return a
 }
 
-// voronoiCell returns the land that is nearer to a region's centre than to any other.
+// voronoiCell returns the polygon of the points within maxCellKm that are closer to region i's
+// center than to any other.
 func (a *planMap) voronoiCell(i int) []planePoint {
 	center := a.centers[i]
 	polygon := make([]planePoint, cellCorners)
@@ -51,14 +52,16 @@ func (a *planMap) voronoiCell(i int) []planePoint {
 		sin, cos := math.Sincos(2 * math.Pi * float64(c) / cellCorners)
 		polygon[c] = planePoint{center.x + maxCellKm*cos, center.y + maxCellKm*sin}
 	}
-	for j := range a.within(i, 2.1*maxCellKm) { // a bit more, as the plane is not quite the Earth
+	// Slightly more than 2, because the projection distorts distances.
+	for j := range a.within(i, 2.1*maxCellKm) {
 		o := a.centers[j]
 		polygon = clip(polygon, planePoint{(center.x + o.x) / 2, (center.y + o.y) / 2}, planePoint{o.x - center.x, o.y - center.y})
 	}
 	return polygon
 }
 
-// clip takes away what lies beyond a line through a place, seen in a direction.
+// clip cuts a convex polygon along the line through origin that is perpendicular to normal. It
+// removes the side that normal points to.
 func clip(polygon []planePoint, origin, normal planePoint) (clipped []planePoint) {
 	signedDistance := func(s planePoint) float64 { return (s.x-origin.x)*normal.x + (s.y-origin.y)*normal.y }
 	for i, s := range polygon {
@@ -75,7 +78,8 @@ func clip(polygon []planePoint, origin, normal planePoint) (clipped []planePoint
 	return clipped
 }
 
-// GeoJSON returns the regions of a plan as a FeatureCollection of polygons: the land that is nearest to each.
+// GeoJSON returns the regions of a plan as a FeatureCollection, with the Voronoi cell of each
+// region as its polygon.
 func GeoJSON(regions []Region, p *Plan) []byte {
 	type geometry struct {
 		Type        string         `json:"type"`

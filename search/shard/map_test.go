@@ -15,7 +15,7 @@ import (
 
 const maxSVGBytes = 1 << 20
 
-// elementTexts returns what stands in the elements of an SVG with this name.
+// elementTexts returns the text of each SVG element with the given name.
 func elementTexts(t *testing.T, svg []byte, name string) (all []string) {
 	t.Helper()
 	inside := false
@@ -45,7 +45,7 @@ func TestSVG(t *testing.T) {
 	p := shard.NewTable(1, &shard.Plan{K: 32, Shards: bisected(regions[2:], 32)}, nil, 0, nil).Plan(regions[2:], shard.Weights{})
 	regions[0].Name, regions[1].Name = "<script>&\x00\x1b\"\uffff\xff", "새 동네"
 	svg := shard.SVG(regions, p)
-	names := elementTexts(t, svg, "title") // those without a shard come last
+	names := elementTexts(t, svg, "title") // regions without a shard come last
 	want := []string{"<script>&\ufffd\ufffd\"\ufffd\ufffd: no shard", "새 동네: no shard"}
 	if got := names[len(names)-2:]; len(names) != len(regions) || !slices.Equal(got, want) {
 		t.Errorf("the SVG has %d of %d regions, the last are %q, want %q", len(names), len(regions), got, want)
@@ -89,10 +89,11 @@ func TestGeoJSON(t *testing.T) {
 		if len(ring) < 4 || ring[0] != ring[len(ring)-1] {
 			t.Errorf("%s: no ring: %v", f.ID, ring)
 		}
-		for _, corner := range ring { // is on land of this region, or on its border
+		for _, corner := range ring { // no other region may be closer to a corner
 			at := shard.Region{Lon: corner[0], Lat: corner[1]}
 			for _, other := range regions {
-				if own := haversine(at, regions[i]); haversine(at, other) < own-0.25 { // the plane is not quite the Earth
+				// Allows for the projection's distortion.
+				if own := haversine(at, regions[i]); haversine(at, other) < own-0.25 {
 					t.Errorf("a corner of %s is %.2f km away, and %.2f km from %s", f.ID, own, haversine(at, other), other.ID)
 				}
 			}

@@ -5,17 +5,19 @@ import (
 	"slices"
 )
 
-// maxImbalance is by how much one node may be busier than another, beyond what moving a shard would change: half of an average shard.
+// maxImbalance is the load difference between two nodes that is tolerated, beyond the load of the
+// shard that would move. It is half of an average shard.
 const maxImbalance = 0.5
 
-// placement puts shards on nodes. Both are numbers.
+// A placement assigns shards to nodes, both of which it refers to by index.
 type placement struct {
-	loads     []float64 // of the shards
-	replicas  [][]int   // shard → nodes
-	nodeLoads []float64 // node → the load of its shards
+	loads     []float64 // the load of each shard
+	replicas  [][]int   // the nodes that hold each shard
+	nodeLoads []float64 // the total load of each node's shards
 }
 
-// placeShards returns shards of these loads without regions. They stay where they were before, as far as the nodes are then evenly busy.
+// placeShards assigns shards with the given loads to nodes. The results have no regions yet. Shards
+// stay on their nodes in the table before, unless that leaves the nodes unbalanced.
 func placeShards(loads []float64, nodes []string, replicas int, before *Table) []Placed {
 	p := &placement{loads, make([][]int, len(loads)), make([]float64, len(nodes))}
 	replicas = min(replicas, len(nodes))
@@ -55,7 +57,7 @@ func (p *placement) addReplica(shard, node int) {
 	p.nodeLoads[node] += p.loads[shard]
 }
 
-// indexOfMin returns the first of the least values that may be taken.
+// indexOfMin returns the first index of the smallest value among the allowed indexes.
 func indexOfMin(values []float64, allowed func(int) bool) int {
 	best := -1
 	for i, v := range values {
@@ -66,7 +68,8 @@ func indexOfMin(values []float64, allowed func(int) bool) int {
 	return best
 }
 
-// rebalanceOnce makes the move that evens the nodes most; false when none is worth it.
+// rebalanceOnce moves the replica that improves the balance the most. It returns false if no move
+// is worthwhile.
 func (p *placement) rebalanceOnce() bool {
 	bestGain, shard, from, to := 0.0, 0, 0, 0
 	for i, holders := range p.replicas {
@@ -88,7 +91,8 @@ func (p *placement) rebalanceOnce() bool {
 	return true
 }
 
-// balanceFirstReplicas makes the nodes that stand first, and so are asked first, evenly busy with that.
+// balanceFirstReplicas reorders each shard's nodes so that the load of being the first replica,
+// which is queried first, is also balanced.
 func (p *placement) balanceFirstReplicas() {
 	firstLoads := make([]float64, len(p.nodeLoads))
 	for i, holders := range p.replicas {

@@ -16,51 +16,58 @@ import (
 	"slices"
 )
 
+// The limits of a plan.
 const (
-	MaxShards  = 256 // shards
+	MaxShards  = 256
 	MaxRegions = 20_000
 )
 
-// Region is a neighbourhood, and what the planner knows of it.
+// A Region is a neighborhood, with the data that the planner needs.
 type Region struct {
-	ID        string   `json:"id"`
-	Name      string   `json:"name,omitempty"`
-	Parent    string   `json:"parent,omitempty"`
-	Lon       float64  `json:"lon"` // of its centre, in degrees
-	Lat       float64  `json:"lat"`
-	Neighbors []string `json:"neighbors,omitempty"` // where no region has any, they are derived from the centres
+	ID     string  `json:"id"`
+	Name   string  `json:"name,omitempty"`
+	Parent string  `json:"parent,omitempty"`
+	Lon    float64 `json:"lon"` // of the center, in degrees
+	Lat    float64 `json:"lat"`
+	// If no region has any, they are derived from the centers.
+	Neighbors []string `json:"neighbors,omitempty"`
 	Documents float64  `json:"documents"`
 	Queries   float64  `json:"queries"`
 	Users     float64  `json:"users"`
 }
 
-// Weights are shares of the load. The zero value is documents alone.
+// Weights specifies how much documents, queries and users contribute to a shard's load. The zero
+// value counts only documents.
 type Weights struct {
 	Documents float64 `json:"documents"`
 	Queries   float64 `json:"queries"`
 	Users     float64 `json:"users"`
 }
 
-// Plan is a cut of the country. It does not change.
+// A Plan divides regions into K shards. It is immutable.
 type Plan struct {
-	ID       string     `json:"id"` // the same shards have the same
-	K        int        `json:"k"`
-	Weights  Weights    `json:"weights"`
-	Shards   [][]string `json:"shards"`  // ids of regions, sorted
-	Loads    []float64  `json:"loads"`   // their mean is 1
-	FanOut   []float64  `json:"fan_out"` // of a query around a region of the shard: how many shards it needs
-	Measures Measures   `json:"measures"`
+	ID      string     `json:"id"` // depends only on Shards
+	K       int        `json:"k"`
+	Weights Weights    `json:"weights"`
+	Shards  [][]string `json:"shards"` // the sorted region IDs of each shard
+	Loads   []float64  `json:"loads"`  // their mean is 1
+	// The average number of shards that a query around one of the shard's regions needs.
+	FanOut   []float64 `json:"fan_out"`
+	Measures Measures  `json:"measures"`
 }
 
-// Measures say how good a plan is.
+// Measures describes the quality of a plan.
 type Measures struct {
-	MaxOverMean    float64 `json:"max_over_mean"`    // of the loads. A region that is heavier than the mean cannot be cut
-	ShardsPerQuery float64 `json:"shards_per_query"` // of a circle of 6 km around a region, weighted by queries
-	DocumentsMoved float64 `json:"documents_moved"`  // share, against the table before
-	Islands        int     `json:"islands"`          // pieces beyond one of each shard
+	// Of the shards' loads; a single heavy region cannot be split.
+	MaxOverMean float64 `json:"max_over_mean"`
+	// For a circle of 6 km around a region, weighted by queries.
+	ShardsPerQuery float64 `json:"shards_per_query"`
+	DocumentsMoved float64 `json:"documents_moved"` // the share of documents that change their shard
+	Islands        int     `json:"islands"`         // the number of connected parts of shards, beyond one per shard
 }
 
-// Check says what is wrong with regions.
+// Check returns an error if there are too many regions, or if one has a missing or duplicate ID,
+// invalid coordinates or invalid weights.
 func Check(regions []Region) error {
 	if len(regions) > MaxRegions {
 		return fmt.Errorf("%d regions exceed the limit of %d", len(regions), MaxRegions)
@@ -72,7 +79,7 @@ func Check(regions []Region) error {
 			return fmt.Errorf("region %d has no ID", i+1)
 		case known[r.ID]:
 			return fmt.Errorf("region %q appears more than once", r.ID)
-		case !(math.Abs(r.Lon) <= 180 && math.Abs(r.Lat) <= 90): // also when it is no number
+		case !(math.Abs(r.Lon) <= 180 && math.Abs(r.Lat) <= 90): // also true for NaN
 			return fmt.Errorf("region %q has invalid coordinates: lon %g, lat %g", r.ID, r.Lon, r.Lat)
 		case !validWeights(r.Documents, r.Queries, r.Users):
 			return fmt.Errorf("region %q has a negative or too large value for documents, queries or users", r.ID)
@@ -82,13 +89,15 @@ func Check(regions []Region) error {
 	return nil
 }
 
-// validWeights: such numbers can be summed and divided.
+// validWeights reports whether all weights are non-negative, and small enough to be summed.
 func validWeights(weights ...float64) bool {
 	return !slices.ContainsFunc(weights, func(w float64) bool { return !(w >= 0 && w < 1e18) })
 }
 
-// Compute cuts the country into k shards, as even and with as few borders through cities as it can; it moves documents of the table before,
-// which may be nil, only where that is worth it. The same regions, in any order, give the same plan.
+// Compute divides the regions into k shards with balanced loads and few borders through cities. It
+// moves documents away from their shards in the table before, which may be nil, only if that is
+// worthwhile. The result does not depend on the order of the regions. Compute fails if an argument
+// is invalid.
 func Compute(regions []Region, k int, w Weights, before *Table) (*Plan, error) {
 	if err := Check(regions); err != nil {
 		return nil, err
@@ -110,7 +119,7 @@ func Compute(regions []Region, k int, w Weights, before *Table) (*Plan, error) {
 	return best, nil
 }
 
-// cost is what Compute keeps low.
+// cost returns the value that Compute minimizes.
 func (p *Plan) cost() float64 {
 	cost := p.Measures.ShardsPerQuery + moveCost*p.Measures.DocumentsMoved
 	for _, load := range p.Loads {
@@ -119,18 +128,20 @@ func (p *Plan) cost() float64 {
 	return cost
 }
 
-// Plan returns a table as a plan: what it is worth with these regions and their loads of today.
+// Plan describes the table as a plan, and measures it with the given regions and their current
+// loads.
 func (t *Table) Plan(regions []Region, w Weights) *Plan {
 	c := newRegionGraph(regions, w)
 	return c.buildPlan(c.shardsIn(t), len(t.Shards), nil)
 }
 
-// buildPlan describes a cut, which gives each region its shard: from what its words mean, not from what the planner believed on its way.
+// buildPlan converts the shard of each region to a Plan. It computes the measures from their
+// definitions, independently of the annealer's estimates.
 func (c *regionGraph) buildPlan(shard []int32, k int, before *Table) *Plan {
 	p := &Plan{K: k, Weights: c.weights, Shards: make([][]string, k), Loads: make([]float64, k), FanOut: make([]float64, k)}
 	queries := make([]float64, k)
 	components := newUnionFind(len(shard))
-	seen := make([]int, k) // the last query, from 1, that needed it
+	seen := make([]int, k) // for each shard, 1 plus the last region whose query needed it
 	for i, s := range shard {
 		p.Shards[s] = append(p.Shards[s], c.regions[i].ID)
 		p.Loads[s] += c.loads[i] * float64(k)

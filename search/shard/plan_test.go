@@ -24,7 +24,7 @@ func compute(t rapid.TB, regions []shard.Region, k int, w shard.Weights, before 
 	return p
 }
 
-// genGrid makes fields of a chess board, some of which are missing, that know their neighbours.
+// genGrid generates a grid of regions with neighbor lists, in which some squares are missing.
 var genGrid = rapid.Custom(func(t *rapid.T) []shard.Region {
 	const side = 7
 	weight := rapid.Float64Range(0, 100)
@@ -36,7 +36,7 @@ var genGrid = rapid.Custom(func(t *rapid.T) []shard.Region {
 			continue
 		}
 		regions = append(regions, shard.Region{ID: id(x, y), Lon: 127 + 0.04*float64(x), Lat: 37 + 0.03*float64(y),
-			Neighbors: []string{id(x+1, y), id(x, y+1)}, // those that have it as a neighbour need not be named
+			Neighbors: []string{id(x+1, y), id(x, y+1)}, // the reverse direction is implied
 			Documents: weight.Draw(t, "documents"), Queries: weight.Draw(t, "queries"), Users: weight.Draw(t, "users")})
 	}
 	return regions
@@ -70,7 +70,8 @@ func TestCompute(t *testing.T) {
 	})
 }
 
-// remeasure returns a plan with the loads and measures that follow from its shards, by definition.
+// remeasure returns a copy of p whose loads and measures are computed directly from their
+// definitions.
 func remeasure(regions []shard.Region, p *shard.Plan, before *shard.Table) *shard.Plan {
 	q := &shard.Plan{ID: p.ID, K: p.K, Weights: p.Weights, Shards: make([][]string, p.K), Loads: make([]float64, p.K), FanOut: make([]float64, p.K)}
 	shardByID, total, queries := map[string]int{}, shard.Region{}, make([]float64, p.K)
@@ -126,7 +127,7 @@ func haversine(a, b shard.Region) float64 {
 	return 2 * 6371.009 * math.Asin(math.Sqrt(half(a.Lat, b.Lat)+math.Cos(a.Lat*math.Pi/180)*math.Cos(b.Lat*math.Pi/180)*half(a.Lon, b.Lon)))
 }
 
-// countComponents counts what hangs together, within shards.
+// countComponents returns the number of connected components, using only edges within a shard.
 func countComponents(regions []shard.Region, shardByID map[string]int) int {
 	neighbors, seen, count := map[string][]string{}, map[string]bool{}, 0
 	for _, r := range regions {
@@ -157,7 +158,7 @@ func countComponents(regions []shard.Region, shardByID map[string]int) int {
 	return count
 }
 
-// Who plans again some weeks later wants the same shards, a little adapted.
+// Planning again with changed loads must keep the shards mostly as they are.
 func TestReplanningMovesFewDocuments(t *testing.T) {
 	t.Parallel()
 	regions := syntheticRegions(3, 1000)

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// shardsIn returns where a table has each region.
+// shardsIn returns the shard of each region according to t.
 func (c *regionGraph) shardsIn(t *Table) []int32 {
 	shard := make([]int32, len(c.regions))
 	for i, r := range c.regions {
@@ -14,7 +14,9 @@ func (c *regionGraph) shardsIn(t *Table) []int32 {
 	return shard
 }
 
-// partitionFrom returns the cut of a table, where regions that it does not name are with their neighbours; nil if it has not k shards with regions.
+// partitionFrom returns the partition that a table describes. Regions that the table does not list
+// join the shard of a neighbor. It returns nil unless the table has exactly k shards, each with at
+// least one of the regions.
 func (c *regionGraph) partitionFrom(t *Table, k int) []int32 {
 	if t == nil || len(t.Shards) != k {
 		return nil
@@ -30,6 +32,7 @@ func (c *regionGraph) partitionFrom(t *Table, k int) []int32 {
 	if len(used) < k {
 		return nil
 	}
+	// Spread the shards to the unlisted regions, breadth-first.
 	for i := 0; i < len(queue); i++ {
 		for _, o := range c.edges[queue[i]] {
 			if !known[o] {
@@ -41,14 +44,14 @@ func (c *regionGraph) partitionFrom(t *Table, k int) []int32 {
 	return shard
 }
 
-// renumber numbers the shards of a cut so that as few documents as possible leave the shards of the table before; without one, in the
-// order of their first regions.
+// renumber numbers the shards of a partition so that as few documents as possible leave their shard
+// in the table before. If before is nil, it numbers the shards in the order of their first regions.
 func (c *regionGraph) renumber(shard []int32, k int, before *Table) []int32 {
 	shard = compactLabels(shard)
 	if before == nil {
 		return shard
 	}
-	overlap := make([][]float64, k) // shard, number in the table before → documents in both
+	overlap := make([][]float64, k) // [new][old] is the share of the documents that both shards have
 	for s := range overlap {
 		overlap[s] = make([]float64, k)
 	}
@@ -64,15 +67,18 @@ func (c *regionGraph) renumber(shard []int32, k int, before *Table) []int32 {
 	return shard
 }
 
-// maxAssignment gives each row a column of its own so that the sum of their values is greatest: the Hungarian method (H. W. Kuhn, 1955), row
-// after row by shortest ways (R. Jonker, A. Volgenant, 1987).
+// maxAssignment assigns a different column to each row of a square matrix, so that the sum of their
+// values is as large as possible. It uses the Hungarian method (H. W. Kuhn, 1955), and adds one row
+// at a time along a shortest augmenting path (R. Jonker, A. Volgenant, 1987).
 func maxAssignment(values [][]float64) []int32 {
 	n := len(values)
 	rowPrice, colPrice := make([]float64, n), make([]float64, n+1)
-	row := slices.Repeat([]int{-1}, n+1) // column → its row; the last column is where a new row begins
+	// Each column's row; the extra column n holds the row that is being added.
+	row := slices.Repeat([]int{-1}, n+1)
 	for r := range n {
 		previous, done := make([]int, n), make([]bool, n+1)
 		slack := slices.Repeat([]float64{math.Inf(1)}, n)
+		// Search for the cheapest path from column n to a free column.
 		at := n
 		for row[n] = r; row[at] >= 0; {
 			done[at] = true
@@ -99,6 +105,7 @@ func maxAssignment(values [][]float64) []int32 {
 			}
 			at = nearest
 		}
+		// Shift the rows along that path.
 		for at != n {
 			row[at] = row[previous[at]]
 			at = previous[at]

@@ -26,7 +26,7 @@ func TestMaxAssignmentIsOptimal(t *testing.T) {
 	})
 }
 
-// bruteForceMax tries all.
+// bruteForceMax returns the largest sum of any assignment, by trying all of them.
 func bruteForceMax(values [][]float64, taken []bool) (best float64) {
 	for col := range taken {
 		if len(values) > 0 && !taken[col] {

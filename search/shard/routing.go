@@ -7,8 +7,8 @@ import (
 	"unicode/utf16"
 )
 
-// RoutingValue returns the smallest number, as a text, that makes Elasticsearch and OpenSearch choose this shard of an index that has so
-// many, when it is the routing of a document or a search.
+// RoutingValue returns a routing value that Elasticsearch and OpenSearch map to the given shard, in
+// an index with the given number of shards. It is the smallest such decimal number.
 func RoutingValue(shard, shards int) string {
 	if shard < 0 || shard >= shards {
 		panic(fmt.Sprintf("shard: shard %d is out of range for %d shards", shard, shards))
@@ -20,17 +20,19 @@ func RoutingValue(shard, shards int) string {
 	}
 }
 
-// shardForRouting returns the shard that they choose for a routing: its hash modulo the routing shards, of which each shard has equally many.
+// shardForRouting returns the shard that Elasticsearch chooses for a routing value. The value's
+// hash selects a routing shard, and each shard has an equal range of those.
 func shardForRouting(routing string, shards int) int {
 	total := routingShards(shards)
 	return (int(int32(murmur3(routing)))%total + total) % total / (total / shards)
 }
 
-// routingShards is the usual index.number_of_routing_shards: the shards, doubled as often as they stay at most 1024, and at least once
+// routingShards returns the default index.number_of_routing_shards. That is the number of shards,
+// doubled as often as possible without exceeding 1024, but at least once
 // (MetadataCreateIndexService.calculateNumRoutingShards, since version 7.0).
 func routingShards(shards int) int { return shards << max(1, 10-bits.Len(uint(shards-1))) }
 
-// murmur3 is A. Appleby's MurmurHash3_x86_32 with seed 0 of a text's UTF-16 in little endian.
+// murmur3 returns A. Appleby's MurmurHash3_x86_32, with seed 0, of s encoded as UTF-16LE.
 func murmur3(s string) uint32 {
 	const c1, c2 = 0xcc9e2d51, 0x1b873593
 	units := utf16.Encode([]rune(s))

@@ -2,7 +2,7 @@ package shard
 
 import "testing"
 
-// What Elasticsearch's and OpenSearch's own Murmur3HashFunctionTests expect.
+// The expected values match Murmur3HashFunctionTests in Elasticsearch and OpenSearch.
 func TestMurmur3(t *testing.T) {
 	for text, want := range map[string]uint32{
 		"":                           0,
@@ -28,7 +28,8 @@ func TestMurmur3(t *testing.T) {
 	}
 }
 
-// Of 5 shards Elastic's page about splitting an index says 640; the others follow from its rule.
+// Elastic's documentation on splitting an index gives 640 for 5 shards. The other values follow
+// from its rule.
 func TestRoutingShards(t *testing.T) {
 	for shards, want := range map[int]int{1: 1024, 2: 1024, 3: 768, 5: 640, 16: 1024, 17: 544, 512: 1024, 513: 1026, 1024: 2048} {
 		if got := routingShards(shards); got != want {
@@ -45,7 +46,8 @@ func TestRoutingValue(t *testing.T) {
 			}
 		}
 	}
-	// By hand: "hello" is 0xd7c31989, below 0 as a signed number, and -675079799 = 640·(-1054813) + 521; a shard has 128.
+	// "hello" hashes to 0xd7c31989, which is -675079799 = 640·(-1054813) + 521 as a signed number.
+	// Each shard has 128 routing shards, so 521 is in shard 4.
 	if got := shardForRouting("hello", 5); got != 4 {
 		t.Errorf("routed(hello, 5) = %d, want 4", got)
 	}

@@ -9,8 +9,8 @@ import (
 
 const earthKm = 6371.009 // the mean radius
 
-// point is a place as seen from the middle of the Earth, in km; the last number is how far north. Over short distances a straight line is as
-// long as the way.
+// A point has Earth-centered coordinates in km, with the third axis pointing north. Over short
+// distances, the straight line between two points is about as long as the path on the surface.
 type point [3]float64
 
 func (r *Region) point() point {
@@ -18,22 +18,23 @@ func (r *Region) point() point {
 	return point{earthKm * math.Cos(lat) * math.Cos(lon), earthKm * math.Cos(lat) * math.Sin(lon), earthKm * math.Sin(lat)}
 }
 
+// km2 returns the squared distance between p and q.
 func (p *point) km2(q *point) float64 {
 	x, y, z := p[0]-q[0], p[1]-q[1], p[2]-q[2]
 	return x*x + y*y + z*z
 }
 
-// edge is how far it is to somewhere.
+// An edge leads to a point, and has the squared distance to it.
 type edge struct {
 	to  int32
 	km2 float64
 }
 
-// spatialIndex finds what is near.
+// A spatialIndex finds nearby points.
 type spatialIndex struct {
 	points       []point
-	southToNorth []int32 // the points from south to north
-	rank         []int   // point → where it stands in north
+	southToNorth []int32 // the indexes of the points, sorted from south to north
+	rank         []int   // the position of each point in southToNorth
 }
 
 func newSpatialIndex(regions []Region) *spatialIndex {
@@ -48,7 +49,8 @@ func newSpatialIndex(regions []Region) *spatialIndex {
 	return p
 }
 
-// within yields the points that are at most so far from one, from south to north, and the squares of their distances.
+// within yields the points that are at most km from point i, from south to north, with their
+// squared distances.
 func (p *spatialIndex) within(i int, km float64) iter.Seq2[int32, float64] {
 	return func(yield func(int32, float64) bool) {
 		center := &p.points[i]
@@ -67,7 +69,8 @@ func (p *spatialIndex) within(i int, km float64) iter.Seq2[int32, float64] {
 	}
 }
 
-// nearest returns the ways to the n points that are nearest to one, or to all others, shortest first.
+// nearest returns the edges from point i to the n nearest other points, shortest first. It returns
+// fewer if there are not that many.
 func (p *spatialIndex) nearest(i, n int) []edge {
 	n = min(n, len(p.points)-1)
 	var edges []edge

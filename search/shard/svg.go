@@ -10,23 +10,23 @@ import (
 )
 
 const (
-	mapWidth          = 900 // pixels; what has paths is drawn in tenths of them
+	mapWidth          = 900 // in pixels; paths use tenths of a pixel
 	mapHeight         = 1200
-	legendWidth       = 310 // of the list beside the map
+	legendWidth       = 310 // the width of one column of the legend
 	legendLineHeight  = 22
-	hueCount          = 16 // hues
-	enoughHueDistance = 3  // steps between hues that are different enough
+	hueCount          = 16
+	enoughHueDistance = 3 // hues this many steps apart are easy to tell apart
 )
 
 const style = `<style>.shards{color:#222;font:14px system-ui,sans-serif}@media(prefers-color-scheme:dark){.shards{color:#ddd}}` +
 	`.shards .number{fill:#111;stroke:#fff;stroke-width:3;paint-order:stroke;text-anchor:middle;font-weight:700}</style>`
 
-// SVG draws a plan: each region's land in the color of its shard, the numbers of the shards, and beside it a line for each. It can be
-// read on light and dark ground.
+// SVG draws a plan as a map with a legend. Each region has the color of its shard, and each shard
+// is labeled with its number. The image works on light and dark backgrounds.
 func SVG(regions []Region, p *Plan) []byte {
 	a := newPlanMap(regions, p)
 	west, north, perKm, height := a.frame()
-	lines := height/legendLineHeight - 1 // in each column of the list
+	lines := height/legendLineHeight - 1 // in each column of the legend
 	var svg strings.Builder
 	fmt.Fprintf(&svg, `<svg xmlns="http://www.w3.org/2000/svg" class="shards" viewBox="0 0 %d %d">%s`+"\n",
 		mapWidth+20+legendWidth*((p.K+lines-1)/lines), height, style)
@@ -62,7 +62,8 @@ func SVG(regions []Region, p *Plan) []byte {
 	return []byte(svg.String())
 }
 
-// frame returns where the map begins, how large a km is so that everything is on it, and its height.
+// frame returns the map's top left corner, the scale in pixels per km at which all regions fit, and
+// the height in pixels.
 func (a *planMap) frame() (west, north, perKm float64, height int) {
 	if len(a.cells) == 0 {
 		return 0, 0, 1, mapHeight / 3
@@ -76,7 +77,8 @@ func (a *planMap) frame() (west, north, perKm float64, height int) {
 	return west, north, perKm, max(int(perKm*(north-south)), mapHeight/3)
 }
 
-// svgPath returns a way around land, in steps: they are shorter than places.
+// svgPath returns the path data for a polygon. It uses relative coordinates, which are shorter than
+// absolute ones.
 func svgPath(polygon []planePoint, toPixels func(planePoint) (x, y int)) string {
 	x, y := toPixels(polygon[0])
 	b := fmt.Appendf(nil, "M%d %dl", x, y)
@@ -88,9 +90,10 @@ func svgPath(polygon []planePoint, toPixels func(planePoint) (x, y int)) string 
 	return string(b)
 }
 
-// shardColors gives each shard one of few colors: one that differs enough from those of the shards beside it, and of these the rarest.
+// shardColors chooses a color for each of k shards. Among the hues that differ enough from those of
+// adjacent shards, it picks the least used.
 func (a *planMap) shardColors(k int) []string {
-	adjacentHues := make([][hueCount]bool, k) // shard → hues beside it
+	adjacentHues := make([][hueCount]bool, k) // for each shard, the hues of the adjacent shards so far
 	hues, used := make([]int, k), [hueCount]int{}
 	for s := range k {
 		best, bestScore := 0, -1
@@ -122,12 +125,13 @@ func (a *planMap) shardColors(k int) []string {
 	return cssColors
 }
 
-// labelRegions returns of each shard the region that is nearest to the middle of its land, where its number has room; -1: it has none.
+// labelRegions returns the region on which to draw each shard's number, which is the one closest to
+// the shard's centroid. It is -1 for an empty shard.
 func (a *planMap) labelRegions(k int) []int {
 	sums, areas, best := make([]planePoint, k), make([]float64, k), slices.Repeat([]int{-1}, k)
 	for i, s := range a.shard {
 		if int(s) < k {
-			area := 1 / float64(len(a.near[i])) // the more regions are near, the smaller they are
+			area := 1 / float64(len(a.near[i])) // regions in dense areas are smaller
 			sums[s].x += area * a.centers[i].x
 			sums[s].y += area * a.centers[i].y
 			areas[s] += area
@@ -144,7 +148,7 @@ func (a *planMap) labelRegions(k int) []int {
 	return best
 }
 
-// escapeXML returns a text as it may stand in XML.
+// escapeXML escapes s for XML text, and replaces the characters that XML forbids.
 func escapeXML(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || r == 0xfffe || r == 0xffff {

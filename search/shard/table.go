@@ -10,27 +10,30 @@ import (
 	"slices"
 )
 
-// ErrSignature says that a table is not signed, or not with this key, or that it was changed since.
+// ErrSignature means that a table is unsigned, was signed with another key, or was modified after
+// signing.
 var ErrSignature = errors.New("shard: the table is not signed with this key")
 
-// Table says which shard a region's documents are in, and which nodes hold the shard. NewTable makes it, or JSON; then it does not
-// change, but for its signature. Every node holds it, so nobody is asked at query time.
+// A Table maps regions to shards, and shards to nodes. It is created by NewTable or decoded from
+// JSON, and only its signature may change afterwards. Every node has a copy, so routing a query
+// needs no request.
 type Table struct {
 	Version   uint64   `json:"version"`
 	Shards    []Placed `json:"shards"`
 	Signature string   `json:"signature,omitempty"`
 
-	shardByRegion map[string]int // region → its number in Shards
+	shardByRegion map[string]int // each listed region's index in Shards
 }
 
-// Placed is a shard and where it is.
+// Placed has the regions of a shard, and the nodes that hold it.
 type Placed struct {
 	Regions []string `json:"regions"` // sorted
-	Nodes   []string `json:"nodes"`   // who hold it; the first is asked first
+	Nodes   []string `json:"nodes"`   // the first is queried first
 }
 
-// NewTable returns the table of a plan, each shard on so many of the nodes, or on all if there are fewer. Against the table before, which
-// may be nil, it moves as few shards as it can. A plan may have no regions: then all go by their hash.
+// NewTable returns the table for a plan. It assigns each shard to the given number of replicas, or
+// to all nodes if there are fewer. It moves as few shards as possible from the table before, which
+// may be nil. If the plan has no regions, all regions are routed by their hash.
 func NewTable(version uint64, p *Plan, nodes []string, replicas int, before *Table) *Table {
 	loads := slices.Repeat([]float64{1}, p.K)
 	copy(loads, p.Loads)
@@ -52,16 +55,17 @@ func (t *Table) indexRegions() map[string]int {
 	return shardByRegion
 }
 
-// Shard returns the number of a region's shard. A region that the table does not name goes by its hash.
+// Shard returns the index of a region's shard. A region that the table does not list is routed by
+// its hash.
 func (t *Table) Shard(region string) int {
 	i, _ := t.lookup(region)
 	return i
 }
 
-// lookup also says whether the table names the region.
+// lookup returns a region's shard, and whether the table lists the region.
 func (t *Table) lookup(region string) (int, bool) {
 	shardByRegion := t.shardByRegion
-	if shardByRegion == nil { // somebody put the table together: slow, but right
+	if shardByRegion == nil { // the table is a struct literal; this is slow but correct
 		shardByRegion = t.indexRegions()
 	}
 	if i, ok := shardByRegion[region]; ok {
@@ -76,9 +80,12 @@ func (t *Table) byHash(region string) int {
 	return int(h.Sum64() % uint64(len(t.Shards)))
 }
 
-// Keys returns of each shard a text that says which regions' documents it has: where the keys of shards of two tables are equal, so are
-// the shards, and the other way round. If no region were named, a shard would have those whose hash is its number. So its key says how
-// many shards there are, its number, which regions it has besides, and which of those another shard has.
+// Keys returns a key for each shard that identifies its set of regions, including the unlisted
+// ones. Shards of two tables have the same key if and only if they have the same regions.
+//
+// A key describes the shard as a difference from pure hash routing. It is a hash of the number of
+// shards, the shard's index, the regions that the table adds to the shard, and the regions that it
+// moves to other shards.
 func (t *Table) Keys() []string {
 	added, removed := make([][]string, len(t.Shards)), make([][]string, len(t.Shards))
 	for i, s := range t.Shards {
@@ -101,7 +108,7 @@ func (t *Table) Keys() []string {
 // Sign signs the table with HMAC-SHA256.
 func (t *Table) Sign(key []byte) { t.Signature = hex.EncodeToString(t.mac(key)) }
 
-// Verify returns ErrSignature unless the table is as it was when it was signed with the key.
+// Verify returns ErrSignature unless the table was signed with key and has not changed since.
 func (t *Table) Verify(key []byte) error {
 	signature, err := hex.DecodeString(t.Signature)
 	if err != nil || !hmac.Equal(signature, t.mac(key)) {
@@ -112,11 +119,12 @@ func (t *Table) Verify(key []byte) error {
 
 func (t *Table) mac(key []byte) []byte {
 	mac := hmac.New(sha256.New, key)
-	mac.Write(mustMarshal([]any{"search table", t.Version, t.Shards})) // with what it is, so that nothing else that the key signs passes for it
+	// The prefix separates tables from other data that the key signs.
+	mac.Write(mustMarshal([]any{"search table", t.Version, t.Shards}))
 	return mac.Sum(nil)
 }
 
-// UnmarshalJSON also refuses what could not route.
+// UnmarshalJSON decodes a table. It rejects a table without shards, which could not route anything.
 func (t *Table) UnmarshalJSON(data []byte) error {
 	type plain Table
 	var p plain
@@ -131,7 +139,7 @@ func (t *Table) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// mustMarshal returns the one JSON text of something that has one.
+// mustMarshal returns the JSON encoding of v, and panics on an error.
 func mustMarshal(v any) []byte {
 	data, err := json.Marshal(v)
 	if err != nil {

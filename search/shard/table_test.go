@@ -14,7 +14,7 @@ import (
 	"dongne/search/shard"
 )
 
-// universe is all regions that there are; a table names some of them.
+// universe has the IDs of all test regions. A generated table lists some of them.
 var universe = func() (ids []string) {
 	for i := range 12 {
 		ids = append(ids, fmt.Sprint("region ", i))
@@ -62,7 +62,7 @@ func TestTableSurvivesJSONRoundTrip(t *testing.T) {
 	})
 }
 
-// Two shards with the same key have the same regions; and two that have the same regions, whichever there may ever be, have the same key.
+// Two shards have the same key if and only if they have the same regions, including unlisted ones.
 func TestKeysAreEqualExactlyForEqualShards(t *testing.T) {
 	equal := 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -71,7 +71,7 @@ func TestKeysAreEqualExactlyForEqualShards(t *testing.T) {
 			b = shard.NewTable(2, &shard.Plan{K: len(a.Shards), Shards: withRegionMoved(a, rapid.SampledFrom(universe).Draw(t, "region"))}, nil, 0, nil)
 		}
 		all := slices.Clone(universe)
-		for i := range 100 { // which no table names
+		for i := range 100 { // regions that no table lists
 			all = append(all, fmt.Sprint("later ", i))
 		}
 		for i, key := range a.Keys() {
@@ -91,7 +91,8 @@ func TestKeysAreEqualExactlyForEqualShards(t *testing.T) {
 	}
 }
 
-// withRegionMoved returns the shards of a table when a region is in the next.
+// withRegionMoved returns the regions of each shard of t, after moving one region to the next
+// shard.
 func withRegionMoved(t *shard.Table, region string) [][]string {
 	shards := make([][]string, len(t.Shards))
 	for i, s := range t.Shards {
@@ -144,7 +145,8 @@ func TestVerifyRejectsModifiedTable(t *testing.T) {
 	}
 }
 
-// Shards stand on as many nodes as they should, which are evenly busy, and stay where they are when it makes no difference.
+// Each shard has the requested number of replicas, the nodes' loads are balanced, and placing the
+// same plan again moves nothing.
 func TestPlacementIsBalancedAndStable(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var table *shard.Table
@@ -179,7 +181,7 @@ func TestPlacementIsBalancedAndStable(t *testing.T) {
 	})
 }
 
-// A shard more or less is all the difference between how often nodes stand first.
+// Each node is the first replica of about the same number of shards.
 func TestFirstReplicasAreBalanced(t *testing.T) {
 	for nodes := 1; nodes <= 6; nodes++ {
 		first := map[string]int{}
