@@ -187,7 +187,9 @@ func (b *annealer) anneal(rng *rand.Rand, temperature float64) {
 		if to == b.shard[piece] {
 			continue
 		}
-		if cost := b.moveDelta(piece, to); (cost <= 0 || rng.Float64() < math.Exp(-cost/temperature)) && b.staysConnected(piece) {
+		cost := b.moveDelta(piece, to)
+		accepted := cost <= 0 || rng.Float64() < math.Exp(-cost/temperature)
+		if accepted && b.staysConnected(piece) {
 			b.move(piece, to)
 		}
 	}
@@ -245,7 +247,8 @@ func (b *annealer) staysConnected(piece int32) bool {
 	for i := 0; i < len(b.queue); i++ {
 		for _, o := range b.edges[b.queue[i]] {
 			if o == piece {
-				if unreached--; unreached == 0 {
+				unreached--
+				if unreached == 0 {
 					return true
 				}
 			} else if b.shard[o] == from && b.seen[o] != b.visit {

@@ -46,7 +46,8 @@ func newRegionGraph(regions []Region, w Weights) *regionGraph {
 			c.near[i] = append(c.near[i], j)
 		}
 	}
-	if c.neighbors = declaredNeighbors(regions); c.neighbors == nil {
+	c.neighbors = declaredNeighbors(regions)
+	if c.neighbors == nil {
 		c.neighbors = c.gabrielNeighbors()
 	}
 	c.edges = c.connectComponents()

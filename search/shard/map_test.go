@@ -51,7 +51,7 @@ func TestSVG(t *testing.T) {
 		t.Errorf("the SVG has %d of %d regions, the last are %q, want %q", len(names), len(regions), got, want)
 	}
 	if got := len(elementTexts(t, svg, "text")); got != 2*p.K {
-		t.Errorf("the SVG has %d texts, want 2 of each of %d shards", got, p.K)
+		t.Errorf("the SVG has %d text elements, want 2 for each of %d shards", got, p.K)
 	}
 	if len(svg) > maxSVGBytes {
 		t.Errorf("the SVG has %d bytes, want at most %d", len(svg), maxSVGBytes)
@@ -77,31 +77,31 @@ func TestGeoJSON(t *testing.T) {
 		}
 	}
 	if err := json.Unmarshal(shard.GeoJSON(regions, p), &collection); err != nil || len(collection.Features) != len(regions) {
-		t.Fatalf("%d features of %d regions: %v", len(collection.Features), len(regions), err)
+		t.Fatalf("GeoJSON has %d features, want %d; error %v", len(collection.Features), len(regions), err)
 	}
 	table, loads := shard.NewTable(1, p, nil, 0, nil), make([]float64, p.K)
 	for i, f := range collection.Features {
 		loads[f.Properties.Shard] += f.Properties.Load
 		if f.ID != regions[i].ID || f.Properties.Shard != table.Shard(f.ID) {
-			t.Errorf("feature %d is %q of shard %d", i, f.ID, f.Properties.Shard)
+			t.Errorf("feature %d has ID %q and shard %d, which differ from the plan", i, f.ID, f.Properties.Shard)
 		}
 		ring := f.Geometry.Coordinates[0]
 		if len(ring) < 4 || ring[0] != ring[len(ring)-1] {
-			t.Errorf("%s: no ring: %v", f.ID, ring)
+			t.Errorf("%s has the ring %v, want a closed ring with at least 4 points", f.ID, ring)
 		}
 		for _, corner := range ring { // no other region may be closer to a corner
 			at := shard.Region{Lon: corner[0], Lat: corner[1]}
 			for _, other := range regions {
 				// Allows for the projection's distortion.
 				if own := haversine(at, regions[i]); haversine(at, other) < own-0.25 {
-					t.Errorf("a corner of %s is %.2f km away, and %.2f km from %s", f.ID, own, haversine(at, other), other.ID)
+					t.Errorf("a corner of %s is %.2f km from its center, but only %.2f km from %s", f.ID, own, haversine(at, other), other.ID)
 				}
 			}
 		}
 	}
 	for s, load := range loads {
 		if diff := load - p.Loads[s]; diff > 1e-9 || diff < -1e-9 {
-			t.Errorf("the regions of shard %d have load %v, it has %v", s, load, p.Loads[s])
+			t.Errorf("the features of shard %d have a total load of %v, want %v", s, load, p.Loads[s])
 		}
 	}
 }

@@ -77,7 +77,8 @@ func (p *placement) rebalanceOnce() bool {
 			for b := range p.nodeLoads {
 				gain := p.nodeLoads[a] - p.nodeLoads[b] - p.loads[i]
 				if gain > maxImbalance && gain*p.loads[i] > bestGain && !slices.Contains(holders, b) {
-					bestGain, shard, from, to = gain*p.loads[i], i, at, b
+					bestGain = gain * p.loads[i]
+					shard, from, to = i, at, b
 				}
 			}
 		}

@@ -112,7 +112,8 @@ func Compute(regions []Region, k int, w Weights, before *Table) (*Plan, error) {
 	c := newRegionGraph(regions, w)
 	best := c.buildPlan(c.renumber(c.partition(k), k, before), k, before)
 	if start := c.partitionFrom(before, k); start != nil {
-		if refined := c.buildPlan(c.refine(start, k), k, before); refined.Measures.Islands <= best.Measures.Islands && refined.cost() <= best.cost() {
+		refined := c.buildPlan(c.refine(start, k), k, before)
+		if refined.Measures.Islands <= best.Measures.Islands && refined.cost() <= best.cost() {
 			best = refined
 		}
 	}

@@ -58,14 +58,14 @@ func TestCompute(t *testing.T) {
 		}
 		p := compute(t, regions, k, w, before)
 		if diff := cmp.Diff(remeasure(regions, p, before), p, cmpopts.EquateApprox(0, 1e-9)); diff != "" {
-			t.Errorf("by definition, and as Compute says (-want +got):\n%s", diff)
+			t.Errorf("Compute's measures differ from their definitions (-want +got):\n%s", diff)
 		}
 		if p.Measures.Islands > countComponents(regions, nil)-1 {
-			t.Errorf("%d islands in a country of %d pieces", p.Measures.Islands, countComponents(regions, nil))
+			t.Errorf("the plan has %d islands, want fewer than the graph's %d components", p.Measures.Islands, countComponents(regions, nil))
 		}
 		shuffled := rapid.Permutation(regions).Draw(t, "shuffled")
 		if diff := cmp.Diff(p, compute(t, shuffled, k, w, before)); diff != "" {
-			t.Errorf("in another order (-want +got):\n%s", diff)
+			t.Errorf("Compute of shuffled regions (-want +got):\n%s", diff)
 		}
 	})
 }
@@ -81,7 +81,9 @@ func remeasure(regions []shard.Region, p *shard.Plan, before *shard.Table) *shar
 		}
 	}
 	for _, r := range regions {
-		total.Documents, total.Queries, total.Users = total.Documents+r.Documents, total.Queries+r.Queries, total.Users+r.Users
+		total.Documents += r.Documents
+		total.Queries += r.Queries
+		total.Users += r.Users
 	}
 	share := func(a, total float64) float64 {
 		if total == 0 {
@@ -164,7 +166,7 @@ func TestReplanningMovesFewDocuments(t *testing.T) {
 	regions := syntheticRegions(3, 1000)
 	table := shard.NewTable(1, compute(t, regions, 8, shard.Weights{}, nil), nil, 0, nil)
 	if again := compute(t, regions, 8, shard.Weights{}, table); again.Measures.DocumentsMoved > 0.02 {
-		t.Errorf("with the same loads: %+v", again.Measures)
+		t.Errorf("replanning with the same loads gave %+v, want at most 2%% of the documents moved", again.Measures)
 	}
 	rng := rand.New(rand.NewPCG(1, 2))
 	for i := range regions {
@@ -173,11 +175,11 @@ func TestReplanningMovesFewDocuments(t *testing.T) {
 	regions = regions[5:]
 	later := compute(t, regions, 8, shard.Weights{}, table)
 	if later.Measures.DocumentsMoved > 0.1 || later.Measures.MaxOverMean > 1.1 {
-		t.Errorf("with other loads: %+v", later.Measures)
+		t.Errorf("replanning with changed loads gave %+v, want at most 10%% moved and MaxOverMean at most 1.1", later.Measures)
 	}
 	more := compute(t, regions, 16, shard.Weights{}, table)
 	if more.Measures.DocumentsMoved > 0.75 { // half of them must move
-		t.Errorf("with twice as many shards: %+v", more.Measures)
+		t.Errorf("replanning with twice as many shards gave %+v, want at most 75%% moved", more.Measures)
 	}
 	t.Log(later.Measures, more.Measures)
 }

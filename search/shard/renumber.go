@@ -24,7 +24,8 @@ func (c *regionGraph) partitionFrom(t *Table, k int) []int32 {
 	shard, known, used := c.shardsIn(t), make([]bool, len(c.regions)), map[int32]bool{}
 	var queue []int32
 	for i, r := range c.regions {
-		if _, known[i] = t.lookup(r.ID); known[i] {
+		_, known[i] = t.lookup(r.ID)
+		if known[i] {
 			queue = append(queue, int32(i))
 			used[shard[i]] = true
 		}
@@ -80,7 +81,8 @@ func maxAssignment(values [][]float64) []int32 {
 		slack := slices.Repeat([]float64{math.Inf(1)}, n)
 		// Search for the cheapest path from column n to a free column.
 		at := n
-		for row[n] = r; row[at] >= 0; {
+		row[n] = r
+		for row[at] >= 0 {
 			done[at] = true
 			nearest := -1
 			for col := range n {

@@ -15,13 +15,13 @@ func TestMaxAssignmentIsOptimal(t *testing.T) {
 		sum, taken := 0.0, make([]bool, n)
 		for r, col := range maxAssignment(values) {
 			if taken[col] {
-				t.Fatalf("column %d is taken twice", col)
+				t.Fatalf("maxAssignment used column %d twice", col)
 			}
 			taken[col] = true
 			sum += values[r][col]
 		}
 		if best := bruteForceMax(values, make([]bool, n)); math.Abs(sum-best) > 1e-9 {
-			t.Errorf("assign(%v) is worth %v; %v is possible", values, sum, best)
+			t.Errorf("maxAssignment(%v) has the sum %v, want %v", values, sum, best)
 		}
 	})
 }

@@ -24,7 +24,9 @@ func RoutingValue(shard, shards int) string {
 // hash selects a routing shard, and each shard has an equal range of those.
 func shardForRouting(routing string, shards int) int {
 	total := routingShards(shards)
-	return (int(int32(murmur3(routing)))%total + total) % total / (total / shards)
+	hash := int(int32(murmur3(routing)))
+	routingShard := (hash%total + total) % total // never negative
+	return routingShard / (total / shards)
 }
 
 // routingShards returns the default index.number_of_routing_shards. That is the number of shards,

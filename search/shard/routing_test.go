@@ -42,13 +42,13 @@ func TestRoutingValue(t *testing.T) {
 	for _, shards := range []int{1, 5, 16, 32, MaxShards} {
 		for shard := range shards {
 			if value := RoutingValue(shard, shards); shardForRouting(value, shards) != shard || len(value) > 4 {
-				t.Errorf("RoutingValue(%d, %d) = %q, which falls on shard %d", shard, shards, value, shardForRouting(value, shards))
+				t.Errorf("RoutingValue(%d, %d) = %q, which routes to shard %d; want the requested shard and at most 4 digits", shard, shards, value, shardForRouting(value, shards))
 			}
 		}
 	}
 	// "hello" hashes to 0xd7c31989, which is -675079799 = 640·(-1054813) + 521 as a signed number.
 	// Each shard has 128 routing shards, so 521 is in shard 4.
 	if got := shardForRouting("hello", 5); got != 4 {
-		t.Errorf("routed(hello, 5) = %d, want 4", got)
+		t.Errorf("shardForRouting(hello, 5) = %d, want 4", got)
 	}
 }

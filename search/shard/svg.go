@@ -71,7 +71,8 @@ func (a *planMap) frame() (west, north, perKm float64, height int) {
 	west, north = math.Inf(1), math.Inf(-1)
 	east, south := north, west
 	for _, s := range slices.Concat(a.cells...) {
-		west, east, south, north = min(west, s.x), max(east, s.x), min(south, s.y), max(north, s.y)
+		west, east = min(west, s.x), max(east, s.x)
+		south, north = min(south, s.y), max(north, s.y)
 	}
 	perKm = min(mapWidth/(east-west), mapHeight/(north-south))
 	return west, north, perKm, max(int(perKm*(north-south)), mapHeight/3)

@@ -91,7 +91,8 @@ func (t *Table) Keys() []string {
 	for i, s := range t.Shards {
 		for _, region := range s.Regions {
 			if h := t.byHash(region); h != i {
-				added[i], removed[h] = append(added[i], region), append(removed[h], region)
+				added[i] = append(added[i], region)
+				removed[h] = append(removed[h], region)
 			}
 		}
 	}

@@ -43,11 +43,11 @@ func TestTableSurvivesJSONRoundTrip(t *testing.T) {
 		var decoded shard.Table
 		testcheck.NoError(t, json.Unmarshal(data, &decoded))
 		if err := decoded.Verify(key); err != nil {
-			t.Errorf("after JSON: %v", err)
+			t.Errorf("Verify after a JSON round trip = %v, want nil", err)
 		}
 		again, _ := json.Marshal(&decoded)
 		if diff := cmp.Diff(string(data), string(again)); diff != "" {
-			t.Errorf("JSON of what was read from JSON (-want +got):\n%s", diff)
+			t.Errorf("JSON of the decoded table (-want +got):\n%s", diff)
 		}
 		literal := shard.Table{Shards: table.Shards}
 		for _, id := range universe {
@@ -56,7 +56,7 @@ func TestTableSurvivesJSONRoundTrip(t *testing.T) {
 				t.Errorf("Shard(%q) = %d, want %d", id, got, s)
 			}
 			if got != decoded.Shard(id) || got != literal.Shard(id) || got >= len(table.Shards) {
-				t.Errorf("Shard(%q) = %d, from JSON %d, put together %d", id, got, decoded.Shard(id), literal.Shard(id))
+				t.Errorf("Shard(%q) = %d, but %d in the decoded table and %d in a struct literal; want the same valid shard", id, got, decoded.Shard(id), literal.Shard(id))
 			}
 		}
 	})
@@ -87,7 +87,7 @@ func TestKeysAreEqualExactlyForEqualShards(t *testing.T) {
 		}
 	})
 	if equal == 0 {
-		t.Error("no two shards were equal")
+		t.Error("no generated pair of shards was equal, so the test missed that case")
 	}
 }
 
@@ -119,7 +119,7 @@ func TestVerifyRejectsModifiedTable(t *testing.T) {
 		t.Errorf("Verify: %v", err)
 	}
 	if err := signed().Verify([]byte("another")); !errors.Is(err, shard.ErrSignature) {
-		t.Errorf("with another key: %v", err)
+		t.Errorf("Verify with another key = %v, want ErrSignature", err)
 	}
 	for name, change := range map[string]func(*shard.Table){
 		"unsigned":       func(t *shard.Table) { t.Signature = "" },
@@ -135,12 +135,12 @@ func TestVerifyRejectsModifiedTable(t *testing.T) {
 		table := signed()
 		change(table)
 		if err := table.Verify(key); !errors.Is(err, shard.ErrSignature) {
-			t.Errorf("%s: Verify = %v", name, err)
+			t.Errorf("%s: Verify = %v, want ErrSignature", name, err)
 		}
 	}
 	for _, bad := range []string{`{"version":1}`, `{"version":1,"shards":[]}`, `{"shards":7}`} {
 		if err := json.Unmarshal([]byte(bad), new(shard.Table)); err == nil {
-			t.Errorf("%s was read as a table", bad)
+			t.Errorf("Unmarshal(%s) succeeded, want an error", bad)
 		}
 	}
 }
@@ -161,7 +161,7 @@ func TestPlacementIsBalancedAndStable(t *testing.T) {
 			nodeLoads := map[string]float64{}
 			for i, s := range table.Shards {
 				if got := len(slices.Compact(slices.Sorted(slices.Values(s.Nodes)))); got != min(replicas, len(nodes)) || got != len(s.Nodes) {
-					t.Fatalf("shard %d of %d replicas is on %q of %q", i, replicas, s.Nodes, nodes)
+					t.Fatalf("shard %d should have %d distinct replicas if possible, but is on %q of the nodes %q", i, replicas, s.Nodes, nodes)
 				}
 				for _, node := range s.Nodes {
 					nodeLoads[node] += p.Loads[i]
@@ -172,10 +172,10 @@ func TestPlacementIsBalancedAndStable(t *testing.T) {
 				least, most = min(least, nodeLoads[node]), max(most, nodeLoads[node])
 			}
 			if most-least > 1.2+0.5+1e-9 {
-				t.Errorf("nodes are busy: %v", nodeLoads)
+				t.Errorf("node loads = %v, want a spread of at most 1.7", nodeLoads)
 			}
 			if again := shard.NewTable(version, p, nodes, replicas, table); !cmp.Equal(again.Shards, table.Shards) {
-				t.Errorf("the same again moves shards:\n%s", cmp.Diff(table.Shards, again.Shards))
+				t.Errorf("placing the same plan again moved shards (-want +got):\n%s", cmp.Diff(table.Shards, again.Shards))
 			}
 		}
 	})
@@ -190,7 +190,7 @@ func TestFirstReplicasAreBalanced(t *testing.T) {
 		}
 		for _, node := range universe[:nodes] {
 			if n := first[node]; n < 5 || n > 7 {
-				t.Errorf("of %d shards on %d nodes, %s is the first of %d", 6*nodes, nodes, node, n)
+				t.Errorf("with %d shards on %d nodes, %s is the first replica of %d, want 5 to 7", 6*nodes, nodes, node, n)
 			}
 		}
 	}
