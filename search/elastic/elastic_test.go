@@ -150,10 +150,10 @@ func TestTrimKeepsFrequentWords(t *testing.T) {
 
 func TestTooManyMatchingWords(t *testing.T) {
 	counts := map[string]int64{}
-	for i := range maxWordsPerQuery/query.PatternsMax + 1 {
+	for i := range maxWordsPerQuery/query.MaxPatterns + 1 {
 		counts[fmt.Sprint("part", i)] = 1
 	}
-	parsed, err := query.Parse(strings.Repeat("part* ", query.PatternsMax), text.Parts)
+	parsed, err := query.Parse(strings.Repeat("part* ", query.MaxPatterns), text.Parts)
 	testcheck.NoError(t, err)
 	_, err = translateQuery(interpret.Query{Parsed: parsed}, vocabularyOf(counts), true)
 	if !errors.Is(err, segment.ErrTooExpensive) {

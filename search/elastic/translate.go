@@ -20,7 +20,7 @@ const (
 	// maxWordsPerQuery limits the size of a request to several megabytes.
 	maxWordsPerQuery = 500_000
 	// maxClauses is the default of indices.query.bool.max_clause_count, less room for filters.
-	maxClauses = 1024 - 2*query.ConditionsMax
+	maxClauses = 1024 - 2*query.MaxConditions
 
 	// bodyShare is the part of a body's score that counts if the title matches, too.
 	bodyShare = 0.3
@@ -89,7 +89,7 @@ func expandPattern(p *text.Pattern, words vocabulary) (matches map[int][]string,
 // score does not depend on where and how well the word matches.
 func (t *translator) translateNode(n *query.Node, detailed bool) object {
 	var children []object
-	for _, child := range n.Kids {
+	for _, child := range n.Children {
 		children = append(children, t.translateNode(child, detailed && n.Op != query.Not))
 	}
 	switch {
@@ -159,7 +159,7 @@ func (t *translator) matchWords(field string, words []string) object {
 func (t *translator) score(pattern, field, eighths int) float64 {
 	var occurrences [rank.Fields]int
 	occurrences[field] = eighths
-	return float64(t.scorer.Add(pattern, occurrences, [rank.Fields]int{1, 1})) / rank.Unit
+	return float64(t.scorer.PatternScore(pattern, occurrences, [rank.Fields]int{1, 1})) / rank.Unit
 }
 
 func constantScore(filter object, score float64) object {

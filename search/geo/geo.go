@@ -21,13 +21,13 @@ import (
 )
 
 const (
-	every      = 10 * time.Minute // until the next look
-	againFirst = time.Second      // after a failure; then twice as long each time, at most every
-	answerMax  = time.Minute      // for all pages
+	pollEvery       = 10 * time.Minute // until the next look
+	firstRetryDelay = time.Second      // after a failure; then twice as long each time, at most every
+	listTimeout     = time.Minute      // for all pages
 
-	pageRegions  = 1000
-	regionsMax   = 20_000
-	pageBytesMax = 16 << 20
+	regionsPerPage   = 1000
+	maxRegions       = 20_000
+	maxResponseBytes = 16 << 20
 )
 
 // Engine is who has the regions.
@@ -43,7 +43,7 @@ func (s *Service) Follow(ctx context.Context, engine Engine, log *slog.Logger) {
 	f := follower{Service: s, engine: engine}
 	for failures := 0; ctx.Err() == nil; {
 		version := f.version
-		err := f.look(ctx)
+		err := f.syncRegions(ctx)
 		if f.version != version {
 			log.Info("regions loaded from geo", "regions", len(engine.Regions()), "version", f.version)
 		}
@@ -56,21 +56,21 @@ func (s *Service) Follow(ctx context.Context, engine Engine, log *slog.Logger) {
 		}
 		if err == nil {
 			failures = 0
-			wait.Sleep(ctx, every)
+			wait.Sleep(ctx, pollEvery)
 			continue
 		}
-		again := wait.Backoff{Min: againFirst, Max: every}.Delay(failures)
+		delay := wait.Backoff{Min: firstRetryDelay, Max: pollEvery}.Delay(failures)
 		failures++
-		log.Log(ctx, level(err), "cannot update the regions from geo", "error", err, "again_in", again.String())
-		wait.Sleep(ctx, again)
+		log.Log(ctx, logLevel(err), "cannot update the regions from geo", "error", err, "again_in", delay.String())
+		wait.Sleep(ctx, delay)
 	}
 }
 
-// errNone: geo has no regions yet.
-var errNone = errors.New("geo has no active dataset")
+// errNoDataset: geo has no regions yet.
+var errNoDataset = errors.New("geo has no active dataset")
 
-func level(err error) slog.Level {
-	if errors.Is(err, errNone) || errors.Is(err, node.ErrIncomplete) || errors.Is(err, context.Canceled) { // or a shard is not ready yet
+func logLevel(err error) slog.Level {
+	if errors.Is(err, errNoDataset) || errors.Is(err, node.ErrIncomplete) || errors.Is(err, context.Canceled) { // or a shard is not ready yet
 		return slog.LevelDebug
 	}
 	return slog.LevelWarn
@@ -78,111 +78,111 @@ func level(err error) slog.Level {
 
 type follower struct {
 	*Service
-	engine  Engine
-	version string // of the regions that the engine got last
-	passes  int    // over the documents that these borders still need
+	engine     Engine
+	version    string // of the regions that the engine got last
+	passesLeft int    // over the documents that these borders still need
 }
 
-// passesMax: the second pass, at the next look, is for what was written by the old borders meanwhile, and for nodes that were away during the first.
-const passesMax = 2
+// relocatePasses: the second pass, at the next look, is for what was written by the old borders meanwhile, and for nodes that were away during the first.
+const relocatePasses = 2
 
 func (f *follower) relocate(ctx context.Context) (moved int, err error) {
-	if f.passes == 0 {
+	if f.passesLeft == 0 {
 		return 0, nil
 	}
-	if moved, err = f.engine.Relocate(ctx, f.Regions, f.passes < passesMax); err == nil {
-		f.passes--
+	if moved, err = f.engine.Relocate(ctx, f.Regions, f.passesLeft < relocatePasses); err == nil {
+		f.passesLeft--
 	}
 	return moved, err
 }
 
-// look gives the engine the regions, if they are of another version.
-func (f *follower) look(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, answerMax)
+// syncRegions gives the engine the regions, if they are of another version.
+func (f *follower) syncRegions(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	first, err := f.page(ctx, "")
+	first, err := f.fetchPage(ctx, "")
 	if err != nil || first.Version == f.version {
 		return err
 	}
 	items := first.Items
 	for next := first.Next; next != ""; {
-		p, err := f.page(ctx, next)
+		p, err := f.fetchPage(ctx, next)
 		switch {
 		case err != nil:
 			return err
 		case p.Version != first.Version:
 			return fmt.Errorf("geo's regions changed from version %s to %s while they were being read",
 				first.Version, p.Version)
-		case len(items)+len(p.Items) > regionsMax:
-			return fmt.Errorf("geo has more than the limit of %d regions", regionsMax)
+		case len(items)+len(p.Items) > maxRegions:
+			return fmt.Errorf("geo has more than the limit of %d regions", maxRegions)
 		}
 		items, next = append(items, p.Items...), p.Next
 	}
 	before := f.engine.Regions()
-	if regions := merge(before, items); !reflect.DeepEqual(before, regions) {
+	if regions := mergeRegions(before, items); !reflect.DeepEqual(before, regions) {
 		if err := f.engine.SetRegions(ctx, regions); err != nil {
 			return err
 		}
 	}
-	f.version, f.passes = first.Version, passesMax
+	f.version, f.passesLeft = first.Version, relocatePasses
 	return nil
 }
 
-// page is a part of geo's list.
-type page struct {
-	Items   []item
+// regionPage is a part of geo's list.
+type regionPage struct {
+	Items   []regionItem
 	Next    string
 	Version string
 }
 
-type item struct {
+type regionItem struct {
 	ID, Name  string
-	Parent    *place
+	Parent    *parentRegion
 	Lon, Lat  float64
 	Neighbors []string
 	Weight    float64 // people; 0: not known
 }
 
-// place is where a region lies.
-type place struct {
+// parentRegion is where a region lies.
+type parentRegion struct {
 	Name   string
-	Parent *place
+	Parent *parentRegion
 }
 
-// name returns the names of it and all in which it lies, the largest first.
-func (p *place) name() string {
+// fullName returns the names of it and all in which it lies, the largest first.
+func (p *parentRegion) fullName() string {
 	if p == nil {
 		return ""
 	}
-	return strings.TrimSpace(p.Parent.name() + " " + p.Name)
+	return strings.TrimSpace(p.Parent.fullName() + " " + p.Name)
 }
 
-func (f *follower) page(ctx context.Context, cursor string) (p page, err error) {
-	where := f.url.JoinPath("regions")
-	query := url.Values{"limit": {strconv.Itoa(pageRegions)}}
+func (f *follower) fetchPage(ctx context.Context, cursor string) (p regionPage, err error) {
+	endpoint := f.url.JoinPath("regions")
+	query := url.Values{"limit": {strconv.Itoa(regionsPerPage)}}
 	if cursor != "" {
 		query.Set("cursor", cursor)
 	}
-	where.RawQuery = query.Encode()
-	err = f.call(ctx, http.MethodGet, where, nil, &p)
+	endpoint.RawQuery = query.Encode()
+	err = f.call(ctx, http.MethodGet, endpoint, nil, &p)
 	return p, err
 }
 
-// merge returns geo's regions with what was known of them. Of one that is new all weights are the number of its people.
-func merge(before []shard.Region, items []item) []shard.Region {
+// mergeRegions returns geo's regions with what was known of them. Of one that is new all weights are the number of its people.
+func mergeRegions(before []shard.Region, items []regionItem) []shard.Region {
 	known := make(map[string]shard.Region, len(before))
 	for _, r := range before {
 		known[r.ID] = r
 	}
 	regions := make([]shard.Region, len(items))
-	for i, one := range items {
-		r, ok := known[one.ID]
+	for i, item := range items {
+		r, ok := known[item.ID]
 		if !ok {
-			r.Documents, r.Queries, r.Users = one.Weight, one.Weight, one.Weight
+			r.Documents, r.Queries, r.Users = item.Weight, item.Weight, item.Weight
 		}
-		r.ID, r.Name, r.Lon, r.Lat, r.Parent, r.Neighbors = one.ID, one.Name, one.Lon, one.Lat, one.Parent.name(), nil
-		if len(one.Neighbors) > 0 { // nil, as it is when the engine has read it again
-			r.Neighbors = one.Neighbors
+		r.ID, r.Name, r.Lon, r.Lat, r.Parent, r.Neighbors = item.ID, item.Name, item.Lon, item.Lat, item.Parent.fullName(), nil
+		if len(item.Neighbors) > 0 { // nil, as it is when the engine has read it again
+			r.Neighbors = item.Neighbors
 		}
 		regions[i] = r
 	}

@@ -19,20 +19,20 @@ import (
 	"dongne/search/shard"
 )
 
-// service is a geo that answers what its fields say.
-type service struct {
+// fakeGeo is a geo that answers what its fields say.
+type fakeGeo struct {
 	sync.Mutex
-	version string
-	pages   map[string]string // cursor → items and the next cursor
-	status  int
-	asked   int
+	version  string
+	pages    map[string]string // cursor → items and the next cursor
+	status   int
+	requests int
 }
 
 // RoundTrip implements http.RoundTripper.
-func (s *service) RoundTrip(r *http.Request) (*http.Response, error) {
+func (s *fakeGeo) RoundTrip(r *http.Request) (*http.Response, error) {
 	s.Lock()
 	defer s.Unlock()
-	s.asked++
+	s.requests++
 	if r.URL.Path != "/geo/regions" || r.URL.Query().Get("limit") != "1000" {
 		return nil, errors.New("asked for " + r.URL.String())
 	}
@@ -40,28 +40,28 @@ func (s *service) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: s.status, Status: http.StatusText(s.status), Body: io.NopCloser(strings.NewReader(body))}, nil
 }
 
-type engine struct {
-	*service // whose lock guards this, too
+type fakeEngine struct {
+	*fakeGeo // whose lock guards this, too
 	regions  []shard.Region
 	sets     int
 	passes   string // over the documents: "first " or "all "
 	err      error
 }
 
-func (e *engine) Relocate(_ context.Context, _ node.Places, all bool) (int, error) {
+func (e *fakeEngine) Relocate(_ context.Context, _ node.Places, all bool) (int, error) {
 	e.Lock()
 	defer e.Unlock()
 	e.passes += map[bool]string{false: "first ", true: "all "}[all]
 	return 0, nil
 }
 
-func (e *engine) Regions() []shard.Region {
+func (e *fakeEngine) Regions() []shard.Region {
 	e.Lock()
 	defer e.Unlock()
 	return e.regions
 }
 
-func (e *engine) SetRegions(_ context.Context, regions []shard.Region) error {
+func (e *fakeEngine) SetRegions(_ context.Context, regions []shard.Region) error {
 	e.Lock()
 	defer e.Unlock()
 	if e.err == nil {
@@ -72,33 +72,33 @@ func (e *engine) SetRegions(_ context.Context, regions []shard.Region) error {
 
 func TestFollow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		geo := &service{status: http.StatusNotFound}
-		search := &engine{service: geo, regions: []shard.Region{{ID: "a", Name: "old", Parent: "p", Documents: 1, Queries: 2, Users: 3}, {ID: "gone"}}}
+		geo := &fakeGeo{status: http.StatusNotFound}
+		search := &fakeEngine{fakeGeo: geo, regions: []shard.Region{{ID: "a", Name: "old", Parent: "p", Documents: 1, Queries: 2, Users: 3}, {ID: "gone"}}}
 		geo.Lock() // but while time passes
 		ctx, stop := context.WithCancel(t.Context())
-		ended := make(chan bool)
+		done := make(chan bool)
 		go func() {
 			New(&url.URL{Scheme: "http", Host: "h", Path: "/geo"}, &http.Client{Transport: geo}).Follow(ctx, search, slog.New(slog.DiscardHandler))
-			close(ended)
+			close(done)
 		}()
-		after := func(pause time.Duration, what string, asked, sets int) {
+		wantAfter := func(pause time.Duration, step string, requests, sets int) {
 			t.Helper()
 			geo.Unlock()
 			time.Sleep(pause)
 			synctest.Wait()
 			geo.Lock()
-			if geo.asked != asked || search.sets != sets {
-				t.Errorf("%s: asked %d times, set %d times; want %d, %d", what, geo.asked, search.sets, asked, sets)
+			if geo.requests != requests || search.sets != sets {
+				t.Errorf("%s: asked %d times, set %d times; want %d, %d", step, geo.requests, search.sets, requests, sets)
 			}
 		}
-		after(0, "without a data set", 1, 0)
+		wantAfter(0, "without a data set", 1, 0)
 		geo.status, geo.version, geo.pages = http.StatusOK, "v1", map[string]string{
 			"": `"items":[{"layer":"neighbourhood","id":"a","name":"새빛동","parent":{"id":"d","name":"큰솔구","parent":{"id":"p","name":"한빛시","parent":null}},` +
 				`"lon":127,"lat":37,"neighbors":["b"],"weight":9}],"next":"2"`,
 			"2": `"items":[{"id":"b","name":"한솔동","parent":null,"lon":127.1,"lat":37,"neighbors":["a"],"weight":7},` +
 				`{"id":"c","name":"섬","lon":0,"lat":0,"neighbors":[]}]`,
 		}
-		after(againFirst, "with one", 3, 1)
+		wantAfter(firstRetryDelay, "with one", 3, 1)
 		want := []shard.Region{
 			{ID: "a", Name: "새빛동", Parent: "한빛시 큰솔구", Lon: 127, Lat: 37, Neighbors: []string{"b"}, Documents: 1, Queries: 2, Users: 3},
 			{ID: "b", Name: "한솔동", Lon: 127.1, Lat: 37, Neighbors: []string{"a"}, Documents: 7, Queries: 7, Users: 7},
@@ -107,18 +107,18 @@ func TestFollow(t *testing.T) {
 		if diff := cmp.Diff(want, search.regions); diff != "" {
 			t.Errorf("regions mismatch (-want +got):\n%s", diff)
 		}
-		after(every, "the same version", 4, 1)
+		wantAfter(pollEvery, "the same version", 4, 1)
 		geo.version = "v2"
-		after(every, "another version with the same regions", 6, 1)
+		wantAfter(pollEvery, "another version with the same regions", 6, 1)
 		geo.version, search.regions, search.err = "v3", nil, errors.New("full")
-		after(every, "refused", 8, 1)
+		wantAfter(pollEvery, "refused", 8, 1)
 		search.err = nil
-		after(againFirst, "taken at last", 10, 2)
+		wantAfter(firstRetryDelay, "taken at last", 10, 2)
 		if want := "first all first first "; search.passes != want {
 			t.Errorf("passes over the documents: %s, want %s", search.passes, want)
 		}
 		geo.Unlock()
 		stop()
-		<-ended
+		<-done
 	})
 }

@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	lookupMax    = 5 * time.Second // for an answer
-	nearMetres   = 500             // to the next region, for places just off the coast
-	usualLayer   = "neighbourhood" // whose regions are taken; without one of that name, those of the finest: as geo's own list does it
-	lookupPoints = 10_000          // that geo answers at once
+	lookupTimeout   = 5 * time.Second // for an answer
+	nearMeters      = 500             // to the next region, for places just off the coast
+	defaultLayer    = "neighbourhood" // whose regions are taken; without one of that name, those of the finest: as geo's own list does it
+	maxLookupPoints = 10_000          // that geo answers at once
 )
 
 // Service is a geo that somebody runs.
@@ -27,12 +27,12 @@ type Service struct {
 }
 
 // New returns the geo at a URL.
-func New(where *url.URL, client *http.Client) *Service { return &Service{where, client} }
+func New(endpoint *url.URL, client *http.Client) *Service { return &Service{endpoint, client} }
 
 // Regions is a node.Places: it returns the regions in which places lie, each as longitude and latitude; "" where there is none.
-func (s *Service) Regions(ctx context.Context, places [][2]float64) (regions []string, err error) {
-	for some := range slices.Chunk(places, lookupPoints) {
-		more, err := s.lookup(ctx, some)
+func (s *Service) Regions(ctx context.Context, points [][2]float64) (regions []string, err error) {
+	for batch := range slices.Chunk(points, maxLookupPoints) {
+		more, err := s.lookup(ctx, batch)
 		if err != nil {
 			return nil, fmt.Errorf("geo: %w", err)
 		}
@@ -41,10 +41,10 @@ func (s *Service) Regions(ctx context.Context, places [][2]float64) (regions []s
 	return regions, nil
 }
 
-func (s *Service) lookup(ctx context.Context, places [][2]float64) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookupMax)
+func (s *Service) lookup(ctx context.Context, points [][2]float64) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	body, err := json.Marshal(map[string]any{"points": places, "near_m": nearMetres})
+	body, err := json.Marshal(map[string]any{"points": points, "near_m": nearMeters})
 	if err != nil {
 		return nil, err
 	}
@@ -55,10 +55,10 @@ func (s *Service) lookup(ctx context.Context, places [][2]float64) ([]string, er
 	if err := s.call(ctx, http.MethodPost, s.url.JoinPath("lookup:batch"), body, &found); err != nil {
 		return nil, err
 	}
-	if len(found.Items) != len(places) {
-		return nil, fmt.Errorf("geo returned %d results for %d locations", len(found.Items), len(places))
+	if len(found.Items) != len(points) {
+		return nil, fmt.Errorf("geo returned %d results for %d locations", len(found.Items), len(points))
 	}
-	layer, regions := max(0, slices.Index(found.Layers, usualLayer)), make([]string, len(places))
+	layer, regions := max(0, slices.Index(found.Layers, defaultLayer)), make([]string, len(points))
 	for i, item := range found.Items {
 		if layer < len(item.IDs) && item.IDs[layer] != nil {
 			regions[i] = *item.IDs[layer]
@@ -68,9 +68,9 @@ func (s *Service) lookup(ctx context.Context, places [][2]float64) ([]string, er
 }
 
 // call sends a request with an optional JSON body, and decodes the response into result. It returns
-// errNone if geo has no data set.
-func (s *Service) call(ctx context.Context, method string, where *url.URL, body []byte, result any) error {
-	r, err := http.NewRequestWithContext(ctx, method, where.String(), bytes.NewReader(body))
+// errNoDataset if geo has no data set.
+func (s *Service) call(ctx context.Context, method string, endpoint *url.URL, body []byte, result any) error {
+	r, err := http.NewRequestWithContext(ctx, method, endpoint.String(), bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
@@ -84,9 +84,9 @@ func (s *Service) call(ctx context.Context, method string, where *url.URL, body 
 	defer response.Body.Close()
 	switch response.StatusCode {
 	case http.StatusOK:
-		return json.NewDecoder(io.LimitReader(response.Body, pageBytesMax)).Decode(result)
+		return json.NewDecoder(io.LimitReader(response.Body, maxResponseBytes)).Decode(result)
 	case http.StatusNotFound:
-		return errNone
+		return errNoDataset
 	}
 	return errors.New(response.Status)
 }

@@ -88,7 +88,7 @@ func (p Places) candidates(typed Query) []Query {
 		return nil
 	}
 	var words []string
-	for _, kid := range typed.Parsed.Root.Kids {
+	for _, kid := range typed.Parsed.Root.Children {
 		words = append(words, kid.String())
 	}
 	combinations := [][]string{nil}

@@ -189,7 +189,7 @@ func countWords(n *query.Node) int {
 	case query.Match:
 		return len(n.Leaf.Patterns)
 	case query.And:
-		return len(n.Kids)
+		return len(n.Children)
 	}
 	return 1
 }

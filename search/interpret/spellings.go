@@ -38,7 +38,7 @@ func (r *rewriter) respellJoined(n *query.Node) {
 	if n == nil {
 		return
 	}
-	for _, kid := range n.Kids {
+	for _, kid := range n.Children {
 		r.respellJoined(kid)
 	}
 	if n.Op != query.Match || n.Leaf.Joined == "" || adjacentNumbers.MatchString(n.Leaf.Joined) {

@@ -218,7 +218,7 @@ func (r *rewriter) allowMissing(found bool) bool {
 // operands returns the words of a plain query. If splitJoined is set, it returns the pieces of a
 // joined word instead of the word. It never splits an indivisible word.
 func (r *rewriter) operands(splitJoined bool) []Operand {
-	words := r.typed.Parsed.Root.Kids
+	words := r.typed.Parsed.Root.Children
 	if r.typed.Parsed.Root.Op == query.Match {
 		words = []*query.Node{r.typed.Parsed.Root}
 	}

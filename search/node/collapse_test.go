@@ -140,8 +140,8 @@ func TestAgeAndPriceAdjustRanking(t *testing.T) {
 		got, sum := "", 0.0
 		for _, p := range f.Items[i].Explanation {
 			sum += p.Score
-			if p.Besides != "" {
-				got += map[bool]string{true: "+", false: "-"}[p.Score > 0] + p.Besides
+			if p.Adjustment != "" {
+				got += map[bool]string{true: "+", false: "-"}[p.Score > 0] + p.Adjustment
 			}
 		}
 		if item := f.Items[i]; got != want || sum < item.Score-1e-6 || sum > item.Score+1e-6 {

@@ -45,7 +45,7 @@ func (n *Node) Search(ctx context.Context, s Search) (Found, error) {
 	if err != nil {
 		return Found{}, err
 	}
-	if filter.AsksTime() {
+	if filter.HasTimeCondition() {
 		q.Filter = filter.String()
 	}
 	q.filter, err = query.ParseFilter(q.Filter, time.UTC)

@@ -11,9 +11,9 @@ import (
 
 // What a filter may have at most.
 const (
-	FilterBytesMax = 64 << 10
-	ConditionsMax  = 32
-	ValuesMax      = 100 // of a condition
+	MaxFilterBytes = 64 << 10
+	MaxConditions  = 32
+	MaxValues      = 100 // of a condition
 )
 
 // Filter is conditions that must all hold. The zero value lets everything through.
@@ -35,21 +35,21 @@ type Condition struct {
 //	price:10000..200000               both included; also 10000.. and ..50000, and 10000 for just that. price:.. has a price at all
 //	created_at:2026-01-01..2026-02-01 days in a time zone, all of the last one included, or times as in RFC 3339, to the millisecond
 func ParseFilter(filter string, zone *time.Location) (Filter, error) {
-	if err := checkText(filter, FilterBytesMax, "filter"); err != nil {
+	if err := checkText(filter, MaxFilterBytes, "filter"); err != nil {
 		return nil, err
 	}
 	r := filterReader{text: filter, zone: zone}
 	var f Filter
-	for r.space(); r.at < len(filter); {
-		if len(f) == ConditionsMax {
-			return nil, r.fail(r.at, "the filter exceeds the limit of %d conditions", ConditionsMax)
+	for r.skipSpace(); r.pos < len(filter); {
+		if len(f) == MaxConditions {
+			return nil, r.fail(r.pos, "the filter exceeds the limit of %d conditions", MaxConditions)
 		}
-		c, err := r.condition()
+		c, err := r.readCondition()
 		if err != nil {
 			return nil, err
 		}
 		f = append(f, c)
-		if end := r.at; end < len(filter) && !r.space() {
+		if end := r.pos; end < len(filter) && !r.skipSpace() {
 			return nil, r.fail(end, "expected a space before the next condition, or quotes around the entire value")
 		}
 	}
@@ -58,71 +58,71 @@ func ParseFilter(filter string, zone *time.Location) (Filter, error) {
 
 type filterReader struct {
 	text string
-	at   int
+	pos  int
 	zone *time.Location
 }
 
-func (r *filterReader) fail(at int, format string, args ...any) error {
-	return errorAt(r.text, at, format, args...)
+func (r *filterReader) fail(pos int, format string, args ...any) error {
+	return errorAt(r.text, pos, format, args...)
 }
 
-// space goes past white space, and says whether there was some.
-func (r *filterReader) space() bool {
-	start := r.at
-	r.at = len(r.text) - len(strings.TrimLeftFunc(r.text[start:], unicode.IsSpace))
-	return r.at > start
+// skipSpace goes past white space, and says whether there was some.
+func (r *filterReader) skipSpace() bool {
+	start := r.pos
+	r.pos = len(r.text) - len(strings.TrimLeftFunc(r.text[start:], unicode.IsSpace))
+	return r.pos > start
 }
 
-// takes goes past a text if it comes next.
-func (r *filterReader) takes(s string) bool {
-	ok := strings.HasPrefix(r.text[r.at:], s)
+// consume goes past a text if it comes next.
+func (r *filterReader) consume(s string) bool {
+	ok := strings.HasPrefix(r.text[r.pos:], s)
 	if ok {
-		r.at += len(s)
+		r.pos += len(s)
 	}
 	return ok
 }
 
-func (r *filterReader) condition() (c Condition, err error) {
-	c.Not = r.takes("-")
-	start := r.at
-	if r.takes("fields.") {
-		name, err := r.value(":")
+func (r *filterReader) readCondition() (c Condition, err error) {
+	c.Not = r.consume("-")
+	start := r.pos
+	if r.consume("fields.") {
+		name, err := r.readValue(":")
 		if err != nil {
 			return c, err
 		}
 		c.Field = "fields." + name
-	} else if c.Field, err = r.value(":"); err != nil {
+	} else if c.Field, err = r.readValue(":"); err != nil {
 		return c, err
 	}
 	if !slices.Contains([]string{"category", "region", "price", "created_at"}, c.Field) && !strings.HasPrefix(c.Field, "fields.") {
 		return c, r.fail(start,
 			"unknown attribute %.100q; use category, region, price, created_at or fields.<name>", c.Field)
 	}
-	if !r.takes(":") {
-		return c, r.fail(r.at, "expected a colon and a value after %s", c.Field)
+	if !r.consume(":") {
+		return c, r.fail(r.pos, "expected a colon and a value after %s", c.Field)
 	}
 	if c.Field == "price" || c.Field == "created_at" {
-		return c, r.bounds(&c)
+		return c, r.readRange(&c)
 	}
 	for {
-		if len(c.Values) == ValuesMax {
-			return c, r.fail(r.at, "the condition exceeds the limit of %d values", ValuesMax)
+		if len(c.Values) == MaxValues {
+			return c, r.fail(r.pos, "the condition exceeds the limit of %d values", MaxValues)
 		}
-		value, err := r.value(",")
+		value, err := r.readValue(",")
 		if err != nil {
 			return c, err
 		}
 		c.Values = append(c.Values, value)
-		if !r.takes(",") {
+		if !r.consume(",") {
 			return c, nil
 		}
 	}
 }
 
-// value reads a text in quotes, or one up to white space or a stop.
-func (r *filterReader) value(stop string) (string, error) {
-	start, rest := r.at, r.text[r.at:]
-	if !r.takes(`"`) {
+// readValue reads a text in quotes, or one up to white space or a stop.
+func (r *filterReader) readValue(stop string) (string, error) {
+	start, rest := r.pos, r.text[r.pos:]
+	if !r.consume(`"`) {
 		end := strings.IndexFunc(rest, func(c rune) bool { return unicode.IsSpace(c) || strings.ContainsRune(stop+`"`, c) })
 		if end < 0 {
 			end = len(rest)
@@ -130,7 +130,7 @@ func (r *filterReader) value(stop string) (string, error) {
 		if end == 0 {
 			return "", r.fail(start, `expected a name or value; write "" for an empty value`)
 		}
-		r.at += end
+		r.pos += end
 		return rest[:end], nil
 	}
 	var b strings.Builder
@@ -140,7 +140,7 @@ func (r *filterReader) value(stop string) (string, error) {
 		case !escaped && c == '\\':
 			escaped = true
 		case !escaped && c == '"':
-			r.at += i + 1
+			r.pos += i + 1
 			return b.String(), nil
 		default:
 			b.WriteRune(c)
@@ -150,10 +150,10 @@ func (r *filterReader) value(stop string) (string, error) {
 	return "", r.fail(start, `unclosed quote; add a closing ", or write \" for a literal quote`)
 }
 
-// bounds reads a value or a range of price or created_at.
-func (r *filterReader) bounds(c *Condition) error {
-	start := r.at
-	typed, err := r.value("")
+// readRange reads a value or a range of price or created_at.
+func (r *filterReader) readRange(c *Condition) error {
+	start := r.pos
+	typed, err := r.readValue("")
 	if err != nil {
 		return err
 	}
@@ -161,13 +161,13 @@ func (r *filterReader) bounds(c *Condition) error {
 	if !isRange {
 		high = low
 	}
-	read := priceBounds
+	parseBound := priceBounds
 	if c.Field == "created_at" {
-		read = func(s string) (first, last int64, ok bool) { return timeBounds(s, r.zone) }
+		parseBound = func(s string) (first, last int64, ok bool) { return timeBounds(s, r.zone) }
 	}
 	var lowOK, highOK bool
-	c.Min, _, lowOK = read(low)
-	_, c.Max, highOK = read(high)
+	c.Min, _, lowOK = parseBound(low)
+	_, c.Max, highOK = parseBound(high)
 	switch {
 	case !lowOK || !highOK || typed == "":
 		return r.fail(start, "%.100q is not a valid %s value or range, such as %s", typed, c.Field,
@@ -200,12 +200,12 @@ func timeBounds(s string, zone *time.Location) (first, last int64, ok bool) {
 	return t.UnixMilli(), t.UnixMilli(), err == nil && year >= 0 && year <= 9999
 }
 
-// AsksTime says whether the filter has a condition on when documents were created.
-func (f Filter) AsksTime() bool {
+// HasTimeCondition says whether the filter has a condition on when documents were created.
+func (f Filter) HasTimeCondition() bool {
 	return slices.ContainsFunc(f, func(c Condition) bool { return c.Field == "created_at" })
 }
 
-// String returns the filter in one way of writing it, which ParseFilter reads as the same filter if it is not longer than FilterBytesMax.
+// String returns the filter in one way of writing it, which ParseFilter reads as the same filter if it is not longer than MaxFilterBytes.
 func (f Filter) String() string {
 	var conditions []string
 	for _, c := range f {
@@ -227,9 +227,9 @@ func (c Condition) String() string {
 	}
 	switch c.Field {
 	case "price":
-		b.WriteString(writeRange(c.Min, c.Max, 0, func(n int64) string { return strconv.FormatInt(n, 10) }))
+		b.WriteString(formatRange(c.Min, c.Max, 0, func(n int64) string { return strconv.FormatInt(n, 10) }))
 	case "created_at":
-		b.WriteString(writeRange(c.Min, c.Max, math.MinInt64, func(n int64) string { return time.UnixMilli(n).UTC().Format(time.RFC3339Nano) }))
+		b.WriteString(formatRange(c.Min, c.Max, math.MinInt64, func(n int64) string { return time.UnixMilli(n).UTC().Format(time.RFC3339Nano) }))
 	default:
 		for i, value := range c.Values {
 			if i > 0 {
@@ -241,17 +241,17 @@ func (c Condition) String() string {
 	return b.String()
 }
 
-// writeRange leaves out what is no bound.
-func writeRange(low, high, lowest int64, write func(int64) string) string {
+// formatRange leaves out what is no bound.
+func formatRange(low, high, lowest int64, format func(int64) string) string {
 	if low == high {
-		return write(low)
+		return format(low)
 	}
 	s := ".."
 	if low != lowest {
-		s = write(low) + s
+		s = format(low) + s
 	}
 	if high != math.MaxInt64 {
-		s += write(high)
+		s += format(high)
 	}
 	return s
 }

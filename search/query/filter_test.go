@@ -15,18 +15,18 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-func day(t *testing.T, date string) int64 {
+func dayStartMillis(t *testing.T, date string) int64 {
 	t.Helper()
 	d, err := time.Parse(time.DateOnly, date)
 	testcheck.NoError(t, err)
 	return d.UnixMilli()
 }
 
-func TestFilter(t *testing.T) {
+func TestParseFilter(t *testing.T) {
 	const dayMs = 24 * 60 * 60 * 1000
 	for _, c := range []struct {
-		filter, written string
-		want            Filter
+		filter, formatted string
+		want              Filter
 	}{
 		{"", "", nil},
 		{" \n", "", nil},
@@ -40,24 +40,24 @@ func TestFilter(t *testing.T) {
 		{"-price:..", "-price:..", Filter{{Field: "price", Not: true, Max: math.MaxInt64}}},
 		{"price:0", "price:0", Filter{{Field: "price"}}},
 		{"created_at:2026-01-01..2026-02-01", "created_at:2026-01-01T00:00:00Z..2026-02-01T23:59:59.999Z",
-			Filter{{Field: "created_at", Min: day(t, "2026-01-01"), Max: day(t, "2026-02-02") - 1}}},
+			Filter{{Field: "created_at", Min: dayStartMillis(t, "2026-01-01"), Max: dayStartMillis(t, "2026-02-02") - 1}}},
 		{"created_at:2026-01-01", "created_at:2026-01-01T00:00:00Z..2026-01-01T23:59:59.999Z",
-			Filter{{Field: "created_at", Min: day(t, "2026-01-01"), Max: day(t, "2026-01-02") - 1}}},
+			Filter{{Field: "created_at", Min: dayStartMillis(t, "2026-01-01"), Max: dayStartMillis(t, "2026-01-02") - 1}}},
 		{"created_at:2026-01-01T09:00:00+09:00..", "created_at:2026-01-01T00:00:00Z..",
-			Filter{{Field: "created_at", Min: day(t, "2026-01-01"), Max: math.MaxInt64}}},
+			Filter{{Field: "created_at", Min: dayStartMillis(t, "2026-01-01"), Max: math.MaxInt64}}},
 		{"created_at:..1969-12-30", "created_at:..1969-12-30T23:59:59.999Z", Filter{{Field: "created_at", Min: math.MinInt64, Max: -dayMs - 1}}},
 	} {
 		got, err := ParseFilter(c.filter, time.UTC)
 		if diff := cmp.Diff(c.want, got); err != nil || diff != "" {
 			t.Errorf("ParseFilter(%q, time.UTC): %v (-want +got):\n%s", c.filter, err, diff)
 		}
-		if written := got.String(); written != c.written {
-			t.Errorf("ParseFilter(%q, time.UTC) is written %q, want %q", c.filter, written, c.written)
+		if formatted := got.String(); formatted != c.formatted {
+			t.Errorf("ParseFilter(%q, time.UTC) is written %q, want %q", c.filter, formatted, c.formatted)
 		}
 	}
 }
 
-func TestFilterErrors(t *testing.T) {
+func TestParseFilterErrors(t *testing.T) {
 	for _, c := range []struct {
 		filter string
 		want   Error
@@ -82,8 +82,8 @@ func TestFilterErrors(t *testing.T) {
 			Error{12, `"2026-13-01" is not a valid created_at value or range, such as 2026-01-01..2026-02-01 or 2026-01-01T09:00:00Z`}},
 		{"created_at:0000-01-01T00:00:00+01:00..", Error{12,
 			`"0000-01-01T00:00:00+01:00.." is not a valid created_at value or range, such as 2026-01-01..2026-02-01 or 2026-01-01T09:00:00Z`}},
-		{strings.Repeat("price:1 ", ConditionsMax+1), Error{257, "the filter exceeds the limit of 32 conditions"}},
-		{"region:a" + strings.Repeat(",a", ValuesMax), Error{208, "the condition exceeds the limit of 100 values"}},
+		{strings.Repeat("price:1 ", MaxConditions+1), Error{257, "the filter exceeds the limit of 32 conditions"}},
+		{"region:a" + strings.Repeat(",a", MaxValues), Error{208, "the condition exceeds the limit of 100 values"}},
 		{strings.Repeat("a", 1<<20), Error{1, "the filter is 1048576 bytes long, which exceeds the limit of 65536"}},
 		{"region:\xff", Error{8, "the byte 0xff is not valid UTF-8"}},
 	} {
@@ -100,19 +100,19 @@ func checkFilter(t rapid.TB, filter string) {
 	t.Helper()
 	f, err := ParseFilter(filter, time.UTC)
 	if err != nil {
-		if at := (*Error)(nil); !errors.As(err, &at) || at.Column < 1 || at.Column > utf8.RuneCountInString(filter)+1 {
+		if syntaxErr := (*Error)(nil); !errors.As(err, &syntaxErr) || syntaxErr.Column < 1 || syntaxErr.Column > utf8.RuneCountInString(filter)+1 {
 			t.Fatalf("ParseFilter(%q, time.UTC): %v", filter, err)
 		}
 		return
 	}
-	written := f.String()
-	if again, err := ParseFilter(written, time.UTC); len(written) <= FilterBytesMax && (err != nil || !cmp.Equal(f, again)) {
-		t.Fatalf("%q, written as %q, reads as %v, %v", filter, written, again, err)
+	formatted := f.String()
+	if again, err := ParseFilter(formatted, time.UTC); len(formatted) <= MaxFilterBytes && (err != nil || !cmp.Equal(f, again)) {
+		t.Fatalf("%q, written as %q, reads as %v, %v", filter, formatted, again, err)
 	}
 }
 
-// TestWrittenFilter draws conditions instead of texts: any of them can be written.
-func TestWrittenFilter(t *testing.T) {
+// TestFilterStringRoundTrips draws conditions instead of texts: any of them can be written.
+func TestFilterStringRoundTrips(t *testing.T) {
 	value := rapid.StringOfN(rapid.SampledFrom([]rune(`a가 ",:\-.`)), 0, 5, -1)
 	rapid.Check(t, func(t *rapid.T) {
 		var f Filter

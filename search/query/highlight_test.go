@@ -19,7 +19,7 @@ func marked(s string, spans []Span) string {
 }
 
 func TestHighlight(t *testing.T) {
-	for _, c := range []struct{ question, want string }{
+	for _, c := range []struct{ input, want string }{
 		{"자전거", "[자전거] 팝니다, 새 [자전거]."},
 		{"자전거", "삼천리[자전거]보관대"},
 		{"천리 자전거", "삼[천리자전거]"}, // two parts that touch
@@ -37,8 +37,8 @@ func TestHighlight(t *testing.T) {
 		{"자전거", ""},
 	} {
 		s := strings.NewReplacer("[", "", "]", "").Replace(c.want)
-		if got := marked(s, mustParse(t, c.question, text.Parts).Highlight(s)); got != c.want {
-			t.Errorf("Highlight of %q: %s, want %s", c.question, got, c.want)
+		if got := marked(s, mustParse(t, c.input, text.Parts).Highlight(s)); got != c.want {
+			t.Errorf("Highlight of %q: %s, want %s", c.input, got, c.want)
 		}
 	}
 }

@@ -12,43 +12,43 @@ import (
 
 // What a question may have at most.
 const (
-	QuestionBytesMax = 2000
-	PatternsMax      = 32 // words, those of phrases too
-	DepthMax         = 20 // parentheses within each other
+	MaxQueryBytes = 2000
+	MaxPatterns   = 32 // words, those of phrases too
+	MaxDepth      = 20 // parentheses within each other
 )
 
 // What a question may have that Reworded wrote.
 const (
-	rewordedBytesMax    = 16 << 10
-	rewordedPatternsMax = 256
+	maxRewordedBytes    = 16 << 10
+	maxRewordedPatterns = 256
 )
 
 // SimilarSign behind a word has similar words answer, too. Nobody types it: it is of Unicode's private use.
 const SimilarSign = "\ue000"
 
-const listSigns = ",;/·、" // between things of a list, unless digits stand on both sides
+const listSeparators = ",;/·、" // between things of a list, unless digits stand on both sides
 
 // Parse reads a question. Its words are taken in the given mode, those of phrases whole. The error is an *Error.
-func Parse(question string, mode text.Mode) (*Query, error) {
-	return parse(question, mode, QuestionBytesMax, PatternsMax)
+func Parse(input string, mode text.Mode) (*Query, error) {
+	return parse(input, mode, MaxQueryBytes, MaxPatterns)
 }
 
 // ParseReworded reads a question that Reworded wrote, which may be longer than one that somebody types.
-func ParseReworded(question string, mode text.Mode) (*Query, error) {
-	return parse(question, mode, rewordedBytesMax, rewordedPatternsMax)
+func ParseReworded(input string, mode text.Mode) (*Query, error) {
+	return parse(input, mode, maxRewordedBytes, maxRewordedPatterns)
 }
 
-func parse(question string, mode text.Mode, bytesMax, patternsMax int) (*Query, error) {
-	if err := checkText(question, bytesMax, "query"); err != nil {
+func parse(input string, mode text.Mode, maxBytes, maxPatterns int) (*Query, error) {
+	if err := checkText(input, maxBytes, "query"); err != nil {
 		return nil, err
 	}
-	p := parser{text: strings.Map(plain, question), mode: mode, keywords: true, patternsMax: patternsMax}
-	root, err := p.group()
+	p := parser{text: strings.Map(toASCIIPunctuation, input), mode: mode, keywords: true, maxPatterns: maxPatterns}
+	root, err := p.parseGroup()
 	if err == nil && root == nil { // perhaps nothing but keywords
-		p.at, p.keywords = 0, false
-		root, err = p.group()
+		p.pos, p.keywords = 0, false
+		root, err = p.parseGroup()
 	}
-	if err == nil && root == nil && strings.TrimSpace(question) != "" {
+	if err == nil && root == nil && strings.TrimSpace(input) != "" {
 		err = &Error{1, "the query has no words, only punctuation or symbols"}
 	}
 	if err != nil {
@@ -58,9 +58,9 @@ func parse(question string, mode text.Mode, bytesMax, patternsMax int) (*Query, 
 }
 
 // checkText refuses what is too long or no text.
-func checkText(s string, bytesMax int, what string) error {
-	if len(s) > bytesMax {
-		return &Error{1, fmt.Sprintf("the %s is %d bytes long, which exceeds the limit of %d", what, len(s), bytesMax)}
+func checkText(s string, maxBytes int, what string) error {
+	if len(s) > maxBytes {
+		return &Error{1, fmt.Sprintf("the %s is %d bytes long, which exceeds the limit of %d", what, len(s), maxBytes)}
 	}
 	for i, r := range s {
 		if _, n := utf8.DecodeRuneInString(s[i:]); r == utf8.RuneError && n == 1 {
@@ -70,8 +70,8 @@ func checkText(s string, bytesMax int, what string) error {
 	return nil
 }
 
-// plain returns the ASCII character that one of double width, or a curved quote, stands for.
-func plain(r rune) rune {
+// toASCIIPunctuation returns the ASCII character that one of double width, or a curved quote, stands for.
+func toASCIIPunctuation(r rune) rune {
 	switch {
 	case r >= '！' && r <= '～':
 		return r - '！' + '!'
@@ -86,69 +86,69 @@ type parser struct {
 	text     string
 	mode     text.Mode
 	keywords bool // OR, AND and NOT are operators
-	at       int
+	pos      int
 	depth    int
 	patterns []*text.Pattern
 
-	patternsMax int
+	maxPatterns int
 }
 
-func (p *parser) fail(at int, format string, args ...any) error {
-	return errorAt(p.text, at, format, args...)
+func (p *parser) fail(pos int, format string, args ...any) error {
+	return errorAt(p.text, pos, format, args...)
 }
 
 // errorAt returns an *Error for the character at a byte offset of s.
-func errorAt(s string, at int, format string, args ...any) error {
-	return &Error{utf8.RuneCountInString(s[:at]) + 1, fmt.Sprintf(format, args...)}
+func errorAt(s string, offset int, format string, args ...any) error {
+	return &Error{utf8.RuneCountInString(s[:offset]) + 1, fmt.Sprintf(format, args...)}
 }
 
-// group reads up to the parenthesis that closes it, or to the end. It is nil if there is no word in it.
-func (p *parser) group() (*Node, error) {
-	var either, all []*Node // what stands between ORs; what stands side by side since the last of them
+// parseGroup reads up to the parenthesis that closes it, or to the end. It is nil if there is no word in it.
+func (p *parser) parseGroup() (*Node, error) {
+	var alternatives, conjuncts []*Node // what stands between ORs; what stands side by side since the last of them
 	for negated := false; ; {
-		p.at = len(p.text) - len(strings.TrimLeftFunc(p.text[p.at:], separates))
-		if p.at == len(p.text) || p.text[p.at] == ')' && p.depth > 0 {
-			return join(Or, append(either, join(And, all))), nil
+		p.pos = len(p.text) - len(strings.TrimLeftFunc(p.text[p.pos:], isSeparator))
+		if p.pos == len(p.text) || p.text[p.pos] == ')' && p.depth > 0 {
+			return join(Or, append(alternatives, join(And, conjuncts))), nil
 		}
-		switch p.operator() {
+		switch p.parseOperator() {
 		case And:
 		case Or:
-			either = append(either, join(And, all))
-			all, negated = nil, false
+			alternatives = append(alternatives, join(And, conjuncts))
+			conjuncts, negated = nil, false
 		case Not:
 			negated = !negated
 		default:
-			kid, err := p.operand()
+			child, err := p.parseOperand()
 			if err != nil {
 				return nil, err
 			}
-			if kid != nil {
-				all = append(all, negate(kid, negated))
+			if child != nil {
+				conjuncts = append(conjuncts, negate(child, negated))
 				negated = false
 			}
 		}
 	}
 }
 
-func separates(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(listSigns, r) }
+func isSeparator(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(listSeparators, r) }
 
 // join makes one node of several, without nodes of the same kind in each other; nil if all are.
-func join(op Op, kids []*Node) *Node {
+func join(op Op, children []*Node) *Node {
 	n := &Node{Op: op}
-	for _, kid := range kids {
+	for _, child := range children {
 		switch {
-		case kid == nil:
-		case kid.Op == op:
-			n.Kids = append(n.Kids, kid.Kids...)
+		case child == nil:
+		case child.Op == op:
+			n.Children = append(n.Children, child.Children...)
 		default:
-			n.Kids = append(n.Kids, kid)
+			n.Children = append(n.Children, child)
 		}
 	}
-	switch len(n.Kids) {
+	switch len(n.Children) {
 	case 0:
 		return nil
 	case 1:
-		return n.Kids[0]
+		return n.Children[0]
 	}
 	return n
 }
@@ -158,30 +158,30 @@ func negate(n *Node, negated bool) *Node {
 	case !negated:
 		return n
 	case n.Op == Not:
-		return n.Kids[0]
+		return n.Children[0]
 	}
-	return &Node{Op: Not, Kids: []*Node{n}}
+	return &Node{Op: Not, Children: []*Node{n}}
 }
 
 var operators = map[string]Op{"AND": And, "OR": Or, "NOT": Not}
 
-// operator goes past an operator, if that is what comes next; 0 if not.
-func (p *parser) operator() Op {
-	rest := p.text[p.at:]
+// parseOperator goes past an operator, if that is what comes next; 0 if not.
+func (p *parser) parseOperator() Op {
+	rest := p.text[p.pos:]
 	switch {
 	case rest[0] == '|':
-		p.at++
+		p.pos++
 		return Or
 	case rest[0] == '-' && negatable(rest[1:]):
-		p.at++
+		p.pos++
 		return Not
 	case !p.keywords:
 		return 0
 	}
-	typed := chunk(rest)
+	typed := nextToken(rest)
 	op := operators[typed]
 	if op != 0 {
-		p.at += len(typed)
+		p.pos += len(typed)
 	}
 	return op
 }
@@ -189,35 +189,35 @@ func (p *parser) operator() Op {
 // negatable says whether a - before this text is about it.
 func negatable(s string) bool {
 	r, n := utf8.DecodeRuneInString(s)
-	word, _ := text.Next(s[:n], 0)
-	return r == '(' || r == '"' && strings.Contains(s[n:], `"`) || word < n
+	wordStart, _ := text.Next(s[:n], 0)
+	return r == '(' || r == '"' && strings.Contains(s[n:], `"`) || wordStart < n
 }
 
-// operand reads a word, a phrase or a question in parentheses; nil if there is no word in it.
-func (p *parser) operand() (*Node, error) {
-	start, rest := p.at, p.text[p.at:]
+// parseOperand reads a word, a phrase or a question in parentheses; nil if there is no word in it.
+func (p *parser) parseOperand() (*Node, error) {
+	start, rest := p.pos, p.text[p.pos:]
 	switch rest[0] {
 	case '(':
-		if p.depth++; p.depth > DepthMax {
-			return nil, p.fail(start, "parentheses are nested more than %d levels deep", DepthMax)
+		if p.depth++; p.depth > MaxDepth {
+			return nil, p.fail(start, "parentheses are nested more than %d levels deep", MaxDepth)
 		}
-		p.at++
-		n, err := p.group()
-		p.at = min(p.at+1, len(p.text))
+		p.pos++
+		n, err := p.parseGroup()
+		p.pos = min(p.pos+1, len(p.text))
 		p.depth--
 		return n, err
 	case '"':
 		if inside, _, closed := strings.Cut(rest[1:], `"`); closed {
-			p.at += len(inside) + len(`""`)
+			p.pos += len(inside) + len(`""`)
 			return p.leaf(start, inside, text.Whole)
 		}
 		fallthrough
 	case ')': // closes nothing
-		p.at++
+		p.pos++
 		return nil, nil
 	}
-	typed := chunk(rest)
-	p.at += len(typed)
+	typed := nextToken(rest)
+	p.pos += len(typed)
 	if strings.HasSuffix(typed, "*") && typed[0] != '*' {
 		return p.leaf(start, typed, text.Prefix)
 	}
@@ -227,14 +227,14 @@ func (p *parser) operand() (*Node, error) {
 	return p.leaf(start, typed, p.mode)
 }
 
-// chunk returns what stands at the front of s up to a sign that ends a word.
-func chunk(s string) string {
-	digit := func(at int) bool { return at >= 0 && at < len(s) && s[at] >= '0' && s[at] <= '9' }
+// nextToken returns what stands at the front of s up to a sign that ends a word.
+func nextToken(s string) string {
+	isDigitAt := func(at int) bool { return at >= 0 && at < len(s) && s[at] >= '0' && s[at] <= '9' }
 	for i, r := range s {
 		switch {
-		case r == '"' && digit(i-1): // inches
-		case strings.ContainsRune(listSigns, r) && digit(i-1) && digit(i+utf8.RuneLen(r)): // a number
-		case strings.ContainsRune(`()|"`, r), separates(r):
+		case r == '"' && isDigitAt(i-1): // inches
+		case strings.ContainsRune(listSeparators, r) && isDigitAt(i-1) && isDigitAt(i+utf8.RuneLen(r)): // a number
+		case strings.ContainsRune(`()|"`, r), isSeparator(r):
 			return s[:i]
 		}
 	}
@@ -257,8 +257,8 @@ func (p *parser) leaf(at int, typed string, mode text.Mode) (*Node, error) {
 	switch {
 	case len(words) == 0:
 		return nil, nil
-	case first+len(words) > p.patternsMax:
-		return nil, p.fail(at, "the query exceeds the limit of %d words", p.patternsMax)
+	case first+len(words) > p.maxPatterns:
+		return nil, p.fail(at, "the query exceeds the limit of %d words", p.maxPatterns)
 	case len(words) > 1:
 		if m := joinedWords.FindStringSubmatch(folded); m != nil && mode == text.Parts {
 			joined = m[1]

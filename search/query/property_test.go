@@ -15,23 +15,23 @@ import (
 )
 
 // drawText draws what people and their enemies type.
-func drawText(t *rapid.T, label string, most int) string {
+func drawText(t *rapid.T, label string, maxPieces int) string {
 	pieces := []string{" ", " ", "(", ")", `"`, `"`, "-", "*", "|", " OR ", " NOT ", " AND ", ",", "/", ".", "'", ":",
 		"자전거", "헬멧", "자", "ㅈㅈㄱ", "자전ㄱ", "iPhone", "14", "a", "İ", "ß", "ﬁ", "ｱ", "Ａ", "（", "”", "🚲", "👨‍👩‍👧", "🇰🇷", "é", "e\u0301", "한", "\u202e", "\u200d", "\u0301", "\ufffd", "\x00"}
-	return strings.Join(rapid.SliceOfN(rapid.SampledFrom(pieces), 0, most).Draw(t, label), "")
+	return strings.Join(rapid.SliceOfN(rapid.SampledFrom(pieces), 0, maxPieces).Draw(t, label), "")
 }
 
-// checkPlaces fails unless the leaves hold the patterns of the question, in order, and the nodes are simple.
-func checkPlaces(t rapid.TB, q *Query) {
+// checkTreeInvariants fails unless the leaves hold the patterns of the question, in order, and the nodes are simple.
+func checkTreeInvariants(t rapid.TB, q *Query) {
 	t.Helper()
 	next := 0
-	var walk func(n *Node, above Op)
-	walk = func(n *Node, above Op) {
-		if n.Op == above || (n.Op == And || n.Op == Or) && len(n.Kids) < 2 || n.Op == Not && len(n.Kids) != 1 || (n.Op == Match) != (n.Leaf != nil) {
+	var walk func(n *Node, parent Op)
+	walk = func(n *Node, parent Op) {
+		if n.Op == parent || (n.Op == And || n.Op == Or) && len(n.Children) < 2 || n.Op == Not && len(n.Children) != 1 || (n.Op == Match) != (n.Leaf != nil) {
 			t.Fatalf("%v has a node that is not simple", q)
 		}
-		for _, kid := range n.Kids {
-			walk(kid, n.Op)
+		for _, child := range n.Children {
+			walk(child, n.Op)
 		}
 		if n.Op == Match {
 			if n.Leaf.First != next || len(n.Leaf.Patterns) == 0 || !slices.Equal(n.Leaf.Patterns, q.Patterns[next:next+len(n.Leaf.Patterns)]) {
@@ -48,20 +48,20 @@ func checkPlaces(t rapid.TB, q *Query) {
 	}
 }
 
-// checkQuestion fails unless a question is refused with its place, or is simple and written so that it reads as the same.
-func checkQuestion(t rapid.TB, question string, mode text.Mode) *Query {
+// checkQuery fails unless a question is refused with its place, or is simple and written so that it reads as the same.
+func checkQuery(t rapid.TB, input string, mode text.Mode) *Query {
 	t.Helper()
-	q, err := Parse(question, mode)
+	q, err := Parse(input, mode)
 	if err != nil {
-		if at := (*Error)(nil); !errors.As(err, &at) || at.Column < 1 || at.Column > utf8.RuneCountInString(question)+1 {
-			t.Fatalf("Parse(%q): %v", question, err)
+		if syntaxErr := (*Error)(nil); !errors.As(err, &syntaxErr) || syntaxErr.Column < 1 || syntaxErr.Column > utf8.RuneCountInString(input)+1 {
+			t.Fatalf("Parse(%q): %v", input, err)
 		}
 		return nil
 	}
-	checkPlaces(t, q)
-	if written := q.String(); len(written) <= QuestionBytesMax {
-		if again, err := Parse(written, mode); err != nil || !reflect.DeepEqual(again, q) {
-			t.Fatalf("%q, written as %q, reads as %v, %v", question, written, again, err)
+	checkTreeInvariants(t, q)
+	if formatted := q.String(); len(formatted) <= MaxQueryBytes {
+		if again, err := Parse(formatted, mode); err != nil || !reflect.DeepEqual(again, q) {
+			t.Fatalf("%q, written as %q, reads as %v, %v", input, formatted, again, err)
 		}
 	}
 	return q
@@ -79,10 +79,10 @@ func checkSpans(t rapid.TB, q *Query, s string, spans []Span) {
 	}
 }
 
-func TestAnything(t *testing.T) {
+func TestRandomQueriesRoundTripAndHighlight(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		mode := rapid.SampledFrom([]text.Mode{text.Whole, text.Parts, text.Prefix, text.Similar}).Draw(t, "mode")
-		if q := checkQuestion(t, drawText(t, "question", 20), mode); q != nil {
+		if q := checkQuery(t, drawText(t, "question", 20), mode); q != nil {
 			body := drawText(t, "body", 100)
 			checkSpans(t, q, body, q.Highlight(body))
 		}
@@ -90,14 +90,14 @@ func TestAnything(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	for _, question := range []string{
+	for _, input := range []string{
 		`자전거 OR 킥보드|보드 -(아동용 NOT "접이식 자전거") 헬*`, `27" 모니터 "32`, `((((((`, `****`, `-"-"-"`,
 		"10,000원 a.b/c\u200d👨‍👩‍👧", "İ ß ﬁ ｱ （Ａ） e\u0301 \u1112\u1161\u11ab",
 	} {
-		f.Add(question, question)
+		f.Add(input, input)
 	}
-	f.Fuzz(func(t *testing.T, question, body string) {
-		if q := checkQuestion(t, question, text.Parts); q != nil && utf8.ValidString(body) {
+	f.Fuzz(func(t *testing.T, input, body string) {
+		if q := checkQuery(t, input, text.Parts); q != nil && utf8.ValidString(body) {
 			checkSpans(t, q, body, q.Highlight(body))
 		}
 	})

@@ -60,9 +60,9 @@ const (
 
 // Node is a part of a question. And and Or have two kids or more, none with their own Op; the kid of a Not is no Not.
 type Node struct {
-	Op   Op
-	Kids []*Node
-	Leaf *Leaf
+	Op       Op
+	Children []*Node
+	Leaf     *Leaf
 }
 
 // Leaf is a word, or a phrase: words that stand side by side in one field of a document.
@@ -82,21 +82,21 @@ type Query struct {
 }
 
 // Wanted returns the places of the patterns that are not under a Not.
-func (q *Query) Wanted() []int { return q.Root.wanted(nil) }
+func (q *Query) Wanted() []int { return q.Root.appendWanted(nil) }
 
-func (n *Node) wanted(places []int) []int {
+func (n *Node) appendWanted(indexes []int) []int {
 	if n == nil || n.Op == Not {
-		return places
+		return indexes
 	}
-	for _, kid := range n.Kids {
-		places = kid.wanted(places)
+	for _, child := range n.Children {
+		indexes = child.appendWanted(indexes)
 	}
 	if n.Op == Match {
 		for i := range n.Leaf.Patterns {
-			places = append(places, n.Leaf.First+i)
+			indexes = append(indexes, n.Leaf.First+i)
 		}
 	}
-	return places
+	return indexes
 }
 
 // Plain reports whether the query is a list of words, without quotes, OR or -.
@@ -105,21 +105,21 @@ func (q *Query) Plain() bool {
 		isQuoted := n.Op == Match && n.Leaf.Patterns[0].Mode == text.Whole && n.Leaf.Joined == ""
 		return n.Op == Or || n.Op == Not || isQuoted
 	}
-	return q.Root != nil && !hasOperator(q.Root) && !slices.ContainsFunc(q.Root.Kids, hasOperator)
+	return q.Root != nil && !hasOperator(q.Root) && !slices.ContainsFunc(q.Root.Children, hasOperator)
 }
 
 // Reworded writes the question as String does, with something else, itself a question, in place of some of its words, which are given by their places.
-func (q *Query) Reworded(words map[int]string) string {
+func (q *Query) Reworded(replacements map[int]string) string {
 	if q.Root == nil {
 		return ""
 	}
-	return q.Root.Reworded(words)
+	return q.Root.Reworded(replacements)
 }
 
 // Reworded is that of a part of a question.
-func (n *Node) Reworded(words map[int]string) string {
+func (n *Node) Reworded(replacements map[int]string) string {
 	var b strings.Builder
-	n.write(&b, words)
+	n.write(&b, replacements)
 	return b.String()
 }
 
@@ -127,42 +127,42 @@ func (n *Node) Reworded(words map[int]string) string {
 func (n *Node) String() string { return n.Reworded(nil) }
 
 // String returns the question in one way of writing it. Parse reads it as the same question, in the same mode, if it is not longer
-// than QuestionBytesMax.
+// than MaxQueryBytes.
 func (q *Query) String() string {
 	return q.Reworded(nil)
 }
 
-func (n *Node) write(b *strings.Builder, words map[int]string) {
+func (n *Node) write(b *strings.Builder, replacements map[int]string) {
 	switch n.Op {
 	case Match:
-		n.Leaf.write(b, words)
+		n.Leaf.write(b, replacements)
 	case Not:
 		b.WriteByte('-')
-		n.Kids[0].writeWithin(b, n.Op, words)
+		n.Children[0].writeOperand(b, n.Op, replacements)
 	default:
-		for i, kid := range n.Kids {
+		for i, child := range n.Children {
 			if i > 0 {
 				b.WriteString(map[Op]string{And: " ", Or: " OR "}[n.Op])
 			}
-			kid.writeWithin(b, n.Op, words)
+			child.writeOperand(b, n.Op, replacements)
 		}
 	}
 }
 
-// writeWithin adds parentheses if an operator around the node would take it apart.
-func (n *Node) writeWithin(b *strings.Builder, around Op, words map[int]string) {
-	if n.Op == Or || n.Op == And && around == Not {
+// writeOperand adds parentheses if an operator around the node would take it apart.
+func (n *Node) writeOperand(b *strings.Builder, parent Op, replacements map[int]string) {
+	if n.Op == Or || n.Op == And && parent == Not {
 		b.WriteByte('(')
 		defer b.WriteByte(')')
 	}
-	n.write(b, words)
+	n.write(b, replacements)
 }
 
-func (l *Leaf) write(b *strings.Builder, others map[int]string) {
+func (l *Leaf) write(b *strings.Builder, replacements map[int]string) {
 	first := l.Patterns[0]
 	switch {
-	case others[l.First] != "":
-		b.WriteString(others[l.First])
+	case replacements[l.First] != "":
+		b.WriteString(replacements[l.First])
 	case l.Joined != "":
 		b.WriteString(l.Joined)
 	case len(l.Patterns) > 1 || first.Mode == text.Whole:

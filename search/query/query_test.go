@@ -11,32 +11,32 @@ import (
 	"dongne/internal/text"
 )
 
-func mustParse(t testing.TB, question string, mode text.Mode) *Query {
+func mustParse(t testing.TB, input string, mode text.Mode) *Query {
 	t.Helper()
-	q, err := Parse(question, mode)
+	q, err := Parse(input, mode)
 	if err != nil {
-		t.Fatalf("Parse(%q): %v", question, err)
+		t.Fatalf("Parse(%q): %v", input, err)
 	}
 	return q
 }
 
-// tree writes a question with all of its parentheses.
-func tree(n *Node) string {
+// formatTree writes a question with all of its parentheses.
+func formatTree(n *Node) string {
 	if n == nil {
 		return ""
 	}
 	if n.Op == Match {
 		return (&Query{Root: n}).String()
 	}
-	var kids []string
-	for _, kid := range n.Kids {
-		kids = append(kids, tree(kid))
+	var children []string
+	for _, child := range n.Children {
+		children = append(children, formatTree(child))
 	}
-	return fmt.Sprintf("%s(%s)", map[Op]string{And: "and", Or: "or", Not: "not"}[n.Op], strings.Join(kids, ", "))
+	return fmt.Sprintf("%s(%s)", map[Op]string{And: "and", Or: "or", Not: "not"}[n.Op], strings.Join(children, ", "))
 }
 
-func TestGrammar(t *testing.T) {
-	for _, c := range []struct{ question, want string }{
+func TestParseGrammar(t *testing.T) {
+	for _, c := range []struct{ input, want string }{
 		{``, ``},
 		{" \t\n\u00a0\u3000", ``},
 		{`자전거`, `자전거`},
@@ -79,37 +79,37 @@ func TestGrammar(t *testing.T) {
 		{`삼성 -`, `삼성`},
 		{`NOT () 삼성`, `not(삼성)`},
 	} {
-		q := mustParse(t, c.question, text.Parts)
-		if got := tree(q.Root); got != c.want {
-			t.Errorf("Parse(%q) = %s, want %s", c.question, got, c.want)
+		q := mustParse(t, c.input, text.Parts)
+		if got := formatTree(q.Root); got != c.want {
+			t.Errorf("Parse(%q) = %s, want %s", c.input, got, c.want)
 		}
 	}
 }
 
-func TestErrors(t *testing.T) {
+func TestParseErrors(t *testing.T) {
 	for _, c := range []struct {
-		question string
-		want     Error
+		input string
+		want  Error
 	}{
 		{`****`, Error{1, "the query has no words, only punctuation or symbols"}},
 		{` "" `, Error{1, "the query has no words, only punctuation or symbols"}},
 		{"자전거 \xed\xa0\x80", Error{5, "the byte 0xed is not valid UTF-8"}},
-		{strings.Repeat("가 ", PatternsMax) + "나", Error{65, "the query exceeds the limit of 32 words"}},
-		{`"` + strings.Repeat("가 ", PatternsMax+1) + `"`, Error{1, "the query exceeds the limit of 32 words"}},
-		{"가" + strings.Repeat("(", DepthMax+1) + "나", Error{22, "parentheses are nested more than 20 levels deep"}},
+		{strings.Repeat("가 ", MaxPatterns) + "나", Error{65, "the query exceeds the limit of 32 words"}},
+		{`"` + strings.Repeat("가 ", MaxPatterns+1) + `"`, Error{1, "the query exceeds the limit of 32 words"}},
+		{"가" + strings.Repeat("(", MaxDepth+1) + "나", Error{22, "parentheses are nested more than 20 levels deep"}},
 		{strings.Repeat("가", 1<<20), Error{1, "the query is 3145728 bytes long, which exceeds the limit of 2000"}},
 	} {
-		_, err := Parse(c.question, text.Parts)
+		_, err := Parse(c.input, text.Parts)
 		var got *Error
 		if !errors.As(err, &got) || *got != c.want {
-			t.Errorf("Parse(%.40q): %v, want %v", c.question, err, &c.want)
+			t.Errorf("Parse(%.40q): %v, want %v", c.input, err, &c.want)
 		}
 	}
-	mustParse(t, strings.Repeat("가 ", PatternsMax), text.Parts)
-	mustParse(t, strings.Repeat("(", DepthMax)+"나", text.Parts)
+	mustParse(t, strings.Repeat("가 ", MaxPatterns), text.Parts)
+	mustParse(t, strings.Repeat("(", MaxDepth)+"나", text.Parts)
 }
 
-func TestModes(t *testing.T) {
+func TestPatternModesWantedAndReworded(t *testing.T) {
 	got := map[string]text.Mode{}
 	q := mustParse(t, `한 두* "세" "네 다" 여섯-일곱 -여덟`, text.Parts)
 	for _, p := range q.Patterns {
@@ -124,7 +124,7 @@ func TestModes(t *testing.T) {
 	if diff := cmp.Diff([]int{0, 1, 2, 3, 4, 5, 6}, q.Wanted()); diff != "" {
 		t.Errorf("Wanted() (-want +got):\n%s", diff)
 	}
-	checkPlaces(t, q)
+	checkTreeInvariants(t, q)
 	const reworded = `아 하나 둘* "세" "네 다" 여섯-일곱 -여덟`
 	if got := q.Reworded(map[int]string{0: "아 하나", 1: "둘*"}); got != reworded {
 		t.Errorf("Reworded: %s, want %s", got, reworded)
@@ -133,13 +133,13 @@ func TestModes(t *testing.T) {
 }
 
 func TestPlain(t *testing.T) {
-	for question, want := range map[string]bool{
+	for input, want := range map[string]bool{
 		"자전거": true, "빨간 자전거": true, "빨간 (자전* 헬멧)": true,
 		"": false, `"자전거"`: false, `빨간 "자전거 헬멧"`: false, "자전거 OR 헬멧": false, "빨간 (자전거 OR 헬멧)": false, "자전거 -헬멧": false, "-헬멧": false,
 	} {
-		q, err := Parse(question, text.Parts)
+		q, err := Parse(input, text.Parts)
 		if err != nil || q.Plain() != want {
-			t.Errorf("Plain(%q) = %t, %v; want %t", question, q.Plain(), err, want)
+			t.Errorf("Plain(%q) = %t, %v; want %t", input, q.Plain(), err, want)
 		}
 	}
 }

@@ -9,12 +9,12 @@ import (
 
 // Part is the contribution of one query word, or of the age or price, to a listing's score.
 type Part struct {
-	Word      string  `json:"word"`
-	Frequency int64   `json:"frequency"` // the number of matching listings in the entire collection
-	Title     float64 `json:"title"`     // 1 for the word itself, less for a word that contains or resembles it
-	Body      float64 `json:"body"`      // the sum of these weights for all occurrences
-	Score     float64 `json:"score"`
-	Besides   string  `json:"besides,omitempty"` // "age" or "price" if this part is not for a word
+	Word       string  `json:"word"`
+	Frequency  int64   `json:"frequency"` // the number of matching listings in the entire collection
+	Title      float64 `json:"title"`     // 1 for the word itself, less for a word that contains or resembles it
+	Body       float64 `json:"body"`      // the sum of these weights for all occurrences
+	Score      float64 `json:"score"`
+	Adjustment string  `json:"besides,omitempty"` // "age" or "price" if this part is not for a word
 }
 
 // Document has the parts of a listing that its score depends on.
@@ -26,15 +26,15 @@ type Document struct {
 // Explain scores a listing without an index. It returns whether the listing matches the query, its
 // score in units, and the parts of that score.
 func (r *Scorer) Explain(q *query.Query, d Document) (matches bool, score int64, parts []Part) {
-	e := explainer{Scorer: r, words: [Fields][][]byte{words(d.Title), words(d.Body)}}
+	e := explainer{Scorer: r, words: [Fields][][]byte{splitWords(d.Title), splitWords(d.Body)}}
 	if q.Root == nil {
 		return true, 0, nil
 	}
-	if matches, score = e.node(q.Root); r.now == 0 {
+	if matches, score = e.scoreNode(q.Root); r.now == 0 {
 		return matches, score, e.parts
 	}
 	age, price := r.ageBonus(score, d.Created), -r.pricePenalty(score, d.Price)
-	for _, p := range []Part{{Besides: "age", Score: float64(age) / Unit}, {Besides: "price", Score: float64(price) / Unit}} {
+	for _, p := range []Part{{Adjustment: "age", Score: float64(age) / Unit}, {Adjustment: "price", Score: float64(price) / Unit}} {
 		if p.Score != 0 {
 			e.parts = append(e.parts, p)
 		}
@@ -44,7 +44,7 @@ func (r *Scorer) Explain(q *query.Query, d Document) (matches bool, score int64,
 
 // Matcher returns a function that reports whether a listing matches a query, without scoring it.
 func Matcher(d Document) func(*query.Query) bool {
-	e := explainer{words: [Fields][][]byte{words(d.Title), words(d.Body)}}
+	e := explainer{words: [Fields][][]byte{splitWords(d.Title), splitWords(d.Body)}}
 	return func(q *query.Query) bool { return q.Root == nil || e.matches(q.Root) }
 }
 
@@ -54,50 +54,50 @@ type explainer struct {
 	parts []Part
 }
 
-func words(s string) (words [][]byte) {
+func splitWords(s string) (words [][]byte) {
 	folded := text.Fold(nil, s)
 	for start, end := text.Next(folded, 0); start < len(folded); start, end = text.Next(folded, end) {
 		words = append(words, folded[start:end])
 	}
-	return words[:min(len(words), LengthMax)]
+	return words[:min(len(words), MaxLength)]
 }
 
 func (e *explainer) matches(n *query.Node) bool {
 	switch n.Op {
 	case query.Match:
-		return e.together(n.Leaf.Patterns)
+		return e.matchesPhrase(n.Leaf.Patterns)
 	case query.Not:
-		return !e.matches(n.Kids[0])
+		return !e.matches(n.Children[0])
 	case query.Or:
-		return slices.ContainsFunc(n.Kids, e.matches)
+		return slices.ContainsFunc(n.Children, e.matches)
 	}
-	return !slices.ContainsFunc(n.Kids, func(kid *query.Node) bool { return !e.matches(kid) })
+	return !slices.ContainsFunc(n.Children, func(kid *query.Node) bool { return !e.matches(kid) })
 }
 
-func (e *explainer) node(n *query.Node) (matches bool, score int64) {
+func (e *explainer) scoreNode(n *query.Node) (matches bool, score int64) {
 	switch n.Op {
 	case query.Match:
-		return e.leaf(n.Leaf)
+		return e.scoreLeaf(n.Leaf)
 	case query.Not:
-		known := len(e.parts)
-		matches, _ := e.node(n.Kids[0])
-		e.parts = e.parts[:known]
+		partCount := len(e.parts)
+		matches, _ := e.scoreNode(n.Children[0])
+		e.parts = e.parts[:partCount]
 		return !matches, 0
 	}
-	known, found := len(e.parts), 0
-	for _, k := range n.Kids {
-		if matches, more := e.node(k); matches {
-			found, score = found+1, score+more
+	partCount, found := len(e.parts), 0
+	for _, k := range n.Children {
+		if matches, childScore := e.scoreNode(k); matches {
+			found, score = found+1, score+childScore
 		}
 	}
-	if matches = found == len(n.Kids) || n.Op == query.Or && found > 0; !matches {
-		e.parts = e.parts[:known]
+	if matches = found == len(n.Children) || n.Op == query.Or && found > 0; !matches {
+		e.parts = e.parts[:partCount]
 	}
 	return matches, score
 }
 
-func (e *explainer) leaf(l *query.Leaf) (bool, int64) {
-	if len(l.Patterns) > 1 && !e.together(l.Patterns) {
+func (e *explainer) scoreLeaf(l *query.Leaf) (bool, int64) {
+	if len(l.Patterns) > 1 && !e.matchesPhrase(l.Patterns) {
 		return false, 0
 	}
 	score := int64(0)
@@ -108,26 +108,26 @@ func (e *explainer) leaf(l *query.Leaf) (bool, int64) {
 			counts := map[string]int{}
 			for _, w := range words {
 				counts[string(w)]++
-				switch its := p.Match(w).Eighths(); {
+				switch weight := p.Match(w).Eighths(); {
 				case f == Title:
-					eighths[f] = max(eighths[f], its)
-				case counts[string(w)] <= OccurrencesMax:
-					eighths[f] = min(eighths[f]+its, EighthsMax)
+					eighths[f] = max(eighths[f], weight)
+				case counts[string(w)] <= MaxOccurrences:
+					eighths[f] = min(eighths[f]+weight, MaxEighths)
 				}
 			}
 		}
 		if eighths == [Fields]int{} {
 			return false, 0
 		}
-		add := e.Add(l.First+i, eighths, lengths)
-		score += add
-		e.parts = append(e.parts, Part{p.Word, e.frequencies[l.First+i], float64(eighths[Title]) / 8, float64(eighths[Body]) / 8, float64(add) / Unit, ""})
+		patternScore := e.PatternScore(l.First+i, eighths, lengths)
+		score += patternScore
+		e.parts = append(e.parts, Part{p.Word, e.frequencies[l.First+i], float64(eighths[Title]) / 8, float64(eighths[Body]) / 8, float64(patternScore) / Unit, ""})
 	}
 	return true, score
 }
 
-// together reports whether the patterns match adjacent words in one field.
-func (e *explainer) together(patterns []*text.Pattern) bool {
+// matchesPhrase reports whether the patterns match adjacent words in one field.
+func (e *explainer) matchesPhrase(patterns []*text.Pattern) bool {
 	for _, words := range e.words {
 	starts:
 		for start := range max(0, len(words)-len(patterns)+1) {

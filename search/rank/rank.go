@@ -53,9 +53,9 @@ const Unit = 1 << 32
 // These limits cap the occurrences of a word in a field, the total weight of the words that match
 // a pattern, and the number of words.
 const (
-	OccurrencesMax = 255
-	EighthsMax     = 1<<16 - 1
-	LengthMax      = 1<<16 - 1
+	MaxOccurrences = 255
+	MaxEighths     = 1<<16 - 1
+	MaxLength      = 1<<16 - 1
 )
 
 // Scoring holds the statistics of the entire collection that the scores of a query depend on.
@@ -92,10 +92,10 @@ func New(s Scoring) *Scorer {
 	return r
 }
 
-// Add returns the contribution of pattern i to a listing's score, in units. For each field, eighths
+// PatternScore returns the contribution of pattern i to a listing's score, in units. For each field, eighths
 // has the weight of the matching words (see text.Class.Eighths), and lengths has the number of
 // words. The result never decreases when eighths increase or lengths decrease.
-func (r *Scorer) Add(i int, eighths, lengths [Fields]int) int64 {
+func (r *Scorer) PatternScore(i int, eighths, lengths [Fields]int) int64 {
 	tf := 0.0
 	for f := range Fields {
 		if eighths[f] == 0 {

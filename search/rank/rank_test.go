@@ -2,19 +2,19 @@ package rank
 
 import "testing"
 
-// TestAddIsMonotonic checks the property that lets a search skip blocks by their bounds.
-func TestAddIsMonotonic(t *testing.T) {
+// TestPatternScoreIsMonotonic checks the property that lets a search skip blocks by their bounds.
+func TestPatternScoreIsMonotonic(t *testing.T) {
 	r := New(Scoring{Documents: 1000, Words: [Fields]int64{5000, 8000}, Frequencies: []int64{7}})
 	for field := range Fields {
-		add := func(eighths, length int) int64 {
+		scoreOf := func(eighths, length int) int64 {
 			e, l := [Fields]int{3, 3}, [Fields]int{4, 4}
 			e[field], l[field] = eighths, length
-			return r.Add(0, e, l)
+			return r.PatternScore(0, e, l)
 		}
 		for eighths := range 17 {
 			for length := 1; length <= 30; length++ {
-				score := add(eighths, length)
-				if add(eighths+1, length) < score || add(eighths, length+1) > score {
+				score := scoreOf(eighths, length)
+				if scoreOf(eighths+1, length) < score || scoreOf(eighths, length+1) > score {
 					t.Errorf("field %d: not monotonic at %d eighths and %d words", field, eighths, length)
 				}
 			}

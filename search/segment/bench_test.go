@@ -89,7 +89,7 @@ func BenchmarkSearch(b *testing.B) {
 						break
 					}
 					p := text.Compile(string(title[start:end]), c.mode)
-					q.Root.Kids = append(q.Root.Kids, &query.Node{Op: query.Match, Leaf: &query.Leaf{First: len(q.Patterns), Patterns: []*text.Pattern{p}}})
+					q.Root.Children = append(q.Root.Children, &query.Node{Op: query.Match, Leaf: &query.Leaf{First: len(q.Patterns), Patterns: []*text.Pattern{p}}})
 					q.Patterns = append(q.Patterns, p)
 					at = end
 				}

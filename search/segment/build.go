@@ -91,7 +91,7 @@ func (b *builder) addText(n uint32, s string, field uint32) uint16 {
 	}
 	b.folded = text.Fold(b.folded[:0], s)
 	count := uint32(0)
-	for start, end := text.Next(b.folded, 0); start < len(b.folded) && count < rank.LengthMax; start, end = text.Next(b.folded, end) {
+	for start, end := text.Next(b.folded, 0); start < len(b.folded) && count < rank.MaxLength; start, end = text.Next(b.folded, end) {
 		b.words.occurrences = append(b.words.occurrences, occurrence{b.words.add(b.folded[start:end]), n, field | count})
 		count++
 	}
@@ -187,7 +187,7 @@ func nextPosting(occurrences []docPosition, positions []byte, withPositions bool
 			last, field = 0, rank.Body
 		}
 		word &^= inBody
-		if p.counts[field] < rank.OccurrencesMax {
+		if p.counts[field] < rank.MaxOccurrences {
 			positions = binary.AppendUvarint(positions, uint64(word-last))
 			p.counts[field]++
 			last = word

@@ -22,7 +22,7 @@ type Collector struct {
 	facets       map[string]map[string]int64
 	groupMatches map[uint64]GroupMatches
 
-	phraseBuffers [2][2 * rank.OccurrencesMax]uint32 // scratch space that all phrases share
+	phraseBuffers [2][2 * rank.MaxOccurrences]uint32 // scratch space that all phrases share
 }
 
 const maxCachedTitleWords = 64

@@ -43,8 +43,8 @@ func (r *search) nodeIterator(n *query.Node) iterator {
 	if n.Op == query.Match {
 		return r.leafIterator(n.Leaf)
 	}
-	children := make([]iterator, len(n.Kids))
-	for i, k := range n.Kids {
+	children := make([]iterator, len(n.Children))
+	for i, k := range n.Children {
 		children[i] = r.nodeIterator(k)
 		if n.Op == query.And && children[i].doc() == noDoc {
 			return children[i] // nothing matches, so the other lists need not be opened

@@ -165,7 +165,7 @@ func (t termFreq) eighths() [rank.Fields]int { return [...]int{int(t >> 16), int
 // capped at rank.EighthsMax.
 func (t termFreq) plus(o termFreq) termFreq {
 	a, b := t.eighths(), o.eighths()
-	return newTermFreq(max(a[0], b[0]), min(a[1]+b[1], rank.EighthsMax))
+	return newTermFreq(max(a[0], b[0]), min(a[1]+b[1], rank.MaxEighths))
 }
 
 // A postingList refers to the encoded postings and positions of a term.

@@ -86,11 +86,11 @@ func (r *search) scoreDoc(pattern int, t termFreq, doc uint32) int64 {
 // short title.
 func (r *search) scoreFreq(pattern int, eighths, lengths [rank.Fields]int) int64 {
 	if eighths != [...]int{8, 0} || lengths[rank.Title] >= maxCachedTitleWords {
-		return r.scorer.Add(pattern, eighths, lengths)
+		return r.scorer.PatternScore(pattern, eighths, lengths)
 	}
 	cached := &r.titleScores[pattern][lengths[rank.Title]]
 	if *cached == 0 {
-		*cached = r.scorer.Add(pattern, eighths, lengths)
+		*cached = r.scorer.PatternScore(pattern, eighths, lengths)
 	}
 	return *cached
 }
@@ -112,7 +112,7 @@ func (r *search) collectTop(it iterator) {
 		if ranked && r.isFull() {
 			if stale {
 				minScore, stale = r.minCompetitiveScore(r.Seq(doc))
-				r.minTextScore = r.scorer.Least(minScore)
+				r.minTextScore = r.scorer.MinTextScore(minScore)
 				it.setMinScore(r.minTextScore)
 			}
 			doc = bound.skipToCompetitive(it, doc, r.minTextScore)

@@ -123,7 +123,7 @@ func randomNode(rng *rand.Rand, q *query.Query, depth int) *query.Node {
 		children = 1
 	}
 	for range children {
-		n.Kids = append(n.Kids, randomNode(rng, q, depth-1))
+		n.Children = append(n.Children, randomNode(rng, q, depth-1))
 	}
 	return n
 }
@@ -197,7 +197,7 @@ func formatQuery(n *query.Node) string {
 		return words
 	}
 	children := ""
-	for _, k := range n.Kids {
+	for _, k := range n.Children {
 		children += formatQuery(k)
 	}
 	return fmt.Sprint([]string{"", "AND", "OR", "NOT"}[n.Op], "(", children, ") ")

@@ -17,8 +17,8 @@ func (r *Scorer) Total(textScore, created, price int64) int64 {
 	return textScore + r.ageBonus(textScore, created) - r.pricePenalty(textScore, price)
 }
 
-// Least returns a lower bound for the text score of a listing whose Total is at least total.
-func (r *Scorer) Least(total int64) int64 {
+// MinTextScore returns a lower bound for the text score of a listing whose Total is at least total.
+func (r *Scorer) MinTextScore(total int64) int64 {
 	if r.now == 0 || total <= 0 {
 		return total
 	}

@@ -15,18 +15,18 @@ func TestPlaceholderPrices(t *testing.T) {
 	}
 }
 
-// TestLeast checks that a text score under Least never reaches the total, and a slightly higher
+// TestMinTextScoreIsTightLowerBound checks that a text score under Least never reaches the total, and a slightly higher
 // one does.
-func TestLeast(t *testing.T) {
+func TestMinTextScoreIsTightLowerBound(t *testing.T) {
 	const now = 1 << 40
 	r := New(Scoring{Now: now})
 	for total := int64(1); total < 1<<45; total = total*3/2 + 1 {
-		least := r.Least(total)
-		if got := r.Total(least-1, now, 0); got >= total {
-			t.Errorf("Least(%d) = %d, but a text score of %d gives %d", total, least, least-1, got)
+		bound := r.MinTextScore(total)
+		if got := r.Total(bound-1, now, 0); got >= total {
+			t.Errorf("Least(%d) = %d, but a text score of %d gives %d", total, bound, bound-1, got)
 		}
-		if got := r.Total(least+200, now+1, 0); got < total {
-			t.Errorf("Least(%d) = %d is far too low: 200 more make %d", total, least, got)
+		if got := r.Total(bound+200, now+1, 0); got < total {
+			t.Errorf("Least(%d) = %d is far too low: 200 more make %d", total, bound, got)
 		}
 	}
 	if got := r.Total(1000, now-5*weekMillis, 1234); got != 800 {
