@@ -21,24 +21,25 @@ import (
 )
 
 const (
-	pollEvery       = 10 * time.Minute // until the next look
-	firstRetryDelay = time.Second      // after a failure; then twice as long each time, at most every
-	listTimeout     = time.Minute      // for all pages
+	pollEvery       = 10 * time.Minute
+	firstRetryDelay = time.Second // doubles after each failure, up to pollEvery
+	listTimeout     = time.Minute // for all pages
 
 	regionsPerPage   = 1000
 	maxRegions       = 20_000
 	maxResponseBytes = 16 << 20
 )
 
-// Engine is who has the regions.
+// Engine is the search engine whose regions Follow updates.
 type Engine interface {
 	Regions() []shard.Region
 	SetRegions(context.Context, []shard.Region) error
 	Relocate(ctx context.Context, places node.Places, all bool) (moved int, err error)
 }
 
-// Follow gives the engine geo's regions, at once and whenever geo has others, until ctx ends. What is known of documents, queries and users
-// in a region stays. Documents whose regions were derived from their places get those of today.
+// Follow copies geo's regions to the engine, immediately and whenever they change, until ctx is
+// done. Existing regions retain their numbers of documents, queries and users. After a change, it
+// also updates the listings whose region was derived from their coordinates.
 func (s *Service) Follow(ctx context.Context, engine Engine, log *slog.Logger) {
 	f := follower{Service: s, engine: engine}
 	for failures := 0; ctx.Err() == nil; {
@@ -66,11 +67,13 @@ func (s *Service) Follow(ctx context.Context, engine Engine, log *slog.Logger) {
 	}
 }
 
-// errNoDataset: geo has no regions yet.
+// errNoDataset means that geo has no regions yet.
 var errNoDataset = errors.New("geo has no active dataset")
 
+// logLevel returns the debug level for the errors that are normal during startup and shutdown, and
+// otherwise the warning level.
 func logLevel(err error) slog.Level {
-	if errors.Is(err, errNoDataset) || errors.Is(err, node.ErrIncomplete) || errors.Is(err, context.Canceled) { // or a shard is not ready yet
+	if errors.Is(err, errNoDataset) || errors.Is(err, node.ErrIncomplete) || errors.Is(err, context.Canceled) {
 		return slog.LevelDebug
 	}
 	return slog.LevelWarn
@@ -79,11 +82,13 @@ func logLevel(err error) slog.Level {
 type follower struct {
 	*Service
 	engine     Engine
-	version    string // of the regions that the engine got last
-	passesLeft int    // over the documents that these borders still need
+	version    string // the version of the regions that the engine has
+	passesLeft int    // the number of remaining Relocate calls for this version
 }
 
-// relocatePasses: the second pass, at the next look, is for what was written by the old borders meanwhile, and for nodes that were away during the first.
+// relocatePasses is the number of times that listings are relocated after a change. The second pass
+// runs at the next poll. It covers listings that were written with the old borders in the meantime,
+// and the shards of nodes that were down during the first pass.
 const relocatePasses = 2
 
 func (f *follower) relocate(ctx context.Context) (moved int, err error) {
@@ -96,7 +101,7 @@ func (f *follower) relocate(ctx context.Context) (moved int, err error) {
 	return moved, err
 }
 
-// syncRegions gives the engine the regions, if they are of another version.
+// syncRegions fetches geo's regions and sets them in the engine, if their version has changed.
 func (f *follower) syncRegions(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
@@ -128,7 +133,7 @@ func (f *follower) syncRegions(ctx context.Context) error {
 	return nil
 }
 
-// regionPage is a part of geo's list.
+// A regionPage is one page of geo's list of regions.
 type regionPage struct {
 	Items   []regionItem
 	Next    string
@@ -140,16 +145,16 @@ type regionItem struct {
 	Parent    *parentRegion
 	Lon, Lat  float64
 	Neighbors []string
-	Weight    float64 // people; 0: not known
+	Weight    float64 // the population, or 0 if unknown
 }
 
-// parentRegion is where a region lies.
+// A parentRegion is a larger region that contains another.
 type parentRegion struct {
 	Name   string
 	Parent *parentRegion
 }
 
-// fullName returns the names of it and all in which it lies, the largest first.
+// fullName joins the names of p and its ancestors, the largest first.
 func (p *parentRegion) fullName() string {
 	if p == nil {
 		return ""
@@ -168,7 +173,8 @@ func (f *follower) fetchPage(ctx context.Context, cursor string) (p regionPage, 
 	return p, err
 }
 
-// mergeRegions returns geo's regions with what was known of them. Of one that is new all weights are the number of its people.
+// mergeRegions converts geo's regions, and copies their weights from before. A new region gets its
+// population as all three weights.
 func mergeRegions(before []shard.Region, items []regionItem) []shard.Region {
 	known := make(map[string]shard.Region, len(before))
 	for _, r := range before {
@@ -181,7 +187,8 @@ func mergeRegions(before []shard.Region, items []regionItem) []shard.Region {
 			r.Documents, r.Queries, r.Users = item.Weight, item.Weight, item.Weight
 		}
 		r.ID, r.Name, r.Lon, r.Lat, r.Parent, r.Neighbors = item.ID, item.Name, item.Lon, item.Lat, item.Parent.fullName(), nil
-		if len(item.Neighbors) > 0 { // nil, as it is when the engine has read it again
+		// An empty list must be nil, to compare equal to a region that was decoded from JSON.
+		if len(item.Neighbors) > 0 {
 			r.Neighbors = item.Neighbors
 		}
 		regions[i] = r

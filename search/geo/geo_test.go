@@ -19,7 +19,7 @@ import (
 	"dongne/search/shard"
 )
 
-// fakeGeo is a geo that answers what its fields say.
+// fakeGeo is a geo service whose responses are determined by its fields.
 type fakeGeo struct {
 	sync.Mutex
 	version  string
@@ -41,10 +41,10 @@ func (s *fakeGeo) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 type fakeEngine struct {
-	*fakeGeo // whose lock guards this, too
+	*fakeGeo // its lock also guards the engine
 	regions  []shard.Region
 	sets     int
-	passes   string // over the documents: "first " or "all "
+	passes   string // "first " or "all " for each call of Relocate
 	err      error
 }
 
@@ -74,7 +74,7 @@ func TestFollow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		geo := &fakeGeo{status: http.StatusNotFound}
 		search := &fakeEngine{fakeGeo: geo, regions: []shard.Region{{ID: "a", Name: "old", Parent: "p", Documents: 1, Queries: 2, Users: 3}, {ID: "gone"}}}
-		geo.Lock() // but while time passes
+		geo.Lock() // the test holds the lock, except while it sleeps
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan bool)
 		go func() {

@@ -14,22 +14,24 @@ import (
 )
 
 const (
-	lookupTimeout   = 5 * time.Second // for an answer
-	nearMeters      = 500             // to the next region, for places just off the coast
-	defaultLayer    = "neighbourhood" // whose regions are taken; without one of that name, those of the finest: as geo's own list does it
-	maxLookupPoints = 10_000          // that geo answers at once
+	lookupTimeout = 5 * time.Second
+	nearMeters    = 500 // a point this close to a region counts as inside it, which helps along the coast
+	// If geo has no such layer, the finest is used, as in geo's own list of regions.
+	defaultLayer    = "neighbourhood"
+	maxLookupPoints = 10_000 // geo's limit for one request
 )
 
-// Service is a geo that somebody runs.
+// A Service is a client for a geo service.
 type Service struct {
 	url    *url.URL
 	client *http.Client
 }
 
-// New returns the geo at a URL.
+// New returns a client for the geo service at the given URL.
 func New(endpoint *url.URL, client *http.Client) *Service { return &Service{endpoint, client} }
 
-// Regions is a node.Places: it returns the regions in which places lie, each as longitude and latitude; "" where there is none.
+// Regions returns the region that contains each point, or "" for a point outside all regions. A
+// point is a longitude and a latitude. Regions is a node.Places.
 func (s *Service) Regions(ctx context.Context, points [][2]float64) (regions []string, err error) {
 	for batch := range slices.Chunk(points, maxLookupPoints) {
 		more, err := s.lookup(ctx, batch)

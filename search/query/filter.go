@@ -9,31 +9,34 @@ import (
 	"unicode"
 )
 
-// What a filter may have at most.
+// The size limits of a filter.
 const (
 	MaxFilterBytes = 64 << 10
 	MaxConditions  = 32
-	MaxValues      = 100 // of a condition
+	MaxValues      = 100 // per condition
 )
 
-// Filter is conditions that must all hold. The zero value lets everything through.
+// A Filter is a list of conditions that must all hold. The zero value matches every listing.
 type Filter []Condition
 
-// Condition is about one attribute of a document.
+// A Condition restricts one attribute of a listing.
 type Condition struct {
 	Field    string   // "category", "region", "price", "created_at", or "fields.<name>"
-	Not      bool     // it must not hold
-	Values   []string // of category, region and fields.<name>: one of these, exactly
-	Min, Max int64    // of price and created_at (Unix ms): from Min to Max, both included
+	Not      bool     // negates the condition
+	Values   []string // for category, region and fields.<name>: the attribute must equal one of these
+	Min, Max int64    // for price and created_at (Unix ms): an inclusive range
 }
 
-// ParseFilter reads conditions, with white space between them, that must all hold. The error is an *Error.
+// ParseFilter parses conditions that are separated by white space. Its errors are of type *Error.
+// Examples:
 //
-//	category:자전거,킥보드              one of these texts, to the letter; also region
-//	-fields.brand:"삼천리 자전거"       not this one; in quotes only \ and " need a \ before them
-//	fields."frame size":"55 cm"       the name of a field may be quoted too
-//	price:10000..200000               both included; also 10000.. and ..50000, and 10000 for just that. price:.. has a price at all
-//	created_at:2026-01-01..2026-02-01 days in a time zone, all of the last one included, or times as in RFC 3339, to the millisecond
+//   - category:자전거,킥보드 matches either value exactly. The same syntax applies to region.
+//   - -fields.brand:"삼천리 자전거" excludes a value. Within quotes, only \ and " must be escaped with \.
+//   - fields."frame size":"55 cm" has a quoted field name.
+//   - price:10000..200000 is an inclusive range. Either bound may be omitted, so price:.. matches
+//     any listing with a price. price:10000 matches only that price.
+//   - created_at:2026-01-01..2026-02-01 includes all of both days in the given time zone. A bound
+//     may also be an RFC 3339 time, with millisecond precision.
 func ParseFilter(filter string, zone *time.Location) (Filter, error) {
 	if err := checkText(filter, MaxFilterBytes, "filter"); err != nil {
 		return nil, err
@@ -66,14 +69,14 @@ func (r *filterReader) fail(pos int, format string, args ...any) error {
 	return errorAt(r.text, pos, format, args...)
 }
 
-// skipSpace goes past white space, and says whether there was some.
+// skipSpace skips white space, and reports whether there was any.
 func (r *filterReader) skipSpace() bool {
 	start := r.pos
 	r.pos = len(r.text) - len(strings.TrimLeftFunc(r.text[start:], unicode.IsSpace))
 	return r.pos > start
 }
 
-// consume goes past a text if it comes next.
+// consume skips s and returns true if the remaining text starts with it.
 func (r *filterReader) consume(s string) bool {
 	ok := strings.HasPrefix(r.text[r.pos:], s)
 	if ok {
@@ -119,7 +122,8 @@ func (r *filterReader) readCondition() (c Condition, err error) {
 	}
 }
 
-// readValue reads a text in quotes, or one up to white space or a stop.
+// readValue reads a quoted string, or an unquoted one that ends at white space, a quote or a
+// character in stop.
 func (r *filterReader) readValue(stop string) (string, error) {
 	start, rest := r.pos, r.text[r.pos:]
 	if !r.consume(`"`) {
@@ -150,7 +154,7 @@ func (r *filterReader) readValue(stop string) (string, error) {
 	return "", r.fail(start, `unclosed quote; add a closing ", or write \" for a literal quote`)
 }
 
-// readRange reads a value or a range of price or created_at.
+// readRange reads a single value or a range of price or created_at into c.
 func (r *filterReader) readRange(c *Condition) error {
 	start := r.pos
 	typed, err := r.readValue("")
@@ -178,7 +182,7 @@ func (r *filterReader) readRange(c *Condition) error {
 	return nil
 }
 
-// priceBounds returns the lowest and the highest price that a text stands for.
+// priceBounds parses one bound of a price range. It returns the full range for an empty string.
 func priceBounds(s string) (low, high int64, ok bool) {
 	if s == "" {
 		return 0, math.MaxInt64, true
@@ -187,7 +191,8 @@ func priceBounds(s string) (low, high int64, ok bool) {
 	return int64(n), int64(n), err == nil
 }
 
-// timeBounds returns the first and the last millisecond that a text stands for.
+// timeBounds returns the first and the last millisecond of a day or an RFC 3339 time. It returns
+// the full range for an empty string.
 func timeBounds(s string, zone *time.Location) (first, last int64, ok bool) {
 	if s == "" {
 		return math.MinInt64, math.MaxInt64, true
@@ -200,12 +205,13 @@ func timeBounds(s string, zone *time.Location) (first, last int64, ok bool) {
 	return t.UnixMilli(), t.UnixMilli(), err == nil && year >= 0 && year <= 9999
 }
 
-// HasTimeCondition says whether the filter has a condition on when documents were created.
+// HasTimeCondition reports whether the filter has a condition on created_at.
 func (f Filter) HasTimeCondition() bool {
 	return slices.ContainsFunc(f, func(c Condition) bool { return c.Field == "created_at" })
 }
 
-// String returns the filter in one way of writing it, which ParseFilter reads as the same filter if it is not longer than MaxFilterBytes.
+// String returns the filter in canonical form. ParseFilter parses the result to an equal filter,
+// unless it exceeds MaxFilterBytes.
 func (f Filter) String() string {
 	var conditions []string
 	for _, c := range f {
@@ -214,7 +220,7 @@ func (f Filter) String() string {
 	return strings.Join(conditions, " ")
 }
 
-// String returns the condition as ParseFilter reads it.
+// String returns the condition in the syntax of ParseFilter.
 func (c Condition) String() string {
 	var b strings.Builder
 	if c.Not {
@@ -241,7 +247,7 @@ func (c Condition) String() string {
 	return b.String()
 }
 
-// formatRange leaves out what is no bound.
+// formatRange formats a range, and omits a bound that does not restrict it.
 func formatRange(low, high, lowest int64, format func(int64) string) string {
 	if low == high {
 		return format(low)
@@ -256,7 +262,7 @@ func formatRange(low, high, lowest int64, format func(int64) string) string {
 	return s
 }
 
-// quote puts a text in quotes if it needs some.
+// quote quotes and escapes s if necessary.
 func quote(s string) string {
 	needsQuotes := func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-_.", r)

@@ -95,7 +95,8 @@ func TestParseFilterErrors(t *testing.T) {
 	}
 }
 
-// checkFilter fails unless a filter is refused with its place, or is written so that it reads as the same.
+// checkFilter fails unless the filter is rejected with a valid column, or survives a round trip
+// through String.
 func checkFilter(t rapid.TB, filter string) {
 	t.Helper()
 	f, err := ParseFilter(filter, time.UTC)
@@ -111,7 +112,8 @@ func checkFilter(t rapid.TB, filter string) {
 	}
 }
 
-// TestFilterStringRoundTrips draws conditions instead of texts: any of them can be written.
+// TestFilterStringRoundTrips generates conditions instead of text, to check that String can express
+// any of them.
 func TestFilterStringRoundTrips(t *testing.T) {
 	value := rapid.StringOfN(rapid.SampledFrom([]rune(`a가 ",:\-.`)), 0, 5, -1)
 	rapid.Check(t, func(t *rapid.T) {

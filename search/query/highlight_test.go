@@ -7,7 +7,7 @@ import (
 	"dongne/internal/text"
 )
 
-// marked writes a text with its spans in brackets.
+// marked returns s with brackets around the spans.
 func marked(s string, spans []Span) string {
 	var b strings.Builder
 	end := 0

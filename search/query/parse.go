@@ -10,30 +10,32 @@ import (
 	"dongne/internal/text"
 )
 
-// What a question may have at most.
+// The size limits of a query.
 const (
 	MaxQueryBytes = 2000
-	MaxPatterns   = 32 // words, those of phrases too
-	MaxDepth      = 20 // parentheses within each other
+	MaxPatterns   = 32 // words, including those in phrases
+	MaxDepth      = 20 // nested parentheses
 )
 
-// What a question may have that Reworded wrote.
+// The size limits of a query that Reworded produced.
 const (
 	maxRewordedBytes    = 16 << 10
 	maxRewordedPatterns = 256
 )
 
-// SimilarSign behind a word has similar words answer, too. Nobody types it: it is of Unicode's private use.
+// SimilarSign after a word makes it also match similar words. It is a Unicode private use
+// character, so users do not type it.
 const SimilarSign = "\ue000"
 
-const listSeparators = ",;/·、" // between things of a list, unless digits stand on both sides
+const listSeparators = ",;/·、" // these separate words, except between two digits
 
-// Parse reads a question. Its words are taken in the given mode, those of phrases whole. The error is an *Error.
+// Parse parses a query. It compiles words in the given mode, except that words in phrases must
+// match exactly. Its errors are of type *Error.
 func Parse(input string, mode text.Mode) (*Query, error) {
 	return parse(input, mode, MaxQueryBytes, MaxPatterns)
 }
 
-// ParseReworded reads a question that Reworded wrote, which may be longer than one that somebody types.
+// ParseReworded is like Parse, but has higher size limits. It is for the output of Query.Reworded.
 func ParseReworded(input string, mode text.Mode) (*Query, error) {
 	return parse(input, mode, maxRewordedBytes, maxRewordedPatterns)
 }
@@ -44,7 +46,7 @@ func parse(input string, mode text.Mode, maxBytes, maxPatterns int) (*Query, err
 	}
 	p := parser{text: strings.Map(toASCIIPunctuation, input), mode: mode, keywords: true, maxPatterns: maxPatterns}
 	root, err := p.parseGroup()
-	if err == nil && root == nil { // perhaps nothing but keywords
+	if err == nil && root == nil { // the query may consist only of operators, so treat them as words
 		p.pos, p.keywords = 0, false
 		root, err = p.parseGroup()
 	}
@@ -57,7 +59,8 @@ func parse(input string, mode text.Mode, maxBytes, maxPatterns int) (*Query, err
 	return &Query{root, p.patterns}, nil
 }
 
-// checkText refuses what is too long or no text.
+// checkText rejects a string that is too long or is not valid UTF-8. what names the string in the
+// error.
 func checkText(s string, maxBytes int, what string) error {
 	if len(s) > maxBytes {
 		return &Error{1, fmt.Sprintf("the %s is %d bytes long, which exceeds the limit of %d", what, len(s), maxBytes)}
@@ -70,7 +73,7 @@ func checkText(s string, maxBytes int, what string) error {
 	return nil
 }
 
-// toASCIIPunctuation returns the ASCII character that one of double width, or a curved quote, stands for.
+// toASCIIPunctuation maps a full-width character or a curly quote to its ASCII equivalent.
 func toASCIIPunctuation(r rune) rune {
 	switch {
 	case r >= '！' && r <= '～':
@@ -81,7 +84,7 @@ func toASCIIPunctuation(r rune) rune {
 	return r
 }
 
-// parser goes through the text once.
+// A parser is a recursive descent parser for queries.
 type parser struct {
 	text     string
 	mode     text.Mode
@@ -102,9 +105,10 @@ func errorAt(s string, offset int, format string, args ...any) error {
 	return &Error{utf8.RuneCountInString(s[:offset]) + 1, fmt.Sprintf(format, args...)}
 }
 
-// parseGroup reads up to the parenthesis that closes it, or to the end. It is nil if there is no word in it.
+// parseGroup parses up to the closing parenthesis or the end of the text. It returns nil if the
+// group has no words.
 func (p *parser) parseGroup() (*Node, error) {
-	var alternatives, conjuncts []*Node // what stands between ORs; what stands side by side since the last of them
+	var alternatives, conjuncts []*Node // the finished operands of OR, and the operands since the last OR
 	for negated := false; ; {
 		p.pos = len(p.text) - len(strings.TrimLeftFunc(p.text[p.pos:], isSeparator))
 		if p.pos == len(p.text) || p.text[p.pos] == ')' && p.depth > 0 {
@@ -132,7 +136,8 @@ func (p *parser) parseGroup() (*Node, error) {
 
 func isSeparator(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(listSeparators, r) }
 
-// join makes one node of several, without nodes of the same kind in each other; nil if all are.
+// join combines the non-nil children with op, and flattens children that have the same op. It
+// returns nil if there are none.
 func join(op Op, children []*Node) *Node {
 	n := &Node{Op: op}
 	for _, child := range children {
@@ -165,7 +170,8 @@ func negate(n *Node, negated bool) *Node {
 
 var operators = map[string]Op{"AND": And, "OR": Or, "NOT": Not}
 
-// parseOperator goes past an operator, if that is what comes next; 0 if not.
+// parseOperator consumes and returns the next operator. It returns 0 if the next token is not an
+// operator.
 func (p *parser) parseOperator() Op {
 	rest := p.text[p.pos:]
 	switch {
@@ -186,14 +192,16 @@ func (p *parser) parseOperator() Op {
 	return op
 }
 
-// negatable says whether a - before this text is about it.
+// negatable reports whether a - before s is the NOT operator, which requires s to start with a
+// word, a group or a phrase.
 func negatable(s string) bool {
 	r, n := utf8.DecodeRuneInString(s)
 	wordStart, _ := text.Next(s[:n], 0)
 	return r == '(' || r == '"' && strings.Contains(s[n:], `"`) || wordStart < n
 }
 
-// parseOperand reads a word, a phrase or a question in parentheses; nil if there is no word in it.
+// parseOperand parses a word, a phrase or a group in parentheses. It returns nil if that has no
+// words.
 func (p *parser) parseOperand() (*Node, error) {
 	start, rest := p.pos, p.text[p.pos:]
 	switch rest[0] {
@@ -212,7 +220,7 @@ func (p *parser) parseOperand() (*Node, error) {
 			return p.leaf(start, inside, text.Whole)
 		}
 		fallthrough
-	case ')': // closes nothing
+	case ')': // an unmatched character is ignored
 		p.pos++
 		return nil, nil
 	}
@@ -227,13 +235,14 @@ func (p *parser) parseOperand() (*Node, error) {
 	return p.leaf(start, typed, p.mode)
 }
 
-// nextToken returns what stands at the front of s up to a sign that ends a word.
+// nextToken returns the prefix of s up to the first character that ends a word.
 func nextToken(s string) string {
 	isDigitAt := func(at int) bool { return at >= 0 && at < len(s) && s[at] >= '0' && s[at] <= '9' }
 	for i, r := range s {
 		switch {
-		case r == '"' && isDigitAt(i-1): // inches
-		case strings.ContainsRune(listSeparators, r) && isDigitAt(i-1) && isDigitAt(i+utf8.RuneLen(r)): // a number
+		case r == '"' && isDigitAt(i-1): // an inch mark
+		// Part of a number.
+		case strings.ContainsRune(listSeparators, r) && isDigitAt(i-1) && isDigitAt(i+utf8.RuneLen(r)):
 		case strings.ContainsRune(`()|"`, r), isSeparator(r):
 			return s[:i]
 		}

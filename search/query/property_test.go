@@ -14,14 +14,15 @@ import (
 	"dongne/internal/text"
 )
 
-// drawText draws what people and their enemies type.
+// drawText generates text from operators, words and unusual Unicode characters.
 func drawText(t *rapid.T, label string, maxPieces int) string {
 	pieces := []string{" ", " ", "(", ")", `"`, `"`, "-", "*", "|", " OR ", " NOT ", " AND ", ",", "/", ".", "'", ":",
 		"자전거", "헬멧", "자", "ㅈㅈㄱ", "자전ㄱ", "iPhone", "14", "a", "İ", "ß", "ﬁ", "ｱ", "Ａ", "（", "”", "🚲", "👨‍👩‍👧", "🇰🇷", "é", "e\u0301", "한", "\u202e", "\u200d", "\u0301", "\ufffd", "\x00"}
 	return strings.Join(rapid.SliceOfN(rapid.SampledFrom(pieces), 0, maxPieces).Draw(t, label), "")
 }
 
-// checkTreeInvariants fails unless the leaves hold the patterns of the question, in order, and the nodes are simple.
+// checkTreeInvariants fails unless the leaves have the query's patterns in order, and every node
+// satisfies the invariants of Node.
 func checkTreeInvariants(t rapid.TB, q *Query) {
 	t.Helper()
 	next := 0
@@ -48,7 +49,8 @@ func checkTreeInvariants(t rapid.TB, q *Query) {
 	}
 }
 
-// checkQuery fails unless a question is refused with its place, or is simple and written so that it reads as the same.
+// checkQuery fails unless the input is rejected with a valid column, or parses to a valid tree that
+// survives a round trip through String.
 func checkQuery(t rapid.TB, input string, mode text.Mode) *Query {
 	t.Helper()
 	q, err := Parse(input, mode)
@@ -67,7 +69,7 @@ func checkQuery(t rapid.TB, input string, mode text.Mode) *Query {
 	return q
 }
 
-// checkSpans fails unless spans are characters of s, in order and apart.
+// checkSpans fails unless the spans are ordered, do not touch, and cover complete characters of s.
 func checkSpans(t rapid.TB, q *Query, s string, spans []Span) {
 	t.Helper()
 	end := -1

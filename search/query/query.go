@@ -38,19 +38,19 @@ import (
 	"dongne/internal/text"
 )
 
-// Error is what is wrong with a question or a filter.
+// An Error is a syntax error in a query or a filter.
 type Error struct {
-	Column int // of the character at fault, the first being 1
+	Column int // the position of the offending character, starting at 1
 	Text   string
 }
 
-// Error says where and what.
+// Error returns the column and the message.
 func (e *Error) Error() string { return fmt.Sprintf("column %d: %s", e.Column, e.Text) }
 
-// Op is what a Node does with its kids.
+// An Op is the kind of a Node.
 type Op uint8
 
-// Operations. A Match has a Leaf instead of kids; a Not has one kid.
+// The kinds of nodes. A Match has a Leaf instead of children, and a Not has one child.
 const (
 	And Op = 1 + iota
 	Or
@@ -58,30 +58,31 @@ const (
 	Match
 )
 
-// Node is a part of a question. And and Or have two kids or more, none with their own Op; the kid of a Not is no Not.
+// A Node is a node of a query's syntax tree. And and Or have at least two children. No child has
+// the same Op as its parent.
 type Node struct {
 	Op       Op
 	Children []*Node
 	Leaf     *Leaf
 }
 
-// Leaf is a word, or a phrase: words that stand side by side in one field of a document.
+// A Leaf is a word or a phrase. The words of a phrase must be adjacent in one field of a listing.
 type Leaf struct {
-	Patterns []*text.Pattern // one of a word; of a phrase one for each word
-	First    int             // the place of the first of them in Query.Patterns
+	Patterns []*text.Pattern // one for each word
+	First    int             // the index of the first pattern in Query.Patterns
 
 	// Joined is the folded text of a phrase such as t-shirts or women's, if it was typed without
 	// quotes in the mode text.Parts. Package interpret adds its other spellings.
 	Joined string
 }
 
-// Query is a question. It does not change.
+// A Query is a parsed query. It is immutable.
 type Query struct {
-	Root     *Node           // nil: every document
-	Patterns []*text.Pattern // of all leaves, in the order of the text, those under a Not too
+	Root     *Node           // nil matches every listing
+	Patterns []*text.Pattern // the patterns of all leaves in text order, including negated ones
 }
 
-// Wanted returns the places of the patterns that are not under a Not.
+// Wanted returns the indexes of the patterns that are not under a Not.
 func (q *Query) Wanted() []int { return q.Root.appendWanted(nil) }
 
 func (n *Node) appendWanted(indexes []int) []int {
@@ -108,7 +109,8 @@ func (q *Query) Plain() bool {
 	return q.Root != nil && !hasOperator(q.Root) && !slices.ContainsFunc(q.Root.Children, hasOperator)
 }
 
-// Reworded writes the question as String does, with something else, itself a question, in place of some of its words, which are given by their places.
+// Reworded formats the query like String, but replaces some of its words. replacements maps a
+// pattern's index to the query text to use instead.
 func (q *Query) Reworded(replacements map[int]string) string {
 	if q.Root == nil {
 		return ""
@@ -116,18 +118,18 @@ func (q *Query) Reworded(replacements map[int]string) string {
 	return q.Root.Reworded(replacements)
 }
 
-// Reworded is that of a part of a question.
+// Reworded is like Query.Reworded for a subtree.
 func (n *Node) Reworded(replacements map[int]string) string {
 	var b strings.Builder
 	n.write(&b, replacements)
 	return b.String()
 }
 
-// String returns the part as it stands in the question.
+// String returns the subtree in query syntax.
 func (n *Node) String() string { return n.Reworded(nil) }
 
-// String returns the question in one way of writing it. Parse reads it as the same question, in the same mode, if it is not longer
-// than MaxQueryBytes.
+// String returns the query in canonical form. Parsing the result in the same mode gives an equal
+// query, unless it exceeds MaxQueryBytes.
 func (q *Query) String() string {
 	return q.Reworded(nil)
 }
@@ -149,7 +151,7 @@ func (n *Node) write(b *strings.Builder, replacements map[int]string) {
 	}
 }
 
-// writeOperand adds parentheses if an operator around the node would take it apart.
+// writeOperand writes n as an operand of parent, in parentheses if precedence requires them.
 func (n *Node) writeOperand(b *strings.Builder, parent Op, replacements map[int]string) {
 	if n.Op == Or || n.Op == And && parent == Not {
 		b.WriteByte('(')

@@ -20,7 +20,7 @@ func mustParse(t testing.TB, input string, mode text.Mode) *Query {
 	return q
 }
 
-// formatTree writes a question with all of its parentheses.
+// formatTree formats a syntax tree in prefix notation.
 func formatTree(n *Node) string {
 	if n == nil {
 		return ""
@@ -52,7 +52,7 @@ func TestParseGrammar(t *testing.T) {
 		{`자전* 헬*멧`, `and(자전*, "헬 멧")`},
 		{`and or not`, `and(and, or, not)`},
 
-		// What people paste.
+		// Pasted text with stray punctuation.
 		{`자전거 " ( - * ** !? 헬멧`, `and(자전거, 헬멧)`},
 		{`(자전거 헬멧`, `and(자전거, 헬멧)`},
 		{`자전거) 헬멧 ()`, `and(자전거, 헬멧)`},
@@ -68,7 +68,7 @@ func TestParseGrammar(t *testing.T) {
 		{`10,000원 1/2`, `and("10 000원", "1 2")`},
 		{`（자전거｜킥보드） －아동용 “접이식 자전거”`, `and(or(자전거, 킥보드), not(아동용), "접이식 자전거")`},
 
-		// As one types.
+		// Incomplete queries, as they occur while typing.
 		{`OR`, `or`},
 		{`NOT`, `not`},
 		{`OR NOT`, `and(or, not)`},

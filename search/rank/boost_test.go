@@ -15,8 +15,8 @@ func TestPlaceholderPrices(t *testing.T) {
 	}
 }
 
-// TestMinTextScoreIsTightLowerBound checks that a text score under Least never reaches the total, and a slightly higher
-// one does.
+// TestMinTextScoreIsTightLowerBound checks that a text score under the bound never reaches the
+// total, and that a slightly higher one does.
 func TestMinTextScoreIsTightLowerBound(t *testing.T) {
 	const now = 1 << 40
 	r := New(Scoring{Now: now})

@@ -74,6 +74,7 @@ func (e *explainer) matches(n *query.Node) bool {
 	return !slices.ContainsFunc(n.Children, func(kid *query.Node) bool { return !e.matches(kid) })
 }
 
+// scoreNode scores a subtree. It appends to e.parts only if the subtree matches.
 func (e *explainer) scoreNode(n *query.Node) (matches bool, score int64) {
 	switch n.Op {
 	case query.Match:
