@@ -186,7 +186,9 @@ func mergeRegions(before []shard.Region, items []regionItem) []shard.Region {
 		if !ok {
 			r.Documents, r.Queries, r.Users = item.Weight, item.Weight, item.Weight
 		}
-		r.ID, r.Name, r.Lon, r.Lat, r.Parent, r.Neighbors = item.ID, item.Name, item.Lon, item.Lat, item.Parent.fullName(), nil
+		r.ID, r.Name, r.Parent = item.ID, item.Name, item.Parent.fullName()
+		r.Lon, r.Lat = item.Lon, item.Lat
+		r.Neighbors = nil
 		// An empty list must be nil, to compare equal to a region that was decoded from JSON.
 		if len(item.Neighbors) > 0 {
 			r.Neighbors = item.Neighbors

@@ -34,7 +34,7 @@ func (s *fakeGeo) RoundTrip(r *http.Request) (*http.Response, error) {
 	defer s.Unlock()
 	s.requests++
 	if r.URL.Path != "/geo/regions" || r.URL.Query().Get("limit") != "1000" {
-		return nil, errors.New("asked for " + r.URL.String())
+		return nil, errors.New("unexpected request for " + r.URL.String())
 	}
 	body := `{"version":"` + s.version + `",` + s.pages[r.URL.Query().Get("cursor")] + `}`
 	return &http.Response{StatusCode: s.status, Status: http.StatusText(s.status), Body: io.NopCloser(strings.NewReader(body))}, nil
@@ -88,7 +88,7 @@ func TestFollow(t *testing.T) {
 			synctest.Wait()
 			geo.Lock()
 			if geo.requests != requests || search.sets != sets {
-				t.Errorf("%s: asked %d times, set %d times; want %d, %d", step, geo.requests, search.sets, requests, sets)
+				t.Errorf("%s: got %d requests and %d calls of SetRegions, want %d and %d", step, geo.requests, search.sets, requests, sets)
 			}
 		}
 		wantAfter(0, "without a data set", 1, 0)
@@ -98,7 +98,7 @@ func TestFollow(t *testing.T) {
 			"2": `"items":[{"id":"b","name":"한솔동","parent":null,"lon":127.1,"lat":37,"neighbors":["a"],"weight":7},` +
 				`{"id":"c","name":"섬","lon":0,"lat":0,"neighbors":[]}]`,
 		}
-		wantAfter(firstRetryDelay, "with one", 3, 1)
+		wantAfter(firstRetryDelay, "with a data set", 3, 1)
 		want := []shard.Region{
 			{ID: "a", Name: "새빛동", Parent: "한빛시 큰솔구", Lon: 127, Lat: 37, Neighbors: []string{"b"}, Documents: 1, Queries: 2, Users: 3},
 			{ID: "b", Name: "한솔동", Lon: 127.1, Lat: 37, Neighbors: []string{"a"}, Documents: 7, Queries: 7, Users: 7},
@@ -111,11 +111,11 @@ func TestFollow(t *testing.T) {
 		geo.version = "v2"
 		wantAfter(pollEvery, "another version with the same regions", 6, 1)
 		geo.version, search.regions, search.err = "v3", nil, errors.New("full")
-		wantAfter(pollEvery, "refused", 8, 1)
+		wantAfter(pollEvery, "SetRegions fails", 8, 1)
 		search.err = nil
-		wantAfter(firstRetryDelay, "taken at last", 10, 2)
+		wantAfter(firstRetryDelay, "the retry succeeds", 10, 2)
 		if want := "first all first first "; search.passes != want {
-			t.Errorf("passes over the documents: %s, want %s", search.passes, want)
+			t.Errorf("calls of Relocate = %s, want %s", search.passes, want)
 		}
 		geo.Unlock()
 		stop()

@@ -43,7 +43,8 @@ func ParseFilter(filter string, zone *time.Location) (Filter, error) {
 	}
 	r := filterReader{text: filter, zone: zone}
 	var f Filter
-	for r.skipSpace(); r.pos < len(filter); {
+	r.skipSpace()
+	for r.pos < len(filter) {
 		if len(f) == MaxConditions {
 			return nil, r.fail(r.pos, "the filter exceeds the limit of %d conditions", MaxConditions)
 		}
@@ -52,7 +53,9 @@ func ParseFilter(filter string, zone *time.Location) (Filter, error) {
 			return nil, err
 		}
 		f = append(f, c)
-		if end := r.pos; end < len(filter) && !r.skipSpace() {
+		end := r.pos
+		spaced := r.skipSpace()
+		if end < len(filter) && !spaced {
 			return nil, r.fail(end, "expected a space before the next condition, or quotes around the entire value")
 		}
 	}

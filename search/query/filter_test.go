@@ -52,7 +52,7 @@ func TestParseFilter(t *testing.T) {
 			t.Errorf("ParseFilter(%q, time.UTC): %v (-want +got):\n%s", c.filter, err, diff)
 		}
 		if formatted := got.String(); formatted != c.formatted {
-			t.Errorf("ParseFilter(%q, time.UTC) is written %q, want %q", c.filter, formatted, c.formatted)
+			t.Errorf("ParseFilter(%q).String() = %q, want %q", c.filter, formatted, c.formatted)
 		}
 	}
 }
@@ -102,13 +102,13 @@ func checkFilter(t rapid.TB, filter string) {
 	f, err := ParseFilter(filter, time.UTC)
 	if err != nil {
 		if syntaxErr := (*Error)(nil); !errors.As(err, &syntaxErr) || syntaxErr.Column < 1 || syntaxErr.Column > utf8.RuneCountInString(filter)+1 {
-			t.Fatalf("ParseFilter(%q, time.UTC): %v", filter, err)
+			t.Fatalf("ParseFilter(%q) = %v, want an *Error with a column in the text", filter, err)
 		}
 		return
 	}
 	formatted := f.String()
 	if again, err := ParseFilter(formatted, time.UTC); len(formatted) <= MaxFilterBytes && (err != nil || !cmp.Equal(f, again)) {
-		t.Fatalf("%q, written as %q, reads as %v, %v", filter, formatted, again, err)
+		t.Fatalf("%q formats as %q, which parses as %v, %v; want an equal filter", filter, formatted, again, err)
 	}
 }
 
@@ -134,7 +134,7 @@ func TestFilterStringRoundTrips(t *testing.T) {
 			f = append(f, c)
 		}
 		if got, err := ParseFilter(f.String(), time.UTC); err != nil || !cmp.Equal(got, f) {
-			t.Fatalf("%v is written %s, which reads as %v, %v", []Condition(f), f, got, err)
+			t.Fatalf("%v formats as %s, which parses as %v, %v; want an equal filter", []Condition(f), f, got, err)
 		}
 	})
 }

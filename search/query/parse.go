@@ -206,7 +206,8 @@ func (p *parser) parseOperand() (*Node, error) {
 	start, rest := p.pos, p.text[p.pos:]
 	switch rest[0] {
 	case '(':
-		if p.depth++; p.depth > MaxDepth {
+		p.depth++
+		if p.depth > MaxDepth {
 			return nil, p.fail(start, "parentheses are nested more than %d levels deep", MaxDepth)
 		}
 		p.pos++

@@ -29,14 +29,14 @@ func checkTreeInvariants(t rapid.TB, q *Query) {
 	var walk func(n *Node, parent Op)
 	walk = func(n *Node, parent Op) {
 		if n.Op == parent || (n.Op == And || n.Op == Or) && len(n.Children) < 2 || n.Op == Not && len(n.Children) != 1 || (n.Op == Match) != (n.Leaf != nil) {
-			t.Fatalf("%v has a node that is not simple", q)
+			t.Fatalf("%v has a node that violates the invariants of Node", q)
 		}
 		for _, child := range n.Children {
 			walk(child, n.Op)
 		}
 		if n.Op == Match {
 			if n.Leaf.First != next || len(n.Leaf.Patterns) == 0 || !slices.Equal(n.Leaf.Patterns, q.Patterns[next:next+len(n.Leaf.Patterns)]) {
-				t.Fatalf("%v: a leaf has not the patterns from %d on", q, next)
+				t.Fatalf("%v: the next leaf does not have the patterns starting at index %d", q, next)
 			}
 			next += len(n.Leaf.Patterns)
 		}
@@ -56,14 +56,14 @@ func checkQuery(t rapid.TB, input string, mode text.Mode) *Query {
 	q, err := Parse(input, mode)
 	if err != nil {
 		if syntaxErr := (*Error)(nil); !errors.As(err, &syntaxErr) || syntaxErr.Column < 1 || syntaxErr.Column > utf8.RuneCountInString(input)+1 {
-			t.Fatalf("Parse(%q): %v", input, err)
+			t.Fatalf("Parse(%q) = %v, want an *Error with a column in the text", input, err)
 		}
 		return nil
 	}
 	checkTreeInvariants(t, q)
 	if formatted := q.String(); len(formatted) <= MaxQueryBytes {
 		if again, err := Parse(formatted, mode); err != nil || !reflect.DeepEqual(again, q) {
-			t.Fatalf("%q, written as %q, reads as %v, %v", input, formatted, again, err)
+			t.Fatalf("%q formats as %q, which parses as %v, %v; want an equal query", input, formatted, again, err)
 		}
 	}
 	return q
@@ -75,7 +75,7 @@ func checkSpans(t rapid.TB, q *Query, s string, spans []Span) {
 	end := -1
 	for _, span := range spans {
 		if span.Start <= end || span.End <= span.Start || span.End > len(s) || !utf8.ValidString(s[span.Start:span.End]) {
-			t.Fatalf("%v in %q: %v", q, s, spans)
+			t.Fatalf("Highlight of %v in %q = %v, want ordered, separate spans of complete characters", q, s, spans)
 		}
 		end = span.End
 	}

@@ -5,12 +5,12 @@ import "testing"
 func TestPlaceholderPrices(t *testing.T) {
 	for _, price := range []int64{1, 11, 1111, 123, 1234, 12345678, 999, 99999999} {
 		if !isPlaceholder(price) {
-			t.Errorf("isPlaceholder(%d) = false", price)
+			t.Errorf("isPlaceholder(%d) = false, want true", price)
 		}
 	}
 	for _, price := range []int64{-1, 0, 5, 12, 99, 100, 234, 1243, 9900, 15000, 111000, 1<<53 - 1} {
 		if isPlaceholder(price) {
-			t.Errorf("isPlaceholder(%d) = true", price)
+			t.Errorf("isPlaceholder(%d) = true, want false", price)
 		}
 	}
 }
@@ -23,13 +23,13 @@ func TestMinTextScoreIsTightLowerBound(t *testing.T) {
 	for total := int64(1); total < 1<<45; total = total*3/2 + 1 {
 		bound := r.MinTextScore(total)
 		if got := r.Total(bound-1, now, 0); got >= total {
-			t.Errorf("Least(%d) = %d, but a text score of %d gives %d", total, bound, bound-1, got)
+			t.Errorf("MinTextScore(%d) = %d, but a text score of %d already gives %d", total, bound, bound-1, got)
 		}
 		if got := r.Total(bound+200, now+1, 0); got < total {
-			t.Errorf("Least(%d) = %d is far too low: 200 more make %d", total, bound, got)
+			t.Errorf("MinTextScore(%d) = %d is far too low: 200 more give only %d", total, bound, got)
 		}
 	}
 	if got := r.Total(1000, now-5*weekMillis, 1234); got != 800 {
-		t.Errorf("an old listing for 1234 has %d of 1000, want 800", got)
+		t.Errorf("Total of an old listing with text score 1000 and price 1234 = %d, want 800", got)
 	}
 }

@@ -30,7 +30,8 @@ func (r *Scorer) Explain(q *query.Query, d Document) (matches bool, score int64,
 	if q.Root == nil {
 		return true, 0, nil
 	}
-	if matches, score = e.scoreNode(q.Root); r.now == 0 {
+	matches, score = e.scoreNode(q.Root)
+	if r.now == 0 {
 		return matches, score, e.parts
 	}
 	age, price := r.ageBonus(score, d.Created), -r.pricePenalty(score, d.Price)
@@ -88,10 +89,12 @@ func (e *explainer) scoreNode(n *query.Node) (matches bool, score int64) {
 	partCount, found := len(e.parts), 0
 	for _, k := range n.Children {
 		if matches, childScore := e.scoreNode(k); matches {
-			found, score = found+1, score+childScore
+			found++
+			score += childScore
 		}
 	}
-	if matches = found == len(n.Children) || n.Op == query.Or && found > 0; !matches {
+	matches = found == len(n.Children) || n.Op == query.Or && found > 0
+	if !matches {
 		e.parts = e.parts[:partCount]
 	}
 	return matches, score
@@ -122,7 +125,13 @@ func (e *explainer) scoreLeaf(l *query.Leaf) (bool, int64) {
 		}
 		patternScore := e.PatternScore(l.First+i, eighths, lengths)
 		score += patternScore
-		e.parts = append(e.parts, Part{p.Word, e.frequencies[l.First+i], float64(eighths[Title]) / 8, float64(eighths[Body]) / 8, float64(patternScore) / Unit, ""})
+		e.parts = append(e.parts, Part{
+			Word:      p.Word,
+			Frequency: e.frequencies[l.First+i],
+			Title:     float64(eighths[Title]) / 8,
+			Body:      float64(eighths[Body]) / 8,
+			Score:     float64(patternScore) / Unit,
+		})
 	}
 	return true, score
 }
