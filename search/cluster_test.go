@@ -69,7 +69,7 @@ func TestCluster(t *testing.T) {
 	}
 	stop := load.Start()
 	defer stop()
-	answers := func() { load.AwaitAnswers(testsize.Fewer(80)) }
+	answers := func() { load.AwaitResults(testsize.Fewer(80)) }
 	answers()
 
 	nodes[2].End(t) // then its segments are in files
@@ -97,7 +97,7 @@ func TestCluster(t *testing.T) {
 	}
 	answers()
 	stop()
-	load.Settle()
+	load.FlushWrites()
 	for _, n := range nodes {
 		awaitWhole(t, load, n)
 	}
@@ -107,7 +107,7 @@ func TestCluster(t *testing.T) {
 			return want == scores(t, load, nodes[1], q) && want == scores(t, load, nodes[2], q)
 		})
 	}
-	t.Logf("%d whole answers, %d others", load.Whole.Load(), load.Partial.Load())
+	t.Logf("%d whole answers, %d others", load.Complete.Load(), load.Partial.Load())
 }
 
 // ownWrites: whoever wrote a document, and deleted it, finds that at the same node at once, whichever has the document.

@@ -64,7 +64,7 @@ func TestResharding(t *testing.T) {
 	awaitWhole(t, load, p)
 	stop := load.Start()
 	defer stop()
-	load.AwaitAnswers(testsize.Fewer(160))
+	load.AwaitResults(testsize.Fewer(160))
 	for _, k := range []int{16, 32} {
 		if !reshard(t, load, p, k) {
 			t.Fatal("no answer")
@@ -72,7 +72,7 @@ func TestResharding(t *testing.T) {
 		if table := tableOf(t, p); len(table.Shards) != k {
 			t.Fatalf("%d shards, want %d", len(table.Shards), k)
 		}
-		load.AwaitAnswers(testsize.Fewer(160))
+		load.AwaitResults(testsize.Fewer(160))
 	}
 	moved := regions[0]
 	load.SetRegions(movedAway(regions))
@@ -85,9 +85,9 @@ func TestResharding(t *testing.T) {
 			t.Errorf("%s moved to the other end of the country, and still shares a shard with %s", moved.ID, neighbour)
 		}
 	}
-	load.AwaitAnswers(testsize.Fewer(160))
+	load.AwaitResults(testsize.Fewer(160))
 	stop()
-	load.Settle()
+	load.FlushWrites()
 	awaitWhole(t, load, p)
 }
 
@@ -137,8 +137,8 @@ func TestKilled(t *testing.T) {
 		p.Start(t)
 		awaitWhole(t, load, p)
 	}
-	load.Settle()
+	load.FlushWrites()
 	awaitWhole(t, load, p)
 	t.Logf("%d kills, %d documents, %d shards, %d whole answers, %d others",
-		kills, load.Documents(), len(tableOf(t, p).Shards), load.Whole.Load(), load.Partial.Load())
+		kills, load.Documents(), len(tableOf(t, p).Shards), load.Complete.Load(), load.Partial.Load())
 }

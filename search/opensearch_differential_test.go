@@ -40,7 +40,7 @@ func testDifferential(t *testing.T, index *testIndex) {
 	// This process reads its vocabulary from the cluster, while the writer has seen the listings.
 	reader := index.start()
 
-	generator := searchGenerator{rand.New(rand.NewPCG(seed, 0)), demo.Questions(seed, regions), regions}
+	generator := searchGenerator{rand.New(rand.NewPCG(seed, 0)), demo.Queries(seed, regions), regions}
 	covered := map[string]int{}
 	for i := range searches {
 		q, parameters := generator.next()
@@ -80,7 +80,7 @@ func features(o outcome) map[string]bool {
 // A searchGenerator adds operators, place names and filters to the sample queries.
 type searchGenerator struct {
 	random  *rand.Rand
-	sample  func() demo.Question
+	sample  func() demo.Query
 	regions []shard.Region
 }
 

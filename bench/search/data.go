@@ -31,7 +31,7 @@ type question struct {
 }
 
 // typed returns a question that a person may type, within some neighbourhoods.
-func typed(q demo.Question) question {
+func typed(q demo.Query) question {
 	return question{Words: split(q.Text), Mode: text.Parts, Regions: q.Regions,
 		keep: func(d *segment.Document) bool { return slices.Contains(q.Regions, d.Region) }}
 }

@@ -98,7 +98,7 @@ func (b *benchmark) liveKinds(regions []shard.Region) []kind {
 		}
 		filtered.questions = append(filtered.questions, q)
 	}
-	for next := demo.Questions(b.seed, regions); len(asTyped.questions) < b.asks; {
+	for next := demo.Queries(b.seed, regions); len(asTyped.questions) < b.asks; {
 		if q := next(); q.Near == nil {
 			asTyped.questions = append(asTyped.questions, typed(q))
 		}

@@ -228,7 +228,7 @@ func (b *benchmark) crowds(ctx context.Context, s service) {
 
 // paths are questions as people type them, as requests.
 func (b *benchmark) paths() (paths []string) {
-	for next := demo.Questions(b.seed, demo.Regions(b.seed, demo.RegionsUsual)); len(paths) < b.asks; {
+	for next := demo.Queries(b.seed, demo.Regions(b.seed, demo.RegionsUsual)); len(paths) < b.asks; {
 		q := next()
 		path := "/search?q=" + url.QueryEscape(q.Text)
 		if q.Near != nil {

@@ -12,19 +12,19 @@ import (
 	"dongne/internal/text"
 )
 
-// TestAlwaysTheSame: whoever changes these sums changes what others measured.
-func TestAlwaysTheSame(t *testing.T) {
+// TestSampleDataIsStable: whoever changes these sums changes what others measured.
+func TestSampleDataIsStable(t *testing.T) {
 	regions := Regions(1, RegionsUsual)
-	country, listings, questions := sha256.New(), sha256.New(), sha256.New()
+	country, listings, queries := sha256.New(), sha256.New(), sha256.New()
 	json.NewEncoder(country).Encode(regions)
 	for next, i := Listings(1, regions), 0; i < 10_000; i++ {
 		d := next()
 		listings.Write(d.Append(nil))
 	}
-	for next, i := Questions(1, regions), 0; i < 1000; i++ {
-		json.NewEncoder(questions).Encode(next())
+	for next, i := Queries(1, regions), 0; i < 1000; i++ {
+		json.NewEncoder(queries).Encode(next())
 	}
-	got := fmt.Sprintf("%x %x %x", country.Sum(nil)[:4], listings.Sum(nil)[:4], questions.Sum(nil)[:4])
+	got := fmt.Sprintf("%x %x %x", country.Sum(nil)[:4], listings.Sum(nil)[:4], queries.Sum(nil)[:4])
 	if want := "d806ab9a b9d37fe7 76382d5d"; got != want {
 		t.Errorf("regions, listings, questions: %s, want %s", got, want)
 	}
@@ -33,17 +33,17 @@ func TestAlwaysTheSame(t *testing.T) {
 	}
 }
 
-// TestListings: all are documents that the service accepts, and their words are spread like those of people.
-func TestListings(t *testing.T) {
+// TestListingsAreValidAndVaried: all are documents that the service accepts, and their words are spread like those of people.
+func TestListingsAreValidAndVaried(t *testing.T) {
 	regions := Regions(1, RegionsUsual)
 	next, seen, words, tokens := Listings(1, regions), map[string]int{}, map[string]int{}, 0
-	const many = 20_000
-	for range many {
+	const listingCount = 20_000
+	for range listingCount {
 		d := next()
 		count := len(strings.Fields(d.Title))
 		switch {
-		case seen[d.ID] > 0, len(d.ID) > 128, count < titleWordsMin, count > titleWordsMax, len(d.Title) > 500, !utf8.ValidString(d.Title + d.Body),
-			len(d.Body) > 20_000, d.Price < -1, d.Created >= Now.UnixMilli(), d.Created < Now.Add(-ageMax-time.Second).UnixMilli(), len(d.Fields) > 3:
+		case seen[d.ID] > 0, len(d.ID) > 128, count < minTitleWords, count > maxTitleWords, len(d.Title) > 500, !utf8.ValidString(d.Title + d.Body),
+			len(d.Body) > 20_000, d.Price < -1, d.Created >= Now.UnixMilli(), d.Created < Now.Add(-maxAge-time.Second).UnixMilli(), len(d.Fields) > 3:
 			t.Fatalf("%+v", d)
 		}
 		for i, f := range d.Fields {
@@ -57,26 +57,26 @@ func TestListings(t *testing.T) {
 			tokens++
 		}
 	}
-	most := 0
+	maxFrequency := 0
 	for _, n := range words {
-		most = max(most, n)
+		maxFrequency = max(maxFrequency, n)
 	}
-	if len(words) < 6_000 || len(words) > 15_000 || most > many/4 || words["자전거"] < many/200 || words["자전거를"] == 0 || words["전기자전거"] == 0 {
-		t.Errorf("%d different words of %d; the most frequent %d times", len(words), tokens, most)
+	if len(words) < 6_000 || len(words) > 15_000 || maxFrequency > listingCount/4 || words["자전거"] < listingCount/200 || words["자전거를"] == 0 || words["전기자전거"] == 0 {
+		t.Errorf("%d different words of %d; the most frequent %d times", len(words), tokens, maxFrequency)
 	}
 }
 
-func TestQuestions(t *testing.T) {
-	next, how := Questions(1, Regions(1, 100)), map[How]int{}
+func TestQueriesAreValidAndUseAllStyles(t *testing.T) {
+	next, styles := Queries(1, Regions(1, 100)), map[InputStyle]int{}
 	for range 1000 {
 		q := next()
 		if words := len(strings.Fields(q.Text)); words < 1 || words > 3 || (q.Regions == nil) == (q.Near == nil) {
 			t.Fatalf("%+v", q)
 		}
-		how[q.How]++
+		styles[q.How]++
 	}
-	if len(how) != 5 || how[Plain] < 700 {
-		t.Errorf("ways of typing: %v", how)
+	if len(styles) != 5 || styles[Plain] < 700 {
+		t.Errorf("ways of typing: %v", styles)
 	}
 }
 

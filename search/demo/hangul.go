@@ -12,16 +12,16 @@ var initials = []rune("ㄱㄲㄴㄷㄸㄹㅁㅂㅃㅅㅆㅇㅈㅉㅊㅋㅌㅍㅎ
 
 func isSyllable(r rune) bool { return firstSyllable <= r && r <= lastSyllable }
 
-// initial returns the first consonant of a syllable, and everything else as it is.
-func initial(r rune) rune {
+// initialConsonant returns the first consonant of a syllable, and everything else as it is.
+func initialConsonant(r rune) rune {
 	if !isSyllable(r) {
 		return r
 	}
 	return initials[(r-firstSyllable)/(vowels*finals)]
 }
 
-// object returns the particle of an object that ends with a text.
-func object(text []byte) string {
+// objectParticle returns the particle of an object that ends with a text.
+func objectParticle(text []byte) string {
 	if r, _ := utf8.DecodeLastRune(text); isSyllable(r) && (r-firstSyllable)%finals != 0 {
 		return "을"
 	}
@@ -29,13 +29,13 @@ func object(text []byte) string {
 }
 
 // typo returns a word with another vowel in one of its syllables.
-func (w *writer) typo(word string) string {
+func (w *generator) typo(word string) string {
 	letters := []rune(word)
-	i := w.luck.IntN(len(letters))
+	i := w.rng.IntN(len(letters))
 	if isSyllable(letters[i]) {
 		s := letters[i] - firstSyllable
 		vowel := s / finals % vowels
-		letters[i] += ((vowel+1+w.luck.Int32N(vowels-1))%vowels - vowel) * finals
+		letters[i] += ((vowel+1+w.rng.Int32N(vowels-1))%vowels - vowel) * finals
 	}
 	return string(letters)
 }

@@ -16,8 +16,8 @@ const RegionsUsual = country.RegionsUsual
 
 // Streams of luck, so that none depends on how much another takes. The country has the first.
 const (
-	luckOfListings = iota + 2
-	luckOfQuestions
+	listingStream = iota + 2
+	queryStream
 )
 
 // Regions returns n neighbourhoods of package country.

@@ -1,18 +1,18 @@
 package demo
 
-// kind is a category: what is sold there, the most frequent first in every list.
-type kind struct {
-	name   string
-	share  int    // of the listings
-	price  int    // won, in the middle
-	things string // that are sold; some with the only brand that makes them
-	makes  string // of them; their brands
-	before string // what a thing may be, written with it or apart
-	sizes  string
-	models string // beginnings of model numbers; none: it has no such numbers
+// category is a category: what is sold there, the most frequent first in every list.
+type category struct {
+	name      string
+	share     int    // of the listings
+	price     int    // won, in the middle
+	products  string // that are sold; some with the only brand that makes them
+	brands    string // of them; their brands
+	modifiers string // what a thing may be, written with it or apart
+	sizes     string
+	models    string // beginnings of model numbers; none: it has no such numbers
 }
 
-var kinds = []kind{
+var categories = []category{
 	{"디지털기기", 16, 120_000,
 		"아이폰/애플 노트북 갤럭시/삼성 아이패드/애플 모니터 에어팟/애플 키보드 마우스 태블릿 이어폰 충전기 케이스 스마트워치 카메라 프린터 렌즈 헤드폰 스피커 공유기 외장하드 그래픽카드 보조배터리 데스크탑 본체 드론 웹캠 삼각대 빔프로젝터 메모리 스캐너 액정 거치대 펜슬 셋톱박스 녹음기",
 		"삼성 애플 엘지 소니 로지텍 캐논 니콘 레노버 샤오미 에이수스 벨킨 후지필름 델 인텔 Apple Samsung JBL Anker 앱코 한성 보스 아이피타임 DJI 고프로 Razer",
@@ -83,12 +83,12 @@ var kinds = []kind{
 
 // Words around a thing.
 const (
-	colours  = "블랙 화이트 검정 흰색 그레이 네이비 핑크 베이지 블루 실버 골드 브라운 빨강 파랑 카키 민트 레드 아이보리 노랑 회색 초록 보라 투명 그린 로즈골드 와인 연두 하늘색 버건디 남색 오렌지 스페이스그레이 크림 곤색 형광"
-	openings = "[급처] 급매 새상품 [판매] 무료나눔 가격인하 정품 (급처) 네고가능 싸게 [택포] ★ 초특가 이사정리 단독 일괄 [예약중] ♥ 반값 마지막 교환가능"
-	extras   = "풀박스 택포 직거래 세트 일괄 정품 사은품포함 박스포함 영수증있음 네고가능 무료배송 선물용 단종 한정판 희귀 국내정발 직구 서비스포함 실사용 전시상품 1년사용 리퍼 보증기간남음 설치가능 부품용 해외판 구형 신형 최신형 낱개가능"
-	endings  = "팝니다 판매합니다 팔아요 판매 팔아용 급처합니다 드려요 처분합니다 판매해요 양도합니다 저렴하게 내놓아요 정리합니다 구해요 교환해요 가져가세요 삽니다 드립니다"
-	emojis   = "🚲 ✨ 🎁 🔥 👍 🙏 💛 🌿 👶🏻 📚 🎮 🐶 🐱 ⛺ 💻 👗 ❤️ 🏃‍♀️"
-	rares    = "가 나 다 라 마 바 사 아 자 하 고 노 도 로 모 보 소 오 조 호 구 누 두 루 무 부 수 우 주 후 기 니 디 리 미 비 시 이 지 히 강 남 단 란 만 반 산 안 장 한 건 런 선 연 전 현 경 녕 덕 련 명 별 성 영 정 형 곤 논 동 론 문 본 송 온 종 홍 국 눈 둔 륜 묵 분 순 운 준 훈 길 님 딘 린 민 빈 신 인 진 힐 개 내 대 래 매 배 새 애 재 해 게 네 데 레 메 베 세 에 제 헤 규 뉴 듀 류 뮤 뷰 슈 유 쥬 휴 크 트 프 스 타 파 카 토 포 코 티 피 키 쿠 투 푸 테 페 케"
+	colors    = "블랙 화이트 검정 흰색 그레이 네이비 핑크 베이지 블루 실버 골드 브라운 빨강 파랑 카키 민트 레드 아이보리 노랑 회색 초록 보라 투명 그린 로즈골드 와인 연두 하늘색 버건디 남색 오렌지 스페이스그레이 크림 곤색 형광"
+	openings  = "[급처] 급매 새상품 [판매] 무료나눔 가격인하 정품 (급처) 네고가능 싸게 [택포] ★ 초특가 이사정리 단독 일괄 [예약중] ♥ 반값 마지막 교환가능"
+	extras    = "풀박스 택포 직거래 세트 일괄 정품 사은품포함 박스포함 영수증있음 네고가능 무료배송 선물용 단종 한정판 희귀 국내정발 직구 서비스포함 실사용 전시상품 1년사용 리퍼 보증기간남음 설치가능 부품용 해외판 구형 신형 최신형 낱개가능"
+	endings   = "팝니다 판매합니다 팔아요 판매 팔아용 급처합니다 드려요 처분합니다 판매해요 양도합니다 저렴하게 내놓아요 정리합니다 구해요 교환해요 가져가세요 삽니다 드립니다"
+	emojis    = "🚲 ✨ 🎁 🔥 👍 🙏 💛 🌿 👶🏻 📚 🎮 🐶 🐱 ⛺ 💻 👗 ❤️ 🏃‍♀️"
+	syllables = "가 나 다 라 마 바 사 아 자 하 고 노 도 로 모 보 소 오 조 호 구 누 두 루 무 부 수 우 주 후 기 니 디 리 미 비 시 이 지 히 강 남 단 란 만 반 산 안 장 한 건 런 선 연 전 현 경 녕 덕 련 명 별 성 영 정 형 곤 논 동 론 문 본 송 온 종 홍 국 눈 둔 륜 묵 분 순 운 준 훈 길 님 딘 린 민 빈 신 인 진 힐 개 내 대 래 매 배 새 애 재 해 게 네 데 레 메 베 세 에 제 헤 규 뉴 듀 류 뮤 뷰 슈 유 쥬 휴 크 트 프 스 타 파 카 토 포 코 티 피 키 쿠 투 푸 테 페 케"
 )
 
 // condition is how worn a thing is; the words say it in a title.

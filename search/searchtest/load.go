@@ -24,33 +24,33 @@ import (
 
 const (
 	writers, searchers = 2, 3
-	writesMax          = 20                    // in a batch
+	maxBatchWrites     = 20                    // in a batch
 	pause              = 10 * time.Millisecond // before somebody who got no answer asks again, and usually before anybody does
-	limit              = 100                   // listings on a page
+	pageSize           = 100                   // listings on a page
 )
 
-// words are at the end of titles, and nowhere else.
-var words = strings.Fields("uno dos tres cuatro cinco seis siete ocho")
+// markerWords are at the end of titles, and nowhere else.
+var markerWords = strings.Fields("uno dos tres cuatro cinco seis siete ocho")
 
 // Load is clients that write and search all the time, at any of some nodes, and check every answer.
 type Load struct {
 	Model
-	Client         servetest.Client // takes complete URLs
-	Steady         bool             // no faults: every request must succeed, with complete results
-	Whole, Partial atomic.Int64     // results; a paginated one counts once
+	Client            servetest.Client // takes complete URLs
+	Steady            bool             // no faults: every request must succeed, with complete results
+	Complete, Partial atomic.Int64     // results; a paginated one counts once
 
-	t       testing.TB
-	seed    uint64
-	started uint64
-	regions []shard.Region
-	nodes   []*Process
-	writers []*writer
+	t                testing.TB
+	seed             uint64
+	searchersStarted uint64
+	regions          []shard.Region
+	nodes            []*Process
+	writers          []*writer
 }
 
 // writer has documents that nobody else writes to.
 type writer struct {
 	name      string
-	luck      *rand.Rand
+	rng       *rand.Rand
 	listing   func() segment.Document
 	documents int
 
@@ -63,7 +63,7 @@ type writer struct {
 func NewLoad(t testing.TB, seed uint64, documents int, regions []shard.Region, nodes ...*Process) *Load {
 	l := &Load{t: t, seed: seed, regions: regions, nodes: nodes, Client: servetest.NewClient(t, "")}
 	for i := range writers {
-		l.writers = append(l.writers, &writer{name: string(rune('a' + i)), luck: rand.New(rand.NewPCG(seed, uint64(i))),
+		l.writers = append(l.writers, &writer{name: string(rune('a' + i)), rng: rand.New(rand.NewPCG(seed, uint64(i))),
 			listing: demo.Listings(seed+uint64(i), regions), documents: documents / writers})
 	}
 	return l
@@ -74,9 +74,9 @@ func (l *Load) Fill() {
 	l.t.Helper()
 	l.SetRegions(l.regions)
 	for _, w := range l.writers {
-		w.compose(&l.Model, w.documents)
+		w.composeBatch(&l.Model, w.documents)
 	}
-	l.Settle()
+	l.FlushWrites()
 }
 
 // SetRegions tells the first node what the regions are.
@@ -98,13 +98,13 @@ func (l *Load) send(ctx context.Context, method, url, body string, headers ...st
 	return reply, true
 }
 
-// compose makes a batch of so many writes.
-func (w *writer) compose(m *Model, count int) {
+// composeBatch makes a batch of so many writes.
+func (w *writer) composeBatch(m *Model, count int) {
 	writes, lines := map[string]*Listing{}, strings.Builder{}
-	for _, i := range w.luck.Perm(w.documents)[:count] {
+	for _, i := range w.rng.Perm(w.documents)[:count] {
 		id := w.name + strconv.Itoa(i)
 		writes[id] = nil
-		if count < w.documents && w.luck.IntN(5) == 0 {
+		if count < w.documents && w.rng.IntN(5) == 0 {
 			fmt.Fprintf(&lines, `{"delete":%q}`+"\n", id)
 			continue
 		}
@@ -112,7 +112,7 @@ func (w *writer) compose(m *Model, count int) {
 		for !d.Placed {
 			d = w.listing()
 		}
-		listing := &Listing{id, d.Title + " " + words[w.luck.IntN(len(words))], d.Body, d.Category, max(d.Price, 0), d.Region, d.Lon, d.Lat,
+		listing := &Listing{id, d.Title + " " + markerWords[w.rng.IntN(len(markerWords))], d.Body, d.Category, max(d.Price, 0), d.Region, d.Lon, d.Lat,
 			time.UnixMilli(d.Created).UTC().Format(time.RFC3339Nano)}
 		writes[id] = listing
 		json.NewEncoder(&lines).Encode(listing)
@@ -122,8 +122,8 @@ func (w *writer) compose(m *Model, count int) {
 }
 
 // write sends a writer's batch once.
-func (l *Load) write(ctx context.Context, w *writer, to *Process) {
-	reply, ok := l.send(ctx, "POST", to.URL+"/documents:bulk", w.body,
+func (l *Load) write(ctx context.Context, w *writer, server *Process) {
+	reply, ok := l.send(ctx, "POST", server.URL+"/documents:bulk", w.body,
 		"Idempotency-Key", fmt.Sprint(w.name, "-", w.batch))
 	if !ok {
 		return
@@ -133,7 +133,7 @@ func (l *Load) write(ctx context.Context, w *writer, to *Process) {
 		Rejected int `json:"rejected_total"`
 	}
 	if !l.decode(reply, &written) || written.Rejected > 0 || w.done(written.Position) != nil {
-		l.wrong("%v", reply)
+		l.failf("%v", reply)
 	}
 	w.body = ""
 }
@@ -142,12 +142,12 @@ func (l *Load) write(ctx context.Context, w *writer, to *Process) {
 func (l *Load) decode(reply *servetest.Reply, result any) bool {
 	ok := reply.Status == http.StatusOK && json.Unmarshal([]byte(reply.Body), result) == nil
 	if !ok {
-		l.wrong("%v", reply)
+		l.failf("%v", reply)
 	}
 	return ok
 }
 
-func (l *Load) wrong(format string, arguments ...any) {
+func (l *Load) failf(format string, arguments ...any) {
 	if !l.t.Failed() { // the first is what counts
 		l.t.Errorf("DONGNE_SEED=%d: %s", l.seed, fmt.Sprintf(format, arguments...))
 	}
@@ -156,29 +156,29 @@ func (l *Load) wrong(format string, arguments ...any) {
 // Start lets the clients work until stop is called, or something is wrong: without a pause in the long runs, for which DONGNE_SEEDS is set.
 func (l *Load) Start() (stop func()) {
 	ctx, cancel := context.WithCancel(l.t.Context())
-	busy := os.Getenv("DONGNE_SEEDS") != ""
+	noPause := os.Getenv("DONGNE_SEEDS") != ""
 	var group sync.WaitGroup
-	again := func(luck *rand.Rand, do func(to *Process)) {
+	repeat := func(rng *rand.Rand, do func(to *Process)) {
 		group.Go(func() {
 			for ctx.Err() == nil && !l.t.Failed() {
-				if do(l.nodes[luck.IntN(len(l.nodes))]); !busy {
+				if do(l.nodes[rng.IntN(len(l.nodes))]); !noPause {
 					wait.Sleep(ctx, pause)
 				}
 			}
 		})
 	}
 	for _, w := range l.writers {
-		again(w.luck, func(to *Process) {
+		repeat(w.rng, func(to *Process) {
 			if w.body == "" {
-				w.compose(&l.Model, 1+w.luck.IntN(writesMax))
+				w.composeBatch(&l.Model, 1+w.rng.IntN(maxBatchWrites))
 			}
 			l.write(ctx, w, to)
 		})
 	}
 	for range searchers {
-		l.started++
-		luck := rand.New(rand.NewPCG(l.seed, 1<<32+l.started))
-		again(luck, func(to *Process) { l.ask(ctx, luck, to) })
+		l.searchersStarted++
+		rng := rand.New(rand.NewPCG(l.seed, 1<<32+l.searchersStarted))
+		repeat(rng, func(to *Process) { l.randomSearch(ctx, rng, to) })
 	}
 	return func() {
 		cancel()
@@ -186,22 +186,22 @@ func (l *Load) Start() (stop func()) {
 	}
 }
 
-// Settle sends what is not acknowledged until it is. The clients do not work.
-func (l *Load) Settle() {
+// FlushWrites sends what is not acknowledged until it is. The clients do not work.
+func (l *Load) FlushWrites() {
 	l.t.Helper()
 	for _, w := range l.writers {
 		testwait.Eventually(l.t, "a batch is acknowledged", func() bool {
 			if w.body != "" {
-				l.write(l.t.Context(), w, l.nodes[w.luck.IntN(len(l.nodes))])
+				l.write(l.t.Context(), w, l.nodes[w.rng.IntN(len(l.nodes))])
 			}
 			return w.body == ""
 		})
 	}
 }
 
-// AwaitAnswers waits until the clients have received n more complete search results.
-func (l *Load) AwaitAnswers(n int) {
+// AwaitResults waits until the clients have received n more complete search results.
+func (l *Load) AwaitResults(n int) {
 	l.t.Helper()
-	enough := l.Whole.Load() + int64(n)
-	testwait.Eventually(l.t, "searches succeed", func() bool { return l.Whole.Load() >= enough })
+	target := l.Complete.Load() + int64(n)
+	testwait.Eventually(l.t, "searches succeed", func() bool { return l.Complete.Load() >= target })
 }

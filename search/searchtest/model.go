@@ -26,10 +26,10 @@ type Listing struct {
 	Created  string  `json:"created_at"`
 }
 
-// Question is a search, and which listings answer it.
-type Question struct {
+// Query is a search, and which listings answer it.
+type Query struct {
 	Parameters url.Values
-	Answers    func(*Listing) bool
+	Matches    func(*Listing) bool
 }
 
 // Model knows what was written to each document, and when. Only one write to a document is under way at a time.
@@ -41,8 +41,8 @@ type Model struct {
 
 // state is how a document is from some moment between begun and done on, until the next one.
 type state struct {
-	listing     *Listing // nil: deleted
-	begun, done time.Time
+	listing            *Listing // nil: deleted
+	sent, acknowledged time.Time
 }
 
 // begin notes writes that are about to be sent: of each document what it will be, nil to delete it. Whoever knows that they are durable, and at
@@ -53,25 +53,25 @@ func (m *Model) begin(writes map[string]*Listing) (done func(position string) er
 	if m.states == nil {
 		m.states = map[string][]*state{}
 	}
-	under := make([]*state, 0, len(writes))
+	pending := make([]*state, 0, len(writes))
 	for id, l := range writes {
-		s := &state{listing: l, begun: time.Now()}
-		m.states[id], under = append(m.states[id], s), append(under, s)
+		s := &state{listing: l, sent: time.Now()}
+		m.states[id], pending = append(m.states[id], s), append(pending, s)
 	}
 	return func(position string) error {
 		at, err := strconv.ParseUint(position, 36, 64)
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		for _, s := range under {
-			s.done = time.Now()
+		for _, s := range pending {
+			s.acknowledged = time.Now()
 		}
 		m.position = max(m.position, at)
 		return err
 	}
 }
 
-// now returns a moment before a question, and a position at which everything stands that was acknowledged by then.
-func (m *Model) now() (since time.Time, position string) {
+// snapshot returns a moment before a question, and a position at which everything stands that was acknowledged by then.
+func (m *Model) snapshot() (since time.Time, position string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return time.Now(), strconv.FormatUint(m.position, 36)
@@ -89,15 +89,15 @@ func (m *Model) Documents() (n int) {
 	return n
 }
 
-// possible returns how a document can have been at some moment between two, the newest first; nil: not there.
-func (m *Model) possible(id string, since, until time.Time) (all []*Listing) {
+// possibleStates returns how a document can have been at some moment between two, the newest first; nil: not there.
+func (m *Model) possibleStates(id string, since, until time.Time) (all []*Listing) {
 	states := m.states[id]
 	for _, s := range slices.Backward(states) {
-		if s.begun.After(until) {
+		if s.sent.After(until) {
 			continue
 		}
 		all = append(all, s.listing)
-		if !s.done.IsZero() && !s.done.After(since) {
+		if !s.acknowledged.IsZero() && !s.acknowledged.After(since) {
 			return all
 		}
 	}
@@ -106,29 +106,29 @@ func (m *Model) possible(id string, since, until time.Time) (all []*Listing) {
 
 // Check says what is wrong with the answer to a question that was answered as of some moment between two: something that was not so, or
 // is there twice, or, if the answer is whole, something that is missing.
-func (m *Model) Check(q *Question, since, until time.Time, got []Listing, whole bool) error {
+func (m *Model) Check(q *Query, since, until time.Time, got []Listing, complete bool) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	seen := make(map[string]bool, len(got))
 	for i := range got {
 		l := &got[i]
-		possible := m.possible(l.ID, since, until)
+		possible := m.possibleStates(l.ID, since, until)
 		switch {
 		case seen[l.ID]:
 			return fmt.Errorf("%s was returned twice", l.ID)
 		case !slices.ContainsFunc(possible, func(p *Listing) bool { return p != nil && *p == *l }):
 			return fmt.Errorf("%s was returned as %+v, but was %s", l.ID, *l, describe(possible))
-		case !q.Answers(l):
+		case !q.Matches(l):
 			return fmt.Errorf("%s was returned, but does not match the query: %+v", l.ID, *l)
 		}
 		seen[l.ID] = true
 	}
 	for id := range m.states {
-		if !whole || seen[id] {
+		if !complete || seen[id] {
 			continue
 		}
-		possible := m.possible(id, since, until)
-		if !slices.ContainsFunc(possible, func(p *Listing) bool { return p == nil || !q.Answers(p) }) {
+		possible := m.possibleStates(id, since, until)
+		if !slices.ContainsFunc(possible, func(p *Listing) bool { return p == nil || !q.Matches(p) }) {
 			return fmt.Errorf("%s is missing, though it was %s", id, describe(possible))
 		}
 	}

@@ -10,32 +10,32 @@ import (
 func TestCheck(t *testing.T) {
 	m := &Model{}
 	write := func(id string, l *Listing) func(string) error { return m.begin(map[string]*Listing{id: l}) }
-	old, moved, other, doubted := Listing{ID: "a", Region: "1"}, Listing{ID: "a", Region: "2"}, Listing{ID: "b", Region: "1"}, Listing{ID: "c", Region: "1"}
-	gone := Listing{ID: "d", Region: "1"}
+	old, moved, other, unacknowledged := Listing{ID: "a", Region: "1"}, Listing{ID: "a", Region: "2"}, Listing{ID: "b", Region: "1"}, Listing{ID: "c", Region: "1"}
+	deleted := Listing{ID: "d", Region: "1"}
 	write("a", &old)("1")
 	write("b", &other)("2")
-	write("d", &gone)("3")
+	write("d", &deleted)("3")
 	write("d", nil)("4")
-	before, position := m.now()
+	before, position := m.snapshot()
 	write("a", &moved)("z")
-	after, _ := m.now()
-	write("c", &doubted) // nobody knows
-	in := func(region string) *Question {
-		return &Question{nil, func(l *Listing) bool { return l.Region == region }}
+	after, _ := m.snapshot()
+	write("c", &unacknowledged) // nobody knows
+	inRegion := func(region string) *Query {
+		return &Query{nil, func(l *Listing) bool { return l.Region == region }}
 	}
 	for _, c := range []struct {
 		name         string
 		region       string
 		since, until time.Time
 		got          []Listing
-		part         bool
+		partial      bool
 		want         string // in the error; empty: it is right
 	}{
 		{"before the move", "1", before, before, []Listing{old, other}, false, ""},
 		{"after it", "1", after, after, []Listing{other}, false, ""},
 		{"meanwhile, before", "1", before, after, []Listing{old, other}, false, ""},
 		{"meanwhile, after", "2", before, after, []Listing{moved}, false, ""},
-		{"in doubt, there", "1", after, time.Now(), []Listing{other, doubted}, false, ""},
+		{"in doubt, there", "1", after, time.Now(), []Listing{other, unacknowledged}, false, ""},
 		{"in doubt, not there", "1", after, time.Now(), []Listing{other}, false, ""},
 		{"a part", "1", before, before, nil, true, ""},
 
@@ -45,11 +45,11 @@ func TestCheck(t *testing.T) {
 		{"as it was long ago", "1", after, after, []Listing{old, other}, true, "a was returned as"},
 		{"too early", "2", before, before, []Listing{moved}, true, "a was returned as"},
 		{"no answer", "2", before, before, []Listing{other}, true, "b was returned, but does not match the query"},
-		{"deleted", "1", before, before, []Listing{old, other, gone}, true, "d was returned as"},
+		{"deleted", "1", before, before, []Listing{old, other, deleted}, true, "d was returned as"},
 		{"never written", "1", before, before, []Listing{old, other, {ID: "e", Region: "1"}}, true,
 			"e was returned as"},
 	} {
-		err := m.Check(in(c.region), c.since, c.until, c.got, !c.part)
+		err := m.Check(inRegion(c.region), c.since, c.until, c.got, !c.partial)
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", c.name, err, c.want)
 		}

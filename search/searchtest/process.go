@@ -59,22 +59,22 @@ func (p *Process) Damage(t testing.TB, index bool) (file string) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("there is no segment to damage: %v", err)
 	}
-	var most []byte
+	var largest []byte
 	for _, name := range files {
 		data, err := os.ReadFile(name)
 		testcheck.NoError(t, err)
-		if len(data) > len(most) {
-			file, most = name, data
+		if len(data) > len(largest) {
+			file, largest = name, data
 		}
 	}
-	end := len(most)
+	end := len(largest)
 	if !index {
-		end = int(binary.LittleEndian.Uint64(most[end-12:])) // see the format of package segment
+		end = int(binary.LittleEndian.Uint64(largest[end-12:])) // see the format of package segment
 	}
-	const every = 500
-	for at := 0; at < end; at += every {
-		most[at] ^= 4
+	const strideBytes = 500
+	for at := 0; at < end; at += strideBytes {
+		largest[at] ^= 4
 	}
-	testcheck.NoError(t, os.WriteFile(file, most, 0o600))
+	testcheck.NoError(t, os.WriteFile(file, largest, 0o600))
 	return file
 }

@@ -1,0 +1,86 @@
+package demo
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+
+	"dongne/search/segment"
+	"dongne/search/shard"
+)
+
+// InputStyle a question is typed.
+type InputStyle string
+
+// Ways of typing.
+const (
+	Plain    InputStyle = "plain"    // 전기 자전거
+	Particle InputStyle = "particle" // 자전거를
+	Initials InputStyle = "initials" // ㅈㅈㄱ
+	Half     InputStyle = "half"     // 자전ㄱ
+	Typo     InputStyle = "typo"     // 자전고
+)
+
+// NearKm is the radius of the circles of which questions ask.
+const NearKm = 6
+
+// Query is what somebody looks for.
+type Query struct {
+	Text    string // one to three words
+	How     InputStyle
+	Regions []string      // where: a region and its neighbours; nil: Near says it
+	Near    *segment.Near // a circle around a region
+}
+
+// Queries returns an endless row of questions, in the words of the listings and about as often as those.
+func Queries(seed uint64, regions []shard.Region) func() Query {
+	w, sampler := newGenerator(rand.New(rand.NewPCG(seed, queryStream))), newRegionSampler(regions, func(r shard.Region) float64 { return r.Queries })
+	return func() Query {
+		q := Query{How: Plain}
+		if w.chance(25) {
+			q.How = []InputStyle{Particle, Half, Initials, Typo}[w.zipf(4)]
+		}
+		q.Text = w.queryText(q.How)
+		r := regions[drawIndex(w.rng, sampler.cumulative)]
+		if w.chance(50) {
+			q.Regions = append([]string{r.ID}, r.Neighbors...)
+		} else {
+			q.Near = &segment.Near{Lon: r.Lon, Lat: r.Lat, Km: NearKm}
+		}
+		return q
+	}
+}
+
+func (w *generator) queryText(style InputStyle) string {
+	k := &w.categories[drawIndex(w.rng, w.shares)]
+	w.text, w.words = w.text[:0], 0
+	product, brand, _ := strings.Cut(w.pick(k.products), "/")
+	if w.chance(25) {
+		w.addWord(cmp.Or(brand, w.pick(k.brands)))
+	}
+	if w.chance(20) {
+		w.addWord(w.pick(k.modifiers))
+	}
+	letters := []rune(product)
+	last := len(letters) - 1
+	switch style {
+	case Plain:
+		if len(k.models) > 0 && w.chance(20) {
+			product += strconv.Itoa(w.zipf(30) + 1)
+		}
+	case Particle:
+		product += objectParticle([]byte(product))
+	case Initials:
+		product = strings.Map(initialConsonant, product)
+	case Half:
+		product = string(append(letters[:last], initialConsonant(letters[last])))
+	case Typo:
+		product = w.typo(product)
+	}
+	w.addWord(product)
+	if w.words < 3 && w.chance(10) {
+		w.addWord(w.pick(w.colors))
+	}
+	return string(w.text)
+}

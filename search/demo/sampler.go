@@ -1,0 +1,61 @@
+package demo
+
+import (
+	"math"
+	"math/rand/v2"
+	"sort"
+
+	"dongne/internal/country"
+	"dongne/search/shard"
+)
+
+// regionSampler says where something happens.
+type regionSampler struct {
+	regions    []shard.Region
+	cumulative []float64 // running sums of a weight
+	radius     []float64 // km, half of the way to the nearest neighbour: no place is nearer to another region's centre
+}
+
+const isolatedRadiusKm = 1 // the radius of a region that has no neighbour
+
+func newRegionSampler(regions []shard.Region, weight func(shard.Region) float64) *regionSampler {
+	a := &regionSampler{regions, cumulativeSums(regions, weight), make([]float64, len(regions))}
+	if a.cumulative[len(regions)-1] == 0 { // nobody knows the weights
+		a.cumulative = cumulativeSums(regions, func(shard.Region) float64 { return 1 })
+	}
+	index := make(map[string]int, len(regions))
+	for i, r := range regions {
+		index[r.ID] = i
+	}
+	for i, r := range regions {
+		a.radius[i] = isolatedRadiusKm
+		for n, id := range r.Neighbors {
+			other := regions[index[id]]
+			if half := math.Hypot((r.Lon-other.Lon)*country.KmPerLon, (r.Lat-other.Lat)*country.KmPerLat) / 2; n == 0 || half < a.radius[i] {
+				a.radius[i] = half
+			}
+		}
+	}
+	return a
+}
+
+// randomPoint returns a place in a region.
+func (a *regionSampler) randomPoint(rng *rand.Rand, region int) (lon, lat float64) {
+	r, angle := a.radius[region]*math.Sqrt(rng.Float64()), 2*math.Pi*rng.Float64()
+	return round5(a.regions[region].Lon + r*math.Cos(angle)/country.KmPerLon), round5(a.regions[region].Lat + r*math.Sin(angle)/country.KmPerLat)
+}
+
+func cumulativeSums[T any](items []T, weight func(T) float64) []float64 {
+	sums, sum := make([]float64, len(items)), 0.0
+	for i, item := range items {
+		sum += weight(item)
+		sums[i] = sum
+	}
+	return sums
+}
+
+// drawIndex returns the index of one of those whose weights have these running sums.
+func drawIndex(rng *rand.Rand, sums []float64) int {
+	at := rng.Float64() * sums[len(sums)-1]
+	return min(sort.SearchFloat64s(sums, math.Nextafter(at, math.Inf(1))), len(sums)-1)
+}
