@@ -12,7 +12,8 @@ import (
 	"dongne/internal/text"
 )
 
-// TestSampleDataIsStable: whoever changes these sums changes what others measured.
+// TestSampleDataIsStable pins hashes of the sample data. Changing the data invalidates published
+// benchmark results.
 func TestSampleDataIsStable(t *testing.T) {
 	regions := Regions(1, RegionsUsual)
 	country, listings, queries := sha256.New(), sha256.New(), sha256.New()
@@ -33,7 +34,8 @@ func TestSampleDataIsStable(t *testing.T) {
 	}
 }
 
-// TestListingsAreValidAndVaried: all are documents that the service accepts, and their words are spread like those of people.
+// TestListingsAreValidAndVaried checks that the service would accept each listing, and that the
+// word frequencies are realistic.
 func TestListingsAreValidAndVaried(t *testing.T) {
 	regions := Regions(1, RegionsUsual)
 	next, seen, words, tokens := Listings(1, regions), map[string]int{}, map[string]int{}, 0

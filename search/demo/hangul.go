@@ -2,7 +2,8 @@ package demo
 
 import "unicode/utf8"
 
-// A Hangul syllable is firstSyllable + (initial·21 + vowel)·28 + final; final 0 is none (Unicode, section 3.12).
+// A Hangul syllable is firstSyllable + (initial·21 + vowel)·28 + final, where final is 0 for a
+// syllable without a final consonant (Unicode, section 3.12).
 const (
 	firstSyllable, lastSyllable = '가', '힣'
 	vowels, finals              = 21, 28
@@ -12,7 +13,8 @@ var initials = []rune("ㄱㄲㄴㄷㄸㄹㅁㅂㅃㅅㅆㅇㅈㅉㅊㅋㅌㅍㅎ
 
 func isSyllable(r rune) bool { return firstSyllable <= r && r <= lastSyllable }
 
-// initialConsonant returns the first consonant of a syllable, and everything else as it is.
+// initialConsonant returns the first consonant of a Hangul syllable, and any other character
+// unchanged.
 func initialConsonant(r rune) rune {
 	if !isSyllable(r) {
 		return r
@@ -20,7 +22,8 @@ func initialConsonant(r rune) rune {
 	return initials[(r-firstSyllable)/(vowels*finals)]
 }
 
-// objectParticle returns the particle of an object that ends with a text.
+// objectParticle returns the object particle that follows text, which depends on its final
+// consonant.
 func objectParticle(text []byte) string {
 	if r, _ := utf8.DecodeLastRune(text); isSyllable(r) && (r-firstSyllable)%finals != 0 {
 		return "을"
@@ -28,7 +31,7 @@ func objectParticle(text []byte) string {
 	return "를"
 }
 
-// typo returns a word with another vowel in one of its syllables.
+// typo changes the vowel of a random syllable of word.
 func (w *generator) typo(word string) string {
 	letters := []rune(word)
 	i := w.rng.IntN(len(letters))

@@ -13,32 +13,32 @@ import (
 	"dongne/search/shard"
 )
 
-// Now is the time at which somebody looks at the listings: the newest are some seconds old.
+// Now is the reference time of the sample data. The newest listings are a few seconds older.
 var Now = time.Date(2026, 7, 1, 0, 0, 0, 0, time.UTC)
 
 const (
 	maxAge        = 90 * 24 * time.Hour
 	minTitleWords = 3
 	maxTitleWords = 9
-	rareWordCount = 1 << 19 // different words that are not in the lists
+	rareWordCount = 1 << 19 // the number of distinct generated words, in addition to the lists
 )
 
-// categoryWords is a kind, its lists apart.
+// categoryWords is a category whose word lists have been split.
 type categoryWords struct {
 	category
 	products, brands, modifiers, sizes, models []string
 }
 
-// commonWords are the words that go with any thing.
+// commonWords has the words that can appear in any category.
 type commonWords struct{ colors, openings, extras, endings, emojis, syllables []string }
 
-// generator writes texts.
+// A generator writes random titles, bodies and queries.
 type generator struct {
 	rng        *rand.Rand
 	categories []categoryWords
-	shares     []float64 // running sums
+	shares     []float64 // the cumulative shares of the categories
 	commonWords
-	conditionWords [][]string // of each condition
+	conditionWords [][]string // the words for each element of conditions
 	text           []byte
 	words          int
 }
@@ -58,23 +58,24 @@ func newGenerator(rng *rand.Rand) *generator {
 	return w
 }
 
-// chance is true p times out of a hundred.
+// chance returns true with a probability of p percent.
 func (w *generator) chance(p int) bool { return w.rng.IntN(100) < p }
 
-// zipf returns a number below n, the i-th about 1/i times as often as the first (Zipf).
+// zipf returns a number below n. The i-th number is about 1/i times as likely as the first.
 func (w *generator) zipf(n int) int {
 	for doublings := bits.Len(uint(n)); ; {
-		half := 1 << w.rng.IntN(doublings) // one of the doublings up to n, each as often; within it all are equal
+		// Choose a power of two uniformly, and then a number between it and the next.
+		half := 1 << w.rng.IntN(doublings)
 		if i := half + w.rng.IntN(half) - 1; i < n {
 			return i
 		}
 	}
 }
 
-// pick returns a word, one at the front more often.
+// pick returns a random word, favoring the start of the list.
 func (w *generator) pick(words []string) string { return words[w.zipf(len(words))] }
 
-// addWord adds a word to the text, while there is room.
+// addWord appends a word to the text, unless that already has maxTitleWords.
 func (w *generator) addWord(word string) {
 	if w.words == maxTitleWords {
 		return
@@ -85,10 +86,10 @@ func (w *generator) addWord(word string) {
 	w.text = append(w.text, word...)
 }
 
-// extendWord adds to the last word.
+// extendWord appends to the last word, without a space.
 func (w *generator) extendWord(word string) { w.text = append(w.text, word...) }
 
-// item is what a title says of a thing; what is empty is not said.
+// An item has the attributes of the thing for sale. Empty attributes are not mentioned.
 type item struct {
 	product, brand, size string
 	condition            int
@@ -110,7 +111,7 @@ func (w *generator) randomItem(k *categoryWords) (o item) {
 	return o
 }
 
-// title writes three to nine words.
+// title returns a title of three to nine words.
 func (w *generator) title(k *categoryWords, o *item) string {
 	w.text, w.words = w.text[:0], 0
 	if w.chance(10) {
@@ -145,7 +146,8 @@ func (w *generator) title(k *categoryWords, o *item) string {
 	return string(w.text)
 }
 
-// addProduct writes it as people do: 전기자전거, 전기 자전거, 삼천리자전거, 아이폰14; now and then wrong.
+// addProduct writes the product's name with the varied spacing of real listings (전기자전거, 전기 자전거,
+// 삼천리자전거, 아이폰14), and occasionally with a typo. If joined is set, it omits the preceding space.
 func (w *generator) addProduct(k *categoryWords, o *item, joined bool) {
 	add := w.addWord
 	if joined {
@@ -191,7 +193,8 @@ func (w *generator) addDetails(k *categoryWords, o *item) {
 	}
 }
 
-// rareWord returns a word that is in no list: a name, a character of a book, a shop. The frequent ones are short.
+// rareWord returns a generated word, which stands for a name such as a shop or a character in a
+// book. The more frequent ones are shorter.
 func (w *generator) rareWord() string {
 	n := w.zipf(rareWordCount)
 	mixed, word := uint64(n+1)*0x9e3779b97f4a7c15, make([]byte, 0, 16)
@@ -202,7 +205,7 @@ func (w *generator) rareWord() string {
 	return string(word)
 }
 
-// body writes a few sentences about a thing.
+// body returns a few sentences about a product.
 func (w *generator) body(product string) string {
 	w.text = w.text[:0]
 	for i := w.zipf(10); i < len(sentences); i += 1 + w.zipf(len(sentences)) {
@@ -223,7 +226,7 @@ func (w *generator) body(product string) string {
 	return string(w.text)
 }
 
-// price is near the middle of its kind, a round number.
+// price returns a round price from a log-normal distribution with the given median.
 func (w *generator) price(median int) int64 {
 	won := float64(median) * math.Exp(0.8*w.rng.NormFloat64())
 	unit := 1000.0
@@ -236,8 +239,8 @@ func (w *generator) price(median int) int64 {
 	return int64(max(1, math.Round(won/unit)) * unit)
 }
 
-// Listings returns an endless row of listings: what it returns next depends on the seed and the regions
-// alone, of which there is at least one.
+// Listings returns a function that generates an endless sequence of listings. The sequence depends
+// only on the seed and the regions, which must not be empty.
 func Listings(seed uint64, regions []shard.Region) func() segment.Document {
 	w, sampler := newGenerator(rand.New(rand.NewPCG(seed, listingStream))), newRegionSampler(regions, func(r shard.Region) float64 { return r.Documents })
 	n := 0

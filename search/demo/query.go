@@ -10,10 +10,10 @@ import (
 	"dongne/search/shard"
 )
 
-// InputStyle a question is typed.
+// An InputStyle is the way that a query's main word is typed.
 type InputStyle string
 
-// Ways of typing.
+// The input styles.
 const (
 	Plain    InputStyle = "plain"    // 전기 자전거
 	Particle InputStyle = "particle" // 자전거를
@@ -22,18 +22,19 @@ const (
 	Typo     InputStyle = "typo"     // 자전고
 )
 
-// NearKm is the radius of the circles of which questions ask.
+// NearKm is the radius of the generated circle searches.
 const NearKm = 6
 
-// Query is what somebody looks for.
+// A Query is a sample search.
 type Query struct {
 	Text    string // one to three words
 	How     InputStyle
-	Regions []string      // where: a region and its neighbours; nil: Near says it
+	Regions []string      // a region and its neighbors; nil if Near is set
 	Near    *segment.Near // a circle around a region
 }
 
-// Queries returns an endless row of questions, in the words of the listings and about as often as those.
+// Queries returns a function that generates an endless sequence of searches. They use the same
+// words as the listings, with about the same frequencies.
 func Queries(seed uint64, regions []shard.Region) func() Query {
 	w, sampler := newGenerator(rand.New(rand.NewPCG(seed, queryStream))), newRegionSampler(regions, func(r shard.Region) float64 { return r.Queries })
 	return func() Query {

@@ -1,5 +1,5 @@
 // Package demo generates sample data: the regions of a synthetic country (Regions), the listings
-// that its residents sell (Listings), and the queries that they type (Questions). The same seed
+// that its residents sell (Listings), and the queries that they type (Queries). The same seed
 // always generates the same data. The volumes and their geographic distribution are modeled on
 // Korea.
 package demo
@@ -11,16 +11,17 @@ import (
 	"dongne/search/shard"
 )
 
-// RegionsUsual is how many neighbourhoods the country has.
+// RegionsUsual is the default number of neighborhoods.
 const RegionsUsual = country.RegionsUsual
 
-// Streams of luck, so that none depends on how much another takes. The country has the first.
+// Each generator has its own random stream, so that they do not affect each other. Package country
+// uses stream 1.
 const (
 	listingStream = iota + 2
 	queryStream
 )
 
-// Regions returns n neighbourhoods of package country.
+// Regions returns n neighborhoods from package country.
 func Regions(seed uint64, n int) []shard.Region {
 	places := country.New(seed, n)
 	regions := make([]shard.Region, len(places))

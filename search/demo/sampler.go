@@ -9,18 +9,20 @@ import (
 	"dongne/search/shard"
 )
 
-// regionSampler says where something happens.
+// A regionSampler picks random regions and random points in them.
 type regionSampler struct {
 	regions    []shard.Region
-	cumulative []float64 // running sums of a weight
-	radius     []float64 // km, half of the way to the nearest neighbour: no place is nearer to another region's centre
+	cumulative []float64 // the cumulative weights of the regions
+	// In km; half the distance to the nearest neighbor, so that no point is closer to another
+	// region's center.
+	radius []float64
 }
 
-const isolatedRadiusKm = 1 // the radius of a region that has no neighbour
+const isolatedRadiusKm = 1 // the radius of a region without neighbors
 
 func newRegionSampler(regions []shard.Region, weight func(shard.Region) float64) *regionSampler {
 	a := &regionSampler{regions, cumulativeSums(regions, weight), make([]float64, len(regions))}
-	if a.cumulative[len(regions)-1] == 0 { // nobody knows the weights
+	if a.cumulative[len(regions)-1] == 0 { // the weights are unknown
 		a.cumulative = cumulativeSums(regions, func(shard.Region) float64 { return 1 })
 	}
 	index := make(map[string]int, len(regions))
@@ -39,7 +41,7 @@ func newRegionSampler(regions []shard.Region, weight func(shard.Region) float64)
 	return a
 }
 
-// randomPoint returns a place in a region.
+// randomPoint returns a uniformly random point within a region's radius.
 func (a *regionSampler) randomPoint(rng *rand.Rand, region int) (lon, lat float64) {
 	r, angle := a.radius[region]*math.Sqrt(rng.Float64()), 2*math.Pi*rng.Float64()
 	return round5(a.regions[region].Lon + r*math.Cos(angle)/country.KmPerLon), round5(a.regions[region].Lat + r*math.Sin(angle)/country.KmPerLat)
@@ -54,7 +56,7 @@ func cumulativeSums[T any](items []T, weight func(T) float64) []float64 {
 	return sums
 }
 
-// drawIndex returns the index of one of those whose weights have these running sums.
+// drawIndex returns a random index, weighted by the differences between the cumulative sums.
 func drawIndex(rng *rand.Rand, sums []float64) int {
 	at := rng.Float64() * sums[len(sums)-1]
 	return min(sort.SearchFloat64s(sums, math.Nextafter(at, math.Inf(1))), len(sums)-1)

@@ -1,15 +1,16 @@
 package demo
 
-// category is a category: what is sold there, the most frequent first in every list.
+// A category has the vocabulary of one kind of listing. Each list is separated by spaces, and has
+// the most frequent word first.
 type category struct {
 	name      string
-	share     int    // of the listings
-	price     int    // won, in the middle
-	products  string // that are sold; some with the only brand that makes them
-	brands    string // of them; their brands
-	modifiers string // what a thing may be, written with it or apart
+	share     int    // its relative share of the listings
+	price     int    // the median price in won
+	products  string // a product that only one brand makes is written as product/brand
+	brands    string
+	modifiers string // words that precede a product, with or without a space
 	sizes     string
-	models    string // beginnings of model numbers; none: it has no such numbers
+	models    string // prefixes of model numbers; empty if the products have none
 }
 
 var categories = []category{
@@ -81,7 +82,7 @@ var categories = []category{
 		"대형 미니 수제 공기정화 희귀 무늬 키큰 작은 선물용 토종", "10cm 15cm 소품 중품 대품 1포트 3개 5개 10개 2미터", ""},
 }
 
-// Words around a thing.
+// The words that all categories use.
 const (
 	colors    = "블랙 화이트 검정 흰색 그레이 네이비 핑크 베이지 블루 실버 골드 브라운 빨강 파랑 카키 민트 레드 아이보리 노랑 회색 초록 보라 투명 그린 로즈골드 와인 연두 하늘색 버건디 남색 오렌지 스페이스그레이 크림 곤색 형광"
 	openings  = "[급처] 급매 새상품 [판매] 무료나눔 가격인하 정품 (급처) 네고가능 싸게 [택포] ★ 초특가 이사정리 단독 일괄 [예약중] ♥ 반값 마지막 교환가능"
@@ -91,7 +92,7 @@ const (
 	syllables = "가 나 다 라 마 바 사 아 자 하 고 노 도 로 모 보 소 오 조 호 구 누 두 루 무 부 수 우 주 후 기 니 디 리 미 비 시 이 지 히 강 남 단 란 만 반 산 안 장 한 건 런 선 연 전 현 경 녕 덕 련 명 별 성 영 정 형 곤 논 동 론 문 본 송 온 종 홍 국 눈 둔 륜 묵 분 순 운 준 훈 길 님 딘 린 민 빈 신 인 진 힐 개 내 대 래 매 배 새 애 재 해 게 네 데 레 메 베 세 에 제 헤 규 뉴 듀 류 뮤 뷰 슈 유 쥬 휴 크 트 프 스 타 파 카 토 포 코 티 피 키 쿠 투 푸 테 페 케"
 )
 
-// condition is how worn a thing is; the words say it in a title.
+// A condition is a degree of wear, with the words that describe it in a title.
 type condition struct{ name, words string }
 
 var conditions = []condition{
@@ -102,7 +103,7 @@ var conditions = []condition{
 	{"고장", "고장난 수리용 부품용 작동안되는 파손된 정크"},
 }
 
-// sentences of a text: # is a number, @ the thing.
+// sentences are the templates for bodies. # is replaced by a number, and @ by the product.
 var sentences = []string{
 	"직거래 원합니다.", "택배비는 별도입니다.", "구매한 지 #개월 정도 됐어요.", "궁금한 점은 채팅 주세요.", "네고는 정중히 사양할게요.",
 	"@ 상태는 사진 참고해 주세요.", "이사 가면서 정리합니다.", "#년 사용했고 작동 잘 됩니다.", "집 앞에서 거래 가능해요.", "환불은 안 됩니다.",

@@ -24,15 +24,17 @@ import (
 
 const (
 	writers, searchers = 2, 3
-	maxBatchWrites     = 20                    // in a batch
-	pause              = 10 * time.Millisecond // before somebody who got no answer asks again, and usually before anybody does
-	pageSize           = 100                   // listings on a page
+	maxBatchWrites     = 20
+	// After a failed request, and between all requests in short runs.
+	pause    = 10 * time.Millisecond
+	pageSize = 100 // listings on a page
 )
 
-// markerWords are at the end of titles, and nowhere else.
+// markerWords appear at the end of titles, and nowhere else.
 var markerWords = strings.Fields("uno dos tres cuatro cinco seis siete ocho")
 
-// Load is clients that write and search all the time, at any of some nodes, and check every answer.
+// A Load is a set of clients that continuously write and search on random nodes, and check every
+// response.
 type Load struct {
 	Model
 	Client            servetest.Client // takes complete URLs
@@ -47,7 +49,7 @@ type Load struct {
 	writers          []*writer
 }
 
-// writer has documents that nobody else writes to.
+// A writer owns a set of listings that no other writer changes.
 type writer struct {
 	name      string
 	rng       *rand.Rand
@@ -55,11 +57,12 @@ type writer struct {
 	documents int
 
 	batch int
-	body  string                      // of the batch under way, which is sent until it is acknowledged
-	done  func(position string) error // then
+	body  string                      // the current batch, which is resent until it is acknowledged
+	done  func(position string) error // records the acknowledgment in the model
 }
 
-// NewLoad returns clients with so many documents, which are written with Fill. What they do depends on the seed and on what they are answered.
+// NewLoad returns clients for the given number of listings. Call Fill to write them. The clients'
+// behavior depends on the seed and on the responses.
 func NewLoad(t testing.TB, seed uint64, documents int, regions []shard.Region, nodes ...*Process) *Load {
 	l := &Load{t: t, seed: seed, regions: regions, nodes: nodes, Client: servetest.NewClient(t, "")}
 	for i := range writers {
@@ -69,7 +72,7 @@ func NewLoad(t testing.TB, seed uint64, documents int, regions []shard.Region, n
 	return l
 }
 
-// Fill tells the first node the regions, and writes all documents.
+// Fill sets the regions and writes all listings.
 func (l *Load) Fill() {
 	l.t.Helper()
 	l.SetRegions(l.regions)
@@ -79,7 +82,7 @@ func (l *Load) Fill() {
 	l.FlushWrites()
 }
 
-// SetRegions tells the first node what the regions are.
+// SetRegions sets the regions through the first node.
 func (l *Load) SetRegions(regions []shard.Region) {
 	l.t.Helper()
 	l.Client.Put(l.nodes[0].URL+"/regions", map[string]any{"items": regions}).Want(http.StatusNoContent)
@@ -98,7 +101,7 @@ func (l *Load) send(ctx context.Context, method, url, body string, headers ...st
 	return reply, true
 }
 
-// composeBatch makes a batch of so many writes.
+// composeBatch prepares a batch of count random writes, and records them in the model as started.
 func (w *writer) composeBatch(m *Model, count int) {
 	writes, lines := map[string]*Listing{}, strings.Builder{}
 	for _, i := range w.rng.Perm(w.documents)[:count] {
@@ -148,12 +151,13 @@ func (l *Load) decode(reply *servetest.Reply, result any) bool {
 }
 
 func (l *Load) failf(format string, arguments ...any) {
-	if !l.t.Failed() { // the first is what counts
+	if !l.t.Failed() { // report only the first failure
 		l.t.Errorf("DONGNE_SEED=%d: %s", l.seed, fmt.Sprintf(format, arguments...))
 	}
 }
 
-// Start lets the clients work until stop is called, or something is wrong: without a pause in the long runs, for which DONGNE_SEEDS is set.
+// Start runs the clients until stop is called or the test fails. They pause between requests,
+// except in the long runs, which set DONGNE_SEEDS.
 func (l *Load) Start() (stop func()) {
 	ctx, cancel := context.WithCancel(l.t.Context())
 	noPause := os.Getenv("DONGNE_SEEDS") != ""
@@ -186,7 +190,8 @@ func (l *Load) Start() (stop func()) {
 	}
 }
 
-// FlushWrites sends what is not acknowledged until it is. The clients do not work.
+// FlushWrites resends each unacknowledged batch until it is acknowledged. The clients must be
+// stopped.
 func (l *Load) FlushWrites() {
 	l.t.Helper()
 	for _, w := range l.writers {

@@ -26,27 +26,28 @@ type Listing struct {
 	Created  string  `json:"created_at"`
 }
 
-// Query is a search, and which listings answer it.
+// A Query is a search, with a predicate for the listings that match it.
 type Query struct {
 	Parameters url.Values
 	Matches    func(*Listing) bool
 }
 
-// Model knows what was written to each document, and when. Only one write to a document is under way at a time.
+// A Model records the writes to each listing, with their times. Only one write to a listing may be
+// in progress at a time.
 type Model struct {
 	mu       sync.Mutex
-	states   map[string][]*state // by ID, the oldest first; guarded by mu, as what follows
-	position uint64              // has all that was acknowledged
+	states   map[string][]*state // by ID, oldest first; guarded by mu
+	position uint64              // includes all acknowledged writes; guarded by mu
 }
 
-// state is how a document is from some moment between begun and done on, until the next one.
+// A state is a version of a listing. It takes effect at some moment between sent and acknowledged.
 type state struct {
 	listing            *Listing // nil: deleted
 	sent, acknowledged time.Time
 }
 
-// begin notes writes that are about to be sent: of each document what it will be, nil to delete it. Whoever knows that they are durable, and at
-// which position, calls done.
+// begin records writes that are about to be sent. A nil listing is a deletion. The caller calls
+// done with the position in the acknowledgment.
 func (m *Model) begin(writes map[string]*Listing) (done func(position string) error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -70,14 +71,15 @@ func (m *Model) begin(writes map[string]*Listing) (done func(position string) er
 	}
 }
 
-// snapshot returns a moment before a question, and a position at which everything stands that was acknowledged by then.
+// snapshot returns the current time, and a log position that includes all writes acknowledged so
+// far. Call it before a search.
 func (m *Model) snapshot() (since time.Time, position string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return time.Now(), strconv.FormatUint(m.position, 36)
 }
 
-// Documents returns how many there are, if nothing is under way.
+// Documents returns the number of listings. It is exact only if no write is in progress.
 func (m *Model) Documents() (n int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -89,7 +91,8 @@ func (m *Model) Documents() (n int) {
 	return n
 }
 
-// possibleStates returns how a document can have been at some moment between two, the newest first; nil: not there.
+// possibleStates returns the versions that a listing may have had between since and until, newest
+// first. A nil element means that it did not exist.
 func (m *Model) possibleStates(id string, since, until time.Time) (all []*Listing) {
 	states := m.states[id]
 	for _, s := range slices.Backward(states) {
@@ -104,8 +107,9 @@ func (m *Model) possibleStates(id string, since, until time.Time) (all []*Listin
 	return append(all, nil)
 }
 
-// Check says what is wrong with the answer to a question that was answered as of some moment between two: something that was not so, or
-// is there twice, or, if the answer is whole, something that is missing.
+// Check verifies the results of a search that ran between since and until. It returns an error for
+// a duplicate, for a version that the listing cannot have had then, and for a listing that does not
+// match. If complete is set, it also returns an error for a missing listing.
 func (m *Model) Check(q *Query, since, until time.Time, got []Listing, complete bool) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// TestCheck: an answer is right if all of it can have been so at one moment of the question, and every other one is caught.
+// TestCheck checks that Model.Check accepts exactly the results that were possible while the search
+// ran.
 func TestCheck(t *testing.T) {
 	m := &Model{}
 	write := func(id string, l *Listing) func(string) error { return m.begin(map[string]*Listing{id: l}) }
@@ -19,7 +20,7 @@ func TestCheck(t *testing.T) {
 	before, position := m.snapshot()
 	write("a", &moved)("z")
 	after, _ := m.snapshot()
-	write("c", &unacknowledged) // nobody knows
+	write("c", &unacknowledged) // never acknowledged
 	inRegion := func(region string) *Query {
 		return &Query{nil, func(l *Listing) bool { return l.Region == region }}
 	}
@@ -29,7 +30,7 @@ func TestCheck(t *testing.T) {
 		since, until time.Time
 		got          []Listing
 		partial      bool
-		want         string // in the error; empty: it is right
+		want         string // part of the error; empty if the result is valid
 	}{
 		{"before the move", "1", before, before, []Listing{old, other}, false, ""},
 		{"after it", "1", after, after, []Listing{other}, false, ""},

@@ -13,7 +13,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// Process is a built search whose URL stays the same when it is started again.
+// A Process is a search server whose URL stays the same across restarts.
 type Process struct {
 	servetest.Process
 	URL, Dir string
@@ -31,7 +31,7 @@ func NewProcess(t testing.TB) *Process {
 	return p
 }
 
-// relay passes connections on to the process.
+// relay forwards connections to the process's current port.
 func (p *Process) relay(from net.Listener) {
 	for {
 		in, err := from.Accept()
@@ -69,7 +69,8 @@ func (p *Process) Damage(t testing.TB, index bool) (file string) {
 	}
 	end := len(largest)
 	if !index {
-		end = int(binary.LittleEndian.Uint64(largest[end-12:])) // see the format of package segment
+		// The length of the documents, from the segment's footer.
+		end = int(binary.LittleEndian.Uint64(largest[end-12:]))
 	}
 	const strideBytes = 500
 	for at := 0; at < end; at += strideBytes {

@@ -16,7 +16,7 @@ import (
 	"dongne/search/segment"
 )
 
-// Page is an answer to a search.
+// A Page is the response to a search.
 type Page struct {
 	Items []struct {
 		Document Listing
@@ -27,7 +27,8 @@ type Page struct {
 	Coverage node.Coverage
 }
 
-// Search asks for one page; nil: there is no answer. What it says of itself has to be true.
+// Search requests one page, and checks that its coverage is consistent. It returns nil if the
+// request fails.
 func (l *Load) Search(ctx context.Context, server *Process, parameters url.Values) *Page {
 	p := &Page{}
 	reply, ok := l.send(ctx, "GET", server.URL+"/search?"+parameters.Encode(), "")
@@ -44,7 +45,8 @@ func (l *Load) Search(ctx context.Context, server *Process, parameters url.Value
 	return p
 }
 
-// Walk asks page by page, each at any of some nodes, and checks the whole; false: some of it was not answered, or not wholly.
+// Walk requests all pages of a search, each from a random one of the nodes, and checks the results
+// against the model. It returns false if a request failed or a page was incomplete.
 func (l *Load) Walk(ctx context.Context, q *Query, rng *rand.Rand, nodes ...*Process) bool {
 	since, position := l.snapshot()
 	var until time.Time
@@ -58,7 +60,7 @@ func (l *Load) Walk(ctx context.Context, q *Query, rng *rand.Rand, nodes ...*Pro
 		if p == nil {
 			return false
 		}
-		if until.IsZero() { // all other pages are of the same moment
+		if until.IsZero() { // all later pages use the first page's log position
 			until = time.Now()
 		}
 		for _, item := range p.Items {
@@ -84,10 +86,11 @@ func (l *Load) Walk(ctx context.Context, q *Query, rng *rand.Rand, nodes ...*Pro
 	return complete
 }
 
-// Everything asks for all documents.
+// Everything is the search that matches all listings.
 var Everything = &Query{url.Values{}, func(*Listing) bool { return true }}
 
-// randomSearch asks something.
+// randomSearch runs and checks a search by region, by distance, by word or for everything, or a
+// lookup by ID.
 func (l *Load) randomSearch(ctx context.Context, rng *rand.Rand, server *Process) {
 	r, word := &l.regions[rng.IntN(len(l.regions))], markerWords[rng.IntN(len(markerWords))]
 	q := Everything
@@ -113,10 +116,12 @@ func (l *Load) randomSearch(ctx context.Context, rng *rand.Rand, server *Process
 	l.Walk(ctx, q, rng, l.nodes...)
 }
 
-// lookUp asks a node for one document, after a search that made it hear of all that was acknowledged.
+// lookUp requests one listing from a node, and checks it. A search with min_position first makes
+// the node apply all acknowledged writes.
 func (l *Load) lookUp(ctx context.Context, id string, server *Process) {
 	since, position := l.snapshot()
-	if l.Search(ctx, server, url.Values{"min_position": {position}, "region": {"none"}}) == nil { // asks one shard, so most nodes hear nothing of it
+	// Queries only one shard, so the other nodes may still lag.
+	if l.Search(ctx, server, url.Values{"min_position": {position}, "region": {"none"}}) == nil {
 		return
 	}
 	reply, ok := l.send(ctx, "GET", server.URL+"/documents/"+id, "")
