@@ -27,10 +27,10 @@ func TestSampleDataIsStable(t *testing.T) {
 	}
 	got := fmt.Sprintf("%x %x %x", country.Sum(nil)[:4], listings.Sum(nil)[:4], queries.Sum(nil)[:4])
 	if want := "d806ab9a b9d37fe7 76382d5d"; got != want {
-		t.Errorf("regions, listings, questions: %s, want %s", got, want)
+		t.Errorf("hashes of regions, listings and queries = %s, want %s", got, want)
 	}
 	if other := Listings(2, regions)(); other.Title == Listings(1, regions)().Title {
-		t.Error("another seed, the same listing")
+		t.Error("seeds 1 and 2 generate the same first title, want different ones")
 	}
 }
 
@@ -46,11 +46,11 @@ func TestListingsAreValidAndVaried(t *testing.T) {
 		switch {
 		case seen[d.ID] > 0, len(d.ID) > 128, count < minTitleWords, count > maxTitleWords, len(d.Title) > 500, !utf8.ValidString(d.Title + d.Body),
 			len(d.Body) > 20_000, d.Price < -1, d.Created >= Now.UnixMilli(), d.Created < Now.Add(-maxAge-time.Second).UnixMilli(), len(d.Fields) > 3:
-			t.Fatalf("%+v", d)
+			t.Fatalf("generated a duplicate listing or one that exceeds a limit: %+v", d)
 		}
 		for i, f := range d.Fields {
 			if f.Value == "" || len(f.Value) > 100 || i > 0 && f.Name <= d.Fields[i-1].Name {
-				t.Fatalf("%+v", d)
+				t.Fatalf("generated a listing with empty, long or unsorted fields: %+v", d)
 			}
 		}
 		seen[d.ID]++
@@ -64,7 +64,7 @@ func TestListingsAreValidAndVaried(t *testing.T) {
 		maxFrequency = max(maxFrequency, n)
 	}
 	if len(words) < 6_000 || len(words) > 15_000 || maxFrequency > listingCount/4 || words["자전거"] < listingCount/200 || words["자전거를"] == 0 || words["전기자전거"] == 0 {
-		t.Errorf("%d different words of %d; the most frequent %d times", len(words), tokens, maxFrequency)
+		t.Errorf("got %d distinct words in %d tokens, the most frequent %d times; want 6,000 to 15,000 words, none in over a quarter of the titles, and several forms of 자전거", len(words), tokens, maxFrequency)
 	}
 }
 
@@ -73,12 +73,12 @@ func TestQueriesAreValidAndUseAllStyles(t *testing.T) {
 	for range 1000 {
 		q := next()
 		if words := len(strings.Fields(q.Text)); words < 1 || words > 3 || (q.Regions == nil) == (q.Near == nil) {
-			t.Fatalf("%+v", q)
+			t.Fatalf("generated %+v, want one to three words and either Regions or Near", q)
 		}
 		styles[q.How]++
 	}
 	if len(styles) != 5 || styles[Plain] < 700 {
-		t.Errorf("ways of typing: %v", styles)
+		t.Errorf("input styles = %v, want all five and at least 700 plain", styles)
 	}
 }
 

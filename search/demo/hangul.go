@@ -38,7 +38,8 @@ func (w *generator) typo(word string) string {
 	if isSyllable(letters[i]) {
 		s := letters[i] - firstSyllable
 		vowel := s / finals % vowels
-		letters[i] += ((vowel+1+w.rng.Int32N(vowels-1))%vowels - vowel) * finals
+		otherVowel := (vowel + 1 + w.rng.Int32N(vowels-1)) % vowels
+		letters[i] += (otherVowel - vowel) * finals
 	}
 	return string(letters)
 }

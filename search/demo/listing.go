@@ -80,7 +80,8 @@ func (w *generator) addWord(word string) {
 	if w.words == maxTitleWords {
 		return
 	}
-	if w.words++; w.words > 1 {
+	w.words++
+	if w.words > 1 {
 		w.text = append(w.text, ' ')
 	}
 	w.text = append(w.text, word...)
@@ -155,7 +156,8 @@ func (w *generator) addProduct(k *categoryWords, o *item, joined bool) {
 	}
 	if w.chance(30) {
 		add(w.pick(k.modifiers))
-		if add = w.addWord; w.chance(65) {
+		add = w.addWord
+		if w.chance(65) {
 			add = w.extendWord
 		}
 	}
@@ -242,7 +244,8 @@ func (w *generator) price(median int) int64 {
 // Listings returns a function that generates an endless sequence of listings. The sequence depends
 // only on the seed and the regions, which must not be empty.
 func Listings(seed uint64, regions []shard.Region) func() segment.Document {
-	w, sampler := newGenerator(rand.New(rand.NewPCG(seed, listingStream))), newRegionSampler(regions, func(r shard.Region) float64 { return r.Documents })
+	w := newGenerator(rand.New(rand.NewPCG(seed, listingStream)))
+	sampler := newRegionSampler(regions, func(r shard.Region) float64 { return r.Documents })
 	n := 0
 	return func() segment.Document {
 		n++
@@ -259,7 +262,8 @@ func Listings(seed uint64, regions []shard.Region) func() segment.Document {
 		}
 		region := drawIndex(w.rng, sampler.cumulative)
 		d.Region = regions[region].ID
-		if d.Placed = w.chance(94); d.Placed {
+		d.Placed = w.chance(94)
+		if d.Placed {
 			d.Lon, d.Lat = sampler.randomPoint(w.rng, region)
 		}
 		d.Created = Now.UnixMilli() - 1000*(1+w.rng.Int64N(int64(maxAge/time.Second)))

@@ -36,7 +36,8 @@ type Query struct {
 // Queries returns a function that generates an endless sequence of searches. They use the same
 // words as the listings, with about the same frequencies.
 func Queries(seed uint64, regions []shard.Region) func() Query {
-	w, sampler := newGenerator(rand.New(rand.NewPCG(seed, queryStream))), newRegionSampler(regions, func(r shard.Region) float64 { return r.Queries })
+	w := newGenerator(rand.New(rand.NewPCG(seed, queryStream)))
+	sampler := newRegionSampler(regions, func(r shard.Region) float64 { return r.Queries })
 	return func() Query {
 		q := Query{How: Plain}
 		if w.chance(25) {

@@ -136,7 +136,7 @@ func (l *Load) write(ctx context.Context, w *writer, server *Process) {
 		Rejected int `json:"rejected_total"`
 	}
 	if !l.decode(reply, &written) || written.Rejected > 0 || w.done(written.Position) != nil {
-		l.failf("%v", reply)
+		l.failf("the bulk write was not fully accepted: %v", reply)
 	}
 	w.body = ""
 }
@@ -145,7 +145,7 @@ func (l *Load) write(ctx context.Context, w *writer, server *Process) {
 func (l *Load) decode(reply *servetest.Reply, result any) bool {
 	ok := reply.Status == http.StatusOK && json.Unmarshal([]byte(reply.Body), result) == nil
 	if !ok {
-		l.failf("%v", reply)
+		l.failf("got %v, want status 200 with JSON", reply)
 	}
 	return ok
 }
@@ -165,7 +165,8 @@ func (l *Load) Start() (stop func()) {
 	repeat := func(rng *rand.Rand, do func(to *Process)) {
 		group.Go(func() {
 			for ctx.Err() == nil && !l.t.Failed() {
-				if do(l.nodes[rng.IntN(len(l.nodes))]); !noPause {
+				do(l.nodes[rng.IntN(len(l.nodes))])
+				if !noPause {
 					wait.Sleep(ctx, pause)
 				}
 			}

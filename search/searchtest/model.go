@@ -57,7 +57,8 @@ func (m *Model) begin(writes map[string]*Listing) (done func(position string) er
 	pending := make([]*state, 0, len(writes))
 	for id, l := range writes {
 		s := &state{listing: l, sent: time.Now()}
-		m.states[id], pending = append(m.states[id], s), append(pending, s)
+		m.states[id] = append(m.states[id], s)
+		pending = append(pending, s)
 	}
 	return func(position string) error {
 		at, err := strconv.ParseUint(position, 36, 64)

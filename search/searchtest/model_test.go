@@ -11,7 +11,10 @@ import (
 func TestCheck(t *testing.T) {
 	m := &Model{}
 	write := func(id string, l *Listing) func(string) error { return m.begin(map[string]*Listing{id: l}) }
-	old, moved, other, unacknowledged := Listing{ID: "a", Region: "1"}, Listing{ID: "a", Region: "2"}, Listing{ID: "b", Region: "1"}, Listing{ID: "c", Region: "1"}
+	old := Listing{ID: "a", Region: "1"}
+	moved := Listing{ID: "a", Region: "2"}
+	other := Listing{ID: "b", Region: "1"}
+	unacknowledged := Listing{ID: "c", Region: "1"}
 	deleted := Listing{ID: "d", Region: "1"}
 	write("a", &old)("1")
 	write("b", &other)("2")
@@ -33,29 +36,29 @@ func TestCheck(t *testing.T) {
 		want         string // part of the error; empty if the result is valid
 	}{
 		{"before the move", "1", before, before, []Listing{old, other}, false, ""},
-		{"after it", "1", after, after, []Listing{other}, false, ""},
-		{"meanwhile, before", "1", before, after, []Listing{old, other}, false, ""},
-		{"meanwhile, after", "2", before, after, []Listing{moved}, false, ""},
-		{"in doubt, there", "1", after, time.Now(), []Listing{other, unacknowledged}, false, ""},
-		{"in doubt, not there", "1", after, time.Now(), []Listing{other}, false, ""},
-		{"a part", "1", before, before, nil, true, ""},
+		{"after the move", "1", after, after, []Listing{other}, false, ""},
+		{"during the move, old version", "1", before, after, []Listing{old, other}, false, ""},
+		{"during the move, new version", "2", before, after, []Listing{moved}, false, ""},
+		{"unacknowledged write present", "1", after, time.Now(), []Listing{other, unacknowledged}, false, ""},
+		{"unacknowledged write absent", "1", after, time.Now(), []Listing{other}, false, ""},
+		{"partial result", "1", before, before, nil, true, ""},
 
 		{"missing", "1", before, after, []Listing{old}, false, "b is missing"},
-		{"missing where it is now", "2", after, after, nil, false, "a is missing"},
+		{"missing from its new region", "2", after, after, nil, false, "a is missing"},
 		{"twice", "1", before, before, []Listing{old, other, old}, true, "a was returned twice"},
-		{"as it was long ago", "1", after, after, []Listing{old, other}, true, "a was returned as"},
-		{"too early", "2", before, before, []Listing{moved}, true, "a was returned as"},
-		{"no answer", "2", before, before, []Listing{other}, true, "b was returned, but does not match the query"},
+		{"stale version", "1", after, after, []Listing{old, other}, true, "a was returned as"},
+		{"future version", "2", before, before, []Listing{moved}, true, "a was returned as"},
+		{"does not match", "2", before, before, []Listing{other}, true, "b was returned, but does not match the query"},
 		{"deleted", "1", before, before, []Listing{old, other, deleted}, true, "d was returned as"},
 		{"never written", "1", before, before, []Listing{old, other, {ID: "e", Region: "1"}}, true,
 			"e was returned as"},
 	} {
 		err := m.Check(inRegion(c.region), c.since, c.until, c.got, !c.partial)
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%s: %v, want %q", c.name, err, c.want)
+			t.Errorf("%s: Check() = %v, want %q", c.name, err, c.want)
 		}
 	}
 	if documents := m.Documents(); position != "4" || documents != 3 {
-		t.Errorf("position %s, %d documents", position, documents)
+		t.Errorf("got position %s and %d documents, want 4 and 3", position, documents)
 	}
 }

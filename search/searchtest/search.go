@@ -37,8 +37,9 @@ func (l *Load) Search(ctx context.Context, server *Process, parameters url.Value
 	}
 	c := p.Coverage
 	missing := c.Failed + c.TimedOut
-	if c.Answered+missing != c.ShardsTotal || c.Complete != (missing == 0) || c.Complete != (c.DocShare == 1) || c.DocShare < 0 || c.DocShare > 1 ||
-		!c.Complete && (l.Steady || parameters.Has("require_complete")) {
+	consistent := c.Answered+missing == c.ShardsTotal && c.Complete == (missing == 0) && c.Complete == (c.DocShare == 1) && c.DocShare >= 0 && c.DocShare <= 1
+	mustBeComplete := l.Steady || parameters.Has("require_complete")
+	if !consistent || mustBeComplete && !c.Complete {
 		l.failf("%v returned unexpected coverage %+v", parameters, c)
 		return nil
 	}
@@ -67,7 +68,8 @@ func (l *Load) Walk(ctx context.Context, q *Query, rng *rand.Rand, nodes ...*Pro
 			got = append(got, item.Document)
 		}
 		complete = complete && p.Coverage.Complete
-		if parameters.Set("cursor", p.Next); p.Next != "" && complete {
+		parameters.Set("cursor", p.Next)
+		if p.Next != "" && complete {
 			continue
 		}
 		if complete && p.Total != len(got) {
