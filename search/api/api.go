@@ -73,26 +73,26 @@ var tooSlow = live.Failure{Err: context.DeadlineExceeded, Status: http.StatusSer
 func Routes(engine Engine, places node.Places, code currency.Code) map[string]serve.Handler {
 	h := &handlers{engine: engine, places: places, currency: code, now: time.Now}
 	routes := map[string]serve.Handler{
-		"POST /documents:bulk":             writes(h.bulk),
-		"PUT /documents/{id}":              writes(h.put),
-		"GET /documents/{id}":              reads(h.document),
-		"DELETE /documents/{id}":           writes(h.delete),
-		"GET /search":                      reads(h.search),
-		"POST /search":                     reads(h.search),
-		"GET /suggest":                     reads(h.suggest),
-		"GET /regions":                     reads(h.regions),
-		"PUT /regions":                     writes(h.setRegions),
-		"GET /synonyms":                    reads(h.synonyms),
-		"PUT /synonyms":                    writes(h.setSynonyms),
-		"GET /shards":                      reads(h.shards),
-		"POST /shards/plan":                writes(h.plan),
-		"GET /shards/plans":                reads(h.plans),
-		"GET /shards/plans/{id}":           reads(h.showPlan),
-		"GET /shards/plans/{id}/map":       reads(h.planMap),
-		"POST /shards/plans/{id}/activate": writes(h.activate),
-		"POST /shards/rollback":            writes(h.rollback),
-		"GET /routing":                     reads(h.routing),
-		"POST /demo":                       writes(h.demo),
+		"POST /documents:bulk":             writeRoute(h.bulk),
+		"PUT /documents/{id}":              writeRoute(h.put),
+		"GET /documents/{id}":              readRoute(h.document),
+		"DELETE /documents/{id}":           writeRoute(h.delete),
+		"GET /search":                      readRoute(h.search),
+		"POST /search":                     readRoute(h.search),
+		"GET /suggest":                     readRoute(h.suggest),
+		"GET /regions":                     readRoute(h.regions),
+		"PUT /regions":                     writeRoute(h.setRegions),
+		"GET /synonyms":                    readRoute(h.synonyms),
+		"PUT /synonyms":                    writeRoute(h.setSynonyms),
+		"GET /shards":                      readRoute(h.shards),
+		"POST /shards/plan":                writeRoute(h.plan),
+		"GET /shards/plans":                readRoute(h.plans),
+		"GET /shards/plans/{id}":           readRoute(h.showPlan),
+		"GET /shards/plans/{id}/map":       readRoute(h.planMap),
+		"POST /shards/plans/{id}/activate": writeRoute(h.activate),
+		"POST /shards/rollback":            writeRoute(h.rollback),
+		"GET /routing":                     readRoute(h.routing),
+		"POST /demo":                       writeRoute(h.demo),
 	}
 	if n, ok := engine.(*node.Node); ok {
 		for pattern, handle := range routes {
@@ -110,11 +110,11 @@ type handlers struct {
 	places   node.Places
 	currency currency.Code
 	now      func() time.Time
-	loading  sync.Mutex // held while the demo set is loaded
+	demoMu   sync.Mutex // held while the demo set is loaded
 }
 
-// writes returns a handler that requires the scope Write. Its errors report the write's outcome.
-func writes(handle serve.Handler) serve.Handler {
+// writeRoute returns a handler that requires the scope Write. Its errors report the write's outcome.
+func writeRoute(handle serve.Handler) serve.Handler {
 	return serve.Scoped(Write, func(w http.ResponseWriter, r *http.Request) error {
 		err := handle(w, r)
 		if p, ok := live.Problem(err, tooSlow); ok {
@@ -124,8 +124,8 @@ func writes(handle serve.Handler) serve.Handler {
 	})
 }
 
-// reads returns a handler for any authenticated caller. In development mode, X-User is optional.
-func reads(handle serve.Handler) serve.Handler {
+// readRoute returns a handler for any authenticated caller. In development mode, X-User is optional.
+func readRoute(handle serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if len(r.Header["X-User"]) == 0 {
 			r.Header.Set("X-User", "anybody") // ignored if the service verifies tokens

@@ -23,18 +23,18 @@ import (
 	"dongne/search/shard"
 )
 
-// fake is an engine that remembers what it was asked.
-type fake struct {
+// fakeEngine is an engine that remembers what it was asked.
+type fakeEngine struct {
 	Engine
-	documents map[string]segment.Document
-	asked     node.Search
-	found     node.Found
-	words     []segment.Facet
-	key       string
-	err       error
+	documents  map[string]segment.Document
+	lastSearch node.Search
+	found      node.Found
+	words      []segment.Facet
+	key        string
+	err        error
 }
 
-func (f *fake) Write(_ context.Context, key string, writes []node.Write) (node.Written, error) {
+func (f *fakeEngine) Write(_ context.Context, key string, writes []node.Write) (node.Written, error) {
 	for _, w := range writes {
 		if w.Document == nil {
 			delete(f.documents, w.ID)
@@ -47,7 +47,7 @@ func (f *fake) Write(_ context.Context, key string, writes []node.Write) (node.W
 	return node.Written{Position: "p1", Replayed: replayed}, f.err
 }
 
-func (f *fake) Document(_ context.Context, id string) (segment.Document, error) {
+func (f *fakeEngine) Document(_ context.Context, id string) (segment.Document, error) {
 	d, ok := f.documents[id]
 	if !ok {
 		return d, node.ErrUnknown
@@ -55,22 +55,22 @@ func (f *fake) Document(_ context.Context, id string) (segment.Document, error) 
 	return d, nil
 }
 
-func (f *fake) Search(_ context.Context, s node.Search) (node.Found, error) {
-	f.asked = s
+func (f *fakeEngine) Search(_ context.Context, s node.Search) (node.Found, error) {
+	f.lastSearch = s
 	return f.found, f.err
 }
 
-func (f *fake) Suggest(_ context.Context, _ string, limit int) ([]segment.Facet, error) {
+func (f *fakeEngine) Suggest(_ context.Context, _ string, limit int) ([]segment.Facet, error) {
 	return f.words[:min(limit, len(f.words))], f.err
 }
 
-func (f *fake) Regions() []shard.Region { return nil }
+func (f *fakeEngine) Regions() []shard.Region { return nil }
 
 // start serves an engine; env are variables, as pairs.
-func newFake() *fake { return &fake{documents: map[string]segment.Document{}} }
+func newFakeEngine() *fakeEngine { return &fakeEngine{documents: map[string]segment.Document{}} }
 
-// start serves an engine. It verifies tokens if it is given the URL of an auth.
-func start(t *testing.T, engine Engine, authURL ...string) servetest.Client {
+// startServer serves an engine. It verifies tokens if it is given the URL of an auth.
+func startServer(t *testing.T, engine Engine, authURL ...string) servetest.Client {
 	t.Helper()
 	set := map[string]string{"AUTH_URL": strings.Join(authURL, "")}
 	getenv := serve.Env(serve.Common("search", 8084), func(name string) string { return set[name] })
@@ -80,27 +80,27 @@ func start(t *testing.T, engine Engine, authURL ...string) servetest.Client {
 	return servetest.Serve(t, handler)
 }
 
-// TestDocument: a document comes back as it went in.
-func TestDocument(t *testing.T) {
-	c := start(t, newFake())
+// TestDocumentRoundTrip: a document comes back as it went in.
+func TestDocumentRoundTrip(t *testing.T) {
+	c := startServer(t, newFakeEngine())
 	for _, document := range []string{
 		`{"id":"a","title":"자전거","region":"1","created_at":"2026-01-31T00:30:00Z"}`,
 		`{"id":"a/b?#","title":"\"<b>&amp;\u2028","body":"line\n\tline","category":"c","price":0,"region":"1","lon":0,"lat":-90,"created_at":"1969-12-31T23:59:59.999Z","fields":{"brand":"삼천리","색":"빨강"}}`,
 		`{"id":"👨‍👩‍👧","title":"t","price":9007199254740991,"region":"1","created_at":"9999-12-31T23:59:59Z"}`,
 	} {
-		var known struct{ ID string }
-		testcheck.NoError(t, json.Unmarshal([]byte(document), &known))
-		where := "/documents/" + strings.NewReplacer("/", "%2F", "?", "%3F", "#", "%23").Replace(known.ID)
-		c.Put(where, document).WantBody(`{"position":"p1"}`)
-		c.Get(where).WantBody(document)
-		c.Delete(where).Want(204)
-		c.Get(where).WantProblem(404, "unknown")
+		var parsed struct{ ID string }
+		testcheck.NoError(t, json.Unmarshal([]byte(document), &parsed))
+		path := "/documents/" + strings.NewReplacer("/", "%2F", "?", "%3F", "#", "%23").Replace(parsed.ID)
+		c.Put(path, document).WantBody(`{"position":"p1"}`)
+		c.Get(path).WantBody(document)
+		c.Delete(path).Want(204)
+		c.Get(path).WantProblem(404, "unknown")
 	}
 }
 
-// TestBadIDs: one that no document can have is told, also where there is nothing else to read.
-func TestBadIDs(t *testing.T) {
-	c, url := start(t, newFake()), "/documents/"
+// TestInvalidIDsAreRejected: one that no document can have is told, also where there is nothing else to read.
+func TestInvalidIDsAreRejected(t *testing.T) {
+	c, url := startServer(t, newFakeEngine()), "/documents/"
 	for id, want := range map[string]string{
 		"%FF":                             `id: \"\\xff\" is not valid UTF-8`,
 		"a%0A":                            "id: contains a control character (U+000A) at byte 1",
@@ -112,8 +112,8 @@ func TestBadIDs(t *testing.T) {
 	}
 }
 
-// TestBulk: each line that is wrong is told with what is wrong with it, and costs no other.
-func TestBulk(t *testing.T) {
+// TestBulkRejectsOnlyInvalidLines: each line that is wrong is told with what is wrong with it, and costs no other.
+func TestBulkRejectsOnlyInvalidLines(t *testing.T) {
 	with := func(more string) string { return `{"id":"x","title":"t","region":"1",` + more + `}` }
 	lines := []struct{ line, reason string }{
 		{with(`"price":1`), ""},
@@ -164,28 +164,28 @@ func TestBulk(t *testing.T) {
 			want = append(want, rejection{int64(i + 1), id, l.reason})
 		}
 	}
-	engine := &fake{documents: map[string]segment.Document{"gone": {}}}
-	got := servetest.Decode[bulkResponse](start(t, engine).Post("/documents:bulk", body.String()).Want(200))
+	engine := &fakeEngine{documents: map[string]segment.Document{"gone": {}}}
+	got := servetest.Decode[bulkResponse](startServer(t, engine).Post("/documents:bulk", body.String()).Want(200))
 	if diff := cmp.Diff(want, got.Rejected); diff != "" || got.Accepted != 3 || got.Total != len(want) || len(engine.documents) != 2 {
 		t.Errorf("accepted %d, rejected %d, kept %d; rejections mismatch (-want +got):\n%s", got.Accepted, got.Total, len(engine.documents), diff)
 	}
 }
 
-// TestBulkLimits: what is too much as a whole is refused as a whole.
-func TestBulkLimits(t *testing.T) {
-	engine := newFake()
-	c, url := start(t, engine), "/documents:bulk"
+// TestBulkOverLimitIsRejectedEntirely: what is too much as a whole is refused as a whole.
+func TestBulkOverLimitIsRejectedEntirely(t *testing.T) {
+	engine := newFakeEngine()
+	c, url := startServer(t, engine), "/documents:bulk"
 	line := `{"id":"%d","title":"t","region":"1"}` + "\n"
-	many := make([]string, maxBulkLines+1)
-	for i := range many {
-		many[i] = fmt.Sprintf(line, i)
+	lines := make([]string, maxBulkLines+1)
+	for i := range lines {
+		lines[i] = fmt.Sprintf(line, i)
 	}
 	for _, test := range []struct {
 		body   string
 		status int
 		want   string
 	}{
-		{strings.Join(many, ""), 413, `"too-many-lines"`},
+		{strings.Join(lines, ""), 413, `"too-many-lines"`},
 		{strings.Repeat(strings.Repeat(" ", 1000)+"\n", maxBulkBytes/1000), 413, `"body-too-large"`},
 		{"\n \r\n", 400, `"no-lines"`},
 		{"\ufeff\n", 400, `"no-lines"`},
@@ -196,13 +196,13 @@ func TestBulkLimits(t *testing.T) {
 	if len(engine.documents) > 0 {
 		t.Errorf("%d documents of rejected requests were written", len(engine.documents))
 	}
-	c.Post(url, strings.Join(many[1:], "")).WantText(`"accepted":10000,`)
+	c.Post(url, strings.Join(lines[1:], "")).WantText(`"accepted":10000,`)
 }
 
-// TestBulkOfTables: a table and an array are taken as they are, whatever the type says; what is wrong is told with the line of the file, and once.
-func TestBulkOfTables(t *testing.T) {
-	engine := newFake()
-	c, url := start(t, engine), "/documents:bulk"
+// TestBulkAcceptsCSVAndArrays: a table and an array are taken as they are, whatever the type says; what is wrong is told with the line of the file, and once.
+func TestBulkAcceptsCSVAndArrays(t *testing.T) {
+	engine := newFakeEngine()
+	c, url := startServer(t, engine), "/documents:bulk"
 	c = c.With("Content-Type", "application/x-www-form-urlencoded") // as curl says
 	table := "내 물건\n\n번호;상품명;가격;지역;등록일;색\n7;의자;12만원;a;2026-01-31;빨강\n8;책상;문의;a;;\n"
 	want := `{"accepted":1,"rejected":[{"line":5,"id":"8","reason":"price: \"문의\" is not a price such as 12000 or 12,000; ` + keepHint + `"}],"rejected_total":1,"position":"p1",` +
@@ -217,10 +217,10 @@ func TestBulkOfTables(t *testing.T) {
 	c.Post(url, "[{\"id\":\"1\",\"title\":\"t\",\"region\":\"a\"},\n\n{\"id\":\"2\",\"title\":\"t\",\"region\":\"a\",\"fields\":{},\"colour\":\"red\"}]").WantBody(want)
 	const columns = "?columns=title=%ED%92%88%EB%AA%A9,region=b"
 	c.Post(url+columns, "품목,b\n의자,a\n").WantText(`{"accepted":1,"rejected":[],"rejected_total":0,"position"`)
-	many := "title,region,price\n" + strings.Repeat("의자,a,문의\n", 901)
-	answer := c.Post(url, many).WantText(`,"count":901,"lines":[2,3,4,5,6]}],`).Body
-	if strings.Count(answer, `"line":`) != maxRejections {
-		t.Errorf("901 that are wrong: %s", answer)
+	invalidRows := "title,region,price\n" + strings.Repeat("의자,a,문의\n", 901)
+	response := c.Post(url, invalidRows).WantText(`,"count":901,"lines":[2,3,4,5,6]}],`).Body
+	if strings.Count(response, `"line":`) != maxRejections {
+		t.Errorf("901 that are wrong: %s", response)
 	}
 	for _, test := range []struct {
 		parameters, body string
@@ -239,10 +239,10 @@ func TestBulkOfTables(t *testing.T) {
 	}
 }
 
-// TestQuestion: both forms of a search ask the engine the same.
-func TestQuestion(t *testing.T) {
-	engine := &fake{}
-	c, url := start(t, engine), "/search"
+// TestGetAndPostSearchAreEquivalent: both forms of a search ask the engine the same.
+func TestGetAndPostSearchAreEquivalent(t *testing.T) {
+	engine := &fakeEngine{}
+	c, url := startServer(t, engine), "/search"
 	for _, test := range []struct {
 		parameters, body string
 		want             node.Search
@@ -258,18 +258,18 @@ func TestQuestion(t *testing.T) {
 			node.Search{Match: text.Parts, Near: &segment.Near{Lon: 126.98, Lat: 37.57, Km: 6}, Sort: segment.Nearest, Limit: 20}},
 	} {
 		for form, request := range map[string][3]string{"GET": {"GET", "?" + test.parameters, ""}, "POST": {"POST", "", test.body}} {
-			engine.asked = node.Search{}
+			engine.lastSearch = node.Search{}
 			c.Do(request[0], url+request[1], request[2]).Want(200)
-			if diff := cmp.Diff(test.want, engine.asked); diff != "" {
+			if diff := cmp.Diff(test.want, engine.lastSearch); diff != "" {
 				t.Errorf("%s %s: asked mismatch (-want +got):\n%s", form, test.parameters, diff)
 			}
 		}
 	}
 }
 
-// TestBadQuestions: what is not understood is named.
-func TestBadQuestions(t *testing.T) {
-	c, url := start(t, &fake{}), "/search"
+// TestInvalidSearchParametersAreNamed: what is not understood is named.
+func TestInvalidSearchParametersAreNamed(t *testing.T) {
+	c, url := startServer(t, &fakeEngine{}), "/search"
 	for parameters, want := range map[string]string{
 		"regoin=1":                "regoin: there is no such parameter; want cursor, filter, match",
 		"q=a&q=b":                 "q: may appear only once, but appears 2 times",
@@ -295,34 +295,34 @@ func TestBadQuestions(t *testing.T) {
 	c.Post(url, `{"limit":101}`).Want(400).WantText("limit: 101 is not between 1 and 100")
 }
 
-// TestFound: highlights come as pieces of the text, of a long one around what was found.
-func TestFound(t *testing.T) {
+// TestHighlightsAreFragmentsOfAnExcerpt: highlights come as pieces of the text, of a long one around what was found.
+func TestHighlightsAreFragmentsOfAnExcerpt(t *testing.T) {
 	long := strings.Repeat("가", 100) + "자전거" + strings.Repeat("나", 200)
-	engine := &fake{found: node.Found{Total: -1, Items: []node.Item{{
+	engine := &fakeEngine{found: node.Found{Total: -1, Items: []node.Item{{
 		Document: segment.Document{ID: "a", Title: "새 자전거 <b>", Body: long, Region: "1", Price: -1}, Score: 1.5, Km: -1,
 		Highlights: map[string][]query.Span{"title": {{Start: 4, End: 13}}, "body": {{Start: 300, End: 309}}},
 	}}}}
-	answer := start(t, engine).Get("/search").WantText(`"score":1.5,"highlights"`,
+	response := startServer(t, engine).Get("/search").WantText(`"score":1.5,"highlights"`,
 		`"title":["새 ","자전거"," <b>"]`,
 		`"body":["…`+strings.Repeat("가", 34)+`","자전거","`+strings.Repeat("나", 97)+`…"]`).Body
-	if strings.Contains(answer, `"total"`) || strings.Contains(answer, `"km"`) {
-		t.Errorf("%s\nhas what nobody knows", answer)
+	if strings.Contains(response, `"total"`) || strings.Contains(response, `"km"`) {
+		t.Errorf("%s\nhas what nobody knows", response)
 	}
 }
 
-// TestFaults: what an engine says against a question is told with where it is.
-func TestFaults(t *testing.T) {
-	engine := &fake{}
-	c := start(t, engine)
+// TestSyntaxErrorsNameParameterAndColumn: what an engine says against a question is told with where it is.
+func TestSyntaxErrorsNameParameterAndColumn(t *testing.T) {
+	engine := &fakeEngine{}
+	c := startServer(t, engine)
 	_, engine.err = query.ParseFilter("price:x", time.UTC)
 	c.Get("/search?filter=price:x").Want(400).WantText(`"detail":"filter: column 7: `)
 	c.Get("/search?q=(").Want(400).WantText(`"detail":"q: column 7: `)
 }
 
-// TestOutcomes: what is known of the effect of a write that failed is told.
-func TestOutcomes(t *testing.T) {
-	engine := newFake()
-	c := start(t, engine)
+// TestFailedWriteReportsOutcome: what is known of the effect of a write that failed is told.
+func TestFailedWriteReportsOutcome(t *testing.T) {
+	engine := newFakeEngine()
+	c := startServer(t, engine)
 	for _, test := range []struct {
 		err    error
 		status int
@@ -339,13 +339,13 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
-// TestSuggest: a word is suggested once, not again with each particle; what only looks like one is another word.
-func TestSuggest(t *testing.T) {
-	engine := &fake{}
+// TestSuggestOmitsInflectedForms: a word is suggested once, not again with each particle; what only looks like one is another word.
+func TestSuggestOmitsInflectedForms(t *testing.T) {
+	engine := &fakeEngine{}
 	for _, word := range strings.Fields("자전거 자전거를 고양 고양이 자전거에서 자전거포 의자는 의자") {
 		engine.words = append(engine.words, segment.Facet{Value: word, Count: 1})
 	}
-	c, url := start(t, engine), "/suggest"
+	c, url := startServer(t, engine), "/suggest"
 	for limit, want := range map[int]string{8: "자전거 고양 고양이 자전거포 의자는 의자", 3: "자전거 고양 고양이"} {
 		got := servetest.Decode[struct{ Items []segment.Facet }](c.Get(fmt.Sprint(url, "?limit=", limit)))
 		var words []string
@@ -358,21 +358,21 @@ func TestSuggest(t *testing.T) {
 	}
 }
 
-// TestRights: who has a token may search, and nothing else.
-func TestRights(t *testing.T) {
+// TestWritesRequireScope: who has a token may search, and nothing else.
+func TestWritesRequireScope(t *testing.T) {
 	authority := servetest.NewAuth(t)
-	c := start(t, newFake(), authority.URL)
+	c := startServer(t, newFakeEngine(), authority.URL)
 	c.AwaitReady()
-	any, writer := authority.Token("minji"), authority.Token("admin", Write)
+	reader, writer := authority.Token("minji"), authority.Token("admin", Write)
 	for _, test := range []struct {
 		method, path, token string
 		status              int
 	}{
-		{"GET", "/search", "", 401}, {"GET", "/search", any, 200}, {"GET", "/search", writer, 200},
-		{"DELETE", "/documents/a", any, 403}, {"DELETE", "/documents/a", writer, 204},
-		{"POST", "/documents:bulk", any, 403}, {"PUT", "/regions", any, 403}, {"POST", "/shards/plan", any, 403},
-		{"POST", "/shards/plans/p/activate", any, 403}, {"POST", "/shards/rollback", any, 403}, {"POST", "/demo", any, 403},
-		{"GET", "/regions", any, 200},
+		{"GET", "/search", "", 401}, {"GET", "/search", reader, 200}, {"GET", "/search", writer, 200},
+		{"DELETE", "/documents/a", reader, 403}, {"DELETE", "/documents/a", writer, 204},
+		{"POST", "/documents:bulk", reader, 403}, {"PUT", "/regions", reader, 403}, {"POST", "/shards/plan", reader, 403},
+		{"POST", "/shards/plans/p/activate", reader, 403}, {"POST", "/shards/rollback", reader, 403}, {"POST", "/demo", reader, 403},
+		{"GET", "/regions", reader, 200},
 		{"GET", "/search", authority.LimitedKey("minji", Write), 200},
 		{"GET", "/search", authority.LimitedKey("minji", "logs:read"), 403},
 	} {

@@ -45,8 +45,8 @@ type bulkResponse struct {
 	TimeZone string           `json:"time_zone,omitempty"`
 }
 
-// bulk is a parsed bulk request.
-type bulk struct {
+// bulkRequest is a parsed bulk request.
+type bulkRequest struct {
 	options convert.Options
 	now     time.Time
 
@@ -72,7 +72,7 @@ func (h *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
 		return serve.Problem(http.StatusBadRequest, "no-lines",
 			"the body has no listings; send JSON lines, a JSON array, or CSV with at least one row")
 	}
-	writeErrs, err := h.locate(r.Context(), b.writes)
+	writeErrs, err := h.deriveRegions(r.Context(), b.writes)
 	if err != nil {
 		return err
 	}
@@ -104,10 +104,10 @@ func (e *errorRecorder) Read(p []byte) (int, error) {
 
 // readBulk parses a request. An invalid line becomes a rejection, so an error concerns the entire
 // request.
-func (h *handlers) readBulk(r *http.Request) (*bulk, error) {
+func (h *handlers) readBulk(r *http.Request) (*bulkRequest, error) {
 	now := h.now()
 	_, media, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
-	b := &bulk{now: now, options: convert.Options{
+	b := &bulkRequest{now: now, options: convert.Options{
 		Zone:     now.Location(),
 		Encoding: charset.Label(media["charset"]),
 		Currency: h.currency,
@@ -146,7 +146,7 @@ func (h *handlers) readBulk(r *http.Request) (*bulk, error) {
 
 // readLines adds each line to the writes or the rejections. It fails if the body exceeds a limit,
 // or if the unit of its prices is unclear.
-func (b *bulk) readLines(lines *convert.Reader) error {
+func (b *bulkRequest) readLines(lines *convert.Reader) error {
 	b.summary, b.usesZone = &lines.Summary, lines.HasDates
 	size := 0
 	for count := 1; ; count++ {
@@ -187,7 +187,7 @@ func (b *bulk) readLines(lines *convert.Reader) error {
 }
 
 // parseWrite parses and validates one line, which is a listing or {"delete":"ID"}.
-func (b *bulk) parseWrite(line []byte) (node.Write, error) {
+func (b *bulkRequest) parseWrite(line []byte) (node.Write, error) {
 	var record convert.Record
 	if err := serve.Unmarshal(line, &record); err != nil {
 		return node.Write{}, err
@@ -237,7 +237,7 @@ func readID(line []byte) string {
 }
 
 // rejectWrites turns each write into a rejection if errs has an error at its index.
-func (b *bulk) rejectWrites(errs []error) {
+func (b *bulkRequest) rejectWrites(errs []error) {
 	valid := b.writes[:0]
 	for i, write := range b.writes {
 		if errs[i] == nil {
@@ -250,7 +250,7 @@ func (b *bulk) rejectWrites(errs []error) {
 	slices.SortStableFunc(b.rejections, func(a, b rejection) int { return cmp.Compare(a.Line, b.Line) })
 }
 
-func (b *bulk) response(position string) bulkResponse {
+func (b *bulkRequest) response(position string) bulkResponse {
 	var causes convert.Causes
 	for _, r := range b.rejections {
 		causes.Add(convert.Cause{Reason: r.Reason, Count: 1, Lines: []int64{r.Line}})

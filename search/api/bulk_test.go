@@ -30,8 +30,8 @@ func TestCSVAndJSONShareRules(t *testing.T) {
 		`{"id":7,"title":"Red\nmug","price":"on request","lon":"13,4","lat":52.5,` +
 			`"created_at":"1.3.2026 09:00+09","fields":{"stock":3,"tags":[ "a" ],"note":null}}`,
 	} {
-		engine := newFake()
-		c := start(t, engine)
+		engine := newFakeEngine()
+		c := startServer(t, engine)
 		c.Post("/documents:bulk?region=shop&dates=dmy&invalid=keep", body).WantText(`"accepted":1`)
 		if diff := cmp.Diff(want, engine.documents["7"]); diff != "" {
 			t.Errorf("%s: listing (-want +got):\n%s", body, diff)
@@ -42,7 +42,7 @@ func TestCSVAndJSONShareRules(t *testing.T) {
 }
 
 func TestFieldLimits(t *testing.T) {
-	c := start(t, newFake()).With("Content-Type", "text/csv")
+	c := startServer(t, newFakeEngine()).With("Content-Type", "text/csv")
 	long := strings.Repeat("x", maxFieldsBytes/2)
 	for _, test := range []struct{ header, row, want string }{
 		{strings.Repeat(",a", maxFields), strings.Repeat(",1", maxFields), `"accepted":1`},
@@ -56,7 +56,7 @@ func TestFieldLimits(t *testing.T) {
 
 // TestLargestListingLoadsAgain checks that the line limit leaves room for JSON's escapes.
 func TestLargestListingLoadsAgain(t *testing.T) {
-	c := start(t, newFake())
+	c := startServer(t, newFakeEngine())
 	d := Document{
 		Title: strings.Repeat(`"`, maxTitleBytes), Body: strings.Repeat(`"`, maxBodyBytes),
 		Region: "r", Fields: map[string]string{},
@@ -71,7 +71,7 @@ func TestLargestListingLoadsAgain(t *testing.T) {
 }
 
 func TestLongTitle(t *testing.T) {
-	c := start(t, newFake())
+	c := startServer(t, newFakeEngine())
 	title := strings.Repeat("가", 200)
 	line := `{"id":"a","region":"r","title":"` + title + `"}`
 	c.Post("/documents:bulk", line).WantText("invalid=keep to shorten the title")
@@ -91,8 +91,8 @@ func TestShopJSONLoadsLikeCSV(t *testing.T) {
 		`[{"sku":7,"name":"Lamp","description":"Works","cost":"1,200","tags":["a"],` +
 			`"date":"2026-03-01T00:00:00Z","urgent":false}]`,
 	} {
-		engine := newFake()
-		start(t, engine).Post("/documents:bulk"+options, body).WantText(`"accepted":1`,
+		engine := newFakeEngine()
+		startServer(t, engine).Post("/documents:bulk"+options, body).WantText(`"accepted":1`,
 			`"columns":["price=cost","created_at=date","body=description","title=name","id=sku"]`,
 			`"fields":["tags"]`)
 		if diff := cmp.Diff(want, engine.documents["7"]); diff != "" {
@@ -102,7 +102,7 @@ func TestShopJSONLoadsLikeCSV(t *testing.T) {
 }
 
 func TestPriceWarnings(t *testing.T) {
-	c := start(t, newFake())
+	c := startServer(t, newFakeEngine())
 	const noPrice = "no listing has a price; select its column with ?columns=price=NAME"
 	for _, test := range []struct{ options, body, want string }{
 		{"", "Name,Regular price\nHat,18\n", noPrice},

@@ -23,15 +23,15 @@ type demoProgress struct {
 
 // demo loads what people sell into an empty index, and a country for it, unless regions are known. The answer tells, line by line, how far it is.
 func (h *handlers) demo(w http.ResponseWriter, r *http.Request) error {
-	if !h.loading.TryLock() {
+	if !h.demoMu.TryLock() {
 		return serve.Problem(http.StatusConflict, "demo-loading", "the sample listings are already being loaded")
 	}
-	defer h.loading.Unlock()
-	there, err := h.engine.Search(r.Context(), node.Search{Limit: 1, RequireComplete: true})
+	defer h.demoMu.Unlock()
+	existing, err := h.engine.Search(r.Context(), node.Search{Limit: 1, RequireComplete: true})
 	if err != nil {
 		return err
 	}
-	if len(there.Items) > 0 {
+	if len(existing.Items) > 0 {
 		return serve.Problem(http.StatusConflict, "not-empty",
 			"the index already has listings; sample listings can be loaded only into an empty index")
 	}

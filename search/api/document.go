@@ -102,7 +102,7 @@ func (d *Document) validate() error {
 		return err
 	}
 	if d.Lon != nil {
-		return checkPlace(*d.Lon, *d.Lat)
+		return checkCoordinates(*d.Lon, *d.Lat)
 	}
 	return nil
 }
@@ -164,7 +164,7 @@ func isVisible(r rune) bool {
 		!unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r)
 }
 
-func checkPlace(lon, lat float64) error {
+func checkCoordinates(lon, lat float64) error {
 	if !(lon >= -180 && lon <= 180) { // also rejects NaN
 		return fmt.Errorf("lon: %v is not between -180 and 180", lon)
 	}
@@ -229,7 +229,7 @@ func (h *handlers) put(w http.ResponseWriter, r *http.Request) error {
 		return serve.Problem(http.StatusBadRequest, "document-invalid", "%v", err)
 	}
 	writes := []node.Write{{ID: stored.ID, Document: stored}}
-	if errs, err := h.locate(r.Context(), writes); err != nil {
+	if errs, err := h.deriveRegions(r.Context(), writes); err != nil {
 		return err
 	} else if errs[0] != nil {
 		return serve.Problem(http.StatusBadRequest, "document-invalid", "%v", errs[0])
@@ -255,12 +255,12 @@ func (h *handlers) delete(w http.ResponseWriter, r *http.Request) error {
 }
 
 // write passes writes to the engine, with the request's Idempotency-Key.
-func (h *handlers) write(w http.ResponseWriter, r *http.Request, all []node.Write) (node.Written, error) {
+func (h *handlers) write(w http.ResponseWriter, r *http.Request, writes []node.Write) (node.Written, error) {
 	key, err := serve.IdempotencyKey(r)
 	if err != nil {
 		return node.Written{}, err
 	}
-	written, err := h.engine.Write(r.Context(), key, all)
+	written, err := h.engine.Write(r.Context(), key, writes)
 	if written.Replayed {
 		w.Header().Set("Idempotency-Replayed", "true")
 	}

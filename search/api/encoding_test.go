@@ -20,9 +20,9 @@ func TestBulkEncodings(t *testing.T) {
 			"id;title;region\r\nfirst;Chair;x\r\na;TITLE;x\r\n",
 			`{"id":"first","title":"Chair","region":"x"}` + "\n\n" + `{"id":"a","title":"TITLE","region":"x"}`,
 		} {
-			engine := newFake()
+			engine := newFakeEngine()
 			body = strings.Replace(body, "TITLE", test.title, 1)
-			reply := start(t, engine).Post("/documents:bulk", body, "Content-Type", "text/plain"+test.charset).
+			reply := startServer(t, engine).Post("/documents:bulk", body, "Content-Type", "text/plain"+test.charset).
 				WantText(test.problem)
 			if got := engine.documents["a"].Title; got != test.want {
 				t.Errorf("%q%s: stored %q, want %q", body, test.charset, got, test.want)

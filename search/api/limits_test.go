@@ -9,7 +9,7 @@ import (
 
 // TestLargeTables checks the limits that only a body of several megabytes reaches.
 func TestLargeTables(t *testing.T) {
-	c := start(t, newFake()).With("Content-Type", "text/plain")
+	c := startServer(t, newFakeEngine()).With("Content-Type", "text/plain")
 	header := "title,region" + strings.Repeat(","+strings.Repeat("x", 90), 30) + "\n"
 	rows := strings.Repeat("의자,a"+strings.Repeat(",1", 30)+"\n", maxBulkLines)
 	c.Post("/documents:bulk", header+rows).Want(413).WantText("the rows exceed 16777216 bytes as JSON")

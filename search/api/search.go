@@ -35,9 +35,9 @@ var (
 	modes = map[string]text.Mode{"": text.Parts, "parts": text.Parts, "words": text.Whole}
 )
 
-// search holds the parameters of GET /search, or the body of POST /search. An empty value is the
+// searchParams holds the parameters of GET /search, or the body of POST /search. An empty value is the
 // same as a missing one.
-type search struct {
+type searchParams struct {
 	Q               string     `json:"q"`
 	Match           string     `json:"match"`
 	Filter          string     `json:"filter"`
@@ -65,15 +65,15 @@ func (t *stringList) UnmarshalJSON(data []byte) error {
 	if data[0] == '[' {
 		return json.Unmarshal(data, (*[]string)(t))
 	}
-	var one string
-	err := json.Unmarshal(data, &one)
-	*t = split(one)
+	var text string
+	err := json.Unmarshal(data, &text)
+	*t = splitCommas(text)
 	return err
 }
 
-func split(list ...string) (parts stringList) {
-	for _, one := range list {
-		for part := range strings.SplitSeq(one, ",") {
+func splitCommas(values ...string) (parts stringList) {
+	for _, value := range values {
+		for part := range strings.SplitSeq(value, ",") {
 			if part != "" {
 				parts = append(parts, part)
 			}
@@ -82,7 +82,7 @@ func split(list ...string) (parts stringList) {
 	return parts
 }
 
-func parseSearch(r *http.Request) (s search, err error) {
+func parseSearch(r *http.Request) (s searchParams, err error) {
 	if r.Method == http.MethodPost {
 		if r.URL.RawQuery != "" {
 			return s, serve.Problem(http.StatusBadRequest, "query-invalid",
@@ -98,15 +98,15 @@ func parseSearch(r *http.Request) (s search, err error) {
 	if err != nil {
 		return s, err
 	}
-	for name, at := range strs {
-		*at = values.Get(name)
+	for name, field := range strs {
+		*field = values.Get(name)
 	}
-	for name, at := range flags {
-		if *at, err = strconv.ParseBool(values.Get(name)); err != nil && values.Get(name) != "" {
+	for name, field := range flags {
+		if *field, err = strconv.ParseBool(values.Get(name)); err != nil && values.Get(name) != "" {
 			return s, serve.Invalid(name, "must be true or false, got %.100q", values.Get(name))
 		}
 	}
-	for name, at := range numbers {
+	for name, field := range numbers {
 		if values.Get(name) == "" {
 			continue
 		}
@@ -114,15 +114,15 @@ func parseSearch(r *http.Request) (s search, err error) {
 		if err != nil {
 			return s, serve.Invalid(name, "%.100q is not a number", values.Get(name))
 		}
-		*at = &n
+		*field = &n
 	}
-	s.Region, s.Facet = split(values["region"]...), split(values["facet"]...)
+	s.Region, s.Facet = splitCommas(values["region"]...), splitCommas(values["facet"]...)
 	s.Limit, err = serve.Limit(r, defaultItems, maxItems)
 	return s, err
 }
 
 // toQuery validates the request and converts it to the engine's form.
-func (s *search) toQuery() (q node.Search, err error) {
+func (s *searchParams) toQuery() (q node.Search, err error) {
 	order, knownOrder := sorts[s.Sort]
 	mode, knownMode := modes[s.Match]
 	near, err := s.near()
@@ -160,7 +160,7 @@ func isInvalidFacet(attribute string) bool {
 	return attribute != "category" && attribute != "region" && (!isField || name == "")
 }
 
-func (s *search) near() (*segment.Near, error) {
+func (s *searchParams) near() (*segment.Near, error) {
 	switch {
 	case s.Lon == nil && s.Lat == nil && s.Km == nil:
 		return nil, nil
@@ -169,7 +169,7 @@ func (s *search) near() (*segment.Near, error) {
 	case !(*s.Km > 0 && *s.Km <= maxKm):
 		return nil, serve.Invalid("km", "must be greater than 0 and at most %d, got %v", maxKm, *s.Km)
 	}
-	if err := checkPlace(*s.Lon, *s.Lat); err != nil {
+	if err := checkCoordinates(*s.Lon, *s.Lat); err != nil {
 		return nil, serve.Problem(http.StatusBadRequest, "query-invalid", "%v", err)
 	}
 	return &segment.Near{Lon: *s.Lon, Lat: *s.Lat, Km: *s.Km}, nil
@@ -236,11 +236,11 @@ func (h *handlers) search(w http.ResponseWriter, r *http.Request) error {
 	}
 	q.IgnorePrice = h.currency != "" && h.currency != "KRW"
 	result, err := h.engine.Search(r.Context(), q)
-	if fault, ok := errors.AsType[*query.Error](err); ok {
+	if syntaxErr, ok := errors.AsType[*query.Error](err); ok {
 		if _, err := query.ParseFilter(q.Filter, time.Local); err != nil {
-			return serve.Invalid("filter", "%v", fault)
+			return serve.Invalid("filter", "%v", syntaxErr)
 		}
-		return serve.Invalid("q", "%v", fault)
+		return serve.Invalid("q", "%v", syntaxErr)
 	}
 	if err != nil {
 		return err
@@ -298,28 +298,28 @@ func newItem(i *node.Item) item {
 
 // splitHighlights splits whole[from:to] into fragments that alternate between unmatched and matched text.
 // It moves the bounds to character boundaries, and marks omitted text with an ellipsis.
-func splitHighlights(whole string, spans []query.Span, from, to int) (pieces []string) {
+func splitHighlights(text string, spans []query.Span, from, to int) (pieces []string) {
 	if from > 0 {
-		from += strings.IndexByte(whole[from:spans[0].Start], ' ') + 1 // start at a word, if possible
+		from += strings.IndexByte(text[from:spans[0].Start], ' ') + 1 // start at a word, if possible
 	}
-	for from > 0 && !utf8.RuneStart(whole[from]) {
+	for from > 0 && !utf8.RuneStart(text[from]) {
 		from--
 	}
-	for to < len(whole) && !utf8.RuneStart(whole[to]) {
+	for to < len(text) && !utf8.RuneStart(text[to]) {
 		to++
 	}
 	at := from
 	for _, s := range spans {
 		if s.Start >= at && s.End <= to {
-			pieces = append(pieces, whole[at:s.Start], whole[s.Start:s.End])
+			pieces = append(pieces, text[at:s.Start], text[s.Start:s.End])
 			at = s.End
 		}
 	}
-	pieces = append(pieces, whole[at:to])
+	pieces = append(pieces, text[at:to])
 	if from > 0 {
 		pieces[0] = "…" + pieces[0]
 	}
-	if to < len(whole) {
+	if to < len(text) {
 		pieces[len(pieces)-1] += "…"
 	}
 	return pieces
@@ -335,25 +335,25 @@ func (h *handlers) suggest(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	words, err := h.engine.Suggest(r.Context(), values.Get("q"), 2*limit) // distinct removes some
-	if fault, ok := errors.AsType[*query.Error](err); ok {
-		return serve.Invalid("q", "%v", fault)
+	if syntaxErr, ok := errors.AsType[*query.Error](err); ok {
+		return serve.Invalid("q", "%v", syntaxErr)
 	}
 	if err != nil {
 		return err
 	}
-	words = distinct(words)
+	words = removeInflected(words)
 	return serve.List(w, words[:min(limit, len(words))], "")
 }
 
-// distinct removes each word that is an earlier word plus a particle, such as 자전거를 after 자전거.
-func distinct(words []segment.Facet) (left []segment.Facet) {
+// removeInflected removes each word that is an earlier word plus a particle, such as 자전거를 after 자전거.
+func removeInflected(words []segment.Facet) (kept []segment.Facet) {
 	for _, w := range words {
 		inflected := text.Compile(w.Value, text.Parts)
-		if !slices.ContainsFunc(left, func(before segment.Facet) bool {
-			return strings.HasPrefix(w.Value, before.Value) && inflected.Match([]byte(before.Value)) == text.Inflected
+		if !slices.ContainsFunc(kept, func(earlier segment.Facet) bool {
+			return strings.HasPrefix(w.Value, earlier.Value) && inflected.Match([]byte(earlier.Value)) == text.Inflected
 		}) {
-			left = append(left, w)
+			kept = append(kept, w)
 		}
 	}
-	return left
+	return kept
 }

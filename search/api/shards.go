@@ -11,14 +11,14 @@ import (
 	"dongne/search/shard"
 )
 
-const regionsBytesMax = 8 << 20
+const maxRegionsBytes = 8 << 20
 
 func (h *handlers) regions(w http.ResponseWriter, _ *http.Request) error {
 	return serve.List(w, h.engine.Regions(), "")
 }
 
 func (h *handlers) setRegions(w http.ResponseWriter, r *http.Request) error {
-	serve.LimitBody(r, regionsBytesMax)
+	serve.LimitBody(r, maxRegionsBytes)
 	var body struct {
 		Items []struct {
 			shard.Region
@@ -74,15 +74,15 @@ func (h *handlers) plans(w http.ResponseWriter, _ *http.Request) error {
 // livePlan is the id under which the active table is shown like a plan.
 const livePlan = "live"
 
-// weightsOf reads the weights by which a plan is to be measured from a URL, which may have other parameters, too.
-func weightsOf(r *http.Request, others ...string) (w shard.Weights, err error) {
-	values, err := serve.Parameters(r, append([]string{"documents", "queries", "users"}, others...))
+// parseWeights reads the weights by which a plan is to be measured from a URL, which may have other parameters, too.
+func parseWeights(r *http.Request, extraParams ...string) (w shard.Weights, err error) {
+	values, err := serve.Parameters(r, append([]string{"documents", "queries", "users"}, extraParams...))
 	if err != nil {
 		return w, err
 	}
-	for name, at := range map[string]*float64{"documents": &w.Documents, "queries": &w.Queries, "users": &w.Users} {
+	for name, field := range map[string]*float64{"documents": &w.Documents, "queries": &w.Queries, "users": &w.Users} {
 		if text := values.Get(name); text != "" {
-			if *at, err = strconv.ParseFloat(text, 64); err != nil || !(*at >= 0 && *at <= 1e9) {
+			if *field, err = strconv.ParseFloat(text, 64); err != nil || !(*field >= 0 && *field <= 1e9) {
 				return w, serve.Invalid(name, "must be a number from 0 to 1e9, got %.100q", text)
 			}
 		}
@@ -90,10 +90,10 @@ func weightsOf(r *http.Request, others ...string) (w shard.Weights, err error) {
 	return w, nil
 }
 
-// planOf returns the plan that a path names. That of the table in force is measured with the regions of today.
+// lookUpPlan returns the plan that a path names. That of the table in force is measured with the regions of today.
 // others are the parameters that the URL may have besides the weights.
-func (h *handlers) planOf(r *http.Request, others ...string) (*shard.Plan, error) {
-	w, err := weightsOf(r, others...)
+func (h *handlers) lookUpPlan(r *http.Request, extraParams ...string) (*shard.Plan, error) {
+	w, err := parseWeights(r, extraParams...)
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +120,7 @@ func (h *handlers) planOf(r *http.Request, others ...string) (*shard.Plan, error
 }
 
 func (h *handlers) showPlan(w http.ResponseWriter, r *http.Request) error {
-	plan, err := h.planOf(r)
+	plan, err := h.lookUpPlan(r)
 	if err != nil {
 		return err
 	}
@@ -129,15 +129,15 @@ func (h *handlers) showPlan(w http.ResponseWriter, r *http.Request) error {
 
 // planMap draws a plan, for people or for programs.
 func (h *handlers) planMap(w http.ResponseWriter, r *http.Request) error {
-	plan, err := h.planOf(r, "version") // by which the page tells pictures apart that a browser keeps
+	plan, err := h.lookUpPlan(r, "version") // by which the page tells pictures apart that a browser keeps
 	if err != nil {
 		return err
 	}
-	draw, kind := shard.SVG, "image/svg+xml"
+	draw, contentType := shard.SVG, "image/svg+xml"
 	if strings.Contains(r.Header.Get("Accept"), "json") {
-		draw, kind = shard.GeoJSON, "application/geo+json"
+		draw, contentType = shard.GeoJSON, "application/geo+json"
 	}
-	w.Header().Set("Content-Type", kind)
+	w.Header().Set("Content-Type", contentType)
 	w.Header().Set("Vary", "Accept")
 	w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'") // names of regions come from outside
 	_, err = w.Write(draw(h.engine.Regions(), plan))

@@ -24,34 +24,34 @@ import (
 	"dongne/search/api"
 )
 
-// service is a search that notes what it is asked. The client waits for each answer, but a connection that was cut does not tell it who was first.
-type service struct {
+// fakeServer is a search that notes what it is asked. The client waits for each answer, but a connection that was cut does not tell it who was first.
+type fakeServer struct {
 	sync.Mutex
-	bodies [][]byte       // of the writes that were applied, in order
-	keys   map[string]int // Idempotency-Key → bytes of its body
-	faults []int          // statuses of the next answers to writes; 0 cuts the connection, after the write was applied
-	asked  []string       // the searches
-	answer func(question string) string
+	bodies   [][]byte       // of the writes that were applied, in order
+	keys     map[string]int // Idempotency-Key → bytes of its body
+	faults   []int          // statuses of the next answers to writes; 0 cuts the connection, after the write was applied
+	searches []string       // the searches
+	respond  func(request string) string
 }
 
-const country = `{"items":[{"id":"r1","name":"새빛동","parent":"한빛시 솔내구"},{"id":"r2","name":"솔내동","parent":"한빛시 솔내구"},{"id":"r3","name":"새빛동","parent":"가온도 참들군"}]}`
+const regionsJSON = `{"items":[{"id":"r1","name":"새빛동","parent":"한빛시 솔내구"},{"id":"r2","name":"솔내동","parent":"한빛시 솔내구"},{"id":"r3","name":"새빛동","parent":"가온도 참들군"}]}`
 
-func (s *service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s *fakeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	s.Lock()
 	defer s.Unlock()
 	switch {
 	case r.Method == http.MethodGet && r.URL.Path == "/regions":
-		io.WriteString(w, country)
+		io.WriteString(w, regionsJSON)
 	case r.URL.Path == "/search":
-		s.asked = append(s.asked, string(body))
-		io.WriteString(w, s.answer(string(body)))
+		s.searches = append(s.searches, string(body))
+		io.WriteString(w, s.respond(string(body)))
 	default:
 		s.write(w, r, body)
 	}
 }
 
-func (s *service) write(w http.ResponseWriter, r *http.Request, body []byte) {
+func (s *fakeServer) write(w http.ResponseWriter, r *http.Request, body []byte) {
 	fault := http.StatusOK
 	if len(s.faults) > 0 {
 		fault, s.faults = s.faults[0], s.faults[1:]
@@ -63,7 +63,7 @@ func (s *service) write(w http.ResponseWriter, r *http.Request, body []byte) {
 		return
 	}
 	key := r.Header.Get("Idempotency-Key")
-	if _, again := s.keys[key]; !again || key == "" {
+	if _, seen := s.keys[key]; !seen || key == "" {
 		s.bodies = append(s.bodies, body)
 	}
 	s.keys[key] = len(body)
@@ -86,24 +86,24 @@ func (s *service) write(w http.ResponseWriter, r *http.Request, body []byte) {
 }
 
 // run runs a command against a service.
-func run(t *testing.T, s *service, stdin string, args ...string) (code int, stdout, stderr string) {
+func run(t *testing.T, s *fakeServer, stdin string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	server := httptest.NewServer(s)
 	defer server.Close()
 	s.keys = map[string]int{}
-	var out, fault bytes.Buffer
+	var out, errOut bytes.Buffer
 	env := map[string]string{"SEARCH_URL": server.URL}
-	handled, code := Commands.Run(t.Context(), args, func(name string) string { return env[name] }, strings.NewReader(stdin), &out, &fault)
+	handled, code := Commands.Run(t.Context(), args, func(name string) string { return env[name] }, strings.NewReader(stdin), &out, &errOut)
 	if !handled {
 		t.Fatalf("%q is not handled", args)
 	}
-	return code, out.String(), fault.String()
+	return code, out.String(), errOut.String()
 }
 
 func TestGenerate(t *testing.T) {
-	code, out, said := run(t, &service{}, "", "generate", "-n", "500", "-regions", "50")
-	if _, again, _ := run(t, &service{}, "", "generate", "-n", "500", "-regions", "50", "-seed=1"); code != terminal.Good || said != "" || again != out {
-		t.Errorf("code %d: %s; the same again: %v", code, said, again == out)
+	code, out, stderr := run(t, &fakeServer{}, "", "generate", "-n", "500", "-regions", "50")
+	if _, again, _ := run(t, &fakeServer{}, "", "generate", "-n", "500", "-regions", "50", "-seed=1"); code != terminal.Good || stderr != "" || again != out {
+		t.Errorf("code %d: %s; the same again: %v", code, stderr, again == out)
 	}
 	lines := strings.Split(strings.TrimSpace(out), "\n")
 	for _, line := range lines {
@@ -113,43 +113,43 @@ func TestGenerate(t *testing.T) {
 			t.Fatalf("%v: %s", err, line)
 		}
 	}
-	if _, out, _ = run(t, &service{}, "", "generate", "-what=regions", "-regions", "50"); len(lines) != 500 || strings.Count(out, `"id"`) != 50 || !strings.HasPrefix(out, `{"items":[`) {
+	if _, out, _ = run(t, &fakeServer{}, "", "generate", "-what=regions", "-regions", "50"); len(lines) != 500 || strings.Count(out, `"id"`) != 50 || !strings.HasPrefix(out, `{"items":[`) {
 		t.Errorf("%d listings; regions: %.200s", len(lines), out)
 	}
 	reader, writer, err := os.Pipe()
 	testcheck.NoError(t, err)
 	reader.Close()
 	defer writer.Close()
-	var fault bytes.Buffer
-	if _, code := Commands.Run(t.Context(), []string{"generate", "-n=0", "-regions=50"}, func(string) string { return "" }, nil, writer, &fault); code != terminal.Good || fault.Len() > 0 {
-		t.Errorf("nobody reads on: code %d: %s", code, &fault)
+	var errOut bytes.Buffer
+	if _, code := Commands.Run(t.Context(), []string{"generate", "-n=0", "-regions=50"}, func(string) string { return "" }, nil, writer, &errOut); code != terminal.Good || errOut.Len() > 0 {
+		t.Errorf("nobody reads on: code %d: %s", code, &errOut)
 	}
 }
 
-// TestLoad: whatever fails on the way, every line is sent once, and in order.
-func TestLoad(t *testing.T) {
+// TestLoadSendsEachLineOnceDespiteFailures: whatever fails on the way, every line is sent once, and in order.
+func TestLoadSendsEachLineOnceDespiteFailures(t *testing.T) {
 	var text strings.Builder
 	for i := 0; text.Len() < 5*batchBytes/2; i++ {
 		fmt.Fprintf(&text, `{"id":"%d","title":"%s"}`+"\n", i, strings.Repeat("x", i%1000))
 	}
 	text.WriteString(strings.Repeat("{}\n", batchLines) + `{"id":"no line end"}`)
-	var packed bytes.Buffer
-	z := gzip.NewWriter(&packed)
+	var compressed bytes.Buffer
+	z := gzip.NewWriter(&compressed)
 	io.WriteString(z, text.String())
 	z.Close()
 	file := filepath.Join(t.TempDir(), "a.ndjson.gz")
-	testcheck.NoError(t, os.WriteFile(file, packed.Bytes(), 0o600))
-	s := &service{keys: map[string]int{}, faults: []int{0, 503, 200, 0, 429}}
+	testcheck.NoError(t, os.WriteFile(file, compressed.Bytes(), 0o600))
+	s := &fakeServer{keys: map[string]int{}, faults: []int{0, 503, 200, 0, 429}}
 	server := httptest.NewServer(s)
 	defer server.Close()
-	var said bytes.Buffer
+	var stderr bytes.Buffer
 	var slept []time.Duration
-	c := &terminal.Command{Service: "search", Stderr: &said, Base: server.URL, Now: time.Now, Sleep: func(_ context.Context, d time.Duration) error { slept = append(slept, d); return nil }}
-	if code, err := load(t.Context(), c, []string{file}); err != nil || code != terminal.Good || !strings.Contains(said.String(), " listings stored in ") {
-		t.Errorf("load: code %d, %v: %s", code, err, &said)
+	c := &terminal.Command{Service: "search", Stderr: &stderr, Base: server.URL, Now: time.Now, Sleep: func(_ context.Context, d time.Duration) error { slept = append(slept, d); return nil }}
+	if code, err := load(t.Context(), c, []string{file}); err != nil || code != terminal.Good || !strings.Contains(stderr.String(), " listings stored in ") {
+		t.Errorf("load: code %d, %v: %s", code, err, &stderr)
 	}
-	const gatewayMax = 1 << 20
-	if slices.ContainsFunc(s.bodies, func(b []byte) bool { return len(b) > gatewayMax }) {
+	const maxGatewayBytes = 1 << 20
+	if slices.ContainsFunc(s.bodies, func(b []byte) bool { return len(b) > maxGatewayBytes }) {
 		t.Error("a body is too large for the gateway")
 	}
 	text.WriteByte('\n')
@@ -162,27 +162,27 @@ func TestLoad(t *testing.T) {
 	}
 }
 
-func TestLoadSays(t *testing.T) {
-	s := &service{}
-	code, _, said := run(t, s, "{}\n\nbad\n{}\n", "load", "-")
+func TestLoadMessagesAndExitCodes(t *testing.T) {
+	s := &fakeServer{}
+	code, _, stderr := run(t, s, "{}\n\nbad\n{}\n", "load", "-")
 	if code != terminal.Poor ||
-		!strings.HasPrefix(said, `standard input:3: no \u001b[2J`+"\n2 listings stored in ") ||
-		!strings.HasSuffix(said, "; 1 line rejected\n") {
-		t.Errorf("code %d: %s", code, said)
+		!strings.HasPrefix(stderr, `standard input:3: no \u001b[2J`+"\n2 listings stored in ") ||
+		!strings.HasSuffix(stderr, "; 1 line rejected\n") {
+		t.Errorf("code %d: %s", code, stderr)
 	}
-	if code, _, said = run(t, s, country, "load", "-regions", "-"); code != terminal.Good || said != "" || string(s.bodies[1]) != country {
-		t.Errorf("regions: code %d: %s", code, said)
+	if code, _, stderr = run(t, s, regionsJSON, "load", "-regions", "-"); code != terminal.Good || stderr != "" || string(s.bodies[1]) != regionsJSON {
+		t.Errorf("regions: code %d: %s", code, stderr)
 	}
 	if run(t, s, "{\"title\":\"\xc0\xda\xc0\xfc\xb0\xc5\"}\n", "load", "-"); string(s.bodies[2]) != `{"title":"자전거"}`+"\n" {
 		t.Errorf("CP949: sent %q", s.bodies[2])
 	}
 	s.faults = []int{507}
-	if code, _, said = run(t, s, "{}", "load", "-"); code != terminal.Failed || !strings.Contains(said, "fault 507; 0 listings stored so far") {
-		t.Errorf("a full disk: code %d: %s", code, said)
+	if code, _, stderr = run(t, s, "{}", "load", "-"); code != terminal.Failed || !strings.Contains(stderr, "fault 507; 0 listings stored so far") {
+		t.Errorf("a full disk: code %d: %s", code, stderr)
 	}
 	for _, args := range [][]string{{"load"}, {"load", "none.ndjson"}, {"load", "-x"}, {"find", "-n", "0"}, {"find", "-near", "1,2"}, {"find", "-region", "솔"}, {"generate", "-what", "x"}, {"generate", "x"}} {
-		if code, _, said := run(t, s, "", args...); code != terminal.Failed || said == "" {
-			t.Errorf("%q: code %d: %s", args, code, said)
+		if code, _, stderr := run(t, s, "", args...); code != terminal.Failed || stderr == "" {
+			t.Errorf("%q: code %d: %s", args, code, stderr)
 		}
 	}
 	if handled, _ := Commands.Run(t.Context(), []string{"-h"}, os.Getenv, nil, nil, nil); handled {
@@ -190,94 +190,94 @@ func TestLoadSays(t *testing.T) {
 	}
 }
 
-// TestLoadSaysOnce: what is wrong with many lines is told once, with how many there are and the file's first ones; also by a search that does not put them together.
-func TestLoadSaysOnce(t *testing.T) {
-	s := &service{}
+// TestLoadGroupsRejectionsByCause: what is wrong with many lines is told once, with how many there are and the file's first ones; also by a search that does not put them together.
+func TestLoadGroupsRejectionsByCause(t *testing.T) {
+	s := &fakeServer{}
 	var lines strings.Builder
 	for i := range batchLines {
 		fmt.Fprintf(&lines, "{}\n\nbad %d\n", i)
 	}
 	const bad = ":3: no \\u001b[2J (5,000 lines like this: 3, 6, 9, 12, 15, …)\n5,000 listings stored in "
-	if _, _, said := run(t, s, lines.String(), "load", "-"); !strings.HasPrefix(said, "standard input"+bad) {
-		t.Errorf("it says %s", said)
+	if _, _, stderr := run(t, s, lines.String(), "load", "-"); !strings.HasPrefix(stderr, "standard input"+bad) {
+		t.Errorf("it says %s", stderr)
 	}
-	_, _, said := run(t, s, "재고\n\n품명,동네,가격,색\n의자,a,#N/A,빨강\n책상,b,1,\n침대,b,1,#N/A\n장,b,#REF!,\n", "load", "-")
+	_, _, stderr := run(t, s, "재고\n\n품명,동네,가격,색\n의자,a,#N/A,빨강\n책상,b,1,\n침대,b,1,#N/A\n장,b,#REF!,\n", "load", "-")
 	const want = `standard input: columns used as attributes: title=품명, region=동네, price=가격
 standard input: columns stored in fields: 색
 standard input:4: price: "#N/A" is a spreadsheet formula error; correct it, or skip the column with -columns ignore=가격 (2 lines like this: 4, 7)
 standard input:6: fields.색: "#N/A" is a spreadsheet formula error; correct it, or skip the column with -columns ignore=색
 1 listing stored in `
-	if !strings.HasPrefix(said, want) {
-		t.Errorf("it says %s\nwant %s", said, want)
+	if !strings.HasPrefix(stderr, want) {
+		t.Errorf("it says %s\nwant %s", stderr, want)
 	}
 }
 
 const complete = `"coverage":{"complete":true}`
 
 func TestFind(t *testing.T) {
-	s := &service{answer: func(question string) string {
-		if !strings.Contains(question, "cursor") {
+	s := &fakeServer{respond: func(request string) string {
+		if !strings.Contains(request, "cursor") {
 			return `{"items":[{"document":{"id":"a","title":"전기자전거\u001b","region":"r1","price":150000,"created_at":"2026-03-01T12:00:00Z"},"score":12.345,` +
 				`"highlights":{"title":["전기","자전거","\u001b"]}}],"next":"c","total":2,"corrected":true,` + complete + `}`
 		}
 		return `{"items":[{"document":{"id":"b","title":"자전거","region":"x"},"score":1,"km":2.25}],"total":2,"coverage":{"complete":false,"shards_total":4,"answered":3,"doc_share":0.75}}`
 	}}
-	code, out, said := run(t, s, "", "find", "전기", "-region", "솔내구,r3", "-n", "150", "자전거", "-sort=newest", "-near", "127,37.5,6")
+	code, out, stderr := run(t, s, "", "find", "전기", "-region", "솔내구,r3", "-n", "150", "자전거", "-sort=newest", "-near", "127,37.5,6")
 	if code != terminal.Failed || strings.Count(out, "\n") != 2 || !strings.HasPrefix(out, `{"document":{"id":"a"`) {
 		t.Errorf("code %d: %s", code, out)
 	}
-	if want := "search: no exact matches; showing results for similar words\nsearch: results may be incomplete: 3 of 4 shards responded, covering 75% of the listings\n"; said != want {
-		t.Errorf("it says %s", said)
+	if want := "search: no exact matches; showing results for similar words\nsearch: results may be incomplete: 3 of 4 shards responded, covering 75% of the listings\n"; stderr != want {
+		t.Errorf("it says %s", stderr)
 	}
-	asked := []string{`{"q":"전기 자전거","sort":"newest","region":["r1","r2","r3"],"lon":127,"lat":37.5,"km":6,"limit":100}`,
+	wantSearches := []string{`{"q":"전기 자전거","sort":"newest","region":["r1","r2","r3"],"lon":127,"lat":37.5,"km":6,"limit":100}`,
 		`{"q":"전기 자전거","sort":"newest","region":["r1","r2","r3"],"lon":127,"lat":37.5,"km":6,"limit":100,"cursor":"c"}`}
-	if diff := cmp.Diff(asked, s.asked); diff != "" {
+	if diff := cmp.Diff(wantSearches, s.searches); diff != "" {
 		t.Errorf("questions mismatch (-want +got):\n%s", diff)
 	}
 	server := httptest.NewServer(s)
 	defer server.Close()
-	var people bytes.Buffer
-	c := &terminal.Command{Stdout: &people, Stderr: io.Discard, Base: server.URL, People: true, Colours: true}
+	var terminalOut bytes.Buffer
+	c := &terminal.Command{Stdout: &terminalOut, Stderr: io.Discard, Base: server.URL, People: true, Colours: true}
 	if _, err := find(t.Context(), c, []string{"자전거"}); err != nil {
 		t.Fatal(err)
 	}
 	want := " 12.35      150,000  전기\x1b[1m자전거\x1b[0m\\u001b  \x1b[2m한빛시 솔내구 새빛동\x1b[0m\n  1.00            -  자전거  \x1b[2mx, 2.2 km\x1b[0m\n"
-	if diff := cmp.Diff(want, people.String()); diff != "" {
+	if diff := cmp.Diff(want, terminalOut.String()); diff != "" {
 		t.Errorf("for people (-want +got):\n%s", diff)
 	}
-	s.answer, s.asked = func(string) string { return `{"items":[],` + complete + `}` }, nil
+	s.respond, s.searches = func(string) string { return `{"items":[],` + complete + `}` }, nil
 	for _, args := range [][]string{{"-부품"}, {"-n", "5", "-부품"}, {"--", "-x"}, {"a", "-부품", "-n=5", "b"}, {"-n=5", "--", "-부품", "-n"}} {
 		run(t, s, "", append([]string{"find"}, args...)...)
 	}
-	asked = []string{`{"q":"-부품","limit":20}`, `{"q":"-부품","limit":5}`, `{"q":"-x","limit":20}`, `{"q":"a -부품 b","limit":5}`, `{"q":"-부품 -n","limit":5}`}
-	if diff := cmp.Diff(asked, s.asked); diff != "" {
+	wantSearches = []string{`{"q":"-부품","limit":20}`, `{"q":"-부품","limit":5}`, `{"q":"-x","limit":20}`, `{"q":"a -부품 b","limit":5}`, `{"q":"-부품 -n","limit":5}`}
+	if diff := cmp.Diff(wantSearches, s.searches); diff != "" {
 		t.Errorf("words like flags: questions mismatch (-want +got):\n%s", diff)
 	}
-	if code, out, said := run(t, s, "", "find", "x"); code != terminal.Poor || out+said != "" {
-		t.Errorf("nothing found: code %d: %s%s", code, out, said)
+	if code, out, stderr := run(t, s, "", "find", "x"); code != terminal.Poor || out+stderr != "" {
+		t.Errorf("nothing found: code %d: %s%s", code, out, stderr)
 	}
 }
 
 func TestMeter(t *testing.T) {
-	var said bytes.Buffer
-	at := time.Unix(0, 0)
-	c := &terminal.Command{Stderr: &said, Now: func() time.Time { return at }}
-	m := &meter{began: at, shown: at, size: 100e6, read: 25e6, documents: 1234567}
-	at = at.Add(2 * time.Second)
+	var stderr bytes.Buffer
+	now := time.Unix(0, 0)
+	c := &terminal.Command{Stderr: &stderr, Now: func() time.Time { return now }}
+	m := &meter{start: now, lastShown: now, size: 100e6, read: 25e6, documents: 1234567}
+	now = now.Add(2 * time.Second)
 	m.show(c) // too early
-	at = at.Add(linesEvery)
+	now = now.Add(linesEvery)
 	m.show(c)
 	c.Progress = true
-	at = at.Add(barEvery)
+	now = now.Add(barEvery)
 	m.show(c)
 	want := " 25 %  1,234,567 listings, 102,880/s, 2.1 MB/s, 36s left\n\r\x1b[K███████░░░░░░░░░░░░░░░░░░░░░░░  25 %  1,234,567 listings, 101,194/s, 2.0 MB/s, 37s left"
-	if diff := cmp.Diff(want, said.String()); diff != "" {
+	if diff := cmp.Diff(want, stderr.String()); diff != "" {
 		t.Errorf("progress mismatch (-want +got):\n%s", diff)
 	}
 }
 
 func TestLoadMapsJSON(t *testing.T) {
-	s := &service{}
+	s := &fakeServer{}
 	const file = `[{"id":7,"headline":"Lamp","cost":"12"}]`
 	_, _, stderr := run(t, s, file, "load", "-region", "r", "-columns", "title=headline", "-")
 	const want = `standard input: columns used as attributes: title=headline, id=id

@@ -27,7 +27,7 @@ func TestLoadEncodings(t *testing.T) {
 		{"load -regions -", "{\"name\":\"K\xf6ln\"}", 0, []string{"line 1: unknown encoding"}},
 		{"load -encoding gbk late", "", 0, []string{"iconv -f GBK -t UTF-8"}},
 	} {
-		s := &service{}
+		s := &fakeServer{}
 		code, _, stderr := run(t, s, test.stdin, strings.Fields(test.args)...)
 		for _, want := range test.message {
 			if code != terminal.Failed || len(s.bodies) != test.requests || !strings.Contains(stderr, want) {
@@ -36,7 +36,7 @@ func TestLoadEncodings(t *testing.T) {
 			}
 		}
 	}
-	s := &service{}
+	s := &fakeServer{}
 	code, _, stderr := run(t, s, "", "load", "-encoding", "CP1252", "late")
 	if code != terminal.Good || string(s.bodies[2]) != `{"title":"Kühlschrank"}`+"\n" {
 		t.Errorf("with -encoding: code %d: %s", code, stderr)

@@ -37,13 +37,13 @@ type searchResponse struct {
 
 // item has the parts of a result that are printed.
 type item struct {
-	Document   api.Document
-	Score      float64
-	Km         *float64
-	Lacks      []string
-	Guess      bool
-	More       int64                    `json:"more_by_seller"`
-	Highlights struct{ Title []string } // every second fragment is a match
+	Document     api.Document
+	Score        float64
+	Km           *float64
+	Lacks        []string
+	Guess        bool
+	MoreBySeller int64                    `json:"more_by_seller"`
+	Highlights   struct{ Title []string } // every second fragment is a match
 }
 
 // searchRequest is the body of POST /search.
@@ -66,7 +66,7 @@ func find(ctx context.Context, c *terminal.Command, args []string) (int, error) 
 	flags, q := flag.NewFlagSet("find", flag.ContinueOnError), searchRequest{}
 	region := flags.String("region", "",
 		"search only these `places`: comma-separated region IDs, or names of neighborhoods, districts or provinces")
-	flags.Func("near", "search only within a circle, given as `lon,lat,km`", q.near)
+	flags.Func("near", "search only within a circle, given as `lon,lat,km`", q.setNear)
 	flags.StringVar(&q.Filter, "filter", "",
 		"`conditions` that a listing must meet, such as 'category:자전거 price:10000..200000 -fields.brand:삼천리'")
 	flags.StringVar(&q.Sort, "sort", "", "sort `order`: relevance (default), newest, cheapest, dearest or nearest")
@@ -82,44 +82,44 @@ func find(ctx context.Context, c *terminal.Command, args []string) (int, error) 
 	if *limit < 1 {
 		return terminal.Failed, fmt.Errorf("-n must be at least 1, got %d", *limit)
 	}
-	var country struct{ Items []shard.Region }
+	var regions struct{ Items []shard.Region }
 	if *region != "" || !*asJSON {
-		if err := c.Ask(ctx, http.MethodGet, "/regions", nil, nil, &country); err != nil {
+		if err := c.Ask(ctx, http.MethodGet, "/regions", nil, nil, &regions); err != nil {
 			return terminal.Failed, err
 		}
 	}
 	if *region != "" {
-		if q.Region, err = resolveRegions(*region, country.Items); err != nil {
+		if q.Region, err = resolveRegions(*region, regions.Items); err != nil {
 			return terminal.Failed, err
 		}
 	}
 	q.Q, q.Count, q.Highlight = strings.Join(words, " "), !*asJSON, !*asJSON
-	return printResults(ctx, c, &q, *limit, *asJSON, country.Items)
+	return printResults(ctx, c, &q, *limit, *asJSON, regions.Items)
 }
 
-func (q *searchRequest) near(text string) error {
-	place := strings.Split(text, ",")
-	if len(place) != 3 {
+func (q *searchRequest) setNear(text string) error {
+	parts := strings.Split(text, ",")
+	if len(parts) != 3 {
 		return errors.New("want lon,lat,km, such as 126.99,37.55,6")
 	}
-	for i, to := range []**float64{&q.Lon, &q.Lat, &q.Km} {
-		n, err := strconv.ParseFloat(strings.TrimSpace(place[i]), 64)
+	for i, field := range []**float64{&q.Lon, &q.Lat, &q.Km} {
+		n, err := strconv.ParseFloat(strings.TrimSpace(parts[i]), 64)
 		if err != nil {
-			return fmt.Errorf("%q is not a number", place[i])
+			return fmt.Errorf("%q is not a number", parts[i])
 		}
-		*to = &n
+		*field = &n
 	}
 	return nil
 }
 
 // resolveRegions returns the IDs of the regions that a comma-separated list of names or IDs means.
-func resolveRegions(places string, country []shard.Region) (ids []string, err error) {
-	if len(country) == 0 { // no regions are defined, so these can only be IDs
+func resolveRegions(places string, regions []shard.Region) (ids []string, err error) {
+	if len(regions) == 0 { // no regions are defined, so these can only be IDs
 		return strings.Split(places, ","), nil
 	}
 	for place := range strings.SplitSeq(places, ",") {
 		before := len(ids)
-		for _, r := range country {
+		for _, r := range regions {
 			if names := " " + r.Parent + " " + r.Name + " "; r.ID == place || strings.Contains(names, " "+place+" ") {
 				ids = append(ids, r.ID)
 			}
@@ -133,9 +133,9 @@ func resolveRegions(places string, country []shard.Region) (ids []string, err er
 
 // printResults prints up to limit results, and requests as many pages as that needs.
 func printResults(ctx context.Context, c *terminal.Command, q *searchRequest, limit int,
-	asJSON bool, country []shard.Region) (int, error) {
+	asJSON bool, regions []shard.Region) (int, error) {
 	names := map[string]string{}
-	for _, r := range country {
+	for _, r := range regions {
 		names[r.ID] = r.Parent + " " + r.Name
 	}
 	code, shown := terminal.Good, 0
@@ -145,35 +145,35 @@ func printResults(ctx context.Context, c *terminal.Command, q *searchRequest, li
 		if err != nil {
 			return terminal.Failed, err
 		}
-		var f searchResponse
-		if err := c.Ask(ctx, http.MethodPost, "/search", body, http.Header{"Content-Type": {"application/json"}}, &f); err != nil {
+		var response searchResponse
+		if err := c.Ask(ctx, http.MethodPost, "/search", body, http.Header{"Content-Type": {"application/json"}}, &response); err != nil {
 			return terminal.Failed, err
 		}
-		if len(f.Places) > 0 && first {
-			fmt.Fprintln(c.Stderr, "search: showing results in", strings.Join(f.Places, " "))
+		if len(response.Places) > 0 && first {
+			fmt.Fprintln(c.Stderr, "search: showing results in", strings.Join(response.Places, " "))
 		}
-		if f.Corrected && first {
+		if response.Corrected && first {
 			fmt.Fprintln(c.Stderr, "search: no exact matches; showing results for similar words")
 		}
-		for _, one := range f.Items {
-			if err := printResult(c, one, asJSON, names, f.Currency); err != nil {
+		for _, result := range response.Items {
+			if err := printResult(c, result, asJSON, names, response.Currency); err != nil {
 				return terminal.Failed, err
 			}
 		}
-		if cover := f.Coverage; !cover.Complete {
+		if coverage := response.Coverage; !coverage.Complete {
 			fmt.Fprintf(c.Stderr,
 				"search: results may be incomplete: %d of %d shards responded, covering %.0f%% of the listings\n",
-				cover.Answered, cover.Total, 100*cover.Share)
+				coverage.Answered, coverage.Total, 100*coverage.Share)
 			code = terminal.Failed
 		}
-		shown += len(f.Items)
-		if q.Cursor = f.Next; !asJSON && (q.Cursor == "" || shown >= limit) {
-			how := fmt.Sprintf("%s of %s found", terminal.Grouped(int64(shown)), terminal.Grouped(f.Total))
-			if int64(shown) > f.Total {
-				how = fmt.Sprintf("%s found, %s without guesses",
-					terminal.Grouped(int64(shown)), terminal.Grouped(f.Total))
+		shown += len(response.Items)
+		if q.Cursor = response.Next; !asJSON && (q.Cursor == "" || shown >= limit) {
+			summary := fmt.Sprintf("%s of %s found", terminal.Grouped(int64(shown)), terminal.Grouped(response.Total))
+			if int64(shown) > response.Total {
+				summary = fmt.Sprintf("%s found, %s without guesses",
+					terminal.Grouped(int64(shown)), terminal.Grouped(response.Total))
 			}
-			fmt.Fprintln(c.Stderr, c.Paint(terminal.Faint, how))
+			fmt.Fprintln(c.Stderr, c.Paint(terminal.Faint, summary))
 		}
 	}
 	if shown == 0 {
@@ -206,7 +206,7 @@ func printResult(c *terminal.Command, raw json.RawMessage, asJSON bool, names ma
 	if err := json.Unmarshal(raw, &i); err != nil {
 		return fmt.Errorf("cannot decode the response: %w", err)
 	}
-	score, price, title, where := "", "-", "", cmp.Or(names[i.Document.Region], i.Document.Region)
+	score, price, title, details := "", "-", "", cmp.Or(names[i.Document.Region], i.Document.Region)
 	if i.Score > 0 { // other sort orders have no score
 		score = fmt.Sprintf("%6.2f ", i.Score)
 	}
@@ -223,17 +223,17 @@ func printResult(c *terminal.Command, raw json.RawMessage, asJSON bool, names ma
 		title += piece
 	}
 	if i.Km != nil {
-		where += fmt.Sprintf(", %.1f km", *i.Km)
+		details += fmt.Sprintf(", %.1f km", *i.Km)
 	}
 	if len(i.Lacks) > 0 {
-		where += ", without " + strings.Join(i.Lacks, " ")
+		details += ", without " + strings.Join(i.Lacks, " ")
 	} else if i.Guess {
-		where += ", similar result"
+		details += ", similar result"
 	}
-	if i.More > 0 {
-		where += fmt.Sprintf(", %s more by this seller", terminal.Grouped(i.More))
+	if i.MoreBySeller > 0 {
+		details += fmt.Sprintf(", %s more by this seller", terminal.Grouped(i.MoreBySeller))
 	}
 	_, err := fmt.Fprintf(c.Stdout, "%s%12s  %s  %s\n", score, price,
-		cmp.Or(title, terminal.Harmless(i.Document.Title, "")), c.Paint(terminal.Faint, terminal.Harmless(where, "")))
+		cmp.Or(title, terminal.Harmless(i.Document.Title, "")), c.Paint(terminal.Faint, terminal.Harmless(details, "")))
 	return err
 }

@@ -16,7 +16,7 @@ import (
 	"dongne/search/shard"
 )
 
-const regionsMax = 20_000 // as many as search takes at once
+const maxRegions = 20_000 // as many as search takes at once
 
 // generate writes what package demo makes up, until all is written or nobody reads on.
 func generate(ctx context.Context, c *terminal.Command, args []string) (int, error) {
@@ -24,7 +24,7 @@ func generate(ctx context.Context, c *terminal.Command, args []string) (int, err
 	n := flags.Int("n", 200_000, "`number` of listings to generate; 0 means no limit")
 	seed := flags.Uint64("seed", 1, "random `seed`; the same seed generates the same data")
 	count := flags.Int("regions", demo.RegionsUsual, "`number` of regions in the sample country")
-	what := flags.String("what", "listings", "`kind` of data to generate: listings or regions")
+	kind := flags.String("what", "listings", "`kind` of data to generate: listings or regions")
 	rest, err := c.Parse(flags, args)
 	switch {
 	case err != nil:
@@ -33,16 +33,16 @@ func generate(ctx context.Context, c *terminal.Command, args []string) (int, err
 		return terminal.Failed, fmt.Errorf("unexpected argument %q: generate accepts only flags", rest[0])
 	case *n < 0:
 		return terminal.Failed, fmt.Errorf("-n must not be negative, got %d", *n)
-	case *count < 1 || *count > regionsMax:
-		return terminal.Failed, fmt.Errorf("-regions must be between 1 and %d, got %d", regionsMax, *count)
-	case *what != "listings" && *what != "regions":
-		return terminal.Failed, fmt.Errorf("-what must be listings or regions, got %q", *what)
+	case *count < 1 || *count > maxRegions:
+		return terminal.Failed, fmt.Errorf("-regions must be between 1 and %d, got %d", maxRegions, *count)
+	case *kind != "listings" && *kind != "regions":
+		return terminal.Failed, fmt.Errorf("-what must be listings or regions, got %q", *kind)
 	}
 	signal.Ignore(syscall.SIGPIPE) // the error of the write says it
 	out := bufio.NewWriterSize(c.Stdout, 1<<16)
 	regions, lines := demo.Regions(*seed, *count), json.NewEncoder(out)
 	lines.SetEscapeHTML(false)
-	if *what == "regions" {
+	if *kind == "regions" {
 		err = lines.Encode(map[string][]shard.Region{"items": regions})
 	} else {
 		next := demo.Listings(*seed, regions)

@@ -61,7 +61,7 @@ func (l *loader) addFlags(flags *flag.FlagSet) {
 func load(ctx context.Context, c *terminal.Command, args []string) (int, error) {
 	l := &loader{
 		Command:    c,
-		meter:      meter{began: c.Now(), shown: c.Now()},
+		meter:      meter{start: c.Now(), lastShown: c.Now()},
 		runID:      rand.Text(),
 		options:    convert.Options{Zone: c.Now().Location(), Prefix: "-columns "},
 		parameters: url.Values{},
@@ -125,9 +125,9 @@ func (l *loader) checkFiles(files []string) error {
 
 // printSummary prints the totals of all files, and returns the exit code.
 func (l *loader) printSummary() int {
-	took := max(l.Now().Sub(l.began), time.Millisecond)
+	elapsed := max(l.Now().Sub(l.start), time.Millisecond)
 	fmt.Fprintf(l.Stderr, "%s stored in %v, %s/s", terminal.Count(l.documents, "listing"),
-		took.Round(10*time.Millisecond), terminal.Grouped(int64(float64(l.documents)/took.Seconds())))
+		elapsed.Round(10*time.Millisecond), terminal.Grouped(int64(float64(l.documents)/elapsed.Seconds())))
 	if l.skipped > 0 {
 		fmt.Fprintf(l.Stderr, "; %s with only an extra image skipped", terminal.Count(l.skipped, "row"))
 	}
@@ -183,12 +183,12 @@ func (l *loader) open(file string, read func(name string, text *bufio.Reader) er
 
 // sendRegions replaces the server's regions with a file's content.
 func (l *loader) sendRegions(ctx context.Context, name string, text *bufio.Reader) error {
-	all, err := io.ReadAll(charset.NewDecoder(text, l.options.Encoding))
+	body, err := io.ReadAll(charset.NewDecoder(text, l.options.Encoding))
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	header := http.Header{"Content-Type": {"application/json"}}
-	return l.send(ctx, http.MethodPut, "/regions", all, header, nil)
+	return l.send(ctx, http.MethodPut, "/regions", body, header, nil)
 }
 
 // sendListings sends a file in batches. It waits for each response, so that the last line about a

@@ -14,9 +14,9 @@ const (
 
 // meter counts what was read and kept.
 type meter struct {
-	began, shown    time.Time
-	size            int64 // bytes of all files; 0: unknown
-	read, documents int64
+	start, lastShown time.Time
+	size             int64 // bytes of all files; 0: unknown
+	read, documents  int64
 }
 
 // show says how far it is, if that is due: as a bar on a terminal, otherwise as a line.
@@ -25,20 +25,20 @@ func (m *meter) show(c *terminal.Command) {
 	if c.Progress {
 		every, end = barEvery, ""
 	}
-	if now.Sub(m.shown) >= every {
-		m.shown = now
+	if now.Sub(m.lastShown) >= every {
+		m.lastShown = now
 		c.Clear()
-		fmt.Fprint(c.Stderr, m.text(now.Sub(m.began), c.Progress), end)
+		fmt.Fprint(c.Stderr, m.text(now.Sub(m.start), c.Progress), end)
 	}
 }
 
 // text says how far it is after a time.
-func (m *meter) text(after time.Duration, bar bool) string {
-	seconds := max(after.Seconds(), 1e-3)
+func (m *meter) text(elapsed time.Duration, bar bool) string {
+	seconds := max(elapsed.Seconds(), 1e-3)
 	text := fmt.Sprintf("%s listings, %s/s, %.1f MB/s",
 		terminal.Grouped(m.documents), terminal.Grouped(int64(float64(m.documents)/seconds)), float64(m.read)/seconds/1e6)
 	if m.size == 0 || m.read == 0 {
 		return text
 	}
-	return terminal.Share(float64(m.read)/float64(m.size), after, text, bar)
+	return terminal.Share(float64(m.read)/float64(m.size), elapsed, text, bar)
 }

@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	causesMax     = 100 // different reasons
-	causeLinesMax = 5   // named of each
+	maxCauses     = 100 // different reasons
+	maxCauseLines = 5   // named of each
 )
 
 // Cause is why some lines were rejected.
@@ -22,29 +22,29 @@ type Cause struct {
 type Causes struct {
 	All []*Cause
 
-	alike map[string]*Cause
+	byPattern map[string]*Cause
 }
 
-// differs is what differs from line to line: values, not a name with which a reason begins.
-var differs = regexp.MustCompile(` "(\\.|[^"\\])*"| '[^']+'|-?\d+(\.\d+)?`)
+// valuePattern is what differs from line to line: values, not a name with which a reason begins.
+var valuePattern = regexp.MustCompile(` "(\\.|[^"\\])*"| '[^']+'|-?\d+(\.\d+)?`)
 
 // Add notes that lines were rejected for a reason; c.Lines may be fewer than c.Count.
 func (l *Causes) Add(c Cause) {
-	key := differs.ReplaceAllString(c.Reason, "…")
-	known := l.alike[key]
-	if known == nil {
-		if len(l.All) == causesMax {
+	key := valuePattern.ReplaceAllString(c.Reason, "…")
+	cause := l.byPattern[key]
+	if cause == nil {
+		if len(l.All) == maxCauses {
 			return
 		}
-		if l.alike == nil {
-			l.alike = map[string]*Cause{}
+		if l.byPattern == nil {
+			l.byPattern = map[string]*Cause{}
 		}
-		known = &Cause{Reason: c.Reason}
-		l.alike[key] = known
-		l.All = append(l.All, known)
+		cause = &Cause{Reason: c.Reason}
+		l.byPattern[key] = cause
+		l.All = append(l.All, cause)
 	}
-	known.Count += c.Count
-	known.Lines = append(known.Lines, c.Lines[:min(len(c.Lines), causeLinesMax-len(known.Lines))]...)
+	cause.Count += c.Count
+	cause.Lines = append(cause.Lines, c.Lines[:min(len(c.Lines), maxCauseLines-len(cause.Lines))]...)
 }
 
 // Sort puts the causes into the order of their first lines.

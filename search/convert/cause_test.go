@@ -9,25 +9,25 @@ import (
 	"dongne/search/convert"
 )
 
-func TestCauses(t *testing.T) {
-	var l convert.Causes
+func TestCausesGroupSimilarReasons(t *testing.T) {
+	var causes convert.Causes
 	for i, reason := range []string{`price: -1 is too low`, `price: "a \" 1" is none`, `price: "b" is none`, `"a": unknown`, `"b": unknown`, `price: -2.5 is too low`} {
-		l.Add(convert.Cause{Reason: reason, Count: 1, Lines: []int64{int64(i + 10)}})
+		causes.Add(convert.Cause{Reason: reason, Count: 1, Lines: []int64{int64(i + 10)}})
 	}
-	l.Add(convert.Cause{Reason: `price: -3 is too low`, Count: 9, Lines: []int64{1, 2, 3, 4, 5}})
+	causes.Add(convert.Cause{Reason: `price: -3 is too low`, Count: 9, Lines: []int64{1, 2, 3, 4, 5}})
 	want := []*convert.Cause{
 		{Reason: "price: -1 is too low", Count: 11, Lines: []int64{10, 15, 1, 2, 3}},
 		{Reason: `price: "a \" 1" is none`, Count: 2, Lines: []int64{11, 12}},
 		{Reason: `"a": unknown`, Count: 1, Lines: []int64{13}},
 		{Reason: `"b": unknown`, Count: 1, Lines: []int64{14}},
 	}
-	if diff := cmp.Diff(want, l.All); diff != "" {
+	if diff := cmp.Diff(want, causes.All); diff != "" {
 		t.Errorf("causes mismatch (-want +got):\n%s", diff)
 	}
 	for i := range 200 {
-		l.Add(convert.Cause{Reason: fmt.Sprintf("%c", 'a'+i), Count: 1, Lines: []int64{1}})
+		causes.Add(convert.Cause{Reason: fmt.Sprintf("%c", 'a'+i), Count: 1, Lines: []int64{1}})
 	}
-	if len(l.All) != 100 {
-		t.Errorf("%d causes are kept, want 100", len(l.All))
+	if len(causes.All) != 100 {
+		t.Errorf("%d causes are kept, want 100", len(causes.All))
 	}
 }

@@ -83,11 +83,11 @@ type layout struct {
 // region cannot be found.
 func newLayout(header []string, o *Options) (*layout, error) {
 	l := &layout{header: header, attributes: make([]string, len(header))}
-	all := strings.Join(header, ", ")
+	columnList := strings.Join(header, ", ")
 	for _, name := range slices.Sorted(maps.Keys(o.columns)) {
 		i := slices.Index(header, name)
 		if i < 0 {
-			return nil, fmt.Errorf("unknown column %q; the columns are %s", name, all)
+			return nil, fmt.Errorf("unknown column %q; the columns are %s", name, columnList)
 		}
 		l.attributes[i] = o.columns[name]
 	}
@@ -107,12 +107,12 @@ func newLayout(header []string, o *Options) (*layout, error) {
 
 	if !l.has("title") {
 		return nil, fmt.Errorf("cannot find the title column; select it with %stitle=NAME; "+
-			"the columns are %s", o.Prefix, all)
+			"the columns are %s", o.Prefix, columnList)
 	}
 	if !hasRegion && o.region == "" {
 		return nil, fmt.Errorf("cannot find the region column; use the option region=ID to give "+
 			"one region for all rows, or select a column with %sregion=NAME; the columns are %s",
-			o.Prefix, all)
+			o.Prefix, columnList)
 	}
 	return l, l.assignFields(o.Prefix)
 }

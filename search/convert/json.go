@@ -24,7 +24,7 @@ type lineReader struct {
 	text      *bufio.Reader
 	delimiter byte
 	number    int64
-	long      []byte // a line that does not fit in the buffer of text
+	overflow  []byte // a line that does not fit in the buffer of text
 	ended     bool
 }
 
@@ -40,13 +40,13 @@ func newLineReader(text *bufio.Reader) *lineReader {
 
 func (l *lineReader) next() (Line, error) {
 	for !l.ended {
-		text, long, err := l.read()
+		text, tooLong, err := l.read()
 		if err != nil && err != io.EOF {
 			return Line{}, err
 		}
 		l.number++
 		l.ended = err == io.EOF
-		if long {
+		if tooLong {
 			return Line{Number: l.number, Err: errLineTooLong}, nil
 		}
 		text = bytes.TrimSpace(text)
@@ -58,19 +58,19 @@ func (l *lineReader) next() (Line, error) {
 }
 
 // read returns the next line, and reports whether it exceeds the limit. The text is then incomplete.
-func (l *lineReader) read() (text []byte, long bool, err error) {
+func (l *lineReader) read() (text []byte, tooLong bool, err error) {
 	text, err = l.text.ReadSlice(l.delimiter)
 	if err == bufio.ErrBufferFull {
-		l.long = l.long[:0]
+		l.overflow = l.overflow[:0]
 		for ; err == bufio.ErrBufferFull; text, err = l.text.ReadSlice(l.delimiter) {
-			if len(l.long) <= MaxLineBytes {
-				l.long = append(l.long, text...)
+			if len(l.overflow) <= MaxLineBytes {
+				l.overflow = append(l.overflow, text...)
 			}
 		}
-		if len(l.long) <= MaxLineBytes {
-			l.long = append(l.long, text...)
+		if len(l.overflow) <= MaxLineBytes {
+			l.overflow = append(l.overflow, text...)
 		}
-		text = l.long
+		text = l.overflow
 	}
 	return text, len(bytes.TrimRight(text, "\r\n")) > MaxLineBytes, err
 }
@@ -96,7 +96,7 @@ func (a *arrayReader) next() (Line, error) {
 		return Line{}, a.checkEnd()
 	}
 	a.json = a.json[:0]
-	start, within := int64(0), nesting{}
+	start, open := int64(0), nesting{}
 	for {
 		c, err := a.text.ReadByte()
 		if err == io.EOF {
@@ -110,7 +110,7 @@ func (a *arrayReader) next() (Line, error) {
 		}
 		if space := c == ' ' || c == '\t' || c == '\r' || c == '\n'; !space {
 			start = cmp.Or(start, a.line)
-		} else if !within.inString {
+		} else if !open.inString {
 			c = ' '
 			if len(a.json) == 0 || a.json[len(a.json)-1] == c {
 				continue
@@ -118,11 +118,11 @@ func (a *arrayReader) next() (Line, error) {
 		} else if c == '\n' || c == '\r' {
 			c = '\t' // keeps the element on one line, and is also invalid in a string
 		}
-		if within == (nesting{}) && (c == ',' || c == ']') {
+		if open == (nesting{}) && (c == ',' || c == ']') {
 			a.ended = c == ']'
 			return a.element(start)
 		}
-		within.step(c)
+		open.step(c)
 		if len(a.json) <= MaxLineBytes+1 { // allows for a trailing space
 			a.json = append(a.json, c)
 		}
