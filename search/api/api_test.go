@@ -23,7 +23,7 @@ import (
 	"dongne/search/shard"
 )
 
-// fakeEngine is an engine that remembers what it was asked.
+// fakeEngine is an Engine that records its calls and returns preset results.
 type fakeEngine struct {
 	Engine
 	documents  map[string]segment.Document
@@ -66,10 +66,9 @@ func (f *fakeEngine) Suggest(_ context.Context, _ string, limit int) ([]segment.
 
 func (f *fakeEngine) Regions() []shard.Region { return nil }
 
-// start serves an engine; env are variables, as pairs.
 func newFakeEngine() *fakeEngine { return &fakeEngine{documents: map[string]segment.Document{}} }
 
-// startServer serves an engine. It verifies tokens if it is given the URL of an auth.
+// startServer serves the API for an engine. It verifies tokens if authURL is given.
 func startServer(t *testing.T, engine Engine, authURL ...string) servetest.Client {
 	t.Helper()
 	set := map[string]string{"AUTH_URL": strings.Join(authURL, "")}
@@ -80,7 +79,6 @@ func startServer(t *testing.T, engine Engine, authURL ...string) servetest.Clien
 	return servetest.Serve(t, handler)
 }
 
-// TestDocumentRoundTrip: a document comes back as it went in.
 func TestDocumentRoundTrip(t *testing.T) {
 	c := startServer(t, newFakeEngine())
 	for _, document := range []string{
@@ -98,7 +96,7 @@ func TestDocumentRoundTrip(t *testing.T) {
 	}
 }
 
-// TestInvalidIDsAreRejected: one that no document can have is told, also where there is nothing else to read.
+// TestInvalidIDsAreRejected covers both PUT and DELETE, which has no body.
 func TestInvalidIDsAreRejected(t *testing.T) {
 	c, url := startServer(t, newFakeEngine()), "/documents/"
 	for id, want := range map[string]string{
@@ -112,7 +110,8 @@ func TestInvalidIDsAreRejected(t *testing.T) {
 	}
 }
 
-// TestBulkRejectsOnlyInvalidLines: each line that is wrong is told with what is wrong with it, and costs no other.
+// TestBulkRejectsOnlyInvalidLines checks that each invalid line is reported with its reason, and
+// that the other lines are stored.
 func TestBulkRejectsOnlyInvalidLines(t *testing.T) {
 	with := func(more string) string { return `{"id":"x","title":"t","region":"1",` + more + `}` }
 	lines := []struct{ line, reason string }{
@@ -171,7 +170,6 @@ func TestBulkRejectsOnlyInvalidLines(t *testing.T) {
 	}
 }
 
-// TestBulkOverLimitIsRejectedEntirely: what is too much as a whole is refused as a whole.
 func TestBulkOverLimitIsRejectedEntirely(t *testing.T) {
 	engine := newFakeEngine()
 	c, url := startServer(t, engine), "/documents:bulk"
@@ -199,11 +197,12 @@ func TestBulkOverLimitIsRejectedEntirely(t *testing.T) {
 	c.Post(url, strings.Join(lines[1:], "")).WantText(`"accepted":10000,`)
 }
 
-// TestBulkAcceptsCSVAndArrays: a table and an array are taken as they are, whatever the type says; what is wrong is told with the line of the file, and once.
+// TestBulkAcceptsCSVAndArrays checks that the format is detected regardless of Content-Type.
+// Rejections have their line number in the file, and are grouped by cause.
 func TestBulkAcceptsCSVAndArrays(t *testing.T) {
 	engine := newFakeEngine()
 	c, url := startServer(t, engine), "/documents:bulk"
-	c = c.With("Content-Type", "application/x-www-form-urlencoded") // as curl says
+	c = c.With("Content-Type", "application/x-www-form-urlencoded") // curl's default
 	table := "내 물건\n\n번호;상품명;가격;지역;등록일;색\n7;의자;12만원;a;2026-01-31;빨강\n8;책상;문의;a;;\n"
 	want := `{"accepted":1,"rejected":[{"line":5,"id":"8","reason":"price: \"문의\" is not a price such as 12000 or 12,000; ` + keepHint + `"}],"rejected_total":1,"position":"p1",` +
 		`"causes":[{"reason":"price: \"문의\" is not a price such as 12000 or 12,000; ` + keepHint + `","count":1,"lines":[5]}],"columns":["id=번호","title=상품명","price=가격","region=지역","created_at=등록일"],"fields":["색"],"time_zone":"` + zoneOf(time.Now()) + `"}`
@@ -239,7 +238,6 @@ func TestBulkAcceptsCSVAndArrays(t *testing.T) {
 	}
 }
 
-// TestGetAndPostSearchAreEquivalent: both forms of a search ask the engine the same.
 func TestGetAndPostSearchAreEquivalent(t *testing.T) {
 	engine := &fakeEngine{}
 	c, url := startServer(t, engine), "/search"
@@ -267,7 +265,6 @@ func TestGetAndPostSearchAreEquivalent(t *testing.T) {
 	}
 }
 
-// TestInvalidSearchParametersAreNamed: what is not understood is named.
 func TestInvalidSearchParametersAreNamed(t *testing.T) {
 	c, url := startServer(t, &fakeEngine{}), "/search"
 	for parameters, want := range map[string]string{
@@ -295,7 +292,8 @@ func TestInvalidSearchParametersAreNamed(t *testing.T) {
 	c.Post(url, `{"limit":101}`).Want(400).WantText("limit: 101 is not between 1 and 100")
 }
 
-// TestHighlightsAreFragmentsOfAnExcerpt: highlights come as pieces of the text, of a long one around what was found.
+// TestHighlightsAreFragmentsOfAnExcerpt checks that a long body is cut to an excerpt around the
+// match.
 func TestHighlightsAreFragmentsOfAnExcerpt(t *testing.T) {
 	long := strings.Repeat("가", 100) + "자전거" + strings.Repeat("나", 200)
 	engine := &fakeEngine{found: node.Found{Total: -1, Items: []node.Item{{
@@ -310,7 +308,6 @@ func TestHighlightsAreFragmentsOfAnExcerpt(t *testing.T) {
 	}
 }
 
-// TestSyntaxErrorsNameParameterAndColumn: what an engine says against a question is told with where it is.
 func TestSyntaxErrorsNameParameterAndColumn(t *testing.T) {
 	engine := &fakeEngine{}
 	c := startServer(t, engine)
@@ -319,7 +316,6 @@ func TestSyntaxErrorsNameParameterAndColumn(t *testing.T) {
 	c.Get("/search?q=(").Want(400).WantText(`"detail":"q: column 7: `)
 }
 
-// TestFailedWriteReportsOutcome: what is known of the effect of a write that failed is told.
 func TestFailedWriteReportsOutcome(t *testing.T) {
 	engine := newFakeEngine()
 	c := startServer(t, engine)
@@ -339,7 +335,8 @@ func TestFailedWriteReportsOutcome(t *testing.T) {
 	}
 }
 
-// TestSuggestOmitsInflectedForms: a word is suggested once, not again with each particle; what only looks like one is another word.
+// TestSuggestOmitsInflectedForms checks that a word is not suggested again with a particle. A word
+// whose ending only resembles a particle is still suggested.
 func TestSuggestOmitsInflectedForms(t *testing.T) {
 	engine := &fakeEngine{}
 	for _, word := range strings.Fields("자전거 자전거를 고양 고양이 자전거에서 자전거포 의자는 의자") {
@@ -358,7 +355,8 @@ func TestSuggestOmitsInflectedForms(t *testing.T) {
 	}
 }
 
-// TestWritesRequireScope: who has a token may search, and nothing else.
+// TestWritesRequireScope checks that any valid token can search, but that writes need the scope
+// Write.
 func TestWritesRequireScope(t *testing.T) {
 	authority := servetest.NewAuth(t)
 	c := startServer(t, newFakeEngine(), authority.URL)

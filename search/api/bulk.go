@@ -87,7 +87,7 @@ func (h *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, b.response(written.Position))
 }
 
-// errorRecorder remembers why a request's body could not be read to its end.
+// An errorRecorder records the error that interrupted reading a request's body.
 type errorRecorder struct {
 	io.Reader
 	err error
@@ -174,7 +174,9 @@ func (b *bulkRequest) readLines(lines *convert.Reader) error {
 		if err == nil {
 			write, err = b.parseWrite(line.JSON)
 		}
-		if errors.Is(err, convert.ErrPriceUnit) { // search load has other line numbers
+		// Name the listing, because the line numbers of a batch differ from those in the client's
+		// file.
+		if errors.Is(err, convert.ErrPriceUnit) {
 			return fmt.Errorf("listing %q: %w", readID(line.JSON), err)
 		}
 		if err != nil {

@@ -10,7 +10,7 @@ import (
 	"dongne/search/node"
 )
 
-// The demo set.
+// The size of the sample data.
 const (
 	demoListings = 20_000
 	demoBatch    = 500 // divides demoListings
@@ -21,7 +21,8 @@ type demoProgress struct {
 	Of     int `json:"of"`
 }
 
-// demo loads what people sell into an empty index, and a country for it, unless regions are known. The answer tells, line by line, how far it is.
+// demo loads sample listings into an empty index. It also loads sample regions if there are none.
+// It streams its progress as JSON lines.
 func (h *handlers) demo(w http.ResponseWriter, r *http.Request) error {
 	if !h.demoMu.TryLock() {
 		return serve.Problem(http.StatusConflict, "demo-loading", "the sample listings are already being loaded")

@@ -30,7 +30,7 @@ const (
 	maxPrice         = 1<<53 - 1 // the largest integer that every JSON parser preserves
 )
 
-// tooLargeError is about an attribute that exceeds a limit, and that an import can omit.
+// A tooLargeError reports an attribute that exceeds a limit, and that an import can omit.
 type tooLargeError struct{ error }
 
 // Document is a listing in JSON. An empty property is the same as a missing one.

@@ -14,8 +14,9 @@ import (
 
 var errRegion = errors.New("region: is required, unless the listing has lon and lat and search runs with GEO_URL")
 
-// deriveRegions gives documents whose regions are to be derived those in which they lie. It returns what is wrong with each write; the error is that nobody says where
-// places are, and nothing was written.
+// deriveRegions looks up the region of each listing that is marked as Derived, and sets it. It
+// returns one error or nil for each write. If geo is unavailable, it returns err, and the caller
+// must write nothing.
 func (h *handlers) deriveRegions(ctx context.Context, writes []node.Write) (writeErrs []error, err error) {
 	var indexes []int
 	var points [][2]float64
@@ -34,9 +35,10 @@ func (h *handlers) deriveRegions(ctx context.Context, writes []node.Write) (writ
 	}
 	regions, err := h.places(ctx, points)
 	if err != nil {
+		// Copy only the text of err. A wrapped timeout would be reported as a failure of the log.
 		return nil, serve.Problem(http.StatusServiceUnavailable, "geo-away",
 			"cannot look up regions because geo is unavailable; try again, or set region in each listing").
-			Outcome(sharedlog.NotApplied.String()).RetryAfter(time.Second).Because(errors.New(err.Error())) // or it would look like an error of the log
+			Outcome(sharedlog.NotApplied.String()).RetryAfter(time.Second).Because(errors.New(err.Error()))
 	}
 	for i, region := range regions {
 		if d := writes[indexes[i]].Document; region != "" {

@@ -237,6 +237,7 @@ func (h *handlers) search(w http.ResponseWriter, r *http.Request) error {
 	q.IgnorePrice = h.currency != "" && h.currency != "KRW"
 	result, err := h.engine.Search(r.Context(), q)
 	if syntaxErr, ok := errors.AsType[*query.Error](err); ok {
+		// The error does not say whether it is in the filter or in the query.
 		if _, err := query.ParseFilter(q.Filter, time.Local); err != nil {
 			return serve.Invalid("filter", "%v", syntaxErr)
 		}

@@ -71,10 +71,11 @@ func (h *handlers) plans(w http.ResponseWriter, _ *http.Request) error {
 	return serve.List(w, h.engine.Plans(), "")
 }
 
-// livePlan is the id under which the active table is shown like a plan.
+// livePlan is the ID under which the active table is shown as a plan.
 const livePlan = "live"
 
-// parseWeights reads the weights by which a plan is to be measured from a URL, which may have other parameters, too.
+// parseWeights reads the weights for measuring a plan from the URL. extraParams lists the other
+// parameters that are allowed.
 func parseWeights(r *http.Request, extraParams ...string) (w shard.Weights, err error) {
 	values, err := serve.Parameters(r, append([]string{"documents", "queries", "users"}, extraParams...))
 	if err != nil {
@@ -90,8 +91,8 @@ func parseWeights(r *http.Request, extraParams ...string) (w shard.Weights, err 
 	return w, nil
 }
 
-// lookUpPlan returns the plan that a path names. That of the table in force is measured with the regions of today.
-// others are the parameters that the URL may have besides the weights.
+// lookUpPlan returns the plan whose ID is in the path. For livePlan, it measures the active table
+// with the current regions. extraParams lists the parameters that are allowed besides the weights.
 func (h *handlers) lookUpPlan(r *http.Request, extraParams ...string) (*shard.Plan, error) {
 	w, err := parseWeights(r, extraParams...)
 	if err != nil {
@@ -127,9 +128,9 @@ func (h *handlers) showPlan(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, plan)
 }
 
-// planMap draws a plan, for people or for programs.
+// planMap serves a plan as SVG, or as GeoJSON if the client accepts JSON.
 func (h *handlers) planMap(w http.ResponseWriter, r *http.Request) error {
-	plan, err := h.lookUpPlan(r, "version") // by which the page tells pictures apart that a browser keeps
+	plan, err := h.lookUpPlan(r, "version") // the page sets version to bypass the browser's cache
 	if err != nil {
 		return err
 	}
@@ -139,7 +140,8 @@ func (h *handlers) planMap(w http.ResponseWriter, r *http.Request) error {
 	}
 	w.Header().Set("Content-Type", contentType)
 	w.Header().Set("Vary", "Accept")
-	w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'") // names of regions come from outside
+	// Region names are untrusted.
+	w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'")
 	_, err = w.Write(draw(h.engine.Regions(), plan))
 	return err
 }
@@ -158,7 +160,8 @@ func (h *handlers) rollback(w http.ResponseWriter, r *http.Request) error {
 	return h.shards(w, r)
 }
 
-// routing is for clusters of Elasticsearch or OpenSearch that are to keep together what this service keeps together.
+// routing returns the routing value for a region, with which an Elasticsearch or OpenSearch cluster
+// groups regions into the same shards as this service.
 func (h *handlers) routing(w http.ResponseWriter, r *http.Request) error {
 	values, err := serve.Parameters(r, []string{"region"})
 	if err != nil {

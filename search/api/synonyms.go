@@ -6,7 +6,7 @@ import (
 	"dongne/internal/serve"
 )
 
-// synonymsBody is what somebody gave; the common ones count beside them.
+// synonymsBody has the custom synonym groups, which apply in addition to the built-in ones.
 type synonymsBody struct {
 	Groups [][]string `json:"groups"`
 }

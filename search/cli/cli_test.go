@@ -24,13 +24,14 @@ import (
 	"dongne/search/api"
 )
 
-// fakeServer is a search that notes what it is asked. The client waits for each answer, but a connection that was cut does not tell it who was first.
+// fakeServer is a search server that records its requests. It needs a lock, because after an
+// aborted connection, the client's retry is not synchronized with the earlier handler.
 type fakeServer struct {
 	sync.Mutex
-	bodies   [][]byte       // of the writes that were applied, in order
-	keys     map[string]int // Idempotency-Key → bytes of its body
-	faults   []int          // statuses of the next answers to writes; 0 cuts the connection, after the write was applied
-	searches []string       // the searches
+	bodies   [][]byte       // the bodies of the applied writes, in order
+	keys     map[string]int // the body size for each Idempotency-Key
+	faults   []int          // the statuses for the next writes; 0 applies the write and then aborts the connection
+	searches []string       // the bodies of the search requests
 	respond  func(request string) string
 }
 
@@ -85,7 +86,7 @@ func (s *fakeServer) write(w http.ResponseWriter, r *http.Request, body []byte) 
 	fmt.Fprintf(w, `{"accepted":%d,"rejected":[%s],"rejected_total":%d}`, accepted, strings.Join(rejected, ","), len(rejected))
 }
 
-// run runs a command against a service.
+// run runs a command against a fake server.
 func run(t *testing.T, s *fakeServer, stdin string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	server := httptest.NewServer(s)
@@ -126,7 +127,8 @@ func TestGenerate(t *testing.T) {
 	}
 }
 
-// TestLoadSendsEachLineOnceDespiteFailures: whatever fails on the way, every line is sent once, and in order.
+// TestLoadSendsEachLineOnceDespiteFailures also checks the order of the lines, and the pauses
+// between retries.
 func TestLoadSendsEachLineOnceDespiteFailures(t *testing.T) {
 	var text strings.Builder
 	for i := 0; text.Len() < 5*batchBytes/2; i++ {
@@ -156,7 +158,8 @@ func TestLoadSendsEachLineOnceDespiteFailures(t *testing.T) {
 	if got := string(bytes.Join(s.bodies, nil)); got != text.String() || len(s.bodies) != 4 {
 		t.Errorf("%d bytes came in %d pieces, want %d in 4", len(got), len(s.bodies), text.Len())
 	}
-	slept = slices.DeleteFunc(slept, func(d time.Duration) bool { return d == 200*time.Millisecond }) // net/http repeats some cut requests by itself
+	// net/http retries some aborted requests itself, without this pause.
+	slept = slices.DeleteFunc(slept, func(d time.Duration) bool { return d == 200*time.Millisecond })
 	if want := []time.Duration{3 * time.Second, 3 * time.Second}; !slices.Equal(slept, want) {
 		t.Errorf("slept %v, want %v", slept, want)
 	}
@@ -190,7 +193,8 @@ func TestLoadMessagesAndExitCodes(t *testing.T) {
 	}
 }
 
-// TestLoadGroupsRejectionsByCause: what is wrong with many lines is told once, with how many there are and the file's first ones; also by a search that does not put them together.
+// TestLoadGroupsRejectionsByCause checks that each cause is printed once, with its count and its
+// first line numbers, even if the server does not group them.
 func TestLoadGroupsRejectionsByCause(t *testing.T) {
 	s := &fakeServer{}
 	var lines strings.Builder

@@ -112,7 +112,7 @@ func (q *searchRequest) setNear(text string) error {
 	return nil
 }
 
-// resolveRegions returns the IDs of the regions that a comma-separated list of names or IDs means.
+// resolveRegions returns the IDs of the regions that match a comma-separated list of names or IDs.
 func resolveRegions(places string, regions []shard.Region) (ids []string, err error) {
 	if len(regions) == 0 { // no regions are defined, so these can only be IDs
 		return strings.Split(places, ","), nil

@@ -16,9 +16,10 @@ import (
 	"dongne/search/shard"
 )
 
-const maxRegions = 20_000 // as many as search takes at once
+const maxRegions = 20_000 // the server's limit
 
-// generate writes what package demo makes up, until all is written or nobody reads on.
+// generate writes sample data from package demo. It stops without an error if the reader closes the
+// pipe.
 func generate(ctx context.Context, c *terminal.Command, args []string) (int, error) {
 	flags := flag.NewFlagSet("generate", flag.ContinueOnError)
 	n := flags.Int("n", 200_000, "`number` of listings to generate; 0 means no limit")
@@ -38,7 +39,7 @@ func generate(ctx context.Context, c *terminal.Command, args []string) (int, err
 	case *kind != "listings" && *kind != "regions":
 		return terminal.Failed, fmt.Errorf("-what must be listings or regions, got %q", *kind)
 	}
-	signal.Ignore(syscall.SIGPIPE) // the error of the write says it
+	signal.Ignore(syscall.SIGPIPE) // a closed pipe then makes the write fail with EPIPE
 	out := bufio.NewWriterSize(c.Stdout, 1<<16)
 	regions, lines := demo.Regions(*seed, *count), json.NewEncoder(out)
 	lines.SetEscapeHTML(false)

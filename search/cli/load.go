@@ -191,7 +191,7 @@ func (l *loader) sendRegions(ctx context.Context, name string, text *bufio.Reade
 	return l.send(ctx, http.MethodPut, "/regions", body, header, nil)
 }
 
-// sendListings sends a file in batches. It waits for each response, so that the last line about a
+// sendListings sends a file in batches. It waits for each response, so that the last line for a
 // listing wins.
 func (l *loader) sendListings(ctx context.Context, name string, text *bufio.Reader) error {
 	lines, err := convert.Open(text, &l.options)
@@ -292,6 +292,7 @@ func (l *loader) sendBatch(ctx context.Context, b *batch, causes *convert.Causes
 	}
 	for _, c := range response.Causes {
 		for i, line := range c.Lines {
+			// Convert the line number in the batch to the line number in the file.
 			c.Lines[i] = b.numbers[min(max(line, 1), int64(len(b.numbers)))-1]
 		}
 		causes.Add(c)

@@ -9,17 +9,17 @@ import (
 
 const (
 	barEvery   = 200 * time.Millisecond
-	linesEvery = 10 * time.Second // where nobody looks
+	linesEvery = 10 * time.Second // if the output is not a terminal
 )
 
-// meter counts what was read and kept.
+// A meter reports the progress of a load.
 type meter struct {
 	start, lastShown time.Time
-	size             int64 // bytes of all files; 0: unknown
+	size             int64 // the total size of the files in bytes, or 0 if unknown
 	read, documents  int64
 }
 
-// show says how far it is, if that is due: as a bar on a terminal, otherwise as a line.
+// show prints the progress if an update is due: as a bar on a terminal, and otherwise as a line.
 func (m *meter) show(c *terminal.Command) {
 	now, every, end := c.Now(), linesEvery, "\n"
 	if c.Progress {
@@ -32,7 +32,7 @@ func (m *meter) show(c *terminal.Command) {
 	}
 }
 
-// text says how far it is after a time.
+// text formats the progress after the elapsed time.
 func (m *meter) text(elapsed time.Duration, bar bool) string {
 	seconds := max(elapsed.Seconds(), 1e-3)
 	text := fmt.Sprintf("%s listings, %s/s, %.1f MB/s",

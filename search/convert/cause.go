@@ -7,28 +7,31 @@ import (
 )
 
 const (
-	maxCauses     = 100 // different reasons
-	maxCauseLines = 5   // named of each
+	maxCauses     = 100 // distinct reasons
+	maxCauseLines = 5   // line numbers per cause
 )
 
-// Cause is why some lines were rejected.
+// A Cause is a reason for which one or more lines were rejected.
 type Cause struct {
-	Reason string  `json:"reason"` // of the first line; in those of others are other values
-	Count  int64   `json:"count"`  // lines
-	Lines  []int64 `json:"lines"`  // the first of them
+	// The first line's reason; the other lines may differ in the quoted values.
+	Reason string  `json:"reason"`
+	Count  int64   `json:"count"` // the number of lines
+	Lines  []int64 `json:"lines"` // the first few line numbers
 }
 
-// Causes is the causes of one file, in the order of their first lines. The zero value is empty.
+// Causes groups the rejected lines of one file by cause. The zero value is empty.
 type Causes struct {
 	All []*Cause
 
 	byPattern map[string]*Cause
 }
 
-// valuePattern is what differs from line to line: values, not a name with which a reason begins.
+// valuePattern matches the numbers and quoted values in a reason, which differ from line to line.
+// It does not match a quoted name at the start.
 var valuePattern = regexp.MustCompile(` "(\\.|[^"\\])*"| '[^']+'|-?\d+(\.\d+)?`)
 
-// Add notes that lines were rejected for a reason; c.Lines may be fewer than c.Count.
+// Add records c, and merges it with a cause whose reason differs only in its values. c.Lines may
+// list fewer lines than c.Count.
 func (l *Causes) Add(c Cause) {
 	key := valuePattern.ReplaceAllString(c.Reason, "…")
 	cause := l.byPattern[key]
@@ -47,7 +50,7 @@ func (l *Causes) Add(c Cause) {
 	cause.Lines = append(cause.Lines, c.Lines[:min(len(c.Lines), maxCauseLines-len(cause.Lines))]...)
 }
 
-// Sort puts the causes into the order of their first lines.
+// Sort orders the causes by their first line.
 func (l *Causes) Sort() {
 	slices.SortStableFunc(l.All, func(a, b *Cause) int { return cmp.Compare(a.Lines[0], b.Lines[0]) })
 }

@@ -108,6 +108,7 @@ func (a *arrayReader) next() (Line, error) {
 		if c == '\n' {
 			a.line++
 		}
+		// Collapse white space outside of strings to single spaces.
 		if space := c == ' ' || c == '\t' || c == '\r' || c == '\n'; !space {
 			start = cmp.Or(start, a.line)
 		} else if !open.inString {
