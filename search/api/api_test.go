@@ -166,7 +166,7 @@ func TestBulkRejectsOnlyInvalidLines(t *testing.T) {
 	engine := &fakeEngine{documents: map[string]segment.Document{"gone": {}}}
 	got := servetest.Decode[bulkResponse](startServer(t, engine).Post("/documents:bulk", body.String()).Want(200))
 	if diff := cmp.Diff(want, got.Rejected); diff != "" || got.Accepted != 3 || got.Total != len(want) || len(engine.documents) != 2 {
-		t.Errorf("accepted %d, rejected %d, kept %d; rejections mismatch (-want +got):\n%s", got.Accepted, got.Total, len(engine.documents), diff)
+		t.Errorf("accepted %d, rejected %d and stored %d listings, want 3 accepted and 2 stored; rejections (-want +got):\n%s", got.Accepted, got.Total, len(engine.documents), diff)
 	}
 }
 
@@ -219,7 +219,7 @@ func TestBulkAcceptsCSVAndArrays(t *testing.T) {
 	invalidRows := "title,region,price\n" + strings.Repeat("의자,a,문의\n", 901)
 	response := c.Post(url, invalidRows).WantText(`,"count":901,"lines":[2,3,4,5,6]}],`).Body
 	if strings.Count(response, `"line":`) != maxRejections {
-		t.Errorf("901 that are wrong: %s", response)
+		t.Errorf("the response to 901 invalid rows does not list exactly maxRejections of them: %s", response)
 	}
 	for _, test := range []struct {
 		parameters, body string
@@ -259,7 +259,7 @@ func TestGetAndPostSearchAreEquivalent(t *testing.T) {
 			engine.lastSearch = node.Search{}
 			c.Do(request[0], url+request[1], request[2]).Want(200)
 			if diff := cmp.Diff(test.want, engine.lastSearch); diff != "" {
-				t.Errorf("%s %s: asked mismatch (-want +got):\n%s", form, test.parameters, diff)
+				t.Errorf("%s %s: search passed to the engine (-want +got):\n%s", form, test.parameters, diff)
 			}
 		}
 	}
@@ -304,7 +304,7 @@ func TestHighlightsAreFragmentsOfAnExcerpt(t *testing.T) {
 		`"title":["새 ","자전거"," <b>"]`,
 		`"body":["…`+strings.Repeat("가", 34)+`","자전거","`+strings.Repeat("나", 97)+`…"]`).Body
 	if strings.Contains(response, `"total"`) || strings.Contains(response, `"km"`) {
-		t.Errorf("%s\nhas what nobody knows", response)
+		t.Errorf("GET /search = %s, want neither total nor km", response)
 	}
 }
 

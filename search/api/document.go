@@ -188,7 +188,8 @@ func (d *Document) toStored(now time.Time) (*segment.Document, error) {
 		s.Price = *d.Price
 	}
 	if d.Lon != nil {
-		s.Placed, s.Lon, s.Lat, s.Derived = true, *d.Lon, *d.Lat, d.Derived || d.Region == ""
+		s.Placed, s.Lon, s.Lat = true, *d.Lon, *d.Lat
+		s.Derived = d.Derived || d.Region == ""
 	}
 	if d.Created != "" {
 		at, err := time.Parse(time.RFC3339, d.Created)

@@ -25,7 +25,8 @@ func (h *handlers) deriveRegions(ctx context.Context, writes []node.Write) (writ
 		switch d := w.Document; {
 		case d == nil || !d.Derived:
 		case h.places != nil:
-			indexes, points = append(indexes, i), append(points, [2]float64{d.Lon, d.Lat})
+			indexes = append(indexes, i)
+			points = append(points, [2]float64{d.Lon, d.Lat})
 		case d.Region == "":
 			writeErrs[i] = errRegion
 		}

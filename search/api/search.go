@@ -102,7 +102,8 @@ func parseSearch(r *http.Request) (s searchParams, err error) {
 		*field = values.Get(name)
 	}
 	for name, field := range flags {
-		if *field, err = strconv.ParseBool(values.Get(name)); err != nil && values.Get(name) != "" {
+		*field, err = strconv.ParseBool(values.Get(name))
+		if err != nil && values.Get(name) != "" {
 			return s, serve.Invalid(name, "must be true or false, got %.100q", values.Get(name))
 		}
 	}

@@ -83,7 +83,8 @@ func parseWeights(r *http.Request, extraParams ...string) (w shard.Weights, err 
 	}
 	for name, field := range map[string]*float64{"documents": &w.Documents, "queries": &w.Queries, "users": &w.Users} {
 		if text := values.Get(name); text != "" {
-			if *field, err = strconv.ParseFloat(text, 64); err != nil || !(*field >= 0 && *field <= 1e9) {
+			*field, err = strconv.ParseFloat(text, 64)
+			if err != nil || !(*field >= 0 && *field <= 1e9) {
 				return w, serve.Invalid(name, "must be a number from 0 to 1e9, got %.100q", text)
 			}
 		}

@@ -104,18 +104,19 @@ func run(t *testing.T, s *fakeServer, stdin string, args ...string) (code int, s
 func TestGenerate(t *testing.T) {
 	code, out, stderr := run(t, &fakeServer{}, "", "generate", "-n", "500", "-regions", "50")
 	if _, again, _ := run(t, &fakeServer{}, "", "generate", "-n", "500", "-regions", "50", "-seed=1"); code != terminal.Good || stderr != "" || again != out {
-		t.Errorf("code %d: %s; the same again: %v", code, stderr, again == out)
+		t.Errorf("generate exited with %d and printed %q, want success and no message; same output for the same seed: %v", code, stderr, again == out)
 	}
 	lines := strings.Split(strings.TrimSpace(out), "\n")
 	for _, line := range lines {
 		var d api.Document
 		err := json.Unmarshal([]byte(line), &d)
 		if err != nil || d.ID == "" || d.Title == "" || d.Region == "" || d.Created == "" {
-			t.Fatalf("%v: %s", err, line)
+			t.Fatalf("generated an incomplete or invalid listing (error %v): %s", err, line)
 		}
 	}
-	if _, out, _ = run(t, &fakeServer{}, "", "generate", "-what=regions", "-regions", "50"); len(lines) != 500 || strings.Count(out, `"id"`) != 50 || !strings.HasPrefix(out, `{"items":[`) {
-		t.Errorf("%d listings; regions: %.200s", len(lines), out)
+	_, out, _ = run(t, &fakeServer{}, "", "generate", "-what=regions", "-regions", "50")
+	if len(lines) != 500 || strings.Count(out, `"id"`) != 50 || !strings.HasPrefix(out, `{"items":[`) {
+		t.Errorf("generated %d listings and the regions %.200s, want 500 listings and 50 regions", len(lines), out)
 	}
 	reader, writer, err := os.Pipe()
 	testcheck.NoError(t, err)
@@ -123,7 +124,7 @@ func TestGenerate(t *testing.T) {
 	defer writer.Close()
 	var errOut bytes.Buffer
 	if _, code := Commands.Run(t.Context(), []string{"generate", "-n=0", "-regions=50"}, func(string) string { return "" }, nil, writer, &errOut); code != terminal.Good || errOut.Len() > 0 {
-		t.Errorf("nobody reads on: code %d: %s", code, &errOut)
+		t.Errorf("generate into a closed pipe exited with %d and printed %q, want success and no message", code, &errOut)
 	}
 }
 
@@ -148,7 +149,7 @@ func TestLoadSendsEachLineOnceDespiteFailures(t *testing.T) {
 	var slept []time.Duration
 	c := &terminal.Command{Service: "search", Stderr: &stderr, Base: server.URL, Now: time.Now, Sleep: func(_ context.Context, d time.Duration) error { slept = append(slept, d); return nil }}
 	if code, err := load(t.Context(), c, []string{file}); err != nil || code != terminal.Good || !strings.Contains(stderr.String(), " listings stored in ") {
-		t.Errorf("load: code %d, %v: %s", code, err, &stderr)
+		t.Errorf("load() = %d, %v and printed %q, want success and a summary", code, err, &stderr)
 	}
 	const maxGatewayBytes = 1 << 20
 	if slices.ContainsFunc(s.bodies, func(b []byte) bool { return len(b) > maxGatewayBytes }) {
@@ -156,7 +157,7 @@ func TestLoadSendsEachLineOnceDespiteFailures(t *testing.T) {
 	}
 	text.WriteByte('\n')
 	if got := string(bytes.Join(s.bodies, nil)); got != text.String() || len(s.bodies) != 4 {
-		t.Errorf("%d bytes came in %d pieces, want %d in 4", len(got), len(s.bodies), text.Len())
+		t.Errorf("the server received %d bytes in %d requests, want %d in 4", len(got), len(s.bodies), text.Len())
 	}
 	// net/http retries some aborted requests itself, without this pause.
 	slept = slices.DeleteFunc(slept, func(d time.Duration) bool { return d == 200*time.Millisecond })
@@ -171,25 +172,28 @@ func TestLoadMessagesAndExitCodes(t *testing.T) {
 	if code != terminal.Poor ||
 		!strings.HasPrefix(stderr, `standard input:3: no \u001b[2J`+"\n2 listings stored in ") ||
 		!strings.HasSuffix(stderr, "; 1 line rejected\n") {
-		t.Errorf("code %d: %s", code, stderr)
+		t.Errorf("load with an invalid line exited with %d and printed %q, want Poor with the rejection and a summary", code, stderr)
 	}
-	if code, _, stderr = run(t, s, regionsJSON, "load", "-regions", "-"); code != terminal.Good || stderr != "" || string(s.bodies[1]) != regionsJSON {
-		t.Errorf("regions: code %d: %s", code, stderr)
+	code, _, stderr = run(t, s, regionsJSON, "load", "-regions", "-")
+	if code != terminal.Good || stderr != "" || string(s.bodies[1]) != regionsJSON {
+		t.Errorf("load -regions exited with %d and printed %q, want success, no message and the file sent unchanged", code, stderr)
 	}
-	if run(t, s, "{\"title\":\"\xc0\xda\xc0\xfc\xb0\xc5\"}\n", "load", "-"); string(s.bodies[2]) != `{"title":"자전거"}`+"\n" {
-		t.Errorf("CP949: sent %q", s.bodies[2])
+	run(t, s, "{\"title\":\"\xc0\xda\xc0\xfc\xb0\xc5\"}\n", "load", "-")
+	if string(s.bodies[2]) != `{"title":"자전거"}`+"\n" {
+		t.Errorf("load of CP949 sent %q, want UTF-8", s.bodies[2])
 	}
 	s.faults = []int{507}
-	if code, _, stderr = run(t, s, "{}", "load", "-"); code != terminal.Failed || !strings.Contains(stderr, "fault 507; 0 listings stored so far") {
-		t.Errorf("a full disk: code %d: %s", code, stderr)
+	code, _, stderr = run(t, s, "{}", "load", "-")
+	if code != terminal.Failed || !strings.Contains(stderr, "fault 507; 0 listings stored so far") {
+		t.Errorf("load with a full disk exited with %d and printed %q, want Failed with the server's error", code, stderr)
 	}
 	for _, args := range [][]string{{"load"}, {"load", "none.ndjson"}, {"load", "-x"}, {"find", "-n", "0"}, {"find", "-near", "1,2"}, {"find", "-region", "솔"}, {"generate", "-what", "x"}, {"generate", "x"}} {
 		if code, _, stderr := run(t, s, "", args...); code != terminal.Failed || stderr == "" {
-			t.Errorf("%q: code %d: %s", args, code, stderr)
+			t.Errorf("%q exited with %d and printed %q, want Failed with a message", args, code, stderr)
 		}
 	}
 	if handled, _ := Commands.Run(t.Context(), []string{"-h"}, os.Getenv, nil, nil, nil); handled {
-		t.Error("-h is the service's own")
+		t.Error("Commands handled -h, want it left to the service")
 	}
 }
 
@@ -203,7 +207,7 @@ func TestLoadGroupsRejectionsByCause(t *testing.T) {
 	}
 	const bad = ":3: no \\u001b[2J (5,000 lines like this: 3, 6, 9, 12, 15, …)\n5,000 listings stored in "
 	if _, _, stderr := run(t, s, lines.String(), "load", "-"); !strings.HasPrefix(stderr, "standard input"+bad) {
-		t.Errorf("it says %s", stderr)
+		t.Errorf("load printed %s, want one line for all 5,000 rejections", stderr)
 	}
 	_, _, stderr := run(t, s, "재고\n\n품명,동네,가격,색\n의자,a,#N/A,빨강\n책상,b,1,\n침대,b,1,#N/A\n장,b,#REF!,\n", "load", "-")
 	const want = `standard input: columns used as attributes: title=품명, region=동네, price=가격
@@ -212,7 +216,7 @@ standard input:4: price: "#N/A" is a spreadsheet formula error; correct it, or s
 standard input:6: fields.색: "#N/A" is a spreadsheet formula error; correct it, or skip the column with -columns ignore=색
 1 listing stored in `
 	if !strings.HasPrefix(stderr, want) {
-		t.Errorf("it says %s\nwant %s", stderr, want)
+		t.Errorf("load printed %s\nwant %s", stderr, want)
 	}
 }
 
@@ -228,15 +232,15 @@ func TestFind(t *testing.T) {
 	}}
 	code, out, stderr := run(t, s, "", "find", "전기", "-region", "솔내구,r3", "-n", "150", "자전거", "-sort=newest", "-near", "127,37.5,6")
 	if code != terminal.Failed || strings.Count(out, "\n") != 2 || !strings.HasPrefix(out, `{"document":{"id":"a"`) {
-		t.Errorf("code %d: %s", code, out)
+		t.Errorf("find exited with %d and printed %s, want Failed and two lines of JSON", code, out)
 	}
 	if want := "search: no exact matches; showing results for similar words\nsearch: results may be incomplete: 3 of 4 shards responded, covering 75% of the listings\n"; stderr != want {
-		t.Errorf("it says %s", stderr)
+		t.Errorf("find printed %q on stderr, want the notes about the correction and the incomplete results", stderr)
 	}
 	wantSearches := []string{`{"q":"전기 자전거","sort":"newest","region":["r1","r2","r3"],"lon":127,"lat":37.5,"km":6,"limit":100}`,
 		`{"q":"전기 자전거","sort":"newest","region":["r1","r2","r3"],"lon":127,"lat":37.5,"km":6,"limit":100,"cursor":"c"}`}
 	if diff := cmp.Diff(wantSearches, s.searches); diff != "" {
-		t.Errorf("questions mismatch (-want +got):\n%s", diff)
+		t.Errorf("search requests (-want +got):\n%s", diff)
 	}
 	server := httptest.NewServer(s)
 	defer server.Close()
@@ -247,18 +251,19 @@ func TestFind(t *testing.T) {
 	}
 	want := " 12.35      150,000  전기\x1b[1m자전거\x1b[0m\\u001b  \x1b[2m한빛시 솔내구 새빛동\x1b[0m\n  1.00            -  자전거  \x1b[2mx, 2.2 km\x1b[0m\n"
 	if diff := cmp.Diff(want, terminalOut.String()); diff != "" {
-		t.Errorf("for people (-want +got):\n%s", diff)
+		t.Errorf("output on a terminal (-want +got):\n%s", diff)
 	}
-	s.respond, s.searches = func(string) string { return `{"items":[],` + complete + `}` }, nil
+	s.respond = func(string) string { return `{"items":[],` + complete + `}` }
+	s.searches = nil
 	for _, args := range [][]string{{"-부품"}, {"-n", "5", "-부품"}, {"--", "-x"}, {"a", "-부품", "-n=5", "b"}, {"-n=5", "--", "-부품", "-n"}} {
 		run(t, s, "", append([]string{"find"}, args...)...)
 	}
 	wantSearches = []string{`{"q":"-부품","limit":20}`, `{"q":"-부품","limit":5}`, `{"q":"-x","limit":20}`, `{"q":"a -부품 b","limit":5}`, `{"q":"-부품 -n","limit":5}`}
 	if diff := cmp.Diff(wantSearches, s.searches); diff != "" {
-		t.Errorf("words like flags: questions mismatch (-want +got):\n%s", diff)
+		t.Errorf("search requests for words that look like flags (-want +got):\n%s", diff)
 	}
 	if code, out, stderr := run(t, s, "", "find", "x"); code != terminal.Poor || out+stderr != "" {
-		t.Errorf("nothing found: code %d: %s%s", code, out, stderr)
+		t.Errorf("find without results exited with %d and printed %s%s, want Poor and no output", code, out, stderr)
 	}
 }
 

@@ -93,7 +93,8 @@ func find(ctx context.Context, c *terminal.Command, args []string) (int, error) 
 			return terminal.Failed, err
 		}
 	}
-	q.Q, q.Count, q.Highlight = strings.Join(words, " "), !*asJSON, !*asJSON
+	q.Q = strings.Join(words, " ")
+	q.Count, q.Highlight = !*asJSON, !*asJSON
 	return printResults(ctx, c, &q, *limit, *asJSON, regions.Items)
 }
 
@@ -167,7 +168,8 @@ func printResults(ctx context.Context, c *terminal.Command, q *searchRequest, li
 			code = terminal.Failed
 		}
 		shown += len(response.Items)
-		if q.Cursor = response.Next; !asJSON && (q.Cursor == "" || shown >= limit) {
+		q.Cursor = response.Next
+		if !asJSON && (q.Cursor == "" || shown >= limit) {
 			summary := fmt.Sprintf("%s of %s found", terminal.Grouped(int64(shown)), terminal.Grouped(response.Total))
 			if int64(shown) > response.Total {
 				summary = fmt.Sprintf("%s found, %s without guesses",
@@ -206,7 +208,8 @@ func printResult(c *terminal.Command, raw json.RawMessage, asJSON bool, names ma
 	if err := json.Unmarshal(raw, &i); err != nil {
 		return fmt.Errorf("cannot decode the response: %w", err)
 	}
-	score, price, title, details := "", "-", "", cmp.Or(names[i.Document.Region], i.Document.Region)
+	score, price, title := "", "-", ""
+	details := cmp.Or(names[i.Document.Region], i.Document.Region)
 	if i.Score > 0 { // other sort orders have no score
 		score = fmt.Sprintf("%6.2f ", i.Score)
 	}
@@ -217,7 +220,8 @@ func printResult(c *terminal.Command, raw json.RawMessage, asJSON bool, names ma
 		price = fmt.Sprintf("%16s", price)
 	}
 	for n, piece := range i.Highlights.Title {
-		if piece = terminal.Harmless(piece, ""); n%2 == 1 {
+		piece = terminal.Harmless(piece, "")
+		if n%2 == 1 {
 			piece = c.Paint(terminal.Bold, piece)
 		}
 		title += piece

@@ -178,7 +178,7 @@ func TestUnreadableFiles(t *testing.T) {
 	r, err := convert.Open(failing, newOptions(t))
 	testcheck.NoError(t, err)
 	if line, err := r.Next(); string(line.JSON) != "{}" || err != nil {
-		t.Errorf("before the read error: %s, %v", line.JSON, err)
+		t.Errorf("Next() before the read error = %s, %v, want {}", line.JSON, err)
 	}
 	if _, err := r.Next(); err != iotest.ErrTimeout {
 		t.Errorf("got %v, want the read error", err)

@@ -125,7 +125,7 @@ func TestResolveDate(t *testing.T) {
 		fields:                           fields,
 	} {
 		if got := string(newOptions(t).ResolveDate([]byte(line))); got != want {
-			t.Errorf("got %s, want %s", got, want)
+			t.Errorf("ResolveDate() = %s, want %s", got, want)
 		}
 	}
 }
