@@ -41,15 +41,15 @@ func startGeo(t *testing.T) *httptest.Server {
 	return server
 }
 
-// publish puts squares side by side into force, a tenth of a degree each from 127 on, with these ids from west to east.
-func publish(t *testing.T, geo string, ids ...string) {
+// activateSquares puts squares side by side into force, a tenth of a degree each from 127 on, with these ids from west to east.
+func activateSquares(t *testing.T, geoURL string, ids ...string) {
 	t.Helper()
 	var file strings.Builder
 	for i, id := range ids {
 		west := 127 + float64(i)/10
 		fmt.Fprintf(&file, `{"type":"Feature","properties":{"id":%q,"name":%[1]q},"geometry":{"type":"Polygon","coordinates":[[[%.1f,37],[%.1f,37],[%[3]v,37.1],[%[2]v,37.1],[%[2]v,37]]]}}`+"\n", id, west, west+0.1)
 	}
-	c := servetest.NewClient(t, geo)
+	c := servetest.NewClient(t, geoURL)
 	run := servetest.Decode[archive.Run](c.Post("/datasets?activate=true&valid_from=2026-01-01", file.String(),
 		"Content-Type", "application/geo+json").Want(http.StatusAccepted))
 	testwait.Eventually(t, "the run has ended", func() bool {
@@ -61,25 +61,25 @@ func publish(t *testing.T, geo string, ids ...string) {
 	}
 }
 
-// TestBorders: a listing with a place gets its region from a real geo, and is found under the new one when the borders change.
-func TestBorders(t *testing.T) {
-	land, dir, shown := startGeo(t), t.TempDir(), ""
-	where, err := url.Parse(land.URL)
+// TestDerivedRegionsFollowBorderChanges: a listing with a place gets its region from a real geo, and is found under the new one when the borders change.
+func TestDerivedRegionsFollowBorderChanges(t *testing.T) {
+	geoServer, dir, listingJSON := startGeo(t), t.TempDir(), ""
+	geoURL, err := url.Parse(geoServer.URL)
 	testcheck.NoError(t, err)
-	t.Run("with geo", func(t *testing.T) { shown = testBorders(t, land, geo.New(where, http.DefaultClient), dir) })
+	t.Run("with geo", func(t *testing.T) { listingJSON = testBorders(t, geoServer, geo.New(geoURL, http.DefaultClient), dir) })
 	_, c := start(t, dir, nil) // nobody asks geo for what the log knows
 	c.Get("/search?region=b3&count=true").Want(200).WantText(`"total":2`)
 	c.Put("/documents/8", `{"title":"문","lon":127.15,"lat":37.05}`).Want(400).
 		WantText(`is required, unless the listing has lon and lat and search runs with GEO_URL`)
-	c.Put("/documents/2", shown).Want(200).WantText(`"position"`)
+	c.Put("/documents/2", listingJSON).Want(200).WantText(`"position"`)
 }
 
 // testBorders returns a document as it was shown.
-func testBorders(t *testing.T, land *httptest.Server, borders *geo.Service, dir string) (shown string) {
-	n, c := start(t, dir, borders)
+func testBorders(t *testing.T, geoServer *httptest.Server, geoClient *geo.Service, dir string) (listingJSON string) {
+	n, c := start(t, dir, geoClient)
 	const table = "id,title,lon,lat,region\n1,의자,127.05,37.05,\n2,책상,127.15,37.05,\n3,배,127.0,36.998,\n4,섬,120,30,\n5,문,127.05,37.05,mine\n"
 	c.Post("/documents:bulk", table).Want(503).WantText(`"outcome":"not_applied"`)
-	publish(t, land.URL, "a", "b")
+	activateSquares(t, geoServer.URL, "a", "b")
 	c.Post("/documents:bulk", table, "Idempotency-Key", "k").Want(200).
 		WantText(`{"accepted":4,"rejected":[{"line":5,"id":"4","reason":"region: no region found at lon 120, lat 30; set region explicitly"}]`)
 	c.Put("/documents/4",
@@ -93,28 +93,28 @@ func testBorders(t *testing.T, land *httptest.Server, borders *geo.Service, dir 
 	follow := func(id string) { // as a process does from its start on
 		t.Helper()
 		ctx, stop := context.WithCancel(t.Context())
-		ended := make(chan bool)
-		go func() { borders.Follow(ctx, n, slog.New(slog.DiscardHandler)); close(ended) }()
+		done := make(chan bool)
+		go func() { geoClient.Follow(ctx, n, slog.New(slog.DiscardHandler)); close(done) }()
 		testwait.Eventually(t, "the listing has moved", func() bool {
 			return strings.Contains(c.Get("/documents/2").Body, `"region":"`+id+`"`)
 		})
 		stop()
-		<-ended
+		<-done
 	}
-	publish(t, land.URL, "a", "b2")
+	activateSquares(t, geoServer.URL, "a", "b2")
 	follow("b2")
 	c.Get("/search?region=b&count=true").Want(200).WantText(`"total":0`)
 	c.Get("/search?region=b2&count=true").Want(200).WantText(`"total":2`)
 	c.Get("/search?region=mine&count=true").Want(200).WantText(`"total":1`)
 	// This is the same request, although the regions have changed.
 	c.Post("/documents:bulk", table, "Idempotency-Key", "k").Want(200).WantText(`"accepted":4`)
-	shown = c.Get("/documents/2").Body
-	c.Put("/documents/2", shown).Want(200).WantText(`"position"`) // goes on following
-	publish(t, land.URL, "a", "b3")
+	listingJSON = c.Get("/documents/2").Body
+	c.Put("/documents/2", listingJSON).Want(200).WantText(`"position"`) // goes on following
+	activateSquares(t, geoServer.URL, "a", "b3")
 	follow("b3")
 
-	land.Close()
+	geoServer.Close()
 	c.Put("/documents/7", `{"title":"문","lon":127.15,"lat":37.05}`).Want(503).WantText(`"geo-away"`)
 	c.Put("/documents/7", `{"title":"문","lon":127.15,"lat":37.05,"region":"a"}`).Want(200).WantText(`"position"`)
-	return shown
+	return listingJSON
 }

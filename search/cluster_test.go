@@ -40,12 +40,12 @@ func startCluster(t *testing.T, count int) []*searchtest.Process {
 	return nodes
 }
 
-// scores returns what a node finds, best first, and how good it says that is.
-func scores(t *testing.T, load *searchtest.Load, at *searchtest.Process, q string) string {
+// describeScores returns what a node finds, best first, and how good it says that is.
+func describeScores(t *testing.T, load *searchtest.Load, server *searchtest.Process, q string) string {
 	t.Helper()
-	p := load.Search(t.Context(), at, url.Values{"q": {q}, "limit": {"100"}, "count": {"true"}})
+	p := load.Search(t.Context(), server, url.Values{"q": {q}, "limit": {"100"}, "count": {"true"}})
 	if p == nil || !p.Coverage.Complete {
-		return "unknown at " + at.URL
+		return "unknown at " + server.URL
 	}
 	text := fmt.Sprint(p.Total)
 	for _, item := range p.Items {
@@ -54,27 +54,27 @@ func scores(t *testing.T, load *searchtest.Load, at *searchtest.Process, q strin
 	return text
 }
 
-// TestCluster: three nodes with 16 shards answer while one is killed, another one's segment is damaged, two are away at once, and 32 shards are made.
+// TestClusterSurvivesKillsDamageAndResharding: three nodes with 16 shards answer while one is killed, another one's segment is damaged, two are away at once, and 32 shards are made.
 // Every answer has all that it says it rests on, and in the end nothing acknowledged is missing on any node. DONGNE_SEED says which luck.
-func TestCluster(t *testing.T) {
+func TestClusterSurvivesKillsDamageAndResharding(t *testing.T) {
 	seed := testsize.Seed(t)
 	nodes := startCluster(t, 3)
 	load := searchtest.NewLoad(t, seed, testsize.Fewer(2000), demo.Regions(seed, 300), nodes...)
 	load.Fill()
 	for _, n := range nodes {
-		awaitWhole(t, load, n)
+		awaitAllListings(t, load, n)
 	}
 	for i := range testsize.Fewer(60) {
-		ownWrites(nodes[i%len(nodes)].Client(t), fmt.Sprint("own", i))
+		checkReadsOwnWrites(nodes[i%len(nodes)].Client(t), fmt.Sprint("own", i))
 	}
 	stop := load.Start()
 	defer stop()
-	answers := func() { load.AwaitResults(testsize.Fewer(80)) }
-	answers()
+	awaitResults := func() { load.AwaitResults(testsize.Fewer(80)) }
+	awaitResults()
 
 	nodes[2].End(t) // then its segments are in files
 	damaged := nodes[2].Damage(t, false)
-	answers()
+	awaitResults()
 	nodes[2].Start(t)
 	testwait.Eventually(t, "the damaged segment is found and its shard made anew", func() bool {
 		_, err := os.Stat(damaged)
@@ -82,9 +82,9 @@ func TestCluster(t *testing.T) {
 	})
 
 	nodes[1].Kill()
-	answers()
+	awaitResults()
 	nodes[2].Kill()
-	alone(t, load, nodes[0])
+	checkSoleSurvivor(t, load, nodes[0])
 	nodes[1].Start(t)
 	nodes[2].Start(t)
 	if !reshard(t, load, nodes[0], 32) {
@@ -95,23 +95,23 @@ func TestCluster(t *testing.T) {
 			return len(tableOf(t, n).Shards) == 32
 		})
 	}
-	answers()
+	awaitResults()
 	stop()
 	load.FlushWrites()
 	for _, n := range nodes {
-		awaitWhole(t, load, n)
+		awaitAllListings(t, load, n)
 	}
 	for _, q := range []string{"자전거", "uno dos", "ㅈㅈㄱ"} {
 		testwait.Eventually(t, "scores are equal everywhere", func() bool {
-			want := scores(t, load, nodes[0], q)
-			return want == scores(t, load, nodes[1], q) && want == scores(t, load, nodes[2], q)
+			want := describeScores(t, load, nodes[0], q)
+			return want == describeScores(t, load, nodes[1], q) && want == describeScores(t, load, nodes[2], q)
 		})
 	}
 	t.Logf("%d whole answers, %d others", load.Complete.Load(), load.Partial.Load())
 }
 
-// ownWrites: whoever wrote a document, and deleted it, finds that at the same node at once, whichever has the document.
-func ownWrites(c servetest.Client, id string) {
+// checkReadsOwnWrites: whoever wrote a document, and deleted it, finds that at the same node at once, whichever has the document.
+func checkReadsOwnWrites(c servetest.Client, id string) {
 	path := "/documents/" + id
 	c.Put(path, map[string]string{"title": "t", "region": id}).Want(200)
 	c.Get(path).Want(200)
@@ -119,20 +119,20 @@ func ownWrites(c servetest.Client, id string) {
 	c.Get(path).Want(404)
 }
 
-// alone: a node whose fellows are gone has two thirds of the shards. It says how many listings that are, and refuses whoever wants all.
-func alone(t *testing.T, load *searchtest.Load, n *searchtest.Process) {
+// checkSoleSurvivor: a node whose fellows are gone has two thirds of the shards. It says how many listings that are, and refuses whoever wants all.
+func checkSoleSurvivor(t *testing.T, load *searchtest.Load, n *searchtest.Process) {
 	t.Helper()
-	enough := load.Partial.Load() + 10
-	testwait.Eventually(t, "partial answers", func() bool { return load.Partial.Load() >= enough })
+	target := load.Partial.Load() + 10
+	testwait.Eventually(t, "partial answers", func() bool { return load.Partial.Load() >= target })
 	n.Client(t).Get("/search?require_complete=true").WantProblem(503, "incomplete")
 	var p *searchtest.Page
 	testwait.Eventually(t, "a partial answer", func() bool {
 		p = load.Search(t.Context(), n, url.Values{"count": {"true"}})
 		return p != nil
 	})
-	all := float64(load.Documents())
-	most := .03 + 40/all // the node's count of what is gone is old: the fewer listings there are, the more of them have changed since
-	if share := float64(p.Total) / all; math.Abs(share-p.Coverage.DocShare) > most {
+	total := float64(load.Documents())
+	tolerance := .03 + 40/total // the node's count of what is gone is old: the fewer listings there are, the more of them have changed since
+	if share := float64(p.Total) / total; math.Abs(share-p.Coverage.DocShare) > tolerance {
 		t.Errorf("a share of %.2f of the listings is there, but it says %+v", share, p.Coverage)
 	}
 }

@@ -15,9 +15,9 @@ type hostileRequest struct {
 	want         string
 }
 
-// hostile are questions that cost more than they should, or break what reads them, and what is in
+// hostileRequests are questions that cost more than they should, or break what reads them, and what is in
 // the answer: a code of a refusal, or what is true.
-func hostile() []hostileRequest {
+func hostileRequests() []hostileRequest {
 	q := func(text string) any { return map[string]any{"q": text, "count": true, "all": true} }
 	terms := make([]string, 10_000)
 	for i := range terms {
@@ -49,9 +49,9 @@ func hostile() []hostileRequest {
 	}
 }
 
-// TestHostile sends the hostile requests. Each is rejected or gets a correct result, and none
+// TestHostileRequestsCauseNoServerError sends the hostile requests. Each is rejected or gets a correct result, and none
 // causes a server error. TestAsking in package node shows that other searches continue meanwhile.
-func TestHostile(t *testing.T) {
+func TestHostileRequestsCauseNoServerError(t *testing.T) {
 	n, c := start(t, t.TempDir(), nil)
 	for region, from := range map[string]int{"near": 0, "far": 6000} {
 		var lines strings.Builder
@@ -61,7 +61,7 @@ func TestHostile(t *testing.T) {
 		c.Post("/documents:bulk", lines.String()).Want(200)
 	}
 	testcheck.NoError(t, n.Count(t.Context()))
-	for _, h := range hostile() {
+	for _, h := range hostileRequests() {
 		reply := c.Do(h.method, h.path, h.body).WantText(h.want)
 		if !slices.Contains([]int{200, 400, 413, 414}, reply.Status) {
 			t.Errorf("%v", reply)

@@ -20,7 +20,7 @@ func TestMain(m *testing.M) { servetest.Main(m, main) }
 func TestContract(t *testing.T) { servetest.Routes(t, openapi, service(&node.Node{}, nil, "").Routes) }
 
 // start runs search in this process until the test ends.
-func start(t *testing.T, dir string, borders *geo.Service) (*node.Node, servetest.Client) {
+func start(t *testing.T, dir string, geoClient *geo.Service) (*node.Node, servetest.Client) {
 	t.Helper()
 	set := map[string]string{"DATA_DIR": dir, "PATIENCE": "10"}
 	getenv := serve.Env(vars, func(name string) string { return set[name] })
@@ -29,7 +29,7 @@ func start(t *testing.T, dir string, borders *geo.Service) (*node.Node, servetes
 	n, err := node.Open(t.Context(), config)
 	testcheck.NoError(t, err)
 	t.Cleanup(func() { testcheck.NoError(t, n.Close()) })
-	handler, err := serve.New(t.Context(), getenv, io.Discard, service(n, borders, ""))
+	handler, err := serve.New(t.Context(), getenv, io.Discard, service(n, geoClient, ""))
 	testcheck.NoError(t, err)
 	return n, servetest.Serve(t, servetest.Record(t, "search", handler))
 }
@@ -113,9 +113,9 @@ func TestStory(t *testing.T) {
 	}
 }
 
-// TestStored opens the directory of a killed aa7bca6 process, and uses the cursors that it returned
+// TestOpensDataAndCursorsOfAa7bca6 opens the directory of a killed aa7bca6 process, and uses the cursors that it returned
 // before listing d0 became a chair. One cursor is for a split word, and one is for similar words.
-func TestStored(t *testing.T) {
+func TestOpensDataAndCursorsOfAa7bca6(t *testing.T) {
 	_, client := start(t, servetest.Stored(t, "testdata/aa7bca6.tar.gz"), nil)
 	const (
 		d0 = `{"document":{"id":"d0","title":"삼천리 자전거 팝니다","category":"자전거","price":0,"region":"a","lon":127,"lat":37.5,"created_at":"2026-03-01T12:00:00Z"},"score":`
@@ -137,8 +137,8 @@ func TestStored(t *testing.T) {
 	}
 }
 
-// TestStored69627d4 opens a directory with a snapshot, segments and one later write in the log.
-func TestStored69627d4(t *testing.T) {
+// TestOpensDataAndCursorsOf69627d4 opens a directory with a snapshot, segments and one later write in the log.
+func TestOpensDataAndCursorsOf69627d4(t *testing.T) {
 	dir := servetest.Stored(t, "testdata/69627d4.tar.gz")
 	_, c := start(t, dir, nil)
 	c.Post("/search", `{"q":"두바퀴","count":true}`).WantText(`"total":3,`, `"fields":{"brand":"삼천리"}`)
@@ -154,33 +154,33 @@ func TestStored69627d4(t *testing.T) {
 	}
 }
 
-// TestPlans: a plan is computed, put into force and taken back; nothing that was written is ever missing.
-func TestPlans(t *testing.T) {
+// TestActivateAndRollbackLoseNoListings: a plan is computed, put into force and taken back; nothing that was written is ever missing.
+func TestActivateAndRollbackLoseNoListings(t *testing.T) {
 	_, c := start(t, t.TempDir(), nil)
-	all := func() { c.Get("/search?count=true&require_complete=true").Want(200).WantText(`"total":3`) }
+	wantAllListings := func() { c.Get("/search?count=true&require_complete=true").Want(200).WantText(`"total":3`) }
 	c.Put("/regions", regions).Want(204)
 	c.Post("/documents:bulk", listings).WantText(`"accepted":3`)
 	c.Post("/shards/rollback", nil).WantProblem(404, "plan-unknown")
 	plan := servetest.Decode[shard.Plan](c.Post("/shards/plan", `{"k":2}`).WantText(`"shards":[["a"],["b"]]`))
-	all()
+	wantAllListings()
 	c.Post("/shards/plans/"+plan.ID+"/activate", nil).Want(200).
 		WantText(`"shards":[{"regions":["a"],"nodes":["n1"]},{"regions":["b"],"nodes":["n1"]}]`)
-	all()
+	wantAllListings()
 	c.Get("/search?region=a").WantText(`"shards_total":1,"answered":1`)
 	c.Post("/shards/rollback", nil).Want(200).WantText(`"version":3`)
-	all()
+	wantAllListings()
 }
 
-// TestSettings: what cannot be meant stops the start, and is named.
-func TestSettings(t *testing.T) {
+// TestInvalidSettingsStopTheStart: what cannot be meant stops the start, and is named.
+func TestInvalidSettingsStopTheStart(t *testing.T) {
 	for name, value := range map[string]string{"SHARDS": "0", "REPLICAS": "many", "PEERS": "n2", "STORE": "tape", "ENGINE": "http://host/index", "GEO_URL": "geo:8083"} {
 		getenv := serve.Env(vars, func(n string) string { return map[string]string{"DATA_DIR": t.TempDir(), name: value}[n] })
 		if err := run(t.Context(), getenv, io.Discard); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s=%s: %v", name, value, err)
 		}
 	}
-	alone := map[string]string{"DATA_DIR": t.TempDir(), "PEERS": "n2=http://127.0.0.1:1", "PEER_SECRET": "0123456789abcdef"}
-	getenv := serve.Env(vars, func(n string) string { return alone[n] })
+	peersWithoutStore := map[string]string{"DATA_DIR": t.TempDir(), "PEERS": "n2=http://127.0.0.1:1", "PEER_SECRET": "0123456789abcdef"}
+	getenv := serve.Env(vars, func(n string) string { return peersWithoutStore[n] })
 	err := run(t.Context(), getenv, io.Discard)
 	if err == nil || !strings.Contains(err.Error(), "multiple nodes require a shared store") {
 		t.Errorf("several nodes without a shared store: %v", err)

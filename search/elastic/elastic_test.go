@@ -48,28 +48,28 @@ func stubEngine(t *testing.T, status int, body string) *Engine {
 
 func TestPartialResults(t *testing.T) {
 	const oneHit = `,"hits":{"hits":[{"_source":{"id":"a","title":"chair"},"sort":[1]}]}}`
-	for start, want := range map[string]node.Coverage{
+	for prefix, want := range map[string]node.Coverage{
 		`{"_shards":{"total":4,"successful":3,"failed":1}`:       {Failed: 1},
 		`{"_shards":{"total":4,"successful":3,"failed":0}`:       {Failed: 1}, // an unassigned shard
 		`{"_shards":{"total":4,"successful":4,"failed":1}`:       {Failed: 1},
 		`{"_shards":{"total":4,"successful":4},"timed_out":true`: {TimedOut: 1},
 	} {
 		want.ShardsTotal, want.Answered, want.DocShare, want.Table = 4, 3, 0.75, tableVersion
-		e := stubEngine(t, 200, start+oneHit)
+		e := stubEngine(t, 200, prefix+oneHit)
 		found, err := e.Search(t.Context(), node.Search{Q: "chair", Limit: 5})
 		if err != nil || found.Coverage != want || len(found.Items) != 1 || found.Next == "" {
-			t.Errorf("%s: got %+v, %v; want one item, a cursor and %+v", start, found, err, want)
+			t.Errorf("%s: got %+v, %v; want one item, a cursor and %+v", prefix, found, err, want)
 		}
 		_, err = e.Search(t.Context(), node.Search{Q: "chair", RequireComplete: true})
 		if !errors.Is(err, node.ErrIncomplete) {
-			t.Errorf("%s: require_complete returned %v", start, err)
+			t.Errorf("%s: require_complete returned %v", prefix, err)
 		}
-		_, err = stubEngine(t, 200, start+"}").Search(t.Context(), node.Search{Q: "chair"})
+		_, err = stubEngine(t, 200, prefix+"}").Search(t.Context(), node.Search{Q: "chair"})
 		if !errors.Is(err, node.ErrIncomplete) {
-			t.Errorf("%s: a search without hits returned %v", start, err)
+			t.Errorf("%s: a search without hits returned %v", prefix, err)
 		}
 		if _, err := e.countAllWords(t.Context()); !errors.Is(err, errShardsUnavailable) {
-			t.Errorf("%s: counting the words returned %v", start, err)
+			t.Errorf("%s: counting the words returned %v", prefix, err)
 		}
 	}
 }

@@ -200,9 +200,9 @@ func (c *cluster) readStats(ctx context.Context, index string) (indexStats, erro
 		return indexStats{}, err
 	}
 	stats := indexStats{shards: map[int]shardStats{}}
-	for _, one := range response.Indices {
-		stats.uuid = one.UUID
-		for number, copies := range one.Shards {
+	for _, indexEntry := range response.Indices {
+		stats.uuid = indexEntry.UUID
+		for number, copies := range indexEntry.Shards {
 			for _, shardCopy := range copies {
 				if shardCopy.Routing.Primary {
 					stats.shards[number] = shardCopy

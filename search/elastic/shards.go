@@ -24,9 +24,9 @@ func (e *Engine) Shards(ctx context.Context) (node.Shards, error) {
 	shards := make([]node.Shard, len(e.snapshot.Load().checkpoints))
 	total := int64(0)
 	for i := range shards {
-		one := stats.shards[i]
-		shards[i] = node.Shard{State: "elsewhere", Documents: one.Docs.Count, Bytes: one.Store.Bytes}
-		total += one.Docs.Count
+		primary := stats.shards[i]
+		shards[i] = node.Shard{State: "elsewhere", Documents: primary.Docs.Count, Bytes: primary.Store.Bytes}
+		total += primary.Docs.Count
 	}
 	for i := range shards {
 		shards[i].Load = float64(shards[i].Documents) * float64(len(shards)) / float64(max(total, 1))

@@ -164,10 +164,10 @@ func (e *Engine) advance(ctx context.Context, current, recounted *snapshot) (*sn
 	previous := next.checkpoints
 	next.checkpoints = slices.Clone(previous)
 	changed := map[int]int64{}
-	for number, one := range stats.shards {
-		if one.SeqNo.Max != previous[number] {
+	for number, primary := range stats.shards {
+		if primary.SeqNo.Max != previous[number] {
 			changed[number] = previous[number]
-			next.checkpoints[number] = one.SeqNo.Checkpoint
+			next.checkpoints[number] = primary.SeqNo.Checkpoint
 		}
 	}
 	if len(changed) == 0 && !replaced {
@@ -197,7 +197,7 @@ func (s *snapshot) isReplacedBy(stats indexStats) bool {
 		return true
 	}
 	for number, checkpoint := range s.checkpoints {
-		if one, ok := stats.shards[number]; ok && one.SeqNo.Max < checkpoint {
+		if primary, ok := stats.shards[number]; ok && primary.SeqNo.Max < checkpoint {
 			return true
 		}
 	}

@@ -80,8 +80,8 @@ func (w *wordCounts) trim(limit int) {
 	}
 }
 
-// collector returns a function for scan that counts the words of each hit, up to limit words.
-func (w *wordCounts) collector(limit int) func([]hit) error {
+// pageCounter returns a function for scan that counts the words of each hit, up to limit words.
+func (w *wordCounts) pageCounter(limit int) func([]hit) error {
 	return func(hits []hit) error {
 		for _, h := range hits {
 			w.listings++
@@ -109,7 +109,7 @@ func (e *Engine) countAllWords(ctx context.Context) (*segment.Lexicon, error) {
 	all := wordCounts{counts: map[string]int64{}}
 	if listings <= smallIndex { // reading a few listings is several times faster than aggregating
 		body := object{"query": isListing(), "sort": []string{"id"}}
-		err = e.scan(ctx, e.index, nil, body, all.collector(maxCountedWords))
+		err = e.scan(ctx, e.index, nil, body, all.pageCounter(maxCountedWords))
 	} else {
 		all.listings = listings
 		err = e.aggregateWords(ctx, &all)
@@ -166,5 +166,5 @@ func (e *Engine) addWordsSince(ctx context.Context, w *wordCounts, shard int, se
 		"sort":  []string{"_seq_no"},
 	}
 	onlyShard := url.Values{"preference": {"_shards:" + strconv.Itoa(shard)}}
-	return e.scan(ctx, e.index, onlyShard, body, w.collector(maxRecentWords))
+	return e.scan(ctx, e.index, onlyShard, body, w.pageCounter(maxRecentWords))
 }

@@ -216,8 +216,8 @@ func widen[P any](
 		if found {
 			r.excluded = matches.Query.Text
 		}
-		wider, tooLong := r.rewrite()
-		if tooLong != nil {
+		wider, rewriteErr := r.rewrite()
+		if rewriteErr != nil {
 			continue
 		}
 		if !found && wider.Parts == nil {
@@ -228,11 +228,11 @@ func widen[P any](
 		next := Guesses{wider.Text, wider.Scoring, wider.Parts}
 		q = matches.Query.forGuesses(next)
 		q.Parsed, q.Corrected = wider.Parsed, wider.Corrected
-		more, failure := runQuery(q, run)
-		if found && (failure != nil || more.Partial) {
+		result, runErr := runQuery(q, run)
+		if found && (runErr != nil || result.Partial) {
 			continue // keep the complete result of the narrower query
 		}
-		guesses, err = more, failure
+		guesses, err = result, runErr
 		if guesses.Hits > 0 || guesses.Partial {
 			matches.Query.Guesses = &next
 		}

@@ -88,13 +88,13 @@ func search(t *testing.T, titles []string, typed string) []string {
 	return hits
 }
 
-// among returns some titles together with 80 unrelated ones.
-func among(titles ...string) []string {
+// withUnrelated returns some titles together with 80 unrelated ones.
+func withUnrelated(titles ...string) []string {
 	return append(slices.Repeat([]string{"원목 식탁"}, 80), titles...)
 }
 
-// often repeats a title so that a search for it has enough hits and is not widened.
-func often(title string) []string { return slices.Repeat([]string{title}, 20) }
+// repeated repeats a title so that a search for it has enough hits and is not widened.
+func repeated(title string) []string { return slices.Repeat([]string{title}, 20) }
 
 func wantHits(t *testing.T, titles []string, typed string, want ...string) {
 	t.Helper()
@@ -114,8 +114,8 @@ func TestLoanwordSpellings(t *testing.T) {
 		for _, c := range [][2]string{{a, b}, {b, a}} {
 			typed, other := c[0], c[1]
 			// The typed spelling ranks first, even if it has the longer title.
-			wantHits(t, among(append(often(typed+" 팝니다"), other)...), typed, typed+" 팝니다", other)
-			wantHits(t, among(append(often(other), typed+" 팝니다")...), typed, typed+" 팝니다", other)
+			wantHits(t, withUnrelated(append(repeated(typed+" 팝니다"), other)...), typed, typed+" 팝니다", other)
+			wantHits(t, withUnrelated(append(repeated(other), typed+" 팝니다")...), typed, typed+" 팝니다", other)
 		}
 	}
 }
@@ -126,20 +126,20 @@ func TestDifferentWordsStayApart(t *testing.T) {
 		배트/베트남`
 	for pair := range strings.FieldsSeq(pairs) {
 		a, b, _ := strings.Cut(pair, "/")
-		titles := among(append(often(a), often(b)...)...)
+		titles := withUnrelated(append(repeated(a), repeated(b)...)...)
 		wantHits(t, titles, a, a)
 		wantHits(t, titles, b, b)
 	}
 }
 
 func TestSpellingsInContext(t *testing.T) {
-	titles := among(append(often("딸기 케이크"), "생일케익", "케익을 구워요", "케익상자", "상자", "딸기 케익")...)
+	titles := withUnrelated(append(repeated("딸기 케이크"), "생일케익", "케익을 구워요", "케익상자", "상자", "딸기 케익")...)
 	wantHits(t, titles, "케이크", "딸기 케이크", "딸기 케익", "생일케익", "케익상자", "케익을 구워요")
 	wantHits(t, titles, "케이크를", "딸기 케이크", "딸기 케익", "생일케익", "케익상자", "케익을 구워요")
 	wantHits(t, titles, "딸기 케이크", "딸기 케이크", "딸기 케익")
 	wantHits(t, titles, `"케이크"`, "딸기 케이크")
 	wantHits(t, titles, "케이크 -상자", "딸기 케이크")
-	wantHits(t, among(append(often("배트"), "야구베트", "베트남 커피")...), "배트", "배트", "야구베트")
+	wantHits(t, withUnrelated(append(repeated("배트"), "야구베트", "베트남 커피")...), "배트", "배트", "야구베트")
 }
 
 func TestJoinedWordsBehaveLikeSeparateWords(t *testing.T) {
@@ -148,22 +148,22 @@ func TestJoinedWordsBehaveLikeSeparateWords(t *testing.T) {
 		{"아디다스 바지"},
 		{"여성운동화 팝니다"},
 		{"아디다스 흰색 운동화", "아디다스 바지", "흰색 운동화", "새 운동화"},
-		append(often("아디다스 운동화"), "운동화 흰색 아디다스"),
+		append(repeated("아디다스 운동화"), "운동화 흰색 아디다스"),
 	} {
-		want := search(t, among(titles...), "아디다스 운동화")
+		want := search(t, withUnrelated(titles...), "아디다스 운동화")
 		if len(want) == 0 {
 			t.Errorf("the separate words find none of %q", titles)
 		}
-		wantHits(t, among(titles...), "아디다스운동화", want...)
+		wantHits(t, withUnrelated(titles...), "아디다스운동화", want...)
 	}
-	wantHits(t, among("아이 장난감"), "아이스크림")
-	wantHits(t, among("접이식자전거", "접이식 자전거", "자전거 가벼운 접이식"), "접이식자전거",
+	wantHits(t, withUnrelated("아이 장난감"), "아이스크림")
+	wantHits(t, withUnrelated("접이식자전거", "접이식 자전거", "자전거 가벼운 접이식"), "접이식자전거",
 		"접이식자전거", "접이식 자전거", "자전거 가벼운 접이식")
 }
 
 func TestKnownLatinWordsNeedAllPieces(t *testing.T) {
-	others := append(often("toy car"), "pet bowl", "pet bed")
-	wantHits(t, among(append(others, "red carpet")...), "carpet", "red carpet")
-	wantHits(t, among("fahrrad blau", "fahrrad rot", "kinder", "kinder"), "kinderfahrrad",
+	others := append(repeated("toy car"), "pet bowl", "pet bed")
+	wantHits(t, withUnrelated(append(others, "red carpet")...), "carpet", "red carpet")
+	wantHits(t, withUnrelated("fahrrad blau", "fahrrad rot", "kinder", "kinder"), "kinderfahrrad",
 		"kinder -fahrrad", "fahrrad blau -kinder", "fahrrad rot -kinder")
 }

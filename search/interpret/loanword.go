@@ -246,18 +246,18 @@ func possibleSpellings(word string) []string {
 		return nil
 	}
 	foreign := typed.looksForeign()
-	var once, twice []spelling
+	var oneChange, twoChanges []spelling
 	for i := range typed {
-		known := len(once)
-		once = typed.changesAt(once, i)
-		for _, changed := range once[known:] {
+		firstNew := len(oneChange)
+		oneChange = typed.changesAt(oneChange, i)
+		for _, changed := range oneChange[firstNew:] {
 			for k := i + 1; foreign && k < len(typed); k++ {
-				twice = changed.changesAt(twice, k)
+				twoChanges = changed.changesAt(twoChanges, k)
 			}
 		}
 	}
 	var words []string
-	for _, candidate := range append(once, twice...) {
+	for _, candidate := range append(oneChange, twoChanges...) {
 		if foreign || candidate.looksForeign() {
 			words = append(words, candidate.String())
 		}

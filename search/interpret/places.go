@@ -88,8 +88,8 @@ func (p Places) candidates(typed Query) []Query {
 		return nil
 	}
 	var words []string
-	for _, kid := range typed.Parsed.Root.Children {
-		words = append(words, kid.String())
+	for _, child := range typed.Parsed.Root.Children {
+		words = append(words, child.String())
 	}
 	combinations := [][]string{nil}
 	for i := 0; i < len(words) && len(combinations) < 1<<maxPlaces; i++ {

@@ -38,8 +38,8 @@ func (r *rewriter) respellJoined(n *query.Node) {
 	if n == nil {
 		return
 	}
-	for _, kid := range n.Children {
-		r.respellJoined(kid)
+	for _, child := range n.Children {
+		r.respellJoined(child)
 	}
 	if n.Op != query.Match || n.Leaf.Joined == "" || adjacentNumbers.MatchString(n.Leaf.Joined) {
 		return

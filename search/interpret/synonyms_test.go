@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestSynonymSet(t *testing.T) {
+func TestNewSynonymsCombinesCustomAndBuiltIn(t *testing.T) {
 	s := NewSynonyms([][]string{{"아이폰", "사과폰"}})
 	for word, want := range map[string][]string{"아이폰": {"사과폰", "iphone"}, "iphone": {"아이폰"}, "없는말": nil} {
 		if got := s[word]; !slices.Equal(got, want) {
