@@ -21,7 +21,7 @@ import (
 	"dongne/search/geo"
 )
 
-// startGeo brings up a geo in this process.
+// startGeo starts a geo service in this process.
 func startGeo(t *testing.T) *httptest.Server {
 	t.Helper()
 	workers := worker.Pool{InProcess: true}
@@ -41,7 +41,8 @@ func startGeo(t *testing.T) *httptest.Server {
 	return server
 }
 
-// activateSquares puts squares side by side into force, a tenth of a degree each from 127 on, with these ids from west to east.
+// activateSquares activates a dataset of adjacent square regions with the given IDs, from west to
+// east. They start at longitude 127, and each is 0.1 degrees wide.
 func activateSquares(t *testing.T, geoURL string, ids ...string) {
 	t.Helper()
 	var file strings.Builder
@@ -61,20 +62,22 @@ func activateSquares(t *testing.T, geoURL string, ids ...string) {
 	}
 }
 
-// TestDerivedRegionsFollowBorderChanges: a listing with a place gets its region from a real geo, and is found under the new one when the borders change.
+// TestDerivedRegionsFollowBorderChanges uses a real geo service. A listing with coordinates gets
+// its region from geo, and moves to the new region when the borders change.
 func TestDerivedRegionsFollowBorderChanges(t *testing.T) {
 	geoServer, dir, listingJSON := startGeo(t), t.TempDir(), ""
 	geoURL, err := url.Parse(geoServer.URL)
 	testcheck.NoError(t, err)
 	t.Run("with geo", func(t *testing.T) { listingJSON = testBorders(t, geoServer, geo.New(geoURL, http.DefaultClient), dir) })
-	_, c := start(t, dir, nil) // nobody asks geo for what the log knows
+	_, c := start(t, dir, nil) // replaying the log does not need geo
 	c.Get("/search?region=b3&count=true").Want(200).WantText(`"total":2`)
 	c.Put("/documents/8", `{"title":"문","lon":127.15,"lat":37.05}`).Want(400).
 		WantText(`is required, unless the listing has lon and lat and search runs with GEO_URL`)
 	c.Put("/documents/2", listingJSON).Want(200).WantText(`"position"`)
 }
 
-// testBorders returns a document as it was shown.
+// testBorders runs the part of the test that needs geo. It returns the JSON of a listing with a
+// derived region.
 func testBorders(t *testing.T, geoServer *httptest.Server, geoClient *geo.Service, dir string) (listingJSON string) {
 	n, c := start(t, dir, geoClient)
 	const table = "id,title,lon,lat,region\n1,의자,127.05,37.05,\n2,책상,127.15,37.05,\n3,배,127.0,36.998,\n4,섬,120,30,\n5,문,127.05,37.05,mine\n"
@@ -90,7 +93,7 @@ func testBorders(t *testing.T, geoServer *httptest.Server, geoClient *geo.Servic
 	c.Get("/search?region=a&facet=region").Want(200).WantText(`[{"value":"a","count":2}]`)
 	c.Get("/search?region=mine&facet=region").Want(200).WantText(`[{"value":"mine","count":1}]`)
 
-	follow := func(id string) { // as a process does from its start on
+	follow := func(id string) { // syncs with geo until listing 2 is in the region id
 		t.Helper()
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan bool)
@@ -109,7 +112,7 @@ func testBorders(t *testing.T, geoServer *httptest.Server, geoClient *geo.Servic
 	// This is the same request, although the regions have changed.
 	c.Post("/documents:bulk", table, "Idempotency-Key", "k").Want(200).WantText(`"accepted":4`)
 	listingJSON = c.Get("/documents/2").Body
-	c.Put("/documents/2", listingJSON).Want(200).WantText(`"position"`) // goes on following
+	c.Put("/documents/2", listingJSON).Want(200).WantText(`"position"`) // the region stays derived
 	activateSquares(t, geoServer.URL, "a", "b3")
 	follow("b3")
 

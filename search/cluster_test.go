@@ -18,7 +18,7 @@ import (
 	"dongne/search/searchtest"
 )
 
-// startCluster starts nodes that have their log in an etcd, each shard on two of them.
+// startCluster starts nodes that share a log in etcd, with two replicas of each shard.
 func startCluster(t *testing.T, count int) []*searchtest.Process {
 	t.Helper()
 	store := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
@@ -40,7 +40,7 @@ func startCluster(t *testing.T, count int) []*searchtest.Process {
 	return nodes
 }
 
-// describeScores returns what a node finds, best first, and how good it says that is.
+// describeScores returns the total and the hits of a search on one node, with their scores.
 func describeScores(t *testing.T, load *searchtest.Load, server *searchtest.Process, q string) string {
 	t.Helper()
 	p := load.Search(t.Context(), server, url.Values{"q": {q}, "limit": {"100"}, "count": {"true"}})
@@ -54,8 +54,10 @@ func describeScores(t *testing.T, load *searchtest.Load, server *searchtest.Proc
 	return text
 }
 
-// TestClusterSurvivesKillsDamageAndResharding: three nodes with 16 shards answer while one is killed, another one's segment is damaged, two are away at once, and 32 shards are made.
-// Every answer has all that it says it rests on, and in the end nothing acknowledged is missing on any node. DONGNE_SEED says which luck.
+// TestClusterSurvivesKillsDamageAndResharding runs a load on three nodes. It damages a segment,
+// kills one node and then a second, and goes from 16 to 32 shards. Each response must be correct
+// for the coverage that it reports, and in the end every node must have all acknowledged writes.
+// DONGNE_SEED sets the seed.
 func TestClusterSurvivesKillsDamageAndResharding(t *testing.T) {
 	seed := testsize.Seed(t)
 	nodes := startCluster(t, 3)
@@ -72,7 +74,7 @@ func TestClusterSurvivesKillsDamageAndResharding(t *testing.T) {
 	awaitResults := func() { load.AwaitResults(testsize.Fewer(80)) }
 	awaitResults()
 
-	nodes[2].End(t) // then its segments are in files
+	nodes[2].End(t) // a clean shutdown writes its segments to disk
 	damaged := nodes[2].Damage(t, false)
 	awaitResults()
 	nodes[2].Start(t)
@@ -110,7 +112,8 @@ func TestClusterSurvivesKillsDamageAndResharding(t *testing.T) {
 	t.Logf("%d whole answers, %d others", load.Complete.Load(), load.Partial.Load())
 }
 
-// checkReadsOwnWrites: whoever wrote a document, and deleted it, finds that at the same node at once, whichever has the document.
+// checkReadsOwnWrites checks that a node immediately sees a write and a deletion that it
+// acknowledged, whichever node holds the shard.
 func checkReadsOwnWrites(c servetest.Client, id string) {
 	path := "/documents/" + id
 	c.Put(path, map[string]string{"title": "t", "region": id}).Want(200)
@@ -119,7 +122,9 @@ func checkReadsOwnWrites(c servetest.Client, id string) {
 	c.Get(path).Want(404)
 }
 
-// checkSoleSurvivor: a node whose fellows are gone has two thirds of the shards. It says how many listings that are, and refuses whoever wants all.
+// checkSoleSurvivor checks a node whose peers are down, so that only two thirds of the shards are
+// available. It must report the share of the listings that it searched, and reject
+// require_complete.
 func checkSoleSurvivor(t *testing.T, load *searchtest.Load, n *searchtest.Process) {
 	t.Helper()
 	target := load.Partial.Load() + 10
@@ -131,7 +136,8 @@ func checkSoleSurvivor(t *testing.T, load *searchtest.Load, n *searchtest.Proces
 		return p != nil
 	})
 	total := float64(load.Documents())
-	tolerance := .03 + 40/total // the node's count of what is gone is old: the fewer listings there are, the more of them have changed since
+	// The sizes of the unavailable shards are stale, which matters more with few listings.
+	tolerance := .03 + 40/total
 	if share := float64(p.Total) / total; math.Abs(share-p.Coverage.DocShare) > tolerance {
 		t.Errorf("a share of %.2f of the listings is there, but it says %+v", share, p.Coverage)
 	}

@@ -15,8 +15,8 @@ type hostileRequest struct {
 	want         string
 }
 
-// hostileRequests are questions that cost more than they should, or break what reads them, and what is in
-// the answer: a code of a refusal, or what is true.
+// hostileRequests returns requests that are expensive or malformed. The want field of each is the
+// expected problem code, or a part of the correct result.
 func hostileRequests() []hostileRequest {
 	q := func(text string) any { return map[string]any{"q": text, "count": true, "all": true} }
 	terms := make([]string, 10_000)
@@ -29,7 +29,7 @@ func hostileRequests() []hostileRequest {
 		{"POST", "/search", q(strings.Join(terms[:32], " OR ")), `"total":32,`},
 		{"POST", "/search", q(strings.Repeat("ㅇ OR ", 31) + "ㅈ"), `"complete":true`},
 		{"POST", "/search", q("****"), "query-invalid"},
-		{"POST", "/search", q("zz*"), `"total":12000,`}, // over the vocabulary
+		{"POST", "/search", q("zz*"), `"total":12000,`}, // matches the entire vocabulary
 		{"POST", "/search", q("zz* -zz1* -zz2* -zz3* -zz4*"), `"total":5556,`},
 		{"GET", "/suggest?q=zz&limit=50", "", `"count":1}`},
 		{"POST", "/search", q(strings.Repeat("x", 1<<20)), "body-too-large"},
@@ -42,15 +42,17 @@ func hostileRequests() []hostileRequest {
 		{"GET", "/search?q=%ED%A0%80", "", "query-invalid"},
 		{"POST", "/search", q(strings.Repeat("👨\u200d", 280)), `"total":0,`},
 		{"POST", "/search", q(strings.Repeat("e\u0301\u0302\u0303", 200)), `"total":0,`},
-		{"POST", "/search", q(strings.Repeat("\u1100", 600)), `"total":0,`}, // half a syllable, again and again
-		{"POST", "/search", q("\u202ezz1\u202c"), `"total":1,`},             // from right to left
+		// A repeated initial consonant without a vowel.
+		{"POST", "/search", q(strings.Repeat("\u1100", 600)), `"total":0,`},
+		{"POST", "/search", q("\u202ezz1\u202c"), `"total":1,`}, // right-to-left override
 		{"GET", "/search?lon=NaN&lat=Inf&km=1e308", "", "query-invalid"},
 		{"GET", "/search?min_position=zzzzzzzzzzzz", "", "position-invalid"},
 	}
 }
 
-// TestHostileRequestsCauseNoServerError sends the hostile requests. Each is rejected or gets a correct result, and none
-// causes a server error. TestAsking in package node shows that other searches continue meanwhile.
+// TestHostileRequestsCauseNoServerError checks that each request is rejected or gets a correct
+// result. TestSlowSearchesDoNotBlockFastOnes in package node shows that other searches continue
+// meanwhile.
 func TestHostileRequestsCauseNoServerError(t *testing.T) {
 	n, c := start(t, t.TempDir(), nil)
 	for region, from := range map[string]int{"near": 0, "far": 6000} {

@@ -36,13 +36,14 @@ func reshard(t *testing.T, load *searchtest.Load, server *searchtest.Process, sh
 	return reply.Status == http.StatusOK
 }
 
-// tableOf returns the table by which a running node searches.
+// tableOf returns a running node's active table.
 func tableOf(t *testing.T, server *searchtest.Process) *shard.Table {
 	t.Helper()
 	return servetest.Decode[node.Shards](server.Client(t).Get("/shards").Want(200)).Table
 }
 
-// awaitAllListings waits until a node answers wholly, and compares all its documents with what was written.
+// awaitAllListings waits until a node returns complete results, and checks all of its listings
+// against the model.
 func awaitAllListings(t *testing.T, load *searchtest.Load, server *searchtest.Process) {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(0, 0))
@@ -51,8 +52,9 @@ func awaitAllListings(t *testing.T, load *searchtest.Load, server *searchtest.Pr
 	})
 }
 
-// TestReshardingUnderLoadKeepsResultsComplete goes from 8 shards to 16 and 32 and moves a region, while documents are written and searched: every request is answered, and every
-// answer is whole and right. DONGNE_SEED says which luck.
+// TestReshardingUnderLoadKeepsResultsComplete goes from 8 shards to 16 and 32, and moves a region,
+// while listings are written and searched. Every request must succeed with complete and correct
+// results. DONGNE_SEED sets the seed.
 func TestReshardingUnderLoadKeepsResultsComplete(t *testing.T) {
 	seed := testsize.Seed(t)
 	p := searchtest.NewProcess(t)
@@ -91,7 +93,8 @@ func TestReshardingUnderLoadKeepsResultsComplete(t *testing.T) {
 	awaitAllListings(t, load, p)
 }
 
-// withFirstRegionMoved returns regions of which the first lies as far away as can be. Who lies next to whom is left to the planner.
+// withFirstRegionMoved returns a copy of regions in which the first is moved as far away as
+// possible. It clears the neighbor lists, so that the planner derives them.
 func withFirstRegionMoved(regions []shard.Region) []shard.Region {
 	regions = slices.Clone(regions)
 	first := &regions[0]
@@ -105,12 +108,13 @@ func withFirstRegionMoved(regions []shard.Region) []shard.Region {
 	return regions
 }
 
-// maxKills bounds what DONGNE_KILLS wants: each time takes half a second.
+// maxKills caps DONGNE_KILLS, because each kill takes half a second.
 const maxKills = 200
 
-// TestKilled: a search is killed at random moments while clients write and ask, and shards are made anew. Whatever a client was not told about it sends
-// again. Now and then the search ends in order, and a segment is damaged. After each start all documents are as they were written.
-// DONGNE_KILLS says how often (2), DONGNE_SEED which luck.
+// TestKilled kills the server at random moments while clients write, search and reshard. Clients
+// resend their unacknowledged writes. Some rounds instead stop the server cleanly and damage a
+// segment. After each restart, all listings must match the model. DONGNE_KILLS sets the number of
+// rounds (default 2), and DONGNE_SEED the seed.
 func TestKilled(t *testing.T) {
 	kills, seed := min(testsize.Number(t, "DONGNE_KILLS", 2), maxKills), testsize.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -125,7 +129,7 @@ func TestKilled(t *testing.T) {
 			shards := 4 + rng.IntN(20)
 			planning.Go(func() { reshard(t, load, p, shards) })
 		}
-		<-time.After(time.Duration(rng.IntN(300)) * time.Millisecond) // at no moment in particular
+		<-time.After(time.Duration(rng.IntN(300)) * time.Millisecond)
 		if kill%5 == 1 {
 			p.End(t)
 			p.Damage(t, rng.IntN(2) == 0)

@@ -44,7 +44,7 @@ const (
 		`{"id":"b","name":"삼성동","lon":127.06,"lat":37.51,"neighbors":["a"],"documents":12,"queries":0,"users":0}]}`
 )
 
-// TestStory goes from an empty index to another plan, by way of everything that can be asked.
+// TestStory calls every route in order, starting from an empty index.
 func TestStory(t *testing.T) {
 	n, c := start(t, t.TempDir(), nil)
 	ndjson := []string{"Content-Type", "application/x-ndjson", "Idempotency-Key", "k"}
@@ -52,7 +52,7 @@ func TestStory(t *testing.T) {
 		method, path, body string
 		headers            []string
 		status             int
-		want               string // is in the answer
+		want               string // part of the response body
 	}{
 		{"GET", "/", "", nil, 200, "<html"},
 		{"GET", "/search", "", nil, 200, `"items":[]`},
@@ -106,7 +106,7 @@ func TestStory(t *testing.T) {
 		{"GET", "/search?q=책상&explain=true", "", nil, 200, `"besides":"price"`},
 		{"GET", "/metrics", "", nil, 200, "\nsearch_shards 8\n"},
 	} {
-		if err := n.Count(t.Context()); err != nil { // or words of just now may not be suggested yet
+		if err := n.Count(t.Context()); err != nil { // otherwise new words may not be suggested yet
 			t.Fatal(err)
 		}
 		c.Do(step.method, step.path, step.body, step.headers...).Want(step.status).WantText(step.want)
@@ -154,7 +154,6 @@ func TestOpensDataAndCursorsOf69627d4(t *testing.T) {
 	}
 }
 
-// TestActivateAndRollbackLoseNoListings: a plan is computed, put into force and taken back; nothing that was written is ever missing.
 func TestActivateAndRollbackLoseNoListings(t *testing.T) {
 	_, c := start(t, t.TempDir(), nil)
 	wantAllListings := func() { c.Get("/search?count=true&require_complete=true").Want(200).WantText(`"total":3`) }
@@ -171,7 +170,7 @@ func TestActivateAndRollbackLoseNoListings(t *testing.T) {
 	wantAllListings()
 }
 
-// TestInvalidSettingsStopTheStart: what cannot be meant stops the start, and is named.
+// TestInvalidSettingsStopTheStart also checks that the error names the variable.
 func TestInvalidSettingsStopTheStart(t *testing.T) {
 	for name, value := range map[string]string{"SHARDS": "0", "REPLICAS": "many", "PEERS": "n2", "STORE": "tape", "ENGINE": "http://host/index", "GEO_URL": "geo:8083"} {
 		getenv := serve.Env(vars, func(n string) string { return map[string]string{"DATA_DIR": t.TempDir(), name: value}[n] })

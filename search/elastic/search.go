@@ -156,7 +156,8 @@ func (p *pager) run(ctx context.Context, q interpret.Query) (result, error) {
 	}, err
 }
 
-// readFacets returns the counts of all values, or segment.ErrTooMuch if the cluster omitted some.
+// readFacets returns the counts of all values, or segment.ErrTooExpensive if the cluster omitted
+// some.
 func readFacets(r *searchResponse, attributes []string) (map[string][]segment.Facet, error) {
 	facets := map[string][]segment.Facet{}
 	for i, attribute := range attributes {

@@ -41,8 +41,8 @@ type translator struct {
 }
 
 // translateQuery returns a clause that matches exactly the listings that q matches. If ranked is
-// set, its score approximates package rank. It fails with segment.ErrTooMuch if the patterns match
-// too many words.
+// set, its score approximates package rank. It fails with segment.ErrTooExpensive if the patterns
+// match too many words.
 func translateQuery(q interpret.Query, words vocabulary, ranked bool) (object, error) {
 	root := q.Parsed.Root
 	if root == nil {
@@ -254,8 +254,8 @@ func translateSort(s segment.Sort, near *segment.Near) []object {
 	return []object{first, {"written": "desc"}, {"id": "asc"}}
 }
 
-// translateFacet returns an aggregation in which each shard reports all of its values, unless
-// there are more than segment.FacetsMax.
+// translateFacet returns an aggregation in which each shard reports all of its values, unless there
+// are more than segment.MaxFacetValues.
 func translateFacet(attribute string) object {
 	field, prefix := locateAttribute(attribute)
 	terms := object{"field": field, "size": segment.MaxFacetValues, "shard_size": segment.MaxFacetValues + 1}

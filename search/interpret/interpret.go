@@ -148,6 +148,7 @@ func NextPage[P any](
 		return []Result[P]{result}, nil
 	}
 
+	// The cursor is in the guesses, but totals and facets must describe the matches.
 	all := q
 	all.Text, all.Limit, all.FromStart, all.CountOnly = q.All, 1, true, true
 	if err := all.parse(); err != nil {
@@ -217,6 +218,7 @@ func widen[P any](
 			r.excluded = matches.Query.Text
 		}
 		wider, rewriteErr := r.rewrite()
+		// Skip a step that makes the query too long.
 		if rewriteErr != nil {
 			continue
 		}
@@ -225,6 +227,8 @@ func widen[P any](
 			continue
 		}
 
+		// The wider query finds guesses, because there already are matches or because it allows
+		// missing words.
 		next := Guesses{wider.Text, wider.Scoring, wider.Parts}
 		q = matches.Query.forGuesses(next)
 		q.Parsed, q.Corrected = wider.Parsed, wider.Corrected
