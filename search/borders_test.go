@@ -58,7 +58,7 @@ func activateSquares(t *testing.T, geoURL string, ids ...string) {
 		return run.State != archive.Running
 	})
 	if run.State != archive.Done {
-		t.Fatalf("run: %+v", run)
+		t.Fatalf("the upload ended as %+v, want the state Done", run)
 	}
 }
 

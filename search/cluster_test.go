@@ -78,7 +78,7 @@ func TestClusterSurvivesKillsDamageAndResharding(t *testing.T) {
 	damaged := nodes[2].Damage(t, false)
 	awaitResults()
 	nodes[2].Start(t)
-	testwait.Eventually(t, "the damaged segment is found and its shard made anew", func() bool {
+	testwait.Eventually(t, "the damaged segment is detected and removed", func() bool {
 		_, err := os.Stat(damaged)
 		return err != nil
 	})
@@ -90,7 +90,7 @@ func TestClusterSurvivesKillsDamageAndResharding(t *testing.T) {
 	nodes[1].Start(t)
 	nodes[2].Start(t)
 	if !reshard(t, load, nodes[0], 32) {
-		t.Fatal("no plan")
+		t.Fatal("resharding failed, want status 200")
 	}
 	for _, n := range nodes {
 		testwait.Eventually(t, "all nodes search by the new table", func() bool {
@@ -109,7 +109,7 @@ func TestClusterSurvivesKillsDamageAndResharding(t *testing.T) {
 			return want == describeScores(t, load, nodes[1], q) && want == describeScores(t, load, nodes[2], q)
 		})
 	}
-	t.Logf("%d whole answers, %d others", load.Complete.Load(), load.Partial.Load())
+	t.Logf("%d complete results, %d partial results", load.Complete.Load(), load.Partial.Load())
 }
 
 // checkReadsOwnWrites checks that a node immediately sees a write and a deletion that it
@@ -128,10 +128,10 @@ func checkReadsOwnWrites(c servetest.Client, id string) {
 func checkSoleSurvivor(t *testing.T, load *searchtest.Load, n *searchtest.Process) {
 	t.Helper()
 	target := load.Partial.Load() + 10
-	testwait.Eventually(t, "partial answers", func() bool { return load.Partial.Load() >= target })
+	testwait.Eventually(t, "partial results", func() bool { return load.Partial.Load() >= target })
 	n.Client(t).Get("/search?require_complete=true").WantProblem(503, "incomplete")
 	var p *searchtest.Page
-	testwait.Eventually(t, "a partial answer", func() bool {
+	testwait.Eventually(t, "a partial result", func() bool {
 		p = load.Search(t.Context(), n, url.Values{"count": {"true"}})
 		return p != nil
 	})
@@ -139,6 +139,6 @@ func checkSoleSurvivor(t *testing.T, load *searchtest.Load, n *searchtest.Proces
 	// The sizes of the unavailable shards are stale, which matters more with few listings.
 	tolerance := .03 + 40/total
 	if share := float64(p.Total) / total; math.Abs(share-p.Coverage.DocShare) > tolerance {
-		t.Errorf("a share of %.2f of the listings is there, but it says %+v", share, p.Coverage)
+		t.Errorf("the search found %.2f of the listings, but its coverage is %+v; want a matching DocShare", share, p.Coverage)
 	}
 }

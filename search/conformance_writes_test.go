@@ -96,7 +96,7 @@ func testConcurrentWrites(s *subject) {
 				body := fmt.Sprintf(`{"title":"의자","region":"r%d"}`, writer)
 				reply, err := s.Try("PUT", fmt.Sprint("/documents/", i), body)
 				if err != nil || reply.Status != 200 {
-					s.t.Errorf("concurrent write: %v, %v", reply, err)
+					s.t.Errorf("concurrent PUT = %v, %v, want status 200", reply, err)
 				}
 			})
 		}

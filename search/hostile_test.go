@@ -66,7 +66,7 @@ func TestHostileRequestsCauseNoServerError(t *testing.T) {
 	for _, h := range hostileRequests() {
 		reply := c.Do(h.method, h.path, h.body).WantText(h.want)
 		if !slices.Contains([]int{200, 400, 413, 414}, reply.Status) {
-			t.Errorf("%v", reply)
+			t.Errorf("got %v, want status 200, 400, 413 or 414", reply)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func reshard(t *testing.T, load *searchtest.Load, server *searchtest.Process, sh
 		reply, err = load.Client.Try("POST", server.URL+"/shards/plans/"+plan.ID+"/activate", nil)
 	}
 	if err == nil && reply.Status != http.StatusOK && reply.Status != http.StatusServiceUnavailable {
-		t.Errorf("%v", reply)
+		t.Errorf("resharding got %v, want status 200 or 503", reply)
 	}
 	return reply.Status == http.StatusOK
 }
@@ -69,7 +69,7 @@ func TestReshardingUnderLoadKeepsResultsComplete(t *testing.T) {
 	load.AwaitResults(testsize.Fewer(160))
 	for _, k := range []int{16, 32} {
 		if !reshard(t, load, p, k) {
-			t.Fatal("no answer")
+			t.Fatal("resharding failed, want status 200")
 		}
 		if table := tableOf(t, p); len(table.Shards) != k {
 			t.Fatalf("%d shards, want %d", len(table.Shards), k)
@@ -79,7 +79,7 @@ func TestReshardingUnderLoadKeepsResultsComplete(t *testing.T) {
 	moved := regions[0]
 	load.SetRegions(withFirstRegionMoved(regions))
 	if !reshard(t, load, p, 32) {
-		t.Fatal("no answer")
+		t.Fatal("resharding after moving a region failed, want status 200")
 	}
 	table := tableOf(t, p)
 	for _, neighbor := range moved.Neighbors {
@@ -143,6 +143,6 @@ func TestKilled(t *testing.T) {
 	}
 	load.FlushWrites()
 	awaitAllListings(t, load, p)
-	t.Logf("%d kills, %d documents, %d shards, %d whole answers, %d others",
+	t.Logf("%d kills, %d documents, %d shards, %d complete results, %d partial results",
 		kills, load.Documents(), len(tableOf(t, p).Shards), load.Complete.Load(), load.Partial.Load())
 }

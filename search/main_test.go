@@ -150,7 +150,7 @@ func TestOpensDataAndCursorsOf69627d4(t *testing.T) {
 	// A shard that cannot be read is rebuilt from the log, which would hide a change of its format.
 	segments, _ := filepath.Glob(filepath.Join(dir, "shards", "*", "*.segment"))
 	if len(segments) != 2 {
-		t.Errorf("the stored segments were replaced: %q", segments)
+		t.Errorf("found the segments %q, want the two stored ones", segments)
 	}
 }
 
@@ -175,14 +175,14 @@ func TestInvalidSettingsStopTheStart(t *testing.T) {
 	for name, value := range map[string]string{"SHARDS": "0", "REPLICAS": "many", "PEERS": "n2", "STORE": "tape", "ENGINE": "http://host/index", "GEO_URL": "geo:8083"} {
 		getenv := serve.Env(vars, func(n string) string { return map[string]string{"DATA_DIR": t.TempDir(), name: value}[n] })
 		if err := run(t.Context(), getenv, io.Discard); err == nil || !strings.Contains(err.Error(), name) {
-			t.Errorf("%s=%s: %v", name, value, err)
+			t.Errorf("run with %s=%s = %v, want an error that names the variable", name, value, err)
 		}
 	}
 	peersWithoutStore := map[string]string{"DATA_DIR": t.TempDir(), "PEERS": "n2=http://127.0.0.1:1", "PEER_SECRET": "0123456789abcdef"}
 	getenv := serve.Env(vars, func(n string) string { return peersWithoutStore[n] })
 	err := run(t.Context(), getenv, io.Discard)
 	if err == nil || !strings.Contains(err.Error(), "multiple nodes require a shared store") {
-		t.Errorf("several nodes without a shared store: %v", err)
+		t.Errorf("run with PEERS but no shared store = %v, want an error that says so", err)
 	}
 }
 

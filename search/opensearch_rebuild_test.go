@@ -55,13 +55,13 @@ func testRebuild(t *testing.T, addr string) {
 	defer interrupt()
 	_, err := elastic.Rebuild(ctx, old.config, rebuilt.name(), func(int64) { interrupt() })
 	if !errors.Is(err, context.Canceled) {
-		t.Fatalf("the interrupted rebuild returned %v", err)
+		t.Fatalf("the interrupted rebuild returned %v, want context.Canceled", err)
 	}
 	rebuilt.wantOpenError("did not finish")
 
 	out, err := old.rebuildInto(rebuilt)
 	if err != nil || !strings.Contains(out, "copied: 3\noutdated duplicates skipped: 1\n") {
-		t.Fatalf("got %q, %v", out, err)
+		t.Fatalf("rebuild printed %q and returned %v, want 3 listings copied and 1 duplicate skipped", out, err)
 	}
 	old.cluster.Get(old.path + "/_count").WantText(`"count":4`)
 	old.cluster.Delete(old.path + "/_doc/a?routing=1").Want(403)

@@ -31,7 +31,7 @@ func vocabularyOf(counts map[string]int64) vocabulary {
 func stubEngine(t *testing.T, status int, body string) *Engine {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if user, password, _ := r.BasicAuth(); user != "me" || password != "p@ss" {
-			t.Errorf("got the credentials %q and %q", user, password)
+			t.Errorf("got the credentials %q and %q, want me and p@ss", user, password)
 		}
 		w.WriteHeader(status)
 		io.WriteString(w, body)
@@ -62,14 +62,14 @@ func TestPartialResults(t *testing.T) {
 		}
 		_, err = e.Search(t.Context(), node.Search{Q: "chair", RequireComplete: true})
 		if !errors.Is(err, node.ErrIncomplete) {
-			t.Errorf("%s: require_complete returned %v", prefix, err)
+			t.Errorf("%s: Search with RequireComplete = %v, want ErrIncomplete", prefix, err)
 		}
 		_, err = stubEngine(t, 200, prefix+"}").Search(t.Context(), node.Search{Q: "chair"})
 		if !errors.Is(err, node.ErrIncomplete) {
-			t.Errorf("%s: a search without hits returned %v", prefix, err)
+			t.Errorf("%s: Search without hits = %v, want ErrIncomplete", prefix, err)
 		}
 		if _, err := e.countAllWords(t.Context()); !errors.Is(err, errShardsUnavailable) {
-			t.Errorf("%s: counting the words returned %v", prefix, err)
+			t.Errorf("%s: countAllWords() = %v, want errShardsUnavailable", prefix, err)
 		}
 	}
 }

@@ -59,7 +59,8 @@ func (e *Engine) Search(ctx context.Context, s node.Search) (node.Found, error) 
 		if err != nil {
 			return node.Found{}, err
 		}
-		q.Text, q.Scoring, q.Reading, p.after = c.Text, c.Scoring, c.Reading, c.After
+		q.Text, q.Scoring, q.Reading = c.Text, c.Scoring, c.Reading
+		p.after = c.After
 		readPage = interpret.NextPage[*searchResponse]
 	}
 	results, err := readPage(current.index, q, func(q interpret.Query) (result, error) {

@@ -150,7 +150,8 @@ func NextPage[P any](
 
 	// The cursor is in the guesses, but totals and facets must describe the matches.
 	all := q
-	all.Text, all.Limit, all.FromStart, all.CountOnly = q.All, 1, true, true
+	all.Text, all.Limit = q.All, 1
+	all.FromStart, all.CountOnly = true, true
 	if err := all.parse(); err != nil {
 		return nil, err
 	}
@@ -174,9 +175,13 @@ func runQuery[P any](q Query, run func(Query) (Result[P], error)) (Result[P], er
 
 // forGuesses returns the query for the guesses that follow q's matches.
 func (q Query) forGuesses(g Guesses) Query {
-	q.Guess, q.All, q.Guesses = true, q.Text, nil
-	q.Text, q.Parsed, q.Scoring, q.Parts = g.Text, nil, g.Scoring, g.Parts
-	q.FromStart, q.Count, q.Facets = true, false, nil
+	q.Guess = true
+	q.All = q.Text
+	q.Guesses = nil
+	q.Text, q.Parsed = g.Text, nil
+	q.Scoring, q.Parts = g.Scoring, g.Parts
+	q.FromStart = true
+	q.Count, q.Facets = false, nil
 	return q
 }
 

@@ -27,7 +27,7 @@ func TestCheckSynonyms(t *testing.T) {
 		make([][]string, maxSynonymGroups+1),
 	} {
 		if CheckSynonyms(groups) == nil {
-			t.Errorf("CheckSynonyms(%.50q) = nil", groups)
+			t.Errorf("CheckSynonyms(%.50q) = nil, want an error", groups)
 		}
 	}
 }
