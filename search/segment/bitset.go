@@ -16,27 +16,27 @@ type window [16]uint64
 // window size.
 func newBitset(n int) bitset { return make(bitset, (n/64+len(window{}))/len(window{})*len(window{})) }
 
-func (s bitset) window(at int) *window { return (*window)(s[at:]) }
+func (s bitset) window(start int) *window { return (*window)(s[start:]) }
 
 func (s bitset) add(doc uint32)      { s[doc/64] |= 1 << (doc % 64) }
 func (s bitset) has(doc uint32) bool { return s[doc/64]>>(doc%64)&1 != 0 }
 
 // next returns the first document at or after from, or noDoc.
 func (s bitset) next(from uint32) uint32 {
-	at := int(from / 64)
-	if at >= len(s) {
+	i := int(from / 64)
+	if i >= len(s) {
 		return noDoc
 	}
 	// Clear the bits of the documents before from.
-	word := s[at] >> (from % 64) << (from % 64)
+	word := s[i] >> (from % 64) << (from % 64)
 	for word == 0 {
-		at++
-		if at == len(s) {
+		i++
+		if i == len(s) {
 			return noDoc
 		}
-		word = s[at]
+		word = s[i]
 	}
-	return uint32(at*64 + bits.TrailingZeros64(word))
+	return uint32(i*64 + bits.TrailingZeros64(word))
 }
 
 // firstInAll returns the first document at or after from that is in all sets, or noDoc. Without
@@ -47,13 +47,13 @@ func firstInAll(sets []bitset, from uint32) uint32 {
 	}
 	first, others := sets[0], sets[1:]
 	mask := ^uint64(0) << (from % 64)
-	for at := int(from / 64); at < len(first); at++ {
-		if word := first[at] & mask; word != 0 {
+	for i := int(from / 64); i < len(first); i++ {
+		if word := first[i] & mask; word != 0 {
 			for _, s := range others {
-				word &= s[at]
+				word &= s[i]
 			}
 			if word != 0 {
-				return uint32(at*64 + bits.TrailingZeros64(word))
+				return uint32(i*64 + bits.TrailingZeros64(word))
 			}
 		}
 		mask = ^uint64(0)
@@ -84,24 +84,24 @@ func (s *Segment) worthBitmap(count int) bool {
 }
 
 func newBitmap(l *postingList, n int) *bitmap {
-	d := &bitmap{bits: newBitset(n)}
+	b := &bitmap{bits: newBitset(n)}
 	for doc, counts := range l.all() {
-		d.bits.add(doc)
-		if counts.termFreq(8) != exactTitleMatch && !d.tooManyExceptions {
-			d.exceptions = append(d.exceptions, doc)
-			d.tooManyExceptions = len(d.exceptions)*docsPerException > l.count
+		b.bits.add(doc)
+		if counts.termFreq(8) != exactTitleMatch && !b.tooManyExceptions {
+			b.exceptions = append(b.exceptions, doc)
+			b.tooManyExceptions = len(b.exceptions)*docsPerException > l.count
 		}
 	}
-	return d
+	return b
 }
 
 // onlyInTitle reports whether doc, which must be in the bitmap, is known to have the term only in
 // its title. Its counts then need not be read.
-func (d *bitmap) onlyInTitle(doc uint32) bool {
-	if d.tooManyExceptions {
+func (b *bitmap) onlyInTitle(doc uint32) bool {
+	if b.tooManyExceptions {
 		return false
 	}
-	_, isException := slices.BinarySearch(d.exceptions, doc)
+	_, isException := slices.BinarySearch(b.exceptions, doc)
 	return !isException
 }
 
@@ -113,22 +113,22 @@ type bitmapCache struct {
 
 // get returns the bitmap of a term's posting list, and builds it if necessary. It returns nil if
 // the list is too short.
-func (d *bitmapCache) get(s *Segment, term uint32, l *postingList) *bitmap {
+func (c *bitmapCache) get(s *Segment, term uint32, l *postingList) *bitmap {
 	if !s.worthBitmap(l.count) {
 		return nil
 	}
-	d.mu.Lock()
-	cached := d.entries[term]
-	d.mu.Unlock()
+	c.mu.Lock()
+	cached := c.entries[term]
+	c.mu.Unlock()
 	if cached != nil {
 		return cached
 	}
 	built := newBitmap(l, s.Len())
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.entries == nil || len(d.entries) >= 8*bitmapBytesPerDoc { // a bitmap has one bit per document
-		d.entries = map[uint32]*bitmap{} // a full cache is emptied completely
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.entries == nil || len(c.entries) >= 8*bitmapBytesPerDoc { // a bitmap has one bit per document
+		c.entries = map[uint32]*bitmap{} // a full cache is emptied completely
 	}
-	d.entries[term] = built
+	c.entries[term] = built
 	return built
 }

@@ -111,18 +111,18 @@ func (b *builder) addKeyword(n uint32, prefix, field, value string) {
 // writeTerms writes the dictionaries, then the lists.
 func (b *builder) writeTerms() {
 	writeDictionaries(&b.out, &b.words.dictionary, &b.keywords.dictionary)
-	var l postingsWriter
+	var w postingsWriter
 	for _, t := range []*termCollector{&b.words, &b.keywords} {
 		for occurrences := range t.groupByTerm() {
 			for len(occurrences) > 0 {
 				var p posting
-				p, l.positions, occurrences = nextPosting(occurrences, l.positions, t == &b.words)
-				l.add(p)
+				p, w.positions, occurrences = nextPosting(occurrences, w.positions, t == &b.words)
+				w.add(p)
 			}
-			l.finishTerm(b.lengths)
+			w.finishTerm(b.lengths)
 		}
 	}
-	l.write(&b.out)
+	w.write(&b.out)
 }
 
 // writeDictionaries writes the number of words and of keywords. Then, for each dictionary, it
@@ -141,7 +141,7 @@ func writeDictionaries(out *writer, words, keywords *dictionary) {
 
 // postingsWriter collects the postings of terms, one term at a time.
 type postingsWriter struct {
-	heads, postings, positions []byte
+	termInfos, postings, positions []byte
 
 	list  []posting // the postings of the current term
 	ends  []uint32  // where the positions of each posting end
@@ -149,24 +149,24 @@ type postingsWriter struct {
 }
 
 // add adds the next posting of the current term. Its positions must already be appended.
-func (l *postingsWriter) add(p posting) {
-	l.list, l.ends = append(l.list, p), append(l.ends, uint32(len(l.positions)-l.start))
+func (w *postingsWriter) add(p posting) {
+	w.list, w.ends = append(w.list, p), append(w.ends, uint32(len(w.positions)-w.start))
 }
 
 // finishTerm finishes the current term.
-func (l *postingsWriter) finishTerm(lengths [][rank.Fields]uint16) {
-	start := len(l.postings)
-	l.postings = appendList(l.postings, l.list, l.ends, lengths)
-	l.heads = binary.AppendUvarint(l.heads, uint64(len(l.list)))
-	l.heads = binary.AppendUvarint(l.heads, uint64(len(l.postings)-start))
-	l.heads = binary.AppendUvarint(l.heads, uint64(len(l.positions)-l.start))
-	l.list, l.ends, l.start = l.list[:0], l.ends[:0], len(l.positions)
+func (w *postingsWriter) finishTerm(lengths [][rank.Fields]uint16) {
+	start := len(w.postings)
+	w.postings = appendList(w.postings, w.list, w.ends, lengths)
+	w.termInfos = binary.AppendUvarint(w.termInfos, uint64(len(w.list)))
+	w.termInfos = binary.AppendUvarint(w.termInfos, uint64(len(w.postings)-start))
+	w.termInfos = binary.AppendUvarint(w.termInfos, uint64(len(w.positions)-w.start))
+	w.list, w.ends, w.start = w.list[:0], w.ends[:0], len(w.positions)
 }
 
 // write writes each term's number of postings, and the sizes of its postings and positions. Then it
 // writes all postings and all positions.
-func (l *postingsWriter) write(out *writer) {
-	for _, data := range [][]byte{l.heads, l.postings, make([]byte, readAhead), l.positions} {
+func (w *postingsWriter) write(out *writer) {
+	for _, data := range [][]byte{w.termInfos, w.postings, make([]byte, readAhead), w.positions} {
 		out.write(data)
 	}
 }

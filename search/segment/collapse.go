@@ -31,12 +31,12 @@ type GroupMatches struct {
 }
 
 // Merge combines the matches of one group from two disjoint collections.
-func (o GroupMatches) Merge(p GroupMatches) GroupMatches {
-	if o.Count == 0 || p.Count > 0 && p.First.before(o.First) {
-		o.First = p.First
+func (m GroupMatches) Merge(other GroupMatches) GroupMatches {
+	if m.Count == 0 || other.Count > 0 && other.First.before(m.First) {
+		m.First = other.First
 	}
-	o.Count += p.Count
-	return o
+	m.Count += other.Count
+	return m
 }
 
 // collapseKeys returns the collapse key of each version, or nil if no version has a seller.

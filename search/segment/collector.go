@@ -57,18 +57,18 @@ func NewCollector(r *Request) (*Collector, error) {
 }
 
 // At returns the log position at which the request is evaluated.
-func (f *Collector) At() uint64 { return f.request.At }
+func (c *Collector) At() uint64 { return c.request.At }
 
-func (f *Collector) isFull() bool { return len(f.hits) >= f.request.Limit }
+func (c *Collector) isFull() bool { return len(c.hits) >= c.request.Limit }
 
 // minCompetitiveScore returns the lowest score with which a document written at seq would enter the
 // full heap. Ties go to the newer write, so mayRise reports that older documents may need a higher
 // score.
-func (f *Collector) minCompetitiveScore(seq uint64) (score int64, mayRise bool) {
-	if len(f.hits) == 0 {
+func (c *Collector) minCompetitiveScore(seq uint64) (score int64, mayRise bool) {
+	if len(c.hits) == 0 {
 		return math.MaxInt64, false
 	}
-	worst := f.hits[0]
+	worst := c.hits[0]
 	if seq > worst.Seq {
 		return -worst.Value, true
 	}
@@ -78,62 +78,62 @@ func (f *Collector) minCompetitiveScore(seq uint64) (score int64, mayRise bool) 
 // collect adds a document to the hits if it is among the best so far, and reports whether it did.
 // It keeps at most one hit per collapse key.
 func (r *search) collect(value int64, doc uint32) bool {
-	f, key := r.Collector, Key{value, r.Seq(doc)}
-	if f.request.After != nil && !f.request.After.before(key) {
+	c, key := r.Collector, Key{value, r.Seq(doc)}
+	if c.request.After != nil && !c.request.After.before(key) {
 		return false
 	}
-	if f.isFull() && (len(f.hits) == 0 || !key.before(f.hits[0].Key)) {
+	if c.isFull() && (len(c.hits) == 0 || !key.before(c.hits[0].Key)) {
 		return false
 	}
 	h := hit{key, r.Segment, doc, r.collapseKeyOf(doc)}
 	if h.collapseKey != 0 {
-		if slices.Contains(f.request.SkipGroups, h.collapseKey) {
+		if slices.Contains(c.request.SkipGroups, h.collapseKey) {
 			return false
 		}
-		if at := slices.IndexFunc(f.hits, func(other hit) bool { return other.collapseKey == h.collapseKey }); at >= 0 {
-			return key.before(f.hits[at].Key) && f.replace(at, h)
+		if i := slices.IndexFunc(c.hits, func(other hit) bool { return other.collapseKey == h.collapseKey }); i >= 0 {
+			return key.before(c.hits[i].Key) && c.replace(i, h)
 		}
 	}
-	if f.isFull() {
-		return f.replace(0, h)
+	if c.isFull() {
+		return c.replace(0, h)
 	}
-	f.hits = append(f.hits, h)
+	c.hits = append(c.hits, h)
 	// Sift the new hit up.
-	for at := len(f.hits) - 1; at > 0; {
-		parent := (at - 1) / 2
-		if !f.hits[parent].before(f.hits[at].Key) {
+	for i := len(c.hits) - 1; i > 0; {
+		parent := (i - 1) / 2
+		if !c.hits[parent].before(c.hits[i].Key) {
 			break
 		}
-		f.hits[parent], f.hits[at] = f.hits[at], f.hits[parent]
-		at = parent
+		c.hits[parent], c.hits[i] = c.hits[i], c.hits[parent]
+		i = parent
 	}
 	return true
 }
 
 // replace overwrites the hit at the given index with the better hit h, and sifts h down the heap.
 // It always returns true.
-func (f *Collector) replace(at int, h hit) bool {
-	f.hits[at] = h
+func (c *Collector) replace(i int, h hit) bool {
+	c.hits[i] = h
 	for {
-		worst := at
-		for child := 2*at + 1; child <= 2*at+2 && child < len(f.hits); child++ {
-			if f.hits[worst].before(f.hits[child].Key) {
+		worst := i
+		for child := 2*i + 1; child <= 2*i+2 && child < len(c.hits); child++ {
+			if c.hits[worst].before(c.hits[child].Key) {
 				worst = child
 			}
 		}
-		if worst == at {
+		if worst == i {
 			return true
 		}
-		f.hits[at], f.hits[worst] = f.hits[worst], f.hits[at]
-		at = worst
+		c.hits[i], c.hits[worst] = c.hits[worst], c.hits[i]
+		i = worst
 	}
 }
 
 // Hits returns the best hits in order, with their documents. It fails if a document cannot be read.
-func (f *Collector) Hits() ([]Hit, error) {
-	slices.SortFunc(f.hits, func(a, b hit) int { return a.Compare(b.Key) })
-	hits := make([]Hit, len(f.hits))
-	for i, h := range f.hits {
+func (c *Collector) Hits() ([]Hit, error) {
+	slices.SortFunc(c.hits, func(a, b hit) int { return a.Compare(b.Key) })
+	hits := make([]Hit, len(c.hits))
+	for i, h := range c.hits {
 		v, err := h.segment.Version(h.doc)
 		if err != nil {
 			return nil, err
@@ -144,17 +144,17 @@ func (f *Collector) Hits() ([]Hit, error) {
 }
 
 // GroupMatches returns the other matches of each group in Request.Groups, by collapse key.
-func (f *Collector) GroupMatches() map[uint64]GroupMatches { return f.groupMatches }
+func (c *Collector) GroupMatches() map[uint64]GroupMatches { return c.groupMatches }
 
 // Total returns the number of matches. It is valid only if the request has Count or Facets.
-func (f *Collector) Total() int64 { return f.total }
+func (c *Collector) Total() int64 { return c.total }
 
 // Facets returns the values of each requested facet field, ordered by descending count and then by
 // value.
-func (f *Collector) Facets() map[string][]Facet {
-	facets := make(map[string][]Facet, len(f.request.Facets))
-	for _, field := range f.request.Facets {
-		facets[field] = SortedFacets(f.facets[field])
+func (c *Collector) Facets() map[string][]Facet {
+	facets := make(map[string][]Facet, len(c.request.Facets))
+	for _, field := range c.request.Facets {
+		facets[field] = SortedFacets(c.facets[field])
 	}
 	return facets
 }

@@ -25,13 +25,13 @@ type rowWriter struct {
 	last    row
 }
 
-func (c *rowWriter) add(r row) {
-	data := binary.AppendUvarint(c.rows, uint64(r.size))
-	data = binary.AppendUvarint(data, c.last.seq-r.seq) // wraps around for the first row
+func (w *rowWriter) add(r row) {
+	data := binary.AppendUvarint(w.rows, uint64(r.size))
+	data = binary.AppendUvarint(data, w.last.seq-r.seq) // wraps around for the first row
 	data = binary.AppendUvarint(data, uint64(r.lengths[rank.Title]))
 	data = binary.AppendUvarint(data, uint64(r.lengths[rank.Body]))
 	data = binary.AppendUvarint(data, uint64(r.price+1))
-	data = binary.AppendVarint(data, r.created-c.last.created)
+	data = binary.AppendVarint(data, r.created-w.last.created)
 	data = binary.LittleEndian.AppendUint32(data, r.idHash)
 	if r.location == noPoint {
 		data = append(data, 0)
@@ -40,8 +40,8 @@ func (c *rowWriter) add(r row) {
 		data = binary.LittleEndian.AppendUint32(append(data, 1), uint32(lon))
 		data = binary.LittleEndian.AppendUint32(data, uint32(lat))
 	}
-	c.rows, c.last = data, r
-	c.lengths = append(c.lengths, r.lengths)
+	w.rows, w.last = data, r
+	w.lengths = append(w.lengths, r.lengths)
 }
 
 // docValues holds the decoded columns section. Each column is indexed by version number.
@@ -55,44 +55,44 @@ type docValues struct {
 }
 
 // readRows decodes the columns section. It also returns the hash of each version's ID.
-func readRows(r *decoder) (s docValues, idHashes []uint32) {
+func readRows(r *decoder) (values docValues, idHashes []uint32) {
 	n := r.count()
-	s = docValues{newColumn(n), newColumn(n), make([][rank.Fields]uint16, n), newColumn(n), newColumn(n), newColumn(n)}
+	values = docValues{newColumn(n), newColumn(n), make([][rank.Fields]uint16, n), newColumn(n), newColumn(n), newColumn(n)}
 	idHashes = make([]uint32, n)
 	end, seq, created := uint64(0), uint64(0), int64(0)
 	for i := range n {
 		end += r.uvarint()
 		seq -= r.uvarint()
-		s.ends.set(i, end)
-		s.seqs.set(i, seq)
-		s.lengths[i] = [...]uint16{uint16(r.uvarint()), uint16(r.uvarint())}
-		s.prices.set(i, r.uvarint())
+		values.ends.set(i, end)
+		values.seqs.set(i, seq)
+		values.lengths[i] = [...]uint16{uint16(r.uvarint()), uint16(r.uvarint())}
+		values.prices.set(i, r.uvarint())
 		zigzag := r.uvarint()
 		created += int64(zigzag>>1) ^ -int64(zigzag&1)
-		s.created.set(i, uint64(created))
+		values.created.set(i, uint64(created))
 		idHashes[i] = binary.LittleEndian.Uint32(r.readBytes(4))
 		location := noPoint
 		if r.readBytes(1)[0] == 1 {
 			coordinates := r.readBytes(8)
 			location = pointAt(int32(binary.LittleEndian.Uint32(coordinates)), int32(binary.LittleEndian.Uint32(coordinates[4:])))
 		}
-		s.locations.set(i, uint64(location))
+		values.locations.set(i, uint64(location))
 	}
-	return s, idHashes
+	return values, idHashes
 }
 
 // documentRange returns the start and end offsets of version n's encoded document.
-func (s *docValues) documentRange(n uint32) (start, end uint32) {
+func (v *docValues) documentRange(n uint32) (start, end uint32) {
 	if n > 0 {
-		start = uint32(s.ends.get(n - 1))
+		start = uint32(v.ends.get(n - 1))
 	}
-	return start, uint32(s.ends.get(n))
+	return start, uint32(v.ends.get(n))
 }
 
 // price returns the price of version n, or -1 if it has none.
-func (s *docValues) price(n uint32) int64 { return int64(s.prices.get(n)) - 1 }
+func (v *docValues) price(n uint32) int64 { return int64(v.prices.get(n)) - 1 }
 
-func (s *docValues) createdAt(n uint32) int64 { return int64(s.created.get(n)) }
+func (v *docValues) createdAt(n uint32) int64 { return int64(v.created.get(n)) }
 
 // A column stores one number per version. All numbers have the same width, which is the fewest
 // bytes that fit the largest number. The width is 0 if all numbers are 0.

@@ -44,8 +44,8 @@ func (r *search) nodeIterator(n *query.Node) iterator {
 		return r.leafIterator(n.Leaf)
 	}
 	children := make([]iterator, len(n.Children))
-	for i, k := range n.Children {
-		children[i] = r.nodeIterator(k)
+	for i, child := range n.Children {
+		children[i] = r.nodeIterator(child)
 		if n.Op == query.And && children[i].doc() == noDoc {
 			return children[i] // nothing matches, so the other lists need not be opened
 		}
@@ -82,16 +82,16 @@ func (r *search) patternIterator(p *text.Pattern, pattern int) *wordIterator {
 		}
 		return w
 	}
-	g := r.expansions.get(r.Segment, patternKey{p.Word, p.Mode}, func() *expansion { return r.expand(p) })
-	if g.weight == 0 {
-		w.first.openMerged(r, &g.rest, pattern)
+	e := r.expansions.get(r.Segment, patternKey{p.Word, p.Mode}, func() *expansion { return r.expand(p) })
+	if e.weight == 0 {
+		w.first.openMerged(r, &e.rest, pattern)
 		return w
 	}
-	w.open(r, g.longest, pattern, g.weight)
-	if len(g.rest.docs) > 0 {
-		r.countSteps(len(g.rest.docs))
-		w.second, w.bits = &cursor{}, g.bits
-		w.second.openMerged(r, &g.rest, pattern)
+	w.open(r, e.longest, pattern, e.weight)
+	if len(e.rest.docs) > 0 {
+		r.countSteps(len(e.rest.docs))
+		w.second, w.bits = &cursor{}, e.bits
+		w.second.openMerged(r, &e.rest, pattern)
 	}
 	return w
 }
@@ -110,8 +110,8 @@ func (r *search) keywordIterator(field string, values []string) iterator {
 	for _, v := range values {
 		key = wire.AppendString(key, v)
 	}
-	g := r.expansions.get(r.Segment, patternKey{word: string(key)}, func() *expansion { return &expansion{rest: r.mergeKeywordPostings(field, values)} })
-	w.first.openMerged(r, &g.rest, -1)
+	e := r.expansions.get(r.Segment, patternKey{word: string(key)}, func() *expansion { return &expansion{rest: r.mergeKeywordPostings(field, values)} })
+	w.first.openMerged(r, &e.rest, -1)
 	return w
 }
 

@@ -60,12 +60,12 @@ func (c *cursor) maxScore() int64 {
 }
 
 // openMerged positions the cursor at the first document of r.
-func (c *cursor) openMerged(s *search, r *mergedPostings, pattern int) {
-	c.mergedPostings, c.search = r, s
+func (c *cursor) openMerged(s *search, merged *mergedPostings, pattern int) {
+	c.mergedPostings, c.search = merged, s
 	c.pattern, c.weight = pattern, 1
 	c.doc = noDoc
-	if len(r.docs) > 0 {
-		c.doc, c.cachedMax = r.docs[0], c.maxScoreFor(r.impact)
+	if len(merged.docs) > 0 {
+		c.doc, c.cachedMax = merged.docs[0], c.maxScoreFor(merged.impact)
 	}
 }
 
@@ -200,32 +200,32 @@ func (c *cursor) blockMaxScore(from uint32) (int64, uint32) {
 // maxScoreForLength returns an upper bound for the score of a document whose title has at least
 // length words.
 func (c *cursor) maxScoreForLength(length int) int64 {
-	var b impact
+	var limits impact
 	switch {
 	case c.mergedPostings != nil:
-		b = c.mergedPostings.impact
+		limits = c.mergedPostings.impact
 	case c.count <= blockLen:
 		return c.maxScore()
 	default:
-		b = c.postingList.impact()
+		limits = c.postingList.impact()
 	}
-	b.minLength[rank.Title] = max(b.minLength[rank.Title], length)
-	return c.maxScoreFor(b)
+	limits.minLength[rank.Title] = max(limits.minLength[rank.Title], length)
+	return c.maxScoreFor(limits)
 }
 
 // maxScoreFor returns the highest score that is possible within the limits of b.
-func (c *cursor) maxScoreFor(b impact) int64 {
+func (c *cursor) maxScoreFor(limits impact) int64 {
 	if c.pattern < 0 {
 		return 0
 	}
 	if c.mergedPostings == nil {
 		// A word counts only once in a title; see termFreq.
-		b.maxFreq[rank.Title] = min(b.maxFreq[rank.Title], 1)
+		limits.maxFreq[rank.Title] = min(limits.maxFreq[rank.Title], 1)
 	}
-	for f := range b.maxFreq {
-		b.maxFreq[f] *= c.weight
+	for f := range limits.maxFreq {
+		limits.maxFreq[f] *= c.weight
 	}
-	return c.search.scoreFreq(c.pattern, b.maxFreq, b.minLength)
+	return c.search.scoreFreq(c.pattern, limits.maxFreq, limits.minLength)
 }
 
 // positions returns the word's positions in the title and in the body of the current document. The

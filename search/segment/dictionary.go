@@ -168,9 +168,9 @@ func (d *dictionary) buildIndex(words int) {
 	}
 	d.terms = make([]uint32, len(all))
 	next := slices.Clone(d.start)
-	for _, l := range all {
-		d.terms[next[l.bucket]] = l.term
-		next[l.bucket]++
+	for _, e := range all {
+		d.terms[next[e.bucket]] = e.term
+		next[e.bucket]++
 	}
 }
 

@@ -44,23 +44,23 @@ const (
 
 // get returns the cached expansion for key. On a miss, it calls build and caches the result. A full
 // cache is emptied completely.
-func (g *expansionCache) get(s *Segment, key patternKey, build func() *expansion) *expansion {
-	g.mu.Lock()
-	cached := g.entries[key]
-	g.mu.Unlock()
+func (c *expansionCache) get(s *Segment, key patternKey, build func() *expansion) *expansion {
+	c.mu.Lock()
+	cached := c.entries[key]
+	c.mu.Unlock()
 	if cached != nil {
 		return cached
 	}
 	built := build()
-	g.mu.Lock()
-	defer g.mu.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	size := expansionOverheadBytes + len(key.word) + 8*len(built.rest.docs) + 8*len(built.bits)
-	g.size += size
+	c.size += size
 	maxBytes := expansionBytesPerDoc*s.Len() + 64*expansionOverheadBytes
-	if g.entries == nil || g.size > maxBytes {
-		g.entries, g.size = map[patternKey]*expansion{}, size
+	if c.entries == nil || c.size > maxBytes {
+		c.entries, c.size = map[patternKey]*expansion{}, size
 	}
-	g.entries[key] = built
+	c.entries[key] = built
 	return built
 }
 
@@ -72,38 +72,38 @@ func (s *Segment) expand(p *text.Pattern) *expansion {
 	}
 	lists, weights := make([]postingList, len(matches)), make([]int, len(matches))
 	longest := 0
-	for i, a := range matches {
-		lists[i], weights[i] = s.postingList(a.term), a.class.Eighths()
+	for i, match := range matches {
+		lists[i], weights[i] = s.postingList(match.term), match.class.Eighths()
 		if lists[i].count > lists[longest].count {
 			longest = i
 		}
 	}
-	g := &expansion{longest: lists[longest], weight: weights[longest]}
+	e := &expansion{longest: lists[longest], weight: weights[longest]}
 	if len(matches) == 1 {
-		return g
+		return e
 	}
-	g.rest = mergePostings(slices.Delete(lists, longest, longest+1), slices.Delete(weights, longest, longest+1))
-	if s.worthBitmap(g.longest.count + len(g.rest.docs)) {
-		g.bits = newBitset(s.Len())
-		for _, doc := range g.rest.docs {
-			g.bits.add(doc)
+	e.rest = mergePostings(slices.Delete(lists, longest, longest+1), slices.Delete(weights, longest, longest+1))
+	if s.worthBitmap(e.longest.count + len(e.rest.docs)) {
+		e.bits = newBitset(s.Len())
+		for _, doc := range e.rest.docs {
+			e.bits.add(doc)
 		}
 	}
 	// Add the frequencies in the longest list to the documents that are also in rest.
 	at := 0
-	for doc, counts := range g.longest.all() {
-		at = gallop(g.rest.docs, at, doc)
-		if at < len(g.rest.docs) && g.rest.docs[at] == doc {
-			g.rest.freqs[at] = g.rest.freqs[at].plus(counts.termFreq(g.weight))
+	for doc, counts := range e.longest.all() {
+		at = gallop(e.rest.docs, at, doc)
+		if at < len(e.rest.docs) && e.rest.docs[at] == doc {
+			e.rest.freqs[at] = e.rest.freqs[at].plus(counts.termFreq(e.weight))
 		}
-		if g.bits != nil {
-			g.bits.add(doc)
+		if e.bits != nil {
+			e.bits.add(doc)
 		}
 	}
-	for i, doc := range g.rest.docs {
-		g.rest.impact.add(g.rest.freqs[i].eighths(), toInts(s.lengths[doc]))
+	for i, doc := range e.rest.docs {
+		e.rest.impact.add(e.rest.freqs[i].eighths(), toInts(s.lengths[doc]))
 	}
-	return g
+	return e
 }
 
 // mergePostings returns the union of the lists. weights has the weight of one occurrence for each
@@ -119,16 +119,16 @@ func mergePostings(lists []postingList, weights []int) mergedPostings {
 			all = append(all, uint64(doc)<<32|uint64(counts.termFreq(weights[i])))
 		}
 	}
-	r := mergedPostings{docs: make([]uint32, 0, total), freqs: make([]termFreq, 0, total)}
-	for _, p := range sortByUpperHalf(all) {
-		doc, t := uint32(p>>32), termFreq(p)
-		if last := len(r.docs) - 1; last >= 0 && r.docs[last] == doc {
-			r.freqs[last] = r.freqs[last].plus(t)
+	merged := mergedPostings{docs: make([]uint32, 0, total), freqs: make([]termFreq, 0, total)}
+	for _, packed := range sortByUpperHalf(all) {
+		doc, freq := uint32(packed>>32), termFreq(packed)
+		if last := len(merged.docs) - 1; last >= 0 && merged.docs[last] == doc {
+			merged.freqs[last] = merged.freqs[last].plus(freq)
 			continue
 		}
-		r.docs, r.freqs = append(r.docs, doc), append(r.freqs, t)
+		merged.docs, merged.freqs = append(merged.docs, doc), append(merged.freqs, freq)
 	}
-	return r
+	return merged
 }
 
 // sortByUpperHalf sorts numbers by their upper 32 bits. For long slices it uses a radix sort with

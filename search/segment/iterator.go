@@ -35,8 +35,8 @@ type wordIterator struct {
 }
 
 // open positions the iterator at the first posting of l.
-func (w *wordIterator) open(s *search, l postingList, pattern, eighths int) {
-	w.first.open(s, l, pattern, eighths)
+func (w *wordIterator) open(s *search, l postingList, pattern, weight int) {
+	w.first.open(s, l, pattern, weight)
 	if w.first.bitmap != nil {
 		w.bits = w.first.bits
 	}
@@ -159,8 +159,8 @@ func newAnd(children []iterator) iterator {
 	}
 	slices.SortStableFunc(children, func(a, b iterator) int { return cmp.Compare(a.size(), b.size()) })
 	a := &andIterator{children: children}
-	for _, k := range children {
-		if w, ok := k.(*wordIterator); ok && w.bits != nil {
+	for _, child := range children {
+		if w, ok := child.(*wordIterator); ok && w.bits != nil {
 			a.sets = append(a.sets, w.bits)
 		}
 	}
@@ -194,24 +194,24 @@ func (a *andIterator) nextCommon(doc uint32) uint32 {
 }
 
 func (a *andIterator) score() (sum int64) {
-	for _, k := range a.children {
-		sum += k.score()
+	for _, child := range a.children {
+		sum += child.score()
 	}
 	return sum
 }
 
 func (a *andIterator) blockMaxScore(from uint32) (sum int64, upTo uint32) {
 	upTo = noDoc
-	for _, k := range a.children {
-		maxScore, until := k.blockMaxScore(from)
+	for _, child := range a.children {
+		maxScore, until := child.blockMaxScore(from)
 		sum, upTo = sum+maxScore, min(upTo, until)
 	}
 	return sum, upTo
 }
 
 func (a *andIterator) maxScore() (sum int64) {
-	for _, k := range a.children {
-		sum += k.maxScore()
+	for _, child := range a.children {
+		sum += child.maxScore()
 	}
 	return sum
 }
@@ -220,8 +220,8 @@ func (a *andIterator) maxScore() (sum int64) {
 // maximum.
 func (a *andIterator) setMinScore(score int64) {
 	slack := score - a.maxScore()
-	for _, k := range a.children {
-		k.setMinScore(slack + k.maxScore())
+	for _, child := range a.children {
+		child.setMinScore(slack + child.maxScore())
 	}
 }
 

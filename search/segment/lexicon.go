@@ -87,8 +87,8 @@ func (l *Lexicon) Frequency(p *text.Pattern) (sum int64) {
 	if ok {
 		return sum
 	}
-	for _, a := range l.appendMatches(nil, p, l.len()) {
-		sum += l.counts[a.term]
+	for _, match := range l.appendMatches(nil, p, l.len()) {
+		sum += l.counts[match.term]
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

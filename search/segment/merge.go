@@ -29,24 +29,24 @@ func Merge(to io.Writer, parts []*Segment, docMap [][]uint32) (badPart int, err 
 	}
 	documentBytes := out.length()
 	out.buffer = binary.AppendUvarint(out.buffer, uint64(kept))
-	c := rowWriter{lengths: make([][rank.Fields]uint16, 0, kept)}
+	rows := rowWriter{lengths: make([][rank.Fields]uint16, 0, kept)}
 	for i, p := range parts {
-		p.writeRows(out, &c, docMap[i])
+		p.writeRows(out, &rows, docMap[i])
 	}
 	words, keywords := mergeTerms(parts, docMap, true), mergeTerms(parts, docMap, false)
 	writeDictionaries(out, &words.dictionary, &keywords.dictionary)
-	l := postingsWriter{postings: make([]byte, 0, postings+postings/8), positions: make([]byte, 0, positions)}
+	w := postingsWriter{postings: make([]byte, 0, postings+postings/8), positions: make([]byte, 0, positions)}
 	for _, u := range []*termUnion{words, keywords} {
 		for i, entry := range u.order {
 			source := u.sources[uint32(entry)]
-			l.addKept(parts[source.part].postingList(source.term), docMap[source.part])
+			w.addKept(parts[source.part].postingList(source.term), docMap[source.part])
 			// The term is complete unless the next entry has the same term number.
 			if i+1 == len(u.order) || u.order[i+1]>>32 != entry>>32 {
-				l.finishTerm(c.lengths)
+				w.finishTerm(rows.lengths)
 			}
 		}
 	}
-	l.write(out)
+	w.write(out)
 	return -1, out.finish(documentBytes)
 }
 
@@ -67,13 +67,13 @@ func (s *Segment) writeDocuments(out *writer, docMap []uint32) (kept int, err er
 	return kept, nil
 }
 
-func (s *Segment) writeRows(out *writer, c *rowWriter, docMap []uint32) {
+func (s *Segment) writeRows(out *writer, rows *rowWriter, docMap []uint32) {
 	for n, to := range docMap {
 		if n := uint32(n); to != noDoc {
 			start, end := s.documentRange(n)
-			c.add(row{int(end - start), s.Seq(n), s.lengths[n], s.price(n), s.createdAt(n), s.ids.hashes[n], point(s.locations.get(n))})
-			out.write(c.rows)
-			c.rows = c.rows[:0]
+			rows.add(row{int(end - start), s.Seq(n), s.lengths[n], s.price(n), s.createdAt(n), s.ids.hashes[n], point(s.locations.get(n))})
+			out.write(rows.rows)
+			rows.rows = rows.rows[:0]
 		}
 	}
 }
@@ -132,7 +132,7 @@ func (l postingList) hasKeptDoc(docMap []uint32) bool {
 }
 
 // addKept adds the postings that docMap keeps to the current term, with their new numbers.
-func (l *postingsWriter) addKept(from postingList, docMap []uint32) {
+func (w *postingsWriter) addKept(from postingList, docMap []uint32) {
 	positions := from.positions
 	for doc, counts := range from.all() {
 		// Measure the posting's positions. Each is a uvarint, whose last byte is below 0x80.
@@ -144,8 +144,8 @@ func (l *postingsWriter) addKept(from postingList, docMap []uint32) {
 			}
 		}
 		if to := docMap[doc]; to != noDoc {
-			l.positions = append(l.positions, positions[:size]...)
-			l.add(posting{to, counts})
+			w.positions = append(w.positions, positions[:size]...)
+			w.add(posting{to, counts})
 		}
 		positions = positions[size:]
 	}

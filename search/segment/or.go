@@ -29,14 +29,14 @@ func newOr(s *Segment, children []iterator) iterator {
 	o := &orIterator{children: children, sets: make([]bitset, len(children)), maxScoreSums: make([]int64, len(children))}
 	sum := int64(0)
 	var frequent []*wordIterator
-	for i, k := range children {
-		sum += k.maxScore()
+	for i, child := range children {
+		sum += child.maxScore()
 		o.maxScoreSums[i] = sum
-		if w, ok := k.(*wordIterator); ok && w.bits != nil {
+		if w, ok := child.(*wordIterator); ok && w.bits != nil {
 			frequent = append(frequent, w)
 			o.sets[i] = w.bits
 		} else if ok {
-			o.rare = append(o.rare, k)
+			o.rare = append(o.rare, child)
 		}
 	}
 	if len(frequent) > 0 && len(frequent) <= maxFilterWords && len(frequent)+len(o.rare) == len(children) {
@@ -60,18 +60,18 @@ func (o *orIterator) next(target uint32) uint32 {
 	if o.filter != nil {
 		doc, essential = o.filter.seek(target), o.rare
 	}
-	for _, k := range essential {
-		doc = min(doc, seekIfBefore(k, target))
+	for _, child := range essential {
+		doc = min(doc, seekIfBefore(child, target))
 	}
 	return doc
 }
 
 // seekIfBefore seeks to target unless k is already at or after it, and returns k's document.
-func seekIfBefore(k iterator, target uint32) uint32 {
-	if doc := k.doc(); doc >= target {
+func seekIfBefore(it iterator, target uint32) uint32 {
+	if doc := it.doc(); doc >= target {
 		return doc
 	}
-	return k.seek(target)
+	return it.seek(target)
 }
 
 // score adds up the children's scores, strongest first. It stops as soon as the minimum score is
@@ -81,8 +81,8 @@ func (o *orIterator) score() (sum int64) {
 		if bits := o.sets[i]; bits != nil && !bits.has(o.current) {
 			continue
 		}
-		if k := o.children[i]; seekIfBefore(k, o.current) == o.current {
-			sum += k.score()
+		if child := o.children[i]; seekIfBefore(child, o.current) == o.current {
+			sum += child.score()
 		}
 	}
 	return sum
@@ -98,8 +98,8 @@ func (o *orIterator) blockMaxScore(from uint32) (sum int64, upTo uint32) {
 	if o.firstEssential > 0 {
 		sum = o.maxScoreSums[o.firstEssential-1]
 	}
-	for _, k := range o.children[o.firstEssential:] {
-		maxScore, until := k.blockMaxScore(from)
+	for _, child := range o.children[o.firstEssential:] {
+		maxScore, until := child.blockMaxScore(from)
 		sum, upTo = sum+maxScore, min(upTo, until)
 	}
 	return sum, upTo
@@ -119,8 +119,8 @@ func (o *orIterator) setMinScore(score int64) {
 }
 
 func (o *orIterator) size() (sum int) {
-	for _, k := range o.children {
-		sum += k.size()
+	for _, child := range o.children {
+		sum += child.size()
 	}
 	return sum
 }

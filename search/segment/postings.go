@@ -41,22 +41,22 @@ type impact struct {
 	minLength [rank.Fields]int
 }
 
-func (b *impact) add(c [rank.Fields]int, lengths [rank.Fields]int) {
-	for f, n := range c {
+func (im *impact) add(freqs [rank.Fields]int, lengths [rank.Fields]int) {
+	for f, n := range freqs {
 		if n > 0 {
-			if b.maxFreq[f] == 0 || lengths[f] < b.minLength[f] {
-				b.minLength[f] = lengths[f]
+			if im.maxFreq[f] == 0 || lengths[f] < im.minLength[f] {
+				im.minLength[f] = lengths[f]
 			}
-			b.maxFreq[f] = max(b.maxFreq[f], n)
+			im.maxFreq[f] = max(im.maxFreq[f], n)
 		}
 	}
 }
 
 // appendImpact appends the maximum frequencies in the title and in the body (1 byte each), the
 // minimum title length capped at 255 (1 byte), and the minimum body length (2 bytes).
-func appendImpact(buf []byte, b impact) []byte {
-	buf = append(buf, byte(b.maxFreq[rank.Title]), byte(b.maxFreq[rank.Body]), byte(min(b.minLength[rank.Title], 255)))
-	return binary.LittleEndian.AppendUint16(buf, uint16(b.minLength[rank.Body]))
+func appendImpact(buf []byte, im impact) []byte {
+	buf = append(buf, byte(im.maxFreq[rank.Title]), byte(im.maxFreq[rank.Body]), byte(min(im.minLength[rank.Title], 255)))
+	return binary.LittleEndian.AppendUint16(buf, uint16(im.minLength[rank.Body]))
 }
 
 func readImpact(data []byte) impact {
@@ -105,11 +105,11 @@ func toInts[T uint8 | uint16](n [rank.Fields]T) [rank.Fields]int {
 	return [...]int{int(n[rank.Title]), int(n[rank.Body])}
 }
 
-func impactOf(list []posting, lengths [][rank.Fields]uint16) (b impact) {
+func impactOf(list []posting, lengths [][rank.Fields]uint16) (im impact) {
 	for _, p := range list {
-		b.add(toInts(p.counts), toInts(lengths[p.doc]))
+		im.add(toInts(p.counts), toInts(lengths[p.doc]))
 	}
-	return b
+	return im
 }
 
 // appendBlock appends a block, which consists of the encoding of its counts (1 byte), the number of

@@ -36,14 +36,14 @@ type search struct {
 
 // Search adds the segment's matches to f, except for those that d marks as deleted. It fails with
 // ErrTooExpensive or the context's error.
-func (s *Segment) Search(ctx context.Context, f *Collector, d *Tombstones) error {
-	if s.Len() == 0 || s.Seq(uint32(s.Len()-1)) > f.request.At {
+func (s *Segment) Search(ctx context.Context, c *Collector, tombstones *Tombstones) error {
+	if s.Len() == 0 || s.Seq(uint32(s.Len()-1)) > c.request.At {
 		return nil
 	}
-	r := &search{Segment: s, Collector: f, ctx: ctx, tombstones: d, allWritten: s.Seq(0) <= f.request.At}
-	r.hasRanges = f.request.Near != nil || slices.ContainsFunc(f.request.Filter, func(c query.Condition) bool { return c.Values == nil })
+	r := &search{Segment: s, Collector: c, ctx: ctx, tombstones: tombstones, allWritten: s.Seq(0) <= c.request.At}
+	r.hasRanges = c.request.Near != nil || slices.ContainsFunc(c.request.Filter, func(c query.Condition) bool { return c.Values == nil })
 	r.countSteps(checkEvery)
-	if f.request.Groups != nil {
+	if c.request.Groups != nil {
 		r.countGroupMatches()
 		return r.err
 	}
@@ -51,7 +51,7 @@ func (s *Segment) Search(ctx context.Context, f *Collector, d *Tombstones) error
 	if r.err != nil {
 		return r.err
 	}
-	if f.request.Count || len(f.request.Facets) > 0 {
+	if c.request.Count || len(c.request.Facets) > 0 {
 		r.collectAll(it)
 	} else {
 		r.collectTop(it)
@@ -137,16 +137,16 @@ type scoreBound struct {
 
 // skipToCompetitive returns the first match at or after doc whose block can reach minScore, or
 // noDoc.
-func (h *scoreBound) skipToCompetitive(it iterator, doc uint32, minScore int64) uint32 {
-	for doc > h.upTo || h.maxScore < minScore {
-		if doc > h.upTo {
-			h.maxScore, h.upTo = it.blockMaxScore(doc)
+func (b *scoreBound) skipToCompetitive(it iterator, doc uint32, minScore int64) uint32 {
+	for doc > b.upTo || b.maxScore < minScore {
+		if doc > b.upTo {
+			b.maxScore, b.upTo = it.blockMaxScore(doc)
 		}
-		if h.maxScore < minScore {
-			if h.upTo == noDoc {
+		if b.maxScore < minScore {
+			if b.upTo == noDoc {
 				return noDoc
 			}
-			doc = it.seek(h.upTo + 1)
+			doc = it.seek(b.upTo + 1)
 			if doc == noDoc {
 				return noDoc
 			}

@@ -122,22 +122,22 @@ func (s *Segment) readTerms(r *decoder) {
 		s.fields[field] = append(s.fields[field], uint32(n))
 	}
 	s.termInfos = make([]termInfo, words+keywords+1)
-	var h termInfo
+	var offsets termInfo
 	for i := range s.termInfos {
-		s.termInfos[i] = h
+		s.termInfos[i] = offsets
 		if i < words+keywords {
 			s.termInfos[i].count = uint32(r.uvarint())
-			h.postings += uint32(r.uvarint())
-			h.positions += uint32(r.uvarint())
+			offsets.postings += uint32(r.uvarint())
+			offsets.positions += uint32(r.uvarint())
 		}
 	}
-	s.postings = r.appendBytes(nil, int(h.postings)+readAhead)
-	s.positions = r.appendBytes(nil, int(h.positions))
+	s.postings = r.appendBytes(nil, int(offsets.postings)+readAhead)
+	s.positions = r.appendBytes(nil, int(offsets.positions))
 }
 
 func (s *Segment) postingList(term uint32) postingList {
-	h, next := s.termInfos[term], s.termInfos[term+1]
-	return postingList{s.postings[h.postings : next.postings+readAhead], s.positions[h.positions:next.positions], int(h.count), term}
+	info, next := s.termInfos[term], s.termInfos[term+1]
+	return postingList{s.postings[info.postings : next.postings+readAhead], s.positions[info.positions:next.positions], int(info.count), term}
 }
 
 // Len returns the number of versions, including deleted ones.
@@ -179,24 +179,24 @@ const (
 	versionsPerCacheEntry = 32 // the capacity grows by one for this many versions in the segment
 )
 
-func (r *versionCache) get(n uint32) (v Version, ok bool) {
-	r.Lock()
-	defer r.Unlock()
-	if v, ok = r.young[n]; ok {
+func (c *versionCache) get(n uint32) (v Version, ok bool) {
+	c.Lock()
+	defer c.Unlock()
+	if v, ok = c.young[n]; ok {
 		return v, true
 	}
-	if v, ok = r.old[n]; ok {
-		r.putLocked(n, v)
+	if v, ok = c.old[n]; ok {
+		c.putLocked(n, v)
 	}
 	return v, ok
 }
 
 // putLocked adds a version to the young generation. The caller must hold the lock.
-func (r *versionCache) putLocked(n uint32, v Version) {
-	if r.young == nil || len(r.young) >= r.maxYoung {
-		r.young, r.old = map[uint32]Version{}, r.young
+func (c *versionCache) putLocked(n uint32, v Version) {
+	if c.young == nil || len(c.young) >= c.maxYoung {
+		c.young, c.old = map[uint32]Version{}, c.young
 	}
-	r.young[n] = v
+	c.young[n] = v
 }
 
 // A documentReader reads encoded documents through a buffer, which makes sequential reads cheap.

@@ -27,60 +27,60 @@ func NewTombstones(s *Segment) *Tombstones { return &Tombstones{segment: s} }
 
 // MarkDeleted hides version n from searches at log position seq and later. It does nothing if the
 // version is already marked.
-func (d *Tombstones) MarkDeleted(n uint32, seq uint64) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	at := d.deletedAt.Load()
-	if at == nil {
-		seqs := make([]atomic.Uint64, d.segment.Len())
-		at = &seqs
-		d.deletedAt.Store(at)
+func (t *Tombstones) MarkDeleted(n uint32, seq uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	positions := t.deletedAt.Load()
+	if positions == nil {
+		seqs := make([]atomic.Uint64, t.segment.Len())
+		positions = &seqs
+		t.deletedAt.Store(positions)
 	}
-	if (*at)[n].CompareAndSwap(0, seq) {
-		d.order = append(d.order, n)
+	if (*positions)[n].CompareAndSwap(0, seq) {
+		t.order = append(t.order, n)
 	}
 }
 
 // DeletedAt returns the log position at which version n was deleted, or 0 if it is live.
-func (d *Tombstones) DeletedAt(n uint32) uint64 {
-	if at := d.deletedAt.Load(); at != nil {
-		return (*at)[n].Load()
+func (t *Tombstones) DeletedAt(n uint32) uint64 {
+	if positions := t.deletedAt.Load(); positions != nil {
+		return (*positions)[n].Load()
 	}
 	return 0
 }
 
-func (d *Tombstones) isLive(n uint32, position uint64) bool {
-	deletedAt := d.DeletedAt(n)
+func (t *Tombstones) isLive(n uint32, position uint64) bool {
+	deletedAt := t.DeletedAt(n)
 	return deletedAt == 0 || deletedAt > position
 }
 
 // All yields each deleted version with the position of its deletion, in the order of marking.
-func (d *Tombstones) All(yield func(n uint32, seq uint64) bool) {
-	for _, n := range d.deletedVersions() {
-		if !yield(n, d.DeletedAt(n)) {
+func (t *Tombstones) All(yield func(n uint32, seq uint64) bool) {
+	for _, n := range t.deletedVersions() {
+		if !yield(n, t.DeletedAt(n)) {
 			return
 		}
 	}
 }
 
 // Len returns the number of deleted versions.
-func (d *Tombstones) Len() int { return len(d.deletedVersions()) }
+func (t *Tombstones) Len() int { return len(t.deletedVersions()) }
 
 // deletedVersions returns the versions that have been deleted so far. The caller must not modify
 // the slice.
-func (d *Tombstones) deletedVersions() []uint32 {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.order[:len(d.order):len(d.order)]
+func (t *Tombstones) deletedVersions() []uint32 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.order[:len(t.order):len(t.order)]
 }
 
 // Lexicon returns the word statistics of the segment's live versions. It fails if a deleted version
 // cannot be read.
-func (s *Segment) Lexicon(d *Tombstones) (*Lexicon, error) {
-	d.countMu.Lock()
-	defer d.countMu.Unlock()
-	deleted := d.deletedVersions()
-	if err := d.countWords(deleted); err != nil {
+func (s *Segment) Lexicon(t *Tombstones) (*Lexicon, error) {
+	t.countMu.Lock()
+	defer t.countMu.Unlock()
+	deleted := t.deletedVersions()
+	if err := t.countWords(deleted); err != nil {
 		return nil, err
 	}
 	l := &Lexicon{dictionary: s.dictionary, counts: make([]int64, s.words), documents: int64(s.Len() - len(deleted))}
@@ -96,21 +96,21 @@ func (s *Segment) Lexicon(d *Tombstones) (*Lexicon, error) {
 	}
 	for n := range l.counts {
 		l.counts[n] = int64(s.termInfos[n].count)
-		if d.deletedByWord != nil {
-			l.counts[n] -= int64(d.deletedByWord[n])
+		if t.deletedByWord != nil {
+			l.counts[n] -= int64(t.deletedByWord[n])
 		}
 	}
 	return l, nil
 }
 
 // countWords adds the words of the versions that were deleted since the last call to deletedByWord.
-func (d *Tombstones) countWords(deleted []uint32) error {
+func (t *Tombstones) countWords(deleted []uint32) error {
 	var folded []byte
-	for ; d.counted < len(deleted); d.counted++ {
-		if d.deletedByWord == nil {
-			d.deletedByWord = make([]uint32, d.segment.words)
+	for ; t.counted < len(deleted); t.counted++ {
+		if t.deletedByWord == nil {
+			t.deletedByWord = make([]uint32, t.segment.words)
 		}
-		v, err := d.segment.Version(deleted[d.counted])
+		v, err := t.segment.Version(deleted[t.counted])
 		if err != nil {
 			return err
 		}
@@ -118,9 +118,9 @@ func (d *Tombstones) countWords(deleted []uint32) error {
 		for _, field := range []string{v.Document.Title, v.Document.Body} {
 			folded = text.Fold(folded[:0], field)
 			for start, end := text.Next(folded, 0); start < len(folded); start, end = text.Next(folded, end) {
-				if n, ok := d.segment.find(folded[start:end]); ok && !seen[n] {
+				if n, ok := t.segment.find(folded[start:end]); ok && !seen[n] {
 					seen[n] = true
-					d.deletedByWord[n]++
+					t.deletedByWord[n]++
 				}
 			}
 		}

@@ -73,13 +73,13 @@ func (w *wordFilter) seek(target uint32) uint32 {
 
 func (w *wordFilter) next(from uint32) uint32 {
 	mask := ^uint64(0) << (from % 64)
-	for at := int(from / 64); at < len(w.sets[0]); at++ {
-		if start := at / len(w.window) * len(w.window); w.windowStart != start {
+	for i := int(from / 64); i < len(w.sets[0]); i++ {
+		if start := i / len(w.window) * len(w.window); w.windowStart != start {
 			w.windowStart = start
 			w.window = *w.candidates(0, 0, &w.window)
 		}
-		if docs := w.window[at-w.windowStart] & mask; docs != 0 {
-			return uint32(at*64 + bits.TrailingZeros64(docs))
+		if docs := w.window[i-w.windowStart] & mask; docs != 0 {
+			return uint32(i*64 + bits.TrailingZeros64(docs))
 		}
 		mask = ^uint64(0)
 	}
