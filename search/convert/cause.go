@@ -13,7 +13,7 @@ const (
 
 // A Cause is a reason for which one or more lines were rejected.
 type Cause struct {
-	// The first line's reason; the other lines may differ in the quoted values.
+	// Reason is the first line's reason. The reasons for the other lines may have different values.
 	Reason string  `json:"reason"`
 	Count  int64   `json:"count"` // the number of lines
 	Lines  []int64 `json:"lines"` // the first few line numbers

@@ -13,8 +13,8 @@ import (
 type regionSampler struct {
 	regions    []shard.Region
 	cumulative []float64 // the cumulative weights of the regions
-	// In km; half the distance to the nearest neighbor, so that no point is closer to another
-	// region's center.
+	// radius is half the distance in km from each region to its nearest neighbor. No point within
+	// it is closer to another region's center.
 	radius []float64
 }
 

@@ -16,7 +16,8 @@ import (
 const (
 	lookupTimeout = 5 * time.Second
 	nearMeters    = 500 // a point this close to a region counts as inside it, which helps along the coast
-	// If geo has no such layer, the finest is used, as in geo's own list of regions.
+	// defaultLayer is the layer that provides the regions. If geo has no such layer, the finest one
+	// is used, as in geo's own list of regions.
 	defaultLayer    = "neighbourhood"
 	maxLookupPoints = 10_000 // geo's limit for one request
 )

@@ -18,7 +18,7 @@ import (
 func TestConcurrentUseSeesConsistentSnapshots(t *testing.T) {
 	const documents, changes = 200, 4000
 	x := open(t, t.TempDir(), Options{smallBytes: 1 << 12})
-	// The title of the newest write to document i at position.
+	// title returns the title of the newest write to document i at position.
 	title := func(position uint64, i int) string {
 		return fmt.Sprint("write ", (position-uint64(i))/documents*documents+uint64(i))
 	}

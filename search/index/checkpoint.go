@@ -37,7 +37,8 @@ type manifest struct {
 type manifestEntry struct {
 	File  string `json:"file"`
 	Bytes int64  `json:"bytes"`
-	// Pairs of uvarints: a version number, and Position minus the position of its deletion.
+	// Tombstones has two uvarints for each deleted version: its number, and Position minus the
+	// position of its deletion.
 	Tombstones []byte `json:"deaths,omitempty"`
 }
 

@@ -20,7 +20,7 @@ type cluster struct {
 	nodes   []*node.Node
 	serving []atomic.Pointer[node.Node] // the same nodes, for the HTTP handlers
 	configs []node.Config
-	// The node cannot reach or be reached by other nodes, but still reaches etcd.
+	// A partitioned node cannot reach or be reached by other nodes, but still reaches etcd.
 	partitioned []atomic.Bool
 }
 

@@ -96,7 +96,7 @@ func (n *Node) compact(ctx context.Context) error {
 	}
 	log := n.engine.(trimmable)
 	slot := n.earliest.Load() >> slotBits
-	// Excludes slots that a crashed process left untrimmed.
+	// The subtraction excludes slots that a crashed process left untrimmed.
 	newBytes := log.Bytes(slot) - log.Bytes(n.base.Slot())
 	if newBytes >= max(n.base.Bytes(), cmp.Or(n.config.minCompactBytes, minCompactBytes)) {
 		f, _, err := n.newBase(ctx, n.basePath(), slot)

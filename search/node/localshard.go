@@ -39,12 +39,13 @@ type localShard struct {
 	preexisting bool // the index had data when it was opened, so startup waits for it to catch up
 
 	indexMu sync.RWMutex // read-locked to use the index, and write-locked to close it
-	// The last slot applied; only the goroutine that applies slots may use this and the next two
-	// fields.
+	// slot is the last slot applied. Only the goroutine that applies slots may use it and the next
+	// two fields.
 	slot      uint64
 	unflushed int      // the number of writes since the last segment, while catching up
 	seen      []uint64 // a bit for the hash of each ID that the shard ever had; nil for a preexisting shard
-	// The shard has caught up and receives each new slot; changed with Node.feedMu held.
+	// live is set once the shard has caught up and receives each new slot. It changes only with
+	// Node.feedMu held.
 	live     atomic.Bool
 	damaged  atomic.Bool
 	searches atomic.Int64

@@ -25,9 +25,11 @@ const (
 
 	quietPollEvery = 2 * time.Second // while the node has no requests and no new slots
 
-	// How long replaced versions stay searchable, which limits the age of a cursor.
+	// historyRetention is how long replaced versions stay searchable, which limits the age of a
+	// cursor.
 	historyRetention = 5 * time.Minute
-	// How long a new table waits for slow replicas, once every shard has a ready one.
+	// readyTimeout is how long a new table waits for slow replicas, once every shard has a ready
+	// one.
 	readyTimeout      = 10 * time.Second
 	oldTableRetention = time.Minute // how long a replaced table stays live, for searches in progress
 	maxStartupWait    = time.Minute // how long startup waits for shards to catch up

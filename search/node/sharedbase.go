@@ -19,7 +19,8 @@ import (
 // the new base to the store, for the nodes whose shards need slots that have been trimmed.
 
 const (
-	// The minimum interval between attempts, even if a node crashed or failed.
+	// sharedCompactEvery is the minimum interval between attempts, even if a node crashed or
+	// failed.
 	sharedCompactEvery = 20 * time.Minute
 	assumedSlotBytes   = 256 // a low estimate of a slot's size
 )
@@ -37,7 +38,7 @@ type baseChange struct {
 	Began int64  `json:"began,omitempty"`
 	Slot  uint64 `json:"slot,omitempty"`
 	Bytes int64  `json:"bytes,omitempty"`
-	// The size of the commands that were compacted since the previous base.
+	// CommandBytes is the size of the commands that were compacted since the previous base.
 	CommandBytes int64 `json:"took,omitempty"`
 }
 
@@ -149,7 +150,7 @@ func (n *Node) restartFromBase(ctx context.Context, slot uint64) error {
 	if n.base.Slot() < slot {
 		return fmt.Errorf("%w, and the base ends at slot %d", sharedlog.ErrTrimmed, n.base.Slot())
 	}
-	// Ensures that this node has applied all slots that the base covers.
+	// Ensure that this node has applied all slots that the base covers.
 	if err := n.log.Fresh(ctx); err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ import (
 const (
 	writers, searchers = 2, 3
 	maxBatchWrites     = 20
-	// After a failed request, and between all requests in short runs.
+	// Clients pause this long after a failed request, and between all requests in short runs.
 	pause    = 10 * time.Millisecond
 	pageSize = 100 // listings on a page
 )

@@ -69,7 +69,7 @@ func (p *Process) Damage(t testing.TB, index bool) (file string) {
 	}
 	end := len(largest)
 	if !index {
-		// The length of the documents, from the segment's footer.
+		// Read the length of the documents from the segment's footer.
 		end = int(binary.LittleEndian.Uint64(largest[end-12:]))
 	}
 	const strideBytes = 500

@@ -122,7 +122,7 @@ func (l *Load) randomSearch(ctx context.Context, rng *rand.Rand, server *Process
 // the node apply all acknowledged writes.
 func (l *Load) lookUp(ctx context.Context, id string, server *Process) {
 	since, position := l.snapshot()
-	// Queries only one shard, so the other nodes may still lag.
+	// This search queries only one shard, so the other nodes may still lag.
 	if l.Search(ctx, server, url.Values{"min_position": {position}, "region": {"none"}}) == nil {
 		return
 	}

@@ -46,6 +46,7 @@ func firstInAll(sets []bitset, from uint32) uint32 {
 		return from
 	}
 	first, others := sets[0], sets[1:]
+	// The mask hides the documents before from, and applies only to the first word.
 	mask := ^uint64(0) << (from % 64)
 	for i := int(from / 64); i < len(first); i++ {
 		if word := first[i] & mask; word != 0 {

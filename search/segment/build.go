@@ -31,7 +31,9 @@ type termCollector struct {
 	occurrences []occurrence
 }
 
-type occurrence struct{ term, doc, word uint32 } // word is the position in the title or, with inBody, in the body
+// An occurrence is one use of a term in a document. word is its position in the title or, with
+// inBody set, in the body.
+type occurrence struct{ term, doc, word uint32 }
 
 // A docPosition has the document number of an occurrence in its upper 32 bits, and the word
 // position in its lower 32 bits.
@@ -102,6 +104,7 @@ func (b *builder) addText(n uint32, s string, field uint32) uint16 {
 // empty value.
 func (b *builder) addKeyword(n uint32, prefix, field, value string) {
 	if value != "" {
+		// The term has the same form as the result of keywordTerm.
 		b.keyword = append(append(b.keyword[:0], 1), prefix...)
 		b.keyword = append(append(append(b.keyword, field...), 1), value...)
 		b.keywords.occurrences = append(b.keywords.occurrences, occurrence{b.keywords.add(b.keyword), n, 0})
@@ -153,7 +156,7 @@ func (w *postingsWriter) add(p posting) {
 	w.list, w.ends = append(w.list, p), append(w.ends, uint32(len(w.positions)-w.start))
 }
 
-// finishTerm finishes the current term.
+// finishTerm encodes the postings of the current term, and starts the next term.
 func (w *postingsWriter) finishTerm(lengths [][rank.Fields]uint16) {
 	start := len(w.postings)
 	w.postings = appendList(w.postings, w.list, w.ends, lengths)

@@ -14,8 +14,8 @@ import (
 type Collector struct {
 	request *Request
 	scorer  *rank.Scorer
-	// Caches the score of one exact title match, by pattern and title length; 0 if not computed
-	// yet.
+	// titleScores caches the score of one exact title match, by pattern and title length. An entry
+	// is 0 until it is computed.
 	titleScores  [][maxCachedTitleWords]int64
 	hits         []hit // a heap with the worst hit at the root
 	total        int64
@@ -110,8 +110,8 @@ func (r *search) collect(value int64, doc uint32) bool {
 	return true
 }
 
-// replace overwrites the hit at the given index with the better hit h, and sifts h down the heap.
-// It always returns true.
+// replace overwrites hit i with the better hit h, and sifts h down the heap. It always returns
+// true.
 func (c *Collector) replace(i int, h hit) bool {
 	c.hits[i] = h
 	for {

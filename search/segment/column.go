@@ -105,6 +105,8 @@ type column struct {
 
 func newColumn(count int) column { return column{data: make([]byte, readAhead), count: count} }
 
+// get returns the number of version n. It loads 8 bytes, and masks off those of the following
+// numbers.
 func (c *column) get(n uint32) uint64 {
 	return binary.LittleEndian.Uint64(c.data[int(n)*c.width:]) & c.mask
 }

@@ -83,6 +83,7 @@ func (r *search) patternIterator(p *text.Pattern, pattern int) *wordIterator {
 		return w
 	}
 	e := r.expansions.get(r.Segment, patternKey{p.Word, p.Mode}, func() *expansion { return r.expand(p) })
+	// No word matches, so e.rest is empty.
 	if e.weight == 0 {
 		w.first.openMerged(r, &e.rest, pattern)
 		return w
@@ -106,6 +107,7 @@ func (r *search) keywordIterator(field string, values []string) iterator {
 			return w
 		}
 	}
+	// The union of several values is cached like the expansion of a pattern.
 	key := wire.AppendString(nil, field)
 	for _, v := range values {
 		key = wire.AppendString(key, v)

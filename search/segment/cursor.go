@@ -13,7 +13,7 @@ type cursor struct {
 	*mergedPostings // if not nil, the cursor reads these postings instead of the list
 	*bitmap         // the list as a bitmap; nil if the list is short
 	search          *search
-	pattern         int    // index of the query pattern to score; -1 if the cursor only filters
+	pattern         int    // index of the query pattern to score, or unscored
 	weight          int    // weight of one occurrence, in eighths
 	doc             uint32 // the current document, or noDoc at the end
 
@@ -59,7 +59,7 @@ func (c *cursor) maxScore() int64 {
 	return c.cachedMax
 }
 
-// openMerged positions the cursor at the first document of r.
+// openMerged positions the cursor at the first document of merged.
 func (c *cursor) openMerged(s *search, merged *mergedPostings, pattern int) {
 	c.mergedPostings, c.search = merged, s
 	c.pattern, c.weight = pattern, 1
@@ -131,6 +131,7 @@ func (c *cursor) seekInList(target uint32) uint32 {
 			return noDoc
 		}
 	}
+	// Most seeks go to the current or the next posting, so try those before a binary search.
 	if doc := c.block.doc(c.index); doc >= target {
 		return doc
 	}
@@ -213,7 +214,7 @@ func (c *cursor) maxScoreForLength(length int) int64 {
 	return c.maxScoreFor(limits)
 }
 
-// maxScoreFor returns the highest score that is possible within the limits of b.
+// maxScoreFor returns the highest score that is possible within the given limits.
 func (c *cursor) maxScoreFor(limits impact) int64 {
 	if c.pattern < 0 {
 		return 0
@@ -233,6 +234,7 @@ func (c *cursor) maxScoreFor(limits impact) int64 {
 func (c *cursor) positions(buf []uint32) (title, body []uint32) {
 	c.seekInList(c.doc)
 	data := c.postingList.positions[c.positionsStart:]
+	// Positions have variable lengths, so decode those of each posting up to the current one.
 	for ; ; c.skippedPostings++ {
 		counts := c.block.occurrences(c.skippedPostings)
 		offset := c.skippedBytes

@@ -13,7 +13,8 @@ import (
 type dictionary struct {
 	text []byte
 	ends []uint32 // the offset in text at which each term ends
-	// A hash table with open addressing; its size is a power of two, and it is at most half full.
+	// table is a hash table with open addressing. Its size is a power of two, and it is at most
+	// half full.
 	table []entry
 
 	indexOnce sync.Once // guards building the index for partial matches, which is start and terms
@@ -93,8 +94,8 @@ type wordMatch struct {
 	class text.Class
 }
 
-// appendMatches appends the words that match p to found, in ascending order of their numbers. It
-// considers only the first words terms, because the remaining terms are keywords.
+// appendMatches appends the words that match p to found, in ascending order of their numbers. words
+// is the number of terms that are words. The remaining terms are keywords, which never match.
 func (d *dictionary) appendMatches(found []wordMatch, p *text.Pattern, words int) []wordMatch {
 	if p.Mode == text.Whole {
 		if n, ok := d.find([]byte(p.Word)); ok && int(n) < words {
@@ -107,6 +108,8 @@ func (d *dictionary) appendMatches(found []wordMatch, p *text.Pattern, words int
 			found = append(found, wordMatch{n, class})
 		}
 	}
+	// A matching word has all keys of at least one alternative. Without keys, every word is a
+	// candidate.
 	alternatives := p.Keys()
 	if alternatives == nil {
 		for n := range words {
@@ -135,6 +138,7 @@ func (d *dictionary) prepare(words int) { d.indexOnce.Do(func() { d.buildIndex(w
 func (d *dictionary) smallestBucket(keys []uint32) []uint32 {
 	var best []uint32
 	for i, key := range keys {
+		// The number of buckets is len(d.start)-1, which is a power of two.
 		bucket := key & uint32(len(d.start)-2)
 		if list := d.terms[d.start[bucket]:d.start[bucket+1]]; i == 0 || len(list) < len(best) {
 			best = list
@@ -149,7 +153,8 @@ func (d *dictionary) buildIndex(words int) {
 	buckets := 1 << bits.Len(uint(2*words))
 	d.start = make([]uint32, buckets+1)
 	type bucketEntry struct{ bucket, term uint32 }
-	// An estimate for Korean, which has about three bytes and three keys per syllable.
+	// The capacity is an estimate for Korean, which has about three bytes and three keys per
+	// syllable.
 	all := make([]bucketEntry, 0, len(d.text)+3*words)
 	var keys []uint32
 	for n := range words {
@@ -163,6 +168,7 @@ func (d *dictionary) buildIndex(words int) {
 			d.start[bucket+1]++
 		}
 	}
+	// Turn the bucket sizes into offsets, and then put each entry into its bucket.
 	for i := range buckets {
 		d.start[i+1] += d.start[i]
 	}

@@ -113,6 +113,7 @@ func mergePostings(lists []postingList, weights []int) mergedPostings {
 	for _, l := range lists {
 		total += l.count
 	}
+	// Pack each posting as a document number in the upper half and a frequency in the lower half.
 	all := make([]uint64, 0, total)
 	for i, l := range lists {
 		for doc, counts := range l.all() {

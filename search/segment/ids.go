@@ -5,8 +5,8 @@ import "math/bits"
 // An idIndex finds versions by the hash of their listing's ID.
 type idIndex struct {
 	hashes []uint32 // indexed by version number
-	// Version numbers plus 1, or 0 for a free slot; open addressing, sized to a power of two, at
-	// most half full.
+	// table is a hash table of version numbers plus 1, in which 0 marks a free slot. It uses open
+	// addressing, its size is a power of two, and it is at most half full.
 	table []uint32
 }
 

@@ -15,8 +15,7 @@ type iterator interface {
 	// score returns the current document's score. The result may be too low if the document cannot
 	// reach the minimum score.
 	score() int64
-	// blockMaxScore returns an upper bound for the scores of the matches from the document from
-	// through the document upTo.
+	// blockMaxScore returns an upper bound for the scores of the matches in the range [from, upTo].
 	blockMaxScore(from uint32) (maxScore int64, upTo uint32)
 	// maxScore returns an upper bound for the score of any match.
 	maxScore() int64

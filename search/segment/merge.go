@@ -67,6 +67,7 @@ func (s *Segment) writeDocuments(out *writer, docMap []uint32) (kept int, err er
 	return kept, nil
 }
 
+// writeRows writes the rows of the versions that docMap keeps.
 func (s *Segment) writeRows(out *writer, rows *rowWriter, docMap []uint32) {
 	for n, to := range docMap {
 		if n := uint32(n); to != noDoc {
@@ -82,8 +83,8 @@ func (s *Segment) writeRows(out *writer, rows *rowWriter, docMap []uint32) {
 type termUnion struct {
 	dictionary
 	sources []termSource
-	// sorted; a merged term number in the upper 32 bits, and an index into sources in the lower 32
-	// bits.
+	// order is sorted. Each entry has a merged term number in its upper 32 bits, and an index into
+	// sources in its lower 32 bits.
 	order []uint64
 }
 

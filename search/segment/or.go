@@ -66,7 +66,8 @@ func (o *orIterator) next(target uint32) uint32 {
 	return doc
 }
 
-// seekIfBefore seeks to target unless k is already at or after it, and returns k's document.
+// seekIfBefore seeks to target unless the iterator is already at or after it, and returns the
+// iterator's document.
 func seekIfBefore(it iterator, target uint32) uint32 {
 	if doc := it.doc(); doc >= target {
 		return doc

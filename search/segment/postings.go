@@ -41,6 +41,7 @@ type impact struct {
 	minLength [rank.Fields]int
 }
 
+// add widens the impact to cover a posting with the given frequencies and field lengths.
 func (im *impact) add(freqs [rank.Fields]int, lengths [rank.Fields]int) {
 	for f, n := range freqs {
 		if n > 0 {
@@ -127,6 +128,7 @@ func appendBlock(buf []byte, from uint32, block []posting) []byte {
 		}
 	}
 	buf = append(buf, byte(encoding), byte(width))
+	// Pack the document offsets, least significant bit first.
 	pending, pendingBits := uint64(0), 0
 	for _, p := range block {
 		pending |= uint64(p.doc-from) << pendingBits
@@ -162,7 +164,7 @@ func newTermFreq(title, body int) termFreq { return termFreq(title<<16 | body) }
 func (t termFreq) eighths() [rank.Fields]int { return [...]int{int(t >> 16), int(t & 0xffff)} }
 
 // plus combines the frequencies of two words that match the same pattern. The body's frequency is
-// capped at rank.EighthsMax.
+// capped at rank.MaxEighths.
 func (t termFreq) plus(o termFreq) termFreq {
 	a, b := t.eighths(), o.eighths()
 	return newTermFreq(max(a[0], b[0]), min(a[1]+b[1], rank.MaxEighths))

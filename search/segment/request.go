@@ -44,8 +44,8 @@ type Request struct {
 
 // A Key is the sort key of a hit. Hits are ordered by ascending Value, and then by descending Seq.
 type Key struct {
-	// Depends on Sort: the negated score, the negated Unix time in ms, the price, the negated
-	// price, or meters.
+	// Value depends on Sort. It is the negated score, the negated Unix time in ms, the price, the
+	// negated price, or the distance in meters.
 	Value int64
 	Seq   uint64 // the log position at which the document was written
 }

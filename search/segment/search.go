@@ -34,7 +34,7 @@ type search struct {
 	err          error
 }
 
-// Search adds the segment's matches to f, except for those that d marks as deleted. It fails with
+// Search adds the segment's matches to c, except for those that have a tombstone. It fails with
 // ErrTooExpensive or the context's error.
 func (s *Segment) Search(ctx context.Context, c *Collector, tombstones *Tombstones) error {
 	if s.Len() == 0 || s.Seq(uint32(s.Len()-1)) > c.request.At {
@@ -42,6 +42,7 @@ func (s *Segment) Search(ctx context.Context, c *Collector, tombstones *Tombston
 	}
 	r := &search{Segment: s, Collector: c, ctx: ctx, tombstones: tombstones, allWritten: s.Seq(0) <= c.request.At}
 	r.hasRanges = c.request.Near != nil || slices.ContainsFunc(c.request.Filter, func(c query.Condition) bool { return c.Values == nil })
+	// This forces an initial check of the context.
 	r.countSteps(checkEvery)
 	if c.request.Groups != nil {
 		r.countGroupMatches()
@@ -82,8 +83,8 @@ func (r *search) scoreDoc(pattern int, t termFreq, doc uint32) int64 {
 	return r.scoreFreq(pattern, t.eighths(), toInts(lengths))
 }
 
-// scoreFreq calls rank.Scorer.Add. It caches the most common case, which is one exact match in a
-// short title.
+// scoreFreq calls rank.Scorer.PatternScore. It caches the most common case, which is one exact
+// match in a short title.
 func (r *search) scoreFreq(pattern int, eighths, lengths [rank.Fields]int) int64 {
 	if eighths != [...]int{8, 0} || lengths[rank.Title] >= maxCachedTitleWords {
 		return r.scorer.PatternScore(pattern, eighths, lengths)
@@ -226,7 +227,8 @@ func (r *search) distance(doc uint32) float64 {
 	return Distance(r.request.Near.Lon, r.request.Near.Lat, float64(lon)/pointUnits, float64(lat)/pointUnits)
 }
 
-// Distance returns the km between two places on a sphere of the earth's mean radius, by the haversine formula.
+// Distance returns the distance in km between two points. It uses the haversine formula with the
+// Earth's mean radius.
 func Distance(lon1, lat1, lon2, lat2 float64) float64 {
 	const radius, degree = 6371.0088, math.Pi / 180
 	a, b := math.Sin((lat2-lat1)*degree/2), math.Sin((lon2-lon1)*degree/2)
@@ -256,6 +258,7 @@ func (r *search) countFacet(field string, matches bitset, count int) {
 		}
 		if n > 0 {
 			value := r.dictionary.term(term)
+			// The value follows the field's name and two separator bytes; see keywordTerm.
 			counts[string(value[len(field)+2:])] += n
 		}
 	}

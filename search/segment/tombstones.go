@@ -11,7 +11,8 @@ import (
 // deleted, and at which log position. It is safe for concurrent use.
 type Tombstones struct {
 	segment *Segment
-	// The log position at which each version was deleted, or 0; nil until the first deletion.
+	// deletedAt has the log position at which each version was deleted, or 0. It is nil until the
+	// first deletion.
 	deletedAt atomic.Pointer[[]atomic.Uint64]
 
 	mu    sync.Mutex
@@ -103,7 +104,7 @@ func (s *Segment) Lexicon(t *Tombstones) (*Lexicon, error) {
 	return l, nil
 }
 
-// countWords adds the words of the versions that were deleted since the last call to deletedByWord.
+// countWords updates deletedByWord with the versions that were deleted since the last call.
 func (t *Tombstones) countWords(deleted []uint32) error {
 	var folded []byte
 	for ; t.counted < len(deleted); t.counted++ {

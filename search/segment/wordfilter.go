@@ -12,11 +12,11 @@ import (
 // one bit per word.
 type wordFilter struct {
 	sets []bitset // the documents of each word
-	// [word][n] is the word's highest score in a title of at least n words.
+	// maxScores[word][n] is the word's highest score in a title of at least n words.
 	maxScores   [][titleLengthCap]int64
 	shortTitles *[titleLengthCap + 1]bitset // see shortTitleSets
-	// A title with this subset must have fewer words than the limit; a superset never has a lower
-	// limit.
+	// A title that has a subset of the words must be shorter than limits[subset]. A superset never
+	// has a lower limit.
 	limits      [1 << maxFilterWords]int8
 	doc         uint32                 // the current document
 	windowStart int                    // the index in the bitsets at which window starts; -1 if window is stale

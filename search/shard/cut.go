@@ -92,7 +92,7 @@ func (p *level) matchPieces(k int) ([]int32, int) {
 		a, b     int32
 	}
 	var pairs []pair
-	// For each region, 1 plus the last piece a that its queries need.
+	// For each region, last has a+1 if the region's queries need piece a.
 	last := make([]int32, len(p.queryShares))
 	for a := range p.edges {
 		for _, q := range p.neededBy[a] {
@@ -150,7 +150,8 @@ type annealer struct {
 	shard    []int32   // the current shard of each piece
 	previous []int32   // the shard that has each piece's documents now; nil if there is none
 	loads    []float64 // the load of each shard
-	// At region*k+shard, the number of the shard's pieces that a query around the region needs.
+	// needs[region*k+shard] is the number of the shard's pieces that a query around the region
+	// needs.
 	needs []uint16
 
 	visit int32 // identifies the current call of staysConnected in seen

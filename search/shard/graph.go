@@ -23,7 +23,7 @@ type regionGraph struct {
 	loads, documents, queries []float64 // each region's share; each slice sums to 1
 	near                      [][]int32 // for each region, the regions within queryKm, including itself
 	neighbors                 [][]int32 // for each region, its neighbors
-	// Neighbors, plus the shortest bridges that connect islands to the rest.
+	// edges has the neighbors, plus the shortest bridges that connect islands to the rest.
 	edges [][]int32
 }
 

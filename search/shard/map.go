@@ -52,7 +52,7 @@ func (a *planMap) voronoiCell(i int) []planePoint {
 		sin, cos := math.Sincos(2 * math.Pi * float64(c) / cellCorners)
 		polygon[c] = planePoint{center.x + maxCellKm*cos, center.y + maxCellKm*sin}
 	}
-	// Slightly more than 2, because the projection distorts distances.
+	// The factor is slightly more than 2, because the projection distorts distances.
 	for j := range a.within(i, 2.1*maxCellKm) {
 		o := a.centers[j]
 		polygon = clip(polygon, planePoint{(center.x + o.x) / 2, (center.y + o.y) / 2}, planePoint{o.x - center.x, o.y - center.y})

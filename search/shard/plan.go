@@ -29,7 +29,7 @@ type Region struct {
 	Parent string  `json:"parent,omitempty"`
 	Lon    float64 `json:"lon"` // of the center, in degrees
 	Lat    float64 `json:"lat"`
-	// If no region has any, they are derived from the centers.
+	// If no region has Neighbors, they are derived from the centers.
 	Neighbors []string `json:"neighbors,omitempty"`
 	Documents float64  `json:"documents"`
 	Queries   float64  `json:"queries"`
@@ -51,16 +51,19 @@ type Plan struct {
 	Weights Weights    `json:"weights"`
 	Shards  [][]string `json:"shards"` // the sorted region IDs of each shard
 	Loads   []float64  `json:"loads"`  // their mean is 1
-	// The average number of shards that a query around one of the shard's regions needs.
+	// FanOut has, for each shard, the average number of shards that a query around one of its
+	// regions needs.
 	FanOut   []float64 `json:"fan_out"`
 	Measures Measures  `json:"measures"`
 }
 
 // Measures describes the quality of a plan.
 type Measures struct {
-	// Of the shards' loads; a single heavy region cannot be split.
+	// MaxOverMean is the highest load divided by the mean. A single heavy region raises it, because
+	// regions cannot be split.
 	MaxOverMean float64 `json:"max_over_mean"`
-	// For a circle of 6 km around a region, weighted by queries.
+	// ShardsPerQuery is the average number of shards that a circle of 6 km around a region needs,
+	// weighted by queries.
 	ShardsPerQuery float64 `json:"shards_per_query"`
 	DocumentsMoved float64 `json:"documents_moved"` // the share of documents that change their shard
 	Islands        int     `json:"islands"`         // the number of connected parts of shards, beyond one per shard

@@ -74,7 +74,7 @@ func (c *regionGraph) renumber(shard []int32, k int, before *Table) []int32 {
 func maxAssignment(values [][]float64) []int32 {
 	n := len(values)
 	rowPrice, colPrice := make([]float64, n), make([]float64, n+1)
-	// Each column's row; the extra column n holds the row that is being added.
+	// row has the row of each column. The extra column n holds the row that is being added.
 	row := slices.Repeat([]int{-1}, n+1)
 	for r := range n {
 		previous, done := make([]int, n), make([]bool, n+1)
