@@ -14,7 +14,10 @@ type window [16]uint64
 
 // newBitset returns an empty set for n documents. Its length is rounded up to a multiple of the
 // window size.
-func newBitset(n int) bitset { return make(bitset, (n/64+len(window{}))/len(window{})*len(window{})) }
+func newBitset(n int) bitset {
+	const windowLen = len(window{})
+	return make(bitset, (n/64+windowLen)/windowLen*windowLen)
+}
 
 func (s bitset) window(start int) *window { return (*window)(s[start:]) }
 
@@ -88,7 +91,7 @@ func newBitmap(l *postingList, n int) *bitmap {
 	b := &bitmap{bits: newBitset(n)}
 	for doc, counts := range l.all() {
 		b.bits.add(doc)
-		if counts.termFreq(8) != exactTitleMatch && !b.tooManyExceptions {
+		if counts.termFreq(exactWeight) != exactTitleMatch && !b.tooManyExceptions {
 			b.exceptions = append(b.exceptions, doc)
 			b.tooManyExceptions = len(b.exceptions)*docsPerException > l.count
 		}

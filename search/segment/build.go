@@ -94,7 +94,8 @@ func (b *builder) addText(n uint32, s string, field uint32) uint16 {
 	b.folded = text.Fold(b.folded[:0], s)
 	count := uint32(0)
 	for start, end := text.Next(b.folded, 0); start < len(b.folded) && count < rank.MaxLength; start, end = text.Next(b.folded, end) {
-		b.words.occurrences = append(b.words.occurrences, occurrence{b.words.add(b.folded[start:end]), n, field | count})
+		term := b.words.add(b.folded[start:end])
+		b.words.occurrences = append(b.words.occurrences, occurrence{term, n, field | count})
 		count++
 	}
 	return uint16(count)
@@ -153,7 +154,8 @@ type postingsWriter struct {
 
 // add adds the next posting of the current term. Its positions must already be appended.
 func (w *postingsWriter) add(p posting) {
-	w.list, w.ends = append(w.list, p), append(w.ends, uint32(len(w.positions)-w.start))
+	w.list = append(w.list, p)
+	w.ends = append(w.ends, uint32(len(w.positions)-w.start))
 }
 
 // finishTerm encodes the postings of the current term, and starts the next term.

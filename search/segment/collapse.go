@@ -125,7 +125,7 @@ func (r *search) countGroupMatches() {
 	}
 	slices.Sort(others.docs)
 	w := &wordIterator{}
-	w.first.openMerged(r, &others, -1)
+	w.first.openMerged(r, &others, unscored)
 	it := newAnd([]iterator{w, r.buildIterator()})
 	for doc := it.doc(); doc != noDoc && r.err == nil; doc = it.seek(doc + 1) {
 		r.countSteps(1)

@@ -90,8 +90,12 @@ func (r *search) collect(value int64, doc uint32) bool {
 		if slices.Contains(c.request.SkipGroups, h.collapseKey) {
 			return false
 		}
-		if i := slices.IndexFunc(c.hits, func(other hit) bool { return other.collapseKey == h.collapseKey }); i >= 0 {
-			return key.before(c.hits[i].Key) && c.replace(i, h)
+		sameGroup := func(other hit) bool { return other.collapseKey == h.collapseKey }
+		if i := slices.IndexFunc(c.hits, sameGroup); i >= 0 {
+			if !key.before(c.hits[i].Key) {
+				return false
+			}
+			return c.replace(i, h)
 		}
 	}
 	if c.isFull() {

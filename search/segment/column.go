@@ -57,7 +57,14 @@ type docValues struct {
 // readRows decodes the columns section. It also returns the hash of each version's ID.
 func readRows(r *decoder) (values docValues, idHashes []uint32) {
 	n := r.count()
-	values = docValues{newColumn(n), newColumn(n), make([][rank.Fields]uint16, n), newColumn(n), newColumn(n), newColumn(n)}
+	values = docValues{
+		ends:      newColumn(n),
+		seqs:      newColumn(n),
+		lengths:   make([][rank.Fields]uint16, n),
+		prices:    newColumn(n),
+		created:   newColumn(n),
+		locations: newColumn(n),
+	}
 	idHashes = make([]uint32, n)
 	end, seq, created := uint64(0), uint64(0), int64(0)
 	for i := range n {
@@ -73,8 +80,9 @@ func readRows(r *decoder) (values docValues, idHashes []uint32) {
 		idHashes[i] = binary.LittleEndian.Uint32(r.readBytes(4))
 		location := noPoint
 		if r.readBytes(1)[0] == 1 {
-			coordinates := r.readBytes(8)
-			location = pointAt(int32(binary.LittleEndian.Uint32(coordinates)), int32(binary.LittleEndian.Uint32(coordinates[4:])))
+			lon := int32(binary.LittleEndian.Uint32(r.readBytes(4)))
+			lat := int32(binary.LittleEndian.Uint32(r.readBytes(4)))
+			location = pointAt(lon, lat)
 		}
 		values.locations.set(i, uint64(location))
 	}

@@ -103,7 +103,7 @@ func (r *search) keywordIterator(field string, values []string) iterator {
 	w := &wordIterator{}
 	if len(values) == 1 {
 		if n, ok := r.dictionary.find(keywordTerm(field, values[0])); ok {
-			w.open(r, r.postingList(n), -1, 8)
+			w.open(r, r.postingList(n), unscored, exactWeight)
 			return w
 		}
 	}
@@ -112,8 +112,9 @@ func (r *search) keywordIterator(field string, values []string) iterator {
 	for _, v := range values {
 		key = wire.AppendString(key, v)
 	}
-	e := r.expansions.get(r.Segment, patternKey{word: string(key)}, func() *expansion { return &expansion{rest: r.mergeKeywordPostings(field, values)} })
-	w.first.openMerged(r, &e.rest, -1)
+	build := func() *expansion { return &expansion{rest: r.mergeKeywordPostings(field, values)} }
+	e := r.expansions.get(r.Segment, patternKey{word: string(key)}, build)
+	w.first.openMerged(r, &e.rest, unscored)
 	return w
 }
 
@@ -127,7 +128,7 @@ func (r *search) mergeKeywordPostings(field string, values []string) mergedPosti
 		}
 	}
 	r.countSteps(total)
-	return mergePostings(lists, slices.Repeat([]int{8}, len(lists)))
+	return mergePostings(lists, slices.Repeat([]int{exactWeight}, len(lists)))
 }
 
 // keywordTerm returns the term under which builder.addKeyword indexes a field's value.

@@ -192,7 +192,7 @@ func (c *cursor) blockMaxScore(from uint32) (int64, uint32) {
 	c.boundBlock = block
 	c.blockMax, c.blockMaxUpTo = 0, noDoc
 	if block < c.blocks() {
-		c.blockMax = c.maxScoreFor(readImpact(c.skipEntry(block)[12:]))
+		c.blockMax = c.maxScoreFor(readImpact(c.skipEntry(block)[skipImpactOffset:]))
 		c.blockMaxUpTo = c.postingList.lastDoc(block)
 	}
 	return c.blockMax, c.blockMaxUpTo

@@ -14,8 +14,14 @@ const (
 	// noDoc is the position of an iterator that has passed its last document.
 	noDoc = ^uint32(0)
 
-	impactBytes = 5 // see appendImpact
-	skipBytes   = 12 + impactBytes
+	// unscored takes the place of a pattern's index in a cursor that only filters.
+	unscored = -1
+	// exactWeight is the weight of an exact match, in eighths.
+	exactWeight = 8
+
+	impactBytes      = 5  // see appendImpact
+	skipImpactOffset = 12 // see appendList
+	skipBytes        = skipImpactOffset + impactBytes
 )
 
 // counts holds the number of times that a word occurs in each field of a document.
@@ -157,7 +163,7 @@ func appendBlock(buf []byte, from uint32, block []posting) []byte {
 type termFreq uint32
 
 // exactTitleMatch is the frequency of a word that matches exactly, and occurs only in the title.
-const exactTitleMatch = termFreq(8 << 16)
+const exactTitleMatch = termFreq(exactWeight << 16)
 
 func newTermFreq(title, body int) termFreq { return termFreq(title<<16 | body) }
 

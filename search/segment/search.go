@@ -86,7 +86,7 @@ func (r *search) scoreDoc(pattern int, t termFreq, doc uint32) int64 {
 // scoreFreq calls rank.Scorer.PatternScore. It caches the most common case, which is one exact
 // match in a short title.
 func (r *search) scoreFreq(pattern int, eighths, lengths [rank.Fields]int) int64 {
-	if eighths != [...]int{8, 0} || lengths[rank.Title] >= maxCachedTitleWords {
+	if eighths != [...]int{exactWeight, 0} || lengths[rank.Title] >= maxCachedTitleWords {
 		return r.scorer.PatternScore(pattern, eighths, lengths)
 	}
 	cached := &r.titleScores[pattern][lengths[rank.Title]]
@@ -99,7 +99,8 @@ func (r *search) scoreFreq(pattern int, eighths, lengths [rank.Fields]int) int64
 // accepts reports whether doc is live at the request's log position, and satisfies the conditions
 // that the iterators do not check.
 func (r *search) accepts(doc uint32) bool {
-	return (r.allWritten || r.Seq(doc) <= r.request.At) && r.tombstones.isLive(doc, r.request.At) && (!r.hasRanges || r.matchesRanges(doc))
+	written := r.allWritten || r.Seq(doc) <= r.request.At
+	return written && r.tombstones.isLive(doc, r.request.At) && (!r.hasRanges || r.matchesRanges(doc))
 }
 
 // collectTop collects the best hits. When sorting by relevance, it skips the documents that cannot
@@ -125,7 +126,8 @@ func (r *search) collectTop(it iterator) {
 		value := r.sortValue(it, doc)
 		competitive := !ranked || -value >= minScore
 		if competitive && r.accepts(doc) {
-			stale = r.collect(value, doc) || stale
+			collected := r.collect(value, doc)
+			stale = stale || collected
 		}
 	}
 }

@@ -97,7 +97,9 @@ func (w *wordFilter) candidates(subset, word int, out *window) *window {
 	if withAllRemaining := subset | (1<<len(w.sets) - 1<<word); w.limits[withAllRemaining] == 0 {
 		return w.shortTitles[0].window(w.windowStart) // the empty set
 	}
-	hasWord, ifPresent, ifAbsent := w.sets[word].window(w.windowStart), w.candidates(withWord, word+1, out), w.candidates(subset, word+1, &w.scratch[word])
+	hasWord := w.sets[word].window(w.windowStart)
+	ifPresent := w.candidates(withWord, word+1, out)
+	ifAbsent := w.candidates(subset, word+1, &w.scratch[word])
 	for i := range out {
 		out[i] = hasWord[i]&ifPresent[i] | ifAbsent[i]
 	}
