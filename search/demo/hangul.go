@@ -32,13 +32,13 @@ func objectParticle(text []byte) string {
 }
 
 // typo changes the vowel of a random syllable of word.
-func (w *generator) typo(word string) string {
+func (g *generator) typo(word string) string {
 	letters := []rune(word)
-	i := w.rng.IntN(len(letters))
+	i := g.rng.IntN(len(letters))
 	if isSyllable(letters[i]) {
 		s := letters[i] - firstSyllable
 		vowel := s / finals % vowels
-		otherVowel := (vowel + 1 + w.rng.Int32N(vowels-1)) % vowels
+		otherVowel := (vowel + 1 + g.rng.Int32N(vowels-1)) % vowels
 		letters[i] += (otherVowel - vowel) * finals
 	}
 	return string(letters)

@@ -44,51 +44,51 @@ type generator struct {
 }
 
 func newGenerator(rng *rand.Rand) *generator {
-	w := &generator{rng: rng}
+	g := &generator{rng: rng}
 	for _, k := range categories {
-		w.categories = append(w.categories, categoryWords{k, strings.Fields(k.products), strings.Fields(k.brands), strings.Fields(k.modifiers),
+		g.categories = append(g.categories, categoryWords{k, strings.Fields(k.products), strings.Fields(k.brands), strings.Fields(k.modifiers),
 			strings.Fields(k.sizes), strings.Fields(k.models)})
 	}
-	w.shares = cumulativeSums(categories, func(k category) float64 { return float64(k.share) })
-	w.commonWords = commonWords{strings.Fields(colors), strings.Fields(openings), strings.Fields(extras), strings.Fields(endings),
+	g.shares = cumulativeSums(categories, func(k category) float64 { return float64(k.share) })
+	g.commonWords = commonWords{strings.Fields(colors), strings.Fields(openings), strings.Fields(extras), strings.Fields(endings),
 		strings.Fields(emojis), strings.Fields(syllables)}
 	for _, c := range conditions {
-		w.conditionWords = append(w.conditionWords, strings.Fields(c.words))
+		g.conditionWords = append(g.conditionWords, strings.Fields(c.words))
 	}
-	return w
+	return g
 }
 
 // chance returns true with a probability of p percent.
-func (w *generator) chance(p int) bool { return w.rng.IntN(100) < p }
+func (g *generator) chance(p int) bool { return g.rng.IntN(100) < p }
 
 // zipf returns a number below n. The i-th number is about 1/i times as likely as the first.
-func (w *generator) zipf(n int) int {
+func (g *generator) zipf(n int) int {
 	for doublings := bits.Len(uint(n)); ; {
 		// Choose a power of two uniformly, and then a number between it and the next.
-		half := 1 << w.rng.IntN(doublings)
-		if i := half + w.rng.IntN(half) - 1; i < n {
+		half := 1 << g.rng.IntN(doublings)
+		if i := half + g.rng.IntN(half) - 1; i < n {
 			return i
 		}
 	}
 }
 
 // pick returns a random word, favoring the start of the list.
-func (w *generator) pick(words []string) string { return words[w.zipf(len(words))] }
+func (g *generator) pick(words []string) string { return words[g.zipf(len(words))] }
 
 // addWord appends a word to the text, unless that already has maxTitleWords.
-func (w *generator) addWord(word string) {
-	if w.words == maxTitleWords {
+func (g *generator) addWord(word string) {
+	if g.words == maxTitleWords {
 		return
 	}
-	w.words++
-	if w.words > 1 {
-		w.text = append(w.text, ' ')
+	g.words++
+	if g.words > 1 {
+		g.text = append(g.text, ' ')
 	}
-	w.text = append(w.text, word...)
+	g.text = append(g.text, word...)
 }
 
 // extendWord appends to the last word, without a space.
-func (w *generator) extendWord(word string) { w.text = append(w.text, word...) }
+func (g *generator) extendWord(word string) { g.text = append(g.text, word...) }
 
 // An item has the attributes of the thing for sale. Empty attributes are not mentioned.
 type item struct {
@@ -97,145 +97,145 @@ type item struct {
 	free                 bool
 }
 
-func (w *generator) randomItem(k *categoryWords) (o item) {
-	o.product, o.brand, _ = strings.Cut(w.pick(k.products), "/")
-	o.condition, o.free = w.zipf(len(conditions)), w.chance(4)
+func (g *generator) randomItem(cat *categoryWords) (it item) {
+	it.product, it.brand, _ = strings.Cut(g.pick(cat.products), "/")
+	it.condition, it.free = g.zipf(len(conditions)), g.chance(4)
 	switch {
-	case w.chance(40):
-		o.brand = ""
-	case o.brand == "":
-		o.brand = w.pick(k.brands)
+	case g.chance(40):
+		it.brand = ""
+	case it.brand == "":
+		it.brand = g.pick(cat.brands)
 	}
-	if w.chance(40) {
-		o.size = w.pick(k.sizes)
+	if g.chance(40) {
+		it.size = g.pick(cat.sizes)
 	}
-	return o
+	return it
 }
 
 // title returns a title of three to nine words.
-func (w *generator) title(k *categoryWords, o *item) string {
-	w.text, w.words = w.text[:0], 0
-	if w.chance(10) {
-		w.addWord(w.pick(w.openings))
+func (g *generator) title(cat *categoryWords, it *item) string {
+	g.text, g.words = g.text[:0], 0
+	if g.chance(10) {
+		g.addWord(g.pick(g.openings))
 	}
-	if o.brand != "" && w.chance(85) {
-		w.addWord(o.brand)
+	if it.brand != "" && g.chance(85) {
+		g.addWord(it.brand)
 	}
-	detailsFirst := w.chance(35)
+	detailsFirst := g.chance(35)
 	if detailsFirst {
-		w.addDetails(k, o)
+		g.addDetails(cat, it)
 	}
-	w.addProduct(k, o, o.brand != "" && !detailsFirst && w.chance(12))
+	g.addProduct(cat, it, it.brand != "" && !detailsFirst && g.chance(12))
 	if !detailsFirst {
-		w.addDetails(k, o)
+		g.addDetails(cat, it)
 	}
 	switch {
-	case o.free:
-		w.addWord("무료나눔")
-	case w.chance(60):
-		if detailsFirst && w.chance(40) {
-			w.extendWord(objectParticle(w.text))
+	case it.free:
+		g.addWord("무료나눔")
+	case g.chance(60):
+		if detailsFirst && g.chance(40) {
+			g.extendWord(objectParticle(g.text))
 		}
-		w.addWord(w.pick(w.endings))
+		g.addWord(g.pick(g.endings))
 	}
-	if w.chance(2) {
-		w.addWord(w.pick(w.emojis))
+	if g.chance(2) {
+		g.addWord(g.pick(g.emojis))
 	}
-	for w.words < minTitleWords {
-		w.addWord(w.pick(w.extras))
+	for g.words < minTitleWords {
+		g.addWord(g.pick(g.extras))
 	}
-	return string(w.text)
+	return string(g.text)
 }
 
 // addProduct writes the product's name with the varied spacing of real listings (전기자전거, 전기 자전거,
 // 삼천리자전거, 아이폰14), and occasionally with a typo. If joined is set, it omits the preceding space.
-func (w *generator) addProduct(k *categoryWords, o *item, joined bool) {
-	add := w.addWord
+func (g *generator) addProduct(cat *categoryWords, it *item, joined bool) {
+	add := g.addWord
 	if joined {
-		add = w.extendWord
+		add = g.extendWord
 	}
-	if w.chance(30) {
-		add(w.pick(k.modifiers))
-		add = w.addWord
-		if w.chance(65) {
-			add = w.extendWord
+	if g.chance(30) {
+		add(g.pick(cat.modifiers))
+		add = g.addWord
+		if g.chance(65) {
+			add = g.extendWord
 		}
 	}
-	if w.rng.IntN(150) == 0 {
-		add(w.typo(o.product))
+	if g.rng.IntN(150) == 0 {
+		add(g.typo(it.product))
 	} else {
-		add(o.product)
+		add(it.product)
 	}
-	if len(k.models) == 0 || !w.chance(45) {
+	if len(cat.models) == 0 || !g.chance(45) {
 		return
 	}
-	if w.chance(40) {
-		w.extendWord(strconv.Itoa(w.zipf(30) + 1))
+	if g.chance(40) {
+		g.extendWord(strconv.Itoa(g.zipf(30) + 1))
 		return
 	}
-	w.addWord(w.pick(k.models))
-	w.extendWord(strconv.Itoa(w.zipf(9999) + 1))
+	g.addWord(g.pick(cat.models))
+	g.extendWord(strconv.Itoa(g.zipf(9999) + 1))
 }
 
-func (w *generator) addDetails(k *categoryWords, o *item) {
-	if w.chance(30) {
-		w.addWord(w.pick(w.colors))
+func (g *generator) addDetails(cat *categoryWords, it *item) {
+	if g.chance(30) {
+		g.addWord(g.pick(g.colors))
 	}
-	if o.size != "" && w.chance(85) {
-		w.addWord(o.size)
+	if it.size != "" && g.chance(85) {
+		g.addWord(it.size)
 	}
-	if w.chance(40) {
-		w.addWord(w.pick(w.conditionWords[o.condition]))
+	if g.chance(40) {
+		g.addWord(g.pick(g.conditionWords[it.condition]))
 	}
-	if w.chance(27) {
-		w.addWord(w.rareWord())
+	if g.chance(27) {
+		g.addWord(g.rareWord())
 	}
-	if w.chance(30) {
-		w.addWord(w.pick(w.extras))
+	if g.chance(30) {
+		g.addWord(g.pick(g.extras))
 	}
 }
 
 // rareWord returns a generated word, which stands for a name such as a shop or a character in a
 // book. The more frequent ones are shorter.
-func (w *generator) rareWord() string {
-	n := w.zipf(rareWordCount)
+func (g *generator) rareWord() string {
+	n := g.zipf(rareWordCount)
 	mixed, word := uint64(n+1)*0x9e3779b97f4a7c15, make([]byte, 0, 16)
 	for range 2 + bits.Len(uint(n))/8 {
-		word = append(word, w.syllables[mixed>>32%uint64(len(w.syllables))]...)
+		word = append(word, g.syllables[mixed>>32%uint64(len(g.syllables))]...)
 		mixed *= 0xd1342543de82ef95
 	}
 	return string(word)
 }
 
 // body returns a few sentences about a product.
-func (w *generator) body(product string) string {
-	w.text = w.text[:0]
-	for i := w.zipf(10); i < len(sentences); i += 1 + w.zipf(len(sentences)) {
-		if len(w.text) > 0 {
-			w.text = append(w.text, ' ')
+func (g *generator) body(product string) string {
+	g.text = g.text[:0]
+	for i := g.zipf(10); i < len(sentences); i += 1 + g.zipf(len(sentences)) {
+		if len(g.text) > 0 {
+			g.text = append(g.text, ' ')
 		}
 		for _, r := range sentences[i] {
 			switch r {
 			case '@':
-				w.extendWord(product)
+				g.extendWord(product)
 			case '#':
-				w.extendWord(strconv.Itoa(w.zipf(99) + 1))
+				g.extendWord(strconv.Itoa(g.zipf(99) + 1))
 			default:
-				w.text = append(w.text, string(r)...)
+				g.text = append(g.text, string(r)...)
 			}
 		}
 	}
-	return string(w.text)
+	return string(g.text)
 }
 
 // price returns a round price from a log-normal distribution with the given median.
-func (w *generator) price(median int) int64 {
-	won := float64(median) * math.Exp(0.8*w.rng.NormFloat64())
+func (g *generator) price(median int) int64 {
+	won := float64(median) * math.Exp(0.8*g.rng.NormFloat64())
 	unit := 1000.0
 	for won > 50*unit {
 		unit *= 10
 	}
-	if won > 10*unit && w.chance(40) {
+	if won > 10*unit && g.chance(40) {
 		unit *= 5
 	}
 	return int64(max(1, math.Round(won/unit)) * unit)
@@ -244,44 +244,44 @@ func (w *generator) price(median int) int64 {
 // Listings returns a function that generates an endless sequence of listings. The sequence depends
 // only on the seed and the regions, which must not be empty.
 func Listings(seed uint64, regions []shard.Region) func() segment.Document {
-	w := newGenerator(rand.New(rand.NewPCG(seed, listingStream)))
+	g := newGenerator(rand.New(rand.NewPCG(seed, listingStream)))
 	sampler := newRegionSampler(regions, func(r shard.Region) float64 { return r.Documents })
 	n := 0
 	return func() segment.Document {
 		n++
-		k := &w.categories[drawIndex(w.rng, w.shares)]
-		o := w.randomItem(k)
-		d := segment.Document{ID: fmt.Sprintf("l%06d", n), Title: w.title(k, &o), Category: k.name, Price: w.price(k.price)}
-		if o.free {
+		cat := &g.categories[drawIndex(g.rng, g.shares)]
+		it := g.randomItem(cat)
+		d := segment.Document{ID: fmt.Sprintf("l%06d", n), Title: g.title(cat, &it), Category: cat.name, Price: g.price(cat.price)}
+		if it.free {
 			d.Price = 0
-		} else if w.chance(1) {
+		} else if g.chance(1) {
 			d.Price = -1
 		}
-		if w.chance(35) {
-			d.Body = w.body(o.product)
+		if g.chance(35) {
+			d.Body = g.body(it.product)
 		}
-		region := drawIndex(w.rng, sampler.cumulative)
+		region := drawIndex(g.rng, sampler.cumulative)
 		d.Region = regions[region].ID
-		d.Placed = w.chance(94)
+		d.Placed = g.chance(94)
 		if d.Placed {
-			d.Lon, d.Lat = sampler.randomPoint(w.rng, region)
+			d.Lon, d.Lat = sampler.randomPoint(g.rng, region)
 		}
-		d.Created = Now.UnixMilli() - 1000*(1+w.rng.Int64N(int64(maxAge/time.Second)))
-		d.Fields = itemFields(&o, w.chance(80))
+		d.Created = Now.UnixMilli() - 1000*(1+g.rng.Int64N(int64(maxAge/time.Second)))
+		d.Fields = itemFields(&it, g.chance(80))
 		return d
 	}
 }
 
-func itemFields(o *item, withCondition bool) []segment.Field {
+func itemFields(it *item, withCondition bool) []segment.Field {
 	fields := make([]segment.Field, 0, 3)
-	if o.brand != "" {
-		fields = append(fields, segment.Field{Name: "brand", Value: o.brand})
+	if it.brand != "" {
+		fields = append(fields, segment.Field{Name: "brand", Value: it.brand})
 	}
 	if withCondition {
-		fields = append(fields, segment.Field{Name: "condition", Value: conditions[o.condition].name})
+		fields = append(fields, segment.Field{Name: "condition", Value: conditions[it.condition].name})
 	}
-	if o.size != "" {
-		fields = append(fields, segment.Field{Name: "size", Value: o.size})
+	if it.size != "" {
+		fields = append(fields, segment.Field{Name: "size", Value: it.size})
 	}
 	if len(fields) == 0 {
 		return nil

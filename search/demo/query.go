@@ -36,16 +36,16 @@ type Query struct {
 // Queries returns a function that generates an endless sequence of searches. They use the same
 // words as the listings, with about the same frequencies.
 func Queries(seed uint64, regions []shard.Region) func() Query {
-	w := newGenerator(rand.New(rand.NewPCG(seed, queryStream)))
+	g := newGenerator(rand.New(rand.NewPCG(seed, queryStream)))
 	sampler := newRegionSampler(regions, func(r shard.Region) float64 { return r.Queries })
 	return func() Query {
 		q := Query{How: Plain}
-		if w.chance(25) {
-			q.How = []InputStyle{Particle, Half, Initials, Typo}[w.zipf(4)]
+		if g.chance(25) {
+			q.How = []InputStyle{Particle, Half, Initials, Typo}[g.zipf(4)]
 		}
-		q.Text = w.queryText(q.How)
-		r := regions[drawIndex(w.rng, sampler.cumulative)]
-		if w.chance(50) {
+		q.Text = g.queryText(q.How)
+		r := regions[drawIndex(g.rng, sampler.cumulative)]
+		if g.chance(50) {
 			q.Regions = append([]string{r.ID}, r.Neighbors...)
 		} else {
 			q.Near = &segment.Near{Lon: r.Lon, Lat: r.Lat, Km: NearKm}
@@ -54,22 +54,22 @@ func Queries(seed uint64, regions []shard.Region) func() Query {
 	}
 }
 
-func (w *generator) queryText(style InputStyle) string {
-	k := &w.categories[drawIndex(w.rng, w.shares)]
-	w.text, w.words = w.text[:0], 0
-	product, brand, _ := strings.Cut(w.pick(k.products), "/")
-	if w.chance(25) {
-		w.addWord(cmp.Or(brand, w.pick(k.brands)))
+func (g *generator) queryText(style InputStyle) string {
+	cat := &g.categories[drawIndex(g.rng, g.shares)]
+	g.text, g.words = g.text[:0], 0
+	product, brand, _ := strings.Cut(g.pick(cat.products), "/")
+	if g.chance(25) {
+		g.addWord(cmp.Or(brand, g.pick(cat.brands)))
 	}
-	if w.chance(20) {
-		w.addWord(w.pick(k.modifiers))
+	if g.chance(20) {
+		g.addWord(g.pick(cat.modifiers))
 	}
 	letters := []rune(product)
 	last := len(letters) - 1
 	switch style {
 	case Plain:
-		if len(k.models) > 0 && w.chance(20) {
-			product += strconv.Itoa(w.zipf(30) + 1)
+		if len(cat.models) > 0 && g.chance(20) {
+			product += strconv.Itoa(g.zipf(30) + 1)
 		}
 	case Particle:
 		product += objectParticle([]byte(product))
@@ -78,11 +78,11 @@ func (w *generator) queryText(style InputStyle) string {
 	case Half:
 		product = string(append(letters[:last], initialConsonant(letters[last])))
 	case Typo:
-		product = w.typo(product)
+		product = g.typo(product)
 	}
-	w.addWord(product)
-	if w.words < 3 && w.chance(10) {
-		w.addWord(w.pick(w.colors))
+	g.addWord(product)
+	if g.words < 3 && g.chance(10) {
+		g.addWord(g.pick(g.colors))
 	}
-	return string(w.text)
+	return string(g.text)
 }

@@ -21,30 +21,30 @@ type regionSampler struct {
 const isolatedRadiusKm = 1 // the radius of a region without neighbors
 
 func newRegionSampler(regions []shard.Region, weight func(shard.Region) float64) *regionSampler {
-	a := &regionSampler{regions, cumulativeSums(regions, weight), make([]float64, len(regions))}
-	if a.cumulative[len(regions)-1] == 0 { // the weights are unknown
-		a.cumulative = cumulativeSums(regions, func(shard.Region) float64 { return 1 })
+	s := &regionSampler{regions, cumulativeSums(regions, weight), make([]float64, len(regions))}
+	if s.cumulative[len(regions)-1] == 0 { // the weights are unknown
+		s.cumulative = cumulativeSums(regions, func(shard.Region) float64 { return 1 })
 	}
 	index := make(map[string]int, len(regions))
 	for i, r := range regions {
 		index[r.ID] = i
 	}
 	for i, r := range regions {
-		a.radius[i] = isolatedRadiusKm
+		s.radius[i] = isolatedRadiusKm
 		for n, id := range r.Neighbors {
 			other := regions[index[id]]
-			if half := math.Hypot((r.Lon-other.Lon)*country.KmPerLon, (r.Lat-other.Lat)*country.KmPerLat) / 2; n == 0 || half < a.radius[i] {
-				a.radius[i] = half
+			if half := math.Hypot((r.Lon-other.Lon)*country.KmPerLon, (r.Lat-other.Lat)*country.KmPerLat) / 2; n == 0 || half < s.radius[i] {
+				s.radius[i] = half
 			}
 		}
 	}
-	return a
+	return s
 }
 
 // randomPoint returns a uniformly random point within a region's radius.
-func (a *regionSampler) randomPoint(rng *rand.Rand, region int) (lon, lat float64) {
-	r, angle := a.radius[region]*math.Sqrt(rng.Float64()), 2*math.Pi*rng.Float64()
-	return round5(a.regions[region].Lon + r*math.Cos(angle)/country.KmPerLon), round5(a.regions[region].Lat + r*math.Sin(angle)/country.KmPerLat)
+func (s *regionSampler) randomPoint(rng *rand.Rand, region int) (lon, lat float64) {
+	r, angle := s.radius[region]*math.Sqrt(rng.Float64()), 2*math.Pi*rng.Float64()
+	return round5(s.regions[region].Lon + r*math.Cos(angle)/country.KmPerLon), round5(s.regions[region].Lat + r*math.Sin(angle)/country.KmPerLat)
 }
 
 func cumulativeSums[T any](items []T, weight func(T) float64) []float64 {

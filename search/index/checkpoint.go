@@ -99,8 +99,8 @@ func (x *Index) load() error {
 	}
 	x.damaged = append(x.damaged, m.Damaged...)
 	parts := []*part{}
-	for _, l := range m.Segments {
-		p, err := x.openSegment(l, m.Position)
+	for _, entry := range m.Segments {
+		p, err := x.openSegment(entry, m.Position)
 		if err != nil {
 			return err
 		}
@@ -118,41 +118,41 @@ func (x *Index) load() error {
 
 // openSegment opens a segment of the manifest. If the segment is missing or damaged, it records
 // that, renames a damaged file, and returns nil without an error.
-func (x *Index) openSegment(l manifestEntry, position uint64) (*part, error) {
-	path := filepath.Join(x.dir, l.File)
+func (x *Index) openSegment(entry manifestEntry, position uint64) (*part, error) {
+	path := filepath.Join(x.dir, entry.File)
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		x.recordDamage(Damage{l.File, "the file is missing"})
+		x.recordDamage(Damage{entry.File, "the file is missing"})
 		return nil, nil
 	} else if err != nil {
 		return nil, err
 	}
-	p, err := x.readSegment(f, l, position)
+	p, err := x.readSegment(f, entry, position)
 	if err != nil {
 		f.Close()
-		x.recordDamage(Damage{l.File, err.Error()})
+		x.recordDamage(Damage{entry.File, err.Error()})
 		return nil, os.Rename(path, path+damagedSuffix)
 	}
 	return p, nil
 }
 
-func (x *Index) readSegment(f *os.File, l manifestEntry, position uint64) (*part, error) {
-	if slices.ContainsFunc(x.damaged, func(d Damage) bool { return d.File == l.File }) {
+func (x *Index) readSegment(f *os.File, entry manifestEntry, position uint64) (*part, error) {
+	if slices.ContainsFunc(x.damaged, func(d Damage) bool { return d.File == entry.File }) {
 		return nil, errors.New("the file was already marked as damaged")
 	}
 	info, err := f.Stat()
 	if err != nil {
 		return nil, err
 	}
-	if info.Size() != l.Bytes {
-		return nil, fmt.Errorf("the file has %d bytes, want %d", info.Size(), l.Bytes)
+	if info.Size() != entry.Bytes {
+		return nil, fmt.Errorf("the file has %d bytes, want %d", info.Size(), entry.Bytes)
 	}
-	p, err := openPart(storage{f, l.File}, l.Bytes)
+	p, err := openPart(storage{f, entry.File}, entry.Bytes)
 	if err != nil {
 		return nil, err
 	}
 	p.Prepare()
-	for tombstones := wire.NewReader(l.Tombstones); tombstones.Len() > 0; {
+	for tombstones := wire.NewReader(entry.Tombstones); tombstones.Len() > 0; {
 		n, age := tombstones.Below(p.Len()), tombstones.Uvarint()
 		if tombstones.Err() != nil {
 			return nil, fmt.Errorf("decode the list of deleted versions: %w", tombstones.Err())
@@ -208,13 +208,13 @@ func (x *Index) save(m *manifest, parts []*part) (written int64, err error) {
 			p.storage.Store(fileStorage(f))
 			written += p.bytes
 		}
-		l := manifestEntry{File: p.storage.Load().file, Bytes: p.bytes}
+		entry := manifestEntry{File: p.storage.Load().file, Bytes: p.bytes}
 		for n, deletedAt := range p.tombstones.All {
 			if deletedAt <= m.Position { // later deletions will be replayed from the log
-				l.Tombstones = binary.AppendUvarint(binary.AppendUvarint(l.Tombstones, uint64(n)), m.Position-deletedAt)
+				entry.Tombstones = binary.AppendUvarint(binary.AppendUvarint(entry.Tombstones, uint64(n)), m.Position-deletedAt)
 			}
 		}
-		m.Segments = append(m.Segments, l)
+		m.Segments = append(m.Segments, entry)
 	}
 	data, err := m.encode()
 	if err != nil {

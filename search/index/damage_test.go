@@ -136,14 +136,14 @@ func TestHitsOutliveMergedSegment(t *testing.T) {
 	x := open(t, t.TempDir(), Options{manual: true})
 	x.Apply(1, []Write{newWrite(1, "a", "one")})
 	x.Checkpoint()
-	f := collectorAt(t, 1)
-	testcheck.NoError(t, x.Search(t.Context(), f))
+	collector := collectorAt(t, 1)
+	testcheck.NoError(t, x.Search(t.Context(), collector))
 	x.Apply(2, []Write{newWrite(2, "b", "two")})
 	x.Checkpoint()
 	runtime.GC()
 	runtime.GC()
 	files, _ := filepath.Glob(filepath.Join(x.dir, "*"+segmentSuffix))
-	hits, err := f.Hits()
+	hits, err := collector.Hits()
 	if err != nil || len(hits) != 1 || len(files) != 1 {
 		t.Errorf("Hits() = %v, %v with segment files %v, want one hit and one file", hits, err, files)
 	}

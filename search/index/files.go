@@ -38,8 +38,8 @@ func (x *Index) createSegmentFile(write func(io.Writer) error) (*os.File, error)
 // advances lastFileNumber past all existing files. The caller must hold diskMu.
 func (x *Index) deleteUnusedFiles() error {
 	used := map[string]bool{}
-	for _, l := range x.savedSegments {
-		used[l.File] = true
+	for _, entry := range x.savedSegments {
+		used[entry.File] = true
 	}
 	for _, p := range *x.parts.Load() {
 		used[p.storage.Load().file] = true

@@ -139,8 +139,8 @@ func sizeOf(w *Write) int64 {
 }
 
 // Search adds the index's matches to f. It returns ErrForgotten if f's position is too old.
-func (x *Index) Search(ctx context.Context, f *segment.Collector) error {
-	at := f.At()
+func (x *Index) Search(ctx context.Context, collector *segment.Collector) error {
+	at := collector.At()
 	if position := x.Position(); at > position {
 		return fmt.Errorf("index: cannot search at position %d; the index is only at position %d", at, position)
 	}
@@ -153,7 +153,7 @@ func (x *Index) Search(ctx context.Context, f *segment.Collector) error {
 		if err := p.tombstoneErr.Load(); err != nil {
 			return *err
 		}
-		if err := p.Search(ctx, f, p.tombstones); errors.Is(err, segment.ErrDamaged) {
+		if err := p.Search(ctx, collector, p.tombstones); errors.Is(err, segment.ErrDamaged) {
 			return x.reportDamage(p, err)
 		} else if err != nil {
 			return err

@@ -31,25 +31,25 @@ func checkpoint(t testing.TB, x *Index) {
 // collectorAt returns a collector that matches all documents at a position.
 func collectorAt(t testing.TB, position uint64) *segment.Collector {
 	t.Helper()
-	f, err := segment.NewCollector(&segment.Request{Query: &query.Query{}, Limit: 100_000, Count: true, At: position})
+	collector, err := segment.NewCollector(&segment.Request{Query: &query.Query{}, Limit: 100_000, Count: true, At: position})
 	testcheck.NoError(t, err)
-	return f
+	return collector
 }
 
 // titlesAt returns the titles of all documents at a position, by ID.
 func titlesAt(t testing.TB, x *Index, position uint64) (map[string]string, error) {
 	t.Helper()
-	f := collectorAt(t, position)
-	if err := x.Search(t.Context(), f); err != nil {
+	collector := collectorAt(t, position)
+	if err := x.Search(t.Context(), collector); err != nil {
 		return nil, err
 	}
-	hits, err := f.Hits()
+	hits, err := collector.Hits()
 	titles := map[string]string{}
 	for _, h := range hits {
 		titles[h.Document.ID] = h.Document.Title
 	}
-	if err == nil && (len(titles) != len(hits) || f.Total() != int64(len(hits))) {
-		t.Fatalf("search at position %d returned %d distinct documents in %d hits with total %d, want all three equal", position, len(titles), len(hits), f.Total())
+	if err == nil && (len(titles) != len(hits) || collector.Total() != int64(len(hits))) {
+		t.Fatalf("search at position %d returned %d distinct documents in %d hits with total %d, want all three equal", position, len(titles), len(hits), collector.Total())
 	}
 	return titles, err
 }
@@ -71,43 +71,43 @@ type simulation struct {
 	merging  []*part
 }
 
-func (w *simulation) open() {
-	w.index = open(w, w.dir, w.options)
-	if d := w.index.Damaged(); len(d) > 0 {
-		w.Fatalf("Damaged() = %v, want none", d)
+func (sim *simulation) open() {
+	sim.index = open(sim, sim.dir, sim.options)
+	if d := sim.index.Damaged(); len(d) > 0 {
+		sim.Fatalf("Damaged() = %v, want none", d)
 	}
-	w.merging = nil
-	w.feed(w.log)
+	sim.merging = nil
+	sim.feed(sim.log)
 }
 
 // feed applies writes in batches of random size. They may include writes that were already applied.
-func (w *simulation) feed(writes []Write) {
+func (sim *simulation) feed(writes []Write) {
 	for len(writes) > 0 {
-		n := 1 + w.IntN(len(writes))
-		w.index.Apply(writes[n-1].Seq, writes[:n])
+		n := 1 + sim.IntN(len(writes))
+		sim.index.Apply(writes[n-1].Seq, writes[:n])
 		writes = writes[n:]
 	}
-	w.index.Apply(w.position, nil)
+	sim.index.Apply(sim.position, nil)
 }
 
-func (w *simulation) writeRandom() {
-	from := len(w.log)
-	for range 1 + w.IntN(30) {
-		w.position += 1 + w.Uint64N(3)
-		next := newWrite(w.position, fmt.Sprint("d", w.IntN(60)), fmt.Sprint("title ", w.position))
-		if w.IntN(4) == 0 {
+func (sim *simulation) writeRandom() {
+	from := len(sim.log)
+	for range 1 + sim.IntN(30) {
+		sim.position += 1 + sim.Uint64N(3)
+		next := newWrite(sim.position, fmt.Sprint("d", sim.IntN(60)), fmt.Sprint("title ", sim.position))
+		if sim.IntN(4) == 0 {
 			next.Document = nil
 		}
-		w.log = append(w.log, next)
+		sim.log = append(sim.log, next)
 	}
-	w.position += w.Uint64N(3)
-	w.feed(w.log[max(0, from-w.IntN(3)):])
+	sim.position += sim.Uint64N(3)
+	sim.feed(sim.log[max(0, from-sim.IntN(3)):])
 }
 
 // wantTitles computes the titles at a position from the log.
-func (w *simulation) wantTitles(position uint64) map[string]string {
+func (sim *simulation) wantTitles(position uint64) map[string]string {
 	titles := map[string]string{}
-	for _, e := range w.log {
+	for _, e := range sim.log {
 		if e.Seq > position {
 			break
 		}
@@ -121,66 +121,66 @@ func (w *simulation) wantTitles(position uint64) map[string]string {
 
 // check compares a search at a position with the log. A forgotten position may fail with
 // ErrForgotten.
-func (w *simulation) check(position uint64) {
-	got, err := titlesAt(w, w.index, position)
-	if position < w.earliest && errors.Is(err, ErrForgotten) {
+func (sim *simulation) check(position uint64) {
+	got, err := titlesAt(sim, sim.index, position)
+	if position < sim.earliest && errors.Is(err, ErrForgotten) {
 		return
 	}
-	if d := diff.Diff(w.wantTitles(position), got); err != nil || d != "" {
-		w.Fatalf("search at position %d of %d: error %v (-want +got):\n%s", position, w.position, err, d)
+	if d := diff.Diff(sim.wantTitles(position), got); err != nil || d != "" {
+		sim.Fatalf("search at position %d of %d: error %v (-want +got):\n%s", position, sim.position, err, d)
 	}
 }
 
 // checkCurrent compares a lookup by ID and the document counts with the end of the log.
-func (w *simulation) checkCurrent() {
-	titles := w.wantTitles(w.position)
-	id := fmt.Sprint("d", w.IntN(60))
-	v, left, err := w.index.Document(id)
+func (sim *simulation) checkCurrent() {
+	titles := sim.wantTitles(sim.position)
+	id := fmt.Sprint("d", sim.IntN(60))
+	v, left, err := sim.index.Document(id)
 	if title, exists := titles[id]; err != nil || (v != nil) != exists || exists && v.Document.Title != title {
-		w.Fatalf("Document(%s) = %v, %v, %v; want %q", id, v, left, err, title)
+		sim.Fatalf("Document(%s) = %v, %v, %v; want %q", id, v, left, err, title)
 	}
-	l, err := w.index.Lexicon()
-	if err != nil || l.Documents() != int64(len(titles)) || w.index.Stats().Documents != len(titles) {
-		w.Fatalf("%d documents in the lexicon, %v, %+v; want %d", l.Documents(), err, w.index.Stats(), len(titles))
+	l, err := sim.index.Lexicon()
+	if err != nil || l.Documents() != int64(len(titles)) || sim.index.Stats().Documents != len(titles) {
+		sim.Fatalf("%d documents in the lexicon, %v, %+v; want %d", l.Documents(), err, sim.index.Stats(), len(titles))
 	}
 }
 
-func (w *simulation) randomStep() {
-	x := w.index
-	switch k := w.IntN(100); {
+func (sim *simulation) randomStep() {
+	x := sim.index
+	switch k := sim.IntN(100); {
 	case k < 40:
-		w.writeRandom()
+		sim.writeRandom()
 	case k < 70:
-		w.check(w.Uint64N(w.position + 1))
-		w.check(w.earliest)
+		sim.check(sim.Uint64N(sim.position + 1))
+		sim.check(sim.earliest)
 	case k < 75:
-		w.checkCurrent()
-	case k < 82 && len(w.merging) == 0: // start a merge that a later step finishes
-		w.merging = x.reserveMerge()
-	case k < 90 && len(w.merging) > 0:
-		m := x.mergeParts(w.merging)
-		if w.IntN(2) == 0 {
-			w.writeRandom()
-			x.flushUpTo(w.position)
+		sim.checkCurrent()
+	case k < 82 && len(sim.merging) == 0: // start a merge that a later step finishes
+		sim.merging = x.reserveMerge()
+	case k < 90 && len(sim.merging) > 0:
+		m := x.mergeParts(sim.merging)
+		if sim.IntN(2) == 0 {
+			sim.writeRandom()
+			x.flushUpTo(sim.position)
 		}
 		x.partsMu.Lock()
 		x.commitMerge(m)
 		x.partsMu.Unlock()
-		w.merging = nil
+		sim.merging = nil
 	case k < 92:
-		w.earliest += w.Uint64N(w.position - w.earliest + 1)
-		x.Forget(w.earliest)
-	case k < 94 && len(w.merging) == 0:
+		sim.earliest += sim.Uint64N(sim.position - sim.earliest + 1)
+		x.Forget(sim.earliest)
+	case k < 94 && len(sim.merging) == 0:
 		x.maintain()
 	case k < 98:
-		if position, err := x.Checkpoint(); position != w.position || err != nil {
-			w.Fatalf("Checkpoint: %d, %v; want %d", position, err, w.position)
+		if position, err := x.Checkpoint(); position != sim.position || err != nil {
+			sim.Fatalf("Checkpoint: %d, %v; want %d", position, err, sim.position)
 		}
 	case k < 99:
-		testcheck.NoError(w, x.Close())
-		w.open()
+		testcheck.NoError(sim, x.Close())
+		sim.open()
 	default: // simulate a crash
-		w.open()
+		sim.open()
 	}
 }
 
@@ -191,21 +191,21 @@ func TestSearchMatchesLogAtEveryPosition(t *testing.T) {
 	merges := int64(0)
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint("DONGNE_SEED=", seed), func(t *testing.T) {
-			w := &simulation{
+			sim := &simulation{
 				T:       t,
 				Rand:    rand.New(rand.NewPCG(seed, 1)),
 				dir:     t.TempDir(),
 				options: Options{manual: true, smallBytes: 1},
 			}
-			if w.IntN(3) == 0 {
-				w.options.smallBytes = 4096
+			if sim.IntN(3) == 0 {
+				sim.options.smallBytes = 4096
 			}
-			w.open()
+			sim.open()
 			for range 200 {
-				w.randomStep()
+				sim.randomStep()
 			}
-			w.check(w.position)
-			merges += w.index.merges.Load()
+			sim.check(sim.position)
+			merges += sim.index.merges.Load()
 		})
 	}
 	if merges < int64(len(seeds)) {

@@ -10,50 +10,50 @@ import (
 // resolveGroups counts the other matches in each hit's collapse group. A group belongs on the page
 // of its best match. If that match was on an earlier page, resolveGroups repeats the search without
 // the group, so that other hits take its place.
-func (n *Node) resolveGroups(ctx context.Context, q *shardRequest, f *shardResult, targets []shardTarget) (*shardResult, error) {
+func (n *Node) resolveGroups(ctx context.Context, q *shardRequest, result *shardResult, targets []shardTarget) (*shardResult, error) {
 	for {
 		groupRequest := *q
 		groupRequest.After, groupRequest.Count, groupRequest.Facets = nil, false, nil
-		for _, h := range f.Hits {
+		for _, h := range result.Hits {
 			if h.CollapseKey != 0 {
 				groupRequest.Groups = append(groupRequest.Groups, segment.CollapseGroup{Number: h.CollapseKey, Seller: sellerOf(&h.Document), Seq: h.Seq})
 			}
 		}
 		if groupRequest.Groups == nil {
-			return f, nil
+			return result, nil
 		}
 		counts, err := n.fanOut(ctx, &groupRequest, targets, nil)
 		if err != nil {
 			return nil, err
 		}
-		f.GroupMatches = counts.GroupMatches
-		f.addMissing(counts)
+		result.GroupMatches = counts.GroupMatches
+		result.addMissing(counts)
 		next := *q
 		next.Count, next.Facets = false, nil
-		for _, h := range f.Hits {
+		for _, h := range result.Hits {
 			if others, ok := counts.GroupMatches[h.CollapseKey]; ok && others.First.Compare(h.Key) < 0 {
 				next.SkipGroups = append(next.SkipGroups, h.CollapseKey)
 			}
 		}
 		if len(next.SkipGroups) == len(q.SkipGroups) {
-			return f, nil
+			return result, nil
 		}
 		q = &next
 		more, err := n.fanOut(ctx, q, targets, nil)
 		if err != nil {
 			return nil, err
 		}
-		f.addMissing(more)
-		f.Hits = more.Hits
+		result.addMissing(more)
+		result.Hits = more.Hits
 	}
 }
 
 // addMissing adds the shards that did not respond to a follow-up request, whose result is o.
-func (f *shardResult) addMissing(o *shardResult) {
-	f.Busy = f.Busy || o.Busy
-	for _, key := range o.Missing {
-		if !slices.Contains(f.Missing, key) {
-			f.Missing = append(f.Missing, key)
+func (r *shardResult) addMissing(other *shardResult) {
+	r.Busy = r.Busy || other.Busy
+	for _, key := range other.Missing {
+		if !slices.Contains(r.Missing, key) {
+			r.Missing = append(r.Missing, key)
 		}
 	}
 }

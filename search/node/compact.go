@@ -163,7 +163,7 @@ func (n *Node) newBase(ctx context.Context, path string, slot uint64) (f *base.F
 func (n *Node) hasUrgentWork() bool {
 	var next *table
 	n.log.Read(func() { next = n.state.tableInState(preparing) })
-	return next != nil || slices.ContainsFunc(n.shards(), func(h *localShard) bool { return h.damaged.Load() })
+	return next != nil || slices.ContainsFunc(n.shards(), func(local *localShard) bool { return local.damaged.Load() })
 }
 
 // listingIDOf returns the ID of the listing that a command writes or deletes, or nil for other
@@ -171,8 +171,8 @@ func (n *Node) hasUrgentWork() bool {
 func listingIDOf(command []byte) ([]byte, error) {
 	switch command[0] {
 	case documentCommand:
-		p, err := decodeHeader(command[1:])
-		return p.id, err
+		header, err := decodeHeader(command[1:])
+		return header.id, err
 	case deleteCommand:
 		return command[1:], nil
 	}

@@ -36,8 +36,8 @@ type shardTarget struct {
 
 func keysOf(targets []shardTarget) []string {
 	keys := make([]string, len(targets))
-	for i, s := range targets {
-		keys[i] = s.key
+	for i, target := range targets {
+		keys[i] = target.key
 	}
 	return keys
 }
@@ -52,18 +52,18 @@ type outcome struct {
 // lists a shard as missing if none of its replicas responds.
 func (n *Node) fanOut(ctx context.Context, q *shardRequest, targets []shardTarget, tried []string) (*shardResult, error) {
 	byNode, all := map[string][]shardTarget{}, &shardResult{}
-	for _, s := range targets {
-		if node := n.pickReplica(s.nodes, tried); node != "" {
-			byNode[node] = append(byNode[node], s)
+	for _, target := range targets {
+		if node := n.pickReplica(target.nodes, tried); node != "" {
+			byNode[node] = append(byNode[node], target)
 		} else {
-			all.Missing = append(all.Missing, s.key)
+			all.Missing = append(all.Missing, target.key)
 		}
 	}
 	outcomes := make(chan outcome, len(byNode))
 	for node, group := range byNode {
 		send := func() {
-			f, err := n.searchHedged(ctx, q, node, group, append(slices.Clip(tried), node))
-			outcomes <- outcome{f, err}
+			result, err := n.searchHedged(ctx, q, node, group, append(slices.Clip(tried), node))
+			outcomes <- outcome{result, err}
 		}
 		if len(byNode) == 1 {
 			send()
@@ -86,7 +86,7 @@ func (n *Node) fanOut(ctx context.Context, q *shardRequest, targets []shardTarge
 // queries other replicas, and uses the first complete response. If the response lacks some shards,
 // it requests those from other replicas.
 func (n *Node) searchHedged(ctx context.Context, q *shardRequest, node string, targets []shardTarget, tried []string) (*shardResult, error) {
-	if !slices.ContainsFunc(targets, func(s shardTarget) bool { return n.pickReplica(s.nodes, tried) != "" }) {
+	if !slices.ContainsFunc(targets, func(target shardTarget) bool { return n.pickReplica(target.nodes, tried) != "" }) {
 		return n.searchNode(ctx, q, node, targets)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -94,8 +94,8 @@ func (n *Node) searchHedged(ctx context.Context, q *shardRequest, node string, t
 	outcomes := make(chan outcome, 2)
 	run := func(search func() (*shardResult, error)) {
 		go func() {
-			f, err := search()
-			outcomes <- outcome{f, err}
+			result, err := search()
+			outcomes <- outcome{result, err}
 		}()
 	}
 	run(func() (*shardResult, error) { return n.searchNode(ctx, q, node, targets) })
@@ -125,14 +125,14 @@ func (n *Node) searchHedged(ctx context.Context, q *shardRequest, node string, t
 }
 
 // retryMissing requests the shards in f.Missing from other replicas, and adds the results to f.
-func (n *Node) retryMissing(ctx context.Context, q *shardRequest, f *shardResult, targets []shardTarget, tried []string) (*shardResult, error) {
-	missing := slices.DeleteFunc(slices.Clone(targets), func(s shardTarget) bool { return !slices.Contains(f.Missing, s.key) })
-	f.Missing = nil
+func (n *Node) retryMissing(ctx context.Context, q *shardRequest, result *shardResult, targets []shardTarget, tried []string) (*shardResult, error) {
+	missing := slices.DeleteFunc(slices.Clone(targets), func(target shardTarget) bool { return !slices.Contains(result.Missing, target.key) })
+	result.Missing = nil
 	rest, err := n.fanOut(ctx, q, missing, tried)
 	if err == nil {
-		f.merge(q, rest)
+		result.merge(q, rest)
 	}
-	return f, err
+	return result, err
 }
 
 // peerErrors has the errors that a node can return to another node, by their code in a
@@ -226,13 +226,13 @@ func (n *Node) handlePeerSearch(ctx context.Context, body []byte) (any, error) {
 	}
 	ctx, cancel := n.withTimeout(ctx, searchTimeout)
 	defer cancel()
-	f, err := n.searchLocal(ctx, q)
+	result, err := n.searchLocal(ctx, q)
 	for code, peerErr := range peerErrors {
 		if errors.Is(err, peerErr) {
 			return peerResponse{Refused: code}, nil
 		}
 	}
-	return peerResponse{Found: f}, err
+	return peerResponse{Found: result}, err
 }
 
 // A peerTracker records the latency and the failures of the other nodes.

@@ -32,13 +32,13 @@ func (n *Node) runInterpreted(ctx context.Context, base *shardRequest) ([]queryR
 			q.After = nil
 		}
 		targets, coverage := n.targetShards(&Search{Regions: q.Regions, Near: q.Near})
-		f, err := n.fanOut(ctx, &q, targets, nil)
+		result, err := n.fanOut(ctx, &q, targets, nil)
 		return interpret.Result[queryResult]{
-			Page:    queryResult{&q, targets, coverage, f},
-			Hits:    len(f.Hits),
-			Total:   f.Total,
-			Facets:  f.Facets,
-			Partial: len(f.Missing) > 0,
+			Page:    queryResult{&q, targets, coverage, result},
+			Hits:    len(result.Hits),
+			Total:   result.Total,
+			Facets:  result.Facets,
+			Partial: len(result.Missing) > 0,
 		}, err
 	}
 

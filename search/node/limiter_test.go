@@ -15,11 +15,11 @@ func TestSlowSearchesDoNotBlockFastOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), searchTimeout)
 		defer cancel()
-		a, endless := newSearchLimiter(1), 4*runtime.GOMAXPROCS(0)
+		l, endless := newSearchLimiter(1), 4*runtime.GOMAXPROCS(0)
 		results := make(chan error, endless)
 		for range endless {
 			go func() {
-				results <- a.run(ctx, func(ctx context.Context) error {
+				results <- l.run(ctx, func(ctx context.Context) error {
 					<-ctx.Done()
 					return ctx.Err()
 				})
@@ -28,7 +28,7 @@ func TestSlowSearchesDoNotBlockFastOnes(t *testing.T) {
 		synctest.Wait()
 		for range 20 {
 			start := time.Now()
-			if err := a.run(ctx, func(context.Context) error { return nil }); err != nil || time.Since(start) > 2*maxLightDuration {
+			if err := l.run(ctx, func(context.Context) error { return nil }); err != nil || time.Since(start) > 2*maxLightDuration {
 				t.Errorf("run of an instant search = %v after %v, want nil within 2*maxLightDuration", err, time.Since(start))
 			}
 		}
@@ -40,8 +40,8 @@ func TestSlowSearchesDoNotBlockFastOnes(t *testing.T) {
 				t.Errorf("run of an endless search = %v, want ErrBusy or DeadlineExceeded", err)
 			}
 		}
-		if want := endless - cap(a.heavy); busy != want || len(a.light)+len(a.heavy) > 0 || a.waiting.Load() != 0 {
-			t.Errorf("%d endless searches were rejected, want %d; %d light, %d heavy and %d waiting remain, want none", busy, want, len(a.light), len(a.heavy), a.waiting.Load())
+		if want := endless - cap(l.heavy); busy != want || len(l.light)+len(l.heavy) > 0 || l.waiting.Load() != 0 {
+			t.Errorf("%d endless searches were rejected, want %d; %d light, %d heavy and %d waiting remain, want none", busy, want, len(l.light), len(l.heavy), l.waiting.Load())
 		}
 	})
 }

@@ -91,20 +91,20 @@ func applyToShards(slot uint64, commands []base.Write, shards []*localShard) err
 		}
 		w.Seq = c.Seq
 		idHash := crc32.ChecksumIEEE([]byte(w.ID))
-		for j, h := range shards {
+		for j, local := range shards {
 			shardWrite := w
 			if owners == nil || !owners[j] {
 				shardWrite.Document = nil
 			}
-			if h.trackWrite(idHash, shardWrite.Document != nil) {
+			if local.trackWrite(idHash, shardWrite.Document != nil) {
 				writes[j] = append(writes[j], shardWrite)
 			}
 		}
 	}
-	for j, h := range shards {
-		h.index.Apply(endOfSlot(slot), writes[j])
-		h.slot = slot
-		h.unflushed += len(writes[j])
+	for j, local := range shards {
+		local.index.Apply(endOfSlot(slot), writes[j])
+		local.slot = slot
+		local.unflushed += len(writes[j])
 	}
 	return nil
 }
@@ -120,18 +120,18 @@ func decodeWrite(command []byte, shards []*localShard, ownersByRegion map[string
 	if command[0] != documentCommand {
 		return w, nil, nil
 	}
-	p, err := decodeHeader(body)
+	header, err := decodeHeader(body)
 	if err != nil {
 		return w, nil, err
 	}
-	owners = ownersByRegion[string(p.region)]
+	owners = ownersByRegion[string(header.region)]
 	if owners == nil {
-		for _, h := range shards {
-			owners = append(owners, h.table.Shard(string(p.region)) == h.number)
+		for _, local := range shards {
+			owners = append(owners, local.table.Shard(string(header.region)) == local.number)
 		}
-		ownersByRegion[string(p.region)] = owners
+		ownersByRegion[string(header.region)] = owners
 	}
-	w.ID = string(p.id)
+	w.ID = string(header.id)
 	if slices.Contains(owners, true) {
 		d, err := segment.Decode(body)
 		if err != nil {
@@ -144,11 +144,11 @@ func decodeWrite(command []byte, shards []*localShard, ownersByRegion map[string
 
 // trackWrite reports whether the shard needs a write, because the listing belongs here or may have
 // been here before. It records the ID of a listing that belongs here.
-func (h *localShard) trackWrite(idHash uint32, belongsHere bool) bool {
-	if h.seen == nil {
+func (s *localShard) trackWrite(idHash uint32, belongsHere bool) bool {
+	if s.seen == nil {
 		return true
 	}
-	word, bit := &h.seen[idHash%seenBits/64], uint64(1)<<(idHash%64)
+	word, bit := &s.seen[idHash%seenBits/64], uint64(1)<<(idHash%64)
 	if belongsHere {
 		*word |= bit
 	}
@@ -182,8 +182,8 @@ func (n *Node) reconcileShards() error {
 			delete(wanted, h.key)
 		}
 	}
-	for _, h := range wanted {
-		if err := n.openShard(h); err != nil {
+	for _, local := range wanted {
+		if err := n.openShard(local); err != nil {
 			return err
 		}
 	}
@@ -202,7 +202,7 @@ func (n *Node) shardDir(key string) string {
 func (n *Node) removeStaleShardDirs() error {
 	dirs, err := filepath.Glob(filepath.Join(n.config.Dir, "shards", "*"))
 	for _, dir := range dirs {
-		if !slices.ContainsFunc(n.shards(), func(h *localShard) bool { return n.shardDir(h.key) == dir }) {
+		if !slices.ContainsFunc(n.shards(), func(local *localShard) bool { return n.shardDir(local.key) == dir }) {
 			err = errors.Join(err, os.RemoveAll(dir))
 		}
 	}
@@ -212,11 +212,11 @@ func (n *Node) removeStaleShardDirs() error {
 // openShard opens a shard's index, and adds the shard to the node. It discards an index that is
 // damaged, is ahead of the log, or ends before the base does. The shard is then rebuilt from the
 // log.
-func (n *Node) openShard(h *localShard) error {
+func (n *Node) openShard(local *localShard) error {
 	for {
-		x, err := index.Open(n.shardDir(h.key), index.Options{Logger: n.config.Logger, DiskLock: &n.diskLock})
+		x, err := index.Open(n.shardDir(local.key), index.Options{Logger: n.config.Logger, DiskLock: &n.diskLock})
 		if err != nil {
-			return fmt.Errorf("search: open shard %s: %w", h.key, err)
+			return fmt.Errorf("search: open shard %s: %w", local.key, err)
 		}
 		n.feedMu.Lock()
 		damage := x.Damaged()
@@ -224,32 +224,32 @@ func (n *Node) openShard(h *localShard) error {
 		behind := x.Position() > 0 && x.Position() < endOfSlot(n.base.Slot())
 		if len(damage) == 0 && !ahead && !behind {
 			x.Forget(n.earliest.Load())
-			h.index = x
-			h.slot = x.Position() >> slotBits
-			h.preexisting = x.Position() > 0
-			h.live.Store(h.slot == n.fedSlot)
-			if !h.preexisting {
-				h.seen = make([]uint64, seenBits/64)
+			local.index = x
+			local.slot = x.Position() >> slotBits
+			local.preexisting = x.Position() > 0
+			local.live.Store(local.slot == n.fedSlot)
+			if !local.preexisting {
+				local.seen = make([]uint64, seenBits/64)
 			}
-			shards := append(slices.Clone(n.shards()), h)
+			shards := append(slices.Clone(n.shards()), local)
 			n.localShards.Store(&shards)
 			n.feedMu.Unlock()
 			return nil
 		}
 		n.feedMu.Unlock()
 		n.config.Logger.Error("rebuilding the shard from the log",
-			"shard", h.key, "damaged", damage, "ahead", ahead, "behind", behind)
-		if err := errors.Join(x.Close(), os.RemoveAll(n.shardDir(h.key))); err != nil {
-			return fmt.Errorf("search: remove damaged shard %s: %w", h.key, err)
+			"shard", local.key, "damaged", damage, "ahead", ahead, "behind", behind)
+		if err := errors.Join(x.Close(), os.RemoveAll(n.shardDir(local.key))); err != nil {
+			return fmt.Errorf("search: remove damaged shard %s: %w", local.key, err)
 		}
 	}
 }
 
-func (h *localShard) close() error {
-	h.indexMu.Lock()
-	defer h.indexMu.Unlock()
-	x := h.index
-	h.index = nil
+func (s *localShard) close() error {
+	s.indexMu.Lock()
+	defer s.indexMu.Unlock()
+	x := s.index
+	s.index = nil
 	return x.Close()
 }
 
@@ -289,10 +289,10 @@ func (n *Node) replayToShards(upTo uint64, writes []base.Write, lagging []*local
 	n.diskLock.Lock()
 	defer n.diskLock.Unlock()
 	err := applyToShards(upTo, writes, lagging)
-	for _, h := range lagging {
-		if h.unflushed >= catchUpFlushWrites {
-			h.unflushed = 0
-			h.index.Document("") // any lookup flushes the buffered writes to a segment
+	for _, local := range lagging {
+		if local.unflushed >= catchUpFlushWrites {
+			local.unflushed = 0
+			local.index.Document("") // any lookup flushes the buffered writes to a segment
 		}
 	}
 	return err

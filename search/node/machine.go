@@ -45,25 +45,25 @@ type machine struct{ *Node }
 func (m machine) Prepare(_ sharedlog.Position, proposals []*proposal) []sharedlog.Prepared[proposalResult] {
 	prepared := make([]sharedlog.Prepared[proposalResult], len(proposals))
 	used, commands := map[digest]bool{}, 0
-	for i, q := range proposals {
+	for i, prop := range proposals {
 		p := &prepared[i]
-		if q.control != nil {
+		if prop.control != nil {
 			if i > 0 {
 				return postponeFrom(prepared, i) // it may depend on the earlier proposals
 			}
-			changes, err := q.control(m.state)
+			changes, err := prop.control(m.state)
 			for _, c := range changes {
 				p.Commands = append(p.Commands, c.encode())
 			}
 			p.Done, p.Result = len(changes) == 0, proposalResult{slot: m.state.Slot, err: err}
 			continue
 		}
-		if q.stillWanted != nil {
+		if prop.stillWanted != nil {
 			if i > 0 { // the earlier proposals may write the same listings
 				return postponeFrom(prepared, i)
 			}
-			for write, command := range q.writes {
-				if q.stillWanted(write) {
+			for write, command := range prop.writes {
+				if prop.stillWanted(write) {
 					p.Commands = append(p.Commands, command)
 				}
 			}
@@ -71,23 +71,23 @@ func (m machine) Prepare(_ sharedlog.Position, proposals []*proposal) []sharedlo
 			commands += len(p.Commands)
 			continue
 		}
-		if q.key != nil {
-			if use, known := m.state.Keys.uses[*q.key]; known {
+		if prop.key != nil {
+			if use, known := m.state.Keys.uses[*prop.key]; known {
 				p.Done, p.Result = true, proposalResult{slot: use.slot, replayed: true}
-				if use.request != q.fingerprint {
+				if use.request != prop.fingerprint {
 					p.Result = proposalResult{err: ErrKeyReused}
 				}
 				continue
 			}
-			if used[*q.key] {
+			if used[*prop.key] {
 				return postponeFrom(prepared, i)
 			}
-			used[*q.key] = true
-			keyRecord := append([]byte{keyCommand}, q.key[:]...)
-			keyRecord = append(keyRecord, q.fingerprint[:]...)
+			used[*prop.key] = true
+			keyRecord := append([]byte{keyCommand}, prop.key[:]...)
+			keyRecord = append(keyRecord, prop.fingerprint[:]...)
 			p.Commands = append(p.Commands, keyRecord)
 		}
-		p.Commands = append(p.Commands, q.writes...)
+		p.Commands = append(p.Commands, prop.writes...)
 		commands += len(p.Commands)
 		if commands > maxSlotCommands && i > 0 {
 			return postponeFrom(prepared, i)

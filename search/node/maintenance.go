@@ -118,7 +118,9 @@ func (n *Node) openShards(ctx context.Context) error {
 		if err := n.reconcileShards(); err != nil { // catchUp may have marked some shards to be rebuilt
 			return err
 		}
-		lagging = slices.ContainsFunc(n.shards(), func(h *localShard) bool { return (h.preexisting || len(n.config.Peers) == 0) && !h.live.Load() })
+		lagging = slices.ContainsFunc(n.shards(), func(local *localShard) bool {
+			return (local.preexisting || len(n.config.Peers) == 0) && !local.live.Load()
+		})
 	}
 	// The words of a damaged shard are counted later, after it is rebuilt.
 	n.attempt(ctx, "cannot count words", func(context.Context) error { return n.mergeWordCounts() })
@@ -287,20 +289,20 @@ func (n *Node) checkpoint(context.Context) error {
 }
 
 // withIndex calls f with the shard's index, unless the index is closed.
-func (h *localShard) withIndex(f func(*index.Index)) {
-	h.indexMu.RLock()
-	defer h.indexMu.RUnlock()
-	if h.index != nil {
-		f(h.index)
+func (s *localShard) withIndex(f func(*index.Index)) {
+	s.indexMu.RLock()
+	defer s.indexMu.RUnlock()
+	if s.index != nil {
+		f(s.index)
 	}
 }
 
 // Metrics writes the node's metrics in the Prometheus text format.
 func (n *Node) Metrics(w io.Writer) {
 	shards, live, searches := n.shards(), 0, int64(0)
-	for _, h := range shards {
-		searches += h.searches.Load()
-		if h.live.Load() {
+	for _, local := range shards {
+		searches += local.searches.Load()
+		if local.live.Load() {
 			live++
 		}
 	}

@@ -74,15 +74,15 @@ func (n *Node) relocateShard(ctx context.Context, key string, lookUp Places) (mo
 
 // nextDerived returns the next batch of a shard's listings that have a derived region.
 func (n *Node) nextDerived(ctx context.Context, key string, after *segment.Key) ([]segment.Hit, error) {
-	h := n.acquireShard(key)
-	if h == nil {
+	local := n.acquireShard(key)
+	if local == nil {
 		return nil, fmt.Errorf("%w: shard %s is not ready", ErrIncomplete, key)
 	}
-	defer h.indexMu.RUnlock()
+	defer local.indexMu.RUnlock()
 	collector, err := segment.NewCollector(&segment.Request{Query: &query.Query{}, Filter: query.Filter{{Field: segment.DerivedField, Values: []string{"region"}}},
-		Sort: segment.Newest, Limit: relocateBatchSize, After: after, At: h.index.Position()})
+		Sort: segment.Newest, Limit: relocateBatchSize, After: after, At: local.index.Position()})
 	if err == nil {
-		err = h.index.Search(ctx, collector)
+		err = local.index.Search(ctx, collector)
 	}
 	if err != nil {
 		return nil, err
@@ -120,11 +120,11 @@ func (n *Node) writeChangedRegions(ctx context.Context, key string, hits []segme
 func (n *Node) writeIfCurrent(ctx context.Context, key string, writes [][]byte, seqs []uint64) (written int, err error) {
 	current := make([]bool, len(writes)) // the last result of stillWanted for each write
 	_, err = n.propose(ctx, &proposal{writes: writes, stillWanted: func(write int) bool {
-		h := n.acquireShard(key)
+		local := n.acquireShard(key)
 		current[write] = false
-		if h != nil { // nil if the shard is no longer on this node
-			defer h.indexMu.RUnlock()
-			current[write] = h.index.IsCurrent(seqs[write])
+		if local != nil { // nil if the shard is no longer on this node
+			defer local.indexMu.RUnlock()
+			current[write] = local.index.IsCurrent(seqs[write])
 		}
 		return current[write]
 	}})

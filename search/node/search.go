@@ -60,28 +60,28 @@ func (n *Node) Search(ctx context.Context, s Search) (Found, error) {
 	if err != nil {
 		return Found{}, err
 	}
-	return FillPage(&s, results, func(a queryResult) (Found, error) { return n.finishPage(ctx, &s, a) })
+	return FillPage(&s, results, func(r queryResult) (Found, error) { return n.finishPage(ctx, &s, r) })
 }
 
 // finishPage returns a page of results. It fails if too few shards responded.
-func (n *Node) finishPage(ctx context.Context, s *Search, a queryResult) (_ Found, err error) {
-	q, f := a.request, a.result
-	targets, coverage := a.targets, a.coverage
-	if len(f.Missing) < len(targets) {
-		f.Hits = f.Hits[:min(len(f.Hits), s.Limit+1)]
-		if f, err = n.resolveGroups(ctx, q, f, targets); err != nil {
+func (n *Node) finishPage(ctx context.Context, s *Search, r queryResult) (_ Found, err error) {
+	q, result := r.request, r.result
+	targets, coverage := r.targets, r.coverage
+	if len(result.Missing) < len(targets) {
+		result.Hits = result.Hits[:min(len(result.Hits), s.Limit+1)]
+		if result, err = n.resolveGroups(ctx, q, result, targets); err != nil {
 			return Found{}, err
 		}
 	}
-	if f.Busy && len(f.Missing) == len(targets) {
+	if result.Busy && len(result.Missing) == len(targets) {
 		return Found{}, ErrBusy
 	}
-	n.fillCoverage(&coverage, targets, f.Missing, ctx.Err() != nil)
-	stuck := s.Cursor != "" && len(f.Hits) == 0 // otherwise Next would return empty pages while a shard is down
+	n.fillCoverage(&coverage, targets, result.Missing, ctx.Err() != nil)
+	stuck := s.Cursor != "" && len(result.Hits) == 0 // otherwise Next would return empty pages while a shard is down
 	if !coverage.Complete && (coverage.Answered == 0 || stuck || s.RequireComplete) {
 		return Found{}, fmt.Errorf("%w: %d of %d responded", ErrIncomplete, coverage.Answered, coverage.ShardsTotal)
 	}
-	return n.buildPage(s, q, f, coverage), nil
+	return n.buildPage(s, q, result, coverage), nil
 }
 
 // Document returns the current version of a listing, or ErrUnknown. It sees all writes that this
@@ -91,20 +91,20 @@ func (n *Node) Document(ctx context.Context, id string) (segment.Document, error
 	defer cancel()
 	targets, _ := n.targetShards(&Search{})
 	for position := n.position.Load(); ; {
-		f, err := n.fanOut(ctx, &shardRequest{ID: id, At: position, Limit: 1, query: &query.Query{}}, targets, nil)
+		result, err := n.fanOut(ctx, &shardRequest{ID: id, At: position, Limit: 1, query: &query.Query{}}, targets, nil)
 		err = errors.Join(err, n.fatalError())
 		switch {
 		case err != nil:
 			return segment.Document{}, err
-		case len(f.Hits) > 0:
-			return f.Hits[0].Document, nil
-		case len(f.Missing) > 0:
+		case len(result.Hits) > 0:
+			return result.Hits[0].Document, nil
+		case len(result.Missing) > 0:
 			return segment.Document{}, fmt.Errorf("%w: %d of %d responded",
-				ErrIncomplete, len(targets)-len(f.Missing), len(targets))
-		case f.LeftAt <= position:
+				ErrIncomplete, len(targets)-len(result.Missing), len(targets))
+		case result.LeftAt <= position:
 			return segment.Document{}, ErrUnknown
 		}
-		position = f.LeftAt // it may have moved to a shard that had not yet applied the move
+		position = result.LeftAt // it may have moved to a shard that had not yet applied the move
 	}
 }
 
@@ -130,19 +130,19 @@ func (n *Node) setStart(ctx context.Context, s *Search, q *shardRequest) (err er
 }
 
 // buildPage converts the results of the shards to a page.
-func (n *Node) buildPage(s *Search, q *shardRequest, f *shardResult, coverage Coverage) Found {
-	found := Found{Items: []Item{}, Total: -1, Facets: f.Facets, Coverage: coverage, Corrected: q.reading.Corrected && len(f.Hits) > 0, Places: q.reading.Places}
+func (n *Node) buildPage(s *Search, q *shardRequest, result *shardResult, coverage Coverage) Found {
+	found := Found{Items: []Item{}, Total: -1, Facets: result.Facets, Coverage: coverage, Corrected: q.reading.Corrected && len(result.Hits) > 0, Places: q.reading.Places}
 	if s.Count {
-		found.Total = f.Total
+		found.Total = result.Total
 	}
-	if len(f.Hits) > s.Limit || !coverage.Complete { // the shards that did not respond may have more
+	if len(result.Hits) > s.Limit || !coverage.Complete { // the shards that did not respond may have more
 		next := cursor{First: true, Search: s.fingerprint()}
-		f.Hits = f.Hits[:min(len(f.Hits), s.Limit)]
+		result.Hits = result.Hits[:min(len(result.Hits), s.Limit)]
 		after := segment.Key{Value: math.MinInt64} // before the first guess
-		if len(f.Hits) > 0 {
-			after = f.Hits[len(f.Hits)-1].Key
+		if len(result.Hits) > 0 {
+			after = result.Hits[len(result.Hits)-1].Key
 		}
-		if len(f.Hits) > 0 || s.Limit == 0 {
+		if len(result.Hits) > 0 || s.Limit == 0 {
 			next = cursor{At: q.At, After: after, Scoring: q.Scoring, Repeats: q.Repeats,
 				Search: next.Search, Reading: q.reading}
 		}
@@ -156,9 +156,9 @@ func (n *Node) buildPage(s *Search, q *shardRequest, f *shardResult, coverage Co
 		scorer = rank.New(q.Scoring)
 	}
 	lacks := interpret.Query{Match: q.Match, Reading: q.reading}.CompileLacks()
-	for _, h := range f.Hits {
+	for _, h := range result.Hits {
 		item := NewItem(h.Document, s, q.query)
-		item.Lacks, item.MoreBySeller = lacks(&h.Document), f.GroupMatches[h.CollapseKey].Count
+		item.Lacks, item.MoreBySeller = lacks(&h.Document), result.GroupMatches[h.CollapseKey].Count
 		item.Guess = q.reading.Guess
 		if q.Sort == segment.Relevance {
 			item.Score = float64(-h.Value) / rank.Unit
@@ -346,8 +346,8 @@ func (n *Node) Shards(context.Context) (Shards, error) {
 	var states []TableState
 	n.log.Read(func() {
 		t = n.state.active()
-		for _, l := range n.state.Tables {
-			states = append(states, TableState{l.Table.Version, l.State, len(l.keys), append([]string{}, l.Ready...)})
+		for _, live := range n.state.Tables {
+			states = append(states, TableState{live.Table.Version, live.State, len(live.keys), append([]string{}, live.Ready...)})
 		}
 	})
 	s := Shards{t.Table, make([]Shard, len(t.keys)), states}
@@ -358,9 +358,9 @@ func (n *Node) Shards(context.Context) (Shards, error) {
 		if totalDocuments > 0 {
 			status.Load = float64(status.Documents) * float64(len(t.keys)) / float64(totalDocuments)
 		}
-		if h := n.acquireShard(key); h != nil {
-			status.State, status.Bytes, status.Searches = "live", h.index.Stats().DiskBytes, h.searches.Load()
-			h.indexMu.RUnlock()
+		if local := n.acquireShard(key); local != nil {
+			status.State, status.Bytes, status.Searches = "live", local.index.Stats().DiskBytes, local.searches.Load()
+			local.indexMu.RUnlock()
 		} else if slices.Contains(t.Table.Shards[i].Nodes, n.config.Name) {
 			status.State = "building"
 		}

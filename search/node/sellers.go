@@ -11,13 +11,13 @@ const (
 // title are not duplicates.
 func (n *Node) hasPlaceholderSeller(targets []shardTarget) bool {
 	counts, total := map[string]int{}, 0
-	for _, s := range targets {
-		h := n.acquireShard(s.key)
-		if h == nil {
+	for _, target := range targets {
+		local := n.acquireShard(target.key)
+		if local == nil {
 			continue
 		}
-		total += h.index.CountMainSellers(counts)
-		h.indexMu.RUnlock()
+		total += local.index.CountMainSellers(counts)
+		local.indexMu.RUnlock()
 	}
 	for _, count := range counts {
 		if count >= minPlaceholderListings && 100*count >= placeholderPercent*total {

@@ -67,30 +67,30 @@ type shardResult struct {
 }
 
 // merge adds the results of other shards.
-func (f *shardResult) merge(q *shardRequest, o *shardResult) {
-	f.Hits = append(f.Hits, o.Hits...)
-	slices.SortFunc(f.Hits, func(a, b segment.Hit) int { return a.Compare(b.Key) })
-	f.Hits = collapseHits(f.Hits)
-	f.Hits = f.Hits[:min(len(f.Hits), q.Limit)]
-	for key, more := range o.GroupMatches {
-		if f.GroupMatches == nil {
-			f.GroupMatches = map[uint64]segment.GroupMatches{}
+func (r *shardResult) merge(q *shardRequest, other *shardResult) {
+	r.Hits = append(r.Hits, other.Hits...)
+	slices.SortFunc(r.Hits, func(a, b segment.Hit) int { return a.Compare(b.Key) })
+	r.Hits = collapseHits(r.Hits)
+	r.Hits = r.Hits[:min(len(r.Hits), q.Limit)]
+	for key, more := range other.GroupMatches {
+		if r.GroupMatches == nil {
+			r.GroupMatches = map[uint64]segment.GroupMatches{}
 		}
-		f.GroupMatches[key] = f.GroupMatches[key].Merge(more)
+		r.GroupMatches[key] = r.GroupMatches[key].Merge(more)
 	}
-	f.Total += o.Total
-	f.LeftAt = max(f.LeftAt, o.LeftAt)
-	f.Missing = append(f.Missing, o.Missing...)
-	f.Busy = f.Busy || o.Busy
+	r.Total += other.Total
+	r.LeftAt = max(r.LeftAt, other.LeftAt)
+	r.Missing = append(r.Missing, other.Missing...)
+	r.Busy = r.Busy || other.Busy
 	for _, field := range q.Facets {
 		counts := map[string]int64{}
-		for _, v := range slices.Concat(f.Facets[field], o.Facets[field]) {
+		for _, v := range slices.Concat(r.Facets[field], other.Facets[field]) {
 			counts[v.Value] += v.Count
 		}
-		if f.Facets == nil {
-			f.Facets = map[string][]segment.Facet{}
+		if r.Facets == nil {
+			r.Facets = map[string][]segment.Facet{}
 		}
-		f.Facets[field] = segment.SortedFacets(counts)
+		r.Facets[field] = segment.SortedFacets(counts)
 	}
 }
 
@@ -100,22 +100,22 @@ func (n *Node) searchLocal(ctx context.Context, q *shardRequest) (*shardResult, 
 	if n.awaitPosition(ctx, q.At) != nil {
 		return &shardResult{Missing: q.Shards}, nil
 	}
-	f, shards := &shardResult{}, []*localShard{}
+	result, shards := &shardResult{}, []*localShard{}
 	for _, key := range q.Shards {
-		if h := n.acquireShard(key); h != nil {
-			h.searches.Add(1)
-			defer h.indexMu.RUnlock()
-			shards = append(shards, h)
+		if local := n.acquireShard(key); local != nil {
+			local.searches.Add(1)
+			defer local.indexMu.RUnlock()
+			shards = append(shards, local)
 		}
 	}
 	err := n.limiter.run(ctx, func(ctx context.Context) error {
 		// Retry without the damaged shards until the search succeeds.
 		for {
-			err := f.collect(ctx, q, shards)
+			err := result.collect(ctx, q, shards)
 			if !errors.Is(err, segment.ErrDamaged) {
 				return err
 			}
-			intact := slices.DeleteFunc(slices.Clone(shards), func(h *localShard) bool { return h.checkDamaged(ctx) })
+			intact := slices.DeleteFunc(slices.Clone(shards), func(local *localShard) bool { return local.checkDamaged(ctx) })
 			if len(intact) == len(shards) {
 				return err
 			}
@@ -126,23 +126,23 @@ func (n *Node) searchLocal(ctx context.Context, q *shardRequest) (*shardResult, 
 	if ctx.Err() != nil || errors.Is(err, ErrBusy) {
 		return &shardResult{Missing: q.Shards, Busy: ctx.Err() == nil}, nil
 	}
-	f.Missing = slices.DeleteFunc(slices.Clone(q.Shards), func(key string) bool {
-		return slices.ContainsFunc(shards, func(h *localShard) bool { return h.key == key })
+	result.Missing = slices.DeleteFunc(slices.Clone(q.Shards), func(key string) bool {
+		return slices.ContainsFunc(shards, func(local *localShard) bool { return local.key == key })
 	})
-	return f, err
+	return result, err
 }
 
-func (f *shardResult) collect(ctx context.Context, q *shardRequest, shards []*localShard) error {
+func (r *shardResult) collect(ctx context.Context, q *shardRequest, shards []*localShard) error {
 	if q.ID != "" {
-		return f.lookUp(q.ID, shards)
+		return r.lookUp(q.ID, shards)
 	}
 	collector, err := segment.NewCollector(q.segmentRequest())
 	if err != nil {
 		return err
 	}
 	start := time.Now()
-	for _, h := range shards {
-		if err := h.index.Search(ctx, collector); err != nil {
+	for _, local := range shards {
+		if err := local.index.Search(ctx, collector); err != nil {
 			return err
 		}
 		if time.Since(start) > searchTimeSlice { // sleep, because only an idle processor polls for new requests
@@ -150,20 +150,20 @@ func (f *shardResult) collect(ctx context.Context, q *shardRequest, shards []*lo
 			start = time.Now()
 		}
 	}
-	f.Hits, err = collector.Hits()
-	f.Total, f.Facets, f.GroupMatches = collector.Total(), collector.Facets(), collector.GroupMatches()
+	r.Hits, err = collector.Hits()
+	r.Total, r.Facets, r.GroupMatches = collector.Total(), collector.Facets(), collector.GroupMatches()
 	return err
 }
 
-func (f *shardResult) lookUp(id string, shards []*localShard) error {
-	for _, h := range shards {
-		v, leftAt, err := h.index.Document(id)
+func (r *shardResult) lookUp(id string, shards []*localShard) error {
+	for _, local := range shards {
+		v, leftAt, err := local.index.Document(id)
 		if err != nil {
 			return err
 		}
-		f.LeftAt = max(f.LeftAt, leftAt)
+		r.LeftAt = max(r.LeftAt, leftAt)
 		if v != nil {
-			f.Hits = []segment.Hit{{Key: segment.Key{Seq: v.Seq}, Document: v.Document}}
+			r.Hits = []segment.Hit{{Key: segment.Key{Seq: v.Seq}, Document: v.Document}}
 		}
 	}
 	return nil
@@ -185,11 +185,11 @@ func (n *Node) acquireShard(key string) *localShard {
 }
 
 // checkDamaged reports whether the shard is damaged. If so, it marks the shard to be rebuilt.
-func (h *localShard) checkDamaged(ctx context.Context) bool {
-	if len(h.index.Damaged()) > 0 || len(h.index.Verify(ctx)) > 0 {
-		h.damaged.Store(true)
+func (s *localShard) checkDamaged(ctx context.Context) bool {
+	if len(s.index.Damaged()) > 0 || len(s.index.Verify(ctx)) > 0 {
+		s.damaged.Store(true)
 	}
-	return h.damaged.Load()
+	return s.damaged.Load()
 }
 
 // awaitPosition waits until the local shards have applied the log up to a position.
@@ -228,44 +228,44 @@ func newSearchLimiter(patience int) *searchLimiter {
 }
 
 // run waits for a free slot and runs a search. It runs a slow search a second time.
-func (a *searchLimiter) run(ctx context.Context, search func(context.Context) error) error {
-	a.lastStart.Store(time.Now().UnixNano())
+func (l *searchLimiter) run(ctx context.Context, search func(context.Context) error) error {
+	l.lastStart.Store(time.Now().UnixNano())
 	lightCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	err := a.runInPool(lightCtx, a.light, func(short context.Context) error {
+	err := l.runInPool(lightCtx, l.light, func(ctx context.Context) error {
 		timer := time.AfterFunc(maxLightDuration, cancel)
 		defer timer.Stop()
-		return search(short)
+		return search(ctx)
 	})
 	if err == nil || lightCtx.Err() == nil || ctx.Err() != nil {
 		return err
 	}
-	return a.runInPool(ctx, a.heavy, search)
+	return l.runInPool(ctx, l.heavy, search)
 }
 
-func (a *searchLimiter) runInPool(ctx context.Context, pool chan struct{}, search func(context.Context) error) error {
-	if err := a.acquire(ctx, pool); err != nil {
+func (l *searchLimiter) runInPool(ctx context.Context, pool chan struct{}, search func(context.Context) error) error {
+	if err := l.acquire(ctx, pool); err != nil {
 		return err
 	}
 	defer func() { <-pool }()
 	return search(ctx)
 }
 
-func (a *searchLimiter) acquire(ctx context.Context, pool chan struct{}) error {
+func (l *searchLimiter) acquire(ctx context.Context, pool chan struct{}) error {
 	select {
 	case pool <- struct{}{}:
 		return nil
 	default:
 	}
-	defer a.waiting.Add(-1)
-	queued := a.waiting.Add(1)
+	defer l.waiting.Add(-1)
+	queued := l.waiting.Add(1)
 	if queued > maxQueuedSearches {
 		return ErrBusy
 	}
 	select {
 	case pool <- struct{}{}:
 		return nil
-	case <-time.After(a.maxWait):
+	case <-time.After(l.maxWait):
 	case <-ctx.Done():
 	}
 	return ErrBusy

@@ -141,11 +141,11 @@ func (s *state) applyCommand(b *sharedlog.Batch, command []byte) error {
 	s.Base.Since += int64(len(command))
 	switch body := command[1:]; command[0] {
 	case documentCommand:
-		p, err := decodeHeader(body)
+		header, err := decodeHeader(body)
 		if err != nil {
 			return err
 		}
-		s.extendRegion(p)
+		s.extendRegion(header)
 	case deleteCommand:
 	case keyCommand:
 		if len(body) != 2*len(digest{}) {
@@ -183,18 +183,18 @@ func (s *state) rebuildDerived() {
 }
 
 // extendRegion grows the bounding box of a listing's region to include the listing.
-func (s *state) extendRegion(p listingHeader) {
-	if !p.placed {
+func (s *state) extendRegion(header listingHeader) {
+	if !header.placed {
 		return
 	}
-	e := s.extents[string(p.region)]
+	e := s.extents[string(header.region)]
 	if e == nil {
-		e = &extent{string(p.region), p.lon, p.lat, p.lon, p.lat}
+		e = &extent{string(header.region), header.lon, header.lat, header.lon, header.lat}
 		s.extents[e.Region] = e
 		s.Extents = append(s.Extents, e)
 	}
-	e.West, e.East = min(e.West, p.lon), max(e.East, p.lon)
-	e.South, e.North = min(e.South, p.lat), max(e.North, p.lat)
+	e.West, e.East = min(e.West, header.lon), max(e.East, header.lon)
+	e.South, e.North = min(e.South, header.lat), max(e.North, header.lat)
 }
 
 // listingHeader has the ID, the region and the location of an encoded listing.
@@ -205,22 +205,22 @@ type listingHeader struct {
 }
 
 // decodeHeader reads the header fields of an encoded listing, and skips the other fields.
-func decodeHeader(data []byte) (p listingHeader, err error) {
+func decodeHeader(data []byte) (header listingHeader, err error) {
 	r := wire.NewReader(data)
-	p.id = r.Bytes()
+	header.id = r.Bytes()
 	for range 3 { // title, body, category
 		r.Bytes()
 	}
-	p.region = r.Bytes()
+	header.region = r.Bytes()
 	r.Uvarint() // price
 	if r.Byte() != 0 {
-		p.lon, p.lat = math.Float64frombits(r.Uint64()), math.Float64frombits(r.Uint64())
-		p.placed = math.Abs(p.lon) <= 180 && math.Abs(p.lat) <= 90
+		header.lon, header.lat = math.Float64frombits(r.Uint64()), math.Float64frombits(r.Uint64())
+		header.placed = math.Abs(header.lon) <= 180 && math.Abs(header.lat) <= 90
 	}
 	if r.Err() != nil {
-		return p, segment.ErrDocument
+		return header, segment.ErrDocument
 	}
-	return p, nil
+	return header, nil
 }
 
 // applyChange applies a change. It ignores a change that another node's change has made obsolete.

@@ -81,16 +81,16 @@ func (n *Node) mergeWordCounts() error {
 	targets, _ := n.targetShards(&Search{})
 	var errs []error
 	parts, all := map[string]*shardLexicon{}, make([]*shardLexicon, 0, len(targets))
-	for _, s := range targets {
-		p := w.parts[s.key]
-		if h := n.acquireShard(s.key); h != nil {
-			current, err := n.countShardWords(h)
-			h.indexMu.RUnlock()
+	for _, target := range targets {
+		p := w.parts[target.key]
+		if local := n.acquireShard(target.key); local != nil {
+			current, err := n.countShardWords(local)
+			local.indexMu.RUnlock()
 			errs = append(errs, err)
 			p = cmp.Or(current, p)
 		}
 		if p != nil {
-			parts[s.key] = p
+			parts[target.key] = p
 			all = append(all, p)
 		}
 	}
@@ -116,20 +116,20 @@ func (n *Node) mergeWordCounts() error {
 }
 
 // countShardWords returns the word counts of a local shard.
-func (n *Node) countShardWords(h *localShard) (*shardLexicon, error) {
-	l, err := h.index.Lexicon()
+func (n *Node) countShardWords(local *localShard) (*shardLexicon, error) {
+	l, err := local.index.Lexicon()
 	if err != nil {
 		if errors.Is(err, segment.ErrDamaged) {
-			h.damaged.Store(true)
+			local.damaged.Store(true)
 			wait.Wake(n.maintenanceDue)
 		}
-		return nil, fmt.Errorf("search: count the words of shard %s: %w", h.key, err)
+		return nil, fmt.Errorf("search: count the words of shard %s: %w", local.key, err)
 	}
-	if p := h.lexicon.Load(); p != nil && p.lexicon == l {
+	if p := local.lexicon.Load(); p != nil && p.lexicon == l {
 		return p, nil
 	}
 	p := &shardLexicon{l, n.config.Now().UnixNano()}
-	h.lexicon.Store(p)
+	local.lexicon.Store(p)
 	return p, nil
 }
 
@@ -146,17 +146,17 @@ func (n *Node) fetchRemoteWords(ctx context.Context) error {
 	requests := map[string]map[string]int64{} // the known version of each shard, by node
 	targets, _ := n.targetShards(&Search{})
 	n.words.mu.Lock()
-	for _, s := range targets {
-		node := n.pickReplica(s.nodes, nil)
+	for _, target := range targets {
+		node := n.pickReplica(target.nodes, nil)
 		if node == n.config.Name {
 			continue
 		}
 		if requests[node] == nil {
 			requests[node] = map[string]int64{}
 		}
-		requests[node][s.key] = 0
-		if p := n.words.parts[s.key]; p != nil {
-			requests[node][s.key] = p.version
+		requests[node][target.key] = 0
+		if p := n.words.parts[target.key]; p != nil {
+			requests[node][target.key] = p.version
 		}
 	}
 	n.words.mu.Unlock()
@@ -177,13 +177,13 @@ func (n *Node) fetchWordsFrom(ctx context.Context, node string, versions map[str
 	if err := n.callPeer(ctx, node, kindWords, versions, &response); err != nil {
 		return fmt.Errorf("search: fetch word counts from node %s: %w", node, err)
 	}
-	for key, a := range response {
-		l, err := segment.DecodeLexicon(a.Data)
+	for key, counts := range response {
+		l, err := segment.DecodeLexicon(counts.Data)
 		if err != nil {
 			return fmt.Errorf("search: fetch word counts from node %s: %w", node, err)
 		}
 		n.words.mu.Lock()
-		n.words.parts[key] = &shardLexicon{l, a.Version}
+		n.words.parts[key] = &shardLexicon{l, counts.Version}
 		n.words.mu.Unlock()
 		n.invalidateCounts()
 	}
@@ -199,12 +199,12 @@ func (n *Node) handlePeerWords(body []byte) (any, error) {
 	}
 	response := map[string]wordsResponse{}
 	for key, version := range versions {
-		h := n.acquireShard(key)
-		if h == nil {
+		local := n.acquireShard(key)
+		if local == nil {
 			continue
 		}
-		p, err := n.countShardWords(h)
-		h.indexMu.RUnlock()
+		p, err := n.countShardWords(local)
+		local.indexMu.RUnlock()
 		if err == nil && p.version != version {
 			response[key] = wordsResponse{p.version, p.lexicon.Encode()}
 		}

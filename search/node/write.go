@@ -26,14 +26,14 @@ const (
 )
 
 // propose appends a proposal to the log and returns its result.
-func (n *Node) propose(ctx context.Context, q *proposal) (proposalResult, error) {
+func (n *Node) propose(ctx context.Context, prop *proposal) (proposalResult, error) {
 	ctx, cancel := n.withTimeout(ctx, writeTimeout)
 	defer cancel()
-	a, err := n.log.Propose(ctx, q)
+	result, err := n.log.Propose(ctx, prop)
 	if err != nil {
-		return a, err
+		return result, err
 	}
-	return a, a.err
+	return result, result.err
 }
 
 // proposeChange writes a change that does not depend on the current state.
@@ -55,8 +55,8 @@ func (n *Node) Write(ctx context.Context, key string, writes []Write) (Written, 
 	proposals := n.splitIntoProposals(key, writes)
 	var waits []func(context.Context) (proposalResult, error)
 	var failed error
-	for _, q := range proposals {
-		wait, err := n.log.Enqueue(q)
+	for _, prop := range proposals {
+		wait, err := n.log.Enqueue(prop)
 		failed = err
 		if err != nil {
 			break
@@ -65,10 +65,10 @@ func (n *Node) Write(ctx context.Context, key string, writes []Write) (Written, 
 	}
 	last, replayed := uint64(0), len(waits) > 0
 	for _, wait := range waits {
-		a, err := wait(ctx)
-		failed = errors.Join(failed, err, a.err)
-		last = max(last, a.slot)
-		replayed = replayed && a.replayed
+		result, err := wait(ctx)
+		failed = errors.Join(failed, err, result.err)
+		last = max(last, result.slot)
+		replayed = replayed && result.replayed
 	}
 	if failed != nil && last > 0 { // only some of the requests were written
 		failed = &sharedlog.Error{Outcome: sharedlog.Unknown, Err: failed}
@@ -82,23 +82,23 @@ func (n *Node) Write(ctx context.Context, key string, writes []Write) (Written, 
 // splitIntoProposals encodes writes, and divides them into as many proposals as necessary.
 func (n *Node) splitIntoProposals(key string, writes []Write) []*proposal {
 	var proposals []*proposal
-	var q *proposal
+	var prop *proposal
 	var buf []byte
 	size := 0
 	for i := range writes {
 		buf = n.encode(buf[:0], &writes[i])
-		if q == nil || size+len(buf) > maxProposalBytes || len(q.writes) == maxProposalWrites {
-			q, size = &proposal{}, 0
-			proposals = append(proposals, q)
+		if prop == nil || size+len(buf) > maxProposalBytes || len(prop.writes) == maxProposalWrites {
+			prop, size = &proposal{}, 0
+			proposals = append(proposals, prop)
 		}
-		q.writes = append(q.writes, bytes.Clone(buf))
+		prop.writes = append(prop.writes, bytes.Clone(buf))
 		size += len(buf) + commandOverheadBytes
 	}
 	if key != "" {
 		fingerprint := fingerprintOf(writes)
-		for i, q := range proposals {
+		for i, prop := range proposals {
 			sum := sha256.Sum256(fmt.Appendf(nil, "%d %s", i, key))
-			q.key, q.fingerprint = new(digest(sum[:16])), fingerprint
+			prop.key, prop.fingerprint = new(digest(sum[:16])), fingerprint
 		}
 	}
 	return proposals

@@ -100,9 +100,9 @@ func BenchmarkSearch(b *testing.B) {
 			}
 			defer measureCPU(b, "cpu-ns/op", 1)()
 			for i := 0; b.Loop(); i++ {
-				f, err := segment.NewCollector(requests[i%len(requests)])
+				collector, err := segment.NewCollector(requests[i%len(requests)])
 				if err == nil {
-					err = m.Search(context.Background(), f, tombstones)
+					err = m.Search(context.Background(), collector, tombstones)
 				}
 				testcheck.NoError(b, err)
 			}

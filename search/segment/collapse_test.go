@@ -21,14 +21,14 @@ func TestCollapseGroupsMatchBruteForce(t *testing.T) {
 		cut := rng.IntN(len(versions) + 1)
 		segments := []*segment.Segment{buildSegment(t, versions[:cut]), buildByMerging(t, rng, versions[cut:])}
 		search := func(request *segment.Request) *segment.Collector {
-			f, err := segment.NewCollector(request)
+			collector, err := segment.NewCollector(request)
 			for _, s := range segments {
 				if err == nil {
-					err = s.Search(context.Background(), f, segment.NewTombstones(s))
+					err = s.Search(context.Background(), collector, segment.NewTombstones(s))
 				}
 			}
 			testcheck.NoError(t, err)
-			return f
+			return collector
 		}
 		request := randomRequest(rng, len(versions))
 		request.Collapse, request.Limit = true, 5

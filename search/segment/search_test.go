@@ -142,15 +142,15 @@ func TestSearchMatchesBruteForce(t *testing.T) {
 		deletedAt := map[uint64]uint64{} // by Seq
 		for i := range 2 {
 			s := buildByMerging(t, rng, versions[cuts[i]:cuts[i+1]])
-			d := segment.NewTombstones(s)
+			stones := segment.NewTombstones(s)
 			for n := range s.Len() {
 				if rng.IntN(5) == 0 {
 					at := s.Seq(uint32(n)) + 1 + uint64(rng.IntN(500))
-					d.MarkDeleted(uint32(n), at)
+					stones.MarkDeleted(uint32(n), at)
 					deletedAt[s.Seq(uint32(n))] = at
 				}
 			}
-			segments, tombstones = append(segments, s), append(tombstones, d)
+			segments, tombstones = append(segments, s), append(tombstones, stones)
 		}
 		for i := range 10 {
 			request := randomRequest(rng, len(versions))
@@ -160,14 +160,14 @@ func TestSearchMatchesBruteForce(t *testing.T) {
 				request.Scoring.Frequencies, request.Regions, request.Filter = []int64{int64(len(versions) / 4)}, nil, nil
 			}
 			want, wantTotal, wantFacets := bruteForceSearch(request, versions, deletedAt)
-			f, err := segment.NewCollector(request)
+			collector, err := segment.NewCollector(request)
 			testcheck.NoError(t, err)
 			for _, i := range rng.Perm(2) {
-				if err := segments[i].Search(context.Background(), f, tombstones[i]); err != nil {
+				if err := segments[i].Search(context.Background(), collector, tombstones[i]); err != nil {
 					t.Fatalf("seed %d: Search: %v", seed, err)
 				}
 			}
-			got, err := f.Hits()
+			got, err := collector.Hits()
 			testcheck.NoError(t, err)
 			for i := range got {
 				got[i].CollapseKey = 0 // TestCollapseGroupsMatchBruteForce covers the keys
@@ -178,8 +178,8 @@ func TestSearchMatchesBruteForce(t *testing.T) {
 			if !request.Count {
 				continue
 			}
-			if diff := cmp.Diff(wantFacets, f.Facets()["category"]); f.Total() != wantTotal || diff != "" {
-				t.Fatalf("seed %d: total %d, want %d; facets (-want +got):\n%s", seed, f.Total(), wantTotal, diff)
+			if diff := cmp.Diff(wantFacets, collector.Facets()["category"]); collector.Total() != wantTotal || diff != "" {
+				t.Fatalf("seed %d: total %d, want %d; facets (-want +got):\n%s", seed, collector.Total(), wantTotal, diff)
 			}
 		}
 	}

@@ -125,22 +125,22 @@ func TestMergedLexiconExcludesDeletedVersions(t *testing.T) {
 	var live []segment.Version
 	for _, part := range [][]segment.Version{versions[:100], versions[100:]} {
 		s := buildSegment(t, part)
-		d := segment.NewTombstones(s)
+		stones := segment.NewTombstones(s)
 		for range 2 { // the second round counts only the new deletions
 			for range 50 {
-				d.MarkDeleted(uint32(rng.IntN(s.Len())), 5000)
+				stones.MarkDeleted(uint32(rng.IntN(s.Len())), 5000)
 			}
-			if _, err := s.Lexicon(d); err != nil {
+			if _, err := s.Lexicon(stones); err != nil {
 				t.Fatal(err)
 			}
 		}
 		for n := range s.Len() {
-			if d.DeletedAt(uint32(n)) == 0 {
+			if stones.DeletedAt(uint32(n)) == 0 {
 				v, _ := s.Version(uint32(n))
 				live = append(live, v)
 			}
 		}
-		l, err := s.Lexicon(d)
+		l, err := s.Lexicon(stones)
 		testcheck.NoError(t, err)
 		l, err = segment.DecodeLexicon(l.Encode())
 		testcheck.NoError(t, err)
@@ -167,9 +167,9 @@ func TestSearchStopsWhenContextIsCanceled(t *testing.T) {
 	s := buildSegment(t, randomVersions(rand.New(rand.NewPCG(4, 1)), 100))
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	f, err := segment.NewCollector(&segment.Request{Query: &query.Query{}, Limit: 1, At: 1 << 60})
+	collector, err := segment.NewCollector(&segment.Request{Query: &query.Query{}, Limit: 1, At: 1 << 60})
 	testcheck.NoError(t, err)
-	if err := s.Search(ctx, f, segment.NewTombstones(s)); !errors.Is(err, context.Canceled) {
+	if err := s.Search(ctx, collector, segment.NewTombstones(s)); !errors.Is(err, context.Canceled) {
 		t.Errorf("Search with a canceled context = %v, want context.Canceled", err)
 	}
 }

@@ -39,81 +39,81 @@ type level struct {
 }
 
 // partition divides the regions into k shards, and returns the shard of each region.
-func (c *regionGraph) partition(k int) []int32 {
+func (g *regionGraph) partition(k int) []int32 {
 	// parents[i] maps each piece of levels[i] to its piece in levels[i+1].
-	levels, parents := []*level{c.finestLevel(k)}, [][]int32{}
-	for p := levels[0]; len(p.edges) > k; {
-		parent, n := p.matchPieces(k)
-		p = p.coarsen(parent, n)
-		levels, parents = append(levels, p), append(parents, parent)
+	levels, parents := []*level{g.finestLevel(k)}, [][]int32{}
+	for l := levels[0]; len(l.edges) > k; {
+		parent, n := l.matchPieces(k)
+		l = l.coarsen(parent, n)
+		levels, parents = append(levels, l), append(parents, parent)
 	}
 	rng := rand.New(rand.NewPCG(1, 1)) // a fixed seed makes plans reproducible
 	shard := sequence(k)
 	for i, parent := range slices.Backward(parents) {
 		finer := make([]int32, len(parent))
-		for piece, w := range parent {
-			finer[piece] = shard[w]
+		for piece, group := range parent {
+			finer[piece] = shard[group]
 		}
 		shard = finer
-		newAnnealer(c, levels[i], shard, k).anneal(rng, startTemperature)
+		newAnnealer(g, levels[i], shard, k).anneal(rng, startTemperature)
 	}
 	return shard
 }
 
 // refine improves an existing partition. It moves a region only if the gain outweighs the cost of
 // moving its documents.
-func (c *regionGraph) refine(start []int32, k int) []int32 {
-	b := newAnnealer(c, c.finestLevel(k), slices.Clone(start), k)
-	b.previous = start
-	b.anneal(rand.New(rand.NewPCG(1, 1)), endTemperature)
-	return b.shard
+func (g *regionGraph) refine(start []int32, k int) []int32 {
+	a := newAnnealer(g, g.finestLevel(k), slices.Clone(start), k)
+	a.previous = start
+	a.anneal(rand.New(rand.NewPCG(1, 1)), endTemperature)
+	return a.shard
 }
 
 // finestLevel returns the level on which each piece is one region. It assumes that a query also
 // needs the region's neighbors, even beyond queryKm.
-func (c *regionGraph) finestLevel(k int) *level {
-	n := len(c.regions)
-	p := &level{make([]float64, n), c.edges, make([][]int32, n), make([]float64, n)}
+func (g *regionGraph) finestLevel(k int) *level {
+	n := len(g.regions)
+	l := &level{make([]float64, n), g.edges, make([][]int32, n), make([]float64, n)}
 	for i := range n {
-		p.loads[i] = c.loads[i] * float64(k)
-		p.neededBy[i] = slices.Concat(c.near[i], c.edges[i])
-		p.queryShares[i] = (1-uniformQueryShare)*c.queries[i] + uniformQueryShare/float64(n)
+		l.loads[i] = g.loads[i] * float64(k)
+		l.neededBy[i] = slices.Concat(g.near[i], g.edges[i])
+		l.queryShares[i] = (1-uniformQueryShare)*g.queries[i] + uniformQueryShare/float64(n)
 	}
-	sortAndDedupe(p.neededBy)
-	return p
+	sortAndDedupe(l.neededBy)
+	return l
 }
 
 // matchPieces pairs adjacent pieces that the same queries need, preferring light pieces. It then
 // attaches each unpaired piece to an adjacent pair. At least k groups remain. It returns the group
 // of each piece, and the number of groups.
-func (p *level) matchPieces(k int) ([]int32, int) {
+func (l *level) matchPieces(k int) ([]int32, int) {
 	type pair struct {
 		affinity float64
 		a, b     int32
 	}
 	var pairs []pair
 	// For each region, last has a+1 if the region's queries need piece a.
-	last := make([]int32, len(p.queryShares))
-	for a := range p.edges {
-		for _, q := range p.neededBy[a] {
-			last[q] = int32(a) + 1
+	last := make([]int32, len(l.queryShares))
+	for a := range l.edges {
+		for _, region := range l.neededBy[a] {
+			last[region] = int32(a) + 1
 		}
-		for _, b := range p.edges[a] {
+		for _, b := range l.edges[a] {
 			sharedQueries := 1e-9
-			for _, q := range p.neededBy[b] {
-				if last[q] == int32(a)+1 {
-					sharedQueries += p.queryShares[q]
+			for _, region := range l.neededBy[b] {
+				if last[region] == int32(a)+1 {
+					sharedQueries += l.queryShares[region]
 				}
 			}
 			if a < int(b) {
-				pairs = append(pairs, pair{sharedQueries / ((p.loads[a] + 1e-3) * (p.loads[b] + 1e-3)), int32(a), b})
+				pairs = append(pairs, pair{sharedQueries / ((l.loads[a] + 1e-3) * (l.loads[b] + 1e-3)), int32(a), b})
 			}
 		}
 	}
 	slices.SortFunc(pairs, func(x, y pair) int {
 		return cmp.Or(cmp.Compare(y.affinity, x.affinity), cmp.Compare(x.a, y.a), cmp.Compare(x.b, y.b))
 	})
-	s, paired := newUnionFind(len(p.edges)), make([]bool, len(p.edges))
+	s, paired := newUnionFind(len(l.edges)), make([]bool, len(l.edges))
 	for _, attachSingles := range []bool{false, true} {
 		for _, x := range pairs {
 			if s.count > k && (!paired[x.a] && !paired[x.b] || attachSingles && paired[x.a] != paired[x.b]) {
@@ -126,14 +126,14 @@ func (p *level) matchPieces(k int) ([]int32, int) {
 }
 
 // coarsen returns the next level, which has n pieces. parent maps each piece of p to one of them.
-func (p *level) coarsen(parent []int32, n int) *level {
-	coarse := &level{make([]float64, n), make([][]int32, n), make([][]int32, n), p.queryShares}
-	for i, w := range parent {
-		coarse.loads[w] += p.loads[i]
-		coarse.neededBy[w] = append(coarse.neededBy[w], p.neededBy[i]...)
-		for _, o := range p.edges[i] {
-			if parent[o] != w {
-				coarse.edges[w] = append(coarse.edges[w], parent[o])
+func (l *level) coarsen(parent []int32, n int) *level {
+	coarse := &level{make([]float64, n), make([][]int32, n), make([][]int32, n), l.queryShares}
+	for i, group := range parent {
+		coarse.loads[group] += l.loads[i]
+		coarse.neededBy[group] = append(coarse.neededBy[group], l.neededBy[i]...)
+		for _, other := range l.edges[i] {
+			if parent[other] != group {
+				coarse.edges[group] = append(coarse.edges[group], parent[other])
 			}
 		}
 	}
@@ -159,102 +159,102 @@ type annealer struct {
 	queue []int32
 }
 
-func newAnnealer(c *regionGraph, p *level, shard []int32, k int) *annealer {
-	b := &annealer{level: p, graph: c, k: k, shard: shard, loads: make([]float64, k), needs: make([]uint16, len(c.regions)*k),
+func newAnnealer(g *regionGraph, l *level, shard []int32, k int) *annealer {
+	a := &annealer{level: l, graph: g, k: k, shard: shard, loads: make([]float64, k), needs: make([]uint16, len(g.regions)*k),
 		seen: make([]int32, len(shard))}
 	for piece, s := range shard {
-		b.loads[s] += p.loads[piece]
-		for _, q := range p.neededBy[piece] {
-			b.needs[int(q)*k+int(s)]++
+		a.loads[s] += l.loads[piece]
+		for _, region := range l.neededBy[piece] {
+			a.needs[int(region)*k+int(s)]++
 		}
 	}
-	return b
+	return a
 }
 
 // anneal moves pieces at random while the temperature falls exponentially, by the factor
 // endTemperature/startTemperature in total.
-func (b *annealer) anneal(rng *rand.Rand, temperature float64) {
-	temperature /= float64(len(b.shard))
-	steps := movesPerPiece * len(b.shard)
+func (a *annealer) anneal(rng *rand.Rand, temperature float64) {
+	temperature /= float64(len(a.shard))
+	steps := movesPerPiece * len(a.shard)
 	cooling := math.Pow(endTemperature/startTemperature, 1/float64(steps))
 	for range steps {
 		temperature *= cooling
-		piece := int32(rng.IntN(len(b.shard)))
-		adjacent := b.edges[piece]
+		piece := int32(rng.IntN(len(a.shard)))
+		adjacent := a.edges[piece]
 		if len(adjacent) == 0 {
 			return // there is only one piece
 		}
-		to := b.shard[adjacent[rng.IntN(len(adjacent))]]
-		if to == b.shard[piece] {
+		to := a.shard[adjacent[rng.IntN(len(adjacent))]]
+		if to == a.shard[piece] {
 			continue
 		}
-		cost := b.moveDelta(piece, to)
+		cost := a.moveDelta(piece, to)
 		accepted := cost <= 0 || rng.Float64() < math.Exp(-cost/temperature)
-		if accepted && b.staysConnected(piece) {
-			b.move(piece, to)
+		if accepted && a.staysConnected(piece) {
+			a.move(piece, to)
 		}
 	}
 }
 
 // moveDelta returns the change in cost if piece moves to the shard to.
-func (b *annealer) moveDelta(piece, to int32) float64 {
-	from, load := b.shard[piece], b.level.loads[piece]
-	cost := 2 * load * (b.loads[to] + load - b.loads[from]) // the change in the sum of the squared loads
-	for _, q := range b.neededBy[piece] {
-		needs := b.needs[int(q)*b.k:][:b.k]
+func (a *annealer) moveDelta(piece, to int32) float64 {
+	from, load := a.shard[piece], a.level.loads[piece]
+	cost := 2 * load * (a.loads[to] + load - a.loads[from]) // the change in the sum of the squared loads
+	for _, region := range a.neededBy[piece] {
+		needs := a.needs[int(region)*a.k:][:a.k]
 		if needs[from] == 1 {
-			cost -= b.queryShares[q]
+			cost -= a.queryShares[region]
 		}
 		if needs[to] == 0 {
-			cost += b.queryShares[q]
+			cost += a.queryShares[region]
 		}
 	}
-	if b.previous != nil && b.previous[piece] == from {
-		cost += moveCost * b.graph.documents[piece]
+	if a.previous != nil && a.previous[piece] == from {
+		cost += moveCost * a.graph.documents[piece]
 	}
-	if b.previous != nil && b.previous[piece] == to {
-		cost -= moveCost * b.graph.documents[piece]
+	if a.previous != nil && a.previous[piece] == to {
+		cost -= moveCost * a.graph.documents[piece]
 	}
 	return cost
 }
 
-func (b *annealer) move(piece, to int32) {
-	from := b.shard[piece]
-	for _, q := range b.neededBy[piece] {
-		b.needs[int(q)*b.k+int(from)]--
-		b.needs[int(q)*b.k+int(to)]++
+func (a *annealer) move(piece, to int32) {
+	from := a.shard[piece]
+	for _, region := range a.neededBy[piece] {
+		a.needs[int(region)*a.k+int(from)]--
+		a.needs[int(region)*a.k+int(to)]++
 	}
-	b.loads[from] -= b.level.loads[piece]
-	b.loads[to] += b.level.loads[piece]
-	b.shard[piece] = to
+	a.loads[from] -= a.level.loads[piece]
+	a.loads[to] += a.level.loads[piece]
+	a.shard[piece] = to
 }
 
 // staysConnected reports whether the piece's shard stays connected and non-empty without it. It
 // searches breadth-first from one of the piece's neighbors in that shard, until it has reached all
 // of them.
-func (b *annealer) staysConnected(piece int32) bool {
-	from, unreached := b.shard[piece], 0
-	for _, o := range b.edges[piece] {
-		if b.shard[o] == from {
+func (a *annealer) staysConnected(piece int32) bool {
+	from, unreached := a.shard[piece], 0
+	for _, other := range a.edges[piece] {
+		if a.shard[other] == from {
 			unreached++
-			b.queue = append(b.queue[:0], o)
+			a.queue = append(a.queue[:0], other)
 		}
 	}
 	if unreached < 2 {
 		return unreached == 1
 	}
-	b.visit++
-	b.seen[b.queue[0]] = b.visit
-	for i := 0; i < len(b.queue); i++ {
-		for _, o := range b.edges[b.queue[i]] {
-			if o == piece {
+	a.visit++
+	a.seen[a.queue[0]] = a.visit
+	for i := 0; i < len(a.queue); i++ {
+		for _, other := range a.edges[a.queue[i]] {
+			if other == piece {
 				unreached--
 				if unreached == 0 {
 					return true
 				}
-			} else if b.shard[o] == from && b.seen[o] != b.visit {
-				b.seen[o] = b.visit
-				b.queue = append(b.queue, o)
+			} else if a.shard[other] == from && a.seen[other] != a.visit {
+				a.seen[other] = a.visit
+				a.queue = append(a.queue, other)
 			}
 		}
 	}

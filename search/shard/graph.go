@@ -29,29 +29,29 @@ type regionGraph struct {
 
 func newRegionGraph(regions []Region, w Weights) *regionGraph {
 	regions = slices.SortedFunc(slices.Values(regions), func(a, b Region) int { return strings.Compare(a.ID, b.ID) })
-	c := &regionGraph{regions: regions, weights: w, near: make([][]int32, len(regions))}
-	c.documents = shares(regions, func(r *Region) float64 { return r.Documents })
-	c.queries = shares(regions, func(r *Region) float64 { return r.Queries })
+	g := &regionGraph{regions: regions, weights: w, near: make([][]int32, len(regions))}
+	g.documents = shares(regions, func(r *Region) float64 { return r.Documents })
+	g.queries = shares(regions, func(r *Region) float64 { return r.Queries })
 	users := shares(regions, func(r *Region) float64 { return r.Users })
 	if w == (Weights{}) {
 		w.Documents = 1
 	}
-	c.loads = make([]float64, len(regions))
+	g.loads = make([]float64, len(regions))
 	for i := range regions {
-		c.loads[i] = (w.Documents*c.documents[i] + w.Queries*c.queries[i] + w.Users*users[i]) / (w.Documents + w.Queries + w.Users)
+		g.loads[i] = (w.Documents*g.documents[i] + w.Queries*g.queries[i] + w.Users*users[i]) / (w.Documents + w.Queries + w.Users)
 	}
-	c.spatialIndex = newSpatialIndex(regions)
+	g.spatialIndex = newSpatialIndex(regions)
 	for i := range regions {
-		for j := range c.within(i, queryKm) {
-			c.near[i] = append(c.near[i], j)
+		for j := range g.within(i, queryKm) {
+			g.near[i] = append(g.near[i], j)
 		}
 	}
-	c.neighbors = declaredNeighbors(regions)
-	if c.neighbors == nil {
-		c.neighbors = c.gabrielNeighbors()
+	g.neighbors = declaredNeighbors(regions)
+	if g.neighbors == nil {
+		g.neighbors = g.gabrielNeighbors()
 	}
-	c.edges = c.connectComponents()
-	return c
+	g.edges = g.connectComponents()
+	return g
 }
 
 // shares returns each region's share of the total weight. If the total is zero, all shares are
@@ -103,17 +103,17 @@ func sortAndDedupe(lists [][]int32) [][]int32 {
 // gabrielNeighbors derives adjacency lists from the regions' centers. Two regions are neighbors if
 // no other region is inside the circle that has them as its diameter (K. R. Gabriel, R. R. Sokal, A
 // new statistical approach to geographic variation analysis, 1969).
-func (c *regionGraph) gabrielNeighbors() [][]int32 {
-	nearest, neighbors := make([][]edge, len(c.regions)), make([][]int32, len(c.regions))
+func (g *regionGraph) gabrielNeighbors() [][]int32 {
+	nearest, neighbors := make([][]edge, len(g.regions)), make([][]int32, len(g.regions))
 	for i := range nearest {
-		nearest[i] = c.nearest(i, neighborCandidates)
+		nearest[i] = g.nearest(i, neighborCandidates)
 	}
 	for i, candidates := range nearest {
-		for at, w := range candidates {
-			nearestKm2 := min(candidates[0].km2, nearest[w.to][0].km2)
-			between := func(o edge) bool { return o.km2+c.points[o.to].km2(&c.points[w.to]) < w.km2 }
-			if w.km2 <= max(seaKm*seaKm, seaFactor*seaFactor*nearestKm2) && !slices.ContainsFunc(candidates[:at], between) {
-				neighbors[i], neighbors[w.to] = append(neighbors[i], w.to), append(neighbors[w.to], int32(i))
+		for at, e := range candidates {
+			nearestKm2 := min(candidates[0].km2, nearest[e.to][0].km2)
+			between := func(o edge) bool { return o.km2+g.points[o.to].km2(&g.points[e.to]) < e.km2 }
+			if e.km2 <= max(seaKm*seaKm, seaFactor*seaFactor*nearestKm2) && !slices.ContainsFunc(candidates[:at], between) {
+				neighbors[i], neighbors[e.to] = append(neighbors[i], e.to), append(neighbors[e.to], int32(i))
 			}
 		}
 	}
@@ -123,38 +123,38 @@ func (c *regionGraph) gabrielNeighbors() [][]int32 {
 // connectComponents returns the neighbor lists with extra edges that make the graph connected. It
 // connects each component except the largest, smallest first, to the nearest region outside it, and
 // then treats the two components as one.
-func (c *regionGraph) connectComponents() [][]int32 {
-	edges, sets := make([][]int32, len(c.neighbors)), newUnionFind(len(c.neighbors))
-	for i, others := range c.neighbors {
+func (g *regionGraph) connectComponents() [][]int32 {
+	edges, sets := make([][]int32, len(g.neighbors)), newUnionFind(len(g.neighbors))
+	for i, others := range g.neighbors {
 		edges[i] = slices.Clone(others)
-		for _, o := range others {
-			sets.union(int32(i), o)
+		for _, other := range others {
+			sets.union(int32(i), other)
 		}
 	}
 	componentOf, components := sets.setNumbers(), make([][]int32, sets.count)
-	for i, p := range componentOf {
-		components[p] = append(components[p], int32(i))
+	for i, component := range componentOf {
+		components[component] = append(components[component], int32(i))
 	}
 	bySize := sequence(len(components))
 	slices.SortStableFunc(bySize, func(a, b int32) int { return len(components[a]) - len(components[b]) })
-	for _, p := range bySize[:max(len(bySize)-1, 0)] {
-		from, to := c.shortestBridge(components[p], componentOf)
+	for _, component := range bySize[:max(len(bySize)-1, 0)] {
+		from, to := g.shortestBridge(components[component], componentOf)
 		edges[from], edges[to] = append(edges[from], to), append(edges[to], from)
-		for _, i := range components[p] {
+		for _, i := range components[component] {
 			componentOf[i] = componentOf[to]
 		}
-		components[componentOf[to]] = append(components[componentOf[to]], components[p]...)
+		components[componentOf[to]] = append(components[componentOf[to]], components[component]...)
 	}
 	return edges
 }
 
 // shortestBridge returns the closest pair of a region in regions and a region in another component.
 // Another component must exist.
-func (c *regionGraph) shortestBridge(regions, componentOf []int32) (from, to int32) {
+func (g *regionGraph) shortestBridge(regions, componentOf []int32) (from, to int32) {
 	shortest := math.Inf(1)
 	for _, i := range regions {
 		for km := 1.0; km*km/4 < shortest; km *= 2 {
-			for j, km2 := range c.within(int(i), km) {
+			for j, km2 := range g.within(int(i), km) {
 				if km2 < shortest && componentOf[j] != componentOf[i] {
 					from, to, shortest = i, j, km2
 				}

@@ -24,37 +24,37 @@ type planMap struct {
 }
 
 func newPlanMap(regions []Region, p *Plan) *planMap {
-	a := &planMap{regionGraph: newRegionGraph(regions, p.Weights), shard: slices.Repeat([]int32{int32(p.K)}, len(regions))}
+	m := &planMap{regionGraph: newRegionGraph(regions, p.Weights), shard: slices.Repeat([]int32{int32(p.K)}, len(regions))}
 	south, north := 90.0, -90.0
-	for _, r := range a.regions {
+	for _, r := range m.regions {
 		south, north = min(south, r.Lat), max(north, r.Lat)
 	}
-	a.kmPerLon = kmPerLat * math.Cos((south+north)/2*math.Pi/180)
+	m.kmPerLon = kmPerLat * math.Cos((south+north)/2*math.Pi/180)
 	shardByID := NewTable(0, p, nil, 0, nil).shardByRegion
-	for i, r := range a.regions {
-		a.centers = append(a.centers, planePoint{r.Lon * a.kmPerLon, r.Lat * kmPerLat})
+	for i, r := range m.regions {
+		m.centers = append(m.centers, planePoint{r.Lon * m.kmPerLon, r.Lat * kmPerLat})
 		if s, ok := shardByID[r.ID]; ok {
-			a.shard[i] = int32(s)
+			m.shard[i] = int32(s)
 		}
 	}
-	for i := range a.centers {
-		a.cells = append(a.cells, a.voronoiCell(i))
+	for i := range m.centers {
+		m.cells = append(m.cells, m.voronoiCell(i))
 	}
-	return a
+	return m
 }
 
 // voronoiCell returns the polygon of the points within maxCellKm that are closer to region i's
 // center than to any other.
-func (a *planMap) voronoiCell(i int) []planePoint {
-	center := a.centers[i]
+func (m *planMap) voronoiCell(i int) []planePoint {
+	center := m.centers[i]
 	polygon := make([]planePoint, cellCorners)
 	for c := range polygon {
 		sin, cos := math.Sincos(2 * math.Pi * float64(c) / cellCorners)
 		polygon[c] = planePoint{center.x + maxCellKm*cos, center.y + maxCellKm*sin}
 	}
 	// The factor is slightly more than 2, because the projection distorts distances.
-	for j := range a.within(i, 2.1*maxCellKm) {
-		o := a.centers[j]
+	for j := range m.within(i, 2.1*maxCellKm) {
+		o := m.centers[j]
 		polygon = clip(polygon, planePoint{(center.x + o.x) / 2, (center.y + o.y) / 2}, planePoint{o.x - center.x, o.y - center.y})
 	}
 	return polygon
@@ -91,15 +91,15 @@ func GeoJSON(regions []Region, p *Plan) []byte {
 		Geometry   geometry       `json:"geometry"`
 		Properties map[string]any `json:"properties"`
 	}
-	a, features := newPlanMap(regions, p), []feature{}
-	for i, r := range a.regions {
+	m, features := newPlanMap(regions, p), []feature{}
+	for i, r := range m.regions {
 		var ring [][2]float64
-		for _, s := range append(a.cells[i], a.cells[i][0]) {
-			ring = append(ring, [2]float64{math.Round(s.x/a.kmPerLon*1e4) / 1e4, math.Round(s.y/kmPerLat*1e4) / 1e4})
+		for _, s := range append(m.cells[i], m.cells[i][0]) {
+			ring = append(ring, [2]float64{math.Round(s.x/m.kmPerLon*1e4) / 1e4, math.Round(s.y/kmPerLat*1e4) / 1e4})
 		}
-		properties := map[string]any{"name": r.Name, "shard": nil, "load": a.loads[i] * float64(p.K)}
-		if int(a.shard[i]) < p.K {
-			properties["shard"] = a.shard[i]
+		properties := map[string]any{"name": r.Name, "shard": nil, "load": m.loads[i] * float64(p.K)}
+		if int(m.shard[i]) < p.K {
+			properties["shard"] = m.shard[i]
 		}
 		features = append(features, feature{"Feature", r.ID, geometry{"Polygon", [][][2]float64{ring}}, properties})
 	}

@@ -112,10 +112,10 @@ func Compute(regions []Region, k int, w Weights, before *Table) (*Plan, error) {
 	if !validWeights(w.Documents, w.Queries, w.Users) {
 		return nil, errors.New("a weight is negative or too large")
 	}
-	c := newRegionGraph(regions, w)
-	best := c.buildPlan(c.renumber(c.partition(k), k, before), k, before)
-	if start := c.partitionFrom(before, k); start != nil {
-		refined := c.buildPlan(c.refine(start, k), k, before)
+	g := newRegionGraph(regions, w)
+	best := g.buildPlan(g.renumber(g.partition(k), k, before), k, before)
+	if start := g.partitionFrom(before, k); start != nil {
+		refined := g.buildPlan(g.refine(start, k), k, before)
 		if refined.Measures.Islands <= best.Measures.Islands && refined.cost() <= best.cost() {
 			best = refined
 		}
@@ -135,34 +135,34 @@ func (p *Plan) cost() float64 {
 // Plan describes the table as a plan, and measures it with the given regions and their current
 // loads.
 func (t *Table) Plan(regions []Region, w Weights) *Plan {
-	c := newRegionGraph(regions, w)
-	return c.buildPlan(c.shardsIn(t), len(t.Shards), nil)
+	g := newRegionGraph(regions, w)
+	return g.buildPlan(g.shardsIn(t), len(t.Shards), nil)
 }
 
 // buildPlan converts the shard of each region to a Plan. It computes the measures from their
 // definitions, independently of the annealer's estimates.
-func (c *regionGraph) buildPlan(shard []int32, k int, before *Table) *Plan {
-	p := &Plan{K: k, Weights: c.weights, Shards: make([][]string, k), Loads: make([]float64, k), FanOut: make([]float64, k)}
+func (g *regionGraph) buildPlan(shard []int32, k int, before *Table) *Plan {
+	p := &Plan{K: k, Weights: g.weights, Shards: make([][]string, k), Loads: make([]float64, k), FanOut: make([]float64, k)}
 	queries := make([]float64, k)
 	components := newUnionFind(len(shard))
 	seen := make([]int, k) // for each shard, 1 plus the last region whose query needed it
 	for i, s := range shard {
-		p.Shards[s] = append(p.Shards[s], c.regions[i].ID)
-		p.Loads[s] += c.loads[i] * float64(k)
-		for _, o := range c.near[i] {
-			if seen[shard[o]] <= i {
-				seen[shard[o]] = i + 1
-				p.FanOut[s] += c.queries[i]
+		p.Shards[s] = append(p.Shards[s], g.regions[i].ID)
+		p.Loads[s] += g.loads[i] * float64(k)
+		for _, other := range g.near[i] {
+			if seen[shard[other]] <= i {
+				seen[shard[other]] = i + 1
+				p.FanOut[s] += g.queries[i]
 			}
 		}
-		queries[s] += c.queries[i]
-		for _, o := range c.neighbors[i] {
-			if shard[o] == s {
-				components.union(int32(i), o)
+		queries[s] += g.queries[i]
+		for _, other := range g.neighbors[i] {
+			if shard[other] == s {
+				components.union(int32(i), other)
 			}
 		}
-		if before != nil && before.Shard(c.regions[i].ID) != int(s) {
-			p.Measures.DocumentsMoved += c.documents[i]
+		if before != nil && before.Shard(g.regions[i].ID) != int(s) {
+			p.Measures.DocumentsMoved += g.documents[i]
 		}
 	}
 	p.Measures.MaxOverMean = slices.Max(p.Loads)

@@ -6,9 +6,9 @@ import (
 )
 
 // shardsIn returns the shard of each region according to t.
-func (c *regionGraph) shardsIn(t *Table) []int32 {
-	shard := make([]int32, len(c.regions))
-	for i, r := range c.regions {
+func (g *regionGraph) shardsIn(t *Table) []int32 {
+	shard := make([]int32, len(g.regions))
+	for i, r := range g.regions {
 		shard[i] = int32(t.Shard(r.ID))
 	}
 	return shard
@@ -17,13 +17,13 @@ func (c *regionGraph) shardsIn(t *Table) []int32 {
 // partitionFrom returns the partition that a table describes. Regions that the table does not list
 // join the shard of a neighbor. It returns nil unless the table has exactly k shards, each with at
 // least one of the regions.
-func (c *regionGraph) partitionFrom(t *Table, k int) []int32 {
+func (g *regionGraph) partitionFrom(t *Table, k int) []int32 {
 	if t == nil || len(t.Shards) != k {
 		return nil
 	}
-	shard, known, used := c.shardsIn(t), make([]bool, len(c.regions)), map[int32]bool{}
+	shard, known, used := g.shardsIn(t), make([]bool, len(g.regions)), map[int32]bool{}
 	var queue []int32
-	for i, r := range c.regions {
+	for i, r := range g.regions {
 		_, known[i] = t.lookup(r.ID)
 		if known[i] {
 			queue = append(queue, int32(i))
@@ -35,10 +35,10 @@ func (c *regionGraph) partitionFrom(t *Table, k int) []int32 {
 	}
 	// Spread the shards to the unlisted regions, breadth-first.
 	for i := 0; i < len(queue); i++ {
-		for _, o := range c.edges[queue[i]] {
-			if !known[o] {
-				known[o], shard[o] = true, shard[queue[i]]
-				queue = append(queue, o)
+		for _, other := range g.edges[queue[i]] {
+			if !known[other] {
+				known[other], shard[other] = true, shard[queue[i]]
+				queue = append(queue, other)
 			}
 		}
 	}
@@ -47,7 +47,7 @@ func (c *regionGraph) partitionFrom(t *Table, k int) []int32 {
 
 // renumber numbers the shards of a partition so that as few documents as possible leave their shard
 // in the table before. If before is nil, it numbers the shards in the order of their first regions.
-func (c *regionGraph) renumber(shard []int32, k int, before *Table) []int32 {
+func (g *regionGraph) renumber(shard []int32, k int, before *Table) []int32 {
 	shard = compactLabels(shard)
 	if before == nil {
 		return shard
@@ -56,9 +56,9 @@ func (c *regionGraph) renumber(shard []int32, k int, before *Table) []int32 {
 	for s := range overlap {
 		overlap[s] = make([]float64, k)
 	}
-	for i, old := range c.shardsIn(before) {
+	for i, old := range g.shardsIn(before) {
 		if int(old) < k {
-			overlap[shard[i]][old] += c.documents[i]
+			overlap[shard[i]][old] += g.documents[i]
 		}
 	}
 	numbers := maxAssignment(overlap)
@@ -89,8 +89,8 @@ func maxAssignment(values [][]float64) []int32 {
 				if done[col] {
 					continue
 				}
-				if g := -values[row[at]][col] - rowPrice[row[at]] - colPrice[col]; g < slack[col] {
-					slack[col], previous[col] = g, at
+				if reduced := -values[row[at]][col] - rowPrice[row[at]] - colPrice[col]; reduced < slack[col] {
+					slack[col], previous[col] = reduced, at
 				}
 				if nearest < 0 || slack[col] < slack[nearest] {
 					nearest = col

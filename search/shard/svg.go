@@ -24,8 +24,8 @@ const style = `<style>.shards{color:#222;font:14px system-ui,sans-serif}@media(p
 // SVG draws a plan as a map with a legend. Each region has the color of its shard, and each shard
 // is labeled with its number. The image works on light and dark backgrounds.
 func SVG(regions []Region, p *Plan) []byte {
-	a := newPlanMap(regions, p)
-	west, north, perKm, height := a.frame()
+	m := newPlanMap(regions, p)
+	west, north, perKm, height := m.frame()
 	lines := height/legendLineHeight - 1 // in each column of the legend
 	var svg strings.Builder
 	fmt.Fprintf(&svg, `<svg xmlns="http://www.w3.org/2000/svg" class="shards" viewBox="0 0 %d %d">%s`+"\n",
@@ -33,27 +33,27 @@ func SVG(regions []Region, p *Plan) []byte {
 	toPixels := func(s planePoint) (x, y int) {
 		return int(math.Round(10 * perKm * (s.x - west))), int(math.Round(10 * perKm * (north - s.y)))
 	}
-	fills := append(a.shardColors(p.K), "#888") // the last is for regions without a shard
+	fills := append(m.shardColors(p.K), "#888") // the last is for regions without a shard
 	for s, color := range fills {
 		label := strconv.Itoa(s)
 		if s == p.K {
 			label = "no shard"
 		}
 		fmt.Fprintf(&svg, `<g transform="scale(.1)" fill="%s" stroke="%s" stroke-width="3">`, color, color)
-		for i, regionShard := range a.shard {
+		for i, regionShard := range m.shard {
 			if int(regionShard) == s {
-				fmt.Fprintf(&svg, `<path d="%sz"><title>%s: %s</title></path>`, svgPath(a.cells[i], toPixels), escapeXML(a.regions[i].Name), label)
+				fmt.Fprintf(&svg, `<path d="%sz"><title>%s: %s</title></path>`, svgPath(m.cells[i], toPixels), escapeXML(m.regions[i].Name), label)
 			}
 		}
 		svg.WriteString("</g>\n")
 	}
-	for s, middle := range a.labelRegions(p.K) {
+	for s, middle := range m.labelRegions(p.K) {
 		x, y := mapWidth+20+legendWidth*(s/lines), legendLineHeight*(s%lines+1)
 		fmt.Fprintf(&svg, `<rect x="%d" y="%d" width="14" height="14" fill="%s"/>`, x, y-12, fills[s])
 		fmt.Fprintf(&svg, `<text x="%d" y="%d" fill="currentColor">%d: load %.2f, regions %d, fan-out %.2f</text>`, x+20, y, s, p.Loads[s],
 			len(p.Shards[s]), p.FanOut[s])
 		if middle >= 0 {
-			x, y := toPixels(a.centers[middle])
+			x, y := toPixels(m.centers[middle])
 			fmt.Fprintf(&svg, `<text class="number" x="%d" y="%d">%d</text>`, x/10, y/10+5, s)
 		}
 		svg.WriteString("\n")
@@ -64,13 +64,13 @@ func SVG(regions []Region, p *Plan) []byte {
 
 // frame returns the map's top left corner, the scale in pixels per km at which all regions fit, and
 // the height in pixels.
-func (a *planMap) frame() (west, north, perKm float64, height int) {
-	if len(a.cells) == 0 {
+func (m *planMap) frame() (west, north, perKm float64, height int) {
+	if len(m.cells) == 0 {
 		return 0, 0, 1, mapHeight / 3
 	}
 	west, north = math.Inf(1), math.Inf(-1)
 	east, south := north, west
-	for _, s := range slices.Concat(a.cells...) {
+	for _, s := range slices.Concat(m.cells...) {
 		west, east = min(west, s.x), max(east, s.x)
 		south, north = min(south, s.y), max(north, s.y)
 	}
@@ -93,7 +93,7 @@ func svgPath(polygon []planePoint, toPixels func(planePoint) (x, y int)) string 
 
 // shardColors chooses a color for each of k shards. Among the hues that differ enough from those of
 // adjacent shards, it picks the least used.
-func (a *planMap) shardColors(k int) []string {
+func (m *planMap) shardColors(k int) []string {
 	adjacentHues := make([][hueCount]bool, k) // for each shard, the hues of the adjacent shards so far
 	hues, used := make([]int, k), [hueCount]int{}
 	for s := range k {
@@ -111,10 +111,10 @@ func (a *planMap) shardColors(k int) []string {
 		}
 		hues[s] = best
 		used[best]++
-		for i, others := range a.neighbors {
-			for _, o := range others {
-				if int(a.shard[i]) == s && int(a.shard[o]) < k {
-					adjacentHues[a.shard[o]][best] = true
+		for i, others := range m.neighbors {
+			for _, other := range others {
+				if int(m.shard[i]) == s && int(m.shard[other]) < k {
+					adjacentHues[m.shard[other]][best] = true
 				}
 			}
 		}
@@ -128,20 +128,20 @@ func (a *planMap) shardColors(k int) []string {
 
 // labelRegions returns the region on which to draw each shard's number, which is the one closest to
 // the shard's centroid. It is -1 for an empty shard.
-func (a *planMap) labelRegions(k int) []int {
+func (m *planMap) labelRegions(k int) []int {
 	sums, areas, best := make([]planePoint, k), make([]float64, k), slices.Repeat([]int{-1}, k)
-	for i, s := range a.shard {
+	for i, s := range m.shard {
 		if int(s) < k {
-			area := 1 / float64(len(a.near[i])) // regions in dense areas are smaller
-			sums[s].x += area * a.centers[i].x
-			sums[s].y += area * a.centers[i].y
+			area := 1 / float64(len(m.near[i])) // regions in dense areas are smaller
+			sums[s].x += area * m.centers[i].x
+			sums[s].y += area * m.centers[i].y
 			areas[s] += area
 		}
 	}
 	distanceToCentroid := func(i int, s int32) float64 {
-		return math.Hypot(a.centers[i].x-sums[s].x/areas[s], a.centers[i].y-sums[s].y/areas[s])
+		return math.Hypot(m.centers[i].x-sums[s].x/areas[s], m.centers[i].y-sums[s].y/areas[s])
 	}
-	for i, s := range a.shard {
+	for i, s := range m.shard {
 		if int(s) < k && (best[s] < 0 || distanceToCentroid(i, s) < distanceToCentroid(best[s], s)) {
 			best[s] = i
 		}
