@@ -147,6 +147,8 @@ func (n *Node) newBase(ctx context.Context, path string, slot uint64) (f *base.F
 		}
 		upTo = last
 	}
+	// Copy the writes again, without those that were replaced and without the commands that are not
+	// listings.
 	f, err = base.Create(path, slot, func(from uint64) (uint64, []base.Write, error) {
 		upTo, writes, err := read(from)
 		return upTo, slices.DeleteFunc(writes, func(w base.Write) bool {

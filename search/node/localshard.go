@@ -52,14 +52,14 @@ type localShard struct {
 	lexicon  atomic.Pointer[shardLexicon]
 }
 
-// feed gives a new slot to the shards that have all earlier ones. The log calls it after each slot,
-// and with nil after it has restored a snapshot.
+// feed applies a new slot to the live shards. The log calls it after each slot, and with nil after
+// it has restored a snapshot.
 func (n *Node) feed(b *sharedlog.Batch) {
 	n.feedMu.Lock()
 	defer n.feedMu.Unlock()
 	var live []*localShard
 	for _, h := range n.shards() {
-		if b == nil { // this node was down until the log no longer had the slots that follow
+		if b == nil { // the log skipped slots, which the shards may now lack
 			h.live.Store(h.slot == n.state.Slot)
 		} else if h.live.Load() {
 			live = append(live, h)
@@ -309,6 +309,8 @@ func (n *Node) mostLagging() (slot uint64, lagging []*localShard) {
 		case h.slot == n.fedSlot:
 			h.live.Store(true)
 			n.invalidateCounts()
+		// A shard with a higher priority replaces the selection, and one with the same priority
+		// joins it.
 		case len(lagging) == 0,
 			h.preexisting && !lagging[0].preexisting,
 			h.preexisting == lagging[0].preexisting && h.slot+1 < slot:

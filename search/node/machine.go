@@ -8,6 +8,8 @@ import (
 )
 
 const (
+	// A log position has the slot number in its upper bits, and the index of a command within the
+	// slot in its lower slotBits bits.
 	slotBits        = 16
 	maxSlotCommands = 1<<slotBits - 2 // each command of a slot needs its own Seq
 )
@@ -41,7 +43,8 @@ type proposalResult struct {
 // machine adapts a Node to the shared log's interfaces, without adding their methods to Node's API.
 type machine struct{ *Node }
 
-// Prepare implements sharedlog.StateMachine.
+// Prepare implements sharedlog.StateMachine. It converts proposals to the commands of the next
+// slot, and postpones those that cannot share a slot with the earlier ones.
 func (m machine) Prepare(_ sharedlog.Position, proposals []*proposal) []sharedlog.Prepared[proposalResult] {
 	prepared := make([]sharedlog.Prepared[proposalResult], len(proposals))
 	used, commands := map[digest]bool{}, 0
@@ -79,6 +82,7 @@ func (m machine) Prepare(_ sharedlog.Position, proposals []*proposal) []sharedlo
 				}
 				continue
 			}
+			// A second use of a key must wait until the first one has been applied.
 			if used[*prop.key] {
 				return postponeFrom(prepared, i)
 			}

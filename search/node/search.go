@@ -46,12 +46,15 @@ func (n *Node) Search(ctx context.Context, s Search) (Found, error) {
 		return Found{}, err
 	}
 	if filter.HasTimeCondition() {
+		// Convert dates to absolute times, because other nodes may be in other time zones.
 		q.Filter = filter.String()
 	}
 	q.filter, err = query.ParseFilter(q.Filter, time.UTC)
 	if err != nil {
 		return Found{}, err
 	}
+	// Age and price adjust only the scores of ranked text searches. Later pages get these values
+	// from the cursor.
 	if q.After == nil && q.Sort == segment.Relevance && q.Match != text.Whole && typed.Root != nil {
 		q.Scoring.Now = n.config.Now().UnixMilli()
 		q.Scoring.IgnorePrice = s.IgnorePrice

@@ -232,6 +232,7 @@ func (l *searchLimiter) run(ctx context.Context, search func(context.Context) er
 	l.lastStart.Store(time.Now().UnixNano())
 	lightCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	// Run the search in the light pool, and cancel it if it takes too long there.
 	err := l.runInPool(lightCtx, l.light, func(ctx context.Context) error {
 		timer := time.AfterFunc(maxLightDuration, cancel)
 		defer timer.Stop()
@@ -251,6 +252,7 @@ func (l *searchLimiter) runInPool(ctx context.Context, pool chan struct{}, searc
 	return search(ctx)
 }
 
+// acquire takes a slot in pool. It returns ErrBusy if the queue is full or the wait is too long.
 func (l *searchLimiter) acquire(ctx context.Context, pool chan struct{}) error {
 	select {
 	case pool <- struct{}{}:

@@ -70,7 +70,7 @@ func (n *Node) Write(ctx context.Context, key string, writes []Write) (Written, 
 		last = max(last, result.slot)
 		replayed = replayed && result.replayed
 	}
-	if failed != nil && last > 0 { // only some of the requests were written
+	if failed != nil && last > 0 { // only some of the proposals were written
 		failed = &sharedlog.Error{Outcome: sharedlog.Unknown, Err: failed}
 	}
 	if failed != nil {

@@ -153,6 +153,8 @@ func (g *regionGraph) connectComponents() [][]int32 {
 func (g *regionGraph) shortestBridge(regions, componentOf []int32) (from, to int32) {
 	shortest := math.Inf(1)
 	for _, i := range regions {
+		// Double the radius until the previous, smaller circle would have contained the best bridge
+		// so far.
 		for km := 1.0; km*km/4 < shortest; km *= 2 {
 			for j, km2 := range g.within(int(i), km) {
 				if km2 < shortest && componentOf[j] != componentOf[i] {

@@ -75,6 +75,8 @@ func (p *placement) rebalanceOnce() bool {
 	for i, holders := range p.replicas {
 		for at, a := range holders {
 			for b := range p.nodeLoads {
+				// The move reduces the sum of the squared node loads in proportion to gain times
+				// the shard's load.
 				gain := p.nodeLoads[a] - p.nodeLoads[b] - p.loads[i]
 				if gain > maxImbalance && gain*p.loads[i] > bestGain && !slices.Contains(holders, b) {
 					bestGain = gain * p.loads[i]
