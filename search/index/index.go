@@ -138,7 +138,8 @@ func sizeOf(w *Write) int64 {
 	return int64(size)
 }
 
-// Search adds the index's matches to f. It returns ErrForgotten if f's position is too old.
+// Search adds the index's matches to collector. It returns ErrForgotten if the collector's position
+// is too old.
 func (x *Index) Search(ctx context.Context, collector *segment.Collector) error {
 	at := collector.At()
 	if position := x.Position(); at > position {

@@ -48,7 +48,7 @@ func (n *Node) resolveGroups(ctx context.Context, q *shardRequest, result *shard
 	}
 }
 
-// addMissing adds the shards that did not respond to a follow-up request, whose result is o.
+// addMissing adds the shards that did not respond to a follow-up request, whose result is other.
 func (r *shardResult) addMissing(other *shardResult) {
 	r.Busy = r.Busy || other.Busy
 	for _, key := range other.Missing {

@@ -124,7 +124,8 @@ func (n *Node) searchHedged(ctx context.Context, q *shardRequest, node string, t
 	return best.shardResult, best.err
 }
 
-// retryMissing requests the shards in f.Missing from other replicas, and adds the results to f.
+// retryMissing requests the shards in result.Missing from other replicas, and merges the responses
+// into result.
 func (n *Node) retryMissing(ctx context.Context, q *shardRequest, result *shardResult, targets []shardTarget, tried []string) (*shardResult, error) {
 	missing := slices.DeleteFunc(slices.Clone(targets), func(target shardTarget) bool { return !slices.Contains(result.Missing, target.key) })
 	result.Missing = nil

@@ -125,7 +125,7 @@ func (l *level) matchPieces(k int) ([]int32, int) {
 	return s.setNumbers(), s.count
 }
 
-// coarsen returns the next level, which has n pieces. parent maps each piece of p to one of them.
+// coarsen returns the next level, which has n pieces. parent maps each piece of l to one of them.
 func (l *level) coarsen(parent []int32, n int) *level {
 	coarse := &level{make([]float64, n), make([][]int32, n), make([][]int32, n), l.queryShares}
 	for i, group := range parent {
