@@ -54,17 +54,17 @@ type seen struct {
 // checkAll returns what is wrong, the most telling first.
 func checkAll(o *observed) []string {
 	var reasons []string
-	for _, c := range []func(*observed) books.Complaints{
+	for _, c := range []func(*observed) books.Violations{
 		checkFetched, checkLost, checkPhantoms, checkChanged, checkStreams,
 		checkOrder, checkPictures, checkAgreement, checkUnread, checkResets,
 	} {
-		reasons = append(reasons, books.Some(c(o))...)
+		reasons = append(reasons, books.FirstFew(c(o))...)
 	}
 	return reasons
 }
 
 // checkFetched checks that every node returned its final state.
-func checkFetched(o *observed) (wrong books.Complaints) {
+func checkFetched(o *observed) (wrong books.Violations) {
 	for _, v := range o.views {
 		if v.err != nil {
 			wrong.Add("%s did not return the rooms and histories of %s at the end: %v",
@@ -113,7 +113,7 @@ func (m *sent) isLost(times map[string]int) bool {
 
 // checkLost checks that each acknowledged message is in every history exactly once, unless a client
 // tried to delete it. A message with an unknown outcome may appear at most once.
-func checkLost(o *observed) (wrong books.Complaints) {
+func checkLost(o *observed) (wrong books.Violations) {
 	o.histories(func(where string, _ *view, room string, history []message) {
 		n := times(history)
 		for _, m := range o.sent {
@@ -136,7 +136,7 @@ type author struct{ room, user string }
 
 // checkPhantoms checks that each message in a history was sent to that room by that user, and that
 // the messages marked as deleted match the deletions that clients requested.
-func checkPhantoms(o *observed) (wrong books.Complaints) {
+func checkPhantoms(o *observed) (wrong books.Violations) {
 	may := map[message]bool{} // room, author, text
 	for _, m := range o.sent {
 		if m.posted == never {
@@ -179,7 +179,7 @@ func checkPhantoms(o *observed) (wrong books.Complaints) {
 }
 
 // checkChanged checks that acknowledged edits and deletions took effect.
-func checkChanged(o *observed) (wrong books.Complaints) {
+func checkChanged(o *observed) (wrong books.Violations) {
 	o.histories(func(where string, _ *view, room string, history []message) {
 		n := times(history)
 		for _, m := range o.sent {
@@ -198,7 +198,7 @@ func checkChanged(o *observed) (wrong books.Complaints) {
 }
 
 // checkStreams checks that no stream delivered a message twice or a malformed event.
-func checkStreams(o *observed) (wrong books.Complaints) {
+func checkStreams(o *observed) (wrong books.Violations) {
 	for _, r := range o.readers {
 		for _, w := range r.wrong {
 			wrong.Add("the stream of %s %s", r.user, w)
@@ -209,7 +209,7 @@ func checkStreams(o *observed) (wrong books.Complaints) {
 
 // checkOrder checks that every stream delivered a room's messages in the order of its history. Chat
 // guarantees that only with a shared store.
-func checkOrder(o *observed) (wrong books.Complaints) {
+func checkOrder(o *observed) (wrong books.Violations) {
 	if !o.ordered {
 		return nil
 	}
@@ -225,7 +225,7 @@ func checkOrder(o *observed) (wrong books.Complaints) {
 
 // compareOrder reports the messages that a reader's streams delivered in a different order than the
 // histories.
-func (r *seen) compareOrder(v *view) (wrong books.Complaints) {
+func (r *seen) compareOrder(v *view) (wrong books.Violations) {
 	at := map[string]int{} // id → place in its history, from 1
 	for _, history := range v.histories {
 		for i, m := range history {
@@ -250,7 +250,7 @@ func (r *seen) compareOrder(v *view) (wrong books.Complaints) {
 }
 
 // checkPictures checks that the messages that each reader received match the histories.
-func checkPictures(o *observed) (wrong books.Complaints) {
+func checkPictures(o *observed) (wrong books.Violations) {
 	for _, r := range o.readers {
 		for i := range o.views {
 			if v := &o.views[i]; v.user == r.user && v.err == nil {
@@ -263,7 +263,7 @@ func checkPictures(o *observed) (wrong books.Complaints) {
 }
 
 // compareStream reports the differences between what a reader shows and a node's histories.
-func compareStream(r *seen, v *view) (wrong books.Complaints) {
+func compareStream(r *seen, v *view) (wrong books.Violations) {
 	left := maps.Clone(r.texts)
 	for _, room := range sorted(v.histories) {
 		for _, m := range v.histories[room] {
@@ -292,7 +292,7 @@ func compareStream(r *seen, v *view) (wrong books.Complaints) {
 
 // checkAgreement checks that histories are sorted by ID, and that all nodes return the same
 // histories and room lists.
-func checkAgreement(o *observed) (wrong books.Complaints) {
+func checkAgreement(o *observed) (wrong books.Violations) {
 	firstByRoom := map[string]*view{}
 	o.histories(func(where string, v *view, room string, history []message) {
 		for i := 1; i < len(history); i++ {
@@ -323,7 +323,7 @@ func checkAgreement(o *observed) (wrong books.Complaints) {
 }
 
 // compareHistories reports the first difference between two views of a room's history.
-func compareHistories(a, b *view, room string) (wrong books.Complaints) {
+func compareHistories(a, b *view, room string) (wrong books.Violations) {
 	whereA := fmt.Sprintf("on %s (read by %s)", a.node, a.user)
 	whereB := fmt.Sprintf("on %s (read by %s)", b.node, b.user)
 	x, y := a.histories[room], b.histories[room]
@@ -342,7 +342,7 @@ func compareHistories(a, b *view, room string) (wrong books.Complaints) {
 
 // compareRoomLists reports each room that two nodes list differently for one user. If the nodes
 // agree about every room, it compares the order of the lists.
-func compareRoomLists(a, b *view) (wrong books.Complaints) {
+func compareRoomLists(a, b *view) (wrong books.Violations) {
 	idsA, idsB := a.roomIDs(), b.roomIDs()
 	for i, id := range idsA {
 		k := slices.Index(idsB, id)
@@ -377,7 +377,7 @@ func (v *view) roomIDs() []string {
 // checkUnread checks each user's room list: the rooms, their members and the unread counts. Other
 // users' messages after the read position are unread. Earlier ones may be unread too, if they
 // arrived late.
-func checkUnread(o *observed) (wrong books.Complaints) {
+func checkUnread(o *observed) (wrong books.Violations) {
 	histories := map[[2]string][]message{} // by node and room: members see one history
 	o.histories(func(_ string, v *view, room string, history []message) { histories[[2]string{v.node, room}] = history })
 	for _, v := range o.views {
@@ -422,7 +422,7 @@ func unread(history []message, user, read string) int {
 const behind = "this node has not heard yet of all that the client saw on another one"
 
 // checkResets checks that streams were reset only in the cases that chat documents.
-func checkResets(o *observed) (wrong books.Complaints) {
+func checkResets(o *observed) (wrong books.Violations) {
 	many, much := o.requests > resetEntries, o.bytes+entryOverhead*o.requests > resetBytes
 	may := map[string]bool{
 		"the position is too old": many,

@@ -69,7 +69,7 @@ func TestHealthy(t *testing.T) {
 func TestChecks(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		check  func(*observed) books.Complaints
+		check  func(*observed) books.Violations
 		mutate func(*observed)
 		want   string // "": it passes
 	}{

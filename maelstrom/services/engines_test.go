@@ -37,7 +37,7 @@ func TestOnEtcd(t *testing.T) {
 				Nemesis: ofAnyBuild, Interval: 1500 * time.Millisecond, Seed: 3, Concurrency: 8,
 				Binary: servetest.Program(t, "dongne/"+workload)})
 			if p, ok := r.load.(*payments); ok && of.shards > 1 {
-				if began, _ := books.Crossings(p.history.Views[0].Events); began == 0 {
+				if began, _ := books.CountCrossShard(p.history.FinalStates[0].Events); began == 0 {
 					t.Error("no transfer went between shards")
 				}
 			}

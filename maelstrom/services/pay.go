@@ -172,15 +172,15 @@ func (p *payments) observe(ctx context.Context) {
 	for _, w := range p.payers {
 		p.history.Requests = append(p.history.Requests, w.requests...)
 		p.history.Reads = append(p.history.Reads, w.reads...)
-		p.history.Pages = append(p.history.Pages, w.pages...)
+		p.history.StatementReads = append(p.history.StatementReads, w.pages...)
 	}
-	slices.SortStableFunc(p.history.Requests, func(a, b *books.Request) int { return cmp.Compare(a.Asked, b.Asked) })
+	slices.SortStableFunc(p.history.Requests, func(a, b *books.Request) int { return cmp.Compare(a.SentAt, b.SentAt) })
 	for _, f := range p.followers {
 		p.history.Polls = append(p.history.Polls, f.polls...)
 	}
 	for i, name := range p.names {
 		look := &look{client: p.payers[0].client, node: name, process: process{record: p.record, number: p.record.fresh() + i, final: true}}
-		p.history.Views = append(p.history.Views, look.everything(ctx, p.market.opened()))
+		p.history.FinalStates = append(p.history.FinalStates, look.everything(ctx, p.market.opened()))
 	}
 }
 
@@ -211,17 +211,17 @@ func (p *payments) count() payCounts {
 		case books.Applied:
 			count.acknowledged++
 			count.byKind[kindOf(r)]++
-		case books.Refused:
+		case books.Rejected:
 			count.refused++
-		case books.Never:
+		case books.Abandoned:
 			count.never++
-		case books.Open:
+		case books.Undecided:
 			count.open++
 		}
-		if len(r.Answers) > 0 {
-			count.latencies = append(count.latencies, r.Answers[0].At-r.Asked)
-			count.replays += len(r.Answers) - 1
-			if r.Unsure > 0 {
+		if len(r.Responses) > 0 {
+			count.latencies = append(count.latencies, r.Responses[0].ReceivedAt-r.SentAt)
+			count.replays += len(r.Responses) - 1
+			if r.UnknownAttempts > 0 {
 				count.unsure++
 			}
 		}
@@ -242,16 +242,16 @@ func (p *payments) judge(recovery time.Duration) judgement {
 		"open", count.open,
 		"replays", count.replays,
 		"reads", len(p.history.Reads),
-		"statements", len(p.history.Pages),
+		"statements", len(p.history.StatementReads),
 		"polls", len(p.history.Polls),
 	)
 	for _, kind := range sorted(count.byKind) {
 		fields = fields.With("acknowledged-"+kind, count.byKind[kind])
 	}
-	if len(p.history.Views) > 0 {
-		fields = fields.With("events", len(p.history.Views[0].Events))
+	if len(p.history.FinalStates) > 0 {
+		fields = fields.With("events", len(p.history.FinalStates[0].Events))
 		if p.Shards > 1 {
-			began, aborted := books.Crossings(p.history.Views[0].Events)
+			began, aborted := books.CountCrossShard(p.history.FinalStates[0].Events)
 			fields = fields.With("between-shards", began).With("aborted", aborted)
 		}
 	}
@@ -262,7 +262,7 @@ func (p *payments) judge(recovery time.Duration) judgement {
 // kindOf names what a request asks for.
 func kindOf(r *books.Request) string {
 	var made struct{ Kind, Status string }
-	json.Unmarshal(r.Answers[0].Body, &made) // the checks report a malformed body
+	json.Unmarshal(r.Responses[0].Body, &made) // the checks report a malformed body
 	switch {
 	case r.Path == books.AccountsPath:
 		return "account"

@@ -34,7 +34,7 @@ type payer struct {
 	requests []*books.Request // all
 	later    []*books.Request // without a final answer; others may yet do them
 	reads    []books.Read
-	pages    []books.Page
+	pages    []books.StatementRead
 }
 
 // run works until ctx ends. What is under way then is waited for, for a while.
@@ -61,7 +61,7 @@ func (p *payer) run(ctx context.Context) {
 func (p *payer) pursue(ctx context.Context, q *books.Request) {
 	p.requests = append(p.requests, q)
 	end, asked := p.begin(opOf(q), named(q))
-	q.Asked = asked
+	q.SentAt = asked
 	node, err := "", error(nil)
 	for i := range attemptsMax {
 		if i > 0 {
@@ -75,7 +75,7 @@ func (p *payer) pursue(ctx context.Context, q *books.Request) {
 			p.conclude(q, node, end)
 			return
 		}
-		if q.Unsure == 0 && p.rand.IntN(declineIn) == 0 {
+		if q.UnknownAttempts == 0 && p.rand.IntN(declineIn) == 0 {
 			end(history.Fail, node, named(q), err)
 			return // for good: every node that was asked said that it was not done
 		}
@@ -107,7 +107,7 @@ func named(q *books.Request) any {
 
 // conclude notes the final answer, and tells the others what can be done with it.
 func (p *payer) conclude(q *books.Request, node string, end func(history.Type, string, any, error) time.Duration) {
-	answer := q.Answers[0]
+	answer := q.Responses[0]
 	if answer.Status/100 != 2 {
 		end(history.Fail, node, named(q), problem(answer.Status, answer.Body))
 		return
@@ -134,20 +134,20 @@ func (p *payer) conclude(q *books.Request, node string, end func(history.Type, s
 func (p *payer) try(ctx context.Context, q *books.Request, node string, timeout time.Duration) error {
 	a, err := p.send(ctx, q, node, timeout)
 	if err != nil {
-		q.Unsure++
+		q.UnknownAttempts++
 		return err
 	}
-	final, unsure := books.Final(a.status, a.body)
+	final, unsure := books.Classify(a.status, a.body)
 	switch {
 	case final:
 		return nil
 	case unsure:
-		q.Unsure++
+		q.UnknownAttempts++
 	default:
-		q.Declined++
+		q.DeclinedAttempts++
 	}
 	if a.status == http.StatusInternalServerError {
-		q.Strange = append(q.Strange, fmt.Sprintf("%s returned HTTP 500: %.200s", node, a.body))
+		q.ServerErrors = append(q.ServerErrors, fmt.Sprintf("%s returned HTTP 500: %.200s", node, a.body))
 	}
 	return problem(a.status, a.body)
 }
@@ -165,8 +165,8 @@ func (p *payer) send(ctx context.Context, q *books.Request, node string, timeout
 	if err != nil {
 		return a, err
 	}
-	if final, _ := books.Final(a.status, a.body); final {
-		q.Answers = append(q.Answers, books.Answer{Node: node, Asked: asked, At: p.record.now(), Status: a.status, Body: a.body, Replayed: a.replayed})
+	if final, _ := books.Classify(a.status, a.body); final {
+		q.Responses = append(q.Responses, books.Response{Node: node, SentAt: asked, ReceivedAt: p.record.now(), Status: a.status, Body: a.body, Replayed: a.replayed})
 	}
 	return a, nil
 }
@@ -194,22 +194,22 @@ func (p *payer) once(ctx context.Context, q *books.Request, timeout time.Duratio
 
 // again asks for a request that has its answer: it must be the same. It says whether there was one.
 func (p *payer) again(ctx context.Context, q *books.Request, timeout time.Duration) bool {
-	if len(q.Answers) == 0 {
+	if len(q.Responses) == 0 {
 		return true
 	}
 	node := p.client.nodes[p.rand.IntN(len(p.client.nodes))]
 	end, _ := p.begin("repeat "+opOf(q), named(q))
-	before := len(q.Answers)
+	before := len(q.Responses)
 	a, err := p.send(ctx, q, node, timeout)
 	switch {
 	case err != nil:
 		end(history.Fail, node, named(q), err)
-	case len(q.Answers) == before:
+	case len(q.Responses) == before:
 		end(history.Fail, node, named(q), problem(a.status, a.body))
 	default:
 		end(history.OK, node, named(q), nil)
 	}
-	return len(q.Answers) > before
+	return len(q.Responses) > before
 }
 
 // finish asks for all open requests until they are answered, or ctx ends.
@@ -217,7 +217,7 @@ func (p *payer) finish(ctx context.Context) {
 	for _, q := range p.later {
 		for !p.once(ctx, q, finalMax) {
 			if !p.backOff(ctx) {
-				q.Unsure++ // whatever was said: it should have been done by now
+				q.UnknownAttempts++ // whatever was said: it should have been done by now
 				break
 			}
 		}
@@ -254,7 +254,7 @@ func (p *payer) get(ctx context.Context, f, path string, v any) (node string, as
 func (p *payer) read(ctx context.Context, id string) {
 	var a books.Account
 	if node, asked, answered, ok := p.get(ctx, "read", "/accounts/"+id, &a); ok {
-		p.reads = append(p.reads, books.Read{Node: node, Asked: asked, Answered: answered, Account: a})
+		p.reads = append(p.reads, books.Read{Node: node, SentAt: asked, ReceivedAt: answered, Account: a})
 		p.versions[id] = a.Version
 	}
 }
@@ -263,7 +263,7 @@ func (p *payer) page(ctx context.Context, id string) {
 	var s books.Statement
 	path := "/accounts/" + id + "/entries?limit=" + strconv.Itoa(payPageSize)
 	if node, asked, answered, ok := p.get(ctx, "statement", path, &s); ok {
-		p.pages = append(p.pages, books.Page{Node: node, Asked: asked, Answered: answered, Statement: s})
+		p.pages = append(p.pages, books.StatementRead{Node: node, SentAt: asked, ReceivedAt: answered, Statement: s})
 	}
 }
 
@@ -288,10 +288,10 @@ func (f *follower) run(ctx context.Context) {
 		}
 		end, _ := f.begin("poll", cursor)
 		end(history.OK, node, map[string]any{"events": len(page.Items), "next": page.Next}, nil)
-		f.polls = append(f.polls, books.Poll{Node: node, Chain: f.client.user, Events: page.Items})
+		f.polls = append(f.polls, books.Poll{Node: node, Poller: f.client.user, Events: page.Items})
 		cursor = page.Next
 		for _, e := range page.Items {
-			if e.Settling() {
+			if e.StartsCrossShard() {
 				f.market.remember(toCancel, e.Subject)
 			}
 		}

@@ -55,15 +55,15 @@ func (p *payer) open(ctx context.Context) error {
 		q.Key = fmt.Sprintf("set-up-%d", i)
 		p.pursue(ctx, q)
 		p.later = nil
-		for q.Decision() == books.Open || q.Decision() == books.Never {
+		for q.Decision() == books.Undecided || q.Decision() == books.Abandoned {
 			if !p.once(ctx, q, requestMax) && wait.Sleep(ctx, againMax) != nil {
 				return fmt.Errorf("%s has no final response after %s: %w",
-					q, books.Count(q.Unsure+q.Declined, "attempt"), context.Cause(ctx))
+					q, books.Count(q.UnknownAttempts+q.DeclinedAttempts, "attempt"), context.Cause(ctx))
 			}
 		}
 		if q.Decision() != books.Applied {
 			return fmt.Errorf("%s was rejected with HTTP %d: %.200s",
-				q, q.Answers[0].Status, q.Answers[0].Body)
+				q, q.Responses[0].Status, q.Responses[0].Body)
 		}
 	}
 	return nil
@@ -149,7 +149,7 @@ func (p *payer) draw(what int) *books.Request {
 func (p *payer) payment() *books.Request {
 	from, to := p.pair()
 	if p.sharded && p.rand.IntN(nobodyOneIn) == 0 {
-		to = fmt.Sprint(books.NobodyPrefix, p.rand.IntN(openedMax))
+		to = fmt.Sprint(books.MissingAccountPrefix, p.rand.IntN(openedMax))
 	}
 	q := p.request(books.TransfersPath, p.transfer(from, to, 0))
 	if version, known := p.versions[from]; known && p.rand.IntN(matchOneIn) == 0 {

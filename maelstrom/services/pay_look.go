@@ -23,8 +23,8 @@ type look struct {
 }
 
 // everything is the accounts, with their statements, the events, and the transfers that have totals.
-func (l *look) everything(ctx context.Context, accounts []string) books.View {
-	v := books.View{Node: l.node, Accounts: map[string]books.Account{}, Statements: map[string][]books.Statement{}, Transfers: map[string]books.Transfer{}}
+func (l *look) everything(ctx context.Context, accounts []string) books.FinalState {
+	v := books.FinalState{Node: l.node, Accounts: map[string]books.Account{}, Statements: map[string][]books.Statement{}, Transfers: map[string]books.Transfer{}}
 	end, _ := l.begin("look", nil)
 	if v.Events, v.Err = l.events(ctx); v.Err != nil {
 		end(history.Fail, l.node, nil, v.Err)
@@ -86,7 +86,7 @@ func (l *look) get(ctx context.Context, path string, v any) (err error) {
 }
 
 // account fetches one, with its whole statement. Those of pay itself it need not show.
-func (l *look) account(ctx context.Context, v *books.View, mu *sync.Mutex, id string) error {
+func (l *look) account(ctx context.Context, v *books.FinalState, mu *sync.Mutex, id string) error {
 	var a books.Account
 	if err := l.get(ctx, "/accounts/"+url.PathEscape(id), &a); err != nil {
 		var status statusError
@@ -142,8 +142,8 @@ func (l *look) system(events []books.Event) []string {
 	found := map[string]bool{}
 	for i := range events {
 		t, ok := events[i].Transfer()
-		if ok && events[i].Crosses() {
-			found[books.TransitOf(t.Amount.Currency, events[i].Source)] = true
+		if ok && events[i].IsCrossShard() {
+			found[books.TransitAccount(t.Amount.Currency, events[i].Source)] = true
 		}
 		for _, leg := range t.Legs {
 			if strings.HasPrefix(leg.Account, books.SystemPrefix) {

@@ -74,7 +74,7 @@ func judgeFake(t *testing.T, bug, want string, load *payments) {
 	t.Helper()
 	j := load.judge(0)
 	for _, r := range load.history.Requests {
-		if r.Decision() == books.Open {
+		if r.Decision() == books.Undecided {
 			t.Errorf("%s is open", r)
 		}
 	}

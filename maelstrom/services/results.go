@@ -26,7 +26,7 @@ func (r *run) results() check.Results {
 	for _, f := range r.record.findings {
 		found = append(found, f.Text)
 	}
-	res.Reasons = slices.Concat(books.Some(found), j.wrong, r.verified)
+	res.Reasons = slices.Concat(books.FirstFew(found), j.wrong, r.verified)
 	switch {
 	case len(res.Reasons) > 0:
 		res.Ours = check.False

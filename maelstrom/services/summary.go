@@ -97,7 +97,7 @@ func (p *payments) summarize() Summary {
 			fmt.Sprintf("They retried %s after an unknown outcome, and replayed a completed one %s.",
 				books.Count(c.unsure, "request"), books.Count(c.replays, "time")),
 			fmt.Sprintf("They also read %s and %s.", books.Count(len(p.history.Reads), "balance"),
-				books.Count(len(p.history.Pages), "statement")),
+				books.Count(len(p.history.StatementReads), "statement")),
 		},
 		Checks: []string{
 			"Each acknowledged request was applied exactly once, and no rejected request was applied.",
@@ -106,8 +106,8 @@ func (p *payments) summarize() Summary {
 			"All nodes return the same balances, statements and events, and no read was stale.",
 		},
 	}
-	if p.Shards > 1 && len(p.history.Views) > 0 {
-		began, aborted := books.Crossings(p.history.Views[0].Events)
+	if p.Shards > 1 && len(p.history.FinalStates) > 0 {
+		began, aborted := books.CountCrossShard(p.history.FinalStates[0].Events)
 		s.Operations = append(s.Operations, fmt.Sprintf("%s crossed shards, including %d aborted.",
 			books.Count(began, "transfer"), aborted))
 		s.Checks = append(s.Checks, "Each transfer between shards was committed or aborted on all of its shards.")

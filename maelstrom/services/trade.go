@@ -36,7 +36,7 @@ type trade struct {
 
 	statusChanges int // that auth has acknowledged
 	observed      []*tradeView
-	failed        books.Complaints // requests that failed in the last observation
+	failed        books.Violations // requests that failed in the last observation
 }
 
 // tradePrograms are the processes of the workload.

@@ -169,7 +169,7 @@ func checkTrade(all []*tradeView) []string {
 			v.checkGone(payments, complain)
 		}
 	}
-	return books.Some(wrong)
+	return books.FirstFew(wrong)
 }
 
 // checkActive checks a listing whose seller is active, or was enabled again.
@@ -231,7 +231,7 @@ func (v *tradeView) isSold() bool        { return v.Status == "sold" }
 func (v *tradeView) hasGoneSeller() bool { return v.seller != userActive }
 
 func (t *trade) judge(recovery time.Duration) judgement {
-	wrong := slices.Concat(books.Some(t.seen), books.Some(t.failed), checkTrade(t.observed))
+	wrong := slices.Concat(books.FirstFew(t.seen), books.FirstFew(t.failed), checkTrade(t.observed))
 	return judgement{acknowledged: len(t.listings), wrong: wrong, fields: edn.Of(
 		"offered", len(t.listings),
 		"sold", t.count((*tradeView).isSold),

@@ -94,11 +94,11 @@ type Event struct {
 	Data     json.RawMessage `json:"data"`
 }
 
-func (e *Event) aboutAccount() bool { return strings.Contains(e.Type, ".account.") }
+func (e *Event) isAboutAccount() bool { return strings.Contains(e.Type, ".account.") }
 
 // Transfer is what the event is about; false if that is an account.
 func (e *Event) Transfer() (t Transfer, ok bool) {
-	if e.aboutAccount() {
+	if e.isAboutAccount() {
 		return t, false
 	}
 	ok = json.Unmarshal(e.Data, &t) == nil && t.ID != ""
@@ -113,60 +113,60 @@ type Problem struct {
 	Outcome   string `json:"outcome"`
 }
 
-// An Answer is a final one: it says what became of a request for ever.
-type Answer struct {
-	Node     string
-	Asked    time.Duration // when this attempt was
-	At       time.Duration
-	Status   int
-	Body     []byte
-	Replayed bool // the node says that it is the answer to an earlier attempt
+// An Response is a final one: it says what became of a request for ever.
+type Response struct {
+	Node       string
+	SentAt     time.Duration // when this attempt was
+	ReceivedAt time.Duration
+	Status     int
+	Body       []byte
+	Replayed   bool // the node says that it is the answer to an earlier attempt
 }
 
 // A Request is one that changes something, with all attempts to have it answered.
 type Request struct {
-	User, Key    string
-	Method, Path string
-	IfMatch      string        // header; the payer's account must be so
-	Body         []byte        // as it was sent each time
-	Asked        time.Duration // the first time
-	Answers      []Answer      // in the order in which they came
-	Unsure       int           // attempts after which it may have been done, or may yet be
-	Declined     int           // attempts after which it was not, says the node, and was not for good
-	Strange      []string      // answers that make no sense
+	User, Key        string
+	Method, Path     string
+	IfMatch          string        // header; the payer's account must be so
+	Body             []byte        // as it was sent each time
+	SentAt           time.Duration // the first time
+	Responses        []Response    // in the order in which they came
+	UnknownAttempts  int           // attempts after which it may have been done, or may yet be
+	DeclinedAttempts int           // attempts after which it was not, says the node, and was not for good
+	ServerErrors     []string      // answers that make no sense
 }
 
 // A Decision says what became of a request.
 type Decision uint8
 
-// Open: nobody knows. Never: every attempt was declined, and there will be no more.
+// Undecided: nobody knows. Never: every attempt was declined, and there will be no more.
 const (
-	Open Decision = iota
+	Undecided Decision = iota
 	Applied
-	Refused
-	Never
+	Rejected
+	Abandoned
 )
 
 // Decision returns what is known.
 func (r *Request) Decision() Decision {
 	switch {
-	case len(r.Answers) > 0 && r.Answers[0].Status/100 == 2:
+	case len(r.Responses) > 0 && r.Responses[0].Status/100 == 2:
 		return Applied
-	case len(r.Answers) > 0:
-		return Refused
-	case r.Unsure == 0:
-		return Never
+	case len(r.Responses) > 0:
+		return Rejected
+	case r.UnknownAttempts == 0:
+		return Abandoned
 	}
-	return Open
+	return Undecided
 }
 
-// Final says whether an answer is final; that to a batch is if it is of every item. unsure: the request may have been done,
+// Classify says whether an answer is final; that to a batch is if it is of every item. unsure: the request may have been done,
 // in part, or may yet be.
-func Final(status int, body []byte) (final, unsure bool) {
+func Classify(status int, body []byte) (final, maybeApplied bool) {
 	var p Problem
 	switch {
 	case status/100 == 2:
-		final = complete(body)
+		final = allItemsFinal(body)
 		return final, !final
 	case json.Unmarshal(body, &p) != nil:
 		return false, true
@@ -176,8 +176,8 @@ func Final(status int, body []byte) (final, unsure bool) {
 	return false, p.Outcome != NotApplied
 }
 
-// complete says whether no item of a batch, if it is one, is still open.
-func complete(body []byte) bool {
+// allItemsFinal says whether no item of a batch, if it is one, is still open.
+func allItemsFinal(body []byte) bool {
 	var batch struct {
 		Items []struct {
 			Status  int
@@ -188,7 +188,7 @@ func complete(body []byte) bool {
 		return true // the checks say so
 	}
 	for _, item := range batch.Items {
-		if final, _ := Final(item.Status, item.Problem); item.Status/100 != 2 && !final {
+		if final, _ := Classify(item.Status, item.Problem); item.Status/100 != 2 && !final {
 			return false
 		}
 	}
@@ -197,27 +197,27 @@ func complete(body []byte) bool {
 
 // A Read is an account as a node told of it.
 type Read struct {
-	Node            string
-	Asked, Answered time.Duration
-	Account         Account
+	Node               string
+	SentAt, ReceivedAt time.Duration
+	Account            Account
 }
 
-// A Page is a statement from its first entry on, as a node told of it.
-type Page struct {
-	Node            string
-	Asked, Answered time.Duration
-	Statement       Statement
+// A StatementRead is a statement from its first entry on, as a node told of it.
+type StatementRead struct {
+	Node               string
+	SentAt, ReceivedAt time.Duration
+	Statement          Statement
 }
 
 // A Poll is a page of the events behind a cursor, in one chain of polls.
 type Poll struct {
 	Node   string
-	Chain  string
+	Poller string
 	Events []Event
 }
 
-// A View is what one node says at the end.
-type View struct {
+// A FinalState is what one node says at the end.
+type FinalState struct {
 	Node       string
 	Accounts   map[string]Account
 	Statements map[string][]Statement // all pages
@@ -228,18 +228,18 @@ type View struct {
 
 // A History is all that was asked and answered.
 type History struct {
-	Requests []*Request
-	Reads    []Read
-	Pages    []Page
-	Polls    []Poll
-	Views    []View
+	Requests       []*Request
+	Reads          []Read
+	StatementReads []StatementRead
+	Polls          []Poll
+	FinalStates    []FinalState
 }
 
-// Complaints are the problems that a check found, one sentence each.
-type Complaints []string
+// Violations are the problems that a check found, one sentence each.
+type Violations []string
 
 // Add appends a complaint, formatted as by fmt.Sprintf.
-func (c *Complaints) Add(format string, args ...any) { *c = append(*c, fmt.Sprintf(format, args...)) }
+func (c *Violations) Add(format string, args ...any) { *c = append(*c, fmt.Sprintf(format, args...)) }
 
 // Count returns a number with a noun that has a regular plural, such as "1 room" or "3 rooms".
 func Count[N int | int64](n N, noun string) string {
@@ -252,12 +252,12 @@ func Count[N int | int64](n N, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-const reasonsMax = 3 // examples of one check
+const maxExamples = 3 // examples of one check
 
-// Some returns the first few complaints of a check, followed by the number of omitted ones.
-func Some(wrong []string) []string {
-	if n := len(wrong) - reasonsMax; n > 0 {
-		return append(wrong[:reasonsMax:reasonsMax], fmt.Sprintf("and %d more from the same check", n))
+// FirstFew returns the first few complaints of a check, followed by the number of omitted ones.
+func FirstFew(violations []string) []string {
+	if n := len(violations) - maxExamples; n > 0 {
+		return append(violations[:maxExamples:maxExamples], fmt.Sprintf("and %d more from the same check", n))
 	}
-	return wrong
+	return violations
 }

@@ -10,30 +10,30 @@ import (
 	"strings"
 )
 
-// A trial is a history with what was made of it.
-type trial struct {
+// A analysis is a history with what was made of it.
+type analysis struct {
 	*History
-	effects   []*effect
-	refusals  []refusal
-	cancelled []cancellation
-	wrong     Complaints // about individual responses
-	views     []View     // those that are complete
-	events    []Event    // of the first node that told its own
-	replay    *replay
+	effects     []*effect
+	rejections  []rejection
+	cancelled   []cancellation
+	violations  Violations   // about individual responses
+	finalStates []FinalState // those that are complete
+	outbox      []Event      // of the first node that told its own
+	ledger      *ledger
 }
 
-func newTrial(h *History) *trial {
-	t := &trial{History: h}
-	t.effects, t.refusals, t.cancelled, t.wrong = outcomes(h)
-	for _, v := range h.Views {
+func analyze(h *History) *analysis {
+	t := &analysis{History: h}
+	t.effects, t.rejections, t.cancelled, t.violations = parseOutcomes(h)
+	for _, v := range h.FinalStates {
 		if v.Err == nil {
-			t.views = append(t.views, v)
+			t.finalStates = append(t.finalStates, v)
 		}
 	}
-	if len(t.views) > 0 {
-		t.events = t.views[0].Events
+	if len(t.finalStates) > 0 {
+		t.outbox = t.finalStates[0].Events
 	}
-	t.replay = play(t.events, t.effects, t.refusals)
+	t.ledger = replayEvents(t.outbox, t.effects, t.rejections)
 	return t
 }
 
@@ -42,29 +42,29 @@ var checksWithoutEvents = []string{"fetched", "decided", "replayed"}
 
 // Check returns what is wrong with a history, the most telling first.
 func Check(h *History) []string {
-	t := newTrial(h)
+	t := analyze(h)
 	var reasons []string
 	for _, c := range checks() {
-		if len(t.views) == 0 && !slices.Contains(checksWithoutEvents, c.name) {
+		if len(t.finalStates) == 0 && !slices.Contains(checksWithoutEvents, c.name) {
 			continue // an empty ledger would contradict every response
 		}
-		reasons = append(reasons, Some(c.check(t))...)
+		reasons = append(reasons, FirstFew(c.run(t))...)
 	}
 	return reasons
 }
 
 // A check has a name for its tests.
 type check struct {
-	name  string
-	check func(*trial) Complaints
+	name string
+	run  func(*analysis) Violations
 }
 
 func checks() []check {
 	return []check{
-		{"fetched", checkFetched}, {"decided", checkDecided}, {"answers", checkAnswers}, {"lost", checkLost}, {"phantoms", checkPhantoms},
+		{"fetched", checkFetched}, {"decided", checkDecided}, {"answers", checkResponses}, {"lost", checkLost}, {"phantoms", checkPhantoms},
 		{"replayed", checkReplayed}, {"ledger", checkLedger}, {"conserved", checkConserved}, {"transit", checkTransit}, {"cancelled", checkCancelled}, {"balances", checkBalances},
 		{"statements", checkStatements}, {"totals", checkTotals}, {"agreement", checkAgreement}, {"sequence", checkSequence},
-		{"order", checkOrder}, {"reads", checkReads}, {"pages", checkPages}, {"polls", checkPolls}, {"refusals", checkRefusals},
+		{"order", checkOrder}, {"reads", checkReads}, {"pages", checkStatementReads}, {"polls", checkPolls}, {"refusals", checkInsufficientFunds},
 	}
 }
 
@@ -78,74 +78,74 @@ func allKeys[V any](a, b map[string]V) []string {
 }
 
 // checkFetched checks that every node returned its final state.
-func checkFetched(t *trial) (wrong Complaints) {
-	for _, v := range t.Views {
+func checkFetched(t *analysis) (violations Violations) {
+	for _, v := range t.FinalStates {
 		if v.Err != nil {
-			wrong.Add("%s did not return its final state: %v", v.Node, v.Err)
+			violations.Add("%s did not return its final state: %v", v.Node, v.Err)
 		}
 	}
-	if len(t.Views) == 0 {
-		wrong.Add("no node was queried for its final state")
+	if len(t.FinalStates) == 0 {
+		violations.Add("no node was queried for its final state")
 	}
-	return wrong
+	return violations
 }
 
 // checkDecided checks that every request that a client did not abandon has a final response.
-func checkDecided(t *trial) (wrong Complaints) {
+func checkDecided(t *analysis) (violations Violations) {
 	for _, r := range t.Requests {
-		if r.Decision() == Open {
-			wrong.Add("%s has no final response after %s, although all faults had ended",
-				r, Count(r.Unsure+r.Declined, "attempt"))
+		if r.Decision() == Undecided {
+			violations.Add("%s has no final response after %s, although all faults had ended",
+				r, Count(r.UnknownAttempts+r.DeclinedAttempts, "attempt"))
 		}
 	}
-	return wrong
+	return violations
 }
 
-// checkAnswers checks that responses match their requests, and that rejections have a plausible
+// checkResponses checks that responses match their requests, and that rejections have a plausible
 // code.
-func checkAnswers(t *trial) Complaints {
-	wrong := slices.Clone(t.wrong)
-	for _, r := range t.refusals {
-		if betweenShards[r.problem.Code] && len(t.replay.shards.named) == 1 {
-			wrong.Add("%s was rejected with %q, which is impossible with only one shard",
+func checkResponses(t *analysis) Violations {
+	violations := slices.Clone(t.violations)
+	for _, r := range t.rejections {
+		if crossShardCodes[r.problem.Code] && len(t.ledger.shards.byNumber) == 1 {
+			violations.Add("%s was rejected with %q, which is impossible with only one shard",
 				r.request, r.problem.Code)
 		}
 	}
-	return wrong
+	return violations
 }
 
 // checkLost checks that every node has an event for each acknowledged request, with the content of
 // the response.
-func checkLost(t *trial) (wrong Complaints) {
-	for _, v := range t.views {
-		told := map[string]json.RawMessage{}
+func checkLost(t *analysis) (violations Violations) {
+	for _, v := range t.finalStates {
+		dataBySubject := map[string]json.RawMessage{}
 		for _, e := range v.Events {
-			switch kindOf(&e) {
+			switch eventKind(&e) {
 			case settling, prepared, finished, dropped: // the answer comes behind them
 			default:
-				told[subject(&e)] = e.Data
+				dataBySubject[subjectOf(&e)] = e.Data
 			}
 		}
 		for _, e := range t.effects {
-			data, known := told[e.id()]
+			data, known := dataBySubject[e.id()]
 			if !known {
-				wrong.Add("%s was acknowledged, but %s has no event for it; it was created by %s",
+				violations.Add("%s was acknowledged, but %s has no event for it; it was created by %s",
 					e.id(), v.Node, e.request)
 				continue
 			}
 			diff := Difference(e.raw, data, "in the response", "in the event on "+v.Node)
 			if e.transfer.ID != "" && diff != "" {
-				wrong.Add("%s changed after it was acknowledged: %s; it was created by %s",
+				violations.Add("%s changed after it was acknowledged: %s; it was created by %s",
 					e.id(), diff, e.request)
 			}
 		}
 	}
-	return wrong
+	return violations
 }
 
-// subject is what an event is about, as effect.id says it.
-func subject(e *Event) string {
-	if e.aboutAccount() {
+// subjectOf is what an event is about, as effect.id says it.
+func subjectOf(e *Event) string {
+	if e.isAboutAccount() {
 		return "account " + e.Subject
 	}
 	return e.Subject
@@ -153,54 +153,54 @@ func subject(e *Event) string {
 
 // checkPhantoms checks that each event belongs to exactly one acknowledged request, or to an
 // expiry. So no rejected request was applied, and no request was applied twice.
-func checkPhantoms(t *trial) (wrong Complaints) {
-	wrong = slices.Concat(
-		findDuplicates(t.replay.facts, "the memo", (*fact).memo),
-		findDuplicates(t.replay.facts, "the subject", func(f *fact) string { return subject(f.event) }),
+func checkPhantoms(t *analysis) (violations Violations) {
+	violations = slices.Concat(
+		findDuplicates(t.ledger.events, "the memo", (*ledgerEvent).memo),
+		findDuplicates(t.ledger.events, "the subject", func(f *ledgerEvent) string { return subjectOf(f.event) }),
 	)
-	sent := t.rejectedMemos()
-	var explained, others []string
-	for _, f := range t.replay.facts {
-		if f.effect != nil || !f.whole() || f.undone() || f.transfer != nil && f.transfer.Kind == "expire" {
+	rejectedMemos := t.rejectedMemos()
+	var explained, unexplained []string
+	for _, f := range t.ledger.events {
+		if f.effect != nil || !f.createsSubject() || f.isAborted() || f.transfer != nil && f.transfer.Kind == "expire" {
 			continue
 		}
-		words := fmt.Sprintf("%s was applied but never acknowledged (event %s, %s)",
-			subject(f.event), f.event.ID, kindOf(f.event))
-		if why := sent[f.memo()]; why != "" {
-			explained = append(explained, words+why)
+		text := fmt.Sprintf("%s was applied but never acknowledged (event %s, %s)",
+			subjectOf(f.event), f.event.ID, eventKind(f.event))
+		if reason := rejectedMemos[f.memo()]; reason != "" {
+			explained = append(explained, text+reason)
 		} else {
-			others = append(others, words)
+			unexplained = append(unexplained, text)
 		}
 	}
-	wrong = slices.Concat(wrong, explained, others)
+	violations = slices.Concat(violations, explained, unexplained)
 	owners := map[string]*Request{}
 	for _, e := range t.effects {
 		if before := owners[e.id()]; before != nil {
-			wrong.Add("%s and %s both returned %s", before, e.request, e.id())
+			violations.Add("%s and %s both returned %s", before, e.request, e.id())
 		}
 		owners[e.id()] = e.request
 	}
-	return wrong
+	return violations
 }
 
 // findDuplicates reports facts that share a value that must be unique.
-func findDuplicates(facts []*fact, what string, of func(*fact) string) (wrong Complaints) {
+func findDuplicates(events []*ledgerEvent, label string, valueOf func(*ledgerEvent) string) (violations Violations) {
 	first := map[string]string{}
-	for _, f := range facts {
-		name := of(f)
-		if name == "" || !f.whole() {
+	for _, f := range events {
+		value := valueOf(f)
+		if value == "" || !f.createsSubject() {
 			continue
 		}
-		if before := first[name]; before != "" {
-			wrong.Add("a request was applied twice: events %s and %s both have %s %q",
-				before, f.event.ID, what, name)
+		if before := first[value]; before != "" {
+			violations.Add("a request was applied twice: events %s and %s both have %s %q",
+				before, f.event.ID, label, value)
 		}
-		first[name] = f.event.ID
+		first[value] = f.event.ID
 	}
-	return wrong
+	return violations
 }
 
-func (f *fact) memo() string {
+func (f *ledgerEvent) memo() string {
 	if f.transfer == nil {
 		return ""
 	}
@@ -208,40 +208,40 @@ func (f *fact) memo() string {
 }
 
 // rejectedMemos returns the memos that must not appear in any event, each with the reason.
-func (t *trial) rejectedMemos() map[string]string {
-	why := map[string]string{}
-	for _, r := range t.refusals {
-		if r.asked.Memo != "" {
-			why[r.asked.Memo] = fmt.Sprintf("; %s was rejected with %q", r.request, r.problem.Code)
+func (t *analysis) rejectedMemos() map[string]string {
+	reasons := map[string]string{}
+	for _, r := range t.rejections {
+		if r.body.Memo != "" {
+			reasons[r.body.Memo] = fmt.Sprintf("; %s was rejected with %q", r.request, r.problem.Code)
 		}
 	}
 	for _, r := range t.Requests {
-		var a asked
-		if r.Decision() == Never && json.Unmarshal(r.Body, &a) == nil && a.Memo != "" {
-			why[a.Memo] = fmt.Sprintf("; every attempt of %s returned not_applied", r)
+		var body requestBody
+		if r.Decision() == Abandoned && json.Unmarshal(r.Body, &body) == nil && body.Memo != "" {
+			reasons[body.Memo] = fmt.Sprintf("; every attempt of %s returned not_applied", r)
 		}
 	}
-	return why
+	return reasons
 }
 
 // checkReplayed checks that all final responses to a request are identical, and that at most one
 // successful response is not marked as a replay.
-func checkReplayed(t *trial) (wrong Complaints) {
+func checkReplayed(t *analysis) (violations Violations) {
 	for _, r := range t.Requests {
-		for _, a := range r.Answers {
-			if diff := responseDifference(r, r.Answers[0], a); diff != "" {
-				wrong.Add("%s got a different response when it was repeated: %s", r, diff)
+		for _, a := range r.Responses {
+			if diff := responseDifference(r, r.Responses[0], a); diff != "" {
+				violations.Add("%s got a different response when it was repeated: %s", r, diff)
 			}
 		}
-		if most := originals(r); most > 1 {
-			wrong.Add("%s has %d successful responses that are not marked as replays", r, most)
+		if n := countOriginals(r); n > 1 {
+			violations.Add("%s has %d successful responses that are not marked as replays", r, n)
 		}
 	}
-	return wrong
+	return violations
 }
 
 // responseDifference describes how a later response differs from the first, or returns "".
-func responseDifference(r *Request, first, later Answer) string {
+func responseDifference(r *Request, first, later Response) string {
 	whereFirst, whereLater := "at first on "+first.Node, "later on "+later.Node
 	if first.Status != later.Status {
 		return fmt.Sprintf("the status is %d %s, but %d %s", first.Status, whereFirst, later.Status, whereLater)
@@ -254,28 +254,28 @@ func responseDifference(r *Request, first, later Answer) string {
 		fmt.Sprintf("%s and %s returned the same JSON in different formatting", first.Node, later.Node))
 }
 
-// originals counts the successful responses that are not marked as replays; for a batch it returns
+// countOriginals counts the successful responses that are not marked as replays; for a batch it returns
 // the highest count of any item. Rejections do not count: a hold that has already expired does not
 // use up its key, so each attempt is rejected again.
-func originals(r *Request) (most int) {
-	type done struct {
+func countOriginals(r *Request) (highest int) {
+	type result struct {
 		Status   int
 		Replayed bool
 	}
 	count := map[int]int{} // by item
-	for _, a := range r.Answers {
-		var batch struct{ Items []done }
+	for _, a := range r.Responses {
+		var batch struct{ Items []result }
 		if r.Path != BatchPath || json.Unmarshal(a.Body, &batch) != nil {
-			batch.Items = []done{{a.Status, a.Replayed}}
+			batch.Items = []result{{a.Status, a.Replayed}}
 		}
 		for i, item := range batch.Items {
 			if item.Status/100 == 2 && !item.Replayed {
 				count[i]++
-				most = max(most, count[i])
+				highest = max(highest, count[i])
 			}
 		}
 	}
-	return most
+	return highest
 }
 
 // normalize removes the parts of a body that may differ between attempts: the trace ID, and whether
@@ -293,13 +293,13 @@ func normalize(r *Request, body []byte) json.RawMessage {
 
 // checkLedger checks that the events form a valid ledger: transfers balance, no account is
 // overdrawn, and nothing is captured, voided, claimed or refunded beyond its amount.
-func checkLedger(t *trial) Complaints { return t.replay.wrong }
+func checkLedger(t *analysis) Violations { return t.ledger.violations }
 
 // checkConserved checks that all balances add up to 0 on every node. Unclaimed money counts,
 // whether or not pay shows the account that holds it.
-func checkConserved(t *trial) (wrong Complaints) {
-	for _, v := range t.views {
-		sum, shown := map[string]int64{}, map[string]bool{}
+func checkConserved(t *analysis) (violations Violations) {
+	for _, v := range t.finalStates {
+		sum, hasClaimsAccount := map[string]int64{}, map[string]bool{}
 		for id, a := range v.Accounts {
 			if a.Posted == nil {
 				continue
@@ -310,147 +310,149 @@ func checkConserved(t *trial) (wrong Complaints) {
 			}
 			sum[a.Posted.Currency] += amount
 			if strings.HasPrefix(id, SystemPrefix) && !strings.HasPrefix(id, TransitPrefix) {
-				shown[a.Posted.Currency] = true
+				hasClaimsAccount[a.Posted.Currency] = true
 			}
 		}
 		for _, transfer := range v.Transfers {
-			if transfer.Kind == "claimable" && transfer.Remaining != nil && !shown[transfer.Amount.Currency] {
+			if transfer.Kind == "claimable" && transfer.Remaining != nil && !hasClaimsAccount[transfer.Amount.Currency] {
 				sum[transfer.Amount.Currency] += transfer.Remaining.Amount
 			}
 		}
 		for _, currency := range sortedKeys(sum) {
 			if sum[currency] != 0 {
-				wrong.Add("the balances on %s add up to %d %s instead of 0",
+				violations.Add("the balances on %s add up to %d %s instead of 0",
 					v.Node, sum[currency], currency)
 			}
 		}
 	}
-	return wrong
+	return violations
 }
 
 // checkBalances checks that every node returns the balances that follow from the events.
-func checkBalances(t *trial) (wrong Complaints) {
-	for _, v := range t.views {
-		for _, id := range sortedKeys(t.replay.books) {
-			b := t.replay.books[id]
-			a, told := v.Accounts[id]
-			if !told && strings.HasPrefix(id, SystemPrefix) {
+func checkBalances(t *analysis) (violations Violations) {
+	for _, v := range t.finalStates {
+		for _, id := range sortedKeys(t.ledger.accounts) {
+			b := t.ledger.accounts[id]
+			a, found := v.Accounts[id]
+			if !found && strings.HasPrefix(id, SystemPrefix) {
 				continue
 			}
-			if !told {
-				wrong.Add("account %s is missing on %s", id, v.Node)
+			if !found {
+				violations.Add("account %s is missing on %s", id, v.Node)
 				continue
 			}
-			wrong = append(wrong, checkAccount(v.Node, &a)...)
-			if got := stateOf(&a); got != b.now() {
-				wrong.Add("%s returned account %s with %v, but the events add up to %v",
-					v.Node, id, got, b.now())
+			violations = append(violations, checkAccount(v.Node, &a)...)
+			if got := stateOf(&a); got != b.current() {
+				violations.Add("%s returned account %s with %v, but the events add up to %v",
+					v.Node, id, got, b.current())
 			}
 		}
 	}
-	return wrong
+	return violations
 }
 
-func (s state) String() string {
+func (s accountState) String() string {
 	return fmt.Sprintf("%d posted, %d held, entry count %d", s.posted, s.held, s.entries)
 }
 
-func stateOf(a *Account) state { return state{amount(a.Posted), amount(a.Held), a.Entries} }
+func stateOf(a *Account) accountState {
+	return accountState{amountOrZero(a.Posted), amountOrZero(a.Held), a.Entries}
+}
 
 // checkAccount checks that the amounts of an account, as a node returned it, are consistent.
-func checkAccount(node string, a *Account) (wrong Complaints) {
+func checkAccount(node string, a *Account) (violations Violations) {
 	switch {
 	case a.Posted == nil || a.Held == nil || a.Available == nil:
-		return Complaints{fmt.Sprintf("%s returned account %s without its balances", node, a.ID)}
+		return Violations{fmt.Sprintf("%s returned account %s without its balances", node, a.ID)}
 	case a.Available.Amount != a.Posted.Amount-a.Held.Amount:
-		wrong.Add("%s returned account %s with %d available, which is not %d posted minus %d held",
+		violations.Add("%s returned account %s with %d available, which is not %d posted minus %d held",
 			node, a.ID, a.Available.Amount, a.Posted.Amount, a.Held.Amount)
 	case a.Held.Amount < 0 || a.Available.Amount < 0 && !a.Overdraft:
-		wrong.Add("%s returned account %s with a negative amount: %d available, %d held",
+		violations.Add("%s returned account %s with a negative amount: %d available, %d held",
 			node, a.ID, a.Available.Amount, a.Held.Amount)
 	}
-	return wrong
+	return violations
 }
 
 // checkStatements checks that a statement's pages are consecutive, add up, and contain the entries
 // that follow from the events.
-func checkStatements(t *trial) (wrong Complaints) {
-	for _, v := range t.Views {
+func checkStatements(t *analysis) (violations Violations) {
+	for _, v := range t.FinalStates {
 		for _, id := range sortedKeys(v.Statements) {
 			var all []Entry
 			closing := int64(0)
 			for _, page := range v.Statements[id] {
-				wrong = append(wrong, checkPage(v.Node, id, &page, len(all), closing)...)
+				violations = append(violations, checkPage(v.Node, id, &page, len(all), closing)...)
 				all, closing = append(all, page.Items...), page.Closing
 			}
-			b := t.replay.books[id]
+			b := t.ledger.accounts[id]
 			if b == nil {
-				b = new(book)
+				b = new(accountHistory)
 			}
-			if at := firstMismatch(all, b.entries); at >= 0 {
-				wrong.Add("entry %d of the statement of %s is wrong: %s",
-					at+1, id, entryDifference(all, b.entries, at, "on "+v.Node, "according to the events"))
+			if index := firstMismatch(all, b.entries); index >= 0 {
+				violations.Add("entry %d of the statement of %s is wrong: %s",
+					index+1, id, entryDifference(all, b.entries, index, "on "+v.Node, "according to the events"))
 			}
 		}
 	}
-	return wrong
+	return violations
 }
 
 // checkPage checks that a page adds up, and that it follows the given number of entries and
 // balance.
-func checkPage(node, id string, page *Statement, entries int, opening int64) (wrong Complaints) {
+func checkPage(node, id string, page *Statement, entries int, opening int64) (violations Violations) {
 	balance := page.Opening
 	if balance != opening {
-		wrong.Add("on %s, a page of the statement of %s opens with %d instead of %d",
+		violations.Add("on %s, a page of the statement of %s opens with %d instead of %d",
 			node, id, balance, opening)
 	}
 	for i, e := range page.Items {
 		balance += e.Amount
 		if e.Entry != entries+i+1 {
-			wrong.Add("on %s, the statement of %s has entry %d where entry %d should be",
+			violations.Add("on %s, the statement of %s has entry %d where entry %d should be",
 				node, id, e.Entry, entries+i+1)
 			break
 		}
 		if e.Balance != balance {
-			wrong.Add("on %s, entry %d of the statement of %s has the balance %d instead of %d",
+			violations.Add("on %s, entry %d of the statement of %s has the balance %d instead of %d",
 				node, e.Entry, id, e.Balance, balance)
 			break
 		}
 	}
 	if balance != page.Closing {
-		wrong.Add("on %s, a page of the statement of %s closes with %d instead of %d",
+		violations.Add("on %s, a page of the statement of %s closes with %d instead of %d",
 			node, id, page.Closing, balance)
 	}
-	return wrong
+	return violations
 }
 
 // checkTotals checks the totals of holds, claimables and refunded transfers. The captured, voided
 // and remaining amounts must add up to the original amount, and must follow from the events.
-func checkTotals(t *trial) (wrong Complaints) {
-	for _, v := range t.views {
-		for _, id := range sortedKeys(t.replay.over) {
-			root, told := t.replay.roots[id], v.Transfers[id]
+func checkTotals(t *analysis) (violations Violations) {
+	for _, v := range t.finalStates {
+		for _, id := range sortedKeys(t.ledger.hasTotals) {
+			totals, got := t.ledger.payments[id], v.Transfers[id]
 			switch {
-			case told.ID == "":
-				wrong.Add("transfer %s is missing on %s", id, v.Node)
-			case amount(told.Captured) != root.captured || amount(told.Refunded) != root.refunded:
-				wrong.Add("%s returned %s with %d captured and %d refunded, but the events add up to "+
+			case got.ID == "":
+				violations.Add("transfer %s is missing on %s", id, v.Node)
+			case amountOrZero(got.Captured) != totals.captured || amountOrZero(got.Refunded) != totals.refunded:
+				violations.Add("%s returned %s with %d captured and %d refunded, but the events add up to "+
 					"%d and %d",
-					v.Node, id, amount(told.Captured), amount(told.Refunded), root.captured, root.refunded)
-			case root.kind != "transfer" && amount(told.Captured)+amount(told.Voided)+amount(told.Remaining) != root.amount:
-				wrong.Add("%s returned %s with %d captured, %d voided and %d remaining, which do not "+
+					v.Node, id, amountOrZero(got.Captured), amountOrZero(got.Refunded), totals.captured, totals.refunded)
+			case totals.kind != "transfer" && amountOrZero(got.Captured)+amountOrZero(got.Voided)+amountOrZero(got.Remaining) != totals.amount:
+				violations.Add("%s returned %s with %d captured, %d voided and %d remaining, which do not "+
 					"add up to its amount of %d",
-					v.Node, id, amount(told.Captured), amount(told.Voided), amount(told.Remaining), root.amount)
-			case root.kind != "transfer" && amount(told.Remaining) != root.remaining()+root.moving:
-				wrong.Add("%s returned %s with %d remaining, but the events add up to %d",
-					v.Node, id, amount(told.Remaining), root.remaining()+root.moving)
+					v.Node, id, amountOrZero(got.Captured), amountOrZero(got.Voided), amountOrZero(got.Remaining), totals.amount)
+			case totals.kind != "transfer" && amountOrZero(got.Remaining) != totals.remaining()+totals.inTransit:
+				violations.Add("%s returned %s with %d remaining, but the events add up to %d",
+					v.Node, id, amountOrZero(got.Remaining), totals.remaining()+totals.inTransit)
 			}
 		}
 	}
-	return wrong
+	return violations
 }
 
-func amount(m *Money) int64 {
+func amountOrZero(m *Money) int64 {
 	if m == nil {
 		return 0
 	}
@@ -458,17 +460,17 @@ func amount(m *Money) int64 {
 }
 
 // checkAgreement checks that all nodes return the same accounts, statements, transfers and events.
-func checkAgreement(t *trial) (wrong Complaints) {
-	for i := 1; i < len(t.views); i++ {
-		a, b := t.views[0], t.views[i]
-		wrong = slices.Concat(wrong,
+func checkAgreement(t *analysis) (violations Violations) {
+	for i := 1; i < len(t.finalStates); i++ {
+		a, b := t.finalStates[0], t.finalStates[i]
+		violations = slices.Concat(violations,
 			compareMaps(a.Node, b.Node, "account", a.Accounts, b.Accounts),
 			compareMaps(a.Node, b.Node, "the statement of", joinPages(a), joinPages(b)),
 			compareMaps(a.Node, b.Node, "transfer", a.Transfers, b.Transfers),
 			compareEvents(a, b),
 		)
 	}
-	return wrong
+	return violations
 }
 
 // A joinedStatement lists a statement's entries before its pages, so that a comparison reports a
@@ -478,7 +480,7 @@ type joinedStatement struct {
 	Pages   []Statement `json:"pages"`
 }
 
-func joinPages(v View) map[string]joinedStatement {
+func joinPages(v FinalState) map[string]joinedStatement {
 	all := map[string]joinedStatement{}
 	for id, pages := range v.Statements {
 		joined := joinedStatement{Entries: []Entry{}, Pages: pages}
@@ -491,41 +493,41 @@ func joinPages(v View) map[string]joinedStatement {
 }
 
 // compareMaps reports each ID for which nodes a and b returned different values.
-func compareMaps[V any](a, b, noun string, x, y map[string]V) (wrong Complaints) {
+func compareMaps[V any](a, b, noun string, x, y map[string]V) (violations Violations) {
 	for _, id := range allKeys(x, y) {
 		_, onA := x[id]
 		_, onB := y[id]
 		diff := Difference(x[id], y[id], "on "+a, "on "+b)
 		switch {
 		case !onA:
-			wrong.Add("%s %s exists on %s, but is missing on %s", noun, id, b, a)
+			violations.Add("%s %s exists on %s, but is missing on %s", noun, id, b, a)
 		case !onB:
-			wrong.Add("%s %s exists on %s, but is missing on %s", noun, id, a, b)
+			violations.Add("%s %s exists on %s, but is missing on %s", noun, id, a, b)
 		case diff != "":
-			wrong.Add("%s and %s disagree about %s %s: %s", a, b, noun, id, diff)
+			violations.Add("%s and %s disagree about %s %s: %s", a, b, noun, id, diff)
 		}
 	}
-	return wrong
+	return violations
 }
 
 // compareEvents reports the first event of each source about which two nodes disagree.
-func compareEvents(a, b View) (wrong Complaints) {
-	onA, onB := streams(a.Events), streams(b.Events)
+func compareEvents(a, b FinalState) (violations Violations) {
+	onA, onB := groupBySource(a.Events), groupBySource(b.Events)
 	for _, source := range allKeys(onA, onB) {
 		x, y := onA[source], onB[source]
 		for k := range max(len(x), len(y)) {
 			if k >= len(x) || k >= len(y) {
-				wrong.Add("%s has %s on %s, but %d on %s", source, Count(len(x), "event"), a.Node, len(y), b.Node)
+				violations.Add("%s has %s on %s, but %d on %s", source, Count(len(x), "event"), a.Node, len(y), b.Node)
 				break
 			}
-			if !same(x[k], y[k]) {
-				wrong.Add("%s and %s disagree about event %d of %s: %s",
+			if !sameJSON(x[k], y[k]) {
+				violations.Add("%s and %s disagree about event %d of %s: %s",
 					a.Node, b.Node, k+1, source, eventDifference(x[k], y[k], "on "+a.Node, "on "+b.Node))
 				break
 			}
 		}
 	}
-	return wrong
+	return violations
 }
 
 // eventDifference describes how two events differ that are not the same byte for byte.
@@ -535,60 +537,60 @@ func eventDifference(a, b Event, whereA, whereB string) string {
 
 // checkSequence checks that the events of each source are numbered from 1 without gaps, and that
 // their IDs are unique.
-func checkSequence(t *trial) (wrong Complaints) {
-	for _, v := range t.Views {
+func checkSequence(t *analysis) (violations Violations) {
+	for _, v := range t.FinalStates {
 		last, ids := map[string]int64{}, map[string]bool{}
 		for _, e := range v.Events {
 			if e.Sequence != last[e.Source]+1 {
-				wrong.Add("on %s, event %d of %s directly follows event %d",
+				violations.Add("on %s, event %d of %s directly follows event %d",
 					v.Node, e.Sequence, e.Source, last[e.Source])
 			}
 			if ids[e.ID] {
-				wrong.Add("on %s, two events have the ID %s", v.Node, e.ID)
+				violations.Add("on %s, two events have the ID %s", v.Node, e.ID)
 			}
 			last[e.Source], ids[e.ID] = e.Sequence, true
 		}
 	}
-	return wrong
+	return violations
 }
 
-// streams are the events of each source. Between them there is no order: a node may know of one shard more than of another.
-func streams(events []Event) map[string][]Event {
-	by := map[string][]Event{}
+// groupBySource are the events of each source. Between them there is no order: a node may know of one shard more than of another.
+func groupBySource(events []Event) map[string][]Event {
+	groups := map[string][]Event{}
 	for _, e := range events {
-		by[e.Source] = append(by[e.Source], e)
+		groups[e.Source] = append(groups[e.Source], e)
 	}
-	return by
+	return groups
 }
 
 // checkPolls checks that each client that polled the events received every event once, in the order
 // of its source, and with its final content.
-func checkPolls(t *trial) (wrong Complaints) {
-	all := streams(t.events)
-	at := map[[2]string]int{} // chain and source → events told
+func checkPolls(t *analysis) (violations Violations) {
+	all := groupBySource(t.outbox)
+	received := map[[2]string]int{} // chain and source → events told
 	for _, p := range t.Polls {
 		for _, e := range p.Events {
-			chain := [2]string{p.Chain, e.Source}
-			k := at[chain]
-			at[chain]++
+			key := [2]string{p.Poller, e.Source}
+			k := received[key]
+			received[key]++
 			final := all[e.Source]
 			if k >= len(final) {
-				wrong.Add("%s polled event %s from %s as number %d of %s, which has only %s at the end",
-					p.Chain, e.ID, p.Node, k+1, e.Source, Count(len(final), "event"))
+				violations.Add("%s polled event %s from %s as number %d of %s, which has only %s at the end",
+					p.Poller, e.ID, p.Node, k+1, e.Source, Count(len(final), "event"))
 				break
 			}
-			if !same(final[k], e) {
-				wrong.Add("%s polled a wrong event from %s as number %d of %s: %s",
-					p.Chain, p.Node, k+1, e.Source, eventDifference(e, final[k], "in the poll", "at the end"))
+			if !sameJSON(final[k], e) {
+				violations.Add("%s polled a wrong event from %s as number %d of %s: %s",
+					p.Poller, p.Node, k+1, e.Source, eventDifference(e, final[k], "in the poll", "at the end"))
 				break
 			}
 		}
 	}
-	return wrong
+	return violations
 }
 
-// same compares what was decoded from JSON.
-func same[V any](a, b V) bool {
+// sameJSON compares what was decoded from JSON.
+func sameJSON[V any](a, b V) bool {
 	x, errA := json.Marshal(a)
 	y, errB := json.Marshal(b)
 	return errA == nil && errB == nil && bytes.Equal(x, y)

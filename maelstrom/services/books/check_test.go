@@ -14,40 +14,40 @@ import (
 
 const step = time.Millisecond
 
-// A scribe writes a run in which all goes well: one request after the other, each asked and answered a step apart, and two
+// A historyBuilder writes a run in which all goes well: one request after the other, each asked and answered a step apart, and two
 // nodes that say the same at the end.
-type scribe struct {
+type historyBuilder struct {
 	h      History
 	now    time.Duration
 	shard  int // whose the next event is
 	events []Event
 }
 
-func (s *scribe) tick() time.Duration { s.now += step; return s.now }
+func (s *historyBuilder) tick() time.Duration { s.now += step; return s.now }
 
-// event appends one, about what was made.
-func (s *scribe) event(kind, subject, data string) {
+// addEvent appends one, about what was made.
+func (s *historyBuilder) addEvent(kind, subject, data string) {
 	source := fmt.Sprint("/pay/shards/", s.shard)
-	n := int64(len(streams(s.events)[source]) + 1)
+	n := int64(len(groupBySource(s.events)[source]) + 1)
 	s.events = append(s.events, Event{ID: fmt.Sprintf("%d-%d", s.shard, n), Source: source, Type: "dongne.pay." + kind, Subject: subject, Sequence: n, Data: json.RawMessage(data)})
 }
 
-// request adds one that was answered.
-func (s *scribe) request(path, body string, status int, answer string) *Request {
-	r := &Request{User: "w0", Key: fmt.Sprint("k", len(s.h.Requests)), Method: "POST", Path: path, Body: []byte(body), Asked: s.tick()}
-	r.Answers = []Answer{{Node: "n1", Asked: r.Asked, At: s.tick(), Status: status, Body: []byte(answer)}}
+// addRequest adds one that was answered.
+func (s *historyBuilder) addRequest(path, body string, status int, response string) *Request {
+	r := &Request{User: "w0", Key: fmt.Sprint("k", len(s.h.Requests)), Method: "POST", Path: path, Body: []byte(body), SentAt: s.tick()}
+	r.Responses = []Response{{Node: "n1", SentAt: r.SentAt, ReceivedAt: s.tick(), Status: status, Body: []byte(response)}}
 	s.h.Requests = append(s.h.Requests, r)
 	return r
 }
 
-func (s *scribe) account(id, kind string) {
+func (s *historyBuilder) openAccount(id, kind string) {
 	data := fmt.Sprintf(`{"id":%q,"currency":"KRW","kind":%q}`, id, kind)
-	s.event("account.opened", id, data)
-	s.request(AccountsPath, fmt.Sprintf(`{"id":%q}`, id), 201, data)
+	s.addEvent("account.opened", id, data)
+	s.addRequest(AccountsPath, fmt.Sprintf(`{"id":%q}`, id), 201, data)
 }
 
-// legs are pairs of accounts and amounts.
-func legs(pairs ...any) string {
+// legsJSON are pairs of accounts and amounts.
+func legsJSON(pairs ...any) string {
 	var all []string
 	for i := 0; i < len(pairs); i += 2 {
 		all = append(all, fmt.Sprintf(`{"account":%q,"amount":{"amount":"%d","currency":"KRW"}}`, pairs[i], pairs[i+1]))
@@ -55,22 +55,22 @@ func legs(pairs ...any) string {
 	return "[" + strings.Join(all, ",") + "]"
 }
 
-// made is a transfer as it was made.
-func (s *scribe) made(kind, parent, memo string, amount int, legs string) (id, data string) {
+// addTransferEvent is a transfer as it was made.
+func (s *historyBuilder) addTransferEvent(kind, parent, memo string, amount int, legs string) (id, data string) {
 	id = fmt.Sprint("tr_", len(s.events)+1)
 	data = fmt.Sprintf(`{"id":%q,"kind":%q,"parent":%q,"memo":%q,"amount":{"amount":"%d","currency":"KRW"},"legs":%s}`, id, kind, parent, memo, amount, legs)
-	s.event("transfer."+kind, id, data)
+	s.addEvent("transfer."+kind, id, data)
 	return id, data
 }
 
 // pay transfers or, with hold, holds.
-func (s *scribe) pay(from, to, memo string, amount int, hold bool) (id string) {
+func (s *historyBuilder) pay(from, to, memo string, amount int, hold bool) (id string) {
 	kind := "transfer"
 	if hold {
 		kind = "hold"
 	}
-	id, data := s.made(kind, "", memo, amount, legs(from, -amount, to, amount))
-	s.request(TransfersPath, payBody(from, to, memo, amount), 201, data)
+	id, data := s.addTransferEvent(kind, "", memo, amount, legsJSON(from, -amount, to, amount))
+	s.addRequest(TransfersPath, payBody(from, to, memo, amount), 201, data)
 	return id
 }
 
@@ -78,86 +78,86 @@ func payBody(from, to, memo string, amount int) string {
 	return fmt.Sprintf(`{"from":%q,"to":%q,"amount":{"amount":"%d","currency":"KRW"},"memo":%q}`, from, to, amount, memo)
 }
 
-// act does something with an earlier transfer.
-func (s *scribe) act(kind, parent, body string, amount int, legs string) {
-	_, data := s.made(kind, parent, "", amount, legs)
-	s.request("/transfers/"+parent+"/"+kind, body, 201, data)
+// actOn does something with an earlier transfer.
+func (s *historyBuilder) actOn(kind, parent, body string, amount int, legs string) {
+	_, data := s.addTransferEvent(kind, parent, "", amount, legs)
+	s.addRequest("/transfers/"+parent+"/"+kind, body, 201, data)
 }
 
-func (s *scribe) refuse(path, body, code string) {
-	s.request(path, body, 409, fmt.Sprintf(`{"code":%q,"status":409,"retryable":false,"outcome":"not_applied","trace_id":"ab12"}`, code))
+func (s *historyBuilder) addRejection(path, body, code string) {
+	s.addRequest(path, body, 409, fmt.Sprintf(`{"code":%q,"status":409,"retryable":false,"outcome":"not_applied","trace_id":"ab12"}`, code))
 }
 
-// look reads an account, and its statement.
-func (s *scribe) look(id string) {
-	effects, refusals, _, _ := outcomes(&s.h)
-	b := play(s.events, effects, refusals).books[id]
-	s.h.Reads = append(s.h.Reads, Read{Node: "n1", Asked: s.tick(), Account: b.shown(), Answered: s.tick()})
-	s.h.Pages = append(s.h.Pages, Page{Node: "n1", Asked: s.tick(), Statement: b.page(), Answered: s.tick()})
+// readAccount reads an account, and its statement.
+func (s *historyBuilder) readAccount(id string) {
+	effects, rejections, _, _ := parseOutcomes(&s.h)
+	b := replayEvents(s.events, effects, rejections).accounts[id]
+	s.h.Reads = append(s.h.Reads, Read{Node: "n1", SentAt: s.tick(), Account: b.asAccount(), ReceivedAt: s.tick()})
+	s.h.StatementReads = append(s.h.StatementReads, StatementRead{Node: "n1", SentAt: s.tick(), Statement: b.asStatement(), ReceivedAt: s.tick()})
 }
 
-// shown is an account as pay tells of it; its version is the number of its changes.
-func (b *book) shown() Account {
-	a, s := b.account, b.now()
+// asAccount is an account as pay tells of it; its version is the number of its changes.
+func (b *accountHistory) asAccount() Account {
+	a, s := b.account, b.current()
 	krw := func(amount int64) *Money { return &Money{amount, "KRW"} }
 	a.Posted, a.Held, a.Available, a.Entries, a.Version = krw(s.posted), krw(s.held), krw(s.posted-s.held), s.entries, len(b.states)
 	return a
 }
 
-func (b *book) page() Statement {
-	return Statement{Account: b.account.ID, Closing: b.now().posted, Items: slices.Clone(b.entries)}
+func (b *accountHistory) asStatement() Statement {
+	return Statement{Account: b.account.ID, Closing: b.current().posted, Items: slices.Clone(b.entries)}
 }
 
-// healthy is a run with one of everything. It is written anew each time, so that tests can spoil it.
-func healthy() *History {
-	s := &scribe{}
-	s.account("bank", "asset")
-	s.account("a", "liability")
-	s.account("b", "liability")
-	s.look("a")
+// healthyHistory is a run with one of everything. It is written anew each time, so that tests can spoil it.
+func healthyHistory() *History {
+	s := &historyBuilder{}
+	s.openAccount("bank", "asset")
+	s.openAccount("a", "liability")
+	s.openAccount("b", "liability")
+	s.readAccount("a")
 	s.pay("bank", "a", "m0", 1000, false)
-	s.look("a")
+	s.readAccount("a")
 	s.pay("a", "b", "m1", 100, false)
-	s.look("a")
+	s.readAccount("a")
 	hold := s.pay("a", "b", "m2", 300, true)
-	s.look("a")
-	s.act("capture", hold, `{"amount":{"amount":"120","currency":"KRW"}}`, 120, legs("a", -120, "b", 120))
-	s.act("capture", hold, `{"amount":{"amount":"80","currency":"KRW"},"final":true}`, 80, legs("a", -80, "b", 80))
-	s.look("b")
-	s.refuse("/transfers/"+hold+"/void", `{}`, "not-pending")
-	s.act("refund", hold, `{"amount":{"amount":"50","currency":"KRW"}}`, 50, legs("b", -50, "a", 50))
+	s.readAccount("a")
+	s.actOn("capture", hold, `{"amount":{"amount":"120","currency":"KRW"}}`, 120, legsJSON("a", -120, "b", 120))
+	s.actOn("capture", hold, `{"amount":{"amount":"80","currency":"KRW"},"final":true}`, 80, legsJSON("a", -80, "b", 80))
+	s.readAccount("b")
+	s.addRejection("/transfers/"+hold+"/void", `{}`, "not-pending")
+	s.actOn("refund", hold, `{"amount":{"amount":"50","currency":"KRW"}}`, 50, legsJSON("b", -50, "a", 50))
 	s.pay("a", "b", "m3", 10, true)
-	s.made("expire", "tr_10", "", 10, "[]")
+	s.addTransferEvent("expire", "tr_10", "", 10, "[]")
 	void := s.pay("a", "b", "m4", 20, true)
-	s.act("void", void, `{}`, 20, "[]")
-	claim, data := s.made("claimable", "", "m5", 30, legs("a", -30, "@claims.KRW.0", 30))
-	s.request(TransfersPath, `{"from":"a","amount":{"amount":"30","currency":"KRW"},"recipient":"x","memo":"m5"}`, 201, data)
-	s.look("a")
-	s.act("claim", claim, `{"account":"b"}`, 30, legs("@claims.KRW.0", -30, "b", 30))
-	s.look("a") // another version, in the same state
-	_, data = s.made("claimable", "", "m6", 40, legs("a", -40, "@claims.KRW.0", 40))
-	s.request(TransfersPath, `{"from":"a","amount":{"amount":"40","currency":"KRW"},"recipient":"x","memo":"m6"}`, 201, data)
-	s.refuse(TransfersPath, payBody("b", "a", "m7", 5000), "insufficient-funds")
-	_, one := s.made("transfer", "", "m8/0", 1, legs("a", -1, "b", 1))
-	_, two := s.made("transfer", "", "m8/1", 2, legs("a", -2, "b", 2))
-	s.request(BatchPath, fmt.Sprintf(`{"items":[%s,%s,%s]}`, strings.Replace(payBody("a", "b", "m8/0", 1), "{", `{"linked":true,`, 1), payBody("a", "b", "m8/1", 2), payBody("b", "a", "m8/2", 9999)), 200,
+	s.actOn("void", void, `{}`, 20, "[]")
+	claim, data := s.addTransferEvent("claimable", "", "m5", 30, legsJSON("a", -30, "@claims.KRW.0", 30))
+	s.addRequest(TransfersPath, `{"from":"a","amount":{"amount":"30","currency":"KRW"},"recipient":"x","memo":"m5"}`, 201, data)
+	s.readAccount("a")
+	s.actOn("claim", claim, `{"account":"b"}`, 30, legsJSON("@claims.KRW.0", -30, "b", 30))
+	s.readAccount("a") // another version, in the same state
+	_, data = s.addTransferEvent("claimable", "", "m6", 40, legsJSON("a", -40, "@claims.KRW.0", 40))
+	s.addRequest(TransfersPath, `{"from":"a","amount":{"amount":"40","currency":"KRW"},"recipient":"x","memo":"m6"}`, 201, data)
+	s.addRejection(TransfersPath, payBody("b", "a", "m7", 5000), "insufficient-funds")
+	_, one := s.addTransferEvent("transfer", "", "m8/0", 1, legsJSON("a", -1, "b", 1))
+	_, two := s.addTransferEvent("transfer", "", "m8/1", 2, legsJSON("a", -2, "b", 2))
+	s.addRequest(BatchPath, fmt.Sprintf(`{"items":[%s,%s,%s]}`, strings.Replace(payBody("a", "b", "m8/0", 1), "{", `{"linked":true,`, 1), payBody("a", "b", "m8/1", 2), payBody("b", "a", "m8/2", 9999)), 200,
 		fmt.Sprintf(`{"items":[{"status":201,"replayed":false,"transfer":%s},{"status":201,"replayed":false,"transfer":%s},{"status":409,"replayed":false,"problem":{"code":"insufficient-funds","outcome":"not_applied"}}]}`, one, two))
-	s.h.Requests = append(s.h.Requests, &Request{User: "w0", Key: "declined", Method: "POST", Path: TransfersPath, Body: []byte(payBody("a", "b", "m9", 1)), Asked: s.tick(), Declined: 2})
-	s.look("a")
-	s.look("b")
-	s.end()
+	s.h.Requests = append(s.h.Requests, &Request{User: "w0", Key: "declined", Method: "POST", Path: TransfersPath, Body: []byte(payBody("a", "b", "m9", 1)), SentAt: s.tick(), DeclinedAttempts: 2})
+	s.readAccount("a")
+	s.readAccount("b")
+	s.addFinalStates()
 	return &s.h
 }
 
-// end lets two nodes tell everything, and somebody follow the events.
-func (s *scribe) end() {
-	effects, refusals, _, _ := outcomes(&s.h)
+// addFinalStates lets two nodes tell everything, and somebody follow the events.
+func (s *historyBuilder) addFinalStates() {
+	effects, rejections, _, _ := parseOutcomes(&s.h)
 	for _, node := range []string{"n1", "n2"} {
-		r := play(s.events, effects, refusals)
-		v := View{Node: node, Accounts: map[string]Account{}, Statements: map[string][]Statement{}, Events: slices.Clone(s.events), Transfers: map[string]Transfer{}}
-		for id, b := range r.books {
-			v.Accounts[id] = b.shown()
-			page := b.page()
+		replayed := replayEvents(s.events, effects, rejections)
+		v := FinalState{Node: node, Accounts: map[string]Account{}, Statements: map[string][]Statement{}, Events: slices.Clone(s.events), Transfers: map[string]Transfer{}}
+		for id, b := range replayed.accounts {
+			v.Accounts[id] = b.asAccount()
+			page := b.asStatement()
 			half := len(page.Items) / 2 // in two pages
 			first, second := page, page
 			first.Items, second.Items = page.Items[:half:half], page.Items[half:]
@@ -169,72 +169,72 @@ func (s *scribe) end() {
 			}
 			v.Statements[id] = []Statement{first, second}
 		}
-		for _, f := range r.facts {
-			if f.transfer == nil || !f.whole() || !r.over[f.transfer.ID] {
+		for _, f := range replayed.events {
+			if f.transfer == nil || !f.createsSubject() || !replayed.hasTotals[f.transfer.ID] {
 				continue
 			}
-			root, t := r.roots[f.transfer.ID], *f.transfer
+			totals, t := replayed.payments[f.transfer.ID], *f.transfer
 			krw := func(amount int64) *Money { return &Money{amount, "KRW"} }
-			t.Captured, t.Refunded, t.Voided, t.Remaining = krw(root.captured), krw(root.refunded), krw(root.voided), krw(root.remaining())
+			t.Captured, t.Refunded, t.Voided, t.Remaining = krw(totals.captured), krw(totals.refunded), krw(totals.voided), krw(totals.remaining())
 			v.Transfers[t.ID] = t
 		}
-		s.h.Views = append(s.h.Views, v)
+		s.h.FinalStates = append(s.h.FinalStates, v)
 	}
 	s.h.Polls = []Poll{{"n1", "r0", slices.Clone(s.events[:4])}, {"n2", "r0", slices.Clone(s.events[4:])}}
 }
 
-func TestHealthy(t *testing.T) {
-	h := healthy()
-	if wrong := Check(h); len(wrong) > 0 {
-		t.Errorf("a run in which all went well:\n%s", strings.Join(wrong, "\n"))
+func TestHealthyHistoryHasNoViolations(t *testing.T) {
+	h := healthyHistory()
+	if violations := Check(h); len(violations) > 0 {
+		t.Errorf("a run in which all went well:\n%s", strings.Join(violations, "\n"))
 	}
 	// As one would add it up by hand: a: 1000-100-120-80+50-30-40-1-2; b: 100+120+80-50+30+1+2.
 	got := map[string]int64{}
-	for id, a := range h.Views[0].Accounts {
+	for id, a := range h.FinalStates[0].Accounts {
 		got[id] = a.Posted.Amount
 	}
 	if diff := cmp.Diff(map[string]int64{"bank": 1000, "a": 677, "b": 283, "@claims.KRW.0": 40}, got); diff != "" {
 		t.Errorf("what is posted in the end (-want +got):\n%s", diff)
 	}
-	if b := h.Views[1].Accounts["a"]; b.Held.Amount != 0 || b.Entries != 9 {
+	if b := h.FinalStates[1].Accounts["a"]; b.Held.Amount != 0 || b.Entries != 9 {
 		t.Errorf("a has %d held and %d entries, want 0 and 9", b.Held.Amount, b.Entries)
 	}
 }
 
-// request finds the one with a memo, or an end of its path.
-func (h *History) request(what string) *Request {
+// findRequest finds the one with a memo, or an end of its path.
+func (h *History) findRequest(key string) *Request {
 	return h.Requests[slices.IndexFunc(h.Requests, func(r *Request) bool {
-		return strings.Contains(string(r.Body), `"memo":"`+what+`"`) || strings.HasSuffix(r.Path, what)
+		return strings.Contains(string(r.Body), `"memo":"`+key+`"`) || strings.HasSuffix(r.Path, key)
 	})]
 }
 
-// events replaces a text in the data of the event about a memo, or the first of a type, on all nodes.
-func (h *History) events(what, old, new string) {
-	for i := range h.Views {
-		e := h.Views[i].event(what)
+// replaceInEvent replaces a text in the data of the event about a memo, or the first of a type, on all nodes.
+func (h *History) replaceInEvent(key, old, new string) {
+	for i := range h.FinalStates {
+		e := h.FinalStates[i].findEvent(key)
 		e.Data = json.RawMessage(strings.ReplaceAll(string(e.Data), old, new))
 	}
 }
 
-func (v *View) event(what string) *Event { return &v.Events[v.index(what)] }
+func (v *FinalState) findEvent(key string) *Event { return &v.Events[v.eventIndex(key)] }
 
-func (v *View) index(what string) int {
+func (v *FinalState) eventIndex(key string) int {
 	return slices.IndexFunc(v.Events, func(e Event) bool {
-		return strings.Contains(string(e.Data), `"memo":"`+what+`"`) || strings.HasSuffix(e.Type, what)
+		return strings.Contains(string(e.Data), `"memo":"`+key+`"`) || strings.HasSuffix(e.Type, key)
 	})
 }
 
-// drop takes an event out of all nodes, as if it had never been, numbers too.
-func (h *History) drop(what string) {
-	for i := range h.Views {
-		v := &h.Views[i]
-		at := v.index(what)
-		v.Events = slices.Delete(v.Events, at, at+1)
+// dropEvent takes an event out of all nodes, as if it had never been, numbers too.
+func (h *History) dropEvent(key string) {
+	for i := range h.FinalStates {
+		v := &h.FinalStates[i]
+		index := v.eventIndex(key)
+		v.Events = slices.Delete(v.Events, index, index+1)
 		v.renumber()
 	}
 }
 
-func (v *View) renumber() {
+func (v *FinalState) renumber() {
 	last := map[string]int64{}
 	for k := range v.Events {
 		e := &v.Events[k]
@@ -243,11 +243,11 @@ func (v *View) renumber() {
 	}
 }
 
-// double lets something be done twice: the second time under another id.
-func (h *History) double(what string) {
-	for i := range h.Views {
-		v := &h.Views[i]
-		e := *v.event(what)
+// applyTwice lets something be done twice: the second time under another id.
+func (h *History) applyTwice(key string) {
+	for i := range h.FinalStates {
+		v := &h.FinalStates[i]
+		e := *v.findEvent(key)
 		e.Data = json.RawMessage(strings.Replace(string(e.Data), `"id":"tr_`, `"id":"tr_9`, 1))
 		e.Subject = strings.Replace(e.Subject, "tr_", "tr_9", 1)
 		v.Events = append(v.Events, e)
@@ -255,7 +255,7 @@ func (h *History) double(what string) {
 	}
 }
 
-func (h *History) read(id string, n int) *Read {
+func (h *History) nthRead(id string, n int) *Read {
 	for i := range h.Reads {
 		if h.Reads[i].Account.ID == id {
 			if n == 0 {
@@ -267,279 +267,283 @@ func (h *History) read(id string, n int) *Read {
 	return nil
 }
 
-// money changes an account at the end, on all nodes.
-func (h *History) money(id string, change func(*Account)) {
-	for i := range h.Views {
-		a := h.Views[i].Accounts[id]
+// editAccount changes an account at the end, on all nodes.
+func (h *History) editAccount(id string, change func(*Account)) {
+	for i := range h.FinalStates {
+		a := h.FinalStates[i].Accounts[id]
 		posted, held, available := *a.Posted, *a.Held, *a.Available
 		a.Posted, a.Held, a.Available = &posted, &held, &available
 		change(&a)
-		h.Views[i].Accounts[id] = a
+		h.FinalStates[i].Accounts[id] = a
 	}
 }
 
-func (h *History) total(what string, change func(*Transfer)) {
-	for i := range h.Views {
-		v := &h.Views[i]
-		id := v.event(what).Subject
+func (h *History) editTotals(key string, change func(*Transfer)) {
+	for i := range h.FinalStates {
+		v := &h.FinalStates[i]
+		id := v.findEvent(key).Subject
 		t := v.Transfers[id]
 		change(&t)
 		v.Transfers[id] = t
 	}
 }
 
-// TestChecks: each check finds its mutants of a run in which all went well, and lets pass what is no fault.
-func TestChecks(t *testing.T) {
+// TestEachCheckFindsItsViolations: each check finds its mutants of a run in which all went well, and lets pass what is no fault.
+func TestEachCheckFindsItsViolations(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		check  string
 		mutate func(*History)
 		want   string // "": it passes
 	}{
-		{"a node is silent", "fetched", func(h *History) { h.Views[1].Err = errors.New("refused") }, "n2 did not return its final state"},
-		{"nobody was asked", "fetched", func(h *History) { h.Views = nil }, "no node was queried"},
-		{"no answer at all", "decided", func(h *History) { h.request("m9").Unsure = 1 }, "(key declined, user w0) has no final response after 3 attempts"},
-		{"an account that nobody owns", "answers", func(h *History) { h.request("m1").Answers[0].Body = []byte(`{}`) }, "malformed response"},
+		{"a node is silent", "fetched", func(h *History) { h.FinalStates[1].Err = errors.New("refused") }, "n2 did not return its final state"},
+		{"nobody was asked", "fetched", func(h *History) { h.FinalStates = nil }, "no node was queried"},
+		{"no answer at all", "decided", func(h *History) { h.findRequest("m9").UnknownAttempts = 1 }, "(key declined, user w0) has no final response after 3 attempts"},
+		{"an account that nobody owns", "answers", func(h *History) { h.findRequest("m1").Responses[0].Body = []byte(`{}`) }, "malformed response"},
 		{"another amount", "answers", func(h *History) {
-			r := h.request("m1")
-			r.Answers[0].Body = []byte(strings.ReplaceAll(string(r.Answers[0].Body), `100"`, `10"`))
+			r := h.findRequest("m1")
+			r.Responses[0].Body = []byte(strings.ReplaceAll(string(r.Responses[0].Body), `100"`, `10"`))
 		}, "should move 100 KRW from a to b, but the response has"},
 		{"the wrong way", "answers", func(h *History) {
-			r := h.request("m1")
-			r.Answers[0].Body = []byte(strings.Replace(string(r.Answers[0].Body), legs("a", -100, "b", 100), legs("b", -100, "a", 100), 1))
+			r := h.findRequest("m1")
+			r.Responses[0].Body = []byte(strings.Replace(string(r.Responses[0].Body), legsJSON("a", -100, "b", 100), legsJSON("b", -100, "a", 100), 1))
 		}, "should move 100 KRW from a to b, but the response has"},
 		{"another memo", "answers", func(h *History) {
-			r := h.request("m1")
-			r.Answers[0].Body = []byte(strings.Replace(string(r.Answers[0].Body), `m1`, `m2`, 1))
+			r := h.findRequest("m1")
+			r.Responses[0].Body = []byte(strings.Replace(string(r.Responses[0].Body), `m1`, `m2`, 1))
 		}, `the memo "m1", but the response has "m2"`},
-		{"an item is missing", "answers", func(h *History) { h.request("m8/0").Answers[0].Body = []byte(`{"items":[]}`) }, "has 3 items, but"},
+		{"an item is missing", "answers", func(h *History) { h.findRequest("m8/0").Responses[0].Body = []byte(`{"items":[]}`) }, "has 3 items, but"},
 		{"half of a chain", "answers", func(h *History) {
-			r := h.request("m8/0")
+			r := h.findRequest("m8/0")
 			r.Body = []byte(strings.Replace(string(r.Body), `{"from":"a","to":"b","amount":{"amount":"2"`, `{"linked":true,"from":"a","to":"b","amount":{"amount":"2"`, 1))
 		}, "links item 1 to the next item, but only one"},
 		{"a refusal out of nothing", "answers", func(h *History) {
-			h.request("m7").Answers[0].Body = []byte(`{"code":"account-unknown","outcome":"not_applied"}`)
+			h.findRequest("m7").Responses[0].Body = []byte(`{"code":"account-unknown","outcome":"not_applied"}`)
 		}, `rejected with "account-unknown"`},
 		{"a refusal of what crosses", "answers", func(h *History) {
-			h.request("m7").Answers[0].Body = []byte(`{"code":"linked-across-shards","outcome":"not_applied"}`)
+			h.findRequest("m7").Responses[0].Body = []byte(`{"code":"linked-across-shards","outcome":"not_applied"}`)
 		}, "with only one shard"},
 		{"a refusal that nobody is sure of", "answers", func(h *History) {
-			h.request("m7").Answers[0].Body = []byte(`{"code":"insufficient-funds","outcome":"applied"}`)
+			h.findRequest("m7").Responses[0].Body = []byte(`{"code":"insufficient-funds","outcome":"applied"}`)
 		}, `its outcome is "applied"`},
-		{"a bare 500", "answers", func(h *History) { h.request("m1").Strange = []string{"n1 answered 500"} }, "n1 answered 500"},
-		{"lost", "lost", func(h *History) { h.drop("m1") }, "tr_5 was acknowledged, but n1 has no event"},
-		{"lost on one node", "lost", func(h *History) { v := &h.Views[1]; v.Events = v.Events[:len(v.Events)-1] }, "n2 has no event"},
-		{"a lost account", "lost", func(h *History) { h.drop("account.opened") }, "account bank was acknowledged, but n1 has no event"},
-		{"another content", "lost", func(h *History) { h.events("m1", "100", "101") }, `amount.amount is "100" in the response, but "101" in the event on n1`},
-		{"members in another order", "lost", func(h *History) { h.events("m1", `"kind":"transfer","parent":"",`, ` "parent":"","kind":"transfer",`) }, ""},
-		{"a phantom", "phantoms", func(h *History) { h.request("m1").Answers, h.request("m1").Declined = nil, 1 }, "applied but never acknowledged"},
-		{"done twice", "phantoms", func(h *History) { h.double("m1") }, `have the memo "m1"`},
-		{"captured twice", "phantoms", func(h *History) { h.double("transfer.capture") }, "applied but never acknowledged"},
+		{"a bare 500", "answers", func(h *History) { h.findRequest("m1").ServerErrors = []string{"n1 answered 500"} }, "n1 answered 500"},
+		{"lost", "lost", func(h *History) { h.dropEvent("m1") }, "tr_5 was acknowledged, but n1 has no event"},
+		{"lost on one node", "lost", func(h *History) { v := &h.FinalStates[1]; v.Events = v.Events[:len(v.Events)-1] }, "n2 has no event"},
+		{"a lost account", "lost", func(h *History) { h.dropEvent("account.opened") }, "account bank was acknowledged, but n1 has no event"},
+		{"another content", "lost", func(h *History) { h.replaceInEvent("m1", "100", "101") }, `amount.amount is "100" in the response, but "101" in the event on n1`},
+		{"members in another order", "lost", func(h *History) {
+			h.replaceInEvent("m1", `"kind":"transfer","parent":"",`, ` "parent":"","kind":"transfer",`)
+		}, ""},
+		{"a phantom", "phantoms", func(h *History) { h.findRequest("m1").Responses, h.findRequest("m1").DeclinedAttempts = nil, 1 }, "applied but never acknowledged"},
+		{"done twice", "phantoms", func(h *History) { h.applyTwice("m1") }, `have the memo "m1"`},
+		{"captured twice", "phantoms", func(h *History) { h.applyTwice("transfer.capture") }, "applied but never acknowledged"},
 		{"refused and done alone", "phantoms", func(h *History) {
-			h.double("m1")
-			for i := range h.Views {
-				e := &h.Views[i].Events[len(h.Views[i].Events)-1]
+			h.applyTwice("m1")
+			for i := range h.FinalStates {
+				e := &h.FinalStates[i].Events[len(h.FinalStates[i].Events)-1]
 				e.Data = json.RawMessage(strings.Replace(string(e.Data), "m1", "m7", 1))
 			}
 		}, `was rejected with "insufficient-funds"`},
 		{"not applied and done", "phantoms", func(h *History) {
-			h.double("m1")
-			for i := range h.Views {
-				e := &h.Views[i].Events[len(h.Views[i].Events)-1]
+			h.applyTwice("m1")
+			for i := range h.FinalStates {
+				e := &h.FinalStates[i].Events[len(h.FinalStates[i].Events)-1]
 				e.Data = json.RawMessage(strings.Replace(string(e.Data), "m1", "m9", 1))
 			}
 		}, "returned not_applied"},
 		{"one event twice", "phantoms", func(h *History) {
-			v := &h.Views[0]
-			v.Events = append(v.Events, *v.event("m1"))
+			v := &h.FinalStates[0]
+			v.Events = append(v.Events, *v.findEvent("m1"))
 		}, `have the subject "tr_5"`},
-		{"one transfer for two", "phantoms", func(h *History) { h.request("m1").Answers[0].Body = h.request("m2").Answers[0].Body }, "both returned tr_6"},
+		{"one transfer for two", "phantoms", func(h *History) { h.findRequest("m1").Responses[0].Body = h.findRequest("m2").Responses[0].Body }, "both returned tr_6"},
 		{"a replay that differs", "replayed", func(h *History) {
-			r := h.request("m1")
-			a := r.Answers[0]
+			r := h.findRequest("m1")
+			a := r.Responses[0]
 			a.Body, a.Replayed = []byte(strings.Replace(string(a.Body), "100", "101", 1)), true
-			r.Answers = append(r.Answers, a)
+			r.Responses = append(r.Responses, a)
 		}, `amount.amount is "100" at first on n1, but "101" later on n1`},
 		{"a replay in other formatting", "replayed", func(h *History) {
-			r := h.request("m1")
-			a := r.Answers[0]
+			r := h.findRequest("m1")
+			a := r.Responses[0]
 			a.Body, a.Replayed = append([]byte(" "), a.Body...), true
-			r.Answers = append(r.Answers, a)
+			r.Responses = append(r.Responses, a)
 		}, "in different formatting"},
 		{"a replay with another status", "replayed", func(h *History) {
-			r := h.request("m7")
-			a := r.Answers[0]
+			r := h.findRequest("m7")
+			a := r.Responses[0]
 			a.Status, a.Replayed = 422, true
-			r.Answers = append(r.Answers, a)
+			r.Responses = append(r.Responses, a)
 		}, "but 422 later"},
 		{"a refusal that is done at last", "replayed", func(h *History) {
-			r := h.request("m7")
-			a := h.request("m1").Answers[0]
+			r := h.findRequest("m7")
+			a := h.findRequest("m1").Responses[0]
 			a.Replayed = true
-			r.Answers = append(r.Answers, a)
+			r.Responses = append(r.Responses, a)
 		}, "but 201 later"},
-		{"two originals", "replayed", func(h *History) { r := h.request("m1"); r.Answers = append(r.Answers, r.Answers[0]) }, "2 successful responses that are not marked"},
-		{"two originals of an item", "replayed", func(h *History) { r := h.request("m8/0"); r.Answers = append(r.Answers, r.Answers[0]) }, "2 successful responses that are not marked"},
+		{"two originals", "replayed", func(h *History) { r := h.findRequest("m1"); r.Responses = append(r.Responses, r.Responses[0]) }, "2 successful responses that are not marked"},
+		{"two originals of an item", "replayed", func(h *History) { r := h.findRequest("m8/0"); r.Responses = append(r.Responses, r.Responses[0]) }, "2 successful responses that are not marked"},
 		{"items done by different attempts", "replayed", func(h *History) {
-			r := h.request("m8/0")
-			all := strings.ReplaceAll(string(r.Answers[0].Body), `"replayed":false`, `"replayed":true`)
-			first := r.Answers[0]
+			r := h.findRequest("m8/0")
+			all := strings.ReplaceAll(string(r.Responses[0].Body), `"replayed":false`, `"replayed":true`)
+			first := r.Responses[0]
 			first.Body = []byte(strings.Replace(all, `"replayed":true`, `"replayed":false`, 1))
-			r.Answers[0].Body = []byte(strings.Replace(string(r.Answers[0].Body), `"replayed":false`, `"replayed":true`, 1))
-			r.Answers = append(r.Answers, first)
+			r.Responses[0].Body = []byte(strings.Replace(string(r.Responses[0].Body), `"replayed":false`, `"replayed":true`, 1))
+			r.Responses = append(r.Responses, first)
 		}, ""},
 		{"a replay", "replayed", func(h *History) {
-			for _, what := range []string{"m1", "m7", "m8/0"} {
-				r := h.request(what)
-				a := r.Answers[0]
+			for _, key := range []string{"m1", "m7", "m8/0"} {
+				r := h.findRequest(key)
+				a := r.Responses[0]
 				a.Replayed = true
 				a.Body = []byte(strings.ReplaceAll(strings.ReplaceAll(string(a.Body), `"replayed":false`, `"replayed":true`), "ab12", "cd34"))
-				r.Answers = append(r.Answers, a)
+				r.Responses = append(r.Responses, a)
 			}
 		}, ""},
-		{"legs that do not balance", "ledger", func(h *History) { h.events("m1", `"-100"`, `"-99"`) }, "its legs add up to 1"},
+		{"legs that do not balance", "ledger", func(h *History) { h.replaceInEvent("m1", `"-100"`, `"-99"`) }, "its legs add up to 1"},
 		{"a debit without a credit", "ledger", func(h *History) {
-			h.events("m1", legs("a", -100, "b", 100), legs("a", -100))
+			h.replaceInEvent("m1", legsJSON("a", -100, "b", 100), legsJSON("a", -100))
 		}, "its legs add up to -100"},
-		{"another amount than the legs", "ledger", func(h *History) { h.events("m1", `"amount":{"amount":"100"`, `"amount":{"amount":"90"`) }, "its legs pay 100"},
-		{"money that is not there", "ledger", func(h *History) { h.events("m1", "100", "1001") }, "overdrew account a, which was left with -1"},
-		{"held money that is spent", "ledger", func(h *History) { h.events("m1", "100", "701") }, "posted and 300 held"},
-		{"captured too much", "ledger", func(h *History) { h.events("transfer.capture", "120", "290") }, "which had 10 remaining"},
-		{"voided after it was captured", "ledger", func(h *History) { h.events("transfer.void", "tr_12", "tr_6") }, "which had 0 remaining"},
-		{"refunded twice", "ledger", func(h *History) { h.events("transfer.refund", "50", "201") }, "refunds 201 of tr_6, so 201 was refunded in total, but only 200"},
-		{"a refund of nothing", "ledger", func(h *History) { h.events("transfer.refund", "tr_6", "tr_999") }, "not a known payment"},
-		{"claimed twice", "ledger", func(h *History) { h.double("transfer.claim") }, "which had 0 remaining"},
-		{"a claim of a hold", "ledger", func(h *History) { h.events("transfer.claim", "tr_14", "tr_6") }, "not a claimable"},
-		{"captured and no hold", "ledger", func(h *History) { h.events("transfer.capture", `"parent":"tr_6"`, `"parent":"tr_5"`) }, "not a hold"},
-		{"nonsense", "ledger", func(h *History) { h.events("m1", "transfer", "gift") }, `kind "gift"`},
-		{"no JSON", "ledger", func(h *History) { h.events("m1", "{", "[") }, "event 0-5 has malformed data"},
-		{"money out of nothing", "conserved", func(h *History) { h.money("b", func(a *Account) { a.Posted.Amount++ }) }, "add up to 1 KRW"},
+		{"another amount than the legs", "ledger", func(h *History) { h.replaceInEvent("m1", `"amount":{"amount":"100"`, `"amount":{"amount":"90"`) }, "its legs pay 100"},
+		{"money that is not there", "ledger", func(h *History) { h.replaceInEvent("m1", "100", "1001") }, "overdrew account a, which was left with -1"},
+		{"held money that is spent", "ledger", func(h *History) { h.replaceInEvent("m1", "100", "701") }, "posted and 300 held"},
+		{"captured too much", "ledger", func(h *History) { h.replaceInEvent("transfer.capture", "120", "290") }, "which had 10 remaining"},
+		{"voided after it was captured", "ledger", func(h *History) { h.replaceInEvent("transfer.void", "tr_12", "tr_6") }, "which had 0 remaining"},
+		{"refunded twice", "ledger", func(h *History) { h.replaceInEvent("transfer.refund", "50", "201") }, "refunds 201 of tr_6, so 201 was refunded in total, but only 200"},
+		{"a refund of nothing", "ledger", func(h *History) { h.replaceInEvent("transfer.refund", "tr_6", "tr_999") }, "not a known payment"},
+		{"claimed twice", "ledger", func(h *History) { h.applyTwice("transfer.claim") }, "which had 0 remaining"},
+		{"a claim of a hold", "ledger", func(h *History) { h.replaceInEvent("transfer.claim", "tr_14", "tr_6") }, "not a claimable"},
+		{"captured and no hold", "ledger", func(h *History) { h.replaceInEvent("transfer.capture", `"parent":"tr_6"`, `"parent":"tr_5"`) }, "not a hold"},
+		{"nonsense", "ledger", func(h *History) { h.replaceInEvent("m1", "transfer", "gift") }, `kind "gift"`},
+		{"no JSON", "ledger", func(h *History) { h.replaceInEvent("m1", "{", "[") }, "event 0-5 has malformed data"},
+		{"money out of nothing", "conserved", func(h *History) { h.editAccount("b", func(a *Account) { a.Posted.Amount++ }) }, "add up to 1 KRW"},
 		{"hidden claims", "conserved", func(h *History) {
-			for i := range h.Views {
-				delete(h.Views[i].Accounts, "@claims.KRW.0")
+			for i := range h.FinalStates {
+				delete(h.FinalStates[i].Accounts, "@claims.KRW.0")
 			}
 		}, ""},
 		{"hidden claims that vanish", "conserved", func(h *History) {
-			for i := range h.Views {
-				delete(h.Views[i].Accounts, "@claims.KRW.0")
+			for i := range h.FinalStates {
+				delete(h.FinalStates[i].Accounts, "@claims.KRW.0")
 			}
-			h.total("m6", func(t *Transfer) { t.Remaining = &Money{0, "KRW"} })
+			h.editTotals("m6", func(t *Transfer) { t.Remaining = &Money{0, "KRW"} })
 		}, "add up to -40 KRW"},
-		{"a wrong balance", "balances", func(h *History) { h.money("b", func(a *Account) { a.Posted.Amount++; a.Available.Amount++ }) }, "n1 returned account b with 284 posted"},
-		{"a hold for ever", "balances", func(h *History) { h.money("a", func(a *Account) { a.Held.Amount = 100; a.Available.Amount -= 100 }) }, "100 held"},
-		{"holds that are available", "balances", func(h *History) { h.money("a", func(a *Account) { a.Held.Amount = 100 }) }, "account a with 677 available"},
+		{"a wrong balance", "balances", func(h *History) { h.editAccount("b", func(a *Account) { a.Posted.Amount++; a.Available.Amount++ }) }, "n1 returned account b with 284 posted"},
+		{"a hold for ever", "balances", func(h *History) {
+			h.editAccount("a", func(a *Account) { a.Held.Amount = 100; a.Available.Amount -= 100 })
+		}, "100 held"},
+		{"holds that are available", "balances", func(h *History) { h.editAccount("a", func(a *Account) { a.Held.Amount = 100 }) }, "account a with 677 available"},
 		{"below zero", "balances", func(h *History) {
-			h.money("a", func(a *Account) { a.Posted.Amount, a.Available.Amount = -1, -1 })
+			h.editAccount("a", func(a *Account) { a.Posted.Amount, a.Available.Amount = -1, -1 })
 		}, "negative amount: -1 available"},
-		{"an account is missing", "balances", func(h *History) { delete(h.Views[1].Accounts, "b") }, "account b is missing on n2"},
-		{"one entry more", "balances", func(h *History) { h.money("a", func(a *Account) { a.Entries++ }) }, "entry count 10"},
+		{"an account is missing", "balances", func(h *History) { delete(h.FinalStates[1].Accounts, "b") }, "account b is missing on n2"},
+		{"one entry more", "balances", func(h *History) { h.editAccount("a", func(a *Account) { a.Entries++ }) }, "entry count 10"},
 		{"a gap in a statement", "statements", func(h *History) {
-			p := &h.Views[0].Statements["a"][1]
+			p := &h.FinalStates[0].Statements["a"][1]
 			p.Items = slices.Concat(p.Items[:1], p.Items[2:])
 		}, "has entry 7 where entry 6 should be"},
-		{"a statement that does not add up", "statements", func(h *History) { h.Views[0].Statements["a"][1].Items[0].Balance++ }, "has the balance"},
-		{"a page that closes otherwise", "statements", func(h *History) { h.Views[0].Statements["a"][1].Closing++ }, "closes with 678"},
-		{"a page that opens otherwise", "statements", func(h *History) { h.Views[0].Statements["a"][1].Opening++ }, "opens with"},
-		{"a line of another transfer", "statements", func(h *History) { h.Views[0].Statements["b"][0].Items[0].Transfer = "tr_1" }, `transfer is "tr_1" on n1, but "tr_5" according to the events`},
+		{"a statement that does not add up", "statements", func(h *History) { h.FinalStates[0].Statements["a"][1].Items[0].Balance++ }, "has the balance"},
+		{"a page that closes otherwise", "statements", func(h *History) { h.FinalStates[0].Statements["a"][1].Closing++ }, "closes with 678"},
+		{"a page that opens otherwise", "statements", func(h *History) { h.FinalStates[0].Statements["a"][1].Opening++ }, "opens with"},
+		{"a line of another transfer", "statements", func(h *History) { h.FinalStates[0].Statements["b"][0].Items[0].Transfer = "tr_1" }, `transfer is "tr_1" on n1, but "tr_5" according to the events`},
 		{"a line too few", "statements", func(h *History) {
-			p := &h.Views[0].Statements["a"][1]
+			p := &h.FinalStates[0].Statements["a"][1]
 			last := p.Items[len(p.Items)-1]
 			p.Items, p.Closing = p.Items[:len(p.Items)-1], last.Balance-last.Amount
 		}, "it is missing on n1"},
-		{"captured, voided and remaining", "totals", func(h *History) { h.total("m2", func(t *Transfer) { t.Voided = &Money{101, "KRW"} }) }, "200 captured, 101 voided"},
+		{"captured, voided and remaining", "totals", func(h *History) { h.editTotals("m2", func(t *Transfer) { t.Voided = &Money{101, "KRW"} }) }, "200 captured, 101 voided"},
 		{"a hold that stays open", "totals", func(h *History) {
-			h.total("m2", func(t *Transfer) { t.Voided, t.Remaining = &Money{0, "KRW"}, &Money{100, "KRW"} })
+			h.editTotals("m2", func(t *Transfer) { t.Voided, t.Remaining = &Money{0, "KRW"}, &Money{100, "KRW"} })
 		}, "100 remaining, but the events add up to 0"},
-		{"a refund that is forgotten", "totals", func(h *History) { h.total("m2", func(t *Transfer) { t.Refunded = nil }) }, "0 refunded"},
-		{"an unknown hold", "totals", func(h *History) { clear(h.Views[1].Transfers) }, "is missing on n2"},
-		{"other accounts", "agreement", func(h *History) { a := h.Views[1].Accounts["a"]; a.Version++; h.Views[1].Accounts["a"] = a }, "disagree about account a: version is"},
-		{"other events", "agreement", func(h *History) { h.Views[1].Events[3].Type += "x" }, "disagree about event 4 of /pay/shards/0: type is"},
-		{"fewer events", "agreement", func(h *History) { h.Views[1].Events = h.Views[1].Events[:2] }, "events on n1, but 2 on n2"},
-		{"other statements", "agreement", func(h *History) { h.Views[1].Statements["b"][0].Items[0].Memo = "x" }, `the statement of b: entries[0].memo is "m1" on n1, but "x" on n2`},
-		{"other transfers", "agreement", func(h *History) { delete(h.Views[0].Transfers, "tr_6") }, "transfer tr_6 exists on n2, but is missing on n1"},
-		{"a gap in the events", "sequence", func(h *History) { v := &h.Views[0]; v.Events = slices.Delete(v.Events, 4, 5) }, "event 6 of /pay/shards/0 directly follows event 4"},
-		{"one id twice", "sequence", func(h *History) { h.Views[0].Events[4].ID = "0-4" }, "two events have the ID 0-4"},
-		{"before it was asked for", "order", func(h *History) { h.request("m0").Asked = h.request("m1").Answers[0].At + step }, "0-5 of account a was acknowledged before event 0-4 was requested"},
-		{"both at once", "order", func(h *History) { h.request("m0").Asked = h.request("m1").Answers[0].At }, ""},
-		{"a stale read", "reads", func(h *History) { h.read("a", 2).Account = h.read("a", 1).Account }, "not in that state during the read"},
-		{"a read of the future", "reads", func(h *History) { h.read("a", 1).Account = h.read("a", 2).Account }, "not in that state during the read"},
+		{"a refund that is forgotten", "totals", func(h *History) { h.editTotals("m2", func(t *Transfer) { t.Refunded = nil }) }, "0 refunded"},
+		{"an unknown hold", "totals", func(h *History) { clear(h.FinalStates[1].Transfers) }, "is missing on n2"},
+		{"other accounts", "agreement", func(h *History) { a := h.FinalStates[1].Accounts["a"]; a.Version++; h.FinalStates[1].Accounts["a"] = a }, "disagree about account a: version is"},
+		{"other events", "agreement", func(h *History) { h.FinalStates[1].Events[3].Type += "x" }, "disagree about event 4 of /pay/shards/0: type is"},
+		{"fewer events", "agreement", func(h *History) { h.FinalStates[1].Events = h.FinalStates[1].Events[:2] }, "events on n1, but 2 on n2"},
+		{"other statements", "agreement", func(h *History) { h.FinalStates[1].Statements["b"][0].Items[0].Memo = "x" }, `the statement of b: entries[0].memo is "m1" on n1, but "x" on n2`},
+		{"other transfers", "agreement", func(h *History) { delete(h.FinalStates[0].Transfers, "tr_6") }, "transfer tr_6 exists on n2, but is missing on n1"},
+		{"a gap in the events", "sequence", func(h *History) { v := &h.FinalStates[0]; v.Events = slices.Delete(v.Events, 4, 5) }, "event 6 of /pay/shards/0 directly follows event 4"},
+		{"one id twice", "sequence", func(h *History) { h.FinalStates[0].Events[4].ID = "0-4" }, "two events have the ID 0-4"},
+		{"before it was asked for", "order", func(h *History) { h.findRequest("m0").SentAt = h.findRequest("m1").Responses[0].ReceivedAt + step }, "0-5 of account a was acknowledged before event 0-4 was requested"},
+		{"both at once", "order", func(h *History) { h.findRequest("m0").SentAt = h.findRequest("m1").Responses[0].ReceivedAt }, ""},
+		{"a stale read", "reads", func(h *History) { h.nthRead("a", 2).Account = h.nthRead("a", 1).Account }, "not in that state during the read"},
+		{"a read of the future", "reads", func(h *History) { h.nthRead("a", 1).Account = h.nthRead("a", 2).Account }, "not in that state during the read"},
 		{"a stale read that may be", "reads", func(h *History) {
-			h.read("a", 2).Account, h.request("m1").Answers[0].At = h.read("a", 1).Account, h.read("a", 2).Asked
+			h.nthRead("a", 2).Account, h.findRequest("m1").Responses[0].ReceivedAt = h.nthRead("a", 1).Account, h.nthRead("a", 2).SentAt
 		}, ""},
 		{"a read of what never was", "reads", func(h *History) {
-			a := &h.read("a", 1).Account
+			a := &h.nthRead("a", 1).Account
 			a.Posted, a.Available = &Money{999, "KRW"}, &Money{999, "KRW"}
 		}, "999 posted"},
-		{"a version that goes back", "reads", func(h *History) { h.read("a", 2).Account.Version = 1 }, "after n1 had returned version 2"},
-		{"one version, two states", "reads", func(h *History) { h.read("a", 2).Account.Version = 2 }, "n1 returned 1000 posted, 0 held, entry count 1, and n1 returned 900 posted"},
+		{"a version that goes back", "reads", func(h *History) { h.nthRead("a", 2).Account.Version = 1 }, "after n1 had returned version 2"},
+		{"one version, two states", "reads", func(h *History) { h.nthRead("a", 2).Account.Version = 2 }, "n1 returned 1000 posted, 0 held, entry count 1, and n1 returned 900 posted"},
 		{"two versions, one state", "reads", func(h *History) {
-			r := *h.read("a", 4)
+			r := *h.nthRead("a", 4)
 			r.Account.Version++
-			r.Asked, r.Answered = r.Answered+step, r.Answered+2*step
+			r.SentAt, r.ReceivedAt = r.ReceivedAt+step, r.ReceivedAt+2*step
 			h.Reads = append(h.Reads, r)
 		}, "not in that state during the read"},
-		{"a read without money", "reads", func(h *History) { h.read("a", 1).Account.Posted = nil }, "without its balances"},
-		{"a read of an account that is not there", "reads", func(h *History) { h.read("a", 1).Account.ID = "z" }, "never opened"},
-		{"a stale statement", "pages", func(h *History) { h.Pages[2].Statement = h.Pages[1].Statement }, "its last entry was between 2 and 2"},
-		{"a statement of the future", "pages", func(h *History) { h.Pages[1].Statement = h.Pages[2].Statement }, "its last entry was between 1 and 1"},
+		{"a read without money", "reads", func(h *History) { h.nthRead("a", 1).Account.Posted = nil }, "without its balances"},
+		{"a read of an account that is not there", "reads", func(h *History) { h.nthRead("a", 1).Account.ID = "z" }, "never opened"},
+		{"a stale statement", "pages", func(h *History) { h.StatementReads[2].Statement = h.StatementReads[1].Statement }, "its last entry was between 2 and 2"},
+		{"a statement of the future", "pages", func(h *History) { h.StatementReads[1].Statement = h.StatementReads[2].Statement }, "its last entry was between 1 and 1"},
 		{"a first page", "pages", func(h *History) {
-			p := &h.Pages[2].Statement
+			p := &h.StatementReads[2].Statement
 			p.Items, p.Next, p.Closing = p.Items[:1], "more", 1000
 		}, ""},
-		{"an entry that changes", "pages", func(h *History) { h.Pages[2].Statement.Items[0].Memo = "x" }, `changed: memo is "x" in a read from`},
-		{"a statement that does not add up", "pages", func(h *History) { h.Pages[2].Statement.Closing++ }, "closes with"},
-		{"a statement of nobody", "pages", func(h *History) { h.Pages[2].Statement.Account = "z" }, "never opened"},
+		{"an entry that changes", "pages", func(h *History) { h.StatementReads[2].Statement.Items[0].Memo = "x" }, `changed: memo is "x" in a read from`},
+		{"a statement that does not add up", "pages", func(h *History) { h.StatementReads[2].Statement.Closing++ }, "closes with"},
+		{"a statement of nobody", "pages", func(h *History) { h.StatementReads[2].Statement.Account = "z" }, "never opened"},
 		{"a poll that skips", "polls", func(h *History) { h.Polls[1].Events = h.Polls[1].Events[1:] }, `id is "0-6" in the poll, but "0-5" at the end`},
 		{"a poll that repeats", "polls", func(h *History) { h.Polls = append(h.Polls, h.Polls[1]) }, "which has only"},
 		{"an event that changes", "polls", func(h *History) { h.Polls[0].Events[1].Subject = "x" }, `subject is "x" in the poll`},
 		{"two who follow", "polls", func(h *History) {
 			p := h.Polls[0]
-			p.Chain = "r1"
+			p.Poller = "r1"
 			h.Polls = append(h.Polls, p)
 		}, ""},
-		{"refused without need", "refusals", func(h *History) { r := h.request("m7"); r.Body = []byte(payBody("b", "a", "m7", 100)) }, "b had at least 100 available"},
+		{"refused without need", "refusals", func(h *History) { r := h.findRequest("m7"); r.Body = []byte(payBody("b", "a", "m7", 100)) }, "b had at least 100 available"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			h := healthy()
+			h := healthyHistory()
 			c.mutate(h)
-			judge(t, h, c.check, c.want)
+			expectViolation(t, h, c.check, c.want)
 		})
 	}
 }
 
-// judge looks for what one check is to say; want "": nothing.
-func judge(t *testing.T, h *History, name, want string) {
+// expectViolation looks for what one check is to say; want "": nothing.
+func expectViolation(t *testing.T, h *History, name, want string) {
 	t.Helper()
 	all := checks()
-	check := all[slices.IndexFunc(all, func(one check) bool { return one.name == name })]
-	switch wrong := check.check(newTrial(h)); {
-	case want == "" && len(wrong) > 0:
-		t.Errorf("complains: %q", wrong)
-	case want != "" && !slices.ContainsFunc(wrong, func(w string) bool { return strings.Contains(w, want) }):
-		t.Errorf("says %q, nothing of %q", wrong, want)
+	check := all[slices.IndexFunc(all, func(c check) bool { return c.name == name })]
+	switch violations := check.run(analyze(h)); {
+	case want == "" && len(violations) > 0:
+		t.Errorf("complains: %q", violations)
+	case want != "" && !slices.ContainsFunc(violations, func(w string) bool { return strings.Contains(w, want) }):
+		t.Errorf("says %q, nothing of %q", violations, want)
 	case want != "" && len(Check(h)) == 0:
 		t.Error("Check does not ask this check")
 	}
 }
 
-// TestFinal: what is final, and what nobody knows.
-func TestNoFinalState(t *testing.T) {
-	h := healthy()
+// TestClassify: what is final, and what nobody knows.
+func TestOnlyFetchErrorsAreReportedWithoutFinalState(t *testing.T) {
+	h := healthyHistory()
 	var want []string
-	for i := range h.Views {
-		h.Views[i].Err = errors.New("EOF")
-		want = append(want, h.Views[i].Node+" did not return its final state: EOF")
+	for i := range h.FinalStates {
+		h.FinalStates[i].Err = errors.New("EOF")
+		want = append(want, h.FinalStates[i].Node+" did not return its final state: EOF")
 	}
 	if diff := cmp.Diff(want, Check(h)); diff != "" {
 		t.Errorf("reasons (-want +got):\n%s", diff)
 	}
 }
 
-func TestFinal(t *testing.T) {
+func TestClassify(t *testing.T) {
 	for _, c := range []struct {
-		status        int
-		body          string
-		final, unsure bool
+		status              int
+		body                string
+		final, maybeApplied bool
 	}{
 		{201, ``, true, false},
 		{409, `{"code":"insufficient-funds","outcome":"not_applied"}`, true, false},
@@ -554,14 +558,14 @@ func TestFinal(t *testing.T) {
 		{502, `<html>`, false, true},
 		{500, `{"code":"internal"}`, false, true},
 	} {
-		if final, unsure := Final(c.status, []byte(c.body)); final != c.final || unsure != c.unsure {
-			t.Errorf("Final(%d, %s) = %v, %v, want %v, %v", c.status, c.body, final, unsure, c.final, c.unsure)
+		if final, maybeApplied := Classify(c.status, []byte(c.body)); final != c.final || maybeApplied != c.maybeApplied {
+			t.Errorf("Final(%d, %s) = %v, %v, want %v, %v", c.status, c.body, final, maybeApplied, c.final, c.maybeApplied)
 		}
 	}
 }
 
-func TestSome(t *testing.T) {
-	if got := Some([]string{"a", "b", "c", "d", "e"}); !slices.Equal(got, []string{"a", "b", "c", "and 2 more from the same check"}) {
+func TestFirstFew(t *testing.T) {
+	if got := FirstFew([]string{"a", "b", "c", "d", "e"}); !slices.Equal(got, []string{"a", "b", "c", "and 2 more from the same check"}) {
 		t.Errorf("of five reasons: %q", got)
 	}
 }

@@ -14,11 +14,11 @@ type effect struct {
 	raw      json.RawMessage
 	transfer Transfer // or
 	account  Account
-	asked    asked
+	body     requestBody
 }
 
-// asked is what a request, or an item of a batch, asks for, as far as it matters here.
-type asked struct {
+// requestBody is what a request, or an item of a batch, asks for, as far as it matters here.
+type requestBody struct {
 	From   string `json:"from"`
 	To     string `json:"to"`
 	Amount Money  `json:"amount"`
@@ -29,12 +29,12 @@ type asked struct {
 	Linked bool   `json:"linked"`
 }
 
-// A refusal is of a request, or of an item of a batch.
-type refusal struct {
+// A rejection is of a request, or of an item of a batch.
+type rejection struct {
 	request *Request
-	asked   asked
+	body    requestBody
 	problem Problem
-	batch   bool
+	inBatch bool
 }
 
 // id is the transfer's or the account's.
@@ -45,38 +45,38 @@ func (e *effect) id() string {
 	return "account " + e.account.ID
 }
 
-func (e *effect) acknowledged() time.Duration { return e.request.Answers[0].At }
+func (e *effect) acknowledgedAt() time.Duration { return e.request.Responses[0].ReceivedAt }
 
-// outcomes takes the first answers apart. wrong says what in them makes no sense.
-func outcomes(h *History) (effects []*effect, refusals []refusal, cancelled []cancellation, wrong Complaints) {
+// parseOutcomes takes the first answers apart. wrong says what in them makes no sense.
+func parseOutcomes(h *History) (effects []*effect, rejections []rejection, cancelled []cancellation, violations Violations) {
 	for _, r := range h.Requests {
-		for _, strange := range r.Strange {
-			wrong.Add("%s failed: %s", r, strange)
+		for _, serverError := range r.ServerErrors {
+			violations.Add("%s failed: %s", r, serverError)
 		}
-		var a asked
-		json.Unmarshal(r.Body, &a) // ours
+		var body requestBody
+		json.Unmarshal(r.Body, &body) // ours
 		switch r.Decision() {
 		case Applied:
-			if t, back := takesBack(r); back {
+			if t, ok := cancelledTransfer(r); ok {
 				cancelled = append(cancelled, cancellation{r, t})
 				continue
 			}
-			made, refused, bad := applied(r, a)
-			effects, refusals, wrong = append(effects, made...), append(refusals, refused...), append(wrong, bad...)
-		case Refused:
+			newEffects, newRejections, newViolations := parseApplied(r, body)
+			effects, rejections, violations = append(effects, newEffects...), append(rejections, newRejections...), append(violations, newViolations...)
+		case Rejected:
 			var p Problem
-			json.Unmarshal(r.Answers[0].Body, &p) // Final has seen that it is one
-			refusals = append(refusals, refusal{request: r, asked: a, problem: p})
-			wrong = append(wrong, unexpected(r, a, p)...)
+			json.Unmarshal(r.Responses[0].Body, &p) // Final has seen that it is one
+			rejections = append(rejections, rejection{request: r, body: body, problem: p})
+			violations = append(violations, checkRejectionCode(r, body, p)...)
 		}
 	}
-	return effects, refusals, cancelled, wrong
+	return effects, rejections, cancelled, violations
 }
 
-// takesBack says whether a request was answered with the transfer between shards that it took back.
-func takesBack(r *Request) (t Transfer, back bool) {
-	back = strings.HasSuffix(r.Path, "/void") && json.Unmarshal(r.Answers[0].Body, &t) == nil && t.Status == "failed"
-	return t, back
+// cancelledTransfer says whether a request was answered with the transfer between shards that it took back.
+func cancelledTransfer(r *Request) (t Transfer, ok bool) {
+	ok = strings.HasSuffix(r.Path, "/void") && json.Unmarshal(r.Responses[0].Body, &t) == nil && t.Status == "failed"
+	return t, ok
 }
 
 // String identifies a request in a complaint.
@@ -84,13 +84,13 @@ func (r *Request) String() string {
 	return fmt.Sprintf("%s %s (key %s, user %s)", r.Method, r.Path, r.Key, r.User)
 }
 
-func applied(r *Request, a asked) (effects []*effect, refusals []refusal, wrong Complaints) {
-	body := r.Answers[0].Body
+func parseApplied(r *Request, requested requestBody) (effects []*effect, rejections []rejection, violations Violations) {
+	body := r.Responses[0].Body
 	if r.Path != BatchPath {
-		e := &effect{request: r, raw: body, asked: a}
+		e := &effect{request: r, raw: body, body: requested}
 		return []*effect{e}, nil, e.parse()
 	}
-	var sent struct{ Items []asked }
+	var sent struct{ Items []requestBody }
 	var got struct {
 		Items []struct {
 			Status   int
@@ -100,34 +100,34 @@ func applied(r *Request, a asked) (effects []*effect, refusals []refusal, wrong 
 	}
 	json.Unmarshal(r.Body, &sent) // ours
 	if err := json.Unmarshal(body, &got); err != nil || len(got.Items) != len(sent.Items) {
-		return nil, nil, Complaints{fmt.Sprintf("%s has %s, but the response does not have a result "+
+		return nil, nil, Violations{fmt.Sprintf("%s has %s, but the response does not have a result "+
 			"for each: %.200q", r, Count(len(sent.Items), "item"), body)}
 	}
 	for i, item := range got.Items {
 		if item.Status/100 == 2 {
-			e := &effect{request: r, item: i, raw: item.Transfer, asked: sent.Items[i]}
-			effects, wrong = append(effects, e), append(wrong, e.parse()...)
+			e := &effect{request: r, item: i, raw: item.Transfer, body: sent.Items[i]}
+			effects, violations = append(effects, e), append(violations, e.parse()...)
 			continue
 		}
-		refusals = append(refusals, refusal{request: r, asked: sent.Items[i], problem: item.Problem, batch: true})
-		wrong = append(wrong, unexpected(r, sent.Items[i], item.Problem)...)
+		rejections = append(rejections, rejection{request: r, body: sent.Items[i], problem: item.Problem, inBatch: true})
+		violations = append(violations, checkRejectionCode(r, sent.Items[i], item.Problem)...)
 	}
-	done := func(i int) bool { return got.Items[i].Status/100 == 2 }
-	return effects, refusals, append(wrong, checkLinkedItems(r, sent.Items, done)...)
+	isApplied := func(i int) bool { return got.Items[i].Status/100 == 2 }
+	return effects, rejections, append(violations, checkLinkedItems(r, sent.Items, isApplied)...)
 }
 
 // checkLinkedItems checks that linked items were either all applied or all rejected.
-func checkLinkedItems(r *Request, items []asked, done func(i int) bool) (wrong Complaints) {
+func checkLinkedItems(r *Request, items []requestBody, isApplied func(i int) bool) (violations Violations) {
 	for i := range items[:max(0, len(items)-1)] {
-		if items[i].Linked && done(i) != done(i+1) {
-			wrong.Add("%s links item %d to the next item, but only one of the two was applied", r, i)
+		if items[i].Linked && isApplied(i) != isApplied(i+1) {
+			violations.Add("%s links item %d to the next item, but only one of the two was applied", r, i)
 		}
 	}
-	return wrong
+	return violations
 }
 
 // parse decodes the transfer or account in the response, and compares it with the request.
-func (e *effect) parse() (wrong Complaints) {
+func (e *effect) parse() (violations Violations) {
 	var err error
 	if e.request.Path == AccountsPath {
 		err = json.Unmarshal(e.raw, &e.account)
@@ -136,22 +136,22 @@ func (e *effect) parse() (wrong Complaints) {
 	}
 	switch t := &e.transfer; {
 	case err != nil || t.ID == "" && e.account.ID == "":
-		return Complaints{fmt.Sprintf("%s returned a malformed response: %.200q", e.request, e.raw)}
+		return Violations{fmt.Sprintf("%s returned a malformed response: %.200q", e.request, e.raw)}
 	case t.ID == "":
 		return nil
-	case t.Memo != e.asked.Memo:
-		return Complaints{fmt.Sprintf("%s has the memo %q, but the response has %q",
-			e.request, e.asked.Memo, t.Memo)}
-	case e.asked.From != "" && e.asked.To != "" && (t.Amount != e.asked.Amount || !moves(t.Legs, e.asked.From, e.asked.To, t.Amount.Amount)):
-		return Complaints{fmt.Sprintf("%s should move %d %s from %s to %s, but the response has the "+
+	case t.Memo != e.body.Memo:
+		return Violations{fmt.Sprintf("%s has the memo %q, but the response has %q",
+			e.request, e.body.Memo, t.Memo)}
+	case e.body.From != "" && e.body.To != "" && (t.Amount != e.body.Amount || !legsMove(t.Legs, e.body.From, e.body.To, t.Amount.Amount)):
+		return Violations{fmt.Sprintf("%s should move %d %s from %s to %s, but the response has the "+
 			"amount %d %s and the legs %s",
-			e.request, e.asked.Amount.Amount, e.asked.Amount.Currency, e.asked.From, e.asked.To,
+			e.request, e.body.Amount.Amount, e.body.Amount.Currency, e.body.From, e.body.To,
 			t.Amount.Amount, t.Amount.Currency, describeLegs(t.Legs))}
 	}
 	return nil
 }
 
-func moves(legs []Leg, from, to string, amount int64) bool {
+func legsMove(legs []Leg, from, to string, amount int64) bool {
 	sum := map[string]int64{}
 	for _, l := range legs {
 		sum[l.Account] += l.Amount.Amount
@@ -159,27 +159,27 @@ func moves(legs []Leg, from, to string, amount int64) bool {
 	return len(legs) == 2 && sum[from] == -amount && sum[to] == amount
 }
 
-// expected are the codes of refusals that sensible requests may meet.
-var expected = map[string]bool{
+// plausibleCodes are the codes of refusals that sensible requests may meet.
+var plausibleCodes = map[string]bool{
 	"account-exists": true, "account-closed": true, "insufficient-funds": true, "limit-exceeded": true, "hold-expired": true, "not-pending": true,
 	"amount-exceeds": true, "linked-failed": true, "precondition-failed": true, "refund-legs-needed": true,
 }
 
-// betweenShards are those that only transfers between shards may meet.
-var betweenShards = map[string]bool{"linked-across-shards": true, "cancelled": true}
+// crossShardCodes are those that only transfers between shards may meet.
+var crossShardCodes = map[string]bool{"linked-across-shards": true, "cancelled": true}
 
-// NobodyPrefix is what the names of accounts begin with that nobody opens.
-const NobodyPrefix = "nobody"
+// MissingAccountPrefix is what the names of accounts begin with that nobody opens.
+const MissingAccountPrefix = "nobody"
 
-func unexpected(r *Request, a asked, p Problem) (wrong Complaints) {
-	if !expected[p.Code] && !betweenShards[p.Code] && !(p.Code == "account-unknown" && strings.HasPrefix(a.To, NobodyPrefix)) {
-		wrong.Add("%s was rejected with %q, which does not apply to this request", r, p.Code)
+func checkRejectionCode(r *Request, body requestBody, p Problem) (violations Violations) {
+	if !plausibleCodes[p.Code] && !crossShardCodes[p.Code] && !(p.Code == "account-unknown" && strings.HasPrefix(body.To, MissingAccountPrefix)) {
+		violations.Add("%s was rejected with %q, which does not apply to this request", r, p.Code)
 	}
 	if p.Outcome != NotApplied {
-		wrong.Add("%s was rejected permanently with %q, but its outcome is %q instead of not_applied",
+		violations.Add("%s was rejected permanently with %q, but its outcome is %q instead of not_applied",
 			r, p.Code, p.Outcome)
 	}
-	return wrong
+	return violations
 }
 
 // Paths of pay that need a name here.

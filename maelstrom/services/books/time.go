@@ -14,242 +14,242 @@ import (
 // order in which all of that holds exists exactly if these checks find nothing; that is linearizability (Herlihy and Wing,
 // 1990) of each account, in the time of sorting.
 
-// bounds says, of the facts about one account, how many certainly or possibly stood at a time. A number n stands for the
+// timeBounds says, of the facts about one account, how many certainly or possibly stood at a time. A number n stands for the
 // account's state after its first n facts.
-type bounds struct {
-	acked    []time.Duration // sorted
-	ackedMax []int           // of the acknowledgements up to there the latest fact's number
-	asked    []time.Duration // by fact: when the latest of this and all earlier facts was asked
+type timeBounds struct {
+	ackTimes  []time.Duration // sorted
+	maxAcked  []int           // of the acknowledgements up to there the latest fact's number
+	maxSentAt []time.Duration // by fact: when the latest of this and all earlier facts was asked
 }
 
-func newBounds(facts []*fact) *bounds {
+func newTimeBounds(events []*ledgerEvent) *timeBounds {
 	type acknowledgement struct {
 		at time.Duration
 		n  int
 	}
 	var acks []acknowledgement
-	b := &bounds{}
-	asked := time.Duration(0)
-	for i, f := range facts {
+	b := &timeBounds{}
+	sentAt := time.Duration(0)
+	for i, f := range events {
 		if e := f.effect; e != nil {
-			acks = append(acks, acknowledgement{e.acknowledged(), i + 1})
+			acks = append(acks, acknowledgement{e.acknowledgedAt(), i + 1})
 		}
-		asked = max(asked, f.asked)
-		b.asked = append(b.asked, asked)
+		sentAt = max(sentAt, f.sentAt)
+		b.maxSentAt = append(b.maxSentAt, sentAt)
 	}
 	slices.SortFunc(acks, func(a, b acknowledgement) int { return cmp.Compare(a.at, b.at) })
 	latest := 0
 	for _, a := range acks {
 		latest = max(latest, a.n)
-		b.acked, b.ackedMax = append(b.acked, a.at), append(b.ackedMax, latest)
+		b.ackTimes, b.maxAcked = append(b.ackTimes, a.at), append(b.maxAcked, latest)
 	}
 	return b
 }
 
-// least is how many facts stood at a time certainly.
-func (b *bounds) least(at time.Duration) int {
-	i := sort.Search(len(b.acked), func(i int) bool { return b.acked[i] >= at })
+// minApplied is how many facts stood at a time certainly.
+func (b *timeBounds) minApplied(at time.Duration) int {
+	i := sort.Search(len(b.ackTimes), func(i int) bool { return b.ackTimes[i] >= at })
 	if i == 0 {
 		return 0
 	}
-	return b.ackedMax[i-1]
+	return b.maxAcked[i-1]
 }
 
-// most is how many may have stood at a time: the next one was not asked for yet.
-func (b *bounds) most(at time.Duration) int {
-	return sort.Search(len(b.asked), func(i int) bool { return b.asked[i] > at })
+// maxApplied is how many may have stood at a time: the next one was not asked for yet.
+func (b *timeBounds) maxApplied(at time.Duration) int {
+	return sort.Search(len(b.maxSentAt), func(i int) bool { return b.maxSentAt[i] > at })
 }
 
 // bounds returns the bounds of a finished book.
-func (b *book) bounds() *bounds {
-	if b.limits == nil {
-		b.limits = newBounds(b.facts)
+func (b *accountHistory) bounds() *timeBounds {
+	if b.cachedBounds == nil {
+		b.cachedBounds = newTimeBounds(b.events)
 	}
-	return b.limits
+	return b.cachedBounds
 }
 
 // checkOrder checks that the order of the facts about an account respects real time: no fact was
 // acknowledged before an earlier fact was requested.
-func checkOrder(t *trial) (wrong Complaints) {
-	for _, id := range sortedKeys(t.replay.books) {
-		asked, of := time.Duration(-1), (*fact)(nil)
-		for _, f := range t.replay.books[id].facts {
+func checkOrder(t *analysis) (violations Violations) {
+	for _, id := range sortedKeys(t.ledger.accounts) {
+		latestSentAt, latest := time.Duration(-1), (*ledgerEvent)(nil)
+		for _, f := range t.ledger.accounts[id].events {
 			if f.effect == nil {
 				continue
 			}
-			if f.effect.acknowledged() < asked {
-				wrong.Add("event %s of account %s was acknowledged before event %s was requested, "+
-					"but follows it in the ledger", f.event.ID, id, of.event.ID)
+			if f.effect.acknowledgedAt() < latestSentAt {
+				violations.Add("event %s of account %s was acknowledged before event %s was requested, "+
+					"but follows it in the ledger", f.event.ID, id, latest.event.ID)
 			}
-			if f.effect.request.Asked > asked {
-				asked, of = f.effect.request.Asked, f
+			if f.effect.request.SentAt > latestSentAt {
+				latestSentAt, latest = f.effect.request.SentAt, f
 			}
 		}
 	}
-	return wrong
+	return violations
 }
 
 // checkReads checks that every read returned a state that the account had between the request and
 // the response, that versions never decrease, and that each version has one state.
-func checkReads(t *trial) (wrong Complaints) {
-	by := map[string][]Read{}
+func checkReads(t *analysis) (violations Violations) {
+	byAccount := map[string][]Read{}
 	for _, r := range t.Reads {
-		by[r.Account.ID] = append(by[r.Account.ID], r)
-		wrong = append(wrong, checkAccount(r.Node, &r.Account)...)
+		byAccount[r.Account.ID] = append(byAccount[r.Account.ID], r)
+		violations = append(violations, checkAccount(r.Node, &r.Account)...)
 	}
-	for _, id := range sortedKeys(by) {
-		b := t.replay.books[id]
+	for _, id := range sortedKeys(byAccount) {
+		b := t.ledger.accounts[id]
 		if b == nil {
-			wrong.Add("%s returned account %s, which was never opened", by[id][0].Node, id)
+			violations.Add("%s returned account %s, which was never opened", byAccount[id][0].Node, id)
 			continue
 		}
-		wrong = append(wrong, checkVersions(by[id])...)
-		wrong = append(wrong, placeReads(by[id], b, b.bounds())...)
+		violations = append(violations, checkVersions(byAccount[id])...)
+		violations = append(violations, linearizeReads(byAccount[id], b, b.bounds())...)
 	}
-	return wrong
+	return violations
 }
 
-// placeReads matches an account's reads, in the order of their versions, with the earliest states
+// linearizeReads matches an account's reads, in the order of their versions, with the earliest states
 // that they may have returned. All reads of one version must match the same state.
-func placeReads(reads []Read, b *book, limits *bounds) (wrong Complaints) {
+func linearizeReads(reads []Read, b *accountHistory, bounds *timeBounds) (violations Violations) {
 	slices.SortStableFunc(reads, func(a, b Read) int { return cmp.Compare(a.Account.Version, b.Account.Version) })
-	at := 0
+	previous := 0
 	for len(reads) > 0 {
 		n := 1
 		for n < len(reads) && reads[n].Account.Version == reads[0].Account.Version {
 			n++
 		}
-		same := reads[:n]
+		sameVersion := reads[:n]
 		reads = reads[n:]
-		least, most := at+1, len(b.states)
-		for i := range same {
-			r := &same[i]
-			if stateOf(&r.Account) != stateOf(&same[0].Account) {
-				wrong.Add("version %d of account %s has two states: %s returned %v, and %s returned %v",
-					r.Account.Version, r.Account.ID, same[0].Node, stateOf(&same[0].Account),
+		earliest, latest := previous+1, len(b.states)
+		for i := range sameVersion {
+			r := &sameVersion[i]
+			if stateOf(&r.Account) != stateOf(&sameVersion[0].Account) {
+				violations.Add("version %d of account %s has two states: %s returned %v, and %s returned %v",
+					r.Account.Version, r.Account.ID, sameVersion[0].Node, stateOf(&sameVersion[0].Account),
 					r.Node, stateOf(&r.Account))
 			}
-			least, most = max(least, limits.least(r.Asked)), min(most, limits.most(r.Answered))
+			earliest, latest = max(earliest, bounds.minApplied(r.SentAt)), min(latest, bounds.maxApplied(r.ReceivedAt))
 		}
-		place := least
-		for place <= most && b.states[place-1] != stateOf(&same[0].Account) {
-			place++
+		position := earliest
+		for position <= latest && b.states[position-1] != stateOf(&sameVersion[0].Account) {
+			position++
 		}
-		if place > most {
-			wrong = append(wrong, explainMisplacedRead(same, b, limits, at))
+		if position > latest {
+			violations = append(violations, explainMisplacedRead(sameVersion, b, bounds, previous))
 			continue
 		}
-		at = place
+		previous = position
 	}
-	return wrong
+	return violations
 }
 
 // explainMisplacedRead describes a read, out of several of one version, that matches no state after
 // the first at facts.
-func explainMisplacedRead(same []Read, b *book, limits *bounds, at int) string {
-	r := &same[0]
-	for i := range same { // one that has none by itself is the best example
-		s := &same[i]
-		most := limits.most(s.Answered)
-		if least := min(most, max(0, limits.least(s.Asked)-1)); !slices.Contains(b.states[least:most], stateOf(&s.Account)) {
+func explainMisplacedRead(sameVersion []Read, b *accountHistory, bounds *timeBounds, previous int) string {
+	r := &sameVersion[0]
+	for i := range sameVersion { // one that has none by itself is the best example
+		s := &sameVersion[i]
+		latest := bounds.maxApplied(s.ReceivedAt)
+		if earliest := min(latest, max(0, bounds.minApplied(s.SentAt)-1)); !slices.Contains(b.states[earliest:latest], stateOf(&s.Account)) {
 			r = s
 		}
 	}
 	return fmt.Sprintf("%s returned account %s at version %d with %v, but the account was not in "+
 		"that state during the read (%.3f s to %.3f s). At that time it had reached change %d to %d "+
 		"out of %d, and the previous version that was read matches change %d",
-		r.Node, r.Account.ID, r.Account.Version, stateOf(&r.Account), r.Asked.Seconds(), r.Answered.Seconds(),
-		limits.least(r.Asked), limits.most(r.Answered), len(b.states), at)
+		r.Node, r.Account.ID, r.Account.Version, stateOf(&r.Account), r.SentAt.Seconds(), r.ReceivedAt.Seconds(),
+		bounds.minApplied(r.SentAt), bounds.maxApplied(r.ReceivedAt), len(b.states), previous)
 }
 
 // checkVersions checks that a read that starts after another has finished does not return an older
 // version.
-func checkVersions(reads []Read) (wrong Complaints) {
-	type moment struct {
-		at     time.Duration
-		answer bool
-		read   *Read
+func checkVersions(reads []Read) (violations Violations) {
+	type endpoint struct {
+		at         time.Duration
+		isResponse bool
+		read       *Read
 	}
-	var moments []moment
+	var endpoints []endpoint
 	for i := range reads {
-		moments = append(moments, moment{reads[i].Asked, false, &reads[i]}, moment{reads[i].Answered, true, &reads[i]})
+		endpoints = append(endpoints, endpoint{reads[i].SentAt, false, &reads[i]}, endpoint{reads[i].ReceivedAt, true, &reads[i]})
 	}
-	slices.SortStableFunc(moments, func(a, b moment) int {
-		if c := cmp.Compare(a.at, b.at); c != 0 || a.answer == b.answer {
+	slices.SortStableFunc(endpoints, func(a, b endpoint) int {
+		if c := cmp.Compare(a.at, b.at); c != 0 || a.isResponse == b.isResponse {
 			return c
-		} else if b.answer { // what happened at once is no order
+		} else if b.isResponse { // what happened at once is no order
 			return -1
 		}
 		return 1
 	})
 	newest := (*Read)(nil)
-	least := map[*Read]*Read{}
-	for _, m := range moments {
+	newestAtStart := map[*Read]*Read{}
+	for _, m := range endpoints {
 		switch {
-		case !m.answer:
-			least[m.read] = newest
+		case !m.isResponse:
+			newestAtStart[m.read] = newest
 		case newest == nil || m.read.Account.Version > newest.Account.Version:
 			newest = m.read
 		}
-		if before := least[m.read]; m.answer && before != nil && m.read.Account.Version < before.Account.Version {
-			wrong.Add("stale read: %s returned account %s at version %d after %s had returned version %d",
+		if before := newestAtStart[m.read]; m.isResponse && before != nil && m.read.Account.Version < before.Account.Version {
+			violations.Add("stale read: %s returned account %s at version %d after %s had returned version %d",
 				m.read.Node, m.read.Account.ID, m.read.Account.Version, before.Node, before.Account.Version)
 		}
 	}
-	return wrong
+	return violations
 }
 
-// checkPages checks that each statement that was read during the run is a prefix of the final
+// checkStatementReads checks that each statement that was read during the run is a prefix of the final
 // statement, and ends with an entry that was the last one at some time during the read.
-func checkPages(t *trial) (wrong Complaints) {
-	for i := range t.Pages {
-		p := &t.Pages[i]
+func checkStatementReads(t *analysis) (violations Violations) {
+	for i := range t.StatementReads {
+		p := &t.StatementReads[i]
 		id := p.Statement.Account
-		b := t.replay.books[id]
+		b := t.ledger.accounts[id]
 		if b == nil {
-			wrong.Add("%s returned a statement of account %s, which was never opened", p.Node, id)
+			violations.Add("%s returned a statement of account %s, which was never opened", p.Node, id)
 			continue
 		}
-		wrong = append(wrong, checkPage(p.Node, id, &p.Statement, 0, 0)...)
+		violations = append(violations, checkPage(p.Node, id, &p.Statement, 0, 0)...)
 		n := len(p.Statement.Items)
-		if at := firstMismatch(p.Statement.Items, b.entries[:min(n, len(b.entries))]); at >= 0 {
-			wrong.Add("entry %d of the statement of %s changed: %s",
-				at+1, id, entryDifference(p.Statement.Items, b.entries, at, "in a read from "+p.Node, "at the end"))
+		if index := firstMismatch(p.Statement.Items, b.entries[:min(n, len(b.entries))]); index >= 0 {
+			violations.Add("entry %d of the statement of %s changed: %s",
+				index+1, id, entryDifference(p.Statement.Items, b.entries, index, "in a read from "+p.Node, "at the end"))
 			continue
 		}
-		least := b.after(b.bounds().least(p.Asked)).entries
-		most := b.after(b.bounds().most(p.Answered)).entries
-		if n > most || n < least && p.Statement.Next == "" {
-			wrong.Add("%s returned the statement of %s up to entry %d, but during the read (%.3f s "+
+		minEntries := b.stateAfter(b.bounds().minApplied(p.SentAt)).entries
+		maxEntries := b.stateAfter(b.bounds().maxApplied(p.ReceivedAt)).entries
+		if n > maxEntries || n < minEntries && p.Statement.Next == "" {
+			violations.Add("%s returned the statement of %s up to entry %d, but during the read (%.3f s "+
 				"to %.3f s) its last entry was between %d and %d",
-				p.Node, id, n, p.Asked.Seconds(), p.Answered.Seconds(), least, most)
+				p.Node, id, n, p.SentAt.Seconds(), p.ReceivedAt.Seconds(), minEntries, maxEntries)
 		}
 	}
-	return wrong
+	return violations
 }
 
-// checkRefusals checks that a payment was rejected for insufficient funds only if the payer lacked
+// checkInsufficientFunds checks that a payment was rejected for insufficient funds only if the payer lacked
 // the money at some time during the request. It skips the items of a batch, because earlier items
 // may have spent the money.
-func checkRefusals(t *trial) (wrong Complaints) {
-	for i := range t.refusals {
-		r := &t.refusals[i]
-		b := t.replay.books[r.asked.From]
-		to := t.replay.books[r.asked.To]
-		if r.batch || r.problem.Code != "insufficient-funds" || b == nil || to != nil && to.account.Kind == "asset" || r.request.Path != TransfersPath {
+func checkInsufficientFunds(t *analysis) (violations Violations) {
+	for i := range t.rejections {
+		r := &t.rejections[i]
+		payer := t.ledger.accounts[r.body.From]
+		payee := t.ledger.accounts[r.body.To]
+		if r.inBatch || r.problem.Code != "insufficient-funds" || payer == nil || payee != nil && payee.account.Kind == "asset" || r.request.Path != TransfersPath {
 			continue // what is paid to an asset may be more than it has
 		}
-		l := b.bounds()
-		poor := false
-		for n := l.least(r.request.Asked); n <= l.most(r.request.Answers[0].At); n++ {
-			poor = poor || b.after(n).available() < r.asked.Amount.Amount
+		bounds := payer.bounds()
+		lackedFunds := false
+		for n := bounds.minApplied(r.request.SentAt); n <= bounds.maxApplied(r.request.Responses[0].ReceivedAt); n++ {
+			lackedFunds = lackedFunds || payer.stateAfter(n).available() < r.body.Amount.Amount
 		}
-		if !poor {
-			wrong.Add("%s was rejected for insufficient funds, but %s had at least %d available "+
-				"throughout the request", r.request, r.asked.From, r.asked.Amount.Amount)
+		if !lackedFunds {
+			violations.Add("%s was rejected for insufficient funds, but %s had at least %d available "+
+				"throughout the request", r.request, r.body.From, r.body.Amount.Amount)
 		}
 	}
-	return wrong
+	return violations
 }
 
 // TransfersPath is where transfers, holds and claimables are asked for.
