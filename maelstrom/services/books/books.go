@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-// The outcomes that pay names in its errors.
+// Values of the field "outcome" in pay's error responses.
 const (
 	NotApplied = "not_applied"
 	Unknown    = "unknown"
@@ -30,13 +30,14 @@ type Money struct {
 	Currency string `json:"currency"`
 }
 
-// A Leg is what one account gets of a transfer; negative: what it pays.
+// A Leg is the amount that one account receives in a transfer. It is negative if the account pays.
 type Leg struct {
 	Account string `json:"account"`
 	Amount  Money  `json:"amount"`
 }
 
-// A Transfer is what pay shows of a transfer, or of what was done with one. The totals are shown of what has any.
+// A Transfer is pay's representation of a transfer, or of an action on one, such as a capture. The
+// totals from Captured to Refunded are nil if they do not apply to its kind.
 type Transfer struct {
 	ID        string `json:"id"`
 	Kind      string `json:"kind"`
@@ -51,7 +52,8 @@ type Transfer struct {
 	Refunded  *Money `json:"refunded"`
 }
 
-// An Account is what pay shows of an account; without money in events, where it is shown as it was made.
+// An Account is pay's representation of an account. In an event, it describes the account as it was
+// opened, and has no balances.
 type Account struct {
 	ID        string `json:"id"`
 	Currency  string `json:"currency"`
@@ -65,7 +67,8 @@ type Account struct {
 	Version   int    `json:"version"`
 }
 
-// An Entry is a line of a statement. Amount and Balance are as the account counts.
+// An Entry is a line of a statement. For an asset account, debits are positive in Amount and
+// Balance. For other accounts, credits are positive.
 type Entry struct {
 	Entry    int    `json:"entry"`
 	Transfer string `json:"transfer"`
@@ -84,7 +87,7 @@ type Statement struct {
 	Next    string  `json:"next"`
 }
 
-// An Event is one of the outbox.
+// An Event is an event from pay's outbox. Its Source names the shard.
 type Event struct {
 	ID       string          `json:"id"`
 	Source   string          `json:"source"`
@@ -96,7 +99,8 @@ type Event struct {
 
 func (e *Event) isAboutAccount() bool { return strings.Contains(e.Type, ".account.") }
 
-// Transfer is what the event is about; false if that is an account.
+// Transfer decodes the transfer in the event. It returns false if the event is about an account, or
+// is malformed.
 func (e *Event) Transfer() (t Transfer, ok bool) {
 	if e.isAboutAccount() {
 		return t, false
@@ -105,7 +109,7 @@ func (e *Event) Transfer() (t Transfer, ok bool) {
 	return t, ok
 }
 
-// A Problem is an error as pay answers it.
+// A Problem is the body of an error response from pay.
 type Problem struct {
 	Code      string `json:"code"`
 	Status    int    `json:"status"`
@@ -113,33 +117,34 @@ type Problem struct {
 	Outcome   string `json:"outcome"`
 }
 
-// An Response is a final one: it says what became of a request for ever.
+// A Response is a final response, which means that the request's outcome can no longer change.
 type Response struct {
 	Node       string
-	SentAt     time.Duration // when this attempt was
+	SentAt     time.Duration // when this attempt was sent
 	ReceivedAt time.Duration
 	Status     int
 	Body       []byte
-	Replayed   bool // the node says that it is the answer to an earlier attempt
+	Replayed   bool // the node marked it as a replay of an earlier response
 }
 
-// A Request is one that changes something, with all attempts to have it answered.
+// A Request is a write request, together with the results of all attempts to send it.
 type Request struct {
 	User, Key        string
 	Method, Path     string
-	IfMatch          string        // header; the payer's account must be so
-	Body             []byte        // as it was sent each time
-	SentAt           time.Duration // the first time
-	Responses        []Response    // in the order in which they came
-	UnknownAttempts  int           // attempts after which it may have been done, or may yet be
-	DeclinedAttempts int           // attempts after which it was not, says the node, and was not for good
-	ServerErrors     []string      // answers that make no sense
+	IfMatch          string        // the If-Match header, with the required version of the payer's account
+	Body             []byte        // the same in every attempt
+	SentAt           time.Duration // when the first attempt was sent
+	Responses        []Response    // in order of arrival
+	UnknownAttempts  int           // attempts that may have been applied, or may still be
+	DeclinedAttempts int           // attempts that returned not_applied with a retryable error
+	ServerErrors     []string      // descriptions of responses with status 500
 }
 
-// A Decision says what became of a request.
+// A Decision is the outcome of a request, as far as its client knows.
 type Decision uint8
 
-// Undecided: nobody knows. Never: every attempt was declined, and there will be no more.
+// A request is Undecided if it has no final response and an attempt may have been applied. It is
+// Abandoned if every attempt returned not_applied and the client stopped retrying.
 const (
 	Undecided Decision = iota
 	Applied
@@ -147,7 +152,7 @@ const (
 	Abandoned
 )
 
-// Decision returns what is known.
+// Decision returns the request's outcome, according to its first final response.
 func (r *Request) Decision() Decision {
 	switch {
 	case len(r.Responses) > 0 && r.Responses[0].Status/100 == 2:
@@ -160,8 +165,9 @@ func (r *Request) Decision() Decision {
 	return Undecided
 }
 
-// Classify says whether an answer is final; that to a batch is if it is of every item. unsure: the request may have been done,
-// in part, or may yet be.
+// Classify reports whether a response is final. The response to a batch is final if the result of
+// every item is final. If the response is not final, maybeApplied reports whether any part of the
+// request may have been applied, or may still be.
 func Classify(status int, body []byte) (final, maybeApplied bool) {
 	var p Problem
 	switch {
@@ -176,7 +182,8 @@ func Classify(status int, body []byte) (final, maybeApplied bool) {
 	return false, p.Outcome != NotApplied
 }
 
-// allItemsFinal says whether no item of a batch, if it is one, is still open.
+// allItemsFinal reports whether every item in the response to a batch has a final result. It
+// returns true for any other response.
 func allItemsFinal(body []byte) bool {
 	var batch struct {
 		Items []struct {
@@ -185,7 +192,7 @@ func allItemsFinal(body []byte) bool {
 		}
 	}
 	if json.Unmarshal(body, &batch) != nil {
-		return true // the checks say so
+		return true // the checks report a malformed body
 	}
 	for _, item := range batch.Items {
 		if final, _ := Classify(item.Status, item.Problem); item.Status/100 != 2 && !final {
@@ -195,38 +202,39 @@ func allItemsFinal(body []byte) bool {
 	return true
 }
 
-// A Read is an account as a node told of it.
+// A Read is an account that a node returned during the run.
 type Read struct {
 	Node               string
 	SentAt, ReceivedAt time.Duration
 	Account            Account
 }
 
-// A StatementRead is a statement from its first entry on, as a node told of it.
+// A StatementRead is the first page of a statement that a node returned during the run.
 type StatementRead struct {
 	Node               string
 	SentAt, ReceivedAt time.Duration
 	Statement          Statement
 }
 
-// A Poll is a page of the events behind a cursor, in one chain of polls.
+// A Poll is a page of events that a node returned during the run. Each poll continues from the
+// previous poll of the same Poller, which is the name of a client.
 type Poll struct {
 	Node   string
 	Poller string
 	Events []Event
 }
 
-// A FinalState is what one node says at the end.
+// A FinalState is the data that one node returned at the end of the run.
 type FinalState struct {
 	Node       string
 	Accounts   map[string]Account
 	Statements map[string][]Statement // all pages
 	Events     []Event
 	Transfers  map[string]Transfer
-	Err        error // why not all could be fetched
+	Err        error // non-nil if some of the data could not be fetched
 }
 
-// A History is all that was asked and answered.
+// A History contains all requests and responses of a run.
 type History struct {
 	Requests       []*Request
 	Reads          []Read
@@ -238,7 +246,7 @@ type History struct {
 // Violations are the problems that a check found, one sentence each.
 type Violations []string
 
-// Add appends a complaint, formatted as by fmt.Sprintf.
+// Add appends a violation, formatted as by fmt.Sprintf.
 func (c *Violations) Add(format string, args ...any) { *c = append(*c, fmt.Sprintf(format, args...)) }
 
 // Count returns a number with a noun that has a regular plural, such as "1 room" or "3 rooms".
@@ -252,9 +260,9 @@ func Count[N int | int64](n N, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-const maxExamples = 3 // examples of one check
+const maxExamples = 3 // violations that are reported for each check
 
-// FirstFew returns the first few complaints of a check, followed by the number of omitted ones.
+// FirstFew returns the first few violations of a check, followed by the number of omitted ones.
 func FirstFew(violations []string) []string {
 	if n := len(violations) - maxExamples; n > 0 {
 		return append(violations[:maxExamples:maxExamples], fmt.Sprintf("and %d more from the same check", n))

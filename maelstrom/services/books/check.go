@@ -10,15 +10,15 @@ import (
 	"strings"
 )
 
-// A analysis is a history with what was made of it.
+// An analysis is a history together with the data that the checks derive from it.
 type analysis struct {
 	*History
 	effects     []*effect
 	rejections  []rejection
 	cancelled   []cancellation
 	violations  Violations   // about individual responses
-	finalStates []FinalState // those that are complete
-	outbox      []Event      // of the first node that told its own
+	finalStates []FinalState // only those that were fetched completely
+	outbox      []Event      // the events in the first of finalStates
 	ledger      *ledger
 }
 
@@ -40,7 +40,7 @@ func analyze(h *History) *analysis {
 // checksWithoutEvents are the checks that can run if no node returned its final state.
 var checksWithoutEvents = []string{"fetched", "decided", "replayed"}
 
-// Check returns what is wrong with a history, the most telling first.
+// Check returns the violations in a history, with the most informative ones first.
 func Check(h *History) []string {
 	t := analyze(h)
 	var reasons []string
@@ -53,7 +53,7 @@ func Check(h *History) []string {
 	return reasons
 }
 
-// A check has a name for its tests.
+// A check is a function that finds violations. Its name lets a test run it alone.
 type check struct {
 	name string
 	run  func(*analysis) Violations
@@ -121,7 +121,7 @@ func checkLost(t *analysis) (violations Violations) {
 		dataBySubject := map[string]json.RawMessage{}
 		for _, e := range v.Events {
 			switch eventKind(&e) {
-			case settling, prepared, finished, dropped: // the answer comes behind them
+			case settling, prepared, finished, dropped: // only the decision corresponds to the response
 			default:
 				dataBySubject[subjectOf(&e)] = e.Data
 			}
@@ -143,7 +143,7 @@ func checkLost(t *analysis) (violations Violations) {
 	return violations
 }
 
-// subjectOf is what an event is about, as effect.id says it.
+// subjectOf returns the ID of an event's transfer or account, in the format of effect.id.
 func subjectOf(e *Event) string {
 	if e.isAboutAccount() {
 		return "account " + e.Subject
@@ -183,7 +183,7 @@ func checkPhantoms(t *analysis) (violations Violations) {
 	return violations
 }
 
-// findDuplicates reports facts that share a value that must be unique.
+// findDuplicates reports events that share a value that must be unique. label names that value.
 func findDuplicates(events []*ledgerEvent, label string, valueOf func(*ledgerEvent) string) (violations Violations) {
 	first := map[string]string{}
 	for _, f := range events {
@@ -554,7 +554,8 @@ func checkSequence(t *analysis) (violations Violations) {
 	return violations
 }
 
-// groupBySource are the events of each source. Between them there is no order: a node may know of one shard more than of another.
+// groupBySource returns the events of each source. Events of different sources have no order,
+// because a node may lag behind on one shard.
 func groupBySource(events []Event) map[string][]Event {
 	groups := map[string][]Event{}
 	for _, e := range events {
@@ -567,7 +568,7 @@ func groupBySource(events []Event) map[string][]Event {
 // of its source, and with its final content.
 func checkPolls(t *analysis) (violations Violations) {
 	all := groupBySource(t.outbox)
-	received := map[[2]string]int{} // chain and source → events told
+	received := map[[2]string]int{} // the number of events so far, by poller and source
 	for _, p := range t.Polls {
 		for _, e := range p.Events {
 			key := [2]string{p.Poller, e.Source}
@@ -589,7 +590,7 @@ func checkPolls(t *analysis) (violations Violations) {
 	return violations
 }
 
-// sameJSON compares what was decoded from JSON.
+// sameJSON reports whether a and b have identical JSON encodings.
 func sameJSON[V any](a, b V) bool {
 	x, errA := json.Marshal(a)
 	y, errB := json.Marshal(b)

@@ -14,25 +14,25 @@ import (
 
 const step = time.Millisecond
 
-// A historyBuilder writes a run in which all goes well: one request after the other, each asked and answered a step apart, and two
-// nodes that say the same at the end.
+// A historyBuilder builds the history of a correct run. Requests are sequential, each response
+// arrives one step after its request, and two nodes return the same final state.
 type historyBuilder struct {
 	h      History
 	now    time.Duration
-	shard  int // whose the next event is
+	shard  int // the shard of the next event
 	events []Event
 }
 
 func (s *historyBuilder) tick() time.Duration { s.now += step; return s.now }
 
-// addEvent appends one, about what was made.
+// addEvent appends an event to the outbox of the current shard.
 func (s *historyBuilder) addEvent(kind, subject, data string) {
 	source := fmt.Sprint("/pay/shards/", s.shard)
 	n := int64(len(groupBySource(s.events)[source]) + 1)
 	s.events = append(s.events, Event{ID: fmt.Sprintf("%d-%d", s.shard, n), Source: source, Type: "dongne.pay." + kind, Subject: subject, Sequence: n, Data: json.RawMessage(data)})
 }
 
-// addRequest adds one that was answered.
+// addRequest appends a request with its final response.
 func (s *historyBuilder) addRequest(path, body string, status int, response string) *Request {
 	r := &Request{User: "w0", Key: fmt.Sprint("k", len(s.h.Requests)), Method: "POST", Path: path, Body: []byte(body), SentAt: s.tick()}
 	r.Responses = []Response{{Node: "n1", SentAt: r.SentAt, ReceivedAt: s.tick(), Status: status, Body: []byte(response)}}
@@ -46,7 +46,7 @@ func (s *historyBuilder) openAccount(id, kind string) {
 	s.addRequest(AccountsPath, fmt.Sprintf(`{"id":%q}`, id), 201, data)
 }
 
-// legsJSON are pairs of accounts and amounts.
+// legsJSON encodes alternating accounts and amounts as an array of legs.
 func legsJSON(pairs ...any) string {
 	var all []string
 	for i := 0; i < len(pairs); i += 2 {
@@ -55,7 +55,7 @@ func legsJSON(pairs ...any) string {
 	return "[" + strings.Join(all, ",") + "]"
 }
 
-// addTransferEvent is a transfer as it was made.
+// addTransferEvent appends the event of a new transfer, and returns the transfer's ID and JSON.
 func (s *historyBuilder) addTransferEvent(kind, parent, memo string, amount int, legs string) (id, data string) {
 	id = fmt.Sprint("tr_", len(s.events)+1)
 	data = fmt.Sprintf(`{"id":%q,"kind":%q,"parent":%q,"memo":%q,"amount":{"amount":"%d","currency":"KRW"},"legs":%s}`, id, kind, parent, memo, amount, legs)
@@ -63,7 +63,7 @@ func (s *historyBuilder) addTransferEvent(kind, parent, memo string, amount int,
 	return id, data
 }
 
-// pay transfers or, with hold, holds.
+// pay adds a successful transfer, or a hold if hold is true, and returns its ID.
 func (s *historyBuilder) pay(from, to, memo string, amount int, hold bool) (id string) {
 	kind := "transfer"
 	if hold {
@@ -78,7 +78,7 @@ func payBody(from, to, memo string, amount int) string {
 	return fmt.Sprintf(`{"from":%q,"to":%q,"amount":{"amount":"%d","currency":"KRW"},"memo":%q}`, from, to, amount, memo)
 }
 
-// actOn does something with an earlier transfer.
+// actOn adds a successful capture, void, refund or claim of an earlier transfer.
 func (s *historyBuilder) actOn(kind, parent, body string, amount int, legs string) {
 	_, data := s.addTransferEvent(kind, parent, "", amount, legs)
 	s.addRequest("/transfers/"+parent+"/"+kind, body, 201, data)
@@ -88,7 +88,7 @@ func (s *historyBuilder) addRejection(path, body, code string) {
 	s.addRequest(path, body, 409, fmt.Sprintf(`{"code":%q,"status":409,"retryable":false,"outcome":"not_applied","trace_id":"ab12"}`, code))
 }
 
-// readAccount reads an account, and its statement.
+// readAccount adds a read of an account and a read of its statement.
 func (s *historyBuilder) readAccount(id string) {
 	effects, rejections, _, _ := parseOutcomes(&s.h)
 	b := replayEvents(s.events, effects, rejections).accounts[id]
@@ -96,7 +96,7 @@ func (s *historyBuilder) readAccount(id string) {
 	s.h.StatementReads = append(s.h.StatementReads, StatementRead{Node: "n1", SentAt: s.tick(), Statement: b.asStatement(), ReceivedAt: s.tick()})
 }
 
-// asAccount is an account as pay tells of it; its version is the number of its changes.
+// asAccount returns the account as pay would return it. Its version is the number of its changes.
 func (b *accountHistory) asAccount() Account {
 	a, s := b.account, b.current()
 	krw := func(amount int64) *Money { return &Money{amount, "KRW"} }
@@ -108,7 +108,8 @@ func (b *accountHistory) asStatement() Statement {
 	return Statement{Account: b.account.ID, Closing: b.current().posted, Items: slices.Clone(b.entries)}
 }
 
-// healthyHistory is a run with one of everything. It is written anew each time, so that tests can spoil it.
+// healthyHistory returns a correct history with every kind of request. Each call builds a new one,
+// so tests can corrupt it.
 func healthyHistory() *History {
 	s := &historyBuilder{}
 	s.openAccount("bank", "asset")
@@ -134,7 +135,7 @@ func healthyHistory() *History {
 	s.addRequest(TransfersPath, `{"from":"a","amount":{"amount":"30","currency":"KRW"},"recipient":"x","memo":"m5"}`, 201, data)
 	s.readAccount("a")
 	s.actOn("claim", claim, `{"account":"b"}`, 30, legsJSON("@claims.KRW.0", -30, "b", 30))
-	s.readAccount("a") // another version, in the same state
+	s.readAccount("a") // a new version with the same balances
 	_, data = s.addTransferEvent("claimable", "", "m6", 40, legsJSON("a", -40, "@claims.KRW.0", 40))
 	s.addRequest(TransfersPath, `{"from":"a","amount":{"amount":"40","currency":"KRW"},"recipient":"x","memo":"m6"}`, 201, data)
 	s.addRejection(TransfersPath, payBody("b", "a", "m7", 5000), "insufficient-funds")
@@ -149,7 +150,7 @@ func healthyHistory() *History {
 	return &s.h
 }
 
-// addFinalStates lets two nodes tell everything, and somebody follow the events.
+// addFinalStates adds the final states of two nodes, and polls that return all events.
 func (s *historyBuilder) addFinalStates() {
 	effects, rejections, _, _ := parseOutcomes(&s.h)
 	for _, node := range []string{"n1", "n2"} {
@@ -158,7 +159,7 @@ func (s *historyBuilder) addFinalStates() {
 		for id, b := range replayed.accounts {
 			v.Accounts[id] = b.asAccount()
 			page := b.asStatement()
-			half := len(page.Items) / 2 // in two pages
+			half := len(page.Items) / 2 // split the statement into two pages
 			first, second := page, page
 			first.Items, second.Items = page.Items[:half:half], page.Items[half:]
 			if half > 0 {
@@ -188,7 +189,7 @@ func TestHealthyHistoryHasNoViolations(t *testing.T) {
 	if violations := Check(h); len(violations) > 0 {
 		t.Errorf("a run in which all went well:\n%s", strings.Join(violations, "\n"))
 	}
-	// As one would add it up by hand: a: 1000-100-120-80+50-30-40-1-2; b: 100+120+80-50+30+1+2.
+	// The expected balances are 1000-100-120-80+50-30-40-1-2 for a, and 100+120+80-50+30+1+2 for b.
 	got := map[string]int64{}
 	for id, a := range h.FinalStates[0].Accounts {
 		got[id] = a.Posted.Amount
@@ -201,14 +202,14 @@ func TestHealthyHistoryHasNoViolations(t *testing.T) {
 	}
 }
 
-// findRequest finds the one with a memo, or an end of its path.
+// findRequest returns the first request that has key as its memo or as the end of its path.
 func (h *History) findRequest(key string) *Request {
 	return h.Requests[slices.IndexFunc(h.Requests, func(r *Request) bool {
 		return strings.Contains(string(r.Body), `"memo":"`+key+`"`) || strings.HasSuffix(r.Path, key)
 	})]
 }
 
-// replaceInEvent replaces a text in the data of the event about a memo, or the first of a type, on all nodes.
+// replaceInEvent replaces old with new in the data of the event that matches key, on all nodes.
 func (h *History) replaceInEvent(key, old, new string) {
 	for i := range h.FinalStates {
 		e := h.FinalStates[i].findEvent(key)
@@ -218,13 +219,15 @@ func (h *History) replaceInEvent(key, old, new string) {
 
 func (v *FinalState) findEvent(key string) *Event { return &v.Events[v.eventIndex(key)] }
 
+// eventIndex returns the index of the first event that has key as its memo or as the end of its
+// type.
 func (v *FinalState) eventIndex(key string) int {
 	return slices.IndexFunc(v.Events, func(e Event) bool {
 		return strings.Contains(string(e.Data), `"memo":"`+key+`"`) || strings.HasSuffix(e.Type, key)
 	})
 }
 
-// dropEvent takes an event out of all nodes, as if it had never been, numbers too.
+// dropEvent removes the event that matches key from all nodes, and renumbers the rest.
 func (h *History) dropEvent(key string) {
 	for i := range h.FinalStates {
 		v := &h.FinalStates[i]
@@ -243,7 +246,7 @@ func (v *FinalState) renumber() {
 	}
 }
 
-// applyTwice lets something be done twice: the second time under another id.
+// applyTwice appends a copy of the event that matches key, with a new transfer ID, on all nodes.
 func (h *History) applyTwice(key string) {
 	for i := range h.FinalStates {
 		v := &h.FinalStates[i]
@@ -255,6 +258,7 @@ func (h *History) applyTwice(key string) {
 	}
 }
 
+// nthRead returns read number n of an account, counting from 0.
 func (h *History) nthRead(id string, n int) *Read {
 	for i := range h.Reads {
 		if h.Reads[i].Account.ID == id {
@@ -267,7 +271,7 @@ func (h *History) nthRead(id string, n int) *Read {
 	return nil
 }
 
-// editAccount changes an account at the end, on all nodes.
+// editAccount changes an account in the final state of all nodes.
 func (h *History) editAccount(id string, change func(*Account)) {
 	for i := range h.FinalStates {
 		a := h.FinalStates[i].Accounts[id]
@@ -278,6 +282,7 @@ func (h *History) editAccount(id string, change func(*Account)) {
 	}
 }
 
+// editTotals changes the transfer that matches key in the final state of all nodes.
 func (h *History) editTotals(key string, change func(*Transfer)) {
 	for i := range h.FinalStates {
 		v := &h.FinalStates[i]
@@ -288,13 +293,13 @@ func (h *History) editTotals(key string, change func(*Transfer)) {
 	}
 }
 
-// TestEachCheckFindsItsViolations: each check finds its mutants of a run in which all went well, and lets pass what is no fault.
+// Each case changes a healthy history. The named check must report the change, unless it is legal.
 func TestEachCheckFindsItsViolations(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		check  string
 		mutate func(*History)
-		want   string // "": it passes
+		want   string // part of the expected violation, or "" if there must be none
 	}{
 		{"a node is silent", "fetched", func(h *History) { h.FinalStates[1].Err = errors.New("refused") }, "n2 did not return its final state"},
 		{"nobody was asked", "fetched", func(h *History) { h.FinalStates = nil }, "no node was queried"},
@@ -511,7 +516,8 @@ func TestEachCheckFindsItsViolations(t *testing.T) {
 	}
 }
 
-// expectViolation looks for what one check is to say; want "": nothing.
+// expectViolation checks that the named check reports a violation that contains want. If want is
+// "", the check must report nothing.
 func expectViolation(t *testing.T, h *History, name, want string) {
 	t.Helper()
 	all := checks()
@@ -526,7 +532,7 @@ func expectViolation(t *testing.T, h *History, name, want string) {
 	}
 }
 
-// TestClassify: what is final, and what nobody knows.
+// If no node returned its final state, the checks that need the events are skipped.
 func TestOnlyFetchErrorsAreReportedWithoutFinalState(t *testing.T) {
 	h := healthyHistory()
 	var want []string

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Types of events about transfers between shards, behind "dongne.pay.".
+// Types of the events of a transfer between shards, without the prefix "dongne.pay.".
 const (
 	settling = "transfer.settling"
 	failed   = "transfer.failed"
@@ -14,31 +14,34 @@ const (
 	dropped  = "portion.dropped"
 )
 
-// TransitPrefix is what the names of those accounts begin with in which shards note what is on its way between them.
+// TransitPrefix starts the names of the transit accounts, which contain the money that is moving
+// between shards.
 const TransitPrefix = SystemPrefix + "transit."
 
-// A crossTransfer is a transfer between shards. At home, where it was asked for, it is begun and then committed or aborted;
-// every other shard of its accounts has a part, which it prepares, or refuses, and ends as the home decides.
+// A crossTransfer is a transfer between shards, which is a two-phase commit. Its home shard starts
+// it, and later commits or aborts it. Every other shard with one of its accounts prepares or
+// rejects its part, and then completes a prepared part as the home decided.
 type crossTransfer struct {
-	home            string // source
+	home            string // the event source of the home shard
 	start, decision *ledgerEvent
 	committed       bool
 	parts           map[string]*part // by source
 }
 
-// A part is what one shard does of another's transfer.
+// A part is the share of a crossTransfer on a shard other than its home.
 type part struct {
 	prepared, completed *ledgerEvent
 	committed           bool
 }
 
-// eventKind is an event's type without what all have in common.
+// eventKind returns an event's type without the common prefix.
 func eventKind(e *Event) string { return strings.TrimPrefix(e.Type, "dongne.pay.") }
 
-// StartsCrossShard says that the event is the beginning of a transfer between shards.
+// StartsCrossShard reports whether the event starts a transfer between shards.
 func (e *Event) StartsCrossShard() bool { return eventKind(e) == settling }
 
-// IsCrossShard says that the event is a step of a transfer between shards, of those that go through transit.
+// IsCrossShard reports whether the event has a type that only transfers between shards use. A
+// commit does not, because it has the same type as a transfer within one shard.
 func (e *Event) IsCrossShard() bool {
 	switch eventKind(e) {
 	case settling, failed, prepared, finished, dropped:
@@ -47,7 +50,8 @@ func (e *Event) IsCrossShard() bool {
 	return false
 }
 
-// CountCrossShard counts the transfers between shards, and those of them that were aborted.
+// CountCrossShard returns how many transfers between shards were started, and how many were
+// aborted.
 func CountCrossShard(events []Event) (started, aborted int) {
 	for i := range events {
 		switch eventKind(&events[i]) {
@@ -60,7 +64,8 @@ func CountCrossShard(events []Event) (started, aborted int) {
 	return started, aborted
 }
 
-// isCrossShard says whether a fact is a step of a transfer between shards.
+// isCrossShard reports whether an event belongs to a transfer between shards. Unlike
+// [Event.IsCrossShard], it also recognizes a commit.
 func (l *ledger) isCrossShard(f *ledgerEvent) bool {
 	if f.event.IsCrossShard() {
 		return true
@@ -69,16 +74,18 @@ func (l *ledger) isCrossShard(f *ledgerEvent) bool {
 	return c != nil && c.home == f.event.Source
 }
 
-// createsSubject says that a fact is a transfer of its own, be it only begun, and not what became of one.
+// createsSubject reports whether the event creates an account or a transfer. It returns false for
+// every event of a transfer between shards except its start.
 func (f *ledgerEvent) createsSubject() bool {
 	return f.cross == nil || f == f.cross.start
 }
 
-// isAborted says that a fact is a step of a transfer between shards that was aborted.
+// isAborted reports whether the event belongs to a transfer between shards that was aborted.
 func (f *ledgerEvent) isAborted() bool {
 	return f.cross != nil && f.cross.decision != nil && !f.cross.committed
 }
 
+// crossTransfer returns the transfer between shards with an ID, and creates it if necessary.
 func (l *ledger) crossTransfer(id string) *crossTransfer {
 	c := l.crossTransfers[id]
 	if c == nil {
@@ -88,7 +95,7 @@ func (l *ledger) crossTransfer(id string) *crossTransfer {
 	return c
 }
 
-// applyCrossShard applies one step.
+// applyCrossShard applies one event of a transfer between shards.
 func (l *ledger) applyCrossShard(f *ledgerEvent) {
 	f.cross = l.crossTransfer(f.transfer.ID)
 	switch kind := eventKind(f.event); kind {
@@ -101,7 +108,7 @@ func (l *ledger) applyCrossShard(f *ledgerEvent) {
 	}
 }
 
-// applyStart takes what is paid at home out of the accounts.
+// applyStart starts a transfer, and withdraws the money from its payers on the home shard.
 func (l *ledger) applyStart(f *ledgerEvent) {
 	t, c := f.transfer, f.cross
 	if c.start != nil {
@@ -130,7 +137,7 @@ func (l *ledger) applyStart(f *ledgerEvent) {
 	l.postViaTransit(f, t.Kind, payingLegs, 1)
 }
 
-// applyDecision ends a transfer at home.
+// applyDecision commits or aborts a transfer on its home shard.
 func (l *ledger) applyDecision(f *ledgerEvent, commit bool) {
 	t, c := f.transfer, f.cross
 	switch {
@@ -149,7 +156,8 @@ func (l *ledger) applyDecision(f *ledgerEvent, commit bool) {
 	l.completeLegs(f, commit)
 }
 
-// updateTotals tells what a transfer between shards acted on how it ended.
+// updateTotals applies the decision about a transfer between shards to the totals of its payment.
+// For a capture, claim or refund, that payment is the parent.
 func (l *ledger) updateTotals(f *ledgerEvent, commit bool) {
 	t := f.transfer
 	parent := l.payments[t.Parent]
@@ -165,7 +173,7 @@ func (l *ledger) updateTotals(f *ledgerEvent, commit bool) {
 		parent.inTransit -= t.Amount.Amount
 		parent.captured += t.Amount.Amount
 		l.voidRemainder(f, parent)
-	case parent.closed: // meanwhile
+	case parent.closed: // the hold was closed while the aborted capture was in transit
 		parent.inTransit -= t.Amount.Amount
 		parent.voided += t.Amount.Amount
 		l.changeHeld(parent, 0)
@@ -173,12 +181,12 @@ func (l *ledger) updateTotals(f *ledgerEvent, commit bool) {
 		parent.inTransit -= t.Amount.Amount
 		l.changeHeld(parent, t.Amount.Amount)
 	}
-	if parent != nil && t.Kind == "claim" { // makes another version of that account
+	if parent != nil && t.Kind == "claim" { // a claim creates a new version of the payer's account
 		l.touch(parent.payer)
 	}
 }
 
-// applyPart is a step of a shard that is not the transfer's home.
+// applyPart applies an event from a shard other than the transfer's home.
 func (l *ledger) applyPart(f *ledgerEvent, kind string) {
 	t := f.transfer
 	p := f.cross.parts[f.event.Source]
@@ -199,7 +207,8 @@ func (l *ledger) applyPart(f *ledgerEvent, kind string) {
 	}
 }
 
-// completeLegs ends what a shard does of a transfer: it is received, or what was paid comes back.
+// completeLegs finishes a transfer on one shard. A commit credits the payees, and an abort returns
+// the money to the payers.
 func (l *ledger) completeLegs(f *ledgerEvent, commit bool) {
 	kind := "portion"
 	if f == f.cross.decision {
@@ -212,13 +221,17 @@ func (l *ledger) completeLegs(f *ledgerEvent, commit bool) {
 	}
 }
 
-// touch records that the current fact concerns an account, even if it changes no amount.
+// touch records that the current event concerns an account, even if it changes no amount.
 func (l *ledger) touch(account string) { l.change(account, accountState{}) }
 
-const payingLegs = true // of a leg by which its account has less
+const payingLegs = true // for postViaTransit; selects the legs that lower a balance
 
-// postViaTransit enters those legs of the shard that pay, or the others, or with the sign -1 their opposites; transit has the
-// balance. All accounts of the shard are changed, if only in what they may expect.
+// postViaTransit posts some of the transfer's legs on the event's shard, and balances them with an
+// entry in the shard's transit account. If paying is true, it posts the legs that lower a balance,
+// and otherwise the remaining legs. A sign of -1 reverses them.
+//
+// Every account of the transfer on this shard gets a new version, because at least its incoming
+// funds change.
 func (l *ledger) postViaTransit(f *ledgerEvent, kind string, paying bool, sign int64) {
 	sum := int64(0)
 	for _, leg := range f.transfer.Legs {
@@ -273,10 +286,10 @@ func (l *ledger) checkCrossTransfers() {
 	}
 }
 
-// A shardMap says which source the events about an account are of.
+// A shardMap finds the shard of an account. A shard is identified by the source of its events.
 type shardMap struct {
-	byAccount map[string]string // by account
-	byNumber  map[string]string // by the number behind the names of pay's own accounts
+	byAccount map[string]string // for accounts that were opened
+	byNumber  map[string]string // by the shard number, which ends the name of a system account
 }
 
 func newShardMap(events []Event) shardMap {
@@ -291,7 +304,7 @@ func newShardMap(events []Event) shardMap {
 	return s
 }
 
-// sourceOf is "" for an account that nobody opened.
+// sourceOf returns the shard of an account, or "" if the account was never opened.
 func (s *shardMap) sourceOf(account string) string {
 	if strings.HasPrefix(account, SystemPrefix) {
 		return s.byNumber[account[strings.LastIndexByte(account, '.')+1:]]
@@ -299,17 +312,18 @@ func (s *shardMap) sourceOf(account string) string {
 	return s.byAccount[account]
 }
 
-// transitAccount is the account of what is on its way from or to the shard of a fact.
+// transitAccount returns the name of the transit account for an event's shard and currency.
 func (s *shardMap) transitAccount(f *ledgerEvent) string {
 	return TransitAccount(f.transfer.Amount.Currency, f.event.Source)
 }
 
-// TransitAccount is the account of what is on its way from or to a shard, which is named by its source.
+// TransitAccount returns the name of the transit account for a currency, on the shard with the
+// given event source.
 func TransitAccount(currency, source string) string {
 	return TransitPrefix + currency + "." + source[strings.LastIndexByte(source, '/')+1:]
 }
 
-// legsByShard are those of each shard, in order.
+// legsByShard groups the legs of t by shard, and keeps their order.
 func (s *shardMap) legsByShard(t *Transfer) map[string][]Leg {
 	legs := map[string][]Leg{}
 	for _, leg := range t.Legs {
@@ -339,7 +353,8 @@ func checkTransit(t *analysis) (violations Violations) {
 	return violations
 }
 
-// A cancellation is a request that took back a transfer between shards before all shards had prepared it.
+// A cancellation is a request that voided a transfer between shards before all shards had prepared
+// it.
 type cancellation struct {
 	request  *Request
 	transfer Transfer

@@ -10,16 +10,19 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// accountShards are the shards of the accounts of these tests. Nobody opens the others.
+// accountShards has the shard of each account that these tests open.
 var accountShards = map[string]int{"bank": 0, "a": 0, "b": 1, "c": 2}
 
-// Shards that take no part in a transfer.
+// Special values for the argument rejectingShard of addCrossTransfer.
 const (
+	// No shard rejects the transfer, so it commits.
 	noShard      = 0
-	unknownShard = 9 // that of an account that nobody opened
+	unknownShard = 9 // the shard of an account that was never opened
 )
 
-// addCrossTransfer is a transfer whose home is the shard 0. The others prepare in order, until one of them rejects.
+// addCrossTransfer appends the events of a transfer whose home is shard 0, and returns its ID and
+// final JSON. The other shards prepare their parts in order until rejectingShard is reached. pairs
+// are the legs, as for legsJSON.
 func (s *historyBuilder) addCrossTransfer(kind, parent, memo string, amount, rejectingShard int, pairs ...any) (id, data string) {
 	id = fmt.Sprint("tr_", len(s.events)+1)
 	encode := func(kind, status, parent string, amount int, legs string) string {
@@ -57,7 +60,8 @@ func (s *historyBuilder) addCrossTransfer(kind, parent, memo string, amount, rej
 	return id, data
 }
 
-// shardedHistory is a run on three shards, with one of everything between them.
+// shardedHistory returns a correct history on three shards, with every kind of transfer between
+// them.
 func shardedHistory() *History {
 	s := &historyBuilder{}
 	s.openAccount("bank", "asset")
@@ -110,8 +114,8 @@ func TestHealthyShardedHistoryHasNoViolations(t *testing.T) {
 	if violations := Check(h); len(violations) > 0 {
 		t.Errorf("a run in which all went well:\n%s", strings.Join(violations, "\n"))
 	}
-	// As one would add it up by hand. a: 1000-100-120-60+40-30; b: 100+120+60-40; c: 50+30. What the shards note of each other:
-	// 100+50+120+60-40+30 came from 0.
+	// The expected balances are 1000-100-120-60+40-30 for a, 100+120+60-40 for b, and 50+30 for c.
+	// Shard 0 sent 100+50+120+60-40+30 through its transit account.
 	got := map[string]int64{}
 	for id, a := range h.FinalStates[0].Accounts {
 		got[id] = a.Posted.Amount
@@ -138,7 +142,8 @@ func TestHealthyShardedHistoryHasNoViolations(t *testing.T) {
 	}
 }
 
-// replaceEvent does something with the first event of all nodes that is such a step of a transfer with that in it.
+// replaceEvent finds the first event of a kind whose data contains text as a JSON string. It
+// replaces that event with the result of change, on all nodes.
 func (h *History) replaceEvent(kind, text string, change func(*Event) []Event) {
 	for i := range h.FinalStates {
 		v := &h.FinalStates[i]
@@ -153,7 +158,7 @@ func (h *History) replaceEvent(kind, text string, change func(*Event) []Event) {
 func removed(*Event) []Event      { return nil }
 func duplicated(e *Event) []Event { return []Event{*e, *e} }
 
-// withKind makes another step of one.
+// withKind returns a function that changes an event's kind.
 func withKind(kind string) func(*Event) []Event {
 	return func(e *Event) []Event {
 		changed := *e
@@ -170,13 +175,14 @@ func withReplaced(old, new string) func(*Event) []Event {
 	}
 }
 
-// TestChecksFindViolationsBetweenShards: what can go wrong between shards is found.
+// Each case changes a healthy history on three shards. The named check must report the change,
+// unless it is legal.
 func TestChecksFindViolationsBetweenShards(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		check  string
 		mutate func(*History)
-		want   string // "": it passes
+		want   string // part of the expected violation, or "" if there must be none
 	}{
 		{"a part finished twice", "ledger", func(h *History) { h.replaceEvent(finished, "x1", duplicated) }, "was completed twice"},
 		{"a part dropped and finished", "ledger", func(h *History) {

@@ -11,7 +11,7 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// maxValueRunes limits how much of a value a complaint shows.
+// maxValueRunes limits how much of a value a violation shows.
 const maxValueRunes = 100
 
 // Difference describes the first field in which the JSON encodings of a and b differ, for example

@@ -7,17 +7,17 @@ import (
 	"time"
 )
 
-// An effect is one transfer or account that an acknowledged request made.
+// An effect is a transfer or an account that an acknowledged request created.
 type effect struct {
 	request  *Request
-	item     int // of a batch
+	item     int // the index in a batch
 	raw      json.RawMessage
-	transfer Transfer // or
+	transfer Transfer // either transfer or account is set
 	account  Account
 	body     requestBody
 }
 
-// requestBody is what a request, or an item of a batch, asks for, as far as it matters here.
+// A requestBody has the fields of a request, or of a batch item, that the checks need.
 type requestBody struct {
 	From   string `json:"from"`
 	To     string `json:"to"`
@@ -29,7 +29,7 @@ type requestBody struct {
 	Linked bool   `json:"linked"`
 }
 
-// A rejection is of a request, or of an item of a batch.
+// A rejection is a request, or a batch item, that pay rejected with a final response.
 type rejection struct {
 	request *Request
 	body    requestBody
@@ -37,7 +37,7 @@ type rejection struct {
 	inBatch bool
 }
 
-// id is the transfer's or the account's.
+// id returns the transfer's ID, or "account " followed by the account's ID.
 func (e *effect) id() string {
 	if e.transfer.ID != "" {
 		return e.transfer.ID
@@ -47,14 +47,15 @@ func (e *effect) id() string {
 
 func (e *effect) acknowledgedAt() time.Duration { return e.request.Responses[0].ReceivedAt }
 
-// parseOutcomes takes the first answers apart. wrong says what in them makes no sense.
+// parseOutcomes decodes the first final response of each request. It also returns a violation for
+// each response that does not fit its request.
 func parseOutcomes(h *History) (effects []*effect, rejections []rejection, cancelled []cancellation, violations Violations) {
 	for _, r := range h.Requests {
 		for _, serverError := range r.ServerErrors {
 			violations.Add("%s failed: %s", r, serverError)
 		}
 		var body requestBody
-		json.Unmarshal(r.Body, &body) // ours
+		json.Unmarshal(r.Body, &body) // the harness encoded this body
 		switch r.Decision() {
 		case Applied:
 			if t, ok := cancelledTransfer(r); ok {
@@ -65,7 +66,7 @@ func parseOutcomes(h *History) (effects []*effect, rejections []rejection, cance
 			effects, rejections, violations = append(effects, newEffects...), append(rejections, newRejections...), append(violations, newViolations...)
 		case Rejected:
 			var p Problem
-			json.Unmarshal(r.Responses[0].Body, &p) // Final has seen that it is one
+			json.Unmarshal(r.Responses[0].Body, &p) // Classify has already decoded this body
 			rejections = append(rejections, rejection{request: r, body: body, problem: p})
 			violations = append(violations, checkRejectionCode(r, body, p)...)
 		}
@@ -73,17 +74,20 @@ func parseOutcomes(h *History) (effects []*effect, rejections []rejection, cance
 	return effects, rejections, cancelled, violations
 }
 
-// cancelledTransfer says whether a request was answered with the transfer between shards that it took back.
+// cancelledTransfer returns the transfer between shards that a void request cancelled. It returns
+// false if r is any other request.
 func cancelledTransfer(r *Request) (t Transfer, ok bool) {
 	ok = strings.HasSuffix(r.Path, "/void") && json.Unmarshal(r.Responses[0].Body, &t) == nil && t.Status == "failed"
 	return t, ok
 }
 
-// String identifies a request in a complaint.
+// String identifies a request in a violation.
 func (r *Request) String() string {
 	return fmt.Sprintf("%s %s (key %s, user %s)", r.Method, r.Path, r.Key, r.User)
 }
 
+// parseApplied decodes a successful response. The response to a batch can contain both effects and
+// rejections.
 func parseApplied(r *Request, requested requestBody) (effects []*effect, rejections []rejection, violations Violations) {
 	body := r.Responses[0].Body
 	if r.Path != BatchPath {
@@ -98,7 +102,7 @@ func parseApplied(r *Request, requested requestBody) (effects []*effect, rejecti
 			Problem  Problem
 		}
 	}
-	json.Unmarshal(r.Body, &sent) // ours
+	json.Unmarshal(r.Body, &sent) // the harness encoded this body
 	if err := json.Unmarshal(body, &got); err != nil || len(got.Items) != len(sent.Items) {
 		return nil, nil, Violations{fmt.Sprintf("%s has %s, but the response does not have a result "+
 			"for each: %.200q", r, Count(len(sent.Items), "item"), body)}
@@ -151,6 +155,7 @@ func (e *effect) parse() (violations Violations) {
 	return nil
 }
 
+// legsMove reports whether legs move exactly amount from one account to another.
 func legsMove(legs []Leg, from, to string, amount int64) bool {
 	sum := map[string]int64{}
 	for _, l := range legs {
@@ -159,18 +164,19 @@ func legsMove(legs []Leg, from, to string, amount int64) bool {
 	return len(legs) == 2 && sum[from] == -amount && sum[to] == amount
 }
 
-// plausibleCodes are the codes of refusals that sensible requests may meet.
+// plausibleCodes are the problem codes with which pay may reject the clients' well-formed requests.
 var plausibleCodes = map[string]bool{
 	"account-exists": true, "account-closed": true, "insufficient-funds": true, "limit-exceeded": true, "hold-expired": true, "not-pending": true,
 	"amount-exceeds": true, "linked-failed": true, "precondition-failed": true, "refund-legs-needed": true,
 }
 
-// crossShardCodes are those that only transfers between shards may meet.
+// crossShardCodes are the additional problem codes that are possible with several shards.
 var crossShardCodes = map[string]bool{"linked-across-shards": true, "cancelled": true}
 
-// MissingAccountPrefix is what the names of accounts begin with that nobody opens.
+// MissingAccountPrefix starts the names of accounts that the clients pay but never open.
 const MissingAccountPrefix = "nobody"
 
+// checkRejectionCode checks that a rejection has a plausible code and the outcome not_applied.
 func checkRejectionCode(r *Request, body requestBody, p Problem) (violations Violations) {
 	if !plausibleCodes[p.Code] && !crossShardCodes[p.Code] && !(p.Code == "account-unknown" && strings.HasPrefix(body.To, MissingAccountPrefix)) {
 		violations.Add("%s was rejected with %q, which does not apply to this request", r, p.Code)
@@ -182,7 +188,7 @@ func checkRejectionCode(r *Request, body requestBody, p Problem) (violations Vio
 	return violations
 }
 
-// Paths of pay that need a name here.
+// Paths of pay's API.
 const (
 	AccountsPath = "/accounts"
 	BatchPath    = "/transfers:batch"

@@ -8,17 +8,19 @@ import (
 	"time"
 )
 
-// A ledgerEvent is an event, taken apart.
+// A ledgerEvent is a decoded event, linked to the request that caused it. Either transfer or
+// account is set.
 type ledgerEvent struct {
 	event    *Event
-	effect   *effect // the acknowledged request that made it; nil: none did
+	effect   *effect // from the acknowledged request that caused the event, or nil
 	transfer *Transfer
 	account  *Account
-	cross    *crossTransfer // of which it is a step
-	sentAt   time.Duration  // when it was asked for, as far as that is known
+	cross    *crossTransfer // the transfer between shards that the event belongs to, or nil
+	sentAt   time.Duration  // when its request was first sent, or 0 if that is unknown
 }
 
-// A accountState is an account after some fact about it.
+// An accountState has an account's balances and its number of statement entries. It can also be a
+// change to them.
 type accountState struct {
 	posted, held int64
 	entries      int
@@ -30,18 +32,18 @@ func (s accountState) plus(delta accountState) accountState {
 
 func (s accountState) available() int64 { return s.posted - s.held }
 
-// An account's book is what became of it.
+// An accountHistory lists the states that an account went through.
 type accountHistory struct {
 	account      Account
-	events       []*ledgerEvent // about it, in order
-	states       []accountState // after each of them
+	events       []*ledgerEvent // the events that concern the account, in order
+	states       []accountState // the state after each event
 	entries      []Entry
-	cachedBounds *timeBounds // made by the first call of bounds
+	cachedBounds *timeBounds // set by the first call of bounds
 }
 
 func (b *accountHistory) current() accountState { return b.stateAfter(len(b.states)) }
 
-// stateAfter returns the account's state after its first n facts.
+// stateAfter returns the account's state after its first n events.
 func (b *accountHistory) stateAfter(n int) accountState {
 	if n == 0 {
 		return accountState{}
@@ -49,39 +51,40 @@ func (b *accountHistory) stateAfter(n int) accountState {
 	return b.states[n-1]
 }
 
-// A payment is a transfer with everything that was done with it.
+// A payment has the running totals of a transfer, hold or claimable.
 type payment struct {
 	kind         string
-	payer        string // whose money a hold holds, or whoever wants a claimable claimed
+	payer        string // the account that funds a hold or a claimable
 	amount       int64
 	captured     int64
 	voided       int64
 	refunded     int64
-	inTransit    int64 // captured or claimed, and on its way to another shard
-	payerIsAsset bool  // the payer is one: nothing is held
-	closed       bool  // nothing more can be captured: what does not arrive is not held again
+	inTransit    int64 // captured or claimed, but not yet committed on another shard
+	payerIsAsset bool  // a hold on an asset account reserves nothing
+	closed       bool  // no more captures are possible, so an aborted capture is voided
 }
 
 func (p *payment) remaining() int64 { return p.amount - p.captured - p.voided - p.inTransit }
 
-// A ledger is the ledger that is kept of the events.
+// A ledger is the reference model: the state that results from replaying pay's events.
 type ledger struct {
 	events     []*ledgerEvent
 	accounts   map[string]*accountHistory
-	payments   map[string]*payment // by transfer
-	hasTotals  map[string]bool     // transfers with a state of their own, that pay shows totals of
+	payments   map[string]*payment // by transfer ID
+	hasTotals  map[string]bool     // the IDs of the transfers for which pay reports totals
 	violations Violations
 
-	crossTransfers map[string]*crossTransfer // by transfer
+	crossTransfers map[string]*crossTransfer // by transfer ID
 	shards         shardMap
-	changes        map[string]accountState // by account: what the current fact changes
+	changes        map[string]accountState // the changes that the current event makes, by account
 }
 
-// SystemPrefix is what the names of pay's own accounts begin with: they may owe, and nobody opens them.
+// SystemPrefix starts the names of pay's system accounts. They exist without being opened, and may
+// be overdrawn.
 const SystemPrefix = "@"
 
-// replayEvents replays events into a ledger. Each shard has its own order, so play replays one shard at a
-// time and then checks the transfers between them.
+// replayEvents replays events into a ledger. Each shard has its own order, so it replays one shard
+// at a time and then checks the transfers between them.
 func replayEvents(events []Event, effects []*effect, rejections []rejection) *ledger {
 	l := &ledger{accounts: map[string]*accountHistory{}, payments: map[string]*payment{}, hasTotals: map[string]bool{},
 		crossTransfers: map[string]*crossTransfer{}, shards: newShardMap(events)}
@@ -122,7 +125,8 @@ func replayEvents(events []Event, effects []*effect, rejections []rejection) *le
 	return l
 }
 
-// inheritMemos has what was written to a payment stand on each line of what was done with it.
+// inheritMemos gives each statement entry without a memo the memo of its parent transfer, as pay
+// does. For example, a capture shows the memo of its hold.
 func (l *ledger) inheritMemos() {
 	transfers := map[string]Transfer{}
 	for _, f := range l.events {
@@ -139,7 +143,7 @@ func (l *ledger) inheritMemos() {
 	}
 }
 
-// sortBySource sorts events by their sources, and leaves those of each in order.
+// sortBySource returns the events grouped by source. The events of each source keep their order.
 func sortBySource(events []Event) []*Event {
 	all := make([]*Event, len(events))
 	for i := range events {
@@ -165,7 +169,7 @@ func (l *ledger) apply(f *ledgerEvent) {
 	l.commitChanges(f)
 }
 
-// applyLocal is a transfer within one shard.
+// applyLocal applies a transfer within one shard.
 func (l *ledger) applyLocal(f *ledgerEvent) {
 	t := f.transfer
 	switch t.Kind {
@@ -188,6 +192,7 @@ func (l *ledger) applyLocal(f *ledgerEvent) {
 	l.postLegs(t)
 }
 
+// account returns the history of an account, and creates it if necessary.
 func (l *ledger) account(id string) *accountHistory {
 	b := l.accounts[id]
 	if b == nil {
@@ -202,7 +207,8 @@ func (b *accountHistory) appendState(f *ledgerEvent, s accountState) {
 	b.states = append(b.states, s)
 }
 
-// signedAmount is a credit as the account counts it.
+// signedAmount converts a credit to the change in the account's balance. A credit lowers the
+// balance of an asset account.
 func (b *accountHistory) signedAmount(credit int64) int64 {
 	if b.account.Kind == "asset" {
 		return -credit
@@ -217,7 +223,7 @@ func (l *ledger) applyHold(t *Transfer) {
 	l.changeHeld(p, p.amount)
 }
 
-// firstPayer is the first who pays.
+// firstPayer returns the first account that pays in t, or "" if there is none.
 func firstPayer(t *Transfer) string {
 	for _, leg := range t.Legs {
 		if leg.Amount.Amount < 0 {
@@ -227,7 +233,8 @@ func firstPayer(t *Transfer) string {
 	return ""
 }
 
-// changeHeld lets a hold hold so much more, or less.
+// changeHeld adds amount, which may be negative, to the held funds of a hold's payer. It does
+// nothing for other payments.
 func (l *ledger) changeHeld(p *payment, amount int64) {
 	if p.kind != "hold" || p.payer == "" {
 		return
@@ -238,7 +245,7 @@ func (l *ledger) changeHeld(p *payment, amount int64) {
 	l.change(p.payer, accountState{held: amount})
 }
 
-// change adds a difference to what the current fact changes in an account.
+// change adds delta to the changes that the current event makes to an account.
 func (l *ledger) change(account string, delta accountState) {
 	l.changes[account] = l.changes[account].plus(delta)
 }
@@ -266,7 +273,7 @@ func (l *ledger) releaseHold(f *ledgerEvent) {
 	l.voidRemainder(f, parent)
 }
 
-// voidRemainder voids what remains behind the last capture.
+// voidRemainder voids the rest of a hold if the event is a capture that was marked as final.
 func (l *ledger) voidRemainder(f *ledgerEvent, p *payment) {
 	if remainder := p.remaining(); f.transfer.Kind == "capture" && f.effect != nil && f.effect.body.Final {
 		p.closed = true
@@ -275,7 +282,8 @@ func (l *ledger) voidRemainder(f *ledgerEvent, p *payment) {
 	}
 }
 
-// applyClaim ends a claimable. That is a fact about its payer too, and makes another version of that account.
+// applyClaim applies the claim or return of a claimable. Both create a new version of the payer's
+// account, even if its balance does not change.
 func (l *ledger) applyClaim(t *Transfer) {
 	parent := l.payments[t.Parent]
 	if parent == nil || parent.kind != "claimable" {
@@ -308,7 +316,7 @@ func (l *ledger) applyRefund(t *Transfer) {
 	}
 }
 
-// postLegs enters the legs, which must balance.
+// postLegs checks that the legs of t balance, and adds them to the statements.
 func (l *ledger) postLegs(t *Transfer) {
 	l.checkBalanced(t)
 	for _, leg := range t.Legs {
@@ -330,7 +338,7 @@ func (l *ledger) checkBalanced(t *Transfer) {
 	}
 }
 
-// addEntry adds a line to an account's statement.
+// addEntry posts a credit to an account, and adds an entry to its statement.
 func (l *ledger) addEntry(t *Transfer, account, kind string, credit int64) {
 	b := l.account(account)
 	amount := b.signedAmount(credit)
@@ -340,7 +348,8 @@ func (l *ledger) addEntry(t *Transfer, account, kind string, credit int64) {
 		Balance: after.posted, Memo: t.Memo})
 }
 
-// commitChanges applies the current fact's changes to the accounts, and reports any that it overdraws.
+// commitChanges applies the current event's changes to the accounts, and reports any that it
+// overdraws.
 func (l *ledger) commitChanges(f *ledgerEvent) {
 	for _, id := range sortedKeys(l.changes) {
 		b, delta := l.account(id), l.changes[id]

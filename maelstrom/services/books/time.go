@@ -8,18 +8,20 @@ import (
 	"time"
 )
 
-// Real time. The facts about an account are in a total order. A request that made one took effect between the moment when it
-// was first asked and the first final answer, so it bounds what others may have seen: whoever asked after that answer saw
-// it, and whoever was answered before it was asked did not. Reads are put between the facts, by the account's version. An
-// order in which all of that holds exists exactly if these checks find nothing; that is linearizability (Herlihy and Wing,
-// 1990) of each account, in the time of sorting.
+// This file checks that each account is linearizable (Herlihy and Wing, 1990).
+//
+// The events of an account are totally ordered. Each event took effect after its request was first
+// sent, and before the first final response. So a read that started after that response must
+// reflect the event, and a read that finished before the request must not. The checks place the
+// reads between the events, in the order of the account's versions. They find no violation if and
+// only if such an order exists, and they take only as long as sorting.
 
-// timeBounds says, of the facts about one account, how many certainly or possibly stood at a time. A number n stands for the
-// account's state after its first n facts.
+// A timeBounds gives the minimum and maximum number of an account's events that can have been
+// applied at a given time. A number n identifies the account's state after its first n events.
 type timeBounds struct {
-	ackTimes  []time.Duration // sorted
-	maxAcked  []int           // of the acknowledgements up to there the latest fact's number
-	maxSentAt []time.Duration // by fact: when the latest of this and all earlier facts was asked
+	ackTimes  []time.Duration // the times of the acknowledgements, sorted
+	maxAcked  []int           // for each of ackTimes, the highest event number acknowledged so far
+	maxSentAt []time.Duration // for each event, the latest request time of it and all earlier events
 }
 
 func newTimeBounds(events []*ledgerEvent) *timeBounds {
@@ -46,7 +48,8 @@ func newTimeBounds(events []*ledgerEvent) *timeBounds {
 	return b
 }
 
-// minApplied is how many facts stood at a time certainly.
+// minApplied returns how many events must have been applied at a time, because they or a later
+// event had been acknowledged.
 func (b *timeBounds) minApplied(at time.Duration) int {
 	i := sort.Search(len(b.ackTimes), func(i int) bool { return b.ackTimes[i] >= at })
 	if i == 0 {
@@ -55,12 +58,13 @@ func (b *timeBounds) minApplied(at time.Duration) int {
 	return b.maxAcked[i-1]
 }
 
-// maxApplied is how many may have stood at a time: the next one was not asked for yet.
+// maxApplied returns how many events can have been applied at a time. The next event had not been
+// requested yet.
 func (b *timeBounds) maxApplied(at time.Duration) int {
 	return sort.Search(len(b.maxSentAt), func(i int) bool { return b.maxSentAt[i] > at })
 }
 
-// bounds returns the bounds of a finished book.
+// bounds returns the account's time bounds. Call it only after all events were replayed.
 func (b *accountHistory) bounds() *timeBounds {
 	if b.cachedBounds == nil {
 		b.cachedBounds = newTimeBounds(b.events)
@@ -68,8 +72,8 @@ func (b *accountHistory) bounds() *timeBounds {
 	return b.cachedBounds
 }
 
-// checkOrder checks that the order of the facts about an account respects real time: no fact was
-// acknowledged before an earlier fact was requested.
+// checkOrder checks that the order of an account's events respects real time: no event was
+// acknowledged before an earlier event was requested.
 func checkOrder(t *analysis) (violations Violations) {
 	for _, id := range sortedKeys(t.ledger.accounts) {
 		latestSentAt, latest := time.Duration(-1), (*ledgerEvent)(nil)
@@ -144,11 +148,11 @@ func linearizeReads(reads []Read, b *accountHistory, bounds *timeBounds) (violat
 	return violations
 }
 
-// explainMisplacedRead describes a read, out of several of one version, that matches no state after
-// the first at facts.
+// explainMisplacedRead describes one of the reads of a version that could not be linearized.
+// previous is the number of the state that the preceding version matched.
 func explainMisplacedRead(sameVersion []Read, b *accountHistory, bounds *timeBounds, previous int) string {
 	r := &sameVersion[0]
-	for i := range sameVersion { // one that has none by itself is the best example
+	for i := range sameVersion { // prefer a read that is impossible on its own
 		s := &sameVersion[i]
 		latest := bounds.maxApplied(s.ReceivedAt)
 		if earliest := min(latest, max(0, bounds.minApplied(s.SentAt)-1)); !slices.Contains(b.states[earliest:latest], stateOf(&s.Account)) {
@@ -177,7 +181,7 @@ func checkVersions(reads []Read) (violations Violations) {
 	slices.SortStableFunc(endpoints, func(a, b endpoint) int {
 		if c := cmp.Compare(a.at, b.at); c != 0 || a.isResponse == b.isResponse {
 			return c
-		} else if b.isResponse { // what happened at once is no order
+		} else if b.isResponse { // at equal times, requests come first, so the reads count as concurrent
 			return -1
 		}
 		return 1
@@ -237,7 +241,7 @@ func checkInsufficientFunds(t *analysis) (violations Violations) {
 		payer := t.ledger.accounts[r.body.From]
 		payee := t.ledger.accounts[r.body.To]
 		if r.inBatch || r.problem.Code != "insufficient-funds" || payer == nil || payee != nil && payee.account.Kind == "asset" || r.request.Path != TransfersPath {
-			continue // what is paid to an asset may be more than it has
+			continue // paying an asset account lowers its balance, so the payee may lack the funds
 		}
 		bounds := payer.bounds()
 		lackedFunds := false
@@ -252,5 +256,5 @@ func checkInsufficientFunds(t *analysis) (violations Violations) {
 	return violations
 }
 
-// TransfersPath is where transfers, holds and claimables are asked for.
+// TransfersPath is the path at which pay creates transfers, holds and claimables.
 const TransfersPath = "/transfers"
