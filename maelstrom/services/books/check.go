@@ -161,7 +161,8 @@ func checkPhantoms(t *analysis) (violations Violations) {
 	rejectedMemos := t.rejectedMemos()
 	var explained, unexplained []string
 	for _, f := range t.ledger.events {
-		if f.effect != nil || !f.createsSubject() || f.isAborted() || f.transfer != nil && f.transfer.Kind == "expire" {
+		isExpiry := f.transfer != nil && f.transfer.Kind == "expire"
+		if f.effect != nil || !f.createsSubject() || f.isAborted() || isExpiry {
 			continue
 		}
 		text := fmt.Sprintf("%s was applied but never acknowledged (event %s, %s)",
@@ -383,7 +384,8 @@ func checkStatements(t *analysis) (violations Violations) {
 			closing := int64(0)
 			for _, page := range v.Statements[id] {
 				violations = append(violations, checkPage(v.Node, id, &page, len(all), closing)...)
-				all, closing = append(all, page.Items...), page.Closing
+				all = append(all, page.Items...)
+				closing = page.Closing
 			}
 			b := t.ledger.accounts[id]
 			if b == nil {
@@ -548,7 +550,8 @@ func checkSequence(t *analysis) (violations Violations) {
 			if ids[e.ID] {
 				violations.Add("on %s, two events have the ID %s", v.Node, e.ID)
 			}
-			last[e.Source], ids[e.ID] = e.Sequence, true
+			last[e.Source] = e.Sequence
+			ids[e.ID] = true
 		}
 	}
 	return violations

@@ -100,7 +100,9 @@ func (s *historyBuilder) readAccount(id string) {
 func (b *accountHistory) asAccount() Account {
 	a, s := b.account, b.current()
 	krw := func(amount int64) *Money { return &Money{amount, "KRW"} }
-	a.Posted, a.Held, a.Available, a.Entries, a.Version = krw(s.posted), krw(s.held), krw(s.posted-s.held), s.entries, len(b.states)
+	a.Posted, a.Held, a.Available = krw(s.posted), krw(s.held), krw(s.posted-s.held)
+	a.Entries = s.entries
+	a.Version = len(b.states)
 	return a
 }
 
@@ -176,7 +178,8 @@ func (s *historyBuilder) addFinalStates() {
 			}
 			totals, t := replayed.payments[f.transfer.ID], *f.transfer
 			krw := func(amount int64) *Money { return &Money{amount, "KRW"} }
-			t.Captured, t.Refunded, t.Voided, t.Remaining = krw(totals.captured), krw(totals.refunded), krw(totals.voided), krw(totals.remaining())
+			t.Captured, t.Refunded = krw(totals.captured), krw(totals.refunded)
+			t.Voided, t.Remaining = krw(totals.voided), krw(totals.remaining())
 			v.Transfers[t.ID] = t
 		}
 		s.h.FinalStates = append(s.h.FinalStates, v)
@@ -187,7 +190,7 @@ func (s *historyBuilder) addFinalStates() {
 func TestHealthyHistoryHasNoViolations(t *testing.T) {
 	h := healthyHistory()
 	if violations := Check(h); len(violations) > 0 {
-		t.Errorf("a run in which all went well:\n%s", strings.Join(violations, "\n"))
+		t.Errorf("Check(healthy history) returned violations, want none:\n%s", strings.Join(violations, "\n"))
 	}
 	// The expected balances are 1000-100-120-80+50-30-40-1-2 for a, and 100+120+80-50+30+1+2 for b.
 	got := map[string]int64{}
@@ -195,7 +198,7 @@ func TestHealthyHistoryHasNoViolations(t *testing.T) {
 		got[id] = a.Posted.Amount
 	}
 	if diff := cmp.Diff(map[string]int64{"bank": 1000, "a": 677, "b": 283, "@claims.KRW.0": 40}, got); diff != "" {
-		t.Errorf("what is posted in the end (-want +got):\n%s", diff)
+		t.Errorf("final posted balances (-want +got):\n%s", diff)
 	}
 	if b := h.FinalStates[1].Accounts["a"]; b.Held.Amount != 0 || b.Entries != 9 {
 		t.Errorf("a has %d held and %d entries, want 0 and 9", b.Held.Amount, b.Entries)
@@ -242,7 +245,8 @@ func (v *FinalState) renumber() {
 	for k := range v.Events {
 		e := &v.Events[k]
 		last[e.Source]++
-		e.Sequence, e.ID = last[e.Source], fmt.Sprintf("%s-%d", e.Source[len("/pay/shards/"):], last[e.Source])
+		e.Sequence = last[e.Source]
+		e.ID = fmt.Sprintf("%s-%d", strings.TrimPrefix(e.Source, "/pay/shards/"), e.Sequence)
 	}
 }
 
@@ -301,66 +305,66 @@ func TestEachCheckFindsItsViolations(t *testing.T) {
 		mutate func(*History)
 		want   string // part of the expected violation, or "" if there must be none
 	}{
-		{"a node is silent", "fetched", func(h *History) { h.FinalStates[1].Err = errors.New("refused") }, "n2 did not return its final state"},
-		{"nobody was asked", "fetched", func(h *History) { h.FinalStates = nil }, "no node was queried"},
-		{"no answer at all", "decided", func(h *History) { h.findRequest("m9").UnknownAttempts = 1 }, "(key declined, user w0) has no final response after 3 attempts"},
-		{"an account that nobody owns", "answers", func(h *History) { h.findRequest("m1").Responses[0].Body = []byte(`{}`) }, "malformed response"},
-		{"another amount", "answers", func(h *History) {
+		{"final state cannot be fetched", "fetched", func(h *History) { h.FinalStates[1].Err = errors.New("refused") }, "n2 did not return its final state"},
+		{"no final states", "fetched", func(h *History) { h.FinalStates = nil }, "no node was queried"},
+		{"no final response", "decided", func(h *History) { h.findRequest("m9").UnknownAttempts = 1 }, "(key declined, user w0) has no final response after 3 attempts"},
+		{"empty response body", "answers", func(h *History) { h.findRequest("m1").Responses[0].Body = []byte(`{}`) }, "malformed response"},
+		{"response has a different amount", "answers", func(h *History) {
 			r := h.findRequest("m1")
 			r.Responses[0].Body = []byte(strings.ReplaceAll(string(r.Responses[0].Body), `100"`, `10"`))
 		}, "should move 100 KRW from a to b, but the response has"},
-		{"the wrong way", "answers", func(h *History) {
+		{"response swaps payer and payee", "answers", func(h *History) {
 			r := h.findRequest("m1")
 			r.Responses[0].Body = []byte(strings.Replace(string(r.Responses[0].Body), legsJSON("a", -100, "b", 100), legsJSON("b", -100, "a", 100), 1))
 		}, "should move 100 KRW from a to b, but the response has"},
-		{"another memo", "answers", func(h *History) {
+		{"response has a different memo", "answers", func(h *History) {
 			r := h.findRequest("m1")
 			r.Responses[0].Body = []byte(strings.Replace(string(r.Responses[0].Body), `m1`, `m2`, 1))
 		}, `the memo "m1", but the response has "m2"`},
-		{"an item is missing", "answers", func(h *History) { h.findRequest("m8/0").Responses[0].Body = []byte(`{"items":[]}`) }, "has 3 items, but"},
-		{"half of a chain", "answers", func(h *History) {
+		{"batch response lacks items", "answers", func(h *History) { h.findRequest("m8/0").Responses[0].Body = []byte(`{"items":[]}`) }, "has 3 items, but"},
+		{"linked items are partly applied", "answers", func(h *History) {
 			r := h.findRequest("m8/0")
 			r.Body = []byte(strings.Replace(string(r.Body), `{"from":"a","to":"b","amount":{"amount":"2"`, `{"linked":true,"from":"a","to":"b","amount":{"amount":"2"`, 1))
 		}, "links item 1 to the next item, but only one"},
-		{"a refusal out of nothing", "answers", func(h *History) {
+		{"implausible rejection code", "answers", func(h *History) {
 			h.findRequest("m7").Responses[0].Body = []byte(`{"code":"account-unknown","outcome":"not_applied"}`)
 		}, `rejected with "account-unknown"`},
-		{"a refusal of what crosses", "answers", func(h *History) {
+		{"cross-shard rejection with one shard", "answers", func(h *History) {
 			h.findRequest("m7").Responses[0].Body = []byte(`{"code":"linked-across-shards","outcome":"not_applied"}`)
 		}, "with only one shard"},
-		{"a refusal that nobody is sure of", "answers", func(h *History) {
+		{"rejection with the outcome applied", "answers", func(h *History) {
 			h.findRequest("m7").Responses[0].Body = []byte(`{"code":"insufficient-funds","outcome":"applied"}`)
 		}, `its outcome is "applied"`},
-		{"a bare 500", "answers", func(h *History) { h.findRequest("m1").ServerErrors = []string{"n1 answered 500"} }, "n1 answered 500"},
-		{"lost", "lost", func(h *History) { h.dropEvent("m1") }, "tr_5 was acknowledged, but n1 has no event"},
+		{"status 500", "answers", func(h *History) { h.findRequest("m1").ServerErrors = []string{"n1 answered 500"} }, "n1 answered 500"},
+		{"acknowledged transfer is lost", "lost", func(h *History) { h.dropEvent("m1") }, "tr_5 was acknowledged, but n1 has no event"},
 		{"lost on one node", "lost", func(h *History) { v := &h.FinalStates[1]; v.Events = v.Events[:len(v.Events)-1] }, "n2 has no event"},
 		{"a lost account", "lost", func(h *History) { h.dropEvent("account.opened") }, "account bank was acknowledged, but n1 has no event"},
-		{"another content", "lost", func(h *History) { h.replaceInEvent("m1", "100", "101") }, `amount.amount is "100" in the response, but "101" in the event on n1`},
-		{"members in another order", "lost", func(h *History) {
+		{"event differs from the response", "lost", func(h *History) { h.replaceInEvent("m1", "100", "101") }, `amount.amount is "100" in the response, but "101" in the event on n1`},
+		{"JSON members in a different order", "lost", func(h *History) {
 			h.replaceInEvent("m1", `"kind":"transfer","parent":"",`, ` "parent":"","kind":"transfer",`)
 		}, ""},
-		{"a phantom", "phantoms", func(h *History) { h.findRequest("m1").Responses, h.findRequest("m1").DeclinedAttempts = nil, 1 }, "applied but never acknowledged"},
-		{"done twice", "phantoms", func(h *History) { h.applyTwice("m1") }, `have the memo "m1"`},
+		{"unacknowledged transfer is applied", "phantoms", func(h *History) { h.findRequest("m1").Responses, h.findRequest("m1").DeclinedAttempts = nil, 1 }, "applied but never acknowledged"},
+		{"transfer is applied twice", "phantoms", func(h *History) { h.applyTwice("m1") }, `have the memo "m1"`},
 		{"captured twice", "phantoms", func(h *History) { h.applyTwice("transfer.capture") }, "applied but never acknowledged"},
-		{"refused and done alone", "phantoms", func(h *History) {
+		{"rejected transfer is applied", "phantoms", func(h *History) {
 			h.applyTwice("m1")
 			for i := range h.FinalStates {
 				e := &h.FinalStates[i].Events[len(h.FinalStates[i].Events)-1]
 				e.Data = json.RawMessage(strings.Replace(string(e.Data), "m1", "m7", 1))
 			}
 		}, `was rejected with "insufficient-funds"`},
-		{"not applied and done", "phantoms", func(h *History) {
+		{"not_applied transfer is applied", "phantoms", func(h *History) {
 			h.applyTwice("m1")
 			for i := range h.FinalStates {
 				e := &h.FinalStates[i].Events[len(h.FinalStates[i].Events)-1]
 				e.Data = json.RawMessage(strings.Replace(string(e.Data), "m1", "m9", 1))
 			}
 		}, "returned not_applied"},
-		{"one event twice", "phantoms", func(h *History) {
+		{"duplicate event", "phantoms", func(h *History) {
 			v := &h.FinalStates[0]
 			v.Events = append(v.Events, *v.findEvent("m1"))
 		}, `have the subject "tr_5"`},
-		{"one transfer for two", "phantoms", func(h *History) { h.findRequest("m1").Responses[0].Body = h.findRequest("m2").Responses[0].Body }, "both returned tr_6"},
+		{"two requests return the same transfer", "phantoms", func(h *History) { h.findRequest("m1").Responses[0].Body = h.findRequest("m2").Responses[0].Body }, "both returned tr_6"},
 		{"a replay that differs", "replayed", func(h *History) {
 			r := h.findRequest("m1")
 			a := r.Responses[0]
@@ -379,15 +383,15 @@ func TestEachCheckFindsItsViolations(t *testing.T) {
 			a.Status, a.Replayed = 422, true
 			r.Responses = append(r.Responses, a)
 		}, "but 422 later"},
-		{"a refusal that is done at last", "replayed", func(h *History) {
+		{"rejected request succeeds when repeated", "replayed", func(h *History) {
 			r := h.findRequest("m7")
 			a := h.findRequest("m1").Responses[0]
 			a.Replayed = true
 			r.Responses = append(r.Responses, a)
 		}, "but 201 later"},
-		{"two originals", "replayed", func(h *History) { r := h.findRequest("m1"); r.Responses = append(r.Responses, r.Responses[0]) }, "2 successful responses that are not marked"},
-		{"two originals of an item", "replayed", func(h *History) { r := h.findRequest("m8/0"); r.Responses = append(r.Responses, r.Responses[0]) }, "2 successful responses that are not marked"},
-		{"items done by different attempts", "replayed", func(h *History) {
+		{"two responses are not marked as replays", "replayed", func(h *History) { r := h.findRequest("m1"); r.Responses = append(r.Responses, r.Responses[0]) }, "2 successful responses that are not marked"},
+		{"two results of a batch item are not marked as replays", "replayed", func(h *History) { r := h.findRequest("m8/0"); r.Responses = append(r.Responses, r.Responses[0]) }, "2 successful responses that are not marked"},
+		{"batch items are applied by different attempts", "replayed", func(h *History) {
 			r := h.findRequest("m8/0")
 			all := strings.ReplaceAll(string(r.Responses[0].Body), `"replayed":false`, `"replayed":true`)
 			first := r.Responses[0]
@@ -395,7 +399,7 @@ func TestEachCheckFindsItsViolations(t *testing.T) {
 			r.Responses[0].Body = []byte(strings.Replace(string(r.Responses[0].Body), `"replayed":false`, `"replayed":true`, 1))
 			r.Responses = append(r.Responses, first)
 		}, ""},
-		{"a replay", "replayed", func(h *History) {
+		{"correct replays", "replayed", func(h *History) {
 			for _, key := range []string{"m1", "m7", "m8/0"} {
 				r := h.findRequest(key)
 				a := r.Responses[0]
@@ -408,78 +412,78 @@ func TestEachCheckFindsItsViolations(t *testing.T) {
 		{"a debit without a credit", "ledger", func(h *History) {
 			h.replaceInEvent("m1", legsJSON("a", -100, "b", 100), legsJSON("a", -100))
 		}, "its legs add up to -100"},
-		{"another amount than the legs", "ledger", func(h *History) { h.replaceInEvent("m1", `"amount":{"amount":"100"`, `"amount":{"amount":"90"`) }, "its legs pay 100"},
-		{"money that is not there", "ledger", func(h *History) { h.replaceInEvent("m1", "100", "1001") }, "overdrew account a, which was left with -1"},
-		{"held money that is spent", "ledger", func(h *History) { h.replaceInEvent("m1", "100", "701") }, "posted and 300 held"},
+		{"amount differs from the legs", "ledger", func(h *History) { h.replaceInEvent("m1", `"amount":{"amount":"100"`, `"amount":{"amount":"90"`) }, "its legs pay 100"},
+		{"overdraft", "ledger", func(h *History) { h.replaceInEvent("m1", "100", "1001") }, "overdrew account a, which was left with -1"},
+		{"held money is spent", "ledger", func(h *History) { h.replaceInEvent("m1", "100", "701") }, "posted and 300 held"},
 		{"captured too much", "ledger", func(h *History) { h.replaceInEvent("transfer.capture", "120", "290") }, "which had 10 remaining"},
 		{"voided after it was captured", "ledger", func(h *History) { h.replaceInEvent("transfer.void", "tr_12", "tr_6") }, "which had 0 remaining"},
-		{"refunded twice", "ledger", func(h *History) { h.replaceInEvent("transfer.refund", "50", "201") }, "refunds 201 of tr_6, so 201 was refunded in total, but only 200"},
-		{"a refund of nothing", "ledger", func(h *History) { h.replaceInEvent("transfer.refund", "tr_6", "tr_999") }, "not a known payment"},
+		{"refund exceeds the captured amount", "ledger", func(h *History) { h.replaceInEvent("transfer.refund", "50", "201") }, "refunds 201 of tr_6, so 201 was refunded in total, but only 200"},
+		{"refund of an unknown transfer", "ledger", func(h *History) { h.replaceInEvent("transfer.refund", "tr_6", "tr_999") }, "not a known payment"},
 		{"claimed twice", "ledger", func(h *History) { h.applyTwice("transfer.claim") }, "which had 0 remaining"},
 		{"a claim of a hold", "ledger", func(h *History) { h.replaceInEvent("transfer.claim", "tr_14", "tr_6") }, "not a claimable"},
-		{"captured and no hold", "ledger", func(h *History) { h.replaceInEvent("transfer.capture", `"parent":"tr_6"`, `"parent":"tr_5"`) }, "not a hold"},
-		{"nonsense", "ledger", func(h *History) { h.replaceInEvent("m1", "transfer", "gift") }, `kind "gift"`},
-		{"no JSON", "ledger", func(h *History) { h.replaceInEvent("m1", "{", "[") }, "event 0-5 has malformed data"},
-		{"money out of nothing", "conserved", func(h *History) { h.editAccount("b", func(a *Account) { a.Posted.Amount++ }) }, "add up to 1 KRW"},
-		{"hidden claims", "conserved", func(h *History) {
+		{"capture of a transfer that is not a hold", "ledger", func(h *History) { h.replaceInEvent("transfer.capture", `"parent":"tr_6"`, `"parent":"tr_5"`) }, "not a hold"},
+		{"unknown transfer kind", "ledger", func(h *History) { h.replaceInEvent("m1", "transfer", "gift") }, `kind "gift"`},
+		{"malformed event data", "ledger", func(h *History) { h.replaceInEvent("m1", "{", "[") }, "event 0-5 has malformed data"},
+		{"money is created", "conserved", func(h *History) { h.editAccount("b", func(a *Account) { a.Posted.Amount++ }) }, "add up to 1 KRW"},
+		{"claims account is not returned", "conserved", func(h *History) {
 			for i := range h.FinalStates {
 				delete(h.FinalStates[i].Accounts, "@claims.KRW.0")
 			}
 		}, ""},
-		{"hidden claims that vanish", "conserved", func(h *History) {
+		{"claims account is not returned and unclaimed money is lost", "conserved", func(h *History) {
 			for i := range h.FinalStates {
 				delete(h.FinalStates[i].Accounts, "@claims.KRW.0")
 			}
 			h.editTotals("m6", func(t *Transfer) { t.Remaining = &Money{0, "KRW"} })
 		}, "add up to -40 KRW"},
 		{"a wrong balance", "balances", func(h *History) { h.editAccount("b", func(a *Account) { a.Posted.Amount++; a.Available.Amount++ }) }, "n1 returned account b with 284 posted"},
-		{"a hold for ever", "balances", func(h *History) {
+		{"hold is never released", "balances", func(h *History) {
 			h.editAccount("a", func(a *Account) { a.Held.Amount = 100; a.Available.Amount -= 100 })
 		}, "100 held"},
-		{"holds that are available", "balances", func(h *History) { h.editAccount("a", func(a *Account) { a.Held.Amount = 100 }) }, "account a with 677 available"},
-		{"below zero", "balances", func(h *History) {
+		{"held money counts as available", "balances", func(h *History) { h.editAccount("a", func(a *Account) { a.Held.Amount = 100 }) }, "account a with 677 available"},
+		{"negative balance", "balances", func(h *History) {
 			h.editAccount("a", func(a *Account) { a.Posted.Amount, a.Available.Amount = -1, -1 })
 		}, "negative amount: -1 available"},
 		{"an account is missing", "balances", func(h *History) { delete(h.FinalStates[1].Accounts, "b") }, "account b is missing on n2"},
-		{"one entry more", "balances", func(h *History) { h.editAccount("a", func(a *Account) { a.Entries++ }) }, "entry count 10"},
+		{"wrong entry count", "balances", func(h *History) { h.editAccount("a", func(a *Account) { a.Entries++ }) }, "entry count 10"},
 		{"a gap in a statement", "statements", func(h *History) {
 			p := &h.FinalStates[0].Statements["a"][1]
 			p.Items = slices.Concat(p.Items[:1], p.Items[2:])
 		}, "has entry 7 where entry 6 should be"},
 		{"a statement that does not add up", "statements", func(h *History) { h.FinalStates[0].Statements["a"][1].Items[0].Balance++ }, "has the balance"},
-		{"a page that closes otherwise", "statements", func(h *History) { h.FinalStates[0].Statements["a"][1].Closing++ }, "closes with 678"},
-		{"a page that opens otherwise", "statements", func(h *History) { h.FinalStates[0].Statements["a"][1].Opening++ }, "opens with"},
-		{"a line of another transfer", "statements", func(h *History) { h.FinalStates[0].Statements["b"][0].Items[0].Transfer = "tr_1" }, `transfer is "tr_1" on n1, but "tr_5" according to the events`},
-		{"a line too few", "statements", func(h *History) {
+		{"wrong closing balance", "statements", func(h *History) { h.FinalStates[0].Statements["a"][1].Closing++ }, "closes with 678"},
+		{"wrong opening balance", "statements", func(h *History) { h.FinalStates[0].Statements["a"][1].Opening++ }, "opens with"},
+		{"entry names the wrong transfer", "statements", func(h *History) { h.FinalStates[0].Statements["b"][0].Items[0].Transfer = "tr_1" }, `transfer is "tr_1" on n1, but "tr_5" according to the events`},
+		{"last entry is missing", "statements", func(h *History) {
 			p := &h.FinalStates[0].Statements["a"][1]
 			last := p.Items[len(p.Items)-1]
 			p.Items, p.Closing = p.Items[:len(p.Items)-1], last.Balance-last.Amount
 		}, "it is missing on n1"},
-		{"captured, voided and remaining", "totals", func(h *History) { h.editTotals("m2", func(t *Transfer) { t.Voided = &Money{101, "KRW"} }) }, "200 captured, 101 voided"},
+		{"totals exceed the amount", "totals", func(h *History) { h.editTotals("m2", func(t *Transfer) { t.Voided = &Money{101, "KRW"} }) }, "200 captured, 101 voided"},
 		{"a hold that stays open", "totals", func(h *History) {
 			h.editTotals("m2", func(t *Transfer) { t.Voided, t.Remaining = &Money{0, "KRW"}, &Money{100, "KRW"} })
 		}, "100 remaining, but the events add up to 0"},
-		{"a refund that is forgotten", "totals", func(h *History) { h.editTotals("m2", func(t *Transfer) { t.Refunded = nil }) }, "0 refunded"},
-		{"an unknown hold", "totals", func(h *History) { clear(h.FinalStates[1].Transfers) }, "is missing on n2"},
-		{"other accounts", "agreement", func(h *History) { a := h.FinalStates[1].Accounts["a"]; a.Version++; h.FinalStates[1].Accounts["a"] = a }, "disagree about account a: version is"},
-		{"other events", "agreement", func(h *History) { h.FinalStates[1].Events[3].Type += "x" }, "disagree about event 4 of /pay/shards/0: type is"},
+		{"refund is missing from the totals", "totals", func(h *History) { h.editTotals("m2", func(t *Transfer) { t.Refunded = nil }) }, "0 refunded"},
+		{"hold is missing on one node", "totals", func(h *History) { clear(h.FinalStates[1].Transfers) }, "is missing on n2"},
+		{"accounts differ", "agreement", func(h *History) { a := h.FinalStates[1].Accounts["a"]; a.Version++; h.FinalStates[1].Accounts["a"] = a }, "disagree about account a: version is"},
+		{"events differ", "agreement", func(h *History) { h.FinalStates[1].Events[3].Type += "x" }, "disagree about event 4 of /pay/shards/0: type is"},
 		{"fewer events", "agreement", func(h *History) { h.FinalStates[1].Events = h.FinalStates[1].Events[:2] }, "events on n1, but 2 on n2"},
-		{"other statements", "agreement", func(h *History) { h.FinalStates[1].Statements["b"][0].Items[0].Memo = "x" }, `the statement of b: entries[0].memo is "m1" on n1, but "x" on n2`},
-		{"other transfers", "agreement", func(h *History) { delete(h.FinalStates[0].Transfers, "tr_6") }, "transfer tr_6 exists on n2, but is missing on n1"},
+		{"statements differ", "agreement", func(h *History) { h.FinalStates[1].Statements["b"][0].Items[0].Memo = "x" }, `the statement of b: entries[0].memo is "m1" on n1, but "x" on n2`},
+		{"transfers differ", "agreement", func(h *History) { delete(h.FinalStates[0].Transfers, "tr_6") }, "transfer tr_6 exists on n2, but is missing on n1"},
 		{"a gap in the events", "sequence", func(h *History) { v := &h.FinalStates[0]; v.Events = slices.Delete(v.Events, 4, 5) }, "event 6 of /pay/shards/0 directly follows event 4"},
-		{"one id twice", "sequence", func(h *History) { h.FinalStates[0].Events[4].ID = "0-4" }, "two events have the ID 0-4"},
-		{"before it was asked for", "order", func(h *History) { h.findRequest("m0").SentAt = h.findRequest("m1").Responses[0].ReceivedAt + step }, "0-5 of account a was acknowledged before event 0-4 was requested"},
-		{"both at once", "order", func(h *History) { h.findRequest("m0").SentAt = h.findRequest("m1").Responses[0].ReceivedAt }, ""},
+		{"duplicate event ID", "sequence", func(h *History) { h.FinalStates[0].Events[4].ID = "0-4" }, "two events have the ID 0-4"},
+		{"event order contradicts real time", "order", func(h *History) { h.findRequest("m0").SentAt = h.findRequest("m1").Responses[0].ReceivedAt + step }, "0-5 of account a was acknowledged before event 0-4 was requested"},
+		{"concurrent requests have any order", "order", func(h *History) { h.findRequest("m0").SentAt = h.findRequest("m1").Responses[0].ReceivedAt }, ""},
 		{"a stale read", "reads", func(h *History) { h.nthRead("a", 2).Account = h.nthRead("a", 1).Account }, "not in that state during the read"},
-		{"a read of the future", "reads", func(h *History) { h.nthRead("a", 1).Account = h.nthRead("a", 2).Account }, "not in that state during the read"},
-		{"a stale read that may be", "reads", func(h *History) {
+		{"read reflects a future request", "reads", func(h *History) { h.nthRead("a", 1).Account = h.nthRead("a", 2).Account }, "not in that state during the read"},
+		{"read misses a concurrent write", "reads", func(h *History) {
 			h.nthRead("a", 2).Account, h.findRequest("m1").Responses[0].ReceivedAt = h.nthRead("a", 1).Account, h.nthRead("a", 2).SentAt
 		}, ""},
-		{"a read of what never was", "reads", func(h *History) {
+		{"read returns a state that never existed", "reads", func(h *History) {
 			a := &h.nthRead("a", 1).Account
 			a.Posted, a.Available = &Money{999, "KRW"}, &Money{999, "KRW"}
 		}, "999 posted"},
-		{"a version that goes back", "reads", func(h *History) { h.nthRead("a", 2).Account.Version = 1 }, "after n1 had returned version 2"},
+		{"version decreases", "reads", func(h *History) { h.nthRead("a", 2).Account.Version = 1 }, "after n1 had returned version 2"},
 		{"one version, two states", "reads", func(h *History) { h.nthRead("a", 2).Account.Version = 2 }, "n1 returned 1000 posted, 0 held, entry count 1, and n1 returned 900 posted"},
 		{"two versions, one state", "reads", func(h *History) {
 			r := *h.nthRead("a", 4)
@@ -487,26 +491,26 @@ func TestEachCheckFindsItsViolations(t *testing.T) {
 			r.SentAt, r.ReceivedAt = r.ReceivedAt+step, r.ReceivedAt+2*step
 			h.Reads = append(h.Reads, r)
 		}, "not in that state during the read"},
-		{"a read without money", "reads", func(h *History) { h.nthRead("a", 1).Account.Posted = nil }, "without its balances"},
-		{"a read of an account that is not there", "reads", func(h *History) { h.nthRead("a", 1).Account.ID = "z" }, "never opened"},
+		{"read lacks the balances", "reads", func(h *History) { h.nthRead("a", 1).Account.Posted = nil }, "without its balances"},
+		{"read of an account that was never opened", "reads", func(h *History) { h.nthRead("a", 1).Account.ID = "z" }, "never opened"},
 		{"a stale statement", "pages", func(h *History) { h.StatementReads[2].Statement = h.StatementReads[1].Statement }, "its last entry was between 2 and 2"},
-		{"a statement of the future", "pages", func(h *History) { h.StatementReads[1].Statement = h.StatementReads[2].Statement }, "its last entry was between 1 and 1"},
-		{"a first page", "pages", func(h *History) {
+		{"statement reflects a future request", "pages", func(h *History) { h.StatementReads[1].Statement = h.StatementReads[2].Statement }, "its last entry was between 1 and 1"},
+		{"partial statement with a next page", "pages", func(h *History) {
 			p := &h.StatementReads[2].Statement
 			p.Items, p.Next, p.Closing = p.Items[:1], "more", 1000
 		}, ""},
 		{"an entry that changes", "pages", func(h *History) { h.StatementReads[2].Statement.Items[0].Memo = "x" }, `changed: memo is "x" in a read from`},
 		{"a statement that does not add up", "pages", func(h *History) { h.StatementReads[2].Statement.Closing++ }, "closes with"},
-		{"a statement of nobody", "pages", func(h *History) { h.StatementReads[2].Statement.Account = "z" }, "never opened"},
+		{"statement of an account that was never opened", "pages", func(h *History) { h.StatementReads[2].Statement.Account = "z" }, "never opened"},
 		{"a poll that skips", "polls", func(h *History) { h.Polls[1].Events = h.Polls[1].Events[1:] }, `id is "0-6" in the poll, but "0-5" at the end`},
 		{"a poll that repeats", "polls", func(h *History) { h.Polls = append(h.Polls, h.Polls[1]) }, "which has only"},
 		{"an event that changes", "polls", func(h *History) { h.Polls[0].Events[1].Subject = "x" }, `subject is "x" in the poll`},
-		{"two who follow", "polls", func(h *History) {
+		{"two independent pollers", "polls", func(h *History) {
 			p := h.Polls[0]
 			p.Poller = "r1"
 			h.Polls = append(h.Polls, p)
 		}, ""},
-		{"refused without need", "refusals", func(h *History) { r := h.findRequest("m7"); r.Body = []byte(payBody("b", "a", "m7", 100)) }, "b had at least 100 available"},
+		{"rejected despite sufficient funds", "refusals", func(h *History) { r := h.findRequest("m7"); r.Body = []byte(payBody("b", "a", "m7", 100)) }, "b had at least 100 available"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			h := healthyHistory()
@@ -524,11 +528,11 @@ func expectViolation(t *testing.T, h *History, name, want string) {
 	check := all[slices.IndexFunc(all, func(c check) bool { return c.name == name })]
 	switch violations := check.run(analyze(h)); {
 	case want == "" && len(violations) > 0:
-		t.Errorf("complains: %q", violations)
+		t.Errorf("the check returned %q, want no violations", violations)
 	case want != "" && !slices.ContainsFunc(violations, func(w string) bool { return strings.Contains(w, want) }):
-		t.Errorf("says %q, nothing of %q", violations, want)
+		t.Errorf("the check returned %q, want a violation that contains %q", violations, want)
 	case want != "" && len(Check(h)) == 0:
-		t.Error("Check does not ask this check")
+		t.Error("Check() returned no violations, want it to include this check's")
 	}
 }
 
@@ -572,6 +576,6 @@ func TestClassify(t *testing.T) {
 
 func TestFirstFew(t *testing.T) {
 	if got := FirstFew([]string{"a", "b", "c", "d", "e"}); !slices.Equal(got, []string{"a", "b", "c", "and 2 more from the same check"}) {
-		t.Errorf("of five reasons: %q", got)
+		t.Errorf("FirstFew(5 violations) = %q, want the first 3 and a count of the rest", got)
 	}
 }

@@ -212,7 +212,10 @@ func (l *ledger) applyPart(f *ledgerEvent, kind string) {
 func (l *ledger) completeLegs(f *ledgerEvent, commit bool) {
 	kind := "portion"
 	if f == f.cross.decision {
-		kind = map[bool]string{true: "commit", false: "abort"}[commit]
+		kind = "abort"
+		if commit {
+			kind = "commit"
+		}
 	}
 	if commit {
 		l.postViaTransit(f, kind, !payingLegs, 1)
@@ -296,7 +299,8 @@ func newShardMap(events []Event) shardMap {
 	s := shardMap{byAccount: map[string]string{}, byNumber: map[string]string{}}
 	for i := range events {
 		e := &events[i]
-		s.byNumber[e.Source[strings.LastIndexByte(e.Source, '/')+1:]] = e.Source
+		shardNumber := e.Source[strings.LastIndexByte(e.Source, '/')+1:]
+		s.byNumber[shardNumber] = e.Source
 		if e.isAboutAccount() {
 			s.byAccount[e.Subject] = e.Source
 		}
@@ -363,7 +367,8 @@ type cancellation struct {
 // checkCancelled checks that each transfer whose cancellation was acknowledged was aborted.
 func checkCancelled(t *analysis) (violations Violations) {
 	for _, c := range t.cancelled {
-		if cross := t.ledger.crossTransfers[c.transfer.ID]; cross == nil || cross.decision == nil || cross.committed {
+		cross := t.ledger.crossTransfers[c.transfer.ID]
+		if cross == nil || cross.decision == nil || cross.committed {
 			violations.Add("%s reported that %s was cancelled, but the events do not abort it",
 				c.request, c.transfer.ID)
 		}

@@ -40,7 +40,8 @@ func (s *historyBuilder) addCrossTransfer(kind, parent, memo string, amount, rej
 		received := 0
 		for i := 0; i < len(pairs); i += 2 {
 			if home, opened := accountShards[pairs[i].(string)]; opened && home == shard {
-				shardLegs, received = append(shardLegs, pairs[i], pairs[i+1]), received+max(0, pairs[i+1].(int))
+				shardLegs = append(shardLegs, pairs[i], pairs[i+1])
+				received += max(0, pairs[i+1].(int))
 			}
 		}
 		if len(shardLegs) > 0 {
@@ -48,10 +49,12 @@ func (s *historyBuilder) addCrossTransfer(kind, parent, memo string, amount, rej
 			emit(shard, prepared, parts[shard])
 		}
 	}
-	partEvent, decision := finished, map[string]string{"transfer": "posted", "capture": "captured", "refund": "refunded", "claim": "claimed"}[kind]
+	partEvent := finished
+	decision := map[string]string{"transfer": "posted", "capture": "captured", "refund": "refunded", "claim": "claimed"}[kind]
 	data = encode(kind, "posted", parent, amount, legsJSON(pairs...))
 	if rejectingShard != noShard {
-		partEvent, decision, data = dropped, "failed", strings.Replace(data, `"status":"posted"`, `"status":"failed"`, 1)
+		partEvent, decision = dropped, "failed"
+		data = strings.Replace(data, `"status":"posted"`, `"status":"failed"`, 1)
 	}
 	emit(0, "transfer."+decision, data)
 	for _, shard := range sortedKeys(parts) {
@@ -112,7 +115,7 @@ func shardedHistory() *History {
 func TestHealthyShardedHistoryHasNoViolations(t *testing.T) {
 	h := shardedHistory()
 	if violations := Check(h); len(violations) > 0 {
-		t.Errorf("a run in which all went well:\n%s", strings.Join(violations, "\n"))
+		t.Errorf("Check(healthy history) returned violations, want none:\n%s", strings.Join(violations, "\n"))
 	}
 	// The expected balances are 1000-100-120-60+40-30 for a, 100+120+60-40 for b, and 50+30 for c.
 	// Shard 0 sent 100+50+120+60-40+30 through its transit account.
@@ -122,7 +125,7 @@ func TestHealthyShardedHistoryHasNoViolations(t *testing.T) {
 	}
 	want := map[string]int64{"bank": 1050, "a": 730, "b": 240, "c": 80, "@claims.KRW.0": 0, "@transit.KRW.0": 320, "@transit.KRW.1": -240, "@transit.KRW.2": -80}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("what is posted in the end (-want +got):\n%s", diff)
+		t.Errorf("final posted balances (-want +got):\n%s", diff)
 	}
 	if a := h.FinalStates[1].Accounts["a"]; a.Held.Amount != 0 {
 		t.Errorf("a has %d held, want 0", a.Held.Amount)
@@ -135,10 +138,10 @@ func TestHealthyShardedHistoryHasNoViolations(t *testing.T) {
 	}
 	wantFirst := []string{"transfer 1000 m0", "transfer -100 x1", "transfer -70 x3", "abort 70 x3", "transfer -30 x4"}
 	if diff := cmp.Diff(wantFirst, lines[:5]); diff != "" {
-		t.Errorf("the statement of a begins so (-want +got):\n%s", diff)
+		t.Errorf("first entries of the statement of a (-want +got):\n%s", diff)
 	}
 	if started, aborted := CountCrossShard(h.FinalStates[0].Events); started != 11 || aborted != 5 {
-		t.Errorf("Crossings() = %d, %d, want 11, 5", started, aborted)
+		t.Errorf("CountCrossShard() = %d, %d, want 11, 5", started, aborted)
 	}
 }
 
@@ -195,23 +198,23 @@ func TestChecksFindViolationsBetweenShards(t *testing.T) {
 		{"committed without a part", "ledger", func(h *History) { h.replaceEvent(prepared, "x1", removed); h.replaceEvent(finished, "x1", removed) }, "/pay/shards/1 never prepared its part"},
 		{"committed at home and dropped elsewhere", "ledger", func(h *History) { h.replaceEvent(finished, "x1", withKind(dropped)) }, "logged transfer.posted, but shard /pay/shards/1 logged portion.dropped"},
 		{"aborted at home and finished elsewhere", "ledger", func(h *History) { h.replaceEvent(dropped, "x4", withKind(finished)) }, "logged transfer.failed, but shard /pay/shards/1 logged portion.finished"},
-		{"a part of another amount", "ledger", func(h *History) {
+		{"part has a different amount", "ledger", func(h *History) {
 			h.replaceEvent(prepared, "x1", withReplaced(`"amount":{"amount":"100","currency":"KRW"}}]`, `"amount":{"amount":"101","currency":"KRW"}}]`))
 		}, "has the legs b +101 KRW, but the transfer has b +100 KRW there"},
-		{"a part of nothing", "ledger", func(h *History) { h.replaceEvent(settling, "x1", removed) }, "but was never started"},
+		{"part of a transfer that was never started", "ledger", func(h *History) { h.replaceEvent(settling, "x1", removed) }, "but was never started"},
 		{"never decided", "ledger", func(h *History) { h.replaceEvent(failed, "x3", removed) }, "never committed or aborted"},
 		{"decided twice", "ledger", func(h *History) { h.replaceEvent(failed, "x3", duplicated) }, "was decided twice"},
-		{"begun twice", "ledger", func(h *History) { h.replaceEvent(settling, "x1", duplicated) }, "was started twice"},
-		{"decided for other legs", "ledger", func(h *History) { h.replaceEvent("transfer.posted", "x1", withReplaced(`"-100"`, `"-99"`)) }, "changed between its start"},
+		{"started twice", "ledger", func(h *History) { h.replaceEvent(settling, "x1", duplicated) }, "was started twice"},
+		{"legs change before the decision", "ledger", func(h *History) { h.replaceEvent("transfer.posted", "x1", withReplaced(`"-100"`, `"-99"`)) }, "changed between its start"},
 		{"unbalanced", "ledger", func(h *History) { h.replaceEvent(settling, "x1", withReplaced(`"-100"`, `"-99"`)) }, "its legs add up to 1"},
-		{"paid with money that is not there", "ledger", func(h *History) { h.replaceEvent(settling, "x1", withReplaced(`"-100"`, `"-1100"`)) }, "left with -100"},
+		{"overdraft", "ledger", func(h *History) { h.replaceEvent(settling, "x1", withReplaced(`"-100"`, `"-1100"`)) }, "left with -100"},
 		{"captured more than is held", "ledger", func(h *History) {
 			h.replaceEvent(settling, "capture", withReplaced(`"amount":"120"`, `"amount":"301"`))
 		}, "does not have that much remaining"},
 		{"an aborted transfer whose payer is not paid back", "balances", func(h *History) {
 			h.editAccount("a", func(a *Account) { a.Posted.Amount -= 70; a.Available.Amount -= 70 })
 		}, "n1 returned account a with 660 posted"},
-		{"an aborted transfer that its statement forgets", "statements", func(h *History) {
+		{"abort is missing from the statement", "statements", func(h *History) {
 			p := h.FinalStates[0].Statements["a"]
 			at := slices.IndexFunc(p[0].Items, func(e Entry) bool { return e.Kind == "abort" })
 			p[0].Items = slices.Delete(p[0].Items, at, at+1)
@@ -219,42 +222,42 @@ func TestChecksFindViolationsBetweenShards(t *testing.T) {
 		{"an aborted capture that is not held again", "balances", func(h *History) {
 			h.editAccount("a", func(a *Account) { a.Held.Amount += 50; a.Available.Amount -= 50 })
 		}, "50 held"},
-		{"an aborted refund that counts", "totals", func(h *History) { h.editTotals("x1", func(t *Transfer) { t.Refunded = &Money{100, "KRW"} }) }, "100 refunded, but the events add up to 100 and 40"},
-		{"money between shards for ever", "transit", func(h *History) {
+		{"aborted refund counts in the totals", "totals", func(h *History) { h.editTotals("x1", func(t *Transfer) { t.Refunded = &Money{100, "KRW"} }) }, "100 refunded, but the events add up to 100 and 40"},
+		{"money stays in transit", "transit", func(h *History) {
 			h.editAccount("@transit.KRW.0", func(a *Account) { a.Posted.Amount += 70; a.Available.Amount += 70 })
 		}, "70 KRW is still in transit"},
 		{"money that vanishes between shards", "conserved", func(h *History) {
 			h.editAccount("@transit.KRW.1", func(a *Account) { a.Posted.Amount -= 40; a.Available.Amount -= 40 })
 		}, "add up to -40 KRW"},
-		{"refused and committed", "phantoms", func(h *History) { h.replaceEvent(failed, "x3", withKind("transfer.posted")) }, "applied but never acknowledged"},
+		{"rejected but committed", "phantoms", func(h *History) { h.replaceEvent(failed, "x3", withKind("transfer.posted")) }, "applied but never acknowledged"},
 		{"acknowledged and aborted", "lost", func(h *History) {
 			h.replaceEvent("transfer.posted", "x1", withReplaced(`"status":"posted"`, `"status":"failed"`))
 		}, `status is "posted" in the response, but "failed" in the event`},
-		{"only begun", "lost", func(h *History) { h.replaceEvent("transfer.posted", "x1", removed) }, "has no event for it"},
-		{"taken back, and not", "cancelled", func(h *History) {
+		{"acknowledged but only started", "lost", func(h *History) { h.replaceEvent("transfer.posted", "x1", removed) }, "has no event for it"},
+		{"cancelled but committed", "cancelled", func(h *History) {
 			last := h.Requests[len(h.Requests)-1]
 			last.Responses[0].Body = []byte(strings.Replace(string(h.findRequest("x1").Responses[0].Body), `"status":"posted"`, `"status":"failed"`, 1))
 		}, "the events do not abort it"},
-		{"taken back again", "replayed", func(h *History) {
+		{"cancellation is replayed", "replayed", func(h *History) {
 			last := h.Requests[len(h.Requests)-1]
 			again := last.Responses[0]
 			again.Replayed = true
 			last.Responses = append(last.Responses, again)
 		}, ""},
-		{"taken back twice", "replayed", func(h *History) {
+		{"cancellation is applied twice", "replayed", func(h *History) {
 			last := h.Requests[len(h.Requests)-1]
 			last.Responses = append(last.Responses, last.Responses[0])
 		}, "2 successful responses that are not marked"},
 		{"linked across shards", "answers", func(h *History) {
 			h.findRequest("x3").Responses[0].Body = []byte(`{"code":"linked-across-shards","outcome":"not_applied"}`)
 		}, ""},
-		{"nobody, who was opened", "answers", func(h *History) { r := h.findRequest("x3"); r.Body = []byte(payBody("a", "b", "x3", 70)) }, `rejected with "account-unknown"`},
-		{"a payee who sees nothing of what was acknowledged", "reads", func(h *History) { h.nthRead("b", 1).Account = h.nthRead("b", 0).Account }, "not in that state during the read"},
-		{"a payee who sees what nobody asked for yet", "reads", func(h *History) { h.nthRead("b", 0).Account = h.nthRead("b", 1).Account }, "not in that state during the read"},
-		{"shards in another order", "agreement", func(h *History) { h.FinalStates[1].Events = sortedBySource(h.FinalStates[1].Events) }, ""},
-		{"a shard that one node knows less of", "agreement", func(h *History) { v := &h.FinalStates[1]; v.Events = v.Events[:len(v.Events)-1] }, "events on n1, but"},
-		{"a follower of another order", "polls", func(h *History) { h.Polls = []Poll{{"n1", "r0", sortedBySource(h.FinalStates[0].Events)}} }, ""},
-		{"a follower who misses one of a shard", "polls", func(h *History) {
+		{"existing account is reported as unknown", "answers", func(h *History) { r := h.findRequest("x3"); r.Body = []byte(payBody("a", "b", "x3", 70)) }, `rejected with "account-unknown"`},
+		{"payee's read misses an acknowledged transfer", "reads", func(h *History) { h.nthRead("b", 1).Account = h.nthRead("b", 0).Account }, "not in that state during the read"},
+		{"payee's read reflects a future request", "reads", func(h *History) { h.nthRead("b", 0).Account = h.nthRead("b", 1).Account }, "not in that state during the read"},
+		{"nodes interleave the shards differently", "agreement", func(h *History) { h.FinalStates[1].Events = sortedBySource(h.FinalStates[1].Events) }, ""},
+		{"one node lacks an event", "agreement", func(h *History) { v := &h.FinalStates[1]; v.Events = v.Events[:len(v.Events)-1] }, "events on n1, but"},
+		{"poll interleaves the shards differently", "polls", func(h *History) { h.Polls = []Poll{{"n1", "r0", sortedBySource(h.FinalStates[0].Events)}} }, ""},
+		{"poll skips an event of one shard", "polls", func(h *History) {
 			all := sortedBySource(h.FinalStates[0].Events)
 			at := slices.IndexFunc(all, func(e Event) bool { return e.ID == "1-2" })
 			h.Polls = []Poll{{"n1", "r0", slices.Delete(all, at, at+1)}}

@@ -63,7 +63,9 @@ func parseOutcomes(h *History) (effects []*effect, rejections []rejection, cance
 				continue
 			}
 			newEffects, newRejections, newViolations := parseApplied(r, body)
-			effects, rejections, violations = append(effects, newEffects...), append(rejections, newRejections...), append(violations, newViolations...)
+			effects = append(effects, newEffects...)
+			rejections = append(rejections, newRejections...)
+			violations = append(violations, newViolations...)
 		case Rejected:
 			var p Problem
 			json.Unmarshal(r.Responses[0].Body, &p) // Classify has already decoded this body
@@ -77,8 +79,10 @@ func parseOutcomes(h *History) (effects []*effect, rejections []rejection, cance
 // cancelledTransfer returns the transfer between shards that a void request cancelled. It returns
 // false if r is any other request.
 func cancelledTransfer(r *Request) (t Transfer, ok bool) {
-	ok = strings.HasSuffix(r.Path, "/void") && json.Unmarshal(r.Responses[0].Body, &t) == nil && t.Status == "failed"
-	return t, ok
+	if !strings.HasSuffix(r.Path, "/void") || json.Unmarshal(r.Responses[0].Body, &t) != nil {
+		return t, false
+	}
+	return t, t.Status == "failed"
 }
 
 // String identifies a request in a violation.
@@ -110,7 +114,8 @@ func parseApplied(r *Request, requested requestBody) (effects []*effect, rejecti
 	for i, item := range got.Items {
 		if item.Status/100 == 2 {
 			e := &effect{request: r, item: i, raw: item.Transfer, body: sent.Items[i]}
-			effects, violations = append(effects, e), append(violations, e.parse()...)
+			effects = append(effects, e)
+			violations = append(violations, e.parse()...)
 			continue
 		}
 		rejections = append(rejections, rejection{request: r, body: sent.Items[i], problem: item.Problem, inBatch: true})
@@ -178,7 +183,8 @@ const MissingAccountPrefix = "nobody"
 
 // checkRejectionCode checks that a rejection has a plausible code and the outcome not_applied.
 func checkRejectionCode(r *Request, body requestBody, p Problem) (violations Violations) {
-	if !plausibleCodes[p.Code] && !crossShardCodes[p.Code] && !(p.Code == "account-unknown" && strings.HasPrefix(body.To, MissingAccountPrefix)) {
+	paysMissingAccount := p.Code == "account-unknown" && strings.HasPrefix(body.To, MissingAccountPrefix)
+	if !plausibleCodes[p.Code] && !crossShardCodes[p.Code] && !paysMissingAccount {
 		violations.Add("%s was rejected with %q, which does not apply to this request", r, p.Code)
 	}
 	if p.Outcome != NotApplied {

@@ -112,9 +112,9 @@ func replayEvents(events []Event, effects []*effect, rejections []rejection) *le
 			}
 			f.effect = effectByID[f.transfer.ID]
 		}
-		if rejected := rejectedByMemo[f.memo()]; f.effect != nil {
+		if f.effect != nil {
 			f.sentAt = f.effect.request.SentAt
-		} else if rejected != nil && f.memo() != "" {
+		} else if rejected := rejectedByMemo[f.memo()]; rejected != nil && f.memo() != "" {
 			f.sentAt = rejected.SentAt
 		}
 		l.events = append(l.events, f)
@@ -137,7 +137,8 @@ func (l *ledger) inheritMemos() {
 	for _, b := range l.accounts {
 		for i := range b.entries {
 			if e := &b.entries[i]; e.Memo == "" {
-				e.Memo = transfers[transfers[e.Transfer].Parent].Memo
+				parent := transfers[e.Transfer].Parent
+				e.Memo = transfers[parent].Memo
 			}
 		}
 	}
@@ -183,7 +184,8 @@ func (l *ledger) applyLocal(f *ledgerEvent) {
 	case "refund":
 		l.applyRefund(t)
 	case "claimable":
-		l.payments[t.ID], l.hasTotals[t.ID] = &payment{kind: t.Kind, amount: t.Amount.Amount, payer: firstPayer(t)}, true
+		l.payments[t.ID] = &payment{kind: t.Kind, amount: t.Amount.Amount, payer: firstPayer(t)}
+		l.hasTotals[t.ID] = true
 	case "transfer":
 		l.payments[t.ID] = &payment{kind: t.Kind, amount: t.Amount.Amount, captured: t.Amount.Amount}
 	default:
@@ -219,7 +221,8 @@ func (b *accountHistory) signedAmount(credit int64) int64 {
 func (l *ledger) applyHold(t *Transfer) {
 	p := &payment{kind: t.Kind, amount: t.Amount.Amount, payer: firstPayer(t)}
 	p.payerIsAsset = l.account(p.payer).account.Kind == "asset"
-	l.payments[t.ID], l.hasTotals[t.ID] = p, true
+	l.payments[t.ID] = p
+	l.hasTotals[t.ID] = true
 	l.changeHeld(p, p.amount)
 }
 
@@ -275,7 +278,8 @@ func (l *ledger) releaseHold(f *ledgerEvent) {
 
 // voidRemainder voids the rest of a hold if the event is a capture that was marked as final.
 func (l *ledger) voidRemainder(f *ledgerEvent, p *payment) {
-	if remainder := p.remaining(); f.transfer.Kind == "capture" && f.effect != nil && f.effect.body.Final {
+	if f.transfer.Kind == "capture" && f.effect != nil && f.effect.body.Final {
+		remainder := p.remaining()
 		p.closed = true
 		p.voided += remainder
 		l.changeHeld(p, -remainder)

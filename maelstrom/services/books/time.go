@@ -43,7 +43,8 @@ func newTimeBounds(events []*ledgerEvent) *timeBounds {
 	latest := 0
 	for _, a := range acks {
 		latest = max(latest, a.n)
-		b.ackTimes, b.maxAcked = append(b.ackTimes, a.at), append(b.maxAcked, latest)
+		b.ackTimes = append(b.ackTimes, a.at)
+		b.maxAcked = append(b.maxAcked, latest)
 	}
 	return b
 }
@@ -76,7 +77,8 @@ func (b *accountHistory) bounds() *timeBounds {
 // acknowledged before an earlier event was requested.
 func checkOrder(t *analysis) (violations Violations) {
 	for _, id := range sortedKeys(t.ledger.accounts) {
-		latestSentAt, latest := time.Duration(-1), (*ledgerEvent)(nil)
+		latestSentAt := time.Duration(-1)
+		var latest *ledgerEvent // the event that was requested at latestSentAt
 		for _, f := range t.ledger.accounts[id].events {
 			if f.effect == nil {
 				continue
@@ -133,7 +135,8 @@ func linearizeReads(reads []Read, b *accountHistory, bounds *timeBounds) (violat
 					r.Account.Version, r.Account.ID, sameVersion[0].Node, stateOf(&sameVersion[0].Account),
 					r.Node, stateOf(&r.Account))
 			}
-			earliest, latest = max(earliest, bounds.minApplied(r.SentAt)), min(latest, bounds.maxApplied(r.ReceivedAt))
+			earliest = max(earliest, bounds.minApplied(r.SentAt))
+			latest = min(latest, bounds.maxApplied(r.ReceivedAt))
 		}
 		position := earliest
 		for position <= latest && b.states[position-1] != stateOf(&sameVersion[0].Account) {
@@ -155,7 +158,8 @@ func explainMisplacedRead(sameVersion []Read, b *accountHistory, bounds *timeBou
 	for i := range sameVersion { // prefer a read that is impossible on its own
 		s := &sameVersion[i]
 		latest := bounds.maxApplied(s.ReceivedAt)
-		if earliest := min(latest, max(0, bounds.minApplied(s.SentAt)-1)); !slices.Contains(b.states[earliest:latest], stateOf(&s.Account)) {
+		earliest := min(latest, max(0, bounds.minApplied(s.SentAt)-1))
+		if !slices.Contains(b.states[earliest:latest], stateOf(&s.Account)) {
 			r = s
 		}
 	}
@@ -186,7 +190,7 @@ func checkVersions(reads []Read) (violations Violations) {
 		}
 		return 1
 	})
-	newest := (*Read)(nil)
+	var newest *Read // the finished read with the highest version
 	newestAtStart := map[*Read]*Read{}
 	for _, m := range endpoints {
 		switch {
@@ -240,7 +244,8 @@ func checkInsufficientFunds(t *analysis) (violations Violations) {
 		r := &t.rejections[i]
 		payer := t.ledger.accounts[r.body.From]
 		payee := t.ledger.accounts[r.body.To]
-		if r.inBatch || r.problem.Code != "insufficient-funds" || payer == nil || payee != nil && payee.account.Kind == "asset" || r.request.Path != TransfersPath {
+		payeeIsAsset := payee != nil && payee.account.Kind == "asset"
+		if r.inBatch || r.problem.Code != "insufficient-funds" || payer == nil || payeeIsAsset || r.request.Path != TransfersPath {
 			continue // paying an asset account lowers its balance, so the payee may lack the funds
 		}
 		bounds := payer.bounds()
