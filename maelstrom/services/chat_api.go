@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	eventLineMax = 1 << 20 // bytes of a line of a stream
-	pageSize     = 200     // the most that chat gives at once
-	pagesMax     = 5000    // of one list
+	maxEventLineBytes = 1 << 20 // bytes of a line of a stream
+	pageSize          = 200     // the most that chat gives at once
+	maxPages          = 5000    // of one list
 )
 
 // A message as chat shows it.
@@ -24,8 +24,8 @@ type message struct {
 	Deleted  bool   `json:"deleted"`
 }
 
-// A listing is what chat says of a room to one of its members.
-type listing struct {
+// A roomEntry is what chat says of a room to one of its members.
+type roomEntry struct {
 	ID      string   `json:"id"`
 	Members []string `json:"members"`
 	Unread  int      `json:"unread"`
@@ -33,39 +33,39 @@ type listing struct {
 	Last    *message `json:"last"`
 }
 
-// pages fetches a whole list, page by page. query is what goes on with the next one.
-func pages[T any](ctx context.Context, c *client, node, path, query string) ([][]T, error) {
+// fetchPages fetches a whole list, page by page. query is what goes on with the next one.
+func fetchPages[T any](ctx context.Context, c *client, node, path, cursorParam string) ([][]T, error) {
 	var all [][]T
-	at := ""
-	for range pagesMax {
+	cursor := ""
+	for range maxPages {
 		var page struct {
 			Items []T
 			Next  string
 		}
 		target := fmt.Sprintf("%s?limit=%d", path, pageSize)
-		if at != "" {
-			target += "&" + query + "=" + url.QueryEscape(at)
+		if cursor != "" {
+			target += "&" + cursorParam + "=" + url.QueryEscape(cursor)
 		}
 		if err := c.get(ctx, node, target, &page); err != nil {
 			return nil, err
 		}
 		all = append(all, page.Items)
-		if at = page.Next; at == "" {
+		if cursor = page.Next; cursor == "" {
 			return all, nil
 		}
 	}
-	return nil, fmt.Errorf("GET %s on %s returned more than %d pages", path, node, pagesMax)
+	return nil, fmt.Errorf("GET %s on %s returned more than %d pages", path, node, maxPages)
 }
 
-// rooms fetches the user's rooms, that with the newest message first.
-func (c *client) rooms(ctx context.Context, node string) ([]listing, error) {
-	all, err := pages[listing](ctx, c, node, "/rooms", "cursor")
+// fetchRooms fetches the user's rooms, that with the newest message first.
+func (c *client) fetchRooms(ctx context.Context, node string) ([]roomEntry, error) {
+	all, err := fetchPages[roomEntry](ctx, c, node, "/rooms", "cursor")
 	return slices.Concat(all...), err
 }
 
-// history fetches a room's whole history, oldest first.
-func (c *client) history(ctx context.Context, node, room string) ([]message, error) {
-	all, err := pages[message](ctx, c, node, "/rooms/"+room+"/messages", "before")
+// fetchHistory fetches a room's whole history, oldest first.
+func (c *client) fetchHistory(ctx context.Context, node, room string) ([]message, error) {
+	all, err := fetchPages[message](ctx, c, node, "/rooms/"+room+"/messages", "before")
 	slices.Reverse(all)
 	return slices.Concat(all...), err
 }

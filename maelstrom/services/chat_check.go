@@ -12,51 +12,51 @@ import (
 // This file has chat's checks. They are pure functions of what the clients observed.
 
 const (
-	unreadMax = 1_000 // where chat stops counting
+	maxUnread = 1_000 // where chat stops counting
 	// A position may be too old, or too much be missed, only beyond these (docs/chat-internals.md#streams).
-	resetEntries = 20_000
-	resetBytes   = 4 << 20
-	// entryOverhead is more than an entry has beside its text: its header, ids, key, and the names of its origin's past.
-	entryOverhead = 1_000 // bytes
+	maxReplayEntries = 20_000
+	maxReplayBytes   = 4 << 20
+	// entryOverheadBytes is more than an entry has beside its text: its header, ids, key, and the names of its origin's past.
+	entryOverheadBytes = 1_000 // bytes
 )
 
-// observed is all that the clients saw of a run.
-type observed struct {
+// chatObservations is all that the clients saw of a run.
+type chatObservations struct {
 	nodes   []string
 	rooms   map[string][]string // id → members, sorted
-	sent    []*sent
-	views   []view // by node and user, once everything has healed
-	readers []seen
+	sent    []*sentMessage
+	views   []userView // by node and user, once everything has healed
+	readers []streamLog
 	ordered bool // streams show messages in the order of the histories
 
-	requests int64 // writes that were sent to some node: no more entries are in the logs
-	bytes    int64 // of their texts
-	faults   bool  // there were some
+	requests  int64 // writes that were sent to some node: no more entries are in the logs
+	textBytes int64 // of their texts
+	hadFaults bool  // there were some
 }
 
-// A view is what one node tells one user at the end.
-type view struct {
+// A userView is what one node tells one user at the end.
+type userView struct {
 	node, user string
-	rooms      []listing
+	rooms      []roomEntry
 	histories  map[string][]message // by room; nil if they were not fetched
 	err        error                // why it could not be fetched
 }
 
-// seen is what a reader's streams told it.
-type seen struct {
-	user   string
-	texts  map[string]string // what is shown at the end, by id
-	told   [][]message       // as new, in this order; a part from each time that everything was fetched
-	wrong  []string
-	resets []string
+// streamLog is what a reader's streams told it.
+type streamLog struct {
+	user       string
+	texts      map[string]string // what is shown at the end, by id
+	deliveries [][]message       // as new, in this order; a part from each time that everything was fetched
+	violations []string
+	resets     []string
 }
 
-// checkAll returns what is wrong, the most telling first.
-func checkAll(o *observed) []string {
+// checkChat returns what is wrong, the most telling first.
+func checkChat(o *chatObservations) []string {
 	var reasons []string
-	for _, c := range []func(*observed) books.Violations{
-		checkFetched, checkLost, checkPhantoms, checkChanged, checkStreams,
-		checkOrder, checkPictures, checkAgreement, checkUnread, checkResets,
+	for _, c := range []func(*chatObservations) books.Violations{
+		checkFetched, checkLost, checkPhantoms, checkEditsAndDeletions, checkStreams,
+		checkOrder, checkReaderTexts, checkAgreement, checkUnread, checkResets,
 	} {
 		reasons = append(reasons, books.FirstFew(c(o))...)
 	}
@@ -64,30 +64,30 @@ func checkAll(o *observed) []string {
 }
 
 // checkFetched checks that every node returned its final state.
-func checkFetched(o *observed) (wrong books.Violations) {
+func checkFetched(o *chatObservations) (violations books.Violations) {
 	for _, v := range o.views {
 		if v.err != nil {
-			wrong.Add("%s did not return the rooms and histories of %s at the end: %v",
+			violations.Add("%s did not return the rooms and histories of %s at the end: %v",
 				v.node, v.user, v.err)
 		}
 	}
-	return wrong
+	return violations
 }
 
-// histories calls visit for every fetched history. Its argument where names the history in a
+// forEachHistory calls visit for every fetched history. Its argument where names the history in a
 // complaint.
-func (o *observed) histories(visit func(where string, v *view, room string, history []message)) {
+func (o *chatObservations) forEachHistory(visit func(where string, v *userView, room string, history []message)) {
 	for i := range o.views {
 		v := &o.views[i]
-		for _, room := range sorted(v.histories) {
+		for _, room := range sortedKeys(v.histories) {
 			where := fmt.Sprintf("room %s on %s (read by %s)", room, v.node, v.user)
 			visit(where, v, room, v.histories[room])
 		}
 	}
 }
 
-// times counts how often each text is shown.
-func times(history []message) map[string]int {
+// countTexts counts how often each text is shown.
+func countTexts(history []message) map[string]int {
 	n := map[string]int{}
 	for _, m := range history {
 		if !m.Deleted {
@@ -97,38 +97,38 @@ func times(history []message) map[string]int {
 	return n
 }
 
-// shown is how often a message is, with its first text or that of an edit.
-func (m *sent) shown(times map[string]int) int {
-	n := times[m.text]
+// occurrences is how often a message is, with its first text or that of an edit.
+func (m *sentMessage) occurrences(textCounts map[string]int) int {
+	n := textCounts[m.text]
 	for _, text := range m.edits {
-		n += times[text]
+		n += textCounts[text]
 	}
 	return n
 }
 
 // isLost reports whether a history with these texts must contain the message, but does not.
-func (m *sent) isLost(times map[string]int) bool {
-	return m.posted == sure && m.deleted == never && m.shown(times) == 0
+func (m *sentMessage) isLost(textCounts map[string]int) bool {
+	return m.posted == definitely && m.deleted == never && m.occurrences(textCounts) == 0
 }
 
 // checkLost checks that each acknowledged message is in every history exactly once, unless a client
 // tried to delete it. A message with an unknown outcome may appear at most once.
-func checkLost(o *observed) (wrong books.Violations) {
-	o.histories(func(where string, _ *view, room string, history []message) {
-		n := times(history)
+func checkLost(o *chatObservations) (violations books.Violations) {
+	o.forEachHistory(func(where string, _ *userView, room string, history []message) {
+		textCounts := countTexts(history)
 		for _, m := range o.sent {
 			if m.room != room {
 				continue
 			}
-			switch shown := m.shown(n); {
-			case shown > 1:
-				wrong.Add("message %q appears %d times in %s", m.text, shown, where)
-			case m.isLost(n):
-				wrong.Add("message %q was acknowledged, but is missing from %s", m.text, where)
+			switch n := m.occurrences(textCounts); {
+			case n > 1:
+				violations.Add("message %q appears %d times in %s", m.text, n, where)
+			case m.isLost(textCounts):
+				violations.Add("message %q was acknowledged, but is missing from %s", m.text, where)
 			}
 		}
 	})
-	return wrong
+	return violations
 }
 
 // author is who may have deleted messages in a room.
@@ -136,237 +136,237 @@ type author struct{ room, user string }
 
 // checkPhantoms checks that each message in a history was sent to that room by that user, and that
 // the messages marked as deleted match the deletions that clients requested.
-func checkPhantoms(o *observed) (wrong books.Violations) {
-	may := map[message]bool{} // room, author, text
+func checkPhantoms(o *chatObservations) (violations books.Violations) {
+	allowed := map[message]bool{} // room, author, text
 	for _, m := range o.sent {
 		if m.posted == never {
 			continue
 		}
 		for _, text := range append([]string{m.text}, m.edits...) {
-			may[message{Room: m.room, From: m.by, Text: text}] = true
+			allowed[message{Room: m.room, From: m.author, Text: text}] = true
 		}
 	}
-	o.histories(func(where string, _ *view, room string, history []message) {
-		n := times(history)
+	o.forEachHistory(func(where string, _ *userView, room string, history []message) {
+		textCounts := countTexts(history)
 		missing := map[author]int{}
 		for _, m := range o.sent {
-			if m.room == room && m.deleted != never && m.shown(n) == 0 {
-				missing[author{room, m.by}]++
+			if m.room == room && m.deleted != never && m.occurrences(textCounts) == 0 {
+				missing[author{room, m.author}]++
 			}
 		}
 		for _, m := range history {
 			switch {
 			case m.Room != room:
-				wrong.Add("message %s belongs to room %s, but appears in %s", m.ID, m.Room, where)
+				violations.Add("message %s belongs to room %s, but appears in %s", m.ID, m.Room, where)
 			case m.Deleted:
 				missing[author{room, m.From}]--
-			case !may[message{Room: room, From: m.From, Text: m.Text}]:
-				wrong.Add("%s never sent %q, or it was rejected, but it appears in %s",
+			case !allowed[message{Room: room, From: m.From, Text: m.Text}]:
+				violations.Add("%s never sent %q, or it was rejected, but it appears in %s",
 					m.From, m.Text, where)
 			}
 		}
 		for _, a := range slices.SortedFunc(maps.Keys(missing), func(a, b author) int { return strings.Compare(a.user, b.user) }) {
 			switch n := missing[a]; {
 			case n > 0:
-				wrong.Add("%s lacks the deletion marker for %s by %s", where, books.Count(n, "message"), a.user)
+				violations.Add("%s lacks the deletion marker for %s by %s", where, books.Count(n, "message"), a.user)
 			case n < 0:
-				wrong.Add("%s marks %s by %s as deleted without a matching request",
+				violations.Add("%s marks %s by %s as deleted without a matching request",
 					where, books.Count(-n, "message"), a.user)
 			}
 		}
 	})
-	return wrong
+	return violations
 }
 
-// checkChanged checks that acknowledged edits and deletions took effect.
-func checkChanged(o *observed) (wrong books.Violations) {
-	o.histories(func(where string, _ *view, room string, history []message) {
-		n := times(history)
+// checkEditsAndDeletions checks that acknowledged edits and deletions took effect.
+func checkEditsAndDeletions(o *chatObservations) (violations books.Violations) {
+	o.forEachHistory(func(where string, _ *userView, room string, history []message) {
+		textCounts := countTexts(history)
 		for _, m := range o.sent {
 			switch {
 			case m.room != room:
-			case m.deleted == sure && m.shown(n) > 0:
-				wrong.Add("the deletion of %q was acknowledged, but the message still appears in %s",
+			case m.deleted == definitely && m.occurrences(textCounts) > 0:
+				violations.Add("the deletion of %q was acknowledged, but the message still appears in %s",
 					m.text, where)
-			case m.edited == sure && n[m.text] > 0:
-				wrong.Add("an edit of %q was acknowledged, but the original text still appears in %s",
+			case m.edited == definitely && textCounts[m.text] > 0:
+				violations.Add("an edit of %q was acknowledged, but the original text still appears in %s",
 					m.text, where)
 			}
 		}
 	})
-	return wrong
+	return violations
 }
 
 // checkStreams checks that no stream delivered a message twice or a malformed event.
-func checkStreams(o *observed) (wrong books.Violations) {
+func checkStreams(o *chatObservations) (violations books.Violations) {
 	for _, r := range o.readers {
-		for _, w := range r.wrong {
-			wrong.Add("the stream of %s %s", r.user, w)
+		for _, w := range r.violations {
+			violations.Add("the stream of %s %s", r.user, w)
 		}
 	}
-	return wrong
+	return violations
 }
 
 // checkOrder checks that every stream delivered a room's messages in the order of its history. Chat
 // guarantees that only with a shared store.
-func checkOrder(o *observed) (wrong books.Violations) {
+func checkOrder(o *chatObservations) (violations books.Violations) {
 	if !o.ordered {
 		return nil
 	}
 	for _, r := range o.readers {
 		for i := range o.views {
 			if v := &o.views[i]; v.user == r.user && v.err == nil {
-				wrong = append(wrong, r.compareOrder(v)...)
+				violations = append(violations, r.compareOrder(v)...)
 			}
 		}
 	}
-	return wrong
+	return violations
 }
 
 // compareOrder reports the messages that a reader's streams delivered in a different order than the
 // histories.
-func (r *seen) compareOrder(v *view) (wrong books.Violations) {
-	at := map[string]int{} // id → place in its history, from 1
+func (r *streamLog) compareOrder(v *userView) (violations books.Violations) {
+	position := map[string]int{} // id → place in its history, from 1
 	for _, history := range v.histories {
 		for i, m := range history {
-			at[m.ID] = i + 1
+			position[m.ID] = i + 1
 		}
 	}
-	for _, part := range r.told {
+	for _, segment := range r.deliveries {
 		last := map[string]message{} // by room
-		for _, m := range part {
-			if at[m.ID] == 0 {
+		for _, m := range segment {
+			if position[m.ID] == 0 {
 				continue // another check's
 			}
-			if before, any := last[m.Room]; any && at[before.ID] >= at[m.ID] {
-				wrong.Add("the stream of %s delivered message %s (%q) before %s (%q), but the "+
+			if previous, ok := last[m.Room]; ok && position[previous.ID] >= position[m.ID] {
+				violations.Add("the stream of %s delivered message %s (%q) before %s (%q), but the "+
 					"history on %s has the opposite order",
-					r.user, before.ID, before.Text, m.ID, m.Text, v.node)
+					r.user, previous.ID, previous.Text, m.ID, m.Text, v.node)
 			}
 			last[m.Room] = m
 		}
 	}
-	return wrong
+	return violations
 }
 
-// checkPictures checks that the messages that each reader received match the histories.
-func checkPictures(o *observed) (wrong books.Violations) {
+// checkReaderTexts checks that the messages that each reader received match the histories.
+func checkReaderTexts(o *chatObservations) (violations books.Violations) {
 	for _, r := range o.readers {
 		for i := range o.views {
 			if v := &o.views[i]; v.user == r.user && v.err == nil {
-				wrong = append(wrong, compareStream(&r, v)...)
+				violations = append(violations, compareStream(&r, v)...)
 				break // whether the nodes agree is another check
 			}
 		}
 	}
-	return wrong
+	return violations
 }
 
 // compareStream reports the differences between what a reader shows and a node's histories.
-func compareStream(r *seen, v *view) (wrong books.Violations) {
-	left := maps.Clone(r.texts)
-	for _, room := range sorted(v.histories) {
+func compareStream(r *streamLog, v *userView) (violations books.Violations) {
+	unmatched := maps.Clone(r.texts)
+	for _, room := range sortedKeys(v.histories) {
 		for _, m := range v.histories[room] {
-			text, shown := left[m.ID]
-			delete(left, m.ID)
+			text, shown := unmatched[m.ID]
+			delete(unmatched, m.ID)
 			switch {
 			case m.Deleted && shown:
-				wrong.Add("message %s (%q) is deleted on %s, but the stream of %s never delivered "+
+				violations.Add("message %s (%q) is deleted on %s, but the stream of %s never delivered "+
 					"the deletion", m.ID, text, v.node, r.user)
 			case m.Deleted:
 			case !shown:
-				wrong.Add("message %s (%q) is in the history on %s, but the stream of %s never delivered it",
+				violations.Add("message %s (%q) is in the history on %s, but the stream of %s never delivered it",
 					m.ID, m.Text, v.node, r.user)
 			case text != m.Text:
-				wrong.Add("message %s has the text %q on %s, but %q in the stream of %s",
+				violations.Add("message %s has the text %q on %s, but %q in the stream of %s",
 					m.ID, m.Text, v.node, text, r.user)
 			}
 		}
 	}
-	for _, id := range sorted(left) {
-		wrong.Add("the stream of %s delivered message %s (%q), which is not in any history on %s",
-			r.user, id, left[id], v.node)
+	for _, id := range sortedKeys(unmatched) {
+		violations.Add("the stream of %s delivered message %s (%q), which is not in any history on %s",
+			r.user, id, unmatched[id], v.node)
 	}
-	return wrong
+	return violations
 }
 
 // checkAgreement checks that histories are sorted by ID, and that all nodes return the same
 // histories and room lists.
-func checkAgreement(o *observed) (wrong books.Violations) {
-	firstByRoom := map[string]*view{}
-	o.histories(func(where string, v *view, room string, history []message) {
+func checkAgreement(o *chatObservations) (violations books.Violations) {
+	firstByRoom := map[string]*userView{}
+	o.forEachHistory(func(where string, v *userView, room string, history []message) {
 		for i := 1; i < len(history); i++ {
 			if history[i-1].ID >= history[i].ID {
-				wrong.Add("message %s comes before %s in %s, so the history is not sorted by ID",
+				violations.Add("message %s comes before %s in %s, so the history is not sorted by ID",
 					history[i-1].ID, history[i].ID, where)
 			}
 		}
 		if first := firstByRoom[room]; first != nil {
-			wrong = append(wrong, compareHistories(first, v, room)...)
+			violations = append(violations, compareHistories(first, v, room)...)
 		} else {
 			firstByRoom[room] = v
 		}
 	})
-	firstByUser := map[string]*view{}
+	firstByUser := map[string]*userView{}
 	for i := range o.views {
 		v := &o.views[i]
 		if v.err != nil {
 			continue
 		}
 		if first := firstByUser[v.user]; first != nil {
-			wrong = append(wrong, compareRoomLists(first, v)...)
+			violations = append(violations, compareRoomLists(first, v)...)
 		} else {
 			firstByUser[v.user] = v
 		}
 	}
-	return wrong
+	return violations
 }
 
 // compareHistories reports the first difference between two views of a room's history.
-func compareHistories(a, b *view, room string) (wrong books.Violations) {
+func compareHistories(a, b *userView, room string) (violations books.Violations) {
 	whereA := fmt.Sprintf("on %s (read by %s)", a.node, a.user)
 	whereB := fmt.Sprintf("on %s (read by %s)", b.node, b.user)
 	x, y := a.histories[room], b.histories[room]
 	for i := range min(len(x), len(y)) {
 		if x[i] != y[i] {
-			wrong.Add("the histories of room %s differ at position %d: %s",
+			violations.Add("the histories of room %s differ at position %d: %s",
 				room, i+1, books.Difference(x[i], y[i], whereA, whereB))
-			return wrong
+			return violations
 		}
 	}
 	if len(x) != len(y) {
-		wrong.Add("room %s has %s %s, but %d %s", room, books.Count(len(x), "message"), whereA, len(y), whereB)
+		violations.Add("room %s has %s %s, but %d %s", room, books.Count(len(x), "message"), whereA, len(y), whereB)
 	}
-	return wrong
+	return violations
 }
 
 // compareRoomLists reports each room that two nodes list differently for one user. If the nodes
 // agree about every room, it compares the order of the lists.
-func compareRoomLists(a, b *view) (wrong books.Violations) {
+func compareRoomLists(a, b *userView) (violations books.Violations) {
 	idsA, idsB := a.roomIDs(), b.roomIDs()
 	for i, id := range idsA {
 		k := slices.Index(idsB, id)
 		if k < 0 {
-			wrong.Add("%s lists room %s for %s, but %s does not", a.node, id, a.user, b.node)
+			violations.Add("%s lists room %s for %s, but %s does not", a.node, id, a.user, b.node)
 			continue
 		}
 		if diff := books.Difference(a.rooms[i], b.rooms[k], "on "+a.node, "on "+b.node); diff != "" {
-			wrong.Add("%s and %s disagree about room %s for %s: %s", a.node, b.node, id, a.user, diff)
+			violations.Add("%s and %s disagree about room %s for %s: %s", a.node, b.node, id, a.user, diff)
 		}
 	}
 	for _, id := range idsB {
 		if !slices.Contains(idsA, id) {
-			wrong.Add("%s lists room %s for %s, but %s does not", b.node, id, a.user, a.node)
+			violations.Add("%s lists room %s for %s, but %s does not", b.node, id, a.user, a.node)
 		}
 	}
-	if len(wrong) == 0 && !slices.Equal(idsA, idsB) {
-		wrong.Add("%s lists the rooms of %s in the order %v, but %s in the order %v",
+	if len(violations) == 0 && !slices.Equal(idsA, idsB) {
+		violations.Add("%s lists the rooms of %s in the order %v, but %s in the order %v",
 			a.node, a.user, idsA, b.node, idsB)
 	}
-	return wrong
+	return violations
 }
 
-func (v *view) roomIDs() []string {
+func (v *userView) roomIDs() []string {
 	var ids []string
 	for _, room := range v.rooms {
 		ids = append(ids, room.ID)
@@ -377,65 +377,67 @@ func (v *view) roomIDs() []string {
 // checkUnread checks each user's room list: the rooms, their members and the unread counts. Other
 // users' messages after the read position are unread. Earlier ones may be unread too, if they
 // arrived late.
-func checkUnread(o *observed) (wrong books.Violations) {
+func checkUnread(o *chatObservations) (violations books.Violations) {
 	histories := map[[2]string][]message{} // by node and room: members see one history
-	o.histories(func(_ string, v *view, room string, history []message) { histories[[2]string{v.node, room}] = history })
+	o.forEachHistory(func(_ string, v *userView, room string, history []message) {
+		histories[[2]string{v.node, room}] = history
+	})
 	for _, v := range o.views {
 		if v.err != nil {
 			continue
 		}
-		told := map[string]bool{}
+		listed := map[string]bool{}
 		for _, l := range v.rooms {
-			told[l.ID] = true
+			listed[l.ID] = true
 			if !slices.Equal(l.Members, o.rooms[l.ID]) {
-				wrong.Add("%s lists room %s for %s with the members %v instead of %v",
+				violations.Add("%s lists room %s for %s with the members %v instead of %v",
 					v.node, l.ID, v.user, l.Members, o.rooms[l.ID])
 			}
 			history := histories[[2]string{v.node, l.ID}]
-			least, most := unread(history, v.user, l.Read), unread(history, v.user, "")
-			if l.Unread < least || l.Unread > most {
-				wrong.Add("%s reports %s for %s in room %s, but with the read position %q the count "+
+			minCount, maxCount := countUnread(history, v.user, l.Read), countUnread(history, v.user, "")
+			if l.Unread < minCount || l.Unread > maxCount {
+				violations.Add("%s reports %s for %s in room %s, but with the read position %q the count "+
 					"must be between %d and %d",
-					v.node, books.Count(l.Unread, "unread message"), v.user, l.ID, l.Read, least, most)
+					v.node, books.Count(l.Unread, "unread message"), v.user, l.ID, l.Read, minCount, maxCount)
 			}
 		}
-		for _, id := range sorted(o.rooms) {
-			if slices.Contains(o.rooms[id], v.user) && !told[id] {
-				wrong.Add("%s does not list room %s for its member %s", v.node, id, v.user)
+		for _, id := range sortedKeys(o.rooms) {
+			if slices.Contains(o.rooms[id], v.user) && !listed[id] {
+				violations.Add("%s does not list room %s for its member %s", v.node, id, v.user)
 			}
 		}
 	}
-	return wrong
+	return violations
 }
 
-func unread(history []message, user, read string) int {
+func countUnread(history []message, user, readPosition string) int {
 	n := 0
 	for _, m := range history {
-		if m.ID > read && m.From != user && !m.Deleted {
+		if m.ID > readPosition && m.From != user && !m.Deleted {
 			n++
 		}
 	}
-	return min(n, unreadMax)
+	return min(n, maxUnread)
 }
 
 // behind is the reason that chat gives for resetting a stream on a node that was partitioned.
 const behind = "this node has not heard yet of all that the client saw on another one"
 
 // checkResets checks that streams were reset only in the cases that chat documents.
-func checkResets(o *observed) (wrong books.Violations) {
-	many, much := o.requests > resetEntries, o.bytes+entryOverhead*o.requests > resetBytes
+func checkResets(o *chatObservations) (violations books.Violations) {
+	many, much := o.requests > maxReplayEntries, o.textBytes+entryOverheadBytes*o.requests > maxReplayBytes
 	may := map[string]bool{
 		"the position is too old": many,
 		"too much was missed":     much,
-		behind:                    o.faults,
+		behind:                    o.hadFaults,
 	}
 	for _, r := range o.readers {
 		for _, reason := range r.resets {
 			if !may[reason] {
-				wrong.Add("the stream of %s was reset with the reason %q, which does not apply to this run",
+				violations.Add("the stream of %s was reset with the reason %q, which does not apply to this run",
 					r.user, reason)
 			}
 		}
 	}
-	return wrong
+	return violations
 }

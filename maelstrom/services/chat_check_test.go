@@ -10,38 +10,38 @@ import (
 	"dongne/maelstrom/services/books"
 )
 
-// healthy is a run of two nodes in which all went well: m0 to m2 were acknowledged, m1 edited, m2 deleted; nobody knows
+// healthyChat is a run of two nodes in which all went well: m0 to m2 were acknowledged, m1 edited, m2 deleted; nobody knows
 // of m3, which is there, and m4, which is not; m5 was refused.
-func healthy() *observed {
-	o := &observed{nodes: []string{"n1", "n2"}, rooms: map[string][]string{"A": {"r0", "w0"}, "B": {"r0", "w1"}}, requests: 10, bytes: 100}
-	send := func(room, by, text string, posted outcome) *sent {
-		m := &sent{text: text, room: room, by: by, posted: posted}
+func healthyChat() *chatObservations {
+	o := &chatObservations{nodes: []string{"n1", "n2"}, rooms: map[string][]string{"A": {"r0", "w0"}, "B": {"r0", "w1"}}, requests: 10, textBytes: 100}
+	send := func(room, by, text string, posted certainty) *sentMessage {
+		m := &sentMessage{text: text, room: room, author: by, posted: posted}
 		o.sent = append(o.sent, m)
 		return m
 	}
-	send("A", "w0", "m0", sure)
-	m1, m2 := send("A", "w0", "m1", sure), send("A", "w0", "m2", sure)
-	m1.edits, m1.edited, m2.deleted = []string{"m1 edit 1", "m1 edit 2"}, sure, sure
-	send("B", "w1", "m3", possible)
-	send("B", "w1", "m4", possible)
+	send("A", "w0", "m0", definitely)
+	m1, m2 := send("A", "w0", "m1", definitely), send("A", "w0", "m2", definitely)
+	m1.edits, m1.edited, m2.deleted = []string{"m1 edit 1", "m1 edit 2"}, definitely, definitely
+	send("B", "w1", "m3", maybe)
+	send("B", "w1", "m4", maybe)
 	send("B", "w1", "m5", never)
 	for _, node := range o.nodes {
 		histories := map[string][]message{
 			"A": {{ID: "1", Room: "A", From: "w0", Text: "m0"}, {ID: "3", Room: "A", From: "w0", Text: "m1 edit 1"}, {ID: "5", Room: "A", From: "w0", Deleted: true}},
 			"B": {{ID: "4", Room: "B", From: "w1", Text: "m3"}},
 		}
-		rooms := []listing{{ID: "B", Members: []string{"r0", "w1"}, Unread: 1}, {ID: "A", Members: []string{"r0", "w0"}, Unread: 1, Read: "2"}}
-		o.views = append(o.views, view{node: node, user: "r0", rooms: rooms, histories: histories},
-			view{node: node, user: "w0", rooms: []listing{{ID: "A", Members: []string{"r0", "w0"}}}})
+		rooms := []roomEntry{{ID: "B", Members: []string{"r0", "w1"}, Unread: 1}, {ID: "A", Members: []string{"r0", "w0"}, Unread: 1, Read: "2"}}
+		o.views = append(o.views, userView{node: node, user: "r0", rooms: rooms, histories: histories},
+			userView{node: node, user: "w0", rooms: []roomEntry{{ID: "A", Members: []string{"r0", "w0"}}}})
 	}
-	told := [][]message{{{ID: "1", Room: "A", Text: "m0"}, {ID: "4", Room: "B", Text: "m3"}, {ID: "3", Room: "A", Text: "m1"}}, {{ID: "1", Room: "A", Text: "m0"}, {ID: "5", Room: "A", Text: "m2"}}}
-	o.readers = []seen{{user: "r0", texts: map[string]string{"1": "m0", "3": "m1 edit 1", "4": "m3"}, told: told}}
+	deliveries := [][]message{{{ID: "1", Room: "A", Text: "m0"}, {ID: "4", Room: "B", Text: "m3"}, {ID: "3", Room: "A", Text: "m1"}}, {{ID: "1", Room: "A", Text: "m0"}, {ID: "5", Room: "A", Text: "m2"}}}
+	o.readers = []streamLog{{user: "r0", texts: map[string]string{"1": "m0", "3": "m1 edit 1", "4": "m3"}, deliveries: deliveries}}
 	o.ordered = true
 	return o
 }
 
-// each changes a room's history on every node, and what the reader saw of it stays.
-func (o *observed) each(room string, change func([]message) []message) {
+// editHistories changes a room's history on every node, and what the reader saw of it stays.
+func (o *chatObservations) editHistories(room string, change func([]message) []message) {
 	for i := range o.views {
 		if h := o.views[i].histories; h != nil {
 			h[room] = change(h[room])
@@ -49,117 +49,117 @@ func (o *observed) each(room string, change func([]message) []message) {
 	}
 }
 
-func (o *observed) find(text string) *sent {
-	return o.sent[slices.IndexFunc(o.sent, func(m *sent) bool { return m.text == text })]
+func (o *chatObservations) findSent(text string) *sentMessage {
+	return o.sent[slices.IndexFunc(o.sent, func(m *sentMessage) bool { return m.text == text })]
 }
 
-func drop(id string) func([]message) []message {
+func withoutMessage(id string) func([]message) []message {
 	return func(h []message) []message {
 		return slices.DeleteFunc(h, func(m message) bool { return m.ID == id })
 	}
 }
 
-func TestHealthy(t *testing.T) {
-	if wrong := checkAll(healthy()); len(wrong) > 0 {
-		t.Errorf("a run in which all went well: %q", wrong)
+func TestHealthyChatRunHasNoViolations(t *testing.T) {
+	if violations := checkChat(healthyChat()); len(violations) > 0 {
+		t.Errorf("a run in which all went well: %q", violations)
 	}
 }
 
-// TestChecks: each check finds its mutant of a run in which all went well, and lets pass what is no fault.
-func TestChecks(t *testing.T) {
+// TestEachChatCheckFindsItsViolations: each check finds its mutant of a run in which all went well, and lets pass what is no fault.
+func TestEachChatCheckFindsItsViolations(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		check  func(*observed) books.Violations
-		mutate func(*observed)
+		check  func(*chatObservations) books.Violations
+		mutate func(*chatObservations)
 		want   string // "": it passes
 	}{
-		{"a node is silent", checkFetched, func(o *observed) { o.views[2].err = errors.New("refused") }, "n2 did not return the rooms and histories of r0"},
-		{"lost on one node", checkLost, func(o *observed) { o.views[2].histories["A"] = drop("1")(o.views[2].histories["A"]) }, `"m0" was acknowledged, but is missing from room A on n2`},
-		{"lost although edited", checkLost, func(o *observed) { o.each("A", drop("3")) }, `"m1" was acknowledged, but is missing`},
-		{"never acknowledged and missing", checkLost, func(o *observed) { o.each("B", drop("4")) }, ""},
-		{"missing and perhaps deleted", checkLost, func(o *observed) { o.find("m0").deleted = possible; o.each("A", drop("1")) }, ""},
-		{"twice", checkLost, func(o *observed) {
-			o.each("B", func(h []message) []message { return append(h, message{ID: "6", Room: "B", From: "w1", Text: "m3"}) })
+		{"a node is silent", checkFetched, func(o *chatObservations) { o.views[2].err = errors.New("refused") }, "n2 did not return the rooms and histories of r0"},
+		{"lost on one node", checkLost, func(o *chatObservations) { o.views[2].histories["A"] = withoutMessage("1")(o.views[2].histories["A"]) }, `"m0" was acknowledged, but is missing from room A on n2`},
+		{"lost although edited", checkLost, func(o *chatObservations) { o.editHistories("A", withoutMessage("3")) }, `"m1" was acknowledged, but is missing`},
+		{"never acknowledged and missing", checkLost, func(o *chatObservations) { o.editHistories("B", withoutMessage("4")) }, ""},
+		{"missing and perhaps deleted", checkLost, func(o *chatObservations) { o.findSent("m0").deleted = maybe; o.editHistories("A", withoutMessage("1")) }, ""},
+		{"twice", checkLost, func(o *chatObservations) {
+			o.editHistories("B", func(h []message) []message { return append(h, message{ID: "6", Room: "B", From: "w1", Text: "m3"}) })
 		}, `"m3" appears 2 times`},
-		{"twice, once edited", checkLost, func(o *observed) {
-			o.each("A", func(h []message) []message { return append(h, message{ID: "6", Room: "A", From: "w0", Text: "m1"}) })
+		{"twice, once edited", checkLost, func(o *chatObservations) {
+			o.editHistories("A", func(h []message) []message { return append(h, message{ID: "6", Room: "A", From: "w0", Text: "m1"}) })
 		}, `"m1" appears 2 times`},
-		{"a phantom", checkPhantoms, func(o *observed) { o.views[0].histories["B"][0].Text = "m9" }, `w1 never sent "m9"`},
-		{"refused and there", checkPhantoms, func(o *observed) { o.views[0].histories["B"][0].Text = "m5" }, `never sent "m5"`},
-		{"another author", checkPhantoms, func(o *observed) { o.views[0].histories["A"][0].From = "w1" }, `w1 never sent "m0"`},
-		{"another room", checkPhantoms, func(o *observed) { o.views[0].histories["A"][0].Room = "B" }, "belongs to room B, but appears in room A"},
-		{"an edit that was refused", checkPhantoms, func(o *observed) { o.find("m1").edits = o.find("m1").edits[1:] }, `never sent "m1 edit 1"`},
-		{"a deletion nobody asked for", checkPhantoms, func(o *observed) { o.find("m2").deleted = never }, "marks 1 message by w0 as deleted"},
-		{"deleted without a trace", checkPhantoms, func(o *observed) { o.each("A", drop("5")) }, "lacks the deletion marker for 1 message by w0"},
-		{"a deletion that perhaps did not happen", checkPhantoms, func(o *observed) { o.find("m0").deleted = possible }, ""},
-		{"deleted and there", checkChanged, func(o *observed) { o.find("m0").deleted = sure }, `the deletion of "m0" was acknowledged, but`},
-		{"perhaps deleted and there", checkChanged, func(o *observed) { o.find("m0").deleted = possible }, ""},
-		{"a lost edit", checkChanged, func(o *observed) { o.views[0].histories["A"][1].Text = "m1" }, `an edit of "m1" was acknowledged, but`},
-		{"another of several edits", checkChanged, func(o *observed) { o.views[0].histories["A"][1].Text = "m1 edit 2" }, ""},
-		{"an edit that perhaps did not happen", checkChanged, func(o *observed) { o.find("m1").edited = possible; o.views[0].histories["A"][1].Text = "m1" }, ""},
-		{"shown twice", checkStreams, func(o *observed) { o.readers[0].wrong = []string{"delivered 1 twice"} }, "the stream of r0 delivered 1 twice"},
-		{"the other way round", checkOrder, func(o *observed) { slices.Reverse(o.readers[0].told[0]) }, `r0 delivered message 3 ("m1") before 1 ("m0")`},
-		{"the other way round after everything was fetched", checkOrder, func(o *observed) { slices.Reverse(o.readers[0].told[1]) }, `5 ("m2") before 1 ("m0")`},
-		{"in the order of arrival, where nobody promises more", checkOrder, func(o *observed) {
-			slices.Reverse(o.readers[0].told[0])
+		{"a phantom", checkPhantoms, func(o *chatObservations) { o.views[0].histories["B"][0].Text = "m9" }, `w1 never sent "m9"`},
+		{"refused and there", checkPhantoms, func(o *chatObservations) { o.views[0].histories["B"][0].Text = "m5" }, `never sent "m5"`},
+		{"another author", checkPhantoms, func(o *chatObservations) { o.views[0].histories["A"][0].From = "w1" }, `w1 never sent "m0"`},
+		{"another room", checkPhantoms, func(o *chatObservations) { o.views[0].histories["A"][0].Room = "B" }, "belongs to room B, but appears in room A"},
+		{"an edit that was refused", checkPhantoms, func(o *chatObservations) { o.findSent("m1").edits = o.findSent("m1").edits[1:] }, `never sent "m1 edit 1"`},
+		{"a deletion nobody asked for", checkPhantoms, func(o *chatObservations) { o.findSent("m2").deleted = never }, "marks 1 message by w0 as deleted"},
+		{"deleted without a trace", checkPhantoms, func(o *chatObservations) { o.editHistories("A", withoutMessage("5")) }, "lacks the deletion marker for 1 message by w0"},
+		{"a deletion that perhaps did not happen", checkPhantoms, func(o *chatObservations) { o.findSent("m0").deleted = maybe }, ""},
+		{"deleted and there", checkEditsAndDeletions, func(o *chatObservations) { o.findSent("m0").deleted = definitely }, `the deletion of "m0" was acknowledged, but`},
+		{"perhaps deleted and there", checkEditsAndDeletions, func(o *chatObservations) { o.findSent("m0").deleted = maybe }, ""},
+		{"a lost edit", checkEditsAndDeletions, func(o *chatObservations) { o.views[0].histories["A"][1].Text = "m1" }, `an edit of "m1" was acknowledged, but`},
+		{"another of several edits", checkEditsAndDeletions, func(o *chatObservations) { o.views[0].histories["A"][1].Text = "m1 edit 2" }, ""},
+		{"an edit that perhaps did not happen", checkEditsAndDeletions, func(o *chatObservations) { o.findSent("m1").edited = maybe; o.views[0].histories["A"][1].Text = "m1" }, ""},
+		{"shown twice", checkStreams, func(o *chatObservations) { o.readers[0].violations = []string{"delivered 1 twice"} }, "the stream of r0 delivered 1 twice"},
+		{"the other way round", checkOrder, func(o *chatObservations) { slices.Reverse(o.readers[0].deliveries[0]) }, `r0 delivered message 3 ("m1") before 1 ("m0")`},
+		{"the other way round after everything was fetched", checkOrder, func(o *chatObservations) { slices.Reverse(o.readers[0].deliveries[1]) }, `5 ("m2") before 1 ("m0")`},
+		{"in the order of arrival, where nobody promises more", checkOrder, func(o *chatObservations) {
+			slices.Reverse(o.readers[0].deliveries[0])
 			o.ordered = false
 		}, ""},
-		{"a history in another order", checkOrder, func(o *observed) {
+		{"a history in another order", checkOrder, func(o *chatObservations) {
 			h := o.views[2].histories["A"]
 			h[0], h[1] = h[1], h[0]
 		}, "the history on n2 has the opposite order"},
-		{"never shown", checkPictures, func(o *observed) { delete(o.readers[0].texts, "4") }, `4 ("m3") is in the history on n1, but`},
-		{"shown for ever", checkPictures, func(o *observed) { o.readers[0].texts["5"] = "m2" }, `5 ("m2") is deleted on n1, but`},
-		{"a copy that stays on the screen", checkPictures, func(o *observed) { o.readers[0].texts["6"] = "m3" }, `6 ("m3"), which is not in any history`},
-		{"an edit not shown", checkPictures, func(o *observed) { o.readers[0].texts["3"] = "m1" }, `"m1 edit 1" on n1, but "m1" in the stream`},
-		{"histories differ", checkAgreement, func(o *observed) { o.views[2].histories["B"][0].At = "later" },
+		{"never shown", checkReaderTexts, func(o *chatObservations) { delete(o.readers[0].texts, "4") }, `4 ("m3") is in the history on n1, but`},
+		{"shown for ever", checkReaderTexts, func(o *chatObservations) { o.readers[0].texts["5"] = "m2" }, `5 ("m2") is deleted on n1, but`},
+		{"a copy that stays on the screen", checkReaderTexts, func(o *chatObservations) { o.readers[0].texts["6"] = "m3" }, `6 ("m3"), which is not in any history`},
+		{"an edit not shown", checkReaderTexts, func(o *chatObservations) { o.readers[0].texts["3"] = "m1" }, `"m1 edit 1" on n1, but "m1" in the stream`},
+		{"histories differ", checkAgreement, func(o *chatObservations) { o.views[2].histories["B"][0].At = "later" },
 			`room B differ at position 1: at is "" on n1 (read by r0), but "later" on n2 (read by r0)`},
-		{"one history is longer", checkAgreement, func(o *observed) { o.views[2].histories["B"] = nil }, "room B has 1 message on n1 (read by r0), but 0 on n2"},
-		{"out of order", checkAgreement, func(o *observed) {
-			o.each("A", func(h []message) []message { slices.Reverse(h); return h })
+		{"one history is longer", checkAgreement, func(o *chatObservations) { o.views[2].histories["B"] = nil }, "room B has 1 message on n1 (read by r0), but 0 on n2"},
+		{"out of order", checkAgreement, func(o *chatObservations) {
+			o.editHistories("A", func(h []message) []message { slices.Reverse(h); return h })
 		}, "5 comes before 3"},
-		{"read positions differ", checkAgreement, func(o *observed) { o.views[3].rooms[0].Read = "1" },
+		{"read positions differ", checkAgreement, func(o *chatObservations) { o.views[3].rooms[0].Read = "1" },
 			`n1 and n2 disagree about room A for w0: read is "" on n1, but "1" on n2`},
-		{"a room on the first node only", checkAgreement, func(o *observed) { o.views[3].rooms = nil }, "n1 lists room A for w0, but n2 does not"},
-		{"a room on the second node only", checkAgreement, func(o *observed) { o.views[1].rooms = nil }, "n2 lists room A for w0, but n1 does not"},
-		{"rooms in another order", checkAgreement, func(o *observed) { slices.Reverse(o.views[2].rooms) }, "order [B A], but n2 in the order [A B]"},
-		{"the first node is silent", checkAgreement, func(o *observed) {
+		{"a room on the first node only", checkAgreement, func(o *chatObservations) { o.views[3].rooms = nil }, "n1 lists room A for w0, but n2 does not"},
+		{"a room on the second node only", checkAgreement, func(o *chatObservations) { o.views[1].rooms = nil }, "n2 lists room A for w0, but n1 does not"},
+		{"rooms in another order", checkAgreement, func(o *chatObservations) { slices.Reverse(o.views[2].rooms) }, "order [B A], but n2 in the order [A B]"},
+		{"the first node is silent", checkAgreement, func(o *chatObservations) {
 			o.views[1].err = errors.New("refused")
-			o.views = append(o.views, view{node: "n3", user: "w0"})
+			o.views = append(o.views, userView{node: "n3", user: "w0"})
 		}, "n2 lists room A for w0, but n3 does not"},
-		{"too many unread", checkUnread, func(o *observed) { o.views[2].rooms[1].Unread = 3 }, "n2 reports 3 unread messages for r0"},
-		{"too few unread", checkUnread, func(o *observed) { o.views[2].rooms[1].Unread = 0 }, "n2 reports 0 unread messages for r0"},
-		{"one came late", checkUnread, func(o *observed) { o.views[2].rooms[1].Unread = 2 }, ""},
-		{"unread differ", checkAgreement, func(o *observed) { o.views[2].rooms[1].Unread = 2 }, "room A for r0: unread is 1 on n1, but 2 on n2"},
-		{"own messages unread", checkUnread, func(o *observed) { o.views[1].rooms[0].Unread = 2 }, "n1 reports 2 unread messages for w0"},
-		{"a room is missing", checkUnread, func(o *observed) { o.views[1].rooms = nil }, "n1 does not list room A for its member w0"},
-		{"a member is missing", checkUnread, func(o *observed) { o.views[0].rooms[0].Members = []string{"r0"} }, "with the members [r0]"},
-		{"more unread than are counted", checkUnread, func(o *observed) {
-			o.each("B", func([]message) (h []message) {
-				for i := range 2 * unreadMax {
+		{"too many unread", checkUnread, func(o *chatObservations) { o.views[2].rooms[1].Unread = 3 }, "n2 reports 3 unread messages for r0"},
+		{"too few unread", checkUnread, func(o *chatObservations) { o.views[2].rooms[1].Unread = 0 }, "n2 reports 0 unread messages for r0"},
+		{"one came late", checkUnread, func(o *chatObservations) { o.views[2].rooms[1].Unread = 2 }, ""},
+		{"unread differ", checkAgreement, func(o *chatObservations) { o.views[2].rooms[1].Unread = 2 }, "room A for r0: unread is 1 on n1, but 2 on n2"},
+		{"own messages unread", checkUnread, func(o *chatObservations) { o.views[1].rooms[0].Unread = 2 }, "n1 reports 2 unread messages for w0"},
+		{"a room is missing", checkUnread, func(o *chatObservations) { o.views[1].rooms = nil }, "n1 does not list room A for its member w0"},
+		{"a member is missing", checkUnread, func(o *chatObservations) { o.views[0].rooms[0].Members = []string{"r0"} }, "with the members [r0]"},
+		{"more unread than are counted", checkUnread, func(o *chatObservations) {
+			o.editHistories("B", func([]message) (h []message) {
+				for i := range 2 * maxUnread {
 					h = append(h, message{ID: fmt.Sprintf("%09d", i), Room: "B", From: "w1"})
 				}
 				return h
 			})
-			o.views[0].rooms[0].Unread, o.views[2].rooms[0].Unread = unreadMax, unreadMax
+			o.views[0].rooms[0].Unread, o.views[2].rooms[0].Unread = maxUnread, maxUnread
 		}, ""},
-		{"a reset out of nothing", checkResets, func(o *observed) { o.readers[0].resets = []string{"the position is too old"} }, "does not apply to this run"},
-		{"an unknown reason", checkResets, func(o *observed) { o.readers[0].resets, o.requests = []string{"hm"}, 1_000_000 }, "does not apply to this run"},
-		{"a long run", checkResets, func(o *observed) {
+		{"a reset out of nothing", checkResets, func(o *chatObservations) { o.readers[0].resets = []string{"the position is too old"} }, "does not apply to this run"},
+		{"an unknown reason", checkResets, func(o *chatObservations) { o.readers[0].resets, o.requests = []string{"hm"}, 1_000_000 }, "does not apply to this run"},
+		{"a long run", checkResets, func(o *chatObservations) {
 			o.readers[0].resets, o.requests = []string{"the position is too old", "too much was missed"}, 20_001
 		}, ""},
-		{"a node behind without a fault", checkResets, func(o *observed) { o.readers[0].resets = []string{behind} }, "does not apply to this run"},
-		{"a node behind a cut", checkResets, func(o *observed) { o.readers[0].resets, o.faults = []string{behind}, true }, ""},
+		{"a node behind without a fault", checkResets, func(o *chatObservations) { o.readers[0].resets = []string{behind} }, "does not apply to this run"},
+		{"a node behind a cut", checkResets, func(o *chatObservations) { o.readers[0].resets, o.hadFaults = []string{behind}, true }, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			o := healthy()
+			o := healthyChat()
 			c.mutate(o)
-			switch wrong := c.check(o); {
-			case c.want == "" && len(wrong) > 0:
-				t.Errorf("complains: %q", wrong)
-			case c.want != "" && !slices.ContainsFunc(wrong, func(w string) bool { return strings.Contains(w, c.want) }):
-				t.Errorf("says %q, nothing of %q", wrong, c.want)
-			case c.want != "" && len(checkAll(o)) == 0:
+			switch violations := c.check(o); {
+			case c.want == "" && len(violations) > 0:
+				t.Errorf("complains: %q", violations)
+			case c.want != "" && !slices.ContainsFunc(violations, func(w string) bool { return strings.Contains(w, c.want) }):
+				t.Errorf("says %q, nothing of %q", violations, c.want)
+			case c.want != "" && len(checkChat(o)) == 0:
 				t.Error("checkAll does not ask this check")
 			}
 		})
@@ -168,12 +168,12 @@ func TestChecks(t *testing.T) {
 
 // TestReasonsAreBounded: the first of many complaints, and how many more there are.
 func TestReasonsAreBounded(t *testing.T) {
-	o := healthy()
+	o := healthyChat()
 	for range 10 {
-		o.readers[0].wrong = append(o.readers[0].wrong, "a stream told nonsense")
+		o.readers[0].violations = append(o.readers[0].violations, "a stream told nonsense")
 	}
-	wrong := checkAll(o)
-	if len(wrong) != 4 || wrong[3] != "and 7 more from the same check" {
-		t.Errorf("10 complaints make %q", wrong)
+	violations := checkChat(o)
+	if len(violations) != 4 || violations[3] != "and 7 more from the same check" {
+		t.Errorf("10 complaints make %q", violations)
 	}
 }

@@ -9,31 +9,31 @@ import (
 	"dongne/internal/wait"
 )
 
-// openRooms makes the clients, and rooms that every node knows of: the first writer and the first reader are in all of them,
+// createRooms makes the clients, and rooms that every node knows of: the first writer and the first reader are in all of them,
 // the others in two of three.
-func (r *chat) openRooms(ctx context.Context) error {
-	cause := fmt.Errorf("it did not list all rooms within %v", setupMax)
-	ctx, cancel := context.WithTimeoutCause(ctx, setupMax, cause)
+func (r *chatWorkload) createRooms(ctx context.Context) error {
+	cause := fmt.Errorf("it did not list all rooms within %v", setupTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, setupTimeout, cause)
 	defer cancel()
 	users := r.newClients()
-	for i := range roomsCount {
+	for i := range roomCount {
 		var members []string
 		for user, number := range users {
-			if number == 0 || number%roomsCount != i {
+			if number == 0 || number%roomCount != i {
 				members = append(members, user)
 			}
 		}
 		slices.Sort(members)
-		var made listing
+		var created roomEntry
 		body := map[string]any{"kind": "group", "name": fmt.Sprintf("room %d", i), "members": members}
 		owner := r.writers[0].client
-		if err := owner.do(ctx, r.cluster.names[0], http.MethodPost, "/rooms", fmt.Sprint("room", i), body, &made); err != nil {
+		if err := owner.do(ctx, r.cluster.names[0], http.MethodPost, "/rooms", fmt.Sprint("room", i), body, &created); err != nil {
 			return fmt.Errorf("create a room: %w", err)
 		}
-		r.rooms[made.ID] = members
+		r.rooms[created.ID] = members
 	}
 	for _, w := range r.writers {
-		for _, id := range sorted(r.rooms) {
+		for _, id := range sortedKeys(r.rooms) {
 			if slices.Contains(r.rooms[id], w.client.user) {
 				w.rooms = append(w.rooms, id)
 			}
@@ -41,11 +41,11 @@ func (r *chat) openRooms(ctx context.Context) error {
 	}
 	for _, name := range r.cluster.names {
 		for {
-			known, err := r.writers[0].client.rooms(ctx, name)
-			if err == nil && len(known) == roomsCount {
+			known, err := r.writers[0].client.fetchRooms(ctx, name)
+			if err == nil && len(known) == roomCount {
 				break
 			}
-			if wait.Sleep(ctx, againMax) != nil {
+			if wait.Sleep(ctx, maxRetryDelay) != nil {
 				return fmt.Errorf("wait for %s: %w", name, context.Cause(ctx))
 			}
 		}
@@ -54,14 +54,14 @@ func (r *chat) openRooms(ctx context.Context) error {
 }
 
 // newClients makes writers and readers, and returns their users with a number each among their kind.
-func (r *chat) newClients() map[string]int {
+func (r *chatWorkload) newClients() map[string]int {
 	users := map[string]int{}
 	for i := range r.Concurrency {
 		w := &writer{user: r.newUser("w", 0, i)}
 		r.writers, users[w.client.user] = append(r.writers, w), i
 	}
 	for i := range r.Readers {
-		reader := &reader{user: r.newUser("r", r.Concurrency, i), picture: newPicture(), settled: r.settled}
+		reader := &reader{user: r.newUser("r", r.Concurrency, i), inbox: newInbox(), stopMoving: r.stopMoving}
 		r.readers, users[reader.client.user] = append(r.readers, reader), i
 	}
 	return users

@@ -11,50 +11,50 @@ import (
 	"dongne/maelstrom/history"
 )
 
-func sorted[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
+func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
-// settle lets readers stay where they are, and waits until all nodes say the same, twice in a row, and every reader shows it.
-func (r *chat) settle(ctx context.Context) (took time.Duration) {
-	close(r.settled)
-	began := r.record.now()
+// awaitConvergence lets readers stay where they are, and waits until all nodes say the same, twice in a row, and every reader shows it.
+func (r *chatWorkload) awaitConvergence(ctx context.Context) (elapsed time.Duration) {
+	close(r.stopMoving)
+	start := r.record.now()
 	if r.Store != fileStore {
-		r.conclude(ctx)
+		r.flushPendingWrites(ctx)
 	}
-	for agreed := 0; agreed < 2; {
-		agreed++
-		if !r.agreed(ctx) {
-			agreed = 0
+	for streak := 0; streak < 2; {
+		streak++
+		if !r.hasConverged(ctx) {
+			streak = 0
 		}
-		took = r.record.now() - began
-		if took >= r.Recovery || wait.Sleep(ctx, lookEvery) != nil {
+		elapsed = r.record.now() - start
+		if elapsed >= r.Recovery || wait.Sleep(ctx, convergencePollInterval) != nil {
 			break
 		}
 	}
-	return took
+	return elapsed
 }
 
-// conclude has every node write to every room once more. A log that nodes share may take what one of them tried before, and
+// flushPendingWrites has every node write to every room once more. A log that nodes share may take what one of them tried before, and
 // nobody waits for any longer, until it takes something that this node tried later.
-func (r *chat) conclude(ctx context.Context) {
+func (r *chatWorkload) flushPendingWrites(ctx context.Context) {
 	limited, cancel := context.WithTimeout(ctx, r.Recovery)
 	defer cancel()
 	w := r.writers[0] // who is in all rooms
-	w.stays = true
-	for w.at = range w.client.nodes {
+	w.pinned = true
+	for w.nodeIndex = range w.client.nodes {
 		for _, room := range w.rooms {
-			for w.send(limited, room).posted != sure && limited.Err() == nil {
+			for w.send(limited, room).posted != definitely && limited.Err() == nil {
 			}
 		}
 	}
 }
 
-// agreed says whether nothing differs between nodes and readers now; in a short form of the checks: the lists of rooms, and
+// hasConverged says whether nothing differs between nodes and readers now; in a short form of the checks: the lists of rooms, and
 // the histories as the first reader, who is in all rooms, is told them.
-func (r *chat) agreed(ctx context.Context) bool {
-	o := observed{nodes: r.cluster.names, rooms: r.rooms}
+func (r *chatWorkload) hasConverged(ctx context.Context) bool {
+	o := chatObservations{nodes: r.cluster.names, rooms: r.rooms}
 	for _, name := range r.cluster.names {
-		for i, c := range r.users() {
-			v := r.view(ctx, name, c, i == 0)
+		for i, c := range r.clients() {
+			v := r.fetchView(ctx, name, c, i == 0)
 			if v.err != nil {
 				return false
 			}
@@ -66,21 +66,21 @@ func (r *chat) agreed(ctx context.Context) bool {
 	}
 	first := o.views[0].histories
 	for _, reader := range r.readers {
-		v := view{user: reader.client.user, histories: map[string][]message{}}
+		v := userView{user: reader.client.user, histories: map[string][]message{}}
 		for id, members := range r.rooms {
 			if slices.Contains(members, v.user) {
 				v.histories[id] = first[id]
 			}
 		}
-		if len(compareStream(reader.seen(), &v)) > 0 {
+		if len(compareStream(reader.snapshot(), &v)) > 0 {
 			return false
 		}
 	}
 	return true
 }
 
-// users are all clients, readers first.
-func (r *chat) users() []*client {
+// clients are all clients, readers first.
+func (r *chatWorkload) clients() []*client {
 	var all []*client
 	for _, reader := range r.readers {
 		all = append(all, reader.client)
@@ -91,46 +91,46 @@ func (r *chat) users() []*client {
 	return all
 }
 
-func (r *chat) view(ctx context.Context, node string, c *client, whole bool) view {
-	v := view{node: node, user: c.user}
-	if v.rooms, v.err = c.rooms(ctx, node); v.err != nil || !whole {
+func (r *chatWorkload) fetchView(ctx context.Context, node string, c *client, withHistories bool) userView {
+	v := userView{node: node, user: c.user}
+	if v.rooms, v.err = c.fetchRooms(ctx, node); v.err != nil || !withHistories {
 		return v
 	}
 	v.histories = map[string][]message{}
 	for _, l := range v.rooms {
-		if v.histories[l.ID], v.err = c.history(ctx, node, l.ID); v.err != nil {
+		if v.histories[l.ID], v.err = c.fetchHistory(ctx, node, l.ID); v.err != nil {
 			return v
 		}
 	}
 	return v
 }
 
-func (r *reader) seen() *seen {
-	s := &seen{user: r.client.user, texts: r.picture.texts()}
-	r.picture.mu.Lock()
-	defer r.picture.mu.Unlock()
-	s.told = slices.Clone(r.picture.told)
-	s.wrong, s.resets = slices.Clone(r.picture.wrong), slices.Clone(r.picture.resets)
+func (r *reader) snapshot() *streamLog {
+	s := &streamLog{user: r.client.user, texts: r.inbox.texts()}
+	r.inbox.mu.Lock()
+	defer r.inbox.mu.Unlock()
+	s.deliveries = slices.Clone(r.inbox.deliveries)
+	s.violations, s.resets = slices.Clone(r.inbox.violations), slices.Clone(r.inbox.resets)
 	return s
 }
 
-// observe fetches, on every node for every user, what it is told at the end, and gathers what the clients know.
-func (r *chat) observe(ctx context.Context) {
-	o := &r.observed
-	o.nodes, o.rooms, o.faults, o.ordered = r.cluster.names, r.rooms, len(r.nemesis.faults) > 0, r.Store != fileStore
-	fresh := r.record.fresh()
+// fetchFinalState fetches, on every node for every user, what it is told at the end, and gathers what the clients know.
+func (r *chatWorkload) fetchFinalState(ctx context.Context) {
+	o := &r.observations
+	o.nodes, o.rooms, o.hadFaults, o.ordered = r.cluster.names, r.rooms, len(r.nemesis.faults) > 0, r.Store != fileStore
+	firstProcess := r.record.unusedProcess()
 	failed := map[string]bool{} // nodes that have used up their retries
-	for i, c := range r.users() {
-		p := process{record: r.record, number: fresh + i, final: true}
+	for i, c := range r.clients() {
+		p := process{record: r.record, number: firstProcess + i, final: true}
 		for _, name := range r.cluster.names {
 			end, _ := p.begin("read", nil)
-			v := r.view(ctx, name, c, i < len(r.readers))
+			v := r.fetchView(ctx, name, c, i < len(r.readers))
 			// Retry, because the machine may be busy.
-			for tries := 1; v.err != nil && !failed[name] && tries < attemptsMax; tries++ {
-				if wait.Sleep(ctx, againMax) != nil {
+			for tries := 1; v.err != nil && !failed[name] && tries < maxAttempts; tries++ {
+				if wait.Sleep(ctx, maxRetryDelay) != nil {
 					break
 				}
-				v = r.view(ctx, name, c, i < len(r.readers))
+				v = r.fetchView(ctx, name, c, i < len(r.readers))
 			}
 			o.views = append(o.views, v)
 			if v.err != nil {
@@ -148,9 +148,9 @@ func (r *chat) observe(ctx context.Context) {
 	for _, w := range r.writers {
 		o.sent = append(o.sent, w.sent...)
 		o.requests += w.requests.Load()
-		o.bytes += w.bytes.Load()
+		o.textBytes += w.textBytes.Load()
 	}
 	for _, reader := range r.readers {
-		o.readers = append(o.readers, *reader.seen())
+		o.readers = append(o.readers, *reader.snapshot())
 	}
 }

@@ -7,79 +7,79 @@ import (
 	"dongne/maelstrom/edn"
 )
 
-// counts are what clients did and saw.
-type counts struct {
+// chatCounts are what clients did and saw.
+type chatCounts struct {
 	sends, acknowledged, indeterminate int
 	edits, deletions                   int // acknowledged
 	lost                               int // acknowledged messages that are missing from a history
 	marks, retries, requests           int64
 	moves, fetches                     int64
-	resets, copies                     int // that were seen
+	resets, duplicates                 int // that were seen
 	replays                            int64
 	ordered                            int // messages of streams whose order was compared with the histories'
 	histories, messages                int // that were compared at the end; of all rooms, on one node
 	recovery                           time.Duration
-	acknowledgements, propagation      []time.Duration // sorted
+	ackLatencies, propagation          []time.Duration // sorted
 }
 
-func (r *chat) count() counts {
-	c := counts{requests: r.observed.requests, lost: countLost(&r.observed)}
+func (r *chatWorkload) count() chatCounts {
+	c := chatCounts{requests: r.observations.requests, lost: countLost(&r.observations)}
 	for _, w := range r.writers {
 		c.marks += w.marks.Load()
 		c.retries += w.retries.Load()
 		c.replays += w.client.replays.Load()
 	}
-	for _, m := range r.observed.sent {
+	for _, m := range r.observations.sent {
 		c.sends++
 		switch m.posted {
-		case sure:
+		case definitely:
 			c.acknowledged++
-			c.acknowledgements = append(c.acknowledgements, m.acknowledged-m.asked)
-		case possible:
+			c.ackLatencies = append(c.ackLatencies, m.acknowledgedAt-m.sentAt)
+		case maybe:
 			c.indeterminate++
 		}
-		if m.edited == sure {
+		if m.edited == definitely {
 			c.edits++
 		}
-		if m.deleted == sure {
+		if m.deleted == definitely {
 			c.deletions++
 		}
 	}
 	for _, reader := range r.readers {
 		c.moves += reader.moves.Load()
 		c.fetches += reader.fetches.Load()
-		c.copies += reader.picture.copies // no stream runs any more
-		first := reader.picture.firsts()
-		for _, m := range r.observed.sent {
-			if at, told := first[m.text]; told && m.posted == sure {
-				c.propagation = append(c.propagation, max(0, at-m.acknowledged))
+		c.duplicates += reader.inbox.duplicates // no stream runs any more
+		firstSeen := reader.inbox.firstSeenTimes()
+		for _, m := range r.observations.sent {
+			if at, ok := firstSeen[m.text]; ok && m.posted == definitely {
+				c.propagation = append(c.propagation, max(0, at-m.acknowledgedAt))
 			}
 		}
 	}
-	for _, s := range r.observed.readers {
+	for _, s := range r.observations.readers {
 		c.resets += len(s.resets)
-		for _, part := range s.told {
-			if r.observed.ordered {
-				c.ordered += len(part)
+		for _, segment := range s.deliveries {
+			if r.observations.ordered {
+				c.ordered += len(segment)
 			}
 		}
 	}
-	for _, v := range r.observed.views {
+	for _, v := range r.observations.views {
 		c.histories += len(v.histories)
 	}
-	for _, h := range r.observed.views[0].histories {
+	for _, h := range r.observations.views[0].histories {
 		c.messages += len(h)
 	}
-	slices.Sort(c.acknowledgements)
+	slices.Sort(c.ackLatencies)
 	slices.Sort(c.propagation)
 	return c
 }
 
 // countLost returns the number of acknowledged messages that are missing from at least one history.
-func countLost(o *observed) int {
-	lost := map[*sent]bool{}
-	o.histories(func(_ string, _ *view, room string, history []message) {
-		n := times(history)
+func countLost(o *chatObservations) int {
+	lost := map[*sentMessage]bool{}
+	o.forEachHistory(func(_ string, _ *userView, room string, history []message) {
+		n := countTexts(history)
 		for _, m := range o.sent {
 			if m.room == room && m.isLost(n) {
 				lost[m] = true
@@ -89,7 +89,7 @@ func countLost(o *observed) int {
 	return len(lost)
 }
 
-func (c *counts) fields() edn.Map {
+func (c *chatCounts) fields() edn.Map {
 	return edn.Of(
 		"sends", c.sends,
 		"acknowledged", c.acknowledged,
@@ -102,7 +102,7 @@ func (c *counts) fields() edn.Map {
 		"requests", c.requests,
 		"retries", c.retries,
 		"replays", c.replays,
-		"copies", c.copies,
+		"copies", c.duplicates,
 		"moves", c.moves,
 		"fetches", c.fetches,
 		"resets", c.resets,
@@ -110,7 +110,7 @@ func (c *counts) fields() edn.Map {
 		"messages", c.messages,
 		"ordered", c.ordered,
 		"recovery-ms", milliseconds(c.recovery),
-		"ack-latencies", quantiles(c.acknowledgements),
+		"ack-latencies", quantiles(c.ackLatencies),
 		"stable-latencies", quantiles(c.propagation),
 	)
 }

@@ -20,37 +20,37 @@ import (
 )
 
 const (
-	startMax = time.Minute      // until a started node listens
-	stopMax  = 30 * time.Second // from SIGTERM to SIGKILL
-	// reviveEvery is the wait before a node is started once more that ended before it listened, as a supervisor has it.
-	reviveEvery = 300 * time.Millisecond
+	startTimeout = time.Minute      // until a started node listens
+	stopTimeout  = 30 * time.Second // from SIGTERM to SIGKILL
+	// restartDelay is the wait before a node is started once more that ended before it listened, as a supervisor has it.
+	restartDelay = 300 * time.Millisecond
 )
 
 // A cluster is the nodes of a run, real processes, and a relay on every way to one of them: from each other node, and
 // from clients. The relays' addresses never change. With a storage the servers of that belong to it.
 type cluster struct {
-	names   []string
-	nodes   map[string]*node
-	links   map[[2]string]*relay.Relay // from, to
-	doors   map[string]*relay.Relay    // to; what clients use
-	storage *storage                   // nil: each node has its own files
-	dir     string
-	stats   relay.Stats
-	finding func(history.Finding)
+	names        []string
+	nodes        map[string]*node
+	links        map[[2]string]*relay.Relay // from, to
+	clientRelays map[string]*relay.Relay    // to; what clients use
+	storage      *storage                   // nil: each node has its own files
+	dir          string
+	stats        relay.Stats
+	addFinding   func(history.Finding)
 
 	mu                     sync.Mutex
 	starts, killed, paused int // guarded by mu
-	set                    int // clocks; guarded by mu
+	clockChanges           int // clocks; guarded by mu
 }
 
 // newCluster makes the relays, the folders and the log files, and starts the storage; no process of the service yet. close
 // ends what it made, also after an error.
-func newCluster(ctx context.Context, o *Options, finding func(history.Finding)) (c *cluster, err error) {
-	c = &cluster{nodes: map[string]*node{}, links: map[[2]string]*relay.Relay{}, doors: map[string]*relay.Relay{}, dir: o.Dir, finding: finding}
+func newCluster(ctx context.Context, o *Options, addFinding func(history.Finding)) (c *cluster, err error) {
+	c = &cluster{nodes: map[string]*node{}, links: map[[2]string]*relay.Relay{}, clientRelays: map[string]*relay.Relay{}, dir: o.Dir, addFinding: addFinding}
 	for i := range o.NodeCount {
 		c.names = append(c.names, fmt.Sprintf("n%d", i+1))
 	}
-	programs := subjects()[o.Workload].programs
+	programs := serviceSpecs()[o.Workload].programs
 	if programs != nil {
 		c.names = programs
 	}
@@ -65,7 +65,7 @@ func newCluster(ctx context.Context, o *Options, finding func(history.Finding)) 
 		if programs != nil {
 			binary = filepath.Join(binary, to)
 		}
-		if err := c.add(to, binary, subjects()[o.Workload].peers); err != nil {
+		if err := c.addNode(to, binary, serviceSpecs()[o.Workload].peers); err != nil {
 			return c, err
 		}
 	}
@@ -75,25 +75,25 @@ func newCluster(ctx context.Context, o *Options, finding func(history.Finding)) 
 		if slices.Contains(o.Nemesis, storeFull) {
 			quota = quotaBytes
 		}
-		err = c.startStorage(ctx, quota)
-	case tableStore:
-		err = c.startTable(ctx)
+		err = c.startEtcd(ctx, quota)
+	case dynamoStore:
+		err = c.startDynamoDB(ctx)
 	case postgresStore:
 		err = c.startPostgres(ctx)
 	}
 	return c, err
 }
 
-// add makes what a node has for all its life.
-func (c *cluster) add(name, binary string, peers bool) error {
+// addNode makes what a node has for all its life.
+func (c *cluster) addNode(name, binary string, peers bool) error {
 	n := &node{name: name, binary: binary}
 	c.nodes[name] = n
-	file, err := c.logFile(name)
+	file, err := c.createLogFile(name)
 	if err != nil {
 		return err
 	}
 	n.out = newOutput(file)
-	if c.doors[name], err = relay.Listen(n.dial, &c.stats); err != nil {
+	if c.clientRelays[name], err = relay.Listen(n.dial, &c.stats); err != nil {
 		return err
 	}
 	for _, from := range c.names {
@@ -107,14 +107,14 @@ func (c *cluster) add(name, binary string, peers bool) error {
 	return nil
 }
 
-func (c *cluster) logFile(name string) (*os.File, error) {
+func (c *cluster) createLogFile(name string) (*os.File, error) {
 	return os.Create(filepath.Join(c.dir, "node-logs", name+".log"))
 }
 
 // env is what every service is told; nothing of our own environment gets in.
 func (c *cluster) env(name string) []string {
-	folder := filepath.Join(c.dir, "data", name)
-	env := []string{"HOST=127.0.0.1", "PORT=0", "DATA_DIR=" + folder, "WRONG_CLOCK=" + folder + clockSuffix}
+	dir := filepath.Join(c.dir, "data", name)
+	env := []string{"HOST=127.0.0.1", "PORT=0", "DATA_DIR=" + dir, "WRONG_CLOCK=" + dir + clockSuffix}
 	if c.storage != nil {
 		env = append(env, c.storage.env(strings.Join(c.endpoints(name), ","))...)
 	}
@@ -143,24 +143,24 @@ func (c *cluster) groups() [][]string {
 	return [][]string{c.names, c.storage.names}
 }
 
-// all are the nodes of all groups.
-func (c *cluster) all() []string { return slices.Concat(c.groups()...) }
+// allNames are the nodes of all groups.
+func (c *cluster) allNames() []string { return slices.Concat(c.groups()...) }
 
-// linked says whether one node ever connects to another.
-func (c *cluster) linked(from, to string) bool { return c.links[[2]string{from, to}] != nil }
+// hasLink says whether one node ever connects to another.
+func (c *cluster) hasLink(from, to string) bool { return c.links[[2]string{from, to}] != nil }
 
 // url is where clients find a node.
-func (c *cluster) url(name string) string { return "http://" + c.doors[name].Addr() }
+func (c *cluster) url(name string) string { return "http://" + c.clientRelays[name].Addr() }
 
-// down are the nodes that have no process, and are not being started.
-func (c *cluster) down() []string {
-	return slices.DeleteFunc(slices.Clone(c.names), func(name string) bool { return c.nodes[name].up() })
+// downNodes are the nodes that have no process, and are not being started.
+func (c *cluster) downNodes() []string {
+	return slices.DeleteFunc(slices.Clone(c.names), func(name string) bool { return c.nodes[name].isUp() })
 }
 
 // start starts a node that is down, and returns when it listens.
 func (c *cluster) start(ctx context.Context, name string) error {
-	c.count(&c.starts)
-	if err := c.nodes[name].start(ctx, c.finding); err != nil {
+	c.increment(&c.starts)
+	if err := c.nodes[name].start(ctx, c.addFinding); err != nil {
 		return fmt.Errorf("cannot start %s: %w", name, err)
 	}
 	return nil
@@ -171,51 +171,51 @@ func (c *cluster) start(ctx context.Context, name string) error {
 func (c *cluster) startAll(ctx context.Context) []string {
 	ctx = context.WithoutCancel(ctx)
 	if c.storage == nil {
-		return c.hit(c.down(), new(int), func(name string) bool {
+		return c.applyTo(c.downNodes(), new(int), func(name string) bool {
 			err := c.start(ctx, name)
 			if err != nil {
-				c.finding(history.Finding{Node: name, Kind: history.Exited, Tail: c.nodes[name].out.last(),
+				c.addFinding(history.Finding{Node: name, Kind: history.Exited, Tail: c.nodes[name].out.lastLines(),
 					Text: "a restart failed: " + err.Error()})
 			}
 			return err == nil
 		})
 	}
-	started := c.storage.launch()
-	return append(started, c.hit(c.down(), new(int), func(name string) bool {
-		c.nodes[name].revive(ctx, c.finding, func() { c.count(&c.starts) })
+	started := c.storage.launchDown()
+	return append(started, c.applyTo(c.downNodes(), new(int), func(name string) bool {
+		c.nodes[name].keepRestarting(ctx, c.addFinding, func() { c.increment(&c.starts) })
 		return true
 	})...)
 }
 
-// await waits until every started process listens, and reports a finding for each that times out.
-func (c *cluster) await(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, startMax)
+// awaitListening waits until every started process listens, and reports a finding for each that times out.
+func (c *cluster) awaitListening(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	if c.storage != nil {
-		c.storage.await(ctx, c.finding)
+		c.storage.awaitReady(ctx, c.addFinding)
 	}
 	for _, name := range c.names {
 		n := c.nodes[name]
-		for n.up() && !n.listens() && wait.Sleep(ctx, againMin) == nil {
+		for n.isUp() && !n.isListening() && wait.Sleep(ctx, minRetryDelay) == nil {
 		}
-		if n.up() && !n.listens() {
-			c.finding(history.Finding{Node: name, Kind: history.Exited, Tail: n.out.last(),
+		if n.isUp() && !n.isListening() {
+			c.addFinding(history.Finding{Node: name, Kind: history.Exited, Tail: n.out.lastLines(),
 				Text: fmt.Sprintf("%s was still not listening %v after the last fault ended",
-					name, startMax)})
+					name, startTimeout)})
 		}
 	}
 }
 
-func (c *cluster) count(what *int) {
+func (c *cluster) increment(counter *int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	*what++
+	*counter++
 }
 
 // kill is kill -9. It returns whom it hit.
 func (c *cluster) kill(names []string) []string {
-	return c.hit(names, &c.killed, func(name string) bool {
-		if server, of := c.server(name); of {
+	return c.applyTo(names, &c.killed, func(name string) bool {
+		if server, ok := c.serverIndex(name); ok {
 			return c.storage.kill(server)
 		}
 		return c.nodes[name].kill()
@@ -224,60 +224,62 @@ func (c *cluster) kill(names []string) []string {
 
 // pause stops processes in the middle of whatever they do; resume lets them go on. Both return whom they hit.
 func (c *cluster) pause(names []string) []string {
-	return c.hit(names, &c.paused, c.signal(subprocess.Stop))
+	return c.applyTo(names, &c.paused, c.signal(subprocess.Stop))
 }
 
-func (c *cluster) resume() []string { return c.hit(c.all(), new(int), c.signal(subprocess.Continue)) }
+func (c *cluster) resume() []string {
+	return c.applyTo(c.allNames(), new(int), c.signal(subprocess.Continue))
+}
 
 func (c *cluster) signal(signal syscall.Signal) func(name string) bool {
 	return func(name string) bool {
-		if server, of := c.server(name); of {
+		if server, ok := c.serverIndex(name); ok {
 			return c.storage.signal(server, signal)
 		}
 		return c.nodes[name].signal(signal)
 	}
 }
 
-// hit does something to some nodes, and counts and returns those that it hit.
-func (c *cluster) hit(names []string, counter *int, do func(name string) bool) []string {
-	hit := []string{}
+// applyTo does something to some nodes, and counts and returns those that it hit.
+func (c *cluster) applyTo(names []string, counter *int, do func(name string) bool) []string {
+	affected := []string{}
 	for _, name := range names {
 		if do(name) {
-			c.count(counter)
-			hit = append(hit, name)
+			c.increment(counter)
+			affected = append(affected, name)
 		}
 	}
-	return hit
+	return affected
 }
 
-// server is the number of a server of the storage; false for another node.
-func (c *cluster) server(name string) (number int, of bool) {
+// serverIndex is the number of a server of the storage; false for another node.
+func (c *cluster) serverIndex(name string) (index int, ok bool) {
 	if c.storage == nil {
 		return 0, false
 	}
-	number = slices.Index(c.storage.names, name)
-	return number, number >= 0
+	index = slices.Index(c.storage.names, name)
+	return index, index >= 0
 }
 
-// delay holds every byte to and from some nodes; nobody's for no time.
-func (c *cluster) delay(d time.Duration, hit func(node string) bool) {
-	during := func(yes bool) time.Duration {
-		if yes {
+// setDelay holds every byte to and from some nodes; nobody's for no time.
+func (c *cluster) setDelay(d time.Duration, affected func(node string) bool) {
+	delayIf := func(condition bool) time.Duration {
+		if condition {
 			return d
 		}
 		return 0
 	}
 	for link, r := range c.links {
-		r.Delay(during(hit(link[0]) || hit(link[1])))
+		r.SetDelay(delayIf(affected(link[0]) || affected(link[1])))
 	}
-	for to, r := range c.doors {
-		r.Delay(during(hit(to)))
+	for to, r := range c.clientRelays {
+		r.SetDelay(delayIf(affected(to)))
 	}
 }
 
 // stop ends the service's processes as an operator does.
 func (c *cluster) stop() {
-	together(slices.Collect(maps.Values(c.nodes)), func(n *node) { n.stop(c.finding) })
+	forEachConcurrently(slices.Collect(maps.Values(c.nodes)), func(n *node) { n.stop(c.addFinding) })
 }
 
 // close ends the processes, and then the relays and logs.
@@ -286,7 +288,7 @@ func (c *cluster) close() {
 	if c.storage != nil {
 		c.storage.close()
 	}
-	for _, r := range slices.AppendSeq(slices.Collect(maps.Values(c.links)), maps.Values(c.doors)) {
+	for _, r := range slices.AppendSeq(slices.Collect(maps.Values(c.links)), maps.Values(c.clientRelays)) {
 		if r != nil { // it could not be made
 			r.Close()
 		}

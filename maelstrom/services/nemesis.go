@@ -20,7 +20,7 @@ type nemesis struct {
 	log     func(format string, args ...any)
 	faults  map[string]int // how many of each kind began
 	active  []string       // the kinds that have begun and not ended
-	wrong   []string       // nodes whose clock was set
+	skewed  []string       // nodes whose clock was set
 
 	copied   []string // nodes of whose folders there is a copy
 	restored int
@@ -32,7 +32,7 @@ func (n *nemesis) run(ctx context.Context, steps []step) {
 		if wait.Sleep(ctx, s.at-n.record.now()) != nil {
 			return
 		}
-		n.do(ctx, s)
+		n.runStep(ctx, s)
 	}
 }
 
@@ -41,10 +41,10 @@ func (n *nemesis) run(ctx context.Context, steps []step) {
 func (n *nemesis) heal(ctx context.Context, kinds []string) {
 	for _, kind := range []string{clock, restore, partition, delay, pause, storeRestart, kill, storeFull} {
 		if slices.Contains(kinds, kind) {
-			n.do(ctx, step{f: operations[kind][1]})
+			n.runStep(ctx, step{operation: faultOperations[kind][1]})
 		}
 	}
-	n.cluster.await(ctx)
+	n.cluster.awaitListening(ctx)
 }
 
 // progressLines are the lines that are printed when a fault of each kind begins and ends. The first
@@ -60,26 +60,26 @@ var progressLines = map[string][2]string{
 	restore:      {"Copied the data of %s.", "Restored the copied data."},
 }
 
-// do carries out a step, records it in the history, and prints it if it begins or ends a fault.
-func (n *nemesis) do(ctx context.Context, s step) {
-	n.record.add(history.Op{Process: history.Nemesis, Type: history.Info, F: s.f, Value: raw.Marshal(s.asked())})
-	done := raw.Marshal(n.carryOut(ctx, s))
-	at := n.record.add(history.Op{Process: history.Nemesis, Type: history.Info, F: s.f, Value: done})
-	for kind, f := range operations {
+// runStep carries out a step, records it in the history, and prints it if it begins or ends a fault.
+func (n *nemesis) runStep(ctx context.Context, s step) {
+	n.record.add(history.Op{Process: history.Nemesis, Type: history.Info, F: s.operation, Value: raw.Marshal(s.invocationValue())})
+	result := raw.Marshal(n.applyStep(ctx, s))
+	at := n.record.add(history.Op{Process: history.Nemesis, Type: history.Info, F: s.operation, Value: result})
+	for kind, ops := range faultOperations {
 		switch {
-		case s.f == f[0]:
+		case s.operation == ops[0]:
 			n.faults[kind]++
 			n.active = append(n.active, kind)
-			n.log("%6.1f s  "+progressLines[kind][0], at.Seconds(), report.Describe(kind, done, n.cluster.all()))
-		case s.f == f[1] && slices.Contains(n.active, kind):
+			n.log("%6.1f s  "+progressLines[kind][0], at.Seconds(), report.Describe(kind, result, n.cluster.allNames()))
+		case s.operation == ops[1] && slices.Contains(n.active, kind):
 			n.active = slices.DeleteFunc(n.active, func(k string) bool { return k == kind })
 			n.log("%6.1f s  %s", at.Seconds(), progressLines[kind][1])
 		}
 	}
 }
 
-// asked is what the invocation says: how, where the completion says whom.
-func (s *step) asked() any {
+// invocationValue is what the invocation says: how, where the completion says whom.
+func (s *step) invocationValue() any {
 	switch {
 	case s.cut != nil && s.blackhole:
 		return "blackhole"
@@ -87,26 +87,26 @@ func (s *step) asked() any {
 		return "refuse"
 	case s.delay > 0:
 		return s.delay.Round(time.Millisecond).String()
-	case s.clock != 0:
-		return s.clock.String()
+	case s.clockOffset != 0:
+		return s.clockOffset.String()
 	case s.nodes != nil:
 		return s.nodes
 	}
 	return nil
 }
 
-func (n *nemesis) carryOut(ctx context.Context, s step) any {
+func (n *nemesis) applyStep(ctx context.Context, s step) any {
 	c := n.cluster
-	switch s.f {
+	switch s.operation {
 	case "start-partition":
 		mode := relay.Cut
 		if s.blackhole {
 			mode = relay.Blackhole
 		}
-		c.cut(s.cut, mode)
+		c.partition(s.cut, mode)
 		return []any{"isolated", s.cut}
 	case "stop-partition":
-		c.open()
+		c.healPartition()
 		return "network-healed"
 	case "kill":
 		return []any{"killed", c.kill(s.nodes)}
@@ -117,35 +117,35 @@ func (n *nemesis) carryOut(ctx context.Context, s step) any {
 	case "resume":
 		return []any{"resumed", c.resume()}
 	case "start-delay":
-		c.delay(s.delay, func(node string) bool { return slices.Contains(s.nodes, node) })
+		c.setDelay(s.delay, func(node string) bool { return slices.Contains(s.nodes, node) })
 		return []any{"delayed", s.nodes}
 	case "set-clocks":
-		return []any{"ahead by " + s.clock.String(), n.setClocks(ctx, s.nodes, s.clock)}
+		return []any{"ahead by " + s.clockOffset.String(), n.setClocks(ctx, s.nodes, s.clockOffset)}
 	case "reset-clocks":
-		return []any{"right", n.setClocks(ctx, n.wrong, 0)}
+		return []any{"right", n.setClocks(ctx, n.skewed, 0)}
 	case "fill-store":
 		return []any{"full", c.storage.fill(ctx)}
 	case "free-store":
-		return []any{"free", c.storage.free(ctx, c.finding)}
+		return []any{"free", c.storage.free(ctx, c.addFinding)}
 	case "start-store-restart":
 		return []any{"stopped", c.storage.shutDown()}
 	case "stop-store-restart":
-		return []any{"started", c.storage.launch()}
+		return []any{"started", c.storage.launchDown()}
 	case "copy-folders":
-		return []any{"copied", n.copyFolders(ctx, s.nodes)}
+		return []any{"copied", n.backUpData(ctx, s.nodes)}
 	case "restore-folders":
-		return []any{"restored", n.restoreFolders(ctx)}
+		return []any{"restored", n.restoreData(ctx)}
 	case "stop-delay":
-		c.delay(0, func(string) bool { return false })
+		c.setDelay(0, func(string) bool { return false })
 		return "network-fast"
 	}
-	panic("services: unknown nemesis step " + s.f)
+	panic("services: unknown nemesis step " + s.operation)
 }
 
 // setClocks starts some nodes anew, with clocks that are so far ahead, and returns whom; see serve.Now.
 func (n *nemesis) setClocks(ctx context.Context, nodes []string, ahead time.Duration) []string {
-	n.wrong = n.atRest(ctx, nodes, &n.cluster.set, func(folder string) error {
-		return os.WriteFile(folder+clockSuffix, []byte(ahead.String()), 0o600)
+	n.skewed = n.whileStopped(ctx, nodes, &n.cluster.clockChanges, func(dir string) error {
+		return os.WriteFile(dir+clockSuffix, []byte(ahead.String()), 0o600)
 	})
-	return n.wrong
+	return n.skewed
 }

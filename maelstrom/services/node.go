@@ -22,16 +22,16 @@ type node struct {
 	env    []string
 	out    *output
 
-	mu      sync.Mutex
-	addr    string              // guarded by mu: where the process listens; "" while it does not
-	process *subprocess.Process // guarded by mu; nil while there is none
-	ended   chan struct{}       // guarded by mu: closed when the process has ended
-	ending  bool                // guarded by mu: we end it
-	revival *revival            // guarded by mu; nil unless the node is being restarted
+	mu           sync.Mutex
+	addr         string              // guarded by mu: where the process listens; "" while it does not
+	process      *subprocess.Process // guarded by mu; nil while there is none
+	exited       chan struct{}       // guarded by mu: closed when the process has ended
+	exitExpected bool                // guarded by mu: we end it
+	restarting   *restartLoop        // guarded by mu; nil unless the node is being restarted
 }
 
-// A revival starts a node again and again until it listens.
-type revival struct {
+// A restartLoop starts a node again and again until it listens.
+type restartLoop struct {
 	cancel context.CancelFunc
 	done   chan struct{} // closed when it has ended
 }
@@ -49,50 +49,50 @@ func (n *node) dial(ctx context.Context) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", addr)
 }
 
-func (n *node) up() bool {
+func (n *node) isUp() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.process != nil || n.revival != nil
+	return n.process != nil || n.restarting != nil
 }
 
-func (n *node) listens() bool {
+func (n *node) isListening() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.addr != ""
 }
 
-// revive restarts a node that is down until it listens, it is killed, or ctx ends. A process may
+// keepRestarting restarts a node that is down until it listens, it is killed, or ctx ends. A process may
 // exit while its storage is unavailable, and a supervisor would restart it. revive calls attempt
 // before each start.
-func (n *node) revive(ctx context.Context, finding func(history.Finding), attempt func()) {
+func (n *node) keepRestarting(ctx context.Context, addFinding func(history.Finding), onAttempt func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	r := &revival{cancel, make(chan struct{})}
+	r := &restartLoop{cancel, make(chan struct{})}
 	n.mu.Lock()
-	n.revival = r
+	n.restarting = r
 	n.mu.Unlock()
 	go func() {
 		defer close(r.done)
 		defer cancel()
 		for {
-			attempt()
-			if n.start(ctx, finding) == nil || ctx.Err() != nil {
+			onAttempt()
+			if n.start(ctx, addFinding) == nil || ctx.Err() != nil {
 				break
 			}
-			n.finish()
-			if wait.Sleep(ctx, reviveEvery) != nil {
+			n.killProcess()
+			if wait.Sleep(ctx, restartDelay) != nil {
 				break
 			}
 		}
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		n.revival = nil
+		n.restarting = nil
 	}()
 }
 
-// leave ends a revival.
-func (n *node) leave() {
+// stopRestarting ends a revival.
+func (n *node) stopRestarting() {
 	n.mu.Lock()
-	r := n.revival
+	r := n.restarting
 	n.mu.Unlock()
 	if r != nil {
 		r.cancel()
@@ -101,27 +101,27 @@ func (n *node) leave() {
 }
 
 // start runs the process once more, and returns when it listens.
-func (n *node) start(ctx context.Context, finding func(history.Finding)) error {
-	cause := fmt.Errorf("it did not start listening within %v", startMax)
-	ctx, cancel := context.WithTimeoutCause(ctx, startMax, cause)
+func (n *node) start(ctx context.Context, addFinding func(history.Finding)) error {
+	cause := fmt.Errorf("it did not start listening within %v", startTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, startTimeout, cause)
 	defer cancel()
 	listening := make(chan string, 1)
-	n.out.expect(func(addr string) { listening <- addr })
-	ended := make(chan struct{})
-	begun := make(chan error, 1)
+	n.out.notifyListening(func(addr string) { listening <- addr })
+	exited := make(chan struct{})
+	started := make(chan error, 1)
 	go func() {
-		defer close(ended)
+		defer close(exited)
 		runtime.LockOSThread() // the kernel ties the process' life to this thread, see subprocess.Exec
 		defer runtime.UnlockOSThread()
 		process, err := subprocess.Exec(n.binary, n.env, n.out, n.out)
 		if err == nil {
-			n.began(process, ended)
+			n.setProcess(process, exited)
 		}
-		if begun <- err; err == nil {
-			n.end(process.Wait(), finding)
+		if started <- err; err == nil {
+			n.handleExit(process.Wait(), addFinding)
 		}
 	}()
-	if err := <-begun; err != nil {
+	if err := <-started; err != nil {
 		return err
 	}
 	select {
@@ -132,61 +132,61 @@ func (n *node) start(ctx context.Context, finding func(history.Finding)) error {
 			n.addr = addr
 		}
 		return nil
-	case <-ended:
+	case <-exited:
 		return fmt.Errorf("it exited before it started listening; see node-logs/%s.log", n.name)
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 }
 
-func (n *node) began(process *subprocess.Process, ended chan struct{}) {
+func (n *node) setProcess(process *subprocess.Process, exited chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.process, n.ended, n.ending = process, ended, false
+	n.process, n.exited, n.exitExpected = process, exited, false
 }
 
-// end records that the process has exited, and reports a finding if that was unexpected.
-func (n *node) end(err error, finding func(history.Finding)) {
+// handleExit records that the process has exited, and reports a finding if that was unexpected.
+func (n *node) handleExit(err error, addFinding func(history.Finding)) {
 	n.mu.Lock()
-	ending := n.ending || n.revival != nil && n.addr == ""
+	expected := n.exitExpected || n.restarting != nil && n.addr == ""
 	n.process, n.addr = nil, ""
 	n.mu.Unlock()
-	if ending {
+	if expected {
 		return
 	}
-	how := "exit status 0"
+	status := "exit status 0"
 	if err != nil {
-		how = err.Error()
+		status = err.Error()
 	}
-	finding(history.Finding{Node: n.name, Kind: history.Exited, Tail: n.out.last(),
-		Text: fmt.Sprintf("%s exited unexpectedly (%s)", n.name, how)})
+	addFinding(history.Finding{Node: n.name, Kind: history.Exited, Tail: n.out.lastLines(),
+		Text: fmt.Sprintf("%s exited unexpectedly (%s)", n.name, status)})
 }
 
 // kill returns when the process has ended; false if there was none.
 func (n *node) kill() bool {
-	n.leave()
-	return n.finish()
+	n.stopRestarting()
+	return n.killProcess()
 }
 
-// finish kills what process there is.
-func (n *node) finish() bool {
-	process, ended := n.doom()
+// killProcess kills what process there is.
+func (n *node) killProcess() bool {
+	process, exited := n.expectExit()
 	if process == nil {
 		return false
 	}
 	process.Kill() // it fails only if the process has just ended by itself
-	<-ended
+	<-exited
 	return true
 }
 
-// doom marks the process as one that we end.
-func (n *node) doom() (*subprocess.Process, chan struct{}) {
+// expectExit marks the process as one that we end.
+func (n *node) expectExit() (*subprocess.Process, chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.process != nil {
-		n.ending, n.addr = true, ""
+		n.exitExpected, n.addr = true, ""
 	}
-	return n.process, n.ended
+	return n.process, n.exited
 }
 
 func (n *node) signal(signal syscall.Signal) bool {
@@ -196,19 +196,19 @@ func (n *node) signal(signal syscall.Signal) bool {
 }
 
 // stop asks the process to end, and kills it if it does not.
-func (n *node) stop(finding func(history.Finding)) {
-	n.leave()
-	process, ended := n.doom()
+func (n *node) stop(addFinding func(history.Finding)) {
+	n.stopRestarting()
+	process, exited := n.expectExit()
 	if process == nil {
 		return
 	}
 	process.Terminate()
 	select {
-	case <-ended:
-	case <-time.After(stopMax):
+	case <-exited:
+	case <-time.After(stopTimeout):
 		process.Kill()
-		<-ended
-		finding(history.Finding{Node: n.name, Kind: history.NotAnswering, Tail: n.out.last(),
-			Text: fmt.Sprintf("%s did not exit within %v of SIGTERM, and was killed", n.name, stopMax)})
+		<-exited
+		addFinding(history.Finding{Node: n.name, Kind: history.NotAnswering, Tail: n.out.lastLines(),
+			Text: fmt.Sprintf("%s did not exit within %v of SIGTERM, and was killed", n.name, stopTimeout)})
 	}
 }

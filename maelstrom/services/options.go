@@ -35,7 +35,7 @@ type Options struct {
 // Check fills in the defaults, and fails if an option other than Dir is invalid.
 func (o *Options) Check() error {
 	o.Workload = cmp.Or(o.Workload, "chat")
-	if s, known := subjects()[o.Workload]; known {
+	if s, known := serviceSpecs()[o.Workload]; known {
 		o.Store = cmp.Or(o.Store, s.stores[0])
 		o.NodeCount = cmp.Or(len(s.programs), o.NodeCount, 3)
 	}
@@ -54,39 +54,39 @@ func (o *Options) Check() error {
 }
 
 func (o *Options) validate() error {
-	s, known := subjects()[o.Workload]
+	s, known := serviceSpecs()[o.Workload]
 	switch {
 	case !known:
 		return fmt.Errorf("unknown workload %q; available: %s",
-			o.Workload, strings.Join(sorted(subjects()), ", "))
+			o.Workload, strings.Join(sortedKeys(serviceSpecs()), ", "))
 	case !slices.Contains(s.stores, o.Store):
 		return fmt.Errorf("%s does not support --store %q; available: %s",
 			o.Workload, o.Store, strings.Join(s.stores, ", "))
 	case o.Workload == "pay" && o.Store == fileStore && o.NodeCount > 1:
 		return fmt.Errorf("pay with --store file supports only one node, not %d; use a shared --store or "+
 			"--node-count 1", o.NodeCount)
-	case o.Shards < 1 || o.Shards > shardsMax:
-		return fmt.Errorf("--shards must be between 1 and %d, not %d", shardsMax, o.Shards)
+	case o.Shards < 1 || o.Shards > maxShards:
+		return fmt.Errorf("--shards must be between 1 and %d, not %d", maxShards, o.Shards)
 	case o.Shards > 1 && !s.shards:
 		return fmt.Errorf("--shards %d is supported only for pay, not for %s", o.Shards, o.Workload)
-	case o.NodeCount < 1 || o.NodeCount > nodesMax:
-		return fmt.Errorf("--node-count must be between 1 and %d, not %d", nodesMax, o.NodeCount)
-	case o.Concurrency < 1 || o.Readers < 1 || o.Concurrency+o.Readers > clientsMax:
+	case o.NodeCount < 1 || o.NodeCount > maxNodes:
+		return fmt.Errorf("--node-count must be between 1 and %d, not %d", maxNodes, o.NodeCount)
+	case o.Concurrency < 1 || o.Readers < 1 || o.Concurrency+o.Readers > maxClients:
 		return fmt.Errorf("--concurrency %d and --readers %d must each be at least 1, and at most %d "+
-			"in total", o.Concurrency, o.Readers, clientsMax)
-	case !(o.Rate > 0 && o.Rate <= rateMax):
-		return fmt.Errorf("--rate must be greater than 0 and at most %d, not %v", rateMax, o.Rate)
+			"in total", o.Concurrency, o.Readers, maxClients)
+	case !(o.Rate > 0 && o.Rate <= maxRate):
+		return fmt.Errorf("--rate must be greater than 0 and at most %d, not %v", maxRate, o.Rate)
 	case o.TimeLimit < 0 || o.Interval < 0 || o.Recovery < 0:
 		return fmt.Errorf("--time-limit %v, --nemesis-interval %v and --recovery %v must not be negative",
 			o.TimeLimit, o.Interval, o.Recovery)
-	case o.Patience < 0 || o.Patience > requestMax:
-		return fmt.Errorf("--patience must be between 0 and %v, not %v", requestMax, o.Patience)
+	case o.Patience < 0 || o.Patience > requestTimeout:
+		return fmt.Errorf("--patience must be between 0 and %v, not %v", requestTimeout, o.Patience)
 	}
 	for i, kind := range o.Nemesis {
 		switch {
-		case operations[kind][0] == "":
+		case faultOperations[kind][0] == "":
 			return fmt.Errorf("unknown nemesis %q; available: %s",
-				kind, strings.Join(sorted(operations), ", "))
+				kind, strings.Join(sortedKeys(faultOperations), ", "))
 		case kind == clock && o.Binary != "":
 			return errors.New("--nemesis clock needs a special build of the service; remove --bin")
 		case kind == storeFull && o.Store != etcdStore:
@@ -120,7 +120,7 @@ func (o *Options) settings() (all []history.Setting) {
 	add("patience", o.Patience)
 	add("recovery", o.Recovery)
 	add("seed", o.Seed)
-	if subjects()[o.Workload].programs == nil { // otherwise Binary is a directory
+	if serviceSpecs()[o.Workload].programs == nil { // otherwise Binary is a directory
 		add("program", filepath.Base(o.Binary))
 	}
 	return all

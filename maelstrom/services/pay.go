@@ -18,109 +18,111 @@ import (
 )
 
 const (
-	currency      = "KRW"
-	bank          = "bank" // an asset: what it pays comes from outside
-	hot           = "hot"  // one party of half of all payments
-	walletsCount  = 5
-	openedMax     = 40   // accounts that clients open during the run, several clients each
-	hotBalance    = 5000 // at first
-	walletBalance = 1000
-	paymentMax    = 300 // so payments are refused now and then
-	overdrawer    = "overdrawn"
-	pollMin       = 50 * time.Millisecond // between two polls of the events
-	pollMax       = 400 * time.Millisecond
-	leaptMax      = 5 * time.Second // for holds to expire, if they do
-	finalMax      = time.Minute     // for one answer, once all has healed
-	replaysMax    = 250             // of one client's requests that are asked once more at the end
-	finalsAtOnce  = 8               // requests of one node at the end
+	currency                  = "KRW"
+	bank                      = "bank" // an asset: what it pays comes from outside
+	hot                       = "hot"  // one party of half of all payments
+	walletCount               = 5
+	maxExtraAccounts          = 40   // accounts that clients open during the run, several clients each
+	hotBalance                = 5000 // at first
+	walletBalance             = 1000
+	maxPayment                = 300 // so payments are refused now and then
+	overdraftAccount          = "overdrawn"
+	minPollInterval           = 50 * time.Millisecond // between two polls of the events
+	maxPollInterval           = 400 * time.Millisecond
+	expiryWaitAfterClockFault = 5 * time.Second // for holds to expire, if they do
+	finalRequestTimeout       = time.Minute     // for one answer, once all has healed
+	maxFinalReplays           = 250             // of one client's requests that are asked once more at the end
+	finalFetchConcurrency     = 8               // requests of one node at the end
 )
 
-// payments is the load of pay.
-type payments struct {
+// payWorkload is the load of pay.
+type payWorkload struct {
 	*run
-	names       []string // of the nodes
-	market      *market
-	expiryOneIn int // see payer
-	payers      []*payer
-	followers   []*follower
-	watching    context.CancelFunc
-	watched     sync.WaitGroup
-	history     books.History
-	unsettled   int // requests that were open when all had healed
+	names           []string // of the nodes
+	pool            *targetPool
+	expiryOneIn     int // see payer
+	payers          []*payer
+	followers       []*follower
+	cancelFollowers context.CancelFunc
+	followersDone   sync.WaitGroup
+	history         books.History
+	pendingAtEnd    int // requests that were open when all had healed
 }
 
-func newPay(r *run) load {
-	return &payments{run: r, names: r.cluster.names, market: newMarket(), expiryOneIn: 5, watching: func() {}}
+func newPay(r *run) workload {
+	return &payWorkload{run: r, names: r.cluster.names, pool: newTargetPool(), expiryOneIn: 5, cancelFollowers: func() {}}
 }
 
-func (p *payments) env(string) []string { return []string{fmt.Sprint("SHARDS=", p.Shards)} }
+func (p *payWorkload) env(string) []string { return []string{fmt.Sprint("SHARDS=", p.Shards)} }
 
 // setUp opens the accounts and pays the first money in, and lets the events be followed.
-func (p *payments) setUp(ctx context.Context) error {
-	cause := fmt.Errorf("no node accepted them within %v", setupMax)
-	limited, cancel := context.WithTimeoutCause(ctx, setupMax, cause)
+func (p *payWorkload) setUp(ctx context.Context) error {
+	cause := fmt.Errorf("no node accepted them within %v", setupTimeout)
+	limited, cancel := context.WithTimeoutCause(ctx, setupTimeout, cause)
 	defer cancel()
 	p.newClients()
-	if err := p.payers[0].open(limited); err != nil {
+	if err := p.payers[0].openAccounts(limited); err != nil {
 		return fmt.Errorf("open the accounts: %w", err)
 	}
-	ctx, p.watching = context.WithCancel(ctx)
+	ctx, p.cancelFollowers = context.WithCancel(ctx)
 	for _, f := range p.followers {
-		p.watched.Go(func() { f.run(ctx) })
+		p.followersDone.Go(func() { f.run(ctx) })
 	}
 	return nil
 }
 
-func (p *payments) newClients() {
+func (p *payWorkload) newClients() {
 	for i := range p.Concurrency {
-		p.payers = append(p.payers, &payer{user: p.newUser("w", 0, i), market: p.market,
+		p.payers = append(p.payers, &payer{user: p.newUser("w", 0, i), pool: p.pool,
 			expiryOneIn: p.expiryOneIn, sharded: p.Shards > 1, versions: map[string]int{}})
 	}
 	for i := range p.Readers {
-		p.followers = append(p.followers, &follower{user: p.newUser("r", p.Concurrency, i), market: p.market})
+		p.followers = append(p.followers, &follower{user: p.newUser("r", p.Concurrency, i), pool: p.pool})
 	}
 }
 
-func (p *payments) work(ctx context.Context) { together(p.payers, func(w *payer) { w.run(ctx) }) }
+func (p *payWorkload) runClients(ctx context.Context) {
+	forEachConcurrently(p.payers, func(w *payer) { w.run(ctx) })
+}
 
-// settle has every request answered that is still open, and waits until all nodes tell the same of all accounts.
-func (p *payments) settle(ctx context.Context) time.Duration {
-	began := p.record.now()
+// awaitConvergence has every request answered that is still open, and waits until all nodes tell the same of all accounts.
+func (p *payWorkload) awaitConvergence(ctx context.Context) time.Duration {
+	start := p.record.now()
 	limited, cancel := context.WithTimeout(ctx, p.Recovery)
 	defer cancel()
 	for _, w := range p.payers {
-		p.unsettled += len(w.later)
+		p.pendingAtEnd += len(w.postponed)
 	}
-	together(p.payers, func(w *payer) { w.finish(limited) })
-	for agreed := 0; agreed < 2 && wait.Sleep(limited, lookEvery) == nil; {
-		agreed++
-		if !p.agreed(limited) || p.Shards > 1 && !p.none(limited, onTheWay...) {
-			agreed = 0
+	forEachConcurrently(p.payers, func(w *payer) { w.resolvePostponed(limited) })
+	for streak := 0; streak < 2 && wait.Sleep(limited, convergencePollInterval) == nil; {
+		streak++
+		if !p.accountsAgree(limited) || p.Shards > 1 && !p.metricsAreZero(limited, inTransitMetrics...) {
+			streak = 0
 		}
 	}
-	took := p.record.now() - began
-	p.expire(ctx)
-	return took
+	elapsed := p.record.now() - start
+	p.awaitExpiries(ctx)
+	return elapsed
 }
 
-// expire waits until everything has expired whose time was drawn so, which would change what nodes say while they are asked.
-func (p *payments) expire(ctx context.Context) {
-	wait.Sleep(ctx, time.Until(p.market.lastExpiry()))
-	patience := p.Recovery
+// awaitExpiries waits until everything has expired whose time was drawn so, which would change what nodes say while they are asked.
+func (p *payWorkload) awaitExpiries(ctx context.Context) {
+	wait.Sleep(ctx, time.Until(p.pool.lastExpiry()))
+	timeout := p.Recovery
 	if slices.Contains(p.Nemesis, clock) { // after which pay lets nothing expire for minutes
-		patience = min(patience, leaptMax)
+		timeout = min(timeout, expiryWaitAfterClockFault)
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	for !p.none(ctx, "pay_due{") && wait.Sleep(ctx, lookEvery) == nil {
+	for !p.metricsAreZero(ctx, "pay_due{") && wait.Sleep(ctx, convergencePollInterval) == nil {
 	}
 }
 
-func (p *payments) agreed(ctx context.Context) bool {
+func (p *payWorkload) accountsAgree(ctx context.Context) bool {
 	var first []books.Account
 	for i, name := range p.names {
-		all := make([]books.Account, len(p.market.opened()))
-		for k, id := range p.market.opened() {
+		all := make([]books.Account, len(p.pool.accountIDs()))
+		for k, id := range p.pool.accountIDs() {
 			if p.payers[0].client.get(ctx, name, "/accounts/"+id, &all[k]) != nil {
 				return false
 			}
@@ -134,59 +136,59 @@ func (p *payments) agreed(ctx context.Context) bool {
 	return true
 }
 
-// onTheWay are the metrics of transfers between shards that are not at their end.
-var onTheWay = []string{"pay_settling{", "pay_unfinished{"}
+// inTransitMetrics are the metrics of transfers between shards that are not at their end.
+var inTransitMetrics = []string{"pay_settling{", "pay_unfinished{"}
 
-// none says whether these metrics are 0 at every node, for every shard.
-func (p *payments) none(ctx context.Context, metrics ...string) bool {
+// metricsAreZero says whether these metrics are 0 at every node, for every shard.
+func (p *payWorkload) metricsAreZero(ctx context.Context, metrics ...string) bool {
 	for _, name := range p.names {
-		asking, cancel := context.WithTimeout(ctx, requestMax)
-		a, err := p.payers[0].client.exchange(asking, name, http.MethodGet, "/metrics", nil, nil)
+		requestCtx, cancel := context.WithTimeout(ctx, requestTimeout)
+		response, err := p.payers[0].client.exchange(requestCtx, name, http.MethodGet, "/metrics", nil, nil)
 		cancel()
-		if err != nil || a.status != http.StatusOK || !noneLeft(string(a.body), p.Shards, metrics...) {
+		if err != nil || response.status != http.StatusOK || !allShardsReportZero(string(response.body), p.Shards, metrics...) {
 			return false
 		}
 	}
 	return true
 }
 
-// noneLeft says whether metrics tell of every shard that nothing is on its way.
-func noneLeft(body string, shards int, metrics ...string) bool {
-	told := 0
+// allShardsReportZero says whether metrics tell of every shard that nothing is on its way.
+func allShardsReportZero(body string, shards int, metrics ...string) bool {
+	samples := 0
 	for line := range strings.Lines(body) {
 		if !slices.ContainsFunc(metrics, func(name string) bool { return strings.HasPrefix(line, name) }) {
 			continue
 		}
-		told++
+		samples++
 		if !strings.HasSuffix(strings.TrimSpace(line), " 0") {
 			return false
 		}
 	}
-	return told == shards*len(metrics)
+	return samples == shards*len(metrics)
 }
 
-// observe asks for many of the requests once more, and then every node for all that it knows.
-func (p *payments) observe(ctx context.Context) {
+// fetchFinalState asks for many of the requests once more, and then every node for all that it knows.
+func (p *payWorkload) fetchFinalState(ctx context.Context) {
 	p.stop()
-	together(p.payers, func(w *payer) { w.repeat(ctx) })
+	forEachConcurrently(p.payers, func(w *payer) { w.replaySample(ctx) })
 	for _, w := range p.payers {
 		p.history.Requests = append(p.history.Requests, w.requests...)
 		p.history.Reads = append(p.history.Reads, w.reads...)
-		p.history.StatementReads = append(p.history.StatementReads, w.pages...)
+		p.history.StatementReads = append(p.history.StatementReads, w.statementReads...)
 	}
 	slices.SortStableFunc(p.history.Requests, func(a, b *books.Request) int { return cmp.Compare(a.SentAt, b.SentAt) })
 	for _, f := range p.followers {
 		p.history.Polls = append(p.history.Polls, f.polls...)
 	}
 	for i, name := range p.names {
-		look := &look{client: p.payers[0].client, node: name, process: process{record: p.record, number: p.record.fresh() + i, final: true}}
-		p.history.FinalStates = append(p.history.FinalStates, look.everything(ctx, p.market.opened()))
+		fetcher := &stateFetcher{client: p.payers[0].client, node: name, process: process{record: p.record, number: p.record.unusedProcess() + i, final: true}}
+		p.history.FinalStates = append(p.history.FinalStates, fetcher.fetchAll(ctx, p.pool.accountIDs()))
 	}
 }
 
-func (p *payments) stop() {
-	p.watching()
-	p.watched.Wait()
+func (p *payWorkload) stop() {
+	p.cancelFollowers()
+	p.followersDone.Wait()
 	for _, w := range p.payers {
 		w.client.http.CloseIdleConnections()
 	}
@@ -197,32 +199,32 @@ func (p *payments) stop() {
 
 // payCounts are the outcomes of the clients' requests.
 type payCounts struct {
-	acknowledged, refused, never, open int             // by books.Decision
-	unsure                             int             // completed after an attempt with an unknown outcome
-	replays                            int             // final responses after the first
-	byKind                             map[string]int  // acknowledged requests
-	latencies                          []time.Duration // sorted
+	acknowledged, rejected, abandoned, undecided int             // by books.Decision
+	resolved                                     int             // completed after an attempt with an unknown outcome
+	replays                                      int             // final responses after the first
+	byKind                                       map[string]int  // acknowledged requests
+	latencies                                    []time.Duration // sorted
 }
 
-func (p *payments) count() payCounts {
+func (p *payWorkload) count() payCounts {
 	count := payCounts{byKind: map[string]int{}}
 	for _, r := range p.history.Requests {
 		switch r.Decision() {
 		case books.Applied:
 			count.acknowledged++
-			count.byKind[kindOf(r)]++
+			count.byKind[requestKind(r)]++
 		case books.Rejected:
-			count.refused++
+			count.rejected++
 		case books.Abandoned:
-			count.never++
+			count.abandoned++
 		case books.Undecided:
-			count.open++
+			count.undecided++
 		}
 		if len(r.Responses) > 0 {
 			count.latencies = append(count.latencies, r.Responses[0].ReceivedAt-r.SentAt)
 			count.replays += len(r.Responses) - 1
 			if r.UnknownAttempts > 0 {
-				count.unsure++
+				count.resolved++
 			}
 		}
 	}
@@ -230,46 +232,46 @@ func (p *payments) count() payCounts {
 	return count
 }
 
-func (p *payments) judge(recovery time.Duration) judgement {
+func (p *payWorkload) check(recovery time.Duration) checkResult {
 	count := p.count()
 	fields := edn.Of(
 		"requests", len(p.history.Requests),
 		"acknowledged", count.acknowledged,
-		"refused", count.refused,
-		"declined", count.never,
-		"unknown-then-resolved", count.unsure,
-		"resolved-at-the-end", p.unsettled,
-		"open", count.open,
+		"refused", count.rejected,
+		"declined", count.abandoned,
+		"unknown-then-resolved", count.resolved,
+		"resolved-at-the-end", p.pendingAtEnd,
+		"open", count.undecided,
 		"replays", count.replays,
 		"reads", len(p.history.Reads),
 		"statements", len(p.history.StatementReads),
 		"polls", len(p.history.Polls),
 	)
-	for _, kind := range sorted(count.byKind) {
+	for _, kind := range sortedKeys(count.byKind) {
 		fields = fields.With("acknowledged-"+kind, count.byKind[kind])
 	}
 	if len(p.history.FinalStates) > 0 {
 		fields = fields.With("events", len(p.history.FinalStates[0].Events))
 		if p.Shards > 1 {
-			began, aborted := books.CountCrossShard(p.history.FinalStates[0].Events)
-			fields = fields.With("between-shards", began).With("aborted", aborted)
+			started, aborted := books.CountCrossShard(p.history.FinalStates[0].Events)
+			fields = fields.With("between-shards", started).With("aborted", aborted)
 		}
 	}
-	return judgement{acknowledged: count.acknowledged, wrong: books.Check(&p.history),
+	return checkResult{acknowledged: count.acknowledged, violations: books.Check(&p.history),
 		fields: fields.With("recovery-ms", milliseconds(recovery)).With("ack-latencies", quantiles(count.latencies))}
 }
 
-// kindOf names what a request asks for.
-func kindOf(r *books.Request) string {
-	var made struct{ Kind, Status string }
-	json.Unmarshal(r.Responses[0].Body, &made) // the checks report a malformed body
+// requestKind names what a request asks for.
+func requestKind(r *books.Request) string {
+	var transfer struct{ Kind, Status string }
+	json.Unmarshal(r.Responses[0].Body, &transfer) // the checks report a malformed body
 	switch {
 	case r.Path == books.AccountsPath:
 		return "account"
 	case r.Path == books.BatchPath:
 		return "batch"
-	case strings.HasSuffix(r.Path, "/void") && made.Status == "failed":
+	case strings.HasSuffix(r.Path, "/void") && transfer.Status == "failed":
 		return "cancel"
 	}
-	return made.Kind
+	return transfer.Kind
 }

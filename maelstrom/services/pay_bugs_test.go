@@ -8,7 +8,7 @@ import (
 )
 
 // Each bug of pay is found.
-func TestPaymentBugs(t *testing.T) {
+func TestChecksFindEachBugOfFakePay(t *testing.T) {
 	for bug, want := range map[string]string{
 		"done twice":                 "applied twice",
 		"says not_applied":           "returned not_applied",
@@ -26,7 +26,7 @@ func TestPaymentBugs(t *testing.T) {
 		"a stale node":               " at version ", // a stale read, or a state that the account did not have then
 	} {
 		t.Run(bug, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { judgeFake(t, bug, want, against(t, bug)) })
+			synctest.Test(t, func(t *testing.T) { expectViolation(t, bug, want, runAgainstFake(t, bug)) })
 		})
 	}
 }

@@ -16,54 +16,54 @@ import (
 )
 
 const (
-	laterOneIn  = 4 // failed attempts after which a client does something else first
-	declineIn   = 2 // attempts that were declined after which it gives a request up
-	resumeOneIn = 6 // operations of which one goes on with such a request
-	repeatOneIn = 15
+	postponeOneIn = 4 // failed attempts after which a client does something else first
+	abandonOneIn  = 2 // attempts that were declined after which it gives a request up
+	resumeOneIn   = 6 // operations of which one goes on with such a request
+	replayOneIn   = 15
 )
 
 // A payer asks pay to move money, with a key each, until there is a final answer.
 type payer struct {
 	user
-	market *market
+	pool *targetPool
 	// expiryOneIn so many holds one ends by its time; 0: none does.
 	expiryOneIn int
 	sharded     bool
 	versions    map[string]int // of accounts, as far as it has read them
 
-	requests []*books.Request // all
-	later    []*books.Request // without a final answer; others may yet do them
-	reads    []books.Read
-	pages    []books.StatementRead
+	requests       []*books.Request // all
+	postponed      []*books.Request // without a final answer; others may yet do them
+	reads          []books.Read
+	statementReads []books.StatementRead
 }
 
 // run works until ctx ends. What is under way then is waited for, for a while.
 func (p *payer) run(ctx context.Context) {
 	for p.awaitTurn(ctx) {
-		switch what := p.rand.IntN(100); {
-		case len(p.later) > 0 && p.rand.IntN(resumeOneIn) == 0:
-			p.resume(ctx)
-		case len(p.requests) > 0 && p.rand.IntN(repeatOneIn) == 0:
-			p.again(ctx, p.requests[p.rand.IntN(len(p.requests))], requestMax)
-		case what < 16:
-			p.read(ctx, p.account())
-		case what < 22:
-			p.page(ctx, p.account())
+		switch roll := p.rng.IntN(100); {
+		case len(p.postponed) > 0 && p.rng.IntN(resumeOneIn) == 0:
+			p.retryPostponed(ctx)
+		case len(p.requests) > 0 && p.rng.IntN(replayOneIn) == 0:
+			p.replay(ctx, p.requests[p.rng.IntN(len(p.requests))], requestTimeout)
+		case roll < 16:
+			p.readAccount(ctx, p.randomAccount())
+		case roll < 22:
+			p.readStatement(ctx, p.randomAccount())
 		default:
-			if q := p.draw(what); q != nil {
-				p.pursue(ctx, q)
+			if request := p.randomRequest(roll); request != nil {
+				p.submit(ctx, request)
 			}
 		}
 	}
 }
 
-// pursue asks until there is a final answer, or it has enough of it for now.
-func (p *payer) pursue(ctx context.Context, q *books.Request) {
-	p.requests = append(p.requests, q)
-	end, asked := p.begin(opOf(q), named(q))
-	q.SentAt = asked
+// submit asks until there is a final answer, or it has enough of it for now.
+func (p *payer) submit(ctx context.Context, request *books.Request) {
+	p.requests = append(p.requests, request)
+	end, sentAt := p.begin(operationName(request), historyValue(request))
+	request.SentAt = sentAt
 	node, err := "", error(nil)
-	for i := range attemptsMax {
+	for i := range maxAttempts {
 		if i > 0 {
 			p.nextNode()
 			if !p.backOff(ctx) {
@@ -71,164 +71,164 @@ func (p *payer) pursue(ctx context.Context, q *books.Request) {
 			}
 		}
 		node = p.node()
-		if err = p.try(ctx, q, node, p.timeout()); err == nil {
-			p.conclude(q, node, end)
+		if err = p.tryOnce(ctx, request, node, p.randomTimeout()); err == nil {
+			p.recordFinalResponse(request, node, end)
 			return
 		}
-		if q.UnknownAttempts == 0 && p.rand.IntN(declineIn) == 0 {
-			end(history.Fail, node, named(q), err)
+		if request.UnknownAttempts == 0 && p.rng.IntN(abandonOneIn) == 0 {
+			end(history.Fail, node, historyValue(request), err)
 			return // for good: every node that was asked said that it was not done
 		}
-		if p.rand.IntN(laterOneIn) == 0 {
+		if p.rng.IntN(postponeOneIn) == 0 {
 			break
 		}
 	}
-	p.later = append(p.later, q)
-	end(history.Info, node, named(q), err)
+	p.postponed = append(p.postponed, request)
+	end(history.Info, node, historyValue(request), err)
 }
 
-// opOf is what a request is called in the history.
-func opOf(q *books.Request) string {
-	if q.Path == books.AccountsPath {
+// operationName is what a request is called in the history.
+func operationName(request *books.Request) string {
+	if request.Path == books.AccountsPath {
 		return "open"
 	}
-	if q.Path == books.BatchPath {
+	if request.Path == books.BatchPath {
 		return "batch"
 	}
-	if i := strings.LastIndexByte(q.Path, '/'); i > 0 {
-		return q.Path[i+1:] // capture, void, refund, claim
+	if i := strings.LastIndexByte(request.Path, '/'); i > 0 {
+		return request.Path[i+1:] // capture, void, refund, claim
 	}
 	return "transfer"
 }
 
-func named(q *books.Request) any {
-	return map[string]any{"key": q.Key, "body": json.RawMessage(q.Body)}
+func historyValue(request *books.Request) any {
+	return map[string]any{"key": request.Key, "body": json.RawMessage(request.Body)}
 }
 
-// conclude notes the final answer, and tells the others what can be done with it.
-func (p *payer) conclude(q *books.Request, node string, end func(history.Type, string, any, error) time.Duration) {
-	answer := q.Responses[0]
-	if answer.Status/100 != 2 {
-		end(history.Fail, node, named(q), problem(answer.Status, answer.Body))
+// recordFinalResponse notes the final answer, and tells the others what can be done with it.
+func (p *payer) recordFinalResponse(request *books.Request, node string, end func(history.Type, string, any, error) time.Duration) {
+	response := request.Responses[0]
+	if response.Status/100 != 2 {
+		end(history.Fail, node, historyValue(request), parseProblem(response.Status, response.Body))
 		return
 	}
-	end(history.OK, node, json.RawMessage(answer.Body), nil)
-	var made struct {
+	end(history.OK, node, json.RawMessage(response.Body), nil)
+	var created struct {
 		books.Transfer
 		Items []struct{ Transfer books.Transfer }
 	}
-	if json.Unmarshal(answer.Body, &made) != nil {
+	if json.Unmarshal(response.Body, &created) != nil {
 		return // the checks say so
 	}
-	if q.Path == books.AccountsPath {
-		p.market.add(made.ID)
+	if request.Path == books.AccountsPath {
+		p.pool.addAccount(created.ID)
 		return
 	}
-	p.market.learn(made.Transfer)
-	for _, item := range made.Items {
-		p.market.learn(item.Transfer)
+	p.pool.addTransfer(created.Transfer)
+	for _, item := range created.Items {
+		p.pool.addTransfer(item.Transfer)
 	}
 }
 
-// try asks one node once; nil: its answer is final. It waits so long, even if ctx ends.
-func (p *payer) try(ctx context.Context, q *books.Request, node string, timeout time.Duration) error {
-	a, err := p.send(ctx, q, node, timeout)
+// tryOnce asks one node once; nil: its answer is final. It waits so long, even if ctx ends.
+func (p *payer) tryOnce(ctx context.Context, request *books.Request, node string, timeout time.Duration) error {
+	response, err := p.send(ctx, request, node, timeout)
 	if err != nil {
-		q.UnknownAttempts++
+		request.UnknownAttempts++
 		return err
 	}
-	final, unsure := books.Classify(a.status, a.body)
+	final, maybeApplied := books.Classify(response.status, response.body)
 	switch {
 	case final:
 		return nil
-	case unsure:
-		q.UnknownAttempts++
+	case maybeApplied:
+		request.UnknownAttempts++
 	default:
-		q.DeclinedAttempts++
+		request.DeclinedAttempts++
 	}
-	if a.status == http.StatusInternalServerError {
-		q.ServerErrors = append(q.ServerErrors, fmt.Sprintf("%s returned HTTP 500: %.200s", node, a.body))
+	if response.status == http.StatusInternalServerError {
+		request.ServerErrors = append(request.ServerErrors, fmt.Sprintf("%s returned HTTP 500: %.200s", node, response.body))
 	}
-	return problem(a.status, a.body)
+	return parseProblem(response.status, response.body)
 }
 
 // send notes the answer if it is final.
-func (p *payer) send(ctx context.Context, q *books.Request, node string, timeout time.Duration) (answer, error) {
+func (p *payer) send(ctx context.Context, request *books.Request, node string, timeout time.Duration) (rawResponse, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
-	header := map[string]string{"Idempotency-Key": q.Key}
-	if q.IfMatch != "" {
-		header["If-Match"] = q.IfMatch
+	header := map[string]string{"Idempotency-Key": request.Key}
+	if request.IfMatch != "" {
+		header["If-Match"] = request.IfMatch
 	}
-	asked := p.record.now()
-	a, err := p.client.exchange(ctx, node, q.Method, q.Path, header, json.RawMessage(q.Body))
+	sentAt := p.record.now()
+	response, err := p.client.exchange(ctx, node, request.Method, request.Path, header, json.RawMessage(request.Body))
 	if err != nil {
-		return a, err
+		return response, err
 	}
-	if final, _ := books.Classify(a.status, a.body); final {
-		q.Responses = append(q.Responses, books.Response{Node: node, SentAt: asked, ReceivedAt: p.record.now(), Status: a.status, Body: a.body, Replayed: a.replayed})
+	if final, _ := books.Classify(response.status, response.body); final {
+		request.Responses = append(request.Responses, books.Response{Node: node, SentAt: sentAt, ReceivedAt: p.record.now(), Status: response.status, Body: response.body, Replayed: response.replayed})
 	}
-	return a, nil
+	return response, nil
 }
 
-// resume goes on with a request that was left open.
-func (p *payer) resume(ctx context.Context) {
-	i := p.rand.IntN(len(p.later))
-	if q := p.later[i]; p.once(ctx, q, p.timeout()) {
-		p.later = slices.Delete(p.later, i, i+1)
+// retryPostponed goes on with a request that was left open.
+func (p *payer) retryPostponed(ctx context.Context) {
+	i := p.rng.IntN(len(p.postponed))
+	if request := p.postponed[i]; p.retryOnce(ctx, request, p.randomTimeout()) {
+		p.postponed = slices.Delete(p.postponed, i, i+1)
 	}
 }
 
-// once asks for an open request one more time; false: it stays open.
-func (p *payer) once(ctx context.Context, q *books.Request, timeout time.Duration) bool {
-	p.anyNode()
+// retryOnce asks for an open request one more time; false: it stays open.
+func (p *payer) retryOnce(ctx context.Context, request *books.Request, timeout time.Duration) bool {
+	p.randomNode()
 	node := p.node()
-	end, _ := p.begin("retry "+opOf(q), named(q))
-	if err := p.try(ctx, q, node, timeout); err != nil {
-		end(history.Info, node, named(q), err)
+	end, _ := p.begin("retry "+operationName(request), historyValue(request))
+	if err := p.tryOnce(ctx, request, node, timeout); err != nil {
+		end(history.Info, node, historyValue(request), err)
 		return false
 	}
-	p.conclude(q, node, end)
+	p.recordFinalResponse(request, node, end)
 	return true
 }
 
-// again asks for a request that has its answer: it must be the same. It says whether there was one.
-func (p *payer) again(ctx context.Context, q *books.Request, timeout time.Duration) bool {
-	if len(q.Responses) == 0 {
+// replay asks for a request that has its answer: it must be the same. It says whether there was one.
+func (p *payer) replay(ctx context.Context, request *books.Request, timeout time.Duration) bool {
+	if len(request.Responses) == 0 {
 		return true
 	}
-	node := p.client.nodes[p.rand.IntN(len(p.client.nodes))]
-	end, _ := p.begin("repeat "+opOf(q), named(q))
-	before := len(q.Responses)
-	a, err := p.send(ctx, q, node, timeout)
+	node := p.client.nodes[p.rng.IntN(len(p.client.nodes))]
+	end, _ := p.begin("repeat "+operationName(request), historyValue(request))
+	before := len(request.Responses)
+	response, err := p.send(ctx, request, node, timeout)
 	switch {
 	case err != nil:
-		end(history.Fail, node, named(q), err)
-	case len(q.Responses) == before:
-		end(history.Fail, node, named(q), problem(a.status, a.body))
+		end(history.Fail, node, historyValue(request), err)
+	case len(request.Responses) == before:
+		end(history.Fail, node, historyValue(request), parseProblem(response.status, response.body))
 	default:
-		end(history.OK, node, named(q), nil)
+		end(history.OK, node, historyValue(request), nil)
 	}
-	return len(q.Responses) > before
+	return len(request.Responses) > before
 }
 
-// finish asks for all open requests until they are answered, or ctx ends.
-func (p *payer) finish(ctx context.Context) {
-	for _, q := range p.later {
-		for !p.once(ctx, q, finalMax) {
+// resolvePostponed asks for all open requests until they are answered, or ctx ends.
+func (p *payer) resolvePostponed(ctx context.Context) {
+	for _, request := range p.postponed {
+		for !p.retryOnce(ctx, request, finalRequestTimeout) {
 			if !p.backOff(ctx) {
-				q.UnknownAttempts++ // whatever was said: it should have been done by now
+				request.UnknownAttempts++ // whatever was said: it should have been done by now
 				break
 			}
 		}
 	}
 }
 
-// repeat asks for many of its requests once more, each until it is answered.
-func (p *payer) repeat(ctx context.Context) {
-	for _, i := range p.rand.Perm(len(p.requests))[:min(len(p.requests), replaysMax)] {
-		for tries := 0; tries < attemptsMax && !p.again(ctx, p.requests[i], finalMax); tries++ {
-			if wait.Sleep(ctx, againMin) != nil {
+// replaySample asks for many of its requests once more, each until it is answered.
+func (p *payer) replaySample(ctx context.Context) {
+	for _, i := range p.rng.Perm(len(p.requests))[:min(len(p.requests), maxFinalReplays)] {
+		for tries := 0; tries < maxAttempts && !p.replay(ctx, p.requests[i], finalRequestTimeout); tries++ {
+			if wait.Sleep(ctx, minRetryDelay) != nil {
 				return
 			}
 		}
@@ -236,52 +236,52 @@ func (p *payer) repeat(ctx context.Context) {
 }
 
 // get reads something, and says when it was asked and answered.
-func (p *payer) get(ctx context.Context, f, path string, v any) (node string, asked, answered time.Duration, ok bool) {
+func (p *payer) get(ctx context.Context, operation, path string, v any) (node string, sentAt, receivedAt time.Duration, ok bool) {
 	node = p.node()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestMax)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 	defer cancel()
-	end, asked := p.begin(f, path)
+	end, sentAt := p.begin(operation, path)
 	if err := p.client.get(ctx, node, path, v); err != nil {
 		end(history.Fail, node, path, err)
 		p.nextNode()
-		return node, asked, 0, false
+		return node, sentAt, 0, false
 	}
-	answered = p.record.now()
+	receivedAt = p.record.now()
 	end(history.OK, node, v, nil)
-	return node, asked, answered, true
+	return node, sentAt, receivedAt, true
 }
 
-func (p *payer) read(ctx context.Context, id string) {
+func (p *payer) readAccount(ctx context.Context, id string) {
 	var a books.Account
-	if node, asked, answered, ok := p.get(ctx, "read", "/accounts/"+id, &a); ok {
-		p.reads = append(p.reads, books.Read{Node: node, SentAt: asked, ReceivedAt: answered, Account: a})
+	if node, sentAt, receivedAt, ok := p.get(ctx, "read", "/accounts/"+id, &a); ok {
+		p.reads = append(p.reads, books.Read{Node: node, SentAt: sentAt, ReceivedAt: receivedAt, Account: a})
 		p.versions[id] = a.Version
 	}
 }
 
-func (p *payer) page(ctx context.Context, id string) {
+func (p *payer) readStatement(ctx context.Context, id string) {
 	var s books.Statement
 	path := "/accounts/" + id + "/entries?limit=" + strconv.Itoa(payPageSize)
-	if node, asked, answered, ok := p.get(ctx, "statement", path, &s); ok {
-		p.pages = append(p.pages, books.StatementRead{Node: node, SentAt: asked, ReceivedAt: answered, Statement: s})
+	if node, sentAt, receivedAt, ok := p.get(ctx, "statement", path, &s); ok {
+		p.statementReads = append(p.statementReads, books.StatementRead{Node: node, SentAt: sentAt, ReceivedAt: receivedAt, Statement: s})
 	}
 }
 
 // A follower follows the events, from one node after the other.
 type follower struct {
 	user
-	market *market
-	polls  []books.Poll // without the empty ones
+	pool  *targetPool
+	polls []books.Poll // without the empty ones
 }
 
 func (f *follower) run(ctx context.Context) {
 	cursor := ""
-	for wait.Sleep(ctx, between(f.rand, pollMin, pollMax)) == nil {
+	for wait.Sleep(ctx, randomDuration(f.rng, minPollInterval, maxPollInterval)) == nil {
 		node := f.node()
 		var page eventsPage
 		err := f.client.get(ctx, node, eventsPath(cursor), &page)
-		if err != nil || f.rand.IntN(wanderOneIn) == 0 {
-			f.anyNode()
+		if err != nil || f.rng.IntN(switchNodeOneIn) == 0 {
+			f.randomNode()
 		}
 		if err != nil || len(page.Items) == 0 {
 			continue
@@ -292,7 +292,7 @@ func (f *follower) run(ctx context.Context) {
 		cursor = page.Next
 		for _, e := range page.Items {
 			if e.StartsCrossShard() {
-				f.market.remember(toCancel, e.Subject)
+				f.pool.addTarget(toCancel, e.Subject)
 			}
 		}
 	}

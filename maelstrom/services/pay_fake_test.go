@@ -22,22 +22,22 @@ import (
 type fakePay struct {
 	bug string
 
-	mu        sync.Mutex
-	losing    bool // requests and answers
-	rand      *rand.Rand
-	accounts  map[string]*books.Account
-	entries   map[string][]books.Entry
-	events    []books.Event
-	transfers map[string]*books.Transfer
-	payees    map[string]string // of holds
-	keys      map[string]saved
-	rare      int                      // how often the bug could have shown
-	shown     int                      // how often it did; without one, how many requests were done
-	enough    func()                   // called when it was enough, and after
-	stale     map[string]books.Account // as they were when the clients began: soon too old for any excuse
+	mu            sync.Mutex
+	lossy         bool // requests and answers
+	rng           *rand.Rand
+	accounts      map[string]*books.Account
+	entries       map[string][]books.Entry
+	events        []books.Event
+	transfers     map[string]*books.Transfer
+	payees        map[string]string // of holds
+	responses     map[string]savedResponse
+	opportunities int                      // how often the bug could have shown
+	triggered     int                      // how often it did; without one, how many requests were done
+	onEnough      func()                   // called when it was enough, and after
+	stale         map[string]books.Account // as they were when the clients began: soon too old for any excuse
 }
 
-type saved struct {
+type savedResponse struct {
 	status int
 	body   []byte
 	lost   bool // its answer
@@ -53,21 +53,21 @@ type fakeRequest struct {
 }
 
 func newFakePay(bug string) *fakePay {
-	return &fakePay{bug: bug, rand: rand.New(rand.NewPCG(1, 2)), accounts: map[string]*books.Account{}, entries: map[string][]books.Entry{},
-		transfers: map[string]*books.Transfer{}, payees: map[string]string{}, keys: map[string]saved{}, stale: map[string]books.Account{}, enough: func() {}}
+	return &fakePay{bug: bug, rng: rand.New(rand.NewPCG(1, 2)), accounts: map[string]*books.Account{}, entries: map[string][]books.Entry{},
+		transfers: map[string]*books.Transfer{}, payees: map[string]string{}, responses: map[string]savedResponse{}, stale: map[string]books.Account{}, onEnough: func() {}}
 }
 
-// when says whether the bug is this one and shows now: every third time.
-func (f *fakePay) when(bug string) bool {
+// triggerSometimes says whether the bug is this one and shows now: every third time.
+func (f *fakePay) triggerSometimes(bug string) bool {
 	if f.bug != bug {
 		return false
 	}
-	f.rare++
-	return f.rare%3 == 0 && f.show(bug)
+	f.opportunities++
+	return f.opportunities%3 == 0 && f.trigger(bug)
 }
 
-// enough is how often a bug must show, so that one of the times is certainly seen.
-func enough(bug string) int {
+// triggersNeeded is how often a bug must show, so that one of the times is certainly seen.
+func triggersNeeded(bug string) int {
 	switch bug {
 	case "says not_applied":
 		return 20 // only what clients give up then is wrong
@@ -77,19 +77,19 @@ func enough(bug string) int {
 	return 4
 }
 
-// show notes that the bug shows, if it is this one, which it says.
-func (f *fakePay) show(bug string) bool {
+// trigger notes that the bug shows, if it is this one, which it says.
+func (f *fakePay) trigger(bug string) bool {
 	if f.bug != bug {
 		return false
 	}
-	if f.shown++; f.shown >= enough(bug) {
-		f.enough()
+	if f.triggered++; f.triggered >= triggersNeeded(bug) {
+		f.onEnough()
 	}
 	return true
 }
 
-// node is what listens at one of its addresses.
-func (f *fakePay) node(number int) http.Handler {
+// handler is what listens at one of its addresses.
+func (f *fakePay) handler(number int) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
@@ -101,12 +101,12 @@ func (f *fakePay) node(number int) http.Handler {
 	})
 }
 
-func write(w http.ResponseWriter, status int, v any) {
+func writeJSON(w http.ResponseWriter, status int, v any) {
 	w.WriteHeader(status)
 	w.Write(raw.Marshal(v))
 }
 
-func refusal(status int, code, outcome string) (int, any) {
+func reject(status int, code, outcome string) (int, any) {
 	return status, books.Problem{Code: code, Status: status, Outcome: outcome, Retryable: status == 503}
 }
 
@@ -114,37 +114,37 @@ func refusal(status int, code, outcome string) (int, any) {
 func (f *fakePay) post(w http.ResponseWriter, r *http.Request) {
 	key := r.Header.Get("X-User") + " " + r.Header.Get("Idempotency-Key")
 	body, _ := io.ReadAll(r.Body)
-	s, known := f.keys[key]
-	if !known && f.losing && f.rand.IntN(10) == 0 {
-		status, problem := refusal(503, "unavailable", []string{books.NotApplied, books.Unknown}[f.rand.IntN(2)])
-		write(w, status, problem)
+	s, known := f.responses[key]
+	if !known && f.lossy && f.rng.IntN(10) == 0 {
+		status, problem := reject(503, "unavailable", []string{books.NotApplied, books.Unknown}[f.rng.IntN(2)])
+		writeJSON(w, status, problem)
 		return
 	}
-	again := known
-	if !known || s.lost && f.losing && f.show("done twice") {
-		again = false
-		var q fakeRequest
-		json.Unmarshal(body, &q)
-		status, v := f.do(r.URL.Path, &q)
-		if f.rare++; f.bug == "" && f.rare > 600 {
-			f.show("")
+	isReplay := known
+	if !known || s.lost && f.lossy && f.trigger("done twice") {
+		isReplay = false
+		var request fakeRequest
+		json.Unmarshal(body, &request)
+		status, v := f.execute(r.URL.Path, &request)
+		if f.opportunities++; f.bug == "" && f.opportunities > 600 {
+			f.trigger("")
 		}
-		s = saved{status: status, body: raw.Marshal(v), lost: f.losing && f.rand.IntN(10) == 0}
-		f.keys[key] = s
+		s = savedResponse{status: status, body: raw.Marshal(v), lost: f.lossy && f.rng.IntN(10) == 0}
+		f.responses[key] = s
 		if s.lost {
 			outcome := books.Unknown
-			if q.Memo != "" && f.show("says not_applied") { // by its memo the check knows whose event it is
+			if request.Memo != "" && f.trigger("says not_applied") { // by its memo the check knows whose event it is
 				outcome = books.NotApplied
 			}
-			status, problem := refusal(503, "outcome-unknown", outcome)
-			write(w, status, problem)
+			status, problem := reject(503, "outcome-unknown", outcome)
+			writeJSON(w, status, problem)
 			return
 		}
 	}
-	if again {
+	if isReplay {
 		w.Header().Set("Idempotency-Replayed", "true")
 		s.body = bytes.ReplaceAll(s.body, []byte(`"replayed":false`), []byte(`"replayed":true`))
-		if f.when("another replay") {
+		if f.triggerSometimes("another replay") {
 			s.body = append(s.body, ' ')
 		}
 	}
@@ -152,89 +152,89 @@ func (f *fakePay) post(w http.ResponseWriter, r *http.Request) {
 	w.Write(s.body)
 }
 
-func (f *fakePay) do(path string, q *fakeRequest) (int, any) {
+func (f *fakePay) execute(path string, request *fakeRequest) (int, any) {
 	parts := strings.Split(strings.Trim(path, "/"), "/")
 	switch {
 	case path == "/accounts":
-		return f.open(q)
+		return f.openAccount(request)
 	case path == "/transfers":
-		return f.move(q)
+		return f.createTransfer(request)
 	case path == "/transfers:batch":
-		return 200, map[string]any{"items": f.batch(q.Items)}
+		return 200, map[string]any{"items": f.applyBatch(request.Items)}
 	case f.transfers[parts[1]] == nil:
-		return refusal(404, "transfer-unknown", books.NotApplied)
+		return reject(404, "transfer-unknown", books.NotApplied)
 	}
-	return f.act(f.transfers[parts[1]], parts[2], q)
+	return f.actOn(f.transfers[parts[1]], parts[2], request)
 }
 
-func (f *fakePay) open(q *fakeRequest) (int, any) {
-	if f.accounts[q.ID] != nil {
-		return refusal(409, "account-exists", books.NotApplied)
+func (f *fakePay) openAccount(request *fakeRequest) (int, any) {
+	if f.accounts[request.ID] != nil {
+		return reject(409, "account-exists", books.NotApplied)
 	}
-	a := &books.Account{ID: q.ID, Currency: q.Currency, Kind: q.Kind, Overdraft: q.Overdraft}
-	f.event("account.opened", q.ID, a)
+	a := &books.Account{ID: request.ID, Currency: request.Currency, Kind: request.Kind, Overdraft: request.Overdraft}
+	f.addEvent("account.opened", request.ID, a)
 	a.Posted, a.Held, a.Available = &books.Money{Currency: currency}, &books.Money{Currency: currency}, &books.Money{Currency: currency}
 	a.Version = 1
-	f.accounts[q.ID] = a
+	f.accounts[request.ID] = a
 	return 201, a
 }
 
-func (f *fakePay) event(kind, subject string, v any) {
+func (f *fakePay) addEvent(kind, subject string, v any) {
 	n := int64(len(f.events) + 1)
 	f.events = append(f.events, books.Event{ID: fmt.Sprint("0-", n), Source: "/pay/shards/0",
 		Type: "dongne.pay." + kind, Subject: subject, Sequence: n, Data: raw.Marshal(v)})
 }
 
-func (f *fakePay) batch(items []fakeRequest) []any {
-	var answers []any
+func (f *fakePay) applyBatch(items []fakeRequest) []any {
+	var results []any
 	for i := 0; i < len(items); {
 		end := i + 1
 		for items[end-1].Linked {
 			end++
 		}
-		answers = append(answers, f.chain(items[i:end])...)
+		results = append(results, f.applyChain(items[i:end])...)
 		i = end
 	}
-	for _, a := range answers {
+	for _, a := range results {
 		a.(map[string]any)["replayed"] = false
 	}
-	return answers
+	return results
 }
 
-// chain does all or nothing: what it did is taken back when one item fails.
-func (f *fakePay) chain(items []fakeRequest) (answers []any) {
-	before := f.copy()
+// applyChain does all or nothing: what it did is taken back when one item fails.
+func (f *fakePay) applyChain(items []fakeRequest) (results []any) {
+	before := f.snapshot()
 	failed := -1
 	for i := range items {
-		status, v := f.move(&items[i])
+		status, v := f.createTransfer(&items[i])
 		if status != 201 {
 			failed = i
-			answers = append(answers, map[string]any{"status": status, "problem": v})
+			results = append(results, map[string]any{"status": status, "problem": v})
 			break
 		}
-		answers = append(answers, map[string]any{"status": status, "transfer": v})
+		results = append(results, map[string]any{"status": status, "transfer": v})
 	}
-	if failed < 0 || failed > 0 && f.show("half a chain") {
+	if failed < 0 || failed > 0 && f.trigger("half a chain") {
 		for i := failed + 1; failed >= 0 && i < len(items); i++ {
-			status, p := refusal(409, "linked-failed", books.NotApplied)
-			answers = append(answers, map[string]any{"status": status, "problem": p})
+			status, p := reject(409, "linked-failed", books.NotApplied)
+			results = append(results, map[string]any{"status": status, "problem": p})
 		}
-		return answers
+		return results
 	}
 	f.restore(before)
-	status, p := refusal(409, "linked-failed", books.NotApplied)
+	status, p := reject(409, "linked-failed", books.NotApplied)
 	for i := range items {
 		if i != failed {
-			answers = append(answers[:min(i, len(answers))], append([]any{map[string]any{"status": status, "problem": p}}, answers[min(i+1, len(answers)):]...)...)
+			results = append(results[:min(i, len(results))], append([]any{map[string]any{"status": status, "problem": p}}, results[min(i+1, len(results)):]...)...)
 		}
 	}
-	return answers
+	return results
 }
 
-func (f *fakePay) copy() *fakePay {
+func (f *fakePay) snapshot() *fakePay {
 	c := newFakePay("")
 	for id, a := range f.accounts {
-		b := shownAs(a)
+		b := cloneAccount(a)
 		c.accounts[id] = &b
 	}
 	c.entries, c.events, c.transfers = maps.Clone(f.entries), slices.Clone(f.events), maps.Clone(f.transfers)
@@ -245,20 +245,20 @@ func (f *fakePay) restore(c *fakePay) {
 	f.accounts, f.entries, f.events, f.transfers = c.accounts, c.entries, c.events, c.transfers
 }
 
-// change moves money of an account, as credits are positive; false if it has not got it.
-func (f *fakePay) change(id string, posted, held int64) bool {
+// changeBalance moves money of an account, as credits are positive; false if it has not got it.
+func (f *fakePay) changeBalance(id string, posted, held int64) bool {
 	a := f.accounts[id]
 	if a == nil {
 		return false
 	}
-	if _, kept := f.stale[id]; !kept && f.losing {
-		f.stale[id] = shownAs(a)
+	if _, ok := f.stale[id]; !ok && f.lossy {
+		f.stale[id] = cloneAccount(a)
 	}
 	if a.Kind == "asset" {
 		posted = -posted
 	}
 	available := a.Posted.Amount + posted - a.Held.Amount - held
-	if available < 0 && available+a.Held.Amount >= 0 && posted-held < 0 && !a.Overdraft && f.show("held is available") {
+	if available < 0 && available+a.Held.Amount >= 0 && posted-held < 0 && !a.Overdraft && f.trigger("held is available") {
 		available += a.Held.Amount
 	}
 	if available < 0 && posted-held < 0 && !a.Overdraft {
@@ -271,66 +271,66 @@ func (f *fakePay) change(id string, posted, held int64) bool {
 	return true
 }
 
-// move is a transfer, a hold or a claimable.
-func (f *fakePay) move(q *fakeRequest) (int, any) {
-	t := &books.Transfer{Kind: "transfer", Memo: q.Memo, Legs: q.Legs}
-	if q.Amount != nil {
-		t.Amount = *q.Amount
+// createTransfer is a transfer, a hold or a claimable.
+func (f *fakePay) createTransfer(request *fakeRequest) (int, any) {
+	t := &books.Transfer{Kind: "transfer", Memo: request.Memo, Legs: request.Legs}
+	if request.Amount != nil {
+		t.Amount = *request.Amount
 	}
 	leg := func(account string, amount int64) books.Leg {
 		return books.Leg{Account: account, Amount: books.Money{Amount: amount, Currency: currency}}
 	}
 	switch {
-	case q.Recipient != "":
+	case request.Recipient != "":
 		t.Kind = "claimable"
 		if f.accounts["@claims.KRW.0"] == nil {
 			f.accounts["@claims.KRW.0"] = &books.Account{ID: "@claims.KRW.0", Overdraft: true, Posted: &books.Money{Currency: currency}, Held: &books.Money{}, Available: &books.Money{}}
 		}
-		t.Legs = []books.Leg{leg(q.From, -t.Amount.Amount), leg("@claims.KRW.0", t.Amount.Amount)}
-	case q.From != "":
-		t.Legs = []books.Leg{leg(q.From, -t.Amount.Amount), leg(q.To, t.Amount.Amount)}
+		t.Legs = []books.Leg{leg(request.From, -t.Amount.Amount), leg("@claims.KRW.0", t.Amount.Amount)}
+	case request.From != "":
+		t.Legs = []books.Leg{leg(request.From, -t.Amount.Amount), leg(request.To, t.Amount.Amount)}
 	default:
-		for _, l := range q.Legs {
+		for _, l := range request.Legs {
 			t.Amount.Amount, t.Amount.Currency = t.Amount.Amount+max(0, l.Amount.Amount), currency
 		}
 	}
-	if !q.Hold {
-		return f.enter(t, nil, 0)
+	if !request.Hold {
+		return f.postLegs(t, nil, 0)
 	}
 	t.Kind = "hold"
-	if !f.change(q.From, 0, t.Amount.Amount) {
-		return refusal(409, "insufficient-funds", books.NotApplied)
+	if !f.changeBalance(request.From, 0, t.Amount.Amount) {
+		return reject(409, "insufficient-funds", books.NotApplied)
 	}
-	return f.made(t)
+	return f.recordTransfer(t)
 }
 
-// enter posts the legs, and lets a hold of the payer go.
-func (f *fakePay) enter(t *books.Transfer, hold *books.Transfer, released int64) (int, any) {
-	before := f.copy()
+// postLegs posts the legs, and lets a hold of the payer go.
+func (f *fakePay) postLegs(t *books.Transfer, hold *books.Transfer, released int64) (int, any) {
+	before := f.snapshot()
 	if hold != nil {
 		f.accounts[hold.Legs[0].Account].Held.Amount -= released
 	}
 	for i, l := range t.Legs {
-		if i > 0 && f.when("debit without credit") {
+		if i > 0 && f.triggerSometimes("debit without credit") {
 			continue
 		}
-		if !f.change(l.Account, l.Amount.Amount, 0) {
-			if f.when("refused and done") {
+		if !f.changeBalance(l.Account, l.Amount.Amount, 0) {
+			if f.triggerSometimes("refused and done") {
 				continue
 			}
 			f.restore(before)
-			return refusal(409, "insufficient-funds", books.NotApplied)
+			return reject(409, "insufficient-funds", books.NotApplied)
 		}
 	}
-	if f.when("acknowledged and lost") {
+	if f.triggerSometimes("acknowledged and lost") {
 		f.restore(before)
-		t.ID = fmt.Sprint("tr_lost", f.rare)
+		t.ID = fmt.Sprint("tr_lost", f.opportunities)
 		return 201, t
 	}
-	status, v := f.made(t)
+	status, v := f.recordTransfer(t)
 	memo := t.Memo
-	if of := f.transfers[t.Parent]; of != nil {
-		memo = cmp.Or(memo, of.Memo)
+	if parent := f.transfers[t.Parent]; parent != nil {
+		memo = cmp.Or(memo, parent.Memo)
 	}
 	for _, l := range t.Legs {
 		a := f.accounts[l.Account]
@@ -340,7 +340,7 @@ func (f *fakePay) enter(t *books.Transfer, hold *books.Transfer, released int64)
 		}
 		a.Entries++
 		number := a.Entries
-		if f.when("a gap in the statement") {
+		if f.triggerSometimes("a gap in the statement") {
 			number++
 		}
 		f.entries[l.Account] = append(f.entries[l.Account], books.Entry{Entry: number, Transfer: t.ID, Kind: t.Kind, Amount: amount, Balance: a.Posted.Amount, Memo: memo})
@@ -348,103 +348,103 @@ func (f *fakePay) enter(t *books.Transfer, hold *books.Transfer, released int64)
 	return status, v
 }
 
-// made gives a transfer its id, and shows it as it is now.
-func (f *fakePay) made(t *books.Transfer) (int, any) {
+// recordTransfer gives a transfer its id, and shows it as it is now.
+func (f *fakePay) recordTransfer(t *books.Transfer) (int, any) {
 	t.ID = fmt.Sprint("tr_", len(f.events)+1)
-	f.event("transfer."+t.Kind, t.ID, t)
-	shown := *t
-	zero := func(amount int64) *books.Money { return &books.Money{Amount: amount, Currency: currency} }
+	f.addEvent("transfer."+t.Kind, t.ID, t)
+	response := *t
+	krw := func(amount int64) *books.Money { return &books.Money{Amount: amount, Currency: currency} }
 	switch t.Kind {
 	case "hold", "claimable":
-		t.Captured, t.Voided, t.Remaining, t.Refunded = zero(0), zero(0), zero(t.Amount.Amount), zero(0)
+		t.Captured, t.Voided, t.Remaining, t.Refunded = krw(0), krw(0), krw(t.Amount.Amount), krw(0)
 	case "transfer":
-		t.Captured, t.Refunded = zero(t.Amount.Amount), zero(0)
+		t.Captured, t.Refunded = krw(t.Amount.Amount), krw(0)
 	}
 	f.transfers[t.ID] = t
-	return 201, shown
+	return 201, response
 }
 
-func (f *fakePay) act(on *books.Transfer, what string, q *fakeRequest) (int, any) {
-	pending := on.Remaining != nil && on.Remaining.Amount > 0
-	t := &books.Transfer{Parent: on.ID, Amount: on.Amount}
+func (f *fakePay) actOn(parent *books.Transfer, action string, request *fakeRequest) (int, any) {
+	pending := parent.Remaining != nil && parent.Remaining.Amount > 0
+	t := &books.Transfer{Parent: parent.ID, Amount: parent.Amount}
 	leg := func(l books.Leg, amount int64) books.Leg {
 		return books.Leg{Account: l.Account, Amount: books.Money{Amount: amount, Currency: currency}}
 	}
-	if what == "refund" {
-		return f.refund(on, t, q, leg)
+	if action == "refund" {
+		return f.refund(parent, t, request, leg)
 	}
-	if !pending && !(what == "capture" && on.Kind == "hold" && f.bug == "captured twice") || (on.Kind == "hold") == (what == "claim") || on.Kind == "claimable" && what == "capture" {
-		return refusal(409, "not-pending", books.NotApplied)
+	if !pending && !(action == "capture" && parent.Kind == "hold" && f.bug == "captured twice") || (parent.Kind == "hold") == (action == "claim") || parent.Kind == "claimable" && action == "capture" {
+		return reject(409, "not-pending", books.NotApplied)
 	}
-	t.Amount = *on.Remaining
-	if what == "capture" && q.Amount != nil {
-		t.Amount = *q.Amount
+	t.Amount = *parent.Remaining
+	if action == "capture" && request.Amount != nil {
+		t.Amount = *request.Amount
 	}
 	if !pending {
 		t.Amount.Amount = 1
-	} else if t.Amount.Amount > on.Remaining.Amount {
-		return refusal(409, "amount-exceeds", books.NotApplied)
+	} else if t.Amount.Amount > parent.Remaining.Amount {
+		return reject(409, "amount-exceeds", books.NotApplied)
 	}
 	amount := t.Amount.Amount
 	var status int
 	var v any
 	switch {
-	case what == "capture":
-		t.Kind, t.Legs = "capture", []books.Leg{leg(on.Legs[0], -amount), leg(on.Legs[1], amount)}
+	case action == "capture":
+		t.Kind, t.Legs = "capture", []books.Leg{leg(parent.Legs[0], -amount), leg(parent.Legs[1], amount)}
 		rest := int64(0)
-		if q.Final {
-			rest = on.Remaining.Amount - amount
+		if request.Final {
+			rest = parent.Remaining.Amount - amount
 		}
-		if status, v = f.enter(t, on, amount+rest); status == 201 {
-			*on.Captured, *on.Remaining, *on.Voided = plus(on.Captured, amount), plus(on.Remaining, -amount-rest), plus(on.Voided, rest)
+		if status, v = f.postLegs(t, parent, amount+rest); status == 201 {
+			*parent.Captured, *parent.Remaining, *parent.Voided = plus(parent.Captured, amount), plus(parent.Remaining, -amount-rest), plus(parent.Voided, rest)
 			if !pending {
-				f.show("captured twice")
+				f.trigger("captured twice")
 			}
 		}
-	case what == "claim":
-		t.Kind, t.Legs = "claim", []books.Leg{leg(on.Legs[1], -amount), leg(books.Leg{Account: q.Account}, amount)}
-		if status, v = f.enter(t, nil, 0); status == 201 {
-			*on.Captured, *on.Remaining = plus(on.Captured, amount), plus(on.Remaining, -amount)
-			f.accounts[on.Legs[0].Account].Version++ // nothing can come back to it any more
+	case action == "claim":
+		t.Kind, t.Legs = "claim", []books.Leg{leg(parent.Legs[1], -amount), leg(books.Leg{Account: request.Account}, amount)}
+		if status, v = f.postLegs(t, nil, 0); status == 201 {
+			*parent.Captured, *parent.Remaining = plus(parent.Captured, amount), plus(parent.Remaining, -amount)
+			f.accounts[parent.Legs[0].Account].Version++ // nothing can come back to it any more
 		}
-	case on.Kind == "claimable":
-		t.Kind, t.Legs = "return", []books.Leg{leg(on.Legs[1], -amount), leg(on.Legs[0], amount)}
-		if status, v = f.enter(t, nil, 0); status == 201 {
-			*on.Voided, *on.Remaining = plus(on.Voided, amount), plus(on.Remaining, -amount)
+	case parent.Kind == "claimable":
+		t.Kind, t.Legs = "return", []books.Leg{leg(parent.Legs[1], -amount), leg(parent.Legs[0], amount)}
+		if status, v = f.postLegs(t, nil, 0); status == 201 {
+			*parent.Voided, *parent.Remaining = plus(parent.Voided, amount), plus(parent.Remaining, -amount)
 		}
 	default:
 		t.Kind = "void"
-		if !f.when("a hold that stays") {
-			f.change(on.Legs[0].Account, 0, -amount)
+		if !f.triggerSometimes("a hold that stays") {
+			f.changeBalance(parent.Legs[0].Account, 0, -amount)
 		}
-		*on.Voided, *on.Remaining = plus(on.Voided, amount), plus(on.Remaining, -amount)
-		status, v = f.made(t)
+		*parent.Voided, *parent.Remaining = plus(parent.Voided, amount), plus(parent.Remaining, -amount)
+		status, v = f.recordTransfer(t)
 	}
 	return status, v
 }
 
-func (f *fakePay) refund(on, t *books.Transfer, q *fakeRequest, leg func(books.Leg, int64) books.Leg) (int, any) {
-	if on.Captured == nil || len(on.Legs) != 2 || on.Captured.Amount == 0 || on.Kind == "claimable" {
-		return refusal(409, "not-pending", books.NotApplied)
+func (f *fakePay) refund(parent, t *books.Transfer, request *fakeRequest, leg func(books.Leg, int64) books.Leg) (int, any) {
+	if parent.Captured == nil || len(parent.Legs) != 2 || parent.Captured.Amount == 0 || parent.Kind == "claimable" {
+		return reject(409, "not-pending", books.NotApplied)
 	}
-	remained := on.Captured.Amount - on.Refunded.Amount
-	left := remained
+	refundable := parent.Captured.Amount - parent.Refunded.Amount
+	limit := refundable
 	if f.bug == "refunded twice" {
-		left = on.Captured.Amount
+		limit = parent.Captured.Amount
 	}
-	t.Kind, t.Amount = "refund", books.Money{Amount: left, Currency: currency}
-	if q.Amount != nil {
-		t.Amount = *q.Amount
+	t.Kind, t.Amount = "refund", books.Money{Amount: limit, Currency: currency}
+	if request.Amount != nil {
+		t.Amount = *request.Amount
 	}
-	if t.Amount.Amount > left || left == 0 {
-		return refusal(409, "amount-exceeds", books.NotApplied)
+	if t.Amount.Amount > limit || limit == 0 {
+		return reject(409, "amount-exceeds", books.NotApplied)
 	}
-	t.Legs = []books.Leg{leg(on.Legs[1], -t.Amount.Amount), leg(on.Legs[0], t.Amount.Amount)}
-	status, v := f.enter(t, nil, 0)
+	t.Legs = []books.Leg{leg(parent.Legs[1], -t.Amount.Amount), leg(parent.Legs[0], t.Amount.Amount)}
+	status, v := f.postLegs(t, nil, 0)
 	if status == 201 {
-		*on.Refunded = plus(on.Refunded, t.Amount.Amount)
-		if t.Amount.Amount > remained {
-			f.show("refunded twice")
+		*parent.Refunded = plus(parent.Refunded, t.Amount.Amount)
+		if t.Amount.Amount > refundable {
+			f.trigger("refunded twice")
 		}
 	}
 	return status, v
@@ -457,51 +457,51 @@ func plus(m *books.Money, amount int64) books.Money {
 func (f *fakePay) get(node int, w http.ResponseWriter, r *http.Request) {
 	parts := strings.Split(strings.Trim(r.URL.Path, "/"), "/")
 	query := r.URL.Query()
-	from := func(name string, count int) (int, int) {
-		at, _ := strconv.Atoi(query.Get(name))
+	pageRange := func(name string, count int) (int, int) {
+		start, _ := strconv.Atoi(query.Get(name))
 		limit, _ := strconv.Atoi(query.Get("limit"))
-		return at, min(at+limit, count)
+		return start, min(start+limit, count)
 	}
 	switch {
 	case parts[0] == "metrics":
 		fmt.Fprintln(w, `pay_due{shard="0"} 0`)
 	case parts[0] == "events":
-		at, end := from("after", len(f.events))
-		page := map[string]any{"items": f.events[at:end], "next": fmt.Sprint(end)}
-		if node == 2 && at < end && f.show("events that one node skips") {
-			page["items"] = f.events[at+1 : end]
+		start, end := pageRange("after", len(f.events))
+		page := map[string]any{"items": f.events[start:end], "next": fmt.Sprint(end)}
+		if node == 2 && start < end && f.trigger("events that one node skips") {
+			page["items"] = f.events[start+1 : end]
 		}
-		write(w, 200, page)
+		writeJSON(w, 200, page)
 	case parts[0] == "transfers":
-		write(w, 200, f.transfers[parts[1]])
+		writeJSON(w, 200, f.transfers[parts[1]])
 	case f.accounts[parts[1]] == nil:
-		status, p := refusal(404, "account-unknown", books.NotApplied)
-		write(w, status, p)
+		status, p := reject(404, "account-unknown", books.NotApplied)
+		writeJSON(w, status, p)
 	case len(parts) == 3:
 		entries := f.entries[parts[1]]
-		at, end := from("cursor", len(entries))
-		s := books.Statement{Account: parts[1], Items: entries[at:end]}
-		if at > 0 {
-			s.Opening = entries[at-1].Balance
+		start, end := pageRange("cursor", len(entries))
+		s := books.Statement{Account: parts[1], Items: entries[start:end]}
+		if start > 0 {
+			s.Opening = entries[start-1].Balance
 		}
-		if s.Closing = s.Opening; end > at {
+		if s.Closing = s.Opening; end > start {
 			s.Closing = entries[end-1].Balance
 		}
 		if end < len(entries) {
 			s.Next = fmt.Sprint(end)
 		}
-		write(w, 200, s)
+		writeJSON(w, 200, s)
 	default:
 		a := *f.accounts[parts[1]]
-		if old, any := f.stale[parts[1]]; any && node == 2 && f.when("a stale node") {
+		if old, ok := f.stale[parts[1]]; ok && node == 2 && f.triggerSometimes("a stale node") {
 			a = old
 		}
-		write(w, 200, a)
+		writeJSON(w, 200, a)
 	}
 }
 
-// shownAs is an account as it is now, whatever becomes of it.
-func shownAs(a *books.Account) books.Account {
+// cloneAccount is an account as it is now, whatever becomes of it.
+func cloneAccount(a *books.Account) books.Account {
 	b, posted, held, available := *a, *a.Posted, *a.Held, *a.Available
 	b.Posted, b.Held, b.Available = &posted, &held, &available
 	return b

@@ -8,10 +8,10 @@ import (
 	"dongne/internal/sim"
 )
 
-// delayMin and delayMax bound for how long bytes are held, one way. Requests give up after requestMax.
+// minDelay and maxDelay bound for how long bytes are held, one way. Requests give up after requestTimeout.
 const (
-	delayMin = 50 * time.Millisecond
-	delayMax = 800 * time.Millisecond
+	minDelay = 50 * time.Millisecond
+	maxDelay = 800 * time.Millisecond
 )
 
 // Kinds of faults. Each has an operation that begins it and one that ends it, everywhere.
@@ -26,7 +26,7 @@ const (
 	restore      = "restore"
 )
 
-var operations = map[string][2]string{
+var faultOperations = map[string][2]string{
 	partition:    {"start-partition", "stop-partition"},
 	kill:         {"kill", "start"},
 	pause:        {"pause", "resume"},
@@ -39,31 +39,31 @@ var operations = map[string][2]string{
 
 // A step is one operation of the nemesis.
 type step struct {
-	at        time.Duration // since the start of the run
-	f         string
-	cut       sim.Cut       // of a partition
-	blackhole bool          // whether its links swallow bytes; otherwise connections are closed and refused
-	nodes     []string      // whom it hits, sorted
-	delay     time.Duration // of every byte to and from them
-	clock     time.Duration // by which theirs are ahead
+	at          time.Duration // since the start of the run
+	operation   string
+	cut         sim.Cut       // of a partition
+	blackhole   bool          // whether its links swallow bytes; otherwise connections are closed and refused
+	nodes       []string      // whom it hits, sorted
+	delay       time.Duration // of every byte to and from them
+	clockOffset time.Duration // by which theirs are ahead
 }
 
-// clocks are how wrong a clock is set: by a time zone, either way. Beyond a day chat may take a retry for a new request.
-var clocks = []time.Duration{9 * time.Hour, -9 * time.Hour}
+// clockOffsets are how wrong a clock is set: by a time zone, either way. Beyond a day chat may take a retry for a new request.
+var clockOffsets = []time.Duration{9 * time.Hour, -9 * time.Hour}
 
-// plan draws what the nemesis does before limit. Every kind begins and ends in turn, a time between 0 and twice the
+// planFaults draws what the nemesis does before limit. Every kind begins and ends in turn, a time between 0 and twice the
 // interval apart; the first time within one interval. The nodes are those of the service and, as a group of their own, those
 // of its storage; a partition cuts one of the links that there are at least. The same seed makes the same plan.
-func plan(seed uint64, kinds []string, groups [][]string, linked func(from, to string) bool, interval, limit time.Duration) []step {
+func planFaults(seed uint64, kinds []string, groups [][]string, linked func(from, to string) bool, interval, limit time.Duration) []step {
 	var steps []step
 	for _, kind := range kinds {
-		r := sim.Stream(seed, "nemesis "+kind)
-		gap := func(max time.Duration) time.Duration { return time.Duration(r.Float64() * float64(max)) }
+		rng := sim.Stream(seed, "nemesis "+kind)
+		gap := func(max time.Duration) time.Duration { return time.Duration(rng.Float64() * float64(max)) }
 		begin := true
 		for at := gap(interval); at < limit; at += gap(2 * interval) {
-			s := step{at: at, f: operations[kind][1]}
+			s := step{at: at, operation: faultOperations[kind][1]}
 			if begin {
-				s = drawFault(r, kind, groups, linked)
+				s = randomFault(rng, kind, groups, linked)
 				s.at = at
 			}
 			steps = append(steps, s)
@@ -74,30 +74,30 @@ func plan(seed uint64, kinds []string, groups [][]string, linked func(from, to s
 	return steps
 }
 
-func drawFault(r *rand.Rand, kind string, groups [][]string, linked func(from, to string) bool) step {
-	s := step{f: operations[kind][0]}
+func randomFault(rng *rand.Rand, kind string, groups [][]string, linked func(from, to string) bool) step {
+	s := step{operation: faultOperations[kind][0]}
 	switch kind {
 	case partition:
-		for !cuts(s.cut, linked) { // of three nodes there is no minority third; CutOne always cuts
-			s.cut = sim.Partitions[r.IntN(len(sim.Partitions))](r, slices.Concat(groups...))
+		for !cutsAnyLink(s.cut, linked) { // of three nodes there is no minority third; CutOne always cuts
+			s.cut = sim.Partitions[rng.IntN(len(sim.Partitions))](rng, slices.Concat(groups...))
 		}
-		s.blackhole = r.IntN(2) == 0
+		s.blackhole = rng.IntN(2) == 0
 	case delay:
-		s.nodes = drawNodes(r, groups)
-		s.delay = delayMin + time.Duration(r.Int64N(int64(delayMax-delayMin)))
+		s.nodes = randomNodes(rng, groups)
+		s.delay = minDelay + time.Duration(rng.Int64N(int64(maxDelay-minDelay)))
 	case storeFull, storeRestart:
 	case clock:
-		s.nodes, s.clock = []string{groups[0][r.IntN(len(groups[0]))]}, clocks[r.IntN(len(clocks))]
+		s.nodes, s.clockOffset = []string{groups[0][rng.IntN(len(groups[0]))]}, clockOffsets[rng.IntN(len(clockOffsets))]
 	case restore:
-		s.nodes = drawNodes(r, groups[:1])
+		s.nodes = randomNodes(rng, groups[:1])
 	default:
-		s.nodes = drawNodes(r, groups)
+		s.nodes = randomNodes(rng, groups)
 	}
 	return s
 }
 
-// cuts says whether any link is cut, in one of its directions.
-func cuts(c sim.Cut, linked func(from, to string) bool) bool {
+// cutsAnyLink says whether any link is cut, in one of its directions.
+func cutsAnyLink(c sim.Cut, linked func(from, to string) bool) bool {
 	for to, senders := range c {
 		if slices.ContainsFunc(senders, func(from string) bool { return linked(from, to) || linked(to, from) }) {
 			return true
@@ -106,21 +106,21 @@ func cuts(c sim.Cut, linked func(from, to string) bool) bool {
 	return false
 }
 
-// drawNodes gives one node, a minority, a majority or all; of one group, or of each of several.
-func drawNodes(r *rand.Rand, groups [][]string) []string {
+// randomNodes gives one node, a minority, a majority or all; of one group, or of each of several.
+func randomNodes(rng *rand.Rand, groups [][]string) []string {
 	if len(groups) > 1 {
-		if which := r.IntN(len(groups) + 1); which < len(groups) {
-			groups = groups[which : which+1]
+		if group := rng.IntN(len(groups) + 1); group < len(groups) {
+			groups = groups[group : group+1]
 		}
 	}
-	var drawn []string
+	var chosen []string
 	for _, nodes := range groups {
 		n := len(nodes)
-		count := []int{1, max(1, (n-1)/2), n/2 + 1, n}[r.IntN(4)]
-		for _, at := range r.Perm(n)[:count] {
-			drawn = append(drawn, nodes[at])
+		count := []int{1, max(1, (n-1)/2), n/2 + 1, n}[rng.IntN(4)]
+		for _, i := range rng.Perm(n)[:count] {
+			chosen = append(chosen, nodes[i])
 		}
 	}
-	slices.Sort(drawn)
-	return drawn
+	slices.Sort(chosen)
+	return chosen
 }

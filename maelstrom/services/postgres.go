@@ -22,14 +22,14 @@ func (p postgresServer) Restart(ctx context.Context, _ int) error { return p.ser
 // Launch waits until the server is ready, which no partition can prevent. A signal that arrives
 // before PostgreSQL has installed its handlers could be lost.
 func (p postgresServer) Launch(int) error {
-	ctx, cancel := context.WithTimeout(context.Background(), startMax)
+	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	return p.server.Restart(ctx)
 }
 
 // Close saves the database for debugging, if the server is running, and then removes the server.
 func (p postgresServer) Close() error {
-	ctx, cancel := context.WithTimeout(context.Background(), stopMax)
+	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
 	if p.server.Resume() == nil {
 		p.server.Run(ctx, "pg_dump", "--file", p.dump, p.server.URL()) // the verdict does not need it
@@ -42,12 +42,12 @@ func (p postgresServer) Close() error {
 func (c *cluster) startPostgres(ctx context.Context) error {
 	s := &storage{names: []string{"p1"}, down: make([]bool, 1)}
 	c.storage = s // closed with the cluster, also after an error
-	log, err := c.logFile("postgres")
+	log, err := c.createLogFile("postgres")
 	if err != nil {
 		return err
 	}
 	s.log = log
-	ctx, cancel := context.WithTimeout(ctx, 3*startMax) // initdb is slow on a busy machine
+	ctx, cancel := context.WithTimeout(ctx, 3*startTimeout) // initdb is slow on a busy machine
 	defer cancel()
 	s.postgres, err = postgres.Start(ctx, postgres.Config{
 		// A shutdown waits this long for a connection that a fault keeps from sending anything.

@@ -23,11 +23,11 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// standInVariable makes the program of the tests a service that only listens, or cannot.
-const standInVariable = "STAND_IN"
+// stubVariable makes the program of the tests a service that only listens, or cannot.
+const stubVariable = "STAND_IN"
 
 func TestMain(m *testing.M) {
-	if os.Getenv(standInVariable) == "" {
+	if os.Getenv(stubVariable) == "" {
 		os.Exit(m.Run())
 	}
 	if port := os.Getenv("PORT"); port != "0" {
@@ -39,50 +39,50 @@ func TestMain(m *testing.M) {
 	<-ctx.Done()
 }
 
-// standIn returns a cluster of one node, which only listens once it is started.
-func standIn(t *testing.T, finding func(history.Finding)) *cluster {
+// newStubCluster returns a cluster of one node, which only listens once it is started.
+func newStubCluster(t *testing.T, addFinding func(history.Finding)) *cluster {
 	t.Helper()
 	binary, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := newCluster(t.Context(), &Options{NodeCount: 1, Binary: binary, Dir: t.TempDir()}, finding)
+	c, err := newCluster(t.Context(), &Options{NodeCount: 1, Binary: binary, Dir: t.TempDir()}, addFinding)
 	t.Cleanup(c.close)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.nodes["n1"].env = append(c.env("n1"), standInVariable+"=yes")
+	c.nodes["n1"].env = append(c.env("n1"), stubVariable+"=yes")
 	return c
 }
 
-// TestRevive checks that a node that cannot start is restarted until it is killed. The failed
+// TestFailingNodeIsRestartedUntilKilled checks that a node that cannot start is restarted until it is killed. The failed
 // starts are not findings; only being down at the end is one.
-func TestRevive(t *testing.T) {
+func TestFailingNodeIsRestartedUntilKilled(t *testing.T) {
 	record := newRecorder()
-	c := standIn(t, record.finding)
+	c := newStubCluster(t, record.addFinding)
 	n := c.nodes["n1"]
 	n.env = append(n.env, "PORT=none")
 	attempts := make(chan bool, 100)
-	n.revive(t.Context(), record.finding, func() { attempts <- true })
+	n.keepRestarting(t.Context(), record.addFinding, func() { attempts <- true })
 	for range 3 {
 		<-attempts
 	}
-	if !n.up() || n.listens() || len(c.down()) > 0 {
+	if !n.isUp() || n.isListening() || len(c.downNodes()) > 0 {
 		t.Error("it is not being started")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
-	c.await(ctx)
+	c.awaitListening(ctx)
 	if len(record.findings) != 1 || record.findings[0].Kind != history.Exited ||
 		!strings.Contains(record.findings[0].Text, "n1 was still not listening") {
 		t.Errorf("findings: %+v", record.findings)
 	}
-	if n.kill(); n.up() {
+	if n.kill(); n.isUp() {
 		t.Error("it is still being started")
 	}
 	n.env = append(n.env, "PORT=0")
-	n.revive(t.Context(), record.finding, func() {})
-	if c.await(t.Context()); !n.listens() || len(record.findings) != 1 {
+	n.keepRestarting(t.Context(), record.addFinding, func() {})
+	if c.awaitListening(t.Context()); !n.isListening() || len(record.findings) != 1 {
 		t.Errorf("it does not listen, or findings: %+v", record.findings)
 	}
 }
@@ -91,7 +91,7 @@ func TestRevive(t *testing.T) {
 func mustPass(t *testing.T, o Options) *run {
 	t.Helper()
 	o.Recovery, o.Dir, o.Log = time.Minute, t.TempDir(), t.Logf
-	r, err := perform(t.Context(), o)
+	r, err := execute(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,12 +101,12 @@ func mustPass(t *testing.T, o Options) *run {
 	return r
 }
 
-// TestChat checks that real processes keep their guarantees under all faults, and that the checker
+// TestChatUnderFaults checks that real processes keep their guarantees under all faults, and that the checker
 // would notice a single lost message.
-func TestChat(t *testing.T) {
+func TestChatUnderFaults(t *testing.T) {
 	t.Parallel() // it waits most of the time, and so do the others
 	binary := servetest.Program(t, "dongne/chat")
-	r := mustPass(t, Options{TimeLimit: 4 * time.Second, Nemesis: ofAnyBuild, Interval: time.Second, Seed: 4,
+	r := mustPass(t, Options{TimeLimit: 4 * time.Second, Nemesis: basicFaults, Interval: time.Second, Seed: 4,
 		Binary: binary})
 	run := r.history()
 	for i, other := range history.Completions(run.Ops) {
@@ -130,10 +130,10 @@ func TestChat(t *testing.T) {
 		}
 	}
 
-	for _, m := range r.load.(*chat).observed.sent {
-		if m.posted == sure && m.deleted == never && m.edited == never {
-			h := r.load.(*chat).observed.views[0].histories
-			h[m.room] = drop(m.id)(h[m.room])
+	for _, m := range r.workload.(*chatWorkload).observations.sent {
+		if m.posted == definitely && m.deleted == never && m.edited == never {
+			h := r.workload.(*chatWorkload).observations.views[0].histories
+			h[m.room] = withoutMessage(m.id)(h[m.room])
 			results := r.results()
 			if results.Valid != check.False ||
 				!strings.Contains(results.Reasons[0],
@@ -146,8 +146,8 @@ func TestChat(t *testing.T) {
 	t.Error("no message to lose")
 }
 
-// TestVerify: what a service's own program says against the data makes the run invalid.
-func TestVerify(t *testing.T) {
+// TestFailedVerifyInvalidatesRun: what a service's own program says against the data makes the run invalid.
+func TestFailedVerifyInvalidatesRun(t *testing.T) {
 	binary := filepath.Join(t.TempDir(), "pay")
 	if err := os.WriteFile(binary, []byte("#!/bin/sh\necho \"$1 of $DATA_DIR: slot 7 is bad\"\nexit 1\n"), 0o755); err != nil {
 		t.Fatal(err)
@@ -160,7 +160,7 @@ func TestVerify(t *testing.T) {
 	}
 	c.nodes["n1"].env = []string{"DATA_DIR=x"}
 	r := run{Options: o, record: newRecorder(), cluster: c, nemesis: &nemesis{}}
-	r.load = &chat{run: &r, observed: *healthy()}
+	r.workload = &chatWorkload{run: &r, observations: *healthyChat()}
 	r.verify(t.Context())
 	if results := r.results(); results.Valid != check.False ||
 		!slices.Contains(results.Reasons,
@@ -169,10 +169,10 @@ func TestVerify(t *testing.T) {
 	}
 }
 
-// TestNodeEnds: a node that somebody else kills is a finding, and so is one that does not start again.
-func TestNodeEnds(t *testing.T) {
+// TestUnexpectedExitAndFailedRestartAreFindings: a node that somebody else kills is a finding, and so is one that does not start again.
+func TestUnexpectedExitAndFailedRestartAreFindings(t *testing.T) {
 	record := newRecorder()
-	c := standIn(t, record.finding)
+	c := newStubCluster(t, record.addFinding)
 	if err := c.start(t.Context(), "n1"); err != nil {
 		t.Fatal(err)
 	}
@@ -181,10 +181,10 @@ func TestNodeEnds(t *testing.T) {
 		t.Errorf("paused %v", hit)
 	}
 	n.mu.Lock()
-	process, ended := n.process, n.ended
+	process, exited := n.process, n.exited
 	n.mu.Unlock()
 	process.Kill()
-	<-ended
+	<-exited
 	if hit := c.kill(c.names); len(hit) > 0 || len(c.pause(c.names)) > 0 {
 		t.Errorf("killed %v, which had ended", hit)
 	}
@@ -202,13 +202,13 @@ func TestNodeEnds(t *testing.T) {
 		t.Errorf("findings of a node that cannot start %+v", record.findings)
 	}
 	r := run{record: record, cluster: c, nemesis: &nemesis}
-	r.load = &chat{run: &r, observed: *healthy()}
+	r.workload = &chatWorkload{run: &r, observations: *healthyChat()}
 	if results := r.results(); results.Valid != check.False || !strings.Contains(results.Reasons[0], "exited unexpectedly") {
 		t.Errorf("verdict %v, reasons %q", results.Valid, results.Reasons)
 	}
 }
 
-func TestDoesNotStart(t *testing.T) {
+func TestRunFailsWithoutBinaryOrWhenCanceled(t *testing.T) {
 	o := Options{Dir: t.TempDir(), NodeCount: 1, Binary: filepath.Join(t.TempDir(), "none")}
 	if _, err := Run(t.Context(), o); err == nil || !strings.Contains(err.Error(), "start n1: fork/exec ") {
 		t.Errorf("without a program: %v", err)

@@ -8,8 +8,8 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// findingsMax bounds what a run says about its nodes; one is enough to fail it.
-const findingsMax = 100
+// maxFindings bounds what a run says about its nodes; one is enough to fail it.
+const maxFindings = 100
 
 // A recorder writes the history, in the order of time.
 type recorder struct {
@@ -34,8 +34,8 @@ func (r *recorder) add(op history.Op) time.Duration {
 	return op.Time
 }
 
-// fresh is a process number that no operation has, nor a greater one.
-func (r *recorder) fresh() int {
+// unusedProcess is a process number that no operation has, nor a greater one.
+func (r *recorder) unusedProcess() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	n := 0
@@ -45,10 +45,10 @@ func (r *recorder) fresh() int {
 	return n
 }
 
-func (r *recorder) finding(f history.Finding) {
+func (r *recorder) addFinding(f history.Finding) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if f.Time = r.now(); len(r.findings) < findingsMax {
+	if f.Time = r.now(); len(r.findings) < maxFindings {
 		r.findings = append(r.findings, f)
 	}
 }
@@ -62,11 +62,11 @@ type process struct {
 }
 
 // begin notes that something is asked. The returned function notes how it ended, and returns when.
-func (p *process) begin(f string, value any) (end func(t history.Type, node string, value any, err error) time.Duration, at time.Duration) {
-	at = p.record.add(history.Op{Process: p.number, Type: history.Invoke, F: f,
+func (p *process) begin(operation string, value any) (end func(t history.Type, node string, value any, err error) time.Duration, at time.Duration) {
+	at = p.record.add(history.Op{Process: p.number, Type: history.Invoke, F: operation,
 		Value: raw.Marshal(value), Final: p.final})
 	return func(t history.Type, node string, value any, err error) time.Duration {
-		op := history.Op{Process: p.number, Type: t, F: f, Value: raw.Marshal(value), Node: node, Final: p.final}
+		op := history.Op{Process: p.number, Type: t, F: operation, Value: raw.Marshal(value), Node: node, Final: p.final}
 		if err != nil {
 			op.Error.Text = err.Error()
 		}

@@ -6,33 +6,33 @@ import (
 	"path/filepath"
 )
 
-// copyFolders copies the folders of some nodes, as a backup of a disk does, and returns whose. The processes are ended for that.
-func (n *nemesis) copyFolders(ctx context.Context, nodes []string) []string {
-	n.copied = n.atRest(ctx, nodes, new(int), func(folder string) error {
-		return os.CopyFS(folder+".copy", os.DirFS(folder))
+// backUpData copies the folders of some nodes, as a backup of a disk does, and returns whose. The processes are ended for that.
+func (n *nemesis) backUpData(ctx context.Context, nodes []string) []string {
+	n.copied = n.whileStopped(ctx, nodes, new(int), func(dir string) error {
+		return os.CopyFS(dir+".copy", os.DirFS(dir))
 	})
 	return n.copied
 }
 
-// restoreFolders puts the copies in the place of the folders, which have changed since, and returns whose.
-func (n *nemesis) restoreFolders(ctx context.Context) []string {
-	restored := n.atRest(ctx, n.copied, &n.restored, func(folder string) error {
-		if err := os.RemoveAll(folder); err != nil {
+// restoreData puts the copies in the place of the folders, which have changed since, and returns whose.
+func (n *nemesis) restoreData(ctx context.Context) []string {
+	restored := n.whileStopped(ctx, n.copied, &n.restored, func(dir string) error {
+		if err := os.RemoveAll(dir); err != nil {
 			return err
 		}
-		return os.Rename(folder+".copy", folder)
+		return os.Rename(dir+".copy", dir)
 	})
 	n.copied = nil
 	return restored
 }
 
-// atRest does something to the folders of nodes while these have no process, and returns of which it did.
-func (n *nemesis) atRest(ctx context.Context, nodes []string, counter *int, do func(folder string) error) []string {
+// whileStopped does something to the folders of nodes while these have no process, and returns of which it did.
+func (n *nemesis) whileStopped(ctx context.Context, nodes []string, counter *int, do func(dir string) error) []string {
 	c := n.cluster
-	done := c.hit(nodes, counter, func(name string) bool {
+	succeeded := c.applyTo(nodes, counter, func(name string) bool {
 		c.nodes[name].kill() // it may be down
 		return do(filepath.Join(c.dir, "data", name)) == nil
 	})
 	c.startAll(ctx)
-	return done
+	return succeeded
 }

@@ -14,19 +14,19 @@ import (
 // history returns the run in the form that package report takes.
 func (r *run) history() *history.Run {
 	ops := r.record.ops
-	return &history.Run{Workload: r.Workload, Started: r.record.started, Nodes: r.cluster.all(), Settings: r.settings(),
+	return &history.Run{Workload: r.Workload, Started: r.record.started, Nodes: r.cluster.allNames(), Settings: r.settings(),
 		Ops: ops, Findings: r.record.findings, Elapsed: ops[len(ops)-1].Time}
 }
 
 // results checks the run. Its reasons are stored under "strict", as in every other run.
 func (r *run) results() check.Results {
-	j := r.load.judge(r.recovery)
-	res := check.Results{Ours: check.True, Vacuous: r.vacuous(j.acknowledged)}
+	result := r.workload.check(r.recovery)
+	res := check.Results{Ours: check.True, Vacuous: r.vacuousReason(result.acknowledged)}
 	var found []string
 	for _, f := range r.record.findings {
 		found = append(found, f.Text)
 	}
-	res.Reasons = slices.Concat(books.FirstFew(found), j.wrong, r.verified)
+	res.Reasons = slices.Concat(books.FirstFew(found), result.violations, r.verifyErrors)
 	switch {
 	case len(res.Reasons) > 0:
 		res.Ours = check.False
@@ -35,7 +35,7 @@ func (r *run) results() check.Results {
 		res.Reasons = []string{res.Vacuous}
 	}
 	res.Valid, res.Upstream = res.Ours, res.Ours
-	load := append(edn.Of("valid?", res.Ours.EDN()), j.fields...)
+	workloadFields := append(edn.Of("valid?", res.Ours.EDN()), result.fields...)
 	reasons := edn.Vector{}
 	for i := range res.Reasons {
 		res.Reasons[i] += "."
@@ -44,41 +44,41 @@ func (r *run) results() check.Results {
 	res.Fields = edn.Of(
 		"valid?", res.Valid.EDN(),
 		"stats", check.Stats(&history.Run{Ops: r.record.ops}),
-		"workload", load,
-		"faults", r.exposure(),
+		"workload", workloadFields,
+		"faults", r.faultStats(),
 		"strict", edn.Of("valid?", res.Ours.EDN(), "reasons", reasons),
 	)
 	return res
 }
 
-// vacuous returns the reason why the run proves nothing, or "" if it tested what was requested.
-func (r *run) vacuous(acknowledged int) string {
+// vacuousReason returns the reason why the run proves nothing, or "" if it tested what was requested.
+func (r *run) vacuousReason(acknowledged int) string {
 	if acknowledged == 0 {
 		return "no request was acknowledged"
 	}
 	s := &r.cluster.stats
-	hit := map[string]int64{
-		partition: s.Cut.Load() + s.Refused.Load() + s.Swallowed.Load(),
+	effects := map[string]int64{
+		partition: s.Cut.Load() + s.Refused.Load() + s.DroppedBytes.Load(),
 		kill:      int64(r.cluster.killed),
 		pause:     int64(r.cluster.paused),
-		delay:     s.Held.Load(),
-		clock:     int64(r.cluster.set),
+		delay:     s.DelayedBytes.Load(),
+		clock:     int64(r.cluster.clockChanges),
 		restore:   int64(r.nemesis.restored),
 	}
 	if r.cluster.storage != nil {
-		hit[storeFull] = int64(r.cluster.storage.filled)
-		hit[storeRestart] = int64(r.cluster.storage.stopped)
+		effects[storeFull] = int64(r.cluster.storage.filled)
+		effects[storeRestart] = int64(r.cluster.storage.stopped)
 	}
 	for _, kind := range r.Nemesis {
-		if hit[kind] == 0 {
+		if effects[kind] == 0 {
 			return "no " + kind + " fault had any effect; raise --time-limit or lower --nemesis-interval"
 		}
 	}
 	return ""
 }
 
-// exposure is what was done to the nodes.
-func (r *run) exposure() edn.Map {
+// faultStats is what was done to the nodes.
+func (r *run) faultStats() edn.Map {
 	m := edn.Map{}
 	for _, kind := range r.Nemesis {
 		m = m.With(kind, r.nemesis.faults[kind])
@@ -87,8 +87,8 @@ func (r *run) exposure() edn.Map {
 	return append(m, edn.Of(
 		"connections-cut", s.Cut.Load(),
 		"connections-refused", s.Refused.Load(),
-		"bytes-swallowed", s.Swallowed.Load(),
-		"bytes-held", s.Held.Load(),
+		"bytes-swallowed", s.DroppedBytes.Load(),
+		"bytes-held", s.DelayedBytes.Load(),
 		"processes-started", r.cluster.starts,
 		"processes-killed", r.cluster.killed,
 		"processes-paused", r.cluster.paused,
@@ -101,8 +101,8 @@ func quantiles(times []time.Duration) edn.Map {
 	if len(times) == 0 {
 		return m
 	}
-	for _, q := range []float64{0.5, 0.95, 0.99} {
-		m = append(m, edn.Pair{Key: q, Value: milliseconds(times[int(float64(len(times))*q)])})
+	for _, request := range []float64{0.5, 0.95, 0.99} {
+		m = append(m, edn.Pair{Key: request, Value: milliseconds(times[int(float64(len(times))*request)])})
 	}
 	return append(m, edn.Pair{Key: 1, Value: milliseconds(times[len(times)-1])})
 }

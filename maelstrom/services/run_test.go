@@ -17,19 +17,19 @@ import (
 	"dongne/maelstrom/report"
 )
 
-// TestVacuous: a run in which nothing happened proves nothing.
-func TestVacuous(t *testing.T) {
+// TestRunWithoutEffectsIsVacuous: a run in which nothing happened proves nothing.
+func TestRunWithoutEffectsIsVacuous(t *testing.T) {
 	r := run{record: newRecorder(), cluster: &cluster{}, nemesis: &nemesis{}}
-	r.load = &chat{run: &r, observed: *healthy()}
+	r.workload = &chatWorkload{run: &r, observations: *healthyChat()}
 	if results := r.results(); results.Valid != check.True || results.Vacuous != "" {
 		t.Errorf("without a nemesis: verdict %v, vacuous: %q", results.Valid, results.Vacuous)
 	}
-	hits := map[string]func(){
+	addEffect := map[string]func(){
 		partition: func() { r.cluster.stats.Refused.Add(1) },
 		kill:      func() { r.cluster.killed++ },
 		pause:     func() { r.cluster.paused++ },
-		delay:     func() { r.cluster.stats.Held.Add(1) },
-		clock:     func() { r.cluster.set++ },
+		delay:     func() { r.cluster.stats.DelayedBytes.Add(1) },
+		clock:     func() { r.cluster.clockChanges++ },
 		restore:   func() { r.nemesis.restored++ },
 	}
 	for _, kind := range allKinds {
@@ -37,13 +37,13 @@ func TestVacuous(t *testing.T) {
 		if results := r.results(); results.Valid != check.Unknown || !strings.Contains(results.Vacuous, "no "+kind) {
 			t.Errorf("no %s: verdict %v, vacuous: %q", kind, results.Valid, results.Vacuous)
 		}
-		hits[kind]()
+		addEffect[kind]()
 		if results := r.results(); results.Valid != check.True {
 			t.Errorf("%s hit: verdict %v, vacuous: %q", kind, results.Valid, results.Vacuous)
 		}
 	}
-	for _, m := range r.load.(*chat).observed.sent {
-		m.posted = min(m.posted, possible)
+	for _, m := range r.workload.(*chatWorkload).observations.sent {
+		m.posted = min(m.posted, maybe)
 	}
 	if results := r.results(); results.Valid != check.Unknown || results.Vacuous != "no request was acknowledged" {
 		t.Errorf("nothing acknowledged: verdict %v, vacuous: %q", results.Valid, results.Vacuous)
@@ -53,9 +53,9 @@ func TestVacuous(t *testing.T) {
 // The list of "maelstrom serve" reads the reasons of a failed run from its stored results.
 func TestStoredReasons(t *testing.T) {
 	r := run{record: newRecorder(), cluster: &cluster{}, nemesis: &nemesis{}}
-	observed := healthy()
+	observed := healthyChat()
 	observed.views[3].rooms[0].Read = "1"
-	r.load = &chat{run: &r, observed: *observed}
+	r.workload = &chatWorkload{run: &r, observations: *observed}
 	var stored struct{ Strict struct{ Reasons []string } }
 	if err := json.Unmarshal(raw.Marshal(r.results().Fields), &stored); err != nil {
 		t.Fatal(err)
@@ -69,12 +69,12 @@ func TestStoredReasons(t *testing.T) {
 // A run that loses a message has no propagation time, because the message never arrived.
 func TestPropagationOfLostMessage(t *testing.T) {
 	r := run{record: newRecorder(), cluster: &cluster{}, nemesis: &nemesis{}}
-	load := &chat{run: &r, observed: *healthy()}
-	r.load = load
+	chat := &chatWorkload{run: &r, observations: *healthyChat()}
+	r.workload = chat
 	if _, complete := report.Propagation(r.results()); !complete {
 		t.Error("propagation is incomplete in a healthy run")
 	}
-	load.observed.each("A", drop("1"))
+	chat.observations.editHistories("A", withoutMessage("1"))
 	results := r.results()
 	if _, complete := report.Propagation(results); complete {
 		t.Error("propagation is complete although a message was lost")
@@ -84,7 +84,7 @@ func TestPropagationOfLostMessage(t *testing.T) {
 	}
 }
 
-func TestSummary(t *testing.T) {
+func TestSummaryDescribesOperationsAndFaults(t *testing.T) {
 	r := run{
 		Options: Options{Workload: "chat", Concurrency: 2, Readers: 1, Nemesis: []string{partition, kill}},
 		cluster: &cluster{killed: 5},
@@ -92,8 +92,8 @@ func TestSummary(t *testing.T) {
 	}
 	r.cluster.stats.Cut.Add(3)
 	r.cluster.stats.Refused.Add(4)
-	load := &chat{run: &r, observed: *healthy()}
-	r.load = load
+	chat := &chatWorkload{run: &r, observations: *healthyChat()}
+	r.workload = chat
 	s := r.summary()
 	want := []string{
 		"2 writers sent 6 messages to 2 rooms: 3 acknowledged, 1 rejected, 2 with an unknown outcome.",
@@ -105,17 +105,17 @@ func TestSummary(t *testing.T) {
 	if diff := cmp.Diff(want, append(s.Operations, s.Faults...)); diff != "" {
 		t.Errorf("summary (-want +got):\n%s", diff)
 	}
-	load.observed.ordered = false
+	chat.observations.ordered = false
 	if checks := strings.Join(r.summary().Checks, " "); strings.Contains(checks, "order") {
 		t.Errorf("the order was not checked, but the summary has %q", checks)
 	}
-	r.Nemesis, r.cluster.storage = sorted(operations), &storage{}
+	r.Nemesis, r.cluster.storage = sortedKeys(faultOperations), &storage{}
 	if faults := r.summary().Faults; slices.Contains(faults, "") {
 		t.Errorf("one of the faults %v has no sentence: %q", r.Nemesis, faults)
 	}
 }
 
-func TestOptions(t *testing.T) {
+func TestInvalidOptionsAreRejected(t *testing.T) {
 	for want, o := range map[string]Options{
 		"chat, market, pay":      {Workload: "echo"},
 		"available: file, etcd":  {Store: "disk"},
@@ -140,8 +140,8 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-// TestProcess: after an operation of which nobody knows how it ended a client is another process.
-func TestProcess(t *testing.T) {
+// TestProcessNumberChangesAfterUnknownOutcome: after an operation of which nobody knows how it ended a client is another process.
+func TestProcessNumberChangesAfterUnknownOutcome(t *testing.T) {
 	record := newRecorder()
 	p := process{record: record, number: 1, step: 10}
 	for _, outcome := range []history.Type{history.OK, history.Info, history.Fail} {
@@ -155,7 +155,7 @@ func TestProcess(t *testing.T) {
 	if diff := cmp.Diff([]int{1, 1, 1, 1, 11, 11}, got); diff != "" {
 		t.Errorf("processes (-want +got):\n%s", diff)
 	}
-	if n := record.fresh(); n != 12 {
+	if n := record.unusedProcess(); n != 12 {
 		t.Errorf("a fresh process is %d, want 12", n)
 	}
 	op := record.ops[5]

@@ -43,73 +43,73 @@ import (
 
 // Limits of Options.
 const (
-	nodesMax   = 16
-	clientsMax = 256 // writers and readers
-	shardsMax  = 16
-	rateMax    = 10_000
+	maxNodes   = 16
+	maxClients = 256 // writers and readers
+	maxShards  = 16
+	maxRate    = 10_000
 )
 
 const (
-	setupMax   = time.Minute // until every node knows what the clients need, and every reader follows a stream
-	verifyMax  = time.Minute // for a service's own judgement of one node's data
-	storeNodes = 3
+	setupTimeout    = time.Minute // until every node knows what the clients need, and every reader follows a stream
+	verifyTimeout   = time.Minute // for a service's own judgement of one node's data
+	etcdServerCount = 3
 )
 
 // Where a service keeps its data.
 const (
 	fileStore     = "file"     // in files, each node its own
 	etcdStore     = "etcd"     // in one etcd
-	tableStore    = "dynamodb" // in one table of a DynamoDB
+	dynamoStore   = "dynamodb" // in one table of a DynamoDB
 	postgresStore = "postgres" // in one PostgreSQL database
 )
 
-// A subject is a service that can be put to the test.
-type subject struct {
-	stores []string // where it can keep its data; the first is the default
-	load   func(*run) load
-	peers  bool // whether nodes speak to each other
-	shards bool // whether it can spread what it keeps over several logs here
-	verify bool // whether the program, called with "verify", judges the data of a node that was stopped
+// A serviceSpec is a service that can be put to the test.
+type serviceSpec struct {
+	stores      []string // where it can keep its data; the first is the default
+	newWorkload func(*run) workload
+	peers       bool // whether nodes speak to each other
+	shards      bool // whether it can spread what it keeps over several logs here
+	verify      bool // whether the program, called with "verify", judges the data of a node that was stopped
 	// programs are the services that it is made of, if it is several: one process each, called like the program.
 	programs []string
 }
 
-// subjects are all that there are, by the name of the workload and of the program.
-func subjects() map[string]subject {
-	return map[string]subject{
-		"chat": {stores: []string{fileStore, etcdStore, tableStore, postgresStore}, load: newChat, peers: true},
+// serviceSpecs are all that there are, by the name of the workload and of the program.
+func serviceSpecs() map[string]serviceSpec {
+	return map[string]serviceSpec{
+		"chat": {stores: []string{fileStore, etcdStore, dynamoStore, postgresStore}, newWorkload: newChat, peers: true},
 		"pay": {
-			stores: []string{etcdStore, fileStore, tableStore, postgresStore},
-			load:   newPay, shards: true, verify: true,
+			stores:      []string{etcdStore, fileStore, dynamoStore, postgresStore},
+			newWorkload: newPay, shards: true, verify: true,
 		},
-		"market": {stores: []string{fileStore}, load: newTrade, peers: true, programs: tradePrograms},
+		"market": {stores: []string{fileStore}, newWorkload: newTrade, peers: true, programs: tradePrograms},
 	}
 }
 
-// A load is what is particular to one service: who uses it, and what must be true in the end.
-type load interface {
+// A workload is what is particular to one service: who uses it, and what must be true in the end.
+type workload interface {
 	// env is what a node is told beside its address, folder and store.
 	env(node string) []string
 	// setUp makes the clients and what they need, before any fault; they may begin to read.
 	setUp(ctx context.Context) error
-	// work lets the clients at it until ctx ends, and returns when they have stopped.
-	work(ctx context.Context)
-	// settle waits until all nodes say the same, once all has healed; for Recovery at most. It returns how long that took.
-	settle(ctx context.Context) time.Duration
-	// observe fetches what every node says in the end.
-	observe(ctx context.Context)
+	// runClients lets the clients at it until ctx ends, and returns when they have stopped.
+	runClients(ctx context.Context)
+	// awaitConvergence waits until all nodes say the same, once all has healed; for Recovery at most. It returns how long that took.
+	awaitConvergence(ctx context.Context) time.Duration
+	// fetchFinalState fetches what every node says in the end.
+	fetchFinalState(ctx context.Context)
 	// stop ends whatever the clients still do; also after an error.
 	stop()
-	// judge says what is wrong with what the clients saw. It is a pure function of it.
-	judge(recovery time.Duration) judgement
+	// check says what is wrong with what the clients saw. It is a pure function of it.
+	check(recovery time.Duration) checkResult
 	// summarize describes what the clients did and what judge checks.
 	summarize() Summary
 }
 
-// A judgement is what a load makes of a run.
-type judgement struct {
+// A checkResult is what a load makes of a run.
+type checkResult struct {
 	acknowledged int      // requests; of none of them nothing can be said
-	wrong        []string // the most telling first
+	violations   []string // the most telling first
 	fields       edn.Map  // counts, for the report
 }
 
@@ -123,7 +123,7 @@ type Outcome struct {
 // Run starts the nodes, runs the clients and the faults, waits for the nodes to recover, and checks
 // the result. It returns an error if the run could not be completed, and so has no verdict.
 func Run(ctx context.Context, o Options) (Outcome, error) {
-	r, err := perform(ctx, o)
+	r, err := execute(ctx, o)
 	if err != nil {
 		return Outcome{}, err
 	}
@@ -133,18 +133,18 @@ func Run(ctx context.Context, o Options) (Outcome, error) {
 // A run is everything that is going on.
 type run struct {
 	Options
-	cluster *cluster
-	record  *recorder
-	nemesis *nemesis
-	connect func(user string) *client
-	load    load
+	cluster  *cluster
+	record   *recorder
+	nemesis  *nemesis
+	connect  func(user string) *client
+	workload workload
 
-	recovery time.Duration // from the end of faults until all agreed; Recovery if they did not
-	verified []string      // what the service's own program says against the data that is left
+	recovery     time.Duration // from the end of faults until all agreed; Recovery if they did not
+	verifyErrors []string      // what the service's own program says against the data that is left
 }
 
-// perform does everything that Run does except checking the result.
-func perform(ctx context.Context, o Options) (*run, error) {
+// execute does everything that Run does except checking the result.
+func execute(ctx context.Context, o Options) (*run, error) {
 	if err := o.Check(); err != nil {
 		return nil, err
 	}
@@ -152,7 +152,7 @@ func perform(ctx context.Context, o Options) (*run, error) {
 		return nil, errors.New("no directory is set for data and logs")
 	}
 	finders := map[string]func() (string, error){
-		etcdStore: etcd.Find, tableStore: dynamodb.Find, postgresStore: postgres.Find,
+		etcdStore: etcd.Find, dynamoStore: dynamodb.Find, postgresStore: postgres.Find,
 	}
 	if find := finders[o.Store]; find != nil {
 		if _, err := find(); err != nil {
@@ -160,15 +160,15 @@ func perform(ctx context.Context, o Options) (*run, error) {
 		}
 	}
 	if o.Binary == "" {
-		folder, err := os.MkdirTemp("", o.Workload)
+		dir, err := os.MkdirTemp("", o.Workload)
 		if err != nil {
 			return nil, err
 		}
-		defer os.RemoveAll(folder)
-		o.Binary = filepath.Join(folder, o.Workload)
+		defer os.RemoveAll(dir)
+		o.Binary = filepath.Join(dir, o.Workload)
 		packages := []string{"dongne/" + o.Workload}
-		if programs := subjects()[o.Workload].programs; programs != nil {
-			o.Binary, packages = folder+string(filepath.Separator), packagesOf(programs)
+		if programs := serviceSpecs()[o.Workload].programs; programs != nil {
+			o.Binary, packages = dir+string(filepath.Separator), packagesOf(programs)
 		}
 		o.Log("Building %s.", o.Workload)
 		args := append([]string{"build", "-tags=wrongclock,cheaphash", "-o", o.Binary}, packages...)
@@ -178,7 +178,7 @@ func perform(ctx context.Context, o Options) (*run, error) {
 		}
 	}
 	r := &run{Options: o, record: newRecorder()}
-	c, err := newCluster(ctx, &r.Options, r.record.finding)
+	c, err := newCluster(ctx, &r.Options, r.record.addFinding)
 	defer c.close()
 	if err != nil {
 		return nil, err
@@ -186,14 +186,14 @@ func perform(ctx context.Context, o Options) (*run, error) {
 	r.cluster = c
 	r.connect = func(user string) *client { return newClient(c, user) }
 	r.nemesis = &nemesis{cluster: c, record: r.record, log: o.Log, faults: map[string]int{}}
-	r.load = subjects()[o.Workload].load(r)
+	r.workload = serviceSpecs()[o.Workload].newWorkload(r)
 	for _, name := range c.names {
-		c.nodes[name].env = append(c.env(name), r.load.env(name)...)
+		c.nodes[name].env = append(c.env(name), r.workload.env(name)...)
 		if err := c.start(ctx, name); err != nil {
 			return nil, err
 		}
 	}
-	if err := r.perform(ctx); err != nil {
+	if err := r.runPhases(ctx); err != nil {
 		return nil, err
 	}
 	return r, nil
@@ -210,30 +210,30 @@ func packagesOf(programs []string) (packages []string) {
 	return packages
 }
 
-// perform runs clients and nemesis, heals, observes, and lets the nodes' data be verified once they have stopped.
-func (r *run) perform(ctx context.Context) error {
-	defer r.load.stop()
-	if err := r.load.setUp(ctx); err != nil {
+// runPhases runs clients and nemesis, heals, observes, and lets the nodes' data be verified once they have stopped.
+func (r *run) runPhases(ctx context.Context) error {
+	defer r.workload.stop()
+	if err := r.workload.setUp(ctx); err != nil {
 		return fmt.Errorf("cannot set up the clients: %w", err)
 	}
 	r.Log("Starting %s on %s for %v.",
 		books.Count(r.Concurrency, "writer"), books.Count(len(r.cluster.names), "node"), r.TimeLimit)
 	start := r.record.now()
-	steps := plan(r.Seed, r.Nemesis, r.cluster.groups(), r.cluster.linked, r.Interval, r.TimeLimit)
+	steps := planFaults(r.Seed, r.Nemesis, r.cluster.groups(), r.cluster.hasLink, r.Interval, r.TimeLimit)
 	for i := range steps {
 		steps[i].at += start
 	}
 	limited, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var working sync.WaitGroup
-	working.Go(func() { r.load.work(limited) })
+	working.Go(func() { r.workload.runClients(limited) })
 	r.nemesis.run(ctx, steps) // all of them, also where a busy machine takes longer
 	wait.Sleep(ctx, start+r.TimeLimit-r.record.now())
 	cancel()
 	working.Wait()
 	r.nemesis.heal(ctx, r.Nemesis)
 	r.Log("The writers have stopped and no fault is active. Waiting for the nodes to agree.")
-	r.recovery = r.load.settle(ctx)
+	r.recovery = r.workload.awaitConvergence(ctx)
 	switch {
 	case ctx.Err() != nil:
 	case r.recovery >= r.Recovery:
@@ -241,10 +241,10 @@ func (r *run) perform(ctx context.Context) error {
 	default:
 		r.Log("The nodes agreed after %.1f s.", r.recovery.Seconds())
 	}
-	r.load.observe(ctx)
-	r.load.stop()
+	r.workload.fetchFinalState(ctx)
+	r.workload.stop()
 	r.cluster.stop()
-	if subjects()[r.Workload].verify && ctx.Err() == nil {
+	if serviceSpecs()[r.Workload].verify && ctx.Err() == nil {
 		r.verify(ctx)
 	}
 	return ctx.Err()
@@ -252,7 +252,7 @@ func (r *run) perform(ctx context.Context) error {
 
 // verify runs the service's own verify command on the data of each stopped node.
 func (r *run) verify(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, verifyMax*time.Duration(len(r.cluster.names)))
+	ctx, cancel := context.WithTimeout(ctx, verifyTimeout*time.Duration(len(r.cluster.names)))
 	defer cancel()
 	for _, name := range r.cluster.names {
 		n := r.cluster.nodes[name]
@@ -262,13 +262,13 @@ func (r *run) verify(ctx context.Context) {
 		fmt.Fprintf(n.out, "verify:\n%s", out)
 		n.out.Close()
 		if err != nil {
-			r.verified = append(r.verified, fmt.Sprintf("`%s verify` failed on the data of %s (%v): %s",
-				r.Workload, name, err, tail(out, tailLineMax)))
+			r.verifyErrors = append(r.verifyErrors, fmt.Sprintf("`%s verify` failed on the data of %s (%v): %s",
+				r.Workload, name, err, tail(out, maxTailLineBytes)))
 		}
 	}
 }
 
 // tail is the end of a text.
-func tail(b []byte, most int) string {
-	return strings.TrimSpace(string(b[max(0, len(b)-most):]))
+func tail(b []byte, maxBytes int) string {
+	return strings.TrimSpace(string(b[max(0, len(b)-maxBytes):]))
 }

@@ -39,9 +39,9 @@ type storage struct {
 	stopped  int                         // how often it was shut down cleanly
 	log      io.Closer
 
-	mu     sync.Mutex
-	peers  []*peers               // guarded by mu until all are made; by server
-	listen []map[etcd.Link]string // guarded by mu; by server
+	mu            sync.Mutex
+	peerEndpoints []*peerEndpoint        // guarded by mu until all are made; by server
+	listenAddrs   []map[etcd.Link]string // guarded by mu; by server
 }
 
 // servers can be hit one by one.
@@ -55,43 +55,43 @@ type servers interface {
 	Close() error
 }
 
-// peers is the address at which the other servers of a storage reach one: a connection says in its first request who
+// peerEndpoint is the address at which the other servers of a storage reach one: a connection says in its first request who
 // opened it, and goes through the relay between the two.
-type peers struct {
-	sorter  *relay.Sorter
-	unknown *relay.Relay // of connections that do not say it: probes of whether anybody is there
+type peerEndpoint struct {
+	router    *relay.Router
+	anonymous *relay.Relay // of connections that do not say it: probes of whether anybody is there
 }
 
-// startStorage makes the relays, and then starts the servers behind them. A quota of 0 is etcd's own.
-func (c *cluster) startStorage(ctx context.Context, quota int64) error {
-	s := &storage{down: make([]bool, storeNodes), listen: make([]map[etcd.Link]string, storeNodes)}
+// startEtcd makes the relays, and then starts the servers behind them. A quota of 0 is etcd's own.
+func (c *cluster) startEtcd(ctx context.Context, quota int64) error {
+	s := &storage{down: make([]bool, etcdServerCount), listenAddrs: make([]map[etcd.Link]string, etcdServerCount)}
 	c.storage = s // whatever becomes of it, it is closed with the cluster
 	s.env = func(addrs string) []string { return []string{"STORE=etcd://" + addrs} }
-	for i := range storeNodes {
+	for i := range etcdServerCount {
 		s.names = append(s.names, fmt.Sprintf("e%d", i+1))
-		s.listen[i] = map[etcd.Link]string{}
+		s.listenAddrs[i] = map[etcd.Link]string{}
 	}
 	for i := range s.names {
-		if err := c.relayServer(i); err != nil {
+		if err := c.relayEtcdServer(i); err != nil {
 			return err
 		}
 	}
-	log, err := c.logFile("etcd")
+	log, err := c.createLogFile("etcd")
 	if err != nil {
 		return err
 	}
 	s.log = log
-	ctx, cancel := context.WithTimeout(ctx, startMax)
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	s.etcd, err = etcd.Start(ctx, etcd.Config{Dir: filepath.Join(c.dir, "data"), Nodes: storeNodes, Output: newOutput(log), Advertise: s.advertise, QuotaBytes: quota})
+	s.etcd, err = etcd.Start(ctx, etcd.Config{Dir: filepath.Join(c.dir, "data"), Nodes: etcdServerCount, Output: newOutput(log), Advertise: s.advertise, QuotaBytes: quota})
 	if err == nil {
 		s.servers = s.etcd
 	}
 	return err
 }
 
-// relayServer makes the ways to one server: from each node, and from the other servers, which have one address for it.
-func (c *cluster) relayServer(number int) (err error) {
+// relayEtcdServer makes the ways to one server: from each node, and from the other servers, which have one address for it.
+func (c *cluster) relayEtcdServer(number int) (err error) {
 	s := c.storage
 	for _, from := range c.names {
 		if c.links[[2]string{from, s.names[number]}], err = relay.Listen(s.dial(number, etcd.Client), &c.stats); err != nil {
@@ -99,19 +99,19 @@ func (c *cluster) relayServer(number int) (err error) {
 		}
 	}
 	dial := s.dial(number, etcd.Peer)
-	from := map[string]*relay.Relay{}
+	relayFrom := map[string]*relay.Relay{}
 	for i, name := range s.names {
 		if i != number {
-			from[name] = relay.New(dial, &c.stats)
-			c.links[[2]string{name, s.names[number]}] = from[name]
+			relayFrom[name] = relay.New(dial, &c.stats)
+			c.links[[2]string{name, s.names[number]}] = relayFrom[name]
 		}
 	}
-	p := &peers{unknown: relay.New(dial, &c.stats)}
-	p.sorter, err = relay.Sort(func(head []byte) *relay.Relay { return cmp.Or(from[s.sender(head)], p.unknown) })
+	p := &peerEndpoint{anonymous: relay.New(dial, &c.stats)}
+	p.router, err = relay.NewRouter(func(head []byte) *relay.Relay { return cmp.Or(relayFrom[s.sender(head)], p.anonymous) })
 	if err == nil {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.peers = append(s.peers, p)
+		s.peerEndpoints = append(s.peerEndpoints, p)
 	}
 	return err
 }
@@ -135,7 +135,7 @@ func (c *cluster) relayOnlyServer(addr string) error {
 func (s *storage) dial(number int, link etcd.Link) func(context.Context) (net.Conn, error) {
 	return func(ctx context.Context) (net.Conn, error) {
 		s.mu.Lock()
-		addr := s.listen[number][link]
+		addr := s.listenAddrs[number][link]
 		s.mu.Unlock()
 		if addr == "" {
 			return nil, errDown
@@ -149,9 +149,9 @@ func (s *storage) dial(number int, link etcd.Link) func(context.Context) (net.Co
 func (s *storage) advertise(number int, link etcd.Link, listen string) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.listen[number][link] = listen
+	s.listenAddrs[number][link] = listen
 	if link == etcd.Peer {
-		return s.peers[number].sorter.Addr(), nil
+		return s.peerEndpoints[number].router.Addr(), nil
 	}
 	return listen, nil
 }
@@ -163,13 +163,13 @@ func (s *storage) sender(head []byte) string {
 	if err != nil {
 		return ""
 	}
-	at, err := url.Parse(request.Header.Get("X-PeerURLs"))
+	peerURL, err := url.Parse(request.Header.Get("X-PeerURLs"))
 	if err != nil {
 		return ""
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	i := slices.IndexFunc(s.peers, func(p *peers) bool { return p.sorter.Addr() == at.Host })
+	i := slices.IndexFunc(s.peerEndpoints, func(p *peerEndpoint) bool { return p.router.Addr() == peerURL.Host })
 	if i < 0 {
 		return ""
 	}
@@ -203,11 +203,11 @@ func (s *storage) signal(number int, signal syscall.Signal) bool {
 
 const quotaBytes = 24 << 20 // of a storage that is to be filled
 
-const fillMax = 20 * time.Second // for the storage to be full, or free again, which it may not be while it is cut or servers are down
+const fillTimeout = 20 * time.Second // for the storage to be full, or free again, which it may not be while it is cut or servers are down
 
 // fill uses up the storage's quota, and returns its servers if that worked.
 func (s *storage) fill(ctx context.Context) []string {
-	ctx, cancel := context.WithTimeout(ctx, fillMax)
+	ctx, cancel := context.WithTimeout(ctx, fillTimeout)
 	defer cancel()
 	if s.etcd.Fill(ctx) != nil {
 		return []string{}
@@ -217,24 +217,24 @@ func (s *storage) fill(ctx context.Context) []string {
 }
 
 // free releases the space that fill used, and reports a finding if that fails.
-func (s *storage) free(ctx context.Context, finding func(history.Finding)) []string {
-	ctx, cancel := context.WithTimeout(ctx, 3*fillMax)
+func (s *storage) free(ctx context.Context, addFinding func(history.Finding)) []string {
+	ctx, cancel := context.WithTimeout(ctx, 3*fillTimeout)
 	defer cancel()
-	s.launch()
+	s.launchDown()
 	err := s.etcd.Drain(ctx)
-	for err != nil && wait.Sleep(ctx, againMin) == nil {
+	for err != nil && wait.Sleep(ctx, minRetryDelay) == nil {
 		err = s.etcd.Drain(ctx)
 	}
 	if err != nil {
-		finding(history.Finding{Node: s.names[0], Kind: history.NotAnswering,
+		addFinding(history.Finding{Node: s.names[0], Kind: history.NotAnswering,
 			Text: "the harness could not free the space that it had filled in etcd: " + err.Error()})
 		return []string{}
 	}
 	return s.names
 }
 
-// launch starts the servers that were killed, and does not wait for them.
-func (s *storage) launch() []string {
+// launchDown starts the servers that were killed, and does not wait for them.
+func (s *storage) launchDown() []string {
 	launched := []string{}
 	for i, name := range s.names {
 		if s.down[i] && s.servers.Launch(i) == nil {
@@ -245,14 +245,14 @@ func (s *storage) launch() []string {
 	return launched
 }
 
-// await returns when all servers answer.
-func (s *storage) await(ctx context.Context, finding func(history.Finding)) {
+// awaitReady returns when all servers answer.
+func (s *storage) awaitReady(ctx context.Context, addFinding func(history.Finding)) {
 	for i, name := range s.names {
 		err := s.servers.Await(ctx, i)
 		for err != nil && ctx.Err() == nil && s.servers.Restart(ctx, i) != nil { // its port was taken for a moment
 		}
 		if err != nil && ctx.Err() != nil {
-			finding(history.Finding{Node: name, Kind: history.NotAnswering,
+			addFinding(history.Finding{Node: name, Kind: history.NotAnswering,
 				Text: fmt.Sprintf("store server %s did not respond after the last fault ended: %v",
 					name, err)})
 		}
@@ -260,8 +260,8 @@ func (s *storage) await(ctx context.Context, finding func(history.Finding)) {
 }
 
 func (s *storage) close() {
-	for _, p := range s.peers {
-		p.sorter.Close()
+	for _, p := range s.peerEndpoints {
+		p.router.Close()
 	}
 	if s.servers != nil {
 		s.servers.Close() // it fails only of a process that nobody can kill
@@ -271,37 +271,37 @@ func (s *storage) close() {
 	}
 }
 
-// cut cuts links so that nobody hears whom a partition silences. Where only one of two ever connects to the other, what the
+// partition cuts links so that nobody hears whom a partition silences. Where only one of two ever connects to the other, what the
 // other says is lost: its answers.
-func (c *cluster) cut(silenced sim.Cut, mode relay.Mode) {
-	deaf := func(to, from string) bool { return slices.Contains(silenced[to], from) }
+func (c *cluster) partition(cut sim.Cut, mode relay.Mode) {
+	isBlocked := func(to, from string) bool { return slices.Contains(cut[to], from) }
 	for link, r := range c.links {
 		from, to := link[0], link[1]
 		switch {
-		case deaf(to, from):
-			r.Set(mode)
-		case deaf(from, to) && !c.linked(to, from):
-			r.Set(relay.Mute)
+		case isBlocked(to, from):
+			r.SetMode(mode)
+		case isBlocked(from, to) && !c.hasLink(to, from):
+			r.SetMode(relay.Mute)
 		}
 	}
 	if c.storage == nil {
 		return
 	}
-	for i, p := range c.storage.peers {
-		if len(silenced[c.storage.names[i]]) > 0 {
-			p.unknown.Set(relay.Cut) // somebody who must not pass may be among them
+	for i, p := range c.storage.peerEndpoints {
+		if len(cut[c.storage.names[i]]) > 0 {
+			p.anonymous.SetMode(relay.Cut) // somebody who must not pass may be among them
 		}
 	}
 }
 
-// open ends all cuts.
-func (c *cluster) open() {
+// healPartition ends all cuts.
+func (c *cluster) healPartition() {
 	for _, r := range c.links {
-		r.Set(relay.Open)
+		r.SetMode(relay.Open)
 	}
 	if c.storage != nil {
-		for _, p := range c.storage.peers {
-			p.unknown.Set(relay.Open)
+		for _, p := range c.storage.peerEndpoints {
+			p.anonymous.SetMode(relay.Open)
 		}
 	}
 }

@@ -16,9 +16,9 @@ type Summary struct {
 
 // summary combines the workload's description of the run with the faults and the final checks.
 func (r *run) summary() Summary {
-	s := r.load.summarize()
+	s := r.workload.summarize()
 	s.Faults = r.describeFaults()
-	if subjects()[r.Workload].verify {
+	if serviceSpecs()[r.Workload].verify {
 		s.Checks = append(s.Checks, fmt.Sprintf("`%s verify` accepts the data that each node left.", r.Workload))
 	}
 	return s
@@ -35,7 +35,7 @@ func (r *run) describeFaults() []string {
 			text = fmt.Sprintf("%s closed or refused %s and dropped %s.",
 				books.Count(r.nemesis.faults[kind], "partition"),
 				books.Count(c.stats.Cut.Load()+c.stats.Refused.Load(), "connection"),
-				books.Count(c.stats.Swallowed.Load(), "byte"))
+				books.Count(c.stats.DroppedBytes.Load(), "byte"))
 		case kill:
 			text = fmt.Sprintf("The harness killed %s with SIGKILL.", books.Count(c.killed, "process"))
 			if r.Store == postgresStore {
@@ -45,7 +45,7 @@ func (r *run) describeFaults() []string {
 			text = fmt.Sprintf("The harness paused %s with SIGSTOP.", books.Count(c.paused, "process"))
 		case delay:
 			text = fmt.Sprintf("The network was slowed down %s, which delayed %s.",
-				books.Count(r.nemesis.faults[kind], "time"), books.Count(c.stats.Held.Load(), "byte"))
+				books.Count(r.nemesis.faults[kind], "time"), books.Count(c.stats.DelayedBytes.Load(), "byte"))
 		case clock:
 			text = fmt.Sprintf("A node was restarted with a wrong clock %s.",
 				books.Count(r.nemesis.faults[kind], "time"))
@@ -63,12 +63,12 @@ func (r *run) describeFaults() []string {
 	return sentences
 }
 
-func (r *chat) summarize() Summary {
+func (r *chatWorkload) summarize() Summary {
 	c := r.count()
 	s := Summary{
 		Operations: []string{
 			fmt.Sprintf("%s sent %s to %s: %s.", books.Count(r.Concurrency, "writer"),
-				books.Count(c.sends, "message"), books.Count(len(r.observed.rooms), "room"),
+				books.Count(c.sends, "message"), books.Count(len(r.observations.rooms), "room"),
 				describeOutcomes(c.acknowledged, c.sends-c.acknowledged-c.indeterminate, c.indeterminate)),
 			fmt.Sprintf("They also made %s and %s, and retried a request %s.", books.Count(c.edits, "edit"),
 				books.Count(c.deletions, "deletion"), books.Count(c.retries, "time")),
@@ -81,21 +81,21 @@ func (r *chat) summarize() Summary {
 			"Each reader's stream delivered the same messages as the history.",
 		},
 	}
-	if r.observed.ordered {
+	if r.observations.ordered {
 		s.Checks = append(s.Checks, "Each stream delivered a room's messages in the order of its history.")
 	}
 	return s
 }
 
-func (p *payments) summarize() Summary {
+func (p *payWorkload) summarize() Summary {
 	c := p.count()
 	s := Summary{
 		Operations: []string{
 			fmt.Sprintf("%s sent %s: %s.", books.Count(p.Concurrency, "writer"),
 				books.Count(len(p.history.Requests), "write request"),
-				describeOutcomes(c.acknowledged, c.refused+c.never, c.open)),
+				describeOutcomes(c.acknowledged, c.rejected+c.abandoned, c.undecided)),
 			fmt.Sprintf("They retried %s after an unknown outcome, and replayed a completed one %s.",
-				books.Count(c.unsure, "request"), books.Count(c.replays, "time")),
+				books.Count(c.resolved, "request"), books.Count(c.replays, "time")),
 			fmt.Sprintf("They also read %s and %s.", books.Count(len(p.history.Reads), "balance"),
 				books.Count(len(p.history.StatementReads), "statement")),
 		},
@@ -107,9 +107,9 @@ func (p *payments) summarize() Summary {
 		},
 	}
 	if p.Shards > 1 && len(p.history.FinalStates) > 0 {
-		began, aborted := books.CountCrossShard(p.history.FinalStates[0].Events)
+		started, aborted := books.CountCrossShard(p.history.FinalStates[0].Events)
 		s.Operations = append(s.Operations, fmt.Sprintf("%s crossed shards, including %d aborted.",
-			books.Count(began, "transfer"), aborted))
+			books.Count(started, "transfer"), aborted))
 		s.Checks = append(s.Checks, "Each transfer between shards was committed or aborted on all of its shards.")
 	}
 	return s

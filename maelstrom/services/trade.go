@@ -30,9 +30,9 @@ type trade struct {
 	leavers  []*client // sellers who only create listings during the setup
 	visitor  *client   // a user with money who has not bought anything
 
-	mu       sync.Mutex
-	listings []*offered // guarded by mu; the acknowledged ones, the leavers' listings first
-	seen     []string   // guarded by mu; listings that a search returned after they were sold
+	mu           sync.Mutex
+	listings     []*listing // guarded by mu; the acknowledged ones, the leavers' listings first
+	staleResults []string   // guarded by mu; listings that a search returned after they were sold
 
 	statusChanges int // that auth has acknowledged
 	observed      []*tradeView
@@ -66,14 +66,14 @@ const (
 	listingsPerLeaver = 4
 )
 
-// offered is what the clients know about a listing.
-type offered struct {
+// listing is what the clients know about a listing.
+type listing struct {
 	id, title string
 	seller    *client
 	sold      bool // guarded by trade.mu
 }
 
-func newTrade(r *run) load {
+func newTrade(r *run) workload {
 	t := &trade{run: r, secret: rand.Text() + rand.Text()}
 	t.gateway = httptest.NewServer(&httputil.ReverseProxy{
 		Rewrite:  t.route,
@@ -168,7 +168,7 @@ func (t *trade) authEnv() []string {
 
 // setUp creates a neighborhood, gives the buyers money, and creates the listings of the leavers.
 func (t *trade) setUp(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, setupMax)
+	ctx, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
 	var err error
 	send := func(c *client, node, method, path, key string, body, response any) {
@@ -177,9 +177,9 @@ func (t *trade) setUp(ctx context.Context) error {
 			if failure == nil {
 				return
 			}
-			if wait.Sleep(ctx, againMin) != nil {
+			if wait.Sleep(ctx, minRetryDelay) != nil {
 				err = fmt.Errorf("%s %s on %s did not succeed within %v: %w",
-					method, path, node, setupMax, failure)
+					method, path, node, setupTimeout, failure)
 			}
 		}
 	}
@@ -192,15 +192,15 @@ func (t *trade) setUp(ctx context.Context) error {
 		account := map[string]string{"user": c.user, "currency": currency}
 		send(c, "pay", "POST", "/accounts", "account", account, nil)
 		amount := map[string]any{"amount": tradeMoney, "currency": currency}
-		gift := map[string]any{"from": "cash", "to_user": c.user, "amount": amount}
-		send(admin, "pay", "POST", "/transfers", "money-"+c.user, gift, nil)
+		deposit := map[string]any{"from": "cash", "to_user": c.user, "amount": amount}
+		send(admin, "pay", "POST", "/transfers", "money-"+c.user, deposit, nil)
 	}
 	for i := range leaverCount * listingsPerLeaver {
 		seller := t.leavers[i%leaverCount]
 		title := fmt.Sprintf("%s-%d", seller.user, i)
 		var created struct{ ID string }
 		send(seller, "market", "POST", "/listings", title, newOffer(title), &created)
-		t.listings = append(t.listings, &offered{id: created.ID, title: title, seller: seller})
+		t.listings = append(t.listings, &listing{id: created.ID, title: title, seller: seller})
 	}
 	return err
 }
@@ -212,10 +212,10 @@ func newOffer(title string) map[string]any {
 	}
 }
 
-func (t *trade) work(ctx context.Context) {
+func (t *trade) runClients(ctx context.Context) {
 	var working sync.WaitGroup
 	working.Go(func() { t.operator.operate(ctx) })
-	together(t.traders, func(w *trader) { w.run(ctx) })
+	forEachConcurrently(t.traders, func(w *trader) { w.run(ctx) })
 	working.Wait()
 }
 

@@ -31,31 +31,31 @@ type tradeView struct {
 // A hold is a transfer in pay that refers to a listing.
 type hold struct{ ID, By, Status string }
 
-// settle finishes the open requests, and waits until the services agree.
-func (t *trade) settle(ctx context.Context) time.Duration {
-	began := t.record.now()
+// awaitConvergence finishes the open requests, and waits until the services agree.
+func (t *trade) awaitConvergence(ctx context.Context) time.Duration {
+	start := t.record.now()
 	ctx, cancel := context.WithTimeout(ctx, t.Recovery)
 	defer cancel()
-	t.operator.finish(ctx)
-	together(t.traders, func(w *trader) { w.finish(ctx) })
+	t.operator.sendPending(ctx)
+	forEachConcurrently(t.traders, func(w *trader) { w.sendPending(ctx) })
 	for {
-		t.look(ctx)
+		t.fetchListings(ctx)
 		agreed := len(t.failed) == 0 && len(checkTrade(t.observed)) == 0
-		if agreed || wait.Sleep(ctx, lookEvery) != nil {
-			return t.record.now() - began
+		if agreed || wait.Sleep(ctx, convergencePollInterval) != nil {
+			return t.record.now() - start
 		}
 	}
 }
 
-// observe keeps the last observation of settle, unless its timeout interrupted that.
-func (t *trade) observe(ctx context.Context) {
+// fetchFinalState keeps the last observation of settle, unless its timeout interrupted that.
+func (t *trade) fetchFinalState(ctx context.Context) {
 	if len(t.failed) > 0 {
-		t.look(ctx)
+		t.fetchListings(ctx)
 	}
 }
 
-// look fetches the state of every acknowledged listing from auth, market, pay and search.
-func (t *trade) look(ctx context.Context) {
+// fetchListings fetches the state of every acknowledged listing from auth, market, pay and search.
+func (t *trade) fetchListings(ctx context.Context) {
 	t.observed, t.failed = nil, nil
 	statuses := t.leaverStatuses(ctx)
 	if len(t.failed) > 0 {
@@ -68,7 +68,7 @@ func (t *trade) look(ctx context.Context) {
 			v.seller = status
 		}
 		if v.seller != userActive {
-			t.lookAsVisitor(ctx, l, v)
+			t.probeAsVisitor(ctx, l, v)
 		} else if !t.fetch(ctx, l.seller, "market", "/listings/"+l.id, v) {
 			t.failed.Add("listing %s was acknowledged, but market did not return it at the end", l.title)
 			continue
@@ -135,8 +135,8 @@ func (t *trade) countTitles(ctx context.Context) map[string]int {
 	return copies
 }
 
-// lookAsVisitor tries to get and to buy a listing whose seller is gone.
-func (t *trade) lookAsVisitor(ctx context.Context, l *offered, v *tradeView) {
+// probeAsVisitor tries to get and to buy a listing whose seller is gone.
+func (t *trade) probeAsVisitor(ctx context.Context, l *listing, v *tradeView) {
 	path := "/listings/" + l.id
 	v.visible = t.fetch(ctx, t.visitor, "market", path, nil) || v.copies > 0
 	if v.visible {
@@ -152,66 +152,66 @@ func (t *trade) lookAsVisitor(ctx context.Context, l *offered, v *tradeView) {
 
 // checkTrade returns the ways in which the services disagree about the listings.
 func checkTrade(all []*tradeView) []string {
-	var wrong []string
+	var violations []string
 	for _, v := range all {
-		complain := func(format string, args ...any) {
-			wrong = append(wrong, "listing "+v.Title+" "+fmt.Sprintf(format, args...))
+		report := func(format string, args ...any) {
+			violations = append(violations, "listing "+v.Title+" "+fmt.Sprintf(format, args...))
 		}
 		payments := slices.DeleteFunc(slices.Clone(v.holds), func(h hold) bool {
 			return h.Status != "held" && h.Status != "captured"
 		})
 		if len(payments) > 1 {
-			complain("was paid for %d times", len(payments))
+			report("was paid for %d times", len(payments))
 		}
 		if v.seller == userActive {
-			v.checkActive(payments, complain)
+			v.checkActive(payments, report)
 		} else {
-			v.checkGone(payments, complain)
+			v.checkGone(payments, report)
 		}
 	}
-	return books.FirstFew(wrong)
+	return books.FirstFew(violations)
 }
 
 // checkActive checks a listing whose seller is active, or was enabled again.
-func (v *tradeView) checkActive(payments []hold, complain func(string, ...any)) {
+func (v *tradeView) checkActive(payments []hold, report func(string, ...any)) {
 	for _, h := range payments {
 		if v.Purchase == nil || v.Purchase.Transfer != h.ID || v.Purchase.Buyer != h.By {
-			complain("was paid for by %s with transfer %s, but market has no record of that purchase",
+			report("was paid for by %s with transfer %s, but market has no record of that purchase",
 				h.By, h.ID)
 		} else if (h.Status == "captured") != (v.Status == "sold") {
-			complain("has the status %q in market, but its payment is %q in pay", v.Status, h.Status)
+			report("has the status %q in market, but its payment is %q in pay", v.Status, h.Status)
 		}
 	}
 	if v.Purchase != nil && len(payments) == 0 {
-		complain("has the status %q and the buyer %s in market, but pay has no payment for it",
+		report("has the status %q and the buyer %s in market, but pay has no payment for it",
 			v.Status, v.Purchase.Buyer)
 	}
 	if v.copies != 1 {
-		complain("appears %d times in its seller's listings", v.copies)
+		report("appears %d times in its seller's listings", v.copies)
 	}
 	forSale := v.Status == "on_sale" || v.Status == "reserved"
 	if v.found && !forSale {
-		complain("has the status %q in market, but search still finds it", v.Status)
+		report("has the status %q in market, but search still finds it", v.Status)
 	}
 	if !v.found && forSale {
-		complain("has the status %q in market, but search does not find it", v.Status)
+		report("has the status %q in market, but search does not find it", v.Status)
 	}
 }
 
 // checkGone checks a listing whose seller is disabled or deleted.
-func (v *tradeView) checkGone(payments []hold, complain func(string, ...any)) {
+func (v *tradeView) checkGone(payments []hold, report func(string, ...any)) {
 	if v.visible {
-		complain("is still visible in market, although its seller is %s", v.seller)
+		report("is still visible in market, although its seller is %s", v.seller)
 	}
 	if v.found {
-		complain("is still in search, although its seller is %s", v.seller)
+		report("is still in search, although its seller is %s", v.seller)
 	}
 	if v.bought {
-		complain("could be bought, although its seller is %s", v.seller)
+		report("could be bought, although its seller is %s", v.seller)
 	}
 	for _, h := range payments {
 		if h.Status == "held" && v.seller == userDeleted {
-			complain("has a deleted seller, but pay still holds the money of %s", h.By)
+			report("has a deleted seller, but pay still holds the money of %s", h.By)
 		}
 	}
 }
@@ -230,9 +230,9 @@ func (t *trade) count(matches func(*tradeView) bool) int {
 func (v *tradeView) isSold() bool        { return v.Status == "sold" }
 func (v *tradeView) hasGoneSeller() bool { return v.seller != userActive }
 
-func (t *trade) judge(recovery time.Duration) judgement {
-	wrong := slices.Concat(books.FirstFew(t.seen), books.FirstFew(t.failed), checkTrade(t.observed))
-	return judgement{acknowledged: len(t.listings), wrong: wrong, fields: edn.Of(
+func (t *trade) check(recovery time.Duration) checkResult {
+	violations := slices.Concat(books.FirstFew(t.staleResults), books.FirstFew(t.failed), checkTrade(t.observed))
+	return checkResult{acknowledged: len(t.listings), violations: violations, fields: edn.Of(
 		"offered", len(t.listings),
 		"sold", t.count((*tradeView).isSold),
 		"status-changes", t.statusChanges,

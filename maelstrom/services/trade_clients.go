@@ -24,9 +24,9 @@ const (
 // A trader sends one request at a time, and repeats it until the response is final.
 type trader struct {
 	user
-	trade  *trade
-	offers int
-	open   *tradeRequest // the request that has no final response yet, or nil
+	trade   *trade
+	offers  int
+	pending *tradeRequest // the request that has no final response yet, or nil
 }
 
 // A tradeRequest is a request that is safe to repeat.
@@ -39,9 +39,9 @@ type tradeRequest struct {
 
 // run creates, finds and buys listings until ctx is done.
 func (w *trader) run(ctx context.Context) {
-	for wait.Sleep(ctx, between(w.rand, 0, 2*w.gap)) == nil {
-		l := w.draw()
-		switch operation := w.rand.IntN(10); {
+	for wait.Sleep(ctx, randomDuration(w.rng, 0, 2*w.gap)) == nil {
+		l := w.pickListing()
+		switch operation := w.rng.IntN(10); {
 		case operation < offersPer10 || l == nil:
 			w.offer()
 		case operation == offersPer10:
@@ -49,7 +49,7 @@ func (w *trader) run(ctx context.Context) {
 		default:
 			w.buy(l)
 		}
-		w.finish(ctx)
+		w.sendPending(ctx)
 	}
 }
 
@@ -58,8 +58,8 @@ func (w *trader) operate(ctx context.Context) {
 	t := w.trade
 	gap := t.TimeLimit / statusChangesPerRun
 	disabled := map[int]bool{}
-	for wait.Sleep(ctx, between(w.rand, 0, 2*gap)) == nil {
-		i := w.rand.IntN(leaverCount)
+	for wait.Sleep(ctx, randomDuration(w.rng, 0, 2*gap)) == nil {
+		i := w.rng.IntN(leaverCount)
 		name := t.leavers[i].user
 		request := &tradeRequest{value: name, node: "auth", succeeded: func() { t.statusChanges++ }}
 		request.path = "/users/" + name + "/disabled"
@@ -73,30 +73,30 @@ func (w *trader) operate(ctx context.Context) {
 			request.operation, request.method = "disable", http.MethodPut
 		}
 		disabled[i] = !disabled[i]
-		w.open = request
-		w.finish(ctx)
+		w.pending = request
+		w.sendPending(ctx)
 	}
 }
 
-// finish sends the open request, and those that follow from it, until each has a final response.
-func (w *trader) finish(ctx context.Context) {
-	for w.open != nil {
-		r := w.open
+// sendPending sends the open request, and those that follow from it, until each has a final response.
+func (w *trader) sendPending(ctx context.Context) {
+	for w.pending != nil {
+		r := w.pending
 		end, _ := w.begin(r.operation, r.value)
 		err := w.client.do(ctx, r.node, r.method, r.path, r.key, r.body, r.response)
 		switch {
 		case err == nil:
 			end(history.OK, r.node, r.value, nil)
-			w.open = nil
+			w.pending = nil
 			if r.succeeded != nil {
 				r.succeeded()
 			}
 		case isFinalRejection(err):
 			end(history.Fail, r.node, r.value, err)
-			w.open = nil
+			w.pending = nil
 		default:
 			end(history.Info, r.node, r.value, err)
-			if wait.Sleep(ctx, againMin) != nil {
+			if wait.Sleep(ctx, minRetryDelay) != nil {
 				return
 			}
 		}
@@ -110,16 +110,16 @@ func isFinalRejection(err error) bool {
 		response.status != http.StatusUnauthorized && response.status != http.StatusTooManyRequests
 }
 
-// draw returns a listing to buy, or nil. That is usually one of the newest that may be on sale.
-func (w *trader) draw() *offered {
+// pickListing returns a listing to buy, or nil. That is usually one of the newest that may be on sale.
+func (w *trader) pickListing() *listing {
 	const leaverListings = leaverCount * listingsPerLeaver
 	t := w.trade
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if w.rand.IntN(leaverOneIn) == 0 {
-		return t.listings[w.rand.IntN(leaverListings/2)] // the other half stays on sale
+	if w.rng.IntN(leaverOneIn) == 0 {
+		return t.listings[w.rng.IntN(leaverListings/2)] // the other half stays on sale
 	}
-	var newest []*offered
+	var newest []*listing
 	for i := len(t.listings) - 1; i >= leaverListings && len(newest) < newestCount; i-- {
 		if l := t.listings[i]; !l.sold && l.seller != w.client {
 			newest = append(newest, l)
@@ -128,7 +128,7 @@ func (w *trader) draw() *offered {
 	if len(newest) == 0 {
 		return nil
 	}
-	return newest[w.rand.IntN(len(newest))]
+	return newest[w.rng.IntN(len(newest))]
 }
 
 // offer opens a request that creates a listing.
@@ -136,35 +136,35 @@ func (w *trader) offer() {
 	w.offers++
 	title := fmt.Sprintf("%s-%d", w.client.user, w.offers)
 	var created struct{ ID string }
-	w.open = &tradeRequest{
+	w.pending = &tradeRequest{
 		operation: "offer", value: title,
 		node: "market", method: http.MethodPost, path: "/listings", key: title,
 		body: newOffer(title), response: &created,
 		succeeded: func() {
 			w.trade.mu.Lock()
 			defer w.trade.mu.Unlock()
-			l := &offered{id: created.ID, title: title, seller: w.client}
+			l := &listing{id: created.ID, title: title, seller: w.client}
 			w.trade.listings = append(w.trade.listings, l)
 		},
 	}
 }
 
 // buy opens a request that pays for a listing. Three of four buyers then confirm receipt.
-func (w *trader) buy(l *offered) {
-	w.open = &tradeRequest{
+func (w *trader) buy(l *listing) {
+	w.pending = &tradeRequest{
 		operation: "buy", value: l.title,
 		node: "market", method: http.MethodPost, path: "/listings/" + l.id + "/purchase",
 		body: map[string]int{"price": tradePrice},
 		succeeded: func() {
-			if w.rand.IntN(4) > 0 {
+			if w.rng.IntN(4) > 0 {
 				w.confirmReceipt(l)
 			}
 		},
 	}
 }
 
-func (w *trader) confirmReceipt(l *offered) {
-	w.open = &tradeRequest{
+func (w *trader) confirmReceipt(l *listing) {
+	w.pending = &tradeRequest{
 		operation: "receive", value: l.title,
 		node: "market", method: http.MethodPost, path: "/listings/" + l.id + "/received",
 		succeeded: func() {
@@ -196,7 +196,7 @@ func (w *trader) search(ctx context.Context) {
 	defer t.mu.Unlock()
 	for _, l := range found.Items {
 		if sold[l.ID] {
-			t.seen = append(t.seen, "a search returned listing "+l.Title+" after it was sold")
+			t.staleResults = append(t.staleResults, "a search returned listing "+l.Title+" after it was sold")
 		}
 	}
 }

@@ -8,8 +8,8 @@ import (
 func TestCheckTrade(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
-		wrong string
-		spoil func(*tradeView)
+		want   string
+		mutate func(*tradeView)
 	}{
 		{"", func(*tradeView) {}},
 		{"was paid for 2 times", func(v *tradeView) { v.holds = append(v.holds, hold{"tr_1", "bo", "held"}) }},
@@ -30,9 +30,9 @@ func TestCheckTrade(t *testing.T) {
 		v := &tradeView{Title: "lamp", Status: "sold", seller: "active", copies: 1}
 		v.holds = []hold{{"tr_1", "ana", "captured"}}
 		v.Purchase = &struct{ Buyer, Transfer string }{"ana", "tr_1"}
-		test.spoil(v)
-		if wrong := strings.Join(checkTrade([]*tradeView{v}), "\n"); !strings.Contains(wrong, test.wrong) || test.wrong == "" && wrong != "" {
-			t.Errorf("found is %q, want %q", wrong, test.wrong)
+		test.mutate(v)
+		if got := strings.Join(checkTrade([]*tradeView{v}), "\n"); !strings.Contains(got, test.want) || test.want == "" && got != "" {
+			t.Errorf("found is %q, want %q", got, test.want)
 		}
 	}
 }

@@ -168,7 +168,7 @@ func startDelayRelay(t testing.TB, addr string, roundTrip time.Duration) string 
 	}, &relay.Stats{})
 	testcheck.NoError(t, err)
 	t.Cleanup(r.Close)
-	r.Delay(roundTrip / 2)
+	r.SetDelay(roundTrip / 2)
 	return r.Addr()
 }
 

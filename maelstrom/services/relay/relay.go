@@ -25,17 +25,17 @@ const (
 )
 
 const (
-	connsMax   = 1024     // connections of one relay; more are refused
-	chunkBytes = 16 << 10 // read at once
-	chunksMax  = 16       // on their way in one direction of one connection
+	maxConns        = 1024     // connections of one relay; more are refused
+	chunkBytes      = 16 << 10 // read at once
+	maxQueuedChunks = 16       // on their way in one direction of one connection
 )
 
 // Stats count what was done to connections. Relays may share them.
 type Stats struct {
-	Cut       atomic.Int64 // connections that were closed
-	Refused   atomic.Int64 // connections that were not taken, or never passed on
-	Swallowed atomic.Int64 // bytes
-	Held      atomic.Int64 // bytes that were delayed
+	Cut          atomic.Int64 // connections that were closed
+	Refused      atomic.Int64 // connections that were not taken, or never passed on
+	DroppedBytes atomic.Int64 // bytes
+	DelayedBytes atomic.Int64 // bytes that were delayed
 }
 
 // A Relay passes connections on to what dial connects to.
@@ -54,12 +54,12 @@ type Relay struct {
 
 // A pair is a connection that came in and the one it is passed on by.
 type pair struct {
-	ctx    context.Context // ends with the pair
-	cancel context.CancelFunc
-	in     net.Conn
-	out    net.Conn // guarded by Relay.mu; nil before it is connected
-	torn   bool     // guarded by Relay.mu once admitted: bytes were swallowed, nothing sensible can follow
-	muted  bool     // guarded by Relay.mu: and so were bytes that came back, alone
+	ctx          context.Context // ends with the pair
+	cancel       context.CancelFunc
+	in           net.Conn
+	out          net.Conn // guarded by Relay.mu; nil before it is connected
+	lostBytes    bool     // guarded by Relay.mu once admitted: bytes were swallowed, nothing sensible can follow
+	lostResponse bool     // guarded by Relay.mu: and so were bytes that came back, alone
 }
 
 // New returns a relay for connections that Handle is given.
@@ -99,21 +99,21 @@ func accept(running *sync.WaitGroup, handle func(net.Conn)) (net.Listener, error
 // Addr is where a relay of Listen takes connections.
 func (r *Relay) Addr() string { return r.listener.Addr().String() }
 
-// Set changes what becomes of connections. A connection of which a byte was swallowed is closed when the blackhole ends.
-func (r *Relay) Set(mode Mode) {
+// SetMode changes what becomes of connections. A connection of which a byte was swallowed is closed when the blackhole ends.
+func (r *Relay) SetMode(mode Mode) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.mode = mode
 	for p := range r.pairs {
-		if mode == Cut || mode == Open && (p.torn || p.muted) {
+		if mode == Cut || mode == Open && (p.lostBytes || p.lostResponse) {
 			r.stats.Cut.Add(1)
-			r.end(p)
+			r.closePairLocked(p)
 		}
 	}
 }
 
-// Delay holds every byte that comes from now on for so long, in both directions.
-func (r *Relay) Delay(d time.Duration) {
+// SetDelay holds every byte that comes from now on for so long, in both directions.
+func (r *Relay) SetDelay(d time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.delay = d
@@ -127,7 +127,7 @@ func (r *Relay) Close() {
 	r.mu.Lock()
 	r.closed = true
 	for p := range r.pairs {
-		r.end(p)
+		r.closePairLocked(p)
 	}
 	r.mu.Unlock()
 	r.running.Wait()
@@ -143,46 +143,46 @@ func (r *Relay) Handle(in net.Conn) {
 		in.Close()
 		return
 	}
-	defer r.drop(p)
-	if p.torn {
+	defer r.closePair(p)
+	if p.lostBytes {
 		r.stats.Refused.Add(1)
-		r.swallow(p)
+		r.discardInput(p)
 		return
 	}
 	out, err := r.dial(p.ctx)
-	if err != nil || !r.connected(p, out) {
+	if err != nil || !r.setOutgoing(p, out) {
 		return
 	}
-	var back sync.WaitGroup
-	back.Go(func() { r.pump(p, in, out, true) })
+	var responses sync.WaitGroup
+	responses.Go(func() { r.pump(p, in, out, true) })
 	r.pump(p, out, in, false)
-	back.Wait()
+	responses.Wait()
 }
 
 func (r *Relay) admit(p *pair) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.closed || r.mode == Cut || len(r.pairs) >= connsMax {
+	if r.closed || r.mode == Cut || len(r.pairs) >= maxConns {
 		return false
 	}
 	r.pairs[p] = true
-	p.torn = r.mode == Blackhole // it is never connected to anything
+	p.lostBytes = r.mode == Blackhole // it is never connected to anything
 	return true
 }
 
-func (r *Relay) swallow(p *pair) {
+func (r *Relay) discardInput(p *pair) {
 	b := make([]byte, chunkBytes)
 	for {
 		n, err := p.in.Read(b)
-		r.stats.Swallowed.Add(int64(n))
+		r.stats.DroppedBytes.Add(int64(n))
 		if err != nil {
 			return
 		}
 	}
 }
 
-// connected notes the second connection; false if the pair has ended meanwhile.
-func (r *Relay) connected(p *pair, out net.Conn) bool {
+// setOutgoing notes the second connection; false if the pair has ended meanwhile.
+func (r *Relay) setOutgoing(p *pair, out net.Conn) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.pairs[p] {
@@ -193,14 +193,14 @@ func (r *Relay) connected(p *pair, out net.Conn) bool {
 	return true
 }
 
-func (r *Relay) drop(p *pair) {
+func (r *Relay) closePair(p *pair) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.end(p)
+	r.closePairLocked(p)
 }
 
-// end closes both connections, once. mu is held.
-func (r *Relay) end(p *pair) {
+// closePairLocked closes both connections, once. mu is held.
+func (r *Relay) closePairLocked(p *pair) {
 	if !r.pairs[p] {
 		return
 	}
@@ -220,17 +220,17 @@ type chunk struct {
 
 // pump passes on what comes from one connection, each byte when it is due; back is towards who opened the pair. When there
 // is no more it ends the pair.
-func (r *Relay) pump(p *pair, to, from net.Conn, back bool) {
+func (r *Relay) pump(p *pair, to, from net.Conn, isResponse bool) {
 	var reading sync.WaitGroup
 	defer reading.Wait()
-	defer r.drop(p)
-	chunks := make(chan chunk, chunksMax)
+	defer r.closePair(p)
+	chunks := make(chan chunk, maxQueuedChunks)
 	reading.Go(func() {
 		defer close(chunks)
 		b := make([]byte, chunkBytes)
 		for {
 			n, err := from.Read(b)
-			if due, pass := r.take(p, n, back); pass {
+			if due, forward := r.applyFaults(p, n, isResponse); forward {
 				select {
 				case chunks <- chunk{bytes.Clone(b[:n]), due}:
 				case <-p.ctx.Done():
@@ -252,23 +252,23 @@ func (r *Relay) pump(p *pair, to, from net.Conn, back bool) {
 	}
 }
 
-// take says when n bytes that came are due, or that they are not passed on.
-func (r *Relay) take(p *pair, n int, back bool) (due time.Time, pass bool) {
+// applyFaults says when n bytes that came are due, or that they are not passed on.
+func (r *Relay) applyFaults(p *pair, n int, isResponse bool) (due time.Time, forward bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
 	case n == 0:
 		return due, false
-	case back && (r.mode == Mute || p.muted):
-		p.muted = true
-		r.stats.Swallowed.Add(int64(n))
+	case isResponse && (r.mode == Mute || p.lostResponse):
+		p.lostResponse = true
+		r.stats.DroppedBytes.Add(int64(n))
 		return due, false
-	case r.mode == Blackhole || p.torn:
-		p.torn = true
-		r.stats.Swallowed.Add(int64(n))
+	case r.mode == Blackhole || p.lostBytes:
+		p.lostBytes = true
+		r.stats.DroppedBytes.Add(int64(n))
 		return due, false
 	case r.delay > 0:
-		r.stats.Held.Add(int64(n))
+		r.stats.DelayedBytes.Add(int64(n))
 	}
 	return time.Now().Add(r.delay), true
 }

@@ -11,125 +11,125 @@ import (
 	"time"
 )
 
-// A wire is a relay in a bubble, with the two ends of one connection through it.
-type wire struct {
-	t            *testing.T
-	relay        *Relay
-	stats        Stats
-	servers      chan net.Conn // what the relay connected to
-	dialled      atomic.Int64
-	unreachable  bool
-	handlesEnded chan struct{}
+// A fixture is a relay in a bubble, with the two ends of one connection through it.
+type fixture struct {
+	t              *testing.T
+	relay          *Relay
+	stats          Stats
+	servers        chan net.Conn // what the relay connected to
+	dials          atomic.Int64
+	unreachable    bool
+	handleReturned chan struct{}
 }
 
-func newWire(t *testing.T) *wire {
-	w := &wire{t: t, servers: make(chan net.Conn, 8), handlesEnded: make(chan struct{}, 8)}
-	w.relay = New(func(context.Context) (net.Conn, error) {
-		if w.dialled.Add(1); w.unreachable {
+func newFixture(t *testing.T) *fixture {
+	f := &fixture{t: t, servers: make(chan net.Conn, 8), handleReturned: make(chan struct{}, 8)}
+	f.relay = New(func(context.Context) (net.Conn, error) {
+		if f.dials.Add(1); f.unreachable {
 			return nil, errors.New("nobody listens")
 		}
 		ours, theirs := net.Pipe()
-		w.servers <- theirs
+		f.servers <- theirs
 		return ours, nil
-	}, &w.stats)
-	return w
+	}, &f.stats)
+	return f
 }
 
 // connect opens a connection to the relay.
-func (w *wire) connect() net.Conn {
+func (f *fixture) connect() net.Conn {
 	ours, theirs := net.Pipe()
-	go func() { w.relay.Handle(theirs); w.handlesEnded <- struct{}{} }()
+	go func() { f.relay.Handle(theirs); f.handleReturned <- struct{}{} }()
 	return ours
 }
 
-func (w *wire) write(c net.Conn, text string) {
-	w.t.Helper()
+func (f *fixture) write(c net.Conn, text string) {
+	f.t.Helper()
 	if _, err := io.WriteString(c, text); err != nil {
-		w.t.Fatalf("write %q: %v", text, err)
+		f.t.Fatalf("write %q: %v", text, err)
 	}
 }
 
-func (w *wire) read(c net.Conn, want string) {
-	w.t.Helper()
+func (f *fixture) wantRead(c net.Conn, want string) {
+	f.t.Helper()
 	b := make([]byte, len(want))
 	if _, err := io.ReadFull(c, b); err != nil || string(b) != want {
-		w.t.Fatalf("read %q, %v, want %q", b, err, want)
+		f.t.Fatalf("read %q, %v, want %q", b, err, want)
 	}
 }
 
-func (w *wire) wantClosed(c net.Conn) {
-	w.t.Helper()
+func (f *fixture) wantClosed(c net.Conn) {
+	f.t.Helper()
 	if n, err := c.Read(make([]byte, 1)); err == nil {
-		w.t.Fatalf("read %d bytes from a connection that is cut", n)
+		f.t.Fatalf("read %d bytes from a connection that is cut", n)
 	}
 }
 
-func TestPassesBothWays(t *testing.T) {
+func TestForwardsBothDirections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWire(t)
-		client := w.connect()
-		server := <-w.servers
-		w.write(client, "question")
-		w.read(server, "question")
-		w.write(server, "answer")
-		w.read(client, "answer")
+		f := newFixture(t)
+		client := f.connect()
+		server := <-f.servers
+		f.write(client, "question")
+		f.wantRead(server, "question")
+		f.write(server, "answer")
+		f.wantRead(client, "answer")
 		server.Close()
-		w.wantClosed(client)
-		<-w.handlesEnded
+		f.wantClosed(client)
+		<-f.handleReturned
 	})
 }
 
-func TestUnreachable(t *testing.T) {
+func TestUnreachableServerClosesClientConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWire(t)
-		w.unreachable = true
-		w.wantClosed(w.connect())
-		<-w.handlesEnded
+		f := newFixture(t)
+		f.unreachable = true
+		f.wantClosed(f.connect())
+		<-f.handleReturned
 	})
 }
 
 func TestCutAndHeal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWire(t)
-		client := w.connect()
-		server := <-w.servers
-		w.relay.Set(Cut)
-		w.wantClosed(client)
-		w.wantClosed(server)
-		w.wantClosed(w.connect())
-		if cut, refused := w.stats.Cut.Load(), w.stats.Refused.Load(); cut != 1 || refused != 1 || w.dialled.Load() != 1 {
-			t.Errorf("%d cut, %d refused, %d dialled, want 1 each", cut, refused, w.dialled.Load())
+		f := newFixture(t)
+		client := f.connect()
+		server := <-f.servers
+		f.relay.SetMode(Cut)
+		f.wantClosed(client)
+		f.wantClosed(server)
+		f.wantClosed(f.connect())
+		if cut, refused := f.stats.Cut.Load(), f.stats.Refused.Load(); cut != 1 || refused != 1 || f.dials.Load() != 1 {
+			t.Errorf("%d cut, %d refused, %d dialled, want 1 each", cut, refused, f.dials.Load())
 		}
-		w.relay.Set(Open)
-		client = w.connect()
-		w.write(client, "again")
-		w.read(<-w.servers, "again")
-		w.relay.Close()
-		w.wantClosed(client)
-		w.wantClosed(w.connect())
+		f.relay.SetMode(Open)
+		client = f.connect()
+		f.write(client, "again")
+		f.wantRead(<-f.servers, "again")
+		f.relay.Close()
+		f.wantClosed(client)
+		f.wantClosed(f.connect())
 	})
 }
 
-func TestBlackhole(t *testing.T) {
+func TestBlackholeDropsBytesAndThenClosesConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWire(t)
-		used, idle := w.connect(), w.connect()
-		servers := []net.Conn{<-w.servers, <-w.servers}
-		w.relay.Set(Blackhole)
-		w.write(used, "swallowed")
-		late := w.connect()
-		w.write(late, "too")
+		f := newFixture(t)
+		used, idle := f.connect(), f.connect()
+		servers := []net.Conn{<-f.servers, <-f.servers}
+		f.relay.SetMode(Blackhole)
+		f.write(used, "swallowed")
+		late := f.connect()
+		f.write(late, "too")
 		synctest.Wait()
-		if n := w.stats.Swallowed.Load(); n != int64(len("swallowed"+"too")) {
+		if n := f.stats.DroppedBytes.Load(); n != int64(len("swallowed"+"too")) {
 			t.Errorf("%d bytes were swallowed", n)
 		}
-		w.relay.Set(Open)
-		w.wantClosed(used) // in the middle of what it said
-		w.wantClosed(late)
-		if cut, refused := w.stats.Cut.Load(), w.stats.Refused.Load(); cut != 2 || refused != 1 || w.dialled.Load() != 2 {
-			t.Errorf("%d cut, %d refused, %d dialled, want 2, 1, 2", cut, refused, w.dialled.Load())
+		f.relay.SetMode(Open)
+		f.wantClosed(used) // in the middle of what it said
+		f.wantClosed(late)
+		if cut, refused := f.stats.Cut.Load(), f.stats.Refused.Load(); cut != 2 || refused != 1 || f.dials.Load() != 2 {
+			t.Errorf("%d cut, %d refused, %d dialled, want 2, 1, 2", cut, refused, f.dials.Load())
 		}
-		w.write(idle, "alive") // it lost nothing
+		f.write(idle, "alive") // it lost nothing
 		got := make(chan string, 2)
 		for _, server := range servers {
 			go func() {
@@ -140,18 +140,18 @@ func TestBlackhole(t *testing.T) {
 		if all := <-got + <-got; all != "alive" {
 			t.Errorf("after the blackhole the servers read %q, want %q", all, "alive")
 		}
-		w.relay.Close()
+		f.relay.Close()
 	})
 }
 
-// TestMute: what is asked gets through, what is answered does not; and who got no answer is told when it is over.
-func TestMute(t *testing.T) {
+// TestMuteDropsOnlyResponses: what is asked gets through, what is answered does not; and who got no answer is told when it is over.
+func TestMuteDropsOnlyResponses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWire(t)
-		client, idle := w.connect(), w.connect()
-		server, other := <-w.servers, <-w.servers
-		w.relay.Set(Mute)
-		w.write(client, "question")
+		f := newFixture(t)
+		client, idle := f.connect(), f.connect()
+		server, other := <-f.servers, <-f.servers
+		f.relay.SetMode(Mute)
+		f.write(client, "question")
 		got := make(chan string, 2)
 		for _, s := range []net.Conn{server, other} {
 			go func() {
@@ -163,62 +163,62 @@ func TestMute(t *testing.T) {
 				got <- string(b)
 			}()
 		}
-		if asked := <-got; asked != "question" {
-			t.Errorf("the server was asked %q", asked)
+		if received := <-got; received != "question" {
+			t.Errorf("the server was asked %q", received)
 		}
 		synctest.Wait()
-		if n := w.stats.Swallowed.Load(); n != int64(len("answer")) {
+		if n := f.stats.DroppedBytes.Load(); n != int64(len("answer")) {
 			t.Errorf("%d bytes were swallowed", n)
 		}
-		w.relay.Set(Open)
-		w.wantClosed(client)
-		w.write(idle, "question") // nothing was lost on it
-		if asked := <-got; asked != "question" {
-			t.Errorf("the other connection is worth nothing: %q", asked)
+		f.relay.SetMode(Open)
+		f.wantClosed(client)
+		f.write(idle, "question") // nothing was lost on it
+		if received := <-got; received != "question" {
+			t.Errorf("the other connection is worth nothing: %q", received)
 		}
-		w.read(idle, "answer")
-		w.relay.Close()
+		f.wantRead(idle, "answer")
+		f.relay.Close()
 	})
 }
 
-func TestDelay(t *testing.T) {
+func TestDelayKeepsByteOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWire(t)
-		client := w.connect()
-		server := <-w.servers
-		w.relay.Delay(time.Second)
-		began := time.Now()
-		w.write(client, "late")
-		w.read(server, "late")
-		if took := time.Since(began); took != time.Second {
-			t.Errorf("there after %v, want 1s", took)
+		f := newFixture(t)
+		client := f.connect()
+		server := <-f.servers
+		f.relay.SetDelay(time.Second)
+		start := time.Now()
+		f.write(client, "late")
+		f.wantRead(server, "late")
+		if elapsed := time.Since(start); elapsed != time.Second {
+			t.Errorf("there after %v, want 1s", elapsed)
 		}
-		w.write(client, "later")
+		f.write(client, "later")
 		synctest.Wait()
-		w.relay.Delay(0)
-		w.write(client, ", in order")
-		w.read(server, "later, in order")
-		if took := time.Since(began); took != 2*time.Second {
-			t.Errorf("there after %v, want 2s: bytes do not overtake each other", took)
+		f.relay.SetDelay(0)
+		f.write(client, ", in order")
+		f.wantRead(server, "later, in order")
+		if elapsed := time.Since(start); elapsed != 2*time.Second {
+			t.Errorf("there after %v, want 2s: bytes do not overtake each other", elapsed)
 		}
-		w.write(server, "at once")
-		w.read(client, "at once")
-		if held := w.stats.Held.Load(); held != int64(len("late"+"later")) {
-			t.Errorf("%d bytes were held", held)
+		f.write(server, "at once")
+		f.wantRead(client, "at once")
+		if delayed := f.stats.DelayedBytes.Load(); delayed != int64(len("late"+"later")) {
+			t.Errorf("%d bytes were held", delayed)
 		}
-		w.relay.Delay(time.Hour)
-		w.write(client, "never")
+		f.relay.SetDelay(time.Hour)
+		f.write(client, "never")
 		synctest.Wait()
-		w.relay.Set(Cut) // also while bytes are held
-		<-w.handlesEnded
-		if took := time.Since(began); took != 2*time.Second {
-			t.Errorf("the cut took until %v", took)
+		f.relay.SetMode(Cut) // also while bytes are held
+		<-f.handleReturned
+		if elapsed := time.Since(start); elapsed != 2*time.Second {
+			t.Errorf("the cut took until %v", elapsed)
 		}
 	})
 }
 
-// TestListen: on real sockets; the address outlives what is behind it.
-func TestListen(t *testing.T) {
+// TestAddressSurvivesServerRestart: on real sockets; the address outlives what is behind it.
+func TestAddressSurvivesServerRestart(t *testing.T) {
 	var stats Stats
 	targets := make(chan net.Listener, 1)
 	r, err := Listen(func(ctx context.Context) (net.Conn, error) {
@@ -242,17 +242,17 @@ func TestListen(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w := &wire{t: t}
-		w.write(client, word)
-		w.read(server, word)
+		f := &fixture{t: t}
+		f.write(client, word)
+		f.wantRead(server, word)
 		target.Close()
 		if word == "first" {
 			server.Close()
-			w.wantClosed(client)
+			f.wantClosed(client)
 			continue
 		}
 		r.Close()
-		w.wantClosed(client)
-		w.wantClosed(server)
+		f.wantClosed(client)
+		f.wantClosed(server)
 	}
 }

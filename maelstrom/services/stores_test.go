@@ -26,22 +26,22 @@ import (
 // TestOnEtcd: both services keep their promises on an etcd that is hit by all faults too, and pay's own program finds its
 // books in order.
 func TestOnEtcd(t *testing.T) {
-	for _, of := range []struct {
+	for _, test := range []struct {
 		workload string
 		shards   int
 	}{{"pay", 3}, {"pay", 1}, {"chat", 1}} {
-		workload := of.workload
-		t.Run(fmt.Sprint(workload, of.shards), func(t *testing.T) {
+		workload := test.workload
+		t.Run(fmt.Sprint(workload, test.shards), func(t *testing.T) {
 			t.Parallel()
-			r := mustPass(t, Options{Workload: workload, Store: etcdStore, Shards: of.shards, TimeLimit: 6 * time.Second,
-				Nemesis: ofAnyBuild, Interval: 1500 * time.Millisecond, Seed: 3, Concurrency: 8,
+			r := mustPass(t, Options{Workload: workload, Store: etcdStore, Shards: test.shards, TimeLimit: 6 * time.Second,
+				Nemesis: basicFaults, Interval: 1500 * time.Millisecond, Seed: 3, Concurrency: 8,
 				Binary: servetest.Program(t, "dongne/"+workload)})
-			if p, ok := r.load.(*payments); ok && of.shards > 1 {
-				if began, _ := books.CountCrossShard(p.history.FinalStates[0].Events); began == 0 {
+			if p, ok := r.workload.(*payWorkload); ok && test.shards > 1 {
+				if started, _ := books.CountCrossShard(p.history.FinalStates[0].Events); started == 0 {
 					t.Error("no transfer went between shards")
 				}
 			}
-			if c, ok := r.load.(*chat); ok && c.count().ordered == 0 {
+			if c, ok := r.workload.(*chatWorkload); ok && c.count().ordered == 0 {
 				t.Error("the order of no messages was compared")
 			}
 			if log, err := os.ReadFile(filepath.Join(r.Dir, "node-logs", "n2.log")); err != nil ||
@@ -52,18 +52,18 @@ func TestOnEtcd(t *testing.T) {
 	}
 }
 
-// TestOrdinaryDay: clocks that are wrong for a while, and folders that come back from a backup, cost nothing that was acknowledged.
-func TestOrdinaryDay(t *testing.T) {
+// TestPaySurvivesWrongClocksAndRestoredData: clocks that are wrong for a while, and folders that come back from a backup, cost nothing that was acknowledged.
+func TestPaySurvivesWrongClocksAndRestoredData(t *testing.T) {
 	t.Parallel()
 	servetest.DependOn(t, "dongne/pay") // the run builds it with a clock that can be set
 	mustPass(t, Options{Workload: "pay", TimeLimit: 6 * time.Second, Nemesis: []string{clock, restore},
 		Interval: 1500 * time.Millisecond, Seed: 3})
 }
 
-// answers says whether a server serves a node, within a time.
-func answers(t *testing.T, endpoint string, within time.Duration) bool {
+// etcdResponds says whether a server serves a node, within a time.
+func etcdResponds(t *testing.T, endpoint string, timeout time.Duration) bool {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), within)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+endpoint+"/v3/kv/range", strings.NewReader(`{"key":"YQ=="}`))
 	if err != nil {
@@ -77,36 +77,36 @@ func answers(t *testing.T, endpoint string, within time.Duration) bool {
 	return response.StatusCode == http.StatusOK
 }
 
-// TestStorage: the servers of a storage are cut off from nodes and from each other, killed and paused, and come back.
-func TestStorage(t *testing.T) {
+// TestEtcdFaults: the servers of a storage are cut off from nodes and from each other, killed and paused, and come back.
+func TestEtcdFaults(t *testing.T) {
 	t.Parallel()
-	const soon, late = 300 * time.Millisecond, time.Minute
+	const shortWait, longWait = 300 * time.Millisecond, time.Minute
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	record := newRecorder()
 	o := Options{NodeCount: 2, Store: etcdStore, Dir: t.TempDir()}
-	c, err := newCluster(ctx, &o, record.finding)
+	c, err := newCluster(ctx, &o, record.addFinding)
 	defer c.close()
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := c.storage
-	first, second := c.endpoints("n1"), c.endpoints("n2")
+	fromN1, fromN2 := c.endpoints("n1"), c.endpoints("n2")
 	for i := range s.names {
-		if !answers(t, first[i], late) || !answers(t, second[i], late) {
+		if !etcdResponds(t, fromN1[i], longWait) || !etcdResponds(t, fromN2[i], longWait) {
 			t.Fatalf("e%d does not serve", i+1)
 		}
 	}
-	c.cut(sim.Cut{"e1": {"n1"}}, relay.Cut)
-	if answers(t, first[0], soon) || !answers(t, second[0], late) {
+	c.partition(sim.Cut{"e1": {"n1"}}, relay.Cut)
+	if etcdResponds(t, fromN1[0], shortWait) || !etcdResponds(t, fromN2[0], longWait) {
 		t.Error("e1 hears n1, or not n2")
 	}
-	c.open()
-	c.cut(sim.Cut{"n1": {"e1"}}, relay.Cut) // n1 hears no answers
-	if swallowed := c.stats.Swallowed.Load(); answers(t, first[0], soon) || c.stats.Swallowed.Load() == swallowed || !answers(t, second[0], late) {
+	c.healPartition()
+	c.partition(sim.Cut{"n1": {"e1"}}, relay.Cut) // n1 hears no answers
+	if swallowed := c.stats.DroppedBytes.Load(); etcdResponds(t, fromN1[0], shortWait) || c.stats.DroppedBytes.Load() == swallowed || !etcdResponds(t, fromN2[0], longWait) {
 		t.Error("n1 hears e1, or n2 does not")
 	}
-	c.open()
+	c.healPartition()
 
 	leader, err := s.etcd.Leader(ctx)
 	if err != nil {
@@ -120,35 +120,35 @@ func TestStorage(t *testing.T) {
 			isolated[other] = []string{name}
 		}
 	}
-	c.cut(isolated, relay.Blackhole)
+	c.partition(isolated, relay.Blackhole)
 	next := leader
 	for next == leader {
 		if next, err = s.etcd.Leader(ctx); err != nil {
 			t.Fatalf("nobody leads but %s, who is cut off: %v", name, err)
 		}
 	}
-	if answers(t, first[leader], soon) || !answers(t, first[next], late) {
+	if etcdResponds(t, fromN1[leader], shortWait) || !etcdResponds(t, fromN1[next], longWait) {
 		t.Errorf("%s serves although it is cut off, or %s does not", name, s.names[next])
 	}
-	c.open()
-	if !answers(t, first[leader], late) {
+	c.healPartition()
+	if !etcdResponds(t, fromN1[leader], longWait) {
 		t.Errorf("%s does not serve once it is not cut off any more", name)
 	}
 
 	if hit := c.kill([]string{"e1", "e2", "e3"}); len(hit) != 3 || len(c.kill([]string{"e1"})) > 0 || len(c.pause([]string{"e1"})) > 0 {
 		t.Errorf("killed %v", hit)
 	}
-	if answers(t, first[0], soon) {
+	if etcdResponds(t, fromN1[0], shortWait) {
 		t.Error("the dead serve")
 	}
-	if hit := s.launch(); len(hit) != 3 {
+	if hit := s.launchDown(); len(hit) != 3 {
 		t.Errorf("launched %v", hit)
 	}
-	s.await(ctx, record.finding)
-	if hit := c.pause([]string{"e2"}); !slices.Equal(hit, []string{"e2"}) || answers(t, first[1], soon) {
+	s.awaitReady(ctx, record.addFinding)
+	if hit := c.pause([]string{"e2"}); !slices.Equal(hit, []string{"e2"}) || etcdResponds(t, fromN1[1], shortWait) {
 		t.Errorf("paused %v, or it serves", hit)
 	}
-	if hit := c.resume(); !slices.Contains(hit, "e2") || !answers(t, first[1], late) {
+	if hit := c.resume(); !slices.Contains(hit, "e2") || !etcdResponds(t, fromN1[1], longWait) {
 		t.Errorf("resumed %v, or it does not serve", hit)
 	}
 	if len(record.findings) > 0 {
@@ -156,12 +156,12 @@ func TestStorage(t *testing.T) {
 	}
 }
 
-// TestOnTable: both services keep their promises on a DynamoDB that is hit by faults, too.
-func TestOnTable(t *testing.T) {
+// TestOnDynamoDB: both services keep their promises on a DynamoDB that is hit by faults, too.
+func TestOnDynamoDB(t *testing.T) {
 	for _, workload := range []string{"pay", "chat"} {
 		t.Run(workload, func(t *testing.T) {
 			t.Parallel()
-			mustPass(t, Options{Workload: workload, Store: tableStore, TimeLimit: 8 * time.Second,
+			mustPass(t, Options{Workload: workload, Store: dynamoStore, TimeLimit: 8 * time.Second,
 				Nemesis: []string{partition, kill, pause, delay}, Interval: 2 * time.Second, Seed: 3,
 				Binary: servetest.Program(t, "dongne/"+workload)})
 		})
@@ -175,7 +175,7 @@ func TestPostgresFaults(t *testing.T) {
 	ctx := t.Context()
 	record := newRecorder()
 	o := Options{NodeCount: 1, Store: postgresStore, Dir: t.TempDir()}
-	c, err := newCluster(ctx, &o, record.finding)
+	c, err := newCluster(ctx, &o, record.addFinding)
 	closeCluster := sync.OnceFunc(c.close)
 	defer closeCluster()
 	testcheck.NoError(t, err)
@@ -196,8 +196,8 @@ func TestPostgresFaults(t *testing.T) {
 		if query("SELECT 1") == nil {
 			t.Errorf("the server responds after %s", name)
 		}
-		s.launch()
-		s.await(ctx, record.finding)
+		s.launchDown()
+		s.awaitReady(ctx, record.addFinding)
 		testcheck.NoError(t, query("SELECT * FROM notes"))
 	}
 	closeCluster()
@@ -207,9 +207,9 @@ func TestPostgresFaults(t *testing.T) {
 	}
 }
 
-// TestTrade checks the guarantees of the example market and the services it calls under faults. It
+// TestMarketUnderFaults checks the guarantees of the example market and the services it calls under faults. It
 // needs six programs, and a project derived from this one may lack some of them.
-func TestTrade(t *testing.T) {
+func TestMarketUnderFaults(t *testing.T) {
 	t.Parallel()
 	mustPass(t, Options{Workload: "market", Binary: servetest.Programs(t, packagesOf(tradePrograms)...),
 		TimeLimit: 4 * time.Second, Nemesis: []string{kill, partition}, Interval: time.Second, Seed: 4})

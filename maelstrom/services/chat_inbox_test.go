@@ -1,0 +1,83 @@
+package services
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/sse"
+)
+
+// applyStream lets a picture hear a stream.
+func applyStream(in *inbox, text string) (resets int) {
+	events := sse.NewReader(strings.NewReader(text), maxEventLineBytes)
+	for e, err := events.Next(); err == nil; e, err = events.Next() {
+		if in.applyEvent(e, time.Second) {
+			resets++
+		}
+	}
+	return resets
+}
+
+func TestInboxAppliesStreamEvents(t *testing.T) {
+	in := newInbox()
+	in.replaceAll([][]message{{{ID: "1", Text: "one"}, {ID: "2", Deleted: true}}, {{ID: "3", Text: "three"}}})
+	resets := applyStream(in, `retry: 500
+
+id: a:1
+
+event: presence
+data: {"user":"w0","online":true}
+
+id: a:2
+data: {"id":"1","text":"one"}
+
+id: a:3
+event: message
+data: {"id":"4","text":"four"}
+
+event: edited
+id: a:4
+data: {"id":"3","text":"three edited"}
+
+event: edited
+data: {"id":"2","text":"of a message that is gone"}
+
+: a comment
+event: deleted
+id: a:5
+data: {"room":"A","id":"1"}
+
+id: a:6
+data: {"id":"5","text":"cut off"}
+`)
+	want := map[string]string{"3": "three edited", "4": "four"}
+	if diff := cmp.Diff(want, in.texts()); diff != "" || len(in.violations) > 0 || resets > 0 {
+		t.Errorf("picture (-want +got), with complaints %q and %d resets:\n%s", in.violations, resets, diff)
+	}
+	if diff := cmp.Diff(map[string]time.Duration{"one": time.Second, "four": time.Second}, in.firstSeenTimes()); diff != "" {
+		t.Errorf("when streams told messages (-want +got):\n%s", diff)
+	}
+}
+
+// TestInboxReportsDuplicateAndMalformedEvents: a message that is told twice, also after its deletion; but not once more after a reset, or by a list.
+func TestInboxReportsDuplicateAndMalformedEvents(t *testing.T) {
+	in := newInbox()
+	message := "data: {\"id\":\"1\",\"text\":\"one\"}\n\n"
+	applyStream(in, message+"event: deleted\ndata: {\"id\":\"1\"}\n\n")
+	if applyStream(in, message); len(in.violations) != 1 || !strings.Contains(in.violations[0], `delivered message 1 ("one") twice`) {
+		t.Errorf("told twice: %q", in.violations)
+	}
+	if resets := applyStream(in, "event: reset\ndata: {\"reason\":\"too much was missed\"}\n\n"); resets != 1 || !cmp.Equal(in.resets, []string{"too much was missed"}) {
+		t.Errorf("%d resets, for %q", resets, in.resets)
+	}
+	in.replaceAll(nil)
+	if applyStream(in, message); len(in.violations) != 1 {
+		t.Errorf("told again after a reset: %q", in.violations)
+	}
+	if applyStream(in, "data: {\n\n"); len(in.violations) != 2 {
+		t.Errorf("after what is no JSON: %q", in.violations)
+	}
+}

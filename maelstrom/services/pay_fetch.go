@@ -1,0 +1,169 @@
+package services
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+
+	"dongne/internal/wait"
+	"dongne/maelstrom/history"
+	"dongne/maelstrom/services/books"
+)
+
+// A stateFetcher asks one node for all that it knows.
+type stateFetcher struct {
+	process
+	client *client
+	node   string
+}
+
+// fetchAll is the accounts, with their statements, the events, and the transfers that have totals.
+func (f *stateFetcher) fetchAll(ctx context.Context, accounts []string) books.FinalState {
+	state := books.FinalState{Node: f.node, Accounts: map[string]books.Account{}, Statements: map[string][]books.Statement{}, Transfers: map[string]books.Transfer{}}
+	end, _ := f.begin("look", nil)
+	if state.Events, state.Err = f.fetchEvents(ctx); state.Err != nil {
+		end(history.Fail, f.node, nil, state.Err)
+		return state
+	}
+	var mu sync.Mutex // of v
+	var jobs []func() error
+	for _, id := range append(accounts, f.systemAccounts(state.Events)...) {
+		jobs = append(jobs, func() error { return f.fetchAccount(ctx, &state, &mu, id) })
+	}
+	for _, id := range transfersWithTotals(state.Events) {
+		jobs = append(jobs, func() error {
+			var t books.Transfer
+			err := f.get(ctx, "/transfers/"+id, &t)
+			mu.Lock()
+			defer mu.Unlock()
+			state.Transfers[id] = t
+			return err
+		})
+	}
+	if state.Err = runLimited(finalFetchConcurrency, jobs); state.Err != nil {
+		end(history.Fail, f.node, nil, state.Err)
+		return state
+	}
+	end(history.OK, f.node, map[string]int{"accounts": len(state.Accounts), "events": len(state.Events), "transfers": len(state.Transfers)}, nil)
+	return state
+}
+
+// runLimited runs n jobs at a time, and returns the first error.
+func runLimited(n int, jobs []func() error) error {
+	semaphore, errs := make(chan bool, n), make([]error, len(jobs))
+	var working sync.WaitGroup
+	for i, job := range jobs {
+		semaphore <- true
+		working.Go(func() {
+			errs[i] = job()
+			<-semaphore
+		})
+	}
+	working.Wait()
+	return cmp.Or(errs...)
+}
+
+// get asks again when there is no answer: nothing is cut off any more, but a node may be busy.
+func (f *stateFetcher) get(ctx context.Context, path string, v any) (err error) {
+	for range maxAttempts {
+		err = f.client.get(ctx, f.node, path, v)
+		if status, ok := err.(statusError); err == nil || ok && status.status < 500 && status.status != http.StatusTooManyRequests {
+			break
+		}
+		if wait.Sleep(ctx, maxRetryDelay) != nil {
+			break
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("GET %s: %w", path, err)
+	}
+	return nil
+}
+
+// fetchAccount fetches one, with its whole statement. Those of pay itself it need not show.
+func (f *stateFetcher) fetchAccount(ctx context.Context, state *books.FinalState, mu *sync.Mutex, id string) error {
+	var a books.Account
+	if err := f.get(ctx, "/accounts/"+url.PathEscape(id), &a); err != nil {
+		var status statusError
+		if strings.HasPrefix(id, books.SystemPrefix) && errors.As(err, &status) && status.status == http.StatusNotFound {
+			return nil
+		}
+		return err
+	}
+	var pages []books.Statement
+	for cursor := ""; len(pages) < maxPages; {
+		var page books.Statement
+		if err := f.get(ctx, fmt.Sprintf("/accounts/%s/entries?limit=%d&cursor=%s", url.PathEscape(id), payPageSize, url.QueryEscape(cursor)), &page); err != nil {
+			return err
+		}
+		pages = append(pages, page)
+		if cursor = page.Next; cursor == "" {
+			break
+		}
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	state.Accounts[id], state.Statements[id] = a, pages
+	return nil
+}
+
+// A page of events, as pay gives them.
+type eventsPage struct {
+	Items []books.Event
+	Next  string
+}
+
+func eventsPath(cursor string) string {
+	return fmt.Sprintf("/events?limit=%d&after=%s", payPageSize, url.QueryEscape(cursor))
+}
+
+func (f *stateFetcher) fetchEvents(ctx context.Context) (all []books.Event, err error) {
+	cursor := ""
+	for range maxPages {
+		var page eventsPage
+		if err := f.get(ctx, eventsPath(cursor), &page); err != nil {
+			return nil, err
+		}
+		if len(page.Items) == 0 {
+			return all, nil
+		}
+		all, cursor = append(all, page.Items...), page.Next
+	}
+	return nil, fmt.Errorf("GET /events on %s returned more than %d pages", f.node, maxPages)
+}
+
+// systemAccounts are the accounts of pay's own that events name, or need.
+func (f *stateFetcher) systemAccounts(events []books.Event) []string {
+	found := map[string]bool{}
+	for i := range events {
+		t, ok := events[i].Transfer()
+		if ok && events[i].IsCrossShard() {
+			found[books.TransitAccount(t.Amount.Currency, events[i].Source)] = true
+		}
+		for _, leg := range t.Legs {
+			if strings.HasPrefix(leg.Account, books.SystemPrefix) {
+				found[leg.Account] = true
+			}
+		}
+	}
+	return sortedKeys(found)
+}
+
+// transfersWithTotals are the transfers of which more can be told than what their events say.
+func transfersWithTotals(events []books.Event) []string {
+	found := map[string]bool{}
+	for _, e := range events {
+		switch t, _ := e.Transfer(); t.Kind {
+		case "hold", "claimable":
+			found[t.ID] = true
+		case "refund":
+			found[t.Parent] = true
+		}
+	}
+	return sortedKeys(found)
+}

@@ -1,0 +1,228 @@
+package services
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"dongne/internal/wait"
+	"dongne/maelstrom/raw"
+	"dongne/maelstrom/services/books"
+)
+
+const (
+	maxBatchItems     = 8
+	minExpiry         = time.Second
+	maxExpiry         = 4 * time.Second
+	ifMatchOneIn      = 8 // payments of which one is made only if the payer's account has not changed
+	excessiveOneIn    = 4 // batches of which one has an item that nobody can pay
+	excessiveAmount   = 1_000_000
+	payPageSize       = 100
+	maxSplitPayees    = 3
+	missingPayeeOneIn = 10 // payments between shards of which one is to an account that nobody opens
+	cancelOneIn       = 2  // voids of which one is of a transfer on its way between shards
+)
+
+// An object is a JSON object in a request.
+type object = map[string]any
+
+// A money is money as requests have it.
+func money(amount int) map[string]string {
+	return map[string]string{"amount": fmt.Sprint(amount), "currency": currency}
+}
+
+func wallet(i int) string { return fmt.Sprint("a", i) }
+
+// openAccounts opens the accounts, and pays something in.
+func (p *payer) openAccounts(ctx context.Context) error {
+	accounts := []object{{"id": bank, "kind": "asset"}, {"id": hot}, {"id": overdraftAccount, "overdraft": true}}
+	deposits := map[string]int{hot: hotBalance}
+	for i := range walletCount {
+		accounts = append(accounts, object{"id": wallet(i)})
+		deposits[wallet(i)] = walletBalance
+	}
+	var requests []*books.Request
+	for _, a := range accounts {
+		a["currency"] = currency
+		requests = append(requests, p.newRequest(books.AccountsPath, a))
+	}
+	for _, id := range sortedKeys(deposits) {
+		requests = append(requests, p.newRequest(books.TransfersPath,
+			object{"from": bank, "to": id, "amount": money(deposits[id]), "memo": p.memo(len(requests))}))
+	}
+	for i, request := range requests {
+		request.Key = fmt.Sprintf("set-up-%d", i)
+		p.submit(ctx, request)
+		p.postponed = nil
+		for request.Decision() == books.Undecided || request.Decision() == books.Abandoned {
+			if !p.retryOnce(ctx, request, requestTimeout) && wait.Sleep(ctx, maxRetryDelay) != nil {
+				return fmt.Errorf("%s has no final response after %s: %w",
+					request, books.Count(request.UnknownAttempts+request.DeclinedAttempts, "attempt"), context.Cause(ctx))
+			}
+		}
+		if request.Decision() != books.Applied {
+			return fmt.Errorf("%s was rejected with HTTP %d: %.200s",
+				request, request.Responses[0].Status, request.Responses[0].Body)
+		}
+	}
+	return nil
+}
+
+// newRequest makes one with a key of its own.
+func (p *payer) newRequest(path string, body any) *books.Request {
+	return &books.Request{User: p.client.user, Key: fmt.Sprintf("%s-%d", p.client.user, len(p.requests)),
+		Method: http.MethodPost, Path: path, Body: raw.Marshal(body)}
+}
+
+// memo is another for each payment of a run.
+func (p *payer) memo(i int) string { return fmt.Sprintf("%s-%d/%d", p.client.user, len(p.requests), i) }
+
+func (p *payer) randomAmount() int { return 1 + p.rng.IntN(maxPayment) }
+
+// transferBody draws the i-th payment of a request.
+func (p *payer) transferBody(from, to string, i int) object {
+	return object{"from": from, "to": to, "amount": money(p.randomAmount()), "memo": p.memo(i)}
+}
+
+// randomAccount draws one, every second time the hot one.
+func (p *payer) randomAccount() string {
+	switch n := p.rng.IntN(2 * (walletCount + 1)); {
+	case n < walletCount:
+		return wallet(n)
+	case n == walletCount:
+		return overdraftAccount
+	}
+	return hot
+}
+
+// randomPair draws two accounts.
+func (p *payer) randomPair() (from, to string) {
+	for from, to = p.randomAccount(), p.randomAccount(); from == to; {
+		to = p.randomAccount()
+	}
+	return from, to
+}
+
+// randomRequest makes the next request; nil if there is nothing to do it with.
+func (p *payer) randomRequest(roll int) *books.Request {
+	actOn := func(id, action string, body any) *books.Request {
+		if id == "" {
+			return nil
+		}
+		return p.newRequest("/transfers/"+id+"/"+action, body)
+	}
+	switch {
+	case roll < 46:
+		return p.randomPayment()
+	case roll < 51:
+		return p.newRequest(books.TransfersPath, p.splitBody())
+	case roll < 54:
+		_, to := p.randomPair()
+		return p.newRequest(books.TransfersPath, p.transferBody(bank, to, 0))
+	case roll < 67:
+		return p.newRequest(books.TransfersPath, p.holdBody(0))
+	case roll < 76:
+		return actOn(p.pool.pick(p.rng, toCapture), "capture", p.captureBody())
+	case roll < 80:
+		if p.sharded && p.rng.IntN(cancelOneIn) == 0 {
+			return actOn(p.pool.pick(p.rng, toCancel), "void", object{})
+		}
+		return actOn(p.pool.pick(p.rng, toCapture), "void", object{})
+	case roll < 86:
+		return actOn(p.pool.pick(p.rng, toRefund), "refund", p.refundBody())
+	case roll < 90:
+		from, _ := p.randomPair()
+		return p.newRequest(books.TransfersPath,
+			object{"from": from, "amount": money(p.randomAmount()), "recipient": "somebody", "memo": p.memo(0)})
+	case roll < 94:
+		if p.rng.IntN(3) == 0 {
+			return actOn(p.pool.pick(p.rng, toClaim), "void", object{})
+		}
+		return actOn(p.pool.pick(p.rng, toClaim), "claim", object{"account": p.randomAccount()})
+	case roll < 99:
+		return p.newRequest(books.BatchPath, object{"items": p.batchItems()})
+	}
+	return p.newRequest(books.AccountsPath, object{"id": fmt.Sprint("x", p.rng.IntN(maxExtraAccounts)), "currency": currency})
+}
+
+func (p *payer) randomPayment() *books.Request {
+	from, to := p.randomPair()
+	if p.sharded && p.rng.IntN(missingPayeeOneIn) == 0 {
+		to = fmt.Sprint(books.MissingAccountPrefix, p.rng.IntN(maxExtraAccounts))
+	}
+	request := p.newRequest(books.TransfersPath, p.transferBody(from, to, 0))
+	if version, known := p.versions[from]; known && p.rng.IntN(ifMatchOneIn) == 0 {
+		request.IfMatch = fmt.Sprintf(`"v%d"`, version)
+	}
+	return request
+}
+
+// splitBody pays several, and one of them is the hot account or pays.
+func (p *payer) splitBody() object {
+	from, _ := p.randomPair()
+	legs, total := []object{}, 0
+	for range maxSplitPayees {
+		to := p.randomAccount()
+		if to == from || len(legs) > 0 && legs[len(legs)-1]["account"] == to || len(legs) > 1 && legs[0]["account"] == to {
+			continue
+		}
+		amount := p.randomAmount()
+		total += amount
+		legs = append(legs, object{"account": to, "amount": money(amount)})
+	}
+	if len(legs) == 0 {
+		legs, total = append(legs, object{"account": bank, "amount": money(1)}), 1
+	}
+	legs = append(legs, object{"account": from, "amount": money(-total)})
+	return object{"legs": legs, "memo": p.memo(0)}
+}
+
+func (p *payer) holdBody(i int) object {
+	from, to := p.randomPair()
+	hold := p.transferBody(from, to, i)
+	hold["hold"] = true
+	if p.expiryOneIn > 0 && p.rng.IntN(p.expiryOneIn) == 0 {
+		at := time.Now().Add(randomDuration(p.rng, minExpiry, maxExpiry))
+		p.pool.addExpiry(at)
+		hold["expires_at"] = at.UTC().Format(time.RFC3339Nano)
+	}
+	return hold
+}
+
+// captureBody takes all, or a part; and the rest is voided or stays.
+func (p *payer) captureBody() object {
+	c := p.refundBody() // all, or a part
+	if len(c) > 0 && p.rng.IntN(2) == 0 {
+		c["final"] = true
+	}
+	return c
+}
+
+// refundBody gives everything back, or a part.
+func (p *payer) refundBody() object {
+	if p.rng.IntN(2) == 0 {
+		return object{}
+	}
+	return object{"amount": money(1 + p.rng.IntN(maxPayment/2))}
+}
+
+// batchItems is of payments and holds, some of them linked.
+func (p *payer) batchItems() []object {
+	n := 2 + p.rng.IntN(maxBatchItems-1)
+	items := make([]object, n)
+	for i := range items {
+		from, to := p.randomPair()
+		items[i] = p.transferBody(from, to, i)
+		if p.rng.IntN(4) == 0 {
+			items[i] = p.holdBody(i)
+		}
+		if i < n-1 && p.rng.IntN(3) == 0 {
+			items[i]["linked"] = true
+		}
+	}
+	if p.rng.IntN(excessiveOneIn) == 0 {
+		items[p.rng.IntN(n)]["amount"] = money(excessiveAmount)
+	}
+	return items
+}

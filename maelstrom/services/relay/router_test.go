@@ -1,0 +1,69 @@
+package relay
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"net"
+	"strings"
+	"testing"
+)
+
+// TestRouterChoosesRelayByHead: connections go by the relay that their head names, from its first byte on; a cut hits one and not the other.
+func TestRouterChoosesRelayByHead(t *testing.T) {
+	var stats Stats
+	relays := map[string]*Relay{}
+	servers := map[string]chan net.Conn{}
+	for _, name := range []string{"one", "two"} {
+		servers[name] = make(chan net.Conn, 8)
+		relays[name] = New(func(context.Context) (net.Conn, error) {
+			ours, theirs := net.Pipe()
+			servers[name] <- theirs
+			return ours, nil
+		}, &stats)
+	}
+	router, err := NewRouter(func(head []byte) *Relay {
+		name, _, _ := strings.Cut(string(bytes.TrimPrefix(head, []byte("to "))), "\r\n")
+		return relays[name]
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := &fixture{t: t}
+	dialAndWrite := func(parts ...string) net.Conn {
+		t.Helper()
+		client, err := net.Dial("tcp", router.Addr())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, part := range parts {
+			f.write(client, part)
+		}
+		return client
+	}
+	one, two := dialAndWrite("to o", "ne\r\n\r", "\nbody"), dialAndWrite("to two\r\n\r\n")
+	f.wantRead(<-servers["one"], "to one\r\n\r\nbody")
+	server := <-servers["two"]
+	f.wantRead(server, "to two\r\n\r\n")
+	relays["one"].SetMode(Cut)
+	f.wantClosed(one)
+	f.wantClosed(dialAndWrite("to one\r\n\r\n"))
+	go io.WriteString(server, "still here") // a pipe holds nothing
+	f.wantRead(two, "still here")
+	f.wantClosed(dialAndWrite("to nobody\r\n\r\n"))
+	incomplete := dialAndWrite("to on") // it never says the rest
+	router.Close()
+	f.wantClosed(incomplete)
+	f.wantClosed(two)
+}
+
+// TestReadHeadStopsAtLimit: what is not cut off after a head is read up to the most that is looked at.
+func TestReadHeadStopsAtLimit(t *testing.T) {
+	ours, theirs := net.Pipe()
+	go func() { io.WriteString(theirs, strings.Repeat("x", 2*maxHeadBytes)) }()
+	if head := readHead(ours); len(head) != maxHeadBytes {
+		t.Errorf("%d bytes of a head without an end", len(head))
+	}
+	ours.Close()
+	theirs.Close()
+}
