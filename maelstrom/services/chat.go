@@ -9,19 +9,20 @@ import (
 )
 
 const (
-	roomCount               = 3
-	convergencePollInterval = 300 * time.Millisecond // more than chat gathers read positions for
+	roomCount = 3
+	// Longer than chat's delay for batching read positions.
+	convergencePollInterval = 300 * time.Millisecond
 )
 
-// A chatWorkload is the load of chat.
+// A chatWorkload runs the clients of chat, and checks what they observed.
 type chatWorkload struct {
 	*run
-	rooms   map[string][]string // id → members, sorted
+	rooms   map[string][]string // the sorted members, by room ID
 	writers []*writer
 	readers []*reader
 
-	stopMoving   chan struct{} // closed when readers are to stay where they are
-	stopReaders  func()        // ends the readers
+	stopMoving   chan struct{} // closed when the readers must stop moving between nodes
+	stopReaders  func()        // stops the readers and waits for them
 	observations chatObservations
 }
 
@@ -34,7 +35,7 @@ func (r *chatWorkload) env(node string) []string {
 		fmt.Sprintf("PEER_SECRET=of this run alone %016x", r.Seed), "SENDS_PER_SECOND=100000"}
 }
 
-// setUp opens the rooms, and lets the readers follow their streams, each of which it waits for.
+// setUp creates the rooms, starts the readers, and waits until each reader has opened a stream.
 func (r *chatWorkload) setUp(ctx context.Context) error {
 	if err := r.createRooms(ctx); err != nil {
 		return err

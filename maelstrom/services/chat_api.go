@@ -8,12 +8,12 @@ import (
 )
 
 const (
-	maxEventLineBytes = 1 << 20 // bytes of a line of a stream
-	pageSize          = 200     // the most that chat gives at once
+	maxEventLineBytes = 1 << 20 // of one line in a stream
+	pageSize          = 200     // the largest page that chat returns
 	maxPages          = 5000    // of one list
 )
 
-// A message as chat shows it.
+// A message is a message as chat's API returns it.
 type message struct {
 	ID       string `json:"id"`
 	Room     string `json:"room"`
@@ -24,7 +24,7 @@ type message struct {
 	Deleted  bool   `json:"deleted"`
 }
 
-// A roomEntry is what chat says of a room to one of its members.
+// A roomEntry is an item in a user's list of rooms.
 type roomEntry struct {
 	ID      string   `json:"id"`
 	Members []string `json:"members"`
@@ -33,7 +33,8 @@ type roomEntry struct {
 	Last    *message `json:"last"`
 }
 
-// fetchPages fetches a whole list, page by page. query is what goes on with the next one.
+// fetchPages fetches all pages of a list. cursorParam is the name of the query parameter that
+// selects the next page.
 func fetchPages[T any](ctx context.Context, c *client, node, path, cursorParam string) ([][]T, error) {
 	var all [][]T
 	cursor := ""
@@ -57,13 +58,13 @@ func fetchPages[T any](ctx context.Context, c *client, node, path, cursorParam s
 	return nil, fmt.Errorf("GET %s on %s returned more than %d pages", path, node, maxPages)
 }
 
-// fetchRooms fetches the user's rooms, that with the newest message first.
+// fetchRooms fetches the user's rooms, most recently active first.
 func (c *client) fetchRooms(ctx context.Context, node string) ([]roomEntry, error) {
 	all, err := fetchPages[roomEntry](ctx, c, node, "/rooms", "cursor")
 	return slices.Concat(all...), err
 }
 
-// fetchHistory fetches a room's whole history, oldest first.
+// fetchHistory fetches a room's complete history, oldest message first.
 func (c *client) fetchHistory(ctx context.Context, node, room string) ([]message, error) {
 	all, err := fetchPages[message](ctx, c, node, "/rooms/"+room+"/messages", "before")
 	slices.Reverse(all)

@@ -12,46 +12,48 @@ import (
 // This file has chat's checks. They are pure functions of what the clients observed.
 
 const (
-	maxUnread = 1_000 // where chat stops counting
-	// A position may be too old, or too much be missed, only beyond these (docs/chat-internals.md#streams).
+	maxUnread = 1_000 // chat's unread count stops at this value
+	// Chat may reset a stream for missing too much only beyond these limits. See
+	// docs/chat-internals.md#streams.
 	maxReplayEntries = 20_000
 	maxReplayBytes   = 4 << 20
-	// entryOverheadBytes is more than an entry has beside its text: its header, ids, key, and the names of its origin's past.
-	entryOverheadBytes = 1_000 // bytes
+	// entryOverheadBytes is an upper bound on the size of a log entry without its text: the header,
+	// the IDs, the idempotency key and the names of its origin's earlier incarnations.
+	entryOverheadBytes = 1_000
 )
 
-// chatObservations is all that the clients saw of a run.
+// chatObservations contains everything that the clients observed during a run.
 type chatObservations struct {
 	nodes   []string
-	rooms   map[string][]string // id → members, sorted
+	rooms   map[string][]string // the sorted members, by room ID
 	sent    []*sentMessage
-	views   []userView // by node and user, once everything has healed
+	views   []userView // one for each node and user, fetched after all faults have ended
 	readers []streamLog
-	ordered bool // streams show messages in the order of the histories
+	ordered bool // streams must deliver messages in the order of the histories
 
-	requests  int64 // writes that were sent to some node: no more entries are in the logs
-	textBytes int64 // of their texts
-	hadFaults bool  // there were some
+	requests  int64 // write attempts, which is an upper bound on the number of log entries
+	textBytes int64 // the total size of the texts in those attempts
+	hadFaults bool  // the nemesis injected at least one fault
 }
 
-// A userView is what one node tells one user at the end.
+// A userView is the data that one node returns to one user at the end of the run.
 type userView struct {
 	node, user string
 	rooms      []roomEntry
 	histories  map[string][]message // by room; nil if they were not fetched
-	err        error                // why it could not be fetched
+	err        error                // non-nil if the data could not be fetched
 }
 
-// streamLog is what a reader's streams told it.
+// A streamLog is a snapshot of what one reader received from its streams.
 type streamLog struct {
 	user       string
-	texts      map[string]string // what is shown at the end, by id
-	deliveries [][]message       // as new, in this order; a part from each time that everything was fetched
+	texts      map[string]string // the current text of each message, by ID
+	deliveries [][]message       // new messages in order of arrival; each full fetch starts a new slice
 	violations []string
 	resets     []string
 }
 
-// checkChat returns what is wrong, the most telling first.
+// checkChat runs all checks, and returns the violations with the most informative ones first.
 func checkChat(o *chatObservations) []string {
 	var reasons []string
 	for _, c := range []func(*chatObservations) books.Violations{
@@ -75,7 +77,7 @@ func checkFetched(o *chatObservations) (violations books.Violations) {
 }
 
 // forEachHistory calls visit for every fetched history. Its argument where names the history in a
-// complaint.
+// violation.
 func (o *chatObservations) forEachHistory(visit func(where string, v *userView, room string, history []message)) {
 	for i := range o.views {
 		v := &o.views[i]
@@ -86,7 +88,7 @@ func (o *chatObservations) forEachHistory(visit func(where string, v *userView, 
 	}
 }
 
-// countTexts counts how often each text is shown.
+// countTexts returns how often each text appears in a history. It skips deleted messages.
 func countTexts(history []message) map[string]int {
 	n := map[string]int{}
 	for _, m := range history {
@@ -97,7 +99,7 @@ func countTexts(history []message) map[string]int {
 	return n
 }
 
-// occurrences is how often a message is, with its first text or that of an edit.
+// occurrences returns how often the message appears, with its original text or an edited one.
 func (m *sentMessage) occurrences(textCounts map[string]int) int {
 	n := textCounts[m.text]
 	for _, text := range m.edits {
@@ -131,13 +133,13 @@ func checkLost(o *chatObservations) (violations books.Violations) {
 	return violations
 }
 
-// author is who may have deleted messages in a room.
+// An author identifies a user in a room.
 type author struct{ room, user string }
 
 // checkPhantoms checks that each message in a history was sent to that room by that user, and that
 // the messages marked as deleted match the deletions that clients requested.
 func checkPhantoms(o *chatObservations) (violations books.Violations) {
-	allowed := map[message]bool{} // room, author, text
+	allowed := map[message]bool{} // keyed by room, author and text only
 	for _, m := range o.sent {
 		if m.posted == never {
 			continue
@@ -148,6 +150,8 @@ func checkPhantoms(o *chatObservations) (violations books.Violations) {
 	}
 	o.forEachHistory(func(where string, _ *userView, room string, history []message) {
 		textCounts := countTexts(history)
+		// For each author, count the messages that a deletion may have removed, and subtract the
+		// deletion markers. The result must be 0.
 		missing := map[author]int{}
 		for _, m := range o.sent {
 			if m.room == room && m.deleted != never && m.occurrences(textCounts) == 0 {
@@ -226,7 +230,7 @@ func checkOrder(o *chatObservations) (violations books.Violations) {
 // compareOrder reports the messages that a reader's streams delivered in a different order than the
 // histories.
 func (r *streamLog) compareOrder(v *userView) (violations books.Violations) {
-	position := map[string]int{} // id → place in its history, from 1
+	position := map[string]int{} // the position in its history, starting at 1, by message ID
 	for _, history := range v.histories {
 		for i, m := range history {
 			position[m.ID] = i + 1
@@ -236,7 +240,7 @@ func (r *streamLog) compareOrder(v *userView) (violations books.Violations) {
 		last := map[string]message{} // by room
 		for _, m := range segment {
 			if position[m.ID] == 0 {
-				continue // another check's
+				continue // checkReaderTexts reports this
 			}
 			if previous, ok := last[m.Room]; ok && position[previous.ID] >= position[m.ID] {
 				violations.Add("the stream of %s delivered message %s (%q) before %s (%q), but the "+
@@ -255,14 +259,14 @@ func checkReaderTexts(o *chatObservations) (violations books.Violations) {
 		for i := range o.views {
 			if v := &o.views[i]; v.user == r.user && v.err == nil {
 				violations = append(violations, compareStream(&r, v)...)
-				break // whether the nodes agree is another check
+				break // checkAgreement compares the other nodes with this one
 			}
 		}
 	}
 	return violations
 }
 
-// compareStream reports the differences between what a reader shows and a node's histories.
+// compareStream reports the differences between a reader's messages and a node's histories.
 func compareStream(r *streamLog, v *userView) (violations books.Violations) {
 	unmatched := maps.Clone(r.texts)
 	for _, room := range sortedKeys(v.histories) {
@@ -378,7 +382,7 @@ func (v *userView) roomIDs() []string {
 // users' messages after the read position are unread. Earlier ones may be unread too, if they
 // arrived late.
 func checkUnread(o *chatObservations) (violations books.Violations) {
-	histories := map[[2]string][]message{} // by node and room: members see one history
+	histories := map[[2]string][]message{} // by node and room; all members see the same history
 	o.forEachHistory(func(_ string, v *userView, room string, history []message) {
 		histories[[2]string{v.node, room}] = history
 	})
@@ -410,6 +414,7 @@ func checkUnread(o *chatObservations) (violations books.Violations) {
 	return violations
 }
 
+// countUnread returns the number of other users' messages after a read position.
 func countUnread(history []message, user, readPosition string) int {
 	n := 0
 	for _, m := range history {

@@ -10,8 +10,9 @@ import (
 	"dongne/maelstrom/services/books"
 )
 
-// healthyChat is a run of two nodes in which all went well: m0 to m2 were acknowledged, m1 edited, m2 deleted; nobody knows
-// of m3, which is there, and m4, which is not; m5 was refused.
+// healthyChat returns the observations of a correct run with two nodes. Messages m0 to m2 were
+// acknowledged, m1 was edited, and m2 was deleted. The outcomes of m3 and m4 are unknown, and only
+// m3 is in the history. Message m5 was rejected.
 func healthyChat() *chatObservations {
 	o := &chatObservations{nodes: []string{"n1", "n2"}, rooms: map[string][]string{"A": {"r0", "w0"}, "B": {"r0", "w1"}}, requests: 10, textBytes: 100}
 	send := func(room, by, text string, posted certainty) *sentMessage {
@@ -40,7 +41,8 @@ func healthyChat() *chatObservations {
 	return o
 }
 
-// editHistories changes a room's history on every node, and what the reader saw of it stays.
+// editHistories changes a room's history on every node. It does not change what the reader
+// received.
 func (o *chatObservations) editHistories(room string, change func([]message) []message) {
 	for i := range o.views {
 		if h := o.views[i].histories; h != nil {
@@ -65,13 +67,13 @@ func TestHealthyChatRunHasNoViolations(t *testing.T) {
 	}
 }
 
-// TestEachChatCheckFindsItsViolations: each check finds its mutant of a run in which all went well, and lets pass what is no fault.
+// Each case changes a healthy run. The given check must report the change, unless it is legal.
 func TestEachChatCheckFindsItsViolations(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		check  func(*chatObservations) books.Violations
 		mutate func(*chatObservations)
-		want   string // "": it passes
+		want   string // part of the expected violation, or "" if there must be none
 	}{
 		{"a node is silent", checkFetched, func(o *chatObservations) { o.views[2].err = errors.New("refused") }, "n2 did not return the rooms and histories of r0"},
 		{"lost on one node", checkLost, func(o *chatObservations) { o.views[2].histories["A"] = withoutMessage("1")(o.views[2].histories["A"]) }, `"m0" was acknowledged, but is missing from room A on n2`},
@@ -166,7 +168,7 @@ func TestEachChatCheckFindsItsViolations(t *testing.T) {
 	}
 }
 
-// TestReasonsAreBounded: the first of many complaints, and how many more there are.
+// A check reports only its first violations, and counts the rest.
 func TestReasonsAreBounded(t *testing.T) {
 	o := healthyChat()
 	for range 10 {

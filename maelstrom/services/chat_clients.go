@@ -9,8 +9,9 @@ import (
 	"dongne/internal/wait"
 )
 
-// createRooms makes the clients, and rooms that every node knows of: the first writer and the first reader are in all of them,
-// the others in two of three.
+// createRooms creates the clients and the rooms, and waits until every node lists all rooms. The
+// first writer and the first reader are members of every room. Each other user is in two of the
+// three rooms.
 func (r *chatWorkload) createRooms(ctx context.Context) error {
 	cause := fmt.Errorf("it did not list all rooms within %v", setupTimeout)
 	ctx, cancel := context.WithTimeoutCause(ctx, setupTimeout, cause)
@@ -53,7 +54,8 @@ func (r *chatWorkload) createRooms(ctx context.Context) error {
 	return nil
 }
 
-// newClients makes writers and readers, and returns their users with a number each among their kind.
+// newClients creates the writers and the readers. It returns each user's index among the writers or
+// among the readers, by user name.
 func (r *chatWorkload) newClients() map[string]int {
 	users := map[string]int{}
 	for i := range r.Concurrency {

@@ -10,25 +10,27 @@ import (
 	"dongne/internal/sse"
 )
 
-// A inbox is what a user's screen shows, as its streams told it.
+// An inbox holds the messages that a chat app would show to its user. The events of the user's
+// streams update it.
 type inbox struct {
 	mu         sync.Mutex
-	messages   map[string]message       // guarded by mu: by id
-	delivered  map[string]bool          // guarded by mu: ids that a stream told as new, since the picture was last fetched
-	firstSeen  map[string]time.Duration // guarded by mu: when a stream first told a text
-	deliveries [][]message              // guarded by mu: what streams told as new, in order; a part since each fetch
-	violations []string                 // guarded by mu: violations, each a phrase that follows "the stream"
-	resets     []string                 // guarded by mu: the reasons
-	duplicates int                      // guarded by mu: messages that gave way to another of the same request
+	messages   map[string]message       // guarded by mu; by ID
+	delivered  map[string]bool          // guarded by mu; IDs that arrived as new messages since the last full fetch
+	firstSeen  map[string]time.Duration // guarded by mu; when each text first arrived on a stream
+	deliveries [][]message              // guarded by mu; new messages in order; each full fetch starts a new slice
+	violations []string                 // guarded by mu; each is a phrase that follows "the stream"
+	resets     []string                 // guarded by mu; the code of each reset event
+	duplicates int                      // guarded by mu; messages that chat deleted as duplicates of a retry
 }
 
-const maxInboxViolations = 100 // complaints that a picture keeps
+const maxInboxViolations = 100
 
 func newInbox() *inbox {
 	return &inbox{messages: map[string]message{}, delivered: map[string]bool{}, firstSeen: map[string]time.Duration{}, deliveries: [][]message{nil}}
 }
 
-// replaceAll replaces everything by what a node's lists say. The stream goes on from before they were fetched.
+// replaceAll replaces all messages with freshly fetched histories. The stream continues from a
+// position before the fetch, so it may deliver some of these messages again.
 func (in *inbox) replaceAll(histories [][]message) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -44,14 +46,16 @@ func (in *inbox) replaceAll(histories [][]message) {
 	}
 }
 
-// applyEvent takes one event of a stream. It reports a reset, after which everything is to be fetched.
+// applyEvent applies one event of a stream. It returns true for a reset event, after which the
+// reader must fetch all rooms and histories again.
 func (in *inbox) applyEvent(e sse.Event, at time.Duration) (reset bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	var data struct {
 		message
 		Reason string `json:"reason"`
-		Stays  string `json:"stays"`
+		// In a "deleted" event for a duplicate, Stays is the ID of the message that remains.
+		Stays string `json:"stays"`
 	}
 	if e.Data != "" && json.Unmarshal([]byte(e.Data), &data) != nil {
 		in.addViolation("delivered an event with malformed data: %.200q", e.Data)
@@ -61,7 +65,7 @@ func (in *inbox) applyEvent(e sse.Event, at time.Duration) (reset bool) {
 	switch e.Name {
 	case "", "message":
 		if e.Data == "" {
-			return false // only where the stream stands
+			return false // the event only carries the stream's position
 		}
 		if in.delivered[m.ID] {
 			in.addViolation("delivered message %s (%q) twice", m.ID, m.Text)
@@ -95,7 +99,7 @@ func (in *inbox) addViolation(format string, args ...any) {
 	}
 }
 
-// texts is what is shown now, by id.
+// texts returns the current text of each message, by ID.
 func (in *inbox) texts() map[string]string {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -106,7 +110,7 @@ func (in *inbox) texts() map[string]string {
 	return texts
 }
 
-// firstSeenTimes is when each text was first told.
+// firstSeenTimes returns when each text first arrived on a stream.
 func (in *inbox) firstSeenTimes() map[string]time.Duration {
 	in.mu.Lock()
 	defer in.mu.Unlock()

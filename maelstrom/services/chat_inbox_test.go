@@ -10,7 +10,7 @@ import (
 	"dongne/internal/sse"
 )
 
-// applyStream lets a picture hear a stream.
+// applyStream applies the server-sent events in text to an inbox, and returns the number of resets.
 func applyStream(in *inbox, text string) (resets int) {
 	events := sse.NewReader(strings.NewReader(text), maxEventLineBytes)
 	for e, err := events.Next(); err == nil; e, err = events.Next() {
@@ -62,7 +62,8 @@ data: {"id":"5","text":"cut off"}
 	}
 }
 
-// TestInboxReportsDuplicateAndMalformedEvents: a message that is told twice, also after its deletion; but not once more after a reset, or by a list.
+// Delivering a message twice is a violation, even after its deletion. It is legal after a reset and
+// a full fetch.
 func TestInboxReportsDuplicateAndMalformedEvents(t *testing.T) {
 	in := newInbox()
 	message := "data: {\"id\":\"1\",\"text\":\"one\"}\n\n"

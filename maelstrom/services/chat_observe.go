@@ -13,7 +13,8 @@ import (
 
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
-// awaitConvergence lets readers stay where they are, and waits until all nodes say the same, twice in a row, and every reader shows it.
+// awaitConvergence stops the readers from moving between nodes. It then waits until all nodes and
+// readers agree twice in a row, or until the recovery time is over.
 func (r *chatWorkload) awaitConvergence(ctx context.Context) (elapsed time.Duration) {
 	close(r.stopMoving)
 	start := r.record.now()
@@ -33,12 +34,13 @@ func (r *chatWorkload) awaitConvergence(ctx context.Context) (elapsed time.Durat
 	return elapsed
 }
 
-// flushPendingWrites has every node write to every room once more. A log that nodes share may take what one of them tried before, and
-// nobody waits for any longer, until it takes something that this node tried later.
+// flushPendingWrites sends one more message to every room through every node. A shared log can
+// still accept a write whose client has timed out, but only until it accepts a later write from the
+// same node. So no old write can appear after this function returns.
 func (r *chatWorkload) flushPendingWrites(ctx context.Context) {
 	limited, cancel := context.WithTimeout(ctx, r.Recovery)
 	defer cancel()
-	w := r.writers[0] // who is in all rooms
+	w := r.writers[0] // a member of every room
 	w.pinned = true
 	for w.nodeIndex = range w.client.nodes {
 		for _, room := range w.rooms {
@@ -48,8 +50,9 @@ func (r *chatWorkload) flushPendingWrites(ctx context.Context) {
 	}
 }
 
-// hasConverged says whether nothing differs between nodes and readers now; in a short form of the checks: the lists of rooms, and
-// the histories as the first reader, who is in all rooms, is told them.
+// hasConverged reports whether all nodes and readers agree now. It is a cheaper version of the
+// checks: it fetches the room lists of all users, but the histories only as the first reader, which
+// is a member of every room.
 func (r *chatWorkload) hasConverged(ctx context.Context) bool {
 	o := chatObservations{nodes: r.cluster.names, rooms: r.rooms}
 	for _, name := range r.cluster.names {
@@ -79,7 +82,7 @@ func (r *chatWorkload) hasConverged(ctx context.Context) bool {
 	return true
 }
 
-// clients are all clients, readers first.
+// clients returns the clients of all users, readers first.
 func (r *chatWorkload) clients() []*client {
 	var all []*client
 	for _, reader := range r.readers {
@@ -91,6 +94,7 @@ func (r *chatWorkload) clients() []*client {
 	return all
 }
 
+// fetchView fetches a user's room list from a node, and optionally the history of each room.
 func (r *chatWorkload) fetchView(ctx context.Context, node string, c *client, withHistories bool) userView {
 	v := userView{node: node, user: c.user}
 	if v.rooms, v.err = c.fetchRooms(ctx, node); v.err != nil || !withHistories {
@@ -114,7 +118,8 @@ func (r *reader) snapshot() *streamLog {
 	return s
 }
 
-// fetchFinalState fetches, on every node for every user, what it is told at the end, and gathers what the clients know.
+// fetchFinalState fetches every user's view from every node, and collects the clients'
+// observations.
 func (r *chatWorkload) fetchFinalState(ctx context.Context) {
 	o := &r.observations
 	o.nodes, o.rooms, o.hadFaults, o.ordered = r.cluster.names, r.rooms, len(r.nemesis.faults) > 0, r.Store != fileStore

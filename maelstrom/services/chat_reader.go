@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// maxStay is how long a reader stays on one node at most, minStay at least, if its stream does not break.
+	// A reader stays on a node for a random time between minStay and maxStay, unless its stream
+	// breaks.
 	minStay = 500 * time.Millisecond
 	maxStay = 5 * time.Second
 	// minRetryDelay and maxRetryDelay bound the wait after a failure.
@@ -21,14 +22,14 @@ const (
 	maxRetryDelay = 200 * time.Millisecond
 )
 
-// A reader follows its user's stream, on one node after the other.
+// A reader follows its user's event stream, and regularly moves to another node.
 type reader struct {
 	user
 	inbox      *inbox
-	stopMoving <-chan struct{} // closed when it is to stay where it is
-	started    func()          // to be told once it follows a stream
+	stopMoving <-chan struct{} // closed when the reader must stay on its current node
+	started    func()          // called when the reader is following a stream
 
-	position string // the last event id; "" when everything is to be fetched
+	position string // the last event ID, or "" if the reader must fetch everything
 	moves    atomic.Int64
 	fetches  atomic.Int64
 }
@@ -55,14 +56,14 @@ func (r *reader) run(ctx context.Context) {
 	}
 }
 
-// moveToOtherNode chooses another node, if there is one.
+// moveToOtherNode selects a random node other than the current one, if there is one.
 func (r *reader) moveToOtherNode() {
 	if n := len(r.client.nodes); n > 1 {
 		r.nodeIndex = (r.nodeIndex + 1 + r.rng.IntN(n-1)) % n
 	}
 }
 
-// connect opens a stream where the last one ended. cancel ends it.
+// connect opens a stream that resumes at the reader's position. Calling cancel closes the stream.
 func (r *reader) connect(ctx context.Context) (response *http.Response, cancel context.CancelFunc, err error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	cancel = func() { stop(nil) }
@@ -87,7 +88,8 @@ func (r *reader) connect(ctx context.Context) (response *http.Response, cancel c
 	return response, cancel, nil
 }
 
-// readStream hears a stream until it breaks or it is time to move.
+// readStream applies a stream's events until the stream breaks or it is time to move to another
+// node.
 func (r *reader) readStream(ctx context.Context, response *http.Response, cancel context.CancelFunc) {
 	defer response.Body.Close()
 	defer cancel()
@@ -122,7 +124,8 @@ func (r *reader) readStream(ctx context.Context, response *http.Response, cancel
 	}
 }
 
-// fetchAll gets everything from the node of the stream: another one may know less than the stream goes on from.
+// fetchAll reloads all rooms and histories. It uses the node that serves the stream, because
+// another node may not have reached the stream's position.
 func (r *reader) fetchAll(ctx context.Context) error {
 	r.fetches.Add(1)
 	end, _ := r.begin("read", nil)

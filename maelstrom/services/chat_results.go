@@ -7,17 +7,17 @@ import (
 	"dongne/maelstrom/edn"
 )
 
-// chatCounts are what clients did and saw.
+// chatCounts are the statistics of a chat run.
 type chatCounts struct {
 	sends, acknowledged, indeterminate int
 	edits, deletions                   int // acknowledged
 	lost                               int // acknowledged messages that are missing from a history
 	marks, retries, requests           int64
 	moves, fetches                     int64
-	resets, duplicates                 int // that were seen
+	resets, duplicates                 int // that the readers observed
 	replays                            int64
-	ordered                            int // messages of streams whose order was compared with the histories'
-	histories, messages                int // that were compared at the end; of all rooms, on one node
+	ordered                            int // delivered messages whose order was compared with the histories
+	histories, messages                int // compared at the end; messages counts all rooms on one node
 	recovery                           time.Duration
 	ackLatencies, propagation          []time.Duration // sorted
 }
@@ -48,7 +48,7 @@ func (r *chatWorkload) count() chatCounts {
 	for _, reader := range r.readers {
 		c.moves += reader.moves.Load()
 		c.fetches += reader.fetches.Load()
-		c.duplicates += reader.inbox.duplicates // no stream runs any more
+		c.duplicates += reader.inbox.duplicates // no lock is needed, because all streams are closed
 		firstSeen := reader.inbox.firstSeenTimes()
 		for _, m := range r.observations.sent {
 			if at, ok := firstSeen[m.text]; ok && m.posted == definitely {

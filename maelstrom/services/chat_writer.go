@@ -18,41 +18,42 @@ const (
 	deletePercent     = 3  // deletions
 )
 
-// An certainty says how sure it is that something happened.
+// A certainty is what a client knows about whether an operation took effect.
 type certainty uint8
 
 const (
-	never certainty = iota // it did not, and will not
-	maybe                  // nobody knows
+	never certainty = iota // it did not take effect, and never will
+	maybe                  // the outcome is unknown
 	definitely
 )
 
-// A sentMessage message, and what was done to it.
+// A sentMessage is a message that a writer tried to send, with its later edits and deletion.
 type sentMessage struct {
 	text, room, author string
-	id                 string // as it was acknowledged; a copy with another id may stay in its place
+	id                 string // from the acknowledgement; chat may keep a duplicate with another ID instead
 	posted             certainty
 	sentAt             time.Duration
 	acknowledgedAt     time.Duration
 	edits              []string  // the texts that edits may have given it, oldest first
-	edited             certainty // by one of them at least
+	edited             certainty // whether at least one edit took effect
 	deleted            certainty
 }
 
-// A writer posts messages with a key each, until some node takes them, and sometimes does something to an earlier one.
+// A writer sends messages, each with its own idempotency key, and retries until a node accepts
+// them. Sometimes it edits or deletes an earlier message, or marks it as read.
 type writer struct {
 	user
 	rooms  []string
-	pinned bool           // it does not go to another node when this one takes nothing
-	sent   []*sentMessage // to be read when run has returned
+	pinned bool           // retry on the same node instead of the next one
+	sent   []*sentMessage // read it only after run has returned
 
-	requests  atomic.Int64 // each may have made an entry of some log
-	textBytes atomic.Int64 // of their texts
+	requests  atomic.Int64 // attempts, each of which may have appended a log entry
+	textBytes atomic.Int64 // the total size of the texts in those attempts
 	retries   atomic.Int64
 	marks     atomic.Int64
 }
 
-// run writes until ctx ends. A request that is under way then is waited for.
+// run writes until ctx is done, and then waits for the request in flight.
 func (w *writer) run(ctx context.Context) {
 	for w.awaitTurn(ctx) {
 		roll := w.rng.IntN(100)
@@ -69,8 +70,8 @@ func (w *writer) run(ctx context.Context) {
 	}
 }
 
-// pickRecent draws one of its last messages, so that what is done to it may cross a fault; nil if it meets none that is
-// acknowledged.
+// pickRecent returns a random one of the writer's latest messages, or nil if that message was not
+// acknowledged. A fault may thus start or end between sending a message and changing it.
 func (w *writer) pickRecent() *sentMessage {
 	recent := w.sent[max(0, len(w.sent)-maxRecentMessages):]
 	if len(recent) == 0 {
@@ -116,7 +117,7 @@ func (w *writer) delete(ctx context.Context, m *sentMessage) {
 	})
 }
 
-// markRead says that the writer has read a room up to one of its own messages.
+// markRead moves the writer's read position in a room to one of its own messages.
 func (w *writer) markRead(ctx context.Context, m *sentMessage) {
 	w.marks.Add(1)
 	w.tryOnNodes(ctx, "mark", m.text, func(node string) error {
@@ -124,7 +125,7 @@ func (w *writer) markRead(ctx context.Context, m *sentMessage) {
 	})
 }
 
-// do sends a request and waits for its answer even if ctx ends meanwhile, but not for long.
+// do sends a request, and waits for the response until a random timeout, even if ctx is canceled.
 func (w *writer) do(ctx context.Context, node, method, path, key string, body, v any) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), w.randomTimeout())
 	defer cancel()
@@ -133,8 +134,9 @@ func (w *writer) do(ctx context.Context, node, method, path, key string, body, v
 
 func (w *writer) messagePath(m *sentMessage) string { return "/rooms/" + m.room + "/messages/" + m.id }
 
-// tryOnNodes tries an operation on one node after the other until one takes it or ctx ends, and says how sure it is that it
-// took effect, and when it was asked and answered.
+// tryOnNodes calls do on one node after another, until it succeeds, ctx is done or the attempts run
+// out. It records the operation in the history. It returns whether the operation took effect, and
+// when it started and ended.
 func (w *writer) tryOnNodes(ctx context.Context, operation string, value any, do func(node string) error) (result certainty, sentAt, doneAt time.Duration) {
 	end, sentAt := w.begin(operation, value)
 	node, err := "", error(nil)

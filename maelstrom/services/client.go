@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	requestTimeout   = 2 * time.Second // of one request, or until a stream answers
-	maxResponseBytes = 8 << 20         // bytes
+	requestTimeout   = 2 * time.Second // for one request, or for the headers of a stream
+	maxResponseBytes = 8 << 20
 )
 
-// A client is one user's way to the nodes.
+// A client sends one user's HTTP requests to the nodes.
 type client struct {
 	user  string
 	nodes []string          // names
@@ -29,7 +29,7 @@ type client struct {
 	http  *http.Client
 	login *login // nil if the services trust X-User
 
-	replays atomic.Int64 // answers that were those of an earlier request with the same key
+	replays atomic.Int64 // responses that were marked as idempotent replays
 }
 
 func newClient(c *cluster, user string) *client {
@@ -40,18 +40,20 @@ func newClient(c *cluster, user string) *client {
 	return &client{user: user, nodes: c.names, url: urls, http: &http.Client{Transport: &http.Transport{}}}
 }
 
-// A statusError is an answer that is not 2xx.
+// A statusError is a response with a status other than 2xx.
 type statusError struct {
 	status  int
 	code    string
-	outcome string // as far as the service says what became of the request
+	outcome string // the problem's field "outcome", if the service sets it
 }
 
 func (e statusError) Error() string {
 	return strings.TrimSpace(fmt.Sprintf("HTTP %d %s", e.status, e.code))
 }
 
-// isNotApplied says that the request had no effect, and never will: the node looked at it and declined, or says so itself.
+// isNotApplied reports whether err proves that the request had no effect and never will. That is
+// the case if the response has the outcome not_applied, or has no outcome and a 4xx status other
+// than 409.
 func isNotApplied(err error) bool {
 	status, ok := err.(statusError)
 	return ok && (status.outcome == books.NotApplied || status.outcome == "" && 400 <= status.status && status.status < 500 && status.status != http.StatusConflict)
@@ -76,14 +78,14 @@ func (c *client) newRequest(ctx context.Context, node, method, path string, body
 	return r, nil
 }
 
-// An rawResponse is what a node said.
+// A rawResponse is an HTTP response whose body has been read.
 type rawResponse struct {
 	status   int
-	replayed bool // it is that of an earlier request with the same key
+	replayed bool // it repeats the response to an earlier request with the same key
 	body     []byte
 }
 
-// exchange sends one request to one node, and returns its answer, whatever it says.
+// exchange sends one request to one node, and returns the response, whatever its status.
 func (c *client) exchange(ctx context.Context, node, method, path string, header map[string]string, body any) (rawResponse, error) {
 	r, err := c.newRequest(ctx, node, method, path, body)
 	if err != nil {
@@ -105,7 +107,8 @@ func (c *client) exchange(ctx context.Context, node, method, path string, header
 	return result, err
 }
 
-// do sends one request to one node and decodes the answer into v, unless that is nil.
+// do sends one request to one node, and decodes the response into v unless v is nil. It returns a
+// statusError if the status is not 2xx.
 func (c *client) do(ctx context.Context, node, method, path, key string, body, v any) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -137,7 +140,7 @@ func (c *client) get(ctx context.Context, node, path string, v any) error {
 	return c.do(ctx, node, http.MethodGet, path, "", nil, v)
 }
 
-// withoutURL is the error without the URL, whose port is another in every run.
+// withoutURL removes the URL from an HTTP client's error, because its port differs in every run.
 func withoutURL(err error) error {
 	if e, ok := err.(*url.Error); ok {
 		return e.Err
@@ -147,7 +150,7 @@ func withoutURL(err error) error {
 
 func parseProblem(status int, body []byte) error {
 	var p struct{ Code, Outcome string }
-	if json.Unmarshal(body, &p) != nil { // not of the service itself
+	if json.Unmarshal(body, &p) != nil { // the response did not come from the service itself
 		p.Code = fmt.Sprintf("%.100q", body)
 	}
 	return statusError{status, p.Code, p.Outcome}

@@ -22,29 +22,31 @@ import (
 const (
 	startTimeout = time.Minute      // until a started node listens
 	stopTimeout  = 30 * time.Second // from SIGTERM to SIGKILL
-	// restartDelay is the wait before a node is started once more that ended before it listened, as a supervisor has it.
+	// restartDelay is the wait before restarting a node that exited before it listened. It imitates
+	// a process supervisor.
 	restartDelay = 300 * time.Millisecond
 )
 
-// A cluster is the nodes of a run, real processes, and a relay on every way to one of them: from each other node, and
-// from clients. The relays' addresses never change. With a storage the servers of that belong to it.
+// A cluster is the service's processes in a run, and the servers of a shared store if there is one.
+// Every connection to a node, from another node or from a client, passes through a relay. The
+// relays' addresses never change.
 type cluster struct {
 	names        []string
 	nodes        map[string]*node
-	links        map[[2]string]*relay.Relay // from, to
-	clientRelays map[string]*relay.Relay    // to; what clients use
-	storage      *storage                   // nil: each node has its own files
+	links        map[[2]string]*relay.Relay // by the names of the source and the destination
+	clientRelays map[string]*relay.Relay    // the relays that clients connect to, by node
+	storage      *storage                   // nil if each node has its own files
 	dir          string
 	stats        relay.Stats
 	addFinding   func(history.Finding)
 
 	mu                     sync.Mutex
 	starts, killed, paused int // guarded by mu
-	clockChanges           int // clocks; guarded by mu
+	clockChanges           int // guarded by mu
 }
 
-// newCluster makes the relays, the folders and the log files, and starts the storage; no process of the service yet. close
-// ends what it made, also after an error.
+// newCluster creates the relays, directories and log files, and starts the shared store. It does
+// not start the service. The caller must close the cluster even if newCluster fails.
 func newCluster(ctx context.Context, o *Options, addFinding func(history.Finding)) (c *cluster, err error) {
 	c = &cluster{nodes: map[string]*node{}, links: map[[2]string]*relay.Relay{}, clientRelays: map[string]*relay.Relay{}, dir: o.Dir, addFinding: addFinding}
 	for i := range o.NodeCount {
@@ -57,7 +59,8 @@ func newCluster(ctx context.Context, o *Options, addFinding func(history.Finding
 	if err := os.MkdirAll(filepath.Join(o.Dir, "node-logs"), 0o755); err != nil {
 		return c, err
 	}
-	if err := os.Mkdir(filepath.Join(o.Dir, "data"), 0o755); err != nil { // what another run left would be taken for its own
+	// Fails if it exists, because the nodes would load another run's data.
+	if err := os.Mkdir(filepath.Join(o.Dir, "data"), 0o755); err != nil {
 		return c, err
 	}
 	for _, to := range c.names {
@@ -84,7 +87,8 @@ func newCluster(ctx context.Context, o *Options, addFinding func(history.Finding
 	return c, err
 }
 
-// addNode makes what a node has for all its life.
+// addNode creates a node with its log file and relays, which last across restarts. If peers is
+// true, each other node gets a relay to it.
 func (c *cluster) addNode(name, binary string, peers bool) error {
 	n := &node{name: name, binary: binary}
 	c.nodes[name] = n
@@ -111,7 +115,8 @@ func (c *cluster) createLogFile(name string) (*os.File, error) {
 	return os.Create(filepath.Join(c.dir, "node-logs", name+".log"))
 }
 
-// env is what every service is told; nothing of our own environment gets in.
+// env returns the environment variables that every service gets. A node inherits none from the
+// harness.
 func (c *cluster) env(name string) []string {
 	dir := filepath.Join(c.dir, "data", name)
 	env := []string{"HOST=127.0.0.1", "PORT=0", "DATA_DIR=" + dir, "WRONG_CLOCK=" + dir + clockSuffix}
@@ -121,10 +126,12 @@ func (c *cluster) env(name string) []string {
 	return env
 }
 
-// clockSuffix names the file next to a node's folder that says by how much its clock is ahead.
+// clockSuffix is appended to a node's data directory to name the file that contains its clock
+// offset.
 const clockSuffix = ".clock"
 
-// peers are the other nodes and where a node finds them, "n2=http://127.0.0.1:1234".
+// peers returns the other nodes with the URLs at which the named node reaches them, such as
+// "n2=http://127.0.0.1:1234".
 func (c *cluster) peers(name string) []string {
 	var peers []string
 	for _, to := range c.names {
@@ -135,7 +142,8 @@ func (c *cluster) peers(name string) []string {
 	return peers
 }
 
-// groups are the nodes that the nemesis hits: those of the service, and those of its storage.
+// groups returns the targets of the nemesis: the service's nodes, and then the store's servers if
+// there are any.
 func (c *cluster) groups() [][]string {
 	if c.storage == nil {
 		return [][]string{c.names}
@@ -143,16 +151,16 @@ func (c *cluster) groups() [][]string {
 	return [][]string{c.names, c.storage.names}
 }
 
-// allNames are the nodes of all groups.
+// allNames returns the names of all nodes and store servers.
 func (c *cluster) allNames() []string { return slices.Concat(c.groups()...) }
 
-// hasLink says whether one node ever connects to another.
+// hasLink reports whether from ever opens connections to to.
 func (c *cluster) hasLink(from, to string) bool { return c.links[[2]string{from, to}] != nil }
 
-// url is where clients find a node.
+// url returns the base URL at which clients reach a node.
 func (c *cluster) url(name string) string { return "http://" + c.clientRelays[name].Addr() }
 
-// downNodes are the nodes that have no process, and are not being started.
+// downNodes returns the nodes that have no process and are not being restarted.
 func (c *cluster) downNodes() []string {
 	return slices.DeleteFunc(slices.Clone(c.names), func(name string) bool { return c.nodes[name].isUp() })
 }
@@ -166,8 +174,10 @@ func (c *cluster) start(ctx context.Context, name string) error {
 	return nil
 }
 
-// startAll starts all that is down, and returns whom: the storage's servers first. On a storage it does not wait for them:
-// what they wait for may be cut off. What has begun to start goes on when ctx ends, as it is needed then.
+// startAll starts all store servers and nodes that are down, in that order, and returns their
+// names. With a shared store it does not wait for the nodes to listen, because a partition may keep
+// them from the store. Canceling ctx does not stop a start, because the final checks need the
+// nodes.
 func (c *cluster) startAll(ctx context.Context) []string {
 	ctx = context.WithoutCancel(ctx)
 	if c.storage == nil {
@@ -212,7 +222,7 @@ func (c *cluster) increment(counter *int) {
 	*counter++
 }
 
-// kill is kill -9. It returns whom it hit.
+// kill sends SIGKILL to the named nodes or store servers, and returns those that were running.
 func (c *cluster) kill(names []string) []string {
 	return c.applyTo(names, &c.killed, func(name string) bool {
 		if server, ok := c.serverIndex(name); ok {
@@ -222,11 +232,12 @@ func (c *cluster) kill(names []string) []string {
 	})
 }
 
-// pause stops processes in the middle of whatever they do; resume lets them go on. Both return whom they hit.
+// pause sends SIGSTOP to the named nodes or store servers, and returns those that were running.
 func (c *cluster) pause(names []string) []string {
 	return c.applyTo(names, &c.paused, c.signal(subprocess.Stop))
 }
 
+// resume sends SIGCONT to all nodes and store servers, and returns those that are running.
 func (c *cluster) resume() []string {
 	return c.applyTo(c.allNames(), new(int), c.signal(subprocess.Continue))
 }
@@ -240,7 +251,8 @@ func (c *cluster) signal(signal syscall.Signal) func(name string) bool {
 	}
 }
 
-// applyTo does something to some nodes, and counts and returns those that it hit.
+// applyTo calls do for each name. It returns the names for which do returned true, and adds their
+// number to counter.
 func (c *cluster) applyTo(names []string, counter *int, do func(name string) bool) []string {
 	affected := []string{}
 	for _, name := range names {
@@ -252,7 +264,7 @@ func (c *cluster) applyTo(names []string, counter *int, do func(name string) boo
 	return affected
 }
 
-// serverIndex is the number of a server of the storage; false for another node.
+// serverIndex returns the index of a store server. It returns false for one of the service's nodes.
 func (c *cluster) serverIndex(name string) (index int, ok bool) {
 	if c.storage == nil {
 		return 0, false
@@ -261,7 +273,8 @@ func (c *cluster) serverIndex(name string) (index int, ok bool) {
 	return index, index >= 0
 }
 
-// setDelay holds every byte to and from some nodes; nobody's for no time.
+// setDelay delays all traffic to and from the affected nodes by d, and removes the delay from all
+// other links.
 func (c *cluster) setDelay(d time.Duration, affected func(node string) bool) {
 	delayIf := func(condition bool) time.Duration {
 		if condition {
@@ -277,19 +290,19 @@ func (c *cluster) setDelay(d time.Duration, affected func(node string) bool) {
 	}
 }
 
-// stop ends the service's processes as an operator does.
+// stop shuts down the service's processes with SIGTERM.
 func (c *cluster) stop() {
 	forEachConcurrently(slices.Collect(maps.Values(c.nodes)), func(n *node) { n.stop(c.addFinding) })
 }
 
-// close ends the processes, and then the relays and logs.
+// close stops all processes, and then closes the relays and the log files.
 func (c *cluster) close() {
 	c.stop()
 	if c.storage != nil {
 		c.storage.close()
 	}
 	for _, r := range slices.AppendSeq(slices.Collect(maps.Values(c.links)), maps.Values(c.clientRelays)) {
-		if r != nil { // it could not be made
+		if r != nil { // nil if newCluster failed to create it
 			r.Close()
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 const tableName = "dongne"
 
-// dynamoServer is a DynamoDB as a storage has its servers: the only one, number 0.
+// dynamoServer adapts a single DynamoDB server to the interface servers.
 type dynamoServer struct{ *dynamodb.Server }
 
 func (s dynamoServer) Kill(int) error                         { return s.Server.Kill() }
@@ -25,7 +25,7 @@ func (s dynamoServer) Restart(ctx context.Context, node int) error {
 	return s.Await(ctx, node)
 }
 
-// startDynamoDB starts the DynamoDB that the nodes share, d1, and the relays through which each reaches it.
+// startDynamoDB starts the DynamoDB server d1, and the relays through which the nodes reach it.
 func (c *cluster) startDynamoDB(ctx context.Context) error {
 	c.storage = &storage{names: []string{"d1"}, down: make([]bool, 1), env: dynamoEnv}
 	log, err := c.createLogFile("dynalite")
@@ -43,7 +43,8 @@ func (c *cluster) startDynamoDB(ctx context.Context) error {
 	return c.relayOnlyServer(server.Addr())
 }
 
-// dynamoEnv are the variables of a node that finds the DynamoDB at an address. Dynalite takes any credentials.
+// dynamoEnv returns the environment of a node that uses the DynamoDB server at addr. Dynalite
+// accepts any credentials.
 func dynamoEnv(addr string) []string {
 	return []string{"STORE=dynamodb://" + tableName + "?endpoint=http://" + addr, "AWS_ACCESS_KEY_ID=any", "AWS_SECRET_ACCESS_KEY=any"}
 }

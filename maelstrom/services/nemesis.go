@@ -13,20 +13,20 @@ import (
 	"dongne/maelstrom/services/relay"
 )
 
-// A nemesis carries out a plan, one step after the other, and notes what it did.
+// A nemesis executes the steps of a fault plan in order, and records them in the history.
 type nemesis struct {
 	cluster *cluster
 	record  *recorder
 	log     func(format string, args ...any)
-	faults  map[string]int // how many of each kind began
-	active  []string       // the kinds that have begun and not ended
-	skewed  []string       // nodes whose clock was set
+	faults  map[string]int // the number of faults that were started, by kind
+	active  []string       // the kinds of faults that are in effect
+	skewed  []string       // nodes whose clock is wrong
 
-	copied   []string // nodes of whose folders there is a copy
+	copied   []string // nodes whose data directory has a backup copy
 	restored int
 }
 
-// run carries out the steps, each when its time has come, until ctx ends.
+// run executes each step at its scheduled time, until ctx is done.
 func (n *nemesis) run(ctx context.Context, steps []step) {
 	for _, s := range steps {
 		if wait.Sleep(ctx, s.at-n.record.now()) != nil {
@@ -36,8 +36,8 @@ func (n *nemesis) run(ctx context.Context, steps []step) {
 	}
 }
 
-// heal ends faults of all these kinds, everywhere, and waits for the nodes. What is started last finds nothing cut off or
-// standing still.
+// heal ends all faults of the given kinds, and waits until the nodes listen. It restarts killed
+// processes after it has ended partitions and pauses, so that they can reach their store.
 func (n *nemesis) heal(ctx context.Context, kinds []string) {
 	for _, kind := range []string{clock, restore, partition, delay, pause, storeRestart, kill, storeFull} {
 		if slices.Contains(kinds, kind) {
@@ -78,7 +78,8 @@ func (n *nemesis) runStep(ctx context.Context, s step) {
 	}
 }
 
-// invocationValue is what the invocation says: how, where the completion says whom.
+// invocationValue returns the value of the step's invocation in the history, which has the fault's
+// parameters. The completion lists the affected nodes.
 func (s *step) invocationValue() any {
 	switch {
 	case s.cut != nil && s.blackhole:
@@ -95,6 +96,7 @@ func (s *step) invocationValue() any {
 	return nil
 }
 
+// applyStep starts or ends a fault, and returns the value of the step's completion in the history.
 func (n *nemesis) applyStep(ctx context.Context, s step) any {
 	c := n.cluster
 	switch s.operation {
@@ -142,7 +144,8 @@ func (n *nemesis) applyStep(ctx context.Context, s step) any {
 	panic("services: unknown nemesis step " + s.operation)
 }
 
-// setClocks starts some nodes anew, with clocks that are so far ahead, and returns whom; see serve.Now.
+// setClocks restarts nodes with clocks that are ahead by the given offset, and returns their names.
+// See serve.Now.
 func (n *nemesis) setClocks(ctx context.Context, nodes []string, ahead time.Duration) []string {
 	n.skewed = n.whileStopped(ctx, nodes, &n.cluster.clockChanges, func(dir string) error {
 		return os.WriteFile(dir+clockSuffix, []byte(ahead.String()), 0o600)

@@ -15,7 +15,8 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// A node is one process at a time, over one folder.
+// A node is one instance of the service. It runs one process at a time, always with the same data
+// directory.
 type node struct {
 	name   string
 	binary string
@@ -23,22 +24,22 @@ type node struct {
 	out    *output
 
 	mu           sync.Mutex
-	addr         string              // guarded by mu: where the process listens; "" while it does not
-	process      *subprocess.Process // guarded by mu; nil while there is none
-	exited       chan struct{}       // guarded by mu: closed when the process has ended
-	exitExpected bool                // guarded by mu: we end it
+	addr         string              // guarded by mu; the process's address, or "" if it is not listening
+	process      *subprocess.Process // guarded by mu; nil if no process is running
+	exited       chan struct{}       // guarded by mu; closed when the process has exited
+	exitExpected bool                // guarded by mu; the harness is stopping or killing the process
 	restarting   *restartLoop        // guarded by mu; nil unless the node is being restarted
 }
 
-// A restartLoop starts a node again and again until it listens.
+// A restartLoop is a goroutine that starts a node repeatedly until it listens.
 type restartLoop struct {
 	cancel context.CancelFunc
-	done   chan struct{} // closed when it has ended
+	done   chan struct{} // closed when the goroutine has returned
 }
 
 var errDown = errors.New("the node is down")
 
-// dial connects to the process, wherever it listens now.
+// dial connects to the current process, whose port changes with every start.
 func (n *node) dial(ctx context.Context) (net.Conn, error) {
 	n.mu.Lock()
 	addr := n.addr
@@ -89,7 +90,7 @@ func (n *node) keepRestarting(ctx context.Context, addFinding func(history.Findi
 	}()
 }
 
-// stopRestarting ends a revival.
+// stopRestarting stops the node's restart loop, if it has one, and waits for it.
 func (n *node) stopRestarting() {
 	n.mu.Lock()
 	r := n.restarting
@@ -100,7 +101,7 @@ func (n *node) stopRestarting() {
 	}
 }
 
-// start runs the process once more, and returns when it listens.
+// start starts a new process, and returns when it listens.
 func (n *node) start(ctx context.Context, addFinding func(history.Finding)) error {
 	cause := fmt.Errorf("it did not start listening within %v", startTimeout)
 	ctx, cancel := context.WithTimeoutCause(ctx, startTimeout, cause)
@@ -111,7 +112,7 @@ func (n *node) start(ctx context.Context, addFinding func(history.Finding)) erro
 	started := make(chan error, 1)
 	go func() {
 		defer close(exited)
-		runtime.LockOSThread() // the kernel ties the process' life to this thread, see subprocess.Exec
+		runtime.LockOSThread() // the process dies with this thread; see subprocess.Exec
 		defer runtime.UnlockOSThread()
 		process, err := subprocess.Exec(n.binary, n.env, n.out, n.out)
 		if err == nil {
@@ -162,24 +163,26 @@ func (n *node) handleExit(err error, addFinding func(history.Finding)) {
 		Text: fmt.Sprintf("%s exited unexpectedly (%s)", n.name, status)})
 }
 
-// kill returns when the process has ended; false if there was none.
+// kill stops restarting the node, kills its process and waits for it. It returns false if no
+// process was running.
 func (n *node) kill() bool {
 	n.stopRestarting()
 	return n.killProcess()
 }
 
-// killProcess kills what process there is.
+// killProcess kills the current process and waits for it. It returns false if there is none.
 func (n *node) killProcess() bool {
 	process, exited := n.expectExit()
 	if process == nil {
 		return false
 	}
-	process.Kill() // it fails only if the process has just ended by itself
+	process.Kill() // fails only if the process has just exited
 	<-exited
 	return true
 }
 
-// expectExit marks the process as one that we end.
+// expectExit marks the exit of the current process as intended. It returns the process, which may
+// be nil, and a channel that is closed when it exits.
 func (n *node) expectExit() (*subprocess.Process, chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -195,7 +198,8 @@ func (n *node) signal(signal syscall.Signal) bool {
 	return n.process != nil && n.process.Signal(signal) == nil
 }
 
-// stop asks the process to end, and kills it if it does not.
+// stop sends SIGTERM to the process. If the process does not exit in time, stop kills it and
+// reports a finding.
 func (n *node) stop(addFinding func(history.Finding)) {
 	n.stopRestarting()
 	process, exited := n.expectExit()

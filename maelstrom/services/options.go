@@ -12,23 +12,24 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// Options of Run. The zero value of each but Dir has a default.
+// Options configure Run. Every field except Dir has a default, which is the first value in its
+// comment.
 type Options struct {
-	Workload    string        // chat, pay, market
+	Workload    string        // chat; or pay or market
 	Store       string        // file, postgres, etcd or dynamodb; by default file for chat and etcd for pay
-	Shards      int           // 1; logs that pay spreads its accounts over
-	NodeCount   int           // 3; pay on files takes 1 alone
-	TimeLimit   time.Duration // 60 s; of the load, the recovery comes after it
-	Rate        float64       // 50 operations a second over all writers
-	Concurrency int           // writers; twice the nodes
-	Readers     int           // twice the nodes
-	Nemesis     []string      // partition, kill, pause, delay, clock, store-full, store-restart, restore
+	Shards      int           // 1; the number of logs over which pay spreads its accounts
+	NodeCount   int           // 3; pay with the file store supports only 1
+	TimeLimit   time.Duration // 60 s; how long the clients write, not including the recovery
+	Rate        float64       // 50; operations per second of all writers together
+	Concurrency int           // twice NodeCount; the number of writers
+	Readers     int           // twice NodeCount
+	Nemesis     []string      // none; partition, kill, pause, delay, clock, store-full, store-restart, restore
 	Interval    time.Duration // 5 s; mean time between two operations of one kind of fault
 	Seed        uint64
 	Binary      string        // the service, or a directory of services; if empty, built with Go from this module
-	Dir         string        // where nodes keep data and node-logs
+	Dir         string        // the directory for the nodes' data and logs
 	Patience    time.Duration // 100 ms; minimum timeout of a write; the maximum is 2 s
-	Recovery    time.Duration // 30 s; until the nodes must agree once all is healed
+	Recovery    time.Duration // 30 s; how long to wait for the nodes to agree after the last fault
 	Log         func(format string, args ...any)
 }
 

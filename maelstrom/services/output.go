@@ -10,32 +10,35 @@ import (
 
 const (
 	maxTailLines     = 32
-	maxTailLineBytes = 1000     // bytes of a line in the tail
-	maxLineBytes     = 64 << 10 // bytes; the rest of a line is not looked at
-	maxLogFileBytes  = 64 << 20 // of one node's log file
+	maxTailLineBytes = 1000
+	maxLineBytes     = 64 << 10 // the rest of a longer line is not parsed
+	maxLogFileBytes  = 64 << 20 // for one node
 	listeningMark    = `"msg":"listening"`
 )
 
-// An output takes what a node prints, over all its starts: whole into its log file, and the last lines into memory.
+// An output receives a node's standard output and error, across all restarts. It writes them to the
+// node's log file, and keeps the last lines in memory.
 type output struct {
 	mu          sync.Mutex
 	file        io.Writer         // guarded by mu
-	bytesLeft   int               // guarded by mu: bytes that may still go to the file
-	line        []byte            // guarded by mu: the line so far
+	bytesLeft   int               // guarded by mu; how much more may be written to the file
+	line        []byte            // guarded by mu; the current, incomplete line
 	tail        []string          // guarded by mu
-	onListening func(addr string) // guarded by mu: told where the node listens; may be nil
+	onListening func(addr string) // guarded by mu; may be nil
 }
 
 func newOutput(file io.Writer) *output { return &output{file: file, bytesLeft: maxLogFileBytes} }
 
-// notifyListening says whom to tell where the node listens, once it is started anew.
+// notifyListening registers a function that is called once, when the node next logs the address on
+// which it listens.
 func (o *output) notifyListening(onListening func(addr string)) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.onListening = onListening
 }
 
-// Write takes the next bytes. It never fails, as that would end the node: when the file does, it gets no more.
+// Write implements io.Writer. It never fails, because that would make the node exit. After an error
+// from the log file, it stops writing to the file.
 func (o *output) Write(p []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -55,7 +58,8 @@ func (o *output) Write(p []byte) (int, error) {
 	}
 }
 
-// Close ends a last line that has no end; the node may print on after its next start.
+// Close completes a last line that has no newline. The output remains usable for the node's next
+// process.
 func (o *output) Close() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -84,7 +88,6 @@ func (o *output) endLine() {
 	o.line = o.line[:0]
 }
 
-// lastLines returns the last lines.
 func (o *output) lastLines() []string {
 	o.mu.Lock()
 	defer o.mu.Unlock()

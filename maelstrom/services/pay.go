@@ -19,23 +19,23 @@ import (
 
 const (
 	currency                  = "KRW"
-	bank                      = "bank" // an asset: what it pays comes from outside
-	hot                       = "hot"  // one party of half of all payments
+	bank                      = "bank" // an asset account, through which money enters the system
+	hot                       = "hot"  // an account that takes part in half of all payments
 	walletCount               = 5
-	maxExtraAccounts          = 40   // accounts that clients open during the run, several clients each
-	hotBalance                = 5000 // at first
+	maxExtraAccounts          = 40   // opened during the run; clients compete for the same IDs
+	hotBalance                = 5000 // the initial balance
 	walletBalance             = 1000
-	maxPayment                = 300 // so payments are refused now and then
+	maxPayment                = 300 // large enough that some payments fail for insufficient funds
 	overdraftAccount          = "overdrawn"
 	minPollInterval           = 50 * time.Millisecond // between two polls of the events
 	maxPollInterval           = 400 * time.Millisecond
-	expiryWaitAfterClockFault = 5 * time.Second // for holds to expire, if they do
-	finalRequestTimeout       = time.Minute     // for one answer, once all has healed
-	maxFinalReplays           = 250             // of one client's requests that are asked once more at the end
-	finalFetchConcurrency     = 8               // requests of one node at the end
+	expiryWaitAfterClockFault = 5 * time.Second
+	finalRequestTimeout       = time.Minute // for one request after all faults have ended
+	maxFinalReplays           = 250         // requests that each client replays at the end
+	finalFetchConcurrency     = 8           // concurrent requests to one node at the end
 )
 
-// payWorkload is the load of pay.
+// A payWorkload runs the clients of pay, and checks what they observed.
 type payWorkload struct {
 	*run
 	names           []string // of the nodes
@@ -46,7 +46,7 @@ type payWorkload struct {
 	cancelFollowers context.CancelFunc
 	followersDone   sync.WaitGroup
 	history         books.History
-	pendingAtEnd    int // requests that were open when all had healed
+	pendingAtEnd    int // requests that had no final response when the last fault ended
 }
 
 func newPay(r *run) workload {
@@ -55,7 +55,7 @@ func newPay(r *run) workload {
 
 func (p *payWorkload) env(string) []string { return []string{fmt.Sprint("SHARDS=", p.Shards)} }
 
-// setUp opens the accounts and pays the first money in, and lets the events be followed.
+// setUp opens and funds the accounts, and starts the followers.
 func (p *payWorkload) setUp(ctx context.Context) error {
 	cause := fmt.Errorf("no node accepted them within %v", setupTimeout)
 	limited, cancel := context.WithTimeoutCause(ctx, setupTimeout, cause)
@@ -85,7 +85,8 @@ func (p *payWorkload) runClients(ctx context.Context) {
 	forEachConcurrently(p.payers, func(w *payer) { w.run(ctx) })
 }
 
-// awaitConvergence has every request answered that is still open, and waits until all nodes tell the same of all accounts.
+// awaitConvergence retries every request that has no final response. It then waits until the nodes
+// agree about all accounts twice in a row, and no transfer is in transit between shards.
 func (p *payWorkload) awaitConvergence(ctx context.Context) time.Duration {
 	start := p.record.now()
 	limited, cancel := context.WithTimeout(ctx, p.Recovery)
@@ -105,11 +106,12 @@ func (p *payWorkload) awaitConvergence(ctx context.Context) time.Duration {
 	return elapsed
 }
 
-// awaitExpiries waits until everything has expired whose time was drawn so, which would change what nodes say while they are asked.
+// awaitExpiries waits until all holds with an expiry time have expired. Otherwise a hold could
+// expire while the final state is being fetched.
 func (p *payWorkload) awaitExpiries(ctx context.Context) {
 	wait.Sleep(ctx, time.Until(p.pool.lastExpiry()))
 	timeout := p.Recovery
-	if slices.Contains(p.Nemesis, clock) { // after which pay lets nothing expire for minutes
+	if slices.Contains(p.Nemesis, clock) { // after a clock jump, pay suspends expiry for minutes
 		timeout = min(timeout, expiryWaitAfterClockFault)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -118,6 +120,7 @@ func (p *payWorkload) awaitExpiries(ctx context.Context) {
 	}
 }
 
+// accountsAgree reports whether all nodes return the same state for every account.
 func (p *payWorkload) accountsAgree(ctx context.Context) bool {
 	var first []books.Account
 	for i, name := range p.names {
@@ -136,10 +139,10 @@ func (p *payWorkload) accountsAgree(ctx context.Context) bool {
 	return true
 }
 
-// inTransitMetrics are the metrics of transfers between shards that are not at their end.
+// inTransitMetrics are the metrics that count unfinished transfers between shards.
 var inTransitMetrics = []string{"pay_settling{", "pay_unfinished{"}
 
-// metricsAreZero says whether these metrics are 0 at every node, for every shard.
+// metricsAreZero reports whether the given metrics are 0 for every shard on every node.
 func (p *payWorkload) metricsAreZero(ctx context.Context, metrics ...string) bool {
 	for _, name := range p.names {
 		requestCtx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -152,7 +155,8 @@ func (p *payWorkload) metricsAreZero(ctx context.Context, metrics ...string) boo
 	return true
 }
 
-// allShardsReportZero says whether metrics tell of every shard that nothing is on its way.
+// allShardsReportZero reports whether body, a response from /metrics, has the value 0 for each of
+// the metrics on each shard.
 func allShardsReportZero(body string, shards int, metrics ...string) bool {
 	samples := 0
 	for line := range strings.Lines(body) {
@@ -167,7 +171,8 @@ func allShardsReportZero(body string, shards int, metrics ...string) bool {
 	return samples == shards*len(metrics)
 }
 
-// fetchFinalState asks for many of the requests once more, and then every node for all that it knows.
+// fetchFinalState replays a sample of the requests, collects the clients' observations, and fetches
+// the complete state of every node.
 func (p *payWorkload) fetchFinalState(ctx context.Context) {
 	p.stop()
 	forEachConcurrently(p.payers, func(w *payer) { w.replaySample(ctx) })
@@ -261,7 +266,7 @@ func (p *payWorkload) check(recovery time.Duration) checkResult {
 		fields: fields.With("recovery-ms", milliseconds(recovery)).With("ack-latencies", quantiles(count.latencies))}
 }
 
-// requestKind names what a request asks for.
+// requestKind returns the kind of an acknowledged request, such as "hold" or "batch".
 func requestKind(r *books.Request) string {
 	var transfer struct{ Kind, Status string }
 	json.Unmarshal(r.Responses[0].Body, &transfer) // the checks report a malformed body

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 )
 
-// Each bug of pay is found.
+// Each key is a bug that fakePay can have, and its value is part of the expected violation.
 func TestChecksFindEachBugOfFakePay(t *testing.T) {
 	for bug, want := range map[string]string{
 		"done twice":                 "applied twice",

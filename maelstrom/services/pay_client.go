@@ -15,29 +15,32 @@ import (
 	"dongne/maelstrom/services/books"
 )
 
+// Probabilities of a payer's choices. A value of n means one time in n.
 const (
-	postponeOneIn = 4 // failed attempts after which a client does something else first
-	abandonOneIn  = 2 // attempts that were declined after which it gives a request up
-	resumeOneIn   = 6 // operations of which one goes on with such a request
+	postponeOneIn = 4 // after a failed attempt, postpone the request
+	abandonOneIn  = 2 // after only not_applied responses, abandon the request
+	resumeOneIn   = 6 // as the next operation, retry a postponed request
 	replayOneIn   = 15
 )
 
-// A payer asks pay to move money, with a key each, until there is a final answer.
+// A payer sends write requests to pay, each with its own idempotency key, and retries them until it
+// gets a final response. It also reads accounts and statements.
 type payer struct {
 	user
 	pool *targetPool
-	// expiryOneIn so many holds one ends by its time; 0: none does.
+	// One in expiryOneIn holds gets an expiry time. If it is 0, none does.
 	expiryOneIn int
 	sharded     bool
-	versions    map[string]int // of accounts, as far as it has read them
+	versions    map[string]int // the last version that the payer read, by account
 
-	requests       []*books.Request // all
-	postponed      []*books.Request // without a final answer; others may yet do them
+	requests       []*books.Request
+	postponed      []*books.Request // requests that have no final response, and may still be applied
 	reads          []books.Read
 	statementReads []books.StatementRead
 }
 
-// run works until ctx ends. What is under way then is waited for, for a while.
+// run sends requests until ctx is done, and then waits for the request in flight to finish or time
+// out.
 func (p *payer) run(ctx context.Context) {
 	for p.awaitTurn(ctx) {
 		switch roll := p.rng.IntN(100); {
@@ -57,7 +60,8 @@ func (p *payer) run(ctx context.Context) {
 	}
 }
 
-// submit asks until there is a final answer, or it has enough of it for now.
+// submit sends a new request, and retries it on other nodes. It returns when the request has a
+// final response, or when it randomly abandons or postpones the request.
 func (p *payer) submit(ctx context.Context, request *books.Request) {
 	p.requests = append(p.requests, request)
 	end, sentAt := p.begin(operationName(request), historyValue(request))
@@ -77,7 +81,7 @@ func (p *payer) submit(ctx context.Context, request *books.Request) {
 		}
 		if request.UnknownAttempts == 0 && p.rng.IntN(abandonOneIn) == 0 {
 			end(history.Fail, node, historyValue(request), err)
-			return // for good: every node that was asked said that it was not done
+			return // abandon the request, because every attempt returned not_applied
 		}
 		if p.rng.IntN(postponeOneIn) == 0 {
 			break
@@ -87,7 +91,7 @@ func (p *payer) submit(ctx context.Context, request *books.Request) {
 	end(history.Info, node, historyValue(request), err)
 }
 
-// operationName is what a request is called in the history.
+// operationName returns the name of a request's operation in the history.
 func operationName(request *books.Request) string {
 	if request.Path == books.AccountsPath {
 		return "open"
@@ -105,7 +109,8 @@ func historyValue(request *books.Request) any {
 	return map[string]any{"key": request.Key, "body": json.RawMessage(request.Body)}
 }
 
-// recordFinalResponse notes the final answer, and tells the others what can be done with it.
+// recordFinalResponse completes a request's operation in the history. It adds any new account or
+// transfer to the pool, so that all clients can use it.
 func (p *payer) recordFinalResponse(request *books.Request, node string, end func(history.Type, string, any, error) time.Duration) {
 	response := request.Responses[0]
 	if response.Status/100 != 2 {
@@ -118,7 +123,7 @@ func (p *payer) recordFinalResponse(request *books.Request, node string, end fun
 		Items []struct{ Transfer books.Transfer }
 	}
 	if json.Unmarshal(response.Body, &created) != nil {
-		return // the checks say so
+		return // the checks report a malformed body
 	}
 	if request.Path == books.AccountsPath {
 		p.pool.addAccount(created.ID)
@@ -130,7 +135,8 @@ func (p *payer) recordFinalResponse(request *books.Request, node string, end fun
 	}
 }
 
-// tryOnce asks one node once; nil: its answer is final. It waits so long, even if ctx ends.
+// tryOnce sends a request to one node, and returns nil if the response is final. Otherwise it
+// counts the failed attempt in the request. It waits until the timeout, even if ctx is canceled.
 func (p *payer) tryOnce(ctx context.Context, request *books.Request, node string, timeout time.Duration) error {
 	response, err := p.send(ctx, request, node, timeout)
 	if err != nil {
@@ -152,7 +158,7 @@ func (p *payer) tryOnce(ctx context.Context, request *books.Request, node string
 	return parseProblem(response.status, response.body)
 }
 
-// send notes the answer if it is final.
+// send makes one attempt, and appends the response to the request if it is final.
 func (p *payer) send(ctx context.Context, request *books.Request, node string, timeout time.Duration) (rawResponse, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
@@ -171,7 +177,7 @@ func (p *payer) send(ctx context.Context, request *books.Request, node string, t
 	return response, nil
 }
 
-// retryPostponed goes on with a request that was left open.
+// retryPostponed makes one more attempt of a random postponed request.
 func (p *payer) retryPostponed(ctx context.Context) {
 	i := p.rng.IntN(len(p.postponed))
 	if request := p.postponed[i]; p.retryOnce(ctx, request, p.randomTimeout()) {
@@ -179,7 +185,7 @@ func (p *payer) retryPostponed(ctx context.Context) {
 	}
 }
 
-// retryOnce asks for an open request one more time; false: it stays open.
+// retryOnce sends a request to a random node, and reports whether it got a final response.
 func (p *payer) retryOnce(ctx context.Context, request *books.Request, timeout time.Duration) bool {
 	p.randomNode()
 	node := p.node()
@@ -192,7 +198,9 @@ func (p *payer) retryOnce(ctx context.Context, request *books.Request, timeout t
 	return true
 }
 
-// replay asks for a request that has its answer: it must be the same. It says whether there was one.
+// replay sends a completed request again, so that the checks can compare the responses. It returns
+// false if this attempt got no final response. It skips a request that is not completed, and
+// returns true.
 func (p *payer) replay(ctx context.Context, request *books.Request, timeout time.Duration) bool {
 	if len(request.Responses) == 0 {
 		return true
@@ -212,19 +220,20 @@ func (p *payer) replay(ctx context.Context, request *books.Request, timeout time
 	return len(request.Responses) > before
 }
 
-// resolvePostponed asks for all open requests until they are answered, or ctx ends.
+// resolvePostponed retries each postponed request until it has a final response or ctx is done.
 func (p *payer) resolvePostponed(ctx context.Context) {
 	for _, request := range p.postponed {
 		for !p.retryOnce(ctx, request, finalRequestTimeout) {
 			if !p.backOff(ctx) {
-				request.UnknownAttempts++ // whatever was said: it should have been done by now
+				request.UnknownAttempts++ // mark it as undecided, because pay should have responded by now
 				break
 			}
 		}
 	}
 }
 
-// replaySample asks for many of its requests once more, each until it is answered.
+// replaySample replays a random sample of the payer's requests. It retries each one until it gets a
+// final response or the attempts run out.
 func (p *payer) replaySample(ctx context.Context) {
 	for _, i := range p.rng.Perm(len(p.requests))[:min(len(p.requests), maxFinalReplays)] {
 		for tries := 0; tries < maxAttempts && !p.replay(ctx, p.requests[i], finalRequestTimeout); tries++ {
@@ -235,7 +244,8 @@ func (p *payer) replaySample(ctx context.Context) {
 	}
 }
 
-// get reads something, and says when it was asked and answered.
+// get fetches path into v, and records that in the history. It returns the node, the times of the
+// request and the response, and whether it succeeded.
 func (p *payer) get(ctx context.Context, operation, path string, v any) (node string, sentAt, receivedAt time.Duration, ok bool) {
 	node = p.node()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
@@ -267,7 +277,7 @@ func (p *payer) readStatement(ctx context.Context, id string) {
 	}
 }
 
-// A follower follows the events, from one node after the other.
+// A follower polls pay's events, and sometimes moves to another node.
 type follower struct {
 	user
 	pool  *targetPool

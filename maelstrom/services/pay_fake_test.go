@@ -18,12 +18,13 @@ import (
 	"dongne/maelstrom/services/books"
 )
 
-// A fakePay is a small pay in memory, behind several addresses. It loses requests and answers, and may have a bug planted.
+// A fakePay is a small in-memory implementation of pay, which all nodes share. It can lose requests
+// and responses, and can have one deliberate bug.
 type fakePay struct {
 	bug string
 
 	mu            sync.Mutex
-	lossy         bool // requests and answers
+	lossy         bool // randomly lose requests and responses
 	rng           *rand.Rand
 	accounts      map[string]*books.Account
 	entries       map[string][]books.Entry
@@ -31,16 +32,18 @@ type fakePay struct {
 	transfers     map[string]*books.Transfer
 	payees        map[string]string // of holds
 	responses     map[string]savedResponse
-	opportunities int                      // how often the bug could have shown
-	triggered     int                      // how often it did; without one, how many requests were done
-	onEnough      func()                   // called when it was enough, and after
-	stale         map[string]books.Account // as they were when the clients began: soon too old for any excuse
+	opportunities int    // how often the bug could have been triggered
+	triggered     int    // how often it was triggered
+	onEnough      func() // called whenever the bug has been triggered often enough
+	// The accounts before the clients started, for the bug "a stale node".
+	stale map[string]books.Account
 }
 
+// A savedResponse is the response that is stored under an idempotency key.
 type savedResponse struct {
 	status int
 	body   []byte
-	lost   bool // its answer
+	lost   bool // the client got a 503 instead
 }
 
 // A fakeRequest is the body of any request of pay.
@@ -57,7 +60,7 @@ func newFakePay(bug string) *fakePay {
 		transfers: map[string]*books.Transfer{}, payees: map[string]string{}, responses: map[string]savedResponse{}, stale: map[string]books.Account{}, onEnough: func() {}}
 }
 
-// triggerSometimes says whether the bug is this one and shows now: every third time.
+// triggerSometimes is like trigger, but triggers the bug only on every third call.
 func (f *fakePay) triggerSometimes(bug string) bool {
 	if f.bug != bug {
 		return false
@@ -66,18 +69,18 @@ func (f *fakePay) triggerSometimes(bug string) bool {
 	return f.opportunities%3 == 0 && f.trigger(bug)
 }
 
-// triggersNeeded is how often a bug must show, so that one of the times is certainly seen.
+// triggersNeeded returns how often a bug must be triggered so that the checks are sure to see it.
 func triggersNeeded(bug string) int {
 	switch bug {
 	case "says not_applied":
-		return 20 // only what clients give up then is wrong
+		return 20 // the bug is visible only if the client then abandons the request
 	case "half a chain":
-		return 2 // rare, but seen at once
+		return 2 // it is rare, but always visible
 	}
 	return 4
 }
 
-// trigger notes that the bug shows, if it is this one, which it says.
+// trigger reports whether f has the named bug, and if so counts one occurrence.
 func (f *fakePay) trigger(bug string) bool {
 	if f.bug != bug {
 		return false
@@ -88,7 +91,7 @@ func (f *fakePay) trigger(bug string) bool {
 	return true
 }
 
-// handler is what listens at one of its addresses.
+// handler returns the HTTP handler of one node.
 func (f *fakePay) handler(number int) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		f.mu.Lock()
@@ -110,7 +113,8 @@ func reject(status int, code, outcome string) (int, any) {
 	return status, books.Problem{Code: code, Status: status, Outcome: outcome, Retryable: status == 503}
 }
 
-// post does a request at most once, and loses some of them, before or after.
+// post executes a request at most once for each idempotency key. If f is lossy, it sometimes
+// returns 503, either before or after executing the request.
 func (f *fakePay) post(w http.ResponseWriter, r *http.Request) {
 	key := r.Header.Get("X-User") + " " + r.Header.Get("Idempotency-Key")
 	body, _ := io.ReadAll(r.Body)
@@ -133,7 +137,8 @@ func (f *fakePay) post(w http.ResponseWriter, r *http.Request) {
 		f.responses[key] = s
 		if s.lost {
 			outcome := books.Unknown
-			if request.Memo != "" && f.trigger("says not_applied") { // by its memo the check knows whose event it is
+			// The check needs the memo to match the event with the request.
+			if request.Memo != "" && f.trigger("says not_applied") {
 				outcome = books.NotApplied
 			}
 			status, problem := reject(503, "outcome-unknown", outcome)
@@ -201,7 +206,8 @@ func (f *fakePay) applyBatch(items []fakeRequest) []any {
 	return results
 }
 
-// applyChain does all or nothing: what it did is taken back when one item fails.
+// applyChain applies linked items atomically: if one fails, it rolls back the others. With the bug
+// "half a chain", it keeps the items before the failed one.
 func (f *fakePay) applyChain(items []fakeRequest) (results []any) {
 	before := f.snapshot()
 	failed := -1
@@ -245,7 +251,8 @@ func (f *fakePay) restore(c *fakePay) {
 	f.accounts, f.entries, f.events, f.transfers = c.accounts, c.entries, c.events, c.transfers
 }
 
-// changeBalance moves money of an account, as credits are positive; false if it has not got it.
+// changeBalance credits posted to an account, and adds held to its held funds. It returns false if
+// the account does not exist or has insufficient funds.
 func (f *fakePay) changeBalance(id string, posted, held int64) bool {
 	a := f.accounts[id]
 	if a == nil {
@@ -271,7 +278,7 @@ func (f *fakePay) changeBalance(id string, posted, held int64) bool {
 	return true
 }
 
-// createTransfer is a transfer, a hold or a claimable.
+// createTransfer creates a transfer, a hold or a claimable.
 func (f *fakePay) createTransfer(request *fakeRequest) (int, any) {
 	t := &books.Transfer{Kind: "transfer", Memo: request.Memo, Legs: request.Legs}
 	if request.Amount != nil {
@@ -304,7 +311,8 @@ func (f *fakePay) createTransfer(request *fakeRequest) (int, any) {
 	return f.recordTransfer(t)
 }
 
-// postLegs posts the legs, and lets a hold of the payer go.
+// postLegs posts the legs of t and adds them to the statements. For a capture, it first releases
+// the given amount of the hold.
 func (f *fakePay) postLegs(t *books.Transfer, hold *books.Transfer, released int64) (int, any) {
 	before := f.snapshot()
 	if hold != nil {
@@ -348,7 +356,8 @@ func (f *fakePay) postLegs(t *books.Transfer, hold *books.Transfer, released int
 	return status, v
 }
 
-// recordTransfer gives a transfer its id, and shows it as it is now.
+// recordTransfer assigns an ID to a transfer, stores it and emits its event. The response does not
+// include the totals.
 func (f *fakePay) recordTransfer(t *books.Transfer) (int, any) {
 	t.ID = fmt.Sprint("tr_", len(f.events)+1)
 	f.addEvent("transfer."+t.Kind, t.ID, t)
@@ -364,6 +373,7 @@ func (f *fakePay) recordTransfer(t *books.Transfer) (int, any) {
 	return 201, response
 }
 
+// actOn applies a capture, void, claim or refund to an earlier transfer.
 func (f *fakePay) actOn(parent *books.Transfer, action string, request *fakeRequest) (int, any) {
 	pending := parent.Remaining != nil && parent.Remaining.Amount > 0
 	t := &books.Transfer{Parent: parent.ID, Amount: parent.Amount}
@@ -405,7 +415,8 @@ func (f *fakePay) actOn(parent *books.Transfer, action string, request *fakeRequ
 		t.Kind, t.Legs = "claim", []books.Leg{leg(parent.Legs[1], -amount), leg(books.Leg{Account: request.Account}, amount)}
 		if status, v = f.postLegs(t, nil, 0); status == 201 {
 			*parent.Captured, *parent.Remaining = plus(parent.Captured, amount), plus(parent.Remaining, -amount)
-			f.accounts[parent.Legs[0].Account].Version++ // nothing can come back to it any more
+			// The payer's incoming funds change, because no return is possible now.
+			f.accounts[parent.Legs[0].Account].Version++
 		}
 	case parent.Kind == "claimable":
 		t.Kind, t.Legs = "return", []books.Leg{leg(parent.Legs[1], -amount), leg(parent.Legs[0], amount)}
@@ -500,7 +511,7 @@ func (f *fakePay) get(node int, w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// cloneAccount is an account as it is now, whatever becomes of it.
+// cloneAccount returns a deep copy of an account.
 func cloneAccount(a *books.Account) books.Account {
 	b, posted, held, available := *a, *a.Posted, *a.Held, *a.Available
 	b.Posted, b.Held, b.Available = &posted, &held, &available

@@ -15,14 +15,15 @@ import (
 	"dongne/maelstrom/services/books"
 )
 
-// A stateFetcher asks one node for all that it knows.
+// A stateFetcher fetches the final state of one pay node.
 type stateFetcher struct {
 	process
 	client *client
 	node   string
 }
 
-// fetchAll is the accounts, with their statements, the events, and the transfers that have totals.
+// fetchAll fetches the node's events, the given accounts and the system accounts with their
+// statements, and the transfers that have totals.
 func (f *stateFetcher) fetchAll(ctx context.Context, accounts []string) books.FinalState {
 	state := books.FinalState{Node: f.node, Accounts: map[string]books.Account{}, Statements: map[string][]books.Statement{}, Transfers: map[string]books.Transfer{}}
 	end, _ := f.begin("look", nil)
@@ -30,7 +31,7 @@ func (f *stateFetcher) fetchAll(ctx context.Context, accounts []string) books.Fi
 		end(history.Fail, f.node, nil, state.Err)
 		return state
 	}
-	var mu sync.Mutex // of v
+	var mu sync.Mutex // guards state
 	var jobs []func() error
 	for _, id := range append(accounts, f.systemAccounts(state.Events)...) {
 		jobs = append(jobs, func() error { return f.fetchAccount(ctx, &state, &mu, id) })
@@ -53,7 +54,7 @@ func (f *stateFetcher) fetchAll(ctx context.Context, accounts []string) books.Fi
 	return state
 }
 
-// runLimited runs n jobs at a time, and returns the first error.
+// runLimited runs all jobs, at most n at a time, and returns the first error.
 func runLimited(n int, jobs []func() error) error {
 	semaphore, errs := make(chan bool, n), make([]error, len(jobs))
 	var working sync.WaitGroup
@@ -68,7 +69,8 @@ func runLimited(n int, jobs []func() error) error {
 	return cmp.Or(errs...)
 }
 
-// get asks again when there is no answer: nothing is cut off any more, but a node may be busy.
+// get fetches path into v. It retries network errors and the statuses 429 and 5xx, because a node
+// may be busy although all faults have ended.
 func (f *stateFetcher) get(ctx context.Context, path string, v any) (err error) {
 	for range maxAttempts {
 		err = f.client.get(ctx, f.node, path, v)
@@ -85,7 +87,8 @@ func (f *stateFetcher) get(ctx context.Context, path string, v any) (err error) 
 	return nil
 }
 
-// fetchAccount fetches one, with its whole statement. Those of pay itself it need not show.
+// fetchAccount adds an account and all pages of its statement to state. It skips a system account
+// that pay does not expose.
 func (f *stateFetcher) fetchAccount(ctx context.Context, state *books.FinalState, mu *sync.Mutex, id string) error {
 	var a books.Account
 	if err := f.get(ctx, "/accounts/"+url.PathEscape(id), &a); err != nil {
@@ -112,7 +115,7 @@ func (f *stateFetcher) fetchAccount(ctx context.Context, state *books.FinalState
 	return nil
 }
 
-// A page of events, as pay gives them.
+// An eventsPage is a response to GET /events.
 type eventsPage struct {
 	Items []books.Event
 	Next  string
@@ -137,7 +140,8 @@ func (f *stateFetcher) fetchEvents(ctx context.Context) (all []books.Event, err 
 	return nil, fmt.Errorf("GET /events on %s returned more than %d pages", f.node, maxPages)
 }
 
-// systemAccounts are the accounts of pay's own that events name, or need.
+// systemAccounts returns the system accounts that appear in the events' legs, and the transit
+// accounts that their transfers use.
 func (f *stateFetcher) systemAccounts(events []books.Event) []string {
 	found := map[string]bool{}
 	for i := range events {
@@ -154,7 +158,8 @@ func (f *stateFetcher) systemAccounts(events []books.Event) []string {
 	return sortedKeys(found)
 }
 
-// transfersWithTotals are the transfers of which more can be told than what their events say.
+// transfersWithTotals returns the IDs of the holds, claimables and refunded transfers. Pay reports
+// totals for these, which their events do not contain.
 func transfersWithTotals(events []books.Event) []string {
 	found := map[string]bool{}
 	for _, e := range events {

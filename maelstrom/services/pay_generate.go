@@ -15,26 +15,26 @@ const (
 	maxBatchItems     = 8
 	minExpiry         = time.Second
 	maxExpiry         = 4 * time.Second
-	ifMatchOneIn      = 8 // payments of which one is made only if the payer's account has not changed
-	excessiveOneIn    = 4 // batches of which one has an item that nobody can pay
+	ifMatchOneIn      = 8 // one in this many payments requires the last version that was read
+	excessiveOneIn    = 4 // one in this many batches has an item that no account can afford
 	excessiveAmount   = 1_000_000
 	payPageSize       = 100
 	maxSplitPayees    = 3
-	missingPayeeOneIn = 10 // payments between shards of which one is to an account that nobody opens
-	cancelOneIn       = 2  // voids of which one is of a transfer on its way between shards
+	missingPayeeOneIn = 10 // with shards, one in this many payments goes to an unknown account
+	cancelOneIn       = 2  // with shards, one in this many voids cancels a transfer in transit
 )
 
 // An object is a JSON object in a request.
 type object = map[string]any
 
-// A money is money as requests have it.
+// money returns an amount in the format of a request body.
 func money(amount int) map[string]string {
 	return map[string]string{"amount": fmt.Sprint(amount), "currency": currency}
 }
 
 func wallet(i int) string { return fmt.Sprint("a", i) }
 
-// openAccounts opens the accounts, and pays something in.
+// openAccounts opens the initial accounts, and deposits money into them from the bank.
 func (p *payer) openAccounts(ctx context.Context) error {
 	accounts := []object{{"id": bank, "kind": "asset"}, {"id": hot}, {"id": overdraftAccount, "overdraft": true}}
 	deposits := map[string]int{hot: hotBalance}
@@ -69,23 +69,24 @@ func (p *payer) openAccounts(ctx context.Context) error {
 	return nil
 }
 
-// newRequest makes one with a key of its own.
+// newRequest returns a POST request with a new idempotency key.
 func (p *payer) newRequest(path string, body any) *books.Request {
 	return &books.Request{User: p.client.user, Key: fmt.Sprintf("%s-%d", p.client.user, len(p.requests)),
 		Method: http.MethodPost, Path: path, Body: raw.Marshal(body)}
 }
 
-// memo is another for each payment of a run.
+// memo returns a memo that is unique in the run, for item i of the next request.
 func (p *payer) memo(i int) string { return fmt.Sprintf("%s-%d/%d", p.client.user, len(p.requests), i) }
 
 func (p *payer) randomAmount() int { return 1 + p.rng.IntN(maxPayment) }
 
-// transferBody draws the i-th payment of a request.
+// transferBody returns a payment of a random amount, as item i of the next request.
 func (p *payer) transferBody(from, to string, i int) object {
 	return object{"from": from, "to": to, "amount": money(p.randomAmount()), "memo": p.memo(i)}
 }
 
-// randomAccount draws one, every second time the hot one.
+// randomAccount returns one of the initial accounts other than the bank. Half of the time it
+// returns the hot account.
 func (p *payer) randomAccount() string {
 	switch n := p.rng.IntN(2 * (walletCount + 1)); {
 	case n < walletCount:
@@ -96,7 +97,7 @@ func (p *payer) randomAccount() string {
 	return hot
 }
 
-// randomPair draws two accounts.
+// randomPair returns two different accounts.
 func (p *payer) randomPair() (from, to string) {
 	for from, to = p.randomAccount(), p.randomAccount(); from == to; {
 		to = p.randomAccount()
@@ -104,7 +105,8 @@ func (p *payer) randomPair() (from, to string) {
 	return from, to
 }
 
-// randomRequest makes the next request; nil if there is nothing to do it with.
+// randomRequest returns a write request whose kind depends on roll, a random number below 100. It
+// returns nil if that kind needs an earlier transfer and there is none yet.
 func (p *payer) randomRequest(roll int) *books.Request {
 	actOn := func(id, action string, body any) *books.Request {
 		if id == "" {
@@ -158,7 +160,7 @@ func (p *payer) randomPayment() *books.Request {
 	return request
 }
 
-// splitBody pays several, and one of them is the hot account or pays.
+// splitBody returns a transfer from one account to several distinct accounts.
 func (p *payer) splitBody() object {
 	from, _ := p.randomPair()
 	legs, total := []object{}, 0
@@ -190,16 +192,17 @@ func (p *payer) holdBody(i int) object {
 	return hold
 }
 
-// captureBody takes all, or a part; and the rest is voided or stays.
+// captureBody returns a full or partial capture. Half of the partial captures are final, which
+// voids the rest of the hold.
 func (p *payer) captureBody() object {
-	c := p.refundBody() // all, or a part
+	c := p.refundBody() // a capture has the same format as a refund
 	if len(c) > 0 && p.rng.IntN(2) == 0 {
 		c["final"] = true
 	}
 	return c
 }
 
-// refundBody gives everything back, or a part.
+// refundBody returns a full or partial refund.
 func (p *payer) refundBody() object {
 	if p.rng.IntN(2) == 0 {
 		return object{}
@@ -207,7 +210,7 @@ func (p *payer) refundBody() object {
 	return object{"amount": money(1 + p.rng.IntN(maxPayment/2))}
 }
 
-// batchItems is of payments and holds, some of them linked.
+// batchItems returns random payments and holds. Some of them are linked to the next item.
 func (p *payer) batchItems() []object {
 	n := 2 + p.rng.IntN(maxBatchItems-1)
 	items := make([]object, n)

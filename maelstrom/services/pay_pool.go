@@ -9,15 +9,16 @@ import (
 	"dongne/maelstrom/services/books"
 )
 
-const maxRecentTransfers = 24 // of a kind, that clients may do something with
+const maxRecentTransfers = 24 // for each action
 
-// A targetPool is what all clients know: the accounts, and what can still be done with earlier payments. They do it to one and
-// the same now and then, all at once.
+// A targetPool lists the accounts and the recent transfers that clients can act on. All clients
+// share it, so they sometimes act on the same transfer concurrently.
 type targetPool struct {
 	mu       sync.Mutex
-	accounts []string            // guarded by mu
-	recent   map[string][]string // guarded by mu: the last transfers that each of the actions below applies to
-	expiry   time.Time           // guarded by mu: of the hold that ends last by its time
+	accounts []string // guarded by mu
+	// Guarded by mu; the IDs of the latest transfers, by the action that applies.
+	recent map[string][]string
+	expiry time.Time // guarded by mu; the latest expiry time of any hold
 }
 
 // Actions that clients can apply to an earlier transfer.
@@ -25,12 +26,12 @@ const (
 	toCapture = "capture" // a hold
 	toClaim   = "claim"   // a claimable
 	toRefund  = "refund"  // a payment or a captured hold
-	toCancel  = "cancel"  // a transfer that was seen on its way between shards
+	toCancel  = "cancel"  // a transfer that was seen in transit between shards
 )
 
 func newTargetPool() *targetPool { return &targetPool{recent: map[string][]string{}} }
 
-// addTarget notes that an action applies to a transfer.
+// addTarget records that an action applies to a transfer.
 func (p *targetPool) addTarget(action, id string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -38,7 +39,7 @@ func (p *targetPool) addTarget(action, id string) {
 	p.recent[action] = ids[max(0, len(ids)-maxRecentTransfers):]
 }
 
-// addTransfer notes a transfer that was made.
+// addTransfer records the action that a newly acknowledged transfer makes possible.
 func (p *targetPool) addTransfer(t books.Transfer) {
 	switch t.Kind {
 	case "hold":
@@ -52,8 +53,8 @@ func (p *targetPool) addTransfer(t books.Transfer) {
 	}
 }
 
-// pick returns a transfer that the action applies to, or "" if there is none yet. It is the newest
-// one to cancel, and a random one otherwise.
+// pick returns a transfer that the action applies to, or "" if there is none yet. For toCancel it
+// returns the newest transfer, and otherwise a random one.
 func (p *targetPool) pick(rng *rand.Rand, action string) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -67,7 +68,6 @@ func (p *targetPool) pick(rng *rand.Rand, action string) string {
 	return ids[rng.IntN(len(ids))]
 }
 
-// addAccount notes an account that was opened.
 func (p *targetPool) addAccount(id string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -80,7 +80,7 @@ func (p *targetPool) accountIDs() []string {
 	return slices.Clone(p.accounts)
 }
 
-// addExpiry notes a hold's time.
+// addExpiry records the expiry time of a hold.
 func (p *targetPool) addExpiry(at time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

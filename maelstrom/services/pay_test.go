@@ -14,9 +14,10 @@ import (
 	"dongne/maelstrom/services/books"
 )
 
-const maxFakeRunTime = 5 * time.Minute // until a bug has shown often enough
+const maxFakeRunTime = 5 * time.Minute // until a bug has been triggered often enough
 
-// memoryTransport takes requests to handlers, by the name of the host, without a network but for its latency.
+// A memoryTransport passes each request to the handler for its host, after a simulated latency of 1
+// ms.
 type memoryTransport map[string]http.Handler
 
 func (d memoryTransport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -30,7 +31,8 @@ func (d memoryTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-// runAgainstFake runs the clients against a fake, whose three nodes are one.
+// runAgainstFake runs the workload against a fakePay with the given bug, or without one if bug is
+// "". The three nodes share one state.
 func runAgainstFake(t *testing.T, bug string) *payWorkload {
 	t.Helper()
 	fake := newFakePay(bug)
@@ -45,7 +47,7 @@ func runAgainstFake(t *testing.T, bug string) *payWorkload {
 		return &client{user: user, nodes: names, url: urls, http: &http.Client{Transport: network}}
 	}
 	defer p.stop()
-	p.expiryOneIn = 0 // nothing ends by its time here
+	p.expiryOneIn = 0 // the fake does not implement expiry
 	if err := p.setUp(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +57,8 @@ func runAgainstFake(t *testing.T, bug string) *payWorkload {
 	fake.lossy, fake.onEnough = true, cancel
 	fake.mu.Unlock()
 	p.runClients(limited)
-	// Finish without a deadline. settle then waits for a stale node for as long as it is allowed to.
+	// Resolve the postponed requests without a deadline first, because a stale node makes
+	// awaitConvergence use up its time.
 	forEachConcurrently(p.payers, func(w *payer) {
 		w.resolvePostponed(t.Context())
 		w.postponed = nil
@@ -65,11 +68,12 @@ func runAgainstFake(t *testing.T, bug string) *payWorkload {
 	return p
 }
 
-// A pay that only loses requests and responses is found correct.
+// Losing requests and responses is not a violation.
 func TestLossyButCorrectPayHasNoViolations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { expectViolation(t, "", "", runAgainstFake(t, "")) })
 }
 
+// expectViolation checks that a run has a violation that contains want, or none if bug is "".
 func expectViolation(t *testing.T, bug, want string, p *payWorkload) {
 	t.Helper()
 	result := p.check(0)
@@ -89,7 +93,7 @@ func expectViolation(t *testing.T, bug, want string, p *payWorkload) {
 	}
 }
 
-// TestAllShardsReportZero: nothing is on its way when every shard says so, and no other metric counts.
+// Every shard must report 0 for the given metrics. Other metrics are ignored.
 func TestAllShardsReportZero(t *testing.T) {
 	allZero := `# HELP pay_settling transfers on their way between shards
 # TYPE pay_settling gauge

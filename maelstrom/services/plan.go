@@ -8,13 +8,14 @@ import (
 	"dongne/internal/sim"
 )
 
-// minDelay and maxDelay bound for how long bytes are held, one way. Requests give up after requestTimeout.
+// minDelay and maxDelay bound the one-way latency of a delay fault. For comparison, requests time
+// out after requestTimeout.
 const (
 	minDelay = 50 * time.Millisecond
 	maxDelay = 800 * time.Millisecond
 )
 
-// Kinds of faults. Each has an operation that begins it and one that ends it, everywhere.
+// Kinds of faults.
 const (
 	partition    = "partition"
 	kill         = "kill"
@@ -26,6 +27,8 @@ const (
 	restore      = "restore"
 )
 
+// faultOperations has two operation names for each kind of fault. The first starts a fault, and the
+// second ends it on all nodes.
 var faultOperations = map[string][2]string{
 	partition:    {"start-partition", "stop-partition"},
 	kill:         {"kill", "start"},
@@ -41,19 +44,23 @@ var faultOperations = map[string][2]string{
 type step struct {
 	at          time.Duration // since the start of the run
 	operation   string
-	cut         sim.Cut       // of a partition
-	blackhole   bool          // whether its links swallow bytes; otherwise connections are closed and refused
-	nodes       []string      // whom it hits, sorted
-	delay       time.Duration // of every byte to and from them
-	clockOffset time.Duration // by which theirs are ahead
+	cut         sim.Cut       // the links that a partition cuts
+	blackhole   bool          // the partition drops bytes silently instead of closing connections
+	nodes       []string      // the affected nodes, sorted
+	delay       time.Duration // of all traffic to and from those nodes
+	clockOffset time.Duration // how far their clocks are ahead
 }
 
-// clockOffsets are how wrong a clock is set: by a time zone, either way. Beyond a day chat may take a retry for a new request.
+// clockOffsets are the errors of a clock fault, which imitate a wrong time zone. With an offset of
+// more than a day, chat could mistake a retry for a new request.
 var clockOffsets = []time.Duration{9 * time.Hour, -9 * time.Hour}
 
-// planFaults draws what the nemesis does before limit. Every kind begins and ends in turn, a time between 0 and twice the
-// interval apart; the first time within one interval. The nodes are those of the service and, as a group of their own, those
-// of its storage; a partition cuts one of the links that there are at least. The same seed makes the same plan.
+// planFaults returns the steps of the nemesis up to the time limit. The same seed gives the same
+// plan.
+//
+// Each kind of fault starts and ends in turn. Its first step is within one interval, and later
+// steps are up to two intervals apart. groups has the service's nodes, and then the store's servers
+// if there are any. Every partition cuts at least one link for which linked returns true.
 func planFaults(seed uint64, kinds []string, groups [][]string, linked func(from, to string) bool, interval, limit time.Duration) []step {
 	var steps []step
 	for _, kind := range kinds {
@@ -78,7 +85,7 @@ func randomFault(rng *rand.Rand, kind string, groups [][]string, linked func(fro
 	s := step{operation: faultOperations[kind][0]}
 	switch kind {
 	case partition:
-		for !cutsAnyLink(s.cut, linked) { // of three nodes there is no minority third; CutOne always cuts
+		for !cutsAnyLink(s.cut, linked) { // some shapes cut nothing in a small cluster; CutOne always cuts
 			s.cut = sim.Partitions[rng.IntN(len(sim.Partitions))](rng, slices.Concat(groups...))
 		}
 		s.blackhole = rng.IntN(2) == 0
@@ -96,7 +103,7 @@ func randomFault(rng *rand.Rand, kind string, groups [][]string, linked func(fro
 	return s
 }
 
-// cutsAnyLink says whether any link is cut, in one of its directions.
+// cutsAnyLink reports whether c cuts an existing link in either direction.
 func cutsAnyLink(c sim.Cut, linked func(from, to string) bool) bool {
 	for to, senders := range c {
 		if slices.ContainsFunc(senders, func(from string) bool { return linked(from, to) || linked(to, from) }) {
@@ -106,7 +113,8 @@ func cutsAnyLink(c sim.Cut, linked func(from, to string) bool) bool {
 	return false
 }
 
-// randomNodes gives one node, a minority, a majority or all; of one group, or of each of several.
+// randomNodes chooses one group or all groups. From each of them it returns one node, a minority, a
+// majority or all nodes.
 func randomNodes(rng *rand.Rand, groups [][]string) []string {
 	if len(groups) > 1 {
 		if group := rng.IntN(len(groups) + 1); group < len(groups) {

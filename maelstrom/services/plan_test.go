@@ -11,11 +11,12 @@ import (
 )
 
 var (
-	basicFaults = []string{partition, kill, pause, delay} // faults that a service need not be built for
+	basicFaults = []string{partition, kill, pause, delay} // faults that need no special build or store
 	allKinds    = append(basicFaults[:4:4], clock, restore)
 )
 
-// TestPlanAlternatesAndCoversAllFaults: kinds begin and end in turn, on known nodes, in time; every choice is drawn now and then.
+// Each kind of fault must start and end in turn, within the time limit. Every random choice must
+// occur for some seed.
 func TestPlanAlternatesAndCoversAllFaults(t *testing.T) {
 	nodes := []string{"n1", "n2", "n3"}
 	allLinked := func(from, to string) bool { return from != to }
@@ -66,8 +67,8 @@ func TestPlanAlternatesAndCoversAllFaults(t *testing.T) {
 	}
 }
 
-// TestPlanCoversServiceAndStore: nodes of the service and of its storage are hit, alone and together, and partitions cut a link that
-// there is.
+// Faults must affect the service's nodes alone, the store's servers alone, and both together. Every
+// partition must cut an existing link.
 func TestPlanCoversServiceAndStore(t *testing.T) {
 	groups := [][]string{{"n1", "n2"}, {"e1", "e2", "e3"}}
 	linked := func(from, to string) bool { return to[0] == 'e' && from != to }

@@ -23,7 +23,8 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// stubVariable makes the program of the tests a service that only listens, or cannot.
+// If stubVariable is set, the test binary acts as a stub service. The stub reports that it listens
+// and waits for SIGTERM, or fails if PORT is not 0.
 const stubVariable = "STAND_IN"
 
 func TestMain(m *testing.M) {
@@ -39,7 +40,7 @@ func TestMain(m *testing.M) {
 	<-ctx.Done()
 }
 
-// newStubCluster returns a cluster of one node, which only listens once it is started.
+// newStubCluster returns a cluster with one stub node, which is not started yet.
 func newStubCluster(t *testing.T, addFinding func(history.Finding)) *cluster {
 	t.Helper()
 	binary, err := os.Executable()
@@ -87,7 +88,7 @@ func TestFailingNodeIsRestartedUntilKilled(t *testing.T) {
 	}
 }
 
-// mustPass carries out a run, and stops the test unless it is valid.
+// mustPass executes a run, and stops the test unless the run is valid.
 func mustPass(t *testing.T, o Options) *run {
 	t.Helper()
 	o.Recovery, o.Dir, o.Log = time.Minute, t.TempDir(), t.Logf
@@ -104,7 +105,7 @@ func mustPass(t *testing.T, o Options) *run {
 // TestChatUnderFaults checks that real processes keep their guarantees under all faults, and that the checker
 // would notice a single lost message.
 func TestChatUnderFaults(t *testing.T) {
-	t.Parallel() // it waits most of the time, and so do the others
+	t.Parallel() // these tests mostly wait
 	binary := servetest.Program(t, "dongne/chat")
 	r := mustPass(t, Options{TimeLimit: 4 * time.Second, Nemesis: basicFaults, Interval: time.Second, Seed: 4,
 		Binary: binary})
@@ -130,6 +131,7 @@ func TestChatUnderFaults(t *testing.T) {
 		}
 	}
 
+	// Remove one acknowledged message from a history, and check the run again.
 	for _, m := range r.workload.(*chatWorkload).observations.sent {
 		if m.posted == definitely && m.deleted == never && m.edited == never {
 			h := r.workload.(*chatWorkload).observations.views[0].histories
@@ -146,7 +148,6 @@ func TestChatUnderFaults(t *testing.T) {
 	t.Error("no message to lose")
 }
 
-// TestFailedVerifyInvalidatesRun: what a service's own program says against the data makes the run invalid.
 func TestFailedVerifyInvalidatesRun(t *testing.T) {
 	binary := filepath.Join(t.TempDir(), "pay")
 	if err := os.WriteFile(binary, []byte("#!/bin/sh\necho \"$1 of $DATA_DIR: slot 7 is bad\"\nexit 1\n"), 0o755); err != nil {
@@ -169,7 +170,8 @@ func TestFailedVerifyInvalidatesRun(t *testing.T) {
 	}
 }
 
-// TestUnexpectedExitAndFailedRestartAreFindings: a node that somebody else kills is a finding, and so is one that does not start again.
+// A node that is killed from outside the harness is a finding, and so is a node that fails to
+// restart.
 func TestUnexpectedExitAndFailedRestartAreFindings(t *testing.T) {
 	record := newRecorder()
 	c := newStubCluster(t, record.addFinding)

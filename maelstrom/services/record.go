@@ -8,10 +8,10 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// maxFindings bounds what a run says about its nodes; one is enough to fail it.
+// maxFindings limits the findings that a run records. One is enough to make the run invalid.
 const maxFindings = 100
 
-// A recorder writes the history, in the order of time.
+// A recorder collects the operations and findings of a run in chronological order.
 type recorder struct {
 	started time.Time
 
@@ -22,10 +22,10 @@ type recorder struct {
 
 func newRecorder() *recorder { return &recorder{started: time.Now()} }
 
-// now is the time since the start of the run.
+// now returns the time since the start of the run.
 func (r *recorder) now() time.Duration { return time.Since(r.started) }
 
-// add appends an operation, and gives it its index and time.
+// add sets an operation's index and time, appends it to the history, and returns the time.
 func (r *recorder) add(op history.Op) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -34,7 +34,7 @@ func (r *recorder) add(op history.Op) time.Duration {
 	return op.Time
 }
 
-// unusedProcess is a process number that no operation has, nor a greater one.
+// unusedProcess returns a process number that is greater than all numbers in the history.
 func (r *recorder) unusedProcess() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -53,15 +53,17 @@ func (r *recorder) addFinding(f history.Finding) {
 	}
 }
 
-// A process numbers the operations of one client: after one whose outcome nobody knows it is another process.
+// A process records one client's operations in the history. As in Jepsen, the client gets a new
+// process number after an operation with an unknown outcome.
 type process struct {
 	record *recorder
 	number int
-	step   int  // how many processes there are
-	final  bool // after recovery
+	step   int  // the number of clients, which is added to get a new number
+	final  bool // the operations take place after the recovery
 }
 
-// begin notes that something is asked. The returned function notes how it ended, and returns when.
+// begin records the invocation of an operation, and returns its time. The function end records the
+// completion, and returns the time of that.
 func (p *process) begin(operation string, value any) (end func(t history.Type, node string, value any, err error) time.Duration, at time.Duration) {
 	at = p.record.add(history.Op{Process: p.number, Type: history.Invoke, F: operation,
 		Value: raw.Marshal(value), Final: p.final})

@@ -6,7 +6,8 @@ import (
 	"path/filepath"
 )
 
-// backUpData copies the folders of some nodes, as a backup of a disk does, and returns whose. The processes are ended for that.
+// backUpData stops the nodes, copies their data directories, and restarts them. It returns the
+// nodes whose data was copied.
 func (n *nemesis) backUpData(ctx context.Context, nodes []string) []string {
 	n.copied = n.whileStopped(ctx, nodes, new(int), func(dir string) error {
 		return os.CopyFS(dir+".copy", os.DirFS(dir))
@@ -14,7 +15,8 @@ func (n *nemesis) backUpData(ctx context.Context, nodes []string) []string {
 	return n.copied
 }
 
-// restoreData puts the copies in the place of the folders, which have changed since, and returns whose.
+// restoreData replaces data directories with the older copies from backUpData, and returns the
+// affected nodes.
 func (n *nemesis) restoreData(ctx context.Context) []string {
 	restored := n.whileStopped(ctx, n.copied, &n.restored, func(dir string) error {
 		if err := os.RemoveAll(dir); err != nil {
@@ -26,11 +28,12 @@ func (n *nemesis) restoreData(ctx context.Context) []string {
 	return restored
 }
 
-// whileStopped does something to the folders of nodes while these have no process, and returns of which it did.
+// whileStopped kills each node, calls do with its data directory, and then starts all nodes that
+// are down. It returns the nodes for which do succeeded.
 func (n *nemesis) whileStopped(ctx context.Context, nodes []string, counter *int, do func(dir string) error) []string {
 	c := n.cluster
 	succeeded := c.applyTo(nodes, counter, func(name string) bool {
-		c.nodes[name].kill() // it may be down
+		c.nodes[name].kill() // it may already be down
 		return do(filepath.Join(c.dir, "data", name)) == nil
 	})
 	c.startAll(ctx)

@@ -77,7 +77,7 @@ func (r *run) vacuousReason(acknowledged int) string {
 	return ""
 }
 
-// faultStats is what was done to the nodes.
+// faultStats returns the number of faults of each kind, and counters of their effects.
 func (r *run) faultStats() edn.Map {
 	m := edn.Map{}
 	for _, kind := range r.Nemesis {
@@ -95,7 +95,8 @@ func (r *run) faultStats() edn.Map {
 	)...)
 }
 
-// quantiles of sorted times in milliseconds, as Jepsen takes them; none of none.
+// quantiles returns the median, the 95th and 99th percentiles and the maximum of sorted times, in
+// milliseconds. It selects them as Jepsen does, and returns an empty map if there are no times.
 func quantiles(times []time.Duration) edn.Map {
 	m := edn.Map{}
 	if len(times) == 0 {
@@ -107,7 +108,7 @@ func quantiles(times []time.Duration) edn.Map {
 	return append(m, edn.Pair{Key: 1, Value: milliseconds(times[len(times)-1])})
 }
 
-// milliseconds with two decimals.
+// milliseconds converts d to milliseconds, rounded to two decimals.
 func milliseconds(d time.Duration) float64 {
 	return math.Round(float64(d)/float64(10*time.Microsecond)) / 100
 }

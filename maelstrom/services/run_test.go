@@ -17,7 +17,7 @@ import (
 	"dongne/maelstrom/report"
 )
 
-// TestRunWithoutEffectsIsVacuous: a run in which nothing happened proves nothing.
+// A run proves nothing if a requested fault had no effect, or if no request was acknowledged.
 func TestRunWithoutEffectsIsVacuous(t *testing.T) {
 	r := run{record: newRecorder(), cluster: &cluster{}, nemesis: &nemesis{}}
 	r.workload = &chatWorkload{run: &r, observations: *healthyChat()}
@@ -140,7 +140,6 @@ func TestInvalidOptionsAreRejected(t *testing.T) {
 	}
 }
 
-// TestProcessNumberChangesAfterUnknownOutcome: after an operation of which nobody knows how it ended a client is another process.
 func TestProcessNumberChangesAfterUnknownOutcome(t *testing.T) {
 	record := newRecorder()
 	p := process{record: record, number: 1, step: 10}

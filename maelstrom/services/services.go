@@ -7,8 +7,8 @@
 // have ended, the harness compares the responses that clients received with every node's state.
 //
 // All workloads share the processes and relays (cluster.go, storage.go), the faults (plan.go,
-// nemesis.go), the history (record.go) and the verdict (results.go). Each workload implements load
-// to add its own clients and checks:
+// nemesis.go), the history (record.go) and the verdict (results.go). Each one implements the
+// interface workload to add its own clients and checks:
 //
 //   - chat: writers send, edit and delete messages, and mark them as read. After a timeout they retry
 //     with the same idempotency key on another node, so each message must be in every history exactly
@@ -50,31 +50,33 @@ const (
 )
 
 const (
-	setupTimeout    = time.Minute // until every node knows what the clients need, and every reader follows a stream
-	verifyTimeout   = time.Minute // for a service's own judgement of one node's data
+	setupTimeout    = time.Minute // for creating the clients' rooms or accounts, and opening their streams
+	verifyTimeout   = time.Minute // for the service's verify command on one node
 	etcdServerCount = 3
 )
 
-// Where a service keeps its data.
+// Stores in which a service can keep its data.
 const (
-	fileStore     = "file"     // in files, each node its own
-	etcdStore     = "etcd"     // in one etcd
-	dynamoStore   = "dynamodb" // in one table of a DynamoDB
-	postgresStore = "postgres" // in one PostgreSQL database
+	fileStore     = "file"     // each node has its own files
+	etcdStore     = "etcd"     // one shared etcd cluster
+	dynamoStore   = "dynamodb" // one shared DynamoDB table
+	postgresStore = "postgres" // one shared PostgreSQL database
 )
 
-// A serviceSpec is a service that can be put to the test.
+// A serviceSpec describes a service that the harness can test.
 type serviceSpec struct {
-	stores      []string // where it can keep its data; the first is the default
+	stores      []string // the supported stores; the first is the default
 	newWorkload func(*run) workload
-	peers       bool // whether nodes speak to each other
-	shards      bool // whether it can spread what it keeps over several logs here
-	verify      bool // whether the program, called with "verify", judges the data of a node that was stopped
-	// programs are the services that it is made of, if it is several: one process each, called like the program.
+	peers       bool // the nodes connect to each other
+	shards      bool // the workload supports more than one shard
+	verify      bool // the binary has a command "verify", which checks a stopped node's data
+	// programs lists the binaries of a workload that consists of several services. Each runs as one
+	// node with the name of its binary.
 	programs []string
 }
 
-// serviceSpecs are all that there are, by the name of the workload and of the program.
+// serviceSpecs returns all services, by workload name. For a single service, that is also the name
+// of its binary.
 func serviceSpecs() map[string]serviceSpec {
 	return map[string]serviceSpec{
 		"chat": {stores: []string{fileStore, etcdStore, dynamoStore, postgresStore}, newWorkload: newChat, peers: true},
@@ -86,30 +88,33 @@ func serviceSpecs() map[string]serviceSpec {
 	}
 }
 
-// A workload is what is particular to one service: who uses it, and what must be true in the end.
+// A workload has the clients and the checks of one service. A run calls setUp, runClients,
+// awaitConvergence, fetchFinalState and stop in that order, and then check and summarize.
 type workload interface {
-	// env is what a node is told beside its address, folder and store.
+	// env returns a node's environment variables, other than its address, data directory and store.
 	env(node string) []string
-	// setUp makes the clients and what they need, before any fault; they may begin to read.
+	// setUp creates the clients and their initial data before the first fault. It may start
+	// readers.
 	setUp(ctx context.Context) error
-	// runClients lets the clients at it until ctx ends, and returns when they have stopped.
+	// runClients runs the clients until ctx is done, and returns when they have stopped.
 	runClients(ctx context.Context)
-	// awaitConvergence waits until all nodes say the same, once all has healed; for Recovery at most. It returns how long that took.
+	// awaitConvergence waits until all nodes agree after the last fault, for at most
+	// Options.Recovery. It returns how long it waited.
 	awaitConvergence(ctx context.Context) time.Duration
-	// fetchFinalState fetches what every node says in the end.
+	// fetchFinalState fetches the final state of every node.
 	fetchFinalState(ctx context.Context)
-	// stop ends whatever the clients still do; also after an error.
+	// stop stops any clients that are still running. It is also called after an error.
 	stop()
-	// check says what is wrong with what the clients saw. It is a pure function of it.
+	// check finds the violations in the clients' observations. It performs no I/O.
 	check(recovery time.Duration) checkResult
 	// summarize describes what the clients did and what judge checks.
 	summarize() Summary
 }
 
-// A checkResult is what a load makes of a run.
+// A checkResult is the result of a workload's checks.
 type checkResult struct {
-	acknowledged int      // requests; of none of them nothing can be said
-	violations   []string // the most telling first
+	acknowledged int      // acknowledged requests; a run without any is vacuous
+	violations   []string // the most informative ones first
 	fields       edn.Map  // counts, for the report
 }
 
@@ -130,7 +135,7 @@ func Run(ctx context.Context, o Options) (Outcome, error) {
 	return Outcome{r.history(), r.results(), r.summary()}, nil
 }
 
-// A run is everything that is going on.
+// A run holds the state of one test.
 type run struct {
 	Options
 	cluster  *cluster
@@ -139,8 +144,8 @@ type run struct {
 	connect  func(user string) *client
 	workload workload
 
-	recovery     time.Duration // from the end of faults until all agreed; Recovery if they did not
-	verifyErrors []string      // what the service's own program says against the data that is left
+	recovery     time.Duration // from the last fault until the nodes agreed, or Recovery if they never did
+	verifyErrors []string      // failures of the service's verify command
 }
 
 // execute does everything that Run does except checking the result.
@@ -199,7 +204,7 @@ func execute(ctx context.Context, o Options) (*run, error) {
 	return r, nil
 }
 
-// packagesOf are where programs are built from: the example is beside the services.
+// packagesOf returns the import paths of the named programs.
 func packagesOf(programs []string) (packages []string) {
 	for _, name := range programs {
 		if name == "market" {
@@ -210,7 +215,8 @@ func packagesOf(programs []string) (packages []string) {
 	return packages
 }
 
-// runPhases runs clients and nemesis, heals, observes, and lets the nodes' data be verified once they have stopped.
+// runPhases runs the clients and the nemesis, heals all faults, and fetches the final state. It
+// then stops the nodes and verifies their data.
 func (r *run) runPhases(ctx context.Context) error {
 	defer r.workload.stop()
 	if err := r.workload.setUp(ctx); err != nil {
@@ -227,7 +233,7 @@ func (r *run) runPhases(ctx context.Context) error {
 	defer cancel()
 	var working sync.WaitGroup
 	working.Go(func() { r.workload.runClients(limited) })
-	r.nemesis.run(ctx, steps) // all of them, also where a busy machine takes longer
+	r.nemesis.run(ctx, steps) // runs every step, even if a busy machine exceeds the time limit
 	wait.Sleep(ctx, start+r.TimeLimit-r.record.now())
 	cancel()
 	working.Wait()
@@ -268,7 +274,7 @@ func (r *run) verify(ctx context.Context) {
 	}
 }
 
-// tail is the end of a text.
+// tail returns the last maxBytes bytes of b, without surrounding white space.
 func tail(b []byte, maxBytes int) string {
 	return strings.TrimSpace(string(b[max(0, len(b)-maxBytes):]))
 }

@@ -34,17 +34,17 @@ type storage struct {
 	env      func(addrs string) []string // a node's variables, for the servers' comma-separated addresses
 	etcd     *etcd.Cluster               // nil for another store
 	postgres *postgres.Server            // nil for another store
-	down     []bool                      // by server; whether it was killed
-	filled   int                         // how often it was full
+	down     []bool                      // by server; whether it was killed or shut down
+	filled   int                         // how often it was filled to its quota
 	stopped  int                         // how often it was shut down cleanly
 	log      io.Closer
 
 	mu            sync.Mutex
-	peerEndpoints []*peerEndpoint        // guarded by mu until all are made; by server
+	peerEndpoints []*peerEndpoint        // guarded by mu during startEtcd; by server
 	listenAddrs   []map[etcd.Link]string // guarded by mu; by server
 }
 
-// servers can be hit one by one.
+// servers controls the individual servers of a store, by index.
 type servers interface {
 	Kill(node int) error
 	Pause(node int) error
@@ -55,17 +55,19 @@ type servers interface {
 	Close() error
 }
 
-// peerEndpoint is the address at which the other servers of a storage reach one: a connection says in its first request who
-// opened it, and goes through the relay between the two.
+// A peerEndpoint is the single address at which the other etcd servers reach one server. The first
+// request on a connection identifies its sender, and the router passes the connection to the relay
+// for that pair of servers.
 type peerEndpoint struct {
 	router    *relay.Router
-	anonymous *relay.Relay // of connections that do not say it: probes of whether anybody is there
+	anonymous *relay.Relay // for connections that do not identify their sender, such as health probes
 }
 
-// startEtcd makes the relays, and then starts the servers behind them. A quota of 0 is etcd's own.
+// startEtcd creates the relays, and then starts the etcd servers behind them. A quota of 0 selects
+// etcd's default.
 func (c *cluster) startEtcd(ctx context.Context, quota int64) error {
 	s := &storage{down: make([]bool, etcdServerCount), listenAddrs: make([]map[etcd.Link]string, etcdServerCount)}
-	c.storage = s // whatever becomes of it, it is closed with the cluster
+	c.storage = s // closed with the cluster, also after an error
 	s.env = func(addrs string) []string { return []string{"STORE=etcd://" + addrs} }
 	for i := range etcdServerCount {
 		s.names = append(s.names, fmt.Sprintf("e%d", i+1))
@@ -90,7 +92,8 @@ func (c *cluster) startEtcd(ctx context.Context, quota int64) error {
 	return err
 }
 
-// relayEtcdServer makes the ways to one server: from each node, and from the other servers, which have one address for it.
+// relayEtcdServer creates the relays to one etcd server: one from each node, and one from each
+// other server. The other servers share one address for it.
 func (c *cluster) relayEtcdServer(number int) (err error) {
 	s := c.storage
 	for _, from := range c.names {
@@ -131,7 +134,7 @@ func (c *cluster) relayOnlyServer(addr string) error {
 	return nil
 }
 
-// dial connects to where a server listens.
+// dial returns a function that connects to a server's client or peer port.
 func (s *storage) dial(number int, link etcd.Link) func(context.Context) (net.Conn, error) {
 	return func(ctx context.Context) (net.Conn, error) {
 		s.mu.Lock()
@@ -144,8 +147,9 @@ func (s *storage) dial(number int, link etcd.Link) func(context.Context) (net.Co
 	}
 }
 
-// advertise notes where a server listens, and says where others find it: its peers at the sorter; nodes have their own
-// relays, and whoever is not a node goes straight.
+// advertise records the address on which a server listens, and returns the address that it must
+// advertise. For peers, that is the router. For clients it is the real address, which only the
+// harness uses, because the nodes have their own relays.
 func (s *storage) advertise(number int, link etcd.Link, listen string) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -156,8 +160,9 @@ func (s *storage) advertise(number int, link etcd.Link, listen string) (string, 
 	return listen, nil
 }
 
-// sender is the server that a connection's first request comes from, "" if it does not say so. etcd's servers name in each
-// message, but not in probes, the address at which others reach them (etcd's rafthttp, header X-PeerURLs).
+// sender returns the name of the server that sent the request in head, or "" if the request does
+// not identify it. An etcd server puts its advertised peer address in the header X-PeerURLs of each
+// message, but not of probes. See etcd's package rafthttp.
 func (s *storage) sender(head []byte) string {
 	request, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(head)))
 	if err != nil {
@@ -176,7 +181,7 @@ func (s *storage) sender(head []byte) string {
 	return s.names[i]
 }
 
-// endpoints are where a node finds the servers.
+// endpoints returns the addresses of the relays through which a node reaches the store's servers.
 func (c *cluster) endpoints(node string) []string {
 	var all []string
 	for _, name := range c.storage.names {
@@ -185,7 +190,7 @@ func (c *cluster) endpoints(node string) []string {
 	return all
 }
 
-// kill returns whether there was a process.
+// kill kills a server, and reports whether it was running.
 func (s *storage) kill(number int) bool {
 	if s.down[number] || s.servers.Kill(number) != nil {
 		return false
@@ -201,9 +206,10 @@ func (s *storage) signal(number int, signal syscall.Signal) bool {
 	return s.servers.Resume(number) == nil
 }
 
-const quotaBytes = 24 << 20 // of a storage that is to be filled
+const quotaBytes = 24 << 20 // etcd's quota in a run with the fault store-full
 
-const fillTimeout = 20 * time.Second // for the storage to be full, or free again, which it may not be while it is cut or servers are down
+// Filling or freeing can block during a partition or while servers are down.
+const fillTimeout = 20 * time.Second
 
 // fill uses up the storage's quota, and returns its servers if that worked.
 func (s *storage) fill(ctx context.Context) []string {
@@ -233,7 +239,7 @@ func (s *storage) free(ctx context.Context, addFinding func(history.Finding)) []
 	return s.names
 }
 
-// launchDown starts the servers that were killed, and does not wait for them.
+// launchDown starts the servers that are down, and returns their names without waiting for them.
 func (s *storage) launchDown() []string {
 	launched := []string{}
 	for i, name := range s.names {
@@ -245,7 +251,8 @@ func (s *storage) launchDown() []string {
 	return launched
 }
 
-// awaitReady returns when all servers answer.
+// awaitReady waits until all servers respond, and reports a finding for each that does not before
+// ctx is done.
 func (s *storage) awaitReady(ctx context.Context, addFinding func(history.Finding)) {
 	for i, name := range s.names {
 		err := s.servers.Await(ctx, i)
@@ -264,15 +271,15 @@ func (s *storage) close() {
 		p.router.Close()
 	}
 	if s.servers != nil {
-		s.servers.Close() // it fails only of a process that nobody can kill
+		s.servers.Close() // fails only if a process cannot be killed
 	}
 	if s.log != nil {
 		s.log.Close()
 	}
 }
 
-// partition cuts links so that nobody hears whom a partition silences. Where only one of two ever connects to the other, what the
-// other says is lost: its answers.
+// partition blocks the traffic to each node in cut from the senders that cut lists for it. If a
+// blocked sender never opens connections to that node, the relay drops its responses instead.
 func (c *cluster) partition(cut sim.Cut, mode relay.Mode) {
 	isBlocked := func(to, from string) bool { return slices.Contains(cut[to], from) }
 	for link, r := range c.links {
@@ -289,12 +296,12 @@ func (c *cluster) partition(cut sim.Cut, mode relay.Mode) {
 	}
 	for i, p := range c.storage.peerEndpoints {
 		if len(cut[c.storage.names[i]]) > 0 {
-			p.anonymous.SetMode(relay.Cut) // somebody who must not pass may be among them
+			p.anonymous.SetMode(relay.Cut) // an anonymous connection may come from a blocked server
 		}
 	}
 }
 
-// healPartition ends all cuts.
+// healPartition opens all links again.
 func (c *cluster) healPartition() {
 	for _, r := range c.links {
 		r.SetMode(relay.Open)

@@ -23,8 +23,8 @@ import (
 	"dongne/maelstrom/services/relay"
 )
 
-// TestOnEtcd: both services keep their promises on an etcd that is hit by all faults too, and pay's own program finds its
-// books in order.
+// TestOnEtcd checks that chat and pay keep their guarantees when the faults also affect their etcd
+// servers, and that "pay verify" accepts pay's data.
 func TestOnEtcd(t *testing.T) {
 	for _, test := range []struct {
 		workload string
@@ -52,7 +52,8 @@ func TestOnEtcd(t *testing.T) {
 	}
 }
 
-// TestPaySurvivesWrongClocksAndRestoredData: clocks that are wrong for a while, and folders that come back from a backup, cost nothing that was acknowledged.
+// Wrong clocks and data directories that are restored from a backup must not lose acknowledged
+// writes.
 func TestPaySurvivesWrongClocksAndRestoredData(t *testing.T) {
 	t.Parallel()
 	servetest.DependOn(t, "dongne/pay") // the run builds it with a clock that can be set
@@ -60,7 +61,7 @@ func TestPaySurvivesWrongClocksAndRestoredData(t *testing.T) {
 		Interval: 1500 * time.Millisecond, Seed: 3})
 }
 
-// etcdResponds says whether a server serves a node, within a time.
+// etcdResponds reports whether the etcd server at endpoint completes a read within the timeout.
 func etcdResponds(t *testing.T, endpoint string, timeout time.Duration) bool {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
@@ -77,7 +78,8 @@ func etcdResponds(t *testing.T, endpoint string, timeout time.Duration) bool {
 	return response.StatusCode == http.StatusOK
 }
 
-// TestEtcdFaults: the servers of a storage are cut off from nodes and from each other, killed and paused, and come back.
+// TestEtcdFaults checks that partitions, kills and pauses really affect the etcd servers, and that
+// the servers recover.
 func TestEtcdFaults(t *testing.T) {
 	t.Parallel()
 	const shortWait, longWait = 300 * time.Millisecond, time.Minute
@@ -102,12 +104,13 @@ func TestEtcdFaults(t *testing.T) {
 		t.Error("e1 hears n1, or not n2")
 	}
 	c.healPartition()
-	c.partition(sim.Cut{"n1": {"e1"}}, relay.Cut) // n1 hears no answers
+	c.partition(sim.Cut{"n1": {"e1"}}, relay.Cut) // drops the responses to n1
 	if swallowed := c.stats.DroppedBytes.Load(); etcdResponds(t, fromN1[0], shortWait) || c.stats.DroppedBytes.Load() == swallowed || !etcdResponds(t, fromN2[0], longWait) {
 		t.Error("n1 hears e1, or n2 does not")
 	}
 	c.healPartition()
 
+	// Isolate the leader from the other servers.
 	leader, err := s.etcd.Leader(ctx)
 	if err != nil {
 		t.Fatal(err)
@@ -156,7 +159,8 @@ func TestEtcdFaults(t *testing.T) {
 	}
 }
 
-// TestOnDynamoDB: both services keep their promises on a DynamoDB that is hit by faults, too.
+// TestOnDynamoDB checks that chat and pay keep their guarantees when the faults also affect their
+// DynamoDB server.
 func TestOnDynamoDB(t *testing.T) {
 	for _, workload := range []string{"pay", "chat"} {
 		t.Run(workload, func(t *testing.T) {

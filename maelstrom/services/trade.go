@@ -66,7 +66,7 @@ const (
 	listingsPerLeaver = 4
 )
 
-// listing is what the clients know about a listing.
+// A listing is what the clients know about an acknowledged listing.
 type listing struct {
 	id, title string
 	seller    *client
@@ -171,6 +171,8 @@ func (t *trade) setUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
 	var err error
+	// send retries a request until it succeeds. After a timeout it sets err, and later calls do
+	// nothing.
 	send := func(c *client, node, method, path, key string, body, response any) {
 		for err == nil {
 			failure := c.do(ctx, node, method, path, key, body, response)

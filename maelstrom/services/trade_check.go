@@ -93,8 +93,8 @@ func (t *trade) fetch(ctx context.Context, c *client, node, path string, respons
 	return err == nil
 }
 
-// leaverStatuses returns the status of each leaver in auth. The operator's responses cannot tell,
-// because a request that timed out may have taken effect after the next one.
+// leaverStatuses returns the status of each leaver in auth. The responses to the operator are not
+// enough, because a request that timed out may have taken effect after the next one.
 func (t *trade) leaverStatuses(ctx context.Context) map[string]string {
 	var ids []string
 	for _, c := range t.leavers {

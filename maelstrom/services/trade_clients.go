@@ -13,7 +13,7 @@ import (
 const (
 	offersPer10 = 3 // of ten operations; one is a search, and the rest are purchases
 	newestCount = 4 // listings for which the buyers compete
-	leaverOneIn = 8 // purchases that go to a leaver's listing
+	leaverOneIn = 8 // one in this many purchases is of a leaver's listing
 	// deletedLeavers is the number of leavers that the operator deletes. The rest are disabled and
 	// enabled repeatedly.
 	deletedLeavers = 2
@@ -34,7 +34,7 @@ type tradeRequest struct {
 	operation, value        string // for the history
 	node, method, path, key string
 	body, response          any
-	succeeded               func() // optional; it may open the next request
+	succeeded               func() // optional; it may set the next pending request
 }
 
 // run creates, finds and buys listings until ctx is done.
@@ -78,7 +78,8 @@ func (w *trader) operate(ctx context.Context) {
 	}
 }
 
-// sendPending sends the open request, and those that follow from it, until each has a final response.
+// sendPending sends the pending request, and any that follow from it, until each has a final
+// response.
 func (w *trader) sendPending(ctx context.Context) {
 	for w.pending != nil {
 		r := w.pending
@@ -131,7 +132,7 @@ func (w *trader) pickListing() *listing {
 	return newest[w.rng.IntN(len(newest))]
 }
 
-// offer opens a request that creates a listing.
+// offer prepares a request that creates a listing.
 func (w *trader) offer() {
 	w.offers++
 	title := fmt.Sprintf("%s-%d", w.client.user, w.offers)
@@ -149,7 +150,7 @@ func (w *trader) offer() {
 	}
 }
 
-// buy opens a request that pays for a listing. Three of four buyers then confirm receipt.
+// buy prepares a request that pays for a listing. Three of four buyers then confirm receipt.
 func (w *trader) buy(l *listing) {
 	w.pending = &tradeRequest{
 		operation: "buy", value: l.title,
@@ -220,7 +221,8 @@ func (c *client) authorize(r *http.Request) error {
 		body := map[string]string{"login": c.user, "password": l.password}
 		err := anonymous.do(r.Context(), "auth", http.MethodPost, "/login", "", body, &grant)
 		if err != nil {
-			return fmt.Errorf("log in as %s: %v", c.user, err) // not a response to r
+			// %v, so that callers do not mistake it for a response to r.
+			return fmt.Errorf("log in as %s: %v", c.user, err)
 		}
 		l.token = grant.AccessToken
 		l.renewAt = time.Now().Add(time.Duration(grant.ExpiresIn) * time.Second / 2)

@@ -12,17 +12,17 @@ import (
 	"dongne/internal/wait"
 )
 
-const switchNodeOneIn = 50 // operations after which a user goes to another node without need
+const switchNodeOneIn = 50 // one in this many operations moves to a random node first
 
 // A user is one simulated client of a service.
 type user struct {
 	process
 	client    *client
 	rng       *rand.Rand
-	nodeIndex int           // the node that it uses, by number
+	nodeIndex int           // the current node, as an index into client.nodes
 	gap       time.Duration // mean time from one operation to the next
 	due       time.Duration // when the last operation was due
-	// minTimeout is how soon it may give up on a node and ask another one; requestTimeout at the latest.
+	// Each write has a random timeout between minTimeout and requestTimeout.
 	minTimeout time.Duration
 }
 
@@ -37,7 +37,7 @@ func (r *run) newUser(kind string, first, i int) user {
 	}
 }
 
-// node returns the name of the node that the user is at.
+// node returns the name of the user's current node.
 func (u *user) node() string { return u.client.nodes[u.nodeIndex] }
 
 // nextNode moves the user on to the following node.
@@ -65,7 +65,7 @@ func (u *user) backOff(ctx context.Context) bool {
 	return wait.Sleep(ctx, randomDuration(u.rng, minRetryDelay, maxRetryDelay)) == nil
 }
 
-// randomTimeout draws how long to wait for a response.
+// randomTimeout returns how long to wait for the next response.
 func (u *user) randomTimeout() time.Duration {
 	return randomDuration(u.rng, u.minTimeout, requestTimeout)
 }
@@ -79,7 +79,7 @@ func forEachConcurrently[T any](items []T, do func(T)) {
 	working.Wait()
 }
 
-// randomDuration draws a time.
+// randomDuration returns a duration between shortest and longest, inclusive.
 func randomDuration(rng *rand.Rand, shortest, longest time.Duration) time.Duration {
 	return shortest + time.Duration(rng.Int64N(int64(longest-shortest)+1))
 }

@@ -14,35 +14,35 @@ import (
 	"dongne/internal/wait"
 )
 
-// A Mode says what becomes of connections.
+// A Mode selects how a relay treats connections.
 type Mode uint8
 
 const (
-	Open      Mode = iota // they are passed on
-	Cut                   // they are closed, and new ones as soon as they come
-	Blackhole             // they stay, new ones are taken, and every byte is swallowed
-	Mute                  // they are passed on, but every byte that comes back is swallowed: questions get through, no answers
+	Open      Mode = iota // forward all bytes
+	Cut                   // close existing connections, and new ones immediately
+	Blackhole             // keep and accept connections, but drop all bytes
+	Mute                  // forward the client's bytes, but drop the server's
 )
 
 const (
-	maxConns        = 1024     // connections of one relay; more are refused
-	chunkBytes      = 16 << 10 // read at once
-	maxQueuedChunks = 16       // on their way in one direction of one connection
+	maxConns        = 1024     // for each relay; further connections are refused
+	chunkBytes      = 16 << 10 // the size of one read
+	maxQueuedChunks = 16       // in one direction of one connection
 )
 
-// Stats count what was done to connections. Relays may share them.
+// Stats count the effects of faults. Several relays may share one Stats.
 type Stats struct {
-	Cut          atomic.Int64 // connections that were closed
-	Refused      atomic.Int64 // connections that were not taken, or never passed on
-	DroppedBytes atomic.Int64 // bytes
-	DelayedBytes atomic.Int64 // bytes that were delayed
+	Cut          atomic.Int64 // connections that a change of mode closed
+	Refused      atomic.Int64 // connections that were closed immediately, or never forwarded
+	DroppedBytes atomic.Int64
+	DelayedBytes atomic.Int64
 }
 
-// A Relay passes connections on to what dial connects to.
+// A Relay forwards each incoming connection to a new connection from its dial function.
 type Relay struct {
 	dial     func(context.Context) (net.Conn, error)
 	stats    *Stats
-	listener net.Listener // nil for New
+	listener net.Listener // nil unless the relay was created by Listen
 	running  sync.WaitGroup
 
 	mu     sync.Mutex
@@ -52,22 +52,22 @@ type Relay struct {
 	closed bool           // guarded by mu
 }
 
-// A pair is a connection that came in and the one it is passed on by.
+// A pair is an incoming connection and the outgoing connection to which it is forwarded.
 type pair struct {
-	ctx          context.Context // ends with the pair
+	ctx          context.Context // canceled when the pair is closed
 	cancel       context.CancelFunc
 	in           net.Conn
 	out          net.Conn // guarded by Relay.mu; nil before it is connected
-	lostBytes    bool     // guarded by Relay.mu once admitted: bytes were swallowed, nothing sensible can follow
-	lostResponse bool     // guarded by Relay.mu: and so were bytes that came back, alone
+	lostBytes    bool     // guarded by Relay.mu once admitted; bytes were dropped, so all later ones are too
+	lostResponse bool     // guarded by Relay.mu; like lostBytes, but only for bytes from the server
 }
 
-// New returns a relay for connections that Handle is given.
+// New returns a relay without a listener. Pass connections to [Relay.Handle].
 func New(dial func(context.Context) (net.Conn, error), stats *Stats) *Relay {
 	return &Relay{dial: dial, stats: stats, pairs: map[*pair]bool{}}
 }
 
-// Listen returns a relay that takes connections on a free port of the loopback interface.
+// Listen returns a relay that accepts connections on a free loopback port.
 func Listen(dial func(context.Context) (net.Conn, error), stats *Stats) (*Relay, error) {
 	r := New(dial, stats)
 	var err error
@@ -88,7 +88,7 @@ func accept(running *sync.WaitGroup, handle func(net.Conn)) (net.Listener, error
 		for {
 			conn, err := listener.Accept()
 			if err != nil {
-				return // closed: nothing else ends a loopback listener for good
+				return // a loopback listener fails permanently only when it is closed
 			}
 			running.Go(func() { handle(conn) })
 		}
@@ -96,10 +96,11 @@ func accept(running *sync.WaitGroup, handle func(net.Conn)) (net.Listener, error
 	return listener, nil
 }
 
-// Addr is where a relay of Listen takes connections.
+// Addr returns the address of a relay that was created by Listen.
 func (r *Relay) Addr() string { return r.listener.Addr().String() }
 
-// SetMode changes what becomes of connections. A connection of which a byte was swallowed is closed when the blackhole ends.
+// SetMode changes how the relay treats connections. Returning to Open closes every connection that
+// has lost bytes, because its stream has a gap.
 func (r *Relay) SetMode(mode Mode) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -112,14 +113,14 @@ func (r *Relay) SetMode(mode Mode) {
 	}
 }
 
-// SetDelay holds every byte that comes from now on for so long, in both directions.
+// SetDelay delays all bytes that arrive from now on by d, in both directions.
 func (r *Relay) SetDelay(d time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.delay = d
 }
 
-// Close ends everything, and returns when it has ended.
+// Close closes the listener and all connections, and waits for the relay's goroutines.
 func (r *Relay) Close() {
 	if r.listener != nil {
 		r.listener.Close()
@@ -133,7 +134,7 @@ func (r *Relay) Close() {
 	r.running.Wait()
 }
 
-// Handle passes one connection on, until either side or the relay ends it.
+// Handle forwards one connection, and returns when either side or the relay has closed it.
 func (r *Relay) Handle(in net.Conn) {
 	p := &pair{in: in}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
@@ -159,6 +160,7 @@ func (r *Relay) Handle(in net.Conn) {
 	responses.Wait()
 }
 
+// admit registers a new pair. It returns false if the relay must refuse the connection.
 func (r *Relay) admit(p *pair) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -166,7 +168,7 @@ func (r *Relay) admit(p *pair) bool {
 		return false
 	}
 	r.pairs[p] = true
-	p.lostBytes = r.mode == Blackhole // it is never connected to anything
+	p.lostBytes = r.mode == Blackhole // such a pair never gets an outgoing connection
 	return true
 }
 
@@ -181,7 +183,8 @@ func (r *Relay) discardInput(p *pair) {
 	}
 }
 
-// setOutgoing notes the second connection; false if the pair has ended meanwhile.
+// setOutgoing stores the outgoing connection of a pair. If the pair was closed in the meantime, it
+// closes out and returns false.
 func (r *Relay) setOutgoing(p *pair, out net.Conn) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -199,7 +202,7 @@ func (r *Relay) closePair(p *pair) {
 	r.closePairLocked(p)
 }
 
-// closePairLocked closes both connections, once. mu is held.
+// closePairLocked closes both connections, unless they are already closed. The caller holds mu.
 func (r *Relay) closePairLocked(p *pair) {
 	if !r.pairs[p] {
 		return
@@ -212,14 +215,14 @@ func (r *Relay) closePairLocked(p *pair) {
 	}
 }
 
-// A chunk is some bytes on their way.
+// A chunk is the result of one read, which must not be forwarded before it is due.
 type chunk struct {
 	bytes []byte
 	due   time.Time
 }
 
-// pump passes on what comes from one connection, each byte when it is due; back is towards who opened the pair. When there
-// is no more it ends the pair.
+// pump copies bytes in one direction, with the relay's current faults, and then closes the pair.
+// isResponse is true for the direction from the server to the client.
 func (r *Relay) pump(p *pair, to, from net.Conn, isResponse bool) {
 	var reading sync.WaitGroup
 	defer reading.Wait()
@@ -252,7 +255,8 @@ func (r *Relay) pump(p *pair, to, from net.Conn, isResponse bool) {
 	}
 }
 
-// applyFaults says when n bytes that came are due, or that they are not passed on.
+// applyFaults decides whether to forward n bytes that were just read, and when. It updates the
+// statistics.
 func (r *Relay) applyFaults(p *pair, n int, isResponse bool) (due time.Time, forward bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -11,12 +11,12 @@ import (
 	"time"
 )
 
-// A fixture is a relay in a bubble, with the two ends of one connection through it.
+// A fixture is a relay whose connections are in-memory pipes, for use with synctest.
 type fixture struct {
 	t              *testing.T
 	relay          *Relay
 	stats          Stats
-	servers        chan net.Conn // what the relay connected to
+	servers        chan net.Conn // the server ends of the connections that the relay dialed
 	dials          atomic.Int64
 	unreachable    bool
 	handleReturned chan struct{}
@@ -124,12 +124,12 @@ func TestBlackholeDropsBytesAndThenClosesConnections(t *testing.T) {
 			t.Errorf("%d bytes were swallowed", n)
 		}
 		f.relay.SetMode(Open)
-		f.wantClosed(used) // in the middle of what it said
+		f.wantClosed(used) // it lost bytes
 		f.wantClosed(late)
 		if cut, refused := f.stats.Cut.Load(), f.stats.Refused.Load(); cut != 2 || refused != 1 || f.dials.Load() != 2 {
 			t.Errorf("%d cut, %d refused, %d dialled, want 2, 1, 2", cut, refused, f.dials.Load())
 		}
-		f.write(idle, "alive") // it lost nothing
+		f.write(idle, "alive") // it lost no bytes, so it stays open
 		got := make(chan string, 2)
 		for _, server := range servers {
 			go func() {
@@ -144,7 +144,8 @@ func TestBlackholeDropsBytesAndThenClosesConnections(t *testing.T) {
 	})
 }
 
-// TestMuteDropsOnlyResponses: what is asked gets through, what is answered does not; and who got no answer is told when it is over.
+// Requests reach the server, but responses are dropped. A connection that lost a response is closed
+// when the fault ends.
 func TestMuteDropsOnlyResponses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
@@ -172,7 +173,7 @@ func TestMuteDropsOnlyResponses(t *testing.T) {
 		}
 		f.relay.SetMode(Open)
 		f.wantClosed(client)
-		f.write(idle, "question") // nothing was lost on it
+		f.write(idle, "question") // it lost no bytes, so it stays open
 		if received := <-got; received != "question" {
 			t.Errorf("the other connection is worth nothing: %q", received)
 		}
@@ -209,7 +210,7 @@ func TestDelayKeepsByteOrder(t *testing.T) {
 		f.relay.SetDelay(time.Hour)
 		f.write(client, "never")
 		synctest.Wait()
-		f.relay.SetMode(Cut) // also while bytes are held
+		f.relay.SetMode(Cut) // must not wait for the delayed bytes
 		<-f.handleReturned
 		if elapsed := time.Since(start); elapsed != 2*time.Second {
 			t.Errorf("the cut took until %v", elapsed)
@@ -217,7 +218,7 @@ func TestDelayKeepsByteOrder(t *testing.T) {
 	})
 }
 
-// TestAddressSurvivesServerRestart: on real sockets; the address outlives what is behind it.
+// This test uses real sockets. The server's port changes, but the relay's does not.
 func TestAddressSurvivesServerRestart(t *testing.T) {
 	var stats Stats
 	targets := make(chan net.Listener, 1)

@@ -9,25 +9,26 @@ import (
 )
 
 const (
-	maxHeadBytes = 8 << 10         // bytes of a connection that are looked at
-	headTimeout  = 5 * time.Second // until they must have come
+	maxHeadBytes = 8 << 10         // the most that is read to choose a relay
+	headTimeout  = 5 * time.Second // for reading those bytes
 )
 
-// A Router is the one address of several relays: what comes first through a connection says which of them it goes by.
+// A Router lets several relays share one address. It chooses the relay for each connection from the
+// head of the first HTTP request.
 type Router struct {
 	listener net.Listener
 	choose   func(head []byte) *Relay
 	running  sync.WaitGroup
 
 	mu      sync.Mutex
-	waiting map[net.Conn]bool // guarded by mu: connections that have said nothing yet
-	relays  map[*Relay]bool   // guarded by mu: that were chosen, ever
+	waiting map[net.Conn]bool // guarded by mu; connections whose head is still being read
+	relays  map[*Relay]bool   // guarded by mu; all relays that were ever chosen
 	closed  bool              // guarded by mu
 }
 
-// NewRouter takes connections on a free port of the loopback interface. choose is shown the head of what an HTTP client says
-// through one, up to the empty line; if a whole head does not come in time, what came. Of a connection chosen by nobody
-// (nil) nothing becomes.
+// NewRouter returns a router that accepts connections on a free loopback port. It calls choose with
+// each connection's request line and headers, or with the bytes that arrived before a timeout. If
+// choose returns nil, it closes the connection.
 func NewRouter(choose func(head []byte) *Relay) (*Router, error) {
 	rt := &Router{choose: choose, waiting: map[net.Conn]bool{}, relays: map[*Relay]bool{}}
 	var err error
@@ -35,10 +36,11 @@ func NewRouter(choose func(head []byte) *Relay) (*Router, error) {
 	return rt, err
 }
 
-// Addr is where it takes connections.
+// Addr returns the address on which the router listens.
 func (rt *Router) Addr() string { return rt.listener.Addr().String() }
 
-// Close ends everything, also the relays that were chosen, and returns when it has ended.
+// Close closes the listener, all connections and all relays that were chosen, and waits for their
+// goroutines.
 func (rt *Router) Close() {
 	rt.listener.Close()
 	rt.mu.Lock()
@@ -48,7 +50,7 @@ func (rt *Router) Close() {
 	}
 	relays := rt.relays
 	rt.mu.Unlock()
-	for r := range relays { // no more are chosen
+	for r := range relays { // the map no longer changes, because closed is set
 		r.Close()
 	}
 	rt.running.Wait()
@@ -59,7 +61,8 @@ func (rt *Router) handle(conn net.Conn) {
 		conn.Close()
 		return
 	}
-	conn.SetReadDeadline(time.Now().Add(headTimeout)) // it fails only of a closed one, which reading tells
+	// Fails only if conn is closed, and then the read fails too.
+	conn.SetReadDeadline(time.Now().Add(headTimeout))
 	head := readHead(conn)
 	conn.SetReadDeadline(time.Time{})
 	r := rt.chooseRelay(conn, head)
@@ -70,7 +73,8 @@ func (rt *Router) handle(conn net.Conn) {
 	r.Handle(&prefixedConn{Conn: conn, reader: io.MultiReader(bytes.NewReader(head), conn)})
 }
 
-// addWaiting notes a connection; false if there are too many, or the sorter is closed.
+// addWaiting registers a connection. It returns false if too many are waiting, or if the router is
+// closed.
 func (rt *Router) addWaiting(conn net.Conn) bool {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
@@ -95,7 +99,8 @@ func (rt *Router) chooseRelay(conn net.Conn, head []byte) *Relay {
 	return r
 }
 
-// readHead reads up to an empty line, or what comes until the connection ends or its deadline.
+// readHead reads until it has an empty line or maxHeadBytes bytes, or until a read fails. It
+// returns all bytes that it read.
 func readHead(conn net.Conn) []byte {
 	head := make([]byte, 0, maxHeadBytes)
 	for len(head) < maxHeadBytes {
@@ -107,7 +112,7 @@ func readHead(conn net.Conn) []byte {
 	return head
 }
 
-// prefixedConn is a connection of which something was read already.
+// A prefixedConn is a connection whose reads first return the bytes that were already consumed.
 type prefixedConn struct {
 	net.Conn
 	reader io.Reader

@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// TestRouterChoosesRelayByHead: connections go by the relay that their head names, from its first byte on; a cut hits one and not the other.
+// The chosen relay must forward the connection from its first byte. Cutting one relay must not
+// affect the other.
 func TestRouterChoosesRelayByHead(t *testing.T) {
 	var stats Stats
 	relays := map[string]*Relay{}
@@ -48,16 +49,15 @@ func TestRouterChoosesRelayByHead(t *testing.T) {
 	relays["one"].SetMode(Cut)
 	f.wantClosed(one)
 	f.wantClosed(dialAndWrite("to one\r\n\r\n"))
-	go io.WriteString(server, "still here") // a pipe holds nothing
+	go io.WriteString(server, "still here") // a pipe has no buffer, so the write blocks
 	f.wantRead(two, "still here")
 	f.wantClosed(dialAndWrite("to nobody\r\n\r\n"))
-	incomplete := dialAndWrite("to on") // it never says the rest
+	incomplete := dialAndWrite("to on") // its head never ends
 	router.Close()
 	f.wantClosed(incomplete)
 	f.wantClosed(two)
 }
 
-// TestReadHeadStopsAtLimit: what is not cut off after a head is read up to the most that is looked at.
 func TestReadHeadStopsAtLimit(t *testing.T) {
 	ours, theirs := net.Pipe()
 	go func() { io.WriteString(theirs, strings.Repeat("x", 2*maxHeadBytes)) }()
