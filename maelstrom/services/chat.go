@@ -32,7 +32,7 @@ func newChat(r *run) workload {
 
 func (r *chatWorkload) env(node string) []string {
 	return []string{"NODE_ID=" + node, "PEERS=" + strings.Join(r.cluster.peers(node), ","),
-		fmt.Sprintf("PEER_SECRET=of this run alone %016x", r.Seed), "SENDS_PER_SECOND=100000"}
+		fmt.Sprintf("PEER_SECRET=secret of test run %016x", r.Seed), "SENDS_PER_SECOND=100000"}
 }
 
 // setUp creates the rooms, starts the readers, and waits until each reader has opened a stream.

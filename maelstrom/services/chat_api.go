@@ -51,7 +51,8 @@ func fetchPages[T any](ctx context.Context, c *client, node, path, cursorParam s
 			return nil, err
 		}
 		all = append(all, page.Items)
-		if cursor = page.Next; cursor == "" {
+		cursor = page.Next
+		if cursor == "" {
 			return all, nil
 		}
 	}

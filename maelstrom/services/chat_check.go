@@ -169,7 +169,8 @@ func checkPhantoms(o *chatObservations) (violations books.Violations) {
 					m.From, m.Text, where)
 			}
 		}
-		for _, a := range slices.SortedFunc(maps.Keys(missing), func(a, b author) int { return strings.Compare(a.user, b.user) }) {
+		byUser := func(a, b author) int { return strings.Compare(a.user, b.user) }
+		for _, a := range slices.SortedFunc(maps.Keys(missing), byUser) {
 			switch n := missing[a]; {
 			case n > 0:
 				violations.Add("%s lacks the deletion marker for %s by %s", where, books.Count(n, "message"), a.user)
@@ -398,7 +399,8 @@ func checkUnread(o *chatObservations) (violations books.Violations) {
 					v.node, l.ID, v.user, l.Members, o.rooms[l.ID])
 			}
 			history := histories[[2]string{v.node, l.ID}]
-			minCount, maxCount := countUnread(history, v.user, l.Read), countUnread(history, v.user, "")
+			minCount := countUnread(history, v.user, l.Read)
+			maxCount := countUnread(history, v.user, "")
 			if l.Unread < minCount || l.Unread > maxCount {
 				violations.Add("%s reports %s for %s in room %s, but with the read position %q the count "+
 					"must be between %d and %d",

@@ -22,7 +22,9 @@ func healthyChat() *chatObservations {
 	}
 	send("A", "w0", "m0", definitely)
 	m1, m2 := send("A", "w0", "m1", definitely), send("A", "w0", "m2", definitely)
-	m1.edits, m1.edited, m2.deleted = []string{"m1 edit 1", "m1 edit 2"}, definitely, definitely
+	m1.edits = []string{"m1 edit 1", "m1 edit 2"}
+	m1.edited = definitely
+	m2.deleted = definitely
 	send("B", "w1", "m3", maybe)
 	send("B", "w1", "m4", maybe)
 	send("B", "w1", "m5", never)
@@ -63,7 +65,7 @@ func withoutMessage(id string) func([]message) []message {
 
 func TestHealthyChatRunHasNoViolations(t *testing.T) {
 	if violations := checkChat(healthyChat()); len(violations) > 0 {
-		t.Errorf("a run in which all went well: %q", violations)
+		t.Errorf("checkChat(healthy run) = %q, want no violations", violations)
 	}
 }
 
@@ -75,34 +77,34 @@ func TestEachChatCheckFindsItsViolations(t *testing.T) {
 		mutate func(*chatObservations)
 		want   string // part of the expected violation, or "" if there must be none
 	}{
-		{"a node is silent", checkFetched, func(o *chatObservations) { o.views[2].err = errors.New("refused") }, "n2 did not return the rooms and histories of r0"},
+		{"final state cannot be fetched", checkFetched, func(o *chatObservations) { o.views[2].err = errors.New("refused") }, "n2 did not return the rooms and histories of r0"},
 		{"lost on one node", checkLost, func(o *chatObservations) { o.views[2].histories["A"] = withoutMessage("1")(o.views[2].histories["A"]) }, `"m0" was acknowledged, but is missing from room A on n2`},
 		{"lost although edited", checkLost, func(o *chatObservations) { o.editHistories("A", withoutMessage("3")) }, `"m1" was acknowledged, but is missing`},
 		{"never acknowledged and missing", checkLost, func(o *chatObservations) { o.editHistories("B", withoutMessage("4")) }, ""},
 		{"missing and perhaps deleted", checkLost, func(o *chatObservations) { o.findSent("m0").deleted = maybe; o.editHistories("A", withoutMessage("1")) }, ""},
-		{"twice", checkLost, func(o *chatObservations) {
+		{"duplicate message", checkLost, func(o *chatObservations) {
 			o.editHistories("B", func(h []message) []message { return append(h, message{ID: "6", Room: "B", From: "w1", Text: "m3"}) })
 		}, `"m3" appears 2 times`},
-		{"twice, once edited", checkLost, func(o *chatObservations) {
+		{"duplicate with the text before an edit", checkLost, func(o *chatObservations) {
 			o.editHistories("A", func(h []message) []message { return append(h, message{ID: "6", Room: "A", From: "w0", Text: "m1"}) })
 		}, `"m1" appears 2 times`},
-		{"a phantom", checkPhantoms, func(o *chatObservations) { o.views[0].histories["B"][0].Text = "m9" }, `w1 never sent "m9"`},
-		{"refused and there", checkPhantoms, func(o *chatObservations) { o.views[0].histories["B"][0].Text = "m5" }, `never sent "m5"`},
-		{"another author", checkPhantoms, func(o *chatObservations) { o.views[0].histories["A"][0].From = "w1" }, `w1 never sent "m0"`},
-		{"another room", checkPhantoms, func(o *chatObservations) { o.views[0].histories["A"][0].Room = "B" }, "belongs to room B, but appears in room A"},
-		{"an edit that was refused", checkPhantoms, func(o *chatObservations) { o.findSent("m1").edits = o.findSent("m1").edits[1:] }, `never sent "m1 edit 1"`},
-		{"a deletion nobody asked for", checkPhantoms, func(o *chatObservations) { o.findSent("m2").deleted = never }, "marks 1 message by w0 as deleted"},
-		{"deleted without a trace", checkPhantoms, func(o *chatObservations) { o.editHistories("A", withoutMessage("5")) }, "lacks the deletion marker for 1 message by w0"},
+		{"message that was never sent", checkPhantoms, func(o *chatObservations) { o.views[0].histories["B"][0].Text = "m9" }, `w1 never sent "m9"`},
+		{"rejected message appears", checkPhantoms, func(o *chatObservations) { o.views[0].histories["B"][0].Text = "m5" }, `never sent "m5"`},
+		{"wrong author", checkPhantoms, func(o *chatObservations) { o.views[0].histories["A"][0].From = "w1" }, `w1 never sent "m0"`},
+		{"wrong room", checkPhantoms, func(o *chatObservations) { o.views[0].histories["A"][0].Room = "B" }, "belongs to room B, but appears in room A"},
+		{"rejected edit appears", checkPhantoms, func(o *chatObservations) { o.findSent("m1").edits = o.findSent("m1").edits[1:] }, `never sent "m1 edit 1"`},
+		{"deletion that was never requested", checkPhantoms, func(o *chatObservations) { o.findSent("m2").deleted = never }, "marks 1 message by w0 as deleted"},
+		{"deletion marker is missing", checkPhantoms, func(o *chatObservations) { o.editHistories("A", withoutMessage("5")) }, "lacks the deletion marker for 1 message by w0"},
 		{"a deletion that perhaps did not happen", checkPhantoms, func(o *chatObservations) { o.findSent("m0").deleted = maybe }, ""},
-		{"deleted and there", checkEditsAndDeletions, func(o *chatObservations) { o.findSent("m0").deleted = definitely }, `the deletion of "m0" was acknowledged, but`},
-		{"perhaps deleted and there", checkEditsAndDeletions, func(o *chatObservations) { o.findSent("m0").deleted = maybe }, ""},
+		{"deleted message appears", checkEditsAndDeletions, func(o *chatObservations) { o.findSent("m0").deleted = definitely }, `the deletion of "m0" was acknowledged, but`},
+		{"deletion with an unknown outcome has no effect", checkEditsAndDeletions, func(o *chatObservations) { o.findSent("m0").deleted = maybe }, ""},
 		{"a lost edit", checkEditsAndDeletions, func(o *chatObservations) { o.views[0].histories["A"][1].Text = "m1" }, `an edit of "m1" was acknowledged, but`},
-		{"another of several edits", checkEditsAndDeletions, func(o *chatObservations) { o.views[0].histories["A"][1].Text = "m1 edit 2" }, ""},
+		{"any of several edits may win", checkEditsAndDeletions, func(o *chatObservations) { o.views[0].histories["A"][1].Text = "m1 edit 2" }, ""},
 		{"an edit that perhaps did not happen", checkEditsAndDeletions, func(o *chatObservations) { o.findSent("m1").edited = maybe; o.views[0].histories["A"][1].Text = "m1" }, ""},
-		{"shown twice", checkStreams, func(o *chatObservations) { o.readers[0].violations = []string{"delivered 1 twice"} }, "the stream of r0 delivered 1 twice"},
-		{"the other way round", checkOrder, func(o *chatObservations) { slices.Reverse(o.readers[0].deliveries[0]) }, `r0 delivered message 3 ("m1") before 1 ("m0")`},
-		{"the other way round after everything was fetched", checkOrder, func(o *chatObservations) { slices.Reverse(o.readers[0].deliveries[1]) }, `5 ("m2") before 1 ("m0")`},
-		{"in the order of arrival, where nobody promises more", checkOrder, func(o *chatObservations) {
+		{"delivered twice", checkStreams, func(o *chatObservations) { o.readers[0].violations = []string{"delivered 1 twice"} }, "the stream of r0 delivered 1 twice"},
+		{"delivered in reverse order", checkOrder, func(o *chatObservations) { slices.Reverse(o.readers[0].deliveries[0]) }, `r0 delivered message 3 ("m1") before 1 ("m0")`},
+		{"delivered in reverse order after a full fetch", checkOrder, func(o *chatObservations) { slices.Reverse(o.readers[0].deliveries[1]) }, `5 ("m2") before 1 ("m0")`},
+		{"any order is legal with the file store", checkOrder, func(o *chatObservations) {
 			slices.Reverse(o.readers[0].deliveries[0])
 			o.ordered = false
 		}, ""},
@@ -110,10 +112,10 @@ func TestEachChatCheckFindsItsViolations(t *testing.T) {
 			h := o.views[2].histories["A"]
 			h[0], h[1] = h[1], h[0]
 		}, "the history on n2 has the opposite order"},
-		{"never shown", checkReaderTexts, func(o *chatObservations) { delete(o.readers[0].texts, "4") }, `4 ("m3") is in the history on n1, but`},
-		{"shown for ever", checkReaderTexts, func(o *chatObservations) { o.readers[0].texts["5"] = "m2" }, `5 ("m2") is deleted on n1, but`},
-		{"a copy that stays on the screen", checkReaderTexts, func(o *chatObservations) { o.readers[0].texts["6"] = "m3" }, `6 ("m3"), which is not in any history`},
-		{"an edit not shown", checkReaderTexts, func(o *chatObservations) { o.readers[0].texts["3"] = "m1" }, `"m1 edit 1" on n1, but "m1" in the stream`},
+		{"never delivered", checkReaderTexts, func(o *chatObservations) { delete(o.readers[0].texts, "4") }, `4 ("m3") is in the history on n1, but`},
+		{"deletion is never delivered", checkReaderTexts, func(o *chatObservations) { o.readers[0].texts["5"] = "m2" }, `5 ("m2") is deleted on n1, but`},
+		{"deletion of a duplicate is never delivered", checkReaderTexts, func(o *chatObservations) { o.readers[0].texts["6"] = "m3" }, `6 ("m3"), which is not in any history`},
+		{"edit is never delivered", checkReaderTexts, func(o *chatObservations) { o.readers[0].texts["3"] = "m1" }, `"m1 edit 1" on n1, but "m1" in the stream`},
 		{"histories differ", checkAgreement, func(o *chatObservations) { o.views[2].histories["B"][0].At = "later" },
 			`room B differ at position 1: at is "" on n1 (read by r0), but "later" on n2 (read by r0)`},
 		{"one history is longer", checkAgreement, func(o *chatObservations) { o.views[2].histories["B"] = nil }, "room B has 1 message on n1 (read by r0), but 0 on n2"},
@@ -125,18 +127,18 @@ func TestEachChatCheckFindsItsViolations(t *testing.T) {
 		{"a room on the first node only", checkAgreement, func(o *chatObservations) { o.views[3].rooms = nil }, "n1 lists room A for w0, but n2 does not"},
 		{"a room on the second node only", checkAgreement, func(o *chatObservations) { o.views[1].rooms = nil }, "n2 lists room A for w0, but n1 does not"},
 		{"rooms in another order", checkAgreement, func(o *chatObservations) { slices.Reverse(o.views[2].rooms) }, "order [B A], but n2 in the order [A B]"},
-		{"the first node is silent", checkAgreement, func(o *chatObservations) {
+		{"other nodes are compared if the first one fails", checkAgreement, func(o *chatObservations) {
 			o.views[1].err = errors.New("refused")
 			o.views = append(o.views, userView{node: "n3", user: "w0"})
 		}, "n2 lists room A for w0, but n3 does not"},
 		{"too many unread", checkUnread, func(o *chatObservations) { o.views[2].rooms[1].Unread = 3 }, "n2 reports 3 unread messages for r0"},
 		{"too few unread", checkUnread, func(o *chatObservations) { o.views[2].rooms[1].Unread = 0 }, "n2 reports 0 unread messages for r0"},
-		{"one came late", checkUnread, func(o *chatObservations) { o.views[2].rooms[1].Unread = 2 }, ""},
+		{"late message before the read position is unread", checkUnread, func(o *chatObservations) { o.views[2].rooms[1].Unread = 2 }, ""},
 		{"unread differ", checkAgreement, func(o *chatObservations) { o.views[2].rooms[1].Unread = 2 }, "room A for r0: unread is 1 on n1, but 2 on n2"},
 		{"own messages unread", checkUnread, func(o *chatObservations) { o.views[1].rooms[0].Unread = 2 }, "n1 reports 2 unread messages for w0"},
 		{"a room is missing", checkUnread, func(o *chatObservations) { o.views[1].rooms = nil }, "n1 does not list room A for its member w0"},
 		{"a member is missing", checkUnread, func(o *chatObservations) { o.views[0].rooms[0].Members = []string{"r0"} }, "with the members [r0]"},
-		{"more unread than are counted", checkUnread, func(o *chatObservations) {
+		{"unread count stops at its limit", checkUnread, func(o *chatObservations) {
 			o.editHistories("B", func([]message) (h []message) {
 				for i := range 2 * maxUnread {
 					h = append(h, message{ID: fmt.Sprintf("%09d", i), Room: "B", From: "w1"})
@@ -145,24 +147,24 @@ func TestEachChatCheckFindsItsViolations(t *testing.T) {
 			})
 			o.views[0].rooms[0].Unread, o.views[2].rooms[0].Unread = maxUnread, maxUnread
 		}, ""},
-		{"a reset out of nothing", checkResets, func(o *chatObservations) { o.readers[0].resets = []string{"the position is too old"} }, "does not apply to this run"},
-		{"an unknown reason", checkResets, func(o *chatObservations) { o.readers[0].resets, o.requests = []string{"hm"}, 1_000_000 }, "does not apply to this run"},
-		{"a long run", checkResets, func(o *chatObservations) {
+		{"position too old in a short run", checkResets, func(o *chatObservations) { o.readers[0].resets = []string{"the position is too old"} }, "does not apply to this run"},
+		{"unknown reset code", checkResets, func(o *chatObservations) { o.readers[0].resets, o.requests = []string{"hm"}, 1_000_000 }, "does not apply to this run"},
+		{"replay limits exceeded in a long run", checkResets, func(o *chatObservations) {
 			o.readers[0].resets, o.requests = []string{"the position is too old", "too much was missed"}, 20_001
 		}, ""},
-		{"a node behind without a fault", checkResets, func(o *chatObservations) { o.readers[0].resets = []string{behind} }, "does not apply to this run"},
-		{"a node behind a cut", checkResets, func(o *chatObservations) { o.readers[0].resets, o.hadFaults = []string{behind}, true }, ""},
+		{"lagging node without a fault", checkResets, func(o *chatObservations) { o.readers[0].resets = []string{behind} }, "does not apply to this run"},
+		{"lagging node after a fault", checkResets, func(o *chatObservations) { o.readers[0].resets, o.hadFaults = []string{behind}, true }, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := healthyChat()
 			c.mutate(o)
 			switch violations := c.check(o); {
 			case c.want == "" && len(violations) > 0:
-				t.Errorf("complains: %q", violations)
+				t.Errorf("the check returned %q, want no violations", violations)
 			case c.want != "" && !slices.ContainsFunc(violations, func(w string) bool { return strings.Contains(w, c.want) }):
-				t.Errorf("says %q, nothing of %q", violations, c.want)
+				t.Errorf("the check returned %q, want a violation that contains %q", violations, c.want)
 			case c.want != "" && len(checkChat(o)) == 0:
-				t.Error("checkAll does not ask this check")
+				t.Error("checkChat() returned no violations, want it to include this check's")
 			}
 		})
 	}
@@ -172,10 +174,10 @@ func TestEachChatCheckFindsItsViolations(t *testing.T) {
 func TestReasonsAreBounded(t *testing.T) {
 	o := healthyChat()
 	for range 10 {
-		o.readers[0].violations = append(o.readers[0].violations, "a stream told nonsense")
+		o.readers[0].violations = append(o.readers[0].violations, "delivered a malformed event")
 	}
 	violations := checkChat(o)
 	if len(violations) != 4 || violations[3] != "and 7 more from the same check" {
-		t.Errorf("10 complaints make %q", violations)
+		t.Errorf("checkChat(run with 10 violations) = %q, want the first 3 and a count of the rest", violations)
 	}
 }

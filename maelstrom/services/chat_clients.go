@@ -60,11 +60,13 @@ func (r *chatWorkload) newClients() map[string]int {
 	users := map[string]int{}
 	for i := range r.Concurrency {
 		w := &writer{user: r.newUser("w", 0, i)}
-		r.writers, users[w.client.user] = append(r.writers, w), i
+		r.writers = append(r.writers, w)
+		users[w.client.user] = i
 	}
 	for i := range r.Readers {
 		reader := &reader{user: r.newUser("r", r.Concurrency, i), inbox: newInbox(), stopMoving: r.stopMoving}
-		r.readers, users[reader.client.user] = append(r.readers, reader), i
+		r.readers = append(r.readers, reader)
+		users[reader.client.user] = i
 	}
 	return users
 }

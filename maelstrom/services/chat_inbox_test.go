@@ -55,10 +55,10 @@ data: {"id":"5","text":"cut off"}
 `)
 	want := map[string]string{"3": "three edited", "4": "four"}
 	if diff := cmp.Diff(want, in.texts()); diff != "" || len(in.violations) > 0 || resets > 0 {
-		t.Errorf("picture (-want +got), with complaints %q and %d resets:\n%s", in.violations, resets, diff)
+		t.Errorf("got violations %q and %d resets, want none; texts (-want +got):\n%s", in.violations, resets, diff)
 	}
 	if diff := cmp.Diff(map[string]time.Duration{"one": time.Second, "four": time.Second}, in.firstSeenTimes()); diff != "" {
-		t.Errorf("when streams told messages (-want +got):\n%s", diff)
+		t.Errorf("firstSeenTimes() (-want +got):\n%s", diff)
 	}
 }
 
@@ -68,17 +68,20 @@ func TestInboxReportsDuplicateAndMalformedEvents(t *testing.T) {
 	in := newInbox()
 	message := "data: {\"id\":\"1\",\"text\":\"one\"}\n\n"
 	applyStream(in, message+"event: deleted\ndata: {\"id\":\"1\"}\n\n")
-	if applyStream(in, message); len(in.violations) != 1 || !strings.Contains(in.violations[0], `delivered message 1 ("one") twice`) {
-		t.Errorf("told twice: %q", in.violations)
+	applyStream(in, message)
+	if len(in.violations) != 1 || !strings.Contains(in.violations[0], `delivered message 1 ("one") twice`) {
+		t.Errorf("violations after a second delivery = %q, want one about the duplicate", in.violations)
 	}
 	if resets := applyStream(in, "event: reset\ndata: {\"reason\":\"too much was missed\"}\n\n"); resets != 1 || !cmp.Equal(in.resets, []string{"too much was missed"}) {
-		t.Errorf("%d resets, for %q", resets, in.resets)
+		t.Errorf("got %d resets with the codes %q, want 1 with the code of the event", resets, in.resets)
 	}
 	in.replaceAll(nil)
-	if applyStream(in, message); len(in.violations) != 1 {
-		t.Errorf("told again after a reset: %q", in.violations)
+	applyStream(in, message)
+	if len(in.violations) != 1 {
+		t.Errorf("violations after a delivery that follows a reset = %q, want no new one", in.violations)
 	}
-	if applyStream(in, "data: {\n\n"); len(in.violations) != 2 {
-		t.Errorf("after what is no JSON: %q", in.violations)
+	applyStream(in, "data: {\n\n")
+	if len(in.violations) != 2 {
+		t.Errorf("violations after malformed JSON = %q, want a second one", in.violations)
 	}
 }

@@ -42,9 +42,14 @@ func (r *chatWorkload) flushPendingWrites(ctx context.Context) {
 	defer cancel()
 	w := r.writers[0] // a member of every room
 	w.pinned = true
-	for w.nodeIndex = range w.client.nodes {
+	for i := range w.client.nodes {
+		w.nodeIndex = i
 		for _, room := range w.rooms {
-			for w.send(limited, room).posted != definitely && limited.Err() == nil {
+			for {
+				m := w.send(limited, room)
+				if m.posted == definitely || limited.Err() != nil {
+					break
+				}
 			}
 		}
 	}
@@ -97,12 +102,14 @@ func (r *chatWorkload) clients() []*client {
 // fetchView fetches a user's room list from a node, and optionally the history of each room.
 func (r *chatWorkload) fetchView(ctx context.Context, node string, c *client, withHistories bool) userView {
 	v := userView{node: node, user: c.user}
-	if v.rooms, v.err = c.fetchRooms(ctx, node); v.err != nil || !withHistories {
+	v.rooms, v.err = c.fetchRooms(ctx, node)
+	if v.err != nil || !withHistories {
 		return v
 	}
 	v.histories = map[string][]message{}
 	for _, l := range v.rooms {
-		if v.histories[l.ID], v.err = c.fetchHistory(ctx, node, l.ID); v.err != nil {
+		v.histories[l.ID], v.err = c.fetchHistory(ctx, node, l.ID)
+		if v.err != nil {
 			return v
 		}
 	}
@@ -114,7 +121,8 @@ func (r *reader) snapshot() *streamLog {
 	r.inbox.mu.Lock()
 	defer r.inbox.mu.Unlock()
 	s.deliveries = slices.Clone(r.inbox.deliveries)
-	s.violations, s.resets = slices.Clone(r.inbox.violations), slices.Clone(r.inbox.resets)
+	s.violations = slices.Clone(r.inbox.violations)
+	s.resets = slices.Clone(r.inbox.resets)
 	return s
 }
 
@@ -122,7 +130,10 @@ func (r *reader) snapshot() *streamLog {
 // observations.
 func (r *chatWorkload) fetchFinalState(ctx context.Context) {
 	o := &r.observations
-	o.nodes, o.rooms, o.hadFaults, o.ordered = r.cluster.names, r.rooms, len(r.nemesis.faults) > 0, r.Store != fileStore
+	o.nodes = r.cluster.names
+	o.rooms = r.rooms
+	o.hadFaults = len(r.nemesis.faults) > 0
+	o.ordered = r.Store != fileStore
 	firstProcess := r.record.unusedProcess()
 	failed := map[string]bool{} // nodes that have used up their retries
 	for i, c := range r.clients() {

@@ -76,7 +76,8 @@ func (r *reader) connect(ctx context.Context) (response *http.Response, cancel c
 	}
 	timer := time.AfterFunc(requestTimeout, func() { stop(errStreamTimeout) })
 	response, err = r.client.http.Do(request)
-	if timer.Stop(); err != nil {
+	timer.Stop()
+	if err != nil {
 		cancel()
 		return nil, cancel, errors.Join(context.Cause(ctx), withoutURL(err))
 	}
@@ -115,9 +116,11 @@ func (r *reader) readStream(ctx context.Context, response *http.Response, cancel
 		if r.position == "" {
 			continue
 		}
-		if needsFetch && r.fetchAll(ctx) != nil {
-			r.position = "" // start again on another node
-			return
+		if needsFetch {
+			if err := r.fetchAll(ctx); err != nil {
+				r.position = "" // start again on another node
+				return
+			}
 		}
 		needsFetch = false
 		r.started()

@@ -12,10 +12,12 @@ import (
 
 const (
 	maxAttempts       = 64 // of one operation, over all nodes
-	sendPercent       = 88 // of a hundred operations; the others are the following, and read positions
-	editPercent       = 4
-	maxRecentMessages = 16 // messages of a writer that it may still change
-	deletePercent     = 3  // deletions
+	maxRecentMessages = 16 // a writer changes only this many of its latest messages
+
+	// The mix of a writer's operations. The remaining operations mark a message as read.
+	sendPercent   = 88
+	editPercent   = 4
+	deletePercent = 3
 )
 
 // A certainty is what a client knows about whether an operation took effect.
@@ -104,7 +106,8 @@ func (w *writer) edit(ctx context.Context, m *sentMessage) {
 		return w.do(ctx, node, http.MethodPatch, w.messagePath(m), "", map[string]string{"text": text}, nil)
 	})
 	if edited != never {
-		m.edits, m.edited = append(m.edits, text), max(m.edited, edited)
+		m.edits = append(m.edits, text)
+		m.edited = max(m.edited, edited)
 	}
 }
 
@@ -139,7 +142,8 @@ func (w *writer) messagePath(m *sentMessage) string { return "/rooms/" + m.room 
 // when it started and ended.
 func (w *writer) tryOnNodes(ctx context.Context, operation string, value any, do func(node string) error) (result certainty, sentAt, doneAt time.Duration) {
 	end, sentAt := w.begin(operation, value)
-	node, err := "", error(nil)
+	var node string
+	var err error
 	for i := range maxAttempts {
 		if i > 0 {
 			w.retries.Add(1)

@@ -56,7 +56,13 @@ func (e statusError) Error() string {
 // than 409.
 func isNotApplied(err error) bool {
 	status, ok := err.(statusError)
-	return ok && (status.outcome == books.NotApplied || status.outcome == "" && 400 <= status.status && status.status < 500 && status.status != http.StatusConflict)
+	if !ok {
+		return false
+	}
+	if status.outcome != "" {
+		return status.outcome == books.NotApplied
+	}
+	return status.status/100 == 4 && status.status != http.StatusConflict
 }
 
 func (c *client) newRequest(ctx context.Context, node, method, path string, body any) (*http.Request, error) {

@@ -206,7 +206,10 @@ func (c *cluster) awaitListening(ctx context.Context) {
 	}
 	for _, name := range c.names {
 		n := c.nodes[name]
-		for n.isUp() && !n.isListening() && wait.Sleep(ctx, minRetryDelay) == nil {
+		for n.isUp() && !n.isListening() {
+			if wait.Sleep(ctx, minRetryDelay) != nil {
+				break
+			}
 		}
 		if n.isUp() && !n.isListening() {
 			c.addFinding(history.Finding{Node: name, Kind: history.Exited, Tail: n.out.lastLines(),

@@ -118,7 +118,8 @@ func (n *node) start(ctx context.Context, addFinding func(history.Finding)) erro
 		if err == nil {
 			n.setProcess(process, exited)
 		}
-		if started <- err; err == nil {
+		started <- err
+		if err == nil {
 			n.handleExit(process.Wait(), addFinding)
 		}
 	}()
@@ -143,7 +144,9 @@ func (n *node) start(ctx context.Context, addFinding func(history.Finding)) erro
 func (n *node) setProcess(process *subprocess.Process, exited chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.process, n.exited, n.exitExpected = process, exited, false
+	n.process = process
+	n.exited = exited
+	n.exitExpected = false
 }
 
 // handleExit records that the process has exited, and reports a finding if that was unexpected.

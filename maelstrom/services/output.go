@@ -43,7 +43,8 @@ func (o *output) Write(p []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	n, err := o.file.Write(p[:min(len(p), o.bytesLeft)])
-	if o.bytesLeft -= n; err != nil {
+	o.bytesLeft -= n
+	if err != nil {
 		o.bytesLeft = 0
 	}
 	for rest := p; ; {

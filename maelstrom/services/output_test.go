@@ -19,7 +19,7 @@ func TestOutputFindsAddressAndLimitsSize(t *testing.T) {
 	}
 	o.Close()
 	if diff := cmp.Diff([]string{"127.0.0.1:1"}, addrs); diff != "" {
-		t.Errorf("told where it listens (-want +got):\n%s", diff)
+		t.Errorf("reported addresses (-want +got):\n%s", diff)
 	}
 	if file.String() != printed {
 		t.Errorf("the file has %q, want %q", file.String(), printed)
@@ -33,12 +33,12 @@ func TestOutputFindsAddressAndLimitsSize(t *testing.T) {
 	}
 	tail := o.lastLines()
 	if len(tail) != maxTailLines || !strings.HasPrefix(tail[0], fmt.Sprint(maxTailLines, "x")) || len(tail[0]) != maxTailLineBytes {
-		t.Errorf("%d lines of %d bytes, the first of them %.9q…", len(tail), len(tail[0]), tail[0])
+		t.Errorf("lastLines() returned %d lines, the first with %d bytes (%.9q…), want the last %d lines cut to %d bytes", len(tail), len(tail[0]), tail[0], maxTailLines, maxTailLineBytes)
 	}
 	o.bytesLeft = 2
 	file.Reset()
 	fmt.Fprint(o, "abc")
 	if file.String() != "ab" {
-		t.Errorf("a full file got %q, want ab", file.String())
+		t.Errorf("a file with 2 bytes left received %q, want \"ab\"", file.String())
 	}
 }

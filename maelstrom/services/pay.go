@@ -116,7 +116,10 @@ func (p *payWorkload) awaitExpiries(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	for !p.metricsAreZero(ctx, "pay_due{") && wait.Sleep(ctx, convergencePollInterval) == nil {
+	for !p.metricsAreZero(ctx, "pay_due{") {
+		if wait.Sleep(ctx, convergencePollInterval) != nil {
+			return
+		}
 	}
 }
 

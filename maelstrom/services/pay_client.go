@@ -17,10 +17,10 @@ import (
 
 // Probabilities of a payer's choices. A value of n means one time in n.
 const (
-	postponeOneIn = 4 // after a failed attempt, postpone the request
-	abandonOneIn  = 2 // after only not_applied responses, abandon the request
-	resumeOneIn   = 6 // as the next operation, retry a postponed request
-	replayOneIn   = 15
+	postponeOneIn = 4  // after a failed attempt, postpone the request
+	abandonOneIn  = 2  // after only not_applied responses, abandon the request
+	resumeOneIn   = 6  // as the next operation, retry a postponed request
+	replayOneIn   = 15 // as the next operation, replay a completed request
 )
 
 // A payer sends write requests to pay, each with its own idempotency key, and retries them until it
@@ -66,7 +66,8 @@ func (p *payer) submit(ctx context.Context, request *books.Request) {
 	p.requests = append(p.requests, request)
 	end, sentAt := p.begin(operationName(request), historyValue(request))
 	request.SentAt = sentAt
-	node, err := "", error(nil)
+	var node string
+	var err error
 	for i := range maxAttempts {
 		if i > 0 {
 			p.nextNode()
@@ -180,7 +181,7 @@ func (p *payer) send(ctx context.Context, request *books.Request, node string, t
 // retryPostponed makes one more attempt of a random postponed request.
 func (p *payer) retryPostponed(ctx context.Context) {
 	i := p.rng.IntN(len(p.postponed))
-	if request := p.postponed[i]; p.retryOnce(ctx, request, p.randomTimeout()) {
+	if p.retryOnce(ctx, p.postponed[i], p.randomTimeout()) {
 		p.postponed = slices.Delete(p.postponed, i, i+1)
 	}
 }
@@ -236,7 +237,10 @@ func (p *payer) resolvePostponed(ctx context.Context) {
 // final response or the attempts run out.
 func (p *payer) replaySample(ctx context.Context) {
 	for _, i := range p.rng.Perm(len(p.requests))[:min(len(p.requests), maxFinalReplays)] {
-		for tries := 0; tries < maxAttempts && !p.replay(ctx, p.requests[i], finalRequestTimeout); tries++ {
+		for range maxAttempts {
+			if p.replay(ctx, p.requests[i], finalRequestTimeout) {
+				break
+			}
 			if wait.Sleep(ctx, minRetryDelay) != nil {
 				return
 			}

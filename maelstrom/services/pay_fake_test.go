@@ -85,7 +85,8 @@ func (f *fakePay) trigger(bug string) bool {
 	if f.bug != bug {
 		return false
 	}
-	if f.triggered++; f.triggered >= triggersNeeded(bug) {
+	f.triggered++
+	if f.triggered >= triggersNeeded(bug) {
 		f.onEnough()
 	}
 	return true
@@ -130,8 +131,9 @@ func (f *fakePay) post(w http.ResponseWriter, r *http.Request) {
 		var request fakeRequest
 		json.Unmarshal(body, &request)
 		status, v := f.execute(r.URL.Path, &request)
-		if f.opportunities++; f.bug == "" && f.opportunities > 600 {
-			f.trigger("")
+		f.opportunities++
+		if f.bug == "" && f.opportunities > 600 {
+			f.trigger("") // ends a run without a bug after enough requests
 		}
 		s = savedResponse{status: status, body: raw.Marshal(v), lost: f.lossy && f.rng.IntN(10) == 0}
 		f.responses[key] = s
@@ -229,12 +231,12 @@ func (f *fakePay) applyChain(items []fakeRequest) (results []any) {
 	}
 	f.restore(before)
 	status, p := reject(409, "linked-failed", books.NotApplied)
-	for i := range items {
-		if i != failed {
-			results = append(results[:min(i, len(results))], append([]any{map[string]any{"status": status, "problem": p}}, results[min(i+1, len(results)):]...)...)
-		}
+	rolledBack := make([]any, len(items))
+	for i := range rolledBack {
+		rolledBack[i] = map[string]any{"status": status, "problem": p}
 	}
-	return results
+	rolledBack[failed] = results[failed]
+	return rolledBack
 }
 
 func (f *fakePay) snapshot() *fakePay {
@@ -298,7 +300,8 @@ func (f *fakePay) createTransfer(request *fakeRequest) (int, any) {
 		t.Legs = []books.Leg{leg(request.From, -t.Amount.Amount), leg(request.To, t.Amount.Amount)}
 	default:
 		for _, l := range request.Legs {
-			t.Amount.Amount, t.Amount.Currency = t.Amount.Amount+max(0, l.Amount.Amount), currency
+			t.Amount.Amount += max(0, l.Amount.Amount)
+			t.Amount.Currency = currency
 		}
 	}
 	if !request.Hold {
@@ -383,7 +386,9 @@ func (f *fakePay) actOn(parent *books.Transfer, action string, request *fakeRequ
 	if action == "refund" {
 		return f.refund(parent, t, request, leg)
 	}
-	if !pending && !(action == "capture" && parent.Kind == "hold" && f.bug == "captured twice") || (parent.Kind == "hold") == (action == "claim") || parent.Kind == "claimable" && action == "capture" {
+	canOvercapture := action == "capture" && parent.Kind == "hold" && f.bug == "captured twice"
+	wrongKind := (parent.Kind == "hold") == (action == "claim") || parent.Kind == "claimable" && action == "capture"
+	if !pending && !canOvercapture || wrongKind {
 		return reject(409, "not-pending", books.NotApplied)
 	}
 	t.Amount = *parent.Remaining
@@ -405,30 +410,38 @@ func (f *fakePay) actOn(parent *books.Transfer, action string, request *fakeRequ
 		if request.Final {
 			rest = parent.Remaining.Amount - amount
 		}
-		if status, v = f.postLegs(t, parent, amount+rest); status == 201 {
-			*parent.Captured, *parent.Remaining, *parent.Voided = plus(parent.Captured, amount), plus(parent.Remaining, -amount-rest), plus(parent.Voided, rest)
+		status, v = f.postLegs(t, parent, amount+rest)
+		if status == 201 {
+			*parent.Captured = plus(parent.Captured, amount)
+			*parent.Remaining = plus(parent.Remaining, -amount-rest)
+			*parent.Voided = plus(parent.Voided, rest)
 			if !pending {
 				f.trigger("captured twice")
 			}
 		}
 	case action == "claim":
 		t.Kind, t.Legs = "claim", []books.Leg{leg(parent.Legs[1], -amount), leg(books.Leg{Account: request.Account}, amount)}
-		if status, v = f.postLegs(t, nil, 0); status == 201 {
-			*parent.Captured, *parent.Remaining = plus(parent.Captured, amount), plus(parent.Remaining, -amount)
+		status, v = f.postLegs(t, nil, 0)
+		if status == 201 {
+			*parent.Captured = plus(parent.Captured, amount)
+			*parent.Remaining = plus(parent.Remaining, -amount)
 			// The payer's incoming funds change, because no return is possible now.
 			f.accounts[parent.Legs[0].Account].Version++
 		}
 	case parent.Kind == "claimable":
 		t.Kind, t.Legs = "return", []books.Leg{leg(parent.Legs[1], -amount), leg(parent.Legs[0], amount)}
-		if status, v = f.postLegs(t, nil, 0); status == 201 {
-			*parent.Voided, *parent.Remaining = plus(parent.Voided, amount), plus(parent.Remaining, -amount)
+		status, v = f.postLegs(t, nil, 0)
+		if status == 201 {
+			*parent.Voided = plus(parent.Voided, amount)
+			*parent.Remaining = plus(parent.Remaining, -amount)
 		}
 	default:
 		t.Kind = "void"
 		if !f.triggerSometimes("a hold that stays") {
 			f.changeBalance(parent.Legs[0].Account, 0, -amount)
 		}
-		*parent.Voided, *parent.Remaining = plus(parent.Voided, amount), plus(parent.Remaining, -amount)
+		*parent.Voided = plus(parent.Voided, amount)
+		*parent.Remaining = plus(parent.Remaining, -amount)
 		status, v = f.recordTransfer(t)
 	}
 	return status, v
@@ -495,7 +508,8 @@ func (f *fakePay) get(node int, w http.ResponseWriter, r *http.Request) {
 		if start > 0 {
 			s.Opening = entries[start-1].Balance
 		}
-		if s.Closing = s.Opening; end > start {
+		s.Closing = s.Opening
+		if end > start {
 			s.Closing = entries[end-1].Balance
 		}
 		if end < len(entries) {

@@ -27,7 +27,8 @@ type stateFetcher struct {
 func (f *stateFetcher) fetchAll(ctx context.Context, accounts []string) books.FinalState {
 	state := books.FinalState{Node: f.node, Accounts: map[string]books.Account{}, Statements: map[string][]books.Statement{}, Transfers: map[string]books.Transfer{}}
 	end, _ := f.begin("look", nil)
-	if state.Events, state.Err = f.fetchEvents(ctx); state.Err != nil {
+	state.Events, state.Err = f.fetchEvents(ctx)
+	if state.Err != nil {
 		end(history.Fail, f.node, nil, state.Err)
 		return state
 	}
@@ -46,7 +47,8 @@ func (f *stateFetcher) fetchAll(ctx context.Context, accounts []string) books.Fi
 			return err
 		})
 	}
-	if state.Err = runLimited(finalFetchConcurrency, jobs); state.Err != nil {
+	state.Err = runLimited(finalFetchConcurrency, jobs)
+	if state.Err != nil {
 		end(history.Fail, f.node, nil, state.Err)
 		return state
 	}
@@ -74,7 +76,9 @@ func runLimited(n int, jobs []func() error) error {
 func (f *stateFetcher) get(ctx context.Context, path string, v any) (err error) {
 	for range maxAttempts {
 		err = f.client.get(ctx, f.node, path, v)
-		if status, ok := err.(statusError); err == nil || ok && status.status < 500 && status.status != http.StatusTooManyRequests {
+		status, ok := err.(statusError)
+		permanent := ok && status.status < 500 && status.status != http.StatusTooManyRequests
+		if err == nil || permanent {
 			break
 		}
 		if wait.Sleep(ctx, maxRetryDelay) != nil {
@@ -101,11 +105,13 @@ func (f *stateFetcher) fetchAccount(ctx context.Context, state *books.FinalState
 	var pages []books.Statement
 	for cursor := ""; len(pages) < maxPages; {
 		var page books.Statement
-		if err := f.get(ctx, fmt.Sprintf("/accounts/%s/entries?limit=%d&cursor=%s", url.PathEscape(id), payPageSize, url.QueryEscape(cursor)), &page); err != nil {
+		path := fmt.Sprintf("/accounts/%s/entries?limit=%d&cursor=%s", url.PathEscape(id), payPageSize, url.QueryEscape(cursor))
+		if err := f.get(ctx, path, &page); err != nil {
 			return err
 		}
 		pages = append(pages, page)
-		if cursor = page.Next; cursor == "" {
+		cursor = page.Next
+		if cursor == "" {
 			break
 		}
 	}
@@ -135,7 +141,8 @@ func (f *stateFetcher) fetchEvents(ctx context.Context) (all []books.Event, err 
 		if len(page.Items) == 0 {
 			return all, nil
 		}
-		all, cursor = append(all, page.Items...), page.Next
+		all = append(all, page.Items...)
+		cursor = page.Next
 	}
 	return nil, fmt.Errorf("GET /events on %s returned more than %d pages", f.node, maxPages)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"dongne/internal/wait"
@@ -99,7 +100,8 @@ func (p *payer) randomAccount() string {
 
 // randomPair returns two different accounts.
 func (p *payer) randomPair() (from, to string) {
-	for from, to = p.randomAccount(), p.randomAccount(); from == to; {
+	from, to = p.randomAccount(), p.randomAccount()
+	for from == to {
 		to = p.randomAccount()
 	}
 	return from, to
@@ -166,7 +168,8 @@ func (p *payer) splitBody() object {
 	legs, total := []object{}, 0
 	for range maxSplitPayees {
 		to := p.randomAccount()
-		if to == from || len(legs) > 0 && legs[len(legs)-1]["account"] == to || len(legs) > 1 && legs[0]["account"] == to {
+		isPayee := slices.ContainsFunc(legs, func(leg object) bool { return leg["account"] == to })
+		if to == from || isPayee {
 			continue
 		}
 		amount := p.randomAmount()
@@ -174,7 +177,8 @@ func (p *payer) splitBody() object {
 		legs = append(legs, object{"account": to, "amount": money(amount)})
 	}
 	if len(legs) == 0 {
-		legs, total = append(legs, object{"account": bank, "amount": money(1)}), 1
+		legs = append(legs, object{"account": bank, "amount": money(1)})
+		total = 1
 	}
 	legs = append(legs, object{"account": from, "amount": money(-total)})
 	return object{"legs": legs, "memo": p.memo(0)}

@@ -79,17 +79,17 @@ func expectViolation(t *testing.T, bug, want string, p *payWorkload) {
 	result := p.check(0)
 	for _, r := range p.history.Requests {
 		if r.Decision() == books.Undecided {
-			t.Errorf("%s is open", r)
+			t.Errorf("%s has no final response", r)
 		}
 	}
 	if bug == "" && result.acknowledged < 100 {
-		t.Errorf("%d requests were acknowledged", result.acknowledged)
+		t.Errorf("%d requests were acknowledged, want at least 100", result.acknowledged)
 	}
 	switch found := slices.ContainsFunc(result.violations, func(w string) bool { return strings.Contains(w, want) }); {
 	case bug == "" && len(result.violations) > 0:
-		t.Errorf("complains of\n%s", strings.Join(result.violations, "\n"))
+		t.Errorf("check() returned violations, want none:\n%s", strings.Join(result.violations, "\n"))
 	case bug != "" && !found:
-		t.Errorf("says nothing of %q, but\n%s", want, strings.Join(result.violations, "\n"))
+		t.Errorf("check() returned no violation that contains %q, only:\n%s", want, strings.Join(result.violations, "\n"))
 	}
 }
 
@@ -108,14 +108,14 @@ pay_slots_total{shard="0"} 17
 		shards        int
 		want          bool
 	}{
-		{"nothing", allZero, 2, true},
+		{"all zero", allZero, 2, true},
 		{"settling", strings.Replace(allZero, `pay_settling{shard="1"} 0`, `pay_settling{shard="1"} 1`, 1), 2, false},
 		{"unfinished", strings.Replace(allZero, `pay_unfinished{shard="0"} 0`, `pay_unfinished{shard="0"} 10`, 1), 2, false},
-		{"a shard that is silent", allZero, 3, false},
+		{"a shard is missing", allZero, 3, false},
 		{"no such metrics", "", 1, false},
 	} {
 		if got := allShardsReportZero(c.metrics, c.shards, inTransitMetrics...); got != c.want {
-			t.Errorf("%s: noneLeft(…, %d) = %v, want %v", c.name, c.shards, got, c.want)
+			t.Errorf("%s: allShardsReportZero(…, %d) = %v, want %v", c.name, c.shards, got, c.want)
 		}
 	}
 }
@@ -124,12 +124,12 @@ pay_slots_total{shard="0"} 17
 func TestPoolPicksNewestTransferToCancel(t *testing.T) {
 	pool := newTargetPool()
 	if id := pool.pick(nil, toCancel); id != "" {
-		t.Errorf("before any transfer: %q", id)
+		t.Errorf("pick(toCancel) on an empty pool = %q, want \"\"", id)
 	}
 	for i := range 2 * maxRecentTransfers {
 		pool.addTarget(toCancel, fmt.Sprint(i))
 	}
 	if id := pool.pick(nil, toCancel); id != "47" || len(pool.recent[toCancel]) != maxRecentTransfers {
-		t.Errorf("picks %q of %q", id, pool.recent[toCancel])
+		t.Errorf("pick(toCancel) = %q from %q, want \"47\" from the last %d transfers", id, pool.recent[toCancel], maxRecentTransfers)
 	}
 }

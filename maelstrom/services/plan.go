@@ -94,7 +94,8 @@ func randomFault(rng *rand.Rand, kind string, groups [][]string, linked func(fro
 		s.delay = minDelay + time.Duration(rng.Int64N(int64(maxDelay-minDelay)))
 	case storeFull, storeRestart:
 	case clock:
-		s.nodes, s.clockOffset = []string{groups[0][rng.IntN(len(groups[0]))]}, clockOffsets[rng.IntN(len(clockOffsets))]
+		s.nodes = []string{groups[0][rng.IntN(len(groups[0]))]}
+		s.clockOffset = clockOffsets[rng.IntN(len(clockOffsets))]
 	case restore:
 		s.nodes = randomNodes(rng, groups[:1])
 	default:

@@ -24,18 +24,18 @@ func TestPlanAlternatesAndCoversAllFaults(t *testing.T) {
 	for seed := range uint64(40) {
 		steps := planFaults(seed, allKinds, [][]string{nodes}, allLinked, time.Second, 20*time.Second)
 		if diff := cmp.Diff(steps, planFaults(seed, allKinds, [][]string{nodes}, allLinked, time.Second, 20*time.Second), cmp.AllowUnexported(step{})); diff != "" {
-			t.Fatalf("plan(%d) twice:\n%s", seed, diff)
+			t.Fatalf("planFaults(%d) returned two different plans:\n%s", seed, diff)
 		}
 		active := map[string]bool{}
 		last := time.Duration(0)
 		for _, s := range steps {
 			if s.at < last || s.at >= 20*time.Second {
-				t.Errorf("plan(%d): a step at %v after one at %v", seed, s.at, last)
+				t.Errorf("planFaults(%d) has a step at %v after one at %v, want ascending times below the limit", seed, s.at, last)
 			}
 			last = s.at
 			for kind, ops := range faultOperations {
 				if s.operation == ops[0] && active[kind] || s.operation == ops[1] && !active[kind] {
-					t.Errorf("plan(%d): %s out of turn at %v", seed, s.operation, s.at)
+					t.Errorf("planFaults(%d) has %s at %v, want starts and ends to alternate", seed, s.operation, s.at)
 				}
 				if s.operation == ops[0] || s.operation == ops[1] {
 					active[kind] = s.operation == ops[0]
@@ -45,25 +45,25 @@ func TestPlanAlternatesAndCoversAllFaults(t *testing.T) {
 			switch s.operation {
 			case "start-partition":
 				if !slices.ContainsFunc(slices.Collect(maps.Values(s.cut)), func(from []string) bool { return len(from) > 0 }) {
-					t.Errorf("plan(%d): a partition that cuts nothing", seed)
+					t.Errorf("planFaults(%d) has a partition that cuts no link", seed)
 				}
 				seen[s.blackhole] = true
 			case "kill", "pause":
 				seen[len(s.nodes)] = true
 			case "start-delay":
 				if s.delay < minDelay || s.delay >= maxDelay || len(s.nodes) == 0 {
-					t.Errorf("plan(%d): %v of %v", seed, s.delay, s.nodes)
+					t.Errorf("planFaults(%d) has a delay of %v on %v, want one within the limits on at least one node", seed, s.delay, s.nodes)
 				}
 			}
 		}
 	}
 	for _, want := range []any{"start-partition", "stop-partition", "kill", "start", "pause", "resume", "start-delay", "stop-delay", "set-clocks", "restore-folders", true, false, 1, 2, 3} {
 		if !seen[want] {
-			t.Errorf("%v was never drawn", want)
+			t.Errorf("no plan contains the choice %v", want)
 		}
 	}
 	if cmp.Equal(planFaults(1, allKinds, [][]string{nodes}, allLinked, time.Second, 20*time.Second), planFaults(2, allKinds, [][]string{nodes}, allLinked, time.Second, 20*time.Second), cmp.AllowUnexported(step{})) {
-		t.Error("two seeds make one plan")
+		t.Error("planFaults returned the same plan for the seeds 1 and 2")
 	}
 }
 
@@ -90,13 +90,13 @@ func TestPlanCoversServiceAndStore(t *testing.T) {
 				}
 			}
 			if !cutsLink {
-				t.Errorf("plan(%d): the cut %v cuts no link", seed, s.cut)
+				t.Errorf("planFaults(%d) has the partition %v, which cuts no existing link", seed, s.cut)
 			}
 		}
 	}
 	for _, want := range []map[byte]bool{{'n': true}, {'e': true}, {'n': true, 'e': true}} {
 		if !seen[fmt.Sprint(want)] {
-			t.Errorf("%v were never hit alone", want)
+			t.Errorf("no step affects exactly the groups %v", want)
 		}
 	}
 }

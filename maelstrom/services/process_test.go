@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 		os.Exit(m.Run())
 	}
 	if port := os.Getenv("PORT"); port != "0" {
-		fmt.Printf("PORT=%s: a number is wanted\n", port)
+		fmt.Printf("PORT=%s: want a number\n", port)
 		os.Exit(1)
 	}
 	ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
@@ -69,22 +69,24 @@ func TestFailingNodeIsRestartedUntilKilled(t *testing.T) {
 		<-attempts
 	}
 	if !n.isUp() || n.isListening() || len(c.downNodes()) > 0 {
-		t.Error("it is not being started")
+		t.Error("after 3 failed starts, want the node to count as up but not listening")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
 	c.awaitListening(ctx)
 	if len(record.findings) != 1 || record.findings[0].Kind != history.Exited ||
 		!strings.Contains(record.findings[0].Text, "n1 was still not listening") {
-		t.Errorf("findings: %+v", record.findings)
+		t.Errorf("findings = %+v, want one that says that n1 is not listening", record.findings)
 	}
-	if n.kill(); n.isUp() {
-		t.Error("it is still being started")
+	n.kill()
+	if n.isUp() {
+		t.Error("isUp() = true after kill, want false")
 	}
 	n.env = append(n.env, "PORT=0")
 	n.keepRestarting(t.Context(), record.addFinding, func() {})
-	if c.awaitListening(t.Context()); !n.isListening() || len(record.findings) != 1 {
-		t.Errorf("it does not listen, or findings: %+v", record.findings)
+	c.awaitListening(t.Context())
+	if !n.isListening() || len(record.findings) != 1 {
+		t.Errorf("isListening() = %v, findings = %+v; want true and no new finding", n.isListening(), record.findings)
 	}
 }
 
@@ -97,7 +99,7 @@ func mustPass(t *testing.T, o Options) *run {
 		t.Fatal(err)
 	}
 	if results := r.results(); results.Valid != check.True {
-		t.Fatalf("reasons:\n%s\n%s", strings.Join(results.Reasons, "\n"), edn.AppendIndented(nil, results.Fields))
+		t.Fatalf("the run is not valid:\n%s\n%s", strings.Join(results.Reasons, "\n"), edn.AppendIndented(nil, results.Fields))
 	}
 	return r
 }
@@ -112,12 +114,13 @@ func TestChatUnderFaults(t *testing.T) {
 	run := r.history()
 	for i, other := range history.Completions(run.Ops) {
 		if op := &run.Ops[i]; other < 0 || op.Index != i || i > 0 && op.Time < run.Ops[i-1].Time {
-			t.Errorf("operation %d has no other half, or is out of order: %+v", i, *op)
+			t.Errorf("operation %d has no matching invocation or completion, or is out of order: %+v", i, *op)
 		}
 	}
 	kinds := map[string]bool{}
 	for _, f := range run.Faults() {
-		if kinds[f.Name] = true; f.Unfinished {
+		kinds[f.Name] = true
+		if f.Unfinished {
 			t.Errorf("%s since %v was never healed", f.Name, f.From)
 		}
 	}
@@ -127,7 +130,7 @@ func TestChatUnderFaults(t *testing.T) {
 	for _, node := range run.Nodes {
 		log, err := os.ReadFile(filepath.Join(r.Dir, "node-logs", node+".log"))
 		if err != nil || !strings.Contains(string(log), listeningMark) || !strings.Contains(string(log), `"stopped"}`) {
-			t.Errorf("log of %s: %v, %d bytes, or it does not say that it stopped", node, err, len(log))
+			t.Errorf("log of %s: error %v, %d bytes; want a log with the lines \"listening\" and \"stopped\"", node, err, len(log))
 		}
 	}
 
@@ -140,12 +143,12 @@ func TestChatUnderFaults(t *testing.T) {
 			if results.Valid != check.False ||
 				!strings.Contains(results.Reasons[0],
 					`"`+m.text+`" was acknowledged, but is missing from room `+m.room+" on n1") {
-				t.Errorf("n1 lost %s: verdict %v, reasons %q", m.text, results.Valid, results.Reasons)
+				t.Errorf("after removing %s from n1: verdict %v, reasons %q; want an invalid run that names the message", m.text, results.Valid, results.Reasons)
 			}
 			return
 		}
 	}
-	t.Error("no message to lose")
+	t.Error("the run has no acknowledged, unchanged message that the test could remove")
 }
 
 func TestFailedVerifyInvalidatesRun(t *testing.T) {
@@ -166,7 +169,7 @@ func TestFailedVerifyInvalidatesRun(t *testing.T) {
 	if results := r.results(); results.Valid != check.False ||
 		!slices.Contains(results.Reasons,
 			"`pay verify` failed on the data of n1 (exit status 1): verify of x: slot 7 is bad.") {
-		t.Errorf("verdict %v, reasons %q", results.Valid, results.Reasons)
+		t.Errorf("verdict %v, reasons %q; want an invalid run with the output of verify", results.Valid, results.Reasons)
 	}
 }
 
@@ -180,7 +183,7 @@ func TestUnexpectedExitAndFailedRestartAreFindings(t *testing.T) {
 	}
 	n := c.nodes["n1"]
 	if hit := c.pause(c.names); len(hit) != 1 || len(c.resume()) != 1 {
-		t.Errorf("paused %v", hit)
+		t.Errorf("pause() = %v, want pause and resume to affect one node", hit)
 	}
 	n.mu.Lock()
 	process, exited := n.process, n.exited
@@ -188,12 +191,12 @@ func TestUnexpectedExitAndFailedRestartAreFindings(t *testing.T) {
 	process.Kill()
 	<-exited
 	if hit := c.kill(c.names); len(hit) > 0 || len(c.pause(c.names)) > 0 {
-		t.Errorf("killed %v, which had ended", hit)
+		t.Errorf("kill() = %v after the process exited, want kill and pause to affect no node", hit)
 	}
 	if len(record.findings) != 1 || record.findings[0].Kind != history.Exited || record.findings[0].Node != "n1" ||
 		!strings.Contains(record.findings[0].Text, "n1 exited unexpectedly (signal: killed)") ||
 		len(record.findings[0].Tail) == 0 {
-		t.Errorf("findings %+v", record.findings)
+		t.Errorf("findings = %+v, want one about the unexpected exit of n1, with its last output", record.findings)
 	}
 	n.env = append(n.env, "PORT=none")
 	nemesis := nemesis{cluster: c, record: record, log: t.Logf, faults: map[string]int{}}
@@ -201,23 +204,23 @@ func TestUnexpectedExitAndFailedRestartAreFindings(t *testing.T) {
 	if len(record.findings) != 3 ||
 		!strings.Contains(record.findings[2].Text, "a restart failed: cannot start n1: it exited before") ||
 		!strings.Contains(strings.Join(record.findings[1].Tail, "\n"), "PORT") {
-		t.Errorf("findings of a node that cannot start %+v", record.findings)
+		t.Errorf("findings = %+v, want two more: the exit with the error about PORT, and the failed restart", record.findings)
 	}
 	r := run{record: record, cluster: c, nemesis: &nemesis}
 	r.workload = &chatWorkload{run: &r, observations: *healthyChat()}
 	if results := r.results(); results.Valid != check.False || !strings.Contains(results.Reasons[0], "exited unexpectedly") {
-		t.Errorf("verdict %v, reasons %q", results.Valid, results.Reasons)
+		t.Errorf("verdict %v, reasons %q; want an invalid run with an unexpected exit", results.Valid, results.Reasons)
 	}
 }
 
 func TestRunFailsWithoutBinaryOrWhenCanceled(t *testing.T) {
 	o := Options{Dir: t.TempDir(), NodeCount: 1, Binary: filepath.Join(t.TempDir(), "none")}
 	if _, err := Run(t.Context(), o); err == nil || !strings.Contains(err.Error(), "start n1: fork/exec ") {
-		t.Errorf("without a program: %v", err)
+		t.Errorf("Run(missing binary) = %v, want a fork/exec error for n1", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := Run(ctx, Options{Dir: t.TempDir()}); !errors.Is(err, context.Canceled) {
-		t.Errorf("a run that is over before it begins: %v", err)
+		t.Errorf("Run(canceled context) = %v, want context.Canceled", err)
 	}
 }

@@ -48,7 +48,8 @@ func (r *recorder) unusedProcess() int {
 func (r *recorder) addFinding(f history.Finding) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if f.Time = r.now(); len(r.findings) < maxFindings {
+	f.Time = r.now()
+	if len(r.findings) < maxFindings {
 		r.findings = append(r.findings, f)
 	}
 }

@@ -22,7 +22,7 @@ func TestRunWithoutEffectsIsVacuous(t *testing.T) {
 	r := run{record: newRecorder(), cluster: &cluster{}, nemesis: &nemesis{}}
 	r.workload = &chatWorkload{run: &r, observations: *healthyChat()}
 	if results := r.results(); results.Valid != check.True || results.Vacuous != "" {
-		t.Errorf("without a nemesis: verdict %v, vacuous: %q", results.Valid, results.Vacuous)
+		t.Errorf("without a nemesis: verdict %v, vacuous: %q; want a valid run", results.Valid, results.Vacuous)
 	}
 	addEffect := map[string]func(){
 		partition: func() { r.cluster.stats.Refused.Add(1) },
@@ -35,18 +35,18 @@ func TestRunWithoutEffectsIsVacuous(t *testing.T) {
 	for _, kind := range allKinds {
 		r.Nemesis = append(r.Nemesis, kind)
 		if results := r.results(); results.Valid != check.Unknown || !strings.Contains(results.Vacuous, "no "+kind) {
-			t.Errorf("no %s: verdict %v, vacuous: %q", kind, results.Valid, results.Vacuous)
+			t.Errorf("%s had no effect: verdict %v, vacuous: %q; want a vacuous run", kind, results.Valid, results.Vacuous)
 		}
 		addEffect[kind]()
 		if results := r.results(); results.Valid != check.True {
-			t.Errorf("%s hit: verdict %v, vacuous: %q", kind, results.Valid, results.Vacuous)
+			t.Errorf("%s had an effect: verdict %v, vacuous: %q; want a valid run", kind, results.Valid, results.Vacuous)
 		}
 	}
 	for _, m := range r.workload.(*chatWorkload).observations.sent {
 		m.posted = min(m.posted, maybe)
 	}
 	if results := r.results(); results.Valid != check.Unknown || results.Vacuous != "no request was acknowledged" {
-		t.Errorf("nothing acknowledged: verdict %v, vacuous: %q", results.Valid, results.Vacuous)
+		t.Errorf("nothing was acknowledged: verdict %v, vacuous: %q; want a vacuous run", results.Valid, results.Vacuous)
 	}
 }
 
@@ -135,7 +135,7 @@ func TestInvalidOptionsAreRejected(t *testing.T) {
 		"at least two nodes":     {NodeCount: 1, Nemesis: []string{partition}},
 	} {
 		if _, err := Run(t.Context(), o); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("Run(%+v) = %v, want something about %q", o, err, want)
+			t.Errorf("Run(%+v) = %v, want an error that contains %q", o, err, want)
 		}
 	}
 }
@@ -155,15 +155,15 @@ func TestProcessNumberChangesAfterUnknownOutcome(t *testing.T) {
 		t.Errorf("processes (-want +got):\n%s", diff)
 	}
 	if n := record.unusedProcess(); n != 12 {
-		t.Errorf("a fresh process is %d, want 12", n)
+		t.Errorf("unusedProcess() = %d, want 12", n)
 	}
 	op := record.ops[5]
 	if op.Type != history.Fail || op.Node != "n1" || op.Error.Text != "why" || string(op.Value) != "null" {
-		t.Errorf("the last operation is %+v", op)
+		t.Errorf("the last operation is %+v, want a failure on n1 with the error \"why\" and no value", op)
 	}
 	text := string(edn.Append(nil, check.Stats(&history.Run{Ops: record.ops})))
 	if !strings.HasPrefix(text, "{:count 3, :ok-count 1, :fail-count 1, :info-count 1, :by-f {:send {:count 3,") {
-		t.Errorf("stats are %s", text)
+		t.Errorf("Stats() = %s, want 3 sends, one with each outcome", text)
 	}
 }
 
@@ -173,9 +173,9 @@ func TestQuantiles(t *testing.T) {
 		times = append(times, time.Duration(i)*time.Millisecond+1234*time.Nanosecond)
 	}
 	if got := string(edn.Append(nil, quantiles(times))); got != "{0.5 100.0, 0.95 190.0, 0.99 198.0, 1 199.0}" {
-		t.Errorf("quantiles are %s", got)
+		t.Errorf("quantiles(0 to 199 ms) = %s, want 100, 190, 198 and 199", got)
 	}
 	if b, err := json.Marshal(quantiles(nil)); err != nil || string(b) != "{}" {
-		t.Errorf("quantiles of nothing are %s, %v", b, err)
+		t.Errorf("quantiles(nil) = %s, %v; want {}", b, err)
 	}
 }

@@ -173,7 +173,8 @@ func execute(ctx context.Context, o Options) (*run, error) {
 		o.Binary = filepath.Join(dir, o.Workload)
 		packages := []string{"dongne/" + o.Workload}
 		if programs := serviceSpecs()[o.Workload].programs; programs != nil {
-			o.Binary, packages = dir+string(filepath.Separator), packagesOf(programs)
+			o.Binary = dir + string(filepath.Separator)
+			packages = packagesOf(programs)
 		}
 		o.Log("Building %s.", o.Workload)
 		args := append([]string{"build", "-tags=wrongclock,cheaphash", "-o", o.Binary}, packages...)

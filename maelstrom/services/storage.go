@@ -256,7 +256,11 @@ func (s *storage) launchDown() []string {
 func (s *storage) awaitReady(ctx context.Context, addFinding func(history.Finding)) {
 	for i, name := range s.names {
 		err := s.servers.Await(ctx, i)
-		for err != nil && ctx.Err() == nil && s.servers.Restart(ctx, i) != nil { // its port was taken for a moment
+		// A restart can fail because another process briefly uses the server's port.
+		for err != nil && ctx.Err() == nil {
+			if s.servers.Restart(ctx, i) == nil {
+				break
+			}
 		}
 		if err != nil && ctx.Err() != nil {
 			addFinding(history.Finding{Node: name, Kind: history.NotAnswering,

@@ -38,15 +38,15 @@ func TestOnEtcd(t *testing.T) {
 				Binary: servetest.Program(t, "dongne/"+workload)})
 			if p, ok := r.workload.(*payWorkload); ok && test.shards > 1 {
 				if started, _ := books.CountCrossShard(p.history.FinalStates[0].Events); started == 0 {
-					t.Error("no transfer went between shards")
+					t.Error("the run has no transfer between shards, want at least one")
 				}
 			}
 			if c, ok := r.workload.(*chatWorkload); ok && c.count().ordered == 0 {
-				t.Error("the order of no messages was compared")
+				t.Error("the run compared the order of 0 messages, want at least one")
 			}
 			if log, err := os.ReadFile(filepath.Join(r.Dir, "node-logs", "n2.log")); err != nil ||
 				strings.Contains(string(log), "verify:") != (workload == "pay") {
-				t.Errorf("the log of n2 ends with %.300s, %v", log[max(0, len(log)-300):], err)
+				t.Errorf("the log of n2 ends with %.300s (error %v), want the output of verify for pay only", log[max(0, len(log)-300):], err)
 			}
 		})
 	}
@@ -96,17 +96,18 @@ func TestEtcdFaults(t *testing.T) {
 	fromN1, fromN2 := c.endpoints("n1"), c.endpoints("n2")
 	for i := range s.names {
 		if !etcdResponds(t, fromN1[i], longWait) || !etcdResponds(t, fromN2[i], longWait) {
-			t.Fatalf("e%d does not serve", i+1)
+			t.Fatalf("e%d does not respond to both nodes before any fault", i+1)
 		}
 	}
 	c.partition(sim.Cut{"e1": {"n1"}}, relay.Cut)
 	if etcdResponds(t, fromN1[0], shortWait) || !etcdResponds(t, fromN2[0], longWait) {
-		t.Error("e1 hears n1, or not n2")
+		t.Error("with traffic from n1 to e1 cut, want e1 to respond to n2 but not to n1")
 	}
 	c.healPartition()
 	c.partition(sim.Cut{"n1": {"e1"}}, relay.Cut) // drops the responses to n1
-	if swallowed := c.stats.DroppedBytes.Load(); etcdResponds(t, fromN1[0], shortWait) || c.stats.DroppedBytes.Load() == swallowed || !etcdResponds(t, fromN2[0], longWait) {
-		t.Error("n1 hears e1, or n2 does not")
+	dropped := c.stats.DroppedBytes.Load()
+	if etcdResponds(t, fromN1[0], shortWait) || c.stats.DroppedBytes.Load() == dropped || !etcdResponds(t, fromN2[0], longWait) {
+		t.Error("with traffic from e1 to n1 cut, want e1's responses to reach n2, and those to n1 to be dropped")
 	}
 	c.healPartition()
 
@@ -127,35 +128,35 @@ func TestEtcdFaults(t *testing.T) {
 	next := leader
 	for next == leader {
 		if next, err = s.etcd.Leader(ctx); err != nil {
-			t.Fatalf("nobody leads but %s, who is cut off: %v", name, err)
+			t.Fatalf("no new leader was elected after %s was isolated: %v", name, err)
 		}
 	}
 	if etcdResponds(t, fromN1[leader], shortWait) || !etcdResponds(t, fromN1[next], longWait) {
-		t.Errorf("%s serves although it is cut off, or %s does not", name, s.names[next])
+		t.Errorf("want no response from the isolated %s, and a response from the new leader %s", name, s.names[next])
 	}
 	c.healPartition()
 	if !etcdResponds(t, fromN1[leader], longWait) {
-		t.Errorf("%s does not serve once it is not cut off any more", name)
+		t.Errorf("%s does not respond after the partition was healed", name)
 	}
 
 	if hit := c.kill([]string{"e1", "e2", "e3"}); len(hit) != 3 || len(c.kill([]string{"e1"})) > 0 || len(c.pause([]string{"e1"})) > 0 {
-		t.Errorf("killed %v", hit)
+		t.Errorf("kill(e1, e2, e3) = %v, want all three, and a later kill or pause to have no effect", hit)
 	}
 	if etcdResponds(t, fromN1[0], shortWait) {
-		t.Error("the dead serve")
+		t.Error("e1 responds after it was killed")
 	}
 	if hit := s.launchDown(); len(hit) != 3 {
-		t.Errorf("launched %v", hit)
+		t.Errorf("launchDown() = %v, want all three servers", hit)
 	}
 	s.awaitReady(ctx, record.addFinding)
 	if hit := c.pause([]string{"e2"}); !slices.Equal(hit, []string{"e2"}) || etcdResponds(t, fromN1[1], shortWait) {
-		t.Errorf("paused %v, or it serves", hit)
+		t.Errorf("pause(e2) = %v, want [e2] and no response from e2", hit)
 	}
 	if hit := c.resume(); !slices.Contains(hit, "e2") || !etcdResponds(t, fromN1[1], longWait) {
-		t.Errorf("resumed %v, or it does not serve", hit)
+		t.Errorf("resume() = %v, want it to include e2, and a response from e2", hit)
 	}
 	if len(record.findings) > 0 {
-		t.Errorf("findings: %+v", record.findings)
+		t.Errorf("findings = %+v, want none", record.findings)
 	}
 }
 
@@ -207,7 +208,7 @@ func TestPostgresFaults(t *testing.T) {
 	closeCluster()
 	dump, err := os.ReadFile(filepath.Join(o.Dir, "data", "p1.sql"))
 	if !strings.Contains(string(dump), "still here") || len(record.findings) > 0 {
-		t.Errorf("dump: %q, %v; findings: %+v", dump, err, record.findings)
+		t.Errorf("dump = %q, %v; findings = %+v; want a dump with the inserted row, and no findings", dump, err, record.findings)
 	}
 }
 

@@ -31,8 +31,9 @@ func TestCheckTrade(t *testing.T) {
 		v.holds = []hold{{"tr_1", "ana", "captured"}}
 		v.Purchase = &struct{ Buyer, Transfer string }{"ana", "tr_1"}
 		test.mutate(v)
-		if got := strings.Join(checkTrade([]*tradeView{v}), "\n"); !strings.Contains(got, test.want) || test.want == "" && got != "" {
-			t.Errorf("found is %q, want %q", got, test.want)
+		got := strings.Join(checkTrade([]*tradeView{v}), "\n")
+		if !strings.Contains(got, test.want) || test.want == "" && got != "" {
+			t.Errorf("checkTrade(%+v) = %q, want %q", *v, got, test.want)
 		}
 	}
 }

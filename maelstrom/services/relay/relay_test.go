@@ -25,8 +25,9 @@ type fixture struct {
 func newFixture(t *testing.T) *fixture {
 	f := &fixture{t: t, servers: make(chan net.Conn, 8), handleReturned: make(chan struct{}, 8)}
 	f.relay = New(func(context.Context) (net.Conn, error) {
-		if f.dials.Add(1); f.unreachable {
-			return nil, errors.New("nobody listens")
+		f.dials.Add(1)
+		if f.unreachable {
+			return nil, errors.New("connection refused")
 		}
 		ours, theirs := net.Pipe()
 		f.servers <- theirs
@@ -60,7 +61,7 @@ func (f *fixture) wantRead(c net.Conn, want string) {
 func (f *fixture) wantClosed(c net.Conn) {
 	f.t.Helper()
 	if n, err := c.Read(make([]byte, 1)); err == nil {
-		f.t.Fatalf("read %d bytes from a connection that is cut", n)
+		f.t.Fatalf("Read() returned %d bytes, want an error from a closed connection", n)
 	}
 }
 
@@ -98,7 +99,7 @@ func TestCutAndHeal(t *testing.T) {
 		f.wantClosed(server)
 		f.wantClosed(f.connect())
 		if cut, refused := f.stats.Cut.Load(), f.stats.Refused.Load(); cut != 1 || refused != 1 || f.dials.Load() != 1 {
-			t.Errorf("%d cut, %d refused, %d dialled, want 1 each", cut, refused, f.dials.Load())
+			t.Errorf("%d cut, %d refused, %d dialed, want 1 each", cut, refused, f.dials.Load())
 		}
 		f.relay.SetMode(Open)
 		client = f.connect()
@@ -121,13 +122,13 @@ func TestBlackholeDropsBytesAndThenClosesConnections(t *testing.T) {
 		f.write(late, "too")
 		synctest.Wait()
 		if n := f.stats.DroppedBytes.Load(); n != int64(len("swallowed"+"too")) {
-			t.Errorf("%d bytes were swallowed", n)
+			t.Errorf("DroppedBytes = %d, want the size of both writes", n)
 		}
 		f.relay.SetMode(Open)
 		f.wantClosed(used) // it lost bytes
 		f.wantClosed(late)
 		if cut, refused := f.stats.Cut.Load(), f.stats.Refused.Load(); cut != 2 || refused != 1 || f.dials.Load() != 2 {
-			t.Errorf("%d cut, %d refused, %d dialled, want 2, 1, 2", cut, refused, f.dials.Load())
+			t.Errorf("%d cut, %d refused, %d dialed, want 2, 1, 2", cut, refused, f.dials.Load())
 		}
 		f.write(idle, "alive") // it lost no bytes, so it stays open
 		got := make(chan string, 2)
@@ -165,17 +166,17 @@ func TestMuteDropsOnlyResponses(t *testing.T) {
 			}()
 		}
 		if received := <-got; received != "question" {
-			t.Errorf("the server was asked %q", received)
+			t.Errorf("the server read %q, want \"question\"", received)
 		}
 		synctest.Wait()
 		if n := f.stats.DroppedBytes.Load(); n != int64(len("answer")) {
-			t.Errorf("%d bytes were swallowed", n)
+			t.Errorf("DroppedBytes = %d, want the size of the response", n)
 		}
 		f.relay.SetMode(Open)
 		f.wantClosed(client)
 		f.write(idle, "question") // it lost no bytes, so it stays open
 		if received := <-got; received != "question" {
-			t.Errorf("the other connection is worth nothing: %q", received)
+			t.Errorf("the server of the idle connection read %q, want \"question\"", received)
 		}
 		f.wantRead(idle, "answer")
 		f.relay.Close()
@@ -192,7 +193,7 @@ func TestDelayKeepsByteOrder(t *testing.T) {
 		f.write(client, "late")
 		f.wantRead(server, "late")
 		if elapsed := time.Since(start); elapsed != time.Second {
-			t.Errorf("there after %v, want 1s", elapsed)
+			t.Errorf("the bytes arrived after %v, want 1s", elapsed)
 		}
 		f.write(client, "later")
 		synctest.Wait()
@@ -200,12 +201,12 @@ func TestDelayKeepsByteOrder(t *testing.T) {
 		f.write(client, ", in order")
 		f.wantRead(server, "later, in order")
 		if elapsed := time.Since(start); elapsed != 2*time.Second {
-			t.Errorf("there after %v, want 2s: bytes do not overtake each other", elapsed)
+			t.Errorf("the bytes arrived after %v, want 2s, because they must not overtake delayed ones", elapsed)
 		}
 		f.write(server, "at once")
 		f.wantRead(client, "at once")
 		if delayed := f.stats.DelayedBytes.Load(); delayed != int64(len("late"+"later")) {
-			t.Errorf("%d bytes were held", delayed)
+			t.Errorf("DelayedBytes = %d, want the size of the two delayed writes", delayed)
 		}
 		f.relay.SetDelay(time.Hour)
 		f.write(client, "never")
@@ -213,7 +214,7 @@ func TestDelayKeepsByteOrder(t *testing.T) {
 		f.relay.SetMode(Cut) // must not wait for the delayed bytes
 		<-f.handleReturned
 		if elapsed := time.Since(start); elapsed != 2*time.Second {
-			t.Errorf("the cut took until %v", elapsed)
+			t.Errorf("Handle returned after %v, want 2s, immediately after the cut", elapsed)
 		}
 	})
 }

@@ -105,7 +105,8 @@ func readHead(conn net.Conn) []byte {
 	head := make([]byte, 0, maxHeadBytes)
 	for len(head) < maxHeadBytes {
 		n, err := conn.Read(head[len(head):maxHeadBytes])
-		if head = head[:len(head)+n]; err != nil || bytes.Contains(head, []byte("\r\n\r\n")) {
+		head = head[:len(head)+n]
+		if err != nil || bytes.Contains(head, []byte("\r\n\r\n")) {
 			break
 		}
 	}

@@ -62,7 +62,7 @@ func TestReadHeadStopsAtLimit(t *testing.T) {
 	ours, theirs := net.Pipe()
 	go func() { io.WriteString(theirs, strings.Repeat("x", 2*maxHeadBytes)) }()
 	if head := readHead(ours); len(head) != maxHeadBytes {
-		t.Errorf("%d bytes of a head without an end", len(head))
+		t.Errorf("readHead(endless head) returned %d bytes, want %d", len(head), maxHeadBytes)
 	}
 	ours.Close()
 	theirs.Close()
