@@ -11,16 +11,16 @@ import (
 )
 
 // A run whose nodes did not start stands in the list with its reason, and cannot be judged again.
-func TestAborted(t *testing.T) {
-	store, why := t.TempDir(), errors.New("n0 does not start")
+func TestAbortedRunIsListedButCannotBeRead(t *testing.T) {
+	store, cause := t.TempDir(), errors.New("n0 does not start")
 	dir, err := Create(store, "echo", time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := WriteAborted(dir, &history.Run{}, why); !errors.Is(err, why) || err.Error() != why.Error() {
-		t.Errorf("WriteAborted = %v, want %v alone", err, why)
+	if err := WriteAborted(dir, &history.Run{}, cause); !errors.Is(err, cause) || err.Error() != cause.Error() {
+		t.Errorf("WriteAborted = %v, want %v alone", err, cause)
 	}
-	if runs := list(os.DirFS(store), ".").Runs; len(runs) != 1 || runs[0].Why != why.Error() || runs[0].Whole {
+	if runs := buildListing(os.DirFS(store), ".").Runs; len(runs) != 1 || runs[0].Reason != cause.Error() || runs[0].Comparable {
 		t.Errorf("the list has %+v", runs)
 	}
 	if _, _, _, err := Read(dir); err == nil || !strings.Contains(err.Error(), "does not contain a completed run") {

@@ -32,9 +32,9 @@ func style(names ...string) (css template.CSS) {
 
 func script(name string) template.JS { return template.JS(asset(name)) }
 
-// source names a script by its hash, as the directive script-src does. Each page and the server's
+// scriptHash names a script by its hash, as the directive script-src does. Each page and the server's
 // policy allow only these scripts.
-func source(name string) string {
+func scriptHash(name string) string {
 	sum := sha256.Sum256([]byte(asset(name)))
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 }

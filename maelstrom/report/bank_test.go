@@ -10,21 +10,21 @@ import (
 )
 
 // The figures of a bank's run have what was done with its money; those of other runs do not.
-func TestBankFigures(t *testing.T) {
+func TestOnlyBankRunsHavePaymentFigures(t *testing.T) {
 	bank := check.Results{Fields: edn.Of("workload", edn.Of(
 		"done-count", 1308,
 		"refused-count", 125,
 		"unknown-count", 3,
 		"repeat-count", 52,
 	))}
-	got := figures(&history.Run{}, bank)
+	got := allFigures(&history.Run{}, bank)
 	for _, want := range []history.Setting{{Name: "payments committed", Value: "1,308"}, {Name: "payments rejected", Value: "125"},
 		{Name: "payments with unknown outcome", Value: "3"}, {Name: "payments sent again", Value: "52"}} {
 		if !slices.Contains(got, want) {
 			t.Errorf("figures %v lack %v", got, want)
 		}
 	}
-	if others := figures(&history.Run{}, check.Results{Fields: edn.Of("workload", edn.Map{})}); len(others) != 1 {
+	if others := allFigures(&history.Run{}, check.Results{Fields: edn.Of("workload", edn.Map{})}); len(others) != 1 {
 		t.Errorf("figures without a bank: %v", others)
 	}
 }

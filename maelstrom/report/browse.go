@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	runsMax   = 200 // listed
-	filesMax  = 1000
-	reasonMax = 200 // characters in a list
+	maxListedRuns  = 200 // listed
+	maxListedFiles = 1000
+	maxReasonChars = 200 // characters in a list
 )
 
 // releasedScripts are the hashes of the scripts in the reports that released versions wrote.
@@ -29,14 +29,14 @@ const releasedScripts = "'sha256-JfRq9NmLvRm3HVxsOjQWOsnBf9mi65U9s8Kvc1CbM38=' "
 	"'sha256-DerftIZy3d/42N75hIrBbxKDVlzI38rkP3mJcX//Hfs=' " + // messages.js of aa7bca6
 	"'sha256-tj0VzsXEScxVIrLohzdAI0CUjYQ7LKb+IRabKbrWZJc='" // messages.js of 69627d4
 
-// policy lets a page load the pictures next to it and run our scripts, and nothing else. A report
+// pagePolicy lets a page load the pictures next to it and run our scripts, and nothing else. A report
 // from an unreleased version is shown without its scripts until analyze rewrites it.
-var policy = "default-src 'none'; script-src " + source("page.js") + " " + source("messages.js") +
+var pagePolicy = "default-src 'none'; script-src " + scriptHash("page.js") + " " + scriptHash("messages.js") +
 	" " + releasedScripts + "; style-src 'unsafe-inline'; img-src 'self' data:; frame-src 'self'; " +
 	"base-uri 'none'; form-action 'self'; frame-ancestors 'self'"
 
-// exhibitPolicy lets a page that another program drew, as porcupine does, run its scripts where they reach nothing.
-const exhibitPolicy = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:; sandbox allow-scripts"
+// attachmentPolicy lets a page that another program drew, as porcupine does, run its scripts where they reach nothing.
+const attachmentPolicy = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:; sandbox allow-scripts"
 
 // contentTypes of a store's files; any other is plain text, for people to read.
 var contentTypes = map[string]string{
@@ -52,7 +52,7 @@ func Handler(store string) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{path...}", func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
-		h.Set("Content-Security-Policy", policy)
+		h.Set("Content-Security-Policy", pagePolicy)
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Referrer-Policy", "no-referrer")
 		h.Set("Cache-Control", "no-cache")
@@ -89,7 +89,7 @@ func serveStore(w http.ResponseWriter, r *http.Request, store fs.FS) {
 	case isFile(store, path.Join(name, "index.html")):
 		serveFile(w, r, store, path.Join(name, "index.html"))
 	default:
-		writePage(w, r, "store.html", list(store, name))
+		writePage(w, r, "store.html", buildListing(store, name))
 	}
 }
 
@@ -98,8 +98,8 @@ func isFile(store fs.FS, name string) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// wayBack leads from a report back to the others. It is no part of the file, which may be looked at without a server.
-const wayBack = `<nav><p><a href="/">All runs</a></p></nav>`
+// allRunsLink leads from a report back to the others. It is no part of the file, which may be looked at without a server.
+const allRunsLink = `<nav><p><a href="/">All runs</a></p></nav>`
 
 func serveFile(w http.ResponseWriter, r *http.Request, store fs.FS, name string) {
 	f, err := store.Open(name)
@@ -109,8 +109,8 @@ func serveFile(w http.ResponseWriter, r *http.Request, store fs.FS, name string)
 	}
 	defer f.Close()
 	info, err := f.Stat()
-	content, seeks := f.(io.ReadSeeker)
-	if err != nil || !seeks {
+	content, ok := f.(io.ReadSeeker)
+	if err != nil || !ok {
 		http.NotFound(w, r)
 		return
 	}
@@ -120,10 +120,10 @@ func serveFile(w http.ResponseWriter, r *http.Request, store fs.FS, name string)
 			http.NotFound(w, r)
 			return
 		}
-		content = bytes.NewReader(bytes.Replace(text, []byte("<main>\n"), []byte("<main>\n"+wayBack+"\n"), 1))
+		content = bytes.NewReader(bytes.Replace(text, []byte("<main>\n"), []byte("<main>\n"+allRunsLink+"\n"), 1))
 	}
 	if path.Ext(name) == ".html" && !slices.Contains(ownPages, path.Base(name)) {
-		w.Header().Set("Content-Security-Policy", exhibitPolicy)
+		w.Header().Set("Content-Security-Policy", attachmentPolicy)
 	}
 	w.Header().Set("Content-Type", cmp.Or(contentTypes[path.Ext(name)], "text/plain; charset=utf-8"))
 	http.ServeContent(w, r, name, info.ModTime(), content)
@@ -132,57 +132,57 @@ func serveFile(w http.ResponseWriter, r *http.Request, store fs.FS, name string)
 // listing is what store.html shows: the runs of the store, or of one workload, or the files of a folder.
 type listing struct {
 	Title string
-	Runs  []listed // newest first
-	More  int      // older ones
+	Runs  []listedRun // newest first
+	More  int         // older ones
 	Files []string
 }
 
-type listed struct {
-	Folder   string // below the store
-	Workload string
-	Started  time.Time
-	Program  string
-	Options  string
-	Verdict  verdict
-	Why      string // the first reason
-	Whole    bool   // a single run whose report was written, so it can be compared
+type listedRun struct {
+	Folder     string // below the store
+	Workload   string
+	Started    time.Time
+	Program    string
+	Options    string
+	Verdict    verdict
+	Reason     string // the first reason
+	Comparable bool   // a single run whose report was written, so it can be compared
 }
 
-func list(store fs.FS, name string) listing {
+func buildListing(store fs.FS, name string) listing {
 	l := listing{Title: name}
 	workloads := []string{name}
 	if name == "." {
-		l.Title, workloads = "Runs", folders(store, ".")
+		l.Title, workloads = "Runs", listDirs(store, ".")
 	}
 	l.Runs = listRuns(store, workloads)
 	if len(l.Runs) == 0 && name != "." {
-		l.Files = files(store, name)
+		l.Files = listFiles(store, name)
 	}
-	shown := l.Runs[:min(len(l.Runs), runsMax)]
+	shown := l.Runs[:min(len(l.Runs), maxListedRuns)]
 	l.Runs, l.More = shown, len(l.Runs)-len(shown)
 	for i := range shown {
-		shown[i].read(store)
+		shown[i].loadDetails(store)
 	}
 	return l
 }
 
 // listRuns returns the runs of the workloads, newest first.
-func listRuns(store fs.FS, workloads []string) (runs []listed) {
-	for _, load := range workloads {
-		for _, folder := range folders(store, load) {
-			if start, err := time.Parse(folderTime, folder); err == nil {
-				runs = append(runs, listed{Folder: path.Join(load, folder), Workload: load, Started: start})
+func listRuns(store fs.FS, workloads []string) (runs []listedRun) {
+	for _, workload := range workloads {
+		for _, dir := range listDirs(store, workload) {
+			if start, err := time.Parse(runDirLayout, dir); err == nil {
+				runs = append(runs, listedRun{Folder: path.Join(workload, dir), Workload: workload, Started: start})
 			}
 		}
 	}
-	slices.SortFunc(runs, func(a, b listed) int {
+	slices.SortFunc(runs, func(a, b listedRun) int {
 		return cmp.Or(b.Started.Compare(a.Started), cmp.Compare(a.Folder, b.Folder))
 	})
 	return runs
 }
 
-// folders lists those in a folder, without links.
-func folders(store fs.FS, name string) []string {
+// listDirs lists those in a folder, without links.
+func listDirs(store fs.FS, name string) []string {
 	entries, _ := fs.ReadDir(store, name) // what cannot be read is shown as empty
 	var names []string
 	for _, entry := range entries {
@@ -193,10 +193,10 @@ func folders(store fs.FS, name string) []string {
 	return names
 }
 
-func files(store fs.FS, name string) []string {
+func listFiles(store fs.FS, name string) []string {
 	entries, _ := fs.ReadDir(store, name)
 	var names []string
-	for _, entry := range entries[:min(len(entries), filesMax)] {
+	for _, entry := range entries[:min(len(entries), maxListedFiles)] {
 		if entry.IsDir() {
 			names = append(names, entry.Name()+"/")
 		} else {
@@ -206,8 +206,8 @@ func files(store fs.FS, name string) []string {
 	return names
 }
 
-// read fills in the details of a run from its files. Missing files leave their fields empty.
-func (l *listed) read(store fs.FS) {
+// loadDetails fills in the details of a run from its files. Missing files leave their fields empty.
+func (l *listedRun) loadDetails(store fs.FS) {
 	var r record
 	hasRecord := isFile(store, path.Join(l.Folder, "test.json"))
 	if hasRecord {
@@ -215,49 +215,49 @@ func (l *listed) read(store fs.FS) {
 	}
 	l.Program = cmp.Or(r.Run.Setting("program"), r.Run.Setting("history"))
 	l.Options = describeOptions(r.Run.Settings)
-	l.Verdict, l.Why = verdictNamed(r.Summary.Verdict), r.Summary.Why()
+	l.Verdict, l.Reason = parseVerdict(r.Summary.Verdict), r.Summary.FirstReason()
 	if r.Summary.Verdict == "" {
-		l.Verdict, l.Why = readResults(store, path.Join(l.Folder, "results.json"))
+		l.Verdict, l.Reason = readResults(store, path.Join(l.Folder, "results.json"))
 	}
-	l.Whole = hasRecord && isFile(store, path.Join(l.Folder, "index.html"))
-	if aborted := path.Join(l.Folder, whyFile); isFile(store, aborted) {
+	l.Comparable = hasRecord && isFile(store, path.Join(l.Folder, "index.html"))
+	if aborted := path.Join(l.Folder, abortReasonFile); isFile(store, aborted) {
 		reason, _ := fs.ReadFile(store, aborted)
-		l.Why = oneLine(string(reason), reasonMax)
+		l.Reason = oneLine(string(reason), maxReasonChars)
 	}
 }
 
 // readResults returns the verdict and the first reason in a results.json. It serves directories
 // that have no test.json.
-func readResults(store fs.FS, name string) (v verdict, why string) {
+func readResults(store fs.FS, name string) (v verdict, reason string) {
 	var results struct {
 		Valid  any `json:"valid?"`
-		Strict summary
+		Strict storedSummary
 	}
 	decode := func(in io.Reader) error { return json.NewDecoder(in).Decode(&results) }
 	if !isFile(store, name) || readFile(store, name, decode) != nil {
-		return verdictNamed(""), ""
+		return parseVerdict(""), ""
 	}
-	return verdictNamed(fmt.Sprint(results.Valid)), results.Strict.Why()
+	return parseVerdict(fmt.Sprint(results.Valid)), results.Strict.FirstReason()
 }
 
-// unlisted are the settings that have a column of their own, or that differ in every run.
-var unlisted = []string{"workload", "program", "history", "seed"}
+// unlistedSettings are the settings that have a column of their own, or that differ in every run.
+var unlistedSettings = []string{"workload", "program", "history", "seed"}
 
 // describeOptions returns a run's settings on one line.
 func describeOptions(settings []history.Setting) string {
 	var parts []string
 	for _, s := range settings {
-		if s.Value != "" && !slices.Contains(unlisted, s.Name) {
-			parts = append(parts, named(s.Name, s.Value))
+		if s.Value != "" && !slices.Contains(unlistedSettings, s.Name) {
+			parts = append(parts, describeSetting(s.Name, s.Value))
 		}
 	}
 	return strings.Join(parts, " · ")
 }
 
-func verdictNamed(name string) verdict {
-	for v, words := range verdicts {
+func parseVerdict(name string) verdict {
+	for v, text := range verdicts {
 		if name == v.String() {
-			return words
+			return text
 		}
 	}
 	return verdict{Class: "soft", Word: "no verdict"}

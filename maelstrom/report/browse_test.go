@@ -15,14 +15,14 @@ import (
 	"dongne/maelstrom/history"
 )
 
-func TestIndex(t *testing.T) {
+func TestIndexShowsVerdictFindingsAndLinks(t *testing.T) {
 	run := sampleRun(1, 300)
-	for range findingsMax {
+	for range maxFindings {
 		run.Findings = append(run.Findings, sampleFindings...)
 	}
-	text := write(t, run, sampleResults, Options{Replay: "maelstrom test --bin 'a b'"})["index.html"]
-	all := elements(t, "index.html", text)
-	if got := pick(all, "p", "verdict"); len(got) != 1 || got[0].text != "Failed" {
+	text := writeReport(t, run, sampleResults, Options{Replay: "maelstrom test --bin 'a b'"})["index.html"]
+	all := parseElements(t, "index.html", text)
+	if got := selectElements(all, "p", "verdict"); len(got) != 1 || got[0].text != "Failed" {
 		t.Errorf("verdict: %v", got)
 	}
 	shown := strings.Join(texts(all), "\n")
@@ -38,7 +38,7 @@ func TestIndex(t *testing.T) {
 		}
 	}
 	var links []string
-	for _, e := range pick(all, "a", "") {
+	for _, e := range selectElements(all, "a", "") {
 		links = append(links, e.attributes["href"])
 	}
 	for _, want := range []string{"timeline.html", "messages.html", "messages.svg", "messages.jsonl", "latency-raw.svg", "rate.svg", "results.edn", "results.json", "history.txt", "history.edn", "history.jsonl"} {
@@ -50,14 +50,14 @@ func TestIndex(t *testing.T) {
 	if want := []string{"node-logs/n1.log", "node-logs/n2.log", "node-logs/n10.log"}; !slices.Equal(slices.Compact(logs), want) {
 		t.Errorf("links to logs %q, want %q", logs, want)
 	}
-	for _, img := range pick(all, "img", "") {
+	for _, img := range selectElements(all, "img", "") {
 		if img.attributes["alt"] == "" {
 			t.Errorf("%s has no text instead", img.attributes["src"])
 		}
 	}
 }
 
-func TestIndexInWords(t *testing.T) {
+func TestIndexExplainsEachVerdict(t *testing.T) {
 	simulated := &history.Run{Workload: "echo", Simulated: true, Settings: []history.Setting{{Name: "seed", Value: "42"}}}
 	for _, c := range []struct {
 		results check.Results
@@ -72,7 +72,7 @@ func TestIndexInWords(t *testing.T) {
 		{check.Results{Valid: check.True, Ours: check.False, Upstream: check.True},
 			[]string{"Passed", "Without --compat it would be invalid."}},
 	} {
-		shown := strings.Join(texts(elements(t, "index.html", write(t, simulated, c.results, Options{})["index.html"])), "\n")
+		shown := strings.Join(texts(parseElements(t, "index.html", writeReport(t, simulated, c.results, Options{})["index.html"])), "\n")
 		for _, want := range c.want {
 			if !strings.Contains(shown, want) {
 				t.Errorf("%+v: index.html does not show %q", c.results, want)
@@ -137,19 +137,19 @@ func makeStore(t *testing.T) (store string) {
 	return store
 }
 
-func TestHandlerLists(t *testing.T) {
+func TestHandlerListsRunsNewestFirst(t *testing.T) {
 	h := Handler(makeStore(t))
 	w := get(t, h, "/")
-	all := elements(t, "list.html", w.Body.String())
-	if got, want := texts(pick(all, "td", "verdict")), []string{"Failed", "Unknown", "no verdict", "Passed"}; !slices.Equal(got, want) {
+	all := parseElements(t, "list.html", w.Body.String())
+	if got, want := texts(selectElements(all, "td", "verdict")), []string{"Failed", "Unknown", "no verdict", "Passed"}; !slices.Equal(got, want) {
 		t.Errorf("verdicts %q, want %q: newest first", got, want)
 	}
-	for _, e := range pick(all, "a", "") {
+	for _, e := range selectElements(all, "a", "") {
 		if w := get(t, h, e.attributes["href"]); w.Code != http.StatusOK {
 			t.Errorf("the list's link %s: %d", e.attributes["href"], w.Code)
 		}
 	}
-	if got := len(pick(elements(t, "list.html", get(t, h, "/echo/").Body.String()), "td", "verdict")); got != 3 {
+	if got := len(selectElements(parseElements(t, "list.html", get(t, h, "/echo/").Body.String()), "td", "verdict")); got != 3 {
 		t.Errorf("/echo/ lists %d runs, want 3", got)
 	}
 	if w := get(t, Handler(filepath.Join(t.TempDir(), "none")), "/"); w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "no runs or files here yet") {
@@ -157,9 +157,9 @@ func TestHandlerLists(t *testing.T) {
 	}
 }
 
-func TestHandlerServes(t *testing.T) {
+func TestHandlerServesFilesWithTypeAndPolicy(t *testing.T) {
 	h := Handler(makeStore(t))
-	other := map[string]string{"/echo/latest/independent/3/linear.html": exhibitPolicy}
+	specialPolicies := map[string]string{"/echo/latest/independent/3/linear.html": attachmentPolicy}
 	for path, want := range map[string]string{
 		"/echo/latest/independent/3/linear.html": "text/html; charset=utf-8",
 		"/latest/":                               "text/html; charset=utf-8", // a link inside
@@ -178,13 +178,13 @@ func TestHandlerServes(t *testing.T) {
 		if got := w.Header().Get("Content-Type"); w.Code != http.StatusOK || got != want {
 			t.Errorf("GET %s: %d, %s, want %s", path, w.Code, got, want)
 		}
-		if w.Header().Get("Content-Security-Policy") != cmp.Or(other[path], policy) || w.Header().Get("X-Content-Type-Options") != "nosniff" {
+		if w.Header().Get("Content-Security-Policy") != cmp.Or(specialPolicies[path], pagePolicy) || w.Header().Get("X-Content-Type-Options") != "nosniff" {
 			t.Errorf("GET %s: headers %v", path, w.Header())
 		}
 	}
 	for _, path := range []string{"/echo/latest/", "/echo/latest/index.html"} {
-		all := elements(t, "index.html", get(t, h, path).Body.String())
-		if links := pick(all, "a", ""); len(links) == 0 || links[0].attributes["href"] != "/" {
+		all := parseElements(t, "index.html", get(t, h, path).Body.String())
+		if links := selectElements(all, "a", ""); len(links) == 0 || links[0].attributes["href"] != "/" {
 			t.Errorf("%s does not begin with a way back to all runs", path)
 		}
 	}
@@ -198,7 +198,7 @@ func TestHandlerServes(t *testing.T) {
 	}
 }
 
-func TestHandlerStaysInside(t *testing.T) {
+func TestHandlerServesNothingOutsideStore(t *testing.T) {
 	h := Handler(makeStore(t))
 	for _, path := range []string{
 		"/out.txt", "/out/", "/out/secret.txt", "/broadcast/latest/up.txt", "/broadcast/latest/gone.txt", "/none", "/echo/none/",
@@ -219,7 +219,7 @@ func TestListShowsProgramOptionsAndReason(t *testing.T) {
 			{"Name": "seed", "Value": "7"}, {"Name": "program", "Value": "<b>mine"}]},
 		"Summary": {"Verdict": "false", "Reasons": ["n2 lost a message"]}}`)
 	writeFixture(t, filepath.Join(store, "check", "20260305T140305.000+0000", "results.json"), `{"valid?": true}`)
-	shown := texts(elements(t, "list.html", get(t, Handler(store), "/").Body.String()))
+	shown := texts(parseElements(t, "list.html", get(t, Handler(store), "/").Body.String()))
 	for _, want := range []string{"Passed", "Failed", "<b>mine", "3 nodes · nemesis kill", "n2 lost a message"} {
 		if !slices.Contains(shown, want) {
 			t.Errorf("the list does not show %q: %q", want, shown)

@@ -13,12 +13,12 @@ import (
 
 // comparison is what compare.html shows.
 type comparison struct {
-	Runs  []compared // two
-	Parts []comparedPart
+	Runs  []comparedRun // two
+	Parts []comparedSection
 	Plots []string
 }
 
-type compared struct {
+type comparedRun struct {
 	Folder  string
 	Name    string // what sets it apart from the other
 	When    string
@@ -26,7 +26,7 @@ type compared struct {
 	record
 }
 
-type comparedPart struct {
+type comparedSection struct {
 	Name string
 	Rows []comparedRow
 }
@@ -41,29 +41,29 @@ func serveComparison(w http.ResponseWriter, r *http.Request, store fs.FS) {
 		return
 	}
 	c := comparison{Plots: plotFiles}
-	for _, folder := range folders {
-		record, err := readRecord(store, folder)
+	for _, dir := range folders {
+		record, err := readRecord(store, dir)
 		if err != nil {
-			http.Error(w, fmt.Sprintf("cannot read test.json of the run %q", folder), http.StatusNotFound)
+			http.Error(w, fmt.Sprintf("cannot read test.json of the run %q", dir), http.StatusNotFound)
 			return
 		}
 		renameReleasedFigures(record.Summary.Figures)
-		c.Runs = append(c.Runs, compared{Folder: folder, When: when(&record.Run), Verdict: verdictNamed(record.Summary.Verdict), record: record})
+		c.Runs = append(c.Runs, comparedRun{Folder: dir, When: describeStart(&record.Run), Verdict: parseVerdict(record.Summary.Verdict), record: record})
 	}
 	first, second := &c.Runs[0], &c.Runs[1]
-	first.Name, second.Name = names(compare(first.Run.Settings, second.Run.Settings))
-	c.Parts = []comparedPart{
-		{"settings that differ", differing(compare(first.Run.Settings, second.Run.Settings))},
-		{"figures", compare(first.Summary.Figures, second.Summary.Figures)},
-		{"operations", compare(first.Summary.operations(), second.Summary.operations())}}
+	first.Name, second.Name = runNames(compareByName(first.Run.Settings, second.Run.Settings))
+	c.Parts = []comparedSection{
+		{"settings that differ", differingRows(compareByName(first.Run.Settings, second.Run.Settings))},
+		{"figures", compareByName(first.Summary.Figures, second.Summary.Figures)},
+		{"operations", compareByName(first.Summary.operationFigures(), second.Summary.operationFigures())}}
 	writePage(w, r, "compare.html", c)
 }
 
-const namedBy = 3 // settings, at most
+const maxSettingsInName = 3 // settings, at most
 
-// names returns short names of two runs: settings that both have, and that differ. The seed is one only where nothing else is.
-func names(settings []comparedRow) (first, second string) {
-	rows := slices.DeleteFunc(differing(settings), func(row comparedRow) bool { return row.First == "" || row.Second == "" })
+// runNames returns short names of two runs: settings that both have, and that differ. The seed is one only where nothing else is.
+func runNames(settings []comparedRow) (first, second string) {
+	rows := slices.DeleteFunc(differingRows(settings), func(row comparedRow) bool { return row.First == "" || row.Second == "" })
 	if others := slices.DeleteFunc(slices.Clone(rows), func(row comparedRow) bool { return row.Name == "seed" }); len(others) > 0 {
 		rows = others
 	}
@@ -71,17 +71,17 @@ func names(settings []comparedRow) (first, second string) {
 		return "first run", "second run"
 	}
 	var a, b []string
-	for _, row := range rows[:min(len(rows), namedBy)] {
-		if mean, spread, _ := strings.Cut(row.First, ", "); row.Name == "latency" && strings.HasSuffix(row.Second, ", "+spread) {
-			row.First, row.Second = mean, strings.TrimSuffix(row.Second, ", "+spread)
+	for _, row := range rows[:min(len(rows), maxSettingsInName)] {
+		if mean, distribution, _ := strings.Cut(row.First, ", "); row.Name == "latency" && strings.HasSuffix(row.Second, ", "+distribution) {
+			row.First, row.Second = mean, strings.TrimSuffix(row.Second, ", "+distribution)
 		}
-		a, b = append(a, named(row.Name, row.First)), append(b, named(row.Name, row.Second))
+		a, b = append(a, describeSetting(row.Name, row.First)), append(b, describeSetting(row.Name, row.Second))
 	}
 	return strings.Join(a, "; "), strings.Join(b, "; ")
 }
 
-// named is a setting in few words.
-func named(name, value string) string {
+// describeSetting is a setting in few words.
+func describeSetting(name, value string) string {
 	number, _, _ := strings.Cut(value, ":")
 	switch {
 	case name == "workload" || name == "program":
@@ -96,18 +96,18 @@ func named(name, value string) string {
 	return name + " " + value
 }
 
-// Why is the first reason, in short.
-func (s summary) Why() string {
+// FirstReason is the first reason, in short.
+func (s storedSummary) FirstReason() string {
 	if len(s.Reasons) == 0 {
 		return ""
 	}
-	return cut(s.Reasons[0], reasonMax)
+	return truncate(s.Reasons[0], maxReasonChars)
 }
 
-// operations are the figures of the functions, one below the other.
-func (s summary) operations() (list []history.Setting) {
+// operationFigures are the figures of the functions, one below the other.
+func (s storedSummary) operationFigures() (list []history.Setting) {
 	for _, f := range s.Functions {
-		list = append(list, history.Setting{Name: f.Name + ", ok", Value: fmt.Sprintf("%s of %s", count(f.OK), count(f.Invoked))})
+		list = append(list, history.Setting{Name: f.Name + ", ok", Value: fmt.Sprintf("%s of %s", formatCount(f.OK), formatCount(f.Invoked))})
 		for i, name := range []string{"median", "95th percentile", "maximum"} {
 			if i < len(f.Latencies) {
 				list = append(list, history.Setting{Name: f.Name + ", " + name, Value: f.Latencies[i]})
@@ -117,15 +117,15 @@ func (s summary) operations() (list []history.Setting) {
 	return list
 }
 
-// compare returns a row for each name, in the order of the first, and then what the second has alone.
-func compare(first, second []history.Setting) (rows []comparedRow) {
-	at := map[string]int{}
+// compareByName returns a row for each name, in the order of the first, and then what the second has alone.
+func compareByName(first, second []history.Setting) (rows []comparedRow) {
+	rowIndex := map[string]int{}
 	for _, s := range first {
-		at[s.Name] = len(rows)
+		rowIndex[s.Name] = len(rows)
 		rows = append(rows, comparedRow{Name: s.Name, First: s.Value})
 	}
 	for _, s := range second {
-		i, known := at[s.Name]
+		i, known := rowIndex[s.Name]
 		if !known {
 			i = len(rows)
 			rows = append(rows, comparedRow{Name: s.Name})
@@ -133,36 +133,36 @@ func compare(first, second []history.Setting) (rows []comparedRow) {
 		rows[i].Second = s.Value
 	}
 	for i := range rows {
-		rows[i].Change = change(rows[i].First, rows[i].Second)
+		rows[i].Change = describeChange(rows[i].First, rows[i].Second)
 	}
 	return rows
 }
 
-func differing(rows []comparedRow) (some []comparedRow) {
+func differingRows(rows []comparedRow) (result []comparedRow) {
 	for _, row := range rows {
 		if row.First != row.Second {
 			row.Change = "" // they are no results
-			some = append(some, row)
+			result = append(result, row)
 		}
 	}
-	return some
+	return result
 }
 
-// change says by how much the second of two figures with the same unit is more than the first; "" if that means nothing.
-func change(first, second string) string {
-	a, unit := figure(first)
-	b, same := figure(second)
-	if unit != same || !(a > 0) || a == b || second == "" {
+// describeChange says by how much the second of two figures with the same unit is more than the first; "" if that means nothing.
+func describeChange(first, second string) string {
+	a, unitA := parseFigure(first)
+	b, unitB := parseFigure(second)
+	if unitA != unitB || !(a > 0) || a == b || second == "" {
 		return ""
 	}
 	if b >= 10*a {
-		return fmt.Sprintf("× %s", count(int(b/a+.5)))
+		return fmt.Sprintf("× %s", formatCount(int(b/a+.5)))
 	}
 	return fmt.Sprintf("%+.0f %%", 100*(b-a)/a)
 }
 
-// figure reads "1,234 ms".
-func figure(s string) (n float64, unit string) {
+// parseFigure reads "1,234 ms".
+func parseFigure(s string) (n float64, unit string) {
 	number, unit, _ := strings.Cut(s, " ")
 	n, err := strconv.ParseFloat(strings.ReplaceAll(number, ",", ""), 64)
 	if err != nil {

@@ -31,7 +31,7 @@ func Evidence(dir string, run *history.Run) (lines []string) {
 	for _, e := range excerpts[:min(len(excerpts), maxExcerpts)] {
 		lines = append(lines, "  "+e.Title+":")
 		for _, line := range e.Lines {
-			lines = append(lines, "    | "+printable(cut(line, maxExcerptChars)))
+			lines = append(lines, "    | "+printable(truncate(line, maxExcerptChars)))
 		}
 		path := logPath(dir, e.Node)
 		if info, err := os.Stat(path); err == nil && info.Size() > 0 {
@@ -68,7 +68,7 @@ func findingExcerpts(run *history.Run) (excerpts []excerpt) {
 // timeoutExcerpts returns excerpts from the logs of nodes that let requests time out, unless a
 // finding already has their output. Such a node may have lost a handler to an exception.
 func timeoutExcerpts(dir string, run *history.Run) (excerpts []excerpt) {
-	_, nodes := timeouts(run)
+	_, nodes := findTimeouts(run)
 	for _, node := range nodes {
 		if network.ValidName(node) != nil { // an imported history may name any path as its node
 			continue

@@ -18,8 +18,8 @@ const (
 	maxNodesNamed     = 5
 )
 
-// numbers matches a number, a word with a digit in it (n1, a hash), or a list of them.
-var numbers = regexp.MustCompile(`-?\w*\d\w*(?:[-.,: ]+\w*\d\w*)*`)
+// numberPattern matches a number, a word with a digit in it (n1, a hash), or a list of them.
+var numberPattern = regexp.MustCompile(`-?\w*\d\w*(?:[-.,: ]+\w*\d\w*)*`)
 
 // An errorGroup is the error replies that have the same code and, apart from numbers, the same text.
 type errorGroup struct {
@@ -29,7 +29,7 @@ type errorGroup struct {
 }
 
 func (g *errorGroup) String() string {
-	line := count(g.count) + " × " + g.code
+	line := formatCount(g.count) + " × " + g.code
 	if g.text != "" {
 		line += ": " + g.text
 	}
@@ -52,7 +52,7 @@ func ErrorReplies(run *history.Run) (lines []string) {
 		rest += g.count
 	}
 	if rest > 0 {
-		lines = append(lines, count(rest)+" × other errors (see history.txt)")
+		lines = append(lines, formatCount(rest)+" × other errors (see history.txt)")
 	}
 	return lines
 }
@@ -66,8 +66,8 @@ func groupErrors(run *history.Run) (groups []*errorGroup) {
 		}
 		code, text := describeCode(op), oneLine(op.Error.Text, maxErrorTextChars)
 		// The pattern is cut later than the text, so that longer numbers do not move its end.
-		pattern := numbers.ReplaceAllString(oneLine(op.Error.Text, linesMax), "0")
-		k := key{code, cut(pattern, maxErrorTextChars)}
+		pattern := numberPattern.ReplaceAllString(oneLine(op.Error.Text, maxLineChars), "0")
+		k := key{code, truncate(pattern, maxErrorTextChars)}
 		g := byKey[k]
 		if g == nil {
 			g = &errorGroup{code: code, text: text}
@@ -89,18 +89,18 @@ func describeCode(op *history.Op) string {
 	if code, ok := history.ErrorCode(op.Error.Name); ok {
 		return fmt.Sprintf("error %d (%s)", code, op.Error.Name)
 	}
-	return fmt.Sprintf("error (%s)", oneLine(op.Error.Name, labelMax))
+	return fmt.Sprintf("error (%s)", oneLine(op.Error.Name, maxLabelChars))
 }
 
 // oneLine returns the start of a node's text as a single printable line.
 func oneLine(text string, maxChars int) string {
-	text = strings.Join(strings.Fields(cut(text, linesMax)), " ")
-	return cut(nodelog.Printable(text), maxChars)
+	text = strings.Join(strings.Fields(truncate(text, maxLineChars)), " ")
+	return truncate(nodelog.Printable(text), maxChars)
 }
 
 // Timeouts returns a sentence about the requests that timed out, or "" if there were none.
 func Timeouts(run *history.Run) string {
-	total, nodes := timeouts(run)
+	total, nodes := findTimeouts(run)
 	if total == 0 {
 		return ""
 	}
@@ -109,13 +109,13 @@ func Timeouts(run *history.Run) string {
 		return fmt.Sprintf("%s from %d nodes", sentence, len(nodes))
 	}
 	if len(nodes) > 0 {
-		return sentence + " from " + join(nodes)
+		return sentence + " from " + joinNames(nodes)
 	}
 	return sentence
 }
 
-// timeouts returns the number of requests that timed out, and the nodes that they were sent to.
-func timeouts(run *history.Run) (total int, nodes []string) {
+// findTimeouts returns the number of requests that timed out, and the nodes that they were sent to.
+func findTimeouts(run *history.Run) (total int, nodes []string) {
 	silent := map[string]bool{}
 	for _, op := range run.ClientOps() {
 		if op.Error.Name == history.TimedOut {
@@ -132,5 +132,5 @@ func Plural(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}
-	return count(n) + " " + noun + "s"
+	return formatCount(n) + " " + noun + "s"
 }

@@ -12,26 +12,26 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// failed returns an operation on n1 that ends with an error.
-func failed(name, text string) []history.Op {
+// failedOp returns an operation on n1 that ends with an error.
+func failedOp(name, text string) []history.Op {
 	ops := operation(0, "add", 0, 1, history.Fail)
 	ops[1].Error = history.Error{Name: name, Text: text}
 	return ops
 }
 
-func TestErrorReplies(t *testing.T) {
+func TestErrorRepliesAreGroupedAndEscaped(t *testing.T) {
 	run := &history.Run{Workload: "g-counter"}
 	add := func(ops []history.Op) { run.Ops = append(run.Ops, ops...) }
-	add(failed("crash", "<b>\x1b[2J\nEverything looks good!"))
+	add(failedOp("crash", "<b>\x1b[2J\nEverything looks good!"))
 	for i := range 302 {
-		add(failed("temporarily-unavailable", fmt.Sprintf("slot %d is chained to %xf0", i, i)))
+		add(failedOp("temporarily-unavailable", fmt.Sprintf("slot %d is chained to %xf0", i, i)))
 	}
-	add(failed(history.TimedOut, ""))
-	add(failed("abort", ""))
-	add(failed("unknown", strings.Repeat("é", 5000)))
+	add(failedOp(history.TimedOut, ""))
+	add(failedOp("abort", ""))
+	add(failedOp("unknown", strings.Repeat("é", 5000)))
 	run.Ops[len(run.Ops)-1].CustomCode = 1001
 	for _, text := range []string{"a", "b", "c"} {
-		add(failed("abort", text))
+		add(failedOp("abort", text))
 	}
 	want := []string{
 		"302 × error 11 (temporarily-unavailable): slot 0 is chained to 0f0 (numbers vary)",
@@ -44,9 +44,9 @@ func TestErrorReplies(t *testing.T) {
 	if diff := cmp.Diff(want, ErrorReplies(run)); diff != "" {
 		t.Errorf("groups mismatch (-want +got):\n%s", diff)
 	}
-	page := write(t, run, check.Results{Valid: check.True, Ours: check.True}, Options{})["index.html"]
+	page := writeReport(t, run, check.Results{Valid: check.True, Ours: check.True}, Options{})["index.html"]
 	want = append(want, "1 request got no reply in time from n1")
-	if diff := cmp.Diff(want, texts(pick(elements(t, "index.html", page), "li", ""))); diff != "" {
+	if diff := cmp.Diff(want, texts(selectElements(parseElements(t, "index.html", page), "li", ""))); diff != "" {
 		t.Errorf("the report of a valid run mismatch (-want +got):\n%s", diff)
 	}
 }
@@ -60,7 +60,7 @@ func TestEvidenceOfTimeout(t *testing.T) {
 		"    | stderr: Exception: CAS\uFFFD failed!",
 		"    Full log: " + path,
 	}
-	if diff := cmp.Diff(want, Evidence(dir, &history.Run{Ops: failed(history.TimedOut, "")})); diff != "" {
+	if diff := cmp.Diff(want, Evidence(dir, &history.Run{Ops: failedOp(history.TimedOut, "")})); diff != "" {
 		t.Errorf("evidence mismatch (-want +got):\n%s", diff)
 	}
 }
@@ -68,14 +68,14 @@ func TestEvidenceOfTimeout(t *testing.T) {
 func TestEvidenceStaysInNodeLogs(t *testing.T) {
 	dir := t.TempDir()
 	writeFixture(t, filepath.Join(dir, "other.log"), "not a node's log\n")
-	ops := failed(history.TimedOut, "")
+	ops := failedOp(history.TimedOut, "")
 	ops[1].Node = "../other"
 	if lines := Evidence(dir, &history.Run{Ops: ops}); len(lines) > 0 {
 		t.Errorf("Evidence = %q, want none", lines)
 	}
 }
 
-func TestEvidenceQuotesAMistakeOnce(t *testing.T) {
+func TestEvidenceQuotesRepeatedFindingOnce(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "node-logs", "n1.log")
 	writeFixture(t, path, "started\n")
@@ -88,10 +88,10 @@ func TestEvidenceQuotesAMistakeOnce(t *testing.T) {
 }
 
 func TestOtherVerdict(t *testing.T) {
-	found := func(kind history.Kind) *history.Run {
+	withFinding := func(kind history.Kind) *history.Run {
 		return &history.Run{Findings: []history.Finding{{Kind: kind}}}
 	}
-	struck := func(f string) *history.Run {
+	withFault := func(f string) *history.Run {
 		op := history.Op{Type: history.Info, Process: history.Nemesis, F: f}
 		return &history.Run{Ops: []history.Op{op, op}}
 	}
@@ -99,13 +99,13 @@ func TestOtherVerdict(t *testing.T) {
 		run  *history.Run
 		want bool
 	}{
-		"a bad reply":       {found(history.BadReply), true},
-		"a partition":       {struck("start-partition"), true},
-		"a bad line":        {found(history.BadLine), false},
-		"a bad address":     {found(history.BadAddress), false},
-		"a late reply":      {found(history.LateReply), false},
-		"an exit":           {found(history.Exited), false},
-		"a store partition": {struck("start-store-partition"), false},
+		"a bad reply":       {withFinding(history.BadReply), true},
+		"a partition":       {withFault("start-partition"), true},
+		"a bad line":        {withFinding(history.BadLine), false},
+		"a bad address":     {withFinding(history.BadAddress), false},
+		"a late reply":      {withFinding(history.LateReply), false},
+		"an exit":           {withFinding(history.Exited), false},
+		"a store partition": {withFault("start-store-partition"), false},
 	} {
 		got := OtherVerdict(c.run, check.Results{Upstream: check.True})
 		if (got != "") != c.want {

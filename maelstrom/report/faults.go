@@ -9,22 +9,22 @@ import (
 	"dongne/maelstrom/history"
 )
 
-const faultCharactersMax = 160 // of a description
+const maxFaultChars = 160 // of a description
 
 // Describe says in words what the nemesis did: a fault's name, and the value of its operation.
 func Describe(name string, value json.RawMessage, nodes []string) string {
-	return describe(history.Fault{Name: name, Value: value}, nodes)
+	return describeFault(history.Fault{Name: name, Value: value}, nodes)
 }
 
-// describe says in words whom a fault hit: "n1, n2 | n3" for a partition or, if it is no such clean cut, who does not hear
+// describeFault says in words whom a fault hit: "n1, n2 | n3" for a partition or, if it is no such clean cut, who does not hear
 // whom; "n1, n2" for what hits nodes; "all nodes" for what the network does to everybody.
-func describe(f history.Fault, nodes []string) string {
+func describeFault(f history.Fault, nodes []string) string {
 	text := string(f.Value)
 	switch t := f.Targets(); {
 	case t.Word == f.Name:
 		text = "all nodes"
 	case len(t.Nodes) > 0:
-		text = join(t.Nodes)
+		text = joinNames(t.Nodes)
 	case t.Nodes != nil:
 		text = "no nodes" // all were down
 	case t.Cut != nil && f.Name == "store-partition":
@@ -32,7 +32,7 @@ func describe(f history.Fault, nodes []string) string {
 	case t.Cut != nil:
 		text = describeCut(t.Cut, nodes)
 	}
-	return cut(text, faultCharactersMax)
+	return truncate(text, maxFaultChars)
 }
 
 // describeStoreCut says which direction each node has lost between itself and the services.
@@ -54,21 +54,21 @@ func describeStoreCut(blocked map[string][]string, nodes []string) string {
 
 func describeCut(blocked map[string][]string, nodes []string) string {
 	nodes = slices.Clone(nodes)
-	for _, name := range services { // those that a link was cut to
+	for _, name := range serviceNames { // those that a link was cut to
 		if cut := slices.Concat(slices.Collect(maps.Values(blocked))...); blocked[name] != nil || slices.Contains(cut, name) {
 			nodes = append(nodes, name)
 		}
 	}
 	slices.SortFunc(nodes, compareNames)
-	hears := func(a, b string) bool { return !slices.Contains(blocked[a], b) }
-	linked := func(a, b string) bool { return hears(a, b) && hears(b, a) }
-	parts := components(nodes, linked)
-	part := map[string]int{}
-	var names, deaf []string
-	for i, members := range parts {
-		names = append(names, join(members))
+	receives := func(a, b string) bool { return !slices.Contains(blocked[a], b) }
+	linked := func(a, b string) bool { return receives(a, b) && receives(b, a) }
+	groups := components(nodes, linked)
+	componentOf := map[string]int{}
+	var groupNames, blockedLinks []string
+	for i, members := range groups {
+		groupNames = append(groupNames, joinNames(members))
 		for _, name := range members {
-			part[name] = i
+			componentOf[name] = i
 		}
 	}
 	clean := true // parts that do not hear each other at all, and within which everybody does
@@ -78,44 +78,44 @@ func describeCut(blocked map[string][]string, nodes []string) string {
 			if a == b {
 				continue
 			}
-			if !hears(a, b) {
+			if !receives(a, b) {
 				lost = append(lost, b)
 			}
-			clean = clean && hears(a, b) == (part[a] == part[b])
+			clean = clean && receives(a, b) == (componentOf[a] == componentOf[b])
 		}
 		if len(lost) > 0 {
-			deaf = append(deaf, a+" receives nothing from "+join(lost))
+			blockedLinks = append(blockedLinks, a+" receives nothing from "+joinNames(lost))
 		}
 	}
 	switch {
-	case len(deaf) == 0:
+	case len(blockedLinks) == 0:
 		return "no link cut"
 	case clean:
-		return strings.Join(names, " | ")
+		return strings.Join(groupNames, " | ")
 	}
-	return strings.Join(deaf, "; ")
+	return strings.Join(blockedLinks, "; ")
 }
 
 // components are the sets of nodes that are linked, directly or through others.
 func components(nodes []string, linked func(a, b string) bool) [][]string {
-	var parts [][]string
+	var groups [][]string
 	rest := slices.Clone(nodes)
 	for len(rest) > 0 {
-		part := []string{rest[0]}
+		group := []string{rest[0]}
 		rest = rest[1:]
-		for i := 0; i < len(part); i++ {
+		for i := 0; i < len(group); i++ {
 			rest = slices.DeleteFunc(rest, func(name string) bool {
-				near := linked(part[i], name)
-				if near {
-					part = append(part, name)
+				isLinked := linked(group[i], name)
+				if isLinked {
+					group = append(group, name)
 				}
-				return near
+				return isLinked
 			})
 		}
-		slices.SortFunc(part, compareNames)
-		parts = append(parts, part)
+		slices.SortFunc(group, compareNames)
+		groups = append(groups, group)
 	}
-	return parts
+	return groups
 }
 
-func join(names []string) string { return strings.Join(names, ", ") }
+func joinNames(names []string) string { return strings.Join(names, ", ") }

@@ -12,16 +12,16 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// function counts the operations of one f.
-type function struct {
+// operationStats counts the operations of one f.
+type operationStats struct {
 	Name                    string
 	Invoked, OK, Fail, Info int
 	Latencies               []string // median, 95 %, slowest, of those that were ok
 }
 
-// functions counts the clients' operations by f. Like check.Results.Outcomes, it counts a definite
+// computeOperationStats counts the clients' operations by f. Like check.Results.Outcomes, it counts a definite
 // error reply as a failure, unless compat selects upstream's rules.
-func functions(run *history.Run, compat bool) []function {
+func computeOperationStats(run *history.Run, compat bool) []operationStats {
 	invoked := map[string]int{}
 	for _, op := range run.Invocations() {
 		invoked[op.F]++
@@ -32,18 +32,18 @@ func functions(run *history.Run, compat bool) []function {
 			rejected[op.F]++
 		}
 	}
-	all := completed(run)
-	var list []function
+	all := completedSeries(run)
+	var list []operationStats
 	for _, f := range slices.Sorted(maps.Keys(invoked)) {
-		fn := function{Name: f, Invoked: invoked[f], Latencies: []string{"–", "–", "–"}}
+		fn := operationStats{Name: f, Invoked: invoked[f], Latencies: []string{"–", "–", "–"}}
 		for _, s := range all {
 			switch {
-			case s.f != f:
+			case s.operation != f:
 			case s.outcome == history.Fail:
 				fn.Fail = len(s.points)
 			case s.outcome == history.OK:
 				fn.OK = len(s.points)
-				fn.Latencies = latencies(s.points, 0.5, 0.95, 1)
+				fn.Latencies = formatQuantiles(s.points, 0.5, 0.95, 1)
 			}
 		}
 		fn.Fail += rejected[f]
@@ -53,15 +53,15 @@ func functions(run *history.Run, compat bool) []function {
 	return list
 }
 
-func latencies(points []point, ps ...float64) []string {
+func formatQuantiles(points []point, quantiles ...float64) []string {
 	sorted := make([]time.Duration, len(points))
 	for i, pt := range points {
 		sorted[i] = pt.latency
 	}
 	slices.Sort(sorted)
 	var texts []string
-	for _, p := range ps {
-		texts = append(texts, millis(quantile(sorted, p)))
+	for _, p := range quantiles {
+		texts = append(texts, formatLatency(quantile(sorted, p)))
 	}
 	return texts
 }
@@ -78,12 +78,12 @@ func (l *figureList) add(name, format string, args ...any) {
 	}
 }
 
-// totals returns how many operations the clients started, and those that succeeded.
-func totals(run *history.Run) (invoked int, ok []point) {
+// countOperations returns how many operations the clients started, and those that succeeded.
+func countOperations(run *history.Run) (invoked int, ok []point) {
 	for range run.Invocations() {
 		invoked++
 	}
-	for _, s := range completed(run) {
+	for _, s := range completedSeries(run) {
 		if s.outcome == history.OK {
 			ok = append(ok, s.points...)
 		}
@@ -95,12 +95,12 @@ func totals(run *history.Run) (invoked int, ok []point) {
 // the workload does not measure it. If some values never arrived, complete is false and there are
 // no quantiles, because they would describe only a part of the values or the length of the run.
 func Propagation(results check.Results) (latencies edn.Map, complete bool) {
-	load := results.Fields.In("workload")
-	measured := load.Get("stable-count") != nil || load.Get("stable-latencies") != nil
-	if measured && (len(results.Missing) > 0 || load.Int("lost-count") > 0) {
+	workload := results.Fields.In("workload")
+	measured := workload.Get("stable-count") != nil || workload.Get("stable-latencies") != nil
+	if measured && (len(results.Missing) > 0 || workload.Int("lost-count") > 0) {
 		return nil, false
 	}
-	return load.In("stable-latencies"), true
+	return workload.In("stable-latencies"), true
 }
 
 // addMessagesPerOperation adds the figure that challenges 3d and 3e limit. It excludes clients.
@@ -110,8 +110,8 @@ func (l *figureList) addMessagesPerOperation(run *history.Run, invoked int) {
 
 // Headline returns the three figures that matter most for the run's workload.
 func Headline(run *history.Run, results check.Results) []history.Setting {
-	load := results.Fields.In("workload")
-	invoked, ok := totals(run)
+	workload := results.Fields.In("workload")
+	invoked, ok := countOperations(run)
 	var list figureList
 	perOperation := func() {
 		if invoked > 0 && run.Journal.Servers.Sent > 0 {
@@ -123,62 +123,62 @@ func Headline(run *history.Run, results check.Results) []history.Setting {
 		list.add("propagation", "incomplete")
 	} else if len(stable) > 0 {
 		perOperation()
-		list.add("median propagation time", "%s ms", count(stable.Int("0.5")))
-		list.add("maximum propagation time", "%s ms", count(stable.Int("1")))
+		list.add("median propagation time", "%s ms", formatCount(stable.Int("0.5")))
+		list.add("maximum propagation time", "%s ms", formatCount(stable.Int("1")))
 	}
-	if reads, is := load.Get("read-count").(int); is && load.Get("stale-count") != nil { // a counter
-		list.add("stale reads", "%s of %s", count(load.Int("stale-count")), count(reads))
-		list.add("maximum staleness", "%v ms", load.Get("worst-stale-ms"))
+	if reads, found := workload.Get("read-count").(int); found && workload.Get("stale-count") != nil { // a counter
+		list.add("stale reads", "%s of %s", formatCount(workload.Int("stale-count")), formatCount(reads))
+		list.add("maximum staleness", "%v ms", workload.Get("worst-stale-ms"))
 		perOperation()
 	}
-	if lag, is := load.In("worst-realtime-lag").Get("lag").(float64); is { // kafka
+	if lag, found := workload.In("worst-realtime-lag").Get("lag").(float64); found { // kafka
 		list.add("maximum poll lag", "%.2f s", lag)
 		perOperation()
 	}
 	// These apply to every workload.
-	list.add("successful operations", "%s of %s", count(len(ok)), count(invoked))
+	list.add("successful operations", "%s of %s", formatCount(len(ok)), formatCount(invoked))
 	if len(ok) > 0 {
-		list.add("median latency", "%s", latencies(ok, 0.5)[0])
+		list.add("median latency", "%s", formatQuantiles(ok, 0.5)[0])
 	}
 	perOperation()
 	if len(ok) > 0 {
-		list.add("maximum latency", "%s", latencies(ok, 1)[0])
+		list.add("maximum latency", "%s", formatQuantiles(ok, 1)[0])
 	}
 	return list[:min(len(list), headlineFigures)]
 }
 
-// figures are the run's numbers, each with what it counts.
-func figures(run *history.Run, results check.Results) (list figureList) {
-	invoked, ok := totals(run)
-	list.add("operations", "%s", count(invoked))
+// allFigures are the run's numbers, each with what it counts.
+func allFigures(run *history.Run, results check.Results) (list figureList) {
+	invoked, ok := countOperations(run)
+	list.add("operations", "%s", formatCount(invoked))
 	if invoked > 0 {
 		list.add("availability", "%.2f %%", 100*float64(len(ok))/float64(invoked))
 	}
 	if run.Journal.All.Sent > 0 {
-		list.add("messages", "%s", count(run.Journal.All.Sent))
-		list.add("dropped by faults", "%s", count(run.Journal.Dropped))
+		list.add("messages", "%s", formatCount(run.Journal.All.Sent))
+		list.add("dropped by faults", "%s", formatCount(run.Journal.Dropped))
 	}
 	if invoked > 0 && run.Journal.All.Sent > 0 {
 		list.addMessagesPerOperation(run, invoked)
 		list.add("including client messages", "%.2f", float64(run.Journal.All.Sent)/float64(invoked))
 	}
-	load := results.Fields.In("workload")
+	workload := results.Fields.In("workload")
 	stable, _ := Propagation(results)
 	for _, p := range stable {
 		ms := stable.Int(fmt.Sprint(p.Key))
-		list.add(fmt.Sprintf("stable latency, quantile %s", edn.Append(nil, p.Key)), "%s ms", count(ms))
+		list.add(fmt.Sprintf("stable latency, quantile %s", edn.Append(nil, p.Key)), "%s ms", formatCount(ms))
 	}
-	if n, is := load.Get("read-count").(int); is { // of a counter
-		list.add("reads", "%s", count(n))
-		list.add("stale reads", "%v", load.Get("stale-count"))
-		list.add("maximum staleness", "%v ms", load.Get("worst-stale-ms"))
+	if n, found := workload.Get("read-count").(int); found { // of a counter
+		list.add("reads", "%s", formatCount(n))
+		list.add("stale reads", "%v", workload.Get("stale-count"))
+		list.add("maximum staleness", "%v ms", workload.Get("worst-stale-ms"))
 	}
 	for _, f := range []struct{ field, name string }{ // of a bank
 		{"done-count", "payments committed"}, {"refused-count", "payments rejected"},
 		{"unknown-count", "payments with unknown outcome"}, {"repeat-count", "payments sent again"},
 	} {
-		if n, is := load.Get(f.field).(int); is {
-			list.add(f.name, "%s", count(n))
+		if n, found := workload.Get(f.field).(int); found {
+			list.add(f.name, "%s", formatCount(n))
 		}
 	}
 	return list

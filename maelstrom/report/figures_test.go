@@ -17,7 +17,7 @@ func TestMessagesPerOperationHasOneMeaning(t *testing.T) {
 	}
 	renameReleasedFigures(released)
 	want := history.Setting{Name: "messages per operation", Value: "4.00"}
-	for _, list := range [][]history.Setting{Headline(run, check.Results{}), figures(run, check.Results{}), released} {
+	for _, list := range [][]history.Setting{Headline(run, check.Results{}), allFigures(run, check.Results{}), released} {
 		if i := slices.IndexFunc(list, func(s history.Setting) bool { return s.Name == want.Name }); i < 0 || list[i] != want {
 			t.Errorf("figures = %v, want %v", list, want)
 		}
@@ -26,8 +26,8 @@ func TestMessagesPerOperationHasOneMeaning(t *testing.T) {
 
 // Upstream counts a value as stable if the very last read has it, even if another node lacks it.
 func TestPropagationWithMissingValue(t *testing.T) {
-	load := edn.Of("stable-count", 5, "lost-count", 0, "stable-latencies", edn.Map{{Key: 1, Value: 19992}})
-	results := check.Results{Fields: edn.Of("workload", load), Missing: []check.Missing{{Node: "n1"}}}
+	workload := edn.Of("stable-count", 5, "lost-count", 0, "stable-latencies", edn.Map{{Key: 1, Value: 19992}})
+	results := check.Results{Fields: edn.Of("workload", workload), Missing: []check.Missing{{Node: "n1"}}}
 	if latencies, complete := Propagation(results); complete || latencies != nil {
 		t.Errorf("Propagation = %v, %v, want no latencies", latencies, complete)
 	}

@@ -18,15 +18,15 @@ import (
 
 // What one page shows; the rest is in the files.
 const (
-	findingsMax = 50
-	faultsMax   = 200
-	linesMax    = 1000 // characters of a node's line
-	diagramMax  = 700  // pixels
-	diagramHead = 160  // and foot
+	maxFindings      = 50
+	maxFaults        = 200
+	maxLineChars     = 1000 // characters of a node's line
+	maxDiagramHeight = 700  // pixels
+	diagramMargins   = 160  // and foot
 
-	plotsMax       = 5
-	exhibitsMax    = 3
-	exhibitTextMax = 4000 // characters
+	maxPlots           = 5
+	maxAttachments     = 3
+	maxAttachmentChars = 4000 // characters
 )
 
 // The names of files that other files speak of.
@@ -36,25 +36,25 @@ var (
 )
 
 var pages = template.Must(template.New("").Funcs(template.FuncMap{
-	"seconds": seconds, "count": count, "timed": timed, "plural": Plural, "printable": printable,
-	"script": script, "style": style, "source": source, "extension": path.Ext, "notes": check.Results.Notes,
+	"seconds": seconds, "count": formatCount, "timed": linkTimes, "plural": Plural, "printable": printable,
+	"script": script, "style": style, "source": scriptHash, "extension": path.Ext, "notes": check.Results.Notes,
 }).ParseFS(assets, "*.html"))
 
-var moments = regexp.MustCompile(`\b(?:at|from) ((\d+(?:\.\d+)?) s)\b`)
+var timePattern = regexp.MustCompile(`\b(?:at|from) ((\d+(?:\.\d+)?) s)\b`)
 
-// timed makes each time in a reason a link to the diagram's messages of that time.
-func timed(reason string) template.HTML {
+// linkTimes makes each time in a reason a link to the diagram's messages of that time.
+func linkTimes(reason string) template.HTML {
 	var b strings.Builder
 	end := 0
-	for _, at := range moments.FindAllStringSubmatchIndex(reason, -1) {
-		fmt.Fprintf(&b, `%s<a href="messages.html#%s" target="diagram">%s</a>`, escape(reason[end:at[2]]), reason[at[4]:at[5]], reason[at[2]:at[3]])
-		end = at[3]
+	for _, match := range timePattern.FindAllStringSubmatchIndex(reason, -1) {
+		fmt.Fprintf(&b, `%s<a href="messages.html#%s" target="diagram">%s</a>`, escape(reason[end:match[2]]), reason[match[4]:match[5]], reason[match[2]:match[3]])
+		end = match[3]
 	}
 	return template.HTML(b.String() + escape(reason[end:]))
 }
 
-// exposure says how much of the run met faults, as the checkers counted it.
-func exposure(results check.Results) (list []history.Setting) {
+// faultExposure says how much of the run met faults, as the checkers counted it.
+func faultExposure(results check.Results) (list []history.Setting) {
 	counted := results.Fields.In("strict", "exposure")
 	if counted == nil { // of a service
 		counted = results.Fields.In("faults")
@@ -76,92 +76,92 @@ var verdicts = map[check.Verdict]verdict{
 	check.False:   {"fail", "Failed", "The nodes violated the workload's rules or the protocol."},
 }
 
-// index is what index.html shows.
-type index struct {
-	Run          *history.Run
-	Results      check.Results
-	Verdict      verdict
-	When         string
-	Differs      string   // what the other rules would say
-	Errors       []string // groups of error replies
-	Timeouts     string
-	Excerpts     []excerpt // from nodes that let requests time out
-	Findings     []history.Finding
-	MoreFindings int
-	Faults       []fault
-	MoreFaults   int
-	Headline     []history.Setting
-	Exposure     []history.Setting
-	Exhibits     []exhibit
-	Files        []string // exhibits that are no part of the page
-	Figures      []history.Setting
-	Functions    []function
-	Plots        []string
-	MorePlots    []string // that are not on the page
-	Keys         []*keyed
-	Logs         []nodeLog
-	Wrote        []nodeLog // those with something in them
-	Replay       string
-	Diagram      int // height in pixels
-	Why          []why
+// indexPage is what index.html shows.
+type indexPage struct {
+	Run           *history.Run
+	Results       check.Results
+	Verdict       verdict
+	When          string
+	OtherVerdict  string   // what the other rules would say
+	Errors        []string // groups of error replies
+	Timeouts      string
+	Excerpts      []excerpt // from nodes that let requests time out
+	Findings      []history.Finding
+	MoreFindings  int
+	Faults        []faultRow
+	MoreFaults    int
+	Headline      []history.Setting
+	Exposure      []history.Setting
+	Attachments   []attachment
+	Files         []string // exhibits that are no part of the page
+	Figures       []history.Setting
+	Functions     []operationStats
+	Plots         []string
+	MorePlots     []string // that are not on the page
+	Keys          []*keyReport
+	Logs          []nodeLog
+	NonEmptyLogs  []nodeLog // those with something in them
+	Replay        string
+	DiagramHeight int // height in pixels
+	Causes        []causeView
 }
 
-// exhibit is what a checker shows on the page: a picture, a text, or a page of its own.
-type exhibit struct{ Name, Title, Text string }
+// attachment is what a checker shows on the page: a picture, a text, or a page of its own.
+type attachment struct{ Name, Title, Text string }
 
-type fault struct {
+type faultRow struct {
 	history.Fault
-	Colour template.CSS
-	Which  string
-	Lasted time.Duration
+	Color       template.CSS
+	Description string
+	Duration    time.Duration
 }
 
-func writeIndex(w *bufio.Writer, dir string, run *history.Run, results check.Results, o Options, plots []file, keys []*keyed) error {
-	logs, err := nodeLogs(dir)
+func writeIndex(w *bufio.Writer, dir string, run *history.Run, results check.Results, o Options, plots []file, keys []*keyReport) error {
+	logs, err := readNodeLogs(dir)
 	if err != nil {
 		return err
 	}
-	page := index{
-		Run:       run,
-		Results:   results,
-		Verdict:   verdicts[results.Valid],
-		When:      when(run),
-		Differs:   OtherVerdict(run, results),
-		Errors:    ErrorReplies(run),
-		Timeouts:  Timeouts(run),
-		Headline:  Headline(run, results),
-		Exposure:  exposure(results),
-		Functions: functions(run, results.Options.Compat),
-		Figures:   figures(run, results),
-		Keys:      keys,
-		Logs:      logs,
-		Replay:    o.Replay,
-		Diagram:   min(diagramMax, diagramHead+rowHeight*len(run.Journal.Events)),
-		Why:       whys(run, o.Why),
+	page := indexPage{
+		Run:           run,
+		Results:       results,
+		Verdict:       verdicts[results.Valid],
+		When:          describeStart(run),
+		OtherVerdict:  OtherVerdict(run, results),
+		Errors:        ErrorReplies(run),
+		Timeouts:      Timeouts(run),
+		Headline:      Headline(run, results),
+		Exposure:      faultExposure(results),
+		Functions:     computeOperationStats(run, results.Options.Compat),
+		Figures:       allFigures(run, results),
+		Keys:          keys,
+		Logs:          logs,
+		Replay:        o.Replay,
+		DiagramHeight: min(maxDiagramHeight, diagramMargins+rowHeight*len(run.Journal.Events)),
+		Causes:        causeViews(run, o.Why),
 	}
-	page.Wrote = slices.DeleteFunc(slices.Clone(logs), func(l nodeLog) bool { return l.Lines == 0 })
+	page.NonEmptyLogs = slices.DeleteFunc(slices.Clone(logs), func(l nodeLog) bool { return l.Lines == 0 })
 	if results.Ours != check.True {
 		page.Excerpts = timeoutExcerpts(dir, run)
 	}
 	for i, plot := range plots {
-		if i < plotsMax {
+		if i < maxPlots {
 			page.Plots = append(page.Plots, plot.name)
 		} else {
 			page.MorePlots = append(page.MorePlots, plot.name)
 		}
 	}
 	for _, e := range results.Attachments {
-		if e.Title == "" || len(page.Exhibits) == exhibitsMax {
+		if e.Title == "" || len(page.Attachments) == maxAttachments {
 			page.Files = append(page.Files, e.Name)
 			continue
 		}
-		shown := exhibit{Name: e.Name, Title: e.Title}
+		shown := attachment{Name: e.Name, Title: e.Title}
 		if path.Ext(e.Name) == ".txt" {
-			shown.Text = cut(e.Content, exhibitTextMax)
+			shown.Text = truncate(e.Content, maxAttachmentChars)
 		}
-		page.Exhibits = append(page.Exhibits, shown)
+		page.Attachments = append(page.Attachments, shown)
 	}
-	page.Findings = slices.Clone(run.Findings[:min(len(run.Findings), findingsMax)])
+	page.Findings = slices.Clone(run.Findings[:min(len(run.Findings), maxFindings)])
 	page.MoreFindings = len(run.Findings) - len(page.Findings)
 	for i := range page.Findings {
 		f := &page.Findings[i]
@@ -173,8 +173,8 @@ func writeIndex(w *bufio.Writer, dir string, run *history.Run, results check.Res
 		f.Tail = tail
 	}
 	faults := run.Faults()
-	for _, f := range faults[:min(len(faults), faultsMax)] {
-		page.Faults = append(page.Faults, fault{f, template.CSS(faultColour(f.Name)), describe(f, run.Nodes), f.To - f.From})
+	for _, f := range faults[:min(len(faults), maxFaults)] {
+		page.Faults = append(page.Faults, faultRow{f, template.CSS(faultColor(f.Name)), describeFault(f, run.Nodes), f.To - f.From})
 	}
 	page.MoreFaults = len(faults) - len(page.Faults)
 	return pages.ExecuteTemplate(w, "index.html", page)
@@ -182,10 +182,10 @@ func writeIndex(w *bufio.Writer, dir string, run *history.Run, results check.Res
 
 // printable returns the start of a node's output as one line without control characters.
 func printable(s string) string {
-	return strings.ReplaceAll(nodelog.Printable(cut(s, linesMax)), "\n", " ")
+	return strings.ReplaceAll(nodelog.Printable(truncate(s, maxLineChars)), "\n", " ")
 }
 
-func when(run *history.Run) string {
+func describeStart(run *history.Run) string {
 	if !run.Simulated {
 		return run.Started.Format("2 January 2006, 15:04:05 -07:00")
 	}

@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	momentsMax = 200 // drawn of each series
-	linesShown = 12  // series, those that reach highest
+	lineBuckets = 200 // drawn of each series
+	maxLines    = 12  // series, those that reach highest
 )
 
-// colours of series that are neither functions nor outcomes.
-var colours = []string{"#3B82C4", "#D97706", "#2B8A3E", "#C2410C", "#7048C6", "#0E8A8A", "#C02672", "#7A6A2F"}
+// lineColors of series that are neither functions nor outcomes.
+var lineColors = []string{"#3B82C4", "#D97706", "#2B8A3E", "#C2410C", "#7048C6", "#0E8A8A", "#C02672", "#7A6A2F"}
 
 // kafkaPlots are upstream's for the workload kafka (jepsen/tests/kafka.clj), which has a folder beside each of the lags'
 // with a picture for each line; here a plot has the lines that reach highest.
@@ -34,16 +34,16 @@ func kafkaPlots(run *history.Run) []file {
 	}
 	client := func(l check.Lag) string { return fmt.Sprint("client ", l.Process%max(1, workers)) }
 	key := func(l check.Lag) string { return "key " + l.Key }
-	lag := func(of string, group func(check.Lag) string) func(*bufio.Writer, *history.Run) error {
+	lagPlot := func(groupName string, group func(check.Lag) string) func(*bufio.Writer, *history.Run) error {
 		return func(w *bufio.Writer, run *history.Run) error {
-			return drawLags(w, run, "Poll lag by "+of, lags, group)
+			return drawLags(w, run, "Poll lag by "+groupName, lags, group)
 		}
 	}
 	return []file{
 		{"unseen.svg", func(w *bufio.Writer, run *history.Run) error { return drawUnseen(w, run, waits) }},
-		{"realtime-lag-key.svg", lag("key", key)},
-		{"realtime-lag-thread.svg", lag("client", client)},
-		{"realtime-lag-thread-key.svg", lag("client and key", func(l check.Lag) string { return client(l) + ", " + key(l) })},
+		{"realtime-lag-key.svg", lagPlot("key", key)},
+		{"realtime-lag-thread.svg", lagPlot("client", client)},
+		{"realtime-lag-thread-key.svg", lagPlot("client and key", func(l check.Lag) string { return client(l) + ", " + key(l) })},
 	}
 }
 
@@ -54,13 +54,13 @@ func drawUnseen(w *bufio.Writer, run *history.Run, waits []check.Wait) error {
 	for _, wait := range waits {
 		name := "key " + wait.Key
 		if byKey[name] == nil {
-			byKey[name] = make([]float64, momentsMax)
+			byKey[name] = make([]float64, lineBuckets)
 		}
-		for i := p.moment(wait.From); i <= p.moment(wait.To); i++ {
+		for i := p.bucketIndex(wait.From); i <= p.bucketIndex(wait.To); i++ {
 			byKey[name][i]++
 		}
 	}
-	p.lines(byKey, "No acknowledged message was waiting to be polled.")
+	p.drawLines(byKey, "No acknowledged message was waiting to be polled.")
 	return nil
 }
 
@@ -71,23 +71,23 @@ func drawLags(w *bufio.Writer, run *history.Run, title string, lags []check.Lag,
 	for _, l := range lags {
 		name := group(l)
 		if byGroup[name] == nil {
-			byGroup[name] = slices.Repeat([]float64{math.NaN()}, momentsMax)
+			byGroup[name] = slices.Repeat([]float64{math.NaN()}, lineBuckets)
 		}
-		if at := &byGroup[name][p.moment(l.At)]; !(*at > l.By.Seconds()) {
+		if at := &byGroup[name][p.bucketIndex(l.At)]; !(*at > l.By.Seconds()) {
 			*at = l.By.Seconds()
 		}
 	}
-	p.lines(byGroup, "No poll lagged behind.")
+	p.drawLines(byGroup, "No poll lagged behind.")
 	return nil
 }
 
-// moment returns which of momentsMax parts of the run a time is in.
-func (p *plot) moment(at time.Duration) int {
-	return min(momentsMax-1, int(float64(at)/float64(p.whole)*momentsMax))
+// bucketIndex returns which of lineBuckets parts of the run a time is in.
+func (p *plot) bucketIndex(at time.Duration) int {
+	return min(lineBuckets-1, int(float64(at)/float64(p.duration)*lineBuckets))
 }
 
-// lines draws the series that reach highest, and above 0, each with momentsMax values, NaN where it has none.
-func (p *plot) lines(series map[string][]float64, none string) {
+// drawLines draws the series that reach highest, and above 0, each with lineBuckets values, NaN where it has none.
+func (p *plot) drawLines(series map[string][]float64, emptyNotice string) {
 	highest := func(name string) (top float64) {
 		for _, value := range series[name] {
 			if value > top {
@@ -101,25 +101,25 @@ func (p *plot) lines(series map[string][]float64, none string) {
 		return cmp.Or(cmp.Compare(highest(b), highest(a)), compareNames(a, b))
 	})
 	if len(names) == 0 {
-		p.notice(none)
+		p.drawNotice(emptyNotice)
 		p.finish()
 		return
 	}
-	if len(names) > linesShown {
-		p.text(plotRight, 20, "end", fmt.Sprintf("showing the highest %d of %d", linesShown, len(names)))
+	if len(names) > maxLines {
+		p.drawText(plotRight, 20, "end", fmt.Sprintf("showing the highest %d of %d", maxLines, len(names)))
 	}
-	y := p.linear(highest(names[0]))
-	for i, name := range names[:min(len(names), linesShown)] {
-		colour, dash := colours[i%len(colours)], dashes[i/len(colours)%len(dashes)]
+	y := p.drawLinearAxis(highest(names[0]))
+	for i, name := range names[:min(len(names), maxLines)] {
+		color, dash := lineColors[i%len(lineColors)], dashes[i/len(lineColors)%len(dashes)]
 		var points []string
-		for at, value := range series[name] {
+		for bucket, value := range series[name] {
 			if !math.IsNaN(value) {
-				x := plotLeft + (float64(at)+0.5)/momentsMax*(plotRight-plotLeft)
+				x := plotLeft + (float64(bucket)+0.5)/lineBuckets*(plotRight-plotLeft)
 				points = append(points, coordinates(x, y(value)))
 			}
 		}
-		p.curve(points, colour, dash)
-		p.explainLine(name, colour, dash)
+		p.drawCurve(points, color, dash)
+		p.addLegendLine(name, color, dash)
 	}
 	p.finish()
 }

@@ -17,27 +17,27 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// op is an operation of a process between two seconds, with what was asked and answered.
-func op(process int, f string, from, to int, asked, answered string) []history.Op {
+// okOperation is an operation of a process between two seconds, with what was asked and answered.
+func okOperation(process int, f string, from, to int, request, response string) []history.Op {
 	return []history.Op{
-		{Time: time.Duration(from) * time.Second, Process: process, F: f, Value: json.RawMessage(asked)},
-		{Time: time.Duration(to) * time.Second, Type: history.OK, Process: process, F: f, Value: json.RawMessage(answered)}}
+		{Time: time.Duration(from) * time.Second, Process: process, F: f, Value: json.RawMessage(request)},
+		{Time: time.Duration(to) * time.Second, Type: history.OK, Process: process, F: f, Value: json.RawMessage(response)}}
 }
 
 // kafkaSample is a run of 10 s in which message 5 of key 9 is acknowledged after 1 s and shown after 4, and message 6 never.
 func kafkaSample() *history.Run {
 	return &history.Run{Workload: "kafka", Nodes: []string{"n1"}, Elapsed: 10 * time.Second, Settings: []history.Setting{{Name: "concurrency", Value: "2"}}, Ops: slices.Concat(
-		op(3, "assign", 0, 0, `["9"]`, `["9"]`),
-		op(0, "send", 0, 1, `[["send","9",5]]`, `[["send","9",[0,5]]]`),
-		op(0, "send", 1, 2, `[["send","9",6]]`, `[["send","9",[1,6]]]`),
-		op(3, "poll", 3, 4, `[["poll"]]`, `[["poll",{"9":[[0,5]]}]]`))}
+		okOperation(3, "assign", 0, 0, `["9"]`, `["9"]`),
+		okOperation(0, "send", 0, 1, `[["send","9",5]]`, `[["send","9",[0,5]]]`),
+		okOperation(0, "send", 1, 2, `[["send","9",6]]`, `[["send","9",[1,6]]]`),
+		okOperation(3, "poll", 3, 4, `[["poll"]]`, `[["poll",{"9":[[0,5]]}]]`))}
 }
 
-// heights returns where the curves of a plot are highest, by the names in its legend.
-func heights(all []element) map[string]string {
-	curves := pick(all, "path", "curve") // a line in the plot, and one in the legend
+// curvePeaks returns where the curves of a plot are highest, by the names in its legend.
+func curvePeaks(all []element) map[string]string {
+	curves := selectElements(all, "path", "curve") // a line in the plot, and one in the legend
 	highest := map[string]string{}
-	for _, text := range pick(all, "text", "") {
+	for _, text := range selectElements(all, "text", "") {
 		i := len(highest)
 		if !strings.HasPrefix(text.text, "key ") && !strings.HasPrefix(text.text, "client ") || text.attributes["text-anchor"] != "start" {
 			continue
@@ -54,14 +54,14 @@ func heights(all []element) map[string]string {
 }
 
 func TestKafkaPlots(t *testing.T) {
-	files := write(t, kafkaSample(), check.Results{}, Options{})
+	files := writeReport(t, kafkaSample(), check.Results{}, Options{})
 	for name, want := range map[string]map[string]string{
 		"unseen.svg":                  {"key 9": "34"}, // the two messages between 2 and 4 s are the top of the plot
 		"realtime-lag-key.svg":        {"key 9": "34"}, // a second: the poll began at 3 s, and there was more from 2 s on
 		"realtime-lag-thread.svg":     {"client 1": "34"},
 		"realtime-lag-thread-key.svg": {"client 1, key 9": "34"},
 	} {
-		if diff := cmp.Diff(want, heights(elements(t, name, files[name]))); diff != "" {
+		if diff := cmp.Diff(want, curvePeaks(parseElements(t, name, files[name]))); diff != "" {
 			t.Errorf("%s: highest points mismatch (-want +got):\n%s", name, diff)
 		}
 		if !strings.Contains(files["index.html"], `<a href="`+name) {
@@ -71,9 +71,9 @@ func TestKafkaPlots(t *testing.T) {
 }
 
 // Each key of lin-kv has its own results, history and timeline; that of the key that failed comes first.
-func TestKeys(t *testing.T) {
+func TestEachKeyHasItsOwnFiles(t *testing.T) {
 	run := &history.Run{Workload: "lin-kv", Nodes: []string{"n1"}, Elapsed: 9 * time.Second, Ops: slices.Concat(
-		op(0, "write", 0, 1, `[1,4]`, `[1,4]`), nemesis("kill", 1500, `["killed",["n1"]]`), op(1, "read", 2, 3, `[2,null]`, `[2,7]`))}
+		okOperation(0, "write", 0, 1, `[1,4]`, `[1,4]`), nemesisOps("kill", 1500, `["killed",["n1"]]`), okOperation(1, "read", 2, 3, `[2,null]`, `[2,7]`))}
 	key := func(n int, valid bool) edn.Pair {
 		return edn.Pair{Key: edn.Raw(fmt.Sprint(n)), Value: edn.Of("valid?", valid)}
 	}

@@ -12,8 +12,8 @@ import (
 
 // What index.html has of each node's log; the file has all.
 const (
-	logLinesMax = 2000
-	logBytesMax = 256 << 10
+	maxLogLines = 2000
+	maxLogBytes = 256 << 10
 )
 
 // A nodeLog is the end of what a node wrote to stderr.
@@ -24,8 +24,8 @@ type nodeLog struct {
 	More  int    // lines before them
 }
 
-// nodeLogs reads the files in node-logs, if there are any.
-func nodeLogs(dir string) (logs []nodeLog, err error) {
+// readNodeLogs reads the files in node-logs, if there are any.
+func readNodeLogs(dir string) (logs []nodeLog, err error) {
 	entries, err := os.ReadDir(filepath.Join(dir, "node-logs"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -51,7 +51,7 @@ func readLog(name string) (nodeLog, error) {
 	err := scanLog(name, func(line []byte) {
 		text := printable(string(line))
 		last, size = append(last, text), size+len(text)+1
-		for len(last) > logLinesMax || size > logBytesMax {
+		for len(last) > maxLogLines || size > maxLogBytes {
 			size -= len(last[0]) + 1
 			last = last[1:]
 			log.More++
@@ -71,13 +71,13 @@ func scanLog(name string, visit func(line []byte)) error {
 	defer f.Close()
 	in := bufio.NewReaderSize(f, 64<<10)
 	for continued := false; ; {
-		line, long, err := in.ReadLine()
+		line, isPrefix, err := in.ReadLine()
 		if err != nil {
 			return nil
 		}
 		if !continued {
 			visit(line)
 		}
-		continued = long
+		continued = isPrefix
 	}
 }

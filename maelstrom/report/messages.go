@@ -19,40 +19,40 @@ import (
 )
 
 const (
-	messagesWidth  = 1200 // pixels
-	columnWidthMin = 40   // with many endpoints the diagram is wider
-	rowHeight      = 20
-	messagesTop    = 50
-	timeGutter     = 60
-	noticeHeight   = 40
-	drawnMax       = 10_000 // events
-	namesEvery     = 50     // rows
-	labelMax       = 48     // characters
-	tooltipMax     = 400
-	labelCharacter = 6 // pixels, about
-	lostFall       = 4
+	messagesWidth   = 1200 // pixels
+	minColumnWidth  = 40   // with many endpoints the diagram is wider
+	rowHeight       = 20
+	messagesTop     = 50
+	timeGutter      = 60
+	noticeHeight    = 40
+	maxDrawnEvents  = 10_000 // events
+	rowsPerHeading  = 50     // rows
+	maxLabelChars   = 48     // characters
+	maxTooltipChars = 400
+	labelCharWidth  = 6 // pixels, about
+	lostArrowDrop   = 4
 )
 
-// services come last in the diagram.
-var services = network.ServiceNames()
+// serviceNames come last in the diagram.
+var serviceNames = network.ServiceNames()
 
 // diagram is a Lamport diagram: a column per endpoint, a row per event and per fault that begins. Clients that follow one
 // another share a column, "c1…": where many operations fail there are thousands of them.
 type diagram struct {
 	canvas
-	rows     []row
-	events   int            // of them
-	names    []string       // of columns
-	column   map[string]int // endpoint → of names
-	width    float64
-	received map[int64]int     // message → row
-	slowest  time.Duration     // of the messages received
-	partial  bool              // there were more events than these
-	heard    map[string]int64  // endpoint → the last message that it received so far
-	asked    map[request]int64 // requests sent so far
-	labels   strings.Builder   // drawn last, so that no line crosses them
+	rows         []row
+	eventCount   int            // of them
+	names        []string       // of columns
+	column       map[string]int // endpoint → of names
+	width        float64
+	receivedRow  map[int64]int     // message → row
+	maxLatency   time.Duration     // of the messages received
+	partial      bool              // there were more events than these
+	lastReceived map[string]int64  // endpoint → the last message that it received so far
+	requests     map[request]int64 // requests sent so far
+	labels       strings.Builder   // drawn last, so that no line crosses them
 
-	timesEvery int // rows
+	rowsPerTimeLabel int // rows
 }
 
 type request struct{ from, to, id string } // id: its msg_id
@@ -66,12 +66,12 @@ type row struct {
 
 // newDiagram returns one of these events, in which the nodes have a column each, and who else there is. partial: there were more events.
 func newDiagram(w *bufio.Writer, events []history.Event, faults []history.Fault, nodes []string, partial bool) *diagram {
-	d := &diagram{canvas: canvas{w}, events: len(events), partial: partial, column: map[string]int{}, received: map[int64]int{},
-		heard: map[string]int64{}, asked: map[request]int64{}, timesEvery: 5}
-	d.rows = rowsOf(events, faults, partial)
-	sent, first, last := map[int64]time.Duration{}, map[string]int{}, map[string]int{}
+	d := &diagram{canvas: canvas{w}, eventCount: len(events), partial: partial, column: map[string]int{}, receivedRow: map[int64]int{},
+		lastReceived: map[string]int64{}, requests: map[request]int64{}, rowsPerTimeLabel: 5}
+	d.rows = buildRows(events, faults, partial)
+	sentAt, firstRow, lastRow := map[int64]time.Duration{}, map[string]int{}, map[string]int{}
 	for _, name := range nodes {
-		last[name] = 0
+		lastRow[name] = 0
 	}
 	for i, r := range d.rows {
 		e := r.event
@@ -79,20 +79,20 @@ func newDiagram(w *bufio.Writer, events []history.Event, faults []history.Fault,
 			continue
 		}
 		for _, name := range []string{e.Src, e.Dest} {
-			if _, known := last[name]; !known {
-				first[name] = i
+			if _, known := lastRow[name]; !known {
+				firstRow[name] = i
 			}
-			last[name] = i
+			lastRow[name] = i
 		}
 		if e.Received {
-			d.received[e.ID] = i
-			d.slowest = max(d.slowest, e.Time-sent[e.ID])
+			d.receivedRow[e.ID] = i
+			d.maxLatency = max(d.maxLatency, e.Time-sentAt[e.ID])
 		} else {
-			sent[e.ID] = e.Time
+			sentAt[e.ID] = e.Time
 		}
 	}
-	d.arrange(first, last)
-	d.width = float64(max(messagesWidth, timeGutter+columnWidthMin*len(d.names)))
+	d.assignColumns(firstRow, lastRow)
+	d.width = float64(max(messagesWidth, timeGutter+minColumnWidth*len(d.names)))
 	return d
 }
 
@@ -101,26 +101,26 @@ func (d *diagram) x(column int) float64 {
 	return timeGutter + (d.width-timeGutter)/float64(len(d.names))*(float64(column)+0.5)
 }
 
-// arrange gives each endpoint a column, by its first and last row.
-func (d *diagram) arrange(first, last map[string]int) {
-	var ends []int // of columns: the last row of who has it, or never
-	for _, name := range slices.SortedFunc(maps.Keys(last), compareNames) {
+// assignColumns gives each endpoint a column, by its first and last row.
+func (d *diagram) assignColumns(firstRow, lastRow map[string]int) {
+	var usedUntil []int // of columns: the last row of who has it, or never
+	for _, name := range slices.SortedFunc(maps.Keys(lastRow), compareNames) {
 		i, end := -1, math.MaxInt
 		if history.IsClient(name) {
-			i, end = slices.IndexFunc(ends, func(end int) bool { return end < first[name] }), last[name]
+			i, end = slices.IndexFunc(usedUntil, func(end int) bool { return end < firstRow[name] }), lastRow[name]
 		}
 		if i < 0 {
-			i, ends, d.names = len(ends), append(ends, 0), append(d.names, name)
+			i, usedUntil, d.names = len(usedUntil), append(usedUntil, 0), append(d.names, name)
 		} else {
 			d.names[i] = strings.TrimSuffix(d.names[i], "…") + "…"
 		}
-		ends[i], d.column[name] = end, i
+		usedUntil[i], d.column[name] = end, i
 	}
 }
 
-// rowsOf puts faults between the events, each where it begins. If the events are only the first ones, what comes later is
+// buildRows puts faults between the events, each where it begins. If the events are only the first ones, what comes later is
 // left out.
-func rowsOf(events []history.Event, faults []history.Fault, partial bool) []row {
+func buildRows(events []history.Event, faults []history.Fault, partial bool) []row {
 	var rows []row
 	for i := range events {
 		for len(faults) > 0 && faults[0].From <= events[i].Time {
@@ -138,7 +138,7 @@ func rowsOf(events []history.Event, faults []history.Fault, partial bool) []row 
 
 // compareNames orders by letters, then by number, services last.
 func compareNames(a, b string) int {
-	if c := cmp.Compare(slices.Index(services, a), slices.Index(services, b)); c != 0 {
+	if c := cmp.Compare(slices.Index(serviceNames, a), slices.Index(serviceNames, b)); c != 0 {
 		return c
 	}
 	aLetters, aNumber := splitName(a)
@@ -153,7 +153,7 @@ func splitName(name string) (letters string, number uint64) {
 }
 
 func drawMessages(w *bufio.Writer, run *history.Run) error {
-	events := run.Journal.Events[:min(len(run.Journal.Events), drawnMax)]
+	events := run.Journal.Events[:min(len(run.Journal.Events), maxDrawnEvents)]
 	partial := run.Journal.Truncated || len(events) < len(run.Journal.Events)
 	d := newDiagram(w, events, run.Faults(), run.Nodes, partial)
 	d.draw("Messages between nodes, in the order in which they were sent and received", run.Nodes, d.notice())
@@ -163,11 +163,11 @@ func drawMessages(w *bufio.Writer, run *history.Run) error {
 // draw draws everything; below stands the notice.
 func (d *diagram) draw(title string, nodes []string, notice string) {
 	w, bottom := d.canvas, d.y(len(d.rows))
-	foot := 0
+	footerHeight := 0
 	if notice != "" {
-		foot = noticeHeight
+		footerHeight = noticeHeight
 	}
-	d.begin(int(d.width), int(bottom)+foot, title, "diagram.css")
+	d.begin(int(d.width), int(bottom)+footerHeight, title, "diagram.css")
 	for _, class := range []string{"m", "c", "e"} {
 		fmt.Fprintf(w, `<marker id="%s" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="7" markerHeight="7" orient="auto">`+
 			`<path d="M0 0L8 4L0 8z"/></marker>`+"\n", class)
@@ -179,32 +179,32 @@ func (d *diagram) draw(title string, nodes []string, notice string) {
 	w.WriteString(`"/>` + "\n")
 	for i, r := range d.rows {
 		if r.fault != nil {
-			d.band(i, *r.fault, nodes)
+			d.drawFaultBand(i, *r.fault, nodes)
 		}
 	}
 	for column := range d.names {
 		fmt.Fprintf(w, `<path class="node" d="M%.1f %dL%.1[1]f %.1[3]f"/>`+"\n", d.x(column), messagesTop-15, bottom)
 	}
 	for i, r := range d.rows {
-		if i%d.timesEvery == 0 {
+		if i%d.rowsPerTimeLabel == 0 {
 			fmt.Fprintf(w, `<text class="time" x="4" y="%.1f">%.3f s</text>`+"\n", d.y(i)+4, r.at.Seconds())
 		}
 		switch {
 		case r.event == nil:
 		case r.event.Received:
-			d.heard[r.event.Dest] = r.event.ID
+			d.lastReceived[r.event.Dest] = r.event.ID
 		default:
-			d.arrow(i, *r.event)
+			d.drawArrow(i, *r.event)
 		}
 	}
-	for i := 0; i <= len(d.rows); i += namesEvery {
+	for i := 0; i <= len(d.rows); i += rowsPerHeading {
 		for column, name := range d.names {
 			fmt.Fprintf(w, `<text class="name" x="%.1f" y="%.1f">%s</text>`+"\n", d.x(column), d.y(i)-20, escape(name))
 		}
 	}
 	w.WriteString(d.labels.String())
 	if notice != "" {
-		d.text(timeGutter, bottom+20, "start", notice)
+		d.drawText(timeGutter, bottom+20, "start", notice)
 	}
 	d.end()
 }
@@ -227,17 +227,17 @@ func (d *diagram) y(row int) float64 { return float64(messagesTop + rowHeight*ro
 func (d *diagram) notice() string {
 	switch {
 	case d.partial:
-		return "The diagram shows only the first " + count(d.events) + " events."
+		return "The diagram shows only the first " + formatCount(d.eventCount) + " events."
 	case len(d.rows) == 0:
 		return "No messages."
 	}
 	return "End of the run."
 }
 
-// band shades the rows from that in which a fault begins to that after which it ends.
-func (d *diagram) band(from int, f history.Fault, nodes []string) {
+// drawFaultBand shades the rows from that in which a fault begins to that after which it ends.
+func (d *diagram) drawFaultBand(from int, f history.Fault, nodes []string) {
 	to := max(from+1, sort.Search(len(d.rows), func(i int) bool { return d.rows[i].at >= f.To }))
-	d.canvas.band(0, d.y(from)-rowHeight/2, d.width, float64(to-from)*rowHeight, f.Name)
+	d.canvas.drawBand(0, d.y(from)-rowHeight/2, d.width, float64(to-from)*rowHeight, f.Name)
 	fmt.Fprintf(&d.labels, `<text class="why" data-row="%d" x="%d" y="%.1f">%s</text>`+"\n",
-		from, timeGutter, d.y(from)+4, escape(f.Name+": "+describe(f, nodes)))
+		from, timeGutter, d.y(from)+4, escape(f.Name+": "+describeFault(f, nodes)))
 }

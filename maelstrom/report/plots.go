@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	pointsMax    = 20_000                // drawn
-	ratesAbout   = 40                    // buckets of rate.svg
-	windowsAbout = 20                    // of quantiles
-	latencyMin   = 10 * time.Microsecond // what is faster, as in a simulation without latency, is drawn there
-	decadesMin   = 2                     // of the latencies' axis
+	maxDrawnPoints  = 20_000                // drawn
+	rateBuckets     = 40                    // buckets of rate.svg
+	quantileWindows = 20                    // of quantiles
+	minLatency      = 10 * time.Microsecond // what is faster, as in a simulation without latency, is drawn there
+	minDecades      = 2                     // of the latencies' axis
 )
 
 // shapes tell functions apart, by what follows the point's M: a dot, a plus, a square, a triangle, a cross, a diamond.
@@ -28,131 +28,133 @@ var shapes = []string{
 // dashes tell functions apart where there are lines.
 var dashes = []string{"none", "6 3", "2 2", "9 2 2 2", "12 3", "1 3"}
 
-// quantiles drawn over the windows, each in its colour.
-var quantiles = []struct {
-	p      float64
-	colour string
+// plottedQuantiles drawn over the windows, each in its colour.
+var plottedQuantiles = []struct {
+	p     float64
+	color string
 }{{0.5, "#2B8A3E"}, {0.95, "#7048C6"}, {0.99, "#9C2A7A"}, {1, "#343A40"}}
 
 type point struct{ at, latency time.Duration } // at: of the invocation
 
 // series are the operations of one function that ended in one way, as they were completed.
 type series struct {
-	f       string
-	outcome history.Type
-	number  int // of f, among all
-	points  []point
+	operation  string
+	outcome    history.Type
+	styleIndex int // of f, among all
+	points     []point
 }
 
-func (s series) name() string { return s.f + " " + s.outcome.String() }
+func (s series) name() string { return s.operation + " " + s.outcome.String() }
 
-// completed returns the clients' completed operations, ordered by function and outcome.
-func completed(run *history.Run) []series {
+// completedSeries returns the clients' completed operations, ordered by function and outcome.
+func completedSeries(run *history.Run) []series {
 	type key struct {
 		f       string
 		outcome history.Type
 	}
 	byKey := map[key][]point{}
-	other := history.Completions(run.Ops)
+	counterpart := history.Completions(run.Ops)
 	for i, op := range run.ClientOps() {
-		if op.Type == history.Invoke || other[i] < 0 {
+		if op.Type == history.Invoke || counterpart[i] < 0 {
 			continue
 		}
-		invoked := run.Ops[other[i]].Time
+		invoked := run.Ops[counterpart[i]].Time
 		byKey[key{op.F, op.Type}] = append(byKey[key{op.F, op.Type}], point{invoked, op.Time - invoked})
 	}
 	var all []series
 	for k, points := range byKey {
-		all = append(all, series{f: k.f, outcome: k.outcome, points: points})
+		all = append(all, series{operation: k.f, outcome: k.outcome, points: points})
 	}
-	slices.SortFunc(all, func(a, b series) int { return cmp.Or(cmp.Compare(a.f, b.f), cmp.Compare(a.outcome, b.outcome)) })
+	slices.SortFunc(all, func(a, b series) int {
+		return cmp.Or(cmp.Compare(a.operation, b.operation), cmp.Compare(a.outcome, b.outcome))
+	})
 	for i := 1; i < len(all); i++ {
-		all[i].number = all[i-1].number
-		if all[i].f != all[i-1].f {
-			all[i].number++
+		all[i].styleIndex = all[i-1].styleIndex
+		if all[i].operation != all[i-1].operation {
+			all[i].styleIndex++
 		}
 	}
 	return all
 }
 
-// latencyPlot returns a plot with a logarithmic axis that has room for all latencies, and where on it one stands.
-func latencyPlot(w *bufio.Writer, run *history.Run, title string, all []series) (p *plot, y func(time.Duration) float64) {
-	low, high := time.Duration(math.MaxInt64), latencyMin
+// newLatencyPlot returns a plot with a logarithmic axis that has room for all latencies, and where on it one stands.
+func newLatencyPlot(w *bufio.Writer, run *history.Run, title string, all []series) (p *plot, y func(time.Duration) float64) {
+	low, high := time.Duration(math.MaxInt64), minLatency
 	for _, s := range all {
 		for _, pt := range s.points {
 			low, high = min(low, pt.latency), max(high, pt.latency)
 		}
 	}
-	bottom := math.Floor(math.Log10(max(min(low, high), latencyMin).Seconds() * 1000))
-	top := max(math.Ceil(math.Log10(high.Seconds()*1000)), bottom+decadesMin)
+	bottom := math.Floor(math.Log10(max(min(low, high), minLatency).Seconds() * 1000))
+	top := max(math.Ceil(math.Log10(high.Seconds()*1000)), bottom+minDecades)
 	p = newPlot(w, run, title, "latency in ms (logarithmic)")
 	for e := bottom; e <= top; e++ {
-		p.tick(plotBottom-(e-bottom)/(top-bottom)*(plotBottom-plotTop), fmt.Sprintf("%g", math.Pow(10, e)))
+		p.drawGridLine(plotBottom-(e-bottom)/(top-bottom)*(plotBottom-plotTop), fmt.Sprintf("%g", math.Pow(10, e)))
 	}
 	if len(all) == 0 {
-		p.notice("No operations completed.")
+		p.drawNotice("No operations completed.")
 	}
 	return p, func(latency time.Duration) float64 {
-		decades := math.Log10(max(latency, latencyMin).Seconds()*1000) - bottom
+		decades := math.Log10(max(latency, minLatency).Seconds()*1000) - bottom
 		return plotBottom - decades/(top-bottom)*(plotBottom-plotTop)
 	}
 }
 
 // drawLatency draws latency-raw.svg.
 func drawLatency(w *bufio.Writer, run *history.Run) error {
-	all := completed(run)
-	p, y := latencyPlot(w, run, "Latency of operations", all)
+	all := completedSeries(run)
+	p, y := newLatencyPlot(w, run, "Latency of operations", all)
 	total, drawn := 0, 0
 	for _, s := range all {
 		total += len(s.points)
-		drawn += p.scatter(s, y, pointsMax/len(all))
+		drawn += p.drawPoints(s, y, maxDrawnPoints/len(all))
 	}
 	if drawn < total {
-		p.text(plotRight, 20, "end",
-			fmt.Sprintf("showing %s of %s points, including the slowest and fastest", count(drawn), count(total)))
+		p.drawText(plotRight, 20, "end",
+			fmt.Sprintf("showing %s of %s points, including the slowest and fastest", formatCount(drawn), formatCount(total)))
 	}
 	p.finish()
 	return nil
 }
 
-// scatter draws a series' points, or so many of them, and returns how many.
-func (p *plot) scatter(s series, y func(time.Duration) float64, pointsMax int) int {
-	points := thin(s.points, pointsMax)
-	shape := shapes[s.number%len(shapes)]
+// drawPoints draws a series' points, or so many of them, and returns how many.
+func (p *plot) drawPoints(s series, y func(time.Duration) float64, maxPoints int) int {
+	points := downsample(s.points, maxPoints)
+	shape := shapes[s.styleIndex%len(shapes)]
 	class := "points"
 	if shape == "h0" {
 		class = "dots"
 	}
-	fmt.Fprintf(p, `<path class="%s" stroke="%s" d="`, class, outcomeColours[s.outcome])
+	fmt.Fprintf(p, `<path class="%s" stroke="%s" d="`, class, outcomeColors[s.outcome])
 	for _, pt := range points {
 		fmt.Fprintf(p, "M%.1f %.1f%s", p.x(pt.at), y(pt.latency), shape)
 	}
 	p.WriteString(`"/>` + "\n")
-	p.explain(s.name(), func(x, y float64) {
-		fmt.Fprintf(p, `<path class="%s" stroke="%s" d="M%.1f %.1f%s"/>`, class, outcomeColours[s.outcome], x+8, y, shape)
+	p.addLegend(s.name(), func(x, y float64) {
+		fmt.Fprintf(p, `<path class="%s" stroke="%s" d="M%.1f %.1f%s"/>`, class, outcomeColors[s.outcome], x+8, y, shape)
 	})
 	return len(points)
 }
 
-// thin returns of every few successive points the first, the fastest and the slowest.
-func thin(points []point, pointsMax int) []point {
-	if len(points) <= pointsMax {
+// downsample returns of every few successive points the first, the fastest and the slowest.
+func downsample(points []point, maxPoints int) []point {
+	if len(points) <= maxPoints {
 		return points
 	}
-	few := (3*len(points) + pointsMax - 1) / max(1, pointsMax)
+	chunkSize := (3*len(points) + maxPoints - 1) / max(1, maxPoints)
 	var kept []point
-	for part := range slices.Chunk(points, few) {
+	for chunk := range slices.Chunk(points, chunkSize) {
 		byLatency := func(a, b point) int { return cmp.Compare(a.latency, b.latency) }
-		kept = append(kept, part[0], slices.MinFunc(part, byLatency), slices.MaxFunc(part, byLatency))
+		kept = append(kept, chunk[0], slices.MinFunc(chunk, byLatency), slices.MaxFunc(chunk, byLatency))
 	}
 	return kept
 }
 
 // drawQuantiles draws latency-quantiles.svg: of the operations that were ok, over windows of time.
 func drawQuantiles(w *bufio.Writer, run *history.Run) error {
-	all := completed(run)
-	p, y := latencyPlot(w, run, "Latency quantiles of successful operations", all)
-	width := bucket(p.whole, windowsAbout)
+	all := completedSeries(run)
+	p, y := newLatencyPlot(w, run, "Latency quantiles of successful operations", all)
+	width := bucketWidth(p.duration, quantileWindows)
 	windows := map[int][]time.Duration{}
 	for _, s := range all {
 		for _, pt := range s.points {
@@ -164,17 +166,17 @@ func drawQuantiles(w *bufio.Writer, run *history.Run) error {
 	for _, latencies := range windows {
 		slices.Sort(latencies)
 	}
-	numbers := slices.Sorted(maps.Keys(windows))
-	for _, q := range quantiles {
+	indexes := slices.Sorted(maps.Keys(windows))
+	for _, q := range plottedQuantiles {
 		var points []string
-		for at, i := range numbers {
-			points = append(points, coordinates(p.x(middle(i, width, p.whole)), y(quantile(windows[i], q.p))))
-			if at == len(numbers)-1 || numbers[at+1] != i+1 { // no line across windows without operations
-				p.curve(points, q.colour, "none")
+		for k, window := range indexes {
+			points = append(points, coordinates(p.x(bucketCenter(window, width, p.duration)), y(quantile(windows[window], q.p))))
+			if k == len(indexes)-1 || indexes[k+1] != window+1 { // no line across windows without operations
+				p.drawCurve(points, q.color, "none")
 				points = nil
 			}
 		}
-		p.explainLine(fmt.Sprintf("ok, quantile %g", q.p), q.colour, "none")
+		p.addLegendLine(fmt.Sprintf("ok, quantile %g", q.p), q.color, "none")
 	}
 	p.finish()
 	return nil
@@ -185,42 +187,42 @@ func quantile(sorted []time.Duration, p float64) time.Duration {
 	return sorted[min(len(sorted)-1, int(float64(len(sorted))*p))]
 }
 
-// middle of a bucket; the last ends with the whole.
-func middle(i int, width, whole time.Duration) time.Duration {
+// bucketCenter of a bucket; the last ends with the whole.
+func bucketCenter(i int, width, duration time.Duration) time.Duration {
 	from := time.Duration(i) * width
-	return from + min(width, max(0, whole-from))/2
+	return from + min(width, max(0, duration-from))/2
 }
 
 // drawRate draws rate.svg.
 func drawRate(w *bufio.Writer, run *history.Run) error {
-	all := completed(run)
+	all := completedSeries(run)
 	p := newPlot(w, run, "Operations completed per second", "operations per second")
-	width := bucket(p.whole, ratesAbout)
-	buckets := int((p.whole-1)/width) + 1
+	width := bucketWidth(p.duration, rateBuckets)
+	buckets := int((p.duration-1)/width) + 1
 	counts := make([][]int, len(all))
-	most := 0
+	maxCount := 0
 	for i, s := range all {
 		counts[i] = make([]int, buckets)
 		for _, pt := range s.points {
 			b := min(buckets-1, int((pt.at+pt.latency)/width))
 			counts[i][b]++
-			most = max(most, counts[i][b])
+			maxCount = max(maxCount, counts[i][b])
 		}
 	}
 	// The last bucket may be shorter, and is not divided by less: one operation in a millisecond is no rate.
 	rate := func(n int) float64 { return float64(n) / width.Seconds() }
-	y := p.linear(max(rate(most), 1))
+	y := p.drawLinearAxis(max(rate(maxCount), 1))
 	for i, s := range all {
 		points := make([]string, buckets)
 		for b, n := range counts[i] {
-			points[b] = coordinates(p.x(middle(b, width, p.whole)), y(rate(n)))
+			points[b] = coordinates(p.x(bucketCenter(b, width, p.duration)), y(rate(n)))
 		}
-		colour, dash := outcomeColours[s.outcome], dashes[s.number%len(dashes)]
-		p.curve(points, colour, dash)
-		p.explainLine(s.name(), colour, dash)
+		color, dash := outcomeColors[s.outcome], dashes[s.styleIndex%len(dashes)]
+		p.drawCurve(points, color, dash)
+		p.addLegendLine(s.name(), color, dash)
 	}
 	if len(all) == 0 {
-		p.notice("No operations completed.")
+		p.drawNotice("No operations completed.")
 	}
 	p.finish()
 	return nil

@@ -24,25 +24,25 @@ type record struct {
 	Run     history.Run // without Ops and Journal.Events
 	Check   check.Options
 	Replay  string
-	Summary summary
+	Summary storedSummary
 }
 
-// A summary is what two runs are compared by.
-type summary struct {
+// A storedSummary is what two runs are compared by.
+type storedSummary struct {
 	Verdict   string // true, false, unknown
 	Reasons   []string
 	Figures   []history.Setting
-	Functions []function
+	Functions []operationStats
 }
 
 func newRecord(run *history.Run, results check.Results, o Options) record {
 	r := record{Run: *run, Check: results.Options, Replay: o.Replay}
 	r.Run.Ops, r.Run.Journal.Events = nil, nil
-	r.Summary = summary{
+	r.Summary = storedSummary{
 		Verdict:   results.Valid.String(),
 		Reasons:   results.Reasons,
-		Figures:   figures(run, results),
-		Functions: functions(run, results.Options.Compat),
+		Figures:   allFigures(run, results),
+		Functions: computeOperationStats(run, results.Options.Compat),
 	}
 	return r
 }
@@ -102,8 +102,8 @@ func Read(dir string) (*history.Run, check.Options, Options, error) {
 	return &r.Run, r.Check, Options{Replay: r.Replay}, nil
 }
 
-func readRecord(store fs.FS, folder string) (r record, err error) {
-	return r, readFile(store, path.Join(folder, "test.json"), func(in io.Reader) error { return json.NewDecoder(in).Decode(&r) })
+func readRecord(store fs.FS, dir string) (r record, err error) {
+	return r, readFile(store, path.Join(dir, "test.json"), func(in io.Reader) error { return json.NewDecoder(in).Decode(&r) })
 }
 
 func readFile(store fs.FS, name string, read func(io.Reader) error) error {
@@ -120,13 +120,13 @@ func readFile(store fs.FS, name string, read func(io.Reader) error) error {
 
 // Find returns the folder of a run: which is its path, or its number among all of the store, from 0 the oldest, from -1
 // the newest.
-func Find(store, which string) (dir string, err error) {
-	n, err := strconv.Atoi(which)
+func Find(store, selector string) (dir string, err error) {
+	n, err := strconv.Atoi(selector)
 	if err != nil {
-		return which, nil
+		return selector, nil
 	}
 	root := os.DirFS(store)
-	all := listRuns(root, folders(root, "."))
+	all := listRuns(root, listDirs(root, "."))
 	slices.Reverse(all)
 	if len(all) == 0 {
 		return "", errors.New("report: there are no runs in " + store)
@@ -135,7 +135,7 @@ func Find(store, which string) (dir string, err error) {
 		n += len(all)
 	}
 	if n < 0 || n >= len(all) {
-		return "", fmt.Errorf("report: no run %s in %s, which contains %s", which, store, Plural(len(all), "run"))
+		return "", fmt.Errorf("report: no run %s in %s, which contains %s", selector, store, Plural(len(all), "run"))
 	}
 	return filepath.Join(store, all[n].Folder), nil
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // What a folder holds is the run that was written there, and so can be judged again.
-func TestRead(t *testing.T) {
+func TestReadReturnsWrittenRun(t *testing.T) {
 	run, dir := sampleRun(1, 300), t.TempDir()
 	run.Findings = sampleFindings
 	results := sampleResults
@@ -44,7 +44,7 @@ func TestRead(t *testing.T) {
 }
 
 // A file that cannot be written anew stays as it was.
-func TestWriteFile(t *testing.T) {
+func TestFailedWriteKeepsOldFile(t *testing.T) {
 	name, full := filepath.Join(t.TempDir(), "history.edn"), errors.New("the disk is full")
 	for _, c := range []struct {
 		text string
@@ -67,16 +67,16 @@ func TestWriteFile(t *testing.T) {
 
 func TestFind(t *testing.T) {
 	store := makeStore(t)
-	for which, want := range map[string]string{
+	for selector, want := range map[string]string{
 		"-1": "echo/20260305T160305.000+0000", "-2": "echo/20260305T150305.000+0000", "2": "echo/20260305T150305.000+0000", "some/where": "",
 	} {
-		if got, err := Find(store, which); err != nil || want != "" && got != filepath.Join(store, want) || want == "" && got != which {
-			t.Errorf("Find(%s) = %s, %v, want %s", which, got, err, want)
+		if got, err := Find(store, selector); err != nil || want != "" && got != filepath.Join(store, want) || want == "" && got != selector {
+			t.Errorf("Find(%s) = %s, %v, want %s", selector, got, err, want)
 		}
 	}
-	for _, which := range []string{"4", "-5"} {
-		if got, err := Find(store, which); err == nil || !strings.Contains(err.Error(), "contains 4 runs") {
-			t.Errorf("Find(%s) = %s, %v", which, got, err)
+	for _, selector := range []string{"4", "-5"} {
+		if got, err := Find(store, selector); err == nil || !strings.Contains(err.Error(), "contains 4 runs") {
+			t.Errorf("Find(%s) = %s, %v", selector, got, err)
 		}
 	}
 	if got, err := Find(t.TempDir(), "-1"); err == nil {
@@ -84,36 +84,36 @@ func TestFind(t *testing.T) {
 	}
 }
 
-func TestCompare(t *testing.T) {
-	set := func(pairs ...string) (all []history.Setting) {
+func TestCompareTwoRuns(t *testing.T) {
+	settings := func(pairs ...string) (all []history.Setting) {
 		for pair := range slices.Chunk(pairs, 2) {
 			all = append(all, history.Setting{Name: pair[0], Value: pair[1]})
 		}
 		return all
 	}
-	rows := compare(set("operations", "1,000", "median", "2.0 ms", "slowest", "0.90 s", "lost", "4", "gone", "1"),
-		set("operations", "1,500", "median", "1.5 ms", "slowest", "900 ms", "lost", "5,000", "new", "x"))
+	rows := compareByName(settings("operations", "1,000", "median", "2.0 ms", "slowest", "0.90 s", "lost", "4", "gone", "1"),
+		settings("operations", "1,500", "median", "1.5 ms", "slowest", "900 ms", "lost", "5,000", "new", "x"))
 	want := []comparedRow{{"operations", "1,000", "1,500", "+50 %"}, {"median", "2.0 ms", "1.5 ms", "-25 %"}, {"slowest", "0.90 s", "900 ms", ""},
 		{"lost", "4", "5,000", "× 1,250"}, {"gone", "1", "", ""}, {"new", "", "x", ""}}
 	if diff := cmp.Diff(want, rows); diff != "" {
 		t.Errorf("compare mismatch (-want +got):\n%s", diff)
 	}
-	if got := differing(compare(set("a", "1", "b", "1"), set("a", "1", "b", "2"))); !slices.Equal(got, []comparedRow{{"b", "1", "2", ""}}) {
+	if got := differingRows(compareByName(settings("a", "1", "b", "1"), settings("a", "1", "b", "2"))); !slices.Equal(got, []comparedRow{{"b", "1", "2", ""}}) {
 		t.Errorf("differing: %v", got)
 	}
 	for _, c := range []struct {
 		first, second []history.Setting
 		want          string
 	}{
-		{set("nodes", "5: n1 n2 n3 n4 n5", "latency", "10ms, constant", "nemesis", "none", "seed", "1"),
-			set("nodes", "1: n1", "latency", "100ms, constant", "nemesis", "kill", "nemesis interval", "2s", "seed", "2"),
+		{settings("nodes", "5: n1 n2 n3 n4 n5", "latency", "10ms, constant", "nemesis", "none", "seed", "1"),
+			settings("nodes", "1: n1", "latency", "100ms, constant", "nemesis", "kill", "nemesis interval", "2s", "seed", "2"),
 			"5 nodes; latency 10ms; no nemesis | 1 node; latency 100ms; nemesis kill"},
-		{set("workload", "echo", "topology", "line"), set("workload", "broadcast", "topology", "line"), "echo | broadcast"},
-		{set("latency", "10ms, constant"), set("latency", "10ms, uniform"), "latency 10ms, constant | latency 10ms, uniform"},
-		{set("rate", "5", "seed", "1"), set("rate", "5", "seed", "2"), "seed 1 | seed 2"},
-		{set("rate", "5"), set("rate", "5"), "first run | second run"},
+		{settings("workload", "echo", "topology", "line"), settings("workload", "broadcast", "topology", "line"), "echo | broadcast"},
+		{settings("latency", "10ms, constant"), settings("latency", "10ms, uniform"), "latency 10ms, constant | latency 10ms, uniform"},
+		{settings("rate", "5", "seed", "1"), settings("rate", "5", "seed", "2"), "seed 1 | seed 2"},
+		{settings("rate", "5"), settings("rate", "5"), "first run | second run"},
 	} {
-		if first, second := names(compare(c.first, c.second)); first+" | "+second != c.want {
+		if first, second := runNames(compareByName(c.first, c.second)); first+" | "+second != c.want {
 			t.Errorf("names: %s | %s, want %s", first, second, c.want)
 		}
 	}
@@ -155,11 +155,11 @@ func TestHeadline(t *testing.T) {
 }
 
 // What checkers show is written, and stands on the page.
-func TestExhibits(t *testing.T) {
+func TestAttachmentsAppearOnPage(t *testing.T) {
 	results := sampleResults
 	results.Attachments = []check.Attachment{{Name: "elle/G1c.svg", Title: "a cycle", Content: []byte("<svg/>")}, {Name: "why.txt", Title: "in words", Content: []byte("a <b>")},
 		{Name: "more.edn", Content: []byte("{}")}}
-	page := write(t, &history.Run{}, results, Options{})["index.html"]
+	page := writeReport(t, &history.Run{}, results, Options{})["index.html"]
 	for _, want := range []string{`<img src="elle/G1c.svg" alt="a cycle">`, "a &lt;b&gt;", `<a href="more.edn">`, `<a href="#explained">`} {
 		if !strings.Contains(page, want) {
 			t.Errorf("index.html has no %s", want)
@@ -172,8 +172,8 @@ func TestExhibits(t *testing.T) {
 }
 
 // Times in a reason lead to the diagram, and what nodes say is shown as text.
-func TestTimed(t *testing.T) {
-	got := string(timed(`n1's read at 3.2 s shows "<b>at 4 s</b>"`))
+func TestLinkTimes(t *testing.T) {
+	got := string(linkTimes(`n1's read at 3.2 s shows "<b>at 4 s</b>"`))
 	want := `n1&#39;s read at <a href="messages.html#3.2" target="diagram">3.2 s</a> shows &#34;&lt;b&gt;at <a href="messages.html#4" target="diagram">4 s</a>&lt;/b&gt;&#34;`
 	if got != want {
 		t.Errorf("timed = %s, want %s", got, want)
@@ -181,15 +181,15 @@ func TestTimed(t *testing.T) {
 }
 
 // Of a long log the end is on the page.
-func TestLogs(t *testing.T) {
+func TestLongLogKeepsLastLines(t *testing.T) {
 	dir := t.TempDir()
-	writeFixture(t, filepath.Join(dir, "node-logs", "n1.log"), strings.Repeat("first\n", 10)+strings.Repeat(strings.Repeat("x", 70_000)+"\n", 2)+strings.Repeat("last\n", logLinesMax-1))
-	logs, err := nodeLogs(dir)
+	writeFixture(t, filepath.Join(dir, "node-logs", "n1.log"), strings.Repeat("first\n", 10)+strings.Repeat(strings.Repeat("x", 70_000)+"\n", 2)+strings.Repeat("last\n", maxLogLines-1))
+	logs, err := readNodeLogs(dir)
 	if err != nil || len(logs) != 1 {
 		t.Fatal(logs, err)
 	}
 	log := logs[0]
-	if lines := strings.Split(log.Text, "\n"); log.Lines != logLinesMax || log.More != 11 || len(lines) != log.Lines || len([]rune(lines[0])) != linesMax || lines[1] != "last" {
+	if lines := strings.Split(log.Text, "\n"); log.Lines != maxLogLines || log.More != 11 || len(lines) != log.Lines || len([]rune(lines[0])) != maxLineChars || lines[1] != "last" {
 		t.Errorf("%d lines, %d before; the first %.50q", log.Lines, log.More, log.Text)
 	}
 }

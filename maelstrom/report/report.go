@@ -74,7 +74,7 @@ func Write(dir string, run *history.Run, results check.Results, o Options) error
 	if run.Workload == "kafka" {
 		plots = append(plots, kafkaPlots(run)...)
 	}
-	keys := byKey(run, results)
+	keys := splitByKey(run, results)
 	for _, k := range keys {
 		if err := writeKey(dir, k); err != nil {
 			return fmt.Errorf("report: write key %s: %w", k.Key, err)
@@ -83,14 +83,14 @@ func Write(dir string, run *history.Run, results check.Results, o Options) error
 	index := file{"index.html", func(w *bufio.Writer, _ *history.Run) error {
 		return writeIndex(w, dir, run, results, o, plots, keys)
 	}}
-	if err := writeFiles(dir, run, slices.Concat(files, plots, whyFiles(o.Why), []file{index})...); err != nil {
+	if err := writeFiles(dir, run, slices.Concat(files, plots, causeFiles(o.Why), []file{index})...); err != nil {
 		return fmt.Errorf("report: write %w", err)
 	}
-	return writeExhibits(dir, results.Attachments)
+	return writeAttachments(dir, results.Attachments)
 }
 
-func writeExhibits(dir string, exhibits []check.Attachment) error {
-	for _, e := range exhibits {
+func writeAttachments(dir string, attachments []check.Attachment) error {
+	for _, e := range attachments {
 		if !filepath.IsLocal(e.Name) {
 			return fmt.Errorf("report: invalid exhibit name %q", e.Name)
 		}
@@ -146,12 +146,12 @@ func writeJSON(w io.Writer, value any) error {
 
 // writeText writes history.txt: process, type, f, value, error.
 func writeText(w *bufio.Writer, run *history.Run) error {
-	fWidth := 0
+	nameWidth := 0
 	for _, op := range run.Ops {
-		fWidth = max(fWidth, len(op.F))
+		nameWidth = max(nameWidth, len(op.F))
 	}
 	for _, op := range run.Ops {
-		fmt.Fprintf(w, "%-8s\t%-6s\t%-*s\t", processName(op.Process), op.Type, fWidth, op.F)
+		fmt.Fprintf(w, "%-8s\t%-6s\t%-*s\t", processName(op.Process), op.Type, nameWidth, op.F)
 		if op.Value == nil {
 			w.WriteString("null")
 		} else {
@@ -185,14 +185,14 @@ func errorText(op *history.Op) string {
 	return text
 }
 
-const whyFile = "error.txt" // of a run without results
+const abortReasonFile = "error.txt" // of a run without results
 
 // WriteAborted writes the history of a run that reached no verdict, and the reason. It returns the
 // reason joined with any write error.
-func WriteAborted(dir string, run *history.Run, why error) error {
+func WriteAborted(dir string, run *history.Run, cause error) error {
 	settings := file{"test.json", func(w *bufio.Writer, _ *history.Run) error {
 		return writeJSON(w, record{Run: history.Run{Workload: run.Workload, Settings: run.Settings}})
 	}}
-	reason := textFile(whyFile, []byte(why.Error()))
-	return errors.Join(why, writeFiles(dir, run, reason, settings, historyEDN, historyJSON))
+	reason := textFile(abortReasonFile, []byte(cause.Error()))
+	return errors.Join(cause, writeFiles(dir, run, reason, settings, historyEDN, historyJSON))
 }

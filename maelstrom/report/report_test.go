@@ -26,8 +26,8 @@ type element struct {
 	attributes map[string]string
 }
 
-// elements reads all of a file. SVG must be well-formed; HTML is read as browsers do.
-func elements(t *testing.T, file, text string) []element {
+// parseElements reads all of a file. SVG must be well-formed; HTML is read as browsers do.
+func parseElements(t *testing.T, file, text string) []element {
 	t.Helper()
 	dec := xml.NewDecoder(strings.NewReader(text))
 	if strings.HasSuffix(file, ".html") {
@@ -60,15 +60,15 @@ func elements(t *testing.T, file, text string) []element {
 	}
 }
 
-// pick returns those of a class; "" is any.
-func pick(all []element, name, class string) []element {
+// selectElements returns those of a class; "" is any.
+func selectElements(all []element, name, class string) []element {
 	return slices.DeleteFunc(slices.Clone(all), func(e element) bool {
 		return e.name != name || class != "" && !slices.Contains(strings.Fields(e.attributes["class"]), class)
 	})
 }
 
-// write writes a report and returns its files.
-func write(t *testing.T, run *history.Run, results check.Results, o Options) map[string]string {
+// writeReport writes a report and returns its files.
+func writeReport(t *testing.T, run *history.Run, results check.Results, o Options) map[string]string {
 	t.Helper()
 	dir := t.TempDir()
 	logs := filepath.Join(dir, "node-logs")
@@ -106,19 +106,19 @@ func writeFixture(t *testing.T, name, text string) {
 	}
 }
 
-func TestWrite(t *testing.T) {
+func TestWriteProducesSelfContainedFiles(t *testing.T) {
 	run := sampleRun(1, 300)
 	run.Findings = sampleFindings
-	files := write(t, run, sampleResults, Options{Replay: "maelstrom test --seed 1"})
-	ours := map[string]string{"index.html": "page.js", "messages.html": "messages.js"}
+	files := writeReport(t, run, sampleResults, Options{Replay: "maelstrom test --seed 1"})
+	scriptOf := map[string]string{"index.html": "page.js", "messages.html": "messages.js"}
 	for _, name := range slices.Concat(ownPages, plotFiles, []string{"messages.svg"}) {
-		own := ours[name] // "" if the page has no script
-		for _, e := range elements(t, name, files[name]) {
-			if e.name == "script" && (own == "" || e.text != asset(own)) {
+		script := scriptOf[name] // "" if the page has no script
+		for _, e := range parseElements(t, name, files[name]) {
+			if e.name == "script" && (script == "" || e.text != asset(script)) {
 				t.Errorf("%s has a script that is not ours: %.300q", name, e.text)
 			}
 		}
-		if own != "" && !strings.Contains(html.UnescapeString(files[name]), `content="script-src `+source(own)) {
+		if script != "" && !strings.Contains(html.UnescapeString(files[name]), `content="script-src `+scriptHash(script)) {
 			t.Errorf("%s lets other scripts run than its own", name)
 		}
 		if strings.Contains(strings.ReplaceAll(files[name], "http://www.w3.org/2000/svg", ""), "://") {
@@ -156,19 +156,19 @@ func TestWriteText(t *testing.T) {
 		"0       \tinvoke\tread           \tnull\n" +
 		"0       \tfail  \tread           \tnull\tabort: not now\n" +
 		"1       \tinfo  \tadd            \tnull\tcrash: oh\n"
-	if diff := cmp.Diff(want, write(t, run, check.Results{}, Options{})["history.txt"]); diff != "" {
+	if diff := cmp.Diff(want, writeReport(t, run, check.Results{}, Options{})["history.txt"]); diff != "" {
 		t.Errorf("history.txt mismatch (-want +got):\n%s", diff)
 	}
 }
 
-func TestWriteSaysWhichFile(t *testing.T) {
+func TestWriteErrorNamesFile(t *testing.T) {
 	err := Write(filepath.Join(t.TempDir(), "none"), &history.Run{}, check.Results{}, Options{})
 	if !errors.Is(err, os.ErrNotExist) || !strings.Contains(err.Error(), "results.edn") {
 		t.Errorf("Write into no folder: %v", err)
 	}
 }
 
-func TestCreate(t *testing.T) {
+func TestCreateMakesDirectoryAndLinks(t *testing.T) {
 	store := filepath.Join(t.TempDir(), "store")
 	now := time.Date(2026, 3, 5, 14, 3, 5, 999_600_000, time.FixedZone("", 9*3600))
 	for _, c := range []struct{ workload, want string }{
@@ -200,7 +200,7 @@ func TestCreate(t *testing.T) {
 	}
 }
 
-func TestDescribe(t *testing.T) {
+func TestDescribeFault(t *testing.T) {
 	nodes := []string{"n1", "n2", "n3", "n10"}
 	for value, want := range map[string]string{
 		`["isolated",{"n2":["n1","n3","n10"],"n1":["n2"],"n3":["n2"],"n10":["n2"]}]`:            "n1, n3, n10 | n2",
@@ -216,27 +216,27 @@ func TestDescribe(t *testing.T) {
 		``:                                                                                      ``,
 		`["isolated",{"n1":["x"]}]`:                                                             "no link cut",
 	} {
-		if got := describe(history.Fault{Name: "loss", Value: json.RawMessage(value)}, nodes); got != want {
+		if got := describeFault(history.Fault{Name: "loss", Value: json.RawMessage(value)}, nodes); got != want {
 			t.Errorf("describe(%s) = %q, want %q", value, got, want)
 		}
 	}
 }
 
-func TestText(t *testing.T) {
+func TestTextFormatting(t *testing.T) {
 	for _, c := range []struct{ in, want string }{{"", ""}, {"abcd", "abcd"}, {"abcde", "abc…"}, {"동네동네", "동네동네"}, {"동네동네동", "동네동…"}} {
-		if got := cut(c.in, 4); got != c.want {
+		if got := truncate(c.in, 4); got != c.want {
 			t.Errorf("cut(%q, 4) = %q, want %q", c.in, got, c.want)
 		}
-		if got := cut([]byte(c.in+strings.Repeat("x", 100)), 4); len([]rune(got)) != 4 {
+		if got := truncate([]byte(c.in+strings.Repeat("x", 100)), 4); len([]rune(got)) != 4 {
 			t.Errorf("cut of a long text that begins with %q = %q", c.in, got)
 		}
 	}
 	for n, want := range map[int]string{0: "0", 999: "999", 1000: "1,000", 1234567: "1,234,567"} {
-		if got := count(n); got != want {
+		if got := formatCount(n); got != want {
 			t.Errorf("count(%d) = %s, want %s", n, got, want)
 		}
 	}
-	if got := fmt.Sprintln(millis(1500*time.Microsecond), seconds(1500*time.Millisecond)); got != "1.5 ms 1.50 s\n" {
+	if got := fmt.Sprintln(formatLatency(1500*time.Microsecond), seconds(1500*time.Millisecond)); got != "1.5 ms 1.50 s\n" {
 		t.Error(got)
 	}
 	if got, want := escape("<a b='\"'>&\x00\x1b"), "&lt;a b=&#39;&#34;&#39;&gt;&amp;\uFFFD\uFFFD"; got != want {

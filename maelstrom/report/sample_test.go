@@ -12,22 +12,22 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// sampler makes a run of a broadcast that looks like a real one: clients ask five nodes, these pass values on, and the
+// sampleBuilder makes a run of a broadcast that looks like a real one: clients ask five nodes, these pass values on, and the
 // nemesis cuts and kills.
-type sampler struct {
-	run     *history.Run
-	rand    *rand.Rand
-	events  []history.Event
-	ids     int64
-	message int
-	process map[int]int           // worker → process
-	free    map[int]time.Duration // worker → when it is done
+type sampleBuilder struct {
+	run       *history.Run
+	rng       *rand.Rand
+	events    []history.Event
+	nextID    int64
+	lastValue int
+	process   map[int]int           // worker → process
+	busyUntil map[int]time.Duration // worker → when it is done
 }
 
 const sampleNodes = 5
 
 func sampleRun(seed uint64, ops int) *history.Run {
-	s := sampler{rand: rand.New(rand.NewPCG(seed, 1)), process: map[int]int{}, free: map[int]time.Duration{}, run: &history.Run{
+	s := sampleBuilder{rng: rand.New(rand.NewPCG(seed, 1)), process: map[int]int{}, busyUntil: map[int]time.Duration{}, run: &history.Run{
 		Workload: "broadcast", Started: time.Date(2026, 3, 5, 14, 3, 5, 0, time.FixedZone("", 9*3600)),
 		Settings: []history.Setting{{Name: "node-count", Value: "5"}, {Name: "rate", Value: "100"}, {Name: "nemesis", Value: "partition,kill"}}}}
 	for i := range sampleNodes {
@@ -36,63 +36,63 @@ func sampleRun(seed uint64, ops int) *history.Run {
 	}
 	gap := 20 * time.Second / time.Duration(ops)
 	for i := range ops {
-		s.operation(time.Duration(i)*gap, i%sampleNodes)
+		s.addOperation(time.Duration(i)*gap, i%sampleNodes)
 	}
-	s.fault("start-partition", 2*time.Second, `["isolated",{"n1":["n3","n4","n5"],"n2":["n3","n4","n5"],"n3":["n1","n2"],"n4":["n1","n2"],"n5":["n1","n2"]}]`)
-	s.fault("stop-partition", 7*time.Second, `"network-healed"`)
-	s.fault("kill", 6*time.Second, `["killed",["n4"]]`)
-	s.fault("start", 9*time.Second, `["started",["n4"]]`)
-	s.fault("start-partition", 12*time.Second, `["isolated",{"n1":["n2"],"n2":["n3"],"n3":["n1"]}]`)
+	s.addFault("start-partition", 2*time.Second, `["isolated",{"n1":["n3","n4","n5"],"n2":["n3","n4","n5"],"n3":["n1","n2"],"n4":["n1","n2"],"n5":["n1","n2"]}]`)
+	s.addFault("stop-partition", 7*time.Second, `"network-healed"`)
+	s.addFault("kill", 6*time.Second, `["killed",["n4"]]`)
+	s.addFault("start", 9*time.Second, `["started",["n4"]]`)
+	s.addFault("start-partition", 12*time.Second, `["isolated",{"n1":["n2"],"n2":["n3"],"n3":["n1"]}]`)
 	s.finish()
 	return s.run
 }
 
-func (s *sampler) fault(f string, at time.Duration, value string) {
+func (s *sampleBuilder) addFault(f string, at time.Duration, value string) {
 	for range 2 {
 		s.run.Ops = append(s.run.Ops, history.Op{Time: at, Type: history.Info, Process: history.Nemesis, F: f, Value: json.RawMessage(value)})
 		at += time.Millisecond
 	}
 }
 
-// operation is one of a worker's: mostly ok, some refused, some never answered.
-func (s *sampler) operation(at time.Duration, worker int) {
-	if at < s.free[worker] {
+// addOperation is one of a worker's: mostly ok, some refused, some never answered.
+func (s *sampleBuilder) addOperation(at time.Duration, worker int) {
+	if at < s.busyUntil[worker] {
 		return
 	}
 	node, client := s.run.Nodes[worker], fmt.Sprint("c", worker)
-	took := time.Duration(200+s.rand.ExpFloat64()*2000) * time.Microsecond
+	latency := time.Duration(200+s.rng.ExpFloat64()*2000) * time.Microsecond
 	if at > 2*time.Second && at < 7*time.Second {
-		took *= 40
+		latency *= 40
 	}
 	process := s.process[worker]
-	f, value, done, outcome := "read", "null", "[1,2,3,4]", history.OK
+	f, value, result, outcome := "read", "null", "[1,2,3,4]", history.OK
 	request, reply := `{"type":"read","msg_id":7}`, `{"type":"read_ok","messages":[1,2,3,4],"in_reply_to":7}`
-	if s.rand.IntN(2) == 0 {
-		s.message++
-		f, value = "broadcast", fmt.Sprint(s.message)
-		request, reply = fmt.Sprintf(`{"type":"broadcast","message":%d,"msg_id":7}`, s.message), `{"type":"broadcast_ok","in_reply_to":7}`
-		done = value
-		s.gossip(at+took/2, worker, value)
+	if s.rng.IntN(2) == 0 {
+		s.lastValue++
+		f, value = "broadcast", fmt.Sprint(s.lastValue)
+		request, reply = fmt.Sprintf(`{"type":"broadcast","message":%d,"msg_id":7}`, s.lastValue), `{"type":"broadcast_ok","in_reply_to":7}`
+		result = value
+		s.gossip(at+latency/2, worker, value)
 	}
 	err := history.Error{}
-	switch s.rand.IntN(40) {
+	switch s.rng.IntN(40) {
 	case 0:
-		outcome, done, err = history.Fail, value, history.Error{Name: "temporarily-unavailable", Text: "no quorum <script>"}
+		outcome, result, err = history.Fail, value, history.Error{Name: "temporarily-unavailable", Text: "no quorum <script>"}
 		reply = `{"type":"error","code":11,"text":"no quorum <script>","in_reply_to":7}`
 	case 1:
-		outcome, done, took, err, reply = history.Info, value, 5*time.Second, history.Error{Name: "net-timeout"}, ""
+		outcome, result, latency, err, reply = history.Info, value, 5*time.Second, history.Error{Name: "net-timeout"}, ""
 		s.process[worker] += sampleNodes
 	}
-	s.free[worker] = at + took
-	s.send(at, took/3, client, node, request, false)
+	s.busyUntil[worker] = at + latency
+	s.send(at, latency/3, client, node, request, false)
 	if reply != "" {
-		s.send(at+took*2/3, took/3, node, client, reply, false)
+		s.send(at+latency*2/3, latency/3, node, client, reply, false)
 	}
 	s.run.Ops = append(s.run.Ops, history.Op{Time: at, Process: process, F: f, Value: json.RawMessage(value), Node: node},
-		history.Op{Time: at + took, Type: outcome, Process: process, F: f, Value: json.RawMessage(done), Error: err, Node: node})
+		history.Op{Time: at + latency, Type: outcome, Process: process, F: f, Value: json.RawMessage(result), Error: err, Node: node})
 }
 
-func (s *sampler) gossip(at time.Duration, from int, value string) {
+func (s *sampleBuilder) gossip(at time.Duration, from int, value string) {
 	for to := range sampleNodes {
 		if to != from {
 			lost := at > 2*time.Second && at < 7*time.Second && (from < 2) != (to < 2)
@@ -101,19 +101,19 @@ func (s *sampler) gossip(at time.Duration, from int, value string) {
 	}
 }
 
-func (s *sampler) send(at, took time.Duration, src, dest, body string, lost bool) {
-	e := history.Event{Time: at, ID: s.ids, Src: src, Dest: dest, Body: json.RawMessage(body)}
-	s.ids++
+func (s *sampleBuilder) send(at, latency time.Duration, src, dest, body string, lost bool) {
+	e := history.Event{Time: at, ID: s.nextID, Src: src, Dest: dest, Body: json.RawMessage(body)}
+	s.nextID++
 	s.events = append(s.events, e)
 	if lost {
 		s.run.Journal.Dropped++
 		return
 	}
-	e.Time, e.Received = at+took, true
+	e.Time, e.Received = at+latency, true
 	s.events = append(s.events, e)
 }
 
-func (s *sampler) finish() {
+func (s *sampleBuilder) finish() {
 	r := s.run
 	slices.SortStableFunc(r.Ops, func(a, b history.Op) int { return int(a.Time - b.Time) })
 	for i := range r.Ops {
@@ -131,8 +131,8 @@ func (s *sampler) finish() {
 			r.Journal.Servers.Sent += c.Sent
 		}
 	}
-	r.Journal.Truncated = len(s.events) > drawnMax
-	r.Journal.Events = s.events[:min(len(s.events), drawnMax)]
+	r.Journal.Truncated = len(s.events) > maxDrawnEvents
+	r.Journal.Events = s.events[:min(len(s.events), maxDrawnEvents)]
 }
 
 var sampleFindings = []history.Finding{

@@ -12,10 +12,10 @@ import (
 	"time"
 )
 
-// folderTime names a run's folder, by its start.
-const folderTime = "20060102T150405.000-0700"
+// runDirLayout names a run's folder, by its start.
+const runDirLayout = "20060102T150405.000-0700"
 
-const foldersMax = 1000 // runs of a workload that may start in one millisecond, or close after it
+const maxCreateAttempts = 1000 // runs of a workload that may start in one millisecond, or close after it
 
 // Create makes store/<workload>/<time>/ and points the links store/latest, store/current and store/<workload>/latest at
 // it. A folder of that time that exists already is another run's: the new one is named a millisecond later.
@@ -28,8 +28,8 @@ func Create(store, workload string, now time.Time) (dir string, err error) {
 	if err := os.MkdirAll(parent, 0o755); err != nil {
 		return "", fmt.Errorf("report: create the store: %w", err)
 	}
-	for range foldersMax {
-		name := now.Format(folderTime)
+	for range maxCreateAttempts {
+		name := now.Format(runDirLayout)
 		dir = filepath.Join(parent, name)
 		if err = os.Mkdir(dir, 0o755); !errors.Is(err, fs.ErrExist) {
 			break

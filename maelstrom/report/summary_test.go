@@ -18,8 +18,8 @@ func TestSummaryIsListed(t *testing.T) {
 	if err := WriteSummary(dir, Summary{Verdict: check.False, Conclusion: "It failed."}); err != nil {
 		t.Fatal(err)
 	}
-	runs := list(os.DirFS(store), ".").Runs
-	if len(runs) != 1 || runs[0].Verdict != verdicts[check.False] || runs[0].Why != "It failed." || runs[0].Whole {
+	runs := buildListing(os.DirFS(store), ".").Runs
+	if len(runs) != 1 || runs[0].Verdict != verdicts[check.False] || runs[0].Reason != "It failed." || runs[0].Comparable {
 		t.Errorf("the list has %+v", runs)
 	}
 }

@@ -14,15 +14,15 @@ import (
 
 // The colours of what became of an operation, in plots, and of faults.
 var (
-	outcomeColours = map[history.Type]string{history.OK: "#81BFFC", history.Info: "#FFA400", history.Fail: "#FF1E90"}
-	faultColours   = map[string]string{
+	outcomeColors = map[history.Type]string{history.OK: "#81BFFC", history.Info: "#FFA400", history.Fail: "#FF1E90"}
+	faultColors   = map[string]string{
 		"partition": "#E9DCA0", "store-partition": "#A9DCC0", "kill": "#E9A4A0", "pause": "#A0B1E9",
 	}
 )
 
-func faultColour(name string) string {
-	if colour := faultColours[name]; colour != "" {
-		return colour
+func faultColor(name string) string {
+	if color := faultColors[name]; color != "" {
+		return color
 	}
 	return "#CFCFCF"
 }
@@ -41,14 +41,14 @@ func (c canvas) begin(width, height int, title, styleFile string) {
 
 func (c canvas) end() { c.WriteString("</svg>\n") }
 
-// band shades a rectangle.
-func (c canvas) band(x, y, width, height float64, fault string) {
+// drawBand shades a rectangle.
+func (c canvas) drawBand(x, y, width, height float64, fault string) {
 	fmt.Fprintf(c, `<rect class="fault" x="%.1f" y="%.1f" width="%.1f" height="%.1f" fill="%s" fill-opacity=".4"/>`+"\n",
-		x, y, width, height, faultColour(fault))
+		x, y, width, height, faultColor(fault))
 }
 
-// text writes a line; anchor is start, middle or end.
-func (c canvas) text(x, y float64, anchor, s string) {
+// drawText writes a line; anchor is start, middle or end.
+func (c canvas) drawText(x, y float64, anchor, s string) {
 	fmt.Fprintf(c, `<text x="%.1f" y="%.1f" text-anchor="%s">%s</text>`+"\n", x, y, anchor, escape(s))
 }
 
@@ -59,15 +59,15 @@ func escape(s string) string {
 	return b.String()
 }
 
-// cut returns at most so many characters, the last an ellipsis if there were more.
-func cut[T ~string | ~[]byte](text T, charactersMax int) string {
-	s := string(text[:min(len(text), 4*charactersMax+4)])
+// truncate returns at most so many characters, the last an ellipsis if there were more.
+func truncate[T ~string | ~[]byte](text T, maxChars int) string {
+	s := string(text[:min(len(text), 4*maxChars+4)])
 	n, last := 0, 0
 	for i := range s {
 		switch n++; n {
-		case charactersMax:
+		case maxChars:
 			last = i
-		case charactersMax + 1:
+		case maxChars + 1:
 			return s[:last] + "…"
 		}
 	}
@@ -82,20 +82,20 @@ func seconds(d time.Duration) string {
 	return fmt.Sprintf("%.1f s", d.Seconds())
 }
 
-// millis is a latency for people.
-func millis(d time.Duration) string {
+// formatLatency is a latency for people.
+func formatLatency(d time.Duration) string {
 	ms := float64(d) / float64(time.Millisecond)
 	switch {
 	case ms >= 100:
-		return count(int(math.Round(ms))) + " ms"
+		return formatCount(int(math.Round(ms))) + " ms"
 	case ms >= 1:
 		return fmt.Sprintf("%.1f ms", ms)
 	}
 	return fmt.Sprintf("%.2f ms", ms)
 }
 
-// count writes thousands with commas.
-func count(n int) string {
+// formatCount writes thousands with commas.
+func formatCount(n int) string {
 	s := strconv.Itoa(n)
 	for i := len(s) - 3; i > 0; i -= 3 {
 		s = s[:i] + "," + s[i:]

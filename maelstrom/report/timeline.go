@@ -14,13 +14,13 @@ import (
 )
 
 const (
-	pairsMax      = 10_000 // shown
-	processWidth  = 106    // pixels
-	entryHeight   = 16
-	timelineLeft  = 64 + 160 // times, faults
-	timelineTop   = 24
-	timelineTimes = 5 // entries
-	opLabelMax    = 60
+	maxTimelineOps      = 10_000 // shown
+	processWidth        = 106    // pixels
+	entryHeight         = 16
+	timelineLeft        = 64 + 160 // times, faults
+	timelineTop         = 24
+	entriesPerTimeLabel = 5 // entries
+	maxOpLabelChars     = 60
 )
 
 const timelineHead = `<!doctype html>
@@ -42,19 +42,19 @@ points to the node that it sends requests to. Hover over an operation for detail
 `
 
 // timelineFile returns the file timeline.html, from which the path up leads to the run's directory.
-func timelineFile(up string) file {
-	return file{"timeline.html", func(w *bufio.Writer, run *history.Run) error { return writeTimeline(w, run, up) }}
+func timelineFile(rootPath string) file {
+	return file{"timeline.html", func(w *bufio.Writer, run *history.Run) error { return writeTimeline(w, run, rootPath) }}
 }
 
-func writeTimeline(w *bufio.Writer, run *history.Run, up string) error {
-	rows, processes := shown(run)
-	fmt.Fprintf(w, timelineHead, escape(run.Workload), up, style("timeline.css"))
+func writeTimeline(w *bufio.Writer, run *history.Run, rootPath string) error {
+	rows, processes := timelineExtent(run)
+	fmt.Fprintf(w, timelineHead, escape(run.Workload), rootPath, style("timeline.css"))
 	if rows < len(run.Ops) {
-		fmt.Fprintf(w, "<p>The timeline shows only the first %s operations.</p>\n", count(pairsMax))
+		fmt.Fprintf(w, "<p>The timeline shows only the first %s operations.</p>\n", formatCount(maxTimelineOps))
 	}
 	fmt.Fprintf(w, `<div id="ops" style="width:%dpx;height:%dpx">`+"\n",
 		timelineLeft+processWidth*len(processes), entryTop(rows+1))
-	writeBands(w, run, rows)
+	writeFaultBands(w, run, rows)
 	w.WriteString(`<div class="processes"><b style="left:70px">faults</b>`)
 	column, labels := map[int]int{}, processLabels(run)
 	for i, process := range processes {
@@ -62,28 +62,28 @@ func writeTimeline(w *bufio.Writer, run *history.Run, up string) error {
 		fmt.Fprintf(w, `<b style="left:%dpx">%s</b>`, column[process], escape(labels[process]))
 	}
 	w.WriteString("</div>\n")
-	other := history.Completions(run.Ops)
+	counterpart := history.Completions(run.Ops)
 	for i, op := range run.Ops[:rows] {
-		if i%timelineTimes == 0 {
+		if i%entriesPerTimeLabel == 0 {
 			fmt.Fprintf(w, `<div class="time" style="top:%dpx">%.3f s</div>`+"\n", entryTop(i), op.Time.Seconds())
 		}
 		if op.Process != history.Nemesis && op.Type == history.Invoke {
-			writePair(w, run.Ops, i, other[i], rows, column[op.Process])
+			writeOperation(w, run.Ops, i, counterpart[i], rows, column[op.Process])
 		}
 	}
 	w.WriteString("</div>\n</body>\n</html>\n")
 	return nil
 }
 
-// shown returns how many entries fit, and the processes of their operations, sorted.
-func shown(run *history.Run) (rows int, processes []int) {
+// timelineExtent returns how many entries fit, and the processes of their operations, sorted.
+func timelineExtent(run *history.Run) (rows int, processes []int) {
 	seen := map[int]bool{}
-	pairs := 0
+	operations := 0
 	for i, op := range run.Invocations() {
-		if pairs == pairsMax {
+		if operations == maxTimelineOps {
 			return i, slices.Sorted(maps.Keys(seen))
 		}
-		pairs++
+		operations++
 		seen[op.Process] = true
 	}
 	return len(run.Ops), slices.Sorted(maps.Keys(seen))
@@ -108,58 +108,58 @@ func processLabels(run *history.Run) map[int]string {
 
 func entryTop(row int) int { return timelineTop + entryHeight*row }
 
-// writePair writes an operation, from its invocation's row to its completion's; without one, or with one that leaves it
+// writeOperation writes an operation, from its invocation's row to its completion's; without one, or with one that leaves it
 // open what happened, to the end.
-func writePair(w *bufio.Writer, ops []history.Op, at, completion, rows, left int) {
-	invoked, done := &ops[at], &ops[at]
-	outcome, to := history.Info, rows
+func writeOperation(w *bufio.Writer, ops []history.Op, invocation, completion, rows, left int) {
+	invoked, done := &ops[invocation], &ops[invocation]
+	outcome, endRow := history.Info, rows
 	tooltip := fmt.Sprintf("%s by process %d", invoked.F, invoked.Process)
 	if invoked.Node != "" {
 		tooltip += " on " + invoked.Node
 	}
-	tooltip += fmt.Sprintf("\ninvoked %.6f s: %s", invoked.Time.Seconds(), valueText(invoked, tooltipMax))
+	tooltip += fmt.Sprintf("\ninvoked %.6f s: %s", invoked.Time.Seconds(), valueText(invoked, maxTooltipChars))
 	if completion < 0 {
 		tooltip += "\nnever completed"
 	} else {
 		done = &ops[completion]
 		outcome = done.Type
 		tooltip += fmt.Sprintf("\n%s %.6f s, after %s: %s",
-			outcome, done.Time.Seconds(), millis(done.Time-invoked.Time), valueText(done, tooltipMax))
+			outcome, done.Time.Seconds(), formatLatency(done.Time-invoked.Time), valueText(done, maxTooltipChars))
 		if text := errorText(done); text != "" {
-			tooltip += "\n" + cut(text, tooltipMax)
+			tooltip += "\n" + truncate(text, maxTooltipChars)
 		}
 	}
 	if outcome != history.Info {
-		to = min(completion+1, rows)
+		endRow = min(completion+1, rows)
 	}
-	label := invoked.F + " " + cmp.Or(valueText(done, opLabelMax), valueText(invoked, opLabelMax))
+	label := invoked.F + " " + cmp.Or(valueText(done, maxOpLabelChars), valueText(invoked, maxOpLabelChars))
 	fmt.Fprintf(w, `<div class="op %s" style="left:%dpx;top:%dpx;height:%dpx" title="%s">%s</div>`+"\n",
-		outcome, left, entryTop(at), entryHeight*(to-at), escape(tooltip), escape(label))
+		outcome, left, entryTop(invocation), entryHeight*(endRow-invocation), escape(tooltip), escape(label))
 }
 
 // valueText is an operation's value, "" if it has none.
-func valueText(op *history.Op, charactersMax int) string {
+func valueText(op *history.Op, maxChars int) string {
 	if string(op.Value) == "null" {
 		return ""
 	}
-	return cut(op.Value, charactersMax)
+	return truncate(op.Value, maxChars)
 }
 
-// writeBands shades the rows between which a fault was going.
-func writeBands(w *bufio.Writer, run *history.Run, rows int) {
-	row := func(at time.Duration) int {
+// writeFaultBands shades the rows between which a fault was going.
+func writeFaultBands(w *bufio.Writer, run *history.Run, rows int) {
+	rowAt := func(at time.Duration) int {
 		return sort.Search(rows, func(i int) bool { return run.Ops[i].Time >= at })
 	}
-	label := -1 // the row of the previous label
+	labelRow := -1 // the row of the previous label
 	for _, f := range run.Faults() {
-		from, to := row(f.From), row(f.To)
+		from, to := rowAt(f.From), rowAt(f.To)
 		if from == rows {
 			continue
 		}
 		fmt.Fprintf(w, `<div class="fault" style="top:%dpx;height:%dpx;background:%s"></div>`+"\n",
-			entryTop(from), entryHeight*max(1, to-from), faultColour(f.Name))
-		label = max(from, label+1) // faults may start in the same row
-		why := escape(f.Name + ": " + describe(f, run.Nodes))
-		fmt.Fprintf(w, `<div class="why" style="top:%dpx" title="%s">%[2]s</div>`+"\n", entryTop(label), why)
+			entryTop(from), entryHeight*max(1, to-from), faultColor(f.Name))
+		labelRow = max(from, labelRow+1) // faults may start in the same row
+		label := escape(f.Name + ": " + describeFault(f, run.Nodes))
+		fmt.Fprintf(w, `<div class="why" style="top:%dpx" title="%s">%[2]s</div>`+"\n", entryTop(labelRow), label)
 	}
 }

@@ -1,0 +1,87 @@
+package report
+
+import (
+	"bufio"
+	"fmt"
+	"slices"
+
+	"dongne/maelstrom/explain"
+	"dongne/maelstrom/history"
+)
+
+const (
+	causeColumnWidth = 110       // pixels
+	minCauseWidth    = 390       // pixels
+	allClients       = "clients" // all have one column
+)
+
+// A causeView is a cause as the page shows it.
+type causeView struct {
+	explain.Cause
+	Picture  string // "": none of the messages was recorded
+	MinWidth int    // pixels that the picture needs to be read
+	Link     string // to the message that went wrong, among all; "": there is none, or it is not drawn there
+}
+
+func causeViews(run *history.Run, causes []explain.Cause) (all []causeView) {
+	drawn := run.Journal.Events[:min(len(run.Journal.Events), maxDrawnEvents)]
+	for i, c := range causes {
+		view := causeView{Cause: c}
+		if len(c.Events) > 0 {
+			view.Picture, view.MinWidth = causeFileName(i), causeDiagramWidth(causeEvents(run, c))*3/4
+		}
+		if c.Message >= 0 && slices.ContainsFunc(drawn, func(e history.Event) bool { return e.ID == c.Message }) {
+			view.Link = fmt.Sprintf("messages.html#m%d", c.Message)
+		}
+		all = append(all, view)
+	}
+	return all
+}
+
+func causeFileName(i int) string { return fmt.Sprintf("why-%d.svg", i+1) }
+
+// causeFiles are pictures of the messages that the causes are about.
+func causeFiles(causes []explain.Cause) (files []file) {
+	for i, c := range causes {
+		if len(c.Events) > 0 {
+			files = append(files, file{causeFileName(i), func(w *bufio.Writer, run *history.Run) error {
+				return drawCause(w, run, c)
+			}})
+		}
+	}
+	return files
+}
+
+func causeEvents(run *history.Run, c explain.Cause) (events []history.Event) {
+	for _, i := range c.Events {
+		e := run.Journal.Events[i]
+		for _, name := range []*string{&e.Src, &e.Dest} {
+			if history.IsClient(*name) {
+				*name = allClients
+			}
+		}
+		events = append(events, e)
+	}
+	return events
+}
+
+func causeDiagramWidth(events []history.Event) int {
+	endpoints := map[string]bool{}
+	for _, e := range events {
+		endpoints[e.Src], endpoints[e.Dest] = true, true
+	}
+	return max(minCauseWidth, timeGutter+causeColumnWidth*len(endpoints))
+}
+
+// drawCause draws these messages alone, with the faults during which they were sent.
+func drawCause(w *bufio.Writer, run *history.Run, c explain.Cause) error {
+	events := causeEvents(run, c)
+	during := func(f history.Fault) bool {
+		return slices.ContainsFunc(events, func(e history.Event) bool { return f.From <= e.Time && e.Time <= f.To })
+	}
+	faults := slices.DeleteFunc(run.Faults(), func(f history.Fault) bool { return !during(f) })
+	d := newDiagram(w, events, faults, nil, false)
+	d.width, d.rowsPerTimeLabel = float64(causeDiagramWidth(events)), 1
+	d.draw("The messages that explain the failure", run.Nodes, "")
+	return nil
+}
