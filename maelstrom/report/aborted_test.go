@@ -10,7 +10,7 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// A run whose nodes did not start stands in the list with its reason, and cannot be judged again.
+// A run whose nodes did not start is listed with its reason, and cannot be analyzed again.
 func TestAbortedRunIsListedButCannotBeRead(t *testing.T) {
 	store, cause := t.TempDir(), errors.New("n0 does not start")
 	dir, err := Create(store, "echo", time.Now())

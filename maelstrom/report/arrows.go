@@ -10,7 +10,8 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// drawArrow draws a message from where it was sent to where it was received.
+// drawArrow draws a message from the row in which it was sent to the row in which it was received.
+// An arrow that was never received stops short of its destination.
 func (d *diagram) drawArrow(row int, e history.Event) {
 	kind, members := parseBody(e)
 	class, label := arrowClass(kind, e), arrowLabel(kind, members)
@@ -53,8 +54,9 @@ func (d *diagram) drawArrow(row int, e history.Event) {
 		class, e.ID, x, y1-4, anchor, escape(label))
 }
 
-// findCause returns what led to a message that is sent now, as far as the journal tells: the request that it answers, or else
-// what the node that sends it had heard last. Clients ask of their own accord.
+// findCause returns the ID of the message that probably caused e. That is the request to which e
+// replies, or otherwise the last message that its sender received. A client's request has no cause.
+// findCause also records e if it is a request, so call it in the order of the events.
 func (d *diagram) findCause(e history.Event, members map[string]json.RawMessage) (id int64, known bool) {
 	if msgID := members["msg_id"]; msgID != nil {
 		d.requests[request{e.Src, e.Dest, string(msgID)}] = e.ID
@@ -66,8 +68,8 @@ func (d *diagram) findCause(e history.Event, members map[string]json.RawMessage)
 	return id, known
 }
 
-// placeLabel puts a label next to the column, on the arrow's side, between the time axis and the right
-// edge. No two labels share a row. placeLabel in messages.js does the same.
+// placeLabel puts a label next to the column at x, on the arrow's side, between the time axis and
+// the right edge. No two labels share a row. placeLabel in messages.js does the same.
 func (d *diagram) placeLabel(x float64, left bool, width int) (labelX float64, anchor string) {
 	const gap = 6
 	switch {
@@ -81,7 +83,8 @@ func (d *diagram) placeLabel(x float64, left bool, width int) (labelX float64, a
 	return d.width - 2, "end"
 }
 
-// parseBody returns a body's type and members, nothing if it has no type.
+// parseBody returns the type and the members of a message's body. It returns "" and nil if the body
+// is not an object with a type.
 func parseBody(e history.Event) (kind string, members map[string]json.RawMessage) {
 	if json.Unmarshal(e.Body, &members) != nil || json.Unmarshal(members["type"], &kind) != nil {
 		return "", nil
@@ -89,6 +92,8 @@ func parseBody(e history.Event) (kind string, members map[string]json.RawMessage
 	return kind, members
 }
 
+// arrowClass returns a message's CSS class: "e" for an error, "c" for a message from or to a
+// client, and "m" for any other.
 func arrowClass(kind string, e history.Event) string {
 	switch {
 	case kind == "error":
@@ -99,10 +104,11 @@ func arrowClass(kind string, e history.Event) string {
 	return "m"
 }
 
-// omittedMembers are members that tell readers of a diagram nothing.
+// omittedMembers are the members of a body that an arrow's label does not list.
 var omittedMembers = []string{"type", "msg_id", "in_reply_to", "create_if_not_exists"}
 
-// arrowLabel returns a body in short: its type, and the rest without what numbers it.
+// arrowLabel returns a short form of a body: its type, followed by its other members or the text of
+// an error.
 func arrowLabel(kind string, members map[string]json.RawMessage) string {
 	var text string
 	if kind == "error" && json.Unmarshal(members["text"], &text) == nil {

@@ -32,8 +32,8 @@ func style(names ...string) (css template.CSS) {
 
 func script(name string) template.JS { return template.JS(asset(name)) }
 
-// scriptHash names a script by its hash, as the directive script-src does. Each page and the server's
-// policy allow only these scripts.
+// scriptHash returns the hash of a script, in the format of the CSP directive script-src. Each page
+// and the server's policy allow only scripts with these hashes.
 func scriptHash(name string) string {
 	sum := sha256.Sum256([]byte(asset(name)))
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"

@@ -9,7 +9,6 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// The figures of a bank's run have what was done with its money; those of other runs do not.
 func TestOnlyBankRunsHavePaymentFigures(t *testing.T) {
 	bank := check.Results{Fields: edn.Of("workload", edn.Of(
 		"done-count", 1308,

@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	maxListedRuns  = 200 // listed
+	maxListedRuns  = 200
 	maxListedFiles = 1000
-	maxReasonChars = 200 // characters in a list
+	maxReasonChars = 200
 )
 
 // releasedScripts are the hashes of the scripts in the reports that released versions wrote.
@@ -29,16 +29,18 @@ const releasedScripts = "'sha256-JfRq9NmLvRm3HVxsOjQWOsnBf9mi65U9s8Kvc1CbM38=' "
 	"'sha256-DerftIZy3d/42N75hIrBbxKDVlzI38rkP3mJcX//Hfs=' " + // messages.js of aa7bca6
 	"'sha256-tj0VzsXEScxVIrLohzdAI0CUjYQ7LKb+IRabKbrWZJc='" // messages.js of 69627d4
 
-// pagePolicy lets a page load the pictures next to it and run our scripts, and nothing else. A report
-// from an unreleased version is shown without its scripts until analyze rewrites it.
+// pagePolicy is the Content-Security-Policy of our own pages. It lets a page load the images next
+// to it and run our scripts, and nothing else. A report from an unreleased version is shown without
+// its scripts until analyze rewrites it.
 var pagePolicy = "default-src 'none'; script-src " + scriptHash("page.js") + " " + scriptHash("messages.js") +
 	" " + releasedScripts + "; style-src 'unsafe-inline'; img-src 'self' data:; frame-src 'self'; " +
 	"base-uri 'none'; form-action 'self'; frame-ancestors 'self'"
 
-// attachmentPolicy lets a page that another program drew, as porcupine does, run its scripts where they reach nothing.
+// attachmentPolicy is the Content-Security-Policy of pages that another program generated, such as
+// Porcupine. Their scripts run in a sandbox without network access.
 const attachmentPolicy = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:; sandbox allow-scripts"
 
-// contentTypes of a store's files; any other is plain text, for people to read.
+// contentTypes maps file extensions to media types. All other files are served as plain text.
 var contentTypes = map[string]string{
 	".html": "text/html; charset=utf-8",
 	".svg":  "image/svg+xml",
@@ -46,8 +48,9 @@ var contentTypes = map[string]string{
 	".png":  "image/png",
 }
 
-// Handler browses a store: the list of its runs, newest first, and the files of each. It serves nothing that lies outside
-// the store, whatever links there are in it. A store that does not exist is empty.
+// Handler returns a handler that serves the store directory: a list of its runs, newest first, and
+// the files of each run. It never serves a file outside the store, even through a symbolic link. A
+// store that does not exist is shown as empty.
 func Handler(store string) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{path...}", func(w http.ResponseWriter, r *http.Request) {
@@ -77,7 +80,8 @@ func Handler(store string) http.Handler {
 
 func serveStore(w http.ResponseWriter, r *http.Request, store fs.FS) {
 	name := cmp.Or(strings.TrimSuffix(r.PathValue("path"), "/"), ".")
-	// A pipe or a device would block, or never end: only what is a file or a folder is opened.
+	// Open only regular files and directories, because reading a pipe or a device could block
+	// forever.
 	info, err := fs.Stat(store, name)
 	switch {
 	case err != nil || !info.IsDir() && !info.Mode().IsRegular():
@@ -98,7 +102,8 @@ func isFile(store fs.FS, name string) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// allRunsLink leads from a report back to the others. It is no part of the file, which may be looked at without a server.
+// allRunsLink is inserted into a report when it is served. The stored file does not contain it,
+// because it can also be opened without a server.
 const allRunsLink = `<nav><p><a href="/">All runs</a></p></nav>`
 
 func serveFile(w http.ResponseWriter, r *http.Request, store fs.FS, name string) {
@@ -129,22 +134,23 @@ func serveFile(w http.ResponseWriter, r *http.Request, store fs.FS, name string)
 	http.ServeContent(w, r, name, info.ModTime(), content)
 }
 
-// listing is what store.html shows: the runs of the store, or of one workload, or the files of a folder.
+// A listing is the data for store.html: the runs of the store or of one workload, or the files in a
+// directory.
 type listing struct {
 	Title string
 	Runs  []listedRun // newest first
-	More  int         // older ones
+	More  int         // the number of older runs that are not shown
 	Files []string
 }
 
 type listedRun struct {
-	Folder     string // below the store
+	Folder     string // relative to the store
 	Workload   string
 	Started    time.Time
 	Program    string
 	Options    string
 	Verdict    verdict
-	Reason     string // the first reason
+	Reason     string // the first reason for the verdict
 	Comparable bool   // a single run whose report was written, so it can be compared
 }
 
@@ -181,9 +187,9 @@ func listRuns(store fs.FS, workloads []string) (runs []listedRun) {
 	return runs
 }
 
-// listDirs lists those in a folder, without links.
+// listDirs returns the names of the subdirectories of name. It skips symbolic links.
 func listDirs(store fs.FS, name string) []string {
-	entries, _ := fs.ReadDir(store, name) // what cannot be read is shown as empty
+	entries, _ := fs.ReadDir(store, name) // an unreadable directory is shown as empty
 	var names []string
 	for _, entry := range entries {
 		if entry.IsDir() {

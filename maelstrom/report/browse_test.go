@@ -84,7 +84,7 @@ func TestIndexExplainsEachVerdict(t *testing.T) {
 	}
 }
 
-// get asks the handler as a hostile client could, without cleaning the path.
+// get sends a GET request to the handler without cleaning the path, as a hostile client could.
 func get(t *testing.T, h http.Handler, path string) *httptest.ResponseRecorder {
 	t.Helper()
 	return getQuery(t, h, path, "")
@@ -99,6 +99,8 @@ func getQuery(t *testing.T, h http.Handler, path, query string) *httptest.Respon
 	return w
 }
 
+// makeStore creates a store with three finished echo runs and one unfinished broadcast run. It also
+// has symbolic links that point to a secret file outside the store.
 func makeStore(t *testing.T) (store string) {
 	t.Helper()
 	parent := t.TempDir()
@@ -162,17 +164,18 @@ func TestHandlerServesFilesWithTypeAndPolicy(t *testing.T) {
 	specialPolicies := map[string]string{"/echo/latest/independent/3/linear.html": attachmentPolicy}
 	for path, want := range map[string]string{
 		"/echo/latest/independent/3/linear.html": "text/html; charset=utf-8",
-		"/latest/":                               "text/html; charset=utf-8", // a link inside
-		"/echo/latest/index.html":                "text/html; charset=utf-8",
-		"/echo/latest/node-logs/":                "text/html; charset=utf-8",
-		"/echo/latest/node-logs/n1.log":          "text/plain; charset=utf-8",
-		"/echo/latest/results.edn":               "text/plain; charset=utf-8",
-		"/echo/latest/history.jsonl":             "text/plain; charset=utf-8",
-		"/echo/latest/history.txt":               "text/plain; charset=utf-8",
-		"/echo/latest/odd.bin":                   "text/plain; charset=utf-8",
-		"/echo/latest/results.json":              "application/json",
-		"/echo/latest/messages.svg":              "image/svg+xml",
-		"/echo/20260305T140305.000+0000/":        "text/html; charset=utf-8",
+		// A symbolic link within the store.
+		"/latest/":                        "text/html; charset=utf-8",
+		"/echo/latest/index.html":         "text/html; charset=utf-8",
+		"/echo/latest/node-logs/":         "text/html; charset=utf-8",
+		"/echo/latest/node-logs/n1.log":   "text/plain; charset=utf-8",
+		"/echo/latest/results.edn":        "text/plain; charset=utf-8",
+		"/echo/latest/history.jsonl":      "text/plain; charset=utf-8",
+		"/echo/latest/history.txt":        "text/plain; charset=utf-8",
+		"/echo/latest/odd.bin":            "text/plain; charset=utf-8",
+		"/echo/latest/results.json":       "application/json",
+		"/echo/latest/messages.svg":       "image/svg+xml",
+		"/echo/20260305T140305.000+0000/": "text/html; charset=utf-8",
 	} {
 		w := get(t, h, path)
 		if got := w.Header().Get("Content-Type"); w.Code != http.StatusOK || got != want {

@@ -12,15 +12,15 @@ import (
 const (
 	causeColumnWidth = 110       // pixels
 	minCauseWidth    = 390       // pixels
-	allClients       = "clients" // all have one column
+	allClients       = "clients" // the name of the column that all clients share
 )
 
-// A causeView is a cause as the page shows it.
+// A causeView is the explanation of a failure, as index.html shows it.
 type causeView struct {
 	explain.Cause
-	Picture  string // "": none of the messages was recorded
-	MinWidth int    // pixels that the picture needs to be read
-	Link     string // to the message that went wrong, among all; "": there is none, or it is not drawn there
+	Picture  string // the diagram's file name, or "" if none of its messages was recorded
+	MinWidth int    // the smallest width in pixels at which the diagram is legible
+	Link     string // to the decisive message in the full diagram, or "" if it is not there
 }
 
 func causeViews(run *history.Run, causes []explain.Cause) (all []causeView) {
@@ -40,7 +40,7 @@ func causeViews(run *history.Run, causes []explain.Cause) (all []causeView) {
 
 func causeFileName(i int) string { return fmt.Sprintf("why-%d.svg", i+1) }
 
-// causeFiles are pictures of the messages that the causes are about.
+// causeFiles returns a diagram for each cause that has recorded messages.
 func causeFiles(causes []explain.Cause) (files []file) {
 	for i, c := range causes {
 		if len(c.Events) > 0 {
@@ -73,7 +73,7 @@ func causeDiagramWidth(events []history.Event) int {
 	return max(minCauseWidth, timeGutter+causeColumnWidth*len(endpoints))
 }
 
-// drawCause draws these messages alone, with the faults during which they were sent.
+// drawCause draws only the messages of a cause, with the faults that were active at their times.
 func drawCause(w *bufio.Writer, run *history.Run, c explain.Cause) error {
 	events := causeEvents(run, c)
 	during := func(f history.Fault) bool {

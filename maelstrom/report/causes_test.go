@@ -12,7 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// The page tells a cause before all else, with a picture of its messages alone, and a link to the one that was lost.
+// The page shows a cause before the violations. It has a diagram of only the cause's messages, and
+// a link to the lost message.
 func TestCauseIsShownFirstWithItsOwnDiagram(t *testing.T) {
 	run := &history.Run{Workload: "broadcast", Nodes: []string{"n0", "n1", "n2"}, Journal: newJournal(
 		testMessage{"c7", "n0", 5, 6, `{"type":"broadcast","message":2}`},

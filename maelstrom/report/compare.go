@@ -11,16 +11,16 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// comparison is what compare.html shows.
+// A comparison is the data for compare.html.
 type comparison struct {
-	Runs  []comparedRun // two
+	Runs  []comparedRun // always two
 	Parts []comparedSection
 	Plots []string
 }
 
 type comparedRun struct {
 	Folder  string
-	Name    string // what sets it apart from the other
+	Name    string // the settings that distinguish it from the other run
 	When    string
 	Verdict verdict
 	record
@@ -59,9 +59,10 @@ func serveComparison(w http.ResponseWriter, r *http.Request, store fs.FS) {
 	writePage(w, r, "compare.html", c)
 }
 
-const maxSettingsInName = 3 // settings, at most
+const maxSettingsInName = 3
 
-// runNames returns short names of two runs: settings that both have, and that differ. The seed is one only where nothing else is.
+// runNames returns short names for two runs, which consist of the settings that both have with
+// different values. The names include the seed only if nothing else differs.
 func runNames(settings []comparedRow) (first, second string) {
 	rows := slices.DeleteFunc(differingRows(settings), func(row comparedRow) bool { return row.First == "" || row.Second == "" })
 	if others := slices.DeleteFunc(slices.Clone(rows), func(row comparedRow) bool { return row.Name == "seed" }); len(others) > 0 {
@@ -72,6 +73,8 @@ func runNames(settings []comparedRow) (first, second string) {
 	}
 	var a, b []string
 	for _, row := range rows[:min(len(rows), maxSettingsInName)] {
+		// A latency has the form "10ms, constant". Omit the distribution if it is the same in both
+		// runs.
 		if mean, distribution, _ := strings.Cut(row.First, ", "); row.Name == "latency" && strings.HasSuffix(row.Second, ", "+distribution) {
 			row.First, row.Second = mean, strings.TrimSuffix(row.Second, ", "+distribution)
 		}
@@ -80,7 +83,7 @@ func runNames(settings []comparedRow) (first, second string) {
 	return strings.Join(a, "; "), strings.Join(b, "; ")
 }
 
-// describeSetting is a setting in few words.
+// describeSetting returns a setting as a short phrase, such as "3 nodes" or "no nemesis".
 func describeSetting(name, value string) string {
 	number, _, _ := strings.Cut(value, ":")
 	switch {
@@ -96,7 +99,7 @@ func describeSetting(name, value string) string {
 	return name + " " + value
 }
 
-// FirstReason is the first reason, in short.
+// FirstReason returns the start of the first reason for the verdict, or "" if there is none.
 func (s storedSummary) FirstReason() string {
 	if len(s.Reasons) == 0 {
 		return ""
@@ -104,7 +107,8 @@ func (s storedSummary) FirstReason() string {
 	return truncate(s.Reasons[0], maxReasonChars)
 }
 
-// operationFigures are the figures of the functions, one below the other.
+// operationFigures returns the success count and the latencies of each kind of operation, as one
+// list.
 func (s storedSummary) operationFigures() (list []history.Setting) {
 	for _, f := range s.Functions {
 		list = append(list, history.Setting{Name: f.Name + ", ok", Value: fmt.Sprintf("%s of %s", formatCount(f.OK), formatCount(f.Invoked))})
@@ -117,7 +121,8 @@ func (s storedSummary) operationFigures() (list []history.Setting) {
 	return list
 }
 
-// compareByName returns a row for each name, in the order of the first, and then what the second has alone.
+// compareByName returns a row for each name in either list. The names in first keep their order,
+// and are followed by those that only second has.
 func compareByName(first, second []history.Setting) (rows []comparedRow) {
 	rowIndex := map[string]int{}
 	for _, s := range first {
@@ -141,14 +146,15 @@ func compareByName(first, second []history.Setting) (rows []comparedRow) {
 func differingRows(rows []comparedRow) (result []comparedRow) {
 	for _, row := range rows {
 		if row.First != row.Second {
-			row.Change = "" // they are no results
+			row.Change = "" // a percentage makes no sense for a setting
 			result = append(result, row)
 		}
 	}
 	return result
 }
 
-// describeChange says by how much the second of two figures with the same unit is more than the first; "" if that means nothing.
+// describeChange returns the relative change between two figures, such as "+50 %" or "× 12". It
+// returns "" if they are equal, have different units, or the first is not a positive number.
 func describeChange(first, second string) string {
 	a, unitA := parseFigure(first)
 	b, unitB := parseFigure(second)
@@ -161,7 +167,8 @@ func describeChange(first, second string) string {
 	return fmt.Sprintf("%+.0f %%", 100*(b-a)/a)
 }
 
-// parseFigure reads "1,234 ms".
+// parseFigure parses a figure such as "1,234 ms". It returns 0 and "" if s does not start with a
+// number.
 func parseFigure(s string) (n float64, unit string) {
 	number, unit, _ := strings.Cut(s, " ")
 	n, err := strconv.ParseFloat(strings.ReplaceAll(number, ",", ""), 64)

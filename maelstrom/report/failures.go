@@ -21,7 +21,8 @@ const (
 // numberPattern matches a number, a word with a digit in it (n1, a hash), or a list of them.
 var numberPattern = regexp.MustCompile(`-?\w*\d\w*(?:[-.,: ]+\w*\d\w*)*`)
 
-// An errorGroup is the error replies that have the same code and, apart from numbers, the same text.
+// An errorGroup counts the error replies that have the same code and, apart from numbers, the same
+// text.
 type errorGroup struct {
 	code, text string // of the first reply
 	count      int

@@ -9,15 +9,17 @@ import (
 	"dongne/maelstrom/history"
 )
 
-const maxFaultChars = 160 // of a description
+const maxFaultChars = 160 // in the description of a fault
 
-// Describe says in words what the nemesis did: a fault's name, and the value of its operation.
+// Describe returns a description of the nodes that a fault affected, given the fault's name and the
+// value of the nemesis operation.
 func Describe(name string, value json.RawMessage, nodes []string) string {
 	return describeFault(history.Fault{Name: name, Value: value}, nodes)
 }
 
-// describeFault says in words whom a fault hit: "n1, n2 | n3" for a partition or, if it is no such clean cut, who does not hear
-// whom; "n1, n2" for what hits nodes; "all nodes" for what the network does to everybody.
+// describeFault returns a description of the nodes that a fault affected. That is "n1, n2" for a
+// fault of individual nodes, "all nodes" for a fault of the entire network, and the result of
+// describeCut for a partition.
 func describeFault(f history.Fault, nodes []string) string {
 	text := string(f.Value)
 	switch t := f.Targets(); {
@@ -52,6 +54,9 @@ func describeStoreCut(blocked map[string][]string, nodes []string) string {
 	return strings.Join(parts, "; ")
 }
 
+// describeCut describes a partition, in which blocked lists the senders that each node cannot
+// receive from. It returns "n1, n2 | n3" if the nodes are split into separate groups, and otherwise
+// lists the blocked links.
 func describeCut(blocked map[string][]string, nodes []string) string {
 	nodes = slices.Clone(nodes)
 	for _, name := range serviceNames { // those that a link was cut to
@@ -71,7 +76,7 @@ func describeCut(blocked map[string][]string, nodes []string) string {
 			componentOf[name] = i
 		}
 	}
-	clean := true // parts that do not hear each other at all, and within which everybody does
+	clean := true // all links within a group work, and none between groups
 	for _, a := range nodes {
 		var lost []string
 		for _, b := range nodes {
@@ -96,7 +101,8 @@ func describeCut(blocked map[string][]string, nodes []string) string {
 	return strings.Join(blockedLinks, "; ")
 }
 
-// components are the sets of nodes that are linked, directly or through others.
+// components returns the connected components of the graph that linked defines, each sorted by
+// name.
 func components(nodes []string, linked func(a, b string) bool) [][]string {
 	var groups [][]string
 	rest := slices.Clone(nodes)

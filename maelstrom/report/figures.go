@@ -12,15 +12,16 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// operationStats counts the operations of one f.
+// operationStats are the statistics of one kind of operation, such as "read". The field names are
+// stored in test.json.
 type operationStats struct {
 	Name                    string
 	Invoked, OK, Fail, Info int
-	Latencies               []string // median, 95 %, slowest, of those that were ok
+	Latencies               []string // the median, 95th percentile and maximum of the successful operations
 }
 
-// computeOperationStats counts the clients' operations by f. Like check.Results.Outcomes, it counts a definite
-// error reply as a failure, unless compat selects upstream's rules.
+// computeOperationStats counts the clients' operations by kind. Like check.Results.Outcomes, it
+// counts a definite error reply as a failure, unless compat selects upstream's rules.
 func computeOperationStats(run *history.Run, compat bool) []operationStats {
 	invoked := map[string]int{}
 	for _, op := range run.Invocations() {
@@ -47,7 +48,7 @@ func computeOperationStats(run *history.Run, compat bool) []operationStats {
 			}
 		}
 		fn.Fail += rejected[f]
-		fn.Info = fn.Invoked - fn.OK - fn.Fail // what was never completed may have happened too
+		fn.Info = fn.Invoked - fn.OK - fn.Fail // includes operations that never completed
 		list = append(list, fn)
 	}
 	return list
@@ -68,7 +69,7 @@ func formatQuantiles(points []point, quantiles ...float64) []string {
 
 const headlineFigures = 3
 
-// A figureList is named figures, in order.
+// A figureList is an ordered list of named figures.
 type figureList []history.Setting
 
 // add appends a figure, unless the list has one of that name.
@@ -78,7 +79,8 @@ func (l *figureList) add(name, format string, args ...any) {
 	}
 }
 
-// countOperations returns how many operations the clients started, and those that succeeded.
+// countOperations returns how many operations the clients started, and the latencies of those that
+// succeeded.
 func countOperations(run *history.Run) (invoked int, ok []point) {
 	for range run.Invocations() {
 		invoked++
@@ -126,12 +128,13 @@ func Headline(run *history.Run, results check.Results) []history.Setting {
 		list.add("median propagation time", "%s ms", formatCount(stable.Int("0.5")))
 		list.add("maximum propagation time", "%s ms", formatCount(stable.Int("1")))
 	}
-	if reads, found := workload.Get("read-count").(int); found && workload.Get("stale-count") != nil { // a counter
+	// The counter workloads.
+	if reads, found := workload.Get("read-count").(int); found && workload.Get("stale-count") != nil {
 		list.add("stale reads", "%s of %s", formatCount(workload.Int("stale-count")), formatCount(reads))
 		list.add("maximum staleness", "%v ms", workload.Get("worst-stale-ms"))
 		perOperation()
 	}
-	if lag, found := workload.In("worst-realtime-lag").Get("lag").(float64); found { // kafka
+	if lag, found := workload.In("worst-realtime-lag").Get("lag").(float64); found { // the kafka workload
 		list.add("maximum poll lag", "%.2f s", lag)
 		perOperation()
 	}
@@ -147,7 +150,7 @@ func Headline(run *history.Run, results check.Results) []history.Setting {
 	return list[:min(len(list), headlineFigures)]
 }
 
-// allFigures are the run's numbers, each with what it counts.
+// allFigures returns the figures for the report's statistics section.
 func allFigures(run *history.Run, results check.Results) (list figureList) {
 	invoked, ok := countOperations(run)
 	list.add("operations", "%s", formatCount(invoked))
@@ -168,12 +171,12 @@ func allFigures(run *history.Run, results check.Results) (list figureList) {
 		ms := stable.Int(fmt.Sprint(p.Key))
 		list.add(fmt.Sprintf("stable latency, quantile %s", edn.Append(nil, p.Key)), "%s ms", formatCount(ms))
 	}
-	if n, found := workload.Get("read-count").(int); found { // of a counter
+	if n, found := workload.Get("read-count").(int); found { // the counter workloads
 		list.add("reads", "%s", formatCount(n))
 		list.add("stale reads", "%v", workload.Get("stale-count"))
 		list.add("maximum staleness", "%v ms", workload.Get("worst-stale-ms"))
 	}
-	for _, f := range []struct{ field, name string }{ // of a bank
+	for _, f := range []struct{ field, name string }{ // the bank workload
 		{"done-count", "payments committed"}, {"refused-count", "payments rejected"},
 		{"unknown-count", "payments with unknown outcome"}, {"repeat-count", "payments sent again"},
 	} {

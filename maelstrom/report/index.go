@@ -16,20 +16,20 @@ import (
 	"dongne/maelstrom/nodelog"
 )
 
-// What one page shows; the rest is in the files.
+// Limits on what index.html shows. The other files have the rest.
 const (
 	maxFindings      = 50
 	maxFaults        = 200
-	maxLineChars     = 1000 // characters of a node's line
+	maxLineChars     = 1000 // of one line of a node's output
 	maxDiagramHeight = 700  // pixels
-	diagramMargins   = 160  // and foot
+	diagramMargins   = 160  // pixels above and below the diagram's rows
 
 	maxPlots           = 5
 	maxAttachments     = 3
-	maxAttachmentChars = 4000 // characters
+	maxAttachmentChars = 4000
 )
 
-// The names of files that other files speak of.
+// File names that are used in more than one place.
 var (
 	plotFiles = []string{"latency-raw.svg", "latency-quantiles.svg", "rate.svg"}
 	ownPages  = []string{"index.html", "messages.html", "timeline.html"}
@@ -40,9 +40,12 @@ var pages = template.Must(template.New("").Funcs(template.FuncMap{
 	"script": script, "style": style, "source": scriptHash, "extension": path.Ext, "notes": check.Results.Notes,
 }).ParseFS(assets, "*.html"))
 
+// timePattern matches "at 3.2 s" or "from 3.2 s". Group 1 is the time with its unit, and group 2 is
+// the number.
 var timePattern = regexp.MustCompile(`\b(?:at|from) ((\d+(?:\.\d+)?) s)\b`)
 
-// linkTimes makes each time in a reason a link to the diagram's messages of that time.
+// linkTimes escapes a reason, and turns each time in it into a link to that time in the message
+// diagram.
 func linkTimes(reason string) template.HTML {
 	var b strings.Builder
 	end := 0
@@ -53,10 +56,10 @@ func linkTimes(reason string) template.HTML {
 	return template.HTML(b.String() + escape(reason[end:]))
 }
 
-// faultExposure says how much of the run met faults, as the checkers counted it.
+// faultExposure returns the checkers' counters of how much of the run was affected by faults.
 func faultExposure(results check.Results) (list []history.Setting) {
 	counted := results.Fields.In("strict", "exposure")
-	if counted == nil { // of a service
+	if counted == nil { // a run of "maelstrom services"
 		counted = results.Fields.In("faults")
 	}
 	for _, p := range counted {
@@ -67,7 +70,7 @@ func faultExposure(results check.Results) (list []history.Setting) {
 	return list
 }
 
-// verdict is a check.Verdict in words.
+// A verdict has the CSS class and the texts with which a page shows a check.Verdict.
 type verdict struct{ Class, Word, Sentence string }
 
 var verdicts = map[check.Verdict]verdict{
@@ -76,13 +79,13 @@ var verdicts = map[check.Verdict]verdict{
 	check.False:   {"fail", "Failed", "The nodes violated the workload's rules or the protocol."},
 }
 
-// indexPage is what index.html shows.
+// An indexPage is the data for index.html.
 type indexPage struct {
 	Run           *history.Run
 	Results       check.Results
 	Verdict       verdict
 	When          string
-	OtherVerdict  string   // what the other rules would say
+	OtherVerdict  string   // a sentence with the verdict under the other set of rules, or ""
 	Errors        []string // groups of error replies
 	Timeouts      string
 	Excerpts      []excerpt // from nodes that let requests time out
@@ -93,20 +96,20 @@ type indexPage struct {
 	Headline      []history.Setting
 	Exposure      []history.Setting
 	Attachments   []attachment
-	Files         []string // exhibits that are no part of the page
+	Files         []string // attachments that the page only links to
 	Figures       []history.Setting
 	Functions     []operationStats
 	Plots         []string
-	MorePlots     []string // that are not on the page
+	MorePlots     []string // plots that the page only links to
 	Keys          []*keyReport
 	Logs          []nodeLog
-	NonEmptyLogs  []nodeLog // those with something in them
+	NonEmptyLogs  []nodeLog
 	Replay        string
-	DiagramHeight int // height in pixels
+	DiagramHeight int // in pixels
 	Causes        []causeView
 }
 
-// attachment is what a checker shows on the page: a picture, a text, or a page of its own.
+// An attachment is a file from a checker that the page embeds: an image, a text or another page.
 type attachment struct{ Name, Title, Text string }
 
 type faultRow struct {

@@ -15,15 +15,16 @@ import (
 )
 
 const (
-	lineBuckets = 200 // drawn of each series
-	maxLines    = 12  // series, those that reach highest
+	lineBuckets = 200 // the number of values in each line of a plot
+	maxLines    = 12  // in one plot; the lines with the highest peaks are shown
 )
 
-// lineColors of series that are neither functions nor outcomes.
+// lineColors are the colors of lines that represent a key or a client.
 var lineColors = []string{"#3B82C4", "#D97706", "#2B8A3E", "#C2410C", "#7048C6", "#0E8A8A", "#C02672", "#7A6A2F"}
 
-// kafkaPlots are upstream's for the workload kafka (jepsen/tests/kafka.clj), which has a folder beside each of the lags'
-// with a picture for each line; here a plot has the lines that reach highest.
+// kafkaPlots returns upstream's plots for the kafka workload (jepsen/tests/kafka.clj). Upstream
+// also writes a directory with one image for each line of a lag plot. Here each plot shows only the
+// lines with the highest peaks.
 func kafkaPlots(run *history.Run) []file {
 	lags, waits := check.KafkaTimes(run)
 	workers := len(run.Nodes)
@@ -47,7 +48,8 @@ func kafkaPlots(run *history.Run) []file {
 	}
 }
 
-// drawUnseen draws how many messages were acknowledged, and not yet shown by any poll.
+// drawUnseen plots the number of messages that were acknowledged, but that no poll had returned
+// yet.
 func drawUnseen(w *bufio.Writer, run *history.Run, waits []check.Wait) error {
 	p := newPlot(w, run, "Acknowledged messages that no poll had returned yet", "messages")
 	byKey := map[string][]float64{}
@@ -64,7 +66,7 @@ func drawUnseen(w *bufio.Writer, run *history.Run, waits []check.Wait) error {
 	return nil
 }
 
-// drawLags draws for each group the worst lag at a time.
+// drawLags plots the maximum lag of each group over time.
 func drawLags(w *bufio.Writer, run *history.Run, title string, lags []check.Lag, group func(check.Lag) string) error {
 	p := newPlot(w, run, title, "lag in seconds")
 	byGroup := map[string][]float64{}
@@ -81,12 +83,15 @@ func drawLags(w *bufio.Writer, run *history.Run, title string, lags []check.Lag,
 	return nil
 }
 
-// bucketIndex returns which of lineBuckets parts of the run a time is in.
+// bucketIndex divides the run into lineBuckets equal intervals, and returns the one that contains a
+// time.
 func (p *plot) bucketIndex(at time.Duration) int {
 	return min(lineBuckets-1, int(float64(at)/float64(p.duration)*lineBuckets))
 }
 
-// drawLines draws the series that reach highest, and above 0, each with lineBuckets values, NaN where it has none.
+// drawLines draws the series with the highest peaks and finishes the plot. Each series has
+// lineBuckets values, with NaN for a missing one. If no series rises above 0, it draws emptyNotice
+// instead.
 func (p *plot) drawLines(series map[string][]float64, emptyNotice string) {
 	highest := func(name string) (top float64) {
 		for _, value := range series[name] {

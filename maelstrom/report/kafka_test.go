@@ -17,14 +17,16 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// okOperation is an operation of a process between two seconds, with what was asked and answered.
+// okOperation returns the invocation and the completion of a successful operation. from and to are
+// in seconds.
 func okOperation(process int, f string, from, to int, request, response string) []history.Op {
 	return []history.Op{
 		{Time: time.Duration(from) * time.Second, Process: process, F: f, Value: json.RawMessage(request)},
 		{Time: time.Duration(to) * time.Second, Type: history.OK, Process: process, F: f, Value: json.RawMessage(response)}}
 }
 
-// kafkaSample is a run of 10 s in which message 5 of key 9 is acknowledged after 1 s and shown after 4, and message 6 never.
+// kafkaSample returns a run of 10 s. Message 5 of key 9 is acknowledged at 1 s and polled at 4 s.
+// Message 6 is never polled.
 func kafkaSample() *history.Run {
 	return &history.Run{Workload: "kafka", Nodes: []string{"n1"}, Elapsed: 10 * time.Second, Settings: []history.Setting{{Name: "concurrency", Value: "2"}}, Ops: slices.Concat(
 		okOperation(3, "assign", 0, 0, `["9"]`, `["9"]`),
@@ -33,9 +35,10 @@ func kafkaSample() *history.Run {
 		okOperation(3, "poll", 3, 4, `[["poll"]]`, `[["poll",{"9":[[0,5]]}]]`))}
 }
 
-// curvePeaks returns where the curves of a plot are highest, by the names in its legend.
+// curvePeaks returns the y-coordinate of each curve's highest point, by the curve's name in the
+// legend.
 func curvePeaks(all []element) map[string]string {
-	curves := selectElements(all, "path", "curve") // a line in the plot, and one in the legend
+	curves := selectElements(all, "path", "curve") // the plot's curves come before those in the legend
 	highest := map[string]string{}
 	for _, text := range selectElements(all, "text", "") {
 		i := len(highest)
@@ -56,8 +59,10 @@ func curvePeaks(all []element) map[string]string {
 func TestKafkaPlots(t *testing.T) {
 	files := writeReport(t, kafkaSample(), check.Results{}, Options{})
 	for name, want := range map[string]map[string]string{
-		"unseen.svg":                  {"key 9": "34"}, // the two messages between 2 and 4 s are the top of the plot
-		"realtime-lag-key.svg":        {"key 9": "34"}, // a second: the poll began at 3 s, and there was more from 2 s on
+		// 34 is the top of the plot: two messages from 2 s to 4 s.
+		"unseen.svg": {"key 9": "34"},
+		// A lag of 1 s: the poll at 3 s missed a message from 2 s.
+		"realtime-lag-key.svg":        {"key 9": "34"},
 		"realtime-lag-thread.svg":     {"client 1": "34"},
 		"realtime-lag-thread-key.svg": {"client 1, key 9": "34"},
 	} {
@@ -70,7 +75,7 @@ func TestKafkaPlots(t *testing.T) {
 	}
 }
 
-// Each key of lin-kv has its own results, history and timeline; that of the key that failed comes first.
+// Each key of lin-kv has its own results, history and timeline. A key that failed is listed first.
 func TestEachKeyHasItsOwnFiles(t *testing.T) {
 	run := &history.Run{Workload: "lin-kv", Nodes: []string{"n1"}, Elapsed: 9 * time.Second, Ops: slices.Concat(
 		okOperation(0, "write", 0, 1, `[1,4]`, `[1,4]`), nemesisOps("kill", 1500, `["killed",["n1"]]`), okOperation(1, "read", 2, 3, `[2,null]`, `[2,7]`))}

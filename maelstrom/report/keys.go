@@ -14,19 +14,19 @@ import (
 	"dongne/maelstrom/history"
 )
 
-const maxKeys = 500 // that have files of their own
+const maxKeys = 500 // keys that get their own files
 
-// A keyReport is what a run of lin-kv did with one key.
+// A keyReport is the part of a lin-kv run that concerns one key.
 type keyReport struct {
 	Folder  string // independent/KEY
 	Key     string
 	Failed  bool
-	run     history.Run // with the operations on the key alone, and the nemesis
+	run     history.Run // only the operations on this key, and those of the nemesis
 	results edn.Map
 }
 
-// splitByKey takes a run of lin-kv apart as upstream does, whose checker looks at each key by itself: those that failed first, then as
-// they came up. Of other workloads there is nothing.
+// splitByKey splits a lin-kv run by key, as upstream's checker does. The keys that failed come
+// first, and the order is otherwise that of the results. It returns nil for other workloads.
 func splitByKey(run *history.Run, results check.Results) (keys []*keyReport) {
 	keyResults := results.Fields.In("workload", "results")
 	if run.Workload != "lin-kv" {
@@ -42,6 +42,7 @@ func splitByKey(run *history.Run, results check.Results) (keys []*keyReport) {
 		byName[key], keys = k, append(keys, k)
 	}
 	for _, op := range run.Ops {
+		// A client operation has the value [key, value]. Any other operation belongs to all keys.
 		var keyAndValue []json.RawMessage
 		if json.Unmarshal(op.Value, &keyAndValue) != nil || len(keyAndValue) != 2 || op.Process == history.Nemesis {
 			for _, k := range keys {
@@ -62,7 +63,7 @@ func splitByKey(run *history.Run, results check.Results) (keys []*keyReport) {
 	return keys
 }
 
-// writeKey writes what upstream has of each key.
+// writeKey writes the files that upstream has for each key: its results, history and timeline.
 func writeKey(dir string, k *keyReport) error {
 	keyDir := filepath.Join(dir, filepath.FromSlash(k.Folder))
 	return errors.Join(os.MkdirAll(keyDir, 0o755),

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// What index.html has of each node's log; the file has all.
+// Limits on how much of each node's log index.html shows. The log file is complete.
 const (
 	maxLogLines = 2000
 	maxLogBytes = 256 << 10
@@ -21,7 +21,7 @@ type nodeLog struct {
 	Name  string // of the file in node-logs
 	Text  string // the last lines
 	Lines int    // in Text
-	More  int    // lines before them
+	More  int    // earlier lines that Text omits
 }
 
 // readNodeLogs reads the files in node-logs, if there are any.
@@ -62,7 +62,7 @@ func readLog(name string) (nodeLog, error) {
 }
 
 // scanLog calls visit with the start of each line of a log. It fails only if the file cannot be
-// opened: a log that is partly unreadable is no reason to have no report.
+// opened, so that a partly unreadable log does not prevent the report.
 func scanLog(name string, visit func(line []byte)) error {
 	f, err := os.Open(name)
 	if err != nil {

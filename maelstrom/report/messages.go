@@ -20,51 +20,53 @@ import (
 
 const (
 	messagesWidth   = 1200 // pixels
-	minColumnWidth  = 40   // with many endpoints the diagram is wider
+	minColumnWidth  = 40   // the diagram grows wider if it has many endpoints
 	rowHeight       = 20
 	messagesTop     = 50
 	timeGutter      = 60
 	noticeHeight    = 40
-	maxDrawnEvents  = 10_000 // events
-	rowsPerHeading  = 50     // rows
-	maxLabelChars   = 48     // characters
+	maxDrawnEvents  = 10_000
+	rowsPerHeading  = 50 // the column names are repeated after this many rows
+	maxLabelChars   = 48
 	maxTooltipChars = 400
-	labelCharWidth  = 6 // pixels, about
+	labelCharWidth  = 6 // approximate, in pixels
 	lostArrowDrop   = 4
 )
 
-// serviceNames come last in the diagram.
+// serviceNames are the built-in services, whose columns come last in the diagram.
 var serviceNames = network.ServiceNames()
 
-// diagram is a Lamport diagram: a column per endpoint, a row per event and per fault that begins. Clients that follow one
-// another share a column, "c1…": where many operations fail there are thousands of them.
+// A diagram is a Lamport diagram. It has a column for each endpoint, and a row for each event and
+// for the start of each fault. Clients that are not active at the same time share a column, labeled
+// like "c1…", because a run with many failed operations has thousands of clients.
 type diagram struct {
 	canvas
 	rows         []row
-	eventCount   int            // of them
-	names        []string       // of columns
-	column       map[string]int // endpoint → of names
+	eventCount   int            // the number of rows that are events
+	names        []string       // of the columns
+	column       map[string]int // the index in names, by endpoint
 	width        float64
-	receivedRow  map[int64]int     // message → row
-	maxLatency   time.Duration     // of the messages received
-	partial      bool              // there were more events than these
-	lastReceived map[string]int64  // endpoint → the last message that it received so far
-	requests     map[request]int64 // requests sent so far
+	receivedRow  map[int64]int     // by message ID
+	maxLatency   time.Duration     // of all received messages
+	partial      bool              // the run had more events than the diagram shows
+	lastReceived map[string]int64  // the ID of the last message so far, by receiver
+	requests     map[request]int64 // the message IDs of the requests so far
 	labels       strings.Builder   // drawn last, so that no line crosses them
 
-	rowsPerTimeLabel int // rows
+	rowsPerTimeLabel int
 }
 
-type request struct{ from, to, id string } // id: its msg_id
+type request struct{ from, to, id string } // id is the request's msg_id
 
-// A row has one of the two.
+// A row of the diagram has either an event or a fault.
 type row struct {
 	at    time.Duration
 	event *history.Event
 	fault *history.Fault
 }
 
-// newDiagram returns one of these events, in which the nodes have a column each, and who else there is. partial: there were more events.
+// newDiagram lays out a diagram of the events and faults. It has a column for each of nodes, and
+// for the other endpoints in the events. partial means that the run had more events.
 func newDiagram(w *bufio.Writer, events []history.Event, faults []history.Fault, nodes []string, partial bool) *diagram {
 	d := &diagram{canvas: canvas{w}, eventCount: len(events), partial: partial, column: map[string]int{}, receivedRow: map[int64]int{},
 		lastReceived: map[string]int64{}, requests: map[request]int64{}, rowsPerTimeLabel: 5}
@@ -96,14 +98,15 @@ func newDiagram(w *bufio.Writer, events []history.Event, faults []history.Fault,
 	return d
 }
 
-// x returns the place of a column.
+// x returns the horizontal center of a column.
 func (d *diagram) x(column int) float64 {
 	return timeGutter + (d.width-timeGutter)/float64(len(d.names))*(float64(column)+0.5)
 }
 
-// assignColumns gives each endpoint a column, by its first and last row.
+// assignColumns gives each endpoint a column. A client reuses the column of another client whose
+// last row is before its own first row.
 func (d *diagram) assignColumns(firstRow, lastRow map[string]int) {
-	var usedUntil []int // of columns: the last row of who has it, or never
+	var usedUntil []int // for each column, its client's last row, or MaxInt if it cannot be shared
 	for _, name := range slices.SortedFunc(maps.Keys(lastRow), compareNames) {
 		i, end := -1, math.MaxInt
 		if history.IsClient(name) {
@@ -118,8 +121,8 @@ func (d *diagram) assignColumns(firstRow, lastRow map[string]int) {
 	}
 }
 
-// buildRows puts faults between the events, each where it begins. If the events are only the first ones, what comes later is
-// left out.
+// buildRows merges the events with the starts of the faults, in chronological order. If partial is
+// true, it omits the faults that start after the last event.
 func buildRows(events []history.Event, faults []history.Fault, partial bool) []row {
 	var rows []row
 	for i := range events {
@@ -136,7 +139,8 @@ func buildRows(events []history.Event, faults []history.Fault, partial bool) []r
 	return rows
 }
 
-// compareNames orders by letters, then by number, services last.
+// compareNames orders endpoint names by their letters and then by their number, so n2 precedes n10.
+// The built-in services come last.
 func compareNames(a, b string) int {
 	if c := cmp.Compare(slices.Index(serviceNames, a), slices.Index(serviceNames, b)); c != 0 {
 		return c
@@ -160,7 +164,7 @@ func drawMessages(w *bufio.Writer, run *history.Run) error {
 	return nil
 }
 
-// draw draws everything; below stands the notice.
+// draw writes the diagram as SVG, with an optional notice at the bottom.
 func (d *diagram) draw(title string, nodes []string, notice string) {
 	w, bottom := d.canvas, d.y(len(d.rows))
 	footerHeight := 0
@@ -172,7 +176,7 @@ func (d *diagram) draw(title string, nodes []string, notice string) {
 		fmt.Fprintf(w, `<marker id="%s" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="7" markerHeight="7" orient="auto">`+
 			`<path d="M0 0L8 4L0 8z"/></marker>`+"\n", class)
 	}
-	w.WriteString(`<g class="rows" data-times="`) // for the page that has the diagram
+	w.WriteString(`<g class="rows" data-times="`) // the time of each row, for messages.js
 	for i, r := range d.rows {
 		fmt.Fprintf(w, "%s%.3f", " "[:min(i, 1)], r.at.Seconds())
 	}
@@ -209,7 +213,7 @@ func (d *diagram) draw(title string, nodes []string, notice string) {
 	d.end()
 }
 
-// writeMessages writes messages.html, the diagram with what filters it.
+// writeMessages writes messages.html, which has the diagram and the controls that filter it.
 func writeMessages(w *bufio.Writer, run *history.Run) error {
 	var diagram strings.Builder
 	drawing := bufio.NewWriter(&diagram)
@@ -234,7 +238,8 @@ func (d *diagram) notice() string {
 	return "End of the run."
 }
 
-// drawFaultBand shades the rows from that in which a fault begins to that after which it ends.
+// drawFaultBand shades the rows during which a fault was active, starting at the row from, and
+// labels them.
 func (d *diagram) drawFaultBand(from int, f history.Fault, nodes []string) {
 	to := max(from+1, sort.Search(len(d.rows), func(i int) bool { return d.rows[i].at >= f.To }))
 	d.canvas.drawBand(0, d.y(from)-rowHeight/2, d.width, float64(to-from)*rowHeight, f.Name)

@@ -13,7 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// testMessage is a message from one endpoint to another: sent and received in these milliseconds; received 0: never.
+// A testMessage is a message with its send and receive times in milliseconds. If received is 0, it
+// never arrives.
 type testMessage struct {
 	src, dest      string
 	sent, received int
@@ -80,8 +81,8 @@ func TestDiagramShowsArrowsLabelsAndFaults(t *testing.T) {
 	if diff := cmp.Diff([]string{"partition: n2 | n10", "kill: n2"}, texts(selectElements(all, "text", "why"))); diff != "" {
 		t.Errorf("faults' labels mismatch (-want +got):\n%s", diff)
 	}
-	// Each fault has a row of its own: the partition the third, before the events of 3 and 4 ms, and the kill the next; it holds
-	// to the end.
+	// The start of each fault has its own row. The partition starts in the third row, before the
+	// events at 3 and 4 ms. The kill starts in the fourth row, and lasts until the end.
 	for i, want := range []string{"80.0 80.0 #E9DCA0", "100.0 160.0 #E9A4A0"} {
 		a := selectElements(all, "rect", "fault")[i].attributes
 		if got := a["y"] + " " + a["height"] + " " + a["fill"]; got != want || a["width"] != "1200.0" {
@@ -97,7 +98,6 @@ func TestDiagramShowsArrowsLabelsAndFaults(t *testing.T) {
 	}
 }
 
-// An arrow goes from the row in which a message was sent to the one in which it was received.
 func TestArrowConnectsSendAndReceiveRows(t *testing.T) {
 	run := &history.Run{Journal: newJournal(testMessage{"n1", "n2", 1, 4, "{}"}, testMessage{"n2", "n1", 2, 3, "{}"})}
 	all := parseElements(t, "messages.svg", render(t, run, drawMessages))
@@ -112,7 +112,8 @@ func TestArrowConnectsSendAndReceiveRows(t *testing.T) {
 	}
 }
 
-// A message follows from the request that it answers, else from what its sender heard last; a client's from nothing.
+// A message's cause is the request to which it replies, or otherwise the last message that its
+// sender received. A client's request has no cause.
 func TestDiagramLinksMessagesToCauses(t *testing.T) {
 	run := &history.Run{Nodes: []string{"n1", "n2"}, Journal: newJournal(
 		testMessage{"c1", "n1", 1, 2, `{"type":"broadcast","msg_id":1}`},
@@ -135,12 +136,13 @@ func TestDiagramLinksMessagesToCauses(t *testing.T) {
 	}
 }
 
+// A diagram with too many events is truncated, and says so.
 func TestMessagesCut(t *testing.T) {
 	var messages []testMessage
 	for i := range maxDrawnEvents {
 		messages = append(messages, testMessage{"n1", "n2", 10 * i, 10*i + 3, `{"type":"gossip","values":[` + strings.Repeat("1,", 600) + `1]}`})
 	}
-	messages[7].received = 0 // lost: others sent later arrived. Of the last one that is shown, nobody can say
+	messages[7].received = 0 // marked as lost, unlike the last message shown, which may still arrive
 	run := &history.Run{Journal: newJournal(messages...), Elapsed: time.Hour, Ops: nemesisOps("kill", 100_000_000, `["killed",["n1"]]`)}
 	run.Journal.Truncated = true
 	run.Journal.Events = run.Journal.Events[:maxDrawnEvents]
@@ -165,7 +167,8 @@ func TestMessagesCut(t *testing.T) {
 }
 
 func TestSequentialClientsShareColumn(t *testing.T) {
-	for replyDelay, want := range map[int]string{1: "1200", 1000: "4140"} { // clients one after another share a column, others do not
+	// With a long delay the clients overlap, so each needs a column.
+	for replyDelay, want := range map[int]string{1: "1200", 1000: "4140"} {
 		var messages []testMessage
 		for i := range 100 {
 			messages = append(messages, testMessage{fmt.Sprint("c", i), "n1", 2 * i, 2*i + 1, `{"type":"read","msg_id":1}`},

@@ -20,12 +20,13 @@ const (
 
 const (
 	minBucketWidth = 500 * time.Millisecond
+	// The approximate numbers of grid lines on the two axes.
 	valueTicks     = 5
 	timeTicks      = 8
 	maxLegendChars = 24
 )
 
-// runDuration is how long a run was, its last entry included.
+// runDuration returns the length of a run, including its last history entry. It is at least 1 ms.
 func runDuration(run *history.Run) time.Duration {
 	last := max(run.Elapsed, time.Millisecond)
 	for i := range run.Ops {
@@ -34,7 +35,8 @@ func runDuration(run *history.Run) time.Duration {
 	return last
 }
 
-// roundStep is the least of 1, 2 and 5 times a power of ten of which at most so many are needed for the whole.
+// roundStep returns the smallest step that covers total in at most the given number of parts, and
+// that is 1, 2 or 5 times a power of ten.
 func roundStep(total float64, parts int) float64 {
 	power := math.Pow(10, math.Floor(math.Log10(total/float64(parts))))
 	for _, factor := range []float64{1, 2, 5} {
@@ -45,12 +47,12 @@ func roundStep(total float64, parts int) float64 {
 	return 10 * power
 }
 
-// bucketWidth is the width of a bucket if there are to be about so many.
+// bucketWidth returns a round width that divides duration into about the given number of buckets.
 func bucketWidth(duration time.Duration, buckets int) time.Duration {
 	return max(minBucketWidth, time.Duration(roundStep(duration.Seconds(), buckets)*float64(time.Second)))
 }
 
-// plot is a diagram over the run's time, with a legend on the right.
+// A plot is a chart with the run's time on the x-axis, and a legend on the right.
 type plot struct {
 	canvas
 	duration time.Duration
@@ -93,13 +95,13 @@ func (p *plot) drawNotice(text string) {
 	p.drawText((plotLeft+plotRight)/2, (plotTop+plotBottom)/2, "middle", text)
 }
 
-// drawGridLine draws a line across at y, and what it stands for.
+// drawGridLine draws a horizontal line at y, with a label on the y-axis.
 func (p *plot) drawGridLine(y float64, label string) {
 	fmt.Fprintf(p, `<path class="grid" d="M%d %.1fH%d"/>`+"\n", plotLeft, y, plotRight)
 	p.drawText(plotLeft-6, y+4, "end", label)
 }
 
-// addLegend puts an entry into the legend: a name, and something that draws its mark.
+// addLegend adds an entry to the legend. drawMark draws its symbol.
 func (p *plot) addLegend(name string, drawMark func(x, y float64)) {
 	p.legend = append(p.legend, func(x, y float64) {
 		drawMark(x, y)
@@ -116,7 +118,7 @@ func (p *plot) addLegendLine(name, color, dash string) {
 func (p *plot) drawCurve(points []string, color, dash string) {
 	path := strings.Join(points, "L")
 	if len(points) == 1 {
-		path += "h2" // else it would not show
+		path += "h2" // a single point would be invisible
 	}
 	fmt.Fprintf(p, `<path class="curve" d="M%s" stroke="%s" stroke-dasharray="%s"/>`+"\n", path, color, dash)
 }
@@ -130,7 +132,8 @@ func (p *plot) finish() {
 	p.end()
 }
 
-// drawLinearAxis draws an axis from 0 on, and returns where on it a value stands.
+// drawLinearAxis draws a y-axis from 0 to at least highest. It returns a function that maps a value
+// to its y-coordinate.
 func (p *plot) drawLinearAxis(highest float64) (y func(float64) float64) {
 	if highest <= 0 {
 		highest = 1

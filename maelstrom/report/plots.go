@@ -13,40 +13,43 @@ import (
 )
 
 const (
-	maxDrawnPoints  = 20_000                // drawn
-	rateBuckets     = 40                    // buckets of rate.svg
-	quantileWindows = 20                    // of quantiles
-	minLatency      = 10 * time.Microsecond // what is faster, as in a simulation without latency, is drawn there
-	minDecades      = 2                     // of the latencies' axis
+	maxDrawnPoints  = 20_000 // in latency-raw.svg
+	rateBuckets     = 40     // the approximate number in rate.svg
+	quantileWindows = 20     // the approximate number in latency-quantiles.svg
+	// Lower latencies, such as 0 in a simulation, are drawn at this value.
+	minLatency = 10 * time.Microsecond
+	minDecades = 2 // powers of ten on the latency axis
 )
 
-// shapes tell functions apart, by what follows the point's M: a dot, a plus, a square, a triangle, a cross, a diamond.
+// shapes distinguish the kinds of operations in a scatter plot. Each is the SVG path data that
+// follows the move to a point: a dot, a plus, a square, a triangle, a cross and a diamond.
 var shapes = []string{
 	"h0", "m-3 0h6m-3-3v6", "m-2.5-2.5h5v5h-5z", "m-3 2.5h6l-3-5.5z", "m-2.5-2.5l5 5m0-5l-5 5", "m0-3.5l3 3.5l-3 3.5l-3-3.5z",
 }
 
-// dashes tell functions apart where there are lines.
+// dashes are the SVG dash patterns that distinguish lines of the same color.
 var dashes = []string{"none", "6 3", "2 2", "9 2 2 2", "12 3", "1 3"}
 
-// plottedQuantiles drawn over the windows, each in its colour.
+// plottedQuantiles are the lines in latency-quantiles.svg.
 var plottedQuantiles = []struct {
 	p     float64
 	color string
 }{{0.5, "#2B8A3E"}, {0.95, "#7048C6"}, {0.99, "#9C2A7A"}, {1, "#343A40"}}
 
-type point struct{ at, latency time.Duration } // at: of the invocation
+type point struct{ at, latency time.Duration } // at is the time of the invocation
 
-// series are the operations of one function that ended in one way, as they were completed.
+// A series has the operations of one kind with one outcome, in order of completion.
 type series struct {
 	operation  string
 	outcome    history.Type
-	styleIndex int // of f, among all
+	styleIndex int // selects the shape or dash pattern; the same for all series of an operation
 	points     []point
 }
 
 func (s series) name() string { return s.operation + " " + s.outcome.String() }
 
-// completedSeries returns the clients' completed operations, ordered by function and outcome.
+// completedSeries returns the clients' completed operations, grouped and sorted by kind and
+// outcome.
 func completedSeries(run *history.Run) []series {
 	type key struct {
 		f       string
@@ -77,7 +80,8 @@ func completedSeries(run *history.Run) []series {
 	return all
 }
 
-// newLatencyPlot returns a plot with a logarithmic axis that has room for all latencies, and where on it one stands.
+// newLatencyPlot returns a plot with a logarithmic y-axis that covers all latencies, and a function
+// that maps a latency to its y-coordinate.
 func newLatencyPlot(w *bufio.Writer, run *history.Run, title string, all []series) (p *plot, y func(time.Duration) float64) {
 	low, high := time.Duration(math.MaxInt64), minLatency
 	for _, s := range all {
@@ -85,6 +89,7 @@ func newLatencyPlot(w *bufio.Writer, run *history.Run, title string, all []serie
 			low, high = min(low, pt.latency), max(high, pt.latency)
 		}
 	}
+	// bottom and top are the ends of the axis, as powers of ten of milliseconds.
 	bottom := math.Floor(math.Log10(max(min(low, high), minLatency).Seconds() * 1000))
 	top := max(math.Ceil(math.Log10(high.Seconds()*1000)), bottom+minDecades)
 	p = newPlot(w, run, title, "latency in ms (logarithmic)")
@@ -117,7 +122,7 @@ func drawLatency(w *bufio.Writer, run *history.Run) error {
 	return nil
 }
 
-// drawPoints draws a series' points, or so many of them, and returns how many.
+// drawPoints draws a series, downsampled to about maxPoints, and returns how many points it drew.
 func (p *plot) drawPoints(s series, y func(time.Duration) float64, maxPoints int) int {
 	points := downsample(s.points, maxPoints)
 	shape := shapes[s.styleIndex%len(shapes)]
@@ -136,7 +141,8 @@ func (p *plot) drawPoints(s series, y func(time.Duration) float64, maxPoints int
 	return len(points)
 }
 
-// downsample returns of every few successive points the first, the fastest and the slowest.
+// downsample reduces points to about maxPoints. From each chunk of consecutive points it keeps the
+// first, the fastest and the slowest, so that outliers remain visible.
 func downsample(points []point, maxPoints int) []point {
 	if len(points) <= maxPoints {
 		return points
@@ -150,7 +156,8 @@ func downsample(points []point, maxPoints int) []point {
 	return kept
 }
 
-// drawQuantiles draws latency-quantiles.svg: of the operations that were ok, over windows of time.
+// drawQuantiles draws latency-quantiles.svg, which shows the latency quantiles of the successful
+// operations in each time window.
 func drawQuantiles(w *bufio.Writer, run *history.Run) error {
 	all := completedSeries(run)
 	p, y := newLatencyPlot(w, run, "Latency quantiles of successful operations", all)
@@ -182,12 +189,12 @@ func drawQuantiles(w *bufio.Writer, run *history.Run) error {
 	return nil
 }
 
-// quantile of sorted values, as Jepsen takes it.
+// quantile returns the p-quantile of sorted values, with the same rounding as Jepsen.
 func quantile(sorted []time.Duration, p float64) time.Duration {
 	return sorted[min(len(sorted)-1, int(float64(len(sorted))*p))]
 }
 
-// bucketCenter of a bucket; the last ends with the whole.
+// bucketCenter returns the time at the center of bucket i. The last bucket ends at duration.
 func bucketCenter(i int, width, duration time.Duration) time.Duration {
 	from := time.Duration(i) * width
 	return from + min(width, max(0, duration-from))/2
@@ -209,7 +216,8 @@ func drawRate(w *bufio.Writer, run *history.Run) error {
 			maxCount = max(maxCount, counts[i][b])
 		}
 	}
-	// The last bucket may be shorter, and is not divided by less: one operation in a millisecond is no rate.
+	// The last bucket may be shorter, but is divided by the full width too. Otherwise one operation
+	// in its only millisecond would look like a spike.
 	rate := func(n int) float64 { return float64(n) / width.Seconds() }
 	y := p.drawLinearAxis(max(rate(maxCount), 1))
 	for i, s := range all {

@@ -26,7 +26,7 @@ func render(t *testing.T, run *history.Run, drawing func(*bufio.Writer, *history
 	return b.String()
 }
 
-// operation is an invocation and a completion, in milliseconds.
+// operation returns an invocation and its completion. from and to are in milliseconds.
 func operation(process int, f string, from, to int, outcome history.Type) []history.Op {
 	invoked := history.Op{Time: time.Duration(from) * time.Millisecond, Process: process, F: f, Value: json.RawMessage(`"<script>"`), Node: "n1"}
 	done := invoked
@@ -42,7 +42,7 @@ func TestLatencyPlotsShowPointsCurvesAndFaults(t *testing.T) {
 		nemesisOps("start", 9000, `["started",["n1"]]`))}
 	all := parseElements(t, "latency-raw.svg", render(t, run, drawLatency))
 	curves := parseElements(t, "latency-quantiles.svg", render(t, run, drawQuantiles))
-	var marks []string // of colour and shape, each with its points and one in the legend
+	var marks []string // the color and point count of each series, and of its mark in the legend
 	for _, e := range slices.Concat(selectElements(all, "path", "points"), selectElements(all, "path", "dots")) {
 		marks = append(marks, fmt.Sprint(e.attributes["stroke"], " ", strings.Count(e.attributes["d"], "M")))
 	}
@@ -86,14 +86,15 @@ func TestPlotsHandleEmptyRunAndZeroLatency(t *testing.T) {
 
 func TestRatePlotCountsOperationsPerSecond(t *testing.T) {
 	run := &history.Run{Elapsed: 40 * time.Second}
-	for i := range 400 { // ten a second, and twenty a second later on
+	for i := range 400 { // 40 operations per second, for the first 20 s
 		run.Ops = append(run.Ops, operation(0, "read", 50*i+25, 50*i+26, history.OK)...)
 		run.Ops = append(run.Ops, operation(0, "read", 50*i+27, 50*i+28, history.OK)...)
 	}
 	all := parseElements(t, "rate.svg", render(t, run, drawRate))
 	curve := selectElements(all, "path", "curve")[0].attributes["d"]
 	points := strings.Split(strings.TrimPrefix(curve, "M"), "L")
-	if len(points) != 40 || points[0] != "72.2 34.0" || points[39] != "711.8 350.0" { // 40 a second, the top of the axis, and none
+	// Starts at the top of the axis (40), and ends at 0.
+	if len(points) != 40 || points[0] != "72.2 34.0" || points[39] != "711.8 350.0" {
 		t.Errorf("%d points, %s to %s", len(points), points[0], points[len(points)-1])
 	}
 }

@@ -18,8 +18,8 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// A record is test.json: what is known of a run beside its operations, which are in history.jsonl, and its messages, which
-// are in messages.jsonl.
+// A record is the content of test.json. It has all data of a run except the operations, which are
+// in history.jsonl, and the messages, which are in messages.jsonl.
 type record struct {
 	Run     history.Run // without Ops and Journal.Events
 	Check   check.Options
@@ -27,7 +27,7 @@ type record struct {
 	Summary storedSummary
 }
 
-// A storedSummary is what two runs are compared by.
+// A storedSummary has the results that the list of runs and the comparison of two runs show.
 type storedSummary struct {
 	Verdict   string // true, false, unknown
 	Reasons   []string
@@ -84,7 +84,8 @@ func readEvents(r io.Reader) (events []history.Event, err error) {
 	return events, nil
 }
 
-// Read returns a run from its folder, with what Check and Write need to judge and to report it once more.
+// Read loads a stored run from dir, with the options that are needed to check it and to write its
+// report again. It fails if the run was not completed.
 func Read(dir string) (*history.Run, check.Options, Options, error) {
 	store := os.DirFS(dir)
 	r, err := readRecord(store, ".")
@@ -118,8 +119,8 @@ func readFile(store fs.FS, name string, read func(io.Reader) error) error {
 	return nil
 }
 
-// Find returns the folder of a run: which is its path, or its number among all of the store, from 0 the oldest, from -1
-// the newest.
+// Find returns the directory of a run. The selector is either a path, which is returned unchanged,
+// or an index into all runs of the store. The oldest run is 0, and the newest is -1.
 func Find(store, selector string) (dir string, err error) {
 	n, err := strconv.Atoi(selector)
 	if err != nil {

@@ -18,7 +18,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// What a folder holds is the run that was written there, and so can be judged again.
 func TestReadReturnsWrittenRun(t *testing.T) {
 	run, dir := sampleRun(1, 300), t.TempDir()
 	run.Findings = sampleFindings
@@ -43,7 +42,6 @@ func TestReadReturnsWrittenRun(t *testing.T) {
 	}
 }
 
-// A file that cannot be written anew stays as it was.
 func TestFailedWriteKeepsOldFile(t *testing.T) {
 	name, full := filepath.Join(t.TempDir(), "history.edn"), errors.New("the disk is full")
 	for _, c := range []struct {
@@ -128,7 +126,8 @@ func TestCompareTwoRuns(t *testing.T) {
 	}
 }
 
-// Each workload has three figures of its own, and any other has three too.
+// Each workload has three headline figures. A workload without specific ones gets the general
+// figures.
 func TestHeadline(t *testing.T) {
 	run := &history.Run{Ops: slices.Concat(operation(0, "read", 0, 10, history.OK), operation(0, "read", 20, 50, history.OK), operation(0, "add", 60, 70, history.Fail)),
 		Journal: history.Journal{Servers: history.Count{Sent: 6}}}
@@ -154,7 +153,6 @@ func TestHeadline(t *testing.T) {
 	}
 }
 
-// What checkers show is written, and stands on the page.
 func TestAttachmentsAppearOnPage(t *testing.T) {
 	results := sampleResults
 	results.Attachments = []check.Attachment{{Name: "elle/G1c.svg", Title: "a cycle", Content: []byte("<svg/>")}, {Name: "why.txt", Title: "in words", Content: []byte("a <b>")},
@@ -171,7 +169,7 @@ func TestAttachmentsAppearOnPage(t *testing.T) {
 	}
 }
 
-// Times in a reason lead to the diagram, and what nodes say is shown as text.
+// Times in a reason become links to the diagram, and all other text is escaped.
 func TestLinkTimes(t *testing.T) {
 	got := string(linkTimes(`n1's read at 3.2 s shows "<b>at 4 s</b>"`))
 	want := `n1&#39;s read at <a href="messages.html#3.2" target="diagram">3.2 s</a> shows &#34;&lt;b&gt;at <a href="messages.html#4" target="diagram">4 s</a>&lt;/b&gt;&#34;`
@@ -180,7 +178,6 @@ func TestLinkTimes(t *testing.T) {
 	}
 }
 
-// Of a long log the end is on the page.
 func TestLongLogKeepsLastLines(t *testing.T) {
 	dir := t.TempDir()
 	writeFixture(t, filepath.Join(dir, "node-logs", "n1.log"), strings.Repeat("first\n", 10)+strings.Repeat(strings.Repeat("x", 70_000)+"\n", 2)+strings.Repeat("last\n", maxLogLines-1))

@@ -44,19 +44,19 @@ import (
 	"dongne/maelstrom/nodelog"
 )
 
-// Options of Write.
+// Options configure Write.
 type Options struct {
-	Replay string          // the command line that runs the same again; may be empty
-	Why    []explain.Cause // of what is missing
+	Replay string          // the command line that repeats the run; may be empty
+	Why    []explain.Cause // explanations of why values are missing
 }
 
-// file is one that is written into a run's folder.
+// A file is one file of a report, with the function that writes it.
 type file struct {
 	name  string
 	write func(*bufio.Writer, *history.Run) error
 }
 
-// Write writes a run's files into dir, all but node-logs.
+// Write writes all files of a run's report into dir, except node-logs.
 func Write(dir string, run *history.Run, results check.Results, o Options) error {
 	files := []file{
 		resultsEDN(results.Fields),
@@ -144,7 +144,8 @@ func writeJSON(w io.Writer, value any) error {
 	return enc.Encode(value)
 }
 
-// writeText writes history.txt: process, type, f, value, error.
+// writeText writes history.txt, with one line for each history entry: its process, type, operation
+// name, value and error.
 func writeText(w *bufio.Writer, run *history.Run) error {
 	nameWidth := 0
 	for _, op := range run.Ops {
@@ -158,7 +159,8 @@ func writeText(w *bufio.Writer, run *history.Run) error {
 			w.Write(op.Value)
 		}
 		if text := errorText(&op); text != "" {
-			w.WriteString("\t" + nodelog.Printable(strings.Join(strings.Fields(text), " "))) // one line an operation
+			// Keep the entry on one line.
+			w.WriteString("\t" + nodelog.Printable(strings.Join(strings.Fields(text), " ")))
 		}
 		w.WriteByte('\n')
 	}
@@ -185,7 +187,7 @@ func errorText(op *history.Op) string {
 	return text
 }
 
-const abortReasonFile = "error.txt" // of a run without results
+const abortReasonFile = "error.txt" // only in a run without results
 
 // WriteAborted writes the history of a run that reached no verdict, and the reason. It returns the
 // reason joined with any write error.

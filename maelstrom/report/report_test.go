@@ -20,13 +20,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// element is one of an XML or HTML file, with its own text.
+// An element is an XML or HTML element. Its text does not include that of its children.
 type element struct {
 	name, text string
 	attributes map[string]string
 }
 
-// parseElements reads all of a file. SVG must be well-formed; HTML is read as browsers do.
+// parseElements returns all elements of a file in document order. SVG must be well-formed, while
+// HTML is parsed leniently.
 func parseElements(t *testing.T, file, text string) []element {
 	t.Helper()
 	dec := xml.NewDecoder(strings.NewReader(text))
@@ -60,7 +61,7 @@ func parseElements(t *testing.T, file, text string) []element {
 	}
 }
 
-// selectElements returns those of a class; "" is any.
+// selectElements returns the elements with a name and a class. An empty class matches all.
 func selectElements(all []element, name, class string) []element {
 	return slices.DeleteFunc(slices.Clone(all), func(e element) bool {
 		return e.name != name || class != "" && !slices.Contains(strings.Fields(e.attributes["class"]), class)
@@ -173,7 +174,7 @@ func TestCreateMakesDirectoryAndLinks(t *testing.T) {
 	now := time.Date(2026, 3, 5, 14, 3, 5, 999_600_000, time.FixedZone("", 9*3600))
 	for _, c := range []struct{ workload, want string }{
 		{"echo", "echo/20260305T140305.999+0900"},
-		{"echo", "echo/20260305T140306.000+0900"}, // the other is taken
+		{"echo", "echo/20260305T140306.000+0900"}, // the first name is in use
 		{"broadcast", "broadcast/20260305T140305.999+0900"},
 	} {
 		dir, err := Create(store, c.workload, now)

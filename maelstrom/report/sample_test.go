@@ -12,16 +12,16 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// sampleBuilder makes a run of a broadcast that looks like a real one: clients ask five nodes, these pass values on, and the
-// nemesis cuts and kills.
+// A sampleBuilder builds a realistic run of the broadcast workload. Clients send requests to five
+// nodes, the nodes gossip the values, and the nemesis partitions the network and kills a node.
 type sampleBuilder struct {
 	run       *history.Run
 	rng       *rand.Rand
 	events    []history.Event
 	nextID    int64
 	lastValue int
-	process   map[int]int           // worker → process
-	busyUntil map[int]time.Duration // worker → when it is done
+	process   map[int]int           // the current process number, by worker
+	busyUntil map[int]time.Duration // by worker
 }
 
 const sampleNodes = 5
@@ -54,7 +54,8 @@ func (s *sampleBuilder) addFault(f string, at time.Duration, value string) {
 	}
 }
 
-// addOperation is one of a worker's: mostly ok, some refused, some never answered.
+// addOperation adds an operation of a worker, unless the worker is busy. Most succeed, some fail,
+// and some time out.
 func (s *sampleBuilder) addOperation(at time.Duration, worker int) {
 	if at < s.busyUntil[worker] {
 		return

@@ -12,13 +12,14 @@ import (
 	"time"
 )
 
-// runDirLayout names a run's folder, by its start.
+// runDirLayout is the time layout of a run directory's name, which is the start of the run.
 const runDirLayout = "20060102T150405.000-0700"
 
-const maxCreateAttempts = 1000 // runs of a workload that may start in one millisecond, or close after it
+const maxCreateAttempts = 1000 // names that Create tries, one millisecond apart
 
-// Create makes store/<workload>/<time>/ and points the links store/latest, store/current and store/<workload>/latest at
-// it. A folder of that time that exists already is another run's: the new one is named a millisecond later.
+// Create creates the directory store/<workload>/<time>/ and returns its path. It points the links
+// store/latest, store/current and store/<workload>/latest at it. If another run already has that
+// name, it adds a millisecond to the time.
 func Create(store, workload string, now time.Time) (dir string, err error) {
 	reserved := slices.Contains([]string{".", "latest", "current"}, workload)
 	if workload != filepath.Base(workload) || !filepath.IsLocal(workload) || reserved {
@@ -45,15 +46,16 @@ func Create(store, workload string, now time.Time) (dir string, err error) {
 		filepath.Join(store, "current"): filepath.Join(workload, name),
 		filepath.Join(parent, "latest"): name,
 	} {
-		if err := replaceLink(link, target); err != nil && runtime.GOOS != "windows" { // which lets few make links
+		// On Windows, links need a privilege.
+		if err := replaceLink(link, target); err != nil && runtime.GOOS != "windows" {
 			return "", fmt.Errorf("report: link to the run: %w", err)
 		}
 	}
 	return dir, nil
 }
 
-// replaceLink leaves no moment without a link. The temporary name is the target's, so that runs that start together do
-// not meet.
+// replaceLink atomically points a symbolic link at target. The temporary link's name includes the
+// target, so that concurrent runs do not collide.
 func replaceLink(link, target string) error {
 	dir, name := filepath.Split(link)
 	temporary := dir + "." + name + "-" + strings.ReplaceAll(target, string(filepath.Separator), "-")

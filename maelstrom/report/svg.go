@@ -12,7 +12,7 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// The colours of what became of an operation, in plots, and of faults.
+// The colors of operation outcomes and of faults.
 var (
 	outcomeColors = map[history.Type]string{history.OK: "#81BFFC", history.Info: "#FFA400", history.Fail: "#FF1E90"}
 	faultColors   = map[string]string{
@@ -30,7 +30,7 @@ func faultColor(name string) string {
 // canvas writes SVG.
 type canvas struct{ *bufio.Writer }
 
-// begin writes the head of the picture, with the style in an embedded file.
+// begin writes the start of the SVG document, including the embedded style sheet styleFile.
 func (c canvas) begin(width, height int, title, styleFile string) {
 	fmt.Fprintf(c, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" role="img">
 <title>%s</title>
@@ -41,26 +41,29 @@ func (c canvas) begin(width, height int, title, styleFile string) {
 
 func (c canvas) end() { c.WriteString("</svg>\n") }
 
-// drawBand shades a rectangle.
+// drawBand shades a rectangle in the color of a fault.
 func (c canvas) drawBand(x, y, width, height float64, fault string) {
 	fmt.Fprintf(c, `<rect class="fault" x="%.1f" y="%.1f" width="%.1f" height="%.1f" fill="%s" fill-opacity=".4"/>`+"\n",
 		x, y, width, height, faultColor(fault))
 }
 
-// drawText writes a line; anchor is start, middle or end.
+// drawText draws one line of text. The anchor is "start", "middle" or "end".
 func (c canvas) drawText(x, y float64, anchor, s string) {
 	fmt.Fprintf(c, `<text x="%.1f" y="%.1f" text-anchor="%s">%s</text>`+"\n", x, y, anchor, escape(s))
 }
 
-// escape makes any text one of XML and HTML, element or attribute; what XML cannot say becomes U+FFFD.
+// escape escapes s for use in an XML or HTML element or attribute. It replaces characters that XML
+// does not allow with U+FFFD.
 func escape(s string) string {
 	var b strings.Builder
 	xml.EscapeText(&b, []byte(s)) // a Builder does not fail
 	return b.String()
 }
 
-// truncate returns at most so many characters, the last an ellipsis if there were more.
+// truncate shortens text to at most maxChars characters. If it removes any, the last character is
+// an ellipsis.
 func truncate[T ~string | ~[]byte](text T, maxChars int) string {
+	// Convert only a prefix of a long text. A character has at most 4 bytes.
 	s := string(text[:min(len(text), 4*maxChars+4)])
 	n, last := 0, 0
 	for i := range s {
@@ -74,7 +77,7 @@ func truncate[T ~string | ~[]byte](text T, maxChars int) string {
 	return s
 }
 
-// seconds is a time for people.
+// seconds formats a duration in seconds, such as "1.50 s".
 func seconds(d time.Duration) string {
 	if d < 10*time.Second {
 		return fmt.Sprintf("%.2f s", d.Seconds())
@@ -82,7 +85,7 @@ func seconds(d time.Duration) string {
 	return fmt.Sprintf("%.1f s", d.Seconds())
 }
 
-// formatLatency is a latency for people.
+// formatLatency formats a duration in milliseconds, such as "1.5 ms".
 func formatLatency(d time.Duration) string {
 	ms := float64(d) / float64(time.Millisecond)
 	switch {
@@ -94,7 +97,7 @@ func formatLatency(d time.Duration) string {
 	return fmt.Sprintf("%.2f ms", ms)
 }
 
-// formatCount writes thousands with commas.
+// formatCount formats a non-negative number with commas between the thousands.
 func formatCount(n int) string {
 	s := strconv.Itoa(n)
 	for i := len(s) - 3; i > 0; i -= 3 {

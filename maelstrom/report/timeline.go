@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	maxTimelineOps      = 10_000 // shown
-	processWidth        = 106    // pixels
+	maxTimelineOps      = 10_000
+	processWidth        = 106 // pixels
 	entryHeight         = 16
-	timelineLeft        = 64 + 160 // times, faults
+	timelineLeft        = 64 + 160 // the columns for times and faults
 	timelineTop         = 24
-	entriesPerTimeLabel = 5 // entries
+	entriesPerTimeLabel = 5
 	maxOpLabelChars     = 60
 )
 
@@ -41,7 +41,8 @@ points to the node that it sends requests to. Hover over an operation for detail
 <a href="%[2]sindex.html">Back to the report</a></p>
 `
 
-// timelineFile returns the file timeline.html, from which the path up leads to the run's directory.
+// timelineFile returns the file timeline.html. rootPath is the relative path from that file to the
+// run's directory.
 func timelineFile(rootPath string) file {
 	return file{"timeline.html", func(w *bufio.Writer, run *history.Run) error { return writeTimeline(w, run, rootPath) }}
 }
@@ -75,7 +76,8 @@ func writeTimeline(w *bufio.Writer, run *history.Run, rootPath string) error {
 	return nil
 }
 
-// timelineExtent returns how many entries fit, and the processes of their operations, sorted.
+// timelineExtent returns how many history entries the timeline shows, and the sorted process
+// numbers of their operations.
 func timelineExtent(run *history.Run) (rows int, processes []int) {
 	seen := map[int]bool{}
 	operations := 0
@@ -108,8 +110,9 @@ func processLabels(run *history.Run) map[int]string {
 
 func entryTop(row int) int { return timelineTop + entryHeight*row }
 
-// writeOperation writes an operation, from its invocation's row to its completion's; without one, or with one that leaves it
-// open what happened, to the end.
+// writeOperation writes the box of an operation, from the row of its invocation to the row of its
+// completion. If the outcome is unknown, the box extends to the last row. completion is negative if
+// there is none.
 func writeOperation(w *bufio.Writer, ops []history.Op, invocation, completion, rows, left int) {
 	invoked, done := &ops[invocation], &ops[invocation]
 	outcome, endRow := history.Info, rows
@@ -137,7 +140,7 @@ func writeOperation(w *bufio.Writer, ops []history.Op, invocation, completion, r
 		outcome, left, entryTop(invocation), entryHeight*(endRow-invocation), escape(tooltip), escape(label))
 }
 
-// valueText is an operation's value, "" if it has none.
+// valueText returns the start of an operation's value, or "" if it has none.
 func valueText(op *history.Op, maxChars int) string {
 	if string(op.Value) == "null" {
 		return ""
@@ -145,7 +148,7 @@ func valueText(op *history.Op, maxChars int) string {
 	return truncate(op.Value, maxChars)
 }
 
-// writeFaultBands shades the rows between which a fault was going.
+// writeFaultBands shades the rows during which each fault was active, and labels them.
 func writeFaultBands(w *bufio.Writer, run *history.Run, rows int) {
 	rowAt := func(at time.Duration) int {
 		return sort.Search(rows, func(i int) bool { return run.Ops[i].Time >= at })
