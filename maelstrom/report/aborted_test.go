@@ -18,12 +18,12 @@ func TestAbortedRunIsListedButCannotBeRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := WriteAborted(dir, &history.Run{}, cause); !errors.Is(err, cause) || err.Error() != cause.Error() {
-		t.Errorf("WriteAborted = %v, want %v alone", err, cause)
+		t.Errorf("WriteAborted() = %v, want only %v", err, cause)
 	}
 	if runs := buildListing(os.DirFS(store), ".").Runs; len(runs) != 1 || runs[0].Reason != cause.Error() || runs[0].Comparable {
-		t.Errorf("the list has %+v", runs)
+		t.Errorf("listed runs = %+v, want one with the reason that cannot be compared", runs)
 	}
 	if _, _, _, err := Read(dir); err == nil || !strings.Contains(err.Error(), "does not contain a completed run") {
-		t.Errorf("Read = %v", err)
+		t.Errorf("Read() = %v, want an error about an incomplete run", err)
 	}
 }

@@ -19,14 +19,17 @@ func (d *diagram) drawArrow(row int, e history.Event) {
 		label = truncate(e.Body, maxLabelChars)
 	}
 	srcColumn, destColumn := d.column[e.Src], d.column[e.Dest]
-	x1, x2, y1 := d.x(srcColumn), d.x(destColumn), d.y(row)
 	receivedRow, received := d.receivedRow[e.ID]
-	// Of what was sent shortly before the diagram's end nobody can say whether it was lost.
-	lost := !received && !(d.partial && e.Time+d.maxLatency >= d.rows[len(d.rows)-1].at)
-	y2 := d.y(receivedRow)
-	groupClass, status := class, fmt.Sprintf("received %.3f s", d.rows[receivedRow].at.Seconds())
+	x1, y1 := d.x(srcColumn), d.y(row)
+	x2, y2 := d.x(destColumn), d.y(receivedRow)
+	// If the diagram is truncated, a message that was sent shortly before its end may still arrive.
+	mayStillArrive := d.partial && e.Time+d.maxLatency >= d.rows[len(d.rows)-1].at
+	lost := !received && !mayStillArrive
+	groupClass := class
+	status := fmt.Sprintf("received %.3f s", d.rows[receivedRow].at.Seconds())
 	if !received {
-		groupClass, status = class+" lost", "never received"
+		groupClass += " lost"
+		status = "never received"
 		if d.partial {
 			status = "not received within this diagram"
 		}
@@ -61,7 +64,8 @@ func (d *diagram) findCause(e history.Event, members map[string]json.RawMessage)
 	if msgID := members["msg_id"]; msgID != nil {
 		d.requests[request{e.Src, e.Dest, string(msgID)}] = e.ID
 	}
-	if id, known = d.requests[request{e.Dest, e.Src, string(members["in_reply_to"])}]; known || history.IsClient(e.Src) {
+	id, known = d.requests[request{e.Dest, e.Src, string(members["in_reply_to"])}]
+	if known || history.IsClient(e.Src) {
 		return id, known
 	}
 	id, known = d.lastReceived[e.Src]

@@ -20,10 +20,10 @@ func TestOnlyBankRunsHavePaymentFigures(t *testing.T) {
 	for _, want := range []history.Setting{{Name: "payments committed", Value: "1,308"}, {Name: "payments rejected", Value: "125"},
 		{Name: "payments with unknown outcome", Value: "3"}, {Name: "payments sent again", Value: "52"}} {
 		if !slices.Contains(got, want) {
-			t.Errorf("figures %v lack %v", got, want)
+			t.Errorf("allFigures() = %v, want it to include %v", got, want)
 		}
 	}
 	if others := allFigures(&history.Run{}, check.Results{Fields: edn.Of("workload", edn.Map{})}); len(others) != 1 {
-		t.Errorf("figures without a bank: %v", others)
+		t.Errorf("allFigures(other workload) = %v, want only the number of operations", others)
 	}
 }

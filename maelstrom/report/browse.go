@@ -158,14 +158,16 @@ func buildListing(store fs.FS, name string) listing {
 	l := listing{Title: name}
 	workloads := []string{name}
 	if name == "." {
-		l.Title, workloads = "Runs", listDirs(store, ".")
+		l.Title = "Runs"
+		workloads = listDirs(store, ".")
 	}
 	l.Runs = listRuns(store, workloads)
 	if len(l.Runs) == 0 && name != "." {
 		l.Files = listFiles(store, name)
 	}
 	shown := l.Runs[:min(len(l.Runs), maxListedRuns)]
-	l.Runs, l.More = shown, len(l.Runs)-len(shown)
+	l.More = len(l.Runs) - len(shown)
+	l.Runs = shown
 	for i := range shown {
 		shown[i].loadDetails(store)
 	}
@@ -221,7 +223,8 @@ func (l *listedRun) loadDetails(store fs.FS) {
 	}
 	l.Program = cmp.Or(r.Run.Setting("program"), r.Run.Setting("history"))
 	l.Options = describeOptions(r.Run.Settings)
-	l.Verdict, l.Reason = parseVerdict(r.Summary.Verdict), r.Summary.FirstReason()
+	l.Verdict = parseVerdict(r.Summary.Verdict)
+	l.Reason = r.Summary.FirstReason()
 	if r.Summary.Verdict == "" {
 		l.Verdict, l.Reason = readResults(store, path.Join(l.Folder, "results.json"))
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dongne/maelstrom/check"
+	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"
 )
 
@@ -23,7 +24,7 @@ func TestIndexShowsVerdictFindingsAndLinks(t *testing.T) {
 	text := writeReport(t, run, sampleResults, Options{Replay: "maelstrom test --bin 'a b'"})["index.html"]
 	all := parseElements(t, "index.html", text)
 	if got := selectElements(all, "p", "verdict"); len(got) != 1 || got[0].text != "Failed" {
-		t.Errorf("verdict: %v", got)
+		t.Errorf("verdict elements = %v, want one with the text \"Failed\"", got)
 	}
 	shown := strings.Join(texts(all), "\n")
 	for _, want := range []string{
@@ -52,7 +53,7 @@ func TestIndexShowsVerdictFindingsAndLinks(t *testing.T) {
 	}
 	for _, img := range selectElements(all, "img", "") {
 		if img.attributes["alt"] == "" {
-			t.Errorf("%s has no text instead", img.attributes["src"])
+			t.Errorf("image %s has no alt text", img.attributes["src"])
 		}
 	}
 }
@@ -79,7 +80,7 @@ func TestIndexExplainsEachVerdict(t *testing.T) {
 			}
 		}
 		if c.results.Ours == c.results.Upstream && strings.Contains(shown, "pstream") {
-			t.Errorf("%+v: the two verdicts are the same, and yet index.html speaks of upstream", c.results)
+			t.Errorf("%+v: index.html mentions upstream, although the two verdicts are the same", c.results)
 		}
 	}
 }
@@ -113,8 +114,8 @@ func makeStore(t *testing.T) (store string) {
 			t.Fatal(err)
 		}
 		results := sampleResults
-		results.Fields = nil
-		results.Valid, results.Fields = valid, results.Fields.With("valid?", valid.EDN())
+		results.Valid = valid
+		results.Fields = edn.Of("valid?", valid.EDN())
 		if err := Write(dir, &history.Run{Workload: "echo"}, results, Options{}); err != nil {
 			t.Fatal(err)
 		}
@@ -148,14 +149,14 @@ func TestHandlerListsRunsNewestFirst(t *testing.T) {
 	}
 	for _, e := range selectElements(all, "a", "") {
 		if w := get(t, h, e.attributes["href"]); w.Code != http.StatusOK {
-			t.Errorf("the list's link %s: %d", e.attributes["href"], w.Code)
+			t.Errorf("GET %s, a link in the list, returned %d, want 200", e.attributes["href"], w.Code)
 		}
 	}
 	if got := len(selectElements(parseElements(t, "list.html", get(t, h, "/echo/").Body.String()), "td", "verdict")); got != 3 {
 		t.Errorf("/echo/ lists %d runs, want 3", got)
 	}
 	if w := get(t, Handler(filepath.Join(t.TempDir(), "none")), "/"); w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "no runs or files here yet") {
-		t.Errorf("a store that does not exist: %d %s", w.Code, w.Body)
+		t.Errorf("GET / of a missing store = %d %s, want 200 and an empty list", w.Code, w.Body)
 	}
 }
 
@@ -182,22 +183,22 @@ func TestHandlerServesFilesWithTypeAndPolicy(t *testing.T) {
 			t.Errorf("GET %s: %d, %s, want %s", path, w.Code, got, want)
 		}
 		if w.Header().Get("Content-Security-Policy") != cmp.Or(specialPolicies[path], pagePolicy) || w.Header().Get("X-Content-Type-Options") != "nosniff" {
-			t.Errorf("GET %s: headers %v", path, w.Header())
+			t.Errorf("GET %s returned the headers %v, want the page's Content-Security-Policy and nosniff", path, w.Header())
 		}
 	}
 	for _, path := range []string{"/echo/latest/", "/echo/latest/index.html"} {
 		all := parseElements(t, "index.html", get(t, h, path).Body.String())
 		if links := selectElements(all, "a", ""); len(links) == 0 || links[0].attributes["href"] != "/" {
-			t.Errorf("%s does not begin with a way back to all runs", path)
+			t.Errorf("the first link in %s does not lead to the list of all runs", path)
 		}
 	}
 	if w := get(t, h, "/echo/latest"); w.Code != http.StatusFound || w.Header().Get("Location") != "/echo/latest/" {
-		t.Errorf("GET a folder without its slash: %d to %s", w.Code, w.Header().Get("Location"))
+		t.Errorf("GET /echo/latest = %d to %s, want 302 to /echo/latest/", w.Code, w.Header().Get("Location"))
 	}
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, httptest.NewRequest("POST", "/", nil))
 	if w.Code != http.StatusMethodNotAllowed {
-		t.Errorf("POST: %d", w.Code)
+		t.Errorf("POST / = %d, want 405", w.Code)
 	}
 }
 
@@ -209,7 +210,7 @@ func TestHandlerServesNothingOutsideStore(t *testing.T) {
 	} {
 		w := get(t, h, path)
 		if w.Code == http.StatusOK || strings.Contains(w.Body.String(), "secret\n") || w.Body.String() == "secret" {
-			t.Errorf("GET %q: %d %s", path, w.Code, w.Body)
+			t.Errorf("GET %q = %d %s, want an error or a redirect without the secret", path, w.Code, w.Body)
 		}
 	}
 }

@@ -28,7 +28,8 @@ func causeViews(run *history.Run, causes []explain.Cause) (all []causeView) {
 	for i, c := range causes {
 		view := causeView{Cause: c}
 		if len(c.Events) > 0 {
-			view.Picture, view.MinWidth = causeFileName(i), causeDiagramWidth(causeEvents(run, c))*3/4
+			view.Picture = causeFileName(i)
+			view.MinWidth = causeDiagramWidth(causeEvents(run, c)) * 3 / 4
 		}
 		if c.Message >= 0 && slices.ContainsFunc(drawn, func(e history.Event) bool { return e.ID == c.Message }) {
 			view.Link = fmt.Sprintf("messages.html#m%d", c.Message)
@@ -81,7 +82,8 @@ func drawCause(w *bufio.Writer, run *history.Run, c explain.Cause) error {
 	}
 	faults := slices.DeleteFunc(run.Faults(), func(f history.Fault) bool { return !during(f) })
 	d := newDiagram(w, events, faults, nil, false)
-	d.width, d.rowsPerTimeLabel = float64(causeDiagramWidth(events)), 1
+	d.width = float64(causeDiagramWidth(events))
+	d.rowsPerTimeLabel = 1
 	d.draw("The messages that explain the failure", run.Nodes, "")
 	return nil
 }

@@ -40,7 +40,7 @@ func TestCauseIsShownFirstWithItsOwnDiagram(t *testing.T) {
 		t.Errorf("columns mismatch (-want +got):\n%s", diff)
 	}
 	if faults := texts(selectElements(picture, "text", "why")); len(faults) != 1 || !strings.HasPrefix(faults[0], "partition: ") {
-		t.Errorf("faults %q, want the partition alone", faults)
+		t.Errorf("fault labels = %q, want only the partition", faults)
 	}
 
 	page := files["index.html"]
@@ -49,7 +49,7 @@ func TestCauseIsShownFirstWithItsOwnDiagram(t *testing.T) {
 		`href="messages.html#m1"`, "final read lacks 2"} {
 		index := strings.Index(page, want)
 		if index < last {
-			t.Errorf("index.html has %q at %d, want it after what stands at %d", want, index, last)
+			t.Errorf("index.html has %q at offset %d, want it after offset %d", want, index, last)
 		}
 		last = index
 	}

@@ -65,8 +65,9 @@ const maxSettingsInName = 3
 // different values. The names include the seed only if nothing else differs.
 func runNames(settings []comparedRow) (first, second string) {
 	rows := slices.DeleteFunc(differingRows(settings), func(row comparedRow) bool { return row.First == "" || row.Second == "" })
-	if others := slices.DeleteFunc(slices.Clone(rows), func(row comparedRow) bool { return row.Name == "seed" }); len(others) > 0 {
-		rows = others
+	withoutSeed := slices.DeleteFunc(slices.Clone(rows), func(row comparedRow) bool { return row.Name == "seed" })
+	if len(withoutSeed) > 0 {
+		rows = withoutSeed
 	}
 	if len(rows) == 0 {
 		return "first run", "second run"
@@ -75,10 +76,12 @@ func runNames(settings []comparedRow) (first, second string) {
 	for _, row := range rows[:min(len(rows), maxSettingsInName)] {
 		// A latency has the form "10ms, constant". Omit the distribution if it is the same in both
 		// runs.
-		if mean, distribution, _ := strings.Cut(row.First, ", "); row.Name == "latency" && strings.HasSuffix(row.Second, ", "+distribution) {
+		mean, distribution, _ := strings.Cut(row.First, ", ")
+		if row.Name == "latency" && strings.HasSuffix(row.Second, ", "+distribution) {
 			row.First, row.Second = mean, strings.TrimSuffix(row.Second, ", "+distribution)
 		}
-		a, b = append(a, describeSetting(row.Name, row.First)), append(b, describeSetting(row.Name, row.Second))
+		a = append(a, describeSetting(row.Name, row.First))
+		b = append(b, describeSetting(row.Name, row.Second))
 	}
 	return strings.Join(a, "; "), strings.Join(b, "; ")
 }

@@ -59,8 +59,9 @@ func describeStoreCut(blocked map[string][]string, nodes []string) string {
 // lists the blocked links.
 func describeCut(blocked map[string][]string, nodes []string) string {
 	nodes = slices.Clone(nodes)
-	for _, name := range serviceNames { // those that a link was cut to
-		if cut := slices.Concat(slices.Collect(maps.Values(blocked))...); blocked[name] != nil || slices.Contains(cut, name) {
+	senders := slices.Concat(slices.Collect(maps.Values(blocked))...)
+	for _, name := range serviceNames { // include the services that the partition affects
+		if blocked[name] != nil || slices.Contains(senders, name) {
 			nodes = append(nodes, name)
 		}
 	}

@@ -36,8 +36,8 @@ var (
 )
 
 var pages = template.Must(template.New("").Funcs(template.FuncMap{
-	"seconds": seconds, "count": formatCount, "timed": linkTimes, "plural": Plural, "printable": printable,
-	"script": script, "style": style, "source": scriptHash, "extension": path.Ext, "notes": check.Results.Notes,
+	"seconds": seconds, "count": formatCount, "linkTimes": linkTimes, "plural": Plural, "printable": printable,
+	"script": script, "style": style, "scriptHash": scriptHash, "extension": path.Ext, "notes": check.Results.Notes,
 }).ParseFS(assets, "*.html"))
 
 // timePattern matches "at 3.2 s" or "from 3.2 s". Group 1 is the time with its unit, and group 2 is
@@ -50,8 +50,10 @@ func linkTimes(reason string) template.HTML {
 	var b strings.Builder
 	end := 0
 	for _, match := range timePattern.FindAllStringSubmatchIndex(reason, -1) {
-		fmt.Fprintf(&b, `%s<a href="messages.html#%s" target="diagram">%s</a>`, escape(reason[end:match[2]]), reason[match[4]:match[5]], reason[match[2]:match[3]])
-		end = match[3]
+		start, stop := match[2], match[3]
+		number := reason[match[4]:match[5]]
+		fmt.Fprintf(&b, `%s<a href="messages.html#%s" target="diagram">%s</a>`, escape(reason[end:start]), number, reason[start:stop])
+		end = stop
 	}
 	return template.HTML(b.String() + escape(reason[end:]))
 }

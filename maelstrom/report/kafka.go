@@ -75,8 +75,9 @@ func drawLags(w *bufio.Writer, run *history.Run, title string, lags []check.Lag,
 		if byGroup[name] == nil {
 			byGroup[name] = slices.Repeat([]float64{math.NaN()}, lineBuckets)
 		}
-		if at := &byGroup[name][p.bucketIndex(l.At)]; !(*at > l.By.Seconds()) {
-			*at = l.By.Seconds()
+		maxLag := &byGroup[name][p.bucketIndex(l.At)]
+		if math.IsNaN(*maxLag) || l.By.Seconds() > *maxLag {
+			*maxLag = l.By.Seconds()
 		}
 	}
 	p.drawLines(byGroup, "No poll lagged behind.")
@@ -115,7 +116,8 @@ func (p *plot) drawLines(series map[string][]float64, emptyNotice string) {
 	}
 	y := p.drawLinearAxis(highest(names[0]))
 	for i, name := range names[:min(len(names), maxLines)] {
-		color, dash := lineColors[i%len(lineColors)], dashes[i/len(lineColors)%len(dashes)]
+		color := lineColors[i%len(lineColors)]
+		dash := dashes[i/len(lineColors)%len(dashes)] // changes when the colors run out
 		var points []string
 		for bucket, value := range series[name] {
 			if !math.IsNaN(value) {

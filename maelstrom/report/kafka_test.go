@@ -95,7 +95,7 @@ func TestEachKeyHasItsOwnFiles(t *testing.T) {
 		return string(text)
 	}
 	if got := read("independent/2/results.edn"); got != "{:valid? false}\n" {
-		t.Errorf("results of key 2: %q", got)
+		t.Errorf("results of key 2 = %q, want {:valid? false}", got)
 	}
 	ops := strings.Split(strings.TrimSpace(read("independent/2/history.edn")), "\n")
 	if len(ops) != 4 || !strings.Contains(ops[0], ":kill") || !strings.Contains(ops[3], ":value 7") {
@@ -103,9 +103,9 @@ func TestEachKeyHasItsOwnFiles(t *testing.T) {
 	}
 	timeline := read("independent/1/timeline.html")
 	if !strings.Contains(timeline, "lin-kv, key 1") || !strings.Contains(timeline, "../../index.html") || strings.Contains(timeline, "read") {
-		t.Errorf("timeline of key 1:\n%s", timeline)
+		t.Errorf("want a timeline of key 1 with its title and a link to the report, and without the read of key 2; got:\n%s", timeline)
 	}
 	if page := read("index.html"); strings.Index(page, "independent/2/timeline.html") > strings.Index(page, "independent/1/timeline.html") {
-		t.Error("index.html has the key that failed behind the other")
+		t.Error("index.html lists the failed key 2 after the valid key 1, want it first")
 	}
 }

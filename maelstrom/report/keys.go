@@ -36,10 +36,12 @@ func splitByKey(run *history.Run, results check.Results) (keys []*keyReport) {
 	for _, p := range keyResults[:min(len(keyResults), maxKeys)] {
 		key := string(edn.Append(nil, p.Key))
 		k := &keyReport{Folder: path.Join("independent", url.PathEscape(key)), Key: key, run: *run}
-		k.run.Workload, k.run.Ops = run.Workload+", key "+key, nil
+		k.run.Workload = run.Workload + ", key " + key
+		k.run.Ops = nil
 		k.results, _ = p.Value.(edn.Map)
 		k.Failed = k.results.Get("valid?") != true
-		byName[key], keys = k, append(keys, k)
+		byName[key] = k
+		keys = append(keys, k)
 	}
 	for _, op := range run.Ops {
 		// A client operation has the value [key, value]. Any other operation belongs to all keys.

@@ -50,7 +50,8 @@ func readLog(name string) (nodeLog, error) {
 	size := 0
 	err := scanLog(name, func(line []byte) {
 		text := printable(string(line))
-		last, size = append(last, text), size+len(text)+1
+		last = append(last, text)
+		size += len(text) + 1
 		for len(last) > maxLogLines || size > maxLogBytes {
 			size -= len(last[0]) + 1
 			last = last[1:]

@@ -30,7 +30,7 @@ const (
 	maxLabelChars   = 48
 	maxTooltipChars = 400
 	labelCharWidth  = 6 // approximate, in pixels
-	lostArrowDrop   = 4
+	lostArrowDrop   = 4 // how many pixels the arrow of a lost message descends
 )
 
 // serviceNames are the built-in services, whose columns come last in the diagram.
@@ -71,7 +71,8 @@ func newDiagram(w *bufio.Writer, events []history.Event, faults []history.Fault,
 	d := &diagram{canvas: canvas{w}, eventCount: len(events), partial: partial, column: map[string]int{}, receivedRow: map[int64]int{},
 		lastReceived: map[string]int64{}, requests: map[request]int64{}, rowsPerTimeLabel: 5}
 	d.rows = buildRows(events, faults, partial)
-	sentAt, firstRow, lastRow := map[int64]time.Duration{}, map[string]int{}, map[string]int{}
+	sentAt := map[int64]time.Duration{}
+	firstRow, lastRow := map[string]int{}, map[string]int{}
 	for _, name := range nodes {
 		lastRow[name] = 0
 	}
@@ -108,16 +109,20 @@ func (d *diagram) x(column int) float64 {
 func (d *diagram) assignColumns(firstRow, lastRow map[string]int) {
 	var usedUntil []int // for each column, its client's last row, or MaxInt if it cannot be shared
 	for _, name := range slices.SortedFunc(maps.Keys(lastRow), compareNames) {
-		i, end := -1, math.MaxInt
+		column, until := -1, math.MaxInt
 		if history.IsClient(name) {
-			i, end = slices.IndexFunc(usedUntil, func(end int) bool { return end < firstRow[name] }), lastRow[name]
+			column = slices.IndexFunc(usedUntil, func(row int) bool { return row < firstRow[name] })
+			until = lastRow[name]
 		}
-		if i < 0 {
-			i, usedUntil, d.names = len(usedUntil), append(usedUntil, 0), append(d.names, name)
+		if column < 0 {
+			column = len(usedUntil)
+			usedUntil = append(usedUntil, 0)
+			d.names = append(d.names, name)
 		} else {
-			d.names[i] = strings.TrimSuffix(d.names[i], "…") + "…"
+			d.names[column] = strings.TrimSuffix(d.names[column], "…") + "…"
 		}
-		usedUntil[i], d.column[name] = end, i
+		usedUntil[column] = until
+		d.column[name] = column
 	}
 }
 
@@ -127,7 +132,8 @@ func buildRows(events []history.Event, faults []history.Fault, partial bool) []r
 	var rows []row
 	for i := range events {
 		for len(faults) > 0 && faults[0].From <= events[i].Time {
-			rows, faults = append(rows, row{at: faults[0].From, fault: &faults[0]}), faults[1:]
+			rows = append(rows, row{at: faults[0].From, fault: &faults[0]})
+			faults = faults[1:]
 		}
 		rows = append(rows, row{at: events[i].Time, event: &events[i]})
 	}
@@ -178,7 +184,10 @@ func (d *diagram) draw(title string, nodes []string, notice string) {
 	}
 	w.WriteString(`<g class="rows" data-times="`) // the time of each row, for messages.js
 	for i, r := range d.rows {
-		fmt.Fprintf(w, "%s%.3f", " "[:min(i, 1)], r.at.Seconds())
+		if i > 0 {
+			w.WriteByte(' ')
+		}
+		fmt.Fprintf(w, "%.3f", r.at.Seconds())
 	}
 	w.WriteString(`"/>` + "\n")
 	for i, r := range d.rows {

@@ -26,7 +26,8 @@ func newJournal(messages ...testMessage) history.Journal {
 	for id, m := range messages {
 		e := history.Event{Time: time.Duration(m.sent) * time.Millisecond, ID: int64(id), Src: m.src, Dest: m.dest, Body: json.RawMessage(m.body)}
 		journal.Events = append(journal.Events, e)
-		if e.Received = m.received > 0; e.Received {
+		if m.received > 0 {
+			e.Received = true
 			e.Time = time.Duration(m.received) * time.Millisecond
 			journal.Events = append(journal.Events, e)
 		}
@@ -90,11 +91,11 @@ func TestDiagramShowsArrowsLabelsAndFaults(t *testing.T) {
 		}
 	}
 	if got := selectElements(all, "g", "lost"); len(got) != 1 {
-		t.Fatal(got)
+		t.Fatalf("lost arrows = %v, want one", got)
 	}
 	titles := texts(selectElements(all, "title", ""))
 	if !slices.Contains(titles, "n2 → n10, sent 0.004 s, never received\n"+`{"type":"gossip","b":[1,2],"a":{"x":1}}`) {
-		t.Errorf("no such tooltip in %q", titles)
+		t.Errorf("tooltips = %q, want one for the lost message", titles)
 	}
 }
 
@@ -158,11 +159,11 @@ func TestMessagesCut(t *testing.T) {
 		{"g", "m", maxDrawnEvents/2 + 1}, {"text", "x", 1}, {"rect", "fault", 0}, {"text", "name", 2 * (maxDrawnEvents/rowsPerHeading + 1)},
 	} {
 		if got := len(selectElements(all, c.name, c.class)); got != c.want {
-			t.Errorf("%d of %s.%s, want %d", got, c.name, c.class, c.want)
+			t.Errorf("the diagram has %d elements %s.%s, want %d", got, c.name, c.class, c.want)
 		}
 	}
 	if want := "The diagram shows only the first 10,000 events."; !strings.Contains(text, want) {
-		t.Errorf("no %q", want)
+		t.Errorf("the diagram lacks the notice %q", want)
 	}
 }
 
@@ -176,7 +177,7 @@ func TestSequentialClientsShareColumn(t *testing.T) {
 		}
 		text := render(t, &history.Run{Journal: newJournal(append(messages, testMessage{"n1", "seq-kv", 2000, 2000, `{"type":"read"}`})...)}, drawMessages)
 		if got := parseElements(t, "messages.svg", text)[0].attributes["width"]; got != want || !strings.Contains(text, ">seq-kv</text>") {
-			t.Errorf("102 endpoints, answered after %d ms: width %s, want %s, and a column for seq-kv", replyDelay, got, want)
+			t.Errorf("102 endpoints with replies after %d ms: width %s, want %s and a column for seq-kv", replyDelay, got, want)
 		}
 	}
 }
@@ -191,7 +192,7 @@ func TestLabelsAvoidTimeAxis(t *testing.T) {
 				start -= width
 			}
 			if start < timeGutter || start+width > d.width {
-				t.Fatalf("the label of the column at %v starts at %v", x, start)
+				t.Fatalf("the label of the column at %v starts at %v, want it between the time axis and the right edge", x, start)
 			}
 		}
 	}

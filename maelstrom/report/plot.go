@@ -12,10 +12,15 @@ import (
 
 // The plots' sizes in pixels.
 const (
-	plotWidth, plotHeight                         = 900, 400
-	plotLeft, plotTop                             = 64, 34
-	plotRight, plotBottom                         = 720, 350
-	legendLeft, legendLineHeight, maxLegendHeight = plotRight + 16, 17, plotHeight - plotTop - 10
+	plotWidth        = 900
+	plotHeight       = 400
+	plotLeft         = 64
+	plotTop          = 34
+	plotRight        = 720
+	plotBottom       = 350
+	legendLeft       = plotRight + 16
+	legendLineHeight = 17
+	maxLegendHeight  = plotHeight - plotTop - 10
 )
 
 const (

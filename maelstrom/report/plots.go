@@ -225,7 +225,8 @@ func drawRate(w *bufio.Writer, run *history.Run) error {
 		for b, n := range counts[i] {
 			points[b] = coordinates(p.x(bucketCenter(b, width, p.duration)), y(rate(n)))
 		}
-		color, dash := outcomeColors[s.outcome], dashes[s.styleIndex%len(dashes)]
+		color := outcomeColors[s.outcome]
+		dash := dashes[s.styleIndex%len(dashes)]
 		p.drawCurve(points, color, dash)
 		p.addLegendLine(s.name(), color, dash)
 	}

@@ -52,10 +52,10 @@ func TestLatencyPlotsShowPointsCurvesAndFaults(t *testing.T) {
 		t.Errorf("points mismatch (-want +got):\n%s", diff)
 	}
 	if got := len(selectElements(curves, "path", "curve")); got != 3*len(plottedQuantiles) {
-		t.Errorf("%d curves, want %d: each has two parts, as nothing was ok in the middle, and one in the legend", got, 3*len(plottedQuantiles))
+		t.Errorf("%d curves, want %d: two parts of each quantile around the gap without successes, and one in the legend", got, 3*len(plottedQuantiles))
 	}
 	if got := selectElements(curves, "path", "curve")[0].attributes["d"]; !regexp.MustCompile(`^M[\d.]+ [\d.]+h2$`).MatchString(got) {
-		t.Errorf("the curve of one window is %q", got)
+		t.Errorf("the curve of a single window is %q, want one point with a short line", got)
 	}
 	words := texts(selectElements(append(all, curves...), "text", ""))
 	for _, want := range []string{"read ok", "read info", "add fail", "add ok", "kill", "ok, quantile 0.95", "1", "10000", "latency in ms (logarithmic)", "time since the start in seconds"} {
@@ -65,7 +65,7 @@ func TestLatencyPlotsShowPointsCurvesAndFaults(t *testing.T) {
 	}
 	band := selectElements(all, "rect", "fault")[0].attributes
 	if band["x"] != "424.8" || band["width"] != "229.6" || band["fill"] != "#E9A4A0" { // 64 + 656 × 0.55, 656 × 0.35
-		t.Errorf("the kill's band: %v", band)
+		t.Errorf("the band of the kill is %v, want x 424.8, width 229.6 and fill #E9A4A0", band)
 	}
 }
 
@@ -73,13 +73,13 @@ func TestPlotsHandleEmptyRunAndZeroLatency(t *testing.T) {
 	for _, drawing := range []func(*bufio.Writer, *history.Run) error{drawLatency, drawQuantiles, drawRate} {
 		all := parseElements(t, "empty.svg", render(t, &history.Run{}, drawing))
 		if !slices.Contains(texts(selectElements(all, "text", "")), "No operations completed.") {
-			t.Error("an empty run's plot does not say so")
+			t.Error("the plot of an empty run lacks the notice \"No operations completed.\"")
 		}
 	}
 	all := parseElements(t, "zero.svg", render(t, &history.Run{Ops: operation(0, "echo", 0, 0, history.OK)}, drawLatency))
 	for _, e := range all {
 		if strings.Contains(fmt.Sprint(e.attributes), "Inf") || strings.Contains(fmt.Sprint(e.attributes), "NaN") {
-			t.Errorf("a latency of zero: %v", e)
+			t.Errorf("a latency of 0 produced the element %v, want only finite coordinates", e)
 		}
 	}
 }
@@ -95,7 +95,7 @@ func TestRatePlotCountsOperationsPerSecond(t *testing.T) {
 	points := strings.Split(strings.TrimPrefix(curve, "M"), "L")
 	// Starts at the top of the axis (40), and ends at 0.
 	if len(points) != 40 || points[0] != "72.2 34.0" || points[39] != "711.8 350.0" {
-		t.Errorf("%d points, %s to %s", len(points), points[0], points[len(points)-1])
+		t.Errorf("the curve has %d points from %s to %s, want 40 from 72.2 34.0 to 711.8 350.0", len(points), points[0], points[len(points)-1])
 	}
 }
 
@@ -107,10 +107,10 @@ func TestDownsampleKeepsOutliers(t *testing.T) {
 	points[31_234].latency, points[77_777].latency = 1, 1e9
 	got := downsample(points, 3000)
 	if len(got) > 3000 || len(got) < 2000 || !slices.Contains(got, points[31_234]) || !slices.Contains(got, points[77_777]) {
-		t.Errorf("thin kept %d points, with the fastest: %v, the slowest: %v", len(got), slices.Contains(got, points[31_234]), slices.Contains(got, points[77_777]))
+		t.Errorf("downsample kept %d points (fastest: %v, slowest: %v), want 2000 to 3000 including both", len(got), slices.Contains(got, points[31_234]), slices.Contains(got, points[77_777]))
 	}
 	if got := downsample(points[:3000], 3000); len(got) != 3000 {
-		t.Errorf("thin of few kept %d", len(got))
+		t.Errorf("downsample(3000 points, 3000) kept %d, want all", len(got))
 	}
 }
 
@@ -121,11 +121,11 @@ func TestRoundStepBucketWidthAndQuantile(t *testing.T) {
 		want  float64
 	}{{20, 40, 0.5}, {60, 40, 2}, {10, 8, 2}, {0.8, 8, 0.1}, {1, 5, 0.2}, {8.1, 8, 2}} {
 		if got := roundStep(c.total, c.parts); got != c.want {
-			t.Errorf("step(%g, %d) = %g, want %g", c.total, c.parts, got, c.want)
+			t.Errorf("roundStep(%g, %d) = %g, want %g", c.total, c.parts, got, c.want)
 		}
 	}
 	if got := bucketWidth(time.Second, 40); got != minBucketWidth {
-		t.Errorf("bucket of a second: %s", got)
+		t.Errorf("bucketWidth(1s, 40) = %s, want the minimum", got)
 	}
 	four := []time.Duration{1, 2, 3, 4}
 	for p, want := range map[float64]time.Duration{0: 1, 0.5: 3, 0.95: 4, 1: 4} {
@@ -161,7 +161,7 @@ func TestTimelinePositionsOperationsAndFaults(t *testing.T) {
 		t.Errorf("tooltip %q, label %q, want tooltip %q", op.attributes["title"], op.text, want)
 	}
 	if got := texts(selectElements(all, "div", "why")); !slices.Equal(got, []string{"pause: n1"}) {
-		t.Errorf("faults: %q", got)
+		t.Errorf("fault labels = %q, want only \"pause: n1\"", got)
 	}
 }
 

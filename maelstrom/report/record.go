@@ -104,7 +104,8 @@ func Read(dir string) (*history.Run, check.Options, Options, error) {
 }
 
 func readRecord(store fs.FS, dir string) (r record, err error) {
-	return r, readFile(store, path.Join(dir, "test.json"), func(in io.Reader) error { return json.NewDecoder(in).Decode(&r) })
+	err = readFile(store, path.Join(dir, "test.json"), func(in io.Reader) error { return json.NewDecoder(in).Decode(&r) })
+	return r, err
 }
 
 func readFile(store fs.FS, name string, read func(io.Reader) error) error {

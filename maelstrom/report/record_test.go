@@ -31,14 +31,14 @@ func TestReadReturnsWrittenRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(run, got); diff != "" {
-		t.Errorf("the run mismatch (-want +got):\n%s", diff)
+		t.Errorf("Read() returned a different run (-want +got):\n%s", diff)
 	}
 	if diff := cmp.Diff(results.Options, rules); diff != "" || o.Replay != "maelstrom test" {
 		t.Errorf("replay %q, options mismatch (-want +got):\n%s", o.Replay, diff)
 	}
 	writeFixture(t, filepath.Join(dir, "messages.jsonl"), "{}\n[]\n")
 	if _, _, _, err := Read(dir); err == nil || !strings.Contains(err.Error(), "messages.jsonl: message 2") {
-		t.Errorf("Read of a broken folder: %v", err)
+		t.Errorf("Read(malformed messages.jsonl) = %v, want an error that names message 2", err)
 	}
 }
 
@@ -55,11 +55,11 @@ func TestFailedWriteKeepsOldFile(t *testing.T) {
 		}})
 		got, _ := os.ReadFile(name)
 		if !errors.Is(err, c.err) || string(got) != c.want {
-			t.Errorf("writeFile(%q) that ends with %v: %v, and there is %q, want %q", c.text, c.err, err, got, c.want)
+			t.Errorf("writeFiles(%q, with the error %v) = %v and left %q, want %q", c.text, c.err, err, got, c.want)
 		}
 	}
 	if files, err := os.ReadDir(filepath.Dir(name)); err != nil || len(files) != 1 {
-		t.Errorf("the folder has %v, %v, want one file", files, err)
+		t.Errorf("ReadDir() = %v, %v, want one file", files, err)
 	}
 }
 
@@ -74,11 +74,11 @@ func TestFind(t *testing.T) {
 	}
 	for _, selector := range []string{"4", "-5"} {
 		if got, err := Find(store, selector); err == nil || !strings.Contains(err.Error(), "contains 4 runs") {
-			t.Errorf("Find(%s) = %s, %v", selector, got, err)
+			t.Errorf("Find(%s) = %s, %v, want an error that says that there are 4 runs", selector, got, err)
 		}
 	}
 	if got, err := Find(t.TempDir(), "-1"); err == nil {
-		t.Errorf("Find in an empty store = %s", got)
+		t.Errorf("Find(empty store, -1) = %s, want an error", got)
 	}
 }
 
@@ -97,7 +97,7 @@ func TestCompareTwoRuns(t *testing.T) {
 		t.Errorf("compare mismatch (-want +got):\n%s", diff)
 	}
 	if got := differingRows(compareByName(settings("a", "1", "b", "1"), settings("a", "1", "b", "2"))); !slices.Equal(got, []comparedRow{{"b", "1", "2", ""}}) {
-		t.Errorf("differing: %v", got)
+		t.Errorf("differingRows() = %v, want only b, without a change", got)
 	}
 	for _, c := range []struct {
 		first, second []history.Setting
@@ -112,7 +112,7 @@ func TestCompareTwoRuns(t *testing.T) {
 		{settings("rate", "5"), settings("rate", "5"), "first run | second run"},
 	} {
 		if first, second := runNames(compareByName(c.first, c.second)); first+" | "+second != c.want {
-			t.Errorf("names: %s | %s, want %s", first, second, c.want)
+			t.Errorf("runNames() = %s | %s, want %s", first, second, c.want)
 		}
 	}
 	h := Handler(makeStore(t))
@@ -165,7 +165,7 @@ func TestAttachmentsAppearOnPage(t *testing.T) {
 	}
 	results.Attachments[0].Name = "../out.svg"
 	if err := Write(t.TempDir(), &history.Run{}, results, Options{}); err == nil {
-		t.Error("an exhibit outside the folder was written")
+		t.Error("Write succeeded with an attachment outside the run's directory, want an error")
 	}
 }
 
@@ -174,7 +174,7 @@ func TestLinkTimes(t *testing.T) {
 	got := string(linkTimes(`n1's read at 3.2 s shows "<b>at 4 s</b>"`))
 	want := `n1&#39;s read at <a href="messages.html#3.2" target="diagram">3.2 s</a> shows &#34;&lt;b&gt;at <a href="messages.html#4" target="diagram">4 s</a>&lt;/b&gt;&#34;`
 	if got != want {
-		t.Errorf("timed = %s, want %s", got, want)
+		t.Errorf("linkTimes() = %s, want %s", got, want)
 	}
 }
 
@@ -183,10 +183,10 @@ func TestLongLogKeepsLastLines(t *testing.T) {
 	writeFixture(t, filepath.Join(dir, "node-logs", "n1.log"), strings.Repeat("first\n", 10)+strings.Repeat(strings.Repeat("x", 70_000)+"\n", 2)+strings.Repeat("last\n", maxLogLines-1))
 	logs, err := readNodeLogs(dir)
 	if err != nil || len(logs) != 1 {
-		t.Fatal(logs, err)
+		t.Fatalf("readNodeLogs() = %v, %v, want one log", logs, err)
 	}
 	log := logs[0]
 	if lines := strings.Split(log.Text, "\n"); log.Lines != maxLogLines || log.More != 11 || len(lines) != log.Lines || len([]rune(lines[0])) != maxLineChars || lines[1] != "last" {
-		t.Errorf("%d lines, %d before; the first %.50q", log.Lines, log.More, log.Text)
+		t.Errorf("the log has %d lines, omits %d and starts with %.50q; want %d lines, 11 omitted, and a truncated line of x first", log.Lines, log.More, log.Text, maxLogLines)
 	}
 }

@@ -120,10 +120,10 @@ func TestWriteProducesSelfContainedFiles(t *testing.T) {
 			}
 		}
 		if script != "" && !strings.Contains(html.UnescapeString(files[name]), `content="script-src `+scriptHash(script)) {
-			t.Errorf("%s lets other scripts run than its own", name)
+			t.Errorf("the Content-Security-Policy of %s does not restrict scripts to its own", name)
 		}
 		if strings.Contains(strings.ReplaceAll(files[name], "http://www.w3.org/2000/svg", ""), "://") {
-			t.Errorf("%s needs something from elsewhere", name)
+			t.Errorf("%s contains an absolute URL, want no external resources", name)
 		}
 	}
 	got, err := history.ReadJSON(strings.NewReader(files["history.jsonl"]))
@@ -138,10 +138,10 @@ func TestWriteProducesSelfContainedFiles(t *testing.T) {
 		Workload map[string]any `json:"workload"`
 	}
 	if err := json.Unmarshal([]byte(files["results.json"]), &results); err != nil || results.Valid || results.Workload["valid?"] != true {
-		t.Errorf("results.json: %v, %+v", err, results)
+		t.Errorf("results.json: error %v, content %+v; want an invalid run with a valid workload", err, results)
 	}
 	if want := ":stable-latencies {0 0, 0.5 120, 1 470}"; !strings.Contains(files["results.edn"], want) {
-		t.Errorf("results.edn without %s:\n%s", want, files["results.edn"])
+		t.Errorf("results.edn lacks %s:\n%s", want, files["results.edn"])
 	}
 }
 
@@ -165,7 +165,7 @@ func TestWriteText(t *testing.T) {
 func TestWriteErrorNamesFile(t *testing.T) {
 	err := Write(filepath.Join(t.TempDir(), "none"), &history.Run{}, check.Results{}, Options{})
 	if !errors.Is(err, os.ErrNotExist) || !strings.Contains(err.Error(), "results.edn") {
-		t.Errorf("Write into no folder: %v", err)
+		t.Errorf("Write(missing directory) = %v, want ErrNotExist for results.edn", err)
 	}
 }
 
@@ -182,7 +182,7 @@ func TestCreateMakesDirectoryAndLinks(t *testing.T) {
 			t.Fatalf("Create(%s) = %s, %v, want %s", c.workload, dir, err, want)
 		}
 		if info, err := os.Stat(dir); err != nil || !info.IsDir() {
-			t.Errorf("%s is no folder: %v", dir, err)
+			t.Errorf("%s is not a directory: %v", dir, err)
 		}
 		links := map[string]string{"latest": c.want, "current": c.want, c.workload + "/latest": filepath.Base(c.want)}
 		for link, want := range links {
@@ -192,11 +192,11 @@ func TestCreateMakesDirectoryAndLinks(t *testing.T) {
 		}
 	}
 	if got, _ := filepath.Glob(filepath.Join(store, ".*")); len(got) > 0 {
-		t.Errorf("left behind: %q", got)
+		t.Errorf("Create left the temporary files %q", got)
 	}
 	for _, bad := range []string{"", ".", "..", "a/b", "/a", "latest", "current"} {
 		if dir, err := Create(store, bad, now); err == nil {
-			t.Errorf("Create(%q) = %s", bad, dir)
+			t.Errorf("Create(%q) = %s, want an error", bad, dir)
 		}
 	}
 }
@@ -218,7 +218,7 @@ func TestDescribeFault(t *testing.T) {
 		`["isolated",{"n1":["x"]}]`:                                                             "no link cut",
 	} {
 		if got := describeFault(history.Fault{Name: "loss", Value: json.RawMessage(value)}, nodes); got != want {
-			t.Errorf("describe(%s) = %q, want %q", value, got, want)
+			t.Errorf("describeFault(%s) = %q, want %q", value, got, want)
 		}
 	}
 }
@@ -226,19 +226,19 @@ func TestDescribeFault(t *testing.T) {
 func TestTextFormatting(t *testing.T) {
 	for _, c := range []struct{ in, want string }{{"", ""}, {"abcd", "abcd"}, {"abcde", "abc…"}, {"동네동네", "동네동네"}, {"동네동네동", "동네동…"}} {
 		if got := truncate(c.in, 4); got != c.want {
-			t.Errorf("cut(%q, 4) = %q, want %q", c.in, got, c.want)
+			t.Errorf("truncate(%q, 4) = %q, want %q", c.in, got, c.want)
 		}
 		if got := truncate([]byte(c.in+strings.Repeat("x", 100)), 4); len([]rune(got)) != 4 {
-			t.Errorf("cut of a long text that begins with %q = %q", c.in, got)
+			t.Errorf("truncate(long text that starts with %q, 4) = %q, want 4 characters", c.in, got)
 		}
 	}
 	for n, want := range map[int]string{0: "0", 999: "999", 1000: "1,000", 1234567: "1,234,567"} {
 		if got := formatCount(n); got != want {
-			t.Errorf("count(%d) = %s, want %s", n, got, want)
+			t.Errorf("formatCount(%d) = %s, want %s", n, got, want)
 		}
 	}
 	if got := fmt.Sprintln(formatLatency(1500*time.Microsecond), seconds(1500*time.Millisecond)); got != "1.5 ms 1.50 s\n" {
-		t.Error(got)
+		t.Errorf("formatLatency(1.5ms) and seconds(1.5s) = %q, want 1.5 ms and 1.50 s", got)
 	}
 	if got, want := escape("<a b='\"'>&\x00\x1b"), "&lt;a b=&#39;&#34;&#39;&gt;&amp;\uFFFD\uFFFD"; got != want {
 		t.Errorf("escape = %q, want %q", got, want)

@@ -78,10 +78,14 @@ func (s *sampleBuilder) addOperation(at time.Duration, worker int) {
 	err := history.Error{}
 	switch s.rng.IntN(40) {
 	case 0:
-		outcome, result, err = history.Fail, value, history.Error{Name: "temporarily-unavailable", Text: "no quorum <script>"}
+		outcome, result = history.Fail, value
+		err = history.Error{Name: "temporarily-unavailable", Text: "no quorum <script>"}
 		reply = `{"type":"error","code":11,"text":"no quorum <script>","in_reply_to":7}`
 	case 1:
-		outcome, result, latency, err, reply = history.Info, value, 5*time.Second, history.Error{Name: "net-timeout"}, ""
+		outcome, result = history.Info, value
+		err = history.Error{Name: "net-timeout"}
+		latency = 5 * time.Second
+		reply = ""
 		s.process[worker] += sampleNodes
 	}
 	s.busyUntil[worker] = at + latency
@@ -127,7 +131,8 @@ func (s *sampleBuilder) finish() {
 		if e.Received {
 			c = history.Count{Received: 1}
 		}
-		r.Journal.All.Sent, r.Journal.All.Received = r.Journal.All.Sent+c.Sent, r.Journal.All.Received+c.Received
+		r.Journal.All.Sent += c.Sent
+		r.Journal.All.Received += c.Received
 		if !history.IsClient(e.Src) && !history.IsClient(e.Dest) {
 			r.Journal.Servers.Sent += c.Sent
 		}

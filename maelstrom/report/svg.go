@@ -67,7 +67,8 @@ func truncate[T ~string | ~[]byte](text T, maxChars int) string {
 	s := string(text[:min(len(text), 4*maxChars+4)])
 	n, last := 0, 0
 	for i := range s {
-		switch n++; n {
+		n++
+		switch n {
 		case maxChars:
 			last = i
 		case maxChars + 1:
