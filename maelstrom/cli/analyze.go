@@ -19,46 +19,46 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// analyze judges a run of the past again, by the checkers of today, and writes its report anew; or a history from anywhere, of which it
+// analyzeCommand judges a run of the past again, by the checkers of today, and writes its report anew; or a history from anywhere, of which it
 // writes a report into the store: the command analyze.
-func analyze(_ context.Context, w world) (int, error) {
-	o, err := readAnalysis(w)
+func analyzeCommand(_ context.Context, inv invocation) (int, error) {
+	o, err := parseAnalyzeOptions(inv)
 	if err != nil {
 		return 0, err
 	}
-	var p past
+	var loaded loadedRun
 	if o.file == "" {
-		p, err = o.fromStore()
+		loaded, err = o.loadFromStore()
 	} else {
-		p, err = o.fromFile(w.args)
+		loaded, err = o.loadFromFile(inv.args)
 	}
 	if err != nil {
 		return 0, err
 	}
-	p.rules.Compat = p.rules.Compat || o.compat
+	loaded.rules.Compat = loaded.rules.Compat || o.compat
 	if o.models != "" {
-		p.rules.Models = strings.FieldsFunc(o.models, func(c rune) bool { return c == ',' || c == ' ' })
+		loaded.rules.Models = strings.FieldsFunc(o.models, func(c rune) bool { return c == ',' || c == ' ' })
 	}
-	if _, err := elle.Forbidden(p.rules.Models...); err != nil {
+	if _, err := elle.Forbidden(loaded.rules.Models...); err != nil {
 		return 0, badArgument("--consistency-models: %w", err)
 	}
-	if p.dir == "" {
-		if p.dir, err = report.Create(o.store, o.workload, time.Now()); err != nil {
+	if loaded.dir == "" {
+		if loaded.dir, err = report.Create(o.store, o.workload, time.Now()); err != nil {
 			return 0, err
 		}
 	}
-	console := &console{dir: p.dir, out: w.stdout, buffered: bufio.NewWriter(io.Discard)} // the run's own log stays
-	return conclude(console, p.run, check.Check(p.run, p.rules), p.again)
+	console := &console{dir: loaded.dir, out: inv.stdout, buffered: bufio.NewWriter(io.Discard)} // the run's own log stays
+	return reportRun(console, loaded.run, check.Check(loaded.run, loaded.rules), loaded.replay)
 }
 
-// analysis is what the command's options say.
-type analysis struct {
+// analyzeOptions is what the command's options say.
+type analyzeOptions struct {
 	run, store, file, workload, models string
 	compat                             bool
 }
 
-func readAnalysis(w world) (analysis, error) {
-	o, set := analysis{run: "-1"}, flag.NewFlagSet("analyze", flag.ContinueOnError)
+func parseAnalyzeOptions(inv invocation) (analyzeOptions, error) {
+	o, set := analyzeOptions{run: "-1"}, flag.NewFlagSet("analyze", flag.ContinueOnError)
 	for _, name := range []string{"t", "test"} {
 		set.StringVar(&o.run, name, o.run,
 			"`RUN` to check: its directory or its index (0 is the oldest run, -1 the newest)")
@@ -72,56 +72,56 @@ func readAnalysis(w world) (analysis, error) {
 	set.StringVar(&o.models, "consistency-models", "",
 		"comma-separated consistency `MODELS` for transactions (default: the run's, or "+elle.DefaultModel+")")
 	set.BoolVar(&o.compat, "compat", false, compatUsage)
-	err := parseFlags(set, w)
+	err := parseFlags(set, inv)
 	return o, err
 }
 
-// past is a run that is over.
-type past struct {
-	run   *history.Run
-	rules check.Options
-	dir   string // of its report; "" if it has none yet
-	again string // the command that does the same again
+// loadedRun is a run that is over.
+type loadedRun struct {
+	run    *history.Run
+	rules  check.Options
+	dir    string // of its report; "" if it has none yet
+	replay string // the command that does the same again
 }
 
-// fromStore reads a run from the store.
-func (o analysis) fromStore() (past, error) {
+// loadFromStore reads a run from the store.
+func (o analyzeOptions) loadFromStore() (loadedRun, error) {
 	dir, err := report.Find(o.store, o.run)
 	if err != nil {
-		return past{}, badArgument("--test: %w", err)
+		return loadedRun{}, badArgument("--test: %w", err)
 	}
-	run, rules, written, err := report.Read(dir)
+	run, rules, reportOptions, err := report.Read(dir)
 	if err != nil {
 		// The directory of maelstrom check has a summary, and its runs are one level down.
 		if inner, _ := fs.Glob(os.DirFS(dir), "*/test.json"); len(inner) > 0 {
-			return past{}, badArgument("%s is not a single run; choose one of the runs in it, such as -t %s",
-				dir, quoted(filepath.Join(dir, filepath.Dir(inner[0]))))
+			return loadedRun{}, badArgument("%s is not a single run; choose one of the runs in it, such as -t %s",
+				dir, shellQuote(filepath.Join(dir, filepath.Dir(inner[0]))))
 		}
-		return past{}, err
+		return loadedRun{}, err
 	}
 	if o.workload != "" && o.workload != run.Workload {
-		return past{}, badArgument("--workload %s: the run in %s used the workload %s", o.workload, dir, run.Workload)
+		return loadedRun{}, badArgument("--workload %s: the run in %s used the workload %s", o.workload, dir, run.Workload)
 	}
 	if !slices.Contains(workload.Names(), run.Workload) {
-		return past{}, badArgument("--test: %s is a run of the service %q, which cannot be checked again",
+		return loadedRun{}, badArgument("--test: %s is a run of the service %q, which cannot be checked again",
 			dir, run.Workload)
 	}
-	return past{run, rules, dir, written.Replay}, nil
+	return loadedRun{run, rules, dir, reportOptions.Replay}, nil
 }
 
-// fromFile reads a history that anybody wrote. The arguments are those of the command.
-func (o analysis) fromFile(args []string) (past, error) {
+// loadFromFile reads a history that anybody wrote. The arguments are those of the command.
+func (o analyzeOptions) loadFromFile(args []string) (loadedRun, error) {
 	if !slices.Contains(workload.Names(), o.workload) {
-		return past{}, badArgument("--history needs a valid --workload, not %q; available: %s",
+		return loadedRun{}, badArgument("--history needs a valid --workload, not %q; available: %s",
 			o.workload, strings.Join(workload.Names(), ", "))
 	}
 	text, err := os.ReadFile(o.file)
 	if err != nil {
-		return past{}, badArgument("--history: %w", err)
+		return loadedRun{}, badArgument("--history: %w", err)
 	}
 	run := &history.Run{Workload: o.workload, Started: time.Now(), Settings: []history.Setting{{Name: "history", Value: o.file}}}
 	if run.Ops, err = history.Read(text); err != nil {
-		return past{}, badArgument("--history %s: %w", o.file, err)
+		return loadedRun{}, badArgument("--history %s: %w", o.file, err)
 	}
 	for i := range run.Ops {
 		op := &run.Ops[i]
@@ -134,5 +134,5 @@ func (o analysis) fromFile(args []string) (past, error) {
 		}
 	}
 	slices.Sort(run.Nodes)
-	return past{run: run, again: self() + " analyze " + quoted(args...)}, nil
+	return loadedRun{run: run, replay: selfCommand() + " analyze " + shellQuote(args...)}, nil
 }

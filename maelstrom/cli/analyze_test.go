@@ -16,23 +16,23 @@ func TestAnalyze(t *testing.T) {
 	for _, name := range workload.Names() {
 		store := t.TempDir()
 		latest := store + "/latest/"
-		said := run(t, exitValid, "sim --seed 2 --nemesis partition,kill --nemesis-interval 0.5"+
+		original := runCommand(t, exitValid, "sim --seed 2 --nemesis partition,kill --nemesis-interval 0.5"+
 			" --time-limit 2 --recovery 5 -w "+name+" --store "+store)
-		before := files(t, latest)
+		before := readRunFiles(t, latest)
 		for _, file := range []string{"results.edn", "index.html", "messages.svg", "timeline.html"} {
 			if err := os.Remove(latest + file); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if again := run(t, exitValid, "analyze --store "+store); !strings.HasSuffix(said, again) {
-			t.Errorf("%s: analyze prints\n%s\nand the run printed\n%s", name, again, said)
+		if again := runCommand(t, exitValid, "analyze --store "+store); !strings.HasSuffix(original, again) {
+			t.Errorf("%s: analyze prints\n%s\nand the run printed\n%s", name, again, original)
 		}
-		if !maps.Equal(before, files(t, latest)) {
+		if !maps.Equal(before, readRunFiles(t, latest)) {
 			t.Errorf("%s: analyze changes the files", name)
 		}
-		runStored(t, exitValid, "analyze -w "+name+" --history "+latest+"history.edn")
-		runStored(t, exitValid, "analyze -w "+name+" --history "+latest+"history.jsonl")
-		run(t, exitArguments, "analyze -t 7 --store "+store, "which contains 1 run")
+		runWithStore(t, exitValid, "analyze -w "+name+" --history "+latest+"history.edn")
+		runWithStore(t, exitValid, "analyze -w "+name+" --history "+latest+"history.jsonl")
+		runCommand(t, exitArguments, "analyze -t 7 --store "+store, "which contains 1 run")
 	}
 }
 
@@ -47,7 +47,7 @@ func TestAnalyzeForeignHistory(t *testing.T) {
 	for _, c := range []struct {
 		text, options string
 		code          int
-		says          string
+		want          string
 	}{
 		{skew, "-w txn-list-append", exitInvalid,
 			`G2-item (write skew): T1 (process 1 at 0.001 s) read [] from key "y", so it missed the 1 that T2 (process 0 at 0 s)`},
@@ -62,7 +62,7 @@ func TestAnalyzeForeignHistory(t *testing.T) {
 			t.Fatal(err)
 		}
 		store := filepath.Join(t.TempDir(), "store")
-		run(t, c.code, "analyze --history "+file+" --store "+store+" "+c.options, c.says)
+		runCommand(t, c.code, "analyze --history "+file+" --store "+store+" "+c.options, c.want)
 		if _, err := os.Stat(store); (err == nil) != (c.code != exitArguments) {
 			t.Errorf("analyze %s: the store: %v", c.options, err)
 		}
@@ -70,13 +70,13 @@ func TestAnalyzeForeignHistory(t *testing.T) {
 }
 
 // A run that the first released version wrote is judged as others are, and its history becomes one that other tools take.
-func TestAnalyzeOldRun(t *testing.T) {
+func TestAnalyzeConvertsHistoryOfFirstRelease(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "old-run")
 	if err := os.CopyFS(dir, os.DirFS("testdata/old-run")); err != nil {
 		t.Fatal(err)
 	}
-	run(t, exitValid, "analyze --consistency-models read-uncommitted -t "+dir)
-	if text := files(t, dir)["history.edn"]; !strings.Contains(text, ":value [[:r ") || strings.Contains(text, `["`) {
+	runCommand(t, exitValid, "analyze --consistency-models read-uncommitted -t "+dir)
+	if text := readRunFiles(t, dir)["history.edn"]; !strings.Contains(text, ":value [[:r ") || strings.Contains(text, `["`) {
 		t.Errorf("history.edn:\n%.500s", text)
 	}
 }
@@ -84,8 +84,8 @@ func TestAnalyzeOldRun(t *testing.T) {
 // A valid run shows its error replies, and a custom error code survives being stored.
 func TestErrorRepliesOfValidRun(t *testing.T) {
 	const want = "\n  errors       1 × error 1001: my log is damaged\n"
-	store := runStored(t, exitValid, "analyze -w unique-ids --history testdata/custom-code.jsonl", want)
-	if text := run(t, exitValid, "analyze --store "+store, want); strings.Contains(text, "\n  messages") {
+	store := runWithStore(t, exitValid, "analyze -w unique-ids --history testdata/custom-code.jsonl", want)
+	if text := runCommand(t, exitValid, "analyze --store "+store, want); strings.Contains(text, "\n  messages") {
 		t.Errorf("the summary counts messages, but the history has none:\n%s", text)
 	}
 }

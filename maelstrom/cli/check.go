@@ -50,8 +50,8 @@ type checkOptions struct {
 }
 
 // checkCommand runs the checks of package suite.
-func checkCommand(ctx context.Context, w world) (int, error) {
-	o, err := parseCheckOptions(w)
+func checkCommand(ctx context.Context, inv invocation) (int, error) {
+	o, err := parseCheckOptions(inv)
 	if err != nil {
 		return 0, err
 	}
@@ -59,14 +59,14 @@ func checkCommand(ctx context.Context, w world) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	command := self() + " check"
+	command := selfCommand() + " check"
 	var results []*suite.Result
 	for _, c := range suite.All() {
 		if o.service == "" || o.service == c.Service {
 			results = append(results, &suite.Result{Check: c, Dir: dir, Command: command})
 		}
 	}
-	progress := &checkProgress{out: w.stdout, terminal: isTerminal(w.stdout)}
+	progress := &checkProgress{out: inv.stdout, terminal: isTerminal(inv.stdout)}
 	err = simulateChecks(ctx, o, results, progress)
 	if err == nil && !o.simulatedOnly {
 		err = runCheckProcesses(ctx, results, progress)
@@ -80,26 +80,26 @@ func checkCommand(ctx context.Context, w world) (int, error) {
 	}
 
 	summary := summarizeChecks(results)
-	summary.Command = strings.TrimSpace(command + " " + quoted(w.args...))
-	printCheckSummary(w.stdout, summary)
+	summary.Command = strings.TrimSpace(command + " " + shellQuote(inv.args...))
+	printCheckSummary(inv.stdout, summary)
 	if err := report.WriteSummary(dir, summary); err != nil {
 		return 0, err
 	}
-	fmt.Fprintln(w.stdout, "Report:", filepath.Join(dir, "index.html"))
+	fmt.Fprintln(inv.stdout, "Report:", filepath.Join(dir, "index.html"))
 	codes := map[check.Verdict]int{check.True: exitValid, check.False: exitInvalid, check.Unknown: exitUnknown}
 	return codes[summary.Verdict], nil
 }
 
-func parseCheckOptions(w world) (checkOptions, error) {
+func parseCheckOptions(inv invocation) (checkOptions, error) {
 	o := checkOptions{first: 1, last: suite.Seeds}
 	set := flag.NewFlagSet("check", flag.ContinueOnError)
 	seeds := set.String("seeds", "", "")
 	set.StringVar(&o.store, "store", "store", "")
-	quiet := w
+	quiet := inv
 	quiet.stdout = io.Discard // checkUsage replaces the list of options
-	args, err := parseAll(set, quiet)
+	args, err := parseInterspersed(set, quiet)
 	if errors.Is(err, errHelp) {
-		fmt.Fprintf(w.stdout, checkUsage, suite.Seeds)
+		fmt.Fprintf(inv.stdout, checkUsage, suite.Seeds)
 	}
 	if err != nil {
 		return o, err
@@ -114,11 +114,11 @@ func parseCheckOptions(w world) (checkOptions, error) {
 		return o, badArgument("--store is the directory for reports, so write ./%s. "+
 			"To test that store, use maelstrom services", o.store)
 	}
-	o.simulatedOnly = given(set, "seeds")
+	o.simulatedOnly = isSet(set, "seeds")
 	if !o.simulatedOnly {
 		return o, nil
 	}
-	first, last, isRange := strings.Cut(plain(*seeds), "-")
+	first, last, isRange := strings.Cut(normalizeDashes(*seeds), "-")
 	if !isRange {
 		last = first
 	}
@@ -142,7 +142,7 @@ func simulateChecks(ctx context.Context, o checkOptions, results []*suite.Result
 	}
 	var done atomic.Int64
 	total := float64(len(results)) * float64(o.last-o.first+1)
-	defer p.show(func() string { return fmt.Sprintf("%3.0f%% simulated", 100*float64(done.Load())/total) })()
+	defer p.showStatus(func() string { return fmt.Sprintf("%3.0f%% simulated", 100*float64(done.Load())/total) })()
 	return runConcurrently(results, func(r *suite.Result) error {
 		return r.Simulate(ctx, o.first, o.last, func() { done.Add(1) })
 	})
@@ -156,7 +156,7 @@ func runCheckProcesses(ctx context.Context, results []*suite.Result, p *checkPro
 	p.println(fmt.Sprintf("Running real processes for %.0f s.", suite.RealDuration.Seconds()))
 	if p.terminal { // in a pipe, the lines about partitions show enough progress
 		start := time.Now()
-		defer p.show(func() string { return fmt.Sprintf("%4.1f s", time.Since(start).Seconds()) })()
+		defer p.showStatus(func() string { return fmt.Sprintf("%4.1f s", time.Since(start).Seconds()) })()
 	}
 	return runConcurrently(results, func(r *suite.Result) error {
 		return r.RunProcesses(ctx, program, func(line string) { p.println("  " + line) })

@@ -32,12 +32,12 @@ func (p *checkProgress) print(text string) {
 	io.WriteString(p.out, text)
 }
 
-// show prints the status until stop is called: on a terminal as one changing line, and otherwise
+// showStatus prints the status until stop is called: on a terminal as one changing line, and otherwise
 // as a new line every few seconds.
-func (p *checkProgress) show(status func() string) (stop func()) {
-	interval, ending := plainEvery, "\n"
+func (p *checkProgress) showStatus(status func() string) (stop func()) {
+	interval, ending := logProgressInterval, "\n"
 	if p.terminal {
-		interval, ending = liveEvery, ""
+		interval, ending = statusInterval, ""
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var printing sync.WaitGroup
@@ -70,7 +70,7 @@ func summarizeChecks(results []*suite.Result) report.Summary {
 
 func printCheckSummary(out io.Writer, s report.Summary) {
 	for _, section := range s.Sections {
-		fmt.Fprintf(out, "\n%s: %s\n", section.Title, verdictInWords(check.Results{Valid: section.Verdict}))
+		fmt.Fprintf(out, "\n%s: %s\n", section.Title, describeVerdict(check.Results{Valid: section.Verdict}))
 		for _, fact := range section.Facts {
 			label := fact.Label + ":"
 			for _, line := range fact.Lines {

@@ -17,15 +17,15 @@ func TestCheckArguments(t *testing.T) {
 		"check --seeds=":    `invalid --seeds ""`,
 		"check --seed 1":    "--seeds",
 	} {
-		run(t, exitArguments, args, want)
+		runCommand(t, exitArguments, args, want)
 	}
-	run(t, exitValid, "check pay -h", "usage: maelstrom check [chat|pay]")
+	runCommand(t, exitValid, "check pay -h", "usage: maelstrom check [chat|pay]")
 }
 
 // The output names the service, and the report links to the detailed runs.
 func TestCheckOneSeed(t *testing.T) {
 	store := t.TempDir()
-	output := run(t, exitValid, "check pay --seeds 2 --store "+store,
+	output := runCommand(t, exitValid, "check pay --seeds 2 --store "+store,
 		"pay's log (g-counter workload): VALID", "pay's ledger (bank workload): VALID",
 		"1 seed passed", "seq-kv", "files or a database", "Everything looks good!")
 	if strings.Contains(output, "chat") {
@@ -41,9 +41,9 @@ func TestCheckOneSeed(t *testing.T) {
 		t.Errorf("the report has %d links, want 2", len(links))
 	}
 	for _, link := range links {
-		run(t, exitValid, "analyze -t "+filepath.Join(filepath.Dir(path), filepath.Dir(string(link[1]))))
+		runCommand(t, exitValid, "analyze -t "+filepath.Join(filepath.Dir(path), filepath.Dir(string(link[1]))))
 	}
-	run(t, exitArguments, "analyze --store "+store, "is not a single run", "ledger-seed-2")
+	runCommand(t, exitArguments, "analyze --store "+store, "is not a single run", "ledger-seed-2")
 }
 
 func TestCheckInterrupted(t *testing.T) {

@@ -39,8 +39,8 @@ const usage = `usage: maelstrom COMMAND [OPTIONS] [-- NODE ARGUMENTS]
 Run maelstrom COMMAND -h for a command's options.
 `
 
-// world is what a command has around it.
-type world struct {
+// invocation is what a command has around it.
+type invocation struct {
 	stdin          io.Reader
 	stdout, stderr io.Writer
 	getenv         func(string) string
@@ -53,10 +53,10 @@ var errArguments = errors.New("bad arguments")
 // Run executes the command that args names and returns the exit code. Cancelling ctx interrupts it.
 func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer,
 	getenv func(string) string) int {
-	commands := map[string]func(context.Context, world) (int, error){
-		"check": checkCommand, "test": test, "sim": simulateCommand, "services": servicesCommand,
-		"serve": serveStore, "node": runNode, "analyze": analyze, "demo": demo,
-		"doc": document, "mutants": mutantsCommand,
+	commands := map[string]func(context.Context, invocation) (int, error){
+		"check": checkCommand, "test": testCommand, "sim": simulateCommand, "services": servicesCommand,
+		"serve": serveCommand, "node": nodeCommand, "analyze": analyzeCommand, "demo": demoCommand,
+		"doc": docCommand, "mutants": mutantsCommand,
 	}
 	if len(args) == 0 {
 		fmt.Fprint(stderr, usage)
@@ -68,10 +68,10 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	}
 	command := commands[args[0]]
 	if command == nil {
-		fmt.Fprintf(stderr, "maelstrom: %s\n\n%s", noCommand(args[0], slices.Sorted(maps.Keys(commands))), usage)
+		fmt.Fprintf(stderr, "maelstrom: %s\n\n%s", describeUnknownCommand(args[0], slices.Sorted(maps.Keys(commands))), usage)
 		return exitArguments
 	}
-	code, err := command(ctx, world{stdin, stdout, stderr, getenv, args[1:]})
+	code, err := command(ctx, invocation{stdin, stdout, stderr, getenv, args[1:]})
 	if errors.Is(err, errHelp) {
 		return exitValid
 	}
@@ -85,13 +85,13 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	return code
 }
 
-func noCommand(word string, names []string) string {
-	if option := plain(word); strings.HasPrefix(option, "-") {
+func describeUnknownCommand(word string, names []string) string {
+	if option := normalizeDashes(word); strings.HasPrefix(option, "-") {
 		return fmt.Sprintf("put the command before its options: maelstrom test %s …",
-			dashed(strings.TrimLeft(option, "-")))
+			withDashes(strings.TrimLeft(option, "-")))
 	}
-	if meant := nearest(word, names); meant != "" {
-		return fmt.Sprintf("unknown command %q: did you mean %s?", word, meant)
+	if suggestion := closestName(word, names); suggestion != "" {
+		return fmt.Sprintf("unknown command %q: did you mean %s?", word, suggestion)
 	}
 	return fmt.Sprintf("unknown command %q", word)
 }

@@ -14,33 +14,33 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// run runs a command in this process. It stops the test unless the command exits with code, and
+// runCommand runs a command in this process. It stops the test unless the command exits with code, and
 // checks that its output contains each of the words. It returns the output.
-func run(t *testing.T, code int, line string, words ...string) string {
+func runCommand(t *testing.T, wantCode int, line string, wantTexts ...string) string {
 	t.Helper()
 	var out strings.Builder
 	got := Run(t.Context(), strings.Fields(line), strings.NewReader(""), &out, &out, func(string) string { return "" })
-	if got != code {
-		t.Fatalf("%s: exit code %d, want %d\n%s", line, got, code, &out)
+	if got != wantCode {
+		t.Fatalf("%s: exit code %d, want %d\n%s", line, got, wantCode, &out)
 	}
-	for _, word := range words {
-		if !strings.Contains(out.String(), word) {
-			t.Errorf("%s: no %q in\n%s", line, word, &out)
+	for _, want := range wantTexts {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("%s: no %q in\n%s", line, want, &out)
 		}
 	}
 	return out.String()
 }
 
-// runStored is run for a command that writes reports. It returns the new store that it used.
-func runStored(t *testing.T, code int, line string, words ...string) string {
+// runWithStore is run for a command that writes reports. It returns the new store that it used.
+func runWithStore(t *testing.T, wantCode int, line string, wantTexts ...string) string {
 	t.Helper()
 	store := t.TempDir()
-	run(t, code, line+" --store "+store, words...)
+	runCommand(t, wantCode, line+" --store "+store, wantTexts...)
 	return store
 }
 
-// files returns the contents of all files in a run's directory, by path.
-func files(t *testing.T, dir string) map[string]string {
+// readRunFiles returns the contents of all files in a run's directory, by path.
+func readRunFiles(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	all, root := map[string]string{}, os.DirFS(dir)
 	err := fs.WalkDir(root, ".", func(path string, entry fs.DirEntry, err error) error {
@@ -57,7 +57,7 @@ func files(t *testing.T, dir string) map[string]string {
 	return all
 }
 
-func TestArguments(t *testing.T) {
+func TestInvalidArgumentsAreExplained(t *testing.T) {
 	for args, want := range map[string]string{
 		"":                                      "usage: maelstrom COMMAND",
 		"tset":                                  `unknown command "tset": did you mean test?`,
@@ -100,27 +100,27 @@ func TestArguments(t *testing.T) {
 		"services --time-limit 0":               "--time-limit must be greater than 0, not 0s",
 		"services --bin nowhere":                "--bin: ",
 	} {
-		run(t, exitArguments, args, want)
+		runCommand(t, exitArguments, args, want)
 	}
-	run(t, exitValid, "test -h", "-nemesis-interval SECONDS")
-	run(t, exitValid, "mutants -h", "usage: maelstrom mutants")
-	run(t, exitValid, "help", "usage: maelstrom COMMAND")
-	run(t, exitValid, "node", "broadcast-quitter")
-	runStored(t, exitValid, "sim -w echo --no-ssh --time-limit 1", "--no-ssh has no effect here")
+	runCommand(t, exitValid, "test -h", "-nemesis-interval SECONDS")
+	runCommand(t, exitValid, "mutants -h", "usage: maelstrom mutants")
+	runCommand(t, exitValid, "help", "usage: maelstrom COMMAND")
+	runCommand(t, exitValid, "node", "broadcast-quitter")
+	runWithStore(t, exitValid, "sim -w echo --no-ssh --time-limit 1", "--no-ssh has no effect here")
 }
 
-func TestSim(t *testing.T) {
-	runStored(t, exitValid, "sim -w broadcast --seeds 1-4 --nemesis partition,kill,loss",
+func TestSimReportsFailedSeeds(t *testing.T) {
+	runWithStore(t, exitValid, "sim -w broadcast --seeds 1-4 --nemesis partition,kill,loss",
 		"4 seeds: ", "0 invalid", "seeds per minute")
-	store := runStored(t, exitInvalid, "sim -w g-counter --seeds 3-4 --time-limit 3 --staleness 0",
+	store := runWithStore(t, exitInvalid, "sim -w g-counter --seeds 3-4 --time-limit 3 --staleness 0",
 		"INVALID", " sim -w g-counter --staleness 0 --store ", "--seed 3")
 	if runs, err := filepath.Glob(store + "/g-counter/2*/index.html"); len(runs) != 2 {
 		t.Errorf("reports of failed seeds: %v, %v", runs, err)
 	}
 }
 
-func TestServe(t *testing.T) {
-	store := runStored(t, exitValid, "sim -w echo --time-limit 1", "VALID", "simulated", "trace ")
+func TestServeShowsStoredRuns(t *testing.T) {
+	store := runWithStore(t, exitValid, "sim -w echo --time-limit 1", "VALID", "simulated", "trace ")
 	ctx, stop := context.WithCancel(t.Context())
 	printed, out := io.Pipe()
 	exited := make(chan int)
@@ -136,7 +136,7 @@ func TestServe(t *testing.T) {
 	c.Get("/").Want(200).WantText("echo")
 	c.Get("/latest/").Want(200).WantText("<title>echo: Passed</title>")
 	c.Get("/latest/history.edn").Want(200).WantText(":f :echo")
-	run(t, exitFailed, "serve -p "+url[strings.LastIndex(url, ":")+1:], "choose another port with -p")
+	runCommand(t, exitFailed, "serve -p "+url[strings.LastIndex(url, ":")+1:], "choose another port with -p")
 	stop()
 	if code := <-exited; code != exitValid {
 		t.Errorf("exit code %d", code)
@@ -144,13 +144,13 @@ func TestServe(t *testing.T) {
 }
 
 // The files that released versions wrote still open: a run, a schedule, a recording and a node's disk.
-func TestReleasedFiles(t *testing.T) {
+func TestFilesOfReleasedVersionsStillOpen(t *testing.T) {
 	for _, commit := range []string{"aa7bca6", "69627d4"} {
 		dir := servetest.Stored(t, "testdata/"+commit+".tar.gz")
 		const reason = "n1's final read at 14.098 s is incomplete: it is missing 84"
-		run(t, exitInvalid, "analyze -t "+dir+"/run", reason)
-		runStored(t, exitInvalid, "sim --schedule "+dir+"/schedule", reason)
-		run(t, exitValid, "node replay "+dir+"/recording.jsonl", "5 calls with the same outputs")
+		runCommand(t, exitInvalid, "analyze -t "+dir+"/run", reason)
+		runWithStore(t, exitInvalid, "sim --schedule "+dir+"/schedule", reason)
+		runCommand(t, exitValid, "node replay "+dir+"/recording.jsonl", "5 calls with the same outputs")
 
 		in, requests := io.Pipe()
 		replies, out := io.Pipe()

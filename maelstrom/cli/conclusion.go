@@ -14,11 +14,11 @@ import (
 	"dongne/maelstrom/report"
 )
 
-// conclusion returns the summary, the verdict and its reasons for the run whose report is in dir.
-func conclusion(dir string, run *history.Run, results check.Results, why []explain.Cause) []string {
+// conclusionLines returns the summary, the verdict and its reasons for the run whose report is in dir.
+func conclusionLines(dir string, run *history.Run, results check.Results, causes []explain.Cause) []string {
 	lines := append([]string{""}, summarize(run, results)...)
-	lines = append(lines, "", "  "+verdictInWords(results))
-	lines = append(lines, causes(why)...)
+	lines = append(lines, "", "  "+describeVerdict(results))
+	lines = append(lines, describeCauses(causes)...)
 	for _, reason := range results.Reasons {
 		lines = append(lines, "  - "+reason)
 	}
@@ -34,9 +34,9 @@ func conclusion(dir string, run *history.Run, results check.Results, why []expla
 	return lines
 }
 
-// causes says why values are missing, and what to change.
-func causes(why []explain.Cause) (lines []string) {
-	for _, c := range why {
+// describeCauses says why values are missing, and what to change.
+func describeCauses(causes []explain.Cause) (lines []string) {
+	for _, c := range causes {
 		lines = append(lines, "  Why: "+c.Text)
 		if c.More != "" {
 			lines = append(lines, "       "+c.More)
@@ -46,15 +46,15 @@ func causes(why []explain.Cause) (lines []string) {
 	return lines
 }
 
-// faultInWords is the line of a fault that begins or ends.
-func faultInWords(f *interpreter.Fault, nodes []string) string {
+// describeFault is the line of a fault that begins or ends.
+func describeFault(f *interpreter.Fault, nodes []string) string {
 	if !f.Begin {
 		return f.F
 	}
 	return f.F + ": " + report.Describe(f.Kind, f.Value, nodes)
 }
 
-func verdictInWords(r check.Results) string {
+func describeVerdict(r check.Results) string {
 	switch {
 	case r.Valid == check.Unknown && r.Vacuous != "":
 		return "VACUOUS: " + r.Vacuous
@@ -66,43 +66,43 @@ func verdictInWords(r check.Results) string {
 	return "UNKNOWN"
 }
 
-// lastLines prints what one looks for first: the verdict in upstream's words, the figures that matter, where the report is,
+// printFooter prints what one looks for first: the verdict in upstream's words, the figures that matter, where the report is,
 // and the command that runs the same again. It returns the exit code.
-func lastLines(console *console, run *history.Run, results check.Results, replay string) int {
-	words, code := "Analysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻", exitInvalid
+func printFooter(console *console, run *history.Run, results check.Results, replay string) int {
+	headline, code := "Analysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻", exitInvalid
 	switch results.Valid {
 	case check.True:
-		words, code = "Everything looks good! ヽ(‘ー`)ノ", exitValid
+		headline, code = "Everything looks good! ヽ(‘ー`)ノ", exitValid
 	case check.Unknown:
-		words, code = "Errors occurred during analysis, but no anomalies found. ಠ~ಠ", exitUnknown
+		headline, code = "Errors occurred during analysis, but no anomalies found. ಠ~ಠ", exitUnknown
 	}
 	var figures []string
 	for _, f := range report.Headline(run, results) {
 		figures = append(figures, f.Name+": "+f.Value)
 	}
 	page := filepath.Join(console.dir, "index.html")
-	for _, line := range []string{"", words, strings.Join(figures, "; "), "Report: " + page, "Again: " + replay} {
-		console.line(line)
+	for _, line := range []string{"", headline, strings.Join(figures, "; "), "Report: " + page, "Again: " + replay} {
+		console.println(line)
 	}
 	return code
 }
 
-// conclude writes the report of a run that was judged, and says what came of it.
-func (o *options) conclude(console *console, run *history.Run, results check.Results) (int, error) {
+// finishRun writes the report of a run that was judged, and says what came of it.
+func (o *options) finishRun(console *console, run *history.Run, results check.Results) (int, error) {
 	// Upstream gives no verdict on a run in which a node has exited.
 	if o.Compat && slices.ContainsFunc(run.Findings, history.Finding.Fatal) {
 		return 0, report.WriteAborted(console.dir, run, errors.New(results.Reasons[0]))
 	}
-	return conclude(console, run, results, o.replay(run.Simulated))
+	return reportRun(console, run, results, o.replayCommand(run.Simulated))
 }
 
-func conclude(console *console, run *history.Run, results check.Results, replay string) (int, error) {
-	why := explain.Causes(run, results)
-	if err := report.Write(console.dir, run, results, report.Options{Replay: replay, Why: why}); err != nil {
+func reportRun(console *console, run *history.Run, results check.Results, replay string) (int, error) {
+	causes := explain.Causes(run, results)
+	if err := report.Write(console.dir, run, results, report.Options{Replay: replay, Why: causes}); err != nil {
 		return 0, err
 	}
-	for _, line := range conclusion(console.dir, run, results, why) {
-		console.line(line)
+	for _, line := range conclusionLines(console.dir, run, results, causes) {
+		console.println(line)
 	}
-	return lastLines(console, run, results, replay), nil
+	return printFooter(console, run, results, replay), nil
 }

@@ -9,8 +9,8 @@ import (
 	"dongne/maelstrom/explain"
 )
 
-func TestCauses(t *testing.T) {
-	got := causes([]explain.Cause{
+func TestDescribeCauses(t *testing.T) {
+	got := describeCauses([]explain.Cause{
 		{Text: "n1 lacks 2.", More: "The same happened once more, on n2.", Advice: "Send it again."},
 		{Text: "n1 lacks 3.", Advice: "Keep it."},
 	})

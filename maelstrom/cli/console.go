@@ -16,20 +16,20 @@ import (
 )
 
 const (
-	plainEvery = 5 * time.Second // between two lines of progress where there is no terminal
-	eraseLine  = "\r\x1b[K"
+	logProgressInterval = 5 * time.Second // between two lines of progress where there is no terminal
+	eraseLine           = "\r\x1b[K"
 )
 
 // A console prints lines for people, and on a terminal below them one that changes: how far the run is. Everything but
 // that also goes to a file.
 type console struct {
-	dir      string // of the report
-	mu       sync.Mutex
-	out      io.Writer // guarded by mu
-	log      *os.File
-	buffered *bufio.Writer // of log; guarded by mu
-	live     bool          // a live line stands on the terminal; guarded by mu
-	next     time.Duration // of the next plain line of progress; guarded by mu
+	dir           string // of the report
+	mu            sync.Mutex
+	out           io.Writer // guarded by mu
+	log           *os.File
+	buffered      *bufio.Writer // of log; guarded by mu
+	hasStatusLine bool          // a live line stands on the terminal; guarded by mu
+	nextProgress  time.Duration // of the next plain line of progress; guarded by mu
 }
 
 // newConsole creates the directory of a run's report, and returns a console that also logs there.
@@ -42,7 +42,7 @@ func newConsole(out io.Writer, store, workload string) (*console, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &console{dir: dir, out: out, log: log, buffered: bufio.NewWriter(log), next: plainEvery}, nil
+	return &console{dir: dir, out: out, log: log, buffered: bufio.NewWriter(log), nextProgress: logProgressInterval}, nil
 }
 
 func isTerminal(out io.Writer) bool {
@@ -60,54 +60,54 @@ func (c *console) close() error {
 	return errors.Join(c.buffered.Flush(), c.log.Close())
 }
 
-// line prints a line. The text may quote a node, so terminal controls in it are replaced.
-func (c *console) line(text string) { c.verbatim(nodelog.Indented(text)) }
+// println prints a line. The text may quote a node, so terminal controls in it are replaced.
+func (c *console) println(text string) { c.printVerbatim(nodelog.Indented(text)) }
 
-// verbatim prints a line unchanged, including its colors.
-func (c *console) verbatim(text string) {
+// printVerbatim prints a line unchanged, including its colors.
+func (c *console) printVerbatim(text string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.erase()
+	c.eraseStatusLocked()
 	fmt.Fprintln(c.out, text)
 	fmt.Fprintf(c.buffered, "%s\t%s\n", time.Now().Format("2006-01-02 15:04:05.000"), text)
 }
 
-// linef prints a formatted line.
-func (c *console) linef(format string, args ...any) { c.line(fmt.Sprintf(format, args...)) }
+// printf prints a formatted line.
+func (c *console) printf(format string, args ...any) { c.println(fmt.Sprintf(format, args...)) }
 
-// erase takes the live line away. The caller holds c.mu.
-func (c *console) erase() {
-	if c.live {
+// eraseStatusLocked takes the live line away. The caller holds c.mu.
+func (c *console) eraseStatusLocked() {
+	if c.hasStatusLine {
 		io.WriteString(c.out, eraseLine)
-		c.live = false
+		c.hasStatusLine = false
 	}
 }
 
-// clear takes the live line away.
-func (c *console) clear() {
+// eraseStatus takes the live line away.
+func (c *console) eraseStatus() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.erase()
+	c.eraseStatusLocked()
 }
 
-// progress renews the live line.
-func (c *console) progress(s cluster.Status) {
+// updateStatus renews the live line.
+func (c *console) updateStatus(s cluster.Status) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	fmt.Fprintf(c.out, "%s%s", eraseLine, statusLine(s))
-	c.live = true
+	c.hasStatusLine = true
 }
 
-// sometimes prints a line of progress now and then.
-func (c *console) sometimes(s cluster.Status) {
+// logProgress prints a line of progress now and then.
+func (c *console) logProgress(s cluster.Status) {
 	c.mu.Lock()
-	due := s.Elapsed >= c.next
+	due := s.Elapsed >= c.nextProgress
 	if due {
-		c.next = s.Elapsed + plainEvery
+		c.nextProgress = s.Elapsed + logProgressInterval
 	}
 	c.mu.Unlock()
 	if due {
-		c.line(statusLine(s))
+		c.println(statusLine(s))
 	}
 }
 

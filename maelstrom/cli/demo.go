@@ -17,16 +17,16 @@ It accepts the options of test:
 
 `
 
-// demo implements the command demo.
-func demo(ctx context.Context, w world) (int, error) {
-	if wantsHelp(w.args) {
-		fmt.Fprint(w.stdout, demoUsage)
-		return test(ctx, w)
+// demoCommand implements the command demo.
+func demoCommand(ctx context.Context, inv invocation) (int, error) {
+	if wantsHelp(inv.args) {
+		fmt.Fprint(inv.stdout, demoUsage)
+		return testCommand(ctx, inv)
 	}
-	given := w.args
+	userArgs := inv.args
 	for _, name := range workload.Names() {
-		w.args = slices.Concat([]string{"-w", name, "--node-count", "3", "--time-limit", "5", "--rate", "50"}, given)
-		if code, err := test(ctx, w); err != nil || code != exitValid {
+		inv.args = slices.Concat([]string{"-w", name, "--node-count", "3", "--time-limit", "5", "--rate", "50"}, userArgs)
+		if code, err := testCommand(ctx, inv); err != nil || code != exitValid {
 			return code, err
 		}
 	}

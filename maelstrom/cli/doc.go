@@ -38,8 +38,8 @@ A node may reply to any request with an error (see maelstrom doc errors):
   reply   {"type":"error","code":11,"text":"no leader","in_reply_to":2}
 `
 
-// promises are what nodes of each workload have to keep to.
-var promises = map[string]string{
+// guarantees are what nodes of each workload have to keep to.
+var guarantees = map[string]string{
 	"bank": "Each transfer, hold, capture, void and refund takes effect once,\n" +
 		"even if it is retried. Every read shows the same total.",
 	"broadcast": "Every acknowledged value eventually reaches every node.",
@@ -58,10 +58,10 @@ var promises = map[string]string{
 	"unique-ids": "Every generated ID is unique.",
 }
 
-// stores are what the services promise, and what they are asked as an example.
-var stores = []struct {
-	name, promise string
-	asked         []string
+// serviceDocs are what the services promise, and what they are asked as an example.
+var serviceDocs = []struct {
+	name, guarantee string
+	examples        []string
 }{
 	{"lin-kv", "A linearizable store. Every read returns the latest value.", storeExamples},
 	{"seq-kv", "A sequentially consistent store. A read may be stale,\n" +
@@ -82,38 +82,38 @@ Without a TOPIC, it prints all of them. The topics are:
 
 `
 
-// document implements the command doc. It generates its examples by running the workloads, the
+// docCommand implements the command doc. It generates its examples by running the workloads, the
 // built-in nodes and the services.
-func document(_ context.Context, w world) (int, error) {
+func docCommand(_ context.Context, inv invocation) (int, error) {
 	topics := slices.Concat([]string{"protocol"}, workload.Names(), []string{"services", "errors"})
-	if wantsHelp(w.args) {
-		fmt.Fprintf(w.stdout, "%s  %s\n", docUsage, strings.Join(topics, "\n  "))
+	if wantsHelp(inv.args) {
+		fmt.Fprintf(inv.stdout, "%s  %s\n", docUsage, strings.Join(topics, "\n  "))
 		return exitValid, nil
 	}
-	wanted := w.args
+	wanted := inv.args
 	if len(wanted) == 0 {
 		wanted = topics
 	}
 	for _, topic := range wanted {
 		if !slices.Contains(topics, topic) {
-			return 0, unknown("doc", topic, topics)
+			return 0, unknownValueError("doc", topic, topics)
 		}
 	}
 	for i, topic := range wanted {
 		if i > 0 {
-			fmt.Fprintln(w.stdout)
+			fmt.Fprintln(inv.stdout)
 		}
-		fmt.Fprintf(w.stdout, "# %s\n\n", topic)
+		fmt.Fprintf(inv.stdout, "# %s\n\n", topic)
 		var err error
 		switch topic {
 		case "protocol":
-			_, err = io.WriteString(w.stdout, protocolText)
+			_, err = io.WriteString(inv.stdout, protocolText)
 		case "services":
-			documentServices(w.stdout)
+			documentServices(inv.stdout)
 		case "errors":
-			documentErrors(w.stdout)
+			documentErrors(inv.stdout)
 		default:
-			err = documentWorkload(w.stdout, topic)
+			err = documentWorkload(inv.stdout, topic)
 		}
 		if err != nil {
 			return 0, fmt.Errorf("doc: %s: %w", topic, err)
@@ -123,10 +123,10 @@ func document(_ context.Context, w world) (int, error) {
 }
 
 func documentWorkload(out io.Writer, name string) error {
-	fmt.Fprintln(out, promises[name])
-	said, err := exchanges(name)
-	for _, kind := range slices.Sorted(maps.Keys(said)) {
-		fmt.Fprintf(out, "\n  request %s\n  reply   %s\n", said[kind].request, said[kind].reply)
+	fmt.Fprintln(out, guarantees[name])
+	best, err := collectExamples(name)
+	for _, kind := range slices.Sorted(maps.Keys(best)) {
+		fmt.Fprintf(out, "\n  request %s\n  reply   %s\n", best[kind].request, best[kind].reply)
 	}
 	return err
 }
@@ -151,12 +151,12 @@ func (x exchange) score() int {
 	return len(trigrams)*2*maxExampleBytes + length
 }
 
-// exchanges simulates a short run, and returns the best example of each type of request.
-func exchanges(name string) (map[string]exchange, error) {
+// collectExamples simulates a short run, and returns the best example of each type of request.
+func collectExamples(name string) (map[string]exchange, error) {
 	nodes := []string{"n1"}
 	s := simulate.Schedule{Workload: name, Nodes: nodes, Seed: 1, Concurrency: 2, Rate: 50,
 		TimeLimit: 10 * time.Second, Timeout: workload.Timeout(name, 0),
-		Recovery: time.Second, Latency: time.Millisecond, Spread: network.Constant, Disk: diskDefault,
+		Recovery: time.Second, Latency: time.Millisecond, Spread: network.Constant, Disk: defaultDiskLatency,
 		Options: workload.Options{Topology: map[string][]string{"n1": {"n2", "n3"}}, Nodes: len(nodes), Concurrency: 2, Rate: 50}}
 	spec, err := s.Spec()
 	if err != nil {
@@ -166,29 +166,29 @@ func exchanges(name string) (map[string]exchange, error) {
 	if err != nil {
 		return nil, err
 	}
-	said := map[string]exchange{}
-	type question struct{ client, id string }
-	asked := map[question]map[string]json.RawMessage{}
+	best := map[string]exchange{}
+	type requestID struct{ client, id string }
+	requests := map[requestID]map[string]json.RawMessage{}
 	for _, e := range outcome.Run.Journal.Events {
 		_, members, err := network.ParseBody(e.Body)
 		switch {
 		case err != nil || e.Received:
 		case history.IsClient(e.Src):
-			asked[question{e.Src, string(members["msg_id"])}] = members
+			requests[requestID{e.Src, string(members["msg_id"])}] = members
 		case history.IsClient(e.Dest):
-			request := asked[question{e.Dest, string(members["in_reply_to"])}]
-			x := exchange{inOrder(request), inOrder(members)}
+			request := requests[requestID{e.Dest, string(members["in_reply_to"])}]
+			x := exchange{formatBody(request), formatBody(members)}
 			kind := string(request["type"])
-			if _, known := said[kind]; string(members["type"]) != `"error"` && (!known || x.score() > said[kind].score()) {
-				said[kind] = x
+			if _, known := best[kind]; string(members["type"]) != `"error"` && (!known || x.score() > best[kind].score()) {
+				best[kind] = x
 			}
 		}
 	}
-	return said, nil
+	return best, nil
 }
 
-// inOrder writes a body with its type first, and what numbers it last.
-func inOrder(members map[string]json.RawMessage) string {
+// formatBody writes a body with its type first, and what numbers it last.
+func formatBody(members map[string]json.RawMessage) string {
 	var first, last []string
 	for _, key := range slices.Sorted(maps.Keys(members)) {
 		pair := fmt.Sprintf("%q:%s", key, members[key])
@@ -207,31 +207,31 @@ func inOrder(members map[string]json.RawMessage) string {
 func documentServices(out io.Writer) {
 	fmt.Fprintln(out, "Send requests to a service as you would to a node. Keys and values can be any JSON value.")
 	all := network.Services(rand.New(rand.NewPCG(1, 1)), false)
-	for _, s := range stores {
-		fmt.Fprintf(out, "\n%s: %s\n", s.name, s.promise)
-		for _, request := range s.asked {
+	for _, s := range serviceDocs {
+		fmt.Fprintf(out, "\n%s: %s\n", s.name, s.guarantee)
+		for _, request := range s.examples {
 			reply, _ := all[s.name].Handle("n1", json.RawMessage(request))
 			fmt.Fprintf(out, "  request %s\n  reply   %s\n", request, reply)
 		}
 	}
 }
 
-const errorCodesMax = 1000 // from there on they are the node's own
+const firstCustomCode = 1000 // from there on they are the node's own
 
 func documentErrors(out io.Writer) {
 	fmt.Fprintln(out, "A definite error means that the operation did not happen and never will.")
 	fmt.Fprintln(out, "After any other error, it may have happened.")
 	fmt.Fprintln(out)
-	for code := range errorCodesMax {
+	for code := range firstCustomCode {
 		name := history.ErrorName(code)
-		if name == history.ErrorName(errorCodesMax) {
+		if name == history.ErrorName(firstCustomCode) {
 			continue
 		}
-		sure := "indefinite"
+		definiteness := "indefinite"
 		if (history.Error{Name: name}).Definite() {
-			sure = "definite"
+			definiteness = "definite"
 		}
-		fmt.Fprintf(out, "  %4d  %-24s %s\n", code, name, sure)
+		fmt.Fprintf(out, "  %4d  %-24s %s\n", code, name, definiteness)
 	}
-	fmt.Fprintf(out, "\nCodes from %d up are free for your own errors, and are indefinite.\n", errorCodesMax)
+	fmt.Fprintf(out, "\nCodes from %d up are free for your own errors, and are indefinite.\n", firstCustomCode)
 }

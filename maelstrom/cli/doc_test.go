@@ -9,17 +9,17 @@ import (
 )
 
 // Every workload says what it promises, and shows its requests with a built-in node's replies.
-func TestDoc(t *testing.T) {
+func TestDocCoversEveryWorkload(t *testing.T) {
 	for _, name := range workload.Names() {
-		text := run(t, exitValid, "doc "+name, "\n  reply   {\"type\":\"")
-		if promises[name] == "" || strings.Contains(text, `"type":"error"`) {
+		text := runCommand(t, exitValid, "doc "+name, "\n  reply   {\"type\":\"")
+		if guarantees[name] == "" || strings.Contains(text, `"type":"error"`) {
 			t.Errorf("doc %s:\n%s", name, text)
 		}
 	}
-	run(t, exitValid, "doc protocol services errors", `"node_ids":["n1"`, `reply   {"type":"cas_ok"}`,
+	runCommand(t, exitValid, "doc protocol services errors", `"node_ids":["n1"`, `reply   {"type":"cas_ok"}`,
 		`reply   {"type":"ts_ok","ts":0}`, "22  precondition-failed      definite",
 		"13  crash                    indefinite")
-	run(t, exitArguments, "doc chess", `doc "chess": must be one of protocol`)
+	runCommand(t, exitArguments, "doc chess", `doc "chess": must be one of protocol`)
 }
 
 // An example shows the whole format: no collection is empty, and a transaction reads and writes.
@@ -30,7 +30,7 @@ func TestDocExamplesShowTheFormat(t *testing.T) {
 		"txn-rw-register": {`"txn_ok".*\["r",\d+,\d`, `"txn_ok".*\["w",`},
 	}
 	for _, name := range workload.Names() {
-		text := run(t, exitValid, "doc "+name)
+		text := runCommand(t, exitValid, "doc "+name)
 		if strings.Contains(text, "{}") || strings.Contains(text, "[]") {
 			t.Errorf("doc %s has an empty collection:\n%s", name, text)
 		}

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// examples are what people begin with, by command.
-var examples = map[string]string{
+// usageExamples are what people begin with, by command.
+var usageExamples = map[string]string{
 	"test": `  maelstrom test -w echo --bin ./node --node-count 1 --time-limit 10
   maelstrom test -w broadcast --bin ./node --node-count 5 --rate 20 --time-limit 20 --nemesis partition
   maelstrom test -w lin-kv --concurrency 2n --bin ./node -- NODE ARGUMENTS
@@ -35,8 +35,8 @@ maelstrom doc WORKLOAD shows a workload's requests and replies.
 `,
 }
 
-// twice are options that have a shorter name too.
-var twice = []string{"workload", "node", "host", "port", "test"}
+// longAliases are options that have a shorter name too.
+var longAliases = []string{"workload", "node", "host", "port", "test"}
 
 // wantsHelp reports whether the first argument is a help flag.
 func wantsHelp(args []string) bool {
@@ -44,8 +44,8 @@ func wantsHelp(args []string) bool {
 }
 
 // parseFlags reads the options of a command that takes no arguments.
-func parseFlags(set *flag.FlagSet, w world) error {
-	if err := parseSome(set, w, w.args); err != nil {
+func parseFlags(set *flag.FlagSet, inv invocation) error {
+	if err := parseLeadingFlags(set, inv, inv.args); err != nil {
 		return err
 	}
 	if set.NArg() > 0 {
@@ -54,68 +54,68 @@ func parseFlags(set *flag.FlagSet, w world) error {
 	return nil
 }
 
-// parseSome reads options up to the first argument. Of a mistake it says only what it is: a list of all options would hide that. The
+// parseLeadingFlags reads options up to the first argument. Of a mistake it says only what it is: a list of all options would hide that. The
 // list is printed if help is asked for.
-func parseSome(set *flag.FlagSet, w world, words []string) error {
+func parseLeadingFlags(set *flag.FlagSet, inv invocation, args []string) error {
 	set.SetOutput(io.Discard)
-	err := set.Parse(words)
+	err := set.Parse(args)
 	if errors.Is(err, flag.ErrHelp) {
-		help(set, w.stdout)
+		printHelp(set, inv.stdout)
 		return errHelp
 	} else if err != nil {
-		return badArgument("%s; maelstrom %s -h lists the options", reworded(set, err), set.Name())
+		return badArgument("%s; maelstrom %s -h lists the options", describeFlagError(set, err), set.Name())
 	}
-	return strayDash(set.Arg(0), optionsOf(set))
+	return rejectTypographicDash(set.Arg(0), flagNames(set))
 }
 
-func optionsOf(set *flag.FlagSet) (names []string) {
+func flagNames(set *flag.FlagSet) (names []string) {
 	set.VisitAll(func(f *flag.Flag) { names = append(names, f.Name) })
 	return names
 }
 
-// refused is what package flag says of a value.
-var refused = regexp.MustCompile(`^invalid (?:boolean )?value (".*") for (?:flag )?-(\S+): (.*)$`)
+// invalidValuePattern is what package flag says of a value.
+var invalidValuePattern = regexp.MustCompile(`^invalid (?:boolean )?value (".*") for (?:flag )?-(\S+): (.*)$`)
 
-// reworded says in other words than package flag what is wrong with an option, and which was meant.
-func reworded(set *flag.FlagSet, err error) string {
-	if name, is := strings.CutPrefix(err.Error(), "flag provided but not defined: -"); is {
-		if meant := nearest(plain(name), optionsOf(set)); meant != "" {
-			return fmt.Sprintf("unknown option %s (did you mean %s?)", dashed(name), dashed(meant))
+// describeFlagError says in other words than package flag what is wrong with an option, and which was meant.
+func describeFlagError(set *flag.FlagSet, err error) string {
+	if name, ok := strings.CutPrefix(err.Error(), "flag provided but not defined: -"); ok {
+		if suggestion := closestName(normalizeDashes(name), flagNames(set)); suggestion != "" {
+			return fmt.Sprintf("unknown option %s (did you mean %s?)", withDashes(name), withDashes(suggestion))
 		}
-		return "unknown option " + dashed(name)
+		return "unknown option " + withDashes(name)
 	}
-	if name, is := strings.CutPrefix(err.Error(), "flag needs an argument: -"); is {
-		return dashed(name) + " needs a value"
+	if name, ok := strings.CutPrefix(err.Error(), "flag needs an argument: -"); ok {
+		return withDashes(name) + " needs a value"
 	}
-	m := refused.FindStringSubmatch(err.Error())
+	m := invalidValuePattern.FindStringSubmatch(err.Error())
 	if m == nil {
 		return err.Error()
 	}
-	wanted := m[3]
-	if option, is := set.Lookup(m[2]).Value.(flag.Getter); is { // one of package flag's own
+	requirement := m[3]
+	if option, ok := set.Lookup(m[2]).Value.(flag.Getter); ok { // one of package flag's own
 		switch option.Get().(type) {
 		case int, uint64:
-			wanted = "must be an integer"
+			requirement = "must be an integer"
 		case float64:
-			wanted = "must be a number"
+			requirement = "must be a number"
 		case bool:
-			wanted = "must be true or false"
+			requirement = "must be true or false"
 		}
 	}
-	return fmt.Sprintf("%s %s: %s", dashed(m[2]), m[1], wanted)
+	return fmt.Sprintf("%s %s: %s", withDashes(m[2]), m[1], requirement)
 }
 
-// help prints a command's examples and options. Long options get two dashes, as in the manual.
-func help(set *flag.FlagSet, out io.Writer) {
-	fmt.Fprintf(out, "usage: maelstrom %s [OPTIONS]\n\n%s", set.Name(), examples[set.Name()])
+// printHelp prints a command's examples and options. Long options get two dashes, as in the manual.
+func printHelp(set *flag.FlagSet, out io.Writer) {
+	fmt.Fprintf(out, "usage: maelstrom %s [OPTIONS]\n\n%s", set.Name(), usageExamples[set.Name()])
 	shown := flag.NewFlagSet(set.Name(), flag.ContinueOnError)
 	shown.SetOutput(out)
 	set.VisitAll(func(f *flag.Flag) {
-		if _, without := inert[f.Name]; !without && !slices.Contains(twice, f.Name) {
+		if _, ignored := ignoredOptions[f.Name]; !ignored && !slices.Contains(longAliases, f.Name) {
 			shown.Var(f.Value, f.Name, f.Usage)
 			option := shown.Lookup(f.Name)
 			option.DefValue = f.DefValue
-			option.Name = dashed(f.Name)[1:] // PrintDefaults adds the first dash
+			option.Name = withDashes(f.Name)[1:] // PrintDefaults adds the first dash
 		}
 	})
 	shown.PrintDefaults()

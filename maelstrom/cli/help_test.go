@@ -10,7 +10,7 @@ var wrongDashes = regexp.MustCompile(`\s(-[a-z][a-z-]+|--[a-z]\s)`)
 
 func TestEveryCommandHasItsOwnUsage(t *testing.T) {
 	for _, command := range strings.Fields("check test sim mutants services serve analyze demo doc node") {
-		text := run(t, exitValid, command+" -h", "usage: maelstrom "+command)
+		text := runCommand(t, exitValid, command+" -h", "usage: maelstrom "+command)
 		if option := wrongDashes.FindString(text); option != "" {
 			t.Errorf("%s -h lists %q, want one dash before a letter and two before a word", command, option)
 		}
@@ -18,15 +18,15 @@ func TestEveryCommandHasItsOwnUsage(t *testing.T) {
 }
 
 // Help shows what one can use, and a mistake is not buried under it.
-func TestHelp(t *testing.T) {
+func TestHelpOmitsIgnoredOptionsAndErrorsOmitHelp(t *testing.T) {
 	for _, command := range []string{"test", "sim", "serve", "analyze", "services"} {
-		text := run(t, exitValid, command+" -h", "usage: maelstrom "+command, "  --store ")
+		text := runCommand(t, exitValid, command+" -h", "usage: maelstrom "+command, "  --store ")
 		if strings.Contains(text, "\n  --no-ssh") || strings.Contains(text, "\n  --workload") {
 			t.Errorf("%s -h:\n%s", command, text)
 		}
-		if text := run(t, exitArguments, command+" --speed 1"); strings.Count(text, "\n") != 1 {
+		if text := runCommand(t, exitArguments, command+" --speed 1"); strings.Count(text, "\n") != 1 {
 			t.Errorf("%s --speed 1: %s", command, text)
 		}
 	}
-	run(t, exitArguments, "test echo --time-limit 1", "-w echo")
+	runCommand(t, exitArguments, "test echo --time-limit 1", "-w echo")
 }

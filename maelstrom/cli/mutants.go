@@ -30,24 +30,24 @@ To inspect one seed:
 A few mutants get longer runs or more nodes; docs/maelstrom-simulator.md lists them.
 `
 
-// missedMost is the fraction of the seeds in which a mutant may go undetected.
-const missedMost = 0.05
+// maxMissRate is the fraction of the seeds in which a mutant may go undetected.
+const maxMissRate = 0.05
 
-// A contest is a correct program with its mutants that need the same options.
-type contest struct {
+// A mutantGroup is a correct program with its mutants that need the same options.
+type mutantGroup struct {
 	options []string
 	twin    node.Spec
 	mutants []mutant.Mutant
 
-	mu      sync.Mutex
-	tallies []tally  // by mutant
-	alarms  []string // about the twin
+	mu          sync.Mutex
+	tallies     []tally  // by mutant
+	falseAlarms []string // about the twin
 }
 
 // A tally counts the seeds in which a mutant was found.
 type tally struct {
 	found     int
-	ruled     int      // found by the mutant's own rule
+	byOwnRule int      // found by the mutant's own rule
 	undecided int      // the verdict was unknown, for example because the final reads timed out
 	missed    []uint64 // seeds
 }
@@ -56,46 +56,46 @@ func (t *tally) add(seed uint64, r check.Results, rule string) {
 	switch {
 	case r.Ours == check.False, r.Breaks(rule): // some rules only produce a note
 		t.found++
-	case doubtful(r):
+	case isUndecided(r):
 		t.undecided++
 	default:
 		t.missed = append(t.missed, seed)
 	}
 	if r.Breaks(rule) {
-		t.ruled++
+		t.byOwnRule++
 	}
 }
 
-// doubtful reports whether a run tested something but has an unknown verdict.
-func doubtful(r check.Results) bool { return r.Ours == check.Unknown && r.Vacuous == "" }
+// isUndecided reports whether a run tested something but has an unknown verdict.
+func isUndecided(r check.Results) bool { return r.Ours == check.Unknown && r.Vacuous == "" }
 
 // mutantsCommand measures how well the checkers find mutants.
-func mutantsCommand(ctx context.Context, w world) (int, error) {
-	names, options := w.args, []string(nil)
-	isOption := func(arg string) bool { return strings.HasPrefix(plain(arg), "-") }
+func mutantsCommand(ctx context.Context, inv invocation) (int, error) {
+	names, options := inv.args, []string(nil)
+	isOption := func(arg string) bool { return strings.HasPrefix(normalizeDashes(arg), "-") }
 	if first := slices.IndexFunc(names, isOption); first >= 0 {
 		names, options = names[:first], names[first:]
 	}
 	if wantsHelp(options) {
-		fmt.Fprint(w.stdout, mutantsUsage)
+		fmt.Fprint(inv.stdout, mutantsUsage)
 		return exitValid, nil
 	}
-	all, err := contests(names)
+	all, err := groupMutants(names)
 	if err != nil {
 		return 0, err
 	}
 	code := exitValid
-	for _, c := range all {
-		w.args = slices.Concat(c.options, options)
-		s, err := readSimulation(w)
+	for _, g := range all {
+		inv.args = slices.Concat(g.options, options)
+		s, err := parseSimulation(inv)
 		if err == nil {
-			c.tallies = make([]tally, len(c.mutants))
-			err = s.forEachSeed(ctx, c.try)
+			g.tallies = make([]tally, len(g.mutants))
+			err = s.forEachSeed(ctx, g.runSeed)
 		}
 		if err != nil {
 			return 0, err
 		}
-		if !c.report(w.stdout, s) {
+		if !g.printTallies(inv.stdout, s) {
 			code = exitInvalid
 		}
 	}
@@ -122,15 +122,15 @@ func exposingOptions(m mutant.Mutant) []string {
 	return options
 }
 
-// contests returns the mutants that the names select, grouped by options and twin.
-func contests(names []string) (all []*contest, err error) {
+// groupMutants returns the mutants that the names select, grouped by options and twin.
+func groupMutants(names []string) (all []*mutantGroup, err error) {
 	var known []string
 	for _, m := range mutant.All() {
 		known = append(known, m.Name, m.Workload)
 	}
 	for _, name := range names {
 		if !slices.Contains(known, name) {
-			return nil, badArgument("unknown mutant or workload %q: %s", name, instead(name, known))
+			return nil, badArgument("unknown mutant or workload %q: %s", name, suggestProgram(name, known))
 		}
 	}
 	for _, m := range mutant.All() {
@@ -138,39 +138,39 @@ func contests(names []string) (all []*contest, err error) {
 			continue
 		}
 		options := exposingOptions(m)
-		i := slices.IndexFunc(all, func(c *contest) bool {
-			return slices.Equal(c.options, options) && c.twin.Name == m.Twin.Name
+		i := slices.IndexFunc(all, func(g *mutantGroup) bool {
+			return slices.Equal(g.options, options) && g.twin.Name == m.Twin.Name
 		})
 		if i < 0 {
 			i = len(all)
-			all = append(all, &contest{options: options, twin: m.Twin})
+			all = append(all, &mutantGroup{options: options, twin: m.Twin})
 		}
 		all[i].mutants = append(all[i].mutants, m)
 	}
 	return all, nil
 }
 
-// try runs the twin and every mutant with one seed.
-func (c *contest) try(plan *options) error {
-	right, err := plan.Play(c.twin)
+// runSeed runs the twin and every mutant with one seed.
+func (g *mutantGroup) runSeed(plan *options) error {
+	twinOutcome, err := plan.Play(g.twin)
 	if err != nil {
 		return err
 	}
-	wrong := make([]check.Results, len(c.mutants))
-	for i, m := range c.mutants {
+	mutantResults := make([]check.Results, len(g.mutants))
+	for i, m := range g.mutants {
 		outcome, err := plan.Play(m.Spec)
 		if err != nil {
 			return err
 		}
-		wrong[i] = outcome.Results
+		mutantResults[i] = outcome.Results
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if alarm := falseAlarm(right.Results); alarm != "" {
-		c.alarms = append(c.alarms, fmt.Sprintf("seed %d: %s", plan.Seed, alarm))
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if alarm := falseAlarm(twinOutcome.Results); alarm != "" {
+		g.falseAlarms = append(g.falseAlarms, fmt.Sprintf("seed %d: %s", plan.Seed, alarm))
 	}
-	for i, m := range c.mutants {
-		c.tallies[i].add(plan.Seed, wrong[i], m.Rule)
+	for i, m := range g.mutants {
+		g.tallies[i].add(plan.Seed, mutantResults[i], m.Rule)
 	}
 	return nil
 }
@@ -179,7 +179,7 @@ func (c *contest) try(plan *options) error {
 // as finding a mutant also counts here.
 func falseAlarm(r check.Results) string {
 	switch {
-	case r.Ours == check.False, doubtful(r):
+	case r.Ours == check.False, isUndecided(r):
 		return strings.Join(r.Reasons, "; ")
 	case len(r.Broken) > 0:
 		return "a note reports " + strings.Join(r.Broken, " and ")
@@ -187,42 +187,42 @@ func falseAlarm(r check.Results) string {
 	return ""
 }
 
-// report prints the tallies. It returns false if there was a false alarm, or if a mutant was missed
+// printTallies prints the tallies. It returns false if there was a false alarm, or if a mutant was missed
 // too often.
-func (c *contest) report(out io.Writer, s *simulation) (well bool) {
+func (g *mutantGroup) printTallies(out io.Writer, s *simulation) (passed bool) {
 	seeds := int(s.last - s.first + 1)
 	fmt.Fprintf(out, "%s, %s: the correct node passes %d of %d seeds\n",
-		s.Workload, faultsInWords(s.Kinds), seeds-len(c.alarms), seeds)
-	for _, alarm := range c.alarms[:min(len(c.alarms), failuresShown)] {
+		s.Workload, describeFaultKinds(s.Kinds), seeds-len(g.falseAlarms), seeds)
+	for _, alarm := range g.falseAlarms[:min(len(g.falseAlarms), maxFailuresShown)] {
 		fmt.Fprintln(out, "  FALSE ALARM:", alarm)
 	}
-	well = len(c.alarms) == 0
-	for i, m := range c.mutants {
-		t := &c.tallies[i]
+	passed = len(g.falseAlarms) == 0
+	for i, m := range g.mutants {
+		t := &g.tallies[i]
 		fmt.Fprintf(out, "  %-24s found in %3d of %d  %s", m.Name, t.found, seeds, m.Wrong)
-		if t.ruled < t.found {
-			fmt.Fprintf(out, "; %d of them by the rule %q", t.ruled, m.Rule)
+		if t.byOwnRule < t.found {
+			fmt.Fprintf(out, "; %d of them by the rule %q", t.byOwnRule, m.Rule)
 		}
 		if t.undecided > 0 {
 			fmt.Fprintf(out, "; undecided in %d", t.undecided)
 		}
 		if len(t.missed) > 0 {
 			slices.Sort(t.missed)
-			fmt.Fprintf(out, "; missed in seeds %s", numbers(t.missed))
+			fmt.Fprintf(out, "; missed in seeds %s", formatSeeds(t.missed))
 		}
 		fmt.Fprintln(out)
-		well = well && float64(len(t.missed)) <= missedMost*float64(seeds)
+		passed = passed && float64(len(t.missed)) <= maxMissRate*float64(seeds)
 	}
-	return well
+	return passed
 }
 
-// numbers formats the first few of a list of seeds.
-func numbers(all []uint64) string {
+// formatSeeds formats the first few of a list of seeds.
+func formatSeeds(seeds []uint64) string {
 	var text []string
-	for _, n := range all[:min(len(all), failuresShown)] {
+	for _, n := range seeds[:min(len(seeds), maxFailuresShown)] {
 		text = append(text, fmt.Sprint(n))
 	}
-	if len(all) > failuresShown {
+	if len(seeds) > maxFailuresShown {
 		text = append(text, "…")
 	}
 	return strings.Join(text, ", ")

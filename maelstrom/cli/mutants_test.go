@@ -14,29 +14,29 @@ import (
 
 // The command finds mutants, lists the seeds that miss one, and reports a false alarm about a
 // correct program.
-func TestMutants(t *testing.T) {
-	run(t, exitValid, "mutants echo-other ids-nameless --seeds 1-3",
+func TestMutantsReportsFindsMissesAndFalseAlarms(t *testing.T) {
+	runCommand(t, exitValid, "mutants echo-other ids-nameless --seeds 1-3",
 		"the correct node passes 3 of 3 seeds", "echo-other", "ids-nameless", "found in   3 of 3")
-	run(t, exitInvalid, "mutants echo --rate 0.01 --seeds 1-9",
+	runCommand(t, exitInvalid, "mutants echo --rate 0.01 --seeds 1-9",
 		"echo-silent", "found in   0 of 9", "missed in seeds 1, 2, 3, 4, 5, …")
-	run(t, exitInvalid, "mutants ids-restart --seeds 1-2 --availability total",
+	runCommand(t, exitInvalid, "mutants ids-restart --seeds 1-2 --availability total",
 		"the correct node passes 0 of 2 seeds", "FALSE ALARM: seed 1: availability is too low")
 }
 
 // Mutants that depend on luck are found in every default seed, so that the plain command is not
 // near its limit. With DONGNE_SEEDS, the test runs the plain command too.
 func TestMutantsAreFoundInDefaultSeeds(t *testing.T) {
-	text := run(t, exitValid, "mutants counter-stale counter-retries bank-spends-holds")
+	text := runCommand(t, exitValid, "mutants counter-stale counter-retries bank-spends-holds")
 	if strings.Contains(text, "missed") {
 		t.Errorf("a mutant was missed:\n%s", text)
 	}
 	if os.Getenv("DONGNE_SEEDS") != "" {
-		run(t, exitValid, "mutants")
+		runCommand(t, exitValid, "mutants")
 	}
 }
 
 // The conclusion says what each mutant does wrong, and often why.
-func TestConclusions(t *testing.T) {
+func TestConclusionExplainsEachMutant(t *testing.T) {
 	for name, want := range map[string][]string{
 		"broadcast-once": {"  Why: ", "but a partition dropped the message",
 			"       To do: Resend each value"},
@@ -51,17 +51,17 @@ func TestConclusions(t *testing.T) {
 		"ids-nameless":            {"an ID is not unique"},
 		"echo-chatty":             {`echo_ok has an unexpected field "debug"`},
 	} {
-		runStored(t, exitInvalid, "sim --seed 1 --mutant "+name, want...)
+		runWithStore(t, exitInvalid, "sim --seed 1 --mutant "+name, want...)
 	}
-	runStored(t, exitValid, "sim --mutant broadcast-twice --compat", "Without --compat it would be invalid")
+	runWithStore(t, exitValid, "sim --mutant broadcast-twice --compat", "Without --compat it would be invalid")
 }
 
 // A mutant's failure is found, reduced and replayed: as a schedule, and by the generated Go test.
-func TestShrink(t *testing.T) {
-	store := runStored(t, exitInvalid, "sim --seeds 1-4 --mutant broadcast-four-tries --shrink",
+func TestShrunkRunFailsAsScheduleAndGoTest(t *testing.T) {
+	store := runWithStore(t, exitInvalid, "sim --seeds 1-4 --mutant broadcast-four-tries --shrink",
 		"Smallest failing run", " partition: ", "request to ", "final read", " --mutant broadcast-four-tries ")
 	smallest := filepath.Join(store, "latest", smallestDir)
-	runStored(t, exitInvalid, "sim --schedule "+smallest+"/schedule.json", "final read", " it is missing ")
+	runWithStore(t, exitInvalid, "sim --schedule "+smallest+"/schedule.json", "final read", " it is missing ")
 
 	result := (&servetest.Process{Binary: "go"}).Run(t, "test", "-vet=off", "-ldflags=-s -w", smallest+"/found_test.go")
 	if !strings.Contains(result.Stdout, "--- FAIL: TestFound") || !strings.Contains(result.Stdout, " it is missing ") {

@@ -27,16 +27,16 @@ for every node. replay feeds the recorded inputs to the node again and compares 
 
 `
 
-// runNode is a node program: the command node.
-func runNode(_ context.Context, w world) (int, error) {
-	if len(w.args) == 0 || wantsHelp(w.args) {
-		fmt.Fprint(w.stdout, nodeUsage)
-		listNodes(w.stdout)
+// nodeCommand is a node program: the command node.
+func nodeCommand(_ context.Context, inv invocation) (int, error) {
+	if len(inv.args) == 0 || wantsHelp(inv.args) {
+		fmt.Fprint(inv.stdout, nodeUsage)
+		listNodes(inv.stdout)
 		return exitValid, nil
 	}
-	name, args := w.args[0], w.args[1:]
+	name, args := inv.args[0], inv.args[1:]
 	if name == "replay" {
-		return replayNodes(w.stdout, args)
+		return replayNodes(inv.stdout, args)
 	}
 	spec, ok := node.Find(name)
 	known := []string{"mutant", "replay"}
@@ -49,15 +49,15 @@ func runNode(_ context.Context, w world) (int, error) {
 		spec, name, args, known = m.Spec, args[0], args[1:], mutantNames()
 	}
 	if !ok {
-		return 0, badArgument("unknown node program %q: %s", name, instead(name, known))
+		return 0, badArgument("unknown node program %q: %s", name, suggestProgram(name, known))
 	}
 	for _, arg := range args {
-		if err := strayDash(arg, nil); err != nil {
+		if err := rejectTypographicDash(arg, nil); err != nil {
 			return 0, err
 		}
 	}
-	return exitValid, stdio.Run(spec, args, stdio.Env{Stdin: w.stdin, Stdout: w.stdout, Stderr: w.stderr,
-		Getenv: w.getenv, Now: time.Now, Rand: sim.Stream(uint64(time.Now().UnixNano()), "node"), OwnsLog: true})
+	return exitValid, stdio.Run(spec, args, stdio.Env{Stdin: inv.stdin, Stdout: inv.stdout, Stderr: inv.stderr,
+		Getenv: inv.getenv, Now: time.Now, Rand: sim.Stream(uint64(time.Now().UnixNano()), "node"), OwnsLog: true})
 }
 
 // replayNodes carries out recordings. It exits as for a run that is not valid if a program does something else than it did.
@@ -87,10 +87,10 @@ func mutantNames() (names []string) {
 	return names
 }
 
-// instead says what was meant by the name of a program that there is not.
-func instead(name string, known []string) string {
-	if meant := nearest(name, known); meant != "" {
-		return "did you mean " + meant + "?"
+// suggestProgram says what was meant by the name of a program that there is not.
+func suggestProgram(name string, known []string) string {
+	if suggestion := closestName(name, known); suggestion != "" {
+		return "did you mean " + suggestion + "?"
 	}
 	return "maelstrom node lists them"
 }

@@ -26,11 +26,11 @@ const compatUsage = "use upstream Maelstrom's verdict, which overlooks some viol
 // options are the settings of a run of test or sim.
 type options struct {
 	simulate.Schedule
-	topology    string
-	topologySet bool // it was given
-	store       string
-	typed       []string // the options as they were given, for replay
-	typedArgs   []string // the same for the nodes' arguments
+	topology     string
+	topologySet  bool // it was given
+	store        string
+	givenOptions []string // the options as they were given, for replay
+	givenArgs    []string // the same for the nodes' arguments
 
 	// Only test has the following.
 	bin                                 string
@@ -42,58 +42,58 @@ func badArgument(format string, args ...any) error {
 	return fmt.Errorf("%w: %w", errArguments, fmt.Errorf(format, args...))
 }
 
-// inert are options of upstream that have nothing to act on here.
-var inert = map[string]string{
+// ignoredOptions are options of upstream that have nothing to act on here.
+var ignoredOptions = map[string]string{
 	"no-ssh": "bool", "username": "", "password": "", "strict-host-key-checking": "bool", "ssh-private-key": "",
 	"leave-db-running": "bool", "logging-json": "bool",
 }
 
-// flags are the raw values of the options that need parsing.
-type flags struct {
+// rawFlags are the raw values of the options that need parsing.
+type rawFlags struct {
 	set                       *flag.FlagSet
-	kinds                     []string // of faults that there are
+	faultKinds                []string // of faults that there are
 	nodeCount                 int
-	named                     []string // with --node
+	nodeNames                 []string // with --node
 	nodeList, nodesFile       string
 	concurrency, availability string
 	nemesis, spread, models   string
 }
 
-// given returns whether any of the named options is on the command line.
-func given(set *flag.FlagSet, names ...string) (found bool) {
+// isSet returns whether any of the named options is on the command line.
+func isSet(set *flag.FlagSet, names ...string) (found bool) {
 	set.Visit(func(f *flag.Flag) { found = found || slices.Contains(names, f.Name) })
 	return found
 }
 
-// declare adds the options that test and sim share.
-func (o *options) declare(f *flags, set *flag.FlagSet, timeLimit time.Duration, kinds ...string) {
-	f.set, f.kinds = set, kinds
+// declareFlags adds the options that test and sim share.
+func (o *options) declareFlags(f *rawFlags, set *flag.FlagSet, timeLimit time.Duration, kinds ...string) {
+	f.set, f.faultKinds = set, kinds
 	o.TimeLimit, o.Interval, o.Recovery = timeLimit, 10*time.Second, 10*time.Second
 	for _, name := range []string{"w", "workload"} {
 		set.StringVar(&o.Workload, name, "lin-kv", "`NAME` of the workload: "+strings.Join(workload.Names(), ", "))
 	}
 	set.IntVar(&f.nodeCount, "node-count", 0,
 		"run `N` nodes, named n0 to n(N-1); overrides --node, --nodes and --nodes-file")
-	named := func(name string) error { f.named = append(f.named, name); return nil }
-	set.Func("n", "`NAME` of a node; may be repeated (default n1 n2 n3 n4 n5)", named)
-	set.Func("node", "same as -n", named)
+	addNode := func(name string) error { f.nodeNames = append(f.nodeNames, name); return nil }
+	set.Func("n", "`NAME` of a node; may be repeated (default n1 n2 n3 n4 n5)", addNode)
+	set.Func("node", "same as -n", addNode)
 	set.StringVar(&f.nodeList, "nodes", "", "comma-separated node `NAMES`")
 	set.StringVar(&f.nodesFile, "nodes-file", "", "`FILE` with one node name per line")
 	set.StringVar(&f.concurrency, "concurrency", "1n", "`NUMBER` of concurrent clients; 2n means two per node")
-	spanVar(set, &o.TimeLimit, time.Second, "time-limit", "how long clients send requests, in `SECONDS`")
+	durationVar(set, &o.TimeLimit, time.Second, "time-limit", "how long clients send requests, in `SECONDS`")
 	set.Float64Var(&o.Rate, "rate", 5, "send `N` operations per second, across all clients")
-	spanVar(set, &o.Latency, time.Millisecond, "latency", "mean latency between nodes, in `MILLISECONDS`")
+	durationVar(set, &o.Latency, time.Millisecond, "latency", "mean latency between nodes, in `MILLISECONDS`")
 	set.StringVar(&f.spread, "latency-dist", "constant", "latency `DISTRIBUTION`: constant, uniform or exponential")
 	set.StringVar(&f.nemesis, "nemesis", "", "comma-separated `FAULTS` to inject: "+strings.Join(kinds, ", "))
-	spanVar(set, &o.Interval, time.Second, "nemesis-interval",
+	durationVar(set, &o.Interval, time.Second, "nemesis-interval",
 		"mean duration of a fault, and of the gap before the next one, in `SECONDS`")
 	set.StringVar(&o.topology, "topology", "grid",
 		"`TOPOLOGY` that is sent to broadcast nodes: "+strings.Join(workload.Topologies(), ", "))
 	set.StringVar(&f.availability, "availability", "",
 		"minimum `FRACTION` of operations that must succeed: total, or a number from 0 to 1")
-	spanVar(set, &o.Recovery, time.Second, "recovery",
+	durationVar(set, &o.Recovery, time.Second, "recovery",
 		"`SECONDS` to wait between the end of all faults and the final reads")
-	spanVar(set, &o.Rules.Staleness, time.Second, "staleness",
+	durationVar(set, &o.Rules.Staleness, time.Second, "staleness",
 		"require every counter read to include the adds acknowledged `SECONDS` earlier (default: only final reads)")
 	set.StringVar(&f.models, "consistency-models", elle.DefaultModel,
 		"comma-separated consistency `MODELS` for transactions: read-committed, snapshot-isolation, serializable, …")
@@ -105,7 +105,7 @@ func (o *options) declare(f *flags, set *flag.FlagSet, timeLimit time.Duration, 
 	set.BoolVar(&o.Compat, "compat", false, compatUsage)
 	set.Uint64Var(&o.FaultSeed, "nemesis-seed", 0, "random `SEED` for faults (default: the value of --seed)")
 	set.StringVar(&o.store, "store", "store", "`DIRECTORY` for reports")
-	for name, kind := range inert {
+	for name, kind := range ignoredOptions {
 		if kind == "bool" {
 			set.Bool(name, false, "accepted for compatibility with upstream, and ignored")
 		} else {
@@ -115,48 +115,48 @@ func (o *options) declare(f *flags, set *flag.FlagSet, timeLimit time.Duration, 
 }
 
 // parse reads the command line. Its errors name the invalid option.
-func (o *options) parse(f *flags, w world) error {
-	args, err := parseAll(f.set, w)
+func (o *options) parse(f *rawFlags, inv invocation) error {
+	args, err := parseInterspersed(f.set, inv)
 	if err != nil {
 		return err
 	}
-	o.Args, o.typed, o.typedArgs = args, f.typed(), args
-	o.topologySet, o.Rules.Fresh = given(f.set, "topology"), given(f.set, "staleness")
-	for _, name := range slices.Sorted(maps.Keys(inert)) {
-		if given(f.set, name) {
-			fmt.Fprintf(w.stderr, "maelstrom: --%s has no effect here\n", name)
+	o.Args, o.givenOptions, o.givenArgs = args, f.givenOptions(), args
+	o.topologySet, o.Rules.Fresh = isSet(f.set, "topology"), isSet(f.set, "staleness")
+	for _, name := range slices.Sorted(maps.Keys(ignoredOptions)) {
+		if isSet(f.set, name) {
+			fmt.Fprintf(inv.stderr, "maelstrom: --%s has no effect here\n", name)
 		}
 	}
-	if !given(f.set, "w", "workload", "mutant") && len(args) > 0 && slices.Contains(workload.Names(), args[0]) {
+	if !isSet(f.set, "w", "workload", "mutant") && len(args) > 0 && slices.Contains(workload.Names(), args[0]) {
 		return badArgument("%q would be passed to the nodes as an argument; to choose the workload, use -w %s",
 			args[0], args[0])
 	}
-	if err := errors.Join(f.readNodes(o), f.readNumbers(o), f.readNames(o)); err != nil {
+	if err := errors.Join(f.parseNodes(o), f.parseNumbers(o), f.parseNames(o)); err != nil {
 		return err
 	}
-	o.Disk, o.Timeout = diskDefault, workload.Timeout(o.Workload, o.Latency)
+	o.Disk, o.Timeout = defaultDiskLatency, workload.Timeout(o.Workload, o.Latency)
 	o.Rules.Compat, o.Rules.NemesisAsked = o.Compat, len(o.Kinds) > 0
 	o.Options.Nodes, o.Options.Concurrency, o.Options.Rate = len(o.Nodes), o.Concurrency, o.Rate
 	o.Options.Topology, err = workload.Topology(o.topology, o.Nodes)
 	return err
 }
 
-// parseAll parses the options and returns the arguments. As in upstream, options may follow
+// parseInterspersed parses the options and returns the arguments. As in upstream, options may follow
 // arguments, up to "--".
-func parseAll(set *flag.FlagSet, w world) (args []string, err error) {
-	words, behind := w.args, []string(nil)
+func parseInterspersed(set *flag.FlagSet, inv invocation) (args []string, err error) {
+	words, afterDashes := inv.args, []string(nil)
 	if i := slices.Index(words, "--"); i >= 0 {
-		words, behind = words[:i], words[i+1:]
+		words, afterDashes = words[:i], words[i+1:]
 	}
 	for {
-		if err := parseSome(set, w, words); err != nil {
+		if err := parseLeadingFlags(set, inv, words); err != nil {
 			return nil, err
 		}
 		if set.NArg() == 0 {
-			return append(args, behind...), nil
+			return append(args, afterDashes...), nil
 		}
 		arg := set.Arg(0)
-		if before := len(words) - set.NArg(); before > 0 && torn(words[before-1], arg) {
+		if before := len(words) - set.NArg(); before > 0 && isSplitValue(words[before-1], arg) {
 			return nil, badArgument("%q would be passed to the nodes as an argument; remove the space: %s",
 				arg, words[before-1]+arg)
 		}
@@ -164,15 +164,15 @@ func parseAll(set *flag.FlagSet, w world) (args []string, err error) {
 	}
 }
 
-// torn reports whether a space has split an option's value, as in "--time-limit 10 s" or
+// isSplitValue reports whether a space has split an option's value, as in "--time-limit 10 s" or
 // "--nemesis partition, kill".
-func torn(value, rest string) bool {
+func isSplitValue(value, rest string) bool {
 	_, err := strconv.ParseFloat(value, 64)
 	return err == nil && slices.Contains([]string{"ms", "s", "m", "h"}, rest) || strings.HasSuffix(value, ",")
 }
 
-func (f *flags) readNodes(o *options) error {
-	o.Nodes = f.named
+func (f *rawFlags) parseNodes(o *options) error {
+	o.Nodes = f.nodeNames
 	if f.nodeList != "" {
 		o.Nodes = strings.Split(f.nodeList, ",")
 	}
@@ -186,7 +186,7 @@ func (f *flags) readNodes(o *options) error {
 	if len(o.Nodes) == 0 {
 		o.Nodes = []string{"n1", "n2", "n3", "n4", "n5"}
 	}
-	if given(f.set, "node-count") {
+	if isSet(f.set, "node-count") {
 		if f.nodeCount < 1 {
 			return badArgument("--node-count %d: must be at least 1", f.nodeCount)
 		}
@@ -209,13 +209,13 @@ func (f *flags) readNodes(o *options) error {
 	return nil
 }
 
-func (f *flags) readNumbers(o *options) error {
+func (f *rawFlags) parseNumbers(o *options) error {
 	if o.Workload == "lin-kv" && f.concurrency == "1n" {
 		f.concurrency = "2n" // the least that it takes
 	}
-	number, each := strings.CutSuffix(f.concurrency, "n")
+	number, perNode := strings.CutSuffix(f.concurrency, "n")
 	c, err := strconv.Atoi(number)
-	if each {
+	if perNode {
 		c *= len(o.Nodes)
 	}
 	o.Concurrency = c
@@ -256,13 +256,13 @@ func (f *flags) readNumbers(o *options) error {
 	return nil
 }
 
-func (f *flags) readNames(o *options) error {
+func (f *rawFlags) parseNames(o *options) error {
 	o.Spread = network.Distribution(f.spread)
 	if !slices.Contains([]network.Distribution{network.Constant, network.Uniform, network.Exponential}, o.Spread) {
-		return unknown("--latency-dist", f.spread, []string{"constant", "uniform", "exponential"})
+		return unknownValueError("--latency-dist", f.spread, []string{"constant", "uniform", "exponential"})
 	}
 	if !slices.Contains(workload.Names(), o.Workload) {
-		return unknown("--workload", o.Workload, workload.Names())
+		return unknownValueError("--workload", o.Workload, workload.Names())
 	}
 	sizes := workload.Options{Nodes: len(o.Nodes), Concurrency: o.Concurrency}
 	if _, err := workload.New(o.Workload, sizes); err != nil {
@@ -270,18 +270,18 @@ func (f *flags) readNames(o *options) error {
 	}
 	for model := range strings.SplitSeq(f.models, ",") {
 		if model = strings.TrimSpace(model); !slices.Contains(elle.Models(), model) {
-			return unknown("--consistency-models", model, elle.Models())
+			return unknownValueError("--consistency-models", model, elle.Models())
 		}
 		o.Rules.Models = append(o.Rules.Models, model)
 	}
 	if !slices.Contains(workload.Topologies(), o.topology) {
-		return unknown("--topology", o.topology, workload.Topologies())
+		return unknownValueError("--topology", o.topology, workload.Topologies())
 	}
 	for kind := range strings.SplitSeq(f.nemesis, ",") {
 		switch kind = strings.TrimSpace(kind); {
 		case kind == "" || slices.Contains(o.Kinds, kind):
-		case !slices.Contains(f.kinds, kind):
-			return unknown("--nemesis", kind, f.kinds)
+		case !slices.Contains(f.faultKinds, kind):
+			return unknownValueError("--nemesis", kind, f.faultKinds)
 		default:
 			o.Kinds = append(o.Kinds, kind)
 		}

@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// self is how the harness was called, as a shell takes it.
-func self() string {
+// selfCommand is how the harness was called, as a shell takes it.
+func selfCommand() string {
 	parent, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", os.Getppid())) // of Linux alone
 	version := ""
 	if info, ok := debug.ReadBuildInfo(); ok {
@@ -26,61 +26,61 @@ func self() string {
 // Otherwise a path in a go-build directory means "go run" in a checkout, whose version is (devel),
 // and "go tool" in another module.
 func calledAs(args, parent []string, version string) string {
-	own := len(parent) - len(args) + 1 // of the parent's arguments
-	if own > 0 && strings.TrimSuffix(filepath.Base(parent[0]), ".exe") == "go" && slices.Equal(parent[own:], args[1:]) {
-		return quoted(append([]string{"go"}, parent[1:own]...)...)
+	parentArgs := len(parent) - len(args) + 1 // of the parent's arguments
+	if parentArgs > 0 && strings.TrimSuffix(filepath.Base(parent[0]), ".exe") == "go" && slices.Equal(parent[parentArgs:], args[1:]) {
+		return shellQuote(append([]string{"go"}, parent[1:parentArgs]...)...)
 	}
 	switch {
 	case !strings.Contains(args[0], "go-build"):
-		return quoted(args[0])
+		return shellQuote(args[0])
 	case version == "(devel)":
 		return "go run ./maelstrom"
 	}
 	return "go tool maelstrom"
 }
 
-// typed returns the options that were set, as command-line arguments. It omits the workload, the
+// givenOptions returns the options that were set, as command-line arguments. It omits the workload, the
 // seeds, the number of runs and jobs, and -n and --node.
-func (f *flags) typed() (all []string) {
-	f.set.Visit(func(given *flag.Flag) {
-		_, boolean := given.Value.(interface{ IsBoolFlag() bool })
-		repeated, isRepeated := given.Value.(interface{ values() []string })
-		switch value := given.Value.String(); {
-		case slices.Contains([]string{"w", "workload", "n", "node", "seed", "seeds", "jobs", "test-count"}, given.Name):
+func (f *rawFlags) givenOptions() (all []string) {
+	f.set.Visit(func(option *flag.Flag) {
+		_, boolean := option.Value.(interface{ IsBoolFlag() bool })
+		repeated, isRepeated := option.Value.(interface{ values() []string })
+		switch value := option.Value.String(); {
+		case slices.Contains([]string{"w", "workload", "n", "node", "seed", "seeds", "jobs", "test-count"}, option.Name):
 		case isRepeated:
 			for _, value := range repeated.values() {
-				all = append(all, "--"+given.Name, value)
+				all = append(all, "--"+option.Name, value)
 			}
 		case !boolean:
-			all = append(all, "--"+given.Name, value)
+			all = append(all, "--"+option.Name, value)
 		case value == "true":
-			all = append(all, "--"+given.Name)
+			all = append(all, "--"+option.Name)
 		default:
-			all = append(all, "--"+given.Name+"="+value)
+			all = append(all, "--"+option.Name+"="+value)
 		}
 	})
-	if len(f.named) > 0 {
-		all = append(all, "--nodes", strings.Join(f.named, ","))
+	if len(f.nodeNames) > 0 {
+		all = append(all, "--nodes", strings.Join(f.nodeNames, ","))
 	}
 	return all
 }
 
-// replay is the command line that does the same again.
-func (o *options) replay(simulated bool) string {
+// replayCommand is the command line that does the same again.
+func (o *options) replayCommand(simulated bool) string {
 	command := "test"
 	if simulated {
 		command = "sim"
 	}
-	parts := append([]string{command, "-w", o.Workload}, o.typed...)
+	parts := append([]string{command, "-w", o.Workload}, o.givenOptions...)
 	parts = append(parts, "--seed", fmt.Sprint(o.Seed))
-	if len(o.typedArgs) > 0 {
-		parts = slices.Concat(parts, []string{"--"}, o.typedArgs)
+	if len(o.givenArgs) > 0 {
+		parts = slices.Concat(parts, []string{"--"}, o.givenArgs)
 	}
-	return self() + " " + quoted(parts...)
+	return selfCommand() + " " + shellQuote(parts...)
 }
 
-// quoted returns the arguments as a shell takes them.
-func quoted(args ...string) string {
+// shellQuote returns the arguments as a shell takes them.
+func shellQuote(args ...string) string {
 	words := slices.Clone(args)
 	for i, word := range words {
 		if !shellSafe.MatchString(word) {

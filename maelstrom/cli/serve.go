@@ -13,8 +13,8 @@ import (
 	"dongne/maelstrom/report"
 )
 
-// serveStore is the command serve.
-func serveStore(ctx context.Context, w world) (int, error) {
+// serveCommand is the command serve.
+func serveCommand(ctx context.Context, inv invocation) (int, error) {
 	set := flag.NewFlagSet("serve", flag.ContinueOnError)
 	host, port, store := "127.0.0.1", 8080, "store"
 	for _, name := range []string{"b", "host"} {
@@ -24,14 +24,14 @@ func serveStore(ctx context.Context, w world) (int, error) {
 		set.IntVar(&port, name, port, "`PORT` to listen on; 0 picks a free port")
 	}
 	set.StringVar(&store, "store", store, "`DIRECTORY` for reports")
-	if err := parseFlags(set, w); err != nil {
+	if err := parseFlags(set, inv); err != nil {
 		return 0, err
 	}
 	l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
 	if err != nil {
 		return 0, fmt.Errorf("%w; choose another port with -p (-p 0 picks a free one), or another address with -b", err)
 	}
-	fmt.Fprintf(w.stdout, "reports at http://%s (press Ctrl-C to stop)\n", l.Addr())
+	fmt.Fprintf(inv.stdout, "reports at http://%s (press Ctrl-C to stop)\n", l.Addr())
 	server := &http.Server{Handler: report.Handler(store),
 		ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute}
 	stop := context.AfterFunc(ctx, func() { server.Close() })

@@ -22,31 +22,31 @@ import (
 // servicesOptions are the options of the services command.
 type servicesOptions struct {
 	services.Options
-	reports string   // the directory for reports
-	again   []string // the arguments that repeat the run
+	reports    string   // the directory for reports
+	replayArgs []string // the arguments that repeat the run
 }
 
 // servicesCommand tests real processes of chat, pay or market under faults.
-func servicesCommand(ctx context.Context, w world) (int, error) {
-	o, err := parseServicesOptions(w)
+func servicesCommand(ctx context.Context, inv invocation) (int, error) {
+	o, err := parseServicesOptions(inv)
 	if err != nil {
 		return 0, err
 	}
-	console, err := newConsole(w.stdout, o.reports, o.Workload)
+	console, err := newConsole(inv.stdout, o.reports, o.Workload)
 	if err != nil {
 		return 0, err
 	}
 	defer console.close()
-	console.linef("Testing %s with the %s store at %v operations/s; %s; seed %d",
-		o.Workload, o.Store, o.Rate, faultsInWords(o.Nemesis), o.Seed)
-	o.Dir, o.Log = console.dir, console.linef
+	console.printf("Testing %s with the %s store at %v operations/s; %s; seed %d",
+		o.Workload, o.Store, o.Rate, describeFaultKinds(o.Nemesis), o.Seed)
+	o.Dir, o.Log = console.dir, console.printf
 	outcome, err := services.Run(ctx, o.Options)
 	if err != nil {
-		console.line("Logs: " + o.Dir)
+		console.println("Logs: " + o.Dir)
 		return 0, report.WriteAborted(o.Dir, &history.Run{Workload: o.Workload}, err)
 	}
-	again := self() + " " + quoted(o.again...)
-	if err := report.Write(o.Dir, outcome.History, outcome.Results, report.Options{Replay: again}); err != nil {
+	replay := selfCommand() + " " + shellQuote(o.replayArgs...)
+	if err := report.Write(o.Dir, outcome.History, outcome.Results, report.Options{Replay: replay}); err != nil {
 		return 0, err
 	}
 	if outcome.Results.Valid == check.True { // the data of a failed run is kept for debugging
@@ -55,9 +55,9 @@ func servicesCommand(ctx context.Context, w world) (int, error) {
 		}
 	}
 	for _, line := range servicesConclusion(o, outcome) {
-		console.line(line)
+		console.println(line)
 	}
-	return lastLines(console, outcome.History, outcome.Results, again), nil
+	return printFooter(console, outcome.History, outcome.Results, replay), nil
 }
 
 // servicesConclusion returns the lines that describe a finished run and its verdict.
@@ -66,7 +66,7 @@ func servicesConclusion(o *servicesOptions, outcome services.Outcome) []string {
 	if outcome.Results.Valid == check.True {
 		checksLabel = "verified"
 	}
-	verdict := fmt.Sprintf("  %s (%s with the %s store)", verdictInWords(outcome.Results), o.Workload, o.Store)
+	verdict := fmt.Sprintf("  %s (%s with the %s store)", describeVerdict(outcome.Results), o.Workload, o.Store)
 	lines := slices.Concat(
 		[]string{""},
 		labeled("operations", outcome.Summary.Operations...),
@@ -96,16 +96,16 @@ func (o *servicesOptions) flagSet(nemesis *string) *flag.FlagSet {
 	set.IntVar(&o.Concurrency, "concurrency", 0, "run `N` clients that write (default twice the node count)")
 	set.IntVar(&o.Readers, "readers", 0,
 		"run `N` clients that follow chat's streams or pay's events (default twice the node count)")
-	spanVar(set, &o.TimeLimit, time.Second, "time-limit", "let the clients write for this many `SECONDS`")
+	durationVar(set, &o.TimeLimit, time.Second, "time-limit", "let the clients write for this many `SECONDS`")
 	set.Float64Var(&o.Rate, "rate", 50, "send `N` operations per second, across all writers")
 	set.StringVar(nemesis, "nemesis", "",
 		"comma-separated `LIST` of faults: partition, kill, pause, delay, clock, store-full, store-restart,\n"+
 			"restore; the first four also affect the servers of the store")
-	spanVar(set, &o.Interval, time.Second, "nemesis-interval",
+	durationVar(set, &o.Interval, time.Second, "nemesis-interval",
 		"mean duration in `SECONDS` of each fault, and of the time until the next one of its kind")
-	spanVar(set, &o.Recovery, time.Second, "recovery",
+	durationVar(set, &o.Recovery, time.Second, "recovery",
 		"wait at most this many `SECONDS` for the nodes to agree after the last fault")
-	spanVar(set, &o.Patience, time.Second, "patience",
+	durationVar(set, &o.Patience, time.Second, "patience",
 		"minimum timeout of a write in `SECONDS`, at most 2; after a timeout the writer tries another node")
 	set.Uint64Var(&o.Seed, "seed", 0, "`SEED` for the operations and the faults (default the current time)")
 	set.StringVar(&o.Binary, "bin", "",
@@ -118,24 +118,24 @@ func (o *servicesOptions) flagSet(nemesis *string) *flag.FlagSet {
 }
 
 // parseServicesOptions parses and validates the command line.
-func parseServicesOptions(w world) (*servicesOptions, error) {
+func parseServicesOptions(inv invocation) (*servicesOptions, error) {
 	o := &servicesOptions{reports: "store"}
 	var nemesis string
 	set := o.flagSet(&nemesis)
-	if err := parseFlags(set, w); err != nil {
+	if err := parseFlags(set, inv); err != nil {
 		return nil, err
 	}
 	if err := set.Lookup("store").Value.(*storeFlag).rejectTypos(); err != nil {
 		return nil, err
 	}
-	typed := (&flags{set: set}).typed() // before defaults and absolute paths replace the values
+	givenOptions := (&rawFlags{set: set}).givenOptions() // before defaults and absolute paths replace the values
 	for kind := range strings.SplitSeq(nemesis, ",") {
 		if kind = strings.TrimSpace(kind); kind != "" {
 			o.Nemesis = append(o.Nemesis, kind)
 		}
 	}
 	for _, name := range []string{"time-limit", "nemesis-interval", "recovery", "patience"} {
-		if value := *set.Lookup(name).Value.(span).to; value <= 0 {
+		if value := *set.Lookup(name).Value.(durationFlag).target; value <= 0 {
 			return nil, badArgument("--%s must be greater than 0, not %v", name, value)
 		}
 	}
@@ -148,8 +148,8 @@ func parseServicesOptions(w world) (*servicesOptions, error) {
 	if err := o.Check(); err != nil {
 		return nil, badArgument("%w", err)
 	}
-	o.again = append([]string{"services", "-w", o.Workload}, typed...)
-	o.again = append(o.again, "--seed", fmt.Sprint(o.Seed))
+	o.replayArgs = append([]string{"services", "-w", o.Workload}, givenOptions...)
+	o.replayArgs = append(o.replayArgs, "--seed", fmt.Sprint(o.Seed))
 	return o, nil
 }
 
@@ -199,11 +199,11 @@ func (s *storeFlag) values() []string { return s.given }
 // a slash or already exists is a directory.
 func (s *storeFlag) rejectTypos() error {
 	for _, value := range s.given {
-		meant := nearest(value, storeNames)
+		suggestion := closestName(value, storeNames)
 		_, err := os.Stat(value)
-		if s.options.Store == "" && meant != "" && err != nil && !strings.Contains(value, "/") {
+		if s.options.Store == "" && suggestion != "" && err != nil && !strings.Contains(value, "/") {
 			return badArgument("--store %q: did you mean %s? To write reports to that directory, use ./%[1]s",
-				value, meant)
+				value, suggestion)
 		}
 	}
 	return nil

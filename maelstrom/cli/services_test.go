@@ -22,7 +22,7 @@ import (
 
 func mustParseServices(t *testing.T, args ...string) *servicesOptions {
 	t.Helper()
-	o, err := parseServicesOptions(world{stdout: io.Discard, args: args})
+	o, err := parseServicesOptions(invocation{stdout: io.Discard, args: args})
 	if err != nil {
 		t.Fatalf("%q: %v", args, err)
 	}
@@ -30,36 +30,36 @@ func mustParseServices(t *testing.T, args ...string) *servicesOptions {
 }
 
 // The "Again:" line yields the same options as the original command line.
-func TestServicesAgain(t *testing.T) {
+func TestServicesReplayCommandHasSameOptions(t *testing.T) {
 	binary := filepath.Join(t.TempDir(), "ana's pay")
 	if err := os.WriteFile(binary, []byte("#!/bin/sh\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	every := strings.Fields(`-w chat --workload pay --node-count 2 --shards 3 --concurrency 5 --readers 7
+	allOptions := strings.Fields(`-w chat --workload pay --node-count 2 --shards 3 --concurrency 5 --readers 7
 		--time-limit 2m --rate 12.5 --nemesis kill,pause --nemesis-interval 1500ms --recovery 9
 		--patience 0.25 --seed 4 --store dynamodb`)
-	every = append(every, "--store", "my reports", "--bin", binary)
+	allOptions = append(allOptions, "--store", "my reports", "--bin", binary)
 	new(servicesOptions).flagSet(new(string)).VisitAll(func(f *flag.Flag) {
-		if !slices.Contains(every, dashed(f.Name)) {
-			t.Errorf("add %s to this test", dashed(f.Name))
+		if !slices.Contains(allOptions, withDashes(f.Name)) {
+			t.Errorf("add %s to this test", withDashes(f.Name))
 		}
 	})
-	for _, args := range [][]string{every, {}, {"--seed", "0"}, {"-w", "market", "--bin", t.TempDir()}} {
+	for _, args := range [][]string{allOptions, {}, {"--seed", "0"}, {"-w", "market", "--bin", t.TempDir()}} {
 		first := mustParseServices(t, args...)
-		second := mustParseServices(t, first.again[1:]...)
+		second := mustParseServices(t, first.replayArgs[1:]...)
 		diff := cmp.Diff(first, second, cmp.AllowUnexported(servicesOptions{}),
 			cmpopts.IgnoreFields(services.Options{}, "Log"))
 		if diff != "" {
-			t.Errorf("%q is repeated as %q (-first +second):\n%s", args, first.again, diff)
+			t.Errorf("%q is repeated as %q (-first +second):\n%s", args, first.replayArgs, diff)
 		}
 	}
-	if line := quoted(mustParseServices(t, every...).again...); !strings.Contains(line, `/ana'\''s pay' `) {
+	if line := shellQuote(mustParseServices(t, allOptions...).replayArgs...); !strings.Contains(line, `/ana'\''s pay' `) {
 		t.Errorf("--bin is not quoted in %s", line)
 	}
 }
 
 // A value of --store that resembles a store's name is rejected, unless it clearly means a directory.
-func TestServicesMistypedStore(t *testing.T) {
+func TestServicesRejectsMistypedStore(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for line, want := range map[string]string{
 		"--store postgress":                 "did you mean postgres? To write reports to that directory, use ./postgress",
@@ -67,7 +67,7 @@ func TestServicesMistypedStore(t *testing.T) {
 		"--store ectd --store reports":      "did you mean etcd?",
 		"--store reports --store dynamo-db": "did you mean dynamodb?",
 	} {
-		_, err := parseServicesOptions(world{args: strings.Fields(line)})
+		_, err := parseServicesOptions(invocation{args: strings.Fields(line)})
 		if !errors.Is(err, errArguments) || !strings.Contains(err.Error(), want) {
 			t.Errorf("services %s: error %v, want %q", line, err, want)
 		}

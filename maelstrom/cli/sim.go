@@ -21,7 +21,7 @@ import (
 	"dongne/maelstrom/simulate"
 )
 
-const diskDefault = 500 * time.Microsecond // of a write and its sync
+const defaultDiskLatency = 500 * time.Microsecond // of a write and its sync
 
 // simulation is what sim runs.
 type simulation struct {
@@ -35,26 +35,26 @@ type simulation struct {
 }
 
 // simulateCommand runs a built-in node in virtual time.
-func simulateCommand(ctx context.Context, w world) (int, error) {
-	s, err := readSimulation(w)
+func simulateCommand(ctx context.Context, inv invocation) (int, error) {
+	s, err := parseSimulation(inv)
 	if err != nil {
 		return 0, err
 	}
 	if s.first == s.last {
-		return s.report(w)
+		return s.runSingleSeed(inv)
 	}
-	return s.sweep(ctx, w)
+	return s.runSweep(ctx, inv)
 }
 
-func readSimulation(w world) (*simulation, error) {
+func parseSimulation(inv invocation) (*simulation, error) {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400) // a seed keeps little and drops much: collecting that less often is worth 50 % of speed
 	}
 	var s simulation
-	var f flags
+	var f rawFlags
 	var seeds string
 	set := flag.NewFlagSet("sim", flag.ContinueOnError)
-	s.declare(&f, set, 10*time.Second, simulate.Kinds()...)
+	s.declareFlags(&f, set, 10*time.Second, simulate.Kinds()...)
 	for name, value := range map[string]string{"node-count": "5", "nemesis-interval": "2", "rate": "20", "latency": "10", "latency-dist": "exponential"} {
 		option := set.Lookup(name) // in virtual time more is free
 		option.Value.Set(value)
@@ -70,14 +70,14 @@ func readSimulation(w world) (*simulation, error) {
 		"replay the schedule that --shrink wrote to `PATH`; the schedule overrides the run's settings")
 	set.Var(mutantFlag{set, &s.Mutant}, "mutant",
 		"run the deliberately broken node `NAME` under the faults that expose it; maelstrom node lists them")
-	if err := s.parse(&f, w); err != nil {
+	if err := s.parse(&f, inv); err != nil {
 		return nil, err
 	}
 	if s.jobs < 1 {
 		return nil, badArgument("--jobs %d: must be at least 1", s.jobs)
 	}
 	if s.file != "" {
-		return &s, s.load()
+		return &s, s.loadSchedule()
 	}
 	if s.Mutant == "" && s.Workload == "broadcast" && s.topologySet {
 		s.Args = append([]string{"--profile", "topology"}, s.Args...)
@@ -86,7 +86,7 @@ func readSimulation(w world) (*simulation, error) {
 	if s.spec, err = s.Spec(); err != nil {
 		return nil, badArgument("%w; maelstrom node lists them", err)
 	}
-	return &s, s.readSeeds(seeds)
+	return &s, s.parseSeeds(seeds)
 }
 
 // A mutantFlag is the value of --mutant. It brings its workload and faults with it, where they are not given.
@@ -108,23 +108,23 @@ func (m mutantFlag) Set(name string) error {
 	*m.name = name
 	found, ok := mutant.Find(name)
 	if !ok {
-		return errors.New(instead(name, mutantNames()))
+		return errors.New(suggestProgram(name, mutantNames()))
 	}
-	if !given(m.set, "w", "workload") {
+	if !isSet(m.set, "w", "workload") {
 		m.set.Lookup("w").Value.Set(found.Workload)
 	}
-	if !given(m.set, "nemesis") {
+	if !isSet(m.set, "nemesis") {
 		m.set.Lookup("nemesis").Value.Set(found.Nemesis)
 	}
 	return nil
 }
 
-func (s *simulation) readSeeds(seeds string) error {
+func (s *simulation) parseSeeds(seeds string) error {
 	s.first, s.last = s.Seed, s.Seed
 	if seeds == "" {
 		return nil
 	}
-	first, last, _ := strings.Cut(plain(seeds), "-")
+	first, last, _ := strings.Cut(normalizeDashes(seeds), "-")
 	var err error
 	s.first, err = strconv.ParseUint(first, 10, 64)
 	if err == nil {
@@ -136,8 +136,8 @@ func (s *simulation) readSeeds(seeds string) error {
 	return nil
 }
 
-// load reads the schedule from its file.
-func (s *simulation) load() error {
+// loadSchedule reads the schedule from its file.
+func (s *simulation) loadSchedule() error {
 	if path, err := filepath.EvalSymlinks(s.file); err == nil {
 		s.file = path // store/latest is soon another run
 	}
@@ -202,9 +202,9 @@ func (s *simulation) forEachSeed(parent context.Context, try func(*options) erro
 	return cmp.Or(parent.Err(), context.Cause(ctx))
 }
 
-// report runs one seed and says all about it.
-func (s *simulation) report(w world) (int, error) {
-	console, err := newConsole(w.stdout, s.store, s.Workload)
+// runSingleSeed runs one seed and says all about it.
+func (s *simulation) runSingleSeed(inv invocation) (int, error) {
+	console, err := newConsole(inv.stdout, s.store, s.Workload)
 	if err != nil {
 		return 0, err
 	}
@@ -214,16 +214,16 @@ func (s *simulation) report(w world) (int, error) {
 	if err != nil {
 		return 0, err // it says which node does not start; nothing has happened yet
 	}
-	console.linef("%s: %s, simulated, %s; seed %d, trace %016x",
-		s.Workload, nodesInWords(len(s.Nodes)), faultsInWords(o.Kinds), o.Seed, outcome.Hash)
+	console.printf("%s: %s, simulated, %s; seed %d, trace %016x",
+		s.Workload, describeNodeCount(len(s.Nodes)), describeFaultKinds(o.Kinds), o.Seed, outcome.Hash)
 	var code int
 	if s.file == "" {
-		code, err = o.conclude(console, outcome.Run, outcome.Results)
+		code, err = o.finishRun(console, outcome.Run, outcome.Results)
 	} else {
-		code, err = conclude(console, outcome.Run, outcome.Results, replaySchedule(s.file))
+		code, err = reportRun(console, outcome.Run, outcome.Results, scheduleCommand(s.file))
 	}
 	if err == nil && s.shrink {
-		err = s.reduce(console.line, console.dir, *o, outcome)
+		err = s.shrinkRun(console.println, console.dir, *o, outcome)
 	}
 	return code, err
 }

@@ -8,27 +8,27 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestDistance(t *testing.T) {
+func TestEditDistance(t *testing.T) {
 	for _, c := range []struct {
 		a, b string
 		want int
 	}{{"", "", 0}, {"", "abc", 3}, {"test", "tset", 1}, {"kitten", "sitting", 3}, {"ca", "abc", 3}, {"–x", "-x", 1}} {
-		if got := distance(c.a, c.b); got != c.want {
+		if got := editDistance(c.a, c.b); got != c.want {
 			t.Errorf("distance(%q, %q) is %d, want %d", c.a, c.b, got, c.want)
 		}
 	}
 	rapid.Check(t, func(r *rapid.T) {
 		word := rapid.StringOfN(rapid.RuneFrom([]rune("abc")), 0, 6, -1)
 		a, b := word.Draw(r, "a"), word.Draw(r, "b")
-		there, back := distance(a, b), distance(b, a)
-		if there != back || (there == 0) != (a == b) || there > max(len(a), len(b)) {
-			r.Errorf("from %q to %q it is %d, and back %d", a, b, there, back)
+		forward, backward := editDistance(a, b), editDistance(b, a)
+		if forward != backward || (forward == 0) != (a == b) || forward > max(len(a), len(b)) {
+			r.Errorf("from %q to %q it is %d, and back %d", a, b, forward, backward)
 		}
 	})
 }
 
 // Who mistypes something is told what he most likely meant.
-func TestMeant(t *testing.T) {
+func TestTyposGetSuggestions(t *testing.T) {
 	for line, want := range map[string]string{
 		"test -w echo –-nemesis partition":                          "type --nemesis instead",
 		"test -w echo —nemesis partition":                           "type --nemesis instead",
@@ -66,27 +66,27 @@ func TestMeant(t *testing.T) {
 		"test -w echo --time-limit 1e99":                            `--time-limit "1e99": must be a number of seconds`,
 		"test -w echo --recovery NaN":                               `--recovery "NaN": must be a number of seconds`,
 	} {
-		run(t, exitArguments, line, want)
+		runCommand(t, exitArguments, line, want)
 	}
 }
 
 // What a system cannot do is refused there.
-func TestPossible(t *testing.T) {
-	if err := possible("windows", []string{"kill", "pause"}); !errors.Is(err, errArguments) {
+func TestPauseIsRejectedOnWindows(t *testing.T) {
+	if err := checkFaultsSupported("windows", []string{"kill", "pause"}); !errors.Is(err, errArguments) {
 		t.Errorf("pause on Windows: %v", err)
 	}
-	if err := errors.Join(possible("windows", []string{"kill"}), possible("linux", []string{"pause"})); err != nil {
+	if err := errors.Join(checkFaultsSupported("windows", []string{"kill"}), checkFaultsSupported("linux", []string{"pause"})); err != nil {
 		t.Error(err)
 	}
 }
 
 // A time may bring its unit along.
-func TestSpan(t *testing.T) {
+func TestDurationFlagAcceptsUnits(t *testing.T) {
 	for _, times := range []string{"--latency 100 --time-limit 2", "--latency 100ms --time-limit 2s"} {
-		runStored(t, exitValid, "sim -w echo --seeds 1–1 "+times, " --latency 100 ", " --time-limit 2 ")
+		runWithStore(t, exitValid, "sim -w echo --seeds 1–1 "+times, " --latency 100 ", " --time-limit 2 ")
 	}
 	var d time.Duration
-	if err := (span{&d, time.Second}).Set("2000 ms"); err != nil || d != 2*time.Second {
+	if err := (durationFlag{&d, time.Second}).Set("2000 ms"); err != nil || d != 2*time.Second {
 		t.Errorf("2000 ms is %v, %v", d, err)
 	}
 }

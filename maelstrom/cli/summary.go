@@ -14,16 +14,16 @@ import (
 // summarize returns the labeled lines above the verdict. Scripts match the labels.
 func summarize(run *history.Run, results check.Results) (lines []string) {
 	add := func(label string, texts ...string) { lines = append(lines, labeled(label, texts...)...) }
-	load := results.Fields.In("workload")
+	workload := results.Fields.In("workload")
 	add("operations", describeOperations(results.Outcomes))
 	add("errors", report.ErrorReplies(run)...)
 	add("timeouts", report.Timeouts(run))
 	add("messages", describeMessages(run, results))
 	add("faults", countFaults(run.Faults()))
 	add("propagation", describePropagation(results))
-	add("counter", describeCounter(results.Counter, load))
-	add("bank", describeBank(load))
-	for _, line := range challenge(run, results) {
+	add("counter", describeCounter(results.Counter, workload))
+	add("bank", describeBank(workload))
+	for _, line := range describeChallenge(run, results) {
 		add("challenge", line)
 	}
 	return lines
@@ -89,30 +89,30 @@ func describePropagation(results check.Results) string {
 		latencies.Int("0.5"), latencies.Int("1"))
 }
 
-func describeCounter(counter *check.CounterSummary, load edn.Map) string {
+func describeCounter(counter *check.CounterSummary, workload edn.Map) string {
 	if counter == nil {
 		return ""
 	}
 	text := fmt.Sprintf("final reads %v, expected %s; %d of %d reads lacked an add",
-		counter.FinalReads, counter.Expected, load.Int("stale-count"), load.Int("read-count"))
-	if load.Int("stale-count") > 0 {
-		text += fmt.Sprintf(", acknowledged up to %v ms earlier", load.Get("worst-stale-ms"))
+		counter.FinalReads, counter.Expected, workload.Int("stale-count"), workload.Int("read-count"))
+	if workload.Int("stale-count") > 0 {
+		text += fmt.Sprintf(", acknowledged up to %v ms earlier", workload.Get("worst-stale-ms"))
 	}
 	return text
 }
 
-func describeBank(load edn.Map) string {
-	done, ok := load.Get("done-count").(int)
+func describeBank(workload edn.Map) string {
+	done, ok := workload.Get("done-count").(int)
 	if !ok {
 		return ""
 	}
 	return fmt.Sprintf("payment requests: %d committed, %d rejected, %d unknown; %d sent again with the same ID",
-		done, load.Int("refused-count"), load.Int("unknown-count"), load.Int("repeat-count"))
+		done, workload.Int("refused-count"), workload.Int("unknown-count"), workload.Int("repeat-count"))
 }
 
-// challenge compares a run with the targets of Gossip Glomers 3d and 3e (fly.io/dist-sys), if it
+// describeChallenge compares a run with the targets of Gossip Glomers 3d and 3e (fly.io/dist-sys), if it
 // has their settings.
-func challenge(run *history.Run, results check.Results) (lines []string) {
+func describeChallenge(run *history.Run, results check.Results) (lines []string) {
 	latencies, complete := report.Propagation(results)
 	if !check.HasChallengeSettings(run) || complete && latencies == nil {
 		return nil

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	failuresShown = 5 // of many seeds
-	liveEvery     = 200 * time.Millisecond
+	maxFailuresShown = 5 // of many seeds
+	statusInterval   = 200 * time.Millisecond
 )
 
 // sweep is many seeds, and what came of them.
@@ -26,7 +26,7 @@ type sweep struct {
 	*simulation
 	out      io.Writer
 	terminal bool
-	began    time.Time
+	start    time.Time
 
 	mu                   sync.Mutex // guards out and all below
 	runs                 map[check.Verdict]int
@@ -38,127 +38,129 @@ type sweep struct {
 	failed               int
 }
 
-// sweep runs many seeds, several at once.
-func (s *simulation) sweep(ctx context.Context, w world) (int, error) {
-	t := &sweep{simulation: s, out: w.stdout, terminal: isTerminal(w.stdout),
-		began: time.Now(), runs: map[check.Verdict]int{}}
-	every := plainEvery
-	if t.terminal {
-		every = liveEvery
+// runSweep runs many seeds, several at once.
+func (s *simulation) runSweep(ctx context.Context, inv invocation) (int, error) {
+	sw := &sweep{simulation: s, out: inv.stdout, terminal: isTerminal(inv.stdout),
+		start: time.Now(), runs: map[check.Verdict]int{}}
+	interval := logProgressInterval
+	if sw.terminal {
+		interval = statusInterval
 	}
 	running, stop := context.WithCancel(ctx)
-	var live sync.WaitGroup
-	live.Go(func() { wait.Every(running, every, t.showProgress) })
-	err := s.forEachSeed(ctx, t.try)
+	var progress sync.WaitGroup
+	progress.Go(func() { wait.Every(running, interval, sw.showProgress) })
+	err := s.forEachSeed(ctx, sw.runSeed)
 	stop()
-	live.Wait()
+	progress.Wait()
 	if err != nil {
 		return 0, err
 	}
-	return t.conclude(), nil
+	return sw.printTotals(), nil
 }
 
 // showProgress prints how far the sweep is; on a terminal it replaces the previous line.
-func (t *sweep) showProgress(context.Context) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	wall := time.Since(t.began).Seconds()
-	line := fmt.Sprintf("%d of %d seeds, %d failed; %.0f seeds/s, %.0f simulated s/s", t.total(), t.last-t.first+1,
-		t.runs[check.False], float64(t.total())/wall, t.simulated.Seconds()/wall)
-	if t.terminal {
-		fmt.Fprint(t.out, eraseLine, line)
+func (sw *sweep) showProgress(context.Context) {
+	sw.mu.Lock()
+	defer sw.mu.Unlock()
+	elapsed := time.Since(sw.start).Seconds()
+	line := fmt.Sprintf("%d of %d seeds, %d failed; %.0f seeds/s, %.0f simulated s/s", sw.total(), sw.last-sw.first+1,
+		sw.runs[check.False], float64(sw.total())/elapsed, sw.simulated.Seconds()/elapsed)
+	if sw.terminal {
+		fmt.Fprint(sw.out, eraseLine, line)
 	} else {
-		fmt.Fprintln(t.out, line)
+		fmt.Fprintln(sw.out, line)
 	}
 }
 
-func (t *sweep) total() int { return t.runs[check.True] + t.runs[check.False] + t.runs[check.Unknown] }
+func (sw *sweep) total() int {
+	return sw.runs[check.True] + sw.runs[check.False] + sw.runs[check.Unknown]
+}
 
-// try runs a seed; one that fails gets a report, and a line that replays it.
-func (t *sweep) try(o *options) error {
-	outcome, err := t.play(o)
+// runSeed runs a seed; one that fails gets a report, and a line that replays it.
+func (sw *sweep) runSeed(o *options) error {
+	outcome, err := sw.play(o)
 	if err != nil {
-		return fmt.Errorf("seed %d: %w; replay: %s", o.Seed, err, o.replay(true))
+		return fmt.Errorf("seed %d: %w; replay: %s", o.Seed, err, o.replayCommand(true))
 	}
-	if !t.count(outcome) {
+	if !sw.addOutcome(outcome) {
 		return nil
 	}
-	lines, err := t.failure(o, outcome)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.terminal {
-		io.WriteString(t.out, eraseLine)
+	lines, err := sw.reportFailure(o, outcome)
+	sw.mu.Lock()
+	defer sw.mu.Unlock()
+	if sw.terminal {
+		io.WriteString(sw.out, eraseLine)
 	}
 	for _, line := range lines {
-		fmt.Fprintln(t.out, nodelog.Indented(line))
+		fmt.Fprintln(sw.out, nodelog.Indented(line))
 	}
 	return err
 }
 
-// count adds a run to the sums, and says whether it is to be reported.
-func (t *sweep) count(outcome simulate.Outcome) (reported bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.runs[outcome.Valid]++
-	t.operations += len(outcome.Ops) / 2
-	t.messages += outcome.Journal.Servers.Sent
-	t.dropped += outcome.Journal.Dropped
-	t.simulated += outcome.Elapsed
-	t.hash += outcome.Hash
+// addOutcome adds a run to the sums, and says whether it is to be reported.
+func (sw *sweep) addOutcome(outcome simulate.Outcome) (shouldReport bool) {
+	sw.mu.Lock()
+	defer sw.mu.Unlock()
+	sw.runs[outcome.Valid]++
+	sw.operations += len(outcome.Ops) / 2
+	sw.messages += outcome.Journal.Servers.Sent
+	sw.dropped += outcome.Journal.Dropped
+	sw.simulated += outcome.Elapsed
+	sw.hash += outcome.Hash
 	switch {
 	case outcome.Valid == check.True:
 		return false
 	case outcome.Valid == check.Unknown && outcome.Vacuous != "":
-		t.vacuous++ // as when all nodes were down most of the time
+		sw.vacuous++ // as when all nodes were down most of the time
 		return false
 	}
-	t.failed++
-	return t.failed <= failuresShown
+	sw.failed++
+	return sw.failed <= maxFailuresShown
 }
 
-// failure writes the report of a seed, and returns what to say of it.
-func (t *sweep) failure(o *options, outcome simulate.Outcome) (lines []string, err error) {
-	line := func(text string) { lines = append(lines, text) }
-	replay, why := o.replay(true), explain.Causes(outcome.Run, outcome.Results)
-	dir, err := report.Create(t.store, t.Workload, time.Now())
+// reportFailure writes the report of a seed, and returns what to say of it.
+func (sw *sweep) reportFailure(o *options, outcome simulate.Outcome) (lines []string, err error) {
+	addLine := func(text string) { lines = append(lines, text) }
+	replay, causes := o.replayCommand(true), explain.Causes(outcome.Run, outcome.Results)
+	dir, err := report.Create(sw.store, sw.Workload, time.Now())
 	if err == nil {
-		err = report.Write(dir, outcome.Run, outcome.Results, report.Options{Replay: replay, Why: why})
+		err = report.Write(dir, outcome.Run, outcome.Results, report.Options{Replay: replay, Why: causes})
 	}
-	line(fmt.Sprintf("seed %d: %s", o.Seed, verdictInWords(outcome.Results)))
+	addLine(fmt.Sprintf("seed %d: %s", o.Seed, describeVerdict(outcome.Results)))
 	for _, group := range report.ErrorReplies(outcome.Run) {
-		line("  " + group)
+		addLine("  " + group)
 	}
-	lines = append(lines, causes(why)...)
+	lines = append(lines, describeCauses(causes)...)
 	for _, reason := range outcome.Reasons {
-		line("  - " + reason)
+		addLine("  - " + reason)
 	}
-	line("  replay: " + replay)
-	line("  report: " + filepath.Join(dir, "index.html"))
-	if err == nil && t.shrink {
-		err = t.reduce(line, dir, *o, outcome)
+	addLine("  replay: " + replay)
+	addLine("  report: " + filepath.Join(dir, "index.html"))
+	if err == nil && sw.shrink {
+		err = sw.shrinkRun(addLine, dir, *o, outcome)
 	} else if err == nil {
-		line("  shrink: " + replay + " --shrink")
+		addLine("  shrink: " + replay + " --shrink")
 	}
 	return lines, err
 }
 
-// conclude prints the figures, and returns the exit code.
-func (t *sweep) conclude() int {
-	if t.terminal {
-		io.WriteString(t.out, eraseLine)
+// printTotals prints the figures, and returns the exit code.
+func (sw *sweep) printTotals() int {
+	if sw.terminal {
+		io.WriteString(sw.out, eraseLine)
 	}
-	wall := time.Since(t.began)
-	fmt.Fprintf(t.out, "%s, %s: %d seeds: %d valid, %d invalid, %d unknown, %d that tested nothing; "+
+	elapsed := time.Since(sw.start)
+	fmt.Fprintf(sw.out, "%s, %s: %d seeds: %d valid, %d invalid, %d unknown, %d that tested nothing; "+
 		"%d operations, %d messages between nodes, %d dropped\n",
-		t.Workload, faultsInWords(t.Kinds), t.total(),
-		t.runs[check.True], t.runs[check.False], t.runs[check.Unknown]-t.vacuous, t.vacuous,
-		t.operations, t.messages, t.dropped)
-	fmt.Fprintf(t.out, "Simulated %.0f s in %.1f s (%.0f seeds per minute); combined trace %016x\n",
-		t.simulated.Seconds(), wall.Seconds(), float64(t.total())/wall.Minutes(), t.hash)
+		sw.Workload, describeFaultKinds(sw.Kinds), sw.total(),
+		sw.runs[check.True], sw.runs[check.False], sw.runs[check.Unknown]-sw.vacuous, sw.vacuous,
+		sw.operations, sw.messages, sw.dropped)
+	fmt.Fprintf(sw.out, "Simulated %.0f s in %.1f s (%.0f seeds per minute); combined trace %016x\n",
+		sw.simulated.Seconds(), elapsed.Seconds(), float64(sw.total())/elapsed.Minutes(), sw.hash)
 	switch {
-	case t.runs[check.False] > 0:
+	case sw.runs[check.False] > 0:
 		return exitInvalid
-	case t.runs[check.Unknown] > t.vacuous || t.runs[check.True] == 0:
+	case sw.runs[check.Unknown] > sw.vacuous || sw.runs[check.True] == 0:
 		return exitUnknown
 	}
 	return exitValid

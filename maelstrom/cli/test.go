@@ -21,13 +21,13 @@ import (
 	"dongne/maelstrom/report"
 )
 
-// test runs a workload against real processes.
-func test(ctx context.Context, w world) (int, error) {
+// testCommand runs a workload against real processes.
+func testCommand(ctx context.Context, inv invocation) (int, error) {
 	var o options
-	var f flags
+	var f rawFlags
 	var count int
 	set := flag.NewFlagSet("test", flag.ContinueOnError)
-	o.declare(&f, set, time.Minute, "partition", "kill", "pause", "store-partition")
+	o.declareFlags(&f, set, time.Minute, "partition", "kill", "pause", "store-partition")
 	set.StringVar(&o.bin, "bin", "", "`PATH` of the node program (default: the workload's built-in node)")
 	set.IntVar(&count, "test-count", 1, "run the test `N` times, and stop at the first run that is not valid")
 	set.Uint64Var(&o.Seed, "seed", 0, "random `SEED` for operations and faults (default: based on the clock)")
@@ -36,13 +36,13 @@ func test(ctx context.Context, w world) (int, error) {
 	set.BoolVar(&o.logStderr, "log-stderr", false, "print the nodes' stderr")
 	set.BoolVar(&o.logSend, "log-net-send", false, "print each message when it is sent")
 	set.BoolVar(&o.logRecv, "log-net-recv", false, "print each message when it is delivered")
-	if err := o.parse(&f, w); err != nil {
+	if err := o.parse(&f, inv); err != nil {
 		return 0, err
 	}
-	if err := possible(runtime.GOOS, o.Kinds); err != nil {
+	if err := checkFaultsSupported(runtime.GOOS, o.Kinds); err != nil {
 		return 0, err
 	}
-	program, args, err := o.program()
+	program, args, err := o.nodeProgram()
 	if err != nil {
 		return 0, err
 	}
@@ -54,7 +54,7 @@ func test(ctx context.Context, w world) (int, error) {
 	}
 	for n := range count {
 		if count > 1 {
-			fmt.Fprintf(w.stdout, "run %d of %d\n", n+1, count)
+			fmt.Fprintf(inv.stdout, "run %d of %d\n", n+1, count)
 		}
 		run := o
 		if run.Seed == 0 {
@@ -62,23 +62,23 @@ func test(ctx context.Context, w world) (int, error) {
 		} else {
 			run.Seed += uint64(n)
 		}
-		if code, err := run.once(ctx, w, program, args); err != nil || code != exitValid {
+		if code, err := run.runOnce(ctx, inv, program, args); err != nil || code != exitValid {
 			return code, err
 		}
 	}
 	return exitValid, nil
 }
 
-// possible says which fault a system does not let us make with real processes.
-func possible(system string, kinds []string) error {
-	if system == "windows" && slices.Contains(kinds, "pause") {
+// checkFaultsSupported says which fault a system does not let us make with real processes.
+func checkFaultsSupported(goos string, kinds []string) error {
+	if goos == "windows" && slices.Contains(kinds, "pause") {
 		return badArgument("--nemesis pause is not supported on Windows; use maelstrom sim to pause built-in nodes")
 	}
 	return nil
 }
 
-// program returns what every node runs.
-func (o *options) program() (path string, args []string, err error) {
+// nodeProgram returns what every node runs.
+func (o *options) nodeProgram() (path string, args []string, err error) {
 	if o.bin != "" {
 		if path, err = cluster.Program(o.bin); err != nil {
 			return "", nil, badArgument("--bin: %w", err)
@@ -95,47 +95,47 @@ func (o *options) program() (path string, args []string, err error) {
 	return path, append(args, o.Args...), nil
 }
 
-// once is one run: its report is written, and its verdict printed.
-func (o *options) once(ctx context.Context, w world, program string, args []string) (int, error) {
-	console, err := newConsole(w.stdout, o.store, o.Workload)
+// runOnce is one run: its report is written, and its verdict printed.
+func (o *options) runOnce(ctx context.Context, inv invocation, program string, args []string) (int, error) {
+	console, err := newConsole(inv.stdout, o.store, o.Workload)
 	if err != nil {
 		return 0, err
 	}
 	defer console.close()
-	console.linef("%s: %s, %v operations/s for %v, %s; seed %d",
-		o.Workload, nodesInWords(len(o.Nodes)), o.Rate, o.TimeLimit, faultsInWords(o.Kinds), o.Seed)
+	console.printf("%s: %s, %v operations/s for %v, %s; seed %d",
+		o.Workload, describeNodeCount(len(o.Nodes)), o.Rate, o.TimeLimit, describeFaultKinds(o.Kinds), o.Seed)
 	if o.record {
-		folder, err := filepath.Abs(filepath.Join(console.dir, "recordings"))
+		dir, err := filepath.Abs(filepath.Join(console.dir, "recordings"))
 		if err != nil {
 			return 0, err
 		}
-		args = append(slices.Clone(args), "--record", folder)
+		args = append(slices.Clone(args), "--record", dir)
 	}
-	config, err := o.cluster(program, args, console)
+	config, err := o.clusterConfig(program, args, console)
 	if err != nil {
 		return 0, err
 	}
-	first, second, forget := interrupts(ctx)
-	defer forget()
+	first, second, stopWatching := watchInterrupts(ctx)
+	defer stopWatching()
 	config.Interrupt = first
 	run, err := cluster.Run(second, config)
-	console.clear()
+	console.eraseStatus()
 	if run == nil {
 		return 0, err
 	}
 	run.Workload, run.Settings = o.Workload, o.settings(filepath.Base(program), args)
 	if err != nil {
 		for _, line := range report.Evidence(console.dir, run) {
-			console.line(line)
+			console.println(line)
 		}
 		return 0, report.WriteAborted(console.dir, run, err)
 	}
-	return o.conclude(console, run, o.Judge(run))
+	return o.finishRun(console, run, o.Judge(run))
 }
 
-// interrupts returns a channel that is closed by the first interrupt, which cancels ctx, and a
+// watchInterrupts returns a channel that is closed by the first interrupt, which cancels ctx, and a
 // context that is canceled by the second.
-func interrupts(ctx context.Context) (first <-chan struct{}, second context.Context, forget func()) {
+func watchInterrupts(ctx context.Context) (first <-chan struct{}, second context.Context, stopWatching func()) {
 	interrupted := make(chan struct{})
 	second, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	context.AfterFunc(ctx, func() {
@@ -148,41 +148,41 @@ func interrupts(ctx context.Context) (first <-chan struct{}, second context.Cont
 	return interrupted, second, func() { cancel(nil) }
 }
 
-func nodesInWords(n int) string { return report.Plural(n, "node") }
+func describeNodeCount(n int) string { return report.Plural(n, "node") }
 
-func faultsInWords(kinds []string) string {
+func describeFaultKinds(kinds []string) string {
 	if len(kinds) == 0 {
 		return "no faults"
 	}
 	return "faults: " + strings.Join(kinds, ", ")
 }
 
-// cluster puts together what the run needs. Everything random comes from the seed.
-func (o *options) cluster(program string, args []string, console *console) (cluster.Config, error) {
+// clusterConfig puts together what the run needs. Everything random comes from the seed.
+func (o *options) clusterConfig(program string, args []string, console *console) (cluster.Config, error) {
 	c := cluster.Config{Program: program, Args: args, Nodes: o.Nodes, Dir: console.dir,
-		Compat: o.Compat, Log: console.line,
+		Compat: o.Compat, Log: console.println,
 		Services: network.Services(sim.Stream(o.Seed, "services"), o.Compat),
 		Network:  network.New(o.Latency, o.Spread, sim.Stream(o.Seed, "network"))}
-	c.Progress = console.sometimes
+	c.Progress = console.logProgress
 	if isTerminal(console.out) && !o.logStderr && !o.logSend && !o.logRecv {
-		c.Progress = console.progress
+		c.Progress = console.updateStatus
 	}
 	c.Fault = func(at time.Duration, f *interpreter.Fault) {
-		console.linef("%6.1f s %s", at.Seconds(), faultInWords(f, o.Nodes))
+		console.printf("%6.1f s %s", at.Seconds(), describeFault(f, o.Nodes))
 	}
 	if o.logStderr {
-		c.Stderr = console.verbatim
+		c.Stderr = console.printVerbatim
 	}
-	show := func(word string) func(*network.Message) {
+	messageLogger := func(prefix string) func(*network.Message) {
 		return func(m *network.Message) {
-			console.linef("%s %s", word, strings.TrimSpace(string(m.AppendLine(nil))))
+			console.printf("%s %s", prefix, strings.TrimSpace(string(m.AppendLine(nil))))
 		}
 	}
 	if o.logSend {
-		c.Sent = show("send")
+		c.Sent = messageLogger("send")
 	}
 	if o.logRecv {
-		c.Taken = show("recv")
+		c.Taken = messageLogger("recv")
 	}
 	var err error
 	c.Interpreter, err = o.Interpreter()

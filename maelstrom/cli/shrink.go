@@ -19,92 +19,94 @@ import (
 )
 
 const (
-	reduceMax     = 10 * time.Second
-	revisionShown = 12 // characters
+	maxShrinkTime = 10 * time.Second
+	revisionChars = 12 // characters
 	// smallestDir is where a reduced run lies, below the run's folder: go test ./... takes no folder that begins with _.
 	smallestDir  = "_smallest"
 	scheduleFile = "schedule.json"
 )
 
-// reduce makes a failed run smaller, and leaves beside its report what is left: a report of its own, with the messages that
+// shrinkRun makes a failed run smaller, and leaves beside its report what is left: a report of its own, with the messages that
 // matter, schedule.json, and found_test.go, which fails as long as the bug is there.
-func (s *simulation) reduce(line func(string), dir string, o options, outcome simulate.Outcome) error {
+func (s *simulation) shrinkRun(printLine func(string), dir string, o options, outcome simulate.Outcome) error {
 	if outcome.Ours != check.False {
-		line("There is nothing to shrink, because the checkers found no violation.")
+		printLine("There is nothing to shrink, because the checkers found no violation.")
 		return nil
 	}
 	o.Script = outcome.Script
-	began, trials := time.Now(), 0
+	start, trials := time.Now(), 0
 	fails := shrink.Fails(s.spec, shrink.ClassOf(outcome.Reasons[0], o.Nodes))
-	smallest, least := shrink.Smallest(o.Schedule, func(c simulate.Schedule) (simulate.Outcome, bool) {
-		if time.Since(began) > reduceMax {
+	smallest, shrunk := shrink.Smallest(o.Schedule, func(c simulate.Schedule) (simulate.Outcome, bool) {
+		if time.Since(start) > maxShrinkTime {
 			return simulate.Outcome{}, false
 		}
 		trials++
 		return fails(c)
 	})
-	if least.Run == nil {
+	if shrunk.Run == nil {
 		return errors.New("cannot shrink the run: it does not fail when its schedule is replayed")
 	}
-	took := time.Since(began)
+	elapsed := time.Since(start)
 	var err error
-	if least.Journal.Events, err = shrink.Cone(smallest, least.Journal.Events); err != nil {
+	if shrunk.Journal.Events, err = shrink.Cone(smallest, shrunk.Journal.Events); err != nil {
 		return err
 	}
-	story := storyOf(smallest, least)
-	line("")
-	line(fmt.Sprintf("Smallest failing run, found after %s in %.1f s:", report.Plural(trials, "trial"), took.Seconds()))
-	for _, one := range story {
-		line("  " + one)
+	description := describeRun(smallest, shrunk)
+	printLine("")
+	printLine(fmt.Sprintf("Smallest failing run, found after %s in %.1f s:", report.Plural(trials, "trial"), elapsed.Seconds()))
+	for _, line := range description {
+		printLine("  " + line)
 	}
-	if took > reduceMax {
-		line(fmt.Sprintf("  Shrinking stopped after %v, so a smaller run may exist.", reduceMax))
+	if elapsed > maxShrinkTime {
+		printLine(fmt.Sprintf("  Shrinking stopped after %v, so a smaller run may exist.", maxShrinkTime))
 	}
 	shown := s.options
 	shown.Kinds, shown.Interval = smallest.Kinds, smallest.Interval
-	least.Settings = shown.settings(s.spec.Name, o.Args)
-	return bundle(line, filepath.Join(dir, smallestDir), smallest, least, story)
+	shrunk.Settings = shown.settings(s.spec.Name, o.Args)
+	return writeShrunkRun(printLine, filepath.Join(dir, smallestDir), smallest, shrunk, description)
 }
 
-// replaySchedule is the command that runs the schedule in a file or folder.
-func replaySchedule(path string) string { return self() + " sim --schedule " + quoted(path) }
+// scheduleCommand is the command that runs the schedule in a file or folder.
+func scheduleCommand(path string) string {
+	return selfCommand() + " sim --schedule " + shellQuote(path)
+}
 
-// bundle writes the files.
-func bundle(line func(string), dir string, plan simulate.Schedule, outcome simulate.Outcome, story []string) error {
+// writeShrunkRun writes the files.
+func writeShrunkRun(printLine func(string), dir string, plan simulate.Schedule, outcome simulate.Outcome, description []string) error {
 	schedule, err := shrink.Format(plan)
 	if err != nil {
 		return err
 	}
-	replay := replaySchedule(dir)
+	replay := scheduleCommand(dir)
 	options := report.Options{Replay: replay, Why: explain.Causes(outcome.Run, outcome.Results)}
 	err = errors.Join(os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, scheduleFile), schedule, 0o644),
-		os.WriteFile(filepath.Join(dir, "found_test.go"), shrink.GoTest(schedule, story), 0o644),
+		os.WriteFile(filepath.Join(dir, "found_test.go"), shrink.GoTest(schedule, description), 0o644),
 		report.Write(dir, outcome.Run, outcome.Results, options))
 	if err != nil {
 		return err
 	}
-	line("  replay: " + replay)
+	printLine("  replay: " + replay)
 	if filepath.IsLocal(dir) {
-		line("  test:   go test ./" + dir)
+		printLine("  test:   go test ./" + dir)
 	} else {
-		line("  test:   " + filepath.Join(dir, "found_test.go"))
+		printLine("  test:   " + filepath.Join(dir, "found_test.go"))
 	}
-	line("  report: " + filepath.Join(dir, "index.html"))
+	printLine("  report: " + filepath.Join(dir, "index.html"))
 	return nil
 }
 
-// storyOf says in lines what happens in a run, and what is wrong with it.
-func storyOf(s simulate.Schedule, outcome simulate.Outcome) (lines []string) {
+// describeRun says in lines what happens in a run, and what is wrong with it.
+func describeRun(s simulate.Schedule, outcome simulate.Outcome) (lines []string) {
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	faults, ops := s.Script.Faults, s.Script.Ops
 	for len(faults)+len(ops) > 0 {
 		if len(ops) == 0 || len(faults) > 0 && faults[0].At <= ops[0].At {
-			add("%6.3f s  %s", faults[0].At.Seconds(), strikeInWords(&faults[0], s.Nodes))
+			add("%6.3f s  %s", faults[0].At.Seconds(), describeScriptedFault(&faults[0], s.Nodes))
 			faults = faults[1:]
 			continue
 		}
-		d := ops[0]
-		add("%6.3f s  request to %s: %s %s", d.At.Seconds(), s.Nodes[d.Worker%len(s.Nodes)], d.F, d.Value)
+		op := ops[0]
+		add("%6.3f s  request to %s: %s %s", op.At.Seconds(), s.Nodes[op.Worker%len(s.Nodes)], op.F, op.Value)
 		ops = ops[1:]
 	}
 	for _, worker := range s.Script.Last {
@@ -113,7 +115,7 @@ func storyOf(s simulate.Schedule, outcome simulate.Outcome) (lines []string) {
 	for _, l := range s.Late {
 		add("          message %d from %s to %s takes %v instead of %v", l.Number+1, l.From, l.To, l.Latency, s.Latency)
 	}
-	if lost := lostOf(outcome.Journal.Lost()); len(lost) > 0 {
+	if lost := countLostMessages(outcome.Journal.Lost()); len(lost) > 0 {
 		add("dropped   %s", strings.Join(lost, ", "))
 	}
 	for _, reason := range outcome.Reasons {
@@ -123,26 +125,26 @@ func storyOf(s simulate.Schedule, outcome simulate.Outcome) (lines []string) {
 	return lines
 }
 
-// lostOf counts lost messages by sender and receiver.
-func lostOf(events []history.Event) (lost []string) {
-	type way struct{ from, to string }
-	count := map[way]int{}
-	var ways []way
+// countLostMessages counts lost messages by sender and receiver.
+func countLostMessages(events []history.Event) (lost []string) {
+	type link struct{ from, to string }
+	count := map[link]int{}
+	var links []link
 	for _, e := range events {
-		w := way{e.Src, e.Dest}
-		if count[w] == 0 {
-			ways = append(ways, w)
+		l := link{e.Src, e.Dest}
+		if count[l] == 0 {
+			links = append(links, l)
 		}
-		count[w]++
+		count[l]++
 	}
-	for _, w := range ways {
-		lost = append(lost, fmt.Sprintf("%d × %s → %s", count[w], w.from, w.to))
+	for _, l := range links {
+		lost = append(lost, fmt.Sprintf("%d × %s → %s", count[l], l.from, l.to))
 	}
 	return lost
 }
 
-// strikeInWords says what a fault does.
-func strikeInWords(f *interpreter.ScriptedFault, nodes []string) string {
+// describeScriptedFault says what a fault does.
+func describeScriptedFault(f *interpreter.ScriptedFault, nodes []string) string {
 	text := f.Kind + ": " + report.Describe(f.Kind, f.Value, nodes)
 	switch percent := 100 * f.Probability; f.Kind {
 	case "loss", "duplicate":
@@ -174,7 +176,7 @@ func version() string {
 	for _, s := range info.Settings {
 		switch {
 		case s.Key == "vcs.revision":
-			revision = s.Value[:min(len(s.Value), revisionShown)]
+			revision = s.Value[:min(len(s.Value), revisionChars)]
 		case s.Key == "vcs.modified" && s.Value == "true":
 			changed = "+"
 		}
