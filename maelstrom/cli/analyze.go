@@ -19,8 +19,8 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// analyzeCommand judges a run of the past again, by the checkers of today, and writes its report anew; or a history from anywhere, of which it
-// writes a report into the store: the command analyze.
+// analyzeCommand checks a stored run again with the current checkers, and rewrites its report. With
+// --history it checks a history from any program instead, and writes a new report into the store.
 func analyzeCommand(_ context.Context, inv invocation) (int, error) {
 	o, err := parseAnalyzeOptions(inv)
 	if err != nil {
@@ -47,11 +47,12 @@ func analyzeCommand(_ context.Context, inv invocation) (int, error) {
 			return 0, err
 		}
 	}
-	console := &console{dir: loaded.dir, out: inv.stdout, buffered: bufio.NewWriter(io.Discard)} // the run's own log stays
+	// Do not overwrite the run's log.
+	console := &console{dir: loaded.dir, out: inv.stdout, buffered: bufio.NewWriter(io.Discard)}
 	return reportRun(console, loaded.run, check.Check(loaded.run, loaded.rules), loaded.replay)
 }
 
-// analyzeOptions is what the command's options say.
+// analyzeOptions are the options of the analyze command.
 type analyzeOptions struct {
 	run, store, file, workload, models string
 	compat                             bool
@@ -76,12 +77,12 @@ func parseAnalyzeOptions(inv invocation) (analyzeOptions, error) {
 	return o, err
 }
 
-// loadedRun is a run that is over.
+// A loadedRun is a finished run that was read from the store or from a history file.
 type loadedRun struct {
 	run    *history.Run
 	rules  check.Options
-	dir    string // of its report; "" if it has none yet
-	replay string // the command that does the same again
+	dir    string // the directory of its report, or "" if it has none yet
+	replay string // the command line that repeats the run
 }
 
 // loadFromStore reads a run from the store.
@@ -109,7 +110,8 @@ func (o analyzeOptions) loadFromStore() (loadedRun, error) {
 	return loadedRun{run, rules, dir, reportOptions.Replay}, nil
 }
 
-// loadFromFile reads a history that anybody wrote. The arguments are those of the command.
+// loadFromFile reads the file of --history. args are the command's arguments, which become the
+// replay command.
 func (o analyzeOptions) loadFromFile(args []string) (loadedRun, error) {
 	if !slices.Contains(workload.Names(), o.workload) {
 		return loadedRun{}, badArgument("--history needs a valid --workload, not %q; available: %s",
@@ -126,7 +128,7 @@ func (o analyzeOptions) loadFromFile(args []string) (loadedRun, error) {
 	for i := range run.Ops {
 		op := &run.Ops[i]
 		if op.F == "" && strings.HasPrefix(o.workload, "txn-") {
-			op.F = "txn" // elle-cli's examples do not say so
+			op.F = "txn" // elle-cli's example histories omit the operation's name
 		}
 		run.Elapsed = max(run.Elapsed, op.Time)
 		if op.Node != "" && !slices.Contains(run.Nodes, op.Node) {

@@ -36,7 +36,8 @@ func TestAnalyze(t *testing.T) {
 	}
 }
 
-// A history of somebody else is judged by the models that are asked for, and one that is none is refused.
+// A history from another program is checked against the requested consistency models. A malformed
+// one is rejected.
 func TestAnalyzeForeignHistory(t *testing.T) {
 	const skew = `[{:type :invoke, :value [[:r :x nil] [:append :y 1]], :process 0}
  {:type :invoke, :value [[:r :y nil] [:append :x 1]], :process 1}
@@ -69,7 +70,8 @@ func TestAnalyzeForeignHistory(t *testing.T) {
 	}
 }
 
-// A run that the first released version wrote is judged as others are, and its history becomes one that other tools take.
+// A run from the first release can be analyzed, and its history is rewritten in the format that
+// other tools read.
 func TestAnalyzeConvertsHistoryOfFirstRelease(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "old-run")
 	if err := os.CopyFS(dir, os.DirFS("testdata/old-run")); err != nil {

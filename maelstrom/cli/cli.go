@@ -39,18 +39,18 @@ const usage = `usage: maelstrom COMMAND [OPTIONS] [-- NODE ARGUMENTS]
 Run maelstrom COMMAND -h for a command's options.
 `
 
-// invocation is what a command has around it.
+// An invocation has a command's arguments, standard streams and environment.
 type invocation struct {
 	stdin          io.Reader
 	stdout, stderr io.Writer
 	getenv         func(string) string
-	args           []string // after the command
+	args           []string // the arguments after the command's name
 }
 
-// errArguments is wrapped by what is wrong with the command line.
+// errArguments is wrapped by every error about the command line.
 var errArguments = errors.New("bad arguments")
 
-// Run executes the command that args names and returns the exit code. Cancelling ctx interrupts it.
+// Run executes the command that args names and returns the exit code. Canceling ctx interrupts it.
 func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer,
 	getenv func(string) string) int {
 	commands := map[string]func(context.Context, invocation) (int, error){

@@ -14,8 +14,8 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// runCommand runs a command in this process. It stops the test unless the command exits with code, and
-// checks that its output contains each of the words. It returns the output.
+// runCommand runs a command line in this process, and returns its output. It stops the test unless
+// the command exits with wantCode, and checks that the output contains each of wantTexts.
 func runCommand(t *testing.T, wantCode int, line string, wantTexts ...string) string {
 	t.Helper()
 	var out strings.Builder
@@ -31,7 +31,8 @@ func runCommand(t *testing.T, wantCode int, line string, wantTexts ...string) st
 	return out.String()
 }
 
-// runWithStore is run for a command that writes reports. It returns the new store that it used.
+// runWithStore is like runCommand, but adds --store with a new directory, and returns that
+// directory.
 func runWithStore(t *testing.T, wantCode int, line string, wantTexts ...string) string {
 	t.Helper()
 	store := t.TempDir()
@@ -143,7 +144,7 @@ func TestServeShowsStoredRuns(t *testing.T) {
 	}
 }
 
-// The files that released versions wrote still open: a run, a schedule, a recording and a node's disk.
+// Each archive has a run, a schedule, a recording and a node's disk from a released version.
 func TestFilesOfReleasedVersionsStillOpen(t *testing.T) {
 	for _, commit := range []string{"aa7bca6", "69627d4"} {
 		dir := servetest.Stored(t, "testdata/"+commit+".tar.gz")

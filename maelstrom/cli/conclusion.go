@@ -34,7 +34,7 @@ func conclusionLines(dir string, run *history.Run, results check.Results, causes
 	return lines
 }
 
-// describeCauses says why values are missing, and what to change.
+// describeCauses returns the lines that explain why values are missing, and how to fix that.
 func describeCauses(causes []explain.Cause) (lines []string) {
 	for _, c := range causes {
 		lines = append(lines, "  Why: "+c.Text)
@@ -46,7 +46,7 @@ func describeCauses(causes []explain.Cause) (lines []string) {
 	return lines
 }
 
-// describeFault is the line of a fault that begins or ends.
+// describeFault returns the progress line for the start or the end of a fault.
 func describeFault(f *interpreter.Fault, nodes []string) string {
 	if !f.Begin {
 		return f.F
@@ -66,8 +66,8 @@ func describeVerdict(r check.Results) string {
 	return "UNKNOWN"
 }
 
-// printFooter prints what one looks for first: the verdict in upstream's words, the figures that matter, where the report is,
-// and the command that runs the same again. It returns the exit code.
+// printFooter prints the last lines of a run: the verdict in upstream's words, the headline
+// figures, the report's path and the replay command. It returns the exit code.
 func printFooter(console *console, run *history.Run, results check.Results, replay string) int {
 	headline, code := "Analysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻", exitInvalid
 	switch results.Valid {
@@ -87,7 +87,7 @@ func printFooter(console *console, run *history.Run, results check.Results, repl
 	return code
 }
 
-// finishRun writes the report of a run that was judged, and says what came of it.
+// finishRun writes the report of a checked run, prints its conclusion and returns the exit code.
 func (o *options) finishRun(console *console, run *history.Run, results check.Results) (int, error) {
 	// Upstream gives no verdict on a run in which a node has exited.
 	if o.Compat && slices.ContainsFunc(run.Findings, history.Finding.Fatal) {
@@ -96,6 +96,7 @@ func (o *options) finishRun(console *console, run *history.Run, results check.Re
 	return reportRun(console, run, results, o.replayCommand(run.Simulated))
 }
 
+// reportRun is like finishRun, but takes the replay command, and always reports the verdict.
 func reportRun(console *console, run *history.Run, results check.Results, replay string) (int, error) {
 	causes := explain.Causes(run, results)
 	if err := report.Write(console.dir, run, results, report.Options{Replay: replay, Why: causes}); err != nil {

@@ -16,20 +16,20 @@ import (
 )
 
 const (
-	logProgressInterval = 5 * time.Second // between two lines of progress where there is no terminal
+	logProgressInterval = 5 * time.Second // when the output is not a terminal
 	eraseLine           = "\r\x1b[K"
 )
 
-// A console prints lines for people, and on a terminal below them one that changes: how far the run is. Everything but
-// that also goes to a file.
+// A console prints a run's output, and copies it to a log file. On a terminal it also shows a
+// status line below the output, which is updated in place and is not logged.
 type console struct {
 	dir           string // of the report
 	mu            sync.Mutex
 	out           io.Writer // guarded by mu
 	log           *os.File
-	buffered      *bufio.Writer // of log; guarded by mu
-	hasStatusLine bool          // a live line stands on the terminal; guarded by mu
-	nextProgress  time.Duration // of the next plain line of progress; guarded by mu
+	buffered      *bufio.Writer // writes to log; guarded by mu
+	hasStatusLine bool          // the terminal shows a status line; guarded by mu
+	nextProgress  time.Duration // when logProgress prints its next line; guarded by mu
 }
 
 // newConsole creates the directory of a run's report, and returns a console that also logs there.
@@ -75,7 +75,7 @@ func (c *console) printVerbatim(text string) {
 // printf prints a formatted line.
 func (c *console) printf(format string, args ...any) { c.println(fmt.Sprintf(format, args...)) }
 
-// eraseStatusLocked takes the live line away. The caller holds c.mu.
+// eraseStatusLocked erases the status line, if there is one. The caller holds c.mu.
 func (c *console) eraseStatusLocked() {
 	if c.hasStatusLine {
 		io.WriteString(c.out, eraseLine)
@@ -83,14 +83,14 @@ func (c *console) eraseStatusLocked() {
 	}
 }
 
-// eraseStatus takes the live line away.
+// eraseStatus erases the status line, if there is one.
 func (c *console) eraseStatus() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.eraseStatusLocked()
 }
 
-// updateStatus renews the live line.
+// updateStatus replaces the status line.
 func (c *console) updateStatus(s cluster.Status) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -98,7 +98,7 @@ func (c *console) updateStatus(s cluster.Status) {
 	c.hasStatusLine = true
 }
 
-// logProgress prints a line of progress now and then.
+// logProgress prints the status as an ordinary line, at most once per logProgressInterval.
 func (c *console) logProgress(s cluster.Status) {
 	c.mu.Lock()
 	due := s.Elapsed >= c.nextProgress
@@ -111,7 +111,7 @@ func (c *console) logProgress(s cluster.Status) {
 	}
 }
 
-// statusLine fits on a line of 80 characters, as a rule.
+// statusLine formats a run's status. The result usually fits in 80 columns.
 func statusLine(s cluster.Status) string {
 	return fmt.Sprintf("%6.1f s %s: %d ops, %d ok, %d failed, %d unknown; %s, %d dropped; lag %.1f ms",
 		s.Elapsed.Seconds(), s.Phase, s.Invoked, s.OK, s.Failed, s.Unsure,

@@ -17,7 +17,7 @@ It accepts the options of test:
 
 `
 
-// demoCommand implements the command demo.
+// demoCommand runs every workload with its built-in node.
 func demoCommand(ctx context.Context, inv invocation) (int, error) {
 	if wantsHelp(inv.args) {
 		fmt.Fprint(inv.stdout, demoUsage)

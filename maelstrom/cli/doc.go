@@ -38,7 +38,7 @@ A node may reply to any request with an error (see maelstrom doc errors):
   reply   {"type":"error","code":11,"text":"no leader","in_reply_to":2}
 `
 
-// guarantees are what nodes of each workload have to keep to.
+// guarantees describes what the nodes of each workload must guarantee.
 var guarantees = map[string]string{
 	"bank": "Each transfer, hold, capture, void and refund takes effect once,\n" +
 		"even if it is retried. Every read shows the same total.",
@@ -58,7 +58,7 @@ var guarantees = map[string]string{
 	"unique-ids": "Every generated ID is unique.",
 }
 
-// serviceDocs are what the services promise, and what they are asked as an example.
+// serviceDocs has the guarantee of each built-in service, and example requests for it.
 var serviceDocs = []struct {
 	name, guarantee string
 	examples        []string
@@ -82,8 +82,8 @@ Without a TOPIC, it prints all of them. The topics are:
 
 `
 
-// docCommand implements the command doc. It generates its examples by running the workloads, the
-// built-in nodes and the services.
+// docCommand prints the documentation of the requested topics. It generates its examples by running
+// the workloads, the built-in nodes and the services.
 func docCommand(_ context.Context, inv invocation) (int, error) {
 	topics := slices.Concat([]string{"protocol"}, workload.Names(), []string{"services", "errors"})
 	if wantsHelp(inv.args) {
@@ -131,7 +131,7 @@ func documentWorkload(out io.Writer, name string) error {
 	return err
 }
 
-// exchange is a request and its reply, as they are printed.
+// An exchange is a request and its reply, formatted for printing.
 type exchange struct{ request, reply string }
 
 const maxExampleBytes = 110 // preferred limit for a request, and for its reply
@@ -187,7 +187,7 @@ func collectExamples(name string) (map[string]exchange, error) {
 	return best, nil
 }
 
-// formatBody writes a body with its type first, and what numbers it last.
+// formatBody encodes a message body with "type" first, and "msg_id" and "in_reply_to" last.
 func formatBody(members map[string]json.RawMessage) string {
 	var first, last []string
 	for _, key := range slices.Sorted(maps.Keys(members)) {
@@ -216,7 +216,7 @@ func documentServices(out io.Writer) {
 	}
 }
 
-const firstCustomCode = 1000 // from there on they are the node's own
+const firstCustomCode = 1000 // nodes may define their own error codes from here on
 
 func documentErrors(out io.Writer) {
 	fmt.Fprintln(out, "A definite error means that the operation did not happen and never will.")
@@ -224,6 +224,7 @@ func documentErrors(out io.Writer) {
 	fmt.Fprintln(out)
 	for code := range firstCustomCode {
 		name := history.ErrorName(code)
+		// Skip the unassigned codes, which have the same name as a custom one.
 		if name == history.ErrorName(firstCustomCode) {
 			continue
 		}

@@ -8,7 +8,7 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// Every workload says what it promises, and shows its requests with a built-in node's replies.
+// Every workload has a guarantee, and example requests with successful replies.
 func TestDocCoversEveryWorkload(t *testing.T) {
 	for _, name := range workload.Names() {
 		text := runCommand(t, exitValid, "doc "+name, "\n  reply   {\"type\":\"")

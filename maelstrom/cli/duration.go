@@ -9,16 +9,17 @@ import (
 	"time"
 )
 
-// maxFlagDuration is far above every time that makes sense, and below what a time.Duration holds.
+// maxFlagDuration is far above any useful value, and below the limit of a time.Duration.
 const maxFlagDuration = 100 * 365 * 24 * time.Hour
 
-// A durationFlag is the value of an option that is a time: a number of its unit, or one that brings its unit along, as 100ms or "10 s".
+// A durationFlag is the value of an option that is a duration. It accepts a plain number in its
+// default unit, or a duration with a unit, such as 100ms or "10 s".
 type durationFlag struct {
 	target *time.Duration
 	unit   time.Duration // time.Second or time.Millisecond
 }
 
-// durationVar adds an option that is a time. What it is before it is given is in to.
+// durationVar defines a duration option. The current value of *target is its default.
 func durationVar(set *flag.FlagSet, target *time.Duration, unit time.Duration, name, usage string) {
 	set.Var(durationFlag{target, unit}, name, usage)
 }
@@ -26,7 +27,7 @@ func durationVar(set *flag.FlagSet, target *time.Duration, unit time.Duration, n
 // String implements flag.Value.
 func (f durationFlag) String() string {
 	if f.target == nil {
-		return "0" // package flag asks that of a zero value, to leave out a default that says nothing
+		return "0" // package flag calls String on a zero value, to omit a default of 0
 	}
 	return strconv.FormatFloat(float64(*f.target)/float64(f.unit), 'f', -1, 64)
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// usageExamples are what people begin with, by command.
+// usageExamples are the examples at the top of each command's help.
 var usageExamples = map[string]string{
 	"test": `  maelstrom test -w echo --bin ./node --node-count 1 --time-limit 10
   maelstrom test -w broadcast --bin ./node --node-count 5 --rate 20 --time-limit 20 --nemesis partition
@@ -35,7 +35,7 @@ maelstrom doc WORKLOAD shows a workload's requests and replies.
 `,
 }
 
-// longAliases are options that have a shorter name too.
+// longAliases are the options that also have a one-letter name. The help lists only that name.
 var longAliases = []string{"workload", "node", "host", "port", "test"}
 
 // wantsHelp reports whether the first argument is a help flag.
@@ -54,8 +54,9 @@ func parseFlags(set *flag.FlagSet, inv invocation) error {
 	return nil
 }
 
-// parseLeadingFlags reads options up to the first argument. Of a mistake it says only what it is: a list of all options would hide that. The
-// list is printed if help is asked for.
+// parseLeadingFlags parses the options up to the first positional argument. For -h it prints the
+// help and returns errHelp. After a mistake it returns only the error, because a list of all
+// options would hide it.
 func parseLeadingFlags(set *flag.FlagSet, inv invocation, args []string) error {
 	set.SetOutput(io.Discard)
 	err := set.Parse(args)
@@ -73,10 +74,12 @@ func flagNames(set *flag.FlagSet) (names []string) {
 	return names
 }
 
-// invalidValuePattern is what package flag says of a value.
+// invalidValuePattern matches package flag's error for an invalid value. Its groups are the quoted
+// value, the option's name and the reason.
 var invalidValuePattern = regexp.MustCompile(`^invalid (?:boolean )?value (".*") for (?:flag )?-(\S+): (.*)$`)
 
-// describeFlagError says in other words than package flag what is wrong with an option, and which was meant.
+// describeFlagError rewords an error from package flag. For an unknown option it suggests a similar
+// one.
 func describeFlagError(set *flag.FlagSet, err error) string {
 	if name, ok := strings.CutPrefix(err.Error(), "flag provided but not defined: -"); ok {
 		if suggestion := closestName(normalizeDashes(name), flagNames(set)); suggestion != "" {
@@ -92,7 +95,7 @@ func describeFlagError(set *flag.FlagSet, err error) string {
 		return err.Error()
 	}
 	requirement := m[3]
-	if option, ok := set.Lookup(m[2]).Value.(flag.Getter); ok { // one of package flag's own
+	if option, ok := set.Lookup(m[2]).Value.(flag.Getter); ok { // one of package flag's built-in types
 		switch option.Get().(type) {
 		case int, uint64:
 			requirement = "must be an integer"

@@ -17,7 +17,8 @@ func TestEveryCommandHasItsOwnUsage(t *testing.T) {
 	}
 }
 
-// Help shows what one can use, and a mistake is not buried under it.
+// The help omits ignored options and long aliases. An unknown option prints one line, without the
+// help.
 func TestHelpOmitsIgnoredOptionsAndErrorsOmitHelp(t *testing.T) {
 	for _, command := range []string{"test", "sim", "serve", "analyze", "services"} {
 		text := runCommand(t, exitValid, command+" -h", "usage: maelstrom "+command, "  --store ")

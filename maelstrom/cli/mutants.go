@@ -33,7 +33,8 @@ A few mutants get longer runs or more nodes; docs/maelstrom-simulator.md lists t
 // maxMissRate is the fraction of the seeds in which a mutant may go undetected.
 const maxMissRate = 0.05
 
-// A mutantGroup is a correct program with its mutants that need the same options.
+// A mutantGroup is a correct node program, the twin, together with those of its mutants that need
+// the same options.
 type mutantGroup struct {
 	options []string
 	twin    node.Spec
@@ -41,13 +42,13 @@ type mutantGroup struct {
 
 	mu          sync.Mutex
 	tallies     []tally  // by mutant
-	falseAlarms []string // about the twin
+	falseAlarms []string // violations that the checkers reported for the twin
 }
 
 // A tally counts the seeds in which a mutant was found.
 type tally struct {
 	found     int
-	byOwnRule int      // found by the mutant's own rule
+	byOwnRule int      // found by the rule that the mutant is designed to break
 	undecided int      // the verdict was unknown, for example because the final reads timed out
 	missed    []uint64 // seeds
 }
@@ -175,8 +176,8 @@ func (g *mutantGroup) runSeed(plan *options) error {
 	return nil
 }
 
-// falseAlarm returns what the checkers hold against a correct node, or "". A note that would count
-// as finding a mutant also counts here.
+// falseAlarm returns the violations that the checkers reported for a correct node, or "". A note
+// that would count as finding a mutant also counts here.
 func falseAlarm(r check.Results) string {
 	switch {
 	case r.Ours == check.False, isUndecided(r):

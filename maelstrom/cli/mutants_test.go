@@ -23,8 +23,9 @@ func TestMutantsReportsFindsMissesAndFalseAlarms(t *testing.T) {
 		"the correct node passes 0 of 2 seeds", "FALSE ALARM: seed 1: availability is too low")
 }
 
-// Mutants that depend on luck are found in every default seed, so that the plain command is not
-// near its limit. With DONGNE_SEEDS, the test runs the plain command too.
+// Mutants that need rare timing must be found in every default seed, so that the command without
+// arguments stays well below its limit of misses. If DONGNE_SEEDS is set, the test runs that
+// command too.
 func TestMutantsAreFoundInDefaultSeeds(t *testing.T) {
 	text := runCommand(t, exitValid, "mutants counter-stale counter-retries bank-spends-holds")
 	if strings.Contains(text, "missed") {

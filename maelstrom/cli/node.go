@@ -27,7 +27,7 @@ for every node. replay feeds the recorded inputs to the node again and compares 
 
 `
 
-// nodeCommand is a node program: the command node.
+// nodeCommand runs a built-in node or a mutant on stdin and stdout, or replays recordings.
 func nodeCommand(_ context.Context, inv invocation) (int, error) {
 	if len(inv.args) == 0 || wantsHelp(inv.args) {
 		fmt.Fprint(inv.stdout, nodeUsage)
@@ -60,7 +60,8 @@ func nodeCommand(_ context.Context, inv invocation) (int, error) {
 		Getenv: inv.getenv, Now: time.Now, Rand: sim.Stream(uint64(time.Now().UnixNano()), "node"), OwnsLog: true})
 }
 
-// replayNodes carries out recordings. It exits as for a run that is not valid if a program does something else than it did.
+// replayNodes replays each recording. It returns exitInvalid if a node's output differs from the
+// recorded one.
 func replayNodes(out io.Writer, files []string) (int, error) {
 	code := exitValid
 	for _, name := range files {
@@ -87,7 +88,7 @@ func mutantNames() (names []string) {
 	return names
 }
 
-// suggestProgram says what was meant by the name of a program that there is not.
+// suggestProgram returns a hint for the error about an unknown node program.
 func suggestProgram(name string, known []string) string {
 	if suggestion := closestName(name, known); suggestion != "" {
 		return "did you mean " + suggestion + "?"

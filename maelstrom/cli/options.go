@@ -27,22 +27,23 @@ const compatUsage = "use upstream Maelstrom's verdict, which overlooks some viol
 type options struct {
 	simulate.Schedule
 	topology     string
-	topologySet  bool // it was given
+	topologySet  bool // --topology is on the command line
 	store        string
-	givenOptions []string // the options as they were given, for replay
-	givenArgs    []string // the same for the nodes' arguments
+	givenOptions []string // the options on the command line, for the replay command
+	givenArgs    []string // the nodes' arguments on the command line
 
 	// Only test has the following.
 	bin                                 string
 	record, logStderr, logSend, logRecv bool
 }
 
-// badArgument says which option is wrong, and how.
+// badArgument returns a formatted error that wraps errArguments.
 func badArgument(format string, args ...any) error {
 	return fmt.Errorf("%w: %w", errArguments, fmt.Errorf(format, args...))
 }
 
-// ignoredOptions are options of upstream that have nothing to act on here.
+// ignoredOptions are upstream's options that have no effect here. The value is "bool" for a boolean
+// option, and "" for a string.
 var ignoredOptions = map[string]string{
 	"no-ssh": "bool", "username": "", "password": "", "strict-host-key-checking": "bool", "ssh-private-key": "",
 	"leave-db-running": "bool", "logging-json": "bool",
@@ -51,15 +52,15 @@ var ignoredOptions = map[string]string{
 // rawFlags are the raw values of the options that need parsing.
 type rawFlags struct {
 	set                       *flag.FlagSet
-	faultKinds                []string // of faults that there are
+	faultKinds                []string // the faults that the command supports
 	nodeCount                 int
-	nodeNames                 []string // with --node
+	nodeNames                 []string // from -n and --node
 	nodeList, nodesFile       string
 	concurrency, availability string
 	nemesis, spread, models   string
 }
 
-// isSet returns whether any of the named options is on the command line.
+// isSet reports whether any of the named options is on the command line.
 func isSet(set *flag.FlagSet, names ...string) (found bool) {
 	set.Visit(func(f *flag.Flag) { found = found || slices.Contains(names, f.Name) })
 	return found
@@ -211,7 +212,7 @@ func (f *rawFlags) parseNodes(o *options) error {
 
 func (f *rawFlags) parseNumbers(o *options) error {
 	if o.Workload == "lin-kv" && f.concurrency == "1n" {
-		f.concurrency = "2n" // the least that it takes
+		f.concurrency = "2n" // the minimum for lin-kv
 	}
 	number, perNode := strings.CutSuffix(f.concurrency, "n")
 	c, err := strconv.Atoi(number)
@@ -289,7 +290,7 @@ func (f *rawFlags) parseNames(o *options) error {
 	return nil
 }
 
-// settings returns what the report shows of a run with the given program.
+// settings returns the settings that the report lists for a run of the given program.
 func (o *options) settings(program string, args []string) (all []history.Setting) {
 	add := func(name string, value any) { all = append(all, history.Setting{Name: name, Value: fmt.Sprint(value)}) }
 	add("workload", o.Workload)

@@ -11,9 +11,9 @@ import (
 	"strings"
 )
 
-// selfCommand is how the harness was called, as a shell takes it.
+// selfCommand returns the shell command that started this program, without its arguments.
 func selfCommand() string {
-	parent, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", os.Getppid())) // of Linux alone
+	parent, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", os.Getppid())) // exists only on Linux
 	version := ""
 	if info, ok := debug.ReadBuildInfo(); ok {
 		version = info.Main.Version
@@ -26,7 +26,7 @@ func selfCommand() string {
 // Otherwise a path in a go-build directory means "go run" in a checkout, whose version is (devel),
 // and "go tool" in another module.
 func calledAs(args, parent []string, version string) string {
-	parentArgs := len(parent) - len(args) + 1 // of the parent's arguments
+	parentArgs := len(parent) - len(args) + 1 // how many of the parent's words were not passed on
 	if parentArgs > 0 && strings.TrimSuffix(filepath.Base(parent[0]), ".exe") == "go" && slices.Equal(parent[parentArgs:], args[1:]) {
 		return shellQuote(append([]string{"go"}, parent[1:parentArgs]...)...)
 	}
@@ -65,7 +65,7 @@ func (f *rawFlags) givenOptions() (all []string) {
 	return all
 }
 
-// replayCommand is the command line that does the same again.
+// replayCommand returns the command line that repeats the run.
 func (o *options) replayCommand(simulated bool) string {
 	command := "test"
 	if simulated {
@@ -79,7 +79,7 @@ func (o *options) replayCommand(simulated bool) string {
 	return selfCommand() + " " + shellQuote(parts...)
 }
 
-// shellQuote returns the arguments as a shell takes them.
+// shellQuote joins the arguments into a shell command line, and quotes those that need it.
 func shellQuote(args ...string) string {
 	words := slices.Clone(args)
 	for i, word := range words {

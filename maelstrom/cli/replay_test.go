@@ -2,7 +2,7 @@ package cli
 
 import "testing"
 
-// The command that a run is repeated with is the one that it was begun with.
+// The replay command starts the harness in the same way as the original command.
 func TestCalledAs(t *testing.T) {
 	const built = "go-build123/b001/exe/maelstrom"
 	for _, c := range []struct {

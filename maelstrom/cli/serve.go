@@ -13,7 +13,7 @@ import (
 	"dongne/maelstrom/report"
 )
 
-// serveCommand is the command serve.
+// serveCommand serves the stored reports over HTTP until ctx is done.
 func serveCommand(ctx context.Context, inv invocation) (int, error) {
 	set := flag.NewFlagSet("serve", flag.ContinueOnError)
 	host, port, store := "127.0.0.1", 8080, "store"

@@ -20,14 +20,15 @@ import (
 
 const (
 	maxShrinkTime = 10 * time.Second
-	revisionChars = 12 // characters
-	// smallestDir is where a reduced run lies, below the run's folder: go test ./... takes no folder that begins with _.
+	revisionChars = 12 // of the commit hash that version returns
+	// smallestDir is the subdirectory of a run that contains the shrunk run. It starts with an
+	// underscore, so that "go test ./..." skips its failing test.
 	smallestDir  = "_smallest"
 	scheduleFile = "schedule.json"
 )
 
-// shrinkRun makes a failed run smaller, and leaves beside its report what is left: a report of its own, with the messages that
-// matter, schedule.json, and found_test.go, which fails as long as the bug is there.
+// shrinkRun reduces a failed run to the fewest faults and operations that still fail. It prints the
+// result, and writes it to smallestDir under dir.
 func (s *simulation) shrinkRun(printLine func(string), dir string, o options, outcome simulate.Outcome) error {
 	if outcome.Ours != check.False {
 		printLine("There is nothing to shrink, because the checkers found no violation.")
@@ -66,12 +67,13 @@ func (s *simulation) shrinkRun(printLine func(string), dir string, o options, ou
 	return writeShrunkRun(printLine, filepath.Join(dir, smallestDir), smallest, shrunk, description)
 }
 
-// scheduleCommand is the command that runs the schedule in a file or folder.
+// scheduleCommand returns the command line that replays the schedule in a file or directory.
 func scheduleCommand(path string) string {
 	return selfCommand() + " sim --schedule " + shellQuote(path)
 }
 
-// writeShrunkRun writes the files.
+// writeShrunkRun creates dir and prints how to use its contents. It writes a report with only the
+// relevant messages, schedule.json, and found_test.go, a Go test that fails until the bug is fixed.
 func writeShrunkRun(printLine func(string), dir string, plan simulate.Schedule, outcome simulate.Outcome, description []string) error {
 	schedule, err := shrink.Format(plan)
 	if err != nil {
@@ -95,7 +97,8 @@ func writeShrunkRun(printLine func(string), dir string, plan simulate.Schedule, 
 	return nil
 }
 
-// describeRun says in lines what happens in a run, and what is wrong with it.
+// describeRun returns lines that list a run's faults and requests in chronological order, followed
+// by its violations.
 func describeRun(s simulate.Schedule, outcome simulate.Outcome) (lines []string) {
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	faults, ops := s.Script.Faults, s.Script.Ops
@@ -125,7 +128,8 @@ func describeRun(s simulate.Schedule, outcome simulate.Outcome) (lines []string)
 	return lines
 }
 
-// countLostMessages counts lost messages by sender and receiver.
+// countLostMessages returns a phrase such as "3 × n1 → n2" for each sender and receiver of the
+// events.
 func countLostMessages(events []history.Event) (lost []string) {
 	type link struct{ from, to string }
 	count := map[link]int{}
@@ -143,7 +147,7 @@ func countLostMessages(events []history.Event) (lost []string) {
 	return lost
 }
 
-// describeScriptedFault says what a fault does.
+// describeScriptedFault returns the kind, targets, parameters and duration of a fault.
 func describeScriptedFault(f *interpreter.ScriptedFault, nodes []string) string {
 	text := f.Kind + ": " + report.Describe(f.Kind, f.Value, nodes)
 	switch percent := 100 * f.Probability; f.Kind {
@@ -166,7 +170,8 @@ func describeScriptedFault(f *interpreter.ScriptedFault, nodes []string) string 
 	return fmt.Sprintf("%s, for %v", text, f.For)
 }
 
-// version is the commit that the program was built from, if it knows; + says that files were changed since.
+// version returns the commit from which the program was built, or otherwise its module version. A
+// trailing "+" marks uncommitted changes.
 func version() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {

@@ -21,17 +21,17 @@ import (
 	"dongne/maelstrom/simulate"
 )
 
-const defaultDiskLatency = 500 * time.Microsecond // of a write and its sync
+const defaultDiskLatency = 500 * time.Microsecond // of a write including its fsync
 
-// simulation is what sim runs.
+// A simulation has the settings of the sim command.
 type simulation struct {
 	options
 	spec        node.Spec
 	first, last uint64
 	jobs        int
-	swarm       bool   // faults differ from seed to seed
-	shrink      bool   // what fails is made smaller
-	file        string // of the schedule, instead of seeds
+	swarm       bool   // each seed chooses its own faults
+	shrink      bool   // shrink failed runs
+	file        string // the schedule to replay instead of seeds, or ""
 }
 
 // simulateCommand runs a built-in node in virtual time.
@@ -48,15 +48,16 @@ func simulateCommand(ctx context.Context, inv invocation) (int, error) {
 
 func parseSimulation(inv invocation) (*simulation, error) {
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(400) // a seed keeps little and drops much: collecting that less often is worth 50 % of speed
+		debug.SetGCPercent(400) // a simulation has a small heap and much garbage; this makes it 50% faster
 	}
 	var s simulation
 	var f rawFlags
 	var seeds string
 	set := flag.NewFlagSet("sim", flag.ContinueOnError)
 	s.declareFlags(&f, set, 10*time.Second, simulate.Kinds()...)
+	// Override the defaults of the test command. Virtual time makes a heavier load cheap.
 	for name, value := range map[string]string{"node-count": "5", "nemesis-interval": "2", "rate": "20", "latency": "10", "latency-dist": "exponential"} {
-		option := set.Lookup(name) // in virtual time more is free
+		option := set.Lookup(name)
 		option.Value.Set(value)
 		option.DefValue = value
 	}
@@ -89,7 +90,8 @@ func parseSimulation(inv invocation) (*simulation, error) {
 	return &s, s.parseSeeds(seeds)
 }
 
-// A mutantFlag is the value of --mutant. It brings its workload and faults with it, where they are not given.
+// A mutantFlag is the value of --mutant. It also selects the mutant's workload and faults, unless
+// the command line sets them.
 type mutantFlag struct {
 	set  *flag.FlagSet
 	name *string
@@ -98,7 +100,7 @@ type mutantFlag struct {
 // String implements flag.Value.
 func (m mutantFlag) String() string {
 	if m.name == nil {
-		return "" // package flag asks that of a zero value
+		return "" // package flag calls String on a zero value
 	}
 	return *m.name
 }
@@ -136,10 +138,10 @@ func (s *simulation) parseSeeds(seeds string) error {
 	return nil
 }
 
-// loadSchedule reads the schedule from its file.
+// loadSchedule reads the schedule from s.file, which is either the file or its directory.
 func (s *simulation) loadSchedule() error {
 	if path, err := filepath.EvalSymlinks(s.file); err == nil {
-		s.file = path // store/latest is soon another run
+		s.file = path // resolve store/latest now, because the next run changes it
 	}
 	file := s.file
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
@@ -170,7 +172,7 @@ func (s *simulation) withSeed(seed uint64) *options {
 	return &o
 }
 
-// play carries out one seed's run.
+// play simulates the run of one seed.
 func (s *simulation) play(o *options) (simulate.Outcome, error) {
 	outcome, err := o.Play(s.spec)
 	if err == nil {
@@ -202,7 +204,7 @@ func (s *simulation) forEachSeed(parent context.Context, try func(*options) erro
 	return cmp.Or(parent.Err(), context.Cause(ctx))
 }
 
-// runSingleSeed runs one seed and says all about it.
+// runSingleSeed runs one seed, writes its report and prints its conclusion.
 func (s *simulation) runSingleSeed(inv invocation) (int, error) {
 	console, err := newConsole(inv.stdout, s.store, s.Workload)
 	if err != nil {
@@ -212,7 +214,7 @@ func (s *simulation) runSingleSeed(inv invocation) (int, error) {
 	o := s.withSeed(s.first)
 	outcome, err := s.play(o)
 	if err != nil {
-		return 0, err // it says which node does not start; nothing has happened yet
+		return 0, err // a node failed to start, so there is no history to report
 	}
 	console.printf("%s: %s, simulated, %s; seed %d, trace %016x",
 		s.Workload, describeNodeCount(len(s.Nodes)), describeFaultKinds(o.Kinds), o.Seed, outcome.Hash)

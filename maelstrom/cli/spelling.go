@@ -5,10 +5,11 @@ import (
 	"strings"
 )
 
-// closestName returns the name that a misspelt word stands for most likely; "" if it is like none.
+// closestName returns the name that is most similar to a misspelled word, or "" if none is similar
+// enough.
 func closestName(word string, names []string) string {
 	word = strings.ToLower(word)
-	best, bestDistance := "", max(1, (len(word)+1)/4)+1 // a fourth of its letters may be wrong
+	best, bestDistance := "", max(1, (len(word)+1)/4)+1 // up to a quarter of the letters may be wrong
 	for _, name := range names {
 		if d := editDistance(word, strings.ToLower(name)); d < min(bestDistance, len(word)) {
 			best, bestDistance = name, d
@@ -17,10 +18,11 @@ func closestName(word string, names []string) string {
 	return best
 }
 
-// editDistance returns how many letters must be added, left out or changed, or swapped with the next one, to make one word of the other:
-// the optimal string alignment distance, by dynamic programming over the beginnings of both.
+// editDistance returns how many insertions, deletions, substitutions and swaps of adjacent
+// characters turn one word into the other. This is the optimal string alignment distance.
 func editDistance(from, to string) int {
 	a, b := []rune(from), []rune(to)
+	// d[i][j] is the distance between a[:i] and b[:j].
 	d := make([][]int, len(a)+1)
 	for i := range d {
 		d[i] = make([]int, len(b)+1)
@@ -43,7 +45,8 @@ func editDistance(from, to string) int {
 	return d[len(a)][len(b)]
 }
 
-// unknownValueError is the error for a name that there is not.
+// unknownValueError returns the error for a value that is not one of names. It suggests a similar
+// name, or lists all of them.
 func unknownValueError(option, word string, names []string) error {
 	if suggestion := closestName(word, names); suggestion != "" {
 		return badArgument("%s %q: did you mean %s?", option, word, suggestion)
@@ -51,10 +54,10 @@ func unknownValueError(option, word string, names []string) error {
 	return badArgument("%s %q: must be one of %s", option, word, strings.Join(names, ", "))
 }
 
-// typographicDashes are the dashes and minus signs that text programs and web pages make of those that one types.
+// typographicDashes are the characters that word processors and web pages substitute for a hyphen.
 const typographicDashes = "‐‑‒–—―−﹘﹣－"
 
-// normalizeDashes puts typed dashes in place of typographic ones.
+// normalizeDashes replaces typographic dashes with hyphens.
 func normalizeDashes(word string) string {
 	return strings.Map(func(c rune) rune {
 		if strings.ContainsRune(typographicDashes, c) {
@@ -87,7 +90,7 @@ func rejectTypographicDash(word string, options []string) error {
 	return badArgument("%q starts with a typographic dash; type %s instead", word, suggestion)
 }
 
-// withDashes is how an option is typed.
+// withDashes returns an option's name with one dash for a letter, or two for a word.
 func withDashes(name string) string {
 	if len(name) == 1 {
 		return "-" + name

@@ -27,7 +27,6 @@ func TestEditDistance(t *testing.T) {
 	})
 }
 
-// Who mistypes something is told what he most likely meant.
 func TestTyposGetSuggestions(t *testing.T) {
 	for line, want := range map[string]string{
 		"test -w echo –-nemesis partition":                          "type --nemesis instead",
@@ -70,7 +69,6 @@ func TestTyposGetSuggestions(t *testing.T) {
 	}
 }
 
-// What a system cannot do is refused there.
 func TestPauseIsRejectedOnWindows(t *testing.T) {
 	if err := checkFaultsSupported("windows", []string{"kill", "pause"}); !errors.Is(err, errArguments) {
 		t.Errorf("pause on Windows: %v", err)
@@ -80,7 +78,6 @@ func TestPauseIsRejectedOnWindows(t *testing.T) {
 	}
 }
 
-// A time may bring its unit along.
 func TestDurationFlagAcceptsUnits(t *testing.T) {
 	for _, times := range []string{"--latency 100 --time-limit 2", "--latency 100ms --time-limit 2s"} {
 		runWithStore(t, exitValid, "sim -w echo --seeds 1–1 "+times, " --latency 100 ", " --time-limit 2 ")

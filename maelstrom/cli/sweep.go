@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	maxFailuresShown = 5 // of many seeds
+	maxFailuresShown = 5 // failed seeds that are listed or get a report
 	statusInterval   = 200 * time.Millisecond
 )
 
-// sweep is many seeds, and what came of them.
+// A sweep runs a range of seeds, and adds up their results.
 type sweep struct {
 	*simulation
 	out      io.Writer
@@ -30,15 +30,16 @@ type sweep struct {
 
 	mu                   sync.Mutex // guards out and all below
 	runs                 map[check.Verdict]int
-	vacuous              int // of the unknown ones: nothing was put to the test
+	vacuous              int // unknown runs that tested nothing
 	operations, messages int
 	dropped              int
 	simulated            time.Duration
-	hash                 uint64 // the sum of all traces': their order does not matter
-	failed               int
+	// The sum of the trace hashes, which does not depend on the order of the runs.
+	hash   uint64
+	failed int
 }
 
-// runSweep runs many seeds, several at once.
+// runSweep runs the range of seeds concurrently, and returns the exit code.
 func (s *simulation) runSweep(ctx context.Context, inv invocation) (int, error) {
 	sw := &sweep{simulation: s, out: inv.stdout, terminal: isTerminal(inv.stdout),
 		start: time.Now(), runs: map[check.Verdict]int{}}
@@ -58,7 +59,7 @@ func (s *simulation) runSweep(ctx context.Context, inv invocation) (int, error) 
 	return sw.printTotals(), nil
 }
 
-// showProgress prints how far the sweep is; on a terminal it replaces the previous line.
+// showProgress prints the sweep's progress. On a terminal it replaces the previous line.
 func (sw *sweep) showProgress(context.Context) {
 	sw.mu.Lock()
 	defer sw.mu.Unlock()
@@ -76,7 +77,8 @@ func (sw *sweep) total() int {
 	return sw.runs[check.True] + sw.runs[check.False] + sw.runs[check.Unknown]
 }
 
-// runSeed runs a seed; one that fails gets a report, and a line that replays it.
+// runSeed runs one seed. For the first few that fail, it writes a report and prints the replay
+// command.
 func (sw *sweep) runSeed(o *options) error {
 	outcome, err := sw.play(o)
 	if err != nil {
@@ -97,7 +99,7 @@ func (sw *sweep) runSeed(o *options) error {
 	return err
 }
 
-// addOutcome adds a run to the sums, and says whether it is to be reported.
+// addOutcome adds a run to the totals. It returns true if the run is one of the first few failures.
 func (sw *sweep) addOutcome(outcome simulate.Outcome) (shouldReport bool) {
 	sw.mu.Lock()
 	defer sw.mu.Unlock()
@@ -111,14 +113,14 @@ func (sw *sweep) addOutcome(outcome simulate.Outcome) (shouldReport bool) {
 	case outcome.Valid == check.True:
 		return false
 	case outcome.Valid == check.Unknown && outcome.Vacuous != "":
-		sw.vacuous++ // as when all nodes were down most of the time
+		sw.vacuous++ // for example, all nodes were down most of the time
 		return false
 	}
 	sw.failed++
 	return sw.failed <= maxFailuresShown
 }
 
-// reportFailure writes the report of a seed, and returns what to say of it.
+// reportFailure writes the report of a failed seed, and returns the lines to print about it.
 func (sw *sweep) reportFailure(o *options, outcome simulate.Outcome) (lines []string, err error) {
 	addLine := func(text string) { lines = append(lines, text) }
 	replay, causes := o.replayCommand(true), explain.Causes(outcome.Run, outcome.Results)
@@ -144,7 +146,7 @@ func (sw *sweep) reportFailure(o *options, outcome simulate.Outcome) (lines []st
 	return lines, err
 }
 
-// printTotals prints the figures, and returns the exit code.
+// printTotals prints the results of all seeds, and returns the exit code.
 func (sw *sweep) printTotals() int {
 	if sw.terminal {
 		io.WriteString(sw.out, eraseLine)

@@ -69,7 +69,8 @@ func testCommand(ctx context.Context, inv invocation) (int, error) {
 	return exitValid, nil
 }
 
-// checkFaultsSupported says which fault a system does not let us make with real processes.
+// checkFaultsSupported fails if one of the faults cannot be applied to real processes on the
+// operating system.
 func checkFaultsSupported(goos string, kinds []string) error {
 	if goos == "windows" && slices.Contains(kinds, "pause") {
 		return badArgument("--nemesis pause is not supported on Windows; use maelstrom sim to pause built-in nodes")
@@ -77,7 +78,8 @@ func checkFaultsSupported(goos string, kinds []string) error {
 	return nil
 }
 
-// nodeProgram returns what every node runs.
+// nodeProgram returns the executable and the arguments of the nodes: --bin, or this program's
+// built-in node.
 func (o *options) nodeProgram() (path string, args []string, err error) {
 	if o.bin != "" {
 		if path, err = cluster.Program(o.bin); err != nil {
@@ -89,13 +91,13 @@ func (o *options) nodeProgram() (path string, args []string, err error) {
 		return "", nil, err
 	}
 	args = []string{"node", o.Workload}
-	if o.Workload == "broadcast" && o.topologySet { // whoever chooses a topology wants it used
+	if o.Workload == "broadcast" && o.topologySet { // the default profile would ignore --topology
 		args = append(args, "--profile", "topology")
 	}
 	return path, append(args, o.Args...), nil
 }
 
-// runOnce is one run: its report is written, and its verdict printed.
+// runOnce runs the test once, writes its report and prints its verdict.
 func (o *options) runOnce(ctx context.Context, inv invocation, program string, args []string) (int, error) {
 	console, err := newConsole(inv.stdout, o.store, o.Workload)
 	if err != nil {
@@ -133,8 +135,9 @@ func (o *options) runOnce(ctx context.Context, inv invocation, program string, a
 	return o.finishRun(console, run, o.Judge(run))
 }
 
-// watchInterrupts returns a channel that is closed by the first interrupt, which cancels ctx, and a
-// context that is canceled by the second.
+// watchInterrupts distinguishes two interrupt signals. The first one cancels ctx, which closes the
+// channel first. The second one cancels the context second. Call stopWatching when the run has
+// ended.
 func watchInterrupts(ctx context.Context) (first <-chan struct{}, second context.Context, stopWatching func()) {
 	interrupted := make(chan struct{})
 	second, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
@@ -157,7 +160,7 @@ func describeFaultKinds(kinds []string) string {
 	return "faults: " + strings.Join(kinds, ", ")
 }
 
-// clusterConfig puts together what the run needs. Everything random comes from the seed.
+// clusterConfig returns the configuration of a run. All its randomness derives from the seed.
 func (o *options) clusterConfig(program string, args []string, console *console) (cluster.Config, error) {
 	c := cluster.Config{Program: program, Args: args, Nodes: o.Nodes, Dir: console.dir,
 		Compat: o.Compat, Log: console.println,
