@@ -59,7 +59,8 @@ type analyzeOptions struct {
 }
 
 func parseAnalyzeOptions(inv invocation) (analyzeOptions, error) {
-	o, set := analyzeOptions{run: "-1"}, flag.NewFlagSet("analyze", flag.ContinueOnError)
+	o := analyzeOptions{run: "-1"}
+	set := flag.NewFlagSet("analyze", flag.ContinueOnError)
 	for _, name := range []string{"t", "test"} {
 		set.StringVar(&o.run, name, o.run,
 			"`RUN` to check: its directory or its index (0 is the oldest run, -1 the newest)")

@@ -25,10 +25,10 @@ func TestAnalyze(t *testing.T) {
 			}
 		}
 		if again := runCommand(t, exitValid, "analyze --store "+store); !strings.HasSuffix(original, again) {
-			t.Errorf("%s: analyze prints\n%s\nand the run printed\n%s", name, again, original)
+			t.Errorf("%s: analyze printed\n%s\nwant the end of the run's output\n%s", name, again, original)
 		}
 		if !maps.Equal(before, readRunFiles(t, latest)) {
-			t.Errorf("%s: analyze changes the files", name)
+			t.Errorf("%s: analyze wrote different files than the run, want identical ones", name)
 		}
 		runWithStore(t, exitValid, "analyze -w "+name+" --history "+latest+"history.edn")
 		runWithStore(t, exitValid, "analyze -w "+name+" --history "+latest+"history.jsonl")
@@ -65,7 +65,7 @@ func TestAnalyzeForeignHistory(t *testing.T) {
 		store := filepath.Join(t.TempDir(), "store")
 		runCommand(t, c.code, "analyze --history "+file+" --store "+store+" "+c.options, c.want)
 		if _, err := os.Stat(store); (err == nil) != (c.code != exitArguments) {
-			t.Errorf("analyze %s: the store: %v", c.options, err)
+			t.Errorf("analyze %s: Stat(store) = %v, want a store unless the arguments are invalid", c.options, err)
 		}
 	}
 }
@@ -79,7 +79,7 @@ func TestAnalyzeConvertsHistoryOfFirstRelease(t *testing.T) {
 	}
 	runCommand(t, exitValid, "analyze --consistency-models read-uncommitted -t "+dir)
 	if text := readRunFiles(t, dir)["history.edn"]; !strings.Contains(text, ":value [[:r ") || strings.Contains(text, `["`) {
-		t.Errorf("history.edn:\n%.500s", text)
+		t.Errorf("history.edn does not use keywords for reads and writes:\n%.500s", text)
 	}
 }
 

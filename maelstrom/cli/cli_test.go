@@ -25,7 +25,7 @@ func runCommand(t *testing.T, wantCode int, line string, wantTexts ...string) st
 	}
 	for _, want := range wantTexts {
 		if !strings.Contains(out.String(), want) {
-			t.Errorf("%s: no %q in\n%s", line, want, &out)
+			t.Errorf("%s: the output does not contain %q:\n%s", line, want, &out)
 		}
 	}
 	return out.String()
@@ -116,7 +116,7 @@ func TestSimReportsFailedSeeds(t *testing.T) {
 	store := runWithStore(t, exitInvalid, "sim -w g-counter --seeds 3-4 --time-limit 3 --staleness 0",
 		"INVALID", " sim -w g-counter --staleness 0 --store ", "--seed 3")
 	if runs, err := filepath.Glob(store + "/g-counter/2*/index.html"); len(runs) != 2 {
-		t.Errorf("reports of failed seeds: %v, %v", runs, err)
+		t.Errorf("Glob(reports) = %v, %v, want one for each of the 2 failed seeds", runs, err)
 	}
 }
 
@@ -140,7 +140,7 @@ func TestServeShowsStoredRuns(t *testing.T) {
 	runCommand(t, exitFailed, "serve -p "+url[strings.LastIndex(url, ":")+1:], "choose another port with -p")
 	stop()
 	if code := <-exited; code != exitValid {
-		t.Errorf("exit code %d", code)
+		t.Errorf("serve exited with %d after the interrupt, want 0", code)
 	}
 }
 
@@ -165,7 +165,7 @@ func TestFilesOfReleasedVersionsStillOpen(t *testing.T) {
 			lines.Scan()
 		}
 		if !strings.Contains(lines.Text(), `"messages":[17]`) {
-			t.Errorf("with the disk of %s the node replies %s", commit, lines.Text())
+			t.Errorf("with the disk of %s, a read returned %s, want the stored message 17", commit, lines.Text())
 		}
 		requests.Close()
 		io.Copy(io.Discard, replies) // until the node has closed its disk

@@ -179,7 +179,9 @@ func collectExamples(name string) (map[string]exchange, error) {
 			request := requests[requestID{e.Dest, string(members["in_reply_to"])}]
 			x := exchange{formatBody(request), formatBody(members)}
 			kind := string(request["type"])
-			if _, known := best[kind]; string(members["type"]) != `"error"` && (!known || x.score() > best[kind].score()) {
+			isError := string(members["type"]) == `"error"`
+			previous, known := best[kind]
+			if !isError && (!known || x.score() > previous.score()) {
 				best[kind] = x
 			}
 		}

@@ -13,7 +13,7 @@ func TestDocCoversEveryWorkload(t *testing.T) {
 	for _, name := range workload.Names() {
 		text := runCommand(t, exitValid, "doc "+name, "\n  reply   {\"type\":\"")
 		if guarantees[name] == "" || strings.Contains(text, `"type":"error"`) {
-			t.Errorf("doc %s:\n%s", name, text)
+			t.Errorf("doc %s lacks a guarantee or shows an error reply:\n%s", name, text)
 		}
 	}
 	runCommand(t, exitValid, "doc protocol services errors", `"node_ids":["n1"`, `reply   {"type":"cas_ok"}`,

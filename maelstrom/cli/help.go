@@ -114,7 +114,8 @@ func printHelp(set *flag.FlagSet, out io.Writer) {
 	shown := flag.NewFlagSet(set.Name(), flag.ContinueOnError)
 	shown.SetOutput(out)
 	set.VisitAll(func(f *flag.Flag) {
-		if _, ignored := ignoredOptions[f.Name]; !ignored && !slices.Contains(longAliases, f.Name) {
+		_, ignored := ignoredOptions[f.Name]
+		if !ignored && !slices.Contains(longAliases, f.Name) {
 			shown.Var(f.Value, f.Name, f.Usage)
 			option := shown.Lookup(f.Name)
 			option.DefValue = f.DefValue

@@ -23,10 +23,10 @@ func TestHelpOmitsIgnoredOptionsAndErrorsOmitHelp(t *testing.T) {
 	for _, command := range []string{"test", "sim", "serve", "analyze", "services"} {
 		text := runCommand(t, exitValid, command+" -h", "usage: maelstrom "+command, "  --store ")
 		if strings.Contains(text, "\n  --no-ssh") || strings.Contains(text, "\n  --workload") {
-			t.Errorf("%s -h:\n%s", command, text)
+			t.Errorf("%s -h lists --no-ssh or --workload, want neither:\n%s", command, text)
 		}
 		if text := runCommand(t, exitArguments, command+" --speed 1"); strings.Count(text, "\n") != 1 {
-			t.Errorf("%s --speed 1: %s", command, text)
+			t.Errorf("%s --speed 1 printed %q, want one line", command, text)
 		}
 	}
 	runCommand(t, exitArguments, "test echo --time-limit 1", "-w echo")

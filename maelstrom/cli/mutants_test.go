@@ -66,7 +66,7 @@ func TestShrunkRunFailsAsScheduleAndGoTest(t *testing.T) {
 
 	result := (&servetest.Process{Binary: "go"}).Run(t, "test", "-vet=off", "-ldflags=-s -w", smallest+"/found_test.go")
 	if !strings.Contains(result.Stdout, "--- FAIL: TestFound") || !strings.Contains(result.Stdout, " it is missing ") {
-		t.Errorf("the generated test: %+v", result)
+		t.Errorf("the generated test returned %+v, want TestFound to fail with a missing value", result)
 	}
 }
 

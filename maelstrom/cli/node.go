@@ -46,7 +46,9 @@ func nodeCommand(_ context.Context, inv invocation) (int, error) {
 	if name == "mutant" && len(args) > 0 {
 		var m mutant.Mutant
 		m, ok = mutant.Find(args[0])
-		spec, name, args, known = m.Spec, args[0], args[1:], mutantNames()
+		spec = m.Spec
+		name, args = args[0], args[1:]
+		known = mutantNames()
 	}
 	if !ok {
 		return 0, badArgument("unknown node program %q: %s", name, suggestProgram(name, known))

@@ -121,8 +121,11 @@ func (o *options) parse(f *rawFlags, inv invocation) error {
 	if err != nil {
 		return err
 	}
-	o.Args, o.givenOptions, o.givenArgs = args, f.givenOptions(), args
-	o.topologySet, o.Rules.Fresh = isSet(f.set, "topology"), isSet(f.set, "staleness")
+	o.Args = args
+	o.givenOptions = f.givenOptions()
+	o.givenArgs = args
+	o.topologySet = isSet(f.set, "topology")
+	o.Rules.Fresh = isSet(f.set, "staleness")
 	for _, name := range slices.Sorted(maps.Keys(ignoredOptions)) {
 		if isSet(f.set, name) {
 			fmt.Fprintf(inv.stderr, "maelstrom: --%s has no effect here\n", name)
@@ -135,9 +138,13 @@ func (o *options) parse(f *rawFlags, inv invocation) error {
 	if err := errors.Join(f.parseNodes(o), f.parseNumbers(o), f.parseNames(o)); err != nil {
 		return err
 	}
-	o.Disk, o.Timeout = defaultDiskLatency, workload.Timeout(o.Workload, o.Latency)
-	o.Rules.Compat, o.Rules.NemesisAsked = o.Compat, len(o.Kinds) > 0
-	o.Options.Nodes, o.Options.Concurrency, o.Options.Rate = len(o.Nodes), o.Concurrency, o.Rate
+	o.Disk = defaultDiskLatency
+	o.Timeout = workload.Timeout(o.Workload, o.Latency)
+	o.Rules.Compat = o.Compat
+	o.Rules.NemesisAsked = len(o.Kinds) > 0
+	o.Options.Nodes = len(o.Nodes)
+	o.Options.Concurrency = o.Concurrency
+	o.Options.Rate = o.Rate
 	o.Options.Topology, err = workload.Topology(o.topology, o.Nodes)
 	return err
 }
@@ -161,7 +168,8 @@ func parseInterspersed(set *flag.FlagSet, inv invocation) (args []string, err er
 			return nil, badArgument("%q would be passed to the nodes as an argument; remove the space: %s",
 				arg, words[before-1]+arg)
 		}
-		args, words = append(args, arg), set.Args()[1:]
+		args = append(args, arg)
+		words = set.Args()[1:]
 	}
 }
 
@@ -270,7 +278,8 @@ func (f *rawFlags) parseNames(o *options) error {
 		return badArgument("--concurrency: %w", err)
 	}
 	for model := range strings.SplitSeq(f.models, ",") {
-		if model = strings.TrimSpace(model); !slices.Contains(elle.Models(), model) {
+		model = strings.TrimSpace(model)
+		if !slices.Contains(elle.Models(), model) {
 			return unknownValueError("--consistency-models", model, elle.Models())
 		}
 		o.Rules.Models = append(o.Rules.Models, model)
@@ -279,7 +288,8 @@ func (f *rawFlags) parseNames(o *options) error {
 		return unknownValueError("--topology", o.topology, workload.Topologies())
 	}
 	for kind := range strings.SplitSeq(f.nemesis, ",") {
-		switch kind = strings.TrimSpace(kind); {
+		kind = strings.TrimSpace(kind)
+		switch {
 		case kind == "" || slices.Contains(o.Kinds, kind):
 		case !slices.Contains(f.faultKinds, kind):
 			return unknownValueError("--nemesis", kind, f.faultKinds)

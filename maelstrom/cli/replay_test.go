@@ -21,7 +21,7 @@ func TestCalledAs(t *testing.T) {
 		{[]string{built, "test"}, []string{""}, "v0.0.0", "go tool maelstrom"},
 	} {
 		if got := calledAs(c.args, c.parent, c.version); got != c.want {
-			t.Errorf("calledAs(%q, %q, %s) is %s, want %s", c.args, c.parent, c.version, got, c.want)
+			t.Errorf("calledAs(%q, %q, %s) = %s, want %s", c.args, c.parent, c.version, got, c.want)
 		}
 	}
 }

@@ -130,7 +130,8 @@ func parseServicesOptions(inv invocation) (*servicesOptions, error) {
 	}
 	givenOptions := (&rawFlags{set: set}).givenOptions() // before defaults and absolute paths replace the values
 	for kind := range strings.SplitSeq(nemesis, ",") {
-		if kind = strings.TrimSpace(kind); kind != "" {
+		kind = strings.TrimSpace(kind)
+		if kind != "" {
 			o.Nemesis = append(o.Nemesis, kind)
 		}
 	}

@@ -24,7 +24,7 @@ func mustParseServices(t *testing.T, args ...string) *servicesOptions {
 	t.Helper()
 	o, err := parseServicesOptions(invocation{stdout: io.Discard, args: args})
 	if err != nil {
-		t.Fatalf("%q: %v", args, err)
+		t.Fatalf("parseServicesOptions(%q) failed: %v", args, err)
 	}
 	return o
 }
@@ -97,7 +97,7 @@ func TestServicesConclusion(t *testing.T) {
 		lines := servicesConclusion(&servicesOptions{}, services.Outcome{History: &history.Run{},
 			Results: check.Results{Valid: verdict}, Summary: services.Summary{Checks: []string{"Nothing is lost."}}})
 		if !slices.Contains(lines, "  "+want) {
-			t.Errorf("verdict %v: no %q in %q", verdict, want, lines)
+			t.Errorf("verdict %v: the conclusion lacks %q: %q", verdict, want, lines)
 		}
 	}
 }

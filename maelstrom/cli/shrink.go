@@ -150,7 +150,8 @@ func countLostMessages(events []history.Event) (lost []string) {
 // describeScriptedFault returns the kind, targets, parameters and duration of a fault.
 func describeScriptedFault(f *interpreter.ScriptedFault, nodes []string) string {
 	text := f.Kind + ": " + report.Describe(f.Kind, f.Value, nodes)
-	switch percent := 100 * f.Probability; f.Kind {
+	percent := 100 * f.Probability
+	switch f.Kind {
 	case "loss", "duplicate":
 		text += fmt.Sprintf(", %.0f%% of messages", percent)
 	case "reorder":

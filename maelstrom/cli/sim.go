@@ -155,7 +155,8 @@ func (s *simulation) loadSchedule() error {
 	if err == nil {
 		s.spec, err = s.Spec()
 	}
-	s.first, s.last, s.swarm = s.Seed, s.Seed, false
+	s.first, s.last = s.Seed, s.Seed
+	s.swarm = false
 	if err != nil {
 		return badArgument("--schedule %s: %w", s.file, err)
 	}

@@ -14,7 +14,7 @@ func TestEditDistance(t *testing.T) {
 		want int
 	}{{"", "", 0}, {"", "abc", 3}, {"test", "tset", 1}, {"kitten", "sitting", 3}, {"ca", "abc", 3}, {"–x", "-x", 1}} {
 		if got := editDistance(c.a, c.b); got != c.want {
-			t.Errorf("distance(%q, %q) is %d, want %d", c.a, c.b, got, c.want)
+			t.Errorf("editDistance(%q, %q) = %d, want %d", c.a, c.b, got, c.want)
 		}
 	}
 	rapid.Check(t, func(r *rapid.T) {
@@ -22,7 +22,7 @@ func TestEditDistance(t *testing.T) {
 		a, b := word.Draw(r, "a"), word.Draw(r, "b")
 		forward, backward := editDistance(a, b), editDistance(b, a)
 		if forward != backward || (forward == 0) != (a == b) || forward > max(len(a), len(b)) {
-			r.Errorf("from %q to %q it is %d, and back %d", a, b, forward, backward)
+			r.Errorf("editDistance(%q, %q) = %d, and %d in reverse; want the same value, 0 only for equal words, and at most the longer length", a, b, forward, backward)
 		}
 	})
 }
@@ -71,7 +71,7 @@ func TestTyposGetSuggestions(t *testing.T) {
 
 func TestPauseIsRejectedOnWindows(t *testing.T) {
 	if err := checkFaultsSupported("windows", []string{"kill", "pause"}); !errors.Is(err, errArguments) {
-		t.Errorf("pause on Windows: %v", err)
+		t.Errorf("checkFaultsSupported(windows, pause) = %v, want errArguments", err)
 	}
 	if err := errors.Join(checkFaultsSupported("windows", []string{"kill"}), checkFaultsSupported("linux", []string{"pause"})); err != nil {
 		t.Error(err)
@@ -84,6 +84,6 @@ func TestDurationFlagAcceptsUnits(t *testing.T) {
 	}
 	var d time.Duration
 	if err := (durationFlag{&d, time.Second}).Set("2000 ms"); err != nil || d != 2*time.Second {
-		t.Errorf("2000 ms is %v, %v", d, err)
+		t.Errorf("Set(\"2000 ms\") gave %v, %v; want 2s", d, err)
 	}
 }

@@ -123,7 +123,8 @@ func (sw *sweep) addOutcome(outcome simulate.Outcome) (shouldReport bool) {
 // reportFailure writes the report of a failed seed, and returns the lines to print about it.
 func (sw *sweep) reportFailure(o *options, outcome simulate.Outcome) (lines []string, err error) {
 	addLine := func(text string) { lines = append(lines, text) }
-	replay, causes := o.replayCommand(true), explain.Causes(outcome.Run, outcome.Results)
+	replay := o.replayCommand(true)
+	causes := explain.Causes(outcome.Run, outcome.Results)
 	dir, err := report.Create(sw.store, sw.Workload, time.Now())
 	if err == nil {
 		err = report.Write(dir, outcome.Run, outcome.Results, report.Options{Replay: replay, Why: causes})

@@ -125,7 +125,8 @@ func (o *options) runOnce(ctx context.Context, inv invocation, program string, a
 	if run == nil {
 		return 0, err
 	}
-	run.Workload, run.Settings = o.Workload, o.settings(filepath.Base(program), args)
+	run.Workload = o.Workload
+	run.Settings = o.settings(filepath.Base(program), args)
 	if err != nil {
 		for _, line := range report.Evidence(console.dir, run) {
 			console.println(line)
