@@ -25,7 +25,9 @@ const (
 )
 
 // releasedScripts are the hashes of the scripts in the reports that released versions wrote.
-const releasedScripts = "'sha256-JfRq9NmLvRm3HVxsOjQWOsnBf9mi65U9s8Kvc1CbM38=' " + // page.js
+const releasedScripts = "'sha256-JfRq9NmLvRm3HVxsOjQWOsnBf9mi65U9s8Kvc1CbM38=' " + // page.js of aa7bca6 and 69627d4
+	"'sha256-EOoxRv7+gzkA1bbf5IZKCSjsY1twbs1x54KlZgHfZbM=' " + // page.js of 99e0cae3
+	"'sha256-wd0oWYoqICzCR6XBJ9XZPM+ay45cAb/P2SCFAMepWIQ=' " + // messages.js of 99e0cae3
 	"'sha256-DerftIZy3d/42N75hIrBbxKDVlzI38rkP3mJcX//Hfs=' " + // messages.js of aa7bca6
 	"'sha256-tj0VzsXEScxVIrLohzdAI0CUjYQ7LKb+IRabKbrWZJc='" // messages.js of 69627d4
 
