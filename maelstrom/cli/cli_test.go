@@ -99,6 +99,7 @@ func TestInvalidArgumentsAreExplained(t *testing.T) {
 		"services -w mail":                      `workload "mail"; available: chat, market, pay`,
 		"services --nemesis flood":              `nemesis "flood"`,
 		"services --time-limit 0":               "--time-limit must be greater than 0, not 0s",
+		"services -w market --bin nowhere":      "auth, chat, geo, market, pay and search",
 		"services --bin nowhere":                "--bin: ",
 	} {
 		runCommand(t, exitArguments, args, want)

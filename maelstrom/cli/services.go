@@ -164,7 +164,7 @@ func (o *servicesOptions) resolveBinary() error {
 	if o.Workload == "market" {
 		if info, err := os.Stat(o.Binary); err != nil || !info.IsDir() {
 			return fmt.Errorf("%q is not a directory; market needs one with the binaries "+
-				"chat, geo, market, pay and search", o.Binary)
+				"auth, chat, geo, market, pay and search", o.Binary)
 		}
 		resolve = filepath.Abs
 	}
