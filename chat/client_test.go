@@ -177,6 +177,16 @@ func (s *feed) next(names ...string) sse.Event {
 	}
 }
 
+// wantReset skips to the next reset event, and checks that it has the code and a reason.
+func (s *feed) wantReset(code string) {
+	s.t.Helper()
+	var reset struct{ Code, Reason string }
+	testcheck.NoError(s.t, json.Unmarshal([]byte(s.next("reset").Data), &reset))
+	if reset.Code != code || reset.Reason == "" {
+		s.t.Errorf("reset event = %+v, want the code %q and a reason", reset, code)
+	}
+}
+
 func (s *feed) nextMessage() (m messageJSON) {
 	s.t.Helper()
 	testcheck.NoError(s.t, json.Unmarshal([]byte(s.next("message").Data), &m))

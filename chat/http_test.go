@@ -229,7 +229,7 @@ func streamResumes(t *testing.T, c *cluster) {
 
 	// A position of a history that this node never had.
 	reset := bo.stream("n7.1:1")
-	reset.next("reset")
+	reset.wantReset("history-unknown")
 	ana.post(id, "after the reset")
 	reset.message("after the reset")
 }

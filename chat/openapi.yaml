@@ -964,9 +964,15 @@ paths:
         - `typing`: `{"room","user"}`, and `presence`: `{"user","online"}`. These are sent in direct rooms and in groups
           of at most 50 members. They have no ID and are never stored. `typing` is limited to about one event per second
           from each user. Show it for 4 seconds after the last one, or until that user's message arrives.
-        - `reset`: `{"reason"}`. You missed too many events, too many messages were deleted, or this node has not
-          received events that you saw on another node. Fetch the rooms and their history again. The stream continues
-          from the current position.
+        - `reset`: `{"code","reason"}`. Fetch the rooms and their history again. The stream continues from the current
+          position. `reason` is a sentence that may change, so match `code` instead. Older versions send no `code`, and
+          later ones may add values:
+          - `position-too-old`: you missed too many events.
+          - `replay-too-large`: the events that you missed are too large.
+          - `node-behind`: this node has not yet received all events that you saw on another node.
+          - `history-diverged`: this node was restored from a backup, and its history differs from yours.
+          - `history-unknown`: your position belongs to a history that this node does not have.
+          - `messages-deleted`: all messages of a user were deleted, and they are too many to list.
         - `bye`: `{}`. The node is shutting down, or your token has expired or was revoked. Reconnect to any node with a
           valid token.
         - `ticket`: `{}`. The ticket has expired or was already used. Close the EventSource, and open a new one with a

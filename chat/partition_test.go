@@ -81,7 +81,7 @@ func TestMoves(t *testing.T) {
 		ana1.post(id, "seen on n1")
 		at1.message("seen on n1")
 		moved := bo2.stream(at1.id)
-		moved.next("reset")
+		moved.wantReset("node-behind")
 		bo2.post(id, "new on n2")
 		moved.message("new on n2")
 		again := bo2.stream(moved.id) // and once more, still behind the cut
@@ -194,8 +194,8 @@ func TestBackupOfOneNode(t *testing.T) {
 			ana.post(id, fmt.Sprint("new ", i))
 		}
 		at := c.as("bo", "n1").stream(seen.id)
-		if e := at.next("message", "reset"); e.Name != "reset" {
-			t.Errorf("the client is told %q", e.Data)
+		if e := at.next("message", "reset"); e.Name != "reset" || !strings.Contains(e.Data, `"code":"history-`) {
+			t.Errorf("first event = %s %s, want a reset because of a different history", e.Name, e.Data)
 		}
 		ana.post(id, "after")
 		last := at.next("message")

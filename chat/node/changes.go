@@ -85,9 +85,9 @@ func (n *Node) missedInRoom(id room.ID, user string, at cursor) ([]record, error
 	if _, err := n.state.Messages(id, user, nil); err != nil { // checks the membership
 		return nil, err
 	}
-	numbers, resetReason := n.missedSince(user, at)
-	if resetReason != "" {
-		return nil, fmt.Errorf("%w: %s", ErrPositionGone, resetReason)
+	numbers, reset := n.missedSince(user, at)
+	if reset != nil {
+		return nil, fmt.Errorf("%w: %s", ErrPositionGone, reset.Reason)
 	}
 	if n.state.DeletedAllIn(id, numbers) {
 		return nil, fmt.Errorf("%w: all messages of a user have been deleted", ErrPositionGone)

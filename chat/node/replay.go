@@ -9,21 +9,13 @@ import (
 	"dongne/internal/sse"
 )
 
-// These are reasons for a reset event. The chat checker in maelstrom/services matches their exact
-// text, so do not reword them.
-const (
-	resetNodeBehind = "this node has not heard yet of all that the client saw on another one"
-	resetTooOld     = "the position is too old"
-	resetTooLarge   = "too much was missed"
-)
-
 // A resumePoint describes what a new stream must be sent before its live updates.
 type resumePoint struct {
-	cursor               // the client's position
-	fresh       bool     // the client did not send a position
-	missed      []uint32 // numbers of the records to replay
-	resetReason string   // why the missed records cannot be replayed, or ""
-	current     string   // the node's position when the stream was subscribed
+	cursor                    // the client's position
+	fresh   bool              // the client did not send a position
+	missed  []uint32          // numbers of the records to replay
+	reset   *room.ResetUpdate // why the missed records cannot be replayed, or nil
+	current string            // the node's position when the stream was subscribed
 }
 
 // missedSince returns the numbers of the records that a client has not seen, or the reason why they
@@ -31,18 +23,30 @@ type resumePoint struct {
 //
 // It omits the records of rooms in which the user has never been a member. All clients reconnect
 // after a restart, and each of them would otherwise read every recent entry.
-func (n *Node) missedSince(user string, at cursor) (missed []uint32, resetReason string) {
+func (n *Node) missedSince(user string, at cursor) (missed []uint32, reset *room.ResetUpdate) {
 	switch {
 	case n.journal.contradicts(at):
-		return nil, "this node was restored from a backup, and its history differs from the client's"
+		return nil, &room.ResetUpdate{
+			Code:   "history-diverged",
+			Reason: "this node was restored from a backup, and its history differs from the client's",
+		}
 	case !n.canCatchUp(at.seen):
-		return nil, "the position belongs to a history that this node does not have"
+		return nil, &room.ResetUpdate{
+			Code:   "history-unknown",
+			Reason: "the position belongs to a history that this node does not have",
+		}
 	case at.doubtful || !n.journal.have.Covers(at.seen):
-		return nil, resetNodeBehind
+		return nil, &room.ResetUpdate{
+			Code:   "node-behind",
+			Reason: "this node has not yet received all events that the client saw on another node",
+		}
 	}
 	unseen, ok := n.journal.recordsAfter(at.seen, maxReplayRecords)
 	if !ok {
-		return nil, resetTooOld
+		return nil, &room.ResetUpdate{
+			Code:   "position-too-old",
+			Reason: "the client missed too many events to replay them",
+		}
 	}
 	// Consecutive records are usually in the same room, so reuse the result of the last lookup.
 	lastRoom, relevant := room.ID(0), true
@@ -59,16 +63,19 @@ func (n *Node) missedSince(user string, at cursor) (missed []uint32, resetReason
 		}
 	}
 	if size > maxReplayBytes {
-		return nil, resetTooLarge
+		return nil, &room.ResetUpdate{
+			Code:   "replay-too-large",
+			Reason: "the events that the client missed are too large to replay",
+		}
 	}
-	return missed, ""
+	return missed, nil
 }
 
 // buildPreamble returns the first data of a stream: the reconnection delay, the missed updates or a
 // reset event, the users who are online, and the stream's position. It fails if the history
 // cannot be read.
 func (n *Node) buildPreamble(user string, from resumePoint) ([][]byte, error) {
-	resuming := !from.fresh && from.resetReason == ""
+	resuming := !from.fresh && from.reset == nil
 	head := sse.AppendRetry(nil, minRetryDelay+rand.N(retryJitter))
 	if resuming {
 		// Repeat the client's position. According to the HTML standard, an EventSource loses it if
@@ -81,8 +88,8 @@ func (n *Node) buildPreamble(user string, from resumePoint) ([][]byte, error) {
 		return nil, err
 	}
 	var tail []byte
-	if from.resetReason != "" {
-		tail = sse.Append(tail, "", "reset", encodeJSON(room.ResetUpdate{Reason: from.resetReason}))
+	if from.reset != nil {
+		tail = sse.Append(tail, "", "reset", encodeJSON(from.reset))
 	}
 	n.mu.RLock()
 	defer n.mu.RUnlock()

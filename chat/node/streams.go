@@ -178,7 +178,7 @@ func (n *Node) subscribe(s *subscriber, conn *stream.Conn, at cursor, fresh bool
 	}
 	err := n.guard(func() error {
 		if !fresh {
-			from.missed, from.resetReason = n.missedSince(s.user, at)
+			from.missed, from.reset = n.missedSince(s.user, at)
 		}
 		return nil
 	})

@@ -151,11 +151,12 @@ func (s *State) replayDeletedAll(name string, e *Event) []Update {
 
 // A ResetUpdate instructs a client to refetch its rooms and messages.
 type ResetUpdate struct {
-	Reason string `json:"reason"`
+	Code   string `json:"code"`   // for programs; openapi.yaml lists the values, which must not change
+	Reason string `json:"reason"` // for people
 }
 
 func resetUpdate(name string) Update {
-	data := ResetUpdate{Reason: "all of a user's messages were deleted"}
+	data := ResetUpdate{Code: "messages-deleted", Reason: "all of a user's messages were deleted"}
 	return Update{Name: "reset", OnlyUser: name, Data: data}
 }
 

@@ -30,6 +30,9 @@ func TestDeletedAllUpdates(t *testing.T) {
 		var got []string
 		for _, u := range updates {
 			got = append(got, u.Name)
+			if reset, ok := u.Data.(ResetUpdate); ok && reset.Code != "messages-deleted" {
+				t.Errorf("%s: the reset has the code %q, want messages-deleted", name, reset.Code)
+			}
 		}
 		if !slices.Equal(got, test.want) {
 			t.Errorf("%s: got the updates %v, want %v", name, got, test.want)

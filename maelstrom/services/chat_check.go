@@ -427,22 +427,33 @@ func countUnread(history []message, user, readPosition string) int {
 	return min(n, maxUnread)
 }
 
-// behind is the reason that chat gives for resetting a stream on a node that was partitioned.
-const behind = "this node has not heard yet of all that the client saw on another one"
+// Codes of the reset events that a correct chat may send during a run.
+const (
+	resetNodeBehind = "node-behind"
+	resetTooOld     = "position-too-old"
+	resetTooLarge   = "replay-too-large"
+)
+
+// legacyResetCodes has the codes for the reasons of older versions of chat, which send no code.
+// Such a version can be tested with --bin.
+var legacyResetCodes = map[string]string{
+	"this node has not heard yet of all that the client saw on another one": resetNodeBehind,
+	"the position is too old": resetTooOld,
+	"too much was missed":     resetTooLarge,
+}
 
 // checkResets checks that streams were reset only in the cases that chat documents.
 func checkResets(o *chatObservations) (violations books.Violations) {
-	many, much := o.requests > maxReplayEntries, o.textBytes+entryOverheadBytes*o.requests > maxReplayBytes
-	may := map[string]bool{
-		"the position is too old": many,
-		"too much was missed":     much,
-		behind:                    o.hadFaults,
+	allowed := map[string]bool{
+		resetTooOld:     o.requests > maxReplayEntries,
+		resetTooLarge:   o.textBytes+entryOverheadBytes*o.requests > maxReplayBytes,
+		resetNodeBehind: o.hadFaults,
 	}
 	for _, r := range o.readers {
-		for _, reason := range r.resets {
-			if !may[reason] {
-				violations.Add("the stream of %s was reset with the reason %q, which does not apply to this run",
-					r.user, reason)
+		for _, code := range r.resets {
+			if !allowed[code] {
+				violations.Add("the stream of %s was reset with %q, which does not apply to this run",
+					r.user, code)
 			}
 		}
 	}

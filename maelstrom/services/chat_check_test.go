@@ -147,13 +147,13 @@ func TestEachChatCheckFindsItsViolations(t *testing.T) {
 			})
 			o.views[0].rooms[0].Unread, o.views[2].rooms[0].Unread = maxUnread, maxUnread
 		}, ""},
-		{"position too old in a short run", checkResets, func(o *chatObservations) { o.readers[0].resets = []string{"the position is too old"} }, "does not apply to this run"},
+		{"position too old in a short run", checkResets, func(o *chatObservations) { o.readers[0].resets = []string{resetTooOld} }, "does not apply to this run"},
 		{"unknown reset code", checkResets, func(o *chatObservations) { o.readers[0].resets, o.requests = []string{"hm"}, 1_000_000 }, "does not apply to this run"},
 		{"replay limits exceeded in a long run", checkResets, func(o *chatObservations) {
-			o.readers[0].resets, o.requests = []string{"the position is too old", "too much was missed"}, 20_001
+			o.readers[0].resets, o.requests = []string{resetTooOld, resetTooLarge}, 20_001
 		}, ""},
-		{"lagging node without a fault", checkResets, func(o *chatObservations) { o.readers[0].resets = []string{behind} }, "does not apply to this run"},
-		{"lagging node after a fault", checkResets, func(o *chatObservations) { o.readers[0].resets, o.hadFaults = []string{behind}, true }, ""},
+		{"lagging node without a fault", checkResets, func(o *chatObservations) { o.readers[0].resets = []string{resetNodeBehind} }, "does not apply to this run"},
+		{"lagging node after a fault", checkResets, func(o *chatObservations) { o.readers[0].resets, o.hadFaults = []string{resetNodeBehind}, true }, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := healthyChat()

@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -19,7 +20,7 @@ type inbox struct {
 	firstSeen  map[string]time.Duration // guarded by mu; when each text first arrived on a stream
 	deliveries [][]message              // guarded by mu; new messages in order; each full fetch starts a new slice
 	violations []string                 // guarded by mu; each is a phrase that follows "the stream"
-	resets     []string                 // guarded by mu; the code of each reset event
+	resets     []string                 // guarded by mu; each reset's code, or its reason if the code is unknown
 	duplicates int                      // guarded by mu; messages that chat deleted as duplicates of a retry
 }
 
@@ -53,6 +54,7 @@ func (in *inbox) applyEvent(e sse.Event, at time.Duration) (reset bool) {
 	defer in.mu.Unlock()
 	var data struct {
 		message
+		Code   string `json:"code"`
 		Reason string `json:"reason"`
 		// In a "deleted" event for a duplicate, Stays is the ID of the message that remains.
 		Stays string `json:"stays"`
@@ -86,7 +88,8 @@ func (in *inbox) applyEvent(e sse.Event, at time.Duration) (reset bool) {
 		}
 		delete(in.messages, m.ID)
 	case "reset":
-		in.resets = append(in.resets, data.Reason)
+		code := cmp.Or(data.Code, legacyResetCodes[data.Reason], data.Reason)
+		in.resets = append(in.resets, code)
 		return true
 	}
 	return false

@@ -72,7 +72,7 @@ func TestInboxReportsDuplicateAndMalformedEvents(t *testing.T) {
 	if len(in.violations) != 1 || !strings.Contains(in.violations[0], `delivered message 1 ("one") twice`) {
 		t.Errorf("violations after a second delivery = %q, want one about the duplicate", in.violations)
 	}
-	if resets := applyStream(in, "event: reset\ndata: {\"reason\":\"too much was missed\"}\n\n"); resets != 1 || !cmp.Equal(in.resets, []string{"too much was missed"}) {
+	if resets := applyStream(in, "event: reset\ndata: {\"code\":\"replay-too-large\"}\n\n"); resets != 1 || !cmp.Equal(in.resets, []string{resetTooLarge}) {
 		t.Errorf("got %d resets with the codes %q, want 1 with the code of the event", resets, in.resets)
 	}
 	in.replaceAll(nil)
@@ -83,5 +83,23 @@ func TestInboxReportsDuplicateAndMalformedEvents(t *testing.T) {
 	applyStream(in, "data: {\n\n")
 	if len(in.violations) != 2 {
 		t.Errorf("violations after malformed JSON = %q, want a second one", in.violations)
+	}
+}
+
+// The code decides what a reset means. Older versions of chat send only a reason.
+func TestInboxRecordsResetCode(t *testing.T) {
+	for data, want := range map[string]string{
+		`{"code":"node-behind","reason":"any text"}`:                                         resetNodeBehind,
+		`{"code":"history-unknown","reason":"too much was missed"}`:                          "history-unknown",
+		`{"reason":"this node has not heard yet of all that the client saw on another one"}`: resetNodeBehind,
+		`{"reason":"the position is too old"}`:                                               resetTooOld,
+		`{"reason":"too much was missed"}`:                                                   resetTooLarge,
+		`{"reason":"an unknown reason"}`:                                                     "an unknown reason",
+	} {
+		in := newInbox()
+		applyStream(in, "event: reset\ndata: "+data+"\n\n")
+		if !cmp.Equal(in.resets, []string{want}) {
+			t.Errorf("resets after %s = %q, want %q", data, in.resets, want)
+		}
 	}
 }
