@@ -28,11 +28,11 @@ func TestReturnsShare(t *testing.T) {
 	replay := func(user string) []byte {
 		t.Helper()
 		n.mu.Lock()
-		missed, refusal := n.missedSince(user, from)
+		missed, reset := n.missedSince(user, from)
 		n.mu.Unlock()
 		b, err := n.replay(user, resumePoint{cursor: from, missed: missed})
-		if refusal != "" || err != nil {
-			t.Fatalf("%s: %s %v", user, refusal, err)
+		if reset != nil || err != nil {
+			t.Fatalf("%s: %s %v", user, reset, err)
 		}
 		return b
 	}
