@@ -30,32 +30,32 @@ func newChat(r *run) workload {
 	return &chatWorkload{run: r, rooms: map[string][]string{}, stopMoving: make(chan struct{}), stopReaders: func() {}}
 }
 
-func (r *chatWorkload) env(node string) []string {
-	return []string{"NODE_ID=" + node, "PEERS=" + strings.Join(r.cluster.peers(node), ","),
-		fmt.Sprintf("PEER_SECRET=secret of test run %016x", r.Seed), "SENDS_PER_SECOND=100000"}
+func (cw *chatWorkload) env(node string) []string {
+	return []string{"NODE_ID=" + node, "PEERS=" + strings.Join(cw.cluster.peers(node), ","),
+		fmt.Sprintf("PEER_SECRET=secret of test run %016x", cw.Seed), "SENDS_PER_SECOND=100000"}
 }
 
 // setUp creates the rooms, starts the readers, and waits until each reader has opened a stream.
-func (r *chatWorkload) setUp(ctx context.Context) error {
-	if err := r.createRooms(ctx); err != nil {
+func (cw *chatWorkload) setUp(ctx context.Context) error {
+	if err := cw.createRooms(ctx); err != nil {
 		return err
 	}
 	readerCtx, cancel := context.WithCancel(ctx)
 	var reading sync.WaitGroup
-	r.stopReaders = sync.OnceFunc(func() {
+	cw.stopReaders = sync.OnceFunc(func() {
 		cancel()
 		reading.Wait()
-		for _, c := range r.clients() {
+		for _, c := range cw.clients() {
 			c.http.CloseIdleConnections()
 		}
 	})
-	started := make(chan struct{}, len(r.readers))
-	for _, reader := range r.readers {
+	started := make(chan struct{}, len(cw.readers))
+	for _, reader := range cw.readers {
 		reader.started = sync.OnceFunc(func() { started <- struct{}{} })
 		reading.Go(func() { reader.run(readerCtx) })
 	}
 	timeout := time.After(setupTimeout)
-	for range r.readers {
+	for range cw.readers {
 		select {
 		case <-started:
 		case <-ctx.Done():
@@ -67,14 +67,14 @@ func (r *chatWorkload) setUp(ctx context.Context) error {
 	return nil
 }
 
-func (r *chatWorkload) runClients(ctx context.Context) {
-	forEachConcurrently(r.writers, func(w *writer) { w.run(ctx) })
+func (cw *chatWorkload) runClients(ctx context.Context) {
+	forEachConcurrently(cw.writers, func(w *writer) { w.run(ctx) })
 }
 
-func (r *chatWorkload) stop() { r.stopReaders() }
+func (cw *chatWorkload) stop() { cw.stopReaders() }
 
-func (r *chatWorkload) check(recovery time.Duration) checkResult {
-	c := r.count()
+func (cw *chatWorkload) check(recovery time.Duration) checkResult {
+	c := cw.count()
 	c.recovery = recovery
-	return checkResult{acknowledged: c.acknowledged, violations: checkChat(&r.observations), fields: c.fields()}
+	return checkResult{acknowledged: c.acknowledged, violations: checkChat(&cw.observations), fields: c.fields()}
 }

@@ -12,11 +12,11 @@ import (
 // createRooms creates the clients and the rooms, and waits until every node lists all rooms. The
 // first writer and the first reader are members of every room. Each other user is in two of the
 // three rooms.
-func (r *chatWorkload) createRooms(ctx context.Context) error {
+func (cw *chatWorkload) createRooms(ctx context.Context) error {
 	cause := fmt.Errorf("it did not list all rooms within %v", setupTimeout)
 	ctx, cancel := context.WithTimeoutCause(ctx, setupTimeout, cause)
 	defer cancel()
-	users := r.newClients()
+	users := cw.newClients()
 	for i := range roomCount {
 		var members []string
 		for user, number := range users {
@@ -27,22 +27,22 @@ func (r *chatWorkload) createRooms(ctx context.Context) error {
 		slices.Sort(members)
 		var created roomEntry
 		body := map[string]any{"kind": "group", "name": fmt.Sprintf("room %d", i), "members": members}
-		owner := r.writers[0].client
-		if err := owner.do(ctx, r.cluster.names[0], http.MethodPost, "/rooms", fmt.Sprint("room", i), body, &created); err != nil {
+		owner := cw.writers[0].client
+		if err := owner.do(ctx, cw.cluster.names[0], http.MethodPost, "/rooms", fmt.Sprint("room", i), body, &created); err != nil {
 			return fmt.Errorf("create a room: %w", err)
 		}
-		r.rooms[created.ID] = members
+		cw.rooms[created.ID] = members
 	}
-	for _, w := range r.writers {
-		for _, id := range sortedKeys(r.rooms) {
-			if slices.Contains(r.rooms[id], w.client.user) {
+	for _, w := range cw.writers {
+		for _, id := range sortedKeys(cw.rooms) {
+			if slices.Contains(cw.rooms[id], w.client.user) {
 				w.rooms = append(w.rooms, id)
 			}
 		}
 	}
-	for _, name := range r.cluster.names {
+	for _, name := range cw.cluster.names {
 		for {
-			known, err := r.writers[0].client.fetchRooms(ctx, name)
+			known, err := cw.writers[0].client.fetchRooms(ctx, name)
 			if err == nil && len(known) == roomCount {
 				break
 			}
@@ -56,16 +56,16 @@ func (r *chatWorkload) createRooms(ctx context.Context) error {
 
 // newClients creates the writers and the readers. It returns each user's index among the writers or
 // among the readers, by user name.
-func (r *chatWorkload) newClients() map[string]int {
+func (cw *chatWorkload) newClients() map[string]int {
 	users := map[string]int{}
-	for i := range r.Concurrency {
-		w := &writer{user: r.newUser("w", 0, i)}
-		r.writers = append(r.writers, w)
+	for i := range cw.Concurrency {
+		w := &writer{user: cw.newUser("w", 0, i)}
+		cw.writers = append(cw.writers, w)
 		users[w.client.user] = i
 	}
-	for i := range r.Readers {
-		reader := &reader{user: r.newUser("r", r.Concurrency, i), inbox: newInbox(), stopMoving: r.stopMoving}
-		r.readers = append(r.readers, reader)
+	for i := range cw.Readers {
+		reader := &reader{user: cw.newUser("r", cw.Concurrency, i), inbox: newInbox(), stopMoving: cw.stopMoving}
+		cw.readers = append(cw.readers, reader)
 		users[reader.client.user] = i
 	}
 	return users

@@ -15,19 +15,19 @@ func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps
 
 // awaitConvergence stops the readers from moving between nodes. It then waits until all nodes and
 // readers agree twice in a row, or until the recovery time is over.
-func (r *chatWorkload) awaitConvergence(ctx context.Context) (elapsed time.Duration) {
-	close(r.stopMoving)
-	start := r.record.now()
-	if r.Store != fileStore {
-		r.flushPendingWrites(ctx)
+func (cw *chatWorkload) awaitConvergence(ctx context.Context) (elapsed time.Duration) {
+	close(cw.stopMoving)
+	start := cw.record.now()
+	if cw.Store != fileStore {
+		cw.flushPendingWrites(ctx)
 	}
 	for streak := 0; streak < 2; {
 		streak++
-		if !r.hasConverged(ctx) {
+		if !cw.hasConverged(ctx) {
 			streak = 0
 		}
-		elapsed = r.record.now() - start
-		if elapsed >= r.Recovery || wait.Sleep(ctx, convergencePollInterval) != nil {
+		elapsed = cw.record.now() - start
+		if elapsed >= cw.Recovery || wait.Sleep(ctx, convergencePollInterval) != nil {
 			break
 		}
 	}
@@ -37,10 +37,10 @@ func (r *chatWorkload) awaitConvergence(ctx context.Context) (elapsed time.Durat
 // flushPendingWrites sends one more message to every room through every node. A shared log can
 // still accept a write whose client has timed out, but only until it accepts a later write from the
 // same node. So no old write can appear after this function returns.
-func (r *chatWorkload) flushPendingWrites(ctx context.Context) {
-	limited, cancel := context.WithTimeout(ctx, r.Recovery)
+func (cw *chatWorkload) flushPendingWrites(ctx context.Context) {
+	limited, cancel := context.WithTimeout(ctx, cw.Recovery)
 	defer cancel()
-	w := r.writers[0] // a member of every room
+	w := cw.writers[0] // a member of every room
 	w.pinned = true
 	for i := range w.client.nodes {
 		w.nodeIndex = i
@@ -58,11 +58,11 @@ func (r *chatWorkload) flushPendingWrites(ctx context.Context) {
 // hasConverged reports whether all nodes and readers agree now. It is a cheaper version of the
 // checks: it fetches the room lists of all users, but the histories only as the first reader, which
 // is a member of every room.
-func (r *chatWorkload) hasConverged(ctx context.Context) bool {
-	o := chatObservations{nodes: r.cluster.names, rooms: r.rooms}
-	for _, name := range r.cluster.names {
-		for i, c := range r.clients() {
-			v := r.fetchView(ctx, name, c, i == 0)
+func (cw *chatWorkload) hasConverged(ctx context.Context) bool {
+	o := chatObservations{nodes: cw.cluster.names, rooms: cw.rooms}
+	for _, name := range cw.cluster.names {
+		for i, c := range cw.clients() {
+			v := cw.fetchView(ctx, name, c, i == 0)
 			if v.err != nil {
 				return false
 			}
@@ -73,9 +73,9 @@ func (r *chatWorkload) hasConverged(ctx context.Context) bool {
 		return false
 	}
 	first := o.views[0].histories
-	for _, reader := range r.readers {
+	for _, reader := range cw.readers {
 		v := userView{user: reader.client.user, histories: map[string][]message{}}
-		for id, members := range r.rooms {
+		for id, members := range cw.rooms {
 			if slices.Contains(members, v.user) {
 				v.histories[id] = first[id]
 			}
@@ -88,19 +88,19 @@ func (r *chatWorkload) hasConverged(ctx context.Context) bool {
 }
 
 // clients returns the clients of all users, readers first.
-func (r *chatWorkload) clients() []*client {
+func (cw *chatWorkload) clients() []*client {
 	var all []*client
-	for _, reader := range r.readers {
+	for _, reader := range cw.readers {
 		all = append(all, reader.client)
 	}
-	for _, w := range r.writers {
+	for _, w := range cw.writers {
 		all = append(all, w.client)
 	}
 	return all
 }
 
 // fetchView fetches a user's room list from a node, and optionally the history of each room.
-func (r *chatWorkload) fetchView(ctx context.Context, node string, c *client, withHistories bool) userView {
+func (cw *chatWorkload) fetchView(ctx context.Context, node string, c *client, withHistories bool) userView {
 	v := userView{node: node, user: c.user}
 	v.rooms, v.err = c.fetchRooms(ctx, node)
 	if v.err != nil || !withHistories {
@@ -128,25 +128,25 @@ func (r *reader) snapshot() *streamLog {
 
 // fetchFinalState fetches every user's view from every node, and collects the clients'
 // observations.
-func (r *chatWorkload) fetchFinalState(ctx context.Context) {
-	o := &r.observations
-	o.nodes = r.cluster.names
-	o.rooms = r.rooms
-	o.hadFaults = len(r.nemesis.faults) > 0
-	o.ordered = r.Store != fileStore
-	firstProcess := r.record.unusedProcess()
+func (cw *chatWorkload) fetchFinalState(ctx context.Context) {
+	o := &cw.observations
+	o.nodes = cw.cluster.names
+	o.rooms = cw.rooms
+	o.hadFaults = len(cw.nemesis.faults) > 0
+	o.ordered = cw.Store != fileStore
+	firstProcess := cw.record.unusedProcess()
 	failed := map[string]bool{} // nodes that have used up their retries
-	for i, c := range r.clients() {
-		p := process{record: r.record, number: firstProcess + i, final: true}
-		for _, name := range r.cluster.names {
+	for i, c := range cw.clients() {
+		p := process{record: cw.record, number: firstProcess + i, final: true}
+		for _, name := range cw.cluster.names {
 			end, _ := p.begin("read", nil)
-			v := r.fetchView(ctx, name, c, i < len(r.readers))
+			v := cw.fetchView(ctx, name, c, i < len(cw.readers))
 			// Retry, because the machine may be busy.
 			for tries := 1; v.err != nil && !failed[name] && tries < maxAttempts; tries++ {
 				if wait.Sleep(ctx, maxRetryDelay) != nil {
 					break
 				}
-				v = r.fetchView(ctx, name, c, i < len(r.readers))
+				v = cw.fetchView(ctx, name, c, i < len(cw.readers))
 			}
 			o.views = append(o.views, v)
 			if v.err != nil {
@@ -161,12 +161,12 @@ func (r *chatWorkload) fetchFinalState(ctx context.Context) {
 			end(history.OK, name, map[string]int{"rooms": len(v.rooms), "messages": messages}, nil)
 		}
 	}
-	for _, w := range r.writers {
+	for _, w := range cw.writers {
 		o.sent = append(o.sent, w.sent...)
 		o.requests += w.requests.Load()
 		o.textBytes += w.textBytes.Load()
 	}
-	for _, reader := range r.readers {
+	for _, reader := range cw.readers {
 		o.readers = append(o.readers, *reader.snapshot())
 	}
 }

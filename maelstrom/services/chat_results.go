@@ -22,14 +22,14 @@ type chatCounts struct {
 	ackLatencies, propagation          []time.Duration // sorted
 }
 
-func (r *chatWorkload) count() chatCounts {
-	c := chatCounts{requests: r.observations.requests, lost: countLost(&r.observations)}
-	for _, w := range r.writers {
+func (cw *chatWorkload) count() chatCounts {
+	c := chatCounts{requests: cw.observations.requests, lost: countLost(&cw.observations)}
+	for _, w := range cw.writers {
 		c.marks += w.marks.Load()
 		c.retries += w.retries.Load()
 		c.replays += w.client.replays.Load()
 	}
-	for _, m := range r.observations.sent {
+	for _, m := range cw.observations.sent {
 		c.sends++
 		switch m.posted {
 		case definitely:
@@ -45,29 +45,29 @@ func (r *chatWorkload) count() chatCounts {
 			c.deletions++
 		}
 	}
-	for _, reader := range r.readers {
+	for _, reader := range cw.readers {
 		c.moves += reader.moves.Load()
 		c.fetches += reader.fetches.Load()
 		c.duplicates += reader.inbox.duplicates // no lock is needed, because all streams are closed
 		firstSeen := reader.inbox.firstSeenTimes()
-		for _, m := range r.observations.sent {
+		for _, m := range cw.observations.sent {
 			if at, ok := firstSeen[m.text]; ok && m.posted == definitely {
 				c.propagation = append(c.propagation, max(0, at-m.acknowledgedAt))
 			}
 		}
 	}
-	for _, s := range r.observations.readers {
+	for _, s := range cw.observations.readers {
 		c.resets += len(s.resets)
 		for _, segment := range s.deliveries {
-			if r.observations.ordered {
+			if cw.observations.ordered {
 				c.ordered += len(segment)
 			}
 		}
 	}
-	for _, v := range r.observations.views {
+	for _, v := range cw.observations.views {
 		c.histories += len(v.histories)
 	}
-	for _, h := range r.observations.views[0].histories {
+	for _, h := range cw.observations.views[0].histories {
 		c.messages += len(h)
 	}
 	slices.Sort(c.ackLatencies)

@@ -63,16 +63,16 @@ func (r *run) describeFaults() []string {
 	return sentences
 }
 
-func (r *chatWorkload) summarize() Summary {
-	c := r.count()
+func (cw *chatWorkload) summarize() Summary {
+	c := cw.count()
 	s := Summary{
 		Operations: []string{
-			fmt.Sprintf("%s sent %s to %s: %s.", books.Count(r.Concurrency, "writer"),
-				books.Count(c.sends, "message"), books.Count(len(r.observations.rooms), "room"),
+			fmt.Sprintf("%s sent %s to %s: %s.", books.Count(cw.Concurrency, "writer"),
+				books.Count(c.sends, "message"), books.Count(len(cw.observations.rooms), "room"),
 				describeOutcomes(c.acknowledged, c.sends-c.acknowledged-c.indeterminate, c.indeterminate)),
 			fmt.Sprintf("They also made %s and %s, and retried a request %s.", books.Count(c.edits, "edit"),
 				books.Count(c.deletions, "deletion"), books.Count(c.retries, "time")),
-			fmt.Sprintf("%s followed the rooms and opened %s.", books.Count(r.Readers, "reader"),
+			fmt.Sprintf("%s followed the rooms and opened %s.", books.Count(cw.Readers, "reader"),
 				books.Count(c.moves, "stream")),
 		},
 		Checks: []string{
@@ -81,7 +81,7 @@ func (r *chatWorkload) summarize() Summary {
 			"Each reader's stream delivered the same messages as the history.",
 		},
 	}
-	if r.observations.ordered {
+	if cw.observations.ordered {
 		s.Checks = append(s.Checks, "Each stream delivered a room's messages in the order of its history.")
 	}
 	return s

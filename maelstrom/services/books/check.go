@@ -23,18 +23,18 @@ type analysis struct {
 }
 
 func analyze(h *History) *analysis {
-	t := &analysis{History: h}
-	t.effects, t.rejections, t.cancelled, t.violations = parseOutcomes(h)
+	run := &analysis{History: h}
+	run.effects, run.rejections, run.cancelled, run.violations = parseOutcomes(h)
 	for _, v := range h.FinalStates {
 		if v.Err == nil {
-			t.finalStates = append(t.finalStates, v)
+			run.finalStates = append(run.finalStates, v)
 		}
 	}
-	if len(t.finalStates) > 0 {
-		t.outbox = t.finalStates[0].Events
+	if len(run.finalStates) > 0 {
+		run.outbox = run.finalStates[0].Events
 	}
-	t.ledger = replayEvents(t.outbox, t.effects, t.rejections)
-	return t
+	run.ledger = replayEvents(run.outbox, run.effects, run.rejections)
+	return run
 }
 
 // checksWithoutEvents are the checks that can run if no node returned its final state.
@@ -42,13 +42,13 @@ var checksWithoutEvents = []string{"fetched", "decided", "replayed"}
 
 // Check returns the violations in a history, with the most informative ones first.
 func Check(h *History) []string {
-	t := analyze(h)
+	run := analyze(h)
 	var reasons []string
 	for _, c := range checks() {
-		if len(t.finalStates) == 0 && !slices.Contains(checksWithoutEvents, c.name) {
+		if len(run.finalStates) == 0 && !slices.Contains(checksWithoutEvents, c.name) {
 			continue // an empty ledger would contradict every response
 		}
-		reasons = append(reasons, FirstFew(c.run(t))...)
+		reasons = append(reasons, FirstFew(c.run(run))...)
 	}
 	return reasons
 }
@@ -78,21 +78,21 @@ func allKeys[V any](a, b map[string]V) []string {
 }
 
 // checkFetched checks that every node returned its final state.
-func checkFetched(t *analysis) (violations Violations) {
-	for _, v := range t.FinalStates {
+func checkFetched(run *analysis) (violations Violations) {
+	for _, v := range run.FinalStates {
 		if v.Err != nil {
 			violations.Add("%s did not return its final state: %v", v.Node, v.Err)
 		}
 	}
-	if len(t.FinalStates) == 0 {
+	if len(run.FinalStates) == 0 {
 		violations.Add("no node was queried for its final state")
 	}
 	return violations
 }
 
 // checkDecided checks that every request that a client did not abandon has a final response.
-func checkDecided(t *analysis) (violations Violations) {
-	for _, r := range t.Requests {
+func checkDecided(run *analysis) (violations Violations) {
+	for _, r := range run.Requests {
 		if r.Decision() == Undecided {
 			violations.Add("%s has no final response after %s, although all faults had ended",
 				r, Count(r.UnknownAttempts+r.DeclinedAttempts, "attempt"))
@@ -103,10 +103,10 @@ func checkDecided(t *analysis) (violations Violations) {
 
 // checkResponses checks that responses match their requests, and that rejections have a plausible
 // code.
-func checkResponses(t *analysis) Violations {
-	violations := slices.Clone(t.violations)
-	for _, r := range t.rejections {
-		if crossShardCodes[r.problem.Code] && len(t.ledger.shards.byNumber) == 1 {
+func checkResponses(run *analysis) Violations {
+	violations := slices.Clone(run.violations)
+	for _, r := range run.rejections {
+		if crossShardCodes[r.problem.Code] && len(run.ledger.shards.byNumber) == 1 {
 			violations.Add("%s was rejected with %q, which is impossible with only one shard",
 				r.request, r.problem.Code)
 		}
@@ -116,8 +116,8 @@ func checkResponses(t *analysis) Violations {
 
 // checkLost checks that every node has an event for each acknowledged request, with the content of
 // the response.
-func checkLost(t *analysis) (violations Violations) {
-	for _, v := range t.finalStates {
+func checkLost(run *analysis) (violations Violations) {
+	for _, v := range run.finalStates {
 		dataBySubject := map[string]json.RawMessage{}
 		for _, e := range v.Events {
 			switch eventKind(&e) {
@@ -126,7 +126,7 @@ func checkLost(t *analysis) (violations Violations) {
 				dataBySubject[subjectOf(&e)] = e.Data
 			}
 		}
-		for _, e := range t.effects {
+		for _, e := range run.effects {
 			data, known := dataBySubject[e.id()]
 			if !known {
 				violations.Add("%s was acknowledged, but %s has no event for it; it was created by %s",
@@ -153,21 +153,21 @@ func subjectOf(e *Event) string {
 
 // checkPhantoms checks that each event belongs to exactly one acknowledged request, or to an
 // expiry. So no rejected request was applied, and no request was applied twice.
-func checkPhantoms(t *analysis) (violations Violations) {
+func checkPhantoms(run *analysis) (violations Violations) {
 	violations = slices.Concat(
-		findDuplicates(t.ledger.events, "the memo", (*ledgerEvent).memo),
-		findDuplicates(t.ledger.events, "the subject", func(f *ledgerEvent) string { return subjectOf(f.event) }),
+		findDuplicates(run.ledger.events, "the memo", (*ledgerEvent).memo),
+		findDuplicates(run.ledger.events, "the subject", func(ev *ledgerEvent) string { return subjectOf(ev.event) }),
 	)
-	rejectedMemos := t.rejectedMemos()
+	rejectedMemos := run.rejectedMemos()
 	var explained, unexplained []string
-	for _, f := range t.ledger.events {
-		isExpiry := f.transfer != nil && f.transfer.Kind == "expire"
-		if f.effect != nil || !f.createsSubject() || f.isAborted() || isExpiry {
+	for _, ev := range run.ledger.events {
+		isExpiry := ev.transfer != nil && ev.transfer.Kind == "expire"
+		if ev.effect != nil || !ev.createsSubject() || ev.isAborted() || isExpiry {
 			continue
 		}
 		text := fmt.Sprintf("%s was applied but never acknowledged (event %s, %s)",
-			subjectOf(f.event), f.event.ID, eventKind(f.event))
-		if reason := rejectedMemos[f.memo()]; reason != "" {
+			subjectOf(ev.event), ev.event.ID, eventKind(ev.event))
+		if reason := rejectedMemos[ev.memo()]; reason != "" {
 			explained = append(explained, text+reason)
 		} else {
 			unexplained = append(unexplained, text)
@@ -175,7 +175,7 @@ func checkPhantoms(t *analysis) (violations Violations) {
 	}
 	violations = slices.Concat(violations, explained, unexplained)
 	owners := map[string]*Request{}
-	for _, e := range t.effects {
+	for _, e := range run.effects {
 		if before := owners[e.id()]; before != nil {
 			violations.Add("%s and %s both returned %s", before, e.request, e.id())
 		}
@@ -187,36 +187,36 @@ func checkPhantoms(t *analysis) (violations Violations) {
 // findDuplicates reports events that share a value that must be unique. label names that value.
 func findDuplicates(events []*ledgerEvent, label string, valueOf func(*ledgerEvent) string) (violations Violations) {
 	first := map[string]string{}
-	for _, f := range events {
-		value := valueOf(f)
-		if value == "" || !f.createsSubject() {
+	for _, ev := range events {
+		value := valueOf(ev)
+		if value == "" || !ev.createsSubject() {
 			continue
 		}
 		if before := first[value]; before != "" {
 			violations.Add("a request was applied twice: events %s and %s both have %s %q",
-				before, f.event.ID, label, value)
+				before, ev.event.ID, label, value)
 		}
-		first[value] = f.event.ID
+		first[value] = ev.event.ID
 	}
 	return violations
 }
 
-func (f *ledgerEvent) memo() string {
-	if f.transfer == nil {
+func (ev *ledgerEvent) memo() string {
+	if ev.transfer == nil {
 		return ""
 	}
-	return f.transfer.Memo
+	return ev.transfer.Memo
 }
 
 // rejectedMemos returns the memos that must not appear in any event, each with the reason.
-func (t *analysis) rejectedMemos() map[string]string {
+func (run *analysis) rejectedMemos() map[string]string {
 	reasons := map[string]string{}
-	for _, r := range t.rejections {
+	for _, r := range run.rejections {
 		if r.body.Memo != "" {
 			reasons[r.body.Memo] = fmt.Sprintf("; %s was rejected with %q", r.request, r.problem.Code)
 		}
 	}
-	for _, r := range t.Requests {
+	for _, r := range run.Requests {
 		var body requestBody
 		if r.Decision() == Abandoned && json.Unmarshal(r.Body, &body) == nil && body.Memo != "" {
 			reasons[body.Memo] = fmt.Sprintf("; every attempt of %s returned not_applied", r)
@@ -227,8 +227,8 @@ func (t *analysis) rejectedMemos() map[string]string {
 
 // checkReplayed checks that all final responses to a request are identical, and that at most one
 // successful response is not marked as a replay.
-func checkReplayed(t *analysis) (violations Violations) {
-	for _, r := range t.Requests {
+func checkReplayed(run *analysis) (violations Violations) {
+	for _, r := range run.Requests {
 		for _, a := range r.Responses {
 			if diff := responseDifference(r, r.Responses[0], a); diff != "" {
 				violations.Add("%s got a different response when it was repeated: %s", r, diff)
@@ -294,12 +294,12 @@ func normalize(r *Request, body []byte) json.RawMessage {
 
 // checkLedger checks that the events form a valid ledger: transfers balance, no account is
 // overdrawn, and nothing is captured, voided, claimed or refunded beyond its amount.
-func checkLedger(t *analysis) Violations { return t.ledger.violations }
+func checkLedger(run *analysis) Violations { return run.ledger.violations }
 
 // checkConserved checks that all balances add up to 0 on every node. Unclaimed money counts,
 // whether or not pay shows the account that holds it.
-func checkConserved(t *analysis) (violations Violations) {
-	for _, v := range t.finalStates {
+func checkConserved(run *analysis) (violations Violations) {
+	for _, v := range run.finalStates {
 		sum, hasClaimsAccount := map[string]int64{}, map[string]bool{}
 		for id, a := range v.Accounts {
 			if a.Posted == nil {
@@ -330,10 +330,10 @@ func checkConserved(t *analysis) (violations Violations) {
 }
 
 // checkBalances checks that every node returns the balances that follow from the events.
-func checkBalances(t *analysis) (violations Violations) {
-	for _, v := range t.finalStates {
-		for _, id := range sortedKeys(t.ledger.accounts) {
-			b := t.ledger.accounts[id]
+func checkBalances(run *analysis) (violations Violations) {
+	for _, v := range run.finalStates {
+		for _, id := range sortedKeys(run.ledger.accounts) {
+			acct := run.ledger.accounts[id]
 			a, found := v.Accounts[id]
 			if !found && strings.HasPrefix(id, SystemPrefix) {
 				continue
@@ -343,9 +343,9 @@ func checkBalances(t *analysis) (violations Violations) {
 				continue
 			}
 			violations = append(violations, checkAccount(v.Node, &a)...)
-			if got := stateOf(&a); got != b.current() {
+			if got := stateOf(&a); got != acct.current() {
 				violations.Add("%s returned account %s with %v, but the events add up to %v",
-					v.Node, id, got, b.current())
+					v.Node, id, got, acct.current())
 			}
 		}
 	}
@@ -377,8 +377,8 @@ func checkAccount(node string, a *Account) (violations Violations) {
 
 // checkStatements checks that a statement's pages are consecutive, add up, and contain the entries
 // that follow from the events.
-func checkStatements(t *analysis) (violations Violations) {
-	for _, v := range t.FinalStates {
+func checkStatements(run *analysis) (violations Violations) {
+	for _, v := range run.FinalStates {
 		for _, id := range sortedKeys(v.Statements) {
 			var all []Entry
 			closing := int64(0)
@@ -387,13 +387,13 @@ func checkStatements(t *analysis) (violations Violations) {
 				all = append(all, page.Items...)
 				closing = page.Closing
 			}
-			b := t.ledger.accounts[id]
-			if b == nil {
-				b = new(accountHistory)
+			acct := run.ledger.accounts[id]
+			if acct == nil {
+				acct = new(accountHistory)
 			}
-			if index := firstMismatch(all, b.entries); index >= 0 {
+			if index := firstMismatch(all, acct.entries); index >= 0 {
 				violations.Add("entry %d of the statement of %s is wrong: %s",
-					index+1, id, entryDifference(all, b.entries, index, "on "+v.Node, "according to the events"))
+					index+1, id, entryDifference(all, acct.entries, index, "on "+v.Node, "according to the events"))
 			}
 		}
 	}
@@ -430,10 +430,10 @@ func checkPage(node, id string, page *Statement, entries int, opening int64) (vi
 
 // checkTotals checks the totals of holds, claimables and refunded transfers. The captured, voided
 // and remaining amounts must add up to the original amount, and must follow from the events.
-func checkTotals(t *analysis) (violations Violations) {
-	for _, v := range t.finalStates {
-		for _, id := range sortedKeys(t.ledger.hasTotals) {
-			totals, got := t.ledger.payments[id], v.Transfers[id]
+func checkTotals(run *analysis) (violations Violations) {
+	for _, v := range run.finalStates {
+		for _, id := range sortedKeys(run.ledger.hasTotals) {
+			totals, got := run.ledger.payments[id], v.Transfers[id]
 			switch {
 			case got.ID == "":
 				violations.Add("transfer %s is missing on %s", id, v.Node)
@@ -462,9 +462,9 @@ func amountOrZero(m *Money) int64 {
 }
 
 // checkAgreement checks that all nodes return the same accounts, statements, transfers and events.
-func checkAgreement(t *analysis) (violations Violations) {
-	for i := 1; i < len(t.finalStates); i++ {
-		a, b := t.finalStates[0], t.finalStates[i]
+func checkAgreement(run *analysis) (violations Violations) {
+	for i := 1; i < len(run.finalStates); i++ {
+		a, b := run.finalStates[0], run.finalStates[i]
 		violations = slices.Concat(violations,
 			compareMaps(a.Node, b.Node, "account", a.Accounts, b.Accounts),
 			compareMaps(a.Node, b.Node, "the statement of", joinPages(a), joinPages(b)),
@@ -539,8 +539,8 @@ func eventDifference(a, b Event, whereA, whereB string) string {
 
 // checkSequence checks that the events of each source are numbered from 1 without gaps, and that
 // their IDs are unique.
-func checkSequence(t *analysis) (violations Violations) {
-	for _, v := range t.FinalStates {
+func checkSequence(run *analysis) (violations Violations) {
+	for _, v := range run.FinalStates {
 		last, ids := map[string]int64{}, map[string]bool{}
 		for _, e := range v.Events {
 			if e.Sequence != last[e.Source]+1 {
@@ -569,10 +569,10 @@ func groupBySource(events []Event) map[string][]Event {
 
 // checkPolls checks that each client that polled the events received every event once, in the order
 // of its source, and with its final content.
-func checkPolls(t *analysis) (violations Violations) {
-	all := groupBySource(t.outbox)
+func checkPolls(run *analysis) (violations Violations) {
+	all := groupBySource(run.outbox)
 	received := map[[2]string]int{} // the number of events so far, by poller and source
-	for _, p := range t.Polls {
+	for _, p := range run.Polls {
 		for _, e := range p.Events {
 			key := [2]string{p.Poller, e.Source}
 			k := received[key]

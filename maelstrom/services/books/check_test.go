@@ -23,27 +23,27 @@ type historyBuilder struct {
 	events []Event
 }
 
-func (s *historyBuilder) tick() time.Duration { s.now += step; return s.now }
+func (hb *historyBuilder) tick() time.Duration { hb.now += step; return hb.now }
 
 // addEvent appends an event to the outbox of the current shard.
-func (s *historyBuilder) addEvent(kind, subject, data string) {
-	source := fmt.Sprint("/pay/shards/", s.shard)
-	n := int64(len(groupBySource(s.events)[source]) + 1)
-	s.events = append(s.events, Event{ID: fmt.Sprintf("%d-%d", s.shard, n), Source: source, Type: "dongne.pay." + kind, Subject: subject, Sequence: n, Data: json.RawMessage(data)})
+func (hb *historyBuilder) addEvent(kind, subject, data string) {
+	source := fmt.Sprint("/pay/shards/", hb.shard)
+	n := int64(len(groupBySource(hb.events)[source]) + 1)
+	hb.events = append(hb.events, Event{ID: fmt.Sprintf("%d-%d", hb.shard, n), Source: source, Type: "dongne.pay." + kind, Subject: subject, Sequence: n, Data: json.RawMessage(data)})
 }
 
 // addRequest appends a request with its final response.
-func (s *historyBuilder) addRequest(path, body string, status int, response string) *Request {
-	r := &Request{User: "w0", Key: fmt.Sprint("k", len(s.h.Requests)), Method: "POST", Path: path, Body: []byte(body), SentAt: s.tick()}
-	r.Responses = []Response{{Node: "n1", SentAt: r.SentAt, ReceivedAt: s.tick(), Status: status, Body: []byte(response)}}
-	s.h.Requests = append(s.h.Requests, r)
+func (hb *historyBuilder) addRequest(path, body string, status int, response string) *Request {
+	r := &Request{User: "w0", Key: fmt.Sprint("k", len(hb.h.Requests)), Method: "POST", Path: path, Body: []byte(body), SentAt: hb.tick()}
+	r.Responses = []Response{{Node: "n1", SentAt: r.SentAt, ReceivedAt: hb.tick(), Status: status, Body: []byte(response)}}
+	hb.h.Requests = append(hb.h.Requests, r)
 	return r
 }
 
-func (s *historyBuilder) openAccount(id, kind string) {
+func (hb *historyBuilder) openAccount(id, kind string) {
 	data := fmt.Sprintf(`{"id":%q,"currency":"KRW","kind":%q}`, id, kind)
-	s.addEvent("account.opened", id, data)
-	s.addRequest(AccountsPath, fmt.Sprintf(`{"id":%q}`, id), 201, data)
+	hb.addEvent("account.opened", id, data)
+	hb.addRequest(AccountsPath, fmt.Sprintf(`{"id":%q}`, id), 201, data)
 }
 
 // legsJSON encodes alternating accounts and amounts as an array of legs.
@@ -56,21 +56,21 @@ func legsJSON(pairs ...any) string {
 }
 
 // addTransferEvent appends the event of a new transfer, and returns the transfer's ID and JSON.
-func (s *historyBuilder) addTransferEvent(kind, parent, memo string, amount int, legs string) (id, data string) {
-	id = fmt.Sprint("tr_", len(s.events)+1)
+func (hb *historyBuilder) addTransferEvent(kind, parent, memo string, amount int, legs string) (id, data string) {
+	id = fmt.Sprint("tr_", len(hb.events)+1)
 	data = fmt.Sprintf(`{"id":%q,"kind":%q,"parent":%q,"memo":%q,"amount":{"amount":"%d","currency":"KRW"},"legs":%s}`, id, kind, parent, memo, amount, legs)
-	s.addEvent("transfer."+kind, id, data)
+	hb.addEvent("transfer."+kind, id, data)
 	return id, data
 }
 
 // pay adds a successful transfer, or a hold if hold is true, and returns its ID.
-func (s *historyBuilder) pay(from, to, memo string, amount int, hold bool) (id string) {
+func (hb *historyBuilder) pay(from, to, memo string, amount int, hold bool) (id string) {
 	kind := "transfer"
 	if hold {
 		kind = "hold"
 	}
-	id, data := s.addTransferEvent(kind, "", memo, amount, legsJSON(from, -amount, to, amount))
-	s.addRequest(TransfersPath, payBody(from, to, memo, amount), 201, data)
+	id, data := hb.addTransferEvent(kind, "", memo, amount, legsJSON(from, -amount, to, amount))
+	hb.addRequest(TransfersPath, payBody(from, to, memo, amount), 201, data)
 	return id
 }
 
@@ -79,85 +79,85 @@ func payBody(from, to, memo string, amount int) string {
 }
 
 // actOn adds a successful capture, void, refund or claim of an earlier transfer.
-func (s *historyBuilder) actOn(kind, parent, body string, amount int, legs string) {
-	_, data := s.addTransferEvent(kind, parent, "", amount, legs)
-	s.addRequest("/transfers/"+parent+"/"+kind, body, 201, data)
+func (hb *historyBuilder) actOn(kind, parent, body string, amount int, legs string) {
+	_, data := hb.addTransferEvent(kind, parent, "", amount, legs)
+	hb.addRequest("/transfers/"+parent+"/"+kind, body, 201, data)
 }
 
-func (s *historyBuilder) addRejection(path, body, code string) {
-	s.addRequest(path, body, 409, fmt.Sprintf(`{"code":%q,"status":409,"retryable":false,"outcome":"not_applied","trace_id":"ab12"}`, code))
+func (hb *historyBuilder) addRejection(path, body, code string) {
+	hb.addRequest(path, body, 409, fmt.Sprintf(`{"code":%q,"status":409,"retryable":false,"outcome":"not_applied","trace_id":"ab12"}`, code))
 }
 
 // readAccount adds a read of an account and a read of its statement.
-func (s *historyBuilder) readAccount(id string) {
-	effects, rejections, _, _ := parseOutcomes(&s.h)
-	b := replayEvents(s.events, effects, rejections).accounts[id]
-	s.h.Reads = append(s.h.Reads, Read{Node: "n1", SentAt: s.tick(), Account: b.asAccount(), ReceivedAt: s.tick()})
-	s.h.StatementReads = append(s.h.StatementReads, StatementRead{Node: "n1", SentAt: s.tick(), Statement: b.asStatement(), ReceivedAt: s.tick()})
+func (hb *historyBuilder) readAccount(id string) {
+	effects, rejections, _, _ := parseOutcomes(&hb.h)
+	acct := replayEvents(hb.events, effects, rejections).accounts[id]
+	hb.h.Reads = append(hb.h.Reads, Read{Node: "n1", SentAt: hb.tick(), Account: acct.asAccount(), ReceivedAt: hb.tick()})
+	hb.h.StatementReads = append(hb.h.StatementReads, StatementRead{Node: "n1", SentAt: hb.tick(), Statement: acct.asStatement(), ReceivedAt: hb.tick()})
 }
 
 // asAccount returns the account as pay would return it. Its version is the number of its changes.
-func (b *accountHistory) asAccount() Account {
-	a, s := b.account, b.current()
+func (acct *accountHistory) asAccount() Account {
+	a, s := acct.account, acct.current()
 	krw := func(amount int64) *Money { return &Money{amount, "KRW"} }
 	a.Posted, a.Held, a.Available = krw(s.posted), krw(s.held), krw(s.posted-s.held)
 	a.Entries = s.entries
-	a.Version = len(b.states)
+	a.Version = len(acct.states)
 	return a
 }
 
-func (b *accountHistory) asStatement() Statement {
-	return Statement{Account: b.account.ID, Closing: b.current().posted, Items: slices.Clone(b.entries)}
+func (acct *accountHistory) asStatement() Statement {
+	return Statement{Account: acct.account.ID, Closing: acct.current().posted, Items: slices.Clone(acct.entries)}
 }
 
 // healthyHistory returns a correct history with every kind of request. Each call builds a new one,
 // so tests can corrupt it.
 func healthyHistory() *History {
-	s := &historyBuilder{}
-	s.openAccount("bank", "asset")
-	s.openAccount("a", "liability")
-	s.openAccount("b", "liability")
-	s.readAccount("a")
-	s.pay("bank", "a", "m0", 1000, false)
-	s.readAccount("a")
-	s.pay("a", "b", "m1", 100, false)
-	s.readAccount("a")
-	hold := s.pay("a", "b", "m2", 300, true)
-	s.readAccount("a")
-	s.actOn("capture", hold, `{"amount":{"amount":"120","currency":"KRW"}}`, 120, legsJSON("a", -120, "b", 120))
-	s.actOn("capture", hold, `{"amount":{"amount":"80","currency":"KRW"},"final":true}`, 80, legsJSON("a", -80, "b", 80))
-	s.readAccount("b")
-	s.addRejection("/transfers/"+hold+"/void", `{}`, "not-pending")
-	s.actOn("refund", hold, `{"amount":{"amount":"50","currency":"KRW"}}`, 50, legsJSON("b", -50, "a", 50))
-	s.pay("a", "b", "m3", 10, true)
-	s.addTransferEvent("expire", "tr_10", "", 10, "[]")
-	void := s.pay("a", "b", "m4", 20, true)
-	s.actOn("void", void, `{}`, 20, "[]")
-	claim, data := s.addTransferEvent("claimable", "", "m5", 30, legsJSON("a", -30, "@claims.KRW.0", 30))
-	s.addRequest(TransfersPath, `{"from":"a","amount":{"amount":"30","currency":"KRW"},"recipient":"x","memo":"m5"}`, 201, data)
-	s.readAccount("a")
-	s.actOn("claim", claim, `{"account":"b"}`, 30, legsJSON("@claims.KRW.0", -30, "b", 30))
-	s.readAccount("a") // a new version with the same balances
-	_, data = s.addTransferEvent("claimable", "", "m6", 40, legsJSON("a", -40, "@claims.KRW.0", 40))
-	s.addRequest(TransfersPath, `{"from":"a","amount":{"amount":"40","currency":"KRW"},"recipient":"x","memo":"m6"}`, 201, data)
-	s.addRejection(TransfersPath, payBody("b", "a", "m7", 5000), "insufficient-funds")
-	_, one := s.addTransferEvent("transfer", "", "m8/0", 1, legsJSON("a", -1, "b", 1))
-	_, two := s.addTransferEvent("transfer", "", "m8/1", 2, legsJSON("a", -2, "b", 2))
-	s.addRequest(BatchPath, fmt.Sprintf(`{"items":[%s,%s,%s]}`, strings.Replace(payBody("a", "b", "m8/0", 1), "{", `{"linked":true,`, 1), payBody("a", "b", "m8/1", 2), payBody("b", "a", "m8/2", 9999)), 200,
+	hb := &historyBuilder{}
+	hb.openAccount("bank", "asset")
+	hb.openAccount("a", "liability")
+	hb.openAccount("b", "liability")
+	hb.readAccount("a")
+	hb.pay("bank", "a", "m0", 1000, false)
+	hb.readAccount("a")
+	hb.pay("a", "b", "m1", 100, false)
+	hb.readAccount("a")
+	hold := hb.pay("a", "b", "m2", 300, true)
+	hb.readAccount("a")
+	hb.actOn("capture", hold, `{"amount":{"amount":"120","currency":"KRW"}}`, 120, legsJSON("a", -120, "b", 120))
+	hb.actOn("capture", hold, `{"amount":{"amount":"80","currency":"KRW"},"final":true}`, 80, legsJSON("a", -80, "b", 80))
+	hb.readAccount("b")
+	hb.addRejection("/transfers/"+hold+"/void", `{}`, "not-pending")
+	hb.actOn("refund", hold, `{"amount":{"amount":"50","currency":"KRW"}}`, 50, legsJSON("b", -50, "a", 50))
+	hb.pay("a", "b", "m3", 10, true)
+	hb.addTransferEvent("expire", "tr_10", "", 10, "[]")
+	void := hb.pay("a", "b", "m4", 20, true)
+	hb.actOn("void", void, `{}`, 20, "[]")
+	claim, data := hb.addTransferEvent("claimable", "", "m5", 30, legsJSON("a", -30, "@claims.KRW.0", 30))
+	hb.addRequest(TransfersPath, `{"from":"a","amount":{"amount":"30","currency":"KRW"},"recipient":"x","memo":"m5"}`, 201, data)
+	hb.readAccount("a")
+	hb.actOn("claim", claim, `{"account":"b"}`, 30, legsJSON("@claims.KRW.0", -30, "b", 30))
+	hb.readAccount("a") // a new version with the same balances
+	_, data = hb.addTransferEvent("claimable", "", "m6", 40, legsJSON("a", -40, "@claims.KRW.0", 40))
+	hb.addRequest(TransfersPath, `{"from":"a","amount":{"amount":"40","currency":"KRW"},"recipient":"x","memo":"m6"}`, 201, data)
+	hb.addRejection(TransfersPath, payBody("b", "a", "m7", 5000), "insufficient-funds")
+	_, one := hb.addTransferEvent("transfer", "", "m8/0", 1, legsJSON("a", -1, "b", 1))
+	_, two := hb.addTransferEvent("transfer", "", "m8/1", 2, legsJSON("a", -2, "b", 2))
+	hb.addRequest(BatchPath, fmt.Sprintf(`{"items":[%s,%s,%s]}`, strings.Replace(payBody("a", "b", "m8/0", 1), "{", `{"linked":true,`, 1), payBody("a", "b", "m8/1", 2), payBody("b", "a", "m8/2", 9999)), 200,
 		fmt.Sprintf(`{"items":[{"status":201,"replayed":false,"transfer":%s},{"status":201,"replayed":false,"transfer":%s},{"status":409,"replayed":false,"problem":{"code":"insufficient-funds","outcome":"not_applied"}}]}`, one, two))
-	s.h.Requests = append(s.h.Requests, &Request{User: "w0", Key: "declined", Method: "POST", Path: TransfersPath, Body: []byte(payBody("a", "b", "m9", 1)), SentAt: s.tick(), DeclinedAttempts: 2})
-	s.readAccount("a")
-	s.readAccount("b")
-	s.addFinalStates()
-	return &s.h
+	hb.h.Requests = append(hb.h.Requests, &Request{User: "w0", Key: "declined", Method: "POST", Path: TransfersPath, Body: []byte(payBody("a", "b", "m9", 1)), SentAt: hb.tick(), DeclinedAttempts: 2})
+	hb.readAccount("a")
+	hb.readAccount("b")
+	hb.addFinalStates()
+	return &hb.h
 }
 
 // addFinalStates adds the final states of two nodes, and polls that return all events.
-func (s *historyBuilder) addFinalStates() {
-	effects, rejections, _, _ := parseOutcomes(&s.h)
+func (hb *historyBuilder) addFinalStates() {
+	effects, rejections, _, _ := parseOutcomes(&hb.h)
 	for _, node := range []string{"n1", "n2"} {
-		replayed := replayEvents(s.events, effects, rejections)
-		v := FinalState{Node: node, Accounts: map[string]Account{}, Statements: map[string][]Statement{}, Events: slices.Clone(s.events), Transfers: map[string]Transfer{}}
+		replayed := replayEvents(hb.events, effects, rejections)
+		v := FinalState{Node: node, Accounts: map[string]Account{}, Statements: map[string][]Statement{}, Events: slices.Clone(hb.events), Transfers: map[string]Transfer{}}
 		for id, b := range replayed.accounts {
 			v.Accounts[id] = b.asAccount()
 			page := b.asStatement()
@@ -172,19 +172,19 @@ func (s *historyBuilder) addFinalStates() {
 			}
 			v.Statements[id] = []Statement{first, second}
 		}
-		for _, f := range replayed.events {
-			if f.transfer == nil || !f.createsSubject() || !replayed.hasTotals[f.transfer.ID] {
+		for _, ev := range replayed.events {
+			if ev.transfer == nil || !ev.createsSubject() || !replayed.hasTotals[ev.transfer.ID] {
 				continue
 			}
-			totals, t := replayed.payments[f.transfer.ID], *f.transfer
+			totals, t := replayed.payments[ev.transfer.ID], *ev.transfer
 			krw := func(amount int64) *Money { return &Money{amount, "KRW"} }
 			t.Captured, t.Refunded = krw(totals.captured), krw(totals.refunded)
 			t.Voided, t.Remaining = krw(totals.voided), krw(totals.remaining())
 			v.Transfers[t.ID] = t
 		}
-		s.h.FinalStates = append(s.h.FinalStates, v)
+		hb.h.FinalStates = append(hb.h.FinalStates, v)
 	}
-	s.h.Polls = []Poll{{"n1", "r0", slices.Clone(s.events[:4])}, {"n2", "r0", slices.Clone(s.events[4:])}}
+	hb.h.Polls = []Poll{{"n1", "r0", slices.Clone(hb.events[:4])}, {"n2", "r0", slices.Clone(hb.events[4:])}}
 }
 
 func TestHealthyHistoryHasNoViolations(t *testing.T) {

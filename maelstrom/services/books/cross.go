@@ -66,23 +66,23 @@ func CountCrossShard(events []Event) (started, aborted int) {
 
 // isCrossShard reports whether an event belongs to a transfer between shards. Unlike
 // [Event.IsCrossShard], it also recognizes a commit.
-func (l *ledger) isCrossShard(f *ledgerEvent) bool {
-	if f.event.IsCrossShard() {
+func (l *ledger) isCrossShard(ev *ledgerEvent) bool {
+	if ev.event.IsCrossShard() {
 		return true
 	}
-	c := l.crossTransfers[f.transfer.ID]
-	return c != nil && c.home == f.event.Source
+	c := l.crossTransfers[ev.transfer.ID]
+	return c != nil && c.home == ev.event.Source
 }
 
 // createsSubject reports whether the event creates an account or a transfer. It returns false for
 // every event of a transfer between shards except its start.
-func (f *ledgerEvent) createsSubject() bool {
-	return f.cross == nil || f == f.cross.start
+func (ev *ledgerEvent) createsSubject() bool {
+	return ev.cross == nil || ev == ev.cross.start
 }
 
 // isAborted reports whether the event belongs to a transfer between shards that was aborted.
-func (f *ledgerEvent) isAborted() bool {
-	return f.cross != nil && f.cross.decision != nil && !f.cross.committed
+func (ev *ledgerEvent) isAborted() bool {
+	return ev.cross != nil && ev.cross.decision != nil && !ev.cross.committed
 }
 
 // crossTransfer returns the transfer between shards with an ID, and creates it if necessary.
@@ -96,26 +96,26 @@ func (l *ledger) crossTransfer(id string) *crossTransfer {
 }
 
 // applyCrossShard applies one event of a transfer between shards.
-func (l *ledger) applyCrossShard(f *ledgerEvent) {
-	f.cross = l.crossTransfer(f.transfer.ID)
-	switch kind := eventKind(f.event); kind {
+func (l *ledger) applyCrossShard(ev *ledgerEvent) {
+	ev.cross = l.crossTransfer(ev.transfer.ID)
+	switch kind := eventKind(ev.event); kind {
 	case settling:
-		l.applyStart(f)
+		l.applyStart(ev)
 	case prepared, finished, dropped:
-		l.applyPart(f, kind)
+		l.applyPart(ev, kind)
 	default:
-		l.applyDecision(f, kind != failed)
+		l.applyDecision(ev, kind != failed)
 	}
 }
 
 // applyStart starts a transfer, and withdraws the money from its payers on the home shard.
-func (l *ledger) applyStart(f *ledgerEvent) {
-	t, c := f.transfer, f.cross
+func (l *ledger) applyStart(ev *ledgerEvent) {
+	t, c := ev.transfer, ev.cross
 	if c.start != nil {
-		l.violations.Add("%s was started twice, in events %s and %s", t.ID, c.start.event.ID, f.event.ID)
+		l.violations.Add("%s was started twice, in events %s and %s", t.ID, c.start.event.ID, ev.event.ID)
 		return
 	}
-	c.home, c.start = f.event.Source, f
+	c.home, c.start = ev.event.Source, ev
 	l.checkBalanced(t)
 	parent := l.payments[t.Parent]
 	switch t.Kind {
@@ -132,34 +132,34 @@ func (l *ledger) applyStart(f *ledgerEvent) {
 		l.changeHeld(parent, -t.Amount.Amount)
 	default:
 		l.violations.Add("event %s starts a transfer between shards of the unexpected kind %q",
-			f.event.ID, t.Kind)
+			ev.event.ID, t.Kind)
 	}
-	l.postViaTransit(f, t.Kind, payingLegs, 1)
+	l.postViaTransit(ev, t.Kind, payingLegs, 1)
 }
 
 // applyDecision commits or aborts a transfer on its home shard.
-func (l *ledger) applyDecision(f *ledgerEvent, commit bool) {
-	t, c := f.transfer, f.cross
+func (l *ledger) applyDecision(ev *ledgerEvent, commit bool) {
+	t, c := ev.transfer, ev.cross
 	switch {
-	case c.start == nil || c.home != f.event.Source:
-		l.violations.Add("%s was decided in event %s, but that shard never started it", t.ID, f.event.ID)
+	case c.start == nil || c.home != ev.event.Source:
+		l.violations.Add("%s was decided in event %s, but that shard never started it", t.ID, ev.event.ID)
 		return
 	case c.decision != nil:
-		l.violations.Add("%s was decided twice, in events %s and %s", t.ID, c.decision.event.ID, f.event.ID)
+		l.violations.Add("%s was decided twice, in events %s and %s", t.ID, c.decision.event.ID, ev.event.ID)
 		return
 	case !slices.Equal(t.Legs, c.start.transfer.Legs):
 		l.violations.Add("the legs of %s changed between its start (%s) and its decision in event %s (%s)",
-			t.ID, describeLegs(c.start.transfer.Legs), f.event.ID, describeLegs(t.Legs))
+			t.ID, describeLegs(c.start.transfer.Legs), ev.event.ID, describeLegs(t.Legs))
 	}
-	c.decision, c.committed = f, commit
-	l.updateTotals(f, commit)
-	l.completeLegs(f, commit)
+	c.decision, c.committed = ev, commit
+	l.updateTotals(ev, commit)
+	l.completeLegs(ev, commit)
 }
 
 // updateTotals applies the decision about a transfer between shards to the totals of its payment.
 // For a capture, claim or refund, that payment is the parent.
-func (l *ledger) updateTotals(f *ledgerEvent, commit bool) {
-	t := f.transfer
+func (l *ledger) updateTotals(ev *ledgerEvent, commit bool) {
+	t := ev.transfer
 	parent := l.payments[t.Parent]
 	switch {
 	case t.Kind == "transfer" && commit:
@@ -172,7 +172,7 @@ func (l *ledger) updateTotals(f *ledgerEvent, commit bool) {
 	case commit:
 		parent.inTransit -= t.Amount.Amount
 		parent.captured += t.Amount.Amount
-		l.voidRemainder(f, parent)
+		l.voidRemainder(ev, parent)
 	case parent.closed: // the hold was closed while the aborted capture was in transit
 		parent.inTransit -= t.Amount.Amount
 		parent.voided += t.Amount.Amount
@@ -187,40 +187,40 @@ func (l *ledger) updateTotals(f *ledgerEvent, commit bool) {
 }
 
 // applyPart applies an event from a shard other than the transfer's home.
-func (l *ledger) applyPart(f *ledgerEvent, kind string) {
-	t := f.transfer
-	p := f.cross.parts[f.event.Source]
+func (l *ledger) applyPart(ev *ledgerEvent, kind string) {
+	t := ev.transfer
+	p := ev.cross.parts[ev.event.Source]
 	switch {
 	case kind == prepared && p != nil:
-		l.violations.Add("%s was prepared twice, in events %s and %s", t.ID, p.prepared.event.ID, f.event.ID)
+		l.violations.Add("%s was prepared twice, in events %s and %s", t.ID, p.prepared.event.ID, ev.event.ID)
 	case kind == prepared:
-		f.cross.parts[f.event.Source] = &part{prepared: f}
-		l.postViaTransit(f, "portion", payingLegs, 1)
+		ev.cross.parts[ev.event.Source] = &part{prepared: ev}
+		l.postViaTransit(ev, "portion", payingLegs, 1)
 	case p == nil:
-		l.violations.Add("a part of %s was completed in event %s, but was never prepared", t.ID, f.event.ID)
+		l.violations.Add("a part of %s was completed in event %s, but was never prepared", t.ID, ev.event.ID)
 	case p.completed != nil:
 		l.violations.Add("a part of %s was completed twice, in events %s and %s",
-			t.ID, p.completed.event.ID, f.event.ID)
+			t.ID, p.completed.event.ID, ev.event.ID)
 	default:
-		p.completed, p.committed = f, kind == finished
-		l.completeLegs(f, p.committed)
+		p.completed, p.committed = ev, kind == finished
+		l.completeLegs(ev, p.committed)
 	}
 }
 
 // completeLegs finishes a transfer on one shard. A commit credits the payees, and an abort returns
 // the money to the payers.
-func (l *ledger) completeLegs(f *ledgerEvent, commit bool) {
+func (l *ledger) completeLegs(ev *ledgerEvent, commit bool) {
 	kind := "portion"
-	if f == f.cross.decision {
+	if ev == ev.cross.decision {
 		kind = "abort"
 		if commit {
 			kind = "commit"
 		}
 	}
 	if commit {
-		l.postViaTransit(f, kind, !payingLegs, 1)
+		l.postViaTransit(ev, kind, !payingLegs, 1)
 	} else {
-		l.postViaTransit(f, kind, payingLegs, -1)
+		l.postViaTransit(ev, kind, payingLegs, -1)
 	}
 }
 
@@ -235,21 +235,21 @@ const payingLegs = true // for postViaTransit; selects the legs that lower a bal
 //
 // Every account of the transfer on this shard gets a new version, because at least its incoming
 // funds change.
-func (l *ledger) postViaTransit(f *ledgerEvent, kind string, paying bool, sign int64) {
+func (l *ledger) postViaTransit(ev *ledgerEvent, kind string, paying bool, sign int64) {
 	sum := int64(0)
-	for _, leg := range f.transfer.Legs {
-		if l.shards.sourceOf(leg.Account) != f.event.Source {
+	for _, leg := range ev.transfer.Legs {
+		if l.shards.sourceOf(leg.Account) != ev.event.Source {
 			continue
 		}
-		b := l.account(leg.Account)
+		acct := l.account(leg.Account)
 		l.touch(leg.Account)
-		if (b.signedAmount(leg.Amount.Amount) < 0) == paying {
-			l.addEntry(f.transfer, leg.Account, kind, sign*leg.Amount.Amount)
+		if (acct.signedAmount(leg.Amount.Amount) < 0) == paying {
+			l.addEntry(ev.transfer, leg.Account, kind, sign*leg.Amount.Amount)
 			sum += sign * leg.Amount.Amount
 		}
 	}
 	if sum != 0 {
-		l.addEntry(f.transfer, l.shards.transitAccount(f), kind, -sum)
+		l.addEntry(ev.transfer, l.shards.transitAccount(ev), kind, -sum)
 	}
 }
 
@@ -317,8 +317,8 @@ func (s *shardMap) sourceOf(account string) string {
 }
 
 // transitAccount returns the name of the transit account for an event's shard and currency.
-func (s *shardMap) transitAccount(f *ledgerEvent) string {
-	return TransitAccount(f.transfer.Amount.Currency, f.event.Source)
+func (s *shardMap) transitAccount(ev *ledgerEvent) string {
+	return TransitAccount(ev.transfer.Amount.Currency, ev.event.Source)
 }
 
 // TransitAccount returns the name of the transit account for a currency, on the shard with the
@@ -339,8 +339,8 @@ func (s *shardMap) legsByShard(t *Transfer) map[string][]Leg {
 }
 
 // checkTransit checks that no money is in transit between shards at the end.
-func checkTransit(t *analysis) (violations Violations) {
-	for _, v := range t.finalStates {
+func checkTransit(run *analysis) (violations Violations) {
+	for _, v := range run.finalStates {
 		sum := map[string]int64{}
 		for id, a := range v.Accounts {
 			if strings.HasPrefix(id, TransitPrefix) && a.Posted != nil {
@@ -365,9 +365,9 @@ type cancellation struct {
 }
 
 // checkCancelled checks that each transfer whose cancellation was acknowledged was aborted.
-func checkCancelled(t *analysis) (violations Violations) {
-	for _, c := range t.cancelled {
-		cross := t.ledger.crossTransfers[c.transfer.ID]
+func checkCancelled(run *analysis) (violations Violations) {
+	for _, c := range run.cancelled {
+		cross := run.ledger.crossTransfers[c.transfer.ID]
 		if cross == nil || cross.decision == nil || cross.committed {
 			violations.Add("%s reported that %s was cancelled, but the events do not abort it",
 				c.request, c.transfer.ID)

@@ -23,15 +23,15 @@ const (
 // addCrossTransfer appends the events of a transfer whose home is shard 0, and returns its ID and
 // final JSON. The other shards prepare their parts in order until rejectingShard is reached. pairs
 // are the legs, as for legsJSON.
-func (s *historyBuilder) addCrossTransfer(kind, parent, memo string, amount, rejectingShard int, pairs ...any) (id, data string) {
-	id = fmt.Sprint("tr_", len(s.events)+1)
+func (hb *historyBuilder) addCrossTransfer(kind, parent, memo string, amount, rejectingShard int, pairs ...any) (id, data string) {
+	id = fmt.Sprint("tr_", len(hb.events)+1)
 	encode := func(kind, status, parent string, amount int, legs string) string {
 		return fmt.Sprintf(`{"id":%q,"kind":%q,"status":%q,"parent":%q,"memo":%q,"amount":{"amount":"%d","currency":"KRW"},"legs":%s}`, id, kind, status, parent, memo, amount, legs)
 	}
 	emit := func(shard int, eventType, data string) {
-		s.shard = shard
-		s.addEvent(eventType, id, data)
-		s.shard = 0
+		hb.shard = shard
+		hb.addEvent(eventType, id, data)
+		hb.shard = 0
 	}
 	emit(0, settling, encode(kind, "settling", parent, amount, legsJSON(pairs...)))
 	parts := map[int]string{}
@@ -66,50 +66,50 @@ func (s *historyBuilder) addCrossTransfer(kind, parent, memo string, amount, rej
 // shardedHistory returns a correct history on three shards, with every kind of transfer between
 // them.
 func shardedHistory() *History {
-	s := &historyBuilder{}
-	s.openAccount("bank", "asset")
-	s.openAccount("a", "liability")
-	s.shard = 1
-	s.openAccount("b", "liability")
-	s.shard = 2
-	s.openAccount("c", "liability")
-	s.shard = 0
-	s.pay("bank", "a", "m0", 1000, false)
-	s.readAccount("b")
-	payment, data := s.addCrossTransfer("transfer", "", "x1", 100, noShard, "a", -100, "b", 100)
-	s.addRequest(TransfersPath, payBody("a", "b", "x1", 100), 201, data)
-	s.readAccount("a")
-	s.readAccount("b")
-	_, data = s.addCrossTransfer("transfer", "", "x2", 50, noShard, "bank", -50, "c", 50)
-	s.addRequest(TransfersPath, payBody("bank", "c", "x2", 50), 201, data)
-	s.addCrossTransfer("transfer", "", "x3", 70, unknownShard, "a", -70, "nobody1", 70)
-	s.addRejection(TransfersPath, payBody("a", "nobody1", "x3", 70), "account-unknown")
-	s.addCrossTransfer("transfer", "", "x4", 30, 2, "b", 10, "c", 20, "a", -30)
-	s.addRejection(TransfersPath, `{"legs":[],"memo":"x4"}`, "account-closed")
-	s.readAccount("a")
-	hold := s.pay("a", "b", "x5", 300, true)
-	_, data = s.addCrossTransfer("capture", hold, "", 120, noShard, "a", -120, "b", 120)
-	s.addRequest("/transfers/"+hold+"/capture", `{"amount":{"amount":"120","currency":"KRW"}}`, 201, data)
-	s.readAccount("a")
-	s.addCrossTransfer("capture", hold, "", 50, 1, "a", -50, "b", 50)
-	s.addRejection("/transfers/"+hold+"/capture", `{"amount":{"amount":"50","currency":"KRW"}}`, "account-closed")
-	_, data = s.addCrossTransfer("capture", hold, "", 60, noShard, "a", -60, "b", 60)
-	s.addRequest("/transfers/"+hold+"/capture", `{"amount":{"amount":"60","currency":"KRW"},"final":true}`, 201, data)
-	_, data = s.addCrossTransfer("refund", payment, "", 40, noShard, "b", -40, "a", 40)
-	s.addRequest("/transfers/"+payment+"/refund", `{"amount":{"amount":"40","currency":"KRW"}}`, 201, data)
-	s.addCrossTransfer("refund", payment, "", 60, 1, "b", -60, "a", 60)
-	s.addRejection("/transfers/"+payment+"/refund", `{}`, "insufficient-funds")
-	claimable, data := s.addTransferEvent("claimable", "", "x6", 30, legsJSON("a", -30, "@claims.KRW.0", 30))
-	s.addRequest(TransfersPath, `{"from":"a","amount":{"amount":"30","currency":"KRW"},"recipient":"x","memo":"x6"}`, 201, data)
-	_, data = s.addCrossTransfer("claim", claimable, "", 30, noShard, "@claims.KRW.0", -30, "c", 30)
-	s.addRequest("/transfers/"+claimable+"/claim", `{"account":"c"}`, 201, data)
-	id, data := s.addCrossTransfer("transfer", "", "x7", 5, 1, "a", -5, "b", 5)
-	s.addRejection(TransfersPath, payBody("a", "b", "x7", 5), "cancelled")
-	s.addRequest("/transfers/"+id+"/void", `{}`, 201, data)
-	s.readAccount("a")
-	s.readAccount("b")
-	s.addFinalStates()
-	return &s.h
+	hb := &historyBuilder{}
+	hb.openAccount("bank", "asset")
+	hb.openAccount("a", "liability")
+	hb.shard = 1
+	hb.openAccount("b", "liability")
+	hb.shard = 2
+	hb.openAccount("c", "liability")
+	hb.shard = 0
+	hb.pay("bank", "a", "m0", 1000, false)
+	hb.readAccount("b")
+	payment, data := hb.addCrossTransfer("transfer", "", "x1", 100, noShard, "a", -100, "b", 100)
+	hb.addRequest(TransfersPath, payBody("a", "b", "x1", 100), 201, data)
+	hb.readAccount("a")
+	hb.readAccount("b")
+	_, data = hb.addCrossTransfer("transfer", "", "x2", 50, noShard, "bank", -50, "c", 50)
+	hb.addRequest(TransfersPath, payBody("bank", "c", "x2", 50), 201, data)
+	hb.addCrossTransfer("transfer", "", "x3", 70, unknownShard, "a", -70, "nobody1", 70)
+	hb.addRejection(TransfersPath, payBody("a", "nobody1", "x3", 70), "account-unknown")
+	hb.addCrossTransfer("transfer", "", "x4", 30, 2, "b", 10, "c", 20, "a", -30)
+	hb.addRejection(TransfersPath, `{"legs":[],"memo":"x4"}`, "account-closed")
+	hb.readAccount("a")
+	hold := hb.pay("a", "b", "x5", 300, true)
+	_, data = hb.addCrossTransfer("capture", hold, "", 120, noShard, "a", -120, "b", 120)
+	hb.addRequest("/transfers/"+hold+"/capture", `{"amount":{"amount":"120","currency":"KRW"}}`, 201, data)
+	hb.readAccount("a")
+	hb.addCrossTransfer("capture", hold, "", 50, 1, "a", -50, "b", 50)
+	hb.addRejection("/transfers/"+hold+"/capture", `{"amount":{"amount":"50","currency":"KRW"}}`, "account-closed")
+	_, data = hb.addCrossTransfer("capture", hold, "", 60, noShard, "a", -60, "b", 60)
+	hb.addRequest("/transfers/"+hold+"/capture", `{"amount":{"amount":"60","currency":"KRW"},"final":true}`, 201, data)
+	_, data = hb.addCrossTransfer("refund", payment, "", 40, noShard, "b", -40, "a", 40)
+	hb.addRequest("/transfers/"+payment+"/refund", `{"amount":{"amount":"40","currency":"KRW"}}`, 201, data)
+	hb.addCrossTransfer("refund", payment, "", 60, 1, "b", -60, "a", 60)
+	hb.addRejection("/transfers/"+payment+"/refund", `{}`, "insufficient-funds")
+	claimable, data := hb.addTransferEvent("claimable", "", "x6", 30, legsJSON("a", -30, "@claims.KRW.0", 30))
+	hb.addRequest(TransfersPath, `{"from":"a","amount":{"amount":"30","currency":"KRW"},"recipient":"x","memo":"x6"}`, 201, data)
+	_, data = hb.addCrossTransfer("claim", claimable, "", 30, noShard, "@claims.KRW.0", -30, "c", 30)
+	hb.addRequest("/transfers/"+claimable+"/claim", `{"account":"c"}`, 201, data)
+	id, data := hb.addCrossTransfer("transfer", "", "x7", 5, 1, "a", -5, "b", 5)
+	hb.addRejection(TransfersPath, payBody("a", "b", "x7", 5), "cancelled")
+	hb.addRequest("/transfers/"+id+"/void", `{}`, 201, data)
+	hb.readAccount("a")
+	hb.readAccount("b")
+	hb.addFinalStates()
+	return &hb.h
 }
 
 func TestHealthyShardedHistoryHasNoViolations(t *testing.T) {

@@ -41,14 +41,14 @@ type accountHistory struct {
 	cachedBounds *timeBounds // set by the first call of bounds
 }
 
-func (b *accountHistory) current() accountState { return b.stateAfter(len(b.states)) }
+func (acct *accountHistory) current() accountState { return acct.stateAfter(len(acct.states)) }
 
 // stateAfter returns the account's state after its first n events.
-func (b *accountHistory) stateAfter(n int) accountState {
+func (acct *accountHistory) stateAfter(n int) accountState {
 	if n == 0 {
 		return accountState{}
 	}
-	return b.states[n-1]
+	return acct.states[n-1]
 }
 
 // A payment has the running totals of a transfer, hold or claimable.
@@ -96,29 +96,29 @@ func replayEvents(events []Event, effects []*effect, rejections []rejection) *le
 		rejectedByMemo[rejected.body.Memo] = rejected.request
 	}
 	for _, e := range sortBySource(events) {
-		f := &ledgerEvent{event: e}
+		ev := &ledgerEvent{event: e}
 		if e.isAboutAccount() {
-			f.account = new(Account)
-			if json.Unmarshal(e.Data, f.account) != nil {
+			ev.account = new(Account)
+			if json.Unmarshal(e.Data, ev.account) != nil {
 				l.violations.Add("event %s has malformed data: %.200q", e.ID, e.Data)
 				continue
 			}
-			f.effect = effectByID["account "+f.account.ID]
+			ev.effect = effectByID["account "+ev.account.ID]
 		} else {
-			f.transfer = new(Transfer)
-			if json.Unmarshal(e.Data, f.transfer) != nil || f.transfer.ID == "" {
+			ev.transfer = new(Transfer)
+			if json.Unmarshal(e.Data, ev.transfer) != nil || ev.transfer.ID == "" {
 				l.violations.Add("event %s has malformed data: %.200q", e.ID, e.Data)
 				continue
 			}
-			f.effect = effectByID[f.transfer.ID]
+			ev.effect = effectByID[ev.transfer.ID]
 		}
-		if f.effect != nil {
-			f.sentAt = f.effect.request.SentAt
-		} else if rejected := rejectedByMemo[f.memo()]; rejected != nil && f.memo() != "" {
-			f.sentAt = rejected.SentAt
+		if ev.effect != nil {
+			ev.sentAt = ev.effect.request.SentAt
+		} else if rejected := rejectedByMemo[ev.memo()]; rejected != nil && ev.memo() != "" {
+			ev.sentAt = rejected.SentAt
 		}
-		l.events = append(l.events, f)
-		l.apply(f)
+		l.events = append(l.events, ev)
+		l.apply(ev)
 	}
 	l.checkCrossTransfers()
 	l.inheritMemos()
@@ -129,9 +129,9 @@ func replayEvents(events []Event, effects []*effect, rejections []rejection) *le
 // does. For example, a capture shows the memo of its hold.
 func (l *ledger) inheritMemos() {
 	transfers := map[string]Transfer{}
-	for _, f := range l.events {
-		if f.transfer != nil && (f.transfer.Memo != "" || f.transfer.Parent != "") {
-			transfers[f.transfer.ID] = *f.transfer
+	for _, ev := range l.events {
+		if ev.transfer != nil && (ev.transfer.Memo != "" || ev.transfer.Parent != "") {
+			transfers[ev.transfer.ID] = *ev.transfer
 		}
 	}
 	for _, b := range l.accounts {
@@ -154,31 +154,31 @@ func sortBySource(events []Event) []*Event {
 	return all
 }
 
-func (l *ledger) apply(f *ledgerEvent) {
+func (l *ledger) apply(ev *ledgerEvent) {
 	l.changes = map[string]accountState{}
 	switch {
-	case f.account != nil:
-		b := l.account(f.account.ID)
-		b.account = *f.account
-		b.appendState(f, b.current())
+	case ev.account != nil:
+		acct := l.account(ev.account.ID)
+		acct.account = *ev.account
+		acct.appendState(ev, acct.current())
 		return
-	case l.isCrossShard(f):
-		l.applyCrossShard(f)
+	case l.isCrossShard(ev):
+		l.applyCrossShard(ev)
 	default:
-		l.applyLocal(f)
+		l.applyLocal(ev)
 	}
-	l.commitChanges(f)
+	l.commitChanges(ev)
 }
 
 // applyLocal applies a transfer within one shard.
-func (l *ledger) applyLocal(f *ledgerEvent) {
-	t := f.transfer
+func (l *ledger) applyLocal(ev *ledgerEvent) {
+	t := ev.transfer
 	switch t.Kind {
 	case "hold":
 		l.applyHold(t)
 		return
 	case "capture", "void", "expire":
-		l.releaseHold(f)
+		l.releaseHold(ev)
 	case "claim", "return":
 		l.applyClaim(t)
 	case "refund":
@@ -189,30 +189,30 @@ func (l *ledger) applyLocal(f *ledgerEvent) {
 	case "transfer":
 		l.payments[t.ID] = &payment{kind: t.Kind, amount: t.Amount.Amount, captured: t.Amount.Amount}
 	default:
-		l.violations.Add("event %s has the unknown transfer kind %q", f.event.ID, t.Kind)
+		l.violations.Add("event %s has the unknown transfer kind %q", ev.event.ID, t.Kind)
 	}
 	l.postLegs(t)
 }
 
 // account returns the history of an account, and creates it if necessary.
 func (l *ledger) account(id string) *accountHistory {
-	b := l.accounts[id]
-	if b == nil {
-		b = &accountHistory{account: Account{ID: id, Overdraft: strings.HasPrefix(id, SystemPrefix)}}
-		l.accounts[id] = b
+	acct := l.accounts[id]
+	if acct == nil {
+		acct = &accountHistory{account: Account{ID: id, Overdraft: strings.HasPrefix(id, SystemPrefix)}}
+		l.accounts[id] = acct
 	}
-	return b
+	return acct
 }
 
-func (b *accountHistory) appendState(f *ledgerEvent, s accountState) {
-	b.events = append(b.events, f)
-	b.states = append(b.states, s)
+func (acct *accountHistory) appendState(ev *ledgerEvent, s accountState) {
+	acct.events = append(acct.events, ev)
+	acct.states = append(acct.states, s)
 }
 
 // signedAmount converts a credit to the change in the account's balance. A credit lowers the
 // balance of an asset account.
-func (b *accountHistory) signedAmount(credit int64) int64 {
-	if b.account.Kind == "asset" {
+func (acct *accountHistory) signedAmount(credit int64) int64 {
+	if acct.account.Kind == "asset" {
 		return -credit
 	}
 	return credit
@@ -255,8 +255,8 @@ func (l *ledger) change(account string, delta accountState) {
 
 // releaseHold applies a capture, void or expiry to the remainder of a hold. The expiry of a claimable
 // returns its money.
-func (l *ledger) releaseHold(f *ledgerEvent) {
-	t := f.transfer
+func (l *ledger) releaseHold(ev *ledgerEvent) {
+	t := ev.transfer
 	parent := l.payments[t.Parent]
 	if parent == nil || parent.kind != "hold" && !(parent.kind == "claimable" && t.Kind == "expire") {
 		l.violations.Add("%s (%s) refers to %q, which is not a hold", t.ID, t.Kind, t.Parent)
@@ -273,12 +273,12 @@ func (l *ledger) releaseHold(f *ledgerEvent) {
 	}
 	l.changeHeld(parent, -t.Amount.Amount)
 	parent.closed = parent.closed || t.Kind != "capture"
-	l.voidRemainder(f, parent)
+	l.voidRemainder(ev, parent)
 }
 
 // voidRemainder voids the rest of a hold if the event is a capture that was marked as final.
-func (l *ledger) voidRemainder(f *ledgerEvent, p *payment) {
-	if f.transfer.Kind == "capture" && f.effect != nil && f.effect.body.Final {
+func (l *ledger) voidRemainder(ev *ledgerEvent, p *payment) {
+	if ev.transfer.Kind == "capture" && ev.effect != nil && ev.effect.body.Final {
 		remainder := p.remaining()
 		p.closed = true
 		p.voided += remainder
@@ -344,28 +344,28 @@ func (l *ledger) checkBalanced(t *Transfer) {
 
 // addEntry posts a credit to an account, and adds an entry to its statement.
 func (l *ledger) addEntry(t *Transfer, account, kind string, credit int64) {
-	b := l.account(account)
-	amount := b.signedAmount(credit)
+	acct := l.account(account)
+	amount := acct.signedAmount(credit)
 	l.change(account, accountState{posted: amount, entries: 1})
-	after := b.current().plus(l.changes[account])
-	b.entries = append(b.entries, Entry{Entry: after.entries, Transfer: t.ID, Kind: kind, Amount: amount,
+	after := acct.current().plus(l.changes[account])
+	acct.entries = append(acct.entries, Entry{Entry: after.entries, Transfer: t.ID, Kind: kind, Amount: amount,
 		Balance: after.posted, Memo: t.Memo})
 }
 
 // commitChanges applies the current event's changes to the accounts, and reports any that it
 // overdraws.
-func (l *ledger) commitChanges(f *ledgerEvent) {
+func (l *ledger) commitChanges(ev *ledgerEvent) {
 	for _, id := range sortedKeys(l.changes) {
-		b, delta := l.account(id), l.changes[id]
-		s := b.current().plus(delta)
-		b.appendState(f, s)
-		if s.available() < 0 && delta.available() < 0 && !b.account.Overdraft {
+		acct, delta := l.account(id), l.changes[id]
+		s := acct.current().plus(delta)
+		acct.appendState(ev, s)
+		if s.available() < 0 && delta.available() < 0 && !acct.account.Overdraft {
 			l.violations.Add("%s overdrew account %s, which was left with %d posted and %d held",
-				f.transfer.ID, id, s.posted, s.held)
+				ev.transfer.ID, id, s.posted, s.held)
 		}
 		if s.held < 0 {
 			l.violations.Add("%s left account %s with a negative held amount of %d",
-				f.transfer.ID, id, s.held)
+				ev.transfer.ID, id, s.held)
 		}
 	}
 }

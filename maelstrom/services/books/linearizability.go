@@ -32,11 +32,11 @@ func newTimeBounds(events []*ledgerEvent) *timeBounds {
 	var acks []acknowledgement
 	b := &timeBounds{}
 	sentAt := time.Duration(0)
-	for i, f := range events {
-		if e := f.effect; e != nil {
+	for i, ev := range events {
+		if e := ev.effect; e != nil {
 			acks = append(acks, acknowledgement{e.acknowledgedAt(), i + 1})
 		}
-		sentAt = max(sentAt, f.sentAt)
+		sentAt = max(sentAt, ev.sentAt)
 		b.maxSentAt = append(b.maxSentAt, sentAt)
 	}
 	slices.SortFunc(acks, func(a, b acknowledgement) int { return cmp.Compare(a.at, b.at) })
@@ -66,29 +66,29 @@ func (b *timeBounds) maxApplied(at time.Duration) int {
 }
 
 // bounds returns the account's time bounds. Call it only after all events were replayed.
-func (b *accountHistory) bounds() *timeBounds {
-	if b.cachedBounds == nil {
-		b.cachedBounds = newTimeBounds(b.events)
+func (acct *accountHistory) bounds() *timeBounds {
+	if acct.cachedBounds == nil {
+		acct.cachedBounds = newTimeBounds(acct.events)
 	}
-	return b.cachedBounds
+	return acct.cachedBounds
 }
 
 // checkOrder checks that the order of an account's events respects real time: no event was
 // acknowledged before an earlier event was requested.
-func checkOrder(t *analysis) (violations Violations) {
-	for _, id := range sortedKeys(t.ledger.accounts) {
+func checkOrder(run *analysis) (violations Violations) {
+	for _, id := range sortedKeys(run.ledger.accounts) {
 		latestSentAt := time.Duration(-1)
 		var latest *ledgerEvent // the event that was requested at latestSentAt
-		for _, f := range t.ledger.accounts[id].events {
-			if f.effect == nil {
+		for _, ev := range run.ledger.accounts[id].events {
+			if ev.effect == nil {
 				continue
 			}
-			if f.effect.acknowledgedAt() < latestSentAt {
+			if ev.effect.acknowledgedAt() < latestSentAt {
 				violations.Add("event %s of account %s was acknowledged before event %s was requested, "+
-					"but follows it in the ledger", f.event.ID, id, latest.event.ID)
+					"but follows it in the ledger", ev.event.ID, id, latest.event.ID)
 			}
-			if f.effect.request.SentAt > latestSentAt {
-				latestSentAt, latest = f.effect.request.SentAt, f
+			if ev.effect.request.SentAt > latestSentAt {
+				latestSentAt, latest = ev.effect.request.SentAt, ev
 			}
 		}
 	}
@@ -97,27 +97,27 @@ func checkOrder(t *analysis) (violations Violations) {
 
 // checkReads checks that every read returned a state that the account had between the request and
 // the response, that versions never decrease, and that each version has one state.
-func checkReads(t *analysis) (violations Violations) {
+func checkReads(run *analysis) (violations Violations) {
 	byAccount := map[string][]Read{}
-	for _, r := range t.Reads {
+	for _, r := range run.Reads {
 		byAccount[r.Account.ID] = append(byAccount[r.Account.ID], r)
 		violations = append(violations, checkAccount(r.Node, &r.Account)...)
 	}
 	for _, id := range sortedKeys(byAccount) {
-		b := t.ledger.accounts[id]
-		if b == nil {
+		acct := run.ledger.accounts[id]
+		if acct == nil {
 			violations.Add("%s returned account %s, which was never opened", byAccount[id][0].Node, id)
 			continue
 		}
 		violations = append(violations, checkVersions(byAccount[id])...)
-		violations = append(violations, linearizeReads(byAccount[id], b, b.bounds())...)
+		violations = append(violations, linearizeReads(byAccount[id], acct, acct.bounds())...)
 	}
 	return violations
 }
 
 // linearizeReads matches an account's reads, in the order of their versions, with the earliest states
 // that they may have returned. All reads of one version must match the same state.
-func linearizeReads(reads []Read, b *accountHistory, bounds *timeBounds) (violations Violations) {
+func linearizeReads(reads []Read, acct *accountHistory, bounds *timeBounds) (violations Violations) {
 	slices.SortStableFunc(reads, func(a, b Read) int { return cmp.Compare(a.Account.Version, b.Account.Version) })
 	previous := 0
 	for len(reads) > 0 {
@@ -127,7 +127,7 @@ func linearizeReads(reads []Read, b *accountHistory, bounds *timeBounds) (violat
 		}
 		sameVersion := reads[:n]
 		reads = reads[n:]
-		earliest, latest := previous+1, len(b.states)
+		earliest, latest := previous+1, len(acct.states)
 		for i := range sameVersion {
 			r := &sameVersion[i]
 			if stateOf(&r.Account) != stateOf(&sameVersion[0].Account) {
@@ -139,11 +139,11 @@ func linearizeReads(reads []Read, b *accountHistory, bounds *timeBounds) (violat
 			latest = min(latest, bounds.maxApplied(r.ReceivedAt))
 		}
 		position := earliest
-		for position <= latest && b.states[position-1] != stateOf(&sameVersion[0].Account) {
+		for position <= latest && acct.states[position-1] != stateOf(&sameVersion[0].Account) {
 			position++
 		}
 		if position > latest {
-			violations = append(violations, explainMisplacedRead(sameVersion, b, bounds, previous))
+			violations = append(violations, explainMisplacedRead(sameVersion, acct, bounds, previous))
 			continue
 		}
 		previous = position
@@ -153,13 +153,13 @@ func linearizeReads(reads []Read, b *accountHistory, bounds *timeBounds) (violat
 
 // explainMisplacedRead describes one of the reads of a version that could not be linearized.
 // previous is the number of the state that the preceding version matched.
-func explainMisplacedRead(sameVersion []Read, b *accountHistory, bounds *timeBounds, previous int) string {
+func explainMisplacedRead(sameVersion []Read, acct *accountHistory, bounds *timeBounds, previous int) string {
 	r := &sameVersion[0]
 	for i := range sameVersion { // prefer a read that is impossible on its own
 		s := &sameVersion[i]
 		latest := bounds.maxApplied(s.ReceivedAt)
 		earliest := min(latest, max(0, bounds.minApplied(s.SentAt)-1))
-		if !slices.Contains(b.states[earliest:latest], stateOf(&s.Account)) {
+		if !slices.Contains(acct.states[earliest:latest], stateOf(&s.Account)) {
 			r = s
 		}
 	}
@@ -167,7 +167,7 @@ func explainMisplacedRead(sameVersion []Read, b *accountHistory, bounds *timeBou
 		"that state during the read (%.3f s to %.3f s). At that time it had reached change %d to %d "+
 		"out of %d, and the previous version that was read matches change %d",
 		r.Node, r.Account.ID, r.Account.Version, stateOf(&r.Account), r.SentAt.Seconds(), r.ReceivedAt.Seconds(),
-		bounds.minApplied(r.SentAt), bounds.maxApplied(r.ReceivedAt), len(b.states), previous)
+		bounds.minApplied(r.SentAt), bounds.maxApplied(r.ReceivedAt), len(acct.states), previous)
 }
 
 // checkVersions checks that a read that starts after another has finished does not return an older
@@ -209,24 +209,24 @@ func checkVersions(reads []Read) (violations Violations) {
 
 // checkStatementReads checks that each statement that was read during the run is a prefix of the final
 // statement, and ends with an entry that was the last one at some time during the read.
-func checkStatementReads(t *analysis) (violations Violations) {
-	for i := range t.StatementReads {
-		p := &t.StatementReads[i]
+func checkStatementReads(run *analysis) (violations Violations) {
+	for i := range run.StatementReads {
+		p := &run.StatementReads[i]
 		id := p.Statement.Account
-		b := t.ledger.accounts[id]
-		if b == nil {
+		acct := run.ledger.accounts[id]
+		if acct == nil {
 			violations.Add("%s returned a statement of account %s, which was never opened", p.Node, id)
 			continue
 		}
 		violations = append(violations, checkPage(p.Node, id, &p.Statement, 0, 0)...)
 		n := len(p.Statement.Items)
-		if index := firstMismatch(p.Statement.Items, b.entries[:min(n, len(b.entries))]); index >= 0 {
+		if index := firstMismatch(p.Statement.Items, acct.entries[:min(n, len(acct.entries))]); index >= 0 {
 			violations.Add("entry %d of the statement of %s changed: %s",
-				index+1, id, entryDifference(p.Statement.Items, b.entries, index, "in a read from "+p.Node, "at the end"))
+				index+1, id, entryDifference(p.Statement.Items, acct.entries, index, "in a read from "+p.Node, "at the end"))
 			continue
 		}
-		minEntries := b.stateAfter(b.bounds().minApplied(p.SentAt)).entries
-		maxEntries := b.stateAfter(b.bounds().maxApplied(p.ReceivedAt)).entries
+		minEntries := acct.stateAfter(acct.bounds().minApplied(p.SentAt)).entries
+		maxEntries := acct.stateAfter(acct.bounds().maxApplied(p.ReceivedAt)).entries
 		if n > maxEntries || n < minEntries && p.Statement.Next == "" {
 			violations.Add("%s returned the statement of %s up to entry %d, but during the read (%.3f s "+
 				"to %.3f s) its last entry was between %d and %d",
@@ -239,11 +239,11 @@ func checkStatementReads(t *analysis) (violations Violations) {
 // checkInsufficientFunds checks that a payment was rejected for insufficient funds only if the payer lacked
 // the money at some time during the request. It skips the items of a batch, because earlier items
 // may have spent the money.
-func checkInsufficientFunds(t *analysis) (violations Violations) {
-	for i := range t.rejections {
-		r := &t.rejections[i]
-		payer := t.ledger.accounts[r.body.From]
-		payee := t.ledger.accounts[r.body.To]
+func checkInsufficientFunds(run *analysis) (violations Violations) {
+	for i := range run.rejections {
+		r := &run.rejections[i]
+		payer := run.ledger.accounts[r.body.From]
+		payee := run.ledger.accounts[r.body.To]
 		payeeIsAsset := payee != nil && payee.account.Kind == "asset"
 		if r.inBatch || r.problem.Code != "insufficient-funds" || payer == nil || payeeIsAsset || r.request.Path != TransfersPath {
 			continue // paying an asset account lowers its balance, so the payee may lack the funds
