@@ -123,6 +123,7 @@ func (l *ledger) applyStart(ev *ledgerEvent) {
 	case "refund":
 		l.applyRefund(t)
 	case "capture", "claim":
+		// A capture needs a hold as its parent, and a claim needs a claimable.
 		if parent == nil || (t.Kind == "capture") != (parent.kind == "hold") || parent.remaining() < max(1, t.Amount.Amount) {
 			l.violations.Add("%s (%s) takes %d from %q, which does not have that much remaining",
 				t.ID, t.Kind, t.Amount.Amount, t.Parent)
