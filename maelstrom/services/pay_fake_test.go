@@ -121,13 +121,14 @@ func (f *fakePay) post(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	s, known := f.responses[key]
 	if !known && f.lossy && f.rng.IntN(10) == 0 {
-		status, problem := reject(503, "unavailable", []string{books.NotApplied, books.Unknown}[f.rng.IntN(2)])
+		outcome := []string{books.NotApplied, books.Unknown}[f.rng.IntN(2)]
+		status, problem := reject(503, "unavailable", outcome)
 		writeJSON(w, status, problem)
 		return
 	}
-	isReplay := known
-	if !known || s.lost && f.lossy && f.trigger("done twice") {
-		isReplay = false
+	runsAgain := known && s.lost && f.lossy && f.trigger("done twice")
+	isReplay := known && !runsAgain
+	if !isReplay {
 		var request fakeRequest
 		json.Unmarshal(body, &request)
 		status, v := f.execute(r.URL.Path, &request)
@@ -222,8 +223,11 @@ func (f *fakePay) applyChain(items []fakeRequest) (results []any) {
 		}
 		results = append(results, map[string]any{"status": status, "transfer": v})
 	}
-	if failed < 0 || failed > 0 && f.trigger("half a chain") {
-		for i := failed + 1; failed >= 0 && i < len(items); i++ {
+	if failed < 0 {
+		return results
+	}
+	if failed > 0 && f.trigger("half a chain") {
+		for range items[failed+1:] {
 			status, p := reject(409, "linked-failed", books.NotApplied)
 			results = append(results, map[string]any{"status": status, "problem": p})
 		}
@@ -267,10 +271,12 @@ func (f *fakePay) changeBalance(id string, posted, held int64) bool {
 		posted = -posted
 	}
 	available := a.Posted.Amount + posted - a.Held.Amount - held
-	if available < 0 && available+a.Held.Amount >= 0 && posted-held < 0 && !a.Overdraft && f.trigger("held is available") {
-		available += a.Held.Amount
+	overdraws := available < 0 && posted-held < 0 && !a.Overdraft
+	coveredByHeld := available+a.Held.Amount >= 0
+	if overdraws && coveredByHeld && f.trigger("held is available") {
+		overdraws = false
 	}
-	if available < 0 && posted-held < 0 && !a.Overdraft {
+	if overdraws {
 		return false
 	}
 	a.Posted.Amount += posted

@@ -143,7 +143,9 @@ func (e *effect) parse() (violations Violations) {
 	} else {
 		err = json.Unmarshal(e.raw, &e.transfer)
 	}
-	switch t := &e.transfer; {
+	t := &e.transfer
+	isSimplePayment := e.body.From != "" && e.body.To != ""
+	switch {
 	case err != nil || t.ID == "" && e.account.ID == "":
 		return Violations{fmt.Sprintf("%s returned a malformed response: %.200q", e.request, e.raw)}
 	case t.ID == "":
@@ -151,7 +153,7 @@ func (e *effect) parse() (violations Violations) {
 	case t.Memo != e.body.Memo:
 		return Violations{fmt.Sprintf("%s has the memo %q, but the response has %q",
 			e.request, e.body.Memo, t.Memo)}
-	case e.body.From != "" && e.body.To != "" && (t.Amount != e.body.Amount || !legsMove(t.Legs, e.body.From, e.body.To, t.Amount.Amount)):
+	case isSimplePayment && (t.Amount != e.body.Amount || !legsMove(t.Legs, e.body.From, e.body.To, t.Amount.Amount)):
 		return Violations{fmt.Sprintf("%s should move %d %s from %s to %s, but the response has the "+
 			"amount %d %s and the legs %s",
 			e.request, e.body.Amount.Amount, e.body.Amount.Currency, e.body.From, e.body.To,

@@ -258,7 +258,9 @@ func (l *ledger) change(account string, delta accountState) {
 func (l *ledger) releaseHold(ev *ledgerEvent) {
 	t := ev.transfer
 	parent := l.payments[t.Parent]
-	if parent == nil || parent.kind != "hold" && !(parent.kind == "claimable" && t.Kind == "expire") {
+	isHold := parent != nil && parent.kind == "hold"
+	isExpiredClaimable := parent != nil && parent.kind == "claimable" && t.Kind == "expire"
+	if !isHold && !isExpiredClaimable {
 		l.violations.Add("%s (%s) refers to %q, which is not a hold", t.ID, t.Kind, t.Parent)
 		return
 	}
