@@ -10,20 +10,20 @@ import (
 // Each key is a bug that fakePay can have, and its value is part of the expected violation.
 func TestChecksFindEachBugOfFakePay(t *testing.T) {
 	for bug, want := range map[string]string{
-		"done twice":                 "applied twice",
-		"says not_applied":           "returned not_applied",
-		"another replay":             "got a different response",
-		"half a chain":               "only one of the two was applied",
-		"held is available":          "overdrew account",
-		"debit without credit":       "the events add up to",
-		"refused and done":           "",
-		"acknowledged and lost":      "has no event for it",
-		"a gap in the statement":     "the statement of",
-		"captured twice":             "which had 0 remaining",
-		"a hold that stays":          "held",
-		"refunded twice":             "was refunded in total",
-		"events that one node skips": "polled a wrong event",
-		"a stale node":               " at version ", // a stale read, or a state that the account did not have then
+		"retry is applied again":              "applied twice",
+		"applied but reported as not_applied": "returned not_applied",
+		"replay differs":                      "got a different response",
+		"chain is partly applied":             "only one of the two was applied",
+		"held funds are spendable":            "overdrew account",
+		"debit without credit":                "the events add up to",
+		"unaffordable leg is skipped":         "",
+		"acknowledged but lost":               "has no event for it",
+		"a gap in the statement":              "the statement of",
+		"captured twice":                      "which had 0 remaining",
+		"void keeps funds held":               "held",
+		"refunded twice":                      "was refunded in total",
+		"one node skips events":               "polled a wrong event",
+		"a stale node":                        " at version ", // a stale read, or a state that the account did not have then
 	} {
 		t.Run(bug, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { expectViolation(t, bug, want, runAgainstFake(t, bug)) })

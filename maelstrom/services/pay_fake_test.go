@@ -72,9 +72,9 @@ func (f *fakePay) triggerSometimes(bug string) bool {
 // triggersNeeded returns how often a bug must be triggered so that the checks are sure to see it.
 func triggersNeeded(bug string) int {
 	switch bug {
-	case "says not_applied":
+	case "applied but reported as not_applied":
 		return 20 // the bug is visible only if the client then abandons the request
-	case "half a chain":
+	case "chain is partly applied":
 		return 2 // it is rare, but always visible
 	}
 	return 4
@@ -126,7 +126,7 @@ func (f *fakePay) post(w http.ResponseWriter, r *http.Request) {
 		writeJSON(w, status, problem)
 		return
 	}
-	runsAgain := known && s.lost && f.lossy && f.trigger("done twice")
+	runsAgain := known && s.lost && f.lossy && f.trigger("retry is applied again")
 	isReplay := known && !runsAgain
 	if !isReplay {
 		var request fakeRequest
@@ -141,7 +141,7 @@ func (f *fakePay) post(w http.ResponseWriter, r *http.Request) {
 		if s.lost {
 			outcome := books.Unknown
 			// The check needs the memo to match the event with the request.
-			if request.Memo != "" && f.trigger("says not_applied") {
+			if request.Memo != "" && f.trigger("applied but reported as not_applied") {
 				outcome = books.NotApplied
 			}
 			status, problem := reject(503, "outcome-unknown", outcome)
@@ -152,7 +152,7 @@ func (f *fakePay) post(w http.ResponseWriter, r *http.Request) {
 	if isReplay {
 		w.Header().Set("Idempotency-Replayed", "true")
 		s.body = bytes.ReplaceAll(s.body, []byte(`"replayed":false`), []byte(`"replayed":true`))
-		if f.triggerSometimes("another replay") {
+		if f.triggerSometimes("replay differs") {
 			s.body = append(s.body, ' ')
 		}
 	}
@@ -210,7 +210,7 @@ func (f *fakePay) applyBatch(items []fakeRequest) []any {
 }
 
 // applyChain applies linked items atomically: if one fails, it rolls back the others. With the bug
-// "half a chain", it keeps the items before the failed one.
+// "chain is partly applied", it keeps the items before the failed one.
 func (f *fakePay) applyChain(items []fakeRequest) (results []any) {
 	before := f.snapshot()
 	failed := -1
@@ -226,7 +226,7 @@ func (f *fakePay) applyChain(items []fakeRequest) (results []any) {
 	if failed < 0 {
 		return results
 	}
-	if failed > 0 && f.trigger("half a chain") {
+	if failed > 0 && f.trigger("chain is partly applied") {
 		for range items[failed+1:] {
 			status, p := reject(409, "linked-failed", books.NotApplied)
 			results = append(results, map[string]any{"status": status, "problem": p})
@@ -273,7 +273,7 @@ func (f *fakePay) changeBalance(id string, posted, held int64) bool {
 	available := a.Posted.Amount + posted - a.Held.Amount - held
 	overdraws := available < 0 && posted-held < 0 && !a.Overdraft
 	coveredByHeld := available+a.Held.Amount >= 0
-	if overdraws && coveredByHeld && f.trigger("held is available") {
+	if overdraws && coveredByHeld && f.trigger("held funds are spendable") {
 		overdraws = false
 	}
 	if overdraws {
@@ -332,14 +332,14 @@ func (f *fakePay) postLegs(t *books.Transfer, hold *books.Transfer, released int
 			continue
 		}
 		if !f.changeBalance(l.Account, l.Amount.Amount, 0) {
-			if f.triggerSometimes("refused and done") {
+			if f.triggerSometimes("unaffordable leg is skipped") {
 				continue
 			}
 			f.restore(before)
 			return reject(409, "insufficient-funds", books.NotApplied)
 		}
 	}
-	if f.triggerSometimes("acknowledged and lost") {
+	if f.triggerSometimes("acknowledged but lost") {
 		f.restore(before)
 		t.ID = fmt.Sprint("tr_lost", f.opportunities)
 		return 201, t
@@ -443,7 +443,7 @@ func (f *fakePay) actOn(parent *books.Transfer, action string, request *fakeRequ
 		}
 	default:
 		t.Kind = "void"
-		if !f.triggerSometimes("a hold that stays") {
+		if !f.triggerSometimes("void keeps funds held") {
 			f.changeBalance(parent.Legs[0].Account, 0, -amount)
 		}
 		*parent.Voided = plus(parent.Voided, amount)
@@ -498,7 +498,7 @@ func (f *fakePay) get(node int, w http.ResponseWriter, r *http.Request) {
 	case parts[0] == "events":
 		start, end := pageRange("after", len(f.events))
 		page := map[string]any{"items": f.events[start:end], "next": fmt.Sprint(end)}
-		if node == 2 && start < end && f.trigger("events that one node skips") {
+		if node == 2 && start < end && f.trigger("one node skips events") {
 			page["items"] = f.events[start+1 : end]
 		}
 		writeJSON(w, 200, page)
