@@ -32,7 +32,7 @@ func TestReturnsShare(t *testing.T) {
 		n.mu.Unlock()
 		b, err := n.replay(user, resumePoint{cursor: from, missed: missed})
 		if reset != nil || err != nil {
-			t.Fatalf("%s: %s %v", user, reset, err)
+			t.Fatalf("replay for %s: reset %+v, error %v; want neither", user, reset, err)
 		}
 		return b
 	}
