@@ -47,7 +47,7 @@ func (t *trade) awaitConvergence(ctx context.Context) time.Duration {
 	}
 }
 
-// fetchFinalState keeps the last observation of settle, unless its timeout interrupted that.
+// fetchFinalState keeps the last observation of awaitConvergence, unless a request in it failed.
 func (t *trade) fetchFinalState(ctx context.Context) {
 	if len(t.failed) > 0 {
 		t.fetchListings(ctx)

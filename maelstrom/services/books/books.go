@@ -8,7 +8,7 @@
 //   - No account spends money that it does not have.
 //   - Statements, balances and the totals of holds follow from the events.
 //   - A transfer between shards is decided once, and all shards apply that decision (cross.go).
-//   - A read returns a state that the account had between request and response (time.go).
+//   - A read returns a state that the account had during the read (linearizability.go).
 package books
 
 import (
