@@ -168,7 +168,7 @@ func (r *reader) join(found *source.Report) (*source.Data, error) {
 	var all []*source.Set
 	for _, f := range r.files {
 		for _, s := range f.sets[1:] {
-			found.Add(s.LeftOut(f.sets[0]))
+			found.Add(s.SkippedFinding(f.sets[0]))
 		}
 		f.sets[0].Name = f.name
 		all = append(all, f.sets[0])

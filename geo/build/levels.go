@@ -32,7 +32,7 @@ func readLevel(s *source.Set, i int, o source.Options, layers []source.Level) (*
 		o = layers[i].Options
 	}
 	if i > 0 {
-		o = s.Only(o)
+		o = s.WithoutMissingProperties(o)
 	}
 	l := &level{set: s}
 	var err error
@@ -75,7 +75,7 @@ func joinFiles(files []*source.Set, o source.Options, layers []source.Level,
 		case err != nil:
 			return nil, fmt.Errorf("%s: %w", s.Name, err)
 		case i >= regions:
-			found.Join(&l.found)
+			found.Merge(&l.found)
 			others = append(others, l)
 			continue
 		case i > 0:
@@ -104,7 +104,7 @@ func joinObjects(objects []*source.Set, o source.Options, layers []source.Level,
 	found *source.Report) (*source.Data, error) {
 	if len(layers) > 0 && byProperties(layers) {
 		for _, s := range objects[1:] {
-			found.Add(s.LeftOut(objects[0]))
+			found.Add(s.SkippedFinding(objects[0]))
 		}
 		return objects[0].Data(o, found)
 	}
@@ -112,7 +112,7 @@ func joinObjects(objects []*source.Set, o source.Options, layers []source.Level,
 	var all []*level
 	for i, s := range objects {
 		if i > 0 && s.Regions() == 0 {
-			found.Add(s.LeftOut(objects[0]))
+			found.Add(s.SkippedFinding(objects[0]))
 			continue
 		}
 		l, err := readLevel(s, i, o, layers)
@@ -120,7 +120,7 @@ func joinObjects(objects []*source.Set, o source.Options, layers []source.Level,
 		case i == 0 && err != nil:
 			return nil, err
 		case i > 0 && (err != nil || l.isNameless() || all[len(all)-1].under(l, true) != ""):
-			found.Add(s.LeftOut(objects[0]))
+			found.Add(s.SkippedFinding(objects[0]))
 		default:
 			all = append(all, l)
 		}
@@ -142,7 +142,7 @@ func countError(levels int, layers []source.Level) error {
 // join makes one Data of levels, the finest first.
 func join(all []*level, layers []source.Level, found *source.Report) (*source.Data, error) {
 	if len(all) == 1 && len(layers) == 0 {
-		found.Join(&all[0].found)
+		found.Merge(&all[0].found)
 		return all[0].Data, nil
 	}
 	names, err := namesOf(all, layers)
@@ -152,7 +152,7 @@ func join(all []*level, layers []source.Level, found *source.Report) (*source.Da
 	var guessed []string
 	for i, l := range all {
 		l.found.Drop("guessed")
-		found.Join(&l.found)
+		found.Merge(&l.found)
 		guessed = append(guessed, l.set.Keys(names[i])+" of "+cmp.Or(l.set.Name, "the file"))
 	}
 	found.Add(source.Finding{Kind: "guessed", Detail: "the layers are " + strings.Join(guessed, ", ")})

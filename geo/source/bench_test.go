@@ -10,8 +10,8 @@ import (
 	"dongne/internal/testsize"
 )
 
-// country returns a FeatureCollection of regions with so many points each.
-func country(regions, points int) []byte {
+// syntheticCountry returns a FeatureCollection of regions with so many points each.
+func syntheticCountry(regions, points int) []byte {
 	buf := []byte(`{"type":"FeatureCollection","features":[`)
 	for i := range regions {
 		if i > 0 {
@@ -34,7 +34,7 @@ func country(regions, points int) []byte {
 }
 
 func BenchmarkRead(b *testing.B) {
-	text := country(3500, 200)
+	text := syntheticCountry(3500, 200)
 	b.SetBytes(int64(len(text)))
 	b.ReportAllocs()
 	defer testsize.ReportCPU(b, testsize.CPUTime(b))

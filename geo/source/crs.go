@@ -8,10 +8,10 @@ import (
 	"dongne/geo/plane"
 )
 
-// declare reads a crs member, which the 2008 version of GeoJSON had and ogr2ogr still writes. It
+// readCRSMember reads a crs member, which the 2008 version of GeoJSON had and ogr2ogr still writes. It
 // does nothing if the system is already set. An unsupported system makes the file invalid, because
 // even degrees can be hundreds of meters off in another datum.
-func (r *reader) declare(text []byte) {
+func (r *reader) readCRSMember(text []byte) {
 	var crs struct {
 		Properties struct {
 			Name, Href string
@@ -32,15 +32,15 @@ func (r *reader) declare(text []byte) {
 	}
 }
 
-// project converts a feature's coordinates to degrees. Coordinates that are all valid as degrees
+// convertToDegrees converts a feature's coordinates to degrees. Coordinates that are all valid as degrees
 // are left as they are, because as meters they would be within 180 m of the system's origin.
-func (r *reader) project(f *feature) {
+func (r *reader) convertToDegrees(f *feature) {
 	if r.system == nil {
 		return
 	}
 	for ring := range f.rings {
 		for _, s := range *ring {
-			if !s.onEarth() {
+			if !s.inRange() {
 				r.unproject(f)
 				return
 			}
@@ -53,9 +53,9 @@ func (r *reader) unproject(f *feature) {
 		for i, s := range *ring {
 			lon, lat := r.system.LonLat(float64(s.x)/plane.Unit, float64(s.y)/plane.Unit)
 			if math.IsNaN(lon + lat) {
-				lon = degreesMax // out of range, so the position is dropped
+				lon = maxCoordinate // out of range, so the position is dropped
 			}
-			(*ring)[i] = spot{units(lon * plane.Unit), units(lat * plane.Unit)}
+			(*ring)[i] = position{roundToUnits(lon * plane.Unit), roundToUnits(lat * plane.Unit)}
 		}
 	}
 }

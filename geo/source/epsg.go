@@ -24,20 +24,20 @@ var epsgPattern = regexp.MustCompile(`(?:^|EPSG.*[:/#])(\d{1,9})(?:\+\d+|/\w*/?)
 var wgs84Pattern = regexp.MustCompile(`(CRS:?84H?|OGC:2:84|^(GCS_)?WGS[ _-]?(19)?84)$` +
 	`|^\+PROJ=LONGLAT (\+ELLPS=WGS84 )?\+DATUM=WGS84\b`)
 
-// belts are Korea's systems, by EPSG code; longitudes are in degrees. The modified ones lie 10.405 seconds farther east.
-var belts = map[int]struct {
+// koreanBelts are Korea's systems, by EPSG code; longitudes are in degrees. The modified ones lie 10.405 seconds farther east.
+var koreanBelts = map[int]struct {
 	bessel           bool
 	lon, east, north float64
 }{
 	2096: {true, 129, 200_000, 500_000}, 2097: {true, 127, 200_000, 500_000}, 2098: {true, 125, 200_000, 500_000},
-	5173: {true, 125 + modified, 200_000, 500_000}, 5174: {true, 127 + modified, 200_000, 500_000}, 5175: {true, 127 + modified, 200_000, 550_000},
-	5176: {true, 129 + modified, 200_000, 500_000}, 5177: {true, 131 + modified, 200_000, 500_000},
+	5173: {true, 125 + modifiedBeltOffset, 200_000, 500_000}, 5174: {true, 127 + modifiedBeltOffset, 200_000, 500_000}, 5175: {true, 127 + modifiedBeltOffset, 200_000, 550_000},
+	5176: {true, 129 + modifiedBeltOffset, 200_000, 500_000}, 5177: {true, 131 + modifiedBeltOffset, 200_000, 500_000},
 	5180: {false, 125, 200_000, 500_000}, 5181: {false, 127, 200_000, 500_000}, 5182: {false, 127, 200_000, 550_000},
 	5183: {false, 129, 200_000, 500_000}, 5184: {false, 131, 200_000, 500_000},
 	5185: {false, 125, 200_000, 600_000}, 5186: {false, 127, 200_000, 600_000}, 5187: {false, 129, 200_000, 600_000}, 5188: {false, 131, 200_000, 600_000},
 }
 
-const modified = 10.405 / 3600
+const modifiedBeltOffset = 10.405 / 3600
 
 // ParseCRS returns the coordinate system with a name such as EPSG:5186, urn:ogc:def:crs:EPSG::5186
 // or urn:ogc:def:crs:OGC:1.3:CRS84, or with a WKT description, as in a shapefile's .prj file.
@@ -55,38 +55,38 @@ func ParseCRS(text string) (*System, error) {
 		return nil, fmt.Errorf("invalid coordinate system %.100q; want a name such as EPSG:5186", text)
 	}
 	code, _ := strconv.Atoi(match[1]) // the pattern has validated it
-	return byCode(code)
+	return systemByEPSGCode(code)
 }
 
-func byCode(code int) (*System, error) {
-	belt, korean := belts[code]
+func systemByEPSGCode(code int) (*System, error) {
+	belt, korean := koreanBelts[code]
 	switch zone := code % 100; {
 	case slices.Contains(geographicCodes, code):
 		return &System{}, nil
 	case code == 3857 || code == 900913:
-		return &System{mercator: webMercator}, nil
+		return &System{inverse: inverseWebMercator}, nil
 	case korean && belt.bessel:
-		return korea(bessel, origin{belt.lon * degree, 38 * degree, 1, belt.east, belt.north}), nil
+		return koreanSystem(bessel, origin{belt.lon * degree, 38 * degree, 1, belt.east, belt.north}), nil
 	case korean:
-		return korea(grs80, origin{belt.lon * degree, 38 * degree, 1, belt.east, belt.north}), nil
+		return koreanSystem(grs80, origin{belt.lon * degree, 38 * degree, 1, belt.east, belt.north}), nil
 	case code == 5178:
-		return korea(bessel, unified), nil
+		return koreanSystem(bessel, unifiedOrigin), nil
 	case code == 5179:
-		return korea(grs80, unified), nil
+		return koreanSystem(grs80, unifiedOrigin), nil
 	case (code/100 == 326 || code/100 == 327 || code/100 == 258 || code/100 == 269) && zone >= 1 && zone <= 60: // UTM of WGS 84, ETRS89 and NAD83
 		o := origin{lon: float64(6*zone-183) * degree, scale: 0.9996, east: 500_000}
 		if code/100 == 327 {
 			o.north = 10_000_000
 		}
-		return &System{mercator: transverse(grs80, o)}, nil
+		return &System{inverse: inverseTransverseMercator(grs80, o)}, nil
 	}
 	return nil, fmt.Errorf("EPSG:%d is not supported; use a Korean system, UTM or EPSG:4326, "+
 		"or convert the file with ogr2ogr -t_srs EPSG:4326", code)
 }
 
-// unified is the origin of the system for all of Korea.
-var unified = origin{127.5 * degree, 38 * degree, 0.9996, 1_000_000, 2_000_000}
+// unifiedOrigin is the origin of the system for all of Korea.
+var unifiedOrigin = origin{127.5 * degree, 38 * degree, 0.9996, 1_000_000, 2_000_000}
 
-func korea(e ellipsoid, o origin) *System {
-	return &System{mercator: transverse(e, o), shift: e == bessel}
+func koreanSystem(e ellipsoid, o origin) *System {
+	return &System{inverse: inverseTransverseMercator(e, o), isKorean1985: e == bessel}
 }

@@ -10,10 +10,10 @@ func Read(in io.Reader, o Options) (*Data, *Report, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	found := new(Report)
+	report := new(Report)
 	for _, s := range sets[1:] {
-		found.Add(s.LeftOut(sets[0]))
+		report.Add(s.SkippedFinding(sets[0]))
 	}
-	data, err := sets[0].Data(o, found)
-	return data, found, err
+	data, err := sets[0].Data(o, report)
+	return data, report, err
 }

@@ -37,8 +37,8 @@ func CheckFormat(head []byte) error {
 // whether the file could be JSON.
 func (r *reader) checkStart() bool {
 	first := r.peek()
-	r.ahead()
-	if err := CheckFormat(r.buf[r.at:]); err != nil {
+	r.fillForNumber()
+	if err := CheckFormat(r.buf[r.pos:]); err != nil {
 		r.fail("%w", err)
 		return true
 	}

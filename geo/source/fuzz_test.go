@@ -17,8 +17,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// sound says what of Data breaks its promises.
-func sound(data *source.Data) error {
+// checkInvariants says what of Data breaks its promises.
+func checkInvariants(data *source.Data) error {
 	for _, r := range data.Regions {
 		if len(r.Places) != len(data.Layers) || r.Places[0].ID == "" || !json.Valid([]byte(r.Properties)) || len(r.Polygons) == 0 {
 			return fmt.Errorf("region %+v in layers %q", r, data.Layers)
@@ -62,7 +62,7 @@ func FuzzRead(f *testing.F) {
 		if err != nil {
 			return
 		}
-		testcheck.NoError(t, sound(data))
+		testcheck.NoError(t, checkInvariants(data))
 		again, _, err := source.Read(iotest.HalfReader(strings.NewReader(text)), source.Options{})
 		if diff := cmp.Diff(data, again); err != nil || diff != "" {
 			t.Fatalf("read again: %v %s", err, diff)
@@ -70,7 +70,7 @@ func FuzzRead(f *testing.F) {
 	})
 }
 
-var plain = regexp.MustCompile(`^-?[0-9]{1,3}(\.[0-9]{1,30})?$`)
+var decimalPattern = regexp.MustCompile(`^-?[0-9]{1,3}(\.[0-9]{1,30})?$`)
 
 // FuzzCoordinate: a number of degrees is rounded to the next unit, halves away from 0.
 func FuzzCoordinate(f *testing.F) {
@@ -79,7 +79,7 @@ func FuzzCoordinate(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		degrees, ok := new(big.Rat).SetString(text)
-		if !plain.MatchString(text) || !ok || new(big.Rat).Abs(degrees).Cmp(big.NewRat(180, 1)) > 0 {
+		if !decimalPattern.MatchString(text) || !ok || new(big.Rat).Abs(degrees).Cmp(big.NewRat(180, 1)) > 0 {
 			return
 		}
 		want := new(big.Rat).Mul(degrees, big.NewRat(1e7, 1)).FloatString(0)

@@ -11,14 +11,14 @@ import (
 )
 
 // checkProperties fails if keys name a property that no subject has.
-func checkProperties(subjects []subject, keys []key) error {
+func checkProperties(regionFeatures []regionFeature, keys []layerKey) error {
 	for _, k := range keys {
 		for _, name := range []string{k.id, k.name} {
-			if name == "" || has(subjects, name) {
+			if name == "" || hasProperty(regionFeatures, name) {
 				continue
 			}
 			var names []string
-			for _, f := range subjects[0].fields {
+			for _, f := range regionFeatures[0].fields {
 				names = append(names, f.name)
 			}
 			return fmt.Errorf("no region has the property %.100q; the first region has %.1000s",
@@ -28,25 +28,25 @@ func checkProperties(subjects []subject, keys []key) error {
 	return nil
 }
 
-func has(subjects []subject, property string) bool {
-	return slices.ContainsFunc(subjects, func(s subject) bool { return raw(s.fields, property) != "" })
+func hasProperty(regionFeatures []regionFeature, property string) bool {
+	return slices.ContainsFunc(regionFeatures, func(s regionFeature) bool { return rawProperty(s.fields, property) != "" })
 }
 
 // columns is a view of the subjects' properties as a table.
 type columns struct {
-	subjects []subject
-	byLower  map[string]string // property names, by their lowercase form
+	regionFeatures []regionFeature
+	byLower        map[string]string // property names, by their lowercase form
 
 	// candidates are the properties that most subjects have, except styles, constants and row
 	// counters.
 	candidates []string
 }
 
-func columnsOf(subjects []subject) columns {
-	c := columns{subjects: subjects, byLower: map[string]string{}}
+func columnsOf(regionFeatures []regionFeature) columns {
+	c := columns{regionFeatures: regionFeatures, byLower: map[string]string{}}
 	uses := map[string]int{}
 	var names []string
-	for _, s := range subjects {
+	for _, s := range regionFeatures {
 		for _, f := range s.fields {
 			uses[f.name]++
 			if uses[f.name] == 1 {
@@ -58,7 +58,7 @@ func columnsOf(subjects []subject) columns {
 	}
 	for _, name := range names {
 		switch {
-		case 2*uses[name] <= len(subjects):
+		case 2*uses[name] <= len(regionFeatures):
 		case c.isRowCounter(name):
 			delete(c.byLower, strings.ToLower(name))
 		case !calledStyle(name) && !c.hasColors(name) && !c.isConstant(name):
@@ -71,8 +71,8 @@ func columnsOf(subjects []subject) columns {
 // count returns the number of subjects that have a property, and its number of distinct values.
 func (c columns) count(name string) (filled, values int) {
 	distinct := map[string]bool{}
-	for _, s := range c.subjects {
-		if v := value(s.fields, name); v != "" {
+	for _, s := range c.regionFeatures {
+		if v := propertyText(s.fields, name); v != "" {
 			filled++
 			distinct[v] = true
 		}
@@ -82,8 +82,8 @@ func (c columns) count(name string) (filled, values int) {
 
 // countMatching returns the number of subjects whose value of a property satisfies match.
 func (c columns) countMatching(name string, match func(value string) bool) (n int) {
-	for _, s := range c.subjects {
-		if match(value(s.fields, name)) {
+	for _, s := range c.regionFeatures {
+		if match(propertyText(s.fields, name)) {
 			n++
 		}
 	}
@@ -93,10 +93,10 @@ func (c columns) countMatching(name string, match func(value string) bool) (n in
 // firstPresent returns the first of the space-separated properties that nearly all subjects have,
 // or else the most common one that more than half have. It also returns its number of values.
 func (c columns) firstPresent(names string) (name string, values int) {
-	most := len(c.subjects) / 2
+	most := len(c.regionFeatures) / 2
 	for lower := range strings.FieldsSeq(names) {
 		next := c.byLower[lower]
-		if next == "" || 10*most >= 9*len(c.subjects) {
+		if next == "" || 10*most >= 9*len(c.regionFeatures) {
 			continue
 		}
 		if filled, n := c.count(next); filled > most {
@@ -107,20 +107,20 @@ func (c columns) firstPresent(names string) (name string, values int) {
 }
 
 // guessLayers returns the properties of the finest layer and of its parents.
-func (c columns) guessLayers(o Options) []key {
-	name, _ := c.firstPresent(levels[0].names + " " + levels[1].names)
+func (c columns) guessLayers(o Options) []layerKey {
+	name, _ := c.firstPresent(knownLevels[0].names + " " + knownLevels[1].names)
 	if name == "" || c.isConstant(name) {
 		name = c.guessName()
 	}
-	finest, level := key{"neighbourhood", o.ID, name}, 1
+	finest, level := layerKey{"neighbourhood", o.ID, name}, 1
 	if o.ID == "" {
 		finest, level = c.guessFinest(name)
 	}
-	keys := []key{finest}
-	for _, l := range levels[max(level, 1)+1:] {
+	keys := []layerKey{finest}
+	for _, l := range knownLevels[max(level, 1)+1:] {
 		if id, _ := c.firstPresent(l.ids); id != "" && id != finest.id && id != finest.name {
 			name, _ := c.firstPresent(l.names)
-			keys = append(keys, key{l.layer, id, cmp.Or(name, id)})
+			keys = append(keys, layerKey{l.layer, id, cmp.Or(name, id)})
 		}
 	}
 	if c.isCategory(finest.name, finest.id) {
@@ -136,26 +136,26 @@ func (c columns) guessLayers(o Options) []key {
 // It prefers the first well-known ID that is distinct for most subjects. If that ID belongs to a
 // coarse level with another name property, the subjects are smaller regions within that level,
 // unless every subject has its own ID.
-func (c columns) guessFinest(name string) (key, int) {
+func (c columns) guessFinest(name string) (layerKey, int) {
 	guessed := c.guessKey(name)
-	for i, l := range levels {
+	for i, l := range knownLevels {
 		id, values := c.firstPresent(l.ids)
-		if 2*values <= len(c.subjects) {
+		if 2*values <= len(c.regionFeatures) {
 			continue
 		}
 		levelName, _ := c.firstPresent(l.names)
 		levelName = cmp.Or(levelName, name, id)
-		isUnique := id != levelName && values == len(c.subjects)
+		isUnique := id != levelName && values == len(c.regionFeatures)
 		if i > 1 && name != "" && name != levelName && !isUnique {
 			break
 		}
 		if strings.EqualFold(id, "id") && guessed != "" && c.countsFrom(id, 1) {
 			break // the values may be row numbers, and there is another key
 		}
-		return key{l.layer, id, levelName}, i
+		return layerKey{l.layer, id, levelName}, i
 	}
 	id := cmp.Or(guessed, name, c.firstUniqueText(), c.firstCalledName())
-	return key{"neighbourhood", id, name}, 1
+	return layerKey{"neighbourhood", id, name}, 1
 }
 
 // guessKey returns the property that most likely identifies the regions, or "" if there is none. It
@@ -184,58 +184,58 @@ func (c columns) isKey(property, name string, values int) bool {
 	if keyRank(property) == numberKey {
 		isValid = isNumbered
 	}
-	if 10*c.countMatching(property, isValid) < 9*len(c.subjects) {
+	if 10*c.countMatching(property, isValid) < 9*len(c.regionFeatures) {
 		return false
 	}
 	pairs := map[Place]bool{}
-	for _, s := range c.subjects {
-		if id := value(s.fields, property); id != "" {
-			pairs[Place{id, value(s.fields, name)}] = true
+	for _, s := range c.regionFeatures {
+		if id := propertyText(s.fields, property); id != "" {
+			pairs[Place{id, propertyText(s.fields, name)}] = true
 		}
 	}
 	if 10*values < 9*len(pairs) {
 		return false
 	}
-	return 2*values > len(c.subjects) || values > 1 && c.groupsIslands(property)
+	return 2*values > len(c.regionFeatures) || values > 1 && c.groupsIslands(property)
 }
 
 // groupsIslands reports whether subjects with the same value of a property rarely touch. The
 // islands of one region do not touch, but the wards of one zone do. To limit memory, it checks only
 // a few points of each subject.
 func (c columns) groupsIslands(property string) bool {
-	const samplesPerSubject = 4
+	const samplesPerFeature = 4
 	type sample struct {
 		value string
 		point plane.Point
 	}
 	owners := map[sample]int{}
-	for i, s := range c.subjects {
+	for i, s := range c.regionFeatures {
 		points := s.largestRing().points
-		for n := range samplesPerSubject {
-			owners[sample{value(s.fields, property), points[n*len(points)/samplesPerSubject]}] = i
+		for n := range samplesPerFeature {
+			owners[sample{propertyText(s.fields, property), points[n*len(points)/samplesPerFeature]}] = i
 		}
 	}
 	touching := map[int]bool{}
-	for i, s := range c.subjects {
-		v := value(s.fields, property)
+	for i, s := range c.regionFeatures {
+		v := propertyText(s.fields, property)
 		for _, p := range s.largestRing().points {
 			if owner, sampled := owners[sample{v, p}]; sampled && owner != i {
 				touching[i], touching[owner] = true, true
 			}
 		}
 	}
-	return 2*len(touching) < len(c.subjects)
+	return 2*len(touching) < len(c.regionFeatures)
 }
 
 // isRowCounter reports whether a property only numbers the rows of the file. It does not compare
 // the values with the rows' positions, because the result would then depend on the file's order.
 func (c columns) isRowCounter(name string) bool {
 	if !strings.EqualFold(name, "id") {
-		return calledRowCounter(name) && 2*c.countMatching(name, isInteger) > len(c.subjects)
+		return calledRowCounter(name) && 2*c.countMatching(name, isInteger) > len(c.regionFeatures)
 	}
 	// GeoPandas writes its zero-based row index as the id, and ArcGIS copies OBJECTID to it.
-	return c.countsFrom(name, 0) || !slices.ContainsFunc(c.subjects, func(s subject) bool {
-		id := value(s.fields, name)
+	return c.countsFrom(name, 0) || !slices.ContainsFunc(c.regionFeatures, func(s regionFeature) bool {
+		id := propertyText(s.fields, name)
 		return !isInteger(id) || !slices.ContainsFunc(s.fields, func(f field) bool {
 			return textOf(f.value) == id && calledRowCounter(f.name)
 		})
@@ -245,9 +245,9 @@ func (c columns) isRowCounter(name string) bool {
 // countsFrom reports whether a property's values are the consecutive integers from first, each
 // exactly once and in any order.
 func (c columns) countsFrom(name string, first int) bool {
-	seen := make([]bool, len(c.subjects))
-	for _, s := range c.subjects {
-		n, err := strconv.Atoi(value(s.fields, name))
+	seen := make([]bool, len(c.regionFeatures))
+	for _, s := range c.regionFeatures {
+		n, err := strconv.Atoi(propertyText(s.fields, name))
 		if err != nil || n < first || n-first >= len(seen) || seen[n-first] {
 			return false
 		}
@@ -260,7 +260,7 @@ func (c columns) countsFrom(name string, first int) bool {
 func (c columns) firstUniqueText() string {
 	for _, name := range c.candidates {
 		_, values := c.count(name)
-		if values == len(c.subjects) && strings.HasPrefix(raw(c.subjects[0].fields, name), `"`) {
+		if values == len(c.regionFeatures) && strings.HasPrefix(rawProperty(c.regionFeatures[0].fields, name), `"`) {
 			return name
 		}
 	}
@@ -281,8 +281,8 @@ func (c columns) guessName() (best string) {
 	bestScore := 0
 	for _, name := range c.candidates {
 		texts, distinct := 0, map[string]bool{}
-		for _, s := range c.subjects {
-			if v := value(s.fields, name); isText(v) && strings.HasPrefix(raw(s.fields, name), `"`) {
+		for _, s := range c.regionFeatures {
+			if v := propertyText(s.fields, name); isText(v) && strings.HasPrefix(rawProperty(s.fields, name), `"`) {
 				texts++
 				distinct[v] = true
 			}
@@ -291,7 +291,7 @@ func (c columns) guessName() (best string) {
 		if calledName(name) {
 			score *= 2
 		}
-		if 2*texts > len(c.subjects) && score > bestScore && !calledPerson(name) {
+		if 2*texts > len(c.regionFeatures) && score > bestScore && !calledPerson(name) {
 			best, bestScore = name, score
 		}
 	}
@@ -316,8 +316,8 @@ func (c columns) isConstant(property string) bool {
 // hasColors reports whether all values of a property are CSS colors. Values such as #101 and #102
 // could be house numbers, so at least one value must be longer or contain a letter.
 func (c columns) hasColors(name string) (certain bool) {
-	for _, s := range c.subjects {
-		v := value(s.fields, name)
+	for _, s := range c.regionFeatures {
+		v := propertyText(s.fields, name)
 		if v != "" && !colorPattern.MatchString(v) {
 			return false
 		}

@@ -5,7 +5,7 @@ import "regexp"
 // GuessedKey returns the property that holds a layer's IDs according to the report's "guessed"
 // finding. It returns "" if the IDs are names or are derived. If the report has no guess for the
 // layer, because the options specified its properties, found is false.
-func (r *Report) GuessedKey(layer string) (property string, found bool) {
+func (r *Report) GuessedKey(layer string) (property string, ok bool) {
 	pattern, err := regexp.Compile(`[ ,]` + regexp.QuoteMeta(layer) + `=(.*?)(:|,| of |$)`)
 	if err != nil {
 		return "", false // the layer's name is not UTF-8

@@ -66,21 +66,21 @@ func geohash(p plane.Point) string {
 }
 
 // largestRing returns the subject's outline with the largest area.
-func (s *subject) largestRing() outline {
+func (s *regionFeature) largestRing() outline {
 	return slices.MaxFunc(s.outlines, func(a, b outline) int { return cmp.Compare(a.size, b.size) })
 }
 
-// sortSubjects sorts features from west to east, and breaks ties by their shapes and properties.
+// sortFeatures sorts features from west to east, and breaks ties by their shapes and properties.
 // Every later step that prefers one feature to another is then independent of the file's order.
-func sortSubjects(subjects []subject) {
-	slices.SortFunc(subjects, func(a, b subject) int {
+func sortFeatures(regionFeatures []regionFeature) {
+	slices.SortFunc(regionFeatures, func(a, b regionFeature) int {
 		if order := a.outlines[0].box.Min.Compare(b.outlines[0].box.Min); order != 0 {
 			return order
 		}
 		return cmp.Or(
 			slices.CompareFunc(a.outlines, b.outlines, compareOutlines),
 			slices.CompareFunc(a.fields, b.fields, compareFields),
-			strings.Compare(raw(a.fields, "id"), raw(b.fields, "id")),
+			strings.Compare(rawProperty(a.fields, "id"), rawProperty(b.fields, "id")),
 		)
 	})
 }
@@ -99,10 +99,10 @@ func compareFields(a, b field) int {
 
 // groupParts returns the features of each region, the largest first. If merge is true, features
 // with the same ID, name and parents are parts of one region. Otherwise each feature is a region.
-func groupParts(subjects []subject, merge bool) (regions [][]*subject) {
+func groupParts(regionFeatures []regionFeature, merge bool) (regions [][]*regionFeature) {
 	indexes := map[string]int{}
-	for i := range subjects {
-		s := &subjects[i]
+	for i := range regionFeatures {
+		s := &regionFeatures[i]
 		var identity []byte
 		for _, p := range s.places {
 			identity = strconv.AppendQuote(strconv.AppendQuote(identity, p.ID), p.Name)
@@ -116,7 +116,7 @@ func groupParts(subjects []subject, merge bool) (regions [][]*subject) {
 		regions[index] = append(regions[index], s)
 	}
 	for _, parts := range regions {
-		slices.SortStableFunc(parts, func(a, b *subject) int {
+		slices.SortStableFunc(parts, func(a, b *regionFeature) int {
 			return cmp.Compare(b.largestRing().size, a.largestRing().size)
 		})
 	}
@@ -126,7 +126,7 @@ func groupParts(subjects []subject, merge bool) (regions [][]*subject) {
 // deriveIDs assigns a derived ID to each region that has no ID, or that shares its ID with another
 // region. A region retains a shared ID only if it is far larger than all others with that ID, as
 // Australia is compared with its Ashmore and Cartier Islands in Natural Earth.
-func (r *reader) deriveIDs(regions [][]*subject) {
+func (r *reader) deriveIDs(regions [][]*regionFeature) {
 	const minOwnedShare = 0.9 // of the area of all regions with the ID
 	uses, areas, taken := map[string]int{}, map[string]float64{}, map[string]bool{}
 	for _, parts := range regions {
@@ -142,10 +142,10 @@ func (r *reader) deriveIDs(regions [][]*subject) {
 		case id == "":
 			place.ID = DeriveID(namelessBase, center, taken)
 			place.Name = place.ID
-			r.about(s, "no-id", "the region has no ID or name; its ID is derived from its location")
+			r.addRegionFinding(s, "no-id", "the region has no ID or name; its ID is derived from its location")
 		case uses[id] > 1 && s.largestRing().size <= minOwnedShare*areas[id]:
 			place.ID = DeriveID(id, center, taken)
-			r.about(s, "duplicate-id", fmt.Sprintf(
+			r.addRegionFinding(s, "duplicate-id", fmt.Sprintf(
 				"%d regions have the ID %q; this one's location is appended to it", uses[id], id))
 		}
 	}

@@ -57,9 +57,9 @@ func TestGuessKey(t *testing.T) {
 		{"a parent's code", table("town_code name", "1 East", "1 West", "2 South"), "name", 3},
 		{"a word that ends in no", table("terreno name", "flat East", "steep West"), "name", 2},
 	} {
-		data, found := read(t, test.file, source.Options{})
+		data, report := read(t, test.file, source.Options{})
 		want := "the layers are neighbourhood=" + test.want
-		if got := found.Findings[0].Detail; got != want || len(data.Regions) != test.regions {
+		if got := report.Findings[0].Detail; got != want || len(data.Regions) != test.regions {
 			t.Errorf("%s: %s, %d regions; want %s, %d", test.name, got, len(data.Regions), want, test.regions)
 		}
 	}

@@ -7,10 +7,10 @@ import (
 	"unicode"
 )
 
-// key says which properties hold a layer's ids and names.
-type key struct{ layer, id, name string }
+// layerKey says which properties hold a layer's ids and names.
+type layerKey struct{ layer, id, name string }
 
-func (k key) String() string {
+func (k layerKey) String() string {
 	if k.id == k.name {
 		return k.layer + "=" + k.id
 	}
@@ -18,7 +18,7 @@ func (k key) String() string {
 }
 
 // parseLayers reads Options; nil: nothing is said.
-func parseLayers(o Options) (keys []key, err error) {
+func parseLayers(o Options) (keys []layerKey, err error) {
 	if o.Layers == "" {
 		return nil, nil
 	}
@@ -37,7 +37,7 @@ func parseLayers(o Options) (keys []key, err error) {
 				return nil, fmt.Errorf("layers: %q appears more than once", layer)
 			}
 		}
-		keys = append(keys, key{layer, id, name})
+		keys = append(keys, layerKey{layer, id, name})
 	}
 	return keys, nil
 }
@@ -50,7 +50,7 @@ type Level struct {
 
 // Levels returns how to read sets that are the layers, the finest first: each has an entry of Layers, of which the layer's name is enough. Without
 // Layers there is none.
-func (o Options) Levels() (all []Level, err error) {
+func (o Options) Levels() (levels []Level, err error) {
 	if o.Layers == "" {
 		return nil, nil
 	}
@@ -64,18 +64,18 @@ func (o Options) Levels() (all []Level, err error) {
 			}
 			l.Name = keys[0].layer
 		}
-		if l.Name == "" || slices.ContainsFunc(all, func(other Level) bool { return other.Name == l.Name }) {
+		if l.Name == "" || slices.ContainsFunc(levels, func(other Level) bool { return other.Name == l.Name }) {
 			return nil, fmt.Errorf("source: layers: %q: each layer needs a unique name, "+
 				"such as neighbourhood,district", o.Layers)
 		}
-		all = append(all, l)
+		levels = append(levels, l)
 	}
-	return all, nil
+	return levels, nil
 }
 
-// levels are properties that hold ids and names in data that people publish, the finest first, in lower case: of Korea's statistics and address
+// knownLevels are properties that hold ids and names in data that people publish, the finest first, in lower case: of Korea's statistics and address
 // offices, of GADM, of the US Census and of Natural Earth. The second row is what files call the only regions that they have.
-var levels = []struct{ layer, ids, names string }{
+var knownLevels = []struct{ layer, ids, names string }{
 	{"neighbourhood", "adm_cd2 adm_cd adm_dr_cd emd_cd 행정동코드 법정동코드 읍면동코드 gid_4 id_4 gid_3 id_3",
 		"adm_nm adm_dr_nm emd_kor_nm emd_nm 행정동명 법정동명 읍면동명 name_4 name_3"},
 	{"neighbourhood", "id code geoid shapeid adm1_code iso_a3 fips region_id neighbourhood neighborhood",
@@ -87,8 +87,8 @@ var levels = []struct{ layer, ids, names string }{
 	{"country", "gid_0 id_0 adm0_a3 country_id country", "country admin name_0"},
 }
 
-// called are words in names of files and objects that say which layer they have.
-var called = map[string]string{
+// layerWords are words in names of files and objects that say which layer they have.
+var layerWords = map[string]string{
 	"neighbourhood": "neighbourhood neighbourhoods neighborhood neighborhoods submunicipalities dong emd hjd 행정동 법정동 읍면동",
 	"district":      "district districts municipality municipalities county counties sigungu sgg sig 시군구",
 	"province":      "province provinces state states sido ctprvn 시도",
@@ -98,7 +98,7 @@ var called = map[string]string{
 // LayerOf returns the layer of which the name of a file or an object speaks, or "".
 func LayerOf(name string) string {
 	for word := range strings.FieldsFuncSeq(strings.ToLower(name), func(c rune) bool { return !unicode.IsLetter(c) }) {
-		for layer, words := range called {
+		for layer, words := range layerWords {
 			if slices.Contains(strings.Fields(words), word) {
 				return layer
 			}
@@ -107,7 +107,7 @@ func LayerOf(name string) string {
 	return ""
 }
 
-func describe(keys []key) string {
+func formatKeys(keys []layerKey) string {
 	var all []string
 	for _, k := range keys {
 		all = append(all, k.String())

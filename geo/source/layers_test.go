@@ -22,7 +22,7 @@ func features(properties ...string) string {
 	return strings.Join(all, "\n")
 }
 
-func TestLayers(t *testing.T) {
+func TestLayersAreGuessedFromProperties(t *testing.T) {
 	for _, test := range []struct {
 		name, file string
 		options    source.Options
@@ -85,7 +85,7 @@ func TestLayers(t *testing.T) {
 		{name: "not JSON", file: features(`"id":1,"name":"a","x":NaN`), want: "neighbourhood; 1 a", kinds: "property:1"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			data, found := read(t, test.file, test.options)
+			data, report := read(t, test.file, test.options)
 			got := []string{strings.Join(data.Layers, ",")}
 			for _, r := range data.Regions {
 				var places []string
@@ -97,60 +97,60 @@ func TestLayers(t *testing.T) {
 			if diff := cmp.Diff(strings.Split(test.want, "; "), got); diff != "" {
 				t.Errorf("places (-want +got):\n%s", diff)
 			}
-			if got := strings.Join(kinds(found), " "); got != test.kinds {
-				t.Errorf("found %s, want %s: %v", got, test.kinds, found.Findings)
+			if got := strings.Join(findingCounts(report), " "); got != test.kinds {
+				t.Errorf("found %s, want %s: %v", got, test.kinds, report.Findings)
 			}
 		})
 	}
 }
 
-func TestParts(t *testing.T) {
+func TestFeaturesWithSameIDAreMerged(t *testing.T) {
 	data, _ := read(t, features(`"id":"a","name":"b"`, `"id":"a","name":"b"`, `"id":"c","name":"b"`), source.Options{})
-	if got := draw(data.Regions[0].Polygons); got != "0 0, 1 0, 1 1, 0 0 | 1 0, 2 0, 2 1, 1 0" || len(data.Regions) != 2 {
+	if got := formatRings(data.Regions[0].Polygons); got != "0 0, 1 0, 1 1, 0 0 | 1 0, 2 0, 2 1, 1 0" || len(data.Regions) != 2 {
 		t.Errorf("%d regions; two features of one region are %s", len(data.Regions), got)
 	}
 }
 
-func TestSwappedSuspected(t *testing.T) {
-	at := func(lon, lat float64) string {
+func TestSwappedOutlierIsReported(t *testing.T) {
+	triangleAt := func(lon, lat float64) string {
 		return fmt.Sprintf(`{"type":"Polygon","coordinates":[[[%v,%v],[%v,%v],[%v,%v],[%[1]v,%[2]v]]]}`, lon, lat, lon+1, lat, lon+1, lat+1)
 	}
-	_, found := read(t, strings.Join([]string{at(2, 48), at(3, 48), at(3, 47), at(48, 2), at(2, 50)}, "\n"), source.Options{})
-	if found.Counts["swapped-suspected"] != 1 {
-		t.Error(found.Findings)
+	_, report := read(t, strings.Join([]string{triangleAt(2, 48), triangleAt(3, 48), triangleAt(3, 47), triangleAt(48, 2), triangleAt(2, 50)}, "\n"), source.Options{})
+	if report.Counts["swapped-suspected"] != 1 {
+		t.Error(report.Findings)
 	}
 }
 
-func TestTopology(t *testing.T) {
+func TestReadTopoJSON(t *testing.T) {
 	objects := `"objects":{"whole":{"type":"Polygon","arcs":[[1,2]]},"parts":{"type":"GeometryCollection","geometries":[
 		{"type":"Polygon","id":"a","properties":{"name":"A"},"arcs":[[0,1]]},
 		{"type":"MultiPolygon","id":"b","properties":{"name":"B"},"arcs":[[[-1,2]]]},
 		{"type":"Point","coordinates":[1,1]},{"type":"Polygon","id":"c","arcs":[[7]]}]}}`
-	quantised := `"transform":{"scale":[0.5,0.25],"translate":[10,20]},"arcs":[[[0,0],[4,4]],[[4,4],[-4,0],[0,-4]],[[0,0],[4,0],[0,4]]]`
+	quantized := `"transform":{"scale":[0.5,0.25],"translate":[10,20]},"arcs":[[[0,0],[4,4]],[[4,4],[-4,0],[0,-4]],[[0,0],[4,0],[0,4]]]`
 	for name, text := range map[string]string{
-		"arcs last":  `{"type":"Topology",` + objects + "," + quantised + `}`,
-		"arcs first": `{"type":"Topology",` + quantised + "," + objects + `}`,
+		"arcs last":  `{"type":"Topology",` + objects + "," + quantized + `}`,
+		"arcs first": `{"type":"Topology",` + quantized + "," + objects + `}`,
 		"plain": `{"arcs":[[[10,20],[12,21]],[[12,21],[10,21],[10,20]],[[10,20],[12,20],[12,21]]],` +
 			strings.Replace(objects, "[1,1]", "[10.5,20.25]", 1) + `}`,
 	} {
-		data, found := read(t, text, source.Options{})
+		data, report := read(t, text, source.Options{})
 		if len(data.Regions) != 2 || len(data.Buildings) != 1 || data.Buildings[0].Point != plane.At(10.5, 20.25) {
-			t.Fatalf("%s: %+v, %v", name, data, found.Findings)
+			t.Fatalf("%s: %+v, %v", name, data, report.Findings)
 		}
-		if got := draw(data.Regions[0].Polygons); got != "10 20, 12 21, 10 21, 10 20" {
+		if got := formatRings(data.Regions[0].Polygons); got != "10 20, 12 21, 10 21, 10 20" {
 			t.Errorf("%s: a is %s", name, got)
 		}
-		if got := draw(data.Regions[1].Polygons); got != "12 21, 10 20, 12 20, 12 21" {
+		if got := formatRings(data.Regions[1].Polygons); got != "12 21, 10 20, 12 20, 12 21" {
 			t.Errorf("%s: b is %s", name, got)
 		}
-		if got := kinds(found); !slices.Equal(got, []string{"coordinate:1", "empty:1", "layer:1"}) {
+		if got := findingCounts(report); !slices.Equal(got, []string{"coordinate:1", "empty:1", "layer:1"}) {
 			t.Errorf("%s: found %s", name, got)
 		}
 	}
 }
 
-// TestObjectsMax: of many objects the largest ones are read, and the others are counted.
-func TestObjectsMax(t *testing.T) {
+// TestOnlyLargestObjectsAreRead: of many objects the largest ones are read, and the others are counted.
+func TestOnlyLargestObjectsAreRead(t *testing.T) {
 	var objects strings.Builder
 	for i := range 20_000 {
 		fmt.Fprintf(&objects, `"o%d":{"type":"Polygon","arcs":[[0]]},`, i)
@@ -161,8 +161,8 @@ func TestObjectsMax(t *testing.T) {
 	if err != nil || len(sets) != 8 || sets[0].Name != "all" {
 		t.Fatalf("%d sets, %v", len(sets), err)
 	}
-	data, found := read(t, text, source.Options{})
-	if len(data.Regions) != 2 || found.Counts["layer"] != 20_000 {
-		t.Errorf("%d regions, %v", len(data.Regions), found.Counts)
+	data, report := read(t, text, source.Options{})
+	if len(data.Regions) != 2 || report.Counts["layer"] != 20_000 {
+		t.Errorf("%d regions, %v", len(data.Regions), report.Counts)
 	}
 }

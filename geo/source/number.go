@@ -7,35 +7,35 @@ import (
 	"dongne/geo/plane"
 )
 
-// coordinate reads a number of degrees, rounded to units of the plane. It is not ok if it is no number, or far beyond any place.
-func (s *scanner) coordinate() (units int64, ok bool) {
+// readCoordinate reads a number of degrees, rounded to units of the plane. It is not ok if it is no number, or far beyond any place.
+func (s *scanner) readCoordinate() (units int64, ok bool) {
 	c := s.peek()
 	if c == '"' || c == '[' || c == '{' || c == 0 {
-		s.skip()
+		s.skipValue()
 		return 0, false
 	}
-	if ends(c) {
-		s.unexpected("a number")
+	if isDelimiter(c) {
+		s.failUnexpected("a number")
 		return 0, false
 	}
-	s.ahead()
-	if units, n := fixed(s.buf[s.at:]); n > 0 {
-		s.at += n
+	s.fillForNumber()
+	if units, n := parseFixedPoint(s.buf[s.pos:]); n > 0 {
+		s.pos += n
 		return units, true
 	}
-	degrees, err := strconv.ParseFloat(string(s.word()), 64)
-	if err != nil || !(math.Abs(degrees) <= degreesMax) {
+	degrees, err := strconv.ParseFloat(string(s.readLiteral()), 64)
+	if err != nil || !(math.Abs(degrees) <= maxCoordinate) {
 		return 0, false
 	}
 	return int64(math.Round(degrees * plane.Unit)), true
 }
 
-// degreesMax is the largest number that is read as a coordinate: those of projected data are read, to say what they are.
-const degreesMax = 1e10
+// maxCoordinate is the largest number that is read as a coordinate: those of projected data are read, to say what they are.
+const maxCoordinate = 1e10
 
-// fixed reads a plain decimal number and returns how many bytes it has, or 0 if it has to be read in another way. The digits are rounded, not a
+// parseFixedPoint reads a plain decimal number and returns how many bytes it has, or 0 if it has to be read in another way. The digits are rounded, not a
 // float64 of them: equal texts are equal places.
-func fixed(b []byte) (units int64, n int) {
+func parseFixedPoint(b []byte) (units int64, n int) {
 	i, v, digits := 0, uint64(0), 0
 	if i < len(b) && b[i] == '-' {
 		i++
@@ -56,7 +56,7 @@ func fixed(b []byte) (units int64, n int) {
 			}
 		}
 	}
-	if i < len(b) && !ends(b[i]) {
+	if i < len(b) && !isDelimiter(b[i]) {
 		return 0, 0
 	}
 	for ; digits < 7; digits++ {

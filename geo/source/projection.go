@@ -5,8 +5,8 @@ import "math"
 // A System is a coordinate reference system: one in which Korea's offices publish, UTM, or Web
 // Mercator. ParseCRS returns one for an EPSG code, or for the .prj file of a shapefile.
 type System struct {
-	mercator func(x, y float64) (lon, lat float64) // in radians, on the ellipsoid; nil: the numbers are degrees
-	shift    bool                                  // the datum is Korean 1985, not one that is WGS 84 within a metre
+	inverse      func(x, y float64) (lon, lat float64) // in radians, on the ellipsoid; nil: the numbers are degrees
+	isKorean1985 bool                                  // the datum is Korean 1985, not one that is WGS 84 within a metre
 }
 
 // ellipsoid is by its equatorial radius in metres and its flattening.
@@ -21,12 +21,12 @@ const degree = math.Pi / 180
 
 // LonLat returns the degrees of a place, on WGS 84.
 func (s *System) LonLat(x, y float64) (lon, lat float64) {
-	if s.mercator == nil {
+	if s.inverse == nil {
 		return x, y
 	}
-	lon, lat = s.mercator(x, y)
-	if s.shift {
-		lon, lat = korean1985(lon, lat)
+	lon, lat = s.inverse(x, y)
+	if s.isKorean1985 {
+		lon, lat = shiftKorean1985(lon, lat)
 	}
 	return lon / degree, lat / degree
 }
@@ -34,85 +34,85 @@ func (s *System) LonLat(x, y float64) (lon, lat float64) {
 // origin is what the numbers of a transverse Mercator projection begin with, in radians and metres.
 type origin struct{ lon, lat, scale, east, north float64 }
 
-// transverse returns the inverse of the transverse Mercator projection, by the series of Krüger (1912) as Karney has them ("Transverse Mercator with an
+// inverseTransverseMercator returns the inverse of the transverse Mercator projection, by the series of Krüger (1912) as Karney has them ("Transverse Mercator with an
 // accuracy of a few nanometers", 2011, equations 12, 14 and 35 to 36), up to the fourth order: within a micrometre where such maps are used.
-func transverse(e ellipsoid, o origin) func(x, y float64) (lon, lat float64) {
+func inverseTransverseMercator(e ellipsoid, o origin) func(x, y float64) (lon, lat float64) {
 	n := e.flattening / (2 - e.flattening)
 	n2, n3, n4 := n*n, n*n*n, n*n*n*n
-	forward := [...]float64{n/2 - 2*n2/3 + 5*n3/16 + 41*n4/180, 13*n2/48 - 3*n3/5 + 557*n4/1440, 61*n3/240 - 103*n4/140, 49561 * n4 / 161280}
-	back := [...]float64{n/2 - 2*n2/3 + 37*n3/96 - n4/360, n2/48 + n3/15 - 437*n4/1440, 17*n3/480 - 37*n4/840, 4397 * n4 / 161280}
-	unit := o.scale * e.radius / (1 + n) * (1 + n2/4 + n4/64)
+	alpha := [...]float64{n/2 - 2*n2/3 + 5*n3/16 + 41*n4/180, 13*n2/48 - 3*n3/5 + 557*n4/1440, 61*n3/240 - 103*n4/140, 49561 * n4 / 161280}
+	beta := [...]float64{n/2 - 2*n2/3 + 37*n3/96 - n4/360, n2/48 + n3/15 - 437*n4/1440, 17*n3/480 - 37*n4/840, 4397 * n4 / 161280}
+	radius := o.scale * e.radius / (1 + n) * (1 + n2/4 + n4/64)
 
-	conformal := math.Atan(e.conformal(math.Tan(o.lat)))
-	begin := conformal
-	for i, f := range forward {
-		begin += f * math.Sin(2*float64(i+1)*conformal)
+	conformalLat := math.Atan(e.conformalTan(math.Tan(o.lat)))
+	originXi := conformalLat
+	for i, f := range alpha {
+		originXi += f * math.Sin(2*float64(i+1)*conformalLat)
 	}
 	return func(x, y float64) (lon, lat float64) {
-		up, across := begin+(y-o.north)/unit, (x-o.east)/unit
-		north, east := up, across
-		for i, f := range back {
+		xi, eta := originXi+(y-o.north)/radius, (x-o.east)/radius
+		xiPrime, etaPrime := xi, eta
+		for i, f := range beta {
 			k := 2 * float64(i+1)
-			north -= f * math.Sin(k*up) * math.Cosh(k*across)
-			east -= f * math.Cos(k*up) * math.Sinh(k*across)
+			xiPrime -= f * math.Sin(k*xi) * math.Cosh(k*eta)
+			etaPrime -= f * math.Cos(k*xi) * math.Sinh(k*eta)
 		}
-		wide := math.Sinh(east)
-		return o.lon + math.Atan2(wide, math.Cos(north)), math.Atan(e.geographic(math.Sin(north) / math.Hypot(wide, math.Cos(north))))
+		sinhEta := math.Sinh(etaPrime)
+		return o.lon + math.Atan2(sinhEta, math.Cos(xiPrime)), math.Atan(e.geographicTan(math.Sin(xiPrime) / math.Hypot(sinhEta, math.Cos(xiPrime))))
 	}
 }
 
-// eccentricity is the square of the first one.
-func (e ellipsoid) eccentricity() float64 { return e.flattening * (2 - e.flattening) }
+// eccentricitySquared is the square of the first one.
+func (e ellipsoid) eccentricitySquared() float64 { return e.flattening * (2 - e.flattening) }
 
-// conformal returns the tangent of the conformal latitude, of that of the geographic one (Karney 2011, equations 7 to 9).
-func (e ellipsoid) conformal(tan float64) float64 {
-	first := math.Sqrt(e.eccentricity())
-	s := math.Sinh(first * math.Atanh(first*tan/math.Hypot(1, tan)))
+// conformalTan returns the tangent of the conformal latitude, of that of the geographic one (Karney 2011, equations 7 to 9).
+func (e ellipsoid) conformalTan(tan float64) float64 {
+	eccentricity := math.Sqrt(e.eccentricitySquared())
+	s := math.Sinh(eccentricity * math.Atanh(eccentricity*tan/math.Hypot(1, tan)))
 	return tan*math.Hypot(1, s) - s*math.Hypot(1, tan)
 }
 
-// geographic is the inverse of conformal, by Newton's method (Karney 2011, equations 19 to 21).
-func (e ellipsoid) geographic(want float64) float64 {
-	tan, rest := want, 1-e.eccentricity()
+// geographicTan is the inverse of conformal, by Newton's method (Karney 2011, equations 19 to 21).
+func (e ellipsoid) geographicTan(want float64) float64 {
+	tan, oneMinusE2 := want, 1-e.eccentricitySquared()
 	for range 3 {
-		got := e.conformal(tan)
-		tan += (want - got) / math.Hypot(1, got) * (1 + rest*tan*tan) / (rest * math.Hypot(1, tan))
+		got := e.conformalTan(tan)
+		tan += (want - got) / math.Hypot(1, got) * (1 + oneMinusE2*tan*tan) / (oneMinusE2 * math.Hypot(1, tan))
 	}
 	return tan
 }
 
-// webMercator is the inverse of the projection of web maps, which takes the Earth for a ball.
-func webMercator(x, y float64) (lon, lat float64) {
+// inverseWebMercator is the inverse of the projection of web maps, which takes the Earth for a ball.
+func inverseWebMercator(x, y float64) (lon, lat float64) {
 	return x / grs80.radius, math.Atan(math.Sinh(y / grs80.radius))
 }
 
-// korean1985 turns a place of the datum Korean 1985 into one of KGD2002, which is WGS 84 within a metre: by the method of Molodensky and Badekas with the
+// shiftKorean1985 turns a place of the datum Korean 1985 into one of KGD2002, which is WGS 84 within a metre: by the method of Molodensky and Badekas with the
 // parameters of the National Geographic Information Institute (EPSG:5189).
-func korean1985(lon, lat float64) (float64, float64) {
-	const second = degree / 3600
-	pivot, move := [3]float64{-3159521.31, 4068151.32, 3748113.85}, [3]float64{-145.907, 505.034, 685.756}
-	rx, ry, rz, scale := -1.162*second, 2.347*second, 1.592*second, 1+6.342e-6
-	p := bessel.place(lon, lat)
+func shiftKorean1985(lon, lat float64) (float64, float64) {
+	const arcsecond = degree / 3600
+	pivot, translation := [3]float64{-3159521.31, 4068151.32, 3748113.85}, [3]float64{-145.907, 505.034, 685.756}
+	rx, ry, rz, scale := -1.162*arcsecond, 2.347*arcsecond, 1.592*arcsecond, 1+6.342e-6
+	p := bessel.toGeocentric(lon, lat)
 	for i := range p {
 		p[i] -= pivot[i]
 	}
-	turned := [3]float64{p[0] + rz*p[1] - ry*p[2], -rz*p[0] + p[1] + rx*p[2], ry*p[0] - rx*p[1] + p[2]}
+	rotated := [3]float64{p[0] + rz*p[1] - ry*p[2], -rz*p[0] + p[1] + rx*p[2], ry*p[0] - rx*p[1] + p[2]}
 	for i := range p {
-		p[i] = scale*turned[i] + pivot[i] + move[i]
+		p[i] = scale*rotated[i] + pivot[i] + translation[i]
 	}
-	return grs80.lonLat(p)
+	return grs80.fromGeocentric(p)
 }
 
-// place returns a point of the ellipsoid in metres from the middle of the Earth.
-func (e ellipsoid) place(lon, lat float64) [3]float64 {
-	normal := e.radius / math.Sqrt(1-e.eccentricity()*math.Sin(lat)*math.Sin(lat))
-	return [3]float64{normal * math.Cos(lat) * math.Cos(lon), normal * math.Cos(lat) * math.Sin(lon), normal * (1 - e.eccentricity()) * math.Sin(lat)}
+// toGeocentric returns a point of the ellipsoid in metres from the middle of the Earth.
+func (e ellipsoid) toGeocentric(lon, lat float64) [3]float64 {
+	normal := e.radius / math.Sqrt(1-e.eccentricitySquared()*math.Sin(lat)*math.Sin(lat))
+	return [3]float64{normal * math.Cos(lat) * math.Cos(lon), normal * math.Cos(lat) * math.Sin(lon), normal * (1 - e.eccentricitySquared()) * math.Sin(lat)}
 }
 
-// lonLat is the inverse of place for points near the ellipsoid (Bowring, "Transformation from spatial to geographical coordinates", 1976).
-func (e ellipsoid) lonLat(p [3]float64) (lon, lat float64) {
-	flat, polar := math.Hypot(p[0], p[1]), e.radius*(1-e.flattening)
-	second := e.eccentricity() / (1 - e.eccentricity())
-	sin, cos := math.Sincos(math.Atan2(p[2]*e.radius, flat*polar))
-	return math.Atan2(p[1], p[0]), math.Atan2(p[2]+second*polar*sin*sin*sin, flat-e.eccentricity()*e.radius*cos*cos*cos)
+// fromGeocentric is the inverse of place for points near the ellipsoid (Bowring, "Transformation from spatial to geographical coordinates", 1976).
+func (e ellipsoid) fromGeocentric(p [3]float64) (lon, lat float64) {
+	axisDistance, polarRadius := math.Hypot(p[0], p[1]), e.radius*(1-e.flattening)
+	secondE2 := e.eccentricitySquared() / (1 - e.eccentricitySquared())
+	sin, cos := math.Sincos(math.Atan2(p[2]*e.radius, axisDistance*polarRadius))
+	return math.Atan2(p[1], p[0]), math.Atan2(p[2]+secondE2*polarRadius*sin*sin*sin, axisDistance-e.eccentricitySquared()*e.radius*cos*cos*cos)
 }

@@ -10,8 +10,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestPROJ: places are within a centimetre of those of PROJ 9.1 (gdaltransform -s_srs OGC:CRS84).
-func TestPROJ(t *testing.T) {
+// TestLonLatMatchesPROJ: places are within a centimetre of those of PROJ 9.1 (gdaltransform -s_srs OGC:CRS84).
+func TestLonLatMatchesPROJ(t *testing.T) {
 	for _, test := range []struct {
 		code           int
 		lon, lat, x, y float64
@@ -52,13 +52,13 @@ func TestPROJ(t *testing.T) {
 	}
 }
 
-const seoul = `PROJCS["Bessel_1841_Transverse_Mercator",GEOGCS["GCS_Bessel_1841",DATUM["D_Bessel_1841",SPHEROID["Bessel_1841",6377397.155,299.1528128]],` +
+const seoulWKT = `PROJCS["Bessel_1841_Transverse_Mercator",GEOGCS["GCS_Bessel_1841",DATUM["D_Bessel_1841",SPHEROID["Bessel_1841",6377397.155,299.1528128]],` +
 	`PRIMEM["Greenwich",0.0],UNIT["Degree",0.0174532925199433]],PROJECTION["Transverse_Mercator"],PARAMETER["False_Easting",200000.0],` +
 	`PARAMETER["False_Northing",500000.0],PARAMETER["Central_Meridian",127.0028902777778],PARAMETER["Scale_Factor",1.0],PARAMETER["Latitude_Of_Origin",38.0],UNIT["Meter",1.0]]`
 
-// TestParse: what stands beside the shapefiles of Korea's statistics office is EPSG:5174; what is not known is refused by name.
-func TestParse(t *testing.T) {
-	for _, text := range []string{seoul, strings.ReplaceAll(strings.ToLower(seoul), ",", " ,\n "), "epsg:5174", "5174"} {
+// TestParseCRS: what stands beside the shapefiles of Korea's statistics office is EPSG:5174; what is not known is refused by name.
+func TestParseCRS(t *testing.T) {
+	for _, text := range []string{seoulWKT, strings.ReplaceAll(strings.ToLower(seoulWKT), ",", " ,\n "), "epsg:5174", "5174"} {
 		s, err := source.ParseCRS(text)
 		testcheck.NoError(t, err)
 		if lon, lat := s.LonLat(199930.275575797, 444198.851918242); math.Abs(lon-127) > 1e-7 || math.Abs(lat-37.5) > 1e-7 {
@@ -70,14 +70,14 @@ func TestParse(t *testing.T) {
 		"Seoul":        "want a name such as EPSG:5186",
 		"ESRI:102080":  "want a name such as EPSG:5186",
 		"EPSG:2180":    "EPSG:2180 is not supported",
-		seoul[:200]:    "incomplete",
+		seoulWKT[:200]: "incomplete",
 		`PROJCS["x"]`:  "has no spheroid",
 		"[[[[":         "incomplete",
 		`A["` + "\x00": "incomplete",
-		strings.Replace(seoul, "127.0028902777778", "135", 1):                             "is not supported",
-		strings.Replace(seoul, `UNIT["Meter",1.0]`, `UNIT["Foot_US",0.3048]`, 1):          "is not meters",
-		strings.Replace(seoul, "Transverse_Mercator\"]", "Lambert_Conformal_Conic\"]", 1): "Lambert_Conformal_Conic",
-		strings.Replace(seoul, `"Greenwich",0.0`, `"Paris",2.33722917`,
+		strings.Replace(seoulWKT, "127.0028902777778", "135", 1):                             "is not supported",
+		strings.Replace(seoulWKT, `UNIT["Meter",1.0]`, `UNIT["Foot_US",0.3048]`, 1):          "is not meters",
+		strings.Replace(seoulWKT, "Transverse_Mercator\"]", "Lambert_Conformal_Conic\"]", 1): "Lambert_Conformal_Conic",
+		strings.Replace(seoulWKT, `"Greenwich",0.0`, `"Paris",2.33722917`,
 			1): "only Greenwich is supported",
 	} {
 		if _, err := source.ParseCRS(text); err == nil || !strings.Contains(err.Error(), want) {
@@ -86,7 +86,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-func TestDeclaredDatum(t *testing.T) {
+func TestUnsupportedDatumIsRejected(t *testing.T) {
 	const square = `"type":"Polygon","coordinates":[[[1,40],[2,40],[2,41],[1,40]]]`
 	for properties, supported := range map[string]bool{
 		`"name":"urn:ogc:def:crs:EPSG::4230"`:                   false, // ED50

@@ -12,26 +12,26 @@ import (
 // field is a property: its name, and its value as JSON.
 type field struct{ name, value string }
 
-// fieldsOf returns a feature's properties, but for those that are broken: Python writes NaN, for one.
-func fieldsOf(properties string) (all []field, broken int) {
+// parseFields returns a feature's properties, but for those that are broken: Python writes NaN, for one.
+func parseFields(properties string) (fields []field, invalid int) {
 	if !strings.HasPrefix(properties, "{") {
 		return nil, 0
 	}
-	s := over([]byte(properties))
-	s.members(func(name []byte) {
+	s := newBytesScanner([]byte(properties))
+	s.forEachMember(func(name []byte) {
 		f := field{name: string(name)}
-		text, _ := s.value()
+		text, _ := s.readValue()
 		if f.value = string(text); json.Valid(text) {
-			all = append(all, f)
+			fields = append(fields, f)
 		} else {
-			broken++
+			invalid++
 		}
 	})
-	return all, broken
+	return fields, invalid
 }
 
-// plain returns a JSON string without its quotes and escapes; of another value its text.
-func plain(value []byte) []byte {
+// unquote returns a JSON string without its quotes and escapes; of another value its text.
+func unquote(value []byte) []byte {
 	if len(value) < 2 || value[0] != '"' {
 		return value
 	}
@@ -53,33 +53,33 @@ func textOf(value string) string {
 	case value == "-99" || value == `"-99"`:
 		return ""
 	case value[0] == '"':
-		return strings.TrimSpace(string(plain([]byte(value))))
+		return strings.TrimSpace(string(unquote([]byte(value))))
 	}
 	return strings.TrimSuffix(value, ".0")
 }
 
-// raw returns a property as JSON, or "".
-func raw(fields []field, name string) string {
+// rawProperty returns a property as JSON, or "".
+func rawProperty(fields []field, name string) string {
 	if i := slices.IndexFunc(fields, func(f field) bool { return f.name == name }); i >= 0 {
 		return fields[i].value
 	}
 	return ""
 }
 
-// value returns the text of a property, or "".
-func value(fields []field, name string) string { return textOf(raw(fields, name)) }
+// propertyText returns the text of a property, or "".
+func propertyText(fields []field, name string) string { return textOf(rawProperty(fields, name)) }
 
 // weightOf returns how much a building counts: 1 unless it says so.
 func weightOf(fields []field) float64 {
-	if w, err := strconv.ParseFloat(value(fields, "weight"), 64); err == nil && w >= 0 && w <= 1e12 {
+	if w, err := strconv.ParseFloat(propertyText(fields, "weight"), 64); err == nil && w >= 0 && w <= 1e12 {
 		return w
 	}
 	return 1
 }
 
-// kinds are the properties, and their values, of what people do not walk across; the names are OpenStreetMap's. Other
+// barrierTags are the properties, and their values, of what people do not walk across; the names are OpenStreetMap's. Other
 // values of them are streets, brooks and the like.
-var kinds = []struct{ name, values, kind string }{
+var barrierTags = []struct{ name, values, kind string }{
 	{"waterway", "river canal riverbank dock", "river"},
 	{"railway", "rail light_rail narrow_gauge", "railway"},
 	{"highway", "motorway motorway_link trunk trunk_link primary", "road"},
@@ -91,40 +91,40 @@ var kinds = []struct{ name, values, kind string }{
 	{"landuse", "military", "military"},
 }
 
-// surfaces are the kinds that polygons may have; another word there, such as dong, says what kind of region it is.
-var surfaces = strings.Fields("river railway road park water coast lake sea forest mountain military")
+// areaBarrierKinds are the kinds that polygons may have; another word there, such as dong, says what kind of region it is.
+var areaBarrierKinds = strings.Fields("river railway road park water coast lake sea forest mountain military")
 
 // barrierOf returns what kind of barrier a feature is, or "", and whether it is a way across others.
 func barrierOf(fields []field) (kind string, bridge bool) {
-	bridge = slices.Contains([]string{"true", "yes", "1"}, strings.Trim(raw(fields, "bridge"), `"`))
-	if kind = value(fields, "kind"); kind != "" {
+	bridge = slices.Contains([]string{"true", "yes", "1"}, strings.Trim(rawProperty(fields, "bridge"), `"`))
+	if kind = propertyText(fields, "kind"); kind != "" {
 		return kind, bridge
 	}
-	if value(fields, "boundary") == "administrative" || value(fields, "tunnel") == "yes" {
+	if propertyText(fields, "boundary") == "administrative" || propertyText(fields, "tunnel") == "yes" {
 		return "", false
 	}
-	if street := value(fields, "highway"); street != "" && bridge {
+	if street := propertyText(fields, "highway"); street != "" && bridge {
 		return "road", true // on every one of them
 	}
-	for _, k := range kinds {
-		if v := value(fields, k.name); v != "" && slices.Contains(strings.Fields(k.values), v) {
+	for _, k := range barrierTags {
+		if v := propertyText(fields, k.name); v != "" && slices.Contains(strings.Fields(k.values), v) {
 			return k.kind, false // trains cross a bridge, people do not
 		}
 	}
 	return "", false
 }
 
-// isThing says whether a polygon is one of the many that OpenStreetMap has beside regions: a car park, a school, a meadow.
-func isThing(fields []field) bool {
+// isOtherOSMArea says whether a polygon is one of the many that OpenStreetMap has beside regions: a car park, a school, a meadow.
+func isOtherOSMArea(fields []field) bool {
 	has := func(names string) bool {
-		return slices.ContainsFunc(strings.Fields(names), func(name string) bool { return value(fields, name) != "" })
+		return slices.ContainsFunc(strings.Fields(names), func(name string) bool { return propertyText(fields, name) != "" })
 	}
 	return has("amenity barrier highway landuse leisure man_made natural power railway shop waterway") && !has("admin_level boundary place")
 }
 
 // isLabel says whether a point has a name, as shops, stops and the labels of towns do, and does not say that it is a building.
 func isLabel(fields []field) bool {
-	if house := value(fields, "building"); house != "" && house != "no" || value(fields, "weight") != "" {
+	if buildingTag := propertyText(fields, "building"); buildingTag != "" && buildingTag != "no" || propertyText(fields, "weight") != "" {
 		return false
 	}
 	return slices.ContainsFunc(fields, func(f field) bool { return calledName(f.name) && textOf(f.value) != "" })

@@ -18,11 +18,11 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// positions returns points as a JSON array.
-func positions(points []plane.Point) json.RawMessage { return plane.AppendLine(nil, points) }
+// positionsJSON returns points as a JSON array.
+func positionsJSON(points []plane.Point) json.RawMessage { return plane.AppendLine(nil, points) }
 
-// write returns data as GeoJSON, one feature per line.
-func write(data *source.Data) string {
+// toGeoJSON returns data as GeoJSON, one feature per line.
+func toGeoJSON(data *source.Data) string {
 	var lines []string
 	add := func(kind string, coordinates any, properties map[string]any) {
 		geometry := map[string]any{"type": kind, "coordinates": coordinates}
@@ -42,12 +42,12 @@ func write(data *source.Data) string {
 		}
 		var rings []json.RawMessage
 		for _, ring := range slices.Concat(r.Polygons...) {
-			rings = append(rings, positions(ring))
+			rings = append(rings, positionsJSON(ring))
 		}
 		add("Polygon", rings, properties)
 	}
 	for _, b := range data.Barriers {
-		add("LineString", positions(b.Points), map[string]any{"kind": b.Kind, "bridge": b.Bridge})
+		add("LineString", positionsJSON(b.Points), map[string]any{"kind": b.Kind, "bridge": b.Bridge})
 	}
 	for _, b := range data.Buildings {
 		add("Point", json.RawMessage(plane.AppendPoint(nil, b.Point)), map[string]any{"weight": b.Weight})
@@ -64,8 +64,8 @@ func box(x, y, size int32, hole bool) []plane.Point {
 	return ring
 }
 
-// TestWrittenIsRead checks that data without defects is read back unchanged.
-func TestWrittenIsRead(t *testing.T) {
+// TestValidDataRoundTrips checks that data without defects is read back unchanged.
+func TestValidDataRoundTrips(t *testing.T) {
 	words := rapid.StringOfN(rapid.SampledFrom([]rune("가힣ab é\"\\/\n<한/1")), 0, 6, -1)
 	rapid.Check(t, func(t *rapid.T) {
 		data := &source.Data{Layers: []string{"block", "town"}}
@@ -86,14 +86,14 @@ func TestWrittenIsRead(t *testing.T) {
 			data.Barriers = append(data.Barriers, source.Barrier{Kind: kind, Bridge: bridge, Points: []plane.Point{{X: x, Y: 5}, {X: x + plane.MaxX, Y: 7}}})
 			data.Buildings = append(data.Buildings, source.Building{Point: plane.Point{X: x, Y: 3}, Weight: float64(x) / -3})
 		}
-		text := write(data)
-		got, found, err := source.Read(strings.NewReader(text),
+		text := toGeoJSON(data)
+		got, report, err := source.Read(strings.NewReader(text),
 			source.Options{Layers: "block=block:block_name,town=town:town_name"})
 		if text == "" {
 			return
 		}
-		if err != nil || len(found.Findings) > 0 {
-			t.Fatalf("%v, %v\n%s", err, found.Findings, text)
+		if err != nil || len(report.Findings) > 0 {
+			t.Fatalf("%v, %v\n%s", err, report.Findings, text)
 		}
 		sortByID(got)
 		if diff := cmp.Diff(data, got); diff != "" {
@@ -109,8 +109,8 @@ func meets(a, b, c, d plane.Point) bool {
 		plane.Orient(a, b, c)*plane.Orient(a, b, d) < 0 && plane.Orient(c, d, a)*plane.Orient(c, d, b) < 0
 }
 
-// tangled reports whether rings meet, or one meets itself beyond its corners.
-func tangled(rings [][]plane.Point) bool {
+// ringsIntersect reports whether rings meet, or one meets itself beyond its corners.
+func ringsIntersect(rings [][]plane.Point) bool {
 	for r, ring := range rings {
 		for i := range len(ring) - 1 {
 			for s := range r + 1 {
@@ -129,8 +129,8 @@ func tangled(rings [][]plane.Point) bool {
 	return false
 }
 
-// distinct returns each of some rings once, whichever way it runs.
-func distinct(rings [][]plane.Point) (all [][]plane.Point) {
+// distinctRings returns each of some rings once, whichever way it runs.
+func distinctRings(rings [][]plane.Point) (all [][]plane.Point) {
 	seen := map[string]bool{}
 	for _, r := range rings {
 		if key := fmt.Sprint(slices.SortedFunc(slices.Values(r[1:]), plane.Point.Compare)); !seen[key] {
@@ -141,10 +141,10 @@ func distinct(rings [][]plane.Point) (all [][]plane.Point) {
 	return all
 }
 
-// TestRingsClaimTheirLand draws polygons of any rings on a small grid, where every fault occurs. Rings are repaired well when a point is a
+// TestRepairedRingsCoverIntendedArea draws polygons of any rings on a small grid, where every fault occurs. Rings are repaired well when a point is a
 // region's if and only if some polygon has it in its shell and in none of its holes, or in a hole beside its shell, which is an island. Where rings
 // meet, that is not clear; it is reported.
-func TestRingsClaimTheirLand(t *testing.T) {
+func TestRepairedRingsCoverIntendedArea(t *testing.T) {
 	corner := rapid.Custom(func(t *rapid.T) plane.Point {
 		return plane.Point{X: 1000 * rapid.Int32Range(0, 12).Draw(t, "x"), Y: 1000 * rapid.Int32Range(0, 12).Draw(t, "y")}
 	})
@@ -156,23 +156,23 @@ func TestRingsClaimTheirLand(t *testing.T) {
 		points := rapid.SliceOfN(corner, 3, 6).Draw(t, "points")
 		return append(points, points[0])
 	})
-	checked, all := 0, 0
+	checked, total := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		polygons := rapid.SliceOfN(rapid.SliceOfN(ring, 1, 4), 1, 3).Draw(t, "polygons")
 		coordinates := plane.AppendArray(nil, polygons, func(buf []byte, rings [][]plane.Point) []byte {
 			return plane.AppendArray(buf, rings, plane.AppendLine)
 		})
 		text := fmt.Sprintf(`{"type":"MultiPolygon","coordinates":%s}`, coordinates)
-		data, found, err := source.Read(strings.NewReader(text), source.Options{})
+		data, report, err := source.Read(strings.NewReader(text), source.Options{})
 		testcheck.NoError(t, err)
 		var land [][][]plane.Point
 		if len(data.Regions) > 0 {
 			land = data.Regions[0].Polygons
 		}
 		rings := slices.Concat(land...)
-		reported := found.Counts["self-intersection"]+found.Counts["touching-hole"]+found.Counts["overlapping-parts"] > 0
-		if meet := tangled(rings); reported && !meet || len(rings) == 1 && meet && !reported {
-			t.Fatalf("%v is found in %v", found.Findings, rings)
+		reported := report.Counts["self-intersection"]+report.Counts["touching-hole"]+report.Counts["overlapping-parts"] > 0
+		if meet := ringsIntersect(rings); reported && !meet || len(rings) == 1 && meet && !reported {
+			t.Fatalf("%v is found in %v", report.Findings, rings)
 		}
 		for _, r := range rings {
 			if len(r) < 4 || r[0] != r[len(r)-1] {
@@ -180,7 +180,7 @@ func TestRingsClaimTheirLand(t *testing.T) {
 			}
 		}
 		given := slices.Concat(polygons...)
-		if all++; len(given) > 1 && (tangled(distinct(given)) || found.Counts["hole-equals-shell"]+found.Counts["zero-area"] > 0) {
+		if total++; len(given) > 1 && (ringsIntersect(distinctRings(given)) || report.Counts["hole-equals-shell"]+report.Counts["zero-area"] > 0) {
 			return
 		}
 		checked++
@@ -193,24 +193,24 @@ func TestRingsClaimTheirLand(t *testing.T) {
 					}) != surrounds(rings[0], p)
 				})
 				if got := covers(land, p); got != want {
-					t.Fatalf("%v is the region's: %v, want %v\n%v\n%v\n%v", p, got, want, polygons, rings, found.Findings)
+					t.Fatalf("%v is the region's: %v, want %v\n%v\n%v\n%v", p, got, want, polygons, rings, report.Findings)
 				}
 			}
 		}
 	})
-	if checked < all/20 {
-		t.Errorf("only %d of %d drawings could be checked", checked, all)
+	if checked < total/20 {
+		t.Errorf("only %d of %d drawings could be checked", checked, total)
 	}
 }
 
-// TestTangled: a ring whose edges nearly all meet ends as a finding, not as an hour of work.
-func TestTangled(t *testing.T) {
+// TestTangledRingIsDroppedQuickly: a ring whose edges nearly all meet ends as a finding, not as an hour of work.
+func TestTangledRingIsDroppedQuickly(t *testing.T) {
 	r, ring := rand.New(rand.NewPCG(1, 2)), make([]plane.Point, 10_000)
 	for i := range ring {
 		ring[i] = plane.Point{X: r.Int32N(plane.MaxX), Y: r.Int32N(plane.MaxY)}
 	}
-	text := fmt.Sprintf(`{"type":"Polygon","coordinates":[%s]}`, positions(append(ring, ring[0])))
-	if data, found := read(t, text, source.Options{}); found.Counts["tangled"] != 1 || len(data.Regions) > 0 {
-		t.Errorf("%d regions, found %v", len(data.Regions), found.Counts)
+	text := fmt.Sprintf(`{"type":"Polygon","coordinates":[%s]}`, positionsJSON(append(ring, ring[0])))
+	if data, report := read(t, text, source.Options{}); report.Counts["tangled"] != 1 || len(data.Regions) > 0 {
+		t.Errorf("%d regions, found %v", len(data.Regions), report.Counts)
 	}
 }

@@ -14,48 +14,48 @@ import (
 
 // buildRegions turns the subjects into regions, with one place per layer. It guesses the layers if
 // keys is nil, and fails if no subject has a property that keys or o specifies.
-func (r *reader) buildRegions(keys []key, o Options) error {
-	for i := range r.subjects {
-		if s := &r.subjects[i]; s.id != "" && raw(s.fields, "id") == "" { // the feature's id member
+func (r *reader) buildRegions(keys []layerKey, o Options) error {
+	for i := range r.regionFeatures {
+		if s := &r.regionFeatures[i]; s.id != "" && rawProperty(s.fields, "id") == "" { // the feature's id member
 			text, _ := json.Marshal(s.id)
 			s.fields = append(s.fields, field{"id", string(text)})
 		}
 	}
-	if len(r.subjects) > 0 {
-		err := checkProperties(r.subjects, append(keys, key{id: o.ID, name: o.Name}))
+	if len(r.regionFeatures) > 0 {
+		err := checkProperties(r.regionFeatures, append(keys, layerKey{id: o.ID, name: o.Name}))
 		if err != nil {
 			return err
 		}
-		sortSubjects(r.subjects)
+		sortFeatures(r.regionFeatures)
 		if keys == nil {
-			keys = columnsOf(r.subjects).guessLayers(o)
-			r.found.Add(Finding{Kind: "guessed", Detail: "the layers are " + describe(keys)})
+			keys = columnsOf(r.regionFeatures).guessLayers(o)
+			r.report.Add(Finding{Kind: "guessed", Detail: "the layers are " + formatKeys(keys)})
 		}
 	}
 	r.keys = keys
 	for _, k := range keys {
 		r.data.Layers = append(r.data.Layers, k.layer)
 	}
-	for i := range r.subjects {
-		r.subjects[i].places = r.readPlaces(&r.subjects[i], keys)
+	for i := range r.regionFeatures {
+		r.regionFeatures[i].places = r.readPlaces(&r.regionFeatures[i], keys)
 	}
-	if err := r.legible(); err != nil {
+	if err := r.checkNamesLegible(); err != nil {
 		return err
 	}
 	if len(keys) == 0 {
 		return nil
 	}
 	finest := keys[0]
-	for _, s := range r.lost {
-		id := cmp.Or(value(s.fields, finest.id), s.id, value(s.fields, finest.name))
-		r.ids["#"+strconv.Itoa(s.number)] = id
+	for _, s := range r.dropped {
+		id := cmp.Or(propertyText(s.fields, finest.id), s.id, propertyText(s.fields, finest.name))
+		r.regionIDs["#"+strconv.Itoa(s.number)] = id
 	}
 	for level := len(keys) - 1; level > 0; level-- {
 		r.reconcileParents(level, keys[level].id == keys[level].name)
 	}
 	// Without a key or a parent, two features with the same name may be unrelated places.
 	merge := len(keys) > 1 || finest.id != finest.name || keyRank(finest.id) != notKey
-	regions := groupParts(r.subjects, merge)
+	regions := groupParts(r.regionFeatures, merge)
 	r.deriveIDs(regions)
 	for _, parts := range regions {
 		r.addRegion(parts, keys)
@@ -63,16 +63,16 @@ func (r *reader) buildRegions(keys []key, o Options) error {
 	return nil
 }
 
-// about adds a finding about a subject.
-func (r *reader) about(s *subject, kind, detail string) {
-	r.note(&feature{number: s.number}, kind, &s.outlines[0].points[0], detail)
+// addRegionFinding adds a finding about a subject.
+func (r *reader) addRegionFinding(s *regionFeature, kind, detail string) {
+	r.addFinding(&feature{number: s.number}, kind, &s.outlines[0].points[0], detail)
 }
 
 // readPlaces returns a subject's own ID and name, followed by its parents' IDs and names.
-func (r *reader) readPlaces(s *subject, keys []key) []Place {
+func (r *reader) readPlaces(s *regionFeature, keys []layerKey) []Place {
 	places := make([]Place, len(keys))
 	for level := len(keys) - 1; level >= 0; level-- {
-		p := Place{r.text(s, keys[level].id), r.text(s, keys[level].name)}
+		p := Place{r.normalizedText(s, keys[level].id), r.normalizedText(s, keys[level].name)}
 		p.ID = cmp.Or(p.ID, p.Name)
 		p.Name = cmp.Or(p.Name, p.ID)
 		for _, parent := range slices.Backward(places[level+1:]) { // 서울특별시 종로구 사직동
@@ -90,7 +90,7 @@ func (r *reader) readPlaces(s *subject, keys []key) []Place {
 // are distinct instead, and the parent's ID is prepended to their IDs.
 func (r *reader) reconcileParents(level int, idsAreNames bool) {
 	first, ambiguous := map[string][]Place{}, map[string]bool{}
-	for _, s := range r.subjects {
+	for _, s := range r.regionFeatures {
 		places := s.places[level:]
 		if earlier, seen := first[places[0].ID]; !seen {
 			first[places[0].ID] = places
@@ -98,8 +98,8 @@ func (r *reader) reconcileParents(level int, idsAreNames bool) {
 			ambiguous[places[0].ID] = true
 		}
 	}
-	for i := range r.subjects {
-		s := &r.subjects[i]
+	for i := range r.regionFeatures {
+		s := &r.regionFeatures[i]
 		switch place := &s.places[level]; {
 		case place.ID == "":
 		case !ambiguous[place.ID]:
@@ -107,7 +107,7 @@ func (r *reader) reconcileParents(level int, idsAreNames bool) {
 		case idsAreNames && s.places[level+1].ID != "":
 			place.ID = s.places[level+1].ID + " " + place.ID
 		case s.places[level+1].ID != first[place.ID][1].ID:
-			r.about(s, "parents", fmt.Sprintf(
+			r.addRegionFinding(s, "parents", fmt.Sprintf(
 				"this feature puts %s in %q, but another puts it in %q, which is used",
 				place.ID, s.places[level+1].ID, first[place.ID][1].ID))
 			copy(s.places[level:], first[place.ID])
@@ -116,7 +116,7 @@ func (r *reader) reconcileParents(level int, idsAreNames bool) {
 }
 
 // addRegion adds the region that consists of parts. It has the first part's properties.
-func (r *reader) addRegion(parts []*subject, keys []key) {
+func (r *reader) addRegion(parts []*regionFeature, keys []layerKey) {
 	s := parts[0]
 	if len(parts) > 1 {
 		var outlines []outline
@@ -126,9 +126,9 @@ func (r *reader) addRegion(parts []*subject, keys []key) {
 				outlines = append(outlines, o)
 			}
 		}
-		r.about(s, "duplicate-id",
+		r.addRegionFinding(s, "duplicate-id",
 			fmt.Sprintf("%d features are %s: taken as its parts", len(parts), s.places[0].ID))
-		s.outlines = r.fit(&feature{number: s.number}, outlines)
+		s.outlines = r.repairNesting(&feature{number: s.number}, outlines)
 	}
 	if len(s.outlines) == 0 {
 		return // fit dropped the region and reported it
@@ -139,36 +139,36 @@ func (r *reader) addRegion(parts []*subject, keys []key) {
 		Polygons:   polygonsOf(s.outlines),
 	})
 	for _, part := range parts {
-		r.ids["#"+strconv.Itoa(part.number)] = s.places[0].ID
+		r.regionIDs["#"+strconv.Itoa(part.number)] = s.places[0].ID
 	}
 }
 
 // polygonsOf returns the rings of each polygon, in their original order.
-func polygonsOf(outlines []outline) (all [][][]plane.Point) {
-	number := map[int]int{}
+func polygonsOf(outlines []outline) (polygons [][][]plane.Point) {
+	indexes := map[int]int{}
 	for _, o := range outlines {
-		i, known := number[o.polygon]
+		i, known := indexes[o.polygon]
 		if !known {
-			i, all = len(all), append(all, nil)
-			number[o.polygon] = i
+			i, polygons = len(polygons), append(polygons, nil)
+			indexes[o.polygon] = i
 		}
-		all[i] = append(all[i], o.points)
+		polygons[i] = append(polygons[i], o.points)
 	}
-	return all
+	return polygons
 }
 
 // otherProperties returns the properties that no layer uses, as a JSON object.
-func otherProperties(fields []field, keys []key) string {
+func otherProperties(fields []field, keys []layerKey) string {
 	others := map[string]json.RawMessage{}
 	for _, f := range fields {
-		uses := func(k key) bool { return k.id == f.name || k.name == f.name }
+		uses := func(k layerKey) bool { return k.id == f.name || k.name == f.name }
 		if !slices.ContainsFunc(keys, uses) {
 			others[f.name] = json.RawMessage(f.value)
 		}
 	}
 	text, err := json.Marshal(others)
 	if err != nil {
-		panic("source: " + err.Error()) // fieldsOf validated every value
+		panic("source: " + err.Error()) // parseFields validated every value
 	}
 	return string(text)
 }
@@ -192,7 +192,7 @@ func (r *reader) reportSwapped() {
 		lon, lat := region.Polygons[0][0][0].LonLat()
 		distance := math.Hypot(lon-lon0, lat-lat0)
 		if distance > 10 && math.Hypot(lat-lon0, lon-lat0) < distance/4 {
-			r.found.Add(Finding{
+			r.report.Add(Finding{
 				Kind:    "swapped-suspected",
 				Feature: region.Places[0].ID,
 				Lon:     lon,

@@ -9,11 +9,11 @@ import (
 	"strings"
 )
 
-// FindingsMax is how many findings of one kind are kept; all are counted.
-const FindingsMax = 100
+// MaxFindings is how many findings of one kind are kept; all are counted.
+const MaxFindings = 100
 
-// largestMax is how many of the largest repairs are kept.
-const largestMax = 3
+// maxLargestRepairs is how many of the largest repairs are kept.
+const maxLargestRepairs = 3
 
 // Finding is one thing that was wrong.
 type Finding struct {
@@ -46,25 +46,25 @@ func (r *Repaired) add(area int64, findings ...Finding) {
 	r.Area += area
 	r.Largest = append(r.Largest, findings...)
 	slices.SortStableFunc(r.Largest, func(a, b Finding) int { return cmp.Compare(b.Area, a.Area) })
-	r.Largest = r.Largest[:min(len(r.Largest), largestMax)]
+	r.Largest = r.Largest[:min(len(r.Largest), maxLargestRepairs)]
 }
 
 // String says how much it is, and where most of it is.
 func (r Repaired) String() string {
-	var most []string
+	var largest []string
 	for _, f := range r.Largest {
-		most = append(most, fmt.Sprintf("%.100q (%s, %s)", f.Feature, f.Kind, FormatArea(float64(f.Area))))
+		largest = append(largest, fmt.Sprintf("%.100q (%s, %s)", f.Feature, f.Kind, FormatArea(float64(f.Area))))
 	}
 	return fmt.Sprintf("repairs affected %s (%.2f %% of the land), the largest in %s",
-		FormatArea(float64(r.Area)), 100*r.Share, strings.Join(most, ", "))
+		FormatArea(float64(r.Area)), 100*r.Share, strings.Join(largest, ", "))
 }
 
 // FormatArea returns an area in m² or km².
-func FormatArea(squareMetres float64) string {
-	if squareMetres >= 1e5 {
-		return fmt.Sprintf("%.1f km²", squareMetres/1e6)
+func FormatArea(squareMeters float64) string {
+	if squareMeters >= 1e5 {
+		return fmt.Sprintf("%.1f km²", squareMeters/1e6)
 	}
-	return fmt.Sprintf("%.1f m²", squareMetres)
+	return fmt.Sprintf("%.1f m²", squareMeters)
 }
 
 // Add notes a finding.
@@ -75,27 +75,27 @@ func (r *Report) Add(f Finding) {
 	if f.Area > 0 {
 		r.Repaired.add(f.Area, f)
 	}
-	r.list(f)
+	r.countAndList(f)
 }
 
-// list counts a finding, and keeps it if it is one of the first.
-func (r *Report) list(f Finding) {
+// countAndList counts a finding, and keeps it if it is one of the first.
+func (r *Report) countAndList(f Finding) {
 	if r.Counts == nil {
 		r.Counts = map[string]int{}
 	}
-	if r.Counts[f.Kind]++; r.Counts[f.Kind] <= FindingsMax {
+	if r.Counts[f.Kind]++; r.Counts[f.Kind] <= MaxFindings {
 		r.Findings = append(r.Findings, f)
 	}
 }
 
-// Join adds all that another one has.
-func (r *Report) Join(o *Report) {
-	r.Repaired.add(o.Repaired.Area, o.Repaired.Largest...)
-	for _, f := range o.Findings {
-		r.list(f)
+// Merge adds all that another one has.
+func (r *Report) Merge(other *Report) {
+	r.Repaired.add(other.Repaired.Area, other.Repaired.Largest...)
+	for _, f := range other.Findings {
+		r.countAndList(f)
 	}
-	for kind, n := range o.Counts {
-		r.Counts[kind] += max(n-FindingsMax, 0)
+	for kind, n := range other.Counts {
+		r.Counts[kind] += max(n-MaxFindings, 0)
 	}
 }
 

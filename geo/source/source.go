@@ -69,7 +69,7 @@ type Options struct {
 
 // Limits for all files of a dataset together.
 const (
-	pointsMax        = 100_000_000
-	propertyBytesMax = 256 << 20
-	featureBytes     = 300 // each region counts this much toward propertyBytesMax
+	maxPoints        = 100_000_000
+	maxPropertyBytes = 256 << 20
+	featureBytes     = 300 // each region counts this much toward maxPropertyBytes
 )

@@ -16,11 +16,11 @@ import (
 
 func read(t *testing.T, text string, o source.Options) (*source.Data, *source.Report) {
 	t.Helper()
-	data, found, err := source.Read(strings.NewReader(text), o)
+	data, report, err := source.Read(strings.NewReader(text), o)
 	if err != nil {
 		t.Fatalf("Read(%.300s) = %v", text, err)
 	}
-	return data, found
+	return data, report
 }
 
 func sortByID(data *source.Data) {
@@ -29,18 +29,18 @@ func sortByID(data *source.Data) {
 	})
 }
 
-// kinds returns the count of each kind of finding, except the guess that every file has.
-func kinds(found *source.Report) (all []string) {
-	for _, k := range found.Kinds() {
+// findingCounts returns the count of each kind of finding, except the guess that every file has.
+func findingCounts(report *source.Report) (all []string) {
+	for _, k := range report.Kinds() {
 		if k != "guessed" {
-			all = append(all, fmt.Sprintf("%s:%d", k, found.Counts[k]))
+			all = append(all, fmt.Sprintf("%s:%d", k, report.Counts[k]))
 		}
 	}
 	return all
 }
 
-// draw returns the rings of polygons in whole degrees, as 0 0, 9 0, 9 9.
-func draw(polygons [][][]plane.Point) string {
+// formatRings returns the rings of polygons in whole degrees, as 0 0, 9 0, 9 9.
+func formatRings(polygons [][][]plane.Point) string {
 	var all []string
 	for _, ring := range slices.Concat(polygons...) {
 		var points []string
@@ -53,15 +53,15 @@ func draw(polygons [][][]plane.Point) string {
 	return strings.Join(all, " | ")
 }
 
-func TestFaults(t *testing.T) {
+func TestDefectiveRingsAreRepaired(t *testing.T) {
 	const (
-		square  = "0 0, 9 0, 9 9, 0 9, 0 0"
-		hole    = square + " | 2 2, 2 4, 4 4, 4 2, 2 2"
-		squareC = `[[0,0],[9,0],[9,9],[0,9],[0,0]]`
-		holeC   = `[[2,2],[2,4],[4,4],[4,2],[2,2]]`
+		square     = "0 0, 9 0, 9 9, 0 9, 0 0"
+		hole       = square + " | 2 2, 2 4, 4 4, 4 2, 2 2"
+		squareJSON = `[[0,0],[9,0],[9,9],[0,9],[0,0]]`
+		holeJSON   = `[[2,2],[2,4],[4,4],[4,2],[2,2]]`
 	)
 	for _, test := range []struct{ name, coordinates, want, kinds string }{
-		{"fine", `[` + squareC + `]`, square, ""},
+		{"fine", `[` + squareJSON + `]`, square, ""},
 		{"height", `[[[0,0,1],[9,0,1],[9,9,1,2],[0,9,1],[0,0,1]]]`, square, ""},
 		{"self-intersection", `[[[0,0],[9,9],[9,0],[0,9],[0,0]]]`, "0 0, 9 9, 9 0, 0 9, 0 0", "self-intersection:1"},
 		{"spike", `[[[0,0],[9,0],[9,5],[15,5],[9,5],[9,9],[0,9],[0,0]]]`, "0 0, 9 0, 9 5, 9 9, 0 9, 0 0", "spike:1"},
@@ -69,28 +69,28 @@ func TestFaults(t *testing.T) {
 		{"long spike", `[[[0,0],[9,0],[9,9],[12,9],[12,15],[12,9],[10,9],[9,9],[0,9],[0,0]]]`, square, "spike:1"},
 		{"duplicate vertices", `[[[0,0],[9,0],[9,0],[9,9],[0,9],[0,0],[0,0]]]`, square, "duplicate-vertex:1"},
 		{"unclosed", `[[[0,0],[9,0],[9,9],[0,9]]]`, square, "unclosed-ring:1"},
-		{"short", `[` + squareC + `,[[1,1],[2,2],[1,1]]]`, square, "short-ring:1"},
-		{"zero area", `[` + squareC + `,[[1,1],[2,2],[3,3],[1,1]]]`, square, "zero-area:1"},
+		{"short", `[` + squareJSON + `,[[1,1],[2,2],[1,1]]]`, square, "short-ring:1"},
+		{"zero area", `[` + squareJSON + `,[[1,1],[2,2],[3,3],[1,1]]]`, square, "zero-area:1"},
 		{"winding", `[[[0,0],[0,9],[9,9],[9,0],[0,0]],[[2,2],[4,2],[4,4],[2,4],[2,2]]]`, hole, "winding:2"},
-		{"island as a hole", `[` + squareC + `,[[12,2],[12,4],[14,4],[14,2],[12,2]]]`, square + " | 12 2, 12 4, 14 4, 14 2, 12 2", "hole-outside:1"},
-		{"island twice, once as a hole", `[[` + squareC + `,[[12,2],[12,4],[14,4],[14,2],[12,2]]],[[[12,2],[14,2],[14,4],[12,4],[12,2]]]]`,
+		{"island as a hole", `[` + squareJSON + `,[[12,2],[12,4],[14,4],[14,2],[12,2]]]`, square + " | 12 2, 12 4, 14 4, 14 2, 12 2", "hole-outside:1"},
+		{"island twice, once as a hole", `[[` + squareJSON + `,[[12,2],[12,4],[14,4],[14,2],[12,2]]],[[[12,2],[14,2],[14,4],[12,4],[12,2]]]]`,
 			square + " | 12 2, 12 4, 14 4, 14 2, 12 2 | 12 2, 14 2, 14 4, 12 4, 12 2", "hole-outside:1"},
-		{"hole larger than its shell", `[` + squareC + `,[[-80,-80],[-80,80],[80,80],[80,-80],[-80,-80]]]`, square, "hole-outside:1"},
-		{"hole equals shell", `[` + squareC + `,[[9,9],[9,0],[0,0],[0,9],[9,9]]]`, square, "hole-equals-shell:1"},
-		{"hole twice", `[` + squareC + `,` + holeC + `,[[4,4],[4,2],[2,2],[2,4],[4,4]]]`, hole, "repeated-ring:1"},
-		{"hole in hole", `[` + squareC + `,[[3,3],[3,3.5],[3.5,3.5],[3.5,3],[3,3]],` + holeC + `]`, hole, "hole-in-hole:1"},
-		{"touching holes", `[` + squareC + `,` + holeC + `,[[4,4],[4,6],[6,6],[6,4],[4,4]]]`,
+		{"hole larger than its shell", `[` + squareJSON + `,[[-80,-80],[-80,80],[80,80],[80,-80],[-80,-80]]]`, square, "hole-outside:1"},
+		{"hole equals shell", `[` + squareJSON + `,[[9,9],[9,0],[0,0],[0,9],[9,9]]]`, square, "hole-equals-shell:1"},
+		{"hole twice", `[` + squareJSON + `,` + holeJSON + `,[[4,4],[4,2],[2,2],[2,4],[4,4]]]`, hole, "repeated-ring:1"},
+		{"hole in hole", `[` + squareJSON + `,[[3,3],[3,3.5],[3.5,3.5],[3.5,3],[3,3]],` + holeJSON + `]`, hole, "hole-in-hole:1"},
+		{"touching holes", `[` + squareJSON + `,` + holeJSON + `,[[4,4],[4,6],[6,6],[6,4],[4,4]]]`,
 			hole + " | 4 4, 4 6, 6 6, 6 4, 4 4", "touching-hole:1"},
-		{"shell without area, with a hole", `[[[[0,0],[9,0],[0,0],[0,0]],` + holeC + `],[` + squareC + `]]`, square, "duplicate-vertex:1 zero-area:1"},
-		{"polygon twice", `[[` + squareC + `],[` + squareC + `]]`, square, "repeated-ring:1"},
-		{"polygon in polygon", `[[[[2,2],[4,2],[4,4],[2,4],[2,2]]],[` + squareC + `]]`, "2 2, 4 2, 4 4, 2 4, 2 2 | " + square, "shell-in-shell:1"},
-		{"polygon twice, once with a hole", `[[` + squareC + `,` + holeC + `],[` + squareC + `]]`, hole + " | " + square, ""},
-		{"island in a hole", `[[` + squareC + `,` + holeC + `],[[[2.5,2.5],[3.5,2.5],[3,3],[2.5,2.5]]]]`,
+		{"shell without area, with a hole", `[[[[0,0],[9,0],[0,0],[0,0]],` + holeJSON + `],[` + squareJSON + `]]`, square, "duplicate-vertex:1 zero-area:1"},
+		{"polygon twice", `[[` + squareJSON + `],[` + squareJSON + `]]`, square, "repeated-ring:1"},
+		{"polygon in polygon", `[[[[2,2],[4,2],[4,4],[2,4],[2,2]]],[` + squareJSON + `]]`, "2 2, 4 2, 4 4, 2 4, 2 2 | " + square, "shell-in-shell:1"},
+		{"polygon twice, once with a hole", `[[` + squareJSON + `,` + holeJSON + `],[` + squareJSON + `]]`, hole + " | " + square, ""},
+		{"island in a hole", `[[` + squareJSON + `,` + holeJSON + `],[[[2.5,2.5],[3.5,2.5],[3,3],[2.5,2.5]]]]`,
 			hole + " | 2.5 2.5, 3.5 2.5, 3 3, 2.5 2.5", ""},
-		{"overlapping parts", `[[` + squareC + `],[[[8,8],[12,8],[12,12],[8,12],[8,8]]]]`,
+		{"overlapping parts", `[[` + squareJSON + `],[[[8,8],[12,8],[12,12],[8,12],[8,8]]]]`,
 			square + " | 8 8, 12 8, 12 12, 8 12, 8 8", "overlapping-parts:1"},
 		{"no numbers", `[[[0,0],[NaN,0],[9,0],[1e400,5],[9,9],[null,1],["x",2],[7],[0,9],[0,0]]]`, square, "coordinate:1"},
-		{"depth bomb", `[` + squareC + `,` + strings.Repeat("[", 100_000) + strings.Repeat("]", 100_000) + `]`, square, "coordinate:1 depth:1"},
+		{"depth bomb", `[` + squareJSON + `,` + strings.Repeat("[", 100_000) + strings.Repeat("]", 100_000) + `]`, square, "coordinate:1 depth:1"},
 		{"swapped", `[[[37,127],[37,128],[38,128],[37,127]]]`, "127 37, 128 37, 128 38, 127 37", "swapped:1"},
 		{"one place outside", `[[[0,0],[9,0],[9,9],[999,999],[0,9],[0,0]]]`, square, "outside:1"},
 		{"antimeridian", `[[[170,0],[-170,0],[-170,10],[170,10],[170,0]]]`,
@@ -112,18 +112,18 @@ func TestFaults(t *testing.T) {
 			}
 			const other = `[[[50,50],[51,50],[51,51],[50,50]]]`
 			all := []string{feature("b", "Polygon", other), feature("a", kind, test.coordinates), feature("c", "Polygon", other)}
-			data, found := read(t, strings.Join(all, "\n"), source.Options{})
+			data, report := read(t, strings.Join(all, "\n"), source.Options{})
 			if len(data.Regions) != 3 {
-				t.Fatalf("%d regions, want 3; %v", len(data.Regions), found.Findings)
+				t.Fatalf("%d regions, want 3; %v", len(data.Regions), report.Findings)
 			}
 			sortByID(data)
-			if diff := cmp.Diff(test.want, draw(data.Regions[0].Polygons)); diff != "" {
+			if diff := cmp.Diff(test.want, formatRings(data.Regions[0].Polygons)); diff != "" {
 				t.Errorf("rings (-want +got):\n%s", diff)
 			}
-			if diff := cmp.Diff(strings.Fields(test.kinds), kinds(found)); diff != "" && test.kinds+strings.Join(kinds(found), "") != "" {
+			if diff := cmp.Diff(strings.Fields(test.kinds), findingCounts(report)); diff != "" && test.kinds+strings.Join(findingCounts(report), "") != "" {
 				t.Errorf("findings (-want +got):\n%s", diff)
 			}
-			for _, f := range found.Findings {
+			for _, f := range report.Findings {
 				if f.Kind != "guessed" && f.Feature != "a" {
 					t.Errorf("finding %+v is not on a", f)
 				}
@@ -132,16 +132,16 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-func TestPole(t *testing.T) {
-	data, found := read(t, `{"type":"Polygon","coordinates":[[[-150,-70],[-60,-75],[30,-70],[120,-75],[-150,-70]]]}`, source.Options{})
+func TestRingAroundPoleCoversThePole(t *testing.T) {
+	data, report := read(t, `{"type":"Polygon","coordinates":[[[-150,-70],[-60,-75],[30,-70],[120,-75],[-150,-70]]]}`, source.Options{})
 	for _, p := range []plane.Point{plane.At(-179.9, -89), plane.At(179.9, -89), plane.At(0, -80), plane.At(100, -89.9)} {
 		if !covers(data.Regions[0].Polygons, p) {
-			t.Errorf("%v is not in the ring round the pole: %s", p, draw(data.Regions[0].Polygons))
+			t.Errorf("%v is not in the ring round the pole: %s", p, formatRings(data.Regions[0].Polygons))
 		}
 	}
 	polygons := data.Regions[0].Polygons
 	if covers(polygons, plane.At(0, 0)) || covers(polygons, plane.At(0, 89)) || len(polygons) != 1 || len(polygons[0]) != 1 {
-		t.Errorf("%s %v", draw(polygons), found.Counts)
+		t.Errorf("%s %v", formatRings(polygons), report.Counts)
 	}
 }
 
@@ -157,29 +157,29 @@ func covers(polygons [][][]plane.Point, p plane.Point) bool {
 
 // surrounds reports whether a ring's winding number around a point is not zero.
 func surrounds(ring []plane.Point, p plane.Point) bool {
-	times := 0
+	winding := 0
 	for i, b := range ring[1:] {
 		a := ring[i]
 		switch up := b.Y > a.Y; {
 		case (a.Y > p.Y) == (b.Y > p.Y) || (plane.Orient(a, b, p) > 0) != up:
 		case up:
-			times++
+			winding++
 		default:
-			times--
+			winding--
 		}
 	}
-	return times != 0
+	return winding != 0
 }
 
 const village = `{"type":"Feature","id":7,"properties":{"name":"새빛동","kind":"dong","n":1},` +
 	`"geometry":{"type":"Polygon","coordinates":[[[0,0],[1,0],[1,1],[0,0]]]}}`
 
-func TestForms(t *testing.T) {
+func TestAllGeoJSONFormsAreEquivalent(t *testing.T) {
 	river := `{"geometry":{"coordinates":[[0,0],[1,1]],"type":"LineString"},"properties":{"kind":"river"},"type":"Feature"}`
 	bridge := `{"type":"Feature","properties":{"highway":"footway","bridge":true},"geometry":{"type":"LineString","coordinates":[[0,1],[1,0]]}}`
-	house := `{"type":"Feature","properties":{"weight":2.5},"geometry":{"type":"Point","coordinates":[0.5,0.25]}}`
+	buildingTag := `{"type":"Feature","properties":{"weight":2.5},"geometry":{"type":"Point","coordinates":[0.5,0.25]}}`
 	park := `{"type":"Feature","properties":{"kind":"park","id":"p"},"geometry":{"type":"Polygon","coordinates":[[[0,0],[1,0],[1,1],[0,0]]]}}`
-	all := []string{village, river, bridge, house, park}
+	all := []string{village, river, bridge, buildingTag, park}
 	triangle := []plane.Point{{}, {X: 1e7}, {X: 1e7, Y: 1e7}, {}}
 	want := &source.Data{
 		Layers:  []string{"neighbourhood"},
@@ -211,7 +211,7 @@ func TestForms(t *testing.T) {
 	}
 }
 
-func TestErrors(t *testing.T) {
+func TestReadErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                                "line 1, byte 0: the file has no GeoJSON or TopoJSON features",
 		"[1]":                             "the file has no GeoJSON or TopoJSON features",

@@ -8,15 +8,15 @@ import (
 	"strings"
 )
 
-// node is a part of a description: its name, what it is called or measures, and its parts.
-type node struct {
-	name  string // in capitals
-	text  string // the first value
-	nums  []float64
-	parts []*node
+// wktNode is a part of a description: its name, what it is called or measures, and its parts.
+type wktNode struct {
+	name     string // in capitals
+	text     string // the first value
+	nums     []float64
+	children []*wktNode
 }
 
-const wktDepthMax = 16
+const maxWKTDepth = 16
 
 // parseWKT reads the first version of WKT for coordinate reference systems (OGC 01-009), in the spelling of ESRI or another one.
 func parseWKT(text string) (*System, error) {
@@ -24,16 +24,16 @@ func parseWKT(text string) (*System, error) {
 	if err != nil {
 		return nil, err
 	}
-	datum := root.find("SPHEROID")
-	if datum == nil || len(datum.nums) < 2 {
+	spheroid := root.find("SPHEROID")
+	if spheroid == nil || len(spheroid.nums) < 2 {
 		return nil, fmt.Errorf("invalid coordinate system %.200q: it has no spheroid", text)
 	}
-	if unit := root.find("PRIMEM"); unit != nil && len(unit.nums) > 0 && unit.nums[0] != 0 {
-		return nil, fmt.Errorf("the prime meridian is %s, but only Greenwich is supported", unit.text)
+	if meridian := root.find("PRIMEM"); meridian != nil && len(meridian.nums) > 0 && meridian.nums[0] != 0 {
+		return nil, fmt.Errorf("the prime meridian is %s, but only Greenwich is supported", meridian.text)
 	}
-	e := ellipsoid{datum.nums[0], 1 / datum.nums[1]}
-	near := math.Abs(e.radius-grs80.radius) < 1 && math.Abs(1/e.flattening-1/grs80.flattening) < 0.01
-	if root.name == "GEOGCS" && near {
+	e := ellipsoid{spheroid.nums[0], 1 / spheroid.nums[1]}
+	isGRS80 := math.Abs(e.radius-grs80.radius) < 1 && math.Abs(1/e.flattening-1/grs80.flattening) < 0.01
+	if root.name == "GEOGCS" && isGRS80 {
 		return &System{}, nil
 	}
 	projection := root.find("PROJECTION")
@@ -42,31 +42,31 @@ func parseWKT(text string) (*System, error) {
 			"convert the file to WGS 84 with ogr2ogr -t_srs EPSG:4326", root.text)
 	}
 	if strings.Contains(strings.ToLower(projection.text), "mercator_auxiliary_sphere") {
-		return &System{mercator: webMercator}, nil
+		return &System{inverse: inverseWebMercator}, nil
 	}
 	o, err := root.origin()
 	if err != nil {
 		return nil, err
 	}
 	korean := math.Abs(e.radius-bessel.radius) < 1 && o.lon > 124*degree && o.lon < 132*degree && o.lat == 38*degree // Japan's begin elsewhere
-	if !strings.EqualFold(projection.text, "Transverse_Mercator") || !near && !korean {
+	if !strings.EqualFold(projection.text, "Transverse_Mercator") || !isGRS80 && !korean {
 		return nil, fmt.Errorf("%q is not supported (%s on %s); use a Korean system, UTM or degrees, "+
 			"or convert the file with ogr2ogr -t_srs EPSG:4326",
-			root.text, projection.text, datum.text)
+			root.text, projection.text, spheroid.text)
 	}
 	if korean {
-		return korea(bessel, o), nil
+		return koreanSystem(bessel, o), nil
 	}
-	return &System{mercator: transverse(e, o)}, nil
+	return &System{inverse: inverseTransverseMercator(e, o)}, nil
 }
 
 // origin reads the parameters of a projection.
-func (n *node) origin() (o origin, err error) {
+func (n *wktNode) origin() (o origin, err error) {
 	o.scale = 1
-	metres := 1.0
-	for _, p := range n.parts {
+	unitMeters := 1.0
+	for _, p := range n.children {
 		if p.name == "UNIT" && len(p.nums) > 0 {
-			metres = p.nums[0]
+			unitMeters = p.nums[0]
 		}
 		if p.name != "PARAMETER" || len(p.nums) == 0 {
 			continue
@@ -84,7 +84,7 @@ func (n *node) origin() (o origin, err error) {
 			o.north = v
 		}
 	}
-	if metres != 1 {
+	if unitMeters != 1 {
 		return o, fmt.Errorf("the unit of %q is not meters; "+
 			"convert the file with ogr2ogr -t_srs EPSG:4326", n.text)
 	}
@@ -92,13 +92,13 @@ func (n *node) origin() (o origin, err error) {
 }
 
 // find returns the first part of that name, however deep.
-func (n *node) find(name string) *node {
+func (n *wktNode) find(name string) *wktNode {
 	if n.name == name {
 		return n
 	}
-	for _, p := range n.parts {
-		if found := p.find(name); found != nil {
-			return found
+	for _, p := range n.children {
+		if match := p.find(name); match != nil {
+			return match
 		}
 	}
 	return nil
@@ -107,19 +107,19 @@ func (n *node) find(name string) *node {
 var errWKT = errors.New("the definition of the coordinate system is incomplete")
 
 // parseNode reads NAME["text",1,PART[…],…], and returns what follows.
-func parseNode(text string, depth int) (*node, string, error) {
+func parseNode(text string, depth int) (*wktNode, string, error) {
 	name, rest, ok := strings.Cut(text, "[")
-	if !ok || depth > wktDepthMax {
+	if !ok || depth > maxWKTDepth {
 		return nil, "", errWKT
 	}
-	n := &node{name: strings.ToUpper(strings.TrimSpace(name))}
+	n := &wktNode{name: strings.ToUpper(strings.TrimSpace(name))}
 	for {
 		rest = strings.TrimLeft(rest, " \t\r\n,")
 		end := strings.IndexAny(rest, ",]")
 		if end < 0 {
 			return nil, "", errWKT
 		}
-		part := strings.IndexByte(rest, '[')
+		bracket := strings.IndexByte(rest, '[')
 		switch {
 		case rest[0] == ']':
 			return n, rest[1:], nil
@@ -132,13 +132,13 @@ func parseNode(text string, depth int) (*node, string, error) {
 				n.text = value
 			}
 			rest = after
-		case part >= 0 && part < end:
-			var inner *node
+		case bracket >= 0 && bracket < end:
+			var inner *wktNode
 			var err error
 			if inner, rest, err = parseNode(rest, depth+1); err != nil {
 				return nil, "", err
 			}
-			n.parts = append(n.parts, inner)
+			n.children = append(n.children, inner)
 		default:
 			if v, err := strconv.ParseFloat(strings.TrimSpace(rest[:end]), 64); err == nil {
 				n.nums = append(n.nums, v)

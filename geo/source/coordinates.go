@@ -1,0 +1,130 @@
+package source
+
+// maxPositions is how many positions one feature, or all arcs of a Topology, may have.
+const maxPositions = 20_000_000
+
+// What the innermost arrays are.
+type arrayContent int
+
+const (
+	contentPositions arrayContent = iota
+	contentArcRefs                // of arcs: they are what a ring consists of
+	contentArcs                   // positions, too, but an arc without one still counts
+)
+
+// How high an array of arrays is.
+const (
+	heightEmpty = iota
+	heightPosition
+	heightRing
+	heightPolygon
+	heightMultiPolygon
+)
+
+// coordinateParser reads nested arrays of numbers.
+type coordinateParser struct {
+	*scanner
+	content   arrayContent
+	positions []position // of all rings; they share it
+	ringStart int        // where the ring that is read begins
+	rings     [][]position
+	parts     [][][]position
+	bad       int // positions or names that are none
+	tooDeep   bool
+}
+
+// readCoordinates reads coordinates, or names of arcs, into polygons of rings, however deep they are nested.
+func (r *reader) readCoordinates(f *feature, content arrayContent) [][][]position {
+	if r.peek() != '[' {
+		r.skipValue()
+		return nil
+	}
+	c := coordinateParser{scanner: r.scanner, content: content, positions: r.positions, ringStart: len(r.positions)}
+	c.readArray(1)
+	c.endRing()
+	c.endPolygon()
+	r.positions = c.positions
+	f.badPositions += c.bad
+	f.tooDeep = f.tooDeep || c.tooDeep
+	return c.parts
+}
+
+// readArray reads one, and returns its height.
+func (c *coordinateParser) readArray(depth int) (height int) {
+	c.expect('[')
+	switch next := c.peek(); {
+	case next == ']':
+		c.pos++
+		if c.content == contentArcs && depth == 2 {
+			return heightRing
+		}
+		return heightEmpty
+	case next != '[' && c.content == contentArcRefs:
+		return c.readArcRefs()
+	case next != '[':
+		return c.readPosition()
+	}
+	for again := true; again; again = c.nextElement(']') {
+		if c.peek() != '[' || depth == heightMultiPolygon {
+			c.tooDeep = c.tooDeep || depth == heightMultiPolygon
+			c.bad++
+			c.skipValue()
+			continue
+		}
+		childHeight := c.readArray(depth + 1)
+		switch childHeight {
+		case heightRing:
+			c.endRing()
+		case heightPolygon:
+			c.endPolygon()
+		}
+		height = max(height, childHeight+1)
+	}
+	return height
+}
+
+func (c *coordinateParser) readPosition() int {
+	var s position
+	var ok, okY bool
+	s.x, ok = c.readCoordinate()
+	if c.nextElement(']') {
+		s.y, okY = c.readCoordinate()
+		for c.nextElement(']') { // the height
+			c.skipValue()
+		}
+	}
+	if !ok || !okY {
+		c.bad++
+		return heightPosition
+	}
+	if len(c.positions) == maxPositions {
+		c.fail("a feature has more than %d positions", maxPositions)
+		return heightPosition
+	}
+	c.positions = append(c.positions, s)
+	return heightPosition
+}
+
+func (c *coordinateParser) readArcRefs() int {
+	for again := true; again; again = c.nextElement(']') {
+		if n, ok := c.readCoordinate(); ok {
+			c.positions = append(c.positions, position{x: n})
+		} else {
+			c.bad++
+		}
+	}
+	return heightRing
+}
+
+func (c *coordinateParser) endRing() {
+	if end := len(c.positions); end > c.ringStart || c.content == contentArcs {
+		c.rings = append(c.rings, c.positions[c.ringStart:end:end])
+		c.ringStart = end
+	}
+}
+
+func (c *coordinateParser) endPolygon() {
+	if c.rings != nil {
+		c.parts, c.rings = append(c.parts, c.rings), nil
+	}
+}

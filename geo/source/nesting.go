@@ -1,0 +1,158 @@
+package source
+
+import (
+	"cmp"
+	"slices"
+
+	"dongne/geo/plane"
+)
+
+// dropMisplacedHoles leaves out holes that would claim land instead of freeing it: around their shell, or within another hole.
+func (r *reader) dropMisplacedHoles(f *feature, rings []outline) {
+	shells := map[int][]int{} // by polygon
+	for i, o := range rings {
+		if !o.hole {
+			shells[o.polygon] = append(shells[o.polygon], i)
+		}
+	}
+	r.convertHolesToIslands(f, rings, shells)
+	depth := make([]int, len(rings)) // how many shells of others, less holes, a shell lies in; how many other holes a hole lies in
+	r.edges.forEachNestedRing(rings, func(inner, outer int) {
+		if rings[outer].hole && !rings[inner].hole {
+			depth[inner]--
+		} else {
+			depth[inner]++
+		}
+	})
+	for i := range rings {
+		o, kind, detail := &rings[i], "", ""
+		within := func(shell int) bool { return r.edges.isInside(o, &rings[shell]) }
+		switch {
+		case o.hole && shells[o.polygon] == nil:
+			o.dropped = true
+			continue
+		case !o.hole && depth[i] > 0:
+			r.addFinding(f, "shell-in-shell", &o.points[0], "a polygon lies on another one of the region: united")
+			continue
+		case o.hole && !slices.ContainsFunc(shells[o.polygon], within):
+			kind, detail = "hole-outside", "a hole lies around its polygon: left out"
+		case o.hole && depth[i] > 0:
+			kind, detail = "hole-in-hole", "a hole lies in another one: left out"
+		default:
+			continue
+		}
+		o.dropped = true
+		r.reportDroppedHole(f, kind, o, detail)
+	}
+}
+
+// reportDroppedHole reports a hole that is left out, with its area: that land changes sides.
+func (r *reader) reportDroppedHole(f *feature, kind string, hole *outline, detail string) {
+	finding := f.finding(kind, &hole.points[0], detail)
+	finding.Area = int64(hole.size * plane.UnitMetres * plane.UnitMetres * plane.LonScale(float64(hole.box.Middle().Y)))
+	r.report.Add(finding)
+}
+
+// convertHolesToIslands makes polygons of holes that lie beside their shell: so some people write islands.
+func (r *reader) convertHolesToIslands(f *feature, rings []outline, shells map[int][]int) {
+	for i := range rings {
+		o := &rings[i]
+		if !o.hole || shells[o.polygon] == nil || slices.ContainsFunc(shells[o.polygon], func(shell int) bool {
+			return r.edges.isInside(o, &rings[shell]) || r.edges.isInside(&rings[shell], o)
+		}) {
+			continue
+		}
+		o.hole, o.polygon = false, -1-i
+		r.addFinding(f, "hole-outside", &o.points[0], "a hole lies outside its polygon: taken as an island")
+	}
+}
+
+// forEachNestedRing calls each for every ring within another one that matters to it: a hole in another hole of its polygon, a shell in a ring of another
+// polygon. It sweeps from west to east.
+func (e *edgeIndex) forEachNestedRing(rings []outline, visit func(inner, outer int)) {
+	var order []int
+	for i := range rings {
+		if !rings[i].dropped {
+			order = append(order, i)
+		}
+	}
+	slices.SortFunc(order, func(a, b int) int {
+		return cmp.Or(cmp.Compare(rings[a].box.Min.X, rings[b].box.Min.X), cmp.Compare(rings[b].size, rings[a].size), a-b)
+	})
+	var active []int // rings that reach farther east
+	for _, i := range order {
+		o := &rings[i]
+		active = slices.DeleteFunc(active, func(k int) bool { return rings[k].box.Max.X < o.box.Min.X })
+		if e.budget -= 1 + len(active)/16; e.budget < 0 {
+			return
+		}
+		for _, k := range active {
+			if outer := &rings[k]; (o.polygon == outer.polygon) == o.hole && (outer.hole || !o.hole) && outer.size > o.size &&
+				outer.box.Has(o.box.Min) && outer.box.Has(o.box.Max) && e.isInside(o, outer) {
+				visit(i, k)
+			}
+		}
+		active = append(active, i)
+	}
+}
+
+// isInside says whether a ring lies within another one, or most of it does.
+func (e *edgeIndex) isInside(o, outer *outline) bool {
+	const samples = 5
+	n, votes := len(o.points)-1, 0
+	for i := range min(samples, n) {
+		votes += e.vote(o.points[i*n/min(samples, n)], outer)
+	}
+	if votes == 0 { // all on the border: a point that is likely to be inside the ring
+		votes = e.vote(plane.Centroid(o.points[0], o.points[n/3], o.points[2*n/3]), outer)
+	}
+	return votes > 0
+}
+
+// vote returns 1 for a point inside, -1 for one outside, 0 for one on a border.
+func (e *edgeIndex) vote(p plane.Point, outer *outline) int {
+	switch winding, on := e.windingNumber(p, outer.start, outer.start+len(outer.points)); {
+	case on:
+		return 0
+	case winding == 0:
+		return -1
+	}
+	return 1
+}
+
+// reportContacts reports where rings cross or touch. That needs no repair: an odd number of a polygon's rings surrounds a point, or an even one.
+func (r *reader) reportContacts(f *feature, rings []outline) {
+	reported := map[string]bool{}
+	e := &r.edges
+	e.forEachContact(func(i, k int, crosses bool) {
+		a, b := &rings[e.ringOf[i]], &rings[e.ringOf[k]]
+		kind, detail := "self-intersection", "a ring meets itself: kept"
+		switch {
+		case a.dropped || b.dropped || a.polygon != b.polygon && !crosses:
+			return
+		case a.polygon != b.polygon:
+			kind, detail = "overlapping-parts", "polygons of the region overlap: united"
+		case a != b:
+			kind, detail = "touching-hole", "a hole touches or crosses another ring of its polygon: kept"
+		}
+		if !reported[kind] {
+			reported[kind] = true
+			location := intersectionPoint(e.points[i], e.points[i+1], e.points[k], e.points[k+1])
+			r.addFinding(f, kind, &location, detail)
+		}
+	})
+}
+
+// intersectionPoint returns about where two edges meet that do.
+func intersectionPoint(a, b, c, d plane.Point) plane.Point {
+	abx, aby, cdx, cdy := float64(b.X)-float64(a.X), float64(b.Y)-float64(a.Y), float64(d.X)-float64(c.X), float64(d.Y)-float64(c.Y)
+	determinant := abx*cdy - aby*cdx
+	if determinant == 0 {
+		if segmentBox(a, b).Has(c) {
+			return c
+		}
+		return d
+	}
+	t := ((float64(c.X)-float64(a.X))*cdy - (float64(c.Y)-float64(a.Y))*cdx) / determinant
+	return plane.Point{X: a.X + int32(t*abx), Y: a.Y + int32(t*aby)}
+}
