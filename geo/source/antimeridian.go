@@ -6,15 +6,16 @@ import (
 	"dongne/geo/plane"
 )
 
-// Longitudes, in units of the plane.
+// Angles in grid units.
 const (
 	fullTurn     = 360 * plane.Unit
 	halfTurn     = fullTurn / 2
 	poleY        = plane.MaxY
-	maxLongitude = 540 * plane.Unit // longitudes beyond it are none
+	maxLongitude = 540 * plane.Unit // larger longitudes are invalid
 )
 
-// isWithinMap says whether a ring needs no unrolling: it stays on the plane, and none of its edges goes the long way round.
+// isWithinMap reports whether a ring's longitudes are between -180 and 180, and none of its edges
+// crosses the antimeridian.
 func isWithinMap(ring []position) bool {
 	previous := ring[len(ring)-1]
 	for _, s := range ring {
@@ -26,12 +27,13 @@ func isWithinMap(ring []position) bool {
 	return true
 }
 
-// crossesAntimeridian says whether it is shorter from a to b across the antimeridian. Along a pole every way is short.
+// crossesAntimeridian reports whether the shorter path from a to b crosses the antimeridian. An
+// edge along a pole never does.
 func crossesAntimeridian(a, b position) bool {
 	return (b.x-a.x > halfTurn || a.x-b.x > halfTurn) && (a.y != b.y || a.y != poleY && a.y != -poleY)
 }
 
-// normalized returns the same place on the plane.
+// normalized returns the same location with a longitude between -180 and 180.
 func (s position) normalized() position {
 	if s.x < -halfTurn || s.x > halfTurn {
 		s.x -= fullTurn * floorDiv(s.x+halfTurn, fullTurn)
@@ -39,7 +41,9 @@ func (s position) normalized() position {
 	return s
 }
 
-// unwrapLongitudes returns an open ring with every edge going the short way, whatever the longitudes are then. A ring round a pole is closed along it.
+// unwrapLongitudes shifts an open ring's longitudes by full turns, so that every edge takes the
+// shorter path. The results may be out of range. A ring that encircles a pole is closed along that
+// pole.
 func unwrapLongitudes(ring []position) []position {
 	unwrapped := make([]position, 0, len(ring))
 	x := ring[0].normalized().x
@@ -55,12 +59,16 @@ func unwrapLongitudes(ring []position) []position {
 	return unwrapped
 }
 
-// closeAlongPole closes an unrolled ring that comes back so much farther east: from where it crosses the antimeridian to there, and back along the pole.
+// closeAlongPole closes an unwrapped ring that ends width units east of its start. The result
+// starts where the ring crosses the antimeridian, follows the ring once around, and returns along
+// the pole.
 func closeAlongPole(ring []position, width int64) []position {
 	n, pole := len(ring), int64(poleY)
 	if meanLatitude(ring) < 0 {
 		pole = -poleY
 	}
+	// at continues the ring periodically, and mapCopy returns which 360° interval contains a
+	// vertex.
 	at := func(i int) position { return position{ring[i%n].x + int64(i/n)*width, ring[i%n].y} }
 	mapCopy := func(i int) int64 { return floorDiv(at(i).x+halfTurn, fullTurn) }
 	first := 0
@@ -76,7 +84,7 @@ func closeAlongPole(ring []position, width int64) []position {
 	return slices.Compact(append(closed, position{seam + width, start.y}, position{seam + width, pole}, position{seam, pole}))
 }
 
-// longitudeDelta returns how far it is from a to b, eastwards.
+// longitudeDelta returns the signed eastward distance from a to b along the shorter path.
 func longitudeDelta(a, b position) int64 {
 	step := b.x - a.x
 	if crossesAntimeridian(a, b) {
@@ -85,7 +93,8 @@ func longitudeDelta(a, b position) int64 {
 	return step
 }
 
-// encirclesOnlyPole says whether a ring goes round a pole within a kilometre. Tools that sew land together across the antimeridian leave such ones.
+// encirclesOnlyPole reports whether a ring circles a pole within a kilometer of it. Tools that
+// stitch land across the antimeridian leave such rings.
 func encirclesOnlyPole(ring []position) bool {
 	west, east := int64(maxLongitude), int64(-maxLongitude)
 	for _, s := range ring {
@@ -97,7 +106,6 @@ func encirclesOnlyPole(ring []position) bool {
 	return east-west > halfTurn
 }
 
-// meanLatitude returns the mean latitude.
 func meanLatitude(ring []position) int64 {
 	sum := int64(0)
 	for _, s := range ring {
@@ -113,7 +121,8 @@ func floorDiv(a, b int64) int64 {
 	return a / b
 }
 
-// splitAtAntimeridian returns the parts of an unrolled ring on the plane. Each is a ring that may run along the antimeridian to and fro.
+// splitAtAntimeridian cuts an unwrapped ring into rings between -180 and 180, which may run back
+// and forth along the antimeridian. It returns nil if the ring spans more than two full turns.
 func splitAtAntimeridian(ring []position) (parts [][]position) {
 	west, east := ring[0].x, ring[0].x
 	for _, s := range ring {
@@ -132,7 +141,8 @@ func splitAtAntimeridian(ring []position) (parts [][]position) {
 	return parts
 }
 
-// clipAtMeridian keeps what lies east of a meridian, with side 1, or west of it, with -1 (Sutherland and Hodgman, 1974).
+// clipAtMeridian returns the part of a ring east of a meridian if side is 1, or west of it if side
+// is -1 (Sutherland and Hodgman, 1974).
 func clipAtMeridian(ring []position, meridian int64, side int64) (kept []position) {
 	for i, b := range ring {
 		a := ring[(i+len(ring)-1)%len(ring)]
@@ -147,7 +157,8 @@ func clipAtMeridian(ring []position, meridian int64, side int64) (kept []positio
 	return kept
 }
 
-// crossingLatitude returns the latitude at which an edge crosses a meridian, the same one in both directions.
+// crossingLatitude returns the latitude at which edge ab crosses a meridian. The result does not
+// depend on the edge's direction.
 func crossingLatitude(a, b position, meridian int64) int64 {
 	if a.x > b.x {
 		a, b = b, a

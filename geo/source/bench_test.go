@@ -10,7 +10,8 @@ import (
 	"dongne/internal/testsize"
 )
 
-// syntheticCountry returns a FeatureCollection of regions with so many points each.
+// syntheticCountry returns a FeatureCollection with the given number of regions and points per
+// region.
 func syntheticCountry(regions, points int) []byte {
 	buf := []byte(`{"type":"FeatureCollection","features":[`)
 	for i := range regions {

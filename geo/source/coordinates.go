@@ -1,18 +1,18 @@
 package source
 
-// maxPositions is how many positions one feature, or all arcs of a Topology, may have.
+// maxPositions limits the positions of one feature, or of all arcs of a TopoJSON file.
 const maxPositions = 20_000_000
 
-// What the innermost arrays are.
+// An arrayContent specifies what the innermost arrays hold.
 type arrayContent int
 
 const (
 	contentPositions arrayContent = iota
-	contentArcRefs                // of arcs: they are what a ring consists of
-	contentArcs                   // positions, too, but an arc without one still counts
+	contentArcRefs                // indexes of TopoJSON arcs, which form a ring
+	contentArcs                   // positions of TopoJSON arcs; an empty arc still has an index
 )
 
-// How high an array of arrays is.
+// The height of a nested array, counted from its numbers, determines what it represents.
 const (
 	heightEmpty = iota
 	heightPosition
@@ -21,19 +21,20 @@ const (
 	heightMultiPolygon
 )
 
-// coordinateParser reads nested arrays of numbers.
+// A coordinateParser reads nested arrays of numbers.
 type coordinateParser struct {
 	*scanner
 	content   arrayContent
-	positions []position // of all rings; they share it
-	ringStart int        // where the ring that is read begins
+	positions []position // the backing array of all rings
+	ringStart int        // the current ring's offset in positions
 	rings     [][]position
 	parts     [][][]position
-	bad       int // positions or names that are none
+	bad       int // the number of invalid positions or arc references
 	tooDeep   bool
 }
 
-// readCoordinates reads coordinates, or names of arcs, into polygons of rings, however deep they are nested.
+// readCoordinates reads positions or arc references at any nesting depth, and returns them as
+// polygons of rings.
 func (r *reader) readCoordinates(f *feature, content arrayContent) [][][]position {
 	if r.peek() != '[' {
 		r.skipValue()
@@ -49,7 +50,7 @@ func (r *reader) readCoordinates(f *feature, content arrayContent) [][][]positio
 	return c.parts
 }
 
-// readArray reads one, and returns its height.
+// readArray reads one array, and returns its height.
 func (c *coordinateParser) readArray(depth int) (height int) {
 	c.expect('[')
 	switch next := c.peek(); {
@@ -89,7 +90,7 @@ func (c *coordinateParser) readPosition() int {
 	s.x, ok = c.readCoordinate()
 	if c.nextElement(']') {
 		s.y, okY = c.readCoordinate()
-		for c.nextElement(']') { // the height
+		for c.nextElement(']') { // ignore the altitude
 			c.skipValue()
 		}
 	}

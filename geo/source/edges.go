@@ -6,26 +6,29 @@ import (
 	"dongne/geo/plane"
 )
 
-// edgeIndex are the sides of a feature's rings, with boxes around runs of them: the boxes of a level lie around two of the level below. Runs of a
-// border keep together, so that few boxes meet.
+// An edgeIndex is a bounding volume hierarchy over the edges of a feature's rings. Edge i goes from
+// points[i] to points[i+1]. A leaf box encloses a run of consecutive edges, and every other box
+// encloses two boxes of the level below. Consecutive edges are close together, so few boxes
+// intersect.
 type edgeIndex struct {
-	points  []plane.Point // of all rings, closed, one after the other
-	ringOf  []int32       // of each point
-	boxes   [][]plane.Box // by level
-	storage []plane.Box   // where they are kept
-	budget  int           // how many boxes may still be looked at
+	points  []plane.Point // the closed rings, concatenated
+	ringOf  []int32       // the ring number of each point
+	boxes   [][]plane.Box // the boxes of each level, the leaves first
+	storage []plane.Box   // the backing array of boxes
+	budget  int           // the number of box visits left; negative if it was exceeded
 }
 
-// budgetPerRun is how many boxes that may be for each run of edges; real borders need a tenth. To compare two runs counts as runComparisonCost of them.
+// The budget limits the time spent on a feature whose edges nearly all intersect. It is counted in
+// box visits. Real borders need about a tenth of it.
 const (
 	budgetPerRun      = 2048
 	runComparisonCost = 64
 )
 
-// edgesPerRun is how many edges the smallest boxes have.
+// edgesPerRun is the number of edges in a leaf box.
 const edgesPerRun = 8
 
-// reset takes new rings.
+// reset rebuilds the index for rings, sets each ring's start, and restores the budget.
 func (e *edgeIndex) reset(rings []outline) {
 	e.points, e.ringOf = e.points[:0], e.ringOf[:0]
 	for i := range rings {
@@ -37,7 +40,8 @@ func (e *edgeIndex) reset(rings []outline) {
 	}
 	n := (len(e.points) + edgesPerRun - 1) / edgesPerRun
 	e.budget = budgetPerRun * (n + 64)
-	boxes := slices.Grow(e.storage[:0], 2*n+64) // a box more than half of those below, 64 times at most
+	// Rounding up adds at most one box to each of at most 64 levels.
+	boxes := slices.Grow(e.storage[:0], 2*n+64)
 	e.storage = boxes
 	for i := range n {
 		boxes = append(boxes, plane.Nowhere.Add(e.points[i*edgesPerRun:min(i*edgesPerRun+edgesPerRun+1, len(e.points))]...))
@@ -54,7 +58,8 @@ func (e *edgeIndex) reset(rings []outline) {
 	}
 }
 
-// forEachContact calls each for pairs of edges, i before k, that have a point in common and are not neighbours of a ring.
+// forEachContact calls visit for each pair of edges i < k that share a point and are not adjacent
+// in a ring. crosses is true if they cross rather than touch.
 func (e *edgeIndex) forEachContact(visit func(i, k int, crosses bool)) {
 	for level := range e.boxes {
 		for i := 0; i < len(e.boxes[level]); i += 2 {
@@ -71,6 +76,7 @@ func (e *edgeIndex) forEachContact(visit func(i, k int, crosses bool)) {
 	}
 }
 
+// compareSubtrees finds the contacts between the edges in boxes a and b of a level.
 func (e *edgeIndex) compareSubtrees(level, a, b int, visit func(i, k int, crosses bool)) {
 	if e.budget--; e.budget < 0 || !e.boxes[level][a].Meets(e.boxes[level][b]) {
 		return
@@ -89,7 +95,7 @@ func (e *edgeIndex) compareSubtrees(level, a, b int, visit func(i, k int, crosse
 	}
 }
 
-// compareRuns looks at the edges of two runs.
+// compareRuns finds the contacts between the edges of runs a and b.
 func (e *edgeIndex) compareRuns(a, b int, visit func(i, k int, crosses bool)) {
 	box, last := e.boxes[0][b], len(e.points)-1
 	for i := a * edgesPerRun; i < min(a*edgesPerRun+edgesPerRun, last); i++ {
@@ -110,7 +116,8 @@ func (e *edgeIndex) compareRuns(a, b int, visit func(i, k int, crosses bool)) {
 	}
 }
 
-// areAdjacent says whether k is the next edge of i's ring, or i that of k.
+// areAdjacent reports whether edges i < k are consecutive in a ring, or are its first and last
+// edge.
 func (e *edgeIndex) areAdjacent(i, k int) bool {
 	if e.ringOf[i] != e.ringOf[k] {
 		return false
@@ -124,11 +131,14 @@ func segmentBox(p, q plane.Point) plane.Box {
 	return plane.Box{Min: plane.Point{X: min(p.X, q.X), Y: min(p.Y, q.Y)}, Max: plane.Point{X: max(p.X, q.X), Y: max(p.Y, q.Y)}}
 }
 
-// windingNumber returns how often the rings whose points are from up to to go round p, counter-clockwise. on: p lies on one of them.
+// windingNumber returns how many times the rings in points[from:to] wind counterclockwise around p,
+// and whether p is on one of them.
 func (e *edgeIndex) windingNumber(p plane.Point, from, to int) (winding int, onBorder bool) {
 	return e.subtreeWinding(len(e.boxes)-1, 0, p, from, to)
 }
 
+// subtreeWinding computes windingNumber for the edges in box i of a level. It counts the edges that
+// cross the ray from p to the east.
 func (e *edgeIndex) subtreeWinding(level, i int, p plane.Point, from, to int) (winding int, onBorder bool) {
 	size := edgesPerRun << level
 	if i*size >= to || i*size+size <= from || i >= len(e.boxes[level]) {

@@ -10,8 +10,9 @@ import (
 	"dongne/internal/nfc"
 )
 
-// normalizedText returns a property as people type it: in composed characters, as file names of a Mac, for one, do not have them, and as it was before it was
-// read in another encoding than its own.
+// normalizedText returns a property's text in Unicode NFC, as people type it (macOS file names, for
+// example, are decomposed). It also repairs text that was decoded as Latin-1 by mistake. It reports
+// each change.
 func (r *reader) normalizedText(s *regionFeature, name string) string {
 	text := propertyText(s.fields, name)
 	if strings.ContainsRune(text, '\ufffd') {
@@ -28,7 +29,8 @@ func (r *reader) normalizedText(s *regionFeature, name string) string {
 	return composed
 }
 
-// checkNamesLegible returns an error if most regions have names of which characters were lost, as they were read in another encoding than their own.
+// checkNamesLegible fails if most regions have names that were garbled by decoding them with the
+// wrong encoding.
 func (r *reader) checkNamesLegible() error {
 	garbledCount, example := 0, ""
 	for _, s := range r.regionFeatures {
@@ -47,7 +49,8 @@ func (r *reader) checkNamesLegible() error {
 		"use the original file, or convert it again with the right encoding", garbledCount, len(r.regionFeatures), example)
 }
 
-// isGarbled says whether half of a name or more is lost.
+// isGarbled reports whether at least half of a name is U+FFFD, or the name is UTF-8 that was
+// decoded as CP949.
 func isGarbled(name string) bool {
 	return name != "" && 2*strings.Count(name, "\ufffd") >= utf8.RuneCountInString(name) || charset.IsReadAsCP949(name)
 }

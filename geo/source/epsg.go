@@ -24,7 +24,8 @@ var epsgPattern = regexp.MustCompile(`(?:^|EPSG.*[:/#])(\d{1,9})(?:\+\d+|/\w*/?)
 var wgs84Pattern = regexp.MustCompile(`(CRS:?84H?|OGC:2:84|^(GCS_)?WGS[ _-]?(19)?84)$` +
 	`|^\+PROJ=LONGLAT (\+ELLPS=WGS84 )?\+DATUM=WGS84\b`)
 
-// koreanBelts are Korea's systems, by EPSG code; longitudes are in degrees. The modified ones lie 10.405 seconds farther east.
+// koreanBelts are Korea's transverse Mercator zones, by EPSG code. Each has a central meridian in
+// degrees, and a false easting and northing in meters.
 var koreanBelts = map[int]struct {
 	bessel           bool
 	lon, east, north float64
@@ -37,6 +38,8 @@ var koreanBelts = map[int]struct {
 	5185: {false, 125, 200_000, 600_000}, 5186: {false, 127, 200_000, 600_000}, 5187: {false, 129, 200_000, 600_000}, 5188: {false, 131, 200_000, 600_000},
 }
 
+// modifiedBeltOffset is how far east the central meridian of a "modified" belt is shifted: 10.405
+// arcseconds.
 const modifiedBeltOffset = 10.405 / 3600
 
 // ParseCRS returns the coordinate system with a name such as EPSG:5186, urn:ogc:def:crs:EPSG::5186
@@ -84,7 +87,7 @@ func systemByEPSGCode(code int) (*System, error) {
 		"or convert the file with ogr2ogr -t_srs EPSG:4326", code)
 }
 
-// unifiedOrigin is the origin of the system for all of Korea.
+// unifiedOrigin is the origin of the Unified Coordinate System, which covers all of Korea.
 var unifiedOrigin = origin{127.5 * degree, 38 * degree, 0.9996, 1_000_000, 2_000_000}
 
 func koreanSystem(e ellipsoid, o origin) *System {

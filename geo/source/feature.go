@@ -8,7 +8,7 @@ import (
 	"dongne/geo/plane"
 )
 
-// reader makes Data of features.
+// A reader converts the features of a file to Data.
 type reader struct {
 	*scanner
 	*limitUsage
@@ -16,20 +16,21 @@ type reader struct {
 	edges           edgeIndex
 	report          *Report
 	data            *Data
-	idProperty      string  // the property that makes a region of a polygon, if it is known
-	system          *System // nil: degrees
+	idProperty      string  // a polygon with this property is always a region; "" if not specified
+	system          *System // nil if the coordinates are degrees
 	featureCount    int
-	outOfRangeCount int        // features with places that are none
-	lastOutOfRange  position   // the last of them
-	keys            []layerKey // of the layers
+	outOfRangeCount int        // the number of features with positions out of range
+	lastOutOfRange  position   // an example for error messages
+	keys            []layerKey // one per layer
 	regionFeatures  []regionFeature
-	dropped         []regionFeature   // without outlines
-	regionIDs       map[string]string // of regions, by what findings call their features
-	positions       []position        // of the feature that is read
-	otherObjects    []*Set            // of a Topology's other objects
+	dropped         []regionFeature   // features without any geometry
+	regionIDs       map[string]string // maps a feature's "#12" name in findings to its region's ID
+	positions       []position        // a buffer for the current feature
+	otherObjects    []*Set            // the objects of a TopoJSON file, except the largest
 }
 
-// regionFeature is a region, as its feature has it. What its properties mean is clear when those of all are known.
+// A regionFeature is a feature that describes a region, or a part of one. Its properties are
+// interpreted after all features have been read.
 type regionFeature struct {
 	number   int
 	id       string
@@ -38,25 +39,27 @@ type regionFeature struct {
 	outlines []outline
 }
 
-// addFinding reports what is wrong with a feature; without a place, where it begins.
+// addFinding reports a defect of a feature. If location is nil, it uses the feature's first point.
 func (r *reader) addFinding(f *feature, kind string, location *plane.Point, detail string) {
 	r.report.Add(f.finding(kind, location, detail))
 }
 
-// rejectFeature reports why a feature is left out.
+// rejectFeature reports why a feature is dropped.
 func (r *reader) rejectFeature(f *feature, kind, detail string) {
 	finding := f.finding(kind, nil, detail+": left out")
 	finding.Refused = true
 	r.report.Add(finding)
 }
 
-// rejectEmpty refuses a feature that is nowhere. Its id is known when all are read.
+// rejectEmpty drops a feature that has no geometry. It retains the properties, because the
+// feature's ID is known only after all features have been read.
 func (r *reader) rejectEmpty(f *feature, fields []field, detail string) {
 	r.rejectFeature(f, "empty", detail)
 	r.dropped = append(r.dropped, r.retainFeature(f, fields, nil))
 }
 
-// retainFeature returns a feature as it is kept until the properties of all are known.
+// retainFeature returns f as a regionFeature. It counts the properties toward maxPropertyBytes, and
+// fails the reader if they exceed it.
 func (r *reader) retainFeature(f *feature, fields []field, outlines []outline) regionFeature {
 	if r.propertyBytes += featureBytes + len(f.id) + len(f.properties); r.propertyBytes > maxPropertyBytes {
 		r.fail("the regions have more than %d bytes of properties", maxPropertyBytes)
@@ -73,10 +76,10 @@ func (f *feature) finding(kind string, location *plane.Point, detail string) Fin
 	return Finding{Kind: kind, Feature: "#" + strconv.Itoa(f.number), Lon: lon, Lat: lat, Detail: detail}
 }
 
-// addFeature adds a feature to the data.
+// addFeature adds a feature's regions, barriers and buildings to the data.
 func (r *reader) addFeature(f *feature) {
 	if f.geometries == nil && f.kind != "Feature" {
-		return // a collection, whose features are taken already
+		return // a collection, whose features were already added
 	}
 	r.featureCount++
 	f.number = r.featureCount
@@ -129,13 +132,15 @@ func (r *reader) addFeature(f *feature) {
 	}
 }
 
-// addPolygonFeature adds a feature with rings: a region, a barrier or a building.
+// addPolygonFeature adds a feature with polygons as a region, a barrier or a building, depending on
+// its properties.
 func (r *reader) addPolygonFeature(f *feature, outlines []outline, fields []field, kind string, bridge bool) {
 	for _, o := range outlines {
 		r.points += len(o.points)
 	}
 	buildingTag := propertyText(fields, "building")
-	hasRegionID := r.idProperty != "" && propertyText(fields, r.idProperty) != "" // a region, whatever else it is
+	// Overrides all other properties.
+	hasRegionID := r.idProperty != "" && propertyText(fields, r.idProperty) != ""
 	switch {
 	case len(outlines) == 0:
 		r.rejectEmpty(f, fields, "no ring is left")
@@ -163,7 +168,7 @@ func (r *reader) addBuildings(g geometry, weight float64) {
 	}
 }
 
-// addBarriers adds lines; one across the antimeridian ends there.
+// addBarriers adds each line as a barrier. A line is split where it crosses the antimeridian.
 func (r *reader) addBarriers(g geometry, kind string, bridge bool) {
 	for _, line := range slices.Concat(g.parts...) {
 		var points []plane.Point
@@ -189,7 +194,7 @@ func (r *reader) addBarriers(g geometry, kind string, bridge bool) {
 	}
 }
 
-// rings yields every ring of a feature; it may be changed.
+// rings yields a pointer to each non-empty ring of the feature, so that the caller can modify it.
 func (f *feature) rings(yield func(ring *[]position) bool) {
 	for _, g := range f.geometries {
 		for _, rings := range g.parts {
@@ -202,7 +207,7 @@ func (f *feature) rings(yield func(ring *[]position) bool) {
 	}
 }
 
-// firstPoint returns a place of the feature, if it has one.
+// firstPoint returns the feature's first point, if it has one.
 func (f *feature) firstPoint() (p plane.Point, ok bool) {
 	for ring := range f.rings {
 		return (*ring)[0].point(), true
@@ -210,7 +215,9 @@ func (f *feature) firstPoint() (p plane.Point, ok bool) {
 	return p, false
 }
 
-// repairOutOfRange leaves out places that are none. If all are places with longitude and latitude swapped, they are.
+// repairOutOfRange handles a feature with positions that are not valid longitudes and latitudes. If
+// swapping the axes makes all positions valid, it swaps them. Otherwise it drops the invalid
+// positions.
 func (r *reader) repairOutOfRange(f *feature) {
 	invalid, swapped := 0, true
 	for ring := range f.rings {

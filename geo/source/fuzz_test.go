@@ -17,7 +17,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// checkInvariants says what of Data breaks its promises.
+// checkInvariants returns an error if data violates the documented invariants of Data.
 func checkInvariants(data *source.Data) error {
 	for _, r := range data.Regions {
 		if len(r.Places) != len(data.Layers) || r.Places[0].ID == "" || !json.Valid([]byte(r.Properties)) || len(r.Polygons) == 0 {
@@ -72,7 +72,8 @@ func FuzzRead(f *testing.F) {
 
 var decimalPattern = regexp.MustCompile(`^-?[0-9]{1,3}(\.[0-9]{1,30})?$`)
 
-// FuzzCoordinate: a number of degrees is rounded to the next unit, halves away from 0.
+// FuzzCoordinate checks that degrees are rounded to the nearest grid unit, with halves rounded away
+// from zero.
 func FuzzCoordinate(f *testing.F) {
 	for _, seed := range []string{"0", "-0.00000005", "127.12345675", "89.99999995", "-7.123456749999999999999", "180", "5"} {
 		f.Add(seed)

@@ -1,34 +1,37 @@
 package source
 
-// maxDepth is how deep collections of geometries, and properties, may be.
+// maxDepth limits the nesting of geometry collections and of properties.
 const maxDepth = 32
 
-// position is a place as it is read, in units of the plane: it may lie beyond it. In an arc's name its x is a number.
+// A position is a coordinate pair from the file, in grid units. It may be out of range. In a
+// TopoJSON arc reference, x holds the arc's index times plane.Unit.
 type position struct{ x, y int64 }
 
-// geometry is the coordinates of one: polygons of rings of spots, as a MultiPolygon has them. Other kinds have one polygon, a Point one spot.
+// A geometry holds coordinates in the form of a MultiPolygon: polygons of rings of positions.
+// Simpler kinds have a single polygon, and a Point has a single position.
 type geometry struct {
 	kind     string // such as MultiPolygon
 	parts    [][][]position
-	usesArcs bool // a Topology's: the spots are names of arcs
+	usesArcs bool // the positions are TopoJSON arc references
 }
 
-// feature is a GeoJSON Feature, or a geometry that stands alone.
+// A feature is a GeoJSON Feature, or a bare geometry.
 type feature struct {
 	kind         string
-	number       int    // its place in the file, from 1
+	number       int    // its position in the file, starting at 1
 	id           string // as JSON
 	properties   string // as JSON
 	geometries   []geometry
-	badPositions int  // positions that are none, and are left out
-	tooDeep      bool // it has arrays or collections that are too deep
+	badPositions int  // the number of invalid positions, which were dropped
+	tooDeep      bool // some arrays or collections were skipped because of their depth
 }
 
-// readObject reads a GeoJSON object into f: a geometry is added to it. Features within a collection are taken as they end.
+// readObject reads a GeoJSON object into f, and appends its geometry to f.geometries. The features
+// of a FeatureCollection are added to the data one at a time instead.
 func (r *reader) readObject(f *feature, depth int) {
 	if r.peek() != '{' || depth > maxDepth {
 		f.tooDeep = f.tooDeep || depth > maxDepth
-		r.skipValue() // null, as a rule
+		r.skipValue() // usually null
 		return
 	}
 	var g geometry
@@ -72,13 +75,14 @@ func (r *reader) readObject(f *feature, depth int) {
 			}
 		}
 	})
-	f.kind = g.kind // of the outermost, in the end
+	f.kind = g.kind // the outermost object is the last to set this
 	if g.parts != nil {
 		f.geometries = append(f.geometries, g)
 	}
 }
 
-// readFeature reads an object that stands for itself, and takes it.
+// readFeature reads one feature or bare geometry, and adds it to the data. TopoJSON objects are
+// added later, by resolveTopology.
 func (r *reader) readFeature(depth int) {
 	var f feature
 	start := len(r.positions)

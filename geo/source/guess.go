@@ -10,7 +10,7 @@ import (
 	"dongne/geo/plane"
 )
 
-// checkProperties fails if keys name a property that no subject has.
+// checkProperties fails if keys name a property that no feature has.
 func checkProperties(regionFeatures []regionFeature, keys []layerKey) error {
 	for _, k := range keys {
 		for _, name := range []string{k.id, k.name} {
@@ -32,12 +32,12 @@ func hasProperty(regionFeatures []regionFeature, property string) bool {
 	return slices.ContainsFunc(regionFeatures, func(s regionFeature) bool { return rawProperty(s.fields, property) != "" })
 }
 
-// columns is a view of the subjects' properties as a table.
+// columns is a view of the features' properties as a table.
 type columns struct {
 	regionFeatures []regionFeature
 	byLower        map[string]string // property names, by their lowercase form
 
-	// candidates are the properties that most subjects have, except styles, constants and row
+	// candidates are the properties that most features have, except styles, constants and row
 	// counters.
 	candidates []string
 }
@@ -68,7 +68,7 @@ func columnsOf(regionFeatures []regionFeature) columns {
 	return c
 }
 
-// count returns the number of subjects that have a property, and its number of distinct values.
+// count returns the number of features that have a property, and its number of distinct values.
 func (c columns) count(name string) (filled, values int) {
 	distinct := map[string]bool{}
 	for _, s := range c.regionFeatures {
@@ -80,7 +80,7 @@ func (c columns) count(name string) (filled, values int) {
 	return filled, len(distinct)
 }
 
-// countMatching returns the number of subjects whose value of a property satisfies match.
+// countMatching returns the number of features whose value of a property satisfies match.
 func (c columns) countMatching(name string, match func(value string) bool) (n int) {
 	for _, s := range c.regionFeatures {
 		if match(propertyText(s.fields, name)) {
@@ -90,7 +90,7 @@ func (c columns) countMatching(name string, match func(value string) bool) (n in
 	return n
 }
 
-// firstPresent returns the first of the space-separated properties that nearly all subjects have,
+// firstPresent returns the first of the space-separated properties that nearly all features have,
 // or else the most common one that more than half have. It also returns its number of values.
 func (c columns) firstPresent(names string) (name string, values int) {
 	most := len(c.regionFeatures) / 2
@@ -130,12 +130,12 @@ func (c columns) guessLayers(o Options) []layerKey {
 	return keys
 }
 
-// guessFinest returns the properties of the finest layer, and its index in levels. The argument is
-// the property that most likely holds the regions' names.
+// guessFinest returns the properties of the finest layer, and its index in knownLevels. The
+// argument is the property that most likely holds the regions' names.
 //
-// It prefers the first well-known ID that is distinct for most subjects. If that ID belongs to a
-// coarse level with another name property, the subjects are smaller regions within that level,
-// unless every subject has its own ID.
+// It prefers the first well-known ID that is distinct for most features. If that ID belongs to a
+// coarse level with another name property, the features are smaller regions within that level,
+// unless every feature has its own ID.
 func (c columns) guessFinest(name string) (layerKey, int) {
 	guessed := c.guessKey(name)
 	for i, l := range knownLevels {
@@ -199,9 +199,9 @@ func (c columns) isKey(property, name string, values int) bool {
 	return 2*values > len(c.regionFeatures) || values > 1 && c.groupsIslands(property)
 }
 
-// groupsIslands reports whether subjects with the same value of a property rarely touch. The
+// groupsIslands reports whether features with the same value of a property rarely touch. The
 // islands of one region do not touch, but the wards of one zone do. To limit memory, it checks only
-// a few points of each subject.
+// a few points of each feature.
 func (c columns) groupsIslands(property string) bool {
 	const samplesPerFeature = 4
 	type sample struct {
@@ -306,7 +306,7 @@ func (c columns) isCategory(property, id string) bool {
 	return values == 1 && regions > 1 || !calledName(property) && 2*values < regions
 }
 
-// isConstant reports whether a property has only one value, although the subjects are not the
+// isConstant reports whether a property has only one value, although the features are not the
 // islands of one region.
 func (c columns) isConstant(property string) bool {
 	_, values := c.count(property)

@@ -65,7 +65,7 @@ func geohash(p plane.Point) string {
 	return string(digits[:])
 }
 
-// largestRing returns the subject's outline with the largest area.
+// largestRing returns the feature's outline with the largest area.
 func (s *regionFeature) largestRing() outline {
 	return slices.MaxFunc(s.outlines, func(a, b outline) int { return cmp.Compare(a.size, b.size) })
 }

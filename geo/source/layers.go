@@ -7,7 +7,7 @@ import (
 	"unicode"
 )
 
-// layerKey says which properties hold a layer's ids and names.
+// A layerKey names the properties that hold a layer's IDs and names.
 type layerKey struct{ layer, id, name string }
 
 func (k layerKey) String() string {
@@ -17,7 +17,7 @@ func (k layerKey) String() string {
 	return k.layer + "=" + k.id + ":" + k.name
 }
 
-// parseLayers reads Options; nil: nothing is said.
+// parseLayers parses o.Layers. It returns nil if that is empty.
 func parseLayers(o Options) (keys []layerKey, err error) {
 	if o.Layers == "" {
 		return nil, nil
@@ -42,14 +42,14 @@ func parseLayers(o Options) (keys []layerKey, err error) {
 	return keys, nil
 }
 
-// Level says how a set is to be read that is one of several layers.
+// A Level holds the options for reading one of several files or objects that are each a layer.
 type Level struct {
-	Name string // of the layer
+	Name string // the layer's name
 	Options
 }
 
-// Levels returns how to read sets that are the layers, the finest first: each has an entry of Layers, of which the layer's name is enough. Without
-// Layers there is none.
+// Levels returns one Level for each entry of o.Layers, the finest first, or nil if o.Layers is
+// empty. An entry may be just a layer's name. It fails if a name is missing or repeated.
 func (o Options) Levels() (levels []Level, err error) {
 	if o.Layers == "" {
 		return nil, nil
@@ -73,8 +73,9 @@ func (o Options) Levels() (levels []Level, err error) {
 	return levels, nil
 }
 
-// knownLevels are properties that hold ids and names in data that people publish, the finest first, in lower case: of Korea's statistics and address
-// offices, of GADM, of the US Census and of Natural Earth. The second row is what files call the only regions that they have.
+// knownLevels lists the lowercase properties that hold IDs and names in well-known public data, the
+// finest level first. They come from Korea's statistics and address offices, GADM, the US Census
+// and Natural Earth. The second row has the generic names that files with a single level use.
 var knownLevels = []struct{ layer, ids, names string }{
 	{"neighbourhood", "adm_cd2 adm_cd adm_dr_cd emd_cd 행정동코드 법정동코드 읍면동코드 gid_4 id_4 gid_3 id_3",
 		"adm_nm adm_dr_nm emd_kor_nm emd_nm 행정동명 법정동명 읍면동명 name_4 name_3"},
@@ -87,7 +88,8 @@ var knownLevels = []struct{ layer, ids, names string }{
 	{"country", "gid_0 id_0 adm0_a3 country_id country", "country admin name_0"},
 }
 
-// layerWords are words in names of files and objects that say which layer they have.
+// layerWords lists, for each layer, the words that suggest it in the name of a file or TopoJSON
+// object.
 var layerWords = map[string]string{
 	"neighbourhood": "neighbourhood neighbourhoods neighborhood neighborhoods submunicipalities dong emd hjd 행정동 법정동 읍면동",
 	"district":      "district districts municipality municipalities county counties sigungu sgg sig 시군구",
@@ -95,7 +97,7 @@ var layerWords = map[string]string{
 	"country":       "country countries nation nations",
 }
 
-// LayerOf returns the layer of which the name of a file or an object speaks, or "".
+// LayerOf returns the layer that the name of a file or TopoJSON object suggests, or "".
 func LayerOf(name string) string {
 	for word := range strings.FieldsFuncSeq(strings.ToLower(name), func(c rune) bool { return !unicode.IsLetter(c) }) {
 		for layer, words := range layerWords {

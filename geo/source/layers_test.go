@@ -12,7 +12,7 @@ import (
 	"dongne/geo/source"
 )
 
-// features returns a triangle for each set of properties, side by side.
+// features returns one triangular feature for each set of properties, from west to east.
 func features(properties ...string) string {
 	var all []string
 	for i, p := range properties {
@@ -149,7 +149,8 @@ func TestReadTopoJSON(t *testing.T) {
 	}
 }
 
-// TestOnlyLargestObjectsAreRead: of many objects the largest ones are read, and the others are counted.
+// TestOnlyLargestObjectsAreRead checks that the remaining TopoJSON objects are only counted in the
+// report.
 func TestOnlyLargestObjectsAreRead(t *testing.T) {
 	var objects strings.Builder
 	for i := range 20_000 {

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestPropertyBytesAreLimited: a small file, unpacked, does not take all memory with what it says of its regions.
+// TestPropertyBytesAreLimited checks the limit that keeps a small compressed file with huge
+// properties from using all memory.
 func TestPropertyBytesAreLimited(t *testing.T) {
 	r := reader{scanner: newBytesScanner(nil), limitUsage: &limitUsage{propertyBytes: maxPropertyBytes - featureBytes - 20}}
 	f := feature{properties: `{"name":"새빛동"}`}

@@ -7,16 +7,19 @@ import (
 	"dongne/geo/plane"
 )
 
-// dropMisplacedHoles leaves out holes that would claim land instead of freeing it: around their shell, or within another hole.
+// dropMisplacedHoles drops holes that would add land under the even-odd rule: those that enclose
+// their shell, and those inside another hole.
 func (r *reader) dropMisplacedHoles(f *feature, rings []outline) {
-	shells := map[int][]int{} // by polygon
+	shells := map[int][]int{} // ring indexes by polygon
 	for i, o := range rings {
 		if !o.hole {
 			shells[o.polygon] = append(shells[o.polygon], i)
 		}
 	}
 	r.convertHolesToIslands(f, rings, shells)
-	depth := make([]int, len(rings)) // how many shells of others, less holes, a shell lies in; how many other holes a hole lies in
+	// For a shell, depth counts the shells of other polygons around it, minus their holes around
+	// it. For a hole, it counts the other holes around it.
+	depth := make([]int, len(rings))
 	r.edges.forEachNestedRing(rings, func(inner, outer int) {
 		if rings[outer].hole && !rings[inner].hole {
 			depth[inner]--
@@ -46,14 +49,15 @@ func (r *reader) dropMisplacedHoles(f *feature, rings []outline) {
 	}
 }
 
-// reportDroppedHole reports a hole that is left out, with its area: that land changes sides.
+// reportDroppedHole reports a dropped hole with its area, because that land changes its owner.
 func (r *reader) reportDroppedHole(f *feature, kind string, hole *outline, detail string) {
 	finding := f.finding(kind, &hole.points[0], detail)
 	finding.Area = int64(hole.size * plane.UnitMetres * plane.UnitMetres * plane.LonScale(float64(hole.box.Middle().Y)))
 	r.report.Add(finding)
 }
 
-// convertHolesToIslands makes polygons of holes that lie beside their shell: so some people write islands.
+// convertHolesToIslands turns each hole that is outside its shell into a polygon, because some
+// files write islands that way.
 func (r *reader) convertHolesToIslands(f *feature, rings []outline, shells map[int][]int) {
 	for i := range rings {
 		o := &rings[i]
@@ -62,13 +66,14 @@ func (r *reader) convertHolesToIslands(f *feature, rings []outline, shells map[i
 		}) {
 			continue
 		}
+		// A negative number cannot collide with an existing polygon.
 		o.hole, o.polygon = false, -1-i
 		r.addFinding(f, "hole-outside", &o.points[0], "a hole lies outside its polygon: taken as an island")
 	}
 }
 
-// forEachNestedRing calls each for every ring within another one that matters to it: a hole in another hole of its polygon, a shell in a ring of another
-// polygon. It sweeps from west to east.
+// forEachNestedRing calls visit for each hole inside another hole of its polygon, and for each
+// shell inside any ring of another polygon. It sweeps from west to east.
 func (e *edgeIndex) forEachNestedRing(rings []outline, visit func(inner, outer int)) {
 	var order []int
 	for i := range rings {
@@ -79,7 +84,7 @@ func (e *edgeIndex) forEachNestedRing(rings []outline, visit func(inner, outer i
 	slices.SortFunc(order, func(a, b int) int {
 		return cmp.Or(cmp.Compare(rings[a].box.Min.X, rings[b].box.Min.X), cmp.Compare(rings[b].size, rings[a].size), a-b)
 	})
-	var active []int // rings that reach farther east
+	var active []int // the rings whose boxes reach the sweep line
 	for _, i := range order {
 		o := &rings[i]
 		active = slices.DeleteFunc(active, func(k int) bool { return rings[k].box.Max.X < o.box.Min.X })
@@ -96,20 +101,20 @@ func (e *edgeIndex) forEachNestedRing(rings []outline, visit func(inner, outer i
 	}
 }
 
-// isInside says whether a ring lies within another one, or most of it does.
+// isInside reports whether ring o is inside outer, by a majority vote of a few of its vertices.
 func (e *edgeIndex) isInside(o, outer *outline) bool {
 	const samples = 5
 	n, votes := len(o.points)-1, 0
 	for i := range min(samples, n) {
 		votes += e.vote(o.points[i*n/min(samples, n)], outer)
 	}
-	if votes == 0 { // all on the border: a point that is likely to be inside the ring
+	if votes == 0 { // on a tie, test a point that is probably inside the ring
 		votes = e.vote(plane.Centroid(o.points[0], o.points[n/3], o.points[2*n/3]), outer)
 	}
 	return votes > 0
 }
 
-// vote returns 1 for a point inside, -1 for one outside, 0 for one on a border.
+// vote returns 1 if p is inside outer, -1 if it is outside, and 0 if it is on the ring.
 func (e *edgeIndex) vote(p plane.Point, outer *outline) int {
 	switch winding, on := e.windingNumber(p, outer.start, outer.start+len(outer.points)); {
 	case on:
@@ -120,7 +125,8 @@ func (e *edgeIndex) vote(p plane.Point, outer *outline) int {
 	return 1
 }
 
-// reportContacts reports where rings cross or touch. That needs no repair: an odd number of a polygon's rings surrounds a point, or an even one.
+// reportContacts reports the first place of each kind where rings cross or touch. These need no
+// repair, because the even-odd rule still determines which points a polygon contains.
 func (r *reader) reportContacts(f *feature, rings []outline) {
 	reported := map[string]bool{}
 	e := &r.edges
@@ -143,7 +149,7 @@ func (r *reader) reportContacts(f *feature, rings []outline) {
 	})
 }
 
-// intersectionPoint returns about where two edges meet that do.
+// intersectionPoint returns the approximate point where the edges ab and cd meet. They must meet.
 func intersectionPoint(a, b, c, d plane.Point) plane.Point {
 	abx, aby, cdx, cdy := float64(b.X)-float64(a.X), float64(b.Y)-float64(a.Y), float64(d.X)-float64(c.X), float64(d.Y)-float64(c.Y)
 	determinant := abx*cdy - aby*cdx

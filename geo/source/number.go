@@ -7,7 +7,8 @@ import (
 	"dongne/geo/plane"
 )
 
-// readCoordinate reads a number of degrees, rounded to units of the plane. It is not ok if it is no number, or far beyond any place.
+// readCoordinate reads a number of degrees, and rounds it to grid units. ok is false if the value
+// is not a number or exceeds maxCoordinate.
 func (s *scanner) readCoordinate() (units int64, ok bool) {
 	c := s.peek()
 	if c == '"' || c == '[' || c == '{' || c == 0 {
@@ -30,11 +31,13 @@ func (s *scanner) readCoordinate() (units int64, ok bool) {
 	return int64(math.Round(degrees * plane.Unit)), true
 }
 
-// maxCoordinate is the largest number that is read as a coordinate: those of projected data are read, to say what they are.
+// maxCoordinate is the largest number that is read as a coordinate. It is large enough for
+// projected coordinates in meters, so that they can be converted or shown in an error.
 const maxCoordinate = 1e10
 
-// parseFixedPoint reads a plain decimal number and returns how many bytes it has, or 0 if it has to be read in another way. The digits are rounded, not a
-// float64 of them: equal texts are equal places.
+// parseFixedPoint parses a plain decimal number to grid units (seven decimals), and returns its
+// length in bytes. The length is 0 if the number needs strconv.ParseFloat. It rounds the decimal
+// digits directly, which avoids the rounding error of a float64.
 func parseFixedPoint(b []byte) (units int64, n int) {
 	i, v, digits := 0, uint64(0), 0
 	if i < len(b) && b[i] == '-' {

@@ -2,24 +2,25 @@ package source
 
 import "math"
 
-// A System is a coordinate reference system: one in which Korea's offices publish, UTM, or Web
-// Mercator. ParseCRS returns one for an EPSG code, or for the .prj file of a shapefile.
+// A System is a coordinate reference system: one of Korea's official systems, UTM, or Web Mercator.
+// ParseCRS returns one for an EPSG code, or for the .prj file of a shapefile.
 type System struct {
-	inverse      func(x, y float64) (lon, lat float64) // in radians, on the ellipsoid; nil: the numbers are degrees
-	isKorean1985 bool                                  // the datum is Korean 1985, not one that is WGS 84 within a metre
+	// The inverse projection, to radians; nil if the input is degrees.
+	inverse      func(x, y float64) (lon, lat float64)
+	isKorean1985 bool // the datum needs a shift to WGS 84
 }
 
-// ellipsoid is by its equatorial radius in metres and its flattening.
+// An ellipsoid is defined by its equatorial radius in meters and its flattening.
 type ellipsoid struct{ radius, flattening float64 }
 
 var (
-	grs80  = ellipsoid{6378137, 1 / 298.257222101} // that of WGS 84 differs by less than a millimetre
+	grs80  = ellipsoid{6378137, 1 / 298.257222101} // within a millimeter of WGS 84
 	bessel = ellipsoid{6377397.155, 1 / 299.1528128}
 )
 
 const degree = math.Pi / 180
 
-// LonLat returns the degrees of a place, on WGS 84.
+// LonLat converts coordinates of the system to degrees of WGS 84.
 func (s *System) LonLat(x, y float64) (lon, lat float64) {
 	if s.inverse == nil {
 		return x, y
@@ -31,14 +32,18 @@ func (s *System) LonLat(x, y float64) (lon, lat float64) {
 	return lon / degree, lat / degree
 }
 
-// origin is what the numbers of a transverse Mercator projection begin with, in radians and metres.
+// An origin holds the parameters of a transverse Mercator projection: the central meridian and
+// latitude of origin in radians, the scale factor, and the false easting and northing in meters.
 type origin struct{ lon, lat, scale, east, north float64 }
 
-// inverseTransverseMercator returns the inverse of the transverse Mercator projection, by the series of Krüger (1912) as Karney has them ("Transverse Mercator with an
-// accuracy of a few nanometers", 2011, equations 12, 14 and 35 to 36), up to the fourth order: within a micrometre where such maps are used.
+// inverseTransverseMercator returns the inverse of a transverse Mercator projection. It uses the
+// series of Krüger (1912) up to the fourth order, as given by Karney ("Transverse Mercator with an
+// accuracy of a few nanometers", 2011, equations 12, 14, 35 and 36). The error is below a
+// micrometer within a projection's zone.
 func inverseTransverseMercator(e ellipsoid, o origin) func(x, y float64) (lon, lat float64) {
 	n := e.flattening / (2 - e.flattening)
 	n2, n3, n4 := n*n, n*n*n, n*n*n*n
+	// alpha and beta are the coefficients of the forward and the inverse series.
 	alpha := [...]float64{n/2 - 2*n2/3 + 5*n3/16 + 41*n4/180, 13*n2/48 - 3*n3/5 + 557*n4/1440, 61*n3/240 - 103*n4/140, 49561 * n4 / 161280}
 	beta := [...]float64{n/2 - 2*n2/3 + 37*n3/96 - n4/360, n2/48 + n3/15 - 437*n4/1440, 17*n3/480 - 37*n4/840, 4397 * n4 / 161280}
 	radius := o.scale * e.radius / (1 + n) * (1 + n2/4 + n4/64)
@@ -61,17 +66,18 @@ func inverseTransverseMercator(e ellipsoid, o origin) func(x, y float64) (lon, l
 	}
 }
 
-// eccentricitySquared is the square of the first one.
+// eccentricitySquared returns the square of the first eccentricity.
 func (e ellipsoid) eccentricitySquared() float64 { return e.flattening * (2 - e.flattening) }
 
-// conformalTan returns the tangent of the conformal latitude, of that of the geographic one (Karney 2011, equations 7 to 9).
+// conformalTan converts the tangent of a geographic latitude to the tangent of the conformal
+// latitude (Karney 2011, equations 7 to 9).
 func (e ellipsoid) conformalTan(tan float64) float64 {
 	eccentricity := math.Sqrt(e.eccentricitySquared())
 	s := math.Sinh(eccentricity * math.Atanh(eccentricity*tan/math.Hypot(1, tan)))
 	return tan*math.Hypot(1, s) - s*math.Hypot(1, tan)
 }
 
-// geographicTan is the inverse of conformal, by Newton's method (Karney 2011, equations 19 to 21).
+// geographicTan inverts conformalTan with Newton's method (Karney 2011, equations 19 to 21).
 func (e ellipsoid) geographicTan(want float64) float64 {
 	tan, oneMinusE2 := want, 1-e.eccentricitySquared()
 	for range 3 {
@@ -81,13 +87,14 @@ func (e ellipsoid) geographicTan(want float64) float64 {
 	return tan
 }
 
-// inverseWebMercator is the inverse of the projection of web maps, which takes the Earth for a ball.
+// inverseWebMercator inverts the projection of web maps, which treats the Earth as a sphere.
 func inverseWebMercator(x, y float64) (lon, lat float64) {
 	return x / grs80.radius, math.Atan(math.Sinh(y / grs80.radius))
 }
 
-// shiftKorean1985 turns a place of the datum Korean 1985 into one of KGD2002, which is WGS 84 within a metre: by the method of Molodensky and Badekas with the
-// parameters of the National Geographic Information Institute (EPSG:5189).
+// shiftKorean1985 converts a position from the Korean 1985 datum to KGD2002, which is within a
+// meter of WGS 84. It uses the Molodensky-Badekas transformation with the parameters of the
+// National Geographic Information Institute (EPSG:5189).
 func shiftKorean1985(lon, lat float64) (float64, float64) {
 	const arcsecond = degree / 3600
 	pivot, translation := [3]float64{-3159521.31, 4068151.32, 3748113.85}, [3]float64{-145.907, 505.034, 685.756}
@@ -103,13 +110,15 @@ func shiftKorean1985(lon, lat float64) (float64, float64) {
 	return grs80.fromGeocentric(p)
 }
 
-// toGeocentric returns a point of the ellipsoid in metres from the middle of the Earth.
+// toGeocentric returns the Earth-centered Cartesian coordinates, in meters, of a point on the
+// ellipsoid.
 func (e ellipsoid) toGeocentric(lon, lat float64) [3]float64 {
 	normal := e.radius / math.Sqrt(1-e.eccentricitySquared()*math.Sin(lat)*math.Sin(lat))
 	return [3]float64{normal * math.Cos(lat) * math.Cos(lon), normal * math.Cos(lat) * math.Sin(lon), normal * (1 - e.eccentricitySquared()) * math.Sin(lat)}
 }
 
-// fromGeocentric is the inverse of place for points near the ellipsoid (Bowring, "Transformation from spatial to geographical coordinates", 1976).
+// fromGeocentric inverts toGeocentric for points near the ellipsoid (Bowring, "Transformation from
+// spatial to geographical coordinates", 1976).
 func (e ellipsoid) fromGeocentric(p [3]float64) (lon, lat float64) {
 	axisDistance, polarRadius := math.Hypot(p[0], p[1]), e.radius*(1-e.flattening)
 	secondE2 := e.eccentricitySquared() / (1 - e.eccentricitySquared())

@@ -10,7 +10,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestLonLatMatchesPROJ: places are within a centimetre of those of PROJ 9.1 (gdaltransform -s_srs OGC:CRS84).
+// TestLonLatMatchesPROJ checks that results are within a centimeter of PROJ 9.1 (gdaltransform
+// -s_srs OGC:CRS84).
 func TestLonLatMatchesPROJ(t *testing.T) {
 	for _, test := range []struct {
 		code           int
@@ -56,7 +57,8 @@ const seoulWKT = `PROJCS["Bessel_1841_Transverse_Mercator",GEOGCS["GCS_Bessel_18
 	`PRIMEM["Greenwich",0.0],UNIT["Degree",0.0174532925199433]],PROJECTION["Transverse_Mercator"],PARAMETER["False_Easting",200000.0],` +
 	`PARAMETER["False_Northing",500000.0],PARAMETER["Central_Meridian",127.0028902777778],PARAMETER["Scale_Factor",1.0],PARAMETER["Latitude_Of_Origin",38.0],UNIT["Meter",1.0]]`
 
-// TestParseCRS: what stands beside the shapefiles of Korea's statistics office is EPSG:5174; what is not known is refused by name.
+// TestParseCRS checks that the .prj file of Korea's statistics office equals EPSG:5174, and that
+// errors name an unsupported system.
 func TestParseCRS(t *testing.T) {
 	for _, text := range []string{seoulWKT, strings.ReplaceAll(strings.ToLower(seoulWKT), ",", " ,\n "), "epsg:5174", "5174"} {
 		s, err := source.ParseCRS(text)

@@ -9,10 +9,11 @@ import (
 	"unicode/utf8"
 )
 
-// field is a property: its name, and its value as JSON.
+// A field is a property's name and its JSON value.
 type field struct{ name, value string }
 
-// parseFields returns a feature's properties, but for those that are broken: Python writes NaN, for one.
+// parseFields returns a feature's valid properties, and the number of invalid ones. Python, for
+// example, writes NaN, which is not JSON.
 func parseFields(properties string) (fields []field, invalid int) {
 	if !strings.HasPrefix(properties, "{") {
 		return nil, 0
@@ -30,7 +31,7 @@ func parseFields(properties string) (fields []field, invalid int) {
 	return fields, invalid
 }
 
-// unquote returns a JSON string without its quotes and escapes; of another value its text.
+// unquote decodes a JSON string. It returns any other value unchanged.
 func unquote(value []byte) []byte {
 	if len(value) < 2 || value[0] != '"' {
 		return value
@@ -45,7 +46,9 @@ func unquote(value []byte) []byte {
 	return inside
 }
 
-// textOf returns a value as the text of an id or a name. That of 11110.0 is 11110: tables turn whole numbers into such. -99 is none in Natural Earth.
+// textOf converts a JSON value to the text of an ID or name, or to "" if it cannot be one. 11110.0
+// becomes 11110, because table programs write integers that way. Natural Earth uses -99 for a
+// missing value.
 func textOf(value string) string {
 	switch {
 	case value == "" || value == "null" || value == "true" || value == "false" || value[0] == '{' || value[0] == '[':
@@ -69,7 +72,7 @@ func rawProperty(fields []field, name string) string {
 // propertyText returns the text of a property, or "".
 func propertyText(fields []field, name string) string { return textOf(rawProperty(fields, name)) }
 
-// weightOf returns how much a building counts: 1 unless it says so.
+// weightOf returns a building's weight property, or 1 if it is missing or invalid.
 func weightOf(fields []field) float64 {
 	if w, err := strconv.ParseFloat(propertyText(fields, "weight"), 64); err == nil && w >= 0 && w <= 1e12 {
 		return w
@@ -77,8 +80,8 @@ func weightOf(fields []field) float64 {
 	return 1
 }
 
-// barrierTags are the properties, and their values, of what people do not walk across; the names are OpenStreetMap's. Other
-// values of them are streets, brooks and the like.
+// barrierTags maps OpenStreetMap tags to the kinds of barriers that people cannot walk across.
+// Other values of these tags, such as streets and brooks, are not barriers.
 var barrierTags = []struct{ name, values, kind string }{
 	{"waterway", "river canal riverbank dock", "river"},
 	{"railway", "rail light_rail narrow_gauge", "railway"},
@@ -91,10 +94,12 @@ var barrierTags = []struct{ name, values, kind string }{
 	{"landuse", "military", "military"},
 }
 
-// areaBarrierKinds are the kinds that polygons may have; another word there, such as dong, says what kind of region it is.
+// areaBarrierKinds are the values of the kind property that make a polygon a barrier. Any other
+// value, such as dong, describes a region.
 var areaBarrierKinds = strings.Fields("river railway road park water coast lake sea forest mountain military")
 
-// barrierOf returns what kind of barrier a feature is, or "", and whether it is a way across others.
+// barrierOf returns a feature's kind of barrier, or "" if it is not one, and whether it is a bridge
+// across other barriers.
 func barrierOf(fields []field) (kind string, bridge bool) {
 	bridge = slices.Contains([]string{"true", "yes", "1"}, strings.Trim(rawProperty(fields, "bridge"), `"`))
 	if kind = propertyText(fields, "kind"); kind != "" {
@@ -104,17 +109,18 @@ func barrierOf(fields []field) (kind string, bridge bool) {
 		return "", false
 	}
 	if street := propertyText(fields, "highway"); street != "" && bridge {
-		return "road", true // on every one of them
+		return "road", true // every kind of street counts as a bridge
 	}
 	for _, k := range barrierTags {
 		if v := propertyText(fields, k.name); v != "" && slices.Contains(strings.Fields(k.values), v) {
-			return k.kind, false // trains cross a bridge, people do not
+			return k.kind, false // pedestrians cannot use a railway bridge
 		}
 	}
 	return "", false
 }
 
-// isOtherOSMArea says whether a polygon is one of the many that OpenStreetMap has beside regions: a car park, a school, a meadow.
+// isOtherOSMArea reports whether a polygon is an OpenStreetMap area that is not a region, such as a
+// parking lot, school or meadow.
 func isOtherOSMArea(fields []field) bool {
 	has := func(names string) bool {
 		return slices.ContainsFunc(strings.Fields(names), func(name string) bool { return propertyText(fields, name) != "" })
@@ -122,7 +128,8 @@ func isOtherOSMArea(fields []field) bool {
 	return has("amenity barrier highway landuse leisure man_made natural power railway shop waterway") && !has("admin_level boundary place")
 }
 
-// isLabel says whether a point has a name, as shops, stops and the labels of towns do, and does not say that it is a building.
+// isLabel reports whether a point has a name, like a shop, a bus stop or a town's label, and is not
+// marked as a building.
 func isLabel(fields []field) bool {
 	if buildingTag := propertyText(fields, "building"); buildingTag != "" && buildingTag != "no" || propertyText(fields, "weight") != "" {
 		return false

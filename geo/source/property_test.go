@@ -55,7 +55,7 @@ func toGeoJSON(data *source.Data) string {
 	return strings.Join(lines, "\n")
 }
 
-// box returns a ring, counter-clockwise or, as a hole, clockwise.
+// box returns a square ring, which is clockwise for a hole and counterclockwise otherwise.
 func box(x, y, size int32, hole bool) []plane.Point {
 	ring := []plane.Point{{X: x, Y: y}, {X: x + size, Y: y}, {X: x + size, Y: y + size}, {X: x, Y: y + size}, {X: x, Y: y}}
 	if hole {
@@ -102,14 +102,15 @@ func TestValidDataRoundTrips(t *testing.T) {
 	})
 }
 
-// meets reports whether two edges have a point in common, from its definition: ends on the other edge, or ends on both sides of it.
+// meets reports whether edges ab and cd share a point: an endpoint is on the other edge, or they
+// cross.
 func meets(a, b, c, d plane.Point) bool {
 	on := func(p, a, b plane.Point) bool { return plane.Orient(a, b, p) == 0 && plane.Nowhere.Add(a, b).Has(p) }
 	return on(a, c, d) || on(b, c, d) || on(c, a, b) || on(d, a, b) ||
 		plane.Orient(a, b, c)*plane.Orient(a, b, d) < 0 && plane.Orient(c, d, a)*plane.Orient(c, d, b) < 0
 }
 
-// ringsIntersect reports whether rings meet, or one meets itself beyond its corners.
+// ringsIntersect reports whether any two non-adjacent edges of the rings share a point.
 func ringsIntersect(rings [][]plane.Point) bool {
 	for r, ring := range rings {
 		for i := range len(ring) - 1 {
@@ -129,7 +130,7 @@ func ringsIntersect(rings [][]plane.Point) bool {
 	return false
 }
 
-// distinctRings returns each of some rings once, whichever way it runs.
+// distinctRings removes duplicate rings, regardless of their direction.
 func distinctRings(rings [][]plane.Point) (all [][]plane.Point) {
 	seen := map[string]bool{}
 	for _, r := range rings {
@@ -141,9 +142,10 @@ func distinctRings(rings [][]plane.Point) (all [][]plane.Point) {
 	return all
 }
 
-// TestRepairedRingsCoverIntendedArea draws polygons of any rings on a small grid, where every fault occurs. Rings are repaired well when a point is a
-// region's if and only if some polygon has it in its shell and in none of its holes, or in a hole beside its shell, which is an island. Where rings
-// meet, that is not clear; it is reported.
+// TestRepairedRingsCoverIntendedArea generates arbitrary rings on a small grid, where every defect
+// occurs. After the repair, the region must contain exactly the points that are in a polygon's
+// shell and in none of its holes, or in a hole outside its shell (an island). If rings intersect,
+// the intended area is unclear, so the test checks only the report.
 func TestRepairedRingsCoverIntendedArea(t *testing.T) {
 	corner := rapid.Custom(func(t *rapid.T) plane.Point {
 		return plane.Point{X: 1000 * rapid.Int32Range(0, 12).Draw(t, "x"), Y: 1000 * rapid.Int32Range(0, 12).Draw(t, "y")}
@@ -184,11 +186,12 @@ func TestRepairedRingsCoverIntendedArea(t *testing.T) {
 			return
 		}
 		checked++
-		for x := int32(371); x < 21_000; x += 1000 { // on no line between corners
+		for x := int32(371); x < 21_000; x += 1000 { // the odd offsets avoid every possible edge
 			for y := int32(137); y < 21_000; y += 1000 {
 				p := plane.Point{X: x, Y: y}
 				want := slices.ContainsFunc(polygons, func(rings [][]plane.Point) bool {
-					return slices.ContainsFunc(rings[1:], func(hole []plane.Point) bool { // one around its shell is none
+					// A hole around its shell is ignored.
+					return slices.ContainsFunc(rings[1:], func(hole []plane.Point) bool {
 						return surrounds(hole, p) && !surrounds(hole, rings[0][0])
 					}) != surrounds(rings[0], p)
 				})
@@ -203,7 +206,8 @@ func TestRepairedRingsCoverIntendedArea(t *testing.T) {
 	}
 }
 
-// TestTangledRingIsDroppedQuickly: a ring whose edges nearly all meet ends as a finding, not as an hour of work.
+// TestTangledRingIsDroppedQuickly checks that a ring whose edges nearly all intersect is reported
+// instead of taking an hour.
 func TestTangledRingIsDroppedQuickly(t *testing.T) {
 	r, ring := rand.New(rand.NewPCG(1, 2)), make([]plane.Point, 10_000)
 	for i := range ring {

@@ -12,8 +12,8 @@ import (
 	"dongne/geo/plane"
 )
 
-// buildRegions turns the subjects into regions, with one place per layer. It guesses the layers if
-// keys is nil, and fails if no subject has a property that keys or o specifies.
+// buildRegions turns the features into regions, with one place per layer. It guesses the layers if
+// keys is nil, and fails if no feature has a property that keys or o specifies.
 func (r *reader) buildRegions(keys []layerKey, o Options) error {
 	for i := range r.regionFeatures {
 		if s := &r.regionFeatures[i]; s.id != "" && rawProperty(s.fields, "id") == "" { // the feature's id member
@@ -63,19 +63,20 @@ func (r *reader) buildRegions(keys []layerKey, o Options) error {
 	return nil
 }
 
-// addRegionFinding adds a finding about a subject.
+// addRegionFinding reports a defect of a region's feature.
 func (r *reader) addRegionFinding(s *regionFeature, kind, detail string) {
 	r.addFinding(&feature{number: s.number}, kind, &s.outlines[0].points[0], detail)
 }
 
-// readPlaces returns a subject's own ID and name, followed by its parents' IDs and names.
+// readPlaces returns a feature's own ID and name, followed by its parents' IDs and names.
 func (r *reader) readPlaces(s *regionFeature, keys []layerKey) []Place {
 	places := make([]Place, len(keys))
 	for level := len(keys) - 1; level >= 0; level-- {
 		p := Place{r.normalizedText(s, keys[level].id), r.normalizedText(s, keys[level].name)}
 		p.ID = cmp.Or(p.ID, p.Name)
 		p.Name = cmp.Or(p.Name, p.ID)
-		for _, parent := range slices.Backward(places[level+1:]) { // 서울특별시 종로구 사직동
+		// Strip the parents from a name such as 서울특별시 종로구 사직동.
+		for _, parent := range slices.Backward(places[level+1:]) {
 			if parent.Name != "" {
 				p.Name = strings.TrimPrefix(p.Name, parent.Name+" ")
 			}
@@ -131,7 +132,7 @@ func (r *reader) addRegion(parts []*regionFeature, keys []layerKey) {
 		s.outlines = r.repairNesting(&feature{number: s.number}, outlines)
 	}
 	if len(s.outlines) == 0 {
-		return // fit dropped the region and reported it
+		return // repairNesting dropped the region and reported it
 	}
 	r.data.Regions = append(r.data.Regions, Region{
 		Places:     s.places,

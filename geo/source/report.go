@@ -9,22 +9,23 @@ import (
 	"strings"
 )
 
-// MaxFindings is how many findings of one kind are kept; all are counted.
+// MaxFindings is the number of findings of each kind that a report lists. All findings are counted.
 const MaxFindings = 100
 
-// maxLargestRepairs is how many of the largest repairs are kept.
+// maxLargestRepairs is the length limit of Repaired.Largest.
 const maxLargestRepairs = 3
 
-// Finding is one thing that was wrong.
+// A Finding describes one defect in the data.
 type Finding struct {
-	Kind    string   `json:"kind"`              // such as self-intersection
-	Feature string   `json:"feature,omitempty"` // its id; "#12" is the twelfth without one
-	Lon     float64  `json:"lon"`               // where
+	Kind string `json:"kind"` // such as self-intersection
+	// The region's ID, or "#12" for the twelfth feature if it has none.
+	Feature string   `json:"feature,omitempty"`
+	Lon     float64  `json:"lon"`
 	Lat     float64  `json:"lat"`
-	Detail  string   `json:"detail"`            // what it was, and what was done
-	Refused bool     `json:"refused,omitempty"` // the feature is left out
-	Area    int64    `json:"area_m2,omitempty"` // square metres that the repair took or gave
-	_       struct{} // fields are named
+	Detail  string   `json:"detail"`            // the defect and its repair
+	Refused bool     `json:"refused,omitempty"` // the feature was dropped
+	Area    int64    `json:"area_m2,omitempty"` // the square meters that the repair added or removed
+	_       struct{} // requires keyed literals
 }
 
 // A Report lists what was wrong with the data, where, and what was done about it. The zero value is
@@ -35,11 +36,12 @@ type Report struct {
 	Repaired Repaired       `json:"repaired,omitzero"`
 }
 
-// Repaired is the land that repairs took or gave, by all findings, also those that are not kept. Land that a region is given twice is its own, and no part of it.
+// Repaired summarizes the land that repairs added to regions or removed from them. It includes
+// findings that are not listed. Overlaps between the parts of one region do not count.
 type Repaired struct {
-	Area    int64     `json:"area_m2"` // square metres
-	Share   float64   `json:"share"`   // of all land, from 0 to 1; known when the data set is built
-	Largest []Finding `json:"largest"` // descending
+	Area    int64     `json:"area_m2"` // in square meters
+	Share   float64   `json:"share"`   // the fraction of all land, from 0 to 1; set at the end of the build
+	Largest []Finding `json:"largest"` // by descending area
 }
 
 func (r *Repaired) add(area int64, findings ...Finding) {
@@ -49,7 +51,7 @@ func (r *Repaired) add(area int64, findings ...Finding) {
 	r.Largest = r.Largest[:min(len(r.Largest), maxLargestRepairs)]
 }
 
-// String says how much it is, and where most of it is.
+// String returns the repaired area and the largest repairs.
 func (r Repaired) String() string {
 	var largest []string
 	for _, f := range r.Largest {
@@ -67,10 +69,10 @@ func FormatArea(squareMeters float64) string {
 	return fmt.Sprintf("%.1f m²", squareMeters)
 }
 
-// Add notes a finding.
+// Add records a finding.
 func (r *Report) Add(f Finding) {
 	if math.IsNaN(f.Lon-f.Lat) || math.IsInf(f.Lon-f.Lat, 0) {
-		f.Lon, f.Lat = 0, 0 // nowhere, and so it has JSON
+		f.Lon, f.Lat = 0, 0 // JSON cannot encode NaN or infinity
 	}
 	if f.Area > 0 {
 		r.Repaired.add(f.Area, f)
@@ -78,7 +80,7 @@ func (r *Report) Add(f Finding) {
 	r.countAndList(f)
 }
 
-// countAndList counts a finding, and keeps it if it is one of the first.
+// countAndList counts a finding, and lists it unless its kind already has MaxFindings.
 func (r *Report) countAndList(f Finding) {
 	if r.Counts == nil {
 		r.Counts = map[string]int{}
@@ -88,7 +90,7 @@ func (r *Report) countAndList(f Finding) {
 	}
 }
 
-// Merge adds all that another one has.
+// Merge adds the findings, counts and repairs of another report.
 func (r *Report) Merge(other *Report) {
 	r.Repaired.add(other.Repaired.Area, other.Repaired.Largest...)
 	for _, f := range other.Findings {
@@ -99,11 +101,11 @@ func (r *Report) Merge(other *Report) {
 	}
 }
 
-// Drop forgets what is of a kind.
+// Drop removes all findings of a kind.
 func (r *Report) Drop(kind string) {
 	delete(r.Counts, kind)
 	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool { return f.Kind == kind })
 }
 
-// Kinds returns which kinds there are, ascending.
+// Kinds returns the sorted kinds of the findings.
 func (r *Report) Kinds() []string { return slices.Sorted(maps.Keys(r.Counts)) }

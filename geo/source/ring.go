@@ -6,13 +6,14 @@ import (
 	"dongne/geo/plane"
 )
 
-// ringDefects is what was wrong with a ring.
+// ringDefects counts the vertices that were removed from a ring.
 type ringDefects struct {
 	duplicates, spikes       int
-	lastDuplicate, lastSpike plane.Point // the last one of each
+	lastDuplicate, lastSpike plane.Point
 }
 
-// repairRing repairs one and returns it closed, or in two parts if it lies across the antimeridian, or nothing.
+// repairRing repairs a ring and returns it closed. It returns several rings if the ring crosses the
+// antimeridian, and nil if nothing is left.
 func (r *reader) repairRing(f *feature, positions []position) (rings [][]plane.Point) {
 	n := len(positions)
 	if n == 0 {
@@ -42,7 +43,8 @@ func (r *reader) repairRing(f *feature, positions []position) (rings [][]plane.P
 			rings = append(rings, points)
 		}
 	}
-	if rings == nil && !isWithinMap(positions) { // nothing, unless an edge does go all the way round, as that of a box from -180 to 180
+	// An edge may really span the globe, as in a box from -180 to 180.
+	if rings == nil && !isWithinMap(positions) {
 		if points := cleanRing(positions, new(ringDefects)); points != nil {
 			return [][]plane.Point{points}
 		}
@@ -65,7 +67,8 @@ func (s position) point() plane.Point {
 	return plane.Point{X: int32(max(-halfTurn, min(s.x, halfTurn))), Y: int32(max(-poleY, min(s.y, poleY)))}
 }
 
-// cleanRing closes a ring, without points that are equal to the one before and without spikes; nil: nothing is left.
+// cleanRing removes repeated vertices and spikes from an open ring, counts them in f, and closes
+// the ring. It returns nil if fewer than three vertices are left.
 func cleanRing(ring []position, f *ringDefects) []plane.Point {
 	kept := make([]plane.Point, 0, len(ring)+1)
 	for n := len(ring); n > 1 && ring[n-1] == ring[0]; n = len(ring) {
@@ -87,7 +90,8 @@ func cleanRing(ring []position, f *ringDefects) []plane.Point {
 		kept = append(kept, p)
 		previous = p
 	}
-	first := 0 // the two ends, until they fit
+	// A spike may also span the end and the start of the ring, so trim both.
+	first := 0
 	for n := len(kept); n-first > 2; n = len(kept) {
 		if f.dropVertex(kept[n-2], kept[n-1], kept[first]) {
 			kept = kept[:n-1]
@@ -100,7 +104,8 @@ func cleanRing(ring []position, f *ringDefects) []plane.Point {
 	return nil
 }
 
-// dropVertex says whether a ring from a over b to c is better without b: it is the tip of a spike, or what is left where one began.
+// dropVertex reports whether b should be removed from the path a, b, c, because it equals c or is
+// the tip of a spike. It counts the spike.
 func (f *ringDefects) dropVertex(a, b, c plane.Point) bool {
 	if b == c {
 		return true
@@ -114,7 +119,8 @@ func (f *ringDefects) dropVertex(a, b, c plane.Point) bool {
 	return true
 }
 
-// isCounterclockwise says whether a clean ring runs counter-clockwise: it turns left at its least point.
+// isCounterclockwise reports whether a cleaned ring turns left at its smallest vertex, which is
+// always convex.
 func isCounterclockwise(ring []plane.Point) bool {
 	n, least := len(ring)-1, 0
 	for i := range n {

@@ -8,23 +8,24 @@ import (
 	"unicode/utf8"
 )
 
-// Limits of a file's text. What is longer is an error that names the line.
+// Size limits. A value above maxValueBytes is an error that names the line.
 const (
 	bufferBytes    = 256 << 10
-	maxValueBytes  = 16 << 20 // of a feature's properties, and of any string
-	maxNumberBytes = 400      // a longer one is none
+	maxValueBytes  = 16 << 20 // a feature's properties, or any string
+	maxNumberBytes = 400      // a longer number is invalid
 )
 
-// scanner reads JSON as it comes. It is lenient where that does no harm: NaN is a number that is none, and of values that nobody needs only the
-// brackets are looked at. After an error it is at its end, so that callers need not ask for one.
+// A scanner is a lenient streaming JSON parser. It treats NaN as an invalid number rather than a
+// syntax error, and checks only the brackets of values that it skips. After an error it behaves as
+// if the input had ended, so callers can check err once at the end.
 type scanner struct {
 	r      io.Reader
 	buf    []byte
-	pos    int    // the next byte
-	mark   int    // what must stay in the buffer, or -1
-	offset int64  // bytes before the buffer
-	lines  int    // line breaks before it
-	name   []byte // of the member that is read
+	pos    int    // the index of the next byte in buf
+	mark   int    // the start of a value that must stay in buf, or -1
+	offset int64  // the number of bytes before buf
+	lines  int    // the number of line breaks before buf
+	name   []byte // the name of the current object member
 	eof    bool
 	err    error
 }
@@ -36,10 +37,10 @@ func newScanner(r io.Reader) *scanner {
 	return s
 }
 
-// newBytesScanner returns a scanner of a text that is there.
+// newBytesScanner returns a scanner for text that is already in memory.
 func newBytesScanner(text []byte) *scanner { return &scanner{buf: text, mark: -1, eof: true} }
 
-// fail keeps the first error, with its place.
+// fail records the first error with its position, and ends the input.
 func (s *scanner) fail(format string, args ...any) {
 	if s.err == nil {
 		line := s.lines + bytes.Count(s.buf[:s.pos], []byte("\n")) + 1
@@ -48,7 +49,8 @@ func (s *scanner) fail(format string, args ...any) {
 	s.buf, s.pos, s.mark, s.eof = nil, 0, -1, true
 }
 
-// fill reads more, and keeps what is from s.from or s.at on. It returns whether there is more.
+// fill reads more input, and reports whether there was any. It discards the bytes before s.mark, or
+// before s.pos if no mark is set.
 func (s *scanner) fill() bool {
 	if s.eof {
 		return false
@@ -77,7 +79,8 @@ func (s *scanner) fill() bool {
 	if err != nil {
 		s.eof = true
 		if err != io.EOF {
-			if s.err == nil { // without a place: that of a file that is converted on the way would be another one
+			// Omit the position, which would be wrong for input converted from another format.
+			if s.err == nil {
 				s.err = fmt.Errorf("read: %w", err)
 			}
 			s.fail("")
@@ -86,7 +89,7 @@ func (s *scanner) fill() bool {
 	return n > 0
 }
 
-// peek returns the next byte that is no space, or 0 at the end.
+// peek skips white space and returns the next byte, or 0 at the end of the input.
 func (s *scanner) peek() byte {
 	for {
 		for s.pos < len(s.buf) {
@@ -101,7 +104,7 @@ func (s *scanner) peek() byte {
 	}
 }
 
-// expect passes one byte.
+// expect consumes the byte c, or fails the scanner.
 func (s *scanner) expect(c byte) {
 	if got := s.peek(); got == c {
 		s.pos++
@@ -119,7 +122,8 @@ func (s *scanner) failUnexpected(wanted string) {
 	}
 }
 
-// nextElement passes what stands behind an element, and returns whether another one follows.
+// nextElement consumes the comma or closing bracket after an element, and reports whether another
+// element follows.
 func (s *scanner) nextElement(end byte) bool {
 	switch s.peek() {
 	case ',':
@@ -133,7 +137,8 @@ func (s *scanner) nextElement(end byte) bool {
 	return false
 }
 
-// forEachMember calls each for every member of an object, to read its value. The name is valid until then, and is to be looked at first.
+// forEachMember calls visit for each member of an object. visit must consume the value, which may
+// overwrite name.
 func (s *scanner) forEachMember(visit func(name []byte)) {
 	if s.expect('{'); s.peek() == '}' {
 		s.pos++
@@ -151,7 +156,8 @@ func (s *scanner) forEachMember(visit func(name []byte)) {
 	}
 }
 
-// forEachElement calls each for every element of an array, to read it. What is no array is passed.
+// forEachElement calls visit for each element of an array. visit must consume the element. A value
+// that is not an array is skipped.
 func (s *scanner) forEachElement(visit func()) {
 	if s.peek() != '[' {
 		s.skipValue()
@@ -166,7 +172,8 @@ func (s *scanner) forEachElement(visit func()) {
 	}
 }
 
-// readValue returns the text of the next value, valid until more is read, and how deep it is.
+// readValue returns the text and the nesting depth of the next value. The text is valid until the
+// next read.
 func (s *scanner) readValue() (text []byte, depth int) {
 	s.peek()
 	s.mark = s.pos
@@ -180,7 +187,8 @@ func (s *scanner) readValue() (text []byte, depth int) {
 	return text, depth
 }
 
-// skipValue passes a value, and returns how deep it is. It does not recurse.
+// skipValue skips a value and returns its nesting depth. It does not recurse, so deep nesting
+// cannot overflow the stack.
 func (s *scanner) skipValue() (deepest int) {
 	for depth := 0; ; {
 		switch c := s.peek(); {
@@ -208,7 +216,6 @@ func (s *scanner) skipValue() (deepest int) {
 	}
 }
 
-// skipString passes a string.
 func (s *scanner) skipString() {
 	for s.pos++; ; s.pos++ {
 		if s.pos == len(s.buf) && !s.fill() {
@@ -228,13 +235,14 @@ func (s *scanner) skipString() {
 	}
 }
 
-// fillForNumber makes sure that a number is in the buffer as a whole.
+// fillForNumber reads until the buffer can hold an entire number, or the input ends.
 func (s *scanner) fillForNumber() {
 	for len(s.buf)-s.pos <= maxNumberBytes && s.fill() {
 	}
 }
 
-// readLiteral returns a number, or whatever else is neither a string nor brackets; nil if it is too long.
+// readLiteral returns a number or another unquoted token, or nil if it is longer than
+// maxNumberBytes.
 func (s *scanner) readLiteral() []byte {
 	s.fillForNumber()
 	n := 0

@@ -17,7 +17,7 @@ type Set struct {
 // limitUsage counts how much of the limits all sets of one dataset have used.
 type limitUsage struct {
 	points        int
-	propertyBytes int // bytes of properties
+	propertyBytes int
 }
 
 // Scan reads UTF-8 text and returns its features. For TopoJSON it returns one set per object, the
@@ -122,7 +122,7 @@ func skippedFinding(name string, features int, read string, readFeatures int) Fi
 	}
 }
 
-// Data interprets the set's features, and adds their defects to found. Call it only once.
+// Data interprets the set's features, and adds their defects to report. Call it only once.
 func (s *Set) Data(o Options, report *Report) (*Data, error) {
 	known, err := parseLayers(o)
 	if err != nil {

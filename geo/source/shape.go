@@ -8,19 +8,19 @@ import (
 	"dongne/geo/plane"
 )
 
-// outline is a repaired ring: a shell counter-clockwise, a hole clockwise.
+// An outline is a repaired ring. A shell is counterclockwise, and a hole is clockwise.
 type outline struct {
 	points  []plane.Point
-	number  int // among those of its region
+	number  int // its original position among the region's rings
 	polygon int
 	hole    bool
 	dropped bool
 	size    float64
 	box     plane.Box
-	start   int // of its points, among those of all
+	start   int // its offset in edgeIndex.points
 }
 
-// repairPolygons repairs polygons.
+// repairPolygons repairs a feature's polygons, and returns their remaining rings.
 func (r *reader) repairPolygons(f *feature, polygons [][][]position) []outline {
 	var rings []outline
 	for i, polygon := range polygons {
@@ -35,14 +35,15 @@ func (r *reader) repairPolygons(f *feature, polygons [][][]position) []outline {
 				rings = append(rings, r.newOutline(f, points, i, k > 0))
 			}
 			if k == 0 && parts == nil {
-				break // holes without a shell would be land
+				break // without their shell, the holes would become land
 			}
 		}
 	}
 	return r.repairNesting(f, rings)
 }
 
-// repairNesting leaves out rings until what an odd number of those of a polygon surround is what it says, as far as that makes sense.
+// repairNesting drops duplicate and misplaced rings, so that the even-odd rule gives each polygon
+// its intended area. It returns nil if the rings intersect too often to be checked.
 func (r *reader) repairNesting(f *feature, rings []outline) []outline {
 	for i := range rings {
 		rings[i].number = i
@@ -74,7 +75,8 @@ func (o outline) zOrder() uint64 {
 
 func (o outline) isDropped() bool { return o.dropped }
 
-// newOutline turns a ring as RFC 7946 has it.
+// newOutline returns the outline of a ring. It reverses the points if their direction violates RFC
+// 7946.
 func (r *reader) newOutline(f *feature, points []plane.Point, polygon int, hole bool) outline {
 	if isCounterclockwise(points) == hole {
 		if slices.Reverse(points); r.objects == nil { // TopoJSON has no rule
@@ -84,7 +86,8 @@ func (r *reader) newOutline(f *feature, points []plane.Point, polygon int, hole 
 	return outline{points: points, polygon: polygon, hole: hole, size: math.Abs(signedArea(points)), box: plane.Nowhere.Add(points...)}
 }
 
-// signedArea returns a ring's area in square units, roughly; less than 0 if it runs clockwise.
+// signedArea returns a ring's approximate area in square grid units. It is negative if the ring is
+// clockwise.
 func signedArea(ring []plane.Point) float64 {
 	x, y, twice := float64(ring[0].X), float64(ring[0].Y), 0.0
 	for i, p := range ring[1:] {
@@ -94,18 +97,19 @@ func signedArea(ring []plane.Point) float64 {
 	return twice / 2
 }
 
-// dropDuplicateRings leaves out what is there twice: two equal rings of a polygon would undo each other, and one of two equal polygons is enough.
+// dropDuplicateRings drops repeated rings and polygons. Two equal rings of one polygon would cancel
+// each other under the even-odd rule.
 func (r *reader) dropDuplicateRings(f *feature, rings []outline) {
 	type key struct {
 		hash    uint64
-		polygon int // or -1: of any one
+		polygon int // -1 if hash identifies a shell together with its entire polygon
 	}
-	ringHashes, polygonHashes := make([]uint64, len(rings)), map[int]uint64{} // of rings, of polygons
+	ringHashes, polygonHashes := make([]uint64, len(rings)), map[int]uint64{}
 	for i, o := range rings {
 		ringHashes[i] = fingerprint(o.points)
 		polygonHashes[o.polygon] += ringHashes[i]
 	}
-	seen := map[key]bool{} // and whether it was a hole
+	seen := map[key]bool{} // the value is true for a hole
 	for i := range rings {
 		o := &rings[i]
 		k := key{ringHashes[i], o.polygon}
@@ -124,7 +128,8 @@ func (r *reader) dropDuplicateRings(f *feature, rings []outline) {
 	}
 }
 
-// fingerprint is the same for rings of the same points, wherever they begin and whichever way they run.
+// fingerprint returns a hash of a ring's vertices that does not depend on its starting point or
+// direction.
 func fingerprint(ring []plane.Point) (sum uint64) {
 	for _, p := range ring[1:] {
 		h := (uint64(uint32(p.X))<<32 | uint64(uint32(p.Y))) * 0x9e3779b97f4a7c15

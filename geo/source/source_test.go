@@ -39,7 +39,7 @@ func findingCounts(report *source.Report) (all []string) {
 	return all
 }
 
-// formatRings returns the rings of polygons in whole degrees, as 0 0, 9 0, 9 9.
+// formatRings formats rings in degrees, such as "0 0, 9 0, 9 9", and separates them with "|".
 func formatRings(polygons [][][]plane.Point) string {
 	var all []string
 	for _, ring := range slices.Concat(polygons...) {
@@ -237,7 +237,7 @@ func TestReadErrors(t *testing.T) {
 	if !errors.Is(err, iotest.ErrTimeout) {
 		t.Errorf("a reader's error is lost: %v", err)
 	}
-	for i := range village { // every way to end too early
+	for i := range village { // every truncation
 		if _, _, err := source.Read(strings.NewReader(village[:i]), source.Options{}); err == nil {
 			t.Errorf("Read(%s) finds nothing wrong", village[:i])
 		}

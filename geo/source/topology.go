@@ -8,15 +8,16 @@ import (
 	"dongne/geo/plane"
 )
 
-// A Topology (TopoJSON, version 1) has lines that its objects share. They may come after what uses them, so its features wait for the end.
+// A topology holds the state of a TopoJSON (version 1) file, whose objects share arcs. The arcs may
+// follow the objects, so features are buffered until the end.
 type topology struct {
-	arcs              [][][]position // one polygon of them, as nested returns them
+	arcs              [][][]position // arcs[0] has all arcs, because readCoordinates returns polygons
 	objects           []topoObject
 	quantized         *transform
-	expandedPositions int // positions of all rings so far
+	expandedPositions int // the positions copied from arcs into rings so far
 }
 
-// topoObject is an object of a Topology.
+// A topoObject is a named member of a TopoJSON file's objects.
 type topoObject struct {
 	name     string
 	features []feature
@@ -24,7 +25,8 @@ type topoObject struct {
 
 type transform struct{ Scale, Translate [2]float64 }
 
-// readTopologyMember reads one that only a Topology has, and returns whether it did.
+// readTopologyMember reads the value of a member that only TopoJSON has, and reports whether name
+// is such a member.
 func (r *reader) readTopologyMember(name string) bool {
 	switch {
 	case name == "objects" && r.peek() == '{':
@@ -43,17 +45,18 @@ func (r *reader) readTopologyMember(name string) bool {
 	return true
 }
 
-// bufferFeature reads a feature of the last layer, or a collection of them.
+// bufferFeature reads a feature or a collection, and buffers it in the current object.
 func (r *reader) bufferFeature(depth int) {
 	var f feature
 	if r.readObject(&f, depth); f.geometries != nil {
-		r.retainFeature(&f, nil, nil) // its text is there, too, until it is taken
+		r.retainFeature(&f, nil, nil) // buffered properties count toward the limit too
 		features := &r.objects[len(r.objects)-1].features
 		*features = append(*features, f)
 	}
 }
 
-// resolveTopology takes the features of a Topology: those of the object that has most for the first set, those of each other one for a set of its own.
+// resolveTopology adds the buffered TopoJSON features. The object with the most features goes to
+// the first set, and each other object gets its own set.
 func (r *reader) resolveTopology(first *Set) {
 	defer func() { r.topology, r.positions = topology{}, r.positions[:0] }()
 	if r.objects == nil || r.err != nil {
@@ -85,10 +88,11 @@ func (r *reader) resolveTopology(first *Set) {
 	}
 }
 
-// maxOtherObjects is how many objects of a Topology are read beside the largest one.
+// maxOtherObjects is the number of TopoJSON objects that are read in addition to the largest.
 const maxOtherObjects = 7
 
-// objectReader returns the reader of another object of the Topology, or nil if there are too many.
+// objectReader returns the reader for one of the smaller TopoJSON objects, or nil if there are too
+// many.
 func (r *reader) objectReader(name string) *reader {
 	if i := slices.IndexFunc(r.otherObjects, func(s *Set) bool { return s.Name == name }); i >= 0 {
 		return r.otherObjects[i].reader
@@ -97,12 +101,13 @@ func (r *reader) objectReader(name string) *reader {
 		return nil
 	}
 	target := newReader(r.scanner, r.limitUsage)
-	target.idProperty, target.system, target.objects = r.idProperty, r.system, []topoObject{} // so that it is one of a Topology
+	// non-nil objects indicate TopoJSON.
+	target.idProperty, target.system, target.objects = r.idProperty, r.system, []topoObject{}
 	r.otherObjects = append(r.otherObjects, &Set{name, target})
 	return target
 }
 
-// decodeArcs makes degrees of the arcs' steps.
+// decodeArcs converts quantized, delta-encoded arcs to absolute positions.
 func (r *reader) decodeArcs() {
 	t := r.quantized
 	if t == nil || r.arcs == nil {
@@ -125,7 +130,7 @@ func roundToUnits(v float64) int64 {
 	return int64(math.Round(max(-maxCoordinate*plane.Unit, min(v, maxCoordinate*plane.Unit))))
 }
 
-// resolveGeometry puts a geometry's arcs together.
+// resolveGeometry replaces a geometry's arc references with positions, or dequantizes its points.
 func (r *reader) resolveGeometry(f *feature, g *geometry) {
 	for _, rings := range g.parts {
 		for i, ring := range rings {
@@ -140,7 +145,8 @@ func (r *reader) resolveGeometry(f *feature, g *geometry) {
 	}
 }
 
-// joinArcs joins arcs: the last point of each is the first of the next one. A negative name ^i is arc i from its end.
+// joinArcs concatenates arcs. Each arc starts at the last point of the previous arc. The negative
+// reference ^i means arc i in reverse.
 func (r *reader) joinArcs(f *feature, refs []position) (line []position) {
 	for _, ref := range refs {
 		i := ref.x / plane.Unit

@@ -8,17 +8,17 @@ import (
 	"strings"
 )
 
-// wktNode is a part of a description: its name, what it is called or measures, and its parts.
+// A wktNode is an element of a WKT description, such as SPHEROID["Bessel_1841",6377397.155,299.15].
 type wktNode struct {
-	name     string // in capitals
-	text     string // the first value
+	name     string // in uppercase
+	text     string // the first quoted value
 	nums     []float64
 	children []*wktNode
 }
 
 const maxWKTDepth = 16
 
-// parseWKT reads the first version of WKT for coordinate reference systems (OGC 01-009), in the spelling of ESRI or another one.
+// parseWKT parses a coordinate reference system in WKT 1 (OGC 01-009), including ESRI's dialect.
 func parseWKT(text string) (*System, error) {
 	root, _, err := parseNode(text, 0)
 	if err != nil {
@@ -48,7 +48,8 @@ func parseWKT(text string) (*System, error) {
 	if err != nil {
 		return nil, err
 	}
-	korean := math.Abs(e.radius-bessel.radius) < 1 && o.lon > 124*degree && o.lon < 132*degree && o.lat == 38*degree // Japan's begin elsewhere
+	// Japan uses Bessel too, with other origins.
+	korean := math.Abs(e.radius-bessel.radius) < 1 && o.lon > 124*degree && o.lon < 132*degree && o.lat == 38*degree
 	if !strings.EqualFold(projection.text, "Transverse_Mercator") || !isGRS80 && !korean {
 		return nil, fmt.Errorf("%q is not supported (%s on %s); use a Korean system, UTM or degrees, "+
 			"or convert the file with ogr2ogr -t_srs EPSG:4326",
@@ -91,7 +92,7 @@ func (n *wktNode) origin() (o origin, err error) {
 	return o, nil
 }
 
-// find returns the first part of that name, however deep.
+// find returns the first node with the given name in a depth-first search, or nil.
 func (n *wktNode) find(name string) *wktNode {
 	if n.name == name {
 		return n
@@ -106,7 +107,7 @@ func (n *wktNode) find(name string) *wktNode {
 
 var errWKT = errors.New("the definition of the coordinate system is incomplete")
 
-// parseNode reads NAME["text",1,PART[…],…], and returns what follows.
+// parseNode parses NAME["text",1,CHILD[…],…], and returns the remaining text.
 func parseNode(text string, depth int) (*wktNode, string, error) {
 	name, rest, ok := strings.Cut(text, "[")
 	if !ok || depth > maxWKTDepth {
