@@ -53,7 +53,8 @@ func unwrapLongitudes(ring []position) []position {
 		}
 		unwrapped = append(unwrapped, position{x, s.y})
 	}
-	if x += longitudeDelta(ring[len(ring)-1], ring[0]); x != unwrapped[0].x {
+	x += longitudeDelta(ring[len(ring)-1], ring[0])
+	if x != unwrapped[0].x {
 		return closeAlongPole(unwrapped, x-unwrapped[0].x)
 	}
 	return unwrapped

@@ -78,7 +78,8 @@ func (e *edgeIndex) forEachContact(visit func(i, k int, crosses bool)) {
 
 // compareSubtrees finds the contacts between the edges in boxes a and b of a level.
 func (e *edgeIndex) compareSubtrees(level, a, b int, visit func(i, k int, crosses bool)) {
-	if e.budget--; e.budget < 0 || !e.boxes[level][a].Meets(e.boxes[level][b]) {
+	e.budget--
+	if e.budget < 0 || !e.boxes[level][a].Meets(e.boxes[level][b]) {
 		return
 	}
 	if level == 0 {
@@ -108,7 +109,9 @@ func (e *edgeIndex) compareRuns(a, b int, visit func(i, k int, crosses bool)) {
 			if e.ringOf[k] != e.ringOf[k+1] || !segmentBox(p, q).Meets(segmentBox(s, t)) || e.areAdjacent(i, k) {
 				continue
 			}
-			sidesOfPQ, sidesOfST := plane.Orient(p, q, s)*plane.Orient(p, q, t), plane.Orient(s, t, p)*plane.Orient(s, t, q)
+			// A product is negative if one edge's endpoints are on opposite sides of the other edge.
+			sidesOfPQ := plane.Orient(p, q, s) * plane.Orient(p, q, t)
+			sidesOfST := plane.Orient(s, t, p) * plane.Orient(s, t, q)
 			if sidesOfPQ <= 0 && sidesOfST <= 0 {
 				visit(i, k, sidesOfPQ < 0 && sidesOfST < 0)
 			}
@@ -147,7 +150,8 @@ func (e *edgeIndex) subtreeWinding(level, i int, p plane.Point, from, to int) (w
 	if box := e.boxes[level][i]; p.Y < box.Min.Y || p.Y > box.Max.Y || p.X > box.Max.X {
 		return 0, false
 	}
-	if e.budget--; e.budget < 0 {
+	e.budget--
+	if e.budget < 0 {
 		return 0, false
 	}
 	if level > 0 {

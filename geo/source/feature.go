@@ -61,7 +61,8 @@ func (r *reader) rejectEmpty(f *feature, fields []field, detail string) {
 // retainFeature returns f as a regionFeature. It counts the properties toward maxPropertyBytes, and
 // fails the reader if they exceed it.
 func (r *reader) retainFeature(f *feature, fields []field, outlines []outline) regionFeature {
-	if r.propertyBytes += featureBytes + len(f.id) + len(f.properties); r.propertyBytes > maxPropertyBytes {
+	r.propertyBytes += featureBytes + len(f.id) + len(f.properties)
+	if r.propertyBytes > maxPropertyBytes {
 		r.fail("the regions have more than %d bytes of properties", maxPropertyBytes)
 	}
 	return regionFeature{number: f.number, id: textOf(f.id), fields: fields, outlines: outlines}

@@ -21,7 +21,7 @@ import (
 func checkInvariants(data *source.Data) error {
 	for _, r := range data.Regions {
 		if len(r.Places) != len(data.Layers) || r.Places[0].ID == "" || !json.Valid([]byte(r.Properties)) || len(r.Polygons) == 0 {
-			return fmt.Errorf("region %+v in layers %q", r, data.Layers)
+			return fmt.Errorf("invalid region %+v in layers %q", r, data.Layers)
 		}
 		for _, ring := range slices.Concat(r.Polygons...) {
 			n := len(ring) - 1
@@ -39,7 +39,7 @@ func checkInvariants(data *source.Data) error {
 	}
 	for _, b := range data.Barriers {
 		if len(b.Points) < 2 {
-			return fmt.Errorf("barrier %+v", b)
+			return fmt.Errorf("barrier %+v has fewer than two points", b)
 		}
 	}
 	return nil
@@ -65,7 +65,7 @@ func FuzzRead(f *testing.F) {
 		testcheck.NoError(t, checkInvariants(data))
 		again, _, err := source.Read(iotest.HalfReader(strings.NewReader(text)), source.Options{})
 		if diff := cmp.Diff(data, again); err != nil || diff != "" {
-			t.Fatalf("read again: %v %s", err, diff)
+			t.Fatalf("Read in short chunks: error %v, mismatch (-want +got):\n%s", err, diff)
 		}
 	})
 }

@@ -44,8 +44,9 @@ func (r *reader) readObject(f *feature, depth int) {
 			text, _ := r.readValue()
 			f.id = string(text)
 		case "properties":
-			text, tooDeep := r.readValue()
-			if f.properties = string(text); tooDeep > maxDepth {
+			text, nesting := r.readValue()
+			f.properties = string(text)
+			if nesting > maxDepth {
 				f.properties, f.tooDeep = "", true
 			}
 		case "geometry":
@@ -61,7 +62,8 @@ func (r *reader) readObject(f *feature, depth int) {
 		case "coordinates":
 			g.parts = r.readCoordinates(f, contentPositions)
 		case "arcs":
-			if g.usesArcs = depth > 0; g.usesArcs {
+			g.usesArcs = depth > 0
+			if g.usesArcs {
 				g.parts = r.readCoordinates(f, contentArcRefs)
 			} else {
 				r.arcs = r.readCoordinates(f, contentArcs)
@@ -86,7 +88,8 @@ func (r *reader) readObject(f *feature, depth int) {
 func (r *reader) readFeature(depth int) {
 	var f feature
 	start := len(r.positions)
-	if r.readObject(&f, depth); r.err == nil && r.objects == nil {
+	r.readObject(&f, depth)
+	if r.err == nil && r.objects == nil {
 		r.addFeature(&f)
 		r.positions = r.positions[:start]
 	}

@@ -56,7 +56,8 @@ func (o Options) Levels() (levels []Level, err error) {
 	}
 	for part := range strings.SplitSeq(o.Layers, ",") {
 		l := Level{strings.TrimSpace(part), o}
-		if l.Layers = ""; strings.Contains(part, "=") {
+		l.Layers = ""
+		if strings.Contains(part, "=") {
 			l.Layers = part
 			keys, err := parseLayers(l.Options)
 			if err != nil {

@@ -29,7 +29,7 @@ func TestLayersAreGuessedFromProperties(t *testing.T) {
 		want       string
 		kinds      string
 	}{
-		{name: "our own", file: features(`"id":"r1","name":"새빛동","district":"가구","province":"나도"`, `"id":"r2","name":"한빛동","district":"가구","province":"나도"`,
+		{name: "demo data", file: features(`"id":"r1","name":"새빛동","district":"가구","province":"나도"`, `"id":"r2","name":"한빛동","district":"가구","province":"나도"`,
 			`"id":"r3","name":"큰동","district":"다구","province":"나도"`),
 			want: "neighbourhood,district,province; r1 새빛동, 가구 가구, 나도 나도; r2 한빛동, 가구 가구, 나도 나도; r3 큰동, 다구 다구, 나도 나도"},
 		{name: "statistics office", file: features(
@@ -59,8 +59,8 @@ func TestLayersAreGuessedFromProperties(t *testing.T) {
 			want: "neighbourhood; feature~s006g7h feature~s006g7h; feature~s014f5h feature~s014f5h", kinds: "no-id:2"},
 		{name: "colours alone", file: features(`"a":"#aabbcc","b":"#555","c":"rgb(0,0,0)"`, `"a":"#112233","b":"#F00","c":"rgb(9,9,9)"`),
 			want: "neighbourhood; feature~s006g7h feature~s006g7h; feature~s014f5h feature~s014f5h", kinds: "no-id:2"},
-		{name: "no styles", file: features(`"lot":"#101"`, `"lot":"#102"`), want: "neighbourhood; #101 #101; #102 #102"},
-		{name: "no style either", file: features(`"landfill":"East"`, `"landfill":"West"`), want: "neighbourhood; East East; West West"},
+		{name: "house numbers are not colors", file: features(`"lot":"#101"`, `"lot":"#102"`), want: "neighbourhood; #101 #101; #102 #102"},
+		{name: "landfill is not a fill style", file: features(`"landfill":"East"`, `"landfill":"West"`), want: "neighbourhood; East East; West West"},
 		{name: "row numbers", file: features(`"fid":0,"OBJECTID":100,"EMD_NM":"역삼1동","Shape_Area":1.5`, `"fid":1,"OBJECTID":101,"EMD_NM":"역삼2동","Shape_Area":2.5`),
 			want: "neighbourhood; 역삼1동 역삼1동; 역삼2동 역삼2동"},
 		{name: "one name in two places", file: features(`"id":1,"name":"a","district":"중구","province":"서울"`,
@@ -70,9 +70,9 @@ func TestLayersAreGuessedFromProperties(t *testing.T) {
 		{name: "id and name", file: features(`"a":"x","b":"y","c":1`), options: source.Options{ID: "a", Name: "b"}, want: "neighbourhood; x y"},
 		{name: "parents differ", file: features(`"a":"x","b":1,"c":1`, `"a":"y","b":1,"c":2`), options: source.Options{Layers: "l=a,m=b:a,n=c"},
 			want: "l,m,n; x x, 1 x, 1 1; y y, 1 x, 1 1", kinds: "parents:1"},
-		{name: "some without", file: features(`"id":"a","name":"A"`, `"id":"","name":null`, `"id":"c","name":"C"`, `"id":"d","name":"C"`),
+		{name: "one region without ID and name", file: features(`"id":"a","name":"A"`, `"id":"","name":null`, `"id":"c","name":"C"`, `"id":"d","name":"C"`),
 			want: "neighbourhood; a A; feature~s014f5h feature~s014f5h; c C; d C", kinds: "no-id:1"},
-		{name: "nothing", file: features(``, `"height":5`), want: "neighbourhood; feature~s006g7h feature~s006g7h; feature~s014f5h feature~s014f5h", kinds: "no-id:2"},
+		{name: "no usable properties", file: features(``, `"height":5`), want: "neighbourhood; feature~s006g7h feature~s006g7h; feature~s014f5h feature~s014f5h", kinds: "no-id:2"},
 		{name: "duplicates", file: features(`"id":"a","name":"b"`, `"id":"a","name":"b"`, `"id":"a","name":"c"`,
 			`"id":"d","name":"d"`, `"id":"e","name":"d"`, `"id":"f","name":"d"`),
 			want: "neighbourhood; a~s006g7h b; a~s01fbgh c; d d; e d; f d", kinds: "duplicate-id:3"},
@@ -98,7 +98,7 @@ func TestLayersAreGuessedFromProperties(t *testing.T) {
 				t.Errorf("places (-want +got):\n%s", diff)
 			}
 			if got := strings.Join(findingCounts(report), " "); got != test.kinds {
-				t.Errorf("found %s, want %s: %v", got, test.kinds, report.Findings)
+				t.Errorf("finding counts = %s, want %s; findings: %v", got, test.kinds, report.Findings)
 			}
 		})
 	}
@@ -107,7 +107,7 @@ func TestLayersAreGuessedFromProperties(t *testing.T) {
 func TestFeaturesWithSameIDAreMerged(t *testing.T) {
 	data, _ := read(t, features(`"id":"a","name":"b"`, `"id":"a","name":"b"`, `"id":"c","name":"b"`), source.Options{})
 	if got := formatRings(data.Regions[0].Polygons); got != "0 0, 1 0, 1 1, 0 0 | 1 0, 2 0, 2 1, 1 0" || len(data.Regions) != 2 {
-		t.Errorf("%d regions; two features of one region are %s", len(data.Regions), got)
+		t.Errorf("got %d regions, the first with rings %s; want 2 regions, the first with two triangles", len(data.Regions), got)
 	}
 }
 
@@ -117,7 +117,7 @@ func TestSwappedOutlierIsReported(t *testing.T) {
 	}
 	_, report := read(t, strings.Join([]string{triangleAt(2, 48), triangleAt(3, 48), triangleAt(3, 47), triangleAt(48, 2), triangleAt(2, 50)}, "\n"), source.Options{})
 	if report.Counts["swapped-suspected"] != 1 {
-		t.Error(report.Findings)
+		t.Errorf("findings = %v, want one swapped-suspected", report.Findings)
 	}
 }
 
@@ -135,16 +135,16 @@ func TestReadTopoJSON(t *testing.T) {
 	} {
 		data, report := read(t, text, source.Options{})
 		if len(data.Regions) != 2 || len(data.Buildings) != 1 || data.Buildings[0].Point != plane.At(10.5, 20.25) {
-			t.Fatalf("%s: %+v, %v", name, data, report.Findings)
+			t.Fatalf("%s: Read = %+v, %v; want 2 regions and a building at 10.5, 20.25", name, data, report.Findings)
 		}
 		if got := formatRings(data.Regions[0].Polygons); got != "10 20, 12 21, 10 21, 10 20" {
-			t.Errorf("%s: a is %s", name, got)
+			t.Errorf("%s: region a = %s, want arcs 0 and 1", name, got)
 		}
 		if got := formatRings(data.Regions[1].Polygons); got != "12 21, 10 20, 12 20, 12 21" {
-			t.Errorf("%s: b is %s", name, got)
+			t.Errorf("%s: region b = %s, want the reversed arc 0 and arc 2", name, got)
 		}
 		if got := findingCounts(report); !slices.Equal(got, []string{"coordinate:1", "empty:1", "layer:1"}) {
-			t.Errorf("%s: found %s", name, got)
+			t.Errorf("%s: finding counts = %s, want one each of coordinate, empty and layer", name, got)
 		}
 	}
 }
@@ -160,10 +160,10 @@ func TestOnlyLargestObjectsAreRead(t *testing.T) {
 		`"all":{"type":"GeometryCollection","geometries":[{"type":"Polygon","id":"a","arcs":[[0]]},{"type":"Polygon","id":"b","arcs":[[0]]}]}}}`
 	sets, err := source.Scan(strings.NewReader(text), source.Options{}, nil)
 	if err != nil || len(sets) != 8 || sets[0].Name != "all" {
-		t.Fatalf("%d sets, %v", len(sets), err)
+		t.Fatalf("Scan = %d sets, %v; want 8 sets, starting with the object named all", len(sets), err)
 	}
 	data, report := read(t, text, source.Options{})
 	if len(data.Regions) != 2 || report.Counts["layer"] != 20_000 {
-		t.Errorf("%d regions, %v", len(data.Regions), report.Counts)
+		t.Errorf("Read = %d regions, finding counts %v; want 2 regions and 20000 skipped objects", len(data.Regions), report.Counts)
 	}
 }

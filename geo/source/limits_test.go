@@ -10,10 +10,12 @@ import (
 func TestPropertyBytesAreLimited(t *testing.T) {
 	r := reader{scanner: newBytesScanner(nil), limitUsage: &limitUsage{propertyBytes: maxPropertyBytes - featureBytes - 20}}
 	f := feature{properties: `{"name":"새빛동"}`}
-	if r.retainFeature(&f, nil, nil); r.err != nil {
-		t.Errorf("properties of %d bytes: %v", maxPropertyBytes, r.err)
+	r.retainFeature(&f, nil, nil)
+	if r.err != nil {
+		t.Errorf("retainFeature up to the limit of %d bytes: error %v, want none", maxPropertyBytes, r.err)
 	}
-	if r.retainFeature(&f, nil, nil); r.err == nil || !strings.Contains(r.err.Error(), "more than 268435456 bytes") {
-		t.Errorf("more of them: %v", r.err)
+	r.retainFeature(&f, nil, nil)
+	if r.err == nil || !strings.Contains(r.err.Error(), "more than 268435456 bytes") {
+		t.Errorf("retainFeature above the limit: error %v, want one that names the limit", r.err)
 	}
 }

@@ -88,12 +88,15 @@ func (e *edgeIndex) forEachNestedRing(rings []outline, visit func(inner, outer i
 	for _, i := range order {
 		o := &rings[i]
 		active = slices.DeleteFunc(active, func(k int) bool { return rings[k].box.Max.X < o.box.Min.X })
-		if e.budget -= 1 + len(active)/16; e.budget < 0 {
+		e.budget -= 1 + len(active)/16
+		if e.budget < 0 {
 			return
 		}
 		for _, k := range active {
-			if outer := &rings[k]; (o.polygon == outer.polygon) == o.hole && (outer.hole || !o.hole) && outer.size > o.size &&
-				outer.box.Has(o.box.Min) && outer.box.Has(o.box.Max) && e.isInside(o, outer) {
+			outer := &rings[k]
+			relevant := (o.polygon == outer.polygon) == o.hole && (outer.hole || !o.hole)
+			fits := outer.size > o.size && outer.box.Has(o.box.Min) && outer.box.Has(o.box.Max)
+			if relevant && fits && e.isInside(o, outer) {
 				visit(i, k)
 			}
 		}
@@ -151,7 +154,8 @@ func (r *reader) reportContacts(f *feature, rings []outline) {
 
 // intersectionPoint returns the approximate point where the edges ab and cd meet. They must meet.
 func intersectionPoint(a, b, c, d plane.Point) plane.Point {
-	abx, aby, cdx, cdy := float64(b.X)-float64(a.X), float64(b.Y)-float64(a.Y), float64(d.X)-float64(c.X), float64(d.Y)-float64(c.Y)
+	abx, aby := float64(b.X)-float64(a.X), float64(b.Y)-float64(a.Y)
+	cdx, cdy := float64(d.X)-float64(c.X), float64(d.Y)-float64(c.Y)
 	determinant := abx*cdy - aby*cdx
 	if determinant == 0 {
 		if segmentBox(a, b).Has(c) {

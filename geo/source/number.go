@@ -52,7 +52,8 @@ func parseFixedPoint(b []byte) (units int64, n int) {
 	}
 	if i < len(b) && b[i] == '.' {
 		for i++; i < len(b) && b[i]-'0' < 10; i++ {
-			if digits++; digits <= 7 {
+			digits++
+			if digits <= 7 {
 				v = v*10 + uint64(b[i]-'0')
 			} else if digits == 8 && b[i] >= '5' {
 				v++

@@ -48,7 +48,7 @@ func TestLonLatMatchesPROJ(t *testing.T) {
 		testcheck.NoError(t, err)
 		lon, lat := s.LonLat(test.x, test.y)
 		if off := math.Hypot((lon-test.lon)*math.Cos(test.lat*math.Pi/180), lat-test.lat) * 111_195; off > 0.01 {
-			t.Errorf("EPSG:%d: %v, %v; want %v, %v: off by %.3f m", test.code, lon, lat, test.lon, test.lat, off)
+			t.Errorf("EPSG:%d: LonLat = %v, %v; want %v, %v (off by %.3f m)", test.code, lon, lat, test.lon, test.lat, off)
 		}
 	}
 }
@@ -64,7 +64,7 @@ func TestParseCRS(t *testing.T) {
 		s, err := source.ParseCRS(text)
 		testcheck.NoError(t, err)
 		if lon, lat := s.LonLat(199930.275575797, 444198.851918242); math.Abs(lon-127) > 1e-7 || math.Abs(lat-37.5) > 1e-7 {
-			t.Errorf("%.20s: %v, %v; want 127, 37.5", text, lon, lat)
+			t.Errorf("ParseCRS(%.20q).LonLat = %v, %v; want 127, 37.5", text, lon, lat)
 		}
 	}
 	for text, want := range map[string]string{
@@ -83,7 +83,7 @@ func TestParseCRS(t *testing.T) {
 			1): "only Greenwich is supported",
 	} {
 		if _, err := source.ParseCRS(text); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("Parse(%.40q) = %v, want %s", text, err, want)
+			t.Errorf("ParseCRS(%.40q) = %v, want %s", text, err, want)
 		}
 	}
 }

@@ -22,7 +22,8 @@ func parseFields(properties string) (fields []field, invalid int) {
 	s.forEachMember(func(name []byte) {
 		f := field{name: string(name)}
 		text, _ := s.readValue()
-		if f.value = string(text); json.Valid(text) {
+		f.value = string(text)
+		if json.Valid(text) {
 			fields = append(fields, f)
 		} else {
 			invalid++

@@ -93,11 +93,11 @@ func TestValidDataRoundTrips(t *testing.T) {
 			return
 		}
 		if err != nil || len(report.Findings) > 0 {
-			t.Fatalf("%v, %v\n%s", err, report.Findings, text)
+			t.Fatalf("Read: error %v, findings %v; want neither for\n%s", err, report.Findings, text)
 		}
 		sortByID(got)
 		if diff := cmp.Diff(data, got); diff != "" {
-			t.Fatalf("(-written +read):\n%s\n%s", diff, text)
+			t.Fatalf("Read mismatch (-want +got):\n%s\n%s", diff, text)
 		}
 	})
 }
@@ -174,7 +174,7 @@ func TestRepairedRingsCoverIntendedArea(t *testing.T) {
 		rings := slices.Concat(land...)
 		reported := report.Counts["self-intersection"]+report.Counts["touching-hole"]+report.Counts["overlapping-parts"] > 0
 		if meet := ringsIntersect(rings); reported && !meet || len(rings) == 1 && meet && !reported {
-			t.Fatalf("%v is found in %v", report.Findings, rings)
+			t.Fatalf("findings %v do not match the intersections of the rings %v", report.Findings, rings)
 		}
 		for _, r := range rings {
 			if len(r) < 4 || r[0] != r[len(r)-1] {
@@ -182,7 +182,8 @@ func TestRepairedRingsCoverIntendedArea(t *testing.T) {
 			}
 		}
 		given := slices.Concat(polygons...)
-		if total++; len(given) > 1 && (ringsIntersect(distinctRings(given)) || report.Counts["hole-equals-shell"]+report.Counts["zero-area"] > 0) {
+		total++
+		if len(given) > 1 && (ringsIntersect(distinctRings(given)) || report.Counts["hole-equals-shell"]+report.Counts["zero-area"] > 0) {
 			return
 		}
 		checked++
@@ -196,13 +197,13 @@ func TestRepairedRingsCoverIntendedArea(t *testing.T) {
 					}) != surrounds(rings[0], p)
 				})
 				if got := covers(land, p); got != want {
-					t.Fatalf("%v is the region's: %v, want %v\n%v\n%v\n%v", p, got, want, polygons, rings, report.Findings)
+					t.Fatalf("covers(%v) = %v, want %v\ninput: %v\nrepaired: %v\nfindings: %v", p, got, want, polygons, rings, report.Findings)
 				}
 			}
 		}
 	})
 	if checked < total/20 {
-		t.Errorf("only %d of %d drawings could be checked", checked, total)
+		t.Errorf("only %d of %d inputs could be checked, want at least 5%%", checked, total)
 	}
 }
 
@@ -215,6 +216,6 @@ func TestTangledRingIsDroppedQuickly(t *testing.T) {
 	}
 	text := fmt.Sprintf(`{"type":"Polygon","coordinates":[%s]}`, positionsJSON(append(ring, ring[0])))
 	if data, report := read(t, text, source.Options{}); report.Counts["tangled"] != 1 || len(data.Regions) > 0 {
-		t.Errorf("%d regions, found %v", len(data.Regions), report.Counts)
+		t.Errorf("Read = %d regions, finding counts %v; want no region and one tangled finding", len(data.Regions), report.Counts)
 	}
 }

@@ -85,7 +85,8 @@ func (r *Report) countAndList(f Finding) {
 	if r.Counts == nil {
 		r.Counts = map[string]int{}
 	}
-	if r.Counts[f.Kind]++; r.Counts[f.Kind] <= MaxFindings {
+	r.Counts[f.Kind]++
+	if r.Counts[f.Kind] <= MaxFindings {
 		r.Findings = append(r.Findings, f)
 	}
 }

@@ -32,7 +32,8 @@ func (r *reader) repairRing(f *feature, positions []position) (rings [][]plane.P
 	}
 	parts := [][]position{positions}
 	if !isWithinMap(positions) {
-		if parts = splitAtAntimeridian(unwrapLongitudes(positions)); parts == nil {
+		parts = splitAtAntimeridian(unwrapLongitudes(positions))
+		if parts == nil {
 			r.addFinding(f, "antimeridian", &location, "a ring winds round the Earth more than once: left out")
 			return nil
 		}
@@ -110,7 +111,9 @@ func (f *ringDefects) dropVertex(a, b, c plane.Point) bool {
 	if b == c {
 		return true
 	}
-	reverses := (b.X > a.X) != (c.X > b.X) && b.X != a.X && c.X != b.X || (b.Y > a.Y) != (c.Y > b.Y) && b.Y != a.Y && c.Y != b.Y
+	reversesX := (b.X > a.X) != (c.X > b.X) && b.X != a.X && c.X != b.X
+	reversesY := (b.Y > a.Y) != (c.Y > b.Y) && b.Y != a.Y && c.Y != b.Y
+	reverses := reversesX || reversesY
 	if !reverses || plane.Orient(a, b, c) != 0 {
 		return false
 	}

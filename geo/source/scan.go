@@ -140,7 +140,8 @@ func (s *scanner) nextElement(end byte) bool {
 // forEachMember calls visit for each member of an object. visit must consume the value, which may
 // overwrite name.
 func (s *scanner) forEachMember(visit func(name []byte)) {
-	if s.expect('{'); s.peek() == '}' {
+	s.expect('{')
+	if s.peek() == '}' {
 		s.pos++
 		return
 	}
@@ -163,7 +164,8 @@ func (s *scanner) forEachElement(visit func()) {
 		s.skipValue()
 		return
 	}
-	if s.pos++; s.peek() == ']' {
+	s.pos++
+	if s.peek() == ']' {
 		s.pos++
 		return
 	}
@@ -177,7 +179,8 @@ func (s *scanner) forEachElement(visit func()) {
 func (s *scanner) readValue() (text []byte, depth int) {
 	s.peek()
 	s.mark = s.pos
-	if depth = s.skipValue(); s.pos-s.mark > maxValueBytes {
+	depth = s.skipValue()
+	if s.pos-s.mark > maxValueBytes {
 		s.fail("a value is longer than %d bytes", maxValueBytes)
 	}
 	if s.err == nil {
@@ -227,7 +230,8 @@ func (s *scanner) skipString() {
 			s.pos++
 			return
 		case '\\':
-			if s.pos++; s.pos == len(s.buf) && !s.fill() {
+			s.pos++
+			if s.pos == len(s.buf) && !s.fill() {
 				s.fail("unexpected end of file in a string")
 				return
 			}

@@ -79,7 +79,8 @@ func (o outline) isDropped() bool { return o.dropped }
 // 7946.
 func (r *reader) newOutline(f *feature, points []plane.Point, polygon int, hole bool) outline {
 	if isCounterclockwise(points) == hole {
-		if slices.Reverse(points); r.objects == nil { // TopoJSON has no rule
+		slices.Reverse(points)
+		if r.objects == nil { // TopoJSON does not specify a direction
 			r.addFinding(f, "winding", &points[0], "a ring runs the wrong way round: turned")
 		}
 	}
@@ -120,7 +121,8 @@ func (r *reader) dropDuplicateRings(f *feature, rings []outline) {
 			seen[shell] = false
 		}
 		seen[k] = o.hole
-		if o.dropped = repeated; repeated && o.hole && !wasHole {
+		o.dropped = repeated
+		if repeated && o.hole && !wasHole {
 			r.reportDroppedHole(f, "hole-equals-shell", o, "a hole is all of its polygon: left out")
 		} else if repeated {
 			r.addFinding(f, "repeated-ring", &o.points[0], "a ring is there twice: left out once")

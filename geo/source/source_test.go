@@ -125,7 +125,7 @@ func TestDefectiveRingsAreRepaired(t *testing.T) {
 			}
 			for _, f := range report.Findings {
 				if f.Kind != "guessed" && f.Feature != "a" {
-					t.Errorf("finding %+v is not on a", f)
+					t.Errorf("got finding %+v, want findings only for feature a", f)
 				}
 			}
 		})
@@ -141,7 +141,7 @@ func TestRingAroundPoleCoversThePole(t *testing.T) {
 	}
 	polygons := data.Regions[0].Polygons
 	if covers(polygons, plane.At(0, 0)) || covers(polygons, plane.At(0, 89)) || len(polygons) != 1 || len(polygons[0]) != 1 {
-		t.Errorf("%s %v", formatRings(polygons), report.Counts)
+		t.Errorf("rings = %s, finding counts %v; want one ring that covers only the south", formatRings(polygons), report.Counts)
 	}
 }
 
@@ -206,7 +206,7 @@ func TestAllGeoJSONFormsAreEquivalent(t *testing.T) {
 		}
 		got, _, err := source.Read(iotest.OneByteReader(strings.NewReader(text)), source.Options{})
 		if err != nil || !cmp.Equal(want, got) {
-			t.Errorf("%s, byte by byte: %v, %v", name, got, err)
+			t.Errorf("%s: Read one byte at a time = %v, %v; want the same data", name, got, err)
 		}
 	}
 }
@@ -235,22 +235,22 @@ func TestReadErrors(t *testing.T) {
 	}
 	_, _, err := source.Read(iotest.ErrReader(iotest.ErrTimeout), source.Options{})
 	if !errors.Is(err, iotest.ErrTimeout) {
-		t.Errorf("a reader's error is lost: %v", err)
+		t.Errorf("Read from a failing reader = %v, want it to wrap ErrTimeout", err)
 	}
 	for i := range village { // every truncation
 		if _, _, err := source.Read(strings.NewReader(village[:i]), source.Options{}); err == nil {
-			t.Errorf("Read(%s) finds nothing wrong", village[:i])
+			t.Errorf("Read(%s) succeeded, want an error", village[:i])
 		}
 	}
 	for _, layers := range []string{"a", "a=", "=b", "a=b:", "a=b,a=c", ","} {
 		if _, _, err := source.Read(strings.NewReader(village), source.Options{Layers: layers}); err == nil {
-			t.Errorf("Layers %q are taken", layers)
+			t.Errorf("Read with Layers %q succeeded, want an error", layers)
 		}
 	}
 	for _, o := range []source.Options{{ID: "nmae"}, {Name: "nmae"}, {Layers: "a=nmae"}, {Layers: "a=id:nmae"}, {Layers: "a=id,b=nmae"}} {
 		_, _, err := source.Read(strings.NewReader(village), o)
 		if err == nil || !strings.Contains(err.Error(), `no region has the property "nmae"; the first region has name, kind, n, id`) {
-			t.Errorf("Read with %+v = %v", o, err)
+			t.Errorf("Read with %+v = %v, want an error that lists the properties", o, err)
 		}
 	}
 }

@@ -48,7 +48,8 @@ func (r *reader) readTopologyMember(name string) bool {
 // bufferFeature reads a feature or a collection, and buffers it in the current object.
 func (r *reader) bufferFeature(depth int) {
 	var f feature
-	if r.readObject(&f, depth); f.geometries != nil {
+	r.readObject(&f, depth)
+	if f.geometries != nil {
 		r.retainFeature(&f, nil, nil) // buffered properties count toward the limit too
 		features := &r.objects[len(r.objects)-1].features
 		*features = append(*features, f)
@@ -159,7 +160,8 @@ func (r *reader) joinArcs(f *feature, refs []position) (line []position) {
 			continue
 		}
 		arc := r.arcs[0][i]
-		if r.expandedPositions += len(arc); r.expandedPositions > 2*maxPositions { // each arc has two sides
+		r.expandedPositions += len(arc)
+		if r.expandedPositions > 2*maxPositions { // each arc borders up to two polygons
 			r.fail("the TopoJSON objects have more than %d positions", 2*maxPositions)
 			return nil
 		}
