@@ -43,12 +43,12 @@ func Arrange(lines []Line) (*Arrangement, error) {
 			panic("plane: an area's line is not closed: " + strconv.Itoa(i))
 		}
 	}
-	segments, err := snap(split(lines))
+	segments, err := snapRound(segmentsOf(lines))
 	if err != nil {
 		return nil, err
 	}
-	a := connect(segments)
-	if err := newFaces(a, lines).find(); err != nil {
+	a := buildEdges(segments)
+	if err := newFaceFinder(a, lines).findFaces(); err != nil {
 		return nil, err
 	}
 	for i := range a.Edges {
@@ -73,26 +73,26 @@ func (a *Arrangement) CompareEdges(e, f *Edge) int {
 	return -Orient(a.Points[e.From], a.Points[e.To], a.Points[p])
 }
 
-// connect makes edges of segments that do not cross. Their Lines are those of the segments, each as often as it runs there.
-func connect(segments []segment) *Arrangement {
-	edges := 0
-	ends := make([]uint64, 0, 2*len(segments))
+// buildEdges makes edges of segments that do not cross. Their Lines are those of the segments, each as often as it runs there.
+func buildEdges(segments []segment) *Arrangement {
+	edgeCount := 0
+	endpoints := make([]uint64, 0, 2*len(segments))
 	for i, s := range segments {
-		if i == 0 || !s.same(segments[i-1]) {
-			ends = append(ends, s.from.key(), s.to.key())
-			edges++
+		if i == 0 || !s.sameEndpoints(segments[i-1]) {
+			endpoints = append(endpoints, s.from.key(), s.to.key())
+			edgeCount++
 		}
 	}
-	slices.Sort(ends)
-	ends = slices.Compact(ends)
-	a := &Arrangement{Points: make([]Point, len(ends)), Edges: make([]Edge, 0, edges)}
-	for i, end := range ends {
-		a.Points[i] = pointOf(end)
+	slices.Sort(endpoints)
+	endpoints = slices.Compact(endpoints)
+	a := &Arrangement{Points: make([]Point, len(endpoints)), Edges: make([]Edge, 0, edgeCount)}
+	for i, key := range endpoints {
+		a.Points[i] = pointFromKey(key)
 	}
 	lines, from := make([]int32, len(segments)), int32(0)
 	for i, s := range segments {
 		lines[i] = s.line
-		if i > 0 && s.same(segments[i-1]) {
+		if i > 0 && s.sameEndpoints(segments[i-1]) {
 			last := &a.Edges[len(a.Edges)-1]
 			last.Lines = last.Lines[:len(last.Lines)+1]
 			continue

@@ -13,12 +13,12 @@ import (
 )
 
 // On a small grid every degeneracy occurs.
-const small = 8
+const smallGrid = 8
 
-// drawing returns random lines: a few polygons, most of which cross themselves, and chains; or many triangles, most of which do not meet.
-func drawing(r *rand.Rand, size int32) []Line {
+// randomLines returns random lines: a few polygons, most of which cross themselves, and chains; or many triangles, most of which do not meet.
+func randomLines(r *rand.Rand, size int32) []Line {
 	if r.IntN(16) == 0 {
-		return triangles(r, size)
+		return randomTriangles(r, size)
 	}
 	lines := make([]Line, 1+r.IntN(5))
 	for i := range lines {
@@ -34,7 +34,7 @@ func drawing(r *rand.Rand, size int32) []Line {
 	return lines
 }
 
-func triangles(r *rand.Rand, size int32) (lines []Line) {
+func randomTriangles(r *rand.Rand, size int32) (lines []Line) {
 	for range 20 {
 		x, y, width := r.Int32N(4*size), r.Int32N(4*size), 2+r.Int32N(2*size)
 		corner := func() Point { return Point{x + r.Int32N(width), y + r.Int32N(width)} }
@@ -44,27 +44,27 @@ func triangles(r *rand.Rand, size int32) (lines []Line) {
 	return lines
 }
 
-func arrange(t testing.TB, lines []Line) *Arrangement {
+func mustArrange(t testing.TB, lines []Line) *Arrangement {
 	t.Helper()
 	a, err := Arrange(lines)
 	testcheck.NoError(t, err)
 	return a
 }
 
-// forDrawings tries random lines, and names the seed of a failure.
-func forDrawings(t *testing.T, count int, try func(t *testing.T, r *rand.Rand, lines []Line, a *Arrangement)) {
+// forRandomArrangements tries random lines, and names the seed of a failure.
+func forRandomArrangements(t *testing.T, count int, check func(t *testing.T, r *rand.Rand, lines []Line, a *Arrangement)) {
 	t.Helper()
 	for seed := range uint64(count) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		lines := drawing(r, 2+int32(seed%(small-1)))
-		if try(t, r, lines, arrange(t, lines)); t.Failed() {
+		lines := randomLines(r, 2+int32(seed%(smallGrid-1)))
+		if check(t, r, lines, mustArrange(t, lines)); t.Failed() {
 			t.Fatalf("seed %d: %v", seed, lines)
 		}
 	}
 }
 
-// planar says what is wrong with points and edges.
-func planar(a *Arrangement) string {
+// planarityViolation says what is wrong with points and edges.
+func planarityViolation(a *Arrangement) string {
 	if !slices.IsSortedFunc(a.Points, Point.Compare) || len(slices.Compact(slices.Clone(a.Points))) != len(a.Points) {
 		return "points are not ascending"
 	}
@@ -89,8 +89,8 @@ func planar(a *Arrangement) string {
 }
 
 func TestArrangementIsPlanar(t *testing.T) {
-	forDrawings(t, testsize.Fewer(5000), func(t *testing.T, _ *rand.Rand, _ []Line, a *Arrangement) { checkPlanar(t, a) })
-	checkPlanar(t, arrange(t, nil))
+	forRandomArrangements(t, testsize.Fewer(5000), func(t *testing.T, _ *rand.Rand, _ []Line, a *Arrangement) { checkPlanar(t, a) })
+	checkPlanar(t, mustArrange(t, nil))
 	square := []Point{{0, 0}, {0, 2}, {2, 0}, {2, 2}}
 	for want, a := range map[string]*Arrangement{
 		"edges cross":              {Points: square, Edges: []Edge{{From: 0, To: 3}, {From: 1, To: 2}}},
@@ -98,7 +98,7 @@ func TestArrangementIsPlanar(t *testing.T) {
 		"edges are not ascending":  {Points: square, Edges: []Edge{{From: 1, To: 2}, {From: 1, To: 2}}},
 		"points are not ascending": {Points: []Point{{0, 0}, {0, 0}}},
 	} {
-		if got := planar(a); got != want {
+		if got := planarityViolation(a); got != want {
 			t.Errorf("planar(%v) = %q, want %q", a, got, want)
 		}
 	}
@@ -106,10 +106,10 @@ func TestArrangementIsPlanar(t *testing.T) {
 
 func checkPlanar(t *testing.T, a *Arrangement) {
 	t.Helper()
-	if wrong := planar(a); wrong != "" {
-		t.Error(wrong)
+	if violation := planarityViolation(a); violation != "" {
+		t.Error(violation)
 	}
-	if got, want := len(a.Points)-len(a.Edges)+len(a.Faces), 1+components(a); got != want {
+	if got, want := len(a.Points)-len(a.Edges)+len(a.Faces), 1+countComponents(a); got != want {
 		t.Errorf("points - edges + faces = %d, want %d, as Euler says", got, want)
 	}
 }
@@ -122,12 +122,12 @@ func TestArrangeFarApart(t *testing.T) {
 		for i := range int32(3) {
 			l := Line{Area: i}
 			for range 8 {
-				l.Points = append(l.Points, anywhere(r, 1+r.IntN(2)))
+				l.Points = append(l.Points, randomPoint(r, 1+r.IntN(2)))
 			}
 			l.Points = append(l.Points, l.Points[0])
 			lines = append(lines, l)
 		}
-		a := arrange(t, lines)
+		a := mustArrange(t, lines)
 		checkPlanar(t, a)
 		for _, f := range a.Faces[1:] {
 			if f.Size <= 0 || f.Size > 2*MaxX*2*MaxY {
@@ -140,18 +140,18 @@ func TestArrangeFarApart(t *testing.T) {
 	}
 }
 
-func components(a *Arrangement) int {
-	of := make([]int, len(a.Points))
-	for i := range of {
-		of[i] = i
+func countComponents(a *Arrangement) int {
+	component := make([]int, len(a.Points))
+	for i := range component {
+		component[i] = i
 	}
-	count := len(of)
+	count := len(component)
 	for _, e := range a.Edges {
-		if from, to := of[e.From], of[e.To]; from != to {
+		if from, to := component[e.From], component[e.To]; from != to {
 			count--
-			for i := range of {
-				if of[i] == from {
-					of[i] = to
+			for i := range component {
+				if component[i] == from {
+					component[i] = to
 				}
 			}
 		}
@@ -159,17 +159,17 @@ func components(a *Arrangement) int {
 	return count
 }
 
-// spot is a place beside an edge, nearer to it than anything else is on a small grid.
-type spot struct{ x, y float64 }
+// probe is a place beside an edge, nearer to it than anything else is on a small grid.
+type probe struct{ x, y float64 }
 
-func beside(p, q Point, side float64) spot {
-	const near, middle = 1e-4, 0.5123 // right above or below no point
+func probeBeside(p, q Point, side float64) probe {
+	const offset, middle = 1e-4, 0.5123 // right above or below no point
 	dx, dy := float64(q.X-p.X), float64(q.Y-p.Y)
-	return spot{float64(p.X) + dx*middle - side*near*dy, float64(p.Y) + dy*middle + side*near*dx}
+	return probe{float64(p.X) + dx*middle - side*offset*dy, float64(p.Y) + dy*middle + side*offset*dx}
 }
 
-// below says whether an edge is right below a spot, and how far.
-func (s spot) below(p, q Point) (down float64, is bool) {
+// distanceAbove says whether an edge is right below a spot, and how far.
+func (s probe) distanceAbove(p, q Point) (distance float64, isAbove bool) {
 	if q.X < p.X {
 		p, q = q, p
 	}
@@ -181,16 +181,16 @@ func (s spot) below(p, q Point) (down float64, is bool) {
 }
 
 // areasAt returns the areas that have a spot: an odd number of their lines go round it, which run below it more often in one direction than in the other.
-func areasAt(lines []Line, s spot) (areas []int32) {
+func areasAt(lines []Line, s probe) (areas []int32) {
 	odd := map[int32]bool{}
 	for _, l := range lines {
-		times := 0
+		winding := 0
 		for i := 1; i < len(l.Points) && l.Area != NoArea; i++ {
-			if _, is := s.below(l.Points[i-1], l.Points[i]); is {
-				times += cmp.Compare(l.Points[i].X, l.Points[i-1].X)
+			if _, isAbove := s.distanceAbove(l.Points[i-1], l.Points[i]); isAbove {
+				winding += cmp.Compare(l.Points[i].X, l.Points[i-1].X)
 			}
 		}
-		if times != 0 {
+		if winding != 0 {
 			odd[l.Area] = !odd[l.Area]
 		}
 	}
@@ -203,30 +203,30 @@ func areasAt(lines []Line, s spot) (areas []int32) {
 }
 
 // faceAt returns the face that has a spot: the one above the next edge below it.
-func faceAt(a *Arrangement, s spot) (face int32) {
+func faceAt(a *Arrangement, s probe) (face int32) {
 	least := 1e9
 	for _, e := range a.Edges {
-		if down, is := s.below(a.Points[e.From], a.Points[e.To]); is && down < least {
-			least, face = down, e.Left
+		if distance, isAbove := s.distanceAbove(a.Points[e.From], a.Points[e.To]); isAbove && distance < least {
+			least, face = distance, e.Left
 		}
 	}
 	return face
 }
 
-func TestFaces(t *testing.T) {
+func TestFacesMatchRayCasting(t *testing.T) {
 	unmoved := 0
-	forDrawings(t, testsize.Fewer(5000), func(t *testing.T, _ *rand.Rand, lines []Line, a *Arrangement) {
-		stays := !slices.ContainsFunc(lines, func(l Line) bool { return moves(l, a.Points) })
-		if stays {
+	forRandomArrangements(t, testsize.Fewer(5000), func(t *testing.T, _ *rand.Rand, lines []Line, a *Arrangement) {
+		isUnmoved := !slices.ContainsFunc(lines, func(l Line) bool { return isMovedBySnapping(l, a.Points) })
+		if isUnmoved {
 			unmoved++
 		}
 		for _, e := range a.Edges {
 			for side, face := range map[float64]int32{1: e.Left, -1: e.Right} {
-				s := beside(a.Points[e.From], a.Points[e.To], side)
+				s := probeBeside(a.Points[e.From], a.Points[e.To], side)
 				if got := faceAt(a, s); got != face {
 					t.Errorf("beside %v: face %d, want %d", e, got, face)
 				}
-				if want := areasAt(lines, s); stays && !slices.Equal(a.Faces[face].Areas, want) {
+				if want := areasAt(lines, s); isUnmoved && !slices.Equal(a.Faces[face].Areas, want) {
 					t.Errorf("beside %v: areas %v, want %v", e, a.Faces[face].Areas, want)
 				}
 			}
@@ -241,19 +241,19 @@ func TestFaces(t *testing.T) {
 func TestFacesWithinLoops(t *testing.T) {
 	loops := []Point{{0, 0}, {9, 0}, {9, 9}, {0, 9}, {0, 2}, {6, 2}, {6, 6}, {2, 6}, {2, 0}, {0, 0}}
 	hole := []Point{{3, 3}, {4, 3}, {4, 4}, {3, 4}, {3, 3}}
-	a := arrange(t, []Line{{loops, 0}, {hole, 0}})
-	for s, want := range map[spot][]int32{{7.5, 7.5}: {0}, {5.5, 5.5}: {0}, {1.5, 1.5}: nil, {3.5, 3.5}: nil, {9.5, 9.5}: nil} {
+	a := mustArrange(t, []Line{{loops, 0}, {hole, 0}})
+	for s, want := range map[probe][]int32{{7.5, 7.5}: {0}, {5.5, 5.5}: {0}, {1.5, 1.5}: nil, {3.5, 3.5}: nil, {9.5, 9.5}: nil} {
 		if got := a.Faces[faceAt(a, s)].Areas; !slices.Equal(got, want) {
 			t.Errorf("at %v: areas %v, want %v", s, got, want)
 		}
 	}
 }
 
-// moves says whether a line has to bend to get to points.
-func moves(l Line, points []Point) bool {
+// isMovedBySnapping says whether a line has to bend to get to points.
+func isMovedBySnapping(l Line, points []Point) bool {
 	for i := 1; i < len(l.Points); i++ {
 		s := newSegment(l.Points[i-1], l.Points[i], 0)
-		if slices.ContainsFunc(points, func(p Point) bool { return s.passes(p) && Orient(s.from, s.to, p) != 0 }) {
+		if slices.ContainsFunc(points, func(p Point) bool { return s.intersectsPixel(p) && Orient(s.from, s.to, p) != 0 }) {
 			return true
 		}
 	}
@@ -262,14 +262,14 @@ func moves(l Line, points []Point) bool {
 
 // Neither the order of lines nor their direction matters.
 func TestArrangeSameInAnyOrder(t *testing.T) {
-	forDrawings(t, testsize.Fewer(2000), func(t *testing.T, r *rand.Rand, lines []Line, a *Arrangement) {
+	forRandomArrangements(t, testsize.Fewer(2000), func(t *testing.T, r *rand.Rand, lines []Line, a *Arrangement) {
 		other := slices.Clone(lines)
 		r.Shuffle(len(other), func(i, j int) { other[i], other[j] = other[j], other[i] })
 		for i, l := range other {
 			other[i].Points = slices.Clone(l.Points)
 			slices.Reverse(other[i].Points)
 		}
-		b := arrange(t, other)
+		b := mustArrange(t, other)
 		for _, edges := range [][]Edge{a.Edges, b.Edges} {
 			for i := range edges {
 				edges[i].Lines = nil

@@ -7,9 +7,9 @@ import (
 	"dongne/internal/testsize"
 )
 
-// country returns the rings of side·side regions with parts edges on each of four sides: each border twice, once from each neighbour. Of
+// gridCountry returns the rings of side·side regions with parts edges on each of four sides: each border twice, once from each neighbour. Of
 // so many borders in 100 the second copy is not quite the same.
-func country(side, parts, unequal int) []Line {
+func gridCountry(side, edgesPerSide, unequalPercent int) []Line {
 	r := rand.New(rand.NewPCG(3, 0))
 	const width = 1_000_000
 	corners := make([][]Point, side+1)
@@ -20,10 +20,10 @@ func country(side, parts, unequal int) []Line {
 	}
 	border := func(a, b Point) []Point { // without b
 		points := []Point{a}
-		for i := 1; i < parts; i++ {
-			at := float64(i) / float64(parts)
-			wiggle := func() int32 { return r.Int32N(width / int32(parts) / 3) }
-			points = append(points, Point{a.X + int32(at*float64(b.X-a.X)) + wiggle(), a.Y + int32(at*float64(b.Y-a.Y)) + wiggle()})
+		for i := 1; i < edgesPerSide; i++ {
+			fraction := float64(i) / float64(edgesPerSide)
+			wiggle := func() int32 { return r.Int32N(width / int32(edgesPerSide) / 3) }
+			points = append(points, Point{a.X + int32(fraction*float64(b.X-a.X)) + wiggle(), a.Y + int32(fraction*float64(b.Y-a.Y)) + wiggle()})
 		}
 		return points
 	}
@@ -43,9 +43,9 @@ func country(side, parts, unequal int) []Line {
 		for y := range side {
 			ring := append([]Point{}, east[[2]int{x, y}]...)
 			ring = append(ring, north[[2]int{x + 1, y}]...)
-			back := func(points []Point, end Point) {
+			appendReversed := func(points []Point, end Point) {
 				points = append(append([]Point{}, points[1:]...), end)
-				nudge := r.IntN(100) < unequal
+				nudge := r.IntN(100) < unequalPercent
 				for i := len(points) - 1; i >= 0; i-- {
 					p := points[i]
 					if nudge && i < len(points)-1 {
@@ -54,8 +54,8 @@ func country(side, parts, unequal int) []Line {
 					ring = append(ring, p)
 				}
 			}
-			back(east[[2]int{x, y + 1}], corners[x+1][y+1])
-			back(north[[2]int{x, y}], corners[x][y+1])
+			appendReversed(east[[2]int{x, y + 1}], corners[x+1][y+1])
+			appendReversed(north[[2]int{x, y}], corners[x][y+1])
 			lines = append(lines, Line{append(ring, ring[0]), int32(len(lines))})
 		}
 	}
@@ -78,14 +78,14 @@ func BenchmarkArrange(b *testing.B) {
 		unequal, ponds int
 	}{{"equal", 0, 0}, {"tenth-unequal", 10, 0}, {"all-unequal", 100, 0}, {"ponds", 0, 10_000}} {
 		b.Run(c.name, func(b *testing.B) {
-			lines, segments := append(country(59, 50, c.unequal), ponds(c.ponds, 59)...), 0
+			lines, segments := append(gridCountry(59, 50, c.unequal), ponds(c.ponds, 59)...), 0
 			for _, l := range lines {
 				segments += len(l.Points) - 1
 			}
 			var a *Arrangement
 			defer testsize.ReportCPU(b, testsize.CPUTime(b))
 			for b.Loop() {
-				a = arrange(b, lines)
+				a = mustArrange(b, lines)
 			}
 			b.ReportMetric(float64(segments), "segments")
 			b.ReportMetric(float64(len(a.Edges)), "edges")
@@ -95,7 +95,7 @@ func BenchmarkArrange(b *testing.B) {
 }
 
 func BenchmarkBorders(b *testing.B) {
-	a := arrange(b, country(59, 50, 0))
+	a := mustArrange(b, gridCountry(59, 50, 0))
 	label := make([]int32, len(a.Faces))
 	for i := range label {
 		label[i] = int32(i) - 1

@@ -11,10 +11,10 @@ type Arc struct {
 // Borders returns the arcs between faces with different labels, by their first points. An arc begins at the lesser of its ends; a closed one,
 // on which no other arc ends, at its least point, towards the lesser of the two next to it.
 func (a *Arrangement) Borders(label []int32) []Arc {
-	around := a.stars(func(e *Edge) bool { return label[e.Left] != label[e.Right] })
+	adjacency := a.buildAdjacency(func(e *Edge) bool { return label[e.Left] != label[e.Right] })
 	var arcs []Arc
 	done := make([]bool, len(a.Edges))
-	follow := func(h half) {
+	traceArc := func(h halfEdge) {
 		arc := Arc{Points: []Point{a.Points[a.start(h)]}, Left: label[a.Edges[h/2].Left], Right: label[a.Edges[h/2].Right]}
 		if h&1 == 1 {
 			arc.Left, arc.Right = arc.Right, arc.Left
@@ -23,19 +23,19 @@ func (a *Arrangement) Borders(label []int32) []Arc {
 			done[h/2] = true
 			end := a.end(h)
 			arc.Points = append(arc.Points, a.Points[end])
-			star := around.at(end)
-			if len(star) != 2 {
+			outgoing := adjacency.outgoing(end)
+			if len(outgoing) != 2 {
 				break
 			}
-			h = star[0] ^ star[1] ^ h.back() // the other one
+			h = outgoing[0] ^ outgoing[1] ^ h.twin() // the other one
 		}
 		arcs = append(arcs, arc)
 	}
 	for _, closed := range []bool{false, true} {
 		for p := range a.Points {
-			for _, h := range around.at(int32(p)) {
-				if !done[h/2] && (closed || len(around.at(int32(p))) != 2) {
-					follow(h)
+			for _, h := range adjacency.outgoing(int32(p)) {
+				if !done[h/2] && (closed || len(adjacency.outgoing(int32(p))) != 2) {
+					traceArc(h)
 				}
 			}
 		}

@@ -8,8 +8,8 @@ import (
 	"dongne/internal/testsize"
 )
 
-// unjoined returns the edges between different labels, directed so that the lesser label is to the left.
-func unjoined(a *Arrangement, label []int32) (all [][2]Point) {
+// borderEdges returns the edges between different labels, directed so that the lesser label is to the left.
+func borderEdges(a *Arrangement, label []int32) (all [][2]Point) {
 	for _, e := range a.Edges {
 		from, to := a.Points[e.From], a.Points[e.To]
 		switch left, right := label[e.Left], label[e.Right]; {
@@ -22,17 +22,17 @@ func unjoined(a *Arrangement, label []int32) (all [][2]Point) {
 	return all
 }
 
-func TestBorders(t *testing.T) {
-	forDrawings(t, testsize.Fewer(5000), func(t *testing.T, r *rand.Rand, _ []Line, a *Arrangement) {
+func TestBordersJoinEdgesBetweenJunctions(t *testing.T) {
+	forRandomArrangements(t, testsize.Fewer(5000), func(t *testing.T, r *rand.Rand, _ []Line, a *Arrangement) {
 		label := make([]int32, len(a.Faces))
 		for i := range label {
 			label[i] = r.Int32N(4) - 1
 		}
-		want := unjoined(a, label)
-		ends := map[Point]int{} // how many edges end at a point
+		want := borderEdges(a, label)
+		degree := map[Point]int{} // how many edges end at a point
 		for _, e := range want {
-			ends[e[0]]++
-			ends[e[1]]++
+			degree[e[0]]++
+			degree[e[1]]++
 		}
 		var got [][2]Point
 		arcs := a.Borders(label)
@@ -42,14 +42,14 @@ func TestBorders(t *testing.T) {
 			if end.Less(first) || i > 0 && first.Less(arcs[i-1].Points[0]) {
 				t.Errorf("%v does not begin at the lesser end, or before another one", arc)
 			}
-			if ends[first] == 2 && (first != end || slices.MinFunc(arc.Points, Point.Compare) != first) || ends[end] == 2 && first != end {
+			if degree[first] == 2 && (first != end || slices.MinFunc(arc.Points, Point.Compare) != first) || degree[end] == 2 && first != end {
 				t.Errorf("%v does not end where others do, nor at its least point", arc)
 			}
 			if first == end && arc.Points[last-1].Less(arc.Points[1]) {
 				t.Errorf("%v begins towards the greater point", arc)
 			}
 			for j, p := range arc.Points[1:] {
-				if j+1 < last && ends[p] != 2 {
+				if j+1 < last && degree[p] != 2 {
 					t.Errorf("%v goes on where others end", arc)
 				}
 				edge := [2]Point{arc.Points[j], p}

@@ -48,7 +48,7 @@ func (p Point) Compare(q Point) int { return cmp.Compare(p.key(), q.key()) }
 // key is a number in the order of Less.
 func (p Point) key() uint64 { return uint64(uint32(p.X)^1<<31)<<32 | uint64(uint32(p.Y)^1<<31) }
 
-func pointOf(key uint64) Point {
+func pointFromKey(key uint64) Point {
 	return Point{int32(uint32(key>>32) ^ 1<<31), int32(uint32(key) ^ 1<<31)}
 }
 
@@ -66,10 +66,12 @@ func Centroid(a, b, c Point) Point {
 
 // ZOrder returns the position of p on a Z-order curve (Morton 1966). Points that are close on the
 // curve are usually close on the plane.
-func (p Point) ZOrder() uint64 { return spread(uint32(p.X)^1<<31) | spread(uint32(p.Y)^1<<31)<<1 }
+func (p Point) ZOrder() uint64 {
+	return spreadBits(uint32(p.X)^1<<31) | spreadBits(uint32(p.Y)^1<<31)<<1
+}
 
-// spread puts a zero before each bit.
-func spread(bits uint32) uint64 {
+// spreadBits puts a zero before each bit.
+func spreadBits(bits uint32) uint64 {
 	v := uint64(bits)
 	v = (v | v<<16) & 0x0000ffff0000ffff
 	v = (v | v<<8) & 0x00ff00ff00ff00ff
@@ -134,11 +136,11 @@ func (b Box) Middle() Point { return Midpoint(b.Min, b.Max) }
 func Enclose(boxes []Box, n int) []Box {
 	level := make([]Box, 0, len(boxes)/n+1)
 	for run := range slices.Chunk(boxes, n) {
-		around := Nowhere
+		bounds := Nowhere
 		for _, b := range run {
-			around = around.Add(b.Min, b.Max)
+			bounds = bounds.Add(b.Min, b.Max)
 		}
-		level = append(level, around)
+		level = append(level, bounds)
 	}
 	return level
 }

@@ -20,15 +20,15 @@ func (e *Entry[T]) before(f *Entry[T]) bool {
 func (q *Queue[T]) Push(value T, priority float64, order int64) {
 	e := Entry[T]{value, priority, order}
 	heap := append(*q, e)
-	at := len(heap) - 1
-	for at > 0 {
-		parent := (at - 1) / 2
+	i := len(heap) - 1
+	for i > 0 {
+		parent := (i - 1) / 2
 		if !e.before(&heap[parent]) {
 			break
 		}
-		heap[at], at = heap[parent], parent
+		heap[i], i = heap[parent], parent
 	}
-	heap[at] = e
+	heap[i] = e
 	*q = heap
 }
 
@@ -37,18 +37,18 @@ func (q *Queue[T]) Pop() Entry[T] {
 	heap := *q
 	size := len(heap) - 1
 	first, last := heap[0], heap[size]
-	at := 0
+	i := 0
 	for {
-		child := 2*at + 1
+		child := 2*i + 1
 		if child+1 < size && heap[child+1].before(&heap[child]) {
 			child++
 		}
 		if child >= size || !heap[child].before(&last) {
 			break
 		}
-		heap[at], at = heap[child], child
+		heap[i], i = heap[child], child
 	}
-	heap[at] = last
+	heap[i] = last
 	*q = heap[:size]
 	return first
 }

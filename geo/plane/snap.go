@@ -22,11 +22,11 @@ func (e *CrowdedError) Error() string {
 		"for example at %.7f, %.7f", e.Line, lon, lat)
 }
 
-// meetingsMax is how often so many segments may meet. When neighbours have drawn their border each for himself, it is about twice a segment.
-func meetingsMax(segments int) int { return 1<<20 + 16*segments }
+// maxIntersections is how often so many segments may meet. When neighbours have drawn their border each for himself, it is about twice a segment.
+func maxIntersections(segments int) int { return 1<<20 + 16*segments }
 
-// pairsMax is how many pairs of near segments there may be for each of these meetings.
-const pairsMax = 64
+// maxPairsPerIntersection is how many pairs of near segments there may be for each of these meetings.
+const maxPairsPerIntersection = 64
 
 // cut says that a segment passes a hot pixel between its ends.
 type cut struct {
@@ -37,42 +37,42 @@ type cut struct {
 // snapper finds the cuts of segments, of which no two are equal.
 type snapper struct {
 	segments  []segment
-	tree      *tree
+	tree      *rtree
 	near      []int32 // a buffer
 	cuts      []cut
 	crossings []Point
 }
 
-func (s *snapper) cut(i int32, p Point) {
-	if t := &s.segments[i]; p != t.from && p != t.to && t.passes(p) {
+func (s *snapper) maybeCut(i int32, p Point) {
+	if t := &s.segments[i]; p != t.from && p != t.to && t.intersectsPixel(p) {
 		s.cuts = append(s.cuts, cut{i, p})
 	}
 }
 
-// find returns the cuts by segment, and along it.
-func (s *snapper) find() ([]cut, error) {
-	most, pairs := meetingsMax(len(s.segments)), 0
+// findCuts returns the cuts by segment, and along it.
+func (s *snapper) findCuts() ([]cut, error) {
+	limit, pairs := maxIntersections(len(s.segments)), 0
 	for _, i := range s.tree.order {
-		s.meet(i)
-		if pairs += len(s.near); len(s.cuts) > most || pairs/pairsMax > most {
-			return nil, s.crowded(i)
+		s.cutAtNeighbors(i)
+		if pairs += len(s.near); len(s.cuts) > limit || pairs/maxPairsPerIntersection > limit {
+			return nil, s.crowdedError(i)
 		}
 	}
 	slices.SortFunc(s.crossings, Point.Compare)
 	for _, p := range slices.Compact(s.crossings) {
-		s.near = s.tree.find(s.near[:0], Box{p, p})
+		s.near = s.tree.appendIntersecting(s.near[:0], Box{p, p})
 		for _, i := range s.near {
-			s.cut(i, p)
+			s.maybeCut(i, p)
 		}
-		if len(s.cuts) > 2*most {
-			return nil, s.crowded(s.near[0])
+		if len(s.cuts) > 2*limit {
+			return nil, s.crowdedError(s.near[0])
 		}
 	}
 	slices.SortFunc(s.cuts, func(a, b cut) int {
 		if a.segment != b.segment {
 			return cmp.Compare(a.segment, b.segment)
 		}
-		if a.at.X == b.at.X && s.segments[a.segment].falls() {
+		if a.at.X == b.at.X && s.segments[a.segment].descends() {
 			a, b = b, a
 		}
 		return a.at.Compare(b.at)
@@ -80,25 +80,25 @@ func (s *snapper) find() ([]cut, error) {
 	return slices.Compact(s.cuts), nil
 }
 
-// meet cuts a segment at the ends of others, and where it crosses them.
-func (s *snapper) meet(i int32) {
-	one := &s.segments[i]
-	s.near = s.tree.find(s.near[:0], one.box())
+// cutAtNeighbors cuts a segment at the ends of others, and where it crosses them.
+func (s *snapper) cutAtNeighbors(i int32) {
+	current := &s.segments[i]
+	s.near = s.tree.appendIntersecting(s.near[:0], current.box())
 	for _, j := range s.near {
 		other := &s.segments[j]
-		s.cut(i, other.from)
-		s.cut(i, other.to)
-		if i < j && one.crosses(other) {
-			p := one.crossing(other)
+		s.maybeCut(i, other.from)
+		s.maybeCut(i, other.to)
+		if i < j && current.crosses(other) {
+			p := current.crossing(other)
 			s.crossings = append(s.crossings, p)
-			s.cut(i, p)
-			s.cut(j, p)
+			s.maybeCut(i, p)
+			s.maybeCut(j, p)
 		}
 	}
 }
 
-// crowded names the line with the most cuts, or that of segment i.
-func (s *snapper) crowded(i int32) error {
+// crowdedError names the line with the most cuts, or that of segment i.
+func (s *snapper) crowdedError(i int32) error {
 	worst, cuts := &CrowdedError{s.segments[i].line / 2, s.segments[i].from}, map[int32]int{}
 	for _, c := range s.cuts {
 		line := s.segments[c.segment].line / 2
@@ -109,8 +109,8 @@ func (s *snapper) crowded(i int32) error {
 	return worst
 }
 
-// split returns the segments of lines.
-func split(lines []Line) []segment {
+// segmentsOf returns the segments of lines.
+func segmentsOf(lines []Line) []segment {
 	count := 0
 	for _, l := range lines {
 		count += len(l.Points)
@@ -126,22 +126,22 @@ func split(lines []Line) []segment {
 	return all
 }
 
-// snap returns what becomes of segments, ascending. Those with the same ends stay, and stand next to each other.
-func snap(all []segment) ([]segment, error) {
-	slices.SortFunc(all, segment.compare)
-	distinct := slices.CompactFunc(slices.Clone(all), segment.same)
+// snapRound returns what becomes of segments, ascending. Those with the same ends stay, and stand next to each other.
+func snapRound(segments []segment) ([]segment, error) {
+	slices.SortFunc(segments, segment.compare)
+	distinct := slices.CompactFunc(slices.Clone(segments), segment.sameEndpoints)
 	boxes := make([]Box, len(distinct))
 	for i := range distinct {
 		boxes[i] = distinct[i].box()
 	}
-	cuts, err := (&snapper{segments: distinct, tree: newTree(boxes)}).find()
+	cuts, err := (&snapper{segments: distinct, tree: newRTree(boxes)}).findCuts()
 	if err != nil || len(cuts) == 0 {
-		return all, err
+		return segments, err
 	}
-	snapped := make([]segment, 0, len(all)+len(cuts))
+	snapped := make([]segment, 0, len(segments)+len(cuts))
 	number := int32(0) // among the distinct ones
-	for i, s := range all {
-		if i > 0 && !s.same(all[i-1]) {
+	for i, s := range segments {
+		if i > 0 && !s.sameEndpoints(segments[i-1]) {
 			for len(cuts) > 0 && cuts[0].segment == number {
 				cuts = cuts[1:]
 			}

@@ -10,18 +10,18 @@ import (
 
 func fraction(a, b int64) *big.Rat { return big.NewRat(a, b) }
 
-// share is the part of a way from 0 to 1 on which a coordinate is within half a unit of a whole number, its lower end included.
-type share struct {
+// interval is the part of a way from 0 to 1 on which a coordinate is within half a unit of a whole number, its lower end included.
+type interval struct {
 	from, to         *big.Rat
 	openFrom, openTo bool
 }
 
-func (s *share) narrow(start, end, at int32) {
+func (s *interval) restrictToPixel(start, end, at int32) {
 	low := new(big.Rat).Sub(fraction(2*int64(at)-1, 2), fraction(int64(start), 1))
 	high := new(big.Rat).Add(low, fraction(1, 1))
-	way := fraction(int64(end)-int64(start), 1)
+	delta := fraction(int64(end)-int64(start), 1)
 	openLow, openHigh := false, true
-	switch way.Sign() {
+	switch delta.Sign() {
 	case 0:
 		if low.Sign() > 0 || high.Sign() <= 0 {
 			s.openFrom, s.to = true, s.from
@@ -30,49 +30,49 @@ func (s *share) narrow(start, end, at int32) {
 	case -1:
 		low, high, openLow, openHigh = high, low, openHigh, openLow
 	}
-	if low.Quo(low, way); low.Cmp(s.from) > 0 || low.Cmp(s.from) == 0 && openLow {
+	if low.Quo(low, delta); low.Cmp(s.from) > 0 || low.Cmp(s.from) == 0 && openLow {
 		s.from, s.openFrom = low, openLow
 	}
-	if high.Quo(high, way); high.Cmp(s.to) < 0 || high.Cmp(s.to) == 0 && openHigh {
+	if high.Quo(high, delta); high.Cmp(s.to) < 0 || high.Cmp(s.to) == 0 && openHigh {
 		s.to, s.openTo = high, openHigh
 	}
 }
 
-// passesPixel is what segment.passes says, by fractions.
-func passesPixel(s segment, p Point) bool {
-	on := share{from: fraction(0, 1), to: fraction(1, 1)}
-	on.narrow(s.from.X, s.to.X, p.X)
-	on.narrow(s.from.Y, s.to.Y, p.Y)
-	order := on.from.Cmp(on.to)
-	return order < 0 || order == 0 && !on.openFrom && !on.openTo
+// intersectsPixelExactly is what segment.passes says, by fractions.
+func intersectsPixelExactly(s segment, p Point) bool {
+	inside := interval{from: fraction(0, 1), to: fraction(1, 1)}
+	inside.restrictToPixel(s.from.X, s.to.X, p.X)
+	inside.restrictToPixel(s.from.Y, s.to.Y, p.Y)
+	order := inside.from.Cmp(inside.to)
+	return order < 0 || order == 0 && !inside.openFrom && !inside.openTo
 }
 
-// anywhere returns a point of a small grid, of the whole plane, or of a corner of it.
-func anywhere(r *rand.Rand, wide int) Point {
-	switch wide {
+// randomPoint returns a point of a small grid, of the whole plane, or of a corner of it.
+func randomPoint(r *rand.Rand, mode int) Point {
+	switch mode {
 	case 0:
-		return Point{r.Int32N(small), r.Int32N(small)}
+		return Point{r.Int32N(smallGrid), r.Int32N(smallGrid)}
 	case 1:
 		return Point{int32(r.Int64N(2*MaxX+1) - MaxX), int32(r.Int64N(2*MaxY+1) - MaxY)}
 	}
 	return Point{MaxX*(2*r.Int32N(2)-1) + r.Int32N(3) - 1, MaxY*(2*r.Int32N(2)-1) + r.Int32N(3) - 1}
 }
 
-func TestPasses(t *testing.T) {
+func TestIntersectsPixelMatchesRationals(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 0))
 	count := 0
 	for i := range testsize.Fewer(60_000) {
-		s := newSegment(anywhere(r, i%3), anywhere(r, i%3), 0)
+		s := newSegment(randomPoint(r, i%3), randomPoint(r, i%3), 0)
 		if s.from == s.to {
 			continue
 		}
-		p := anywhere(r, i%3)
+		p := randomPoint(r, i%3)
 		if i%3 > 0 { // near the line
-			part := r.Float64()
-			p.X = s.from.X + int32(part*(float64(s.to.X)-float64(s.from.X))) + r.Int32N(3) - 1
-			p.Y = s.from.Y + int32(part*(float64(s.to.Y)-float64(s.from.Y))) + r.Int32N(3) - 1
+			numerator := r.Float64()
+			p.X = s.from.X + int32(numerator*(float64(s.to.X)-float64(s.from.X))) + r.Int32N(3) - 1
+			p.Y = s.from.Y + int32(numerator*(float64(s.to.Y)-float64(s.from.Y))) + r.Int32N(3) - 1
 		}
-		got, want := s.passes(p), passesPixel(s, p)
+		got, want := s.intersectsPixel(p), intersectsPixelExactly(s, p)
 		if got != want {
 			t.Fatalf("%v passes %v: %v, want %v", s, p, got, want)
 		}
@@ -86,17 +86,17 @@ func TestPasses(t *testing.T) {
 }
 
 // Where two segments cross, both pass the pixel; and it is the pixel of the exact point.
-func TestCrossing(t *testing.T) {
+func TestCrossingIsOnBothSegments(t *testing.T) {
 	r := rand.New(rand.NewPCG(2, 0))
 	count := 0
 	for i := range testsize.Fewer(60_000) {
-		a, b := newSegment(anywhere(r, i%3), anywhere(r, i%3), 0), newSegment(anywhere(r, i%3), anywhere(r, i%3), 0)
+		a, b := newSegment(randomPoint(r, i%3), randomPoint(r, i%3), 0), newSegment(randomPoint(r, i%3), randomPoint(r, i%3), 0)
 		if !a.crosses(&b) {
 			continue
 		}
 		count++
 		got := a.crossing(&b)
-		if other := b.crossing(&a); got != other || !passesPixel(a, got) || !passesPixel(b, got) {
+		if other := b.crossing(&a); got != other || !intersectsPixelExactly(a, got) || !intersectsPixelExactly(b, got) {
 			t.Fatalf("%v and %v cross at %v or %v", a, b, got, other)
 		}
 	}

@@ -13,15 +13,15 @@ import (
 // Who scribbles on the map, or draws very many areas over each other, is named.
 func TestArrangeCrowded(t *testing.T) {
 	r := rand.New(rand.NewPCG(4, 0))
-	lines := country(10, 10, 0)
-	scribble, extra := Line{Area: int32(len(lines))}, int32(len(lines))
+	lines := gridCountry(10, 10, 0)
+	scribble, scribbleIndex := Line{Area: int32(len(lines))}, int32(len(lines))
 	for range 3000 {
 		scribble.Points = append(scribble.Points, Point{r.Int32N(10_000_000), r.Int32N(10_000_000)})
 	}
 	scribble.Points = append(scribble.Points, scribble.Points[0])
 	var crowded *CrowdedError
-	if _, err := Arrange(append(lines, scribble)); !errors.As(err, &crowded) || crowded.Line != extra {
-		t.Errorf("a scribble: %v, want an error about line %d", err, extra)
+	if _, err := Arrange(append(lines, scribble)); !errors.As(err, &crowded) || crowded.Line != scribbleIndex {
+		t.Errorf("a scribble: %v, want an error about line %d", err, scribbleIndex)
 	}
 	var squares []Line
 	for i := range int32(2000) {

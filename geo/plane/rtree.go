@@ -1,0 +1,61 @@
+package plane
+
+import (
+	"math/bits"
+	"slices"
+)
+
+// fanout is how many boxes have a common one above them.
+const fanout = 8
+
+// rtree finds boxes: a packed R-tree (Kamel & Faloutsos 1993) over boxes along a Z curve, so that boxes near each other stand near each other.
+type rtree struct {
+	order  []int32 // the number of the box at each place of the lowest level
+	levels [][]Box // the lowest first; a box has those from fan times its place on of the level below
+}
+
+func newRTree(boxes []Box) *rtree {
+	bounds := Nowhere
+	for _, b := range boxes {
+		bounds = bounds.Add(b.Min, b.Max)
+	}
+	shift := max(0, bits.Len64(uint64(max(int64(bounds.Max.X)-int64(bounds.Min.X), int64(bounds.Max.Y)-int64(bounds.Min.Y))))-16)
+	keys := make([]uint64, len(boxes)) // the place on the curve above the number
+	for i, b := range boxes {
+		x := (int64(b.Min.X)+int64(b.Max.X))/2 - int64(bounds.Min.X)
+		y := (int64(b.Min.Y)+int64(b.Max.Y))/2 - int64(bounds.Min.Y)
+		keys[i] = (spreadBits(uint32(x>>shift))|spreadBits(uint32(y>>shift))<<1)<<32 | uint64(i)
+	}
+	slices.Sort(keys)
+	t := &rtree{order: make([]int32, len(boxes))}
+	level := make([]Box, len(boxes))
+	for i, k := range keys {
+		t.order[i] = int32(uint32(k))
+		level[i] = boxes[t.order[i]]
+	}
+	t.levels = [][]Box{level}
+	for len(level) > fanout {
+		level = Enclose(level, fanout)
+		t.levels = append(t.levels, level)
+	}
+	return t
+}
+
+// appendIntersecting appends the numbers of the boxes that meet one.
+func (t *rtree) appendIntersecting(found []int32, b Box) []int32 {
+	return t.descend(found, b, len(t.levels)-1, 0)
+}
+
+func (t *rtree) descend(found []int32, b Box, level, from int) []int32 {
+	boxes := t.levels[level]
+	for i := from; i < min(from+fanout, len(boxes)); i++ {
+		switch {
+		case !boxes[i].Meets(b):
+		case level == 0:
+			found = append(found, t.order[i])
+		default:
+			found = t.descend(found, b, level-1, i*fanout)
+		}
+	}
+	return found
+}
